@@ -107,7 +107,7 @@ func TestFuturesOfAnActor(t *testing.T) {
 	pid := a.sys.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
 		if _, ok := ctx.Message().(*wrapperspb.BoolValue); ok {
 			ctx.RequestFuture(b.at("echo"), text("for the third"), patience).PipeTo(b.at("pipe"))
-			for _, future := range []*actor.Future{ctx.StopFuture(b.at("ends0")), ctx.PoisonFuture(b.at("ends1"))} {
+			for _, future := range listOf(ctx.StopFuture(b.at("ends0")), ctx.PoisonFuture(b.at("ends1"))) {
 				ctx.ReenterAfter(future, func(_ any, err error) { done <- err })
 			}
 		}
@@ -122,3 +122,6 @@ func TestFuturesOfAnActor(t *testing.T) {
 		require.False(t, alive)
 	}
 }
+
+// listOf makes a slice without naming its element type, which for futures depends on protoactor's version.
+func listOf[T any](values ...T) []T { return values }

@@ -301,12 +301,3 @@ func TestASlowActorSlowsNobodyElse(t *testing.T) {
 	t.Logf("%d requests beside the flood: p50 %v, p99 %v", len(took), took[len(took)/2], took[len(took)*99/100])
 	require.Less(t, took[len(took)/2], time.Second, "requests wait behind another actor's messages")
 }
-
-// What flow control looks for inside protoactor is there; where it is not, a node does not start.
-func TestLookInside(t *testing.T) {
-	require.NoError(t, errInside)
-	box := actor.Unbounded()()
-	require.NotNil(t, mailboxOf(actor.NewActorProcess(box)).status, "protoactor's mailbox shows its status")
-	require.Same(t, box, mailboxOf(actor.NewActorProcess(box)).box)
-	require.Nil(t, mailboxOf(actor.NewActorProcess(&strangeMailbox{box})).status)
-}

@@ -7,6 +7,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/endpoint/session"
+	"railyard/internal/protoactor"
 )
 
 // inlet is what one peer's messages to one actor of ours have taken of the window, until the actor has processed them.
@@ -25,7 +26,7 @@ type inlet struct {
 	// Owner of the rest: mu.
 	taken    int64               // messages that take has noted: those beyond placed may not be in the mailbox yet
 	process  *actor.ActorProcess // nil: nobody yet
-	box      mailbox
+	box      protoactor.Mailbox
 	marks    []mark // from first on, the oldest first
 	first    int
 	count    int
@@ -56,7 +57,7 @@ func (l *inlet) take(run []*session.Delivery) (given, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p := l.process
-	if p == nil || toldToStop(p) {
+	if p == nil || protoactor.Stopping(p) {
 		if p = actorOf(l.in.node.system, l.name); p == nil {
 			return given{}, false
 		}
@@ -64,7 +65,7 @@ func (l *inlet) take(run []*session.Delivery) (given, bool) {
 	var n uint64
 	if l.process != p { // another actor has the name
 		n = l.drop()
-		l.process, l.box = p, mailboxOf(p)
+		l.process, l.box = p, protoactor.MailboxOf(p)
 	}
 	l.taken += int64(len(run))
 	before, begun := l.bytes, false
@@ -112,7 +113,7 @@ func (l *inlet) look() (g given, idle bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n := l.settle()
-	if l.count > 0 && toldToStop(l.process) {
+	if l.count > 0 && protoactor.Stopping(l.process) {
 		// A mailbox may be left as it is when its actor stops.
 		if now, _ := l.in.node.system.ProcessRegistry.GetLocal(l.name); now != actor.Process(l.process) {
 			n += l.drop()
@@ -130,7 +131,7 @@ func (l *inlet) settle() uint64 {
 	var n uint64
 	// In this order: what is not being posted is in the mailbox, or was.
 	left := int(l.taken - l.placed.Load())
-	left += l.box.unprocessed()
+	left += l.box.Unprocessed()
 	for l.count > 0 && l.count-l.marks[l.first].count >= left {
 		m := l.marks[l.first]
 		l.count -= m.count

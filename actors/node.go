@@ -15,6 +15,7 @@ import (
 
 	"railyard/admin"
 	"railyard/endpoint"
+	"railyard/internal/protoactor"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -97,8 +98,8 @@ func Start(system *actor.ActorSystem, cfg Config) (*Node, error) {
 	if system == nil {
 		return nil, refused("system", nil, "give the actor system that is to be reached: actor.NewActorSystem()")
 	}
-	if errInside != nil {
-		return nil, errInside
+	if err := protoactor.Check(); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrProtoactor, err)
 	}
 	cfg, err := cfg.withDefaults()
 	if err != nil {

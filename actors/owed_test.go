@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"railyard/internal/protoactor"
 	"railyard/rma"
 )
 
@@ -56,7 +57,7 @@ func TestAnswersWaitForRoom(t *testing.T) {
 			untold.Add(1)
 		}
 	})
-	ask := func() *actor.Future {
+	ask := func() protoactor.Future {
 		return a.sys.Root.RequestFuture(b.at("nobody"), wrapperspb.Bool(true), patience)
 	}
 	owed := &b.peer(a.Address()).owed
@@ -65,7 +66,7 @@ func TestAnswersWaitForRoom(t *testing.T) {
 		defer owed.mu.Unlock()
 		return owed.bytes
 	}
-	var last *actor.Future
+	var last protoactor.Future
 	settled(t, "an answer waits", func() bool {
 		last = ask()
 		return bytes() > 0

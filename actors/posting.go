@@ -5,6 +5,7 @@ import (
 
 	"railyard/endpoint"
 	"railyard/endpoint/session"
+	"railyard/internal/protoactor"
 )
 
 // mostPosted is how many messages go into a mailbox together.
@@ -48,7 +49,7 @@ func (p *posting) post() {
 		return
 	}
 	defer l.posted(len(of))
-	if box, ok := l.box.box.(*inbox); ok && sendsPlainly(n.system.Root) {
+	if box, ok := l.box.Box.(*inbox); ok && protoactor.SendsPlainly(n.system.Root) {
 		p.postTo(box, messages)
 		return
 	}

@@ -8,11 +8,12 @@ import (
 	"strings"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"github.com/asynkron/protoactor-go/remote"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
+
+	"railyard/internal/protoactor"
 )
 
 // Serializer turns messages into bytes and back. Those of a node are protobuf, raw, JSON, and what Config.Serializers adds.
@@ -35,7 +36,7 @@ const (
 	// SerializerRaw writes []byte as they are. Larger ones are not copied: who sends them changes them no more.
 	SerializerRaw = "raw"
 	// SerializerJSON writes protobuf messages as their JSON form, types of Config.JSONTypes, and protoactor's
-	// *remote.JsonMessage, which is what arrives where the type is not known.
+	// *remote.JsonMessage (JSONMessage in later versions), which is what arrives where the type is not known.
 	SerializerJSON = "json"
 )
 
@@ -136,10 +137,10 @@ func (j *jsonText) TypeName(message any) string {
 	if name := j.names[reflect.TypeOf(message)]; name != "" {
 		return name
 	}
-	switch m := message.(type) {
-	case *remote.JsonMessage:
-		return m.TypeName
-	case proto.Message:
+	if name, _, ok := protoactor.AsJSON(message); ok {
+		return name
+	}
+	if m, ok := message.(proto.Message); ok {
 		return string(m.ProtoReflect().Descriptor().FullName())
 	}
 	return ""
@@ -147,10 +148,10 @@ func (j *jsonText) TypeName(message any) string {
 
 func (j *jsonText) Encode(message any) ([]byte, error) {
 	if j.names[reflect.TypeOf(message)] == "" {
-		switch m := message.(type) {
-		case *remote.JsonMessage:
-			return []byte(m.Json), nil
-		case proto.Message:
+		if _, text, ok := protoactor.AsJSON(message); ok {
+			return []byte(text), nil
+		}
+		if m, ok := message.(proto.Message); ok {
 			return protojson.Marshal(m)
 		}
 	}
@@ -168,7 +169,7 @@ func (j *jsonText) Decode(typeName string, payload []byte) (any, error) {
 	if !json.Valid(payload) {
 		return nil, errors.New("that is no JSON")
 	}
-	return &remote.JsonMessage{TypeName: typeName, Json: string(payload)}, nil
+	return protoactor.NewJSON(typeName, string(payload)), nil
 }
 
 func decodeJSON(t reflect.Type, payload []byte) (any, error) {

@@ -11,6 +11,7 @@ import (
 
 	"railyard/endpoint"
 	"railyard/endpoint/session"
+	"railyard/internal/protoactor"
 	"railyard/rail"
 )
 
@@ -116,7 +117,7 @@ func (reply) Stop(*actor.PID) {}
 // await has a reply sent to, and waits for that until ctx ends. The reply has a future's name, so that it learns of a peer's end.
 func (n *Node) await(ctx context.Context, send func(self *actor.PID)) (any, error) {
 	r := make(reply, 1)
-	self, _ := n.system.ProcessRegistry.Add(r, "future"+n.system.ProcessRegistry.NextId()) // ids are not given twice
+	self, _ := n.system.ProcessRegistry.Add(r, "future"+protoactor.NextID(n.system)) // ids are not given twice
 	defer n.system.ProcessRegistry.Remove(self)
 	send(self)
 	select {
@@ -288,7 +289,7 @@ func (a *activator) spawn(ctx actor.Context, request *remote.ActorPidRequest) *r
 	case len(name) > maxSpawnedName:
 		return noActor(statusFailed)
 	case name == "":
-		name = ctx.ActorSystem().ProcessRegistry.NextId()
+		name = protoactor.NextID(ctx.ActorSystem())
 	}
 	pid, err := trySpawn(ctx, props, spawnedPrefix+name)
 	var own *remote.ActivatorError

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"railyard/internal/protoactor"
 	"railyard/rma"
 )
 
@@ -171,7 +172,7 @@ func TestTheEndOfAPeerThatIsKilled(t *testing.T) {
 	require.NoError(t, err)
 	w := newWatcher(a)
 	w.order(t, c.at("echo"), false)
-	open := make([]*actor.Future, 10)
+	open := make([]protoactor.Future, 10)
 	for i := range open {
 		open[i] = a.sys.Root.RequestFuture(c.at("silent"), text("never answered"), 10*patience)
 	}

@@ -57,6 +57,9 @@ var library = map[string]wall{
 	"discovery/memberlist": {modules: []string{memberlist, zap}},
 }
 
+// foundations are internal packages that every part of the library may import.
+var foundations = []string{"internal/feature", "internal/protoactor"}
+
 // testModules is what tests, and the suite that tests transports, use besides.
 var testModules = []string{"github.com/stretchr/testify", "go.uber.org/goleak", "pgregory.net/rapid"}
 
@@ -65,6 +68,8 @@ var programs = map[string]wall{
 	"cmd": {modules: []string{protoactor, protobuf, zap, xsys, netlink, cobra, bubbletea}},
 	// What several programs share: no user can import it.
 	"internal": {own: []string{"rma"}, modules: []string{protoactor, protobuf, xsys}},
+	// The handshake's negotiation.
+	"internal/feature": {own: []string{"wire"}},
 	// What Railyard is compared with. It is a module of its own, so nobody else gets these modules.
 	"bench": {own: []string{"actors", "endpoint", "rail", "rma", "internal/certs", "internal/child", "internal/hist", "internal/ports"},
 		modules: []string{protoactor, protobuf, xsys, "github.com/anthdm/hollywood", "google.golang.org/grpc", "github.com/nats-io"}},
@@ -135,6 +140,9 @@ func allowed(s *source, w wall, name string) bool {
 	}
 	if own, ok := strings.CutPrefix(name, module+"/"); ok {
 		if contains(w.own, own) || beyond[[2]string{s.dir(), name}] != "" {
+			return true
+		}
+		if _, part := library[s.dir()]; part && contains(foundations, own) {
 			return true
 		}
 		// The tool may use all of the library that users see, and its own packages.

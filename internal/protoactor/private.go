@@ -1,4 +1,4 @@
-package actors
+package protoactor
 
 import (
 	"fmt"
@@ -36,21 +36,21 @@ func lookInside() (o offsets, err error) {
 	} {
 		field, ok := f.in.FieldByName(f.name)
 		if !ok || field.Type != f.of {
-			return offsets{}, fmt.Errorf("%w: %s has no field %s of type %s", ErrProtoactor, f.in, f.name, f.of)
+			return offsets{}, fmt.Errorf("%s has no field %s of type %s", f.in, f.name, f.of)
 		}
 		*f.at = field.Offset
 	}
 	return o, nil
 }
 
-// sendsPlainly: no middleware sees what the root sends.
-func sendsPlainly(root *actor.RootContext) bool {
+// SendsPlainly reports whether no middleware sees what the root sends.
+func SendsPlainly(root *actor.RootContext) bool {
 	return *(*actor.SenderFunc)(unsafe.Add(unsafe.Pointer(root), inside.sender)) == nil
 }
 
-// mailbox is an actor's, as it is seen from outside.
-type mailbox struct {
-	box actor.Mailbox
+// Mailbox is an actor's mailbox, as seen from outside.
+type Mailbox struct {
+	Box actor.Mailbox
 	// status is what the mailbox is doing: idle or not. Nil: this kind of mailbox does not show it.
 	status *int32
 }
@@ -58,20 +58,21 @@ type mailbox struct {
 // mailboxIdle is the status of a mailbox that runs nothing.
 const mailboxIdle = 0
 
-func mailboxOf(p *actor.ActorProcess) mailbox {
+// MailboxOf returns the mailbox of an actor.
+func MailboxOf(p *actor.ActorProcess) Mailbox {
 	box := *(*actor.Mailbox)(unsafe.Add(unsafe.Pointer(p), inside.mailbox))
-	return mailbox{box: box, status: statusOf(box)}
+	return Mailbox{Box: box, status: statusOf(box)}
 }
 
-// toldToStop: the process takes no messages, or soon will not.
-func toldToStop(p *actor.ActorProcess) bool {
+// Stopping reports whether the process takes no messages, or soon will not.
+func Stopping(p *actor.ActorProcess) bool {
 	return atomic.LoadInt32((*int32)(unsafe.Add(unsafe.Pointer(p), inside.dead))) != 0
 }
 
-// unprocessed is how many user messages are not processed, at most. Where the mailbox does not show what it is
+// Unprocessed returns how many user messages are not processed, at most. Where the mailbox does not show what it is
 // doing, the one that the actor has in hand counts as processed.
-func (m mailbox) unprocessed() int {
-	n := max(m.box.UserMessageCount(), 0)
+func (m Mailbox) Unprocessed() int {
+	n := max(m.Box.UserMessageCount(), 0)
 	// In this order: a mailbox that is found empty and then idle has been through with everything.
 	if m.status != nil && atomic.LoadInt32(m.status) != mailboxIdle {
 		n++
