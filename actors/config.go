@@ -55,9 +55,15 @@ type Config struct {
 	// Advertise is the address in this node's PIDs, "host:port" as peers dial it. Empty: the first
 	// rail's.
 	Advertise string
-	// Secret is shared by all nodes: who does not know it gets in nowhere. Empty: none, and then a
-	// session is only protected from strangers who cannot read its traffic.
+	// Secret is the pre-shared key that authenticates peers. It does not encrypt traffic; see TLS. Empty: any host that reaches this
+	// node can become its peer.
 	Secret []byte
+	// AcceptSecret is a second key that this node accepts from peers that dial it; the node itself always dials with Secret. It lets a
+	// cluster change its secret one node at a time (docs/compatibility.md). Empty: none.
+	AcceptSecret []byte
+	// DisableFeatures names wire features that this node does not offer (docs/compatibility.md). Without "negotiation" it speaks the
+	// wire of the first release. Empty: it offers all.
+	DisableFeatures []string
 	// TLS encrypts rails over TCP (TLS 1.3), where the peer has it too. It needs a certificate, which both ends
 	// show, and the authorities to trust: RootCAs, and ClientCAs where those of callers differ. A
 	// peer's certificate must be for the host of its node's address, or for TLS.ServerName where that is set. TLSFiles makes one of

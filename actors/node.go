@@ -157,6 +157,7 @@ func (n *Node) open() error {
 	}
 	m, err := endpoint.Start(endpoint.Config{
 		System: n.system, Host: n, Kinds: kinds, Bindings: n.cfg.Rails, Name: n.cfg.Name, Advertise: n.cfg.Advertise,
+		AcceptSecret: n.cfg.AcceptSecret, DisableFeatures: n.cfg.DisableFeatures,
 		Secret: n.cfg.Secret, TLS: n.cfg.TLS, RequireTLS: n.cfg.RequireTLS, Checksums: n.cfg.Checksums,
 		Policy: n.cfg.Policy, OutageLimit: n.cfg.OutageLimit, CancelWait: n.cfg.CancelWait,
 		Health: n.cfg.Health, Session: n.cfg.session(), MaxPeers: n.cfg.MaxPeers, MaxRegions: n.cfg.MaxRegions,

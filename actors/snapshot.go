@@ -104,6 +104,7 @@ func endpointOf(e *endpoint.Endpoint) snapshot.Endpoint {
 		MessagesSent: stats.MessagesSent, MessagesReceived: stats.MessagesReceived, Completed: stats.PutsCompleted,
 		Rails: []snapshot.Rail{},
 	}
+	s.WireVersion, s.Features = e.Protocol()
 	for _, r := range e.Rails() {
 		s.Rails = append(s.Rails, snapshot.OfRail(r))
 	}

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/session"
+	"railyard/internal/feature"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/wire"
@@ -232,15 +233,23 @@ func (a *acceptance) authenticate() error {
 		return a.unauthentic("its first hello has no token, and this node has no secret: set the same Config.Secret on both")
 	default:
 		a.key = session.Key(m.cfg.Secret, h.GetToken(), h.GetSession())
+		if len(m.cfg.AcceptSecret) > 0 && !a.proves(a.key) {
+			a.key = session.Key(m.cfg.AcceptSecret, nil, h.GetSession())
+		}
 	}
 	a.proof = a.channel.proof(a.key)
 	if len(m.cfg.Secret) == 0 && !h.GetFirst() && e == nil && !ended {
 		return nil // a join to a session of an earlier life: refused below, without a proof on either side
 	}
-	if !session.SameProof(h.GetMac(), session.HelloProof(a.proof, a.c, h)) {
+	if !a.proves(a.key) {
 		return a.unauthentic("its hello does not prove that it knows the secret")
 	}
 	return nil
+}
+
+// proves reports whether the hello was signed with this session key.
+func (a *acceptance) proves(key []byte) bool {
+	return session.SameProof(a.h.GetMac(), session.HelloProof(a.channel.proof(key), a.c, a.h))
 }
 
 func (a *acceptance) unauthentic(reason string) error {
@@ -363,6 +372,7 @@ func (a *acceptance) adopt(e *Endpoint) {
 	e.devices = a.h.GetDevices()
 	e.toldSerial = a.m.cards.current.Load().serial // the answer tells them
 	e.s.Yield()
+	e.s.SetProtocol(feature.Agree(a.c, a.h))
 	e.s.SetPeerLimits(a.h.GetWindow(), a.h.GetMaxMessage())
 }
 

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/session"
+	"railyard/internal/feature"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/supervision"
@@ -35,6 +36,10 @@ type Config struct {
 	Name, Advertise string
 	// Secret is shared by all nodes; empty: each session has a random token of its own.
 	Secret []byte
+	// AcceptSecret is a second secret that dialing peers may prove instead.
+	AcceptSecret []byte
+	// DisableFeatures names wire features that this node does not offer.
+	DisableFeatures []string
 	// TLS encrypts the rails that can be, where the peer has it too; RequireTLS takes no others. A peer's certificate must be for the host
 	// of its node's address, or for TLS.ServerName where that is set.
 	TLS        *tls.Config
@@ -68,6 +73,8 @@ type Config struct {
 	Shares bool
 	// RailProps and TransportProps let users add middleware; they may be nil.
 	RailProps, TransportProps func(*actor.Props) *actor.Props
+
+	offer feature.Protocol // set by checkHandshake
 }
 
 // Host is what an endpoint asks of the node above: actors implements it.
@@ -207,7 +214,7 @@ func (c Config) withDefaults() (Config, error) {
 			return c, fmt.Errorf("%w: Rails: rail %d (%s) is of kind %q, which this node cannot carry", ErrConfig, i, b, b.Kind)
 		}
 	}
-	if err := c.checkTLS(); err != nil {
+	if err := errors.Join(c.checkTLS(), c.checkHandshake()); err != nil {
 		return c, err
 	}
 	if err := c.Health.Validate(); err != nil {

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"railyard/endpoint/session"
+	"railyard/internal/feature"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/supervision"
@@ -229,13 +230,14 @@ func (e *Endpoint) hello(id wire.RailID, g wire.Generation, with *greeting, conn
 	err = errBroken //nolint:wastedassign // what it gives where this has a bug: release recovers
 	local, remote := e.devicesOf(id)
 	h = &wire.Hello{
-		Version: wire.Version, Features: e.m.offer(conn), Node: e.m.address, Incarnation: e.m.incarnation[:], Name: e.m.cfg.Name,
+		Features: e.m.offer(conn), Node: e.m.address, Incarnation: e.m.incarnation[:], Name: e.m.cfg.Name,
 		Challenge: c.GetNonce(), Nonce: make([]byte, wire.NonceSize), Target: e.address, TargetIncarnation: c.GetIncarnation(),
 		Session: bytes.Clone(e.id[:]), Epoch: 1, First: !e.agreed, Rail: uint32(id), Generation: uint64(g),
 		Local: local, Remote: remote, Devices: e.m.cards.current.Load().told,
 		Fenced: wire.FencedOf(e.s.Fenced()), Window: e.s.Config().Window, MaxMessage: e.s.Config().MaxMessage,
 	}
 	e.m.random(h.Nonce)
+	e.m.cfg.offer.Hello(c, h)
 	if h.First && len(e.m.cfg.Secret) == 0 {
 		h.Token = e.token
 	}
@@ -314,6 +316,7 @@ func (e *Endpoint) agree(with *greeting, h *wire.Hello, a *wire.Answer, list []w
 	first := !e.agreed
 	if first {
 		e.agreed, e.agreedAt, e.secured = true, e.m.now(), with.channel != nil
+		e.s.SetProtocol(feature.Agree(with.challenge, h))
 		e.s.SetPeerLimits(a.GetWindow(), a.GetMaxMessage())
 	}
 	if r := e.record(wire.RailID(h.GetRail())); r != nil && r.device == "" {

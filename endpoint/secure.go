@@ -215,9 +215,10 @@ func (m *Manager) greet(conn rail.Conn) (*greeting, error) {
 }
 
 func (m *Manager) challenge(conn rail.Conn) (*wire.Challenge, error) {
-	c := &wire.Challenge{Version: wire.Version, Features: m.offer(conn), Nonce: make([]byte, wire.NonceSize),
+	c := &wire.Challenge{Features: m.offer(conn), Nonce: make([]byte, wire.NonceSize),
 		Node: m.address, Incarnation: m.incarnation[:], Name: m.cfg.Name}
 	m.random(c.Nonce)
+	m.cfg.offer.Challenge(c)
 	return c, writeHandshake(conn, wire.KindChallenge, c)
 }
 

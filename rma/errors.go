@@ -47,6 +47,8 @@ var (
 	// ErrLimit: a configured bound, such as that on open operations, was reached.
 	ErrLimit = errors.New("a configured limit is reached: " +
 		"have fewer operations open at once, or raise it")
+	// ErrUnsupported means that the request needs a wire feature that the peer did not agree to. Nothing was sent.
+	ErrUnsupported = errors.New("rma: not supported by the peer (upgrade it)")
 	// ErrInternal: the peer had a bug while it applied the operation.
 	ErrInternal = errors.New("the peer failed inside while it applied this: " +
 		"look into the peer's log")

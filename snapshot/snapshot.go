@@ -109,6 +109,9 @@ type Regions struct {
 type Endpoint struct {
 	Peer string `json:"peer"` // its address
 	Name string `json:"name"`
+	// WireVersion and Features are what the two nodes agreed on. The version is 0 before the first handshake.
+	WireVersion uint32   `json:"wire_version"`
+	Features    []string `json:"features"`
 	// Window is what the peer lets us have under way, in bytes; UnderWay what of it its actors have not processed; Full how often
 	// a send found no room.
 	Window   uint64 `json:"window_bytes"`

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"hash"
 
+	"railyard/internal/feature"
 	"railyard/wire"
 )
 
@@ -19,6 +20,7 @@ import (
 //
 // Each proof is an HMAC-SHA256 by the session's key over its role, both nonces, both nodes and incarnations, session, epoch,
 // rail, generation, whether the connection carries checksums, and what the frame itself says of limits and fenced generations.
+// Between nodes that negotiate it also covers both offers of version and features.
 
 // Key derives a session's key from the nodes' shared secret, or from the random token of the first hello where
 // there is none.
@@ -94,6 +96,11 @@ func transcript(key []byte, role string, c *wire.Challenge, h *wire.Hello) hash.
 	}
 	for _, n := range []uint64{h.GetEpoch(), first, uint64(h.GetRail()), h.GetGeneration()} {
 		writeNumber(mac, n)
+	}
+	if feature.Negotiated(c, h) {
+		for _, n := range []uint64{uint64(c.GetVersion()), c.GetFeatures(), uint64(h.GetVersion()), h.GetFeatures()} {
+			writeNumber(mac, n)
+		}
 	}
 	return mac
 }

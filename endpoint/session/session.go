@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"railyard/internal/feature"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -19,6 +20,7 @@ type Session struct {
 	gathering bool
 	// identity tells this session from all others.
 	identity *Identity
+	protocol feature.Protocol
 
 	lanes   []*Lane // by wire.RailID; nil where a rail is unknown
 	fx      []Effect

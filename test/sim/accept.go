@@ -27,9 +27,10 @@ type acceptance struct {
 // accept takes a connection: the acceptor speaks first.
 func (n *Node) accept(s *sock) {
 	a := &acceptance{n: n, s: s, path: s.conn.path, at: n.clock()}
-	a.ch = challenge{&wire.Challenge{Version: wire.Version, Features: n.w.opt.features(), Nonce: make([]byte, wire.NonceSize),
+	a.ch = challenge{&wire.Challenge{Features: n.w.opt.features(), Nonce: make([]byte, wire.NonceSize),
 		Node: nameOf(n.id), Incarnation: n.incarnation[:]}}
 	n.w.random(a.ch.Nonce)
+	n.offer().Challenge(a.ch.Challenge)
 	s.send(a.ch)
 	n.await(s, 2*joinLimit, func(m any) {
 		h, ok := m.(hello)
@@ -69,6 +70,7 @@ func (a *acceptance) judge() {
 		a.drop()
 		return
 	}
+	a.offersCheck()
 	st := session.Standing{Ours: ours != nil, First: first, There: us.end != nil, Lower: n.id < from,
 		Ended: us.graves[string(h.GetSession())]}
 	if us.end != nil {
@@ -87,6 +89,7 @@ func (a *acceptance) judge() {
 		a.replace(us.end)
 	case session.Yields:
 		us.end.note("yields to the peer's session")
+		us.end.negotiate(a.ch, a.h, a.h.from.node)
 		us.end.adopt(&h)
 		a.e = us.end
 		a.join()
@@ -108,6 +111,7 @@ func (a *acceptance) open(us *peer) {
 		return
 	}
 	a.e = newEnd(a.n, us, false)
+	a.e.negotiate(a.ch, a.h, a.h.from.node)
 	a.e.adopt(&a.h)
 	a.e.begin()
 	a.join()

@@ -222,12 +222,13 @@ func (r *railEnd) sayHello(s *sock, ch challenge, gen wire.Generation) hello {
 	e := r.e
 	cfg := e.s.Config()
 	h := hello{&wire.Hello{
-		Version: wire.Version, Features: e.w.opt.features(), Node: nameOf(e.node.id), Incarnation: e.node.incarnation[:],
+		Features: e.w.opt.features(), Node: nameOf(e.node.id), Incarnation: e.node.incarnation[:],
 		Challenge: ch.GetNonce(), Nonce: make([]byte, wire.NonceSize), Target: nameOf(e.other()), TargetIncarnation: ch.GetIncarnation(),
 		Session: append([]byte(nil), e.epoch.id[:]...), Epoch: 1, First: !e.agreed, Rail: uint32(r.id), Generation: uint64(gen),
 		Fenced: wire.FencedOf(e.s.Fenced()), Window: cfg.Window, MaxMessage: cfg.MaxMessage,
 	}, e, e.epoch, false}
 	e.w.random(h.Nonce)
+	e.node.offer().Hello(ch.Challenge, h.Hello)
 	if h.First && !e.w.opt.Secret {
 		h.Token = e.epoch.token
 	}
@@ -257,6 +258,7 @@ func (r *railEnd) hears(ch challenge, h hello, a answer) bool {
 		e.w.violate("%s: the answer on rail %d proves nothing", e, r.id)
 	}
 	if !e.agreed {
+		e.negotiate(ch, h, a.from.node)
 		e.agree(a.from, a.GetWindow(), a.GetMaxMessage())
 	}
 	return true

@@ -1,0 +1,37 @@
+package endpoint
+
+import (
+	"fmt"
+
+	"railyard/internal/feature"
+	"railyard/wire"
+)
+
+// Protocol returns the wire version and the names of the features that were agreed with the peer. They are fixed for the life of the
+// endpoint. The version is 0 before the first handshake.
+func (e *Endpoint) Protocol() (version uint32, features []string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	p := e.s.Protocol()
+	return p.Version, p.Features.Names()
+}
+
+// Has reports whether both nodes have the features. It is for Railyard's own packages; applications call [Endpoint.Protocol].
+func (e *Endpoint) Has(f feature.Set) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.s.Has(f)
+}
+
+// checkHandshake validates the secrets and derives the node's offer.
+func (c *Config) checkHandshake() error {
+	if len(c.AcceptSecret) > 0 && len(c.Secret) == 0 {
+		return fmt.Errorf("%w: AcceptSecret is set and Secret is empty: set Secret to the key that this node dials with", ErrConfig)
+	}
+	features, err := feature.Without(c.DisableFeatures)
+	if err != nil {
+		return fmt.Errorf("%w: DisableFeatures: %w", ErrConfig, err)
+	}
+	c.offer = feature.Protocol{Version: wire.Version, Features: features}
+	return nil
+}

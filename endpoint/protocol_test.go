@@ -1,0 +1,105 @@
+package endpoint
+
+import (
+	"bytes"
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"google.golang.org/protobuf/proto"
+
+	"railyard/endpoint/session"
+	"railyard/internal/feature"
+	"railyard/rail/railtest"
+	"railyard/wire"
+)
+
+func TestBothEndsAgreeOnSharedFeatures(t *testing.T) {
+	current, first := func(*Config) {}, func(c *Config) { c.DisableFeatures = []string{"negotiation"} }
+	for name, c := range map[string]struct {
+		dialer, acceptor func(*Config)
+		want             feature.Set
+	}{"both new": {current, current, feature.All()}, "old dialer": {first, current, 0}, "old acceptor": {current, first, 0}} {
+		t.Run(name, func(t *testing.T) {
+			g := newGround(t, railtest.KindPipe, 1)
+			a, b := launch(t, g, g.near, c.dialer), launch(t, g, g.far, c.acceptor)
+			there := connectTo(t, a, b.Address())
+			for _, e := range []*Endpoint{there, connectTo(t, b, a.Address())} {
+				version, features := e.Protocol()
+				require.EqualValues(t, 1, version)
+				require.Equal(t, c.want.Names(), features)
+			}
+		})
+	}
+}
+
+// offers returns the first two frames of a handshake.
+func offers(dialer, acceptor feature.Protocol) (*wire.Challenge, *wire.Hello) {
+	c, h := &wire.Challenge{Nonce: bytes.Repeat([]byte{1}, wire.NonceSize)}, &wire.Hello{Nonce: bytes.Repeat([]byte{2}, wire.NonceSize)}
+	acceptor.Challenge(c)
+	dialer.Hello(c, h)
+	return c, h
+}
+
+func TestALaterReleaseStepsDown(t *testing.T) {
+	today := feature.Protocol{Version: wire.Version, Features: feature.All()}
+	later := feature.Protocol{Version: wire.Version + 2, Features: feature.All() | 1<<63}
+	require.Equal(t, today, feature.Agree(offers(later, today)))
+	require.Equal(t, today, feature.Agree(offers(today, later)))
+	require.Equal(t, later.Version, feature.Agree(offers(later, later)).Version)
+
+	c, h := offers(later, feature.Protocol{Version: 1})
+	require.True(t, proto.Equal(&wire.Hello{Version: 1, Nonce: bytes.Repeat([]byte{2}, wire.NonceSize)}, h), "the first release's hello")
+	c.Features, h.Features = uint64(feature.All()), uint64(feature.All())
+	require.Equal(t, feature.Protocol{Version: 1}, feature.Agree(c, h), "bits that no proof covers")
+}
+
+func TestProofsCoverBothOffers(t *testing.T) {
+	offer := feature.Protocol{Version: 2, Features: feature.All() | 1<<63}
+	for name, change := range map[string]func(*wire.Challenge, *wire.Hello){
+		"acceptor's version":  func(c *wire.Challenge, _ *wire.Hello) { c.Version = 1 },
+		"acceptor's features": func(c *wire.Challenge, _ *wire.Hello) { c.Features &^= 1 << 63 },
+		"acceptor's mark":     func(c *wire.Challenge, _ *wire.Hello) { c.Nonce[wire.NonceSize-1]++ },
+		"dialer's version":    func(_ *wire.Challenge, h *wire.Hello) { h.Version = 1 },
+		"dialer's features":   func(_ *wire.Challenge, h *wire.Hello) { h.Features = 0 },
+		"dialer's mark":       func(_ *wire.Challenge, h *wire.Hello) { h.Nonce[wire.NonceSize-1]++ },
+	} {
+		c, h := offers(offer, offer)
+		hello, answer := session.HelloProof(callerSecret, c, h), session.AnswerProof(callerSecret, c, h, &wire.Answer{})
+		change(c, h)
+		require.NotEqual(t, hello, session.HelloProof(callerSecret, c, h), name)
+		require.NotEqual(t, answer, session.AnswerProof(callerSecret, c, h, &wire.Answer{}), name)
+	}
+}
+
+// Nodes at most one step of a rotation apart connect in either direction; after the last step the old secret is refused.
+func TestSecretRotation(t *testing.T) {
+	steps := [][2]string{{"old", ""}, {"old", "new"}, {"new", "old"}, {"new", ""}}
+	at := func(step int) func(*Config) {
+		return func(c *Config) { c.Secret, c.AcceptSecret = []byte(steps[step][0]), []byte(steps[step][1]) }
+	}
+	for dialer := range steps {
+		for acceptor := max(dialer-1, 0); acceptor <= min(dialer+1, len(steps)-1); acceptor++ {
+			newBed(t, railtest.KindPipe, bedSpec{rails: 2, a: at(dialer), b: at(acceptor)}).allUp()
+		}
+	}
+	for _, c := range [][2]func(*Config){{at(1), at(3)}, {func(c *Config) { c.Secret = []byte("third") }, at(1)}, {func(c *Config) { c.Secret = nil }, at(1)}} {
+		g := newGround(t, railtest.KindPipe, 1)
+		logs, observe := observed()
+		a, b := launch(t, g, g.near, c[0]), launch(t, g, g.far, c[1], observe)
+		eventually(t, "the dialer is refused", func() (bool, any) {
+			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+			defer cancel()
+			_, err := a.Connect(ctx, b.Address())
+			require.Error(t, err)
+			return len(closedLines(logs)) > 0, err
+		})
+		require.Empty(t, b.Endpoints())
+	}
+}
+
+func TestBadHandshakeSettings(t *testing.T) {
+	require.ErrorContains(t, (&Config{AcceptSecret: []byte("x")}).checkHandshake(), "Secret is empty")
+	require.ErrorContains(t, (&Config{DisableFeatures: []string{"warp"}}).checkHandshake(), `unknown feature "warp" (known: negotiation`)
+}

@@ -1,0 +1,75 @@
+// Package feature negotiates the wire version and the optional features of a session. It is pure.
+//
+// To add a feature, give it the next free bit and a name, and a row in docs/compatibility.md. Bits and names are never reused.
+package feature
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Set is a set of session features, as bits of the handshake's features field. Bits 0 to 7 describe a single connection and belong to
+// package wire.
+type Set uint64
+
+// The features of this release.
+const (
+	// Negotiation means that the handshake's proofs cover both offers. Every other feature depends on it.
+	Negotiation Set = 1 << 8
+)
+
+var known = []struct {
+	bit  Set
+	name string
+}{
+	{Negotiation, "negotiation"},
+}
+
+// All returns every feature of this release.
+func All() (all Set) {
+	for _, f := range known {
+		all |= f.bit
+	}
+	return all
+}
+
+// Has reports whether s contains all of f.
+func (s Set) Has(f Set) bool { return s&f == f }
+
+// Names returns the names of the known features in s. The result is never nil.
+func (s Set) Names() []string {
+	names := []string{}
+	for _, f := range known {
+		if s.Has(f.bit) {
+			names = append(names, f.name)
+		}
+	}
+	return names
+}
+
+func (s Set) String() string { return strings.Join(s.Names(), ", ") }
+
+// Without returns All less the named features.
+func Without(names []string) (Set, error) {
+	set := All()
+	for _, name := range names {
+		bit := byName(name)
+		if bit == 0 {
+			return 0, fmt.Errorf("unknown feature %q (known: %s)", name, All())
+		}
+		set &^= bit
+	}
+	if !set.Has(Negotiation) {
+		return 0, nil
+	}
+	return set, nil
+}
+
+func byName(name string) Set {
+	for _, f := range known {
+		if f.name == name {
+			return f.bit
+		}
+	}
+	return 0
+}

@@ -1,0 +1,38 @@
+package main
+
+import (
+	"google.golang.org/protobuf/proto"
+
+	"railyard/endpoint/session"
+	"railyard/internal/feature"
+	"railyard/wire"
+)
+
+// offer returns what this incarnation speaks. One in eight runs the first release, so restarts are also upgrades and rollbacks.
+func (n *Node) offer() feature.Protocol {
+	if n.incarnation[0]%8 == 0 {
+		return feature.Protocol{Version: 1}
+	}
+	return feature.Protocol{Version: wire.Version, Features: feature.All()}
+}
+
+// negotiate applies the first handshake's result, which must be exactly what both nodes have.
+func (e *End) negotiate(ch challenge, h hello, peer *Node) {
+	agreed := feature.Agree(ch.Challenge, h.Hello)
+	if want := e.node.offer().Features & peer.offer().Features; agreed.Features != want {
+		e.w.violate("%s agrees on features %q, but the nodes share %q", e, agreed.Features, want)
+	}
+	e.s.SetProtocol(agreed)
+}
+
+// offersCheck verifies that a first hello would not have passed had its offer been changed on the way.
+func (a *acceptance) offersCheck() {
+	if !a.h.GetFirst() || !feature.Negotiated(a.ch.Challenge, a.h.Hello) {
+		return
+	}
+	stripped := proto.CloneOf(a.h.Hello)
+	stripped.Features &^= uint64(feature.All())
+	if session.SameProof(a.h.GetMac(), session.HelloProof(a.key, a.ch.Challenge, stripped)) {
+		a.n.w.violate("node %d would accept a hello whose features were removed", a.n.id)
+	}
+}
