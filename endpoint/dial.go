@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
 	"railyard/endpoint/session"
@@ -337,47 +336,4 @@ func writeHandshake(conn rail.Conn, k wire.Kind, m proto.Message) error {
 	}
 	_, err = conn.Write(b)
 	return err
-}
-
-// identify asks who answers at an address, and closes the connection again.
-func (m *Manager) identify(ctx context.Context, address string) (node string, from rail.Binding, err error) {
-	var errs []error
-	for _, b := range m.bindingsFor(address) {
-		try, done := context.WithTimeout(ctx, 2*time.Second)
-		var node string
-		err := safely(func() (err error) {
-			node, err = m.ask(try, b, address, hostOf(address))
-			return err
-		})
-		done()
-		if err == nil {
-			return node, b, nil
-		}
-		m.doubt(address, err)
-		errs = append(errs, fmt.Errorf("from %s: %w", b.Address, err))
-		if ctx.Err() != nil {
-			break
-		}
-	}
-	return "", rail.Binding{}, join(errs...)
-}
-
-// ask hears who greets at an address. name is the host that the certificate there must have, where TLS is spoken.
-func (m *Manager) ask(ctx context.Context, b rail.Binding, address, name string) (string, error) {
-	conn, err := m.cfg.Kinds[b.Kind].Dial(ctx, b.Address, address)
-	if err != nil {
-		return "", err
-	}
-	defer conn.Close()
-	deadline, _ := ctx.Deadline()
-	if err := conn.SetDeadline(deadline); err != nil {
-		return "", err
-	}
-	greeted, err := m.hear(conn, name, m.cfg.RequireTLS)
-	if err != nil {
-		return "", fmt.Errorf("no node greets at %s: %w", address, err)
-	}
-	c := greeted.challenge
-	m.log.Debug("identified", zap.String("address", address), zap.String("node", c.GetNode()))
-	return c.GetNode(), nil
 }

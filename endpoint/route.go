@@ -13,7 +13,6 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/session"
-	"railyard/rail"
 	"railyard/rma"
 )
 
@@ -326,9 +325,10 @@ func (r *Route) connect(ctx context.Context) (*Endpoint, error) {
 	delay := 20 * time.Millisecond
 	var told error
 	for {
-		node, from, err := m.identify(ctx, r.address)
+		began := m.now()
+		c, err := m.identify(ctx, r.address)
 		if err == nil {
-			return m.ensurePeer(ctx, node, from, r.address)
+			return m.ensurePeer(ctx, c)
 		}
 		if told == nil || !timedOut(err) { // what was answered says more than an attempt that was cut short
 			told = err
@@ -338,7 +338,7 @@ func (r *Route) connect(ctx context.Context) (*Endpoint, error) {
 			return nil, fmt.Errorf("connecting to %s: %w", r.address, rma.ErrShutdown)
 		}
 		select {
-		case <-time.After(delay):
+		case <-time.After(began + delay - m.now()):
 			delay = min(2*delay, time.Second)
 		case <-ctx.Done():
 			return nil, fmt.Errorf("nobody answers at %s: %w", r.address, join(rma.ErrNoRoute, ctx.Err(), told))
@@ -352,27 +352,6 @@ func (r *Route) connect(ctx context.Context) (*Endpoint, error) {
 func timedOut(err error) bool {
 	var timeout net.Error
 	return errors.As(err, &timeout) && timeout.Timeout() || errors.Is(err, context.DeadlineExceeded)
-}
-
-// ensurePeer gives the endpoint to a node; a new one dials address from the binding.
-func (m *Manager) ensurePeer(ctx context.Context, node string, from rail.Binding, address string) (*Endpoint, error) {
-	if node == m.address {
-		return nil, fmt.Errorf("%s leads back to this node: %w", address, rma.ErrNoRoute)
-	}
-	for {
-		if e := m.peer(node); e != nil {
-			return e, nil
-		}
-		e, err := m.create(ctx, node, true, func(*Endpoint) {})
-		if errors.Is(err, errPeerExists) {
-			continue
-		}
-		if err != nil {
-			return nil, err
-		}
-		e.root.Send(e.pid, &open{from: from, address: address})
-		return e, nil
-	}
 }
 
 // Connect gives the endpoint to the node at address, once a rail to it is up, and what was sent to that address before has been handed to
