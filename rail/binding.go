@@ -35,6 +35,8 @@ type Binding struct {
 	// Device and Port name an RMA-capable port ("mlx5_0", 1). Verbs only.
 	Device string
 	Port   int
+	// Fabric holds the traffic class and the other network settings.
+	Fabric Fabric
 }
 
 // BindingOption changes a binding that TCP makes.
@@ -107,6 +109,9 @@ func (b Binding) String() string {
 // Validate checks the fields that the binding's kind uses. kinds names injected kinds beside tcp and verbs; their
 // addresses are theirs to judge. The error wraps ErrBinding and names the field and its value.
 func (b Binding) Validate(kinds ...string) error {
+	if err := b.Fabric.validate(b.Kind); err != nil {
+		return err
+	}
 	switch {
 	case b.Kind == KindTCP:
 		return b.validateTCP()
@@ -226,7 +231,7 @@ func ValidateBindings(bindings []Binding, kinds ...string) error {
 // two such bindings never collide.
 func (b Binding) identity() (name string, fixed bool) {
 	if b.Kind != KindTCP {
-		return b.Kind + " " + b.String(), true
+		return b.Kind + " " + b.String() + " " + b.Fabric.GID, true
 	}
 	if b.Follows() {
 		return b.Kind + " card " + b.Name, true

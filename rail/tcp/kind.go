@@ -45,6 +45,8 @@ type Kind struct {
 	cfg  Config
 	log  *zap.Logger
 	once sync.Once // guards the one log line about congestion control
+
+	classes classes
 }
 
 var _ rail.Kind = (*Kind)(nil)
@@ -73,7 +75,7 @@ func (k *Kind) Dial(ctx context.Context, local, remote string) (rail.Conn, error
 		return nil, err
 	}
 	d := net.Dialer{
-		Control:   k.control,
+		Control:   withClass(k.control, k.classes.get(local)),
 		KeepAlive: -1, // the rail says when, see Conn.KeepAlive
 	}
 	if from != nil {
@@ -117,7 +119,7 @@ func dialError(local, remote string, err error) error {
 
 // Listen takes connections at b.Address ("ip:port"; port 0: the system chooses). The error names the address.
 func (k *Kind) Listen(ctx context.Context, b rail.Binding) (rail.Listener, error) {
-	lc := net.ListenConfig{Control: k.control, KeepAlive: -1}
+	lc := net.ListenConfig{Control: withClass(k.control, b.Fabric.Class()), KeepAlive: -1}
 	lc.SetMultipathTCP(false)
 	l, err := lc.Listen(ctx, "tcp", b.Address)
 	switch {
@@ -129,6 +131,7 @@ func (k *Kind) Listen(ctx context.Context, b rail.Binding) (rail.Listener, error
 	case err != nil:
 		return nil, fmt.Errorf("tcp: cannot listen at %s: %w", b.Address, err)
 	}
+	k.classes.set(l.Addr().String(), b.Fabric.Class())
 	return &listener{kind: k, l: l}, nil
 }
 
@@ -149,7 +152,10 @@ func (l *listener) Accept() (rail.Conn, error) {
 
 func (l *listener) Addr() string { return l.l.Addr().String() }
 
-func (l *listener) Close() error { return l.l.Close() }
+func (l *listener) Close() error {
+	l.kind.classes.set(l.Addr(), 0)
+	return l.l.Close()
+}
 
 // wrap makes a Conn of a fresh socket; where that fails the socket is closed.
 func (k *Kind) wrap(c net.Conn) (rail.Conn, error) {

@@ -129,10 +129,15 @@ func (o *Options) check(k kind) error {
 func Bindings(addresses []string) ([]rail.Binding, error) {
 	var all []rail.Binding
 	for _, a := range addresses {
+		a, fabric, err := rail.CutFabric(a)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrOptions, err)
+		}
 		b, err := binding(a)
 		if err != nil {
 			return nil, err
 		}
+		b.Fabric = fabric
 		all = append(all, b)
 	}
 	if err := rail.ValidateBindings(all); err != nil {
