@@ -24,8 +24,8 @@ type clients struct {
 
 type operation struct {
 	done    chan error
-	buffer  []byte        // of a read
-	reading chan struct{} // Owner: turn, until done has something; closed when the store has left the buffer. nil: it never had it
+	look    func() error  // of a read: it reads the store
+	reading chan struct{} // Owner: turn, until done has something; closed when the store has been read. nil: that never began
 }
 
 // device is the volume as an nbd.Device.
@@ -35,11 +35,11 @@ type device struct{ m *Member }
 func (m *Member) Device() nbd.Device { return device{m} }
 
 // begin gives an operation its number.
-func (c *clients) begin(buffer []byte) (uint64, *operation) {
+func (c *clients) begin(look func() error) (uint64, *operation) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.next++
-	o := &operation{done: make(chan error, 1), buffer: buffer}
+	o := &operation{done: make(chan error, 1), look: look}
 	if c.ended {
 		o.done <- replica.ErrNotPrimary
 		return c.next, o
@@ -73,7 +73,7 @@ func (c *clients) read(m *Member, r replica.ReadImage) {
 	left := make(chan struct{})
 	o.reading = left
 	m.work.Go(func() {
-		err := m.cfg.Store.Read(o.buffer, int64(r.Offset))
+		err := o.look()
 		close(left)
 		var damaged *store.CorruptError
 		if errors.As(err, &damaged) {
@@ -128,9 +128,19 @@ func (d device) Size() int64 { return int64(d.m.cfg.Settings.Size) }
 
 // ReadAt implements nbd.Device.
 func (d device) ReadAt(ctx context.Context, p []byte, offset int64) error {
-	op, o := d.m.clients.begin(p)
-	d.m.tell(replica.Read{Op: op, Offset: uint64(offset), Length: uint64(len(p))})
-	return d.wait(ctx, op, o)
+	return d.m.View(ctx, offset, int64(len(p)), func() error { return d.m.cfg.Store.Read(p, offset) })
+}
+
+// View calls look, which reads a range of the store, under the rules of a client's read. It may call it again after a repair.
+func (m *Member) View(ctx context.Context, offset, length int64, look func() error) error {
+	op, o := m.clients.begin(look)
+	m.tell(replica.Read{Op: op, Offset: uint64(offset), Length: uint64(length)})
+	return device{m}.wait(ctx, op, o)
+}
+
+// Write replicates w, setting its Op and Sums. The member takes over w.Data, unless a write of at most 1 MiB without Durable fails.
+func (m *Member) Write(ctx context.Context, w replica.Write) error {
+	return device{m}.write(ctx, w, w.Data)
 }
 
 // WriteAt implements nbd.Device.

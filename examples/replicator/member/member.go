@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"runtime"
 	"runtime/debug"
 	"sync"
@@ -94,6 +95,7 @@ func Start(cfg Config) (*Member, error) {
 	if cfg.Settings.Extent == 0 {
 		cfg.Settings.Extent = replica.Extent
 	}
+	cfg.Settings.Seed = rand.Uint64() | 1
 	core, err := replica.New(cfg.Settings, state, replica.Position(cfg.Store.Last()), 0)
 	if err != nil {
 		return nil, err

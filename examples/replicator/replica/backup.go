@@ -184,6 +184,7 @@ func (m *Member) begin(item Item) {
 	m.state.Base, m.state.History = item.At, slices.Clone(item.History)
 	m.last, m.appending, m.syncing = item.At, nil, nil
 	m.appended, m.durable = 0, 0
+	m.state.Writer = tokenAfter(item.At.Epoch)
 	m.save()
 	m.appending = append(m.appending, mark{m.tickets, item.At.Sequence})
 	m.syncing = append(m.syncing, mark{m.tickets, item.At.Sequence})

@@ -79,6 +79,10 @@ type Write struct {
 	Zero, Durable  bool
 	Data           []byte
 	Sums           []uint32 // checksums of the data, for stores: every member has the same, whatever has become of the data on their way
+
+	Epoch  uint64 // if not 0, only the primary of this epoch accepts the write
+	Writer uint64 // token of the connection: 1<<63 | epoch<<32 | n, with n >= 1; 0: never fenced
+	Shared bool   // the connection may write beside newer ones
 }
 
 // Read is a client's read.

@@ -54,6 +54,7 @@ func (x *peer) begin() {
 	x.moved = m.now
 	x.put(Item{Kind: BeginItem, At: m.last, Floor: x.p.floor(), Plan: x.plan, History: slices.Clone(m.state.History)}, nil)
 	m.emit(ReportDirt{x.id(), x.plan})
+	x.p.sequence(Write{}) // tells the member the current writer token
 }
 
 // dirt has the extents that have changed here, or there; the union of both is to be copied.

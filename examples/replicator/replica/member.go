@@ -36,6 +36,8 @@ type Settings struct {
 	Stall     time.Duration // without progress, until a stream is opened anew, and its member dropped if others suffice
 	FillRate  uint64        // bytes a second for filling a member; 0: no limit
 	MarkEvery int           // extents filled between two marks from which a filling goes on after a break; 0: 64
+	// Seed is a random number, new at each start. With 0 the member speaks version 1 of the protocol and emits only its effects.
+	Seed uint64
 }
 
 // Why an operation ends without success; compare with errors.Is.
@@ -65,6 +67,7 @@ type State struct {
 	Fill     FillMark // meant where not Whole, as are the next two
 	Filled   bool     // a filling has begun; else the disk is new, and nobody knows what this member once had
 	Floor    Position // all that was ever acknowledged with this member's help is before or at it, if Filled
+	Writer   uint64   // token of the newest connection that has written
 }
 
 // mark is a ticket and what it stands for.
@@ -167,6 +170,9 @@ func (m *Member) Step(now time.Duration, in Input) []Effect {
 	return list
 }
 
+// legacy reports whether this member speaks only version 1 of the protocol.
+func (m *Member) legacy() bool { return m.set.Seed == 0 }
+
 func (m *Member) emit(e Effect) { m.effects = append(m.effects, e) }
 
 func (m *Member) send(to Name, message Message) { m.emit(Send{to, message}) }
@@ -189,7 +195,8 @@ func (m *Member) whole() bool { return m.state.Whole && m.synced >= m.wholeAt }
 // append puts a record at the end of the log, and the epoch that it begins into the state before.
 func (m *Member) append(a Append) {
 	h := a.Record.Header
-	if next, added := m.state.History.with(h.Epoch, h.Sequence); added {
+	next, added := m.state.History.with(h.Epoch, h.Sequence)
+	if m.noteWriter(h) || added {
 		m.state.History = next
 		m.save()
 	}
@@ -322,6 +329,7 @@ type Status struct {
 	Damaged int    // extents that cannot be read here, and are not mended yet
 	Differs uint64 // extents that a verification found to differ, at a primary
 	Peers   []PeerStatus
+	Writer  uint64 // token of the newest connection that has written
 }
 
 // PeerStatus is how a primary sees a member.
@@ -338,7 +346,8 @@ type PeerStatus struct {
 
 // Status tells how things stand.
 func (m *Member) Status() Status {
-	s := Status{Epoch: m.roster.Epoch, Primary: m.roster.Primary, Whole: m.whole(), Last: m.last, Damaged: len(m.damage)}
+	s := Status{Epoch: m.roster.Epoch, Primary: m.roster.Primary, Whole: m.whole(), Last: m.last, Damaged: len(m.damage),
+		Writer: m.state.Writer}
 	if m.out == nil {
 		return s
 	}

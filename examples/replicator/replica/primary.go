@@ -134,6 +134,10 @@ func (p *primary) tick() {
 // Writes
 
 func (p *primary) write(w Write) {
+	if w.Epoch != 0 && w.Epoch != p.epoch {
+		p.m.emit(Answer{w.Op, ErrNotPrimary})
+		return
+	}
 	if w.Offset > p.m.set.Size || w.Length > p.m.set.Size-w.Offset || !w.Zero && int64(w.Length) > p.m.set.Staging/2 {
 		p.m.emit(Answer{w.Op, ErrRange})
 		return
@@ -148,6 +152,10 @@ func (p *primary) drain() {
 	for len(p.queue) > 0 && p.phase == open && !p.leaving() && p.unacked <= p.m.set.Pending && !p.copying(p.queue[0]) {
 		w := p.queue[0]
 		p.queue = slices.Delete(p.queue, 0, 1)
+		if p.m.fenced(w) {
+			p.m.emit(Answer{w.Op, ErrFenced})
+			continue
+		}
 		p.sequence(w)
 		p.writes = append(p.writes, answerable{w.Op, p.m.last.Sequence, w.Durable})
 		began = true
@@ -168,7 +176,7 @@ func (p *primary) copying(w Write) bool {
 // sequence makes a write the next record of the log.
 func (p *primary) sequence(w Write) {
 	m := p.m
-	h := Header{Epoch: p.epoch, Volume: m.set.Volume, Sequence: m.last.Sequence + 1, ID: w.Op,
+	h := Header{Epoch: p.epoch, Volume: m.set.Volume, Sequence: m.last.Sequence + 1, ID: m.recordID(w),
 		Zero: w.Zero, Offset: w.Offset, Length: w.Length}
 	rec := Record{h, w.Data, w.Sums}
 	m.append(Append{Record: rec})
