@@ -170,7 +170,7 @@ func TestVolume(t *testing.T) {
 	assert.True(t, bytes.Equal(images[0][4096:4096+len(large)], large))
 }
 
-// damage spoils a block in the image of the primary. Who reads it gets what was written: another node takes over, and has it mended.
+// damage spoils a block in the image of the primary. Who reads it gets what was written: it is repaired from another node.
 func (x *trio) damage(p int, large []byte) {
 	x.t.Helper()
 	f, err := os.OpenFile(filepath.Join(x.configs[p].Data, "image"), os.O_RDWR, 0)
@@ -178,7 +178,6 @@ func (x *trio) damage(p int, large []byte) {
 	_, err = f.WriteAt([]byte("this was never written"), 2<<20)
 	require.NoError(x.t, errors.Join(err, f.Close()))
 	x.has(p, 4096, large)
-	require.NotEqual(x.t, p, x.primary(3), "nobody has noticed")
 	require.Eventually(x.t, func() bool { return x.nodes[p].Status().Damaged == 0 }, limit, 20*time.Millisecond)
 	x.primary(3)
 }

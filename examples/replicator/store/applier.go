@@ -51,6 +51,9 @@ func (s *Store) rest() {
 }
 
 func (s *Store) applyBatch(batch []*frame) error {
+	if err := s.stampDurable(batch[len(batch)-1].end); err != nil {
+		return err
+	}
 	for _, f := range batch {
 		if f.kind != kindState && f.kind != kindSkip {
 			if err := s.image.apply(f, !s.prompt, s.touch); err != nil {
@@ -69,7 +72,7 @@ func (s *Store) applyBatch(batch []*frame) error {
 		tell(&s.room)
 		s.mu.Unlock()
 		f.free()
-		if s.place.position-s.super.tail >= uint64(s.cfg.Log)/2 {
+		if s.place.position-s.tail >= uint64(s.cfg.Log)/2 {
 			if err := s.checkpoint(); err != nil {
 				return err
 			}
@@ -99,19 +102,20 @@ func (s *Store) checkpoint() error {
 	if err := s.image.file.Sync(); err != nil {
 		return fmt.Errorf("store: the image is not durable: %w", err)
 	}
+	s.stamp.tail = s.place.position
+	s.touch(0)
 	if err := s.writeIndex(); err != nil {
 		return err
 	}
-	next := s.super
-	next.generation++
-	next.tail, next.last, next.state = s.place.position, s.place.last, s.place.state
-	if err := writeSuper(s.log, &next); err != nil {
+	err := s.updateSuper(func(next *super) {
+		next.tail, next.last, next.state, next.entries = s.place.position, s.place.last, s.place.state, s.entries
+	})
+	if err != nil {
 		return err
 	}
-	s.super = next
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.tail = next.tail
+	s.tail = s.place.position
 	tell(&s.room)
 	return nil
 }
@@ -147,13 +151,22 @@ func (s *Store) indexOf(first int64, n int) []byte {
 	b := make([]byte, n*sector)
 	for i := range int64(n * entries) {
 		e := first*entries + i
-		if e >= s.cfg.extents() {
+		if e >= extentsIn(s.Size()) {
 			break
 		}
 		stripe := s.image.stripe(e)
-		stripe.RLock()
-		s.image.extents[e].encode(b[i*indexEntry:])
-		stripe.RUnlock()
+		stripe.Lock()
+		x := &s.image.extents[e]
+		if x.dirt > 0 && !x.stored {
+			x.stored = true
+			s.entries++
+		}
+		x.encode(b[i*indexEntry:])
+		stripe.Unlock()
+	}
+	if first == 0 {
+		s.stamp.encode(b)
+		copy(s.firstEntry[:], b)
 	}
 	return b
 }

@@ -22,11 +22,15 @@ var (
 	// ErrClosed: the store was closed.
 	ErrClosed = errors.New("store: closed")
 	// ErrMismatch: the files are of a store with other settings.
-	ErrMismatch = errors.New("store: the files are not of this volume and these sizes")
+	ErrMismatch = errors.New("store: the settings do not match the stored volume")
 	// ErrCorruptLog: entries that were durable are not there any more. With Config.Salvage the store opens with what came before.
-	ErrCorruptLog = errors.New("store: the log has lost what was durable; open it with Salvage, and fill the volume from another copy")
+	ErrCorruptLog = errors.New("store: the log has lost durable entries")
 	// ErrCorrupt: a block is not what was written; see CorruptError. Fill its extent from another copy.
 	ErrCorrupt = errors.New("store: a block is not as it was written")
+	// ErrVersion means that a newer release wrote the files. They are left untouched.
+	ErrVersion = errors.New("store: written by a newer release")
+	// ErrForeignImage is returned under Config.RefuseImage.
+	ErrForeignImage = errors.New("store: the image holds data, but has no log or index")
 	// ErrOrder: the record does not follow the last one.
 	ErrOrder = errors.New("store: the record does not follow the last one")
 	// ErrRange: what is asked for does not fit into the volume or the log.
@@ -43,14 +47,18 @@ func (e *CorruptError) Error() string {
 // Unwrap makes it ErrCorrupt.
 func (e *CorruptError) Unwrap() error { return ErrCorrupt }
 
-// Config is what a store is made of. Disk, Volume and Size have no default, and stay as they are for the life of a store.
+// Config is what a store is made of. Disk, Volume and Size have no default. After Grow, any earlier Size still opens the store.
 type Config struct {
 	Disk    Disk
 	Volume  uint64
 	Size    int64 // of the image; a multiple of Block
 	Log     int64 // of the ring log; a multiple of Block from 512 KiB to 1 GiB; 0: 64 MiB
 	Pending int64 // of changes that are not in the image yet; 0: a quarter of Log
-	Salvage bool  // open also where the log has lost something
+	Salvage bool  // open even if the log is damaged or missing; see Store.Lost
+
+	Restored    bool // the files come from a backup; see Store.Lost
+	Trust       bool // accept blocks whose checksums were lost; only for the last remaining copy
+	RefuseImage bool // do not adopt an existing image as the contents of a new store
 }
 
 func (c Config) complete() (Config, error) {
@@ -75,6 +83,3 @@ func (c Config) complete() (Config, error) {
 
 // largest is the most payload that a change may have, in bytes.
 func (c *Config) largest() int { return int(c.Log/4) - headerBytes }
-
-// extents is how many the image has; the last may be shorter.
-func (c *Config) extents() int64 { return (c.Size + Extent - 1) / Extent }

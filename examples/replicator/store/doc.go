@@ -9,6 +9,8 @@
 //
 //	frame.go   what an entry of the log looks like; super.go where the log begins, twice
 //	index.go   for each extent of 64 KiB the newest record in it, and the checksum of each block of 4 KiB
+//	edges.go   checksums of partly written blocks
+//	loss.go    detects and remembers lost data; migrate.go converts older formats; grow.go extends the volume
 //	file.go    the few things that are done with files, so that tests can be a disk that loses power
 //
 // Owner: whoever called Open closes; the store's two goroutines end in Close. Changes (Append, Fill, Save) are taken one at a time, in the

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 )
 
-// File is what is needed of a file. Its size is fixed.
+// File is what is needed of a file.
 type File interface {
 	io.ReaderAt
 	io.WriterAt
@@ -38,8 +38,37 @@ type Disk interface {
 	Open(name string, size int64) (f File, made bool, err error)
 }
 
-// Dir is a folder as a Disk.
+// sizer is a Disk that reports the size of a file, or -1 if it is missing.
+type sizer interface {
+	size(name string) (int64, error)
+}
+
+// sparse is a File that reports the first offset from a given one that may hold data.
+type sparse interface{ nextData(offset int64) int64 }
+
+// resizer is a File whose size can be changed, durably and with its space allocated.
+type resizer interface{ resize(size int64) error }
+
+func resize(f File, size int64) error {
+	if r, ok := f.(resizer); ok {
+		return r.resize(size)
+	}
+	return fmt.Errorf("store: resizing a file of this Disk: %w", errors.ErrUnsupported)
+}
+
+// Dir is a directory as a Disk.
 type Dir string
+
+func (d Dir) size(name string) (int64, error) {
+	info, err := os.Stat(filepath.Join(string(d), name))
+	if errors.Is(err, os.ErrNotExist) {
+		return -1, nil
+	}
+	if err != nil {
+		return 0, fmt.Errorf("store: %w", err)
+	}
+	return info.Size(), nil
+}
 
 // Open is Disk's.
 func (d Dir) Open(name string, size int64) (File, bool, error) {
@@ -73,7 +102,7 @@ func (d Dir) create(path string, size int64) (File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("store: %s cannot be made: %w", path, err)
 	}
-	err = file{f}.allocate(size)
+	err = file{f}.allocate(0, size)
 	if err == nil {
 		err = f.Sync()
 	}
@@ -108,6 +137,22 @@ func (d Dir) sync() error {
 type file struct{ *os.File }
 
 var _ Early = file{}
+
+func (f file) resize(size int64) error {
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	if size > info.Size() {
+		err = f.allocate(info.Size(), size-info.Size())
+	} else {
+		err = f.Truncate(size)
+	}
+	if err != nil {
+		return fmt.Errorf("resizing %s: %w", f.Name(), err)
+	}
+	return f.File.Sync()
+}
 
 // fill writes zeroes.
 func (f file) fill(offset, length int64) error {

@@ -20,7 +20,7 @@ const tmpfs = 0x01021994
 // asFile takes over a file of this size. Where it is memory it is mapped, unless this process cannot address it all.
 func asFile(f *os.File, size int64) (File, error) {
 	var s syscall.Statfs_t
-	if size <= math.MaxInt && syscall.Fstatfs(int(f.Fd()), &s) == nil && s.Type == tmpfs {
+	if size > 0 && size <= math.MaxInt && syscall.Fstatfs(int(f.Fd()), &s) == nil && s.Type == tmpfs {
 		return mapped(f, size)
 	}
 	return file{f}, nil
@@ -37,13 +37,25 @@ func mapped(f *os.File, size int64) (File, error) {
 	return &memory{file: f, bytes: b}, nil
 }
 
-// allocate gives a new file its size and its space.
-func (f file) allocate(size int64) error {
-	err := syscall.Fallocate(int(f.Fd()), 0, 0, size)
+// allocate extends a file. It checks the free space first, because a failing fallocate fills the file system before it gives up.
+func (f file) allocate(offset, length int64) error {
+	if length > f.free() {
+		return syscall.ENOSPC
+	}
+	err := syscall.Fallocate(int(f.Fd()), 0, offset, length)
 	if errors.Is(err, syscall.EOPNOTSUPP) {
-		return f.fill(0, size)
+		return f.fill(offset, length)
 	}
 	return err
+}
+
+func (f file) nextData(offset int64) int64 {
+	const seekData = 3
+	next, err := f.Seek(offset, seekData)
+	if errors.Is(err, syscall.ENXIO) {
+		return math.MaxInt64
+	}
+	return max(next, offset) // after any other error, the caller reads the range
 }
 
 func (f file) Zero(offset, length int64) error {
@@ -68,4 +80,13 @@ func (f file) Sync() error {
 			return err
 		}
 	}
+}
+
+// free returns the free bytes of the file system, or the largest number if it does not say.
+func (f file) free() int64 {
+	var s syscall.Statfs_t
+	if syscall.Fstatfs(int(f.Fd()), &s) != nil || s.Blocks == 0 {
+		return math.MaxInt64
+	}
+	return int64(s.Bavail * uint64(s.Bsize))
 }

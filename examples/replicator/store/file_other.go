@@ -8,7 +8,7 @@ import "os"
 
 func asFile(f *os.File, _ int64) (File, error) { return file{f}, nil }
 
-func (f file) allocate(size int64) error { return f.fill(0, size) }
+func (f file) allocate(offset, length int64) error { return f.fill(offset, length) }
 
 func (f file) Zero(offset, length int64) error { return f.fill(offset, length) }
 

@@ -16,6 +16,8 @@ import (
 //	64 offset   72 length  80 bytes of payload, their sum (sumOf)  88 crc32c of 0 to 88
 //	96 payload, up to the next multiple of 512
 //
+// With flagEdges, the two edge checksums (edges.go) take the place of the volume. The id of a fill is a bitmap of its corrupt blocks.
+//
 // Numbers are little endian. Position counts bytes since the log was made, so an entry of an earlier round of the ring is none of this one.
 // Durable is the position up to which the log was durable when the entry was written: an entry that is missing before it was lost by
 // the disk, not by a crash. Incarnation counts how often the store was opened, so that what a crash has left behind the end of the log
@@ -35,9 +37,14 @@ const (
 	kindFill        // an extent, as of the record sequence
 	kindState       // the owner's state
 	kindSkip        // nothing up to the end of the ring
+	kindHole        // a fill without data: the extent is zero
 )
 
-const flagReset = 1 // of a state: the last record is (epoch, sequence) from here on
+const (
+	flagReset   = 1 // of a state: the last record is (epoch, sequence) from here on
+	flagEdges   = 2 // the entry has edge checksums
+	flagBadEdge = 4 // the first edge block is corrupt; the next bit says the same of the last
+)
 
 // entry is what the header of a frame says.
 type entry struct {
@@ -48,9 +55,15 @@ type entry struct {
 	incarnation                 uint64
 	epoch, volume, sequence, id uint64
 	offset, length              int64
-	payload                     uint32 // bytes
-	sum                         uint32 // crc32c of them
+	payload                     uint32    // bytes
+	sum                         uint32    // crc32c of them
+	edges                       [2]uint32 // checksums of the first and last block after the write, if it covers them in part
 }
+
+func (e *entry) zeroes() bool { return e.kind == kindZero || e.kind == kindHole }
+
+// of reports whether the entry can belong to a volume.
+func (e *entry) of(volume uint64) bool { return e.flags&flagEdges != 0 || e.volume == volume }
 
 var (
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -75,6 +88,10 @@ func (e *entry) encode(b []byte, durable uint64) {
 	} {
 		le.PutUint64(b[8+8*i:], v)
 	}
+	if e.flags&flagEdges != 0 {
+		le.PutUint32(b[40:], e.edges[0])
+		le.PutUint32(b[44:], e.edges[1])
+	}
 	le.PutUint32(b[80:], e.payload)
 	le.PutUint32(b[84:], e.sum)
 	le.PutUint32(b[88:], crc32.Checksum(b[:88], castagnoli))
@@ -92,11 +109,14 @@ func decodeHeader(b []byte) (entry, error) {
 	}
 	e.offset, e.length = int64(le.Uint64(b[64:])), int64(le.Uint64(b[72:]))
 	e.payload, e.sum = le.Uint32(b[80:]), le.Uint32(b[84:])
+	if e.flags&flagEdges != 0 {
+		e.volume, e.edges = 0, [2]uint32{le.Uint32(b[40:]), le.Uint32(b[44:])}
+	}
 	bad := e.offset < 0 || e.length < 0 || e.offset+e.length < 0
 	switch e.kind {
 	case kindRecord, kindFill:
 		bad = bad || int64(e.payload) != e.length
-	case kindZero, kindSkip:
+	case kindZero, kindSkip, kindHole:
 		bad = bad || e.payload != 0
 	case kindState:
 	default:

@@ -3,8 +3,8 @@ package store
 import (
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"sync"
+	"sync/atomic"
 )
 
 const stripes = 64
@@ -14,7 +14,7 @@ const stripes = 64
 // Invariant: of an extent, the file overlaid by its pieces in their order is what a read gives; both change under the stripe's lock only.
 type image struct {
 	file    File
-	size    int64
+	size    atomic.Int64
 	extents []extent // Owner: each the stripe's lock
 	stripes [stripes]stripe
 }
@@ -33,7 +33,7 @@ type piece struct {
 
 // data is nil where the piece is zero.
 func (p piece) data() []byte {
-	if p.frame.kind == kindZero {
+	if p.frame.zeroes() {
 		return nil
 	}
 	return p.frame.data[p.from-p.frame.offset : p.to-p.frame.offset]
@@ -78,7 +78,7 @@ func (m *image) insert(f *frame) {
 			s.pieces = make(map[int64][]piece)
 		}
 		s.pieces[e] = append(s.pieces[e], piece{f, from, to})
-		m.extents[e].dirt = max(m.extents[e].dirt, f.sequence)
+		m.extents[e].changed(f.sequence)
 		return nil
 	})
 }
@@ -94,7 +94,7 @@ func (m *image) apply(f *frame, inserted bool, touched func(e int64)) error {
 		}
 		touched(e)
 		if !inserted {
-			m.extents[e].dirt = max(m.extents[e].dirt, f.sequence)
+			m.extents[e].changed(f.sequence)
 			return nil
 		}
 		if rest := s.pieces[e][1:]; len(rest) > 0 {
@@ -106,35 +106,10 @@ func (m *image) apply(f *frame, inserted bool, touched func(e int64)) error {
 	})
 }
 
-// write writes a piece and the checksums of its blocks. Of a block that it covers in part the rest is read; where that is not what it
-// should be, the new checksum is a wrong one, so that the damage stays known.
+// write writes a piece, and records the checksums of its blocks.
 func (m *image) write(e int64, p piece) error {
-	data := p.data()
-	for at := p.from &^ (Block - 1); at < p.to; at += Block {
-		sum := &m.extents[e].sums[at%Extent/Block]
-		if at >= p.from && at+Block <= p.to {
-			*sum = zeroSum
-			if data != nil {
-				*sum = p.frame.blocks[at/Block-p.frame.offset/Block]
-			}
-			continue
-		}
-		var b [Block]byte
-		if _, err := m.file.ReadAt(b[:], at); err != nil {
-			return fmt.Errorf("store: the block at %d of the image cannot be read: %w", at, err)
-		}
-		sound := crc32.Checksum(b[:], castagnoli) == *sum
-		from, to := max(at, p.from), min(at+Block, p.to)
-		if data == nil {
-			clear(b[from-at : to-at])
-		} else {
-			copy(b[from-at:to-at], data[from-p.from:])
-		}
-		if *sum = crc32.Checksum(b[:], castagnoli); !sound {
-			*sum = ^*sum
-		}
-	}
-	if err := put(m.file, data, p.from, p.to); err != nil {
+	m.extents[e].record(p)
+	if err := put(m.file, p.data(), p.from, p.to); err != nil {
 		return fmt.Errorf("store: the image cannot be written at %d: %w", p.from, err)
 	}
 	return nil
@@ -155,62 +130,63 @@ func (m *image) read(p []byte, offset int64) error {
 		s.RLock()
 		defer s.RUnlock()
 		part := p[from-offset : to-offset]
-		if err := m.readFile(e, part, from); err != nil {
+		low, high := from&^(Block-1), (to+Block-1)&^(Block-1)
+		if low == from && high == to {
+			return m.readBlocks(e, part, from)
+		}
+		b := make([]byte, high-low)
+		if err := m.readBlocks(e, b, low); err != nil {
 			return err
 		}
-		for _, x := range s.pieces[e] {
-			a, b := max(x.from, from), min(x.to, to)
-			if a >= b {
-				continue
-			}
-			if data := x.data(); data != nil {
-				copy(part[a-from:b-from], data[a-x.from:])
-			} else {
-				clear(part[a-from : b-from])
-			}
-		}
+		copy(part, b[from-low:])
 		return nil
 	})
 }
 
-// readFile reads whole blocks, and checks them.
-func (m *image) readFile(e int64, p []byte, from int64) error {
-	low := from &^ (Block - 1)
-	high := (from + int64(len(p)) + Block - 1) &^ (Block - 1)
-	b := p
-	if high-low != int64(len(p)) {
-		b = make([]byte, high-low)
+// readBlocks reads whole blocks of one extent, pending pieces included, and verifies them. The stripe's lock is held.
+func (m *image) readBlocks(e int64, b []byte, from int64) error {
+	if _, err := m.file.ReadAt(b, from); err != nil {
+		return fmt.Errorf("store: the image cannot be read at %d: %w", from, err)
 	}
-	if _, err := m.file.ReadAt(b, low); err != nil {
-		return fmt.Errorf("store: the image cannot be read at %d: %w", low, err)
+	for _, p := range m.stripe(e).pieces[e] {
+		p.frame.overlay(b, from)
 	}
-	for at := low; at < high; at += Block {
-		if crc32.Checksum(b[at-low:][:Block], castagnoli) != m.extents[e].sums[at%Extent/Block] {
+	x := m.current(e)
+	for at := from; len(b) > 0; at, b = at+Block, b[Block:] {
+		if !x.block(at).matches(b[:Block]) {
 			return &CorruptError{Offset: at}
 		}
 	}
-	if high-low != int64(len(p)) {
-		copy(p, b[from-low:])
-	}
 	return nil
 }
 
-// bounds gives where an extent begins and ends.
-func (m *image) bounds(e int64) (from, to int64) { return e * Extent, min((e+1)*Extent, m.size) }
-
-// adopt takes over what the file has in these blocks of an extent.
-func (m *image) adopt(e int64, blocks uint16) error {
-	from, to := m.bounds(e)
-	var b [Block]byte
-	for at := from; at < to; at += Block {
-		i := at % Extent / Block
-		if blocks&(1<<i) == 0 {
-			continue
-		}
-		if _, err := m.file.ReadAt(b[:], at); err != nil {
-			return fmt.Errorf("store: the block at %d cannot be taken over: %w", at, err)
-		}
-		m.extents[e].sums[i] = crc32.Checksum(b[:], castagnoli)
+// current describes an extent with its pending pieces applied. The stripe's lock is held.
+func (m *image) current(e int64) extent {
+	x := m.extents[e]
+	for _, p := range m.stripe(e).pieces[e] {
+		x.record(p)
 	}
-	return nil
+	return x
 }
+
+func (x *extent) record(p piece) {
+	for at := p.from &^ (Block - 1); at < p.to; at += Block {
+		x.setBlock(at, p.frame.block(at))
+	}
+}
+
+// find returns the extents that satisfy a condition, in order.
+func (m *image) find(wanted func(*extent) bool) (list []int64) {
+	for e := range extentsIn(m.size.Load()) {
+		s := m.stripe(e)
+		s.RLock()
+		if wanted(&m.extents[e]) {
+			list = append(list, e)
+		}
+		s.RUnlock()
+	}
+	return list
+}
+
+// bounds returns the offsets at which an extent begins and ends.
+func (m *image) bounds(e int64) (from, to int64) { return e * Extent, min((e+1)*Extent, m.size.Load()) }

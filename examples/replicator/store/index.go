@@ -5,26 +5,73 @@ import (
 	"hash/crc32"
 )
 
-// This file: what is known of each extent, in memory and in the index file. An entry of the file is
+// The index file has one entry per extent, and no entry crosses a sector boundary:
 //
-//	0 magic  4 crc32c of the rest  8 newest record  16 checksums of the blocks, 4 bytes each
+//	 0 magic  4 crc32c of the rest  8 newest record  16 block checksums, 4 bytes each
+//	80 zero blocks  82 damaged blocks  84 unchecked blocks (bitmaps; always 0 in version 1)
+//	88 the stamp (first entry only)
 //
-// and lies within one sector. All zero: the extent was never written.
+// An all-zero entry describes an extent that was never written.
 
 const (
 	magicIndex = 0x52594c49
 	indexEntry = 128 // bytes
 	perExtent  = Extent / Block
+	allBlocks  = 1<<perExtent - 1
 )
 
 var zeroBlock [Block]byte
 var zeroSum = crc32.Checksum(zeroBlock[:], castagnoli)
 
-// extent is what is known of one. Owner: the lock of its stripe.
+// extent describes the contents of one extent of the image file. Owner: the lock of its stripe.
 type extent struct {
-	dirt uint64            // the newest record in it, durable or not
-	sums [perExtent]uint32 // of what the image has
+	dirt      uint64 // the newest record in it, durable or not; 0 only if it was never written
+	sums      [perExtent]uint32
+	zero      uint16 // blocks known to be zero, which a checksum alone cannot prove
+	damaged   uint16 // blocks that were partly overwritten while corrupt
+	unchecked uint16 // blocks whose checksum was lost
+	stored    bool   // counted in Store.entries
 }
+
+// blockState is what a block must contain.
+type blockState struct {
+	sum       uint32
+	zero, bad bool
+}
+
+func (b blockState) matches(data []byte) bool {
+	return !b.bad && crc32.Checksum(data, castagnoli) == b.sum
+}
+
+func blankExtent() extent {
+	x := extent{zero: allBlocks}
+	for i := range x.sums {
+		x.sums[i] = zeroSum
+	}
+	return x
+}
+
+// blockBit returns the bit of the block at an image offset in its extent's bitmaps.
+func blockBit(at int64) uint16 { return 1 << (at % Extent / Block) }
+
+func (x *extent) block(at int64) blockState {
+	bit := blockBit(at)
+	return blockState{sum: x.sums[at%Extent/Block], zero: x.zero&bit != 0, bad: (x.damaged|x.unchecked)&bit != 0}
+}
+
+func (x *extent) setBlock(at int64, b blockState) {
+	bit := blockBit(at)
+	x.sums[at%Extent/Block] = b.sum
+	x.zero, x.damaged, x.unchecked = x.zero&^bit, x.damaged&^bit, x.unchecked&^bit
+	if b.bad {
+		x.damaged |= bit
+	} else if b.zero {
+		x.zero |= bit
+	}
+}
+
+// changed records that the extent was written as of a record.
+func (x *extent) changed(sequence uint64) { x.dirt = max(x.dirt, sequence, 1) }
 
 func (x *extent) encode(b []byte) {
 	clear(b[:indexEntry])
@@ -33,40 +80,88 @@ func (x *extent) encode(b []byte) {
 	for i, s := range x.sums {
 		le.PutUint32(b[16+4*i:], s)
 	}
-	le.PutUint32(b[4:], crc32.Checksum(b[8:indexEntry], castagnoli))
+	le.PutUint16(b[80:], x.zero)
+	le.PutUint16(b[82:], x.damaged)
+	le.PutUint16(b[84:], x.unchecked)
+	le.PutUint32(b[4:], entrySum(b))
 }
 
-// decodeExtent fails where the entry is damaged.
+func entrySum(b []byte) uint32 { return crc32.Checksum(b[8:indexEntry], castagnoli) }
+
+// decodeExtent parses an entry. A damaged entry yields an extent without checksums.
 func decodeExtent(b []byte) (x extent, ok bool) {
 	if [indexEntry]byte(b) == [indexEntry]byte{} {
-		for i := range x.sums {
-			x.sums[i] = zeroSum
-		}
-		return x, true
+		return blankExtent(), true
 	}
-	if le.Uint32(b) != magicIndex || le.Uint32(b[4:]) != crc32.Checksum(b[8:indexEntry], castagnoli) {
-		return x, false
+	if le.Uint32(b) != magicIndex || le.Uint32(b[4:]) != entrySum(b) {
+		return extent{unchecked: allBlocks, stored: true}, false
 	}
-	x.dirt = le.Uint64(b[8:])
+	x = extent{dirt: le.Uint64(b[8:]), zero: le.Uint16(b[80:]), damaged: le.Uint16(b[82:]), unchecked: le.Uint16(b[84:])}
 	for i := range x.sums {
 		x.sums[i] = le.Uint32(b[16+4*i:])
 	}
+	x.stored = x.dirt > 0
 	return x, true
 }
 
-// readIndex gives what the file knows, and which extents it knows no more.
-func readIndex(index File, extents int64) (all []extent, lost []int64, err error) {
-	b := make([]byte, extents*indexEntry)
-	if _, err := index.ReadAt(b, 0); err != nil {
-		return nil, nil, fmt.Errorf("store: the index cannot be read: %w", err)
+// stamp ties the index to its log, so that each file reveals when the other was replaced, rolled back or cut short.
+type stamp struct {
+	version uint64
+	id      uint64 // super.id
+	tail    uint64 // log position of the checkpoint that wrote the index
+	durable uint64 // the log was durable at least up to here
+}
+
+// encode adds the stamp to an encoded entry.
+func (t stamp) encode(b []byte) {
+	for i, v := range [...]uint64{t.version, t.id, t.tail, t.durable} {
+		le.PutUint64(b[88+8*i:], v)
 	}
-	all = make([]extent, extents)
-	for i := range all {
-		x, ok := decodeExtent(b[i*indexEntry:][:indexEntry])
-		if !ok {
-			lost = append(lost, int64(i))
+	le.PutUint32(b[4:], entrySum(b))
+}
+
+func decodeStamp(b []byte) stamp {
+	return stamp{le.Uint64(b[88:]), le.Uint64(b[96:]), le.Uint64(b[104:]), le.Uint64(b[112:])}
+}
+
+func extentsIn(size int64) int64 { return (size + Extent - 1) / Extent }
+
+func indexSize(size int64) int64 { return (extentsIn(size)*indexEntry + sector - 1) &^ (sector - 1) }
+
+// readIndex loads the index, and returns the extents whose entries are damaged.
+func (s *Store) readIndex() (damaged []int64, err error) {
+	all := make([]extent, extentsIn(s.Size()))
+	buffer := make([]byte, longestIndex)
+	var b []byte
+	for e := range all {
+		if len(b) == 0 {
+			b = buffer[:min(len(buffer), (len(all)-e)*indexEntry)]
+			if _, err := s.index.ReadAt(b, int64(e)*indexEntry); err != nil {
+				return nil, fmt.Errorf("store: reading the index: %w", err)
+			}
 		}
-		all[i] = x
+		x, ok := decodeExtent(b[:indexEntry])
+		if !ok {
+			damaged = append(damaged, int64(e))
+		} else if e == 0 {
+			s.stamp = decodeStamp(b)
+		}
+		if x.stored {
+			s.entries++
+		}
+		all[e], b = x, b[indexEntry:]
 	}
-	return all, lost, nil
+	s.image.extents = all
+	return damaged, checkVersion("index", s.stamp.version)
+}
+
+// stampDurable records in the index how much of the log is durable. Without it, rot in the log's last entry would look like a write torn
+// by a crash. It is not synced: an older value is still a valid lower bound.
+func (s *Store) stampDurable(position uint64) error {
+	s.stamp.durable = position
+	s.stamp.encode(s.firstEntry[:])
+	if _, err := s.index.WriteAt(s.firstEntry[:], 0); err != nil {
+		return fmt.Errorf("store: stamping the index: %w", err)
+	}
+	return nil
 }

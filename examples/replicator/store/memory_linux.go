@@ -80,3 +80,21 @@ func (m *memory) Close() error {
 	m.bytes = nil
 	return errors.Join(err, m.file.Close())
 }
+
+func (m *memory) nextData(offset int64) int64 { return file{m.file}.nextData(offset) }
+
+func (m *memory) resize(size int64) error {
+	if err := (file{m.file}).resize(size); err != nil {
+		return err
+	}
+	b, err := syscall.Mmap(int(m.file.Fd()), 0, int(size), syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED)
+	if err != nil {
+		return fmt.Errorf("store: remapping %s: %w", m.file.Name(), err)
+	}
+	m.mu.Lock()
+	b, m.bytes = m.bytes, b
+	m.mu.Unlock()
+	return syscall.Munmap(b)
+}
+
+func (m *memory) free() int64 { return file{m.file}.free() }

@@ -132,6 +132,7 @@ func (w *world) bytes(n int) []byte {
 // compare finds out after how many changes the store is, which must be no fewer than were promised, each after all before it.
 func (w *world) compare(s *Store) {
 	w.t.Helper()
+	require.Empty(w.t, s.Lost(), "seed %d: a power failure is not a loss", w.seed)
 	got := make([]byte, crashSize)
 	require.NoError(w.t, s.Read(got, 0), "seed %d", w.seed)
 	now := change{} // what is true before the first

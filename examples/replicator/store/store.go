@@ -49,10 +49,17 @@ type Store struct {
 	hurry       chan struct{} // for the applier, where there is no time for that; room for one notice
 	work        sync.WaitGroup
 	run         []byte // Owner: who writes the log; small entries go from there, together
-	super       super  // Owner: Open, then the applier: what is on the disk
 	incarnation uint64
-	touched     map[int64]bool  // Owner: Open, then the applier: sectors of the index that are not on the disk
-	place       appliedPosition // Owner: Open, then the applier
+	touched     map[int64]bool   // Owner: Open, then the applier: sectors of the index that are not on the disk
+	place       appliedPosition  // Owner: Open, then the applier
+	stamp       stamp            // Owner: Open, then the applier
+	firstEntry  [indexEntry]byte // Owner: Open, then the applier: the index entry that carries the stamp, as last written
+	entries     uint64           // Owner: Open, then the applier: written extents in the index file
+	unverified  int64            // set by Open
+
+	growMu  sync.Mutex // held by Grow
+	superMu sync.Mutex
+	super   super // Owner: Open, then superMu: the newest on disk
 
 	mu      sync.Mutex
 	failed  error
@@ -124,17 +131,9 @@ func (s *Store) AppendMemory(ctx context.Context, r Record) (Mark, error) {
 }
 
 // Fill sets an extent (its last block may be the image's last) as of a record that need not be this store's. It takes part in the order of
-// changes, but is no record.
+// changes, but is no record. Nil or all-zero data make the extent a hole.
 func (s *Store) Fill(ctx context.Context, extent int64, at uint64, data []byte) (Mark, error) {
-	if extent < 0 || extent >= s.cfg.extents() {
-		return 0, fmt.Errorf("store: there is no extent %d to fill: %w", extent, ErrRange)
-	}
-	from, to := s.image.bounds(extent)
-	if int64(len(data)) != to-from {
-		return 0, fmt.Errorf("store: extent %d is filled with %d bytes: %w", extent, len(data), ErrRange)
-	}
-	e := entry{kind: kindFill, volume: s.cfg.Volume, sequence: at, offset: from, length: to - from}
-	return s.change(ctx, e, data, nil)
+	return s.FillExtent(ctx, extent, at, data, 0)
 }
 
 // Save keeps a state. It takes part in the order of changes.
@@ -202,21 +201,12 @@ func (s *Store) Read(p []byte, offset int64) error {
 
 // Dirty gives the extents in which something has changed behind the record with the number, in their order; some perhaps for no reason.
 func (s *Store) Dirty(since uint64) []int64 {
-	var list []int64
-	for e := range s.cfg.extents() {
-		stripe := s.image.stripe(e)
-		stripe.RLock()
-		if s.image.extents[e].dirt > since {
-			list = append(list, e)
-		}
-		stripe.RUnlock()
-	}
-	return list
+	return s.image.find(func(x *extent) bool { return x.dirt > since })
 }
 
 // Sum gives the crc32c (Castagnoli) of an extent as of the newest changes.
 func (s *Store) Sum(extent int64) (uint32, error) {
-	if extent < 0 || extent >= s.cfg.extents() {
+	if extent < 0 || extent >= extentsIn(s.Size()) {
 		return 0, fmt.Errorf("store: there is no extent %d: %w", extent, ErrRange)
 	}
 	from, to := s.image.bounds(extent)
@@ -230,9 +220,9 @@ func (s *Store) Sum(extent int64) (uint32, error) {
 // Scrub reads the whole image, and reports each block that is damaged, once. It ends with ctx.
 func (s *Store) Scrub(ctx context.Context, report func(CorruptError)) error {
 	b := make([]byte, Block)
-	for at := int64(0); at < s.cfg.Size; at += Block {
+	for at := int64(0); at < s.Size(); at += Block {
 		if err := ctx.Err(); err != nil {
-			return fmt.Errorf("store: the scrub came to %d of %d bytes: %w", at, s.cfg.Size, err)
+			return fmt.Errorf("store: the scrub came to %d of %d bytes: %w", at, s.Size(), err)
 		}
 		err := s.image.read(b, at)
 		var damaged *CorruptError
@@ -277,6 +267,8 @@ func (s *Store) Load(sequence uint64) (r Record, found bool, err error) {
 
 // Close makes everything durable, in the image too, and gives up the files. The error is what had failed.
 func (s *Store) Close() error {
+	s.growMu.Lock()
+	defer s.growMu.Unlock()
 	s.turn <- struct{}{}
 	s.mu.Lock()
 	closed := s.closing
@@ -294,7 +286,7 @@ func (s *Store) Close() error {
 }
 
 func (s *Store) within(offset, length int64) bool {
-	return offset >= 0 && length >= 0 && offset <= s.cfg.Size && length <= s.cfg.Size-offset
+	return offset >= 0 && length >= 0 && offset <= s.Size() && length <= s.Size()-offset
 }
 
 // recent knows where the records of the log lie that have not been overwritten.

@@ -395,7 +395,7 @@ func TestSuperIsLost(t *testing.T) {
 	require.ErrorIs(t, err, ErrCorruptLog)
 }
 
-// TestIndexIsLost: the image is taken as it is then, and counts as changed.
+// TestIndexIsLost: an extent whose entry is damaged cannot be read, and counts as changed.
 func TestIndexIsLost(t *testing.T) {
 	d := newDisk()
 	s := open(t, small(d))
@@ -404,7 +404,8 @@ func TestIndexIsLost(t *testing.T) {
 	require.NoError(t, s.Close())
 	d.files["index"].now[indexEntry+20] ^= 1
 	s = open(t, small(d))
-	assert.Equal(t, content(Block, 1), read(t, s, Extent, Block))
+	require.ErrorIs(t, s.Read(make([]byte, Block), Extent), ErrCorrupt)
+	assert.Equal(t, []int64{1}, s.Unreadable())
 	assert.Equal(t, []int64{0, 1}, s.Dirty(1))
 	require.NoError(t, s.Close())
 }

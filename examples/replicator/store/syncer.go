@@ -81,6 +81,16 @@ func (s *Store) change(ctx context.Context, e entry, payload []byte, sums []uint
 	gap := entry{kind: kindSkip, volume: e.volume, position: e.position, incarnation: e.incarnation}
 	e.position += uint64(skip)
 	f := newFrame(e, payload, sums)
+	if f.unaligned() {
+		if ctx.Err() != nil && !s.prompt {
+			return 0, fmt.Errorf("store: a partial block has to be read first: %w", context.Cause(ctx))
+		}
+		if err := s.image.sealEdges(f); err != nil {
+			err = fmt.Errorf("%w: %w", ErrFailed, err)
+			s.fail(err)
+			return 0, err
+		}
+	}
 	if !s.prompt {
 		if ctx.Err() != nil && !s.image.free(f) {
 			return 0, fmt.Errorf("store: the image is being written where the change goes: %w", context.Cause(ctx))
