@@ -114,21 +114,16 @@ var ErrNoCard = errors.New("this kind of rail has no card to register memory wit
 // mapWanted registers a region for the peer's card, in a goroutine: that takes the card a while.
 func (e *Endpoint) mapWanted(f *session.Effect) {
 	gen, region := f.Gen, f.Region
-	card, ok := gen.User.(*carrier).conn.(rail.OneSided)
+	c := gen.User.(*carrier)
+	card, ok := c.conn.(rail.OneSided)
 	if !ok {
 		e.mapped(gen, session.Registration{Region: region, Err: ErrNoCard})
 		return
 	}
 	e.m.track(func() {
-		for e.mapped(gen, register(card, region)) { // the key was another region's, and may still be written by
+		for e.mapped(gen, c.link.exposer.register(card, region)) { // the key was another region's, and may still be written by
 		}
 	})
-}
-
-// register asks a card for one registration of a region.
-func register(card rail.OneSided, region *rma.Region) session.Registration {
-	x, err := card.Expose(region)
-	return session.Registration{Region: region, Mapping: x.Mapping, Address: x.Address, Key: x.Key, Err: err}
 }
 
 // mapped answers a question for a remote key. True: the registration is taken back, its key is spent, and another is wanted.

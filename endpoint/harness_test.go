@@ -440,10 +440,10 @@ func newGround(t testing.TB, kind string, rails int) *ground {
 		lay(t, g, rails)
 		return g
 	}
-	if kind == railtest.KindPipe || kind == kindCards {
+	if nic, named := nics[kind]; named || kind == railtest.KindPipe || kind == kindCards {
 		var options []railtest.Option
-		if kind == kindCards {
-			options = append(options, railtest.OneSided())
+		if kind != railtest.KindPipe {
+			options = append(options, railtest.WithNIC(nic))
 		}
 		kind = railtest.KindPipe
 		network := railtest.NewNetwork(options...)

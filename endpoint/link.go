@@ -20,6 +20,8 @@ type link struct {
 	e *Endpoint
 	g *session.Generation
 
+	exposer exposer
+
 	// Owner of the rest: Endpoint.mu.
 	// awake: a writer has the token, or has been told to take it. torn: the stream may stand inside a frame.
 	awake, torn bool

@@ -14,8 +14,7 @@ import (
 	"railyard/rma"
 )
 
-// A put's bytes are written by cards, whatever key their region has: one that was another region's a moment ago, and that the
-// peer was told on a connection that lives, is spent.
+// NICs write a put's bytes even if its region has a recycled key.
 func TestCardsWritePuts(t *testing.T) {
 	bd := newBed(t, kindCards, bedSpec{rails: 2, both: func(c *Config) { c.Health = patientHealth }})
 	const size, rounds = 1 << 20, 4
@@ -28,7 +27,7 @@ func TestCardsWritePuts(t *testing.T) {
 	}
 	landed, spent := bd.network.Landed()
 	require.EqualValues(t, rounds*size, landed, "all of them, and each byte once")
-	require.Positive(t, spent, "keys came again")
+	require.Zero(t, spent)
 	bd.nobodyDown()
 }
 

@@ -11,6 +11,7 @@ type OneSided interface {
 	// take the card a while. Errors: rma.ErrRevoked, those of registering, and that the connection is over.
 	Expose(r *rma.Region) (Exposed, error)
 	// Spend registers memory of the connection's own until it ends, so that a key that was just released is not given again.
+	// It is called only for transports that do not set Exposed.FreshAddress.
 	Spend() error
 }
 
@@ -19,6 +20,9 @@ type Exposed struct {
 	Mapping *rma.Mapping
 	Address uint64
 	Key     uint32
+	// FreshAddress promises that no other registration ever had, or will have, a part of this address range (see ibv_reg_mr_iova).
+	// Drivers recycle keys, so without it a connection exposes each byte of memory only once; later regions there use the stream.
+	FreshAddress bool
 }
 
 // Placer is a Link that has places posted. Its calls come from one goroutine, also inside the bracket that posts the places.

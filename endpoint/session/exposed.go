@@ -14,13 +14,13 @@ import (
 // token, for one generation; it stays so until the region is revoked, which deregisters before it returns, or until the
 // generation is quiet.
 //
-// Invariant: no key is told of which another region of a generation that is not drained was told the same: a write by the old
-// one that is still under way would land in the new one (rule 23).
+// Invariant: a key and address that the peer holds for one region never reach another (rule 23). Fresh addresses ensure that by
+// themselves. For a transport without them, no key is told twice while a generation that told it is not drained.
 
 // Bounds of what one generation exposes.
 const (
 	maxMapped = 4 << 10  // regions that are registered for it at one time
-	maxTold   = 16 << 10 // keys told in its life; then the next generation begins
+	maxTold   = 16 << 10 // keys told without a fresh address in its life; then the next generation begins
 	maxTries  = 8        // registrations for one question
 )
 
@@ -45,12 +45,8 @@ type Registration struct {
 	Address uint64
 	Key     uint32
 	Err     error
-}
-
-// live tells whether the region is registered still, and may be written to.
-func (e *exposed) live() bool {
-	r := e.mapping.Region()
-	return r != nil && !r.Revoked()
+	// FreshAddress: see rail.Exposed.
+	FreshAddress bool
 }
 
 // mapIn is the peer's question for the key of one of our regions.
@@ -96,22 +92,21 @@ func (g *Generation) mapIn(f wire.Map) error {
 
 // room tells whether one more region may be exposed: CodeLimit, not now; CodeInternal, not in this generation's life.
 func (c *card) room() wire.Code {
-	if len(c.exposed) < c.sweepAt {
-		return wire.CodeOK
-	}
-	live := 0
-	for _, e := range c.exposed {
-		if e.pending || e.live() {
-			live++
-		}
-	}
-	switch {
-	case live >= maxMapped:
-		return wire.CodeLimit
-	case len(c.exposed) >= maxTold:
+	if len(c.keys) >= maxTold {
 		return wire.CodeInternal
 	}
-	c.sweepAt = min(len(c.exposed)+maxMapped-live, maxTold)
+	if len(c.exposed) < maxMapped {
+		return wire.CodeOK
+	}
+	for id, e := range c.exposed {
+		if !e.pending && e.mapping.Region() == nil {
+			delete(c.exposed, id)
+			c.swept = max(c.swept, id)
+		}
+	}
+	if len(c.exposed) >= maxMapped {
+		return wire.CodeLimit
+	}
 	return wire.CodeOK
 }
 
@@ -132,7 +127,7 @@ func (g *Generation) Mapped(now time.Duration, r Registration) (again bool) {
 		reply = wire.Mapped{Ask: e.ask, Code: wire.CodeRevoked}
 	case r.Err != nil:
 		reply = wire.Mapped{Ask: e.ask, Code: wire.CodeInternal}
-	case s.told(r.Key):
+	case !r.FreshAddress && s.told(r.Key):
 		if e.tries++; e.tries < maxTries {
 			return true
 		}
@@ -144,7 +139,9 @@ func (g *Generation) Mapped(now time.Duration, r Registration) (again bool) {
 		delete(c.exposed, id)
 	} else {
 		*e = exposed{mapping: r.Mapping, reply: reply}
-		c.keys[r.Key] = id
+		if !r.FreshAddress {
+			c.keys[r.Key] = id
+		}
 	}
 	g.say(control{mapped: &reply})
 	return false
@@ -196,7 +193,7 @@ func (g *Generation) placedIn(h wire.Header, head []byte) error {
 		return protocolError("a place on a stream")
 	}
 	e := g.card.exposed[f.Region]
-	if e == nil || e.pending {
+	if e == nil && f.Region > g.card.swept || e != nil && e.pending {
 		return protocolError("a place in region %d, of which no key was told", f.Region)
 	}
 	l := landing{kind: h.Kind, size: int(f.Size), id: f.Op, notify: f.Notify, total: f.Total}
@@ -205,7 +202,9 @@ func (g *Generation) placedIn(h wire.Header, head []byte) error {
 			return err
 		}
 	}
-	if r := e.mapping.Region(); r == nil || r.Revoked() {
+	if e == nil {
+		l.code = wire.CodeRevoked
+	} else if r := e.mapping.Region(); r == nil || r.Revoked() {
 		l.code = wire.CodeRevoked
 	} else if _, ok := r.Slice(f.Base, f.Total); !ok {
 		l.code = wire.CodeBounds

@@ -35,9 +35,9 @@ type card struct {
 
 	// Target.
 	exposed map[uint64]*exposed // by the region's number: all that this generation has told a key of
-	keys    map[uint32]uint64   // the region of each key that was told
+	keys    map[uint32]uint64   // the region of each key that was told without a fresh address
 	pending int                 // questions that wait for the owner's Mapped
-	sweepAt int                 // how many are exposed when those that are not revoked are counted again
+	swept   uint64              // the highest revoked region that was dropped from exposed
 }
 
 // Bounds of a one-sided generation.
@@ -73,7 +73,7 @@ var ErrPlace = errors.New("session: the card could not complete a place")
 var ErrAbandoned = errors.New("session: an operation was given up while the card still read its source")
 
 func newCard() *card {
-	return &card{maps: make(map[mapKey]*remote), exposed: make(map[uint64]*exposed), keys: make(map[uint32]uint64), sweepAt: maxMapped}
+	return &card{maps: make(map[mapKey]*remote), exposed: make(map[uint64]*exposed), keys: make(map[uint32]uint64)}
 }
 
 // OneSided tells whether the generation's chunks are written by the card.

@@ -2,45 +2,36 @@ package railtest
 
 import (
 	"fmt"
+	"runtime"
 	"sync"
-	"sync/atomic"
+	"syscall"
+	"time"
 
 	"railyard/rail"
 	"railyard/rma"
 )
 
-// OneSided gives every connection a card at each end: places land in the peer's memory when they are posted, and complete a
-// little later. Faults of the cable hold up frames only. A key that was released is the next to be given.
-func OneSided() Option { return func(n *Network) { n.keys = &keys{} } }
-
-// Landed gives the bytes that cards have written, and how many keys were spent.
-func (n *Network) Landed() (bytes, spent uint64) { return n.keys.landed.Load(), n.keys.spent.Load() }
-
-// keys gives the numbers of registrations, the last released first.
-type keys struct {
-	landed, spent atomic.Uint64
-
-	mu    sync.Mutex
-	free  []uint32
-	count uint32
+// registration is memory that the peer's NIC may write, from address on.
+type registration struct {
+	address uint64
+	buf     []byte
 }
 
-func (k *keys) take() uint32 {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if n := len(k.free); n > 0 {
-		key := k.free[n-1]
-		k.free = k.free[:n-1]
-		return key
+// spentSize is the size of the registration that Spend makes.
+const spentSize = 4 << 10
+
+// deregistering takes as long as a driver does. It spins on the real clock: a sleep is too coarse, and would stop a synctest bubble
+// in which somebody waits for a mutex.
+func deregistering() {
+	const duration = 20 * time.Microsecond
+	now := func() time.Duration {
+		var t syscall.Timeval
+		_ = syscall.Gettimeofday(&t) // fails only for a bad pointer
+		return time.Duration(t.Nano())
 	}
-	k.count++
-	return k.count
-}
-
-func (k *keys) give(key uint32) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.free = append(k.free, key)
+	for start := now(); (now() - start).Abs() < duration; {
+		runtime.Gosched()
+	}
 }
 
 // card is the one-sided half of one end.
@@ -51,16 +42,13 @@ type card struct {
 	mu sync.Mutex
 	// Owner of the rest: mu.
 	over   bool
-	memory map[uint32][]byte // what the peer may write to
+	memory map[uint32]registration // what the peer may write to
 	spent  []uint32
 	// posted places are not told as complete yet; failed: the one behind them.
 	posted int
 	failed error
 	told   chan struct{} // capacity 1
 }
-
-// base is the address of a registration's first byte: no real one, so that an offset alone reaches nothing.
-func base(key uint32) uint64 { return uint64(key) << 32 }
 
 // write applies a place at the peer, and notes how it ended. The places behind one that failed are lost.
 func (c *card) write(p *rma.Place) {
@@ -81,8 +69,8 @@ func (c *card) apply(p *rma.Place) error {
 	if c.over {
 		return fmt.Errorf("pipe: the peer's card is gone: %w", errGone)
 	}
-	memory := c.memory[p.Key]
-	at := p.Address - base(p.Key)
+	memory := c.memory[p.Key].buf
+	at := p.Address - c.memory[p.Key].address
 	if size := uint64(len(memory)); at > size || uint64(len(p.Source)) > size-at {
 		return fmt.Errorf("pipe: key %d: %w", p.Key, rma.ErrAccess)
 	}
@@ -96,7 +84,7 @@ func (c *card) end() {
 	defer c.mu.Unlock()
 	c.over = true
 	for _, key := range c.spent {
-		c.keys.give(key)
+		c.keys.give(key, spentSize)
 	}
 	c.spent = nil
 }
@@ -121,7 +109,7 @@ func (n *Network) withCards(near, far *Conn) (a, b rail.Conn) {
 }
 
 func newCard(k *keys) *card {
-	return &card{keys: k, memory: make(map[uint32][]byte), told: make(chan struct{}, 1)}
+	return &card{keys: k, memory: make(map[uint32]registration), told: make(chan struct{}, 1)}
 }
 
 // Close implements rail.Conn: the card is done too.
@@ -139,14 +127,19 @@ func (c cardConn) Expose(r *rma.Region) (e rail.Exposed, err error) {
 		if k.over {
 			return nil, errGone
 		}
-		key := k.keys.take()
-		k.memory[key] = buf
-		e.Key, e.Address = key, base(key)
+		address, err := k.keys.address(buf)
+		if err != nil {
+			return nil, err
+		}
+		key := k.keys.take(len(buf))
+		k.memory[key] = registration{address, buf}
+		e.Key, e.Address, e.FreshAddress = key, address, !k.keys.nic.VirtualAddresses
 		return func() {
+			deregistering()
 			k.mu.Lock()
 			delete(k.memory, key)
 			k.mu.Unlock()
-			k.keys.give(key)
+			k.keys.give(key, len(buf))
 		}, nil
 	})
 	return e, err
@@ -160,7 +153,7 @@ func (c cardConn) Spend() error {
 		return errGone
 	}
 	c.card.keys.spent.Add(1)
-	c.card.spent = append(c.card.spent, c.card.keys.take())
+	c.card.spent = append(c.card.spent, c.card.keys.take(spentSize))
 	return nil
 }
 

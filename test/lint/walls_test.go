@@ -44,7 +44,7 @@ var library = map[string]wall{
 	"rail":             {own: []string{"wire", "rma", "supervision"}, modules: []string{protoactor, rdmamap, netlink, xsys, zap}},
 	"rail/tcp":         {own: []string{"rail", "rma", "wire"}, modules: []string{xsys}},
 	"rail/verbs":       {own: []string{"rail", "rma", "wire"}, modules: []string{xsys, purego}},
-	"rail/railtest":    {own: []string{"rail", "rma", "wire"}, modules: testModules},
+	"rail/railtest":    {own: []string{"internal/rkeys", "rail", "rma", "wire"}, modules: testModules},
 	"endpoint": {own: []string{"endpoint/session", "rail", "rma", "wire", "supervision"},
 		modules: []string{protoactor, zap}},
 	"snapshot": {own: []string{"rail", "wire"}},
@@ -58,7 +58,7 @@ var library = map[string]wall{
 }
 
 // foundations are internal packages that every part of the library may import.
-var foundations = []string{"internal/feature", "internal/protoactor"}
+var foundations = []string{"internal/iova", "internal/mem", "internal/feature", "internal/protoactor"}
 
 // testModules is what tests, and the suite that tests transports, use besides.
 var testModules = []string{"github.com/stretchr/testify", "go.uber.org/goleak", "pgregory.net/rapid"}

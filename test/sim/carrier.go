@@ -17,9 +17,8 @@ type carrier struct {
 	e      *End
 	gen    *session.Generation
 	sock   *sock
-	dead   bool     // killed or lost: its loops begin nothing new
-	gone   bool     // its queue pair is destroyed, and the session knows
-	spent  []uint32 // keys that must not be given again while it lives
+	dead   bool // killed or lost: its loops begin nothing new
+	gone   bool // its queue pair is destroyed, and the session knows
 	mailAt time.Duration
 
 	out     rma.Gather
@@ -72,7 +71,7 @@ func (c *carrier) fill() {
 		return
 	}
 	c.e.pump()
-	c.e.plannedPlaces(c.gen, c.out.Places)
+	c.e.plannedPlaces(c.out.Places)
 	if c.out.Size() == 0 {
 		c.e.w.violate("%s plans to write nothing on rail %d", c.e, c.r.id)
 	}

@@ -26,20 +26,20 @@ func (e *End) settledCards(g *session.Generation) {
 type denials map[uint64]bool
 
 // denied notes what a failed place tells.
-func (e *End) denied(g *session.Generation, w *write, cause error) {
+func (e *End) denied(w *write, cause error) {
 	if !errors.Is(cause, rma.ErrAccess) {
 		return
 	}
-	if region, alive := e.peer.cards.find(g, w.key); !alive {
+	if region, alive := e.peer.cards.find(w.key, w.address); !alive {
 		e.denials[region] = true
 	}
 }
 
 // plannedPlaces: after a refusal nothing is planned for the region until its owner has confirmed the key, which it does not
 // for a region that is gone (rule 24).
-func (e *End) plannedPlaces(g *session.Generation, list []rma.Place) {
+func (e *End) plannedPlaces(list []rma.Place) {
 	for i := range list {
-		if region, alive := e.peer.cards.find(g, list[i].Key); !alive && e.denials[region] {
+		if region, alive := e.peer.cards.find(list[i].Key, list[i].Address); !alive && e.denials[region] {
 			e.w.violate("%s plans a place in region %d again, which its card has refused", e, region)
 		}
 	}
@@ -47,13 +47,7 @@ func (e *End) plannedPlaces(g *session.Generation, list []rma.Place) {
 
 // leftCheck: with nothing under way a card has no registration but those of the generations that live.
 func (e *End) leftCheck(exposed int) {
-	spent := 0
-	for _, r := range e.rails {
-		if r.carrier != nil {
-			spent += len(r.carrier.spent)
-		}
-	}
-	if n := len(e.cards.regs); n > exposed+spent {
-		e.w.violate("%s has %d registrations with its cards; only %d are of generations that live", e, n, exposed+spent)
+	if n := len(e.cards.regs); n > exposed {
+		e.w.violate("%s has %d registrations with its cards; only %d are of generations that live", e, n, exposed)
 	}
 }

@@ -3,11 +3,13 @@ package main
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"railyard/endpoint/session"
+	"railyard/internal/iova"
+	"railyard/internal/rkeys"
 	"railyard/rma"
-	"railyard/wire"
 )
 
 // A path of cards that write into registered memory. Each end of a connection has a queue pair: sends arrive in the peer's
@@ -260,7 +262,7 @@ func (c *carrier) settleQueue() {
 		if q.open[0].failed == nil {
 			cause = fmt.Errorf("flushed: %w", errRetries)
 		}
-		c.e.denied(c.gen, q.open[0], cause)
+		c.e.denied(q.open[0], cause)
 		err = c.gen.PlaceFailed(c.e.now(), k, cause)
 	} else {
 		err = c.gen.Placed(c.e.now(), k)
@@ -279,10 +281,6 @@ func (c *carrier) drain() {
 		c.e.node.soon("drained", func() {
 			c.gone = true
 			c.gen.Drained(c.e.now())
-			for _, key := range c.spent {
-				c.e.cards.deregister(key)
-			}
-			c.spent = nil
 			c.e.pump()
 		})
 	})
@@ -290,24 +288,17 @@ func (c *carrier) drain() {
 
 // register makes one of our regions known to the cards of a generation.
 func (e *End) register(g *session.Generation, region *rma.Region) {
-	for again := true; again; {
-		reg := session.Registration{Region: region}
-		reg.Mapping, reg.Err = region.Map(func(buf []byte) (func(), error) {
-			if e.w.chance(0.02) {
-				return nil, errCardFull
-			}
-			reg.Address, reg.Key = e.cards.register(buf, region.Key().Region())
-			e.w.Count.Maps++
-			return func() { e.cards.deregister(reg.Key) }, nil
-		})
-		if again = g.Mapped(e.now(), reg); again {
-			reg.Mapping.Release()
-			c := carrierOf(g)
-			_, key := e.cards.register(make([]byte, 1), 0)
-			c.spent = append(c.spent, key)
-		} else if reg.Mapping != nil && !g.Fenced() {
-			e.cards.told[toldKey{g.Lane().ID, g.ID, reg.Key}] = region.Key().Region()
+	reg := session.Registration{Region: region, FreshAddress: true}
+	reg.Mapping, reg.Err = region.Map(func(buf []byte) (func(), error) {
+		if e.w.chance(0.02) {
+			return nil, errCardFull
 		}
+		reg.Address, reg.Key = e.cards.register(buf, region.Key().Region())
+		e.w.Count.Maps++
+		return func() { e.cards.deregister(reg.Key) }, nil
+	})
+	if g.Mapped(e.now(), reg) {
+		e.w.violate("%s refuses a registration at a fresh address", e)
 	}
 	e.pump()
 }
@@ -316,60 +307,60 @@ var errCardFull = errors.New("sim: the card has no room for a registration")
 
 // cards is what the cards of one end have registered for its peer: one protection domain.
 type cards struct {
-	w     *World
-	regs  map[uint32]registration
-	told  map[toldKey]uint64 // the region of each key that the peer may have heard of
-	free  []uint32           // keys that were taken back: the newest is the likeliest to be given again
-	next  uint32
-	bases map[*byte]uint64
+	w         *World
+	regs      map[uint32]registration
+	past      map[uint32][]registration // every registration that each key has had
+	keys      rkeys.Allocator
+	addresses iova.Space
+	virtual   map[*byte]uint64
 }
 
 type registration struct {
 	base   uint64
 	mem    []byte
-	region uint64 // 0: the card's own memory
-}
-
-// toldKey is a key as the peer knows it: the cards give one to several regions, but not within a generation.
-type toldKey struct {
-	rail       wire.RailID
-	generation wire.Generation
-	key        uint32
+	region uint64
 }
 
 func newCards(w *World) *cards {
-	return &cards{w: w, regs: make(map[uint32]registration), told: make(map[toldKey]uint64), bases: make(map[*byte]uint64)}
+	return &cards{w: w, regs: make(map[uint32]registration), past: make(map[uint32][]registration), virtual: make(map[*byte]uint64)}
 }
 
-// register gives memory a key. The same memory has the same address each time, as in a process.
+// register returns an address, chosen as the verbs transport does, and a key, recycled as drivers do.
 func (c *cards) register(mem []byte, region uint64) (address uint64, key uint32) {
-	base, known := c.bases[&mem[0]]
-	if !known {
-		base = uint64(len(c.bases)+1) << 32
-		c.bases[&mem[0]] = base // and never forgotten: no address is given twice
+	if len(c.past) == 0 {
+		c.keys.Policy = rkeys.Policy(c.w.number(0, int(rkeys.Random)))
+		c.keys.Pick = func(n int) int { return c.w.number(0, n-1) }
 	}
-	if n := len(c.free); n > 0 && c.w.chance(0.5) {
-		key, c.free = c.free[n-1], c.free[:n-1]
-	} else {
-		c.next++
-		key = c.next
+	if c.virtual[&mem[0]] == 0 {
+		c.virtual[&mem[0]] = uint64(len(c.virtual)+1) << 32
 	}
-	c.regs[key] = registration{base: base, mem: mem, region: region}
-	return base, key
+	address, err := c.addresses.Take(c.virtual[&mem[0]], uint64(len(mem)))
+	if err != nil {
+		c.w.violate("no address for a region: %v", err)
+	}
+	key = c.keys.Take(len(mem))
+	c.regs[key] = registration{base: address, mem: mem, region: region}
+	c.past[key] = append(c.past[key], c.regs[key])
+	return address, key
 }
 
 func (c *cards) deregister(key uint32) {
-	if _, there := c.regs[key]; !there {
+	r, there := c.regs[key]
+	if !there {
 		c.w.violate("a registration was taken back twice")
 	}
 	delete(c.regs, key)
-	c.free = append(c.free, key)
+	c.keys.Put(key, len(r.mem))
 }
 
-// find gives the region that the peer means by a key, and whether the key still stands for it.
-func (c *cards) find(g *session.Generation, key uint32) (region uint64, alive bool) {
-	region = c.told[toldKey{g.Lane().ID, g.ID, key}]
-	return region, c.regs[key].region == region
+// find returns the region that the peer means by a key and an address, and whether they still reach it.
+func (c *cards) find(key uint32, address uint64) (region uint64, alive bool) {
+	for _, r := range slices.Backward(c.past[key]) {
+		if address-r.base < uint64(len(r.mem)) {
+			return r.region, c.regs[key].base == r.base
+		}
+	}
+	return 0, false
 }
 
 // write is the card's. False: nothing of the packet is applied.

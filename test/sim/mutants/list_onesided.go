@@ -24,10 +24,12 @@ var oneSidedMutants = []mutant{
 		}
 	}
 «old»`}}},
-	{name: "card-key-told-twice", rule: "23", profile: "verbs-revokes", bug: "a key is told that a revoked region had on a generation which lives",
-		edits: []edit{{exposedFile, `	case s.told(r.Key):
-`, `	case s.told(r.Key) && !«on»:
-`}}},
+	{name: "card-address-reused", rule: "23", profile: "verbs-revokes", bug: "memory is registered under its own address, so a recycled key reaches it again",
+		edits: []edit{{"internal/iova/iova.go", `			return start, nil
+`, `			if «on» {
+				return virtual, nil
+			}
+«old»`}}},
 	{name: "card-kept-over-a-generation", rule: "23", profile: "verbs-retires", bug: "registrations outlive the generation that they were made for",
 		edits: []edit{{exposedFile, `		if m := c.exposed[id].mapping; m != nil && m.Region() != nil {
 `, `		if m := c.exposed[id].mapping; m != nil && m.Region() != nil && !«on» {
