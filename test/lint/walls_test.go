@@ -44,6 +44,7 @@ var library = map[string]wall{
 	"rail":             {own: []string{"wire", "rma", "supervision"}, modules: []string{protoactor, rdmamap, netlink, xsys, zap}},
 	"rail/tcp":         {own: []string{"rail", "rma", "wire"}, modules: []string{xsys}},
 	"rail/verbs":       {own: []string{"rail", "rma", "wire"}, modules: []string{xsys, purego}},
+	"rail/faultproxy":  {modules: []string{xsys}},
 	"rail/railtest":    {own: []string{"internal/rkeys", "rail", "rma", "wire"}, modules: testModules},
 	"endpoint": {own: []string{"endpoint/session", "rail", "rma", "wire", "supervision"},
 		modules: []string{protoactor, zap}},
@@ -70,12 +71,14 @@ var programs = map[string]wall{
 	"internal": {own: []string{"rma"}, modules: []string{protoactor, protobuf, xsys}},
 	// The handshake's negotiation.
 	"internal/feature": {own: []string{"wire"}},
+	// The release command, in the module of development tools.
+	"tools": {modules: []string{"golang.org/x/mod"}},
 	// What Railyard is compared with. It is a module of its own, so nobody else gets these modules.
 	"bench": {own: []string{"actors", "endpoint", "rail", "rma", "internal/certs", "internal/child", "internal/hist", "internal/ports"},
 		modules: []string{protoactor, protobuf, xsys, "github.com/anthdm/hollywood", "google.golang.org/grpc", "github.com/nats-io"}},
 	// An example shows what an application does: it has no business in the protocol. Its story finds ports for all who play in it.
-	"examples": {own: []string{"actors", "endpoint", "rail", "rma", "supervision", "internal/ports"}, modules: []string{protoactor, protobuf, zap}},
-	"examples/replicator": {own: []string{"actors", "admin", "endpoint", "rail", "rma", "supervision", "internal/ports"},
+	"examples": {own: []string{"rail/faultproxy", "actors", "endpoint", "rail", "rma", "supervision", "internal/ports"}, modules: []string{protoactor, protobuf, zap}},
+	"examples/replicator": {own: []string{"rail/faultproxy", "actors", "admin", "endpoint", "rail", "rma", "supervision", "internal/ports"},
 		modules: []string{protoactor, protobuf, zap, cobra, pflag, yaml, prometheus}},
 	"examples/replicator/council": {own: []string{"actors"}, modules: []string{raft, raftBolt}},
 }
@@ -218,7 +221,7 @@ var dialing = []string{"Dial", "DialTimeout", "DialTCP", "DialUDP", "DialUnix", 
 func sockets(files []*source) []finding {
 	var found []finding
 	for _, s := range production(files) {
-		if _, ok := library[s.dir()]; !ok || s.in("rail/tcp", "rail/verbs", "admin") {
+		if _, ok := library[s.dir()]; !ok || s.in("rail/tcp", "rail/verbs", "rail/faultproxy", "admin") {
 			continue
 		}
 		for _, use := range uses(s, "net", dialing...) {

@@ -1,3 +1,4 @@
+// Package cable cuts the link between two RDMA ports by running a program of the user's.
 package cable
 
 import (
@@ -10,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"railyard/rail/faultproxy"
 )
 
 // programWait bounds one run of the program that does what is asked to a cable.
@@ -42,16 +45,16 @@ func (p *Ports) Carried() (toTarget, toSource uint64) {
 
 // CutBusy cuts the cable once bytes are in flight, or ctx has ended. The blow's time is that of the program's start: nothing is known
 // of when within its run the cut takes effect.
-func (p *Ports) CutBusy(ctx context.Context, f Fault) Blow {
+func (p *Ports) CutBusy(ctx context.Context, f faultproxy.Fault) faultproxy.CutResult {
 	for p.Traffic().InFlight < plenty && ctx.Err() == nil {
 		_ = sleep(ctx, time.Millisecond)
 	}
-	blow := Blow{At: time.Now(), InFlight: p.Traffic().InFlight}
+	blow := faultproxy.CutResult{At: time.Now(), InFlight: p.Traffic().InFlight}
 	p.cut(f)
 	return blow
 }
 
-func (p *Ports) cut(f Fault) { p.do("cut", strings.Fields(f.String())...) }
+func (p *Ports) cut(f faultproxy.Fault) { p.do("cut", strings.Fields(f.String())...) }
 
 // Heal makes the cable whole.
 func (p *Ports) Heal() { p.do("heal") }
@@ -63,7 +66,7 @@ func (p *Ports) Slow(rate float64) { p.do("slow", strconv.FormatUint(uint64(rate
 func (p *Ports) Delay(d time.Duration) { p.do("delay", strconv.FormatInt(d.Milliseconds(), 10)) }
 
 // Flap cuts and heals count times, period after period, half of it cut. It ends early with ctx, healed.
-func (p *Ports) Flap(ctx context.Context, f Fault, count int, period time.Duration) error {
+func (p *Ports) Flap(ctx context.Context, f faultproxy.Fault, count int, period time.Duration) error {
 	for range count {
 		p.cut(f)
 		err := sleep(ctx, period/2)
@@ -103,5 +106,17 @@ func (p *Ports) do(command string, args ...string) {
 	if len(p.errs) < maxErrors {
 		p.errs = append(p.errs, fmt.Errorf("%s %s failed (%s): %w", p.Program, strings.Join(args, " "),
 			strings.TrimSpace(string(said)), err))
+	}
+}
+
+// plenty is how many bytes in flight CutBusy waits for.
+const plenty = 64 << 10
+
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(d):
+		return nil
 	}
 }

@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"railyard/rail/faultproxy"
 )
 
 // program writes what it is called with to a file, and fails where it is to delay.
@@ -23,11 +25,11 @@ func program(t *testing.T) (path, log string) {
 func TestAProgramCutsThePortsOfARail(t *testing.T) {
 	path, log := program(t)
 	p := &Ports{Program: path, Rail: 2, Address: "10.0.0.2:7400", Traffic: func() Traffic { return Traffic{ToTarget: 7, ToSource: 8, InFlight: plenty} }}
-	blow := p.CutBusy(t.Context(), BlackHole)
+	blow := p.CutBusy(t.Context(), faultproxy.BlackHole)
 	assert.EqualValues(t, plenty, blow.InFlight)
 	p.Heal()
 	p.Slow(1e6)
-	require.NoError(t, p.Flap(t.Context(), OneWayToSource, 2, time.Millisecond))
+	require.NoError(t, p.Flap(t.Context(), faultproxy.OneWayToSource, 2, time.Millisecond))
 	require.NoError(t, p.Close())
 	toTarget, toSource := p.Carried()
 	assert.EqualValues(t, 7, toTarget)
@@ -49,6 +51,6 @@ func TestAProgramThatFailsIsTold(t *testing.T) {
 	missing := &Ports{Program: path + ".not", Traffic: func() Traffic { return Traffic{} }}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	assert.Zero(t, missing.CutBusy(ctx, Reset).InFlight, "an idle rail is cut when the wait is over")
+	assert.Zero(t, missing.CutBusy(ctx, faultproxy.Reset).InFlight, "an idle rail is cut when the wait is over")
 	require.Error(t, missing.Close())
 }

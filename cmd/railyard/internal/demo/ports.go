@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"railyard/cmd/railyard/internal/cable"
+	"railyard/rail/faultproxy"
 	"railyard/rail/verbs"
 )
 
@@ -19,8 +20,8 @@ type wire interface {
 	// Addr is where node a dials.
 	Addr() string
 	Carried() (toTarget, toSource uint64)
-	CutBusy(ctx context.Context, f cable.Fault) cable.Blow
-	Flap(ctx context.Context, f cable.Fault, count int, period time.Duration) error
+	CutBusy(ctx context.Context, f faultproxy.Fault) faultproxy.CutResult
+	Flap(ctx context.Context, f faultproxy.Fault, count int, period time.Duration) error
 	Heal()
 	Slow(rate float64)
 	Delay(d time.Duration)

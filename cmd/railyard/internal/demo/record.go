@@ -4,9 +4,9 @@ import (
 	"sync"
 	"time"
 
-	"railyard/cmd/railyard/internal/cable"
 	"railyard/cmd/railyard/internal/units"
 	"railyard/internal/load"
+	"railyard/rail/faultproxy"
 )
 
 const (
@@ -80,7 +80,7 @@ func (b *book) begin(c *cut) (superseded *cut) {
 }
 
 // struck notes what the cut hit.
-func (b *book) struck(c *cut, at time.Duration, blow cable.Blow) {
+func (b *book) struck(c *cut, at time.Duration, blow faultproxy.CutResult) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	c.at = at

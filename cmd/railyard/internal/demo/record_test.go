@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/cmd/railyard/internal/cable"
 	"railyard/internal/load"
+	"railyard/rail/faultproxy"
 )
 
 const ms = time.Millisecond
@@ -21,7 +21,7 @@ func TestCutIsCompleteWhenTheRailCarriesAgain(t *testing.T) {
 	c := &cut{at: 90 * ms}
 	c.record.Rail = 1
 	require.Nil(t, b.begin(c))
-	b.struck(c, 100*ms, cable.Blow{InFlight: 77})
+	b.struck(c, 100*ms, faultproxy.CutResult{InFlight: 77})
 	require.Empty(t, b.look(200*ms, rails(true, 0)), "still cut")
 	b.healed(1, 1000*ms)
 	b.healed(1, 1100*ms) // the first heal counts

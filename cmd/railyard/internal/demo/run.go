@@ -13,13 +13,13 @@ import (
 	"syscall"
 	"time"
 
-	"railyard/cmd/railyard/internal/cable"
 	"railyard/cmd/railyard/internal/sabotage"
 	"railyard/cmd/railyard/internal/script"
 	"railyard/internal/clock"
 	"railyard/internal/load"
 	"railyard/internal/ports"
 	"railyard/rail"
+	"railyard/rail/faultproxy"
 )
 
 // Options of a run.
@@ -202,11 +202,11 @@ func (r *run) lay(near, far *setup, targets []netip.AddrPort) error {
 }
 
 func (r *run) layCable(near, far *setup, target string) error {
-	config := cable.Config{Address: "127.0.0.1:0", Target: target}
+	config := faultproxy.Config{Address: "127.0.0.1:0", Target: target}
 	if r.options.Sabotage != sabotage.None {
 		config.Edit = r.saboteur.Editor
 	}
-	c, err := cable.Listen(config)
+	c, err := faultproxy.Listen(config)
 	if err != nil {
 		return err
 	}

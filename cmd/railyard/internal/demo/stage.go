@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"railyard/cmd/railyard/internal/cable"
 	"railyard/cmd/railyard/internal/script"
 	"railyard/internal/clock"
+	"railyard/rail/faultproxy"
 )
 
 // busyWait is how long a cut waits for the cable to have bytes in flight.
@@ -123,19 +123,19 @@ func (s *stage) strike(ctx context.Context, rails []int, fault script.Fault, nam
 	blows.Wait()
 }
 
-func faultOf(f script.Fault) cable.Fault {
+func faultOf(f script.Fault) faultproxy.Fault {
 	switch f {
 	case script.Reset:
-		return cable.Reset
+		return faultproxy.Reset
 	case script.BlackHole:
-		return cable.BlackHole
+		return faultproxy.BlackHole
 	case script.OneWayToTarget:
-		return cable.OneWayToTarget
+		return faultproxy.OneWayToTarget
 	case script.OneWayToSource:
-		return cable.OneWayToSource
+		return faultproxy.OneWayToSource
 	case script.Refuse, script.NoFault:
 	}
-	return cable.Refuse
+	return faultproxy.Refuse
 }
 
 func (s *stage) heal(rails []int) {

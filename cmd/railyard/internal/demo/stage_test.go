@@ -14,9 +14,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/cmd/railyard/internal/cable"
 	"railyard/cmd/railyard/internal/script"
 	"railyard/internal/clock"
+	"railyard/rail/faultproxy"
 )
 
 // scene is a stage with cables, each carrying a stream that begins again after every break, and a monitor that
@@ -35,7 +35,7 @@ func newScene(t *testing.T, rails int) *scene {
 	ctx, cancel := context.WithCancel(t.Context())
 	var work sync.WaitGroup
 	var listeners []net.Listener
-	var cables []*cable.Cable
+	var cables []*faultproxy.Proxy
 	st := &stage{
 		book: newBook(rails), cut: make([]bool, rails), superseded: s.note,
 		detected: func(*cut) bool { s.asked++; return s.asked > 1 },
@@ -44,7 +44,7 @@ func newScene(t *testing.T, rails int) *scene {
 	for range rails {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
 		require.NoError(t, err)
-		c, err := cable.Listen(cable.Config{Address: "127.0.0.1:0", Target: listener.Addr().String()})
+		c, err := faultproxy.Listen(faultproxy.Config{Address: "127.0.0.1:0", Target: listener.Addr().String()})
 		require.NoError(t, err)
 		st.cables, cables = append(st.cables, c), append(cables, c)
 		work.Go(func() { sinkAll(listener, &work) })

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"railyard/cmd/railyard/internal/cable"
 	"railyard/internal/load"
+	"railyard/rail/faultproxy"
 )
 
 // Kind is the promise that is broken.
@@ -103,7 +103,7 @@ func (s *Saboteur) Deeds() int {
 }
 
 // Editor makes the editor of a new connection.
-func (s *Saboteur) Editor() cable.Editor {
+func (s *Saboteur) Editor() faultproxy.Editor {
 	return &editor{saboteur: s, kind: s.config.Kind, names: map[uint16]string{}}
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/cmd/railyard/internal/cable"
+	"railyard/rail/faultproxy"
 	"railyard/wire"
 )
 
@@ -132,7 +132,7 @@ func newRig(kind Kind, limit int) *rig {
 }
 
 // pass sends the stream through an editor in pieces of random length.
-func pass(e cable.Editor, in []byte, seed uint64) []byte {
+func pass(e faultproxy.Editor, in []byte, seed uint64) []byte {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	var out []byte
 	for len(in) > 0 {

@@ -1,4 +1,4 @@
-package cable
+package faultproxy
 
 import (
 	"net"
@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// queued gives the bytes in a socket's receive queue and those in its send queue that the peer's
+// queued returns the bytes in a socket's receive queue and those in its send queue that the peer's
 // kernel has not acknowledged.
 func queued(conn *net.TCPConn) int64 {
 	raw, err := conn.SyscallConn()
@@ -26,7 +26,7 @@ func queued(conn *net.TCPConn) int64 {
 	return int64(sum)
 }
 
-// gone tells whether the other end has closed or reset the connection and nothing is left to read.
+// gone reports whether the other end has closed or reset the connection and nothing is left to read.
 func gone(conn *net.TCPConn) bool {
 	raw, err := conn.SyscallConn()
 	if err != nil {
@@ -41,7 +41,7 @@ func gone(conn *net.TCPConn) bool {
 	return ended || err != nil
 }
 
-// smallBuffers keeps the kernel from making a cable seconds long. A wish that is refused does no harm.
+// smallBuffers keeps the kernel from making a proxy seconds long. A wish that is refused does no harm.
 func smallBuffers(_, _ string, raw syscall.RawConn) error {
 	return raw.Control(func(fd uintptr) {
 		_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_RCVBUF, kernelRoom)

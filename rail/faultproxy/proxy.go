@@ -1,4 +1,4 @@
-package cable
+package faultproxy
 
 import (
 	"context"
@@ -10,10 +10,10 @@ import (
 	"time"
 )
 
-// Direction is one way through the cable.
+// Direction is one way through the proxy.
 type Direction uint8
 
-// The directions: toward the target that the cable forwards to, and back.
+// The directions: toward the target that the proxy forwards to, and back.
 const (
 	ToTarget Direction = iota
 	ToSource
@@ -28,12 +28,12 @@ func (d Direction) String() string {
 
 func (d Direction) opposite() Direction { return d ^ 1 }
 
-// Limits of one cable.
+// Limits of one proxy.
 const (
 	maxLinks   = 64        // connections at a time, those that hang in a black hole included
 	chunk      = 256 << 10 // bytes that a pump takes at a time
 	maxDelayed = 4 << 20   // bytes that one direction of one connection keeps under Delay
-	kernelRoom = 512 << 10 // socket buffers, so that a cable does not swallow seconds of traffic
+	kernelRoom = 512 << 10 // socket buffers, so that a proxy does not swallow seconds of traffic
 )
 
 // dialLimit bounds the dial to the target.
@@ -46,15 +46,15 @@ type Editor interface {
 	Edit(dst, src []byte) []byte
 }
 
-// Config of a cable.
+// Config of a proxy.
 type Config struct {
 	Address string        // where to listen, host:port; port 0 takes a free one
 	Target  string        // where to forward to; may be set later with SetTarget
 	Edit    func() Editor // makes the editor of a new connection; nil: bytes pass as they are
 }
 
-// Cable is one virtual cable. All methods are safe from any goroutine.
-type Cable struct {
+// Proxy forwards TCP connections to one target. All methods are safe from any goroutine.
+type Proxy struct {
 	config   Config
 	listener net.Listener
 	carried  [2]atomic.Uint64
@@ -73,55 +73,55 @@ type Cable struct {
 	healing uint64 // counts heals, so that a flap knows that it has been overruled
 }
 
-// ErrClosed says that the cable has been closed.
-var ErrClosed = errors.New("cable is closed; make a new one")
+// ErrClosed says that the proxy has been closed.
+var ErrClosed = errors.New("proxy is closed; make a new one")
 
-// Listen starts a cable.
-func Listen(config Config) (*Cable, error) {
-	// A cable is plain TCP: Go's listeners would speak MPTCP otherwise.
+// Listen starts a proxy.
+func Listen(config Config) (*Proxy, error) {
+	// A proxy is plain TCP: Go's listeners would speak MPTCP otherwise.
 	lc := net.ListenConfig{Control: smallBuffers}
 	lc.SetMultipathTCP(false)
 	listener, err := lc.Listen(context.Background(), "tcp", config.Address)
 	if err != nil {
-		return nil, fmt.Errorf("cable cannot listen on %s: %w", config.Address, err)
+		return nil, fmt.Errorf("proxy cannot listen on %s: %w", config.Address, err)
 	}
-	c := &Cable{config: config, listener: listener, target: config.Target, links: map[*link]struct{}{}}
+	c := &Proxy{config: config, listener: listener, target: config.Target, links: map[*link]struct{}{}}
 	c.change = sync.NewCond(&c.mu)
 	c.work.Go(c.accept)
 	return c, nil
 }
 
-// Addr is the address that the cable listens on.
-func (c *Cable) Addr() string { return c.listener.Addr().String() }
+// Addr is the address that the proxy listens on.
+func (c *Proxy) Addr() string { return c.listener.Addr().String() }
 
 // SetTarget says where new connections are forwarded to.
-func (c *Cable) SetTarget(address string) {
+func (c *Proxy) SetTarget(address string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.target = address
 }
 
-// Carried gives the bytes handed over since the start, in each direction.
-func (c *Cable) Carried() (toTarget, toSource uint64) {
+// Carried returns the bytes handed over since the start, in each direction.
+func (c *Proxy) Carried() (toTarget, toSource uint64) {
 	return c.carried[ToTarget].Load(), c.carried[ToSource].Load()
 }
 
-// Connections gives the number of connections, those that hang included.
-func (c *Cable) Connections() int {
+// Connections returns the number of connections, those that hang included.
+func (c *Proxy) Connections() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.links)
 }
 
-// InFlight gives the bytes that one side has handed to the cable and the other has not got: in the cable, in the
+// InFlight returns the bytes that one side has handed to the proxy and the other has not got: in the proxy, in the
 // sockets' receive queues, and unacknowledged in their send queues.
-func (c *Cable) InFlight() uint64 {
+func (c *Proxy) InFlight() uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.inFlightLocked()
 }
 
-func (c *Cable) inFlightLocked() uint64 {
+func (c *Proxy) inFlightLocked() uint64 {
 	var sum uint64
 	for l := range c.links {
 		sum += l.inFlight()
@@ -130,7 +130,7 @@ func (c *Cable) inFlightLocked() uint64 {
 }
 
 // Close cuts everything and joins every goroutine.
-func (c *Cable) Close() error {
+func (c *Proxy) Close() error {
 	c.mu.Lock()
 	c.closed = true
 	for l := range c.links {
@@ -141,14 +141,14 @@ func (c *Cable) Close() error {
 	err := c.listener.Close()
 	c.work.Wait()
 	if err != nil && !errors.Is(err, net.ErrClosed) {
-		return fmt.Errorf("cable at %s did not close its port: %w", c.Addr(), err)
+		return fmt.Errorf("proxy at %s did not close its port: %w", c.Addr(), err)
 	}
 	return nil
 }
 
 // accept takes connections until the listener is closed. A black hole accepts too, as a kernel's backlog
 // does; the connection then hangs.
-func (c *Cable) accept() {
+func (c *Proxy) accept() {
 	for {
 		conn, err := c.listener.Accept()
 		if errors.Is(err, net.ErrClosed) {
@@ -162,14 +162,14 @@ func (c *Cable) accept() {
 	}
 }
 
-func (c *Cable) open(near *net.TCPConn) {
+func (c *Proxy) open(near *net.TCPConn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed || c.refuse || len(c.links) >= maxLinks {
 		reset(near)
 		return
 	}
-	l := &link{cable: c, near: near, over: make(chan struct{})}
+	l := &link{proxy: c, near: near, over: make(chan struct{})}
 	c.links[l] = struct{}{}
 	c.work.Go(l.run)
 }

@@ -1,4 +1,4 @@
-package cable
+package faultproxy
 
 import (
 	"bytes"
@@ -25,10 +25,10 @@ const (
 	shortly  = 150 * time.Millisecond
 )
 
-// bench is a cable to a target whose connections the test holds.
+// bench is a proxy to a target whose connections the test holds.
 type bench struct {
 	t      *testing.T
-	cable  *Cable
+	proxy  *Proxy
 	target *net.TCPListener
 }
 
@@ -49,7 +49,7 @@ func newBench(t *testing.T, config Config) *bench {
 
 func (b *bench) dial() *net.TCPConn {
 	b.t.Helper()
-	conn, err := net.DialTimeout("tcp", b.cable.Addr(), patience)
+	conn, err := net.DialTimeout("tcp", b.proxy.Addr(), patience)
 	require.NoError(b.t, err)
 	b.t.Cleanup(func() { _ = conn.Close() })
 	return conn.(*net.TCPConn)
@@ -66,10 +66,10 @@ func (b *bench) accept(wait time.Duration) (*net.TCPConn, error) {
 }
 
 // refused dials and expects a reset, in the dial or behind it: the kernel's accept queue may let a dialer in
-// before the cable throws it out.
+// before the proxy throws it out.
 func (b *bench) refused() {
 	b.t.Helper()
-	conn, err := net.DialTimeout("tcp", b.cable.Addr(), patience)
+	conn, err := net.DialTimeout("tcp", b.proxy.Addr(), patience)
 	if err != nil {
 		require.ErrorIs(b.t, err, syscall.ECONNRESET)
 		return
@@ -136,7 +136,7 @@ func TestForwardsBothWaysAndCounts(t *testing.T) {
 		require.NoError(t, way.src.CloseWrite(), "the end of a stream is carried too")
 		require.Equal(t, sha256.Sum256(data), <-sum)
 	}
-	toTarget, toSource := b.cable.Carried()
+	toTarget, toSource := b.proxy.Carried()
 	assert.EqualValues(t, len(data), toTarget)
 	assert.EqualValues(t, len(data), toSource)
 }
@@ -144,7 +144,7 @@ func TestForwardsBothWaysAndCounts(t *testing.T) {
 func TestResetReachesBothEndsAndRefusesUntilHeal(t *testing.T) {
 	b := newBench(t, Config{})
 	near, far := b.pair()
-	b.cable.Cut(Reset)
+	b.proxy.Cut(Reset)
 	expectReset(t, near)
 	expectReset(t, far)
 
@@ -152,7 +152,7 @@ func TestResetReachesBothEndsAndRefusesUntilHeal(t *testing.T) {
 	_, err := b.accept(shortly)
 	require.Error(t, err, "the target must not hear of it")
 
-	b.cable.Heal()
+	b.proxy.Heal()
 	near, far = b.pair()
 	send(t, near, "hello")
 	expect(t, far, "hello")
@@ -161,7 +161,7 @@ func TestResetReachesBothEndsAndRefusesUntilHeal(t *testing.T) {
 func TestRefuseLeavesWhatIsConnected(t *testing.T) {
 	b := newBench(t, Config{})
 	near, far := b.pair()
-	b.cable.Cut(Refuse)
+	b.proxy.Cut(Refuse)
 	b.refused()
 	send(t, near, "still here")
 	expect(t, far, "still here")
@@ -170,18 +170,18 @@ func TestRefuseLeavesWhatIsConnected(t *testing.T) {
 func TestBlackHoleHoldsAndReleases(t *testing.T) {
 	b := newBench(t, Config{})
 	near, far := b.pair()
-	b.cable.Cut(BlackHole)
+	b.proxy.Cut(BlackHole)
 	send(t, near, "late")
 	send(t, far, "tardy")
 	expectSilence(t, far)
 	expectSilence(t, near)
-	assert.EqualValues(t, 9, b.cable.InFlight())
+	assert.EqualValues(t, 9, b.proxy.InFlight())
 
 	hung := b.dial()
 	_, err := b.accept(shortly)
 	require.Error(t, err, "a new connection hangs")
 
-	b.cable.Heal()
+	b.proxy.Heal()
 	expect(t, far, "late")
 	expect(t, near, "tardy")
 	_, err = b.accept(patience)
@@ -191,11 +191,11 @@ func TestBlackHoleHoldsAndReleases(t *testing.T) {
 
 func TestBlackHoleForgetsDialersThatGaveUp(t *testing.T) {
 	b := newBench(t, Config{})
-	b.cable.Cut(BlackHole)
+	b.proxy.Cut(BlackHole)
 	_ = b.dial().Close()
-	require.Eventually(t, func() bool { return b.cable.Connections() == 1 }, patience, time.Millisecond)
-	b.cable.Heal()
-	require.Eventually(t, func() bool { return b.cable.Connections() == 0 }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return b.proxy.Connections() == 1 }, patience, time.Millisecond)
+	b.proxy.Heal()
+	require.Eventually(t, func() bool { return b.proxy.Connections() == 0 }, patience, time.Millisecond)
 	_, err := b.accept(shortly)
 	require.Error(t, err)
 }
@@ -211,12 +211,12 @@ func TestOneWayLosesOneDirection(t *testing.T) {
 			if c.turn {
 				lost, passing = passing, lost
 			}
-			b.cable.Cut(c.fault)
+			b.proxy.Cut(c.fault)
 			send(t, passing, "back")
 			expect(t, lost, "back")
 			send(t, lost, "forth")
 			expectSilence(t, passing)
-			b.cable.Heal()
+			b.proxy.Heal()
 			expect(t, passing, "forth")
 		})
 	}
@@ -226,14 +226,14 @@ func TestOneWayLosesOneDirection(t *testing.T) {
 func TestBlackHoleHidesAResetAndKeepsLateBytes(t *testing.T) {
 	b := newBench(t, Config{})
 	near, far := b.pair()
-	b.cable.Cut(BlackHole)
+	b.proxy.Cut(BlackHole)
 	send(t, near, "late")
-	require.Eventually(t, func() bool { return b.cable.InFlight() == 4 }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return b.proxy.InFlight() == 4 }, patience, time.Millisecond)
 	time.Sleep(shortly / 5) // lets the pump take the bytes, which a reset of the socket would discard
 	require.NoError(t, near.SetLinger(0))
 	require.NoError(t, near.Close())
 	expectSilence(t, far)
-	b.cable.Heal()
+	b.proxy.Heal()
 	expect(t, far, "late")
 	expectReset(t, far)
 }
@@ -261,26 +261,26 @@ func TestCutInterruptsAStuckWrite(t *testing.T) {
 	}()
 	last := uint64(1)
 	require.Eventually(t, func() bool { // until everything is full
-		n := b.cable.InFlight()
+		n := b.proxy.InFlight()
 		stuck := n == last
 		last = n
 		return stuck && n > 0
 	}, patience, 100*time.Millisecond)
-	b.cable.Cut(BlackHole)
+	b.proxy.Cut(BlackHole)
 	require.Eventually(t, func() bool { // what the kernel had taken may pass, no more
 		_ = far.SetReadDeadline(time.Now().Add(shortly))
 		n, err := io.Copy(io.Discard, far)
 		return n == 0 && err != nil
 	}, patience, time.Millisecond)
-	assert.Positive(t, b.cable.InFlight())
+	assert.Positive(t, b.proxy.InFlight())
 	close(stop)
 	total := <-sent
-	b.cable.Heal()
+	b.proxy.Heal()
 	_ = near.CloseWrite()
 	_ = far.SetReadDeadline(time.Now().Add(patience))
 	_, err := io.Copy(io.Discard, far)
 	require.NoError(t, err)
-	toTarget, _ := b.cable.Carried()
+	toTarget, _ := b.proxy.Carried()
 	assert.EqualValues(t, total, toTarget, "nothing is lost by the interruption")
 }
 
@@ -308,19 +308,19 @@ func TestCutBusyCatchesBytesInFlight(t *testing.T) {
 			}()
 			ctx, cancel := context.WithTimeout(t.Context(), patience)
 			defer cancel()
-			blow := b.cable.CutBusy(ctx, fault)
-			assert.Positive(t, blow.InFlight)
+			result := b.proxy.CutBusy(ctx, fault)
+			assert.Positive(t, result.InFlight)
 			if fault == OneWayToSource { // the other direction goes on
-				before, _ := b.cable.Carried()
+				before, _ := b.proxy.Carried()
 				require.Eventually(t, func() bool {
-					now, _ := b.cable.Carried()
+					now, _ := b.proxy.Carried()
 					return now > before+10_000
 				}, patience, time.Millisecond)
 			}
 			_ = near.SetLinger(0)
 			_ = near.Close()
 			<-ended
-			b.cable.Heal()
+			b.proxy.Heal()
 			_ = far.Close()
 			<-done
 		})
@@ -332,8 +332,8 @@ func TestCutBusyOfAnIdleCableSaysSo(t *testing.T) {
 	near, far := b.pair()
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	blow := b.cable.CutBusy(ctx, BlackHole)
-	assert.Zero(t, blow.InFlight)
+	result := b.proxy.CutBusy(ctx, BlackHole)
+	assert.Zero(t, result.InFlight)
 	send(t, near, "x")
 	expectSilence(t, far)
 }
@@ -341,7 +341,7 @@ func TestCutBusyOfAnIdleCableSaysSo(t *testing.T) {
 func TestSlow(t *testing.T) {
 	b := newBench(t, Config{})
 	near, far := b.pair()
-	b.cable.Slow(1e6)
+	b.proxy.Slow(1e6)
 	start := time.Now()
 	go func() { _, _ = near.Write(make([]byte, 300_000)) }()
 	_, err := io.CopyN(io.Discard, far, 300_000)
@@ -352,7 +352,7 @@ func TestSlow(t *testing.T) {
 func TestDelayComesLaterButNotSlower(t *testing.T) {
 	b := newBench(t, Config{})
 	near, far := b.pair()
-	b.cable.Delay(300 * time.Millisecond)
+	b.proxy.Delay(300 * time.Millisecond)
 	start := time.Now()
 	go func() {
 		for range 20 {
@@ -371,18 +371,18 @@ func TestDelayComesLaterButNotSlower(t *testing.T) {
 func TestCloseEndsADelayedCableAtOnce(t *testing.T) {
 	b := newBench(t, Config{})
 	near, _ := b.pair()
-	b.cable.Delay(time.Hour)
+	b.proxy.Delay(time.Hour)
 	send(t, near, "x")
-	require.Eventually(t, func() bool { return b.cable.InFlight() == 1 }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return b.proxy.InFlight() == 1 }, patience, time.Millisecond)
 	start := time.Now()
-	require.NoError(t, b.cable.Close())
+	require.NoError(t, b.proxy.Close())
 	assert.Less(t, time.Since(start), patience)
 }
 
 func TestFlap(t *testing.T) {
 	b := newBench(t, Config{})
 	near, _ := b.pair()
-	require.NoError(t, b.cable.Flap(t.Context(), Reset, 3, 20*time.Millisecond))
+	require.NoError(t, b.proxy.Flap(t.Context(), Reset, 3, 20*time.Millisecond))
 	expectReset(t, near)
 	near, far := b.pair()
 	send(t, near, "whole")
@@ -390,7 +390,7 @@ func TestFlap(t *testing.T) {
 
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	err := b.cable.Flap(ctx, BlackHole, 1000, time.Minute)
+	err := b.proxy.Flap(ctx, BlackHole, 1000, time.Minute)
 	require.ErrorIs(t, err, context.Canceled)
 	send(t, near, "whole after a stop, too")
 	expect(t, far, "whole after a stop, too")
@@ -399,31 +399,31 @@ func TestFlap(t *testing.T) {
 func TestHealOverrulesAFlap(t *testing.T) {
 	b := newBench(t, Config{})
 	done := make(chan error, 1)
-	go func() { done <- b.cable.Flap(t.Context(), BlackHole, 1000, 100*time.Millisecond) }()
+	go func() { done <- b.proxy.Flap(t.Context(), BlackHole, 1000, 100*time.Millisecond) }()
 	require.Eventually(t, func() bool {
-		b.cable.mu.Lock()
-		defer b.cable.mu.Unlock()
-		return b.cable.held[ToTarget]
+		b.proxy.mu.Lock()
+		defer b.proxy.mu.Unlock()
+		return b.proxy.held[ToTarget]
 	}, patience, time.Millisecond, "the flap does not begin")
-	b.cable.Heal()
+	b.proxy.Heal()
 	select {
 	case err := <-done:
 		require.NoError(t, err)
 	case <-time.After(patience):
-		t.Fatal("the flap goes on although somebody healed the cable")
+		t.Fatal("the flap goes on although somebody healed the proxy")
 	}
 }
 
 func TestTargetThatIsNotThereResetsTheDialer(t *testing.T) {
 	b := newBench(t, Config{})
-	b.cable.SetTarget("127.0.0.1:1")
+	b.proxy.SetTarget("127.0.0.1:1")
 	b.refused()
 }
 
 func TestListenErrorNamesTheAddress(t *testing.T) {
 	b := newBench(t, Config{})
-	_, err := Listen(Config{Address: b.cable.Addr()})
-	require.ErrorContains(t, err, b.cable.Addr())
+	_, err := Listen(Config{Address: b.proxy.Addr()})
+	require.ErrorContains(t, err, b.proxy.Addr())
 	require.True(t, errors.Is(err, syscall.EADDRINUSE))
 }
 
@@ -442,11 +442,11 @@ func TestEditChangesOneDirection(t *testing.T) {
 
 func TestBound(t *testing.T) {
 	b := newBench(t, Config{})
-	b.cable.Cut(BlackHole)
+	b.proxy.Cut(BlackHole)
 	for range maxLinks {
 		b.dial()
 	}
-	require.Eventually(t, func() bool { return b.cable.Connections() == maxLinks }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return b.proxy.Connections() == maxLinks }, patience, time.Millisecond)
 	b.refused()
 }
 

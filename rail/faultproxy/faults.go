@@ -1,4 +1,4 @@
-package cable
+package faultproxy
 
 import (
 	"context"
@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Fault is one way to cut the cable.
+// Fault is one way to cut the proxy.
 type Fault uint8
 
 // The faults. Each stays until Heal.
@@ -27,14 +27,14 @@ func (f Fault) String() string {
 	return fmt.Sprintf("fault %d", uint8(f))
 }
 
-// Cut breaks the cable at once and returns the bytes that were in flight.
-func (c *Cable) Cut(f Fault) uint64 {
+// Cut breaks the proxy at once and returns the bytes that were in flight.
+func (c *Proxy) Cut(f Fault) uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.cutLocked(f)
 }
 
-func (c *Cable) cutLocked(f Fault) uint64 {
+func (c *Proxy) cutLocked(f Fault) uint64 {
 	inFlight := c.inFlightLocked()
 	switch f {
 	case Reset:
@@ -55,7 +55,7 @@ func (c *Cable) cutLocked(f Fault) uint64 {
 	return inFlight
 }
 
-func (c *Cable) holdLocked(toTarget, toSource bool) {
+func (c *Proxy) holdLocked(toTarget, toSource bool) {
 	c.held[ToTarget], c.held[ToSource] = toTarget, toSource
 	for l := range c.links {
 		l.deadlineLocked()
@@ -63,15 +63,15 @@ func (c *Cable) holdLocked(toTarget, toSource bool) {
 	c.change.Broadcast()
 }
 
-// Blow is what CutBusy did.
-type Blow struct {
+// CutResult is what CutBusy did.
+type CutResult struct {
 	At       time.Time // from when on nothing passed
-	InFlight uint64    // bytes; 0: the cable stayed idle for the whole of the wait
+	InFlight uint64    // bytes; 0: the proxy stayed idle for the whole of the wait
 }
 
-// CutBusy cuts the cable at a moment when bytes are in flight: it stops the cable for at most a few
-// milliseconds at a time until it has caught some, then cuts. An idle cable is cut when ctx ends.
-func (c *Cable) CutBusy(ctx context.Context, f Fault) Blow {
+// CutBusy cuts the proxy at a moment when bytes are in flight: it stops the proxy for at most a few
+// milliseconds at a time until it has caught some, then cuts. An idle proxy is cut when ctx ends.
+func (c *Proxy) CutBusy(ctx context.Context, f Fault) CutResult {
 	for {
 		at := time.Now()
 		c.mu.Lock()
@@ -84,9 +84,9 @@ func (c *Cable) CutBusy(ctx context.Context, f Fault) Blow {
 		// What the stop held goes on where the cut does not hold it; nothing moves before the lock is given back.
 		c.holdLocked(before[ToTarget], before[ToSource])
 		if caught || over {
-			blow := Blow{At: at, InFlight: c.cutLocked(f)}
+			result := CutResult{At: at, InFlight: c.cutLocked(f)}
 			c.mu.Unlock()
-			return blow
+			return result
 		}
 		c.mu.Unlock()
 		_ = sleep(ctx, 2*time.Millisecond)
@@ -96,8 +96,8 @@ func (c *Cable) CutBusy(ctx context.Context, f Fault) Blow {
 // plenty are so many bytes in flight that it is not worth waiting for more.
 const plenty = 64 << 10
 
-// caught waits until plenty is in flight, for so long at most, and tells whether anything is.
-func (c *Cable) caught(limit time.Duration) bool {
+// caught waits until plenty is in flight, for so long at most, and reports whether anything is.
+func (c *Proxy) caught(limit time.Duration) bool {
 	for end := time.Now().Add(limit); time.Now().Before(end); time.Sleep(200 * time.Microsecond) {
 		if c.InFlight() >= plenty {
 			return true
@@ -106,8 +106,8 @@ func (c *Cable) caught(limit time.Duration) bool {
 	return c.InFlight() > 0
 }
 
-// Heal makes the cable whole: all faults end, Slow and Delay too, and what was held is released.
-func (c *Cable) Heal() {
+// Heal repairs the path: all faults end, Slow and Delay too, and what was held is released.
+func (c *Proxy) Heal() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.healing++
@@ -116,22 +116,22 @@ func (c *Cable) Heal() {
 }
 
 // Slow limits each direction of each connection to so many bytes per second, until Heal.
-func (c *Cable) Slow(rate float64) {
+func (c *Proxy) Slow(rate float64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.rate = rate
 }
 
 // Delay makes each byte come so much later, until Heal.
-func (c *Cable) Delay(d time.Duration) {
+func (c *Proxy) Delay(d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.delay = d
 }
 
-// Flap cuts and heals count times, period after period, half of it cut. The cable is whole afterwards.
-// It ends early with ctx, or when somebody else heals the cable.
-func (c *Cable) Flap(ctx context.Context, f Fault, count int, period time.Duration) error {
+// Flap cuts and heals count times, period after period, half of it cut. The proxy is whole afterwards.
+// It ends early with ctx, or when somebody else heals the proxy.
+func (c *Proxy) Flap(ctx context.Context, f Fault, count int, period time.Duration) error {
 	c.mu.Lock()
 	mine := c.healing
 	c.mu.Unlock()
@@ -161,7 +161,7 @@ func sleep(ctx context.Context, d time.Duration) error {
 	defer timer.Stop()
 	select {
 	case <-ctx.Done():
-		return fmt.Errorf("cable: flapping was stopped: %w", ctx.Err())
+		return fmt.Errorf("proxy: flapping was stopped: %w", ctx.Err())
 	case <-timer.C:
 		return nil
 	}

@@ -1,4 +1,4 @@
-package cable
+package faultproxy
 
 import (
 	"context"
@@ -11,12 +11,12 @@ import (
 	"time"
 )
 
-// link is one connection through the cable.
+// link is one connection through the proxy.
 type link struct {
-	cable *Cable
-	near  *net.TCPConn  // the side that dialed the cable
-	far   *net.TCPConn  // the target's side; nil until dialed. Owner: cable.mu
-	dead  bool          // Owner: cable.mu
+	proxy *Proxy
+	near  *net.TCPConn  // the side that dialed the proxy
+	far   *net.TCPConn  // the target's side; nil until dialed. Owner: proxy.mu
+	dead  bool          // Owner: proxy.mu
 	over  chan struct{} // closed when dead becomes true
 
 	// waiting counts the bytes that the pumps have read and not yet written.
@@ -41,14 +41,14 @@ func (l *link) run() {
 }
 
 func (l *link) editor() Editor {
-	if l.cable.config.Edit == nil {
+	if l.proxy.config.Edit == nil {
 		return nil
 	}
-	return l.cable.config.Edit()
+	return l.proxy.config.Edit()
 }
 
 func (l *link) dial() bool {
-	c := l.cable
+	c := l.proxy
 	c.mu.Lock()
 	target := c.target
 	c.mu.Unlock()
@@ -74,7 +74,7 @@ func (l *link) dial() bool {
 
 // forget ends what is left of the link.
 func (l *link) forget() {
-	c := l.cable
+	c := l.proxy
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.links, l)
@@ -100,7 +100,7 @@ func (l *link) killLocked() {
 	if l.far != nil {
 		reset(l.far)
 	}
-	l.cable.change.Broadcast()
+	l.proxy.change.Broadcast()
 }
 
 // deadlineLocked interrupts a write that is stuck in a direction that has just been held, and lets it go on
@@ -111,7 +111,7 @@ func (l *link) deadlineLocked() {
 	}
 	for way, dst := range [2]*net.TCPConn{ToTarget: l.far, ToSource: l.near} {
 		deadline := time.Time{}
-		if l.cable.held[way] {
+		if l.proxy.held[way] {
 			deadline = time.Unix(1, 0)
 		}
 		_ = dst.SetWriteDeadline(deadline)
@@ -120,7 +120,7 @@ func (l *link) deadlineLocked() {
 
 // pass waits at the gate of a direction. False: the link is over.
 func (l *link) pass(way Direction) bool {
-	c := l.cable
+	c := l.proxy
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for c.held[way] && !l.dead {
@@ -211,7 +211,7 @@ func (p *pump) take(data []byte) bool {
 		data = p.edited
 	}
 	p.link.waiting[p.way].Add(int64(len(data)))
-	c := p.link.cable
+	c := p.link.proxy
 	c.mu.Lock()
 	delay := c.delay
 	c.mu.Unlock()
@@ -253,7 +253,7 @@ func (p *pump) deliver(data []byte) bool {
 		piece, pause := p.pace(data)
 		n, err := p.dst.Write(piece)
 		l.waiting[p.way].Add(-int64(n))
-		l.cable.carried[p.way].Add(uint64(n))
+		l.proxy.carried[p.way].Add(uint64(n))
 		data = data[n:]
 		if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
 			p.targetEnded()
@@ -268,7 +268,7 @@ func (p *pump) deliver(data []byte) bool {
 
 // pace says how much to write at once, and how long to wait behind it, under Slow.
 func (p *pump) pace(data []byte) ([]byte, time.Duration) {
-	c := p.link.cable
+	c := p.link.proxy
 	c.mu.Lock()
 	rate := c.rate
 	c.mu.Unlock()
@@ -300,7 +300,7 @@ func (p *pump) targetEnded() {
 }
 
 func (p *pump) kill() {
-	c := p.link.cable
+	c := p.link.proxy
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p.link.killLocked()
