@@ -64,7 +64,7 @@ func (e *Endpoint) do(f *session.Effect) {
 // wake lets the generation's connection write. The write token is its own from here on.
 func (e *Endpoint) wake(f *session.Effect) {
 	c := f.Gen.User.(*carrier)
-	if f.Inline {
+	if f.Inline && c.link.running.Load() {
 		c.conn.WriteNow()
 	} else {
 		c.conn.Kick()

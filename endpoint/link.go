@@ -3,6 +3,7 @@ package endpoint
 import (
 	"runtime"
 	"runtime/debug"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -21,6 +22,8 @@ type link struct {
 	g *session.Generation
 
 	exposer exposer
+	// running is set by the first Fill. Before the connection runs it keeps a Kick, but WriteNow would drop the write token.
+	running atomic.Bool
 
 	// Owner of the rest: Endpoint.mu.
 	// awake: a writer has the token, or has been told to take it. torn: the stream may stand inside a frame.
@@ -36,6 +39,9 @@ var _ rail.Placer = (*link)(nil)
 
 // Fill implements rail.Link.
 func (l *link) Fill(out *rma.Gather) bool {
+	if !l.running.Load() {
+		l.running.Store(true)
+	}
 	if l.g == nil || !l.fill(out) {
 		return false
 	}
