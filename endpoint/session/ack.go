@@ -159,10 +159,23 @@ func (g *Generation) landedItem(it *item) {
 // ackSegment takes acknowledged messages off a segment, and the segment when all are.
 func (g *Generation) ackSegment(it *item, count uint64) {
 	k := min(uint64(it.frames), count-g.acked)
+	var unacked []queued // read back from the segment, if any has to be retained
 	for seg, left := it.seg, k; left > 0; {
 		r := &seg.series[seg.first]
 		n := min(left, r.n)
+		if r.large == nil && len(g.s.retained) > 0 && g.s.retained[r.target.S] != nil {
+			if unacked == nil {
+				shared := seg.shared
+				unacked = seg.unqueue()
+				seg.shared = shared // retainSmall copies
+			}
+			g.s.retainSmall(unacked[:n])
+		}
+		if unacked != nil {
+			unacked = unacked[n:]
+		}
 		if o := r.large; o != nil {
+			g.s.retainLarge(o)
 			g.s.spent(o)
 			g.s.progress(o)
 		} else {

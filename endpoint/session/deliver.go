@@ -92,7 +92,7 @@ func (g *Generation) parseRecord(b []byte) (bool, error) {
 		for int(rec.Slot) >= len(g.defs) {
 			g.defs = append(g.defs, nil)
 		}
-		g.defs[rec.Slot] = g.s.peerNames.getBytes(rec.Name)
+		g.defs[rec.Slot] = g.s.peerName(rec.Name)
 		return true, nil
 	case wire.TagMessage:
 		err = g.messageIn(rec)
@@ -253,8 +253,8 @@ func (g *Generation) pieceLanded(a *assembly, n int) {
 	}
 }
 
-// Held counts, for each target, the messages that wait behind a large one which is not whole. They have been acknowledged; where
-// the session ends before they are delivered, only this side knows.
+// Held counts, for each target, the messages that wait behind a large one which is not whole. If the session
+// ends first, their sender reports them as undelivered.
 func (s *Session) Held() map[string]int {
 	held := make(map[string]int, len(s.holds))
 	for target, h := range s.holds {

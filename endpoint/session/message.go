@@ -18,6 +18,11 @@ type Message struct {
 	Payload []byte
 	// Lent: Payload is from Buffer.
 	Lent bool
+	// Ticket is set if the message was accepted earlier than it is sent.
+	Ticket Ticket
+	// Gate may be set on the notification of a put.
+	Gate  Gate
+	asked bool // Gate.Admit has been called
 }
 
 // maxHeaders bounds the headers of one message, in bytes.
@@ -85,7 +90,10 @@ func (s *Session) Send(now time.Duration, m *Message) error {
 	}
 	var q queued // filled in where it stands: Go copies a literal, which the processor waits for
 	q.target, q.sender, q.typ, q.system = m.Target, m.Sender, m.Type, m.System
-	q.headers, q.payload, q.wave = m.Headers, m.Payload, s.waves.join()
+	q.headers, q.payload, q.wave = m.Headers, m.Payload, m.Ticket.wave
+	if !m.Ticket.valid {
+		q.wave = s.waves.join()
+	}
 	if size > wire.MaxInline {
 		s.nextOp++
 		q.large = &Op{ID: s.nextOp, Kind: LargeMessage, Data: m.Payload, lent: m.Lent, out: 1, wave: q.wave} // its placeholder is owed
@@ -261,6 +269,7 @@ func (s *Session) undelivered(q *queued, err error) {
 
 // abandonMessages gives up every message that is not acknowledged: the session is over.
 func (s *Session) abandonMessages(err error) {
+	s.abandonRetained(err)
 	segment := func(seg *segment) {
 		for _, q := range seg.unqueue() {
 			s.undelivered(&q, err)

@@ -1,5 +1,7 @@
 package session
 
+import "railyard/internal/feature"
+
 // Name is a string that travels often: an actor's id, a sender's address and id, a type. Each end knows
 // it by a number once it has been defined on a generation's stream.
 type Name struct {
@@ -29,7 +31,8 @@ type names struct {
 	value    func() any // makes the Value of each; nil: the owner sets it
 }
 
-// maxNames bounds each end's table of names; names beyond it travel in full.
+// maxNames bounds each end's table of names. A full table starts afresh, unless the peer's flow control relies on both tables
+// staying equal (no feature.TargetCredit): then further names travel in full.
 const maxNames = 1<<16 - 2
 
 func newNames() names { return names{byString: make(map[string]*Name)} }
@@ -62,10 +65,38 @@ func (t *names) known(b []byte) *Name {
 // Inline gives a name that is not interned: it travels in full with each message, and takes no place in the tables.
 func Inline(s string) *Name { return &Name{S: s, bucket: bucketOf(s)} }
 
-// getBytes is get without an allocation for a name that is known.
-func (t *names) getBytes(b []byte) *Name {
+// Intern returns the record of a name, for outgoing messages.
+func (s *Session) Intern(name string) *Name {
+	if len(s.names.byString) == maxNames && s.Has(feature.TargetCredit) {
+		s.resetNames()
+	}
+	return s.names.get(name)
+}
+
+// resetNames frees the numbers of all interned names. Existing records stay valid, and travel in full.
+func (s *Session) resetNames() {
+	for _, n := range s.names.byString {
+		n.slot = 0
+	}
+	s.names, s.identity = newNames(), new(Identity)
+	for _, l := range s.lanes {
+		if l == nil {
+			continue
+		}
+		for _, g := range l.gens {
+			clear(g.defined)
+		}
+	}
+}
+
+// peerName returns the record of a name that the peer defines.
+func (s *Session) peerName(b []byte) *Name {
+	t := &s.peerNames
 	if n, ok := t.byString[string(b)]; ok {
 		return n
+	}
+	if len(t.byString) == maxNames && s.Has(feature.TargetCredit) {
+		t.byString, t.next = make(map[string]*Name), 0
 	}
 	return t.get(string(b))
 }

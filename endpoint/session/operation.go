@@ -2,7 +2,6 @@ package session
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"railyard/rma"
@@ -54,7 +53,9 @@ func (s *Session) refuse(o *Op, err error) {
 
 // begin lets an operation go out: it is not, or no longer, held by a fence.
 func (s *Session) begin(o *Op) {
-	o.held = false
+	if o.held = o.gated(); o.held {
+		return
+	}
 	switch o.Kind {
 	case Flush:
 		s.finish(o, nil)
@@ -339,7 +340,7 @@ func (s *Session) complete(o *Op) {
 		s.dropBody(o)
 		s.afloat -= min(s.afloat, uint64(len(o.Data)))
 		s.caughtUp(nil)
-		s.restore(o)
+		s.largeEnded(o)
 		s.left(o.wave, 1)
 		return
 	}
@@ -348,8 +349,8 @@ func (s *Session) complete(o *Op) {
 	} else {
 		s.letGo(o)
 	}
-	if o.held { // taken back before its turn
-		s.held.cut(slices.Index(s.held.all(), o))
+	if o.held || o.Notify != nil {
+		s.leaveQueues(o)
 	}
 	s.report(o, o.err())
 }

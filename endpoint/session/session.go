@@ -33,6 +33,7 @@ type Session struct {
 	// Sending core.
 	names    names
 	buckets  [bucketCount]bucket
+	retained retained
 	reserved uint64 // absolute: bytes of messages that took room at the peer
 	granted  uint64 // absolute: what the peer has granted
 	starved  bool   // somebody was told ErrWindowFull since the last room
@@ -217,9 +218,6 @@ func (s *Session) Lane(id wire.RailID) *Lane {
 	return s.lanes[id]
 }
 
-// Intern gives the name's record, for messages of ours.
-func (s *Session) Intern(name string) *Name { return s.names.get(name) }
-
 // ValuePeerNames has value make the Value of each name of the peer's: it is there before anybody else sees the name.
 func (s *Session) ValuePeerNames(value func() any) { s.peerNames.value = value }
 
@@ -255,7 +253,7 @@ func (s *Session) OpenOps() int { return s.ops.len() }
 // Identity stands for a session in memories that outlive it: it keeps nothing of the session alive.
 type Identity struct{ _ byte }
 
-// Identity gives the session's.
+// Identity returns the session's identity. It changes when the table of names starts afresh.
 func (s *Session) Identity() *Identity { return s.identity }
 
 // Closed is why the session is over; nil while it lives.

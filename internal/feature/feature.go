@@ -16,6 +16,8 @@ type Set uint64
 const (
 	// Negotiation means that the handshake's proofs cover both offers. Every other feature depends on it.
 	Negotiation Set = 1 << 8
+	// TargetCredit means that the receiver returns credit marks, which extend per-actor flow control to every name and to notifications.
+	TargetCredit Set = 1 << 16
 )
 
 var known = []struct {

@@ -25,11 +25,12 @@ var ordered = []string{"wire", "rma", "endpoint/session", "supervision"}
 
 // anyOrder are the functions that may walk a map, each with the reason why the order cannot show.
 var anyOrder = map[string]string{
-	"endpoint/session.Session.buryTombs": "it only deletes, and whether a tombstone goes does not depend on the others",
-	"endpoint/session.Session.Sizes":     "it only sums up lengths, for tests",
-	"endpoint/session.Session.Held":      "it counts into a map again",
-	"endpoint/session.card.room":         "it counts those that are live",
-	"rma.shard.all":                      "its list is for Table.Close, which revokes each; every revoke stands for itself",
+	"endpoint/session.Session.buryTombs":  "it only deletes, and whether a tombstone goes does not depend on the others",
+	"endpoint/session.Session.Sizes":      "it only sums up lengths, for tests",
+	"endpoint/session.Session.Held":       "it counts into a map again",
+	"endpoint/session.card.room":          "it counts those that are live",
+	"endpoint/session.Session.resetNames": "it does the same to each name",
+	"rma.shard.all":                       "its list is for Table.Close, which revokes each; every revoke stands for itself",
 }
 
 // walk is one place where a map is walked.

@@ -77,12 +77,14 @@ func TestMessageCheckerAtTheEnd(t *testing.T) {
 	arrive(1, 1, large)
 	require.Contains(t, over(), "message 2 to t has neither arrived")
 	out.lost[1] = true
-	require.Empty(t, over(), "its receiver was still at the large one before it")
+	require.Contains(t, over(), "message 2 to t has neither arrived", "the large one before it is no excuse")
 	out.lost[1] = false
 	arrive(2, 2, 100)
 	require.Contains(t, over(), "message 3 to t has neither arrived")
 	out.lost[3] = true
-	require.Empty(t, over(), "it is behind a large one that never became whole")
+	require.Contains(t, over(), "message 4 to t has neither arrived")
+	out.lost[4] = true
+	require.Empty(t, over())
 }
 
 func TestMemoryCheckerSees(t *testing.T) {

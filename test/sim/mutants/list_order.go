@@ -54,6 +54,8 @@ var orderMutants = []mutant{
 		total += s.granted
 	}
 «old»`}}},
+	{name: "held-messages-unreported", rule: "12", profile: "crashes", bug: "acknowledged messages behind an incomplete large one are forgotten by their sender",
+		edits: []edit{{ackFile, `len(g.s.retained) > 0 &&`, `!«on» && «old»`}}},
 	{name: "fence-not-held", rule: "18", profile: "fences", bug: "a fenced operation goes out at once",
 		edits: []edit{{operationFile, `	waits := o.Fence || `, `	waits := (o.Fence && !«on») || `}}},
 	{name: "flush-does-not-wait", rule: "18", profile: "fences", bug: "a flush ends though operations before it are open",
