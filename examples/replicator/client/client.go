@@ -6,11 +6,13 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"railyard/examples/replicator/nbd"
 )
 
 // Command is what a request does.
@@ -24,6 +26,7 @@ const (
 	Flush       Command = 3
 	Trim        Command = 4
 	WriteZeroes Command = 6
+	blockStatus Command = 7
 )
 
 const (
@@ -56,7 +59,9 @@ type Client struct {
 	size uint64
 	work sync.WaitGroup
 
-	writing sync.Mutex // of conn
+	senders atomic.Int32 // the last one flushes for all
+	writing sync.Mutex
+	out     *bufio.Writer // Owner: writing
 
 	mu      sync.Mutex
 	next    uint64              // Owner: mu
@@ -65,8 +70,10 @@ type Client struct {
 }
 
 type waiting struct {
-	into []byte
-	done chan error
+	into     []byte
+	segments []nbd.Segment
+	result   error
+	done     chan error
 }
 
 // Dial connects to an export at HOST:PORT or unix:PATH. The error wraps ErrHandshake, or is the dial's.
@@ -81,8 +88,17 @@ func Dial(ctx context.Context, address, export string) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("no connection to the NBD server: %w", err)
 	}
+	return start(ctx, conn, export, false)
+}
+
+// Attach negotiates an export, with support for Map, on a connection to a server of package nbd. It closes conn on failure.
+func Attach(ctx context.Context, conn net.Conn, export string) (*Client, error) {
+	return start(ctx, conn, export, true)
+}
+
+func start(ctx context.Context, conn net.Conn, export string, mapping bool) (*Client, error) {
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
-	size, err := shake(conn, export)
+	size, err := shake(conn, export, mapping)
 	if !stop() && err == nil {
 		err = fmt.Errorf("%w: it took too long", ErrHandshake)
 	}
@@ -90,7 +106,7 @@ func Dial(ctx context.Context, address, export string) (*Client, error) {
 		_ = conn.Close()
 		return nil, err
 	}
-	c := &Client{conn: conn, size: size, waiting: make(map[uint64]*waiting)}
+	c := &Client{conn: conn, size: size, out: bufio.NewWriterSize(conn, 256<<10), waiting: make(map[uint64]*waiting)}
 	c.work.Go(c.listen)
 	return c, nil
 }
@@ -100,7 +116,18 @@ func (c *Client) Size() int64 { return int64(c.size) }
 
 // Do carries out a request, and waits for its end. Where ctx ends first the connection is given up. The error wraps ErrLost or ErrRefused.
 func (c *Client) Do(ctx context.Context, q Request) error {
-	w := &waiting{done: make(chan error, 1)}
+	return c.do(ctx, q, new(waiting))
+}
+
+// Map implements nbd.Mapper for a client made by Attach.
+func (c *Client) Map(ctx context.Context, offset, length int64) ([]nbd.Segment, error) {
+	var w waiting
+	err := c.do(ctx, Request{Command: blockStatus, Offset: offset, Length: min(length, 1<<31)}, &w)
+	return w.segments, err
+}
+
+func (c *Client) do(ctx context.Context, q Request, w *waiting) error {
+	w.done = make(chan error, 1)
 	if q.Command == Read {
 		w.into = q.Data
 	}
@@ -139,14 +166,17 @@ func (c *Client) send(cookie uint64, q Request) error {
 	b = binary.BigEndian.AppendUint64(b, cookie)
 	b = binary.BigEndian.AppendUint64(b, uint64(q.Offset))
 	b = binary.BigEndian.AppendUint32(b, uint32(q.Length))
-	parts := net.Buffers{b}
-	if q.Command == Write {
-		parts = append(parts, q.Data)
-	}
+	c.senders.Add(1)
 	c.writing.Lock()
 	defer c.writing.Unlock()
-	_, err := parts.WriteTo(c.conn)
-	return err
+	_, _ = c.out.Write(b) // errors are sticky, and the last sender's Flush returns them
+	if q.Command == Write {
+		_, _ = c.out.Write(q.Data)
+	}
+	if c.senders.Add(-1) > 0 {
+		return nil
+	}
+	return c.out.Flush()
 }
 
 // listen takes answers until the connection ends. Who still waits then learns of it here, where nothing is read any more.
@@ -162,28 +192,9 @@ func (c *Client) listen() {
 
 func (c *Client) answers(in *bufio.Reader) error {
 	for {
-		var head [16]byte
-		if _, err := io.ReadFull(in, head[:]); err != nil {
+		if err := c.readReply(in); err != nil {
 			return err
 		}
-		cookie := binary.BigEndian.Uint64(head[8:])
-		c.mu.Lock()
-		w := c.waiting[cookie]
-		c.mu.Unlock()
-		if binary.BigEndian.Uint32(head[:]) != magicSimple || w == nil {
-			return fmt.Errorf("an answer begins with %x", head)
-		}
-		code := binary.BigEndian.Uint32(head[4:])
-		var result error
-		if code != 0 {
-			result = fmt.Errorf("%w: error %d", ErrRefused, code)
-		} else if _, err := io.ReadFull(in, w.into); err != nil {
-			return err
-		}
-		c.mu.Lock()
-		delete(c.waiting, cookie)
-		c.mu.Unlock()
-		w.done <- result
 	}
 }
 

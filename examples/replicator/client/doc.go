@@ -1,4 +1,4 @@
-// Package client is an NBD client, no more than the demo and the tests need: one connection, many requests at a time, simple replies.
+// Package client is a minimal NBD client: one connection with many requests in flight.
 //
 //	client.go  the connection and its requests; handshake.go how it begins
 //

@@ -10,22 +10,24 @@ import (
 
 // Numbers of the protocol.
 const (
-	magicServer = 0x4e42444d41474943
-	magicOption = 0x49484156454f5054
-	magicReply  = 0x3e889045565a9
-	optionGo    = 7
-	replyAck    = 1
-	replyInfo   = 3
-	replyError  = 1 << 31
-	infoExport  = 0
-	fixedFlags  = 3 // fixed newstyle, no zeroes
+	magicServer      = 0x4e42444d41474943
+	magicOption      = 0x49484156454f5054
+	magicReply       = 0x3e889045565a9
+	optionGo         = 7
+	optionStructured = 8
+	optionSetContext = 10
+	replyAck         = 1
+	replyInfo        = 3
+	replyError       = 1 << 31
+	infoExport       = 0
+	fixedFlags       = 3 // fixed newstyle, no zeroes
 )
 
 // ErrHandshake is wrapped where a server is none, or does not have the export.
 var ErrHandshake = errors.New("no NBD server with that export")
 
 // shake chooses the export, and gives its size in bytes.
-func shake(c net.Conn, export string) (size uint64, err error) {
+func shake(c net.Conn, export string, mapping bool) (size uint64, err error) {
 	var hello [18]byte
 	if _, err := io.ReadFull(c, hello[:]); err != nil {
 		return 0, fmt.Errorf("%w: its greeting: %w", ErrHandshake, err)
@@ -33,14 +35,29 @@ func shake(c net.Conn, export string) (size uint64, err error) {
 	if binary.BigEndian.Uint64(hello[:]) != magicServer || binary.BigEndian.Uint64(hello[8:]) != magicOption {
 		return 0, fmt.Errorf("%w: it greets with %x", ErrHandshake, hello)
 	}
-	b := binary.BigEndian.AppendUint32(nil, fixedFlags)
-	b = binary.BigEndian.AppendUint64(b, magicOption)
-	b = binary.BigEndian.AppendUint32(b, optionGo)
-	b = binary.BigEndian.AppendUint32(b, uint32(4+len(export)+2))
-	b = binary.BigEndian.AppendUint32(b, uint32(len(export)))
-	b = append(b, export...)
-	b = append(b, 0, 0)
-	if _, err := c.Write(b); err != nil {
+	if _, err := c.Write(binary.BigEndian.AppendUint32(nil, fixedFlags)); err != nil {
+		return 0, fmt.Errorf("%w: sending flags: %w", ErrHandshake, err)
+	}
+	if mapping {
+		if _, err := negotiate(c, optionStructured, nil); err != nil {
+			return 0, err
+		}
+		query := appendString(binary.BigEndian.AppendUint32(appendString(nil, export), 1), "base:allocation")
+		if _, err := negotiate(c, optionSetContext, query); err != nil {
+			return 0, err
+		}
+	}
+	return negotiate(c, optionGo, append(appendString(nil, export), 0, 0))
+}
+
+func appendString(b []byte, s string) []byte {
+	return append(binary.BigEndian.AppendUint32(b, uint32(len(s))), s...)
+}
+
+// negotiate sends an option and reads its replies. It returns the export's size if one of them has it.
+func negotiate(c net.Conn, option uint32, data []byte) (size uint64, err error) {
+	b := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, magicOption), option)
+	if _, err := c.Write(appendString(b, string(data))); err != nil {
 		return 0, fmt.Errorf("%w: choosing it: %w", ErrHandshake, err)
 	}
 	for {

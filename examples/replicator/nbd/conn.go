@@ -37,9 +37,11 @@ type conn struct {
 	life       context.Context
 	end        context.CancelCauseFunc
 	generation uint64
+	session    Session
 
 	// What the handshake has found out.
 	hub                          *hub
+	mapped                       *hub  // the export for which base:allocation was negotiated
 	size                         int64 // bytes
 	secure, structured, noZeroes bool
 
@@ -59,6 +61,14 @@ func newConn(s *Server, nc net.Conn) *conn {
 	c.life, c.end = context.WithCancelCause(context.Background())
 	c.out.reset(quick(nc))
 	return c
+}
+
+// device returns the device behind an export for this connection.
+func (c *conn) device(h *hub) Device {
+	if c.session.Device != nil {
+		return c.session.Device
+	}
+	return h.export.Device
 }
 
 // deadline bounds reading and writing, unless the connection is to stop, which has a deadline of its own.

@@ -107,6 +107,8 @@ func (c *conn) consider(ctx context.Context, opt option, data []byte) error {
 		}
 		c.structured = true
 		return c.option(opt, repAck, nil)
+	case optListMetaContext, optSetMetaContext:
+		return c.metaContext(opt, data)
 	case optInfo, optGo:
 		return c.info(opt, data)
 	default:
@@ -136,7 +138,7 @@ func (c *conn) startTLS(ctx context.Context, data []byte) error {
 		return fmt.Errorf("nbd: no TLS: %w", err)
 	}
 	c.wrap(inner)
-	c.secure, c.structured = true, false
+	c.secure, c.structured, c.mapped = true, false, nil
 	return nil
 }
 
@@ -218,7 +220,7 @@ func (c *conn) info(opt option, data []byte) error {
 		return c.refuse(opt, repErrBlockSizeReqd, "ask for the block size: it is more than 512 bytes here")
 	}
 	b := order.AppendUint16(nil, infoExport)
-	b = order.AppendUint64(b, uint64(e.Device.Size()))
+	b = order.AppendUint64(b, uint64(c.device(h).Size()))
 	replies := [][]byte{order.AppendUint16(b, e.flags(c.structured))}
 	if slices.Contains(wants, infoName) {
 		replies = append(replies, append(order.AppendUint16(nil, infoName), e.Name...))
@@ -246,8 +248,10 @@ func (c *conn) info(opt option, data []byte) error {
 // enter makes the export the connection's. That is before the client hears of it: a connection that a client makes after it has heard
 // is a newer one.
 func (c *conn) enter(h *hub) {
-	c.size, c.hub = h.export.Device.Size(), h
-	c.generation = c.server.generations.Add(1)
+	c.size, c.hub = c.device(h).Size(), h
+	if c.generation = c.session.Generation; c.generation == 0 {
+		c.generation = c.server.generations.Add(1)
+	}
 	h.join(c)
 }
 

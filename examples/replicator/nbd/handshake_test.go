@@ -121,7 +121,7 @@ func TestRefused(t *testing.T) {
 		want   optReply
 	}{
 		"an unknown option":               {4711, []byte("x"), repErrUnsup},
-		"meta contexts":                   {10, nil, repErrUnsup},
+		"meta contexts":                   {10, nil, repErrInvalid},
 		"extended headers":                {11, nil, repErrUnsup},
 		"a list with data":                {optList, []byte("x"), repErrInvalid},
 		"structured replies with data":    {optStructuredReply, []byte("x"), repErrInvalid},

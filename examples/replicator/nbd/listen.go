@@ -26,6 +26,9 @@ func Listen(ctx context.Context, address string) (net.Listener, error) {
 		}
 		return l, nil
 	}
+	if limit := len(syscall.RawSockaddrUnix{}.Path) - 1; len(path) > limit {
+		return nil, fmt.Errorf("nbd: socket path %q has %d bytes, and the kernel allows %d: choose a shorter one", path, len(path), limit)
+	}
 	if err := removeStale(ctx, path); err != nil {
 		return nil, err
 	}

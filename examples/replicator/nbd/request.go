@@ -52,6 +52,11 @@ func (c *conn) check(q request) (code, string) {
 		writes = true
 	case cmdWrite, cmdTrim:
 		writes = true
+	case cmdBlockStatus:
+		if c.mapped != c.hub {
+			return codeInvalid, "no metadata context was negotiated"
+		}
+		allowed |= flagReqOne
 	case cmdFlush, cmdCache:
 	default:
 		return codeInvalid, "this command is not known here"
@@ -95,6 +100,9 @@ func (c *conn) perform(q request, payload *[]byte) {
 		payload = spare.Take(int(q.length))
 	}
 	kept := false
+	if q.command == cmdBlockStatus {
+		payload, kept = new([]byte), true // not from the pool
+	}
 	defer func() {
 		if payload != nil && !kept {
 			spare.Give(payload)
@@ -109,6 +117,8 @@ func (c *conn) perform(q request, payload *[]byte) {
 		return // nobody is there to be answered
 	case err != nil:
 		err = c.answerError(q, codeOf(err), err.Error())
+	case q.command == cmdBlockStatus:
+		err = c.out.send(*payload, func(head []byte) []byte { return chunk(head, chunkStatus, q.cookie, len(*payload)) })
 	case q.command == cmdRead && c.structured:
 		err = c.out.data(q.cookie, q.offset, *payload)
 	case q.command == cmdRead:
@@ -123,13 +133,15 @@ func (c *conn) perform(q request, payload *[]byte) {
 
 // carryOut has the device do it.
 func (c *conn) carryOut(q request, payload *[]byte, kept *bool) error {
-	device := c.hub.export.Device
+	device := c.device(c.hub)
 	from, length := int64(q.offset), int64(q.length)
 	switch q.command {
 	case cmdRead:
 		return device.ReadAt(c.life, *payload, from)
 	case cmdFlush:
 		return device.Flush(c.life)
+	case cmdBlockStatus:
+		return c.blockStatus(q, payload)
 	case cmdCache:
 		if p, ok := device.(Prefetcher); ok {
 			return p.Prefetch(c.life, from, length)
@@ -142,7 +154,7 @@ func (c *conn) carryOut(q request, payload *[]byte, kept *bool) error {
 
 // carryOutWrite does what changes the device, in its turn.
 func (c *conn) carryOutWrite(q request, payload *[]byte, kept *bool) error {
-	device := c.hub.export.Device
+	device := c.device(c.hub)
 	from, length := int64(q.offset), int64(q.length)
 	s, err := c.hub.enter(c.life, c, from, from+length)
 	if err != nil {

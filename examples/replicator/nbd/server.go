@@ -61,22 +61,45 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 			_ = listener.Close()
 			return fmt.Errorf("nbd: the listener at %s failed: %w", listener.Addr(), err)
 		}
-		if s.open.Add(1) > int64(s.cfg.Connections) {
-			s.open.Add(-1)
-			_ = nc.Close()
-			s.cfg.Log.Debug("a connection too many", zap.Stringer("remote", nc.RemoteAddr()), zap.Int("limit", s.cfg.Connections))
-			continue
+		if s.admit(nc) {
+			conns.Go(func() {
+				defer s.open.Add(-1)
+				s.serve(inner, nc, Session{})
+			})
 		}
-		conns.Go(func() {
-			defer s.open.Add(-1)
-			s.serve(inner, nc)
-		})
 	}
 }
 
+// Session overrides the server's defaults for one connection.
+type Session struct {
+	Device Device // replaces the export's device, unless nil
+	// Generation replaces the server's own numbering (see Write.Conn), unless 0. Set it for all connections of a server or for none.
+	Generation uint64
+}
+
+// ServeConn serves one connection as Serve would, and returns after closing it.
+func (s *Server) ServeConn(ctx context.Context, nc net.Conn, session Session) {
+	if s.admit(nc) {
+		defer s.open.Add(-1)
+		s.serve(ctx, nc, session)
+	}
+}
+
+// admit counts a connection, or closes it if there are too many.
+func (s *Server) admit(nc net.Conn) bool {
+	if s.open.Add(1) <= int64(s.cfg.Connections) {
+		return true
+	}
+	s.open.Add(-1)
+	_ = nc.Close()
+	s.cfg.Log.Debug("too many connections", zap.Stringer("remote", nc.RemoteAddr()), zap.Int("limit", s.cfg.Connections))
+	return false
+}
+
 // serve is the life of a connection.
-func (s *Server) serve(ctx context.Context, nc net.Conn) {
+func (s *Server) serve(ctx context.Context, nc net.Conn, session Session) {
 	c := newConn(s, nc)
+	c.session = session
 	defer c.close()
 	// From here on c stops reading as soon as ctx ends.
 	defer context.AfterFunc(ctx, c.stop)()
@@ -92,7 +115,7 @@ func (s *Server) serve(ctx context.Context, nc net.Conn) {
 		err = c.transmit()
 	}
 	c.hub.part(c)
-	c.hub.export.Device.Ended(c.generation)
+	c.device(c.hub).Ended(c.generation)
 	log.Info("a client's connection has ended", zap.Error(err))
 }
 

@@ -33,6 +33,8 @@ const (
 	optInfo            option = 6
 	optGo              option = 7
 	optStructuredReply option = 8
+	optListMetaContext option = 9
+	optSetMetaContext  option = 10
 )
 
 type optReply uint32
@@ -41,6 +43,7 @@ const (
 	repAck               optReply = 1
 	repServer            optReply = 2
 	repInfo              optReply = 3
+	repMetaContext       optReply = 4
 	repErrUnsup          optReply = 1<<31 + 1
 	repErrPolicy         optReply = 1<<31 + 2
 	repErrInvalid        optReply = 1<<31 + 3
@@ -86,6 +89,7 @@ const (
 	cmdTrim        command = 4
 	cmdCache       command = 5
 	cmdWriteZeroes command = 6
+	cmdBlockStatus command = 7
 )
 
 // Flags of a request.
@@ -93,6 +97,7 @@ const (
 	flagFUA    uint16 = 1 << 0
 	flagNoHole uint16 = 1 << 1
 	flagDF     uint16 = 1 << 2
+	flagReqOne uint16 = 1 << 3
 )
 
 // Structured replies.
@@ -100,6 +105,7 @@ const (
 	chunkDone       uint16 = 1
 	chunkNone       uint16 = 0
 	chunkOffsetData uint16 = 1
+	chunkStatus     uint16 = 5
 	chunkError      uint16 = 1<<15 + 1
 )
 
