@@ -78,7 +78,7 @@ var programs = map[string]wall{
 		modules: []string{protoactor, protobuf, xsys, "github.com/anthdm/hollywood", "google.golang.org/grpc", "github.com/nats-io"}},
 	// An example shows what an application does: it has no business in the protocol. Its story finds ports for all who play in it.
 	"examples": {own: []string{"rail/faultproxy", "actors", "endpoint", "rail", "rma", "supervision", "internal/ports"}, modules: []string{protoactor, protobuf, zap}},
-	"examples/replicator": {own: []string{"rail/faultproxy", "actors", "admin", "endpoint", "rail", "rma", "supervision", "internal/ports"},
+	"examples/replicator": {own: []string{"rail/faultproxy", "actors", "admin", "endpoint", "rail", "rma", "supervision", "internal/ports", "internal/textfile", "snapshot"},
 		modules: []string{protoactor, protobuf, zap, cobra, pflag, yaml, prometheus}},
 	"examples/replicator/council": {own: []string{"actors"}, modules: []string{raft, raftBolt}},
 }
@@ -94,6 +94,7 @@ var beyond = map[[2]string]string{
 	{"supervision", protoactor}:                          "the adapter alone; see adapterOnly",
 	{"cmd/railyard/internal/sabotage", module + "/wire"}: "it forges frames, so that the demo's checks are seen to fail",
 	{"internal/leaks", "go.uber.org/goleak"}:             "only tests import it",
+	{"internal/textfile", "golang.org/x/text"}:           "it decodes UTF-16",
 	{"bench/raw", xxh3}:                                  "the plain program sums with the hash that our checksums use",
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"railyard/cmd/railyard/internal/top"
+	"railyard/internal/textfile"
 )
 
 // tokenVariable is where a node's token may be: on the command line everybody on this host could read it.
@@ -50,7 +51,7 @@ func (f *topFlags) run(cmd *cobra.Command, address string, s streams) error {
 		if err != nil {
 			return usagef("--token-file: %w", err)
 		}
-		token = strings.TrimSpace(string(b))
+		token = strings.TrimSpace(textfile.Decode(b))
 	}
 	node, err := top.At(address, token)
 	columns := width(s.out)

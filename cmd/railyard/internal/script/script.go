@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"railyard/cmd/railyard/internal/units"
+	"railyard/internal/textfile"
 )
 
 // Limits of a script. They keep a typing error from becoming a run of hours.
@@ -113,12 +114,14 @@ func (e *Error) Error() string {
 // Unwrap makes errors.Is(err, ErrScript) true.
 func (e *Error) Unwrap() error { return ErrScript }
 
+var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+
 // Parse reads a script for a demo with so many rails. The error is an *Error.
 func Parse(text string, rails int) ([]Step, error) {
 	var steps []Step
 	var last time.Duration
 	number := 0
-	for line := range strings.Lines(text) {
+	for line := range strings.Lines(lineEnds.Replace(textfile.Decode([]byte(text)))) {
 		number++
 		line, _, _ = strings.Cut(line, "#")
 		p := &parser{line: number, words: strings.Fields(line), rails: rails}

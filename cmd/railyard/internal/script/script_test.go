@@ -147,3 +147,13 @@ func FuzzScript(f *testing.F) {
 		}
 	})
 }
+
+func TestAsEditorsSaveIt(t *testing.T) {
+	want, err := Parse("# a comment\nwait 1s\n", 2)
+	require.NoError(t, err)
+	for _, text := range []string{"\ufeff#\r\nwait 1s\r\n", "#\rwait 1s", "\xff\xfe\n\x00w\x00a\x00i\x00t\x00 \x001\x00s\x00"} {
+		got, err := Parse(text, 2)
+		require.NoError(t, err)
+		require.Equal(t, want, got)
+	}
+}
