@@ -18,40 +18,42 @@ const fillRate = 100 << 20
 func serveCommand() *cobra.Command {
 	cfg := node.Config{FillRate: fillRate}
 	var file string
-	var log logFlags
 	c := &cobra.Command{
 		Use: "serve", Short: "Run a node of a volume", Args: cobra.NoArgs,
-		Long: "Runs a node of a volume until it is interrupted. With --config the file's settings are taken, and flags go before them.\n" +
-			"Give --new once, when the volume is new at all its nodes. Without it a node whose folder is empty is filled from the others.",
+		Long: "Runs a node until SIGINT or SIGTERM; a primary hands over before it exits. Flags override the settings file.\n" +
+			"Pass --new on every node the first time. Without it, a node with an empty directory is resynced from the others.",
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := readConfig(c.Flags(), &cfg, file); err != nil {
 				return err
 			}
-			return serve(c, cfg, &log)
+			return serve(c, cfg)
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&file, "config", "", "a file with these settings, in YAML, by the names of the flags (rails, peers)")
-	f.StringVar(&cfg.Data, "data", "", "folder of this node")
-	f.StringVar(&cfg.Volume, "volume", "", "name of the volume, and of the NBD export")
-	f.Var(&cfg.Size, "size", "of the volume, such as 1G")
-	f.StringArrayVar(&cfg.Rails, "rail", nil, "HOST:PORT of a card here, LISTEN=DIALED behind a forwarder; the first names the node")
-	f.StringArrayVar(&cfg.Peers, "peer", nil, "address of another node of the volume")
+	f.StringVar(&file, "config", "", "YAML file whose keys are the names of these flags")
+	f.StringVar(&cfg.Data, "data", "", "this node's data directory")
+	f.StringVar(&cfg.Volume, "volume", "", "name of the volume and of the NBD export")
+	f.Var(&cfg.Size, "size", "size of the volume, such as 100G (units are powers of 1024)")
+	f.StringArrayVar(&cfg.Rails, "rail", nil, "HOST:PORT on a local NIC, or LISTEN=DIALED behind a proxy; the first one names the node")
+	f.StringArrayVar(&cfg.Peers, "peer", nil, "HOST:PORT of another member's first rail")
 	f.StringArrayVar(&cfg.NBD, "nbd", nil, "where clients connect: HOST:PORT or unix:PATH")
-	f.StringVar(&cfg.SecretFile, "secret-file", "", "file with what all nodes share")
-	f.StringVar(&cfg.Level, "level", "C", "when a write is acknowledged: A, B or C")
-	f.StringVar(&cfg.TLSCert, "tls-cert", "", "file with the certificate that clients see; the same names at all nodes")
-	f.StringVar(&cfg.TLSKey, "tls-key", "", "file with its key")
-	f.StringVar(&cfg.TLSClients, "tls-clients", "", "file with the authorities of clients' certificates, which are needed then")
-	f.BoolVar(&cfg.RequireTLS, "require-tls", false, "clients without TLS are told nothing")
-	f.BoolVar(&cfg.MultiConn, "multi-conn", false, "several client connections may write at a time")
-	f.Var(&cfg.FillRate, "fill-rate", "bytes a second for filling a node, which leaves room for clients; 0: no limit")
-	f.Var(&cfg.Log, "log-size", "of the ring log on the disk (64M)")
-	f.StringVar(&cfg.Admin, "admin", "", "HOST:PORT of a page about volume and rails, on loopback")
-	f.BoolVar(&cfg.New, "new", false, "the volume is new at all its nodes")
-	f.BoolVar(&cfg.Salvage, "salvage", false, "open also where the disk has lost something of the log")
-	f.StringVar(&log.level, "log-level", "info", "of the log: debug, info, warn or error; the page changes it at /log")
-	f.StringVar(&log.format, "log-format", "console", "of the log: console for people, json for programs")
+	f.StringVar(&cfg.SecretFile, "secret-file", "", "file with the pre-shared key that authenticates nodes")
+	f.StringVar(&cfg.AcceptSecretFile, "accept-secret-file", "", "file with a second key to accept while the secret is rotated")
+	f.StringVar(&cfg.Level, "level", "C", "acknowledge a write on the primary's disk (A), in a majority's memory (B) or on its disks (C)")
+	f.StringVar(&cfg.TLSCert, "tls-cert", "", "certificate file for NBD over TLS")
+	f.StringVar(&cfg.TLSKey, "tls-key", "", "private key file of that certificate")
+	f.StringVar(&cfg.TLSClients, "tls-clients", "", "CA file; TLS clients must present a certificate signed by it")
+	f.BoolVar(&cfg.RequireTLS, "require-tls", false, "reject NBD clients that do not use TLS")
+	f.BoolVar(&cfg.MultiConn, "multi-conn", false, "let several client connections write at the same time")
+	f.Var(&cfg.FillRate, "fill-rate", "resync limit in bytes per second; 0 means none")
+	f.Var(&cfg.Log, "log-size", "size of the write-ahead log (default 64M)")
+	f.StringVar(&cfg.Admin, "admin", "", "loopback HOST:PORT for the dashboard and /metrics")
+	f.BoolVar(&cfg.New, "new", false, "create the volume (once, on all nodes)")
+	f.BoolVar(&cfg.Salvage, "salvage", false, "open a copy whose log is damaged, and resync it from the others")
+	f.BoolVar(&cfg.Restored, "restored", false, "the directory comes from a backup or snapshot: resync it before trusting it")
+	f.BoolVar(&cfg.ForceSurvivor, "force-survivor", false, "a majority of disks is lost: rebuild the volume from this copy; may lose writes")
+	f.StringVar(&cfg.Verbosity, "log-level", "info", "debug, info, warn or error")
+	f.StringVar(&cfg.LogFormat, "log-format", "console", "console or json")
 	return c
 }
 
@@ -90,18 +92,16 @@ func readConfig(flags *pflag.FlagSet, cfg *node.Config, file string) error {
 	return nil
 }
 
-type logFlags struct{ level, format string }
-
-func serve(c *cobra.Command, cfg node.Config, log *logFlags) error {
+func serve(c *cobra.Command, cfg node.Config) error {
 	settings := zap.NewProductionConfig()
-	settings.Encoding, settings.DisableStacktrace = log.format, true
+	settings.Encoding, settings.DisableStacktrace = cfg.LogFormat, true
 	settings.EncoderConfig.EncodeTime = zapcore.RFC3339TimeEncoder
 	var err error
-	if settings.Level, err = zap.ParseAtomicLevel(log.level); err != nil {
+	if settings.Level, err = zap.ParseAtomicLevel(cfg.Verbosity); err != nil {
 		return fmt.Errorf("--log-level: %w", err)
 	}
 	if cfg.Logger, err = settings.Build(); err != nil {
-		return fmt.Errorf("--log-format %s: %w", log.format, err)
+		return fmt.Errorf("--log-format %s: %w", cfg.LogFormat, err)
 	}
 	cfg.LogLevel = &settings.Level
 	n, err := node.Start(cfg)

@@ -5,110 +5,109 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"go.uber.org/zap"
-	"go.yaml.in/yaml/v3"
 
 	"railyard/examples/replicator/replica"
 	"railyard/rail"
 )
 
-// Bytes is a number of bytes as people write it: 4096, 64K, 1G.
-type Bytes int64
+const minLog = 8 << 20 // a quarter of it holds the largest record
 
-const (
-	units  = "KMGT"
-	minLog = 8 << 20 // a quarter of it takes the largest record
-)
-
-// Set implements the value of a flag.
-func (b *Bytes) Set(s string) error {
-	number, shift := strings.TrimSuffix(s, "B"), 0
-	if number != "" {
-		if i := strings.IndexByte(units, number[len(number)-1]); i >= 0 {
-			number, shift = number[:len(number)-1], 10*(i+1)
-		}
-	}
-	n, err := strconv.ParseInt(number, 10, 64)
-	if err != nil || n < 0 || n > 1<<62>>shift {
-		return fmt.Errorf("%q is no number of bytes: write it as 4096, 64K or 1G", s)
-	}
-	*b = Bytes(n << shift)
-	return nil
-}
-
-// String writes the largest unit that is exact.
-func (b *Bytes) String() string {
-	n, unit := int64(*b), ""
-	for i := 0; i < len(units) && n != 0 && n%1024 == 0; i++ {
-		n, unit = n/1024, units[i:i+1]
-	}
-	return strconv.FormatInt(n, 10) + unit
-}
-
-// Type names the value in help texts.
-func (*Bytes) Type() string { return "bytes" }
-
-// UnmarshalYAML reads it from a file.
-func (b *Bytes) UnmarshalYAML(v *yaml.Node) error { return b.Set(v.Value) }
-
-// Config is what a node is told. Data, Volume, Size and Rails are needed; all nodes of a volume have the same Volume, Size, Level and
-// secret.
+// Config configures a node. Data, Volume, Size and Rails are required. All nodes of a volume share Volume, Size, Level and the secret.
 type Config struct {
-	Data   string   `yaml:"data"`   // folder of this node
-	Volume string   `yaml:"volume"` // name of the volume, and of the NBD export
-	Size   Bytes    `yaml:"size"`   // of the volume; a multiple of 64K
-	Rails  []string `yaml:"rails"`  // LISTEN or LISTEN=DIALED, both HOST:PORT; the first one's is the node's address
+	Data   string   `yaml:"data"`   // this node's data directory
+	Volume string   `yaml:"volume"` // name of the volume and of the NBD export
+	Size   Bytes    `yaml:"size"`   // a multiple of 64K; a volume that was grown also starts with an earlier size
+	Rails  []string `yaml:"rails"`  // LISTEN or LISTEN=DIALED, both HOST:PORT; the first one names the node
 	Peers  []string `yaml:"peers"`  // addresses of the other members
 
-	SecretFile string   `yaml:"secret-file"` // has what all nodes share; who does not know it gets in nowhere
+	SecretFile string   `yaml:"secret-file"` // pre-shared key that authenticates nodes
 	NBD        []string `yaml:"nbd"`         // HOST:PORT or unix:PATH
-	TLSCert    string   `yaml:"tls-cert"`    // file with the certificate that clients see; one that names all nodes
-	TLSKey     string   `yaml:"tls-key"`     // file with its key
-	TLSClients string   `yaml:"tls-clients"` // file with the authorities of clients' certificates; empty: clients need none
-	RequireTLS bool     `yaml:"require-tls"` // clients without TLS are told nothing
-	MultiConn  bool     `yaml:"multi-conn"`  // several connections may write at a time; else a newer one that writes ends those before
+	TLSCert    string   `yaml:"tls-cert"`    // certificate shown to NBD clients
+	TLSKey     string   `yaml:"tls-key"`     // its private key
+	TLSClients string   `yaml:"tls-clients"` // CAs of client certificates; empty: clients need none
+	RequireTLS bool     `yaml:"require-tls"` // reject clients that do not use TLS
+	MultiConn  bool     `yaml:"multi-conn"`  // this node's connections keep writing after a newer one has written
 	Level      string   `yaml:"level"`       // A, B or C; empty: C
-	FillRate   Bytes    `yaml:"fill-rate"`   // bytes a second for filling a member; 0: no limit
-	Log        Bytes    `yaml:"log"`         // of the ring log, on the disk; 0: 64M
-	Admin      string   `yaml:"admin"`       // HOST:PORT of a page about volume and rails, on loopback; empty: none
+	FillRate   Bytes    `yaml:"fill-rate"`   // resync limit in bytes per second; 0: none
+	Log        Bytes    `yaml:"log"`         // size of the write-ahead log; 0: 64M
+	Admin      string   `yaml:"admin"`       // loopback HOST:PORT of the dashboard; empty: none
 
-	New     bool        `yaml:"-"` // the volume is new
-	Salvage bool        `yaml:"-"` // open also where the log has lost something
+	New     bool        `yaml:"-"` // create the volume
+	Salvage bool        `yaml:"-"` // open a copy whose log is damaged, and resync it
 	Logger  *zap.Logger `yaml:"-"` // nil: nothing is logged
-	// LogLevel is that of Logger, for the page to change; nil: it cannot.
+	// LogLevel, if set, lets the dashboard change the level of Logger.
 	LogLevel *zap.AtomicLevel `yaml:"-"`
+
+	AcceptSecretFile string `yaml:"accept-secret-file"` // a second key to accept while the secret is rotated
+	Restored         bool   `yaml:"-"`                  // the directory comes from a backup or snapshot
+	ForceSurvivor    bool   `yaml:"-"`                  // rebuild the volume from this copy alone
+	// Verbosity and LogFormat are for the program that builds Logger. Start ignores them.
+	Verbosity string `yaml:"log-level"`
+	LogFormat string `yaml:"log-format"`
 }
 
 // ErrConfig is wrapped by errors about a Config.
-var ErrConfig = errors.New("the settings of the node are refused")
+var ErrConfig = errors.New("invalid settings")
 
-// Load reads a file over what cfg has.
-func (cfg *Config) Load(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrConfig, err)
-	}
-	defer f.Close()
-	d := yaml.NewDecoder(f)
-	d.KnownFields(true)
-	if err := d.Decode(cfg); err != nil {
-		return fmt.Errorf("%w: %s: %w", ErrConfig, path, err)
+// parsed is a validated Config.
+type parsed struct {
+	bindings         []rail.Binding
+	listen           []string       // of each binding
+	members          []replica.Name // this node first
+	level            replica.Level
+	secret, accepted []byte
+	tls              *tls.Config // of NBD; nil: none
+}
+
+// checkAddress validates an address that other nodes dial.
+func checkAddress(address string) error {
+	host, port, err := net.SplitHostPort(address)
+	number, _ := strconv.Atoi(port)
+	if err != nil || host == "" || number < 1 || number > 65535 || strings.ContainsFunc(host, unicode.IsSpace) {
+		return fmt.Errorf("%q needs a host and a port, like 10.0.0.2:7400 or [fd00::2]:7400", address)
 	}
 	return nil
 }
 
-// parsed is what the texts of a Config mean.
-type parsed struct {
-	bindings []rail.Binding
-	members  []replica.Name
-	level    replica.Level
-	secret   []byte
-	tls      *tls.Config // of NBD; nil: none
+func (p *parsed) addRail(text string) error {
+	text, fabric, err := rail.CutFabric(strings.TrimSpace(text))
+	if err != nil {
+		return err
+	}
+	listen, dialed, proxied := strings.Cut(text, "=")
+	binding := rail.TCP(listen)
+	if proxied {
+		binding = rail.TCP(listen, rail.Advertised(dialed))
+	} else {
+		dialed = listen
+	}
+	binding.Fabric = fabric
+	p.bindings, p.listen = append(p.bindings, binding), append(p.listen, listen)
+	if len(p.members) > 0 {
+		return nil
+	}
+	p.members = append(p.members, replica.Name(dialed))
+	return checkAddress(dialed)
+}
+
+func (p *parsed) addPeer(text string) error {
+	name := replica.Name(strings.TrimSpace(text))
+	switch {
+	case name == p.members[0]:
+		return fmt.Errorf("%q is this node; list only the others", name)
+	case slices.Contains(p.members, name):
+		return fmt.Errorf("%q is listed twice", name)
+	}
+	p.members = append(p.members, name)
+	return checkAddress(string(name))
 }
 
 func (cfg *Config) parse() (p parsed, err error) {
@@ -117,31 +116,27 @@ func (cfg *Config) parse() (p parsed, err error) {
 	}
 	switch {
 	case cfg.Data == "":
-		return refuse("data names no folder")
+		return refuse("data is required")
 	case cfg.Volume == "":
-		return refuse("volume has no name")
+		return refuse("volume is required")
 	case cfg.Size <= 0 || cfg.Size%replica.Extent != 0:
-		return refuse("size is %d; a multiple of 64K is needed", cfg.Size)
+		return refuse("size is %d bytes; it must be a positive multiple of 64K", cfg.Size)
 	case cfg.Log != 0 && cfg.Log < minLog:
-		return refuse("the log is %d bytes; 8M at least are needed", cfg.Log)
+		return refuse("log-size is %d bytes; it must be at least 8M", cfg.Log)
 	case len(cfg.Rails) == 0:
-		return refuse("rails name no address of this host")
+		return refuse("at least one rail is required")
+	case cfg.New && (cfg.Restored || cfg.ForceSurvivor):
+		return refuse("--new creates an empty volume, and excludes --restored and --force-survivor")
 	}
-	for i, r := range cfg.Rails {
-		listen, dialed, other := strings.Cut(r, "=")
-		var options []rail.BindingOption
-		if !other {
-			dialed = listen
-		} else {
-			options = append(options, rail.Advertised(dialed))
-		}
-		p.bindings = append(p.bindings, rail.TCP(listen, options...))
-		if i == 0 {
-			p.members = append(p.members, replica.Name(dialed))
+	for _, text := range cfg.Rails {
+		if err := p.addRail(text); err != nil {
+			return refuse("rail: %w", err)
 		}
 	}
-	for _, n := range cfg.Peers {
-		p.members = append(p.members, replica.Name(n))
+	for _, text := range cfg.Peers {
+		if err := p.addPeer(text); err != nil {
+			return refuse("peer: %w", err)
+		}
 	}
 	switch strings.ToUpper(cfg.Level) {
 	case "A":
@@ -153,18 +148,11 @@ func (cfg *Config) parse() (p parsed, err error) {
 	default:
 		return refuse("level is %q; A, B or C is needed", cfg.Level)
 	}
-	if cfg.SecretFile != "" {
-		text, err := os.ReadFile(cfg.SecretFile)
-		if err != nil {
-			return refuse("the secret cannot be read: %w", err)
-		}
-		p.secret = []byte(strings.TrimSpace(string(text)))
+	if p.secret, p.accepted, err = cfg.secrets(); err != nil {
+		return refuse("%w", err)
 	}
 	if p.tls, err = cfg.clientTLS(); err != nil {
 		return refuse("%w", err)
-	}
-	if slices.Contains(p.members[1:], p.members[0]) {
-		return refuse("peers has %s, which is this node", p.members[0])
 	}
 	return p, nil
 }

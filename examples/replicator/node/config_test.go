@@ -17,7 +17,8 @@ import (
 )
 
 func TestBytes(t *testing.T) {
-	for text, want := range map[string]int64{"0": 0, "4096": 4096, "64K": 64 << 10, "1G": 1 << 30, "2T": 2 << 40, "3MB": 3 << 20} {
+	for text, want := range map[string]int64{"0": 0, "4096": 4096, "64K": 64 << 10, "1G": 1 << 30, "2T": 2 << 40, "3MB": 3 << 20,
+		"16m": 16 << 20, "16MiB": 16 << 20, "16Mi": 16 << 20, "1.5M": 3 << 19, " 2 gb ": 2 << 30, "010K": 10 << 10} {
 		var b Bytes
 		require.NoError(t, b.Set(text))
 		assert.Equal(t, want, int64(b))
@@ -25,7 +26,7 @@ func TestBytes(t *testing.T) {
 		require.NoError(t, again.Set(b.String()), b.String())
 		assert.Equal(t, b, again)
 	}
-	for _, text := range []string{"", "K", "-1", "1X", "9999999999T", "1.5G"} {
+	for _, text := range []string{"", "K", "-1", "1X", "9999999999T", "1,5G", "1.000", "1iB", "1e3"} {
 		var b Bytes
 		assert.Error(t, b.Set(text), text)
 	}

@@ -5,12 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
-	"path/filepath"
 	"time"
 
-	"railyard/examples/replicator/nbd"
+	"go.uber.org/zap"
+
+	"railyard/examples/replicator/internal/control"
 	"railyard/examples/replicator/replica"
 	"railyard/examples/replicator/store"
 )
@@ -39,13 +39,9 @@ type Rail struct {
 	BytesOut, BytesIn            uint64
 }
 
-// control serves status and commands. Owner: the node, whose ctx ends it.
-type control struct{ server *http.Server }
-
-func socket(data string) string { return filepath.Join(data, "control.sock") }
-
+// listenControl serves status and commands until the node ends.
 func (n *Node) listenControl() error {
-	l, err := nbd.Listen(n.ctx, "unix:"+socket(n.cfg.Data))
+	l, err := control.Listen(n.ctx, n.cfg.Data, control.Socket)
 	if err != nil {
 		return err
 	}
@@ -53,10 +49,12 @@ func (n *Node) listenControl() error {
 	mux.HandleFunc("GET /status", func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(n.Status()) })
 	mux.HandleFunc("POST /verify", func(http.ResponseWriter, *http.Request) { n.member.Verify() })
 	mux.HandleFunc("POST /scrub", n.scrub)
-	n.control = &control{&http.Server{Handler: mux, ReadHeaderTimeout: answerTime}}
-	n.run("the control socket", func() error {
-		defer context.AfterFunc(n.ctx, func() { _ = n.control.server.Close() })()
-		return n.control.server.Serve(l)
+	server := &http.Server{Handler: mux, ReadHeaderTimeout: answerTime}
+	n.work.Go(func() {
+		defer context.AfterFunc(n.ctx, func() { _ = server.Close() })()
+		if err := server.Serve(l); n.ctx.Err() == nil {
+			n.log.Error("the control socket has failed", zap.Error(err))
+		}
 	})
 	return nil
 }
@@ -75,7 +73,7 @@ func (n *Node) scrub(w http.ResponseWriter, r *http.Request) {
 // Status tells how things stand.
 func (n *Node) Status() Status {
 	roster := n.council.Roster()
-	s := Status{Node: n.node.Address(), Volume: n.cfg.Volume, Size: int64(n.cfg.Size), Level: n.cfg.Level, Status: n.member.Status(),
+	s := Status{Node: n.node.Address(), Volume: n.cfg.Volume, Size: n.store.Size(), Level: n.cfg.Level, Status: n.member.Status(),
 		Leader: n.council.Leader(), Roster: roster}
 	for _, name := range roster.Members {
 		if string(name) == s.Node {
@@ -91,7 +89,7 @@ func (n *Node) Status() Status {
 }
 
 // ErrControl is wrapped by errors of Ask.
-var ErrControl = errors.New("no answer from the node: is it running, and is this its data folder?")
+var ErrControl = errors.New("no answer from the node: is it running, and is this its data directory?")
 
 // Ask asks the node that has a folder for its status.
 func Ask(ctx context.Context, data string) (s Status, err error) {
@@ -108,15 +106,7 @@ func Ask(ctx context.Context, data string) (s Status, err error) {
 
 // Command has the node that has a folder do something. The caller closes the answer's body.
 func Command(ctx context.Context, data, method, path string) (*http.Response, error) {
-	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return (&net.Dialer{}).DialContext(ctx, "unix", socket(data))
-	}
-	client := &http.Client{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}
-	q, err := http.NewRequestWithContext(ctx, method, "http://node"+path, http.NoBody)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrControl, err)
-	}
-	answer, err := client.Do(q)
+	answer, err := control.Do(ctx, data, method, path, http.NoBody)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrControl, err)
 	}

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"hash/fnv"
@@ -10,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -20,7 +18,6 @@ import (
 	"railyard/admin"
 	"railyard/examples/replicator/council"
 	"railyard/examples/replicator/member"
-	"railyard/examples/replicator/nbd"
 	"railyard/examples/replicator/replica"
 	"railyard/examples/replicator/store"
 )
@@ -48,8 +45,6 @@ type Node struct {
 	store   *store.Store
 	council *council.Council
 	member  *member.Member
-	front   *front
-	control *control
 	page    *admin.Server // nil: none
 	failed  chan error
 	ctx     context.Context
@@ -78,14 +73,13 @@ func (n *Node) start(p parsed) (err error) {
 	if err := n.own(); err != nil {
 		return err
 	}
-	n.store, err = store.Open(store.Config{Disk: store.Dir(n.cfg.Data), Volume: number(n.cfg.Volume), Size: int64(n.cfg.Size),
-		Log: int64(n.cfg.Log), Salvage: n.cfg.Salvage})
-	if err != nil {
+	if err := n.openStore(); err != nil {
 		return err
 	}
+	n.warnOpen(p)
 	system := actor.NewActorSystem(actor.WithLoggerFactory(quiet))
 	n.node, err = actors.Start(system, actors.Config{Rails: p.bindings, Secret: p.secret, Name: n.cfg.Volume + "@" + string(p.members[0]),
-		Allow: []string{member.Mailbox}, OutageLimit: outage, Logger: n.log})
+		AcceptSecret: p.accepted, Allow: []string{member.Mailbox}, OutageLimit: outage, Logger: n.log})
 	if err != nil {
 		return err
 	}
@@ -105,45 +99,21 @@ func (n *Node) start(p parsed) (err error) {
 	}
 	n.member, err = member.Start(member.Config{System: system, Node: n.node, Store: n.store, Council: n.council, News: news,
 		Fresh: n.cfg.New, Failed: func(err error) { n.failed <- err }, Log: n.log,
-		Settings: replica.Settings{Volume: number(n.cfg.Volume), Size: uint64(n.cfg.Size), Level: p.level, Staging: staging,
+		Settings: replica.Settings{Volume: number(n.cfg.Volume), Size: uint64(n.store.Size()), Level: p.level, Staging: staging,
 			Window: window, Pending: pending, Lease: lease, Beat: beat, Retry: retry, Stall: stall, FillRate: uint64(n.cfg.FillRate)}})
 	if err != nil {
 		return err
 	}
-	if err := n.serve(p.tls); err != nil {
+	for _, e := range n.store.Unreadable() {
+		n.member.Damaged(store.CorruptError{Offset: e * store.Extent})
+	}
+	if err := n.openFront(p.tls); err != nil {
 		return err
 	}
 	if err := n.listenControl(); err != nil {
 		return err
 	}
 	return n.show()
-}
-
-// serve lets clients in.
-func (n *Node) serve(secure *tls.Config) error {
-	export := nbd.Export{Name: n.cfg.Volume, Device: n.member.Device(), Description: "a replicated volume", MultiConn: n.cfg.MultiConn}
-	server, err := nbd.New(nbd.Config{Log: n.log, TLS: secure, RequireTLS: n.cfg.RequireTLS, Exports: []nbd.Export{export}})
-	if err != nil {
-		return err
-	}
-	n.front, err = openFront(n, server)
-	return err
-}
-
-// own takes the folder for this process.
-func (n *Node) own() error {
-	if err := os.MkdirAll(n.cfg.Data, 0o700); err != nil {
-		return fmt.Errorf("%w: no folder: %w", ErrConfig, err)
-	}
-	f, err := os.OpenFile(filepath.Join(n.cfg.Data, "lock"), os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
-		return fmt.Errorf("%w: no lock in the folder: %w", ErrConfig, err)
-	}
-	n.lock = f
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		return fmt.Errorf("%w: another process has %s: %w", ErrConfig, n.cfg.Data, err)
-	}
-	return nil
 }
 
 // number makes a volume's number of its name.

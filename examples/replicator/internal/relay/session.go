@@ -1,0 +1,164 @@
+package relay
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"railyard/examples/replicator/client"
+	"railyard/examples/replicator/nbd"
+	"railyard/examples/replicator/replica"
+)
+
+const (
+	openTime   = 20 * time.Second // how long a new client waits for a primary
+	firstPause = 2 * time.Millisecond
+	lastPause  = 50 * time.Millisecond
+)
+
+// Session is the volume as one client connection sees it. While there is no primary, its requests wait.
+type Session struct {
+	relay      *Relay
+	hello      hello
+	ctx        context.Context
+	cancel     context.CancelCauseFunc
+	done       chan struct{}
+	link       atomic.Pointer[link]
+	superseded atomic.Bool // it may not write any more
+}
+
+// Open starts a session, which lasts until ctx ends or Close is called. Unless it is shared, it is fenced once a newer session writes.
+func (r *Relay) Open(ctx context.Context, shared bool) (*Session, error) {
+	s := &Session{relay: r, hello: hello{Shared: shared}, done: make(chan struct{})}
+	brief, cancel := context.WithTimeout(ctx, openTime)
+	defer cancel()
+	l, err := s.findPrimary(brief)
+	if err != nil {
+		return nil, err
+	}
+	s.hello.Token = l.Token
+	s.link.Store(l)
+	s.ctx, s.cancel = context.WithCancelCause(ctx)
+	go s.follow(l)
+	return s, nil
+}
+
+// NBD returns the session in the form that nbd.Server.ServeConn takes.
+func (s *Session) NBD() nbd.Session { return nbd.Session{Device: device{s}, Generation: s.hello.Token} }
+
+// Close ends the session.
+func (s *Session) Close() {
+	s.cancel(net.ErrClosed)
+	<-s.done
+}
+
+func (s *Session) findPrimary(ctx context.Context) (*link, error) {
+	for pause := firstPause; ctx.Err() == nil; pause = min(pause+firstPause, lastPause) {
+		stand, changed := s.relay.volume.Stand()
+		if stand.Primary != "" {
+			if l, err := s.relay.attach(ctx, s.hello, stand, changed); err == nil || errors.Is(err, ErrOldPrimary) {
+				return l, err
+			}
+		}
+		select {
+		case <-changed:
+			pause = 0
+		case <-time.After(pause):
+		case <-ctx.Done():
+		}
+	}
+	return nil, context.Cause(ctx)
+}
+
+// follow replaces the link whenever it breaks or a later epoch begins.
+func (s *Session) follow(l *link) {
+	defer close(s.done)
+	for {
+		s.awaitEnd(l)
+		l.close()
+		next, err := s.findPrimary(s.ctx)
+		if err != nil {
+			s.cancel(err)
+			return
+		}
+		// A connection opened after this session lost its primary has already written. The client may have abandoned this one for it,
+		// so even a shared session must not deliver its writes now.
+		if next.Epoch > l.Epoch && next.Writer >= tokenBase(l.Epoch+1) {
+			s.superseded.Store(true)
+		}
+		s.link.Store(next)
+		close(l.replaced)
+		l = next
+	}
+}
+
+func (s *Session) awaitEnd(l *link) {
+	for {
+		stand, changed := s.relay.volume.Stand()
+		if stand.Epoch > l.Epoch {
+			return
+		}
+		select {
+		case <-changed:
+		case <-l.broken:
+			return
+		case <-s.ctx.Done():
+			return
+		}
+	}
+}
+
+// retry calls attempt on successive links until its outcome is known.
+func (s *Session) retry(ctx context.Context, attempt func(target) error) error {
+	for ctx.Err() == nil {
+		l := s.link.Load()
+		err := attempt(l.target)
+		switch {
+		case errors.Is(err, nbd.ErrGone), errors.Is(err, client.ErrLost):
+		case errors.Is(err, errFenced):
+			return gone(replica.ErrFenced)
+		default:
+			return err
+		}
+		select {
+		case l.broken <- struct{}{}:
+		default:
+		}
+		select {
+		case <-l.replaced:
+		case <-ctx.Done():
+		case <-s.ctx.Done():
+			return gone(context.Cause(s.ctx))
+		}
+	}
+	return gone(context.Cause(ctx))
+}
+
+// Size returns the volume's size in bytes.
+func (s *Session) Size() int64 { return s.link.Load().Size() }
+
+// Do executes a request, and takes ownership of a write's data.
+func (s *Session) Do(ctx context.Context, q client.Request) error {
+	return s.retry(ctx, func(t target) error {
+		if s.superseded.Load() && q.Command != client.Read && q.Command != client.Flush {
+			return errFenced
+		}
+		err := t.Do(ctx, q)
+		if err != nil && q.Command == client.Write {
+			q.Data = bytes.Clone(q.Data) // a deposed member may still be reading the original
+		}
+		return err
+	})
+}
+
+// Map implements nbd.Mapper.
+func (s *Session) Map(ctx context.Context, offset, length int64) (segments []nbd.Segment, err error) {
+	err = s.retry(ctx, func(t target) (err error) {
+		segments, err = t.Map(ctx, offset, length)
+		return err
+	})
+	return segments, err
+}

@@ -1,0 +1,89 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"reflect"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"railyard/internal/textfile"
+)
+
+// aliases maps the flags whose names differ from their keys.
+var aliases = map[string]string{"rail": "rails", "peer": "peers", "log-size": "log"}
+
+// oneShot lists the flags that would be dangerous on every start.
+var oneShot = []string{"new", "salvage", "restored", "force-survivor"}
+
+// Load reads a YAML file over cfg. Its keys are the names of the flags of replicator serve; a list of one may be a plain value.
+func (cfg *Config) Load(path string) error {
+	b, err := os.ReadFile(path)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrConfig, err)
+	}
+	if err := cfg.decode(textfile.Decode(b)); err != nil {
+		return fmt.Errorf("%w: %s: %w", ErrConfig, path, err)
+	}
+	return nil
+}
+
+func (cfg *Config) decode(text string) error {
+	d := yaml.NewDecoder(strings.NewReader(text))
+	for seen := false; ; {
+		var document yaml.Node
+		if err := d.Decode(&document); errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		root := document.Content[0]
+		switch {
+		case root.Tag == "!!null":
+			continue
+		case seen:
+			return fmt.Errorf("line %d: a second YAML document; a file describes one node", root.Line)
+		case root.Kind != yaml.MappingNode:
+			return fmt.Errorf(`line %d: expected "key: value"`, root.Line)
+		}
+		if err := normalize(root); err != nil {
+			return err
+		}
+		if err := root.Decode(cfg); err != nil {
+			return err
+		}
+		seen = true
+	}
+}
+
+// normalize resolves aliases, wraps single values in lists, and rejects unknown keys.
+func normalize(mapping *yaml.Node) error {
+	kinds := make(map[string]reflect.Kind)
+	for field := range reflect.TypeFor[Config]().Fields() {
+		kinds[field.Tag.Get("yaml")] = field.Type.Kind()
+	}
+	delete(kinds, "-")
+	for pair := range slices.Chunk(mapping.Content, 2) {
+		key, value := pair[0], pair[1]
+		if name, ok := aliases[key.Value]; ok {
+			key.Value = name
+		}
+		switch kind, known := kinds[key.Value]; {
+		case key.Tag == "!!merge":
+		case slices.Contains(oneShot, key.Value):
+			return fmt.Errorf("line %d: %s applies to a single start: pass --%[2]s on the command line", key.Line, key.Value)
+		case !known:
+			return fmt.Errorf("line %d: unknown key %q (known: %s)", key.Line, key.Value, strings.Join(slices.Sorted(maps.Keys(kinds)), ", "))
+		case key.Value == "secret-file" && value.Tag == "!!null":
+			return fmt.Errorf("line %d: secret-file has no value; remove the key to run without authentication", key.Line)
+		case kind == reflect.Slice && value.Kind == yaml.ScalarNode && value.Tag != "!!null":
+			pair[1] = &yaml.Node{Kind: yaml.SequenceNode, Line: value.Line, Content: []*yaml.Node{value}}
+		}
+	}
+	return nil
+}
