@@ -1,14 +1,16 @@
 package snapshot
 
 import (
+	"path"
+	"reflect"
 	"runtime"
 	"runtime/debug"
 	"strings"
 	"sync"
 )
 
-// modulePath is this module, as build information names it.
-const modulePath = "railyard"
+// modulePath is this module, as build information names it. A release gives it another path than main has.
+var modulePath = path.Dir(reflect.TypeFor[Build]().PkgPath())
 
 // Build is what this program was built of.
 type Build struct {
@@ -35,7 +37,7 @@ func buildOf(info *debug.BuildInfo, ok bool) Build {
 	}
 	version := ""
 	if info.Main.Path == modulePath {
-		version = info.Main.Version
+		version = versionOf(&info.Main)
 		for _, s := range info.Settings {
 			switch s.Key {
 			case "vcs.revision":
@@ -49,7 +51,7 @@ func buildOf(info *debug.BuildInfo, ok bool) Build {
 	}
 	for _, m := range info.Deps {
 		if m.Path == modulePath {
-			version = m.Version
+			version = versionOf(m)
 		}
 	}
 	switch {
@@ -63,4 +65,12 @@ func buildOf(info *debug.BuildInfo, ok bool) Build {
 	}
 	b.Version = strings.TrimSpace(b.Version)
 	return b
+}
+
+// versionOf follows a replace directive, beside which the required version is only a placeholder.
+func versionOf(m *debug.Module) string {
+	if m.Replace != nil {
+		return m.Replace.Version
+	}
+	return m.Version
 }

@@ -124,11 +124,11 @@ func TestRailsAsJSON(t *testing.T) {
 
 func TestBuilds(t *testing.T) {
 	assert.Equal(t, "unknown", buildOf(nil, false).Version)
-	own := &debug.BuildInfo{Main: debug.Module{Path: "railyard", Version: "(devel)"}, Settings: []debug.BuildSetting{
+	own := &debug.BuildInfo{Main: debug.Module{Path: modulePath, Version: "(devel)"}, Settings: []debug.BuildSetting{
 		{Key: "vcs.revision", Value: "0123456789abcdef"}, {Key: "vcs.modified", Value: "true"}, {Key: "vcs.time", Value: "then"}}}
 	assert.Equal(t, "0123456789ab+changes", buildOf(own, true).Version)
 	user := &debug.BuildInfo{Main: debug.Module{Path: "example.org/app", Version: "v9.0.0"},
-		Deps: []*debug.Module{{Path: "railyard", Version: "v1.2.3"}}}
+		Deps: []*debug.Module{{Path: modulePath, Version: "v1.2.3"}}}
 	assert.Equal(t, "v1.2.3", buildOf(user, true).Version)
 	assert.NotEmpty(t, ThisBuild().Go)
 }
