@@ -1,0 +1,141 @@
+package compat
+
+import (
+	"context"
+	"debug/elf"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+const (
+	protoactor       = "github.com/asynkron/protoactor-go"
+	pinnedProtoactor = "v0.0.0-20240822202345-3c0e61ca19c9"
+	laterProtoactor  = "v0.0.0-20260118094027-288962e52f3f"
+	publicPath       = "example.com/railyard"
+	appPassed        = "spawn ok; messages ok; JSON ok; watch ok; dead letter ok; put over two rails ok; flow control ok; grain ok;"
+)
+
+// documented returns the first shell block below a heading of docs/install.md.
+func documented(t *testing.T, heading string) string {
+	_, section, _ := strings.Cut(readFile(t, current.dir, "docs/install.md"), "## "+heading+"\n")
+	_, block, found := strings.Cut(section, "```sh\n")
+	require.True(t, found, heading)
+	block, _, _ = strings.Cut(block, "```")
+	return block
+}
+
+// user is a shell in a new module outside the checkout.
+type user struct {
+	t   *testing.T
+	dir string
+	env map[string]string
+}
+
+func newUser(t *testing.T, modulePath string, env map[string]string) *user {
+	u := &user{t, filepath.Join(t.TempDir(), "app"), env}
+	source := strings.ReplaceAll(readFile(t, "testdata/app/main.go"), `"railyard/`, `"`+modulePath+"/")
+	require.NoError(t, os.Mkdir(u.dir, 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(u.dir, "main.go"), []byte(source), 0o600))
+	u.sh("go mod init app")
+	return u
+}
+
+func (u *user) sh(script string) string {
+	u.t.Helper()
+	args := []string{"env"}
+	for name, value := range u.env {
+		args = append(args, name+"="+value)
+	}
+	return run(u.t, u.dir, append(args, "bash", "-ec", script)...)
+}
+
+func (u *user) runsApp(protoactorVersion string) {
+	u.t.Helper()
+	require.Contains(u.t, u.sh("go list -m "+protoactor), protoactorVersion)
+	out := u.sh("go run .")
+	require.Contains(u.t, out, appPassed)
+	u.t.Log(protoactorVersion, out)
+}
+
+func (u *user) runsDemo(tool string) {
+	u.t.Helper()
+	out := u.sh(tool + " demo failover --script default")
+	u.t.Log(out[strings.LastIndex(out, "\n")+1:])
+}
+
+// repository returns a git repository of the working tree.
+func repository(t *testing.T) string {
+	dir := copyOfCurrent(t).dir
+	run(t, dir, "bash", "-ec", "git init -qb main; git add -A; git -c user.name=test -c user.email=test@example.com commit -qm test")
+	return dir
+}
+
+// forgetModule removes a module that the test made from the module cache, when the test ends.
+func forgetModule(t *testing.T, path string) {
+	cache := run(t, ".", "go", "env", "GOMODCACHE")
+	t.Cleanup(func() {
+		const script = `for d in "./$0"@* "cache/download/$0"; do [ ! -e "$d" ] || { chmod -R u+w "$d"; rm -r "$d"; }; done`
+		require.NoError(t, command(context.Background(), cache, "bash", "-ec", script, path).Run())
+	})
+}
+
+func TestInstallFromADirectoryWithEachProtoactor(t *testing.T) {
+	t.Parallel()
+	u := newUser(t, "railyard", nil)
+	require.NoError(t, os.Symlink(current.dir, filepath.Join(u.dir, "../railyard")))
+	u.sh(documented(t, "From a directory"))
+	u.runsApp(pinnedProtoactor)
+	u.sh("go get " + protoactor + "@" + laterProtoactor + "; go mod tidy")
+	u.runsApp(laterProtoactor)
+	u.sh("go test -mod=mod -vet=off railyard/internal/protoactor")
+}
+
+func TestInstallFromGit(t *testing.T) {
+	t.Parallel()
+	forgetModule(t, publicPath+".git")
+	u := newUser(t, "railyard", map[string]string{
+		"GOPRIVATE": "example.com", "GIT_ALLOW_PROTOCOL": "file:https", "GIT_CONFIG_COUNT": "1",
+		"GIT_CONFIG_KEY_0": "url.file://" + filepath.Dir(repository(t)) + "/.insteadOf", "GIT_CONFIG_VALUE_0": "https://example.com/",
+	})
+	u.sh(documented(t, "From a git repository"))
+	u.runsApp(pinnedProtoactor)
+	u.runsDemo("go tool railyard")
+}
+
+func TestInstallFromARelease(t *testing.T) {
+	t.Parallel()
+	forgetModule(t, publicPath)
+	checkout := repository(t)
+	version := fmt.Sprint("v1.0.", time.Now().Unix()) // Go's caches assume that a version never changes
+	run(t, checkout, "bash", "-ec", strings.ReplaceAll(documented(t, "Make a release"), "v1.0.0", version))
+	out := filepath.Join(checkout, "bin/release")
+	require.Equal(t, version, run(t, out+"/src", "git", "describe", "--dirty"))
+	require.Equal(t, 4, strings.Count(run(t, out+"/bin", "sha256sum", "--check", "SHA256SUMS"), ": OK"))
+	for _, program := range []string{"railyard", "replicator"} {
+		prefix := fmt.Sprintf("%s/bin/%s-%s-linux-", out, program, version)
+		said := run(t, ".", prefix+runtime.GOARCH, "version")
+		require.Contains(t, said, program+" "+version+",")
+		t.Log(said)
+		for arch, machine := range map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64} {
+			binary, err := elf.Open(prefix + arch)
+			require.NoError(t, err)
+			require.Equal(t, machine, binary.Machine)
+			require.NoError(t, binary.Close())
+		}
+	}
+	bin := t.TempDir()
+	u := newUser(t, publicPath, map[string]string{
+		"GOPROXY": "file://" + out + "/proxy," + run(t, ".", "go", "env", "GOPROXY"), "GONOSUMDB": "example.com", "GOBIN": bin,
+	})
+	u.sh(documented(t, "From a release"))
+	u.runsApp(pinnedProtoactor)
+	require.Contains(t, u.sh(`"$GOBIN/railyard" version`), version)
+	u.runsDemo(`"$GOBIN/railyard"`)
+}
