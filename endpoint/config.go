@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -71,6 +72,12 @@ type Config struct {
 	// Shares: the host says by Endpoint.Processed what each target has processed, so that no target takes all of a window.
 	// Both ends of a session have it, or neither.
 	Shares bool
+	// Marks says that the host returns credit marks (MarkType). They replace Shares with peers that have them too.
+	Marks bool
+	// MaxOverflow bounds the bytes of the messages that are accepted beyond the peers' windows (DefaultMaxOverflow).
+	MaxOverflow uint64
+	// EndOnRefusal gives up on a peer as soon as all its addresses refuse connections.
+	EndOnRefusal bool
 	// RailProps and TransportProps let users add middleware; they may be nil.
 	RailProps, TransportProps func(*actor.Props) *actor.Props
 
@@ -110,8 +117,12 @@ type Outgoing struct {
 	Lent bool
 	// Address is the peer's, where the message comes back (Host.Undelivered).
 	Address string
-	// waited: it was admitted before there was an endpoint; its target's share does not hold it up again.
-	waited bool
+	// Overflow is for senders that cannot wait: without credit, the message is queued within Config.MaxOverflow.
+	Overflow bool
+	// Receipt, if not nil, records the endpoint that accepts the message.
+	Receipt *Receipt
+	// budgeted is what the message holds of Config.MaxOverflow.
+	budgeted uint64
 	// ease is closed when the wire has caught up. Nil: it is not behind.
 	ease <-chan struct{}
 }
@@ -135,9 +146,11 @@ type Ref struct {
 	name *session.Name
 	in   *session.Identity // not the session: a name is remembered for longer than an epoch lasts
 	uses int               // in that session, until there are often of them
+	// unmarked counts the bytes sent to this target since its last credit mark.
+	unmarked uint64
 }
 
-// often is how many uses it takes for a name to get a number: the session's table is never emptied, and a node may send a few messages
+// often is how many uses it takes for a name to get a number: the session's table is bounded, and a node may send a few messages
 // each to any number of actors. What is large counts as many, one for each largeUse bytes.
 const (
 	often    = 16
@@ -150,18 +163,26 @@ func NewRef(s string) *Ref { return &Ref{S: s} }
 // NewRefOnce makes a Ref of a name that is used once, such as a future's: it takes no place in the session's tables.
 func NewRefOnce(s string) *Ref { return &Ref{S: s, once: true} }
 
+// enter forgets what the Ref knows of another session.
+func (r *Ref) enter(s *session.Session) {
+	if id := s.Identity(); r.in != id {
+		r.name, r.in, r.uses, r.unmarked = nil, id, 0, 0
+	}
+}
+
 // resolve gives the name's record in the session, for a message of size bytes.
 func (r *Ref) resolve(s *session.Session, size int) *session.Name {
 	if r == nil {
 		return nil
 	}
-	if id := s.Identity(); r.in != id {
-		r.name, r.in, r.uses = session.Inline(r.S), id, 0
-	}
+	r.enter(s)
 	if r.uses < often && !r.once {
 		if r.uses += 1 + size/largeUse; r.uses >= often {
 			r.name = s.Intern(r.S)
 		}
+	}
+	if r.name == nil {
+		r.name = session.Inline(r.S)
 	}
 	return r.name
 }
@@ -220,6 +241,7 @@ func (c Config) withDefaults() (Config, error) {
 	if err := c.Health.Validate(); err != nil {
 		return c, fmt.Errorf("%w: Health: %w", ErrConfig, err)
 	}
+	c.MaxOverflow = cmp.Or(c.MaxOverflow, DefaultMaxOverflow)
 	if c.Logger == nil {
 		c.Logger = zap.NewNop()
 	}

@@ -49,7 +49,7 @@ func (e *Endpoint) do(f *session.Effect) {
 	case session.LaneUp:
 		e.laneUp(f)
 	case session.Room:
-		e.wakeAll(&e.room)
+		e.creditCame()
 	case session.PeerLeft:
 		e.root.Send(e.pid, &peerLeft{})
 	case session.Undelivered:

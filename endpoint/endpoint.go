@@ -33,12 +33,16 @@ type Endpoint struct {
 	starting atomic.Int64
 	// asked are the open operations that actors asked for, by their own numbers.
 	// Owner: the endpoint actor's turn; they outlive its restart.
-	asked map[asker]*operation
+	asked  map[asker]*operation
+	linked linked
+	// probing is set while the peer's addresses are tried for Config.EndOnRefusal.
+	probing atomic.Bool
 
 	mu sync.Mutex
 	// Owner of the rest: mu.
 	s           *session.Session
 	shares      shares
+	outbox      outbox
 	spare       [][]session.Effect // lists for effects, at most maxSpares
 	handles     []operation        // for the next operations
 	freeOps     []*session.Op      // records for operations, empty, at most maxFreeOps
@@ -289,6 +293,7 @@ func (e *Endpoint) close(cause error) (held map[string]int, ok bool) {
 
 // conclude tells of the end.
 func (e *Endpoint) conclude(held map[string]int, cause error) {
+	e.abandonOutbox(fmt.Errorf("peer %s: %w", e.address, cause))
 	close(e.down)
 	e.wakeAll(&e.room)
 	e.wakeAll(&e.calm)

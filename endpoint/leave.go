@@ -17,15 +17,45 @@ const lastWords = 500 * time.Millisecond
 // errUnheard is why a shutdown does not wait for a peer's acknowledgements any longer.
 var errUnheard = errors.New("nothing is heard of the peer, so that nobody can say how far the work had got")
 
+// errStalled is why a shutdown stops waiting for credit.
+var errStalled = fmt.Errorf("the peer's actors have processed nothing for Config.OutageLimit: %w", rma.ErrWindowFull)
+
+// outboxOpen reports whether messages wait for credit that may still come. Called with the lock held.
+func (e *Endpoint) outboxOpen() bool {
+	return len(e.outbox.queues) > 0 && e.m.now()-e.outbox.moved < e.m.cfg.OutageLimit
+}
+
+// dismissSenders fails the messages whose senders still wait: they were never accepted. Called with the lock held.
+func (e *Endpoint) dismissSenders(now time.Duration) {
+	for _, q := range e.outbox.queues {
+		for at := q.Front(); at != nil; {
+			w := at.Value.(*entry)
+			if at = at.Next(); w.result != nil {
+				e.remove(w)
+				w.result <- fmt.Errorf("message to %s/%s: %w", e.address, w.target.S, rma.ErrShutdown)
+			}
+		}
+	}
+	e.serve(now)
+}
+
 // leave drains one endpoint, says goodbye, and ends it.
 func (e *Endpoint) leave(ctx context.Context) error {
-	e.mu.Lock()
-	e.leaving = true
-	e.mu.Unlock()
+	e.locked(func(now time.Duration) {
+		e.leaving = true
+		e.dismissSenders(now)
+	})
 	err := e.poll(ctx, func() bool { return e.handed == 0 })
-	e.locked(func(time.Duration) { e.s.Leave() })
 	if err == nil {
-		err = e.drain(ctx)
+		err = e.drain(ctx, e.outboxOpen)
+	}
+	e.locked(func(time.Duration) {
+		if e.s.Leave(); err == nil && len(e.outbox.queues) > 0 && e.ended == nil {
+			err = errStalled
+		}
+	})
+	if err == nil {
+		err = e.drain(ctx, func() bool { return e.s.Open() })
 	}
 	if err != nil {
 		err = fmt.Errorf("shutting down with work open to %s: %w", e.address, err)
@@ -39,7 +69,7 @@ func (e *Endpoint) leave(ctx context.Context) error {
 }
 
 // drain waits until nothing is open. It gives up when nothing has been heard of the peer for a while: see Shutdown.
-func (e *Endpoint) drain(ctx context.Context) error {
+func (e *Endpoint) drain(ctx context.Context, isOpen func() bool) error {
 	patience := e.m.cfg.Health.WithDefaults().Ceiling
 	if deadline, limited := ctx.Deadline(); limited {
 		patience = max(patience, time.Until(deadline)/4)
@@ -50,7 +80,7 @@ func (e *Endpoint) drain(ctx context.Context) error {
 		if !e.s.Silent() {
 			heard = now
 		}
-		open := e.s.Open()
+		open := isOpen()
 		unheard = open && now-heard >= patience
 		return unheard || !open
 	})

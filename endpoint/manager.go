@@ -31,6 +31,8 @@ type Manager struct {
 	log         *zap.Logger
 	tls         *tls.Config // what rails speak; nil: none
 	lines       lines
+	lobby       lobby
+	overflow    overflow
 	regions     *rma.Table
 	start       time.Time
 	address     string
@@ -339,7 +341,7 @@ func (m *Manager) Endpoints() []*Endpoint {
 //
 // Of several calls the first one counts; the others wait for it within their own ctx.
 func (m *Manager) Shutdown(ctx context.Context) error {
-	if m.closing.CompareAndSwap(false, true) {
+	if m.lobby.closed.CompareAndSwap(false, true) {
 		m.downErr = m.shutdown(ctx)
 		close(m.down)
 		return m.downErr
@@ -352,13 +354,15 @@ func (m *Manager) Shutdown(ctx context.Context) error {
 	}
 }
 
+// Drained returns a channel that is closed once Shutdown has ended every endpoint, before it waits for the node's goroutines.
+func (m *Manager) Drained() <-chan struct{} { return m.stop }
+
 func (m *Manager) shutdown(ctx context.Context) error {
+	m.drainLobby(ctx)
+	m.closing.Store(true)
 	m.cards.close()
 	m.awaitHandshakes(ctx)
 	m.dropHandshakes()
-	for _, r := range m.allRoutes() { // what waits for a connection was accepted too
-		r.drain(ctx)
-	}
 	var errs []error
 	var group sync.WaitGroup
 	var mu sync.Mutex
@@ -374,9 +378,6 @@ func (m *Manager) shutdown(ctx context.Context) error {
 	group.Wait()
 	close(m.stop)
 	m.cancel()
-	for _, r := range m.allRoutes() {
-		r.close()
-	}
 	stopped := m.cfg.System.Root.StopFuture(m.node)
 	_ = stopped.Wait() // its time-out is ten seconds; the actors end long before
 	_ = m.cfg.System.Root.StopFuture(m.watcher).Wait()

@@ -32,6 +32,9 @@ func (c *Config) checkHandshake() error {
 	if err != nil {
 		return fmt.Errorf("%w: DisableFeatures: %w", ErrConfig, err)
 	}
+	if !c.Marks {
+		features &^= feature.TargetCredit
+	}
 	c.offer = feature.Protocol{Version: wire.Version, Features: features}
 	return nil
 }

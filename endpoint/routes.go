@@ -30,7 +30,7 @@ func (m *Manager) Route(address string) *Route {
 	crowded := false
 	if r == nil {
 		m.routes.made++
-		r = &Route{m: m, address: address, order: m.routes.made, used: m.now()}
+		r = &Route{m: m, address: address, order: m.routes.made, used: m.now(), retry: make(chan struct{}, 1)}
 		m.routes.by[address] = r
 		crowded = len(m.routes.by) > m.routes.room
 	}
@@ -78,15 +78,15 @@ func (m *Manager) trimRoutes(but *Route) {
 // idle tells whether the route leads to no endpoint and looks for none, and when it last did.
 func (r *Route) idle() (used time.Duration, ok bool) {
 	e := r.to.Load()
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.m.lobby.mu.Lock()
+	defer r.m.lobby.mu.Unlock()
 	return r.used, !r.resolving && (e == nil || e.Err() != nil)
 }
 
 // drop has the node forget the route, unless it is resolving by now.
 func (r *Route) drop() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.m.lobby.mu.Lock()
+	defer r.m.lobby.mu.Unlock()
 	if r.resolving || r.dropped {
 		return
 	}
@@ -100,13 +100,13 @@ func (r *Route) drop() {
 
 // Dropped tells whether the node has forgotten the route. It works all the same.
 func (r *Route) Dropped() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.m.lobby.mu.Lock()
+	defer r.m.lobby.mu.Unlock()
 	return r.dropped
 }
 
 // enter has the node remember a route that it had forgotten, and gives the one that goes for the address: another one where it was
-// asked for meanwhile. Of two that resolve at once each could overtake the other. Called with the lock held.
+// asked for meanwhile. Of two that resolve at once each could overtake the other. Called with the lobby's lock held.
 func (r *Route) enter() *Route {
 	if !r.dropped {
 		return r
@@ -123,8 +123,8 @@ func (r *Route) enter() *Route {
 
 // standIn gives the route that goes for the address where this one was dropped; nil: it is this one.
 func (r *Route) standIn() *Route {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.m.lobby.mu.Lock()
+	defer r.m.lobby.mu.Unlock()
 	if !r.dropped {
 		return nil
 	}

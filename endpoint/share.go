@@ -2,128 +2,153 @@ package endpoint
 
 import (
 	"encoding/binary"
-	"errors"
-	"fmt"
 	"time"
 
 	"railyard/endpoint/session"
-	"railyard/rma"
+	"railyard/internal/feature"
 )
 
-// shares divide the peer's window among the actors that messages are for. One actor may have as much under way as is free
-// beside it: alone half of the window, two of them a third each. So there is room for others, however many are slow.
+// shares divides the peer's window among target actors. An actor may have as many bytes in flight as remain free beside it: half of the
+// window alone, a third each for two. So slow actors leave credit for the others.
+//
+// The sender learns what an actor has processed from credit marks. After each 1/256 of the window it sends a mark to that actor, and the
+// peer returns the mark once everything before it is processed. Neither end keeps anything for an actor with nothing outstanding.
+// A peer without feature.TargetCredit reports running totals instead, for interned names only.
 //
 // Owner: Endpoint.mu.
 type shares struct {
-	// crowded: a sender was told that its target's share is full, since room was last made known.
-	crowded bool
-	full    uint64 // sends that found no room, of either kind
-	by      map[string]*share
+	// out counts, by target, the bytes of marks that have not returned and of notifications that have no mark yet.
+	out map[string]uint64
+	// notified is the notifications' part of out. The session's own credit does not include it.
+	notified uint64
+	// landed counts, by target, the notifications whose puts have ended and that have no mark yet.
+	landed      map[string]uint64
+	landedTotal uint64
+	totals      map[string]*share
+	full        uint64 // sends that found no credit
 }
 
-// share is what one target has under way, in bytes of the window since the session began.
+// share holds one target's running totals for a peer without credit marks.
 //
 // Invariant: processed <= sent.
 type share struct{ sent, processed uint64 }
 
-// The peer says how far a target is in a system message to a target that no actor can be: the total, then the target's name.
+// Returned marks and totals travel as system messages to a name that no actor can have.
 const (
 	toldTarget = "railyard-$told"
 	toldType   = "railyard.Told"
 )
 
-// A target may always have this part of the window under way, and what it has processed is told in steps of half of that: so
-// what is not told yet never holds a sender up.
+// MarkType is the type of a credit mark: a system message that the host passes to [Endpoint.ReturnMark] once its target has processed
+// all earlier messages. See Config.Marks.
+const MarkType = "railyard.Mark"
+
+// A target may always have 1/dustPart of the window in flight. Progress is reported in steps of half of that, so an unreported remainder
+// never blocks a sender.
 const (
 	dustPart = 128
 	tellPart = 2 * dustPart
 )
 
-// TellEvery is the step, in bytes, in which a host tells by Processed how far a target is.
+// TellEvery is the step, in bytes, in which a host reports a target's progress with Processed.
 func (e *Endpoint) TellEvery() uint64 { return e.m.cfg.Session.Window / tellPart }
 
-// sendShared puts a message into the session unless its target has its share. Called with the lock held.
-func (e *Endpoint) sendShared(now time.Duration, m *session.Message, waited bool) error {
-	if m.System || !e.m.cfg.Shares || !m.Target.Interned() {
-		return e.counted(e.s.Send(now, m))
-	}
-	c := uint64(len(m.Payload) + len(m.Headers) + session.MessageOverhead)
-	sh, _ := m.Target.Value.(*share)
-	if sh == nil {
-		sh = e.shareOf(m.Target)
-	}
-	if out := sh.sent - sh.processed; !waited && e.ended == nil &&
-		out > e.s.PeerWindow()/dustPart && out+c > e.s.Free() {
-		e.shares.crowded = true
-		e.s.AwaitRoom()
-		return e.counted(fmt.Errorf("message of %d bytes to %s: %d bytes are under way to this actor, its share of the window: %w",
-			len(m.Payload), m.Target, out, rma.ErrWindowFull))
-	}
-	err := e.s.Send(now, m)
-	if err == nil {
-		sh.sent += c
-	}
-	return e.counted(err)
+// free returns the unused part of the peer's window. Called with the lock held.
+func (e *Endpoint) free() uint64 {
+	free := e.s.Free()
+	return free - min(free, e.shares.notified)
 }
 
-// TrySend sends in this epoch, without waiting. The error is the endpoint's where it has ended.
-func (e *Endpoint) TrySend(m *Outgoing) error {
-	err := e.send(m)
-	if errors.Is(err, errEnded) {
-		return fmt.Errorf("message to %s: %w", m.Target.S, e.Err())
+// inFlight returns how many bytes a target has not processed, as far as is known. Called with the lock held.
+func (e *Endpoint) inFlight(target *Ref) uint64 {
+	if e.s.Has(feature.TargetCredit) {
+		return target.unmarked + e.shares.out[target.S]
 	}
-	return err
+	if sh := e.shares.totals[target.S]; sh != nil {
+		return sh.sent - sh.processed
+	}
+	return 0
 }
 
-// counted notes for Flow that a message found no room. Called with the lock held.
-func (e *Endpoint) counted(err error) error {
-	if err != nil && errors.Is(err, rma.ErrWindowFull) {
-		e.shares.full++
+// charge adds a message that the session has taken to its target's share. Called with the lock held.
+func (e *Endpoint) charge(now time.Duration, target *Ref, cost uint64) {
+	switch {
+	case e.s.Has(feature.TargetCredit):
+		if target.once {
+			return
+		}
+		if target.unmarked += cost; target.unmarked >= e.s.PeerWindow()/tellPart {
+			addTo(&e.shares.out, target.S, target.unmarked)
+			e.sendMark(now, target.name, target.unmarked, 0)
+			target.unmarked = 0
+		}
+	case e.m.cfg.Shares && target.name.Interned():
+		sh := e.shares.totals[target.S]
+		if sh == nil {
+			if sh = new(share); e.shares.totals == nil {
+				e.shares.totals = make(map[string]*share)
+			}
+			e.shares.totals[target.S] = sh
+		}
+		sh.sent += cost
 	}
-	return err
 }
 
-func (e *Endpoint) shareOf(target *session.Name) *share {
-	if e.shares.by == nil {
-		e.shares.by = make(map[string]*share)
+func addTo(counts *map[string]uint64, target string, n uint64) {
+	if *counts == nil {
+		*counts = make(map[string]uint64)
 	}
-	sh := new(share)
-	e.shares.by[target.S], target.Value = sh, sh
-	return sh
+	(*counts)[target] += n
 }
 
-// Processed tells the peer how many bytes of the window its messages to target have taken and given back here, since the
-// session began. It is said as a system message; of several totals the highest counts.
+// sendMark sends a mark that stands for size bytes, of which notified are notifications'. Called with the lock held.
+func (e *Endpoint) sendMark(now time.Duration, target *session.Name, size, notified uint64) {
+	b := append(binary.AppendUvarint(binary.AppendUvarint(nil, size), notified), target.S...)
+	// This fails only if the session is ending, and then no sender waits for the mark.
+	_ = e.s.Send(now, &session.Message{Target: target, Type: e.s.Intern(MarkType), System: true, Payload: b})
+}
+
+// ReturnMark sends the payload of a credit mark back to the peer.
+func (e *Endpoint) ReturnMark(payload []byte) { e.tellProgress(payload) }
+
+// Processed tells a peer that sends no credit marks how many bytes of its messages target has processed since the session began.
 func (e *Endpoint) Processed(target string, total uint64) {
-	e.mu.Lock()
-	defer e.release()
-	if e.ended != nil {
-		return
+	marks := true
+	e.look(func() { marks = e.s.Has(feature.TargetCredit) })
+	if !marks {
+		e.tellProgress(append(binary.AppendUvarint(nil, total), target...))
 	}
-	b := append(binary.AppendUvarint(make([]byte, 0, binary.MaxVarintLen64+len(target)), total), target...)
-	// What fails here fails because the session is over, or about to be: then nobody waits for it.
-	_ = e.s.Send(e.m.now(), &session.Message{Target: e.s.Intern(toldTarget), Type: e.s.Intern(toldType), System: true, Payload: b})
 }
 
-// told takes over what the peer says of one of its actors. What it says too much counts as all.
+func (e *Endpoint) tellProgress(b []byte) {
+	e.locked(func(now time.Duration) {
+		// As in sendMark, a failure concerns no one.
+		_ = e.s.Send(now, &session.Message{Target: e.s.Intern(toldTarget), Type: e.s.Intern(toldType), System: true, Payload: b})
+	})
+}
+
+// told applies a returned mark or a total. A claim of more than was sent counts as everything.
 func (e *Endpoint) told(b []byte) {
-	total, n := binary.Uvarint(b)
+	size, n := binary.Uvarint(b)
 	if n <= 0 {
 		return
 	}
-	e.mu.Lock()
-	sh := e.shares.by[string(b[n:])]
-	if sh != nil {
-		sh.processed = max(sh.processed, min(total, sh.sent))
-	}
-	wake := sh != nil && e.shares.crowded
-	if wake {
-		e.shares.crowded = false
-	}
-	e.mu.Unlock()
-	if wake {
-		e.wakeAll(&e.room)
-	}
+	e.locked(func(now time.Duration) {
+		sh, target := &e.shares, string(b[n:])
+		if total := sh.totals[target]; total != nil {
+			total.processed = max(total.processed, min(size, total.sent))
+		} else if notified, k := binary.Uvarint(b[n:]); k > 0 && e.s.Has(feature.TargetCredit) {
+			target = target[k:]
+			sh.notified -= min(sh.notified, notified)
+			if out := sh.out[target]; out > size {
+				sh.out[target] = out - size
+			} else {
+				delete(sh.out, target)
+			}
+		}
+		e.outbox.progressed(now, target)
+		e.serve(now)
+	})
 }
 
 // Flow is how full the peer's window is, for dashboards.
@@ -145,5 +170,5 @@ func (e *Endpoint) Flow() Flow {
 		return Flow{Window: e.kept.flow.Window, Full: e.shares.full} // nothing is under way any more
 	}
 	w := e.s.PeerWindow()
-	return Flow{Window: w, UnderWay: w - min(w, e.s.Free()), Full: e.shares.full, Open: e.s.Operations()}
+	return Flow{Window: w, UnderWay: w - min(w, e.free()), Full: e.shares.full, Open: e.s.Operations()}
 }

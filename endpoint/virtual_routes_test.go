@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/rail/railtest"
-	"railyard/rma"
 )
 
 // greet sends one message to an address.
@@ -98,42 +97,43 @@ func letter(seq uint64) *Outgoing {
 	return &Outgoing{Target: NewRef("t"), Type: NewRef(numberedType), Payload: p}
 }
 
-// While that which was sent before the connection is handed over, others wait for their turn, so that it ends however much they have to
-// send; system messages are not held up.
-func TestAHandOverEnds(t *testing.T) {
+// Messages to two addresses of one node keep their order, whichever address is identified first.
+func TestOrderAcrossAddresses(t *testing.T) {
+	for _, connected := range []bool{false, true} {
+		for slow := range 2 {
+			virtually(t, func(t *testing.T) {
+				a, b, g := virtualNodes(t, time.Millisecond)
+				w := g.cables[slow].(*pipeWire)
+				for _, o := range append(w.others, w.Wire) {
+					o.Delay(bothWays, 20*time.Millisecond)
+				}
+				if connected {
+					connectTo(t, a, b.Address())
+				}
+				for i := range 100 {
+					require.NoError(t, a.Route(b.Listening()[1-i%2].Address).TrySend(letter(uint64(i))))
+					pass(time.Duration(i%3) * time.Millisecond)
+				}
+				pass(time.Second)
+				require.EqualValues(t, 100, b.arrived("t"))
+			})
+		}
+	}
+}
+
+// An address that never answers delays an actor of the same id at another node only briefly, and Flush covers the delayed message.
+func TestASilentAddressDelaysOthersBriefly(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		a, b, _ := virtualNodes(t, time.Millisecond)
 		e := connectTo(t, a, b.Address())
-		r := a.Route(b.Address())
-		r.to.Store(nil)
-		r.resolving = true // by this test
-		hand := func(list []*Outgoing) {
-			for _, m := range list {
-				require.NoError(t, r.hand(e, m, nil))
-			}
-		}
-		require.NoError(t, r.TrySend(letter(0)))
-		first, _ := r.take(e, true, nil)
-		require.Len(t, first, 1)
-		require.ErrorIs(t, r.TrySend(letter(1)), rma.ErrWindowFull)
-		sent := make(chan error, 1)
-		go func() { sent <- r.Send(t.Context(), letter(1)) }()
-		system := &Outgoing{Target: NewRef("x"), Type: NewRef("t"), System: true}
-		require.NoError(t, r.TrySend(system))
-		pass(time.Second)
-		require.Empty(t, sent)
-		hand(first)
-		second, _ := r.take(e, false, nil)
-		require.Len(t, second, 1)
-		require.True(t, second[0].System)
-		hand(second)
-		none, again := r.take(e, false, nil)
-		require.Empty(t, none)
-		require.False(t, again)
-		require.NoError(t, <-sent)
-		require.Same(t, e, r.Endpoint())
-		pass(time.Second)
-		require.EqualValues(t, 2, b.arrived("t"))
+		silent := a.Route("192.0.2.1:1")
+		silent.resolving, silent.used = true, a.now() // as if its dial hung
+		require.NoError(t, silent.TrySend(letter(0)))
+		began := time.Now()
+		require.NoError(t, a.Route(b.Address()).TrySend(letter(0)))
+		require.NoError(t, e.Flush(t.Context()))
+		require.EqualValues(t, 1, b.arrived("t"))
+		require.InDelta(t, identifyIP, time.Since(began), float64(50*time.Millisecond))
 	})
 }
 

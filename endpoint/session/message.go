@@ -52,10 +52,8 @@ type queued struct {
 
 func cost(payload, headers int) uint64 { return uint64(payload + headers + MessageOverhead) }
 
-// Send puts a message on its way: exactly once and in order for its target. It never waits: rma.ErrWindowFull
-// says that there is no room now (a Room effect follows), rma.ErrTooLarge that there never will be.
-func (s *Session) Send(now time.Duration, m *Message) error {
-	s.now, s.workAt = now, now
+// Check returns the error that Send would return for the message however much credit there is.
+func (s *Session) Check(m *Message) error {
 	if s.closed != nil {
 		return s.closed
 	}
@@ -76,6 +74,17 @@ func (s *Session) Send(now time.Duration, m *Message) error {
 		return fmt.Errorf("headers of %d bytes in a message to %s; the limit is %d: %w",
 			len(m.Headers), m.Target, maxHeaders, rma.ErrTooLarge)
 	}
+	return nil
+}
+
+// Send puts a message on its way: exactly once and in order for its target. It never waits: rma.ErrWindowFull
+// says that there is no room now (a Room effect follows), rma.ErrTooLarge that there never will be.
+func (s *Session) Send(now time.Duration, m *Message) error {
+	s.now, s.workAt = now, now
+	if err := s.Check(m); err != nil {
+		return err
+	}
+	size := uint64(len(m.Payload))
 	if !m.System {
 		c := cost(len(m.Payload), len(m.Headers))
 		if s.reserved+c > s.granted {

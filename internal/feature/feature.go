@@ -25,6 +25,7 @@ var known = []struct {
 	name string
 }{
 	{Negotiation, "negotiation"},
+	{TargetCredit, "target-credit"},
 }
 
 // All returns every feature of this release.
