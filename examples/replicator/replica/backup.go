@@ -1,6 +1,9 @@
 package replica
 
-import "slices"
+import (
+	"math"
+	"slices"
+)
 
 // maxAhead bounds the items that wait for one before them: a put may overtake another on a faster rail.
 const maxAhead = 1024
@@ -38,11 +41,16 @@ func (m *Member) askedBy(from Name, ask Ask) {
 	case ask.Epoch < m.state.Promised:
 		m.send(from, Refused{m.state.Promised})
 		return
+	case !m.legacy() && (!m.state.Identity.settled() || !m.state.vouches() && m.roster.Epoch < ask.Epoch):
+		// A replaced disk first regains its share of the consensus, so that it is a full member when it shows as in sync.
+		m.deferred = Stream{Peer: from, Epoch: ask.Epoch}
+		return
 	case ask.Epoch > m.state.Promised:
 		if m.out != nil {
 			m.stepDown() // there is a newer one, whatever becomes of it
 		}
 		if m.now < m.leased {
+			m.deferred = Stream{Peer: from, Epoch: ask.Epoch}
 			return
 		}
 		m.promise(ask.Epoch)
@@ -55,7 +63,7 @@ func (m *Member) pinged(from Name, ping Ping) {
 	switch {
 	case ping.Epoch < m.state.Promised:
 		m.send(from, Refused{m.state.Promised})
-	case ping.Epoch == m.state.Promised:
+	case ping.Epoch == m.state.Promised && m.state.vouches(): // otherwise it may have forgotten a later promise
 		m.leased = m.now + m.set.Lease
 		m.send(from, Pong(ping))
 	}
@@ -83,6 +91,7 @@ func (m *Member) opened(from Name, open Open) {
 func (m *Member) registered(r Registered) {
 	if m.in != nil && m.in.id == r.Stream {
 		m.in.key = r.Key
+		m.retryFlaws()
 		m.welcome()
 	}
 }
@@ -151,19 +160,60 @@ func (m *Member) take(item Item) bool {
 		m.state.Fill = item.Plan
 		m.save()
 	case EndItem:
-		m.state.Whole = true
+		m.state.Whole, m.state.Lost = true, ""
 		m.wholeAt = m.save()
-	case CheckItem:
-		if item.Extent >= m.set.Size/m.set.Extent {
+	case GrowItem:
+		if item.Extent > math.MaxInt64/m.set.Extent {
 			return false
 		}
-		t := m.ticket()
-		m.emit(Check{t, item.Extent, item.Sum, m.in.id})
+		m.grow(item.Extent * m.set.Extent)
+		m.save() // a ticket to acknowledge the item by, even if the image had grown before
 	default:
-		return false
+		if !m.takeExtent(item) {
+			return false
+		}
 	}
 	m.in.taking = append(m.in.taking, mark{m.tickets, item.Number})
 	return true
+}
+
+// takeExtent carries out an item that concerns one extent and has nothing in the staging memory.
+func (m *Member) takeExtent(item Item) bool {
+	switch {
+	case item.Extent >= m.set.Size/m.set.Extent:
+		return false
+	case item.Kind == CheckItem:
+		m.emit(Check{m.ticket(), item.Extent, item.Sum, m.in.id})
+	case item.Kind == ZeroItem:
+		m.mended(item.Extent)
+		m.emit(Clear{m.ticket(), item.Extent, item.At.Sequence})
+	case item.Kind == FetchItem:
+		m.emit(Inspect{m.ticket(), m.in.id, item.Extent, item.Round})
+	case item.Kind == PartialItem && item.Copy != nil && uint64(len(item.Copy.Data)) == m.set.Extent:
+		m.emit(Merge{m.ticket(), item.Extent, item.At.Sequence, *item.Copy, m.state.Whole})
+	default:
+		return false
+	}
+	return true
+}
+
+// floorAt returns the newest record that may have been acknowledged with this member's help, when a resync begins. The lower it is,
+// the more members can take over if the primary dies meanwhile.
+func (m *Member) floorAt(item Item) Position {
+	own := item.Floor
+	if m.state.Whole {
+		own = m.last
+		if same := common(m.state.History, m.last.Sequence, item.History, item.At.Sequence); same > 0 {
+			era, _ := item.History.era(same)
+			own = Position{era.Epoch, same}
+		}
+	} else if m.state.Filled {
+		own = m.state.Floor
+	}
+	if own.Before(item.Floor) {
+		return own
+	}
+	return item.Floor
 }
 
 func (m *Member) takeRecord(item Item) bool {
@@ -180,7 +230,11 @@ func (m *Member) takeRecord(item Item) bool {
 
 // begin: the image is being filled from here on, and the log goes on where the primary's is.
 func (m *Member) begin(item Item) {
-	m.state.Whole, m.state.Fill, m.state.Filled, m.state.Floor = false, item.Plan, true, item.Floor
+	m.state.Floor = m.floorAt(item)
+	m.state.Whole, m.state.Fill, m.state.Filled = false, item.Plan, true
+	if item.Plan.Since == 0 && !m.legacy() { // holes are skipped, and so is the time at which they were made
+		m.state.Rebuilt = item.At.Sequence
+	}
 	m.state.Base, m.state.History = item.At, slices.Clone(item.History)
 	m.last, m.appending, m.syncing = item.At, nil, nil
 	m.appended, m.durable = 0, 0
@@ -188,7 +242,16 @@ func (m *Member) begin(item Item) {
 	m.save()
 	m.appending = append(m.appending, mark{m.tickets, item.At.Sequence})
 	m.syncing = append(m.syncing, mark{m.tickets, item.At.Sequence})
-	m.emit(ReportDirt{m.in.id, item.Plan})
+	m.reportStale(m.in.id, item.Plan)
+}
+
+// reportStale asks the store for its side of a resync.
+func (m *Member) reportStale(s Stream, plan FillMark) {
+	if !m.modern(s.Peer) {
+		m.emit(ReportDirt{s, plan})
+		return
+	}
+	m.emit(ReportData{s, plan})
 }
 
 // dirtied has a report for whoever asked: the stream that comes in, or one that goes out.

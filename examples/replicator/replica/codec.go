@@ -2,6 +2,7 @@ package replica
 
 import (
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -35,7 +36,7 @@ func (c *coder) u64(v *uint64) {
 }
 
 // number is u64 for the other types of numbers; what does not fit is no message.
-func number[T ~int64 | ~uint32 | ~uint8](c *coder, v *T) {
+func number[T ~int64 | ~uint32 | ~uint16 | ~uint8](c *coder, v *T) {
 	x := uint64(*v)
 	c.u64(&x)
 	if *v = T(x); uint64(*v) != x {
@@ -94,6 +95,37 @@ func (c *coder) sums(v *[]uint32) {
 		(*v)[i] = binary.LittleEndian.Uint32(c.bytes[4*i:])
 	}
 	c.bytes = c.bytes[4*n:]
+}
+
+// blob visits bytes, preceded by their length.
+func (c *coder) blob(v *[]byte) {
+	n := uint64(len(*v))
+	c.u64(&n)
+	switch {
+	case !c.reading:
+		c.bytes = append(c.bytes, *v...)
+	case n > uint64(len(c.bytes)):
+		c.failed = true
+	default:
+		*v, c.bytes = append([]byte(nil), c.bytes[:n]...), c.bytes[n:]
+	}
+}
+
+func (c *coder) content(v *Copy) {
+	c.blob(&v.Data)
+	number(c, &v.Bad)
+	for i := range v.Want {
+		number(c, &v.Want[i])
+	}
+}
+
+// hello visits a Hello as JSON, so that later releases can add fields.
+func (c *coder) hello(h *Hello) {
+	text, err := json.Marshal(h)
+	if c.blob(&text); c.reading {
+		err = json.Unmarshal(text, h)
+	}
+	c.failed = c.failed || err != nil
 }
 
 func (c *coder) position(p *Position) {
@@ -159,7 +191,19 @@ func (m *Item) fields(c *coder) {
 		c.position(&m.Floor)
 		c.mark(&m.Plan)
 		c.history(&m.History)
-	case FillItem:
+	case PartialItem:
+		if m.Copy == nil {
+			m.Copy = new(Copy)
+		}
+		c.u64(&m.Extent)
+		c.position(&m.At)
+		c.content(m.Copy)
+	case FetchItem:
+		c.u64(&m.Extent)
+		c.u64(&m.Round)
+	case GrowItem:
+		c.u64(&m.Extent)
+	case FillItem, ZeroItem:
 		c.u64(&m.Extent)
 		c.position(&m.At)
 	case MarkItem:
@@ -238,6 +282,17 @@ func visit(c *coder, kind byte, m Message) (byte, Message) {
 	case Pong:
 		m.fields(c)
 		return 12, made(c, m)
+	case Hello:
+		c.hello(&m)
+		return 13, made(c, m)
+	case Release:
+		c.u64(&m.Epoch)
+		return 14, made(c, m)
+	case Fetched:
+		c.stream(&m.Epoch, &m.Stream)
+		c.u64(&m.Round)
+		c.content(&m.Copy)
+		return 15, made(c, m)
 	}
 	if int(kind) >= len(kinds) || kinds[kind] == nil {
 		c.failed = true
@@ -255,7 +310,8 @@ func made[M Message](c *coder, m M) Message {
 }
 
 // kinds are the messages by the numbers of their types.
-var kinds = [...]Message{nil, Ask{}, Stand{}, Refused{}, Open{}, Welcome{}, Item{}, Dirt{}, Ack{}, Differs{}, Broken{}, Ping{}, Pong{}}
+var kinds = [...]Message{nil, Ask{}, Stand{}, Refused{}, Open{}, Welcome{}, Item{}, Dirt{}, Ack{}, Differs{}, Broken{}, Ping{}, Pong{},
+	Hello{}, Release{}, Fetched{}}
 
 // Encode gives the bytes of a message.
 func Encode(m Message) []byte {

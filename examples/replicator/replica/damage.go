@@ -1,86 +1,132 @@
 package replica
 
-import "slices"
+import (
+	"bytes"
+	"slices"
+	"time"
+)
 
-// This file: blocks of the own image that are not as they were written. A replica has its primary copy their extents; a primary that finds
-// some gives way to a member that has everything, and is a replica then.
+// ExtentBlocks is the number of blocks in an extent. A block is damaged, and repaired, as a whole.
+const ExtentBlocks = 16
 
-// maxAsked bounds the extents that are asked for at a time.
-const maxAsked = 64
+const (
+	allBlocks   = 1<<ExtentBlocks - 1
+	maxAsked    = 64 // extents that a replica asks for at a time
+	retryStalls = 10 // pause after an unsuccessful repair, in units of Settings.Stall
+)
 
-// damaged takes note of an extent.
-func (m *Member) damaged(d Damaged) {
-	if d.Extent < m.set.Size/m.set.Extent && !slices.Contains(m.damage, d.Extent) {
-		m.damage = append(m.damage, d.Extent)
+// Copy is the content of an extent at one member.
+type Copy struct {
+	Data []byte
+	Bad  uint16               // bit i: block i is damaged
+	Want [ExtentBlocks]uint32 // for damaged blocks, the Checksum that they should have; 0: unknown
+}
+
+// Apply combines the store's copy with the received one. It reports whether the result has to be written.
+func (g *Merge) Apply(own Copy) (merged Copy, write bool) {
+	merged.Data = bytes.Clone(own.Data)
+	size := len(own.Data) / ExtentBlocks
+	for i := range ExtentBlocks {
+		block, bit := merged.Data[i*size:][:size], uint16(1)<<i
+		switch good := own.Bad&bit == 0; {
+		case good && g.Current:
+		case g.Copy.Bad&bit == 0:
+			copy(block, g.Copy.Data[i*size:])
+		case good && g.Copy.Want[i] != 0 && Checksum(block) == g.Copy.Want[i]: // a stale extent may hold the last good copy of a block
+		default:
+			merged.Bad |= bit
+		}
 	}
+	return merged, !g.Current || merged.Bad != own.Bad
+}
+
+// flaw is an extent of the own image with damaged blocks.
+type flaw struct {
+	extent  uint64
+	retry   time.Duration // no attempt to repair it before
+	tried   bool          // as primary, this member has asked its peers for it
+	yielded bool          // it has handed over to a version 1 member because of it
+}
+
+// findFlaw searches m.damage, which is sorted by extent.
+func (m *Member) findFlaw(extent uint64) (int, bool) {
+	return slices.BinarySearchFunc(m.damage, extent, func(f *flaw, e uint64) int { return int(f.extent) - int(e) })
+}
+
+// noteFlaw returns the flaw of an extent, adding it if it is new.
+func (m *Member) noteFlaw(extent uint64) *flaw {
+	at, known := m.findFlaw(extent)
+	if !known {
+		m.damage = slices.Insert(m.damage, at, &flaw{extent: extent})
+	}
+	return m.damage[at]
+}
+
+// mended forgets the flaw of an extent.
+func (m *Member) mended(extent uint64) {
+	if at, known := m.findFlaw(extent); known {
+		m.damage = slices.Delete(m.damage, at, at+1)
+	}
+}
+
+// retryFlaws makes every repair due, because there may be a new source.
+func (m *Member) retryFlaws() {
+	for _, f := range m.damage {
+		f.retry, f.tried = 0, false
+	}
+}
+
+func (m *Member) damaged(d Damaged) {
+	if d.Extent >= m.set.Size/m.set.Extent {
+		return
+	}
+	m.noteFlaw(d.Extent).retry = 0
 	if m.out != nil {
 		m.out.damaged(d)
 	}
 	m.mend()
 }
 
-// mend asks for what is damaged, again and again until it has come.
+// mend has a replica ask its primary for damaged extents.
 func (m *Member) mend() {
-	if len(m.damage) == 0 || m.out != nil || m.in == nil || m.in.key == nil || m.now < m.mending {
+	if m.out != nil || m.in == nil || m.in.key == nil || m.now < m.mending {
 		return
 	}
-	m.mending = m.now + m.set.Stall
-	for _, e := range m.damage[:min(len(m.damage), maxAsked)] {
-		m.send(m.in.id.Peer, Differs{m.in.id.Epoch, m.in.id.Number, e})
-	}
-}
-
-// mended: an extent is written anew.
-func (m *Member) mended(extent uint64) {
-	m.damage = slices.DeleteFunc(m.damage, func(e uint64) bool { return e == extent })
-}
-
-// damaged ends what was reading the extent. A client may read it elsewhere, if somebody else has it.
-func (p *primary) damaged(d Damaged) {
-	for _, x := range p.peers {
-		if !x.reading || x.extent != d.Extent {
+	asked := 0
+	for _, f := range m.damage {
+		if m.now < f.retry {
 			continue
 		}
-		x.reading = false
-		if !x.check { // first again: the mark of a filling counts on the order
-			x.jobs = slices.Insert(x.jobs, 0, job{extent: d.Extent})
-			x.nextFill = p.m.now + p.m.set.Stall
+		f.retry, m.mending = m.now+retryStalls*m.set.Stall, m.now+m.set.Beat
+		m.send(m.in.id.Peer, Differs{m.in.id.Epoch, m.in.id.Number, f.extent})
+		if asked++; asked == maxAsked {
+			return
 		}
 	}
-	if at := slices.IndexFunc(p.reading, func(r Read) bool { return r.Op == d.Op }); at >= 0 {
-		p.reading = slices.Delete(p.reading, at, at+1)
-		err := ErrDamaged
-		if p.heir() != nil {
-			err = ErrDeposed
+}
+
+// inspected passes an extent to the stream that wanted it.
+func (m *Member) inspected(in Inspected) {
+	if in.Copy.Bad != 0 {
+		m.noteFlaw(in.Extent)
+	}
+	switch {
+	case m.out != nil:
+		if x := m.out.stream(in.Stream); x != nil {
+			x.extentRead(in.Extent, in.Copy)
 		}
-		p.m.emit(Answer{d.Op, err})
+	case m.in != nil && m.in.id == in.Stream:
+		m.send(in.Stream.Peer, Fetched{in.Stream.Epoch, in.Stream.Number, in.Round, in.Copy})
 	}
-	p.drain()
 }
 
-// heir is the member that can take over with the least to catch up; nil: none.
-func (p *primary) heir() (best *peer) {
-	for _, x := range p.peers {
-		if x.counts() && (best == nil || x.durable > best.durable) {
-			best = x
-		}
+func (m *Member) merged(in Merged) {
+	if in.Bad == 0 {
+		m.mended(in.Extent)
+	} else {
+		m.noteFlaw(in.Extent)
 	}
-	return best
-}
-
-// leaving: writes wait, so that another member can have all of them. They wait for one Stall in two at most: perhaps nobody can agree on
-// another primary.
-func (p *primary) leaving() bool {
-	return len(p.m.damage) > 0 && p.phase == open && p.heir() != nil && p.m.now/p.m.set.Stall%2 == 0
-}
-
-// giveWay has another member made primary, as soon as one has everything.
-func (p *primary) giveWay() {
-	if !p.leaving() || p.m.now < p.gave {
-		return
-	}
-	if x := p.heir(); x.durable >= p.m.last.Sequence {
-		p.gave = p.m.now + p.m.set.Retry
-		p.m.emit(Propose{Command{Epoch: p.epoch, Primary: x.name}})
+	if m.out != nil {
+		m.out.merged(in)
 	}
 }

@@ -123,7 +123,7 @@ type ReadExtent struct {
 // ReadImage asks for what a client wants to read, at any time from now on; the shell keeps it. ReadDone answers.
 type ReadImage struct{ Op, Offset, Length uint64 }
 
-// Answer ends a client's operation. Err is nil, ErrNotPrimary, ErrDeposed, ErrCanceled, ErrDamaged or ErrRange.
+// Answer ends a client's operation. Err is nil, ErrNotPrimary, ErrDeposed, ErrCanceled, ErrDamaged, ErrFenced or ErrRange.
 type Answer struct {
 	Op  uint64
 	Err error
@@ -132,6 +132,46 @@ type Answer struct {
 // Propose has a command for the consensus. It is proposed again until the roster has changed.
 type Propose struct{ Command Command }
 
+// Admit says whether a peer holds the same volume with the same settings. Only then may the consensus talk to it.
+// Like the effects below, it is emitted only if Settings.Seed is set.
+type Admit struct {
+	Peer     Name
+	Admitted bool
+}
+
+// Forget discards this member's share of the consensus, before the next Save. Agreed follows when it has been fetched again.
+type Forget struct{}
+
+// Grow enlarges the image with zeroes.
+type Grow struct{ Ticket, Size uint64 }
+
+// Clear is a Fill with zeroes.
+type Clear struct{ Ticket, Extent, At uint64 }
+
+// Inspect reads an extent, damaged or not, after all that came before. Inspected answers.
+type Inspect struct {
+	Ticket        uint64 // 0: none
+	Stream        Stream
+	Extent, Round uint64
+}
+
+// Merge is a Fill with the result of Apply, whose damaged blocks must stay unreadable. Merged answers.
+type Merge struct {
+	Ticket, Extent, At uint64
+	Copy               Copy
+	Current            bool // the store's good blocks are up to date
+}
+
+// ReportData is ReportDirt, except that where the mark names record 0 the stale extents are all those that may not be zero.
+type ReportData ReportDirt
+
+func (Admit) effect()      {}
+func (Forget) effect()     {}
+func (Grow) effect()       {}
+func (Clear) effect()      {}
+func (Inspect) effect()    {}
+func (Merge) effect()      {}
+func (ReportData) effect() {}
 func (Send) effect()       {}
 func (Put) effect()        {}
 func (Spent) effect()      {}

@@ -61,7 +61,7 @@ type ExtentRead struct {
 	Data   []byte
 }
 
-// Checked answers Check: the extent differs.
+// Checked answers Check, before its ticket is reported: the extent differs.
 type Checked struct {
 	Stream Stream
 	Extent uint64
@@ -100,23 +100,48 @@ type Withdraw struct{ Ops []uint64 }
 // Verify compares the checksums of all extents with those of each member that is in step.
 type Verify struct{}
 
-func (Tick) input()       {}
-func (Agreed) input()     {}
-func (Delivered) input()  {}
-func (Up) input()         {}
-func (Down) input()       {}
-func (Carried) input()    {}
-func (Synced) input()     {}
-func (Registered) input() {}
-func (PutDone) input()    {}
-func (Dirtied) input()    {}
-func (Loaded) input()     {}
-func (ExtentRead) input() {}
-func (Checked) input()    {}
-func (Damaged) input()    {}
-func (Write) input()      {}
-func (Read) input()       {}
-func (ReadDone) input()   {}
-func (Flush) input()      {}
-func (Withdraw) input()   {}
-func (Verify) input()     {}
+// Handover makes another member the primary: To, or for "" the most suitable one. See Member.Refusal.
+type Handover struct{ To Name }
+
+// Reconfigure adds a member, removes one, or grows the volume; zero fields change nothing. See Member.Refusal.
+type Reconfigure struct {
+	Add, Remove Name
+	Size        uint64
+}
+
+// Inspected answers Inspect.
+type Inspected struct {
+	Inspect
+	Copy Copy
+}
+
+// Merged answers Merge with the blocks that are still damaged.
+type Merged struct {
+	Ticket, Extent uint64
+	Bad            uint16
+}
+
+func (Handover) input()    {}
+func (Reconfigure) input() {}
+func (Inspected) input()   {}
+func (Merged) input()      {}
+func (Tick) input()        {}
+func (Agreed) input()      {}
+func (Delivered) input()   {}
+func (Up) input()          {}
+func (Down) input()        {}
+func (Carried) input()     {}
+func (Synced) input()      {}
+func (Registered) input()  {}
+func (PutDone) input()     {}
+func (Dirtied) input()     {}
+func (Loaded) input()      {}
+func (ExtentRead) input()  {}
+func (Checked) input()     {}
+func (Damaged) input()     {}
+func (Write) input()       {}
+func (Read) input()        {}
+func (ReadDone) input()    {}
+func (Flush) input()       {}
+func (Withdraw) input()    {}
+func (Verify) input()      {}

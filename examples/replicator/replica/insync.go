@@ -8,6 +8,7 @@ const caughtUp = 256
 // rosterChanged looks which members count.
 func (p *primary) rosterChanged() {
 	r := &p.m.roster
+	p.followRoster()
 	for _, x := range p.peers {
 		if x.dropped && r.Has(x.name) && r.Version > x.droppedVersion {
 			x.dropped = false
@@ -21,7 +22,7 @@ func (p *primary) rosterChanged() {
 
 // drop stops counting on a member, if all that is acknowledged is at a quorum of the others.
 func (p *primary) drop(x *peer) {
-	if p.phase != open || !x.inSync() {
+	if p.phase != open || p.transition != nil || !x.inSync() {
 		return
 	}
 	n := 0
@@ -49,7 +50,7 @@ func (p *primary) settle() {
 		if x.stalled() && x.stage < running || x.stage == planning {
 			p.drop(x)
 		}
-		if x.stage != planning {
+		if x.stage != planning || m.roster.Version < x.confirmed {
 			continue
 		}
 		if x.waitingSince == 0 {
@@ -57,24 +58,48 @@ func (p *primary) settle() {
 		}
 		// Out of the set first: while it is filled nobody can take over with it. Where it is needed, or cannot be left out, it
 		// is filled all the same.
-		if !m.roster.Has(x.name) || p.phase == opening || m.now-x.waitingSince > m.set.Stall && !x.dropped {
+		needed := p.phase == opening || m.now-x.waitingSince > m.set.Stall && !x.dropped
+		if !m.roster.Has(x.name) || needed && !p.spares(x) {
 			x.begin()
 		}
 	}
+	p.promote()
 	p.propose()
 }
 
-// propose asks for the in-sync set that is so, again and again until the roster has changed.
+// spares reports whether the resync of a whole copy should wait for another in-sync member to catch up, so that the primary does not
+// hold the only complete copy meanwhile.
+func (p *primary) spares(x *peer) bool {
+	return x.wasWhole && slices.ContainsFunc(p.peers, func(o *peer) bool {
+		return o.inSync() && o.wasWhole && o.stage == running && (o.filling || o.durable < p.first)
+	})
+}
+
+// caughtUp reports whether the member is close enough to be counted on.
+func (x *peer) caughtUp() bool {
+	return x.current() && x.durable+caughtUp >= x.p.m.last.Sequence && x.durable > 0
+}
+
+// propose asks for the roster that is due, again and again until it has changed. It does so before the epoch is open too: the quorum
+// that opens it may need a member that was out of sync.
 func (p *primary) propose() {
+	switch {
+	case p.m.now < p.proposed:
+	case p.transition != nil:
+		p.proposeTransition()
+	default:
+		p.proposeInSync(slices.ContainsFunc(p.peers, func(x *peer) bool { return p.m.roster.Version < x.confirmed }))
+	}
+}
+
+// proposeInSync proposes the in-sync set if it differs from the roster's, or anyway.
+func (p *primary) proposeInSync(anyway bool) {
 	m := p.m
-	if p.phase != open || m.now < p.proposed {
-		return
-	}
 	belongs := func(x *peer) bool {
-		joins := x.stage == running && x.whole && !x.filling && x.durable+caughtUp >= m.last.Sequence && x.durable > 0
-		return x.inSync() || joins && !m.roster.Has(x.name)
+		return x.inSync() || x.caughtUp() && !m.roster.Has(x.name) && slices.Contains(m.roster.Members, x.name)
 	}
-	if m.roster.Has(m.set.Self) && !slices.ContainsFunc(p.peers, func(x *peer) bool { return belongs(x) != m.roster.Has(x.name) }) {
+	differs := func(x *peer) bool { return belongs(x) != m.roster.Has(x.name) }
+	if !anyway && m.roster.Has(m.set.Self) && !slices.ContainsFunc(p.peers, differs) {
 		return // as nearly always
 	}
 	set := []Name{m.set.Self}

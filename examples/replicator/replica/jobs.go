@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"bytes"
 	"hash/crc32"
 	"slices"
 	"time"
@@ -18,6 +19,7 @@ func Checksum(extent []byte) uint32 { return crc32.Checksum(extent, castagnoli) 
 type job struct {
 	extent uint64
 	check  bool
+	repair bool // out of turn: it says nothing about the progress of a resync
 }
 
 // filler copies extents to a member, in between the records of its stream.
@@ -28,12 +30,13 @@ type filler struct {
 	plan         FillMark
 	filling      bool // from BeginItem to the acknowledgement of EndItem
 	planned      [2]bool
-	jobs         []job // what is left, by extent
-	total        int   // of a filling
-	reading      bool  // extent is being read: no write touches it
-	extent       uint64
-	check        bool
-	content      []byte // read, and not sent yet
+	jobs         []job  // what is left, by extent
+	total        int    // of a filling
+	reading      bool   // the job's extent is being read: no write touches it
+	job          job    // in hand
+	repairs      []job  // they go before jobs
+	lastCopy     uint64 // number of the latest item that a job has sent
+	content      *Copy  // read, and not sent yet
 	upTo         uint64
 	ended        uint64 // number of EndItem
 	filledMarks  int
@@ -53,7 +56,7 @@ func (x *peer) begin() {
 	x.cursor = m.last.Sequence + 1
 	x.moved = m.now
 	x.put(Item{Kind: BeginItem, At: m.last, Floor: x.p.floor(), Plan: x.plan, History: slices.Clone(m.state.History)}, nil)
-	m.emit(ReportDirt{x.id(), x.plan})
+	m.reportStale(x.id(), x.plan)
 	x.p.sequence(Write{}) // tells the member the current writer token
 }
 
@@ -68,6 +71,12 @@ func (x *peer) dirt(extents []uint64, here bool) {
 	}
 	x.planned[side] = true
 	last := x.p.m.set.Size / x.p.m.set.Extent
+	if m := x.p.m; here && x.plan.Since == 0 && m.state.Rebuilt > 0 && !m.modern(x.name) {
+		// A version 1 member has no State.Rebuilt, so it must see every extent change, holes too.
+		for e := x.plan.Below; e < last; e++ {
+			x.jobs = append(x.jobs, job{extent: e})
+		}
+	}
 	for _, e := range extents {
 		if e < last {
 			x.jobs = append(x.jobs, job{extent: e})
@@ -83,21 +92,11 @@ func (x *peer) dirt(extents []uint64, here bool) {
 	x.pump()
 }
 
-// verify compares the whole image, if the member is in step.
-func (x *peer) verify() {
-	if x.stage != running || x.filling || len(x.jobs) > 0 {
-		return
-	}
-	for e := range x.p.m.set.Size / x.p.m.set.Extent {
-		x.jobs = append(x.jobs, job{e, true})
-	}
-	x.pump()
-}
-
 // repair copies an extent that was found to differ.
 func (x *peer) repair(extent uint64) {
-	if x.stage == running && extent < x.p.m.set.Size/x.p.m.set.Extent && !slices.Contains(x.jobs, job{extent: extent}) {
-		x.jobs = slices.Insert(x.jobs, 0, job{extent: extent})
+	j := job{extent: extent, repair: true}
+	if x.stage == running && extent < x.p.m.set.Size/x.p.m.set.Extent && !slices.Contains(x.repairs, j) {
+		x.repairs = append(x.repairs, j)
 		x.pump()
 	}
 }
@@ -108,49 +107,95 @@ func (x *peer) nextJob() bool {
 	if x.reading || x.content != nil || x.filling && (!x.planned[0] || !x.planned[1]) || m.now < x.nextFill {
 		return false
 	}
-	if len(x.jobs) == 0 {
-		if x.filling && x.ended == 0 && x.put(Item{Kind: EndItem}, nil) {
-			x.ended = x.items
-			return true
-		}
+	if len(x.jobs) == 0 && x.filling && x.ended == 0 {
+		x.put(Item{Kind: EndItem}, nil)
+		x.ended = x.items
+		return true
+	}
+	switch {
+	case len(x.repairs) > 0:
+		x.job = x.repairs[0]
+	case len(x.jobs) > 0:
+		x.job = x.jobs[0]
+	default:
 		return false
 	}
-	x.extent, x.check = x.jobs[0].extent, x.jobs[0].check
-	x.jobs = x.jobs[1:]
+	if at, damaged := m.findFlaw(x.job.extent); damaged && !m.damage[at].tried {
+		return false // its repair comes first
+	}
 	x.reading, x.upTo = true, m.last.Sequence
-	m.emit(ReadExtent{x.id(), x.extent})
+	if m.legacy() {
+		m.emit(ReadExtent{x.id(), x.job.extent})
+	} else {
+		m.emit(Inspect{Stream: x.id(), Extent: x.job.extent})
+	}
 	return false
 }
 
-func (x *peer) extentRead(r ExtentRead) {
-	if !x.reading || r.Extent != x.extent {
+// extentRead takes the content for the job in hand. Damage that no peer could repair is passed on as such.
+func (x *peer) extentRead(extent uint64, c Copy) {
+	m := x.p.m
+	if !x.reading || extent != x.job.extent {
 		return
 	}
-	x.reading, x.content = false, r.Data
-	x.pump()
+	x.reading = false
+	switch {
+	case c.Bad != 0 && !m.noteFlaw(extent).tried:
+		x.p.repair()
+	case c.Bad == 0 || m.modern(x.name):
+		x.content = &c
+		x.finishJob()
+	case x.job.check || x.job.repair: // version 1 takes only complete extents
+		x.audit.complete = false
+		x.finishJob()
+	default:
+		x.nextFill = m.now + m.set.Stall
+	}
 	x.p.drain()
+	x.pump()
+}
+
+func (x *peer) finishJob() {
+	if x.job.repair {
+		x.repairs = x.repairs[1:]
+	} else if x.jobs = x.jobs[1:]; len(x.jobs) == 0 {
+		x.jobs = nil // frees a list as long as the volume
+	}
 }
 
 // copyDue: the stream has come to where the copy belongs.
 func (x *peer) copyDue() bool { return x.content != nil && x.cursor > x.upTo }
 
 func (x *peer) sendCopy() bool {
-	m := x.p.m
-	if x.check {
-		x.put(Item{Kind: CheckItem, Extent: x.extent, Sum: Checksum(x.content)}, nil)
-		x.content = nil
-		return true
+	m, c := x.p.m, x.content
+	item := Item{Kind: FillItem, Extent: x.job.extent, At: Position{x.p.epoch, x.upTo}}
+	var data []byte
+	switch {
+	case c.Bad != 0:
+		item.Kind, item.Copy = PartialItem, c
+	case x.job.check:
+		item = Item{Kind: CheckItem, Extent: x.job.extent, Sum: Checksum(c.Data)}
+	case m.modern(x.name) && c.Data[0] == 0 && bytes.Equal(c.Data[1:], c.Data[:len(c.Data)-1]):
+		item.Kind = ZeroItem
+	default:
+		data = c.Data
 	}
-	if !x.put(Item{Kind: FillItem, Extent: x.extent, At: Position{x.p.epoch, x.upTo}}, x.content) {
+	if !x.put(item, data) {
 		return false
 	}
-	x.content = nil
-	if rate := m.set.FillRate; rate > 0 {
+	x.content, x.lastCopy = nil, x.items
+	if rate := m.set.FillRate; rate > 0 && data != nil {
 		// What was not used since the last beat can be made up for: nothing may come meanwhile at which to look again.
 		x.nextFill = max(m.now-m.set.Beat, x.nextFill) + time.Duration(float64(m.set.Extent)/float64(rate)*float64(time.Second))
 	}
+	if x.job.repair {
+		if x.audit.running && c.Bad == 0 {
+			x.audit.repaired++
+		}
+		return true
+	}
 	if x.filledMarks++; x.filling && x.filledMarks%m.set.MarkEvery == 0 {
-		x.plan.Below, x.plan.At = x.extent+1, x.cursor-1
+		x.plan.Below, x.plan.At = x.job.extent+1, x.cursor-1
 		x.put(Item{Kind: MarkItem, Plan: x.plan}, nil)
 	}
 	return true

@@ -38,6 +38,8 @@ type Settings struct {
 	MarkEvery int           // extents filled between two marks from which a filling goes on after a break; 0: 64
 	// Seed is a random number, new at each start. With 0 the member speaks version 1 of the protocol and emits only its effects.
 	Seed uint64
+	// Shared describes further settings on which all members must agree.
+	Shared string
 }
 
 // Why an operation ends without success; compare with errors.Is.
@@ -68,6 +70,12 @@ type State struct {
 	Filled   bool     // a filling has begun; else the disk is new, and nobody knows what this member once had
 	Floor    Position // all that was ever acknowledged with this member's help is before or at it, if Filled
 	Writer   uint64   // token of the newest connection that has written
+
+	Format   int // 0 in version 1, which has none of the following
+	Identity Identity
+	Founder  uint64 // random mark of a disk that was started as new
+	Lost     string // why the copy is not trusted, until it is whole again
+	Rebuilt  uint64 // before this record, the store does not know when each extent changed
 }
 
 // mark is a ticket and what it stands for.
@@ -94,15 +102,18 @@ type Member struct {
 	syncing           []mark // records that are not on the disk
 	appended, durable uint64 // the newest records that are
 	wholeAt           uint64 // ticket of the Save that made the image whole
+	grownAt           uint64 // ticket of the latest Grow
 	held              []held
 
-	up     []Name        // who can be spoken to
-	leased time.Duration // no promise before: an older primary may count on it
-	in     *inflow
-	out    *primary // nil: not primary, nor about to be
-	asked  time.Duration
+	contacts []*contact
+	up       []Name        // connected and admitted
+	deferred Stream        // sender and epoch of an Ask that has to wait
+	leased   time.Duration // no promise before: an older primary may count on it
+	in       *inflow
+	out      *primary // nil: not primary, nor about to be
+	asked    time.Duration
 
-	damage  []uint64      // extents that cannot be read
+	damage  []*flaw       // extents that cannot be read
 	mending time.Duration // they are not asked for again before
 
 	effects []Effect
@@ -145,7 +156,9 @@ func (m *Member) Step(now time.Duration, in Input) []Effect {
 	case Agreed:
 		m.agreed(in.Roster)
 	case Delivered:
-		m.deliver(in.From, in.Message)
+		if m.screen(in.From, in.Message) {
+			m.deliver(in.From, in.Message)
+		}
 	case Carried:
 		m.carried(in.Ticket)
 	case Synced:
@@ -159,9 +172,13 @@ func (m *Member) Step(now time.Duration, in Input) []Effect {
 	case Damaged:
 		m.damaged(in)
 	case Up:
-		m.reach(in.Peer, true)
+		m.connected(in.Peer, true)
 	case Down:
-		m.reach(in.Peer, false)
+		m.connected(in.Peer, false)
+	case Inspected:
+		m.inspected(in)
+	case Merged:
+		m.merged(in)
 	default:
 		m.toPrimary(in)
 	}
@@ -249,7 +266,10 @@ func (m *Member) advanced() {
 }
 
 func (m *Member) tick() {
+	m.pollContacts()
+	m.proposeIdentity()
 	m.stand()
+	m.askAgain()
 	m.mend()
 	if m.out != nil {
 		m.out.tick()
@@ -257,14 +277,20 @@ func (m *Member) tick() {
 }
 
 func (m *Member) agreed(r Roster) {
-	if !r.Newer(&m.roster) && len(m.roster.Members) > 0 {
+	if m.roster.Newer(&r) {
 		return
 	}
 	m.roster = r
 	if m.out != nil && r.Epoch > m.out.epoch {
 		m.stepDown()
 	}
+	m.learnIdentity()
+	m.proposeIdentity()
+	if !m.legacy() {
+		m.grow(r.Size)
+	}
 	m.stand()
+	m.askAgain()
 	if m.out != nil {
 		m.out.rosterChanged()
 	}
@@ -284,7 +310,9 @@ func (m *Member) deliver(from Name, message Message) {
 		if m.out != nil && msg.Epoch > m.out.epoch {
 			m.stepDown()
 		}
-	case Stand, Welcome, Dirt, Ack, Differs, Broken, Pong:
+	case Release:
+		m.released(msg)
+	case Stand, Welcome, Dirt, Ack, Differs, Broken, Pong, Fetched:
 		if m.out != nil {
 			m.out.told(from, message)
 		}
@@ -315,52 +343,4 @@ func (m *Member) toPrimary(in Input) {
 	case Flush:
 		m.emit(Answer{in.Op, ErrNotPrimary})
 	}
-}
-
-// Status is how things stand at a member.
-type Status struct {
-	Epoch   uint64
-	Primary Name // as far as this member knows
-	Leads   bool // it is the primary, or about to be
-	Open    bool // and answers clients
-	Whole   bool // the image is that of Last
-	Last    Position
-	Commit  uint64 // acknowledged at the level, at a primary
-	Damaged int    // extents that cannot be read here, and are not mended yet
-	Differs uint64 // extents that a verification found to differ, at a primary
-	Peers   []PeerStatus
-	Writer  uint64 // token of the newest connection that has written
-}
-
-// PeerStatus is how a primary sees a member.
-type PeerStatus struct {
-	Name         Name
-	InSync       bool // and counted on
-	Running      bool // a stream is open
-	Filling      bool
-	Left, Total  int    // extents that are still to be copied or compared, of how many
-	Behind       uint64 // records that are not on its disk
-	BytesBehind  int    // of those that are in memory
-	LeaseGranted time.Duration
-}
-
-// Status tells how things stand.
-func (m *Member) Status() Status {
-	s := Status{Epoch: m.roster.Epoch, Primary: m.roster.Primary, Whole: m.whole(), Last: m.last, Damaged: len(m.damage),
-		Writer: m.state.Writer}
-	if m.out == nil {
-		return s
-	}
-	p := m.out
-	s.Leads, s.Open, s.Commit, s.Differs = true, p.phase == open, p.commit, p.differs
-	for _, x := range p.peers {
-		bytes := 0
-		for _, rec := range p.after(x.durable) {
-			bytes += len(rec.Data)
-		}
-		s.Peers = append(s.Peers, PeerStatus{Name: x.name, InSync: x.inSync(), Running: x.stage == running, Filling: x.filling,
-			Left: len(x.jobs), Total: x.total, BytesBehind: bytes, LeaseGranted: x.grant,
-			Behind: m.last.Sequence - min(x.durable, m.last.Sequence)})
-	}
-	return s
 }

@@ -45,6 +45,13 @@ const (
 	MarkItem                   // so far has the filling come
 	EndItem                    // the image is whole
 	CheckItem                  // the checksum of an extent, to compare
+
+	// Version 2.
+
+	ZeroItem    // a FillItem of zeroes, without data
+	PartialItem // a FillItem with damaged blocks, in Copy
+	FetchItem   // asks for the receiver's copy of an extent
+	GrowItem    // the volume has Extent extents from here on
 )
 
 // Item is one step of a stream. Those with data arrive as the notification of their put. They are taken in the order of their numbers.
@@ -60,6 +67,8 @@ type Item struct {
 	Plan                  FillMark // BeginItem, MarkItem
 	Floor                 Position // BeginItem: all that was ever acknowledged with the receiver's help is before or at it
 	History               History  // BeginItem
+	Round                 uint64   // FetchItem
+	Copy                  *Copy    // PartialItem
 }
 
 // FillMark tells what of an image that is being filled is good: extents below Below as of record At, the others as of
@@ -106,6 +115,18 @@ type Pong struct {
 	Sent  time.Duration
 }
 
+// Release says that the primary of an epoch has stepped down, and needs its lease no longer.
+type Release struct{ Epoch uint64 }
+
+// Fetched answers a FetchItem.
+type Fetched struct {
+	Epoch, Stream, Round uint64
+	Copy                 Copy
+}
+
+func (Hello) message()   {}
+func (Release) message() {}
+func (Fetched) message() {}
 func (Ask) message()     {}
 func (Stand) message()   {}
 func (Refused) message() {}

@@ -42,8 +42,13 @@ type peer struct {
 	dropped        bool   // it counts for nothing, until a roster after droppedVersion has it
 	droppedVersion uint64 // in force when it was dropped
 	tooOld         bool   // what it lacks is not in the log any more
+	wasWhole       bool   // when the stream began
+	confirmed      uint64 // version of the roster from which on it may be resynced
+	size           uint64 // of its image, as of the end of the stream
+	audit          audit
 
 	filler
+	fetching
 }
 
 func newPeer(p *primary, n Name) *peer { return &peer{p: p, name: n, moved: p.m.now} }
@@ -51,10 +56,24 @@ func newPeer(p *primary, n Name) *peer { return &peer{p: p, name: n, moved: p.m.
 func (x *peer) id() Stream { return Stream{x.name, x.p.epoch, x.number} }
 
 // inSync: it may be counted on, as far as the roster goes.
-func (x *peer) inSync() bool { return !x.dropped && x.p.m.roster.Has(x.name) }
+func (x *peer) inSync() bool { return x.among(x.p.m.roster.InSync) }
+
+func (x *peer) among(set []Name) bool { return !x.dropped && slices.Contains(set, x.name) }
+
+// current reports whether the member's image is whole and follows the log.
+func (x *peer) current() bool { return x.stage == running && x.whole && !x.filling }
 
 // counts: what it has is worth an acknowledgement.
-func (x *peer) counts() bool { return x.inSync() && x.stage == running && x.whole && !x.filling }
+func (x *peer) counts() bool { return x.inSync() && x.current() }
+
+// promised notes the member's answer to Ask. One that has lost its state may have promised a later epoch before, so it is not resynced
+// until the consensus has confirmed this one. That takes two changes of the roster, because the first may have been made already.
+func (x *peer) promised(s Stand) {
+	if !s.Knows && x.stand != s {
+		x.confirmed = x.p.m.roster.Version + 2
+	}
+	x.stand, x.retry = s, 0
+}
 
 // goOn does what is next with a member that waits for nothing.
 func (x *peer) goOn() {
@@ -82,7 +101,8 @@ func (x *peer) goOn() {
 func (x *peer) open() {
 	m := x.p.m
 	x.abandon()
-	x.number++
+	x.p.streams++
+	x.number = x.p.streams
 	x.stage = welcoming
 	x.retry = m.now + m.set.Retry
 	m.send(x.name, Open{x.p.epoch, x.number})
@@ -94,7 +114,10 @@ func (x *peer) abandon() {
 		x.p.m.emit(Cancel{x.id()})
 	}
 	x.stage, x.loading, x.loadedRecord = away, false, nil
-	x.filler = filler{}
+	x.filler, x.fetching = filler{}, fetching{}
+	if x.audit.running {
+		x.audit.running, x.audit.complete = false, false
+	}
 	x.p.drain() // a write may have waited for the reading of an extent
 }
 
@@ -106,10 +129,14 @@ func (x *peer) welcome(w Welcome) {
 	m := x.p.m
 	x.key, x.ring = w.Key, ring{size: w.Size}
 	x.items, x.taken, x.appended, x.durable, x.whole = 0, 0, 0, 0, false
-	x.moved = m.now
+	x.moved, x.wasWhole, x.size = m.now, w.Whole, m.set.Size
+	if m.modern(x.name) {
+		x.size = m.contact(x.name).hello.Size
+	}
 	same := common(m.state.History, m.last.Sequence, w.History, w.Last.Sequence)
 	if w.Whole && w.Last.Sequence == same && !x.tooOld {
 		x.stage, x.cursor, x.whole = running, same+1, true
+		m.retryFlaws()
 		x.pump()
 		return
 	}
@@ -117,6 +144,12 @@ func (x *peer) welcome(w Welcome) {
 	x.plan = FillMark{Since: same}
 	if !w.Whole {
 		x.plan = FillMark{Since: min(w.Fill.Since, same), Below: w.Fill.Below, At: min(w.Fill.At, same)}
+	}
+	if x.plan.Since < m.state.Rebuilt {
+		x.plan.Since = 0
+	}
+	if x.plan.At < max(m.state.Rebuilt, 1) && x.plan.Below > 0 {
+		x.plan = FillMark{}
 	}
 	x.p.settle()
 }
@@ -137,6 +170,7 @@ func (x *peer) ack(a Ack) {
 	x.appended, x.durable = max(x.appended, a.Appended), max(x.durable, a.Durable)
 	if x.ended > 0 && a.Items >= x.ended && a.Whole {
 		x.whole, x.filling, x.ended, x.tooOld = true, false, 0, false
+		m.retryFlaws()
 	}
 	x.p.settle()
 	x.p.advance()
@@ -167,6 +201,7 @@ func (x *peer) tick() {
 		m.send(x.name, Ping{x.p.epoch, m.now})
 	}
 	x.goOn()
+	x.endAudit()
 	if x.idle() || x.waits() {
 		x.moved = m.now
 	}
@@ -182,6 +217,8 @@ func (x *peer) stalled() bool { return x.p.m.now-x.moved > x.p.m.set.Stall }
 // pump sends what there is room for: a copy that is due, else the next record, else nothing.
 func (x *peer) pump() {
 	for x.stage == running && x.items-x.taken < maxItems {
+		x.sendSize()
+		x.askForCopy()
 		if x.copyDue() {
 			if !x.sendCopy() {
 				return

@@ -20,9 +20,11 @@ func (p *primary) step(in Input) {
 	case Withdraw:
 		p.withdraw(in.Ops)
 	case Verify:
-		for _, peer := range p.peers {
-			peer.verify()
-		}
+		p.verify()
+	case Handover:
+		p.beginHandover(in.To)
+	case Reconfigure:
+		p.reconfigure(in)
 	case PutDone:
 		if peer := p.stream(in.Stream); peer != nil {
 			peer.putDone(in)
@@ -37,7 +39,7 @@ func (p *primary) step(in Input) {
 		}
 	case ExtentRead:
 		if peer := p.stream(in.Stream); peer != nil {
-			peer.extentRead(in)
+			peer.extentRead(in.Extent, Copy{Data: in.Data})
 		}
 	}
 }
@@ -62,7 +64,7 @@ func (p *primary) told(from Name, message Message) {
 	switch msg := message.(type) {
 	case Stand:
 		if msg.Epoch == p.epoch {
-			peer.stand, peer.retry = msg, 0
+			peer.promised(msg)
 			p.consider()
 			peer.goOn()
 		}
@@ -87,6 +89,10 @@ func (p *primary) told(from Name, message Message) {
 		if now(msg.Epoch, msg.Stream) {
 			p.differs++
 			peer.repair(msg.Extent)
+		}
+	case Fetched:
+		if now(msg.Epoch, msg.Stream) {
+			peer.fetched(msg)
 		}
 	case Broken:
 		if now(msg.Epoch, msg.Stream) {
@@ -125,7 +131,8 @@ func (p *primary) tick() {
 	}
 	p.consider()
 	p.settle()
-	p.giveWay()
+	p.handOver()
+	p.repair()
 	p.drain()
 	p.pump()
 	p.readAll()
@@ -149,7 +156,7 @@ func (p *primary) write(w Write) {
 // drain gives writes their numbers, in the order in which they came, until one has to wait.
 func (p *primary) drain() {
 	began := false
-	for len(p.queue) > 0 && p.phase == open && !p.leaving() && p.unacked <= p.m.set.Pending && !p.copying(p.queue[0]) {
+	for len(p.queue) > 0 && p.phase == open && !p.handover.paused && p.unacked <= p.m.set.Pending && !p.copying(p.queue[0]) {
 		w := p.queue[0]
 		p.queue = slices.Delete(p.queue, 0, 1)
 		if p.m.fenced(w) {
@@ -167,9 +174,12 @@ func (p *primary) drain() {
 
 // copying tells whether an extent that is being read for a copy would change.
 func (p *primary) copying(w Write) bool {
-	e := p.m.set.Extent
+	e, h := p.m.set.Extent, Header{Offset: w.Offset, Length: w.Length}
+	if p.round != nil && h.overlaps(p.round.extent*e, e) {
+		return true
+	}
 	return slices.ContainsFunc(p.peers, func(x *peer) bool {
-		return x.reading && Header{Offset: w.Offset, Length: w.Length}.overlaps(x.extent*e, e)
+		return x.reading && h.overlaps(x.job.extent*e, e)
 	})
 }
 
@@ -225,6 +235,7 @@ func (p *primary) advance() {
 	}
 	p.forget()
 	p.answer()
+	p.handOver()
 	p.drain()
 	p.readAll()
 }
@@ -280,20 +291,16 @@ func (p *primary) answered(list []answerable) []answerable {
 
 // withdraw takes back what has not begun. The rest is carried out: it has its place in the order, before all that comes later.
 func (p *primary) withdraw(ops []uint64) {
-	p.queue = slices.DeleteFunc(p.queue, func(w Write) bool {
-		gone := slices.Contains(ops, w.Op)
+	cancel := func(op uint64) bool {
+		gone := slices.Contains(ops, op)
 		if gone {
-			p.m.emit(Answer{w.Op, ErrCanceled})
+			p.m.emit(Answer{op, ErrCanceled})
 		}
 		return gone
-	})
-	p.reads = slices.DeleteFunc(p.reads, func(r Read) bool {
-		gone := slices.Contains(ops, r.Op)
-		if gone {
-			p.m.emit(Answer{r.Op, ErrCanceled})
-		}
-		return gone
-	})
+	}
+	p.queue = slices.DeleteFunc(p.queue, func(w Write) bool { return cancel(w.Op) })
+	p.reads = slices.DeleteFunc(p.reads, func(r Read) bool { return cancel(r.Op) })
+	p.parked = slices.DeleteFunc(p.parked, func(r parked) bool { return cancel(r.Op) })
 	p.drain()
 }
 
@@ -310,7 +317,7 @@ func (p *primary) read(r Read) {
 
 // readAll begins the reads that wait, if no later primary can have acknowledged anything yet.
 func (p *primary) readAll() {
-	if len(p.reads) == 0 || p.phase != open || !p.leaseHeld() {
+	if len(p.reads) == 0 || p.phase != open || p.m.synced < p.m.grownAt || !p.leaseHeld() {
 		return
 	}
 	for _, r := range p.reads {
@@ -338,19 +345,28 @@ func (p *primary) readDone(op uint64) {
 	p.seen = p.answered(p.seen)
 }
 
-// quorum gives the newest records that are in the memory and on the disks of a quorum of those that count, one of them left out.
+// quorum returns the newest records that are in the memory and on the disks of a quorum of those that count, one of them left out.
 func (p *primary) quorum(but *peer) (memory, disk uint64) {
+	memory, disk = p.quorumOf(p.m.roster.InSync, p.m.roster.Quorum(), but)
+	if t := p.transition; t != nil {
+		nextMemory, nextDisk := p.quorumOf(t.InSync, majority(t.Members), but)
+		return min(memory, nextMemory), min(disk, nextDisk)
+	}
+	return memory, disk
+}
+
+// quorumOf is quorum for q members of one in-sync set.
+func (p *primary) quorumOf(set []Name, q int, but *peer) (memory, disk uint64) {
 	m := p.m
-	var appended, durable []uint64
-	if m.roster.Has(m.set.Self) {
+	appended, durable := make([]uint64, 0, MaxMembers), make([]uint64, 0, MaxMembers)
+	if slices.Contains(set, m.set.Self) {
 		appended, durable = append(appended, m.appended), append(durable, m.durable)
 	}
 	for _, peer := range p.peers {
-		if peer != but && peer.counts() {
+		if peer != but && peer.among(set) && peer.current() {
 			appended, durable = append(appended, peer.appended), append(durable, peer.durable)
 		}
 	}
-	q := m.roster.Quorum()
 	if len(appended) < q {
 		return 0, 0
 	}
@@ -375,13 +391,19 @@ func (p *primary) reached(but *peer) (commit, hard uint64) {
 
 // leaseHeld tells whether a quorum of those that count has promised no later epoch until now.
 func (p *primary) leaseHeld() bool {
+	t := p.transition
+	return p.grants(p.m.roster.InSync) >= p.m.roster.Quorum() && (t == nil || p.grants(t.InSync) >= majority(t.Members))
+}
+
+// grants counts the members of a set whose lease is running, this one included.
+func (p *primary) grants(set []Name) int {
 	n := 1
 	for _, peer := range p.peers {
-		if peer.inSync() && peer.grant > 0 && p.m.now < peer.grant+leaseTerm(p.m.set.Lease) {
+		if peer.among(set) && peer.grant > 0 && p.m.now < peer.grant+leaseTerm(p.m.set.Lease) {
 			n++
 		}
 	}
-	return n >= p.m.roster.Quorum()
+	return n
 }
 
 // leaseTerm is what of a lease its holder relies on: clocks run at different speeds.

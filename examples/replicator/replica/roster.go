@@ -13,14 +13,24 @@ type Name string
 // other holder has a copy, perhaps an old one.
 type Roster struct {
 	Epoch   uint64 // counts primaries; 0: there was none yet
-	Version uint64 // counts changes of the in-sync set
+	Version uint64 // counts changes of the in-sync set, the membership and the size
 	Primary Name
 	Members []Name // in order
 	InSync  []Name // in order. Invariant: a quorum of the members at least
+
+	Joining  []Name   `json:",omitempty"` // being resynced to become members; they count for nothing yet
+	Size     uint64   `json:",omitempty"` // of the volume, once it has been revised
+	Revised  bool     `json:",omitempty"` // there was a Change, which version 1 members cannot follow
+	Identity Identity `json:",omitzero"`  // set once
 }
 
 // Quorum is how many members must have what is acknowledged: a majority.
-func (r *Roster) Quorum() int { return len(r.Members)/2 + 1 }
+func (r *Roster) Quorum() int { return majority(r.Members) }
+
+func majority(members []Name) int { return len(members)/2 + 1 }
+
+// All returns the members and the joining nodes.
+func (r *Roster) All() []Name { return slices.Concat(r.Members, r.Joining) }
 
 // Has tells whether a member is in sync.
 func (r *Roster) Has(n Name) bool { return slices.Contains(r.InSync, n) }
@@ -36,6 +46,16 @@ type Command struct {
 	Epoch, Version uint64
 	Primary        Name
 	InSync         []Name
+
+	// A command with one of these has neither Primary nor InSync, so version 1 members reject it.
+	Identity *Identity `json:",omitempty"`
+	Change   *Change   `json:",omitempty"`
+}
+
+// Change revises the membership or the size. Only the primary can know that one is safe.
+type Change struct {
+	Members, Joining, InSync []Name
+	Size                     uint64
 }
 
 // Why a command is refused; compare with errors.Is. A Roster of its own shows what is in force.
@@ -57,7 +77,12 @@ func Found(members []Name) (Roster, error) {
 
 // Apply gives the roster after a command, or says why it is refused. It changes nothing in r.
 func (r *Roster) Apply(c Command) (Roster, error) {
-	if c.Epoch != r.Epoch || c.Primary == "" && c.Version != r.Version {
+	if c.Identity != nil && r.Identity.ID == 0 { // Version stays, as it does at version 1 members
+		next := *r
+		next.Identity = *c.Identity
+		return next, nil
+	}
+	if c.Identity != nil || c.Epoch != r.Epoch || c.Primary == "" && c.Version != r.Version {
 		return *r, fmt.Errorf("%w (epoch %d, version %d)", ErrOvertaken, r.Epoch, r.Version)
 	}
 	next := *r
@@ -68,17 +93,28 @@ func (r *Roster) Apply(c Command) (Roster, error) {
 		next.Epoch, next.Primary = r.Epoch+1, c.Primary
 		return next, nil
 	}
-	set := slices.Clone(c.InSync)
-	slices.Sort(set)
-	set = slices.Compact(set)
+	set := sorted(c.InSync)
+	if g := c.Change; g != nil {
+		set = sorted(g.InSync)
+		next.Members, next.Joining, next.Size, next.Revised = sorted(g.Members), sorted(g.Joining), max(r.Size, g.Size), true
+	}
 	for _, n := range set {
-		if !slices.Contains(r.Members, n) {
+		if !slices.Contains(next.Members, n) {
 			return *r, fmt.Errorf("%w in the in-sync set: %s", ErrStranger, n)
 		}
 	}
-	if len(set) < r.Quorum() {
-		return *r, fmt.Errorf("%w: %v of %d members", ErrTooFew, set, len(r.Members))
+	if len(set) < next.Quorum() {
+		return *r, fmt.Errorf("%w: %v of %d members", ErrTooFew, set, len(next.Members))
 	}
 	next.Version, next.InSync = r.Version+1, set
 	return next, nil
+}
+
+// sorted returns a sorted copy without duplicates.
+func sorted(names []Name) []Name { return slices.Compact(slices.Sorted(slices.Values(names))) }
+
+func with(names []Name, n Name) []Name { return sorted(append(slices.Clone(names), n)) }
+
+func without(names []Name, n Name) []Name {
+	return slices.DeleteFunc(slices.Clone(names), func(o Name) bool { return o == n })
 }

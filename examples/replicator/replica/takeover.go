@@ -30,14 +30,22 @@ type primary struct {
 	queue   []Write // that wait for their turn
 	writes  []answerable
 	flushes []answerable
-	reads   []Read       // that wait for a lease
-	reading []Read       // in the store
+	reads   []Read // that wait for a lease
+	reading []Read // in the store
+	parked  []parked
 	seen    []answerable // read, and waiting for what they may have seen
 
 	proposed time.Duration // not again before
-	gave     time.Duration // it gives way, and not again before
 	ticked   time.Duration
 	differs  uint64 // extents that were found to differ
+	streams  uint64 // opened so far
+
+	handover      handover
+	transition    *transition // nil: none
+	round         *round      // nil: none
+	rounds        uint64
+	repaired      int // own extents, since the latest verification began
+	verifications uint64
 }
 
 // answerable is an operation that is answered when the log is at a quorum up to a record.
@@ -49,7 +57,7 @@ type answerable struct {
 // stand makes the member the primary that the roster wants, as soon as its promise to an older one allows.
 func (m *Member) stand() {
 	r := &m.roster
-	if r.Primary != m.set.Self || m.out != nil || m.now < m.leased {
+	if r.Primary != m.set.Self || m.out != nil || m.now < m.leased || !m.legacy() && !m.state.Identity.settled() {
 		return
 	}
 	if r.Epoch <= m.state.Promised { // it was, and has forgotten what it did: that epoch is over
@@ -62,11 +70,8 @@ func (m *Member) stand() {
 	stood := m.promise(r.Epoch)
 	p := &primary{m: m, epoch: r.Epoch, phase: asking, stood: stood, proposed: m.now, ticked: m.now}
 	m.out = p
-	for _, n := range r.Members {
-		if n != m.set.Self {
-			p.peers = append(p.peers, newPeer(p, n))
-		}
-	}
+	m.retryFlaws()
+	p.followRoster()
 }
 
 // stepDown ends the member's time as primary. What was not acknowledged is unknown.
@@ -78,6 +83,12 @@ func (m *Member) stepDown() {
 	m.out, p.phase = nil, deposed
 	for _, peer := range p.peers {
 		peer.abandon()
+		if m.modern(peer.name) {
+			m.send(peer.name, Release{p.epoch})
+		}
+	}
+	for _, r := range p.parked {
+		m.emit(Answer{r.Op, ErrDeposed})
 	}
 	for _, list := range [][]answerable{p.writes, p.flushes, p.seen} {
 		for _, a := range list {

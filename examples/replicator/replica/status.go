@@ -1,0 +1,64 @@
+package replica
+
+import "time"
+
+// Status is how things stand at a member.
+type Status struct {
+	Epoch   uint64
+	Primary Name // as far as this member knows
+	Leads   bool // it is the primary, or about to be
+	Open    bool // and answers clients
+	Whole   bool // the image is that of Last
+	Last    Position
+	Commit  uint64 // acknowledged at the level, at a primary
+	Damaged int    // extents that cannot be read here, and are not mended yet
+	Differs uint64 // extents that a verification found to differ, at a primary
+	Peers   []PeerStatus
+	Writer  uint64 // token of the newest connection that has written
+
+	VolumeID   string // empty until the members have agreed on one
+	Generation int    // forced recoveries in the volume's history
+	Waiting    []Wait
+
+	Verifications uint64 // begun by this primary
+	Verifying     bool
+	Repaired      int // extents of the primary, since the latest verification began
+}
+
+// PeerStatus is how a primary sees a member.
+type PeerStatus struct {
+	Name         Name
+	InSync       bool // and counted on
+	Running      bool // a stream is open
+	Filling      bool
+	Left, Total  int    // extents that are still to be copied or compared, of how many
+	Behind       uint64 // records that are not on its disk
+	BytesBehind  int    // of those that are in memory
+	LeaseGranted time.Duration
+	Verified     bool // the latest verification has compared every extent
+	Repaired     int  // extents, in that verification
+	Refusal      Wait `json:",omitzero"` // why it is not admitted
+}
+
+// Status tells how things stand.
+func (m *Member) Status() Status {
+	s := Status{Epoch: m.roster.Epoch, Primary: m.roster.Primary, Whole: m.whole(), Last: m.last, Damaged: len(m.damage),
+		Writer: m.state.Writer, VolumeID: m.state.Identity.String(), Generation: len(m.state.Identity.Forks), Waiting: m.waiting()}
+	if m.out == nil {
+		return s
+	}
+	p := m.out
+	s.Leads, s.Open, s.Commit, s.Differs = true, p.phase == open, p.commit, p.differs
+	s.Verifications, s.Verifying, s.Repaired = p.verifications, p.verifying(), p.repaired
+	for _, x := range p.peers {
+		bytes := 0
+		for _, rec := range p.after(x.durable) {
+			bytes += len(rec.Data)
+		}
+		s.Peers = append(s.Peers, PeerStatus{Name: x.name, InSync: x.inSync(), Running: x.stage == running, Filling: x.filling,
+			Left: len(x.jobs), Total: x.total, BytesBehind: bytes, LeaseGranted: x.grant,
+			Verified: x.audit.complete && !x.audit.running, Repaired: x.audit.repaired, Refusal: m.refusalOf(x.name),
+			Behind: m.last.Sequence - min(x.durable, m.last.Sequence)})
+	}
+	return s
+}

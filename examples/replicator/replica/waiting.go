@@ -1,0 +1,158 @@
+package replica
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Wait is a condition that keeps a member, or its volume, from full service.
+type Wait struct {
+	Code   string // one of the constants below
+	Reason string
+	Remedy string // what ends it
+}
+
+// Codes of a Wait.
+const (
+	WaitEmpty     = "empty"
+	WaitCreation  = "creation"
+	WaitSettings  = "settings"
+	WaitUnrelated = "unrelated"
+	WaitDiverged  = "diverged"
+	WaitUpgrade   = "upgrade"
+	WaitNotMember = "not-member"
+	WaitRemoved   = "removed"
+	WaitMajority  = "majority"
+	WaitTakeover  = "takeover"
+	WaitResync    = "resync"
+	WaitPeer      = "peer"
+	WaitDamage    = "damage"
+	WaitCouncil   = "council" // reported by the owner of the consensus, as is the next
+	WaitDisk      = "disk"
+)
+
+const (
+	remedySettings = "restart the misconfigured node with the settings of the others"
+	remedyChoose   = "stop the node whose data you do not want, move its data directory away and start it again without --new"
+	remedyMajority = "start the missing members; if a majority has lost its data for good, " +
+		"restart the node with the newest data with `replicator serve --force-survivor`"
+)
+
+func mismatch(a, b *Hello, ofA, ofB string) Wait {
+	return Wait{WaitSettings, fmt.Sprintf("%s has %s, but %s has %s", a.Name, ofA, b.Name, ofB), remedySettings}
+}
+
+func otherSize(a, b *Hello) Wait {
+	w := mismatch(a, b, fmt.Sprint("--size ", a.Size), fmt.Sprint("--size ", b.Size))
+	w.Remedy += ", on an empty data directory"
+	return w
+}
+
+func unrelated(a, b *Hello) Wait {
+	return Wait{WaitUnrelated, fmt.Sprintf("%s and %s hold unrelated volumes of the same name; both are kept", a.Name, b.Name), remedyChoose}
+}
+
+func diverged(a, b *Hello) Wait {
+	return Wait{WaitDiverged, fmt.Sprintf("%s may hold writes that %s lacks since a forced recovery; both copies are kept", a.Name, b.Name),
+		remedyChoose}
+}
+
+func notMember(n Name) Wait {
+	return Wait{WaitNotMember, fmt.Sprintf("%s is not a member of the volume", n),
+		fmt.Sprintf("run `replicator member add %s` or `replicator member replace` at a member, or stop that node", n)}
+}
+
+func joinNames(names []Name) string {
+	list := make([]string, len(names))
+	for i, n := range names {
+		list[i] = string(n)
+	}
+	return strings.Join(list, ", ")
+}
+
+// waiting lists what the member waits for, causes before their consequences.
+func (m *Member) waiting() []Wait {
+	if m.legacy() {
+		return nil
+	}
+	var list []Wait
+	for _, c := range m.contacts {
+		if c.refusal.Code != "" && !slices.Contains(list, c.refusal) {
+			list = append(list, c.refusal)
+		}
+	}
+	switch {
+	case len(list) > 0 && len(m.up) == 0:
+		return list
+	case m.state.Founding():
+		return append(list, Wait{WaitCreation, "creating the volume takes a majority of " + joinNames(m.roster.Members),
+			"start the other members with `replicator serve --new`"})
+	case !m.state.Identity.settled() && m.state.Lost == "":
+		return append(list, Wait{WaitEmpty, "the data directory is empty, and no reachable member holds the volume",
+			"start the members that hold it; to create a volume, restart every member once with `replicator serve --new`"})
+	case m.removed():
+		w := notMember(m.set.Self)
+		w.Code = WaitRemoved
+		return append(list, w)
+	}
+	list = append(list, m.waitingForData()...)
+	return append(list, m.waitingForPeers()...)
+}
+
+// removed reports whether the newest known roster leaves this member out.
+func (m *Member) removed() bool {
+	newest := Roster{Epoch: m.roster.Epoch, Version: m.roster.Version, Members: m.roster.All()}
+	for _, h := range m.Admitted() {
+		if r := (Roster{Epoch: h.Epoch, Version: h.Version, Members: h.Members}); r.Newer(&newest) {
+			newest = r
+		}
+	}
+	return newest.Epoch > 0 && !slices.Contains(newest.Members, m.set.Self)
+}
+
+func (m *Member) waitingForData() []Wait {
+	var list []Wait
+	if !m.state.Whole {
+		w := Wait{WaitResync, "this copy does not count until it has been resynced", "none: the primary resyncs it once a majority runs"}
+		if m.state.Lost != "" {
+			w.Reason += " (" + m.state.Lost + ")"
+		}
+		list = append(list, w)
+	}
+	if len(m.damage) > 0 {
+		list = append(list, Wait{WaitDamage, "this copy has damaged blocks for which no good copy has been found yet",
+			"start the members that are down, or overwrite the blocks that `replicator scrub` lists"})
+	}
+	return list
+}
+
+func (m *Member) waitingForPeers() []Wait {
+	var away, lacking []Name
+	for _, n := range m.roster.All() {
+		vouches := n == m.set.Self && m.state.vouches()
+		if slices.Contains(m.up, n) {
+			vouches = m.contact(n).hello.Vouches
+		} else if n != m.set.Self && m.contact(n) == nil {
+			away = append(away, n)
+		}
+		if !vouches && slices.Contains(m.roster.Members, n) {
+			lacking = append(lacking, n)
+		}
+	}
+	switch {
+	case len(m.roster.Members) == 0:
+		return nil
+	case len(m.roster.Members)-len(lacking) < m.roster.Quorum():
+		return []Wait{{WaitMajority, "no majority; unreachable or without trusted data: " + joinNames(lacking), remedyMajority}}
+	case m.out != nil && m.out.phase == asking:
+		return []Wait{{WaitTakeover, "no reachable member is known to hold every acknowledged write; last in sync: " +
+			joinNames(m.roster.InSync), remedyMajority}}
+	case m.out != nil && m.out.phase == opening:
+		return []Wait{{WaitTakeover, "the volume opens when a majority has caught up", "none: `replicator status --watch` shows progress"}}
+	case len(away) > 0:
+		return []Wait{{WaitPeer, "fewer copies than intended; unreachable: " + joinNames(away),
+			"start those nodes, or run `replicator member replace` or `replicator member remove`"}}
+	}
+	return nil
+}
