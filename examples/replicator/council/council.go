@@ -1,16 +1,18 @@
 package council
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"railyard/actors"
 	"railyard/examples/replicator/replica"
@@ -24,15 +26,19 @@ const (
 	dialTime  = 2 * time.Second
 	applyTime = time.Second
 	keep      = 2 // snapshots
+	pool      = 3 // idle connections to each peer
 )
 
 // Config of a council.
 type Config struct {
 	Node    *actors.Node
-	Members []replica.Name       // addresses of all members' nodes, this one's among them; the same everywhere, always
+	Members []replica.Name       // addresses of all members' nodes, this one's among them; a stored membership overrides them
 	Dir     string               // where raft keeps its log
 	Changed func(replica.Roster) // is told each new roster, in order, by raft's goroutine: it must not wait for anything
 	Log     io.Writer            // raft's words; nil: nowhere
+
+	// Managed says that a member will call Gate and Reset. Until then the council talks to no peer, and begins no log of its own.
+	Managed bool
 }
 
 // Why a command was not agreed on; compare with errors.Is. Those of Roster.Apply besides.
@@ -47,15 +53,18 @@ var (
 
 // Council is a member's seat.
 type Council struct {
-	machine   *machine
-	raft      *raft.Raft
-	transport *raft.NetworkTransport
-	store     *raftboltdb.BoltStore
+	cfg        *Config
+	configured *replica.Roster
+	damage     error
+	gate       atomic.Pointer[func(replica.Name) bool]
+	seat       atomic.Pointer[seat]
+	changing   sync.Mutex // serializes Reset and Close
 }
 
-// Start takes the seat. Members that start for the first time begin with the roster of replica.Found. The error wraps ErrStart.
+// Start takes the seat. Unless it is Managed, a member without a log begins with the roster of replica.Found. A damaged log is set
+// aside and fetched from the leader. The error wraps ErrStart.
 func Start(cfg Config) (c *Council, err error) {
-	first, err := replica.Found(cfg.Members)
+	configured, err := replica.Found(cfg.Members)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrStart, err)
 	}
@@ -65,59 +74,108 @@ func Start(cfg Config) (c *Council, err error) {
 	if cfg.Log == nil {
 		cfg.Log = io.Discard
 	}
-	store, err := raftboltdb.NewBoltStore(filepath.Join(cfg.Dir, "council.db"))
+	c = &Council{cfg: &cfg, configured: &configured}
+	first, path := &configured, filepath.Join(cfg.Dir, dbFile)
+	if cfg.Managed {
+		first = nil
+	}
+	s, err := c.takeSeat(first)
+	if errors.Is(err, errDamaged) {
+		c.damage = fmt.Errorf("%w; it is kept as %s.damaged", err, path)
+		if err = os.Rename(path, path+".damaged"); err == nil {
+			s, err = c.takeSeat(nil)
+		}
+	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: its log: %w", ErrStart, err)
+		return nil, fmt.Errorf("%w: %s: %w", ErrStart, path, err)
 	}
-	c = &Council{store: store, machine: &machine{changed: cfg.Changed, roster: first}}
-	if err := c.run(cfg); err != nil {
-		return nil, errors.Join(fmt.Errorf("%w: %w", ErrStart, err), c.Close())
-	}
+	c.seat.Store(s)
 	return c, nil
 }
 
-func (c *Council) run(cfg Config) error {
-	snapshots, err := raft.NewFileSnapshotStore(cfg.Dir, keep, cfg.Log)
-	if err != nil {
-		return err
+// Gate restricts the council to the peers for which admits returns true. It must not block.
+func (c *Council) Gate(admits func(replica.Name) bool) { c.gate.Store(&admits) }
+
+func (c *Council) admits(n replica.Name) bool {
+	if admits := c.gate.Load(); admits != nil {
+		return (*admits)(n)
 	}
-	listener, err := cfg.Node.Listen(service)
-	if err != nil {
-		return err
-	}
-	c.transport = raft.NewNetworkTransport(&layer{listener, cfg.Node}, len(cfg.Members), dialTime, cfg.Log)
-	settings := raft.DefaultConfig()
-	settings.LocalID = raft.ServerID(cfg.Node.Address())
-	settings.HeartbeatTimeout, settings.ElectionTimeout, settings.LeaderLeaseTimeout = heartbeat, election, lease
-	settings.LogOutput = cfg.Log
-	known, err := raft.HasExistingState(c.store, c.store, snapshots)
-	if err != nil {
-		return err
-	}
-	if !known {
-		var servers raft.Configuration
-		for _, n := range c.machine.roster.Members {
-			servers.Servers = append(servers.Servers, raft.Server{ID: raft.ServerID(n), Address: raft.ServerAddress(n)})
-		}
-		if err := raft.BootstrapCluster(settings, c.store, c.store, snapshots, c.transport, servers); err != nil {
-			return err
-		}
-	}
-	c.raft, err = raft.NewRaft(settings, c.machine, c.store, c.store, snapshots, c.transport)
-	return err
+	return !c.cfg.Managed
 }
 
-// Roster gives the newest that this member knows.
-func (c *Council) Roster() replica.Roster { return c.machine.current() }
+// Reset discards this member's log. The new one begins with first; if that is nil, the member abstains until it has fetched the leader's.
+func (c *Council) Reset(first *replica.Roster) error {
+	c.changing.Lock()
+	defer c.changing.Unlock()
+	s := c.seat.Load()
+	if first == nil && s.raft.CurrentTerm() == 0 {
+		return nil
+	}
+	err := errors.Join(s.close(), os.Remove(filepath.Join(c.cfg.Dir, dbFile)))
+	if err == nil {
+		s, err = c.takeSeat(first)
+	}
+	if err != nil {
+		return fmt.Errorf("resetting the council's log: %w", err)
+	}
+	c.seat.Store(s)
+	return nil
+}
+
+// Roster returns the newest roster that this member knows. Until it has heard from a leader, that may be one of epoch 0 with the
+// members last stored, or with those of the Config.
+func (c *Council) Roster() replica.Roster {
+	s := c.seat.Load()
+	if r := s.machine.current(); r.Epoch > 0 && !s.abstains.Load() {
+		return r
+	}
+	if r := c.Stored(); len(r.Members) > 0 {
+		return r
+	}
+	return c.Configured()
+}
+
+// Stored returns the membership in this member's log as a roster of epoch 0, without members if there is no log.
+func (c *Council) Stored() replica.Roster { return rosterOf(c.seat.Load().servers()) }
+
+// Configured returns the roster of epoch 0 for Config.Members.
+func (c *Council) Configured() replica.Roster { return *c.configured }
+
+// Health is the condition of a member's seat.
+type Health struct {
+	Abstains  bool  // it has no complete log, and so no vote
+	Adjusting bool  // raft's voters are not those of the roster yet
+	Damage    error // why Start has set the log aside
+	Disk      error // why the log cannot be written, or has no reserve of space
+}
+
+// Health returns the condition of this member's seat.
+func (c *Council) Health() Health {
+	s := c.seat.Load()
+	h := Health{Abstains: s.abstains.Load(), Adjusting: s.adjustment() != nil, Damage: c.damage}
+	if err := s.store.trouble.Load(); err != nil {
+		h.Disk = *err
+	}
+	return h
+}
+
+// Resign passes the leadership on, if this member has it, and waits for that until ctx ends.
+func (c *Council) Resign(ctx context.Context) error {
+	if !c.Leads() {
+		return nil
+	}
+	s := c.seat.Load()
+	return await(ctx, s.raft.LeadershipTransfer())
+}
 
 // Leader names the member that leads, as far as this one knows; empty: nobody.
 func (c *Council) Leader() replica.Name {
-	_, id := c.raft.LeaderWithID()
+	_, id := c.seat.Load().raft.LeaderWithID()
 	return replica.Name(id)
 }
 
 // Leads tells whether this member does.
-func (c *Council) Leads() bool { return c.raft.State() == raft.Leader }
+func (c *Council) Leads() bool { return c.seat.Load().raft.State() == raft.Leader }
 
 // Propose has the council agree on a command. It waits for that, a second at most. The error is ErrNotLeader, ErrNotAgreed, or why the
 // command does not fit the roster (replica.ErrOvertaken and others).
@@ -126,8 +184,9 @@ func (c *Council) Propose(command replica.Command) error {
 	if err != nil {
 		return fmt.Errorf("a command cannot be written: %w", err)
 	}
-	f := c.raft.Apply(data, applyTime)
-	switch err := f.Error(); {
+	s := c.seat.Load()
+	f := s.raft.Apply(data, applyTime)
+	switch err := await(s.ctx, f); {
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress):
 		return ErrNotLeader
 	case err != nil:
@@ -136,17 +195,13 @@ func (c *Council) Propose(command replica.Command) error {
 	if refused, ok := f.Response().(error); ok {
 		return refused
 	}
+	s.raft.Barrier(applyTime) // followers learn of a commit with the next entry, or else up to 100 ms later
 	return nil
 }
 
 // Close gives the seat up.
 func (c *Council) Close() error {
-	var list []error
-	if c.raft != nil {
-		list = append(list, c.raft.Shutdown().Error())
-	}
-	if c.transport != nil {
-		list = append(list, c.transport.Close())
-	}
-	return errors.Join(append(list, c.store.Close())...)
+	c.changing.Lock()
+	defer c.changing.Unlock()
+	return c.seat.Load().close()
 }

@@ -18,14 +18,14 @@ import (
 // limit is how long anything may take on a machine that has other things to do.
 const limit = 60 * time.Second
 
-type seat struct {
+type voter struct {
 	node    *actors.Node
 	council *Council
 	told    chan replica.Roster
 	dir     string
 }
 
-func sit(t *testing.T, s *seat, members []replica.Name) {
+func sit(t *testing.T, s *voter, members []replica.Name) {
 	t.Helper()
 	s.told = make(chan replica.Roster, 100)
 	c, err := Start(Config{Node: s.node, Members: members, Dir: s.dir, Changed: func(r replica.Roster) { s.told <- r }})
@@ -33,7 +33,7 @@ func sit(t *testing.T, s *seat, members []replica.Name) {
 	s.council = c
 }
 
-func (s *seat) hears(t *testing.T, epoch uint64) replica.Roster {
+func (s *voter) hears(t *testing.T, epoch uint64) replica.Roster {
 	t.Helper()
 	for {
 		select {
@@ -48,7 +48,7 @@ func (s *seat) hears(t *testing.T, epoch uint64) replica.Roster {
 }
 
 // leader waits until one of them leads.
-func leader(t *testing.T, seats []*seat) (int, *seat) {
+func leader(t *testing.T, seats []*voter) (int, *voter) {
 	t.Helper()
 	var at int
 	require.Eventually(t, func() bool {
@@ -65,7 +65,7 @@ func leader(t *testing.T, seats []*seat) (int, *seat) {
 
 // TestCouncil: three members over two rails each agree; one that leads goes, the others go on; it comes back and knows.
 func TestCouncil(t *testing.T) {
-	var seats []*seat
+	var seats []*voter
 	var members []replica.Name
 	for range 3 {
 		node, err := actors.Start(actor.NewActorSystem(), actors.Config{Rails: []rail.Binding{rail.TCP("127.0.0.1:0"), rail.TCP("127.0.0.2:0")},
@@ -76,7 +76,7 @@ func TestCouncil(t *testing.T) {
 			defer done()
 			assert.NoError(t, node.Shutdown(ctx))
 		})
-		seats = append(seats, &seat{node: node, dir: filepath.Join(t.TempDir(), "council")})
+		seats = append(seats, &voter{node: node, dir: filepath.Join(t.TempDir(), "council")})
 		members = append(members, replica.Name(node.Address()))
 	}
 	for _, s := range seats {
@@ -92,7 +92,7 @@ func TestCouncil(t *testing.T) {
 	require.ErrorIs(t, other.council.Propose(replica.Command{Epoch: 1, Primary: members[at]}), ErrNotLeader)
 
 	require.NoError(t, lead.council.Close())
-	rest := []*seat{seats[(at+1)%3], seats[(at+2)%3]}
+	rest := []*voter{seats[(at+1)%3], seats[(at+2)%3]}
 	_, next := leader(t, rest)
 	require.NoError(t, next.council.Propose(replica.Command{Epoch: 1, Primary: members[(at+1)%3]}))
 	for _, s := range rest {

@@ -17,11 +17,12 @@ const service = "council"
 type layer struct {
 	net.Listener
 	node *actors.Node
+	ctx  context.Context // ends dials in progress
 }
 
 // Dial implements raft.StreamLayer. An address is a node's.
 func (l *layer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	ctx := context.Background()
+	ctx := l.ctx
 	if timeout > 0 {
 		brief, done := context.WithTimeout(ctx, timeout)
 		defer done()

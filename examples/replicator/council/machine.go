@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -13,10 +14,41 @@ import (
 
 // machine is raft's state machine. Owner of calls that change it: raft, one at a time.
 type machine struct {
-	changed func(replica.Roster)
+	changed    func(replica.Roster)
+	announcing sync.Mutex // keeps the calls of changed in order
 
 	mu     sync.Mutex
 	roster replica.Roster
+}
+
+// entry is a command in the log.
+type entry struct {
+	replica.Command
+	Recovered *replica.Roster `json:",omitempty"` // the first roster after a forced recovery
+}
+
+// rosterOf returns the roster of epoch 0 that a configuration of raft stands for.
+func rosterOf(servers []raft.Server) (r replica.Roster) {
+	for _, s := range servers {
+		if s.Suffrage == raft.Voter {
+			r.Members = append(r.Members, replica.Name(s.ID))
+		} else {
+			r.Joining = append(r.Joining, replica.Name(s.ID))
+		}
+	}
+	slices.Sort(r.Members)
+	r.InSync = r.Members
+	return r
+}
+
+// StoreConfiguration implements raft.ConfigurationStore. The first roster comes from the log, not from flags, so that a member that
+// joins later replays the commands with the same results.
+func (m *machine) StoreConfiguration(index uint64, c raft.Configuration) {
+	if index == 1 {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.roster = rosterOf(c.Servers)
+	}
 }
 
 func (m *machine) current() replica.Roster {
@@ -26,13 +58,17 @@ func (m *machine) current() replica.Roster {
 }
 
 // Apply takes a command that was agreed on; whether it fits the roster is decided here, the same everywhere.
-func (m *machine) Apply(entry *raft.Log) any {
-	var c replica.Command
-	if err := json.Unmarshal(entry.Data, &c); err != nil {
+func (m *machine) Apply(log *raft.Log) any {
+	var c entry
+	if err := json.Unmarshal(log.Data, &c); err != nil {
 		return fmt.Errorf("a command of the roster cannot be read: bring all members to one version: %w", err)
 	}
 	roster := m.current()
-	next, err := roster.Apply(c)
+	if c.Recovered != nil {
+		m.set(*c.Recovered)
+		return nil
+	}
+	next, err := roster.Apply(c.Command)
 	if err != nil {
 		return err
 	}
@@ -44,7 +80,14 @@ func (m *machine) set(r replica.Roster) {
 	m.mu.Lock()
 	m.roster = r
 	m.mu.Unlock()
-	m.changed(r)
+	m.announce()
+}
+
+// announce passes the roster to Config.Changed.
+func (m *machine) announce() {
+	m.announcing.Lock()
+	defer m.announcing.Unlock()
+	m.changed(m.current())
 }
 
 // Snapshot implements raft.FSM.

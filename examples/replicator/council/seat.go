@@ -1,0 +1,229 @@
+package council
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+
+	"railyard/examples/replicator/replica"
+)
+
+const (
+	upkeep       = 50 * time.Millisecond
+	reserveEvery = 100 // rounds of upkeep
+)
+
+var errDamaged = errors.New("council.db is damaged")
+
+// seat is one run of raft on one log. Council.Reset replaces it.
+type seat struct {
+	council   *Council
+	ctx       context.Context
+	end       context.CancelFunc
+	work      sync.WaitGroup
+	machine   *machine
+	store     *storage
+	transport *transport
+	raft      *raft.Raft
+	started   chan struct{} // closed when raft is set
+
+	// abstains is set from the loss of the log until it has been fetched again. A vote in between could elect a leader that lacks
+	// entries which were committed with this member's help.
+	abstains atomic.Bool
+}
+
+// takeSeat starts raft. An empty log begins with first, or is fetched from the leader if that is nil.
+func (c *Council) takeSeat(first *replica.Roster) (*seat, error) {
+	listener, err := c.cfg.Node.Listen(service)
+	if err != nil {
+		return nil, err
+	}
+	s := &seat{council: c, machine: &machine{changed: c.cfg.Changed}, started: make(chan struct{})}
+	s.ctx, s.end = context.WithCancel(context.Background())
+	s.transport = &transport{seat: s, incoming: make(chan raft.RPC),
+		NetworkTransport: raft.NewNetworkTransport(&layer{listener, c.cfg.Node, s.ctx}, pool, dialTime, c.cfg.Log)}
+	if err := s.load(first); err != nil {
+		if errno := syscall.Errno(0); !errors.As(err, &errno) && !errors.Is(err, ErrFormat) && !isDiskFull(err) {
+			err = fmt.Errorf("%w: %w", errDamaged, err)
+		}
+		return nil, errors.Join(err, s.close())
+	}
+	close(s.started)
+	s.work.Go(s.transport.forward)
+	s.work.Go(s.maintain)
+	return s, nil
+}
+
+// load opens the files and starts raft. Bolt maps its file, so a truncated one shows as a memory fault.
+func (s *seat) load(first *replica.Roster) (err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if cause := recover(); cause != nil {
+			s.store = nil // bolt may still hold its locks, so it cannot be closed
+			err = fmt.Errorf("it is truncated or garbled (%v)", cause)
+		}
+	}()
+	cfg := s.council.cfg
+	_ = os.Remove(filepath.Join(cfg.Dir, reserveFile)) // opening needs space too
+	db, err := raftboltdb.NewBoltStore(filepath.Join(cfg.Dir, dbFile))
+	if err != nil {
+		return err
+	}
+	s.store = &storage{BoltStore: db, ctx: s.ctx, dir: cfg.Dir}
+	if err := s.store.check(); err != nil {
+		return err
+	}
+	if last, _ := db.LastIndex(); last == 0 && s.store.number(keyTerm) == 0 {
+		if err := s.beginLog(first); err != nil {
+			return err
+		}
+	}
+	if err := s.store.setNumber(keyFormat, format); err != nil {
+		return err
+	}
+	s.store.reserve()
+	s.abstains.Store(s.store.number(keyAbstain) != 0)
+	snapshots, err := raft.NewFileSnapshotStore(cfg.Dir, keep, cfg.Log)
+	if err != nil {
+		return err
+	}
+	s.raft, err = raft.NewRaft(s.settings(), s.machine, s.store, s.store, snapshots, s.transport)
+	return err
+}
+
+func (s *seat) settings() *raft.Config {
+	settings := raft.DefaultConfig()
+	settings.LocalID = raft.ServerID(s.council.cfg.Node.Address())
+	settings.HeartbeatTimeout, settings.ElectionTimeout, settings.LeaderLeaseTimeout = heartbeat, election, lease
+	settings.LogOutput, settings.ShutdownOnRemove = s.council.cfg.Log, false
+	return settings
+}
+
+// beginLog prepares an empty store. After a crash halfway, the seat abstains.
+func (s *seat) beginLog(first *replica.Roster) error {
+	err := errors.Join(os.RemoveAll(filepath.Join(s.store.dir, "snapshots")), s.store.setNumber(keyAbstain, 1), syncDir(s.store.dir))
+	if err != nil || first == nil {
+		return err
+	}
+	var servers raft.Configuration
+	for _, n := range first.Members {
+		servers.Servers = append(servers.Servers, raft.Server{ID: raft.ServerID(n), Address: raft.ServerAddress(n)})
+	}
+	db := s.store.BoltStore
+	if err := raft.BootstrapCluster(s.settings(), db, db, raft.NewDiscardSnapshotStore(), s.transport, servers); err != nil {
+		return err
+	}
+	if first.Epoch > 0 {
+		data, err := json.Marshal(entry{Recovered: first})
+		if err != nil {
+			return err
+		}
+		if err := db.StoreLog(&raft.Log{Index: 2, Term: 1, Type: raft.LogCommand, Data: data}); err != nil {
+			return err
+		}
+	}
+	return s.store.setNumber(keyAbstain, 0)
+}
+
+func (s *seat) servers() []raft.Server { return s.raft.GetConfiguration().Configuration().Servers }
+
+// maintain does the periodic work until the seat closes.
+func (s *seat) maintain() {
+	tick := time.NewTicker(upkeep)
+	defer tick.Stop()
+	for round := 1; ; round++ {
+		select {
+		case <-tick.C:
+		case <-s.ctx.Done():
+			return
+		}
+		if s.abstains.Load() && s.caughtUp() && s.store.setNumber(keyAbstain, 0) == nil {
+			s.abstains.Store(false)
+			s.machine.announce()
+		}
+		// The barrier makes sure that the roster is not one from the replay of an old log.
+		if s.raft.State() == raft.Leader && s.adjustment() != nil && await(s.ctx, s.raft.Barrier(applyTime)) == nil {
+			if adjust := s.adjustment(); adjust != nil {
+				_ = await(s.ctx, adjust()) // repeated in the next round
+			}
+		}
+		if round%reserveEvery == 0 {
+			s.store.reserve()
+		}
+	}
+}
+
+// await returns the result of f, or an error when ctx ends. Raft leaves some futures unanswered when it shuts down.
+func await(ctx context.Context, f raft.Future) error {
+	done := make(chan error, 1)
+	go func() { done <- f.Error() }()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// caughtUp reports whether the log has all that the leader has committed, including an entry of the leader's own term.
+func (s *seat) caughtUp() bool {
+	commit := s.transport.leaderCommit.Load()
+	if commit == 0 || s.raft.AppliedIndex() < commit {
+		return false
+	}
+	var newest raft.Log
+	err := s.store.GetLog(commit, &newest)
+	return errors.Is(err, raft.ErrLogNotFound) || err == nil && newest.Term == s.raft.CurrentTerm() // not found: it is in a snapshot
+}
+
+// adjustment returns the next step that makes raft's configuration follow the roster, or nil if it does.
+func (s *seat) adjustment() func() raft.Future {
+	want, have := s.machine.current(), rosterOf(s.servers())
+	if !want.Revised {
+		return nil
+	}
+	for _, n := range want.All() {
+		id, address := raft.ServerID(n), raft.ServerAddress(n)
+		switch {
+		case slices.Contains(want.Members, n) && !slices.Contains(have.Members, n):
+			return func() raft.Future { return s.raft.AddVoter(id, address, 0, applyTime) }
+		case !slices.Contains(have.All(), n):
+			return func() raft.Future { return s.raft.AddNonvoter(id, address, 0, applyTime) }
+		}
+	}
+	for _, n := range have.All() {
+		switch {
+		case slices.Contains(want.All(), n):
+		case string(n) == s.council.cfg.Node.Address():
+			return s.raft.LeadershipTransfer // faster than the election that would follow its removal
+		default:
+			return func() raft.Future { return s.raft.RemoveServer(raft.ServerID(n), 0, applyTime) }
+		}
+	}
+	return nil
+}
+
+func (s *seat) close() error {
+	list := []error{s.transport.Close()} // first: see storage.SetUint64
+	s.end()
+	if s.raft != nil {
+		list = append(list, s.raft.Shutdown().Error())
+	}
+	s.work.Wait()
+	if s.store != nil {
+		list = append(list, s.store.Close())
+	}
+	return errors.Join(list...)
+}
