@@ -37,7 +37,7 @@ func (m *Member) lookAfterPrimary() {
 	if !m.cfg.Council.Leads() {
 		return
 	}
-	for n := range m.links {
+	for n := range m.links() {
 		m.post(n, kindAsk, nil)
 	}
 	if !m.disk.dead.Load() {

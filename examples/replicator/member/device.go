@@ -124,7 +124,7 @@ func (d device) wait(ctx context.Context, op uint64, o *operation) error {
 }
 
 // Size implements nbd.Device.
-func (d device) Size() int64 { return int64(d.m.cfg.Settings.Size) }
+func (d device) Size() int64 { return d.m.cfg.Store.Size() }
 
 // ReadAt implements nbd.Device.
 func (d device) ReadAt(ctx context.Context, p []byte, offset int64) error {

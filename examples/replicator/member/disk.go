@@ -34,18 +34,19 @@ type disk struct {
 	dead atomic.Bool   // the store has failed
 
 	// Owner: who carries a task out: run while it is working, else the turn.
-	base replica.Position // of the state that was saved last
-	last store.Mark
+	state stored // as it was saved last
+	last  store.Mark
 
 	mu              sync.Mutex
-	working         bool      // Owner: mu; run has tasks in hand
-	queue           []task    // Owner: mu
-	unsynced        []written // Owner: mu
-	carried, synced uint64    // Owner: mu
+	working         bool              // Owner: mu; run has tasks in hand
+	queue           []task            // Owner: mu
+	unsynced        []written         // Owner: mu
+	carried, synced uint64            // Owner: mu
+	differing       []replica.Checked // Owner: mu; taken together with the tickets, which must not overtake them
 }
 
-func newDisk(m *Member, base replica.Position) *disk {
-	return &disk{m: m, base: base, some: make(chan struct{}, 1)}
+func newDisk(m *Member, state stored) *disk {
+	return &disk{m: m, state: state, some: make(chan struct{}, 1)}
 }
 
 func notify(c chan struct{}) {
@@ -53,22 +54,6 @@ func notify(c chan struct{}) {
 	case c <- struct{}{}:
 	default:
 	}
-}
-
-// keep makes the state durable with which a member begins, so that nobody takes a disk for new that was used.
-func (d *disk) keep(state replica.State) error {
-	if len(d.m.cfg.Store.State()) > 0 {
-		return nil
-	}
-	data, err := json.Marshal(state)
-	if err != nil {
-		return fmt.Errorf("the first state cannot be written: %w", err)
-	}
-	mark, err := d.m.cfg.Store.Save(d.m.ctx, store.State{Data: data})
-	if err != nil {
-		return err
-	}
-	return d.m.cfg.Store.Wait(d.m.ctx, mark)
 }
 
 // atOnce is how many bytes of a record are brought to the store in a turn: that takes less time than waking somebody for it.
@@ -113,10 +98,11 @@ func (d *disk) doAtOnce(t task) bool {
 }
 
 // reached tells up to which tickets everything is carried out, and durable.
-func (d *disk) reached() (carried, synced uint64) {
+func (d *disk) reached() (carried, synced uint64, differing []replica.Checked) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.carried, d.synced
+	differing, d.differing = d.differing, nil
+	return d.carried, d.synced, differing
 }
 
 func (d *disk) run() {
@@ -155,6 +141,17 @@ func (d *disk) carryOut(ctx context.Context, t task) error {
 	case replica.Fill:
 		mark, err := st.Fill(ctx, int64(e.Extent), e.At, t.data)
 		return d.wrote(e.Ticket, mark, err)
+	case replica.Clear:
+		mark, err := st.FillExtent(ctx, int64(e.Extent), e.At, nil, 0)
+		return d.wrote(e.Ticket, mark, err)
+	case replica.Inspect:
+		return d.inspect(e)
+	case replica.Merge:
+		return d.merge(ctx, e)
+	case replica.Grow:
+		return d.wrote(e.Ticket, d.last, st.Grow(ctx, int64(e.Size)))
+	case replica.Forget:
+		return d.forget()
 	case replica.Save:
 		return d.save(e)
 	case replica.Check:
@@ -163,7 +160,9 @@ func (d *disk) carryOut(ctx context.Context, t task) error {
 			return err
 		}
 		if err != nil || sum != e.Sum { // what is damaged differs
-			d.m.tell(replica.Checked{Stream: e.Stream, Extent: e.Extent})
+			d.mu.Lock()
+			d.differing = append(d.differing, replica.Checked{Stream: e.Stream, Extent: e.Extent})
+			d.mu.Unlock()
 		}
 		return d.wrote(e.Ticket, d.last, nil)
 	default:
@@ -176,7 +175,9 @@ func (d *disk) look(effect replica.Effect) error {
 	st := d.m.cfg.Store
 	switch e := effect.(type) {
 	case replica.ReportDirt:
-		d.m.tell(replica.Dirtied{Stream: e.Stream, Extents: d.dirt(e.Mark)})
+		d.m.tell(replica.Dirtied{Stream: e.Stream, Extents: stale(e.Mark, st.Dirty)})
+	case replica.ReportData:
+		d.m.tell(replica.Dirtied{Stream: e.Stream, Extents: stale(e.Mark, d.dataSince)})
 	case replica.Load:
 		r, found, err := st.Load(e.Sequence)
 		if err != nil {
@@ -185,50 +186,34 @@ func (d *disk) look(effect replica.Effect) error {
 		d.m.tell(replica.Loaded{Stream: e.Stream, Found: found, Record: replica.Record{Data: r.Data, Header: replica.Header{
 			Epoch: r.Epoch, Volume: d.m.cfg.Settings.Volume, Sequence: r.Sequence, ID: r.ID, Zero: r.Zero,
 			Offset: uint64(r.Offset), Length: uint64(r.Length)}}})
-	case replica.ReadExtent:
-		data := make([]byte, d.m.cfg.Settings.Extent)
-		err := st.Read(data, int64(e.Extent)*int64(len(data)))
-		var damaged *store.CorruptError
-		if errors.As(err, &damaged) {
-			d.m.damaged(*damaged, 0)
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		d.m.tell(replica.ExtentRead{Stream: e.Stream, Extent: e.Extent, Data: data})
 	}
 	return nil
 }
 
 func (d *disk) save(e replica.Save) error {
-	data, err := json.Marshal(e.State)
+	base := d.state.Base
+	d.state.State = e.State
+	data, err := json.Marshal(d.state)
 	if err != nil {
 		return fmt.Errorf("a state cannot be written: %w", err)
 	}
 	state := store.State{Data: data}
-	if e.State.Base != d.base {
+	if e.State.Base != base {
 		at := store.Position(e.State.Base)
-		state.Reset, d.base = &at, e.State.Base
+		state.Reset = &at
 	}
 	mark, err := d.m.cfg.Store.Save(d.m.ctx, state)
 	return d.wrote(e.Ticket, mark, err)
 }
 
-// dirt lists what is stale by a mark.
-func (d *disk) dirt(mark replica.FillMark) []uint64 {
-	var list []uint64
-	for _, x := range d.m.cfg.Store.Dirty(mark.At) {
-		if uint64(x) < mark.Below {
-			list = append(list, uint64(x))
-		}
+// forget discards the council's log.
+func (d *disk) forget() error {
+	if err := d.m.cfg.Council.Reset(nil); err != nil {
+		return err
 	}
-	for _, x := range d.m.cfg.Store.Dirty(mark.Since) {
-		if uint64(x) >= mark.Below {
-			list = append(list, uint64(x))
-		}
-	}
-	return list
+	d.m.forgetting.Add(-1)
+	d.m.nudge(&d.m.roster)
+	return nil
 }
 
 func (d *disk) wrote(ticket uint64, mark store.Mark, err error) error {

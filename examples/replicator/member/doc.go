@@ -9,6 +9,11 @@
 //	disk.go       what is asked of the store, in order, in a goroutine of its own
 //	device.go     clients' operations
 //	care.go       whoever leads the council looks after a primary
+//	state.go      the stored state, and what flags and losses make of it; survivor.go forced recovery
+//	peers.go      which nodes are dialed, and which the council may talk to
+//	extents.go    the store's side of resync and repair
+//	commands.go   handover, membership, grow, verify; job.go drives them, calls.go reaches the primary
+//	waiting.go    what the member waits for, in status and log
 //
 // Owner: whoever called Start, who ends it with Close, before the council, the store and the node.
 //

@@ -1,8 +1,6 @@
 package member
 
 import (
-	"encoding/json"
-
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
@@ -35,7 +33,17 @@ func (m *Member) carryOut(effect replica.Effect) {
 		m.disk.do(task{effect: e, data: data})
 	case replica.Fill:
 		m.disk.do(task{effect: e, data: m.landed(e.From, e.Staged, int64(m.cfg.Settings.Extent))})
-	case replica.Save, replica.Check, replica.ReportDirt, replica.Load, replica.ReadExtent:
+	case replica.Admit:
+		if l := m.links()[e.Peer]; e.Admitted {
+			l.admitted.Store(l.endpoint)
+		} else {
+			l.admitted.Store(nil)
+		}
+	case replica.Forget:
+		m.forgetting.Add(1)
+		m.disk.do(task{effect: e})
+	case replica.Save, replica.Check, replica.ReportDirt, replica.ReportData, replica.Load, replica.Inspect, replica.Merge, replica.Clear,
+		replica.Grow:
 		m.disk.do(task{effect: e})
 	case replica.ReadImage:
 		m.clients.read(m, e)
@@ -75,7 +83,7 @@ func (m *Member) register(e replica.Register) {
 // put starts a put over all rails. Its item is the notification.
 func (m *Member) put(p replica.Put) {
 	stream := replica.Stream{Peer: p.To, Epoch: p.Item.Epoch, Number: p.Item.Stream}
-	l := m.links[p.To]
+	l := m.links()[p.To]
 	var key rma.Key
 	if l == nil || l.endpoint == nil || key.UnmarshalBinary(p.Key) != nil {
 		m.own = append(m.own, replica.PutDone{Stream: stream, Item: p.Item.Number})
@@ -94,12 +102,7 @@ func (m *Member) propose(c replica.Command) {
 		m.petitions.add(petition{m.cfg.Settings.Self, c})
 		return
 	}
-	b, err := json.Marshal(c)
-	if err != nil {
-		m.cfg.Log.Error("a command cannot be written", zap.Error(err))
-		return
-	}
-	m.post(m.cfg.Council.Leader(), kindCommand, b)
+	m.postJSON(m.cfg.Council.Leader(), kindCommand, c)
 }
 
 // agree has the council decide. Whatever becomes of it, the roster tells; who still wants it asks again.

@@ -22,6 +22,10 @@ import (
 type link struct {
 	name     replica.Name
 	endpoint *endpoint.Endpoint // Owner: turn; nil: it cannot be spoken to
+	ctx      context.Context
+	end      context.CancelFunc
+	wanted   time.Duration                     // Owner: turn; when it was last needed
+	admitted atomic.Pointer[endpoint.Endpoint] // over which the peer has been admitted
 	out      outbox
 	shown    atomic.Pointer[endpoint.Endpoint]
 	scarce   int64         // bytes under way from which on their ends are waited for
@@ -50,7 +54,7 @@ type put struct {
 
 // linked says that a member has an endpoint, or none any more.
 type linked struct {
-	name     replica.Name
+	link     *link
 	endpoint *endpoint.Endpoint
 }
 
@@ -60,20 +64,20 @@ const retryConnect = 100 * time.Millisecond
 // keepUp holds an endpoint to a member, for as long as this one lives.
 func (m *Member) keepUp(l *link) {
 	for {
-		e, err := m.cfg.Node.Connect(m.ctx, string(l.name))
+		e, err := m.cfg.Node.Connect(l.ctx, string(l.name))
 		if err == nil {
-			m.tell(linked{l.name, e})
+			m.tell(linked{l, e})
 			select {
 			case <-e.Done():
 				m.cfg.Log.Info("a member is out of reach", zap.String("member", string(l.name)), zap.Error(e.Err()))
-			case <-m.ctx.Done():
+			case <-l.ctx.Done():
 				return
 			}
-			m.tell(linked{l.name, nil})
+			m.tell(linked{l, nil})
 		}
 		select {
 		case <-time.After(retryConnect):
-		case <-m.ctx.Done():
+		case <-l.ctx.Done():
 			return
 		}
 	}
@@ -81,14 +85,17 @@ func (m *Member) keepUp(l *link) {
 
 // linked takes over a new endpoint.
 func (m *Member) linked(n linked) {
-	l := m.links[n.name]
+	l := n.link
+	if l.ctx.Err() != nil {
+		return
+	}
 	l.endpoint, l.out.waiting = n.endpoint, nil
 	l.shown.Store(n.endpoint)
 	if n.endpoint == nil {
-		m.step(replica.Down{Peer: n.name})
+		m.step(replica.Down{Peer: l.name})
 		return
 	}
-	m.step(replica.Up{Peer: n.name})
+	m.step(replica.Up{Peer: l.name})
 }
 
 // add notes a put. Its end only frees memory, so mostly it is enough to look for it when something else has come from the member; where
@@ -102,6 +109,13 @@ func (l *link) add(p *put) {
 	if many {
 		notify(l.many)
 	}
+}
+
+// idle reports whether no put is in flight.
+func (l *link) idle() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.puts) == 0
 }
 
 // oldest gives the put to wait for; nil: memory is not scarce.
@@ -145,7 +159,7 @@ func (m *Member) follow(l *link) {
 		if p == nil {
 			select {
 			case <-l.many:
-			case <-m.ctx.Done():
+			case <-l.ctx.Done():
 				return
 			}
 			continue
@@ -153,7 +167,7 @@ func (m *Member) follow(l *link) {
 		select {
 		case <-p.op.Done():
 			m.tell(l.ended())
-		case <-m.ctx.Done():
+		case <-l.ctx.Done():
 			return
 		}
 	}
@@ -161,7 +175,7 @@ func (m *Member) follow(l *link) {
 
 // cancel takes back all puts of a stream. It does not wait for verdicts that a peer would have to give: none of this memory is used again.
 func (m *Member) cancel(s replica.Stream) {
-	l := m.links[s.Peer]
+	l := m.links()[s.Peer]
 	if l == nil {
 		return
 	}
@@ -187,7 +201,7 @@ func (m *Member) cancel(s replica.Stream) {
 
 // Rails gives the state of each rail to a member; none where it cannot be spoken to.
 func (m *Member) Rails(n replica.Name) []rail.Status {
-	l := m.links[n] // the map is as Start has made it
+	l := m.links()[n]
 	if l == nil {
 		return nil
 	}

@@ -18,6 +18,8 @@ const (
 	kindCommand                 // a replica.Command for the one that leads the council
 	kindAsk                     // are you well?
 	kindWell                    // yes
+	kindRequest                 // of an administrative command
+	kindReport                  // answers it
 )
 
 // letter is what a member's shell says to another.
@@ -31,34 +33,66 @@ type letter struct {
 // those who send: room comes back when one has been taken.
 func (m *Member) open(b []byte) {
 	l, ok := unseal(b)
-	if !ok || m.links[l.from] == nil {
-		m.cfg.Log.Warn("a letter cannot be read, or is of no member: bring all members to one version, and one list of peers",
-			zap.String("from", string(l.from)), zap.Int("bytes", len(b)))
-		return
-	}
-	m.look(m.links[l.from])
-	switch l.kind {
-	case kindMessage:
-		message, err := replica.Decode(l.content)
-		if err != nil {
-			m.cfg.Log.Warn("a message cannot be read", zap.Error(err))
-			return
+	link := m.links()[l.from]
+	var err error
+	switch {
+	case !ok:
+		err = replica.ErrCodec
+	case link == nil: // a node that wants to join, or a member that was added while this one was away; it will ask again
+		if err = checkAddress(l.from); err == nil && len(m.links()) < maxLinks {
+			m.want(l.from)
 		}
-		m.step(replica.Delivered{From: l.from, Message: message})
+	case l.kind == kindMessage:
+		m.look(link)
+		err = m.deliver(l)
+	case m.formatOf(l.from) > 0:
+		err = m.openControl(l)
+	}
+	if err != nil {
+		m.cfg.Log.Warn("a message cannot be read", zap.String("from", string(l.from)), zap.Error(err))
+	}
+}
+
+// deliver passes a message to the protocol.
+func (m *Member) deliver(l letter) error {
+	message, err := replica.Decode(l.content)
+	if err != nil || m.scout && !introduces(message) {
+		return err
+	}
+	m.step(replica.Delivered{From: l.from, Message: message})
+	switch message.(type) {
+	case replica.Ask, replica.Refused, replica.Release: // these can change who leads
+		m.publish()
+	}
+	return nil
+}
+
+// openControl handles an admitted peer's letter that is not part of the protocol.
+func (m *Member) openControl(l letter) (err error) {
+	switch l.kind {
 	case kindCommand:
 		var c replica.Command
-		if err := json.Unmarshal(l.content, &c); err != nil {
-			m.cfg.Log.Warn("a command cannot be read", zap.Error(err))
-			return
-		}
-		if m.cfg.Council.Leads() { // else it is proposed again by who wants it, to the one that does
+		if err = json.Unmarshal(l.content, &c); err == nil && m.cfg.Council.Leads() { // otherwise its sender tries the next leader
 			m.petitions.add(petition{l.from, c})
 		}
 	case kindAsk:
-		m.post(l.from, kindWell, nil)
+		if !m.scout {
+			m.post(l.from, kindWell, nil)
+		}
 	case kindWell:
 		m.care.heard[l.from] = m.now()
+	case kindRequest:
+		var q request
+		if err = json.Unmarshal(l.content, &q); err == nil {
+			m.requested(l.from, q)
+		}
+	case kindReport:
+		var r report
+		if err = json.Unmarshal(l.content, &r); err == nil {
+			m.reported(r)
+		}
 	}
+	return err
 }
 
 func unseal(b []byte) (letter, bool) {
@@ -78,7 +112,7 @@ func (m *Member) sealed(kind byte, content []byte) *wrapperspb.BytesValue {
 
 // post sends a letter to a member that can be reached. To others it is lost, as one that was under way would be.
 func (m *Member) post(to replica.Name, kind byte, content []byte) {
-	l := m.links[to]
+	l := m.links()[to]
 	if l == nil || l.endpoint == nil || l.endpoint.Err() != nil {
 		return
 	}

@@ -2,7 +2,6 @@ package member
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -36,6 +35,12 @@ type Config struct {
 	Fresh  bool
 	Failed func(error) // is told once that the store has failed: nobody knows what it has, and the member says nothing any more
 	Log    *zap.Logger
+
+	// Restored says that the store and the council's log come from a backup. They count for nothing until they have been resynced.
+	Restored bool
+	// ForceSurvivor makes this copy the volume after a majority has lost its data; see Member.Recovery. Start refuses it if it finds a
+	// working majority or a newer copy.
+	ForceSurvivor bool
 }
 
 // ErrState is wrapped by Start where the store's state cannot be read.
@@ -63,12 +68,19 @@ type Member struct {
 	settled   chan struct{}              // it has, and nobody has noticed; room for one
 	lone      bool                       // there is one processor
 	own       []replica.Input            // Owner: turn; what it has to tell itself
-	links     map[replica.Name]*link     // to all other members; the map stays as Start has made it
 	staged    map[replica.Stream]*staged // Owner: turn
 	sources   sources                    // Owner: turn
 	care      care                       // Owner: turn
 	failing   sync.Once
 	stand     standing
+
+	linksByName atomic.Pointer[map[replica.Name]*link]
+	forgetting  atomic.Int32         // resets of the council that are pending
+	calls       map[uint64]*outgoing // Owner: turn
+	lastCall    uint64               // Owner: turn
+	waits       waitLog
+	scout       bool // it only finds out who else is running, and changes nothing
+	recovery    string
 }
 
 // notice is news of which one in the mailbox is enough: whoever takes it looks how things are then.
@@ -80,57 +92,64 @@ type staged struct {
 	memory []byte
 }
 
-// Start runs a member with what its store has. The errors are ErrState, replica.ErrSettings, or why it has no mailbox.
+// Start runs a member with what its store has. The error wraps ErrState, ErrMoved, ErrRefused or replica.ErrSettings, or is of the
+// store, the council or the mailbox.
 func Start(cfg Config) (*Member, error) {
 	if cfg.Log == nil {
 		cfg.Log = zap.NewNop()
 	}
-	state := replica.State{Whole: cfg.Fresh}
-	if kept := cfg.Store.State(); len(kept) > 0 {
-		if err := json.Unmarshal(kept, &state); err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrState, err)
-		}
+	set := &cfg.Settings
+	set.Self, set.Seed, set.Size = replica.Name(cfg.Node.Address()), rand.Uint64()|1, max(set.Size, uint64(cfg.Store.Size()))
+	if set.Extent == 0 {
+		set.Extent = replica.Extent
 	}
-	cfg.Settings.Self = replica.Name(cfg.Node.Address())
-	if cfg.Settings.Extent == 0 {
-		cfg.Settings.Extent = replica.Extent
-	}
-	cfg.Settings.Seed = rand.Uint64() | 1
-	core, err := replica.New(cfg.Settings, state, replica.Position(cfg.Store.Last()), 0)
+	cfg.Council.Gate(func(replica.Name) bool { return false })
+	state, err := prepare(&cfg)
 	if err != nil {
 		return nil, err
 	}
-	m := &Member{cfg: cfg, core: core, began: time.Now(), links: make(map[replica.Name]*link), staged: make(map[replica.Stream]*staged),
-		sources: make(sources)}
+	recovery := ""
+	if cfg.ForceSurvivor {
+		if recovery, err = forceSurvivor(cfg, &state); err != nil {
+			return nil, err
+		}
+		cfg.Log.Warn(recovery)
+	}
+	m, err := launch(cfg, state, false)
+	if err != nil {
+		return nil, err
+	}
+	m.recovery = recovery
+	cfg.Council.Gate(m.admits)
+	return m, nil
+}
+
+// launch starts the actor and its goroutines.
+func launch(cfg Config, state stored, scout bool) (*Member, error) {
+	core, err := replica.New(cfg.Settings, state.State, replica.Position(cfg.Store.Last()), 0)
+	if err != nil {
+		return nil, err
+	}
+	m := &Member{cfg: cfg, core: core, scout: scout, began: time.Now(), staged: make(map[replica.Stream]*staged),
+		sources: make(sources), waits: make(waitLog), calls: make(map[uint64]*outgoing), lastCall: cfg.Settings.Seed}
+	m.linksByName.Store(&map[replica.Name]*link{})
 	m.ctx, m.end = context.WithCancel(context.Background())
 	m.settled, m.lone = make(chan struct{}, 1), runtime.GOMAXPROCS(0) == 1
 	m.clients.waiting = make(map[uint64]*operation)
 	m.stand.changed = make(chan struct{})
 	m.care.heard = make(map[replica.Name]time.Duration)
 	m.petitions = newPetitions(m.agree)
-	m.disk = newDisk(m, state.Base)
-	if err := m.disk.keep(state); err != nil {
-		return nil, err
-	}
-	for _, n := range cfg.Council.Roster().Members {
-		if n != cfg.Settings.Self {
-			m.links[n] = newLink(cfg.Node, n, cfg.Settings.Staging)
-		}
-	}
+	m.disk = newDisk(m, state)
 	props := actor.PropsFromFunc(m.receive, actor.WithMailbox(func() actor.Mailbox { return new(turns) }))
 	m.pid = cfg.System.NewLocalPID(Mailbox) // the first turn is taken before SpawnNamed returns
 	if _, err := cfg.System.Root.SpawnNamed(props, Mailbox); err != nil {
 		return nil, fmt.Errorf("no mailbox for the member: %w", err)
 	}
+	cfg.Store.Follow(m.disk.durable)
 	m.work.Go(m.watch)
 	m.work.Go(m.gather)
 	m.work.Go(m.disk.run)
 	m.work.Go(func() { m.petitions.run(m.ctx) })
-	cfg.Store.Follow(m.disk.durable)
-	for _, l := range m.links {
-		m.work.Go(func() { m.keepUp(l) })
-		m.work.Go(func() { m.follow(l) })
-	}
 	return m, nil
 }
 
@@ -195,7 +214,7 @@ func (m *Member) receive(c actor.Context) {
 	}()
 	in := c.Message()
 	if status, ok := in.(chan replica.Status); ok {
-		status <- m.core.Status()
+		status <- m.status()
 		return
 	}
 	if m.ctx.Err() != nil || m.disk.dead.Load() {
@@ -203,7 +222,11 @@ func (m *Member) receive(c actor.Context) {
 	}
 	switch in := in.(type) {
 	case *actor.Started:
-		m.step(replica.Agreed{Roster: m.cfg.Council.Roster()})
+		m.followCouncil()
+	case *outgoing:
+		m.sendRequest(in)
+	case incoming:
+		m.serve(in)
 	case *wrapperspb.BytesValue:
 		m.open(in.Value)
 	case replica.Input:
@@ -224,22 +247,43 @@ func (m *Member) noticed(n *notice) {
 	case &m.beat:
 		m.step(replica.Tick{})
 		m.lookAfterPrimary()
-		for _, l := range m.links {
+		m.tendLinks()
+		m.expireCalls()
+		if !m.scout {
+			m.waits.update(m.cfg.Log, m.now(), m.status().Waiting)
+		}
+		for _, l := range m.links() {
 			m.look(l)
 			m.flush(l)
 		}
 		m.tellSelf()
 		m.publish()
 	case &m.roster:
-		m.step(replica.Agreed{Roster: m.cfg.Council.Roster()})
+		m.followCouncil()
 		m.publish()
 	case &m.done:
-		carried, synced := m.disk.reached()
+		carried, synced, differing := m.disk.reached()
+		for _, in := range differing {
+			m.step(in)
+		}
 		if m.cfg.Settings.Level == replica.LevelB {
 			m.step(replica.Carried{Ticket: carried})
 		}
 		m.step(replica.Synced{Ticket: synced})
 	}
+}
+
+// followCouncil passes the roster on, unless it is from a log that is being discarded.
+func (m *Member) followCouncil() {
+	if m.forgetting.Load() > 0 {
+		return
+	}
+	r := m.cfg.Council.Roster()
+	if m.scout {
+		r = replica.Roster{Members: r.Members}
+	}
+	m.tendLinks()
+	m.step(replica.Agreed{Roster: r})
 }
 
 func (m *Member) now() time.Duration { return time.Since(m.began) }
@@ -258,7 +302,9 @@ func (m *Member) stepOnce(in replica.Input) {
 		}
 	}
 	for _, e := range list {
-		m.carryOut(e)
+		if _, sends := e.(replica.Send); sends || !m.scout {
+			m.carryOut(e)
+		}
 	}
 }
 
@@ -284,6 +330,7 @@ func (m *Member) Status() replica.Status {
 }
 
 // Verify compares the checksums of all extents with those of each member that is in step, where this member is the primary.
+// Compare works at any member, and returns the result.
 func (m *Member) Verify() { m.tell(replica.Verify{}) }
 
 // Damaged says that a block of the store is not as it was written: it is mended from another member.

@@ -1,0 +1,72 @@
+package member
+
+import (
+	"context"
+
+	"go.uber.org/zap"
+
+	"railyard/examples/replicator/replica"
+)
+
+// stale lists the extents that a resync has to copy, given those that have changed since a record.
+func stale(mark replica.FillMark, changed func(since uint64) []int64) []uint64 {
+	var list []uint64
+	if mark.Below > 0 {
+		for _, x := range changed(mark.At) {
+			if uint64(x) < mark.Below {
+				list = append(list, uint64(x))
+			}
+		}
+	}
+	for _, x := range changed(mark.Since) {
+		if uint64(x) >= mark.Below {
+			list = append(list, uint64(x))
+		}
+	}
+	return list
+}
+
+// dataSince is Store.Dirty, but leaves holes out of a full resync.
+func (d *disk) dataSince(record uint64) []int64 {
+	if record == 0 {
+		return d.m.cfg.Store.Allocated()
+	}
+	return d.m.cfg.Store.Dirty(record)
+}
+
+func (d *disk) readExtent(extent uint64) (c replica.Copy, err error) {
+	c.Data = make([]byte, d.m.cfg.Settings.Extent)
+	c.Bad, c.Want, err = d.m.cfg.Store.ReadExtent(int64(extent), c.Data)
+	return c, err
+}
+
+func (d *disk) inspect(e replica.Inspect) error {
+	c, err := d.readExtent(e.Extent)
+	if err != nil {
+		return err
+	}
+	d.m.tell(replica.Inspected{Inspect: e, Copy: c})
+	if e.Ticket == 0 {
+		return nil
+	}
+	return d.wrote(e.Ticket, d.last, nil)
+}
+
+func (d *disk) merge(ctx context.Context, e replica.Merge) error {
+	own, err := d.readExtent(e.Extent)
+	if err != nil {
+		return err
+	}
+	mark := d.last
+	merged, write := e.Apply(own)
+	if write {
+		if mark, err = d.m.cfg.Store.FillExtent(ctx, int64(e.Extent), e.At, merged.Data, merged.Bad); err != nil {
+			return err
+		}
+	}
+	if own.Bad&^merged.Bad != 0 {
+		d.m.cfg.Log.Info("damaged blocks were repaired from another member", zap.Uint64("offset", e.Extent*d.m.cfg.Settings.Extent))
+	}
+	d.m.tell(replica.Merged{Ticket: e.Ticket, Extent: e.Extent, Bad: merged.Bad})
+	return d.wrote(e.Ticket, mark, nil)
+}
