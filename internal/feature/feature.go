@@ -18,6 +18,8 @@ const (
 	Negotiation Set = 1 << 8
 	// TargetCredit means that the receiver returns credit marks, which extend per-actor flow control to every name and to notifications.
 	TargetCredit Set = 1 << 16
+	// RingReturn lets the writer of an idle stream return the reader's ring.
+	RingReturn Set = 1 << 32
 )
 
 var known = []struct {
@@ -26,6 +28,7 @@ var known = []struct {
 }{
 	{Negotiation, "negotiation"},
 	{TargetCredit, "target-credit"},
+	{RingReturn, "ring-return"},
 }
 
 // All returns every feature of this release.
