@@ -232,6 +232,10 @@ func (m *Member) takeRecord(item Item) bool {
 func (m *Member) begin(item Item) {
 	m.state.Floor = m.floorAt(item)
 	m.state.Whole, m.state.Fill, m.state.Filled = false, item.Plan, true
+	blind := item.Plan.from(m.state.Rebuilt) != item.Plan // a hole here may stem from a record that the primary has discarded
+	if blind {
+		m.state.Fill = FillMark{}
+	}
 	if item.Plan.Since == 0 && !m.legacy() { // holes are skipped, and so is the time at which they were made
 		m.state.Rebuilt = item.At.Sequence
 	}
@@ -242,7 +246,19 @@ func (m *Member) begin(item Item) {
 	m.save()
 	m.appending = append(m.appending, mark{m.tickets, item.At.Sequence})
 	m.syncing = append(m.syncing, mark{m.tickets, item.At.Sequence})
+	if blind {
+		m.dirtied(Dirtied{m.in.id, m.extentsFrom(0)})
+		return
+	}
 	m.reportStale(m.in.id, item.Plan)
+}
+
+// extentsFrom lists all extents from first on.
+func (m *Member) extentsFrom(first uint64) (list []uint64) {
+	for e := first; e < m.set.Size/m.set.Extent; e++ {
+		list = append(list, e)
+	}
+	return list
 }
 
 // reportStale asks the store for its side of a resync.

@@ -73,9 +73,7 @@ func (x *peer) dirt(extents []uint64, here bool) {
 	last := x.p.m.set.Size / x.p.m.set.Extent
 	if m := x.p.m; here && x.plan.Since == 0 && m.state.Rebuilt > 0 && !m.modern(x.name) {
 		// A version 1 member has no State.Rebuilt, so it must see every extent change, holes too.
-		for e := x.plan.Below; e < last; e++ {
-			x.jobs = append(x.jobs, job{extent: e})
-		}
+		extents = append(m.extentsFrom(x.plan.Below), extents...)
 	}
 	for _, e := range extents {
 		if e < last {

@@ -83,6 +83,17 @@ func (f FillMark) Stale(extent, record uint64) bool {
 	return record > f.Since
 }
 
+// from returns the part of the mark that can be used with a store which knows of changes only from a record on.
+func (f FillMark) from(record uint64) FillMark {
+	if f.Below > 0 && f.At < max(record, 1) {
+		return FillMark{}
+	}
+	if f.Since < record {
+		f.Since = 0
+	}
+	return f
+}
+
 // Dirt answers a BeginItem: these extents have changed here, whatever the primary knows of it.
 type Dirt struct {
 	Epoch, Stream uint64

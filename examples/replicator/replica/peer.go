@@ -145,12 +145,7 @@ func (x *peer) welcome(w Welcome) {
 	if !w.Whole {
 		x.plan = FillMark{Since: min(w.Fill.Since, same), Below: w.Fill.Below, At: min(w.Fill.At, same)}
 	}
-	if x.plan.Since < m.state.Rebuilt {
-		x.plan.Since = 0
-	}
-	if x.plan.At < max(m.state.Rebuilt, 1) && x.plan.Below > 0 {
-		x.plan = FillMark{}
-	}
+	x.plan = x.plan.from(m.state.Rebuilt)
 	x.p.settle()
 }
 
