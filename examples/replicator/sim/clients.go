@@ -32,6 +32,7 @@ type operation struct {
 	hard   bool             // a write that has to be on disks
 	lost   bool
 	over   bool
+	err    error
 }
 
 // inFlight is how many operations a client has open: twice as many if only reads are left to do, and others do not end.
@@ -55,7 +56,7 @@ func (c *client) start() {
 func (c *client) work() {
 	w := c.w
 	blocks := w.extents * extent / block
-	from := w.rnd.Uint64N(blocks)
+	from := firstBlock + w.rnd.Uint64N(blocks-firstBlock)
 	n := 1 + w.rnd.Uint64N(min(4, blocks-from))
 	what := w.rnd.IntN(10)
 	switch {
@@ -64,14 +65,20 @@ func (c *client) work() {
 	case what == 4:
 		c.ask(&operation{c: c, flush: true})
 	default:
-		o := &operation{c: c, write: true, off: from * block}
-		for i := range n {
-			w.ops++
-			o.values = append(o.values, w.ops)
-			o.parts = append(o.parts, w.history(from+i).wrote(w.ops, w.now))
-		}
-		c.ask(o)
+		c.write(from, n)
 	}
+}
+
+func (c *client) write(from, n uint64) *operation {
+	w := c.w
+	o := &operation{c: c, write: true, off: from * block}
+	for i := range n {
+		w.ops++
+		o.values = append(o.values, w.ops)
+		o.parts = append(o.parts, w.history(from+i).wrote(w.ops, w.now))
+	}
+	c.ask(o)
+	return o
 }
 
 func (c *client) read(from, n uint64) *operation {
@@ -96,7 +103,7 @@ func (c *client) ask(o *operation) {
 	w := c.w
 	n := w.nodes[c.target]
 	if w.chance(0.1) { // another one may be it by now
-		n = w.nodes[w.rnd.IntN(len(w.nodes))]
+		n = w.any()
 	}
 	o.at = n
 	w.ops++
@@ -124,7 +131,7 @@ func (c *client) ask(o *operation) {
 // leave looks for another primary, if the one that is no good is the client's.
 func (c *client) leave(n *node) {
 	if n.index == c.target {
-		c.target = c.w.rnd.IntN(len(c.w.nodes))
+		c.target = c.w.any().index
 	}
 }
 
@@ -146,7 +153,7 @@ func (o *operation) answered(err error, buffer []byte) {
 	if o.over {
 		return
 	}
-	o.over = true
+	o.over, o.err = true, err
 	for i, x := range c.open {
 		if x == o {
 			c.open = append(c.open[:i], c.open[i+1:]...)
@@ -170,7 +177,8 @@ func (o *operation) answered(err error, buffer []byte) {
 		} else if !o.flush {
 			w.tally.Reads++
 		}
-	case errors.Is(err, replica.ErrNotPrimary), errors.Is(err, replica.ErrCanceled):
+	case errors.Is(err, replica.ErrNotPrimary), errors.Is(err, replica.ErrCanceled),
+		errors.Is(err, replica.ErrDamaged) && w.tally.Rotted > 0, errors.Is(err, replica.ErrRange) && w.tally.Grown > 0:
 		if errors.Is(err, replica.ErrCanceled) {
 			w.tally.Withdrawn++
 		}

@@ -8,7 +8,7 @@ import (
 
 // propose brings a node's command to the consensus: late, sometimes twice, sometimes never.
 func (w *world) propose(n *node, c replica.Command) {
-	if !w.calm && (w.chance(0.1) || n.deaf > w.now) {
+	if n.flags.wrong != nil || !w.calm && (w.chance(0.1) || n.deaf > w.now) {
 		return
 	}
 	w.after(w.upTo(60*time.Millisecond), func() { w.decide(c) })
@@ -24,12 +24,18 @@ func (w *world) decide(c replica.Command) {
 	}
 	if c.Primary != "" {
 		w.tally.Epochs++
+	} else if c.Change != nil {
+		w.tally.Added += uint64(max(0, len(next.Members)-len(w.roster.Members)))
+		w.tally.Removed += uint64(max(0, len(w.roster.Members)-len(next.Members)))
+		w.tally.Grown += next.Size/extent - w.extents
+		w.extents = next.Size / extent
 	} else if len(next.InSync) < len(w.roster.InSync) {
 		w.tally.Dropped++
 	}
 	w.roster = next
 	w.covers(&next)
-	w.note("roster: epoch %d, version %d, primary %s, in sync %v", next.Epoch, next.Version, next.Primary, next.InSync)
+	w.note("roster: epoch %d, version %d, primary %s, in sync %v of %v, joining %v",
+		next.Epoch, next.Version, next.Primary, next.InSync, next.Members, next.Joining)
 	for _, n := range w.nodes {
 		w.inform(n, next)
 	}
@@ -43,9 +49,10 @@ func (w *world) decide(c replica.Command) {
 func (w *world) inform(n *node, r replica.Roster) {
 	w.after(max(0, n.deaf-w.now)+w.upTo(100*time.Millisecond), func() {
 		switch {
-		case n.deaf > w.now:
+		case n.member == nil || n.flags.wrong != nil:
+		case n.deaf > w.now || len(n.store.state.Identity.Forks) < len(r.Identity.Forks):
 			w.inform(n, r)
-		case n.member != nil && r.Newer(&n.heard):
+		case !n.heard.Newer(&r):
 			n.heard = r
 			n.awake(func(n *node) { n.step(replica.Agreed{Roster: r}) })
 		}
@@ -56,7 +63,8 @@ func (w *world) inform(n *node, r replica.Roster) {
 func (w *world) nominate() {
 	w.after(100*time.Millisecond, func() {
 		i := w.index(w.roster.Primary)
-		if i < 0 || w.nodes[i].member == nil || max(w.nodes[i].thaw, w.nodes[i].deaf) > w.now+100*time.Millisecond {
+		if i < 0 || w.nodes[i].member == nil || w.nodes[i].flags.wrong != nil ||
+			max(w.nodes[i].thaw, w.nodes[i].deaf) > w.now+100*time.Millisecond {
 			w.elect()
 		}
 		w.nominate()
@@ -64,7 +72,7 @@ func (w *world) nominate() {
 }
 
 func (w *world) elect() {
-	n := w.nodes[w.rnd.IntN(len(w.nodes))]
+	n := w.listed()[w.rnd.IntN(len(w.roster.Members))]
 	if n.member != nil {
 		w.propose(n, replica.Command{Epoch: w.roster.Epoch, Primary: n.name})
 	}

@@ -9,8 +9,11 @@
 //	net.go        messages, puts, staging memory
 //	consensus.go  the roster: commands that come late, twice or not at all
 //	clients.go    reads, writes and flushes; what nobody answered is unknown
-//	faults.go     crashes, stalls, cuts, elections, lost disks, members that hear nothing; ending.go then all heals, and
+//	faults.go     crashes, stalls, cuts, elections, members that hear nothing; ending.go then all heals, and
 //	              everything is compared
+//	disks.go      wipes, salvage, backups, lost files, nodes gone for good, wrong flags, bit rot; extents.go damage and holes
+//	admin.go      handovers, changes of membership, growth
+//	progress.go   service by a bare majority; forced recovery
 //	promises.go   what is looked at as it happens
 //	linear.go     whether a block's reads and writes have an order
 //	mutants.go    deliberate bugs, each of which a checker must see
@@ -18,6 +21,7 @@
 // What is checked: reads and writes of each block are linearizable, those at the end included, so nothing acknowledged is
 // lost; the same (epoch, sequence) is the same record at every member; no byte lands in staging memory that belongs to
 // another write by then; replicas are identical at the end, in bounded time, and a damaged extent is found and repaired.
+// A bare majority serves, unless it is stranded (see world.stranded). A read fails only if no member has a good copy.
 //
 // What would do harm only once in many worlds is checked where it begins: a write is answered when it is where its level
 // says; a quorum of every in-sync set knows of all that was acknowledged; who promised an epoch takes no part in an older one,

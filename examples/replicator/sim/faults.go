@@ -19,12 +19,19 @@ func (w *world) begin() {
 	w.every(w.freeze, func() { w.freezeOne(w.any()) })
 	w.every(w.isolate, func() { w.isolateOne(w.any()) })
 	w.every(w.cut, func() {
-		a := w.rnd.IntN(len(w.nodes) - 1)
-		w.tally.Cuts++
-		w.cutLink(a, a+1+w.rnd.IntN(len(w.nodes)-a-1))
+		if list := w.listed(); len(list) > 1 {
+			order := w.rnd.Perm(len(list))
+			w.tally.Cuts++
+			w.cutLink(list[order[0]].index, list[order[1]].index)
+		}
 	})
 	w.every(w.options.elect, w.elect)
-	w.every(w.wipe, w.wipeOne)
+	w.every(w.wipe, w.loseDisk)
+	w.every(w.wipe/4, w.backUp)
+	w.every(w.mistake, w.mistakeFlags)
+	w.every(w.options.rot, w.rotOne)
+	w.every(w.admin, w.administer)
+	w.every(500*time.Millisecond, w.scribble)
 	w.every(w.withdraw, func() { w.clients[w.rnd.IntN(len(w.clients))].withdraw() })
 }
 
@@ -32,11 +39,15 @@ func (w *world) any() *node {
 	if i := w.index(w.roster.Primary); i >= 0 && w.chance(0.4) {
 		return w.nodes[i]
 	}
-	return w.nodes[w.rnd.IntN(len(w.nodes))]
+	list := w.listed()
+	return list[w.rnd.IntN(len(list))]
 }
 
 // strike does something to a node.
 func (w *world) strike(n *node) {
+	if w.calm {
+		return
+	}
 	switch w.rnd.IntN(4) {
 	case 0:
 		w.crashOne(n)
@@ -66,7 +77,7 @@ func (w *world) isolateOne(n *node) {
 	}
 	var wait time.Duration
 	for _, i := range w.rnd.Perm(len(w.nodes)) {
-		if i == n.index {
+		if i == n.index || w.nodes[i].spare {
 			continue
 		}
 		w.after(wait, func() {
@@ -82,32 +93,5 @@ func (w *world) crashOne(n *node) {
 		return
 	}
 	n.crash(w.level == replica.LevelC && w.chance(0.7)) // a lower level does not outlive a loss of power
-	w.after(w.upTo(time.Second), func() {
-		if n.member == nil {
-			n.start()
-		}
-	})
-}
-
-// wipeOne gives a node an empty disk: one at a time, while all others have everything.
-func (w *world) wipeOne() {
-	for _, n := range w.nodes {
-		if n.wiped || w.level != replica.LevelC || !n.store.state.Whole || !n.store.disk.state.Whole {
-			return
-		}
-	}
-	n := w.any()
-	if n.member == nil {
-		return
-	}
-	w.tally.Wiped++
-	n.crash(true)
-	n.store.wipe(w.extents)
-	n.wiped, n.stood = true, 0
-	w.note("%s has a new disk", n.name)
-	w.after(w.upTo(time.Second), func() {
-		if n.member == nil {
-			n.start()
-		}
-	})
+	w.after(w.upTo(time.Second), n.start)
 }

@@ -44,6 +44,23 @@ var mutants = []mutant{
 		"emit(Spent{p.recent[len(p.recent)-1].Data})"},
 	{"what is in memory counts as on the disk", "primary.go",
 		"disk = min(disk, p.m.appended)\n\treturn disk, disk", "disk = min(memory, p.m.appended)\n\treturn disk, disk"},
+	{"a member that was out of sync is admitted only once the volume is open", "insync.go",
+		"case p.m.now < p.proposed:", "case p.m.now < p.proposed || p.phase != open:"},
+	{"a salvaged copy vouches for what it has left", "identity.go", `case o.Lost != "":`, `case o.Lost != "" && o.Lost != "salvaged":`},
+	{"a copy without its index vouches", "identity.go", `case o.Lost != "":`, `case o.Lost != "" && o.Lost != "index lost":`},
+	{"a replaced disk started as new passes for a founder", "admission.go", "slices.Contains(id.Founders, h.Founder)", "h.Founder != 0"},
+	{"levels are not compared", "admission.go", "case me.Level != peer.Level:", "case false:"},
+	{"sizes are not compared", "admission.go", "case x.Size < id.Size || x.Size > lead.Size:", "case false:"},
+	{"volume IDs are not compared", "admission.go", "case a.ID != b.ID:", "case false:"},
+	{"an emptied member is resynced by a primary that may be deposed", "peer.go", "x.p.m.roster.Version + 2", "0"},
+	{"an emptied member grants leases", "backup.go", " && m.state.vouches(): //", ": //"},
+	{"a change of members needs no quorum of the new ones", "primary.go", "if t := p.transition; t != nil {", "if t := p.transition; false {"},
+	{"a change of members is proposed at once", "membership.go", "disk >= t.upTo {", "disk >= 0 {"},
+	{"a primary that skipped holes trusts its index", "peer.go", "x.plan.from(m.state.Rebuilt)", "x.plan.from(0)"},
+	{"a replica that skipped holes trusts its index", "backup.go", "item.Plan.from(m.state.Rebuilt)", "item.Plan.from(0)"},
+	{"a block is repaired from a member that is behind", "repair.go", "x.cursor > r.upTo && ", ""},
+	{"damaged blocks are copied as good ones", "jobs.go", "case c.Bad != 0:", "case false:"},
+	{"a release ends the lease of any epoch", "handover.go", "r.Epoch == m.state.Promised && ", ""},
 }
 
 // core is the package that is mutated, from the module's root.

@@ -29,6 +29,13 @@ type node struct {
 	copies   map[replica.Stream]replica.Position // the newest record in the extent that was read last for each
 	leased   time.Duration                       // by the node's clock, until when somebody may read
 	leasedIn uint64                              // in this epoch
+
+	flags  startFlags
+	forgot uint64 // the newest epoch that it had promised on a disk that is lost
+	backup *content
+	legacy bool // it speaks version 1
+	spare  bool // it has not been needed yet
+	gone   bool // it does not start
 }
 
 func (n *node) clock() time.Duration { return time.Duration(float64(n.w.now) * n.rate) }
@@ -75,18 +82,50 @@ func (n *node) soon(d time.Duration, do func(*node)) {
 	})
 }
 
+func (n *node) settings() replica.Settings {
+	set := n.w.settings(n.name)
+	set.Size = uint64(len(n.store.image))
+	if !n.legacy {
+		set.Seed = n.w.rnd.Uint64() | 1
+	}
+	if n.flags.wrong != nil {
+		n.flags.wrong(&set)
+	}
+	return set
+}
+
+// start starts the node, unless it runs or is out of service.
 func (n *node) start() {
-	w := n.w
+	w, s := n.w, n.store
+	if n.member != nil || n.gone || n.spare {
+		return
+	}
+	if n.legacy && n.life > 0 && (w.calm || w.chance(0.5)) {
+		n.legacy = false
+		w.tally.Upgraded++
+	}
+	set := n.settings()
+	if n.legacy {
+		s.state.Whole = s.state.Whole || n.flags.fresh
+	} else {
+		s.state = s.state.Start(replica.Startup{Seed: set.Seed, Last: s.last, New: n.flags.fresh, Lost: n.flags.lost})
+	}
+	s.disk.state, n.flags.fresh, n.flags.lost = s.state, false, ""
+	if n.flags.wrong != nil {
+		w.after(w.upTo(2*time.Second), n.correct)
+	}
 	n.life++
 	n.regions, n.asked = make(map[replica.Stream]*region), make(map[uint64]*operation)
 	n.copies = make(map[replica.Stream]replica.Position)
-	m, err := replica.New(w.settings(n.name), n.store.state, n.store.last, n.clock())
+	m, err := replica.New(set, n.store.state, n.store.last, n.clock())
 	if err != nil {
 		w.violate("%s does not start: %v", n.name, err)
 	}
 	n.member = m
 	w.note("%s starts at %v, whole %v", n.name, n.store.last, n.store.state.Whole)
-	n.step(replica.Agreed{Roster: n.heard})
+	if !n.flags.alien {
+		n.step(replica.Agreed{Roster: n.heard})
+	}
 	w.inform(n, w.roster)
 	for i := range w.nodes {
 		if i != n.index {
@@ -213,8 +252,8 @@ func (n *node) carryOut(effect replica.Effect) {
 			w.tally.Fills++
 		}
 		n.later(func(n *node) {
+			n.wiped = n.wiped && (!e.State.Whole || n.store.state.Whole)
 			n.changed(change{ticket: e.Ticket, state: &e.State})
-			n.wiped = n.wiped && !e.State.Whole
 		})
 	case replica.Answer:
 		if o := n.asked[e.Op]; o != nil {
@@ -235,7 +274,7 @@ func (n *node) look(effect replica.Effect) {
 	switch e := effect.(type) {
 	case replica.Check:
 		n.later(func(n *node) {
-			if replica.Checksum(n.store.image[e.Extent*extent:(e.Extent+1)*extent]) != e.Sum {
+			if n.store.bad[e.Extent] != 0 || replica.Checksum(n.store.bytesOf(e.Extent)) != e.Sum {
 				w.tally.Repaired++
 				n.step(replica.Checked{Stream: e.Stream, Extent: e.Extent})
 			}
@@ -267,13 +306,17 @@ func (n *node) look(effect replica.Effect) {
 		})
 	case replica.ReadImage:
 		n.soon(w.upTo(w.slowDisk), func(n *node) {
+			if x, found := n.store.damagedIn(e.Offset, e.Length); found {
+				n.step(replica.Damaged{Extent: x, Op: e.Op})
+				return
+			}
 			if o := n.asked[e.Op]; o != nil {
 				o.buffer = bytes.Clone(n.store.image[e.Offset : e.Offset+e.Length])
 			}
 			n.soon(w.upTo(w.slowDisk), func(n *node) { n.step(replica.ReadDone{Op: e.Op}) })
 		})
 	default:
-		w.violate("unknown effect %T", effect)
+		n.carryOutVersion2(effect)
 	}
 }
 
@@ -291,8 +334,8 @@ func (n *node) sequenced(e replica.Append) {
 		n.w.violate("%s writes %v twice", n.name, at)
 	}
 	n.w.began[h.Epoch], n.w.truth[at] = n.name, replica.Record{Header: h, Data: bytes.Clone(e.Record.Data), Sums: e.Record.Sums}
-	if o := n.asked[h.ID]; o != nil {
-		o.record = at
+	if op := e.Record.Sums; len(op) > 0 && n.asked[uint64(op[0])] != nil {
+		n.asked[uint64(op[0])].record = at
 	}
 }
 
@@ -350,7 +393,7 @@ func (n *node) cancel(s replica.Stream) {
 // tell notes a message, unless it is one of many.
 func (w *world) tell(n *node, e replica.Send) {
 	switch msg := e.Message.(type) {
-	case replica.Ping, replica.Pong:
+	case replica.Ping, replica.Pong, replica.Hello:
 	case replica.Item:
 		if msg.Kind != replica.RecordItem && msg.Kind != replica.CheckItem {
 			w.note("%s to %s: %T %+v", n.name, e.To, msg, msg)

@@ -9,11 +9,14 @@ import (
 
 // The geometry of simulated volumes: small, so that everything meets.
 const (
-	block   = 16 // bytes; written and read as a whole
-	extent  = 64
-	volume  = 7
-	staging = 512
-	lease   = 200 * time.Millisecond
+	block      = 16 // bytes; written and read as a whole
+	extent     = 64
+	scratch    = 2 // extents at the start that clients leave alone
+	firstBlock = scratch * extent / block
+	spares     = 2 // nodes that can be added
+	volume     = 7
+	staging    = 512
+	lease      = 200 * time.Millisecond
 )
 
 // options are what a seed chooses.
@@ -31,18 +34,20 @@ type options struct {
 	crash, freeze, cut, elect, wipe, withdraw time.Duration
 	slowDisk, slowNet                         time.Duration // the longest usual delay
 	isolate                                   time.Duration
-	lateness                                  float64 // part of puts that land late
-	haunt                                     float64 // part of new primaries to which something happens at once
+	lateness                                  float64       // part of puts that land late
+	haunt                                     float64       // part of new primaries to which something happens at once
+	admin, mistake, rot                       time.Duration // means, as above
+	old                                       float64       // part of members that begin with version 1
 }
 
 func choose(seed uint64) options {
 	r := rand.New(rand.NewPCG(seed, 1))
 	pick := func(ms ...int) time.Duration { return time.Duration(ms[r.IntN(len(ms))]) * time.Millisecond }
-	o := options{seed: seed, members: 3, extents: 3 + r.Uint64N(5), level: replica.LevelC, kept: 8 + r.IntN(60),
+	o := options{seed: seed, members: 3, extents: scratch + 3 + r.Uint64N(5), level: replica.LevelC, kept: 8 + r.IntN(60),
 		window: 64 << r.IntN(6), clients: 1 + r.IntN(4), faults: time.Duration(2+r.IntN(6)) * time.Second,
 		crash: pick(0, 600, 2000), freeze: pick(0, 500, 1500),
 		cut: pick(0, 400, 1500), elect: pick(0, 800, 3000),
-		wipe: pick(0, 0, 2500), withdraw: pick(0, 100),
+		wipe: pick(0, 500, 2000), withdraw: pick(0, 100),
 		slowDisk: pick(1, 5, 30), slowNet: pick(1, 5, 20),
 		lateness: []float64{0, 0.05, 0.3}[r.IntN(3)],
 		isolate:  pick(0, 800, 2500), haunt: []float64{0, 0.4}[r.IntN(2)]}
@@ -54,6 +59,11 @@ func choose(seed uint64) options {
 	}
 	if r.IntN(8) == 0 {
 		o.members = 5
+	}
+	o.admin, o.mistake, o.rot = pick(0, 150, 600), pick(0, 0, 3000), pick(0, 0, 100, 800)
+	o.old = []float64{0, 0, 0, 0, 0, 0, 0.5, 1}[r.IntN(8)]
+	if o.admin != 0 && o.wipe == 0 { // the volume may shrink to one member, whose flags are always right
+		o.mistake = 0
 	}
 	return o
 }

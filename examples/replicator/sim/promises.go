@@ -8,22 +8,28 @@ func (n *node) keeps(effect replica.Effect) {
 	case replica.Send:
 		switch msg := e.Message.(type) {
 		case replica.Stand:
-			if msg.Epoch > n.leasedIn && n.clock() < n.leased {
+			if msg.Epoch > n.leasedIn && n.clock() < n.leased && !n.w.released[n.leasedIn] {
 				n.w.violate("%s promises epoch %d while a lease of epoch %d runs", n.name, msg.Epoch, n.leasedIn)
 			}
 			n.stood = max(n.stood, msg.Epoch)
+		case replica.Release:
+			n.w.released[msg.Epoch] = true
 		case replica.Welcome:
 			n.serves(msg.Epoch)
 		case replica.Pong:
-			n.serves(msg.Epoch)
+			n.counts(msg.Epoch)
 			n.leasedIn, n.leased = msg.Epoch, n.clock()+lease
 		}
 	case replica.Append:
 		if e.From != (replica.Stream{}) {
-			n.serves(e.From.Epoch)
+			n.counts(e.From.Epoch)
 		}
 	case replica.Fill:
 		n.serves(e.From.Epoch)
+	case replica.ReadImage:
+		if epoch := n.store.last.Epoch; n.w.released[epoch] {
+			n.w.violate("%s reads in epoch %d, whose lease is released", n.name, epoch)
+		}
 	case replica.Put:
 		has := n.copies[replica.Stream{Peer: e.To, Epoch: e.Item.Epoch, Number: e.Item.Stream}]
 		if e.Item.Kind == replica.FillItem && e.Item.At.Before(has) {
@@ -36,6 +42,14 @@ func (n *node) keeps(effect replica.Effect) {
 func (n *node) serves(epoch uint64) {
 	if epoch < n.stood {
 		n.w.violate("%s has promised epoch %d, and takes part in %d", n.name, n.stood, epoch)
+	}
+}
+
+// counts has a node whose part in an epoch can make a quorum. That must not go against a promise that it has lost with its disk.
+func (n *node) counts(epoch uint64) {
+	n.serves(epoch)
+	if epoch < n.forgot {
+		n.w.violate("%s had promised epoch %d on a lost disk, and takes part in %d", n.name, n.forgot, epoch)
 	}
 }
 
@@ -53,7 +67,8 @@ func (n *node) acknowledges(o *operation, err error) {
 		return
 	}
 	have, need := 0, w.roster.Quorum()
-	for _, x := range w.nodes {
+	for _, name := range w.roster.Members {
+		x := w.nodes[w.index(name)]
 		there := &x.store.disk
 		if w.level == replica.LevelB && !o.hard {
 			there = &x.store.content
@@ -82,7 +97,7 @@ func (w *world) covers(r *replica.Roster) {
 	for _, n := range w.nodes {
 		disk := &n.store.disk
 		filling := !disk.state.Whole && (!disk.state.Filled || !disk.state.Floor.Before(w.acked)) // and who is empty asks for all others
-		if r.Has(n.name) && (disk.has(w.acked) || filling) {
+		if r.Has(n.name) && (disk.has(w.acked) || filling || n.wiped) {
 			have++
 		}
 	}

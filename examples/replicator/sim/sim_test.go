@@ -16,14 +16,16 @@ func TestSeeds(t *testing.T) {
 	}
 	for name, n := range map[string]uint64{"acknowledged": sum.Acked, "reads": sum.Reads, "unknown": sum.Unknown, "epochs": sum.Epochs,
 		"fillings": sum.Fills, "revoked": sum.Revoked, "late": sum.Late, "dropped": sum.Dropped, "wiped": sum.Wiped, "withdrawn": sum.Withdrawn,
-		"loaded": sum.Loaded, "isolated": sum.Isolated} {
+		"loaded": sum.Loaded, "isolated": sum.Isolated, "salvaged": sum.Salvaged, "files": sum.Files, "gone": sum.Gone, "mistakes": sum.Mistakes,
+		"merged": sum.Merged, "holes": sum.Holes, "added": sum.Added, "removed": sum.Removed, "grown": sum.Grown, "upgraded": sum.Upgraded,
+		"forced": sum.Forced, "served": sum.Served} {
 		assert.Positive(t, n, name)
 	}
 }
 
 // TestSeedsThatFailed: each has found something once.
 func TestSeedsThatFailed(t *testing.T) {
-	for _, seed := range []uint64{4955} {
+	for _, seed := range []uint64{1096} {
 		_, failed := play(choose(seed))
 		assert.Nil(t, failed, seed)
 	}

@@ -11,13 +11,15 @@ import (
 type content struct {
 	image []byte
 	dirt  []uint64 // newest record, by extent
+	bad   []uint16 // damaged sectors, by extent
+	want  [][replica.ExtentBlocks]uint32
 	log   []replica.Record
 	last  replica.Position
 	state replica.State
 }
 
 func (c *content) clone() content {
-	return content{bytes.Clone(c.image), slices.Clone(c.dirt), slices.Clone(c.log), c.last, c.state}
+	return content{bytes.Clone(c.image), slices.Clone(c.dirt), slices.Clone(c.bad), slices.Clone(c.want), slices.Clone(c.log), c.last, c.state}
 }
 
 // newest is the last of the log's records that changed an extent.
@@ -43,22 +45,31 @@ func (c *content) has(p replica.Position) bool {
 
 // change is one effect on a store, with its data.
 type change struct {
-	ticket uint64
-	record *replica.Record
-	fill   []byte
-	extent uint64
-	at     uint64
-	state  *replica.State
+	ticket  uint64
+	record  *replica.Record
+	fill    []byte
+	extent  uint64
+	at      uint64
+	state   *replica.State
+	bad     uint16 // sectors of fill
+	rot     uint16 // sectors of extent
+	extents uint64 // to grow to
 }
 
 func (c *content) apply(g change, kept int) {
+	c.grow(g.extents)
 	switch {
+	case g.rot != 0:
+		c.spoil(g.extent, g.rot)
 	case g.record != nil:
 		h := g.record.Header
 		if h.Zero {
 			clear(c.image[h.Offset : h.Offset+h.Length])
 		} else {
 			copy(c.image[h.Offset:], g.record.Data)
+		}
+		for at := h.Offset; at < h.Offset+h.Length; at += sector {
+			c.bad[at/extent] &^= 1 << (at % extent / sector)
 		}
 		if h.Length > 0 {
 			for e := h.Offset / extent; e <= (h.Offset+h.Length-1)/extent; e++ {
@@ -70,6 +81,7 @@ func (c *content) apply(g change, kept int) {
 		c.last = replica.Position{Epoch: h.Epoch, Sequence: h.Sequence}
 	case g.fill != nil:
 		copy(c.image[g.extent*extent:], g.fill)
+		c.bad[g.extent], c.want[g.extent] = g.bad, [replica.ExtentBlocks]uint32{}
 		c.dirt[g.extent] = max(c.dirt[g.extent], g.at)
 	case g.state != nil:
 		if g.state.Base != c.state.Base {
@@ -92,8 +104,8 @@ type store struct {
 }
 
 func newStore(extents uint64) *store {
-	c := content{image: make([]byte, extents*extent), dirt: make([]uint64, extents)}
-	c.state.Whole = true
+	var c content
+	c.grow(extents)
 	return &store{content: c, disk: c.clone()}
 }
 
@@ -112,7 +124,8 @@ func (s *store) sync(kept int) {
 	s.synced = s.carried
 }
 
-// crash ends an incarnation: with power lost, of what is not on the disk only a part is left, the last of it perhaps torn.
+// crash ends an incarnation: with power lost, of what is not on the disk only the first part is left. As in the real store,
+// nothing reaches the image before it is durable in the log.
 func (s *store) crash(w *world, power bool) {
 	s.queue, s.busy, s.syncing, s.carried, s.synced = nil, false, false, 0, 0
 	if !power {
@@ -120,24 +133,11 @@ func (s *store) crash(w *world, power bool) {
 		s.synced = 0
 		return
 	}
-	left := w.rnd.IntN(len(s.pending) + 1)
-	for i, g := range s.pending {
-		if i < left {
-			s.disk.apply(g, w.kept)
-			continue
-		}
-		if g.fill != nil && w.chance(0.5) { // the image is written in place, in no order
-			copy(s.disk.image[g.extent*extent:], g.fill[:extent/2])
-		}
+	for _, g := range s.pending[:w.rnd.IntN(len(s.pending)+1)] {
+		s.disk.apply(g, w.kept)
 	}
 	s.pending = nil
 	s.content = s.disk.clone()
-}
-
-// wipe is a new, empty disk.
-func (s *store) wipe(extents uint64) {
-	*s = *newStore(extents)
-	s.state.Whole, s.disk.state.Whole = false, false
 }
 
 func (s *store) find(sequence uint64) (replica.Record, bool) {

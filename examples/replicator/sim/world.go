@@ -4,6 +4,7 @@ import (
 	"container/heap"
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"time"
 
 	"railyard/examples/replicator/replica"
@@ -19,35 +20,34 @@ type world struct {
 	trace uint64
 	story []string
 
-	nodes   []*node // by name
-	names   []replica.Name
-	links   map[[2]int]*link // lower index first
-	roster  replica.Roster
-	truth   map[replica.Position]replica.Record // what each epoch's primary has sequenced
-	began   map[uint64]replica.Name             // who wrote in an epoch
-	clients []*client
-	hist    map[uint64]*blockHistory // by block
-	ops     uint64
-	acked   replica.Position // the newest that was acknowledged
-	calm    bool             // nothing breaks any more
-	tally   tally
+	nodes    []*node // by name
+	names    []replica.Name
+	links    map[[2]int]*link // lower index first
+	roster   replica.Roster
+	truth    map[replica.Position]replica.Record // what each epoch's primary has sequenced
+	began    map[uint64]replica.Name             // who wrote in an epoch
+	clients  []*client
+	hist     map[uint64]*blockHistory // by block
+	ops      uint64
+	created  uint64           // extents, before the volume has grown
+	released map[uint64]bool  // epochs whose primary has given up its lease
+	acked    replica.Position // the newest that was acknowledged
+	calm     bool             // nothing breaks any more
+	tally    tally
 }
 
 // tally is what happened, so that a run can be seen to have had something in it.
 type tally struct {
 	Seeds, Acked, Reads, Unknown, Crashes, Freezes, Cuts, Isolated, Epochs, Fills, Revoked, Late, Dropped, Wiped, Withdrawn,
-	Repaired, Loaded uint64
+	Repaired, Loaded, Salvaged, Files, Gone, Mistakes, Rotted, Merged, Holes, Added, Removed, Grown, Upgraded, Forced, Served,
+	Stranded uint64
 }
 
 func (t *tally) add(o tally) {
-	for i, p := range t.fields() {
-		*p += *o.fields()[i]
+	sum, more := reflect.ValueOf(t).Elem(), reflect.ValueOf(o)
+	for i := range sum.NumField() {
+		sum.Field(i).SetUint(sum.Field(i).Uint() + more.Field(i).Uint())
 	}
-}
-
-func (t *tally) fields() []*uint64 {
-	return []*uint64{&t.Seeds, &t.Acked, &t.Reads, &t.Unknown, &t.Crashes, &t.Freezes, &t.Cuts, &t.Isolated, &t.Epochs, &t.Fills,
-		&t.Revoked, &t.Late, &t.Dropped, &t.Wiped, &t.Withdrawn, &t.Repaired, &t.Loaded}
 }
 
 type event struct {
@@ -129,13 +129,15 @@ func (w *world) every(mean time.Duration, do func()) {
 func newWorld(o options) *world {
 	w := &world{options: o, rnd: rand.New(rand.NewPCG(o.seed, 2)), trace: 14695981039346656037, links: make(map[[2]int]*link),
 		truth: make(map[replica.Position]replica.Record), began: make(map[uint64]replica.Name), hist: make(map[uint64]*blockHistory)}
-	for i := range o.members {
+	w.created, w.released = o.extents, make(map[uint64]bool)
+	for i := range o.members + spares {
 		w.names = append(w.names, replica.Name(fmt.Sprintf("n%d", i)))
 	}
-	w.roster, _ = replica.Found(w.names)
-	for i := range o.members {
+	w.roster, _ = replica.Found(w.names[:o.members])
+	for i := range w.names {
 		w.nodes = append(w.nodes, &node{w: w, index: i, name: w.names[i], heard: w.roster, rate: 0.98 + 0.04*w.rnd.Float64(),
-			store: newStore(o.extents), regions: make(map[replica.Stream]*region)})
+			store: newStore(o.extents), regions: make(map[replica.Stream]*region),
+			spare: i >= o.members, legacy: i < o.members && w.chance(o.old), flags: startFlags{fresh: i < o.members}})
 		for j := range i {
 			w.links[[2]int{j, i}] = &link{}
 		}
