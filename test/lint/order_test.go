@@ -21,10 +21,11 @@ import (
 )
 
 // ordered are the packages whose results must not depend on the order in which Go walks a map.
-var ordered = []string{"wire", "rma", "endpoint/session", "supervision"}
+var ordered = []string{"wire", "rma", "endpoint/session", "supervision", "internal/paths"}
 
 // anyOrder are the functions that may walk a map, each with the reason why the order cannot show.
 var anyOrder = map[string]string{
+	"internal/paths.Manager.Forget":       "it resets every record alike",
 	"endpoint/session.Session.buryTombs":  "it only deletes, and whether a tombstone goes does not depend on the others",
 	"endpoint/session.Session.Sizes":      "it only sums up lengths, for tests",
 	"endpoint/session.Session.Held":       "it counts into a map again",

@@ -10,7 +10,7 @@ import (
 // pure tells whether the same input must always give the same output: what the simulator replays from a seed.
 func pure(s *source) bool {
 	switch s.dir() {
-	case "wire", "rma", "endpoint/session", "internal/feature", purest:
+	case "wire", "rma", "endpoint/session", "internal/feature", "internal/paths", purest:
 		return true
 	case "supervision":
 		return !strings.HasPrefix(s.path, "supervision/adapter")
@@ -89,6 +89,7 @@ func noWorld(files []*source) []finding {
 				found = append(found, finding{s.at(imp.Pos()), "the session has no lock: its owner calls it under one"})
 			case s.dir() == "wire" && (name == "sync" || name == "sync/atomic"):
 				found = append(found, finding{s.at(imp.Pos()), "a codec shares nothing: it needs no " + name})
+			case s.dir() == "internal/paths" && name == "net/netip": // values only
 			case s.dir() != "supervision" && (below(name, "os") || below(name, "net") || name == "syscall" || name == "unsafe"):
 				found = append(found, finding{s.at(imp.Pos()), "pure code imports " + name})
 			}

@@ -59,7 +59,7 @@ var library = map[string]wall{
 }
 
 // foundations are internal packages that every part of the library may import.
-var foundations = []string{"internal/iova", "internal/mem", "internal/feature", "internal/protoactor"}
+var foundations = []string{"internal/iova", "internal/mem", "internal/feature", "internal/protoactor", "internal/paths", "internal/nic"}
 
 // testModules is what tests, and the suite that tests transports, use besides.
 var testModules = []string{"github.com/stretchr/testify", "go.uber.org/goleak", "pgregory.net/rapid"}
@@ -71,6 +71,9 @@ var programs = map[string]wall{
 	"internal": {own: []string{"rma"}, modules: []string{protoactor, protobuf, xsys}},
 	// The handshake's negotiation.
 	"internal/feature": {own: []string{"wire"}},
+	// The path manager, and what it needs from the kernel.
+	"internal/paths": {modules: []string{protobuf}},
+	"internal/nic":   {own: []string{"internal/paths"}, modules: []string{netlink, xsys}},
 	// The release command, in the module of development tools.
 	"tools": {modules: []string{"golang.org/x/mod"}},
 	// What Railyard is compared with. It is a module of its own, so nobody else gets these modules.

@@ -1,0 +1,24 @@
+//go:build !linux
+
+package nic
+
+import (
+	"context"
+	"errors"
+
+	"railyard/internal/paths"
+)
+
+func bind(int, string) error { return errors.ErrUnsupported }
+
+// Describe leaves the address as it is.
+func Describe(*paths.Address) {}
+
+// Routes returns no routes.
+func Routes(_, _ []paths.Address) (map[paths.Pair]paths.Route, error) { return nil, nil }
+
+// Watch reports nothing, and returns when ctx ends.
+func Watch(ctx context.Context, _ func()) error {
+	<-ctx.Done()
+	return nil
+}

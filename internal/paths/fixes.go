@@ -1,0 +1,86 @@
+package paths
+
+import (
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"strings"
+)
+
+// Fixes are shell commands for each host that would let more paths be independent.
+type Fixes struct{ Local, Remote []string }
+
+// Fixes returns the commands that make each preferred path keep to its own NICs, given the paths that work.
+func (t *Topology) Fixes(working []Path) (f Fixes) {
+	preferred := choose(t.candidates(nil))
+	for _, c := range preferred.all[:preferred.paired] {
+		if c.away() || c.down() {
+			continue
+		}
+		p := Path{Pair: c.Pair}
+		if i := slices.IndexFunc(working, func(w Path) bool { return w.Pair == c.Pair }); i >= 0 {
+			p = working[i]
+		}
+		l, r := t.sides(p)
+		f.Local, f.Remote = appendNew(f.Local, l.fixes(r)), appendNew(f.Remote, r.fixes(l))
+	}
+	return f
+}
+
+func appendNew(list, more []string) []string {
+	for _, s := range more {
+		if !slices.Contains(list, s) {
+			list = append(list, s)
+		}
+	}
+	return list
+}
+
+// ARPFix makes each NIC answer and ask ARP for its own addresses only.
+const ARPFix = "sysctl -w net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2"
+
+// flushARP drops entries that point at the wrong NIC of the peer.
+const flushARP = "ip neigh flush to "
+
+// fluxes reports whether traffic for this end arrives, or may come to arrive, on another NIC.
+func (s side) fluxes(peer side) bool {
+	return len(s.rivals(s.Address)) > 0 || !slices.Equal(s.ingress(peer), []string{s.link()})
+}
+
+func (s side) fixes(peer side) (list []string) {
+	ip, to := IP(s.Bound).WithZone(""), IP(peer.Address.Address).WithZone("")
+	if !s.Subnet.IsValid() || !ip.IsValid() || !to.IsValid() {
+		return nil
+	}
+	if s.fluxes(peer) {
+		list = append(list, ARPFix)
+	}
+	if s.Subnet.Contains(to) && peer.fluxes(s) {
+		list = append(list, flushARP+s.Subnet.Masked().String())
+	}
+	if s.pinned || !s.route.strays(s.NIC) {
+		return list
+	}
+	command, nic := "ip", shellWord(s.NIC)
+	if ip.Is6() {
+		command = "ip -6"
+	}
+	table := 10000 + crc32.ChecksumIEEE([]byte(s.NIC))%50000 // the same for a NIC whichever peer asks
+	list = append(list, fmt.Sprintf("%s route replace %s dev %s table %d", command, s.Subnet.Masked(), nic, table))
+	if !s.Subnet.Contains(to) {
+		gateway := "GATEWAY"
+		if s.route.Gateway.IsValid() {
+			gateway = s.route.Gateway.WithZone("").String()
+		}
+		list = append(list, fmt.Sprintf("%s route replace default via %s dev %s table %d", command, gateway, nic, table))
+	}
+	return append(list, fmt.Sprintf("%s rule add from %s table %d", command, ip, table))
+}
+
+// shellWord quotes a name unless it is plain. NIC names come from the peer, and the commands get pasted into a root shell.
+func shellWord(name string) string {
+	if strings.Trim(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-") == "" {
+		return name
+	}
+	return "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
+}

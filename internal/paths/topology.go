@@ -1,0 +1,174 @@
+package paths
+
+import (
+	"errors"
+	"maps"
+	"net/netip"
+	"slices"
+)
+
+// Address is one address of a node. Only Kind and Address are known of a peer that sends no path report.
+type Address struct {
+	// Address is what peers dial. Bound is what the node's own sockets bind to; it differs behind NAT.
+	Kind, Address, Bound string
+	// NIC is the interface that has the address, and Parent the one under it if it is a VLAN or macvlan.
+	NIC, Parent, MAC string
+	Plane            string
+	Subnet           netip.Prefix
+	// PinnedPort is the port of a listener that is bound to NIC, or 0.
+	PinnedPort uint16
+	// Down means no carrier. Away means that the host no longer has the address.
+	Down, Away bool
+	// Standby addresses need no rail of their own. They stand in for the main address of their NIC, or else are a last resort.
+	Standby bool
+	// WeakARP means that NIC answers ARP for the addresses of other NICs.
+	WeakARP bool
+	// DialOnly addresses have no listener.
+	DialOnly bool
+}
+
+// Route is a kernel's route from one of its addresses to one of the peer's. The zero value is unknown, and assumed to use the
+// address's own NIC.
+type Route struct {
+	// Egress is the NIC that an ordinary socket sends on. It is empty with Multipath (ECMP over several NICs) and Unreachable.
+	Egress                 string
+	Multipath, Unreachable bool
+	// Pinnable means that the address's own NIC has an equally specific route, which a socket bound to that NIC would use.
+	Pinnable bool
+	// Gateway is the next hop on the address's own NIC, if there is one.
+	Gateway netip.Addr
+	// NextHop and PinnedNextHop are the MAC addresses that an ordinary and a pinned socket send to, if the peer is on the link.
+	NextHop, PinnedNextHop string
+}
+
+// strays reports whether an ordinary socket fails to send on the given NIC.
+func (r Route) strays(nic string) bool {
+	return r.Unreachable || r.Multipath || r.Egress != "" && r.Egress != nic
+}
+
+// Pair is the Bound address of one host and the Address of its peer.
+type Pair struct{ Local, Remote string }
+
+// Path is a pair and how its sockets are made. A pinned end is bound to its NIC, and sends and receives only there.
+type Path struct {
+	Pair
+	PinLocal, PinRemote bool
+}
+
+// Host is one end's addresses and its routes to the other end.
+type Host struct {
+	Addresses []Address
+	Routes    map[Pair]Route
+}
+
+// Topology is what is known about both ends.
+type Topology struct {
+	Local, Remote Host
+	// SameHost means that loopback addresses reach the peer.
+	SameHost bool
+}
+
+// Equivalent reports whether two topologies differ in nothing but their ARP caches.
+func (t *Topology) Equivalent(u *Topology) bool {
+	same := func(a, b Host) bool {
+		return slices.Equal(a.Addresses, b.Addresses) && maps.EqualFunc(a.Routes, b.Routes, func(p, q Route) bool {
+			p.NextHop, p.PinnedNextHop = q.NextHop, q.PinnedNextHop
+			return p == q
+		})
+	}
+	return t == u || same(t.Local, u.Local) && same(t.Remote, u.Remote)
+}
+
+// ends returns the two addresses of a pair. An address that is not listed is returned bare.
+func (t *Topology) ends(p Pair) (local, remote Address) {
+	local, remote = Address{Address: p.Local, Bound: p.Local}, Address{Address: p.Remote}
+	if i := slices.IndexFunc(t.Local.Addresses, func(a Address) bool { return a.Bound == p.Local }); i >= 0 {
+		local = t.Local.Addresses[i]
+	}
+	if i := slices.IndexFunc(t.Remote.Addresses, func(a Address) bool { return a.Address == p.Remote }); i >= 0 {
+		remote = t.Remote.Addresses[i]
+	}
+	return local, remote
+}
+
+// Dial is how to open a connection on a path. NIC is empty unless the local end is pinned.
+type Dial struct{ Kind, From, NIC, To string }
+
+// Dial returns how to connect on p.
+func (t *Topology) Dial(p Path) Dial {
+	l, r := t.ends(p.Pair)
+	d := Dial{Kind: l.Kind, From: p.Local, To: Zoned(p.Local, p.Remote)}
+	if p.PinLocal {
+		d.NIC = l.NIC
+	}
+	if p.PinRemote {
+		d.To = netip.AddrPortFrom(IP(d.To), r.PinnedPort).String()
+	}
+	return d
+}
+
+// IP returns the IP address in "ip:port". It is invalid for a host name or a transport's own notation.
+func IP(address string) netip.Addr {
+	ap, _ := netip.ParseAddrPort(address)
+	return ap.Addr().Unmap()
+}
+
+// Routed reports whether address is an IP address other than loopback. Only such sources are worth trying against other destinations.
+func Routed(address string) bool {
+	ip := IP(address)
+	return ip.IsValid() && !ip.IsLoopback()
+}
+
+// Zoned returns remote with the zone of local if it is link-local, since a zone has no meaning on another host.
+func Zoned(local, remote string) string {
+	r, err := netip.ParseAddrPort(remote)
+	if err != nil || !r.Addr().IsLinkLocalUnicast() || IP(local).Zone() == "" {
+		return remote
+	}
+	return netip.AddrPortFrom(r.Addr().WithZone(IP(local).Zone()), r.Port()).String()
+}
+
+// link names what fails when the address's cable is pulled. An address with no known NIC counts as a NIC of its own.
+func (a *Address) link() string {
+	switch {
+	case a.Parent != "":
+		return a.Parent
+	case a.NIC != "":
+		return a.NIC
+	case a.Bound != "":
+		return a.Bound
+	}
+	return a.Address
+}
+
+// Reasons why two addresses cannot form a rail.
+var (
+	errOtherKind   = errors.New("they are devices of different kinds")
+	errOtherFamily = errors.New("one has an IPv4 address and the other an IPv6 address: give both NICs one of the same family")
+	errOtherPlane  = errors.New("they are labeled with different planes")
+	errNoAddress   = errors.New("the peer does not say where it can be dialed")
+	errLoopback    = errors.New("loopback leads to its own host only: name a NIC's address in Config.Rails")
+	errLinkLocal   = errors.New("a link-local address is reached from a link-local address of the same link only")
+)
+
+// fit returns why two addresses cannot form a rail, or nil.
+func (t *Topology) fit(l, r *Address) error {
+	from, to := IP(l.Bound), IP(r.Address)
+	switch {
+	case l.Kind != r.Kind:
+		return errOtherKind
+	case r.Address == "":
+		return errNoAddress
+	case l.Plane != "" && r.Plane != "" && l.Plane != r.Plane:
+		return errOtherPlane
+	case !from.IsValid() || !to.IsValid(): // only a dial can tell
+		return nil
+	case from.Is4() != to.Is4():
+		return errOtherFamily
+	case (from.IsLoopback() || to.IsLoopback()) && !t.SameHost:
+		return errLoopback
+	case from.IsLinkLocalUnicast() != to.IsLinkLocalUnicast():
+		return errLinkLocal
+	}
+	return nil
+}
