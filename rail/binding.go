@@ -37,6 +37,8 @@ type Binding struct {
 	Port   int
 	// Fabric holds the traffic class and the other network settings.
 	Fabric Fabric
+	// Plane optionally labels the network that the device is connected to; see [InPlane].
+	Plane string
 }
 
 // BindingOption changes a binding that TCP makes.
@@ -48,7 +50,8 @@ func Advertised(address string) BindingOption {
 }
 
 // TCP binds a rail to the card that has the address ("10.0.0.1:7400", "[fd00::1]:7400"; port 0 or none: the
-// system chooses). The result is checked by Validate, not here.
+// system chooses). "localhost" is 127.0.0.1, and ":7400" is every usable NIC (see [Binding.Wildcard]). The result is checked by
+// Validate, not here.
 func TCP(address string, opts ...BindingOption) Binding {
 	b := Binding{Kind: KindTCP, Address: withPort(address)}
 	for _, opt := range opts {
@@ -87,8 +90,11 @@ func WiredAt(port uint16) BindingOption {
 	return func(b *Binding) { b.Address = ":" + strconv.Itoa(int(port)) }
 }
 
-// withPort adds ":0" to a bare IP address and leaves everything else as it is, for Validate to judge.
+// withPort replaces "localhost", adds ":0" to a bare IP address and leaves everything else as it is, for Validate to judge.
 func withPort(address string) string {
+	if host, _, _ := strings.Cut(address, ":"); strings.EqualFold(host, "localhost") {
+		address = "127.0.0.1" + address[len(host):]
+	}
 	if ip, err := netip.ParseAddr(address); err == nil {
 		return netip.AddrPortFrom(ip, 0).String()
 	}
@@ -109,7 +115,7 @@ func (b Binding) String() string {
 // Validate checks the fields that the binding's kind uses. kinds names injected kinds beside tcp and verbs; their
 // addresses are theirs to judge. The error wraps ErrBinding and names the field and its value.
 func (b Binding) Validate(kinds ...string) error {
-	if err := b.Fabric.validate(b.Kind); err != nil {
+	if err := errors.Join(b.Fabric.validate(b.Kind), validatePlane(b.Plane)); err != nil {
 		return err
 	}
 	switch {
@@ -132,14 +138,12 @@ func (b Binding) validateTCP() error {
 	if b.Follows() {
 		return b.validateCard()
 	}
+	if b.Wildcard() {
+		return b.validateWildcard()
+	}
 	ap, err := netip.ParseAddrPort(b.Address)
 	if err != nil {
 		return refuse("Address", b.Address, `want "ip:port" of a local card, such as "10.0.0.1:7400": `+err.Error())
-	}
-	if ap.Addr().IsUnspecified() {
-		return refuse("Address", b.Address,
-			"a rail is one card: give that card's own address, and one binding for each card; no bindings at all "+
-				"means every usable card")
 	}
 	if ap.Addr().IsMulticast() {
 		return refuse("Address", b.Address, "a multicast address cannot carry a rail: give the card's own")
@@ -232,6 +236,9 @@ func ValidateBindings(bindings []Binding, kinds ...string) error {
 func (b Binding) identity() (name string, fixed bool) {
 	if b.Kind != KindTCP {
 		return b.Kind + " " + b.String() + " " + b.Fabric.GID, true
+	}
+	if b.Wildcard() {
+		return b.Kind + " wildcard", true
 	}
 	if b.Follows() {
 		return b.Kind + " card " + b.Name, true

@@ -44,6 +44,10 @@ func Choose(named []Binding, host Host) []Binding {
 		return chosen
 	}
 	for _, b := range named {
+		if b.Wildcard() {
+			chosen = append(chosen, b.expand(named, host)...)
+			continue
+		}
 		if !b.Follows() {
 			chosen = append(chosen, b)
 			continue

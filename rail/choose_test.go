@@ -73,7 +73,7 @@ func TestBindingsOfCards(t *testing.T) {
 	assert.True(t, b.Follows())
 	assert.Equal(t, "eth1:7400", b.String())
 	assert.False(t, TCP("10.0.0.1:1").Follows())
-	for _, bad := range []Binding{Card("eth 1", 1), {Kind: KindTCP, Name: "eth1", Address: ":x"}, {Kind: KindTCP, Address: ":7400"},
+	for _, bad := range []Binding{Card("eth 1", 1), {Kind: KindTCP, Name: "eth1", Address: ":x"}, {Kind: KindTCP, Address: ":x"},
 		Card("eth1", 1, Advertised("gate")), {Kind: KindTCP, Name: "eth1", Address: ":1", Device: "mlx5_0"}} {
 		require.ErrorIs(t, bad.Validate(), ErrBinding, "%+v", bad)
 	}

@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"railyard/internal/paths"
 )
 
 // This file: the trap of two cards in one subnet.
@@ -48,10 +50,8 @@ type SharedSubnetError struct {
 
 // Error says what happens, and what to do.
 func (e *SharedSubnetError) Error() string {
-	return fmt.Sprintf("cards %s are all in subnet %s: the kernel may send by one of them what is meant for the others, and each answers "+
-		"for the others' addresses; give each rail a subnet of its own, or a route by its source (ip rule add from ADDRESS table N) with "+
-		"arp_ignore=1 and arp_announce=2 on its card",
-		strings.Join(e.Cards, ", "), e.Subnet)
+	return fmt.Sprintf("NICs %s are all in subnet %s: by default Linux answers ARP for each on all of them, so their traffic may arrive "+
+		"on one; give each a subnet of its own, or run: %s", strings.Join(e.Cards, ", "), e.Subnet, paths.ARPFix)
 }
 
 // SharedSubnets finds the subnets in which more than one card has one of the bindings' addresses, in order.

@@ -159,7 +159,7 @@ func TestWrongUsage(t *testing.T) {
 
 // TestRefusedSettings: what the node itself refuses is said in its words.
 func TestRefusedSettings(t *testing.T) {
-	o := call(t, "serve", "0.0.0.0:0")
+	o := call(t, "serve", "224.0.0.1:0")
 	assert.Equal(t, 1, o.code)
-	assert.Contains(t, o.err, "a rail is one card")
+	assert.Contains(t, o.err, "multicast")
 }

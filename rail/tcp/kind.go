@@ -75,7 +75,7 @@ func (k *Kind) Dial(ctx context.Context, local, remote string) (rail.Conn, error
 		return nil, err
 	}
 	d := net.Dialer{
-		Control:   withClass(k.control, k.classes.get(local)),
+		Control:   withPin(ctx, withClass(k.control, k.classes.get(local))),
 		KeepAlive: -1, // the rail says when, see Conn.KeepAlive
 	}
 	if from != nil {
@@ -119,7 +119,7 @@ func dialError(local, remote string, err error) error {
 
 // Listen takes connections at b.Address ("ip:port"; port 0: the system chooses). The error names the address.
 func (k *Kind) Listen(ctx context.Context, b rail.Binding) (rail.Listener, error) {
-	lc := net.ListenConfig{Control: withClass(k.control, b.Fabric.Class()), KeepAlive: -1}
+	lc := net.ListenConfig{Control: withPin(ctx, withClass(k.control, b.Fabric.Class())), KeepAlive: -1}
 	lc.SetMultipathTCP(false)
 	l, err := lc.Listen(ctx, "tcp", b.Address)
 	switch {

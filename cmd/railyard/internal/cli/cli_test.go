@@ -81,7 +81,7 @@ func TestWrongUsageIsOneLineAndCode2(t *testing.T) {
 		"perf put-bw --to x --rail mlx5_0/first": "DEVICE/PORT",
 		"perf put-bw --to x --rail mlx5_0/1:no":  "DEVICE/PORT:TCP",
 		"perf serve now":                         `"now" is one`,
-		"perf serve --rail 0.0.0.0:7400":         "0.0.0.0",
+		"perf serve --rail 224.0.0.1:7400":       "224.0.0.1",
 		"perf serve --timeline x":                "name them with --rail",
 		"--fast":                                 "unknown flag: --fast",
 		"demo fly":                               `no "fly"; there is failover`,

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -129,16 +129,14 @@ func (o *Options) check(k kind) error {
 func Bindings(addresses []string) ([]rail.Binding, error) {
 	var all []rail.Binding
 	for _, a := range addresses {
-		a, fabric, err := rail.CutFabric(a)
+		b, err := rail.ParseBinding(a)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrOptions, err)
 		}
-		b, err := binding(a)
-		if err != nil {
-			return nil, err
-		}
-		b.Fabric = fabric
 		all = append(all, b)
+	}
+	if len(all) > 0 && !slices.ContainsFunc(all, mayExist) {
+		return nil, fmt.Errorf("%w: %q is neither an IP address nor a NIC of this host; `railyard info` lists them", ErrOptions, all[0].Name)
 	}
 	if err := rail.ValidateBindings(all); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrOptions, err)
@@ -146,25 +144,10 @@ func Bindings(addresses []string) ([]rail.Binding, error) {
 	return all, nil
 }
 
-// binding is an address ("10.0.0.1:7400"), or an RDMA port ("mlx5_0/1", with the TCP port of its wire-up "mlx5_0/1:7400").
-func binding(a string) (rail.Binding, error) {
-	device, rest, rdma := strings.Cut(a, "/")
-	if !rdma {
-		return rail.TCP(a), nil
-	}
-	port, tcp, wired := strings.Cut(rest, ":")
-	n, err := strconv.ParseUint(port, 10, 8)
-	if err != nil {
-		return rail.Binding{}, fmt.Errorf("%w: rail %q: an RDMA port is DEVICE/PORT: %w", ErrOptions, a, err)
-	}
-	if !wired {
-		return rail.Verbs(device, int(n)), nil
-	}
-	at, err := strconv.ParseUint(tcp, 10, 16)
-	if err != nil {
-		return rail.Binding{}, fmt.Errorf("%w: rail %q: its wire-up takes a TCP port, DEVICE/PORT:TCP: %w", ErrOptions, a, err)
-	}
-	return rail.Verbs(device, int(n), rail.WiredAt(uint16(at))), nil
+// mayExist is false for a binding that names a NIC which this host does not have.
+func mayExist(b rail.Binding) bool {
+	_, err := net.InterfaceByName(b.Name)
+	return !b.Follows() || err == nil
 }
 
 // transport names what carries rails: a kind, or mixed.

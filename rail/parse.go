@@ -1,0 +1,88 @@
+package rail
+
+import (
+	"net/netip"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// ParseBinding parses and validates a rail as the tools accept it:
+//
+//	10.0.0.1:7400  [fd00::1]:7400  localhost:0   an address
+//	:7400  0.0.0.0:7400                          every usable NIC
+//	eth1  eth1:7400                              a NIC by name
+//	mlx5_0/1  mlx5_0/1:7400                      an RDMA port
+//
+// Settings follow after commas: plane=LABEL, and those of [CutFabric]. The error wraps ErrBinding.
+func ParseBinding(text string) (Binding, error) {
+	var rest []string
+	plane := ""
+	for i, part := range strings.Split(text, ",") {
+		name, value, _ := strings.Cut(part, "=")
+		if i == 0 || !strings.EqualFold(strings.TrimSpace(name), "plane") {
+			rest = append(rest, part)
+			continue
+		}
+		if plane != "" || strings.TrimSpace(value) == "" {
+			return Binding{}, refuse("the setting", part, "give one label, as in plane=a")
+		}
+		plane = strings.TrimSpace(value)
+	}
+	where, fabric, err := CutFabric(strings.Join(rest, ","))
+	if err != nil {
+		return Binding{}, err
+	}
+	b, err := parseDevice(where)
+	if err != nil {
+		return Binding{}, err
+	}
+	b.Plane, b.Fabric = plane, fabric
+	return b, b.Validate()
+}
+
+// maxNICName is the length of the longest interface name on Linux.
+const maxNICName = 15
+
+func parseDevice(text string) (Binding, error) {
+	if device, rest, rdma := strings.Cut(text, "/"); rdma {
+		port, tcp, wired := strings.Cut(rest, ":")
+		n, err := strconv.ParseUint(port, 10, 8)
+		if _, notIP := netip.ParseAddr(device); err != nil || notIP == nil {
+			return Binding{}, refuse("the rail", text, "an RDMA port is DEVICE/PORT, and an IP address takes no prefix length")
+		}
+		if !wired {
+			return Verbs(device, int(n)), nil
+		}
+		at, err := strconv.ParseUint(tcp, 10, 16)
+		if err != nil {
+			return Binding{}, refuse("the rail", text, "its wire-up takes a TCP port, DEVICE/PORT:TCP")
+		}
+		return Verbs(device, int(n), WiredAt(uint16(at))), nil
+	}
+	b := TCP(text)
+	name, port, hasPort := strings.Cut(b.Address, ":")
+	if initial, _ := utf8.DecodeRuneInString(name); !unicode.IsLetter(initial) || len(name) > maxNICName {
+		return b, nil
+	}
+	if b = Card(name, 0); hasPort {
+		b.Address = ":" + port
+	}
+	return b, nil
+}
+
+// InPlane labels the network that a binding is connected to. Bindings with the same label are paired first, whatever the routes say,
+// and bindings with different labels are never paired.
+func InPlane(label string) BindingOption {
+	return func(b *Binding) { b.Plane = label }
+}
+
+const maxPlane = 64
+
+func validatePlane(label string) error {
+	if len(label) > maxPlane || !utf8.ValidString(label) || strings.ContainsFunc(label, func(r rune) bool { return !unicode.IsPrint(r) }) {
+		return refuse("Plane", label, "want at most 64 bytes of printable text")
+	}
+	return nil
+}
