@@ -49,7 +49,13 @@ type Config struct {
 	// Cards that are found or named are followed while the node runs: one that comes up joins, one
 	// that is away for a minute ends (its rails, at both ends) until it is back. An address that is
 	// named is kept however long it is away.
+	//
+	// rail.TCP(":7400") is every usable NIC at a fixed port. The node starts if at least one rail can be bound; it warns about the
+	// others and adds them when it can.
 	Rails []rail.Binding
+	// Peers lists the addresses of nodes that have several, one list for each, beginning with the address in its PIDs. The node then
+	// reaches a peer even if that address is dead at first contact. After first contact it knows a peer's addresses anyway.
+	Peers [][]string
 	// Name is shown in logs and dashboards. Empty: the node's address.
 	Name string
 	// Advertise is the address in this node's PIDs, "host:port" as peers dial it. Empty: the first
@@ -307,7 +313,7 @@ func (c *Config) checkRails() error {
 				fmt.Sprintf("there is no kind of rail %q: use rail.TCP, rail.Card or rail.Verbs", b.Kind))
 		}
 	}
-	return nil
+	return c.checkRDMA()
 }
 
 // transports are the kinds of rail that this node can carry, by name.

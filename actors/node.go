@@ -159,6 +159,7 @@ func (n *Node) open() error {
 		System: n.system, Host: n, Kinds: kinds, Bindings: n.cfg.Rails, Name: n.cfg.Name, Advertise: n.cfg.Advertise,
 		AcceptSecret: n.cfg.AcceptSecret, DisableFeatures: n.cfg.DisableFeatures,
 		Secret: n.cfg.Secret, TLS: n.cfg.TLS, RequireTLS: n.cfg.RequireTLS, Checksums: n.cfg.Checksums,
+		Peers:  n.cfg.Peers,
 		Policy: n.cfg.Policy, OutageLimit: n.cfg.OutageLimit, CancelWait: n.cfg.CancelWait,
 		Health: n.cfg.Health, Session: n.cfg.session(), MaxPeers: n.cfg.MaxPeers, MaxRegions: n.cfg.MaxRegions,
 		Logger: n.log, Events: n.events, RailProps: n.cfg.RailProps, TransportProps: n.cfg.TransportProps, Shares: true,
@@ -200,7 +201,7 @@ func (c *Config) knownAddress() (string, bool) {
 		return first.Advertise, true
 	}
 	ap, err := netip.ParseAddrPort(first.Address)
-	return first.Address, err == nil && ap.Port() != 0 // not that of a card by its name
+	return first.Address, err == nil && ap.Port() != 0 && !first.Wildcard() // not that of a card by its name
 }
 
 // manager gives the network side, for which it waits while Start is still at it.
@@ -256,7 +257,8 @@ func (n *Node) Address() string { return n.address }
 func (n *Node) Events() *rail.Events { return n.events }
 
 // Connect gives the endpoint of the node at address, any one of its addresses, once a rail to it is
-// up. The first send to a PID of that node does the same by itself.
+// up. The first send to a PID of that node does the same by itself. Several addresses of one node may be
+// given, separated by commas: they are raced.
 //
 // Errors: rma.ErrNoRoute, rma.ErrShutdown, rma.ErrPeerRestarted, ctx's.
 func (n *Node) Connect(ctx context.Context, address string) (*endpoint.Endpoint, error) {
@@ -269,6 +271,9 @@ func (n *Node) Connect(ctx context.Context, address string) (*endpoint.Endpoint,
 	ctx, done := context.WithCancel(ctx)
 	defer done()
 	defer context.AfterFunc(n.ctx, done)()
+	if list := splitAddresses(address); len(list) > 1 {
+		return n.manager().ConnectAny(ctx, list...)
+	}
 	return n.manager().Connect(ctx, address)
 }
 

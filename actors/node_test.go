@@ -34,9 +34,9 @@ func TestBadConfigsAreRefused(t *testing.T) {
 		says   []string
 	}{
 		"two rails with one address": {rails(rail.TCP("127.0.0.1:7999"), rail.TCP("127.0.0.1:7999")), []string{"Rails", "127.0.0.1:7999"}},
-		"every address":              {rails(rail.TCP("0.0.0.0:7400")), []string{"Rails", "0.0.0.0:7400"}},
+		"a peer without a port":      {func(c *Config) { c.Peers = [][]string{{"127.0.0.1:1", "127.0.0.2"}} }, []string{"Peers", "127.0.0.2"}},
 		"no address":                 {rails(rail.TCP("")), []string{"Rails", "Address"}},
-		"a name":                     {rails(rail.TCP("localhost:7400")), []string{"Rails", "localhost:7400"}},
+		"a name":                     {rails(rail.TCP("gateway:7400")), []string{"Rails", "gateway:7400"}},
 		"a port in use":              {rails(rail.TCP(taken.Addr().String())), []string{"Rails", taken.Addr().String()}},
 		"no such card":               {rails(rail.TCP("203.0.113.7:0")), []string{"Rails", "203.0.113.7"}},
 		"verbs":                      {rails(rail.Verbs("nosuch9", 1)), []string{"Rails: rail 0", "nosuch9/1"}},

@@ -180,6 +180,9 @@ func (a *acceptance) run(ctx context.Context) error {
 	if code, reason := a.check(); code != wire.RefusalCode_OK {
 		return a.refuse(code, reason)
 	}
+	if a.isProbe() {
+		return a.answerProbe()
+	}
 	e, code, reason := a.endpoint(ctx)
 	if code != wire.RefusalCode_OK {
 		return a.refuse(code, reason)
@@ -209,7 +212,7 @@ func (a *acceptance) run(ctx context.Context) error {
 	l := e.newLink(id, g, session.Checksums(a.c, h))
 	m.dismiss(a.conn) // it is the rail's from here on: a shutdown must not kill it as an unfinished handshake
 	if !e.submit(&accepted{
-		id: id, local: a.conn.LocalAddr(), remote: h.GetLocal(),
+		id: id, path: a.path(),
 		message: &rail.Accepted{Generation: g, Conn: a.conn, Link: l},
 	}) {
 		return e.Err()
@@ -270,7 +273,7 @@ func (a *acceptance) check() (wire.RefusalCode, string) {
 	case len(h.GetTargetIncarnation()) > 0 && !bytes.Equal(h.GetTargetIncarnation(), m.incarnation[:]):
 		return wire.RefusalCode_WRONG_NODE, "this is another incarnation"
 	case h.GetNode() == "" || h.GetNode() == m.address:
-		return wire.RefusalCode_WRONG_NODE, "the hello comes from this node's own address"
+		return wire.RefusalCode_WRONG_NODE, "the hello comes from this node's own address; " + sharedAddressAdvice
 	case m.closing.Load():
 		return wire.RefusalCode_SHUTTING_DOWN, "shutting down"
 	case h.GetRail() >= maxRails:
@@ -315,7 +318,8 @@ func (a *acceptance) endpoint(ctx context.Context) (*Endpoint, wire.RefusalCode,
 		case session.Stale:
 			return nil, wire.RefusalCode_BUSY, "another session was agreed on after this caller was greeted"
 		case session.Alive:
-			return nil, wire.RefusalCode_OLD_SESSION_ALIVE, "the earlier session is still heard of"
+			old.probeRails()
+			return nil, wire.RefusalCode_OLD_SESSION_ALIVE, "the earlier session with this address is still alive; " + sharedAddressAdvice
 		case session.Unknown:
 			return nil, wire.RefusalCode_UNKNOWN_SESSION, "no such session here, or it has ended"
 		}
@@ -416,7 +420,7 @@ func (a *acceptance) answer() error {
 	answer := &wire.Answer{
 		Code: wire.RefusalCode_OK, Node: a.m.address, Incarnation: a.m.incarnation[:], Name: a.m.cfg.Name,
 		Nonce: a.h.GetNonce(), Session: a.h.GetSession(), Epoch: a.h.GetEpoch(), Devices: local.told,
-		Serial: local.serial, Device: a.device,
+		Serial: local.serial, Device: a.device, Paths: a.answerPaths(),
 		Fenced: wire.FencedOf(union), Window: cfg.Window, MaxMessage: cfg.MaxMessage,
 	}
 	answer.Mac = session.AnswerProof(a.proof, a.c, a.h, answer)

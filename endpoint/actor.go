@@ -13,6 +13,7 @@ import (
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/supervision"
+	"railyard/wire"
 )
 
 // throughput is how many messages an actor of ours serves in a sender's goroutine before it lets others run.
@@ -24,11 +25,12 @@ type endpointActor struct {
 	timer *time.Timer
 	// stopping: the actor has been told to stop, or is at it.
 	stopping bool
-	pairer
+	roster
+	planner
 }
 
 func newEndpointActor(e *Endpoint) *endpointActor {
-	return &endpointActor{e: e, pairer: newPairer()}
+	return &endpointActor{e: e, roster: roster{busy: make(map[wire.RailID]*actor.PID)}}
 }
 
 // Receive implements actor.Actor.
@@ -89,22 +91,23 @@ func (a *endpointActor) facts(ctx actor.Context, message any) {
 		a.railsChanged(ctx)
 	case *actor.Stopping, *actor.Restarting:
 		a.stopping = true
-		for _, t := range []*time.Timer{a.timer, a.due, a.doubt} {
+		for _, t := range []*time.Timer{a.timer, a.due, a.replan, a.assess} {
 			if t != nil {
 				t.Stop()
 			}
 		}
 		e.end(fmt.Errorf("the endpoint was stopped: %w", rma.ErrEndpointDown))
 	case *open:
-		a.ensure(ctx, 0, railPlan{local: m.from.Address, remote: m.address, given: true, kind: e.m.cfg.Kinds[m.from.Kind]})
+		a.open(ctx, m.contact)
 	case *agreed:
-		a.revise(ctx)
+		a.railsChanged(ctx)
 	case *yielded:
 		a.yield(ctx)
 	case *railsChanged:
 		a.railsChanged(ctx)
 	case *rail.Joined:
 		a.joined(m)
+		a.resurvey(ctx) // its handshake has filled the ARP cache
 	case *rail.Broke:
 		a.broke(ctx, m)
 	case *rail.GaveUp:
@@ -214,13 +217,18 @@ func (a *endpointActor) cancelAsked(ctx actor.Context, id uint64) {
 	})
 }
 
+// besideGap keeps a dial that fails at once, as without a route, from being repeated in a busy loop: the policy paces it instead.
+const besideGap = 100 * time.Millisecond
+
 // railsChanged tells every rail whether the peer is reachable on another one, dials beside silent rails where none is
 // usable (rule 6), and watches the outage.
 func (a *endpointActor) railsChanged(ctx actor.Context) {
 	e := a.e
 	a.prune(ctx)
+	a.plan(ctx)
 	a.tell()
-	a.wonder(ctx)
+	a.search(ctx)
+	a.assessLater(ctx)
 	type note struct {
 		pid    *actor.PID
 		other  bool
@@ -228,7 +236,7 @@ func (a *endpointActor) railsChanged(ctx actor.Context) {
 	}
 	var notes []note
 	e.look(func() {
-		usable := 0
+		usable, now := 0, e.m.now()
 		for _, r := range e.rails {
 			if r != nil && e.s.Lane(r.id).Up() {
 				usable++
@@ -244,7 +252,13 @@ func (a *endpointActor) railsChanged(ctx actor.Context) {
 				others--
 			}
 			silent := l.Current() != nil && l.Current().Suspect()
-			notes = append(notes, note{r.pid, others > 0, silent && usable == 0 && e.opener})
+			beside := silent && usable == 0 && e.opener && now >= r.besideAfter
+			if beside {
+				r.besideAfter = now + besideGap
+			} else if !silent || usable > 0 {
+				r.besideAfter = 0
+			}
+			notes = append(notes, note{r.pid, others > 0, beside})
 		}
 	})
 	for _, n := range notes {

@@ -3,15 +3,18 @@ package endpoint
 import (
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"go.uber.org/zap"
 
+	"railyard/internal/paths"
 	"railyard/rail"
 	"railyard/wire"
 )
@@ -29,6 +32,9 @@ type localDevices struct {
 	nets     []netip.Prefix // of all addresses of this host
 	traps    []*rail.SharedSubnetError
 	ignored  []*rail.IgnoredError
+	// addresses are the devices as the path manager sees them. unbound has a warning for each rail that has no listener yet.
+	addresses []paths.Address
+	unbound   []rail.Event
 }
 
 // place finds a device by the address in force; -1: it is none.
@@ -49,7 +55,7 @@ func (l *localDevices) warnings() (list []rail.Event) {
 			list = append(list, rail.Event{Kind: rail.DeviceWarning, Local: l.bindings[i].Address, Cause: why})
 		}
 	}
-	return list
+	return append(list, l.unbound...)
 }
 
 // Bounds of following the cards.
@@ -64,11 +70,12 @@ const (
 type cards struct {
 	m       *Manager
 	current atomic.Pointer[localDevices]
+	// watching is set while route changes are followed, and rerouted from a change until the endpoints are told.
+	watching, rerouted atomic.Bool
 
 	mu sync.Mutex
 	// Owner of the rest: mu. held is also read by whoever runs adjust: only he changes it.
 	held    []*held
-	refused map[string]bool // bindings at which nobody can listen, said already
 	timer   *time.Timer
 	running bool // somebody runs adjust
 	again   bool // and is to do it once more
@@ -81,6 +88,9 @@ type held struct {
 	force    rail.Binding
 	told     *wire.Device
 	listener rail.Listener
+	// home is where the address was last seen on this host.
+	home   rail.LocalAddress
+	pinned *pinnedListener // Owner: cards.mu
 }
 
 // discovers tells whether the node looks for its cards itself.
@@ -88,7 +98,7 @@ func (m *Manager) discovers() bool { return len(m.cfg.Bindings) == 0 }
 
 // follows tells whether the bindings mean cards, so that their addresses may change.
 func (m *Manager) follows() bool {
-	return m.discovers() || slices.ContainsFunc(m.cfg.Bindings, rail.Binding.Follows)
+	return m.discovers() || slices.ContainsFunc(m.cfg.Bindings, func(b rail.Binding) bool { return b.Follows() || b.Wildcard() })
 }
 
 // look looks at this host, as far as the bindings make it matter.
@@ -118,29 +128,69 @@ func (c *cards) open() error {
 		wanted = []rail.Binding{rail.TCP(loopback)}
 	}
 	var failed []error
+	var unbound []rail.Event
 	for i, b := range wanted {
-		fixed := bare || slices.ContainsFunc(m.cfg.Bindings, func(n rail.Binding) bool { return same(n, b) })
-		h, err := c.listen(b, fixed)
+		h, err := c.listen(b, bare || m.names(b))
 		if err != nil {
-			err = fmt.Errorf("%w: Rails: rail %d (%s): %w", ErrConfig, i, b, err)
-			if fixed {
-				return err
+			failed = append(failed, fmt.Errorf("%w: Rails: rail %d (%s): %w", ErrConfig, i, b, err))
+			if i == 0 && errors.Is(err, syscall.EADDRINUSE) { // another process has the address in this node's PIDs
+				return failed[0]
 			}
-			failed = append(failed, err) // tried again while the node runs
+			unbound = append(unbound, unboundWarning(b, err))
 			continue
 		}
 		h.seen = lacks(&h.presence, host.Lacks) == nil
 		c.held = append(c.held, h)
 	}
-	if len(c.held) == 0 {
-		none := fmt.Errorf("%w: Rails: none of the cards named is there with an address: %v", ErrConfig, m.cfg.Bindings)
-		return join(append(failed, none)...)
+	switch {
+	case len(c.held) > 0:
+	case len(failed) > 0:
+		return join(failed...)
+	default:
+		return fmt.Errorf("%w: Rails: none of the cards named is there with an address: %v", ErrConfig, m.cfg.Bindings)
 	}
-	c.publish(host, 1)
+	c.publish(host, 1, unbound)
 	for _, w := range c.current.Load().warnings() {
-		m.log.Info("local device", zap.Stringer("event", w.Kind), zap.String("local", w.Local), zap.Error(w.Cause))
+		c.log(w)
 	}
 	return nil
+}
+
+// names reports whether the configuration has this very binding, as opposed to its NIC.
+func (m *Manager) names(b rail.Binding) bool {
+	return slices.ContainsFunc(m.cfg.Bindings, func(n rail.Binding) bool { return same(n, b) })
+}
+
+// firstAddress returns the address of the first rail. If the configuration fixes it, that holds even while it cannot be bound, so
+// that a node keeps its PIDs when it starts with a dead NIC.
+func (c *cards) firstAddress() string {
+	if bindings := c.m.cfg.Bindings; len(bindings) > 0 && !same(bindings[0], c.held[0].asked) {
+		first := bindings[0]
+		if first.Advertise != "" {
+			return first.Advertise
+		}
+		if at, err := netip.ParseAddrPort(first.Address); err == nil && at.Port() != 0 && !first.Wildcard() {
+			return at.String()
+		}
+	}
+	return c.held[0].told.GetAddress()
+}
+
+func unboundWarning(b rail.Binding, why error) rail.Event {
+	return rail.Event{Kind: rail.DeviceWarning, Local: b.String(), Cause: fmt.Errorf("it cannot be used yet, and is added when it can: %w", why)}
+}
+
+var errNICAbsent = errors.New("this host has no NIC of that name with an address")
+
+// absent returns a warning for each NIC that is named and has no address to listen at.
+func (c *cards) absent(host rail.Host) (list []rail.Event) {
+	for _, b := range c.m.cfg.Bindings {
+		inUse := slices.ContainsFunc(c.held, func(h *held) bool { return h.asked.Name == b.Name })
+		if b.Follows() && !inUse && len(rail.Choose([]rail.Binding{b}, host)) == 0 {
+			list = append(list, unboundWarning(b, errNICAbsent))
+		}
+	}
+	return list
 }
 
 // listen begins to listen at a binding.
@@ -165,7 +215,8 @@ func (c *cards) serve() {
 		c.m.track(func() { c.m.listen(h.listener, h.told.GetAddress()) })
 	}
 	c.m.cfg.System.Root.Send(c.m.watcher, &rail.WatchCards{PID: c.m.node})
-	if c.m.follows() { // what has changed since open looked was told to nobody
+	c.watchRoutes()
+	if c.m.follows() || len(c.current.Load().unbound) > 0 { // what has changed since open looked was told to nobody
 		c.changed()
 	}
 }
@@ -180,6 +231,7 @@ func (c *cards) close() {
 	}
 	for _, h := range c.held {
 		_ = h.listener.Close() // it is over either way
+		h.unpin()
 	}
 }
 
@@ -240,6 +292,9 @@ func (c *cards) adjust() {
 	next := moves.next
 	var news []rail.Event
 	for _, i := range moves.lost {
+		c.mu.Lock()
+		c.held[i].unpin() // the NIC may come back with another index
+		c.mu.Unlock()
 		news = append(news, rail.Event{Kind: rail.DeviceWarning, Local: c.held[i].force.Address, Cause: c.held[i].away})
 	}
 	var back []string
@@ -254,18 +309,22 @@ func (c *cards) adjust() {
 			Cause: fmt.Errorf("%w for %s: %w", ErrDeviceGone, m.cfg.DeviceAway, c.held[i].away)})
 	}
 	c.drop(moves.gone)
+	var unbound []rail.Event
 	for _, b := range moves.open {
-		ev, opened := c.join(b)
-		if changed = changed || opened; !opened {
-			next = cardRetry
+		h, err := c.join(b)
+		if err != nil {
+			next, unbound = cardRetry, append(unbound, unboundWarning(b, err))
+			continue
 		}
-		news = append(news, ev...)
+		h.seen = lacks(&h.presence, host.Lacks) == nil
+		changed, news = true, append(news, rail.Event{Kind: rail.DeviceJoined, Local: h.force.Address})
 	}
 	serial := before.serial
 	if changed {
 		serial++
 	}
-	c.publish(host, serial)
+	c.publish(host, serial, unbound)
+	c.watchRoutes()
 	c.tell(before, news, back)
 	c.later(next)
 }
@@ -282,26 +341,21 @@ func (c *cards) later(d time.Duration) {
 	}
 }
 
-// join takes a device into use. Where that fails it is said once.
-func (c *cards) join(b rail.Binding) (news []rail.Event, opened bool) {
-	h, err := c.listen(b, false)
+// join takes a device into use.
+func (c *cards) join(b rail.Binding) (*held, error) {
+	h, err := c.listen(b, c.m.names(b))
+	if err != nil {
+		return nil, err
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err != nil {
-		if c.refused[b.String()] {
-			return nil, false
-		}
-		c.refused[b.String()] = true
-		return []rail.Event{{Kind: rail.DeviceWarning, Local: b.Address, Cause: fmt.Errorf("it cannot be used yet: %w", err)}}, false
-	}
 	if c.closed {
 		_ = h.listener.Close()
-		return nil, true
+		return nil, net.ErrClosed
 	}
-	delete(c.refused, b.String())
 	c.held = append(c.held, h)
 	c.m.track(func() { c.m.listen(h.listener, h.told.GetAddress()) })
-	return []rail.Event{{Kind: rail.DeviceJoined, Local: h.force.Address}}, true
+	return h, nil
 }
 
 // drop lets go of devices, by their places.
@@ -312,6 +366,7 @@ func (c *cards) drop(places []int) {
 	for i, h := range c.held {
 		if slices.Contains(places, i) {
 			_ = h.listener.Close()
+			h.unpin()
 			continue
 		}
 		left = append(left, h)
@@ -320,15 +375,15 @@ func (c *cards) drop(places []int) {
 }
 
 // publish makes what is held the node's devices.
-func (c *cards) publish(host rail.Host, serial uint64) {
-	l := &localDevices{serial: serial}
+func (c *cards) publish(host rail.Host, serial uint64, unbound []rail.Event) {
+	l := &localDevices{serial: serial, addresses: c.describe(host), unbound: append(unbound, c.absent(host)...)}
 	for _, h := range c.held {
 		l.bindings, l.told, l.away = append(l.bindings, h.force), append(l.told, h.told), append(l.away, h.away)
 	}
 	for _, a := range host.Addresses {
 		l.nets = append(l.nets, a.Prefix)
 	}
-	l.traps = rail.SharedSubnets(host.Addresses, l.bindings)
+	l.traps = c.sharedSubnets(host, l)
 	if c.m.discovers() {
 		l.ignored = host.Ignored()
 	}
@@ -351,15 +406,23 @@ func (c *cards) tell(before *localDevices, news []rail.Event, back []string) {
 		}
 	}
 	for _, n := range news {
-		m.log.Info("local device", zap.Stringer("event", n.Kind), zap.String("local", n.Local), zap.Error(n.Cause))
+		c.log(n)
 		m.cfg.Events.Publish(n)
 	}
-	if after.serial == before.serial && len(back) == 0 {
+	if !c.rerouted.Swap(false) && slices.Equal(after.addresses, before.addresses) {
 		return
 	}
 	for _, e := range m.all() {
 		e.root.Send(e.pid, &devicesChanged{back: back})
 	}
+}
+
+func (c *cards) log(e rail.Event) {
+	level := zap.InfoLevel
+	if e.Kind == rail.DeviceWarning {
+		level = zap.WarnLevel
+	}
+	c.m.log.Log(level, "local device", zap.Stringer("event", e.Kind), zap.String("local", e.Local), zap.Error(e.Cause))
 }
 
 // ErrDeviceGone is wrapped by the causes of DeviceGone and RailEnded: a device was away for too long.

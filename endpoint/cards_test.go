@@ -271,7 +271,7 @@ func TestDialsTellWhichPairReaches(t *testing.T) {
 			p.network.Wire(c[0], c[1]).Heal()
 		}
 		cut(crossed)
-		pass(3 * askAgain)
+		pass(3 * time.Second)
 		p.become("10.9.0.1>10.9.0.2", "10.0.0.1>10.0.0.3", "10.0.0.2>10.0.0.4")
 		p.nobodyDown()
 	})
@@ -284,7 +284,7 @@ func TestDialsTellWhichRoutedPairReaches(t *testing.T) {
 		p.network.Wire("10.1.0.1", "10.3.0.1").Cut()
 		p.network.Wire("10.2.0.1", "10.4.0.1").Cut()
 		p.hosts[0].plug("eth0 10.9.0.1/24", "eth1 10.1.0.1/24", "eth2 10.2.0.1/24")
-		pass(2 * askAgain)
+		pass(3 * time.Second)
 		p.become("10.9.0.1>10.9.0.2", "10.1.0.1>10.4.0.1", "10.2.0.1>10.3.0.1")
 		p.nobodyDown()
 	})
@@ -295,6 +295,7 @@ func TestAPeerCannotMakeUsDialWithoutLimit(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		dials := &countedKind{}
 		p := newPlugged(t, func(c *Config) {
+			c.DisableFeatures = []string{"paths"} // devices are then told in a plain list
 			dials.Kind = c.Kinds[rail.KindTCP]
 			c.Kinds = map[string]rail.Kind{rail.KindTCP: dials}
 		}, []string{"eth0 10.0.0.1/24"}, []string{"eth0 10.0.0.2/24"})

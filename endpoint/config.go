@@ -35,6 +35,8 @@ type Config struct {
 	DeviceAway time.Duration
 	// Name is shown to people; Advertise is the address in this node's PIDs (default: the first binding's).
 	Name, Advertise string
+	// Peers lists the addresses of nodes that have several; see [Manager.AddPeer].
+	Peers [][]string
 	// Secret is shared by all nodes; empty: each session has a random token of its own.
 	Secret []byte
 	// AcceptSecret is a second secret that dialing peers may prove instead.

@@ -237,6 +237,9 @@ func (e *Endpoint) hello(id wire.RailID, g wire.Generation, with *greeting, conn
 	}
 	e.m.random(h.Nonce)
 	e.m.cfg.offer.Hello(c, h)
+	if r := e.record(id); r != nil && feature.Agree(c, h).Features.Has(feature.Paths) {
+		h.Pinned = r.path.PinLocal
+	}
 	if h.First && len(e.m.cfg.Secret) == 0 {
 		h.Token = e.token
 	}
@@ -288,6 +291,10 @@ func (e *Endpoint) takeAnswer(with *greeting, h *wire.Hello, a *wire.Answer) (*w
 	if err != nil {
 		return nil, err
 	}
+	if h.GetFirst() {
+		e.hearReport(a.GetPaths())
+		e.survey()
+	}
 	confirm := &wire.Confirm{Fenced: wire.FencedOf(union)}
 	confirm.Mac = session.ConfirmProof(key, c, h, confirm)
 	return confirm, nil
@@ -318,8 +325,8 @@ func (e *Endpoint) agree(with *greeting, h *wire.Hello, a *wire.Answer, list []w
 		e.s.SetProtocol(feature.Agree(with.challenge, h))
 		e.s.SetPeerLimits(a.GetWindow(), a.GetMaxMessage())
 	}
-	if r := e.record(wire.RailID(h.GetRail())); r != nil && r.device == "" {
-		r.device = a.GetDevice()
+	if r := e.record(wire.RailID(h.GetRail())); r != nil && e.network.entry.Address == "" {
+		e.enter(r, a.GetDevice())
 	}
 	news = e.learn(&wire.Devices{Serial: a.GetSerial(), Devices: a.GetDevices()})
 	if first { // agreed sees to it

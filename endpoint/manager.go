@@ -17,13 +17,14 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"railyard/internal/paths"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/wire"
 )
 
 // maxRails bounds the rails between two nodes.
-const maxRails = 64
+const maxRails = paths.MaxRails
 
 // Manager is the network side of one node: it listens, keeps one Endpoint a peer and one Route an address.
 type Manager struct {
@@ -38,8 +39,10 @@ type Manager struct {
 	address     string
 	incarnation wire.NodeID
 	cards       *cards
-	node        *actor.PID // parent of the endpoint actors
-	watcher     *actor.PID // the devices actor
+	book        addressBook
+	probing     chan struct{} // has an element for each probe in flight
+	node        *actor.PID    // parent of the endpoint actors
+	watcher     *actor.PID    // the devices actor
 
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -68,7 +71,8 @@ type Manager struct {
 // errPeerExists says that an endpoint for the peer is there already.
 var errPeerExists = errors.New("an endpoint to this peer exists")
 
-// Start listens on all bindings. On an error nothing is left open; it names the field and the value.
+// Start listens on the bindings that can be bound, at least one, and adds the others when they can.
+// On an error nothing is left open; it names the field and the value.
 func Start(cfg Config) (*Manager, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
@@ -86,9 +90,12 @@ func Start(cfg Config) (*Manager, error) {
 		guests: newGuests(), offenders: newOffenders(),
 		graves: graves{room: cfg.MaxPeers, keep: max(2*cfg.HandshakeTimeout, cfg.OutageLimit)},
 	}
+	if err := m.openBook(); err != nil {
+		return nil, err
+	}
 	m.random(m.incarnation[:])
 	m.ctx, m.cancel = context.WithCancel(context.Background())
-	m.cards = &cards{m: m, refused: make(map[string]bool)}
+	m.cards, m.probing = &cards{m: m}, make(chan struct{}, maxProbing)
 	err = m.cards.open()
 	if err == nil {
 		err = m.spawn()
@@ -100,7 +107,7 @@ func Start(cfg Config) (*Manager, error) {
 	}
 	m.address = m.cfg.Advertise
 	if m.address == "" {
-		m.address = m.cards.current.Load().told[0].GetAddress()
+		m.address = m.cards.firstAddress()
 	}
 	m.cards.serve()
 	m.warnOpen()

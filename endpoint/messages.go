@@ -6,6 +6,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/internal/paths"
 	"railyard/rail"
 	"railyard/wire"
 )
@@ -44,9 +45,9 @@ type (
 	// accepted brings a connection whose handshake the peer has confirmed (submit).
 	accepted struct {
 		ticket
-		id            wire.RailID
-		local, remote string
-		message       *rail.Accepted
+		id      wire.RailID
+		path    paths.Path
+		message *rail.Accepted
 	}
 )
 
@@ -55,8 +56,7 @@ type (
 	// open says where to dial first.
 	open struct {
 		noLetter
-		from    rail.Binding
-		address string
+		contact contact
 	}
 	// agreed: the peer has answered the first hello.
 	agreed struct{ noLetter }
@@ -69,12 +69,6 @@ type (
 		back []string
 	}
 	devicesTold struct{ noLetter }
-	// reached says which pairs of devices reach the peer. doubted: it is time to ask again about those that do not.
-	reached struct {
-		noLetter
-		pairs map[[2]string]bool
-	}
-	doubted struct{ noLetter }
 	// revise: it is time to look at the devices that the peer has told. freed: the rail that had this number has stopped.
 	revise struct{ noLetter }
 	freed  struct {

@@ -5,6 +5,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"railyard/internal/feature"
 	"railyard/wire"
 )
 
@@ -25,7 +26,7 @@ func (a *endpointActor) tell() {
 	e.mu.Lock()
 	switch {
 	case !e.agreed || e.over() != nil:
-	case !e.opener && local.serial > e.toldSerial:
+	case !e.opener && local.serial > e.toldSerial && !e.s.Has(feature.Paths): // otherwise the path report has them
 		e.toldSerial = local.serial
 		news.Serial, news.Devices = local.serial, local.told
 	case e.opener && a.serial > a.said:
@@ -37,9 +38,13 @@ func (a *endpointActor) tell() {
 		}
 	}
 	e.mu.Unlock()
-	if news.GetSerial() == 0 {
-		return
+	if news.GetSerial() != 0 {
+		e.sendDevices(news)
 	}
+	e.sendReport()
+}
+
+func (e *Endpoint) sendDevices(news *wire.Devices) {
 	payload, err := wire.AppendDevices(nil, news)
 	if err == nil {
 		err = e.send(&Outgoing{Target: NewRefOnce(devicesTarget), Type: NewRefOnce(devicesType), System: true, Payload: payload})
@@ -54,6 +59,10 @@ func (e *Endpoint) hearDevices(payload []byte) {
 	told, err := wire.ParseDevices(payload)
 	if err != nil {
 		e.log.Warn("what the peer tells of its devices is malformed", zap.Error(err))
+		return
+	}
+	if len(told.GetPaths()) > 0 {
+		e.hearReport(told.GetPaths())
 		return
 	}
 	e.mu.Lock()

@@ -208,8 +208,13 @@ type Hello struct {
 	Window            uint64                 `protobuf:"varint,20,opt,name=window,proto3" json:"window,omitempty"`                           // bytes of messages that the peer may send at first
 	MaxMessage        uint64                 `protobuf:"varint,21,opt,name=max_message,json=maxMessage,proto3" json:"max_message,omitempty"` // bytes of the largest message taken
 	Mac               []byte                 `protobuf:"bytes,22,opt,name=mac,proto3" json:"mac,omitempty"`                                  // 32 bytes, or empty
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// With the feature "paths":
+	Pinned        bool   `protobuf:"varint,23,opt,name=pinned,proto3" json:"pinned,omitempty"`  // the dialer's socket is bound to its NIC
+	Probe         bool   `protobuf:"varint,24,opt,name=probe,proto3" json:"probe,omitempty"`    // asks for an Answer only, and joins no rail
+	Paths         []byte `protobuf:"bytes,25,opt,name=paths,proto3" json:"paths,omitempty"`     // probe: the sender's path report, or empty
+	Padding       []byte `protobuf:"bytes,26,opt,name=padding,proto3" json:"padding,omitempty"` // probe: to be echoed, to test full-size packets
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Hello) Reset() {
@@ -396,6 +401,34 @@ func (x *Hello) GetMac() []byte {
 	return nil
 }
 
+func (x *Hello) GetPinned() bool {
+	if x != nil {
+		return x.Pinned
+	}
+	return false
+}
+
+func (x *Hello) GetProbe() bool {
+	if x != nil {
+		return x.Probe
+	}
+	return false
+}
+
+func (x *Hello) GetPaths() []byte {
+	if x != nil {
+		return x.Paths
+	}
+	return nil
+}
+
+func (x *Hello) GetPadding() []byte {
+	if x != nil {
+		return x.Padding
+	}
+	return nil
+}
+
 // Device is one card at which the sender can be dialed.
 type Device struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -561,22 +594,25 @@ func (x *Fenced) GetDone() bool {
 
 // Answer accepts or refuses a hello.
 type Answer struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Code          RefusalCode            `protobuf:"varint,1,opt,name=code,proto3,enum=railyard.wire.RefusalCode" json:"code,omitempty"`
-	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"` // for people; at most 1024 bytes
-	Node          string                 `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`
-	Incarnation   []byte                 `protobuf:"bytes,4,opt,name=incarnation,proto3" json:"incarnation,omitempty"` // 16 bytes; may be empty in a refusal
-	Name          string                 `protobuf:"bytes,5,opt,name=name,proto3" json:"name,omitempty"`
-	Nonce         []byte                 `protobuf:"bytes,6,opt,name=nonce,proto3" json:"nonce,omitempty"`     // 32 bytes: the nonce of the Hello, echoed
-	Session       []byte                 `protobuf:"bytes,7,opt,name=session,proto3" json:"session,omitempty"` // 16 bytes; may be empty in a refusal
-	Epoch         uint64                 `protobuf:"varint,8,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	Devices       []*Device              `protobuf:"bytes,9,rep,name=devices,proto3" json:"devices,omitempty"` // at most 256
-	Fenced        []*Fenced              `protobuf:"bytes,10,rep,name=fenced,proto3" json:"fenced,omitempty"`  // at most 256
-	Window        uint64                 `protobuf:"varint,11,opt,name=window,proto3" json:"window,omitempty"`
-	MaxMessage    uint64                 `protobuf:"varint,12,opt,name=max_message,json=maxMessage,proto3" json:"max_message,omitempty"`
-	Mac           []byte                 `protobuf:"bytes,13,opt,name=mac,proto3" json:"mac,omitempty"`        // 32 bytes, or empty
-	Serial        uint64                 `protobuf:"varint,14,opt,name=serial,proto3" json:"serial,omitempty"` // of the devices, as in Devices
-	Device        string                 `protobuf:"bytes,15,opt,name=device,proto3" json:"device,omitempty"`  // the address, as devices has it, at which the connection came in
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Code        RefusalCode            `protobuf:"varint,1,opt,name=code,proto3,enum=railyard.wire.RefusalCode" json:"code,omitempty"`
+	Reason      string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"` // for people; at most 1024 bytes
+	Node        string                 `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`
+	Incarnation []byte                 `protobuf:"bytes,4,opt,name=incarnation,proto3" json:"incarnation,omitempty"` // 16 bytes; may be empty in a refusal
+	Name        string                 `protobuf:"bytes,5,opt,name=name,proto3" json:"name,omitempty"`
+	Nonce       []byte                 `protobuf:"bytes,6,opt,name=nonce,proto3" json:"nonce,omitempty"`     // 32 bytes: the nonce of the Hello, echoed
+	Session     []byte                 `protobuf:"bytes,7,opt,name=session,proto3" json:"session,omitempty"` // 16 bytes; may be empty in a refusal
+	Epoch       uint64                 `protobuf:"varint,8,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Devices     []*Device              `protobuf:"bytes,9,rep,name=devices,proto3" json:"devices,omitempty"` // at most 256
+	Fenced      []*Fenced              `protobuf:"bytes,10,rep,name=fenced,proto3" json:"fenced,omitempty"`  // at most 256
+	Window      uint64                 `protobuf:"varint,11,opt,name=window,proto3" json:"window,omitempty"`
+	MaxMessage  uint64                 `protobuf:"varint,12,opt,name=max_message,json=maxMessage,proto3" json:"max_message,omitempty"`
+	Mac         []byte                 `protobuf:"bytes,13,opt,name=mac,proto3" json:"mac,omitempty"`        // 32 bytes, or empty
+	Serial      uint64                 `protobuf:"varint,14,opt,name=serial,proto3" json:"serial,omitempty"` // of the devices, as in Devices
+	Device      string                 `protobuf:"bytes,15,opt,name=device,proto3" json:"device,omitempty"`  // the address, as devices has it, at which the connection came in
+	// With the feature "paths":
+	Paths         []byte `protobuf:"bytes,16,opt,name=paths,proto3" json:"paths,omitempty"`     // to a first hello: the acceptor's path report
+	Padding       []byte `protobuf:"bytes,17,opt,name=padding,proto3" json:"padding,omitempty"` // to a probe: its padding
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -716,6 +752,20 @@ func (x *Answer) GetDevice() string {
 	return ""
 }
 
+func (x *Answer) GetPaths() []byte {
+	if x != nil {
+		return x.Paths
+	}
+	return nil
+}
+
+func (x *Answer) GetPadding() []byte {
+	if x != nil {
+		return x.Padding
+	}
+	return nil
+}
+
 // Confirm is the dialer's proof that it heard the Answer: only now may the acceptor send data.
 type Confirm struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -775,6 +825,7 @@ type Devices struct {
 	Serial        uint64                 `protobuf:"varint,1,opt,name=serial,proto3" json:"serial,omitempty"`      // rises with each change; what is not above the newest is dropped
 	Devices       []*Device              `protobuf:"bytes,2,rep,name=devices,proto3" json:"devices,omitempty"`     // of the acceptor, all of them; at most 256
 	Rails         []uint32               `protobuf:"varint,3,rep,packed,name=rails,proto3" json:"rails,omitempty"` // of the opener: the numbers of all its rails; at most 256
+	Paths         []byte                 `protobuf:"bytes,4,opt,name=paths,proto3" json:"paths,omitempty"`         // with the feature "paths": a path report of either end, and no other field
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -830,6 +881,13 @@ func (x *Devices) GetRails() []uint32 {
 	return nil
 }
 
+func (x *Devices) GetPaths() []byte {
+	if x != nil {
+		return x.Paths
+	}
+	return nil
+}
+
 var File_wire_control_proto protoreflect.FileDescriptor
 
 const file_wire_control_proto_rawDesc = "" +
@@ -841,7 +899,7 @@ const file_wire_control_proto_rawDesc = "" +
 	"\x05nonce\x18\x03 \x01(\fR\x05nonce\x12\x12\n" +
 	"\x04node\x18\x04 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x05 \x01(\fR\vincarnation\x12\x12\n" +
-	"\x04name\x18\x06 \x01(\tR\x04name\"\xeb\x04\n" +
+	"\x04name\x18\x06 \x01(\tR\x04name\"\xc9\x05\n" +
 	"\x05Hello\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x1a\n" +
 	"\bfeatures\x18\x02 \x01(\x04R\bfeatures\x12\x12\n" +
@@ -868,7 +926,11 @@ const file_wire_control_proto_rawDesc = "" +
 	"\x06window\x18\x14 \x01(\x04R\x06window\x12\x1f\n" +
 	"\vmax_message\x18\x15 \x01(\x04R\n" +
 	"maxMessage\x12\x10\n" +
-	"\x03mac\x18\x16 \x01(\fR\x03mac\"`\n" +
+	"\x03mac\x18\x16 \x01(\fR\x03mac\x12\x16\n" +
+	"\x06pinned\x18\x17 \x01(\bR\x06pinned\x12\x14\n" +
+	"\x05probe\x18\x18 \x01(\bR\x05probe\x12\x14\n" +
+	"\x05paths\x18\x19 \x01(\fR\x05paths\x12\x18\n" +
+	"\apadding\x18\x1a \x01(\fR\apadding\"`\n" +
 	"\x06Device\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x12\n" +
@@ -884,7 +946,7 @@ const file_wire_control_proto_rawDesc = "" +
 	"have_yours\x18\x04 \x01(\bR\thaveYours\x12\x1a\n" +
 	"\brefusals\x18\x05 \x01(\fR\brefusals\x12\x1a\n" +
 	"\brejected\x18\x06 \x01(\bR\brejected\x12\x12\n" +
-	"\x04done\x18\a \x01(\bR\x04done\"\xbb\x03\n" +
+	"\x04done\x18\a \x01(\bR\x04done\"\xeb\x03\n" +
 	"\x06Answer\x12.\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x1a.railyard.wire.RefusalCodeR\x04code\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x12\n" +
@@ -902,14 +964,17 @@ const file_wire_control_proto_rawDesc = "" +
 	"maxMessage\x12\x10\n" +
 	"\x03mac\x18\r \x01(\fR\x03mac\x12\x16\n" +
 	"\x06serial\x18\x0e \x01(\x04R\x06serial\x12\x16\n" +
-	"\x06device\x18\x0f \x01(\tR\x06device\"J\n" +
+	"\x06device\x18\x0f \x01(\tR\x06device\x12\x14\n" +
+	"\x05paths\x18\x10 \x01(\fR\x05paths\x12\x18\n" +
+	"\apadding\x18\x11 \x01(\fR\apadding\"J\n" +
 	"\aConfirm\x12\x10\n" +
 	"\x03mac\x18\x01 \x01(\fR\x03mac\x12-\n" +
-	"\x06fenced\x18\x02 \x03(\v2\x15.railyard.wire.FencedR\x06fenced\"h\n" +
+	"\x06fenced\x18\x02 \x03(\v2\x15.railyard.wire.FencedR\x06fenced\"~\n" +
 	"\aDevices\x12\x16\n" +
 	"\x06serial\x18\x01 \x01(\x04R\x06serial\x12/\n" +
 	"\adevices\x18\x02 \x03(\v2\x15.railyard.wire.DeviceR\adevices\x12\x14\n" +
-	"\x05rails\x18\x03 \x03(\rR\x05rails*\xbb\x01\n" +
+	"\x05rails\x18\x03 \x03(\rR\x05rails\x12\x14\n" +
+	"\x05paths\x18\x04 \x01(\fR\x05paths*\xbb\x01\n" +
 	"\vRefusalCode\x12\x06\n" +
 	"\x02OK\x10\x00\x12\b\n" +
 	"\x04BUSY\x10\x01\x12\x14\n" +

@@ -50,6 +50,11 @@ func HelloProof(key []byte, ch *wire.Challenge, h *wire.Hello) []byte {
 	writeNumber(mac, h.GetWindow())
 	writeNumber(mac, h.GetMaxMessage())
 	writeFenced(mac, h.GetFenced())
+	if feature.Agree(ch, h).Features.Has(feature.Paths) {
+		writeFlags(mac, h.GetPinned(), h.GetProbe())
+		writeField(mac, h.GetPaths())
+		writeDevices(mac, h.GetDevices())
+	}
 	return mac.Sum(nil)
 }
 
@@ -64,10 +69,10 @@ func AnswerProof(key []byte, ch *wire.Challenge, h *wire.Hello, a *wire.Answer) 
 	writeFenced(mac, a.GetFenced())
 	writeNumber(mac, a.GetSerial())
 	writeField(mac, []byte(a.GetDevice()))
-	for _, d := range a.GetDevices() {
-		writeField(mac, []byte(d.GetKind()))
-		writeField(mac, []byte(d.GetAddress()))
+	if feature.Agree(ch, h).Features.Has(feature.Paths) {
+		writeField(mac, a.GetPaths())
 	}
+	writeDevices(mac, a.GetDevices())
 	return mac.Sum(nil)
 }
 
@@ -121,18 +126,30 @@ func writeNumber(h hash.Hash, n uint64) {
 	h.Write(b[:])
 }
 
+func writeDevices(h hash.Hash, list []*wire.Device) {
+	for _, d := range list {
+		writeField(h, []byte(d.GetKind()))
+		writeField(h, []byte(d.GetAddress()))
+	}
+}
+
+func writeFlags(h hash.Hash, flags ...bool) {
+	n := uint64(0)
+	for i, set := range flags {
+		if set {
+			n |= 1 << i
+		}
+	}
+	writeNumber(h, n)
+}
+
 func writeFenced(h hash.Hash, list []*wire.Fenced) {
 	writeNumber(h, uint64(len(list)))
 	for _, f := range list {
-		flags := uint64(0)
-		for i, set := range []bool{f.GetHaveYours(), f.GetRejected(), f.GetDone()} {
-			if set {
-				flags |= 1 << i
-			}
-		}
-		for _, n := range []uint64{uint64(f.GetRail()), f.GetGeneration(), f.GetCount(), flags} {
+		for _, n := range []uint64{uint64(f.GetRail()), f.GetGeneration(), f.GetCount()} {
 			writeNumber(h, n)
 		}
+		writeFlags(h, f.GetHaveYours(), f.GetRejected(), f.GetDone())
 		writeField(h, f.GetRefusals())
 	}
 }

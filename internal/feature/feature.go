@@ -16,6 +16,8 @@ type Set uint64
 const (
 	// Negotiation means that the handshake's proofs cover both offers. Every other feature depends on it.
 	Negotiation Set = 1 << 8
+	// Paths means that both ends report their NICs and routes, and answer probe hellos.
+	Paths Set = 1 << 9
 	// TargetCredit means that the receiver returns credit marks, which extend per-actor flow control to every name and to notifications.
 	TargetCredit Set = 1 << 16
 	// RingReturn lets the writer of an idle stream return the reader's ring.
@@ -27,6 +29,7 @@ var known = []struct {
 	name string
 }{
 	{Negotiation, "negotiation"},
+	{Paths, "paths"},
 	{TargetCredit, "target-credit"},
 	{RingReturn, "ring-return"},
 }

@@ -1,0 +1,158 @@
+package endpoint
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"railyard/internal/feature"
+	"railyard/internal/paths"
+	"railyard/rail"
+	"railyard/rma"
+)
+
+// PathReport is the result of [Endpoint.CheckPaths].
+type PathReport struct {
+	Peer  string       `json:"peer"`
+	Pairs []PairReport `json:"pairs"`
+	// IndependentPaths counts the working pairs that share no NIC. A pair works if it passes full-size packets.
+	IndependentPaths int `json:"independent_paths"`
+	// Redundant reports whether some pair still works after the loss of any one NIC.
+	Redundant bool       `json:"redundant"`
+	Local     HostReport `json:"local"`
+	Remote    HostReport `json:"remote"`
+}
+
+// HostReport is the part of a PathReport about one host.
+type HostReport struct {
+	NICs []string `json:"nics"`
+	// Critical are the NICs that every working pair depends on.
+	Critical []string `json:"critical"`
+	// Fixes are shell commands that make more paths independent. GATEWAY in one stands for the NIC's router, if no route names it.
+	Fixes []string `json:"fixes"`
+}
+
+// PairReport is the result for one pair of addresses.
+type PairReport struct {
+	Local     PairEnd       `json:"local"`
+	Remote    PairEnd       `json:"remote"`
+	Reachable bool          `json:"reachable"`
+	RTT       time.Duration `json:"rtt_ns"`
+	// FullSize reports whether packets of the connection's maximum size pass in both directions.
+	FullSize bool   `json:"full_size"`
+	Error    string `json:"error,omitempty"`
+}
+
+// PairEnd is one end of a pair.
+type PairEnd struct {
+	Address string `json:"address"`
+	// Egress and Ingress are the NICs that this end sends and receives on; several mean any of them.
+	Egress  []string `json:"egress"`
+	Ingress []string `json:"ingress"`
+	// Pinned means that the socket had to be bound to its NIC.
+	Pinned bool `json:"pinned"`
+}
+
+const (
+	checkAtOnce = 32
+	// The padding of a probe is twice the largest MTU of this host's NICs, within these bounds.
+	minPadding, maxPadding = 4 << 10, 56 << 10
+	// arpSettle is how long the peer may take to report the ARP entries that the probes made.
+	arpSettle = 2 * routeSettle
+)
+
+// CheckPaths tries every pair of this node's and the peer's addresses on connections of its own, which takes a few seconds. Call it
+// at the node that connected first, since only that one dials rails. The error wraps rma.ErrUnsupported if the peer lacks the feature
+// "paths".
+func (e *Endpoint) CheckPaths(ctx context.Context) (PathReport, error) {
+	if !e.Has(feature.Paths) {
+		return PathReport{}, fmt.Errorf("node %s does not report its routes: %w", e.address, rma.ErrUnsupported)
+	}
+	e.survey()
+	t, running := e.railPaths(e.isUp)
+	pairs := t.Checklist(running)
+	report := PathReport{Peer: e.address, Pairs: make([]PairReport, len(pairs))}
+	tried := make([]paths.Path, len(pairs))
+	var group sync.WaitGroup
+	slots := make(chan struct{}, checkAtOnce)
+	for i, variants := range pairs {
+		slots <- struct{}{}
+		group.Go(func() {
+			defer func() { <-slots }()
+			tried[i], report.Pairs[i] = e.checkPair(ctx, t, variants)
+		})
+	}
+	group.Wait()
+	select {
+	case <-time.After(arpSettle):
+	case <-ctx.Done():
+	}
+	if err := join(ctx.Err(), e.Err()); err != nil {
+		return PathReport{}, fmt.Errorf("checking the paths to %s: %w", e.address, err)
+	}
+	e.survey()
+	t, _ = e.railPaths(e.isUp)
+	report.conclude(t, tried)
+	return report, nil
+}
+
+// checkPair tries the variants of a pair in order, until one reaches the peer.
+func (e *Endpoint) checkPair(ctx context.Context, t *paths.Topology, variants []paths.Path) (paths.Path, PairReport) {
+	var r PairReport
+	for _, p := range variants {
+		rtt, err := e.sendProbe(ctx, t.Dial(p), nil, 0)
+		if err != nil {
+			r.Error = err.Error()
+			continue
+		}
+		r = PairReport{Reachable: true, RTT: rtt, FullSize: true}
+		if _, err := e.sendProbe(ctx, t.Dial(p), nil, padding(t)); err != nil {
+			r.FullSize, r.Error = false, "small packets pass and full-size ones do not: give all NICs and switch ports on the path the same MTU"
+		}
+		return p, r
+	}
+	return variants[0], r
+}
+
+func padding(t *paths.Topology) int {
+	size := minPadding
+	for _, a := range t.Local.Addresses {
+		if nic, err := net.InterfaceByName(a.NIC); err == nil && a.Kind == rail.KindTCP {
+			size = max(size, 2*nic.MTU)
+		}
+	}
+	return min(size, maxPadding)
+}
+
+// conclude fills in which NICs the pairs use, and what follows from that.
+func (r *PathReport) conclude(t *paths.Topology, tried []paths.Path) {
+	var working []paths.Path
+	r.Local.Critical, r.Remote.Critical = []string{}, []string{}
+	for i, p := range tried {
+		local, remote := t.Uses(p)
+		r.Pairs[i].Local = PairEnd{p.Local, local.Egress, local.Ingress, p.PinLocal}
+		r.Pairs[i].Remote = PairEnd{p.Remote, remote.Egress, remote.Ingress, p.PinRemote}
+		if !r.Pairs[i].FullSize {
+			continue
+		}
+		if working = append(working, p); len(working) == 1 {
+			r.Local.Critical, r.Remote.Critical = local.NICs(), remote.NICs()
+		}
+		r.Local.Critical, r.Remote.Critical = intersect(r.Local.Critical, local.NICs()), intersect(r.Remote.Critical, remote.NICs())
+	}
+	r.IndependentPaths = t.Independent(working)
+	r.Redundant = len(working) > 0 && len(r.Local.Critical)+len(r.Remote.Critical) == 0
+	r.Local.NICs, r.Remote.NICs = append([]string{}, t.Local.NICs()...), append([]string{}, t.Remote.NICs()...)
+	var fixes paths.Fixes
+	if r.IndependentPaths < min(len(r.Local.NICs), len(r.Remote.NICs)) {
+		fixes = t.Fixes(working)
+	}
+	r.Local.Fixes, r.Remote.Fixes = append([]string{}, fixes.Local...), append([]string{}, fixes.Remote...)
+}
+
+func intersect(a, b []string) []string {
+	return slices.DeleteFunc(a, func(s string) bool { return !slices.Contains(b, s) })
+}

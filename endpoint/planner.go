@@ -1,0 +1,206 @@
+package endpoint
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"go.uber.org/zap"
+
+	"railyard/internal/paths"
+	"railyard/rail"
+	"railyard/wire"
+)
+
+// This file runs the path manager in the endpoint actor. Only the opener has paths to manage: the other end accepts what it dials.
+
+// To the endpoint actor.
+type (
+	// resurvey asks for a survey, and surveyed says that it is done.
+	resurvey struct{ noLetter }
+	surveyed struct{ noLetter }
+	// replan is the path manager's timer, and assess that of the check for shared NICs.
+	replan struct{ noLetter }
+	assess struct{ noLetter }
+	probed struct {
+		noLetter
+		path   paths.Path
+		result paths.Result
+	}
+	// searched ends a search for the peer. found is set if the first rail should move there.
+	searched struct {
+		noLetter
+		found *contact
+	}
+)
+
+// planner is the endpoint actor's state for managing paths.
+//
+// Owner: the endpoint actor's turn.
+type planner struct {
+	manager paths.Manager
+	// planned is the topology of the last plan.
+	planned *paths.Topology
+	// surveying and searching are set while such a goroutine runs. outdated asks for another survey after this one.
+	surveying, outdated, searching bool
+	replan, assess                 *time.Timer
+	// warned holds the warnings that were given.
+	warned map[string]bool
+}
+
+// pathNews handles the planner's messages.
+func (a *endpointActor) pathNews(ctx actor.Context, message any) {
+	switch m := message.(type) {
+	case *resurvey:
+		a.resurvey(ctx)
+	case *surveyed:
+		a.surveying = false
+		a.railsChanged(ctx)
+		if a.outdated {
+			a.resurvey(ctx)
+		}
+	case *replan:
+		a.plan(ctx)
+	case *assess:
+		a.assess = nil
+		a.warnOfSharing()
+	case *probed:
+		a.manager.Probed(a.e.m.now(), m.path, m.result)
+		for _, r := range a.e.records() {
+			if r.path == m.path && m.result == paths.Reached && r.pid != nil && a.e.silent() {
+				ctx.Send(r.pid, &rail.DialBeside{}) // without waiting for its backoff
+			}
+		}
+		a.plan(ctx)
+	case *searched:
+		a.searched(ctx, m.found)
+	}
+}
+
+// resurvey updates the topology, and then the rails.
+func (a *endpointActor) resurvey(ctx actor.Context) {
+	e := a.e
+	e.mu.Lock()
+	live := e.agreed && e.over() == nil
+	e.mu.Unlock()
+	switch a.outdated = a.surveying; {
+	case !live || a.surveying:
+	case !e.m.hasRoutes(e.m.cards.current.Load().addresses):
+		e.survey()
+		a.railsChanged(ctx)
+	default:
+		a.surveying = true
+		self := ctx.Self()
+		e.m.track(func() {
+			defer e.root.Send(self, &surveyed{})
+			e.survey()
+		})
+	}
+}
+
+// pathState returns the state of a rail for the path manager. Called with the lock held.
+func (e *Endpoint) pathState(r *railRecord) paths.State {
+	switch {
+	case r.stopped:
+		return paths.Abandoned
+	case e.s.Lane(r.id).Up():
+		return paths.Up
+	case e.connected(r.id) && e.s.Lane(r.id).Current().Suspect():
+		return paths.Suspect
+	case r.status.Restarts == 0 && !r.everUp:
+		return paths.Dialing
+	}
+	return paths.Down
+}
+
+// plan asks the path manager what to do, and does it.
+func (a *endpointActor) plan(ctx actor.Context) {
+	e := a.e
+	var t *paths.Topology
+	var rails []paths.Rail
+	ids := make(map[paths.Path]wire.RailID)
+	e.look(func() {
+		if !e.opener || e.over() != nil || e.network.topology == nil {
+			return
+		}
+		t = e.network.topology
+		for _, r := range e.rails {
+			if r == nil {
+				continue
+			}
+			if d := t.Dial(r.path); d.Kind != "" { // a pinned port, or the NIC's name, may have changed
+				r.dial = d
+			}
+			rails, ids[r.path] = append(rails, paths.Rail{Path: r.path, State: e.pathState(r)}), r.id
+		}
+	})
+	if t == nil {
+		return
+	}
+	if a.planned != nil && !t.Equivalent(a.planned) {
+		a.manager.Forget()
+	}
+	a.planned = t
+	now := e.m.now()
+	plan := a.manager.Plan(now, t, rails)
+	for _, p := range plan.Gone {
+		a.end(ctx, ids[p], ErrDeviceGone)
+	}
+	for _, p := range plan.Stop {
+		a.end(ctx, ids[p], errReplaced)
+	}
+	a.extend(ctx, t, plan.Start)
+	self := ctx.Self()
+	for _, p := range plan.Probe {
+		e.m.track(func() {
+			result := paths.Failed
+			defer func() { e.root.Send(self, &probed{path: p, result: result}) }()
+			result = e.probePath(t.Dial(p))
+		})
+	}
+	for _, u := range plan.Unpaired {
+		a.warn("device is in no rail", u.Pair, fmt.Errorf("no rail to %s is made of it: %w", e.address, u.Why))
+	}
+	if a.replan != nil {
+		a.replan.Stop()
+	}
+	if plan.Next > 0 {
+		a.replan = time.AfterFunc(plan.Next-now, func() { e.root.Send(self, &replan{}) })
+	}
+}
+
+// extend starts a rail on each path. Numbers are assigned in the order of the bindings.
+func (a *endpointActor) extend(ctx actor.Context, t *paths.Topology, list []paths.Path) {
+	here := a.e.m.cards.current.Load()
+	slices.SortStableFunc(list, func(p, q paths.Path) int { return here.place(p.Local) - here.place(q.Local) })
+	for _, p := range list {
+		id, ok := a.free()
+		if !ok { // some are still stopping, and the next plan follows that
+			return
+		}
+		pid := a.ensure(ctx, id, railPlan{path: p, remote: paths.Zoned(p.Local, p.Remote), dial: t.Dial(p)})
+		ctx.Send(pid, &rail.Reachable{Yes: !a.e.silent()})
+	}
+}
+
+// maxWarned bounds the warnings about the paths to one peer.
+const maxWarned = 512
+
+// warn logs and publishes a warning, once.
+func (a *endpointActor) warn(summary string, at paths.Pair, cause error) {
+	e, key := a.e, at.Local+">"+at.Remote+cause.Error()
+	if a.warned[key] || len(a.warned) >= maxWarned {
+		return
+	}
+	if a.warned == nil {
+		a.warned = make(map[string]bool)
+	}
+	a.warned[key] = true
+	fields := []zap.Field{zap.String("peer", e.address), zap.Error(cause)}
+	if at != (paths.Pair{}) {
+		fields = append(fields, zap.String("local", at.Local), zap.String("remote", at.Remote))
+	}
+	e.m.caution(summary, fields...)
+	e.m.cfg.Events.Publish(rail.Event{Kind: rail.DeviceWarning, Peer: e.address, Local: at.Local, Remote: at.Remote, Cause: cause})
+}

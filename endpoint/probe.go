@@ -1,0 +1,147 @@
+package endpoint
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"syscall"
+	"time"
+
+	"railyard/endpoint/session"
+	"railyard/internal/feature"
+	"railyard/internal/paths"
+	"railyard/rail"
+	"railyard/wire"
+)
+
+// This file has the connections to a peer that do not become rails. The simplest reads the greeting and hangs up. A probe hello goes
+// further: it proves the session's key, delivers a path report, and has its padding echoed. Either end may send one.
+
+// maxProbing bounds the probes and searches that a node runs at once, for all peers.
+const maxProbing = 512
+
+// whenAdmitted calls f once the node has capacity for another probe, unless the endpoint ends first.
+func (e *Endpoint) whenAdmitted(f func()) {
+	select {
+	case e.m.probing <- struct{}{}:
+		defer func() { <-e.m.probing }()
+		f()
+	case <-e.down:
+	}
+}
+
+// probePath finds out whether the peer answers on a path.
+func (e *Endpoint) probePath(d paths.Dial) paths.Result {
+	result := paths.Failed
+	e.whenAdmitted(func() {
+		asked := e.m.now()
+		switch c, err := e.m.ask(e.m.ctx, d, hostOf(e.address)); {
+		case errors.Is(err, syscall.ECONNREFUSED):
+			result = paths.Refused
+		case err == nil && e.recognize(c, asked):
+			result = paths.Reached
+		}
+	})
+	return result
+}
+
+// recognize reports whether a greeting, asked for at the given time, is from the session's peer. If it is from a new incarnation and
+// the old one is silent, the endpoint ends (rule 8).
+func (e *Endpoint) recognize(c contact, asked time.Duration) bool {
+	greeting := session.Stranger
+	e.look(func() {
+		if c.node == e.address && e.agreed && asked >= e.agreedAt {
+			greeting = e.s.Greet(true, e.incarnation, c.incarnation)
+		}
+	})
+	if greeting == session.Restarted {
+		e.root.Send(e.pid, &peerRestarted{})
+	}
+	return greeting == session.Meant
+}
+
+// probeRails makes all rails send a heartbeat, so that idle ones soon notice a peer that is gone.
+func (e *Endpoint) probeRails() {
+	for _, r := range e.records() {
+		if r.pid != nil {
+			e.root.Send(r.pid, &rail.Probe{})
+		}
+	}
+}
+
+// sendProbe sends a probe hello, and returns the time until its answer.
+func (e *Endpoint) sendProbe(ctx context.Context, d paths.Dial, report []byte, padding int) (rtt time.Duration, err error) {
+	m := e.m
+	err = m.visit(ctx, d, func(conn rail.Conn) error {
+		greeted, err := m.hear(conn, hostOf(e.address), e.mustSecure())
+		if err != nil {
+			return err
+		}
+		c := greeted.challenge
+		h := &wire.Hello{
+			Features: m.offer(conn), Node: m.address, Incarnation: m.incarnation[:], Challenge: c.GetNonce(),
+			Nonce: make([]byte, wire.NonceSize), Target: e.address, Probe: true, Paths: report, Padding: make([]byte, padding),
+		}
+		m.random(h.Nonce)
+		m.cfg.offer.Hello(c, h)
+		e.mu.Lock()
+		key := greeted.channel.proof(e.key)
+		h.Session, h.TargetIncarnation = bytes.Clone(e.id[:]), bytes.Clone(e.incarnation[:])
+		e.mu.Unlock()
+		// Without the feature the proof would not cover Probe, and the hello could pass for a rail's.
+		if !bytes.Equal(c.GetIncarnation(), h.TargetIncarnation) || !feature.Agree(c, h).Features.Has(feature.Paths) {
+			return fmt.Errorf("another process (%q) answers at %s", c.GetNode(), d.To)
+		}
+		h.Mac = session.HelloProof(key, c, h)
+		sent := m.now()
+		answer, err := e.exchange(conn, h)
+		if rtt = m.now() - sent; err != nil {
+			return err
+		}
+		if !session.SameProof(answer.GetMac(), session.AnswerProof(key, c, h, answer)) {
+			return &RefusedError{Peer: e.address, Code: wire.RefusalCode_UNAUTHENTIC, Reason: "its answer to a probe has no valid proof"}
+		}
+		if answer.GetCode() != wire.RefusalCode_OK {
+			e.believe(h, answer.GetCode())
+			return &RefusedError{Peer: e.address, Code: answer.GetCode(), Reason: answer.GetReason()}
+		}
+		return nil
+	})
+	return rtt, err
+}
+
+// isProbe reports whether the hello is a probe hello.
+func (a *acceptance) isProbe() bool {
+	return a.h.GetProbe() && feature.Agree(a.c, a.h).Features.Has(feature.Paths)
+}
+
+// answerProbe serves a probe hello. It touches no rail and no generation.
+func (a *acceptance) answerProbe() error {
+	m, h := a.m, a.h
+	e := m.bySession(h.GetSession())
+	if e == nil || e.address != h.GetNode() {
+		return a.refuse(wire.RefusalCode_UNKNOWN_SESSION, "the probe is for a session that this node does not have")
+	}
+	e.mu.Lock()
+	key := e.key
+	e.mu.Unlock()
+	if !a.proves(key) || e.downgrades(a.conn, a.channel) {
+		return a.unauthentic("its probe is not protected like the session's rails")
+	}
+	if !e.Has(feature.Paths) {
+		return a.refuse(wire.RefusalCode_BUSY, "the session's first handshake is not complete")
+	}
+	if len(h.GetPaths()) == 0 { // a check, which may have added to the ARP cache
+		e.root.Send(e.pid, &resurvey{})
+	}
+	e.hearReport(h.GetPaths())
+	answer := &wire.Answer{Node: m.address, Incarnation: m.incarnation[:], Nonce: h.GetNonce(), Session: h.GetSession(), Padding: h.GetPadding()}
+	answer.Mac = session.AnswerProof(a.proof, a.c, h, answer)
+	if err := writeHandshake(a.conn, wire.KindAnswer, answer); err != nil {
+		return err
+	}
+	linger(a.conn)
+	a.conn.Close()
+	return nil
+}
