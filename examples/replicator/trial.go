@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -15,14 +16,20 @@ func trialCommand() *cobra.Command {
 	var cfg demo.Config
 	var count int
 	c := &cobra.Command{
-		Use: "trial pauses|kills|late|beside", Short: "Try a volume with fio and qemu's programs", Args: cobra.ExactArgs(1),
-		Long: "Starts three nodes of a new volume on this host, without root, and tries one thing. fio, qemu-utils and\n" +
-			"qemu-system-common must be installed, for beside nbdkit too.\n\n" +
-			"pauses: how much longer fio's longest write takes when a replica is stopped or killed, or a network is cut\n" +
-			"kills:  fio verifies what it wrote while each node is killed in turn, through a client that reconnects (--count 20)\n" +
-			"late:   no write of a connection that was given up lands on a newer one (--count 1000)\n" +
-			"beside: writes a second beside a quorum of three of qemu-storage-daemon's; give --data on a tmpfs (--count 5 rounds)\n\n" +
-			"Exit 0: as it must be, and the three images are identical.",
+		Use: "trial NAME", Short: "Test a volume with fio and QEMU's tools", Args: cobra.ExactArgs(1),
+		Long: `Starts three nodes on this host, without root, and runs one trial. It needs fio, qemu-utils and qemu-system-common.
+
+pauses     the longest write while a replica is stopped or killed, or a network is cut
+kills      each node is killed in turn, under a client that reconnects (--count 20)
+late       no write of an abandoned connection overwrites newer data (--count 1000)
+beside     throughput against QEMU's quorum driver; needs nbdkit, and --data on a tmpfs (--count 5)
+upgrade    a rolling upgrade from the program given as --old
+replace    each member is replaced by a new node
+grow       the volume is doubled
+handovers  the pause that a handover adds (--count 10)
+failover   the primary ends under a client of another node that does not reconnect
+
+Exits with 0 if the trial passes and the three images are identical.`,
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			if cfg.Program, err = os.Executable(); err != nil {
 				return fmt.Errorf("this program cannot start nodes: %w", err)
@@ -35,5 +42,7 @@ func trialCommand() *cobra.Command {
 	f.Var(&size, "size", "of the volume")
 	f.StringVar(&cfg.Dir, "data", "", "folder for the nodes' data, which stays; otherwise one that is removed")
 	f.IntVar(&count, "count", 0, "how often")
+	f.StringVar(&cfg.Old, "old", "", "replicator binary to upgrade from")
+	f.DurationVar(&cfg.MaxPause, "max-pause", 250*time.Millisecond, "fail if a handover adds more; 0 means no limit")
 	return c
 }

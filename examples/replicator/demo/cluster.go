@@ -43,6 +43,7 @@ type cluster struct {
 	networks []*network
 	single   bool // each node has one processor (GOMAXPROCS), where they share a few with others and no disk holds one up
 	machines []*machine
+	added    int // machines ever added
 }
 
 // build makes networks and folders, and starts every node with a volume that is new.
@@ -52,27 +53,10 @@ func build(ctx context.Context, program, dir string, size int64) (*cluster, erro
 
 // raise starts the nodes of a cluster. Without networks they dial each other, on two addresses each.
 func raise(ctx context.Context, c *cluster) (*cluster, error) {
-	free, err := ports.Free(2 * nodes)
-	if err != nil {
-		return c, err
-	}
-	for i := range nodes {
-		m := &machine{name: fmt.Sprintf("node %d", i+1), dir: filepath.Join(c.dir, fmt.Sprintf("node%d", i+1))}
-		for rail := range 2 {
-			at := free[2*i+rail].String()
-			listen, dialed := at, at
-			if c.networks != nil {
-				if dialed, err = c.networks[rail].tap(at); err != nil {
-					return c, err
-				}
-				listen = at + "=" + dialed
-			}
-			m.listen = append(m.listen, listen)
-			if m.address == "" {
-				m.address = replica.Name(dialed)
-			}
+	for range nodes {
+		if _, err := c.addMachine(); err != nil {
+			return c, err
 		}
-		c.machines = append(c.machines, m)
 	}
 	for _, m := range c.machines {
 		if err := c.start(m, "--new"); err != nil {
@@ -80,6 +64,31 @@ func raise(ctx context.Context, c *cluster) (*cluster, error) {
 		}
 	}
 	return c, c.calm(ctx)
+}
+
+// addMachine assigns a directory and addresses to one more node.
+func (c *cluster) addMachine() (*machine, error) {
+	free, err := ports.Free(2)
+	if err != nil {
+		return nil, err
+	}
+	c.added++
+	m := &machine{name: fmt.Sprintf("node %d", c.added), dir: filepath.Join(c.dir, fmt.Sprintf("node%d", c.added))}
+	for rail, at := range free {
+		listen, dialed := at.String(), at.String()
+		if c.networks != nil {
+			if dialed, err = c.networks[rail].tap(listen); err != nil {
+				return nil, err
+			}
+			listen += "=" + dialed
+		}
+		m.listen = append(m.listen, listen)
+		if m.address == "" {
+			m.address = replica.Name(dialed)
+		}
+	}
+	c.machines = append(c.machines, m)
+	return m, nil
 }
 
 func (m *machine) socket() string { return m.dir + ".sock" }
@@ -231,7 +240,9 @@ func (c *cluster) calm(ctx context.Context) error {
 // even waits until all nodes have everything.
 func (c *cluster) even(ctx context.Context) error {
 	_, err := c.until(ctx, "all nodes with everything", func(s node.Status) bool {
-		behind := slices.ContainsFunc(s.Peers, func(p replica.PeerStatus) bool { return !p.InSync || p.Filling || p.Behind > 0 })
+		behind := slices.ContainsFunc(s.Peers, func(p replica.PeerStatus) bool {
+			return !p.InSync || !p.Running || p.Filling || p.Behind > 0
+		})
 		return len(s.Roster.InSync) == nodes && !behind
 	})
 	return err

@@ -24,6 +24,9 @@ type Config struct {
 	Scene   time.Duration // how long each fault lasts; 0: 3 s
 	Kills   int           // of any node, one after the other, after all the rest
 	Out     io.Writer
+
+	Old      string        // the program of the earlier release, for Upgrade
+	MaxPause time.Duration // what a handover may add to a request in Handovers; 0: no limit
 }
 
 // complete sets what was left out, and makes the folder. What it gives is called with how all has ended.

@@ -5,7 +5,7 @@
 //	network.go  a network of TCP forwarders that can be cut
 //	cluster.go  the nodes as processes: started, stopped, killed
 //	load.go     the client, and its books
-//	trial.go    what is tried with programs of others: pauses.go, kills.go, late.go, beside.go
+//	trial.go    what is tried with programs of others: pauses.go, kills.go, late.go, beside.go, maintenance.go
 //
 // Owner: whoever calls Run, which ends everything that it has started before it returns.
 //

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"path/filepath"
 	"time"
 
 	"railyard/examples/replicator/fio"
@@ -22,11 +21,7 @@ func (t *trial) kills(ctx context.Context) error {
 	if count == 0 {
 		count = 20
 	}
-	socket := filepath.Join(t.cfg.Dir, "steady.sock")
-	first := "driver=nbd,node-name=d,server.type=unix,server.path=" + t.cluster.machines[0].socket() + ",export=" + volume +
-		",reconnect-delay=300,open-timeout=30"
-	steady, err := t.spawn(ctx, socket, "qemu-storage-daemon", "--blockdev", first, "--nbd-server", "addr.type=unix,addr.path="+socket,
-		"--export", "type=nbd,id=e,node-name=d,name="+volume+",writable=on")
+	socket, steady, err := t.reconnecting(ctx, t.cluster.machines[0])
 	if err != nil {
 		return err
 	}

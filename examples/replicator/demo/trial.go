@@ -21,10 +21,16 @@ const (
 	Kills  Trial = "kills"  // whether fio finds what it wrote while nodes are killed, through a client that reconnects
 	Late   Trial = "late"   // whether a write of a connection that was given up lands on a newer one
 	Beside Trial = "beside" // how fast writes are beside a quorum of qemu-storage-daemon's
+
+	Upgrade   Trial = "upgrade"   // a rolling upgrade from Config.Old
+	Replace   Trial = "replace"   // each member is replaced by a new node
+	Grow      Trial = "grow"      // the volume is doubled
+	Handovers Trial = "handovers" // the pause that a handover causes
+	Failover  Trial = "failover"  // the primary ends under a client that does not reconnect
 )
 
 // Trials are all of them.
-var Trials = []Trial{Pauses, Kills, Late, Beside}
+var Trials = []Trial{Pauses, Kills, Late, Beside, Upgrade, Replace, Grow, Handovers, Failover}
 
 // ErrTrial is wrapped where a trial has another outcome than it must.
 var ErrTrial = errors.New("the trial has failed")
@@ -43,12 +49,21 @@ func Try(ctx context.Context, what Trial, count int, cfg Config) (err error) {
 	}
 	defer func() { err = clean(err) }()
 	t := &trial{story: story{cfg: cfg}, count: count}
-	do := map[Trial]func(context.Context) error{Pauses: t.pauses, Kills: t.kills, Late: t.late, Beside: t.beside}[what]
+	do := map[Trial]func(context.Context) error{
+		Pauses: t.pauses, Kills: t.kills, Late: t.late, Beside: t.beside, Upgrade: t.preserving(t.upgrade),
+		Replace: t.preserving(t.replace), Grow: t.preserving(t.grow), Handovers: t.preserving(t.handovers),
+		Failover: t.preserving(t.failover),
+	}[what]
 	if do == nil {
 		return fmt.Errorf("%w: there is no %q, only %v", ErrTrial, what, Trials)
 	}
 	t.cluster = &cluster{program: cfg.Program, dir: cfg.Dir, size: cfg.Size, single: what == Beside}
-	if what != Beside {
+	if what == Upgrade {
+		if t.cluster.program = cfg.Old; cfg.Old == "" {
+			return fmt.Errorf("%w: upgrade needs the program of the earlier release (--old)", ErrTrial)
+		}
+	}
+	if what == Pauses || what == Kills || what == Late {
 		t.cluster.networks = []*network{newNetwork(), newNetwork()}
 	}
 	defer t.cluster.remove()
@@ -74,9 +89,9 @@ func (t *trial) same(ctx context.Context) error {
 		compare := []string{"compare", "-f", "raw", "-F", "raw", first, filepath.Join(m.dir, "image")}
 		out, err := exec.CommandContext(ctx, "qemu-img", compare...).CombinedOutput()
 		if err != nil {
-			return fmt.Errorf("%w: the images of node 1 and %s: %w: %s", ErrTrial, m.name, err, out)
+			return fmt.Errorf("%w: the images of %s and %s: %w: %s", ErrTrial, t.cluster.machines[0].name, m.name, err, out)
 		}
-		t.say("qemu-img compare: node 1 and %s: %s", m.name, strings.TrimSpace(string(out)))
+		t.say("qemu-img compare: %s and %s: %s", t.cluster.machines[0].name, m.name, strings.TrimSpace(string(out)))
 	}
 	return nil
 }
