@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -111,6 +112,9 @@ func serve(c *cobra.Command, cfg node.Config) error {
 	_, _ = fmt.Fprintln(c.OutOrStdout(), "ready")
 	select {
 	case <-c.Context().Done():
+		if err := n.Resign(context.Background()); err != nil {
+			cfg.Logger.Warn("stopping without a handover", zap.Error(err))
+		}
 	case err = <-n.Failed():
 	}
 	return errors.Join(err, n.Close())

@@ -1,11 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -22,7 +22,7 @@ func statusCommand() *cobra.Command {
 	var data string
 	var asJSON, watch bool
 	c := &cobra.Command{
-		Use: "status", Short: "Tell how things stand at a node", Args: cobra.NoArgs,
+		Use: "status", Short: "Show a node's role, its peers and rails, and what it waits for", Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			var before *node.Status
 			for {
@@ -50,13 +50,13 @@ func statusCommand() *cobra.Command {
 		},
 	}
 	dataFlag(c, &data)
-	c.Flags().BoolVar(&asJSON, "json", false, "as JSON, one line a look")
-	c.Flags().BoolVar(&watch, "watch", false, "every second")
+	c.Flags().BoolVar(&asJSON, "json", false, "print one line of JSON per sample")
+	c.Flags().BoolVar(&watch, "watch", false, "repeat every second")
 	return c
 }
 
 func dataFlag(c *cobra.Command, data *string) {
-	c.Flags().StringVar(data, "data", "", "folder of the node")
+	c.Flags().StringVar(data, "data", "", "data directory of a running node")
 	_ = c.MarkFlagRequired("data")
 }
 
@@ -68,6 +68,7 @@ func ask(ctx context.Context, data string) (node.Status, error) {
 
 // show writes a status for people. Before is the one of a second ago, if there is one: it gives the pace.
 func show(w io.Writer, s, before *node.Status) {
+	line := func(format string, args ...any) { _, _ = fmt.Fprintln(w, printable(fmt.Sprintf(format, args...))) }
 	role := "replica"
 	switch {
 	case s.Open:
@@ -77,16 +78,21 @@ func show(w io.Writer, s, before *node.Status) {
 	case !s.Whole:
 		role = "replica, being filled"
 	}
-	_, _ = fmt.Fprintf(w, "%s of %s at %s: %s\n", s.Node, s.Volume, s.Level, role)
-	_, _ = fmt.Fprintf(w, "  epoch %d, record %d, primary %s, in sync %s; council led by %s\n",
+	line("%s of %s at %s: %s", s.Node, s.Volume, s.Level, role)
+	line("  epoch %d, record %d, primary %s, in sync %s; council led by %s",
 		s.Epoch, s.Last.Sequence, s.Primary, join(s.Roster.InSync), s.Leader)
+	line("  size %s, volume ID %s, generation %d", new(node.Bytes(s.Size)), cmp.Or(s.VolumeID, "none yet"), s.Generation)
+	for _, wait := range s.Waiting {
+		line("  waiting: %s", wait.Reason)
+		line("  remedy: %s", wait.Remedy)
+	}
 	for _, m := range s.Members {
-		_, _ = fmt.Fprintf(w, "  %s%s\n", m.Member, progress(s, before, m.Member))
+		line("  %s%s", m.Member, progress(s, before, m.Member))
 		for _, r := range m.Rails {
-			_, _ = fmt.Fprintf(w, "    %s → %s %s %s %v\n", r.Local, r.Remote, r.State, r.Reason, r.RoundTrip.Round(10*time.Microsecond))
+			line("    %s → %s %s %s %v", r.Local, r.Remote, r.State, r.Reason, r.RoundTrip.Round(10*time.Microsecond))
 		}
 		if len(m.Rails) == 0 {
-			_, _ = fmt.Fprintln(w, "    out of reach")
+			line("    out of reach")
 		}
 	}
 }
@@ -124,31 +130,4 @@ func join(names []replica.Name) string {
 		list = append(list, string(n))
 	}
 	return strings.Join(list, " ")
-}
-
-func verifyCommand() *cobra.Command {
-	return command("verify", "Have the primary compare its copy with all others, and mend what differs", "/verify")
-}
-
-func scrubCommand() *cobra.Command {
-	return command("scrub", "Read a node's copy, and print the offset of each damaged block", "/scrub")
-}
-
-// command asks a node to do something, and shows what it says.
-func command(use, short, path string) *cobra.Command {
-	var data string
-	c := &cobra.Command{
-		Use: use, Short: short, Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			answer, err := node.Command(c.Context(), data, http.MethodPost, path)
-			if err != nil {
-				return err
-			}
-			defer answer.Body.Close()
-			_, err = io.Copy(c.OutOrStdout(), answer.Body)
-			return err
-		},
-	}
-	dataFlag(c, &data)
-	return c
 }

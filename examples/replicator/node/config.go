@@ -60,8 +60,9 @@ var ErrConfig = errors.New("invalid settings")
 // parsed is a validated Config.
 type parsed struct {
 	bindings         []rail.Binding
-	listen           []string       // of each binding
-	members          []replica.Name // this node first
+	listen           []string                  // of each binding
+	members          []replica.Name            // this node first
+	addresses        map[replica.Name][]string // of each peer, its name first
 	level            replica.Level
 	secret, accepted []byte
 	tls              *tls.Config // of NBD; nil: none
@@ -78,18 +79,17 @@ func checkAddress(address string) error {
 }
 
 func (p *parsed) addRail(text string) error {
-	text, fabric, err := rail.CutFabric(strings.TrimSpace(text))
+	where, _, _ := strings.Cut(text, ",")
+	listen, dialed, proxied := strings.Cut(strings.TrimSpace(where), "=")
+	binding, err := rail.ParseBinding(listen + text[len(where):])
 	if err != nil {
 		return err
 	}
-	listen, dialed, proxied := strings.Cut(text, "=")
-	binding := rail.TCP(listen)
 	if proxied {
-		binding = rail.TCP(listen, rail.Advertised(dialed))
+		rail.Advertised(dialed)(&binding)
 	} else {
 		dialed = listen
 	}
-	binding.Fabric = fabric
 	p.bindings, p.listen = append(p.bindings, binding), append(p.listen, listen)
 	if len(p.members) > 0 {
 		return nil
@@ -99,7 +99,14 @@ func (p *parsed) addRail(text string) error {
 }
 
 func (p *parsed) addPeer(text string) error {
-	name := replica.Name(strings.TrimSpace(text))
+	list := strings.Split(text, ",")
+	for i := range list {
+		list[i] = strings.TrimSpace(list[i])
+		if err := checkAddress(list[i]); err != nil {
+			return err
+		}
+	}
+	name := replica.Name(list[0])
 	switch {
 	case name == p.members[0]:
 		return fmt.Errorf("%q is this node; list only the others", name)
@@ -107,7 +114,8 @@ func (p *parsed) addPeer(text string) error {
 		return fmt.Errorf("%q is listed twice", name)
 	}
 	p.members = append(p.members, name)
-	return checkAddress(string(name))
+	p.addresses[name] = list
+	return nil
 }
 
 func (cfg *Config) parse() (p parsed, err error) {
@@ -133,6 +141,7 @@ func (cfg *Config) parse() (p parsed, err error) {
 			return refuse("rail: %w", err)
 		}
 	}
+	p.addresses = make(map[replica.Name][]string)
 	for _, text := range cfg.Peers {
 		if err := p.addPeer(text); err != nil {
 			return refuse("peer: %w", err)

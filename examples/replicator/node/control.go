@@ -47,7 +47,9 @@ func (n *Node) listenControl() error {
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /status", func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(n.Status()) })
-	mux.HandleFunc("POST /verify", func(http.ResponseWriter, *http.Request) { n.member.Verify() })
+	mux.HandleFunc("POST /verify", func(http.ResponseWriter, *http.Request) { n.startVerify() })
+	mux.HandleFunc("POST "+control.Path, n.serveOperation)
+	n.work.Go(n.verifyInBackground)
 	mux.HandleFunc("POST /scrub", n.scrub)
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: answerTime}
 	n.work.Go(func() {
@@ -75,7 +77,7 @@ func (n *Node) Status() Status {
 	roster := n.council.Roster()
 	s := Status{Node: n.node.Address(), Volume: n.cfg.Volume, Size: n.store.Size(), Level: n.cfg.Level, Status: n.member.Status(),
 		Leader: n.council.Leader(), Roster: roster}
-	for _, name := range roster.Members {
+	for _, name := range roster.All() {
 		if string(name) == s.Node {
 			continue
 		}

@@ -1,14 +1,13 @@
-// Package node is one whole node of the replicator: rails, store, council, member, and an NBD server.
+// Package node assembles one node of the replicator: rails, store, Raft group, member and NBD server.
 //
-//	config.go   what a node is told, also as a file
-//	node.go     start and end, in their order
-//	front.go    brings clients to whoever is primary, over the rails if need be
-//	page.go     the volume on the page of the rails; metrics.go what Prometheus sees of it
-//	control.go  status and commands, over a unix socket in the node's folder; Ask is its client
+//	node.go       startup and shutdown
+//	config.go     validation; settings.go reads the YAML file, secret.go the keys
+//	directory.go  the data directory and its version; addresses.go caches the peers' addresses in it
+//	front.go      accepts NBD clients; backend.go connects them to the member, proxy.go to older nodes
+//	control.go    the control socket; operations.go runs its administrative commands
+//	page.go       the dashboard panel; metrics.go the Prometheus metrics
 //
-// Owner: whoever called Start, who ends it with Close. Each part ends before those that it uses.
+// Owner: the caller of Start, who must call Close. Each part stops before the parts that it uses.
 //
-// Invariant: one process has a folder; a second one is refused.
-//
-// Start reading at node.go.
+// Invariant: only one process uses a data directory at a time.
 package node

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -96,15 +97,35 @@ func (n *Node) accept(l net.Listener, handle func(net.Conn)) {
 // serve handles a client until it disconnects.
 func (f *front) serve(server *nbd.Server, c net.Conn) {
 	defer c.Close()
-	session, err := f.relay.Open(f.n.ctx, f.n.cfg.MultiConn)
+	ctx, cancel := context.WithCancel(f.n.ctx)
+	defer cancel()
+	f.n.work.Go(func() {
+		f.awaitRemoval(ctx)
+		cancel()
+	})
+	session, err := f.relay.Open(ctx, f.n.cfg.MultiConn)
 	switch {
 	case err == nil:
 		defer session.Close()
-		server.ServeConn(f.n.ctx, c, session.NBD())
+		server.ServeConn(ctx, c, session.NBD())
 	case errors.Is(err, relay.ErrOldPrimary):
 		f.proxy(c)
 	case f.n.ctx.Err() == nil:
 		f.n.log.Warn("disconnected a new client because no primary is serving; see `replicator status`", zap.Error(err))
+	}
+}
+
+// awaitRemoval returns when ctx ends or this node is no longer a member. Its clients would wait for a primary forever.
+func (f *front) awaitRemoval(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(time.Second):
+		}
+		if slices.ContainsFunc(f.n.member.Status().Waiting, func(w replica.Wait) bool { return w.Code == replica.WaitRemoved }) {
+			return
+		}
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"railyard/examples/replicator/client"
 	"railyard/examples/replicator/nbd"
+	"railyard/examples/replicator/replica"
 	"railyard/examples/replicator/store"
 	"railyard/internal/ports"
 )
@@ -135,4 +136,13 @@ func TestDataDirectory(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(cfg.Data, versionFile), []byte("3\n"), 0o600))
 	_, err = Start(cfg)
 	require.ErrorIs(t, err, store.ErrVersion)
+}
+
+func TestRemovedNodeDisconnectsItsClients(t *testing.T) {
+	x := newTrio(t)
+	p := x.primary(3)
+	leaving := (p + 1) % 3
+	c := x.connect(leaving)
+	require.NoError(t, x.nodes[p].member.Remove(t.Context(), replica.Name(x.configs[leaving].Rails[0]), nil))
+	require.Eventually(t, func() bool { return c.Do(t.Context(), client.Request{Command: client.Flush}) != nil }, limit/2, beat)
 }

@@ -47,6 +47,7 @@ type Node struct {
 	member  *member.Member
 	page    *admin.Server // nil: none
 	failed  chan error
+	verify  chan struct{} // holds one request for a verification in the background
 	ctx     context.Context
 	end     context.CancelFunc
 	work    sync.WaitGroup
@@ -61,7 +62,7 @@ func Start(cfg Config) (n *Node, err error) {
 	if cfg.Logger == nil {
 		cfg.Logger = zap.NewNop()
 	}
-	n = &Node{cfg: cfg, log: cfg.Logger, failed: make(chan error, 1)}
+	n = &Node{cfg: cfg, log: cfg.Logger, failed: make(chan error, 1), verify: make(chan struct{}, 1)}
 	n.ctx, n.end = context.WithCancel(context.Background())
 	if err := n.start(p); err != nil {
 		return nil, errors.Join(err, n.Close())
@@ -86,9 +87,13 @@ func (n *Node) start(p parsed) (err error) {
 	if got := replica.Name(n.node.Address()); got != p.members[0] {
 		return fmt.Errorf("%w: the node's address is %s, not %s: give the port that peers dial", ErrConfig, got, p.members[0])
 	}
+	addresses, err := n.loadAddresses(p.addresses)
+	if err != nil {
+		return err
+	}
 	news := make(chan struct{}, 1)
 	n.council, err = council.Start(council.Config{Node: n.node, Members: p.members, Dir: filepath.Join(n.cfg.Data, "council"),
-		Changed: func(replica.Roster) {
+		Managed: true, Changed: func(replica.Roster) {
 			select {
 			case news <- struct{}{}:
 			default:
@@ -98,12 +103,14 @@ func (n *Node) start(p parsed) (err error) {
 		return err
 	}
 	n.member, err = member.Start(member.Config{System: system, Node: n.node, Store: n.store, Council: n.council, News: news,
-		Fresh: n.cfg.New, Failed: func(err error) { n.failed <- err }, Log: n.log,
+		Fresh: n.cfg.New, Restored: n.cfg.Restored, ForceSurvivor: n.cfg.ForceSurvivor,
+		Failed: func(err error) { n.failed <- err }, Log: n.log,
 		Settings: replica.Settings{Volume: number(n.cfg.Volume), Size: uint64(n.store.Size()), Level: p.level, Staging: staging,
 			Window: window, Pending: pending, Lease: lease, Beat: beat, Retry: retry, Stall: stall, FillRate: uint64(n.cfg.FillRate)}})
 	if err != nil {
 		return err
 	}
+	n.work.Go(func() { n.saveAddresses(addresses) })
 	for _, e := range n.store.Unreadable() {
 		n.member.Damaged(store.CorruptError{Offset: e * store.Extent})
 	}

@@ -35,6 +35,6 @@ func (n *Node) act(_ context.Context, command string) error {
 	if command != "verify" {
 		return fmt.Errorf("%q is no command; there is verify", command)
 	}
-	n.member.Verify()
+	n.startVerify()
 	return nil
 }

@@ -13,7 +13,7 @@ function make(name, text = '') {
 
 // membersOf puts together what the council, the primary and the rails say of each member.
 function membersOf(s) {
-  return (s.Roster.Members ?? []).map(name => {
+  return [...s.Roster.Members ?? [], ...s.Roster.Joining ?? []].map(name => {
     const here = name === s.Node, sight = (s.Peers ?? []).find(p => p.Name === name);
     const rails = here ? null : s.Members?.find(m => m.Member === name)?.Rails ?? [];
     const inSync = (s.Roster.InSync ?? []).includes(name);
@@ -36,14 +36,14 @@ export default {
   mount(root, act) {
     const head = make('div'), heading = make('h2');
     head.className = 'head';
-    parts = {heading, facts: make('p'), answer: make('p'), verify: make('button', 'Compare all copies')};
+    parts = {heading, facts: make('p'), answer: make('p'), waiting: make('p'), verify: make('button', 'Compare all copies')};
     parts.facts.className = parts.answer.className = 'quiet';
     parts.answer.setAttribute('role', 'status');
     parts.verify.type = 'button';
     parts.verify.onclick = async () => {
       try {
         await act('verify');
-        say(parts.answer, 'All copies are being compared; what differs is mended.');
+        say(parts.answer, 'All copies are being compared and repaired. The log will have the result.');
       } catch (error) {
         say(parts.answer, error.message);
       }
@@ -55,7 +55,7 @@ export default {
     scroll.setAttribute('role', 'group');
     scroll.setAttribute('aria-label', 'Members of the volume');
     scroll.append(table);
-    root.append(head, parts.answer, scroll);
+    root.append(head, parts.waiting, parts.answer, scroll);
     parts.members = new Table(table, 'Members of the volume', [
       {name: 'Member', cell: m => m.name + (m.here ? ' (this node)' : '')}, {name: 'Role', cell: roleOf},
       {name: 'Rails', cell: m => m.rails ? `${m.rails.filter(works).length} of ${m.rails.length}` : '–'},
@@ -72,7 +72,7 @@ export default {
     say(parts.heading, `Volume ${s.Volume}`);
     say(parts.facts, `${bytes(s.Size)}, level ${s.Level || 'C'}; ${inSync} of ${all} members in sync; epoch ${s.Epoch}, record ` +
       count(s.Last.Sequence) + (s.Differs ? `; ${count(s.Differs)} extents differed` : ''));
-    parts.verify.hidden = !s.Open; // the primary alone can
+    say(parts.waiting, (s.Waiting ?? []).map(w => `Waiting: ${w.Reason}. Remedy: ${w.Remedy}.`).join(' '));
     parts.members.draw(membersOf(s), m => m.name, 'The council has not met yet.');
   },
 };

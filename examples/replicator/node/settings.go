@@ -27,10 +27,24 @@ func (cfg *Config) Load(path string) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrConfig, err)
 	}
-	if err := cfg.decode(textfile.Decode(b)); err != nil {
-		return fmt.Errorf("%w: %s: %w", ErrConfig, path, err)
+	text := textfile.Decode(b)
+	if err := cfg.decode(text); err != nil {
+		return fmt.Errorf("%w: %s: %w%s", ErrConfig, path, err, pasteHint(text))
 	}
 	return nil
+}
+
+// pasteHint names an artifact of copying from a web page, which YAML's own errors do not.
+func pasteHint(text string) string {
+	for i, line := range strings.Split(text, "\n") {
+		switch {
+		case strings.HasPrefix(line, "```"):
+			return fmt.Sprintf(" (line %d is a Markdown fence)", i+1)
+		case strings.ContainsRune(line, '\u00a0'):
+			return fmt.Sprintf(" (line %d has a no-break space)", i+1)
+		}
+	}
+	return ""
 }
 
 func (cfg *Config) decode(text string) error {

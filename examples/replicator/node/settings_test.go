@@ -32,6 +32,8 @@ func TestSettingsFile(t *testing.T) {
 		"log: 8M\nlog-size: 9M":   "already defined",
 		"size: 1,5G":              "line 1: invalid size",
 		"size: 1G\n---\nsize: 2G": "second YAML document",
+		"```yaml\n":               "Markdown fence",
+		"size:\u00a01G":           "no-break space",
 		"size=1G":                 "key: value",
 	} {
 		require.ErrorContains(t, new(Config).Load(saved(t, text)), want)

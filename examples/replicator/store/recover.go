@@ -42,6 +42,11 @@ func (s *Store) recover(damaged []int64) error {
 			return err
 		}
 	}
+	if s.cfg.Trust && len(s.image.find(func(x *extent) bool { return x.unchecked != 0 })) > 0 {
+		if err := s.lose(lostIndex); err != nil { // if a better copy turns up, it must win
+			return err
+		}
+	}
 	if s.cfg.Trust || created && s.super.lost == 0 {
 		if err := s.trustUnchecked(); err != nil {
 			return err

@@ -1,0 +1,119 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"railyard/examples/replicator/internal/control"
+	"railyard/examples/replicator/member"
+	"railyard/examples/replicator/node"
+	"railyard/examples/replicator/replica"
+)
+
+// onMembers returns an operation whose arguments are up to two members.
+func onMembers(kind string) operationFunc {
+	return func(ctx context.Context, o *operation, args []string) (control.Result, error) {
+		var names [2]replica.Name
+		for i, arg := range args {
+			names[i] = replica.Name(strings.TrimSpace(arg))
+		}
+		return o.request(ctx, control.Request{Kind: kind, Member: names[0], With: names[1]})
+	}
+}
+
+func handoverCommand() *cobra.Command {
+	return newOperation(&cobra.Command{
+		Use: "handover [MEMBER]", Short: "Make another member the primary", Args: cobra.MaximumNArgs(1),
+		Long: "Without MEMBER, an in-sync replica is chosen. Clients stay connected.",
+	}, 30*time.Second, onMembers(control.Handover))
+}
+
+func memberCommand() *cobra.Command {
+	const joining = "Start the new node on an empty directory, without --new, and with the current members as its peers."
+	c := &cobra.Command{
+		Use: "member", Short: "Add, remove or replace a member", Args: cobra.NoArgs,
+		Long: "Changes the membership online. A member is named by the HOST:PORT of its first rail.",
+		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
+	}
+	c.AddCommand(
+		newOperation(&cobra.Command{
+			Use: "add NEW", Short: "Copy the volume to a node and make it a member", Long: joining, Args: cobra.ExactArgs(1),
+		}, 0, onMembers(control.Add)),
+		newOperation(&cobra.Command{
+			Use: "remove MEMBER", Short: "Remove a member, running or not", Args: cobra.ExactArgs(1),
+		}, 0, onMembers(control.Remove)),
+		newOperation(&cobra.Command{
+			Use: "replace MEMBER NEW", Short: "Add a node, then remove a member", Long: joining, Args: cobra.ExactArgs(2),
+		}, 0, onMembers(control.Replace)),
+	)
+	return c
+}
+
+func growCommand() *cobra.Command {
+	return newOperation(&cobra.Command{
+		Use: "grow SIZE", Short: "Enlarge the volume to SIZE", Args: cobra.ExactArgs(1),
+		Long: "SIZE is a multiple of 64K, such as 200G. Clients see it when they reconnect. A volume cannot shrink.",
+	}, 0, func(ctx context.Context, o *operation, args []string) (control.Result, error) {
+		var size node.Bytes
+		if strings.HasPrefix(args[0], "+") {
+			return control.Result{}, fmt.Errorf("%w: SIZE is the new total, not an increment", member.ErrRefused)
+		}
+		if err := size.Set(args[0]); err != nil {
+			return control.Result{}, fmt.Errorf("%w: %w", member.ErrRefused, err)
+		}
+		return o.request(ctx, control.Request{Kind: control.Grow, Size: int64(size)})
+	})
+}
+
+func verifyCommand() *cobra.Command {
+	return newOperation(&cobra.Command{
+		Use: "verify", Short: "Compare all copies, repair differences and report the result", Args: cobra.NoArgs,
+	}, 0, func(ctx context.Context, o *operation, _ []string) (control.Result, error) {
+		r, err := o.request(ctx, control.Request{Kind: control.Verify})
+		if !errors.Is(err, control.ErrOldNode) {
+			return r, err
+		}
+		if s, _ := ask(ctx, o.data); !s.Open {
+			return r, err // an old replica would ignore the request
+		}
+		response, err := node.Command(ctx, o.data, http.MethodPost, "/verify")
+		if err != nil {
+			return r, err
+		}
+		return control.Result{Outcome: control.OK, Message: "started; this node's older release reports no result"}, response.Body.Close()
+	})
+}
+
+func scrubCommand() *cobra.Command {
+	return newOperation(&cobra.Command{
+		Use: "scrub", Short: "Read this node's copy and print the offset of each damaged block", Args: cobra.NoArgs,
+		Long: "Repairs run in the background, so finding damage is not a failure. Use verify to wait for them.",
+	}, 0, func(ctx context.Context, o *operation, _ []string) (control.Result, error) {
+		r := control.Result{Outcome: control.OK}
+		response, err := node.Command(ctx, o.data, http.MethodPost, "/scrub")
+		if err != nil {
+			return r, err
+		}
+		defer response.Body.Close()
+		lines := bufio.NewScanner(response.Body)
+		for lines.Scan() {
+			switch offset, err := strconv.ParseInt(lines.Text(), 10, 64); {
+			case err != nil:
+				return r, fmt.Errorf("the scrub stopped: %s", lines.Text())
+			case o.json:
+				r.Blocks = append(r.Blocks, offset)
+			default:
+				_, _ = fmt.Fprintln(o.cmd.OutOrStdout(), offset)
+			}
+		}
+		return r, lines.Err()
+	})
+}
