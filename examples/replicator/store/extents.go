@@ -67,3 +67,11 @@ func (s *Store) FillExtent(ctx context.Context, extent int64, at uint64, data []
 	}
 	return s.change(ctx, e, data, nil)
 }
+
+// FillBlock is Fill for the one block at an offset. Its neighbors keep their data and their checksums.
+func (s *Store) FillBlock(ctx context.Context, offset int64, at uint64, data []byte) (Mark, error) {
+	if offset%Block != 0 || len(data) != Block || !s.within(offset, Block) {
+		return 0, fmt.Errorf("store: filling the block at %d with %d bytes: %w", offset, len(data), ErrRange)
+	}
+	return s.change(ctx, entry{kind: kindFill, volume: s.cfg.Volume, sequence: at, offset: offset, length: Block}, data, nil)
+}

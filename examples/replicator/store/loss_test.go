@@ -145,7 +145,9 @@ func TestHolesAndBadBlocks(t *testing.T) {
 	add(t, s, Record{Epoch: 1, Sequence: 3, Offset: Extent, Length: Extent, Zero: true})
 	_, err := s.Fill(t.Context(), 2, 3, nil)
 	require.NoError(t, err)
-	_, err = s.FillExtent(t.Context(), 3, 3, content(Extent, 3), 0b10)
+	_, err = s.FillExtent(t.Context(), 3, 3, content(Extent, 3), 0b11)
+	require.NoError(t, err)
+	_, err = s.FillBlock(t.Context(), 3*Extent, 3, content(Block, 3))
 	require.NoError(t, err)
 	for range 3 { // pending, replayed, and from the index
 		assert.Equal(t, []int64{0, 3}, s.Allocated())
