@@ -42,11 +42,21 @@ func (l *link) Fill(out *rma.Gather) bool {
 	if !l.running.Load() {
 		l.running.Store(true)
 	}
-	if l.g == nil || !l.fill(out) {
-		return false
+	for l.g != nil && l.fill(out) {
+		if out.Seal(); out.Probe() {
+			return true
+		}
+		// The session fails the operation whose source is bad, and plans again without it.
+		if ok, err := l.wrote(out, 0); !ok || err != nil {
+			l.e.locked(func(now time.Duration) {
+				if l.e.bug == nil {
+					l.e.s.Lost(now, l.g, err)
+				}
+			})
+			break
+		}
 	}
-	out.Seal()
-	return true
+	return false
 }
 
 func (l *link) fill(out *rma.Gather) (ok bool) {

@@ -86,6 +86,7 @@ var codes = [...]struct {
 	{wire.CodeMalformed, ErrMalformed},
 	{wire.CodeLimit, ErrLimit},
 	{wire.CodeInternal, ErrInternal},
+	{wire.CodeFault, ErrFault},
 }
 
 // CodeError gives the error for a code that a peer sent; nil for OK. A code that this

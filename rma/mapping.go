@@ -1,6 +1,7 @@
 package rma
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -60,12 +61,23 @@ func (m *Mapping) Release() {
 	})
 }
 
-// unmap releases every mapping. The lease is closed: none can come.
+// ErrStillMapped is returned by Revoke if an RDMA device refused both to deregister the memory and to stop its queue pairs. The key is
+// revoked, but the memory should not be reused until the device has been reset or removed.
+var ErrStillMapped = errors.New("an RDMA device failed and may still access the memory")
+
+// ReleaseFailed is called by a mapping's release function that could not cut the device off. Revoke then returns ErrStillMapped.
+func (r *Region) ReleaseFailed(cause error) {
+	r.mapsMu.Lock()
+	defer r.mapsMu.Unlock()
+	r.failed = fmt.Errorf("revoke region %d: %w: %w", r.key.region, ErrStillMapped, cause)
+}
+
+// unmap releases every mapping, newest first, since one may build on another. The lease is closed: none can come.
 func (r *Region) unmap() {
 	r.mapsMu.Lock()
 	maps := slices.Clone(r.maps)
 	r.mapsMu.Unlock()
-	for _, m := range maps {
+	for _, m := range slices.Backward(maps) {
 		m.Release()
 	}
 }

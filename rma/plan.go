@@ -3,6 +3,7 @@ package rma
 import (
 	"iter"
 
+	"railyard/internal/mem"
 	"railyard/wire"
 )
 
@@ -24,6 +25,8 @@ type Scatter struct {
 	// revoked before Tally could look.
 	Landed Landed
 	Lapsed bool
+	// Faulted is set by the reader if First cannot be accessed. Its operation fails, and the next plan discards the payload.
+	Faulted bool
 }
 
 // Part is one payload, never empty. Region owns its memory; nil when it is not in a region.
@@ -106,16 +109,19 @@ func (s *Scatter) Tally(n int) {
 		s.Lapsed = true
 		return
 	}
-	s.Landed.Add(min(n, len(s.First)))
+	s.Faulted = !mem.Try(func() { s.Landed.Add(min(n, len(s.First))) })
 	s.Release()
 }
 
-// Spread copies b into the plan's buffers, in order, and gives how many of its bytes had room.
+// Spread copies b into the plan's buffers, in order, and gives how many of its bytes had room. It stops before a buffer that faults.
 func (s *Scatter) Spread(b []byte) int {
 	n := 0
-	for into := range s.Buffers() {
-		n += copy(into, b[n:])
-	}
+	ok := mem.Try(func() {
+		for into := range s.Buffers() {
+			n += copy(into, b[n:])
+		}
+	})
+	s.Faulted = !ok && n == 0
 	return n
 }
 
@@ -141,7 +147,9 @@ type Gather struct {
 	Sums []Sum
 	// Long: what it is a part of takes long, and nothing small is under way. So the writer may read the answers itself, between two calls.
 	Long bool
-	size int
+	// Unreadable lists the indices in Bufs that FindFaults could not read.
+	Unreadable []int
+	size       int
 	// held: between Acquire and Release.
 	held bool
 }
@@ -161,6 +169,8 @@ type Place struct {
 	Key     uint32
 	// At is how many bytes of the plan are in front of the frame that counts this place.
 	At int
+	// Unreadable is set by FindFaults.
+	Unreadable bool
 }
 
 // Sum is a frame of the plan that goes out with its checksums.
@@ -168,7 +178,7 @@ type Sum struct {
 	// Head is its header and the place behind it, in Bufs. Body is what is summed.
 	Head, Body []byte
 	// Source, memory of Region, is copied to Body first: its owner may write to it, and what is summed must be what goes
-	// out. Nil: Body is stable. Padded: the region was revoked, and Body is zeros.
+	// out. Nil: Body is stable. Padded: the region was revoked or faulted, and Body is zeros.
 	Source []byte
 	Region *Region
 	Padded bool
@@ -185,7 +195,7 @@ func (g *Gather) Seal() {
 			x.copy()
 		}
 		if !x.Known {
-			x.Value, x.Known = wire.Sum(0, x.Body), true
+			x.Known = mem.Try(func() { x.Value = wire.Sum(0, x.Body) })
 		}
 		wire.PutSums(x.Head, x.Value)
 	}
@@ -198,13 +208,19 @@ func (x *Sum) copy() {
 		clear(x.Body)
 		return
 	}
-	x.Value, x.Known = 0, true
-	for at := 0; at < len(x.Body); at += wire.SumBlock {
-		part := x.Body[at:min(at+wire.SumBlock, len(x.Body))]
-		copy(part, x.Source[at:])
-		x.Value = wire.Sum(x.Value, part)
+	defer x.Region.Leave()
+	x.Value = 0
+	x.Known = mem.Try(func() {
+		for at := 0; at < len(x.Body); at += wire.SumBlock {
+			part := x.Body[at:min(at+wire.SumBlock, len(x.Body))]
+			copy(part, x.Source[at:])
+			x.Value = wire.Sum(x.Value, part)
+		}
+	})
+	if !x.Known {
+		x.Padded = true
+		clear(x.Body)
 	}
-	x.Region.Leave()
 }
 
 // MaxPinned is the length of the longest pinned buffer, in bytes: no chunk is longer.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync"
 
+	"railyard/internal/mem"
 	"railyard/wire"
 )
 
@@ -22,6 +23,9 @@ type Region struct {
 	// mapsMu guards maps: the registrations with cards that are in force. Nothing is called while it is held.
 	mapsMu sync.Mutex
 	maps   []*Mapping
+	failed error // see ReleaseFailed
+
+	indexed int // position in its block of the index, from 1; 0: not there. Owner: index.mu
 }
 
 // Key is what a peer needs. It is a secret.
@@ -51,13 +55,15 @@ func (r *Region) Format(f fmt.State, _ rune) { _, _ = f.Write([]byte(r.String())
 // each, and for cards to take back what Map has registered, but for neither network nor peer. It
 // must not be called between an Enter of the same region and its Leave.
 //
-// Every call waits for the same; calls after the first find nothing left to do. The error is nil
-// today.
+// Every call waits for the same; calls after the first find nothing left to do. The error wraps
+// ErrStillMapped; only a failed RDMA device causes one.
 func (r *Region) Revoke() error {
 	r.lease.close()
 	r.unmap()
 	r.table.bury(r)
-	return nil
+	r.mapsMu.Lock()
+	defer r.mapsMu.Unlock()
+	return r.failed
 }
 
 // Revoked tells whether Revoke has begun.
@@ -80,25 +86,23 @@ func (r *Region) Slice(offset, length uint64) ([]byte, bool) {
 }
 
 // Write copies p to offset under the lease. False: revoked or out of bounds, and nothing was
-// copied.
+// copied; or the memory faulted.
 func (r *Region) Write(offset uint64, p []byte) bool {
 	if !r.contains(offset, uint64(len(p))) || !r.Enter() {
 		return false
 	}
-	copy(r.buf[offset:], p)
-	r.Leave()
-	return true
+	defer r.Leave()
+	return mem.Copy(r.buf[offset:], p)
 }
 
 // Read fills dst from offset under the lease. False: revoked or out of bounds, and dst is as it
-// was.
+// was; or the memory faulted.
 func (r *Region) Read(offset uint64, dst []byte) bool {
 	if !r.contains(offset, uint64(len(dst))) || !r.Enter() {
 		return false
 	}
-	copy(dst, r.buf[offset:])
-	r.Leave()
-	return true
+	defer r.Leave()
+	return mem.Copy(dst, r.buf[offset:])
 }
 
 // Check is Table.Check for a caller that keeps the region from an earlier look-up.

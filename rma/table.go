@@ -2,6 +2,7 @@ package rma
 
 import (
 	"crypto/subtle"
+	"errors"
 	"fmt"
 	"io"
 	"sync"
@@ -49,7 +50,8 @@ type Table struct {
 	last    uint64
 	ended   bool
 
-	gone graveyard
+	gone  graveyard
+	index index
 }
 
 type shard struct {
@@ -91,6 +93,7 @@ func (t *Table) Register(buf []byte, rights Rights) (*Region, error) {
 	if err := t.admit(r, rights); err != nil {
 		return nil, err
 	}
+	t.index.add(r)
 	s := t.shard(r.key.region)
 	s.mu.Lock()
 	s.regions[r.key.region] = r
@@ -152,19 +155,17 @@ func (t *Table) Live() int {
 // Limit is the most regions that may be registered at a time.
 func (t *Table) Limit() int { return t.limit }
 
-// Close revokes all regions, waiting as Revoke does, and refuses new ones. The error is nil today.
-func (t *Table) Close() error {
+// Close revokes all regions, waiting as Revoke does, and refuses new ones. It returns their errors.
+func (t *Table) Close() (err error) {
 	t.mu.Lock()
 	t.ended = true
 	t.mu.Unlock()
 	for i := range t.shards {
 		for _, r := range t.shards[i].all() {
-			if err := r.Revoke(); err != nil {
-				return err
-			}
+			err = errors.Join(err, r.Revoke())
 		}
 	}
-	return nil
+	return err
 }
 
 func (t *Table) shard(region uint64) *shard { return &t.shards[region%shardCount] }
@@ -179,7 +180,11 @@ func (t *Table) find(region uint64) *Region {
 
 // bury takes a drained region out; only the first call for a region does anything.
 func (t *Table) bury(r *Region) {
+	t.index.remove(r)
 	id := r.key.region
+	if id == 0 { // from Local
+		return
+	}
 	t.gone.add(id, r.key.token)
 	s := t.shard(id)
 	s.mu.Lock()

@@ -17,6 +17,7 @@ const (
 	CodeMalformed                 // the target could not make sense of it
 	CodeLimit                     // a bound of the target is reached
 	CodeInternal                  // a bug at the target
+	CodeFault                     // the region's memory is not accessible; sent only if the feature "faults" is agreed
 	codeEnd
 )
 
@@ -31,6 +32,7 @@ var codeNames = [codeEnd]string{
 	CodeMalformed:     "Malformed",
 	CodeLimit:         "Limit",
 	CodeInternal:      "Internal",
+	CodeFault:         "Fault",
 }
 
 // Known tells whether c is one of the codes of this version. No parser lets another one pass.

@@ -1,6 +1,9 @@
 package session
 
-import "railyard/wire"
+import (
+	"railyard/internal/mem"
+	"railyard/wire"
+)
 
 // This file: small puts that go out together. To the peer each is a frame of its own; here they are one entry of the plan and one item
 // under way, which is a tenth less work, and a fifth less where very many are open.
@@ -17,30 +20,37 @@ func (b *bundle) open() []*Op { return b.ops[b.acked:] }
 // takePut copies a small put behind its header.
 func (f *filler) takePut(o *Op) {
 	g := f.g
-	if f.puts == nil {
-		f.puts, f.putsAt = g.s.spareBundle(), len(g.scratch)
+	at, more := len(g.scratch), f.continues(o)
+	copied := mem.Try(func() {
+		if more {
+			g.scratch = wire.AppendToRow(g.scratch, f.rowAt, o.Offset, o.Data)
+		} else {
+			g.scratch = append(g.appendChunk(o, 0, len(o.Data)), o.Data...)
+		}
+	})
+	if !copied {
+		g.s.fault(o)
+		return
 	}
-	more := f.continues(o)
+	if !more {
+		f.rowAt = at
+		g.seal(at)
+	}
+	if f.puts == nil {
+		f.puts, f.putsAt = g.s.spareBundle(), at
+	}
 	f.puts.ops = append(f.puts.ops, o)
 	o.take(smallOp)
 	o.pins++
 	o.out++
-	if more {
-		g.scratch = wire.AppendToRow(g.scratch, f.rowAt, o.Offset, o.Data)
-		return
-	}
-	f.rowAt = len(g.scratch)
-	g.scratch = append(g.appendChunk(o, 0, len(o.Data)), o.Data...)
-	g.seal(f.rowAt)
 }
 
 // continues tells whether a put has the number behind that of the one before it, and its key and size: then the two are one frame, a row.
 func (f *filler) continues(o *Op) bool {
-	n := len(f.puts.ops)
-	if n == 0 || f.g.sums || len(f.g.scratch)-f.rowAt > wire.MaxRow-smallOp {
+	if f.puts == nil || f.g.sums || len(f.g.scratch)-f.rowAt > wire.MaxRow-smallOp {
 		return false
 	}
-	before := f.puts.ops[n-1]
+	before := f.puts.ops[len(f.puts.ops)-1]
 	return o.ID == before.ID+1 && o.Region == before.Region && o.Token == before.Token && len(o.Data) == len(before.Data) &&
 		len(o.Data) > 0 && o.Unhurried == before.Unhurried && o.plain() && before.plain()
 }

@@ -27,8 +27,7 @@ func (s *Session) Cancel(now time.Duration, o *Op) {
 	}
 	if o.Kind == Get || (!o.begun && o.pins == 0) {
 		s.withdraw(o)
-		s.stats.Canceled++
-		s.finish(o, fmt.Errorf("operation %d: %w", o.ID, rma.ErrCanceled))
+		s.finishCanceled(o, fmt.Errorf("operation %d: %w", o.ID, rma.ErrCanceled))
 		return
 	}
 	o.canceling = true
@@ -39,6 +38,15 @@ func (s *Session) Cancel(now time.Duration, o *Op) {
 	if o.pins == 0 {
 		s.askCancel(o)
 	}
+}
+
+// finishCanceled ends a canceled operation with err, or with the reason for which the session itself canceled it.
+func (s *Session) finishCanceled(o *Op, err error) {
+	s.stats.Canceled++
+	if b := o.setbacks; b != nil && b.rejected != nil {
+		err = b.rejected
+	}
+	s.finish(o, err)
 }
 
 // Abandon ends an operation whose outcome cannot be learned (P3): its memory is free, bytes already sent may still
@@ -109,8 +117,7 @@ func (s *Session) askCancel(o *Op) {
 		}
 	}
 	if !o.begun {
-		s.stats.Canceled++
-		s.finish(o, fmt.Errorf("operation %d, before its first byte: %w", o.ID, rma.ErrCanceled))
+		s.finishCanceled(o, fmt.Errorf("operation %d, before its first byte: %w", o.ID, rma.ErrCanceled))
 		return
 	}
 	s.cutLoose(o)
@@ -166,13 +173,8 @@ func (s *Session) verdictIn(v wire.Verdict) {
 		case wire.CodeOK:
 			s.finish(c.op, nil)
 		case wire.CodeCanceled:
-			s.stats.Canceled++
 			c.op.quits = true
-			err := fmt.Errorf("operation %d: %w", v.Op, rma.ErrCanceled)
-			if b := c.op.setbacks; b != nil && b.rejected != nil {
-				err = b.rejected
-			}
-			s.finish(c.op, err)
+			s.finishCanceled(c.op, fmt.Errorf("operation %d: %w", v.Op, rma.ErrCanceled))
 		default:
 			s.finish(c.op, fmt.Errorf("operation %d: %w", v.Op, rma.CodeError(v.Code)))
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"railyard/internal/mem"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -52,6 +53,9 @@ const scratchSize = 64 << 10
 func (g *Generation) Fill(now time.Duration, out *rma.Gather) bool {
 	s := g.s
 	s.now, s.gathering, g.gatherAt = now, false, 0
+	if g.torn {
+		s.fence(g, errTornFrame)
+	}
 	if g.fenced || s.closed != nil {
 		g.token = false
 		return false
@@ -285,8 +289,6 @@ func (f *filler) takeChunk(o *Op, bulk bool) {
 		g.scratch = (&wire.GetData{Op: o.ID, Position: p.at, Total: uint64(len(o.Data)), Size: uint32(p.n)}).Append(g.scratch)
 	default: // Get and Flush have no bytes to send
 	}
-	o.pins++
-	o.out++
 	switch {
 	case capture:
 		n := len(g.scratch)
@@ -296,7 +298,11 @@ func (f *filler) takeChunk(o *Op, bulk bool) {
 		}
 		g.seal(from)
 	case p.n <= smallOp && o.Kind != Serve:
-		g.scratch = append(g.scratch, payload...)
+		if !mem.Try(func() { g.scratch = append(g.scratch, payload...) }) {
+			g.scratch = g.scratch[:from]
+			g.s.fault(o)
+			return
+		}
 		g.seal(from)
 	case ahead:
 		g.group = append(g.group, slice{b: payload, owner: owner{op: o, region: o.region()}})
@@ -306,6 +312,8 @@ func (f *filler) takeChunk(o *Op, bulk bool) {
 	default:
 		f.add(payload, owner{op: o, region: o.region()})
 	}
+	o.pins++
+	o.out++
 	f.entry(&it)
 }
 
@@ -332,6 +340,7 @@ func (g *Generation) Wrote(now time.Duration, out *rma.Gather, n int) error {
 	g.learnSums(out)
 	done := g.settlePlan(out, n)
 	g.writing = false
+	g.failUnreadable(out)
 	g.unpinPlan()
 	out.Reset()
 	if done < len(g.plan) {

@@ -36,6 +36,9 @@ func (s *Session) served(o *Op) {
 	code := wire.CodeOK
 	if o.padded || o.region().Revoked() {
 		code = wire.CodeRevoked
+		if !o.region().Revoked() {
+			code = s.faultCode()
+		}
 	}
 	if s.closed == nil {
 		s.sayGetDone(o.ID, code)

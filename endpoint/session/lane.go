@@ -54,6 +54,7 @@ type Generation struct {
 	rest    []slice // what is left of a begun frame, and control frames behind it
 	restOf  uint32  // counted frames that are whole once the first restLen bytes of rest are written
 	restLen int
+	torn    bool     // rest lacks bytes that could not be read, so the stream cannot continue
 	scratch []byte   // memory of headers, control frames and small payloads in this plan
 	copies  [][]byte // free, of answers to gets, where there are checksums
 	group   []slice  // payloads, in the plan that is being made, whose headers go ahead of them

@@ -289,10 +289,8 @@ func (s *Session) cutLoose(o *Op) {
 			continue
 		}
 		for _, g := range l.gens {
-			for i := range g.rest {
-				if g.rest[i].op == o && !g.writing {
-					g.rest[i].b, g.rest[i].op, g.rest[i].region = clone(g.rest[i].b), nil, nil
-				}
+			if !g.writing {
+				g.detach(o)
 			}
 		}
 	}

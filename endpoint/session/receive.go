@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"railyard/internal/mem"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -146,6 +147,9 @@ func (g *Generation) Got(now time.Duration, sc *rma.Scatter, n int) ([]Delivery,
 	s.stats.BytesIn += uint64(n)
 	g.lane.BytesIn += uint64(n)
 	g.unpinLandings()
+	if sc.Faulted {
+		g.land.fault(s)
+	}
 	acked, payload := g.ackedBy, g.land.whole()
 	var err error
 	if n > 0 {
@@ -405,10 +409,14 @@ func (g *Generation) parseFrame(b []byte) (bool, error) {
 func broken(err error) error { return fmt.Errorf("%w: %w", ErrProtocol, err) }
 
 // copy has b, what comes next of the payload, land.
-func (l *landing) copy(b []byte) {
-	copy(l.dst, b)
-	l.dst = l.dst[len(b):]
-	l.landed.Add(len(b))
+func (l *landing) copy(s *Session, b []byte) {
+	ok := mem.Try(func() {
+		l.dst = l.dst[copy(l.dst, b):]
+		l.landed.Add(len(b))
+	})
+	if !ok {
+		l.fault(s)
+	}
 }
 
 // landBuffered takes what the buffer already has of a payload.
@@ -424,11 +432,11 @@ func (g *Generation) landBuffered() error {
 			case !l.region.Enter():
 				l.dst, l.code = nil, wire.CodeRevoked
 			default:
-				l.copy(have)
+				l.copy(g.s, have)
 				l.region.Leave()
 			}
 		default:
-			l.copy(have)
+			l.copy(g.s, have)
 		}
 	}
 	g.r += len(have)

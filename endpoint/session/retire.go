@@ -346,10 +346,13 @@ func (s *Session) rerouteItem(it *item, rejected bool) {
 	}
 }
 
-// reject ends an operation that brought two generations down. Of a put, more may be under way on others: it is taken back, so that
-// nothing of it lands once it is over.
+// reject ends an operation that brought two generations down.
 func (s *Session) reject(o *Op) {
-	err := &rma.OpError{Op: "operation", ID: o.ID, Err: rma.ErrMalformed}
+	s.fail(o, &rma.OpError{Op: "operation", ID: o.ID, Err: rma.ErrMalformed})
+}
+
+// fail ends an operation with err. A put may have chunks in flight, so it is canceled first: nothing of it lands once it has ended.
+func (s *Session) fail(o *Op, err error) {
 	if o.Kind != Put {
 		s.finish(o, err)
 		return

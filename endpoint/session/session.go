@@ -87,6 +87,8 @@ type Stats struct {
 	Retired, ReroutedFrames            uint64
 	ReroutedBytes, BytesIn, BytesOut   uint64
 	ChunksDiscarded, LateFramesDropped uint64
+	// FallbackBytes counts the payload of puts that a one-sided rail sent in its stream because the peer could not register the region.
+	FallbackBytes uint64
 	// PutTimes and GetTimes are of those that ended well, from their start; MessageTimes of one message at a time on each rail,
 	// from when it was queued until the peer had it.
 	PutTimes, GetTimes, MessageTimes Times

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"railyard/internal/mem"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -38,25 +39,33 @@ func (g *Generation) smallIn(h wire.Header, head, behind []byte) bool {
 	if region == nil {
 		return false
 	}
-	each := uint64(f.Size)
-	if f.Row {
-		each = f.Total
-	}
-	for base, rest := f.Base+f.Position, behind[:size]; ; {
-		dst, ok := region.Slice(base, each)
-		if !ok {
-			return false // what is written already is written again
-		}
-		if rest = rest[copy(dst, rest):]; len(rest) == 0 {
-			break
-		}
-		base, rest = wire.NextInRow(rest)
+	stored := false
+	if !mem.Try(func() { stored = storeRow(region, &f, behind[:size]) }) || !stored {
+		return false // what is written already is written again
 	}
 	g.r += g.head() + size
 	g.parsed += uint64(f.Ops())
 	g.ackBytes += wire.HeaderSize + size
 	g.ackNow = true
 	return true
+}
+
+// storeRow copies a small put, or a row of them, into the leased region. It stops at one that is out of bounds, and returns false.
+func storeRow(region *rma.Region, f *wire.Chunk, body []byte) bool {
+	each := uint64(f.Size)
+	if f.Row {
+		each = f.Total
+	}
+	for base, rest := f.Base+f.Position, body; ; {
+		dst, ok := region.Slice(base, each)
+		if !ok {
+			return false
+		}
+		if rest = rest[copy(dst, rest):]; len(rest) == 0 {
+			return true
+		}
+		base, rest = wire.NextInRow(rest)
+	}
 }
 
 // rowIn applies a row put by put, where one of them is refused, canceled, or not waited for.

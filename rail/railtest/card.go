@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"time"
 
+	"railyard/internal/mem"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -15,6 +16,7 @@ import (
 type registration struct {
 	address uint64
 	buf     []byte
+	region  *rma.Region
 }
 
 // spentSize is the size of the registration that Spend makes.
@@ -74,7 +76,11 @@ func (c *card) apply(p *rma.Place) error {
 	if size := uint64(len(memory)); at > size || uint64(len(p.Source)) > size-at {
 		return fmt.Errorf("pipe: key %d: %w", p.Key, rma.ErrAccess)
 	}
-	c.keys.landed.Add(uint64(copy(memory[at:], p.Source)))
+	if !mem.Copy(memory[at:], p.Source) {
+		c.keys.unwritable.Store(c.memory[p.Key].region, true)
+		return fmt.Errorf("pipe: key %d has bad memory: %w", p.Key, rma.ErrAccess)
+	}
+	c.keys.landed.Add(uint64(len(p.Source)))
 	return nil
 }
 
@@ -127,12 +133,15 @@ func (c cardConn) Expose(r *rma.Region) (e rail.Exposed, err error) {
 		if k.over {
 			return nil, errGone
 		}
+		if _, bad := k.keys.unwritable.Load(r); bad || !mem.Readable(buf) { // a driver cannot pin it
+			return nil, syscall.EFAULT
+		}
 		address, err := k.keys.address(buf)
 		if err != nil {
 			return nil, err
 		}
 		key := k.keys.take(len(buf))
-		k.memory[key] = registration{address, buf}
+		k.memory[key] = registration{address, buf, r}
 		e.Key, e.Address, e.FreshAddress = key, address, !k.keys.nic.VirtualAddresses
 		return func() {
 			deregistering()
@@ -201,6 +210,9 @@ func (c *Conn) put(g *rma.Gather) (int, error) {
 		}
 		var before func()
 		if i >= 0 {
+			if !mem.Readable(g.Places[i].Source) {
+				return done, syscall.EFAULT
+			}
 			before = func() { c.card.write(&g.Places[i]) }
 		}
 		if end == done && i < 0 {

@@ -5,6 +5,8 @@ import (
 	"io"
 	"syscall"
 	"time"
+
+	"railyard/internal/mem"
 )
 
 // pair is one connection: a flow for each direction, by the cable's own indices.
@@ -67,15 +69,20 @@ func (f *flow) take(bufs ...[]byte) (int, error) {
 	f.cable.mu.Lock()
 	defer f.cable.mu.Unlock()
 	total := 0
-	for _, b := range bufs {
-		for len(b) > 0 && f.read < f.arrived {
-			at := int(f.read % uint64(len(f.ring)))
-			end := min(len(f.ring), at+int(f.arrived-f.read))
-			n := copy(b, f.ring[at:end])
-			b = b[n:]
-			f.read += uint64(n)
-			total += n
+	ok := mem.Try(func() {
+		for _, b := range bufs {
+			for len(b) > 0 && f.read < f.arrived {
+				at := int(f.read % uint64(len(f.ring)))
+				end := min(len(f.ring), at+int(f.arrived-f.read))
+				n := copy(b, f.ring[at:end])
+				b = b[n:]
+				f.read += uint64(n)
+				total += n
+			}
 		}
+	})
+	if !ok && total == 0 {
+		return 0, syscall.EFAULT
 	}
 	if free := f.size - int(f.written-f.read); f.full && free*3 >= f.size {
 		f.full = false
@@ -104,22 +111,27 @@ func (f *flow) putAfter(before func(), bufs ...[]byte) (int, error) {
 		before()
 	}
 	total := 0
-	for _, b := range bufs {
-		for len(b) > 0 {
-			room := f.size - int(f.written-f.read)
-			if room == 0 {
-				f.full = true
-				break
+	ok := mem.Try(func() {
+		for _, b := range bufs {
+			for len(b) > 0 {
+				room := f.size - int(f.written-f.read)
+				if room == 0 {
+					f.full = true
+					break
+				}
+				at := int(f.written % uint64(f.size))
+				n := copy(f.ring[at:min(f.size, at+room)], b)
+				b = b[n:]
+				f.written += uint64(n)
+				total += n
 			}
-			at := int(f.written % uint64(f.size))
-			n := copy(f.ring[at:min(f.size, at+room)], b)
-			b = b[n:]
-			f.written += uint64(n)
-			total += n
 		}
-	}
+	})
 	if total > 0 {
 		f.launch(total)
+	}
+	if !ok {
+		return total, syscall.EFAULT
 	}
 	return total, nil
 }

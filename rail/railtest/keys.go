@@ -56,6 +56,8 @@ type keys struct {
 	nic           NIC
 	addresses     iova.Space
 	landed, spent atomic.Uint64
+	// unwritable holds the regions in which a write has faulted. They are not registered again.
+	unwritable sync.Map
 
 	mu                    sync.Mutex
 	allocator             rkeys.Allocator

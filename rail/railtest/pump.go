@@ -1,8 +1,10 @@
 package railtest
 
 import (
+	"errors"
 	"runtime/debug"
 	"slices"
+	"syscall"
 
 	"railyard/rail"
 	"railyard/rma"
@@ -69,6 +71,7 @@ func (c *Conn) readOnce() (state, error) {
 	var failed error
 	if leased {
 		n, failed = c.take(s)
+		s.Faulted = errors.Is(failed, syscall.EFAULT)
 	}
 	if err := c.link.Got(s, n); err != nil {
 		return ended, err
@@ -76,6 +79,8 @@ func (c *Conn) readOnce() (state, error) {
 	switch {
 	case !room:
 		return ended, rail.ErrNoRoom
+	case errors.Is(failed, syscall.EFAULT):
+		return more, nil
 	case failed != nil:
 		return ended, c.dress("stream", failed)
 	case leased && n == 0:
@@ -148,6 +153,10 @@ func (c *Conn) writeOnce() state {
 	size := g.Size()
 	g.Acquire()
 	n, failed := c.put(g)
+	faulted := errors.Is(failed, syscall.EFAULT)
+	if faulted {
+		g.FindFaults(n, size-n)
+	}
 	g.Release()
 	err := c.link.Wrote(g, n)
 	g.Reset()
@@ -156,6 +165,8 @@ func (c *Conn) writeOnce() state {
 		c.failWrite(err)
 	case size == 0:
 		c.failWrite(errNothingFilled)
+	case faulted:
+		return more
 	case failed != nil:
 		// The reader finds the same end behind what has arrived, and reports it.
 	case n < size:

@@ -22,6 +22,10 @@ import (
 // a region its lease.
 const maxRead = 2 << 20
 
+// faultsKeepStream: on Linux a call that meets a bad page returns the bytes before it, or EFAULT if there are none. Other kernels may
+// lose that count, so there the connection is replaced.
+const faultsKeepStream = runtime.GOOS == "linux"
+
 // longRead is from how many bytes on a read takes much longer than to let somebody else go first.
 const longRead = 256 << 10
 
@@ -157,7 +161,7 @@ func (c *Conn) readOnce(fd uintptr) step {
 	switch {
 	case !room:
 		in.err = rail.ErrNoRoom
-	case n > 0 || errno == unix.EINTR:
+	case n > 0 || errno == unix.EINTR || in.plan.Faulted && faultsKeepStream:
 		return again
 	case errno == unix.EAGAIN:
 		return wait
@@ -182,6 +186,10 @@ func (in *inbound) read(fd uintptr) (int, syscall.Errno) {
 		}
 	}
 	n, errno := vectored(unix.SYS_READV, fd, iov, maxRead)
+	if errno == unix.EFAULT && faultsKeepStream { // any of the buffers may be the bad one
+		n, errno = vectored(unix.SYS_READV, fd, iov[:1], maxRead)
+	}
+	in.plan.Faulted = errno == unix.EFAULT
 	raceReading(iov, n)
 	clear(iov) // an idle reader keeps nobody's memory alive
 	return n, errno

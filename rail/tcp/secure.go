@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"railyard/internal/mem"
 	"railyard/rail"
 )
 
@@ -46,7 +47,7 @@ func (k *Kind) Secures() bool { return true }
 type secured struct {
 	stream *tls.Conn
 	plain  *Conn
-	stage  []byte // Owner: the holder of the write token. Small buffers, to make one record of
+	stage  []byte // Owner: the holder of the write token. The plaintext of the next record
 	bounce []byte // Owner: the reader goroutine
 
 	mu sync.Mutex
@@ -108,33 +109,24 @@ func (s *secured) pump() {
 	s.pumping = true
 }
 
-// seal encrypts what a plan's buffers hold, or as much of it as one bracket may, and says how much that was.
-func (s *secured) seal(bufs [][]byte) (n int, err error) {
+// seal encrypts as much of bufs as one bracket may, and returns how much that was. It stops early at memory that faults. Everything goes
+// through the stage, because a fault inside crypto/tls would leave its state undefined.
+func (s *secured) seal(bufs [][]byte) (n int, faulted bool, err error) {
 	for _, b := range bufs {
 		for len(b) > 0 && n < maxSealed {
-			took, err := s.sealFrom(b[:min(len(b), maxSealed-n)])
-			if err != nil {
-				return n, err
+			take := min(len(b), recordSize-len(s.stage))
+			if !mem.Try(func() { s.stage = append(s.stage, b[:take]...) }) {
+				return n, true, s.sealStage()
 			}
-			n, b = n+took, b[took:]
+			n, b = n+take, b[take:]
+			if len(s.stage) == recordSize {
+				if err := s.sealStage(); err != nil {
+					return n, false, err
+				}
+			}
 		}
 	}
-	return n, s.sealStage()
-}
-
-// sealFrom seals the beginning of b: whole records straight from it, what is less by way of the stage.
-func (s *secured) sealFrom(b []byte) (int, error) {
-	if len(s.stage) == 0 && len(b) >= recordSize {
-		whole := len(b) - len(b)%recordSize
-		_, err := s.stream.Write(b[:whole])
-		return whole, err
-	}
-	take := min(len(b), recordSize-len(s.stage))
-	s.stage = append(s.stage, b[:take]...)
-	if len(s.stage) < recordSize {
-		return take, nil
-	}
-	return take, s.sealStage()
+	return n, false, s.sealStage()
 }
 
 func (s *secured) sealStage() error {
@@ -180,14 +172,17 @@ func (c *Conn) flush(fd uintptr) step {
 // sealOnce is the rest of a bracket that Fill has opened.
 func (c *Conn) sealOnce() step {
 	c.out.plan.Acquire()
-	n, failed := c.sec.seal(c.out.plan.Bufs)
+	n, faulted, failed := c.sec.seal(c.out.plan.Bufs)
+	if faulted {
+		c.out.plan.FindFaults(n, recordSize)
+	}
 	err := c.wrote(n)
 	switch {
 	case err != nil:
 		c.failWrite(over, err)
 	case failed != nil:
 		c.failWrite(draining, fmt.Errorf("tcp: encrypting for %s: %w", c.RemoteAddr(), failed))
-	case n == 0:
+	case n == 0 && !faulted:
 		c.failWrite(over, errNothingFilled)
 	default:
 		return again

@@ -17,6 +17,8 @@ const (
 	maxWrite = 16 << 20
 	// maxVectors is the kernel's IOV_MAX.
 	maxVectors = 1024
+	// copyUnit is the most that the kernel copies into a socket in one step, all of which it drops if a page faults.
+	copyUnit = 64 << 10
 )
 
 // errNothingFilled is a bug in the link: it said that there was something to write and named no byte of it.
@@ -120,13 +122,16 @@ func (c *Conn) writeOnce(fd uintptr) step {
 	out := &c.out
 	out.plan.Acquire()
 	n, offered, errno := out.send(fd)
+	// A write that a bad page cut short looks like a full socket, but the poller would never report room.
+	faulted := errno == unix.EFAULT && out.plan.FindFaults(0, offered) && faultsKeepStream ||
+		errno == 0 && n < offered && out.plan.FindFaults(n, copyUnit)
 	err := c.wrote(n)
 	switch {
 	case err != nil:
 		c.failWrite(over, err)
 	case offered == 0:
 		c.failWrite(over, errNothingFilled)
-	case errno == 0 && n == offered:
+	case errno == 0 && n == offered, faulted:
 		return again
 	case errno == 0 || errno == unix.EAGAIN:
 		// The kernel took less than it was offered, so it has marked the socket as waited for: the poller
