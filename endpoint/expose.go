@@ -40,3 +40,8 @@ func (x *exposer) register(nic rail.OneSided, region *rma.Region) session.Regist
 	}
 	return session.Registration{Region: region, Mapping: e.Mapping, Address: e.Address, Key: e.Key, FreshAddress: e.FreshAddress, Err: err}
 }
+
+var _ rail.Direct = (*link)(nil)
+
+// Covering implements rail.Direct.
+func (l *link) Covering(b []byte) *rma.Region { return l.e.m.regions.Covering(b) }

@@ -34,3 +34,11 @@ type Placer interface {
 	// part or not at all. err wraps rma.ErrAccess where the peer's card refused the key. The connection is over.
 	PlaceFailed(k int, err error) error
 }
+
+// Direct is a Link whose operations a OneSided connection may serve without copying. A read bracket whose buffers need no lease may
+// then stay open while the NIC fills them. If the connection ends meanwhile it omits Got, and the link closes the bracket after Close.
+type Direct interface {
+	Link
+	// Covering returns a local region that contains all of b, or nil.
+	Covering(b []byte) *rma.Region
+}

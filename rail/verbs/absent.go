@@ -12,4 +12,8 @@ import (
 func Available() error { return ErrNotBuilt }
 
 // carry is never called: Listen and Dial have said that this build has no verbs.
-func (k *Kind) carry(*net.TCPConn, Port, bool) rail.Conn { panic(ErrNotBuilt) }
+func (k *Kind) carry(*net.TCPConn, path, bool) rail.Conn { panic(ErrNotBuilt) }
+
+func probe(rail.Binding) error { return ErrNotBuilt }
+
+type domains struct{}

@@ -5,12 +5,13 @@ package verbs
 import (
 	"errors"
 	"fmt"
-	"runtime"
 	"sync"
-	"syscall"
+	"sync/atomic"
 	"unsafe"
 
 	"github.com/ebitengine/purego"
+
+	"railyard/rail"
 )
 
 // Card is an open RDMA port with a protection domain of its own.
@@ -19,15 +20,19 @@ type Card struct {
 	lib     *library
 	context uintptr
 	domain  uintptr
-	mtu     uint32 // the library's number for it: 5 is 4096 bytes
 	// initiates and answers are how many reads a queue pair can have under way, its own and its peer's.
 	initiates, answers uint8
 
 	pollCQ, arm, postSend, postReceive uintptr
+	allocWindow, freeWindow            uintptr
+	windows                            bool // it has type 2B memory windows
 
-	mu     sync.Mutex
-	limit  uint64
-	pinned uint64
+	total *atomic.Uint64 // the pinned bytes of all cards of a Kind; may be nil
+
+	mu      sync.Mutex
+	limit   uint64
+	pinned  uint64
+	orphans *Memory // linked by Memory.next
 }
 
 // Open opens a port that Usable has nothing against. limit bounds the bytes that may be registered at once; 0: no bound
@@ -47,11 +52,6 @@ func Open(port Port, limit uint64) (*Card, error) {
 	if c.domain, err = pointer("ibv_alloc_pd", lib.allocPD, c.context); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
-	attr := new(portAttr)
-	if err := number("ibv_query_port", lib.queryPort, c.context, uintptr(port.Port), uintptr(unsafe.Pointer(attr))); err != nil {
-		return nil, errors.Join(err, c.Close())
-	}
-	c.mtu = attr.activeMTU
 	device := new(deviceAttr)
 	if err := number("ibv_query_device", lib.queryDevice, c.context, uintptr(unsafe.Pointer(device))); err != nil {
 		return nil, errors.Join(err, c.Close())
@@ -59,6 +59,8 @@ func Open(port Port, limit uint64) (*Card, error) {
 	c.initiates, c.answers = atOnce(device.initiates), atOnce(device.answers)
 	c.pollCQ, c.arm = word(c.context, contextPollCQ), word(c.context, contextArm)
 	c.postSend, c.postReceive = word(c.context, contextPostSend), word(c.context, contextPostRecv)
+	c.allocWindow, c.freeWindow = word(c.context, contextAllocWindow), word(c.context, contextFreeWindow)
+	c.windows = device.flags&deviceWindowsType2B != 0 && c.allocWindow != 0
 	return c, nil
 }
 
@@ -94,6 +96,9 @@ func (c *Card) Close() error {
 		errs = append(errs, number("ibv_close_device", c.lib.closeDevice, c.context))
 		c.context = 0
 	}
+	for ; c.orphans != nil; c.orphans = c.orphans.next {
+		c.orphans.unpin()
+	}
 	return errors.Join(errs...)
 }
 
@@ -104,86 +109,41 @@ func (c *Card) Pinned() uint64 {
 	return c.pinned
 }
 
-// Access is what a peer may do with registered memory, besides what the card does on its owner's behalf.
-type Access uint32
-
-// Rights of a peer.
-const (
-	RemoteWrite Access = accessRemoteWrite
-	RemoteRead  Access = accessRemoteRead
-)
-
-// Memory is registered, so pinned: the card reads and writes it by itself.
-type Memory struct {
-	card   *Card
-	buf    []byte
-	handle uintptr
-	local  uint32
-	remote uint32
-	pinner runtime.Pinner
-	once   sync.Once
-	err    error
-}
-
-// Register makes buf known to the card until Release. ErrPinned and ErrMemlock say which limit was met.
-func (c *Card) Register(buf []byte, access Access) (*Memory, error) {
-	if len(buf) == 0 {
-		return nil, fmt.Errorf("an empty buffer cannot be registered: %w", ErrRange)
-	}
-	size := uint64(len(buf))
-	if !c.reserve(size) {
-		return nil, fmt.Errorf("%s: %d bytes more: %w", c.port, size, ErrPinned)
-	}
-	m := &Memory{card: c, buf: buf}
-	m.pinner.Pin(&buf[0])
-	var err error
-	m.handle, err = pointer("ibv_reg_mr", c.lib.register, c.domain, uintptr(unsafe.Pointer(&buf[0])), uintptr(size),
-		uintptr(accessLocalWrite|access))
-	if err != nil {
-		m.pinner.Unpin()
-		c.reserve(-size)
-		if errors.Is(err, syscall.ENOMEM) {
-			return nil, fmt.Errorf("%s: %d bytes more: %w (%w)", c.port, size, ErrMemlock, err)
-		}
-		return nil, err
-	}
-	m.local, m.remote = word32(m.handle, memoryLocalKey), word32(m.handle, memoryRemoteKey)
-	return m, nil
-}
-
 // reserve counts bytes (or, as a complement, gives them back) and tells whether they fit.
 func (c *Card) reserve(size uint64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if n := c.pinned + size; c.limit == 0 || n <= c.limit {
 		c.pinned = n
+		if c.total != nil {
+			c.total.Add(size)
+		}
 		return true
 	}
 	return false
 }
 
-// Key is what a peer writes and reads the memory by, Address where it begins.
-func (m *Memory) Key() uint32 { return m.remote }
-
-// Address is the memory's, as the card and the peer name it.
-func (m *Memory) Address() uint64 { return uint64(uintptr(unsafe.Pointer(&m.buf[0]))) }
-
-// Release takes the memory from the card. When it has returned no peer's byte lands in it, whatever is under way; that costs
-// the queue pairs that wrote to it. Every call gives the first one's result.
-func (m *Memory) Release() error {
-	m.once.Do(func() {
-		if m.err = number("ibv_dereg_mr", m.card.lib.deregister, m.handle); m.err == nil {
-			m.pinner.Unpin()
-			m.card.reserve(-uint64(len(m.buf)))
-		}
-	})
-	return m.err
+// orphan keeps memory whose deregistration returned EIO until Close. The kernel answers so once it has detached a failed device from
+// the process, and then destroys the registrations itself.
+func (c *Card) orphan(m *Memory) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	m.next, c.orphans = c.orphans, m
 }
 
-// part gives the card's words for a part of the memory.
-func (m *Memory) part(offset, length int) (sge, error) {
-	if offset < 0 || length < 0 || offset > len(m.buf) || length > len(m.buf)-offset || uint64(length) > 1<<31 {
-		return sge{}, fmt.Errorf("%d bytes at %d of %d: %w", length, offset, len(m.buf), ErrRange)
+// probe reports why a binding cannot carry a rail, by creating a queue pair on it.
+func probe(b rail.Binding) error {
+	p, _, err := pathOf(b)
+	if err != nil {
+		return err
 	}
-	return sge{address: m.Address() + uint64(offset), length: uint32(length), key: m.local}, nil
+	card, err := Open(p.port, 0)
+	if err != nil {
+		return err
+	}
+	q, err := card.newQueue(p, 1, 0)
+	if err == nil {
+		err = q.Destroy()
+	}
+	return errors.Join(err, card.Close())
 }

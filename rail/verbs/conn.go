@@ -28,11 +28,11 @@ const (
 
 // Conn is one generation's queue pair, and the TCP connection by which it was wired up: see rail.Conn and rail.OneSided.
 //
-// It has at most five goroutines: carry (the only one that calls lost, reads and polls), the writer, the ones that watch the
-// TCP connection and the card's events, and after Kill the one that destroys the queue pair.
+// It has at most four goroutines: carry (the only one that calls lost, reads and polls), the writer, the one that watches the
+// TCP connection, and after Kill the one that destroys the queue pair.
 type Conn struct {
 	kind   *Kind
-	port   Port
+	path   path
 	ctl    *net.TCPConn
 	dialed bool
 	heard  []byte // of the acceptor's greeting. Owner: the reader of the handshake, then carry
@@ -44,14 +44,14 @@ type Conn struct {
 
 	link   rail.Link   // set once by Run, before state is running
 	placer rail.Placer // the link, where it is one
+	direct rail.Direct // likewise
 	lost   func(error)
 
-	card *shared // set by carry, before it is wired up
-	told atomic.Pointer[events]
-	in   inbound // Owner: carry
-	out  outbound
-	// offering is what the peer's card may read.
-	offering offering
+	domain    *domain // set by carry, before it is wired up
+	in        inbound // Owner: carry
+	out       outbound
+	exposures exposures
+	peerReads atomic.Bool // it is wired up, and the peer accepts offers
 
 	// writing is held while somebody fills and posts; it has the plan.
 	writing sync.Mutex
@@ -62,7 +62,7 @@ type Conn struct {
 	cause  error         // the first failure that carry did not find itself; it reports it
 	caused chan struct{} // closed when there is one
 
-	// works counts carry, the writer and the two watchers; gone is closed when the queue pair is destroyed, after them.
+	// works counts carry, the writer and the watcher; gone is closed when the queue pair is destroyed, after them.
 	works sync.WaitGroup
 	gone  chan struct{}
 }
@@ -70,8 +70,8 @@ type Conn struct {
 var _ rail.OneSided = (*Conn)(nil)
 
 // carry makes a connection of a fresh TCP connection.
-func (k *Kind) carry(ctl *net.TCPConn, port Port, dialed bool) rail.Conn {
-	c := &Conn{kind: k, port: port, ctl: ctl, dialed: dialed, kick: make(chan struct{}, 1), stop: make(chan struct{}),
+func (k *Kind) carry(ctl *net.TCPConn, p path, dialed bool) rail.Conn {
+	c := &Conn{kind: k, path: p, ctl: ctl, dialed: dialed, kick: make(chan struct{}, 1), stop: make(chan struct{}),
 		caused: make(chan struct{}), gone: make(chan struct{})}
 	return c
 }
@@ -139,6 +139,7 @@ func (c *Conn) Run(link rail.Link, lost func(error)) {
 	}
 	c.link, c.lost = link, lost
 	c.placer, _ = link.(rail.Placer)
+	c.direct, _ = link.(rail.Direct)
 	c.out.init()
 	if !c.state.CompareAndSwap(handshake, running) {
 		panic("verbs: Run was called twice on one connection")
@@ -188,10 +189,8 @@ func (c *Conn) finish() {
 
 // cut stops the card and lets the peer know. It does not wait.
 func (c *Conn) cut() {
-	c.out.fail()
-	if e := c.told.Load(); e != nil {
-		e.close()
-	}
+	_ = c.out.fail() // destroying the queue pair is the barrier
+	c.out.interrupt()
 	_ = c.ctl.SetLinger(0)
 	_ = c.ctl.Close() // whoever waits for it is woken
 }
@@ -207,7 +206,9 @@ func (c *Conn) fail(now bool, err error) {
 		c.finish()
 	}
 	c.mu.Unlock()
-	c.out.fail()
+	if c.out.fail() != nil || now { // no flush completion will wake carry, or none is needed
+		c.out.interrupt()
+	}
 	_ = c.ctl.SetReadDeadline(time.Unix(1, 0)) // carry may wait for the peer's wire-up
 }
 
@@ -239,10 +240,15 @@ func (c *Conn) destroy() {
 	defer close(c.gone)
 	c.works.Wait()
 	c.written()
-	c.out.destroy()
-	c.offering.end()
-	c.in.release()
-	if c.card != nil {
-		c.card.leave()
+	c.exposures.close()
+	if c.domain == nil {
+		return
 	}
+	if err := c.out.destroy(); err != nil {
+		c.domain.abort(err) // closing the device is the only way left to stop it
+	} else {
+		c.domain.leave(c)
+	}
+	c.in.release()
+	c.domain.release()
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // nowhere is a port of a device that no host has: what needs no card works with it all the same.
-var nowhere = Port{Device: "nosuch9", Port: 1, Active: true, Ethernet: true}
+var nowhere = path{port: Port{Device: "nosuch9", Port: 1, Active: true, Ethernet: true}}
 
 // ends are two connections over loopback, before Run; what the acceptor's listener says first comes from the test.
 func ends(t *testing.T, says string) (dialer, acceptor rail.Conn) {
@@ -107,7 +107,8 @@ func TestKillBeforeRun(t *testing.T) {
 }
 
 func TestRecords(t *testing.T) {
-	r := Remote{Queue: 0xabcdef, Packet: 0x123456, LID: 7, GID: GID{10: 0xff, 11: 0xff, 12: 10, 15: 1}, MTU: 5, Initiates: 16, Answers: 1}
+	r := Remote{Queue: 0xabcdef, Packet: 0x123456, LID: 7, GID: GID{10: 0xff, 11: 0xff, 12: 10, 15: 1}, MTU: 5, Initiates: 16, Answers: 1,
+		Global: true}
 	b := record(r)
 	require.Len(t, b, recordSize)
 	got, err := parseRecord(b)

@@ -20,10 +20,13 @@
 //
 // Invariant: after Release has returned no byte lands in the memory by its key.
 //
+// Invariant: application memory is registered under an address range that is never reused, so recycled keys are harmless.
+//
 // Invariant: a send is posted only where the peer has a receive for it (outbound.go).
 //
 // A queue pair that had an error is never used again: destroy it and make another.
 //
 // Start reading at Look in ports.go, card.go and queue.go for what is below; for the transport at kind.go, conn.go and wireup.go, then
-// outbound.go, write.go and read.go; expose.go has the regions, offer.go and fetch.go the answers to gets.
+// outbound.go, write.go and read.go; domain.go, registry.go and expose.go have the regions; offer.go, fetch.go and direct.go the
+// answers to gets.
 package verbs

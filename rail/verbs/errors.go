@@ -18,6 +18,10 @@ var (
 	ErrNoGID = errors.New("the RDMA port has no RoCE v2 address: give its network card an IP address")
 	// ErrNoIPoIB: an InfiniBand port is wired up over its network card's IP address, and there is none.
 	ErrNoIPoIB = errors.New("the InfiniBand port has no IP address to be wired up at: load ib_ipoib and give its network card one")
+	// ErrNoRC means that the device cannot connect reliable (RC) queue pairs by address.
+	ErrNoRC = errors.New("verbs rails need RC queue pairs on InfiniBand or RoCE, which EFA, usNIC and iWARP devices lack: use a TCP rail")
+	// ErrNoPKey means that the port is not a member of the configured partition.
+	ErrNoPKey = errors.New("the partition key is not in the port's table")
 	// ErrOtherKind: the rail at the other end is not one over verbs.
 	ErrOtherKind = errors.New("a rail of another kind answers there: give the address of a verbs rail")
 )

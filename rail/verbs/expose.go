@@ -3,123 +3,131 @@
 package verbs
 
 import (
+	"errors"
 	"fmt"
-	"os"
+	"maps"
+	"slices"
 	"sync"
 
 	"railyard/rail"
 	"railyard/rma"
 )
 
-// shared is a card with the connection and the mappings that use it; the last one closes it. A region may stay registered for a
-// moment longer than the connection lasts.
-type shared struct {
-	card *Card
+// exposures holds the regions that one connection's peer may access.
+type exposures struct {
+	// active is held shared during Expose, so that the connection can wait for it before it destroys the queue pair.
+	active sync.RWMutex
 
-	mu sync.Mutex
-	// Owner of the rest: mu.
-	users int
-	over  bool // the connection has ended: nothing more is registered
-	spent []*Memory
-}
-
-// enter counts a user; false: the connection is over.
-func (s *shared) enter() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.over {
-		return false
-	}
-	s.users++
-	return true
-}
-
-func (s *shared) exit() {
-	s.mu.Lock()
-	s.users--
-	last := s.users == 0
-	s.mu.Unlock()
-	if last {
-		_ = s.card.Close() // what it still held, the system takes back with the process
-	}
-}
-
-// leave is the connection's exit: its queue pair is destroyed.
-func (s *shared) leave() {
-	s.mu.Lock()
-	s.over = true
-	spent := s.spent
-	s.spent = nil
-	s.mu.Unlock()
-	for _, m := range spent {
-		_ = m.Release()
-	}
-	s.exit()
+	mu      sync.Mutex
+	windows map[*rma.Region]rail.Exposed
 }
 
 // Expose implements rail.OneSided.
-func (c *Conn) Expose(r *rma.Region) (rail.Exposed, error) { return c.expose(r, RemoteWrite) }
-
-// expose registers a region for one kind of access.
-func (c *Conn) expose(r *rma.Region, access Access) (e rail.Exposed, err error) {
-	s := c.cardInUse()
-	if s == nil {
-		return e, fmt.Errorf("verbs: a region cannot be registered: %w", ErrClosed)
-	}
-	e.Mapping, err = r.Map(func(buf []byte) (func(), error) {
-		m, err := s.card.Register(buf, access)
-		if err != nil {
-			return nil, err
+func (c *Conn) Expose(region *rma.Region) (rail.Exposed, error) {
+	c.exposures.active.RLock()
+	defer c.exposures.active.RUnlock()
+	if c.usable() {
+		r := c.domain.registration(region, true)
+		select {
+		case <-r.ready:
+			return c.expose(region, r)
+		case <-c.stop:
 		}
-		s.mu.Lock()
-		s.users++ // the caller is one itself
-		s.mu.Unlock()
-		e.Address, e.Key = m.Address(), m.Key()
-		return func() { c.conceal(m, s) }, nil
-	})
-	s.exit()
-	return e, err
-}
-
-// conceal takes a registration back. Where the card refuses, its queue pair must not go on writing: Kill puts it in the error state.
-func (c *Conn) conceal(m *Memory, s *shared) {
-	if m.Release() != nil {
-		c.Kill()
 	}
-	s.exit()
+	return rail.Exposed{}, fmt.Errorf("verbs: a region cannot be registered: %w", ErrClosed)
 }
 
-// Spend implements rail.OneSided.
+// Spend implements rail.OneSided. No key needs to be spent, because addresses are never reused.
 func (c *Conn) Spend() error {
-	s := c.cardInUse()
-	if s == nil {
+	if !c.usable() {
 		return fmt.Errorf("verbs: no key can be spent: %w", ErrClosed)
-	}
-	defer s.exit()
-	m, err := s.card.Register(make([]byte, os.Getpagesize()), 0)
-	if err != nil {
-		return err
-	}
-	s.mu.Lock()
-	late := s.over
-	if !late {
-		s.spent = append(s.spent, m)
-	}
-	s.mu.Unlock()
-	if late {
-		return m.Release()
 	}
 	return nil
 }
 
-// cardInUse counts its caller as a user of the card, until exit; nil: there is none yet, or none any more. Whoever was told of the
-// connection's end registers nothing more, though its card may be there for a moment longer.
-func (c *Conn) cardInUse() *shared {
-	c.mu.Lock()
-	s := c.card
-	c.mu.Unlock()
-	if s == nil || c.state.Load() == over || !s.enter() {
+// usable reports whether the queue pair is connected and the connection has not ended.
+func (c *Conn) usable() bool { return c.out.wired.Load() && c.state.Load() == running }
+
+// expose gives the peer access to a registered region.
+func (c *Conn) expose(region *rma.Region, r *registration) (e rail.Exposed, err error) {
+	if r.err != nil {
+		return e, r.err
+	}
+	e = rail.Exposed{Mapping: r.mapping, Address: r.memory.Address(), Key: r.memory.Key(), FreshAddress: true}
+	if !c.domain.shared {
+		return e, nil
+	}
+	x := &c.exposures
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if bound, ok := x.windows[region]; ok {
+		return bound, nil
+	}
+	e.Mapping, err = region.Map(func([]byte) (func(), error) {
+		w, err := c.bindWindow(region, r.memory)
+		e.Key = w.key
+		return func() { c.closeWindow(region, w) }, err
+	})
+	if err != nil {
+		return rail.Exposed{}, err
+	}
+	if x.windows == nil {
+		x.windows = make(map[*rma.Region]rail.Exposed)
+	}
+	x.windows[region] = e
+	return e, nil
+}
+
+// bindWindow opens a window on the whole region. The send that tells the peer its key is queued behind the bind.
+func (c *Conn) bindWindow(region *rma.Region, m *Memory) (window, error) {
+	w, err := c.domain.card.newWindow()
+	if err == nil {
+		if err = c.out.bind(w, m, region); err != nil {
+			err = errors.Join(err, w.close())
+		}
+	}
+	if err != nil {
+		c.kind.counters.failures.Add(1)
+	}
+	if errors.Is(err, errors.ErrUnsupported) { // mlx5 binds at most 2 GiB
+		c.domain.withdraw(true)
+		c.fail(false, fmt.Errorf("verbs: reconnecting with a private protection domain for a region of %d bytes: %w", region.Len(), err))
+	}
+	return w, err
+}
+
+func (c *Conn) closeWindow(region *rma.Region, w window) {
+	if err := w.close(); err != nil {
+		c.fail(true, err)
+	}
+	c.exposures.mu.Lock()
+	defer c.exposures.mu.Unlock()
+	delete(c.exposures.windows, region)
+}
+
+// close closes all windows. The connection has ended, and its writer has returned.
+func (x *exposures) close() {
+	x.active.Lock()
+	defer x.active.Unlock()
+	x.mu.Lock()
+	all := slices.Collect(maps.Values(x.windows))
+	x.mu.Unlock()
+	for _, e := range all {
+		e.Mapping.Release()
+	}
+}
+
+// inPlace returns the registration through which our HCA can access b, or nil if b has to be copied.
+func (c *Conn) inPlace(b []byte, access Access) *Memory {
+	if c.direct == nil || len(b) == 0 || !c.usable() {
 		return nil
 	}
-	return s
+	region := c.direct.Covering(b)
+	if region == nil {
+		return nil
+	}
+	if r := c.domain.registration(region, false); r.done() && r.err == nil && r.memory.access&access == access {
+		return r.memory
+	}
+	return nil
 }

@@ -87,9 +87,13 @@ type carried struct {
 // pairOn connects the two ends of a rail of the guest and runs them.
 func pairOn(t *testing.T, near, far string) (a, b *carried) {
 	t.Helper()
+	return pairOf(t, New(Config{}), near, far)
+}
+
+func pairOf(t *testing.T, k *Kind, near, far string) (a, b *carried) {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	k := New(Config{})
 	l, err := k.Listen(ctx, rail.Binding{Kind: rail.KindVerbs, Address: far + ":0"})
 	require.NoError(t, err)
 	defer l.Close()
@@ -106,15 +110,9 @@ func pairOn(t *testing.T, near, far string) (a, b *carried) {
 	}
 	a, b = run(one), run(other)
 	for _, r := range []*carried{a, b} {
-		require.Eventually(t, r.OneSided.(*Conn).out.isWired, patience, 10*time.Millisecond)
+		require.Eventually(t, r.OneSided.(*Conn).peerReads.Load, patience, 10*time.Millisecond)
 	}
 	return a, b
-}
-
-func (o *outbound) isWired() bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.wired
 }
 
 // put posts a place with one byte of a frame behind it.
@@ -271,7 +269,7 @@ func TestGuestADeviceThatGoesIsSeen(t *testing.T) {
 func TestGuestAFullCompletionQueueIsSeen(t *testing.T) {
 	a, b := openEnd(t, "rxe0"), openEnd(t, "rxe0b")
 	require.NoError(t, a.queue.Destroy())
-	a.queue = &Queue{card: a.card, depth: 64}
+	a.queue = &Queue{card: a.card, path: path{port: a.card.port}, depth: 64}
 	require.NoError(t, a.queue.build(1))
 	join(t, a, b)
 	told, err := a.card.events()

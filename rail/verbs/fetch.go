@@ -10,7 +10,7 @@ import (
 )
 
 // This file: the reader's half of offers. The stream of the peer goes on in its memory, from where our card reads it into slots of
-// our own; from there it lands like all that comes. So no card ever writes into memory that somebody else may take back.
+// our own; from there it lands like all that comes. A destination that is registered is read into directly (direct.go).
 
 // fetches is into how many slots the peer's memory is read, so how many reads are under way at once.
 const fetches = 16
@@ -40,6 +40,7 @@ type arrival struct {
 	slot    int
 	bytes   []byte // of the stream, in the slot
 	landed  bool   // they have, and the receive is posted again
+	aimed   bool   // the link has been asked where the offer goes
 	granted uint64
 	asked   offer // what of its offer is still to be asked for
 	left    int   // bytes of the offer that have not landed
@@ -71,10 +72,7 @@ func (in *inbound) arrived(slot, n int) (a arrival, err error) {
 // advance asks for what is offered, and lets the stream go on as far as its bytes are here.
 func (c *Conn) advance() error {
 	in := &c.in
-	if err := c.fetch(); err != nil {
-		return err
-	}
-	for len(in.waits) > 0 && c.state.Load() == running {
+	for len(in.waits) > 0 && in.direct.pending == 0 && c.state.Load() == running {
 		a := &in.waits[0]
 		if !a.landed {
 			if err := c.land(a.bytes); err != nil {
@@ -85,8 +83,14 @@ func (c *Conn) advance() error {
 				return err
 			}
 		}
+		if a.left > 0 && !a.aimed && c.state.Load() == running {
+			a.aimed = true
+			if err := c.readDirect(); err != nil || in.direct.pending > 0 {
+				return err
+			}
+		}
 		if a.left > 0 {
-			return nil
+			return c.fetch()
 		}
 		in.waits = in.waits[:copy(in.waits, in.waits[1:])]
 	}
@@ -122,7 +126,7 @@ func (c *Conn) fetch() error {
 	in := &c.in
 	for i := range in.waits {
 		for o := &in.waits[i].asked; o.length > 0; in.reads++ {
-			if in.reads-in.read == in.most || in.ended() {
+			if in.reads-in.read == in.most || in.ended() || i > 0 && in.direct.likely {
 				return nil
 			}
 			n := min(o.length, slotSize)
@@ -140,6 +144,7 @@ func (c *Conn) fetch() error {
 func (c *Conn) fetched(f flight) error {
 	in := &c.in
 	in.read++
+	c.kind.counters.copied.Add(uint64(f.read))
 	if err := c.land(c.out.buf[c.out.at(f.slot):][:f.read]); err != nil {
 		return err
 	}

@@ -47,10 +47,6 @@ func offeredRegion(t *testing.T, a, b *carried, size int) *rma.Region {
 	a.answer(t, region)
 	got := b.hears(t, size+2)
 	require.True(t, bytes.Equal(region.Bytes(), got[1:size+1]))
-	require.Eventually(t, func() bool {
-		_, ok := a.OneSided.(*Conn).keyOf(region)
-		return ok
-	}, patience, time.Millisecond)
 	return region
 }
 

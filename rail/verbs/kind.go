@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"railyard/rail"
@@ -17,13 +19,36 @@ import (
 
 // Config holds what all connections of a Kind share. Every zero value is a default.
 type Config struct {
-	// MaxPinned bounds the bytes that one connection registers: its own buffers, and the regions that its peer writes to. What
-	// does not fit goes through the stream. 0: no bound but the system's.
+	// MaxPinned bounds the bytes that one connection registers, its own buffers included. Memory that does not fit is copied.
+	// Setting it implies PrivateDomains. 0: no limit but the kernel's.
 	MaxPinned uint64
+	// MaxPinnedTotal bounds the application memory that all connections register together. Their own buffers do not count, so that
+	// a rail can always reconnect. Memory that does not fit is copied. 0: no limit but the kernel's.
+	MaxPinnedTotal uint64
+	// PrivateDomains gives every connection its own protection domain and registrations, even if the device has memory windows.
+	PrivateDomains bool
 }
 
 // Kind makes connections over RDMA ports. It is safe from any goroutine.
-type Kind struct{ cfg Config }
+type Kind struct {
+	cfg      Config
+	counters counters
+	state    atomic.Pointer[state] // behind a pointer, so that Kind stays comparable and its zero value usable
+}
+
+// state is what the connections of a Kind share.
+type state struct {
+	domains domains
+	// listening maps the address of each listener to its path, which connections dialed from there use too.
+	listening sync.Map
+}
+
+func (k *Kind) common() *state {
+	if k.state.Load() == nil {
+		k.state.CompareAndSwap(nil, new(state))
+	}
+	return k.state.Load()
+}
 
 var _ rail.Kind = (*Kind)(nil)
 
@@ -40,7 +65,7 @@ func (k *Kind) Listen(ctx context.Context, b rail.Binding) (rail.Listener, error
 	if err := Available(); err != nil {
 		return nil, err
 	}
-	port, address, err := portOf(b)
+	p, address, err := pathOf(b)
 	if err != nil {
 		return nil, err
 	}
@@ -51,55 +76,39 @@ func (k *Kind) Listen(ctx context.Context, b rail.Binding) (rail.Listener, error
 	case errors.Is(err, syscall.EADDRINUSE):
 		return nil, fmt.Errorf("verbs: %s is in use by another listener; free it or choose another port: %w", address, err)
 	case err != nil:
-		return nil, fmt.Errorf("verbs: cannot listen for the wire-up of %s at %s: %w", port, address, err)
+		return nil, fmt.Errorf("verbs: cannot listen for the wire-up of %s at %s: %w", p.port, address, err)
 	}
-	return &listener{kind: k, l: l, port: port}, nil
+	k.common().listening.Store(l.Addr().String(), p)
+	return &listener{kind: k, l: l, path: p}, nil
 }
 
-// portOf gives the RDMA port that a binding means, and where to listen for its wire-up.
-func portOf(b rail.Binding) (Port, string, error) {
+// pathOf returns the path that a binding selects, and where to listen for its wire-up.
+func pathOf(b rail.Binding) (path, string, error) {
 	if b.Device == "" {
-		port, err := portAt(b.Address)
-		return port, b.Address, err
+		p, err := pathAt(sysfs, b.Address, b.Fabric)
+		return p, b.Address, err
 	}
-	port, err := Find(b.Device, b.Port)
-	if err == nil {
-		err = port.Usable()
-	}
+	p, err := findPath(sysfs, b.Device, b.Port, b.Fabric)
 	if err != nil {
-		return port, "", err
+		return p, "", err
 	}
-	ip, err := port.Address()
+	ip, err := p.port.Address()
 	if err != nil {
-		return port, "", err
+		return p, "", err
 	}
 	_, tcp, _ := strings.Cut(b.Address, ":")
 	if tcp == "" {
 		tcp = "0"
 	}
-	return port, net.JoinHostPort(ip.String(), tcp), nil
+	return p, net.JoinHostPort(ip.String(), tcp), nil
 }
 
-// portAt gives the RDMA port that has an address ("ip" or "ip:port").
-func portAt(address string) (Port, error) {
-	ip, err := netip.ParseAddr(address)
-	if err != nil {
-		ap, errPort := netip.ParseAddrPort(address)
-		if errPort != nil {
-			return Port{}, fmt.Errorf("verbs: %q is not the address of an RDMA port, as \"railyard info\" shows them: %w", address, errPort)
-		}
-		ip = ap.Addr()
+// pathFrom returns the path for dialing from a local address.
+func (k *Kind) pathFrom(local string) (path, error) {
+	if p, ok := k.common().listening.Load(local); ok {
+		return p.(path).refresh()
 	}
-	ports, err := Look()
-	if err != nil {
-		return Port{}, fmt.Errorf("verbs: %s is no RDMA port's address: %w", ip, err)
-	}
-	for _, p := range ports {
-		if have, err := p.Address(); err == nil && have.WithZone("") == ip.Unmap().WithZone("") {
-			return p, p.Usable()
-		}
-	}
-	return Port{}, fmt.Errorf("verbs: no RDMA port has the address %s: %w", ip, ErrNoDevice)
+	return pathAt(sysfs, local, rail.Fabric{})
 }
 
 // Address is where a port listens for its wire-up: that of its GID, and on InfiniBand that of its network card (IPoIB).
@@ -145,10 +154,11 @@ func (k *Kind) Dial(ctx context.Context, local, remote string) (rail.Conn, error
 	if err := Available(); err != nil {
 		return nil, fmt.Errorf("verbs: cannot reach %s: %w", remote, err)
 	}
-	port, err := portAt(local)
+	p, err := k.pathFrom(local)
 	if err != nil {
 		return nil, fmt.Errorf("verbs: cannot reach %s from %q: %w", remote, local, err)
 	}
+	port := p.port
 	ip, err := port.Address()
 	if err != nil {
 		return nil, fmt.Errorf("verbs: cannot reach %s from %s: %w", remote, port, err)
@@ -159,13 +169,13 @@ func (k *Kind) Dial(ctx context.Context, local, remote string) (rail.Conn, error
 	if err != nil {
 		return nil, fmt.Errorf("verbs: the wire-up of %s cannot reach %s from %s: %w", port, remote, local, err)
 	}
-	return k.carry(c.(*net.TCPConn), port, true), nil
+	return k.carry(c.(*net.TCPConn), p, true), nil
 }
 
 type listener struct {
 	kind *Kind
 	l    net.Listener
-	port Port
+	path path
 }
 
 // Accept gives the next connection, or an error: net.ErrClosed after Close; any other may pass, so the caller waits a
@@ -179,12 +189,15 @@ func (l *listener) Accept() (rail.Conn, error) {
 		_ = c.Close()
 		return nil, fmt.Errorf("verbs: a caller at %s was gone at once: %w", l.Addr(), err)
 	}
-	return l.kind.carry(c.(*net.TCPConn), l.port, false), nil
+	return l.kind.carry(c.(*net.TCPConn), l.path, false), nil
 }
 
 func (l *listener) Addr() string { return l.l.Addr().String() }
 
-func (l *listener) Close() error { return l.l.Close() }
+func (l *listener) Close() error {
+	l.kind.common().listening.Delete(l.Addr())
+	return l.l.Close()
+}
 
 // greeting is what an acceptor says before the handshake: no other kind of rail begins so.
 const greeting = "verbs/1\n"

@@ -7,15 +7,18 @@ package verbs
 
 // Offsets into structures that the library owns.
 const (
-	contextPollCQ   = 96
-	contextArm      = 104
-	contextPostSend = 208
-	contextPostRecv = 216
-	contextAsyncFD  = 268
-	queueNumber     = 52
-	memoryLocalKey  = 36
-	memoryRemoteKey = 40
-	channelFD       = 8
+	contextAllocWindow = 64
+	contextFreeWindow  = 80
+	windowRemoteKey    = 16
+	contextPollCQ      = 96
+	contextArm         = 104
+	contextPostSend    = 208
+	contextPostRecv    = 216
+	contextAsyncFD     = 268
+	queueNumber        = 52
+	memoryLocalKey     = 36
+	memoryRemoteKey    = 40
+	channelFD          = 8
 )
 
 // Values of the library's enumerations.
@@ -43,13 +46,21 @@ const (
 	attrDestReads  = 1 << 17
 	attrDestQueue  = 1 << 20
 
-	accessLocalWrite  = 1
-	accessRemoteWrite = 2
-	accessRemoteRead  = 4
+	accessLocalWrite      = 1
+	accessRemoteWrite     = 2
+	accessRemoteRead      = 4
+	accessBindWindow      = 1 << 4
+	accessRelaxedOrdering = 1 << 20
 
-	opWrite = 0
-	opSend  = 2
-	opRead  = 4
+	windowType2         = 2
+	deviceWindowsType2B = 1 << 24
+	portNeedsGRH        = 1
+	bindFailed          = 6 // a Status
+
+	opWrite      = 0
+	opSend       = 2
+	opRead       = 4
+	opBindWindow = 8
 
 	sendSignaled = 2
 	sendInline   = 8
@@ -62,16 +73,26 @@ type sge struct {
 }
 
 type sendRequest struct {
-	id       uint64
-	next     uintptr
-	list     *sge
-	count    int32
-	op       uint32
-	flags    uint32
-	imm      uint32
-	remote   uint64
-	key      uint32
-	reserved [76]byte
+	id     uint64
+	next   uintptr
+	list   *sge
+	count  int32
+	op     uint32
+	flags  uint32
+	imm    uint32
+	remote uint64
+	key    uint32
+	_      [28]byte
+	bind   bindRequest
+}
+
+type bindRequest struct {
+	window  uintptr
+	key     uint32
+	memory  uintptr
+	address uint64
+	length  uint64
+	access  Access
 }
 
 type receiveRequest struct {
@@ -167,11 +188,16 @@ type portAttr struct {
 	state     uint32
 	maxMTU    uint32
 	activeMTU uint32
-	_         [40]byte
+	_         [35]byte
+	flags     uint8
+	_         [4]byte
 }
 
 type deviceAttr struct {
-	_         [18]uint64
+	_         [14]uint64
+	_         uint32
+	flags     uint32
+	_         [3]uint64
 	answers   int32 // reads of one queue pair's peer at once
 	_         [2]int32
 	initiates int32 // and of its own

@@ -79,6 +79,20 @@ func TestLayout(t *testing.T) {
 		"ibv_device_attr":                     unsafe.Sizeof(deviceAttr{}),
 		"ibv_device_attr.max_qp_rd_atom":      unsafe.Offsetof(deviceAttr{}.answers),
 		"ibv_device_attr.max_qp_init_rd_atom": unsafe.Offsetof(deviceAttr{}.initiates),
+
+		"ibv_context.ops.alloc_mw":                      contextAllocWindow,
+		"ibv_context.ops.dealloc_mw":                    contextFreeWindow,
+		"ibv_mw.rkey":                                   windowRemoteKey,
+		"ibv_send_wr.bind_mw.mw":                        unsafe.Offsetof(sendRequest{}.bind) + unsafe.Offsetof(bindRequest{}.window),
+		"ibv_send_wr.bind_mw.rkey":                      unsafe.Offsetof(sendRequest{}.bind) + unsafe.Offsetof(bindRequest{}.key),
+		"ibv_send_wr.bind_mw.bind_info.mr":              unsafe.Offsetof(sendRequest{}.bind) + unsafe.Offsetof(bindRequest{}.memory),
+		"ibv_send_wr.bind_mw.bind_info.addr":            unsafe.Offsetof(sendRequest{}.bind) + unsafe.Offsetof(bindRequest{}.address),
+		"ibv_send_wr.bind_mw.bind_info.length":          unsafe.Offsetof(sendRequest{}.bind) + unsafe.Offsetof(bindRequest{}.length),
+		"ibv_send_wr.bind_mw.bind_info.mw_access_flags": unsafe.Offsetof(sendRequest{}.bind) + unsafe.Offsetof(bindRequest{}.access),
+		"ibv_port_attr.flags":                           unsafe.Offsetof(portAttr{}.flags),
+		"ibv_device_attr.device_cap_flags":              unsafe.Offsetof(deviceAttr{}.flags),
+		"ibv_global_route.traffic_class":                unsafe.Offsetof(route{}.class),
+		"ibv_ah_attr.sl":                                unsafe.Offsetof(address{}.sl),
 	}
 	text, err := os.ReadFile("testdata/layout.txt")
 	require.NoError(t, err)

@@ -23,7 +23,7 @@ type library struct {
 	createChannel, destroyChannel, createCQ, destroyCQ              uintptr
 	getEvent, ackEvents                                             uintptr
 	getAsync, ackAsync                                              uintptr
-	register, deregister                                            uintptr
+	register, registerAt, deregister                                uintptr
 	createQP, modifyQP, destroyQP                                   uintptr
 }
 
@@ -52,6 +52,7 @@ func openLibrary(name string) (*library, error) {
 			return nil, fmt.Errorf("%s lacks %s, is it from rdma-core? %w (%w)", name, symbol, ErrNoLibrary, err)
 		}
 	}
+	l.registerAt, _ = purego.Dlsym(handle, "ibv_reg_mr_iova2") // registerFresh reports its absence
 	return l, nil
 }
 

@@ -5,7 +5,6 @@ package verbs
 import (
 	"crypto/rand"
 	"testing"
-	"unsafe"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -19,16 +18,17 @@ func readableRegion(t *testing.T, c *Conn, size int) *rma.Region {
 	r, err := rma.NewTable(rand.Reader, 1).Register(make([]byte, size), rma.RemoteRead)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = r.Revoke() }) // some tests have
-	m, err := r.Map(func([]byte) (func(), error) { return func() {}, nil })
-	require.NoError(t, err)
-	c.offering.agree(true)
-	c.offering.regions[r.Key().Region()] = &readable{mapping: m, key: 77}
+	c.domain = new(domain)
+	c.peerReads.Store(true)
+	entry, _ := c.domain.registry.entry(registryKey{r, true})
+	entry.memory = &Memory{address: 1 << 50, remote: 77}
+	close(entry.ready)
 	return r
 }
 
 // What the peer can read by itself is named, and not sent; the stream goes on behind it.
 func TestAnAnswerIsOffered(t *testing.T) {
-	c := &Conn{}
+	c := &Conn{kind: New(Config{})}
 	c.out.init()
 	r := readableRegion(t, c, 3*leastOffer)
 	c.plan.Add([]byte("head"))
@@ -49,7 +49,7 @@ func TestAnAnswerIsOffered(t *testing.T) {
 		require.NoError(t, err)
 		if i == 0 {
 			assert.Equal(t, "head", string(a.bytes))
-			from := uint64(uintptr(unsafe.Pointer(&r.Bytes()[leastOffer])))
+			from := uint64(1<<50 + leastOffer)
 			assert.Equal(t, offer{address: from, key: 77, length: 2 * leastOffer}, a.asked)
 			assert.Equal(t, 2*leastOffer, a.left)
 			continue

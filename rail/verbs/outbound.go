@@ -7,7 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
+	"syscall"
 	"time"
+
+	"railyard/rma"
 )
 
 // What both ends of a queue pair have to agree on; the wire-up compares it.
@@ -21,12 +25,21 @@ const (
 // slots are the pieces of registered memory that sends and writes go from. The largest place takes half of them.
 const slots = 64
 
+const (
+	// noSlot is the slot of a direct read or a bind. A direct write holds a slot without using it, which bounds those in flight.
+	noSlot = -1
+	// maxBinds bounds the binds in flight. It exceeds the keys that a peer may ask for at once plus the offers of one plan.
+	maxBinds   = 256
+	queueDepth = slots + reserve + fetches + maxDirectReads + maxBinds
+)
+
 // flight is a request that is posted and not complete.
 type flight struct {
 	slot int
 	// ends: a place is complete with it. part: it is of a place.
 	ends, part bool
-	read       int // bytes of a read; 0: it is none
+	read       int         // bytes of a read; 0: it is none
+	binds      *rma.Region // the region of a bind
 }
 
 // outbound posts: what the writer gives it, and what tells the peer of receives.
@@ -41,18 +54,20 @@ type outbound struct {
 
 	mu sync.Mutex
 	// Owner of the rest: mu.
-	queue   *Queue
-	memory  *Memory
-	wired   bool
-	held    []posting // before it was wired up
-	free    []int     // slots
-	spare   []int     // places for headers alone
-	flying  []flight
-	sent    uint64 // sends, also those held
-	granted uint64 // receives that the peer has posted in all
-	posted  uint64 // receives that we have posted in all
-	told    uint64 // and how many the peer has been told of
-	need    int    // slots that the writer waits for; 0: it does not wait
+	queue     *Queue
+	memory    *Memory
+	wired     atomic.Bool // may be read without mu
+	unstopped error       // why the last fail failed
+	binds     int         // in flight
+	held      []posting   // before it was wired up
+	free      []int       // slots
+	spare     []int       // places for headers alone
+	flying    []flight
+	sent      uint64 // sends, also those held
+	granted   uint64 // receives that the peer has posted in all
+	posted    uint64 // receives that we have posted in all
+	told      uint64 // and how many the peer has been told of
+	need      int    // slots that the writer waits for; 0: it does not wait
 }
 
 func (o *outbound) init() {
@@ -119,6 +134,28 @@ func (o *outbound) take() int {
 	return slot
 }
 
+// untake returns slots that were not posted.
+func (o *outbound) untake(slots ...int) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.free = append(o.free, slots...)
+}
+
+// bind posts the bind of a window. The queue pair is wired up.
+func (o *outbound) bind(w window, m *Memory, region *rma.Region) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.binds == maxBinds {
+		return ErrQueueFull
+	}
+	if err := o.queue.bind(w, m, remoteAccess(region)); err != nil {
+		return err
+	}
+	o.binds++
+	o.flying = append(o.flying, flight{slot: noSlot, binds: region})
+	return nil
+}
+
 // posting is a request on its way to the card.
 type posting struct {
 	flight
@@ -128,14 +165,14 @@ type posting struct {
 	offer bool // it ends with one
 }
 
-// write posts a part of a place that is in the slot; last says that the place ends with it.
+// write posts a part of a place that is in the slot, or in to.Memory; last says that the place ends with it.
 func (o *outbound) write(slot, n int, to Request, last bool) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.post(posting{flight: flight{slot: slot, part: true, ends: last}, n: n, to: to, write: true})
 }
 
-// read posts a read of n bytes of the peer's memory into the slot.
+// read posts a read of n bytes of the peer's memory into the slot, or into from.Memory.
 func (o *outbound) read(slot, n int, from Request) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -157,7 +194,7 @@ func (o *outbound) sendLocked(slot, n int, offers bool) error {
 // post posts, or keeps what is to be posted until the queue pair is wired up. Called with mu held.
 func (o *outbound) post(p posting) error {
 	o.flying = append(o.flying, p.flight)
-	if !o.wired {
+	if !o.wired.Load() {
 		o.held = append(o.held, p)
 		return nil
 	}
@@ -165,8 +202,9 @@ func (o *outbound) post(p posting) error {
 }
 
 func (o *outbound) launch(p posting) error {
-	at := o.at(p.slot)
-	p.to.Memory, p.to.Offset, p.to.Length = o.memory, at, p.n
+	if p.to.Memory == nil {
+		p.to.Memory, p.to.Offset, p.to.Length = o.memory, o.at(p.slot), p.n
+	}
 	switch {
 	case p.write:
 		return o.queue.Write(p.to)
@@ -191,7 +229,7 @@ func (o *outbound) head(p posting) {
 func (o *outbound) ready() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.wired = true
+	o.wired.Store(true)
 	held := o.held
 	o.held = nil
 	for _, p := range held {
@@ -212,6 +250,8 @@ func (o *outbound) landed() (flight, error) {
 	f := o.flying[0]
 	o.flying = o.flying[1:]
 	switch {
+	case f.binds != nil:
+		o.binds--
 	case f.read > 0: // carry knows which it uses
 	case f.slot < slots:
 		o.free = append(o.free, f.slot)
@@ -260,36 +300,47 @@ func (o *outbound) idle() bool {
 	return sends == 0 && received == 0
 }
 
-// fail puts the queue pair into the error state, where there is one: everything posted completes.
-func (o *outbound) fail() {
+// fail puts the queue pair into the error state, in which everything posted completes. An error means that it may still be running.
+func (o *outbound) fail() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.queue != nil {
-		_ = o.queue.Fail() // where it cannot, it is in that state already, or destroyed
+		o.unstopped = o.queue.Fail()
+	}
+	return o.unstopped
+}
+
+// interrupt wakes carry without a completion.
+func (o *outbound) interrupt() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.queue != nil {
+		o.queue.interrupt()
 	}
 }
 
 // destroyTries bounds how often a queue pair is destroyed again that did not let itself be.
 const destroyTries = 50
 
-// destroy ends the queue pair. Nobody posts or polls any more. Memory that a queue pair may still use, since it did not let itself be
-// destroyed, stays registered.
-func (o *outbound) destroy() {
+// destroy ends the queue pair and deregisters the slots. Nobody posts or polls any more.
+func (o *outbound) destroy() error {
 	o.mu.Lock()
 	queue, memory := o.queue, o.memory
 	o.queue = nil
 	o.mu.Unlock()
 	if queue == nil {
-		return
+		return nil
 	}
-	for range destroyTries {
-		if queue.Destroy() != nil {
-			time.Sleep(20 * time.Millisecond)
-			continue
-		}
-		if memory != nil {
-			_ = memory.Release() // nobody uses it
-		}
-		return
+	err := queue.Destroy()
+	for try := 1; err != nil && !errors.Is(err, syscall.EIO) && try < destroyTries; try++ { // EIO: the device is gone for good
+		time.Sleep(20 * time.Millisecond)
+		err = queue.Destroy()
 	}
+	if queue.file != nil {
+		_ = queue.file.Close() // a duplicate
+	}
+	if memory != nil {
+		_ = memory.Release() // on failure it stays pinned
+	}
+	return err
 }

@@ -41,14 +41,18 @@ type Port struct {
 	HasGID   bool
 	// Netdev is the network card of that GID.
 	Netdev string
+	// NoRC is set for a device that is not an InfiniBand or RoCE channel adapter.
+	NoRC bool
 }
 
 // String is the port as a binding shows it.
 func (p Port) String() string { return p.Device + "/" + strconv.Itoa(p.Port) }
 
-// Usable is nil where a queue pair can be connected, as far as can be seen from here, and else wraps ErrPortDown or ErrNoGID.
+// Usable is nil where a queue pair can be connected, as far as can be seen from here, and else wraps ErrNoRC, ErrPortDown or ErrNoGID.
 func (p Port) Usable() error {
 	switch {
+	case p.NoRC:
+		return fmt.Errorf("%s is not a channel adapter: %w", p, ErrNoRC)
 	case !p.Active:
 		return fmt.Errorf("%s is %s: %w", p, p.State, ErrPortDown)
 	case p.Ethernet && !p.HasGID:
@@ -64,15 +68,15 @@ func Look() ([]Port, error) { return look(sysfs) }
 func Find(device string, port int) (Port, error) { return find(sysfs, device, port) }
 
 func find(root, device string, port int) (Port, error) {
+	if dir := filepath.Join(root, device); read(dir, "ports", strconv.Itoa(port), "state") != "" {
+		return readPort(dir, device, port), nil
+	}
 	ports, err := look(root)
 	if err != nil {
 		return Port{}, fmt.Errorf("%s/%d: %w", device, port, err)
 	}
 	names := make([]string, 0, len(ports))
 	for _, p := range ports {
-		if p.Device == device && p.Port == port {
-			return p, nil
-		}
 		names = append(names, p.String())
 	}
 	return Port{}, fmt.Errorf("%s/%d is not one of %s: %w", device, port, strings.Join(names, ", "), ErrNoDevice)
@@ -110,6 +114,9 @@ func readPort(dir, device string, n int) Port {
 	p := Port{Device: device, Port: n, NUMA: -1, State: "unknown"}
 	if _, name, ok := strings.Cut(read(port, "state"), ": "); ok { // "4: ACTIVE"
 		p.State, p.Active = name, name == "ACTIVE"
+	}
+	if kind := read(dir, "node_type"); kind != "" {
+		p.NoRC = kind != "1: CA"
 	}
 	p.Ethernet = read(port, "link_layer") == "Ethernet"
 	if lid, err := strconv.ParseUint(read(port, "lid"), 0, 16); err == nil {

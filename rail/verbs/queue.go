@@ -26,7 +26,6 @@ const (
 	batch       = 32
 	eagerPolls  = 64
 	maxRequests = 1 << 14
-	wantInline  = 128 // bytes that the card need not fetch: a credit, a heartbeat
 )
 
 // received marks the identity of a receive, because a failed completion need not say what it was of. The caller's own
@@ -42,11 +41,15 @@ type Remote struct {
 	MTU    uint32 // the library's number for it: 1 is 256 bytes, 5 is 4096
 	// Initiates and Answers are how many reads its card can have under way, its own and the peer's. 0: it does not say.
 	Initiates, Answers uint8
+	// Global is set by an InfiniBand port that needs a global route header (GRH).
+	Global bool
 }
 
 // Queue is a reliable connected queue pair with a completion queue of its own.
 type Queue struct {
 	card    *Card
+	path    path
+	port    portAttr
 	channel uintptr
 	cq      uintptr
 	qp      uintptr
@@ -55,6 +58,7 @@ type Queue struct {
 	inline  int // bytes of a send that the processor hands over itself
 	// sends and receives are posted and not complete: who posts counts up, who polls counts down.
 	sends, receives atomic.Int32
+	interrupted     atomic.Bool
 	file            *os.File // a duplicate of the channel's descriptor, in the runtime's poller
 	raw             syscall.RawConn
 
@@ -80,10 +84,14 @@ type Completion struct {
 // NewQueue makes a queue pair with room for depth sends and as many receives (1 to 16384). packet is the number of its first
 // packet, which should be hard to guess; 24 bits of it count.
 func (c *Card) NewQueue(depth int, packet uint32) (*Queue, error) {
+	return c.newQueue(path{port: c.port}, depth, packet)
+}
+
+func (c *Card) newQueue(p path, depth int, packet uint32) (*Queue, error) {
 	if depth < 1 || depth > maxRequests {
 		return nil, fmt.Errorf("verbs: a queue of %d requests cannot be made; 1 to %d can", depth, maxRequests)
 	}
-	q := &Queue{card: c, depth: depth, packet: packet & packetMask}
+	q := &Queue{card: c, path: p, depth: depth, packet: packet & packetMask}
 	if err := q.build(2 * depth); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", c.port, err), q.Destroy())
 	}
@@ -93,6 +101,9 @@ func (c *Card) NewQueue(depth int, packet uint32) (*Queue, error) {
 // build makes it, with room for so many completions.
 func (q *Queue) build(completions int) (err error) {
 	c, lib := q.card, q.card.lib
+	if err := number("ibv_query_port", lib.queryPort, c.context, uintptr(c.port.Port), uintptr(unsafe.Pointer(&q.port))); err != nil {
+		return err
+	}
 	if q.channel, err = pointer("ibv_create_comp_channel", lib.createChannel, c.context); err != nil {
 		return err
 	}
@@ -102,19 +113,30 @@ func (q *Queue) build(completions int) (err error) {
 	if q.file, q.raw, err = pollable(q.channel, channelFD, "verbs-completions"); err != nil {
 		return err
 	}
-	for _, inline := range []uint32{wantInline, 0} {
-		init := &queueInit{sendCQ: q.cq, receiveCQ: q.cq, maxSend: uint32(q.depth), maxReceive: uint32(q.depth),
-			maxSendSGE: 1, maxRecvSGE: 1, kind: qpTypeRC, signalAll: 1, maxInline: inline}
-		if q.qp, err = pointer("ibv_create_qp", lib.createQP, c.domain, uintptr(unsafe.Pointer(init))); err == nil {
-			q.inline = int(init.maxInline) // what it has, which may be more
-			break
-		}
-	}
-	if err != nil {
+	if err := q.create(); err != nil {
 		return err
 	}
-	return q.modify("INIT", &queueAttr{state: stateInit, access: accessRemoteWrite | accessRemoteRead, port: uint8(c.port.Port)},
-		attrState|attrPKey|attrPort|attrAccess)
+	attr := &queueAttr{state: stateInit, access: accessRemoteWrite | accessRemoteRead, port: uint8(c.port.Port), pkey: q.path.pkeyIndex}
+	return q.modify("INIT", attr, attrState|attrPKey|attrPort|attrAccess)
+}
+
+// inlineSizes are tried in turn, because no query tells the limit: irdma takes 101 bytes (48 on older devices), bnxt_re 96.
+var inlineSizes = []uint32{128, 101, 96, 64, 48, 32, 0}
+
+// create creates the queue pair with the largest inline size that the device accepts.
+func (q *Queue) create() (err error) {
+	for _, inline := range inlineSizes {
+		init := &queueInit{sendCQ: q.cq, receiveCQ: q.cq, maxSend: uint32(q.depth), maxReceive: uint32(q.depth),
+			maxSendSGE: 1, maxRecvSGE: 1, kind: qpTypeRC, signalAll: 1, maxInline: inline}
+		if q.qp, err = pointer("ibv_create_qp", q.card.lib.createQP, q.card.domain, uintptr(unsafe.Pointer(init))); err == nil {
+			q.inline = int(init.maxInline) // what it has, which may be more
+			return nil
+		}
+	}
+	if errors.Is(err, errors.ErrUnsupported) {
+		return errors.Join(ErrNoRC, err)
+	}
+	return err
 }
 
 func (q *Queue) modify(to string, attr *queueAttr, mask uintptr) error {
@@ -123,8 +145,24 @@ func (q *Queue) modify(to string, attr *queueAttr, mask uintptr) error {
 
 // Local is what the peer needs to Connect.
 func (q *Queue) Local() Remote {
-	return Remote{Queue: word32(q.qp, queueNumber), Packet: q.packet, LID: q.card.port.LID, GID: q.card.port.GID, MTU: q.card.mtu,
-		Initiates: q.card.initiates, Answers: q.card.answers}
+	return Remote{Queue: word32(q.qp, queueNumber), Packet: q.packet, LID: q.path.port.LID, GID: q.path.port.GID, MTU: q.port.activeMTU,
+		Initiates: q.card.initiates, Answers: q.card.answers, Global: !q.path.port.Ethernet && q.global()}
+}
+
+// global reports whether this end needs a global route header: for RoCE, on a virtual function, or to carry a setting.
+func (q *Queue) global() bool {
+	return q.path.port.Ethernet || q.port.flags&portNeedsGRH != 0 || q.path.fabric.GID != "" || q.path.fabric.Class() != 0
+}
+
+// addressOf returns the address vector for a peer.
+func (q *Queue) addressOf(peer Remote) address {
+	port, fabric := q.path.port, q.path.fabric
+	to := address{lid: peer.LID, sl: fabric.ServiceLevel, port: uint8(port.Port)}
+	if q.global() || peer.Global {
+		to.global = 1
+		to.route = route{gid: peer.GID, index: uint8(port.GIDIndex), hopLimit: hopLimit, class: fabric.Class()}
+	}
+	return to
 }
 
 // Reads is how many reads may be under way at once between two ends: ours, and the peer's. 0: it does not read.
@@ -138,15 +176,9 @@ func (q *Queue) Connect(peer Remote) error {
 	if q.qp == 0 {
 		return ErrClosed
 	}
-	p := q.card.port
-	to := address{lid: peer.LID, port: uint8(p.Port)}
-	if p.Ethernet {
-		to.global = 1
-		to.route = route{gid: peer.GID, index: uint8(p.GIDIndex), hopLimit: hopLimit}
-	}
 	ours, theirs := q.Local().Reads(peer)
-	ready := &queueAttr{state: stateRTR, mtu: min(q.card.mtu, peer.MTU), destQueue: peer.Queue, receivePSN: peer.Packet & packetMask,
-		destReads: max(theirs, 1), rnrTimer: rnrTimer, address: to}
+	ready := &queueAttr{state: stateRTR, mtu: min(q.port.activeMTU, peer.MTU), destQueue: peer.Queue, receivePSN: peer.Packet & packetMask,
+		destReads: max(theirs, 1), rnrTimer: rnrTimer, address: q.addressOf(peer)}
 	err := q.modify("RTR", ready, attrState|attrAddress|attrMTU|attrDestQueue|attrReceivePSN|attrDestReads|attrRNRTimer)
 	if err != nil {
 		return err
@@ -187,13 +219,13 @@ type Request struct {
 }
 
 // Send sends bytes into the peer's next posted receive. The memory is the card's until the request completes.
-func (q *Queue) Send(r Request) error { return q.post("send", opSend, r) }
+func (q *Queue) Send(r Request) error { return q.post("ibv_post_send (send)", opSend, r) }
 
 // Write writes into the peer's memory. Its completion means that the peer's card has it, not that its processor sees it.
-func (q *Queue) Write(r Request) error { return q.post("write", opWrite, r) }
+func (q *Queue) Write(r Request) error { return q.post("ibv_post_send (write)", opWrite, r) }
 
 // Read reads the peer's memory.
-func (q *Queue) Read(r Request) error { return q.post("read", opRead, r) }
+func (q *Queue) Read(r Request) error { return q.post("ibv_post_send (read)", opRead, r) }
 
 func (q *Queue) post(what string, op uint32, r Request) error {
 	if q.qp == 0 {
@@ -207,11 +239,16 @@ func (q *Queue) post(what string, op uint32, r Request) error {
 		return err
 	}
 	q.send = sendRequest{id: r.ID << 1, list: &q.list, count: 1, op: op, flags: sendSignaled, remote: r.Address, key: r.Key}
-	if op != opRead && r.Length <= q.inline {
+	if op != opRead && r.Length <= q.inline && r.Memory.virtual() { // the CPU reads inline data at the entry's address
 		q.send.flags |= sendInline
 	}
+	return q.postSend(what)
+}
+
+// postSend posts q.send.
+func (q *Queue) postSend(what string) error {
 	q.sends.Add(1)
-	err = number("ibv_post_send ("+what+")", q.card.postSend, q.qp, uintptr(unsafe.Pointer(&q.send)), uintptr(unsafe.Pointer(&q.bad)))
+	err := number(what, q.card.postSend, q.qp, uintptr(unsafe.Pointer(&q.send)), uintptr(unsafe.Pointer(&q.bad)))
 	if err != nil {
 		q.sends.Add(-1)
 	}
@@ -252,6 +289,9 @@ func (q *Queue) Wait(to []Completion, limit time.Duration) (int, error) {
 	if err := q.file.SetReadDeadline(time.Now().Add(limit)); err != nil {
 		return 0, err
 	}
+	if q.interrupted.Load() {
+		return 0, os.ErrDeadlineExceeded
+	}
 	for {
 		for range eagerPolls {
 			if n, err := q.Poll(to); n > 0 || err != nil {
@@ -269,6 +309,12 @@ func (q *Queue) Wait(to []Completion, limit time.Duration) (int, error) {
 			return 0, err
 		}
 	}
+}
+
+// interrupt makes the current Wait and all later ones time out.
+func (q *Queue) interrupt() {
+	q.interrupted.Store(true)
+	_ = q.file.SetReadDeadline(time.Unix(1, 0)) // fails only once the file is closed
 }
 
 // takeEvent takes one event off the channel; false: there is none.

@@ -33,6 +33,7 @@ type inbound struct {
 	waits       []arrival // what came and is not worked off, oldest first
 	most        int       // reads under way at once; 0: the peer offers nothing
 	reads, read int       // posted in all, and complete
+	direct      directRead
 }
 
 func (in *inbound) release() {
@@ -67,7 +68,12 @@ func (c *Conn) carry() (err error) {
 	for c.state.Load() == running {
 		n, err := c.out.queue.Wait(c.in.done[:], idleLook)
 		if errors.Is(err, os.ErrDeadlineExceeded) {
-			continue
+			select {
+			case <-c.caused: // and the device has flushed nothing
+				return nil
+			default:
+				continue
+			}
 		}
 		if err != nil {
 			return err
@@ -87,7 +93,7 @@ func (c *Conn) drain() error {
 	var why <-chan time.Time
 	if s := (*StatusError)(nil); errors.As(c.in.failed, &s) && s.Status == Flushed {
 		why = time.After(whyTime)
-		c.out.fail()
+		_ = c.out.fail() // it is flushing already
 	} else {
 		c.fail(false, c.in.failed)
 	}
@@ -171,6 +177,9 @@ func (c *Conn) sent(failed error) error {
 		if f.ends {
 			c.in.placed++
 		}
+		if f.read > 0 && f.slot == noSlot {
+			return c.readDirectDone()
+		}
 		if f.read > 0 {
 			return c.fetched(f)
 		}
@@ -180,6 +189,10 @@ func (c *Conn) sent(failed error) error {
 		return nil
 	}
 	c.in.note(failed)
+	if s := (*StatusError)(nil); f.binds != nil && !f.binds.Revoked() && errors.As(failed, &s) && s.Status == bindFailed {
+		c.kind.counters.failures.Add(1)
+		c.domain.withdraw(true)
+	}
 	if !f.part || c.placer == nil || c.state.Load() != running {
 		return nil
 	}

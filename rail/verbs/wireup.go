@@ -21,6 +21,9 @@ const recordSize = 64
 // isReady is the last byte of a wire-up: the sender's queue pair takes what comes.
 const isReady = 'R'
 
+// needsGRH is a flag in the record's byte for Remote.Initiates. A peer that does not know it merely allows more reads than we issue.
+const needsGRH = 0x80
+
 // record is the wire-up's only message, in little endian.
 func record(r Remote) []byte {
 	b := make([]byte, recordSize)
@@ -30,6 +33,9 @@ func record(r Remote) []byte {
 	le.PutUint32(b[12:], r.Packet)
 	le.PutUint16(b[16:], r.LID)
 	b[18], b[19] = r.Initiates, r.Answers // 0 from ends that know nothing of offers, which do not look there
+	if r.Global && r.Initiates > 0 {
+		b[18] |= needsGRH
+	}
 	le.PutUint32(b[20:], r.MTU)
 	copy(b[24:40], r.GID[:])
 	le.PutUint32(b[40:], receives)
@@ -45,7 +51,7 @@ func parseRecord(b []byte) (r Remote, err error) {
 		return r, fmt.Errorf("verbs: the peer tells %x of its queue pair: %w", b, ErrWireUp)
 	}
 	r = Remote{Queue: le.Uint32(b[8:]), Packet: le.Uint32(b[12:]), LID: le.Uint16(b[16:]), MTU: le.Uint32(b[20:]), GID: GID(b[24:40]),
-		Initiates: b[18], Answers: b[19]}
+		Initiates: b[18] &^ needsGRH, Global: b[18]&needsGRH != 0, Answers: b[19]}
 	if r.Queue > packetMask || r.Packet > packetMask || r.MTU < 1 || r.MTU > 5 {
 		return r, fmt.Errorf("verbs: the peer's queue pair cannot be: %+v: %w", r, ErrWireUp)
 	}
@@ -83,7 +89,6 @@ func (c *Conn) wireUp() error {
 	}
 	ours, theirs := queue.Local().Reads(peer)
 	c.in.most = int(ours)
-	c.offering.agree(theirs > 0)
 	if _, err := c.ctl.Write([]byte{isReady}); err != nil {
 		return c.unwired(err)
 	}
@@ -97,34 +102,33 @@ func (c *Conn) wireUp() error {
 	if err := c.ctl.SetDeadline(time.Time{}); err != nil {
 		return err
 	}
-	return c.out.ready()
+	err = c.out.ready()
+	c.peerReads.Store(theirs > 0)
+	return err
 }
 
 func (c *Conn) unwired(err error) error {
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		err = io.EOF
 	}
-	return fmt.Errorf("verbs: wiring %s up with %s: %w", c.port, c.RemoteAddr(), err)
+	return fmt.Errorf("verbs: wiring %s up with %s: %w", c.path.port, c.RemoteAddr(), err)
 }
 
-// openCard makes what is local: the card of this generation, registered memory, the queue pair with its receives.
+// openCard makes what is local: the protection domain, registered memory, the queue pair with its receives.
 func (c *Conn) openCard() error {
-	port, err := Find(c.port.Device, c.port.Port) // it may have another address by now
+	p, err := c.path.refresh()
 	if err != nil {
 		return err
 	}
-	card, err := Open(port, c.kind.cfg.MaxPinned)
-	if err != nil {
+	if c.domain, err = c.kind.acquireDomain(p.port, p.fabric.StrictOrdering); err != nil {
 		return err
 	}
-	s := &shared{card: card, users: 1}
-	c.mu.Lock()
-	c.card = s
-	c.mu.Unlock()
+	card := c.domain.card
 	var seed [4]byte
 	_, _ = rand.Read(seed[:]) // it does not fail: the program would end
-	queue, err := card.NewQueue(slots+reserve+fetches, binary.LittleEndian.Uint32(seed[:]))
+	queue, err := card.newQueue(p, queueDepth, binary.LittleEndian.Uint32(seed[:]))
 	if err != nil {
+		c.domain.withdraw(false) // the next attempt opens the device again
 		return err
 	}
 	c.out.mu.Lock()
@@ -143,28 +147,7 @@ func (c *Conn) openCard() error {
 		}
 	}
 	c.out.posted = receives
-	return c.heed(card)
-}
-
-// heed ends the connection when the card says that it cannot go on.
-func (c *Conn) heed(card *Card) error {
-	e, err := card.events()
-	if err != nil {
-		return err
-	}
-	c.told.Store(e)
-	if c.state.Load() == over { // Kill may not have seen it
-		e.close()
-	}
-	c.works.Add(1)
-	go func() {
-		defer c.works.Done()
-		var said *EventError
-		if errors.As(e.wait(), &said) { // else it was closed
-			c.fail(false, said)
-		}
-	}()
-	return nil
+	return c.domain.join(c, queue)
 }
 
 // watch reads the TCP connection after the wire-up: its end is the peer's.

@@ -3,9 +3,12 @@
 package verbs
 
 import (
+	"cmp"
 	"errors"
 	"runtime/debug"
+	"slices"
 
+	"railyard/internal/mem"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -62,78 +65,109 @@ func (c *Conn) writeOnce() bool {
 }
 
 // writePlan posts as much of the plan as there is room for: n bytes of it, with their places. need is how many slots the next
-// send waits for.
+// send waits for. It stops before memory that faults.
 func (c *Conn) writePlan() (n, need int, err error) {
 	c.plan.Acquire()
-	src := source{bufs: c.plan.Bufs}
-	places, offers := c.plan.Places, c.offers()
-	for n < c.plan.Size() {
-		room := c.out.room()
-		if room == 0 {
-			return n, 1, nil
-		}
-		room-- // for the send itself
-		end, count := min(n+slotSize-headerSize, c.plan.Size()), 0
-		if len(offers) > 0 {
-			end = min(n+slotSize-headerSize-offerSize, offers[0].at)
-		}
-		for count < len(places) && places[count].At < end {
-			p := &places[count]
-			need := slotsOf(p)
-			if need > room {
-				if p.At == n {
-					return n, need + 1, nil
-				}
-				end = p.At
-				break
-			}
-			room -= need
-			count++
-		}
-		for i := range count {
-			if err := c.place(&places[i]); err != nil {
-				return places[i].At + 1, 0, err // it counts as begun: a part of it may land
-			}
-		}
-		places = places[count:]
-		var next *offered
-		if len(offers) > 0 && offers[0].at == end {
-			next, offers = &offers[0], offers[1:]
-		}
-		if err := c.send(&src, end-n, next); err != nil {
-			return end, 0, err
-		}
-		n = end
-		if next != nil {
-			n += int(next.length)
-		}
+	w := planWriter{c: c, src: source{bufs: c.plan.Bufs}, places: c.plan.Places, offers: c.offers()}
+	for w.n < c.plan.Size() && need == 0 && err == nil {
+		need, err = w.next()
 	}
-	return n, 0, nil
+	c.countAnswers(w.n, w.offered)
+	c.kind.counters.stream.Add(uint64(w.n - w.offered))
+	if errors.Is(err, rma.ErrFault) {
+		c.plan.FindFaults(w.n, slotSize)
+		err = nil
+	}
+	return w.n, need, err
 }
 
-// send posts the stream's next n bytes, and says where the peer finds those behind them, if next does.
-func (c *Conn) send(src *source, n int, next *offered) error {
-	slot := c.out.take()
-	b := c.out.buf[c.out.at(slot)+headerSize:]
-	src.copy(b[:n])
-	if next == nil {
-		return c.out.send(slot, headerSize+n, false)
-	}
-	next.put(b[n:])
-	src.skip()
-	return c.out.send(slot, headerSize+n+offerSize, true)
+// planWriter cuts one plan into work requests.
+type planWriter struct {
+	c       *Conn
+	src     source
+	places  []rma.Place // not posted yet
+	offers  []offered   // likewise
+	n       int         // bytes of the plan that are posted
+	offered int         // how many of them as offers
 }
 
-func slotsOf(p *rma.Place) int { return (len(p.Source) + slotSize - 1) / slotSize }
+// next posts one send, preceded by the places whose frames begin in it. If it cannot post all that it might, it returns how many
+// slots it needs to go on.
+func (w *planWriter) next() (need int, err error) {
+	out := &w.c.out
+	room := out.room()
+	if room == 0 {
+		return 1, nil
+	}
+	end := min(w.n+slotSize-headerSize, w.c.plan.Size())
+	if len(w.offers) > 0 {
+		end = min(w.n+slotSize-headerSize-offerSize, w.offers[0].at)
+	}
+	slot := out.take()
+	b := out.buf[out.at(slot)+headerSize:]
+	if !mem.Try(func() { w.src.copy(b[:end-w.n]) }) {
+		out.untake(slot)
+		return 0, rma.ErrFault
+	}
+	end, need, err = w.postPlaces(end, room-1)
+	if err != nil && !errors.Is(err, rma.ErrFault) {
+		w.n = end + 1 // the place counts as begun: a part of it may land
+		return 0, err
+	}
+	size, offers := end-w.n, len(w.offers) > 0 && w.offers[0].at == end
+	if w.n = end; offers {
+		o := w.offers[0]
+		o.put(b[size:])
+		w.src.skip()
+		size, w.offers = size+offerSize, w.offers[1:]
+		w.n, w.offered = w.n+int(o.length), w.offered+int(o.length)
+	}
+	if size == 0 {
+		out.untake(slot)
+		return need, err
+	}
+	return need, cmp.Or(out.send(slot, headerSize+size, offers), err)
+}
 
-// place posts the writes of a place.
-func (c *Conn) place(p *rma.Place) error {
-	for at := 0; at < len(p.Source); at += slotSize {
-		part := p.Source[at:min(at+slotSize, len(p.Source))]
+// postPlaces posts the places before end, and returns end, or the position of the first one that failed or found no room.
+func (w *planWriter) postPlaces(end, room int) (reached, need int, err error) {
+	for ; len(w.places) > 0 && w.places[0].At < end; w.places = w.places[1:] {
+		p := &w.places[0]
+		m, slots := w.c.inPlace(p.Source, 0), 1
+		if m == nil {
+			slots = (len(p.Source) + slotSize - 1) / slotSize
+		}
+		if room -= slots; room < 0 {
+			return p.At, slots + 1, nil
+		}
+		if m != nil {
+			w.c.kind.counters.inPlace.Add(uint64(len(p.Source)))
+			err = w.c.out.write(w.c.out.take(), len(p.Source), m.request(p.Source, p.Address, p.Key), true)
+		} else {
+			err = w.c.copyPlace(p)
+		}
+		if err != nil {
+			return p.At, 0, err
+		}
+	}
+	return end, 0, nil
+}
+
+// copyPlace posts a place through slots. It posts nothing if the source faults.
+func (c *Conn) copyPlace(p *rma.Place) error {
+	taken := make([]int, 0, slots)
+	for part := range slices.Chunk(p.Source, slotSize) {
 		slot := c.out.take()
-		copy(c.out.buf[c.out.at(slot):], part)
+		if taken = append(taken, slot); !mem.Copy(c.out.buf[c.out.at(slot):], part) {
+			c.out.untake(taken...)
+			return rma.ErrFault
+		}
+	}
+	c.kind.counters.copied.Add(uint64(len(p.Source)))
+	for i, slot := range taken {
+		at := i * slotSize
 		to := Request{Address: p.Address + uint64(at), Key: p.Key}
-		if err := c.out.write(slot, len(part), to, at+slotSize >= len(p.Source)); err != nil {
+		if err := c.out.write(slot, min(slotSize, len(p.Source)-at), to, i == len(taken)-1); err != nil {
 			return err
 		}
 	}

@@ -15,7 +15,7 @@ import (
 
 // written is a connection that was never wired up: what it would post is held.
 func written(plan *rma.Gather) (c *Conn, n, need int) {
-	c = &Conn{}
+	c = &Conn{kind: New(Config{})}
 	c.out.init()
 	c.plan = *plan
 	n, need, err := c.writePlan()

@@ -70,5 +70,18 @@ int main(void)
 	SIZE(ibv_device_attr);
 	OFFSET(ibv_device_attr, max_qp_rd_atom);
 	OFFSET(ibv_device_attr, max_qp_init_rd_atom);
+	OFFSET(ibv_context, ops.alloc_mw);
+	OFFSET(ibv_context, ops.dealloc_mw);
+	OFFSET(ibv_mw, rkey);
+	OFFSET(ibv_send_wr, bind_mw.mw);
+	OFFSET(ibv_send_wr, bind_mw.rkey);
+	OFFSET(ibv_send_wr, bind_mw.bind_info.mr);
+	OFFSET(ibv_send_wr, bind_mw.bind_info.addr);
+	OFFSET(ibv_send_wr, bind_mw.bind_info.length);
+	OFFSET(ibv_send_wr, bind_mw.bind_info.mw_access_flags);
+	OFFSET(ibv_port_attr, flags);
+	OFFSET(ibv_device_attr, device_cap_flags);
+	OFFSET(ibv_global_route, traffic_class);
+	OFFSET(ibv_ah_attr, sl);
 	return 0;
 }

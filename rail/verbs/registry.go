@@ -1,0 +1,194 @@
+//go:build linux && amd64 && !noverbs
+
+package verbs
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"railyard/rma"
+)
+
+const (
+	// maxInlineRegistration is the largest region that the data path registers itself, which takes about as long as copying it.
+	// Larger ones are registered in the background, and copied until then.
+	maxInlineRegistration = 4 << 20
+	// registrationRetry is how long a failure is remembered.
+	registrationRetry = time.Second
+)
+
+// registry holds a domain's registrations of application memory. Each lasts until its region is revoked or the domain is closed.
+type registry struct {
+	mu      sync.Mutex
+	entries map[registryKey]*registration
+}
+
+type registryKey struct {
+	region *rma.Region
+	// remote: the registration itself grants the region's rights. Only a private domain has those.
+	remote bool
+}
+
+// registration is the result of registering a region. Its other fields are valid once ready is closed.
+type registration struct {
+	ready   chan struct{}
+	memory  *Memory
+	mapping *rma.Mapping // set after a failure too, so that Revoke removes the entry
+	err     error
+	at      time.Time
+}
+
+func (r *registration) done() bool {
+	select {
+	case <-r.ready:
+		return true
+	default:
+		return false
+	}
+}
+
+// registration returns a region's registration, and starts it if there is none. forPeer says that the peer is to access the region.
+func (d *domain) registration(region *rma.Region, forPeer bool) *registration {
+	key := registryKey{region, forPeer && !d.shared}
+	r, created := d.registry.entry(key)
+	if r.done() && r.err != nil && r.mapping != nil && time.Since(r.at) > registrationRetry {
+		r.mapping.Release()
+		r, created = d.registry.entry(key)
+	}
+	switch {
+	case !created:
+	case region.Len() <= maxInlineRegistration:
+		d.register(key, r, forPeer)
+	default:
+		d.retain()
+		go func() {
+			defer d.release()
+			d.register(key, r, forPeer)
+		}()
+	}
+	return r
+}
+
+func (g *registry) entry(key registryKey) (r *registration, created bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, k := range [...]registryKey{key, {key.region, true}} { // a remote registration serves local access too
+		if r := g.entries[k]; r != nil {
+			return r, false
+		}
+	}
+	if g.entries == nil {
+		g.entries = make(map[registryKey]*registration)
+	}
+	r = &registration{ready: make(chan struct{})}
+	g.entries[key] = r
+	return r, true
+}
+
+func (g *registry) remove(key registryKey) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	delete(g.entries, key)
+}
+
+// releaseAll is called when no registration is in progress.
+func (g *registry) releaseAll() {
+	g.mu.Lock()
+	all := slices.Collect(maps.Values(g.entries))
+	g.mu.Unlock()
+	for _, r := range all {
+		r.mapping.Release()
+	}
+}
+
+func (d *domain) register(key registryKey, r *registration, forPeer bool) {
+	defer close(r.ready)
+	var err error
+	r.mapping, err = key.region.Map(func([]byte) (func(), error) {
+		if r.memory, r.err = d.pin(key, forPeer); r.err != nil {
+			d.kind.counters.failures.Add(1)
+		}
+		return func() {
+			if r.memory != nil {
+				d.unpin(key.region, r.memory)
+			}
+			d.registry.remove(key)
+		}, nil
+	})
+	if r.at = time.Now(); err != nil {
+		r.err = err
+		d.registry.remove(key)
+	}
+}
+
+func (d *domain) pin(key registryKey, forPeer bool) (m *Memory, err error) {
+	counters, size := &d.kind.counters, key.region.Len()
+	total := counters.application.Add(size)
+	defer func() {
+		if err != nil {
+			counters.application.Add(-size)
+		}
+	}()
+	if limit := d.kind.cfg.MaxPinnedTotal; limit != 0 && total > limit {
+		return nil, fmt.Errorf("%s: %d bytes would be registered, the limit is %d: %w", d.name.port, total, limit, ErrPinned)
+	}
+	if !forPeer && counters.pinned.Load()+size > memlockLimit()/2 { // saving a copy must not starve new connections
+		return nil, ErrMemlock
+	}
+	var access Access
+	if key.remote {
+		access = remoteAccess(key.region)
+	} else if d.shared {
+		access = accessBindWindow
+	}
+	if !d.name.strictOrdering {
+		// Safe: data counts as visible only after a later completion on the same queue pair, which relaxed writes never trail.
+		access |= accessRelaxedOrdering
+	}
+	m, err = d.card.registerFresh(key.region.Bytes(), access|accessLocalWrite)
+	if errors.Is(err, syscall.EFAULT) && remoteAccess(key.region)&RemoteWrite == 0 { // perhaps a read-only mapping
+		m, err = d.card.registerFresh(key.region.Bytes(), access)
+	}
+	if err == nil {
+		counters.registrations.Add(1)
+	}
+	return m, err
+}
+
+// unpin deregisters a region. If the device refuses, stopping the domain's queue pairs is the only barrier left.
+func (d *domain) unpin(region *rma.Region, m *Memory) {
+	d.kind.counters.application.Add(-region.Len())
+	d.kind.counters.registrations.Add(-1)
+	if err := m.Release(); err != nil && !d.abort(err) {
+		region.ReleaseFailed(err)
+	}
+}
+
+func remoteAccess(r *rma.Region) (access Access) {
+	if r.Key().Rights().Allows(rma.RemoteWrite) {
+		access |= RemoteWrite
+	}
+	if r.Key().Rights().Allows(rma.RemoteRead) {
+		access |= RemoteRead
+	}
+	return access
+}
+
+// memlockLimit returns how many bytes the kernel lets this process pin.
+func memlockLimit() uint64 {
+	var caps [2]unix.CapUserData
+	var limit unix.Rlimit
+	err := unix.Capget(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &caps[0])
+	if err == nil && caps[0].Effective&(1<<unix.CAP_IPC_LOCK) != 0 || unix.Getrlimit(unix.RLIMIT_MEMLOCK, &limit) != nil {
+		return math.MaxUint64
+	}
+	return limit.Cur
+}

@@ -1,0 +1,29 @@
+//go:build linux && amd64 && !noverbs
+
+package verbs
+
+// window is a type 2 memory window: a remote key that is valid only on the queue pair that bound it. It pins nothing.
+type window struct {
+	card   *Card
+	handle uintptr
+	key    uint32 // once it is bound
+}
+
+func (c *Card) newWindow() (window, error) {
+	handle, err := pointer("ibv_alloc_mw", c.allocWindow, c.domain, windowType2)
+	if err != nil {
+		return window{}, err
+	}
+	const tag = 0xff // the part of the key that a bind chooses
+	key := word32(handle, windowRemoteKey)
+	return window{card: c, handle: handle, key: key&^tag | (key+1)&tag}, nil
+}
+
+func (w window) close() error { return number("ibv_dealloc_mw", w.card.freeWindow, w.handle) }
+
+// bind posts a request that opens the window on all of m.
+func (q *Queue) bind(w window, m *Memory, access Access) error {
+	q.send = sendRequest{op: opBindWindow, flags: sendSignaled,
+		bind: bindRequest{window: w.handle, key: w.key, memory: m.handle, address: m.address, length: uint64(len(m.buf)), access: access}}
+	return q.postSend("ibv_post_send (bind)")
+}
