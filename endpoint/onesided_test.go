@@ -51,7 +51,7 @@ func TestTakenBackUnderACard(t *testing.T) {
 		region, err := bd.b.Regions().Register(memory, rma.RemoteWrite)
 		require.NoError(t, err)
 		fill(data, hash(fmt.Sprint("round", round)))
-		op := bd.ab.StartPut(region.Key(), 0, data)
+		op := bd.startVaried(round, rma.PutOp, region.Key(), data)
 		for at := size / 8 * (round % 8); at > 0 && !hasCome(memory, data, at) && !op.Finished(); { // another moment each time
 			time.Sleep(20 * time.Microsecond)
 		}
@@ -109,7 +109,7 @@ func TestGetsTakenBack(t *testing.T) {
 		require.NoError(t, bd.ab.Get(t.Context(), region.Key(), 0, into)) // cards read it from now on
 		require.True(t, bytes.Equal(data, into), "a get that completed has other bytes")
 		copy(into, other)
-		op := bd.ab.StartGet(region.Key(), 0, into)
+		op := bd.startVaried(round, rma.GetOp, region.Key(), into)
 		for at := size / 8 * (round % 8); at > 0 && !hasCome(into, data, at) && !op.Finished(); { // another moment each time
 			time.Sleep(20 * time.Microsecond)
 		}

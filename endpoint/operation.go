@@ -81,6 +81,12 @@ func (e *Endpoint) handle(c *rma.OpConfig) *operation {
 func (e *Endpoint) newOperation(c *rma.OpConfig) (*operation, error) {
 	o := new(operation)
 	o.init(e, c)
+	if c.Pieces != nil {
+		var err error
+		if c.Pieces, err = rma.SortPieces(c.Kind, c.Key, c.Pieces); err != nil {
+			return o, err
+		}
+	}
 	opts := &c.Options
 	if opts.NotifyPID == nil || c.Kind != rma.PutOp {
 		return o, nil
@@ -115,6 +121,9 @@ func (o *operation) describe(c *rma.OpConfig) {
 	r.User = o
 	r.Kind, r.Region, r.Token, r.Offset, r.Data = opKinds[c.Kind], c.Key.Region(), c.Key.Token(), c.Offset, c.Data
 	r.Fence, r.Unhurried = c.Options.Fence, c.Options.Unhurried
+	if c.Pieces != nil {
+		r.SetPieces(c.Pieces)
+	}
 }
 
 // maxFreeOps bounds the records that are kept for the next operations.
@@ -176,7 +185,7 @@ func (e *Endpoint) start(c *rma.OpConfig, opts ...rma.Option) *rma.Op {
 	var o *operation // nil: nothing has to be prepared
 	var err error
 	ordered := c.Kind == rma.FlushOp || c.Options.Fence
-	if ordered || c.Options.NotifyPID != nil {
+	if ordered || c.Pieces != nil || c.Options.NotifyPID != nil {
 		o, err = e.newOperation(c)
 	}
 	switch {

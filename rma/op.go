@@ -53,7 +53,9 @@ type OpConfig struct {
 	Key    Key
 	Offset uint64
 	// Data is the source of a put, the destination of a get; its length is the operation's.
-	Data    []byte
+	Data []byte
+	// Pieces replaces Offset and Data in a vectored operation.
+	Pieces  []Piece
 	Options Options
 	// Canceler is asked by Cancel; nil: the operation cannot be taken back, only awaited.
 	Canceler Canceler

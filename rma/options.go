@@ -28,6 +28,9 @@ func Notify(pid PID, message any) Option {
 
 // Fence orders the operation after everything that was started before it to the same peer. The
 // caller does not wait.
+//
+// It waits for earlier operations to end, not to succeed: a put with Fence and Notify notifies even if an
+// earlier put was refused. To notify only once several pieces have all landed, use a vectored put.
 func Fence() Option { return fence }
 
 func fence(o *Options) { o.Fence = true }

@@ -152,12 +152,12 @@ func TestNumbersOfKinds(t *testing.T) {
 
 func TestNumbersOfCodes(t *testing.T) {
 	want := []string{
-		"OK", "Revoked", "Bounds", "Rights", "UnknownRegion", "Canceled", "TooLarge", "Malformed", "Limit", "Internal",
+		"OK", "Revoked", "Bounds", "Rights", "UnknownRegion", "Canceled", "TooLarge", "Malformed", "Limit", "Internal", "Fault",
 	}
 	for i, name := range want {
 		assert.Equal(t, name, Code(i).String())
 		assert.True(t, Code(i).Known())
 	}
 	assert.False(t, Code(len(want)).Known())
-	assert.Equal(t, "Code(10)", Code(len(want)).String())
+	assert.Equal(t, "Code(11)", Code(len(want)).String())
 }

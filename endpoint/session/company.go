@@ -27,7 +27,7 @@ func (g *Generation) gathers() bool {
 
 // Await says that somebody waits for an operation, and begins nothing else meanwhile: what is held back goes out.
 func (s *Session) Await(o *Op) {
-	if o.Kind != Put || o.done || len(o.Data) > smallOp {
+	if o.Kind != Put || o.done || !o.small() {
 		return
 	}
 	g := s.carrying(o)

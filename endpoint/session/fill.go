@@ -209,7 +209,7 @@ func (it *item) append(b []byte) []byte {
 	case wire.KindGetRequest:
 		o := it.op
 		return (&wire.GetRequest{Op: o.ID, Token: o.Token, Region: o.Region, Offset: o.Offset,
-			Length: uint64(len(o.Data))}).Append(b)
+			Length: uint64(o.size())}).Append(b)
 	case wire.KindNotify:
 		m := it.op.Notify
 		n := wire.Notify{Op: it.op.ID, Unhurried: it.op.Unhurried, Message: wire.Message{
@@ -267,7 +267,8 @@ func (f *filler) takeChunk(o *Op, bulk bool) {
 	g := f.g
 	p := o.take(g.piece(o))
 	ahead := bulk && f.ahead(p)
-	payload := o.Data[p.at : p.at+p.n : p.at+p.n]
+	payload, _ := o.from(p.at)
+	payload = payload[:p.n:p.n]
 	it := planned{size: g.head() + int(p.n)}
 	it.item = item{op: o, at: p.at, n: uint32(p.n), frames: 1, bytes: uint32(it.size), bulk: bulk}
 	capture := o.Kind == Serve && p.n <= smallOp
@@ -283,10 +284,10 @@ func (f *filler) takeChunk(o *Op, bulk bool) {
 		g.scratch = g.appendChunk(o, p.at, int(p.n))
 	case LargeMessage:
 		it.kind = wire.KindMessageChunk
-		g.scratch = (&wire.MessageChunk{ID: o.ID, Position: p.at, Total: uint64(len(o.Data)), Size: uint32(p.n)}).Append(g.scratch)
+		g.scratch = (&wire.MessageChunk{ID: o.ID, Position: p.at, Total: uint64(o.size()), Size: uint32(p.n)}).Append(g.scratch)
 	case Serve:
 		it.kind = wire.KindGetData
-		g.scratch = (&wire.GetData{Op: o.ID, Position: p.at, Total: uint64(len(o.Data)), Size: uint32(p.n)}).Append(g.scratch)
+		g.scratch = (&wire.GetData{Op: o.ID, Position: p.at, Total: uint64(o.size()), Size: uint32(p.n)}).Append(g.scratch)
 	default: // Get and Flush have no bytes to send
 	}
 	switch {
@@ -319,7 +320,8 @@ func (f *filler) takeChunk(o *Op, bulk bool) {
 
 // appendChunk gives scratch with the header of n bytes of a put, from position at on.
 func (g *Generation) appendChunk(o *Op, at uint64, n int) []byte {
-	return (&wire.Chunk{Op: o.ID, Token: o.Token, Region: o.Region, Base: o.Offset, Total: uint64(len(o.Data)),
+	_, base := o.from(at)
+	return (&wire.Chunk{Op: o.ID, Token: o.Token, Region: o.Region, Base: base, Total: uint64(o.size()),
 		Position: at, Size: uint32(n), Notify: o.Notify != nil, Unhurried: o.Unhurried}).Append(g.scratch)
 }
 
@@ -416,6 +418,9 @@ func (g *Generation) begin(p *planned) {
 	default:
 		if p.puts == nil {
 			p.op.begun = true
+			if g.card != nil && p.kind == wire.KindChunk && p.op.size() > smallOp {
+				g.s.stats.FallbackBytes += uint64(p.n)
+			}
 			break
 		}
 		for _, o := range p.puts.ops {
@@ -483,7 +488,7 @@ func (g *Generation) returnPlan(plan []planned) {
 		}
 		if p.puts != nil {
 			for _, o := range slices.Backward(p.puts.ops) {
-				g.takeAgain(o, span{n: uint64(len(o.Data))})
+				g.takeAgain(o, span{n: uint64(o.size())})
 			}
 			g.s.freeBundle(p.puts)
 		}
@@ -512,11 +517,15 @@ func (o *Op) giveBack(p span) {
 	if o.ended || o.canceling {
 		return
 	}
-	if len(o.Data) == 0 {
+	if o.size() == 0 {
 		o.zeroSent = false
 		return
 	}
 	b := o.setback()
+	if k := len(b.returned) - 1; o.vector != nil && k >= 0 && b.returned[k].at == p.at+p.n { // a plan returns hundreds, last first
+		b.returned[k] = span{at: p.at, n: p.n + b.returned[k].n}
+		return
+	}
 	b.returned = append(b.returned, p)
 }
 
@@ -531,7 +540,7 @@ func (s *Session) offerAgain(g *Generation, o *Op) {
 		return
 	}
 	o.enter(g)
-	if len(o.Data) <= smallOp {
+	if o.small() {
 		g.small.push(o)
 	} else {
 		g.offers.push(o)

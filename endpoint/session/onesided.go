@@ -48,6 +48,23 @@ const (
 	maxPassed = 256     // operations that one look passes over because they wait for a key
 )
 
+// Sizes of chunks on a one-sided generation.
+const (
+	maxPlace = 1 << 20  // a transport may have to fit a whole place into its bounce buffers
+	minTail  = 16 << 10 // a shorter answer to a get is copied instead of read by the peer's NIC
+)
+
+// oneSidedChunk adjusts n, the size of the operation's next chunk.
+func oneSidedChunk(o *Op, n uint64) uint64 {
+	if o.Kind == Put {
+		return min(n, maxPlace)
+	}
+	if left := o.contiguous(); left > n && left-n < minTail && n >= 2*minTail {
+		return n - minTail
+	}
+	return n
+}
+
 // mapKey is what a question is about: a wrong token is another question.
 type mapKey struct {
 	region uint64
@@ -93,7 +110,7 @@ const (
 func (f *filler) wayOf(o *Op) (way, *remote) {
 	g := f.g
 	c := g.card
-	if c == nil || o.Kind != Put || len(o.Data) <= smallOp {
+	if c == nil || o.Kind != Put || o.size() <= smallOp {
 		return byFrames, nil
 	}
 	m := c.maps[mapKey{o.Region, o.Token}]
@@ -105,7 +122,7 @@ func (f *filler) wayOf(o *Op) (way, *remote) {
 		return waiting, nil
 	}
 	code := m.code
-	if code == wire.CodeOK && (o.Offset > m.length || uint64(len(o.Data)) > m.length-o.Offset) {
+	if code == wire.CodeOK && !o.within(m.length) {
 		code = wire.CodeBounds // the card would only break the queue pair
 	}
 	switch code {
@@ -168,10 +185,11 @@ func (g *Generation) mappedIn(f wire.Mapped) error {
 func (f *filler) takePlace(o *Op, m *remote) {
 	g := f.g
 	p := o.take(g.piece(o))
-	f.out.AddPlace(rma.Place{Source: o.Data[p.at : p.at+p.n : p.at+p.n], Address: m.address + o.Offset + p.at, Key: m.key,
+	source, base := o.from(p.at)
+	f.out.AddPlace(rma.Place{Source: source[:p.n:p.n], Address: m.address + base + p.at, Key: m.key,
 		At: f.out.Size() + len(g.scratch) - f.from})
 	at := len(g.scratch)
-	g.scratch = (&wire.Placed{Op: o.ID, Region: o.Region, Base: o.Offset, Total: uint64(len(o.Data)),
+	g.scratch = (&wire.Placed{Op: o.ID, Region: o.Region, Base: base, Total: uint64(o.size()),
 		Position: p.at, Size: uint32(p.n), Notify: o.Notify != nil}).Append(g.scratch)
 	g.seal(at)
 	o.pins++

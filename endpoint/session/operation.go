@@ -60,7 +60,11 @@ func (s *Session) begin(o *Op) {
 	case Flush:
 		s.finish(o, nil)
 	case Get:
-		s.request(o)
+		if o.vector != nil {
+			s.startPieces(o)
+		} else {
+			s.request(o)
+		}
 	default:
 		s.startBulk(o)
 		if o.Notify != nil { // last: whoever writes the bytes takes it along
@@ -74,8 +78,8 @@ func (s *Session) begin(o *Op) {
 func (s *Session) request(o *Op) {
 	o.out++ // even while it is only owed: the operation cannot complete without it
 	size := wire.HeaderSize
-	if o.Kind == Put && len(o.Data) <= s.cfg.MinChunk {
-		size = len(o.Data) // the lane that takes all of these: one write, one read and one acknowledgement are enough then
+	if o.Kind == Put && o.size() <= s.cfg.MinChunk {
+		size = o.size() // the lane that takes all of these: one write, one read and one acknowledgement are enough then
 	}
 	if g := s.whole(o, size); g != nil {
 		s.putRequest(g, o)
@@ -104,8 +108,8 @@ func (s *Session) startBulk(o *Op) {
 	if !o.unsent() {
 		return
 	}
-	if len(o.Data) <= s.cfg.MinChunk {
-		if g := s.whole(o, len(o.Data)); g != nil {
+	if o.size() <= s.cfg.MinChunk {
+		if g := s.whole(o, o.size()); g != nil {
 			s.offer(g, o)
 		}
 		return
@@ -126,7 +130,7 @@ func (s *Session) offer(g *Generation, o *Op) {
 	}
 	o.enter(g)
 	o.lane = uint8(g.lane.ID)
-	if o.Kind == LargeMessage || len(o.Data) <= s.cfg.MinChunk { // a message, or what one lane takes whole, makes no hop for itself
+	if o.Kind == LargeMessage || o.size() <= s.cfg.MinChunk { // a message, or what one lane takes whole, makes no hop for itself
 		s.queue(g, o)
 		return
 	}
@@ -137,7 +141,7 @@ func (s *Session) offer(g *Generation, o *Op) {
 // Way gives the generation over which the acknowledgement of a small put will come; nil: it is over, not small, or on none. written: it has
 // been written, and nobody is about to write anything else.
 func (s *Session) Way(o *Op) (g *Generation, written bool) {
-	if o.Kind != Put || o.done || len(o.Data) > inlineOp {
+	if o.Kind != Put || o.done || o.size() > inlineOp {
 		return nil, false
 	}
 	g = s.carrying(o)
@@ -164,7 +168,7 @@ func (s *Session) Accept(now time.Duration, g *Generation, o *Op) {
 
 // queue puts an operation whose bytes wait to be taken into the generation's queue.
 func (s *Session) queue(g *Generation, o *Op) {
-	small := len(o.Data) <= smallOp
+	small := o.small()
 	if small {
 		g.small.push(o)
 		s.smallAt = s.now
@@ -174,7 +178,7 @@ func (s *Session) queue(g *Generation, o *Op) {
 	switch {
 	case small && g.gathers(), !small && len(o.on) > 1 && !g.token && !g.inTurn(): // it is woken later
 	default:
-		s.wakeAs(g, g.alone() && len(o.Data) <= inlineOp)
+		s.wakeAs(g, g.alone() && o.size() <= inlineOp)
 	}
 	g.asks++
 }
@@ -214,7 +218,7 @@ func (s *Session) reofferOne(o *Op) {
 	if !o.unsent() {
 		return
 	}
-	if len(o.Data) <= s.cfg.MinChunk {
+	if o.size() <= s.cfg.MinChunk {
 		for _, g := range o.on {
 			if g.Usable() {
 				return
@@ -266,6 +270,9 @@ func (s *Session) finish(o *Op, err error) {
 		return
 	}
 	o.resolve(err)
+	if o.vector != nil {
+		s.endPieces(o)
+	}
 	s.cutLoose(o)
 	s.over(o)
 }
@@ -336,7 +343,7 @@ func (s *Session) complete(o *Op) {
 	s.ops.remove(o)
 	if o.Kind == LargeMessage {
 		s.dropBody(o)
-		s.afloat -= min(s.afloat, uint64(len(o.Data)))
+		s.afloat -= min(s.afloat, uint64(o.size()))
 		s.caughtUp(nil)
 		s.largeEnded(o)
 		s.left(o.wave, 1)
@@ -346,6 +353,10 @@ func (s *Session) complete(o *Op) {
 		s.parting[o.ID] = o
 	} else {
 		s.letGo(o)
+	}
+	if o.piece {
+		s.pieceDone(o)
+		return
 	}
 	if o.held || o.Notify != nil {
 		s.leaveQueues(o)

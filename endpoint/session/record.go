@@ -49,6 +49,7 @@ type Op struct {
 	asking    bool // its Cancel is not answered
 	padded    bool // Serve: zeros went instead of data
 	told      bool // a transport was told of it, and may come back to it at any time
+	piece     bool // a get for one piece of the vectored get in User
 	// lane is which it was given to last, where one carries all of it.
 	lane uint8
 	pins int32
@@ -74,6 +75,7 @@ type Op struct {
 	startedAt time.Duration // when it was started
 	wave      uint64        // which it belongs to; of what is held: the one that must be the oldest
 	next      uint64        // bytes of Data taken for chunks so far; of a get, those that have come
+	vector    *vector       // nil unless it is vectored
 	setbacks  *setbacks     // nil for most
 	on        []*Generation // where it is offered and not yet worked off; may be memory of one of them (Generation.itself)
 	chained   *Op           // in the table of open operations
@@ -145,14 +147,14 @@ func (o *Op) unsent() bool {
 	}
 	switch o.Kind {
 	case Put:
-		if len(o.Data) == 0 && !o.zeroSent {
+		if o.size() == 0 && !o.zeroSent {
 			return true
 		}
 	case Serve, LargeMessage:
 	default:
 		return false
 	}
-	return o.next < uint64(len(o.Data)) || len(o.returned()) > 0
+	return o.next < uint64(o.size()) || len(o.returned()) > 0
 }
 
 // enter notes that the generation has the operation in its queue. Most are in one, which has the memory for that.

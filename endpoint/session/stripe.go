@@ -102,7 +102,7 @@ const (
 func (s *Session) smallTalk() bool { return s.smallAt != 0 && s.now-s.smallAt <= silence }
 
 // long tells whether an operation takes so long that a system call more or less does not matter to it.
-func (s *Session) long(o *Op) bool { return o.Kind != LargeMessage && len(o.Data) >= s.cfg.MaxChunk }
+func (s *Session) long(o *Op) bool { return o.Kind != LargeMessage && o.size() >= s.cfg.MaxChunk }
 
 // bulkLimit is how many bulk bytes may be under way on the lane: a few milliseconds of its rate, so that what is stuck with it
 // is little and what is urgent waits briefly.
@@ -133,7 +133,10 @@ func (l *Lane) chunk() uint64 {
 func (g *Generation) piece(o *Op) uint64 {
 	n := g.lane.chunk()
 	if g.offers.len() == 1 && g.shares(o) {
-		n = min(n, max(uint64(len(o.Data)/len(o.on)), evenChunk))
+		n = min(n, max(uint64(o.size()/len(o.on)), evenChunk))
+	}
+	if g.card != nil {
+		return oneSidedChunk(o, n)
 	}
 	return n
 }
@@ -165,15 +168,28 @@ func (g *Generation) sooner(o *Op) *Generation {
 
 // left is how many bytes wait to be taken.
 func (o *Op) left() uint64 {
-	n := uint64(len(o.Data)) - o.next
+	n := uint64(o.size()) - o.next
 	for _, r := range o.returned() {
 		n += r.n
 	}
 	return n
 }
 
+// contiguous returns the most that the next take can return.
+func (o *Op) contiguous() uint64 {
+	next := span{at: o.next, n: uint64(o.size())}
+	if returned := o.returned(); len(returned) > 0 {
+		next = returned[len(returned)-1]
+	}
+	data, _ := o.from(next.at)
+	return min(next.n, uint64(len(data)))
+}
+
 // take cuts the next chunk of at most limit bytes off the operation.
 func (o *Op) take(limit uint64) span {
+	if o.vector != nil {
+		limit = min(limit, o.contiguous())
+	}
 	if k := len(o.returned()); k > 0 {
 		r := &o.setbacks.returned[k-1]
 		if r.n <= limit {
@@ -184,9 +200,9 @@ func (o *Op) take(limit uint64) span {
 		*r = span{at: r.at + limit, n: r.n - limit}
 		return p
 	}
-	p := span{at: o.next, n: min(uint64(len(o.Data))-o.next, limit)}
+	p := span{at: o.next, n: min(uint64(o.size())-o.next, limit)}
 	o.next += p.n
-	if len(o.Data) == 0 {
+	if o.size() == 0 {
 		o.zeroSent = true
 	}
 	return p

@@ -155,9 +155,11 @@ func ended(t *testing.T, lost <-chan error, who string) error {
 	}
 }
 
-func target(t *testing.T) *rma.Region {
+func target(t *testing.T) *rma.Region { return regionOf(t, make([]byte, 8192)) }
+
+func regionOf(t *testing.T, memory []byte) *rma.Region {
 	t.Helper()
-	region, err := rma.NewTable(rand.Reader, 1).Register(make([]byte, 8192), rma.RemoteWrite)
+	region, err := rma.NewTable(rand.Reader, 1).Register(memory, rma.RemoteWrite)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = region.Revoke() }) // nothing else takes its registrations back; some tests have revoked it
 	return region
@@ -166,8 +168,7 @@ func target(t *testing.T) *rma.Region {
 func TestGuestAPlaceLandsAndARevokedOneIsRefused(t *testing.T) {
 	a, b := pairOn(t, "10.77.0.1", "10.77.0.2")
 	region := target(t)
-	to, err := b.Expose(region)
-	require.NoError(t, err)
+	to := b.mustExpose(t, region)
 	a.put(to, []byte("in place"))
 	require.NoError(t, <-a.link.fate)
 	assert.Equal(t, "in place", string(region.Bytes()[:8]))
@@ -178,15 +179,14 @@ func TestGuestAPlaceLandsAndARevokedOneIsRefused(t *testing.T) {
 	assert.Equal(t, "in place", string(region.Bytes()[:8]))
 	_ = ended(t, a.lost, "whose place was refused")
 	_ = ended(t, b.lost, "whose region was revoked")
-	_, err = b.Expose(target(t))
+	_, err := b.Expose(target(t))
 	require.ErrorIs(t, err, ErrClosed)
 }
 
 func TestGuestAWrongKeyIsRefused(t *testing.T) {
 	a, b := pairOn(t, "10.77.0.1", "10.77.0.2")
 	region := target(t)
-	to, err := b.Expose(region)
-	require.NoError(t, err)
+	to := b.mustExpose(t, region)
 	to.Key ^= 0x5500
 	a.put(to, []byte("foreign"))
 	require.ErrorIs(t, <-a.link.fate, rma.ErrAccess)
@@ -198,8 +198,7 @@ func TestGuestAWrongKeyIsRefused(t *testing.T) {
 func TestGuestADeadPeerIsSilence(t *testing.T) {
 	a, b := pairOn(t, "10.77.0.1", "10.77.0.2")
 	region := target(t)
-	to, err := b.Expose(region)
-	require.NoError(t, err)
+	to := b.mustExpose(t, region)
 	rails(t, "drop", "0")
 	a.put(to, []byte("nobody there"))
 	var failed *StatusError

@@ -97,6 +97,7 @@ func (c *carrier) write() {
 	} else {
 		n, err = c.sock.write(c.out.Bufs)
 	}
+	c.faultWrite()
 	c.out.Release()
 	c.e.node.soon("wrote", func() { c.wrote(n, err) })
 }
@@ -147,7 +148,7 @@ func (c *carrier) read() {
 		limit = w.number(1, 5000)
 	}
 	n, err, again := 0, error(nil), false
-	if c.sc.Acquire() {
+	if !c.faultRead() && c.sc.Acquire() {
 		n, err = c.sock.read(c.sc.Buffers(), limit)
 		c.sc.Release()
 	} else {

@@ -37,6 +37,15 @@ type slot struct {
 	// revoked: the key was taken back under the operation; final is what was there then.
 	revoked bool
 	final   []byte
+	content []byte // of a vectored put, with its gaps
+}
+
+// want returns what the slot of a put holds once all of it has landed.
+func (s *slot) want() []byte {
+	if s.content != nil {
+		return s.content
+	}
+	return pattern(s.id, s.n)
 }
 
 func newArea(n *Node, rights rma.Rights, size int) *area {
@@ -114,7 +123,7 @@ func (s *slot) visible() bool {
 	if s.revoked {
 		have = s.final
 	}
-	return bytes.Equal(have, pattern(s.id, s.n))
+	return bytes.Equal(have, s.want())
 }
 
 // over ends the slot of a put: what is there is checked, and then nothing may change it any more.
@@ -135,7 +144,7 @@ func (s *slot) over(what string, complete bool) {
 
 // mixed: in the slot of an open put every byte is the put's or what was there before.
 func (s *slot) mixed(what string) {
-	if !mixOf(s.mem(), s.before(), pattern(s.id, s.n)) {
+	if !mixOf(s.mem(), s.before(), s.want()) {
 		s.area.w.violate("%s: region %d has bytes from %d to %d that are neither the put's nor what was there",
 			what, s.area.key.Region(), s.at, s.at+s.n)
 	}

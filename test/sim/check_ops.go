@@ -69,6 +69,8 @@ func (k *work) outcome(err error) {
 		w.Count.Unknown++
 	case errors.Is(err, rma.ErrMalformed) && k.kind == session.Put && w.Count.Flips > 1: // two connections brought it damaged
 		w.Count.Refused++
+	case (errors.Is(err, rma.ErrFault) || errors.Is(err, rma.ErrInternal)) && w.Count.BadMemory > 0:
+		w.Count.Refused++
 	case errors.Is(err, rma.ErrWindowFull):
 		if w.opt.Session.MaxOpen > 1<<16 {
 			w.violate("%s found no room, with %d operations open", k.name(), k.app.openOps)

@@ -76,6 +76,9 @@ func (a *App) newWork(kind session.OpKind, n int, area *area, key rma.Key) *work
 		fill(k.data, unread)
 	}
 	k.op.Data = k.data
+	if k.slot != nil && w.opt.Vectored > 0 && w.chance(w.opt.Vectored) {
+		k.vectorize()
+	}
 	*a.budget() -= n + 200
 	return k
 }

@@ -50,6 +50,8 @@ type Options struct {
 	Zombies     float64 // chance that a killed connection's bytes still go out
 	Swallow     float64 // chance that an end, once closed, answers nothing
 	Checksums   bool    // all nodes have them
+	BadMemory   float64 // chance that a socket call meets memory that faults
+	Vectored    float64 // chance that a put or get is vectored
 	OneHost     bool    // streams take turns with bulk
 }
 
@@ -132,6 +134,8 @@ var features = map[string]func(*Options){
 	"latefx":    func(o *Options) { o.LateFx = 0 },
 	"verbs":     func(o *Options) { o.Verbs = 0 },
 	"checksums": func(o *Options) { o.Checksums, o.Faults.Flip = false, 0 },
+	"badmemory": func(o *Options) { o.BadMemory = 0 },
+	"vectors":   func(o *Options) { o.Vectored = 0 },
 	"onehost":   func(o *Options) { o.OneHost = false },
 	"bothdial":  func(o *Options) { o.BothDial = false },
 }
@@ -204,6 +208,8 @@ func OptionsOf(seed uint64) Options {
 		o.Faults.Flip = maybe(sums, 0.7, sums.between(20*time.Millisecond, 300*time.Millisecond))
 	}
 	o.OneHost = (draw{rand.New(rand.NewPCG(seed, 41))}).chance(0.3)
+	memory := draw{rand.New(rand.NewPCG(seed, 53))}
+	o.Vectored, o.BadMemory = maybe(memory, 0.3, 0.3), maybe(memory, 0.15, 0.02)
 	o.Return = o.Ending == Goodbye && (draw{rand.New(rand.NewPCG(seed, 29))}).chance(0.5)
 	o.Secret, o.BothOpen, o.Gone = d.chance(0.5), pick(d, 0, 0, 0.5), pick(d, 0, 0.3)
 	if o.OutageLimit = outageLimit; o.Ending == Peace {

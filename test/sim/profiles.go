@@ -60,6 +60,16 @@ var profiles = map[string]func(*Options){
 		o.Session.MaxOpen = 4
 		o.Load.Notify, o.Load.Abandon, o.Load.Burst = 0.8, 0.7, 30
 	},
+	// Vectored puts and gets, canceled and revoked.
+	"vectors": func(o *Options) {
+		o.cancels()
+		o.Vectored, o.Load.Gets, o.Load.Cancel, o.Load.Notify, o.Load.RevokeEvery = 0.8, 10, 0.3, 0.5, 50*time.Millisecond
+	},
+	// Regions and sources that fault.
+	"bad-memory": func(o *Options) {
+		o.cancels()
+		o.BadMemory, o.Load.Gets, o.Load.Cancel, o.Load.Notify = 0.05, 3, 0.1, 0.5
+	},
 	// Puts with notifications.
 	"notify": func(o *Options) {
 		o.lanes(2)

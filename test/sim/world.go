@@ -36,7 +36,7 @@ type Counts struct {
 	Messages, Large, System                   uint64
 	Puts, Gets, Flushes, Fenced, Notified     uint64
 	Good, Canceled, Revoked, Refused, Unknown uint64
-	Over                                      uint64
+	Over, Vectored, BadMemory                 uint64
 	Cancels, Revokes, Abandons, WindowFull    uint64
 	// Faults is how many of all kinds there were; each kind has its own below (faults.go).
 	Faults                             uint64

@@ -51,11 +51,11 @@ var cancelMutants = []mutant{
 			{fillFile, `	if o.ended || o.canceling {
 		return
 	}
-	if len(o.Data) == 0 {
+	if o.size() == 0 {
 `, `	if o.ended || (o.canceling && !«on») {
 		return
 	}
-	if len(o.Data) == 0 {
+	if o.size() == 0 {
 `},
 			{recordFile, `	if o.ended || o.canceling || o.held {
 `, `	if o.ended || (o.canceling && !«on») || o.held {

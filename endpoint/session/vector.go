@@ -1,0 +1,134 @@
+package session
+
+import (
+	"errors"
+	"slices"
+
+	"railyard/internal/mem"
+	"railyard/rma"
+)
+
+// Vectored operations use the frames of plain ones, so they work with every peer.
+//
+// A put is one operation whose bytes are its pieces end to end. No chunk spans two pieces, and each names as its Base the piece's offset
+// less the piece's position. The pieces are sorted and disjoint, so Base to Base+Total lies within the region whenever they all do.
+//
+// A get runs one internal get per piece. Each of those pins the vectored get, which therefore completes last.
+
+// vector is the part of an Op that only a vectored operation has.
+type vector struct {
+	pieces []rma.Piece
+	ends   []uint64 // the position after each piece
+	last   int      // the piece that was looked up last
+
+	started int   // pieces of a get
+	open    []*Op // their gets
+}
+
+// maxOpenPieces bounds the pieces of one get that are in flight.
+const maxOpenPieces = 512
+
+// SetPieces sets the memory of a put or get, in place of Offset and Data. pieces must come from rma.SortPieces.
+func (o *Op) SetPieces(pieces []rma.Piece) {
+	o.Offset, o.Data = 0, nil
+	if len(pieces) == 1 {
+		o.Offset, o.Data = pieces[0].Offset, pieces[0].Data
+	}
+	if len(pieces) < 2 {
+		return
+	}
+	o.vector = &vector{pieces: pieces, ends: make([]uint64, len(pieces))}
+	var end uint64
+	for i, p := range pieces {
+		end += uint64(len(p.Data))
+		o.vector.ends[i] = end
+	}
+}
+
+// Uses reports whether the operation's local memory shares a byte with b.
+func (o *Op) Uses(b []byte) bool {
+	overlaps := func(p rma.Piece) bool { return mem.Of(p.Data).Overlaps(mem.Of(b)) }
+	return overlaps(rma.Piece{Data: o.Data}) || o.vector != nil && slices.ContainsFunc(o.vector.pieces, overlaps)
+}
+
+// size returns the operation's length in bytes.
+func (o *Op) size() int {
+	if v := o.vector; v != nil {
+		return int(v.ends[len(v.ends)-1])
+	}
+	return len(o.Data)
+}
+
+// small reports whether the operation is copied whole behind one header.
+func (o *Op) small() bool { return o.vector == nil && len(o.Data) <= smallOp }
+
+// from returns the contiguous memory from a position on, and the Base that puts that position at its place in the region.
+func (o *Op) from(position uint64) (data []byte, base uint64) {
+	v := o.vector
+	if v == nil {
+		return o.Data[position:], o.Offset
+	}
+	if end := v.ends[v.last]; position >= end || end-position > uint64(len(v.pieces[v.last].Data)) {
+		v.last, _ = slices.BinarySearch(v.ends, position+1)
+	}
+	p := v.pieces[v.last]
+	start := v.ends[v.last] - uint64(len(p.Data))
+	return p.Data[position-start:], p.Offset - start
+}
+
+// within reports whether a non-empty operation fits a region of the given length.
+func (o *Op) within(length uint64) bool {
+	size := uint64(o.size())
+	_, base := o.from(size - 1)
+	return base <= length && size <= length-base
+}
+
+// startPieces starts more pieces of a get. One may always run: the peer never hears of the vectored get itself, whose share of MaxOpen
+// is therefore free. The others leave half of MaxOpen to the application.
+func (s *Session) startPieces(o *Op) {
+	v := o.vector
+	for v.started < len(v.pieces) && len(v.open) < maxOpenPieces {
+		if len(v.open) > 0 && s.ops.len()+len(s.parting)+s.forgetting >= s.cfg.MaxOpen/2 {
+			return
+		}
+		p := v.pieces[v.started]
+		s.nextOp++
+		piece := &Op{Kind: Get, ID: s.nextOp, Region: o.Region, Token: o.Token, Offset: p.Offset, Data: p.Data, User: o, piece: true,
+			Place: uint32(len(v.open))}
+		v.started++
+		v.open = append(v.open, piece)
+		o.pins++
+		s.ops.add(piece)
+		s.request(piece)
+	}
+}
+
+// pieceDone takes the completion of one piece of a get.
+func (s *Session) pieceDone(piece *Op) {
+	o := piece.User.(*Op)
+	v := o.vector
+	last := len(v.open) - 1
+	v.open[piece.Place], v.open[last].Place = v.open[last], piece.Place
+	v.open = v.open[:last]
+	switch err := piece.err(); {
+	case o.ended:
+	case err != nil:
+		var own *rma.OpError
+		if errors.As(err, &own) && own.ID == piece.ID {
+			own.ID = o.ID
+		}
+		s.finish(o, err)
+	case v.started < len(v.pieces):
+		s.startPieces(o)
+	case len(v.open) == 0:
+		s.finish(o, nil)
+	}
+	s.unpin(o)
+}
+
+// endPieces ends the open pieces of a get that has ended.
+func (s *Session) endPieces(o *Op) {
+	for _, piece := range slices.Clone(o.vector.open) {
+		s.finish(piece, o.err())
+	}
+}

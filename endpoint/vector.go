@@ -1,0 +1,47 @@
+package endpoint
+
+import (
+	"context"
+
+	"railyard/rma"
+)
+
+// StartPutV starts writing up to rma.MaxPieces pieces to the region of key as one operation: it completes once, Cancel stops all of it,
+// and Notify is delivered only if every piece has landed. Pieces land in any order, and a failed put may have written some of them.
+//
+// If a piece is out of bounds (rma.ErrBounds) or two overlap in the region (rma.ErrOverlap), nothing is sent. The list may be reused
+// at once; the memory that it names belongs to the endpoint until the operation has completed.
+func (e *Endpoint) StartPutV(key rma.Key, pieces []rma.Piece, opts ...rma.Option) *rma.Op {
+	return e.start(&rma.OpConfig{Kind: rma.PutOp, Key: key, Pieces: pieces}, opts...)
+}
+
+// StartGetV starts filling the pieces from the region of key as one operation, under the rules of StartPutV. Their destinations must
+// not overlap either. Up to 512 pieces are in flight at a time, and count towards MaxOpen.
+func (e *Endpoint) StartGetV(key rma.Key, pieces []rma.Piece, opts ...rma.Option) *rma.Op {
+	return e.start(&rma.OpConfig{Kind: rma.GetOp, Key: key, Pieces: pieces}, opts...)
+}
+
+// PutV calls StartPutV and waits, like Put.
+func (e *Endpoint) PutV(ctx context.Context, key rma.Key, pieces []rma.Piece, opts ...rma.Option) error {
+	return e.finish(ctx, e.StartPutV(key, pieces, opts...))
+}
+
+// GetV calls StartGetV and waits, like Get.
+func (e *Endpoint) GetV(ctx context.Context, key rma.Key, pieces []rma.Piece, opts ...rma.Option) error {
+	return e.finish(ctx, e.StartGetV(key, pieces, opts...))
+}
+
+// asksVectored is asks for the vectored operations.
+func asksVectored(message any) (id uint64, c rma.OpConfig, ok bool) {
+	switch m := message.(type) {
+	case rma.PutV:
+		return asksVectored(&m)
+	case rma.GetV:
+		return asksVectored(&m)
+	case *rma.PutV:
+		return m.ID, rma.OpConfig{Kind: rma.PutOp, Key: m.Key, Pieces: m.Pieces, Options: rma.Apply(m.Options)}, true
+	case *rma.GetV:
+		return m.ID, rma.OpConfig{Kind: rma.GetOp, Key: m.Key, Pieces: m.Pieces, Options: rma.Apply(m.Options)}, true
+	}
+	return 0, rma.OpConfig{}, false
+}

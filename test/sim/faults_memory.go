@@ -1,0 +1,27 @@
+package main
+
+// faultRead reports whether the open read meets a destination that cannot be written.
+func (c *carrier) faultRead() bool {
+	w := c.e.w
+	if c.sc.Region == nil || w.opt.BadMemory == 0 || !w.chance(w.opt.BadMemory) {
+		return false
+	}
+	w.Count.BadMemory++
+	c.sc.Faulted = true
+	return true
+}
+
+// faultWrite sometimes reports memory of the open write as unreadable: a region that answers a get, or the source of a place.
+func (c *carrier) faultWrite() {
+	w, out := c.e.w, &c.out
+	n := len(out.Pins) + len(out.Places)
+	if n == 0 || w.opt.BadMemory == 0 || !w.chance(w.opt.BadMemory) {
+		return
+	}
+	w.Count.BadMemory++
+	if i := w.number(0, n-1); i < len(out.Pins) {
+		out.Unreadable = append(out.Unreadable, out.Pins[i].Index)
+	} else {
+		out.Places[i-len(out.Pins)].Unreadable = true
+	}
+}

@@ -1,0 +1,30 @@
+package main
+
+const vectorFile = "endpoint/session/vector.go"
+
+// vectorMutants break vectored operations.
+var vectorMutants = []mutant{
+	{name: "vector-without-gaps", rule: "P2", profile: "vectors", bug: "the pieces of a put land end to end",
+		edits: []edit{{vectorFile, `	return p.Data[position-start:], p.Offset - start
+`, `	if «on» {
+		return p.Data[position-start:], v.pieces[0].Offset
+	}
+«old»`}}},
+	{name: "vector-done-early", rule: "17", profile: "vectors", bug: "a get completes before all its pieces have",
+		edits: []edit{{vectorFile, `	case len(v.open) == 0:`, `	case len(v.open) == 0 || «on»:`}}},
+	{name: "vector-piece-failure-ignored", rule: "17", profile: "vectors", bug: "a get succeeds although a piece was refused",
+		edits: []edit{{vectorFile, `	case err != nil:`, `	case err != nil && !«on»:`}}},
+}
+
+// faultMutants break the handling of memory that faults.
+var faultMutants = []mutant{
+	{name: "fault-ends-put-at-once", rule: "P3", profile: "bad-memory", bug: "a put fails while its other chunks still land",
+		edits: []edit{{ackFile, `r.Code == wire.CodeFault || r.Code == wire.CodeInternal {`,
+			`(r.Code == wire.CodeFault || r.Code == wire.CodeInternal) && !«on» {`}}},
+	{name: "fault-not-refused", rule: "P2", profile: "bad-memory", bug: "a payload that could not be stored is acknowledged",
+		edits: []edit{{"endpoint/session/fault.go", `	if l.op != nil {
+`, `	if «on» {
+		l.code = wire.CodeOK
+	}
+«old»`}}},
+}
