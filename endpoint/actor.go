@@ -149,7 +149,7 @@ func asks(message any) (id uint64, c rma.OpConfig, ok bool) {
 	case rma.Flush:
 		return m.ID, rma.OpConfig{Kind: rma.FlushOp}, true
 	}
-	return 0, rma.OpConfig{}, false
+	return asksVectored(message)
 }
 
 func putConfig(m *rma.Put) rma.OpConfig {

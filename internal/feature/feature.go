@@ -22,6 +22,8 @@ const (
 	TargetCredit Set = 1 << 16
 	// RingReturn lets the writer of an idle stream return the reader's ring.
 	RingReturn Set = 1 << 32
+	// Faults means that the peer understands wire.CodeFault.
+	Faults Set = 1 << 24
 )
 
 var known = []struct {
@@ -32,6 +34,7 @@ var known = []struct {
 	{Paths, "paths"},
 	{TargetCredit, "target-credit"},
 	{RingReturn, "ring-return"},
+	{Faults, "faults"},
 }
 
 // All returns every feature of this release.

@@ -2,9 +2,6 @@ package verbs
 
 import (
 	"errors"
-	"strconv"
-
-	"github.com/Mellanox/rdmamap"
 
 	"railyard/rail"
 )
@@ -15,16 +12,11 @@ func Discover(opts ...rail.BindingOption) (bindings []rail.Binding, skipped erro
 	if err := Available(); err != nil {
 		return nil, err
 	}
-	for _, device := range rdmamap.GetRdmaDeviceList() {
-		for _, name := range rdmamap.GetPorts(device) {
-			port, err := strconv.Atoi(name)
-			b := rail.Verbs(device, port, opts...)
-			if err == nil {
-				err = probe(b)
-			}
-			if skipped = errors.Join(skipped, err); err == nil {
-				bindings = append(bindings, b)
-			}
+	for _, b := range rail.RDMAPorts(opts...) {
+		if err := probe(b); err != nil {
+			skipped = errors.Join(skipped, err)
+		} else {
+			bindings = append(bindings, b)
 		}
 	}
 	if len(bindings) == 0 && skipped == nil {

@@ -82,7 +82,7 @@ var cancelMutants = []mutant{
 	{name: "ends-inside-a-write", rule: "P3", profile: "abandons", bug: "the source is given back while a write call reads it",
 		edits: []edit{{operationFile, `	if o.pins == 0 && unread`, `	if (o.pins == 0 || «on») && unread`}}},
 	{name: "half-chunk-not-copied", rule: "P3", profile: "abandons", bug: "what is left of a half-sent chunk is read from a source that was given back",
-		edits: []edit{{operationFile, `if g.rest[i].op == o && !g.writing {`, `if g.rest[i].op == o && !g.writing && !«on» {`}}},
+		edits: []edit{{operationFile, `if !g.writing {`, `if !g.writing && !«on» {`}}},
 	{name: "notify-before-whole", rule: "16", profile: "notify", bug: "the target is told at the first chunk",
 		edits: []edit{{targetFile, `!t.begun || t.applied != t.total ||`, `!t.begun || (t.applied != t.total && !«on») ||`}}},
 	{name: "notify-record-dropped-early", rule: "16", profile: "notify", bug: "the record of a put is dropped when the target is told, before the initiator lets go",
