@@ -32,13 +32,15 @@ func (d *deadline) set(t time.Time) {
 		return
 	}
 	if left := time.Until(t); left > 0 {
-		d.timer = time.AfterFunc(left, func() {
+		var timer *time.Timer
+		timer = time.AfterFunc(left, func() {
 			d.mu.Lock()
 			defer d.mu.Unlock()
-			if d.passed == ch && !isClosed(ch) && !time.Now().Before(t) {
+			if d.timer == timer { // else the deadline was moved while this was starting
 				close(ch)
 			}
 		})
+		d.timer = timer
 		return
 	}
 	close(ch)

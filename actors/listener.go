@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"railyard/endpoint"
 	"railyard/endpoint/session"
@@ -30,8 +31,8 @@ var (
 const (
 	streamNetwork = "railyard"
 	maxService    = 255
-	// backlog is how many streams wait for Accept; more are refused.
-	backlog = 128
+	// backlog is how many streams wait for Accept; further dialers retry.
+	backlog = 1024
 	// leastStreamWindow is the smallest window of a stream.
 	leastStreamWindow = 64 << 10
 )
@@ -45,14 +46,20 @@ func (a streamAddr) Network() string { return streamNetwork }
 // String is "address/service".
 func (a streamAddr) String() string { return a.address + "/" + a.service }
 
-func refusal(code uint64) error {
-	switch code {
+// errBacklog is the refusal that Dial retries.
+var errBacklog = fmt.Errorf("accept queue full: %w", ErrServiceBusy)
+
+func refusal(f *frame) error {
+	switch f.n {
 	case refusedNoService:
 		return ErrNoService
 	case refusedBusy:
+		if f.pos == refusedForNow {
+			return errBacklog
+		}
 		return ErrServiceBusy
 	default:
-		return fmt.Errorf("%w: the node refuses this version of streams (%d)", ErrStreamProtocol, code)
+		return fmt.Errorf("%w: the node refuses this version of streams (%d)", ErrStreamProtocol, f.n)
 	}
 }
 
@@ -144,12 +151,23 @@ func (l *listener) Close() error {
 // Addr implements net.Listener.
 func (l *listener) Addr() net.Addr { return streamAddr{l.node.address, l.service} }
 
-// Dial opens a stream to a service of the node at address, and connects to that node if need be.
+// Dial opens a stream to a service of the node at address, and connects to that node if need be. While 1024 streams wait for
+// Accept there it retries, as TCP does, for up to Config.SendWait.
 //
 // Errors are *net.OpError around ErrNoService, ErrServiceBusy, rma.ErrNoRoute, rma.ErrShutdown, rma.ErrEndpointDown,
 // rma.ErrPeerRestarted, or ctx's.
 func (n *Node) Dial(ctx context.Context, address, service string) (net.Conn, error) {
 	s, err := n.dial(ctx, address, service)
+	giveUp := time.Now().Add(n.cfg.SendWait)
+	for pause := 5 * time.Millisecond; errors.Is(err, errBacklog) && ctx.Err() == nil && time.Now().Before(giveUp); {
+		select {
+		case <-time.After(pause):
+			s, err = n.dial(ctx, address, service)
+		case <-ctx.Done():
+			err = fmt.Errorf("%w: %w", err, ctx.Err())
+		}
+		pause = min(2*pause, 200*time.Millisecond)
+	}
 	if err != nil {
 		if errors.Is(err, context.DeadlineExceeded) {
 			err = tooSlow{err}
@@ -296,7 +314,7 @@ func (t *streams) open(from *endpoint.Endpoint, service string, f *frame) error 
 	if f.kind != frameOpen {
 		return fmt.Errorf("%w: a frame of kind %d for a listener", ErrStreamProtocol, f.kind)
 	}
-	var code uint64
+	var code, mark uint64
 	t.mu.Lock()
 	l := t.listeners[service]
 	t.mu.Unlock()
@@ -306,18 +324,18 @@ func (t *streams) open(from *endpoint.Endpoint, service string, f *frame) error 
 	case l == nil:
 		code = refusedNoService
 	default:
-		code = t.accept(from, l, f)
+		code, mark = t.accept(from, l, f)
 	}
 	if code != 0 {
-		t.answer(from, f.id, &frame{kind: frameRefused, n: code})
+		t.answer(from, f.id, &frame{kind: frameRefused, n: code, pos: mark})
 	}
 	return nil
 }
 
-func (t *streams) accept(from *endpoint.Endpoint, l *listener, f *frame) (refused uint64) {
+func (t *streams) accept(from *endpoint.Endpoint, l *listener, f *frame) (refused, mark uint64) {
 	s, err := t.add(from, true)
 	if err != nil {
-		return refusedBusy
+		return refusedBusy, 0
 	}
 	s.local = streamAddr{t.node.address, l.service}
 	s.remote = streamAddr{from.Address(), strconv.FormatUint(f.id, 36)}
@@ -326,7 +344,7 @@ func (t *streams) accept(from *endpoint.Endpoint, l *listener, f *frame) (refuse
 	s.mu.Unlock()
 	if !l.claim() {
 		t.remove(s)
-		return refusedBusy
+		return refusedBusy, refusedForNow
 	}
 	// The answer goes before the stream is anybody's: it is the first thing that the peer hears of it.
 	s.tell(&frame{kind: frameAccepted, id: s.id, n: s.window})
@@ -334,7 +352,7 @@ func (t *streams) accept(from *endpoint.Endpoint, l *listener, f *frame) (refuse
 	if isClosed(l.done) {
 		l.drain()
 	}
-	return 0
+	return 0, 0
 }
 
 // claim takes a place in the queue: who has one puts a stream there without waiting.

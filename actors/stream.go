@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"railyard/endpoint"
-	"railyard/rma"
 )
 
 // What becomes of streams; compare with errors.Is. An endpoint's end is rma.ErrEndpointDown, rma.ErrPeerRestarted or
@@ -22,8 +21,8 @@ var (
 	ErrStreamClosed = errors.New("the other end of the stream has been closed: open another one")
 	// ErrStreamReset: the other end has given the stream up in the middle.
 	ErrStreamReset = errors.New("the other end has reset the stream: what was under way is lost, open another one")
-	// ErrStreamBroken: a write was taken back in its middle.
-	ErrStreamBroken = errors.New("a write to this stream was taken back in its middle: open another one")
+	// ErrStreamBroken means that bytes which Write had accepted could not be sent. It wraps the cause.
+	ErrStreamBroken = errors.New("actors: stream broken, written data was not sent")
 	// ErrStreamProtocol: the peer broke the rules of streams.
 	ErrStreamProtocol = errors.New("the peer broke the rules of streams: bring both nodes to one version")
 )
@@ -32,7 +31,7 @@ var (
 const streamOverhead = 64
 
 // stream is one end of a stream of bytes. Small writes travel as messages; large ones are put straight into a ring of
-// memory that the other end registers when it is asked for the first time, each with a notification behind it. Both name
+// memory that the other end registers on request, each with a notification behind it. Both name
 // the position of their bytes, by which the reader has them in order.
 //
 // Invariant: what was sent and not given back is at most the other end's window, so neither queue nor ring is overrun.
@@ -49,6 +48,7 @@ type stream struct {
 	readBy, writeBy deadline
 	// reading and writing are held by the one who reads or writes.
 	reading, writing sync.Mutex
+	bulk             bulkWriter
 
 	mu sync.Mutex
 	// Owner of the rest: mu.
@@ -56,6 +56,7 @@ type stream struct {
 	closed  bool
 	failed  error // ends both directions
 	out     sender
+	puts    []ringPut // oldest first
 	in      receiver
 	// opened: the other end is known; from then on target, to and typ do not change.
 	opened bool
@@ -70,7 +71,6 @@ func newStream(n *Node, e *endpoint.Endpoint, id uint64) *stream {
 	s := &stream{node: n, e: e, id: id, window: n.cfg.StreamWindow, readBy: newDeadline(), writeBy: newDeadline(),
 		typ: endpoint.NewRef(streamType)}
 	s.in = receiver{early: make(map[uint64]piece), fin: -1}
-	s.out.cancel = make(chan struct{})
 	return s
 }
 
@@ -115,25 +115,27 @@ func (s *stream) opError(op string, err error) error {
 	return &net.OpError{Op: op, Net: streamNetwork, Source: s.local, Addr: s.remote, Err: err}
 }
 
-// CloseWrite ends what this end writes: the other one reads io.EOF behind it. Reading goes on.
+// CloseWrite ends the write side: the other end reads io.EOF after what was written, and a blocked Write returns. Reading goes on.
 func (s *stream) CloseWrite() error {
-	s.writing.Lock()
-	defer s.writing.Unlock()
 	s.mu.Lock()
-	err := s.writeError()
-	pos := s.out.pos
-	if err == nil {
-		s.out.fin = true
+	err := s.failed
+	if s.closed {
+		err = net.ErrClosed
 	}
+	first, pos := !s.out.fin, s.out.pos
+	s.out.fin = true
+	s.changed.broadcast()
 	s.mu.Unlock()
 	if err != nil {
 		return s.opError("close", err)
 	}
-	s.tell(&frame{kind: frameFin, pos: pos})
+	if first {
+		s.tell(&frame{kind: frameFin, pos: pos})
+	}
 	return nil
 }
 
-// Close implements net.Conn. What was written before still arrives. Whoever writes or reads returns with net.ErrClosed.
+// Close implements net.Conn. What was written before still arrives. A blocked Read or Write returns net.ErrClosed.
 func (s *stream) Close() error {
 	s.mu.Lock()
 	if s.closed {
@@ -141,36 +143,26 @@ func (s *stream) Close() error {
 		return s.opError("close", net.ErrClosed)
 	}
 	s.closed = true
-	close(s.out.cancel)
 	s.changed.broadcast()
-	region := s.in.region
+	region, live, finSent, pos := s.in.region, s.opened && s.failed == nil, s.out.fin, s.out.pos
 	s.mu.Unlock()
 	if region != nil {
-		_ = region.Revoke() // what it says was true before as well
+		_ = region.Revoke() // no put lands afterwards, whatever it returns
 	}
 	s.node.streams.remove(s)
-	if s.writing.TryLock() {
-		s.part()
-	} else if !s.node.track(func() { s.writing.Lock(); s.part() }) {
-		return nil // the node has ended, and with it the peer's end
+	if live && !finSent {
+		s.tell(&frame{kind: frameFin, pos: pos})
+	}
+	if live {
+		s.tell(&frame{kind: frameClosed})
 	}
 	return nil
 }
 
-// part tells the other end. It is called once, with writing held.
-func (s *stream) part() {
-	defer s.writing.Unlock()
-	s.mu.Lock()
-	opened, over := s.opened, s.failed != nil
-	end := &frame{kind: frameFin, pos: s.out.pos}
-	if s.out.broken {
-		end.kind = frameReset
-	}
-	s.mu.Unlock()
-	if opened && !over {
-		s.tell(end)
-		s.tell(&frame{kind: frameClosed})
-	}
+// abort fails an open stream at both ends.
+func (s *stream) abort(err error) {
+	s.fail(err)
+	s.tell(&frame{kind: frameReset})
 }
 
 // fail ends both directions at once; what has come can still be read.
@@ -197,8 +189,7 @@ func (s *stream) SetDeadline(t time.Time) error {
 // SetReadDeadline implements net.Conn.
 func (s *stream) SetReadDeadline(t time.Time) error { return s.setDeadline(&s.readBy, t) }
 
-// SetWriteDeadline implements net.Conn. A deadline that passes while bytes are under way, and no rail answers for
-// a second more, breaks the stream: nobody can say what of them has arrived.
+// SetWriteDeadline implements net.Conn. After a timeout the bytes that Write counted still arrive, and the stream stays usable.
 func (s *stream) SetWriteDeadline(t time.Time) error { return s.setDeadline(&s.writeBy, t) }
 
 func (s *stream) setDeadline(d *deadline, t time.Time) error {
@@ -254,8 +245,11 @@ func (s *stream) frameIn(f *frame) {
 	s.mu.Lock()
 	err := s.apply(f)
 	s.changed.broadcast()
-	told := s.opened && !s.closed
+	told, returned := s.opened && !s.closed, s.in.returnedRing()
 	s.mu.Unlock()
+	if returned != nil {
+		s.node.track(func() { _ = returned.Revoke() }) // deregistration may be slow, and this is a rail's reader
+	}
 	if err != nil {
 		s.fail(err)
 		if told {
@@ -274,10 +268,10 @@ func (s *stream) apply(f *frame) error {
 		s.join(f.id, f.n)
 	case frameRefused:
 		if !s.opened && s.failed == nil {
-			s.failed = refusal(f.n)
+			s.failed = refusal(f)
 		}
 	case frameData:
-		return s.in.arrive(f.pos, piece{data: append([]byte(nil), f.body...), size: uint64(len(f.body))}, s.window)
+		return s.in.arrive(f.pos, copyPiece(f.body), s.window)
 	case frameLanded:
 		if f.id > uint64(len(s.in.ring)) || f.n > uint64(len(s.in.ring))-f.id {
 			return fmt.Errorf("%w: %d bytes at %d of a ring of %d", ErrStreamProtocol, f.n, f.id, len(s.in.ring))
@@ -285,6 +279,8 @@ func (s *stream) apply(f *frame) error {
 		return s.in.arrive(f.pos, piece{data: s.in.ring[f.id : f.id+f.n], size: f.n}, s.window)
 	case frameRing:
 		return s.out.ringIn(f.body)
+	case frameReturnRing:
+		s.in.ringEnd = f.pos
 	case frameCredit:
 		if f.n > s.out.sent {
 			return fmt.Errorf("%w: %d bytes given back of %d", ErrStreamProtocol, f.n, s.out.sent)
@@ -302,26 +298,4 @@ func (s *stream) apply(f *frame) error {
 		return fmt.Errorf("%w: a frame of kind %d", ErrStreamProtocol, f.kind)
 	}
 	return nil
-}
-
-// lendRing registers memory that the other end puts into. Where that fails large writes travel as messages.
-func (s *stream) lendRing() {
-	s.mu.Lock()
-	if s.closed || !s.opened || s.in.region != nil {
-		s.mu.Unlock()
-		return
-	}
-	ring := make([]byte, s.window)
-	region, err := s.node.Register(ring, rma.RemoteWrite)
-	if err == nil {
-		s.in.ring, s.in.region = ring, region
-	}
-	s.mu.Unlock()
-	if err != nil {
-		return
-	}
-	key, err := region.Key().MarshalBinary()
-	if err == nil {
-		s.tell(&frame{kind: frameRing, body: key})
-	}
 }

@@ -24,7 +24,7 @@ const (
 	frameOpen frameKind = iota + 1
 	// frameAccepted: the stream's other end is id, and its window n.
 	frameAccepted
-	// frameRefused: there will be no stream; n says why.
+	// frameRefused: there will be no stream; n says why, and pos may be refusedForNow.
 	frameRefused
 	// frameData: body follows at pos.
 	frameData
@@ -42,6 +42,8 @@ const (
 	frameClosed
 	// frameReset: what is not read yet, or was not written yet, never will be.
 	frameReset
+	// frameReturnRing: no byte from pos on is put into the ring. Needs feature.RingReturn.
+	frameReturnRing
 )
 
 // Why an Open is refused.
@@ -50,6 +52,9 @@ const (
 	refusedBusy
 	refusedVersion
 )
+
+// refusedForNow marks a refusedBusy that comes from a full accept queue. The first release ignores it.
+const refusedForNow = 1
 
 // streamVersion is that of these frames.
 const streamVersion = 1
@@ -76,7 +81,7 @@ func (f *frame) append(b []byte) []byte {
 
 // parseFrame reads a frame; its body is part of b.
 func parseFrame(b []byte) (frame, error) {
-	if len(b) == 0 || b[0] == 0 || frameKind(b[0]) > frameReset {
+	if len(b) == 0 || b[0] == 0 || frameKind(b[0]) > frameReturnRing {
 		return frame{}, fmt.Errorf("%w: an unknown kind", errBadFrame)
 	}
 	f := frame{kind: frameKind(b[0])}

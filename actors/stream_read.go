@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"net"
@@ -22,12 +23,24 @@ type receiver struct {
 	given  uint64
 	ring   []byte
 	region *rma.Region
+	// ringEnd is the position at which the writer returned the ring; 0 while it has not.
+	ringEnd uint64
 }
 
 // piece is a part of the stream; size is its length as it came.
 type piece struct {
-	data []byte
-	size uint64
+	data   []byte
+	size   uint64
+	buffer *[]byte // holds data, if that is pooled
+}
+
+func copyPiece(b []byte) piece {
+	const worthPooling = 1 << 10
+	if len(b) < worthPooling || len(b) > maxData {
+		return piece{data: bytes.Clone(b), size: uint64(len(b))}
+	}
+	buffer := copyToBuffer(b)
+	return piece{data: *buffer, size: uint64(len(b)), buffer: buffer}
 }
 
 func (p piece) cost() uint64 { return p.size + streamOverhead }
@@ -60,9 +73,9 @@ func (r *receiver) push(p piece) {
 	r.next += p.size
 }
 
-// end: the other end writes no more.
+// end: the other end writes no more. The first release says so twice after CloseWrite and Close.
 func (r *receiver) end(pos uint64) error {
-	if r.fin >= 0 || pos < r.next || pos > 1<<62 {
+	if (r.fin >= 0 && pos != uint64(r.fin)) || pos < r.next || pos > 1<<62 {
 		return fmt.Errorf("%w: an end at %d", ErrStreamProtocol, pos)
 	}
 	r.fin = int64(pos)
@@ -113,6 +126,9 @@ func (s *stream) take(b []byte) int {
 			break
 		}
 		r.read += p.cost()
+		if p.buffer != nil {
+			freeBuffer(p.buffer)
+		}
 		r.queue[0] = piece{}
 		r.queue = r.queue[1:]
 	}

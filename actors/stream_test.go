@@ -229,7 +229,7 @@ func TestStreamsSurviveRails(t *testing.T) {
 }
 
 func TestListenAndDialErrors(t *testing.T) {
-	a, b := node(t), node(t)
+	a, b := node(t, func(c *Config) { c.SendWait = 50 * time.Millisecond }), node(t)
 	_, err := a.Dial(testContext(t), b.Address(), "nothing")
 	require.ErrorIs(t, err, ErrNoService)
 	var op *net.OpError
