@@ -1,6 +1,7 @@
 package memberlist
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -22,12 +23,15 @@ var ErrConfig = errors.New("memberlist settings refused")
 type Config struct {
 	// Node is the address of this process's node: what the others find.
 	Node string
-	// Bind is where the list listens, UDP and TCP: "10.0.0.1:7946". Port 0: any free one, see Finder.Bound.
+	// Bind is where the list listens, UDP and TCP: "10.0.0.1:7946". A host name is resolved once; an empty host means all
+	// addresses. Port 0: any free one, see Finder.Bound.
 	Bind string
 	// Seeds are where other members listen. One that is there is enough. None: the others join this one.
 	Seeds []string
 	// Secret encrypts the list; the same on all members. Empty: it is readable.
 	Secret []byte
+	// AcceptSecret is a second key that decrypts, for rotating Secret one member at a time. Empty: none.
+	AcceptSecret []byte
 	// Change may change the settings further. Nil: they are memberlist's for local networks.
 	Change func(*hashicorp.Config)
 	// Logger gets the list's log. Nil: nothing is logged.
@@ -39,9 +43,12 @@ type Finder struct {
 	list    *hashicorp.Memberlist
 	seeds   []string
 	changed chan struct{}
+	roster  roster
+	leaving <-chan struct{}
+	leave   context.CancelFunc
 }
 
-// Join makes a member. Seeds that do not answer are tried again at each Find, while this member is alone.
+// Join makes a member. It retries absent seeds, and for 24 hours members that failed, so that partitions merge again.
 func Join(cfg Config) (*Finder, error) {
 	host, portText, err := net.SplitHostPort(cfg.Bind)
 	if err != nil {
@@ -55,11 +62,18 @@ func Join(cfg Config) (*Finder, error) {
 		return nil, fmt.Errorf("%w: Node has %d bytes: give the node's address, of 1 to %d",
 			ErrConfig, len(cfg.Node), hashicorp.MetaMaxSize)
 	}
-	f := &Finder{seeds: cfg.Seeds, changed: make(chan struct{}, 1)}
+	// The list takes anything but an IP address to mean all interfaces.
+	ip, err := net.ResolveIPAddr("ip", cmp.Or(host, "0.0.0.0"))
+	if err != nil {
+		return nil, fmt.Errorf("%w: Bind is %q: %w", ErrConfig, cfg.Bind, err)
+	}
+	life, leave := context.WithCancel(context.Background())
+	f := &Finder{seeds: cfg.Seeds, changed: make(chan struct{}, 1), leaving: life.Done(), leave: leave}
+	f.roster.present = make(map[string]member)
 	c := hashicorp.DefaultLANConfig()
 	c.Name = cfg.Node
-	c.BindAddr, c.BindPort, c.AdvertisePort = host, int(port), int(port)
-	c.Delegate, c.Events = says(cfg.Node), f
+	c.BindAddr, c.BindPort, c.AdvertisePort = ip.IP.String(), int(port), int(port)
+	c.Delegate, c.Events = says{cfg.Node, &f.roster}, f
 	c.Logger = log.New(io.Discard, "", 0)
 	if cfg.Logger != nil {
 		c.Logger = zap.NewStdLog(cfg.Logger)
@@ -68,6 +82,12 @@ func Join(cfg Config) (*Finder, error) {
 		key := sha256.Sum256(cfg.Secret)
 		c.SecretKey = key[:]
 	}
+	if len(cfg.AcceptSecret) > 0 {
+		key := sha256.Sum256(cfg.AcceptSecret)
+		if c.Keyring, err = hashicorp.NewKeyring([][]byte{key[:]}, c.SecretKey); err != nil {
+			return nil, fmt.Errorf("%w: AcceptSecret needs a Secret: %w", ErrConfig, err)
+		}
+	}
 	if cfg.Change != nil {
 		cfg.Change(c)
 	}
@@ -75,6 +95,7 @@ func Join(cfg Config) (*Finder, error) {
 		return nil, fmt.Errorf("%w: Bind is %q: %w", ErrConfig, cfg.Bind, err)
 	}
 	f.seek()
+	go f.rejoin(rejoinProbes * cmp.Or(c.ProbeInterval, time.Second))
 	return f, nil
 }
 
@@ -95,9 +116,9 @@ func (f *Finder) Bound() string {
 func (f *Finder) Find(context.Context) ([]string, error) {
 	f.seek()
 	var found []string
-	for _, m := range f.list.Members() {
-		if len(m.Meta) > 0 {
-			found = append(found, string(m.Meta))
+	for _, m := range f.roster.members() {
+		if m.node != "" {
+			found = append(found, m.node)
 		}
 	}
 	return found, nil
@@ -108,6 +129,10 @@ func (f *Finder) Changed() <-chan struct{} { return f.changed }
 
 // Leave tells the others, within the time, and ends the member.
 func (f *Finder) Leave(within time.Duration) error {
+	f.leave()
+	for _, m := range f.roster.members() { // one that misses this merely calls the address again
+		_ = f.list.SendToAddress(hashicorp.Address{Addr: m.gossip}, []byte(f.Bound()))
+	}
 	return errors.Join(f.list.Leave(within), f.list.Shutdown())
 }
 
@@ -119,22 +144,34 @@ func (f *Finder) change() {
 }
 
 // NotifyJoin implements hashicorp's EventDelegate.
-func (f *Finder) NotifyJoin(*hashicorp.Node) { f.change() }
+func (f *Finder) NotifyJoin(n *hashicorp.Node) {
+	f.roster.update(n)
+	f.change()
+}
 
 // NotifyLeave implements hashicorp's EventDelegate.
-func (f *Finder) NotifyLeave(*hashicorp.Node) { f.change() }
+func (f *Finder) NotifyLeave(n *hashicorp.Node) {
+	f.roster.remove(n)
+	f.change()
+}
 
 // NotifyUpdate implements hashicorp's EventDelegate.
-func (f *Finder) NotifyUpdate(*hashicorp.Node) { f.change() }
+func (f *Finder) NotifyUpdate(n *hashicorp.Node) {
+	f.roster.update(n)
+	f.change()
+}
 
 // says is what a member tells of itself: its node's address.
-type says string
+type says struct {
+	node   string
+	roster *roster
+}
 
 // NodeMeta implements hashicorp's Delegate.
-func (s says) NodeMeta(int) []byte { return []byte(s) }
+func (s says) NodeMeta(int) []byte { return []byte(s.node) }
 
-// NotifyMsg implements hashicorp's Delegate: members have nothing else to say.
-func (says) NotifyMsg([]byte) {}
+// NotifyMsg implements hashicorp's Delegate: the only message is the gossip address of a member that leaves.
+func (s says) NotifyMsg(address []byte) { s.roster.leaves(string(address)) }
 
 // GetBroadcasts implements hashicorp's Delegate.
 func (says) GetBroadcasts(int, int) [][]byte { return nil }
