@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"railyard/internal/escape"
 	"railyard/snapshot"
 )
 
@@ -76,5 +77,5 @@ func encode(v any) ([]byte, error) {
 	if err := e.Encode(v); err != nil {
 		return nil, err
 	}
-	return bytes.TrimSpace(b.Bytes()), nil
+	return escape.JSON(bytes.TrimSpace(b.Bytes())), nil
 }

@@ -2,6 +2,7 @@ package endpoint
 
 import (
 	"fmt"
+	"unicode/utf8"
 
 	"railyard/internal/feature"
 	"railyard/wire"
@@ -23,8 +24,13 @@ func (e *Endpoint) Has(f feature.Set) bool {
 	return e.s.Has(f)
 }
 
-// checkHandshake validates the secrets and derives the node's offer.
+// checkHandshake validates what handshakes carry, and derives the node's offer.
 func (c *Config) checkHandshake() error {
+	for _, text := range [][2]string{{"Name", c.Name}, {"Advertise", c.Advertise}} {
+		if !utf8.ValidString(text[1]) || len(text[1]) > wire.MaxName {
+			return fmt.Errorf("%w: %s is %.64q: want valid UTF-8 of at most %d bytes", ErrConfig, text[0], text[1], wire.MaxName)
+		}
+	}
 	if len(c.AcceptSecret) > 0 && len(c.Secret) == 0 {
 		return fmt.Errorf("%w: AcceptSecret is set and Secret is empty: set Secret to the key that this node dials with", ErrConfig)
 	}

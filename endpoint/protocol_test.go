@@ -100,6 +100,9 @@ func TestSecretRotation(t *testing.T) {
 }
 
 func TestBadHandshakeSettings(t *testing.T) {
+	for _, c := range []Config{{Name: "Z\xfcrich"}, {Advertise: "\xff:1"}, {Name: string(make([]byte, wire.MaxName+1))}} {
+		require.ErrorContains(t, c.checkHandshake(), "want valid UTF-8")
+	}
 	require.ErrorContains(t, (&Config{AcceptSecret: []byte("x")}).checkHandshake(), "Secret is empty")
 	require.ErrorContains(t, (&Config{DisableFeatures: []string{"warp"}}).checkHandshake(), `unknown feature "warp" (known: negotiation`)
 }

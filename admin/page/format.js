@@ -43,3 +43,10 @@ export function span(ms) {
 export const why = cause => cause.replace(/^rail \d+ \([^)]*\) (lost generation \d+, )?/, '');
 
 export const clock = at => new Date(at).toLocaleTimeString('en-GB');
+
+// visible is a reviver for JSON.parse. It spells out control and bidirectional formatting characters, which would otherwise hide or
+// reorder the text around a peer's name.
+export function visible(_key, value) {
+  if (typeof value !== 'string') return value;
+  return value.replace(/(?![\n\t])[\p{Cc}\p{Bidi_Control}]/gu, c => '\\u' + c.charCodeAt(0).toString(16).padStart(4, '0'));
+}

@@ -10,7 +10,7 @@ import {Model, ordered, works} from '/model.js';
 import {Picture} from '/picture.js';
 import {Chart} from '/chart.js';
 import {Table, say, stateCell, detailCell, meterCell} from '/table.js';
-import {bytes, rate, perSecond, count, micros, millis, span, clock, why} from '/format.js';
+import {bytes, rate, perSecond, count, micros, millis, span, clock, why, visible} from '/format.js';
 import names from '/panels.js';
 
 const $ = id => document.getElementById(id);
@@ -199,7 +199,7 @@ function open() {
   if (stream || document.hidden) return;
   stream = new EventSource('/api/stream');
   stream.onmessage = event => {
-    const node = JSON.parse(event.data), before = model.node;
+    const node = JSON.parse(event.data, event.data.includes('\\') ? visible : undefined), before = model.node;
     model.interval = before ? Date.parse(node.at) - Date.parse(before.at) : 500;
     model.take(node);
     link('good', 'live');

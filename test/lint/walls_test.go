@@ -59,7 +59,7 @@ var library = map[string]wall{
 }
 
 // foundations are internal packages that every part of the library may import.
-var foundations = []string{"internal/iova", "internal/mem", "internal/feature", "internal/protoactor", "internal/paths", "internal/nic"}
+var foundations = []string{"internal/escape", "internal/iova", "internal/mem", "internal/feature", "internal/protoactor", "internal/paths", "internal/nic"}
 
 // testModules is what tests, and the suite that tests transports, use besides.
 var testModules = []string{"github.com/stretchr/testify", "go.uber.org/goleak", "pgregory.net/rapid"}

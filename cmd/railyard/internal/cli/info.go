@@ -1,11 +1,14 @@
 package cli
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
+
+	"railyard/internal/escape"
 )
 
 // pageWidth is the width of text that does not go to a terminal.
@@ -39,9 +42,14 @@ func infoCommand(s streams, do works) *cobra.Command {
 
 // printJSON prints one object on one line, as it is: nothing is escaped for web pages.
 func printJSON(out io.Writer, v any) error {
-	encoder := json.NewEncoder(out)
+	var text bytes.Buffer
+	encoder := json.NewEncoder(&text)
 	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(v); err != nil {
+	err := encoder.Encode(v)
+	if err == nil {
+		_, err = out.Write(escape.JSON(text.Bytes()))
+	}
+	if err != nil {
 		return fmt.Errorf("the result could not be printed: %w", err)
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"railyard/cmd/railyard/internal/top"
+	"railyard/internal/escape"
 	"railyard/internal/textfile"
 )
 
@@ -68,7 +69,7 @@ func (f *topFlags) run(cmd *cobra.Command, address string, s streams) error {
 		if err != nil {
 			return fmt.Errorf("node at %s: %w", address, err)
 		}
-		_, err = fmt.Fprintf(s.out, "%s\n", bytes.TrimSpace(text))
+		_, err = fmt.Fprintf(s.out, "%s\n", escape.JSON(bytes.TrimSpace(text)))
 		return err
 	}
 	o := top.Options{Node: node, In: s.in, Out: s.out, Color: columns > 0 && os.Getenv("NO_COLOR") == ""}

@@ -1,0 +1,27 @@
+// Package escape keeps text from peers and users from acting on a terminal.
+package escape
+
+import (
+	"fmt"
+	"unicode"
+	"unicode/utf8"
+)
+
+// JSON returns the same JSON value with every control and bidirectional formatting character written as \uXXXX, and invalid UTF-8
+// replaced. encoding/json escapes only the C0 controls.
+func JSON(text []byte) []byte {
+	out := make([]byte, 0, len(text))
+	for _, r := range string(text) {
+		switch {
+		case r >= ' ' && r <= '~', r == '\n', r == '\t':
+			out = append(out, byte(r))
+		case r == '\r': // valid only as white space
+			out = append(out, ' ')
+		case unicode.In(r, unicode.Cc, unicode.Bidi_Control, unicode.Zl, unicode.Zp):
+			out = fmt.Appendf(out, `\u%04x`, r)
+		default:
+			out = utf8.AppendRune(out, r)
+		}
+	}
+	return out
+}
