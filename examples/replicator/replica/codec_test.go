@@ -16,6 +16,7 @@ func samples() []Message {
 		set(&i)
 		return i
 	}
+	damaged := Copy{[]byte{1, 2}, 1 << 15, [ExtentBlocks]uint32{15: 7}}
 	return []Message{
 		Ask{5}, Stand{5, true, true, at}, Refused{6}, Open{5, 2},
 		Welcome{5, 2, []byte{1, 200, 3}, 1 << 20, true, at, history, plan}, Dirt{5, 2, []uint64{1, 1 << 50}}, Dirt{5, 2, nil},
@@ -25,6 +26,11 @@ func samples() []Message {
 		item(BeginItem, func(i *Item) { i.At, i.Floor, i.Plan, i.History = at, Position{2, 9}, plan, history }),
 		item(FillItem, func(i *Item) { i.At, i.Extent = at, 12 }),
 		item(MarkItem, func(i *Item) { i.Plan = plan }),
+		Release{5}, Fetched{5, 2, 3, damaged}, Hello{Format: Format, Seed: 1<<64 - 1, Identity: Identity{ID: 9, Forks: []Fork{{1, at}}}},
+		item(ZeroItem, func(i *Item) { i.At, i.Extent = at, 12 }),
+		item(PartialItem, func(i *Item) { i.At, i.Extent, i.Copy = at, 12, &damaged }),
+		item(FetchItem, func(i *Item) { i.Extent, i.Round = 12, 4 }),
+		item(GrowItem, func(i *Item) { i.Extent = 12 }),
 		item(EndItem, func(*Item) {}),
 		item(CheckItem, func(i *Item) { i.Extent, i.Sum = 12, 1<<32-1 }),
 	}

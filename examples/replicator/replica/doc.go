@@ -9,7 +9,12 @@
 //	takeover.go  the part of a primary that is not one yet
 //	primary.go   clients' reads, writes and flushes; when they are answered
 //	peer.go      a primary's stream to one member; jobs.go its copies of extents and their checks
-//	damage.go    what becomes of an image that cannot be read everywhere
+//	damage.go    damaged blocks; repair.go how a primary fetches them; verify.go comparing all copies
+//	identity.go  which volume a copy belongs to, and whether it can be trusted
+//	contacts.go  the exchange of Hellos; admission.go which peers are compatible
+//	handover.go  planned changes of primary; membership.go changes of members and size
+//	writer.go    fencing of superseded client connections
+//	status.go    what a member reports; waiting.go what it waits for
 //	insync.go    leases, and who is dropped from and taken into the in-sync set
 //	ring.go      the staging ring, as its writer sees it
 //	messages.go  what members say to each other; effects.go what they ask their shell for
@@ -31,9 +36,11 @@
 //   - A member that is being dropped counts for nothing from that moment on; the roster without it is asked for only when
 //     everything that was acknowledged is at a quorum of the rest.
 //   - A read is answered under a lease only, and not before every write that it may have seen is acknowledged.
+//   - A copy that may have lost anything counts for nothing until a primary of the current epoch has begun to resync it in full.
+//   - Only copies of one volume, on one branch of its history and with the same settings, talk to each other.
 //
 // A store that fails, or whose disk is full, ends its member: nobody knows what it has. What a damaged disk still has may be filled
-// again; a member with a new disk starts with State.Whole false.
+// again; State.Start says how a member begins after a loss.
 //
 // Owner: whoever made the Member calls it from one place at a time, and carries out its effects in their order.
 //

@@ -1,0 +1,109 @@
+package council
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"railyard/actors"
+	"railyard/examples/replicator/replica"
+	"railyard/rail"
+)
+
+// alone returns the Config of a council of one.
+func alone(t *testing.T) Config {
+	node, err := actors.Start(actor.NewActorSystem(), actors.Config{Rails: []rail.Binding{rail.TCP("127.0.0.1:0")}, Secret: []byte("council")})
+	require.NoError(t, err)
+	t.Cleanup(func() {
+		ctx, done := context.WithTimeout(context.Background(), limit)
+		defer done()
+		assert.NoError(t, node.Shutdown(ctx))
+	})
+	return Config{Node: node, Members: []replica.Name{replica.Name(node.Address())}, Dir: t.TempDir(), Changed: func(replica.Roster) {}}
+}
+
+// Wherever council.db is cut, the member starts, and either has its whole log or abstains.
+func TestTruncatedLog(t *testing.T) {
+	cfg := alone(t)
+	c, err := Start(cfg)
+	require.NoError(t, err)
+	require.Eventually(t, c.Leads, limit, 20*time.Millisecond)
+	for epoch := range uint64(30) {
+		require.NoError(t, c.Propose(replica.Command{Epoch: epoch, Primary: cfg.Members[0]}))
+	}
+	last := c.seat.Load().raft.LastIndex()
+	require.NoError(t, c.Close())
+	whole, err := os.ReadFile(filepath.Join(cfg.Dir, dbFile))
+	require.NoError(t, err)
+	cfg.Managed = true
+	damaged := 0
+	for size := 0; size < min(len(whole), 80<<10); size += 1024 {
+		cfg.Dir = t.TempDir()
+		require.NoError(t, os.WriteFile(filepath.Join(cfg.Dir, dbFile), whole[:size], 0o600))
+		c, err := Start(cfg)
+		require.NoError(t, err, size)
+		h := c.Health()
+		assert.True(t, h.Abstains || c.seat.Load().raft.LastIndex() >= last, size)
+		if h.Damage != nil {
+			damaged++
+			assert.FileExists(t, filepath.Join(cfg.Dir, dbFile+".damaged"))
+		}
+		require.NoError(t, c.Close())
+	}
+	assert.Positive(t, damaged)
+}
+
+func TestNewerFormatIsRefused(t *testing.T) {
+	cfg := alone(t)
+	c, err := Start(cfg)
+	require.NoError(t, err)
+	require.NoError(t, c.seat.Load().store.setNumber(keyFormat, format+1))
+	require.NoError(t, c.Close())
+	for range 2 { // and left in place
+		_, err = Start(cfg)
+		require.ErrorIs(t, err, ErrFormat)
+	}
+}
+
+func TestFullDiskSpendsTheReserve(t *testing.T) {
+	s := &storage{dir: t.TempDir()}
+	s.reserve()
+	require.NoError(t, s.write(func() error {
+		if _, err := os.Stat(filepath.Join(s.dir, reserveFile)); err == nil {
+			return fmt.Errorf("write: %w", syscall.ENOSPC)
+		}
+		return nil
+	}))
+	require.NoError(t, s.write(func() error { return nil }))
+	require.ErrorIs(t, *s.trouble.Load(), syscall.ENOSPC, "until the reserve is back")
+	s.reserve()
+	require.NoError(t, *s.trouble.Load())
+}
+
+func TestNoVoteWithoutALog(t *testing.T) {
+	cfg := alone(t)
+	cfg.Managed = true
+	c, err := Start(cfg)
+	require.NoError(t, err)
+	defer c.Close()
+	c.Gate(func(n replica.Name) bool { return n == "peer" })
+	passes := func(request raft.WithRPCHeader) bool {
+		return c.seat.Load().transport.screen(raft.RPC{Command: request, RespChan: make(chan raft.RPCResponse, 1)})
+	}
+	peer := raft.RPCHeader{ID: []byte("peer")}
+	assert.True(t, passes(&raft.AppendEntriesRequest{RPCHeader: peer}))
+	assert.False(t, passes(&raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ID: []byte("other")}}))
+	assert.False(t, passes(&raft.RequestVoteRequest{RPCHeader: peer}))
+	first := c.Configured()
+	require.NoError(t, c.Reset(&first))
+	assert.True(t, passes(&raft.RequestVoteRequest{RPCHeader: peer}))
+}
