@@ -134,6 +134,35 @@ func TestDivergedCopyIsKept(t *testing.T) {
 	c.reads(0, 3)
 }
 
+// Two members go back to a snapshot, and nobody says so. The third has a write that they have lost.
+func TestUnannouncedRollback(t *testing.T) {
+	c, p, a, b := newVolume(t)
+	for _, h := range c.running() {
+		h.stop()
+	}
+	for _, h := range []*host{a, b, p} {
+		require.NoError(t, os.CopyFS(h.dir+".snapshot", os.DirFS(h.dir)))
+		h.start()
+	}
+	c.write(0, 2)
+	c.healthy(3)
+	c.until("the commit in the lineage", func() bool {
+		s, err := loadState(&p.cfg)
+		return err == nil && s.Lineage[len(s.Lineage)-1].Committed == p.Status().Last.Sequence
+	})
+	for _, h := range c.running() {
+		h.stop()
+	}
+	for _, h := range []*host{a, b} {
+		h.dir += ".snapshot"
+		h.start()
+	}
+	c.write(0, 3)
+	p.start()
+	c.waits(p, replica.WaitDiverged)
+	p.holds(0, 2)
+}
+
 func TestDirectoryTrouble(t *testing.T) {
 	c, p, a, b := newVolume(t)
 	a.stop()

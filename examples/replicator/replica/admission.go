@@ -16,6 +16,7 @@ type Hello struct {
 	Shared       string
 
 	Identity       Identity
+	Lineage        Lineage
 	Founder        uint64
 	Used           bool // the copy holds, or has held, records
 	Whole, Vouches bool
@@ -57,7 +58,7 @@ func decide(me, peer *Hello) (decision, Wait) {
 		return ignore, why
 	case a.ID != b.ID:
 		return ignore, unrelated(me, peer)
-	case !slices.Equal(a.Forks, b.Forks):
+	case !slices.Equal(a.Forks, b.Forks), me.Lineage.conflicts(peer.Lineage):
 		return ignore, diverged(me, peer)
 	case b.Legacy && !a.Legacy:
 		return inherit, Wait{}

@@ -43,6 +43,16 @@ func TestDecide(t *testing.T) {
 	}
 }
 
+func TestLineageConflicts(t *testing.T) {
+	own := Lineage{{1, 7, 1, 50}, {2, 8, 61, 70}}
+	for other, want := range map[Tenure]bool{
+		{2, 8, 61, 90}: false, {3, 9, 71, 0}: false, {1, 7, 1, 60}: false,
+		{2, 9, 61, 70}: true, {3, 9, 70, 0}: true, {1, 7, 1, 61}: true,
+	} {
+		assert.Equal(t, want, own.conflicts(Lineage{other}), other)
+	}
+}
+
 // A version 1 member decodes only the fields that it knows, and must not take a newer command for one of its own.
 func TestVersion1RejectsNewerCommands(t *testing.T) {
 	r, err := Found([]Name{"a", "b", "c"})

@@ -27,7 +27,7 @@ func (m *Member) contact(n Name) *contact {
 func (m *Member) hello() Hello {
 	return Hello{Format: Format, Name: m.set.Self, Seed: m.set.Seed,
 		Volume: m.set.Volume, Size: m.set.Size, Level: m.set.Level, Shared: m.set.Shared,
-		Identity: m.state.Identity, Founder: m.state.Founder, Used: m.last != Position{},
+		Identity: m.state.Identity, Lineage: m.state.Lineage, Founder: m.state.Founder, Used: m.last != Position{},
 		Whole: m.whole(), Vouches: m.state.vouches(), Last: m.last,
 		Epoch: m.roster.Epoch, Version: m.roster.Version, Members: m.roster.All()}
 }
@@ -144,6 +144,9 @@ func (m *Member) review() {
 			id.Legacy = true
 		} else {
 			d, c.refusal = decide(&me, c.hello)
+		}
+		if d == accept {
+			m.learn(c.hello.Lineage)
 		}
 		if d == ignore || d == accept {
 			m.admit(c.name, d == accept)

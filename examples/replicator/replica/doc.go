@@ -10,7 +10,7 @@
 //	primary.go   clients' reads, writes and flushes; when they are answered
 //	peer.go      a primary's stream to one member; jobs.go its copies of extents and their checks
 //	damage.go    damaged blocks; repair.go how a primary fetches them; verify.go comparing all copies
-//	identity.go  which volume a copy belongs to, and whether it can be trusted
+//	identity.go  which volume a copy belongs to, and whether it can be trusted; lineage.go whether it has diverged
 //	contacts.go  the exchange of Hellos; admission.go which peers are compatible
 //	handover.go  planned changes of primary; membership.go changes of members and size
 //	writer.go    fencing of superseded client connections

@@ -80,7 +80,7 @@ func (s State) Survive(set Settings, last Position, others []Name) (State, Roste
 		s.Identity.ID, s.Identity.Size = set.Seed, set.Size
 	}
 	s.Identity.Forks = append(slices.Clone(s.Identity.Forks), fork)
-	s.Whole, s.Lost = true, ""
+	s.Whole, s.Lost, s.Lineage = true, "", nil
 	self := []Name{set.Self}
 	return s, Roster{Epoch: max(s.Promised, last.Epoch) + 1, Primary: set.Self, Members: self, InSync: self,
 		Joining: sorted(without(others, set.Self)), Size: set.Size, Identity: s.Identity, Revised: true}
@@ -132,6 +132,11 @@ func (m *Member) learnIdentity() {
 func (m *Member) adopt(id Identity) {
 	m.state.Identity = id
 	m.save()
+	m.announce()
+}
+
+// announce sends a Hello to every peer that reads one.
+func (m *Member) announce() {
 	for _, c := range m.contacts {
 		if c.hello != nil && c.hello.Format > 1 {
 			m.send(c.name, m.hello())
@@ -147,6 +152,6 @@ func (m *Member) startOver() {
 		m.admit(c.name, false)
 	}
 	m.state.distrust(m.state.Lost)
-	m.state.Promised, m.held, m.roster = 0, nil, Roster{}
+	m.state.Promised, m.state.Lineage, m.held, m.roster = 0, nil, nil, Roster{}
 	m.emit(Forget{})
 }

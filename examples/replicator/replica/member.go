@@ -73,6 +73,7 @@ type State struct {
 
 	Format   int // 0 in version 1, which has none of the following
 	Identity Identity
+	Lineage  Lineage
 	Founder  uint64 // random mark of a disk that was started as new
 	Lost     string // why the copy is not trusted, until it is whole again
 	Rebuilt  uint64 // before this record, the store does not know when each extent changed
@@ -141,6 +142,9 @@ func New(set Settings, state State, last Position, now time.Duration) (*Member, 
 		return nil, fmt.Errorf("%w: Lease, Beat, Retry and Stall must be above 0", ErrSettings)
 	case last.Before(state.Base):
 		return nil, fmt.Errorf("%w: the log ends at %v, before its base %v", ErrSettings, last, state.Base)
+	}
+	if set.Level == LevelA {
+		state.Lineage = nil
 	}
 	state.History = state.History.until(last.Sequence)
 	return &Member{set: set, now: now, state: state, last: last, appended: last.Sequence, durable: last.Sequence,

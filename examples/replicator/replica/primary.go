@@ -133,6 +133,7 @@ func (p *primary) tick() {
 	p.settle()
 	p.handOver()
 	p.repair()
+	p.recordTenure()
 	p.drain()
 	p.pump()
 	p.readAll()

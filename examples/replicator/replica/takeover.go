@@ -36,6 +36,7 @@ type primary struct {
 	seen    []answerable // read, and waiting for what they may have seen
 
 	proposed time.Duration // not again before
+	recorded time.Duration // its tenure, and not again before
 	ticked   time.Duration
 	differs  uint64 // extents that were found to differ
 	streams  uint64 // opened so far
@@ -111,7 +112,7 @@ func (p *primary) consider() {
 	if p.phase != asking || m.synced < p.stood {
 		return
 	}
-	missing, best, newest := 0, Stand{}, Position{}
+	missing, best, newest := 0, Stand{}, m.state.Lineage.committed()
 	lead := Name("")
 	for _, n := range m.roster.InSync {
 		s := p.stands(n)
@@ -136,6 +137,7 @@ func (p *primary) consider() {
 	default:
 		p.phase = opening
 		p.first = m.last.Sequence + 1
+		p.recordTenure()
 		p.sequence(Write{})
 		for _, peer := range p.peers {
 			peer.retry = 0

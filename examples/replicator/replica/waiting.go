@@ -54,8 +54,8 @@ func unrelated(a, b *Hello) Wait {
 }
 
 func diverged(a, b *Hello) Wait {
-	return Wait{WaitDiverged, fmt.Sprintf("%s may hold writes that %s lacks since a forced recovery; both copies are kept", a.Name, b.Name),
-		remedyChoose}
+	return Wait{WaitDiverged, fmt.Sprintf("the copies of %s and %s have diverged through a forced recovery or a restore; both are kept",
+		a.Name, b.Name), remedyChoose}
 }
 
 func notMember(n Name) Wait {

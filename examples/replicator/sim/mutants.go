@@ -60,6 +60,7 @@ var mutants = []mutant{
 	{"a replica that skipped holes trusts its index", "backup.go", "item.Plan.from(m.state.Rebuilt)", "item.Plan.from(0)"},
 	{"a block is repaired from a member that is behind", "repair.go", "x.cursor > r.upTo && ", ""},
 	{"damaged blocks are copied as good ones", "jobs.go", "case c.Bad != 0:", "case false:"},
+	{"records count as committed in a lineage before they are", "lineage.go", "t.Committed = p.hard", "t.Committed = m.last.Sequence"},
 	{"a release ends the lease of any epoch", "handover.go", "r.Epoch == m.state.Promised && ", ""},
 }
 
