@@ -6,6 +6,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/store"
 )
 
 // stale lists the extents that a resync has to copy, given those that have changed since a record.
@@ -60,7 +61,7 @@ func (d *disk) merge(ctx context.Context, e replica.Merge) error {
 	mark := d.last
 	merged, write := e.Apply(own)
 	if write {
-		if mark, err = d.m.cfg.Store.FillExtent(ctx, int64(e.Extent), e.At, merged.Data, merged.Bad); err != nil {
+		if mark, err = d.writeMerged(ctx, &e, merged, own.Bad); err != nil {
 			return err
 		}
 	}
@@ -69,4 +70,19 @@ func (d *disk) merge(ctx context.Context, e replica.Merge) error {
 	}
 	d.m.tell(replica.Merged{Ticket: e.Ticket, Extent: e.Extent, Bad: merged.Bad})
 	return d.wrote(e.Ticket, mark, nil)
+}
+
+// writeMerged stores the result of a Merge. A repair leaves the blocks alone that stay damaged: their checksums can still identify a
+// good copy at a member that is out of sync.
+func (d *disk) writeMerged(ctx context.Context, e *replica.Merge, merged replica.Copy, wasBad uint16) (mark store.Mark, err error) {
+	st := d.m.cfg.Store
+	if !e.Current {
+		return st.FillExtent(ctx, int64(e.Extent), e.At, merged.Data, merged.Bad)
+	}
+	for i := int64(0); i < replica.ExtentBlocks && err == nil; i++ {
+		if wasBad&^merged.Bad&(1<<i) != 0 {
+			mark, err = st.FillBlock(ctx, int64(e.Extent)*store.Extent+i*store.Block, e.At, merged.Data[i*store.Block:][:store.Block])
+		}
+	}
+	return mark, err
 }
