@@ -50,7 +50,7 @@ func otherSize(a, b *Hello) Wait {
 }
 
 func unrelated(a, b *Hello) Wait {
-	return Wait{WaitUnrelated, fmt.Sprintf("%s and %s hold unrelated volumes of the same name; both are kept", a.Name, b.Name), remedyChoose}
+	return Wait{WaitUnrelated, fmt.Sprintf("%s and %s hold unrelated volumes of one name; both are kept", a.Name, b.Name), remedyChoose}
 }
 
 func diverged(a, b *Hello) Wait {

@@ -116,7 +116,8 @@ func (w *world) survive() {
 	}
 	w.run(w.now+2*time.Second, nil)
 	for _, n := range nodes {
-		if s := n.member.Status(); s.Open || !slices.ContainsFunc(s.Waiting, func(x replica.Wait) bool { return x.Code == replica.WaitMajority }) {
+		s := n.member.Status()
+		if s.Open || !slices.ContainsFunc(s.Waiting, func(x replica.Wait) bool { return x.Code == replica.WaitMajority }) {
 			w.violate("%s does not wait for a majority: %+v", n.name, s)
 		}
 	}

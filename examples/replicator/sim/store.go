@@ -19,7 +19,8 @@ type content struct {
 }
 
 func (c *content) clone() content {
-	return content{bytes.Clone(c.image), slices.Clone(c.dirt), slices.Clone(c.bad), slices.Clone(c.want), slices.Clone(c.log), c.last, c.state}
+	return content{bytes.Clone(c.image), slices.Clone(c.dirt), slices.Clone(c.bad), slices.Clone(c.want),
+		slices.Clone(c.log), c.last, c.state}
 }
 
 // newest is the last of the log's records that changed an extent.
