@@ -170,10 +170,13 @@ const stillBeats = 4
 func (e *Endpoint) displace(ctx context.Context, id wire.RailID, g wire.Generation) error {
 	nonce := e.m.now()
 	var old *session.Generation
+	var before session.Vitals
 	alive, reserved := false, false
 	e.look(func() {
 		old = e.s.Lane(id).Current()
-		alive = old != nil && !old.Fenced()
+		if alive = old != nil && !old.Fenced(); alive {
+			before = old.Vitals()
+		}
 	})
 	if alive {
 		select {
@@ -182,7 +185,7 @@ func (e *Endpoint) displace(ctx context.Context, id wire.RailID, g wire.Generati
 			return fmt.Errorf("a rail to %s: %w", e.address, ctx.Err())
 		}
 		spoke := false
-		e.look(func() { spoke = !old.Fenced() && old.Vitals().Heard > nonce })
+		e.look(func() { spoke = old.Revived(nonce, before) })
 		if spoke {
 			return rail.ErrNotNeeded
 		}
