@@ -102,7 +102,7 @@ func endpointOf(e *endpoint.Endpoint) snapshot.Endpoint {
 	s := snapshot.Endpoint{
 		Peer: e.Address(), Name: e.Name(), Window: flow.Window, UnderWay: flow.UnderWay, Full: flow.Full, Open: flow.Open,
 		MessagesSent: stats.MessagesSent, MessagesReceived: stats.MessagesReceived, Completed: stats.PutsCompleted,
-		Rails: []snapshot.Rail{},
+		Rails: []snapshot.Rail{}, IndependentPaths: e.IndependentPaths(),
 	}
 	s.WireVersion, s.Features = e.Protocol()
 	for _, r := range e.Rails() {

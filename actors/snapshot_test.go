@@ -43,6 +43,7 @@ func TestASnapshotTellsWhatTheNodeDoes(t *testing.T) {
 	assert.Equal(t, b.Address(), e.Peer)
 	assert.NotZero(t, e.Window)
 	require.NotEmpty(t, e.Rails)
+	require.Positive(t, e.IndependentPaths)
 	var out uint64
 	for _, r := range e.Rails {
 		out += r.BytesOut

@@ -13,6 +13,7 @@ import (
 // Finder says where nodes are.
 type Finder interface {
 	// Find gives addresses ("host:port") that Node.Connect takes. This node's own may be among them, and several of one node.
+	// An entry "a:7400,b:7400" says that both belong to one node, so that a dead one costs no ConnectTime.
 	Find(ctx context.Context) ([]string, error)
 }
 

@@ -10,12 +10,12 @@ groups:
           summary: "rail {{ $labels.rail }} of {{ $labels.instance }} to {{ $labels.peer }} carries nothing"
           what_to_do: "Look at {{ $labels.local }} and {{ $labels.remote }}: cable, port, driver. Nothing is lost while another rail works."
       - alert: RailyardOneRailLeft
-        expr: sum by (instance, peer) (railyard_rail_up) <= 1 and count by (instance, peer) (railyard_rail_up) > 1
+        expr: max by (instance, peer) (railyard_independent_paths) <= 1 and count by (instance, peer) (railyard_rail_up) > 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has one rail or none to {{ $labels.peer }}"
-          what_to_do: "The next failure is an outage: bring the other rails back."
+          summary: "{{ $labels.instance }} has one independent path or none to {{ $labels.peer }}"
+          what_to_do: "The next failure is an outage: bring the other rails back, or run railyard check."
       - alert: RailyardRailFlaps
         expr: increase(railyard_rail_restarts_total[15m]) > 5
         labels: {severity: warning}

@@ -33,10 +33,11 @@ var (
 	endpoints    = describe("railyard_endpoints", "Peers.")
 	rails        = describe("railyard_rails", "Rails in each state.", "state")
 
-	window     = describe("railyard_window_bytes", "What a peer lets this node have under way, in bytes.", ofPeer...)
-	windowUsed = describe("railyard_window_used_bytes", "What of it the peer's actors have not processed, in bytes.", ofPeer...)
-	windowFull = describe("railyard_window_full_total", "Sends that found no room.", ofPeer...)
-	open       = describe("railyard_operations_open", "Puts, gets and flushes that have not ended.", ofPeer...)
+	window      = describe("railyard_window_bytes", "What a peer lets this node have under way, in bytes.", ofPeer...)
+	windowUsed  = describe("railyard_window_used_bytes", "What of it the peer's actors have not processed, in bytes.", ofPeer...)
+	windowFull  = describe("railyard_window_full_total", "Sends that found no room.", ofPeer...)
+	open        = describe("railyard_operations_open", "Puts, gets and flushes that have not ended.", ofPeer...)
+	independent = describe("railyard_independent_paths", "Working rails to the peer that share no NIC at either end.", ofPeer...)
 
 	railUp       = describe("railyard_rail_up", "Whether the rail takes work (up or in probation): 1 or 0.", ofRail...)
 	railBytes    = describe("railyard_rail_bytes_total", "Bytes that the rail carried.", append(ofRail[:4:4], "direction")...)
@@ -48,7 +49,8 @@ var (
 )
 
 var described = []*prometheus.Desc{buildInfo, startTime, messages, total, ended, putTime, getTime, sendTime, regions, regionsLimit,
-	endpoints, rails, window, windowUsed, windowFull, open, railUp, railBytes, railInFlight, railTrip, railRate, railWeight, railLost}
+	endpoints, rails, window, windowUsed, windowFull, open, independent,
+	railUp, railBytes, railInFlight, railTrip, railRate, railWeight, railLost}
 
 func describe(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc(name, help, labels, nil)
@@ -118,6 +120,7 @@ func (s scrape) endpoint(e *snapshot.Endpoint, states map[rail.State]int) {
 	s.gauge(windowUsed, float64(e.UnderWay), e.Peer)
 	s.counter(windowFull, e.Full, e.Peer)
 	s.gauge(open, float64(e.Open), e.Peer)
+	s.gauge(independent, float64(e.IndependentPaths), e.Peer)
 	for i := range e.Rails {
 		r := &e.Rails[i]
 		states[r.State]++

@@ -22,7 +22,7 @@ func sample() snapshot.Node {
 	n := snapshot.Node{Totals: snapshot.Totals{MessagesSent: 7, BytesIn: 9, Completed: 4, Puts: times, Gets: times, Messages: times},
 		Regions: snapshot.Regions{Live: 2, Limit: 10}}
 	for _, peer := range []string{"a:1", "b:1"} {
-		e := snapshot.Endpoint{Peer: peer, Window: 100, UnderWay: 30, Full: 1, Open: 2}
+		e := snapshot.Endpoint{Peer: peer, Window: 100, UnderWay: 30, Full: 1, Open: 2, IndependentPaths: 1}
 		for i, state := range []rail.State{rail.Up, rail.Down} {
 			e.Rails = append(e.Rails, snapshot.Rail{ID: uint32(i), Local: "card", Remote: "its", State: state, BytesOut: 1000, RoundTrip: 1500})
 		}
@@ -48,6 +48,7 @@ func TestANodeAsMetrics(t *testing.T) {
 	assert.InDelta(t, 1, get("railyard_rail_up", "0"), 0)
 	assert.InDelta(t, 0, get("railyard_rail_up", "1"), 0)
 	assert.InDelta(t, 0.0015, get("railyard_rail_round_trip_seconds", ""), 1e-12)
+	assert.InDelta(t, 1, get("railyard_independent_paths", "a:1"), 0)
 	puts := gathered(t, registry, "railyard_put_seconds", "")[0].GetHistogram()
 	assert.EqualValues(t, 4, puts.GetSampleCount())
 	assert.InDelta(t, 0.003, puts.GetSampleSum(), 1e-12)

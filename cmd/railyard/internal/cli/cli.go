@@ -99,6 +99,7 @@ func rootCommand(s streams, do works) *cobra.Command {
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
 		Example: "  railyard demo failover            # pull cables on a page, and see nothing get lost\n" +
 			"  railyard info                     # what this host has for rails\n" +
+			"  railyard check 10.0.0.2:7400      # are the paths to that node redundant?\n" +
 			"  railyard perf put-bw --rails 2    # two rails over loopback\n" +
 			"  railyard top 127.0.0.1:7480       # a running node, in the terminal",
 	}
@@ -108,7 +109,7 @@ func rootCommand(s streams, do works) *cobra.Command {
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return usagef("%s: %w (see %s --help)", cmd.CommandPath(), err, cmd.CommandPath())
 	})
-	root.AddCommand(infoCommand(s, do), perfCommand(s, do), demoCommand(s, do), topCommand(s),
+	root.AddCommand(infoCommand(s, do), checkCommand(s, do), perfCommand(s, do), demoCommand(s, do), topCommand(s),
 		versionCommand(s), manCommand(s), completionCommand(s))
 	root.SetHelpCommand(helpCommand())
 	return root

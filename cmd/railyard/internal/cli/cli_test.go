@@ -58,7 +58,7 @@ func TestWrongUsageIsOneLineAndCode2(t *testing.T) {
 		"help demo fly":                          `no help about "demo fly"`,
 		"__complete":                             "requires at least",
 		"demo \x1bfly":                           "there is no",
-		"fly":                                    `no "fly"; there is completion, demo, info, man, perf, top, version`,
+		"fly":                                    `no "fly"; there is check, completion, demo, info, man, perf, top, version`,
 		"info --fast":                            "unknown flag",
 		"info eth0":                              `"eth0" is one`,
 		"perf fly":                               `no test "fly"; there are put-bw, put-lat`,

@@ -12,16 +12,22 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/cmd/railyard/internal/check"
 	"railyard/cmd/railyard/internal/demo"
 	"railyard/cmd/railyard/internal/info"
 	"railyard/cmd/railyard/internal/perf"
 	"railyard/cmd/railyard/internal/sabotage"
+	"railyard/endpoint"
 )
 
 // idle works do nothing; they check what they were asked for, and count.
 func idle(t *testing.T, begun *int) works {
 	return works{
-		look:       func() (info.Report, error) { *begun++; return info.New(nil, info.RDMA{}), nil },
+		look: func() (info.Report, error) { *begun++; return info.New(nil, info.RDMA{}), nil },
+		check: func(context.Context, check.Options) (endpoint.PathReport, error) {
+			*begun++
+			return endpoint.PathReport{Redundant: true}, nil
+		},
 		readScript: func(path string) (string, error) { return path, nil }, // a script is its own name
 		failover: func(_ context.Context, o demo.Options) (demo.Summary, error) {
 			*begun++

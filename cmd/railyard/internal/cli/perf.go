@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"railyard/cmd/railyard/internal/logs"
 	"railyard/cmd/railyard/internal/perf"
 	"railyard/cmd/railyard/internal/units"
+	"railyard/rail"
 )
 
 // serveSecond is the hidden command that a test's second process runs.
@@ -57,9 +59,9 @@ func perfCommand(s streams, do works) *cobra.Command {
 	flags.BoolVar(&f.verify, "verify", false, "compare checksums of what landed")
 	flags.BoolVar(&f.checksums, "checksums", false, "every frame carries checksums, which both ends verify")
 	flags.BoolVar(&f.json, "json", false, "print one object")
-	flags.StringVar(&f.to, "to", "", "`ADDRESS` of a `railyard perf serve`")
+	flags.StringVar(&f.to, "to", "", "`ADDRESS` of a `railyard perf serve`; several of its addresses are separated by commas")
 	flags.StringArrayVar(&f.local, "rail", nil,
-		"`ADDRESS` of a card of this host, or DEVICE/PORT for RDMA, with --to; once for each rail; none: every usable card")
+		"`ADDRESS` or name of a NIC of this host, or DEVICE/PORT for RDMA, with --to; once for each rail; none: every usable card")
 	cmd.AddCommand(perfServeCommand(s, do), perfSecondCommand(s, do))
 	return cmd
 }
@@ -149,6 +151,9 @@ func perfServeCommand(s streams, do works) *cobra.Command {
 			if timeline != "" && len(rails) == 0 {
 				return usagef("%s: --timeline has a column for each rail; name them with --rail", cmd.CommandPath())
 			}
+			if timeline != "" && slices.ContainsFunc(rails, func(b rail.Binding) bool { return b.Follows() || b.Wildcard() }) {
+				return usagef("%s: --timeline needs each --rail as IP:PORT", cmd.CommandPath())
+			}
 			if page != "" {
 				if err := admin.Validate(page, ""); err != nil {
 					return usagef("%s --admin: %w", cmd.CommandPath(), err)
@@ -164,7 +169,7 @@ func perfServeCommand(s streams, do works) *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.StringArrayVar(&local, "rail", nil,
-		"`ADDRESS` to serve at, ip:port, or DEVICE/PORT:TCP for RDMA; once for each rail; none: every usable card")
+		"`ADDRESS` to serve at: IP:PORT, NIC:PORT, :PORT for all NICs, or DEVICE/PORT:TCP for RDMA; once for each rail; none: every usable card")
 	flags.StringVar(&timeline, "timeline", "",
 		"`FILE` that gets a line every 10 ms: unix_ns, bytes landed in all, and of each rail")
 	flags.StringVar(&page, "admin", "", "`ADDRESS` of a page about the node, on loopback, such as 127.0.0.1:7480")

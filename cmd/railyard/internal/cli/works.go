@@ -4,14 +4,17 @@ import (
 	"context"
 	"io"
 
+	"railyard/cmd/railyard/internal/check"
 	"railyard/cmd/railyard/internal/demo"
 	"railyard/cmd/railyard/internal/info"
 	"railyard/cmd/railyard/internal/perf"
+	"railyard/endpoint"
 )
 
 // works is what the commands do once a command line is understood. Tests put in others, that start nothing.
 type works struct {
 	look       func() (info.Report, error)
+	check      func(context.Context, check.Options) (endpoint.PathReport, error)
 	readScript func(path string) (string, error)
 	failover   func(context.Context, demo.Options) (demo.Summary, error)
 	browse     func(url string)
@@ -23,5 +26,5 @@ type works struct {
 
 func realWorks() works {
 	return works{look: info.Look, readScript: readScript, failover: demo.Run, browse: browse, demoHalf: demo.Serve,
-		measure: perf.Run, serve: perf.Serve, perfHalf: perf.ServeSecond}
+		check: check.Run, measure: perf.Run, serve: perf.Serve, perfHalf: perf.ServeSecond}
 }

@@ -67,7 +67,7 @@ func (m *meter) take(now map[socket]uint64, f *netlink.InetDiagTCPInfoResp) {
 		cookie: id.Cookie,
 	}
 	for i, r := range m.rails {
-		if r != s.local {
+		if pinned := id.Interface != 0 && r.Addr() == s.local.Addr(); r != s.local && !pinned { // a pinned listener has its own port
 			continue
 		}
 		n := f.TCPInfo.Bytes_received

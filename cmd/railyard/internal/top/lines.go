@@ -120,6 +120,7 @@ func (d *drawing) top(f *Frame) {
 		times = append(times, text)
 	}
 	d.styled(plain, "half / 99% within: "+strings.Join(times, ", "))
+	d.redundancy(n.Endpoints)
 	for _, line := range protocols(n.Endpoints) {
 		d.styled(plain, line)
 	}

@@ -42,7 +42,7 @@ func twoLooks() (before, after *snapshot.Node) {
 				Completed: 63 * second, Puts: times(second), Messages: times(second)},
 		}
 		for p, name := range []string{"south", "we\x1b[31mst"} {
-			e := snapshot.Endpoint{Peer: fmt.Sprintf("10.0.0.%d:7400", p+2), Name: name, Window: 64 << 20, UnderWay: 1 << 20, Open: 6}
+			e := snapshot.Endpoint{Peer: fmt.Sprintf("10.0.0.%d:7400", p+2), Name: name, Window: 64 << 20, UnderWay: 1 << 20, Open: 6, IndependentPaths: 1}
 			e.WireVersion, e.Features = 1, []string{"negotiation"}[p:]
 			for i := range 3 {
 				r := snapshot.Rail{ID: uint32(i), Kind: "tcp", Local: fmt.Sprintf("10.%d.0.1:7400", i), Remote: fmt.Sprintf("10.%d.0.%d:7400", i, p+2),

@@ -1,0 +1,63 @@
+// Package check is `railyard check`: it joins a node as a peer, and tests every path between the two hosts.
+package check
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"railyard/actors"
+	"railyard/endpoint"
+	"railyard/rail"
+)
+
+// Options of a check.
+type Options struct {
+	// Address is that of any running node; several are separated by commas.
+	Address string
+	Rails   []rail.Binding
+	Secret  []byte
+	TLS     *tls.Config
+}
+
+const (
+	connectWait = 5 * time.Second
+	railsWait   = time.Second
+)
+
+// Run connects to the node and checks the paths to it.
+func Run(ctx context.Context, o Options) (endpoint.PathReport, error) {
+	system := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }))
+	defer system.Shutdown()
+	node, err := actors.Start(system, actors.Config{Name: "railyard check", Rails: o.Rails, Secret: o.Secret, TLS: o.TLS})
+	if err != nil {
+		return endpoint.PathReport{}, err
+	}
+	defer func() {
+		ctx, done := context.WithTimeout(context.Background(), time.Second)
+		defer done()
+		_ = node.Shutdown(ctx) // it has nothing to deliver
+	}()
+	connecting, done := context.WithTimeout(ctx, connectWait)
+	defer done()
+	e, err := node.Connect(connecting, o.Address)
+	if err != nil {
+		return endpoint.PathReport{}, fmt.Errorf("no session with %s (any node will do, such as `railyard perf serve`): %w", o.Address, err)
+	}
+	// Let the rails come up first, so that the ARP caches are as an application would have them.
+	for end := time.Now().Add(railsWait); time.Now().Before(end) && ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
+		if !slices.ContainsFunc(e.Rails(), func(r rail.Status) bool { return r.State == rail.Connecting }) {
+			break
+		}
+	}
+	return e.CheckPaths(ctx)
+}
+
+// ErrNotRedundant is the outcome of a check that found a single point of failure.
+var ErrNotRedundant = errors.New("no redundancy: one failed NIC can cut the hosts off")

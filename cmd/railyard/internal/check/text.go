@@ -1,0 +1,81 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"railyard/endpoint"
+)
+
+// Text renders a report for a terminal.
+func Text(r endpoint.PathReport) string {
+	var b strings.Builder
+	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "LOCAL\tEGRESS\tPEER\tEGRESS\tRTT\tFULL SIZE")
+	var notes []string
+	for _, p := range r.Pairs {
+		rtt, full := "unreachable", "-"
+		if p.Reachable {
+			rtt, full = p.RTT.Round(time.Microsecond).String(), "yes"
+		}
+		if p.Reachable && !p.FullSize {
+			full, notes = "NO", append(notes, fmt.Sprintf("%s to %s: %s.", p.Local.Address, p.Remote.Address, p.Error))
+		}
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", end(p.Local), end(p.Remote), rtt, full)
+	}
+	table.Flush()
+	notes = append(notes, fmt.Sprintf("Independent paths to %s: %d.", r.Peer, r.IndependentPaths))
+	if r.Redundant {
+		notes = append(notes, "The loss of any one NIC is survived.")
+	}
+	notes = slices.Concat(notes, advice("this host", r.Local), advice("the peer", r.Remote))
+	if !r.Redundant && len(r.Local.Fixes)+len(r.Remote.Fixes) == 0 && min(len(r.Local.NICs), len(r.Remote.NICs)) > 1 {
+		notes = append(notes, "No host setting explains this: check the cables, switches and firewalls of the pairs that fail.")
+	}
+	for _, line := range notes {
+		b.WriteString("\n" + plain(line))
+	}
+	return b.String() + "\n"
+}
+
+func end(e endpoint.PairEnd) string {
+	nics := strings.Join(e.Egress, "|")
+	if e.Pinned {
+		nics += " (pinned)"
+	}
+	if !slices.Equal(e.Egress, e.Ingress) {
+		nics += " (in: " + strings.Join(e.Ingress, "|") + ")"
+	}
+	return plain(e.Address) + "\t" + plain(nics)
+}
+
+func advice(host string, h endpoint.HostReport) (lines []string) {
+	for _, nic := range h.Critical {
+		lines = append(lines, fmt.Sprintf("Every working path depends on %s of %s.", nic, host))
+	}
+	if len(h.NICs) < 2 {
+		lines = append(lines, fmt.Sprintf("Give %s a rail on a second NIC.", host))
+	}
+	if len(h.Fixes) > 0 {
+		lines = append(lines, fmt.Sprintf("On %s, run as root:", host))
+	}
+	for _, fix := range h.Fixes {
+		lines = append(lines, "  "+fix)
+	}
+	if strings.Contains(strings.Join(h.Fixes, ""), "GATEWAY") {
+		lines = append(lines, "Replace GATEWAY with the router in that NIC's subnet.")
+	}
+	return lines
+}
+
+// plain quotes text that has control characters, since much of it comes from the peer.
+func plain(text string) string {
+	if strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsPrint(r) }) {
+		return strconv.Quote(text)
+	}
+	return text
+}

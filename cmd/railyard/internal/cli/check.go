@@ -1,0 +1,97 @@
+package cli
+
+import (
+	"errors"
+	"io"
+	"net"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"railyard/actors"
+	"railyard/cmd/railyard/internal/check"
+	"railyard/cmd/railyard/internal/perf"
+	"railyard/internal/textfile"
+)
+
+type checkFlags struct {
+	rails      []string
+	secretFile string
+	tls        actors.TLSPaths
+	json       bool
+}
+
+func checkCommand(s streams, do works) *cobra.Command {
+	var f checkFlags
+	cmd := &cobra.Command{
+		Use:   "check ADDRESS",
+		Short: "Test whether the paths to a node survive the loss of a NIC",
+		Long: "Connects to a running node and tests each pair of NICs: reachability, the egress NIC at both ends, RTT, and\n" +
+			"full-size packets. If one NIC can cut the hosts off, it prints how to fix that and exits with 1.",
+		Example: "  railyard check 10.0.0.2:7400\n" +
+			"  railyard check 10.0.0.2:7400,10.0.1.2:7400 --json",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) != 1 {
+				return usagef("%s takes the address of one node, such as 10.0.0.2:7400", cmd.CommandPath())
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args[0], s, do) },
+	}
+	flags := cmd.Flags()
+	flags.StringArrayVar(&f.rails, "rail", nil, "`NIC` of this host, by name or address; once for each rail (default: every usable NIC)")
+	flags.StringVar(&f.secretFile, "secret-file", "", "`FILE` with the cluster's pre-shared key")
+	flags.StringVar(&f.tls.Certificate, "tls-cert", "", "`FILE` with this host's certificate")
+	flags.StringVar(&f.tls.Key, "tls-key", "", "`FILE` with its private key")
+	flags.StringVar(&f.tls.Authorities, "tls-ca", "", "`FILE` with the CA certificates")
+	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
+	return cmd
+}
+
+func (f *checkFlags) options(address string) (o check.Options, err error) {
+	o.Address = address
+	for one := range strings.SplitSeq(address, ",") {
+		if _, _, err := net.SplitHostPort(strings.TrimSpace(one)); err != nil {
+			return o, err
+		}
+	}
+	if o.Rails, err = perf.Bindings(f.rails); err != nil {
+		return o, err
+	}
+	if f.secretFile != "" {
+		b, err := os.ReadFile(f.secretFile)
+		if err != nil {
+			return o, err
+		}
+		if o.Secret = []byte(strings.TrimSpace(textfile.Decode(b))); len(o.Secret) == 0 {
+			return o, errors.New("--secret-file names an empty file")
+		}
+	}
+	if f.tls != (actors.TLSPaths{}) {
+		o.TLS, err = actors.TLSFiles(f.tls)
+	}
+	return o, err
+}
+
+func (f *checkFlags) run(cmd *cobra.Command, address string, s streams, do works) error {
+	o, err := f.options(address)
+	if err != nil {
+		return usagef("%s: %w", cmd.CommandPath(), err)
+	}
+	report, err := do.check(cmd.Context(), o)
+	switch {
+	case cmd.Context().Err() != nil:
+		return errInterrupted
+	case err != nil:
+		return err
+	case f.json:
+		err = printJSON(s.out, report)
+	default:
+		_, err = io.WriteString(s.out, check.Text(report))
+	}
+	if err == nil && !report.Redundant {
+		return check.ErrNotRedundant
+	}
+	return err
+}

@@ -1,0 +1,50 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/stretchr/testify/require"
+
+	"railyard/actors"
+	"railyard/cmd/railyard/internal/check"
+	"railyard/endpoint"
+	"railyard/rail"
+)
+
+func TestCheckExitsByRedundancy(t *testing.T) {
+	system := actor.NewActorSystem()
+	defer system.Shutdown()
+	node, err := actors.Start(system, actors.Config{Rails: []rail.Binding{rail.TCP("localhost:0"), rail.TCP("localhost:0")}, Secret: []byte("a key")})
+	require.NoError(t, err)
+	defer func() { require.NoError(t, node.Shutdown(context.Background())) }()
+	secret := filepath.Join(t.TempDir(), "secret")
+	require.NoError(t, os.WriteFile(secret, []byte("\ufeffa key\r\n"), 0o600))
+	try := func(want int, args ...string) string {
+		var out, complaints bytes.Buffer
+		args = append([]string{"check", "--secret-file", secret, "--rail", "localhost"}, args...)
+		require.Equal(t, want, run(t.Context(), args, streams{out: &out, err: &complaints}), "%s%s", &out, &complaints)
+		return out.String() + complaints.String()
+	}
+
+	var report endpoint.PathReport
+	require.NoError(t, json.Unmarshal([]byte(try(codeWell, "127.0.0.1:1, "+node.Address(), "--rail", "localhost", "--json")), &report))
+	require.Equal(t, 2, report.IndependentPaths)
+	require.Len(t, report.Pairs, 4)
+	for _, p := range report.Pairs {
+		require.True(t, p.Reachable && p.FullSize && p.RTT > 0, "%+v", p)
+	}
+	require.Contains(t, try(codeFailed, node.Address()), "Give this host a rail on a second NIC")
+	require.Contains(t, try(codeUsage, "127.0.0.1"), "missing port")
+}
+
+func TestCheckPrintsPeerTextAsText(t *testing.T) {
+	text := check.Text(endpoint.PathReport{Peer: "\x1b[2J", Pairs: []endpoint.PairReport{{Remote: endpoint.PairEnd{Address: "\u202e"}}}})
+	require.NotContains(t, text, "\x1b")
+	require.NotContains(t, text, "\u202e")
+}
