@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"time"
 
+	"go.uber.org/zap"
+
 	"railyard/endpoint/session"
 	"railyard/internal/feature"
 	"railyard/internal/paths"
@@ -36,7 +38,9 @@ func (e *Endpoint) probePath(d paths.Dial) paths.Result {
 	result := paths.Failed
 	e.whenAdmitted(func() {
 		asked := e.m.now()
-		switch c, err := e.m.ask(e.m.ctx, d, hostOf(e.address)); {
+		c, err := e.m.ask(e.m.ctx, d, hostOf(e.address))
+		e.log.Debug("path probed", zap.String("local", d.From), zap.String("pinned", d.NIC), zap.String("remote", d.To), zap.Error(err))
+		switch {
 		case errors.Is(err, syscall.ECONNREFUSED):
 			result = paths.Refused
 		case err == nil && e.recognize(c, asked):

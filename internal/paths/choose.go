@@ -26,6 +26,11 @@ func (s slots) load(c *candidate) int { return s[c.ends[0].slot] + s[c.ends[1].s
 // lacks reports whether an end of c has no path yet.
 func (s slots) lacks(c *candidate) bool { return s[c.ends[0].slot] == 0 || s[c.ends[1].slot] == 0 }
 
+// spreads reports whether c is as good as best, and shares its addresses with fewer paths.
+func (s slots) spreads(c, best *candidate) bool {
+	return (best.routed() || best.rail == nil) && compareClass(c, best) == 0 && s.load(c) < s.load(best)
+}
+
 // choice is a set of paths. Its first paired members share no address.
 type choice struct {
 	all    []*candidate
@@ -57,7 +62,7 @@ func choose(sorted []*candidate) choice {
 	for len(chosen) < MaxRails {
 		var best *candidate
 		for _, c := range regular {
-			if used.lacks(c) && (best == nil || best.rail == nil && compareClass(c, best) == 0 && used.load(c) < used.load(best)) {
+			if used.lacks(c) && (best == nil || used.spreads(c, best)) {
 				best = c
 			}
 		}
