@@ -109,6 +109,7 @@ func serve(c *cobra.Command, cfg node.Config) error {
 	if err != nil {
 		return err
 	}
+	go releaseWhenIdle(c.Context())
 	_, _ = fmt.Fprintln(c.OutOrStdout(), "ready")
 	select {
 	case <-c.Context().Done():

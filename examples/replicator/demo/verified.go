@@ -17,7 +17,8 @@ const (
 	loadBlock = 16 << 10
 )
 
-// region is a range that fio writes exactly once. Its pattern is its own, so data of an earlier run cannot hide a lost write.
+// region is a range that fio writes exactly once. Each block repeats the pattern and its offset. A checksum alone would accept the data
+// of an earlier run, and hide a lost write.
 type region struct {
 	offset, size int64
 	pattern      uint32
@@ -29,8 +30,8 @@ func newRegion(offset, size int64) region { return region{offset, size, rand.Uin
 func (t *trial) verified(ctx context.Context, socket string, r region, options ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, longest)
 	defer cancel()
-	_, err := fio.Run(ctx, uri(volume, socket), t.cfg.Dir, append(options, "--rw=randwrite", "--iodepth=8", "--verify=crc32c",
-		"--verify_fatal=1", fmt.Sprintf("--verify_pattern=0x%08x", r.pattern), fmt.Sprint("--bs=", loadBlock),
+	_, err := fio.Run(ctx, uri(volume, socket), t.cfg.Dir, append(options, "--rw=randwrite", "--iodepth=8", "--verify=pattern",
+		"--verify_fatal=1", fmt.Sprintf("--verify_pattern=0x%08x%%o", r.pattern), fmt.Sprint("--bs=", loadBlock),
 		fmt.Sprint("--offset=", r.offset), fmt.Sprint("--size=", r.size))...)
 	return err
 }
@@ -45,7 +46,11 @@ func (t *trial) preserving(do func(context.Context) error) func(context.Context)
 		if err := do(ctx); err != nil {
 			return err
 		}
-		return t.verified(ctx, t.cluster.machines[0].socket(), r, "--verify_only")
+		socket := t.cluster.machines[0].socket()
+		if t.verified(ctx, socket, region{r.offset, r.size, ^r.pattern}, "--verify_only") == nil {
+			return fmt.Errorf("%w: this fio accepts a wrong pattern, so it proves nothing", ErrTrial)
+		}
+		return t.verified(ctx, socket, r, "--verify_only")
 	}
 }
 
