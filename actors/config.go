@@ -1,10 +1,13 @@
 package actors
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
+	"slices"
 	"strconv"
 	"time"
 
@@ -90,11 +93,17 @@ type Config struct {
 	// CancelWait bounds the wait for the verdict on a canceled operation where the context is the
 	// one that was canceled. 0: 5 s.
 	CancelWait time.Duration
-	// SendWait is how long a plain Send waits for room in the peer's window, or for its target to
-	// process something where that has its share of the window; after that the message is a dead
-	// letter whose cause is rma.ErrWindowFull. Of Sends to one target that give up one after the
-	// other each waits half as long as the one before, 10 ms at least. 0: 5 s.
+	// SendWait is how long a plain Send waits for credit, in turn with other senders. After that the message is a dead letter with
+	// rma.ErrWindowFull. Each further Send to that target that fails waits half as long, and at least 10 ms. 0: 5 s.
 	SendWait time.Duration
+	// MaxOverflow is the memory, in bytes for the whole node, that breaks wait cycles between actors. If a target makes no progress for
+	// 250 ms while actors here have remote messages to process, plain Sends to it are queued in order and return. When the budget is used
+	// up and the target has stalled for SendWait, they fail at once with ErrOverflow. 0: 256 MiB.
+	MaxOverflow uint64
+	// EndOnRefusal gives up on a peer as soon as no rail is up and all its addresses refuse connections, as they do after its process has
+	// exited. Watchers then get Terminated within a second instead of after OutageLimit. The trade-off: a firewall that rejects or a
+	// proxy that restarts looks the same, and messages to a peer that has not started yet fail instead of waiting for it.
+	EndOnRefusal bool
 	// Health sets the heartbeats of rails; zero fields are its own defaults.
 	Health rail.HealthConfig
 	// NoPolling: readers of rails over TCP sleep as soon as nothing is there. Otherwise one that waits for the answer to a
@@ -146,7 +155,7 @@ type Config struct {
 	// Admin is where the node shows itself to people and to Prometheus (package admin): an IP address with a port, on loopback unless
 	// AdminToken is set, which has 16 characters at least and is asked of everybody who looks. Empty: nowhere.
 	Admin, AdminToken string
-	// Logger gets the framework's log. Nil: nothing is logged.
+	// Logger gets the framework's log. Nil: warnings and errors go to the actor system's logger. zap.NewNop() silences them.
 	Logger *zap.Logger
 	// LogLevel is the level of Logger, which the admin page then shows and changes at /log. Nil: it does neither.
 	LogLevel *zap.AtomicLevel
@@ -333,6 +342,21 @@ func (c *Config) transports() (map[string]rail.Kind, error) {
 		kinds[k.Name()] = k
 	}
 	return kinds, nil
+}
+
+// links returns nil, which means netlink, unless no rail can be on a NIC of this host.
+func (c *Config) links() rail.LinkSource {
+	onHost := func(b rail.Binding) bool {
+		_, err := netip.ParseAddrPort(b.Address)
+		return err == nil || b.Kind == rail.KindTCP || b.Kind == rail.KindVerbs
+	}
+	if len(c.Rails) == 0 || slices.ContainsFunc(c.Rails, onHost) {
+		return nil
+	}
+	return func(ctx context.Context, _ func(rail.LinkState)) error {
+		<-ctx.Done()
+		return nil
+	}
 }
 
 // checkAdvertise accepts host names: peers resolve them.

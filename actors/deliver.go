@@ -106,12 +106,15 @@ func (n *Node) receive(from *endpoint.Endpoint, d *session.Delivery, plain bool)
 	if d.Target == nil || d.Type == nil {
 		return nil, ErrBadMessage
 	}
+	if d.System && d.Type.S == endpoint.MarkType {
+		return nil, n.takeMark(from, d)
+	}
 	if !plain && (strings.HasPrefix(d.Target.S, reservedPrefix) || d.Target.S == supervisorID) {
 		return nil, n.deliverReserved(from, d)
 	}
 	spawn := !plain && (d.Target.S == activatorName || d.Target.S == activatorID)
 	if n.guard != nil && !spawn {
-		if err := n.authorize(Access{Peer: from.Address(), Target: d.Target.S, Message: d.Type.S}); err != nil {
+		if err := n.authorize(Access{Peer: from.Address(), Target: n.names.local(d.Target.S), Message: d.Type.S}); err != nil {
 			return nil, err
 		}
 	}
@@ -159,10 +162,8 @@ func (n *Node) giveBack(from *endpoint.Endpoint, d *session.Delivery) {
 		return
 	}
 	if d.Target != nil {
-		if l := n.inlet(from, d.Target); l != nil {
-			l.in.give(l, l.pass(d.Cost))
-			return
-		}
+		n.account(from, d.Target).refund(d.Cost)
+		return
 	}
 	from.Consumed(d.Cost)
 }
@@ -175,9 +176,9 @@ func (n *Node) senderOfDelivery(d *session.Delivery) *actor.PID {
 }
 
 // deliverSystem hands over what is about the life of actors.
-func (n *Node) deliverSystem(from *endpoint.Endpoint, target string, message actor.SystemMessage) error {
-	pid := n.localPID(target)
-	local, alive := n.system.ProcessRegistry.GetLocal(target)
+func (n *Node) deliverSystem(from *endpoint.Endpoint, id string, message actor.SystemMessage) error {
+	target := n.names.local(id)
+	_, alive := n.system.ProcessRegistry.GetLocal(target)
 	switch m := message.(type) {
 	case *actor.Terminated:
 		if m.Who == nil {
@@ -191,6 +192,7 @@ func (n *Node) deliverSystem(from *endpoint.Endpoint, target string, message act
 		}
 		if alive {
 			n.watched.add(from, target, m.Watcher)
+			defer n.watched.check(from)
 		}
 	case *actor.Unwatch:
 		if m.Watcher == nil {
@@ -202,7 +204,7 @@ func (n *Node) deliverSystem(from *endpoint.Endpoint, target string, message act
 		}
 	}
 	// A Watch for nobody ends in the dead letter process, which tells the watcher.
-	local.SendSystemMessage(pid, message)
+	n.inlets.postSystem(id, message)
 	return nil
 }
 
@@ -231,8 +233,7 @@ func (n *Node) refuseWatch(d *session.Delivery) {
 	}
 }
 
-// EndpointUp implements endpoint.Host. What has waited for the endpoint learns of it in
-// peer.settleLater.
+// EndpointUp implements endpoint.Host.
 func (n *Node) EndpointUp(e *endpoint.Endpoint) {
 	n.books.open(e)
 	tellConnected(n.system, e.Address())
@@ -256,7 +257,12 @@ func (n *Node) Marshal(pid rma.PID, message any) (*endpoint.Outgoing, error) {
 		return nil, fmt.Errorf("notify: %w", ErrNoTarget)
 	}
 	if f, ok := message.(*frame); ok {
-		return f.notify(pid.GetId()), nil
+		o := f.notify(pid.GetId())
+		o.System = true // a stream has a window of its own
+		return o, nil
+	}
+	if address := pid.GetAddress(); address != "" && n.isLocal(address) {
+		return nil, fmt.Errorf("notify %s, a local actor: %w", pid.GetId(), endpoint.ErrWrongNode)
 	}
 	l := letterOf(message)
 	o := new(outgoing)
@@ -267,28 +273,15 @@ func (n *Node) Marshal(pid rma.PID, message any) (*endpoint.Outgoing, error) {
 	return &o.Outgoing, nil
 }
 
-// localPID gives the PID of an actor of ours; for actors that are there it remembers it, with the
-// process that it stands for. PIDs notice when an actor has died, which they cannot for other
-// processes: those are looked up.
-func (n *Node) localPID(id string) *actor.PID {
-	if pid, ok := n.targets.get(id); ok {
-		return pid
-	}
-	pid := n.system.NewLocalPID(id)
-	if local, ok := n.system.ProcessRegistry.GetLocal(id); ok {
-		if _, isActor := local.(*actor.ActorProcess); isActor {
-			return n.targets.put(id, pid)
-		}
-	}
-	return pid
-}
-
 // senderPID makes the PID of "address/id".
 func (n *Node) senderPID(name string) *actor.PID {
 	if pid, ok := n.senders.get(name); ok {
 		return pid
 	}
 	address, id, _ := strings.Cut(name, "/")
+	if n.isLocal(address) { // not cached: the PID would keep its actor in memory
+		return actor.NewPID(address, n.names.local(id))
+	}
 	pid := actor.NewPID(address, id)
 	if isFuture(id) {
 		return pid

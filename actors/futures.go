@@ -29,33 +29,22 @@ const minSweep = 1024
 type futures struct {
 	node *Node
 	mu   sync.Mutex
-	// waiting is by the future's id. A future that timed out stays until the next sweep.
-	waiting map[string]waiting
+	// waiting has the receipt of each future's request, or nil while the future is being failed. A future that timed out stays until the
+	// next sweep.
+	waiting map[string]*endpoint.Receipt
 	sweepAt int
 }
 
-// waiting says what a future relies on; on is nil while its request waits for an endpoint.
-type waiting struct {
-	peer *peer
-	on   *endpoint.Endpoint
-}
-
-func (w waiting) endedBy(e *endpoint.Endpoint) bool {
-	return w.on == e || ((w.on == nil || w.on.Err() != nil) && w.peer.leadsTo(e))
-}
-
-// expect notes that the future waits for the peer.
-func (f *futures) expect(id string, p *peer) {
-	on := p.route.Endpoint()
+// expect returns the receipt for a future's request.
+func (f *futures) expect(id string) *endpoint.Receipt {
+	receipt := new(endpoint.Receipt)
 	f.mu.Lock()
-	f.waiting[id] = waiting{peer: p, on: on}
+	defer f.mu.Unlock()
+	f.waiting[id] = receipt
 	if len(f.waiting) >= f.sweepAt {
 		f.sweep()
 	}
-	f.mu.Unlock()
-	if on == nil {
-		p.settleLater()
-	}
+	return receipt
 }
 
 // sweep drops the futures that are over.
@@ -68,45 +57,50 @@ func (f *futures) sweep() {
 	f.sweepAt = max(minSweep, 2*len(f.waiting))
 }
 
-// answered: the future gets what it waited for. False: it was not waiting for a peer, or not any more.
+// answered forgets a future whose reply has come, and reports whether the reply may be delivered. Protoactor's futures are not safe
+// against two results at once.
 func (f *futures) answered(id string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	_, waited := f.waiting[id]
+	if receipt, ok := f.waiting[id]; ok && receipt == nil {
+		return false
+	}
 	delete(f.waiting, id)
-	return waited
+	return true
 }
 
-// settle binds the futures whose requests have waited for a connection to p. Where there is none (e
-// is nil) the requests come back as dead letters, which answer them.
-func (f *futures) settle(p *peer, e *endpoint.Endpoint) {
+// fail calls tell, and reports true, if the future still waits.
+func (f *futures) fail(id string, tell func()) bool {
 	f.mu.Lock()
-	for id, w := range f.waiting {
-		if w.on == nil && w.peer.address == p.address {
-			w.on = e
-			f.waiting[id] = w
-		}
+	waits := f.waiting[id] != nil
+	if waits {
+		f.waiting[id] = nil
 	}
 	f.mu.Unlock()
-	if e != nil && e.Err() != nil {
-		f.down(e)
+	if waits {
+		tell()
+		f.mu.Lock()
+		delete(f.waiting, id)
+		f.mu.Unlock()
 	}
+	return waits
 }
 
-// down answers the futures that wait for the peer as a dead letter would.
+// down fails the futures whose requests the endpoint had accepted, as a dead letter would.
 func (f *futures) down(e *endpoint.Endpoint) {
 	f.mu.Lock()
 	var over []string
-	for id, w := range f.waiting {
-		if w.endedBy(e) {
+	for id, receipt := range f.waiting {
+		if receipt != nil && receipt.Endpoint() == e {
 			over = append(over, id)
-			delete(f.waiting, id)
 		}
 	}
 	f.mu.Unlock()
 	for _, id := range over {
-		if future, ok := f.node.system.ProcessRegistry.GetLocal(id); ok {
-			future.SendUserMessage(f.node.system.NewLocalPID(id), &actor.DeadLetterResponse{})
-		}
+		f.fail(id, func() {
+			if future, ok := f.node.system.ProcessRegistry.GetLocal(id); ok {
+				future.SendUserMessage(f.node.system.NewLocalPID(id), &actor.DeadLetterResponse{})
+			}
+		})
 	}
 }

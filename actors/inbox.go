@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 
 	"github.com/asynkron/protoactor-go/actor"
+
+	"railyard/internal/protoactor"
 )
 
 // Mailbox gives an actor a mailbox for many messages from other nodes: those that come together get in together, and are taken out
@@ -25,8 +27,9 @@ type inbox struct {
 	invoker    actor.MessageInvoker
 	dispatcher actor.Dispatcher
 
-	urgent    atomic.Bool  // there are system messages
-	processed atomic.Int64 // user messages, ever
+	concurrent atomic.Bool  // the dispatcher runs the actor in a goroutine of its own
+	urgent     atomic.Bool  // there are system messages
+	processed  atomic.Int64 // user messages, ever
 
 	mu sync.Mutex
 	// Owner: mu.
@@ -50,6 +53,7 @@ const maxKept = 4096
 // RegisterHandlers implements actor.Mailbox.
 func (b *inbox) RegisterHandlers(invoker actor.MessageInvoker, dispatcher actor.Dispatcher) {
 	b.invoker, b.dispatcher = invoker, dispatcher
+	b.concurrent.Store(protoactor.Concurrent(dispatcher))
 }
 
 // Start implements actor.Mailbox. It has somebody process what there is.

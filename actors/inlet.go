@@ -4,171 +4,158 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/asynkron/protoactor-go/actor"
-
 	"railyard/endpoint/session"
 	"railyard/internal/protoactor"
 )
 
-// inlet is what one peer's messages to one actor of ours have taken of the window, until the actor has processed them.
+// inlet tracks the credit that the messages of all peers to one local process hold, until it has processed them.
 //
-// Invariant: count and bytes are the sums over marks; consumed and bytes together are what has come.
+// Invariant: count is the sum over charges.
 type inlet struct {
-	in   *inflow
-	name string
-	// interned: the peer keeps an account of this target, and wants to be told.
-	interned bool
-	pid      *actor.PID
-	// placed counts the messages of take whose way into the mailbox is over.
+	// placed counts the taken messages that are in the mailbox, or never will be.
 	placed atomic.Int64
 
 	mu sync.Mutex
 	// Owner of the rest: mu.
-	taken    int64               // messages that take has noted: those beyond placed may not be in the mailbox yet
-	process  *actor.ActorProcess // nil: nobody yet
-	box      protoactor.Mailbox
-	marks    []mark // from first on, the oldest first
-	first    int
-	count    int
-	bytes    uint64
-	consumed uint64 // in total
-	told     uint64
-	listed   bool // in inflow.busy
+	to      *recipient // nil once the inlet is retired, so that stale references do not pin the actor
+	relay   *relay     // nil for a prompt recipient
+	taken   int64
+	charges []charge // from first on, oldest first
+	first   int
+	count   int
+	crowd   *checkpoint
+	listed  bool // in inlets.busy
+	unused  int  // sweeps since the last message
 }
 
-// mark stands for messages that came one after the other.
-type mark struct {
-	count int
-	bytes uint64
+// charge is the credit of consecutive messages from one peer, or a credit mark that follows them.
+type charge struct {
+	account *account
+	count   int
+	bytes   uint64
+	mark    []byte
 }
 
-// markSize is how many bytes of small messages are given back together.
-const markSize = 4 << 10
+// chargeSize is how many bytes of small messages are returned together.
+const chargeSize = 4 << 10
 
-// given is what an inlet gives back.
-type given struct {
-	bytes uint64
-	tell  uint64 // not 0: tell the peer this total
+// checkpoint shows progress in a mailbox that local senders keep long: once ahead more messages have left it, the first placed remote
+// ones are processed.
+type checkpoint struct {
+	placed, ahead int64
+	at            protoactor.Position
 }
 
-// take notes messages that are about to be posted to the actor's mailbox, and gives back what the actor has processed meanwhile. False: no
-// actor has the name now, and nothing is noted. After true the messages cost nothing any more, and posted follows.
-func (l *inlet) take(run []*session.Delivery) (given, bool) {
+// lock locks the inlet, unless it is retired or its process is gone.
+func (l *inlet) lock() bool {
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	p := l.process
-	if p == nil || protoactor.Stopping(p) {
-		if p = actorOf(l.in.node.system, l.name); p == nil {
-			return given{}, false
-		}
+	if l.to == nil || l.to.gone() {
+		l.mu.Unlock()
+		return false
 	}
-	var n uint64
-	if l.process != p { // another actor has the name
-		n = l.drop()
-		l.process, l.box = p, protoactor.MailboxOf(p)
-	}
-	l.taken += int64(len(run))
-	before, begun := l.bytes, false
+	l.unused = 0
+	return true
+}
+
+// take charges messages to the inlet, and reports whether it is time to settle. posted must follow. Called with the lock held.
+func (l *inlet) take(a *account, run []*session.Delivery) (due bool) {
+	var total uint64
 	for _, d := range run {
-		begun = l.push(d.Cost) || begun
+		if last := len(l.charges) - 1; last >= l.first && l.charges[last].joins(a, d.Cost) {
+			l.charges[last].count++
+			l.charges[last].bytes += d.Cost
+		} else {
+			l.charges, due = append(l.charges, charge{account: a, count: 1, bytes: d.Cost}), true
+		}
+		total += d.Cost
 		d.Cost = 0
 	}
-	l.in.held.Add(int64(l.bytes - before))
+	l.taken += int64(len(run))
+	l.count += len(run)
+	a.in.held.Add(int64(total))
+	l.list()
+	return due
+}
+
+func (c *charge) joins(a *account, cost uint64) bool {
+	return c.account == a && c.count > 0 && c.bytes+cost <= chargeSize
+}
+
+// takeMark puts a credit mark behind the messages so far. Called with the lock held.
+func (l *inlet) takeMark(a *account, mark []byte) {
+	l.charges = append(l.charges, charge{account: a, mark: mark})
+	a.in.marks.Add(1)
+	l.list()
+}
+
+func (l *inlet) list() {
 	if !l.listed {
 		l.listed = true
-		l.in.list(l)
+		l.to.node.inlets.list(l)
 	}
-	if begun { // so often is enough: look finds what is left when nothing more comes
-		n += l.settle()
-	}
-	return l.give(n), true
 }
 
-// posted: so many messages of take are in the mailbox, or never will be.
+// posted records that n taken messages are in the mailbox, or never will be.
 func (l *inlet) posted(n int) { l.placed.Add(int64(n)) }
 
-// push notes a message; begun: it is the first one of a mark.
-func (l *inlet) push(cost uint64) (begun bool) {
-	if last := len(l.marks) - 1; last >= l.first && l.marks[last].bytes+cost <= markSize {
-		l.marks[last].count++
-		l.marks[last].bytes += cost
-	} else {
-		l.marks = append(l.marks, mark{1, cost})
-		begun = true
-	}
-	l.count++
-	l.bytes += cost
-	return begun
+// pending returns an upper bound of the taken messages that are not processed. Called with the lock held.
+func (l *inlet) pending() int {
+	n := int(l.taken - l.placed.Load()) // first: a message that is not on its way is in the mailbox, or was
+	return n + l.to.unprocessed()
 }
 
-// pass is take and give back at once: nobody queues the message.
-func (l *inlet) pass(cost uint64) given {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.give(cost)
-}
-
-// look gives back what has been processed by now; idle: there is nothing left to look for.
-func (l *inlet) look() (g given, idle bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	n := l.settle()
-	if l.count > 0 && protoactor.Stopping(l.process) {
-		// A mailbox may be left as it is when its actor stops.
-		if now, _ := l.in.node.system.ProcessRegistry.GetLocal(l.name); now != actor.Process(l.process) {
-			n += l.drop()
+// settle moves all charges but those of the last pending messages to done. Called with the lock held.
+func (l *inlet) settle(pending int, done refunds) refunds {
+	for ; l.first < len(l.charges); l.first++ {
+		c := &l.charges[l.first]
+		if c.count > 0 && l.count-c.count < pending {
+			break
 		}
-	}
-	l.listed = l.count > 0
-	return l.give(n), !l.listed
-}
-
-// settle takes out the messages that have been processed: of ours at most as many are left as the mailbox has in all.
-func (l *inlet) settle() uint64 {
-	if l.count == 0 {
-		return 0
-	}
-	var n uint64
-	// In this order: what is not being posted is in the mailbox, or was.
-	left := int(l.taken - l.placed.Load())
-	left += l.box.Unprocessed()
-	for l.count > 0 && l.count-l.marks[l.first].count >= left {
-		m := l.marks[l.first]
-		l.count -= m.count
-		n += m.bytes
-		l.first++
+		l.count -= c.count
+		done = done.add(c)
+		*c = charge{}
 	}
 	switch {
-	case l.first == len(l.marks):
-		l.marks, l.first = l.marks[:0], 0
-	case l.first >= 1024 && 2*l.first >= len(l.marks):
-		l.marks, l.first = l.marks[:copy(l.marks, l.marks[l.first:])], 0
+	case l.first == len(l.charges):
+		l.charges, l.first = l.charges[:0], 0
+	case l.first >= 1024 && 2*l.first >= len(l.charges):
+		l.charges, l.first = l.charges[:copy(l.charges, l.charges[l.first:])], 0
 	}
-	l.free(n)
-	return n
+	return done
 }
 
-// drop takes all out: the actor is no more.
-func (l *inlet) drop() uint64 {
-	n := l.bytes
-	l.marks, l.first, l.count = l.marks[:0], 0, 0
-	l.free(n)
-	return n
+// poll settles what has been processed, and reports whether charges remain.
+func (l *inlet) poll(done refunds) (_ refunds, busy bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	pending := l.pending()
+	switch c := l.crowd; {
+	case c != nil:
+		at := l.to.position()
+		if c.ahead, c.at = c.ahead-at.Since(c.at), at; c.ahead <= 0 {
+			pending, l.crowd = min(pending, int(l.taken-c.placed)), nil
+		}
+	case pending > 1 && pending >= l.count:
+		l.crowd = &checkpoint{placed: l.placed.Load(), ahead: int64(l.to.unprocessed()) + 1, at: l.to.position()}
+	}
+	done = l.settle(pending, done)
+	if l.listed = len(l.charges) > 0; !l.listed {
+		l.crowd = nil
+	}
+	return done, l.listed
 }
 
-func (l *inlet) free(n uint64) {
-	if n > 0 {
-		l.bytes -= n
-		l.in.held.Add(-int64(n))
+// retire releases the process if the inlet is empty, and the process is gone or has had no messages for a while. It reports whether the
+// inlet takes no more messages.
+func (l *inlet) retire(age int) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.unused += age; l.to == nil {
+		return true
 	}
-}
-
-// give counts what goes back to the peer.
-func (l *inlet) give(n uint64) given {
-	g := given{bytes: n}
-	l.consumed += n
-	if l.interned && l.consumed-l.told >= l.in.tellEvery {
-		l.told, g.tell = l.consumed, l.consumed
+	if l.listed || l.relay != nil && l.relay.running || l.unused < unusedSweeps && !l.to.gone() {
+		return false
 	}
-	return g
+	l.to, l.relay, l.charges = nil, nil, nil
+	return true
 }

@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -59,14 +60,33 @@ func (n *Node) undelivered(target *actor.PID, l letter, cause error) {
 		n.system.DeadLetter.SendSystemMessage(target, l.message)
 		return
 	}
-	if n.isOurFuture(l.sender) && !n.futures.answered(l.sender.Id) {
+	tell := func() {
+		n.system.DeadLetter.SendUserMessage(target, &actor.MessageEnvelope{Message: l.message, Sender: l.sender})
+	}
+	switch {
+	case n.isOurFuture(l.sender):
+		if n.futures.fail(l.sender.Id, tell) {
+			return
+		}
+		l.sender = nil
+	case n.mayBlock(l.sender): // its own Receive may be the caller, so its mailbox would never drain
+		n.inlets.postUser(l.sender.Id, &actor.DeadLetterResponse{Target: target})
 		l.sender = nil
 	}
-	n.system.DeadLetter.SendUserMessage(target, &actor.MessageEnvelope{Message: l.message, Sender: l.sender})
+	tell()
+}
+
+// mayBlock reports whether the PID, which may be nil, is a local actor with a bounded mailbox.
+func (n *Node) mayBlock(pid *actor.PID) bool {
+	if pid == nil || !n.isLocal(pid.Address) {
+		return false
+	}
+	p, ok := n.system.ProcessRegistry.GetLocal(pid.Id)
+	return ok && newRecipient(n, pid.Id, p).box.Capacity() > 0
 }
 
 // Undelivered implements endpoint.Host: a message that was taken, and that nobody will send again.
-func (n *Node) Undelivered(_ *endpoint.Endpoint, m *endpoint.Outgoing, err error) {
+func (n *Node) Undelivered(to *endpoint.Endpoint, m *endpoint.Outgoing, err error) {
 	n.awaitStart()
 	if isStream(m.Target.S) || m.Target.S == noticeTarget {
 		return // both ends learn that the endpoint has ended; what was refused is a dead letter here already
@@ -79,14 +99,33 @@ func (n *Node) Undelivered(_ *endpoint.Endpoint, m *endpoint.Outgoing, err error
 		}, err)
 		return
 	}
+	if errors.Is(err, endpoint.ErrOwnAddress) {
+		n.loopBack(m, message)
+		return
+	}
 	switch message := message.(type) {
 	case *actor.Watch:
-		n.watches.failed(target, message.Watcher)
+		n.watches.failed(watchName{message.Watcher.GetId(), target.Id}, to, m.Receipt)
 	case *actor.Unwatch:
 		// There is nothing left to unwatch.
 	default:
 		n.undelivered(target, letter{system: m.System, message: message, sender: n.senderOf(m)}, err)
 	}
+}
+
+// loopBack delivers a message whose address has turned out to be another name of this node.
+func (n *Node) loopBack(m *endpoint.Outgoing, message any) {
+	if !m.System {
+		headers, _ := parseHeaders(m.Headers) // this node wrote them
+		n.inlets.postUser(n.names.local(m.Target.S), &actor.MessageEnvelope{Header: headers, Message: message, Sender: n.senderOf(m)})
+		return
+	}
+	if request, ok := message.(*actor.Watch); ok {
+		for _, w := range n.watches.named(watchName{request.Watcher.GetId(), m.Target.S}, func(w *watch) bool { return &w.sent == m.Receipt }) {
+			n.watches.take(w)
+		}
+	}
+	n.inlets.postSystem(m.Target.S, message)
 }
 
 func (n *Node) senderOf(m *endpoint.Outgoing) *actor.PID {

@@ -27,6 +27,9 @@ var ErrSystemInUse = errors.New("this actor system has a node already, or had on
 // ErrNoTarget: a PID that names nobody.
 var ErrNoTarget = errors.New("the target PID is nil or has no id: give the PID of an actor")
 
+// ErrOverflow is the cause of a dead letter that found neither credit nor space within Config.MaxOverflow. It wraps rma.ErrWindowFull.
+var ErrOverflow = endpoint.ErrOverflow
+
 // ErrProtoactor: flow control looks into protoactor's actors, and does not find there what it knows.
 var ErrProtoactor = errors.New("this version of protoactor-go has been changed inside: use the one in this module's go.mod")
 
@@ -55,12 +58,12 @@ type Node struct {
 	peers   sync.Map      // *peer by address
 	swept   atomic.Uint64 // of endpoint.Manager.RoutesDropped: up to where they are not in peers any more
 	lately  lately
-	targets *cache[string, *actor.PID]
+	names   names
 	senders *cache[string, *actor.PID]
 	page    *admin.Server // nil: none
 	books   books
-	inflows sync.Map      // *inflow by *endpoint.Endpoint
-	looking atomic.Bool   // a goroutine looks at them
+	inflows sync.Map // *inflow by *endpoint.Endpoint
+	inlets  inlets
 	ended   chan struct{} // closed when the network side has ended
 	streams streams
 	watches watches
@@ -69,13 +72,12 @@ type Node struct {
 	// activator spawns for peers; spawning counts their requests that wait for it.
 	activator *actor.PID
 	spawning  atomic.Int64
-	ctx       context.Context // ends when Shutdown begins
+	ctx       context.Context // ends when Shutdown turns to the network
 	cancel    context.CancelFunc
 	work      sync.WaitGroup
 	workMu    sync.Mutex // orders track against the end of Shutdown
 	stopping  bool
-	once      sync.Once
-	err       error
+	ending    ending
 }
 
 var _ endpoint.Host = (*Node)(nil)
@@ -100,6 +102,9 @@ func Start(system *actor.ActorSystem, cfg Config) (*Node, error) {
 	}
 	if err := protoactor.Check(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrProtoactor, err)
+	}
+	if cfg.Logger == nil {
+		cfg.Logger = newSystemLogger(system.Logger())
 	}
 	cfg, err := cfg.withDefaults()
 	if err != nil {
@@ -128,12 +133,14 @@ func newNode(system *actor.ActorSystem, cfg Config) *Node {
 	n := &Node{
 		system: system, cfg: cfg, log: cfg.Logger, events: rail.NewEvents(), codec: newCodec(&cfg),
 		started: make(chan struct{}), ended: make(chan struct{}), local: make(map[string]struct{}),
-		targets: newCache[string, *actor.PID](maxLocalTargets), senders: newCache[string, *actor.PID](maxSenders),
+		names: newNames(system), senders: newCache[string, *actor.PID](maxSenders),
 	}
 	n.streams = streams{node: n, listeners: make(map[string]*listener), byID: make(map[uint64]*stream), accepted: make(map[uint64]bool)}
 	n.watches = watches{node: n, byName: make(map[watchName][]*watch), sweepAt: minSweep}
 	n.watched = watched{node: n, by: make(map[string]map[watchedPair]*endpoint.Endpoint)}
-	n.futures = futures{node: n, waiting: make(map[string]waiting), sweepAt: minSweep}
+	n.futures = futures{node: n, waiting: make(map[string]*endpoint.Receipt), sweepAt: minSweep}
+	n.inlets = inlets{node: n, wake: make(chan struct{}, 1)}
+	n.ending.done = make(chan struct{})
 	n.guard = newGuard(&n.cfg)
 	n.books = books{began: time.Now(), live: make(map[*endpoint.Endpoint]struct{})}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
@@ -159,13 +166,13 @@ func (n *Node) open() error {
 		System: n.system, Host: n, Kinds: kinds, Bindings: n.cfg.Rails, Name: n.cfg.Name, Advertise: n.cfg.Advertise,
 		AcceptSecret: n.cfg.AcceptSecret, DisableFeatures: n.cfg.DisableFeatures,
 		Secret: n.cfg.Secret, TLS: n.cfg.TLS, RequireTLS: n.cfg.RequireTLS, Checksums: n.cfg.Checksums,
-		Peers:  n.cfg.Peers,
+		Peers: n.cfg.Peers, Marks: true, MaxOverflow: n.cfg.MaxOverflow, EndOnRefusal: n.cfg.EndOnRefusal, Links: n.cfg.links(),
 		Policy: n.cfg.Policy, OutageLimit: n.cfg.OutageLimit, CancelWait: n.cfg.CancelWait,
 		Health: n.cfg.Health, Session: n.cfg.session(), MaxPeers: n.cfg.MaxPeers, MaxRegions: n.cfg.MaxRegions,
 		Logger: n.log, Events: n.events, RailProps: n.cfg.RailProps, TransportProps: n.cfg.TransportProps, Shares: true,
 	})
 	if err != nil {
-		err = errors.Join(fmt.Errorf("%w: %w", ErrConfig, err), n.stopActivator(n.ctx))
+		err = errors.Join(fmt.Errorf("%w: %w", ErrConfig, err), n.system.Root.StopFuture(n.activator).Wait())
 		registry.Address = before // last: PIDs with that address find nobody after it
 		return err
 	}
@@ -232,14 +239,6 @@ func (n *Node) resolve(pid *actor.PID) (actor.Process, bool) {
 func (n *Node) isLocal(address string) bool {
 	_, ok := n.local[address]
 	return ok
-}
-
-// outwardAddress is the address by which peers know a PID's node.
-func (n *Node) outwardAddress(address string) string {
-	if n.isLocal(address) {
-		return n.address
-	}
-	return address
 }
 
 // outward is the PID as peers know it.
@@ -309,34 +308,6 @@ func (n *Node) Register(buf []byte, rights rma.Rights) (*rma.Region, error) {
 // collector does not look; from 2 MiB up in large pages, where the system has them, through which bulk data goes
 // faster. They are unmapped by Shutdown: nobody may touch them after it. The error wraps ErrAlloc.
 func (n *Node) Alloc(size int) ([]byte, error) { return n.memory.alloc(size) }
-
-// Shutdown ends the node: what was sent is drained, peers hear goodbye, open operations and watches
-// learn of the end, regions are revoked, and no goroutine, socket or mapping is left. The actor
-// system itself goes on, without a network. An error says that ctx ended before all was drained;
-// memory from Alloc is then left mapped.
-//
-// Each call gives what the first one gave, after it has ended.
-func (n *Node) Shutdown(ctx context.Context) error {
-	n.once.Do(func() { n.err = n.shutdown(ctx) })
-	return n.err
-}
-
-func (n *Node) shutdown(ctx context.Context) error {
-	n.cancel()
-	n.streams.shutdown()
-	err := errors.Join(n.manager().Shutdown(ctx), n.stopActivator(ctx))
-	n.workMu.Lock()
-	n.stopping = true
-	n.workMu.Unlock()
-	close(n.ended)
-	n.work.Wait()
-	if n.page != nil {
-		err = errors.Join(err, n.page.Close())
-	}
-	n.events.Close()
-	n.log.Info("node stopped", zap.String("address", n.address), zap.Error(err))
-	return errors.Join(err, n.memory.close(err == nil))
-}
 
 // track runs f in a goroutine that Shutdown waits for; false: the node has ended.
 func (n *Node) track(f func()) bool {

@@ -1,8 +1,6 @@
 package actors
 
 import (
-	"sync/atomic"
-
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"railyard/endpoint"
@@ -10,10 +8,9 @@ import (
 
 // Bounds of what is remembered about one peer, to send faster; all of it can be made again.
 const (
-	maxProcesses    = 64 << 10
-	maxSenders      = 16 << 10
-	maxPeerTypes    = 4096
-	maxLocalTargets = 64 << 10
+	maxProcesses = 32 << 10
+	maxSenders   = 16 << 10
+	maxPeerTypes = 4096
 )
 
 // peer is another node by one of its addresses: its route, and the names that messages on it use.
@@ -28,9 +25,6 @@ type peer struct {
 	senders   *cache[string, *endpoint.Ref]
 	messages  *cache[protoreflect.MessageDescriptor, *sentType]
 	types     *cache[string, *endpoint.Ref] // of messages by other serializers
-	owed      owed
-	// settling: a goroutine is about to learn which endpoint carries what waits for a connection.
-	settling atomic.Bool
 }
 
 // peer gives the peer of that address.
@@ -90,33 +84,4 @@ func (p *peer) typeName(name string) *endpoint.Ref {
 		return ref
 	}
 	return p.types.put(name, endpoint.NewRef(name))
-}
-
-// settleLater finds out which endpoint carries what has just been sent, where there was none yet:
-// watches and futures need to know whose end concerns them.
-func (p *peer) settleLater() {
-	if !p.settling.CompareAndSwap(false, true) {
-		return
-	}
-	started := p.node.track(func() {
-		e, err := p.node.manager().Connect(p.node.ctx, p.address)
-		// Whoever comes after this line starts another goroutine; whoever came before is in the
-		// tables.
-		p.settling.Store(false)
-		if err != nil {
-			e = nil
-		}
-		p.node.watches.settle(p, e)
-		p.node.futures.settle(p, e)
-	})
-	if !started {
-		p.settling.Store(false)
-		p.node.watches.settle(p, nil)
-	}
-}
-
-// leadsTo tells whether messages to this address go to that endpoint now, or went there by its own
-// name.
-func (p *peer) leadsTo(e *endpoint.Endpoint) bool {
-	return p.address == e.Address() || p.route.Endpoint() == e
 }

@@ -1,11 +1,16 @@
 package actors
 
 import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/endpoint"
 	"railyard/endpoint/session"
 	"railyard/internal/protoactor"
+	"railyard/wire"
 )
 
 // mostPosted is how many messages go into a mailbox together.
@@ -43,17 +48,44 @@ func (p *posting) post() {
 	p.n = 0
 	defer p.giveBack(of)
 	defer n.contain(p.from, of...)
-	l := n.inlet(p.from, of[0].Target)
-	if l == nil || !p.admit(l, of) {
-		p.send(n.localPID(of[0].Target.S), of, messages)
+	id := of[0].Target.S
+	if isFuture(id) && p.answer(id, messages) {
+		return
+	}
+	l, to := p.admit(of, messages)
+	if !to.prompt {
 		return
 	}
 	defer l.posted(len(of))
-	if box, ok := l.box.Box.(*inbox); ok && protoactor.SendsPlainly(n.system.Root) {
+	if box, ok := to.box.Box.(*inbox); ok && protoactor.SendsPlainly(n.system.Root) {
 		p.postTo(box, messages)
 		return
 	}
-	p.send(l.pid, of, messages)
+	p.start()
+	for i, m := range messages {
+		p.sendOne(to, of[i], m)
+	}
+}
+
+// answer completes a future directly, and reports whether that was possible without blocking.
+func (p *posting) answer(id string, messages []any) bool {
+	system := p.node.system
+	id = p.node.names.local(id)
+	future := actor.Process(system.DeadLetter)
+	if p.node.futures.answered(id) {
+		future, _ = system.ProcessRegistry.GetLocal(id)
+		if _, own := future.(reply); len(messages) > 1 || !own && !protoactor.IsPlainFuture(future) {
+			return false
+		}
+		if !protoactor.SendsPlainly(system.Root) {
+			system.Root.Send(system.NewLocalPID(id), messages[0])
+			return true
+		}
+	}
+	for _, m := range messages {
+		future.SendUserMessage(system.NewLocalPID(id), m)
+	}
+	return true
 }
 
 // giveBack gives back what no mailbox has taken.
@@ -86,28 +118,42 @@ func (p *posting) startOne(box *inbox) {
 	box.Start()
 }
 
-// admit has the inlet note the messages. False: no actor has the name now.
-func (p *posting) admit(l *inlet, of []*session.Delivery) bool {
-	g, ok := l.take(of)
-	if ok {
-		l.in.give(l, g)
+// admit charges the messages to their target's inlet. The caller posts them to a prompt recipient; for any other, the relay has them.
+func (p *posting) admit(of []*session.Delivery, messages []any) (*inlet, *recipient) {
+	n, target := p.node, of[0].Target
+	a := n.account(p.from, target)
+	l := n.lockInlet(a, target.S)
+	to, due := l.to, l.take(a, of)
+	var done refunds
+	if !to.prompt {
+		for i, d := range of {
+			l.enqueue(&l.relay.user, relayed{message: messages[i], id: target.S, from: p.from, sender: d.Sender, typ: d.Type})
+		}
+	} else if due {
+		done = l.settle(l.pending(), make(refunds, 0, 2))
 	}
-	return ok
+	l.mu.Unlock()
+	done.pay()
+	if a.in.pressing() {
+		n.inlets.rouse()
+	}
+	return l, to
 }
 
-// send posts message by message, as any sender here would. A mailbox of another kind may hold this goroutine up until others have
-// processed something.
-func (p *posting) send(to *actor.PID, of []*session.Delivery, messages []any) {
-	p.start()
-	if isFuture(to.Id) {
-		p.node.futures.answered(to.Id)
-	}
-	for i, m := range messages {
-		p.sendOne(to, of[i], m)
-	}
-}
-
-func (p *posting) sendOne(to *actor.PID, d *session.Delivery, message any) {
+func (p *posting) sendOne(to *recipient, d *session.Delivery, message any) {
 	defer p.node.contain(p.from, d)
-	p.node.system.Root.Send(to, message)
+	to.send(d.Target.S, message)
+}
+
+// takeMark holds a credit mark until its target has processed the messages before it.
+func (n *Node) takeMark(from *endpoint.Endpoint, d *session.Delivery) error {
+	if len(d.Payload) > wire.MaxName+2*binary.MaxVarintLen64 {
+		return fmt.Errorf("a credit mark of %d bytes: %w", len(d.Payload), ErrBadMessage)
+	}
+	a := n.account(from, d.Target)
+	l := n.lockInlet(a, d.Target.S)
+	l.takeMark(a, bytes.Clone(d.Payload))
+	l.mu.Unlock()
+	n.inlets.rouse()
+	return nil
 }

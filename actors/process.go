@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
+	"github.com/asynkron/protoactor-go/remote"
 	"google.golang.org/protobuf/proto"
 
 	"railyard/endpoint"
@@ -34,9 +35,10 @@ type process struct {
 	lastSender atomic.Pointer[senderRef]
 }
 
+// senderRef holds no PID, because that would keep a stopped actor in memory.
 type senderRef struct {
-	pid *actor.PID
-	ref *endpoint.Ref
+	address, id string
+	ref         *endpoint.Ref
 }
 
 var _ actor.Process = (*process)(nil)
@@ -87,6 +89,9 @@ func (p *process) SendSystemMessage(pid *actor.PID, message any) {
 	case *actor.Terminated:
 		n.watched.remove(watchedPair{m.Who.GetId(), p.peer.address, p.id})
 		p.sendSystem(pid, &actor.Terminated{Who: n.outward(m.Who), Why: m.Why})
+		if id := n.names.public(m.Who.GetId()); id != m.Who.GetId() { // the peer ignores the id that it does not watch
+			p.sendSystem(pid, &actor.Terminated{Who: actor.NewPID(n.address, id), Why: m.Why})
+		}
 	default:
 		p.sendSystem(pid, message)
 	}
@@ -97,42 +102,39 @@ func (p *process) Stop(pid *actor.PID) { p.SendSystemMessage(pid, &actor.Stop{})
 
 func (p *process) sendSystem(pid *actor.PID, message any) {
 	l := letter{system: true, message: message}
-	if err := p.trySystem(l); err != nil {
+	if err := p.trySystem(l, nil); err != nil {
 		p.peer.node.undelivered(pid, l, err)
 	}
 }
 
-func (p *process) trySystem(l letter) error {
+func (p *process) trySystem(l letter, receipt *endpoint.Receipt) error {
 	o := takeOutgoing()
 	defer o.free()
 	if err := p.prepare(o, l); err != nil {
 		return err
 	}
+	o.Receipt = receipt
 	return p.peer.route.TrySend(&o.Outgoing)
 }
 
-// send is a plain Send: it waits for room for as long as the node's settings say.
+// send is a plain Send: see Config.SendWait and Config.MaxOverflow.
 func (p *process) send(l letter) error {
-	p.expectAnswer(l)
 	o := takeOutgoing()
 	defer o.free()
+	o.Receipt = p.expectAnswer(l)
 	if err := p.prepare(o, l); err != nil {
 		return err
 	}
-	if mustNotWait(l) {
-		return p.peer.answer(&o.Outgoing)
-	}
-	o.Patient = true
+	o.Overflow = mustNotWait(l)
+	o.Patient = !o.Overflow
 	err := p.peer.route.TrySend(&o.Outgoing)
-	if err == nil || !errors.Is(err, rma.ErrWindowFull) {
-		return err
+	if err != nil && o.Patient && errors.Is(err, rma.ErrWindowFull) {
+		n := p.peer.node
+		if err = p.peer.route.Post(n.ctx, &o.Outgoing, p.patience(n.cfg.SendWait), n.inlets.awaited); errors.Is(err, rma.ErrWindowFull) {
+			p.givenUp.Add(1)
+		}
 	}
-	n := p.peer.node
-	ctx, done := context.WithTimeout(n.ctx, p.patience(n.cfg.SendWait))
-	defer done()
-	if err = p.peer.route.Send(ctx, &o.Outgoing); errors.Is(err, rma.ErrWindowFull) {
-		p.givenUp.Add(1)
-	} else if err == nil {
+	if err == nil && p.givenUp.Load() != 0 {
 		p.givenUp.Store(0)
 	}
 	return err
@@ -141,8 +143,7 @@ func (p *process) send(l letter) error {
 // leastPatience is how long a plain Send waits at least, unless SendWait is less.
 const leastPatience = 10 * time.Millisecond
 
-// patience halves with each Send in a row that has found no room: two actors that wait for each other inside Receive are
-// free again after about twice SendWait, however much they still want to send.
+// patience halves with each Send in a row that has found no credit, so that a stuck target does not hold its sender for long.
 func (p *process) patience(sendWait time.Duration) time.Duration {
 	return max(sendWait>>min(p.givenUp.Load(), 30), min(sendWait, leastPatience))
 }
@@ -154,23 +155,25 @@ func (p *process) sendWithin(ctx context.Context, l letter) error {
 	if err := p.prepare(o, l); err != nil {
 		return err
 	}
-	p.expectAnswer(l)
-	o.Patient = true
+	o.Receipt, o.Patient = p.expectAnswer(l), true
 	return p.peer.route.Send(ctx, &o.Outgoing)
 }
 
-// mustNotWait: the dead letter process answers in the goroutine that met the dead letter, which may
-// be a connection's reader. It waits for nothing.
+// mustNotWait reports whether the message is one of the framework's replies. They are sent from goroutines that serve every peer.
 func mustNotWait(l letter) bool {
-	_, answer := l.message.(*actor.DeadLetterResponse)
-	return answer
+	switch l.message.(type) {
+	case *actor.DeadLetterResponse, *remote.ActorPidResponse:
+		return true
+	}
+	return false
 }
 
-// expectAnswer notes a future of ours that waits for the peer.
-func (p *process) expectAnswer(l letter) {
+// expectAnswer returns the receipt for a request from a local future, or nil for any other message.
+func (p *process) expectAnswer(l letter) *endpoint.Receipt {
 	if n := p.peer.node; n.isOurFuture(l.sender) {
-		n.futures.expect(l.sender.Id, p.peer)
+		return n.futures.expect(l.sender.Id)
 	}
+	return nil
 }
 
 // outgoing is a message with the memory that it is written in.
@@ -279,12 +282,16 @@ func (p *process) senderOf(pid *actor.PID) *endpoint.Ref {
 	if pid == nil {
 		return nil
 	}
-	if last := p.lastSender.Load(); last != nil && last.pid == pid {
+	if last := p.lastSender.Load(); last != nil && last.id == pid.Id && last.address == pid.Address {
 		return last.ref
 	}
-	ref := p.peer.sender(p.peer.node.outwardAddress(pid.Address), pid.Id)
+	address, id := pid.Address, pid.Id
+	if n := p.peer.node; n.isLocal(address) {
+		address, id = n.address, n.names.public(id)
+	}
+	ref := p.peer.sender(address, id)
 	if !isFuture(pid.Id) {
-		p.lastSender.Store(&senderRef{pid: pid, ref: ref})
+		p.lastSender.Store(&senderRef{address: pid.Address, id: pid.Id, ref: ref})
 	}
 	return ref
 }

@@ -89,7 +89,7 @@ func (n *Node) tellRefused(from *endpoint.Endpoint, d *session.Delivery, cause e
 		}
 	}
 	// Where too much waits already, or the peer is gone, it is known here alone.
-	_ = n.peer(from.Address()).answer(&endpoint.Outgoing{
+	_ = n.peer(from.Address()).route.TrySend(&endpoint.Outgoing{Overflow: true,
 		Target: endpoint.NewRefOnce(noticeTarget), Type: endpoint.NewRefOnce(noticeType), Payload: r.append(nil)})
 }
 

@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"sync"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/remote"
@@ -192,11 +195,11 @@ func noActor(status int32) *remote.ActorPidResponse {
 	return &remote.ActorPidResponse{StatusCode: status}
 }
 
-// spawnForPeer is a peer's request, counted in Node.spawning; endSpawned has what was spawned process what it has,
-// and end.
+// spawnForPeer is a peer's request, counted in Node.spawning; endSpawned ends spawning, and is answered with the ids of the living
+// children. The activator adds each to stopped when it ends, and stops after the last.
 type (
 	spawnForPeer struct{ *remote.ActorPidRequest }
-	endSpawned   struct{}
+	endSpawned   struct{ stopped *sync.Map }
 )
 
 // activator spawns actors for peers. They are its children.
@@ -206,10 +209,11 @@ type (
 // An id is free before its actor's end is known here, and a child that took it by then would be forgotten with the one that
 // ended. So whoever asks for such a name waits for the news.
 type activator struct {
-	node   *Node
-	living map[string]struct{}      // the ids of the children, until their ends are known
-	later  []*actor.MessageEnvelope // requests for names of which an end is awaited; those of peers are at most maxSpawning
-	ended  bool                     // no more of them
+	node    *Node
+	living  map[string]struct{}      // the ids of the children, until their ends are known
+	later   []*actor.MessageEnvelope // requests for names of which an end is awaited; those of peers are at most maxSpawning
+	ended   bool                     // no more of them
+	stopped *sync.Map                // see endSpawned
 }
 
 func (n *Node) startActivator() (*actor.PID, error) {
@@ -231,9 +235,8 @@ func (a *activator) Receive(ctx actor.Context) {
 	case *remote.ActorPidRequest: // of this node
 		a.answer(ctx, m)
 	case *endSpawned:
-		for _, child := range ctx.Children() {
-			ctx.Poison(child)
-		}
+		a.stopped = m.stopped
+		ctx.Respond(slices.Collect(maps.Keys(a.living)))
 		a.node.spawning.Add(maxSpawning) // peers are refused before they come here
 		a.ended = true
 		for _, request := range a.later {
@@ -244,7 +247,9 @@ func (a *activator) Receive(ctx actor.Context) {
 		a.later = nil
 		a.endIfAlone(ctx)
 	case *actor.Terminated:
-		delete(a.living, m.Who.Id)
+		if delete(a.living, m.Who.Id); a.ended {
+			a.stopped.Store(m.Who.Id, nil)
+		}
 		for _, request := range a.later {
 			ctx.Send(ctx.Self(), request)
 		}
@@ -317,8 +322,7 @@ func trySpawn(ctx actor.Context, props *actor.Props, name string) (pid *actor.PI
 	return ctx.SpawnNamed(props, name)
 }
 
-// stopActivator ends the actors that were spawned for peers, when they have processed what they have. The error says that
-// ctx ended first; they are told to stop all the same.
+// stopActivator waits for the activator to stop, which it does after its last child. If ctx ends first, it stops them all.
 func (n *Node) stopActivator(ctx context.Context) error {
 	process, ok := n.system.ProcessRegistry.GetLocal(activatorID)
 	if !ok {
@@ -326,7 +330,6 @@ func (n *Node) stopActivator(ctx context.Context) error {
 	}
 	_, err := n.await(ctx, func(self *actor.PID) {
 		process.SendSystemMessage(n.activator, &actor.Watch{Watcher: self})
-		n.system.Root.Send(n.activator, &endSpawned{})
 	})
 	if err == nil {
 		return nil

@@ -6,6 +6,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/endpoint"
+	"railyard/internal/protoactor"
 )
 
 // watches are the local actors that watch actors of peers. The peer's actor tells them when it
@@ -30,26 +31,20 @@ type watchName struct{ watcher, watchee string }
 
 // watch is one local actor watching one remote one.
 type watch struct {
-	peer    *peer
-	watcher *actor.PID
+	peer *peer
+	// watcher is an id, because a PID would keep a stopped actor in memory.
+	watcher string
 	// who is the watchee as the watcher knows it.
 	who *actor.PID
-	// on is the endpoint that carried the Watch; nil while it waits for one. Owner: watches.mu.
-	on *endpoint.Endpoint
+	// sent names the epoch that the watch belongs to.
+	sent endpoint.Receipt
+	// unwatched are the receipts of Unwatch messages to other addresses, which may prove to be the same node's. Owner: watches.mu.
+	unwatched []*endpoint.Receipt
 }
 
-func (w *watch) name() watchName { return watchName{w.watcher.Id, w.who.Id} }
+func (w *watch) name() watchName { return watchName{w.watcher, w.who.Id} }
 
-// endedBy tells whether the end of e is the end of what the watch relies on.
-func (w *watch) endedBy(e *endpoint.Endpoint) bool {
-	return w.on == e || ((w.on == nil || w.on.Err() != nil) && w.peer.leadsTo(e))
-}
-
-// watchTries bounds how often a Watch is sent again because the endpoint changed while it was being
-// sent.
-const watchTries = 3
-
-// watch sends a Watch and notes it, if the watcher is ours.
+// watch sends a Watch and records it, if the watcher is local.
 func (t *watches) watch(p *process, who, watcher *actor.PID) {
 	if watcher == nil {
 		return
@@ -59,36 +54,22 @@ func (t *watches) watch(p *process, who, watcher *actor.PID) {
 		p.sendSystem(who, message.message)
 		return
 	}
-	w, crowded := t.add(&watch{peer: p.peer, watcher: watcher, who: who})
+	w, crowded := t.add(&watch{peer: p.peer, watcher: watcher.Id, who: who})
 	if crowded {
 		t.sweep()
 	}
-	for range watchTries {
-		before := p.peer.route.Endpoint()
-		if err := p.trySystem(message); err != nil {
-			break
-		}
-		// A Watch may be sent twice. What must not happen is that its endpoint is not known.
-		if p.peer.route.Endpoint() != before {
-			continue
-		}
-		if before == nil {
-			p.peer.settleLater()
-		} else {
-			t.bind(w, before)
-		}
-		return
+	if err := p.trySystem(message, &w.sent); err != nil {
+		t.tell(w, actor.TerminatedReason_AddressTerminated)
 	}
-	t.tell(w, actor.TerminatedReason_AddressTerminated)
 }
 
-// add gives the watch in the table: w, or the one that was there for the same two actors. The table
-// is crowded when it is time to sweep it.
+// add returns the watch in the table: w, or an equal one whose epoch has not ended. It also reports whether a sweep is due.
 func (t *watches) add(w *watch) (kept *watch, crowded bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, other := range t.byName[w.name()] {
-		if other.peer.address == w.peer.address {
+		if e := other.sent.Endpoint(); other.peer.address == w.peer.address && (e == nil || e.Err() == nil) {
+			other.unwatched = nil
 			return other, false
 		}
 	}
@@ -97,27 +78,20 @@ func (t *watches) add(w *watch) (kept *watch, crowded bool) {
 	if t.size < t.sweepAt {
 		return w, false
 	}
-	t.sweepAt = max(minSweep, 2*t.size)
+	t.sweepAt = 2 * t.size
 	return w, true
 }
 
-// sweep unwatches for the watchers that have stopped; protoactor leaves that to whoever stops.
+// sweep unwatches for the watchers that have stopped, which protoactor does not do.
 func (t *watches) sweep() {
 	for _, w := range t.matching(func(*watch) bool { return true }) {
-		if _, alive := t.node.system.ProcessRegistry.GetLocal(w.watcher.Id); !alive {
-			t.unwatch(w.peer.process(w.who.Id), w.watcher)
+		if _, alive := t.node.system.ProcessRegistry.GetLocal(w.watcher); !alive {
+			t.unwatch(w.peer.process(w.who.Id), t.node.system.NewLocalPID(w.watcher))
 		}
 	}
-}
-
-// bind notes the endpoint that carries the Watch; one that has ended meanwhile ends the watch.
-func (t *watches) bind(w *watch, e *endpoint.Endpoint) {
 	t.mu.Lock()
-	w.on = e
-	t.mu.Unlock()
-	if e.Err() != nil {
-		t.tell(w, actor.TerminatedReason_AddressTerminated)
-	}
+	defer t.mu.Unlock()
+	t.sweepAt = max(minSweep, 2*t.size)
 }
 
 // take removes the watch; false: somebody else has.
@@ -145,44 +119,57 @@ func (t *watches) tell(w *watch, why actor.TerminatedReason) {
 	if !t.take(w) {
 		return
 	}
-	if watcher, ok := t.node.system.ProcessRegistry.GetLocal(w.watcher.Id); ok {
-		watcher.SendSystemMessage(w.watcher, &actor.Terminated{Who: w.who, Why: why})
+	for _, receipt := range w.unwatched {
+		if e := receipt.Endpoint(); e != nil && e == w.sent.Endpoint() {
+			return
+		}
+	}
+	message := &actor.Terminated{Who: w.who, Why: why}
+	if watcher, ok := t.node.system.ProcessRegistry.GetLocal(w.watcher); protoactor.IsPlainFuture(watcher) {
+		watcher.SendSystemMessage(t.node.system.NewLocalPID(w.watcher), message)
+	} else if ok {
+		t.node.inlets.postSystem(w.watcher, message)
 	}
 }
 
-// unwatch takes the watch out and tells the peer.
+// unwatch removes the watch, under whichever address of the peer it was made, and tells the peer.
 func (t *watches) unwatch(p *process, watcher *actor.PID) {
 	if watcher == nil {
 		return
 	}
-	name := watchName{watcher.Id, p.id}
-	for _, w := range t.named(name, func(w *watch) bool { return w.peer.address == p.peer.address }) {
-		t.take(w)
+	to, receipt := p.peer.route.Endpoint(), new(endpoint.Receipt)
+	same := func(w *watch) bool {
+		on := w.sent.Endpoint()
+		if on == nil || to == nil {
+			w.unwatched = append(w.unwatched[max(len(w.unwatched)-maxUnwatched, 0):], receipt)
+		}
+		return w.peer.address == p.peer.address || on != nil && on == to
 	}
-	// Where that fails the peer's actor, or the peer itself, is gone, and there is nothing to
-	// unwatch.
-	_ = p.trySystem(letter{system: true, message: &actor.Unwatch{Watcher: t.node.outward(watcher)}})
+	if t.node.isLocal(watcher.Address) {
+		for _, w := range t.named(watchName{watcher.Id, p.id}, same) {
+			t.take(w)
+		}
+	}
+	// If this fails, the peer is gone and there is nothing to unwatch.
+	_ = p.trySystem(letter{system: true, message: &actor.Unwatch{Watcher: t.node.outward(watcher)}}, receipt)
 }
 
-// terminated is what a peer says of one of its actors.
+// maxUnwatched bounds watch.unwatched.
+const maxUnwatched = 16
+
+// terminated handles a peer's report that one of its actors has stopped.
 func (t *watches) terminated(from *endpoint.Endpoint, watcher string, m *actor.Terminated) {
-	name := watchName{watcher, m.Who.GetId()}
-	for _, w := range t.named(name, func(w *watch) bool { return w.on == from || w.peer.leadsTo(from) }) {
+	for _, w := range t.named(watchName{watcher, m.Who.GetId()}, func(w *watch) bool { return w.sent.Endpoint() == from }) {
 		t.tell(w, m.Why)
 	}
 }
 
-// failed: a Watch did not arrive, and will not.
-func (t *watches) failed(who, watcher *actor.PID) {
-	name := watchName{watcher.GetId(), who.Id}
-	match := func(w *watch) bool { return w.peer.address == who.Address || w.names(who.Address) }
-	for _, w := range t.named(name, match) {
+// failed ends the watch whose Watch will not arrive. That had reached an endpoint, or still has its receipt.
+func (t *watches) failed(name watchName, to *endpoint.Endpoint, receipt *endpoint.Receipt) {
+	for _, w := range t.named(name, func(w *watch) bool { return w.sent.Endpoint() == to && (to != nil || &w.sent == receipt) }) {
 		t.tell(w, actor.TerminatedReason_AddressTerminated)
 	}
 }
-
-// names tells whether the watch is carried by the endpoint of that address.
-func (w *watch) names(address string) bool { return w.on != nil && w.on.Address() == address }
 
 // named gives the watches of two ids that match.
 func (t *watches) named(name watchName, match func(*watch) bool) []*watch {
@@ -197,21 +184,9 @@ func (t *watches) named(name watchName, match func(*watch) bool) []*watch {
 	return found
 }
 
-// settle ends the uncertainty of the watches that have waited for a connection to p: e carries
-// them, or, where e is nil, nothing does.
-func (t *watches) settle(p *peer, e *endpoint.Endpoint) {
-	for _, w := range t.matching(func(w *watch) bool { return w.peer.address == p.address && w.on == nil }) {
-		if e == nil {
-			t.tell(w, actor.TerminatedReason_AddressTerminated)
-		} else {
-			t.bind(w, e)
-		}
-	}
-}
-
 // down tells every watcher of the peer's actors that they are gone.
 func (t *watches) down(e *endpoint.Endpoint) {
-	for _, w := range t.matching(func(w *watch) bool { return w.endedBy(e) }) {
+	for _, w := range t.matching(func(w *watch) bool { return w.sent.Endpoint() == e }) {
 		t.tell(w, actor.TerminatedReason_AddressTerminated)
 	}
 }

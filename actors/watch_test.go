@@ -195,11 +195,12 @@ func TestAFutureIsAnsweredOnce(t *testing.T) {
 	a, b := node(t), node(t)
 	e, err := a.Connect(testContext(t), b.Address())
 	require.NoError(t, err)
+	b.inbox(t, "x")
 	for _, endsFirst := range []bool{true, false} {
 		answers := &counting{}
 		future, ok := a.sys.ProcessRegistry.Add(answers, fmt.Sprint(futurePrefix, "counted", endsFirst))
 		require.True(t, ok)
-		a.futures.expect(future.Id, a.peer(b.Address()))
+		a.sys.Root.RequestWithCustomSender(b.at("x"), text("x"), future)
 		if endsFirst {
 			a.futures.down(e)
 		}

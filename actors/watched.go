@@ -29,6 +29,10 @@ func (t *watched) add(from *endpoint.Endpoint, watchee string, watcher *actor.PI
 	}
 	t.by[watcher.Address][watchedPair{watchee, watcher.Address, watcher.Id}] = from
 	t.mu.Unlock()
+}
+
+// check undoes a Watch that was delivered while its endpoint ended.
+func (t *watched) check(from *endpoint.Endpoint) {
 	if from.Err() != nil {
 		t.down(from)
 	}
@@ -43,23 +47,19 @@ func (t *watched) remove(pair watchedPair) {
 	}
 }
 
-// down takes the peer's watchers off our actors.
+// down takes the epoch's watchers off local actors. It holds the lock meanwhile, so that it cannot undo a Watch of the next epoch.
 func (t *watched) down(e *endpoint.Endpoint) {
 	t.mu.Lock()
-	var gone []watchedPair
-	for _, pairs := range t.by {
+	defer t.mu.Unlock()
+	for address, pairs := range t.by {
 		for pair, from := range pairs {
 			if from == e {
-				gone = append(gone, pair)
+				delete(pairs, pair)
+				t.node.inlets.postSystem(pair.watchee, &actor.Unwatch{Watcher: actor.NewPID(pair.address, pair.watcher)})
 			}
 		}
-	}
-	t.mu.Unlock()
-	for _, pair := range gone {
-		t.remove(pair)
-		if local, ok := t.node.system.ProcessRegistry.GetLocal(pair.watchee); ok {
-			local.SendSystemMessage(t.node.system.NewLocalPID(pair.watchee),
-				&actor.Unwatch{Watcher: actor.NewPID(pair.address, pair.watcher)})
+		if len(pairs) == 0 {
+			delete(t.by, address)
 		}
 	}
 }

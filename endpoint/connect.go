@@ -14,6 +14,9 @@ import (
 	"railyard/rma"
 )
 
+// ErrOwnAddress means that an address is one of the node's own names. It wraps rma.ErrNoRoute.
+var ErrOwnAddress = fmt.Errorf("the address leads back to this node: %w", rma.ErrNoRoute)
+
 // Connect returns the endpoint to the node at address, which may be any of that node's. It waits until a rail is up and the endpoint has
 // the messages that were sent to that address before, so that a Flush covers them.
 func (m *Manager) Connect(ctx context.Context, address string) (*Endpoint, error) {
@@ -45,6 +48,9 @@ func (r *Route) resolve() {
 		if err != nil {
 			s.warn(err)
 			r.giveUp(s.attempt, err) // later messages have not had an attempt
+			if pause = 0; !errors.Is(err, ErrOwnAddress) {
+				pause = 8 * lobbyPoll
+			}
 			continue
 		}
 		r.m.lobby.handOver(e)
@@ -57,7 +63,9 @@ func (r *Route) unresolved() bool {
 	r.m.lobby.mu.Lock()
 	defer r.m.lobby.mu.Unlock()
 	if r.resolving = len(r.backlog.messages) > 0; !r.resolving {
-		r.used = r.m.now()
+		if r.used = r.m.now(); r.node == r.m.address { // the name may move to another node
+			r.node = ""
+		}
 	}
 	return r.resolving
 }
@@ -140,27 +148,33 @@ func (s *search) try(ctx context.Context) (e *Endpoint, final bool, err error) {
 	s.attempt = l.next()
 	known := s.node
 	l.mu.Unlock()
-	if s.address == m.address {
-		return nil, true, fmt.Errorf("%s is this node's own address: %w", s.address, rma.ErrNoRoute)
+	if s.address == m.address || known == m.address {
+		return nil, true, fmt.Errorf("%s: %w", s.address, ErrOwnAddress)
 	}
 	if e = cmp.Or(s.live(), m.peer(s.address)); e != nil {
 		return e, true, nil
 	}
 	c, err := m.identify(ctx, s.address)
 	l.mu.Lock()
-	if err == nil {
+	if err == nil && (c.node != m.address || c.incarnation == m.incarnation) {
 		s.node = c.node
 		l.version.Add(1)
 	} else if s.resolver {
 		s.failed = s.attempt
 	}
 	l.mu.Unlock()
+	if err == nil && c.incarnation == m.incarnation {
+		return nil, true, fmt.Errorf("%s: %w", s.address, ErrOwnAddress)
+	}
 	if err == nil {
 		e, err = m.ensurePeer(ctx, c)
 		return e, true, err
 	}
 	if e = m.peer(known); e != nil { // no other node has taken the address, and its last owner is connected by another one
 		return e, true, nil
+	}
+	if m.cfg.EndOnRefusal && errors.Is(err, errAllRefused) {
+		return nil, true, fmt.Errorf("connecting to %s (Config.EndOnRefusal): %w", s.address, join(rma.ErrNoRoute, err))
 	}
 	return nil, false, err
 }
@@ -186,7 +200,7 @@ func (s *search) cause(otherwise error) error {
 // warn logs why the route does not connect, once until it has connected.
 func (r *Route) warn(cause error) {
 	r.m.lobby.mu.Lock()
-	first := cause != nil && !r.warned
+	first := cause != nil && !r.warned && !errors.Is(cause, ErrOwnAddress)
 	r.warned = r.warned || first
 	r.m.lobby.mu.Unlock()
 	if first {

@@ -22,6 +22,7 @@ func (e *Endpoint) silent() (silent bool) {
 
 // search starts a search if one is called for.
 func (a *endpointActor) search(ctx actor.Context) {
+	a.e.watchForExit()
 	e, self := a.e, ctx.Self()
 	if a.searching || !e.silent() {
 		return

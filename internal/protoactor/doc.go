@@ -7,4 +7,4 @@ package protoactor
 import "errors"
 
 // Check returns an error if the protoactor-go in this build lacks something that this package uses.
-func Check() error { return errors.Join(errInside, errNextID, errJSON) }
+func Check() error { return errors.Join(errInside, errLayout, errNextID, errJSON) }

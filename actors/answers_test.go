@@ -47,37 +47,32 @@ func fillAll(t testing.TB, from, to testNode) (letGo func()) {
 // Who asks somebody that is not there learns it as soon as there is room for the answer, though nobody could wait for that where the answer
 // was made. How much waits is bounded, and what is beyond that is told.
 func TestAnswersWaitForRoom(t *testing.T) {
-	a, b := node(t, narrow), node(t, narrow)
+	const budget = 64 << 10
+	a, b := node(t, narrow), node(t, narrow, func(c *Config) { c.MaxOverflow = budget })
 	connected(t, a, b)
 	connected(t, b, a)
 	letGo := fillAll(t, b, a)
 	var untold atomic.Int64
 	b.sys.EventStream.Subscribe(func(event any) {
-		if m, ok := event.(*MessageUndelivered); ok && errors.Is(m.Cause, rma.ErrWindowFull) {
+		if m, ok := event.(*MessageUndelivered); ok && errors.Is(m.Cause, ErrOverflow) {
 			untold.Add(1)
 		}
 	})
 	ask := func() protoactor.Future {
 		return a.sys.Root.RequestFuture(b.at("nobody"), wrapperspb.Bool(true), patience)
 	}
-	owed := &b.peer(a.Address()).owed
-	bytes := func() int {
-		owed.mu.Lock()
-		defer owed.mu.Unlock()
-		return owed.bytes
-	}
 	var last protoactor.Future
 	settled(t, "an answer waits", func() bool {
 		last = ask()
-		return bytes() > 0
+		return b.Overflow() > 0
 	})
 	for i := 0; untold.Load() == 0; i++ {
 		ask()
 		require.Less(t, i, 10_000, "nothing bounds them")
 	}
-	require.Equal(t, maxOwed, bytes())
+	require.InDelta(t, budget-512, b.Overflow(), 512)
 	letGo()
 	require.ErrorIs(t, last.Wait(), actor.ErrDeadLetter)
-	settled(t, "all are sent", func() bool { return bytes() == 0 })
+	settled(t, "all are sent", func() bool { return b.Overflow() == 0 })
 	require.ErrorIs(t, ask().Wait(), actor.ErrDeadLetter)
 }

@@ -1,0 +1,165 @@
+package actors
+
+import (
+	"context"
+	"math"
+	"reflect"
+	"sync/atomic"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"railyard/internal/protoactor"
+)
+
+// deadLetterID is the id of protoactor's dead letter process.
+const deadLetterID = "deadletter"
+
+// recipient is a local process as flow control sees it: an actor, a router, or anything else in the registry.
+type recipient struct {
+	node    *Node
+	id      string
+	process actor.Process
+	actor   *actor.ActorProcess // nil: it has no mailbox
+	box     protoactor.Mailbox
+	// prompt means that a rail's reader may post to it. Any other recipient gets its messages from a relay.
+	prompt, router bool
+	routees        atomic.Pointer[routees]
+}
+
+// routees are the local actors behind a router, at a point in time.
+type routees struct {
+	all, bounded []*recipient
+	at           time.Time
+}
+
+const (
+	routeesFresh = 100 * time.Millisecond
+	routeesWait  = time.Second
+)
+
+func newRecipient(n *Node, id string, p actor.Process) *recipient {
+	r := &recipient{node: n, id: id, process: p}
+	if r.actor, _ = p.(*actor.ActorProcess); r.actor == nil {
+		r.router = protoactor.IsRouter(p)
+		return r
+	}
+	r.box = protoactor.MailboxOf(r.actor)
+	own, _ := r.box.Box.(*inbox)
+	r.prompt = r.box.Prompt || own != nil && own.concurrent.Load()
+	return r
+}
+
+// gone reports whether the process has left the registry.
+func (r *recipient) gone() bool {
+	if r.actor != nil && !protoactor.Stopping(r.actor) {
+		return false
+	}
+	now, ok := r.node.system.ProcessRegistry.GetLocal(r.id)
+	if t := reflect.TypeOf(now); t.Kind() != reflect.Pointer { // it may not be comparable
+		return t != reflect.TypeOf(r.process)
+	}
+	return !ok || now != r.process
+}
+
+// unprocessed returns an upper bound of the posted messages that are not processed.
+func (r *recipient) unprocessed() (n int) {
+	if r.gone() { // a mailbox may keep its messages when its actor stops
+		return 0
+	}
+	if r.actor != nil {
+		return r.box.Unprocessed()
+	}
+	if behind := r.routees.Load(); behind != nil {
+		for _, routee := range behind.all {
+			n += routee.unprocessed()
+		}
+	}
+	return n
+}
+
+func (r *recipient) position() protoactor.Position {
+	if own, ok := r.box.Box.(*inbox); ok {
+		return protoactor.Position{Index: own.processed.Load(), Size: math.MaxInt64}
+	}
+	return r.box.Position()
+}
+
+// full reports whether the next user message may meet a bounded mailbox that is full.
+func (r *recipient) full() bool {
+	if behind := r.routees.Load(); behind != nil {
+		for _, routee := range behind.bounded {
+			if routee.full() {
+				return !r.gone()
+			}
+		}
+	}
+	return r.box.Full() && !r.gone()
+}
+
+// findRoutees asks a router for its routees, unless it has just done so. It blocks. Reading the router's own list would race with changes.
+func (r *recipient) findRoutees() {
+	last := r.routees.Load()
+	if !r.router || last != nil && time.Since(last.at) < routeesFresh {
+		return
+	}
+	found := new(routees)
+	if !found.collect(r, map[string]bool{r.id: true}) && last != nil {
+		*found = *last
+	}
+	found.at = time.Now()
+	r.routees.Store(found)
+}
+
+// collect adds a router's actors, through nested routers, and reports whether the router answered.
+func (t *routees) collect(r *recipient, seen map[string]bool) bool {
+	if r.gone() {
+		return false
+	}
+	n := r.node
+	ctx, done := context.WithTimeout(context.Background(), routeesWait)
+	defer done()
+	pids, ok := protoactor.Routees(func(request any) (any, error) { return n.ask(ctx, n.system.NewLocalPID(r.id), request) })
+	for _, pid := range pids {
+		p, alive := n.system.ProcessRegistry.GetLocal(pid.GetId())
+		if !alive || !n.isLocal(pid.Address) || seen[pid.Id] {
+			continue
+		}
+		seen[pid.Id] = true
+		routee := newRecipient(n, pid.Id, p)
+		if routee.router {
+			t.collect(routee, seen)
+		} else if t.all = append(t.all, routee); routee.box.Capacity() > 0 {
+			t.bounded = append(t.bounded, routee)
+		}
+	}
+	return ok
+}
+
+// send posts a user message that was addressed to id, as a local sender would.
+func (r *recipient) send(id string, message any) {
+	switch system := r.node.system; {
+	case r.id == deadLetterID || r.gone():
+		system.DeadLetter.SendUserMessage(system.NewLocalPID(id), message)
+	case r.actor != nil && protoactor.SendsPlainly(system.Root):
+		r.box.Box.PostUserMessage(message)
+	default:
+		system.Root.Send(system.NewLocalPID(r.id), message)
+	}
+}
+
+// sendSystem is send for a system message. The dead letter process answers a Watch with Terminated.
+func (r *recipient) sendSystem(id string, message any) {
+	system := r.node.system
+	_, stop := message.(*actor.Stop)
+	switch {
+	case r.id == deadLetterID || r.gone():
+		if _, moot := message.(*actor.Unwatch); !moot {
+			system.DeadLetter.SendSystemMessage(system.NewLocalPID(id), message)
+		}
+	case stop: // given the bare message, a router would tell its watchers and keep running
+		r.process.Stop(system.NewLocalPID(r.id))
+	default:
+		r.process.SendSystemMessage(system.NewLocalPID(r.id), message)
+	}
+}

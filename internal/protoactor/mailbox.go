@@ -1,0 +1,107 @@
+package protoactor
+
+import (
+	"math"
+	"reflect"
+	"sync/atomic"
+	"unsafe"
+
+	"github.com/asynkron/protoactor-go/actor"
+)
+
+// Mailbox is an actor's mailbox, as seen from outside.
+type Mailbox struct {
+	Box actor.Mailbox
+	// status is nonzero while the mailbox runs. It is nil unless the mailbox is protoactor's own.
+	status *int32
+	// The ring of actor.Unbounded, or of actor.Bounded and actor.BoundedDropping.
+	unbounded, bounded unsafe.Pointer
+	// Prompt means that posting neither waits nor runs the application's code. Dropping marks actor.BoundedDropping.
+	Prompt, Dropping bool
+}
+
+// MailboxOf returns the mailbox of an actor.
+func MailboxOf(p *actor.ActorProcess) Mailbox {
+	m := Mailbox{Box: *(*actor.Mailbox)(unsafe.Add(unsafe.Pointer(p), inside.mailbox))}
+	if reflect.TypeOf(m.Box) != stock.box {
+		return m
+	}
+	box := reflect.ValueOf(m.Box).UnsafePointer()
+	m.status = stock.status.of(box)
+	switch queue := stock.queueOf(m.Box); queue.Type() {
+	case stock.unbounded.is:
+		m.unbounded = *stock.unbounded.ring.of(queue.UnsafePointer())
+	case stock.bounded.is:
+		m.bounded, m.Dropping = *stock.bounded.ring.of(queue.UnsafePointer()), *stock.bounded.dropping.of(queue.UnsafePointer())
+	}
+	m.Prompt = m.bounded == nil && len(*stock.middlewares.of(box)) == 0 && Concurrent(*stock.dispatcher.of(box))
+	return m
+}
+
+var defaultDispatcher = reflect.TypeOf(actor.NewDefaultDispatcher(1))
+
+// Concurrent reports whether the dispatcher is known to run actors in goroutines of their own.
+func Concurrent(d actor.Dispatcher) bool { return reflect.TypeOf(d) == defaultDispatcher }
+
+// Unprocessed returns an upper bound of the user messages that are not processed. If the mailbox does not show whether it runs, the
+// message in Receive counts as processed.
+func (m Mailbox) Unprocessed() int {
+	if m.Dropping { // after a drop, protoactor's count is too high and its mailbox never goes idle
+		return m.queued()
+	}
+	n := max(m.Box.UserMessageCount(), 0)
+	// In this order: a mailbox that is found empty and then idle has processed everything.
+	if m.status != nil && atomic.LoadInt32(m.status) != 0 {
+		n++
+	}
+	return n
+}
+
+func (m Mailbox) queued() int {
+	out := atomic.LoadUint64(stock.bounded.out.of(m.bounded))
+	return int(atomic.LoadUint64(stock.bounded.in.of(m.bounded)) - out)
+}
+
+// Capacity returns how many messages a bounded mailbox holds, or 0 for any other.
+func (m Mailbox) Capacity() int {
+	if m.bounded == nil {
+		return 0
+	}
+	mask := int(*stock.bounded.mask.of(m.bounded))
+	if m.Dropping {
+		return max(mask, 1)
+	}
+	return mask + 1
+}
+
+// Full reports whether posting a user message now would spin, or drop another.
+func (m Mailbox) Full() bool { return m.bounded != nil && m.queued() >= m.Capacity() }
+
+// Position is where a first-in, first-out mailbox takes its next message from: an index into a ring of Size slots.
+type Position struct{ Index, Size int64 }
+
+// Position returns the zero value for a mailbox that does not show it.
+func (m Mailbox) Position() Position {
+	switch u := &stock.unbounded; {
+	case m.bounded != nil:
+		return Position{int64(atomic.LoadUint64(stock.bounded.out.of(m.bounded))), math.MaxInt64}
+	case m.unbounded != nil:
+		u.lock.of(m.unbounded).Lock()
+		defer u.lock.of(m.unbounded).Unlock()
+		content := *u.content.of(m.unbounded)
+		return Position{*u.head.of(content), *u.size.of(content)}
+	}
+	return Position{}
+}
+
+// Since returns a lower bound of the messages taken out since an earlier position.
+func (p Position) Since(earlier Position) int64 {
+	switch n := p.Index - earlier.Index; {
+	case p.Size != earlier.Size:
+		return 0
+	case n < 0:
+		return n + p.Size
+	default:
+		return n
+	}
+}
