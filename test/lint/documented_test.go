@@ -69,7 +69,9 @@ func undocumented(s *source, d *ast.GenDecl) (found []finding) {
 }
 
 // within are packages of the library that applications have no use for by themselves.
-var within = map[string]bool{"endpoint/session": true, "rail/tcp": true, "rail/verbs": true, "rail/railtest": true}
+var within = map[string]bool{"endpoint/session": true, "rail/tcp": true, "rail/verbs": true, "rail/railtest": true,
+	"actors/actorstest": true, // its example needs a *testing.T, and runs as a test
+}
 
 // shown: every package that applications import has an example that runs.
 func shown(files []*source) []finding {

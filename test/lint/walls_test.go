@@ -53,6 +53,7 @@ var library = map[string]wall{
 	"admin":    {own: []string{"metrics", "rail", "snapshot"}, modules: []string{prometheus}},
 	"actors": {own: []string{"admin", "snapshot", "endpoint", "endpoint/session", "rail", "rma", "wire", "supervision", "rail/tcp", "rail/verbs"},
 		modules: []string{protoactor, protobuf, zap, xsys}},
+	"actors/actorstest":    {own: []string{"actors", "rail", "rail/railtest"}, modules: []string{protoactor}},
 	"actors/tracing":       {modules: []string{protoactor, otel}},
 	"discovery":            {own: []string{"endpoint"}, modules: []string{zap}},
 	"discovery/memberlist": {modules: []string{memberlist, zap}},
@@ -140,7 +141,7 @@ func wallFor(s *source) (wall, bool) {
 
 func allowed(s *source, w wall, name string) bool {
 	if name == "testing" || strings.HasPrefix(name, "testing/") {
-		return s.dir() == "rail/railtest"
+		return s.dir() == "rail/railtest" || s.dir() == "actors/actorstest"
 	}
 	if isStandard(name) {
 		return true

@@ -1,0 +1,92 @@
+package actorstest
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"railyard/actors"
+	"railyard/internal/protoactor"
+	"railyard/rail"
+)
+
+// Node is one incarnation of a node of a Cluster.
+type Node struct {
+	*actors.Node
+	System *actor.ActorSystem
+	// Index is the node's number in the cluster.
+	Index int
+
+	host *host
+	once sync.Once
+}
+
+// PID returns a new PID for an actor of this node. Use one for each sending system: a PID caches the process that it first resolved to.
+func (n *Node) PID(id string) *actor.PID { return actor.NewPID(n.Address(), id) }
+
+func (c *Cluster) start(i int) *Node {
+	c.t.Helper()
+	logger := slog.New(slog.NewTextHandler(c.log, &slog.HandlerOptions{Level: slog.LevelWarn})).With("node", i)
+	n := &Node{Index: i, host: &host{Kind: c.network.Kind(), ready: make(chan struct{})}}
+	defer close(n.host.ready)
+	n.System = actors.NewSystem(actor.WithDeadLetterThrottleInterval(time.Millisecond),
+		actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return logger }))
+	cfg := actors.Config{Transports: []rail.Kind{n.host}, Secret: []byte("the secret of a test cluster")}
+	for r := range c.rails {
+		cfg.Rails = append(cfg.Rails, rail.Binding{Kind: n.host.Name(), Address: c.Address(i, r)})
+	}
+	for _, change := range c.configure {
+		change(i, &cfg)
+	}
+	var err error
+	if n.Node, err = actors.Start(n.System, cfg); err != nil {
+		c.t.Fatalf("actorstest: starting node %d: %v", i, err)
+	}
+	c.mu.Lock()
+	c.nodes[i] = n
+	c.mu.Unlock()
+	for _, setup := range c.setup {
+		setup(n)
+	}
+	return n
+}
+
+func (n *Node) stop(limit time.Duration) error {
+	ctx, done := context.WithTimeout(context.Background(), limit)
+	defer done()
+	err := n.Shutdown(ctx)
+	n.once.Do(func() {
+		protoactor.StopActors(n.System)
+		if !n.System.IsStopped() {
+			n.System.Shutdown()
+		}
+	})
+	return err
+}
+
+func (n *Node) kill() {
+	n.host.crash()
+	_ = n.stop(0) // it reports that work was cut short, which is the point
+}
+
+// testLog writes to the test's output until the test ends.
+type testLog struct {
+	mu sync.Mutex
+	to io.Writer
+}
+
+func (l *testLog) Write(b []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.to.Write(b)
+}
+
+func (l *testLog) close() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.to = io.Discard
+}

@@ -1,0 +1,10 @@
+// Command actorprop holds the property test of package actors: random programs at the public API, on package actorstest, in virtual time.
+//
+//	go test ./test/actorprop                        # 40 seeds
+//	go test ./test/actorprop -first 1 -seeds 2000   # or -for 30s
+//	go run ./test/actorprop [NAME...]               # undoes one fix at a time, and expects the test to fail
+//
+// A seed fixes the program and its faults, but not the Go scheduler: repeat a failing seed with -count.
+//
+// Owner: each seed has its own cluster. program_test.go generates, cast_test.go has the actors, and ledger_test.go checks.
+package main

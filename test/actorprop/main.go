@@ -1,0 +1,83 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// mutant undoes one fix, by replacing a text that occurs once in a file.
+type mutant struct{ name, file, text, replacement string }
+
+var mutants = []mutant{
+	{"ids-repeat", "internal/protoactor/registry.go", "rand.Uint64N(1<<59)", "rand.Uint64N(1)"},
+	{"epoch-fails-next", "actors/futures.go", "receipt.Endpoint() == e", "(receipt.Endpoint() == e || receipt.Endpoint() == nil)"},
+	{"aliases-unordered", "endpoint/lobby.go", "e != nil && !l.holds(e, m.Target.S)", "e != nil && len(r.backlog.messages) == 0"},
+	{"shutdown-drops", "endpoint/lobby.go", "limit := lastAttempt", "limit := 0 * lastAttempt"},
+	{"held-unreported", "endpoint/session/message.go", "s.abandonRetained(err)", ""},
+	{"router-survives-stop", "actors/recipient.go", "case stop:", "case stop && false:"},
+	{"cycle-unbroken", "endpoint/overflow.go", "e.breakCycle(w, p, expired != nil)", ""},
+	{"queue-jumped", "endpoint/outbox.go", "e.outbox.queues[target.S] != nil", "false"},
+	{"reader-blocks", "internal/protoactor/mailbox.go", " && Concurrent(*stock.dispatcher.of(box))", ""},
+	{"router-escapes", "actors/recipient.go", "n += routee.unprocessed()", "_ = routee"},
+	{"notify-escapes", "endpoint/notification.go", "e.obstacle(n.target, n.cost) != nil", "false"},
+	{"drop-leaks-credit", "actors/relay.go", "if action == relayDrop {", "if action == relayDrop {\nl.posted(-1)"},
+}
+
+var violation = regexp.MustCompile(`VIOLATION: .*`)
+
+func main() {
+	status := 0
+	for _, name := range os.Args[1:] {
+		if !slices.ContainsFunc(mutants, func(m mutant) bool { return m.name == name }) {
+			fmt.Fprintf(os.Stderr, "actorprop: unknown mutant %q\n", name)
+			os.Exit(2)
+		}
+	}
+	for _, m := range mutants {
+		if len(os.Args) > 1 && !slices.Contains(os.Args[1:], m.name) {
+			continue
+		}
+		found, err := m.run()
+		if err != nil {
+			found, status = "NOT CAUGHT: "+err.Error(), 1
+		}
+		fmt.Printf("%-22s %s\n", m.name, found)
+	}
+	os.Exit(status)
+}
+
+// source returns the mutated file.
+func (m mutant) source(root string) ([]byte, error) {
+	b, err := os.ReadFile(filepath.Join(root, m.file))
+	if n := strings.Count(string(b), m.text); err == nil && n != 1 {
+		err = fmt.Errorf("%q occurs %d times in %s", m.text, n, m.file)
+	}
+	return []byte(strings.Replace(string(b), m.text, m.replacement, 1)), err
+}
+
+// run runs the property test with the mutant, and returns the first violation.
+func (m mutant) run() (string, error) {
+	dir, err := os.MkdirTemp("", "actorprop")
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(dir)
+	mutated, overlay := filepath.Join(dir, "mutated.go"), filepath.Join(dir, "overlay.json")
+	source, errSource := m.source(".")
+	replace, errJSON := json.Marshal(map[string]map[string]string{"Replace": {m.file: mutated}})
+	if err := errors.Join(errSource, errJSON, os.WriteFile(mutated, source, 0o600), os.WriteFile(overlay, replace, 0o600)); err != nil {
+		return "", err
+	}
+	out, _ := exec.Command("go", "test", "-vet=off", "-failfast", "-overlay", overlay, "./test/actorprop", "-seeds", "300").CombinedOutput()
+	if found := violation.Find(out); found != nil {
+		return string(found), nil
+	}
+	return "", fmt.Errorf("no violation in 300 seeds: %s", out)
+}
