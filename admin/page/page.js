@@ -44,6 +44,7 @@ const tables = {
   peers: new Table($('peers'), 'The peers that the picture shows', [
     {name: 'Peer', cell: e => e.name}, {name: 'Address', cell: e => e.peer},
     {name: 'Rails', number: true, cell: e => `${e.rails.filter(works).length} of ${e.rails.length}`},
+    {name: 'Independent paths', number: true, cell: e => count(e.independent_paths)},
     {name: 'Window in use', draw: (td, e) => meterCell(td, e.under_way_bytes / (e.window_bytes || 1), `${bytes(e.under_way_bytes)} of ${bytes(e.window_bytes)}`)},
     {name: 'Found it full', number: true, cell: e => count(e.window_full)}, {name: 'Open', number: true, cell: e => count(e.operations_open)},
     {name: 'Completed', number: true, cell: e => count(e.operations_completed)}, {name: 'Sent', number: true, cell: e => count(e.messages_sent)},
