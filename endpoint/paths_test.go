@@ -86,6 +86,21 @@ func TestAcceptorAnnouncesItsNewAddress(t *testing.T) {
 	})
 }
 
+func TestAcceptorReportsSilence(t *testing.T) {
+	virtually(t, func(t *testing.T) {
+		opener := true
+		p := newPlugged(t, func(c *Config) {
+			if opener { // it would not notice in time
+				c.Health, opener = patientHealth, false
+			}
+		}, []string{"eth0 10.1.0.1/24", "eth1 10.1.1.1/24"}, []string{"eth0 10.2.0.1/24", "eth1 10.2.1.1/24"})
+		p.become("10.1.0.1>10.2.0.1", "10.1.1.1>10.2.1.1")
+		p.network.Wire("10.1.0.1", "10.2.0.1").Stall(bothWays)
+		p.network.Wire("10.1.1.1", "10.2.1.1").Stall(bothWays)
+		putsWithin(t, 3*time.Second, p.back(), p.a)
+	})
+}
+
 func TestPlaneLabelsDecidePairs(t *testing.T) {
 	onFabric(t, func(t *testing.T, f fabric) {
 		label := func(x, y string) func(*Config) {

@@ -138,8 +138,14 @@ func (a *acceptance) answerProbe() error {
 	}
 	if len(h.GetPaths()) == 0 { // a check, which may have added to the ARP cache
 		e.root.Send(e.pid, &resurvey{})
+	} else { // a report comes this way only while all rails are silent at the peer
+		for _, r := range e.records() {
+			if r.pid != nil {
+				e.root.Send(r.pid, &rail.PeerHearsNothing{})
+			}
+		}
+		e.hearReport(h.GetPaths())
 	}
-	e.hearReport(h.GetPaths())
 	answer := &wire.Answer{Node: m.address, Incarnation: m.incarnation[:], Nonce: h.GetNonce(), Session: h.GetSession(), Padding: h.GetPadding()}
 	answer.Mac = session.AnswerProof(a.proof, a.c, h, answer)
 	if err := writeHandshake(a.conn, wire.KindAnswer, answer); err != nil {

@@ -10,9 +10,10 @@ import (
 )
 
 // This file looks for a silent peer in the two situations that the path manager does not cover. The accepting end dials no rails, but
-// only it knows its new addresses, and a restarted opener may never call again. An opener whose first handshake fails has no topology.
+// only it knows its new addresses or that it hears nothing, and a restarted opener may never call again.
+// An opener whose first handshake fails has no topology.
 
-// searchInterval is how long the silence lasts before the first search, and the least time between the starts of two.
+// searchInterval is the least time between the starts of two searches. The first starts after half of it.
 const searchInterval = 400 * time.Millisecond
 
 func (e *Endpoint) silent() (silent bool) {
@@ -101,19 +102,17 @@ func (e *Endpoint) locatePeer(alias string) (contact, error) {
 
 // searchOpener runs until the opener is heard again or the endpoint ends.
 func (e *Endpoint) searchOpener() {
-	var delivered uint64
-	for asked := e.m.now(); e.sleepUntil(asked+searchInterval) && e.silent(); {
+	for asked := e.m.now() - searchInterval/2; e.sleepUntil(asked+searchInterval) && e.silent(); {
 		e.whenAdmitted(func() {
 			asked = e.m.now()
 			c, err := e.locatePeer(e.address)
 			if err != nil || !e.recognize(c, asked) {
 				return
 			}
-			e.look(func() { delivered = max(delivered, e.network.implied) })
-			if report, serial := e.report(delivered); report != nil {
-				if _, err := e.sendProbe(e.m.ctx, c.dial, report, 0); err == nil {
-					delivered = serial
-				}
+			var implied uint64
+			e.look(func() { implied = e.network.implied })
+			if report, _ := e.report(implied); report != nil && e.silent() {
+				_, _ = e.sendProbe(e.m.ctx, c.dial, report, 0) // the next round tries again
 			}
 		})
 	}

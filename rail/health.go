@@ -137,6 +137,8 @@ const (
 	NoProgress
 	// NoCarrier: the local card says that its cable is out; nothing has been answered since.
 	NoCarrier
+	// Unheard: the peer reports that all its rails are silent; nothing has been answered since.
+	Unheard
 )
 
 // SilenceError is why a lane is suspect.
@@ -150,6 +152,8 @@ type SilenceError struct {
 func (e *SilenceError) Error() string {
 	lasted, limit := e.For.Round(time.Millisecond), e.Limit.Round(time.Millisecond) // people read it
 	switch e.Symptom {
+	case Unheard:
+		return "the peer reports that it hears nothing: check the path to it"
 	case NoRoom:
 		return fmt.Sprintf("no heartbeat could be sent for %s (limit %s): the path or the peer takes no bytes",
 			lasted, limit)
@@ -249,9 +253,11 @@ func NewHealth(cfg HealthConfig, now time.Duration) *Health {
 }
 
 // Accuse makes the lane suspect until something sent after now is answered: its card lost its carrier.
-func (h *Health) Accuse(now time.Duration) {
+func (h *Health) Accuse(now time.Duration) { h.accuse(now, NoCarrier) }
+
+func (h *Health) accuse(now time.Duration, s Symptom) {
 	if h.cause == nil {
-		h.cause = &SilenceError{Symptom: NoCarrier}
+		h.cause = &SilenceError{Symptom: s}
 		h.accusedAt = now
 	}
 }
@@ -424,7 +430,7 @@ func (h *Health) silentSince(v Vitals, s Symptom) time.Duration {
 		return max(h.asked, h.answeredAt, h.clock)
 	case NoProgress:
 		return max(h.movedAt, h.clock)
-	case NoAnswer, NoCarrier:
+	case NoAnswer, NoCarrier, Unheard:
 	}
 	return max(v.OldestPing, h.answeredAt, h.clock)
 }
@@ -438,11 +444,11 @@ func (h *Health) acquit(now time.Duration, v Vitals) {
 		cleared = v.Answered > h.accusedAt
 	case NoProgress:
 		cleared = h.movedAt > h.accusedAt
-	case NoAnswer, NoRoom:
+	case NoAnswer, NoRoom, Unheard:
 		cleared = h.answeredAt > h.accusedAt
 	}
 	if cleared {
-		if h.cause.Symptom != NoCarrier && now-h.accusedAt <= time.Duration(h.cfg.Stall)*h.cause.Limit {
+		if h.cause.Limit > 0 && now-h.accusedAt <= time.Duration(h.cfg.Stall)*h.cause.Limit {
 			h.caution = h.caution.alarmed(now)
 		}
 		h.cause = nil

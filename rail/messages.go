@@ -79,6 +79,8 @@ type (
 		late
 		Up bool
 	}
+	// PeerHearsNothing makes the rail suspect until something is answered.
+	PeerHearsNothing struct{ late }
 	// Reachable says whether the peer is reachable on another rail.
 	Reachable struct {
 		late

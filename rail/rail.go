@@ -144,6 +144,8 @@ func (r *railActor) Receive(ctx actor.Context) {
 		r.dialBeside(ctx)
 	case *LinkHint:
 		r.hint(ctx, m.Up)
+	case *PeerHearsNothing:
+		r.unheard()
 	case *Reachable:
 		r.reachable(m.Yes)
 	case *Probe:

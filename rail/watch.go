@@ -89,6 +89,14 @@ func (r *railActor) probe() {
 	}
 }
 
+// unheard suspects the rail on the peer's word. By itself an end that still receives waits four times as long.
+func (r *railActor) unheard() {
+	if r.watch.line != nil {
+		r.watch.health.accuse(r.cfg.Clock(), Unheard)
+		r.probe()
+	}
+}
+
 func (r *railActor) suspect(l *line, cause error) {
 	r.watch.cause = cause
 	r.enter(Suspect, cause)

@@ -173,9 +173,13 @@ func (r *railEnd) challenged(s *sock, ch challenge) {
 		r.hello(s, ch)
 		return
 	}
-	heard := old.gen.Vitals().Heard
+	before := old.gen.Vitals()
 	e.node.after(50*time.Millisecond, "candidate", func() {
-		if !old.dead && (!old.suspect || old.gen.Vitals().Heard != heard) {
+		if !old.dead && (!old.suspect || old.gen.Revived(before.Heard, before)) {
+			now := old.gen.Vitals()
+			if old.gen.Suspect() && old.suspect && now.Answered == before.Answered && now.AckedBytes == before.AckedBytes {
+				e.w.violate("%s drops the candidate of rail %d for a connection that has answered nothing", e, r.id)
+			}
 			e.note("rail %d: its old connection has been heard, the candidate goes", r.id)
 			r.failed(s)
 			return
