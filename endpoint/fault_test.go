@@ -102,3 +102,12 @@ func TestAnOldPeerSeesAFaultAsAnInternalError(t *testing.T) {
 	require.ErrorIs(t, bd.ab.Put(t.Context(), region.Key(), 0, []byte{1}), rma.ErrInternal)
 	require.ErrorIs(t, bd.ab.Get(t.Context(), region.Key(), 0, []byte{1}), rma.ErrInternal)
 }
+
+func TestAnUnreadableMessageEndsTheEpoch(t *testing.T) {
+	bd := newBed(t, mainKinds[0], bedSpec{})
+	bd.b.drain = 0
+	payload := damage{size: 1 << 20, keep: 512 << 10}.memory(t)
+	require.NoError(t, bd.ab.send(&Outgoing{Target: NewRef("target"), Type: NewRef("raw"), Payload: payload}))
+	eventually(t, "the endpoint ends", func() (bool, any) { return bd.ab.Err() != nil, nil })
+	require.ErrorIs(t, bd.ab.Err(), rma.ErrFault)
+}

@@ -29,7 +29,19 @@ func (s *Session) faultCode() wire.Code {
 // fault fails an operation whose Data cannot be accessed.
 func (s *Session) fault(o *Op) {
 	o.padded = true
+	s.unreadableMessage = s.unreadableMessage || o.Kind == LargeMessage
 	s.fail(o, errLocalFault)
+}
+
+// endTorn ends, before a plan is made, what a fault has left unable to continue. A message cannot be canceled, and the peer holds
+// later ones back for it, so an unreadable one ends the epoch: then all of them are reported to their senders.
+func (g *Generation) endTorn() {
+	switch s := g.s; {
+	case s.unreadableMessage:
+		s.Close(s.now, rma.Unknown(fmt.Errorf("%w: the payload of a message is unreadable: %w", rma.ErrEndpointDown, rma.ErrFault)))
+	case g.torn:
+		s.fence(g, errTornFrame)
+	}
 }
 
 // failUnreadable fails the operations whose memory the write call could not read. The plan still pins them.

@@ -53,9 +53,7 @@ const scratchSize = 64 << 10
 func (g *Generation) Fill(now time.Duration, out *rma.Gather) bool {
 	s := g.s
 	s.now, s.gathering, g.gatherAt = now, false, 0
-	if g.torn {
-		s.fence(g, errTornFrame)
-	}
+	g.endTorn()
 	if g.fenced || s.closed != nil {
 		g.token = false
 		return false

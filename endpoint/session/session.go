@@ -31,6 +31,8 @@ type Session struct {
 	peerLeft bool
 
 	// Sending core.
+	unreadableMessage bool // see endTorn
+
 	names    names
 	buckets  [bucketCount]bucket
 	retained retained
