@@ -17,6 +17,8 @@ type Counters struct {
 	Unknown uint64 `json:"unknown,omitempty"`
 	// Checked are the completed puts whose bytes the target has seen, or could not because of a revoke.
 	Checked uint64 `json:"checked"`
+	// Vectored counts the puts that were started as a list of pieces.
+	Vectored uint64 `json:"vectored"`
 	// PutBytes are the bytes of the completed puts.
 	PutBytes uint64 `json:"put_bytes"`
 
@@ -32,7 +34,7 @@ func (c Counters) Add(o Counters) Counters {
 		Doubled: c.Doubled + o.Doubled, Reordered: c.Reordered + o.Reordered,
 		Puts: c.Puts + o.Puts, Completed: c.Completed + o.Completed,
 		Canceled: c.Canceled + o.Canceled, Revoked: c.Revoked + o.Revoked, Unknown: c.Unknown + o.Unknown,
-		Checked: c.Checked + o.Checked, PutBytes: c.PutBytes + o.PutBytes,
+		Checked: c.Checked + o.Checked, PutBytes: c.PutBytes + o.PutBytes, Vectored: c.Vectored + o.Vectored,
 		Corrupted: c.Corrupted + o.Corrupted, LateWrites: c.LateWrites + o.LateWrites,
 		EndpointErrors: c.EndpointErrors + o.EndpointErrors,
 	}

@@ -108,7 +108,7 @@ func (s *Side) put(ctx context.Context, number int) {
 	p := &putter{
 		side: s, stream: fmt.Sprintf("put %d from %s", number, s.config.Name),
 		rng: rand.New(rand.NewPCG(s.config.Seed, uint64(1000+number))),
-		buf: make([]byte, s.config.MaxPut), next: s.config.Now(),
+		buf: s.sources[number*s.config.MaxPut:][:s.config.MaxPut], next: s.config.Now(),
 	}
 	for {
 		perByte, ok := s.interval(ctx)
@@ -174,7 +174,7 @@ func (p *putter) one(data []byte, place Place, fate fate) {
 	s.mu.Unlock()
 
 	s.gaps.Wait(p.stream, s.config.Now())
-	op := s.peer.StartPut(place.Key, place.Offset, data, rma.Notify(s.other("target"), &Landed{
+	op := p.start(place, data, rma.Notify(s.other("target"), &Landed{
 		Put: id, Slot: place.Slot, Life: place.Life,
 		Offset: place.Offset, Length: uint64(len(data)), Sum: Sum(data),
 	}))
@@ -190,6 +190,24 @@ func (p *putter) one(data []byte, place Place, fate fate) {
 	s.gaps.Progress(p.stream, s.config.Now())
 	scribble(data, p.rng.Uint64()) // the source is the application's again, from this moment on
 	p.ended(id, place, len(data), op.Err())
+}
+
+// start starts a put. One in four is vectored, with pieces of random sizes in random order.
+func (p *putter) start(place Place, data []byte, notify rma.Option) *rma.Op {
+	s := p.side
+	if p.rng.IntN(4) > 0 {
+		return s.peer.StartPut(place.Key, place.Offset, data, notify)
+	}
+	var pieces []rma.Piece
+	for at := 0; at < len(data); {
+		end := min(at+1+p.rng.IntN(1+len(data)/8), len(data))
+		pieces, at = append(pieces, rma.Piece{Offset: place.Offset + uint64(at), Data: data[at:end]}), end
+	}
+	p.rng.Shuffle(len(pieces), func(i, j int) { pieces[i], pieces[j] = pieces[j], pieces[i] })
+	s.mu.Lock()
+	s.counters.Vectored++
+	s.mu.Unlock()
+	return s.peer.StartPutV(place.Key, pieces, notify)
 }
 
 func (p *putter) cancel(op *rma.Op) {

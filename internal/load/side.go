@@ -15,6 +15,7 @@ import (
 // Peer is what the load needs of the endpoint that stands for the other node.
 type Peer interface {
 	StartPut(key rma.Key, offset uint64, data []byte, opts ...rma.Option) *rma.Op
+	StartPutV(key rma.Key, pieces []rma.Piece, opts ...rma.Option) *rma.Op
 }
 
 // Memory is what the load needs of its own node.
@@ -86,6 +87,7 @@ type Side struct {
 	target *Target // Owner: the target actor while the side runs
 	actors []*actor.PID
 
+	sources []byte // of all putters; from Alloc, so that RDMA rails read it in place
 	drivers sync.WaitGroup
 	stop    context.CancelFunc
 	peer    Peer
@@ -116,10 +118,11 @@ func NewSide(system *actor.ActorSystem, memory Memory, config Config) (*Side, er
 		layout:  NewLayout(config.Slots, uint64(config.SlotSize-Scratch)),
 		pending: map[uint64]Place{}, sent: make([]uint64, config.Pairs), reported: make([]map[uint64]bool, config.Pairs),
 	}
-	all, err := memory.Alloc(config.Slots * config.SlotSize)
+	all, err := memory.Alloc(config.Slots*config.SlotSize + config.Putters*config.MaxPut)
 	if err != nil {
 		return nil, fmt.Errorf("memory for the load: %w", err)
 	}
+	s.sources = all[config.Slots*config.SlotSize:]
 	var pieces [][]byte
 	for i := range config.Slots {
 		pieces = append(pieces, all[i*config.SlotSize:(i+1)*config.SlotSize:(i+1)*config.SlotSize])

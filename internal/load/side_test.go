@@ -77,6 +77,19 @@ func (w *wireless) StartPut(key rma.Key, offset uint64, data []byte, opts ...rma
 	return op
 }
 
+// StartPutV joins the pieces, between which the load leaves no gaps.
+func (w *wireless) StartPutV(key rma.Key, pieces []rma.Piece, opts ...rma.Option) *rma.Op {
+	sorted, err := rma.SortPieces(rma.PutOp, key, pieces)
+	if err != nil {
+		panic(err)
+	}
+	var data []byte
+	for _, p := range sorted {
+		data = append(data, p.Data...)
+	}
+	return w.StartPut(key, sorted[0].Offset, data, opts...)
+}
+
 func (w *wireless) carry(op *rma.Op, f *flight) {
 	time.Sleep(2 * time.Millisecond)
 	f.mu.Lock()
