@@ -18,7 +18,6 @@ import (
 	"railyard/endpoint/session"
 	"railyard/rail"
 	"railyard/rail/tcp"
-	"railyard/rail/verbs"
 	"railyard/supervision"
 )
 
@@ -146,6 +145,9 @@ type Config struct {
 	// JSONTypes are types that travel as JSON, by the name that both nodes give them, each with a sample: &Order{} for
 	// messages of type *Order. Nil: none.
 	JSONTypes map[string]any
+	// RDMA holds discovery and the limit on pinned memory for verbs rails.
+	RDMA RDMAConfig
+
 	// Transports are kinds of rail beside those that are built in ("tcp", "verbs"), for bindings that name
 	// them.
 	Transports []rail.Kind
@@ -185,6 +187,9 @@ func (c Config) withDefaults() (Config, error) {
 		}
 	}
 	if err := c.checkAdmin(); err != nil {
+		return c, err
+	}
+	if err := c.checkDiscovery(); err != nil {
 		return c, err
 	}
 	return c, c.checkRails()
@@ -329,7 +334,7 @@ func (c *Config) checkRails() error {
 func (c *Config) transports() (map[string]rail.Kind, error) {
 	kinds := map[string]rail.Kind{
 		rail.KindTCP:   tcp.New(tcp.Config{Logger: c.Logger, NoPolling: c.NoPolling}),
-		rail.KindVerbs: verbs.New(verbs.Config{}),
+		rail.KindVerbs: c.RDMA.kind(),
 	}
 	for i, k := range c.Transports {
 		field := "Transports[" + strconv.Itoa(i) + "]"

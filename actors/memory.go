@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"railyard/internal/mem"
 	"railyard/rma"
 )
 
@@ -20,12 +21,12 @@ var ErrAlloc = errors.New("no memory outside the heap")
 // arena is the node's memory outside the Go heap.
 type arena struct {
 	mu     sync.Mutex
-	maps   [][]byte
+	live   map[mem.Span]allocation
 	closed bool
 }
 
 // alloc maps size bytes of zeros.
-func (a *arena) alloc(size int) ([]byte, error) {
+func (a *arena) alloc(size int, regions *rma.Table) ([]byte, error) {
 	page := unix.Getpagesize()
 	if size <= 0 || size > math.MaxInt-page {
 		return nil, fmt.Errorf("%w: a size of %d bytes: give a positive one", ErrAlloc, size)
@@ -35,15 +36,19 @@ func (a *arena) alloc(size int) ([]byte, error) {
 	if a.closed {
 		return nil, fmt.Errorf("%w: %w", ErrAlloc, rma.ErrShutdown)
 	}
-	mem, err := unix.Mmap(-1, 0, (size+page-1)/page*page,
+	pages, err := unix.Mmap(-1, 0, (size+page-1)/page*page,
 		unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
 	if err != nil {
 		return nil, fmt.Errorf("%w: the system refused %d bytes (see its limits on memory): %w",
 			ErrAlloc, size, err)
 	}
-	inLargePages(mem)
-	a.maps = append(a.maps, mem)
-	return mem[:size:size], nil
+	inLargePages(pages)
+	if a.live == nil {
+		a.live = make(map[mem.Span]allocation)
+	}
+	buf := pages[:size:size]
+	a.live[mem.Of(buf)] = allocation{pages, regions.Local(buf)}
+	return buf, nil
 }
 
 // messageMemory gives n bytes of the Go heap for a large message, which hold anything: to clear them takes half as long as to receive them.
@@ -83,11 +88,9 @@ func (a *arena) close(free bool) error {
 		return nil
 	}
 	var errs []error
-	for _, mem := range a.maps {
-		if err := unix.Munmap(mem); err != nil {
-			errs = append(errs, fmt.Errorf("could not unmap %d bytes: %w", len(mem), err))
-		}
+	for _, each := range a.live {
+		errs = append(errs, each.free())
 	}
-	a.maps = nil
+	a.live = nil
 	return errors.Join(errs...)
 }

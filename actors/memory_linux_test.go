@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"railyard/rma"
 )
 
 // TestMemoryInLargePages: the system knows that it may use large pages for bulk data, and not for what is small.
@@ -17,7 +19,7 @@ func TestMemoryInLargePages(t *testing.T) {
 	_, none := os.Stat("/sys/kernel/mm/transparent_hugepage") // a kernel without them is not to be asked twice
 	var a arena
 	for size, large := range map[int]bool{4096: false, 8 << 20: true} {
-		mem, err := a.alloc(size)
+		mem, err := a.alloc(size, rma.NewTable(nil, 0))
 		require.NoError(t, err)
 		assert.Equal(t, large && none == nil, advised(t, mem), "%d bytes", size)
 	}

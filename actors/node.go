@@ -163,7 +163,7 @@ func (n *Node) open() error {
 		return err
 	}
 	m, err := endpoint.Start(endpoint.Config{
-		System: n.system, Host: n, Kinds: kinds, Bindings: n.cfg.Rails, Name: n.cfg.Name, Advertise: n.cfg.Advertise,
+		System: n.system, Host: n, Kinds: kinds, Bindings: n.bindings(), Name: n.cfg.Name, Advertise: n.cfg.Advertise,
 		AcceptSecret: n.cfg.AcceptSecret, DisableFeatures: n.cfg.DisableFeatures,
 		Secret: n.cfg.Secret, TLS: n.cfg.TLS, RequireTLS: n.cfg.RequireTLS, Checksums: n.cfg.Checksums,
 		Peers: n.cfg.Peers, Marks: true, MaxOverflow: n.cfg.MaxOverflow, EndOnRefusal: n.cfg.EndOnRefusal, Links: n.cfg.links(),
@@ -306,8 +306,9 @@ func (n *Node) Register(buf []byte, rights rma.Rights) (*rma.Region, error) {
 
 // Alloc gives size bytes of zeros, page-aligned and outside the Go heap, where the garbage
 // collector does not look; from 2 MiB up in large pages, where the system has them, through which bulk data goes
-// faster. They are unmapped by Shutdown: nobody may touch them after it. The error wraps ErrAlloc.
-func (n *Node) Alloc(size int) ([]byte, error) { return n.memory.alloc(size) }
+// faster. RDMA rails use them without copying, and pin them at first use. They are unmapped by Free or
+// Shutdown: nobody may touch them afterwards. The error wraps ErrAlloc.
+func (n *Node) Alloc(size int) ([]byte, error) { return n.memory.alloc(size, n.manager().Regions()) }
 
 // track runs f in a goroutine that Shutdown waits for; false: the node has ended.
 func (n *Node) track(f func()) bool {

@@ -164,10 +164,10 @@ func TestAlloc(t *testing.T) {
 		_, err := n.Alloc(size)
 		require.ErrorIs(t, err, ErrAlloc, "%d", size)
 	}
-	mapped := n.memory.maps
+	mapped := n.memory.live
 	require.Len(t, mapped, 3)
 	require.NoError(t, n.Shutdown(testContext(t)))
-	require.Empty(t, n.memory.maps)
+	require.Empty(t, n.memory.live)
 	_, err = n.Alloc(1)
 	require.ErrorIs(t, err, ErrAlloc)
 	require.ErrorIs(t, err, rma.ErrShutdown)

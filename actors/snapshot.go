@@ -57,6 +57,7 @@ func add(to *session.Stats, s session.Stats) {
 	to.Refused += s.Refused
 	to.Retired += s.Retired
 	to.ReroutedBytes += s.ReroutedBytes
+	to.FallbackBytes += s.FallbackBytes
 	to.BytesIn += s.BytesIn
 	to.BytesOut += s.BytesOut
 	to.PutTimes = to.PutTimes.Add(s.PutTimes)
@@ -82,6 +83,7 @@ func (n *Node) Snapshot() snapshot.Node {
 			Refused: t.Refused, BytesOut: t.BytesOut, BytesIn: t.BytesIn, Retired: t.Retired, ReroutedBytes: t.ReroutedBytes,
 			Puts: timesOf(t.PutTimes), Gets: timesOf(t.GetTimes), Messages: timesOf(t.MessageTimes),
 		},
+		RDMA:      n.rdmaSnapshot(t.FallbackBytes),
 		Regions:   snapshot.Regions{Live: m.Regions().Live(), Limit: m.Regions().Limit()},
 		Endpoints: []snapshot.Endpoint{}, Events: []snapshot.Event{}, Failovers: []snapshot.Failover{},
 	}

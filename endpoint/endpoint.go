@@ -69,9 +69,9 @@ type Endpoint struct {
 	armed       time.Duration // when timer fires; 0: not armed
 	// parting is why the endpoint is about to end: no new work; goodbye is being said. ended: it has ended.
 	parting, ended error
-	// leaving: the node shuts down, and takes no new operation. handed counts those taken before that the session does not have yet.
+	// leaving: the node shuts down, and takes no new operation. handed holds those taken before that the session does not have yet.
 	leaving     bool
-	handed      int
+	handed      []*session.Op
 	lastWork    time.Duration // when the application last asked for something
 	lastFailure error
 	pending     map[pendingKey]*link    // joined, and not yet attached
@@ -380,7 +380,7 @@ func (e *Endpoint) hand(o *operation, c *rma.OpConfig) error {
 		return err
 	}
 	e.starting.Add(1)
-	e.handed++
+	e.handed = append(e.handed, o.s)
 	e.mu.Unlock()
 	e.root.Send(e.pid, &handed{o: o})
 	return nil

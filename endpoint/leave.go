@@ -45,7 +45,7 @@ func (e *Endpoint) leave(ctx context.Context) error {
 		e.leaving = true
 		e.dismissSenders(now)
 	})
-	err := e.poll(ctx, func() bool { return e.handed == 0 })
+	err := e.poll(ctx, func() bool { return len(e.handed) == 0 })
 	if err == nil {
 		err = e.drain(ctx, e.outboxOpen)
 	}

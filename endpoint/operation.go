@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -218,7 +219,9 @@ func (e *Endpoint) take(made *operation, c *rma.OpConfig) (o *operation, idle []
 		o = e.handle(c)
 	}
 	if c == nil {
-		e.handed--
+		i := slices.Index(e.handed, o.s) // nearly always the first
+		e.handed[i], e.handed[0] = e.handed[0], nil
+		e.handed = e.handed[1:]
 	} else {
 		if err := e.closed(); err != nil {
 			return o, nil, err

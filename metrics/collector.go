@@ -49,6 +49,7 @@ var (
 )
 
 var described = []*prometheus.Desc{buildInfo, startTime, messages, total, ended, putTime, getTime, sendTime, regions, regionsLimit,
+	rdmaRegistrations, rdmaPinned, rdmaFailures, rdmaPayload,
 	endpoints, rails, window, windowUsed, windowFull, open, independent,
 	railUp, railBytes, railInFlight, railTrip, railRate, railWeight, railLost}
 
@@ -105,6 +106,7 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	s.times(sendTime, t.Messages)
 	s.gauge(regions, float64(n.Regions.Live))
 	s.gauge(regionsLimit, float64(n.Regions.Limit))
+	s.rdma(n.RDMA)
 	s.gauge(endpoints, float64(len(n.Endpoints)))
 	states := make(map[rail.State]int)
 	for i := range n.Endpoints {

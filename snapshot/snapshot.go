@@ -21,6 +21,7 @@ type Node struct {
 
 	Totals    Totals     `json:"totals"`
 	Regions   Regions    `json:"regions"`
+	RDMA      RDMA       `json:"rdma,omitzero"`
 	Endpoints []Endpoint `json:"endpoints"`
 
 	// Events and Failovers are the newest ones, the oldest of them first. They are filled in by

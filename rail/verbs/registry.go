@@ -44,6 +44,7 @@ type registration struct {
 	mapping *rma.Mapping // set after a failure too, so that Revoke removes the entry
 	err     error
 	at      time.Time
+	forPeer bool // local use has a lower limit
 }
 
 func (r *registration) done() bool {
@@ -59,7 +60,7 @@ func (r *registration) done() bool {
 func (d *domain) registration(region *rma.Region, forPeer bool) *registration {
 	key := registryKey{region, forPeer && !d.shared}
 	r, created := d.registry.entry(key)
-	if r.done() && r.err != nil && r.mapping != nil && time.Since(r.at) > registrationRetry {
+	if r.done() && r.err != nil && r.mapping != nil && (time.Since(r.at) > registrationRetry || forPeer && !r.forPeer) {
 		r.mapping.Release()
 		r, created = d.registry.entry(key)
 	}
@@ -123,7 +124,7 @@ func (d *domain) register(key registryKey, r *registration, forPeer bool) {
 			d.registry.remove(key)
 		}, nil
 	})
-	if r.at = time.Now(); err != nil {
+	if r.at, r.forPeer = time.Now(), forPeer; err != nil {
 		r.err = err
 		d.registry.remove(key)
 	}

@@ -1,0 +1,61 @@
+package actors
+
+import (
+	"errors"
+	"fmt"
+
+	"golang.org/x/sys/unix"
+
+	"railyard/internal/mem"
+	"railyard/rma"
+)
+
+// Errors of Node.Free.
+var (
+	// ErrInUse means that a region or an open operation still uses the memory.
+	ErrInUse = errors.New("memory is in use: revoke its regions and wait for its operations first")
+	// ErrNotAllocated means that the slice is not one that this node's Alloc returned, or that it was freed already.
+	ErrNotAllocated = errors.New("not a live allocation of this node")
+)
+
+// allocation is one result of Alloc.
+type allocation struct {
+	pages []byte
+	// local lets RDMA rails access the memory in place.
+	local *rma.Region
+}
+
+func (a allocation) free() error {
+	_ = a.local.Revoke() // a failed device keeps its own reference to the pages, so they may be unmapped regardless
+	if err := unix.Munmap(a.pages); err != nil {
+		return fmt.Errorf("could not unmap %d bytes: %w", len(a.pages), err)
+	}
+	return nil
+}
+
+// Free unmaps memory from Alloc. buf must start where the allocation starts and have its capacity. Nobody may touch it afterwards.
+//
+// It returns ErrInUse, and frees nothing, while any part is registered or belongs to an open put or get. An operation that is requested
+// by message is open only once the endpoint has received that, so wait for its rma.Done. Other errors: ErrNotAllocated.
+func (n *Node) Free(buf []byte) error {
+	a, err := n.memory.take(buf[:cap(buf)], n.manager().InUse)
+	if err != nil {
+		return fmt.Errorf("free %d bytes: %w", cap(buf), err)
+	}
+	return a.free()
+}
+
+// take removes an unused allocation from the arena.
+func (a *arena) take(buf []byte, inUse func([]byte) bool) (allocation, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	found, ok := a.live[mem.Of(buf)]
+	switch {
+	case !ok:
+		return found, ErrNotAllocated
+	case inUse(buf):
+		return found, ErrInUse
+	}
+	delete(a.live, mem.Of(buf))
+	return found, nil
+}

@@ -1,0 +1,27 @@
+package endpoint
+
+import (
+	"maps"
+	"slices"
+
+	"railyard/endpoint/session"
+	"railyard/rail"
+)
+
+// InUse reports whether a region, or an operation that has started and not completed, shares a byte with buf. It visits all of them.
+func (m *Manager) InUse(buf []byte) bool {
+	m.mu.Lock()
+	endpoints := slices.AppendSeq(slices.Collect(maps.Values(m.peers)), maps.Values(m.former))
+	m.mu.Unlock()
+	return m.regions.Overlaps(buf) || slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return e.uses(buf) })
+}
+
+func (e *Endpoint) uses(buf []byte) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	uses := func(r *session.Op) bool { return r != nil && r.Uses(buf) && !r.User.(*operation).Finished() }
+	return slices.ContainsFunc(e.open.ring, uses) || slices.ContainsFunc(e.handed, uses)
+}
+
+// Kind returns the transport of that name, or nil.
+func (m *Manager) Kind(name string) rail.Kind { return m.cfg.Kinds[name] }
