@@ -16,6 +16,7 @@ import (
 	"railyard/cmd/railyard/internal/demo"
 	"railyard/cmd/railyard/internal/info"
 	"railyard/cmd/railyard/internal/perf"
+	"railyard/cmd/railyard/internal/rdmacheck"
 	"railyard/cmd/railyard/internal/sabotage"
 	"railyard/endpoint"
 )
@@ -23,7 +24,8 @@ import (
 // idle works do nothing; they check what they were asked for, and count.
 func idle(t *testing.T, begun *int) works {
 	return works{
-		look: func() (info.Report, error) { *begun++; return info.New(nil, info.RDMA{}), nil },
+		rdmaCheck: func(context.Context, rdmacheck.Options, io.Writer) error { *begun++; return nil },
+		look:      func() (info.Report, error) { *begun++; return info.New(nil, info.RDMA{}), nil },
 		check: func(context.Context, check.Options) (endpoint.PathReport, error) {
 			*begun++
 			return endpoint.PathReport{Redundant: true}, nil

@@ -61,8 +61,9 @@ func perfCommand(s streams, do works) *cobra.Command {
 	flags.BoolVar(&f.json, "json", false, "print one object")
 	flags.StringVar(&f.to, "to", "", "`ADDRESS` of a `railyard perf serve`; several of its addresses are separated by commas")
 	flags.StringArrayVar(&f.local, "rail", nil,
-		"`ADDRESS` or name of a NIC of this host, or DEVICE/PORT for RDMA, with --to; once for each rail; none: every usable card")
-	cmd.AddCommand(perfServeCommand(s, do), perfSecondCommand(s, do))
+		"`ADDRESS` or name of a NIC of this host, or DEVICE/PORT for RDMA, with --to; once for each rail; "+
+			"none: every usable card"+fabricHelp)
+	cmd.AddCommand(perfServeCommand(s, do), perfSecondCommand(s, do), rdmaCheckCommand(s, do))
 	return cmd
 }
 
@@ -169,7 +170,8 @@ func perfServeCommand(s streams, do works) *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.StringArrayVar(&local, "rail", nil,
-		"`ADDRESS` to serve at: IP:PORT, NIC:PORT, :PORT for all NICs, or DEVICE/PORT:TCP for RDMA; once for each rail; none: every usable card")
+		"`ADDRESS` to serve at: IP:PORT, NIC:PORT, :PORT for all NICs, or DEVICE/PORT:TCP for RDMA; once for each rail; "+
+			"none: every usable card"+fabricHelp)
 	flags.StringVar(&timeline, "timeline", "",
 		"`FILE` that gets a line every 10 ms: unix_ns, bytes landed in all, and of each rail")
 	flags.StringVar(&page, "admin", "", "`ADDRESS` of a page about the node, on loopback, such as 127.0.0.1:7480")

@@ -8,6 +8,7 @@ import (
 	"railyard/cmd/railyard/internal/demo"
 	"railyard/cmd/railyard/internal/info"
 	"railyard/cmd/railyard/internal/perf"
+	"railyard/cmd/railyard/internal/rdmacheck"
 	"railyard/endpoint"
 )
 
@@ -21,10 +22,11 @@ type works struct {
 	demoHalf   func(context.Context, io.Reader, io.Writer) error
 	measure    func(context.Context, perf.Options) (perf.Result, error)
 	serve      func(context.Context, perf.ServeOptions) error
+	rdmaCheck  func(context.Context, rdmacheck.Options, io.Writer) error
 	perfHalf   func(ctx context.Context, rails int, in io.Reader, out io.Writer) error
 }
 
 func realWorks() works {
 	return works{look: info.Look, readScript: readScript, failover: demo.Run, browse: browse, demoHalf: demo.Serve,
-		check: check.Run, measure: perf.Run, serve: perf.Serve, perfHalf: perf.ServeSecond}
+		check: check.Run, measure: perf.Run, serve: perf.Serve, perfHalf: perf.ServeSecond, rdmaCheck: rdmacheck.Run}
 }

@@ -12,6 +12,7 @@ import (
 
 	"railyard/actors"
 	"railyard/cmd/railyard/internal/logs"
+	"railyard/cmd/railyard/internal/rdmacheck"
 	"railyard/internal/child"
 	"railyard/rail"
 )
@@ -50,12 +51,17 @@ func Serve(ctx context.Context, o ServeOptions) (err error) {
 	if err := s.spawn(); err != nil {
 		return errors.Join(err, shutdown(node))
 	}
+	stopChecks, err := rdmacheck.Serve(node)
+	if err != nil {
+		return errors.Join(err, shutdown(node))
+	}
 	o.Ready(node.Address())
 	if timeline == nil {
 		<-ctx.Done()
 	} else {
 		err = writeTimeline(ctx, node, o.Rails, bufio.NewWriter(timeline))
 	}
+	stopChecks()
 	return errors.Join(err, s.rest(), shutdown(node))
 }
 
