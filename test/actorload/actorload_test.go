@@ -48,6 +48,11 @@ func TestSmall(t *testing.T) {
 	require.Zero(t, w.twice)
 	require.Zero(t, w.otherwise)
 
+	c, err := churn(ctx, small)
+	require.NoError(t, err)
+	require.Positive(t, c.late[1])
+	require.Zero(t, show(t.Output(), c.rows()))
+
 	r, err := restarts(ctx, small)
 	require.NoError(t, err)
 	require.Equal(t, small.restarts, r.noticed)

@@ -9,6 +9,7 @@
 //	strangers  10 000 strangers call a node with TLS, in four ways, while messages stream in: the stream keeps 90 % of its rate, and
 //	           memory comes back down
 //	watches    10 000 watches of actors of one peer, which is killed: each told once, all within 2 s
+//	churn      a million actors are spawned, asked once and stopped: both heaps end within 20 MiB of their size after 100 000
 //	restarts   a peer is killed and started again 1000 times: each time is noticed, and memory stays flat
 //
 // It prints a table. Exit codes: 0 all bars held, 1 one did not, 2 wrong usage. Memory is what /proc says, so it runs on Linux. The times

@@ -27,11 +27,12 @@ type counts struct {
 	rounds, calls    int // calls of strangers in each round
 	watchers, actors int // each watches each
 	restarts         int
+	shortLived       int
 }
 
 var (
-	usual = counts{messages: 16384, rounds: 20, calls: 500, watchers: 100, actors: 100, restarts: 1000}
-	small = counts{messages: 256, rounds: 2, calls: 50, watchers: 10, actors: 10, restarts: 4}
+	usual = counts{messages: 16384, rounds: 20, calls: 500, watchers: 100, actors: 100, restarts: 1000, shortLived: 1_000_000}
+	small = counts{messages: 256, rounds: 2, calls: 50, watchers: 10, actors: 10, restarts: 4, shortLived: 2000}
 )
 
 // trial is one thing that is tried: it gives lines of the table.
@@ -44,6 +45,7 @@ var trials = []trial{
 	{"flood", func(ctx context.Context, c counts) ([]row, error) { return rows(flood(ctx, c)) }},
 	{"strangers", func(ctx context.Context, c counts) ([]row, error) { return rows(strangers(ctx, c)) }},
 	{"watches", func(ctx context.Context, c counts) ([]row, error) { return rows(watches(ctx, c)) }},
+	{"churn", func(ctx context.Context, c counts) ([]row, error) { return rows(churn(ctx, c)) }},
 	{"restarts", func(ctx context.Context, c counts) ([]row, error) { return rows(restarts(ctx, c)) }},
 }
 

@@ -63,8 +63,8 @@ func (w *worker) spawn() error {
 		}
 	})
 	all := map[string]actor.ReceiveFunc{
-		"echo": w.echo, "slow": w.slow, "sink": w.sink, "meter": w.meter,
-		"flood": w.order(w.flood), "pour": w.order(w.pour),
+		"echo": echo, "slow": w.slow, "sink": w.sink, "meter": w.meter,
+		"flood": w.order(w.flood), "pour": w.order(w.pour), "heap": w.order(func(string) string { return fmt.Sprint(liveHeap()) }),
 	}
 	for i := range usual.actors {
 		all[silent(i)] = func(actor.Context) {}
@@ -80,7 +80,7 @@ func (w *worker) spawn() error {
 // silent is the name of an actor that only is there.
 func silent(i int) string { return fmt.Sprint("silent", i) }
 
-func (w *worker) echo(ctx actor.Context) {
+func echo(ctx actor.Context) {
 	if m, ok := ctx.Message().(proto.Message); ok && ctx.Sender() != nil {
 		ctx.Respond(m)
 	}

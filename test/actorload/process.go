@@ -32,6 +32,7 @@ func start(address, folder string) (host, error) {
 		return slog.New(slog.DiscardHandler)
 	}))
 	cfg := actors.Config{Rails: []rail.Binding{rail.TCP(address), rail.TCP("127.0.0.1:0")}}
+	cfg.Kinds = map[string]*actor.Props{"echo": actor.PropsFromFunc(echo)}
 	if folder == "" {
 		cfg.Secret = []byte("for this load only")
 	} else {
