@@ -31,7 +31,8 @@
 //   - config.go, node.go: settings, start and end of a node;
 //   - process.go, serial.go, serializers.go, peer.go, lately.go: the way out; deliver.go, posting.go, refusal.go: the way in;
 //   - spawn.go, authorize.go: what peers may spawn and address;
-//   - inlet.go, inflow.go: what actors have not processed yet; mailbox.go: how that is seen;
+//   - inlet.go, inlets.go, inflow.go: credit held by unprocessed messages; recipient.go, relay.go: posting without blocking;
+//   - names.go: generated ids and restarts; shutdown.go: the order in which a node ends;
 //   - inbox.go: Mailbox, for actors that get many messages;
 //   - system.go: NewSystem, an actor system that is quickly looked through;
 //   - listener.go, stream.go: streams of bytes, as net.Listener and net.Conn;
@@ -55,11 +56,11 @@
 //
 //   - What a peer sends costs that message at most: no type, name or payload ends a rail, an actor or
 //     the process.
-//   - Delivery never waits. Subscribers of the EventStream, mailboxes, and actors on a synchronized
-//     dispatcher run in a connection's reader: whoever blocks there stalls that rail.
+//   - No mailbox, dispatcher or router blocks a rail's reader. Serializers, Config.Authorize, the root's sender middleware and
+//     subscribers that hear of a refused message do run there, and must not block.
 //   - A message takes room of the window until its actor has processed it, and no actor takes all of
 //     it: that is how a slow actor slows those who send to it, and nobody else.
-//   - A plain Send waits for room, Config.SendWait at most, also from inside Receive.
+//   - A plain Send waits for room, Config.SendWait at most, also from inside Receive. Config.MaxOverflow breaks wait cycles.
 //   - Each watch ends in one Terminated at most; with its peer at the latest.
 //
 // Owner: the application owns the actor system and the Node; Node.Shutdown ends all that Start

@@ -111,8 +111,7 @@ func (c *crowd) ends(cause error) {
 	}
 }
 
-// accounted says which message has neither arrived nor come back, or came back twice; empty: none. Those that had
-// come behind a large one which never became whole are the peer's to tell of.
+// accounted says which message has neither arrived nor come back, or came back twice; empty: none.
 func (c *crowd) accounted() string {
 	times := make(map[uint64]int)
 	for _, l := range c.bd.a.undelivered() {
@@ -127,7 +126,7 @@ func (c *crowd) accounted() string {
 			nowhere++
 		}
 	}
-	if held := c.bd.b.held("crowd"); nowhere > held { // of those held, some are not acknowledged, and came back as well
+	if held := c.bd.b.held("crowd"); nowhere > 0 {
 		return fmt.Sprintf("%d of %d messages are nowhere; %d arrived, %d came back, %d are held", nowhere, c.sent, arrived,
 			len(times), held)
 	}

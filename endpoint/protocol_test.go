@@ -43,20 +43,20 @@ func offers(dialer, acceptor feature.Protocol) (*wire.Challenge, *wire.Hello) {
 }
 
 func TestALaterReleaseStepsDown(t *testing.T) {
-	today := feature.Protocol{Version: wire.Version, Features: feature.All() &^ feature.TargetCredit}
-	later := feature.Protocol{Version: wire.Version + 2, Features: feature.All()&^feature.TargetCredit | 1<<63}
+	today := feature.Protocol{Version: wire.Version, Features: feature.All()}
+	later := feature.Protocol{Version: wire.Version + 2, Features: feature.All() | 1<<63}
 	require.Equal(t, today, feature.Agree(offers(later, today)))
 	require.Equal(t, today, feature.Agree(offers(today, later)))
 	require.Equal(t, later.Version, feature.Agree(offers(later, later)).Version)
 
 	c, h := offers(later, feature.Protocol{Version: 1})
 	require.True(t, proto.Equal(&wire.Hello{Version: 1, Nonce: bytes.Repeat([]byte{2}, wire.NonceSize)}, h), "the first release's hello")
-	c.Features, h.Features = uint64(feature.All()&^feature.TargetCredit), uint64(feature.All())
+	c.Features, h.Features = uint64(feature.All()), uint64(feature.All())
 	require.Equal(t, feature.Protocol{Version: 1}, feature.Agree(c, h), "bits that no proof covers")
 }
 
 func TestProofsCoverBothOffers(t *testing.T) {
-	offer := feature.Protocol{Version: 2, Features: feature.All()&^feature.TargetCredit | 1<<63}
+	offer := feature.Protocol{Version: 2, Features: feature.All() | 1<<63}
 	for name, change := range map[string]func(*wire.Challenge, *wire.Hello){
 		"acceptor's version":  func(c *wire.Challenge, _ *wire.Hello) { c.Version = 1 },
 		"acceptor's features": func(c *wire.Challenge, _ *wire.Hello) { c.Features &^= 1 << 63 },
