@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"railyard/internal/mem"
@@ -51,31 +52,47 @@ func SortPieces(kind OpKind, key Key, pieces []Piece) ([]Piece, error) {
 	if len(pieces) > MaxPieces {
 		return nil, fmt.Errorf("%d pieces, the limit is %d: %w", len(pieces), MaxPieces, ErrTooLarge)
 	}
-	sorted := make([]Piece, 0, len(pieces))
+	order := make([]uint64, 0, len(pieces))
 	for i, p := range pieces {
 		if p.Offset > key.length || uint64(len(p.Data)) > key.length-p.Offset {
 			return nil, fmt.Errorf("piece %d (%v) of a region of %d bytes: %w", i, p, key.length, ErrBounds)
 		}
 		if len(p.Data) > 0 {
-			sorted = append(sorted, p)
+			order = append(order, uint64(i))
 		}
 	}
 	if kind == GetOp {
-		if err := sortDisjoint(sorted, func(p Piece) uint64 { return uint64(mem.Of(p.Data).Start) }); err != nil {
+		if err := sortDisjoint(order, pieces, func(p Piece) uint64 { return uint64(mem.Of(p.Data).Start) }); err != nil {
 			return nil, fmt.Errorf("in the destination: %w", err)
 		}
 	}
-	if err := sortDisjoint(sorted, func(p Piece) uint64 { return p.Offset }); err != nil {
+	if err := sortDisjoint(order, pieces, func(p Piece) uint64 { return p.Offset }); err != nil {
 		return nil, err
+	}
+	sorted := make([]Piece, len(order))
+	for i, k := range order {
+		sorted[i] = pieces[k]
 	}
 	return sorted, nil
 }
 
-func sortDisjoint(pieces []Piece, start func(Piece) uint64) error {
-	slices.SortFunc(pieces, func(a, b Piece) int { return cmp.Compare(start(a), start(b)) })
-	for i := 1; i < len(pieces); i++ {
-		if a, b := pieces[i-1], pieces[i]; start(b)-start(a) < uint64(len(a.Data)) {
-			return fmt.Errorf("%w: %v, and %v", ErrOverlap, a, b)
+// sortDisjoint sorts indices of pieces by start, and checks that the pieces do not overlap.
+func sortDisjoint(order []uint64, pieces []Piece, start func(Piece) uint64) error {
+	// Plain integers sort several times faster than a comparison function does, so start and index share one if they fit.
+	if slices.ContainsFunc(order, func(k uint64) bool { return start(pieces[k]) > math.MaxUint64/MaxPieces }) {
+		slices.SortFunc(order, func(a, b uint64) int { return cmp.Compare(start(pieces[a]), start(pieces[b])) })
+	} else {
+		for i, k := range order {
+			order[i] += start(pieces[k]) * MaxPieces
+		}
+		slices.Sort(order)
+		for i := range order {
+			order[i] %= MaxPieces
+		}
+	}
+	for i := 1; i < len(order); i++ {
+		if a, b := pieces[order[i-1]], pieces[order[i]]; start(b)-start(a) < uint64(len(a.Data)) {
+			return fmt.Errorf("%w: %d (%v) and %d (%v)", ErrOverlap, order[i-1], a, order[i], b)
 		}
 	}
 	return nil

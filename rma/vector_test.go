@@ -17,6 +17,10 @@ func TestSortPieces(t *testing.T) {
 	require.EqualValues(t, 90, given[0].Offset)
 	require.NotContains(t, fmt.Sprintf("%+v", PutV{Pieces: given}), "Data")
 
+	sorted, err = SortPieces(PutOp, NewKey(KeyConfig{Len: math.MaxUint64}), []Piece{{1 << 60, b}, {5, b}})
+	require.NoError(t, err)
+	require.Equal(t, []Piece{{5, b}, {1 << 60, b}}, sorted)
+
 	for i, c := range []struct {
 		pieces []Piece
 		want   error

@@ -68,7 +68,9 @@ func (o *Op) from(position uint64) (data []byte, base uint64) {
 	if v == nil {
 		return o.Data[position:], o.Offset
 	}
-	if end := v.ends[v.last]; position >= end || end-position > uint64(len(v.pieces[v.last].Data)) {
+	if end := v.ends[v.last]; position == end {
+		v.last++
+	} else if position > end || end-position > uint64(len(v.pieces[v.last].Data)) {
 		v.last, _ = slices.BinarySearch(v.ends, position+1)
 	}
 	p := v.pieces[v.last]
