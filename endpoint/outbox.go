@@ -78,6 +78,9 @@ func (e *Endpoint) obstacle(target *Ref, cost uint64) error {
 // lacks is obstacle for the first message in its target's line.
 func (e *Endpoint) lacks(target *Ref, cost uint64) error {
 	window, free, behind := e.s.PeerWindow(), e.free(), e.outbox.first != nil
+	if !behind && 2*free >= window+cost { // no target can have its share yet
+		return nil
+	}
 	switch out := e.inFlight(target); {
 	case out > window/dustPart && (behind || out+cost > free):
 		return errShare
