@@ -40,7 +40,8 @@ func (t *tab) enters() error {
 		return err
 	}
 	opened := "document.querySelector('#health').textContent.includes('rails work')"
-	return t.await("the right token opens", opened)
+	spelledOut := `document.querySelector('#node-name').textContent === 'north\\u202e\\u009b'`
+	return errors.Join(t.await("the right token opens", opened), t.await("controls in a name are spelled out", spelledOut))
 }
 
 // knock types a token and presses Enter.

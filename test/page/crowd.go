@@ -24,7 +24,7 @@ var secret = []byte("the crowd and whom it looks at")
 
 // serveReal shows a node whose peers are in another process, so that what this one uses is the node's alone.
 func serveReal(o options) (err error) {
-	node, err := start(o.rails, func(c *actors.Config) { c.Name, c.Admin, c.AdminToken = "looked-at", "127.0.0.1:0", o.token })
+	node, err := start(o.rails, func(c *actors.Config) { c.Name, c.Admin, c.AdminToken = nodeName, "127.0.0.1:0", o.token })
 	if err != nil {
 		return err
 	}

@@ -20,7 +20,7 @@ type maker struct {
 func (m *maker) look() snapshot.Node {
 	now := time.Now()
 	passed := now.Sub(m.began).Seconds()
-	n := snapshot.Node{At: now, Started: m.began, Name: "made-up", Address: "127.0.0.1:7400", Incarnation: "1", Version: "test",
+	n := snapshot.Node{At: now, Started: m.began, Name: nodeName, Address: "127.0.0.1:7400", Incarnation: "1", Version: "test",
 		Listening: []string{"127.0.0.1:7400"}, Endpoints: []snapshot.Endpoint{}, Events: []snapshot.Event{},
 		Failovers: []snapshot.Failover{}}
 	n.Totals.Puts, n.Totals.Gets, n.Totals.Messages = times(passed), times(passed), times(passed)
@@ -74,3 +74,6 @@ func times(passed float64) snapshot.Times {
 	t.Buckets[8], t.Buckets[12] = uint64(500*passed), uint64(10*passed)
 	return t
 }
+
+// nodeName has a bidirectional and a C1 control, which the page must spell out.
+const nodeName = "north\u202e\u009b"
