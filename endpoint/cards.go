@@ -177,7 +177,8 @@ func (c *cards) firstAddress() string {
 }
 
 func unboundWarning(b rail.Binding, why error) rail.Event {
-	return rail.Event{Kind: rail.DeviceWarning, Local: b.String(), Cause: fmt.Errorf("it cannot be used yet, and is added when it can: %w", why)}
+	return rail.Event{Kind: rail.DeviceWarning, Local: b.String(),
+		Cause: fmt.Errorf("it cannot be used yet, and is added when it can: %w", why)}
 }
 
 var errNICAbsent = errors.New("this host has no NIC of that name with an address")

@@ -110,7 +110,8 @@ func (e *Endpoint) checkPair(ctx context.Context, t *paths.Topology, variants []
 		}
 		r = PairReport{Reachable: true, RTT: rtt, FullSize: true}
 		if _, err := e.sendProbe(ctx, t.Dial(p), nil, padding(t)); err != nil {
-			r.FullSize, r.Error = false, "small packets pass and full-size ones do not: give all NICs and switch ports on the path the same MTU"
+			r.FullSize = false
+			r.Error = "small packets pass and full-size ones do not: give all NICs and switch ports on the path the same MTU"
 		}
 		return p, r
 	}

@@ -146,7 +146,7 @@ func (m *Manager) locateName(ctx context.Context, tlsName string, t target) (con
 func (m *Manager) locateAt(ctx context.Context, tlsName string, t target) (contact, error) {
 	sources := m.sources(t.address)
 	if len(sources) == 0 {
-		return contact{}, fmt.Errorf("no rail of this node has an address of the family and scope of %s: add one to Config.Rails", t.address)
+		return contact{}, fmt.Errorf("no rail of this node has the IP family and scope of %s: add one to Config.Rails", t.address)
 	}
 	delay := sourceStagger
 	if !paths.Routed(sources[0].From) { // one after the other, so that they pair in list order
@@ -231,7 +231,8 @@ func (m *Manager) ensurePeer(ctx context.Context, c contact) (*Endpoint, error) 
 	case c.incarnation == m.incarnation:
 		return nil, fmt.Errorf("%s leads back to this node: %w", c.address, rma.ErrNoRoute)
 	case c.node == m.address:
-		return nil, fmt.Errorf("the node at %s claims this node's address %s; %s: %w", c.address, c.node, sharedAddressAdvice, rma.ErrNoRoute)
+		return nil, fmt.Errorf("the node at %s claims this node's address %s; %s: %w",
+			c.address, c.node, sharedAddressAdvice, rma.ErrNoRoute)
 	}
 	for {
 		if e := m.peer(c.node); e != nil {

@@ -18,7 +18,8 @@ import (
 func (c *cards) describe(host rail.Host) (list []paths.Address) {
 	wildcard := slices.ContainsFunc(c.m.cfg.Bindings, rail.Binding.Wildcard)
 	for _, h := range c.held {
-		a := paths.Address{Kind: h.force.Kind, Address: h.told.GetAddress(), Bound: h.force.Address, Plane: h.force.Plane, Away: h.away != nil}
+		a := paths.Address{Kind: h.force.Kind, Address: h.told.GetAddress(), Bound: h.force.Address,
+			Plane: h.force.Plane, Away: h.away != nil}
 		ip := paths.IP(a.Bound)
 		if i := slices.IndexFunc(host.Addresses, func(l rail.LocalAddress) bool {
 			return !ip.IsLoopback() && l.Prefix.Addr().Unmap() == ip.WithZone("") && (ip.Zone() == "" || ip.Zone() == l.Card)
@@ -66,7 +67,8 @@ func (c *cards) sharedSubnets(host rail.Host, l *localDevices) []*rail.SharedSub
 
 // hasRoutes reports whether the kernel's routes matter for any of the addresses.
 func (m *Manager) hasRoutes(local []paths.Address) bool {
-	return m.usesKernel(rail.KindTCP) && slices.ContainsFunc(local, func(a paths.Address) bool { return a.Kind == rail.KindTCP && a.NIC != "" })
+	return m.usesKernel(rail.KindTCP) &&
+		slices.ContainsFunc(local, func(a paths.Address) bool { return a.Kind == rail.KindTCP && a.NIC != "" })
 }
 
 func (m *Manager) lookUpRoutes(t *paths.Topology) map[paths.Pair]paths.Route {

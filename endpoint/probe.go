@@ -146,7 +146,8 @@ func (a *acceptance) answerProbe() error {
 		}
 		e.hearReport(h.GetPaths())
 	}
-	answer := &wire.Answer{Node: m.address, Incarnation: m.incarnation[:], Nonce: h.GetNonce(), Session: h.GetSession(), Padding: h.GetPadding()}
+	answer := &wire.Answer{Node: m.address, Incarnation: m.incarnation[:], Nonce: h.GetNonce(),
+		Session: h.GetSession(), Padding: h.GetPadding()}
 	answer.Mac = session.AnswerProof(a.proof, a.c, h, answer)
 	if err := writeHandshake(a.conn, wire.KindAnswer, answer); err != nil {
 		return err

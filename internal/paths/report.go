@@ -37,9 +37,9 @@ func (s *Survey) Encode(peer []Address) ([]byte, error) {
 	for i, a := range s.Addresses {
 		subnet, _ := a.Subnet.MarshalText() // it cannot fail
 		m.Addresses = append(m.Addresses, &ReportAddress{
-			Kind: a.Kind, Address: a.Address, Bound: a.Bound, Nic: printable(a.NIC), Parent: printable(a.Parent), Mac: a.MAC, Plane: a.Plane,
+			Kind: a.Kind, Address: a.Address, Bound: a.Bound, Nic: printable(a.NIC), Parent: printable(a.Parent), Mac: a.MAC,
 			Subnet: string(subnet), PinnedPort: uint32(a.PinnedPort), Down: a.Down, Away: a.Away, Standby: a.Standby, WeakArp: a.WeakARP,
-			DialOnly: a.DialOnly,
+			Plane: a.Plane, DialOnly: a.DialOnly,
 		})
 		for _, p := range peer {
 			r, known := s.Routes[Pair{a.Bound, p.Address}]
@@ -82,9 +82,9 @@ func Decode(b []byte) (*Survey, error) {
 			return nil, fmt.Errorf("%w: subnet %q, port %d", errReport, a.Subnet, a.PinnedPort)
 		}
 		s.Addresses = append(s.Addresses, Address{
-			Kind: a.Kind, Address: a.Address, Bound: a.Bound, NIC: printable(a.Nic), Parent: printable(a.Parent), MAC: a.Mac, Plane: a.Plane,
+			Kind: a.Kind, Address: a.Address, Bound: a.Bound, NIC: printable(a.Nic), Parent: printable(a.Parent), MAC: a.Mac,
 			Subnet: subnet, PinnedPort: uint16(a.PinnedPort), Down: a.Down, Away: a.Away, Standby: a.Standby, WeakARP: a.WeakArp,
-			DialOnly: a.DialOnly,
+			Plane: a.Plane, DialOnly: a.DialOnly,
 		})
 	}
 	for _, r := range m.Routes {

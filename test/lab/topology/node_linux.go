@@ -84,7 +84,8 @@ func serveIfNode() {
 		cfg.Rails = append(cfg.Rails, must(rail.ParseBinding(text)))
 	}
 	if os.Getenv("RAILYARD_LOG") != "" {
-		cfg.Logger = zap.New(zapcore.NewCore(zapcore.NewConsoleEncoder(zapcore.EncoderConfig{MessageKey: "m"}), zapcore.AddSync(n), zap.DebugLevel))
+		encoder := zapcore.NewConsoleEncoder(zapcore.EncoderConfig{MessageKey: "m"})
+		cfg.Logger = zap.New(zapcore.NewCore(encoder, zapcore.AddSync(n), zap.DebugLevel))
 	}
 	n.Node = must(actors.Start(system, cfg))
 	events := n.Events().Subscribe(context.Background())

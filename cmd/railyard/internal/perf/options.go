@@ -136,7 +136,7 @@ func Bindings(addresses []string) ([]rail.Binding, error) {
 		all = append(all, b)
 	}
 	if len(all) > 0 && !slices.ContainsFunc(all, mayExist) {
-		return nil, fmt.Errorf("%w: %q is neither an IP address nor a NIC of this host; `railyard info` lists them", ErrOptions, all[0].Name)
+		return nil, fmt.Errorf("%w: %q is neither an IP address nor a NIC of this host; see `railyard info`", ErrOptions, all[0].Name)
 	}
 	if err := rail.ValidateBindings(all); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrOptions, err)
