@@ -25,7 +25,7 @@ func (c *Conn) readDirect() error {
 		return err
 	}
 	in.direct = directRead{}
-	for i := 0; i < min(len(in.waits), 1+len(in.plan.Parts), maxDirectReads); i++ {
+	for i := range min(len(in.waits), 1+len(in.plan.Parts), maxDirectReads) {
 		a, dst, leased := &in.waits[i], in.plan.First, in.plan.Region
 		if i > 0 {
 			dst, leased = in.plan.Parts[i-1].Buf, in.plan.Parts[i-1].Region
