@@ -185,6 +185,13 @@ func (c *Council) Propose(command replica.Command) error {
 		return fmt.Errorf("a command cannot be written: %w", err)
 	}
 	s := c.seat.Load()
+	if command.Change != nil {
+		s.adjusting.Lock()
+		defer s.adjusting.Unlock()
+		if err := s.enfranchise(command); err != nil {
+			return err
+		}
+	}
 	f := s.raft.Apply(data, applyTime)
 	switch err := await(s.ctx, f); {
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress):

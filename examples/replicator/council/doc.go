@@ -3,7 +3,8 @@
 //
 //	layer.go    raft's StreamLayer; transport.go restricts whom it talks to
 //	storage.go  council.db: its version, damage, a full disk
-//	seat.go     one run of raft: abstaining after a loss of the log, following the membership
+//	seat.go     one run of raft: abstaining after a loss of the log
+//	voters.go   raft's configuration follows the membership; pace.go elections on slow disks
 //	machine.go  the state that is agreed on: a replica.Roster, changed by replica.Commands
 //	council.go  start, propose, end
 //

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -38,6 +37,7 @@ type seat struct {
 	transport *transport
 	raft      *raft.Raft
 	started   chan struct{} // closed when raft is set
+	adjusting sync.Mutex    // serializes changes of raft's configuration
 
 	// abstains is set from the loss of the log until it has been fetched again. A vote in between could elect a leader that lacks
 	// entries which were committed with this member's help.
@@ -143,6 +143,7 @@ func (s *seat) servers() []raft.Server { return s.raft.GetConfiguration().Config
 func (s *seat) maintain() {
 	tick := time.NewTicker(upkeep)
 	defer tick.Stop()
+	elections := pace{term: s.raft.CurrentTerm()}
 	for round := 1; ; round++ {
 		select {
 		case <-tick.C:
@@ -153,12 +154,8 @@ func (s *seat) maintain() {
 			s.abstains.Store(false)
 			s.machine.announce()
 		}
-		// The barrier makes sure that the roster is not one from the replay of an old log.
-		if s.raft.State() == raft.Leader && s.adjustment() != nil && await(s.ctx, s.raft.Barrier(applyTime)) == nil {
-			if adjust := s.adjustment(); adjust != nil {
-				_ = await(s.ctx, adjust()) // repeated in the next round
-			}
-		}
+		s.keepPace(&elections)
+		s.adjust()
 		if round%reserveEvery == 0 {
 			s.store.reserve()
 		}
@@ -186,33 +183,6 @@ func (s *seat) caughtUp() bool {
 	var newest raft.Log
 	err := s.store.GetLog(commit, &newest)
 	return errors.Is(err, raft.ErrLogNotFound) || err == nil && newest.Term == s.raft.CurrentTerm() // not found: it is in a snapshot
-}
-
-// adjustment returns the next step that makes raft's configuration follow the roster, or nil if it does.
-func (s *seat) adjustment() func() raft.Future {
-	want, have := s.machine.current(), rosterOf(s.servers())
-	if !want.Revised {
-		return nil
-	}
-	for _, n := range want.All() {
-		id, address := raft.ServerID(n), raft.ServerAddress(n)
-		switch {
-		case slices.Contains(want.Members, n) && !slices.Contains(have.Members, n):
-			return func() raft.Future { return s.raft.AddVoter(id, address, 0, applyTime) }
-		case !slices.Contains(have.All(), n):
-			return func() raft.Future { return s.raft.AddNonvoter(id, address, 0, applyTime) }
-		}
-	}
-	for _, n := range have.All() {
-		switch {
-		case slices.Contains(want.All(), n):
-		case string(n) == s.council.cfg.Node.Address():
-			return s.raft.LeadershipTransfer // faster than the election that would follow its removal
-		default:
-			return func() raft.Future { return s.raft.RemoveServer(raft.ServerID(n), 0, applyTime) }
-		}
-	}
-	return nil
 }
 
 func (s *seat) close() error {

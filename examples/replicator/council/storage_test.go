@@ -107,3 +107,14 @@ func TestNoVoteWithoutALog(t *testing.T) {
 	require.NoError(t, c.Reset(&first))
 	assert.True(t, passes(&raft.RequestVoteRequest{RPCHeader: peer}))
 }
+
+func TestFailedElectionsStretchTheTimeout(t *testing.T) {
+	var p pace
+	for term, want := range []time.Duration{1, 1, 1, 2, 4, 8, 8} {
+		assert.Equal(t, want, p.observe(uint64(term), false))
+	}
+	for range stableRounds {
+		p.observe(7, true)
+	}
+	assert.EqualValues(t, 1, p.observe(8, false))
+}

@@ -188,7 +188,7 @@ func (c *cluster) healthy(members int) (primary *host) {
 			primary = h
 			s, count := h.Status(), 1
 			for _, p := range s.Peers {
-				if r, err := h.call(c.ctx, p.Name, request{}); err == nil && !r.Abstains && !r.Adjusting &&
+				if r, err := h.call(c.ctx, p.Name, request{}); err == nil && !r.Abstains && !r.Adjusting && len(r.Roster.InSync) == members &&
 					p.InSync && p.Running && !p.Filling && p.Behind == 0 {
 					count++
 				}
