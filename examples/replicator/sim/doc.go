@@ -13,7 +13,7 @@
 //	              everything is compared
 //	disks.go      wipes, salvage, backups, lost files, nodes gone for good, wrong flags, bit rot; extents.go damage and holes
 //	admin.go      handovers, changes of membership, growth
-//	progress.go   service by a bare majority; forced recovery
+//	progress.go   service by a bare majority; forced recovery; scenarios.go long sequences of faults
 //	promises.go   what is looked at as it happens
 //	linear.go     whether a block's reads and writes have an order
 //	mutants.go    deliberate bugs, each of which a checker must see

@@ -41,6 +41,7 @@ func (w *world) end() {
 	w.readBack()
 	if len(w.roster.Members) > 1 {
 		w.overwrite()
+		w.scenario()
 		w.damage()
 		w.rot()
 	}

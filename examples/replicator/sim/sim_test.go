@@ -25,7 +25,7 @@ func TestSeeds(t *testing.T) {
 
 // TestSeedsThatFailed: each has found something once.
 func TestSeedsThatFailed(t *testing.T) {
-	for _, seed := range []uint64{1096} {
+	for _, seed := range []uint64{1096, 4955} {
 		_, failed := play(choose(seed))
 		assert.Nil(t, failed, seed)
 	}

@@ -1,0 +1,85 @@
+package main
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"railyard/examples/replicator/replica"
+)
+
+// scenario plays, on a healthy volume of three, one of the sequences of faults that are too long to come about by chance.
+func (w *world) scenario() {
+	p := w.nodes[w.index(w.roster.Primary)]
+	others := slices.DeleteFunc(w.listed(), func(n *node) bool { return n == p })
+	if len(others) != 2 || w.level != replica.LevelC {
+		return
+	}
+	w.setScratch(1)
+	list := []func(p, a, b *node){w.forgottenPromise, w.missedTrim, w.discardedTrim}
+	list[w.rnd.IntN(len(list))](p, others[0], others[1])
+	w.settle("after a scenario")
+	w.readBack()
+}
+
+func (w *world) pause(d time.Duration) { w.run(w.now+d, nil) }
+
+// setScratch writes the first extent, or trims it for 0.
+func (w *world) setScratch(value byte) {
+	w.ops++
+	write := replica.Write{Op: w.ops, Length: extent, Zero: value == 0}
+	if !write.Zero {
+		write.Data = bytes.Repeat([]byte{value}, extent)
+	}
+	w.command(write)
+	w.pause(100 * time.Millisecond)
+}
+
+func (w *world) separate(a, b *node, d time.Duration) {
+	w.link(a.index, b.index).until = w.now + d
+	w.cutLink(a.index, b.index)
+}
+
+// empty stops a node and replaces its disk.
+func (n *node) empty() {
+	n.crash(false)
+	n.forget()
+	n.store = newStore(n.w.created)
+}
+
+// forgottenPromise: a promises a new epoch, loses its disk, and then reaches only the old primary.
+func (w *world) forgottenPromise(p, a, b *node) {
+	p.deaf = w.now + 3*time.Second
+	w.separate(p, b, 3*time.Second)
+	w.separate(p, a, time.Second)
+	w.pause(time.Second - time.Millisecond)
+	w.separate(a, b, 2*time.Second)
+	a.empty()
+	a.start()
+	w.pause(2 * time.Second)
+}
+
+// missedTrim: b misses a trim, and is resynced by a, whose own resync has skipped the hole.
+func (w *world) missedTrim(_, a, b *node) {
+	b.crash(false)
+	w.setScratch(0)
+	a.empty()
+	a.start()
+	w.pause(time.Second)
+	w.command(replica.Handover{To: a.name})
+	w.pause(time.Second)
+	b.start()
+}
+
+// discardedTrim: the resync of a skips a hole, and the trim that made it dies with the primary.
+func (w *world) discardedTrim(p, a, b *node) {
+	a.empty()
+	w.pause(time.Second)
+	w.separate(p, b, 2*time.Second)
+	w.setScratch(0)
+	a.start()
+	w.run(w.now+time.Second, func() bool { return a.store.state.Fill.Below > 0 })
+	p.crash(false)
+	w.pause(2 * time.Second)
+	p.start()
+}
