@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,9 +17,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The fixture holds three data directories that the first release left behind at a kill -9. The members' addresses are part of it, so a
-// machine runs one such test at a time.
-const fixtureNet = "127.77.30."
+// A fixture holds three data directories as a kill -9 left them. The members' addresses are part of it, so a machine runs one test of
+// each at a time.
+type fixture struct {
+	file, net, size string
+	more            []string // contents beyond fixtureContents
+}
+
+var (
+	version1 = fixture{"testdata/replicator-v1.tar.gz", "127.77.30.", "64K", nil}
+	// This volume was grown, and then its third member was replaced.
+	version2 = fixture{"testdata/replicator-v2.tar.gz", "127.77.32.", "192K", []string{"read -P 0 64k 64k", "read -P 0xf6 128k 64k"}}
+)
 
 var fixtureContents = []string{"read -P 0xa1 0 8k", "read -P 0xb2 8k 8k", "read -P 0xc3 16k 4k", "read -P 0xa1 20k 12k",
 	"read -P 0 32k 4k", "read -P 0xa1 36k 28160", "read -P 0xd4 65024 512"}
@@ -26,43 +36,54 @@ var fixtureContents = []string{"read -P 0xa1 0 8k", "read -P 0xb2 8k 8k", "read 
 func TestReplicatorOpensVersion1(t *testing.T) {
 	t.Parallel()
 	var old, now map[string]bool
-	t.Run("released", func(t *testing.T) { old = serveFixture(t, released) })
-	t.Run("current", func(t *testing.T) { now = serveFixture(t, current) })
+	t.Run("released", func(t *testing.T) { old = serveFixture(t, released, version1) })
+	t.Run("current", func(t *testing.T) { now = serveFixture(t, current, version1) })
 	require.Empty(t, missing(t, old, now), "metric types and labels that running nodes no longer export")
 }
 
+func TestReplicatorOpensVersion2(t *testing.T) {
+	t.Parallel()
+	serveFixture(t, current, version2)
+}
+
+func TestReplicatorRollingUpgrade(t *testing.T) {
+	t.Parallel()
+	const pkg = "./examples/replicator"
+	t.Log(run(t, ".", current.build(t, pkg), "trial", "upgrade", "--size", "16M", "--old", released.build(t, pkg)))
+}
+
 // serveFixture checks the fixture's contents through every node, and returns the metrics that the nodes export.
-func serveFixture(t *testing.T, tr *tree) map[string]bool {
+func serveFixture(t *testing.T, tr *tree, f fixture) map[string]bool {
 	binary, dir := tr.build(t, "./examples/replicator"), t.TempDir()
-	run(t, ".", "tar", "--no-same-owner", "-xzf", "testdata/replicator-v1.tar.gz", "-C", dir)
+	run(t, ".", "tar", "--no-same-owner", "-xzf", f.file, "-C", dir)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "secret"), []byte("only for this test's nodes"), 0o600))
 	nodes := []string{"1", "2", "3"}
 	for _, n := range nodes {
-		line := fmt.Sprintf("serve --data d%[2]s --volume disk1 --size 64K --log-size 8M --secret-file secret "+
-			"--rail %[1]s%[2]s:7400 --rail %[1]s1%[2]s:7400 --nbd %[1]s%[2]s:10809 --admin %[1]s%[2]s:7480", fixtureNet, n)
+		line := fmt.Sprintf("serve --data d%[2]s --volume disk1 --size %[3]s --log-size 8M --secret-file secret "+
+			"--rail %[1]s%[2]s:7400 --rail %[1]s1%[2]s:7400 --nbd %[1]s%[2]s:10809 --admin %[1]s%[2]s:7480", f.net, n, f.size)
 		for _, other := range nodes {
 			if other != n {
-				line += " --peer " + fixtureNet + other + ":7400"
+				line += " --peer " + f.net + other + ":7400"
 			}
 		}
 		start(t, dir, append([]string{binary}, strings.Fields(line)...)...)
 	}
 	for _, n := range nodes {
-		qemuIO(t, n, fixtureContents...)
+		qemuIO(t, f.net+n, slices.Concat(fixtureContents, f.more)...)
 		require.Empty(t, run(t, dir, "sh", "-c", `"$0" scrub --data "$1" 2>/dev/null`, binary, "d"+n), "damaged blocks")
 	}
-	qemuIO(t, "1", "write -P 0xe5 0 4k", "flush")
+	qemuIO(t, f.net+"1", "write -P 0xe5 0 4k", "flush")
 	metrics := make(map[string]bool)
 	for _, n := range nodes {
-		qemuIO(t, n, "read -P 0xe5 0 4k")
-		scrape(t, fixtureNet+n+":7480", metrics)
+		qemuIO(t, f.net+n, "read -P 0xe5 0 4k")
+		scrape(t, f.net+n+":7480", metrics)
 	}
 	return metrics
 }
 
 // qemuIO retries while the volume is not being served. Wrong data fails at once.
 func qemuIO(t *testing.T, node string, commands ...string) {
-	args := []string{"qemu-io", "-f", "raw", "nbd://" + fixtureNet + node + "/disk1"}
+	args := []string{"qemu-io", "-f", "raw", "nbd://" + node + "/disk1"}
 	for _, c := range commands {
 		args = append(args, "-c", c)
 	}
