@@ -23,7 +23,7 @@ const (
 
 // containers maps the first bytes of files that are often mistaken for raw images to their formats.
 var containers = map[string]string{
-	"QFI\xfb": "qcow2", "KDMV": "VMDK", "vhdxfile": "VHDX", "conectix": "VHD", "<<< ": "VDI",
+	"QFI\xfb": "qcow2", "KDMV": "VMDK", "vhdxfile": "VHDX", "conectix": "VHD", "<<<": "VDI",
 	"\x1f\x8b\x08": "gzip", "\xfd7zXZ\x00": "xz", "\x28\xb5\x2f\xfd": "zstd",
 }
 

@@ -52,7 +52,7 @@ func serveCommand() *cobra.Command {
 	f.BoolVar(&cfg.New, "new", false, "create the volume (once, on all nodes)")
 	f.BoolVar(&cfg.Salvage, "salvage", false, "open a copy whose log is damaged, and resync it from the others")
 	f.BoolVar(&cfg.Restored, "restored", false, "the directory comes from a backup or snapshot: resync it before trusting it")
-	f.BoolVar(&cfg.ForceSurvivor, "force-survivor", false, "a majority of disks is lost: rebuild the volume from this copy; may lose writes")
+	f.BoolVar(&cfg.ForceSurvivor, "force-survivor", false, "most disks are lost: rebuild the volume from this copy; may lose writes")
 	f.StringVar(&cfg.Verbosity, "log-level", "info", "debug, info, warn or error")
 	f.StringVar(&cfg.LogFormat, "log-format", "console", "console or json")
 	return c

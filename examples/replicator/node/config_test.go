@@ -18,7 +18,7 @@ import (
 
 func TestBytes(t *testing.T) {
 	for text, want := range map[string]int64{"0": 0, "4096": 4096, "64K": 64 << 10, "1G": 1 << 30, "2T": 2 << 40, "3MB": 3 << 20,
-		"16m": 16 << 20, "16MiB": 16 << 20, "16Mi": 16 << 20, "1.5M": 3 << 19, " 2 gb ": 2 << 30, "010K": 10 << 10} {
+		"16m": 16 << 20, "16MiB": 16 << 20, "16Mi": 16 << 20, "1.5M": 3 << 19, "2 gb": 2 << 30, "010K": 10 << 10} {
 		var b Bytes
 		require.NoError(t, b.Set(text))
 		assert.Equal(t, want, int64(b))

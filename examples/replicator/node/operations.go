@@ -44,7 +44,7 @@ func (n *Node) operate(ctx context.Context, q control.Request, progress func(mem
 	}
 	roster := n.council.Roster()
 	r.Primary, r.Members, r.Size = cmp.Or(r.Primary, roster.Primary), roster.Members, n.store.Size()
-	n.log.Info("operation ended", zap.String("operation", q.Kind), zap.String("outcome", string(r.Outcome)), zap.String("result", r.Message))
+	n.log.Info("operation ended", zap.String("kind", q.Kind), zap.String("outcome", string(r.Outcome)), zap.String("result", r.Message))
 	return r
 }
 

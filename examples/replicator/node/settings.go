@@ -92,7 +92,8 @@ func normalize(mapping *yaml.Node) error {
 		case slices.Contains(oneShot, key.Value):
 			return fmt.Errorf("line %d: %s applies to a single start: pass --%[2]s on the command line", key.Line, key.Value)
 		case !known:
-			return fmt.Errorf("line %d: unknown key %q (known: %s)", key.Line, key.Value, strings.Join(slices.Sorted(maps.Keys(kinds)), ", "))
+			return fmt.Errorf("line %d: unknown key %q (known: %s)", key.Line, key.Value,
+				strings.Join(slices.Sorted(maps.Keys(kinds)), ", "))
 		case key.Value == "secret-file" && value.Tag == "!!null":
 			return fmt.Errorf("line %d: secret-file has no value; remove the key to run without authentication", key.Line)
 		case kind == reflect.Slice && value.Kind == yaml.ScalarNode && value.Tag != "!!null":
