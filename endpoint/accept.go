@@ -192,8 +192,8 @@ func (a *acceptance) run(ctx context.Context) error {
 	}
 	a.e = e
 	id, g := wire.RailID(h.GetRail()), wire.Generation(h.GetGeneration())
-	ok := false
-	e.look(func() { ok = e.over() == nil && e.s.Lane(id).Reserve(g) })
+	ok, serial := false, uint64(0)
+	e.look(func() { ok, serial = e.over() == nil && e.s.Lane(id).Reserve(g), e.serial })
 	if !ok {
 		return a.refuse(wire.RefusalCode_STALE_GENERATION, fmt.Sprintf("generation %d of rail %d is not the newest", g, id))
 	}
@@ -212,7 +212,7 @@ func (a *acceptance) run(ctx context.Context) error {
 	l := e.newLink(id, g, session.Checksums(a.c, h))
 	m.dismiss(a.conn) // it is the rail's from here on: a shutdown must not kill it as an unfinished handshake
 	if !e.submit(&accepted{
-		id: id, path: a.path(),
+		id: id, path: a.path(), serial: serial,
 		message: &rail.Accepted{Generation: g, Conn: a.conn, Link: l},
 	}) {
 		return e.Err()

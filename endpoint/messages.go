@@ -47,6 +47,7 @@ type (
 		ticket
 		id      wire.RailID
 		path    paths.Path
+		serial  uint64 // of the opener's list of rails when the handshake began
 		message *rail.Accepted
 	}
 )

@@ -40,8 +40,10 @@ type (
 // Owner: the endpoint actor's turn.
 type planner struct {
 	manager paths.Manager
-	// planned is the topology of the last plan.
-	planned *paths.Topology
+	// planned and plannedRails are the input of the last plan. current is set while the same input would call for nothing new.
+	planned      *paths.Topology
+	plannedRails []paths.Rail
+	current      bool
 	// surveying and searching are set while such a goroutine runs. outdated asks for another survey after this one.
 	surveying, outdated, searching bool
 	replan, assess                 *time.Timer
@@ -61,11 +63,13 @@ func (a *endpointActor) pathNews(ctx actor.Context, message any) {
 			a.resurvey(ctx)
 		}
 	case *replan:
+		a.current = false
 		a.plan(ctx)
 	case *assess:
 		a.assess = nil
 		a.warnOfSharing()
 	case *probed:
+		a.current = false
 		a.manager.Probed(a.e.m.now(), m.path, m.result)
 		for _, r := range a.e.records() {
 			if r.path == m.path && m.result == paths.Reached && r.pid != nil && a.e.silent() {
@@ -129,21 +133,23 @@ func (a *endpointActor) plan(ctx actor.Context) {
 			if r == nil {
 				continue
 			}
-			if d := t.Dial(r.path); d.Kind != "" { // a pinned port, or the NIC's name, may have changed
-				r.dial = d
+			if t != a.planned { // a pinned port, or the NIC's name, may have changed
+				if d := t.Dial(r.path); d.Kind != "" {
+					r.dial = d
+				}
 			}
 			rails, ids[r.path] = append(rails, paths.Rail{Path: r.path, State: e.pathState(r)}), r.id
 		}
 	})
-	if t == nil {
+	if t == nil || a.current && t == a.planned && slices.Equal(rails, a.plannedRails) {
 		return
 	}
 	if a.planned != nil && !t.Equivalent(a.planned) {
 		a.manager.Forget()
 	}
-	a.planned = t
 	now := e.m.now()
 	plan := a.manager.Plan(now, t, rails)
+	a.planned, a.plannedRails, a.current = t, rails, len(plan.Start) == 0
 	for _, p := range plan.Gone {
 		a.end(ctx, ids[p], ErrDeviceGone)
 	}

@@ -84,7 +84,9 @@ func (a *endpointActor) accept(ctx actor.Context, m *accepted) {
 	pid := a.ensure(ctx, m.id, railPlan{path: m.path, remote: m.path.Remote})
 	e.mu.Lock()
 	if r := e.record(m.id); r != nil {
-		r.path, r.local, r.remote, r.unlisted = m.path, m.path.Local, m.path.Remote, false
+		r.path, r.local, r.remote = m.path, m.path.Local, m.path.Remote
+		// The opener may have ended the rail at once, and that news may have overtaken the handshake.
+		r.unlisted = a.listed.GetSerial() > m.serial && !slices.Contains(a.listed.GetRails(), uint32(m.id))
 	}
 	e.mu.Unlock()
 	m.message.Local, m.message.Remote = m.path.Local, m.path.Remote
@@ -126,6 +128,8 @@ type roster struct {
 	// serial counts the changes of this side's rails, said what the peer was told of it.
 	serial, said uint64
 	pace         pace
+	// listed is the opener's latest list of rails, at the other end.
+	listed *wire.Devices
 	// due looks at what the peer has told.
 	due *time.Timer
 }
@@ -147,8 +151,9 @@ func (a *endpointActor) deviceNews(ctx actor.Context, message any) {
 			}
 		}
 	case *freed:
-		delete(a.busy, m.id)
-		a.railsChanged(ctx)
+		if delete(a.busy, m.id); len(a.busy) == 0 {
+			a.railsChanged(ctx)
+		}
 	default:
 		a.pathNews(ctx, message)
 	}
@@ -189,6 +194,7 @@ func (a *endpointActor) takeTold(ctx actor.Context) {
 	told := e.news
 	e.news = nil
 	if told != nil && !e.opener {
+		a.listed = told
 		for _, r := range e.rails {
 			if r != nil {
 				r.unlisted = !slices.Contains(told.GetRails(), uint32(r.id))

@@ -33,20 +33,25 @@ type candidate struct {
 
 // endsOf numbers a host's addresses from base.
 func endsOf(list []Address, base int, address func(*Address) string) []end {
+	type device struct{ kind, nic string }
+	nics, mains := make(map[string]int), make(map[device]int)
+	for i := len(list) - 1; i >= 0; i-- {
+		a := &list[i]
+		if nics[a.link()] = base + i; !a.Standby && !a.Away && a.NIC != "" {
+			mains[device{a.Kind, a.NIC}] = base + i
+		}
+	}
 	ends := make([]end, len(list))
 	for i := range list {
 		a := &list[i]
-		e := end{Address: a, ip: IP(address(a)), slot: base + i}
-		e.nic = base + slices.IndexFunc(list, func(b Address) bool { return b.link() == a.link() })
+		e := end{Address: a, ip: IP(address(a)), slot: base + i, nic: nics[a.link()]}
 		if a.Standby || a.Away {
-			main := slices.IndexFunc(list, func(b Address) bool {
-				return !b.Standby && !b.Away && b.Kind == a.Kind && b.NIC != "" && b.NIC == a.NIC
-			})
+			main, hasMain := mains[device{a.Kind, a.NIC}]
 			switch {
 			case a.Away: // it keeps its slot until the NIC is renumbered
-				e.spare = main >= 0 || a.Standby
-			case main >= 0:
-				e.slot = base + main
+				e.spare = hasMain || a.Standby
+			case hasMain:
+				e.slot = main
 			default:
 				e.spare = true
 			}
@@ -105,8 +110,8 @@ func (c *candidate) routed() bool { return c.ends[0].ip.IsValid() && !c.ends[0].
 
 // cost is 0 if both ends send on their own NIC, and highest if one has no route.
 func (c *candidate) cost() (n int) {
-	for i, e := range c.ends {
-		switch {
+	for i := range c.ends {
+		switch e := &c.ends[i]; {
 		case e.stray && e.route.Unreachable:
 			n += 4
 		case e.stray:

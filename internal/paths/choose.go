@@ -28,7 +28,7 @@ func (s slots) lacks(c *candidate) bool { return s[c.ends[0].slot] == 0 || s[c.e
 
 // spreads reports whether c is as good as best, and shares its addresses with fewer paths.
 func (s slots) spreads(c, best *candidate) bool {
-	return (best.routed() || best.rail == nil) && compareClass(c, best) == 0 && s.load(c) < s.load(best)
+	return (best.routed() || best.rail == nil) && s.load(c) < s.load(best) && compareClass(c, best) == 0
 }
 
 // choice is a set of paths. Its first paired members share no address.
@@ -60,14 +60,19 @@ func choose(sorted []*candidate) choice {
 	}
 	paired := len(chosen)
 	for len(chosen) < MaxRails {
-		var best *candidate
+		i := slices.IndexFunc(regular, used.lacks)
+		if i < 0 {
+			break
+		}
+		regular = regular[i:]
+		best, needy := regular[0], 0
+		if used[best.ends[0].slot] > 0 {
+			needy = 1
+		}
 		for _, c := range regular {
-			if used.lacks(c) && (best == nil || used.spreads(c, best)) {
+			if c.ends[needy].slot == best.ends[needy].slot && used.spreads(c, best) {
 				best = c
 			}
-		}
-		if best == nil {
-			break
 		}
 		take(best)
 	}

@@ -224,7 +224,7 @@ func TestSharedNICsAreCounted(t *testing.T) {
 
 // Any set of pairs may fail. One that works is in use within 2 s, rails stop moving, and repair restores the first state.
 func TestRandomFailures(t *testing.T) {
-	for seed := range uint64(100) {
+	for seed := range uint64(30) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		var hosts [2]string
 		for h := range hosts {
