@@ -121,7 +121,8 @@ func (n *Node) loopBack(m *endpoint.Outgoing, message any) {
 		return
 	}
 	if request, ok := message.(*actor.Watch); ok {
-		for _, w := range n.watches.named(watchName{request.Watcher.GetId(), m.Target.S}, func(w *watch) bool { return &w.sent == m.Receipt }) {
+		name := watchName{request.Watcher.GetId(), m.Target.S}
+		for _, w := range n.watches.named(name, func(w *watch) bool { return &w.sent == m.Receipt }) {
 			n.watches.take(w)
 		}
 	}

@@ -24,7 +24,8 @@ func (e *Endpoint) watchForExit() {
 				return
 			}
 			if _, err := e.locatePeer(e.address); errors.Is(err, errAllRefused) && e.silent() {
-				e.end(fmt.Errorf("every address of %s refuses connections (Config.EndOnRefusal): %w", e.address, join(rma.ErrEndpointDown, err)))
+				e.end(fmt.Errorf("every address of %s refuses connections (Config.EndOnRefusal): %w",
+					e.address, join(rma.ErrEndpointDown, err)))
 			}
 		}
 	})

@@ -20,7 +20,8 @@ func (f *field[T]) find(t reflect.Type, name string, errs *error) reflect.Type {
 	want := reflect.TypeFor[T]()
 	if t != nil && t.Kind() == reflect.Pointer && t.Elem().Kind() == reflect.Struct {
 		found, ok := t.Elem().FieldByName(name)
-		if ok && len(found.Index) == 1 && (found.Type == want || want.Kind() == reflect.UnsafePointer && found.Type.Kind() == reflect.Pointer) {
+		if ok && len(found.Index) == 1 &&
+			(found.Type == want || want.Kind() == reflect.UnsafePointer && found.Type.Kind() == reflect.Pointer) {
 			*f = field[T](found.Offset)
 			return found.Type
 		}

@@ -62,7 +62,7 @@ func (s *stage) churn(ctx context.Context, n int) (heaps [2]uint64, err error) {
 	}
 	callers.Wait()
 	answer, err := s.ask(ctx, server.at("heap"), wrapperspb.String(""))
-	if err = errors.Join(append(errs, err)...); err == nil {
+	if err = errors.Join(errors.Join(errs...), err); err == nil {
 		heaps[0] = liveHeap()
 		err = scan(answer, &heaps[1])
 	}
