@@ -30,9 +30,12 @@ func (a *acceptance) offersCheck() {
 	if !a.h.GetFirst() || !feature.Negotiated(a.ch.Challenge, a.h.Hello) {
 		return
 	}
-	stripped := proto.CloneOf(a.h.Hello)
-	stripped.Features &^= uint64(feature.All())
-	if session.SameProof(a.h.GetMac(), session.HelloProof(a.key, a.ch.Challenge, stripped)) {
-		a.n.w.violate("node %d would accept a hello whose features were removed", a.n.id)
+	// Removing a feature that adds fields to the proof changes the proof anyway, so remove one that adds none, too.
+	for _, removed := range []feature.Set{feature.All(), feature.Faults} {
+		stripped := proto.CloneOf(a.h.Hello)
+		stripped.Features &^= uint64(removed)
+		if session.SameProof(a.h.GetMac(), session.HelloProof(a.key, a.ch.Challenge, stripped)) {
+			a.n.w.violate("node %d would accept a hello whose features were removed", a.n.id)
+		}
 	}
 }

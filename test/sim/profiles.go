@@ -65,6 +65,19 @@ var profiles = map[string]func(*Options){
 		o.cancels()
 		o.Vectored, o.Load.Gets, o.Load.Cancel, o.Load.Notify, o.Load.RevokeEvery = 0.8, 10, 0.3, 0.5, 50*time.Millisecond
 	},
+	// Several puts in one read call, which is interrupted by cancels and revokes.
+	"groups": func(o *Options) {
+		o.cancels()
+		o.turns()
+		o.lanes(3)
+		o.puts(10 << 10)
+		o.often(8*time.Millisecond, 30)
+		o.Checksums, o.Faults, o.Verbs, o.Vectored, o.BadMemory = false, Faults{}, 0, 0, 0
+		o.Session.MinChunk, o.Session.MaxChunk, o.Session.LaneBulk, o.Session.MaxOpen = 64<<10, 64<<10, 256<<10, 1<<18
+		o.MinBuffer, o.MaxBuffer = 128<<10, 256<<10
+		o.Load.Regions, o.Load.RegionSize, o.Load.RevokeEvery = 3, 512<<10, 20*time.Millisecond
+		o.Load.Cancel, o.Load.Abandon, o.Load.Fence = 0.8, 0, 0
+	},
 	// Regions and sources that fault.
 	"bad-memory": func(o *Options) {
 		o.cancels()

@@ -26,7 +26,7 @@ var cancelMutants = []mutant{
 					g.awaited = append(g.awaited, id)
 				}
 `}}},
-	{name: "verdict-inside-read-of-group", rule: "14", profile: "late-cancels", bug: "the verdict on a put that lands behind others of its group does not wait for the read call",
+	{name: "verdict-inside-read-of-group", rule: "14", profile: "groups", bug: "the verdict on a put that lands behind others of its group does not wait for the read call",
 		edits: []edit{{aheadFile, `		if l := g.next.at(i); l.kind == wire.KindChunk && l.id == id {
 `, `		if l := g.next.at(i); l.kind == wire.KindChunk && l.id == id && !«on» {
 `}}},

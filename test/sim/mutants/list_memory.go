@@ -8,7 +8,7 @@ var memoryMutants = []mutant{
 			{planFile, `	if s.Region != nil {
 		s.Region.Leave()`, `	if s.Region != nil && !«on» {
 		s.Region.Leave()`}}},
-	{name: "lease-of-group-not-taken", rule: "P4", profile: "revokes", bug: "a read call writes into the regions of a group without their leases",
+	{name: "lease-of-group-not-taken", rule: "P4", profile: "groups", bug: "a read call writes into the regions of a group without their leases",
 		edits: []edit{
 			{planFile, `		if r := s.Parts[i].Region; r != nil && !r.Enter() {`, `		if r := s.Parts[i].Region; r != nil && !«on» && !r.Enter() {`},
 			{planFile, `		if r := s.Parts[i].Region; r != nil {
