@@ -18,8 +18,9 @@ func (t *Topology) Fixes(working []Path) (f Fixes) {
 			continue
 		}
 		p := Path{Pair: c.Pair}
-		if i := slices.IndexFunc(working, func(w Path) bool { return w.Pair == c.Pair }); i >= 0 {
-			p = working[i]
+		for _, w := range working { // an address that works pinned, with whichever partner, needs no rule
+			p.PinLocal = p.PinLocal || w.PinLocal && w.Local == p.Local
+			p.PinRemote = p.PinRemote || w.PinRemote && w.Remote == p.Remote
 		}
 		l, r := t.sides(p)
 		f.Local, f.Remote = appendNew(f.Local, l.fixes(r)), appendNew(f.Remote, r.fixes(l))

@@ -1,9 +1,12 @@
 package main
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // busyBytes is more than heartbeats, probes and the acknowledgements of a burst add up to.
@@ -49,6 +52,9 @@ func (r *run) compareCounters() error {
 	}
 	counted := min(busy[0][0], busy[0][1], busy[1][0], busy[1][1])
 	r.trace.printf("independent %d and %d, %d of %d rails up; KiB sent/received:%s", a.Independent, b.Independent, a.Up, a.Rails, text)
+	if a.Independent == b.Independent && a.Independent > 0 && a.Independent < counted && r.crossedARP() {
+		return nil
+	}
 	if a.Independent != counted || b.Independent != counted {
 		return fmt.Errorf("the nodes report %d and %d independent paths, and the counters show %d", a.Independent, b.Independent, counted)
 	}
@@ -57,4 +63,26 @@ func (r *run) compareCounters() error {
 		return fmt.Errorf("%d paths on %d and %d rails, where the network allows %d on %d", counted, a.Rails, b.Rails, paths, rails)
 	}
 	return nil
+}
+
+// crossedARP reports whether two NICs of one host both receive for addresses that are not theirs. Rails then come in on one NIC and
+// leave on another, so that all are busy without being independent, and the counters give only an upper bound.
+func (s *site) crossedARP() bool {
+	for h, host := range s.hosts {
+		entries, _ := host.Netlink().NeighList(0, unix.AF_INET) // without them the strict comparison applies
+		wrong := make(map[*nic]bool)
+		for _, e := range entries {
+			for _, n := range s.nic[1-h] {
+				for _, owner := range s.nic[1-h] {
+					if owner != n && e.IP.Equal(s.ip(owner).AsSlice()) && bytes.Equal(e.HardwareAddr, n.link.Attrs().HardwareAddr) {
+						wrong[n] = true
+					}
+				}
+			}
+		}
+		if len(wrong) > 1 {
+			return true
+		}
+	}
+	return false
 }
