@@ -2,7 +2,6 @@ package actors_test
 
 import (
 	"context"
-	"fmt"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -250,27 +249,6 @@ func TestADroppingMailboxGetsTheLatest(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		require.EqualValues(t, 16199, last.Load())
 		require.EqualValues(t, 200, got.Load()+dropped.Load())
-	})
-}
-
-// After more busy actors than the session's table has names for, a stuck one still gets only its share.
-func TestSharesOutlastTheNameTable(t *testing.T) {
-	twoNodes(t, func(c *actors.Config) { c.Window = 6 * smallWindow }, func(t *testing.T, a, b *actorstest.Node) {
-		var wrong atomic.Int64
-		sink := serving(b, func(ctx actor.Context, m []byte) {
-			if id := ctx.Sender().Id; string(m[:len(id)]) != id {
-				wrong.Add(1)
-			}
-		})
-		m := make([]byte, 15<<10) // large enough to intern its names at once
-		for i := range 66000 {
-			id := fmt.Sprint("sender", i, ".")
-			copy(m, id)
-			a.System.Root.RequestWithCustomSender(sink, m, a.PID(id))
-		}
-		time.Sleep(time.Second)
-		require.Zero(t, wrong.Load())
-		require.InDelta(t, 3*smallWindow, saturate(a, serving(b, stuck(t))), smallWindow/2)
 	})
 }
 

@@ -178,7 +178,7 @@ func (n *Node) senderOfDelivery(d *session.Delivery) *actor.PID {
 // deliverSystem hands over what is about the life of actors.
 func (n *Node) deliverSystem(from *endpoint.Endpoint, id string, message actor.SystemMessage) error {
 	target := n.names.local(id)
-	_, alive := n.system.ProcessRegistry.GetLocal(target)
+	local, alive := n.system.ProcessRegistry.GetLocal(target)
 	switch m := message.(type) {
 	case *actor.Terminated:
 		if m.Who == nil {
@@ -204,7 +204,7 @@ func (n *Node) deliverSystem(from *endpoint.Endpoint, id string, message actor.S
 		}
 	}
 	// A Watch for nobody ends in the dead letter process, which tells the watcher.
-	n.inlets.postSystem(id, message)
+	n.inlets.postSystemTo(local, id, message)
 	return nil
 }
 

@@ -5,6 +5,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"railyard/internal/protoactor"
 )
 
 // inlets is the node's table of inlets. While it has any, a goroutine returns the credit of processed messages and retires inlets.
@@ -237,6 +241,16 @@ func (t *inlets) postSystem(id string, message any) {
 	if to.prompt {
 		to.sendSystem(id, message)
 	}
+}
+
+// postSystemTo is postSystem for a process that has been looked up. An ordinary actor needs no inlet, and answers a Watch even if it has
+// stopped since.
+func (t *inlets) postSystemTo(p actor.Process, id string, message any) {
+	if a, ok := p.(*actor.ActorProcess); ok && protoactor.MailboxOf(a).Prompt {
+		a.SendSystemMessage(nil, message)
+		return
+	}
+	t.postSystem(id, message)
 }
 
 // postUser delivers a message of the node itself to a local process, behind the remote ones and without blocking.

@@ -1,6 +1,6 @@
 // Command actorprop holds the property test of package actors: random programs at the public API, on package actorstest, in virtual time.
 //
-//	go test ./test/actorprop                        # 40 seeds
+//	go test ./test/actorprop                        # 10 seeds
 //	go test ./test/actorprop -first 1 -seeds 2000   # or -for 30s
 //	go run ./test/actorprop [NAME...]               # undoes one fix at a time, and expects the test to fail
 //

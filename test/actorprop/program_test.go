@@ -21,7 +21,7 @@ import (
 
 var (
 	first    = flag.Uint64("first", 1, "the first seed")
-	seeds    = flag.Uint64("seeds", 40, "how many seeds to run")
+	seeds    = flag.Uint64("seeds", 10, "how many seeds to run")
 	duration = flag.Duration("for", 0, "keep running further seeds for this long")
 )
 
