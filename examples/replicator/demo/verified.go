@@ -89,8 +89,8 @@ func (t *trial) underLoad(ctx context.Context, what, socket string, do func() er
 		return 0, err
 	}
 	added := max(0, slow.since-slow.before)
-	t.say("%-26s took %6v; err=0, verified; longest request %v, added %v", what, took.Round(time.Millisecond),
-		slow.since.Round(time.Millisecond), added.Round(time.Millisecond))
+	t.say("%-26s took %6v; err=0, verified; longest request %v (at +%.1fs), added %v", what, took.Round(time.Millisecond),
+		slow.since.Round(time.Millisecond), slow.when.Seconds(), added.Round(time.Millisecond))
 	return added, t.cluster.even(ctx)
 }
 
