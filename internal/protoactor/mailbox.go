@@ -16,13 +16,17 @@ type Mailbox struct {
 	status *int32
 	// The ring of actor.Unbounded, or of actor.Bounded and actor.BoundedDropping.
 	unbounded, bounded unsafe.Pointer
-	// Prompt means that posting neither waits nor runs the application's code. Dropping marks actor.BoundedDropping.
+	// Prompt means that posting neither waits nor runs the application's code, or that a custom mailbox has a method NonBlocking.
+	// Dropping marks actor.BoundedDropping.
 	Prompt, Dropping bool
 }
 
 // MailboxOf returns the mailbox of an actor.
 func MailboxOf(p *actor.ActorProcess) Mailbox {
 	m := Mailbox{Box: *(*actor.Mailbox)(unsafe.Add(unsafe.Pointer(p), inside.mailbox))}
+	if _, m.Prompt = m.Box.(interface{ NonBlocking() }); m.Prompt { // a custom mailbox that guarantees it
+		return m
+	}
 	if reflect.TypeOf(m.Box) != stock.box {
 		return m
 	}

@@ -33,6 +33,9 @@ func (b *turns) RegisterHandlers(invoker actor.MessageInvoker, _ actor.Dispatche
 	b.invoker = invoker
 }
 
+// NonBlocking lets a rail's reader post directly. Other custom mailboxes are fed from a goroutine, because they might block.
+func (*turns) NonBlocking() {}
+
 // Start implements actor.Mailbox.
 func (b *turns) Start() {}
 

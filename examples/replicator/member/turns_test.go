@@ -7,6 +7,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/protoactor"
 )
 
 // taken is an actor that notes its turns.
@@ -83,4 +85,8 @@ func TestNobodyTakesTurnsForEver(t *testing.T) {
 	for i, message := range k.list {
 		assert.Equal(t, i+1, message)
 	}
+}
+
+func TestRailReadersPostDirectly(t *testing.T) {
+	require.True(t, protoactor.MailboxOf(actor.NewActorProcess(new(turns))).Prompt)
 }
