@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"runtime/debug"
 	"strings"
 	"sync"
 	"unsafe"
@@ -61,22 +60,6 @@ func messageMemory(n int) []byte {
 	mem := unsafe.Slice(unsafe.StringData(b.String()), n)
 	aroundInLargePages(mem)
 	return mem
-}
-
-// heapFloor is how many bytes of the Go heap a process with a node holds and never touches, so that they take no memory. The collector runs
-// each time that the heap has doubled, and looks at all that an actor system consists of: a hundred times a second for messages of 1 KiB,
-// where little else lives.
-const heapFloor = 32 << 20
-
-// holdHeapFloor does that once, however many nodes there are.
-var holdHeapFloor = sync.OnceValue(newHeapFloor)
-
-// newHeapFloor gives nothing where the process has a limit on its memory, for which this would count.
-func newHeapFloor() []byte {
-	if debug.SetMemoryLimit(-1) < math.MaxInt64 {
-		return nil
-	}
-	return make([]byte, heapFloor)
 }
 
 // close ends it: nothing is handed out any more. free: what was handed out is unmapped as well.

@@ -1,6 +1,8 @@
 package actors
 
 import (
+	"os"
+	"strings"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -12,7 +14,7 @@ const largePage = 2 << 20
 // inLargePages asks for large pages: bulk data goes through much memory at once, and with small pages the processor spends a good part of
 // the time on finding them. Where the system has none to give, the memory is as good without. Smaller pieces would only waste them.
 func inLargePages(mem []byte) {
-	if len(mem) >= largePage {
+	if len(mem) >= largePage && hugePagesAllowed() {
 		_ = unix.Madvise(mem, unix.MADV_HUGEPAGE)
 	}
 }
@@ -20,8 +22,22 @@ func inLargePages(mem []byte) {
 // aroundInLargePages is inLargePages for memory of the Go heap, with what lies beside it in the same large pages. The heap comes in pieces
 // of 64 MiB that begin at multiples of that, so nobody else's memory does.
 func aroundInLargePages(mem []byte) {
+	if !hugePagesAllowed() {
+		return
+	}
 	at := uintptr(unsafe.Pointer(unsafe.SliceData(mem)))
 	from := at &^ (largePage - 1)
 	to := (at + uintptr(len(mem)) + largePage - 1) &^ (largePage - 1)
 	_, _, _ = unix.Syscall(unix.SYS_MADVISE, from, to-from, unix.MADV_HUGEPAGE)
+}
+
+// hugePagesAllowed reports whether GODEBUG lacks disablethp=1. As in the runtime, the last setting wins.
+func hugePagesAllowed() bool {
+	allowed := true
+	for setting := range strings.SplitSeq(os.Getenv("GODEBUG"), ",") {
+		if value, ok := strings.CutPrefix(setting, "disablethp="); ok {
+			allowed = value == "0"
+		}
+	}
+	return allowed
 }

@@ -17,6 +17,7 @@ import (
 // TestMemoryInLargePages: the system knows that it may use large pages for bulk data, and not for what is small.
 func TestMemoryInLargePages(t *testing.T) {
 	_, none := os.Stat("/sys/kernel/mm/transparent_hugepage") // a kernel without them is not to be asked twice
+	t.Setenv("GODEBUG", "disablethp=1,disablethp=0")
 	var a arena
 	for size, large := range map[int]bool{4096: false, 8 << 20: true} {
 		mem, err := a.alloc(size, rma.NewTable(nil, 0))
@@ -46,4 +47,14 @@ func advised(t *testing.T, mem []byte) bool {
 	}
 	t.Fatal("the memory is in no mapping")
 	return false
+}
+
+func TestDisableTHPIsRespected(t *testing.T) {
+	t.Setenv("GODEBUG", "gctrace=0,disablethp=1")
+	var a arena
+	mem, err := a.alloc(4*largePage, rma.NewTable(nil, 0))
+	require.NoError(t, err)
+	aroundInLargePages(mem[largePage : 2*largePage]) // other tests may have marked the heap
+	assert.False(t, advised(t, mem[largePage:]))
+	require.NoError(t, a.close(true))
 }

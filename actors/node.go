@@ -115,7 +115,6 @@ func Start(system *actor.ActorSystem, cfg Config) (*Node, error) {
 	if system.Extensions.Get(extensionID) != nil {
 		return nil, ErrSystemInUse
 	}
-	holdHeapFloor()
 	n := newNode(system, cfg)
 	if err := n.open(); err != nil {
 		n.cancel()

@@ -7,8 +7,7 @@ import (
 )
 
 // mostReused bounds the memory of messages that comes back, in bytes: what lies here, and what is in use.
-// It counts as live heap, so it costs twice its size in resident memory.
-const mostReused = 24 << 20
+const mostReused = 32 << 20
 
 // reuse gives memory for large messages, and keeps it for the next ones. An application may have a message for as long as it likes, and
 // only the collector knows when nobody refers to it any more. Then the memory comes back here rather than to the heap, which returns much
