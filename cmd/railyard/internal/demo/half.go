@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -118,6 +119,10 @@ func newHalf(s setup) (*half, error) {
 	if h.node, err = actors.Start(h.system, config); err != nil {
 		h.system.Shutdown()
 		return nil, fmt.Errorf("node %s: %w", s.Name, err)
+	}
+	if bound := h.node.Snapshot().Listening; len(bound) < len(config.Rails) { // a node starts degraded, but the demo needs every cable
+		_ = h.close(context.Background())
+		return nil, fmt.Errorf("node %s listens only at %v; the other rails: device unavailable, or %w", s.Name, bound, syscall.EADDRINUSE)
 	}
 	if h.side, err = load.NewSide(h.system, h.node, s.load()); err != nil {
 		_ = h.close(context.Background())
