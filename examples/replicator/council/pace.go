@@ -17,7 +17,7 @@ type pace struct {
 }
 
 // observe takes one round of upkeep, and returns the factor for the timeout.
-func (p *pace) observe(term uint64, hasLeader bool) time.Duration {
+func (p *pace) observe(term uint64, hasLeader bool) int {
 	if term != p.term {
 		p.term, p.led = term, 0
 		p.elections++
@@ -35,8 +35,8 @@ func (p *pace) observe(term uint64, hasLeader bool) time.Duration {
 func (s *seat) keepPace(p *pace) {
 	leader, _ := s.raft.LeaderWithID()
 	factor, c := p.observe(s.raft.CurrentTerm(), leader != ""), s.raft.ReloadableConfig()
-	if c.ElectionTimeout != factor*election {
-		c.ElectionTimeout = factor * election
+	if timeout := time.Duration(factor) * election; c.ElectionTimeout != timeout {
+		c.ElectionTimeout = timeout
 		_ = s.raft.ReloadConfig(c) // it only rejects a timeout below the heartbeat's
 	}
 }

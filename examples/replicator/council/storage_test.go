@@ -110,7 +110,7 @@ func TestNoVoteWithoutALog(t *testing.T) {
 
 func TestFailedElectionsStretchTheTimeout(t *testing.T) {
 	var p pace
-	for term, want := range []time.Duration{1, 1, 1, 2, 4, 8, 8} {
+	for term, want := range []int{1, 1, 1, 2, 4, 8, 8} {
 		assert.Equal(t, want, p.observe(uint64(term), false))
 	}
 	for range stableRounds {
