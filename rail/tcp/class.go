@@ -12,26 +12,29 @@ import (
 // classes holds the traffic class of each listening address, so that connections dialed from that address are marked too.
 type classes struct {
 	mu        sync.Mutex
-	byAddress map[string]uint8
+	byAddress *map[string]uint8 // a pointer keeps the exported Kind comparable
 }
 
 func (c *classes) set(address string, class uint8) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.byAddress == nil {
+		c.byAddress = &map[string]uint8{}
+	}
 	if class == 0 {
-		delete(c.byAddress, address)
+		delete(*c.byAddress, address)
 		return
 	}
-	if c.byAddress == nil {
-		c.byAddress = make(map[string]uint8)
-	}
-	c.byAddress[address] = class
+	(*c.byAddress)[address] = class
 }
 
 func (c *classes) get(address string) uint8 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.byAddress[address]
+	if c.byAddress == nil {
+		return 0
+	}
+	return (*c.byAddress)[address]
 }
 
 type controlFunc = func(network, address string, raw syscall.RawConn) error
