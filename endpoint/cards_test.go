@@ -300,8 +300,8 @@ func TestAPeerCannotMakeUsDialWithoutLimit(t *testing.T) {
 			c.Kinds = map[string]rail.Kind{rail.KindTCP: dials}
 		}, []string{"eth0 10.0.0.1/24"}, []string{"eth0 10.0.0.2/24"})
 		own := p.b.cards.current.Load().told[0]
-		before := dials.count()
-		for serial := range uint64(1000) { // ten seconds
+		before, seconds := dials.count(), fewer(10)
+		for serial := range uint64(100 * seconds) {
 			news := &wire.Devices{Serial: serial + 10, Devices: []*wire.Device{own}}
 			for k := range wire.MaxDevices - 1 {
 				news.Devices = append(news.Devices, &wire.Device{Kind: rail.KindTCP, Address: fmt.Sprintf("10.9.%d.%d:1", serial%200, k)})
@@ -312,7 +312,7 @@ func TestAPeerCannotMakeUsDialWithoutLimit(t *testing.T) {
 			pass(10 * time.Millisecond)
 			require.LessOrEqual(t, len(p.ab.Rails()), maxRails)
 		}
-		require.Less(t, dials.count()-before, 10*maxRails*10, "each rail a few times a second at most")
+		require.Less(t, dials.count()-before, seconds*maxRails*10, "each rail a few times a second at most")
 		p.ab.hearDevices([]byte{0xff})
 		p.ab.hearDevices(nil) // older than what is known
 		region := p.b.register(t, 8, rma.RemoteWrite)

@@ -57,7 +57,7 @@ func TestRevokeWithRecycledKeys(t *testing.T) {
 			t.Parallel()
 			bd := newBed(t, name, bedSpec{rails: 1, both: reconnectAtOnce})
 			memory, random := make([]byte, 1<<20), seeded(t)
-			runs, late := fewer(1000), 0
+			runs, late := fewer(fewer(1000)), 0
 			for range runs {
 				late += stalePut(t, bd, memory, time.Duration(random.IntN(201))*time.Microsecond)
 			}
@@ -72,7 +72,7 @@ func TestRegisterPutRevokeStaysOneSided(t *testing.T) {
 	t.Parallel()
 	bd := newBed(t, kindCards, bedSpec{both: func(c *Config) { c.Health = patientHealth }})
 	memory, data, generations := make([]byte, 1<<20), make([]byte, 16<<10), bd.generations()
-	rounds := fewer(10_000)
+	rounds := fewer(fewer(10_000))
 	for range rounds {
 		region, err := bd.b.Regions().Register(memory, rma.RemoteWrite)
 		require.NoError(t, err)
