@@ -121,7 +121,7 @@ func TestInstallFromARelease(t *testing.T) {
 	for _, program := range []string{"railyard", "replicator"} {
 		prefix := fmt.Sprintf("%s/bin/%s-%s-linux-", out, program, version)
 		said := run(t, ".", prefix+runtime.GOARCH, "version")
-		require.Contains(t, said, program+" "+version+",")
+		require.Regexp(t, "^"+program+" (version )?"+version+"[, ]", said)
 		t.Log(said)
 		for arch, machine := range map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64} {
 			binary, err := elf.Open(prefix + arch)
