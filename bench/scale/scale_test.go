@@ -17,7 +17,7 @@ import (
 func TestSmallScale(t *testing.T) {
 	folder := t.TempDir()
 	require.NoError(t, bars.Build(t.Context(), folder, []string{ours}))
-	for _, r := range rows(3, 1000, 1000) {
+	for _, r := range rows(50, 1000, 1000) {
 		t.Run(r.Load, func(t *testing.T) {
 			result, err := cell.Run(t.Context(), cell.Cell{Program: filepath.Join(folder, ours), Spec: r.Ours.Spec,
 				Time: 200 * time.Millisecond, Stderr: os.Stderr})

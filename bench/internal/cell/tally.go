@@ -1,11 +1,10 @@
 package cell
 
 import (
+	"fmt"
 	"os"
 	"runtime"
 	"runtime/debug"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -103,14 +102,13 @@ func (t *Tally) weight() float64 {
 	return float64(resident()-t.before) / float64(t.rails)
 }
 
-// resident is the process's memory without garbage, in bytes.
+// resident returns the process's anonymous memory without garbage, in bytes. The kernel may reclaim file-backed pages at any time.
 func resident() int64 {
 	debug.FreeOSMemory()
 	b, err := os.ReadFile("/proc/self/statm")
-	if words := strings.Fields(string(b)); err == nil && len(words) > 1 {
-		if pages, err := strconv.ParseInt(words[1], 10, 64); err == nil {
-			return pages * int64(os.Getpagesize())
-		}
+	var size, pages, fileBacked int64
+	if n, _ := fmt.Sscan(string(b), &size, &pages, &fileBacked); err == nil && n == 3 {
+		return (pages - fileBacked) * int64(os.Getpagesize())
 	}
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
