@@ -77,6 +77,9 @@ linters:
         - name: exported
           arguments:
             - disableStutteringCheck
+        - name: file-length-limit
+          arguments:
+            - max: 600
         - name: increment-decrement
         - name: indent-error-flow
         - name: package-comments
@@ -90,7 +93,7 @@ linters:
     staticcheck:
       checks:
         - all
-        - -ST1000 # package comments: test/lint
+        - -ST1000 # revive checks package comments
         - -ST1022 # "Name: what it means" is how lists are described here
         - -QF1008 # naming the embedded field can be the clearer way
   exclusions:

@@ -1,11 +1,5 @@
-// Package lint holds the project's walls and habits as tests: who may import whom, what the pure packages must not do, what
-// every file has to look like, and that the pages people read (README, docs) say nothing that the tree does not have.
+// Package lint tests the project rules that no linter covers: import walls between packages, determinism of the pure packages, and that
+// the links and names in the documentation exist.
 //
-// A rule is a function from sources to findings. Each has two tests: one over the whole tree, and one over a snippet that
-// breaks it, which must be caught; so a rule cannot rot into one that passes everything.
-//
-// Invariant: rules read source only. Nothing of the project is imported, built or run here, except that the rule about
-// maps asks the go command for types.
-//
-// Owner: nobody; the tests share one read-only copy of the tree. Start reading at tree_test.go, then walls_test.go.
+// A rule is a function from source files to findings. Each runs on the whole tree, and on a snippet that violates it.
 package lint
