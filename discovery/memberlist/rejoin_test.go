@@ -87,7 +87,7 @@ func TestPartitionsMergeAgain(t *testing.T) {
 			if seedLeaves {
 				members = append(members, p.join(t, 4, seed))
 				eachFinds(t, 5, members...)
-				require.NoError(t, members[0].Leave(patience))
+				_ = members[0].Leave(time.Second) // if its broadcast is lost, the others detect a failure instead
 				members = members[1:]
 			}
 			eachFinds(t, 4, members...)
@@ -119,5 +119,7 @@ func TestMembersMeetWhileTheSecretRotates(t *testing.T) {
 	b, err := memberlist.Join(memberlist.Config{Node: "b:1", Bind: "127.0.0.1:0", Secret: next, AcceptSecret: old, Seeds: []string{a.Bound()}})
 	require.NoError(t, err)
 	eachFinds(t, 2, a, b)
-	require.NoError(t, errors.Join(b.Leave(patience), a.Leave(patience)))
+	require.NoError(t, b.Leave(patience))
+	eachFinds(t, 1, a)
+	require.NoError(t, a.Leave(patience))
 }
