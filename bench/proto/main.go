@@ -1,13 +1,11 @@
 // Proto is protoactor-go's own remote, over gRPC: what users of protoactor have without Railyard.
 //
 // Its limits on the size of a gRPC message are lifted: with its defaults, batches of large messages are lost without a word. Its
-// queues have no bound, so senders are held back here, by the application. Actors have the mailbox that Railyard has for them, with
-// which it is a little faster than with protoactor's.
+// queues have no bound, so senders are held back here, by the application. Sinks have the same mailboxes as with Railyard.
 package main
 
 import (
 	"fmt"
-	"log/slog"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/remote"
@@ -16,6 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"railyard/actors"
+	"railyard/bench/internal/app"
 	"railyard/bench/internal/cell"
 	"railyard/bench/internal/pinger"
 	"railyard/internal/ports"
@@ -33,9 +32,7 @@ func start() (*actor.ActorSystem, string, error) {
 		return nil, "", err
 	}
 	at := found[0]
-	system := actors.NewSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
-		return slog.New(slog.DiscardHandler)
-	}))
+	system := app.NewSystem()
 	remote.NewRemote(system, remote.Configure(at.Addr().String(), int(at.Port()),
 		remote.WithServerOptions(grpc.MaxRecvMsgSize(largest), grpc.MaxSendMsgSize(largest)),
 		remote.WithDialOptions(grpc.WithTransportCredentials(insecure.NewCredentials()),
@@ -55,6 +52,8 @@ func serve(s cell.Setup) (cell.Reach, error) {
 		}
 	}
 	switch s.Spec.Load {
+	case cell.Ask, cell.Spray, cell.One:
+		err = app.Spawn(s, system)
 	case cell.Ping:
 		spawn("echo", func(ctx actor.Context) {
 			if m, ok := ctx.Message().(*wrapperspb.BytesValue); ok {
@@ -95,6 +94,8 @@ func drive(s cell.Setup) (func() error, error) {
 	}
 	message := &wrapperspb.BytesValue{Value: make([]byte, s.Spec.Size)}
 	switch s.Spec.Load {
+	case cell.Ask, cell.Spray, cell.One:
+		return app.Send(s, system)
 	case cell.Ping:
 		p := &pinger.Pinger{Tally: s.Tally, Counter: s.Tally.Counter(s.Spec.Size),
 			To: actor.NewPID(s.Peer.Address, "echo"), Message: message}

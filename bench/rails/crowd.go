@@ -9,6 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"railyard/bench/internal/app"
 	"railyard/bench/internal/cell"
 	"railyard/rma"
 )
@@ -28,7 +29,7 @@ const settle = 8 * time.Second
 func gather(s cell.Setup) ([]string, error) {
 	var all []string
 	for range s.Spec.Crowd {
-		h, err := start(s, newSystem(), crowdRails)
+		h, err := start(s, app.NewSystem(), crowdRails)
 		if err != nil {
 			return nil, fmt.Errorf("idle node %d: %w", len(all), err)
 		}

@@ -7,13 +7,13 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"log/slog"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"railyard/actors"
+	"railyard/bench/internal/app"
 	"railyard/bench/internal/cell"
 	"railyard/endpoint"
 	"railyard/rail"
@@ -29,12 +29,6 @@ func main() { cell.Main(cell.Contender{Serve: serve, Drive: drive}) }
 type host struct {
 	system *actor.ActorSystem
 	node   *actors.Node
-}
-
-func newSystem() *actor.ActorSystem {
-	return actors.NewSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
-		return slog.New(slog.DiscardHandler)
-	}))
 }
 
 func start(s cell.Setup, system *actor.ActorSystem, rails int) (host, error) {
@@ -56,9 +50,12 @@ func start(s cell.Setup, system *actor.ActorSystem, rails int) (host, error) {
 }
 
 func serve(s cell.Setup) (cell.Reach, error) {
-	h, err := start(s, newSystem(), max(1, s.Spec.Rails))
+	h, err := start(s, app.NewSystem(), max(1, s.Spec.Rails))
 	if err != nil {
 		return cell.Reach{}, err
+	}
+	if s.Spec.Callers > 0 {
+		return h.serveCallers(s)
 	}
 	reach := cell.Reach{Address: h.node.Address()}
 	if reach.Crowd, err = gather(s); err != nil {
@@ -120,7 +117,7 @@ func (h host) lend(s cell.Spec) ([]byte, error) {
 }
 
 func drive(s cell.Setup) (func() error, error) {
-	h, err := start(s, newSystem(), max(1, s.Spec.Rails))
+	h, err := start(s, app.NewSystem(), max(1, s.Spec.Rails))
 	if err != nil {
 		return nil, err
 	}
@@ -129,6 +126,9 @@ func drive(s cell.Setup) (func() error, error) {
 		return nil, err
 	}
 	d := driver{host: h, peer: peer, setup: s}
+	if s.Spec.Callers > 0 {
+		return d.callers()
+	}
 	if err := d.meet(); err != nil {
 		return nil, err
 	}

@@ -22,13 +22,16 @@ func main() { cell.Main(cell.Contender{Serve: serve, Drive: drive}) }
 
 // serve reads what the connections bring.
 func serve(s cell.Setup) (cell.Reach, error) {
+	if s.Spec.Callers > 0 {
+		return serveCallers(s)
+	}
 	var taken func(c net.Conn, i int) error
 	switch s.Spec.Load {
 	case cell.Put:
-		region := touched(s.Spec.Region())
+		region := cell.Touched(s.Spec.Region())
 		taken = func(c net.Conn, i int) error { return land(s, c, share(s, region, i), func(int) error { return nil }) }
 	case cell.Get:
-		source := touched(s.Spec.Size)
+		source := cell.Touched(s.Spec.Size)
 		taken = func(c net.Conn, _ int) error { return give(c, source) }
 	case cell.Ping:
 		taken = func(c net.Conn, _ int) error { return echo(s, c) }
@@ -59,13 +62,16 @@ func serve(s cell.Setup) (cell.Reach, error) {
 }
 
 func drive(s cell.Setup) (func() error, error) {
+	if s.Spec.Callers > 0 {
+		return driveCallers(s)
+	}
 	conn, err := dial(s)
 	if err != nil {
 		return nil, err
 	}
 	switch s.Spec.Load {
 	case cell.Put:
-		source := touched(s.Spec.Size)
+		source := cell.Touched(s.Spec.Size)
 		for i := 1; i < connections(s); i++ {
 			more, err := dial(s)
 			if err != nil {
@@ -75,7 +81,7 @@ func drive(s cell.Setup) (func() error, error) {
 		}
 		return func() error { return pour(s, conn, share(s, source, 0)) }, nil
 	case cell.Get:
-		region := touched(s.Spec.Region())
+		region := cell.Touched(s.Spec.Region())
 		return func() error { return fetch(s, conn, region) }, nil
 	case cell.Ping:
 		return func() error { return ping(s, conn) }, nil
@@ -110,15 +116,6 @@ func connections(s cell.Setup) int {
 func share(s cell.Setup, b []byte, i int) []byte {
 	n := connections(s)
 	return b[i*len(b)/n : (i+1)*len(b)/n]
-}
-
-// touched gives memory that has been in use, as that of an application has: to make it so takes as long as many writes.
-func touched(n int64) []byte {
-	b := make([]byte, n)
-	for i := range b {
-		b[i] = 1
-	}
-	return b
 }
 
 // better sets the congestion control that is faster between processes of one host, as rails do.

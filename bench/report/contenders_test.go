@@ -14,6 +14,8 @@ import (
 	"railyard/bench/internal/cell"
 )
 
+var contenders = []string{raw, ours, proto, hollywood, grpc, nats}
+
 // TestContenders runs each contender's program with each of its loads for a moment.
 func TestContenders(t *testing.T) {
 	folder := t.TempDir()
@@ -33,6 +35,9 @@ func TestContenders(t *testing.T) {
 	several := bars.With(put4M, func(s *cell.Spec) { s.Rails = 2 })
 	loads[raw] = append(loads[raw], put4M, get4M, tls, several, bars.With(put4M, func(s *cell.Spec) { s.Checksums = true }))
 	loads[ours] = append(loads[ours], put4M, tls, get4M, putSingle, putSmall, several, busy)
+	for _, l := range applicationLoads {
+		loads[ours], loads[l.against] = append(loads[ours], l.spec(8)), append(loads[l.against], l.spec(8))
+	}
 	for _, name := range contenders {
 		for _, s := range loads[name] {
 			t.Run(name+" "+s.String(), func(t *testing.T) {

@@ -1,7 +1,7 @@
 // Report measures Railyard beside what a user would pick instead, in one run, and says whether it is fast enough: it exits with 1
-// where a ratio misses its bar, where something could not be measured, and where a bar's feature is missing.
+// where a ratio misses its bar or a measurement fails. docs/performance.md has the method and all flags.
 //
-//	go run -C bench ./report [--rounds 5] [--time 2s] [--only LOAD] [--json] [--svg FILE] [--markdown FILE]
+//	go run -C bench ./report [--part PART] [--only LOAD] [--baseline COMMIT] [--json]
 //
 // Start reading at rows.go: it has all loads and bars. Package bars measures them.
 package main
@@ -11,5 +11,5 @@ import "railyard/bench/internal/bars"
 func main() { program().Main() }
 
 func program() bars.Program {
-	return bars.Program{Name: "report", Contenders: contenders, Rows: rows(), Extra: (&curve{}).extra()}
+	return bars.Program{Name: "report", Rows: rows(), Regressions: regressionRows(), Extra: (&curve{}).extra()}
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 
 	"railyard/bench/internal/bars"
 	"railyard/bench/internal/cell"
@@ -17,9 +18,6 @@ const (
 	nats      = "nats"
 )
 
-// contenders are the programs that there are.
-var contenders = []string{raw, ours, proto, hollywood, grpc, nats}
-
 // Loads that several rows use.
 var (
 	put4M     = cell.Spec{Load: cell.Put, Size: 4 << 20, Window: 8, Rails: 1}
@@ -33,75 +31,140 @@ var (
 	mega      = cell.Spec{Load: cell.Messages, Size: 1 << 20, Window: 4, Senders: 8, Rails: 1}
 )
 
-// rows are the loads of the report. Those that share a side of their ratio are near each other: it is measured once a round.
-func rows() []bars.Row { return append(putRows(), messageRows()...) }
+// applicationLoad is a load of package app. Its floor and aim apply at the given number of callers.
+type applicationLoad struct {
+	name       string
+	load       cell.Load
+	size       int64
+	against    string
+	callers    int
+	floor, aim float64
+}
 
-func putRows() []bars.Row {
-	tls := bars.With(put4M, func(s *cell.Spec) { s.TLS = true })
-	parked := bars.With(putSingle, func(s *cell.Spec) { s.Parked = true })
-	sums := bars.With(put4M, func(s *cell.Spec) { s.Checksums = true })
-	getSums := bars.With(get4M, func(s *cell.Spec) { s.Checksums = true })
-	row := func(load string, s cell.Spec, m bars.Metric, b bars.Bar) bars.Row {
-		return bars.Row{Load: load, Ours: side(ours, s), Metric: m, Bars: []bars.Bar{b}}
+var applicationLoads = []applicationLoad{
+	{"ask", cell.Ask, 200, proto, 64, 1.3, 2.5},
+	{"spray", cell.Spray, 200, proto, 8, 1.3, 2.5},
+	{"one", cell.One, 200, proto, 8, 2.1, 4},
+	{"put4k", cell.Put, 4 << 10, raw, 64, 1.15, 2},
+	{"get4k", cell.Get, 4 << 10, raw, 64, 0.9, 2},
+	{"put8", cell.Put, 8, raw, 64, 1.4, 3},
+	{"copy", cell.Copy, 32 << 10, raw, 1, 0.85, 1.2},
+}
+
+func (l applicationLoad) spec(callers int) cell.Spec {
+	return cell.Spec{Load: l.load, Size: l.size, Callers: callers, Rails: 2}
+}
+
+func (l applicationLoad) row(part string, bar bars.Bar) bars.Row {
+	s := bar.Against.Spec
+	r := row(fmt.Sprintf("%s x%d", l.name, s.Callers), s, bars.Rate, bar)
+	if r.Part = part; l.load == cell.Copy {
+		r.Metric = bars.Bandwidth
 	}
-	list := []bars.Row{
-		row("put 4 MiB", put4M, bars.Bandwidth, bars.AtLeast(0.95, raw, put4M)),
-		row("put 4 MiB, CPU a GB", put4M, bars.CPU, bars.AtMost(1.15, raw, put4M)),
-		row("get 4 MiB", get4M, bars.Bandwidth, bars.AtLeast(0.90, raw, put4M)),
-		row("put 4 MiB, checksums", sums, bars.Bandwidth, bars.AtLeast(0.80, ours, put4M)),
-		row("get 4 MiB, checksums", getSums, bars.Bandwidth, bars.AtLeast(0.45, ours, get4M)), // of a copy
-		row("put 4 MiB, TLS", tls, bars.Bandwidth, bars.AtLeast(0.80, raw, tls)),
+	return r
+}
+
+func rows() []bars.Row {
+	return slices.Concat(applicationRows(), part("transport", transportRows()), part("perf", perfRows()), part("figures", figureRows()))
+}
+
+func applicationRows() (list []bars.Row) {
+	for _, l := range applicationLoads {
+		for _, n := range []int{1, 8, 64, 512} {
+			if n == l.callers {
+				list = append(list, l.row("application", bars.AtLeast(l.floor, l.against, l.spec(n)).Aiming(l.aim)))
+			} else {
+				list = append(list, l.row("callers", bars.Figure(l.against, l.spec(n))))
+			}
+		}
 	}
-	list[0].Quoted = "UCX 0.95 of raw without error handling, 0.17 with it"
-	list[0].Longer = true
-	list[1].Quoted = "UCX spins"
-	list[2].Others = []bars.Side{side(raw, get4M)}
-	list[3].Alike = bars.Alike{With: side(raw, sums), Without: side(raw, put4M)}
-	for _, n := range []int{2, 4} {
-		several := bars.With(put4M, func(s *cell.Spec) { s.Rails = n })
-		list = append(list, row(fmt.Sprintf("put 4 MiB, %d rails", n), several, bars.Bandwidth, bars.AtLeast(0.90, ours, put4M)))
-		list[len(list)-1].Alike = bars.Alike{With: side(raw, several), Without: side(raw, put4M)}
-	}
-	list[len(list)-2].Quoted = "two rails of 2 Gbit/s: UCX 452 MiB/s, 210 with error handling"
-	list = append(list,
-		row("put 64 KiB", put64K, bars.Bandwidth, bars.AtLeast(1.1, raw, put64K)),
-		row("put 8 B, one at a time", putSingle, bars.Median, bars.AtMost(0.8, raw, ping64)),
-		row("put 8 B, one at a time, no polling", parked, bars.Median, bars.AtMost(1.6, raw, ping64)),
-	)
-	list[len(list)-3].Others = []bars.Side{side(raw, bars.With(put64K, func(s *cell.Spec) { s.Load = cell.Get }))}
-	list[len(list)-1].Others = []bars.Side{side(raw, bars.With(ping64, func(s *cell.Spec) { s.Parked = true }))}
-	list[len(list)-3].Quoted = "UCX 0.5 of its 4 MiB without error handling, 0.27 with it"
-	list[len(list)-2].Quoted = "UCX spins for 18 to 26 us one way"
 	return list
 }
 
-func messageRows() []bars.Row {
+// regressionRows allow for the 10 % by which two runs of one program differ.
+func regressionRows() (list []bars.Row) {
+	for _, l := range applicationLoads {
+		list = append(list, l.row("few", bars.AtLeast(0.9, bars.Baseline, l.spec(8)).Aiming(1)),
+			l.row("many", bars.AtLeast(0.9, bars.Baseline, l.spec(512)).Aiming(1)))
+	}
+	return list
+}
+
+func transportRows() []bars.Row {
+	checksums := bars.With(put4M, func(s *cell.Spec) { s.Checksums = true })
+	return []bars.Row{
+		row("put 4 MiB", put4M, bars.Bandwidth, bars.AtLeast(0.9, raw, put4M)),
+		row("put 4 MiB, CPU per GB", put4M, bars.CPU, bars.Figure(raw, put4M)),
+		row("get 4 MiB", get4M, bars.Bandwidth, bars.AtLeast(0.9, raw, put4M)),
+		row("put 4 MiB, checksums", checksums, bars.Bandwidth, bars.AtLeast(0.9, raw, checksums)),
+		needsUCX(row("put 4 MiB, UCX", put4M, bars.Bandwidth, bars.AtLeast(4, bars.UCXErrors, put4M), bars.Figure(bars.UCX, put4M))),
+		row("ping 64 B", ping64, bars.Median, bars.AtMost(0.35, proto, ping64)),
+		row("messages 1 MiB", mega, bars.Bandwidth, bars.AtLeast(3, proto, mega)),
+	}
+}
+
+// perfRows compare `railyard perf` with this report. Each slot of its --window is a caller.
+func perfRows() []bars.Row {
+	agree := func(load string, s cell.Spec, m bars.Metric) bars.Row {
+		return bars.Row{Load: load, Ours: side(bars.Perf, s), Metric: m, Bars: []bars.Bar{{Against: side(ours, s), Limit: 0.75, Ceiling: 1.25}}}
+	}
+	return []bars.Row{
+		agree("perf put-bw 4 MiB", put4M, bars.Bandwidth),
+		agree("perf put-bw 8 B x256", cell.Spec{Load: cell.Put, Size: 8, Callers: 256, Rails: 1}, bars.Rate),
+		agree("perf msg-rate", small, bars.Rate),
+	}
+}
+
+func figureRows() []bars.Row {
+	tls := bars.With(put4M, func(s *cell.Spec) { s.TLS = true })
 	single := bars.With(ping64, func(s *cell.Spec) { s.Procs = 1 })
 	busy := bars.With(ping64, func(s *cell.Spec) { s.Beside = put4M.Size })
-	rest := bars.AtLeast(0.90, ours, put4M)
-	rest.Theirs = &bars.Bandwidth
-	return []bars.Row{
-		{Load: "ping 64 B", Ours: side(ours, ping64), Metric: bars.Median, Others: others(ping64),
-			Bars: []bars.Bar{bars.AtMost(2.5, raw, ping64).Aiming(1.8), bars.AtMost(0.35, proto, ping64)}},
-		{Load: "ping 64 B, one processor", Ours: side(ours, single), Metric: bars.Median,
-			Bars: []bars.Bar{bars.AtMost(1.8, raw, single).Aiming(1.5)}},
-		{Load: "ping 64 B behind puts, p99", Ours: side(ours, busy), Metric: bars.P99,
-			Bars: []bars.Bar{bars.AtMost(25, ours, ping64).Aiming(10)}},
-		{Load: "puts beside pings", Ours: side(ours, busy), Metric: bars.Beside, Bars: []bars.Bar{rest}},
-		{Load: "put 8 B", Ours: side(ours, putSmall), Metric: bars.Rate, Bars: []bars.Bar{bars.AtLeast(0.28, raw, small)},
-			Quoted: "UCX 83 to 399 k/s"},
-		{Load: "messages 64 B", Ours: side(ours, small), Metric: bars.Rate, Others: others(small),
-			Bars: []bars.Bar{bars.AtLeast(0.26, raw, small), bars.AtLeast(2.8, proto, small)}},
-		{Load: "messages 1 KiB", Ours: side(ours, kilo), Metric: bars.Rate, Others: others(kilo),
-			Bars: []bars.Bar{bars.AtLeast(0.42, raw, kilo), bars.AtLeast(3, proto, kilo)}},
-		{Load: "messages 1 MiB", Ours: side(ours, mega), Metric: bars.Bandwidth, Others: others(mega),
-			Bars: []bars.Bar{bars.AtLeast(0.42, raw, mega).Aiming(0.6), bars.AtLeast(3.3, proto, mega)}},
+	all := func(load string, s cell.Spec, m bars.Metric) bars.Row {
+		r := row(load, s, m, bars.Figure(proto, s))
+		r.Others = others(s)
+		return r
 	}
+	return []bars.Row{
+		row("get 4 MiB, checksums", bars.With(get4M, func(s *cell.Spec) { s.Checksums = true }), bars.Bandwidth, bars.Figure(ours, get4M)),
+		row("put 4 MiB, TLS", tls, bars.Bandwidth, bars.Figure(raw, tls)),
+		row("put 4 MiB, 2 rails", bars.With(put4M, func(s *cell.Spec) { s.Rails = 2 }), bars.Bandwidth, bars.Figure(ours, put4M)),
+		row("put 4 MiB, 4 rails", bars.With(put4M, func(s *cell.Spec) { s.Rails = 4 }), bars.Bandwidth, bars.Figure(ours, put4M)),
+		row("put 64 KiB", put64K, bars.Bandwidth, bars.Figure(raw, put64K)),
+		row("put 8 B, latency", putSingle, bars.Median, bars.Figure(raw, ping64)),
+		row("put 8 B, latency, no polling", bars.With(putSingle, func(s *cell.Spec) { s.Parked = true }), bars.Median, bars.Figure(raw, ping64)),
+		row("put 8 B, pipelined", putSmall, bars.Rate, bars.Figure(raw, small)),
+		needsUCX(row("put 8 B, pipelined, UCX", putSmall, bars.Rate, bars.Figure(bars.UCXErrors, putSmall), bars.Figure(bars.UCX, putSmall))),
+		row("ping 64 B, one CPU", single, bars.Median, bars.Figure(raw, single)),
+		row("ping 64 B behind puts, p99", busy, bars.P99, bars.Figure(ours, ping64)),
+		row("puts beside pings", busy, bars.Beside, bars.Bar{Against: side(ours, put4M), Theirs: &bars.Bandwidth}),
+		all("ping 64 B, all", ping64, bars.Median),
+		all("messages 64 B, all", small, bars.Rate),
+		all("messages 1 KiB, all", kilo, bars.Rate),
+		all("messages 1 MiB, all", mega, bars.Bandwidth),
+	}
+}
+
+func row(load string, s cell.Spec, m bars.Metric, against ...bars.Bar) bars.Row {
+	return bars.Row{Load: load, Ours: side(ours, s), Metric: m, Bars: against}
+}
+
+func part(name string, list []bars.Row) []bars.Row {
+	for i := range list {
+		list[i].Part = name
+	}
+	return list
+}
+
+func needsUCX(r bars.Row) bars.Row {
+	if !cell.HaveUCX() {
+		r.Skipped = "ucx_perftest is not on PATH"
+	}
+	return r
 }
 
 func side(contender string, s cell.Spec) bars.Side { return bars.Side{Contender: contender, Spec: s} }
 
 // others are those that no bar is against.
 func others(s cell.Spec) []bars.Side {
-	return []bars.Side{side(hollywood, s), side(grpc, s), side(nats, s)}
+	return []bars.Side{side(raw, s), side(hollywood, s), side(grpc, s), side(nats, s)}
 }

@@ -33,7 +33,7 @@ func testBooks() *Books {
 }
 
 func testRow(b Bar) Row {
-	return Row{Load: "put", Ours: Side{"rails", put4M}, Metric: Bandwidth, Bars: []Bar{b}, Quoted: "so said X"}
+	return Row{Load: "put", Ours: Side{"rails", put4M}, Metric: Bandwidth, Bars: []Bar{b}}
 }
 
 func TestBarsFail(t *testing.T) {
@@ -47,7 +47,9 @@ func TestBarsFail(t *testing.T) {
 		"missed":         {testRow(AtLeast(2.01, "raw", put4M)), false, "FAILS"},
 		"at most":        {testRow(AtMost(2, "raw", put4M)), true, "ok"},
 		"more":           {testRow(AtMost(1.99, "raw", put4M)), false, "FAILS"},
-		"no feature":     {Row{Load: "x", Bars: []Bar{AtLeast(0.1, "raw", put4M)}, Missing: "not built"}, false, "FAILS: missing: not built"},
+		"no tool":        {Row{Load: "x", Bars: []Bar{AtLeast(0.1, "raw", put4M)}, Skipped: "no tool"}, true, "skipped: no tool"},
+		"figure":         {testRow(Figure("raw", put4M)), true, "-"},
+		"ceiling":        {testRow(Bar{Against: Side{"raw", put4M}, Limit: 1, Ceiling: 1.9}), false, "FAILS"},
 		"never measured": {testRow(AtLeast(0, "raw", get4M)), false, "FAILS: not one round was measured"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -99,38 +101,14 @@ func TestRowHasItsOwnBooks(t *testing.T) {
 	assert.NotSame(t, own, b.booksFor([]Row{row}, other))
 }
 
-func TestUndecided(t *testing.T) {
-	mine, theirs := Side{"rails", put4M}, Side{"raw", put4M}
-	for _, c := range []struct {
-		above, below int
-		is           bool
-	}{{5, 0, false}, {0, 5, false}, {4, 1, true}, {1, 4, true}, {8, 1, false}, {7, 2, true}, {14, 4, false}, {13, 5, true}} {
-		b := NewBooks(Books{})
-		for i := range c.above + c.below {
-			r := cell.Result{MBps: 300}
-			if i >= c.above {
-				r.MBps = 50
-			}
-			b.results[mine] = append(b.results[mine], r)
-			b.results[theirs] = append(b.results[theirs], cell.Result{MBps: 100})
-		}
-		assert.Equal(t, c.is, b.undecided(testRow(Bar{}), AtLeast(2, "raw", put4M)), "%+v", c)
-		assert.Equal(t, c.is, b.undecided(testRow(Bar{}), AtMost(2, "raw", put4M)), "%+v", c)
-		assert.Equal(t, c.is, b.undecided(testRow(Bar{}), Bar{Limit: 200}), "against nobody: %+v", c)
-		assert.False(t, b.undecided(testRow(Bar{}), AtLeast(2, "raw", get4M)), "never measured")
-	}
-}
-
-func TestLongerRow(t *testing.T) {
-	b, row := NewBooks(Books{}), testRow(AtLeast(0.95, "raw", put4M))
-	for range 5 {
-		b.results[row.Ours] = append(b.results[row.Ours], cell.Result{MBps: 300})
-		b.results[Side{"raw", put4M}] = append(b.results[Side{"raw", put4M}], cell.Result{MBps: 100})
-	}
-	assert.False(t, b.open(row, true), "all rounds agree")
-	row.Longer = true
-	assert.True(t, b.open(row, true))
-	assert.False(t, b.open(row, false))
+func TestRoundsAreFixed(t *testing.T) {
+	var log strings.Builder
+	floor, figure := testRow(AtLeast(1, "raw", put4M)), testRow(Figure("raw", get4M))
+	figure.Load = "figure"
+	b := NewBooks(Books{Programs: t.TempDir(), Log: &log})
+	require.NoError(t, b.measure(t.Context(), []Row{floor, figure}, Options{Rounds: 5, FigureRounds: 2}))
+	assert.Equal(t, 5, strings.Count(log.String(), "put: round"))
+	assert.Equal(t, 2, strings.Count(log.String(), "figure: round"))
 }
 
 func TestEachSideOnce(t *testing.T) {
@@ -139,16 +117,6 @@ func TestEachSideOnce(t *testing.T) {
 	assert.Equal(t, []Side{{"rails", put4M}, {"raw", put4M}}, r.sides())
 	assert.Equal(t, []Side{{"rails", put4M}, {"raw", put4M}, {"nats", put4M}}, r.everybody())
 	assert.Equal(t, []Side{{"rails", put4M}}, testRow(Bar{Limit: 1}).sides(), "nobody is no side")
-	r.Alike = Alike{With: Side{"raw", get4M}, Without: Side{"raw", put4M}}
-	assert.Equal(t, []Side{{"rails", put4M}, {"raw", put4M}, {"raw", get4M}}, r.sides())
-}
-
-func TestWhatIsAlike(t *testing.T) {
-	r, b := testRow(AtLeast(3, "raw", put4M)), testBooks()
-	r.Alike = Alike{With: Side{"raw", put4M}, Without: Side{"rails", put4M}}
-	assert.Equal(t, []string{"raw 0.50 of its own", "quoted: so said X"}, b.Lines([]Row{r})[0].Others)
-	r.Alike.Without.Spec = get4M
-	assert.Equal(t, "raw failed", b.Lines([]Row{r})[0].Others[0], "never measured")
 }
 
 func TestBarAgainstNobody(t *testing.T) {
@@ -171,7 +139,7 @@ func TestPageIsFilled(t *testing.T) {
 	b, err := os.ReadFile(file)
 	require.NoError(t, err)
 	assert.True(t, strings.HasPrefix(string(b), "before\n"+begin+"\n3 rounds of 1 s each, "))
-	assert.Contains(t, string(b), "| put | 200 MB/s | raw | 100 MB/s | 2.00 | >= 2 | ok | quoted: so said X |\n"+end+"\nafter\n")
+	assert.Contains(t, string(b), "| put | 200 MB/s | raw | 100 MB/s | 2.00 (0.90-3.00) | >= 2 | ok |  |\n"+end+"\nafter\n")
 	assert.NotContains(t, string(b), "old")
 	require.NoError(t, os.WriteFile(file, []byte("no place"), 0o600))
 	_, err = readPage(file, "x")
@@ -188,19 +156,26 @@ func TestWrongUsage(t *testing.T) {
 }
 
 func TestOnlyWhatIsAskedFor(t *testing.T) {
-	p := Program{Rows: []Row{{Load: "put 4 MiB"}, {Load: "put 4 MiB, TLS"}, {Load: "get"}}, Extra: &Extra{Load: "put curve"}}
-	some, err := p.choose("put 4")
+	p := Program{Rows: []Row{{Load: "put 4 MiB"}, {Load: "put 4 MiB, TLS"}, {Load: "get", Part: "reads"}},
+		Regressions: []Row{{Load: "old"}}, Extra: &Extra{Load: "put curve", Wanted: func() bool { return false }}}
+	some, err := p.choose(Options{only: "put 4"})
 	require.NoError(t, err)
 	assert.Len(t, some.Rows, 2)
 	assert.Nil(t, some.Extra)
-	some, err = p.choose("put curve")
+	some, err = p.choose(Options{only: "put curve"})
 	require.NoError(t, err)
 	assert.Empty(t, some.Rows)
 	assert.NotNil(t, some.Extra)
-	all, err := p.choose("")
+	all, err := p.choose(Options{only: ""})
 	require.NoError(t, err)
 	assert.Len(t, all.Rows, 3)
-	assert.NotNil(t, all.Extra)
+	assert.Nil(t, all.Extra)
+	for load, o := range map[string]Options{"get": {part: "reads"}, "old": {baseline: "HEAD"}} {
+		some, err = p.choose(o)
+		require.NoError(t, err)
+		require.Len(t, some.Rows, 1)
+		assert.Equal(t, load, some.Rows[0].Load)
+	}
 }
 
 func TestMissedBarsFail(t *testing.T) {

@@ -44,8 +44,6 @@ func (r Row) sides() []Side {
 	for _, b := range r.Bars {
 		add(b.Against)
 	}
-	add(r.Alike.With)
-	add(r.Alike.Without)
 	return all
 }
 
@@ -76,7 +74,7 @@ func (b *Books) Round(ctx context.Context, sides []Side, d time.Duration) error 
 		case s.Spec.Targets > 0:
 			long = max(d, amidActors)
 		}
-		r, err := cell.Run(ctx, cell.Cell{
+		r, err := run(ctx, s.Contender, cell.Cell{
 			Program: filepath.Join(b.Programs, s.Contender), Spec: s.Spec, Time: long,
 			Papers: b.Papers, Stderr: b.Log, Profiles: b.Profiles,
 		})
@@ -93,42 +91,44 @@ func (b *Books) Round(ctx context.Context, sides []Side, d time.Duration) error 
 	return nil
 }
 
-// measure takes all rounds, then more of the rows about which chance may still decide: 4 for each 5, and then 9.
+// measure runs a fixed number of rounds of each row. Rows with the same sides share their results.
 func (b *Books) measure(ctx context.Context, list []Row, o Options) error {
-	list = slices.DeleteFunc(slices.Clone(list), func(r Row) bool { return r.Missing != "" })
-	if err := b.rounds(ctx, list, o.Rounds, o.Time, Row.everybody); err != nil {
-		return err
+	rounds := map[*Books]int{}
+	var distinct []Row
+	for _, r := range list {
+		if r.Skipped != "" {
+			continue
+		}
+		mine := b.booksFor(distinct, r)
+		if rounds[mine] == 0 {
+			distinct = append(distinct, r)
+		}
+		b.rows[r.Load], rounds[mine] = mine, max(rounds[mine], r.rounds(o))
 	}
-	for i, more := range []int{4, 9} {
-		list = slices.DeleteFunc(list, func(r Row) bool { return !b.rows[r.Load].open(r, i == 0) })
-		if err := b.rounds(ctx, list, o.Rounds*more/5, o.Time, Row.sides); err != nil {
-			return err
+	for round := range max(o.Rounds, o.FigureRounds) {
+		for _, r := range distinct {
+			if mine := b.rows[r.Load]; round < rounds[mine] {
+				fmt.Fprintf(b.Log, "%s: round %d of %d\n", r.Load, round+1, rounds[mine])
+				if err := mine.Round(ctx, r.everybody(), o.Time); err != nil {
+					return err
+				}
+			}
 		}
 	}
 	return nil
 }
 
-// rounds measures rows in turn, n times. Those that compare the same share what was measured.
-func (b *Books) rounds(ctx context.Context, list []Row, n int, d time.Duration, who func(Row) []Side) error {
-	if len(list) == 0 {
-		return nil
+func run(ctx context.Context, contender string, c cell.Cell) (cell.Result, error) {
+	switch contender {
+	case Perf:
+		return cell.RunPerf(ctx, c)
+	case UCX:
+		return cell.RunUCX(ctx, c)
+	case UCXErrors:
+		return cell.RunUCX(ctx, c, "-e")
+	default:
+		return cell.Run(ctx, c)
 	}
-	for round := range n {
-		fmt.Fprintf(b.Log, "round %d of %d, %d rows\n", round+1, n, len(list))
-		for i, r := range list {
-			if b.rows[r.Load] == nil {
-				b.rows[r.Load] = b.booksFor(list[:i], r)
-			}
-			mine := b.rows[r.Load]
-			if slices.ContainsFunc(list[:i], func(x Row) bool { return b.rows[x.Load] == mine }) {
-				continue
-			}
-			if err := mine.Round(ctx, who(r), d); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 // booksFor gives a row new books, or those of an earlier one that needs the same.
@@ -141,29 +141,6 @@ func (b *Books) booksFor(earlier []Row, r Row) *Books {
 	mine := NewBooks(*b)
 	mine.failed = b.failed
 	return mine
-}
-
-// open tells whether the row needs more rounds, after the first ones or after more.
-func (b *Books) open(r Row, first bool) bool {
-	return first && r.Longer || slices.ContainsFunc(r.Bars, func(x Bar) bool { return b.undecided(r, x) })
-}
-
-// undecided tells whether it may be by chance that the median of the rounds is on this side of the limit, and not on the other: a sign
-// test, by two standard deviations.
-func (b *Books) undecided(r Row, x Bar) bool {
-	all, err := b.ratios(r, x)
-	if err != nil {
-		return false
-	}
-	lead := 0 // of those that reach the bar
-	for _, ratio := range all {
-		if x.Holds(ratio) {
-			lead++
-		} else {
-			lead--
-		}
-	}
-	return lead*lead < 4*len(all)
 }
 
 // Value is the median over all rounds; not a number where there is none.

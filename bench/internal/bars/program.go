@@ -1,6 +1,7 @@
 package bars
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -8,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"strings"
@@ -26,15 +26,18 @@ const (
 
 // Program is one of the two that measure.
 type Program struct {
-	Name       string   // of the program, and of its section of a page
-	Contenders []string // whose programs are built
-	Rows       []Row
-	Extra      *Extra // what is no row; nil: nothing
+	Name        string // of the program, and of its section of a page
+	Rows        []Row
+	Regressions []Row  // replace Rows with --baseline
+	Extra       *Extra // what is no row; nil: nothing
 }
 
 // Extra is a measurement of another shape, beside the rows.
 type Extra struct {
-	Load string
+	Load       string
+	Contenders []string
+	// Wanted reports whether its own flags ask for it. Otherwise it runs only if --only names it.
+	Wanted func() bool
 	// Flags adds flags of its own.
 	Flags func(*flag.FlagSet)
 	// Measure gives a line for each of its bars, and what it has to tell besides.
@@ -43,10 +46,14 @@ type Extra struct {
 
 // Options are what a user asked for.
 type Options struct {
-	Rounds int
-	Time   time.Duration // of one measurement
+	Rounds       int
+	FigureRounds int           // of rows without a bar
+	Time         time.Duration // of one measurement
 
 	only     string // loads that begin so
+	part     string
+	baseline string // commit
+	programs string // directory that keeps the built contenders
 	json     bool
 	markdown string // page to fill
 	profiles string // folder for profiles of ours
@@ -75,7 +82,11 @@ func (p Program) parse(args []string) (o Options, err error) {
 	f := flag.NewFlagSet(p.Name, flag.ContinueOnError)
 	f.SetOutput(io.Discard)
 	f.IntVar(&o.Rounds, "rounds", 5, "")
-	f.DurationVar(&o.Time, "time", 2*time.Second, "")
+	f.DurationVar(&o.Time, "time", time.Second, "")
+	f.IntVar(&o.FigureRounds, "figure-rounds", 1, "")
+	f.StringVar(&o.part, "part", "", "")
+	f.StringVar(&o.baseline, "baseline", "", "")
+	f.StringVar(&o.programs, "programs", "", "")
 	f.StringVar(&o.only, "only", "", "")
 	f.BoolVar(&o.json, "json", false, "")
 	f.StringVar(&o.markdown, "markdown", "", "")
@@ -88,31 +99,34 @@ func (p Program) parse(args []string) (o Options, err error) {
 		return o, fmt.Errorf("%w: %w", ErrUsage, err)
 	case f.NArg() > 0:
 		return o, fmt.Errorf("%w: %q is no flag", ErrUsage, f.Arg(0))
-	case o.Rounds < 1 || o.Time <= 0:
-		return o, fmt.Errorf("%w: --rounds %d and --time %v must be positive", ErrUsage, o.Rounds, o.Time)
+	case o.Rounds < 1 || o.FigureRounds < 1 || o.Time <= 0:
+		return o, fmt.Errorf("%w: --rounds, --figure-rounds and --time must be positive", ErrUsage)
 	}
 	return o, nil
 }
 
-// choose leaves what is asked for.
-func (p Program) choose(only string) (Program, error) {
+// choose keeps the rows that the options select.
+func (p Program) choose(o Options) (Program, error) {
+	if o.baseline != "" {
+		p.Rows, p.Extra = p.Regressions, nil
+	}
 	var list []Row
 	var names []string
 	for _, r := range p.Rows {
-		names = append(names, r.Load)
-		if strings.HasPrefix(r.Load, only) {
+		names = append(names, strings.TrimSuffix(r.Load+" ("+r.Part+")", " ()"))
+		if strings.HasPrefix(r.Load, o.only) && (o.part == "" || o.part == r.Part) {
 			list = append(list, r)
 		}
 	}
 	p.Rows = list
 	if p.Extra != nil {
 		names = append(names, p.Extra.Load)
-		if !strings.HasPrefix(p.Extra.Load, only) {
+		if o.only != p.Extra.Load && !p.Extra.Wanted() {
 			p.Extra = nil
 		}
 	}
 	if len(list) == 0 && p.Extra == nil {
-		return p, fmt.Errorf("%w: no load begins with %q; there are: %s", ErrUsage, only, strings.Join(names, "; "))
+		return p, fmt.Errorf("%w: no load matches; the loads (and parts) are: %s", ErrUsage, strings.Join(names, "; "))
 	}
 	return p, nil
 }
@@ -123,7 +137,7 @@ func (p Program) Run(ctx context.Context, args []string, out io.Writer) (err err
 	if err != nil {
 		return err
 	}
-	if p, err = p.choose(o.only); err != nil {
+	if p, err = p.choose(o); err != nil {
 		return err
 	}
 	if o.markdown != "" { // rather than after all has been measured
@@ -131,12 +145,16 @@ func (p Program) Run(ctx context.Context, args []string, out io.Writer) (err err
 			return fmt.Errorf("%w: %w", ErrUsage, err)
 		}
 	}
-	folder, err := os.MkdirTemp("", "railyard-bench-")
+	scratch, err := os.MkdirTemp("", "railyard-bench-")
 	if err != nil {
 		return fmt.Errorf("no folder for the contenders' programs: %w", err)
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(folder)) }()
-	if err := Build(ctx, folder, p.Contenders); err != nil {
+	defer func() { err = errors.Join(err, os.RemoveAll(scratch)) }()
+	folder, err := filepath.Abs(cmp.Or(o.programs, scratch))
+	if err != nil {
+		return err
+	}
+	if err := p.build(ctx, folder, o.baseline); err != nil {
 		return err
 	}
 	if o.profiles != "" {
@@ -168,18 +186,6 @@ func (p Program) Run(ctx context.Context, args []string, out io.Writer) (err err
 		return err
 	}
 	return c.verdict()
-}
-
-// Build makes contenders' programs in a folder.
-func Build(ctx context.Context, folder string, contenders []string) error {
-	args := []string{"build", "-o", folder + string(filepath.Separator)}
-	for _, name := range contenders {
-		args = append(args, "railyard/bench/"+name)
-	}
-	if said, err := exec.CommandContext(ctx, "go", args...).CombinedOutput(); err != nil {
-		return fmt.Errorf("the contenders' programs do not build: %w\n%s", err, said)
-	}
-	return nil
 }
 
 // outcome is all that there is to tell.

@@ -2,6 +2,7 @@ package bars
 
 import (
 	"fmt"
+	"slices"
 
 	"railyard/bench/internal/cell"
 )
@@ -30,12 +31,16 @@ var (
 
 // Bar is what a ratio must reach.
 type Bar struct {
-	Against Side // nobody: the value itself is held against Limit, not a ratio
-	Limit   float64
-	AtMost  bool // the ratio must not be above Limit; else not below
+	Against Side    // nobody: the value itself is held against Limit, not a ratio
+	Limit   float64 // 0: the ratio is only reported
+	Ceiling float64 // an upper limit besides; 0: none
+	AtMost  bool    // the ratio must not be above Limit; else not below
 	Aim     float64
 	Theirs  *Metric // of Against, where that is not the row's
 }
+
+// Figure is a ratio that is reported without a limit.
+func Figure(contender string, s cell.Spec) Bar { return Bar{Against: Side{contender, s}} }
 
 // AtLeast is a bar from below.
 func AtLeast(limit float64, contender string, s cell.Spec) Bar {
@@ -58,11 +63,17 @@ func (b Bar) Holds(ratio float64) bool {
 	if b.AtMost {
 		return ratio <= b.Limit
 	}
-	return ratio >= b.Limit
+	return ratio >= b.Limit && (b.Ceiling == 0 || ratio <= b.Ceiling)
 }
 
 // String is as in the table: what the ratio must be.
 func (b Bar) String() string {
+	switch {
+	case b.Limit == 0:
+		return "-"
+	case b.Ceiling > 0:
+		return fmt.Sprintf("%g to %g", b.Limit, b.Ceiling)
+	}
 	text := fmt.Sprintf(">= %g", b.Limit)
 	if b.AtMost {
 		text = fmt.Sprintf("<= %g", b.Limit)
@@ -80,16 +91,17 @@ type Row struct {
 	Metric Metric
 	Bars   []Bar
 	Others []Side // for comparison
-	Alike  Alike
-	Quoted string // what others have measured elsewhere
-	Longer bool   // 9 rounds for each 5, whatever those say
-	// Missing says why the row cannot be measured; it fails.
-	Missing string
+	Part   string // selects it with --part
+	// Skipped names an optional tool that is not installed. The row is listed without figures.
+	Skipped string
 }
 
-// Alike is what the same change does to somebody else: its ratio stands beside ours, and says how much of ours is nobody's fault. Of
-// nobody: there is none.
-type Alike struct{ With, Without Side }
+func (r Row) rounds(o Options) int {
+	if slices.ContainsFunc(r.Bars, func(b Bar) bool { return b.Limit > 0 }) {
+		return o.Rounds
+	}
+	return o.FigureRounds
+}
 
 // theirs is the metric of the other side.
 func (r Row) theirs(b Bar) Metric {

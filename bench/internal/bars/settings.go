@@ -10,22 +10,24 @@ import (
 
 // settings are those in force, for whoever reads the numbers.
 type settings struct {
-	Rounds     int     `json:"rounds"`
-	TimeS      float64 `json:"time_s"` // of one measurement
-	GOGC       int     `json:"GOGC"`   // of all contenders
-	Go         string  `json:"go"`
-	Processors int     `json:"processors"`
-	Processor  string  `json:"processor"`
-	Kernel     string  `json:"kernel"`
-	Congestion string  `json:"congestion_control"` // of the system; raw and ours take cubic instead of bbr
-	Load       string  `json:"load_average"`       // when it began: what else the machine was doing
+	Rounds       int     `json:"rounds"`
+	FigureRounds int     `json:"figure_rounds"`
+	TimeS        float64 `json:"time_s"` // of one measurement
+	GOGC         int     `json:"GOGC"`   // of all contenders
+	Go           string  `json:"go"`
+	Processors   int     `json:"processors"`
+	Processor    string  `json:"processor"`
+	Kernel       string  `json:"kernel"`
+	Congestion   string  `json:"congestion_control"` // of the system; raw and ours take cubic instead of bbr
+	Load         string  `json:"load_average"`       // when it began: what else the machine was doing
 }
 
 func currentSettings(o Options) settings {
 	return settings{
 		Rounds: o.Rounds, TimeS: o.Time.Seconds(), GOGC: 100, Go: runtime.Version(), Processors: runtime.NumCPU(), Processor: processor(),
-		Kernel:     runtime.GOOS + " " + read("/proc/sys/kernel/osrelease"),
-		Congestion: read("/proc/sys/net/ipv4/tcp_congestion_control"), Load: read("/proc/loadavg"),
+		FigureRounds: o.FigureRounds,
+		Kernel:       runtime.GOOS + " " + read("/proc/sys/kernel/osrelease"),
+		Congestion:   read("/proc/sys/net/ipv4/tcp_congestion_control"), Load: read("/proc/loadavg"),
 	}
 }
 
@@ -54,7 +56,7 @@ func read(file string) string {
 
 // String is one sentence for a page.
 func (s settings) String() string {
-	return fmt.Sprintf("%d rounds of %g s each, %d processors (%s), %s, %s, GOGC=%d for all, congestion control %s (raw and ours: cubic "+
-		"instead of bbr), load average at the beginning %s.",
-		s.Rounds, s.TimeS, s.Processors, s.Processor, s.Kernel, s.Go, s.GOGC, s.Congestion, s.Load)
+	return fmt.Sprintf("%d rounds of %g s each, %d for rows without a bar; %d CPUs (%s), %s, %s, GOGC=%d for all, "+
+		"default congestion control %s, load average at the beginning %s.",
+		s.Rounds, s.TimeS, s.FigureRounds, s.Processors, s.Processor, s.Kernel, s.Go, s.GOGC, s.Congestion, s.Load)
 }

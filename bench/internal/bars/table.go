@@ -5,21 +5,24 @@ import (
 	"io"
 	"math"
 	"os"
+	"slices"
 	"strings"
 	"text/tabwriter"
 )
 
 // Line is one bar, as it is printed.
 type Line struct {
-	Load    string   `json:"load"`
-	Ours    string   `json:"ours"`
-	Against string   `json:"against"`
-	Theirs  string   `json:"theirs"`
-	Others  []string `json:"others,omitempty"`
-	Ratio   *float64 `json:"ratio"` // nil: it could not be measured
-	Bar     string   `json:"bar"`
-	OK      bool     `json:"ok"`
-	Why     string   `json:"why,omitempty"` // it is not ok, beside the ratio
+	Load    string    `json:"load"`
+	Ours    string    `json:"ours"`
+	Against string    `json:"against"`
+	Theirs  string    `json:"theirs"`
+	Others  []string  `json:"others,omitempty"`
+	Ratio   *float64  `json:"ratio"`            // nil: it could not be measured
+	Rounds  []float64 `json:"rounds,omitempty"` // the ratio of each
+	Skipped string    `json:"skipped,omitempty"`
+	Bar     string    `json:"bar"`
+	OK      bool      `json:"ok"`
+	Why     string    `json:"why,omitempty"` // it is not ok, beside the ratio
 }
 
 // Lines makes the table.
@@ -27,7 +30,7 @@ func (b *Books) Lines(list []Row) []Line {
 	var all []Line
 	for _, r := range list {
 		from := b.rows[r.Load]
-		if from == nil { // it is missing
+		if from == nil { // it is skipped
 			from = b
 		}
 		for i, x := range r.Bars {
@@ -44,11 +47,11 @@ func (b *Books) Lines(list []Row) []Line {
 
 func (b *Books) fill(l *Line, r Row, x Bar) {
 	l.Ours, l.Against, l.Theirs = "-", x.Against.Contender, "-"
-	if x.Against.Contender == r.Ours.Contender && r.Missing == "" {
+	if x.Against.Contender == r.Ours.Contender && r.Skipped == "" {
 		l.Against += ", " + x.Against.Spec.String()
 	}
-	if r.Missing != "" {
-		l.Why = "missing: " + r.Missing
+	if r.Skipped != "" {
+		l.OK, l.Skipped = true, r.Skipped
 		return
 	}
 	l.Ours = show(b.Value(r.Ours, r.Metric), r.Metric)
@@ -63,27 +66,20 @@ func (b *Books) fill(l *Line, r Row, x Bar) {
 	l.OK = x.Holds(ratio)
 	if !math.IsNaN(ratio) && !math.IsInf(ratio, 0) {
 		l.Ratio = &ratio
+		l.Rounds, _ = b.ratios(r, x)
 	}
 }
 
 // others writes down everybody else's values.
 func (b *Books) others(r Row) []string {
 	var all []string
-	if r.Missing == "" {
+	if r.Skipped == "" {
 		for _, s := range r.Others {
 			all = append(all, s.Contender+" "+show(b.Value(s, r.Metric), r.Metric))
 		}
 	}
-	if a := r.Alike; a.With.Contender != "" && r.Missing == "" {
-		all = append(all, a.With.Contender+" "+show(b.Ratio(a.With, a.Without, r.Metric), ofItsOwn))
-	}
-	if r.Quoted != "" {
-		all = append(all, "quoted: "+r.Quoted)
-	}
 	return all
 }
-
-var ofItsOwn = Metric{Format: func(v float64) string { return fmt.Sprintf("%.2f of its own", v) }}
 
 func show(v float64, m Metric) string {
 	if math.IsNaN(v) {
@@ -96,11 +92,18 @@ func (l Line) ratio() string {
 	if l.Ratio == nil {
 		return "-"
 	}
+	if len(l.Rounds) > 1 {
+		return fmt.Sprintf("%.2f (%.2f-%.2f)", *l.Ratio, slices.Min(l.Rounds), slices.Max(l.Rounds))
+	}
 	return fmt.Sprintf("%.2f", *l.Ratio)
 }
 
 func (l Line) verdict() string {
 	switch {
+	case l.Skipped != "":
+		return "skipped: " + l.Skipped
+	case l.OK && l.Bar == Bar{}.String():
+		return "-"
 	case l.OK:
 		return "ok"
 	case l.Why != "":

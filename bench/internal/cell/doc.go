@@ -7,7 +7,8 @@
 //	  end of the input ────────────▶    the process ends
 //
 // They talk by lines of JSON over the processes' standard input and output. Every contender is a program of its own, so that each
-// has its own heap and scheduler, and all have the same settings: GOGC=100, no memory limit, GOMAXPROCS as the Spec says.
+// has its own heap and scheduler, and all have the same settings: GOGC=100, no memory limit, 64 MiB of live heap,
+// GOMAXPROCS as the Spec says.
 //
 // Invariant: what one contender counts, every other counts in the same way: bytes of payload at the end where the load says it is
 // over, which is the driver for puts, gets and pings, and the server for messages and streams.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"sync"
 
 	"railyard/internal/child"
@@ -45,6 +46,7 @@ type answer struct {
 // Main is a contender's program: it does what its standard input says, and ends when there is no more of it.
 func Main(c Contender) {
 	child.Ignore()
+	defer runtime.KeepAlive(make([]byte, liveHeap))
 	s := side{contender: c, tally: newTally(), profiler: newProfiler(), out: json.NewEncoder(os.Stdout)}
 	go func() {
 		s.quit(<-s.tally.fatal)
@@ -93,12 +95,14 @@ func (s *side) obey(in io.Reader) error {
 			if err != nil {
 				return fmt.Errorf("serving %s: %w", o.Setup.Spec, err)
 			}
+			warmHeap(o.Setup.Spec)
 			s.say(answer{Ready: &reach})
 		case doDrive:
 			run, err := s.contender.Drive(o.Setup)
 			if err != nil {
 				return fmt.Errorf("driving %s: %w", o.Setup.Spec, err)
 			}
+			warmHeap(o.Setup.Spec)
 			s.say(answer{Ready: &Reach{}})
 			go func() {
 				if err := run(); err != nil {

@@ -15,9 +15,12 @@ import (
 // Patience with a contender's program.
 const (
 	answerWait = 2 * time.Minute        // a busy machine may keep a program waiting for long
-	warmest    = 500 * time.Millisecond // nothing counts until then, or for a quarter of the time
+	warmest    = 500 * time.Millisecond // nothing counts until then, or for half of the time
 	longest    = time.Minute            // beyond the time that was asked for, until something has ended
 )
+
+// sameGC is the environment of every contender.
+var sameGC = []string{"GOGC=100", "GOMEMLIMIT=off", "GODEBUG="}
 
 // Cell is what Run runs.
 type Cell struct {
@@ -52,7 +55,7 @@ func Run(ctx context.Context, c Cell) (r Result, err error) {
 		return r, err
 	}
 	both := [2]*talk{driver, server}
-	if err := sleep(ctx, min(c.Time/4, warmest)); err != nil {
+	if err := sleep(ctx, min(c.Time/2, warmest)); err != nil {
 		return r, err
 	}
 	before, err := ask(ctx, both, doMark)
@@ -88,7 +91,7 @@ type talk struct {
 }
 
 func (c Cell) start(side string) (*talk, error) {
-	env := append(c.profiling(side), "GOGC=100", "GOMEMLIMIT=off", "GODEBUG=")
+	env := append(c.profiling(side), sameGC...)
 	if c.Spec.Procs > 0 {
 		env = append(env, "GOMAXPROCS="+strconv.Itoa(c.Spec.Procs))
 	}

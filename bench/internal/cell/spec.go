@@ -23,6 +23,14 @@ const (
 	Ping Load = "ping"
 	// Messages sends one way, from Senders senders to as many sinks.
 	Messages Load = "messages"
+	// Ask has each caller wait for the reply of a random actor.
+	Ask Load = "ask"
+	// Spray sends each message to a random actor.
+	Spray Load = "spray"
+	// One has each caller send to one actor.
+	One Load = "one"
+	// Copy has each caller write to a stream.
+	Copy Load = "copy"
 	// Idle does nothing: what connections cost that nobody uses.
 	Idle Load = "idle"
 )
@@ -33,6 +41,7 @@ type Spec struct {
 	Size      int64 `json:"size"`             // bytes of an operation or message
 	Window    int   `json:"window,omitempty"` // of each sender: operations or messages under way
 	Senders   int   `json:"senders,omitempty"`
+	Callers   int   `json:"callers,omitempty"` // goroutines that make blocking calls; see package app
 	Rails     int   `json:"rails,omitempty"`
 	TLS       bool  `json:"tls,omitempty"`
 	Checksums bool  `json:"checksums,omitempty"` // of frames, where a contender has such
@@ -72,7 +81,7 @@ func (s Spec) String() string {
 		n      int
 		format string
 	}{{s.Window, ", window %d"}, {s.Senders, ", %d senders"}, {s.Rails, ", rails %d"}, {s.Procs, ", GOMAXPROCS %d"},
-		{s.Crowd, ", %d nodes idle"}, {s.Regions, ", %d regions"}, {s.Targets, targets}} {
+		{s.Callers, ", %d callers"}, {s.Crowd, ", %d nodes idle"}, {s.Regions, ", %d regions"}, {s.Targets, targets}} {
 		if part.n > 0 {
 			fmt.Fprintf(&b, part.format, part.n)
 		}

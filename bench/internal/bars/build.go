@@ -1,0 +1,79 @@
+package bars
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"slices"
+)
+
+// Contenders that are not directories of this module.
+const (
+	// Baseline is the contender "rails", built against the commit that --baseline names.
+	Baseline = "baseline"
+	// Perf is the command `railyard perf`.
+	Perf = "perf"
+	// UCX is ucx_perftest over TCP; UCXErrors is the same with peer error handling.
+	UCX       = "ucx"
+	UCXErrors = "ucx -e"
+)
+
+// Build builds contenders into a directory.
+func Build(ctx context.Context, dir string, contenders []string) error {
+	args := []string{"build", "-ldflags=-w", "-o", dir + string(filepath.Separator)}
+	for _, name := range contenders {
+		args = append(args, "railyard/bench/"+name)
+	}
+	return compile(exec.CommandContext(ctx, "go", args...))
+}
+
+func compile(cmd *exec.Cmd) error {
+	if output, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("cannot build a contender: %w\n%s", err, output)
+	}
+	return nil
+}
+
+// The scripts take the output file and the commit. The baseline runs today's loads, so they may use only that commit's API.
+const (
+	fromRoot    = `set -eo pipefail; cd "$(go list -m -f '{{.Dir}}' railyard)"; `
+	buildPerf   = fromRoot + `go build -ldflags=-w -o "$1" ./cmd/railyard`
+	buildCommit = fromRoot + `commit=$(git rev-parse --verify --end-of-options "$2^{commit}")
+tree="$1-$commit"
+mkdir -p "$tree"
+git archive "$commit" | tar -xC "$tree"
+rm -rf "$tree/bench/rails" "$tree/bench/internal"
+cp -R bench/rails bench/internal "$tree/bench"
+go build -C "$tree/bench" -buildvcs=false -ldflags=-w -o "$1" ./rails`
+)
+
+// build builds what the chosen rows need.
+func (p Program) build(ctx context.Context, dir, baseline string) error {
+	var names []string
+	if p.Extra != nil {
+		names = slices.Clone(p.Extra.Contenders)
+	}
+	for _, r := range p.Rows {
+		for _, s := range r.everybody() {
+			names = append(names, s.Contender)
+		}
+	}
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		var err error
+		switch name {
+		case UCX, UCXErrors:
+		case Perf:
+			err = compile(exec.CommandContext(ctx, "bash", "-c", buildPerf, "bash", filepath.Join(dir, name)))
+		case Baseline:
+			err = compile(exec.CommandContext(ctx, "bash", "-c", buildCommit, "bash", filepath.Join(dir, name), baseline))
+		default:
+			err = Build(ctx, dir, []string{name})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

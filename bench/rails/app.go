@@ -1,0 +1,53 @@
+package main
+
+import (
+	"context"
+	"net"
+
+	"railyard/bench/internal/app"
+	"railyard/bench/internal/cell"
+	"railyard/rma"
+)
+
+const service = "copy"
+
+func (h host) serveCallers(s cell.Setup) (cell.Reach, error) {
+	reach := cell.Reach{Address: h.node.Address()}
+	switch s.Spec.Load {
+	case cell.Put, cell.Get:
+		region, err := h.node.Register(cell.Touched(s.Spec.Region()), rma.RemoteWrite|rma.RemoteRead)
+		if err == nil {
+			reach.Key, err = region.Key().MarshalBinary()
+		}
+		return reach, err
+	case cell.Copy:
+		l, err := h.node.Listen(service)
+		if err == nil {
+			go app.Drain(s, l)
+		}
+		return reach, err
+	default:
+		return reach, app.Spawn(s, h.system)
+	}
+}
+
+func (d *driver) callers() (func() error, error) {
+	s, ctx := d.setup, context.Background()
+	switch s.Spec.Load {
+	case cell.Put, cell.Get:
+		if err := d.key.UnmarshalBinary(s.Peer.Key); err != nil {
+			return nil, err
+		}
+		call := d.peer.Put
+		if s.Spec.Load == cell.Get {
+			call = d.peer.Get
+		}
+		return app.Accesses(s, func() app.Access {
+			return func(offset uint64, data []byte) error { return call(ctx, d.key, offset, data) }
+		})
+	case cell.Copy:
+		return app.Copy(s, func() (net.Conn, error) { return d.host.node.Dial(ctx, s.Peer.Address, service) })
+	default:
+		return app.Send(s, d.host.system)
+	}
+}
