@@ -6,8 +6,7 @@
 // Lines are said to all. Commands: /cut 1 cuts a rail, /mend 1 mends it, /rails shows them, /quit leaves. However many rails are
 // cut, the talk goes on over one that is left; when all are cut, what was said arrives once one is mended.
 //
-// Messages are plain Go types, which travel as JSON. Owner: main starts the node and ends it. Start reading at room.go, then guest.go;
-// cable.go is the network that can be cut.
+// Messages are plain Go types, which travel as JSON. Owner: main starts the node and ends it. Start reading at room.go, then guest.go.
 package main
 
 import (

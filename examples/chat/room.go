@@ -9,7 +9,9 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/internal/ports"
 	"railyard/rail"
+	"railyard/rail/faultproxy"
 )
 
 // rails is how many there are from the room to each guest.
@@ -17,21 +19,26 @@ const rails = 3
 
 // open is the first terminal: the room, and somebody in it.
 func open(ctx context.Context, t *terminal, address netip.AddrPort) (err error) {
-	var cables []*cable
+	var cables []*faultproxy.Proxy
 	var bindings []rail.Binding
+	behind, err := ports.Free(rails)
+	if err != nil {
+		return err
+	}
 	for i := range rails {
 		at := address
 		if i > 0 && at.Port() != 0 {
 			at = netip.AddrPortFrom(at.Addr(), at.Port()+uint16(i))
 		}
-		c, err := lay(at)
+		target := netip.AddrPortFrom(at.Addr(), behind[i].Port()).String()
+		c, err := faultproxy.Listen(faultproxy.Config{Address: at.String(), Target: target})
 		if err != nil {
 			return err
 		}
-		defer c.remove()
+		defer c.Close()
 		cables = append(cables, c)
 		// The node listens behind the cable, and tells peers to dial the cable.
-		bindings = append(bindings, rail.TCP(c.target, rail.Advertised(c.address)))
+		bindings = append(bindings, rail.TCP(target, rail.Advertised(c.Addr())))
 	}
 	h, err := start(t.name, bindings)
 	if err != nil {
@@ -44,13 +51,13 @@ func open(ctx context.Context, t *terminal, address netip.AddrPort) (err error) 
 	if err != nil {
 		return err
 	}
-	t.print("the room is open: chat join %s NAME", cables[0].address)
+	t.print("the room is open: chat join %s NAME", cables[0].Addr())
 	return talk(ctx, t, h, pid)
 }
 
 // room says to all what one says. It watches its guests, and so learns of those that are gone.
 type room struct {
-	cables []*cable
+	cables []*faultproxy.Proxy
 	guests map[string]guest // by their PIDs
 }
 
@@ -93,7 +100,11 @@ func (r *room) cut(ctx actor.Context, m cut) {
 		return
 	}
 	// What is said of it goes the way that is left.
-	r.cables[m.Rail-1].cut(!m.Mend)
+	if c := r.cables[m.Rail-1]; m.Mend {
+		c.Heal()
+	} else {
+		c.Cut(faultproxy.Reset)
+	}
 	r.tell(ctx, line{Text: fmt.Sprintf("%s %s rail %d", name, map[bool]string{false: "cuts", true: "mends"}[m.Mend], m.Rail)})
 }
 

@@ -9,7 +9,7 @@
 // memory held what was put there.
 //
 // Start reading at supervision.go: that is the part to take along. main.go tells the story, load.go is the
-// application with its books, cable.go the network.
+// application with its books.
 package main
 
 import (
@@ -20,6 +20,7 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 	"time"
 
@@ -27,6 +28,7 @@ import (
 
 	"railyard/actors"
 	"railyard/rail"
+	"railyard/rail/faultproxy"
 )
 
 func main() {
@@ -58,17 +60,19 @@ func run(ctx context.Context, out io.Writer) (err error) {
 	ctx, done := context.WithTimeout(ctx, storyLimit)
 	defer done()
 	names := make(map[string]string) // of cables and their rails, by the address that the left node dials
-	cables := make(map[string]*cable)
+	cables := make(map[string]*faultproxy.Proxy)
 	var far actors.Config
 	for _, name := range []string{"red", "green", "blue"} {
-		c, err := lay(name)
+		c, err := faultproxy.Listen(faultproxy.Config{Address: "127.0.0.1:0"})
 		if err != nil {
 			return err
 		}
-		defer c.remove()
-		names[c.address], cables[name] = name, c
+		defer c.Close()
+		target := strings.Replace(c.Addr(), "127.0.0.1", "127.0.0.2", 1)
+		c.SetTarget(target)
+		names[c.Addr()], cables[name] = name, c
 		// The far node listens behind the cable, and tells peers to dial the cable.
-		far.Rails = append(far.Rails, rail.TCP(c.target, rail.Advertised(c.address)))
+		far.Rails = append(far.Rails, rail.TCP(target, rail.Advertised(c.Addr())))
 	}
 	right, err := start(far)
 	if err != nil {
@@ -110,7 +114,7 @@ func run(ctx context.Context, out io.Writer) (err error) {
 // story is what happens to the cables, and what must follow.
 type story struct {
 	watcher
-	cables map[string]*cable
+	cables map[string]*faultproxy.Proxy
 	load   *load
 }
 
@@ -135,13 +139,13 @@ func (s *story) tell(ctx context.Context) error {
 // pull takes the red cable out for a while.
 func (s *story) pull(ctx context.Context) error {
 	s.say(time.Now(), "=== the red cable is pulled")
-	s.cables["red"].pull()
+	s.cables["red"].Cut(faultproxy.BlackHole)
 	if _, err := s.until(ctx, "red", rail.RailDown); err != nil {
 		return err
 	}
 	s.show(outage)
 	s.say(time.Now(), "=== the red cable is plugged in: what was on its way comes out now, and must do no harm")
-	s.cables["red"].plug()
+	s.cables["red"].Heal()
 	_, err := s.until(ctx, "red", rail.RailRejoined)
 	return err
 }
@@ -150,7 +154,7 @@ func (s *story) pull(ctx context.Context) error {
 func (s *story) wear(ctx context.Context) error {
 	for range maxBreaks {
 		s.say(time.Now(), "=== the blue cable breaks, and is whole again at once")
-		s.cables["blue"].snap()
+		s.cables["blue"].Disconnect()
 		kind, err := s.until(ctx, "blue", rail.RailRejoined, rail.RailGaveUp)
 		if err != nil || kind == rail.RailGaveUp {
 			return err

@@ -5,8 +5,7 @@
 // Two nodes in one process: a message with an answer, a put into memory of the other node, a cable that is pulled while they talk,
 // and a word in what happens to a rail that was lost.
 //
-// Owner: run starts everything and ends it. Start reading at run; node.go, memory.go and trouble.go are the chapters, cable.go is the
-// cable.
+// Owner: run starts everything and ends it. Start reading at run; node.go, memory.go and trouble.go are the chapters.
 package main
 
 import (
@@ -21,7 +20,9 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors"
+	"railyard/internal/ports"
 	"railyard/rail"
+	"railyard/rail/faultproxy"
 )
 
 func main() {
@@ -40,14 +41,18 @@ const limit = time.Minute
 func run(ctx context.Context, out io.Writer) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	wire, err := lay()
+	behind, err := ports.Free(1)
 	if err != nil {
 		return err
 	}
-	defer wire.remove()
+	wire, err := faultproxy.Listen(faultproxy.Config{Address: "127.0.0.1:0", Target: behind[0].String()})
+	if err != nil {
+		return err
+	}
+	defer wire.Close()
 	server, err := start(actors.Config{Name: "server", Rails: []rail.Binding{
 		rail.TCP("127.0.0.1:0"),
-		rail.TCP(wire.target, rail.Advertised(wire.address)), // whoever dials this rail goes through the cable
+		rail.TCP(behind[0].String(), rail.Advertised(wire.Addr())), // whoever dials this rail goes through the cable
 	}})
 	if err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/rail"
+	"railyard/rail/faultproxy"
 	"railyard/supervision"
 )
 
@@ -56,7 +57,7 @@ type trouble struct {
 	out            io.Writer
 	server, client host
 	events         <-chan rail.Event // of the client
-	wire           *cable
+	wire           *faultproxy.Proxy
 }
 
 func (t *trouble) happens(ctx context.Context) error {
@@ -86,11 +87,11 @@ func (t *trouble) happens(ctx context.Context) error {
 
 // cutAndMend gives what was said of the rail that was lost, and how long it was away.
 func (t *trouble) cutAndMend(ctx context.Context) (lost rail.Event, away time.Duration, err error) {
-	t.wire.cut(true)
+	t.wire.Cut(faultproxy.Reset)
 	if lost, err = await(ctx, t.events, rail.RailDown); err != nil {
 		return lost, 0, err
 	}
-	t.wire.cut(false)
+	t.wire.Heal()
 	back, err := await(ctx, t.events, rail.RailRejoined)
 	return lost, back.Outage, err
 }

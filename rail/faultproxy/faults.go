@@ -34,6 +34,15 @@ func (c *Proxy) Cut(f Fault) uint64 {
 	return c.cutLocked(f)
 }
 
+// Disconnect resets the current connections. Unlike Cut it has no lasting effect, and other faults stay.
+func (c *Proxy) Disconnect() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for l := range c.links {
+		l.killLocked()
+	}
+}
+
 func (c *Proxy) cutLocked(f Fault) uint64 {
 	inFlight := c.inFlightLocked()
 	switch f {

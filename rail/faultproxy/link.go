@@ -6,16 +6,25 @@ import (
 	"io"
 	"net"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
+
+// socket is a TCP or Unix connection.
+type socket interface {
+	net.Conn
+	syscall.Conn
+	CloseWrite() error
+}
 
 // link is one connection through the proxy.
 type link struct {
 	proxy *Proxy
 	near  *net.TCPConn  // the side that dialed the proxy
-	far   *net.TCPConn  // the target's side; nil until dialed. Owner: proxy.mu
+	far   socket        // the target's side; nil until dialed. Owner: proxy.mu
 	dead  bool          // Owner: proxy.mu
 	over  chan struct{} // closed when dead becomes true
 
@@ -56,14 +65,18 @@ func (l *link) dial() bool {
 	defer cancel()
 	dialer := net.Dialer{Control: smallBuffers}
 	dialer.SetMultipathTCP(false)
-	conn, err := dialer.DialContext(ctx, "tcp", target)
+	network := "tcp"
+	if path, ok := strings.CutPrefix(target, "unix:"); ok {
+		network, target = "unix", path
+	}
+	conn, err := dialer.DialContext(ctx, network, target)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err != nil {
 		l.killLocked() // nobody there: the dialer sees a reset, as from a host without a listener
 		return false
 	}
-	l.far = conn.(*net.TCPConn)
+	l.far = conn.(socket)
 	if l.dead {
 		reset(l.far)
 		return false
@@ -109,7 +122,7 @@ func (l *link) deadlineLocked() {
 	if l.far == nil {
 		return
 	}
-	for way, dst := range [2]*net.TCPConn{ToTarget: l.far, ToSource: l.near} {
+	for way, dst := range [2]socket{ToTarget: l.far, ToSource: l.near} {
 		deadline := time.Time{}
 		if l.proxy.held[way] {
 			deadline = time.Unix(1, 0)
@@ -162,8 +175,8 @@ type parcel struct {
 type pump struct {
 	link    *link
 	way     Direction
-	src     *net.TCPConn
-	dst     *net.TCPConn
+	src     socket
+	dst     socket
 	edit    Editor
 	edited  []byte
 	parcels []parcel // in order of due; not longer than maxDelayed bytes in all

@@ -49,7 +49,7 @@ type Editor interface {
 // Config of a proxy.
 type Config struct {
 	Address string        // where to listen, host:port; port 0 takes a free one
-	Target  string        // where to forward to; may be set later with SetTarget
+	Target  string        // where to forward to, host:port or unix:path; may be set later with SetTarget
 	Edit    func() Editor // makes the editor of a new connection; nil: bytes pass as they are
 }
 
@@ -174,7 +174,9 @@ func (c *Proxy) open(near *net.TCPConn) {
 	c.work.Go(l.run)
 }
 
-func reset(conn *net.TCPConn) {
-	_ = conn.SetLinger(0) // a reset instead of an orderly end
+func reset(conn socket) {
+	if tcp, ok := conn.(*net.TCPConn); ok {
+		_ = tcp.SetLinger(0) // a reset instead of an orderly end
+	}
 	_ = conn.Close()
 }

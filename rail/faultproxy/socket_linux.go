@@ -1,7 +1,6 @@
 package faultproxy
 
 import (
-	"net"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -9,7 +8,7 @@ import (
 
 // queued returns the bytes in a socket's receive queue and those in its send queue that the peer's
 // kernel has not acknowledged.
-func queued(conn *net.TCPConn) int64 {
+func queued(conn socket) int64 {
 	raw, err := conn.SyscallConn()
 	if err != nil {
 		return 0
@@ -27,7 +26,7 @@ func queued(conn *net.TCPConn) int64 {
 }
 
 // gone reports whether the other end has closed or reset the connection and nothing is left to read.
-func gone(conn *net.TCPConn) bool {
+func gone(conn socket) bool {
 	raw, err := conn.SyscallConn()
 	if err != nil {
 		return true

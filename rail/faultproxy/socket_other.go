@@ -2,14 +2,11 @@
 
 package faultproxy
 
-import (
-	"net"
-	"syscall"
-)
+import "syscall"
 
 // queued is known on Linux alone.
-func queued(*net.TCPConn) int64 { return 0 }
+func queued(socket) int64 { return 0 }
 
-func gone(*net.TCPConn) bool { return false }
+func gone(socket) bool { return false }
 
 func smallBuffers(_, _ string, _ syscall.RawConn) error { return nil }
