@@ -57,7 +57,6 @@ type Node struct {
 
 	peers   sync.Map      // *peer by address
 	swept   atomic.Uint64 // of endpoint.Manager.RoutesDropped: up to where they are not in peers any more
-	lately  lately
 	names   names
 	senders *cache[string, *actor.PID]
 	page    *admin.Server // nil: none
@@ -283,15 +282,11 @@ func (n *Node) Send(ctx context.Context, pid *actor.PID, message any) error {
 	if pid == nil || pid.Id == "" {
 		return ErrNoTarget
 	}
-	p := n.lately.get(pid)
-	if p == nil {
-		if n.isLocal(pid.Address) {
-			n.system.Root.Send(pid, message)
-			return nil
-		}
-		p = n.lately.put(pid, n.peer(pid.Address).process(pid.Id))
+	if n.isLocal(pid.Address) {
+		n.system.Root.Send(pid, message)
+		return nil
 	}
-	return p.sendWithin(ctx, letterOf(message))
+	return n.peer(pid.Address).process(pid.Id).sendWithin(ctx, letterOf(message))
 }
 
 // Register makes buf a region, which peers write and read with its key until it is revoked. buf

@@ -54,29 +54,11 @@ func newProcess(p *peer, id string) *process {
 // SendUserMessage implements actor.Process. It waits, Config.SendWait at most, while the peer's
 // window is full.
 func (p *process) SendUserMessage(pid *actor.PID, message any) {
-	makeRoom(false)
 	l := letterOf(message)
 	if err := p.send(l); err != nil {
 		p.peer.node.undelivered(pid, l, err)
 	}
 }
-
-// sendDepth is how much of a goroutine's stack a message's way to the socket takes, in bytes.
-const sendDepth = 3 << 10
-
-// makeRoom has the stack grow to what a Send needs, by the size of its frame alone. An actor runs in a new goroutine whenever it has
-// been idle, and that begins with a small stack, which would grow twice on the way, each time with more calls on it to be moved:
-// a sixth of the time of a ping.
-//
-//go:noinline
-func makeRoom(used bool) {
-	if used {
-		touch(new([sendDepth]byte))
-	}
-}
-
-//go:noinline
-func touch(*[sendDepth]byte) {}
 
 // SendSystemMessage implements actor.Process. It never waits.
 func (p *process) SendSystemMessage(pid *actor.PID, message any) {
