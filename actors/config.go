@@ -14,6 +14,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"railyard/actors/internal/stream"
 	"railyard/admin"
 	"railyard/endpoint/session"
 	"railyard/rail"
@@ -271,9 +272,9 @@ func (c *Config) checkLimits() error {
 	if c.StreamWindow == 0 {
 		c.StreamWindow = DefaultStreamWindow
 	}
-	if c.StreamWindow < leastStreamWindow || c.StreamWindow > maxStreamWindow {
+	if c.StreamWindow < stream.MinWindow || c.StreamWindow > stream.MaxWindow {
 		return refused("StreamWindow", c.StreamWindow,
-			fmt.Sprintf("from %d to %d bytes, or 0 for the default", leastStreamWindow, maxStreamWindow))
+			fmt.Sprintf("from %d to %d bytes, or 0 for the default", stream.MinWindow, stream.MaxWindow))
 	}
 	if c.MaxMessage == 0 {
 		c.MaxMessage = DefaultMaxMessage

@@ -10,6 +10,7 @@ import (
 	"github.com/asynkron/protoactor-go/remote"
 	"go.uber.org/zap"
 
+	"railyard/actors/internal/stream"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
 	"railyard/rail"
@@ -141,8 +142,8 @@ func (n *Node) receive(from *endpoint.Endpoint, d *session.Delivery, plain bool)
 // deliverReserved takes what the framework's own ends say to each other.
 func (n *Node) deliverReserved(from *endpoint.Endpoint, d *session.Delivery) error {
 	switch {
-	case isStream(d.Target.S):
-		if err := n.streams.deliver(from, d); err != nil {
+	case stream.IsTarget(d.Target.S):
+		if err := n.streams.Deliver(from, d); err != nil {
 			n.refuseFrame(from, d, err)
 		}
 		return nil
@@ -246,7 +247,7 @@ func (n *Node) EndpointDown(e *endpoint.Endpoint, cause error) {
 	n.futures.down(e)
 	n.watched.down(e)
 	n.inflows.Delete(e)
-	n.streams.down(e, cause)
+	n.streams.Down(e, cause)
 	n.books.close(e)
 	n.system.EventStream.Publish(&remote.EndpointTerminatedEvent{Address: e.Address()})
 }
@@ -256,9 +257,7 @@ func (n *Node) Marshal(pid rma.PID, message any) (*endpoint.Outgoing, error) {
 	if pid == nil || pid.GetId() == "" {
 		return nil, fmt.Errorf("notify: %w", ErrNoTarget)
 	}
-	if f, ok := message.(*frame); ok {
-		o := f.notify(pid.GetId())
-		o.System = true // a stream has a window of its own
+	if o := stream.Notification(pid.GetId(), message); o != nil {
 		return o, nil
 	}
 	if address := pid.GetAddress(); address != "" && n.isLocal(address) {

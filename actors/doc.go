@@ -35,7 +35,7 @@
 //   - names.go: generated ids and restarts; shutdown.go: the order in which a node ends;
 //   - inbox.go: Mailbox, for actors that get many messages;
 //   - system.go: NewSystem, an actor system that is quickly looked through;
-//   - listener.go, stream.go: streams of bytes, as net.Listener and net.Conn;
+//   - internal/stream: streams of bytes, as net.Listener and net.Conn;
 //   - letters.go: what becomes of messages that do not arrive;
 //   - watch.go, watched.go, futures.go: who is told when a peer ends;
 //   - package endpoint: handshakes, routes, the endpoint actor; endpoint/session: the protocol, pure;

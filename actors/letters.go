@@ -6,6 +6,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/actors/internal/stream"
 	"railyard/endpoint"
 	"railyard/wire"
 )
@@ -88,7 +89,7 @@ func (n *Node) mayBlock(pid *actor.PID) bool {
 // Undelivered implements endpoint.Host: a message that was taken, and that nobody will send again.
 func (n *Node) Undelivered(to *endpoint.Endpoint, m *endpoint.Outgoing, err error) {
 	n.awaitStart()
-	if isStream(m.Target.S) || m.Target.S == noticeTarget {
+	if stream.IsTarget(m.Target.S) || m.Target.S == noticeTarget {
 		return // both ends learn that the endpoint has ended; what was refused is a dead letter here already
 	}
 	target := actor.NewPID(m.Address, m.Target.S)

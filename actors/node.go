@@ -13,6 +13,7 @@ import (
 	"github.com/asynkron/protoactor-go/extensions"
 	"go.uber.org/zap"
 
+	"railyard/actors/internal/stream"
 	"railyard/admin"
 	"railyard/endpoint"
 	"railyard/internal/protoactor"
@@ -64,7 +65,7 @@ type Node struct {
 	inflows sync.Map // *inflow by *endpoint.Endpoint
 	inlets  inlets
 	ended   chan struct{} // closed when the network side has ended
-	streams streams
+	streams *stream.Table
 	watches watches
 	watched watched
 	futures futures
@@ -133,7 +134,7 @@ func newNode(system *actor.ActorSystem, cfg Config) *Node {
 		started: make(chan struct{}), ended: make(chan struct{}), local: make(map[string]struct{}),
 		names: newNames(system), senders: newCache[string, *actor.PID](maxSenders),
 	}
-	n.streams = streams{node: n, listeners: make(map[string]*listener), byID: make(map[uint64]*stream), accepted: make(map[uint64]bool)}
+	n.streams = stream.NewTable(n, stream.Config{Window: cfg.StreamWindow, MaxStreams: cfg.MaxStreams, DialWait: cfg.SendWait, Go: n.track})
 	n.watches = watches{node: n, byName: make(map[watchName][]*watch), sweepAt: minSweep}
 	n.watched = watched{node: n, by: make(map[string]map[watchedPair]*endpoint.Endpoint)}
 	n.futures = futures{node: n, waiting: make(map[string]*endpoint.Receipt), sweepAt: minSweep}

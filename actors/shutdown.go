@@ -88,7 +88,7 @@ func (n *Node) shutdown(ctx context.Context) error {
 	spawned.wait(early, spawnedStall)
 	done()
 	n.cancel()
-	n.streams.shutdown()
+	n.streams.Shutdown()
 	err := n.manager().Shutdown(ctx)
 	if spawned.wait(ctx, 0); !spawned.onlyCallers() {
 		err = errors.Join(err, fmt.Errorf("actors that were spawned for peers are still at work: %w", ctx.Err()))

@@ -48,8 +48,6 @@ func TestGRPCOverStreams(t *testing.T) {
 	server.GracefulStop()
 	require.NoError(t, <-served)
 	settled(t, "no stream is left", func() bool {
-		a.streams.mu.Lock()
-		defer a.streams.mu.Unlock()
-		return len(a.streams.byID) == 0
+		return a.streams.Len() == 0
 	})
 }

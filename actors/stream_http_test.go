@@ -40,8 +40,6 @@ func TestHTTPOverStreams(t *testing.T) {
 	require.NoError(t, server.Shutdown(ctx))
 	require.ErrorIs(t, <-served, http.ErrServerClosed)
 	settled(t, "no stream is left", func() bool {
-		a.streams.mu.Lock()
-		defer a.streams.mu.Unlock()
-		return len(a.streams.byID) == 0
+		return a.streams.Len() == 0
 	})
 }

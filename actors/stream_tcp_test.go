@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"railyard/actors/internal/stream"
 	"railyard/rail"
 	"railyard/rail/railtest"
 )
@@ -22,7 +23,7 @@ func TestDialsBeyondTheBacklogWaitForAccept(t *testing.T) {
 	a, b := node(t, func(c *Config) { c.SendWait = time.Minute }), node(t)
 	l, err := b.Listen("busy")
 	require.NoError(t, err)
-	const dials = backlog + 200
+	const dials = stream.Backlog + 200
 	var dialers sync.WaitGroup
 	ctx := testContext(t)
 	for range dials {
@@ -72,7 +73,7 @@ func TestAnOldPeerKeepsItsRing(t *testing.T) {
 	a, b := node(t), node(t, func(c *Config) { c.DisableFeatures = []string{"ring-return"} })
 	near, far := openStream(t, a, b)
 	transfer(t, near, far, 3*DefaultStreamWindow+1)
-	require.Never(t, func() bool { return b.Snapshot().Regions.Live == 0 }, 3*ringIdle, ringIdle/5)
+	require.Never(t, func() bool { return b.Snapshot().Regions.Live == 0 }, 3*stream.RingIdle, stream.RingIdle/5)
 	transfer(t, near, far, 3*DefaultStreamWindow)
 }
 

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/net/nettest"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"railyard/actors/internal/stream"
 	"railyard/rail"
 	"railyard/rail/railtest"
 	"railyard/rma"
@@ -71,9 +72,8 @@ func TestStreamsAreConns(t *testing.T) {
 				_ = c2.Close()
 			}, nil
 		})
-		require.Empty(t, a.streams.byID)
-		require.Empty(t, b.streams.byID)
-		require.Empty(t, b.streams.accepted)
+		require.Zero(t, a.streams.Len())
+		require.Zero(t, b.streams.Len())
 	})
 }
 
@@ -99,7 +99,7 @@ func TestStreamOfAnySizes(t *testing.T) {
 				}
 				rest = rest[n:]
 			}
-			if err := from.(*stream).CloseWrite(); err != nil {
+			if err := from.(interface{ CloseWrite() error }).CloseWrite(); err != nil {
 				panic(err)
 			}
 		}()
@@ -237,7 +237,7 @@ func TestListenAndDialErrors(t *testing.T) {
 	require.Equal(t, b.Address()+"/nothing", op.Addr.String())
 	_, err = b.Listen("")
 	require.ErrorIs(t, err, ErrServiceName)
-	_, err = a.Dial(testContext(t), b.Address(), string(make([]byte, maxService+1)))
+	_, err = a.Dial(testContext(t), b.Address(), string(make([]byte, stream.MaxService+1)))
 	require.ErrorIs(t, err, ErrServiceName)
 	l, err := b.Listen("s")
 	require.NoError(t, err)
@@ -256,7 +256,7 @@ func TestListenAndDialErrors(t *testing.T) {
 	l, err = b.Listen("s")
 	require.NoError(t, err, "the name is free again")
 	var waiting []net.Conn
-	for range backlog {
+	for range stream.Backlog {
 		c, err := a.Dial(testContext(t), b.Address(), "s")
 		require.NoError(t, err)
 		waiting = append(waiting, c)
@@ -273,7 +273,7 @@ func TestListenAndDialErrors(t *testing.T) {
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	require.ErrorAs(t, err, &op)
 	require.True(t, op.Timeout())
-	require.Empty(t, a.streams.byID)
+	require.Zero(t, a.streams.Len())
 }
 
 // What one end does is what the other one sees.
@@ -328,4 +328,13 @@ func TestStreamEnds(t *testing.T) {
 			require.NoError(t, c.Close())
 		}
 	})
+}
+
+func isClosed(ch <-chan struct{}) bool {
+	select {
+	case <-ch:
+		return true
+	default:
+		return false
+	}
 }

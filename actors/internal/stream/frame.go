@@ -1,4 +1,4 @@
-package actors
+package stream
 
 import (
 	"encoding/binary"
@@ -12,8 +12,8 @@ import (
 // Frames of streams travel as system messages to targets that no actor can be: a listener's, or one end of a stream. So they
 // take no room of the window for actors' messages; each stream has its own.
 const (
-	listenPrefix = reservedPrefix + "listen/"
-	streamPrefix = reservedPrefix + "stream/"
+	listenPrefix = "railyard-$listen/"
+	streamPrefix = "railyard-$stream/"
 	streamType   = "railyard.Stream"
 )
 
@@ -105,3 +105,14 @@ func (f *frame) notify(target string) *endpoint.Outgoing {
 
 // maxData is the longest body of a data frame.
 const maxData = wire.MaxInline - maxFrameHead
+
+// Notification returns the message that announces a put into a ring, or nil if the notification is not a stream's.
+func Notification(target string, message any) *endpoint.Outgoing {
+	f, ok := message.(*frame)
+	if !ok {
+		return nil
+	}
+	o := f.notify(target)
+	o.System = true // a stream has its own window
+	return o
+}

@@ -1,4 +1,4 @@
-package actors
+package stream
 
 import (
 	"context"
@@ -14,19 +14,6 @@ import (
 	"railyard/endpoint"
 )
 
-// What becomes of streams; compare with errors.Is. An endpoint's end is rma.ErrEndpointDown, rma.ErrPeerRestarted or
-// rma.ErrShutdown.
-var (
-	// ErrStreamClosed: the other end reads no more.
-	ErrStreamClosed = errors.New("the other end of the stream has been closed: open another one")
-	// ErrStreamReset: the other end has given the stream up in the middle.
-	ErrStreamReset = errors.New("the other end has reset the stream: what was under way is lost, open another one")
-	// ErrStreamBroken means that bytes which Write had accepted could not be sent. It wraps the cause.
-	ErrStreamBroken = errors.New("actors: stream broken, written data was not sent")
-	// ErrStreamProtocol: the peer broke the rules of streams.
-	ErrStreamProtocol = errors.New("the peer broke the rules of streams: bring both nodes to one version")
-)
-
 // streamOverhead is what each piece costs of a stream's window besides its bytes.
 const streamOverhead = 64
 
@@ -36,9 +23,9 @@ const streamOverhead = 64
 //
 // Invariant: what was sent and not given back is at most the other end's window, so neither queue nor ring is overrun.
 //
-// Owner: Node.streams, from Open until Close. All methods may be called from any goroutine.
+// Owner: its Table, from Open until Close. All methods may be called from any goroutine.
 type stream struct {
-	node   *Node
+	table  *Table
 	e      *endpoint.Endpoint
 	id     uint64
 	local  streamAddr
@@ -67,8 +54,8 @@ type stream struct {
 
 var _ net.Conn = (*stream)(nil)
 
-func newStream(n *Node, e *endpoint.Endpoint, id uint64) *stream {
-	s := &stream{node: n, e: e, id: id, window: n.cfg.StreamWindow, readBy: newDeadline(), writeBy: newDeadline(),
+func newStream(t *Table, e *endpoint.Endpoint, id uint64) *stream {
+	s := &stream{table: t, e: e, id: id, window: t.cfg.Window, readBy: newDeadline(), writeBy: newDeadline(),
 		typ: endpoint.NewRef(streamType)}
 	s.in = receiver{early: make(map[uint64]piece), fin: -1}
 	return s
@@ -83,12 +70,16 @@ func (s *stream) join(id, window uint64) {
 
 // send sends a frame to the other end. It waits for nothing. mu is not held.
 func (s *stream) send(f *frame) error {
-	o := takeOutgoing()
-	defer o.free()
-	o.payload = f.append(o.payload[:0])
-	o.Payload, o.Target, o.Type, o.System = o.payload, s.to, s.typ, true
-	return s.e.TrySend(&o.Outgoing)
+	o := outgoings.Get().(*endpoint.Outgoing)
+	payload := f.append(o.Payload[:0])
+	*o = endpoint.Outgoing{Payload: payload, Target: s.to, Type: s.typ, System: true}
+	err := s.e.TrySend(o)
+	*o = endpoint.Outgoing{Payload: payload}
+	outgoings.Put(o)
+	return err
 }
+
+var outgoings = sync.Pool{New: func() any { return new(endpoint.Outgoing) }}
 
 // tell sends a frame that only helps: where it cannot be sent the endpoint has ended, which is told otherwise.
 func (s *stream) tell(f *frame) { _ = s.send(f) }
@@ -149,7 +140,7 @@ func (s *stream) Close() error {
 	if region != nil {
 		_ = region.Revoke() // no put lands afterwards, whatever it returns
 	}
-	s.node.streams.remove(s)
+	s.table.remove(s)
 	if live && !finSent {
 		s.tell(&frame{kind: frameFin, pos: pos})
 	}
@@ -248,7 +239,7 @@ func (s *stream) frameIn(f *frame) {
 	told, returned := s.opened && !s.closed, s.in.returnedRing()
 	s.mu.Unlock()
 	if returned != nil {
-		s.node.track(func() { _ = returned.Revoke() }) // deregistration may be slow, and this is a rail's reader
+		s.table.cfg.Go(func() { _ = returned.Revoke() }) // deregistration may be slow, and this is a rail's reader
 	}
 	if err != nil {
 		s.fail(err)

@@ -1,4 +1,4 @@
-package actors
+package stream
 
 import (
 	"errors"
@@ -18,8 +18,8 @@ const (
 	// bulkFrom is the smallest write that uses the ring; maxPut is the largest put.
 	bulkFrom = 64 << 10
 	maxPut   = 1 << 20
-	// ringIdle is how long a ring outlives the last large write, at least; at most twice that.
-	ringIdle = 500 * time.Millisecond
+	// RingIdle is how long a ring outlives the last large write, at least; at most twice that.
+	RingIdle = 500 * time.Millisecond
 )
 
 // bulkWriter tracks a stream's large writes.
@@ -64,7 +64,7 @@ func (s *stream) ringSpace() int {
 // noteBulk counts n bytes of a large write. Called with writing held.
 func (s *stream) noteBulk(n int) {
 	if s.bulk.bytes == 0 {
-		time.AfterFunc(ringIdle, s.checkIdle)
+		time.AfterFunc(RingIdle, s.checkIdle)
 	}
 	s.bulk.bytes += uint64(n)
 	s.mu.Lock()
@@ -111,17 +111,17 @@ func (s *stream) reap() bool {
 	return drained
 }
 
-// checkIdle runs every ringIdle from the first large write until they have stopped, and then returns the ring.
+// checkIdle runs every RingIdle from the first large write until they have stopped, and then returns the ring.
 func (s *stream) checkIdle() {
 	if !s.writing.TryLock() {
 		s.reap() // the writer may be waiting for the credit of a put that failed
-		time.AfterFunc(ringIdle, s.checkIdle)
+		time.AfterFunc(RingIdle, s.checkIdle)
 		return
 	}
 	defer s.writing.Unlock()
 	if !s.reap() || s.bulk.seen != s.bulk.bytes {
 		s.bulk.seen = s.bulk.bytes
-		time.AfterFunc(ringIdle, s.checkIdle)
+		time.AfterFunc(RingIdle, s.checkIdle)
 		return
 	}
 	s.bulk.bytes, s.bulk.seen = 0, 0
@@ -157,7 +157,7 @@ func (s *stream) lendRing() {
 		return
 	}
 	ring := make([]byte, s.window)
-	region, err := s.node.Register(ring, rma.RemoteWrite)
+	region, err := s.table.node.Register(ring, rma.RemoteWrite)
 	if err == nil {
 		s.in.ring, s.in.region = ring, region
 	}

@@ -1,0 +1,307 @@
+package stream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"railyard/endpoint"
+	"railyard/endpoint/session"
+	"railyard/rma"
+)
+
+const (
+	streamNetwork = "railyard"
+	// MaxService is the length of the longest service name.
+	MaxService = 255
+	// Backlog is how many streams wait for Accept; further dialers retry.
+	Backlog = 1024
+	// MinWindow is the smallest window of a stream.
+	MinWindow = 64 << 10
+)
+
+// streamAddr is one end of a stream, or a listener.
+type streamAddr struct{ address, service string }
+
+// Network implements net.Addr.
+func (a streamAddr) Network() string { return streamNetwork }
+
+// String is "address/service".
+func (a streamAddr) String() string { return a.address + "/" + a.service }
+
+// errBacklog is the refusal that Dial retries.
+var errBacklog = fmt.Errorf("accept queue full: %w", ErrServiceBusy)
+
+func refusal(f *frame) error {
+	switch f.n {
+	case refusedNoService:
+		return ErrNoService
+	case refusedBusy:
+		if f.pos == refusedForNow {
+			return errBacklog
+		}
+		return ErrServiceBusy
+	default:
+		return fmt.Errorf("%w: the node refuses this version of streams (%d)", ErrStreamProtocol, f.n)
+	}
+}
+
+// Node is what streams need from their node.
+type Node interface {
+	Address() string
+	Connect(ctx context.Context, address string) (*endpoint.Endpoint, error)
+	Register(buf []byte, rights rma.Rights) (*rma.Region, error)
+}
+
+// Config holds the settings of a Table.
+type Config struct {
+	Window     uint64
+	MaxStreams int
+	DialWait   time.Duration
+	// Go runs a function in a goroutine that the node's shutdown waits for.
+	Go func(func()) bool
+}
+
+// NewTable returns an empty table.
+func NewTable(node Node, cfg Config) *Table {
+	return &Table{node: node, cfg: cfg,
+		listeners: make(map[string]*listener), byID: make(map[uint64]*stream), accepted: make(map[uint64]bool)}
+}
+
+// Len returns the number of open streams.
+func (t *Table) Len() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return max(len(t.byID), len(t.accepted))
+}
+
+// Table holds a node's listeners and its ends of streams.
+//
+// Invariant: byID has at most Config.MaxStreams streams that peers have opened, and those that were dialed here.
+type Table struct {
+	node Node
+	cfg  Config
+
+	mu sync.Mutex
+	// Owner of the rest: mu.
+	listeners map[string]*listener
+	byID      map[uint64]*stream
+	last      uint64
+	accepted  map[uint64]bool
+	over      bool
+}
+
+// Dial opens a stream, and retries while the accept queue is full.
+func (t *Table) Dial(ctx context.Context, address, service string) (net.Conn, error) {
+	s, err := t.dial(ctx, address, service)
+	giveUp := time.Now().Add(t.cfg.DialWait)
+	for pause := 5 * time.Millisecond; errors.Is(err, errBacklog) && ctx.Err() == nil && time.Now().Before(giveUp); {
+		select {
+		case <-time.After(pause):
+			s, err = t.dial(ctx, address, service)
+		case <-ctx.Done():
+			err = fmt.Errorf("%w: %w", err, ctx.Err())
+		}
+		pause = min(2*pause, 200*time.Millisecond)
+	}
+	if err != nil {
+		if errors.Is(err, context.DeadlineExceeded) {
+			err = tooSlow{err}
+		}
+		return nil, &net.OpError{Op: "dial", Net: streamNetwork, Addr: streamAddr{address, service}, Err: err}
+	}
+	return s, nil
+}
+
+// tooSlow is a time-out for package net.
+type tooSlow struct{ error }
+
+// Timeout is how net.OpError knows.
+func (tooSlow) Timeout() bool { return true }
+
+// Unwrap gives the cause.
+func (e tooSlow) Unwrap() error { return e.error }
+
+func (t *Table) dial(ctx context.Context, address, service string) (*stream, error) {
+	if service == "" || len(service) > MaxService {
+		return nil, ErrServiceName
+	}
+	e, err := t.node.Connect(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	s, err := t.add(e, false)
+	if err != nil {
+		return nil, err
+	}
+	s.local, s.remote = streamAddr{t.node.Address(), strconv.FormatUint(s.id, 36)}, streamAddr{address, service}
+	open := &frame{kind: frameOpen, pos: streamVersion, id: s.id, n: s.window}
+	o := open.notify(listenPrefix + service)
+	o.System = true
+	if err = e.TrySend(o); err == nil {
+		err = s.await(ctx)
+	}
+	if err != nil {
+		_ = s.Close() // the error before matters
+		return nil, err
+	}
+	return s, nil
+}
+
+// add makes an end of a stream.
+func (t *Table) add(e *endpoint.Endpoint, accepted bool) (*stream, error) {
+	t.mu.Lock()
+	if t.over {
+		t.mu.Unlock()
+		return nil, rma.ErrShutdown
+	}
+	if accepted && len(t.accepted) >= t.cfg.MaxStreams {
+		t.mu.Unlock()
+		return nil, ErrServiceBusy
+	}
+	t.last++
+	s := newStream(t, e, t.last)
+	t.byID[s.id] = s
+	if accepted {
+		t.accepted[s.id] = true
+	}
+	t.mu.Unlock()
+	if err := e.Err(); err != nil { // nobody tells of its end any more
+		s.fail(err)
+	}
+	return s, nil
+}
+
+func (t *Table) remove(s *stream) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.byID, s.id)
+	delete(t.accepted, s.id)
+}
+
+// Down ends the streams of an endpoint that has ended.
+func (t *Table) Down(e *endpoint.Endpoint, cause error) {
+	for _, s := range t.matching(func(s *stream) bool { return s.e == e }) {
+		s.fail(fmt.Errorf("stream to %s: %w", s.remote, cause))
+	}
+}
+
+// Shutdown closes everything, and lets nothing new come.
+func (t *Table) Shutdown() {
+	t.mu.Lock()
+	t.over = true
+	var open []*listener
+	for _, l := range t.listeners {
+		open = append(open, l)
+	}
+	t.mu.Unlock()
+	for _, l := range open {
+		_ = l.Close() // closed by its user meanwhile
+	}
+	for _, s := range t.matching(func(*stream) bool { return true }) {
+		_ = s.Close() // closed by its user meanwhile
+	}
+}
+
+func (t *Table) matching(match func(*stream) bool) []*stream {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	var list []*stream
+	for _, s := range t.byID {
+		if match(s) {
+			list = append(list, s)
+		}
+	}
+	return list
+}
+
+// IsTarget reports whether a target is a listener's or a stream's.
+func IsTarget(target string) bool {
+	return strings.HasPrefix(target, streamPrefix) || strings.HasPrefix(target, listenPrefix)
+}
+
+// Deliver takes a frame. It runs in a connection's reader and waits for nothing.
+func (t *Table) Deliver(from *endpoint.Endpoint, d *session.Delivery) error {
+	f, err := parseFrame(d.Payload)
+	if err != nil {
+		return err
+	}
+	if service, ok := strings.CutPrefix(d.Target.S, listenPrefix); ok {
+		return t.open(from, service, &f)
+	}
+	id, err := strconv.ParseUint(strings.TrimPrefix(d.Target.S, streamPrefix), 36, 64)
+	if err != nil {
+		return fmt.Errorf("%w: %q is no stream: %w", ErrStreamProtocol, d.Target.S, err)
+	}
+	t.mu.Lock()
+	s := t.byID[id]
+	t.mu.Unlock()
+	switch {
+	case s != nil && s.e == from:
+		s.frameIn(&f)
+	case f.kind == frameAccepted: // whoever dialed waits no more
+		t.answer(from, f.id, &frame{kind: frameReset})
+	}
+	return nil // what comes for a stream that is closed here has been answered by its Closed
+}
+
+// open makes the stream that a peer dials.
+func (t *Table) open(from *endpoint.Endpoint, service string, f *frame) error {
+	if f.kind != frameOpen {
+		return fmt.Errorf("%w: a frame of kind %d for a listener", ErrStreamProtocol, f.kind)
+	}
+	var code, mark uint64
+	t.mu.Lock()
+	l := t.listeners[service]
+	t.mu.Unlock()
+	switch {
+	case f.pos != streamVersion || f.n < MinWindow:
+		code = refusedVersion
+	case l == nil:
+		code = refusedNoService
+	default:
+		code, mark = t.accept(from, l, f)
+	}
+	if code != 0 {
+		t.answer(from, f.id, &frame{kind: frameRefused, n: code, pos: mark})
+	}
+	return nil
+}
+
+func (t *Table) accept(from *endpoint.Endpoint, l *listener, f *frame) (refused, mark uint64) {
+	s, err := t.add(from, true)
+	if err != nil {
+		return refusedBusy, 0
+	}
+	s.local = streamAddr{t.node.Address(), l.service}
+	s.remote = streamAddr{from.Address(), strconv.FormatUint(f.id, 36)}
+	s.mu.Lock()
+	s.join(f.id, f.n)
+	s.mu.Unlock()
+	if !l.claim() {
+		t.remove(s)
+		return refusedBusy, refusedForNow
+	}
+	// The answer goes before the stream is anybody's: it is the first thing that the peer hears of it.
+	s.tell(&frame{kind: frameAccepted, id: s.id, n: s.window})
+	l.queue <- s
+	if isClosed(l.done) {
+		l.drain()
+	}
+	return 0, 0
+}
+
+// answer sends a frame to an end of a stream that has no end here.
+func (t *Table) answer(to *endpoint.Endpoint, id uint64, f *frame) {
+	o := f.notify(streamPrefix + strconv.FormatUint(id, 36))
+	o.System = true
+	_ = to.TrySend(o) // where it cannot be sent the endpoint has ended, and the peer's end with it
+}
+
+// MaxWindow keeps a ring what one operation can name.
+const MaxWindow = 1 << 30
