@@ -10,6 +10,7 @@ import (
 	"github.com/asynkron/protoactor-go/remote"
 	"go.uber.org/zap"
 
+	"railyard/actors/internal/codec"
 	"railyard/actors/internal/stream"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
@@ -119,7 +120,7 @@ func (n *Node) receive(from *endpoint.Endpoint, d *session.Delivery, plain bool)
 			return nil, err
 		}
 	}
-	message, err := n.codec.decodeAs(d)
+	message, err := n.codec.DecodeDelivery(d)
 	if err != nil {
 		return nil, err
 	}
@@ -129,7 +130,7 @@ func (n *Node) receive(from *endpoint.Endpoint, d *session.Delivery, plain bool)
 	if m, ok := message.(actor.SystemMessage); ok {
 		return nil, n.deliverSystem(from, d.Target.S, m)
 	}
-	headers, err := parseHeaders(d.Headers)
+	headers, err := codec.ParseHeaders(d.Headers)
 	if err != nil {
 		return nil, err
 	}
@@ -227,7 +228,7 @@ func (n *Node) refuseWatch(d *session.Delivery) {
 	if d.Type == nil || d.Type.S != watchType {
 		return
 	}
-	message, err := n.codec.decode(d.Type.S, d.Payload, d.Owned)
+	message, err := n.codec.Decode(d.Type.S, d.Payload, d.Owned)
 	if w, ok := message.(*actor.Watch); err == nil && ok && w.Watcher != nil && !n.isLocal(w.Watcher.Address) {
 		who := &actor.Terminated{Who: actor.NewPID(n.address, d.Target.String()), Why: actor.TerminatedReason_NotFound}
 		n.peer(w.Watcher.Address).process(w.Watcher.Id).SendSystemMessage(w.Watcher, who)
@@ -274,7 +275,7 @@ func (n *Node) Marshal(pid rma.PID, message any) (*endpoint.Outgoing, error) {
 
 // senderPID makes the PID of "address/id".
 func (n *Node) senderPID(name string) *actor.PID {
-	if pid, ok := n.senders.get(name); ok {
+	if pid, ok := n.senders.Get(name); ok {
 		return pid
 	}
 	address, id, _ := strings.Cut(name, "/")
@@ -285,5 +286,5 @@ func (n *Node) senderPID(name string) *actor.PID {
 	if isFuture(id) {
 		return pid
 	}
-	return n.senders.put(name, pid)
+	return n.senders.Put(name, pid)
 }

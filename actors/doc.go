@@ -29,7 +29,7 @@
 // # Where to look
 //
 //   - config.go, node.go: settings, start and end of a node;
-//   - process.go, serial.go, serializers.go, peer.go: the way out; deliver.go, posting.go, refusal.go: the way in;
+//   - process.go, peer.go, internal/codec: the way out; deliver.go, posting.go, refusal.go: the way in;
 //   - spawn.go, authorize.go: what peers may spawn and address;
 //   - inlet.go, inlets.go, inflow.go: credit held by unprocessed messages; recipient.go, relay.go: posting without blocking;
 //   - names.go: generated ids and restarts; shutdown.go: the order in which a node ends;

@@ -6,6 +6,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/actors/internal/codec"
 	"railyard/actors/internal/stream"
 	"railyard/endpoint"
 	"railyard/wire"
@@ -93,7 +94,7 @@ func (n *Node) Undelivered(to *endpoint.Endpoint, m *endpoint.Outgoing, err erro
 		return // both ends learn that the endpoint has ended; what was refused is a dead letter here already
 	}
 	target := actor.NewPID(m.Address, m.Target.S)
-	message, errDecode := n.codec.decode(m.Type.S, m.Payload, len(m.Payload) > wire.MaxInline)
+	message, errDecode := n.codec.Decode(m.Type.S, m.Payload, len(m.Payload) > wire.MaxInline)
 	if errDecode != nil {
 		n.undelivered(target, letter{
 			message: &Undecoded{Type: m.Type.S, Size: len(m.Payload), Cause: errDecode}, sender: n.senderOf(m),
@@ -117,7 +118,7 @@ func (n *Node) Undelivered(to *endpoint.Endpoint, m *endpoint.Outgoing, err erro
 // loopBack delivers a message whose address has turned out to be another name of this node.
 func (n *Node) loopBack(m *endpoint.Outgoing, message any) {
 	if !m.System {
-		headers, _ := parseHeaders(m.Headers) // this node wrote them
+		headers, _ := codec.ParseHeaders(m.Headers) // this node wrote them
 		n.inlets.postUser(n.names.local(m.Target.S), &actor.MessageEnvelope{Header: headers, Message: message, Sender: n.senderOf(m)})
 		return
 	}

@@ -13,6 +13,8 @@ import (
 	"github.com/asynkron/protoactor-go/extensions"
 	"go.uber.org/zap"
 
+	"railyard/actors/internal/cache"
+	"railyard/actors/internal/codec"
 	"railyard/actors/internal/stream"
 	"railyard/admin"
 	"railyard/endpoint"
@@ -46,7 +48,7 @@ type Node struct {
 	cfg    Config
 	log    *zap.Logger
 	events *rail.Events
-	codec  *codec
+	codec  *codec.Codec
 	memory arena
 	guard  *guard
 
@@ -59,7 +61,7 @@ type Node struct {
 	peers   sync.Map      // *peer by address
 	swept   atomic.Uint64 // of endpoint.Manager.RoutesDropped: up to where they are not in peers any more
 	names   names
-	senders *cache[string, *actor.PID]
+	senders *cache.Cache[string, *actor.PID]
 	page    *admin.Server // nil: none
 	books   books
 	inflows sync.Map // *inflow by *endpoint.Endpoint
@@ -132,7 +134,7 @@ func newNode(system *actor.ActorSystem, cfg Config) *Node {
 	n := &Node{
 		system: system, cfg: cfg, log: cfg.Logger, events: rail.NewEvents(), codec: newCodec(&cfg),
 		started: make(chan struct{}), ended: make(chan struct{}), local: make(map[string]struct{}),
-		names: newNames(system), senders: newCache[string, *actor.PID](maxSenders),
+		names: newNames(system), senders: cache.New[string, *actor.PID](maxSenders),
 	}
 	n.streams = stream.NewTable(n, stream.Config{Window: cfg.StreamWindow, MaxStreams: cfg.MaxStreams, DialWait: cfg.SendWait, Go: n.track})
 	n.watches = watches{node: n, byName: make(map[watchName][]*watch), sweepAt: minSweep}

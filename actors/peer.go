@@ -3,6 +3,7 @@ package actors
 import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"railyard/actors/internal/cache"
 	"railyard/endpoint"
 )
 
@@ -21,10 +22,10 @@ type peer struct {
 	node      *Node
 	address   string
 	route     *endpoint.Route
-	processes *cache[string, *process]
-	senders   *cache[string, *endpoint.Ref]
-	messages  *cache[protoreflect.MessageDescriptor, *sentType]
-	types     *cache[string, *endpoint.Ref] // of messages by other serializers
+	processes *cache.Cache[string, *process]
+	senders   *cache.Cache[string, *endpoint.Ref]
+	messages  *cache.Cache[protoreflect.MessageDescriptor, *sentType]
+	types     *cache.Cache[string, *endpoint.Ref] // of messages by other serializers
 }
 
 // peer gives the peer of that address.
@@ -34,10 +35,10 @@ func (n *Node) peer(address string) *peer {
 	}
 	p, known := n.peers.LoadOrStore(address, &peer{
 		node: n, address: address, route: n.manager().Route(address),
-		processes: newCache[string, *process](maxProcesses),
-		senders:   newCache[string, *endpoint.Ref](maxSenders),
-		messages:  newCache[protoreflect.MessageDescriptor, *sentType](maxPeerTypes),
-		types:     newCache[string, *endpoint.Ref](maxPeerTypes),
+		processes: cache.New[string, *process](maxProcesses),
+		senders:   cache.New[string, *endpoint.Ref](maxSenders),
+		messages:  cache.New[protoreflect.MessageDescriptor, *sentType](maxPeerTypes),
+		types:     cache.New[string, *endpoint.Ref](maxPeerTypes),
 	})
 	if dropped := n.manager().RoutesDropped(); !known && n.swept.Swap(dropped) != dropped {
 		n.sweep()
@@ -61,10 +62,10 @@ func (p *peer) process(id string) *process {
 	if isFuture(id) {
 		return newProcess(p, id)
 	}
-	if found, ok := p.processes.get(id); ok {
+	if found, ok := p.processes.Get(id); ok {
 		return found
 	}
-	return p.processes.put(id, newProcess(p, id))
+	return p.processes.Put(id, newProcess(p, id))
 }
 
 // sender gives the name of a sending PID, "address/id".
@@ -73,15 +74,15 @@ func (p *peer) sender(address, id string) *endpoint.Ref {
 	if isFuture(id) {
 		return endpoint.NewRefOnce(name)
 	}
-	if ref, ok := p.senders.get(name); ok {
+	if ref, ok := p.senders.Get(name); ok {
 		return ref
 	}
-	return p.senders.put(name, endpoint.NewRef(name))
+	return p.senders.Put(name, endpoint.NewRef(name))
 }
 
 func (p *peer) typeName(name string) *endpoint.Ref {
-	if ref, ok := p.types.get(name); ok {
+	if ref, ok := p.types.Get(name); ok {
 		return ref
 	}
-	return p.types.put(name, endpoint.NewRef(name))
+	return p.types.Put(name, endpoint.NewRef(name))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/asynkron/protoactor-go/remote"
 	"google.golang.org/protobuf/proto"
 
+	"railyard/actors/internal/codec"
 	"railyard/endpoint"
 	"railyard/rma"
 	"railyard/wire"
@@ -177,7 +178,7 @@ func (o *outgoing) free() {
 
 // prepare writes the message, in this goroutine.
 func (p *process) prepare(o *outgoing, l letter) error {
-	s, err := p.peer.node.codec.choose(l)
+	s, err := p.peer.node.codec.Choose(l.message, l.header, l.system)
 	if err != nil {
 		return err
 	}
@@ -190,7 +191,7 @@ func (p *process) prepare(o *outgoing, l letter) error {
 		return err
 	}
 	if l.header != nil && l.header.Length() > 0 {
-		headers := appendHeaders(o.headers[:0], l.header)
+		headers := codec.AppendHeaders(o.headers[:0], l.header)
 		if len(headers) > wire.MaxHeaders {
 			return fmt.Errorf("headers of %d bytes; at most %d travel with a message: %w",
 				len(headers), wire.MaxHeaders, rma.ErrTooLarge)
@@ -207,7 +208,7 @@ const manySmall = 16
 
 // write sets payload and type of a protobuf message.
 func (p *process) write(o *outgoing, message any) error {
-	m, err := messageOf(message)
+	m, err := codec.AsProtobuf(message)
 	if err != nil {
 		return err
 	}
@@ -248,8 +249,8 @@ func (p *process) writeSmall(o *outgoing, t *sentType, m proto.Message) (err err
 }
 
 // writeWith is write by another serializer. The payload stays where that has it.
-func (p *process) writeWith(o *outgoing, s Serializer, message any) error {
-	name, payload, err := p.peer.node.codec.encode(s, message)
+func (p *process) writeWith(o *outgoing, s codec.Serializer, message any) error {
+	name, payload, err := p.peer.node.codec.Encode(s, message)
 	if err != nil {
 		return err
 	}
@@ -276,4 +277,11 @@ func (p *process) senderOf(pid *actor.PID) *endpoint.Ref {
 		p.lastSender.Store(&senderRef{address: pid.Address, id: pid.Id, ref: ref})
 	}
 	return ref
+}
+
+// tooLarge is said before anything is allocated, where protobuf itself could not encode the
+// message.
+func tooLarge(m any, size int) error {
+	return fmt.Errorf("message of type %T has %d bytes; at most %d travel in one message: %w",
+		m, size, maxMaxMessage, rma.ErrTooLarge)
 }

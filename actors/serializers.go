@@ -1,19 +1,13 @@
 package actors
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
 	"reflect"
 	"strings"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"google.golang.org/protobuf/encoding/protojson"
-	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 
-	"railyard/internal/protoactor"
+	"railyard/actors/internal/codec"
 )
 
 // Serializer turns messages into bytes and back. Those of a node are protobuf, raw, JSON, and what Config.Serializers adds.
@@ -32,19 +26,16 @@ type Serializer interface {
 // The serializers that each node has.
 const (
 	// SerializerProtobuf writes protobuf messages; it is the one that they go by unless a header says otherwise.
-	SerializerProtobuf = "protobuf"
+	SerializerProtobuf = codec.SerializerProtobuf
 	// SerializerRaw writes []byte as they are. Larger ones are not copied: who sends them changes them no more.
-	SerializerRaw = "raw"
+	SerializerRaw = codec.SerializerRaw
 	// SerializerJSON writes protobuf messages as their JSON form, types of Config.JSONTypes, and protoactor's
 	// *remote.JsonMessage (JSONMessage in later versions), which is what arrives where the type is not known.
-	SerializerJSON = "json"
+	SerializerJSON = codec.SerializerJSON
 )
 
 // SerializerHeader is the header of a message that names the serializer it goes by. It arrives with the message.
-const SerializerHeader = "railyard-serializer"
-
-// ErrUnknownSerializer: this node has no serializer of the name in SerializerHeader.
-var ErrUnknownSerializer = errors.New("no such serializer: add it to Config.Serializers")
+const SerializerHeader = codec.SerializerHeader
 
 // SerializeWith is a sender middleware that has messages go by that serializer, unless their own header names one:
 //
@@ -59,9 +50,6 @@ func SerializeWith(name string) actor.SenderMiddleware {
 		}
 	}
 }
-
-// nameEnd ends the serializer's name in the names of types on the wire; protobuf's have none.
-const nameEnd = ":"
 
 func (c *Config) checkSerializers() error {
 	taken := map[string]bool{SerializerProtobuf: true, SerializerRaw: true, SerializerJSON: true}
@@ -93,91 +81,27 @@ func (c *Config) checkSerializers() error {
 	return nil
 }
 
-// rawBytes is SerializerRaw.
-type rawBytes struct{}
+// Why a message cannot be written or read; compare with errors.Is.
+var (
+	// ErrNotProtobuf: the message is neither protobuf's nor one that a serializer of this node writes.
+	ErrNotProtobuf = codec.ErrNotProtobuf
+	// ErrUnknownType: the receiving program has no message type of that name.
+	ErrUnknownType = codec.ErrUnknownType
+	// ErrBadPayload: the bytes are not a message of the type that they came as.
+	ErrBadPayload = codec.ErrBadPayload
+	// ErrBadHeaders: the bytes of the headers are not headers.
+	ErrBadHeaders = codec.ErrBadHeaders
+	// ErrNilMessage: nothing was sent.
+	ErrNilMessage = codec.ErrNilMessage
+)
 
-const rawType = "bytes"
+// ErrUnknownSerializer: this node has no serializer of the name in SerializerHeader.
+var ErrUnknownSerializer = codec.ErrUnknownSerializer
 
-func (rawBytes) Name() string { return SerializerRaw }
-
-func (rawBytes) TypeName(message any) string {
-	if _, ok := message.([]byte); ok {
-		return rawType
+func newCodec(c *Config) *codec.Codec {
+	custom := make([]codec.Serializer, len(c.Serializers))
+	for i, s := range c.Serializers {
+		custom[i] = s
 	}
-	return ""
-}
-
-func (rawBytes) Encode(message any) ([]byte, error) { return message.([]byte), nil }
-
-func (rawBytes) Decode(typeName string, payload []byte) (any, error) {
-	if typeName != rawType {
-		return nil, ErrUnknownType
-	}
-	return payload, nil
-}
-
-// jsonText is SerializerJSON.
-type jsonText struct {
-	types map[string]reflect.Type
-	names map[reflect.Type]string
-}
-
-func newJSON(samples map[string]any) *jsonText {
-	j := &jsonText{types: make(map[string]reflect.Type), names: make(map[reflect.Type]string)}
-	for name, sample := range samples {
-		t := reflect.TypeOf(sample)
-		j.types[name], j.names[t] = t, name
-	}
-	return j
-}
-
-func (*jsonText) Name() string { return SerializerJSON }
-
-func (j *jsonText) TypeName(message any) string {
-	if name := j.names[reflect.TypeOf(message)]; name != "" {
-		return name
-	}
-	if name, _, ok := protoactor.AsJSON(message); ok {
-		return name
-	}
-	if m, ok := message.(proto.Message); ok {
-		return string(m.ProtoReflect().Descriptor().FullName())
-	}
-	return ""
-}
-
-func (j *jsonText) Encode(message any) ([]byte, error) {
-	if j.names[reflect.TypeOf(message)] == "" {
-		if _, text, ok := protoactor.AsJSON(message); ok {
-			return []byte(text), nil
-		}
-		if m, ok := message.(proto.Message); ok {
-			return protojson.Marshal(m)
-		}
-	}
-	return json.Marshal(message)
-}
-
-func (j *jsonText) Decode(typeName string, payload []byte) (any, error) {
-	if t := j.types[typeName]; t != nil {
-		return decodeJSON(t, payload)
-	}
-	if mt, err := protoregistry.GlobalTypes.FindMessageByName(protoreflect.FullName(typeName)); err == nil {
-		m := mt.New().Interface()
-		return m, protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(payload, m)
-	}
-	if !json.Valid(payload) {
-		return nil, errors.New("that is no JSON")
-	}
-	return protoactor.NewJSON(typeName, string(payload)), nil
-}
-
-func decodeJSON(t reflect.Type, payload []byte) (any, error) {
-	if t.Kind() == reflect.Pointer {
-		v := reflect.New(t.Elem())
-		return v.Interface(), json.Unmarshal(payload, v.Interface())
-	}
-	v := reflect.New(t)
-	err := json.Unmarshal(payload, v.Interface())
-	return v.Elem().Interface(), err
+	return codec.New(custom, c.JSONTypes)
 }

@@ -128,11 +128,11 @@ func TestRawBytesAreNotCopied(t *testing.T) {
 	o := takeOutgoing()
 	require.NoError(t, p.prepare(o, letterOf(large)))
 	require.True(t, unsafe.SliceData(large) == unsafe.SliceData(o.Payload), "the sender has copied")
-	message, err := b.codec.decode(o.Type.S, o.Payload, true)
+	message, err := b.codec.Decode(o.Type.S, o.Payload, true)
 	o.free()
 	require.NoError(t, err)
 	require.True(t, unsafe.SliceData(large) == unsafe.SliceData(message.([]byte)), "the receiver has copied")
-	message, err = b.codec.decode("raw:bytes", large, false)
+	message, err = b.codec.Decode("raw:bytes", large, false)
 	require.NoError(t, err)
 	require.False(t, unsafe.SliceData(large) == unsafe.SliceData(message.([]byte)), "what is not ours was kept")
 

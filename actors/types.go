@@ -35,14 +35,14 @@ func (p *process) typeOf(m proto.Message) *sentType {
 
 func (p *peer) messageType(m protoreflect.Message) *sentType {
 	d := m.Descriptor()
-	if t, ok := p.messages.get(d); ok {
+	if t, ok := p.messages.Get(d); ok {
 		return t
 	}
 	t := &sentType{ref: endpoint.NewRef(string(d.FullName())), whole: !requires(d, map[protoreflect.MessageDescriptor]bool{})}
 	if info, ok := m.Type().(*protoimpl.MessageInfo); ok && info.GoReflectType == reflect.TypeOf(m.Interface()) {
 		t.made = info.GoReflectType
 	}
-	return p.messages.put(d, t)
+	return p.messages.Put(d, t)
 }
 
 // requires tells whether a message of that type, or one inside it, may lack a field that has to be there.

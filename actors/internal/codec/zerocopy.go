@@ -1,4 +1,4 @@
-package actors
+package codec
 
 import (
 	"google.golang.org/protobuf/encoding/protowire"

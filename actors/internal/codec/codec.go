@@ -1,4 +1,4 @@
-package actors
+package codec
 
 import (
 	"errors"
@@ -9,41 +9,25 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/remote"
-	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/runtime/protoimpl"
 
+	"railyard/actors/internal/cache"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
-	"railyard/rma"
 	"railyard/wire"
-)
-
-// Why a message cannot be written or read; compare with errors.Is.
-var (
-	// ErrNotProtobuf: the message is neither protobuf's nor one that a serializer of this node writes.
-	ErrNotProtobuf = errors.New("no protobuf message, and no serializer takes it: see Config.JSONTypes and Config.Serializers")
-	// ErrUnknownType: the receiving program has no message type of that name.
-	ErrUnknownType = errors.New("this program knows no such message type: link in the package that registers it, " +
-		"or bring both nodes to one version")
-	// ErrBadPayload: the bytes are not a message of the type that they came as.
-	ErrBadPayload = errors.New("the payload does not decode: bring both nodes to one version of the message")
-	// ErrBadHeaders: the bytes of the headers are not headers.
-	ErrBadHeaders = errors.New("the headers do not decode: the peer speaks another version")
-	// ErrNilMessage: nothing was sent.
-	ErrNilMessage = errors.New("the message is nil: send a message")
 )
 
 // maxTypes bounds the remembered message types.
 const maxTypes = 4096
 
-// codec turns messages into bytes and back. Types of protobuf messages are those of protobuf's own registry.
+// Codec turns messages into bytes and back. Types of protobuf messages are those of protobuf's own registry.
 //
 // A type's name on the wire is protobuf's, or has a serializer's name before it, as in "json:order".
-type codec struct {
-	types *cache[string, *protobufType]
+type Codec struct {
+	types *cache.Cache[string, *protobufType]
 	// others are the serializers beside protobuf: those of the node's settings first. Never changed.
 	others []Serializer
 }
@@ -66,12 +50,13 @@ func (t *protobufType) make() proto.Message {
 // mergeInto reads into a message that is empty, so that it need not be emptied first.
 var mergeInto = proto.UnmarshalOptions{Merge: true}
 
-func newCodec(c *Config) *codec {
-	return &codec{types: newCache[string, *protobufType](maxTypes),
-		others: append(slices.Clone(c.Serializers), rawBytes{}, newJSON(c.JSONTypes))}
+// New returns a codec with custom serializers besides the built-in ones.
+func New(custom []Serializer, jsonTypes map[string]any) *Codec {
+	return &Codec{types: cache.New[string, *protobufType](maxTypes),
+		others: append(slices.Clone(custom), rawBytes{}, newJSON(jsonTypes))}
 }
 
-func (c *codec) named(name string) Serializer {
+func (c *Codec) named(name string) Serializer {
 	for _, s := range c.others {
 		if s.Name() == name {
 			return s
@@ -80,13 +65,13 @@ func (c *codec) named(name string) Serializer {
 	return nil
 }
 
-// choose gives the serializer that a message goes by; nil: protobuf.
-func (c *codec) choose(l letter) (Serializer, error) {
-	if l.system {
+// Choose gives the serializer that a message goes by; nil: protobuf.
+func (c *Codec) Choose(message any, header actor.ReadonlyMessageHeader, system bool) (Serializer, error) {
+	if system {
 		return nil, nil
 	}
-	if l.header != nil && l.header.Length() > 0 {
-		switch name := l.header.Get(SerializerHeader); name {
+	if header != nil && header.Length() > 0 {
+		switch name := header.Get(SerializerHeader); name {
 		case "":
 		case SerializerProtobuf:
 			return nil, nil
@@ -97,20 +82,20 @@ func (c *codec) choose(l letter) (Serializer, error) {
 			return nil, fmt.Errorf("serializer %q: %w", name, ErrUnknownSerializer)
 		}
 	}
-	switch l.message.(type) {
+	switch message.(type) {
 	case proto.Message, remote.RootSerializable, nil:
 		return nil, nil
 	}
 	for _, s := range c.others {
-		if s.TypeName(l.message) != "" {
+		if s.TypeName(message) != "" {
 			return s, nil
 		}
 	}
 	return nil, nil
 }
 
-// encode writes a message by a serializer other than protobuf. The name is the type's on the wire.
-func (c *codec) encode(s Serializer, message any) (name string, payload []byte, err error) {
+// Encode writes a message by a serializer other than protobuf. The name is the type's on the wire.
+func (c *Codec) Encode(s Serializer, message any) (name string, payload []byte, err error) {
 	defer func() {
 		if value := recover(); value != nil {
 			err = fmt.Errorf("serializer %q, message type %T: %w", s.Name(), message, panicked(value))
@@ -127,8 +112,8 @@ func (c *codec) encode(s Serializer, message any) (name string, payload []byte, 
 	return s.Name() + nameEnd + typeName, payload, nil
 }
 
-// messageOf gives the message as protobuf's, or an error that names its type.
-func messageOf(message any) (proto.Message, error) {
+// AsProtobuf gives the message as protobuf's, or an error that names its type.
+func AsProtobuf(message any) (proto.Message, error) {
 	switch m := message.(type) {
 	case remote.RootSerializable:
 		return transportOf(m)
@@ -162,27 +147,27 @@ func transportOf(message remote.RootSerializable) (m proto.Message, err error) {
 	return m, nil
 }
 
-// decodeAs is decode for a type whose name the session knows: what it stands for is kept there.
-func (c *codec) decodeAs(d *session.Delivery) (any, error) {
+// DecodeDelivery is decode for a type whose name the session knows: what it stands for is kept there.
+func (c *Codec) DecodeDelivery(d *session.Delivery) (any, error) {
 	name, notes := d.Type.S, endpoint.NotesOf(d.Type)
 	if notes == nil {
-		return c.decode(name, d.Payload, d.Owned)
+		return c.Decode(name, d.Payload, d.Owned)
 	}
 	if t, ok := notes.Type.Load().(*protobufType); ok {
 		message, kept, err := t.decode(name, d.Payload, d.Owned)
 		d.Spent = err == nil && !kept
 		return message, err
 	}
-	message, err := c.decode(name, d.Payload, d.Owned)
-	if t, ok := c.types.get(name); ok {
+	message, err := c.Decode(name, d.Payload, d.Owned)
+	if t, ok := c.types.Get(name); ok {
 		notes.Type.Store(t)
 	}
 	return message, err
 }
 
-// decode makes the message of that type from payload, which it keeps only where it is the message's own (owned).
-func (c *codec) decode(name string, payload []byte, owned bool) (any, error) {
-	t, ok := c.types.get(name)
+// Decode makes the message of that type from payload, which it keeps only where it is the message's own (owned).
+func (c *Codec) Decode(name string, payload []byte, owned bool) (any, error) {
+	t, ok := c.types.Get(name)
 	if !ok {
 		if serializer, typeName, other := strings.Cut(name, nameEnd); other {
 			if !owned {
@@ -218,7 +203,7 @@ func (t *protobufType) decode(name string, payload []byte, owned bool) (message 
 }
 
 // decodeOther makes a message that has come by a serializer other than protobuf.
-func (c *codec) decodeOther(serializer, typeName string, payload []byte) (message any, err error) {
+func (c *Codec) decodeOther(serializer, typeName string, payload []byte) (message any, err error) {
 	s := c.named(serializer)
 	if s == nil {
 		return nil, fmt.Errorf("message of type %q, serializer %q, which this node has not: %w", typeName, serializer, ErrUnknownType)
@@ -255,7 +240,7 @@ func carriedBy(m remote.RootSerialized, name string) (message any, err error) {
 }
 
 // lookUp remembers only what exists: a peer cannot fill the cache with names that it makes up.
-func (c *codec) lookUp(name string) (*protobufType, error) {
+func (c *Codec) lookUp(name string) (*protobufType, error) {
 	mt, err := protoregistry.GlobalTypes.FindMessageByName(protoreflect.FullName(name))
 	if err != nil {
 		return nil, fmt.Errorf("message of type %q: %w", name, ErrUnknownType)
@@ -266,45 +251,5 @@ func (c *codec) lookUp(name string) (*protobufType, error) {
 	if _, generated := mt.(*protoimpl.MessageInfo); generated {
 		t.made = reflect.TypeOf(zero).Elem()
 	}
-	return c.types.put(name, t), nil
-}
-
-// appendHeaders writes headers behind b, sorted by key: each is a key and a value, with their
-// lengths before them.
-func appendHeaders(b []byte, headers actor.ReadonlyMessageHeader) []byte {
-	keys := headers.Keys()
-	slices.Sort(keys)
-	for _, k := range keys {
-		b = protowire.AppendString(b, k)
-		b = protowire.AppendString(b, headers.Get(k))
-	}
-	return b
-}
-
-// parseHeaders reads what appendHeaders wrote; nil where there are none.
-func parseHeaders(b []byte) (map[string]string, error) {
-	if len(b) == 0 {
-		return nil, nil
-	}
-	headers := make(map[string]string)
-	for len(b) > 0 {
-		k, n := protowire.ConsumeString(b)
-		if n < 0 {
-			return nil, fmt.Errorf("%w: a key is cut off", ErrBadHeaders)
-		}
-		v, m := protowire.ConsumeString(b[n:])
-		if m < 0 {
-			return nil, fmt.Errorf("%w: the value of %q is cut off", ErrBadHeaders, k)
-		}
-		headers[k] = v
-		b = b[n+m:]
-	}
-	return headers, nil
-}
-
-// tooLarge is said before anything is allocated, where protobuf itself could not encode the
-// message.
-func tooLarge(m any, size int) error {
-	return fmt.Errorf("message of type %T has %d bytes; at most %d travel in one message: %w",
-		m, size, maxMaxMessage, rma.ErrTooLarge)
+	return c.types.Put(name, t), nil
 }

@@ -1,4 +1,4 @@
-package actors
+package cache
 
 import (
 	"strconv"
@@ -10,11 +10,11 @@ import (
 
 func TestCacheIsBoundedAndKeepsWhatIsUsed(t *testing.T) {
 	const limit = 100
-	c := newCache[string, int](limit)
-	c.put("used", -1)
+	c := New[string, int](limit)
+	c.Put("used", -1)
 	for i := range 100 * limit {
-		require.Equal(t, i, c.put(strconv.Itoa(i), i))
-		v, ok := c.get("used")
+		require.Equal(t, i, c.Put(strconv.Itoa(i), i))
+		v, ok := c.Get("used")
 		require.True(t, ok, "after %d", i)
 		require.Equal(t, -1, v)
 	}
@@ -28,20 +28,20 @@ func TestCacheIsBoundedAndKeepsWhatIsUsed(t *testing.T) {
 		}
 	}
 	require.LessOrEqual(t, held, 2*limit)
-	require.Equal(t, -1, c.put("used", 7), "the first value stays")
+	require.Equal(t, -1, c.Put("used", 7), "the first value stays")
 }
 
 func TestCacheUnderManyGoroutines(t *testing.T) {
-	c := newCache[int, int](64)
+	c := New[int, int](64)
 	var all sync.WaitGroup
 	for g := range 8 {
 		all.Go(func() {
 			for i := range 5000 {
 				k := (i * (g + 1)) % 300
-				if v, ok := c.get(k); ok && v != k {
+				if v, ok := c.Get(k); ok && v != k {
 					t.Errorf("%d holds %d", k, v)
 				}
-				c.put(k, k)
+				c.Put(k, k)
 			}
 		})
 	}
@@ -49,11 +49,11 @@ func TestCacheUnderManyGoroutines(t *testing.T) {
 }
 
 func BenchmarkCacheHit(b *testing.B) {
-	c := newCache[string, int](64)
-	c.put("a name of usual length", 1)
+	c := New[string, int](64)
+	c.Put("a name of usual length", 1)
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, ok := c.get("a name of usual length"); !ok {
+		if _, ok := c.Get("a name of usual length"); !ok {
 			b.Fatal("lost")
 		}
 	}

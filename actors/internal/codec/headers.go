@@ -1,0 +1,42 @@
+package codec
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"google.golang.org/protobuf/encoding/protowire"
+)
+
+// AppendHeaders writes headers behind b, sorted by key: each is a key and a value, with their
+// lengths before them.
+func AppendHeaders(b []byte, headers actor.ReadonlyMessageHeader) []byte {
+	keys := headers.Keys()
+	slices.Sort(keys)
+	for _, k := range keys {
+		b = protowire.AppendString(b, k)
+		b = protowire.AppendString(b, headers.Get(k))
+	}
+	return b
+}
+
+// ParseHeaders reads what AppendHeaders wrote; nil where there are none.
+func ParseHeaders(b []byte) (map[string]string, error) {
+	if len(b) == 0 {
+		return nil, nil
+	}
+	headers := make(map[string]string)
+	for len(b) > 0 {
+		k, n := protowire.ConsumeString(b)
+		if n < 0 {
+			return nil, fmt.Errorf("%w: a key is cut off", ErrBadHeaders)
+		}
+		v, m := protowire.ConsumeString(b[n:])
+		if m < 0 {
+			return nil, fmt.Errorf("%w: the value of %q is cut off", ErrBadHeaders, k)
+		}
+		headers[k] = v
+		b = b[n+m:]
+	}
+	return headers, nil
+}

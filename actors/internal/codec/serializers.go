@@ -1,0 +1,122 @@
+package codec
+
+import (
+	"encoding/json"
+	"errors"
+	"reflect"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
+
+	"railyard/internal/protoactor"
+)
+
+// Serializer is actors.Serializer.
+type Serializer interface {
+	Name() string
+	TypeName(message any) string
+	Encode(message any) ([]byte, error)
+	Decode(typeName string, payload []byte) (any, error)
+}
+
+// The names of the built-in serializers, and of the header that selects one.
+const (
+	SerializerProtobuf = "protobuf"
+	SerializerRaw      = "raw"
+	SerializerJSON     = "json"
+	SerializerHeader   = "railyard-serializer"
+)
+
+// nameEnd ends the serializer's name in the names of types on the wire; protobuf's have none.
+const nameEnd = ":"
+
+// rawBytes is SerializerRaw.
+type rawBytes struct{}
+
+const rawType = "bytes"
+
+func (rawBytes) Name() string { return SerializerRaw }
+
+func (rawBytes) TypeName(message any) string {
+	if _, ok := message.([]byte); ok {
+		return rawType
+	}
+	return ""
+}
+
+func (rawBytes) Encode(message any) ([]byte, error) { return message.([]byte), nil }
+
+func (rawBytes) Decode(typeName string, payload []byte) (any, error) {
+	if typeName != rawType {
+		return nil, ErrUnknownType
+	}
+	return payload, nil
+}
+
+// jsonText is SerializerJSON.
+type jsonText struct {
+	types map[string]reflect.Type
+	names map[reflect.Type]string
+}
+
+func newJSON(samples map[string]any) *jsonText {
+	j := &jsonText{types: make(map[string]reflect.Type), names: make(map[reflect.Type]string)}
+	for name, sample := range samples {
+		t := reflect.TypeOf(sample)
+		j.types[name], j.names[t] = t, name
+	}
+	return j
+}
+
+func (*jsonText) Name() string { return SerializerJSON }
+
+func (j *jsonText) TypeName(message any) string {
+	if name := j.names[reflect.TypeOf(message)]; name != "" {
+		return name
+	}
+	if name, _, ok := protoactor.AsJSON(message); ok {
+		return name
+	}
+	if m, ok := message.(proto.Message); ok {
+		return string(m.ProtoReflect().Descriptor().FullName())
+	}
+	return ""
+}
+
+func (j *jsonText) Encode(message any) ([]byte, error) {
+	if j.names[reflect.TypeOf(message)] == "" {
+		if _, text, ok := protoactor.AsJSON(message); ok {
+			return []byte(text), nil
+		}
+		if m, ok := message.(proto.Message); ok {
+			return protojson.Marshal(m)
+		}
+	}
+	return json.Marshal(message)
+}
+
+func (j *jsonText) Decode(typeName string, payload []byte) (any, error) {
+	if t := j.types[typeName]; t != nil {
+		return decodeJSON(t, payload)
+	}
+	if mt, err := protoregistry.GlobalTypes.FindMessageByName(protoreflect.FullName(typeName)); err == nil {
+		m := mt.New().Interface()
+		return m, protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(payload, m)
+	}
+	if !json.Valid(payload) {
+		return nil, errors.New("that is no JSON")
+	}
+	return protoactor.NewJSON(typeName, string(payload)), nil
+}
+
+func decodeJSON(t reflect.Type, payload []byte) (any, error) {
+	if t.Kind() == reflect.Pointer {
+		v := reflect.New(t.Elem())
+		return v.Interface(), json.Unmarshal(payload, v.Interface())
+	}
+	v := reflect.New(t)
+	err := json.Unmarshal(payload, v.Interface())
+	return v.Elem().Interface(), err
+}
