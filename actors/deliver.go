@@ -53,7 +53,7 @@ func (p *posting) unpack(batch []session.Delivery) (done int) {
 		if value := recover(); value != nil {
 			d := &batch[done]
 			n.blame(from, value, d)
-			n.giveBack(from, d)
+			n.inlets.Refund(from, d)
 			done++
 		}
 	}()
@@ -69,7 +69,7 @@ func (p *posting) unpack(batch []session.Delivery) (done int) {
 		if message != nil {
 			p.add(d, message)
 		} else {
-			n.giveBack(from, d)
+			n.inlets.Refund(from, d)
 		}
 	}
 	return done
@@ -158,18 +158,6 @@ func (n *Node) deliverReserved(from *endpoint.Endpoint, d *session.Delivery) err
 	}
 }
 
-// giveBack gives at once back what a message has cost that no actor is to process.
-func (n *Node) giveBack(from *endpoint.Endpoint, d *session.Delivery) {
-	if d.Cost == 0 {
-		return
-	}
-	if d.Target != nil {
-		n.account(from, d.Target).refund(d.Cost)
-		return
-	}
-	from.Consumed(d.Cost)
-}
-
 func (n *Node) senderOfDelivery(d *session.Delivery) *actor.PID {
 	if d.Sender == nil {
 		return nil
@@ -206,7 +194,7 @@ func (n *Node) deliverSystem(from *endpoint.Endpoint, id string, message actor.S
 		}
 	}
 	// A Watch for nobody ends in the dead letter process, which tells the watcher.
-	n.inlets.postSystemTo(local, id, message)
+	n.inlets.PostSystemTo(local, id, message)
 	return nil
 }
 
@@ -247,7 +235,7 @@ func (n *Node) EndpointDown(e *endpoint.Endpoint, cause error) {
 	n.watches.down(e)
 	n.futures.down(e)
 	n.watched.down(e)
-	n.inflows.Delete(e)
+	n.inlets.Down(e)
 	n.streams.Down(e, cause)
 	n.books.close(e)
 	n.system.EventStream.Publish(&remote.EndpointTerminatedEvent{Address: e.Address()})

@@ -31,9 +31,9 @@
 //   - config.go, node.go: settings, start and end of a node;
 //   - process.go, peer.go, internal/codec: the way out; deliver.go, posting.go, refusal.go: the way in;
 //   - spawn.go, authorize.go: what peers may spawn and address;
-//   - inlet.go, inlets.go, inflow.go: credit held by unprocessed messages; recipient.go, relay.go: posting without blocking;
+//   - internal/flow: credit held by unprocessed messages, and posting without blocking;
 //   - names.go: generated ids and restarts; shutdown.go: the order in which a node ends;
-//   - inbox.go: Mailbox, for actors that get many messages;
+//   - flow.go: Mailbox, for actors that get many messages;
 //   - system.go: NewSystem, an actor system that is quickly looked through;
 //   - internal/stream: streams of bytes, as net.Listener and net.Conn;
 //   - letters.go: what becomes of messages that do not arrive;

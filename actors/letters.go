@@ -7,6 +7,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors/internal/codec"
+	"railyard/actors/internal/flow"
 	"railyard/actors/internal/stream"
 	"railyard/endpoint"
 	"railyard/wire"
@@ -72,7 +73,7 @@ func (n *Node) undelivered(target *actor.PID, l letter, cause error) {
 		}
 		l.sender = nil
 	case n.mayBlock(l.sender): // its own Receive may be the caller, so its mailbox would never drain
-		n.inlets.postUser(l.sender.Id, &actor.DeadLetterResponse{Target: target})
+		n.inlets.PostUser(l.sender.Id, &actor.DeadLetterResponse{Target: target})
 		l.sender = nil
 	}
 	tell()
@@ -84,7 +85,7 @@ func (n *Node) mayBlock(pid *actor.PID) bool {
 		return false
 	}
 	p, ok := n.system.ProcessRegistry.GetLocal(pid.Id)
-	return ok && newRecipient(n, pid.Id, p).box.Capacity() > 0
+	return ok && flow.Bounded(p)
 }
 
 // Undelivered implements endpoint.Host: a message that was taken, and that nobody will send again.
@@ -119,7 +120,7 @@ func (n *Node) Undelivered(to *endpoint.Endpoint, m *endpoint.Outgoing, err erro
 func (n *Node) loopBack(m *endpoint.Outgoing, message any) {
 	if !m.System {
 		headers, _ := codec.ParseHeaders(m.Headers) // this node wrote them
-		n.inlets.postUser(n.names.local(m.Target.S), &actor.MessageEnvelope{Header: headers, Message: message, Sender: n.senderOf(m)})
+		n.inlets.PostUser(n.names.local(m.Target.S), &actor.MessageEnvelope{Header: headers, Message: message, Sender: n.senderOf(m)})
 		return
 	}
 	if request, ok := message.(*actor.Watch); ok {
@@ -128,7 +129,7 @@ func (n *Node) loopBack(m *endpoint.Outgoing, message any) {
 			n.watches.take(w)
 		}
 	}
-	n.inlets.postSystem(m.Target.S, message)
+	n.inlets.PostSystem(m.Target.S, message)
 }
 
 func (n *Node) senderOf(m *endpoint.Outgoing) *actor.PID {

@@ -15,6 +15,7 @@ import (
 
 	"railyard/actors/internal/cache"
 	"railyard/actors/internal/codec"
+	"railyard/actors/internal/flow"
 	"railyard/actors/internal/stream"
 	"railyard/admin"
 	"railyard/endpoint"
@@ -64,8 +65,7 @@ type Node struct {
 	senders *cache.Cache[string, *actor.PID]
 	page    *admin.Server // nil: none
 	books   books
-	inflows sync.Map // *inflow by *endpoint.Endpoint
-	inlets  inlets
+	inlets  *flow.Table
 	ended   chan struct{} // closed when the network side has ended
 	streams *stream.Table
 	watches watches
@@ -140,7 +140,9 @@ func newNode(system *actor.ActorSystem, cfg Config) *Node {
 	n.watches = watches{node: n, byName: make(map[watchName][]*watch), sweepAt: minSweep}
 	n.watched = watched{node: n, by: make(map[string]map[watchedPair]*endpoint.Endpoint)}
 	n.futures = futures{node: n, waiting: make(map[string]*endpoint.Receipt), sweepAt: minSweep}
-	n.inlets = inlets{node: n, wake: make(chan struct{}, 1)}
+	n.inlets = flow.NewTable(&flow.Node{
+		System: system, LocalID: n.names.local, IsLocal: n.isLocal, Ask: n.ask, Blame: n.blame, Go: n.track, Ended: n.ended,
+	})
 	n.ending.done = make(chan struct{})
 	n.guard = newGuard(&n.cfg)
 	n.books = books{began: time.Now(), live: make(map[*endpoint.Endpoint]struct{})}

@@ -1,12 +1,12 @@
 package actors
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/actors/internal/flow"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
 	"railyard/internal/protoactor"
@@ -27,7 +27,7 @@ type posting struct {
 	messages [mostPosted]any
 	of       [mostPosted]*session.Delivery // what each message came as
 	n        int
-	idle     [mostIdle]*inbox // to be started
+	idle     [mostIdle]*flow.Inbox // to be started
 	idles    int
 }
 
@@ -52,12 +52,12 @@ func (p *posting) post() {
 	if isFuture(id) && p.answer(id, messages) {
 		return
 	}
-	l, to := p.admit(of, messages)
-	if !to.prompt {
+	l, to := n.inlets.Admit(p.from, of, messages)
+	if !to.Prompt() {
 		return
 	}
-	defer l.posted(len(of))
-	if box, ok := to.box.Box.(*inbox); ok && protoactor.SendsPlainly(n.system.Root) {
+	defer l.Posted(len(of))
+	if box := to.Inbox(); box != nil && protoactor.SendsPlainly(n.system.Root) {
 		p.postTo(box, messages)
 		return
 	}
@@ -91,12 +91,12 @@ func (p *posting) answer(id string, messages []any) bool {
 // giveBack gives back what no mailbox has taken.
 func (p *posting) giveBack(of []*session.Delivery) {
 	for _, d := range of {
-		p.node.giveBack(p.from, d)
+		p.node.inlets.Refund(p.from, d)
 	}
 }
 
-func (p *posting) postTo(box *inbox, messages []any) {
-	if box.post(messages) {
+func (p *posting) postTo(box *flow.Inbox, messages []any) {
+	if box.Post(messages) {
 		p.idle[p.idles] = box
 		if p.idles++; p.idles == mostIdle {
 			p.start()
@@ -113,36 +113,14 @@ func (p *posting) start() {
 	}
 }
 
-func (p *posting) startOne(box *inbox) {
+func (p *posting) startOne(box *flow.Inbox) {
 	defer p.node.contain(p.from)
 	box.Start()
 }
 
-// admit charges the messages to their target's inlet. The caller posts them to a prompt recipient; for any other, the relay has them.
-func (p *posting) admit(of []*session.Delivery, messages []any) (*inlet, *recipient) {
-	n, target := p.node, of[0].Target
-	a := n.account(p.from, target)
-	l := n.lockInlet(a, target.S)
-	to, due := l.to, l.take(a, of)
-	var done refunds
-	if !to.prompt {
-		for i, d := range of {
-			l.enqueue(&l.relay.user, relayed{message: messages[i], id: target.S, from: p.from, sender: d.Sender, typ: d.Type})
-		}
-	} else if due {
-		done = l.settle(l.pending(), make(refunds, 0, 2))
-	}
-	l.mu.Unlock()
-	done.pay()
-	if a.in.pressing() {
-		n.inlets.rouse()
-	}
-	return l, to
-}
-
-func (p *posting) sendOne(to *recipient, d *session.Delivery, message any) {
+func (p *posting) sendOne(to *flow.Recipient, d *session.Delivery, message any) {
 	defer p.node.contain(p.from, d)
-	to.send(d.Target.S, message)
+	to.Send(d.Target.S, message)
 }
 
 // takeMark holds a credit mark until its target has processed the messages before it.
@@ -150,10 +128,6 @@ func (n *Node) takeMark(from *endpoint.Endpoint, d *session.Delivery) error {
 	if len(d.Payload) > wire.MaxName+2*binary.MaxVarintLen64 {
 		return fmt.Errorf("a credit mark of %d bytes: %w", len(d.Payload), ErrBadMessage)
 	}
-	a := n.account(from, d.Target)
-	l := n.lockInlet(a, d.Target.S)
-	l.takeMark(a, bytes.Clone(d.Payload))
-	l.mu.Unlock()
-	n.inlets.rouse()
+	n.inlets.HoldMark(from, d)
 	return nil
 }

@@ -113,7 +113,7 @@ func (p *process) send(l letter) error {
 	err := p.peer.route.TrySend(&o.Outgoing)
 	if err != nil && o.Patient && errors.Is(err, rma.ErrWindowFull) {
 		n := p.peer.node
-		if err = p.peer.route.Post(n.ctx, &o.Outgoing, p.patience(n.cfg.SendWait), n.inlets.awaited); errors.Is(err, rma.ErrWindowFull) {
+		if err = p.peer.route.Post(n.ctx, &o.Outgoing, p.patience(n.cfg.SendWait), n.inlets.Awaited); errors.Is(err, rma.ErrWindowFull) {
 			p.givenUp.Add(1)
 		}
 	}

@@ -109,8 +109,7 @@ func TestRestartsOfAPeer(t *testing.T) {
 	}
 	w.nothing(t)
 	require.Zero(t, a.watches.count())
-	n := 0
-	a.inflows.Range(func(any, any) bool { n++; return true })
+	n := len(a.inlets.Held())
 	require.LessOrEqual(t, n, 1, "records of ended sessions")
 	half := len(heap) / 2
 	before, after := slices.Min(heap[:half]), slices.Min(heap[half:])

@@ -15,6 +15,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"railyard/actors/internal/flow"
 	"railyard/endpoint"
 	"railyard/internal/protoactor"
 	"railyard/rma"
@@ -148,7 +149,7 @@ func (n *Node) poisonSpawned(ctx context.Context) *poisoned {
 	answer, _ := n.ask(ctx, n.activator, &endSpawned{stopped: &s.stopped}) // if ctx has ended, stopActivator reports that
 	s.ids, _ = answer.([]string)
 	for _, id := range s.ids {
-		n.inlets.postUser(id, &actor.PoisonPill{})
+		n.inlets.PostUser(id, &actor.PoisonPill{})
 	}
 	return s
 }
@@ -164,7 +165,7 @@ func (s *poisoned) wait(ctx context.Context, stall time.Duration) {
 		if idle := time.Since(s.moved); stall > 0 && idle >= stall || s.onlyCallers() && idle >= s.callerStall {
 			return
 		}
-		time.Sleep(2*pollEvery + time.Duration(len(s.ids))*pollRest)
+		time.Sleep(flow.PollPause(len(s.ids)))
 	}
 }
 
@@ -174,9 +175,7 @@ func (s *poisoned) poll() {
 		if _, stopped := s.stopped.Load(id); stopped {
 			return true
 		}
-		l := s.node.inlets.lock(id)
-		defer l.mu.Unlock()
-		backlog += 1 + l.pending()
+		backlog += 1 + s.node.inlets.Pending(id)
 		return false
 	})
 	if backlog < s.backlog {

@@ -128,7 +128,7 @@ func (t *watches) tell(w *watch, why actor.TerminatedReason) {
 	if watcher, ok := t.node.system.ProcessRegistry.GetLocal(w.watcher); protoactor.IsPlainFuture(watcher) {
 		watcher.SendSystemMessage(t.node.system.NewLocalPID(w.watcher), message)
 	} else if ok {
-		t.node.inlets.postSystemTo(watcher, w.watcher, message)
+		t.node.inlets.PostSystemTo(watcher, w.watcher, message)
 	}
 }
 

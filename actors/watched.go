@@ -55,7 +55,7 @@ func (t *watched) down(e *endpoint.Endpoint) {
 		for pair, from := range pairs {
 			if from == e {
 				delete(pairs, pair)
-				t.node.inlets.postSystem(pair.watchee, &actor.Unwatch{Watcher: actor.NewPID(pair.address, pair.watcher)})
+				t.node.inlets.PostSystem(pair.watchee, &actor.Unwatch{Watcher: actor.NewPID(pair.address, pair.watcher)})
 			}
 		}
 		if len(pairs) == 0 {

@@ -21,13 +21,13 @@ var mutants = []mutant{
 	{"aliases-unordered", "endpoint/lobby.go", "e != nil && !l.holds(e, m.Target.S)", "e != nil && len(r.backlog.messages) == 0"},
 	{"shutdown-drops", "endpoint/lobby.go", "limit := lastAttempt", "limit := 0 * lastAttempt"},
 	{"held-unreported", "endpoint/session/message.go", "s.abandonRetained(err)", ""},
-	{"router-survives-stop", "actors/recipient.go", "case stop:", "case stop && false:"},
+	{"router-survives-stop", "actors/internal/flow/recipient.go", "case stop:", "case stop && false:"},
 	{"cycle-unbroken", "endpoint/overflow.go", "e.breakCycle(w, p, expired != nil)", ""},
 	{"queue-jumped", "endpoint/outbox.go", "e.outbox.queues[target.S] != nil", "false"},
 	{"reader-blocks", "internal/protoactor/mailbox.go", " && Concurrent(*stock.dispatcher.of(box))", ""},
-	{"router-escapes", "actors/recipient.go", "n += routee.unprocessed()", "_ = routee"},
+	{"router-escapes", "actors/internal/flow/recipient.go", "n += routee.unprocessed()", "_ = routee"},
 	{"notify-escapes", "endpoint/notification.go", "e.obstacle(n.target, n.cost) != nil", "false"},
-	{"drop-leaks-credit", "actors/relay.go", "if action == relayDrop {", "if action == relayDrop {\nl.posted(-1)"},
+	{"drop-leaks-credit", "actors/internal/flow/relay.go", "if action == relayDrop {", "if action == relayDrop {\nl.Posted(-1)"},
 }
 
 var violation = regexp.MustCompile(`VIOLATION: .*`)

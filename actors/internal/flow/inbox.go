@@ -1,4 +1,4 @@
-package actors
+package flow
 
 import (
 	"runtime"
@@ -10,20 +10,11 @@ import (
 	"railyard/internal/protoactor"
 )
 
-// Mailbox gives an actor a mailbox for many messages from other nodes: those that come together get in together, and are taken out
-// together, which costs each of them less than half as much.
-//
-//	props := actor.PropsFromProducer(newCounter, actor.WithMailbox(actors.Mailbox()))
-//
-// Otherwise it is like protoactor's own unbounded one: system messages go first, one message is processed at a time, and those of one
-// sender in their order.
-func Mailbox() actor.MailboxProducer { return func() actor.Mailbox { return new(inbox) } }
-
-// inbox is a mailbox that takes and gives many messages at a time.
+// Inbox is a mailbox that takes and gives many messages at a time.
 //
 // Invariant: from Start on, one goroutine runs or the mailbox is idle: it has no system messages, and no others or the actor is suspended.
 // What comes before Start waits for it.
-type inbox struct {
+type Inbox struct {
 	invoker    actor.MessageInvoker
 	dispatcher actor.Dispatcher
 
@@ -45,30 +36,30 @@ type inbox struct {
 	suspended bool
 }
 
-var _ actor.Mailbox = (*inbox)(nil)
+var _ actor.Mailbox = (*Inbox)(nil)
 
 // maxKept bounds the memory that an idle mailbox keeps, in messages of 16 bytes.
 const maxKept = 4096
 
 // RegisterHandlers implements actor.Mailbox.
-func (b *inbox) RegisterHandlers(invoker actor.MessageInvoker, dispatcher actor.Dispatcher) {
+func (b *Inbox) RegisterHandlers(invoker actor.MessageInvoker, dispatcher actor.Dispatcher) {
 	b.invoker, b.dispatcher = invoker, dispatcher
 	b.concurrent.Store(protoactor.Concurrent(dispatcher))
 }
 
 // Start implements actor.Mailbox. It has somebody process what there is.
-func (b *inbox) Start() { b.dispatcher.Schedule(b.run) }
+func (b *Inbox) Start() { b.dispatcher.Schedule(b.run) }
 
 // UserMessageCount implements actor.Mailbox. It counts the message in hand, and up to a sixteenth of those taken out with it that have been
 // processed.
-func (b *inbox) UserMessageCount() int {
+func (b *Inbox) UserMessageCount() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return int(b.posted - b.processed.Load())
 }
 
 // PostSystemMessage implements actor.Mailbox.
-func (b *inbox) PostSystemMessage(message any) {
+func (b *Inbox) PostSystemMessage(message any) {
 	b.mu.Lock()
 	b.system = append(b.system, message)
 	b.urgent.Store(true)
@@ -81,14 +72,14 @@ func (b *inbox) PostSystemMessage(message any) {
 }
 
 // PostUserMessage implements actor.Mailbox.
-func (b *inbox) PostUserMessage(message any) {
-	if b.post([]any{message}) {
+func (b *Inbox) PostUserMessage(message any) {
+	if b.Post([]any{message}) {
 		b.Start()
 	}
 }
 
-// post queues messages. True: the mailbox was idle, and the caller is to start it.
-func (b *inbox) post(messages []any) (start bool) {
+// Post queues messages. True: the mailbox was idle, and the caller is to start it.
+func (b *Inbox) Post(messages []any) (start bool) {
 	from := 0
 	for i, m := range messages {
 		if e, ok := m.(*actor.MessageEnvelope); ok {
@@ -96,14 +87,14 @@ func (b *inbox) post(messages []any) (start bool) {
 		}
 		if batch, ok := m.(actor.MessageBatch); ok { // as with protoactor's own: what is in it goes before it
 			start = b.queue(messages[from:i]) || start
-			start = b.post(batch.GetMessages()) || start
+			start = b.Post(batch.GetMessages()) || start
 			from = i
 		}
 	}
 	return b.queue(messages[from:]) || start
 }
 
-func (b *inbox) queue(messages []any) (start bool) {
+func (b *Inbox) queue(messages []any) (start bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.user = append(b.user, messages...)
@@ -114,13 +105,13 @@ func (b *inbox) queue(messages []any) (start bool) {
 }
 
 // run processes messages until there are none.
-func (b *inbox) run() {
+func (b *Inbox) run() {
 	for !b.work() {
 	}
 }
 
 // work is run up to a panic of the actor. True: the mailbox is idle, and may be somebody else's.
-func (b *inbox) work() (idle bool) {
+func (b *Inbox) work() (idle bool) {
 	var message any
 	defer func() {
 		if reason := recover(); reason != nil {
@@ -154,7 +145,7 @@ func (b *inbox) work() (idle bool) {
 }
 
 // nextSystem takes out the oldest system message; there is one.
-func (b *inbox) nextSystem() any {
+func (b *Inbox) nextSystem() any {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	message := b.system[0]
@@ -166,7 +157,7 @@ func (b *inbox) nextSystem() any {
 	return message
 }
 
-func (b *inbox) obey(message any) {
+func (b *Inbox) obey(message any) {
 	switch message.(type) {
 	case *actor.SuspendMailbox:
 		b.suspended = true
@@ -178,13 +169,13 @@ func (b *inbox) obey(message any) {
 }
 
 // tell brings processed up to date.
-func (b *inbox) tell() {
+func (b *Inbox) tell() {
 	b.processed.Store(b.before + int64(b.next))
 	b.tellAt = b.next + len(b.taken)/16 + 1
 }
 
 // refill takes out what has come. False: the mailbox is idle now.
-func (b *inbox) refill() bool {
+func (b *Inbox) refill() bool {
 	b.tell()
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -1,4 +1,4 @@
-package actors
+package flow
 
 import (
 	"context"
@@ -15,8 +15,8 @@ import (
 // deadLetterID is the id of protoactor's dead letter process.
 const deadLetterID = "deadletter"
 
-// recipient is a local process as flow control sees it: an actor, a router, or anything else in the registry.
-type recipient struct {
+// Recipient is a local process as flow control sees it: an actor, a router, or anything else in the registry.
+type Recipient struct {
 	node    *Node
 	id      string
 	process actor.Process
@@ -29,7 +29,7 @@ type recipient struct {
 
 // routees are the local actors behind a router, at a point in time.
 type routees struct {
-	all, bounded []*recipient
+	all, bounded []*Recipient
 	at           time.Time
 }
 
@@ -38,24 +38,24 @@ const (
 	routeesWait  = time.Second
 )
 
-func newRecipient(n *Node, id string, p actor.Process) *recipient {
-	r := &recipient{node: n, id: id, process: p}
+func newRecipient(n *Node, id string, p actor.Process) *Recipient {
+	r := &Recipient{node: n, id: id, process: p}
 	if r.actor, _ = p.(*actor.ActorProcess); r.actor == nil {
 		r.router = protoactor.IsRouter(p)
 		return r
 	}
 	r.box = protoactor.MailboxOf(r.actor)
-	own, _ := r.box.Box.(*inbox)
+	own, _ := r.box.Box.(*Inbox)
 	r.prompt = r.box.Prompt || own != nil && own.concurrent.Load()
 	return r
 }
 
 // gone reports whether the process has left the registry.
-func (r *recipient) gone() bool {
+func (r *Recipient) gone() bool {
 	if r.actor != nil && !protoactor.Stopping(r.actor) {
 		return false
 	}
-	now, ok := r.node.system.ProcessRegistry.GetLocal(r.id)
+	now, ok := r.node.System.ProcessRegistry.GetLocal(r.id)
 	if t := reflect.TypeOf(now); t.Kind() != reflect.Pointer { // it may not be comparable
 		return t != reflect.TypeOf(r.process)
 	}
@@ -63,7 +63,7 @@ func (r *recipient) gone() bool {
 }
 
 // unprocessed returns an upper bound of the posted messages that are not processed.
-func (r *recipient) unprocessed() (n int) {
+func (r *Recipient) unprocessed() (n int) {
 	if r.gone() { // a mailbox may keep its messages when its actor stops
 		return 0
 	}
@@ -78,15 +78,15 @@ func (r *recipient) unprocessed() (n int) {
 	return n
 }
 
-func (r *recipient) position() protoactor.Position {
-	if own, ok := r.box.Box.(*inbox); ok {
+func (r *Recipient) position() protoactor.Position {
+	if own, ok := r.box.Box.(*Inbox); ok {
 		return protoactor.Position{Index: own.processed.Load(), Size: math.MaxInt64}
 	}
 	return r.box.Position()
 }
 
 // full reports whether the next user message may meet a bounded mailbox that is full.
-func (r *recipient) full() bool {
+func (r *Recipient) full() bool {
 	if behind := r.routees.Load(); behind != nil {
 		for _, routee := range behind.bounded {
 			if routee.full() {
@@ -98,7 +98,7 @@ func (r *recipient) full() bool {
 }
 
 // findRoutees asks a router for its routees, unless it has just done so. It blocks. Reading the router's own list would race with changes.
-func (r *recipient) findRoutees() {
+func (r *Recipient) findRoutees() {
 	last := r.routees.Load()
 	if !r.router || last != nil && time.Since(last.at) < routeesFresh {
 		return
@@ -112,17 +112,17 @@ func (r *recipient) findRoutees() {
 }
 
 // collect adds a router's actors, through nested routers, and reports whether the router answered.
-func (t *routees) collect(r *recipient, seen map[string]bool) bool {
+func (t *routees) collect(r *Recipient, seen map[string]bool) bool {
 	if r.gone() {
 		return false
 	}
 	n := r.node
 	ctx, done := context.WithTimeout(context.Background(), routeesWait)
 	defer done()
-	pids, ok := protoactor.Routees(func(request any) (any, error) { return n.ask(ctx, n.system.NewLocalPID(r.id), request) })
+	pids, ok := protoactor.Routees(func(request any) (any, error) { return n.Ask(ctx, n.System.NewLocalPID(r.id), request) })
 	for _, pid := range pids {
-		p, alive := n.system.ProcessRegistry.GetLocal(pid.GetId())
-		if !alive || !n.isLocal(pid.Address) || seen[pid.Id] {
+		p, alive := n.System.ProcessRegistry.GetLocal(pid.GetId())
+		if !alive || !n.IsLocal(pid.Address) || seen[pid.Id] {
 			continue
 		}
 		seen[pid.Id] = true
@@ -136,9 +136,9 @@ func (t *routees) collect(r *recipient, seen map[string]bool) bool {
 	return ok
 }
 
-// send posts a user message that was addressed to id, as a local sender would.
-func (r *recipient) send(id string, message any) {
-	switch system := r.node.system; {
+// Send posts a user message that was addressed to id, as a local sender would.
+func (r *Recipient) Send(id string, message any) {
+	switch system := r.node.System; {
 	case r.id == deadLetterID || r.gone():
 		system.DeadLetter.SendUserMessage(system.NewLocalPID(id), message)
 	case r.actor != nil && protoactor.SendsPlainly(system.Root):
@@ -149,8 +149,8 @@ func (r *recipient) send(id string, message any) {
 }
 
 // sendSystem is send for a system message. The dead letter process answers a Watch with Terminated.
-func (r *recipient) sendSystem(id string, message any) {
-	system := r.node.system
+func (r *Recipient) sendSystem(id string, message any) {
+	system := r.node.System
 	_, stop := message.(*actor.Stop)
 	switch {
 	case r.id == deadLetterID || r.gone():
@@ -162,4 +162,19 @@ func (r *recipient) sendSystem(id string, message any) {
 	default:
 		r.process.SendSystemMessage(system.NewLocalPID(r.id), message)
 	}
+}
+
+// Prompt reports whether a rail's reader may post to the recipient.
+func (r *Recipient) Prompt() bool { return r.prompt }
+
+// Inbox returns the recipient's mailbox if it is an Inbox, or else nil.
+func (r *Recipient) Inbox() *Inbox {
+	box, _ := r.box.Box.(*Inbox)
+	return box
+}
+
+// Bounded reports whether the process is an actor with a bounded mailbox.
+func Bounded(p actor.Process) bool {
+	a, ok := p.(*actor.ActorProcess)
+	return ok && protoactor.MailboxOf(a).Capacity() > 0
 }

@@ -1,4 +1,4 @@
-package actors
+package flow
 
 import (
 	"sync"
@@ -8,23 +8,24 @@ import (
 	"railyard/internal/protoactor"
 )
 
-// inlet tracks the credit that the messages of all peers to one local process hold, until it has processed them.
+// Inlet tracks the credit that the messages of all peers to one local process hold, until it has processed them.
 //
 // Invariant: count is the sum over charges.
-type inlet struct {
+type Inlet struct {
+	table *Table
 	// placed counts the taken messages that are in the mailbox, or never will be.
 	placed atomic.Int64
 
 	mu sync.Mutex
 	// Owner of the rest: mu.
-	to      *recipient // nil once the inlet is retired, so that stale references do not pin the actor
+	to      *Recipient // nil once the inlet is retired, so that stale references do not pin the actor
 	relay   *relay     // nil for a prompt recipient
 	taken   int64
 	charges []charge // from first on, oldest first
 	first   int
 	count   int
 	crowd   *checkpoint
-	listed  bool // in inlets.busy
+	listed  bool // in Table.busy
 	unused  int  // sweeps since the last message
 }
 
@@ -47,7 +48,7 @@ type checkpoint struct {
 }
 
 // lock locks the inlet, unless it is retired or its process is gone.
-func (l *inlet) lock() bool {
+func (l *Inlet) lock() bool {
 	l.mu.Lock()
 	if l.to == nil || l.to.gone() {
 		l.mu.Unlock()
@@ -58,7 +59,7 @@ func (l *inlet) lock() bool {
 }
 
 // take charges messages to the inlet, and reports whether it is time to settle. posted must follow. Called with the lock held.
-func (l *inlet) take(a *account, run []*session.Delivery) (due bool) {
+func (l *Inlet) take(a *account, run []*session.Delivery) (due bool) {
 	var total uint64
 	for _, d := range run {
 		if last := len(l.charges) - 1; last >= l.first && l.charges[last].joins(a, d.Cost) {
@@ -82,30 +83,30 @@ func (c *charge) joins(a *account, cost uint64) bool {
 }
 
 // takeMark puts a credit mark behind the messages so far. Called with the lock held.
-func (l *inlet) takeMark(a *account, mark []byte) {
+func (l *Inlet) takeMark(a *account, mark []byte) {
 	l.charges = append(l.charges, charge{account: a, mark: mark})
 	a.in.marks.Add(1)
 	l.list()
 }
 
-func (l *inlet) list() {
+func (l *Inlet) list() {
 	if !l.listed {
 		l.listed = true
-		l.to.node.inlets.list(l)
+		l.table.list(l)
 	}
 }
 
-// posted records that n taken messages are in the mailbox, or never will be.
-func (l *inlet) posted(n int) { l.placed.Add(int64(n)) }
+// Posted records that n taken messages are in the mailbox, or never will be.
+func (l *Inlet) Posted(n int) { l.placed.Add(int64(n)) }
 
 // pending returns an upper bound of the taken messages that are not processed. Called with the lock held.
-func (l *inlet) pending() int {
+func (l *Inlet) pending() int {
 	n := int(l.taken - l.placed.Load()) // first: a message that is not on its way is in the mailbox, or was
 	return n + l.to.unprocessed()
 }
 
 // settle moves all charges but those of the last pending messages to done. Called with the lock held.
-func (l *inlet) settle(pending int, done refunds) refunds {
+func (l *Inlet) settle(pending int, done refunds) refunds {
 	for ; l.first < len(l.charges); l.first++ {
 		c := &l.charges[l.first]
 		if c.count > 0 && l.count-c.count < pending {
@@ -125,7 +126,7 @@ func (l *inlet) settle(pending int, done refunds) refunds {
 }
 
 // poll settles what has been processed, and reports whether charges remain.
-func (l *inlet) poll(done refunds) (_ refunds, busy bool) {
+func (l *Inlet) poll(done refunds) (_ refunds, busy bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	pending := l.pending()
@@ -146,8 +147,8 @@ func (l *inlet) poll(done refunds) (_ refunds, busy bool) {
 }
 
 // retire releases the process if the inlet is empty, and the process is gone or has had no messages for a while. It reports whether the
-// inlet takes no more messages.
-func (l *inlet) retire(age int) bool {
+// Inlet takes no more messages.
+func (l *Inlet) retire(age int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.unused += age; l.to == nil {

@@ -1,4 +1,4 @@
-package actors
+package flow
 
 import (
 	"runtime"
@@ -35,7 +35,7 @@ const (
 )
 
 // enqueue appends a message to one of the relay's queues. Called with the lock held.
-func (l *inlet) enqueue(queue *[]relayed, m relayed) {
+func (l *Inlet) enqueue(queue *[]relayed, m relayed) {
 	l.relay.serial++
 	m.serial = l.relay.serial
 	*queue = append(*queue, m)
@@ -63,7 +63,7 @@ func shift(queue *[]relayed) relayed {
 }
 
 // nextRelayed returns the next message in order of arrival. System messages pass user messages that wait for a full mailbox.
-func (l *inlet) nextRelayed(full, patient bool) (relayed, relayAction) {
+func (l *Inlet) nextRelayed(full, patient bool) (relayed, relayAction) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch q := l.relay; {
@@ -81,7 +81,7 @@ func (l *inlet) nextRelayed(full, patient bool) (relayed, relayAction) {
 	return relayed{}, relayWait
 }
 
-func (l *inlet) runRelay(to *recipient) {
+func (l *Inlet) runRelay(to *Recipient) {
 	for waits := 0; ; {
 		to.findRoutees()
 		m, action := l.nextRelayed(to.full(), waits < relaySpins)
@@ -103,23 +103,23 @@ func (l *inlet) runRelay(to *recipient) {
 	}
 }
 
-func (l *inlet) forward(to *recipient, m relayed, action relayAction) {
+func (l *Inlet) forward(to *Recipient, m relayed, action relayAction) {
 	n := to.node
 	defer func() {
 		if value := recover(); value != nil && m.from == nil {
-			n.blame(nil, value)
+			n.Blame(nil, value)
 		} else if value != nil {
-			n.blame(m.from, value, &session.Delivery{Target: session.Inline(m.id), Sender: m.sender, Type: m.typ})
+			n.Blame(m.from, value, &session.Delivery{Target: session.Inline(m.id), Sender: m.sender, Type: m.typ})
 		}
 	}()
 	if action == relaySystem {
 		to.sendSystem(m.id, m.message)
 		return
 	}
-	defer l.posted(1)
+	defer l.Posted(1)
 	if action == relayDrop {
-		n.system.DeadLetter.SendUserMessage(n.system.NewLocalPID(m.id), m.message)
+		n.System.DeadLetter.SendUserMessage(n.System.NewLocalPID(m.id), m.message)
 		return
 	}
-	to.send(m.id, m.message)
+	to.Send(m.id, m.message)
 }

@@ -1,6 +1,7 @@
-package actors
+package flow
 
 import (
+	"context"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -8,30 +9,51 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/endpoint"
+	"railyard/endpoint/session"
 	"railyard/internal/protoactor"
 )
 
-// inlets is the node's table of inlets. While it has any, a goroutine returns the credit of processed messages and retires inlets.
+// Node is what flow control needs from its node.
+type Node struct {
+	System *actor.ActorSystem
+	// LocalID translates the id that a peer uses; IsLocal reports whether an address is this node's.
+	LocalID func(id string) string
+	IsLocal func(address string) bool
+	// Ask sends a request to a local process and waits for the reply.
+	Ask func(context.Context, *actor.PID, any) (any, error)
+	// Blame reports a panic and refuses the messages that caused it.
+	Blame func(from *endpoint.Endpoint, value any, of ...*session.Delivery)
+	// Go starts a goroutine, which must return once Ended is closed.
+	Go    func(func()) bool
+	Ended <-chan struct{}
+}
+
+// NewTable returns an empty table.
+func NewTable(node *Node) *Table { return &Table{node: node, wake: make(chan struct{}, 1)} }
+
+// Table is the node's table of inlets. While it has any, a goroutine returns the credit of processed messages and retires inlets.
 //
 // Its locks are taken in this order: polling, an inlet's, mu.
-type inlets struct {
-	node *Node
-	wake chan struct{}
+type Table struct {
+	node    *Node
+	inflows sync.Map // *inflow by *endpoint.Endpoint
+	wake    chan struct{}
 	// alert is set while the goroutine polls often, because a sender may be waiting.
 	alert   atomic.Bool
 	polling sync.Mutex
 
 	mu      sync.Mutex
-	byID    map[string]*inlet
+	byID    map[string]*Inlet
 	all     []namedInlet // also those whose id has a new inlet
-	busy    []*inlet     // those that may hold credit
+	busy    []*Inlet     // those that may hold credit
 	sweepAt int
 	tended  bool
 }
 
 type namedInlet struct {
 	id string
-	*inlet
+	*Inlet
 }
 
 const (
@@ -48,7 +70,7 @@ const (
 )
 
 // lock returns the locked inlet of the process with that id, or else of the dead letter process.
-func (t *inlets) lock(id string) *inlet {
+func (t *Table) lock(id string) *Inlet {
 	for {
 		t.mu.Lock()
 		old := t.byID[id]
@@ -56,12 +78,12 @@ func (t *inlets) lock(id string) *inlet {
 		if old != nil && old.lock() {
 			return old
 		}
-		p, ok := t.node.system.ProcessRegistry.GetLocal(id)
+		p, ok := t.node.System.ProcessRegistry.GetLocal(id)
 		if !ok && id != deadLetterID {
 			id = deadLetterID
 			continue
 		}
-		l := &inlet{to: newRecipient(t.node, id, p)}
+		l := &Inlet{table: t, to: newRecipient(t.node, id, p)}
 		if !l.to.prompt {
 			l.relay = new(relay)
 		}
@@ -73,33 +95,33 @@ func (t *inlets) lock(id string) *inlet {
 }
 
 // replace enters an inlet, unless another goroutine has done so for that id.
-func (t *inlets) replace(id string, old, l *inlet) bool {
+func (t *Table) replace(id string, old, l *Inlet) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.byID[id] != old {
 		return false
 	}
 	if t.byID == nil {
-		t.byID, t.sweepAt = make(map[string]*inlet), fewInlets
+		t.byID, t.sweepAt = make(map[string]*Inlet), fewInlets
 	}
 	t.byID[id] = l
 	if t.all = append(t.all, namedInlet{id, l}); len(t.all) >= t.sweepAt {
 		t.rouse()
 	}
 	if !t.tended {
-		t.tended = t.node.track(t.tend)
+		t.tended = t.node.Go(t.tend)
 	}
 	return true
 }
 
-func (t *inlets) list(l *inlet) {
+func (t *Table) list(l *Inlet) {
 	t.mu.Lock()
 	t.busy = append(t.busy, l)
 	t.mu.Unlock()
 }
 
 // rouse has the goroutine poll soon.
-func (t *inlets) rouse() {
+func (t *Table) rouse() {
 	if !t.alert.Load() && t.alert.CompareAndSwap(false, true) {
 		select {
 		case t.wake <- struct{}{}:
@@ -109,13 +131,13 @@ func (t *inlets) rouse() {
 }
 
 // poll returns the credit of processed messages. It returns how many inlets it polled, and whether any had made progress.
-func (t *inlets) poll() (polled int, progress bool) {
+func (t *Table) poll() (polled int, progress bool) {
 	t.polling.Lock()
 	t.mu.Lock()
 	list := t.busy // it stays visible to holding
 	t.mu.Unlock()
 	var done refunds
-	var kept []*inlet
+	var kept []*Inlet
 	for _, l := range list {
 		var busy bool
 		if done, busy = l.poll(done); busy {
@@ -131,16 +153,16 @@ func (t *inlets) poll() (polled int, progress bool) {
 }
 
 // holding returns the inlets that may hold credit. The caller must not change the result.
-func (t *inlets) holding() []*inlet {
+func (t *Table) holding() []*Inlet {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.busy
 }
 
-// awaited reports whether some local actor has yet to process a remote message. Otherwise no peer waits for this node, and no local
+// Awaited reports whether some local actor has yet to process a remote message. Otherwise no peer waits for this node, and no local
 // sender is part of a wait cycle.
-func (t *inlets) awaited() bool {
-	return slices.ContainsFunc(t.holding(), func(l *inlet) bool {
+func (t *Table) Awaited() bool {
+	return slices.ContainsFunc(t.holding(), func(l *Inlet) bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		return l.count > 0 && l.pending() > 0
@@ -148,8 +170,8 @@ func (t *inlets) awaited() bool {
 }
 
 // busyByPeer counts the inlets that hold each peer's credit.
-func (t *inlets) busyByPeer() map[*inflow]int {
-	counts, last := make(map[*inflow]int), make(map[*inflow]*inlet)
+func (t *Table) busyByPeer() map[*inflow]int {
+	counts, last := make(map[*inflow]int), make(map[*inflow]*Inlet)
 	for _, l := range t.holding() {
 		l.mu.Lock()
 		for _, c := range l.charges[l.first:] {
@@ -164,7 +186,7 @@ func (t *inlets) busyByPeer() map[*inflow]int {
 }
 
 // sweep retires inlets if they have aged or become many, and reports whether any remain. If not, the goroutine must end.
-func (t *inlets) sweep(age int) bool {
+func (t *Table) sweep(age int) bool {
 	t.mu.Lock()
 	list, due := t.all, age > 0 || len(t.all) >= t.sweepAt
 	t.mu.Unlock()
@@ -178,7 +200,7 @@ func (t *inlets) sweep(age int) bool {
 			continue
 		}
 		t.mu.Lock()
-		if t.byID[l.id] == l.inlet {
+		if t.byID[l.id] == l.Inlet {
 			delete(t.byID, l.id)
 		}
 		t.mu.Unlock()
@@ -194,7 +216,7 @@ func (t *inlets) sweep(age int) bool {
 }
 
 // tend is the goroutine.
-func (t *inlets) tend() {
+func (t *Table) tend() {
 	pause, swept := pollEvery, time.Now()
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
@@ -205,7 +227,7 @@ func (t *inlets) tend() {
 			timer.Reset(pause)
 			continue
 		case <-timer.C:
-		case <-t.node.ended:
+		case <-t.node.Ended:
 			return
 		}
 		polled, progress := t.poll()
@@ -219,8 +241,8 @@ func (t *inlets) tend() {
 		if pause = min(pause+pause/4, pollLeast); progress {
 			pause = pollEvery
 		}
-		if !t.node.anyPressing() {
-			if t.alert.Store(false); !t.node.anyPressing() { // checked again, for a reader that still saw alert set
+		if !t.anyPressing() {
+			if t.alert.Store(false); !t.anyPressing() { // checked again, for a reader that still saw alert set
 				timer.Reset(sweepEvery)
 				continue
 			}
@@ -230,9 +252,9 @@ func (t *inlets) tend() {
 	}
 }
 
-// postSystem delivers a system message to a local process without blocking.
-func (t *inlets) postSystem(id string, message any) {
-	l := t.lock(t.node.names.local(id))
+// PostSystem delivers a system message to a local process without blocking.
+func (t *Table) PostSystem(id string, message any) {
+	l := t.lock(t.node.LocalID(id))
 	to := l.to
 	if !to.prompt {
 		l.enqueue(&l.relay.system, relayed{message: message, id: id})
@@ -243,18 +265,18 @@ func (t *inlets) postSystem(id string, message any) {
 	}
 }
 
-// postSystemTo is postSystem for a process that has been looked up. An ordinary actor needs no inlet, and answers a Watch even if it has
+// PostSystemTo is PostSystem for a process that has been looked up. An ordinary actor needs no inlet, and answers a Watch even if it has
 // stopped since.
-func (t *inlets) postSystemTo(p actor.Process, id string, message any) {
+func (t *Table) PostSystemTo(p actor.Process, id string, message any) {
 	if a, ok := p.(*actor.ActorProcess); ok && protoactor.MailboxOf(a).Prompt {
 		a.SendSystemMessage(nil, message)
 		return
 	}
-	t.postSystem(id, message)
+	t.PostSystem(id, message)
 }
 
-// postUser delivers a message of the node itself to a local process, behind the remote ones and without blocking.
-func (t *inlets) postUser(id string, message any) {
+// PostUser delivers a message of the node itself to a local process, behind the remote ones and without blocking.
+func (t *Table) PostUser(id string, message any) {
 	l := t.lock(id)
 	to := l.to
 	if !to.prompt {
@@ -263,6 +285,16 @@ func (t *inlets) postUser(id string, message any) {
 	}
 	l.mu.Unlock()
 	if to.prompt {
-		to.send(id, message)
+		to.Send(id, message)
 	}
 }
+
+// Pending returns an upper bound of a local process's unprocessed messages.
+func (t *Table) Pending(id string) int {
+	l := t.lock(id)
+	defer l.mu.Unlock()
+	return l.pending()
+}
+
+// PollPause returns how long to wait between two polls of n mailboxes.
+func PollPause(n int) time.Duration { return 2*pollEvery + time.Duration(n)*pollRest }

@@ -1,4 +1,4 @@
-package actors
+package flow
 
 import (
 	"sync/atomic"
@@ -10,7 +10,7 @@ import (
 
 // inflow counts what one peer has sent in one session and local actors have not processed.
 //
-// Owner: Node.inflows, until the endpoint ends. All methods may be called from any goroutine.
+// Owner: Table.inflows, until the endpoint ends. All methods may be called from any goroutine.
 type inflow struct {
 	from      *endpoint.Endpoint
 	tellEvery uint64
@@ -23,34 +23,34 @@ type inflow struct {
 // account says where the credit of a message goes back to. That of an interned target is kept with the session's name.
 type account struct {
 	in    *inflow
-	inlet atomic.Pointer[inlet] // a cache
+	inlet atomic.Pointer[Inlet] // a cache
 	// target is set if the peer sends no credit marks, and wants the running total instead.
 	target   string
 	consumed atomic.Uint64
 }
 
-func (n *Node) inflow(from *endpoint.Endpoint) *inflow {
-	if in, ok := n.inflows.Load(from); ok {
+func (t *Table) inflow(from *endpoint.Endpoint) *inflow {
+	if in, ok := t.inflows.Load(from); ok {
 		return in.(*inflow)
 	}
 	fresh := &inflow{from: from, tellEvery: from.TellEvery()}
 	fresh.unnamed.in = fresh
-	in, _ := n.inflows.LoadOrStore(from, fresh)
+	in, _ := t.inflows.LoadOrStore(from, fresh)
 	if from.Err() != nil { // EndpointDown may have run already
-		n.inflows.Delete(from)
+		t.inflows.Delete(from)
 	}
 	return in.(*inflow)
 }
 
-func (n *Node) account(from *endpoint.Endpoint, target *session.Name) *account {
+func (t *Table) account(from *endpoint.Endpoint, target *session.Name) *account {
 	notes := endpoint.NotesOf(target)
 	if notes == nil {
-		return &n.inflow(from).unnamed
+		return &t.inflow(from).unnamed
 	}
 	if a, ok := notes.Target.Load().(*account); ok {
 		return a
 	}
-	a := &account{in: n.inflow(from)}
+	a := &account{in: t.inflow(from)}
 	if !from.Has(feature.TargetCredit) {
 		a.target = target.S
 	}
@@ -59,11 +59,11 @@ func (n *Node) account(from *endpoint.Endpoint, target *session.Name) *account {
 }
 
 // lockInlet returns the locked inlet of the account's target.
-func (n *Node) lockInlet(a *account, target string) *inlet {
+func (t *Table) lockInlet(a *account, target string) *Inlet {
 	if l := a.inlet.Load(); l != nil && l.lock() {
 		return l
 	}
-	l := n.inlets.lock(n.names.local(target))
+	l := t.lock(t.node.LocalID(target))
 	if a != &a.in.unnamed && l.to.id != deadLetterID {
 		a.inlet.Store(l)
 	}
@@ -109,42 +109,31 @@ func (in *inflow) pressing() bool {
 	return in.held.Load() >= int64(in.tellEvery) || in.marks.Load() > 0
 }
 
-func (n *Node) anyPressing() bool {
+func (t *Table) anyPressing() bool {
 	pressing := false
-	n.inflows.Range(func(_, v any) bool {
+	t.inflows.Range(func(_, v any) bool {
 		pressing = v.(*inflow).pressing()
 		return !pressing
 	})
 	return pressing
 }
 
-// PeerFlow is how full the windows between this node and a peer are.
-type PeerFlow struct {
-	// Peer is the peer node's address.
-	Peer string
-	// Out is about messages to the peer.
-	Out endpoint.Flow
-	// Unprocessed are the bytes of the peer's messages that actors here have not processed; Busy is how many actors
-	// had some when it was looked at last.
-	Unprocessed uint64
-	Busy        int
+// Held is what one peer has sent and local actors have not processed.
+type Held struct {
+	Bytes  uint64
+	Actors int
 }
 
-// Flow tells, for each peer that has an endpoint, how full the windows are, in the order of their addresses.
-func (n *Node) Flow() []PeerFlow {
-	n.inlets.poll()
-	busy := n.inlets.busyByPeer()
-	var list []PeerFlow
-	for _, e := range n.manager().Endpoints() {
-		f := PeerFlow{Peer: e.Address(), Out: e.Flow()}
-		if v, ok := n.inflows.Load(e); ok {
-			in := v.(*inflow)
-			f.Unprocessed, f.Busy = uint64(max(in.held.Load(), 0)), busy[in]
-		}
-		list = append(list, f)
+// Held returns the unprocessed messages of each peer.
+func (t *Table) Held() map[*endpoint.Endpoint]Held {
+	t.poll()
+	busy, all := t.busyByPeer(), make(map[*endpoint.Endpoint]Held)
+	for _, v := range t.inflows.Range {
+		in := v.(*inflow)
+		all[in.from] = Held{uint64(max(in.held.Load(), 0)), busy[in]}
 	}
-	return list
+	return all
 }
 
-// Overflow returns how many bytes of Config.MaxOverflow are in use.
-func (n *Node) Overflow() uint64 { return n.manager().Overflow() }
+// Down forgets an endpoint that has ended.
+func (t *Table) Down(e *endpoint.Endpoint) { t.inflows.Delete(e) }

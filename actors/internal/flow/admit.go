@@ -1,0 +1,51 @@
+package flow
+
+import (
+	"bytes"
+
+	"railyard/endpoint"
+	"railyard/endpoint/session"
+)
+
+// Admit charges the messages to their target's inlet. The caller posts them to a prompt recipient; for any other, the relay has them.
+func (t *Table) Admit(from *endpoint.Endpoint, of []*session.Delivery, messages []any) (*Inlet, *Recipient) {
+	target := of[0].Target
+	a := t.account(from, target)
+	l := t.lockInlet(a, target.S)
+	to, due := l.to, l.take(a, of)
+	var done refunds
+	if !to.prompt {
+		for i, d := range of {
+			l.enqueue(&l.relay.user, relayed{message: messages[i], id: target.S, from: from, sender: d.Sender, typ: d.Type})
+		}
+	} else if due {
+		done = l.settle(l.pending(), make(refunds, 0, 2))
+	}
+	l.mu.Unlock()
+	done.pay()
+	if a.in.pressing() {
+		t.rouse()
+	}
+	return l, to
+}
+
+// HoldMark keeps a credit mark until its target has processed the messages before it.
+func (t *Table) HoldMark(from *endpoint.Endpoint, d *session.Delivery) {
+	a := t.account(from, d.Target)
+	l := t.lockInlet(a, d.Target.S)
+	l.takeMark(a, bytes.Clone(d.Payload))
+	l.mu.Unlock()
+	t.rouse()
+}
+
+// Refund returns the credit of a message that no actor will process.
+func (t *Table) Refund(from *endpoint.Endpoint, d *session.Delivery) {
+	if d.Cost == 0 {
+		return
+	}
+	if d.Target != nil {
+		t.account(from, d.Target).refund(d.Cost)
+		return
+	}
+	from.Consumed(d.Cost)
+}
