@@ -69,7 +69,9 @@ func faultOnce(t *testing.T, bd *bed, d damage, role string) {
 	require.NoError(t, before.Wait(ctx))
 	require.NoError(t, after.Wait(ctx))
 	require.NoError(t, healthy.Revoke())
-	require.NoError(t, region.Revoke())
+	if role != "get destination" { // an HCA may still be reading the rest of the reply, and a revoke would reset its queue pair
+		require.NoError(t, region.Revoke())
+	}
 	require.True(t, bytes.Equal(mine, healthy.Bytes()))
 	if role == "put source" {
 		require.Equal(t, -1, bytes.IndexByte(remote, 0), "padding reached the target")
