@@ -182,7 +182,6 @@ func (a *endpointActor) ask(ctx actor.Context, id uint64, c rma.OpConfig) {
 	e.asked[name] = o
 	e.starting.Add(1) // until its Done is sent
 	a.begin(o, &c)
-	o.await() // as the sender does
 }
 
 func (a *endpointActor) begin(o *operation, c *rma.OpConfig) {

@@ -31,14 +31,14 @@ func (e *Endpoint) do(f *session.Effect) {
 	switch f.Kind {
 	case session.Nothing:
 	case session.Wake:
-		e.wake(f)
+		f.Gen.User.(*carrier).wake(f.Inline)
 	case session.Completed:
 		f.Op.User.(*operation).complete(e, f.Err)
 	case session.Offered:
 		e.offer(f)
 	case session.Withdrawn:
 		c := f.Gen.User.(*carrier)
-		e.root.Send(c.transport, &rail.Cancel{Op: f.Op, Lane: c.rail, Generation: c.generation})
+		e.root.Send(c.transport, &rail.Cancel{Op: f.Op, Lane: c.rail, Generation: c.generation, Manifest: e.manifest(f.Op)})
 	case session.Killed:
 		e.kill(f)
 	case session.Quiet:
@@ -61,25 +61,30 @@ func (e *Endpoint) do(f *session.Effect) {
 	}
 }
 
-// wake lets the generation's connection write. The write token is its own from here on.
-func (e *Endpoint) wake(f *session.Effect) {
+// offer sends operations to a lane's transport.
+func (e *Endpoint) offer(f *session.Effect) {
 	c := f.Gen.User.(*carrier)
-	if f.Inline && c.link.running.Load() {
-		c.conn.WriteNow()
-	} else {
-		c.conn.Kick()
+	m := &rail.Put{Op: f.Op, Lane: c.rail, Generation: c.generation, Manifest: e.manifest(f.Op), Inline: f.Inline}
+	switch f.Op.Kind {
+	case session.Serve:
+		e.root.Send(c.transport, (*rail.Serve)(m))
+	case session.Get:
+		e.root.Send(c.transport, (*rail.Get)(m))
+	default:
+		e.root.Send(c.transport, m)
 	}
 }
 
-// offer makes the one message of an operation to a lane.
-func (e *Endpoint) offer(f *session.Effect) {
-	c := f.Gen.User.(*carrier)
-	switch f.Op.Kind {
-	case session.Serve:
-		e.root.Send(c.transport, &rail.Serve{Op: f.Op, Lane: c.rail, Generation: c.generation})
-	default:
-		e.root.Send(c.transport, &rail.Put{Op: f.Op, Lane: c.rail, Generation: c.generation})
+// manifest describes operations for middleware. It returns nil if there is none.
+func (e *Endpoint) manifest(op *session.Op) *rail.Manifest {
+	if e.m.cfg.TransportProps == nil {
+		return nil
 	}
+	m := new(rail.Manifest)
+	for o, size := range op.Members() {
+		m.Operations = append(m.Operations, rail.Operation{ID: o.ID, Offset: o.Offset, Size: uint64(size)})
+	}
+	return m
 }
 
 // kill ends the connection of a generation that the session has fenced, and lets its rail judge that.

@@ -107,8 +107,6 @@ func (e *Endpoint) collect() (fx []session.Effect, over error) {
 			if e.endAtOnce(f) {
 				f.Kind = session.Nothing
 			}
-		case session.Wake:
-			f.Gen.User.(*carrier).link.awake = true
 		case session.Quiet:
 			c := f.Gen.User.(*carrier)
 			delete(e.carriers, pendingKey{c.rail, c.generation})
@@ -225,17 +223,8 @@ func (e *Endpoint) tellUnknown(cause error) {
 
 // lastWords has each connection say goodbye, and waits for the peer to hang up, which it does at once when it hears that.
 func (e *Endpoint) lastWords(w *wreck) {
-	var idle []*carrier
-	e.mu.Lock()
 	for _, c := range w.carriers {
-		if !c.link.awake { // else its writer will look by itself
-			c.link.awake = true
-			idle = append(idle, c)
-		}
-	}
-	e.mu.Unlock()
-	for _, c := range idle {
-		e.attempt("a connection is woken", c.conn.Kick)
+		e.attempt("a connection is woken", func() { c.wake(false) })
 	}
 	brief, done := context.WithTimeout(context.Background(), lastWords)
 	defer done()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -62,19 +61,11 @@ func (j joiner) Attach(id wire.RailID, g wire.Generation, t *actor.PID, conn rai
 		}
 		c := &carrier{e: e, rail: id, generation: g, transport: t, conn: conn, link: l}
 		_, cards := conn.(rail.OneSided)
-		terms := session.Terms{Checksums: l.sums, OneSided: cards, Turns: !cards && e.m.takesTurns(conn)}
+		terms := session.Terms{Checksums: l.sums, OneSided: cards}
 		if l.g = e.s.Lane(id).AttachUnder(now, g, c, terms); l.g != nil {
 			e.carriers[pendingKey{id, g}] = c
 		}
 	})
-}
-
-// ample processors run several rails of one host at once: a rail takes one to write and one to read.
-const ample = 4
-
-// takesTurns tells whether the connection shares too few processors with others to the same peer, which is on this host.
-func (m *Manager) takesTurns(conn rail.Conn) bool {
-	return runtime.GOMAXPROCS(0) < ample && own(m.cards.current.Load().nets, conn.RemoteAddr())
 }
 
 // Suspect implements rail.Joiner. Where no other rail is usable, candidates are dialed beside the silent ones (rule 6).

@@ -3,7 +3,6 @@ package endpoint
 import (
 	"runtime"
 	"runtime/debug"
-	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -22,13 +21,13 @@ type link struct {
 	g *session.Generation
 
 	exposer exposer
-	// running is set by the first Fill. Before the connection runs it keeps a Kick, but WriteNow would drop the write token.
-	running atomic.Bool
+	token   writeToken
+	queue   writeQueue
 
 	// Owner of the rest: Endpoint.mu.
-	// awake: a writer has the token, or has been told to take it. torn: the stream may stand inside a frame.
-	awake, torn bool
-	last        farewell
+	// torn: the stream may stand inside a frame.
+	torn bool
+	last farewell
 	// landing: behind the messages that have just come a larger payload follows.
 	landing bool
 	// sums: the handshake has agreed on checksums.
@@ -36,41 +35,6 @@ type link struct {
 }
 
 var _ rail.Placer = (*link)(nil)
-
-// Fill implements rail.Link.
-func (l *link) Fill(out *rma.Gather) bool {
-	if !l.running.Load() {
-		l.running.Store(true)
-	}
-	for l.g != nil && l.fill(out) {
-		if out.Seal(); out.Probe() {
-			return true
-		}
-		// The session fails the operation whose source is bad, and plans again without it.
-		if ok, err := l.wrote(out, 0); !ok || err != nil {
-			l.e.locked(func(now time.Duration) {
-				if l.e.bug == nil {
-					l.e.s.Lost(now, l.g, err)
-				}
-			})
-			break
-		}
-	}
-	return false
-}
-
-func (l *link) fill(out *rma.Gather) (ok bool) {
-	l.e.mu.Lock()
-	defer l.e.release()
-	l.awake = false
-	if l.e.bug == nil {
-		ok = l.g.Fill(l.e.m.now(), out)
-	} else {
-		ok = l.last.say(l, out)
-	}
-	l.awake = ok
-	return ok
-}
 
 // Wrote implements rail.Link.
 func (l *link) Wrote(out *rma.Gather, n int) error {

@@ -5,12 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/endpoint/session"
-	"railyard/rail"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -156,7 +154,7 @@ func (e *Endpoint) endAtOnce(f *session.Effect) bool {
 // reuse takes the record back from an operation that has completed, where that went well and nothing else refers to it, and keeps some for
 // the next. Called with the lock held.
 func (e *Endpoint) reuse(r *session.Op) {
-	if !r.Unused() {
+	if !r.Unused() || e.m.cfg.TransportProps != nil { // middleware may keep a message, and with it the record
 		return
 	}
 	r.User.(*operation).s = nil
@@ -240,8 +238,6 @@ func (e *Endpoint) take(made *operation, c *rma.OpConfig) (o *operation, idle []
 
 // StartPut begins to write data at offset, in bytes, of the region of key at the peer. Data belongs to the endpoint until
 // the operation has completed.
-//
-// Small ones that come together may go out when somebody waits in Op.Wait, or 2 ms later: Done and Finished do not hurry them.
 func (e *Endpoint) StartPut(key rma.Key, offset uint64, data []byte, opts ...rma.Option) *rma.Op {
 	return e.start(&rma.OpConfig{Kind: rma.PutOp, Key: key, Offset: offset, Data: data}, opts...)
 }
@@ -284,47 +280,9 @@ func (e *Endpoint) finish(ctx context.Context, op *rma.Op) error {
 	return fmt.Errorf("%w: %w", op.Err(), ctx.Err())
 }
 
-// Attend implements rma.Attendant: the answer to a small put is read by who waits for it.
-func (o *operation) Attend(ctx context.Context) {
-	if o.await(); o.Finished() {
-		return
-	}
-	if c, written := o.way(); c != nil && written {
-		c.Attend(ctx, &o.Op)
-	}
-}
-
-// await has what is held back go out, in this goroutine: somebody waits.
-func (o *operation) await() {
-	o.e.locked(func(time.Duration) {
-		if o.s != nil && o.e.bug == nil {
-			o.e.s.Await(o.s)
-		}
-	})
-}
-
-// way gives the connection over which the answer to a small put will come, where others than its reader can read it; see session.Way.
-func (o *operation) way() (c rail.Attended, written bool) {
-	e := o.e
-	e.mu.Lock()
-	defer e.unlock()
-	if o.s == nil || e.bug != nil {
-		return nil, false
-	}
-	g, written := e.s.Way(o.s)
-	if g == nil {
-		return nil, false
-	}
-	c, _ = g.User.(*carrier).conn.(rail.Attended)
-	return c, written
-}
-
 // CancelOp implements rma.Canceler: an operation takes itself back.
 func (o *operation) CancelOp(ctx context.Context, op *rma.Op) error {
 	e := o.e
-	if c, _ := o.way(); c != nil { // its end may have come by another way, which who attends there does not see
-		defer c.Interrupt()
-	}
 	if !e.submit(&takeBack{o: o}) {
 		<-op.Done() // the endpoint has ended, and completes everything
 		return nil

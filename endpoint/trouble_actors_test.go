@@ -269,7 +269,7 @@ func (o *offered) of(t testing.TB, told map[offer]int) map[any]int {
 	return lanes
 }
 
-// One message an operation and lane where several lanes may share it, never one a chunk, and none where one lane takes it whole.
+// One message an operation and lane where several lanes may share it, and never one a chunk.
 func TestOneMessagePerOperationAndLane(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
 		seen := &offered{puts: make(map[offer]int), cancels: make(map[offer]int)}
@@ -281,7 +281,7 @@ func TestOneMessagePerOperationAndLane(t *testing.T) {
 		for range 20 {
 			require.NoError(t, bd.ab.Put(ctx, region.Key(), 0, make([]byte, 100)))
 		}
-		require.Empty(t, seen.of(t, seen.puts), "what one lane takes whole goes into its queue at once")
+		require.Len(t, seen.of(t, seen.puts), 20)
 		for range 5 {
 			require.NoError(t, bd.ab.Put(ctx, region.Key(), 0, make([]byte, 8<<20))) // at least eight chunks
 		}
@@ -312,7 +312,7 @@ func TestOneMessagePerOperationAndLane(t *testing.T) {
 		for op, lanes := range cancels {
 			require.Equal(t, puts[op], lanes, "lanes told of a put, and of its cancel")
 		}
-		require.Len(t, puts, 25)
+		require.Len(t, puts, 45)
 		bd.nobodyDown()
 	})
 }

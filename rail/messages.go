@@ -40,6 +40,7 @@ type Joiner interface {
 	// once for each generation whose Join returned a link or that came as Accepted.
 	Lost(id wire.RailID, g wire.Generation, cause error)
 	// Offer: op (of Put, Get, Serve) may be worked on by this generation's lane. Withdraw: of Cancel.
+	// They are called only if the generation's Link is not a WriteQueue.
 	Offer(id wire.RailID, g wire.Generation, op any)
 	Withdraw(id wire.RailID, g wire.Generation, op any)
 }
@@ -127,37 +128,59 @@ type (
 	}
 )
 
-// Endpoint to transport. Lane and Generation say whom it is for; Op is the endpoint's own.
+// Endpoint to transport. Lane and Generation say whom it is for; Op is opaque.
+//
+// Operations of up to 64 KiB that start together share a message; a larger one has a message for each lane. After a failover an
+// operation may appear again. Middleware must not block. To delay a message, it keeps it and sends it to the transport again later.
 type (
-	// Put offers an operation to one lane.
+	// Put carries puts to one lane.
 	Put struct {
 		late
 		Op         any
 		Lane       wire.RailID
 		Generation wire.Generation
+		Manifest   *Manifest
+		// Inline asks for the write to be made in the current goroutine: nothing is expected that could share it.
+		Inline bool
 	}
-	// Get is the same for a get, whose request it sends.
+	// Get carries the requests of gets.
 	Get struct {
 		late
 		Op         any
 		Lane       wire.RailID
 		Generation wire.Generation
+		Manifest   *Manifest
+		Inline     bool
 	}
-	// Serve is the same for the data of a peer's get.
+	// Serve carries the data for the peer's gets.
 	Serve struct {
 		late
 		Op         any
 		Lane       wire.RailID
 		Generation wire.Generation
+		Manifest   *Manifest
+		Inline     bool
 	}
-	// Cancel takes it back.
+	// Cancel cancels one operation.
 	Cancel struct {
 		late
 		Op         any
 		Lane       wire.RailID
 		Generation wire.Generation
+		Manifest   *Manifest
 	}
 )
+
+// Manifest lists the operations in a message to a transport. It is present if TransportProps is set, and may be kept.
+type Manifest struct{ Operations []Operation }
+
+// Operation describes one put or get.
+type Operation struct {
+	// ID is unique among the operations that one side starts in an epoch.
+	ID wire.OpID
+	// Offset is the position in the region (0 if the operation is vectored), and Size the total length, in bytes.
+	Offset, Size uint64
+}
 
 // Transport to itself, from the goroutines that work for it.
 type (

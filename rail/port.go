@@ -69,6 +69,8 @@ type KeptAlive interface {
 }
 
 // Attended is a Conn that may be read by who waits for an answer.
+//
+// Deprecated: only a connection's reader reads it. Nothing calls these methods.
 type Attended interface {
 	Conn
 	// Attend reads in the caller's goroutine until op has finished, ctx ends, or Interrupt, or not at all: where it returns earlier, the
@@ -81,8 +83,8 @@ type Attended interface {
 // Link is one generation of a lane as its connection sees it: where bytes come from and where they go.
 // The endpoint implements it over the session, behind the session's lock.
 //
-// The write half (Fill, Wrote) is called only by the holder of the write token, the read half (Want, Got) only by the reader, or, between
-// two brackets of its own, in its place by the writer goroutine or who attends (Attended). Each Fill that returned true is followed by
+// The write half (Fill, Wrote) is called only by the holder of the write token, the read half (Want, Got) only by the reader.
+// Each Fill that returned true is followed by
 // exactly one Wrote, each Want that returned nil by exactly one Got; between the two the memory named in the plan is used by the socket
 // call, and nobody frees or reuses it: that bracket is what cancel, revoke and retire wait for. Nothing is called while a bracket is open
 // except inside it: the socket call itself must not block.
@@ -97,6 +99,17 @@ type Link interface {
 	// Got says that n bytes (0: none there yet) have been read into the plan's buffers in order. An error
 	// names what was wrong with them and ends the connection.
 	Got(s *rma.Scatter, n int) error
+}
+
+// WriteQueue is the part of a Link that the transport actor feeds. An operation is not written until it has been queued here, and
+// the next Fill takes everything that is queued. With a Link that lacks it, the transport calls Joiner.Offer and Joiner.Withdraw.
+//
+// Both methods report whether the caller has acquired the write token. It must then call Conn.Kick, or Conn.WriteNow if inline is set.
+type WriteQueue interface {
+	// Enqueue takes the Op of a Put, Get or Serve.
+	Enqueue(op any, inline bool) bool
+	// EnqueueCancel takes the Op of a Cancel.
+	EnqueueCancel(op any) bool
 }
 
 // ErrNoRoom is a bug in a link: its plan names no memory to read into. Reading nothing would look like the end of the stream.

@@ -10,7 +10,7 @@ import (
 )
 
 // transport is the actor that holds one generation's connection. It dials (or was given an accepted connection),
-// attaches it to the session, offers the endpoint's operations to its lane, and fails when the stream does.
+// attaches it to the session, writes the operations that it is sent, and fails when the stream does.
 //
 // Owner: its rail, which gives each of its lives a line through the carrier.
 //
@@ -19,6 +19,7 @@ type transport struct {
 	cfg     *Config
 	carrier *carrier
 	line    *line
+	queue   WriteQueue // of the line's link, if it has one
 }
 
 // Receive implements actor.Actor.
@@ -26,19 +27,19 @@ func (t *transport) Receive(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *Put:
 		if t.own(m.Lane, m.Generation) {
-			t.cfg.Joiner.Offer(m.Lane, m.Generation, m.Op)
+			t.write(m.Op, m.Inline)
 		}
 	case *Get:
 		if t.own(m.Lane, m.Generation) {
-			t.cfg.Joiner.Offer(m.Lane, m.Generation, m.Op)
+			t.write(m.Op, m.Inline)
 		}
 	case *Serve:
 		if t.own(m.Lane, m.Generation) {
-			t.cfg.Joiner.Offer(m.Lane, m.Generation, m.Op)
+			t.write(m.Op, m.Inline)
 		}
 	case *Cancel:
 		if t.own(m.Lane, m.Generation) {
-			t.cfg.Joiner.Withdraw(m.Lane, m.Generation, m.Op)
+			t.cancel(m.Op)
 		}
 	case *actor.Started:
 		t.start(ctx)
@@ -67,6 +68,27 @@ func (t *transport) Receive(ctx actor.Context) {
 	}
 }
 
+// write queues operations for the connection's next write, and starts that write unless one is already due.
+func (t *transport) write(op any, inline bool) {
+	switch {
+	case t.queue == nil:
+		t.cfg.Joiner.Offer(t.cfg.ID, t.line.generation, op)
+	case !t.queue.Enqueue(op, inline):
+	case inline:
+		t.line.conn.WriteNow()
+	default:
+		t.line.conn.Kick()
+	}
+}
+
+func (t *transport) cancel(op any) {
+	if t.queue == nil {
+		t.cfg.Joiner.Withdraw(t.cfg.ID, t.line.generation, op)
+	} else if t.queue.EnqueueCancel(op) {
+		t.line.conn.Kick()
+	}
+}
+
 // own tells whether a message is for the generation that this transport holds now. Those for one before stay in the
 // mailbox over a restart; the session has taken their work back.
 func (t *transport) own(lane wire.RailID, g wire.Generation) bool {
@@ -75,7 +97,7 @@ func (t *transport) own(lane wire.RailID, g wire.Generation) bool {
 
 // start begins the life that the rail has prepared.
 func (t *transport) start(ctx actor.Context) {
-	t.line = t.carrier.line.Load()
+	t.line, t.queue = t.carrier.line.Load(), nil
 	if link := t.carrier.accepted; link != nil {
 		t.carry(ctx, link)
 		return
@@ -104,6 +126,7 @@ func (t *transport) carry(ctx actor.Context, link Link) {
 	if !l.run(link, func(err error) { root.Send(self, &broken{line: l, cause: err}) }) {
 		return
 	}
+	t.queue, _ = link.(WriteQueue)
 	ctx.Send(ctx.Parent(), &carrying{line: l})
 }
 

@@ -44,6 +44,8 @@ type Canceler interface {
 }
 
 // Attendant is a Canceler that may bring the end about in the goroutine of who waits for it.
+//
+// Deprecated: Wait still calls it, but no operation of an endpoint implements it.
 type Attendant interface{ Attend(ctx context.Context) }
 
 // OpConfig is what an operation is. Its handle keeps Kind and Canceler.

@@ -145,7 +145,7 @@ type Gather struct {
 	Places []Place
 	// Sums are the frames whose sums are still to be made, by Seal.
 	Sums []Sum
-	// Long: what it is a part of takes long, and nothing small is under way. So the writer may read the answers itself, between two calls.
+	// Deprecated: Long is never set.
 	Long bool
 	// Unreadable lists the indices in Bufs that FindFaults could not read.
 	Unreadable []int

@@ -127,7 +127,7 @@ func (g *Generation) advance(count uint64) error {
 			s.progress(o)
 		}
 	}
-	g.crowd, g.asks = g.asks, 0
+	s.callers.answered()
 	g.measure(s.now)
 	s.judgeSuspects()
 	if g.suspect { // a bucket that has drained may leave a suspect lane

@@ -66,6 +66,7 @@ func (p *two) settle() {
 }
 
 func (p *two) carryOut(i int) {
+	p.g[i].dispatch(false)
 	p.effects = p.s[i].Effects(p.effects)
 	for k := range p.effects {
 		switch fx := &p.effects[k]; fx.Kind {

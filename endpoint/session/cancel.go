@@ -74,6 +74,7 @@ func (s *Session) withdraw(o *Op) {
 		}
 		for _, g := range l.gens {
 			if !g.fenced && g.carries(o) {
+				g.dispatch(false) // a transport sees an operation before its cancel
 				o.told = true
 				s.effect(Effect{Kind: Withdrawn, Gen: g, Op: o})
 			}

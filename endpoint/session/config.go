@@ -31,7 +31,7 @@ type Config struct {
 	// LaneBulk bounds the bulk bytes in flight on one lane (default 4 MiB). Eight times as much may be where that takes no longer than
 	// 4 ms; four times, and 1.6 ms, where a small message or operation has gone to the peer in the last 100 ms.
 	LaneBulk int
-	// TurnRate is how fast a lane must be, in bytes a second, to take turns with others of one host (default 512 MiB).
+	// Deprecated: TurnRate has no effect.
 	TurnRate float64
 	// Memory makes n bytes for a large message, which may hold anything and belong to the garbage collector (default: make).
 	Memory func(n int) []byte
@@ -40,8 +40,7 @@ type Config struct {
 		Get() any
 		Put(any)
 	}
-	// AckDelay is how long the acknowledgement of a message, or a small operation that nobody waits for, may wait for company (default
-	// 2 ms).
+	// AckDelay is how long the acknowledgement of a message may wait for a write to share (default 2 ms).
 	AckDelay time.Duration
 	// WitnessWait is how long a suspect lane may still show life once another one has answered (default 20 ms), StallWait how long
 	// it may where all had fallen silent together, as those of a peer that was stopped (default 250 ms).
@@ -117,9 +116,6 @@ func (c Config) WithDefaults() (Config, error) {
 	}
 	if c.LaneBulk == 0 {
 		c.LaneBulk = 4 << 20
-	}
-	if c.TurnRate == 0 {
-		c.TurnRate = 512 << 20
 	}
 	if c.Memory == nil {
 		c.Memory = func(n int) []byte { return make([]byte, n) }

@@ -199,7 +199,7 @@ func (s *Session) Beat(now time.Duration, g *Generation) {
 		return
 	}
 	g.beatAsk = true
-	s.wakeAs(g, g.alone())
+	s.wakeAs(g, g.drained())
 }
 
 // appendBeat encodes a ping, or the answer to one, or both in one frame.
@@ -229,7 +229,7 @@ func (g *Generation) beatIn(now time.Duration, f wire.Beat) error {
 	}
 	if f.Seq != 0 {
 		g.echo, g.echoAt, g.beatAnswer = f.Seq, now, true
-		s.wakeAs(g, g.alone())
+		s.wakeAs(g, g.drained())
 	}
 	if f.Echo == 0 {
 		return nil

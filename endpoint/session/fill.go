@@ -52,12 +52,13 @@ const scratchSize = 64 << 10
 // bulk. False: nothing now, and the write token is given back.
 func (g *Generation) Fill(now time.Duration, out *rma.Gather) bool {
 	s := g.s
-	s.now, s.gathering, g.gatherAt = now, false, 0
+	s.now, s.gathering = now, false
 	g.endTorn()
 	if g.fenced || s.closed != nil {
 		g.token = false
 		return false
 	}
+	g.dispatch(false)
 	out.Reset()
 	g.plan, g.owners = g.plan[:0], g.owners[:0]
 	f := filler{g: g, out: out}

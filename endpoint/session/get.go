@@ -49,7 +49,7 @@ func (s *Session) sayGetDone(id wire.OpID, code wire.Code) {
 	it := item{kind: wire.KindGetDone, frames: 1, id: id, code: code}
 	if g := s.best(wire.HeaderSize); g != nil {
 		g.counted.push(it)
-		s.wake(g)
+		s.wakeAs(g, g.brief())
 		return
 	}
 	s.verdicts = append(s.verdicts, it)

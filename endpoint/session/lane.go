@@ -44,7 +44,6 @@ type Generation struct {
 	leaving bool  // our goodbye went out on it
 	card    *card // one-sided; nil: a stream
 	sums    bool  // every frame carries checksums
-	turns   bool  // it takes turns with others: see turns.go
 
 	// Write half. Owner: the holder of the write token, inside Fill … Wrote.
 	token   bool // somebody writes, or has been told to
@@ -69,17 +68,14 @@ type Generation struct {
 	acked     uint64
 	ackSoon   uint64 // an acknowledged count that overtook the end of our write call
 	items     fifo[item]
-	bulk      int           // bulk bytes planned or in flight
-	inFlight  uint64        // bytes of counted frames planned, or sent and not acknowledged
-	asks      int           // messages and operations that were put on it since something was last acknowledged
-	crowd     int           // how many there were the last time
-	waitedFor bool          // somebody has waited for the last small operations: see company.go
-	gatherAt  time.Duration // when those that are held back go out at the latest; 0: none are
-	lost      uint64        // inFlight when it was fenced
-	rerouted  uint64        // inFlight when it was settled, all of which went elsewhere
-	promised  uint64        // bytes that another lane leaves to this one, while it fills a plan
-	chunks    int           // chunks of puts planned, or sent and not acknowledged
-	ackedBy   uint64        // total bytes acknowledged, for the rate
+	bulk      int    // bulk bytes planned or in flight
+	inFlight  uint64 // bytes of counted frames planned, or sent and not acknowledged
+	unsent    batch
+	lost      uint64 // inFlight when it was fenced
+	rerouted  uint64 // inFlight when it was settled, all of which went elsewhere
+	promised  uint64 // bytes that another lane leaves to this one, while it fills a plan
+	chunks    int    // chunks of puts planned, or sent and not acknowledged
+	ackedBy   uint64 // total bytes acknowledged, for the rate
 	defined   []uint64
 	queued    uint64 // messages put on this generation, for buckets
 	qAcked    uint64 // and how many of them are acknowledged
@@ -278,7 +274,7 @@ func (l *Lane) AttachUnder(now time.Duration, id wire.Generation, user any, term
 	}
 	l.highest = id
 	g := &Generation{
-		lane: l, s: s, ID: id, User: user, sums: terms.Checksums, turns: terms.Turns, heard: now, answered: now, rateAt: now,
+		lane: l, s: s, ID: id, User: user, sums: terms.Checksums, heard: now, answered: now, rateAt: now,
 		creditSent: s.cfg.Window,
 	}
 	g.itself[0] = g
@@ -306,16 +302,6 @@ func (s *Session) raise(l *Lane) {
 	s.reoffer()
 	s.wake(g)
 }
-
-// alone tells that a small frame may be written by who asks for it: nothing was asked for since the last acknowledgement, little is in
-// flight, and it is likely to stay the only one. Where several came together last time, the first of them would go out by itself, and
-// cost as much as all others.
-func (g *Generation) alone() bool {
-	return g.asks == 0 && g.crowd <= 1 && g.inFlight <= inlineOp && g.chunks <= inlineOp/wire.HeaderSize
-}
-
-// brief tells that neither bulk nor messages wait: what does is written sooner than another goroutine is woken for it.
-func (g *Generation) brief() bool { return g.offers.len() == 0 && g.segs.len() == 0 }
 
 // wake gives the write token to the generation's writer unless it has it already.
 func (s *Session) wake(g *Generation) { s.wakeAs(g, false) }

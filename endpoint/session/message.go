@@ -120,9 +120,9 @@ func (s *Session) Send(now time.Duration, m *Message) error {
 		b.pending = append(b.pending, q)
 	}
 	s.stats.MessagesSent++
+	s.callers.arrived(now)
 	if g != nil {
-		s.wakeAs(g, g.alone() && g.segs.len() == 1)
-		g.asks++
+		s.wakeAs(g, g.idle() && g.segs.len() == 1)
 	}
 	if q.large != nil {
 		s.afloat += size

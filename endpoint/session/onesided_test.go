@@ -76,6 +76,11 @@ func (h *table) settle() {
 }
 
 func (h *table) carryOut(i int) {
+	for _, l := range h.s[i].lanes {
+		if l != nil && l.current != nil {
+			l.current.dispatch(false)
+		}
+	}
 	for _, fx := range h.s[i].Effects(nil) {
 		switch fx.Kind {
 		case Offered:

@@ -32,8 +32,8 @@ func (s *Session) Start(now time.Duration, o *Op) {
 		return
 	}
 	s.ops.add(o)
+	s.callers.arrived(now)
 	if waits {
-		s.noCompany()
 		s.waves.part()
 	}
 	o.wave = s.waves.join()
@@ -66,26 +66,15 @@ func (s *Session) begin(o *Op) {
 			s.request(o)
 		}
 	default:
+		o.unasked = o.Notify != nil
 		s.startBulk(o)
-		if o.Notify != nil { // last: whoever writes the bytes takes it along
-			s.request(o)
-		}
 	}
 }
 
-// request queues the operation's one small counted frame (get request or notify) on a lane; without a lane
-// it stays to be asked for by reoffer.
+// request offers a get to a lane. Without a lane it waits for reoffer.
 func (s *Session) request(o *Op) {
-	o.out++ // even while it is only owed: the operation cannot complete without it
-	size := wire.HeaderSize
-	if o.Kind == Put && o.size() <= s.cfg.MinChunk {
-		size = o.size() // the lane that takes all of these: one write, one read and one acknowledgement are enough then
-	}
-	if g := s.whole(o, size); g != nil {
-		s.putRequest(g, o)
-	} else {
-		s.owed = append(s.owed, o)
-	}
+	o.unasked = true
+	s.startBulk(o)
 }
 
 func (s *Session) putRequest(g *Generation, o *Op) {
@@ -93,7 +82,7 @@ func (s *Session) putRequest(g *Generation, o *Op) {
 	if len(s.forget) > 0 {
 		s.sendForget(g)
 	}
-	s.wakeAs(g, o.Kind == Get && s.long(o) && g.brief())
+	s.wake(g)
 }
 
 func (o *Op) requestKind() wire.Kind {
@@ -103,13 +92,13 @@ func (o *Op) requestKind() wire.Kind {
 	return wire.KindNotify
 }
 
-// startBulk offers the operation's bytes to the lanes.
+// startBulk offers the operation to one lane, or to all if it is large.
 func (s *Session) startBulk(o *Op) {
-	if !o.unsent() {
+	if !o.pending() {
 		return
 	}
-	if o.size() <= s.cfg.MinChunk {
-		if g := s.whole(o, o.size()); g != nil {
+	if o.outbound() <= s.cfg.MinChunk {
+		if g := s.whole(o, o.outbound()); g != nil {
 			s.offer(g, o)
 		}
 		return
@@ -119,68 +108,6 @@ func (s *Session) startBulk(o *Op) {
 			s.offer(l.current, o)
 		}
 	}
-}
-
-func (s *Session) offer(g *Generation, o *Op) {
-	for _, have := range o.on {
-		if have == g { // the lane that it left the operation to may be the one that has gone
-			s.wake(g)
-			return
-		}
-	}
-	o.enter(g)
-	o.lane = uint8(g.lane.ID)
-	if o.Kind == LargeMessage || o.size() <= s.cfg.MinChunk { // a message, or what one lane takes whole, makes no hop for itself
-		s.queue(g, o)
-		return
-	}
-	o.told = true
-	s.effect(Effect{Kind: Offered, Gen: g, Op: o})
-}
-
-// Way gives the generation over which the acknowledgement of a small put will come; nil: it is over, not small, or on none. written: it has
-// been written, and nobody is about to write anything else.
-func (s *Session) Way(o *Op) (g *Generation, written bool) {
-	if o.Kind != Put || o.done || o.size() > inlineOp {
-		return nil, false
-	}
-	g = s.carrying(o)
-	return g, g != nil && o.begun && !g.token
-}
-
-// carrying gives the generation that a put was given to last, where one carries all of it; nil: none is left.
-func (s *Session) carrying(o *Op) *Generation {
-	if int(o.lane) >= len(s.lanes) || s.lanes[o.lane] == nil {
-		return nil
-	}
-	return s.lanes[o.lane].current
-}
-
-// Accept puts an offered operation into the generation's queue: its transport has taken note of it.
-func (s *Session) Accept(now time.Duration, g *Generation, o *Op) {
-	s.now = now
-	if g.fenced || !o.unsent() {
-		o.off(g)
-		return
-	}
-	s.queue(g, o)
-}
-
-// queue puts an operation whose bytes wait to be taken into the generation's queue.
-func (s *Session) queue(g *Generation, o *Op) {
-	small := o.small()
-	if small {
-		g.small.push(o)
-		s.smallAt = s.now
-	} else {
-		g.offers.push(o)
-	}
-	switch {
-	case small && g.gathers(), !small && len(o.on) > 1 && !g.token && !g.inTurn(): // it is woken later
-	default:
-		s.wakeAs(g, g.alone() && o.size() <= inlineOp)
-	}
-	g.asks++
 }
 
 // reoffer finds work that no usable lane knows of, after lanes went or came.
@@ -215,10 +142,10 @@ func (s *Session) reoffer() {
 }
 
 func (s *Session) reofferOne(o *Op) {
-	if !o.unsent() {
+	if !o.pending() {
 		return
 	}
-	if o.size() <= s.cfg.MinChunk {
+	if o.outbound() <= s.cfg.MinChunk {
 		for _, g := range o.on {
 			if g.Usable() {
 				return

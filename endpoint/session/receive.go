@@ -163,6 +163,9 @@ func (g *Generation) Got(now time.Duration, sc *rma.Scatter, n int) ([]Delivery,
 	if err != nil {
 		g.err, g.rejected = err, blames(err)
 	}
+	if g.parsed > 0 {
+		s.callers.answered()
+	}
 	d := g.nextDeliveries()
 	if n > 0 {
 		g.soon = (g.parsed > 0 || g.ackedBy > acked) && g.moreSoon(n, max(payload, g.land.whole()), len(d) > 0)
@@ -296,7 +299,10 @@ func (g *Generation) ackAtOnce() {
 
 // parse works off the buffer as far as whole units are there.
 func (g *Generation) parse() error {
+	g.s.parsing = true
 	defer func() {
+		g.s.parsing = false
+		g.s.dispatchAnswers()
 		g.endRun()
 		g.rec = wire.Record{} // an idle generation keeps nobody's memory alive
 	}()

@@ -50,9 +50,8 @@ type Op struct {
 	padded    bool // Serve: zeros went instead of data
 	told      bool // a transport was told of it, and may come back to it at any time
 	piece     bool // a get for one piece of the vectored get in User
-	// lane is which it was given to last, where one carries all of it.
-	lane uint8
-	pins int32
+	unasked   bool // its get request or notification is queued when a transport first accepts it
+	pins      int32
 	// posted is its places that a card may still read Data for; stray, those that may still land at the target though their
 	// queue pair here is gone.
 	posted, stray int32

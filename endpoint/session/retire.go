@@ -135,6 +135,10 @@ func (s *Session) fence(g *Generation, cause error) {
 	for _, o := range g.small.all() {
 		o.off(g)
 	}
+	for _, o := range g.unsent.ops {
+		o.off(g)
+	}
+	g.unsent = batch{}
 	g.offers.reset()
 	g.small.reset()
 	if c := g.card; c != nil {

@@ -59,6 +59,7 @@ type Session struct {
 	buffers     buffers
 
 	// Receiving core.
+	parsing    bool // inside Generation.parse
 	peerNames  names
 	consumed   uint64 // absolute: bytes of the peer's messages that were consumed here
 	received   uint64 // absolute: bytes of the peer's messages that arrived (never above what was granted)
@@ -70,7 +71,7 @@ type Session struct {
 	tracked    map[wire.OpID]*tracked
 	serving    map[wire.OpID]*Op
 
-	turns turns
+	callers callers
 
 	workAt time.Duration // when there was work last, of either side
 	// smallAt is when a small message or operation last went to the peer: see bulkLimit.
@@ -113,7 +114,7 @@ const (
 	Nothing EffectKind = iota
 	// Completed: Op has ended with Err (nil: success); exactly one for each operation.
 	Completed
-	// Offered: tell Gen's transport that it may work on Op (rail.Put and its kin, by Op.Kind).
+	// Offered: send Op to Gen's transport, for Accept. Op may stand for several (Op.Members). Inline is as for Wake.
 	Offered
 	// Withdrawn: tell Gen's transport that Op was taken back (rail.Cancel).
 	Withdrawn
@@ -300,13 +301,7 @@ func (s *Session) Tick(now time.Duration) {
 			g.ackAt, g.ackNow = 0, true
 			s.wake(g)
 		}
-		if g := l.current; g.gatherAt != 0 && g.gatherAt <= now {
-			g.gathered()
-		}
 		s.sentence(l.current)
-	}
-	if s.turns.awaited && s.turns.ends <= now {
-		s.passTurn(nil)
 	}
 	if s.forgetAt != 0 && s.forgetAt <= now {
 		s.forgetAt = 0
@@ -347,7 +342,6 @@ func (s *Session) Deadline() time.Duration {
 		}
 		if l.current != nil && !l.current.fenced {
 			earliest(l.current.ackAt)
-			earliest(l.current.gatherAt)
 			earliest(l.current.outlivedAt)
 		}
 		for _, g := range l.gens {
@@ -358,8 +352,5 @@ func (s *Session) Deadline() time.Duration {
 		earliest(c.at)
 	}
 	earliest(s.forgetAt)
-	if s.turns.awaited {
-		earliest(s.turns.ends)
-	}
 	return d
 }

@@ -27,7 +27,7 @@ func (f *filler) takeBulk() {
 			o.off(g)
 			continue
 		}
-		shared := g.shares(o) // the others do not see what is planned here
+		shared := len(o.on) > 1 // the others do not see what is planned here
 		if shared && f.size >= sharedWritePlan {
 			break
 		}
@@ -42,7 +42,6 @@ func (f *filler) takeBulk() {
 		case byFrames:
 			f.takeChunk(o, true)
 			took = true
-			f.out.Long = f.out.Long || g.s.long(o) && !g.s.smallTalk()
 		case byPlace:
 			f.closeGroup()
 			f.takePlace(o, m)
@@ -101,9 +100,6 @@ const (
 // smallTalk tells whether small things go to the peer.
 func (s *Session) smallTalk() bool { return s.smallAt != 0 && s.now-s.smallAt <= silence }
 
-// long tells whether an operation takes so long that a system call more or less does not matter to it.
-func (s *Session) long(o *Op) bool { return o.Kind != LargeMessage && o.size() >= s.cfg.MaxChunk }
-
 // bulkLimit is how many bulk bytes may be under way on the lane: a few milliseconds of its rate, so that what is stuck with it
 // is little and what is urgent waits briefly.
 func (l *Lane) bulkLimit() int {
@@ -132,7 +128,7 @@ func (l *Lane) chunk() uint64 {
 // divided among them.
 func (g *Generation) piece(o *Op) uint64 {
 	n := g.lane.chunk()
-	if g.offers.len() == 1 && g.shares(o) {
+	if g.offers.len() == 1 && len(o.on) > 1 {
 		n = min(n, max(uint64(o.size()/len(o.on)), evenChunk))
 	}
 	if g.card != nil {
@@ -143,19 +139,15 @@ func (g *Generation) piece(o *Op) uint64 {
 
 // sooner gives another lane that knows of the operation and would be through with all that is left of it, and with what was
 // left to it before, when this one were through with one more chunk; nil: there is none. The lane that would be first never
-// gives one, so somebody always goes on. Where lanes take turns it gives the one whose turn it is.
+// gives one, so somebody always goes on.
 func (g *Generation) sooner(o *Op) *Generation {
 	if len(o.on) < 2 {
 		return nil
 	}
-	turns := g.takesTurns()
-	if turns && !g.inTurn() {
-		return g.s.turns.holder
-	}
 	left := o.left()
 	mine := g.lane.finish(min(left, g.lane.chunk()))
 	for _, other := range o.on {
-		if other == g || !other.Usable() || turns && other.takesTurns() {
+		if other == g || !other.Usable() {
 			continue
 		}
 		if other.lane.finish(other.promised+left) < mine {

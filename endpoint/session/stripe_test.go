@@ -41,41 +41,6 @@ func TestBulkLimit(t *testing.T) {
 	}
 }
 
-// TestLong: the writer is told of long operations, but not where something small is under way, which its answers are to overtake.
-func TestLong(t *testing.T) {
-	for name, c := range map[string]struct {
-		size          int
-		get, messages bool
-		long          bool
-	}{
-		"a large put":                   {size: 4 << 20, long: true},
-		"a large get":                   {size: 4 << 20, get: true, long: true},
-		"a small put":                   {size: 64 << 10},
-		"a large put, behind a message": {size: 4 << 20, messages: true},
-		"a large get, beside a message": {size: 4 << 20, get: true, messages: true},
-	} {
-		regions := newTable()
-		region, err := regions.Register(make([]byte, c.size), rma.RemoteWrite|rma.RemoteRead)
-		require.NoError(t, err)
-		p := newTwo(t, regions)
-		from, kind := 0, Put
-		if c.get {
-			from, kind = 1, Get
-		}
-		if s := p.s[from]; c.messages {
-			require.NoError(t, s.Send(p.now, &Message{Target: s.Intern("target"), Type: s.Intern("type"), Payload: make([]byte, 64)}))
-			p.settle()
-		}
-		p.start(&Op{Kind: kind, Data: make([]byte, c.size)}, region)
-		if c.get {
-			require.True(t, p.move(0), name)
-			p.carryOut(1)
-		}
-		require.True(t, p.g[from].Fill(p.now, &p.plan), name)
-		assert.Equal(t, c.long, p.plan.Long, name)
-	}
-}
-
 // TestAcknowledgementsOfLongOperations: the more there is of an operation, the more of it one acknowledgement covers.
 func TestAcknowledgementsOfLongOperations(t *testing.T) {
 	const MiB = 1 << 20

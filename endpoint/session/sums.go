@@ -21,7 +21,7 @@ type Terms struct {
 	// OneSided: the transport has a card that writes into the peer's memory. Its owner also calls Placed, PlaceFailed and
 	// Drained, and answers MapWanted with Mapped.
 	OneSided bool
-	// Turns: it takes turns with others that do, where it is fast. Both ends are on one host, which has few processors.
+	// Deprecated: Turns has no effect.
 	Turns bool
 }
 

@@ -41,11 +41,8 @@ type Conn struct {
 	link rail.Link   // set once by Run, before state is running
 	lost func(error) // likewise; called by the reader goroutine only
 
-	in  inbound  // Owner: the holder of in.turn
+	in  inbound  // Owner: the reader goroutine
 	out outbound // Owner: the holder of the write token
-	attendance
-
-	quiet bool // a few bytes wake nobody. Owner: the writer goroutine
 
 	mu     sync.Mutex
 	killed bool
@@ -167,9 +164,6 @@ func (c *Conn) kill() bool {
 // release gives the descriptor back. It waits until no call on it is in progress, WriteNow's in other goroutines included.
 func (c *Conn) release() {
 	defer c.joined.Done()
-	if s := c.attendance.sentry.Load(); s != nil {
-		s.dismiss()
-	}
 	_ = c.tcp.Close()
 }
 

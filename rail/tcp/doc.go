@@ -12,9 +12,8 @@
 // Close. It has at most three goroutines: the reader (the only one that calls lost), the writer, and after Kill
 // the one that waits until the descriptor can be closed.
 //
-// Invariant: the read half (Conn.in) is touched by the holder of its turn alone: the reader goroutine, the writer goroutine between two
-// writes of much (beside.go), or who waits for an answer (attend.go). The write half (Conn.out) is touched by the holder of the write
-// token alone.
+// Invariant: the read half (Conn.in) is touched only by the reader goroutine, and the write half (Conn.out) only by the holder of
+// the write token.
 //
 // Invariant: no socket call blocks. The reader and the writer wait in the runtime's poller, never in the kernel
 // and never while a lease is held.

@@ -1,13 +1,10 @@
 package tcp
 
 import (
-	"errors"
 	"fmt"
 	"io"
-	"os"
 	"runtime"
 	"runtime/debug"
-	"sync"
 	"syscall"
 	"time"
 
@@ -34,14 +31,11 @@ const shortRead = 4 << 10
 
 // inbound is the read half.
 //
-// Owner: the holder of turn: the reader goroutine while it does not sleep, a busy writer (beside.go), or who waits for an answer
-// (attend.go).
+// Owner: the reader goroutine.
 type inbound struct {
-	turn  sync.Mutex
 	plan  rma.Scatter
 	iov   [wire.MaxChunks + 1]unix.Iovec
 	err   error // why the loop ended; nil: it was told to
-	done  bool  // nothing more is read
 	poll  poller
 	ready func(fd uintptr) bool // readReady, made once: a method value costs an allocation
 	got   int                   // what the last call has read, in bytes
@@ -62,9 +56,7 @@ const (
 func (c *Conn) readLoop() {
 	defer c.joined.Done()
 	err := c.verdict(c.pumpReads())
-	c.in.turn.Lock()
 	c.in.poll.expect(false)
-	c.in.turn.Unlock()
 	if err == nil {
 		return
 	}
@@ -76,64 +68,39 @@ func (c *Conn) readLoop() {
 func (c *Conn) pumpReads() (err error) {
 	defer func() {
 		if v := recover(); v != nil {
-			c.in.turn.Lock()
-			defer c.in.turn.Unlock()
-			c.in.done = true
 			err = &rail.PanicError{Value: v, Stack: debug.Stack()}
 		}
 	}()
 	if c.sec != nil {
 		return c.unseal()
 	}
-	for {
-		switch err := c.raw.Read(c.in.ready); {
-		case errors.Is(err, os.ErrDeadlineExceeded):
-			c.forget()
-		case err != nil:
-			return fmt.Errorf("tcp: the poller gave up the socket to %s: %w", c.RemoteAddr(), err)
-		}
-		if !c.sleep() {
-			return c.in.err
-		}
+	if err := c.raw.Read(c.in.ready); err != nil {
+		return fmt.Errorf("tcp: the poller gave up the socket to %s: %w", c.RemoteAddr(), err)
 	}
+	return c.in.err
 }
 
-// readReady is the reader's callback: false parks at the socket.
+// readReady is the whole read loop. It runs inside one callback of the poller, so that a wake-up costs no more than the reads.
+// It returns false to park at the socket, and true when the stream has ended.
 func (c *Conn) readReady(fd uintptr) bool {
-	return c.readUntil(fd, nil) || c.attendance.sentry.Load() != nil
-}
-
-// readUntil is the whole read loop: it runs inside one callback of the poller, so that a wake-up costs no more than the reads. True:
-// somebody else goes on, or the stream has ended. False: nothing is there.
-func (c *Conn) readUntil(fd uintptr, op *rma.Op) bool {
-	c.in.turn.Lock()
-	defer c.in.turn.Unlock()
 	c.in.poll.woken = time.Time{}
-	for c.state.Load() != over && !c.in.done && !c.relieved(op) {
+	for !c.isOver() {
 		switch c.readOnce(fd) {
 		case again:
-			if op == nil {
-				c.in.giveWay()
-			}
+			c.in.giveWay()
 		case wait:
 			c.in.poll.expect(c.in.plan.Soon)
-			if !c.in.poll.worth() || !c.in.poll.look(fd, func() bool { return c.enough(op) }) {
-				return c.state.Load() == over
+			if !c.in.poll.worth() || !c.in.poll.look(fd, c.isOver) {
+				return c.isOver()
 			}
 		case leave:
-			c.in.done = true
-			if op != nil {
-				c.abort() // wakes the reader, which reports it
-			}
+			return true
 		}
 	}
 	return true
 }
 
-// enough ends a look for more.
-func (c *Conn) enough(op *rma.Op) bool {
-	return c.state.Load() == over || op == nil && c.attendance.wanted.Load()
-}
+func (c *Conn) isOver() bool { return c.state.Load() == over }
 
 // giveWay lets those go first whom a call has woken: else another thread is woken for them, and takes the peer's processor.
 func (in *inbound) giveWay() {

@@ -20,9 +20,6 @@ func abort(fd uintptr) {
 	_ = unix.Shutdown(int(fd), unix.SHUT_RDWR)
 }
 
-// tellFrom changes nothing: each byte is told of.
-func tellFrom(int, int) error { return errors.ErrUnsupported }
-
 // unacked gives the bytes in the send queue.
 func unacked(fd uintptr) (int, error) {
 	return unix.GetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_NWRITE)

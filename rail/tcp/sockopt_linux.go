@@ -20,11 +20,6 @@ func setCongestion(fd int, name string) error {
 	return unix.SetsockoptString(fd, unix.IPPROTO_TCP, unix.TCP_CONGESTION, name)
 }
 
-// tellFrom has the poller told of data when there are so many bytes of it, and at once where there are already (since Linux 4.18).
-func tellFrom(fd, bytes int) error {
-	return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVLOWAT, bytes)
-}
-
 // abort dissolves the connection in the kernel, whatever calls on the descriptor are in progress: both queues
 // are dropped, a reset goes out, and whoever waits for the socket is woken. The linger time does the same at the
 // close, should the kernel refuse to disconnect.

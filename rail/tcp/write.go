@@ -71,22 +71,21 @@ func (c *Conn) WriteNow() {
 
 // writeParking is the writer goroutine's callback: false parks until there is room.
 func (c *Conn) writeParking(fd uintptr) bool {
-	defer c.hush(fd, false)
-	return c.write(fd, true) != wait
+	return c.write(fd) != wait
 }
 
 // writeInline is WriteNow's callback: it never parks. The kick comes from inside, where the token is still the
 // caller's own for certain.
 func (c *Conn) writeInline(fd uintptr) bool {
-	if c.write(fd, false) == wait {
+	if c.write(fd) == wait {
 		c.Kick()
 	}
 	return true
 }
 
 // write writes until the link has nothing more (leave: the token has been given back), the socket is full (wait:
-// the token is kept) or the connection has failed (leave). own: this is the writer goroutine, which may read as well.
-func (c *Conn) write(fd uintptr, own bool) step {
+// the token is kept) or the connection has failed (leave).
+func (c *Conn) write(fd uintptr) step {
 	for c.state.Load() == running {
 		if c.sec != nil {
 			if s := c.flush(fd); s != again {
@@ -96,16 +95,9 @@ func (c *Conn) write(fd uintptr, own bool) step {
 		if !c.link.Fill(&c.out.plan) {
 			return leave
 		}
-		long := c.out.plan.Long
-		s := c.writePlan(fd)
-		c.nudge()
-		if s != again {
+		if s := c.writePlan(fd); s != again {
 			return s
 		}
-		if own && long && c.sec == nil && !c.readBeside(fd) {
-			return leave
-		}
-		c.nudge()
 	}
 	return leave
 }

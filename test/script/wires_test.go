@@ -70,6 +70,9 @@ func (l *link) fill() bool {
 	if l.dead || !l.token || l.writing {
 		return false
 	}
+	if l.gen.Dispatch() {
+		l.e.pump()
+	}
 	l.writing = l.gen.Fill(l.e.w.now, &l.gather)
 	if !l.writing {
 		l.token = false

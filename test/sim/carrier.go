@@ -64,6 +64,11 @@ func (c *carrier) fill() {
 	if c.dead {
 		return
 	}
+	if c.e.w.chance(0.7) && c.gen.Dispatch() { // the transport may or may not get to them before the plan is made
+		c.e.pump()
+		c.e.node.soon("plan", c.fill)
+		return
+	}
 	more := c.gen.Fill(c.e.now(), &c.out)
 	if !more {
 		c.writing = false

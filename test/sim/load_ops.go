@@ -174,10 +174,6 @@ func (a *App) begin(k *work) {
 	a.tell("starts %s", asked{k})
 	e.s.Start(e.now(), &k.op)
 	e.pump()
-	if w.chance(0.3) {
-		e.s.Await(&k.op)
-		e.pump()
-	}
 	if !w.chance(w.opt.Load.Cancel) {
 		return
 	}

@@ -52,7 +52,6 @@ type Options struct {
 	Checksums   bool    // all nodes have them
 	BadMemory   float64 // chance that a socket call meets memory that faults
 	Vectored    float64 // chance that a put or get is vectored
-	OneHost     bool    // streams take turns with bulk
 }
 
 // Load is the work of each end.
@@ -136,7 +135,6 @@ var features = map[string]func(*Options){
 	"checksums": func(o *Options) { o.Checksums, o.Faults.Flip = false, 0 },
 	"badmemory": func(o *Options) { o.BadMemory = 0 },
 	"vectors":   func(o *Options) { o.Vectored = 0 },
-	"onehost":   func(o *Options) { o.OneHost = false },
 	"bothdial":  func(o *Options) { o.BothDial = false },
 }
 
@@ -207,7 +205,6 @@ func OptionsOf(seed uint64) Options {
 		o.Checksums = true
 		o.Faults.Flip = maybe(sums, 0.7, sums.between(20*time.Millisecond, 300*time.Millisecond))
 	}
-	o.OneHost = (draw{rand.New(rand.NewPCG(seed, 41))}).chance(0.3)
 	memory := draw{rand.New(rand.NewPCG(seed, 53))}
 	o.Vectored, o.BadMemory = maybe(memory, 0.3, 0.3), maybe(memory, 0.15, 0.02)
 	o.Return = o.Ending == Goodbye && (draw{rand.New(rand.NewPCG(seed, 29))}).chance(0.5)
@@ -238,11 +235,7 @@ func (o *Options) sessionFor(side int) session.Config {
 	for i := range limits {
 		limits[i], _ = limits[i].WithDefaults() // New tells of what is wrong with it
 	}
-	c := limits[side]
-	if o.OneHost {
-		c.TurnRate = 1 // however slow they are
-	}
-	return c
+	return limits[side]
 }
 
 func sessionOf(d draw, o *Options) session.Config {

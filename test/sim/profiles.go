@@ -144,10 +144,9 @@ var profiles = map[string]func(*Options){
 		o.puts(10 << 10)
 		o.often(2*time.Millisecond, 10)
 	},
-	// Streams that take turns with large puts, and get stuck in them.
+	// Streams that share large puts, and get stuck in them.
 	"one-host": func(o *Options) {
 		o.lanes(3)
-		o.OneHost = true
 		o.Load.Puts, o.Load.Gets, o.Load.Messages, o.Load.Large = 10, 1, 1, 0
 		o.puts(300 << 10)
 		o.Faults = Faults{Hole: 100 * time.Millisecond, Reset: 100 * time.Millisecond, HoleFor: 2 * time.Second}

@@ -28,15 +28,15 @@ func (h *deaf) Deliver(from *Endpoint, batch []session.Delivery) {
 	h.Host.Deliver(from, batch)
 }
 
-// Whoever waits for a small put reads the answer itself. It comes back when its context ends, though there is none.
-func TestWhoeverReadsForItselfComesBack(t *testing.T) {
+// Wait returns when its context ends, even if the peer does not answer.
+func TestWaitEndsWithItsContext(t *testing.T) {
 	far := &deaf{busy: make(chan struct{}), free: make(chan struct{})}
 	near, there := startNode(t, 1), startNode(t, 1, func(cfg *Config) { far.Host, cfg.Host = cfg.Host, far })
 	e := connect(t, near, there)
 	region, err := there.Regions().Register(make([]byte, 1<<12), rma.RemoteWrite)
 	require.NoError(t, err)
 	key, data := region.Key(), make([]byte, 8)
-	for range 100 { // from the second on the reader sleeps where it can be kept asleep
+	for range 100 {
 		require.NoError(t, e.Put(t.Context(), key, 0, data))
 	}
 	require.NoError(t, e.send(&Outgoing{Target: NewRef("somebody"), Type: NewRef("type"), Payload: data}))
@@ -74,7 +74,7 @@ func TestAPutEndsAsItsContextDoes(t *testing.T) {
 }
 
 // Some wait for puts at once, others send messages and take puts back: everybody gets what is theirs.
-func TestManyReadForThemselves(t *testing.T) {
+func TestConcurrentPutsMessagesAndCancels(t *testing.T) {
 	near, far := startNode(t, 2), startNode(t, 2)
 	e := connect(t, near, far)
 	railsUp(t, e, 2)

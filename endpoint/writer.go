@@ -1,0 +1,202 @@
+package endpoint
+
+import (
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"railyard/endpoint/session"
+	"railyard/rail"
+	"railyard/rma"
+)
+
+// writeToken is the right to write to one connection. It is acquired without the endpoint's lock.
+//
+// Invariant: after every call of acquire, some holder plans a write.
+type writeToken struct {
+	state atomic.Uint32
+	// turn says how the holder makes its next write.
+	turn atomic.Uint32
+	// running is set by the first Fill. Before a connection runs it remembers a Kick, but WriteNow would lose the token.
+	running atomic.Bool
+}
+
+// Values of writeToken.state.
+const (
+	tokenFree uint32 = iota
+	tokenHeld
+	tokenWanted // held, and there is work that the holder may not have seen
+)
+
+// Values of writeToken.turn.
+const (
+	turnGather uint32 = iota // the writer goroutine lets runnable callers go first
+	turnStream               // its last write was large, so it goes on at once
+	turnInline               // another goroutine makes one write
+	turnSpent                // it has made that write, and leaves any backlog to the writer goroutine
+)
+
+// largeWrite is the size at which the cost of a system call no longer matters.
+const largeWrite = 512 << 10
+
+func (t *writeToken) acquire(inline bool) bool {
+	if t.state.Swap(tokenWanted) != tokenFree {
+		return false
+	}
+	if inline {
+		t.turn.Store(turnInline)
+	} else {
+		t.turn.Store(turnGather)
+	}
+	return true
+}
+
+// wrote sets the turn that follows a write of size bytes.
+func (t *writeToken) wrote(turn uint32, size int) {
+	switch {
+	case turn == turnInline || turn == turnSpent:
+		t.turn.Store(turnSpent)
+	case size >= largeWrite:
+		t.turn.Store(turnStream)
+	default:
+		t.turn.Store(turnGather)
+	}
+}
+
+// writeQueue holds what the transport actor has passed on since the last write was planned. Its lock is taken last.
+type writeQueue struct {
+	mu      sync.Mutex
+	entries []queuedOp
+}
+
+type queuedOp struct {
+	op     *session.Op
+	cancel bool
+}
+
+func (q *writeQueue) push(entry queuedOp) {
+	q.mu.Lock()
+	q.entries = append(q.entries, entry)
+	q.mu.Unlock()
+}
+
+// drain empties the queue into the generation. Called with the endpoint's lock held.
+func (q *writeQueue) drain(now time.Duration, s *session.Session, g *session.Generation) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, entry := range q.entries {
+		if entry.cancel {
+			s.Withdraw(now, g, entry.op)
+		} else {
+			s.Accept(now, g, entry.op)
+		}
+	}
+	clear(q.entries)
+	q.entries = q.entries[:0]
+}
+
+var _ rail.WriteQueue = (*link)(nil)
+
+// Enqueue implements rail.WriteQueue.
+func (l *link) Enqueue(op any, inline bool) bool {
+	l.queue.push(queuedOp{op: op.(*session.Op)})
+	return l.token.acquire(inline)
+}
+
+// EnqueueCancel implements rail.WriteQueue.
+func (l *link) EnqueueCancel(op any) bool {
+	l.queue.push(queuedOp{op: op.(*session.Op), cancel: true})
+	return l.token.acquire(false)
+}
+
+// wake starts a write, unless one is already due.
+func (c *carrier) wake(inline bool) {
+	inline = inline && c.link.token.running.Load()
+	switch {
+	case !c.link.token.acquire(inline):
+	case inline:
+		c.conn.WriteNow()
+	default:
+		c.conn.Kick()
+	}
+}
+
+// planResult is the outcome of one attempt to plan a write.
+type planResult uint8
+
+const (
+	planEmpty planResult = iota
+	planReady
+	planDispatched // operations have just been sent to the transport; the next attempt includes them
+	planForWriter  // there is a backlog, and this is not the writer goroutine
+)
+
+// Fill implements rail.Link.
+func (l *link) Fill(out *rma.Gather) bool {
+	t := &l.token
+	if !t.running.Load() {
+		t.running.Store(true)
+	}
+	turn := t.turn.Load()
+	if turn == turnGather {
+		runtime.Gosched()
+	}
+	for first := true; l.g != nil; first = false {
+		t.state.Store(tokenHeld)
+		switch l.plan(out, turn, first) {
+		case planDispatched:
+		case planEmpty:
+			if t.state.CompareAndSwap(tokenHeld, tokenFree) {
+				return false
+			}
+		case planForWriter:
+			t.turn.Store(turnGather)
+			l.g.User.(*carrier).conn.Kick()
+			return false
+		case planReady:
+			if out.Seal(); out.Probe() {
+				t.wrote(turn, out.Size())
+				return true
+			}
+			l.discard(out)
+		}
+	}
+	return false
+}
+
+func (l *link) plan(out *rma.Gather, turn uint32, first bool) planResult {
+	e := l.e
+	e.mu.Lock()
+	defer e.release()
+	if e.bug != nil {
+		if l.last.say(l, out) {
+			return planReady
+		}
+		return planEmpty
+	}
+	if l.g.Dispatch() && first {
+		return planDispatched
+	}
+	now := e.m.now()
+	l.queue.drain(now, e.s, l.g)
+	switch {
+	case turn == turnSpent && l.g.Backlogged():
+		return planForWriter
+	case l.g.Fill(now, out):
+		return planReady
+	default:
+		return planEmpty
+	}
+}
+
+// discard drops a plan that names unreadable memory. The session fails that operation, and plans again without it.
+func (l *link) discard(out *rma.Gather) {
+	if _, err := l.wrote(out, 0); err != nil {
+		l.e.locked(func(now time.Duration) {
+			if l.e.bug == nil {
+				l.e.s.Lost(now, l.g, err)
+			}
+		})
+	}
+}
