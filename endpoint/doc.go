@@ -13,8 +13,8 @@
 // the session, take its effects, release the lock, and carry the effects out (effects.go). So the lock is held for
 // bookkeeping only: never during a socket call, a delivery, or a message to an actor.
 //
-// An operation goes application → session → that lane's queue, or, where several lanes may share it, rail.Put to each lane's transport
-// actor → that lane's queue → the connection's writer. What orders others (a flush, a fence, a cancel) and what actors ask for by message
+// An operation goes application → session → rail.Put to a transport actor → its write queue → the connection (writer.go).
+// What orders others (a flush, a fence, a cancel) and what actors ask for by message
 // goes through the endpoint actor first. A message is put into its lane's batch by the sender itself.
 //
 // # Invariants

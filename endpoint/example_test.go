@@ -59,9 +59,14 @@ func Example() {
 }
 
 // node starts one with a rail over loopback.
-func node() (*actors.Node, error) {
-	system := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
+func node() (*actors.Node, error) { return nodeOn(quietSystem()) }
+
+func quietSystem() *actor.ActorSystem {
+	return actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
 		return slog.New(slog.NewTextHandler(io.Discard, nil))
 	}))
+}
+
+func nodeOn(system *actor.ActorSystem) (*actors.Node, error) {
 	return actors.Start(system, actors.Config{Rails: []rail.Binding{rail.TCP("127.0.0.1:0")}, Secret: []byte("of both nodes")})
 }

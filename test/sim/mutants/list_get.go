@@ -2,6 +2,12 @@ package main
 
 // getMutants break gets.
 var getMutants = []mutant{
+	{name: "get-lost-with-mailbox", rule: "3", profile: "gets", bug: "a get in the mailbox of a failed transport is not offered again",
+		edits: []edit{{operationFile, `func (s *Session) reofferOne(o *Op) {
+`, `«old»	if «on» && o.Kind == Get {
+		return
+	}
+`}}},
 	{name: "get-reads-without-lease", rule: "17", profile: "gets", bug: "a write call reads a region without its lease",
 		edits: []edit{
 			{planFile, `if !pin.Padded && !pin.Region.Enter() {`, `if !pin.Padded && !«on» && !pin.Region.Enter() {`},
