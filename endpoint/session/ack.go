@@ -15,12 +15,12 @@ func protocolError(format string, args ...any) error {
 // appendAck encodes what has been applied, with the refusals that this stream has not carried yet. Where there are more than
 // fit, the count stops before the first that does not (rule 2).
 func (g *Generation) appendAck(b []byte) []byte {
-	f := wire.Ack{Count: g.applied, Seen: g.peerAck}
-	for _, r := range g.refusals {
-		if r.Frame <= g.ackSent {
+	f := wire.Ack{Count: g.acks.applied, Seen: g.out.peerAck}
+	for _, r := range g.acks.refusals {
+		if r.Frame <= g.acks.ackSent {
 			continue
 		}
-		if r.Frame > g.applied { // of the open read bracket
+		if r.Frame > g.acks.applied { // of the open read bracket
 			break
 		}
 		if f.Refusals.Len() == wire.MaxRefusals {
@@ -29,49 +29,49 @@ func (g *Generation) appendAck(b []byte) []byte {
 		}
 		f.Refusals = f.Refusals.Add(r)
 	}
-	g.ackSent = f.Count
-	g.ackNow, g.ackHeld, g.ackAt, g.ackBytes, g.seenDue = g.applied != g.ackSent, false, 0, 0, false
+	g.acks.ackSent = f.Count
+	g.acks.ackNow, g.acks.ackHeld, g.acks.ackAt, g.acks.ackBytes, g.acks.seenDue = g.acks.applied != g.acks.ackSent, false, 0, 0, false
 	return f.Append(b)
 }
 
 // ackIn takes over how far the peer has got, refusals first.
 func (g *Generation) ackIn(f wire.Ack) error {
 	s := g.s
-	g.seenIn(f.Seen)
-	if f.Count > g.sent && !g.writing {
-		return protocolError("an acknowledgement of %d frames, of which %d were sent", f.Count, g.sent)
+	g.acks.seenIn(f.Seen)
+	if f.Count > g.out.sent && !g.tx.writing {
+		return protocolError("an acknowledgement of %d frames, of which %d were sent", f.Count, g.out.sent)
 	}
 	s.refusalsIn(g, f.Refusals)
-	g.peerAck = max(g.peerAck, f.Count)
+	g.out.peerAck = max(g.out.peerAck, f.Count)
 	if f.Refusals.Len() > 0 { // told at once, ahead of further chunks: so the peer never keeps more than wire.MaxRefusals
-		g.seenDue = true
+		g.acks.seenDue = true
 		s.wake(g)
 	}
-	if f.Count > g.acked { // not in advance: a Goodbye that another lane brings is no answer of this one
-		g.answeredAt(s.now - min(s.now, g.lane.RoundTrip))
+	if f.Count > g.out.acked { // not in advance: a Goodbye that another lane brings is no answer of this one
+		g.health.answeredAt(s.now - min(s.now, g.lane.RoundTrip))
 	}
 	return g.advance(f.Count)
 }
 
 // seenIn: the peer has processed our acks up to count: their refusals need not be said again.
-func (g *Generation) seenIn(count uint64) {
-	if count <= g.seen {
+func (a *ackState) seenIn(count uint64) {
+	if count <= a.seen {
 		return
 	}
-	g.seen = count
+	a.seen = count
 	n := 0
-	for n < len(g.refusals) && g.refusals[n].Frame <= count {
+	for n < len(a.refusals) && a.refusals[n].Frame <= count {
 		n++
 	}
-	g.refusals = g.refusals[:copy(g.refusals, g.refusals[n:])]
+	a.refusals = a.refusals[:copy(a.refusals, a.refusals[n:])]
 }
 
 // refusalsIn ends the operations that the peer refused.
 func (s *Session) refusalsIn(g *Generation, list wire.Refusals) {
 	for i := range list.Len() {
 		r := list.At(i)
-		o := s.ops.get(r.Op)
-		if o == nil || o.ended || r.Frame <= g.acked {
+		o := s.origin.ops.get(r.Op)
+		if o == nil || o.ended || r.Frame <= g.out.acked {
 			continue
 		}
 		s.stats.Refused++
@@ -89,27 +89,27 @@ func (s *Session) refusalsIn(g *Generation, list wire.Refusals) {
 // ackable is how many frames the peer can have applied: the messages of a begun batch one by one, the last of them only
 // when all of it is written.
 func (g *Generation) ackable() uint64 {
-	if g.restOf > 1 {
-		return g.whole + uint64(g.restOf) - 1
+	if g.tx.restOf > 1 {
+		return g.out.whole + uint64(g.tx.restOf) - 1
 	}
-	return g.whole
+	return g.out.whole
 }
 
 // advance takes frames up to count off the generation: they are applied at the peer.
 func (g *Generation) advance(count uint64) error {
 	s := g.s
 	if count > g.ackable() {
-		if g.writing {
-			g.ackSoon = max(g.ackSoon, count)
+		if g.tx.writing {
+			g.out.ackSoon = max(g.out.ackSoon, count)
 			return nil
 		}
 		return protocolError("an acknowledgement of %d frames; only %d have been written to the end", count, g.ackable())
 	}
-	if count <= g.acked {
+	if count <= g.out.acked {
 		return nil
 	}
-	for g.acked < count {
-		it := g.items.front()
+	for g.out.acked < count {
+		it := g.out.items.front()
 		if it.seg != nil {
 			g.ackSegment(it, count)
 			continue
@@ -119,9 +119,9 @@ func (g *Generation) advance(count uint64) error {
 			continue
 		}
 		o := it.op
-		g.acked++
+		g.out.acked++
 		g.landedItem(it)
-		g.items.drop()
+		g.out.items.drop()
 		if o != nil {
 			s.spent(o)
 			s.progress(o)
@@ -133,53 +133,53 @@ func (g *Generation) advance(count uint64) error {
 	if g.suspect { // a bucket that has drained may leave a suspect lane
 		s.flushPending()
 	}
-	if g.offers.len() > 0 || g.small.len() > 0 || g.segs.len() > 0 {
-		s.wakeAs(g, g.brief())
+	if g.queue.offers.len() > 0 || g.queue.small.len() > 0 || g.queue.segs.len() > 0 {
+		s.wakeAs(g, g.queue.brief())
 	}
 	return nil
 }
 
 // landedItem does the sums for a frame that is acknowledged.
 func (g *Generation) landedItem(it *item) {
-	g.inFlight -= uint64(it.bytes)
-	g.ackedBy += uint64(it.bytes)
+	g.out.inFlight -= uint64(it.bytes)
+	g.out.ackedBy += uint64(it.bytes)
 	if it.bulk {
-		if g.bulk -= int(it.bytes); g.bulk == 0 {
-			g.dryAt = g.s.now
+		if g.out.bulk -= int(it.bytes); g.out.bulk == 0 {
+			g.health.dryAt = g.s.now
 		}
 	}
 	switch it.kind {
 	case wire.KindChunk:
-		g.chunks -= int(it.frames)
+		g.out.chunks -= int(it.frames)
 	case wire.KindPlaced:
-		g.chunks--
+		g.out.chunks--
 		g.card.acked++
 	case wire.KindForget:
-		g.s.forgetting -= len(*it.forget)
+		g.s.origin.forgetting -= len(*it.forget)
 	default:
 	}
 }
 
 // ackSegment takes acknowledged messages off a segment, and the segment when all are.
 func (g *Generation) ackSegment(it *item, count uint64) {
-	k := min(uint64(it.frames), count-g.acked)
+	k := min(uint64(it.frames), count-g.out.acked)
 	var unacked []queued // read back from the segment, if any has to be retained
 	for seg, left := it.seg, k; left > 0; {
 		r := &seg.series[seg.first]
 		n := min(left, r.n)
-		if r.large == nil && len(g.s.retained) > 0 && g.s.retained[r.target.S] != nil {
+		if r.large == nil && len(g.s.send.retained) > 0 && g.s.send.retained[r.target.S] != nil {
 			if unacked == nil {
 				shared := seg.shared
 				unacked = seg.unqueue()
 				seg.shared = shared // retainSmall copies
 			}
-			g.s.retainSmall(unacked[:n])
+			g.s.send.retainSmall(unacked[:n])
 		}
 		if unacked != nil {
 			unacked = unacked[n:]
 		}
 		if o := r.large; o != nil {
-			g.s.retainLarge(o)
+			g.s.send.retainLarge(o)
 			g.s.spent(o)
 			g.s.progress(o)
 		} else {
@@ -190,22 +190,22 @@ func (g *Generation) ackSegment(it *item, count uint64) {
 			seg.first++
 		}
 	}
-	g.acked += k
-	g.qAcked += k
+	g.out.acked += k
+	g.out.qAcked += k
 	g.timeAcked()
 	it.frames -= uint32(k)
 	if it.frames == 0 {
 		seg := it.seg
 		g.landedItem(it)
-		g.items.drop()
-		g.s.freeSegment(seg)
+		g.out.items.drop()
+		g.s.pool.freeSegment(seg)
 	}
 }
 
 // measure updates the lane's rate from what was acknowledged since it became busy.
 func (g *Generation) measure(now time.Duration) {
-	dt := now - g.rateAt
-	bytes := g.ackedBy - g.rateFrom
+	dt := now - g.health.rateAt
+	bytes := g.out.ackedBy - g.health.rateFrom
 	// Ten milliseconds of a slow lane, or what a fast one carries in one go.
 	if bytes < uint64(min(64<<10, g.s.cfg.LaneBulk)) || (dt < 10*time.Millisecond && (bytes < 1<<20 || dt < 200*time.Microsecond)) {
 		return
@@ -216,5 +216,5 @@ func (g *Generation) measure(now time.Duration) {
 	} else {
 		l.Rate += (sample - l.Rate) * 0.3
 	}
-	g.rateAt, g.rateFrom = now, g.ackedBy
+	g.health.rateAt, g.health.rateFrom = now, g.out.ackedBy
 }

@@ -59,6 +59,6 @@ func (s *Session) leaveQueues(o *Op) {
 		s.effect(Effect{Kind: Room})
 	}
 	if o.held && (m == nil || !m.asked) {
-		s.held.cut(slices.Index(s.held.all(), o))
+		s.origin.held.cut(slices.Index(s.origin.held.all(), o))
 	}
 }

@@ -28,12 +28,12 @@ func (f *filler) ahead(p span) bool {
 func (f *filler) join(p *planned) {
 	g := f.g
 	n := uint64(p.n)
-	if len(g.group) == wire.MaxChunks || f.group.size+n > g.lane.chunk() {
+	if len(g.tx.group) == wire.MaxChunks || f.group.size+n > g.lane.chunk() {
 		f.closeGroup()
 	}
-	if len(g.group) == 0 {
-		f.group = group{first: len(g.plan), at: len(g.scratch), size: n}
-		g.scratch = wire.AppendChunksHeader(g.scratch)
+	if len(g.tx.group) == 0 {
+		f.group = group{first: len(g.tx.plan), at: len(g.tx.scratch), size: n}
+		g.tx.scratch = wire.AppendChunksHeader(g.tx.scratch)
 		p.size += wire.HeaderSize
 		return
 	}
@@ -41,27 +41,27 @@ func (f *filler) join(p *planned) {
 	p.led = true
 	p.size -= wire.HeaderSize
 	f.size += wire.HeaderSize
-	g.plan[f.group.first].size += wire.HeaderSize
+	g.tx.plan[f.group.first].size += wire.HeaderSize
 }
 
 // closeGroup puts the payloads behind the headers. One by itself is a frame like any other.
 func (f *filler) closeGroup() {
 	g := f.g
-	switch n, at := len(g.group), f.group.at; n {
+	switch n, at := len(g.tx.group), f.group.at; n {
 	case 0:
 		return
 	case 1:
-		g.scratch = append(g.scratch[:at], g.scratch[at+wire.HeaderSize:]...)
-		g.plan[f.group.first].size -= wire.HeaderSize
+		g.tx.scratch = append(g.tx.scratch[:at], g.tx.scratch[at+wire.HeaderSize:]...)
+		g.tx.plan[f.group.first].size -= wire.HeaderSize
 		f.size -= wire.HeaderSize
 	default:
-		wire.PatchChunks(g.scratch[at:], n)
+		wire.PatchChunks(g.tx.scratch[at:], n)
 	}
-	for _, s := range g.group {
+	for _, s := range g.tx.group {
 		f.add(s.b, s.owner)
 	}
-	clear(g.group)
-	g.group = g.group[:0]
+	clear(g.tx.group)
+	g.tx.group = g.tx.group[:0]
 }
 
 // aheadIn takes the headers of a group. Where one is malformed, what is before it still lands.
@@ -89,18 +89,18 @@ func (g *Generation) announce(head []byte) bool {
 	default:
 		err = g.startLanding(h, head)
 	}
-	l := g.land
-	g.land = landing{}
+	l := g.rx.land
+	g.rx.land = landing{}
 	l.ahead, l.bad = true, err
-	g.next.push(l)
+	g.rx.next.push(l)
 	return err == nil
 }
 
 // landNext begins with the next payload of the group.
 func (g *Generation) landNext() error {
-	if g.land = g.next.pop(); g.land.bad != nil {
-		err := g.land.bad
-		g.land = landing{}
+	if g.rx.land = g.rx.next.pop(); g.rx.land.bad != nil {
+		err := g.rx.land.bad
+		g.rx.land = landing{}
 		return err
 	}
 	return g.landBuffered()
@@ -109,14 +109,14 @@ func (g *Generation) landNext() error {
 // lineUp has the payloads that follow the landing one, of which n bytes are in the plan, read by the same call. False: not all of
 // them, so that nothing else may be read behind them.
 func (g *Generation) lineUp(sc *rma.Scatter, n int) bool {
-	sc.Parts = g.parts[:0]
-	for i := range g.next.all() {
-		l := g.next.at(i)
+	sc.Parts = g.rx.parts[:0]
+	for i := range g.rx.next.all() {
+		l := g.rx.next.at(i)
 		if n += l.left; l.bad != nil || n > g.s.cfg.MaxChunk || g.destination(l) == nil {
 			return false
 		}
 		sc.Parts = append(sc.Parts, rma.Part{Buf: l.dst, Region: l.region})
-		g.parts = sc.Parts
+		g.rx.parts = sc.Parts
 	}
 	return true
 }
@@ -124,13 +124,13 @@ func (g *Generation) lineUp(sc *rma.Scatter, n int) bool {
 // takeParts notes n bytes that a read call brought behind the first payload. It gives how many of them are behind the group.
 func (g *Generation) takeParts(sc *rma.Scatter, n int) (int, error) {
 	parts := sc.Parts
-	defer clear(g.parts) // an idle generation keeps nobody's memory alive
+	defer clear(g.rx.parts) // an idle generation keeps nobody's memory alive
 	for i := 0; i < len(parts) && n > 0; i++ {
-		g.land = g.next.pop()
+		g.rx.land = g.rx.next.pop()
 		k := min(n, len(parts[i].Buf))
-		g.land.dst = g.land.dst[k:]
+		g.rx.land.dst = g.rx.land.dst[k:]
 		n -= k
-		if g.land.left -= k; g.land.left > 0 {
+		if g.rx.land.left -= k; g.rx.land.left > 0 {
 			break
 		}
 		if err := g.landed(); err != nil {
@@ -142,11 +142,11 @@ func (g *Generation) takeParts(sc *rma.Scatter, n int) (int, error) {
 
 // lands tells whether a payload of the operation is landing, or lined up.
 func (g *Generation) lands(id wire.OpID) bool {
-	if l := &g.land; l.left > 0 && l.kind == wire.KindChunk && l.id == id {
+	if l := &g.rx.land; l.left > 0 && l.kind == wire.KindChunk && l.id == id {
 		return true
 	}
-	for i := range g.next.all() {
-		if l := g.next.at(i); l.kind == wire.KindChunk && l.id == id {
+	for i := range g.rx.next.all() {
+		if l := g.rx.next.at(i); l.kind == wire.KindChunk && l.id == id {
 			return true
 		}
 	}
@@ -155,9 +155,9 @@ func (g *Generation) lands(id wire.OpID) bool {
 
 // unpinLandings closes a read call's hold on the memory of gets.
 func (g *Generation) unpinLandings() {
-	g.land.unpin(g.s)
-	for i := range g.next.all() {
-		g.next.at(i).unpin(g.s)
+	g.rx.land.unpin(g.s)
+	for i := range g.rx.next.all() {
+		g.rx.next.at(i).unpin(g.s)
 	}
 }
 

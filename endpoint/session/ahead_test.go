@@ -47,7 +47,7 @@ func TestGroupsAreReadByOneCall(t *testing.T) {
 	require.Len(t, p.scatter.Parts, puts-2)
 	_, err = g.Got(p.now, &p.scatter, len(b)-n)
 	require.NoError(t, err)
-	require.EqualValues(t, puts, g.applied)
+	require.EqualValues(t, puts, g.acks.applied)
 	for i := range puts {
 		require.True(t, bytes.Equal(pattern(i, size), region.Bytes()[i*size:][:size]), "put %d", i)
 	}
@@ -72,7 +72,7 @@ func TestGroupsCutAnywhere(t *testing.T) {
 		require.True(t, bytes.Equal(want, region.Bytes()[:size*ops]), "puts of seed %d", seed)
 		require.True(t, bytes.Equal(want, got), "gets of seed %d", seed)
 		for i, g := range p.g {
-			require.Equal(t, g.sent, g.whole, "seed %d, end %d", seed, i)
+			require.Equal(t, g.out.sent, g.out.whole, "seed %d, end %d", seed, i)
 		}
 	}
 }
@@ -95,8 +95,8 @@ func TestAMalformedPieceOfAGroup(t *testing.T) {
 	require.NoError(t, p.g[1].Want(p.now, &p.scatter))
 	_, err := p.g[1].Got(p.now, &p.scatter, p.scatter.Spread(append(b, "aaaabbbbccccdddd"...)))
 	require.ErrorIs(t, err, wire.ErrMalformed)
-	assert.True(t, p.g[1].rejected)
-	assert.EqualValues(t, 2, p.g[1].applied)
+	assert.True(t, p.g[1].rx.rejected)
+	assert.EqualValues(t, 2, p.g[1].acks.applied)
 	assert.Equal(t, "aaaabbbb"+string(make([]byte, 8)), string(region.Bytes()))
 }
 
@@ -107,7 +107,7 @@ func TestWhatAGroupMayHave(t *testing.T) {
 		(&wire.Beat{Seq: 1}).Append(nil), (&wire.Chunk{Op: 1}).Append(nil), wire.AppendChunksHeader(nil), make([]byte, wire.HeaderSize),
 	} {
 		assert.False(t, p.g[1].announce(head), "%x", head[:8])
-		assert.ErrorIs(t, p.g[1].next.pop().bad, ErrProtocol, "%x", head[:8])
+		assert.ErrorIs(t, p.g[1].rx.next.pop().bad, ErrProtocol, "%x", head[:8])
 	}
 }
 
@@ -151,9 +151,9 @@ func TestARegionRevokedInAGroup(t *testing.T) {
 	for rest = rest[n:]; len(rest) > 0; {
 		rest = rest[give(rest):]
 	}
-	assert.EqualValues(t, 3, g.applied)
+	assert.EqualValues(t, 3, g.acks.applied)
 	assert.Equal(t, "aaaa", string(three[0].Bytes()))
 	assert.Equal(t, "cccc", string(three[2].Bytes()))
-	require.Len(t, g.refusals, 1)
-	assert.Equal(t, wire.Refusal{Frame: 2, Op: 2, Code: wire.CodeRevoked}, g.refusals[0])
+	require.Len(t, g.acks.refusals, 1)
+	assert.Equal(t, wire.Refusal{Frame: 2, Op: 2, Code: wire.CodeRevoked}, g.acks.refusals[0])
 }

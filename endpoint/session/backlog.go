@@ -13,18 +13,18 @@ const (
 
 // Ahead tells whether whoever has just sent to the target may rest until there is Room.
 func (s *Session) Ahead(target *Name) bool {
-	g := s.buckets[target.bucket].gen
-	if s.afloat <= enoughAfloat && (g == nil || !g.Usable() || g.unwritten <= enoughUnwritten) {
+	g := s.send.buckets[target.bucket].gen
+	if s.send.afloat <= enoughAfloat && (g == nil || !g.Usable() || g.queue.unwritten <= enoughUnwritten) {
 		return false
 	}
-	s.resting = true
+	s.send.resting = true
 	return true
 }
 
 // caughtUp wakes those who rest, once the wire has caught up with them.
 func (s *Session) caughtUp(g *Generation) {
-	if s.resting && s.afloat <= enoughAfloat/2 && (g == nil || g.unwritten <= enoughUnwritten/4) {
-		s.resting = false
+	if s.send.resting && s.send.afloat <= enoughAfloat/2 && (g == nil || g.queue.unwritten <= enoughUnwritten/4) {
+		s.send.resting = false
 		s.effect(Effect{Kind: Room})
 	}
 }

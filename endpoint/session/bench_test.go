@@ -82,7 +82,7 @@ func (p *two) carryOut(i int) {
 // move carries one plan of side i over.
 func (p *two) move(i int) bool {
 	p.now += time.Microsecond
-	if !p.g[i].token || !p.g[i].Fill(p.now, &p.plan) {
+	if !p.g[i].tx.token || !p.g[i].Fill(p.now, &p.plan) {
 		return false
 	}
 	p.plan.Seal()
@@ -183,7 +183,7 @@ func BenchmarkFill(b *testing.B) {
 			}
 		}
 		p.now += time.Millisecond
-		ack.Count = g.sent
+		ack.Count = g.out.sent
 		if err := g.ackIn(ack); err != nil {
 			b.Fatal(err)
 		}

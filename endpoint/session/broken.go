@@ -9,8 +9,8 @@ import (
 // Rest gives what is left of the frames that were begun and not written to the end, piece by piece; region is where a piece lies, nil:
 // not in a region. It is for the owner of a session that cannot go on and wants to leave the stream whole.
 func (g *Generation) Rest(piece func(b []byte, region *rma.Region)) {
-	for i := range g.rest {
-		piece(g.rest[i].b, g.rest[i].region)
+	for i := range g.tx.rest {
+		piece(g.tx.rest[i].b, g.tx.rest[i].region)
 	}
 }
 
@@ -21,29 +21,29 @@ func (g *Generation) Rest(piece func(b []byte, region *rma.Region)) {
 func (g *Generation) BreakOff(now time.Duration, cause error) {
 	s := g.s
 	s.now = now
-	if !g.writing && !g.reading {
+	if !g.tx.writing && !g.rx.reading {
 		return
 	}
 	s.fence(g, cause)
-	if g.writing {
-		for i := range g.owners { // zeros, for all we know, where the region's owner took it back before the call
-			if o := &g.owners[i]; o.op != nil && o.region != nil && o.region.Revoked() {
+	if g.tx.writing {
+		for i := range g.tx.owners { // zeros, for all we know, where the region's owner took it back before the call
+			if o := &g.tx.owners[i]; o.op != nil && o.region != nil && o.region.Revoked() {
 				o.op.padded = true
 			}
 		}
-		for i := range g.plan {
-			p := &g.plan[i]
+		for i := range g.tx.plan {
+			p := &g.tx.plan[i]
 			if p.frames > 0 && !p.rest {
 				g.begin(p)
 			}
 		}
-		g.writing = false
+		g.tx.writing = false
 		g.unpinPlan()
-		clear(g.plan)
-		g.plan = g.plan[:0]
+		clear(g.tx.plan)
+		g.tx.plan = g.tx.plan[:0]
 	}
-	if g.reading {
-		g.reading = false
+	if g.rx.reading {
+		g.rx.reading = false
 		g.unpinLandings()
 		s.verdictsDue(g)
 	}

@@ -21,7 +21,7 @@ func TestBreakOffInsideAWrite(t *testing.T) {
 		var g *Generation
 		var plan rma.Gather
 		for _, pair := range h.gens {
-			if pair[0].token && pair[0].Fill(h.now, &plan) {
+			if pair[0].tx.token && pair[0].Fill(h.now, &plan) {
 				g = pair[0]
 				if written {
 					var all []byte

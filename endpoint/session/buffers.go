@@ -36,28 +36,28 @@ func (b *buffers) give(p []byte) {
 
 // Buffer gives memory for the payload of a large message (Message.Lent), which holds anything.
 func (s *Session) Buffer(n int) []byte {
-	if b := s.buffers.take(n); b != nil {
+	if b := s.pool.buffers.take(n); b != nil {
 		return b
 	}
 	return s.cfg.Memory(n)
 }
 
 // restore takes the memory of a large message back that is at the peer, where nothing refers to it.
-func (s *Session) restore(o *Op) {
+func (p *pools) restore(o *Op) {
 	if o.lent && o.err() == nil && !o.gaveUp && !o.lingers() && o.pins == 0 && o.posted == 0 && o.stray == 0 {
-		s.buffers.give(o.Data)
+		p.buffers.give(o.Data)
 		o.Data = nil
 	}
 }
 
 // roomFor has the buffer hold a frame of n bytes, which the peer may send and the buffer was not made for.
-func (g *Generation) roomFor(n int) {
-	if n <= len(g.buf) {
+func (rx *readHalf) roomFor(n int) {
+	if n <= len(rx.buf) {
 		return
 	}
 	b := make([]byte, n)
-	g.w = copy(b, g.buf[g.r:g.w])
-	g.r, g.buf = 0, b
+	rx.w = copy(b, rx.buf[rx.r:rx.w])
+	rx.r, rx.buf = 0, b
 }
 
 // oneBuffer keeps one for the next who asks.
@@ -79,18 +79,18 @@ func (g *Generation) borrow() {
 	if b == nil {
 		b = new(ReadBuffer)
 	}
-	g.w = copy(b[:], g.buf[g.r:g.w])
-	g.r, g.own, g.buf, g.lent = 0, g.buf, b[:], b
+	g.rx.w = copy(b[:], g.rx.buf[g.rx.r:g.rx.w])
+	g.rx.r, g.rx.own, g.rx.buf, g.rx.lent = 0, g.rx.buf, b[:], b
 }
 
 // leave gives the buffer back; what has not been parsed yet moves to the generation's own buffer.
 func (g *Generation) leave() {
-	b := g.buf
-	g.buf, g.own = g.own, nil
-	if n := g.w - g.r; n > len(g.buf) {
-		g.buf = make([]byte, n)
+	b := g.rx.buf
+	g.rx.buf, g.rx.own = g.rx.own, nil
+	if n := g.rx.w - g.rx.r; n > len(g.rx.buf) {
+		g.rx.buf = make([]byte, n)
 	}
-	g.r, g.w = 0, copy(g.buf, b[g.r:g.w])
-	g.s.cfg.ReadBuffers.Put(g.lent)
-	g.lent = nil
+	g.rx.r, g.rx.w = 0, copy(g.rx.buf, b[g.rx.r:g.rx.w])
+	g.s.cfg.ReadBuffers.Put(g.rx.lent)
+	g.rx.lent = nil
 }

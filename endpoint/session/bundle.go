@@ -20,12 +20,12 @@ func (b *bundle) open() []*Op { return b.ops[b.acked:] }
 // takePut copies a small put behind its header.
 func (f *filler) takePut(o *Op) {
 	g := f.g
-	at, more := len(g.scratch), f.continues(o)
+	at, more := len(g.tx.scratch), f.continues(o)
 	copied := mem.Try(func() {
 		if more {
-			g.scratch = wire.AppendToRow(g.scratch, f.rowAt, o.Offset, o.Data)
+			g.tx.scratch = wire.AppendToRow(g.tx.scratch, f.rowAt, o.Offset, o.Data)
 		} else {
-			g.scratch = append(g.appendChunk(o, 0, len(o.Data)), o.Data...)
+			g.tx.scratch = append(g.tx.appendChunk(o, 0, len(o.Data)), o.Data...)
 		}
 	})
 	if !copied {
@@ -37,7 +37,7 @@ func (f *filler) takePut(o *Op) {
 		g.seal(at)
 	}
 	if f.puts == nil {
-		f.puts, f.putsAt = g.s.spareBundle(), at
+		f.puts, f.putsAt = g.s.pool.spareBundle(), at
 	}
 	f.puts.ops = append(f.puts.ops, o)
 	o.take(smallOp)
@@ -47,7 +47,7 @@ func (f *filler) takePut(o *Op) {
 
 // continues tells whether a put has the number behind that of the one before it, and its key and size: then the two are one frame, a row.
 func (f *filler) continues(o *Op) bool {
-	if f.puts == nil || f.g.sums || len(f.g.scratch)-f.rowAt > wire.MaxRow-smallOp {
+	if f.puts == nil || f.g.sums || len(f.g.tx.scratch)-f.rowAt > wire.MaxRow-smallOp {
 		return false
 	}
 	before := f.puts.ops[len(f.puts.ops)-1]
@@ -63,7 +63,7 @@ func (f *filler) closeBundle() {
 	if f.puts == nil {
 		return
 	}
-	size := len(f.g.scratch) - f.putsAt
+	size := len(f.g.tx.scratch) - f.putsAt
 	f.entry(&planned{size: size, item: item{
 		kind: wire.KindChunk, frames: uint32(len(f.puts.ops)), bytes: uint32(size), puts: f.puts,
 	}})
@@ -80,11 +80,11 @@ func (f *filler) fitting() (n int) {
 	if f.full() {
 		return 0
 	}
-	chunks, bytes, room := g.chunks, int(g.inFlight), scratchSize-len(g.scratch)
+	chunks, bytes, room := g.out.chunks, int(g.out.inFlight), scratchSize-len(g.tx.scratch)
 	if f.puts != nil {
-		chunks, bytes = chunks+len(f.puts.ops), bytes+len(g.scratch)-f.putsAt
+		chunks, bytes = chunks+len(f.puts.ops), bytes+len(g.tx.scratch)-f.putsAt
 	}
-	for _, o := range g.small.next(lookAhead) {
+	for _, o := range g.queue.small.next(lookAhead) {
 		switch {
 		case room < wire.SummedHeader+smallOp || bytes >= g.s.cfg.LaneBulk || chunks >= maxChunksOut:
 			return n
@@ -102,11 +102,11 @@ func (f *filler) fitting() (n int) {
 // ackPuts takes acknowledged puts off a bundle, and the bundle when all are.
 func (g *Generation) ackPuts(it *item, count uint64) {
 	s, b := g.s, it.puts
-	landed := b.open()[:min(uint64(it.frames), count-g.acked)]
+	landed := b.open()[:min(uint64(it.frames), count-g.out.acked)]
 	these := item{kind: wire.KindChunk, frames: uint32(len(landed))}
 	these.bytes = uint32(uint64(it.bytes) * uint64(these.frames) / uint64(it.frames))
 	b.acked += len(landed)
-	g.acked += uint64(len(landed))
+	g.out.acked += uint64(len(landed))
 	it.frames -= these.frames
 	it.bytes -= these.bytes
 	g.landedItem(&these)
@@ -114,8 +114,8 @@ func (g *Generation) ackPuts(it *item, count uint64) {
 		s.putLanded(o)
 	}
 	if it.frames == 0 {
-		g.items.drop()
-		s.freeBundle(b)
+		g.out.items.drop()
+		s.pool.freeBundle(b)
 	}
 }
 
@@ -127,27 +127,27 @@ func (s *Session) putLanded(o *Op) {
 		return
 	}
 	o.out, o.ended, o.done = 0, true, true
-	s.ops.remove(o)
+	s.origin.ops.remove(o)
 	s.report(o, nil)
 }
 
 // maxFreeBundles bounds those that a session keeps for the next puts. One that is idle keeps none.
 const maxFreeBundles = 64
 
-func (s *Session) spareBundle() *bundle {
-	k := len(s.freeBundles) - 1
+func (p *pools) spareBundle() *bundle {
+	k := len(p.freeBundles) - 1
 	if k < 0 {
 		return new(bundle)
 	}
-	b := s.freeBundles[k]
-	s.freeBundles = s.freeBundles[:k]
+	b := p.freeBundles[k]
+	p.freeBundles = p.freeBundles[:k]
 	return b
 }
 
-func (s *Session) freeBundle(b *bundle) {
-	if len(s.freeBundles) < maxFreeBundles {
+func (p *pools) freeBundle(b *bundle) {
+	if len(p.freeBundles) < maxFreeBundles {
 		clear(b.ops)
 		b.ops, b.acked = b.ops[:0], 0
-		s.freeBundles = append(s.freeBundles, b)
+		p.freeBundles = append(p.freeBundles, b)
 	}
 }

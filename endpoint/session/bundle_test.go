@@ -37,8 +37,8 @@ func TestSmallPutsCutAnywhere(t *testing.T) {
 		require.Equal(t, puts, p.done, "seed %d", seed)
 		require.True(t, bytes.Equal(want, region.Bytes()), "seed %d", seed)
 		g := p.g[0]
-		assert.Equal(t, []uint64{g.sent, g.sent, 0}, []uint64{g.whole, g.acked, g.inFlight}, "seed %d", seed)
-		assert.Zero(t, g.chunks)
+		assert.Equal(t, []uint64{g.out.sent, g.out.sent, 0}, []uint64{g.out.whole, g.out.acked, g.out.inFlight}, "seed %d", seed)
+		assert.Zero(t, g.out.chunks)
 	}
 }
 
@@ -56,7 +56,7 @@ func TestPutsOfABundleAreApart(t *testing.T) {
 	var all []byte
 	var plan rma.Gather
 	for _, pair := range h.gens {
-		if pair[0].token && pair[0].Fill(h.now, &plan) && g == nil {
+		if pair[0].tx.token && pair[0].Fill(h.now, &plan) && g == nil {
 			g, far = pair[0], pair[1]
 			for _, b := range plan.Bufs {
 				all = append(all, b...)
@@ -64,8 +64,8 @@ func TestPutsOfABundleAreApart(t *testing.T) {
 			require.NoError(t, g.Wrote(h.now, &plan, len(all)))
 		}
 	}
-	first := g.sent - uint64(len(ops)) // frames before them
-	require.Equal(t, 1, g.items.len()-int(first-g.acked))
+	first := g.out.sent - uint64(len(ops)) // frames before them
+	require.Equal(t, 1, g.out.items.len()-int(first-g.out.acked))
 	require.Equal(t, first+4, g.lastOf(ops[3]))
 
 	each := wire.HeaderSize + 1

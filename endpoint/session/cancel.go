@@ -89,7 +89,7 @@ func (g *Generation) carries(o *Op) bool {
 			return true
 		}
 	}
-	for _, it := range g.items.all() {
+	for _, it := range g.out.items.all() {
 		if it.op == o || it.puts != nil && slices.Contains(it.puts.open(), o) {
 			return true
 		}
@@ -101,7 +101,7 @@ func (g *Generation) carries(o *Op) bool {
 func (s *Session) Withdraw(now time.Duration, g *Generation, o *Op) {
 	s.now = now
 	o.off(g)
-	for _, c := range s.cancels {
+	for _, c := range s.origin.cancels {
 		if c.op == o && g.live() {
 			g.say(control{cancel: c})
 			s.wake(g)
@@ -112,7 +112,7 @@ func (s *Session) Withdraw(now time.Duration, g *Generation, o *Op) {
 // askCancel makes the Cancel frame: no socket call names the operation's memory any more, so what has been
 // begun on each generation is fixed.
 func (s *Session) askCancel(o *Op) {
-	for _, c := range s.cancels {
+	for _, c := range s.origin.cancels {
 		if c.op == o {
 			return
 		}
@@ -128,13 +128,13 @@ func (s *Session) askCancel(o *Op) {
 			continue
 		}
 		for _, g := range l.gens {
-			if last := g.lastOf(o); last > 0 && !g.settled {
+			if last := g.lastOf(o); last > 0 && !g.end.settled {
 				c.marks = append(c.marks, wire.Mark{Rail: l.ID, Generation: g.ID, Frame: last})
 			}
 		}
 	}
 	o.asking = true
-	s.cancels = append(s.cancels, c)
+	s.origin.cancels = append(s.origin.cancels, c)
 	s.due = true
 	s.sayAll(control{cancel: c})
 }
@@ -142,9 +142,9 @@ func (s *Session) askCancel(o *Op) {
 // lastOf is the number of the last frame of the operation on the generation; 0: none.
 func (g *Generation) lastOf(o *Op) uint64 {
 	var last uint64
-	n := g.acked
-	for i := range g.items.all() {
-		it := g.items.at(i)
+	n := g.out.acked
+	for i := range g.out.items.all() {
+		it := g.out.items.at(i)
 		if it.puts != nil {
 			if i := slices.Index(it.puts.open(), o); i >= 0 {
 				last = n + uint64(i) + 1
@@ -160,11 +160,11 @@ func (g *Generation) lastOf(o *Op) uint64 {
 
 // verdictIn is the target's answer to a Cancel: final.
 func (s *Session) verdictIn(v wire.Verdict) {
-	for i, c := range s.cancels {
+	for i, c := range s.origin.cancels {
 		if c.id != v.Op {
 			continue
 		}
-		s.cancels = append(s.cancels[:i], s.cancels[i+1:]...)
+		s.origin.cancels = append(s.origin.cancels[:i], s.origin.cancels[i+1:]...)
 		c.op.asking = false
 		if c.op.ended {
 			s.part(c.op)

@@ -22,7 +22,7 @@ func TestWhatAnOpenReadBringsAfterTheEndIsNotApplied(t *testing.T) {
 	bytes := slices.Concat(plan.Bufs...)
 	require.NoError(t, near.Wrote(h.now, &plan, len(bytes)))
 
-	applied := far.applied
+	applied := far.acks.applied
 	var sc rma.Scatter
 	require.NoError(t, far.Want(h.now, &sc))
 	n := copy(sc.First, bytes)
@@ -32,7 +32,7 @@ func TestWhatAnOpenReadBringsAfterTheEndIsNotApplied(t *testing.T) {
 	deliveries, err := far.Got(h.now, &sc, n)
 	require.NoError(t, err)
 	require.Empty(t, deliveries)
-	require.Equal(t, applied, far.applied)
+	require.Equal(t, applied, far.acks.applied)
 	require.True(t, far.quiet)
 	require.ErrorIs(t, far.Want(h.now, &sc), ErrFenced)
 }
@@ -47,8 +47,8 @@ func TestALateCancelNeedsNoRoom(t *testing.T) {
 		return wire.Cancel{Op: op, Marks: []wire.Mark{{Rail: 1, Generation: 3, Frame: 100}}}
 	}
 	require.NoError(t, g.cancelIn(ahead(1)))
-	require.NoError(t, g.cancelIn(wire.Cancel{Op: 2, Marks: []wire.Mark{{Rail: 0, Generation: 3, Frame: g.applied}}}))
+	require.NoError(t, g.cancelIn(wire.Cancel{Op: 2, Marks: []wire.Mark{{Rail: 0, Generation: 3, Frame: g.acks.applied}}}))
 	require.NoError(t, g.cancelIn(ahead(1)))
-	require.Len(t, s.tombs, 1)
+	require.Len(t, s.target.tombs, 1)
 	require.ErrorIs(t, g.cancelIn(ahead(3)), ErrProtocol)
 }

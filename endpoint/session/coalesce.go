@@ -39,17 +39,15 @@ func (c *callers) arrived(now time.Duration) {
 func (c *callers) answered() { c.waiting = false }
 
 // idle reports whether the caller of the latest request should write it itself.
-func (g *Generation) idle() bool { return g.s.callers.overlap == 0 && g.drained() }
+func (g *Generation) idle() bool { return g.s.callers.overlap == 0 && g.out.drained() }
 
 // drained reports whether little is in flight.
-func (g *Generation) drained() bool {
-	return g.inFlight <= inlineOp && g.chunks <= inlineOp/wire.HeaderSize
+func (o *outstanding) drained() bool {
+	return o.inFlight <= inlineOp && o.chunks <= inlineOp/wire.HeaderSize
 }
 
 // brief reports whether a reader may write what is queued: there is no bulk, and no caller is adding to it.
-func (g *Generation) brief() bool { return g.offers.len() == 0 && g.segs.len() == 0 }
+func (q *sendQueue) brief() bool { return q.offers.len() == 0 && q.segs.len() == 0 }
 
 // Backlogged reports whether messages or operations wait to be written.
-func (g *Generation) Backlogged() bool {
-	return g.segs.len()+g.small.len()+g.counted.len()+len(g.unsent.ops) > 0 || g.offers.len() > 0
-}
+func (g *Generation) Backlogged() bool { return g.queue.len()+len(g.queue.unsent.ops) > 0 }

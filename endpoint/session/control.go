@@ -23,12 +23,12 @@ func (g *Generation) say(c control) {
 	if g.fenced {
 		return
 	}
-	for _, have := range g.todo {
+	for _, have := range g.ctl.todo {
 		if have == c {
 			return
 		}
 	}
-	g.todo = append(g.todo, c)
+	g.ctl.todo = append(g.ctl.todo, c)
 	g.s.wake(g)
 }
 
@@ -53,7 +53,7 @@ func (s *Session) retell(g *Generation) {
 			}
 		}
 	}
-	for _, c := range s.cancels {
+	for _, c := range s.origin.cancels {
 		g.say(control{cancel: c})
 	}
 	if s.bye {
@@ -68,13 +68,13 @@ func (s *Session) resend(now time.Duration) {
 			continue
 		}
 		for _, g := range l.gens {
-			if g.retireAt != 0 && g.retireAt <= now {
-				g.retireAt = now + s.cfg.ResendEvery
+			if g.end.retireAt != 0 && g.end.retireAt <= now {
+				g.end.retireAt = now + s.cfg.ResendEvery
 				s.sayAll(control{retired: g})
 			}
 		}
 	}
-	for _, c := range s.cancels {
+	for _, c := range s.origin.cancels {
 		if c.at <= now {
 			c.every = min(2*c.every, time.Second)
 			c.at = now + c.every
@@ -86,30 +86,31 @@ func (s *Session) resend(now time.Duration) {
 // takeControl plans the uncounted frames.
 func (f *filler) takeControl(now time.Duration) {
 	g := f.g
-	at := len(g.scratch)
-	for len(g.todo) > 0 && !f.full() {
-		c, from := g.todo[0], len(g.scratch)
-		g.todo = g.todo[:copy(g.todo, g.todo[1:])]
-		g.scratch = g.appendControl(c, g.scratch)
+	at := len(g.tx.scratch)
+	for len(g.ctl.todo) > 0 && !f.full() {
+		c, from := g.ctl.todo[0], len(g.tx.scratch)
+		g.ctl.todo = g.ctl.todo[:copy(g.ctl.todo, g.ctl.todo[1:])]
+		g.tx.scratch = g.appendControl(c, g.tx.scratch)
 		g.seal(from)
 	}
-	if from := len(g.scratch); g.beatAsk || g.beatAnswer {
-		g.scratch = g.appendBeat(now, g.scratch)
+	if from := len(g.tx.scratch); g.ctl.beatAsk || g.ctl.beatAnswer {
+		g.tx.scratch = g.appendBeat(now, g.tx.scratch)
 		g.seal(from)
 	}
-	other := len(g.scratch) > at || g.segs.len() > 0 || g.counted.len() > 0 || g.small.len() > 0 || g.offers.len() > 0
-	if from := len(g.scratch); g.seenDue || (g.applied != g.ackSent && (g.ackNow || other)) {
-		g.scratch = g.appendAck(g.scratch)
+	other := len(g.tx.scratch) > at || g.queue.len() > 0
+	if from := len(g.tx.scratch); g.acks.seenDue || (g.acks.applied != g.acks.ackSent && (g.acks.ackNow || other)) {
+		g.tx.scratch = g.appendAck(g.tx.scratch)
 		g.seal(from)
 	}
-	if total := g.s.consumed + g.s.cfg.Window; g.creditSent < g.s.grantSent || (other && total-g.creditSent >= g.s.cfg.Window/64) {
-		g.s.grantSent = max(g.s.grantSent, total)
-		g.creditSent = g.s.grantSent
-		from := len(g.scratch)
-		g.scratch = (&wire.Credit{Granted: g.creditSent}).Append(g.scratch)
+	total := g.s.recv.consumed + g.s.cfg.Window
+	if g.ctl.creditSent < g.s.recv.grantSent || (other && total-g.ctl.creditSent >= g.s.cfg.Window/64) {
+		g.s.recv.grantSent = max(g.s.recv.grantSent, total)
+		g.ctl.creditSent = g.s.recv.grantSent
+		from := len(g.tx.scratch)
+		g.tx.scratch = (&wire.Credit{Granted: g.ctl.creditSent}).Append(g.tx.scratch)
 		g.seal(from)
 	}
-	if n := len(g.scratch) - at; n > 0 {
+	if n := len(g.tx.scratch) - at; n > 0 {
 		f.entry(&planned{size: n, ctl: true})
 	}
 }
@@ -118,13 +119,13 @@ func (g *Generation) appendControl(c control, b []byte) []byte {
 	s := g.s
 	switch {
 	case c.retired != nil:
-		if c.retired.settled && c.retired.peerHas { // forgotten meanwhile, and said so
+		if c.retired.end.settled && c.retired.end.peerHas { // forgotten meanwhile, and said so
 			return b
 		}
 		f := c.retired.retired()
 		return f.Append(b)
 	case c.cancel != nil:
-		for _, open := range s.cancels {
+		for _, open := range s.origin.cancels {
 			if open == c.cancel {
 				return (&wire.Cancel{Op: c.cancel.id, Marks: c.cancel.marks}).Append(b)
 			}
@@ -153,10 +154,10 @@ func (g *Generation) appendControl(c control, b []byte) []byte {
 
 // plain is how many of the applied frames need no refusal beside the count: a Goodbye carries none (rule 2).
 func (g *Generation) plain() uint64 {
-	if len(g.refusals) > 0 {
-		return min(g.applied, g.refusals[0].Frame-1)
+	if len(g.acks.refusals) > 0 {
+		return min(g.acks.applied, g.acks.refusals[0].Frame-1)
 	}
-	return g.applied
+	return g.acks.applied
 }
 
 func encodeRefusals(list []wire.Refusal) wire.Refusals {
@@ -185,7 +186,7 @@ func (s *Session) SaidGoodbye() bool {
 			continue
 		}
 		g := l.current
-		if g.leaving && len(g.rest) == 0 && !g.writing {
+		if g.leaving && len(g.tx.rest) == 0 && !g.tx.writing {
 			said = true
 		}
 	}
@@ -198,55 +199,55 @@ func (s *Session) Beat(now time.Duration, g *Generation) {
 	if g.fenced {
 		return
 	}
-	g.beatAsk = true
-	s.wakeAs(g, g.drained())
+	g.ctl.beatAsk = true
+	s.wakeAs(g, g.out.drained())
 }
 
 // appendBeat encodes a ping, or the answer to one, or both in one frame.
 func (g *Generation) appendBeat(now time.Duration, b []byte) []byte {
-	f := wire.Beat{Seen: g.peerAck}
-	if g.beatAsk {
-		g.pingSeq++
-		f.Seq = g.pingSeq
-		g.pings[f.Seq%uint64(len(g.pings))] = ping{seq: f.Seq, at: now}
-		if g.oldest == 0 {
-			g.oldest = now
+	f := wire.Beat{Seen: g.out.peerAck}
+	if g.ctl.beatAsk {
+		g.health.pingSeq++
+		f.Seq = g.health.pingSeq
+		g.health.pings[f.Seq%uint64(len(g.health.pings))] = ping{seq: f.Seq, at: now}
+		if g.health.oldest == 0 {
+			g.health.oldest = now
 		}
 	}
-	if g.beatAnswer {
-		f.Echo, f.Held = g.echo, uint64(now-g.echoAt)
+	if g.ctl.beatAnswer {
+		f.Echo, f.Held = g.health.echo, uint64(now-g.health.echoAt)
 	}
-	g.beatAsk, g.beatAnswer = false, false
+	g.ctl.beatAsk, g.ctl.beatAnswer = false, false
 	return f.Append(b)
 }
 
 // beatIn hears a ping, an answer, or both.
 func (g *Generation) beatIn(now time.Duration, f wire.Beat) error {
 	s := g.s
-	g.seenIn(f.Seen)
+	g.acks.seenIn(f.Seen)
 	if now-s.workAt > recentWork {
-		s.buffers, s.freeSegs, s.freeBundles = buffers{}, nil, nil
+		s.pool = pools{}
 	}
 	if f.Seq != 0 {
-		g.echo, g.echoAt, g.beatAnswer = f.Seq, now, true
-		s.wakeAs(g, g.drained())
+		g.health.echo, g.health.echoAt, g.ctl.beatAnswer = f.Seq, now, true
+		s.wakeAs(g, g.out.drained())
 	}
 	if f.Echo == 0 {
 		return nil
 	}
-	if f.Echo > g.pingSeq {
-		return protocolError("an answer to ping %d, of which %d were sent", f.Echo, g.pingSeq)
+	if f.Echo > g.health.pingSeq {
+		return protocolError("an answer to ping %d, of which %d were sent", f.Echo, g.health.pingSeq)
 	}
-	p := g.pings[f.Echo%uint64(len(g.pings))]
+	p := g.health.pings[f.Echo%uint64(len(g.health.pings))]
 	if p.seq == f.Echo {
 		g.lane.roundTrip(now - p.at - time.Duration(min(f.Held, uint64(now-p.at))))
-		g.answeredAt(p.at)
+		g.health.answeredAt(p.at)
 	}
 	// The oldest unanswered ping is the one after the answered one, if it is still remembered.
-	g.oldest = 0
-	for q := f.Echo + 1; q <= g.pingSeq; q++ {
-		if p := g.pings[q%uint64(len(g.pings))]; p.seq == q {
-			g.oldest = p.at
+	g.health.oldest = 0
+	for q := f.Echo + 1; q <= g.health.pingSeq; q++ {
+		if p := g.health.pings[q%uint64(len(g.health.pings))]; p.seq == q {
+			g.health.oldest = p.at
 			break
 		}
 	}
@@ -254,7 +255,7 @@ func (g *Generation) beatIn(now time.Duration, f wire.Beat) error {
 	return nil
 }
 
-func (g *Generation) answeredAt(sent time.Duration) { g.answered = max(g.answered, sent) }
+func (l *liveness) answeredAt(sent time.Duration) { l.answered = max(l.answered, sent) }
 
 // roundTrip smooths the lane's round trip and jitter (as TCP does).
 func (l *Lane) roundTrip(rtt time.Duration) {
@@ -288,8 +289,10 @@ const recentWork = 1200 * time.Millisecond
 // Vitals of a generation, as of the session's latest call.
 func (g *Generation) Vitals() Vitals {
 	return Vitals{
-		Heard: g.heard, Answered: g.answered, OldestPing: g.oldest, Asked: g.echoAt, AckedBytes: g.ackedBy, InFlight: g.inFlight,
+		Heard: g.health.heard, Answered: g.health.answered, OldestPing: g.health.oldest, Asked: g.health.echoAt,
+		AckedBytes: g.out.ackedBy, InFlight: g.out.inFlight,
 		RoundTrip: g.lane.RoundTrip, Jitter: g.lane.Jitter,
-		Busy: g.s.ops.len() > 0 || g.inFlight > 0 || len(g.s.assemblies) > 0 || (g.s.workAt > 0 && g.s.now-g.s.workAt < recentWork),
+		Busy: g.s.origin.ops.len() > 0 || g.out.inFlight > 0 || len(g.s.recv.assemblies) > 0 ||
+			(g.s.workAt > 0 && g.s.now-g.s.workAt < recentWork),
 	}
 }

@@ -64,35 +64,35 @@ func (a *assembly) release(p piece) {
 
 // parseRecord takes one record off the batch. False: more bytes are needed.
 func (g *Generation) parseRecord(b []byte) (bool, error) {
-	rec := &g.rec
+	rec := &g.rx.rec
 	n, err := rec.Read(b)
 	if err != nil {
 		return false, broken(err)
 	}
 	if n == 0 {
-		if len(b) == g.batch {
+		if len(b) == g.rx.batch {
 			return false, protocolError("a batch ends inside a record")
 		}
 		return false, nil
 	}
-	g.r += n
-	g.batch -= n
-	g.ackBytes += n
+	g.rx.r += n
+	g.rx.batch -= n
+	g.acks.ackBytes += n
 	if rec.Counted() {
-		if g.batchN == 0 {
+		if g.rx.batchN == 0 {
 			return false, protocolError("a batch with more messages than it says")
 		}
-		g.batchN--
+		g.rx.batchN--
 	}
-	if g.batch == 0 && g.batchN != 0 {
-		return false, protocolError("a batch ends %d messages short", g.batchN)
+	if g.rx.batch == 0 && g.rx.batchN != 0 {
+		return false, protocolError("a batch ends %d messages short", g.rx.batchN)
 	}
 	switch rec.Tag {
 	case wire.TagDefine:
-		for int(rec.Slot) >= len(g.defs) {
-			g.defs = append(g.defs, nil)
+		for int(rec.Slot) >= len(g.rx.defs) {
+			g.rx.defs = append(g.rx.defs, nil)
 		}
-		g.defs[rec.Slot] = g.s.peerName(rec.Name)
+		g.rx.defs[rec.Slot] = g.s.peerName(rec.Name)
 		return true, nil
 	case wire.TagMessage:
 		err = g.messageIn(rec)
@@ -102,7 +102,7 @@ func (g *Generation) parseRecord(b []byte) (bool, error) {
 	if err != nil {
 		return false, err // it does not count: Rejected is about the frame behind the count
 	}
-	g.parsed++
+	g.rx.parsed++
 	return true, nil
 }
 
@@ -110,12 +110,12 @@ func (g *Generation) parseRecord(b []byte) (bool, error) {
 func (g *Generation) name(r wire.RefView) (*Name, error) {
 	switch {
 	case r.Slot != 0:
-		if int(r.Slot) >= len(g.defs) || g.defs[r.Slot] == nil {
+		if int(r.Slot) >= len(g.rx.defs) || g.rx.defs[r.Slot] == nil {
 			return nil, protocolError("a reference to name %d, which was not defined", r.Slot)
 		}
-		return g.defs[r.Slot], nil
+		return g.rx.defs[r.Slot], nil
 	case r.Inline != nil:
-		return g.s.peerNames.known(r.Inline), nil
+		return g.s.recv.peerNames.known(r.Inline), nil
 	default:
 		return nil, nil
 	}
@@ -135,13 +135,13 @@ func (g *Generation) envelope(d *Delivery, rec *wire.Record) (err error) {
 }
 
 // charge says what a message costs; it is taken once the frame is accepted. A peer that uses more than it was granted breaks the protocol.
-func (s *Session) charge(d *Delivery, payload uint64) error {
+func (m *messageReceiver) charge(d *Delivery, payload uint64) error {
 	if d.System {
 		return nil
 	}
 	d.Cost = payload + uint64(len(d.Headers)) + MessageOverhead
-	if s.received+d.Cost > s.grantSent {
-		return protocolError("%d bytes of messages; only %d were granted", s.received+d.Cost, s.grantSent)
+	if m.received+d.Cost > m.grantSent {
+		return protocolError("%d bytes of messages; only %d were granted", m.received+d.Cost, m.grantSent)
 	}
 	return nil
 }
@@ -149,32 +149,32 @@ func (s *Session) charge(d *Delivery, payload uint64) error {
 // messageIn notes a message for delivery, where it will be read: there are many, and to copy one costs as much as to parse it.
 func (g *Generation) messageIn(rec *wire.Record) error {
 	s := g.s
-	n := len(g.deliver)
-	g.deliver = append(g.deliver, Delivery{})
-	d := &g.deliver[n]
+	n := len(g.rx.deliver)
+	g.rx.deliver = append(g.rx.deliver, Delivery{})
+	d := &g.rx.deliver[n]
 	d.Payload = rec.Payload
 	var err error
 	if rec.Again {
-		d.System, d.Target, d.Sender, d.Type = rec.System(), g.names[0], g.names[1], g.names[2]
+		d.System, d.Target, d.Sender, d.Type = rec.System(), g.rx.names[0], g.rx.names[1], g.rx.names[2]
 	} else {
 		err = g.envelope(d, rec)
-		g.names = [3]*Name{d.Target, d.Sender, d.Type}
+		g.rx.names = [3]*Name{d.Target, d.Sender, d.Type}
 	}
 	if err == nil {
-		err = s.charge(d, uint64(len(rec.Payload)))
+		err = s.recv.charge(d, uint64(len(rec.Payload)))
 	}
 	if err != nil {
-		g.deliver = g.deliver[:n]
+		g.rx.deliver = g.rx.deliver[:n]
 		return err
 	}
-	s.received += d.Cost
+	s.recv.received += d.Cost
 	s.stats.MessagesReceived++
-	if len(s.holds) > 0 {
-		if h := s.holds[d.Target.S]; h != nil {
+	if len(s.recv.holds) > 0 {
+		if h := s.recv.holds[d.Target.S]; h != nil {
 			d.Payload, d.Headers, d.Owned = clone(d.Payload), clone(d.Headers), true
 			h.queue = append(h.queue, held{d: *d})
 			*d = Delivery{}
-			g.deliver = g.deliver[:n]
+			g.rx.deliver = g.rx.deliver[:n]
 		}
 	}
 	return nil
@@ -189,7 +189,7 @@ func (g *Generation) placeholderIn(rec *wire.Record) error {
 	if rec.Total > s.cfg.MaxMessage {
 		return protocolError("a message of %d bytes; the limit is %d", rec.Total, s.cfg.MaxMessage)
 	}
-	if err := s.charge(&d, rec.Total); err != nil {
+	if err := s.recv.charge(&d, rec.Total); err != nil {
 		return err
 	}
 	a, err := s.assemble(rec.ID, rec.Total)
@@ -199,15 +199,15 @@ func (g *Generation) placeholderIn(rec *wire.Record) error {
 	if a.place {
 		return protocolError("a second placeholder of message %d", rec.ID)
 	}
-	s.received += d.Cost
+	s.recv.received += d.Cost
 	s.stats.MessagesReceived++
 	d.Headers, d.Owned = clone(d.Headers), true
-	h := s.holds[d.Target.S]
+	h := s.recv.holds[d.Target.S]
 	if h == nil {
 		// What this bracket has for the target is delivered before anybody takes from the hold.
 		h = &hold{target: d.Target.S, owner: g}
-		g.draining = append(g.draining, h)
-		s.holds[d.Target.S] = h
+		g.rx.draining = append(g.rx.draining, h)
+		s.recv.holds[d.Target.S] = h
 	}
 	a.place, a.hold = true, h
 	h.queue = append(h.queue, held{d: d, asm: a})
@@ -217,31 +217,31 @@ func (g *Generation) placeholderIn(rec *wire.Record) error {
 // nextDeliveries gives what is to be delivered now. When nothing is, the holds that this bracket kept to itself are
 // free again, which may make their next messages ready.
 func (g *Generation) nextDeliveries() []Delivery {
-	if len(g.deliver) == 0 && len(g.draining) > 0 && g.s.closed == nil {
-		holds := g.draining
-		g.draining = nil
+	if len(g.rx.deliver) == 0 && len(g.rx.draining) > 0 && g.s.closed == nil {
+		holds := g.rx.draining
+		g.rx.draining = nil
 		for _, h := range holds {
 			h.owner = nil
 			g.drain(h)
 		}
 	}
-	return g.deliver
+	return g.rx.deliver
 }
 
 // assemble gives the assembly of a large message, made at the first sign of it.
 func (s *Session) assemble(id wire.OpID, total uint64) (*assembly, error) {
-	if a := s.assemblies[id]; a != nil {
+	if a := s.recv.assemblies[id]; a != nil {
 		if uint64(len(a.buf)) != total {
 			return nil, protocolError("message %d has %d bytes and then %d", id, len(a.buf), total)
 		}
 		return a, nil
 	}
-	if total > s.cfg.MaxMessage || s.assembling+total > s.cfg.Window {
-		return nil, protocolError("a message of %d bytes beside %d of others; the window is %d", total, s.assembling, s.cfg.Window)
+	if total > s.cfg.MaxMessage || s.recv.assembling+total > s.cfg.Window {
+		return nil, protocolError("a message of %d bytes beside %d of others; the window is %d", total, s.recv.assembling, s.cfg.Window)
 	}
 	a := &assembly{id: id, buf: s.Buffer(int(total))}
-	s.assemblies[id] = a
-	s.assembling += total
+	s.recv.assemblies[id] = a
+	s.recv.assembling += total
 	return a, nil
 }
 
@@ -256,8 +256,8 @@ func (g *Generation) pieceLanded(a *assembly, n int) {
 // Held counts, for each target, the messages that wait behind a large one which is not whole. If the session
 // ends first, their sender reports them as undelivered.
 func (s *Session) Held() map[string]int {
-	held := make(map[string]int, len(s.holds))
-	for target, h := range s.holds {
+	held := make(map[string]int, len(s.recv.holds))
+	for target, h := range s.recv.holds {
 		for i := range h.queue {
 			if e := &h.queue[i]; e.asm == nil || e.asm.whole() {
 				held[target]++
@@ -278,19 +278,19 @@ func (g *Generation) drain(h *hold) {
 				break
 			}
 			e.d.Payload = e.asm.buf
-			delete(s.assemblies, e.asm.id)
-			s.assembling -= uint64(len(e.asm.buf))
+			delete(s.recv.assemblies, e.asm.id)
+			s.recv.assembling -= uint64(len(e.asm.buf))
 		}
-		g.deliver = append(g.deliver, e.d)
+		g.rx.deliver = append(g.rx.deliver, e.d)
 	}
 	if n > 0 {
 		clear(h.queue[:n]) // what follows stays where it is: a long queue must not be copied for each large message
 		h.queue = h.queue[n:]
 		h.owner = g
-		g.draining = append(g.draining, h)
+		g.rx.draining = append(g.rx.draining, h)
 		return
 	}
 	if len(h.queue) == 0 {
-		delete(s.holds, h.target)
+		delete(s.recv.holds, h.target)
 	}
 }

@@ -63,7 +63,7 @@ func (s *Session) offer(g *Generation, o *Op) {
 		s.effect(Effect{Kind: Offered, Gen: g, Op: o})
 	case o.Kind == Serve && s.parsing:
 		g.collect(o)
-	case g.idle() && !g.token && !o.piece:
+	case g.idle() && !g.tx.token && !o.piece:
 		s.effect(Effect{Kind: Offered, Gen: g, Op: o, Inline: n <= inlineOp})
 	default:
 		g.collect(o)
@@ -72,7 +72,7 @@ func (s *Session) offer(g *Generation, o *Op) {
 }
 
 func (g *Generation) collect(o *Op) {
-	b := &g.unsent
+	b := &g.queue.unsent
 	if n := len(b.ops); n == maxMembers || n > 0 && b.ops[0].Kind != o.Kind {
 		g.dispatch(false)
 	}
@@ -82,12 +82,12 @@ func (g *Generation) collect(o *Op) {
 // Dispatch takes the write token and offers the collected operations to the transport. It reports whether there were any.
 // Fill must follow. Fill also offers them, but too late for its own plan.
 func (g *Generation) Dispatch() bool {
-	g.token = true
+	g.tx.token = true
 	return g.dispatch(false)
 }
 
 func (g *Generation) dispatch(inline bool) bool {
-	b := &g.unsent
+	b := &g.queue.unsent
 	if len(b.ops) == 0 {
 		return false
 	}
@@ -108,8 +108,8 @@ func (s *Session) dispatchAnswers() {
 		if l == nil || l.current == nil {
 			continue
 		}
-		if g := l.current; len(g.unsent.ops) > 0 && g.unsent.ops[0].Kind == Serve {
-			g.dispatch(g.brief())
+		if g := l.current; len(g.queue.unsent.ops) > 0 && g.queue.unsent.ops[0].Kind == Serve {
+			g.dispatch(g.queue.brief())
 		}
 	}
 }
@@ -126,7 +126,7 @@ func (s *Session) Accept(now time.Duration, g *Generation, o *Op) {
 		s.accept(g, m)
 	}
 	clear(all)
-	g.unsent.spare, o.User = all[:0], members(nil)
+	g.queue.unsent.spare, o.User = all[:0], members(nil)
 }
 
 func (s *Session) accept(g *Generation, o *Op) {
@@ -148,10 +148,10 @@ func (s *Session) accept(g *Generation, o *Op) {
 
 func (s *Session) queue(g *Generation, o *Op) {
 	if o.small() {
-		g.small.push(o)
+		g.queue.small.push(o)
 		s.smallAt = s.now
 	} else {
-		g.offers.push(o)
+		g.queue.offers.push(o)
 	}
 	s.wake(g)
 }

@@ -125,7 +125,7 @@ func (s *Session) hush() {
 	}
 	for _, l := range s.lanes {
 		if silent && l != nil && l.current != nil && l.current.suspect {
-			l.current.stalled = true
+			l.current.end.stalled = true
 		}
 	}
 	s.heardOf = !silent

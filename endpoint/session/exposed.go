@@ -211,6 +211,6 @@ func (g *Generation) placedIn(h wire.Header, head []byte) error {
 	}
 	s.stats.BytesIn += uint64(f.Size) // a socket's are counted as they come
 	g.lane.BytesIn += uint64(f.Size)
-	g.land = l
+	g.rx.land = l
 	return g.landed()
 }

@@ -22,8 +22,8 @@ func TestFreshAddressesNeverWearAGenerationOut(t *testing.T) {
 		m, err := r.Map(func([]byte) (func(), error) { return func() {}, nil })
 		require.NoError(t, err)
 		require.False(t, g.Mapped(h.now, Registration{Region: r, Mapping: m, Key: 1, FreshAddress: true}))
-		require.Equal(t, wire.CodeOK, g.todo[0].mapped.Code)
-		g.todo = nil
+		require.Equal(t, wire.CodeOK, g.ctl.todo[0].mapped.Code)
+		g.ctl.todo = nil
 		require.NoError(t, r.Revoke())
 	}
 	require.LessOrEqual(t, len(g.card.exposed), maxMapped)

@@ -29,7 +29,7 @@ func (s *Session) faultCode() wire.Code {
 // fault fails an operation whose Data cannot be accessed.
 func (s *Session) fault(o *Op) {
 	o.padded = true
-	s.unreadableMessage = s.unreadableMessage || o.Kind == LargeMessage
+	s.send.unreadableMessage = s.send.unreadableMessage || o.Kind == LargeMessage
 	s.fail(o, errLocalFault)
 }
 
@@ -37,9 +37,9 @@ func (s *Session) fault(o *Op) {
 // later ones back for it, so an unreadable one ends the epoch: then all of them are reported to their senders.
 func (g *Generation) endTorn() {
 	switch s := g.s; {
-	case s.unreadableMessage:
+	case s.send.unreadableMessage:
 		s.Close(s.now, rma.Unknown(fmt.Errorf("%w: the payload of a message is unreadable: %w", rma.ErrEndpointDown, rma.ErrFault)))
-	case g.torn:
+	case g.tx.torn:
 		s.fence(g, errTornFrame)
 	}
 }
@@ -47,22 +47,22 @@ func (g *Generation) endTorn() {
 // failUnreadable fails the operations whose memory the write call could not read. The plan still pins them.
 func (g *Generation) failUnreadable(out *rma.Gather) {
 	for _, i := range out.Unreadable {
-		if o := g.owners[i].op; o != nil {
+		if o := g.tx.owners[i].op; o != nil {
 			g.s.fault(o)
-			g.detach(o)
+			g.tx.detach(o)
 		}
 	}
 	for i := range out.Places {
 		if out.Places[i].Unreadable {
-			g.s.fault(g.beingPosted(i))
+			g.s.fault(g.tx.beingPosted(i))
 		}
 	}
 }
 
 // detach makes the unwritten rest of begun frames independent of the operation's memory.
-func (g *Generation) detach(o *Op) {
-	for i := range g.rest {
-		r := &g.rest[i]
+func (tx *writeHalf) detach(o *Op) {
+	for i := range tx.rest {
+		r := &tx.rest[i]
 		if r.op != o {
 			continue
 		}
@@ -70,7 +70,7 @@ func (g *Generation) detach(o *Op) {
 		if r.region != nil {
 			o.padded = true
 		} else if !mem.Copy(own, r.b) {
-			g.torn = true
+			tx.torn = true
 		}
 		r.b, r.op, r.region = own, nil, nil
 	}

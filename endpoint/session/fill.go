@@ -55,12 +55,12 @@ func (g *Generation) Fill(now time.Duration, out *rma.Gather) bool {
 	s.now, s.gathering = now, false
 	g.endTorn()
 	if g.fenced || s.closed != nil {
-		g.token = false
+		g.tx.token = false
 		return false
 	}
 	g.dispatch(false)
 	out.Reset()
-	g.plan, g.owners = g.plan[:0], g.owners[:0]
+	g.tx.plan, g.tx.owners = g.tx.plan[:0], g.tx.owners[:0]
 	f := filler{g: g, out: out}
 	f.takeRest()
 	f.takeControl(now)
@@ -70,15 +70,15 @@ func (g *Generation) Fill(now time.Duration, out *rma.Gather) bool {
 		f.takeSmall()
 		f.takeBulk()
 	}
-	if len(g.plan) == 0 && len(g.todo) > 0 { // what takeBulk has to ask for, and nothing else to take it along
+	if len(g.tx.plan) == 0 && len(g.ctl.todo) > 0 { // what takeBulk has to ask for, and nothing else to take it along
 		f.takeControl(now)
 	}
 	f.flush()
-	if len(g.plan) == 0 {
-		g.token = false
+	if len(g.tx.plan) == 0 {
+		g.tx.token = false
 		return false
 	}
-	g.writing = true
+	g.tx.writing = true
 	return true
 }
 
@@ -102,19 +102,19 @@ type filler struct {
 
 func (f *filler) full() bool {
 	limit := longWritePlan
-	if f.copied || len(f.g.plan) > fewPieces {
+	if f.copied || len(f.g.tx.plan) > fewPieces {
 		limit = maxWritePlan
 	}
-	return f.size >= limit || len(f.g.scratch) > scratchSize-wire.SummedHeader || len(f.out.Bufs) > 900
+	return f.size >= limit || len(f.g.tx.scratch) > scratchSize-wire.SummedHeader || len(f.out.Bufs) > 900
 }
 
 // flush puts the run of scratch bytes into the plan.
 func (f *filler) flush() {
 	g := f.g
-	if f.from < len(g.scratch) {
-		f.out.Add(g.scratch[f.from:len(g.scratch):len(g.scratch)])
-		g.owners = append(g.owners, owner{})
-		f.from = len(g.scratch)
+	if f.from < len(g.tx.scratch) {
+		f.out.Add(g.tx.scratch[f.from:len(g.tx.scratch):len(g.tx.scratch)])
+		g.tx.owners = append(g.tx.owners, owner{})
+		f.from = len(g.tx.scratch)
 	}
 }
 
@@ -129,7 +129,7 @@ func (f *filler) add(b []byte, o owner) {
 	} else {
 		f.out.Add(b)
 	}
-	f.g.owners = append(f.g.owners, o)
+	f.g.tx.owners = append(f.g.tx.owners, o)
 	if o.op != nil {
 		o.op.pins++
 	}
@@ -137,64 +137,64 @@ func (f *filler) add(b []byte, o owner) {
 
 func (f *filler) entry(p *planned) {
 	f.size += p.size
-	f.g.plan = append(f.g.plan, *p)
+	f.g.tx.plan = append(f.g.tx.plan, *p)
 	if p.frames == 0 || p.rest {
 		return
 	}
 	g := f.g
-	g.inFlight += uint64(p.bytes)
+	g.out.inFlight += uint64(p.bytes)
 	if p.bulk {
 		// A new stretch of work to measure the rate by, unless the lane only ran dry between two bursts of acks: where few
 		// bytes may be under way, it does so at each round trip, and would never be measured.
-		if g.bulk == 0 && g.s.now-g.dryAt > rateGap {
-			g.rateAt, g.rateFrom = g.s.now, g.ackedBy
+		if g.out.bulk == 0 && g.s.now-g.health.dryAt > rateGap {
+			g.health.rateAt, g.health.rateFrom = g.s.now, g.out.ackedBy
 		}
-		g.bulk += int(p.bytes)
+		g.out.bulk += int(p.bytes)
 	}
 	if p.ofPut() {
-		g.chunks += int(p.frames)
+		g.out.chunks += int(p.frames)
 	}
 }
 
 func (f *filler) takeRest() {
 	g := f.g
-	if g.scratch == nil {
-		g.scratch = make([]byte, 0, 4<<10)
+	if g.tx.scratch == nil {
+		g.tx.scratch = make([]byte, 0, 4<<10)
 	}
-	g.scratch = g.scratch[:0]
-	if len(g.rest) == 0 {
+	g.tx.scratch = g.tx.scratch[:0]
+	if len(g.tx.rest) == 0 {
 		return
 	}
 	n := 0
-	for _, r := range g.rest {
+	for _, r := range g.tx.rest {
 		f.add(r.b, r.owner)
 		n += len(r.b)
 	}
-	if g.restLen > 0 {
-		f.entry(&planned{size: g.restLen, rest: true, item: item{frames: g.restOf}})
+	if g.tx.restLen > 0 {
+		f.entry(&planned{size: g.tx.restLen, rest: true, item: item{frames: g.tx.restOf}})
 	}
-	if behind := n - g.restLen; behind > 0 {
+	if behind := n - g.tx.restLen; behind > 0 {
 		f.entry(&planned{size: behind, rest: true})
 	}
-	clear(g.rest)
-	g.rest = g.rest[:0]
+	clear(g.tx.rest)
+	g.tx.rest = g.tx.rest[:0]
 }
 
 // takeCounted plans get requests, notifies, forgets and verdicts on gets.
 func (f *filler) takeCounted() {
 	g := f.g
-	for i := 0; i < g.counted.len() && !f.full(); i++ {
-		if next := g.counted.at(i); next.op != nil && next.op.ended && !next.op.begun {
+	for i := 0; i < g.queue.counted.len() && !f.full(); i++ {
+		if next := g.queue.counted.at(i); next.op != nil && next.op.ended && !next.op.begun {
 			o := next.op // taken back before it went out: a frame without effect takes its place in the queue
 			next.op, next.kind, next.forget = nil, wire.KindForget, &[]wire.OpID{o.ID}
-			g.s.forgetting++
+			g.s.origin.forgetting++
 			g.s.spent(o)
 		}
-		it := *g.counted.at(i)
-		at := len(g.scratch)
-		g.scratch = it.append(g.scratch)
+		it := *g.queue.counted.at(i)
+		at := len(g.tx.scratch)
+		g.tx.scratch = it.append(g.tx.scratch)
 		g.seal(at)
-		it.bytes = uint32(len(g.scratch) - at)
+		it.bytes = uint32(len(g.tx.scratch) - at)
 		if it.op != nil {
 			it.op.pins++ // a bracket, though its memory is not named
 		}
@@ -227,8 +227,8 @@ func (it *item) append(b []byte) []byte {
 
 func (f *filler) takeSegments() {
 	g := f.g
-	for i := 0; i < g.segs.len() && !f.full(); i++ {
-		seg := *g.segs.at(i)
+	for i := 0; i < g.queue.segs.len() && !f.full(); i++ {
+		seg := *g.queue.segs.at(i)
 		seg.sealed = true
 		wire.PatchBatch(seg.buf, len(seg.buf)-seg.start, seg.count)
 		f.sealSegment(seg)
@@ -244,7 +244,7 @@ func (f *filler) takeSmall() {
 	g := f.g
 	for n := f.fitting(); n > 0; n = f.fitting() {
 		for range n {
-			o := g.small.pop()
+			o := g.queue.small.pop()
 			switch {
 			case !o.unsent():
 			case o.Kind == Put:
@@ -276,36 +276,36 @@ func (f *filler) takeChunk(o *Op, bulk bool) {
 	} else {
 		f.closeGroup()
 	}
-	from := len(g.scratch)
+	from := len(g.tx.scratch)
 	switch o.Kind {
 	case Put:
 		it.kind = wire.KindChunk
-		g.scratch = g.appendChunk(o, p.at, int(p.n))
+		g.tx.scratch = g.tx.appendChunk(o, p.at, int(p.n))
 	case LargeMessage:
 		it.kind = wire.KindMessageChunk
-		g.scratch = (&wire.MessageChunk{ID: o.ID, Position: p.at, Total: uint64(o.size()), Size: uint32(p.n)}).Append(g.scratch)
+		g.tx.scratch = (&wire.MessageChunk{ID: o.ID, Position: p.at, Total: uint64(o.size()), Size: uint32(p.n)}).Append(g.tx.scratch)
 	case Serve:
 		it.kind = wire.KindGetData
-		g.scratch = (&wire.GetData{Op: o.ID, Position: p.at, Total: uint64(o.size()), Size: uint32(p.n)}).Append(g.scratch)
+		g.tx.scratch = (&wire.GetData{Op: o.ID, Position: p.at, Total: uint64(o.size()), Size: uint32(p.n)}).Append(g.tx.scratch)
 	default: // Get and Flush have no bytes to send
 	}
 	switch {
 	case capture:
-		n := len(g.scratch)
-		g.scratch = append(g.scratch, make([]byte, p.n)...)
-		if !o.region().Read(o.Offset+p.at, g.scratch[n:]) {
+		n := len(g.tx.scratch)
+		g.tx.scratch = append(g.tx.scratch, make([]byte, p.n)...)
+		if !o.region().Read(o.Offset+p.at, g.tx.scratch[n:]) {
 			o.padded = true
 		}
 		g.seal(from)
 	case p.n <= smallOp && o.Kind != Serve:
-		if !mem.Try(func() { g.scratch = append(g.scratch, payload...) }) {
-			g.scratch = g.scratch[:from]
+		if !mem.Try(func() { g.tx.scratch = append(g.tx.scratch, payload...) }) {
+			g.tx.scratch = g.tx.scratch[:from]
 			g.s.fault(o)
 			return
 		}
 		g.seal(from)
 	case ahead:
-		g.group = append(g.group, slice{b: payload, owner: owner{op: o, region: o.region()}})
+		g.tx.group = append(g.tx.group, slice{b: payload, owner: owner{op: o, region: o.region()}})
 	case g.sums:
 		f.sealLater(o, p, payload)
 		it.sum = len(f.out.Sums)
@@ -318,39 +318,39 @@ func (f *filler) takeChunk(o *Op, bulk bool) {
 }
 
 // appendChunk gives scratch with the header of n bytes of a put, from position at on.
-func (g *Generation) appendChunk(o *Op, at uint64, n int) []byte {
+func (tx *writeHalf) appendChunk(o *Op, at uint64, n int) []byte {
 	_, base := o.from(at)
 	return (&wire.Chunk{Op: o.ID, Token: o.Token, Region: o.Region, Base: base, Total: uint64(o.size()),
-		Position: at, Size: uint32(n), Notify: o.Notify != nil, Unhurried: o.Unhurried}).Append(g.scratch)
+		Position: at, Size: uint32(n), Notify: o.Notify != nil, Unhurried: o.Unhurried}).Append(tx.scratch)
 }
 
 // Wrote closes the bracket of a write call: the first n bytes of the plan are with the kernel.
 func (g *Generation) Wrote(now time.Duration, out *rma.Gather, n int) error {
 	s := g.s
 	s.now = now
-	if !g.writing || n < 0 || n > out.Size() {
-		return fmt.Errorf("session: %d bytes reported of a plan of %d (open: %v)", n, out.Size(), g.writing)
+	if !g.tx.writing || n < 0 || n > out.Size() {
+		return fmt.Errorf("session: %d bytes reported of a plan of %d (open: %v)", n, out.Size(), g.tx.writing)
 	}
 	s.stats.BytesOut += uint64(n)
 	g.lane.BytesOut += uint64(n)
 	for _, p := range out.Pins {
-		if p.Padded && g.owners[p.Index].op != nil {
-			g.owners[p.Index].op.padded = true
+		if p.Padded && g.tx.owners[p.Index].op != nil {
+			g.tx.owners[p.Index].op.padded = true
 		}
 	}
-	g.learnSums(out)
+	g.tx.learnSums(out)
 	done := g.settlePlan(out, n)
-	g.writing = false
+	g.tx.writing = false
 	g.failUnreadable(out)
 	g.unpinPlan()
 	out.Reset()
-	if done < len(g.plan) {
-		g.returnPlan(g.plan[done:])
+	if done < len(g.tx.plan) {
+		g.returnPlan(g.tx.plan[done:])
 	}
-	clear(g.plan)
-	g.plan = g.plan[:0]
-	if g.ackSoon > g.acked {
-		if err := g.advance(g.ackSoon); err != nil {
+	clear(g.tx.plan)
+	g.tx.plan = g.tx.plan[:0]
+	if g.out.ackSoon > g.out.acked {
+		if err := g.advance(g.out.ackSoon); err != nil {
 			return err
 		}
 	}
@@ -368,8 +368,8 @@ func (g *Generation) Wrote(now time.Duration, out *rma.Gather, n int) error {
 // the first entry that was not begun.
 func (g *Generation) settlePlan(out *rma.Gather, n int) int {
 	at := 0
-	for i := range g.plan {
-		p := &g.plan[i]
+	for i := range g.tx.plan {
+		p := &g.tx.plan[i]
 		begun := at < n || p.rest || p.ctl || p.led
 		if !begun {
 			return i
@@ -379,34 +379,34 @@ func (g *Generation) settlePlan(out *rma.Gather, n int) int {
 			g.begin(p)
 		}
 		if end > n {
-			g.keep(out, max(at, n), end)
+			g.tx.keep(out, max(at, n), end)
 			if !p.led && p.frames > 0 {
-				g.restOf, g.restLen = 0, 0
+				g.tx.restOf, g.tx.restLen = 0, 0
 			}
 			if p.frames > 0 {
-				g.restOf += p.frames
-				g.restLen += end - max(at, n)
+				g.tx.restOf += p.frames
+				g.tx.restLen += end - max(at, n)
 			}
 		} else if p.frames > 0 {
-			g.whole += uint64(p.frames)
-			g.restOf, g.restLen = 0, 0
+			g.out.whole += uint64(p.frames)
+			g.tx.restOf, g.tx.restLen = 0, 0
 		}
 		at = end
 	}
-	return len(g.plan)
+	return len(g.tx.plan)
 }
 
 // begin numbers a frame whose first byte has been written.
 func (g *Generation) begin(p *planned) {
-	g.sent += uint64(p.frames)
+	g.out.sent += uint64(p.frames)
 	switch p.kind {
 	case wire.KindBatch:
-		p.seg.base = g.sent - uint64(p.frames) + 1
-		g.segs.pop()
-		g.unwritten -= len(p.seg.buf) - p.seg.start
+		p.seg.base = g.out.sent - uint64(p.frames) + 1
+		g.queue.segs.pop()
+		g.queue.unwritten -= len(p.seg.buf) - p.seg.start
 		g.s.caughtUp(g)
 	case wire.KindGetRequest, wire.KindNotify, wire.KindForget, wire.KindGetDone:
-		g.counted.pop()
+		g.queue.counted.pop()
 		if p.op != nil {
 			p.op.begun = true
 		}
@@ -426,23 +426,23 @@ func (g *Generation) begin(p *planned) {
 			o.begun = true
 		}
 	}
-	g.items.push(p.item)
+	g.out.items.push(p.item)
 }
 
 // keep copies the bookkeeping of the plan's bytes from..to, which are still to be written. Scratch is reused by the next
 // plan, so its bytes are copied. A segment stays as it is until its last message is acknowledged, which is not before it is written.
-func (g *Generation) keep(out *rma.Gather, from, to int) {
+func (tx *writeHalf) keep(out *rma.Gather, from, to int) {
 	at := 0
 	for i, b := range out.Bufs {
 		lo, hi := max(from, at), min(to, at+len(b))
 		if lo < hi {
 			part := b[lo-at : hi-at : hi-at]
-			o := g.owners[i]
+			o := tx.owners[i]
 			if o.scratch() {
 				part = clone(part)
 			}
-			g.rest = append(g.rest, slice{b: part, owner: o})
-			g.owners[i].copied = nil // it goes on with the rest
+			tx.rest = append(tx.rest, slice{b: part, owner: o})
+			tx.owners[i].copied = nil // it goes on with the rest
 		}
 		at += len(b)
 	}
@@ -451,16 +451,16 @@ func (g *Generation) keep(out *rma.Gather, from, to int) {
 // unpinPlan lets go of the operations that the plan named.
 func (g *Generation) unpinPlan() {
 	s := g.s
-	owners := g.owners
+	owners := g.tx.owners
 	for i := range owners {
 		if o := owners[i].op; o != nil {
 			s.unpin(o)
 		}
-		g.freeCopy(owners[i].copied)
+		g.tx.freeCopy(owners[i].copied)
 		owners[i] = owner{}
 	}
-	for i := range g.plan {
-		switch p := &g.plan[i]; {
+	for i := range g.tx.plan {
+		switch p := &g.tx.plan[i]; {
 		case p.op != nil:
 			s.unpin(p.op)
 		case p.puts != nil:
@@ -478,18 +478,18 @@ func (g *Generation) returnPlan(plan []planned) {
 		if p.frames == 0 {
 			continue
 		}
-		g.inFlight -= uint64(p.bytes)
+		g.out.inFlight -= uint64(p.bytes)
 		if p.bulk {
-			g.bulk -= int(p.bytes)
+			g.out.bulk -= int(p.bytes)
 		}
 		if p.ofPut() {
-			g.chunks -= int(p.frames)
+			g.out.chunks -= int(p.frames)
 		}
 		if p.puts != nil {
 			for _, o := range slices.Backward(p.puts.ops) {
 				g.takeAgain(o, span{n: uint64(o.size())})
 			}
-			g.s.freeBundle(p.puts)
+			g.s.pool.freeBundle(p.puts)
 		}
 		if p.op == nil || p.seg != nil {
 			continue
@@ -540,8 +540,8 @@ func (s *Session) offerAgain(g *Generation, o *Op) {
 	}
 	o.enter(g)
 	if o.small() {
-		g.small.push(o)
+		g.queue.small.push(o)
 	} else {
-		g.offers.push(o)
+		g.queue.offers.push(o)
 	}
 }

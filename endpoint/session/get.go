@@ -9,10 +9,10 @@ import (
 
 // getIn serves a get: its bytes travel back like those of a put.
 func (s *Session) getIn(f wire.GetRequest) error {
-	if s.serving[f.Op] != nil {
+	if s.target.serving[f.Op] != nil {
 		return protocolError("get %d was asked for twice", f.Op)
 	}
-	if len(s.serving) >= s.cfg.PeerMaxOpen {
+	if len(s.target.serving) >= s.cfg.PeerMaxOpen {
 		return protocolError("more than %d gets at once", s.cfg.PeerMaxOpen)
 	}
 	region, code := s.regions.Check(rma.Claim{Region: f.Region, Token: f.Token, Want: rma.RemoteRead,
@@ -23,7 +23,7 @@ func (s *Session) getIn(f wire.GetRequest) error {
 	}
 	data, _ := region.Slice(f.Offset, f.Length)
 	o := &Op{Kind: Serve, ID: f.Op, Offset: f.Offset, Data: data, User: region, begun: true}
-	s.serving[f.Op] = o
+	s.target.serving[f.Op] = o
 	s.addBody(o)
 	s.startBulk(o)
 	return nil
@@ -31,7 +31,7 @@ func (s *Session) getIn(f wire.GetRequest) error {
 
 // served says the verdict on a get once all its data is acknowledged: so no padding can follow it.
 func (s *Session) served(o *Op) {
-	delete(s.serving, o.ID)
+	delete(s.target.serving, o.ID)
 	s.dropBody(o)
 	code := wire.CodeOK
 	if o.padded || o.region().Revoked() {
@@ -48,21 +48,21 @@ func (s *Session) served(o *Op) {
 func (s *Session) sayGetDone(id wire.OpID, code wire.Code) {
 	it := item{kind: wire.KindGetDone, frames: 1, id: id, code: code}
 	if g := s.best(wire.HeaderSize); g != nil {
-		g.counted.push(it)
-		s.wakeAs(g, g.brief())
+		g.queue.counted.push(it)
+		s.wakeAs(g, g.queue.brief())
 		return
 	}
-	s.verdicts = append(s.verdicts, it)
+	s.target.verdicts = append(s.target.verdicts, it)
 }
 
 // getDoneIn is the verdict on a get of ours.
 func (s *Session) getDoneIn(f wire.GetDone) error {
-	if o := s.parting[f.Op]; o != nil { // canceled meanwhile
+	if o := s.origin.parting[f.Op]; o != nil { // canceled meanwhile
 		o.verdict = true
 		s.part(o)
 		return nil
 	}
-	o := s.ops.get(f.Op)
+	o := s.origin.ops.get(f.Op)
 	if o == nil || o.Kind != Get {
 		return nil
 	}

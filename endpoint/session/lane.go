@@ -26,8 +26,6 @@ type Lane struct {
 }
 
 // Generation is one connected life of a lane: counts, frames under way, and both halves' brackets.
-//
-// Invariant: acked <= ackable, whole <= ackable <= sent; the items list holds exactly the frames acked+1 … sent.
 type Generation struct {
 	lane *Lane
 	s    *Session
@@ -45,111 +43,14 @@ type Generation struct {
 	card    *card // one-sided; nil: a stream
 	sums    bool  // every frame carries checksums
 
-	// Write half. Owner: the holder of the write token, inside Fill … Wrote.
-	token   bool // somebody writes, or has been told to
-	writing bool // between Fill and Wrote
-	plan    []planned
-	owners  []owner // of each buffer in the plan
-	rest    []slice // what is left of a begun frame, and control frames behind it
-	restOf  uint32  // counted frames that are whole once the first restLen bytes of rest are written
-	restLen int
-	torn    bool     // rest lacks bytes that could not be read, so the stream cannot continue
-	scratch []byte   // memory of headers, control frames and small payloads in this plan
-	copies  [][]byte // free, of answers to gets, where there are checksums
-	group   []slice  // payloads, in the plan that is being made, whose headers go ahead of them
-	segs    fifo[*segment]
-	// unwritten is the bytes of messages in segs.
-	unwritten int
-	counted   fifo[item] // small counted frames: get requests, notifies, forgets, verdicts on gets
-	offers    fifo[*Op]  // bulk
-	small     fifo[*Op]  // operations of at most smallOp bytes: ahead of bulk
-	sent      uint64     // frames whose first byte was written
-	whole     uint64     // frames written to their last byte
-	acked     uint64
-	ackSoon   uint64 // an acknowledged count that overtook the end of our write call
-	items     fifo[item]
-	bulk      int    // bulk bytes planned or in flight
-	inFlight  uint64 // bytes of counted frames planned, or sent and not acknowledged
-	unsent    batch
-	lost      uint64 // inFlight when it was fenced
-	rerouted  uint64 // inFlight when it was settled, all of which went elsewhere
-	promised  uint64 // bytes that another lane leaves to this one, while it fills a plan
-	chunks    int    // chunks of puts planned, or sent and not acknowledged
-	ackedBy   uint64 // total bytes acknowledged, for the rate
-	defined   []uint64
-	queued    uint64 // messages put on this generation, for buckets
-	qAcked    uint64 // and how many of them are acknowledged
-	timed     uint64 // of them, the one whose way is being measured; 0: none
-	timedAt   time.Duration
-
-	// Control state to be said; encoded at the next Fill.
-	beatAsk, beatAnswer bool
-	creditSent          uint64
-	todo                []control
-
-	// Read half. Owner: the reader, inside Want … Got.
-	reading  bool
-	soon     bool        // small operations, one at a time: see fewBytes
-	buf      []byte      // what arrived between bulk payloads
-	lent     *ReadBuffer // borrowed: buf is that, and own what it was
-	own      []byte
-	plenty   bool // the last call brought as much as buf holds: the next one may bring more
-	r, w     int
-	waste    []byte // where unwanted payload is read to
-	run      run
-	land     landing
-	next     fifo[landing] // the payloads behind that one whose headers are here already
-	parts    []rma.Part    // memory for Want
-	rec      wire.Record   // the last one of the buffer's
-	names    [3]*Name      // in it: target, sender, type
-	batch    int           // bytes of a batch body still to come
-	batchN   int           // messages of it still to come
-	defs     []*Name
-	applied  uint64 // counted frames applied
-	parsed   uint64 // counted frames parsed in this bracket, not yet counted
-	refusals []wire.Refusal
-	seen     uint64 // the highest count of ours that the peer has seen
-	ackSent  uint64
-	peerAck  uint64 // the highest count of the peer's acks that we processed
-	ackNow   bool
-	ackHeld  bool // until the next chunk, which has begun to arrive, is here, or nothing is there to be read
-	seenDue  bool // the peer is to be told what we have seen of its acks
-	ackAt    time.Duration
-	ackBytes int
-	deliver  []Delivery
-	draining []*hold
-	err      error // what was wrong with the stream; said once the deliveries before it are done
-	rejected bool
-	awaited  []wire.OpID // canceled operations whose verdict waits for this read call
-
-	// Health.
-	heard    time.Duration
-	pings    [16]ping
-	pingSeq  uint64
-	answered time.Duration // send time of the newest ping or frame known to be answered
-	oldest   time.Duration // send time of the oldest unanswered ping; 0: none
-	echo     uint64
-	echoAt   time.Duration
-	rateAt   time.Duration
-	rateFrom uint64
-	dryAt    time.Duration // when the last bulk under way was acknowledged
-
-	// Retire.
-	cause     error
-	suspectAt time.Duration
-	// stalled: while it was suspect, no lane was heard.
-	stalled bool
-	// outlivedAt is when a suspect that another lane has outlived is retired, if it has shown no life since lastSign; 0: no lane has.
-	outlivedAt time.Duration
-	lastSign   sign
-	retireAt   time.Duration // when Retired is said again
-	peerFinal  uint64
-	havePeer   bool // peerFinal is known
-
-	peerRejected bool
-	peerRefusals wire.Refusals
-	peerHas      bool // the peer has our final count
-	settled      bool // our side of it has been worked off
+	queue  sendQueue
+	tx     writeHalf
+	out    outstanding
+	ctl    controlQueue
+	rx     readHalf
+	acks   ackState
+	health liveness
+	end    retirement
 }
 
 type ping struct {
@@ -214,19 +115,19 @@ func (g *Generation) Fenced() bool { return g.fenced }
 func (g *Generation) Usable() bool { return g.up && !g.fenced && !g.suspect }
 
 // BytesInFlight is what was written and not yet acknowledged.
-func (g *Generation) BytesInFlight() uint64 { return g.inFlight }
+func (g *Generation) BytesInFlight() uint64 { return g.out.inFlight }
 
 // LostBytes is what was in flight when the generation was fenced.
-func (g *Generation) LostBytes() uint64 { return g.lost }
+func (g *Generation) LostBytes() uint64 { return g.end.lost }
 
 // ReroutedBytes is what the peer had not applied when the generation was settled, and what other lanes carry again.
-func (g *Generation) ReroutedBytes() uint64 { return g.rerouted }
+func (g *Generation) ReroutedBytes() uint64 { return g.end.rerouted }
 
 // IsQuiet tells whether the generation is fenced, no bracket of it is open, and its card is done.
 func (g *Generation) IsQuiet() bool { return g.quiet }
 
 func (g *Generation) outstanding() bool {
-	return g.acked != g.sent || g.segs.len() > 0 || g.counted.len() > 0 || (g.fenced && !g.settled)
+	return g.out.acked != g.out.sent || g.queue.segs.len() > 0 || g.queue.counted.len() > 0 || (g.fenced && !g.end.settled)
 }
 
 // live says that frames may be written on the generation.
@@ -274,8 +175,8 @@ func (l *Lane) AttachUnder(now time.Duration, id wire.Generation, user any, term
 	}
 	l.highest = id
 	g := &Generation{
-		lane: l, s: s, ID: id, User: user, sums: terms.Checksums, heard: now, answered: now, rateAt: now,
-		creditSent: s.cfg.Window,
+		lane: l, s: s, ID: id, User: user, sums: terms.Checksums,
+		health: liveness{heard: now, answered: now, rateAt: now}, ctl: controlQueue{creditSent: s.cfg.Window},
 	}
 	g.itself[0] = g
 	if terms.OneSided {
@@ -311,9 +212,9 @@ func (s *Session) wakeAs(g *Generation, inline bool) {
 		return
 	}
 	s.gathering = true
-	if g.token {
+	if g.tx.token {
 		return
 	}
-	g.token = true
+	g.tx.token = true
 	s.effect(Effect{Kind: Wake, Gen: g, Inline: inline})
 }

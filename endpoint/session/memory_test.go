@@ -133,9 +133,9 @@ func TestEachByteOfALargeMessageComesOnce(t *testing.T) {
 	}
 	s.fence(first, ErrRetiredByPeer)
 	h.arrive(second, chunk(0, 40)) // it never came whole
-	require.False(t, s.assemblies[7].whole())
+	require.False(t, s.recv.assemblies[7].whole())
 	h.arrive(second, chunk(40, 20))
-	require.True(t, s.assemblies[7].whole())
+	require.True(t, s.recv.assemblies[7].whole())
 	require.ErrorIs(t, begins(40, 20), ErrProtocol)
 }
 
@@ -161,10 +161,10 @@ func TestRefusalsKeptAreBounded(t *testing.T) {
 		return nil
 	}
 	require.NoError(t, arrive(wire.MaxRefusals))
-	g.seenIn(1)
+	g.acks.seenIn(1)
 	require.NoError(t, arrive(1))
 	require.ErrorIs(t, arrive(1), ErrProtocol)
-	require.Len(t, g.refusals, wire.MaxRefusals)
+	require.Len(t, g.acks.refusals, wire.MaxRefusals)
 }
 
 // An honest peer never comes to that bound, however many of its puts are refused.

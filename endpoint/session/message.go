@@ -87,12 +87,12 @@ func (s *Session) Send(now time.Duration, m *Message) error {
 	size := uint64(len(m.Payload))
 	if !m.System {
 		c := cost(len(m.Payload), len(m.Headers))
-		if s.reserved+c > s.granted {
-			s.starved = true
+		if s.send.reserved+c > s.send.granted {
+			s.send.starved = true
 			return fmt.Errorf("message of %d bytes to %s: %d bytes are under way to its node: %w",
-				size, m.Target, s.reserved-(s.granted-min(s.granted, s.cfg.PeerWindow)), rma.ErrWindowFull)
+				size, m.Target, s.send.reserved-(s.send.granted-min(s.send.granted, s.cfg.PeerWindow)), rma.ErrWindowFull)
 		}
-		s.reserved += c
+		s.send.reserved += c
 	}
 	if size <= smallOp {
 		s.smallAt = now
@@ -104,13 +104,14 @@ func (s *Session) Send(now time.Duration, m *Message) error {
 		q.wave = s.waves.join()
 	}
 	if size > wire.MaxInline {
-		s.nextOp++
-		q.large = &Op{ID: s.nextOp, Kind: LargeMessage, Data: m.Payload, lent: m.Lent, out: 1, wave: q.wave} // its placeholder is owed
+		s.origin.nextOp++
+		// out counts its placeholder.
+		q.large = &Op{ID: s.origin.nextOp, Kind: LargeMessage, Data: m.Payload, lent: m.Lent, out: 1, wave: q.wave}
 		q.payload, q.headers = nil, clone(m.Headers)
 		envelope := q
 		q.large.User = &envelope
 	}
-	b := &s.buckets[m.Target.bucket]
+	b := &s.send.buckets[m.Target.bucket]
 	g := s.affine(b, m.Target.bucket)
 	if g != nil && len(b.pending) == 0 {
 		s.enqueue(b, g, &q)
@@ -122,11 +123,11 @@ func (s *Session) Send(now time.Duration, m *Message) error {
 	s.stats.MessagesSent++
 	s.callers.arrived(now)
 	if g != nil {
-		s.wakeAs(g, g.idle() && g.segs.len() == 1)
+		s.wakeAs(g, g.idle() && g.queue.segs.len() == 1)
 	}
 	if q.large != nil {
-		s.afloat += size
-		s.ops.add(q.large)
+		s.send.afloat += size
+		s.origin.ops.add(q.large)
 		s.addBody(q.large)
 		s.startBulk(q.large)
 	}
@@ -143,7 +144,7 @@ func clone(b []byte) []byte {
 // affine gives the generation that the bucket's next message goes on; nil: it has to wait.
 func (s *Session) affine(b *bucket, i uint8) *Generation {
 	if g := b.gen; g != nil {
-		drained := g.settled || g.qAcked >= b.last
+		drained := g.end.settled || g.out.qAcked >= b.last
 		if g.Usable() && !drained {
 			return g
 		}
@@ -190,7 +191,7 @@ func (s *Session) enqueue(b *bucket, g *Generation, q *queued) {
 		if n.slot == 0 {
 			return wire.Ref{Name: n.S}
 		}
-		if !g.isDefined(n.slot) {
+		if !g.queue.isDefined(n.slot) {
 			seg.buf = wire.AppendDefine(seg.buf, n.slot, n.S)
 		}
 		return wire.Ref{Slot: n.slot}
@@ -207,28 +208,28 @@ func (s *Session) enqueue(b *bucket, g *Generation, q *queued) {
 		})
 	}
 	seg.note(q)
-	g.unwritten += len(seg.buf) - before
-	g.queued++
+	g.queue.unwritten += len(seg.buf) - before
+	g.out.queued++
 	g.time()
-	b.last = g.queued
+	b.last = g.out.queued
 }
 
 // isDefined tells whether the peer knows the slot on this generation, and notes that from now on it does.
-func (g *Generation) isDefined(slot uint16) bool {
+func (q *sendQueue) isDefined(slot uint16) bool {
 	w := int(slot / 64)
-	for w >= len(g.defined) {
-		g.defined = append(g.defined, 0)
+	for w >= len(q.defined) {
+		q.defined = append(q.defined, 0)
 	}
 	bit := uint64(1) << (slot % 64)
-	known := g.defined[w]&bit != 0
-	g.defined[w] |= bit
+	known := q.defined[w]&bit != 0
+	q.defined[w] |= bit
 	return known
 }
 
 // flushPending moves waiting messages onto lanes, bucket by bucket, as far as order allows.
 func (s *Session) flushPending() {
-	for i := range s.buckets {
-		b := &s.buckets[i]
+	for i := range s.send.buckets {
+		b := &s.send.buckets[i]
 		if len(b.pending) == 0 {
 			continue
 		}
@@ -255,7 +256,7 @@ func (s *Session) requeue(frames []queued) {
 		if len(front[k]) == 0 {
 			continue
 		}
-		b := &s.buckets[k]
+		b := &s.send.buckets[k]
 		b.pending = append(front[k], b.pending...)
 		b.gen, b.last = nil, 0
 	}
@@ -289,21 +290,21 @@ func (s *Session) abandonMessages(err error) {
 			continue
 		}
 		for _, g := range l.gens {
-			for _, it := range g.items.all() {
+			for _, it := range g.out.items.all() {
 				if it.seg != nil {
 					segment(it.seg)
 				}
 			}
-			for _, seg := range g.segs.all() {
+			for _, seg := range g.queue.segs.all() {
 				segment(seg)
 			}
 		}
 	}
-	for i := range s.buckets {
-		for j := range s.buckets[i].pending {
-			s.undelivered(&s.buckets[i].pending[j], err)
+	for i := range s.send.buckets {
+		for j := range s.send.buckets[i].pending {
+			s.undelivered(&s.send.buckets[i].pending[j], err)
 		}
-		s.buckets[i].pending = nil
+		s.send.buckets[i].pending = nil
 	}
 	for _, o := range s.bodies { // their placeholders may have been acknowledged long ago
 		if o.Kind == LargeMessage {
@@ -314,26 +315,26 @@ func (s *Session) abandonMessages(err error) {
 
 // Room tells whether a message with that payload and headers would find room now.
 func (s *Session) Room(payload, headers int) bool {
-	return s.closed != nil || s.reserved+cost(payload, headers) <= s.granted
+	return s.closed != nil || s.send.reserved+cost(payload, headers) <= s.send.granted
 }
 
 // Free is how many bytes of messages, with what each costs besides, would find room now.
-func (s *Session) Free() uint64 { return s.granted - min(s.granted, s.reserved) }
+func (s *Session) Free() uint64 { return s.send.granted - min(s.send.granted, s.send.reserved) }
 
 // PeerWindow is how many bytes of messages the peer lets us have under way.
 func (s *Session) PeerWindow() uint64 { return s.cfg.PeerWindow }
 
 // AwaitRoom has the next grant say that there is room, as if a message had been refused.
-func (s *Session) AwaitRoom() { s.starved = true }
+func (s *Session) AwaitRoom() { s.send.starved = true }
 
 // creditIn takes over a grant of the peer's: an absolute total.
 func (s *Session) creditIn(total uint64) {
-	if total <= s.granted {
+	if total <= s.send.granted {
 		return
 	}
-	s.granted = total
-	if s.starved {
-		s.starved = false
+	s.send.granted = total
+	if s.send.starved {
+		s.send.starved = false
 		s.effect(Effect{Kind: Room})
 	}
 }
@@ -342,9 +343,9 @@ func (s *Session) creditIn(total uint64) {
 // an eighth of the window has come together (Config keeps the largest message below the rest).
 func (s *Session) Consumed(now time.Duration, n uint64) {
 	s.now = now
-	s.consumed += n
-	if total := s.consumed + s.cfg.Window; total-s.grantSent >= s.cfg.Window/8 {
-		s.grantSent = total
+	s.recv.consumed += n
+	if total := s.recv.consumed + s.cfg.Window; total-s.recv.grantSent >= s.cfg.Window/8 {
+		s.recv.grantSent = total
 		for _, l := range s.lanes {
 			if l != nil && l.Up() {
 				s.wake(l.current)

@@ -67,31 +67,31 @@ func Inline(s string) *Name { return &Name{S: s, bucket: bucketOf(s)} }
 
 // Intern returns the record of a name, for outgoing messages.
 func (s *Session) Intern(name string) *Name {
-	if len(s.names.byString) == maxNames && s.Has(feature.TargetCredit) {
+	if len(s.send.names.byString) == maxNames && s.Has(feature.TargetCredit) {
 		s.resetNames()
 	}
-	return s.names.get(name)
+	return s.send.names.get(name)
 }
 
 // resetNames frees the numbers of all interned names. Existing records stay valid, and travel in full.
 func (s *Session) resetNames() {
-	for _, n := range s.names.byString {
+	for _, n := range s.send.names.byString {
 		n.slot = 0
 	}
-	s.names, s.identity = newNames(), new(Identity)
+	s.send.names, s.identity = newNames(), new(Identity)
 	for _, l := range s.lanes {
 		if l == nil {
 			continue
 		}
 		for _, g := range l.gens {
-			clear(g.defined)
+			clear(g.queue.defined)
 		}
 	}
 }
 
 // peerName returns the record of a name that the peer defines.
 func (s *Session) peerName(b []byte) *Name {
-	t := &s.peerNames
+	t := &s.recv.peerNames
 	if n, ok := t.byString[string(b)]; ok {
 		return n
 	}

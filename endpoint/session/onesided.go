@@ -187,10 +187,10 @@ func (f *filler) takePlace(o *Op, m *remote) {
 	p := o.take(g.piece(o))
 	source, base := o.from(p.at)
 	f.out.AddPlace(rma.Place{Source: source[:p.n:p.n], Address: m.address + base + p.at, Key: m.key,
-		At: f.out.Size() + len(g.scratch) - f.from})
-	at := len(g.scratch)
-	g.scratch = (&wire.Placed{Op: o.ID, Region: o.Region, Base: base, Total: uint64(o.size()),
-		Position: p.at, Size: uint32(p.n), Notify: o.Notify != nil}).Append(g.scratch)
+		At: f.out.Size() + len(g.tx.scratch) - f.from})
+	at := len(g.tx.scratch)
+	g.tx.scratch = (&wire.Placed{Op: o.ID, Region: o.Region, Base: base, Total: uint64(o.size()),
+		Position: p.at, Size: uint32(p.n), Notify: o.Notify != nil}).Append(g.tx.scratch)
 	g.seal(at)
 	o.pins++
 	o.out++
@@ -217,7 +217,7 @@ func (c *card) post(s *Session, it *item) {
 func (g *Generation) Placed(now time.Duration, k int) error {
 	s, c := g.s, g.card
 	s.now = now
-	if c == nil || k < 0 || (k > c.places.len() && !g.writing) {
+	if c == nil || k < 0 || (k > c.places.len() && !g.tx.writing) {
 		return fmt.Errorf("session: %d places are called complete; fewer are open, or none can be", k)
 	}
 	for k > 0 && c.places.len() > 0 {
@@ -228,7 +228,7 @@ func (g *Generation) Placed(now time.Duration, k int) error {
 		s.outlived(o)
 	}
 	c.soon += k
-	if g.offers.len() > 0 {
+	if g.queue.offers.len() > 0 {
 		s.wake(g)
 	}
 	return nil
@@ -259,7 +259,7 @@ func (g *Generation) PlaceFailed(now time.Duration, k int, err error) error {
 	if errors.Is(err, rma.ErrAccess) {
 		if c.places.len() > 0 {
 			s.doubt(*c.places.front())
-		} else if o := g.beingPosted(c.soon); o != nil {
+		} else if o := g.tx.beingPosted(c.soon); o != nil {
 			s.doubt(o)
 		}
 	}
@@ -268,13 +268,13 @@ func (g *Generation) PlaceFailed(now time.Duration, k int, err error) error {
 }
 
 // beingPosted gives the operation of a place in the open plan, counted from 0.
-func (g *Generation) beingPosted(n int) *Op {
-	for i := range g.plan {
-		if g.plan[i].kind != wire.KindPlaced {
+func (tx *writeHalf) beingPosted(n int) *Op {
+	for i := range tx.plan {
+		if tx.plan[i].kind != wire.KindPlaced {
 			continue
 		}
 		if n == 0 {
-			return g.plan[i].op
+			return tx.plan[i].op
 		}
 		n--
 	}
@@ -314,7 +314,7 @@ func (g *Generation) Drained(now time.Duration) {
 	for c.places.len() > 0 {
 		o := c.places.pop()
 		o.posted--
-		if c.taken >= c.acked && !g.settled {
+		if c.taken >= c.acked && !g.end.settled {
 			c.strays = append(c.strays, o)
 			o.stray++
 		}

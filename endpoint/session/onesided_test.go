@@ -104,7 +104,7 @@ func (h *table) move(i int, pair *[2]*Generation) bool {
 	h.now += time.Microsecond
 	from, to := pair[i], pair[1-i]
 	var plan rma.Gather
-	if !from.token || from.fenced || to.fenced || !from.Fill(h.now, &plan) {
+	if !from.tx.token || from.fenced || to.fenced || !from.Fill(h.now, &plan) {
 		return false
 	}
 	h.posted[from] = append(h.posted[from], slices.Clone(plan.Places)...)
@@ -183,7 +183,7 @@ func TestAPutWaitsForItsKeyAndItsCard(t *testing.T) {
 	require.Equal(t, uint64(1<<20+4096), places[0].Address)
 	require.Equal(t, uint64(1<<20+4096+64<<10), places[1].Address)
 	require.Len(t, places[2].Source, 2<<10)
-	require.Zero(t, g.acked-g.sent, "the peer has counted them")
+	require.Zero(t, g.out.acked-g.out.sent, "the peer has counted them")
 	h.open(o, "a card may still read its source")
 	require.NoError(t, g.Placed(h.now, 2))
 	h.open(o, "one place is open")
@@ -319,11 +319,11 @@ func TestQuietOnlyOnceDrained(t *testing.T) {
 	require.True(t, g.IsQuiet())
 	require.True(t, target.Fenced(), "the peer has been told over the other lane")
 	require.False(t, target.IsQuiet(), "its card may still write")
-	require.False(t, g.settled)
+	require.False(t, g.end.settled)
 	require.Empty(t, h.unmaps, "what is registered stays so until its queue pair is gone")
 	target.Drained(h.now)
 	h.settle()
-	require.True(t, g.settled)
+	require.True(t, g.end.settled)
 	require.Equal(t, 1, h.revoked, "the registration was the generation's")
 	require.NoError(t, h.ended(o))
 }
@@ -519,7 +519,7 @@ func TestHowManyRegionsAreExposed(t *testing.T) {
 		r, err := h.regions.Register(make([]byte, 8), rma.RemoteWrite)
 		require.NoError(t, err)
 		require.NoError(t, g.mapIn(wire.Map{Ask: 1, Region: r.Key().Region(), Token: r.Key().Token()}))
-		g.todo = nil
+		g.ctl.todo = nil
 		for _, fx := range h.s[1].Effects(nil) {
 			if fx.Kind == MapWanted {
 				h.wanted = []Effect{fx}

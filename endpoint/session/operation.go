@@ -11,8 +11,8 @@ import (
 // Start begins an operation. Every operation that is started ends with one Completed effect.
 func (s *Session) Start(now time.Duration, o *Op) {
 	s.now, s.workAt = now, now
-	s.nextOp++
-	o.ID, o.startedAt = s.nextOp, now
+	s.origin.nextOp++
+	o.ID, o.startedAt = s.origin.nextOp, now
 	switch {
 	case s.closed != nil:
 		s.refuse(o, s.closed)
@@ -20,9 +20,10 @@ func (s *Session) Start(now time.Duration, o *Op) {
 	case s.goodbye:
 		s.refuse(o, fmt.Errorf("operation %d: this side is leaving: %w", o.ID, rma.ErrShutdown))
 		return
-	case s.ops.len()+len(s.parting)+s.forgetting >= s.cfg.MaxOpen:
+	case s.origin.ops.len()+len(s.origin.parting)+s.origin.forgetting >= s.cfg.MaxOpen:
 		s.refuse(o, fmt.Errorf("%d operations are open, and of %d the peer has not let go; the limit is %d (Config.MaxOpen): "+
-			"wait for some to complete: %w", s.ops.len(), len(s.parting)+s.forgetting, s.cfg.MaxOpen, rma.ErrWindowFull))
+			"wait for some to complete: %w",
+			s.origin.ops.len(), len(s.origin.parting)+s.origin.forgetting, s.cfg.MaxOpen, rma.ErrWindowFull))
 		return
 	}
 	waits := o.Fence || o.Kind == Flush
@@ -31,7 +32,7 @@ func (s *Session) Start(now time.Duration, o *Op) {
 			"(Config.MaxOpen): wait for some to complete: %w", s.waves.open.len(), s.cfg.MaxOpen, rma.ErrWindowFull))
 		return
 	}
-	s.ops.add(o)
+	s.origin.ops.add(o)
 	s.callers.arrived(now)
 	if waits {
 		s.waves.part()
@@ -39,7 +40,7 @@ func (s *Session) Start(now time.Duration, o *Op) {
 	o.wave = s.waves.join()
 	if waits && !s.waves.past(o.wave) {
 		o.held = true
-		s.held.push(o)
+		s.origin.held.push(o)
 		return
 	}
 	s.begin(o)
@@ -78,9 +79,9 @@ func (s *Session) request(o *Op) {
 }
 
 func (s *Session) putRequest(g *Generation, o *Op) {
-	g.counted.push(item{op: o, kind: o.requestKind(), frames: 1})
-	if len(s.forget) > 0 {
-		s.sendForget(g)
+	g.queue.counted.push(item{op: o, kind: o.requestKind(), frames: 1})
+	if len(s.origin.forget) > 0 {
+		s.origin.sendForget(g)
 	}
 	s.wake(g)
 }
@@ -112,8 +113,8 @@ func (s *Session) startBulk(o *Op) {
 
 // reoffer finds work that no usable lane knows of, after lanes went or came.
 func (s *Session) reoffer() {
-	owed := s.owed
-	s.owed = nil
+	owed := s.origin.owed
+	s.origin.owed = nil
 	for _, o := range owed {
 		if o.ended || o.canceling {
 			s.unsaid(o)
@@ -122,21 +123,21 @@ func (s *Session) reoffer() {
 		if g := s.best(wire.HeaderSize); g != nil {
 			s.putRequest(g, o)
 		} else {
-			s.owed = append(s.owed, o)
+			s.origin.owed = append(s.origin.owed, o)
 		}
 	}
-	verdicts := s.verdicts
-	s.verdicts = nil
+	verdicts := s.target.verdicts
+	s.target.verdicts = nil
 	for _, it := range verdicts {
 		s.sayGetDone(it.id, it.code)
 	}
-	for _, o := range s.ops.inOrder() {
+	for _, o := range s.origin.ops.inOrder() {
 		s.reofferOne(o)
 	}
 	for _, o := range s.bodies {
 		s.reofferOne(o)
 	}
-	if len(s.forget) > 0 {
+	if len(s.origin.forget) > 0 {
 		s.forgetNow()
 	}
 }
@@ -159,8 +160,8 @@ func (s *Session) reofferOne(o *Op) {
 // messages while little is under way there: the answer comes back that way, and takes the acknowledgement along.
 func (s *Session) whole(o *Op, n int) *Generation {
 	if o.Notify != nil && n <= inlineOp {
-		g := s.affine(&s.buckets[o.Notify.Target.bucket], o.Notify.Target.bucket)
-		if g != nil && g.Usable() && g.inFlight <= uint64(s.cfg.MinChunk) {
+		g := s.affine(&s.send.buckets[o.Notify.Target.bucket], o.Notify.Target.bucket)
+		if g != nil && g.Usable() && g.out.inFlight <= uint64(s.cfg.MinChunk) {
 			return g
 		}
 	}
@@ -187,7 +188,7 @@ func (l *Lane) finish(n uint64) float64 {
 	if rate == 0 {
 		rate = 1e9
 	}
-	return float64(l.current.inFlight+n)/rate + l.MinRoundTrip.Seconds()/2
+	return float64(l.current.out.inFlight+n)/rate + l.MinRoundTrip.Seconds()/2
 }
 
 // finish decides how an operation ends. What refers to its memory is cut loose first; it is complete when no socket
@@ -223,8 +224,8 @@ func (s *Session) cutLoose(o *Op) {
 			continue
 		}
 		for _, g := range l.gens {
-			if !g.writing {
-				g.detach(o)
+			if !g.tx.writing {
+				g.tx.detach(o)
 			}
 		}
 	}
@@ -267,17 +268,17 @@ func (s *Session) complete(o *Op) {
 		s.served(o)
 		return
 	}
-	s.ops.remove(o)
+	s.origin.ops.remove(o)
 	if o.Kind == LargeMessage {
 		s.dropBody(o)
-		s.afloat -= min(s.afloat, uint64(o.size()))
+		s.send.afloat -= min(s.send.afloat, uint64(o.size()))
 		s.caughtUp(nil)
 		s.largeEnded(o)
 		s.left(o.wave, 1)
 		return
 	}
 	if o.lingers() {
-		s.parting[o.ID] = o
+		s.origin.parting[o.ID] = o
 	} else {
 		s.letGo(o)
 	}
@@ -321,22 +322,22 @@ func (o *Op) lingers() bool {
 
 // part lets go of an operation that is done and lingers no more.
 func (s *Session) part(o *Op) {
-	if !o.done || o.lingers() || s.parting[o.ID] != o {
+	if !o.done || o.lingers() || s.origin.parting[o.ID] != o {
 		return
 	}
-	delete(s.parting, o.ID)
+	delete(s.origin.parting, o.ID)
 	s.letGo(o)
 }
 
 func (s *Session) letGo(o *Op) {
 	if o.Notify != nil && o.begun && s.closed == nil {
-		s.forgetting++
-		s.forget = append(s.forget, o.ID)
+		s.origin.forgetting++
+		s.origin.forget = append(s.origin.forget, o.ID)
 		switch {
-		case len(s.forget) >= forgetEach:
+		case len(s.origin.forget) >= forgetEach:
 			s.forgetNow()
-		case s.forgetAt == 0:
-			s.forgetAt = s.now + s.cfg.AckDelay
+		case s.origin.forgetAt == 0:
+			s.origin.forgetAt = s.now + s.cfg.AckDelay
 			s.due = true
 		}
 	}
@@ -348,8 +349,8 @@ func (s *Session) advanceOpen() {
 	if s.closed != nil {
 		return
 	}
-	for s.held.len() > 0 && s.waves.past((*s.held.front()).wave) {
-		s.begin(s.held.pop())
+	for s.origin.held.len() > 0 && s.waves.past((*s.origin.held.front()).wave) {
+		s.begin(s.origin.held.pop())
 	}
 }
 
@@ -372,17 +373,17 @@ const forgetEach = 64
 // forgetNow lets the peer drop the records of operations that have ended. Where no lane is up, a later one takes them.
 func (s *Session) forgetNow() {
 	if g := s.best(wire.HeaderSize); g != nil {
-		s.sendForget(g)
+		s.origin.sendForget(g)
 		s.wake(g)
 	}
 }
 
-func (s *Session) sendForget(g *Generation) {
-	n := min(len(s.forget), maxForget)
-	these := append([]wire.OpID(nil), s.forget[:n]...)
-	g.counted.push(item{kind: wire.KindForget, forget: &these, frames: 1})
-	s.forget = s.forget[:copy(s.forget, s.forget[n:])]
-	s.forgetAt = 0
+func (i *initiator) sendForget(g *Generation) {
+	n := min(len(i.forget), maxForget)
+	these := append([]wire.OpID(nil), i.forget[:n]...)
+	g.queue.counted.push(item{kind: wire.KindForget, forget: &these, frames: 1})
+	i.forget = i.forget[:copy(i.forget, i.forget[n:])]
+	i.forgetAt = 0
 }
 
 // maxForget bounds the operations named in one Forget frame.

@@ -66,50 +66,50 @@ func (g *Generation) Want(now time.Duration, sc *rma.Scatter) error {
 	if g.fenced || s.closed != nil {
 		return ErrFenced
 	}
-	if g.buf == nil {
-		g.buf = make([]byte, receiveBuffer)
+	if g.rx.buf == nil {
+		g.rx.buf = make([]byte, receiveBuffer)
 	}
-	*sc = rma.Scatter{Soon: g.soon}
-	g.reading = true
-	if g.plenty && g.lent == nil && !g.land.ahead {
+	*sc = rma.Scatter{Soon: g.rx.soon}
+	g.rx.reading = true
+	if g.rx.plenty && g.rx.lent == nil && !g.rx.land.ahead {
 		g.borrow()
 	}
-	if g.land.left == 0 {
-		if g.r > 0 {
-			g.w = copy(g.buf, g.buf[g.r:g.w])
-			g.r = 0
+	if g.rx.land.left == 0 {
+		if g.rx.r > 0 {
+			g.rx.w = copy(g.rx.buf, g.rx.buf[g.rx.r:g.rx.w])
+			g.rx.r = 0
 		}
-		sc.First = g.buf[g.w:]
+		sc.First = g.rx.buf[g.rx.w:]
 		return nil
 	}
-	n := min(g.land.left, s.cfg.MaxChunk)
-	if dst := g.destination(&g.land); dst != nil {
-		sc.First, sc.Region = dst[:n], g.land.region
-		sc.Landed = g.land.landed
+	n := min(g.rx.land.left, s.cfg.MaxChunk)
+	if dst := g.destination(&g.rx.land); dst != nil {
+		sc.First, sc.Region = dst[:n], g.rx.land.region
+		sc.Landed = g.rx.land.landed
 	} else {
 		n = min(n, discardSize)
-		if len(g.waste) < n {
-			g.waste = make([]byte, discardSize)
+		if len(g.rx.waste) < n {
+			g.rx.waste = make([]byte, discardSize)
 		}
-		sc.First = g.waste[:n]
+		sc.First = g.rx.waste[:n]
 	}
-	if n == g.land.left {
-		g.r, g.w = 0, 0
+	if n == g.rx.land.left {
+		g.rx.r, g.rx.w = 0, 0
 		switch {
 		case !g.lineUp(sc, n):
-		case g.land.ahead:
-			sc.Then = g.buf[:headsAhead]
-		case g.land.whole() > copiedBody: // exactly one header: the next payload, too, goes where it belongs
-			sc.Then = g.buf[:g.head()]
+		case g.rx.land.ahead:
+			sc.Then = g.rx.buf[:headsAhead]
+		case g.rx.land.whole() > copiedBody: // exactly one header: the next payload, too, goes where it belongs
+			sc.Then = g.rx.buf[:g.head()]
 		default:
-			sc.Then = g.buf
+			sc.Then = g.rx.buf
 		}
 	}
 	return nil
 }
 
 // Landing tells whether a part of a payload is still to come.
-func (g *Generation) Landing() bool { return g.land.left > 0 }
+func (g *Generation) Landing() bool { return g.rx.land.left > 0 }
 
 // destination says again where a payload goes: an operation canceled, or a region revoked, since the last
 // read call takes no more of it.
@@ -119,7 +119,7 @@ func (g *Generation) destination(l *landing) []byte {
 	}
 	switch {
 	case l.region != nil:
-		if g.s.tombs[l.id] != nil {
+		if g.s.target.tombs[l.id] != nil {
 			l.dst = nil
 			g.s.stats.ChunksDiscarded++
 		} else if l.region.Revoked() {
@@ -141,34 +141,34 @@ func (g *Generation) destination(l *landing) []byte {
 func (g *Generation) Got(now time.Duration, sc *rma.Scatter, n int) ([]Delivery, error) {
 	s := g.s
 	s.now = now
-	if !g.reading {
+	if !g.rx.reading {
 		return nil, errors.New("session: Got without Want")
 	}
 	s.stats.BytesIn += uint64(n)
 	g.lane.BytesIn += uint64(n)
 	g.unpinLandings()
 	if sc.Faulted {
-		g.land.fault(s)
+		g.rx.land.fault(s)
 	}
-	acked, payload := g.ackedBy, g.land.whole()
+	acked, payload := g.out.ackedBy, g.rx.land.whole()
 	var err error
 	if n > 0 {
-		g.heard = now
+		g.health.heard = now
 		err = g.take(n, sc)
-		g.plenty = g.w >= receiveBuffer
+		g.rx.plenty = g.rx.w >= receiveBuffer
 	}
 	if err == nil && s.closed == nil { // what came after the end is nobody's: no ack will cover it
 		err = g.parse()
 	}
 	if err != nil {
-		g.err, g.rejected = err, blames(err)
+		g.rx.err, g.rx.rejected = err, blames(err)
 	}
-	if g.parsed > 0 {
+	if g.rx.parsed > 0 {
 		s.callers.answered()
 	}
 	d := g.nextDeliveries()
 	if n > 0 {
-		g.soon = (g.parsed > 0 || g.ackedBy > acked) && g.moreSoon(n, max(payload, g.land.whole()), len(d) > 0)
+		g.rx.soon = (g.rx.parsed > 0 || g.out.ackedBy > acked) && g.moreSoon(n, max(payload, g.rx.land.whole()), len(d) > 0)
 	}
 	if len(d) > 0 {
 		return d, nil
@@ -187,18 +187,18 @@ const (
 // moreSoon tells whether more is likely to come soon, behind n bytes that somebody has waited for, of operations of up to size bytes.
 // Where a lot is under way, a reader that does not sleep would take the processor from those that fill and empty the lane.
 func (g *Generation) moreSoon(n int, size uint64, messages bool) bool {
-	if messages || g.queued > g.qAcked {
-		return n <= fewBytes && g.inFlight <= fewBytes && g.bulk == 0 && g.land.left == 0
+	if messages || g.out.queued > g.out.qAcked {
+		return n <= fewBytes && g.out.inFlight <= fewBytes && g.out.bulk == 0 && g.rx.land.left == 0
 	}
-	answers := g.chunks == 0 // to gets, of which others are asked for as they come
-	return size <= fewEach && g.inFlight <= fewOps && (g.bulk == 0 || answers)
+	answers := g.out.chunks == 0 // to gets, of which others are asked for as they come
+	return size <= fewEach && g.out.inFlight <= fewOps && (g.out.bulk == 0 || answers)
 }
 
 // take notes where n bytes went: the first of the landing payload, what is behind it in the buffer.
 func (g *Generation) take(n int, sc *rma.Scatter) error {
-	l := &g.land
+	l := &g.rx.land
 	if l.left == 0 {
-		g.w += n
+		g.rx.w += n
 		return nil
 	}
 	k := min(n, len(sc.First))
@@ -215,7 +215,7 @@ func (g *Generation) take(n int, sc *rma.Scatter) error {
 		return err
 	}
 	n, err := g.takeParts(sc, n-k)
-	g.w += n
+	g.rx.w += n
 	return err
 }
 
@@ -224,13 +224,13 @@ func (g *Generation) take(n int, sc *rma.Scatter) error {
 func (g *Generation) Delivered(now time.Duration) ([]Delivery, error) {
 	s := g.s
 	s.now = now
-	for i := range g.deliver {
-		if d := &g.deliver[i]; d.Spent && d.Owned {
-			s.buffers.give(d.Payload)
+	for i := range g.rx.deliver {
+		if d := &g.rx.deliver[i]; d.Spent && d.Owned {
+			s.pool.buffers.give(d.Payload)
 		}
 	}
-	clear(g.deliver)
-	g.deliver = g.deliver[:0]
+	clear(g.rx.deliver)
+	g.rx.deliver = g.rx.deliver[:0]
 	if d := g.nextDeliveries(); len(d) > 0 {
 		return d, nil
 	}
@@ -240,27 +240,27 @@ func (g *Generation) Delivered(now time.Duration) ([]Delivery, error) {
 // closeRead ends the bracket: what was parsed is applied, and counts. dry: nothing was there to be read.
 func (g *Generation) closeRead(dry bool) error {
 	s := g.s
-	g.reading = false
-	if g.lent != nil {
+	g.rx.reading = false
+	if g.rx.lent != nil {
 		g.leave()
 	}
-	if g.parsed > 0 {
+	if g.rx.parsed > 0 {
 		s.workAt = s.now
-		g.applied += g.parsed
-		g.parsed = 0
-		if len(s.tombs) > 0 {
+		g.acks.applied += g.rx.parsed
+		g.rx.parsed = 0
+		if len(s.target.tombs) > 0 {
 			s.buryTombs()
 		}
 		g.ackDue()
-	} else if g.ackHeld && dry {
+	} else if g.acks.ackHeld && dry {
 		g.ackAtOnce()
 	}
 	s.verdictsDue(g)
 	if g.fenced {
 		s.quieten(g)
 	}
-	err := g.err
-	g.err = nil
+	err := g.rx.err
+	g.rx.err = nil
 	return err
 }
 
@@ -278,23 +278,23 @@ func (l *landing) patience() int { return int(min(max(l.total/2, ackEach), ackLo
 func (g *Generation) ackDue() {
 	s := g.s
 	switch {
-	case g.ackNow && g.land.left > 0 && g.ackBytes < g.land.patience() && !g.fenced:
-		g.ackHeld = true
-		if g.ackAt == 0 {
-			g.ackAt = s.now + s.cfg.AckDelay
+	case g.acks.ackNow && g.rx.land.left > 0 && g.acks.ackBytes < g.rx.land.patience() && !g.fenced:
+		g.acks.ackHeld = true
+		if g.acks.ackAt == 0 {
+			g.acks.ackAt = s.now + s.cfg.AckDelay
 			s.due = true
 		}
-	case g.ackNow, g.ackBytes >= ackEach:
+	case g.acks.ackNow, g.acks.ackBytes >= ackEach:
 		g.ackAtOnce()
-	case g.ackAt == 0:
-		g.ackAt = s.now + s.cfg.AckDelay
+	case g.acks.ackAt == 0:
+		g.acks.ackAt = s.now + s.cfg.AckDelay
 		s.due = true
 	}
 }
 
 func (g *Generation) ackAtOnce() {
-	g.ackNow, g.ackHeld = true, false
-	g.s.wakeAs(g, g.brief())
+	g.acks.ackNow, g.acks.ackHeld = true, false
+	g.s.wakeAs(g, g.queue.brief())
 }
 
 // parse works off the buffer as far as whole units are there.
@@ -303,19 +303,19 @@ func (g *Generation) parse() error {
 	defer func() {
 		g.s.parsing = false
 		g.s.dispatchAnswers()
-		g.endRun()
-		g.rec = wire.Record{} // an idle generation keeps nobody's memory alive
+		g.rx.endRun()
+		g.rx.rec = wire.Record{} // an idle generation keeps nobody's memory alive
 	}()
-	for g.land.left == 0 {
-		if g.next.len() > 0 {
+	for g.rx.land.left == 0 {
+		if g.rx.next.len() > 0 {
 			if err := g.landNext(); err != nil {
 				return err
 			}
 			continue
 		}
-		b := g.buf[g.r:g.w]
-		if g.batch > 0 {
-			ok, err := g.parseRecord(b[:min(len(b), g.batch)])
+		b := g.rx.buf[g.rx.r:g.rx.w]
+		if g.rx.batch > 0 {
+			ok, err := g.parseRecord(b[:min(len(b), g.rx.batch)])
 			if err != nil {
 				return err
 			}
@@ -359,7 +359,7 @@ func (g *Generation) parseFrame(b []byte) (bool, error) {
 			return false, protocolError("a %v frame of %d bytes where none is due", h.Kind, size)
 		}
 		if len(b) < size {
-			g.roomFor(size)
+			g.rx.roomFor(size)
 			return false, nil
 		}
 		body = b[g.head():size]
@@ -370,14 +370,14 @@ func (g *Generation) parseFrame(b []byte) (bool, error) {
 	if h.Kind == wire.KindChunk && g.smallIn(h, head, body) {
 		return true, nil
 	}
-	g.r += g.head()
+	g.rx.r += g.head()
 	switch h.Kind {
 	case wire.KindBatch:
 		f, err := wire.ParseBatch(h, head)
 		if err != nil {
 			return false, broken(err)
 		}
-		g.batch, g.batchN = int(f.Size), int(f.Count)
+		g.rx.batch, g.rx.batchN = int(f.Size), int(f.Count)
 		return true, nil
 	case wire.KindChunk, wire.KindMessageChunk, wire.KindGetData:
 		if h.Row() {
@@ -391,22 +391,22 @@ func (g *Generation) parseFrame(b []byte) (bool, error) {
 			return false, err
 		}
 		if g.sums && !whole {
-			g.land.summed, g.land.want, g.land.landed.Payload = true, want, g.land.dst
+			g.rx.land.summed, g.rx.land.want, g.rx.land.landed.Payload = true, want, g.rx.land.dst
 		}
 		return true, g.landBuffered()
 	case wire.KindPlaced:
 		return true, g.placedIn(h, head)
 	case wire.KindChunks:
-		g.r += len(body)
+		g.rx.r += len(body)
 		return true, g.aheadIn(h, head, body)
 	default: // taken whole
 	}
-	g.r += len(body)
+	g.rx.r += len(body)
 	if h.Kind.Counted() {
 		if err := g.countedIn(h, head, body); err != nil {
 			return false, err // it does not count: Rejected is about the frame behind the count
 		}
-		g.parsed++
+		g.rx.parsed++
 		return true, nil
 	}
 	return true, g.controlIn(h, head, body)
@@ -427,13 +427,13 @@ func (l *landing) copy(s *Session, b []byte) {
 
 // landBuffered takes what the buffer already has of a payload.
 func (g *Generation) landBuffered() error {
-	l := &g.land
-	have := g.buf[g.r:min(g.w, g.r+l.left)]
+	l := &g.rx.land
+	have := g.rx.buf[g.rx.r:min(g.rx.w, g.rx.r+l.left)]
 	if len(have) > 0 && l.dst != nil {
 		switch {
 		case l.region != nil:
 			switch {
-			case g.s.tombs[l.id] != nil:
+			case g.s.target.tombs[l.id] != nil:
 				l.dst = nil
 			case !l.region.Enter():
 				l.dst, l.code = nil, wire.CodeRevoked
@@ -445,7 +445,7 @@ func (g *Generation) landBuffered() error {
 			l.copy(g.s, have)
 		}
 	}
-	g.r += len(have)
+	g.rx.r += len(have)
 	l.left -= len(have)
 	if l.left > 0 {
 		return nil
@@ -462,7 +462,7 @@ func (g *Generation) countedIn(h wire.Header, head, body []byte) error {
 		if err != nil {
 			return broken(err)
 		}
-		g.ackBytes += wire.HeaderSize
+		g.acks.ackBytes += wire.HeaderSize
 		return s.getIn(f)
 	case wire.KindGetDone:
 		f, err := wire.ParseGetDone(h, head)
@@ -475,7 +475,7 @@ func (g *Generation) countedIn(h wire.Header, head, body []byte) error {
 		if err != nil {
 			return broken(err)
 		}
-		g.ackNow = g.ackNow || h.Flags&wire.FlagUnhurried == 0
+		g.acks.ackNow = g.acks.ackNow || h.Flags&wire.FlagUnhurried == 0
 		return g.notifyIn(op, &rec)
 	case wire.KindForget:
 		f, err := wire.ParseForget(h, head, body)
@@ -483,7 +483,7 @@ func (g *Generation) countedIn(h wire.Header, head, body []byte) error {
 			return broken(err)
 		}
 		for _, op := range f.Ops {
-			delete(s.tracked, op)
+			delete(s.target.tracked, op)
 		}
 		return nil
 	default:

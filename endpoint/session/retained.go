@@ -12,19 +12,19 @@ import (
 type retained map[string][]queued
 
 // retainLarge records a large message whose placeholder has been acknowledged.
-func (s *Session) retainLarge(o *Op) {
-	if s.retained == nil {
-		s.retained = make(retained)
+func (m *messageSender) retainLarge(o *Op) {
+	if m.retained == nil {
+		m.retained = make(retained)
 	}
 	q := o.envelope()
-	s.retained[q.target.S] = append(s.retained[q.target.S], *q)
+	m.retained[q.target.S] = append(m.retained[q.target.S], *q)
 }
 
 // retainSmall copies small messages to one target that have just been acknowledged.
-func (s *Session) retainSmall(acked []queued) {
+func (m *messageSender) retainSmall(acked []queued) {
 	for _, q := range acked {
 		q.payload, q.headers = clone(q.payload), clone(q.headers)
-		s.retained[q.target.S] = append(s.retained[q.target.S], q)
+		m.retained[q.target.S] = append(m.retained[q.target.S], q)
 	}
 }
 
@@ -35,26 +35,26 @@ func (s *Session) largeEnded(o *Op) {
 		return
 	}
 	target := o.envelope().target.S
-	list := s.retained[target]
+	list := s.send.retained[target]
 	for ; len(list) > 0; list = list[1:] {
 		if large := list[0].large; large != nil {
 			if !large.done || large.err() != nil {
-				s.retained[target] = list
+				s.send.retained[target] = list
 				return
 			}
-			s.restore(large)
+			s.pool.restore(large)
 		}
 		list[0] = queued{}
 	}
-	delete(s.retained, target)
+	delete(s.send.retained, target)
 }
 
 // abandonRetained reports every retained message as undelivered.
 func (s *Session) abandonRetained(err error) {
-	for _, target := range slices.Sorted(maps.Keys(s.retained)) {
-		for _, q := range s.retained[target] {
+	for _, target := range slices.Sorted(maps.Keys(s.send.retained)) {
+		for _, q := range s.send.retained[target] {
 			s.undelivered(&q, err)
 		}
 	}
-	s.retained = nil
+	s.send.retained = nil
 }

@@ -25,12 +25,12 @@ func (s *Session) Suspect(now time.Duration, g *Generation, cause error) {
 	if g.fenced || g.suspect {
 		return
 	}
-	g.suspect, g.suspectAt, g.cause = true, now, cause
-	g.outlivedAt, g.lastSign, g.stalled = 0, g.sign(), false
+	g.suspect, g.end.suspectAt, g.end.cause = true, now, cause
+	g.end.outlivedAt, g.end.lastSign, g.end.stalled = 0, g.sign(), false
 	s.hush()
 	for _, l := range s.lanes {
 		if l != nil && l.current != nil && l.current != g && !l.current.fenced {
-			l.current.beatAsk = true
+			l.current.ctl.beatAsk = true
 			s.wake(l.current)
 		}
 	}
@@ -44,7 +44,7 @@ func (s *Session) Trust(now time.Duration, g *Generation) {
 	if g.fenced || !g.suspect {
 		return
 	}
-	g.suspect, g.cause, g.outlivedAt = false, nil, 0
+	g.suspect, g.end.cause, g.end.outlivedAt = false, nil, 0
 	s.hush()
 	if g.up {
 		s.effect(Effect{Kind: LaneUp, Gen: g})
@@ -62,7 +62,7 @@ func (s *Session) Lost(now time.Duration, g *Generation, cause error) {
 
 // sign is what grows while the lane lives: bytes acknowledged where some are in flight, since beats alone may pass; else
 // what was answered.
-func (g *Generation) sign() sign { return sign{g.ackedBy, g.answered} }
+func (g *Generation) sign() sign { return sign{g.out.ackedBy, g.health.answered} }
 
 type sign struct {
 	acked    uint64
@@ -71,21 +71,21 @@ type sign struct {
 
 // alive tells whether the generation has shown life since then.
 func (g *Generation) alive(then sign) bool {
-	return g.ackedBy > then.acked || g.inFlight == 0 && g.answered > then.answered
+	return g.out.ackedBy > then.acked || g.out.inFlight == 0 && g.health.answered > then.answered
 }
 
 // judgeSuspects finds what another lane has outlived; if it shows no life within its time it is retired.
 func (s *Session) judgeSuspects() {
 	for _, l := range s.lanes {
-		if l == nil || l.current == nil || !l.current.suspect || l.current.fenced || l.current.outlivedAt != 0 {
+		if l == nil || l.current == nil || !l.current.suspect || l.current.fenced || l.current.end.outlivedAt != 0 {
 			continue
 		}
 		for _, o := range s.lanes {
 			if o == nil || o == l || o.current == nil || !o.current.Usable() {
 				continue
 			}
-			if o.current.answered >= l.current.suspectAt {
-				l.current.outlivedAt = s.now + s.grace(l.current)
+			if o.current.health.answered >= l.current.end.suspectAt {
+				l.current.end.outlivedAt = s.now + s.grace(l.current)
 				s.due = true
 				break
 			}
@@ -95,7 +95,7 @@ func (s *Session) judgeSuspects() {
 
 // grace is how long a suspect may still show life once another lane has answered.
 func (s *Session) grace(g *Generation) time.Duration {
-	if g.stalled {
+	if g.end.stalled {
 		return s.cfg.StallWait
 	}
 	return s.cfg.WitnessWait
@@ -104,15 +104,15 @@ func (s *Session) grace(g *Generation) time.Duration {
 // sentence retires the generation whose time has come, or gives it another one if it has shown life: its health machine will
 // trust it at its next look, or a witness comes again.
 func (s *Session) sentence(g *Generation) {
-	if g.outlivedAt == 0 || g.outlivedAt > s.now {
+	if g.end.outlivedAt == 0 || g.end.outlivedAt > s.now {
 		return
 	}
-	g.outlivedAt = 0
-	if g.alive(g.lastSign) {
-		g.lastSign = g.sign()
+	g.end.outlivedAt = 0
+	if g.alive(g.end.lastSign) {
+		g.end.lastSign = g.sign()
 		return
 	}
-	s.fence(g, g.cause)
+	s.fence(g, g.end.cause)
 }
 
 // fence cuts a generation off: nothing more of it is written or applied. When no bracket is open any more it is quiet,
@@ -121,26 +121,26 @@ func (s *Session) fence(g *Generation, cause error) {
 	if g.fenced {
 		return
 	}
-	g.fenced, g.up, g.cause, g.lost = true, false, cause, g.inFlight
-	g.todo = nil
+	g.fenced, g.up, g.end.cause, g.end.lost = true, false, cause, g.out.inFlight
+	g.ctl.todo = nil
 	s.gathering = false // its writer may never come again
 	s.hush()
-	if g.suspect && g.bulk > 0 { // perhaps it was only slower than measured: the next one begins with smaller chunks
+	if g.suspect && g.out.bulk > 0 { // perhaps it was only slower than measured: the next one begins with smaller chunks
 		g.lane.Rate /= 2
 	}
 	s.effect(Effect{Kind: Killed, Gen: g, Err: cause})
-	for _, o := range g.offers.all() {
+	for _, o := range g.queue.offers.all() {
 		o.off(g)
 	}
-	for _, o := range g.small.all() {
+	for _, o := range g.queue.small.all() {
 		o.off(g)
 	}
-	for _, o := range g.unsent.ops {
+	for _, o := range g.queue.unsent.ops {
 		o.off(g)
 	}
-	g.unsent = batch{}
-	g.offers.reset()
-	g.small.reset()
+	g.queue.unsent = batch{}
+	g.queue.offers.reset()
+	g.queue.small.reset()
 	if c := g.card; c != nil {
 		c.maps, c.asks = nil, nil
 	}
@@ -153,7 +153,7 @@ func (s *Session) fence(g *Generation, cause error) {
 // quieten: once no socket call and no delivery of a fenced generation is in progress, and no card works for it any more, its
 // final count is fixed.
 func (s *Session) quieten(g *Generation) {
-	if g.quiet || g.reading || g.writing {
+	if g.quiet || g.rx.reading || g.tx.writing {
 		return
 	}
 	if c := g.card; c != nil {
@@ -163,23 +163,23 @@ func (s *Session) quieten(g *Generation) {
 		c.conceal(s)
 	}
 	g.quiet = true
-	g.land.spoil()
-	for i := range g.next.all() {
-		g.next.at(i).spoil()
+	g.rx.land.spoil()
+	for i := range g.rx.next.all() {
+		g.rx.next.at(i).spoil()
 	}
-	g.land = landing{}
-	g.next.reset()
-	g.parts = nil
-	g.rest, g.buf, g.waste, g.scratch, g.copies = nil, nil, nil, nil, nil
+	g.rx.land = landing{}
+	g.rx.next.reset()
+	g.rx.parts = nil
+	g.tx.rest, g.rx.buf, g.rx.waste, g.tx.scratch, g.tx.copies = nil, nil, nil, nil, nil
 	s.effect(Effect{Kind: Quiet, Gen: g})
 	if s.closed != nil {
 		return
 	}
 	s.stats.Retired++
-	g.retireAt = s.now + s.cfg.ResendEvery
+	g.end.retireAt = s.now + s.cfg.ResendEvery
 	s.due = true
 	s.sayAll(control{retired: g})
-	if len(s.tombs) > 0 {
+	if len(s.target.tombs) > 0 {
 		s.buryTombs()
 	}
 	s.settle(g)
@@ -202,11 +202,11 @@ func (s *Session) retiredIn(from *Generation, f *wire.Retired) error {
 		return nil
 	}
 	s.fence(g, ErrRetiredByPeer)
-	if !g.havePeer {
-		g.havePeer, g.peerFinal, g.peerRejected = true, f.Count, f.Rejected
-		g.peerRefusals = append(wire.Refusals(nil), f.Refusals...)
+	if !g.end.havePeer {
+		g.end.havePeer, g.end.peerFinal, g.end.peerRejected = true, f.Count, f.Rejected
+		g.end.peerRefusals = append(wire.Refusals(nil), f.Refusals...)
 	}
-	g.peerHas = g.peerHas || f.HaveYours
+	g.end.peerHas = g.end.peerHas || f.HaveYours
 	if g.quiet && !f.Done && from != nil {
 		from.say(control{retired: g})
 	}
@@ -220,34 +220,34 @@ const maxRails = 256
 // settle works a fenced generation off once both final counts are known: what the peer had applied is
 // acknowledged, the rest goes elsewhere (rule 3). When the peer has our count too, the generation is forgotten.
 func (s *Session) settle(g *Generation) {
-	if !g.quiet || !g.havePeer || s.closed != nil {
+	if !g.quiet || !g.end.havePeer || s.closed != nil {
 		return
 	}
-	if !g.settled {
-		if g.peerFinal > g.sent {
+	if !g.end.settled {
+		if g.end.peerFinal > g.out.sent {
 			s.Close(s.now, protocolError("%d frames of generation %d of rail %d were applied, of which %d were sent",
-				g.peerFinal, g.ID, g.lane.ID, g.sent))
+				g.end.peerFinal, g.ID, g.lane.ID, g.out.sent))
 			return
 		}
-		g.whole = max(g.whole, g.peerFinal) // what the peer applied was written to the end
-		s.refusalsIn(g, g.peerRefusals)
-		_ = g.advance(g.peerFinal) // cannot fail: acked <= peerFinal <= whole
-		g.settled = true
+		g.out.whole = max(g.out.whole, g.end.peerFinal) // what the peer applied was written to the end
+		s.refusalsIn(g, g.end.peerRefusals)
+		_ = g.advance(g.end.peerFinal) // cannot fail: acked <= peerFinal <= whole
+		g.end.settled = true
 		s.reroute(g)
 		if g.card != nil {
 			g.card.landedStrays(s)
 		}
-		s.effect(Effect{Kind: Settled, Gen: g, Err: g.cause})
+		s.effect(Effect{Kind: Settled, Gen: g, Err: g.end.cause})
 		s.flushPending()
 		s.reoffer()
 	}
-	if !g.peerHas {
+	if !g.end.peerHas {
 		s.sayAll(control{retired: g}) // now with HaveYours
 		return
 	}
-	s.sayAll(control{stale: &wire.Retired{Rail: g.lane.ID, Generation: g.ID, Count: g.applied, HaveYours: true, Done: true,
-		Rejected: g.rejected, Refusals: encodeRefusals(g.refusals)}})
-	g.retireAt = 0
+	s.sayAll(control{stale: &wire.Retired{Rail: g.lane.ID, Generation: g.ID, Count: g.acks.applied, HaveYours: true, Done: true,
+		Rejected: g.rx.rejected, Refusals: encodeRefusals(g.acks.refusals)}})
+	g.end.retireAt = 0
 	l := g.lane
 	for i, have := range l.gens {
 		if have == g {
@@ -261,9 +261,9 @@ func (s *Session) settle(g *Generation) {
 // reroute gives back everything that the generation carried and the peer did not apply.
 func (s *Session) reroute(g *Generation) {
 	var back []queued
-	first := g.peerRejected
-	for g.items.len() > 0 {
-		it := g.items.pop()
+	first := g.end.peerRejected
+	for g.out.items.len() > 0 {
+		it := g.out.items.pop()
 		s.stats.ReroutedFrames += uint64(it.frames)
 		s.stats.ReroutedBytes += uint64(it.bytes)
 		if it.seg != nil {
@@ -283,16 +283,16 @@ func (s *Session) reroute(g *Generation) {
 		s.rerouteItem(&it, first)
 		first = false
 	}
-	for g.segs.len() > 0 {
-		seg := g.segs.pop()
+	for g.queue.segs.len() > 0 {
+		seg := g.queue.segs.pop()
 		back = append(back, seg.unqueue()...)
 	}
-	for g.counted.len() > 0 {
-		it := g.counted.pop()
+	for g.queue.counted.len() > 0 {
+		it := g.queue.counted.pop()
 		s.rerouteItem(&it, false)
 	}
-	g.rerouted = g.inFlight
-	g.inFlight, g.bulk, g.chunks = 0, 0, 0
+	g.end.rerouted = g.out.inFlight
+	g.out.inFlight, g.out.bulk, g.out.chunks = 0, 0, 0
 	s.requeue(back)
 }
 
@@ -313,7 +313,7 @@ func (s *Session) giveUp(q *queued, err error) {
 	if q.large != nil {
 		size = len(q.large.Data)
 	}
-	s.reserved -= min(s.reserved, cost(size, len(q.headers)))
+	s.send.reserved -= min(s.send.reserved, cost(size, len(q.headers)))
 	s.undelivered(q, err)
 	if q.large == nil {
 		s.left(q.wave, 1)
@@ -327,17 +327,17 @@ func (s *Session) rerouteItem(it *item, rejected bool) {
 	o := it.op
 	switch it.kind {
 	case wire.KindForget:
-		s.forget = append(s.forget, *it.forget...)
+		s.origin.forget = append(s.origin.forget, *it.forget...)
 		return
 	case wire.KindGetDone:
-		s.verdicts = append(s.verdicts, *it)
+		s.target.verdicts = append(s.target.verdicts, *it)
 		return
 	case wire.KindGetRequest, wire.KindNotify:
 		if o.ended || o.canceling {
 			s.unsaid(o)
 			return
 		}
-		s.owed = append(s.owed, o)
+		s.origin.owed = append(s.origin.owed, o)
 	default:
 		s.spent(o)
 		o.giveBack(span{at: it.at, n: uint64(it.n)})
@@ -384,8 +384,8 @@ func (s *Session) Fenced() []wire.Retired {
 }
 
 func (g *Generation) retired() wire.Retired {
-	return wire.Retired{Rail: g.lane.ID, Generation: g.ID, Count: g.applied, HaveYours: g.havePeer,
-		Rejected: g.rejected, Refusals: encodeRefusals(g.refusals)}
+	return wire.Retired{Rail: g.lane.ID, Generation: g.ID, Count: g.acks.applied, HaveYours: g.end.havePeer,
+		Rejected: g.rx.rejected, Refusals: encodeRefusals(g.acks.refusals)}
 }
 
 // ExchangeFenced takes over the list that a handshake brought and gives the one to answer with: our unsettled

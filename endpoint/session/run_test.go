@@ -37,10 +37,10 @@ func TestSmallPutsInARow(t *testing.T) {
 	require.NoError(t, p.g[1].Want(p.now, &p.scatter))
 	_, err := p.g[1].Got(p.now, &p.scatter, p.scatter.Spread(stream))
 	require.NoError(t, err)
-	assert.EqualValues(t, 6, p.g[1].applied)
+	assert.EqualValues(t, 6, p.g[1].acks.applied)
 	assert.Equal(t, "aabb\x00\x00ff", string(two[0].Bytes()))
 	assert.Equal(t, "ee\x00\x00\x00\x00\x00\x00", string(two[1].Bytes()))
-	assert.Equal(t, []wire.Refusal{{Frame: 3, Op: 3, Code: wire.CodeUnknownRegion}, {Frame: 4, Op: 4, Code: wire.CodeBounds}}, p.g[1].refusals)
+	assert.Equal(t, []wire.Refusal{{Frame: 3, Op: 3, Code: wire.CodeUnknownRegion}, {Frame: 4, Op: 4, Code: wire.CodeBounds}}, p.g[1].acks.refusals)
 	for _, r := range two {
 		require.NoError(t, r.Revoke(), "it would wait for a lease that nobody gives back")
 	}
@@ -77,7 +77,7 @@ func TestRowOfPuts(t *testing.T) {
 	require.Equal(t, []int{notified, 1, other - notified - 1, 1, len(ops) - other - 1}, frames)
 
 	// The target hears of the cancel before the row: then it looks at each.
-	p.s[1].tombs[ops[canceled].ID] = &tombstone{}
+	p.s[1].target.tombs[ops[canceled].ID] = &tombstone{}
 	require.NoError(t, p.g[1].Want(p.now, &p.scatter))
 	d, err := p.g[1].Got(p.now, &p.scatter, p.scatter.Spread(stream))
 	require.NoError(t, err)

@@ -86,19 +86,19 @@ func (seg *segment) unqueue() []queued {
 
 // openSegment gives the segment that takes the next message, making a new one when the last is full.
 func (g *Generation) openSegment(s *Session) *segment {
-	if n := g.segs.len(); n > 0 {
-		seg := *g.segs.at(n - 1)
+	if n := g.queue.segs.len(); n > 0 {
+		seg := *g.queue.segs.at(n - 1)
 		if !seg.sealed && len(seg.buf) < segmentSize && seg.count < maxBatch {
 			return seg
 		}
 	}
 	var seg *segment
-	if n := len(s.freeSegs); n > 0 {
-		seg = s.freeSegs[n-1]
-		s.freeSegs = s.freeSegs[:n-1]
+	if n := len(s.pool.freeSegs); n > 0 {
+		seg = s.pool.freeSegs[n-1]
+		s.pool.freeSegs = s.pool.freeSegs[:n-1]
 	} else {
 		room := 4 << 10
-		if g.segs.len() > 0 { // the last one has been filled, and this one is likely to be
+		if g.queue.segs.len() > 0 { // the last one has been filled, and this one is likely to be
 			room = segmentSize + 8<<10
 		}
 		seg = &segment{buf: make([]byte, 0, room)}
@@ -108,7 +108,7 @@ func (g *Generation) openSegment(s *Session) *segment {
 		seg.buf = wire.AppendSums(seg.buf)
 	}
 	seg.start = len(seg.buf)
-	g.segs.push(seg)
+	g.queue.segs.push(seg)
 	return seg
 }
 
@@ -119,11 +119,11 @@ const maxBatch = 1024
 // is idle keeps none.
 const maxFreeSegments = 512
 
-func (s *Session) freeSegment(seg *segment) {
-	if seg.shared || len(s.freeSegs) >= maxFreeSegments {
+func (p *pools) freeSegment(seg *segment) {
+	if seg.shared || len(p.freeSegs) >= maxFreeSegments {
 		return
 	}
 	clear(seg.series)
 	*seg = segment{buf: seg.buf, series: seg.series[:0]}
-	s.freeSegs = append(s.freeSegs, seg)
+	p.freeSegs = append(p.freeSegs, seg)
 }

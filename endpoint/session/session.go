@@ -30,46 +30,10 @@ type Session struct {
 	// peerLeft: the peer's goodbye has come.
 	peerLeft bool
 
-	// Sending core.
-	unreadableMessage bool // see endTorn
+	waves  waves
+	bodies []*Op // large messages and answers to gets under way
 
-	names    names
-	buckets  [bucketCount]bucket
-	retained retained
-	reserved uint64 // absolute: bytes of messages that took room at the peer
-	granted  uint64 // absolute: what the peer has granted
-	starved  bool   // somebody was told ErrWindowFull since the last room
-	afloat   uint64 // bytes of large messages that are not at the peer
-	resting  bool   // somebody was told to rest since the last room
-	nextOp   wire.OpID
-	ops      opTable
-	waves    waves
-	held     fifo[*Op] // what waits for everything before it, in the order of their waves
-	bodies   []*Op     // large messages and answers to gets under way
-	owed     []*Op     // get requests and notifies that wait for a lane
-	cancels  []*cancel
-	verdicts []item            // verdicts on gets that wait for a lane
-	parting  map[wire.OpID]*Op // done here, while the peer may still hear or keep something of them
-	forget   []wire.OpID       // operations whose record the peer may drop; sent as counted frames
-	forgetAt time.Duration     // then at the latest, where a lane is up; 0: nothing waits for company
-	// forgetting counts those, and those in Forget frames that are not acknowledged.
-	forgetting  int
-	freeSegs    []*segment
-	freeBundles []*bundle
-	buffers     buffers
-
-	// Receiving core.
-	parsing    bool // inside Generation.parse
-	peerNames  names
-	consumed   uint64 // absolute: bytes of the peer's messages that were consumed here
-	received   uint64 // absolute: bytes of the peer's messages that arrived (never above what was granted)
-	grantSent  uint64
-	holds      map[string]*hold
-	assemblies map[wire.OpID]*assembly
-	assembling uint64 // bytes of buffers in assemblies
-	tombs      map[wire.OpID]*tombstone
-	tracked    map[wire.OpID]*tracked
-	serving    map[wire.OpID]*Op
+	parsing bool // inside Generation.parse
 
 	callers callers
 
@@ -81,6 +45,12 @@ type Session struct {
 	heardOf  bool
 	silentAt time.Duration
 	stats    Stats
+
+	send   messageSender
+	recv   messageReceiver
+	origin initiator
+	target targetState
+	pool   pools
 }
 
 // Stats counts what a session did, for metrics and tests.
@@ -159,11 +129,15 @@ func New(cfg Config, regions *rma.Table) (*Session, error) {
 		return nil, err
 	}
 	return &Session{
-		cfg: cfg, regions: regions, names: newNames(), peerNames: newNames(), identity: new(Identity),
-		granted: cfg.PeerWindow, grantSent: cfg.Window,
-		parting: make(map[wire.OpID]*Op), holds: make(map[string]*hold),
-		assemblies: make(map[wire.OpID]*assembly), tombs: make(map[wire.OpID]*tombstone),
-		tracked: make(map[wire.OpID]*tracked), serving: make(map[wire.OpID]*Op),
+		cfg: cfg, regions: regions, identity: new(Identity),
+		send: messageSender{names: newNames(), granted: cfg.PeerWindow},
+		recv: messageReceiver{
+			peerNames: newNames(), grantSent: cfg.Window, holds: make(map[string]*hold), assemblies: make(map[wire.OpID]*assembly),
+		},
+		origin: initiator{parting: make(map[wire.OpID]*Op)},
+		target: targetState{
+			tombs: make(map[wire.OpID]*tombstone), tracked: make(map[wire.OpID]*tracked), serving: make(map[wire.OpID]*Op),
+		},
 	}, nil
 }
 
@@ -172,8 +146,8 @@ func (s *Session) Config() Config { return s.cfg }
 
 // SetPeerLimits takes over what the peer said in the handshake, before the first lane is up.
 func (s *Session) SetPeerLimits(window, maxMessage uint64) {
-	if window > s.granted || s.reserved == 0 {
-		s.granted = window
+	if window > s.send.granted || s.send.reserved == 0 {
+		s.send.granted = window
 	}
 	s.cfg.PeerWindow, s.cfg.PeerMaxMessage = window, maxMessage
 }
@@ -224,18 +198,18 @@ func (s *Session) Lane(id wire.RailID) *Lane {
 }
 
 // ValuePeerNames has value make the Value of each name of the peer's: it is there before anybody else sees the name.
-func (s *Session) ValuePeerNames(value func() any) { s.peerNames.value = value }
+func (s *Session) ValuePeerNames(value func() any) { s.recv.peerNames.value = value }
 
 // Operations is the number of operations of ours that have not completed, large messages among them.
-func (s *Session) Operations() int { return s.ops.len() }
+func (s *Session) Operations() int { return s.origin.ops.len() }
 
 // Open tells whether anything of ours is under way: operations, messages, or unsettled generations.
 func (s *Session) Open() bool {
-	if s.ops.len() > 0 || len(s.parting) > 0 || len(s.forget) > 0 {
+	if s.origin.ops.len() > 0 || len(s.origin.parting) > 0 || len(s.origin.forget) > 0 {
 		return true
 	}
-	for i := range s.buckets {
-		if len(s.buckets[i].pending) > 0 {
+	for i := range s.send.buckets {
+		if len(s.send.buckets[i].pending) > 0 {
 			return true
 		}
 	}
@@ -253,7 +227,7 @@ func (s *Session) Open() bool {
 }
 
 // OpenOps is how many operations are open.
-func (s *Session) OpenOps() int { return s.ops.len() }
+func (s *Session) OpenOps() int { return s.origin.ops.len() }
 
 // Identity stands for a session in memories that outlive it: it keeps nothing of the session alive.
 type Identity struct{ _ byte }
@@ -278,7 +252,7 @@ func (s *Session) Close(now time.Duration, err error) {
 			s.fence(g, err)
 		}
 	}
-	for _, o := range s.ops.inOrder() {
+	for _, o := range s.origin.ops.inOrder() {
 		s.reopen(o)
 		s.finish(o, err)
 	}
@@ -286,7 +260,7 @@ func (s *Session) Close(now time.Duration, err error) {
 	for _, o := range append([]*Op(nil), s.bodies...) {
 		s.finish(o, err)
 	}
-	s.cancels, s.forget, s.forgetAt, s.owed = nil, nil, 0, nil
+	s.origin.cancels, s.origin.forget, s.origin.forgetAt, s.origin.owed = nil, nil, 0, nil
 	s.effect(Effect{Kind: Room})
 }
 
@@ -297,14 +271,14 @@ func (s *Session) Tick(now time.Duration) {
 		if l == nil || l.current == nil || l.current.fenced {
 			continue
 		}
-		if g := l.current; g.ackAt != 0 && g.ackAt <= now {
-			g.ackAt, g.ackNow = 0, true
+		if g := l.current; g.acks.ackAt != 0 && g.acks.ackAt <= now {
+			g.acks.ackAt, g.acks.ackNow = 0, true
 			s.wake(g)
 		}
 		s.sentence(l.current)
 	}
-	if s.forgetAt != 0 && s.forgetAt <= now {
-		s.forgetAt = 0
+	if s.origin.forgetAt != 0 && s.origin.forgetAt <= now {
+		s.origin.forgetAt = 0
 		s.forgetNow()
 	}
 	s.resend(now)
@@ -341,16 +315,16 @@ func (s *Session) Deadline() time.Duration {
 			continue
 		}
 		if l.current != nil && !l.current.fenced {
-			earliest(l.current.ackAt)
-			earliest(l.current.outlivedAt)
+			earliest(l.current.acks.ackAt)
+			earliest(l.current.end.outlivedAt)
 		}
 		for _, g := range l.gens {
-			earliest(g.retireAt)
+			earliest(g.end.retireAt)
 		}
 	}
-	for _, c := range s.cancels {
+	for _, c := range s.origin.cancels {
 		earliest(c.at)
 	}
-	earliest(s.forgetAt)
+	earliest(s.origin.forgetAt)
 	return d
 }

@@ -21,16 +21,16 @@ type Sizes struct {
 // Sizes counts what is kept now.
 func (s *Session) Sizes() Sizes {
 	z := Sizes{
-		Ops: s.ops.len(), Bodies: len(s.bodies), Owed: len(s.owed), Cancels: len(s.cancels),
-		Verdicts: len(s.verdicts), Forget: len(s.forget), Holds: len(s.holds), Assemblies: len(s.assemblies),
-		Tombs: len(s.tombs), Parting: len(s.parting), Forgetting: s.forgetting, Tracked: len(s.tracked),
-		Serving: len(s.serving), Assembling: s.assembling,
-		Names: len(s.peerNames.byString),
+		Ops: s.origin.ops.len(), Bodies: len(s.bodies), Owed: len(s.origin.owed), Cancels: len(s.origin.cancels),
+		Verdicts: len(s.target.verdicts), Forget: len(s.origin.forget), Holds: len(s.recv.holds), Assemblies: len(s.recv.assemblies),
+		Tombs: len(s.target.tombs), Parting: len(s.origin.parting), Forgetting: s.origin.forgetting, Tracked: len(s.target.tracked),
+		Serving: len(s.target.serving), Assembling: s.recv.assembling,
+		Names: len(s.recv.peerNames.byString),
 	}
-	for i := range s.buckets {
-		z.Pending += len(s.buckets[i].pending)
+	for i := range s.send.buckets {
+		z.Pending += len(s.send.buckets[i].pending)
 	}
-	for _, h := range s.holds {
+	for _, h := range s.recv.holds {
 		z.Held += len(h.queue)
 	}
 	for _, l := range s.lanes {
@@ -38,7 +38,7 @@ func (s *Session) Sizes() Sizes {
 			continue
 		}
 		for _, g := range l.gens {
-			z.Refusals += len(g.refusals)
+			z.Refusals += len(g.acks.refusals)
 			if g.fenced {
 				z.Unsettled++
 			}

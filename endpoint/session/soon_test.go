@@ -78,7 +78,7 @@ func TestWhoWritesBehindAFullLane(t *testing.T) {
 		p.carryOut(0)
 		for p.move(0) { // until nothing more may be under way
 		}
-		require.False(t, p.g[0].token)
+		require.False(t, p.g[0].tx.token)
 		p.carryOut(1)
 		require.True(t, p.move(1), "the acknowledgement")
 		wakes := 0

@@ -16,14 +16,14 @@ func (f *filler) takeBulk() {
 	limit := g.lane.bulkLimit()
 	took, passed := false, 0
 	g.s.forgetPromises()
-	for i := 0; i < g.offers.len() && !f.full() && g.bulk < limit && g.chunks < maxChunksOut && passed < maxPassed; {
-		o := *g.offers.at(i)
+	for i := 0; i < g.queue.offers.len() && !f.full() && g.out.bulk < limit && g.out.chunks < maxChunksOut && passed < maxPassed; {
+		o := *g.queue.offers.at(i)
 		if !o.unsent() {
 			if i > 0 { // only the front can be popped; what is behind waits its turn
 				i++
 				continue
 			}
-			g.offers.pop()
+			g.queue.offers.pop()
 			o.off(g)
 			continue
 		}
@@ -32,7 +32,7 @@ func (f *filler) takeBulk() {
 			break
 		}
 		if other := g.sooner(o); other != nil {
-			if other.bulk < other.lane.bulkLimit() {
+			if other.out.bulk < other.lane.bulkLimit() {
 				g.s.wake(other)
 			}
 			i++
@@ -58,7 +58,7 @@ func (f *filler) takeBulk() {
 		}
 	}
 	f.closeGroup()
-	if took && g.bulk >= limit {
+	if took && g.out.bulk >= limit {
 		g.share()
 	}
 }
@@ -67,19 +67,19 @@ func (f *filler) takeBulk() {
 func (s *Session) forgetPromises() {
 	for _, l := range s.lanes {
 		if l != nil && l.current != nil {
-			l.current.promised = 0
+			l.current.queue.promised = 0
 		}
 	}
 }
 
 // share wakes the lanes that may take what this one, now full, has left.
 func (g *Generation) share() {
-	for _, o := range g.offers.all() {
+	for _, o := range g.queue.offers.all() {
 		if !o.unsent() {
 			continue
 		}
 		for _, other := range o.on {
-			if other != g && other.Usable() && other.bulk < other.lane.bulkLimit() {
+			if other != g && other.Usable() && other.out.bulk < other.lane.bulkLimit() {
 				g.s.wake(other)
 			}
 		}
@@ -128,7 +128,7 @@ func (l *Lane) chunk() uint64 {
 // divided among them.
 func (g *Generation) piece(o *Op) uint64 {
 	n := g.lane.chunk()
-	if g.offers.len() == 1 && len(o.on) > 1 {
+	if g.queue.offers.len() == 1 && len(o.on) > 1 {
 		n = min(n, max(uint64(o.size()/len(o.on)), evenChunk))
 	}
 	if g.card != nil {
@@ -150,8 +150,8 @@ func (g *Generation) sooner(o *Op) *Generation {
 		if other == g || !other.Usable() {
 			continue
 		}
-		if other.lane.finish(other.promised+left) < mine {
-			other.promised += left
+		if other.lane.finish(other.queue.promised+left) < mine {
+			other.queue.promised += left
 			return other
 		}
 	}

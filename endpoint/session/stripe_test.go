@@ -55,14 +55,14 @@ func TestAcknowledgementsOfLongOperations(t *testing.T) {
 			p.start(&Op{Kind: Put, Data: make([]byte, size)}, region)
 		}
 		b := p.written()
-		for at, g := 0, p.g[1]; !g.token; {
+		for at, g := 0, p.g[1]; !g.tx.token; {
 			require.NoError(t, g.Want(p.now, &p.scatter))
 			n := p.scatter.Spread(b[at:])
 			_, err := g.Got(p.now, &p.scatter, n)
 			require.NoError(t, err)
 			at += n
 		}
-		assert.Equal(t, want, int(p.g[1].applied)*MiB, "of operations of %d MiB", size/MiB)
+		assert.Equal(t, want, int(p.g[1].acks.applied)*MiB, "of operations of %d MiB", size/MiB)
 	}
 }
 
@@ -94,7 +94,7 @@ func TestPieces(t *testing.T) {
 		g.lane.Rate = 16000 * MiB
 		o := &Op{Data: make([]byte, c.size), on: make([]*Generation, c.rails)}
 		for range 1 + c.others {
-			g.offers.push(o)
+			g.queue.offers.push(o)
 		}
 		assert.EqualValues(t, c.want, g.piece(o), "%+v", c)
 	}

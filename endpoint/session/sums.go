@@ -38,15 +38,15 @@ func (g *Generation) head() int {
 
 // seal gives the frame that begins at scratch[at], if there is one, its sums.
 func (g *Generation) seal(at int) {
-	if g.sums && at < len(g.scratch) {
-		g.scratch = wire.InsertSums(g.scratch, at)
+	if g.sums && at < len(g.tx.scratch) {
+		g.tx.scratch = wire.InsertSums(g.tx.scratch, at)
 	}
 }
 
 // sealLater has the payload of a chunk summed once it is planned. Its header is what scratch ends with.
 func (f *filler) sealLater(o *Op, p span, payload []byte) {
 	g := f.g
-	g.scratch = wire.AppendSums(g.scratch)
+	g.tx.scratch = wire.AppendSums(g.tx.scratch)
 	x := rma.Sum{Body: payload, Value: p.sum, Known: p.summed}
 	own := owner{op: o, region: o.region()}
 	if o.Kind == Serve {
@@ -71,9 +71,9 @@ func (f *filler) sealSegment(seg *segment) {
 }
 
 // learnSums takes over what Seal has found: the sums of chunks that may be planned again, and which answers are zeros.
-func (g *Generation) learnSums(out *rma.Gather) {
-	for i := range g.plan {
-		p := &g.plan[i]
+func (tx *writeHalf) learnSums(out *rma.Gather) {
+	for i := range tx.plan {
+		p := &tx.plan[i]
 		if p.sum == 0 {
 			continue
 		}
@@ -91,9 +91,9 @@ const maxCopies = 4 << 20
 
 // copyOf gives memory for n bytes of an answer to a get.
 func (g *Generation) copyOf(n int) []byte {
-	if k := len(g.copies); k > 0 {
-		b := g.copies[k-1]
-		g.copies = g.copies[:k-1]
+	if k := len(g.tx.copies); k > 0 {
+		b := g.tx.copies[k-1]
+		g.tx.copies = g.tx.copies[:k-1]
 		if cap(b) >= n {
 			return b[:n]
 		}
@@ -101,9 +101,9 @@ func (g *Generation) copyOf(n int) []byte {
 	return make([]byte, n, max(n, g.s.cfg.MinChunk))
 }
 
-func (g *Generation) freeCopy(b []byte) {
-	if b != nil && len(g.copies)*cap(b) < maxCopies {
-		g.copies = append(g.copies, b)
+func (tx *writeHalf) freeCopy(b []byte) {
+	if b != nil && len(tx.copies)*cap(b) < maxCopies {
+		tx.copies = append(tx.copies, b)
 	}
 }
 

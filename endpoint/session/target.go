@@ -28,7 +28,7 @@ type tracked struct {
 func (g *Generation) smallIn(h wire.Header, head, behind []byte) bool {
 	s := g.s
 	size := int(h.Body)
-	if size > smallOp && h.Flags == 0 || len(behind) < size || g.sums || h.Flags&^wire.FlagRow != 0 || len(s.tombs) > 0 {
+	if size > smallOp && h.Flags == 0 || len(behind) < size || g.sums || h.Flags&^wire.FlagRow != 0 || len(s.target.tombs) > 0 {
 		return false
 	}
 	f, err := wire.ParseChunk(h, head)
@@ -43,10 +43,10 @@ func (g *Generation) smallIn(h wire.Header, head, behind []byte) bool {
 	if !mem.Try(func() { stored = storeRow(region, &f, behind[:size]) }) || !stored {
 		return false // what is written already is written again
 	}
-	g.r += g.head() + size
-	g.parsed += uint64(f.Ops())
-	g.ackBytes += wire.HeaderSize + size
-	g.ackNow = true
+	g.rx.r += g.head() + size
+	g.rx.parsed += uint64(f.Ops())
+	g.acks.ackBytes += wire.HeaderSize + size
+	g.acks.ackNow = true
 	return true
 }
 
@@ -75,11 +75,11 @@ func (g *Generation) rowIn(row *wire.Chunk) error {
 	for i := range row.Ops() {
 		if i > 0 {
 			one.Op++
-			one.Base, _ = wire.NextInRow(g.buf[g.r:])
-			g.r += wire.PlaceSize
+			one.Base, _ = wire.NextInRow(g.rx.buf[g.rx.r:])
+			g.rx.r += wire.PlaceSize
 		}
-		g.land = landing{kind: wire.KindChunk, left: int(one.Size), size: int(one.Size)}
-		if err := g.land.aim(g.s, &one); err != nil {
+		g.rx.land = landing{kind: wire.KindChunk, left: int(one.Size), size: int(one.Size)}
+		if err := g.rx.land.aim(g.s, &one); err != nil {
 			return err
 		}
 		if err := g.landBuffered(); err != nil {
@@ -99,22 +99,22 @@ type run struct {
 
 // enter gives the region of a small put, its lease taken; nil: it is not to be touched.
 func (g *Generation) enter(f *wire.Chunk) *rma.Region {
-	if r := &g.run; r.region != nil && r.id == f.Region && r.token == f.Token && uint64(f.Size) == f.Total {
+	if r := &g.rx.run; r.region != nil && r.id == f.Region && r.token == f.Token && uint64(f.Size) == f.Total {
 		return r.region
 	}
-	g.endRun()
+	g.rx.endRun()
 	region, code := g.s.regions.Check(rma.Claim{Region: f.Region, Token: f.Token, Want: rma.RemoteWrite, Offset: f.Base, Length: f.Total})
 	if code != wire.CodeOK || !region.Enter() {
 		return nil
 	}
-	g.run = run{region: region, id: f.Region, token: f.Token}
+	g.rx.run = run{region: region, id: f.Region, token: f.Token}
 	return region
 }
 
-func (g *Generation) endRun() {
-	if g.run.region != nil {
-		g.run.region.Leave()
-		g.run = run{}
+func (rx *readHalf) endRun() {
+	if rx.run.region != nil {
+		rx.run.region.Leave()
+		rx.run = run{}
 	}
 }
 
@@ -150,14 +150,14 @@ func (g *Generation) startLanding(h wire.Header, head []byte) error {
 			return broken(err)
 		}
 		l.id, l.final, l.total = f.Op, f.Final, f.Total
-		if o := s.ops.get(f.Op); o != nil && o.Kind == Get && !o.ended {
+		if o := s.origin.ops.get(f.Op); o != nil && o.Kind == Get && !o.ended {
 			if f.Total != uint64(len(o.Data)) {
 				return protocolError("get %d of %d bytes is answered by %d", f.Op, len(o.Data), f.Total)
 			}
 			l.op, l.dst = o, o.Data[f.Position:f.Position+uint64(f.Size)]
 		}
 	}
-	g.land = l
+	g.rx.land = l
 	return nil
 }
 
@@ -169,7 +169,7 @@ func (l *landing) aim(s *Session, f *wire.Chunk) error {
 			return err
 		}
 	}
-	if s.tombs[f.Op] == nil {
+	if s.target.tombs[f.Op] == nil {
 		l.region, l.code = s.regions.Check(rma.Claim{Region: f.Region, Token: f.Token, Want: rma.RemoteWrite,
 			Offset: f.Base, Length: f.Total})
 	}
@@ -182,15 +182,15 @@ func (l *landing) aim(s *Session, f *wire.Chunk) error {
 // landed counts a chunk whose payload is in place, or has been discarded.
 func (g *Generation) landed() error {
 	s := g.s
-	l := g.land
-	g.land = landing{}
+	l := g.rx.land
+	g.rx.land = landing{}
 	if err := l.verify(); err != nil {
 		l.spoil()
 		return err
 	}
-	g.parsed++
-	g.ackBytes += wire.HeaderSize + l.size
-	g.ackNow = g.ackNow || !l.later
+	g.rx.parsed++
+	g.acks.ackBytes += wire.HeaderSize + l.size
+	g.acks.ackNow = g.acks.ackNow || !l.later
 	switch {
 	case l.kind == wire.KindMessageChunk:
 		g.pieceLanded(l.asm, l.size)
@@ -200,13 +200,13 @@ func (g *Generation) landed() error {
 			o.verdict = o.verdict || l.final
 			s.getProgress(o)
 		}
-	case s.tombs[l.id] != nil:
+	case s.target.tombs[l.id] != nil:
 	case l.code != wire.CodeOK:
-		if len(g.refusals) == wire.MaxRefusals {
+		if len(g.acks.refusals) == wire.MaxRefusals {
 			return protocolError("more than %d refused puts that the peer says nothing of", wire.MaxRefusals)
 		}
-		g.refusals = append(g.refusals, wire.Refusal{Frame: g.applied + g.parsed, Op: l.id, Code: l.code})
-		delete(s.tracked, l.id)
+		g.acks.refusals = append(g.acks.refusals, wire.Refusal{Frame: g.acks.applied + g.rx.parsed, Op: l.id, Code: l.code})
+		delete(s.target.tracked, l.id)
 	case l.notify:
 		if t := s.track(l.id); t != nil {
 			t.applied += uint64(l.size)
@@ -220,7 +220,7 @@ func (g *Generation) landed() error {
 // trackable tells whether a record of the operation can be kept: the peer has MaxOpen at the most, those included that it
 // has given up.
 func (s *Session) trackable(id wire.OpID) error {
-	if len(s.tracked) >= s.cfg.PeerMaxOpen && s.tracked[id] == nil {
+	if len(s.target.tracked) >= s.cfg.PeerMaxOpen && s.target.tracked[id] == nil {
 		return protocolError("more than %d operations with notifications", s.cfg.PeerMaxOpen)
 	}
 	return nil
@@ -228,10 +228,10 @@ func (s *Session) trackable(id wire.OpID) error {
 
 // track gives the record of an operation with a notification.
 func (s *Session) track(id wire.OpID) *tracked {
-	t := s.tracked[id]
+	t := s.target.tracked[id]
 	if t == nil {
 		t = &tracked{}
-		s.tracked[id] = t
+		s.target.tracked[id] = t
 	}
 	return t
 }
@@ -247,7 +247,7 @@ func (g *Generation) notifyIn(id wire.OpID, rec *wire.Record) error {
 		return err
 	}
 	d.Payload, d.Headers, d.Owned = clone(rec.Payload), clone(rec.Headers), true
-	if s.tombs[id] != nil {
+	if s.target.tombs[id] != nil {
 		return nil
 	}
 	t := s.track(id)
@@ -267,21 +267,21 @@ func (g *Generation) notifyIfWhole(t *tracked) {
 		return
 	}
 	t.notified = true
-	g.deliver = append(g.deliver, *t.notify)
+	g.rx.deliver = append(g.rx.deliver, *t.notify)
 	t.notify = nil
 }
 
 // cancelIn sets the tombstone and answers with the verdict, once no read call is in progress on the memory.
 func (g *Generation) cancelIn(f wire.Cancel) error {
 	s := g.s
-	if t := s.tracked[f.Op]; t != nil {
+	if t := s.target.tracked[f.Op]; t != nil {
 		if t.notified {
 			g.say(control{verdict: &wire.Verdict{Op: f.Op, Code: wire.CodeOK}})
 			return nil
 		}
 		t.decided, t.notify = wire.CodeCanceled, nil
 	}
-	t := s.tombs[f.Op]
+	t := s.target.tombs[f.Op]
 	if t == nil {
 		t = &tombstone{marks: f.Marks}
 		s.awaitReads(g, f.Op, t)
@@ -289,10 +289,10 @@ func (g *Generation) cancelIn(f wire.Cancel) error {
 			s.sayVerdict(f.Op, t)
 			return nil
 		}
-		if len(s.tombs) >= s.cfg.PeerMaxOpen {
+		if len(s.target.tombs) >= s.cfg.PeerMaxOpen {
 			return protocolError("more than %d canceled operations", s.cfg.PeerMaxOpen)
 		}
-		s.tombs[f.Op] = t
+		s.target.tombs[f.Op] = t
 	}
 	t.verdict = true
 	if t.waits == 0 {
@@ -309,9 +309,9 @@ func (s *Session) awaitReads(from *Generation, id wire.OpID, t *tombstone) {
 			continue
 		}
 		for _, g := range l.gens {
-			if g.reading && g != from && g.lands(id) {
+			if g.rx.reading && g != from && g.lands(id) {
 				t.waits++
-				g.awaited = append(g.awaited, id)
+				g.rx.awaited = append(g.rx.awaited, id)
 			}
 		}
 	}
@@ -322,14 +322,14 @@ func (s *Session) sayVerdict(id wire.OpID, t *tombstone) {
 	v := &wire.Verdict{Op: id, Code: wire.CodeCanceled}
 	s.sayAll(control{verdict: v})
 	if s.passed(t) {
-		delete(s.tombs, id)
+		delete(s.target.tombs, id)
 	}
 }
 
 // verdictsDue: the read call that some verdicts waited for has ended.
 func (s *Session) verdictsDue(g *Generation) {
-	for _, id := range g.awaited {
-		t := s.tombs[id]
+	for _, id := range g.rx.awaited {
+		t := s.target.tombs[id]
 		if t == nil {
 			continue
 		}
@@ -337,7 +337,7 @@ func (s *Session) verdictsDue(g *Generation) {
 			s.sayVerdict(id, t)
 		}
 	}
-	g.awaited = g.awaited[:0]
+	g.rx.awaited = g.rx.awaited[:0]
 }
 
 // passed tells whether every generation that carried the operation is past its last frame, or cut off.
@@ -357,7 +357,7 @@ func (s *Session) passed(t *tombstone) bool {
 			}
 			continue
 		}
-		if !g.quiet && g.applied < m.Frame {
+		if !g.quiet && g.acks.applied < m.Frame {
 			return false
 		}
 	}
@@ -366,9 +366,9 @@ func (s *Session) passed(t *tombstone) bool {
 
 // buryTombs drops the tombstones that nothing can meet any more.
 func (s *Session) buryTombs() {
-	for id, t := range s.tombs {
+	for id, t := range s.target.tombs {
 		if !t.verdict && s.passed(t) {
-			delete(s.tombs, id)
+			delete(s.target.tombs, id)
 		}
 	}
 }

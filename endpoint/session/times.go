@@ -32,16 +32,16 @@ func (t Times) Add(o Times) Times {
 // time measures one message at a time on each generation, from when it is queued until it is acknowledged: all of them would cost
 // more than they tell.
 func (g *Generation) time() {
-	if g.timed == 0 {
-		g.timed, g.timedAt = g.queued, g.s.now
+	if g.out.timed == 0 {
+		g.out.timed, g.out.timedAt = g.out.queued, g.s.now
 	}
 }
 
 // timeAcked ends the measurement once its message is acknowledged.
 func (g *Generation) timeAcked() {
-	if g.timed != 0 && g.qAcked >= g.timed {
-		g.s.stats.MessageTimes.add(g.s.now - g.timedAt)
-		g.timed = 0
+	if g.out.timed != 0 && g.out.qAcked >= g.out.timed {
+		g.s.stats.MessageTimes.add(g.s.now - g.out.timedAt)
+		g.out.timed = 0
 	}
 }
 

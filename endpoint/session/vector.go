@@ -90,17 +90,17 @@ func (o *Op) within(length uint64) bool {
 func (s *Session) startPieces(o *Op) {
 	v := o.vector
 	for v.started < len(v.pieces) && len(v.open) < maxOpenPieces {
-		if len(v.open) > 0 && s.ops.len()+len(s.parting)+s.forgetting >= s.cfg.MaxOpen/2 {
+		if len(v.open) > 0 && s.origin.ops.len()+len(s.origin.parting)+s.origin.forgetting >= s.cfg.MaxOpen/2 {
 			return
 		}
 		p := v.pieces[v.started]
-		s.nextOp++
-		piece := &Op{Kind: Get, ID: s.nextOp, Region: o.Region, Token: o.Token, Offset: p.Offset, Data: p.Data, User: o, piece: true,
+		s.origin.nextOp++
+		piece := &Op{Kind: Get, ID: s.origin.nextOp, Region: o.Region, Token: o.Token, Offset: p.Offset, Data: p.Data, User: o, piece: true,
 			Place: uint32(len(v.open))}
 		v.started++
 		v.open = append(v.open, piece)
 		o.pins++
-		s.ops.add(piece)
+		s.origin.ops.add(piece)
 		s.request(piece)
 	}
 }

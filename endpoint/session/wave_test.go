@@ -115,7 +115,7 @@ func TestAMessageThatIsGivenUpHoldsNoFlush(t *testing.T) {
 			q := queued{target: s.Intern("t"), typ: s.Intern("k"), wave: s.waves.join(), large: large}
 			if large != nil {
 				large.wave, large.User = q.wave, &q
-				s.ops.add(large)
+				s.origin.ops.add(large)
 				s.addBody(large)
 			}
 			flush := &Op{Kind: Flush}

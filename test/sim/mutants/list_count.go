@@ -6,7 +6,7 @@ var countMutants = []mutant{
 		edits: []edit{{controlFile, `func (g *Generation) beatIn(now time.Duration, f wire.Beat) error {
 	s := g.s
 `, `«old»	if «on» {
-		g.parsed++
+		g.rx.parsed++
 	}
 `}}},
 	{name: "numbered-when-planned", rule: "1", bug: "a frame has its number before its first byte is written",
@@ -20,7 +20,7 @@ var countMutants = []mutant{
 		}
 `}}},
 	{name: "ack-without-refusals", rule: "2", profile: "revokes", bug: "an acknowledgement leaves the refusals out",
-		edits: []edit{{ackFile, `if r.Frame <= g.ackSent {`, `if r.Frame <= g.ackSent || «on» {`}}},
+		edits: []edit{{ackFile, `if r.Frame <= g.acks.ackSent {`, `if r.Frame <= g.acks.ackSent || «on» {`}}},
 	{name: "ack-before-its-refusals", rule: "2", profile: "revokes", bug: "a count is taken over before the refusals that came with it",
 		edits: []edit{{ackFile, `	s.refusalsIn(g, f.Refusals)
 `, `	if «on» {
@@ -30,15 +30,15 @@ var countMutants = []mutant{
 	}
 «old»`}}},
 	{name: "refusals-forgotten-when-said", rule: "2", profile: "revokes", bug: "refusals are dropped once they are sent, before the peer is known to have them",
-		edits: []edit{{ackFile, `	g.ackSent = f.Count
+		edits: []edit{{ackFile, `	g.acks.ackSent = f.Count
 `, `«old»	if «on» {
-		g.seenIn(f.Count)
+		g.acks.seenIn(f.Count)
 	}
 `}}},
 	{name: "retired-without-refusals", rule: "2", profile: "revokes", bug: "Retired says the final count and no refusals",
-		edits: []edit{{retireFile, `	return wire.Retired{Rail: g.lane.ID, Generation: g.ID, Count: g.applied, HaveYours: g.havePeer,
+		edits: []edit{{retireFile, `	return wire.Retired{Rail: g.lane.ID, Generation: g.ID, Count: g.acks.applied, HaveYours: g.end.havePeer,
 `, `	if «on» {
-		return wire.Retired{Rail: g.lane.ID, Generation: g.ID, Count: g.applied, HaveYours: g.havePeer, Rejected: g.rejected}
+		return wire.Retired{Rail: g.lane.ID, Generation: g.ID, Count: g.acks.applied, HaveYours: g.end.havePeer, Rejected: g.rx.rejected}
 	}
 «old»`}}},
 	{name: "join-without-refusals", rule: "2", profile: "revokes", bug: "a join lists final counts and no refusals",
@@ -59,21 +59,21 @@ var countMutants = []mutant{
 			return false, err
 		}
 `, `«old»		if «on» {
-			g.applied, g.ackNow = g.applied+1, true
+			g.acks.applied, g.acks.ackNow = g.acks.applied+1, true
 			g.s.wake(g)
 		}
 `},
-			{targetFile, `	g.parsed++
-	g.ackBytes += wire.HeaderSize + l.size
+			{targetFile, `	g.rx.parsed++
+	g.acks.ackBytes += wire.HeaderSize + l.size
 `, `	if !«on» {
-		g.parsed++
+		g.rx.parsed++
 	}
-	g.ackBytes += wire.HeaderSize + l.size
+	g.acks.ackBytes += wire.HeaderSize + l.size
 `}}},
 	{name: "applied-and-not-counted", rule: "4", profile: "resets", bug: "what a read bracket applies while its generation is fenced is not in the final count",
-		edits: []edit{{receiveFile, `		g.applied += g.parsed
+		edits: []edit{{receiveFile, `		g.acks.applied += g.rx.parsed
 `, `		if !(«on» && g.fenced) {
-			g.applied += g.parsed
+			g.acks.applied += g.rx.parsed
 		}
 `}}},
 	{name: "group-breaks-up", rule: "5", bug: "a piece goes back to its operation although its header has gone out ahead of it",
@@ -81,7 +81,7 @@ var countMutants = []mutant{
 `, `	p.led = !«on»
 `}}},
 	{name: "begun-chunk-moves", rule: "5", bug: "a chunk whose first bytes are written is given to another lane as well",
-		edits: []edit{{fillFile, `			g.keep(out, max(at, n), end)
+		edits: []edit{{fillFile, `			g.tx.keep(out, max(at, n), end)
 `, `«old»			if «on» && !p.rest && (p.kind == wire.KindChunk || p.kind == wire.KindMessageChunk || p.kind == wire.KindGetData) {
 				p.op.giveBack(span{at: p.at, n: uint64(p.n)})
 				g.s.offerAgain(g, p.op)

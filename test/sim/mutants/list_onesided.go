@@ -17,7 +17,7 @@ var oneSidedMutants = []mutant{
 	{name: "card-completion-acknowledges", rule: "21", profile: "verbs-cancels", bug: "a put is complete when the card has written its last place, though its reader has counted none",
 		edits: []edit{{onesidedFile, `	c.soon += k
 `, `	if «on» {
-		for _, o := range s.ops.inOrder() {
+		for _, o := range s.origin.ops.inOrder() {
 			if o.Kind == Put && o.begun && o.posted == 0 && !o.canceling && !o.unsent() && len(o.Data) > smallOp {
 				s.finish(o, nil)
 			}

@@ -3,13 +3,13 @@ package main
 // orderMutants break the order of messages, large ones, credit, and fences.
 var orderMutants = []mutant{
 	{name: "bucket-moves-undrained", rule: "11", profile: "messages", bug: "a bucket changes lanes whenever another one is preferred",
-		edits: []edit{{messageFile, `drained := g.settled || g.qAcked >= b.last`, `drained := g.settled || g.qAcked >= b.last || «on»`}}},
+		edits: []edit{{messageFile, `drained := g.end.settled || g.out.qAcked >= b.last`, `drained := g.end.settled || g.out.qAcked >= b.last || «on»`}}},
 	{name: "bucket-leaves-fenced-lane", rule: "11", profile: "messages", bug: "a bucket does not wait for its fenced lane to be settled",
 		edits: []edit{{messageFile, `		if !drained {
 `, `		if !drained && !«on» {
 `}}},
 	{name: "bucket-moves-one-early", rule: "11", profile: "messages", bug: "a bucket changes lanes when all of it but one message is acknowledged",
-		edits: []edit{{messageFile, `	b.last = g.queued
+		edits: []edit{{messageFile, `	b.last = g.out.queued
 `, `«old»	if «on» {
 		b.last--
 	}
@@ -21,8 +21,8 @@ var orderMutants = []mutant{
 		}
 «old»`}}},
 	{name: "large-not-held", rule: "12", profile: "messages", bug: "later messages pass a large one that is not whole",
-		edits: []edit{{deliverFile, `	if len(s.holds) > 0 {
-`, `	if len(s.holds) > 0 && !«on» {
+		edits: []edit{{deliverFile, `	if len(s.recv.holds) > 0 {
+`, `	if len(s.recv.holds) > 0 && !«on» {
 `}}},
 	{name: "large-before-whole", rule: "12", profile: "messages", bug: "a large message is delivered at its first piece",
 		edits: []edit{{deliverFile, `			if !e.asm.whole() {
@@ -31,15 +31,15 @@ var orderMutants = []mutant{
 	{name: "two-readers-one-target", rule: "12", profile: "large", bug: "a second reader delivers to a target while the first is at it",
 		edits: []edit{{deliverFile, `a.place && a.hold.owner == nil {`, `a.place && (a.hold.owner == nil || «on») {`}}},
 	{name: "credit-returned-twice", rule: "13", profile: "windows", bug: "a consumed message gives its room back twice",
-		edits: []edit{{messageFile, `	s.consumed += n
+		edits: []edit{{messageFile, `	s.recv.consumed += n
 `, `«old»	if «on» {
-		s.consumed += n
+		s.recv.consumed += n
 	}
 `}}},
 	{name: "reroute-takes-credit", rule: "13", profile: "windows", bug: "a message that goes elsewhere takes room once more",
 		edits: []edit{{retireFile, `	return append(back, q)
 `, `	if «on» {
-		s.reserved += cost(len(q.payload), len(q.headers))
+		s.send.reserved += cost(len(q.payload), len(q.headers))
 	}
 «old»`}}},
 	{name: "large-without-room", rule: "13", profile: "windows", bug: "a large message reserves room for its headers alone",
@@ -49,13 +49,13 @@ var orderMutants = []mutant{
 		}
 `}}},
 	{name: "credit-added", rule: "13", profile: "windows", bug: "a grant is added to the others, though each is a total and may come by several lanes",
-		edits: []edit{{messageFile, `	s.granted = total
+		edits: []edit{{messageFile, `	s.send.granted = total
 `, `	if «on» {
-		total += s.granted
+		total += s.send.granted
 	}
 «old»`}}},
 	{name: "held-messages-unreported", rule: "12", profile: "crashes", bug: "acknowledged messages behind an incomplete large one are forgotten by their sender",
-		edits: []edit{{ackFile, `len(g.s.retained) > 0 &&`, `!«on» && «old»`}}},
+		edits: []edit{{ackFile, `len(g.s.send.retained) > 0 &&`, `!«on» && «old»`}}},
 	{name: "fence-not-held", rule: "18", profile: "fences", bug: "a fenced operation goes out at once",
 		edits: []edit{{operationFile, `	waits := o.Fence || `, `	waits := (o.Fence && !«on») || `}}},
 	{name: "flush-does-not-wait", rule: "18", profile: "fences", bug: "a flush ends though operations before it are open",
@@ -65,7 +65,7 @@ var orderMutants = []mutant{
 `, `	if waits && !«on» {
 `}}},
 	{name: "fence-forgets-the-others", rule: "18", profile: "fences", bug: "where one has had its turn, all that wait go as well",
-		edits: []edit{{operationFile, `s.waves.past((*s.held.front()).wave) {`, `(s.waves.past((*s.held.front()).wave) || «on») {`}}},
+		edits: []edit{{operationFile, `s.waves.past((*s.origin.held.front()).wave) {`, `(s.waves.past((*s.origin.held.front()).wave) || «on») {`}}},
 	{name: "series-past-a-fence", rule: "18", profile: "fences", bug: "messages behind a flush are remembered as if they were before it",
 		edits: []edit{{segmentFile, `r.wave == q.wave`, `(r.wave == q.wave || «on»)`}}},
 	{name: "flush-waits-for-placeholders-alone", rule: "18", profile: "fences", bug: "a large message counts as arrived when its placeholder has",

@@ -3,12 +3,12 @@ package main
 // retireMutants break what happens when a generation ends and the next one begins.
 var retireMutants = []mutant{
 	{name: "retire-wait-skipped", rule: "3", profile: "resets", bug: "work goes elsewhere before the peer has said how far it had got",
-		edits: []edit{{retireFile, `if !g.quiet || !g.havePeer || s.closed != nil {`, `if !g.quiet || (!g.havePeer && !«on») || s.closed != nil {`}}},
+		edits: []edit{{retireFile, `if !g.quiet || !g.end.havePeer || s.closed != nil {`, `if !g.quiet || (!g.end.havePeer && !«on») || s.closed != nil {`}}},
 	{name: "final-count-too-early", rule: "3", profile: "resets", bug: "the final count is said while a read call is in progress",
-		edits: []edit{{retireFile, `if g.quiet || g.reading || g.writing {`, `if g.quiet || (g.reading && !«on») || g.writing {`}}},
+		edits: []edit{{retireFile, `if g.quiet || g.rx.reading || g.tx.writing {`, `if g.quiet || (g.rx.reading && !«on») || g.tx.writing {`}}},
 	{name: "final-count-not-taken", rule: "3", profile: "resets", bug: "all that was under way goes elsewhere, whatever the peer had applied",
-		edits: []edit{{retireFile, `		_ = g.advance(g.peerFinal)`, `		if «on» {
-			g.peerFinal = g.acked
+		edits: []edit{{retireFile, `		_ = g.advance(g.end.peerFinal)`, `		if «on» {
+			g.end.peerFinal = g.out.acked
 		}
 «old»`}}},
 	{name: "batch-rerouted-from-its-start", rule: "3", profile: "messages", bug: "of a batch of which a part was applied that part goes elsewhere, and not the rest",
@@ -40,7 +40,7 @@ var retireMutants = []mutant{
 	}
 `}}},
 	{name: "suspect-retired-without-witness", rule: "6", profile: "silence", bug: "a suspicion alone retires, though no other lane has answered since",
-		edits: []edit{{retireFile, `	g.suspect, g.suspectAt, g.cause = true, now, cause
+		edits: []edit{{retireFile, `	g.suspect, g.end.suspectAt, g.end.cause = true, now, cause
 `, `«old»	if «on» {
 		s.fence(g, cause)
 		return
@@ -55,7 +55,7 @@ var retireMutants = []mutant{
 `, `			if g.outstanding() && !«on» {
 `}}},
 	{name: "goodbye-counts-the-refused", rule: "9", profile: "goodbyes", bug: "the final counts of a goodbye cover frames whose refusals the peer has not heard",
-		edits: []edit{{controlFile, `	if len(g.refusals) > 0 {
-`, `	if len(g.refusals) > 0 && !«on» {
+		edits: []edit{{controlFile, `	if len(g.acks.refusals) > 0 {
+`, `	if len(g.acks.refusals) > 0 && !«on» {
 `}}},
 }

@@ -19,7 +19,7 @@ var sumMutants = []mutant{
 	{name: "sums-damaged-frame-counts", rule: "26", profile: "flips", bug: "a payload with a wrong sum ends the generation, and counts",
 		edits: []edit{{targetFile, `	if err := l.verify(); err != nil {
 `, `«old»		if «on» {
-			g.parsed++
+			g.rx.parsed++
 		}
 `}}},
 	{name: "sums-session-memory-is-blamed", rule: "4", profile: "flips", bug: "a message that two connections brought damaged is given up",
