@@ -193,7 +193,7 @@ func (a *acceptance) run(ctx context.Context) error {
 	a.e = e
 	id, g := wire.RailID(h.GetRail()), wire.Generation(h.GetGeneration())
 	ok, serial := false, uint64(0)
-	e.look(func() { ok, serial = e.over() == nil && e.s.Lane(id).Reserve(g), e.serial })
+	e.look(func() { ok, serial = e.over() == nil && e.s.Lane(id).Reserve(g), e.inventory.serial })
 	if !ok {
 		return a.refuse(wire.RefusalCode_STALE_GENERATION, fmt.Sprintf("generation %d of rail %d is not the newest", g, id))
 	}
@@ -228,7 +228,7 @@ func (a *acceptance) authenticate() error {
 	switch {
 	case e != nil:
 		e.mu.Lock()
-		a.key = e.key
+		a.key = e.hs.key
 		e.mu.Unlock()
 	case ended:
 		a.key = key
@@ -341,12 +341,12 @@ func (a *acceptance) judge(ours, old *Endpoint) session.Verdict {
 	}
 	old.mu.Lock()
 	defer old.unlock()
-	if old.ended != nil { // it is just being taken out of the books
+	if old.life.ended() { // it is just being taken out of the books
 		st.There = false
 		return st.Judge()
 	}
-	st.Agreed, st.Opener, st.Said, st.Silent = old.agreed, old.opener, old.said, old.s.Silent()
-	st.Fresh = a.greeted > old.agreedAt
+	st.Agreed, st.Opener, st.Said, st.Silent = old.hs.agreed, old.hs.opener, old.hs.said, old.s.Silent()
+	st.Fresh = a.greeted > old.hs.agreedAt
 	v := st.Judge()
 	if v == session.Yields {
 		m.rekey(old, id)
@@ -359,7 +359,7 @@ func (a *acceptance) judge(ours, old *Endpoint) session.Verdict {
 func (e *Endpoint) replaced(by wire.NodeID) {
 	e.mu.Lock()
 	cause := rma.ErrPeerRestarted
-	if e.incarnation == by {
+	if e.hs.incarnation == by {
 		cause = rma.ErrEndpointDown
 	}
 	e.mu.Unlock()
@@ -368,13 +368,13 @@ func (e *Endpoint) replaced(by wire.NodeID) {
 
 // adopt makes the endpoint's session the peer's. Called with the endpoint's lock held, or before others see it.
 func (a *acceptance) adopt(e *Endpoint) {
-	e.opener = false
-	e.id = [wire.SessionSize]byte(a.h.GetSession())
-	e.key, e.agreed, e.agreedAt = a.key, true, a.m.now()
+	e.hs.opener = false
+	e.hs.id = [wire.SessionSize]byte(a.h.GetSession())
+	e.hs.key, e.hs.agreed, e.hs.agreedAt = a.key, true, a.m.now()
 	e.secured = a.channel != nil
-	e.incarnation, e.peerName = wire.NodeID(a.h.GetIncarnation()), a.h.GetName()
-	e.devices = a.h.GetDevices()
-	e.toldSerial = a.m.cards.current.Load().serial // the answer tells them
+	e.hs.incarnation, e.hs.peerName = wire.NodeID(a.h.GetIncarnation()), a.h.GetName()
+	e.inventory.devices = a.h.GetDevices()
+	e.inventory.toldSerial = a.m.cards.current.Load().serial // the answer tells them
 	e.s.Yield()
 	e.s.SetProtocol(feature.Agree(a.c, a.h))
 	e.s.SetPeerLimits(a.h.GetWindow(), a.h.GetMaxMessage())
@@ -411,7 +411,7 @@ func (a *acceptance) answer() error {
 	err = errBroken // where this has a bug
 	e.locked(func(now time.Duration) {
 		cfg = e.s.Config()
-		e.toldSerial = max(e.toldSerial, local.serial)
+		e.inventory.toldSerial = max(e.inventory.toldSerial, local.serial)
 		union, err = e.s.ExchangeFenced(now, list)
 	})
 	if err != nil {

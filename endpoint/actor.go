@@ -46,7 +46,7 @@ func (a *endpointActor) Receive(ctx actor.Context) {
 	case *abandon:
 		e.served(m)
 		e.locked(func(now time.Duration) {
-			if e.bug == nil && m.o.s != nil {
+			if !e.life.panicked() && m.o.s != nil {
 				e.s.Abandon(now, m.o.s)
 			}
 		})
@@ -193,7 +193,7 @@ func (a *endpointActor) begin(o *operation, c *rma.OpConfig) {
 // cancel takes an operation back. After a bug all of them end by themselves, and no earlier: connections may be at their memory.
 func (e *Endpoint) cancel(o *operation) {
 	e.locked(func(now time.Duration) {
-		if e.bug == nil && o.s != nil { // else it has completed
+		if !e.life.panicked() && o.s != nil { // else it has completed
 			e.s.Cancel(now, o.s)
 		}
 	})
@@ -251,7 +251,7 @@ func (a *endpointActor) railsChanged(ctx actor.Context) {
 				others--
 			}
 			silent := l.Current() != nil && l.Current().Suspect()
-			beside := silent && usable == 0 && e.opener && now >= r.besideAfter
+			beside := silent && usable == 0 && e.hs.opener && now >= r.besideAfter
 			if beside {
 				r.besideAfter = now + besideGap
 			} else if !silent || usable > 0 {
@@ -299,7 +299,7 @@ func (a *endpointActor) outage(ctx actor.Context, due time.Duration) {
 func (a *endpointActor) sessionLost(id []byte) {
 	e := a.e
 	e.mu.Lock()
-	ours := bytes.Equal(id, e.id[:])
+	ours := bytes.Equal(id, e.hs.id[:])
 	e.mu.Unlock()
 	if ours {
 		e.end(fmt.Errorf("node %s has ended the session: %w", e.address, rma.ErrEndpointDown))

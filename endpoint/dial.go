@@ -140,12 +140,12 @@ func (e *Endpoint) checkChallenge(c *wire.Challenge) error {
 	gone := false
 	greeting := session.Stranger
 	e.look(func() {
-		if gone = !e.opener; gone {
+		if gone = !e.hs.opener; gone {
 			return
 		}
-		greeting = e.s.Greet(e.agreed, e.incarnation, id)
-		if !e.agreed {
-			e.incarnation, e.peerName = id, c.GetName()
+		greeting = e.s.Greet(e.hs.agreed, e.hs.incarnation, id)
+		if !e.hs.agreed {
+			e.hs.incarnation, e.hs.peerName = id, c.GetName()
 		}
 	})
 	if gone { // it greets a dial of the session that we have given up: about the peer's own it says nothing
@@ -190,7 +190,7 @@ func (e *Endpoint) displace(ctx context.Context, id wire.RailID, g wire.Generati
 			return rail.ErrNotNeeded
 		}
 	}
-	e.look(func() { reserved = e.opener && e.s.Lane(id).Reserve(g) })
+	e.look(func() { reserved = e.hs.opener && e.s.Lane(id).Reserve(g) })
 	if !reserved {
 		return fmt.Errorf("generation %d of rail %d to %s: %w", g, id, e.address, rail.ErrSuperseded)
 	}
@@ -203,7 +203,7 @@ func (e *Endpoint) fenceOlder(ctx context.Context, id wire.RailID, g wire.Genera
 		var calm <-chan struct{}
 		quiet := false
 		e.locked(func(now time.Duration) {
-			calm = e.calm
+			calm = e.signals.calm
 			quiet = e.s.Lane(id).FenceOlder(now, g, session.ErrReplaced)
 		})
 		if quiet {
@@ -211,7 +211,7 @@ func (e *Endpoint) fenceOlder(ctx context.Context, id wire.RailID, g wire.Genera
 		}
 		select {
 		case <-calm:
-		case <-e.down:
+		case <-e.signals.down:
 			return e.Err()
 		case <-ctx.Done():
 			return fmt.Errorf("waiting for the old connection of rail %d to %s to end: %w", id, e.address, ctx.Err())
@@ -226,7 +226,7 @@ func (e *Endpoint) hello(id wire.RailID, g wire.Generation, with *greeting, conn
 	if err := e.over(); err != nil {
 		return nil, err
 	}
-	if !e.opener {
+	if !e.hs.opener {
 		return nil, &RefusedError{Peer: e.address, Code: wire.RefusalCode_BUSY, Reason: "its own first session was taken"}
 	}
 	err = errBroken //nolint:wastedassign // what it gives where this has a bug: release recovers
@@ -234,7 +234,7 @@ func (e *Endpoint) hello(id wire.RailID, g wire.Generation, with *greeting, conn
 	h = &wire.Hello{
 		Features: e.m.offer(conn), Node: e.m.address, Incarnation: e.m.incarnation[:], Name: e.m.cfg.Name,
 		Challenge: c.GetNonce(), Nonce: make([]byte, wire.NonceSize), Target: e.address, TargetIncarnation: c.GetIncarnation(),
-		Session: bytes.Clone(e.id[:]), Epoch: 1, First: !e.agreed, Rail: uint32(id), Generation: uint64(g),
+		Session: bytes.Clone(e.hs.id[:]), Epoch: 1, First: !e.hs.agreed, Rail: uint32(id), Generation: uint64(g),
 		Local: local, Remote: remote, Devices: e.m.cards.current.Load().told,
 		Fenced: wire.FencedOf(e.s.Fenced()), Window: e.s.Config().Window, MaxMessage: e.s.Config().MaxMessage,
 	}
@@ -244,10 +244,10 @@ func (e *Endpoint) hello(id wire.RailID, g wire.Generation, with *greeting, conn
 		h.Pinned = r.path.PinLocal
 	}
 	if h.First && len(e.m.cfg.Secret) == 0 {
-		h.Token = e.token
+		h.Token = e.hs.token
 	}
-	h.Mac = session.HelloProof(with.channel.proof(e.key), c, h)
-	e.said = true
+	h.Mac = session.HelloProof(with.channel.proof(e.hs.key), c, h)
+	e.hs.said = true
 	return h, nil
 }
 
@@ -267,7 +267,7 @@ func (e *Endpoint) exchange(conn rail.Conn, hello *wire.Hello) (*wire.Answer, er
 func (e *Endpoint) takeAnswer(with *greeting, h *wire.Hello, a *wire.Answer) (*wire.Confirm, error) {
 	c := with.challenge
 	e.mu.Lock()
-	key, given := with.channel.proof(e.key), !bytes.Equal(h.GetSession(), e.id[:])
+	key, given := with.channel.proof(e.hs.key), !bytes.Equal(h.GetSession(), e.hs.id[:])
 	e.mu.Unlock()
 	if given { // for the peer's own, while the answer was on its way: its proof is made with a key that is gone
 		return nil, fmt.Errorf("a rail to %s, whose session took the place of ours: %w", e.address, rail.ErrSuperseded)
@@ -318,13 +318,13 @@ func (e *Endpoint) believe(h *wire.Hello, code wire.RefusalCode) {
 func (e *Endpoint) agree(with *greeting, h *wire.Hello, a *wire.Answer, list []wire.Retired) (union []wire.Retired, news bool, err error) {
 	e.mu.Lock()
 	defer e.release()
-	if err := e.over(); err != nil || !e.opener {
+	if err := e.over(); err != nil || !e.hs.opener {
 		return nil, false, join(rail.ErrSuperseded, err)
 	}
 	err = errBroken //nolint:wastedassign // what it gives where this has a bug: release recovers
-	first := !e.agreed
+	first := !e.hs.agreed
 	if first {
-		e.agreed, e.agreedAt, e.secured = true, e.m.now(), with.channel != nil
+		e.hs.agreed, e.hs.agreedAt, e.secured = true, e.m.now(), with.channel != nil
 		e.s.SetProtocol(feature.Agree(with.challenge, h))
 		e.s.SetPeerLimits(a.GetWindow(), a.GetMaxMessage())
 	}
@@ -333,7 +333,7 @@ func (e *Endpoint) agree(with *greeting, h *wire.Hello, a *wire.Answer, list []w
 	}
 	news = e.learn(&wire.Devices{Serial: a.GetSerial(), Devices: a.GetDevices()})
 	if first { // agreed sees to it
-		news, e.news = false, nil
+		news, e.inventory.news = false, nil
 	}
 	union, err = e.s.ExchangeFenced(e.m.now(), list)
 	return union, news, err

@@ -42,7 +42,7 @@ func (e *Endpoint) do(f *session.Effect) {
 	case session.Killed:
 		e.kill(f)
 	case session.Quiet:
-		e.wakeAll(&e.calm)
+		e.wakeAll(&e.signals.calm)
 		e.rest()
 	case session.Settled:
 		e.settled(f)
@@ -102,7 +102,7 @@ func (e *Endpoint) kill(f *session.Effect) {
 				r.status.Reason = f.Err.Error()
 			}
 		}
-		over, lost = e.ended != nil, f.Gen.LostBytes()
+		over, lost = e.life.ended(), f.Gen.LostBytes()
 	})
 	if pid != nil && !over {
 		e.root.Send(pid, &rail.Retire{Generation: c.generation, Cause: f.Err, InFlight: lost})
@@ -139,7 +139,7 @@ func (e *Endpoint) mapped(gen *session.Generation, r session.Registration) (agai
 			zap.Uint16("rail", uint16(c.rail)), zap.Uint64("generation", uint64(c.generation)), zap.Error(r.Err))
 	}
 	e.locked(func(now time.Duration) {
-		if e.bug == nil {
+		if !e.life.panicked() {
 			again = gen.Mapped(now, r)
 		} else if r.Mapping != nil { // nobody will ask for its release
 			e.m.track(r.Mapping.Release)
@@ -177,13 +177,13 @@ func (e *Endpoint) laneUp(f *session.Effect) {
 	local, remote := e.devicesOf(c.rail)
 	first := !e.everUp
 	e.everUp = true
-	over := e.ended != nil
+	over := e.life.ended()
 	e.mu.Unlock()
 	if over {
 		return
 	}
 	if first {
-		close(e.up)
+		close(e.signals.up)
 		e.log.Info("endpoint up", zap.String("local", local), zap.String("remote", remote))
 		e.m.cfg.Events.Publish(rail.Event{Kind: rail.EndpointUp, Peer: e.address, Rail: c.rail, Local: local, Remote: remote,
 			Generation: c.generation})

@@ -45,51 +45,23 @@ type Endpoint struct {
 	shares      shares
 	outbox      outbox
 	spare       [][]session.Effect // lists for effects, at most maxSpares
-	handles     []operation        // for the next operations
-	freeOps     []*session.Op      // records for operations, empty, at most maxFreeOps
-	opener      bool
-	id          [wire.SessionSize]byte
-	key         []byte // proves that a rail belongs to the session
-	token       []byte
-	secured     bool // the session was agreed on inside TLS: no plain rail may join it
-	said        bool // our first hello has gone out: the peer may be taking it
-	agreed      bool // the peer has answered the first hello, or we have accepted one
-	agreedAt    time.Duration
-	incarnation wire.NodeID
-	peerName    string
-	devices     []*wire.Device // the peer's
+	secured     bool               // the session was agreed on inside TLS: no plain rail may join it
 	network     network
-	serial      uint64        // of devices, or of the rails that the opener has told
-	news        *wire.Devices // the newest that the peer has told and nobody has looked at; nil: none
-	toldSerial  uint64        // of ours: what the peer has been told
 	rails       []*railRecord // by wire.RailID; nil where unknown
 	everUp      bool
 	waiting     time.Duration // since when an outage counts at the earliest: the endpoint's beginning, or when we were stopped
-	timer       *time.Timer
-	armed       time.Duration // when timer fires; 0: not armed
-	// parting is why the endpoint is about to end: no new work; goodbye is being said. ended: it has ended.
-	parting, ended error
-	// leaving: the node shuts down, and takes no new operation. handed holds those taken before that the session does not have yet.
-	leaving     bool
-	handed      []*session.Op
+	life        lifecycle
 	lastWork    time.Duration // when the application last asked for something
 	lastFailure error
 	pending     map[pendingKey]*link    // joined, and not yet attached
 	carriers    map[pendingKey]*carrier // attached, and not yet quiet
-	open        openOps
-	// bug: the session had one, and s is another that is closed. winding: what is left of it is being ended; kept is what it had counted.
-	bug     error
-	winding bool
-	kept    keepsake
-	// sending is what the session's count of messages will be once the one that is just being sent is there; 0: none is.
-	// taken: it was there when a bug came between.
-	sending uint64
-	taken   bool
 
-	up   chan struct{} // closed when the first rail is up
-	down chan struct{} // closed when it has ended
-	room chan struct{} // closed and replaced whenever there may be room in the window
-	calm chan struct{} // closed and replaced whenever a generation has become quiet
+	hs        handshakeState
+	inventory inventory
+	ops       operationTable
+	alarm     alarm
+	crash     crashRecord
+	signals   signals
 }
 
 // railRecord is what the endpoint knows of one rail.
@@ -138,18 +110,18 @@ func newEndpoint(m *Manager, address string, opener bool) (*Endpoint, error) {
 		}
 	}
 	e := &Endpoint{
-		m: m, address: address, opener: opener, s: s, policy: policy, root: m.cfg.System.Root,
+		m: m, address: address, hs: handshakeState{opener: opener}, s: s, policy: policy, root: m.cfg.System.Root,
 		log: m.cfg.Logger.With(zap.String("peer", address)), waiting: m.now(), lastWork: -idleAfter,
 		pending: make(map[pendingKey]*link), carriers: make(map[pendingKey]*carrier), asked: make(map[asker]*operation),
-		up: make(chan struct{}), down: make(chan struct{}), room: make(chan struct{}), calm: make(chan struct{}),
+		signals: signals{up: make(chan struct{}), down: make(chan struct{}), room: make(chan struct{}), calm: make(chan struct{})},
 	}
 	if opener {
-		m.random(e.id[:])
+		m.random(e.hs.id[:])
 		if len(m.cfg.Secret) == 0 {
-			e.token = make([]byte, 32)
-			m.random(e.token)
+			e.hs.token = make([]byte, 32)
+			m.random(e.hs.token)
 		}
-		e.key = session.Key(m.cfg.Secret, e.token, e.id[:])
+		e.hs.key = session.Key(m.cfg.Secret, e.hs.token, e.hs.id[:])
 	}
 	return e, nil
 }
@@ -161,10 +133,10 @@ func (e *Endpoint) Address() string { return e.address }
 func (e *Endpoint) Name() string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.peerName == "" {
+	if e.hs.peerName == "" {
 		return e.address
 	}
-	return e.peerName
+	return e.hs.peerName
 }
 
 // PID takes the messages of package rma: Put, Get, Cancel, Flush.
@@ -178,28 +150,23 @@ func (e *Endpoint) Err() error {
 }
 
 // over is why nothing new is taken; nil while there is no reason. Called with the lock held.
-func (e *Endpoint) over() error {
-	if e.ended != nil {
-		return e.ended
-	}
-	return e.parting
-}
+func (e *Endpoint) over() error { return e.life.cause }
 
 func (e *Endpoint) hasEnded() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.ended != nil
+	return e.life.ended()
 }
 
 // Done is closed when the endpoint has ended.
-func (e *Endpoint) Done() <-chan struct{} { return e.down }
+func (e *Endpoint) Done() <-chan struct{} { return e.signals.down }
 
 // Stats gives the session's counters. They do not change once the session had a bug.
 func (e *Endpoint) Stats() session.Stats {
 	e.mu.Lock()
 	defer e.unlock()
-	if e.bug != nil {
-		return e.kept.stats
+	if e.life.panicked() {
+		return e.crash.kept.stats
 	}
 	return e.s.Stats()
 }
@@ -241,22 +208,22 @@ func (e *Endpoint) probe(rails []*actor.PID) {
 // arm sets the timer to the session's next deadline. Called with the lock held.
 func (e *Endpoint) arm() {
 	at := e.s.Deadline()
-	if at == 0 || (e.armed != 0 && e.armed <= at) || e.ended != nil {
+	if at == 0 || (e.alarm.armed != 0 && e.alarm.armed <= at) || e.life.ended() {
 		return
 	}
-	e.armed = at
+	e.alarm.armed = at
 	d := max(at-e.m.now(), 0)
-	if e.timer == nil {
-		e.timer = time.AfterFunc(d, e.tick)
+	if e.alarm.timer == nil {
+		e.alarm.timer = time.AfterFunc(d, e.tick)
 	} else {
-		e.timer.Reset(d)
+		e.alarm.timer.Reset(d)
 	}
 }
 
 func (e *Endpoint) tick() {
 	e.mu.Lock()
 	defer e.release()
-	e.armed = 0
+	e.alarm.armed = 0
 	e.s.Tick(e.m.now())
 	e.arm()
 }
@@ -280,25 +247,25 @@ func (e *Endpoint) end(cause error) {
 func (e *Endpoint) close(cause error) (held map[string]int, ok bool) {
 	e.mu.Lock()
 	defer e.release()
-	if e.ended != nil || e.winding {
+	if !e.life.mayEnd() {
 		return nil, false
 	}
-	if e.timer != nil {
-		e.timer.Stop()
+	if e.alarm.timer != nil {
+		e.alarm.timer.Stop()
 	}
 	e.m.forget(e)
 	held = e.s.Held()
 	e.s.Close(e.m.now(), fmt.Errorf("peer %s: %w", e.address, cause))
-	e.ended = cause
+	e.life.end(cause)
 	return held, true
 }
 
 // conclude tells of the end.
 func (e *Endpoint) conclude(held map[string]int, cause error) {
 	e.abandonOutbox(fmt.Errorf("peer %s: %w", e.address, cause))
-	close(e.down)
-	e.wakeAll(&e.room)
-	e.wakeAll(&e.calm)
+	close(e.signals.down)
+	e.wakeAll(&e.signals.room)
+	e.wakeAll(&e.signals.calm)
 	e.rest()
 	e.log.Info("endpoint down", zap.Error(cause))
 	e.tellHeld(held, cause)
@@ -321,20 +288,20 @@ func (e *Endpoint) tellHeld(held map[string]int, cause error) {
 func (e *Endpoint) rest() {
 	e.mu.Lock()
 	defer e.unlock()
-	if e.ended != nil && e.still() {
+	if e.life.ended() && e.still() {
 		e.m.rested(e)
 	}
 }
 
 // still tells whether nothing of an ended endpoint is in progress: no socket call, and no delivery. Called with the lock held.
-func (e *Endpoint) still() bool { return !e.winding && e.s.Still() }
+func (e *Endpoint) still() bool { return !e.life.unwinding() && e.s.Still() }
 
 // waitStill waits until nothing of an ended endpoint is in progress.
 func (e *Endpoint) waitStill(ctx context.Context) error {
 	for {
 		var calm <-chan struct{}
 		still := false
-		e.look(func() { calm, still = e.calm, e.still() })
+		e.look(func() { calm, still = e.signals.calm, e.still() })
 		if still {
 			return nil
 		}
@@ -344,14 +311,6 @@ func (e *Endpoint) waitStill(ctx context.Context) error {
 			return fmt.Errorf("waiting for the earlier endpoint to %s to come to rest: %w", e.address, ctx.Err())
 		}
 	}
-}
-
-// closed is why no new operation is taken; nil while there is no reason. Called with the lock held.
-func (e *Endpoint) closed() error {
-	if err := e.over(); err != nil || !e.leaving {
-		return err
-	}
-	return rma.ErrShutdown
 }
 
 // submit sends the actor what must not be lost: the actor ends only when none of it is on its way. False: the
@@ -375,12 +334,12 @@ func (e *Endpoint) hand(o *operation, c *rma.OpConfig) error {
 	}
 	o.describe(c)
 	e.mu.Lock()
-	if err := e.closed(); err != nil {
+	if err := e.life.refusal(); err != nil {
 		e.mu.Unlock()
 		return err
 	}
 	e.starting.Add(1)
-	e.handed = append(e.handed, o.s)
+	e.ops.handed = append(e.ops.handed, o.s)
 	e.mu.Unlock()
 	e.root.Send(e.pid, &handed{o: o})
 	return nil
@@ -397,14 +356,14 @@ func (e *Endpoint) wakeAll(ch *chan struct{}) {
 // waitUp waits until a rail is up.
 func (e *Endpoint) waitUp(ctx context.Context) error {
 	select {
-	case <-e.up:
+	case <-e.signals.up:
 		return nil
 	default:
 	}
 	select {
-	case <-e.up:
+	case <-e.signals.up:
 		return nil
-	case <-e.down:
+	case <-e.signals.down:
 		return e.Err()
 	case <-ctx.Done():
 		e.mu.Lock()
@@ -419,7 +378,7 @@ func (e *Endpoint) waitUp(ctx context.Context) error {
 func (e *Endpoint) outage(now, due time.Duration) (over bool, next time.Duration) {
 	e.mu.Lock()
 	defer e.unlock()
-	if e.ended != nil || !e.s.Silent() {
+	if e.life.ended() || !e.s.Silent() {
 		return false, 0
 	}
 	if due > 0 && now-due > session.LateLook {

@@ -103,7 +103,7 @@ func (e *Endpoint) collect() (fx []session.Effect, over error) {
 	for i := range fx {
 		switch f := &fx[i]; f.Kind {
 		case session.Completed:
-			e.open.remove(f.Op)
+			e.ops.open.remove(f.Op)
 			if e.endAtOnce(f) {
 				f.Kind = session.Nothing
 			}
@@ -113,7 +113,7 @@ func (e *Endpoint) collect() (fx []session.Effect, over error) {
 		default: // nothing to remember
 		}
 	}
-	if e.ended == nil {
+	if !e.life.ended() {
 		over = e.s.Closed()
 	}
 	return fx, over
@@ -129,7 +129,7 @@ type keepsake struct {
 func (e *Endpoint) hasTaken() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.taken
+	return e.crash.taken
 }
 
 // wreck is what is left of a session that had a bug.
@@ -143,7 +143,7 @@ type wreck struct {
 // breakDown gives the session up, at the first bug. Called with the lock held, and gives it back.
 func (e *Endpoint) breakDown(bug any) {
 	stack := debug.Stack()
-	first := e.bug == nil
+	first := !e.life.panicked()
 	var w *wreck
 	if first {
 		w = e.giveUp(bug)
@@ -163,21 +163,18 @@ func (e *Endpoint) giveUp(bug any) *wreck {
 		w.carriers = append(w.carriers, c)
 	}
 	slices.SortFunc(w.carriers, func(a, b *carrier) int { return int(a.rail) - int(b.rail) })
-	e.bug, e.winding = w.cause, true
-	e.attempt("the counters of a session with a bug are read", func() { e.kept.stats = w.s.Stats() })
-	e.attempt("the window of a session with a bug is read", func() { e.kept.flow.Window = w.s.PeerWindow() })
-	e.taken = e.sending != 0 && e.kept.stats.MessagesSent >= e.sending
+	e.life.unwind(w.cause)
+	e.attempt("the counters of a session with a bug are read", func() { e.crash.kept.stats = w.s.Stats() })
+	e.attempt("the window of a session with a bug is read", func() { e.crash.kept.flow.Window = w.s.PeerWindow() })
+	e.crash.taken = e.crash.sending != 0 && e.crash.kept.stats.MessagesSent >= e.crash.sending
 	fresh, err := session.New(e.m.cfg.Session, e.m.regions)
 	if err != nil {
 		panic(fmt.Errorf("a session's settings were good once: %w", err)) // withDefaults has checked them
 	}
 	fresh.Close(e.m.now(), w.cause)
 	e.s = fresh
-	if e.over() == nil {
-		e.parting = w.cause
-	}
 	w.why = e.over()
-	if e.ended == nil {
+	if !e.life.ended() {
 		e.m.forget(e)
 	}
 	return w
@@ -198,8 +195,8 @@ func (e *Endpoint) windUp(w *wreck) {
 	e.mu.Unlock()
 	e.settle(told)
 	e.mu.Lock()
-	left := e.open.take()
-	e.winding = false
+	left := e.ops.open.take()
+	e.life.unwound()
 	clear(e.carriers)
 	e.mu.Unlock()
 	for _, o := range left {
@@ -210,7 +207,7 @@ func (e *Endpoint) windUp(w *wreck) {
 	}
 	e.tellHeld(held, w.cause)
 	e.end(w.why)
-	e.wakeAll(&e.calm)
+	e.wakeAll(&e.signals.calm)
 	e.rest()
 }
 

@@ -135,8 +135,8 @@ func stateOf(m *Manager, e *Endpoint) state {
 	m.mu.Unlock()
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return state{Peers: peers, Sessions: sessions, Session: string(e.id[:]), Key: string(e.key),
-		Next: e.s.Lane(untouchedRail).NextGeneration(), Ended: e.ended != nil}
+	return state{Peers: peers, Sessions: sessions, Session: string(e.hs.id[:]), Key: string(e.hs.key),
+		Next: e.s.Lane(untouchedRail).NextGeneration(), Ended: e.life.ended()}
 }
 
 func dialed(t testing.TB, network *railtest.Network) rail.Conn {
@@ -245,7 +245,7 @@ func (s *stranger) say(t testing.TB, step byte, script []byte) (b, rest []byte) 
 		b = frame(t, wire.KindHello, h)
 	case sayJoin:
 		h := s.helloWith(s.key, s.now)
-		h.First, h.Session, h.Node, h.Generation = false, s.peer.id[:], s.peer.address, 1<<20
+		h.First, h.Session, h.Node, h.Generation = false, s.peer.hs.id[:], s.peer.address, 1<<20
 		h.Mac = session.HelloProof(session.Key([]byte("another secret"), nil, h.GetSession()), s.now, h)
 		b = frame(t, wire.KindHello, h)
 	case sayFirst:

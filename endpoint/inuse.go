@@ -20,7 +20,7 @@ func (e *Endpoint) uses(buf []byte) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	uses := func(r *session.Op) bool { return r != nil && r.Uses(buf) && !r.User.(*operation).Finished() }
-	return slices.ContainsFunc(e.open.ring, uses) || slices.ContainsFunc(e.handed, uses)
+	return slices.ContainsFunc(e.ops.open.ring, uses) || slices.ContainsFunc(e.ops.handed, uses)
 }
 
 // Kind returns the transport of that name, or nil.

@@ -36,7 +36,7 @@ func (j joiner) Vitals(id wire.RailID, g wire.Generation) (rail.Vitals, bool) {
 	j.e.mu.Lock()
 	defer j.e.unlock()
 	gen := j.e.find(id, g)
-	if gen == nil || (gen.Fenced() && gen.IsQuiet() && j.e.ended != nil) {
+	if gen == nil || (gen.Fenced() && gen.IsQuiet() && j.e.life.ended()) {
 		return rail.Vitals{}, false
 	}
 	v := gen.Vitals()
@@ -114,7 +114,7 @@ func (j joiner) Lost(id wire.RailID, g wire.Generation, cause error) {
 func (e *Endpoint) breakOff(gen *session.Generation, cause error) {
 	gen.User.(*carrier).conn.Close() // from here on no call of its is in progress
 	e.locked(func(now time.Duration) {
-		if e.bug == nil {
+		if !e.life.panicked() {
 			gen.BreakOff(now, cause)
 			gen.Drained(now) // Close has destroyed the queue pair, where there was one
 		}

@@ -42,15 +42,15 @@ func (e *Endpoint) dismissSenders(now time.Duration) {
 // leave drains one endpoint, says goodbye, and ends it.
 func (e *Endpoint) leave(ctx context.Context) error {
 	e.locked(func(now time.Duration) {
-		e.leaving = true
+		e.life.drain()
 		e.dismissSenders(now)
 	})
-	err := e.poll(ctx, func() bool { return len(e.handed) == 0 })
+	err := e.poll(ctx, func() bool { return len(e.ops.handed) == 0 })
 	if err == nil {
 		err = e.drain(ctx, e.outboxOpen)
 	}
 	e.locked(func(time.Duration) {
-		if e.s.Leave(); err == nil && len(e.outbox.queues) > 0 && e.ended == nil {
+		if e.s.Leave(); err == nil && len(e.outbox.queues) > 0 && !e.life.ended() {
 			err = errStalled
 		}
 	})
@@ -62,10 +62,10 @@ func (e *Endpoint) leave(ctx context.Context) error {
 	}
 	e.sayGoodbye()
 	e.end(rma.ErrShutdown)
-	<-e.down // a bug is wound up first
+	<-e.signals.down // a bug is wound up first
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return join(err, e.bug)
+	return join(err, e.life.bug)
 }
 
 // drain waits until nothing is open. It gives up when nothing has been heard of the peer for a while: see Shutdown.
@@ -94,9 +94,8 @@ func (e *Endpoint) drain(ctx context.Context, isOpen func() bool) error {
 // the rails go. It does not wait; afterwards, where given, is called when the endpoint has ended.
 func (e *Endpoint) depart(cause error, afterwards func()) {
 	e.mu.Lock()
-	first := e.parting == nil && e.ended == nil
+	first := e.life.part(cause)
 	if first {
-		e.parting = cause
 		e.m.forget(e)
 	}
 	e.mu.Unlock()
@@ -105,7 +104,7 @@ func (e *Endpoint) depart(cause error, afterwards func()) {
 			e.sayGoodbye()
 			e.end(cause)
 		}
-		<-e.down
+		<-e.signals.down
 		if afterwards != nil {
 			afterwards()
 		}
@@ -127,13 +126,13 @@ func (e *Endpoint) poll(ctx context.Context, cond func() bool) error {
 	defer t.Stop()
 	for {
 		ok := false
-		e.look(func() { ok = e.ended != nil || cond() })
+		e.look(func() { ok = e.life.ended() || cond() })
 		if ok {
 			return nil
 		}
 		select {
 		case <-t.C:
-		case <-e.down:
+		case <-e.signals.down:
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()

@@ -55,7 +55,7 @@ func (l *link) wrote(out *rma.Gather, n int) (ok bool, err error) {
 	if n > 0 { // else the stream stands where it stood
 		l.torn = n < out.Size()
 	}
-	if l.e.bug != nil {
+	if l.e.life.panicked() {
 		return false, nil
 	}
 	err = l.g.Wrote(l.e.m.now(), out, n)
@@ -76,7 +76,7 @@ func (l *link) PlaceFailed(k int, failed error) error {
 func (l *link) told(tell func(now time.Duration) error) error {
 	err := errBroken // a panic leaves it so
 	l.e.locked(func(now time.Duration) {
-		if err = nil; l.e.bug == nil {
+		if err = nil; !l.e.life.panicked() {
 			err = tell(now)
 		}
 	})
@@ -100,7 +100,7 @@ func (l *link) Want(in *rma.Scatter) error {
 func (l *link) want(in *rma.Scatter) (ok bool, err error) {
 	l.e.mu.Lock()
 	defer l.e.unlock()
-	if l.e.bug != nil {
+	if l.e.life.panicked() {
 		return false, nil
 	}
 	err = l.g.Want(l.e.m.now(), in)
@@ -126,7 +126,7 @@ func (l *link) Got(in *rma.Scatter, n int) error {
 func (l *link) got(in *rma.Scatter, n int) ([]session.Delivery, error) {
 	l.e.mu.Lock()
 	defer l.e.release()
-	if l.e.bug != nil {
+	if l.e.life.panicked() {
 		return nil, nil
 	}
 	batch, err := l.g.Got(l.e.m.now(), in, n)
@@ -137,7 +137,7 @@ func (l *link) got(in *rma.Scatter, n int) ([]session.Delivery, error) {
 func (l *link) delivered() ([]session.Delivery, error) {
 	l.e.mu.Lock()
 	defer l.e.release()
-	if l.e.bug != nil {
+	if l.e.life.panicked() {
 		return nil, nil
 	}
 	return l.g.Delivered(l.e.m.now())

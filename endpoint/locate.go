@@ -243,7 +243,7 @@ func (m *Manager) ensurePeer(ctx context.Context, c contact) (*Endpoint, error) 
 			}
 			continue
 		}
-		e, err := m.create(ctx, c.node, true, func(e *Endpoint) { e.incarnation = c.incarnation })
+		e, err := m.create(ctx, c.node, true, func(e *Endpoint) { e.hs.incarnation = c.incarnation })
 		if errors.Is(err, errPeerExists) {
 			continue
 		}
@@ -261,7 +261,7 @@ func (e *Endpoint) leadsTo(ctx context.Context, c contact) (bool, error) {
 	const interval = 100 * time.Millisecond
 	for limit := e.m.now() + e.m.cfg.Health.WithDefaults().Ceiling + time.Second; e.m.now() < limit; {
 		e.mu.Lock()
-		same := e.incarnation == c.incarnation
+		same := e.hs.incarnation == c.incarnation
 		e.mu.Unlock()
 		if same {
 			return true, nil
@@ -273,7 +273,7 @@ func (e *Endpoint) leadsTo(ctx context.Context, c contact) (bool, error) {
 			e.recognize(again, asked)
 		}
 		select {
-		case <-e.down:
+		case <-e.signals.down:
 			return false, nil
 		case <-ctx.Done():
 			limit = 0

@@ -201,7 +201,7 @@ func (m *Manager) bySession(id []byte) *Endpoint {
 func (m *Manager) rekey(e *Endpoint, id [wire.SessionSize]byte) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	delete(m.sessions, e.id)
+	delete(m.sessions, e.hs.id)
 	m.sessions[id] = e
 }
 
@@ -245,7 +245,7 @@ func (m *Manager) file(e *Endpoint) bool {
 	if m.closing.Load() || e.over() != nil {
 		return false
 	}
-	m.peers[e.address], m.sessions[e.id] = e, e
+	m.peers[e.address], m.sessions[e.hs.id] = e, e
 	return true
 }
 
@@ -308,9 +308,9 @@ func (m *Manager) forget(e *Endpoint) {
 		delete(m.peers, e.address)
 		m.former[e.address] = e
 	}
-	if m.sessions[e.id] == e {
-		delete(m.sessions, e.id)
-		m.graves.bury(m.now(), e.id, e.key)
+	if m.sessions[e.hs.id] == e {
+		delete(m.sessions, e.hs.id)
+		m.graves.bury(m.now(), e.hs.id, e.hs.key)
 	}
 }
 

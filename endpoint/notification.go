@@ -112,7 +112,7 @@ func (e *Endpoint) checkAddress(address string) {
 		waiting := e.outbox.checks[address]
 		delete(e.outbox.checks, address)
 		for _, n := range waiting {
-			if n.address = ""; !n.ended && e.bug == nil && (err != nil || n.Admit(n.op)) {
+			if n.address = ""; !n.ended && !e.life.panicked() && (err != nil || n.Admit(n.op)) {
 				e.s.Resume(now, n.op, err)
 			}
 		}

@@ -67,11 +67,11 @@ const handlesEach = 8
 
 // handle gives an operation for which nothing is to be prepared. Called with the lock held.
 func (e *Endpoint) handle(c *rma.OpConfig) *operation {
-	if len(e.handles) == 0 {
-		e.handles = make([]operation, handlesEach)
+	if len(e.ops.handles) == 0 {
+		e.ops.handles = make([]operation, handlesEach)
 	}
-	o := &e.handles[0]
-	e.handles = e.handles[1:]
+	o := &e.ops.handles[0]
+	e.ops.handles = e.ops.handles[1:]
 	o.init(e, c)
 	return o
 }
@@ -129,13 +129,13 @@ func (o *operation) describe(c *rma.OpConfig) {
 const maxFreeOps = 1024
 
 // spareRecord gives an empty record. Called with the lock held.
-func (e *Endpoint) spareRecord() *session.Op {
-	k := len(e.freeOps) - 1
+func (o *operationTable) spareRecord() *session.Op {
+	k := len(o.freeOps) - 1
 	if k < 0 {
 		return new(session.Op)
 	}
-	r := e.freeOps[k]
-	e.freeOps = e.freeOps[:k]
+	r := o.freeOps[k]
+	o.freeOps = o.freeOps[:k]
 	return r
 }
 
@@ -158,9 +158,9 @@ func (e *Endpoint) reuse(r *session.Op) {
 		return
 	}
 	r.User.(*operation).s = nil
-	if len(e.freeOps) < maxFreeOps {
+	if len(e.ops.freeOps) < maxFreeOps {
 		*r = session.Op{}
-		e.freeOps = append(e.freeOps, r)
+		e.ops.freeOps = append(e.ops.freeOps, r)
 	}
 }
 
@@ -217,19 +217,19 @@ func (e *Endpoint) take(made *operation, c *rma.OpConfig) (o *operation, idle []
 		o = e.handle(c)
 	}
 	if c == nil {
-		i := slices.Index(e.handed, o.s) // nearly always the first
-		e.handed[i], e.handed[0] = e.handed[0], nil
-		e.handed = e.handed[1:]
+		i := slices.Index(e.ops.handed, o.s) // nearly always the first
+		e.ops.handed[i], e.ops.handed[0] = e.ops.handed[0], nil
+		e.ops.handed = e.ops.handed[1:]
 	} else {
-		if err := e.closed(); err != nil {
+		if err := e.life.refusal(); err != nil {
 			return o, nil, err
 		}
 		if o.s == nil {
-			o.s = e.spareRecord()
+			o.s = e.ops.spareRecord()
 		}
 		o.describe(c)
 	}
-	e.open.add(o.s) // before the session is asked for anything: it may have a bug
+	e.ops.open.add(o.s) // before the session is asked for anything: it may have a bug
 	now := e.moment()
 	idle = e.working(now)
 	e.s.Start(now, o.s)

@@ -226,7 +226,7 @@ func (e *Endpoint) dispatch(now time.Duration, w *entry) {
 // creditCame serves the outbox, and wakes the senders that rest.
 func (e *Endpoint) creditCame() {
 	e.locked(e.serve)
-	e.wakeAll(&e.room)
+	e.wakeAll(&e.signals.room)
 }
 
 // abandonOutbox empties the outbox of an endpoint that has ended. Accepted messages are reported; senders that still wait try again.

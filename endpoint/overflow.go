@@ -130,7 +130,7 @@ func (e *Endpoint) breakCycle(w *entry, p waitPolicy, expired bool) {
 		return
 	}
 	e.locked(func(now time.Duration) {
-		if w.place == nil || e.closed() != nil {
+		if w.place == nil || e.life.refusal() != nil {
 			return
 		}
 		kept, err := e.m.keepInOverflow(w.message, e.address)

@@ -238,9 +238,9 @@ func TestProbesNeedTheSessionKey(t *testing.T) {
 		e := connectTo(t, a, b.Address())
 		report, err := (&paths.Survey{Serial: 9, Host: paths.Host{Addresses: []paths.Address{{Address: "10.0.0.9:1"}}}}).Encode(nil)
 		require.NoError(t, err)
-		right := e.key
+		right := e.hs.key
 		for i, key := range [][]byte{[]byte("wrong"), right} {
-			e.look(func() { e.key = key })
+			e.look(func() { e.hs.key = key })
 			_, err = e.sendProbe(t.Context(), e.records()[0].dial, report, 0)
 			pass(time.Second)
 			require.Equal(t, i == 1, err == nil, err)

@@ -86,7 +86,7 @@ func (a *endpointActor) pathNews(ctx actor.Context, message any) {
 func (a *endpointActor) resurvey(ctx actor.Context) {
 	e := a.e
 	e.mu.Lock()
-	live := e.agreed && e.over() == nil
+	live := e.hs.agreed && e.over() == nil
 	e.mu.Unlock()
 	switch a.outdated = a.surveying; {
 	case !live || a.surveying:
@@ -125,7 +125,7 @@ func (a *endpointActor) plan(ctx actor.Context) {
 	var rails []paths.Rail
 	ids := make(map[paths.Path]wire.RailID)
 	e.look(func() {
-		if !e.opener || e.over() != nil || e.network.topology == nil {
+		if !e.hs.opener || e.over() != nil || e.network.topology == nil {
 			return
 		}
 		t = e.network.topology

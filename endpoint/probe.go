@@ -29,7 +29,7 @@ func (e *Endpoint) whenAdmitted(f func()) {
 	case e.m.probing <- struct{}{}:
 		defer func() { <-e.m.probing }()
 		f()
-	case <-e.down:
+	case <-e.signals.down:
 	}
 }
 
@@ -55,8 +55,8 @@ func (e *Endpoint) probePath(d paths.Dial) paths.Result {
 func (e *Endpoint) recognize(c contact, asked time.Duration) bool {
 	greeting := session.Stranger
 	e.look(func() {
-		if c.node == e.address && e.agreed && asked >= e.agreedAt {
-			greeting = e.s.Greet(true, e.incarnation, c.incarnation)
+		if c.node == e.address && e.hs.agreed && asked >= e.hs.agreedAt {
+			greeting = e.s.Greet(true, e.hs.incarnation, c.incarnation)
 		}
 	})
 	if greeting == session.Restarted {
@@ -90,8 +90,8 @@ func (e *Endpoint) sendProbe(ctx context.Context, d paths.Dial, report []byte, p
 		m.random(h.Nonce)
 		m.cfg.offer.Hello(c, h)
 		e.mu.Lock()
-		key := greeted.channel.proof(e.key)
-		h.Session, h.TargetIncarnation = bytes.Clone(e.id[:]), bytes.Clone(e.incarnation[:])
+		key := greeted.channel.proof(e.hs.key)
+		h.Session, h.TargetIncarnation = bytes.Clone(e.hs.id[:]), bytes.Clone(e.hs.incarnation[:])
 		e.mu.Unlock()
 		// Without the feature the proof would not cover Probe, and the hello could pass for a rail's.
 		if !bytes.Equal(c.GetIncarnation(), h.TargetIncarnation) || !feature.Agree(c, h).Features.Has(feature.Paths) {
@@ -128,7 +128,7 @@ func (a *acceptance) answerProbe() error {
 		return a.refuse(wire.RefusalCode_UNKNOWN_SESSION, "the probe is for a session that this node does not have")
 	}
 	e.mu.Lock()
-	key := e.key
+	key := e.hs.key
 	e.mu.Unlock()
 	if !a.proves(key) || e.downgrades(a.conn, a.channel) {
 		return a.unauthentic("its probe is not protected like the session's rails")

@@ -26,7 +26,7 @@ type railPlan struct {
 // open starts the session's first rail on the path on which the peer answered.
 func (a *endpointActor) open(ctx actor.Context, c contact) {
 	a.e.mu.Lock()
-	opener := a.e.opener
+	opener := a.e.hs.opener
 	a.e.mu.Unlock()
 	if id, ok := a.free(); ok && opener {
 		path := paths.Path{Pair: paths.Pair{Local: c.dial.From, Remote: c.address}, PinLocal: c.dial.NIC != ""}
@@ -49,7 +49,7 @@ func (a *endpointActor) ensure(ctx actor.Context, id wire.RailID, p railPlan) *a
 		}
 		e.rails[id] = r
 	}
-	opener := e.opener
+	opener := e.hs.opener
 	pid := r.pid
 	e.mu.Unlock()
 	if pid != nil {
@@ -191,9 +191,9 @@ func (a *endpointActor) devicesTold(ctx actor.Context) {
 func (a *endpointActor) takeTold(ctx actor.Context) {
 	e := a.e
 	e.mu.Lock()
-	told := e.news
-	e.news = nil
-	if told != nil && !e.opener {
+	told := e.inventory.news
+	e.inventory.news = nil
+	if told != nil && !e.hs.opener {
 		a.listed = told
 		for _, r := range e.rails {
 			if r != nil {
@@ -223,7 +223,7 @@ func (a *endpointActor) prune(ctx actor.Context) {
 	var over []wire.RailID
 	e.look(func() {
 		for _, r := range e.rails {
-			if r != nil && r.unlisted && !e.opener && !e.connected(r.id) {
+			if r != nil && r.unlisted && !e.hs.opener && !e.connected(r.id) {
 				over = append(over, r.id)
 			}
 		}

@@ -38,7 +38,7 @@ func (e *Endpoint) railPaths(keep func(*railRecord) bool) (t *paths.Topology, li
 			continue
 		}
 		p := r.path
-		if i := slices.IndexFunc(t.Remote.Addresses, func(a paths.Address) bool { return a.Bound == p.Remote }); i >= 0 && !e.opener {
+		if i := slices.IndexFunc(t.Remote.Addresses, func(a paths.Address) bool { return a.Bound == p.Remote }); i >= 0 && !e.hs.opener {
 			p.Remote = t.Remote.Addresses[i].Address
 		}
 		list = append(list, p)

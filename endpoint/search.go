@@ -29,7 +29,7 @@ func (a *endpointActor) search(ctx actor.Context) {
 		return
 	}
 	e.mu.Lock()
-	opener, agreed, failed := e.opener, e.agreed, e.lastFailure != nil
+	opener, agreed, failed := e.hs.opener, e.hs.agreed, e.lastFailure != nil
 	e.mu.Unlock()
 	switch rails := e.records(); {
 	case !opener:
@@ -57,7 +57,7 @@ func (a *endpointActor) searched(ctx actor.Context, found *contact) {
 	e := a.e
 	a.searching = false
 	e.mu.Lock()
-	move := found != nil && e.opener && !e.agreed && e.over() == nil
+	move := found != nil && e.hs.opener && !e.hs.agreed && e.over() == nil
 	if move {
 		e.lastFailure = nil
 	}
@@ -80,7 +80,7 @@ func (e *Endpoint) sleepUntil(t time.Duration) bool {
 	select {
 	case <-timer.C:
 		return true
-	case <-e.down:
+	case <-e.signals.down:
 	case <-e.m.stop:
 	}
 	return false

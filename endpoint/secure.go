@@ -276,14 +276,14 @@ func (e *Endpoint) downgrades(conn rail.Conn, ch *channel) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	_, can := conn.(rail.Securable)
-	return can && ch == nil && e.agreed && e.secured
+	return can && ch == nil && e.hs.agreed && e.secured
 }
 
 // mustSecure tells whether a plain rail to the peer is out of the question.
 func (e *Endpoint) mustSecure() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.m.cfg.RequireTLS || e.agreed && e.secured
+	return e.m.cfg.RequireTLS || e.hs.agreed && e.secured
 }
 
 // hostOf gives the host of an address "host:port"; the address itself where it has no port.

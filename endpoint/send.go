@@ -63,13 +63,13 @@ func (e *Endpoint) sendLocked(m *Outgoing) (idle []*actor.PID, err error) {
 	err = errBroken //nolint:wastedassign // the result after a panic, which release recovers
 	now := e.moment()
 	idle = e.working(now)
-	e.sending = e.s.Sent() + 1
+	e.crash.sending = e.s.Sent() + 1
 	err = e.admit(now, m, session.Ticket{})
-	e.sending = 0
+	e.crash.sending = 0
 	switch {
 	case err == nil:
 		if m.Patient && e.s.Ahead(m.Target.name) {
-			m.ease = e.room
+			m.ease = e.signals.room
 		}
 	case m.Overflow && errors.Is(err, rma.ErrWindowFull):
 		var kept *Outgoing
@@ -95,7 +95,7 @@ func (e *Endpoint) admit(now time.Duration, m *Outgoing, ticket session.Ticket) 
 	if err := e.s.Check(&msg); err != nil {
 		return err
 	}
-	if e.leaving {
+	if e.life.draining() {
 		return fmt.Errorf("message to %s: %w", m.Target.S, rma.ErrShutdown)
 	}
 	e.shares.full++

@@ -166,8 +166,8 @@ type Flow struct {
 func (e *Endpoint) Flow() Flow {
 	e.mu.Lock()
 	defer e.unlock()
-	if e.bug != nil {
-		return Flow{Window: e.kept.flow.Window, Full: e.shares.full} // nothing is under way any more
+	if e.life.panicked() {
+		return Flow{Window: e.crash.kept.flow.Window, Full: e.shares.full} // nothing is under way any more
 	}
 	w := e.s.PeerWindow()
 	return Flow{Window: w, UnderWay: w - min(w, e.free()), Full: e.shares.full, Open: e.s.Operations()}

@@ -48,7 +48,7 @@ func (e *Endpoint) advertised() (h paths.Host) {
 	if e.network.theirs != nil {
 		return e.network.theirs.Host
 	}
-	for _, d := range e.devices {
+	for _, d := range e.inventory.devices {
 		h.Addresses = append(h.Addresses, paths.Address{Kind: d.GetKind(), Address: d.GetAddress()})
 	}
 	return h
@@ -87,12 +87,12 @@ func (e *Endpoint) survey() {
 	defer n.surveying.Unlock()
 	here := m.cards.current.Load()
 	e.mu.Lock()
-	advertised, pins := e.advertised(), !e.opener && e.s.Has(feature.Paths)
+	advertised, pins := e.advertised(), !e.hs.opener && e.s.Has(feature.Paths)
 	t := &paths.Topology{Local: paths.Host{Addresses: here.addresses}, Remote: advertised, SameHost: n.sameHost}
-	if e.opener {
+	if e.hs.opener {
 		t.Remote.Addresses = e.dialable(advertised.Addresses)
 	}
-	current := e.ended == nil
+	current := !e.life.ended()
 	e.mu.Unlock()
 	if current {
 		m.book.learn(e.address, advertised.Addresses, t.SameHost)
@@ -181,7 +181,7 @@ func (e *Endpoint) hearReport(report []byte) {
 func (a *acceptance) answerPaths() []byte {
 	e := a.e
 	e.mu.Lock()
-	e.devices = a.h.GetDevices()
+	e.inventory.devices = a.h.GetDevices()
 	e.network.sameHost = own(a.m.cards.current.Load().nets, a.conn.RemoteAddr())
 	e.mu.Unlock()
 	if !a.h.GetFirst() {

@@ -25,11 +25,11 @@ func (a *endpointActor) tell() {
 	news := &wire.Devices{}
 	e.mu.Lock()
 	switch {
-	case !e.agreed || e.over() != nil:
-	case !e.opener && local.serial > e.toldSerial && !e.s.Has(feature.Paths): // otherwise the path report has them
-		e.toldSerial = local.serial
+	case !e.hs.agreed || e.over() != nil:
+	case !e.hs.opener && local.serial > e.inventory.toldSerial && !e.s.Has(feature.Paths): // otherwise the path report has them
+		e.inventory.toldSerial = local.serial
 		news.Serial, news.Devices = local.serial, local.told
-	case e.opener && a.serial > a.said:
+	case e.hs.opener && a.serial > a.said:
 		a.said, news.Serial = a.serial, a.serial
 		for _, r := range e.rails {
 			if r != nil {
@@ -75,13 +75,13 @@ func (e *Endpoint) hearDevices(payload []byte) {
 
 // learn takes over what the peer tells if it is newer; true: the actor has to look at it. Called with the lock held.
 func (e *Endpoint) learn(told *wire.Devices) bool {
-	if told.GetSerial() <= e.serial && e.devices != nil {
+	if told.GetSerial() <= e.inventory.serial && e.inventory.devices != nil {
 		return false
 	}
-	waiting := e.news != nil
-	e.serial, e.news = told.GetSerial(), told
-	if e.opener {
-		e.devices = told.GetDevices()
+	waiting := e.inventory.news != nil
+	e.inventory.serial, e.inventory.news = told.GetSerial(), told
+	if e.hs.opener {
+		e.inventory.devices = told.GetDevices()
 	}
 	return !waiting
 }

@@ -303,7 +303,7 @@ func TestABugWhileAMessageIsSentIsToldOnce(t *testing.T) {
 					n = 2 // as if the bug came before the session had noted it
 				}
 				bd.ab.locked(func(time.Duration) {
-					bd.ab.sending = bd.ab.s.Sent() + n - 1
+					bd.ab.crash.sending = bd.ab.s.Sent() + n - 1
 					panic("a bug in the middle of a message")
 				})
 				require.Equal(t, stored, bd.ab.hasTaken())

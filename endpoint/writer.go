@@ -169,7 +169,7 @@ func (l *link) plan(out *rma.Gather, turn uint32, first bool) planResult {
 	e := l.e
 	e.mu.Lock()
 	defer e.release()
-	if e.bug != nil {
+	if e.life.panicked() {
 		if l.last.say(l, out) {
 			return planReady
 		}
@@ -194,7 +194,7 @@ func (l *link) plan(out *rma.Gather, turn uint32, first bool) planResult {
 func (l *link) discard(out *rma.Gather) {
 	if _, err := l.wrote(out, 0); err != nil {
 		l.e.locked(func(now time.Duration) {
-			if l.e.bug == nil {
+			if !l.e.life.panicked() {
 				l.e.s.Lost(now, l.g, err)
 			}
 		})

@@ -1,0 +1,72 @@
+package endpoint
+
+import (
+	"time"
+
+	"railyard/endpoint/session"
+	"railyard/wire"
+)
+
+// handshakeState identifies the session and its peer.
+//
+// Owner: Endpoint.mu. Invariant: id, key and incarnation do not change once agreed is set.
+type handshakeState struct {
+	opener      bool
+	id          [wire.SessionSize]byte
+	key         []byte // proves that a rail belongs to the session
+	token       []byte
+	said        bool // our first hello has gone out: the peer may be taking it
+	agreed      bool // the peer has answered the first hello, or we have accepted one
+	agreedAt    time.Duration
+	incarnation wire.NodeID
+	peerName    string
+}
+
+// inventory is what the two nodes have told each other about their devices.
+//
+// Owner: Endpoint.mu.
+type inventory struct {
+	devices    []*wire.Device // the peer's
+	serial     uint64         // of devices, or of the rails that the opener has told
+	news       *wire.Devices  // the newest that the peer has told and nobody has looked at; nil: none
+	toldSerial uint64         // of ours: what the peer has been told
+}
+
+// operationTable tracks operations from acceptance to completion, and recycles their records.
+//
+// Owner: Endpoint.mu. Invariant: a record is in at most one of handed, open and freeOps.
+type operationTable struct {
+	handles []operation   // for the next operations
+	freeOps []*session.Op // records for operations, empty, at most maxFreeOps
+	// handed holds the operations that were accepted and are still on their way through the actor.
+	handed []*session.Op
+	open   openOps
+}
+
+// alarm is the timer for the session's next deadline.
+//
+// Owner: Endpoint.mu.
+type alarm struct {
+	timer *time.Timer
+	armed time.Duration // when timer fires; 0: not armed
+}
+
+// crashRecord is what callers may still ask about a session that has panicked.
+//
+// Owner: Endpoint.mu.
+type crashRecord struct {
+	// kept is what the session had counted.
+	kept keepsake
+	// sending is what the session's count of messages will be once the one that is just being sent is there; 0: none is.
+	// taken: it was there when a bug came between.
+	sending uint64
+	taken   bool
+}
+
+// signals are the channels on which callers wait. Endpoint.mu guards room and calm.
+type signals struct {
+	up   chan struct{} // closed when the first rail is up
+	down chan struct{} // closed when it has ended
+	room chan struct{} // closed and replaced whenever there may be room in the window
+	calm chan struct{} // closed and replaced whenever a generation has become quiet
+}
