@@ -70,14 +70,14 @@ func (m *Manager) admit(conn rail.Conn) bool {
 	if m.closing.Load() {
 		return false
 	}
-	if host := hostOf(conn.RemoteAddr()); m.offenders.barred(host, m.now()) {
+	if host := hostOf(conn.RemoteAddr()); m.failures.Barred(host, m.now()) {
 		if m.kept++; m.kept&(m.kept-1) == 0 { // a line at 1, 2, 4, 8, …
 			m.log.Warn("too many handshakes with callers of a host have failed; for a while its calls are not answered",
 				zap.String("host", host), zap.Uint64("calls so far, of all such hosts", m.kept))
 		}
 		return false
 	}
-	if dropped := m.guests.enter(conn, m.cfg.MaxPending); dropped != nil {
+	if dropped := m.pending.Add(conn, hostOf(conn.RemoteAddr()), m.cfg.MaxPending); dropped != nil {
 		dropped.Kill()                                          // its handshake ends, and closes it
 		if m.turnedAway++; m.turnedAway&(m.turnedAway-1) == 0 { // a line at 1, 2, 4, 8, …
 			m.log.Warn("more callers than MaxPending do not finish their handshake; the oldest are dropped",
@@ -89,7 +89,7 @@ func (m *Manager) admit(conn rail.Conn) bool {
 
 func (m *Manager) dismiss(conn rail.Conn) {
 	m.mu.Lock()
-	m.guests.leave(conn)
+	m.pending.Remove(conn)
 	m.mu.Unlock()
 }
 

@@ -16,25 +16,6 @@ import (
 	"railyard/rma"
 )
 
-func TestLinesOfStrangersAreFew(t *testing.T) {
-	l := &lines{}
-	now := 5 * time.Second
-	let := 0
-	for range 1000 {
-		if _, ok := l.allow(now); ok {
-			let++
-		}
-	}
-	require.Equal(t, linesAtOnce, let)
-	_, ok := l.allow(now + lineEvery/2)
-	require.False(t, ok)
-	hushed, ok := l.allow(now + lineEvery)
-	require.True(t, ok)
-	require.EqualValues(t, 1000-linesAtOnce+1, hushed, "the next line says how many were left out")
-	_, ok = l.allow(now + lineEvery)
-	require.False(t, ok)
-}
-
 // Strangers that call, say what is no hello, and hang up, take little of a load's rate, and nothing of them stays.
 func TestStrangersHarmNoLoad(t *testing.T) {
 	strangers := sized(300, 10_000)

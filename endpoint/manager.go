@@ -17,6 +17,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"railyard/endpoint/internal/admission"
 	"railyard/internal/paths"
 	"railyard/rail"
 	"railyard/rma"
@@ -31,7 +32,7 @@ type Manager struct {
 	cfg         Config
 	log         *zap.Logger
 	tls         *tls.Config // what rails speak; nil: none
-	lines       lines
+	lines       admission.LogLimit
 	lobby       lobby
 	overflow    overflow
 	regions     *rma.Table
@@ -62,9 +63,9 @@ type Manager struct {
 	sessions   map[[wire.SessionSize]byte]*Endpoint
 	routes     routes
 	graves     graves
-	guests     guests
+	pending    admission.Pending
 	turnedAway uint64
-	offenders  offenders
+	failures   admission.Failures
 	kept       uint64 // calls that were not answered for what their host has done before
 }
 
@@ -87,7 +88,7 @@ func Start(cfg Config) (*Manager, error) {
 		stop: make(chan struct{}), down: make(chan struct{}), peers: make(map[string]*Endpoint), former: make(map[string]*Endpoint),
 		making:   make(map[string]chan struct{}),
 		sessions: make(map[[wire.SessionSize]byte]*Endpoint), routes: routes{by: make(map[string]*Route), room: MaxRoutes},
-		guests: newGuests(), offenders: newOffenders(),
+		pending: admission.NewPending(), failures: admission.NewFailures(),
 		graves: graves{room: cfg.MaxPeers, keep: max(2*cfg.HandshakeTimeout, cfg.OutageLimit)},
 	}
 	if err := m.openBook(); err != nil {
@@ -406,7 +407,7 @@ func (m *Manager) awaitHandshakes(ctx context.Context) {
 	defer t.Stop()
 	for {
 		m.mu.Lock()
-		open := len(m.guests.all)
+		open := m.pending.Len()
 		m.mu.Unlock()
 		if open == 0 {
 			return
@@ -422,7 +423,7 @@ func (m *Manager) awaitHandshakes(ctx context.Context) {
 func (m *Manager) dropHandshakes() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for conn := range m.guests.all {
+	for conn := range m.pending.All() {
 		conn.Kill()
 	}
 }

@@ -141,7 +141,7 @@ func TestTLSRefuses(t *testing.T) {
 			says(t, "the newcomer's", seenA, c.fails)
 			require.Nil(t, b.peer(newcomer.Address()), "the newcomer has an endpoint")
 			b.Manager.mu.Lock()
-			require.Contains(t, b.offenders.by, "127.0.0.1", "it counts against its host")
+			require.True(t, b.failures.Recent("127.0.0.1", 0), "it counts against its host")
 			b.Manager.mu.Unlock()
 			require.NoError(t, steady.Err())
 			region := b.register(t, 8, rma.RemoteWrite)

@@ -165,7 +165,7 @@ func TestIdleCallersAreBounded(t *testing.T) {
 func (m *Manager) pendingHandshakes() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return len(m.guests.all)
+	return m.pending.Len()
 }
 
 // A node with another secret hears nothing, and its Connect fails; so does one without.

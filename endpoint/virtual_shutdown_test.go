@@ -147,7 +147,7 @@ func TestAnAcceptorThatLeavesDuringAHandshakeSaysSo(t *testing.T) {
 			}()
 			pass(at)
 			b.Manager.mu.Lock()
-			met := b.guests.come >= 2 // the first one asked who is there, the second one is to be a rail
+			met := b.pending.Total() >= 2 // the first one asked who is there, the second one is to be a rail
 			b.Manager.mu.Unlock()
 			start := time.Now()
 			_, err := b.leaves(t, 10*time.Second)

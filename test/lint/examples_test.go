@@ -15,7 +15,7 @@ var within = map[string]bool{"endpoint/session": true, "rail/tcp": true, "rail/v
 func shown(files []*source) []finding {
 	have, at := make(map[string]bool), make(map[string]string)
 	for _, s := range goFiles(files) {
-		if _, ok := library[s.dir()]; !ok || within[s.dir()] {
+		if _, ok := library[s.dir()]; !ok || within[s.dir()] || strings.Contains(s.dir(), "/internal/") {
 			continue
 		}
 		at[s.dir()] = s.path

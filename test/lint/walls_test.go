@@ -46,7 +46,9 @@ var library = map[string]wall{
 	"rail/verbs":       {own: []string{"rail", "rma", "wire"}, modules: []string{xsys, purego}},
 	"rail/faultproxy":  {modules: []string{xsys}},
 	"rail/railtest":    {own: []string{"internal/rkeys", "rail", "rma", "wire"}, modules: testModules},
-	"endpoint": {own: []string{"endpoint/session", "rail", "rma", "wire", "supervision"},
+
+	"endpoint/internal/admission": {own: []string{"rail"}},
+	"endpoint": {own: []string{"endpoint/internal/admission", "endpoint/session", "rail", "rma", "wire", "supervision"},
 		modules: []string{protoactor, zap}},
 	"snapshot": {own: []string{"rail", "wire"}},
 	"metrics":  {own: []string{"rail", "snapshot", "wire"}, modules: []string{prometheus}},

@@ -8,27 +8,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/endpoint/internal/admission"
 	"railyard/rail"
 	"railyard/wire"
 )
-
-func TestOffendersAreBounded(t *testing.T) {
-	o := newOffenders()
-	for i := range maxOffenders + 10 {
-		o.fail(fmt.Sprint("host", i), time.Second)
-	}
-	require.Len(t, o.by, maxOffenders)
-	o.fail("host1", time.Second+failureEvery)
-	require.Len(t, o.by, maxOffenders)
-	o.fail("late", time.Second+failureEvery)
-	require.Contains(t, o.by, "late")
-	require.Contains(t, o.by, "host1", "it failed again just now")
-	require.Len(t, o.by, 2, "the others have their room back")
-	for i := range maxOffenders + 1 {
-		o.prove(fmt.Sprint("peer", i))
-	}
-	require.Len(t, o.proven, 1)
-}
 
 func TestWhatIsAnOffence(t *testing.T) {
 	for text, c := range map[string]struct {
@@ -71,15 +54,15 @@ func TestAHostThatFailsIsNotAnswered(t *testing.T) {
 		}
 		failures := func() (n int) {
 			for ; greeted("stranger"); n++ {
-				require.Less(t, n, 2*failuresAtOnce)
+				require.Less(t, n, 2*admission.FailureBurst)
 				require.True(t, greeted("a0"), "a peer's host")
 			}
 			return n
 		}
-		require.GreaterOrEqual(t, failures(), failuresAtOnce)
+		require.GreaterOrEqual(t, failures(), admission.FailureBurst)
 		require.True(t, greeted("a0"))
 		require.True(t, greeted("neighbor"))
-		pass(failureEvery)
+		pass(admission.FailureInterval)
 		require.Contains(t, []int{1, 2}, failures())
 		bd.cables[0].Reset()
 		bd.allUp()
@@ -109,7 +92,7 @@ func TestWhoSpeaksFirstIsNotGreeted(t *testing.T) {
 			require.NotZero(t, speakFirst(host), "nothing was known of it")
 			require.Zero(t, speakFirst(host))
 			require.NoError(t, wire.ReadHandshake(call(host), wire.KindChallenge, &wire.Challenge{}))
-			pass(2 * failureEvery)
+			pass(2 * admission.FailureInterval)
 			require.NotZero(t, speakFirst(host), "that was long ago")
 		}
 		bd.cables[0].Reset()

@@ -1,0 +1,75 @@
+package admission
+
+import (
+	"iter"
+	"maps"
+
+	"railyard/rail"
+)
+
+// Pending is the set of connections whose handshake is not done. It is not safe for concurrent use.
+//
+// Invariant: byHost counts the entries of all; one host has at most half of the limit.
+type Pending struct {
+	all    map[rail.Conn]arrival
+	byHost map[string]int
+	total  uint64
+}
+
+type arrival struct {
+	order uint64
+	host  string
+}
+
+// NewPending returns an empty set.
+func NewPending() Pending {
+	return Pending{all: make(map[rail.Conn]arrival), byHost: make(map[string]int)}
+}
+
+// Add adds a connection, and returns the one that it evicts, if any: the host's oldest if the host has half of limit, otherwise the
+// oldest of all. A real peer finishes in milliseconds, so the oldest is the least likely to be one.
+func (p *Pending) Add(conn rail.Conn, host string, limit int) (evicted rail.Conn) {
+	switch {
+	case p.byHost[host] >= max(1, limit/2):
+		evicted = p.oldest(host)
+	case len(p.all) >= limit:
+		evicted = p.oldest("")
+	}
+	p.Remove(evicted)
+	p.all[conn] = arrival{order: p.total, host: host}
+	p.byHost[host]++
+	p.total++
+	return evicted
+}
+
+// oldest returns the oldest connection of host, or of any host if that is empty.
+func (p *Pending) oldest(host string) (oldest rail.Conn) {
+	first := p.total
+	for c, a := range p.all {
+		if a.order < first && (host == "" || a.host == host) {
+			oldest, first = c, a.order
+		}
+	}
+	return oldest
+}
+
+// Remove removes the connection if it is present.
+func (p *Pending) Remove(conn rail.Conn) {
+	a, ok := p.all[conn]
+	if !ok {
+		return
+	}
+	delete(p.all, conn)
+	if p.byHost[a.host]--; p.byHost[a.host] == 0 {
+		delete(p.byHost, a.host)
+	}
+}
+
+// Len returns the number of connections.
+func (p *Pending) Len() int { return len(p.all) }
+
+// Total returns how many connections were ever added.
+func (p *Pending) Total() uint64 { return p.total }
+
+// All returns the connections, in no particular order.
+func (p *Pending) All() iter.Seq[rail.Conn] { return maps.Keys(p.all) }
