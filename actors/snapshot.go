@@ -21,6 +21,7 @@ type books struct {
 	// Owner: mu. An endpoint's lock may be taken while it is held.
 	live map[*endpoint.Endpoint]struct{}
 	past session.Stats // of those that have ended
+	lost lostPeers
 }
 
 func (b *books) open(e *endpoint.Endpoint) {
@@ -28,6 +29,7 @@ func (b *books) open(e *endpoint.Endpoint) {
 	defer b.mu.Unlock()
 	if e.Err() == nil { // else it has ended already, and nobody would take it out
 		b.live[e] = struct{}{}
+		delete(b.lost, e.Address())
 	}
 }
 
@@ -37,6 +39,18 @@ func (b *books) close(e *endpoint.Endpoint) {
 	defer b.mu.Unlock()
 	delete(b.live, e)
 	add(&b.past, e.Stats())
+	for next := range b.live {
+		if next.Address() == e.Address() { // the next endpoint came up first
+			return
+		}
+	}
+	b.lost.note(e.Address(), e.Err())
+}
+
+func (b *books) lostPeers() []string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.lost.recent()
 }
 
 func (b *books) total() session.Stats {
@@ -96,6 +110,7 @@ func (n *Node) Snapshot() snapshot.Node {
 	for _, e := range m.Endpoints() {
 		s.Endpoints = append(s.Endpoints, endpointOf(e))
 	}
+	s.LostPeers = n.books.lostPeers()
 	return s
 }
 

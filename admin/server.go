@@ -126,7 +126,7 @@ func Start(cfg Config) (*Server, error) {
 	s := &Server{cfg: cfg, listener: limited(listener), viewers: make(chan struct{}, maxViewers), stop: stop}
 	s.state.sample = s.sample
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(metrics.Collector(cfg.Look), collectors.NewGoCollector(),
+	registry.MustRegister(metrics.Collector(s.scrape), collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	for _, c := range cfg.Collectors {
 		if err := registry.Register(c); err != nil {
@@ -148,6 +148,13 @@ func Start(cfg Config) (*Server, error) {
 	}
 	s.running.Go(func() { _ = s.server.Serve(s.listener) }) // it ends with Close, and has nothing else to say
 	return s, nil
+}
+
+// scrape returns the snapshot for the metrics.
+func (s *Server) scrape() snapshot.Node {
+	n := s.cfg.Look()
+	s.watcher.Expect(n.Listening...)
+	return n
 }
 
 var panelName = regexp.MustCompile(`^[a-z][a-z0-9]{0,31}$`)

@@ -1,27 +1,37 @@
-# Alert rules for Prometheus. Every metric in them is one of docs/operations.md; a test sees to that.
+# Alert rules for Prometheus. `.ci/run alerts` tests each of them with promtool, on series recorded from running nodes.
+# Connections on the same pair of NICs count as one path. Drained rails have no railyard_rail_up, so they raise no alert.
 groups:
   - name: railyard
     rules:
+      - alert: RailyardPeerLost
+        expr: railyard_peer_up == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach {{ $labels.peer }} on any rail"
+          what_to_do: "Check the peer's process and host. The alert ends when the two reconnect, or after an hour."
       - alert: RailyardRailDown
-        expr: railyard_rail_up == 0
+        expr: max without (rail) (railyard_rail_up) == 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "rail {{ $labels.rail }} of {{ $labels.instance }} to {{ $labels.peer }} carries nothing"
+          summary: "the path from {{ $labels.local }} of {{ $labels.instance }} to {{ $labels.peer }} is down"
           what_to_do: "Look at {{ $labels.local }} and {{ $labels.remote }}: cable, port, driver. Nothing is lost while another rail works."
       - alert: RailyardOneRailLeft
-        expr: max by (instance, peer) (railyard_independent_paths) <= 1 and count by (instance, peer) (railyard_rail_up) > 1
+        expr: >-
+          railyard_independent_paths <= 1
+          and count without (local, remote) (max without (rail) (railyard_rail_up)) > 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has one independent path or none to {{ $labels.peer }}"
           what_to_do: "The next failure is an outage: bring the other rails back, or run railyard check."
       - alert: RailyardRailFlaps
-        expr: increase(railyard_rail_restarts_total[15m]) > 5
+        expr: max without (rail) (increase(railyard_rail_restarts_total[15m]) and railyard_rail_up) > 5
         labels: {severity: warning}
         annotations:
-          summary: "rail {{ $labels.rail }} of {{ $labels.instance }} to {{ $labels.peer }} was lost more than five times in 15 minutes"
-          what_to_do: "Take it out of Rails if it does not heal; each loss makes its probation longer, so it does little harm meanwhile."
+          summary: "the path from {{ $labels.local }} of {{ $labels.instance }} to {{ $labels.peer }} failed more than five times in 15 minutes"
+          what_to_do: "Take the NIC out of service with railyard drain, and check its cable and port."
       - alert: RailyardSlowFailover
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(railyard_failover_gap_seconds_bucket[15m]))) > 0.5
         labels: {severity: warning}
@@ -31,11 +41,11 @@ groups:
       - alert: RailyardSuspicions
         expr: >-
           increase(railyard_events_total{kind="RailSuspect"}[15m]) > 20
-          and on (instance) increase(railyard_events_total{kind="RailDown"}[15m]) < 1
+          and ignoring (kind) increase(railyard_events_total{kind="RailDown"}[15m]) < 1
         labels: {severity: info}
         annotations:
-          summary: "{{ $labels.instance }} suspects rails again and again, and none is down"
-          what_to_do: "The machines or the limits are too tight: look at their load, or raise Health.Floor."
+          summary: "{{ $labels.instance }} repeatedly suspects rails, and none is down"
+          what_to_do: "Check the CPU load of both hosts, or raise Health.Floor."
       - alert: RailyardWindowFull
         expr: rate(railyard_window_full_total[5m]) > 10
         for: 5m
@@ -47,11 +57,11 @@ groups:
         expr: railyard_regions > 0.9 * railyard_regions_limit
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has registered nine tenths of the regions that it may"
+          summary: "{{ $labels.instance }} uses more than 90 % of MaxRegions"
           what_to_do: "Revoke what is not used any more, or raise MaxRegions."
       - alert: RailyardEventsMissed
         expr: increase(railyard_events_missed_total[15m]) > 0
         labels: {severity: info}
         annotations:
-          summary: "{{ $labels.instance }} had no time to count its events"
-          what_to_do: "The numbers of failovers are too small; look at the machine's load."
+          summary: "{{ $labels.instance }} dropped events before counting them"
+          what_to_do: "Failover counts are too low. Check the host's CPU load."

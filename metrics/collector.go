@@ -1,7 +1,9 @@
 package metrics
 
 import (
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -39,7 +41,10 @@ var (
 	open        = describe("railyard_operations_open", "Puts, gets and flushes that have not ended.", ofPeer...)
 	independent = describe("railyard_independent_paths", "Working rails to the peer that share no NIC at either end.", ofPeer...)
 
-	railUp       = describe("railyard_rail_up", "Whether the rail takes work (up or in probation): 1 or 0.", ofRail...)
+	peerUp     = describe("railyard_peer_up", "Whether a rail to the peer works. A lost peer stays at 0 for an hour.", ofPeer...)
+	nicDrained = describe("railyard_nic_drained", "Whether the local NIC is drained.", "nic")
+
+	railUp       = describe("railyard_rail_up", "Whether the rail is up or in probation. Absent while it is out of service.", ofRail...)
 	railBytes    = describe("railyard_rail_bytes_total", "Bytes that the rail carried.", append(ofRail[:4:4], "direction")...)
 	railInFlight = describe("railyard_rail_in_flight_bytes", "Bytes sent and not acknowledged.", ofRail...)
 	railTrip     = describe("railyard_rail_round_trip_seconds", "Smoothed round trip, in seconds.", ofRail...)
@@ -50,7 +55,7 @@ var (
 
 var described = []*prometheus.Desc{buildInfo, startTime, messages, total, ended, putTime, getTime, sendTime, regions, regionsLimit,
 	rdmaRegistrations, rdmaPinned, rdmaFailures, rdmaPayload,
-	endpoints, rails, window, windowUsed, windowFull, open, independent,
+	endpoints, rails, window, windowUsed, windowFull, open, independent, peerUp, nicDrained,
 	railUp, railBytes, railInFlight, railTrip, railRate, railWeight, railLost}
 
 func describe(name, help string, labels ...string) *prometheus.Desc {
@@ -69,6 +74,14 @@ type scrape chan<- prometheus.Metric
 
 func (s scrape) gauge(d *prometheus.Desc, value float64, labels ...string) {
 	s <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
+}
+
+func (s scrape) flag(d *prometheus.Desc, set bool, labels ...string) {
+	value := 0.0
+	if set {
+		value = 1
+	}
+	s.gauge(d, value, labels...)
 }
 
 func (s scrape) counter(d *prometheus.Desc, value uint64, labels ...string) {
@@ -108,12 +121,37 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	s.gauge(regionsLimit, float64(n.Regions.Limit))
 	s.rdma(n.RDMA)
 	s.gauge(endpoints, float64(len(n.Endpoints)))
+	s.peers(&n)
+	s.nics(n.NICs)
 	states := make(map[rail.State]int)
 	for i := range n.Endpoints {
 		s.endpoint(&n.Endpoints[i], states)
 	}
 	for state := rail.Connecting; state <= rail.Probation; state++ {
 		s.gauge(rails, float64(states[state]), state.String())
+	}
+}
+
+func (s scrape) peers(n *snapshot.Node) {
+	up := make(map[string]bool)
+	for _, peer := range n.LostPeers {
+		up[peer] = false
+	}
+	for _, e := range n.Endpoints {
+		up[e.Peer] = slices.ContainsFunc(e.Rails, func(r snapshot.Rail) bool { return r.Working() })
+	}
+	for peer, works := range up {
+		s.flag(peerUp, works, peer)
+	}
+}
+
+func (s scrape) nics(list []snapshot.NIC) {
+	drained := make(map[string]bool) // a NIC may have several addresses
+	for _, nic := range list {
+		drained[strings.ToValidUTF8(nic.Name, "?")] = nic.Drained
+	}
+	for name, is := range drained {
+		s.flag(nicDrained, is, name)
 	}
 }
 
@@ -127,11 +165,9 @@ func (s scrape) endpoint(e *snapshot.Endpoint, states map[rail.State]int) {
 		r := &e.Rails[i]
 		states[r.State]++
 		of := []string{e.Peer, strconv.FormatUint(uint64(r.ID), 10), r.Local, r.Remote}
-		up := 0.0
-		if r.Working() {
-			up = 1
+		if !r.OutOfService {
+			s.flag(railUp, r.Working(), of...)
 		}
-		s.gauge(railUp, up, of...)
 		s.counter(railBytes, r.BytesOut, append(of[:4:4], "out")...)
 		s.counter(railBytes, r.BytesIn, append(of[:4:4], "in")...)
 		s.gauge(railInFlight, float64(r.InFlight), of...)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -81,6 +82,9 @@ func Watch(events *rail.Events, registry prometheus.Registerer) (*Watcher, error
 			return nil, fmt.Errorf("%w: %w", ErrRegister, err)
 		}
 	}
+	for kind := rail.RailUp; !strings.HasPrefix(kind.String(), "EventKind("); kind++ {
+		w.kinds.WithLabelValues(kind.String())
+	}
 	var ctx context.Context
 	ctx, w.stop = context.WithCancel(context.Background())
 	subscription := events.Subscribe(ctx)
@@ -90,6 +94,18 @@ func Watch(events *rail.Events, registry prometheus.Registerer) (*Watcher, error
 		}
 	})
 	return w, nil
+}
+
+// Expect creates the failover series of local addresses at zero, since rate() cannot see the first sample of a series. The watcher
+// does this for each rail that comes up; call it with snapshot.Node.Listening if rails may have come up before Watch.
+func (w *Watcher) Expect(locals ...string) {
+	for _, local := range locals {
+		w.gap.WithLabelValues(local)
+		w.rerouted.WithLabelValues(local)
+		for _, stage := range []string{suspicion, settling, outage, probation} {
+			w.stages.WithLabelValues(local, stage)
+		}
+	}
 }
 
 func (w *Watcher) all() []prometheus.Collector {
@@ -148,6 +164,7 @@ func (w *Watcher) take(e rail.Event) {
 		w.stages.WithLabelValues(e.Local, outage).Observe(e.Outage.Seconds())
 		m.rejoined = e.At
 	case rail.RailUp:
+		w.Expect(e.Local)
 		w.stage(e, probation, &m.rejoined)
 	default: // the others are counted, that is all
 	}

@@ -39,6 +39,10 @@ type Binding struct {
 	Fabric Fabric
 	// Plane optionally labels the network that the device is connected to; see [InPlane].
 	Plane string
+	// Role says when the device carries data.
+	Role Role
+	// Connections is the number of connections on each pair of NICs; see [WithConnections]. 0 means 1.
+	Connections int
 }
 
 // BindingOption changes a binding that TCP makes.
@@ -115,7 +119,7 @@ func (b Binding) String() string {
 // Validate checks the fields that the binding's kind uses. kinds names injected kinds beside tcp and verbs; their
 // addresses are theirs to judge. The error wraps ErrBinding and names the field and its value.
 func (b Binding) Validate(kinds ...string) error {
-	if err := errors.Join(b.Fabric.validate(b.Kind), validatePlane(b.Plane)); err != nil {
+	if err := errors.Join(b.Fabric.validate(b.Kind), validatePlane(b.Plane), b.validateUse()); err != nil {
 		return err
 	}
 	switch {
@@ -227,6 +231,9 @@ func ValidateBindings(bindings []Binding, kinds ...string) error {
 				ErrBinding, first, i, b)
 		}
 		seen[identity] = i
+	}
+	if len(bindings) > 0 && !slices.ContainsFunc(bindings, func(b Binding) bool { return b.Role != ContactOnly }) {
+		return fmt.Errorf("%w: every rail is contact-only: name one that may carry data", ErrBinding)
 	}
 	return nil
 }

@@ -47,6 +47,8 @@ type Config struct {
 	// Events and Logger may be nil.
 	Events *Events
 	Logger *zap.Logger
+	// Publish, if set, receives the rail's events in place of Events.
+	Publish func(Event)
 	// RailProps and TransportProps let users add middleware; they may be nil.
 	RailProps, TransportProps func(*actor.Props) *actor.Props
 }

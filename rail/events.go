@@ -53,6 +53,12 @@ const (
 	DeviceGone
 	// RailEnded: a rail is over, since one of its devices is gone or others took its place (Cause). Its number may serve again.
 	RailEnded
+	// DeviceDrained: the NIC named by Local was drained, and nothing is in flight on it.
+	DeviceDrained
+	// DeviceUndrained: the NIC named by Local is back in service.
+	DeviceUndrained
+	// RailRedialed: a connection stayed much slower than others on the same NICs, and is replaced by one from another port.
+	RailRedialed
 )
 
 var eventNames = [...]string{
@@ -61,6 +67,7 @@ var eventNames = [...]string{
 	RailNeverUp: "RailNeverUp", EndpointUp: "EndpointUp", EndpointDown: "EndpointDown",
 	MessageRefused: "MessageRefused", DeviceLink: "DeviceLink", DeviceWarning: "DeviceWarning",
 	DeviceIgnored: "DeviceIgnored", DeviceJoined: "DeviceJoined", DeviceGone: "DeviceGone", RailEnded: "RailEnded",
+	DeviceDrained: "DeviceDrained", DeviceUndrained: "DeviceUndrained", RailRedialed: "RailRedialed",
 }
 
 // String gives the constant's name.

@@ -15,20 +15,24 @@ import (
 //	eth1  eth1:7400                              a NIC by name
 //	mlx5_0/1  mlx5_0/1:7400                      an RDMA port
 //
-// Settings follow after commas: plane=LABEL, and those of [CutFabric]. The error wraps ErrBinding.
+// Settings follow after commas: role=active|standby|contact-only, connections=N, plane=LABEL, and those of [CutFabric]. The error wraps
+// ErrBinding.
 func ParseBinding(text string) (Binding, error) {
-	var rest []string
-	plane := ""
-	for i, part := range strings.Split(text, ",") {
+	parts := strings.Split(text, ",")
+	rest, seen := []string{parts[0]}, make(map[string]bool)
+	var settings Binding
+	for _, part := range parts[1:] {
 		name, value, _ := strings.Cut(part, "=")
-		if i == 0 || !strings.EqualFold(strings.TrimSpace(name), "plane") {
+		name = strings.ToLower(strings.TrimSpace(name))
+		switch known, err := settings.set(name, strings.TrimSpace(value)); {
+		case err != nil:
+			return Binding{}, err
+		case !known:
 			rest = append(rest, part)
-			continue
+		case seen[name]:
+			return Binding{}, refuse("the setting", part, "it is given twice")
 		}
-		if plane != "" || strings.TrimSpace(value) == "" {
-			return Binding{}, refuse("the setting", part, "give one label, as in plane=a")
-		}
-		plane = strings.TrimSpace(value)
+		seen[name] = true
 	}
 	where, fabric, err := CutFabric(strings.Join(rest, ","))
 	if err != nil {
@@ -38,8 +42,27 @@ func ParseBinding(text string) (Binding, error) {
 	if err != nil {
 		return Binding{}, err
 	}
-	b.Plane, b.Fabric = plane, fabric
+	b.Plane, b.Role, b.Connections, b.Fabric = settings.Plane, settings.Role, settings.Connections, fabric
 	return b, b.Validate()
+}
+
+// set applies one setting, and reports whether it is one of the binding's own.
+func (b *Binding) set(name, value string) (known bool, err error) {
+	switch name {
+	case "plane":
+		if b.Plane = value; value == "" {
+			err = refuse(name, value, "give one label, as in plane=a")
+		}
+	case "role":
+		err = b.Role.UnmarshalText([]byte(value))
+	case "connections":
+		if b.Connections, err = strconv.Atoi(value); err != nil || b.Connections < 1 {
+			err = refuseConnections(value)
+		}
+	default:
+		return false, nil
+	}
+	return true, err
 }
 
 // maxNICName is the length of the longest interface name on Linux.

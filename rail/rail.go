@@ -273,6 +273,10 @@ func (r *railActor) enter(s State, cause error) {
 // publish fills in which rail it is.
 func (r *railActor) publish(e Event) {
 	e.Peer, e.Rail, e.Local, e.Remote = r.cfg.Peer, r.cfg.ID, r.cfg.Local, r.cfg.Remote
+	if r.cfg.Publish != nil {
+		r.cfg.Publish(e)
+		return
+	}
 	r.cfg.Events.Publish(e)
 }
 

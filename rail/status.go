@@ -79,4 +79,11 @@ type Status struct {
 	Restarts uint64
 	// Since says how long the rail has been in State.
 	Since time.Duration
+
+	// Role is the more restrictive of the roles at the rail's two ends.
+	Role Role
+	// Drained reports whether a NIC of the rail is drained, at either end.
+	Drained bool
+	// OutOfService reports whether the rail is not expected to be up: it is drained, or its role keeps it disconnected.
+	OutOfService bool
 }

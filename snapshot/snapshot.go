@@ -18,6 +18,10 @@ type Node struct {
 	Version     string `json:"version"`
 	// Listening are the addresses that peers dial, one a local device.
 	Listening []string `json:"listening"`
+	// NICs describes the same devices, and drained ones that are absent.
+	NICs []NIC `json:"nics,omitempty"`
+	// LostPeers are the addresses of peers that vanished without a goodbye in the last hour, and have not come back.
+	LostPeers []string `json:"lost_peers,omitempty"`
 
 	Totals    Totals     `json:"totals"`
 	Regions   Regions    `json:"regions"`
@@ -30,6 +34,15 @@ type Node struct {
 	Failovers []Failover `json:"failovers"`
 	// Panels are what the application shows beside all this, by name.
 	Panels map[string]json.RawMessage `json:"panels,omitempty"`
+}
+
+// NIC is one local device.
+type NIC struct {
+	// Name is what a drain takes: the interface, the RDMA port, or else the address.
+	Name    string    `json:"name"`
+	Address string    `json:"address"`
+	Role    rail.Role `json:"role"`
+	Drained bool      `json:"drained"`
 }
 
 // Totals count what the node has done since its start, with all peers, those that are gone included.
@@ -148,6 +161,10 @@ type Rail struct {
 	Since     int64   `json:"since_ms"` // how long it has been in State
 	BytesOut  uint64  `json:"bytes_out"`
 	BytesIn   uint64  `json:"bytes_in"`
+	// Role, Drained and OutOfService are those of [rail.Status].
+	Role         rail.Role `json:"role,omitempty"`
+	Drained      bool      `json:"drained,omitempty"`
+	OutOfService bool      `json:"out_of_service,omitempty"`
 }
 
 // OfRail makes a Rail of its status.
@@ -156,6 +173,7 @@ func OfRail(s rail.Status) Rail {
 		ID: uint32(s.ID), Kind: s.Kind, Local: s.Local, Remote: s.Remote, State: s.State, Reason: s.Reason,
 		Generation: s.Generation, Restarts: s.Restarts, Weight: s.Weight, InFlight: s.BytesInFlight, Rate: s.Rate,
 		RoundTrip: s.RoundTrip.Microseconds(), Since: s.Since.Milliseconds(), BytesOut: s.BytesOut, BytesIn: s.BytesIn,
+		Role: s.Role, Drained: s.Drained, OutOfService: s.OutOfService,
 	}
 }
 
