@@ -611,7 +611,7 @@ type Answer struct {
 	Serial      uint64                 `protobuf:"varint,14,opt,name=serial,proto3" json:"serial,omitempty"` // of the devices, as in Devices
 	Device      string                 `protobuf:"bytes,15,opt,name=device,proto3" json:"device,omitempty"`  // the address, as devices has it, at which the connection came in
 	// With the feature "paths":
-	Paths         []byte `protobuf:"bytes,16,opt,name=paths,proto3" json:"paths,omitempty"`     // to a first hello: the acceptor's path report
+	Paths         []byte `protobuf:"bytes,16,opt,name=paths,proto3" json:"paths,omitempty"`     // the acceptor's path report: to a first hello, or with "roles" to any
 	Padding       []byte `protobuf:"bytes,17,opt,name=padding,proto3" json:"padding,omitempty"` // to a probe: its padding
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -771,6 +771,7 @@ type Confirm struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Mac           []byte                 `protobuf:"bytes,1,opt,name=mac,proto3" json:"mac,omitempty"`       // 32 bytes, or empty
 	Fenced        []*Fenced              `protobuf:"bytes,2,rep,name=fenced,proto3" json:"fenced,omitempty"` // at most 256
+	Paths         []byte                 `protobuf:"bytes,3,opt,name=paths,proto3" json:"paths,omitempty"`   // with the feature "roles": the dialer's path report, or empty
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -819,13 +820,23 @@ func (x *Confirm) GetFenced() []*Fenced {
 	return nil
 }
 
+func (x *Confirm) GetPaths() []byte {
+	if x != nil {
+		return x.Paths
+	}
+	return nil
+}
+
 // Devices is the payload of the message by which one end tells the other what has changed since the handshake.
 type Devices struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Serial        uint64                 `protobuf:"varint,1,opt,name=serial,proto3" json:"serial,omitempty"`      // rises with each change; what is not above the newest is dropped
-	Devices       []*Device              `protobuf:"bytes,2,rep,name=devices,proto3" json:"devices,omitempty"`     // of the acceptor, all of them; at most 256
-	Rails         []uint32               `protobuf:"varint,3,rep,packed,name=rails,proto3" json:"rails,omitempty"` // of the opener: the numbers of all its rails; at most 256
-	Paths         []byte                 `protobuf:"bytes,4,opt,name=paths,proto3" json:"paths,omitempty"`         // with the feature "paths": a path report of either end, and no other field
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Serial  uint64                 `protobuf:"varint,1,opt,name=serial,proto3" json:"serial,omitempty"`      // rises with each change; what is not above the newest is dropped
+	Devices []*Device              `protobuf:"bytes,2,rep,name=devices,proto3" json:"devices,omitempty"`     // of the acceptor, all of them; at most 256
+	Rails   []uint32               `protobuf:"varint,3,rep,packed,name=rails,proto3" json:"rails,omitempty"` // of the opener: the numbers of all its rails; at most 256
+	Paths   []byte                 `protobuf:"bytes,4,opt,name=paths,proto3" json:"paths,omitempty"`         // with the feature "paths": a path report of either end, and no other field
+	// With the feature "roles", each in a message of its own:
+	Vacated       uint64  `protobuf:"varint,5,opt,name=vacated,proto3" json:"vacated,omitempty"` // serial of a path report: the sender has nothing in flight on the NICs that it lists as drained
+	Redial        *Redial `protobuf:"bytes,6,opt,name=redial,proto3" json:"redial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -886,6 +897,73 @@ func (x *Devices) GetPaths() []byte {
 		return x.Paths
 	}
 	return nil
+}
+
+func (x *Devices) GetVacated() uint64 {
+	if x != nil {
+		return x.Vacated
+	}
+	return 0
+}
+
+func (x *Devices) GetRedial() *Redial {
+	if x != nil {
+		return x.Redial
+	}
+	return nil
+}
+
+// Redial announces that the sender will close a connection on purpose. The receiver stops sending on it.
+type Redial struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Rail          uint32                 `protobuf:"varint,1,opt,name=rail,proto3" json:"rail,omitempty"`
+	Generation    uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Redial) Reset() {
+	*x = Redial{}
+	mi := &file_wire_control_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Redial) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Redial) ProtoMessage() {}
+
+func (x *Redial) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_control_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Redial.ProtoReflect.Descriptor instead.
+func (*Redial) Descriptor() ([]byte, []int) {
+	return file_wire_control_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *Redial) GetRail() uint32 {
+	if x != nil {
+		return x.Rail
+	}
+	return 0
+}
+
+func (x *Redial) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
 }
 
 var File_wire_control_proto protoreflect.FileDescriptor
@@ -966,15 +1044,23 @@ const file_wire_control_proto_rawDesc = "" +
 	"\x06serial\x18\x0e \x01(\x04R\x06serial\x12\x16\n" +
 	"\x06device\x18\x0f \x01(\tR\x06device\x12\x14\n" +
 	"\x05paths\x18\x10 \x01(\fR\x05paths\x12\x18\n" +
-	"\apadding\x18\x11 \x01(\fR\apadding\"J\n" +
+	"\apadding\x18\x11 \x01(\fR\apadding\"`\n" +
 	"\aConfirm\x12\x10\n" +
 	"\x03mac\x18\x01 \x01(\fR\x03mac\x12-\n" +
-	"\x06fenced\x18\x02 \x03(\v2\x15.railyard.wire.FencedR\x06fenced\"~\n" +
+	"\x06fenced\x18\x02 \x03(\v2\x15.railyard.wire.FencedR\x06fenced\x12\x14\n" +
+	"\x05paths\x18\x03 \x01(\fR\x05paths\"\xc7\x01\n" +
 	"\aDevices\x12\x16\n" +
 	"\x06serial\x18\x01 \x01(\x04R\x06serial\x12/\n" +
 	"\adevices\x18\x02 \x03(\v2\x15.railyard.wire.DeviceR\adevices\x12\x14\n" +
 	"\x05rails\x18\x03 \x03(\rR\x05rails\x12\x14\n" +
-	"\x05paths\x18\x04 \x01(\fR\x05paths*\xbb\x01\n" +
+	"\x05paths\x18\x04 \x01(\fR\x05paths\x12\x18\n" +
+	"\avacated\x18\x05 \x01(\x04R\avacated\x12-\n" +
+	"\x06redial\x18\x06 \x01(\v2\x15.railyard.wire.RedialR\x06redial\"<\n" +
+	"\x06Redial\x12\x12\n" +
+	"\x04rail\x18\x01 \x01(\rR\x04rail\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x02 \x01(\x04R\n" +
+	"generation*\xbb\x01\n" +
 	"\vRefusalCode\x12\x06\n" +
 	"\x02OK\x10\x00\x12\b\n" +
 	"\x04BUSY\x10\x01\x12\x14\n" +
@@ -1003,7 +1089,7 @@ func file_wire_control_proto_rawDescGZIP() []byte {
 }
 
 var file_wire_control_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_wire_control_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_wire_control_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_wire_control_proto_goTypes = []any{
 	(RefusalCode)(0),  // 0: railyard.wire.RefusalCode
 	(*Challenge)(nil), // 1: railyard.wire.Challenge
@@ -1013,6 +1099,7 @@ var file_wire_control_proto_goTypes = []any{
 	(*Answer)(nil),    // 5: railyard.wire.Answer
 	(*Confirm)(nil),   // 6: railyard.wire.Confirm
 	(*Devices)(nil),   // 7: railyard.wire.Devices
+	(*Redial)(nil),    // 8: railyard.wire.Redial
 }
 var file_wire_control_proto_depIdxs = []int32{
 	3, // 0: railyard.wire.Hello.devices:type_name -> railyard.wire.Device
@@ -1022,11 +1109,12 @@ var file_wire_control_proto_depIdxs = []int32{
 	4, // 4: railyard.wire.Answer.fenced:type_name -> railyard.wire.Fenced
 	4, // 5: railyard.wire.Confirm.fenced:type_name -> railyard.wire.Fenced
 	3, // 6: railyard.wire.Devices.devices:type_name -> railyard.wire.Device
-	7, // [7:7] is the sub-list for method output_type
-	7, // [7:7] is the sub-list for method input_type
-	7, // [7:7] is the sub-list for extension type_name
-	7, // [7:7] is the sub-list for extension extendee
-	0, // [0:7] is the sub-list for field type_name
+	8, // 7: railyard.wire.Devices.redial:type_name -> railyard.wire.Redial
+	8, // [8:8] is the sub-list for method output_type
+	8, // [8:8] is the sub-list for method input_type
+	8, // [8:8] is the sub-list for extension type_name
+	8, // [8:8] is the sub-list for extension extendee
+	0, // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_wire_control_proto_init() }
@@ -1040,7 +1128,7 @@ func file_wire_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_wire_control_proto_rawDesc), len(file_wire_control_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   7,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -80,6 +80,9 @@ func AnswerProof(key []byte, ch *wire.Challenge, h *wire.Hello, a *wire.Answer) 
 func ConfirmProof(key []byte, ch *wire.Challenge, h *wire.Hello, c *wire.Confirm) []byte {
 	mac := transcript(key, "confirm", ch, h)
 	writeFenced(mac, c.GetFenced())
+	if feature.Agree(ch, h).Features.Has(feature.Roles) {
+		writeField(mac, c.GetPaths())
+	}
 	return mac.Sum(nil)
 }
 

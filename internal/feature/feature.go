@@ -18,6 +18,8 @@ const (
 	Negotiation Set = 1 << 8
 	// Paths means that both ends report their NICs and routes, and answer probe hellos.
 	Paths Set = 1 << 9
+	// Roles means that both ends honor the roles, drains and connection counts in path reports. It depends on Paths.
+	Roles Set = 1 << 48
 	// TargetCredit means that the receiver returns credit marks, which extend per-actor flow control to every name and to notifications.
 	TargetCredit Set = 1 << 16
 	// RingReturn lets the writer of an idle stream return the reader's ring.
@@ -32,6 +34,7 @@ var known = []struct {
 }{
 	{Negotiation, "negotiation"},
 	{Paths, "paths"},
+	{Roles, "roles"},
 	{TargetCredit, "target-credit"},
 	{RingReturn, "ring-return"},
 	{Faults, "faults"},
@@ -73,6 +76,9 @@ func Without(names []string) (Set, error) {
 	}
 	if !set.Has(Negotiation) {
 		return 0, nil
+	}
+	if !set.Has(Paths) {
+		set &^= Roles
 	}
 	return set, nil
 }
