@@ -72,6 +72,9 @@ var programs = map[string]wall{
 	"cmd": {modules: []string{protoactor, protobuf, zap, xsys, netlink, cobra, bubbletea}},
 	// What several programs share: no user can import it.
 	"internal": {own: []string{"rma"}, modules: []string{protoactor, protobuf, xsys}},
+	// The parts of package actors.
+	"actors/internal": {own: []string{"endpoint", "endpoint/session", "rma", "wire", "internal/feature", "internal/protoactor"},
+		modules: []string{protoactor, protobuf}},
 	// The handshake's negotiation.
 	"internal/feature": {own: []string{"wire"}},
 	// The path manager, and what it needs from the kernel.
@@ -153,6 +156,9 @@ func allowed(s *source, w wall, name string) bool {
 			return true
 		}
 		if _, part := library[s.dir()]; part && contains(foundations, own) {
+			return true
+		}
+		if s.in("actors") && below(own, "actors/internal") {
 			return true
 		}
 		// The tool may use all of the library that users see, and its own packages.
