@@ -9,11 +9,13 @@ import (
 	"time"
 )
 
+// promise is how soon traffic must flow once the oracle connects.
+var promise = 3 * time.Second
+
 const (
 	nodePort = 7400
-	// promise is how soon traffic must flow once the oracle connects. A network counts as partitioned if it does not within noPath.
-	promise = 3 * time.Second
-	noPath  = 2 * time.Second
+	// A network counts as partitioned if the oracle does not connect within noPath.
+	noPath = 2 * time.Second
 	// patience bounds what has no promised time.
 	patience = 20 * time.Second
 	events   = 8

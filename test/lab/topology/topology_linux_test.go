@@ -21,6 +21,7 @@ var rootless error
 func TestMain(m *testing.M) {
 	serveIfNode()
 	rootless = lab.Enter()
+	promise = patience // tests share the machine; the program checks the real limit
 	m.Run()
 }
 
