@@ -61,7 +61,7 @@ func (j joiner) Attach(id wire.RailID, g wire.Generation, t *actor.PID, conn rai
 		}
 		c := &carrier{e: e, rail: id, generation: g, transport: t, conn: conn, link: l}
 		_, cards := conn.(rail.OneSided)
-		terms := session.Terms{Checksums: l.sums, OneSided: cards}
+		terms := session.Terms{Checksums: l.sums, OneSided: cards, Unlocked: true}
 		if l.g = e.s.Lane(id).AttachUnder(now, g, c, terms); l.g != nil {
 			e.carriers[pendingKey{id, g}] = c
 		}

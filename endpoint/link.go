@@ -20,6 +20,7 @@ type link struct {
 	e *Endpoint
 	g *session.Generation
 
+	paused  bool // the parser waits for work. Owner: the reader
 	exposer exposer
 	token   writeToken
 	queue   writeQueue
@@ -112,6 +113,9 @@ func (l *link) want(in *rma.Scatter) (ok bool, err error) {
 func (l *link) Got(in *rma.Scatter, n int) error {
 	in.Tally(n)
 	batch, err := l.got(in, n)
+	for l.paused {
+		batch, err = l.resume(l.work())
+	}
 	if len(batch) > 0 && l.landing {
 		// The next read calls copy megabytes, and keep this processor for as long as there are any: whom the messages wake goes first.
 		defer runtime.Gosched()
@@ -130,7 +134,29 @@ func (l *link) got(in *rma.Scatter, n int) ([]session.Delivery, error) {
 		return nil, nil
 	}
 	batch, err := l.g.Got(l.e.m.now(), in, n)
-	l.landing = l.g.Landing()
+	l.landing, l.paused = l.g.Landing(), l.g.Paused()
+	return batch, err
+}
+
+// work does the copies and checksums that the parser has paused for. It returns the value of a panic.
+func (l *link) work() (bug any) {
+	defer func() { bug = recover() }()
+	l.paused = false
+	l.g.Work()
+	return nil
+}
+
+func (l *link) resume(bug any) ([]session.Delivery, error) {
+	l.e.mu.Lock()
+	defer l.e.release()
+	if bug != nil {
+		panic(bug) // release ends the epoch, as for any other bug in the session
+	}
+	if l.e.life.panicked() {
+		return nil, nil
+	}
+	batch, err := l.g.Resume(l.e.m.now())
+	l.landing, l.paused = l.g.Landing(), l.g.Paused()
 	return batch, err
 }
 

@@ -128,6 +128,7 @@ type planResult uint8
 const (
 	planEmpty planResult = iota
 	planReady
+	planFarewell   // the goodbye after a panic, which the session has no part in
 	planDispatched // operations have just been sent to the transport; the next attempt includes them
 	planForWriter  // there is a backlog, and this is not the writer goroutine
 )
@@ -144,7 +145,7 @@ func (l *link) Fill(out *rma.Gather) bool {
 	}
 	for first := true; l.g != nil; first = false {
 		t.state.Store(tokenHeld)
-		switch l.plan(out, turn, first) {
+		switch result := l.plan(out, turn, first); result {
 		case planDispatched:
 		case planEmpty:
 			if t.state.CompareAndSwap(tokenHeld, tokenFree) {
@@ -154,8 +155,8 @@ func (l *link) Fill(out *rma.Gather) bool {
 			t.turn.Store(turnGather)
 			l.g.User.(*carrier).conn.Kick()
 			return false
-		case planReady:
-			if out.Seal(); out.Probe() {
+		case planReady, planFarewell:
+			if out.Seal(); (result == planFarewell || l.g.Capture()) && out.Probe() {
 				t.wrote(turn, out.Size())
 				return true
 			}
@@ -171,7 +172,7 @@ func (l *link) plan(out *rma.Gather, turn uint32, first bool) planResult {
 	defer e.release()
 	if e.life.panicked() {
 		if l.last.say(l, out) {
-			return planReady
+			return planFarewell
 		}
 		return planEmpty
 	}

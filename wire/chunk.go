@@ -38,6 +38,13 @@ func AppendToRow(b []byte, at int, base uint64, payload []byte) []byte {
 	return b
 }
 
+// ExtendRow is AppendToRow for a payload of size bytes that the caller appends.
+func ExtendRow(b []byte, at int, base uint64, size int) []byte {
+	b = AppendToRow(b, at, base, nil)
+	le.PutUint32(b[at+4:], uint32(len(b)+size-at-HeaderSize))
+	return b
+}
+
 // NextInRow gives where the next operation of a row goes; b begins behind the payload of the one before. Its payload is the rest.
 func NextInRow(b []byte) (base uint64, rest []byte) { return le.Uint64(b), b[PlaceSize:] }
 

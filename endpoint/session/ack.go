@@ -30,7 +30,8 @@ func (g *Generation) appendAck(b []byte) []byte {
 		f.Refusals = f.Refusals.Add(r)
 	}
 	g.acks.ackSent = f.Count
-	g.acks.ackNow, g.acks.ackHeld, g.acks.ackAt, g.acks.ackBytes, g.acks.seenDue = g.acks.applied != g.acks.ackSent, false, 0, 0, false
+	g.acks.ackNow = g.acks.applied != g.acks.ackSent || g.acks.ackNow && g.rx.parsed > 0 // the open read bracket may have asked for it
+	g.acks.ackHeld, g.acks.ackAt, g.acks.ackBytes, g.acks.seenDue = false, 0, 0, false
 	return f.Append(b)
 }
 

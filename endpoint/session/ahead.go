@@ -58,7 +58,11 @@ func (f *filler) closeGroup() {
 		wire.PatchChunks(g.tx.scratch[at:], n)
 	}
 	for _, s := range g.tx.group {
-		f.add(s.b, s.owner)
+		if s.op.final {
+			f.reserve(s.op, s.b)
+		} else {
+			f.add(s.b, s.owner)
+		}
 	}
 	clear(g.tx.group)
 	g.tx.group = g.tx.group[:0]
@@ -142,6 +146,9 @@ func (g *Generation) takeParts(sc *rma.Scatter, n int) (int, error) {
 
 // lands tells whether a payload of the operation is landing, or lined up.
 func (g *Generation) lands(id wire.OpID) bool {
+	if g.rx.pause.task == taskStore { // it may be among the small puts
+		return true
+	}
 	if l := &g.rx.land; l.left > 0 && l.kind == wire.KindChunk && l.id == id {
 		return true
 	}

@@ -21,20 +21,21 @@ func (b *bundle) open() []*Op { return b.ops[b.acked:] }
 func (f *filler) takePut(o *Op) {
 	g := f.g
 	at, more := len(g.tx.scratch), f.continues(o)
-	copied := mem.Try(func() {
-		if more {
-			g.tx.scratch = wire.AppendToRow(g.tx.scratch, f.rowAt, o.Offset, o.Data)
-		} else {
-			g.tx.scratch = append(g.tx.appendChunk(o, 0, len(o.Data)), o.Data...)
-		}
-	})
-	if !copied {
+	switch deferred := g.defers(len(o.Data)); {
+	case deferred && more:
+		g.tx.scratch = wire.ExtendRow(g.tx.scratch, f.rowAt, o.Offset, len(o.Data))
+		f.reserve(o, o.Data)
+	case deferred:
+		g.tx.scratch = g.tx.appendChunk(o, 0, len(o.Data))
+		f.reserve(o, o.Data)
+	case f.copyPut(o, more):
+		g.seal(at)
+	default:
 		g.s.fault(o)
 		return
 	}
 	if !more {
 		f.rowAt = at
-		g.seal(at)
 	}
 	if f.puts == nil {
 		f.puts, f.putsAt = g.s.pool.spareBundle(), at
@@ -43,6 +44,18 @@ func (f *filler) takePut(o *Op) {
 	o.take(smallOp)
 	o.pins++
 	o.out++
+}
+
+// copyPut appends a put to scratch, and reports whether its source was readable.
+func (f *filler) copyPut(o *Op, toRow bool) bool {
+	tx := &f.g.tx
+	return mem.Try(func() {
+		if toRow {
+			tx.scratch = wire.AppendToRow(tx.scratch, f.rowAt, o.Offset, o.Data)
+		} else {
+			tx.scratch = append(tx.appendChunk(o, 0, len(o.Data)), o.Data...)
+		}
+	})
 }
 
 // continues tells whether a put has the number behind that of the one before it, and its key and size: then the two are one frame, a row.

@@ -227,6 +227,7 @@ func (g *Generation) beatIn(now time.Duration, f wire.Beat) error {
 	g.acks.seenIn(f.Seen)
 	if now-s.workAt > recentWork {
 		s.pool = pools{}
+		g.tx.shrink()
 	}
 	if f.Seq != 0 {
 		g.health.echo, g.health.echoAt, g.ctl.beatAnswer = f.Seq, now, true

@@ -48,6 +48,9 @@ const maxChunksOut = wire.MaxRefusals / 2
 // scratchSize bounds the headers, control frames and small payloads of one plan.
 const scratchSize = 64 << 10
 
+// leastScratch is what an idle generation keeps of it.
+const leastScratch = 4 << 10
+
 // Fill plans the next write call: what is left of a begun frame, control frames, messages, small operations,
 // bulk. False: nothing now, and the write token is given back.
 func (g *Generation) Fill(now time.Duration, out *rma.Gather) bool {
@@ -87,11 +90,12 @@ const rateGap = time.Millisecond
 
 // filler collects one plan. Small things are laid end to end in the generation's scratch memory.
 type filler struct {
-	g     *Generation
-	out   *rma.Gather
-	from  int // where the run of scratch bytes that is not yet in out begins
-	size  int
-	group group
+	g        *Generation
+	out      *rma.Gather
+	from     int // where the run of scratch bytes that is not yet in out begins
+	size     int
+	group    group
+	reserved int // bytes of scratch that Capture fills
 	// copied: the plan has copies, which are made and summed anew for what the socket has no room for.
 	copied bool
 	// puts are copied into scratch, from putsAt on, and not planned yet; nil: there are none.
@@ -105,7 +109,8 @@ func (f *filler) full() bool {
 	if f.copied || len(f.g.tx.plan) > fewPieces {
 		limit = maxWritePlan
 	}
-	return f.size >= limit || len(f.g.tx.scratch) > scratchSize-wire.SummedHeader || len(f.out.Bufs) > 900
+	return f.size >= limit || len(f.g.tx.scratch)-f.reserved > scratchSize-wire.SummedHeader || f.reserved >= maxCaptured ||
+		len(f.out.Bufs) > 900
 }
 
 // flush puts the run of scratch bytes into the plan.
@@ -115,6 +120,7 @@ func (f *filler) flush() {
 		f.out.Add(g.tx.scratch[f.from:len(g.tx.scratch):len(g.tx.scratch)])
 		g.tx.owners = append(g.tx.owners, owner{})
 		f.from = len(g.tx.scratch)
+		g.tx.anchorCaptures()
 	}
 }
 
@@ -159,7 +165,7 @@ func (f *filler) entry(p *planned) {
 func (f *filler) takeRest() {
 	g := f.g
 	if g.tx.scratch == nil {
-		g.tx.scratch = make([]byte, 0, 4<<10)
+		g.tx.scratch = make([]byte, 0, leastScratch)
 	}
 	g.tx.scratch = g.tx.scratch[:0]
 	if len(g.tx.rest) == 0 {
@@ -270,7 +276,7 @@ func (f *filler) takeChunk(o *Op, bulk bool) {
 	payload = payload[:p.n:p.n]
 	it := planned{size: g.head() + int(p.n)}
 	it.item = item{op: o, at: p.at, n: uint32(p.n), frames: 1, bytes: uint32(it.size), bulk: bulk}
-	capture := o.Kind == Serve && p.n <= smallOp
+	o.final = g.answersAtOnce(o, p)
 	if ahead {
 		f.join(&it)
 	} else {
@@ -286,11 +292,14 @@ func (f *filler) takeChunk(o *Op, bulk bool) {
 		g.tx.scratch = (&wire.MessageChunk{ID: o.ID, Position: p.at, Total: uint64(o.size()), Size: uint32(p.n)}).Append(g.tx.scratch)
 	case Serve:
 		it.kind = wire.KindGetData
-		g.tx.scratch = (&wire.GetData{Op: o.ID, Position: p.at, Total: uint64(o.size()), Size: uint32(p.n)}).Append(g.tx.scratch)
+		g.tx.scratch = (&wire.GetData{Op: o.ID, Position: p.at, Total: uint64(o.size()), Size: uint32(p.n),
+			Final: o.final}).Append(g.tx.scratch)
 	default: // Get and Flush have no bytes to send
 	}
 	switch {
-	case capture:
+	case o.final && !ahead, p.n <= smallOp && g.defers(len(payload)):
+		f.reserve(o, payload)
+	case p.n <= smallOp && o.Kind == Serve:
 		n := len(g.tx.scratch)
 		g.tx.scratch = append(g.tx.scratch, make([]byte, p.n)...)
 		if !o.region().Read(o.Offset+p.at, g.tx.scratch[n:]) {
@@ -342,6 +351,7 @@ func (g *Generation) Wrote(now time.Duration, out *rma.Gather, n int) error {
 	done := g.settlePlan(out, n)
 	g.tx.writing = false
 	g.failUnreadable(out)
+	g.endCaptures()
 	g.unpinPlan()
 	out.Reset()
 	if done < len(g.tx.plan) {

@@ -29,17 +29,18 @@ func (q *sendQueue) len() int { return q.segs.len() + q.counted.len() + q.small.
 //
 // Owner: the holder of the write token, from Fill to Wrote. Invariant: rest is written before anything else.
 type writeHalf struct {
-	token   bool // somebody writes, or has been told to
-	writing bool // between Fill and Wrote
-	plan    []planned
-	owners  []owner // of each buffer in the plan
-	rest    []slice // what is left of a begun frame, and control frames behind it
-	restOf  uint32  // counted frames that are whole once the first restLen bytes of rest are written
-	restLen int
-	torn    bool     // rest lacks bytes that could not be read, so the stream cannot continue
-	scratch []byte   // memory of headers, control frames and small payloads in this plan
-	copies  [][]byte // free, of answers to gets, where there are checksums
-	group   []slice  // payloads, in the plan that is being made, whose headers go ahead of them
+	token    bool // somebody writes, or has been told to
+	writing  bool // between Fill and Wrote
+	plan     []planned
+	owners   []owner // of each buffer in the plan
+	rest     []slice // what is left of a begun frame, and control frames behind it
+	restOf   uint32  // counted frames that are whole once the first restLen bytes of rest are written
+	restLen  int
+	torn     bool     // rest lacks bytes that could not be read, so the stream cannot continue
+	scratch  []byte   // memory of headers, control frames and small payloads in this plan
+	copies   [][]byte // free, of answers to gets, where there are checksums
+	captures []capture
+	group    []slice // payloads, in the plan that is being made, whose headers go ahead of them
 }
 
 // outstanding counts our frames until the peer acknowledges them.
@@ -84,6 +85,8 @@ type readHalf struct {
 	r, w     int
 	waste    []byte // where unwanted payload is read to
 	run      run
+	pause    pause
+	call     readCall
 	land     landing
 	next     fifo[landing] // the payloads behind that one whose headers are here already
 	parts    []rma.Part    // memory for Want
@@ -98,6 +101,13 @@ type readHalf struct {
 	err      error // what was wrong with the stream; said once the deliveries before it are done
 	rejected bool
 	awaited  []wire.OpID // canceled operations whose verdict waits for this read call
+}
+
+// readCall describes the read call whose bytes are being parsed.
+type readCall struct {
+	bytes   int
+	ackedBy uint64 // outstanding.ackedBy before it
+	payload uint64 // size of the operation that it continued
 }
 
 // ackState is what we have applied of the peer's frames, and when we tell it so.

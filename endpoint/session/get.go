@@ -1,18 +1,25 @@
 package session
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 
+	"railyard/internal/feature"
 	"railyard/rma"
 	"railyard/wire"
 )
 
+// maxQuick bounds targetState.quick. Further gets are answered with a separate verdict.
+const maxQuick = 16 << 10
+
 // getIn serves a get: its bytes travel back like those of a put.
-func (s *Session) getIn(f wire.GetRequest) error {
+func (s *Session) getIn(g *Generation, f wire.GetRequest) error {
 	if s.target.serving[f.Op] != nil {
 		return protocolError("get %d was asked for twice", f.Op)
 	}
-	if len(s.target.serving) >= s.cfg.PeerMaxOpen {
+	if len(s.target.serving)-s.target.quick >= s.cfg.PeerMaxOpen {
 		return protocolError("more than %d gets at once", s.cfg.PeerMaxOpen)
 	}
 	region, code := s.regions.Check(rma.Claim{Region: f.Region, Token: f.Token, Want: rma.RemoteRead,
@@ -24,15 +31,34 @@ func (s *Session) getIn(f wire.GetRequest) error {
 	data, _ := region.Slice(f.Offset, f.Length)
 	o := &Op{Kind: Serve, ID: f.Op, Offset: f.Offset, Data: data, User: region, begun: true}
 	s.target.serving[f.Op] = o
-	s.addBody(o)
+	if g.unlocked && f.Length <= inlineOp && s.Has(feature.QuickGets) && s.target.quick < min(maxQuick, s.cfg.PeerMaxOpen) {
+		o.quick = true
+		s.target.quick++
+	}
 	s.startBulk(o)
 	return nil
+}
+
+// answersAtOnce reports whether the chunk p can carry the verdict on its get. It must be the whole answer, and is copied before its
+// header is written, so that a revocation cannot turn a part of it into padding.
+func (g *Generation) answersAtOnce(o *Op, p span) bool {
+	return o.quick && g.unlocked && !o.padded && p.n == uint64(o.size()) && (g.card == nil || p.n <= smallOp)
+}
+
+// answers returns the gets that are being served, oldest first.
+func (t *targetState) answers() []*Op {
+	return slices.SortedFunc(maps.Values(t.serving), func(a, b *Op) int { return cmp.Compare(a.ID, b.ID) })
 }
 
 // served says the verdict on a get once all its data is acknowledged: so no padding can follow it.
 func (s *Session) served(o *Op) {
 	delete(s.target.serving, o.ID)
-	s.dropBody(o)
+	if o.quick {
+		s.target.quick--
+	}
+	if o.final && o.err() == nil {
+		return
+	}
 	code := wire.CodeOK
 	if o.padded || o.region().Revoked() {
 		code = wire.CodeRevoked
@@ -57,17 +83,9 @@ func (s *Session) sayGetDone(id wire.OpID, code wire.Code) {
 
 // getDoneIn is the verdict on a get of ours.
 func (s *Session) getDoneIn(f wire.GetDone) error {
-	if o := s.origin.parting[f.Op]; o != nil { // canceled meanwhile
-		o.verdict = true
-		s.part(o)
-		return nil
-	}
 	o := s.origin.ops.get(f.Op)
-	if o == nil || o.Kind != Get {
-		return nil
-	}
-	if o.ended { // and only waits for a read call
-		o.verdict = true
+	if o == nil || o.Kind != Get || o.ended {
+		s.lateVerdict(f.Op)
 		return nil
 	}
 	if f.Code != wire.CodeOK {
@@ -82,6 +100,14 @@ func (s *Session) getDoneIn(f wire.GetDone) error {
 	}
 	s.getProgress(o)
 	return nil
+}
+
+// lateVerdict notes the verdict on a get that was canceled or has failed here.
+func (s *Session) lateVerdict(id wire.OpID) {
+	if o := cmp.Or(s.origin.parting[id], s.origin.ops.get(id)); o != nil && o.Kind == Get {
+		o.verdict = true
+		s.part(o)
+	}
 }
 
 func (s *Session) getProgress(o *Op) {

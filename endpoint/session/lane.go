@@ -35,13 +35,14 @@ type Generation struct {
 	// itself is what Op.on is for those that are in its queue alone. It does not change.
 	itself [1]*Generation
 
-	up      bool // takes work: older generations are settled
-	suspect bool
-	fenced  bool
-	quiet   bool
-	leaving bool  // our goodbye went out on it
-	card    *card // one-sided; nil: a stream
-	sums    bool  // every frame carries checksums
+	up       bool // takes work: older generations are settled
+	suspect  bool
+	fenced   bool
+	quiet    bool
+	leaving  bool  // our goodbye went out on it
+	card     *card // one-sided; nil: a stream
+	sums     bool  // every frame carries checksums
+	unlocked bool  // Terms.Unlocked
 
 	queue  sendQueue
 	tx     writeHalf
@@ -175,7 +176,7 @@ func (l *Lane) AttachUnder(now time.Duration, id wire.Generation, user any, term
 	}
 	l.highest = id
 	g := &Generation{
-		lane: l, s: s, ID: id, User: user, sums: terms.Checksums,
+		lane: l, s: s, ID: id, User: user, sums: terms.Checksums, unlocked: terms.Unlocked,
 		health: liveness{heard: now, answered: now, rateAt: now}, ctl: controlQueue{creditSent: s.cfg.Window},
 	}
 	g.itself[0] = g

@@ -134,7 +134,7 @@ func (s *Session) reoffer() {
 	for _, o := range s.origin.ops.inOrder() {
 		s.reofferOne(o)
 	}
-	for _, o := range s.bodies {
+	for _, o := range append(s.target.answers(), s.bodies...) {
 		s.reofferOne(o)
 	}
 	if len(s.origin.forget) > 0 {
@@ -246,7 +246,7 @@ func (s *Session) unpin(o *Op) {
 	}
 }
 
-// addBody and dropBody keep the list of what travels in chunks without being asked for: bodies of large messages and answers to gets.
+// addBody and dropBody keep the list of large messages in flight.
 func (s *Session) addBody(o *Op) { s.bodies = append(s.bodies, o) }
 
 func (s *Session) dropBody(o *Op) {

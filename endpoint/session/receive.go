@@ -150,15 +150,24 @@ func (g *Generation) Got(now time.Duration, sc *rma.Scatter, n int) ([]Delivery,
 	if sc.Faulted {
 		g.rx.land.fault(s)
 	}
-	acked, payload := g.out.ackedBy, g.rx.land.whole()
+	g.rx.call = readCall{bytes: n, ackedBy: g.out.ackedBy, payload: g.rx.land.whole()}
 	var err error
 	if n > 0 {
 		g.health.heard = now
 		err = g.take(n, sc)
 		g.rx.plenty = g.rx.w >= receiveBuffer
 	}
+	return g.proceed(err)
+}
+
+// proceed parses the buffer, unless the stream has already failed with err.
+func (g *Generation) proceed(err error) ([]Delivery, error) {
+	s, call := g.s, g.rx.call
 	if err == nil && s.closed == nil { // what came after the end is nobody's: no ack will cover it
 		err = g.parse()
+	}
+	if g.Paused() {
+		return nil, nil
 	}
 	if err != nil {
 		g.rx.err, g.rx.rejected = err, blames(err)
@@ -167,13 +176,14 @@ func (g *Generation) Got(now time.Duration, sc *rma.Scatter, n int) ([]Delivery,
 		s.callers.answered()
 	}
 	d := g.nextDeliveries()
-	if n > 0 {
-		g.rx.soon = (g.rx.parsed > 0 || g.out.ackedBy > acked) && g.moreSoon(n, max(payload, g.rx.land.whole()), len(d) > 0)
+	if call.bytes > 0 {
+		g.rx.soon = (g.rx.parsed > 0 || g.out.ackedBy > call.ackedBy) &&
+			g.moreSoon(call.bytes, max(call.payload, g.rx.land.whole()), len(d) > 0)
 	}
 	if len(d) > 0 {
 		return d, nil
 	}
-	return nil, g.closeRead(n == 0)
+	return nil, g.closeRead(call.bytes == 0)
 }
 
 const (
@@ -340,8 +350,8 @@ func (g *Generation) parse() error {
 
 // parseFrame takes one header, and its body where that belongs to the header, off the buffer. False: more bytes are needed.
 func (g *Generation) parseFrame(b []byte) (bool, error) {
-	want := uint64(0)
-	if g.sums {
+	want, verified := uint64(0), g.rx.pause.verified > 0
+	if g.sums && !verified {
 		var err error
 		if want, err = wire.CheckHead(b); err != nil {
 			return false, err
@@ -363,6 +373,13 @@ func (g *Generation) parseFrame(b []byte) (bool, error) {
 			return false, nil
 		}
 		body = b[g.head():size]
+	}
+	switch {
+	case g.pauseBefore(h):
+		return false, nil
+	case verified:
+		g.rx.pause.verified--
+	case whole:
 		if err := g.checkBody(h.Kind, want, body); err != nil {
 			return false, err
 		}
@@ -371,6 +388,11 @@ func (g *Generation) parseFrame(b []byte) (bool, error) {
 		return true, nil
 	}
 	g.rx.r += g.head()
+	return g.frameIn(h, head, body, want)
+}
+
+// frameIn applies a frame whose header has been taken off the buffer. want is the checksum of its body.
+func (g *Generation) frameIn(h wire.Header, head, body []byte, want uint64) (bool, error) {
 	switch h.Kind {
 	case wire.KindBatch:
 		f, err := wire.ParseBatch(h, head)
@@ -390,7 +412,7 @@ func (g *Generation) parseFrame(b []byte) (bool, error) {
 		if err := g.startLanding(h, head); err != nil {
 			return false, err
 		}
-		if g.sums && !whole {
+		if g.sums && !g.buffered(h) {
 			g.rx.land.summed, g.rx.land.want, g.rx.land.landed.Payload = true, want, g.rx.land.dst
 		}
 		return true, g.landBuffered()
@@ -427,6 +449,14 @@ func (l *landing) copy(s *Session, b []byte) {
 
 // landBuffered takes what the buffer already has of a payload.
 func (g *Generation) landBuffered() error {
+	if g.pauseToLand(min(g.rx.w-g.rx.r, g.rx.land.left)) {
+		return nil
+	}
+	return g.copyBuffered()
+}
+
+// copyBuffered is landBuffered without a pause.
+func (g *Generation) copyBuffered() error {
 	l := &g.rx.land
 	have := g.rx.buf[g.rx.r:min(g.rx.w, g.rx.r+l.left)]
 	if len(have) > 0 && l.dst != nil {
@@ -441,6 +471,8 @@ func (g *Generation) landBuffered() error {
 				l.copy(g.s, have)
 				l.region.Leave()
 			}
+		case l.op != nil && l.op.ended: // during a pause
+			l.dst = nil
 		default:
 			l.copy(g.s, have)
 		}
@@ -463,7 +495,7 @@ func (g *Generation) countedIn(h wire.Header, head, body []byte) error {
 			return broken(err)
 		}
 		g.acks.ackBytes += wire.HeaderSize
-		return s.getIn(f)
+		return s.getIn(g, f)
 	case wire.KindGetDone:
 		f, err := wire.ParseGetDone(h, head)
 		if err != nil {

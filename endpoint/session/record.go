@@ -51,6 +51,8 @@ type Op struct {
 	told      bool // a transport was told of it, and may come back to it at any time
 	piece     bool // a get for one piece of the vectored get in User
 	unasked   bool // its get request or notification is queued when a transport first accepts it
+	quick     bool // Serve: counted in targetState.quick
+	final     bool // Serve: its data frame is also its verdict
 	pins      int32
 	// posted is its places that a card may still read Data for; stray, those that may still land at the target though their
 	// queue pair here is gone.

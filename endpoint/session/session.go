@@ -31,7 +31,7 @@ type Session struct {
 	peerLeft bool
 
 	waves  waves
-	bodies []*Op // large messages and answers to gets under way
+	bodies []*Op // large messages in flight
 
 	parsing bool // inside Generation.parse
 
@@ -257,7 +257,7 @@ func (s *Session) Close(now time.Duration, err error) {
 		s.finish(o, err)
 	}
 	s.abandonMessages(err)
-	for _, o := range append([]*Op(nil), s.bodies...) {
+	for _, o := range append(s.target.answers(), s.bodies...) {
 		s.finish(o, err)
 	}
 	s.origin.cancels, s.origin.forget, s.origin.forgetAt, s.origin.owed = nil, nil, 0, nil

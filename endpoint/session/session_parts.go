@@ -52,12 +52,13 @@ type initiator struct {
 
 // targetState tracks the peer's operations on our regions.
 //
-// Invariant: tracked and serving each hold at most Config.PeerMaxOpen entries.
+// Invariant: tracked and serving each hold at most Config.PeerMaxOpen entries, not counting quick.
 type targetState struct {
 	verdicts []item // verdicts on gets that wait for a lane
 	tombs    map[wire.OpID]*tombstone
 	tracked  map[wire.OpID]*tracked
 	serving  map[wire.OpID]*Op
+	quick    int // entries of serving that the peer may complete, and replace, before we learn of it
 }
 
 // pools keeps memory for reuse. An idle session empties it.

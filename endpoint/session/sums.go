@@ -11,8 +11,8 @@ import (
 // so is a body that is taken whole from the buffer. A payload that goes straight to memory is verified where it has landed, and counts
 // only then. What is thrown away is not verified.
 //
-// Small frames are summed where they are laid into scratch memory. What is large is named in the plan's Sums, and summed by
-// Gather.Seal and Scatter.Tally, without the endpoint's lock.
+// Control frames are summed as they are encoded. Payloads are summed without the endpoint's lock: large ones by Gather.Seal and
+// Scatter.Tally, small ones by Capture and Work.
 
 // Terms is what holds for one connection.
 type Terms struct {
@@ -21,6 +21,8 @@ type Terms struct {
 	// OneSided: the transport has a card that writes into the peer's memory. Its owner also calls Placed, PlaceFailed and
 	// Drained, and answers MapWanted with Mapped.
 	OneSided bool
+	// Unlocked: the owner calls Capture after Fill, and Work and Resume while Paused, so that copies and checksums need no lock.
+	Unlocked bool
 	// Deprecated: Turns has no effect.
 	Turns bool
 }

@@ -26,28 +26,44 @@ type tracked struct {
 // smallIn applies a put, or a row of them, that is whole in the buffer and that nothing special is to be done for: most small ones are
 // such, and come by the hundred. False: nothing was done.
 func (g *Generation) smallIn(h wire.Header, head, behind []byte) bool {
-	s := g.s
-	size := int(h.Body)
-	if size > smallOp && h.Flags == 0 || len(behind) < size || g.sums || h.Flags&^wire.FlagRow != 0 || len(s.target.tombs) > 0 {
+	if len(g.s.target.tombs) > 0 {
 		return false
+	}
+	puts := g.store(h, head, behind)
+	if puts > 0 {
+		g.stored(puts, g.head()+int(h.Body))
+	}
+	return puts > 0
+}
+
+// plainPut reports whether a frame is a small put without options, or a row of them.
+func plainPut(h wire.Header) bool {
+	return h.Kind == wire.KindChunk && (h.Flags == 0 && h.Body <= smallOp || h.Flags == wire.FlagRow)
+}
+
+// store copies a frame of plain puts to its region, and returns their number. It needs no lock. If it returns 0 the frame takes the
+// general path, which may write a part of it again.
+func (g *Generation) store(h wire.Header, head, behind []byte) int {
+	if !plainPut(h) || len(behind) < int(h.Body) {
+		return 0
 	}
 	f, err := wire.ParseChunk(h, head)
 	if err != nil {
-		return false
+		return 0
 	}
-	region := g.enter(&f)
-	if region == nil {
-		return false
+	region, stored := g.enter(&f), false
+	if region == nil || !mem.Try(func() { stored = storeRow(region, &f, behind[:h.Body]) }) || !stored {
+		return 0
 	}
-	stored := false
-	if !mem.Try(func() { stored = storeRow(region, &f, behind[:size]) }) || !stored {
-		return false // what is written already is written again
-	}
-	g.rx.r += g.head() + size
-	g.rx.parsed += uint64(f.Ops())
-	g.acks.ackBytes += wire.HeaderSize + size
+	return f.Ops()
+}
+
+// stored counts puts that store has applied, and takes their frames off the buffer.
+func (g *Generation) stored(puts, bytes int) {
+	g.rx.r += bytes
+	g.rx.parsed += uint64(puts)
+	g.acks.ackBytes += bytes
 	g.acks.ackNow = true
-	return true
 }
 
 // storeRow copies a small put, or a row of them, into the leased region. It stops at one that is out of bounds, and returns false.
@@ -82,7 +98,7 @@ func (g *Generation) rowIn(row *wire.Chunk) error {
 		if err := g.rx.land.aim(g.s, &one); err != nil {
 			return err
 		}
-		if err := g.landBuffered(); err != nil {
+		if err := g.copyBuffered(); err != nil {
 			return err
 		}
 	}
@@ -190,7 +206,7 @@ func (g *Generation) landed() error {
 	}
 	g.rx.parsed++
 	g.acks.ackBytes += wire.HeaderSize + l.size
-	g.acks.ackNow = g.acks.ackNow || !l.later
+	g.acks.ackNow = g.acks.ackNow || !l.later && !(l.final && g.acks.ackBytes < 2*s.cfg.MinChunk)
 	switch {
 	case l.kind == wire.KindMessageChunk:
 		g.pieceLanded(l.asm, l.size)
@@ -199,6 +215,8 @@ func (g *Generation) landed() error {
 			o.next += uint64(l.size)
 			o.verdict = o.verdict || l.final
 			s.getProgress(o)
+		} else if l.final {
+			s.lateVerdict(l.id)
 		}
 	case s.target.tombs[l.id] != nil:
 	case l.code != wire.CodeOK:

@@ -26,6 +26,8 @@ const (
 	RingReturn Set = 1 << 32
 	// Faults means that the peer understands wire.CodeFault.
 	Faults Set = 1 << 24
+	// QuickGets means that the data of a small get may carry its verdict (wire.FlagFinal), even if the get has been canceled.
+	QuickGets Set = 1 << 40
 )
 
 var known = []struct {
@@ -38,6 +40,7 @@ var known = []struct {
 	{TargetCredit, "target-credit"},
 	{RingReturn, "ring-return"},
 	{Faults, "faults"},
+	{QuickGets, "quick-gets"},
 }
 
 // All returns every feature of this release.

@@ -89,6 +89,10 @@ func (c *carrier) write() {
 		c.e.w.violate("%s: rail %d generation %d is quiet inside a write bracket", c.e, c.r.id, c.gen.ID)
 	}
 	c.out.Seal()
+	if !c.gen.Capture() {
+		c.e.node.soon("discard", func() { c.wrote(0, nil) })
+		return
+	}
 	c.out.Acquire()
 	for _, b := range c.out.Bufs {
 		if len(b) >= 32 && isAll(b, poison) {
@@ -186,9 +190,22 @@ func (c *carrier) got(n int, cause error, again bool) {
 	})
 }
 
+// work is what the reader does without the lock. Anything may happen to the session before and after it.
+func (c *carrier) work(then func()) {
+	c.gen.Work()
+	c.e.node.soon("resume", func() {
+		ds, err := c.gen.Resume(c.e.now())
+		c.e.pump()
+		c.deliver(ds, err, then)
+	})
+}
+
 // deliver hands messages over, some at once, some later, and goes on when there are no more.
 func (c *carrier) deliver(ds []session.Delivery, err error, then func()) {
 	switch {
+	case c.gen.Paused():
+		c.e.node.soon("work", func() { c.work(then) })
+		return
 	case errors.Is(err, wire.ErrChecksum) && c.sock.in.damaged:
 		c.e.w.Count.Damaged++
 		c.lost(err)

@@ -27,7 +27,7 @@ func (e *End) limitsCheck() {
 	z, c := e.s.Sizes(), e.s.Config()
 	open := e.peer.s.Config().MaxOpen
 	switch {
-	case z.Tombs > open, z.Tracked > open, z.Serving > open:
+	case z.Tombs > open, z.Tracked > open, z.Serving > 2*open:
 		e.w.violate("%s keeps more than %d tombstones, notifications or gets of its peer's: %+v", e, open, z)
 	case z.Assembling > c.Window:
 		e.w.violate("%s puts together %d bytes of large messages; its window is %d", e, z.Assembling, c.Window)

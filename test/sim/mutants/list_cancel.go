@@ -65,9 +65,7 @@ var cancelMutants = []mutant{
 `, `		if t.notified && !«on» {
 `}}},
 	{name: "small-put-lands-canceled", rule: "14", profile: "cancels", bug: "a small put is applied though it has been canceled",
-		edits: []edit{{targetFile, `h.Flags&^wire.FlagRow != 0 || len(s.target.tombs) > 0 {
-`, `h.Flags&^wire.FlagRow != 0 || (len(s.target.tombs) > 0 && !«on») {
-`}}},
+		edits: []edit{{targetFile, `	if len(g.s.target.tombs) > 0 {`, `	if len(g.s.target.tombs) > 0 && !«on» {`}}},
 	{name: "open-limit-forgets-the-given-up", rule: "14", profile: "limits", bug: "operations that the peer has not let go do not count towards the limit",
 		edits: []edit{{operationFile, `	case s.origin.ops.len()+len(s.origin.parting)+s.origin.forgetting >= s.cfg.MaxOpen:
 `, `	case s.origin.ops.len()+len(s.origin.parting)+s.origin.forgetting >= s.cfg.MaxOpen && !(«on» && s.origin.ops.len() < s.cfg.MaxOpen):
