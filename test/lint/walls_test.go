@@ -32,6 +32,7 @@ const (
 	raftBolt   = "github.com/hashicorp/raft-boltdb"
 	yaml       = "go.yaml.in/yaml/v3"
 	pflag      = "github.com/spf13/pflag"
+	humanize   = "github.com/dustin/go-humanize"
 	xxh3       = "github.com/zeebo/xxh3"
 )
 
@@ -47,7 +48,7 @@ var library = map[string]wall{
 	"rail/faultproxy":  {modules: []string{xsys}},
 	"rail/railtest":    {own: []string{"internal/rkeys", "rail", "rma", "wire"}, modules: testModules},
 
-	"endpoint/internal/admission": {own: []string{"rail"}},
+	"endpoint/internal/admission": {own: []string{"rail"}, modules: []string{"golang.org/x/time"}},
 	"endpoint": {own: []string{"endpoint/internal/admission", "endpoint/session", "rail", "rma", "wire", "supervision"},
 		modules: []string{protoactor, zap}},
 	"snapshot": {own: []string{"rail", "wire"}},
@@ -69,7 +70,7 @@ var testModules = []string{"github.com/stretchr/testify", "go.uber.org/goleak", 
 
 // programs import what users can import, and the modules named. Their own internal packages are theirs.
 var programs = map[string]wall{
-	"cmd": {modules: []string{protoactor, protobuf, zap, xsys, netlink, cobra, bubbletea}},
+	"cmd": {modules: []string{protoactor, protobuf, zap, xsys, netlink, cobra, bubbletea, humanize}},
 	// What several programs share: no user can import it.
 	"internal": {own: []string{"rma"}, modules: []string{protoactor, protobuf, xsys}},
 	// The parts of package actors.
@@ -88,7 +89,7 @@ var programs = map[string]wall{
 	// An example shows what an application does: it has no business in the protocol. Its story finds ports for all who play in it.
 	"examples": {own: []string{"rail/faultproxy", "actors", "endpoint", "rail", "rma", "supervision", "internal/ports"}, modules: []string{protoactor, protobuf, zap}},
 	"examples/replicator": {own: []string{"rail/faultproxy", "actors", "admin", "endpoint", "rail", "rma", "supervision", "internal/ports", "internal/textfile", "snapshot"},
-		modules: []string{protoactor, protobuf, zap, cobra, pflag, yaml, prometheus}},
+		modules: []string{protoactor, protobuf, zap, cobra, pflag, yaml, prometheus, humanize}},
 	"examples/replicator/council": {own: []string{"actors"}, modules: []string{raft, raftBolt}},
 }
 

@@ -1,6 +1,10 @@
 package admission
 
-import "time"
+import (
+	"time"
+
+	"golang.org/x/time/rate"
+)
 
 // A host may fail FailureBurst handshakes at once, and one more every FailureInterval.
 const (
@@ -8,40 +12,35 @@ const (
 	FailureInterval = 200 * time.Millisecond
 )
 
-const (
-	maxHosts   = 4096
-	fullCredit = FailureBurst * FailureInterval
-)
+const maxHosts = 4096
 
 // Failures rate-limits failed handshakes by host. A host from which a peer has authenticated is never barred, because many nodes may
 // share one address. It is not safe for concurrent use.
 //
 // Invariant: each map has at most maxHosts entries.
 type Failures struct {
-	by     map[string]bucket
+	by     map[string]*rate.Limiter
 	proven map[string]bool
 }
 
-// bucket had credit at a time. Credit grows with time, and a failure costs FailureInterval.
-type bucket struct{ credit, at time.Duration }
-
-func (b bucket) creditAt(now time.Duration) time.Duration { return min(b.credit+now-b.at, fullCredit) }
+// instant converts the node's monotonic clock for package rate.
+func instant(now time.Duration) time.Time { return time.Unix(0, int64(now)) }
 
 // NewFailures returns an empty table.
 func NewFailures() Failures {
-	return Failures{by: make(map[string]bucket), proven: make(map[string]bool)}
+	return Failures{by: make(map[string]*rate.Limiter), proven: make(map[string]bool)}
 }
 
 // Barred reports whether the host has failed too often.
 func (f *Failures) Barred(host string, now time.Duration) bool {
 	b, known := f.by[host]
-	return known && !f.proven[host] && b.creditAt(now) < FailureInterval
+	return known && !f.proven[host] && b.TokensAt(instant(now)) < 1
 }
 
 // Recent reports whether the host has a failure that has not yet expired.
 func (f *Failures) Recent(host string, now time.Duration) bool {
 	b, known := f.by[host]
-	return known && b.creditAt(now) < fullCredit
+	return known && b.TokensAt(instant(now)) < FailureBurst
 }
 
 // Fail records a failed handshake.
@@ -51,16 +50,17 @@ func (f *Failures) Fail(host string, now time.Duration) {
 		if len(f.by) >= maxHosts && !f.expire(now) {
 			return // Pending still bounds what these hosts cost
 		}
-		b = bucket{credit: fullCredit, at: now}
+		b = rate.NewLimiter(rate.Every(FailureInterval), FailureBurst)
+		f.by[host] = b
 	}
-	f.by[host] = bucket{credit: max(b.creditAt(now)-FailureInterval, 0), at: now}
+	b.AllowN(instant(now), 1)
 }
 
 // expire forgets the hosts that have their full credit back, and reports whether there were any.
 func (f *Failures) expire(now time.Duration) bool {
 	before := len(f.by)
 	for host, b := range f.by {
-		if b.creditAt(now) == fullCredit {
+		if b.TokensAt(instant(now)) >= FailureBurst {
 			delete(f.by, host)
 		}
 	}

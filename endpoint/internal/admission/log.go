@@ -3,6 +3,8 @@ package admission
 import (
 	"sync"
 	"time"
+
+	"golang.org/x/time/rate"
 )
 
 const (
@@ -13,7 +15,7 @@ const (
 // LogLimit is a token bucket for log lines. The zero value is ready, and safe for concurrent use.
 type LogLimit struct {
 	mu         sync.Mutex
-	fullAt     time.Duration // when the bucket will be full again
+	limiter    *rate.Limiter
 	suppressed uint64
 }
 
@@ -21,11 +23,13 @@ type LogLimit struct {
 func (l *LogLimit) Allow(now time.Duration) (suppressed uint64, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	next := max(l.fullAt, now) + lineEvery
-	if next-now > linesAtOnce*lineEvery {
+	if l.limiter == nil {
+		l.limiter = rate.NewLimiter(rate.Every(lineEvery), linesAtOnce)
+	}
+	if !l.limiter.AllowN(instant(now), 1) {
 		l.suppressed++
 		return 0, false
 	}
-	suppressed, l.suppressed, l.fullAt = l.suppressed, 0, next
+	suppressed, l.suppressed = l.suppressed, 0
 	return suppressed, true
 }

@@ -2,11 +2,11 @@ package node
 
 import (
 	"fmt"
-	"math/big"
 	"regexp"
 	"strconv"
 	"strings"
 
+	"github.com/dustin/go-humanize"
 	"go.yaml.in/yaml/v3"
 )
 
@@ -23,12 +23,14 @@ func (b *Bytes) Set(s string) error {
 	if m == nil || m[2] == "" && strings.Contains(m[1], ".") {
 		return fmt.Errorf("invalid size %q: write it like 4096, 64K, 1.5G or 16MiB", s)
 	}
-	r, _ := new(big.Rat).SetString(m[1])
-	n := new(big.Int).Lsh(r.Num(), uint(10*strings.Index(" "+units, m[2])))
-	if n.Quo(n, r.Denom()).Cmp(big.NewInt(1<<62)) > 0 {
+	if m[2] != "" {
+		m[2] += "i"
+	}
+	n, err := humanize.ParseBytes(m[1] + m[2])
+	if err != nil || n > 1<<62 {
 		return fmt.Errorf("size %q is too large", s)
 	}
-	*b = Bytes(n.Int64())
+	*b = Bytes(n)
 	return nil
 }
 

@@ -3,22 +3,20 @@ package top
 import (
 	"fmt"
 	"time"
+
+	"github.com/dustin/go-humanize"
 )
 
 // scaled writes a number with a decimal prefix.
 func scaled(v float64) (string, string) {
-	for _, step := range []struct {
-		size   float64
-		prefix string
-	}{{1e12, "T"}, {1e9, "G"}, {1e6, "M"}, {1e3, "k"}} {
-		if v >= step.size {
-			if v /= step.size; v >= 100 {
-				return fmt.Sprintf("%.0f", v), step.prefix
-			}
-			return fmt.Sprintf("%.1f", v), step.prefix
-		}
+	if v < 1000 {
+		return fmt.Sprintf("%.0f", v), ""
 	}
-	return fmt.Sprintf("%.0f", v), ""
+	v, prefix := humanize.ComputeSI(v)
+	if v >= 100 {
+		return fmt.Sprintf("%.0f", v), prefix
+	}
+	return fmt.Sprintf("%.1f", v), prefix
 }
 
 func size(v float64) string {

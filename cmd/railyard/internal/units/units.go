@@ -6,21 +6,18 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"strconv"
+	"regexp"
 	"strings"
 	"time"
+
+	"github.com/dustin/go-humanize"
 )
 
 // ErrUnit is wrapped by every error of this package.
 var ErrUnit = errors.New("not a quantity")
 
-// factors maps a suffix to its number of bytes. Decimal and binary prefixes mean what they say:
-// 1 MB is 10^6 bytes, 1 MiB is 2^20.
-var factors = map[string]float64{
-	"": 1, "B": 1,
-	"kB": 1e3, "KB": 1e3, "MB": 1e6, "GB": 1e9,
-	"KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30,
-}
+// notation is stricter than humanize, which would read "1,5MB" as 15 MB, "1.5" as 1 byte, and the ambiguous "4M" as decimal.
+var notation = regexp.MustCompile(`^(\d+(\.0*)?B?|[\d.]+(k|[KMG]i?)B)$`)
 
 // Size reads a number of bytes such as "8", "64KiB" or "4MiB". At least 1 byte, below 2^53.
 func Size(text string) (int64, error) {
@@ -28,8 +25,8 @@ func Size(text string) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	if v < 1 || v >= 1<<53 || v != math.Trunc(v) {
-		return 0, fmt.Errorf("%w: size %q must be a whole number of bytes from 1 on", ErrUnit, text)
+	if v < 1 || v >= 1<<53 {
+		return 0, fmt.Errorf("%w: size %q must be at least 1 byte and below 8 PiB", ErrUnit, text)
 	}
 	return int64(v), nil
 }
@@ -51,28 +48,12 @@ func Rate(text string) (float64, error) {
 }
 
 func quantity(text string) (float64, error) {
-	cut := len(text)
-	for cut > 0 && !isDigit(text[cut-1]) {
-		cut--
-	}
-	number, suffix := text[:cut], text[cut:]
-	factor, known := factors[suffix]
-	if number == "" || !known {
+	n, err := humanize.ParseBytes(text)
+	if err != nil || !notation.MatchString(text) {
 		return 0, fmt.Errorf("%w: %q must be a number with B, kB, MB, GB, KiB, MiB or GiB", ErrUnit, text)
 	}
-	for i := range len(number) {
-		if !isDigit(number[i]) && number[i] != '.' {
-			return 0, fmt.Errorf("%w: %q in %q is not a plain number", ErrUnit, number, text)
-		}
-	}
-	v, err := strconv.ParseFloat(number, 64)
-	if err != nil {
-		return 0, fmt.Errorf("%w: %q in %q cannot be read", ErrUnit, number, text)
-	}
-	return v * factor, nil
+	return float64(n), nil
 }
-
-func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
 // Bytes writes a number of bytes in the largest binary unit that keeps it short.
 func Bytes(n int64) string {

@@ -16,7 +16,7 @@ func TestSize(t *testing.T) {
 		require.NoError(t, err, text)
 		assert.Equal(t, want, got, text)
 	}
-	for _, text := range []string{"", "MiB", "-4", "4 MiB", "4XiB", "0", "1.5", "1e9", "1..2", "99999999GiB", "NaN", "Inf"} {
+	for _, text := range []string{"", "MiB", "-4", "4 MiB", "4XiB", "4M", "1,5MB", "0", "1.5", "1e9", "1..2", "99999999GiB", "NaN", "Inf"} {
 		_, err := Size(text)
 		assert.ErrorIs(t, err, ErrUnit, text)
 	}
