@@ -58,7 +58,7 @@ func (g *guard) wrap(next http.Handler) http.Handler {
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
 		switch {
 		case g.token == nil && !local(r.Host):
-			http.Error(w, "this page answers only to names of loopback: ask for http://127.0.0.1 or http://localhost with its port",
+			http.Error(w, "invalid Host header: use 127.0.0.1 or localhost",
 				http.StatusMisdirectedRequest)
 		case g.token == nil, g.known(r):
 			next.ServeHTTP(w, r)
@@ -121,7 +121,7 @@ func (g *guard) login(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxCommand)
 	switch {
 	case !g.mayGuess():
-		http.Error(w, "too many wrong tokens: wait a few seconds", http.StatusTooManyRequests)
+		http.Error(w, "too many invalid tokens: retry in a few seconds", http.StatusTooManyRequests)
 	case !g.right(r.PostFormValue("token")):
 		g.ask(w, r)
 	default:
@@ -135,18 +135,18 @@ func (g *guard) ask(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("WWW-Authenticate", `Bearer realm="railyard"`)
 	w.Header().Set("Cache-Control", "no-store")
 	if !strings.Contains(r.Header.Get("Accept"), "text/html") {
-		http.Error(w, "a token is wanted: Authorization: Bearer TOKEN", http.StatusUnauthorized)
+		http.Error(w, "token required: send Authorization: Bearer TOKEN", http.StatusUnauthorized)
 		return
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(http.StatusUnauthorized)
 	wrong := ""
 	if r.Method == http.MethodPost {
-		wrong = `<p role="alert">This is not the token.</p>`
+		wrong = `<p role="alert">Invalid token.</p>`
 	}
 	_, _ = w.Write([]byte(`<!doctype html><html lang="en"><head><meta charset="utf-8"><title>Railyard</title>
 <meta name="viewport" content="width=device-width"><link rel="icon" href="/icon.svg"><link rel="stylesheet" href="/page.css"></head>
 <body class="login"><main><h1>Railyard</h1><form method="post" action="/login">` + wrong + `
-<label>The token of this node <input type="password" name="token" autocomplete="current-password" required autofocus></label>
-<button>Open the page</button></form></main></body></html>`))
+<label>Admin token <input type="password" name="token" autocomplete="current-password" required autofocus></label>
+<button>Sign in</button></form></main></body></html>`))
 }

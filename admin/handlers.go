@@ -99,7 +99,7 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request) {
 	case s.viewers <- struct{}{}:
 		defer func() { <-s.viewers }()
 	default:
-		http.Error(w, fmt.Sprintf("%d viewers are here already: close one, or ask /api/state now and then", maxViewers),
+		http.Error(w, fmt.Sprintf("limit of %d live viewers reached: close one, or poll /api/state", maxViewers),
 			http.StatusServiceUnavailable)
 		return
 	}
@@ -133,7 +133,7 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request) {
 }
 
 // errTooLong refuses a command.
-var errTooLong = errors.New("the command is too long to be one")
+var errTooLong = errors.New("command too long")
 
 // act takes a command for a panel.
 func act(p Panel) http.Handler {

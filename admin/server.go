@@ -23,17 +23,17 @@ import (
 // Errors of Start.
 var (
 	// ErrOpen: others could look, and nothing would ask them who they are.
-	ErrOpen = errors.New("an admin page that other hosts can reach needs a token: set one, or listen on 127.0.0.1")
+	ErrOpen = errors.New("admin: a non-loopback address needs a token (set one, or listen on 127.0.0.1)")
 	// ErrToken: a token that can be guessed is none.
-	ErrToken = fmt.Errorf("the admin page's token is too short: give one of at least %d characters, as of `openssl rand -hex 16`", minToken)
+	ErrToken = fmt.Errorf("admin: token is shorter than %d characters (generate one with `openssl rand -hex 16`)", minToken)
 	// ErrAddress: no address to listen on.
-	ErrAddress = errors.New("the admin page's address is no IP address with a port, such as 127.0.0.1:7480")
+	ErrAddress = errors.New("admin: address must be IP:PORT, such as 127.0.0.1:7480")
 	// ErrListen: the address cannot be listened on.
-	ErrListen = errors.New("the admin page cannot listen")
+	ErrListen = errors.New("admin: cannot listen")
 	// ErrCollector: the application's metrics have a name that is taken.
-	ErrCollector = errors.New("the admin page cannot serve these metrics")
+	ErrCollector = errors.New("admin: cannot register metrics")
 	// ErrPanel: two panels of one name, or a name that does not fit into a URL.
-	ErrPanel = errors.New("a panel needs a name of its own, of small letters and digits")
+	ErrPanel = errors.New("admin: a panel needs a unique name of lowercase letters and digits")
 )
 
 // The bounds of a page.
@@ -102,7 +102,7 @@ func Validate(address, token string) error {
 		return fmt.Errorf("%w: it is %q", ErrAddress, address)
 	}
 	if token == "" && !ap.Addr().IsLoopback() {
-		return fmt.Errorf("%w (the address is %s)", ErrOpen, address)
+		return fmt.Errorf("%w: %s", ErrOpen, address)
 	}
 	if token != "" && len(token) < minToken {
 		return ErrToken
@@ -181,7 +181,7 @@ func (s *Server) Close() error {
 		ctx, cancel := context.WithTimeout(context.Background(), closeLimit)
 		defer cancel()
 		if err := s.server.Shutdown(ctx); err != nil {
-			s.err = fmt.Errorf("the admin page did not close in order: %w", errors.Join(err, s.server.Close()))
+			s.err = fmt.Errorf("admin: shutdown: %w", errors.Join(err, s.server.Close()))
 		}
 		s.running.Wait()
 		s.watcher.Close()

@@ -58,7 +58,7 @@ func (s *Server) sample() []byte {
 		}
 		text, err := encode(p.State())
 		if err != nil {
-			text, _ = encode(map[string]string{"error": "the panel's state is no JSON: " + err.Error()}) // strings always are
+			text, _ = encode(map[string]string{"error": "panel state is not valid JSON: " + err.Error()}) // strings always are
 		}
 		n.Panels[p.Name] = text
 	}

@@ -21,36 +21,36 @@ var (
 	ofPeer = []string{"peer"}
 	ofRail = []string{"peer", "rail", "local", "remote"}
 
-	buildInfo = describe("railyard_build_info", "One, with what the program was built of.", "version", "go_version")
-	startTime = describe("railyard_start_time_seconds", "When the node was started, in seconds since 1970.")
+	buildInfo = describe("railyard_build_info", "Always 1, labeled with build information.", "version", "go_version")
+	startTime = describe("railyard_start_time_seconds", "Start time of the node since the Unix epoch, in seconds.")
 	messages  = describe("railyard_messages_total", "Messages to and from other nodes.", "direction")
-	total     = describe("railyard_bytes_total", "Bytes that rails carried: payload, headers and repetitions.", "direction")
-	ended     = describe("railyard_operations_total", "Puts, gets and flushes that have ended.", "result")
-	putTime   = describe("railyard_put_seconds", "How long puts took, from start to completion, in seconds.")
-	getTime   = describe("railyard_get_seconds", "How long gets took, from start to completion, in seconds.")
+	total     = describe("railyard_bytes_total", "Bytes transferred on all rails, including headers and retransmissions.", "direction")
+	ended     = describe("railyard_operations_total", "Finished puts, gets and flushes, by result.", "result")
+	putTime   = describe("railyard_put_seconds", "Put latency from start to completion, in seconds.")
+	getTime   = describe("railyard_get_seconds", "Get latency from start to completion, in seconds.")
 	sendTime  = describe("railyard_message_seconds",
-		"How long messages took until the peer had them, in seconds: a sample, one at a time on each rail.")
+		"Time until the peer acknowledged a message, in seconds. Samples one message at a time per rail.")
 	regions      = describe("railyard_regions", "Registered regions.")
-	regionsLimit = describe("railyard_regions_limit", "The most regions that may be registered.")
+	regionsLimit = describe("railyard_regions_limit", "Maximum number of registered regions.")
 	endpoints    = describe("railyard_endpoints", "Peers.")
 	rails        = describe("railyard_rails", "Rails in each state.", "state")
 
-	window      = describe("railyard_window_bytes", "What a peer lets this node have under way, in bytes.", ofPeer...)
-	windowUsed  = describe("railyard_window_used_bytes", "What of it the peer's actors have not processed, in bytes.", ofPeer...)
-	windowFull  = describe("railyard_window_full_total", "Sends that found no room.", ofPeer...)
-	open        = describe("railyard_operations_open", "Puts, gets and flushes that have not ended.", ofPeer...)
+	window      = describe("railyard_window_bytes", "Size of the peer's flow-control window, in bytes.", ofPeer...)
+	windowUsed  = describe("railyard_window_used_bytes", "Message bytes that the peer's actors have not yet processed.", ofPeer...)
+	windowFull  = describe("railyard_window_full_total", "Sends that found the flow-control window full.", ofPeer...)
+	open        = describe("railyard_operations_open", "Puts, gets and flushes in flight.", ofPeer...)
 	independent = describe("railyard_independent_paths", "Working rails to the peer that share no NIC at either end.", ofPeer...)
 
 	peerUp     = describe("railyard_peer_up", "Whether a rail to the peer works. A lost peer stays at 0 for an hour.", ofPeer...)
 	nicDrained = describe("railyard_nic_drained", "Whether the local NIC is drained.", "nic")
 
 	railUp       = describe("railyard_rail_up", "Whether the rail is up or in probation. Absent while it is out of service.", ofRail...)
-	railBytes    = describe("railyard_rail_bytes_total", "Bytes that the rail carried.", append(ofRail[:4:4], "direction")...)
+	railBytes    = describe("railyard_rail_bytes_total", "Bytes transferred on the rail.", append(ofRail[:4:4], "direction")...)
 	railInFlight = describe("railyard_rail_in_flight_bytes", "Bytes sent and not acknowledged.", ofRail...)
-	railTrip     = describe("railyard_rail_round_trip_seconds", "Smoothed round trip, in seconds.", ofRail...)
-	railRate     = describe("railyard_rail_rate_bytes_per_second", "What the rail was measured to be able to carry.", ofRail...)
-	railWeight   = describe("railyard_rail_weight", "The part of its fair share that the rail is given, 0 to 1.", ofRail...)
-	railLost     = describe("railyard_rail_restarts_total", "Generations of the rail that were lost.", ofRail...)
+	railTrip     = describe("railyard_rail_round_trip_seconds", "Smoothed round-trip time, in seconds.", ofRail...)
+	railRate     = describe("railyard_rail_rate_bytes_per_second", "Estimated capacity of the rail, in bytes per second.", ofRail...)
+	railWeight   = describe("railyard_rail_weight", "Fraction of its normal traffic share that the rail receives, from 0 to 1.", ofRail...)
+	railLost     = describe("railyard_rail_restarts_total", "Connections lost on the rail.", ofRail...)
 )
 
 var described = []*prometheus.Desc{buildInfo, startTime, messages, total, ended, putTime, getTime, sendTime, regions, regionsLimit,

@@ -16,7 +16,7 @@ import (
 
 // ErrRegister is wrapped by the error of a registry that does not take the metrics: is another node watched with the same one?
 // Give each a registry of its own, or wrap it (prometheus.WrapRegistererWith).
-var ErrRegister = errors.New("the registry does not take a node's metrics: give each node a registry, or labels, of its own")
+var ErrRegister = errors.New("metrics: cannot register (use a separate registry or labels for each node)")
 
 // buckets are in seconds: from what no user notices to what everybody does.
 var buckets = []float64{0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.15, 0.2, 0.35, 0.5, 1, 2.5, 5, 10, 30, 60, 300}
@@ -64,15 +64,15 @@ func Watch(events *rail.Events, registry prometheus.Registerer) (*Watcher, error
 	w := &Watcher{
 		registry: registry, rails: map[railName]*moments{},
 		gap: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "railyard_failover_gap_seconds", Buckets: buckets,
-			Help: "How long what a lost rail carried stood still, in seconds."}, []string{"local"}),
+			Help: "Time for which the traffic of a failed rail stalled, in seconds."}, []string{"local"}),
 		stages: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "railyard_failover_stage_seconds", Buckets: buckets,
-			Help: "How long each stage of a failover took, in seconds."}, []string{"local", "stage"}),
+			Help: "Duration of each failover stage, in seconds."}, []string{"local", "stage"}),
 		rerouted: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "railyard_rerouted_bytes_total",
-			Help: "Bytes that other rails had to carry again."}, []string{"local"}),
+			Help: "Bytes retransmitted on other rails after a failure."}, []string{"local"}),
 		kinds: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "railyard_events_total",
-			Help: "Events of rails and endpoints."}, []string{"kind"}),
+			Help: "Rail, NIC and endpoint events, by kind."}, []string{"kind"}),
 		missed: prometheus.NewCounter(prometheus.CounterOpts{Name: "railyard_events_missed_total",
-			Help: "Events that were lost before they were counted."}),
+			Help: "Events dropped because the metrics watcher fell behind."}),
 	}
 	for i, c := range w.all() {
 		if err := registry.Register(c); err != nil {

@@ -32,35 +32,35 @@ const colorOf = {RailUp: 'up', RailTrusted: 'up', EndpointUp: 'up', RailRejoined
   RailGaveUp: 'down', RailNeverUp: 'down', EndpointDown: 'down', MessageRefused: 'down'};
 
 const tables = {
-  rails: new Table($('rails'), 'The rails that the picture shows', [
+  rails: new Table($('rails'), 'Rails shown in the diagram', [
     {name: 'Peer', cell: r => r.endpoint.name}, {name: 'Rail', number: true, cell: r => String(r.rail)},
     {name: 'State', draw: (td, r) => stateCell(td, r.state, r.reason)}, {name: 'Out', number: true, cell: r => rate(model.rail(r.endpoint.peer, r.rail).out)},
     {name: 'In', number: true, cell: r => rate(model.rail(r.endpoint.peer, r.rail).in)},
-    {name: 'Round trip', number: true, cell: r => micros(r.round_trip_us)}, {name: 'In flight', number: true, cell: r => bytes(r.in_flight_bytes)},
-    {name: 'Able to', number: true, cell: r => r.rate_bytes_per_s ? rate(r.rate_bytes_per_s) : '–'}, {name: 'Weight', number: true, cell: r => Math.round(100 * r.weight) + ' %'},
-    {name: 'Generation', number: true, cell: r => count(r.generation)}, {name: 'Lost', number: true, cell: r => count(r.restarts)},
-    {name: 'For', number: true, cell: r => span(r.since_ms)}, {name: 'Devices', draw: (td, r) => detailCell(td, `${r.local} → ${r.remote}`, why(r.reason ?? ''))},
+    {name: 'RTT', number: true, cell: r => micros(r.round_trip_us)}, {name: 'In flight', number: true, cell: r => bytes(r.in_flight_bytes)},
+    {name: 'Est. capacity', number: true, cell: r => r.rate_bytes_per_s ? rate(r.rate_bytes_per_s) : '–'}, {name: 'Weight', number: true, cell: r => Math.round(100 * r.weight) + ' %'},
+    {name: 'Generation', number: true, cell: r => count(r.generation)}, {name: 'Disconnects', number: true, cell: r => count(r.restarts)},
+    {name: 'In state', number: true, cell: r => span(r.since_ms)}, {name: 'NICs', draw: (td, r) => detailCell(td, `${r.local} → ${r.remote}`, why(r.reason ?? ''))},
   ]),
-  peers: new Table($('peers'), 'The peers that the picture shows', [
+  peers: new Table($('peers'), 'Peers shown in the diagram', [
     {name: 'Peer', cell: e => e.name}, {name: 'Address', cell: e => e.peer},
-    {name: 'Rails', number: true, cell: e => `${e.rails.filter(works).length} of ${e.rails.length}`},
+    {name: 'Rails up', number: true, cell: e => `${e.rails.filter(works).length} of ${e.rails.length}`},
     {name: 'Independent paths', number: true, cell: e => count(e.independent_paths)},
     {name: 'Window in use', draw: (td, e) => meterCell(td, e.under_way_bytes / (e.window_bytes || 1), `${bytes(e.under_way_bytes)} of ${bytes(e.window_bytes)}`)},
-    {name: 'Found it full', number: true, cell: e => count(e.window_full)}, {name: 'Open', number: true, cell: e => count(e.operations_open)},
-    {name: 'Completed', number: true, cell: e => count(e.operations_completed)}, {name: 'Sent', number: true, cell: e => count(e.messages_sent)},
-    {name: 'Received', number: true, cell: e => count(e.messages_received)},
+    {name: 'Blocked sends', number: true, cell: e => count(e.window_full)}, {name: 'Ops in flight', number: true, cell: e => count(e.operations_open)},
+    {name: 'Ops completed', number: true, cell: e => count(e.operations_completed)}, {name: 'Messages out', number: true, cell: e => count(e.messages_sent)},
+    {name: 'Messages in', number: true, cell: e => count(e.messages_received)},
   ]),
-  failovers: new Table($('failovers'), 'Rails that were lost, the newest first', [
-    {name: 'At', cell: f => clock(f.at)}, {name: 'Rail', number: true, cell: f => String(f.rail)}, {name: 'Peer', cell: f => named(f.peer)},
-    {name: 'Gap', number: true, cell: f => f.gap_ms === null ? (f.ended ? '–' : 'open') : millis(f.gap_ms)},
+  failovers: new Table($('failovers'), 'Rail failures, newest first', [
+    {name: 'Time', cell: f => clock(f.at)}, {name: 'Rail', number: true, cell: f => String(f.rail)}, {name: 'Peer', cell: f => named(f.peer)},
+    {name: 'Stall', number: true, cell: f => f.gap_ms === null ? (f.ended ? '–' : 'ongoing') : millis(f.gap_ms)},
     {name: 'Rerouted', number: true, cell: f => bytes(f.rerouted_bytes)},
-    {name: 'Away', number: true, cell: f => f.outage_ms === null ? (f.ended ? 'ended' : 'still') : millis(f.outage_ms)},
-    {name: 'Local', cell: f => f.local}, {name: 'Remote', cell: f => f.remote}, {name: 'Why', wide: true, cell: f => why(f.cause)},
+    {name: 'Downtime', number: true, cell: f => f.outage_ms === null ? (f.ended ? 'ended' : 'ongoing') : millis(f.outage_ms)},
+    {name: 'Local', cell: f => f.local}, {name: 'Remote', cell: f => f.remote}, {name: 'Cause', wide: true, cell: f => why(f.cause)},
   ]),
-  events: new Table($('events'), 'What has happened, the newest first', [
-    {name: 'At', cell: e => clock(e.at)}, {name: 'Event', draw: (td, e) => stateCell(td, e.kind, '', colorOf[e.kind] ?? '')}, {name: 'Peer', cell: e => named(e.peer ?? '')},
-    {name: 'Rail', number: true, cell: e => e.generation ? String(e.rail) : ''}, {name: 'Devices', cell: e => [e.local, e.remote].filter(Boolean).join(' → ')},
-    {name: 'Why', wide: true, cell: e => why(e.cause ?? '')},
+  events: new Table($('events'), 'Events, newest first', [
+    {name: 'Time', cell: e => clock(e.at)}, {name: 'Event', draw: (td, e) => stateCell(td, e.kind, '', colorOf[e.kind] ?? '')}, {name: 'Peer', cell: e => named(e.peer ?? '')},
+    {name: 'Rail', number: true, cell: e => e.generation ? String(e.rail) : ''}, {name: 'NICs', cell: e => [e.local, e.remote].filter(Boolean).join(' → ')},
+    {name: 'Cause', wide: true, cell: e => why(e.cause ?? '')},
   ]),
 };
 
@@ -87,15 +87,15 @@ function tile(name, value, more) {
 
 function drawTiles() {
   const r = model.rates, n = model.node, t = n.totals;
-  const latency = q => q ? `half within ${micros(q.p50)}, 99 % within ${micros(q.p99)}` : 'none ended just now';
-  tile('Carried out', r ? rate(r.out) : '–', bytes(t.bytes_out) + ' so far');
-  tile('Carried in', r ? rate(r.in) : '–', bytes(t.bytes_in) + ' so far');
+  const latency = q => q ? `p50 < ${micros(q.p50)}, p99 < ${micros(q.p99)}` : 'no latency samples';
+  tile('Traffic out', r ? rate(r.out) : '–', bytes(t.bytes_out) + ' total');
+  tile('Traffic in', r ? rate(r.in) : '–', bytes(t.bytes_in) + ' total');
   tile('Messages sent', r ? perSecond(r.sent) : '–', latency(r?.messages));
-  tile('Messages received', r ? perSecond(r.received) : '–', count(t.messages_received) + ' so far');
+  tile('Messages received', r ? perSecond(r.received) : '–', count(t.messages_received) + ' total');
   tile('Puts', r?.puts && r ? perSecond(r.puts.total * 1000 / Math.max(1, model.interval ?? 500)) : '0 /s', latency(r?.puts));
   tile('Gets', r?.gets ? perSecond(r.gets.total * 1000 / Math.max(1, model.interval ?? 500)) : '0 /s', latency(r?.gets));
   const open = n.endpoints.reduce((a, e) => a + e.operations_open, 0);
-  tile('Operations open', count(open), `${count(t.operations_canceled)} canceled, ${count(t.operations_refused)} refused`);
+  tile('Operations in flight', count(open), `${count(t.operations_canceled)} canceled, ${count(t.operations_refused)} refused`);
   tile('Regions', count(n.regions.live), `of ${count(n.regions.limit)}`);
 }
 
@@ -104,7 +104,7 @@ function drawHead() {
   say($('node-name'), n.name);
   say($('node-facts'), `${n.address}${n.version === 'unknown' ? '' : ' · version ' + n.version} · up for ${span(Date.parse(n.at) - Date.parse(n.started))}`);
   const rails = n.endpoints.flatMap(e => e.rails), well = rails.filter(works).length;
-  say($('health'), `${n.endpoints.length} peer${n.endpoints.length === 1 ? '' : 's'}, ${well} of ${rails.length} rails work`);
+  say($('health'), `${n.endpoints.length} peer${n.endpoints.length === 1 ? '' : 's'}, ${well} of ${rails.length} rails up`);
   document.title = `${well}/${rails.length} rails · ${n.name} · Railyard`;
 }
 
@@ -160,8 +160,8 @@ function drawRest() {
   tables.rails.draw(shown.flatMap(e => e.rails.map(r => ({...r, endpoint: e}))), r => r.endpoint.peer + '|' + r.rail, 'No rails yet.');
   tables.peers.draw(shown, e => e.peer, 'No peers yet.');
   const failovers = [...model.node.failovers].reverse();
-  tables.failovers.draw(failovers, f => `${f.at}|${f.peer}|${f.rail}|${f.generation}`, 'No rail has been lost.');
-  tables.events.draw([...model.node.events].reverse(), e => String(e.sequence), 'Nothing has happened yet.');
+  tables.failovers.draw(failovers, f => `${f.at}|${f.peer}|${f.rail}|${f.generation}`, 'No failovers yet.');
+  tables.events.draw([...model.node.events].reverse(), e => String(e.sequence), 'No events yet.');
   const news = model.fresh.filter(e => ['RailDown', 'RailRejoined', 'EndpointDown', 'EndpointUp'].includes(e.kind)).slice(-4);
   if (news.length) say($('news'), news.map(e => `${e.kind} ${e.peer} rail ${e.rail} ${e.cause ?? ''}`).join('. '));
 }
@@ -207,7 +207,7 @@ function open() {
     redraw();
   };
   stream.onerror = () => {
-    link('bad', 'no connection, trying again');
+    link('bad', 'disconnected, retrying');
     if (stream?.readyState === EventSource.CLOSED) {
       close();
       retry = setTimeout(open, 3000);
@@ -249,7 +249,7 @@ function actionOf(e, r) {
   }
   return null;
 }
-picture.describe = (e, r) => actionOf(e, r)?.label ?? 'Press to find it in the table.';
+picture.describe = (e, r) => actionOf(e, r)?.label ?? 'Select for details.';
 picture.onRail = (e, r) => {
   picture.choose(e.peer, r.rail);
   const action = actionOf(e, r);
@@ -270,5 +270,5 @@ for (const name of names) {
   });
   panels.push({name, panel});
 }
-if (panels.some(p => p.panel.railAction)) say($('picture-hint'), 'Press a cable to cut it, and again to heal it. Trouble comes first.');
+if (panels.some(p => p.panel.railAction)) say($('picture-hint'), 'Click a cable to cut it, and again to heal it.');
 open();

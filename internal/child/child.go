@@ -53,7 +53,7 @@ func (p Program) Start() (*Process, error) {
 	if path == "" {
 		self, err := os.Executable()
 		if err != nil {
-			return nil, fmt.Errorf("this program does not know its own file, so no second process: %w", err)
+			return nil, fmt.Errorf("locating this executable: %w", err)
 		}
 		path = self
 	}
@@ -116,7 +116,7 @@ func (p *Process) End() error {
 	<-p.ended
 	_ = p.Out.Close()
 	if p.err != nil {
-		return fmt.Errorf("the second process (%d) ended badly: %w", p.PID(), p.err)
+		return fmt.Errorf("the second process (%d) failed: %w", p.PID(), p.err)
 	}
 	return nil
 }

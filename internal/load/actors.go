@@ -66,9 +66,9 @@ func (k *sink) Receive(ctx actor.Context) {
 	switch arrival {
 	case InOrder, Ahead:
 	case Reordered:
-		s.noteLocked("reordered: message %d of pair %d came behind a later one", m.Sequence, m.Pair)
+		s.noteLocked("reordered: message %d of pair %d arrived after a later one", m.Sequence, m.Pair)
 	case Doubled:
-		s.noteLocked("doubled: message %d of pair %d came again", m.Sequence, m.Pair)
+		s.noteLocked("doubled: message %d of pair %d arrived twice", m.Sequence, m.Pair)
 	}
 }
 
@@ -188,7 +188,7 @@ func (a *initiatorActor) introduce(p *Plot) {
 	defer s.mu.Unlock()
 	if !s.layout.Introduce(p.Slot, p.Life, key) {
 		s.counters.Doubled++
-		s.noteLocked("doubled: life %d of slot %d was introduced before", p.Life, p.Slot)
+		s.noteLocked("doubled: generation %d of slot %d was announced twice", p.Life, p.Slot)
 	}
 }
 

@@ -57,16 +57,16 @@ func (c Counters) Broken() []string {
 			broken = append(broken, fmt.Sprintf(format, args...))
 		}
 	}
-	note(c.Lost() > 0, "lost: %d of %d messages never came", c.Lost(), c.Sent)
-	note(c.Delivered > c.Sent, "invented: %d messages came, %d were sent", c.Delivered, c.Sent)
-	note(c.Doubled > 0, "doubled: %d arrivals of what had come already", c.Doubled)
-	note(c.Reordered > 0, "reordered: %d messages came behind a later one", c.Reordered)
-	note(c.Corrupted > 0, "corrupted: %d messages or puts were not what was sent", c.Corrupted)
-	note(c.LateWrites > 0, "late_writes: %d times memory that had been given back was written", c.LateWrites)
+	note(c.Lost() > 0, "lost: %d of %d messages never arrived", c.Lost(), c.Sent)
+	note(c.Delivered > c.Sent, "invented: %d messages arrived, %d were sent", c.Delivered, c.Sent)
+	note(c.Doubled > 0, "doubled: %d duplicate deliveries", c.Doubled)
+	note(c.Reordered > 0, "reordered: %d messages arrived out of order", c.Reordered)
+	note(c.Corrupted > 0, "corrupted: %d messages or puts had wrong contents", c.Corrupted)
+	note(c.LateWrites > 0, "late_writes: %d writes to released memory", c.LateWrites)
 	note(c.EndpointErrors > 0, "endpoint_errors: the application saw %d failures", c.EndpointErrors)
 	ended := c.Completed + c.Canceled + c.Revoked
 	note(c.Puts != ended, "puts: %d were started, %d ended as completed, canceled or revoked", c.Puts, ended)
-	note(c.Checked != c.Completed, "notify: of %d completed puts the target was told of %d", c.Completed, c.Checked)
-	note(c.Sent == 0 || c.Completed == 0, "load: %d messages and %d puts are no load", c.Sent, c.Completed)
+	note(c.Checked != c.Completed, "notify: %d puts completed, %d notifications arrived", c.Completed, c.Checked)
+	note(c.Sent == 0 || c.Completed == 0, "load: only %d messages and %d puts were sent", c.Sent, c.Completed)
 	return broken
 }

@@ -201,7 +201,7 @@ func (s *Side) Stop() {
 func (s *Side) Finish() error {
 	done := s.system.Root.RequestFuture(s.own("target"), finish{}, 30*time.Second)
 	if _, err := done.Result(); err != nil {
-		return fmt.Errorf("the last look at the memory did not happen: %w", err)
+		return fmt.Errorf("final memory check: %w", err)
 	}
 	return nil
 }

@@ -169,7 +169,7 @@ func (t *Target) sweep(i int) {
 	s.look(func() {
 		if n := s.ground.Sweep(); n > 0 {
 			t.LateWrites += uint64(n)
-			t.note("late write: %d places of slot %d, life %d, were written after they had been given back", n, i, s.life)
+			t.note("late write: %d ranges of slot %d, generation %d, were written after their release", n, i, s.life)
 		}
 	})
 }

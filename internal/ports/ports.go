@@ -44,7 +44,7 @@ func Free(n int) (found []netip.AddrPort, err error) {
 		at := l.Addr().(*net.TCPAddr).AddrPort()
 		found = append(found, netip.AddrPortFrom(at.Addr().Unmap(), at.Port()))
 	}
-	return nil, fmt.Errorf("no free port on loopback: %d were looked at: end programs that listen there", tries)
+	return nil, fmt.Errorf("no free loopback port among %d tried", tries)
 }
 
 // systems is the first port of those that the system chooses from.

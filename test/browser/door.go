@@ -32,14 +32,14 @@ func (t *tab) enters() error {
 	if err := t.knock("0000000000000000"); err != nil {
 		return err
 	}
-	refused := "document.querySelector('[role=alert]').textContent.includes('not the token')"
+	refused := "document.querySelector('[role=alert]').textContent.includes('Invalid token')"
 	if err := t.await("a wrong token is refused", refused); err != nil {
 		return err
 	}
 	if err := t.knock(token); err != nil {
 		return err
 	}
-	opened := "document.querySelector('#health').textContent.includes('rails work')"
+	opened := "document.querySelector('#health').textContent.includes('rails up')"
 	spelledOut := `document.querySelector('#node-name').textContent === 'north\\u202e\\u009b'`
 	return errors.Join(t.await("the right token opens", opened), t.await("controls in a name are spelled out", spelledOut))
 }

@@ -40,8 +40,8 @@ func tour(ctx context.Context, b *bench) error {
 		t.close()
 	}
 	said, ended := demo.interrupt()
-	if ended == nil && !strings.Contains(said, "every promise was kept") {
-		ended = fmt.Errorf("the demo does not say at its end that every promise was kept:\n%s", said)
+	if ended == nil && !strings.Contains(said, "all guarantees held") {
+		ended = fmt.Errorf("the demo does not say at its end that all guarantees held:\n%s", said)
 	}
 	return errors.Join(err, ended)
 }

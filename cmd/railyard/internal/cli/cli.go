@@ -29,7 +29,7 @@ func (u usageError) Error() string { return u.err.Error() }
 func (u usageError) Unwrap() error { return u.err }
 
 // errInterrupted says that a signal ended the command.
-var errInterrupted = errors.New("interrupted; what this command had started has ended")
+var errInterrupted = errors.New("interrupted")
 
 func usagef(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
 
@@ -88,20 +88,20 @@ func oneLine(err error) string {
 func rootCommand(s streams, do works) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "railyard",
-		Short: "See, measure and break networks of many rails",
-		Long: "railyard shows what network cards this host has for rails (info), measures puts, gets and messages\n" +
-			"over them (perf), shows a running node (top), and cuts virtual cables under a load that checks itself\n" +
-			"(demo failover).",
+		Short: "Inspect, benchmark and test multi-NIC networks",
+		Long: "railyard inspects and tests the network between Railyard nodes. A rail is the connection between one\n" +
+			"local and one remote NIC; a node uses all its rails to a peer at once.\n\n" +
+			"Exit status: 0 on success, 1 if the command or a check failed, 2 for invalid usage.",
 		Args:              group,
 		RunE:              func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 		SilenceErrors:     true,
 		SilenceUsage:      true,
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
-		Example: "  railyard demo failover            # pull cables on a page, and see nothing get lost\n" +
-			"  railyard info                     # what this host has for rails\n" +
+		Example: "  railyard demo failover            # cut links under load, on a dashboard\n" +
+			"  railyard info                     # list this host's NICs\n" +
 			"  railyard check 10.0.0.2:7400      # are the paths to that node redundant?\n" +
-			"  railyard perf put-bw --rails 2    # two rails over loopback\n" +
-			"  railyard top 127.0.0.1:7480       # a running node, in the terminal",
+			"  railyard perf put-bw --rails 2    # benchmark two rails over loopback\n" +
+			"  railyard top 127.0.0.1:7480       # monitor a running node",
 	}
 	root.SetIn(s.in)
 	root.SetOut(s.out)
@@ -123,7 +123,7 @@ func helpCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			about, left, err := cmd.Root().Find(args)
 			if err != nil || len(left) > 0 && about.HasSubCommands() {
-				return usagef("there is no help about %q; %s --help lists what there is", strings.Join(args, " "), cmd.Root().Name())
+				return usagef("unknown help topic %q (see %s --help)", strings.Join(args, " "), cmd.Root().Name())
 			}
 			about.InitDefaultHelpFlag() // which is shown too
 			return about.Help()
@@ -139,10 +139,10 @@ func group(cmd *cobra.Command, args []string) error {
 	cmd.SuggestionsMinimumDistance = 2 // letters that are wrong
 	near := cmd.SuggestionsFor(args[0])
 	if slices.Contains(near, args[0]) {
-		return usagef("%s: %q is a command, which goes before the --", cmd.CommandPath(), args[0])
+		return usagef("%s: the command %q must come before --", cmd.CommandPath(), args[0])
 	}
 	if len(near) > 0 {
-		return usagef("%s: there is no %q; did you mean %s?", cmd.CommandPath(), args[0], strings.Join(near, " or "))
+		return usagef("%s: unknown command %q; did you mean %s?", cmd.CommandPath(), args[0], strings.Join(near, " or "))
 	}
 	var names []string
 	for _, c := range cmd.Commands() {
@@ -150,13 +150,13 @@ func group(cmd *cobra.Command, args []string) error {
 			names = append(names, c.Name())
 		}
 	}
-	return usagef("%s: there is no %q; there is %s", cmd.CommandPath(), args[0], strings.Join(names, ", "))
+	return usagef("%s: unknown command %q; available: %s", cmd.CommandPath(), args[0], strings.Join(names, ", "))
 }
 
 // nothing is for commands without arguments.
 func nothing(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return usagef("%s takes no argument, and %q is one", cmd.CommandPath(), args[0])
+		return usagef("%s: unexpected argument %q", cmd.CommandPath(), args[0])
 	}
 	return nil
 }

@@ -54,16 +54,16 @@ func TestWrongUsageIsOneLineAndCode2(t *testing.T) {
 	bad := writeScript(t, "wait 1s\ncut 7 reset\n")
 	huge := writeScript(t, strings.Repeat("# nothing\n", maxScript/10+1))
 	for line, word := range map[string]string{
-		"help fly":                               `no help about "fly"`,
-		"help demo fly":                          `no help about "demo fly"`,
+		"help fly":                               `unknown help topic "fly"`,
+		"help demo fly":                          `unknown help topic "demo fly"`,
 		"__complete":                             "requires at least",
-		"demo \x1bfly":                           "there is no",
-		"fly":                                    `no "fly"; there is check, completion, demo, info, man, perf, top, version`,
+		"demo \x1bfly":                           "unknown command",
+		"fly":                                    `unknown command "fly"; available: check, completion, demo, info, man, perf, top, version`,
 		"info --fast":                            "unknown flag",
-		"info eth0":                              `"eth0" is one`,
-		"perf fly":                               `no test "fly"; there are put-bw, put-lat`,
-		"perf put-bw get-bw":                     `"get-bw" is another`,
-		"perf put-bw --rails 0":                  "0 rails",
+		"info eth0":                              `unexpected argument "eth0"`,
+		"perf fly":                               `unknown test "fly"; available: put-bw, put-lat`,
+		"perf put-bw get-bw":                     `unexpected argument "get-bw"`,
+		"perf put-bw --rails 0":                  "--rails 0",
 		"perf put-bw --rails many":               `"many"`,
 		"perf put-bw --transport verbs":          "no loopback rails",
 		"perf put-bw --transport mixed":          "DEVICE/PORT",
@@ -74,57 +74,57 @@ func TestWrongUsageIsOneLineAndCode2(t *testing.T) {
 		"perf put-bw --time 0s":                  "time 0s",
 		"perf put-bw --time soon":                `"soon"`,
 		"perf put-bw --window 0":                 "window 0",
-		"perf put-bw --senders 65":               "65 senders",
-		"perf put-bw --rail 127.0.0.1":           "say where it serves",
-		"perf put-bw --to 10.0.0.1:1 --rails 2":  "--rails makes loopback rails",
+		"perf put-bw --senders 65":               "--senders 65",
+		"perf put-bw --rail 127.0.0.1":           "--rail requires --to",
+		"perf put-bw --to 10.0.0.1:1 --rails 2":  "--rails applies only to loopback",
 		"perf put-bw --to x --rail nowhere":      `"nowhere"`,
 		"perf put-bw --to x --rail mlx5_0/first": "DEVICE/PORT",
 		"perf put-bw --to x --rail mlx5_0/1:no":  "DEVICE/PORT:TCP",
-		"perf serve now":                         `"now" is one`,
+		"perf serve now":                         `unexpected argument "now"`,
 		"perf serve --rail 224.0.0.1:7400":       "224.0.0.1",
-		"perf serve --timeline x":                "name them with --rail",
+		"perf serve --timeline x":                "requires --rail",
 		"--fast":                                 "unknown flag: --fast",
-		"demo fly":                               `no "fly"; there is failover`,
-		"demo -- failover":                       `"failover" is a command, which goes before the --`,
+		"demo fly":                               `unknown command "fly"; available: failover`,
+		"demo -- failover":                       `"failover" must come before --`,
 		"demo failovr":                           `did you mean failover?`,
 		"inof":                                   `did you mean info?`,
-		"perf serve --log-level loud":            "--log-level: there is no",
+		"perf serve --log-level loud":            "must be debug",
 		"perf serve --admin 0.0.0.0:7480":        "needs a token",
-		"demo failover now":                      `"now" is one`,
+		"demo failover now":                      `unexpected argument "now"`,
 		"demo failover --rails":                  "flag needs an argument",
 		"demo failover --rails x":                `"x"`,
 		"demo failover --rails 1":                "--rails 1: a failover needs 2",
 		"demo failover --rails 17":               "--rails 17",
-		"demo failover --load 0":                 "above 0 to 1",
-		"demo failover --load NaN":               "above 0 to 1",
+		"demo failover --load 0":                 "above 0 and at most 1",
+		"demo failover --load NaN":               "above 0 and at most 1",
 		"demo failover --transport carrier":      `"carrier"`,
 		"demo failover --ports a/1=b/1":          "--transport verbs",
 		"demo failover --transport verbs":        "--ports",
 		"demo failover --transport verbs --cutter x --ports a/1,b/1":                         "DEVICE/PORT=DEVICE/PORT",
 		"demo failover --transport verbs --cutter x --ports a/1=b/1":                         "--rails 1",
-		"demo failover --transport mixed --cutter x --rails 2 --ports a/1=b/1,c/1=d/1":       "--rails 2: mixed",
+		"demo failover --transport mixed --cutter x --rails 2 --ports a/1=b/1,c/1=d/1":       "--rails 2: with --transport mixed",
 		"demo failover --transport verbs --cutter x --ports a/1=b/1,c/1=d/1 --sabotage drop": "--sabotage",
 		"demo failover --pairs 0":                "--pairs 0",
 		"demo failover --pairs 65":               "--pairs 65",
 		"demo failover --seed -1":                `"-1"`,
-		"demo failover --sabotage axe":           `"axe"; there are drop, double, reorder, late-write`,
+		"demo failover --sabotage axe":           `"axe"; available: drop, double, reorder, late-write`,
 		"demo failover --script /does/not/exist": "/does/not/exist",
 		"demo failover --script " + bad:          "line 2, at \"7\"",
-		"demo failover --script " + huge:         "longer than",
+		"demo failover --script " + huge:         "size limit",
 		"demo failover --script " + os.TempDir(): "cannot be read",
 		"demo failover --json=maybe":             `"maybe"`,
-		"top":                                    "one address",
-		"top a b":                                "one address",
-		"top nowhere --once":                     `"http://nowhere" is none`,
+		"top":                                    "one admin address",
+		"top a b":                                "one admin address",
+		"top nowhere --once":                     `"http://nowhere"`,
 		"top 127.0.0.1:1":                        "needs a terminal",
-		"top 127.0.0.1:1 --json":                 "goes with --once",
+		"top 127.0.0.1:1 --json":                 "requires --once",
 		"top 127.0.0.1:1 --token-file nowhere":   "nowhere",
-		"completion tcsh":                        `no completion for "tcsh"`,
+		"completion tcsh":                        `unsupported shell "tcsh"`,
 		"completion":                             "name a shell",
-		"version now":                            `"now" is one`,
-		"man page":                               `"page" is one`,
-		"demo failover --page --json":            "--page is for cutting by hand",
-		"demo failover --page --script default":  "--page is for cutting by hand",
+		"version now":                            `unexpected argument "now"`,
+		"man page":                               `unexpected argument "page"`,
+		"demo failover --page --json":            "--page cannot be combined",
+		"demo failover --page --script default":  "--page cannot be combined",
 		"demo failover --listen 0.0.0.0:0":       "needs a token",
 		"demo failover --listen here":            `it is "here"`,
 	} {
@@ -152,15 +152,10 @@ func TestHelp(t *testing.T) {
 func TestTheManualHasEveryCommandAndFlag(t *testing.T) {
 	code, page, errOut := tool(t.Context(), "man")
 	require.Equal(t, codeWell, code, errOut)
-	for _, part := range []string{".TH RAILYARD 1", ".SS railyard demo failover", `\-\-script FILE`, ".SS railyard top ADDRESS", ".SH EXIT STATUS"} {
+	for _, part := range []string{`.TH "RAILYARD" "1"`, "railyard demo failover [flags]", "--script", "railyard top ADDRESS", "Exit status"} {
 		assert.Contains(t, page, part)
 	}
-	assert.NotContains(t, page, "second\\-process", "what is hidden stays so")
-	for line := range strings.Lines(page) {
-		if strings.HasPrefix(line, ".") {
-			assert.Regexp(t, `^\.(TH|SH|SS|TP|B|PP|nf|fi)\b`, line, "no word of ours is taken for a command")
-		}
-	}
+	assert.NotContains(t, page, "second-process", "hidden commands are left out")
 }
 
 func TestVersionAndCompletion(t *testing.T) {

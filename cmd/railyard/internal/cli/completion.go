@@ -10,7 +10,7 @@ func completionCommand(s streams) *cobra.Command {
 	shells := []string{"bash", "zsh", "fish", "powershell"}
 	return &cobra.Command{
 		Use:       "completion SHELL",
-		Short:     "Write what a shell needs to complete commands and flags: bash, zsh, fish or powershell",
+		Short:     "Print a completion script for bash, zsh, fish or powershell",
 		Example:   "  source <(railyard completion bash)",
 		ValidArgs: shells,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -31,10 +31,10 @@ func completionCommand(s streams) *cobra.Command {
 			case "powershell":
 				err = root.GenPowerShellCompletionWithDesc(s.out)
 			default:
-				return usagef("%s: there is no completion for %q", cmd.CommandPath(), args[0])
+				return usagef("%s: unsupported shell %q", cmd.CommandPath(), args[0])
 			}
 			if err != nil {
-				return fmt.Errorf("the completion could not be written: %w", err)
+				return fmt.Errorf("writing the completion script: %w", err)
 			}
 			return nil
 		},

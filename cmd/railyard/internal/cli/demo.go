@@ -19,7 +19,7 @@ import (
 const serveHalf = "demo-second-process"
 
 func demoCommand(s streams, do works) *cobra.Command {
-	cmd := &cobra.Command{Use: "demo", Short: "See the framework at work", Args: group,
+	cmd := &cobra.Command{Use: "demo", Short: "Run a demonstration", Args: group,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
 	cmd.AddCommand(failoverCommand(s, do), &cobra.Command{
 		Use: serveHalf, Hidden: true, Args: nothing,
@@ -45,19 +45,19 @@ func failoverCommand(s streams, do works) *cobra.Command {
 	var f failoverFlags
 	cmd := &cobra.Command{
 		Use:   "failover",
-		Short: "Pull the cables of two nodes under load, and see what becomes of the load",
-		Long: "Two node processes, a load of numbered messages and checksummed puts between them, and virtual cables.\n" +
-			"On a terminal a page shows it all, and takes cuts and heals: Ctrl-C ends it. Otherwise, or with --script,\n" +
-			"a script does. The load checks itself; the exit code says whether every promise was kept.",
-		Example: "  railyard demo failover                    # a page on loopback; its address is printed\n" +
-			"  railyard demo failover --script default   # every kind of cut, about 40 s\n" +
+		Short: "Cut the links between two nodes under load, and verify that nothing is lost",
+		Long: "Starts two node processes that exchange numbered messages and checksummed puts over virtual cables.\n" +
+			"On a terminal it serves a dashboard where you cut and heal the cables, until Ctrl-C. Without a terminal,\n" +
+			"or with --script, a script injects the faults. Exits with 1 if a guarantee was violated.",
+		Example: "  railyard demo failover                    # prints the dashboard's address\n" +
+			"  railyard demo failover --script default   # every kind of fault\n" +
 			"  railyard demo failover --script FILE --json\n" +
 			"  railyard demo failover --transport verbs --ports mlx5_0/1=mlx5_1/1,mlx5_2/1=mlx5_3/1 --cutter PROGRAM",
 		Args: nothing,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			scripted := cmd.Flags().Changed("script") || f.json || f.sabotage != ""
 			if f.page && scripted {
-				return usagef("%s: --page is for cutting by hand, without --script, --json and --sabotage", cmd.CommandPath())
+				return usagef("%s: --page cannot be combined with --script, --json or --sabotage", cmd.CommandPath())
 			}
 			o, err := f.options(s, do.readScript)
 			if err != nil {
@@ -74,22 +74,22 @@ func failoverCommand(s streams, do works) *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.script, "script", "default", "`FILE` with the cuts to make, or default: every kind of cut, about 40 s")
-	flags.BoolVar(&f.page, "page", false, "show the run on a page, and cut there instead of by a script (as on a terminal)")
-	flags.StringVar(&f.listen, "listen", "127.0.0.1:0", "`ADDRESS` of the page, on loopback; port 0: a free one")
-	flags.BoolVar(&f.json, "json", false, "print an object for each cut and one for the whole run")
+	flags.StringVar(&f.script, "script", "default", "`FILE` with the faults to inject; the built-in script takes about 30 s")
+	flags.BoolVar(&f.page, "page", false, "serve the interactive dashboard even without a terminal")
+	flags.StringVar(&f.listen, "listen", "127.0.0.1:0", "loopback `ADDRESS` of the dashboard; port 0 picks a free port")
+	flags.BoolVar(&f.json, "json", false, "print one JSON object per cut, then a summary object")
 	flags.StringVar(&f.sabotage, "sabotage", "",
-		"break a promise on purpose, to see the checker fail: drop, double, reorder or late-write")
-	flags.IntVar(&f.rails, "rails", 3, "cables between the two nodes; over verbs alone as many as --ports has")
+		"corrupt the traffic to show that the checker notices: drop, double, reorder or late-write")
+	flags.IntVar(&f.rails, "rails", 3, "number of rails; with --transport verbs, --ports sets it")
 	flags.StringVar(&f.transport, "transport", rail.KindTCP,
-		"what carries the rails: tcp, verbs, or mixed: the first ones over verbs, the others over tcp")
+		"tcp, verbs, or mixed (verbs for --ports, tcp for the remaining rails)")
 	flags.StringSliceVar(&f.ports, "ports", nil,
-		"`PAIRS` of RDMA ports of this host that reach each other, DEVICE/PORT=DEVICE/PORT, one a rail")
+		"connected `PAIRS` of local RDMA ports, as DEVICE/PORT=DEVICE/PORT, one per rail")
 	flags.StringVar(&f.cutter, "cutter", "",
-		"`PROGRAM` that cuts and heals rails over verbs: it is run with the words of a script, as cut 0 blackhole, heal 0")
-	flags.Float64Var(&f.load, "load", 1, "share of the usual load, above 0 to 1, for slow hosts")
-	flags.IntVar(&f.pairs, "pairs", 8, "actor pairs that talk to each other")
-	flags.Uint64Var(&f.seed, "seed", 0, "of the load's random choices; 0: a new one each time")
+		"`PROGRAM` that cuts and heals RDMA links; called with arguments such as 'cut 0 blackhole' and 'heal 0'")
+	flags.Float64Var(&f.load, "load", 1, "fraction of the normal load, for slow hosts (above 0, at most 1)")
+	flags.IntVar(&f.pairs, "pairs", 8, "number of actor pairs that exchange messages")
+	flags.Uint64Var(&f.seed, "seed", 0, "random seed of the load; 0 picks one")
 	return cmd
 }
 
@@ -104,13 +104,13 @@ func (f *failoverFlags) options(s streams, read func(path string) (string, error
 		return o, err
 	}
 	if !(f.load > 0 && f.load <= 1) {
-		return o, usagef("--load %v: it is a share, above 0 to 1", f.load)
+		return o, usagef("--load %v: must be above 0 and at most 1", f.load)
 	}
 	if o.Rails < demo.MinRails || o.Rails > demo.MaxRails {
 		return o, usagef("--rails %d: a failover needs %d to %d rails", o.Rails, demo.MinRails, demo.MaxRails)
 	}
 	if o.Pairs < demo.MinPairs || o.Pairs > demo.MaxPairs {
-		return o, usagef("--pairs %d: %d to %d are possible", o.Pairs, demo.MinPairs, demo.MaxPairs)
+		return o, usagef("--pairs %d: must be %d to %d", o.Pairs, demo.MinPairs, demo.MaxPairs)
 	}
 	err := admin.Validate(f.listen, "")
 	if err != nil {
@@ -139,15 +139,15 @@ func (f *failoverFlags) carriers(o *demo.Options) (err error) {
 	switch f.transport {
 	case rail.KindTCP:
 		if len(f.ports) > 0 || f.cutter != "" {
-			return usagef("--ports and --cutter are for --transport verbs and mixed")
+			return usagef("--ports and --cutter require --transport verbs or mixed")
 		}
 		return nil
 	case rail.KindVerbs, "mixed":
 	default:
-		return usagef("--transport %q: there are tcp, verbs and mixed", f.transport)
+		return usagef("--transport %q: must be tcp, verbs or mixed", f.transport)
 	}
 	if len(f.ports) == 0 || f.cutter == "" {
-		return usagef("--transport %s takes --ports, the pairs that reach each other, and --cutter, the program that cuts between them",
+		return usagef("--transport %s requires --ports and --cutter",
 			f.transport)
 	}
 	if o.Ports.Pairs, err = demo.ParsePorts(f.ports); err != nil {
@@ -157,10 +157,10 @@ func (f *failoverFlags) carriers(o *demo.Options) (err error) {
 	if f.transport == rail.KindVerbs {
 		o.Rails = len(f.ports)
 	} else if o.Rails <= len(f.ports) {
-		return usagef("--rails %d: mixed takes at least one more than --ports has", o.Rails)
+		return usagef("--rails %d: with --transport mixed it must exceed the number of --ports pairs", o.Rails)
 	}
 	if f.sabotage != "" {
-		return usagef("--sabotage is done to TCP; leave --transport %s out", f.transport)
+		return usagef("--sabotage works only over TCP, not with --transport %s", f.transport)
 	}
 	return nil
 }
@@ -179,7 +179,7 @@ func readScript(path string) (string, error) {
 		return "", fmt.Errorf("cannot be read: %w", err)
 	}
 	if len(b) > maxScript {
-		return "", fmt.Errorf("%s is longer than %d bytes: that is no script", path, maxScript)
+		return "", fmt.Errorf("%s exceeds the script size limit of %d bytes", path, maxScript)
 	}
 	return string(b), nil
 }

@@ -132,5 +132,5 @@ func TestInterruptEndsTheDemoInOrder(t *testing.T) {
 	args := []string{"demo", "failover", "--script", path, "--rails", "2"}
 	assert.Equal(t, codeFailed, run(ctx, args, streams{strings.NewReader(""), out, &errOut}))
 	assert.Contains(t, errOut.String(), "interrupted")
-	assert.Contains(t, out.String(), ", 0 lost, 0 doubled", "what had been sent arrived")
+	assert.Contains(t, out.String(), ", 0 lost, 0 duplicated", "what had been sent arrived")
 }

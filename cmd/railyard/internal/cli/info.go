@@ -18,7 +18,7 @@ func infoCommand(s streams, do works) *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "info",
-		Short: "Show this host's network cards: what a node would use, what not, and why",
+		Short: "List this host's NICs, whether a node would use each, and kernel limits",
 		Args:  nothing,
 		RunE: func(*cobra.Command, []string) error {
 			report, err := do.look()
@@ -36,7 +36,7 @@ func infoCommand(s streams, do works) *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print one object")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print the result as JSON")
 	return cmd
 }
 
@@ -50,7 +50,7 @@ func printJSON(out io.Writer, v any) error {
 		_, err = out.Write(escape.JSON(text.Bytes()))
 	}
 	if err != nil {
-		return fmt.Errorf("the result could not be printed: %w", err)
+		return fmt.Errorf("writing the result: %w", err)
 	}
 	return nil
 }

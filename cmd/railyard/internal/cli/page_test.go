@@ -133,8 +133,8 @@ func TestThePageCutsAndHeals(t *testing.T) {
 	v.command("pace 100 10MB/s", http.StatusNoContent)
 	v.await("another pace", func(s *demoState) bool { return s.Panels.Demo.Pace.Messages == 100 })
 	for command, word := range map[string]string{
-		"cut 7 reset": "no such rail", "wait 5m": "for scripts", "pace 1": "two words", "pace -1 10MB/s": "no number", "pace 1 9GB/s": "at most",
-		"pace NaN 1MB/s": "no number", "pace 1 fast": "must end in /s", "flap 0 1000 10s": "for scripts", "": "no command",
+		"cut 7 reset": "no such rail", "wait 5m": "for scripts", "pace 1": "two arguments", "pace -1 10MB/s": "not a number", "pace 1 9GB/s": "at most",
+		"pace NaN 1MB/s": "not a number", "pace 1 fast": "must end in /s", "flap 0 1000 10s": "for scripts", "": "no command",
 	} {
 		assert.Contains(t, v.command(command, http.StatusBadRequest), word, command)
 	}
@@ -143,6 +143,6 @@ func TestThePageCutsAndHeals(t *testing.T) {
 	})
 	cancel()
 	assert.Equal(t, codeWell, <-code, "%s%s", out, errOut)
-	assert.Contains(t, out.String(), "every promise was kept")
-	assert.Contains(t, out.String(), ", 0 lost, 0 doubled")
+	assert.Contains(t, out.String(), "all guarantees held")
+	assert.Contains(t, out.String(), ", 0 lost, 0 duplicated")
 }

@@ -39,8 +39,8 @@ func perfCommand(s streams, do works) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "perf TEST",
 		Short: "Measure puts, gets and messages between two nodes",
-		Long: "The tests are\n" + list.String() + "\nBy itself a test starts its target as a second process on loopback. " +
-			"On two hosts run\n`railyard perf serve` on the one, and a test with --to on the other.",
+		Long: "Tests:\n" + list.String() + "\nBy default the target is a second process on loopback. " +
+			"To measure between two hosts, run\n`railyard perf serve` on one, and a test with --to on the other.",
 		Args: oneTest(names),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
@@ -50,19 +50,19 @@ func perfCommand(s streams, do works) *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.IntVar(&f.rails, "rails", 1, "loopback rails, without --to")
-	flags.StringVar(&f.transport, "transport", "tcp", "what carries loopback rails: tcp; RDMA ports are named by --rail")
-	flags.StringVar(&f.size, "size", "", "bytes of an operation, such as 64KiB; empty: what suits the test")
-	flags.DurationVar(&f.time, "time", 3*time.Second, "how long to measure")
-	flags.IntVar(&f.window, "window", 16, "operations under way at a time, of each sender; the -lat tests have 1")
-	flags.IntVar(&f.senders, "senders", 1, "senders at a time")
-	flags.BoolVar(&f.verify, "verify", false, "compare checksums of what landed")
-	flags.BoolVar(&f.checksums, "checksums", false, "every frame carries checksums, which both ends verify")
-	flags.BoolVar(&f.json, "json", false, "print one object")
+	flags.IntVar(&f.rails, "rails", 1, "number of loopback rails (not with --to)")
+	flags.StringVar(&f.transport, "transport", "tcp", "transport of loopback rails; only tcp (for RDMA, use --rail and --to)")
+	flags.StringVar(&f.size, "size", "", "size of each operation, such as 64KiB (default depends on the test)")
+	flags.DurationVar(&f.time, "time", 3*time.Second, "duration of the measurement")
+	flags.IntVar(&f.window, "window", 16, "maximum operations in flight per sender; the -lat tests use 1")
+	flags.IntVar(&f.senders, "senders", 1, "number of concurrent senders")
+	flags.BoolVar(&f.verify, "verify", false, "verify the transferred data")
+	flags.BoolVar(&f.checksums, "checksums", false, "enable per-frame checksums")
+	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
 	flags.StringVar(&f.to, "to", "", "`ADDRESS` of a `railyard perf serve`; several of its addresses are separated by commas")
 	flags.StringArrayVar(&f.local, "rail", nil,
-		"`ADDRESS` or name of a NIC of this host, or DEVICE/PORT for RDMA, with --to; once for each rail; "+
-			"none: every usable card"+fabricHelp)
+		"local NIC by `ADDRESS` or name, or DEVICE/PORT for RDMA; requires --to;\n"+
+			"repeat for each rail (default: every usable NIC)"+fabricHelp)
 	cmd.AddCommand(perfServeCommand(s, do), perfSecondCommand(s, do), rdmaCheckCommand(s, do))
 	return cmd
 }
@@ -70,7 +70,7 @@ func perfCommand(s streams, do works) *cobra.Command {
 func oneTest(names []string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) > 1 {
-			return usagef("%s takes one test, and %q is another word; there are %s", cmd.CommandPath(), args[1],
+			return usagef("%s: unexpected argument %q; name one test of %s", cmd.CommandPath(), args[1],
 				strings.Join(names, ", "))
 		}
 		return nil
@@ -87,14 +87,14 @@ func (f *perfFlags) options(cmd *cobra.Command, test string, s streams) (perf.Op
 	case "tcp":
 	case "verbs", "mixed":
 		if f.to == "" {
-			return o, usagef("--transport %s: RDMA has no loopback rails; name ports with --rail DEVICE/PORT, and with --to who serves",
+			return o, usagef("--transport %s: RDMA has no loopback rails; use --rail DEVICE/PORT and --to ADDRESS",
 				f.transport)
 		}
 	default:
-		return o, usagef("--transport %q: there are tcp, verbs and mixed", f.transport)
+		return o, usagef("--transport %q: must be tcp, verbs or mixed", f.transport)
 	}
 	if f.to != "" && cmd.Flags().Changed("rails") {
-		return o, usagef("--rails makes loopback rails; with --to name this host's cards with --rail")
+		return o, usagef("--rails applies only to loopback; with --to, select local NICs with --rail")
 	}
 	var err error
 	if f.size != "" {
@@ -142,7 +142,7 @@ func perfServeCommand(s streams, do works) *cobra.Command {
 	var log logs.Flags
 	cmd := &cobra.Command{
 		Use:   "serve",
-		Short: "Be the target of tests from another host, until Ctrl-C",
+		Short: "Serve as the target of tests from other hosts, until Ctrl-C",
 		Args:  nothing,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			rails, err := perf.Bindings(local)
@@ -150,7 +150,7 @@ func perfServeCommand(s streams, do works) *cobra.Command {
 				return usageError{fmt.Errorf("%s --rail: %w", cmd.CommandPath(), err)}
 			}
 			if timeline != "" && len(rails) == 0 {
-				return usagef("%s: --timeline has a column for each rail; name them with --rail", cmd.CommandPath())
+				return usagef("%s: --timeline requires --rail", cmd.CommandPath())
 			}
 			if timeline != "" && slices.ContainsFunc(rails, func(b rail.Binding) bool { return b.Follows() || b.Wildcard() }) {
 				return usagef("%s: --timeline needs each --rail as IP:PORT", cmd.CommandPath())
@@ -170,11 +170,11 @@ func perfServeCommand(s streams, do works) *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.StringArrayVar(&local, "rail", nil,
-		"`ADDRESS` to serve at: IP:PORT, NIC:PORT, :PORT for all NICs, or DEVICE/PORT:TCP for RDMA; once for each rail; "+
-			"none: every usable card"+fabricHelp)
+		"listen `ADDRESS`: IP:PORT, NIC:PORT, :PORT for all NICs, or DEVICE/PORT:TCP for RDMA;\n"+
+			"repeat for each rail (default: every usable NIC)"+fabricHelp)
 	flags.StringVar(&timeline, "timeline", "",
-		"`FILE` that gets a line every 10 ms: unix_ns, bytes landed in all, and of each rail")
-	flags.StringVar(&page, "admin", "", "`ADDRESS` of a page about the node, on loopback, such as 127.0.0.1:7480")
+		"write a line to `FILE` every 10 ms: unix_ns, total bytes received, and bytes per rail")
+	flags.StringVar(&page, "admin", "", "loopback `ADDRESS` for the dashboard and /metrics, such as 127.0.0.1:7480")
 	log.Add(cmd)
 	return cmd
 }

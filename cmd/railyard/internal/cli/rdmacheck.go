@@ -45,4 +45,5 @@ func rdmaCheckCommand(s streams, do works) *cobra.Command {
 	return cmd
 }
 
-const fabricHelp = ";\nsettings follow after commas: dscp=, tc=, sl=, pkey=, gid=, ordering=strict"
+const fabricHelp = ";\noptions follow after commas: plane=, role=standby|contact-only, connections=,\n" +
+	"dscp=, tc=, sl=, pkey=, gid=, ordering=strict"

@@ -25,23 +25,23 @@ func topCommand(s streams) *cobra.Command {
 	var f topFlags
 	cmd := &cobra.Command{
 		Use:   "top ADDRESS",
-		Short: "Show a node's peers and rails in the terminal, live",
-		Long: "What the admin page of a node shows (Admin in its settings), in a terminal: rails with state, rates and round trips,\n" +
-			"failovers with their gaps, events. Colors are left out where NO_COLOR is set.",
+		Short: "Monitor a node's peers and rails",
+		Long: "Shows a node's rails, throughput, latency, failovers and events, updated every second. ADDRESS is the\n" +
+			"node's admin address (Config.Admin or --admin). Set NO_COLOR to disable colors.",
 		Example: "  railyard top 127.0.0.1:7480\n" +
-			"  railyard top 127.0.0.1:7480 --once          # one view, for a log\n" +
-			"  railyard top 127.0.0.1:7480 --once --json   # all of it, for scripts",
+			"  railyard top 127.0.0.1:7480 --once          # print one snapshot\n" +
+			"  railyard top 127.0.0.1:7480 --once --json   # the full state, for scripts",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return usagef("%s: one address of a node's admin page is wanted, such as 127.0.0.1:7480", cmd.CommandPath())
+				return usagef("%s: expected one admin address, such as 127.0.0.1:7480", cmd.CommandPath())
 			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args[0], s) },
 	}
-	cmd.Flags().BoolVar(&f.once, "once", false, "print one view and end")
-	cmd.Flags().BoolVar(&f.json, "json", false, "with --once: print the node's state as one object")
-	cmd.Flags().StringVar(&f.tokenFile, "token-file", "", "`FILE` with the node's token (or put it into "+tokenVariable+")")
+	cmd.Flags().BoolVar(&f.once, "once", false, "print one snapshot and exit")
+	cmd.Flags().BoolVar(&f.json, "json", false, "with --once, print the node's state as JSON")
+	cmd.Flags().StringVar(&f.tokenFile, "token-file", "", "`FILE` with the admin token (default: $"+tokenVariable+")")
 	return cmd
 }
 
@@ -60,7 +60,7 @@ func (f *topFlags) run(cmd *cobra.Command, address string, s streams) error {
 	case err != nil:
 		return usageError{err}
 	case f.json && !f.once:
-		return usagef("%s: --json goes with --once: a live view is for people", cmd.CommandPath())
+		return usagef("%s: --json requires --once", cmd.CommandPath())
 	case !f.once && columns == 0:
 		return usagef("%s: a live view needs a terminal: use --once", cmd.CommandPath())
 	}

@@ -12,7 +12,7 @@ func versionCommand(s streams) *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "version",
-		Short: "Show what this program was built of",
+		Short: "Print version and build information",
 		Args:  nothing,
 		RunE: func(*cobra.Command, []string) error {
 			b := snapshot.ThisBuild()
@@ -27,6 +27,6 @@ func versionCommand(s streams) *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print one object")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print the result as JSON")
 	return cmd
 }

@@ -169,10 +169,10 @@ func (h *half) keep(events <-chan rail.Event) {
 func (h *half) start(ctx context.Context, address string) error {
 	var err error
 	if h.endpoint, err = h.node.Connect(ctx, address); err != nil {
-		return fmt.Errorf("the nodes do not connect: %w", err)
+		return fmt.Errorf("connecting the nodes: %w", err)
 	}
 	if err := h.side.Start(h.endpoint, h.endpoint.Address()); err != nil {
-		return fmt.Errorf("the load does not start: %w", err)
+		return fmt.Errorf("starting the load: %w", err)
 	}
 	h.mu.Lock()
 	h.running = true
@@ -235,7 +235,7 @@ func (h *half) close(ctx context.Context) error {
 	}
 	h.system.Shutdown()
 	if err != nil {
-		return fmt.Errorf("a node did not shut down in order: %w", err)
+		return fmt.Errorf("node shutdown: %w", err)
 	}
 	return nil
 }

@@ -85,7 +85,7 @@ func (r *run) direct(ctx context.Context) error {
 		Panels: []admin.Panel{{Name: "demo", Script: panelScript, State: r.live.state, Act: r.act}},
 	})
 	if err != nil {
-		return fmt.Errorf("the demo's page: %w", err)
+		return fmt.Errorf("demo dashboard: %w", err)
 	}
 	defer page.Close()
 	r.printer.announce(page.URL())
@@ -128,7 +128,7 @@ func (r *run) act(ctx context.Context, command string) error {
 	}
 	steps, err := script.Parse(command, len(r.cables))
 	if err != nil {
-		return fmt.Errorf("from the page: %w", err)
+		return fmt.Errorf("dashboard command: %w", err)
 	}
 	for _, step := range steps {
 		if err := pressable(step); err != nil {
@@ -137,7 +137,7 @@ func (r *run) act(ctx context.Context, command string) error {
 		select {
 		case r.live.commands <- step:
 		default:
-			return errors.New("too many presses at once: wait until the earlier ones are done")
+			return errors.New("too many pending commands: retry shortly")
 		}
 	}
 	return nil
@@ -149,7 +149,7 @@ func pressable(step script.Step) error {
 	case step.Do == script.Cut, step.Do == script.Heal, step.Do == script.Slow, step.Do == script.Delay:
 	case step.Do == script.Flap && time.Duration(step.Count)*step.Time <= maxPress:
 	default:
-		return fmt.Errorf("%v is for scripts; a page may cut, heal, slow, delay, and flap for up to %v", step.Do, maxPress)
+		return fmt.Errorf("%v is only for scripts; the dashboard supports cut, heal, slow, delay, and flap for up to %v", step.Do, maxPress)
 	}
 	return nil
 }
@@ -157,25 +157,25 @@ func pressable(step script.Step) error {
 // setPace changes the load of both nodes.
 func (r *run) setPace(ctx context.Context, words []string) error {
 	if len(words) != 2 {
-		return errors.New("a pace is two words: messages a second, and a rate such as 90MB/s")
+		return errors.New("pace takes two arguments: messages per second, and a put rate such as 90MB/s")
 	}
 	var messages float64
 	if _, err := fmt.Sscanf(words[0], "%g", &messages); err != nil || !(messages >= 0 && messages <= maxMessages) {
-		return fmt.Errorf("messages a second: %q is no number from 0 to %d", words[0], maxMessages)
+		return fmt.Errorf("messages per second: %q is not a number from 0 to %d", words[0], maxMessages)
 	}
 	puts := 0.0
 	if words[1] != "0" {
 		var err error
 		if puts, err = units.Rate(words[1]); err != nil {
-			return fmt.Errorf("rate of puts: %w", err)
+			return fmt.Errorf("put rate: %w", err)
 		}
 	}
 	if puts > maxPuts {
-		return fmt.Errorf("rate of puts: at most %.0f MB/s", maxPuts/1e6)
+		return fmt.Errorf("put rate: at most %.0f MB/s", maxPuts/1e6)
 	}
 	pace := load.Pace{Messages: messages / float64(2*r.options.Pairs), Puts: puts / 2}
 	if _, err := r.b.ask(ctx, request{Do: doPace, Pace: pace}); err != nil {
-		return fmt.Errorf("node b does not change its pace: %w", err)
+		return fmt.Errorf("changing the load of node b: %w", err)
 	}
 	r.a.side.SetPace(pace)
 	r.live.mu.Lock()

@@ -3,14 +3,14 @@
 import {count, millis, span} from '/format.js';
 
 const promises = [
-  ['lost', 'messages lost', s => s.lost], ['doubled', 'doubled', s => s.counters.doubled],
+  ['lost', 'messages lost', s => s.lost], ['doubled', 'duplicated', s => s.counters.doubled],
   ['reordered', 'reordered', s => s.counters.reordered], ['corrupted', 'corrupted', s => s.counters.corrupted],
-  ['late', 'late writes', s => s.counters.late_writes], ['errors', 'errors seen', s => s.counters.endpoint_errors],
+  ['late', 'late writes', s => s.counters.late_writes], ['errors', 'application errors', s => s.counters.endpoint_errors],
 ];
 const faults = [
-  ['blackhole', 'black hole: nothing passes, nobody is told'], ['reset', 'reset: both ends are told'],
-  ['oneway to-target', 'one way: nothing reaches node b'], ['oneway to-source', 'one way: nothing reaches node a'],
-  ['refuse', 'refuse: what is connected stays, nothing new'],
+  ['blackhole', 'black hole: silently drop all traffic'], ['reset', 'reset: both ends get a TCP reset'],
+  ['oneway to-target', 'one way: drop traffic to node b'], ['oneway to-source', 'one way: drop traffic to node a'],
+  ['refuse', 'refuse: reject new connections'],
 ];
 
 let state = null;
@@ -83,7 +83,7 @@ function cableButton(cable) {
 }
 
 export default {
-  title: 'The demo: cut any cable',
+  title: 'Failover demo',
 
   mount(root, send) {
     act = send;
@@ -100,18 +100,18 @@ export default {
     parts.cables = make('div', {class: 'cables', role: 'group', 'aria-label': 'Cables'});
     parts.all = make('button', {type: 'button', onclick: () => press(`cut all ${parts.fault.value}`)}, 'Cut all');
     parts.heal = make('button', {type: 'button', onclick: () => press('heal all')}, 'Heal all');
-    parts.flap = make('button', {type: 'button', onclick: () => press('flap 0 10 300ms')}, 'Let cable 0 flap');
+    parts.flap = make('button', {type: 'button', onclick: () => press('flap 0 10 300ms')}, 'Flap cable 0');
     parts.answer = make('p', {class: 'quiet', role: 'alert'});
     const pace = () => setPace(`pace ${parts.messages.input.value} ${Number(parts.puts.input.value) || 0 ? parts.puts.input.value + 'MB/s' : 0}`);
     parts.messages = slider('pace-messages', 'Messages', n => count(n) + ' /s', pace);
     parts.puts = slider('pace-puts', 'Puts', n => n + ' MB/s', pace);
     parts.records = make('ul', {class: 'quiet', 'aria-label': 'Cuts so far'});
     root.append(
-      make('div', {class: 'head'}, make('h2', {}, 'Cut any cable: these stay 0'), parts.load), tiles,
+      make('div', {class: 'head'}, make('h2', {}, 'Cut any cable: these counters stay at 0'), parts.load), tiles,
       make('div', {class: 'controls'},
-        make('div', {class: 'field'}, make('label', {for: 'fault'}, 'A cut is a'), parts.fault,
+        make('div', {class: 'field'}, make('label', {for: 'fault'}, 'Fault type'), parts.fault,
           make('div', {class: 'cables'}, parts.all, parts.heal, parts.flap)),
-        make('div', {class: 'field'}, make('span', {}, 'Cables (or press one in the picture)'), parts.cables, parts.answer),
+        make('div', {class: 'field'}, make('span', {}, 'Cables (or click one in the diagram)'), parts.cables, parts.answer),
         make('div', {class: 'field'}, parts.messages.root, parts.puts.root)),
       parts.records);
   },
@@ -124,8 +124,8 @@ export default {
       p.tile.classList.toggle('broken', n > 0);
     }
     const c = state.counters;
-    say(parts.load, `In ${span(1000 * state.seconds)} ${count(c.delivered)} messages and ${count(c.completed)} puts have arrived, ` +
-      `${count(c.canceled + c.revoked)} puts were taken back, ${count(Math.max(0, c.sent - c.delivered))} messages are under way.`);
+    say(parts.load, `After ${span(1000 * state.seconds)}: ${count(c.delivered)} messages and ${count(c.completed)} puts delivered, ` +
+      `${count(c.canceled + c.revoked)} puts canceled or revoked, ${count(Math.max(0, c.sent - c.delivered))} messages in flight.`);
     state.cables.forEach((cable, i) => {
       const b = parts.buttons[i] ??= cableButton(cable);
       b.setAttribute('aria-pressed', cable.fault ? 'true' : 'false');
@@ -133,8 +133,8 @@ export default {
     });
     parts.messages.show(Math.round(state.pace.messages_per_s), state.pace.max_messages_per_s);
     parts.puts.show(Math.round(state.pace.puts_bytes_per_s / 1e6), state.pace.max_puts_bytes_per_s / 1e6);
-    const records = state.records.slice(-5).reverse().map(r => `Cable ${r.rail}, ${r.cut}: noticed ${after(r.detected_ms)}, ` +
-      `worst standstill ${millis(r.gap_ms)}, back ${after(r.rejoin_ms)} of its heal`);
+    const records = state.records.slice(-5).reverse().map(r => `Cable ${r.rail}, ${r.cut}: detected ${after(r.detected_ms)}, ` +
+      `longest stall ${millis(r.gap_ms)}, rejoined ${after(r.rejoin_ms)}`);
     if (parts.records.dataset.shown !== records.join('\n')) {
       parts.records.dataset.shown = records.join('\n');
       parts.records.replaceChildren(...records.map(text => make('li', {}, text)));

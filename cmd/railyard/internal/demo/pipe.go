@@ -67,7 +67,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 		return reply.Encode(answer{Error: err.Error()}) // it is the first process that says so, where it matters
 	}
 	if err := reply.Encode(answer{Address: h.node.Address()}); err != nil {
-		return fmt.Errorf("the first process does not listen: %w", err)
+		return fmt.Errorf("writing to the parent process: %w", err)
 	}
 	for {
 		var r request
@@ -76,7 +76,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 		}
 		a := h.answer(ctx, r)
 		if err := reply.Encode(a); err != nil {
-			return errors.Join(fmt.Errorf("the first process has stopped listening: %w", err), h.end())
+			return errors.Join(fmt.Errorf("replying to the parent process: %w", err), h.end())
 		}
 		if r.Do == doEnd {
 			return nil
@@ -87,12 +87,12 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 func next(lines *bufio.Scanner, into any) error {
 	if !lines.Scan() {
 		if err := lines.Err(); err != nil {
-			return fmt.Errorf("the first process's words cannot be read: %w", err)
+			return fmt.Errorf("reading from the parent process: %w", err)
 		}
-		return errors.New("the first process is gone, so this one ends")
+		return errors.New("the parent process has exited")
 	}
 	if err := json.Unmarshal(lines.Bytes(), into); err != nil {
-		return fmt.Errorf("the first process's words make no sense: %w", err)
+		return fmt.Errorf("invalid request from the parent process: %w", err)
 	}
 	return nil
 }
@@ -144,7 +144,7 @@ type remote struct {
 }
 
 // errGone says that the second process ended when it should not have.
-var errGone = errors.New("the second process has ended")
+var errGone = errors.New("the second process has exited")
 
 // startRemote starts the second process and waits until its node is there.
 func startRemote(ctx context.Context, args []string, s setup, stderr io.Writer) (*remote, error) {
@@ -155,7 +155,7 @@ func startRemote(ctx context.Context, args []string, s setup, stderr io.Writer) 
 	r := &remote{process: p, answers: make(chan answer, 1), out: json.NewEncoder(p.In)}
 	go r.read()
 	if err := r.out.Encode(s); err != nil {
-		return nil, errors.Join(fmt.Errorf("the second process does not listen: %w", err), p.End())
+		return nil, errors.Join(fmt.Errorf("writing to the second process: %w", err), p.End())
 	}
 	first, err := r.wait(ctx, 0, connectWait)
 	if err != nil {
@@ -173,7 +173,7 @@ func (r *remote) read() {
 	for lines.Scan() {
 		var a answer
 		if err := json.Unmarshal(lines.Bytes(), &a); err != nil {
-			a.Error = fmt.Sprintf("the second process's words make no sense: %v", err)
+			a.Error = fmt.Sprintf("invalid reply from the second process: %v", err)
 		}
 		r.answers <- a
 	}
@@ -201,7 +201,7 @@ func (r *remote) wait(ctx context.Context, id uint64, limit time.Duration) (answ
 				timer.Reset(limit / parts)
 				continue
 			}
-			return answer{}, fmt.Errorf("the second process has not answered for %v", limit)
+			return answer{}, fmt.Errorf("the second process did not reply within %v", limit)
 		case <-ctx.Done():
 			return answer{}, fmt.Errorf("stopped waiting for the second process: %w", context.Cause(ctx))
 		}

@@ -45,7 +45,7 @@ type Port struct {
 }
 
 // ErrPorts is wrapped by ParsePorts' errors.
-var ErrPorts = errors.New("a pair of RDMA ports is written DEVICE/PORT=DEVICE/PORT, node a's and node b's, as \"railyard info\" names them")
+var ErrPorts = errors.New(`expected DEVICE/PORT=DEVICE/PORT for nodes a and b ("railyard info" lists the ports)`)
 
 // ParsePorts reads pairs of ports, "mlx5_0/1=mlx5_1/1".
 func ParsePorts(pairs []string) ([]PortPair, error) {

@@ -75,7 +75,7 @@ func (p *printer) line(text string) {
 
 // announce says where the page is, for as long as the run lasts.
 func (p *printer) announce(url string) {
-	text := []string{"The page is at " + url, "Ctrl-C stops the load, counts, and ends the demo."}
+	text := []string{"Dashboard: " + url, "Press Ctrl-C to stop and print the results."}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.table() {
@@ -99,7 +99,7 @@ func (p *printer) record(r Record) {
 
 func describe(r Record) string {
 	// What matters most comes first: a table clips the rest.
-	text := fmt.Sprintf("rail %d %s: detected %s, gap %.0f ms, back %s; %.1f kB in flight", r.Rail, r.Cut,
+	text := fmt.Sprintf("rail %d %s: detected %s, stall %.0f ms, rejoined %s; %.1f kB in flight", r.Rail, r.Cut,
 		since(r.DetectedMs), r.GapMs, since(r.RejoinMs), float64(r.InFlight)/1e3)
 	if r.GapOf != "" {
 		text += ", worst: " + r.GapOf
@@ -134,17 +134,17 @@ func (p *printer) summary(s Summary) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	out := p.screen.Out
-	fmt.Fprintf(out, "\n%d messages sent, %d delivered, %d lost, %d doubled, %d reordered (%.0f/s)\n",
+	fmt.Fprintf(out, "\n%d messages sent, %d delivered, %d lost, %d duplicated, %d reordered (%.0f/s)\n",
 		s.Sent, s.Delivered, s.Lost, s.Doubled, s.Reordered, s.MsgsPerS)
 	fmt.Fprintf(out, "%d puts: %d completed, %d canceled, %d revoked; %d corrupted, %d late writes (%.1f MB/s)\n",
 		s.Puts, s.Completed, s.Canceled, s.Revoked, s.Corrupted, s.LateWrites, s.PutMBps)
-	fmt.Fprintf(out, "%d cuts: worst gap %.0f ms, %.0f ms where no rail was left; worst rejoin %.0f ms\n",
+	fmt.Fprintf(out, "%d cuts: longest stall %.0f ms (%.0f ms with all rails down); slowest rejoin %.0f ms\n",
 		s.Cuts, s.MaxGapMs, s.MaxGapAllMs, s.MaxRejoinMs)
 	for _, note := range s.Notes {
 		fmt.Fprintln(out, " ", note)
 	}
 	if len(s.Broken) == 0 {
-		fmt.Fprintf(out, "every promise was kept; the application saw %d errors\n", s.EndpointErrors)
+		fmt.Fprintf(out, "all guarantees held; the application saw %d errors\n", s.EndpointErrors)
 	}
 	for _, b := range s.Broken {
 		fmt.Fprintln(out, "BROKEN", b)
@@ -172,14 +172,14 @@ type railView struct {
 // rows gives the table's lines, none longer than width.
 func (v view) rows(width int) []string {
 	rows := []string{fmt.Sprintf("%-4s %-10s %-21s %9s %9s %8s %9s  %s",
-		"rail", "state", "cable", "out MB/s", "in MB/s", "rtt", "in flight", "why")}
+		"rail", "state", "cable", "out MB/s", "in MB/s", "rtt", "in flight", "cause")}
 	for _, r := range v.rails {
 		rows = append(rows, fmt.Sprintf("%-4d %-10s %-21s %9.1f %9.1f %8s %9d  %s", r.number, r.state, r.address,
 			r.out, r.in, r.rtt.Round(10*time.Microsecond), r.flight, r.reason))
 	}
 	t := v.total
 	rows = append(rows, "",
-		fmt.Sprintf("messages %.0f/s  sent %d  delivered %d  doubled %d  reordered %d", v.msgs, t.Sent, t.Delivered,
+		fmt.Sprintf("messages %.0f/s  sent %d  delivered %d  duplicated %d  reordered %d", v.msgs, t.Sent, t.Delivered,
 			t.Doubled, t.Reordered),
 		fmt.Sprintf("puts %.1f MB/s  %d  completed %d  canceled %d  revoked %d  corrupted %d  late %d", v.putMBs, t.Puts,
 			t.Completed, t.Canceled, t.Revoked, t.Corrupted, t.LateWrites), "")

@@ -66,11 +66,11 @@ func TestPlainLinesWithoutATerminal(t *testing.T) {
 		assert.Contains(t, text, "cut [1]: reset")
 		assert.Contains(t, text, "4000 messages/s, puts 0.0 MB/s, rails: 0 up, 1 down")
 		assert.Contains(t, text,
-			"rail 1 reset: detected after 2 ms, gap 12 ms, back after 100 ms; 2.0 kB in flight, worst: pair 3 to b; a -> b")
+			"rail 1 reset: detected after 2 ms, stall 12 ms, rejoined after 100 ms; 2.0 kB in flight, worst: pair 3 to b; a -> b")
 		assert.Contains(t, text, "BROKEN lost: 1 of 5")
 		assert.Contains(t, text, "a note")
 	}
-	assert.Contains(t, describe(Record{}), "detected never, gap 0 ms, back never")
+	assert.Contains(t, describe(Record{}), "detected never, stall 0 ms, rejoined never")
 }
 
 func TestTableFitsTheTerminalAndIsDrawnOver(t *testing.T) {
@@ -96,7 +96,7 @@ func TestTableFitsTheTerminalAndIsDrawnOver(t *testing.T) {
 	assert.Contains(t, text, "probation")
 	out.Reset()
 	p.summary(Summary{Broken: []string{}})
-	assert.Contains(t, out.String(), "every promise was kept")
+	assert.Contains(t, out.String(), "all guarantees held")
 }
 
 func TestRowTakesWhatTheNodeSays(t *testing.T) {

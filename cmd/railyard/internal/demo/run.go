@@ -52,7 +52,7 @@ const (
 )
 
 // ErrBroken is wrapped by Run's error where a promise was broken.
-var ErrBroken = errors.New("a promise was broken")
+var ErrBroken = errors.New("a guarantee was violated")
 
 // Sabotage begins when the load has got going, and does a handful of deeds.
 const (
@@ -264,7 +264,7 @@ func (r *run) perform(ctx context.Context) error {
 	for _, c := range r.cables {
 		c.Heal()
 	}
-	r.printer.say("the load stops; what is under way arrives")
+	r.printer.say("stopping the load and waiting for traffic in flight")
 	if rest := r.verdict(context.WithoutCancel(ctx)); rest != nil {
 		return errors.Join(err, rest)
 	}
@@ -329,7 +329,7 @@ func (r *run) since(c *cut) []report {
 	if b, err := r.b.ask(context.Background(), request{Do: doReport, From: c.at, To: now}); err == nil {
 		halves = append(halves, b.Report)
 	} else {
-		r.printer.say("node b does not report: %v", err)
+		r.printer.say("no report from node b: %v", err)
 	}
 	return halves
 }
@@ -356,7 +356,7 @@ func (r *run) verdict(ctx context.Context) error {
 	ran := clock.Now() - r.began
 	r.a.halt()
 	if _, err := r.b.ask(ctx, request{Do: doHalt}); err != nil {
-		return fmt.Errorf("node b does not stop its load: %w", err)
+		return fmt.Errorf("stopping the load of node b: %w", err)
 	}
 	if err := r.drain(ctx); err != nil {
 		return err
@@ -369,7 +369,7 @@ func (r *run) verdict(ctx context.Context) error {
 		return err
 	}
 	if _, err := r.b.ask(ctx, request{Do: doFinish}); err != nil {
-		return fmt.Errorf("node b does not look at its memory: %w", err)
+		return fmt.Errorf("checking the memory of node b: %w", err)
 	}
 	both, err := r.both(ctx)
 	if err != nil {
@@ -381,7 +381,7 @@ func (r *run) verdict(ctx context.Context) error {
 	r.summary.Notes = slices.Concat(both[0].Notes, both[1].Notes)
 	r.summary.Deeds = r.saboteur.Deeds()
 	if r.options.Sabotage != sabotage.None && r.summary.Deeds == 0 {
-		r.summary.Broken = append(r.summary.Broken, "sabotage: it found no occasion; let the script run longer")
+		r.summary.Broken = append(r.summary.Broken, "sabotage: never triggered; use a longer script")
 	}
 	return nil
 }
@@ -414,7 +414,7 @@ func (r *run) drain(ctx context.Context) error {
 func (r *run) both(ctx context.Context) ([2]report, error) {
 	b, err := r.b.ask(ctx, request{Do: doReport})
 	if err != nil {
-		return [2]report{}, fmt.Errorf("node b does not count: %w", err)
+		return [2]report{}, fmt.Errorf("reading the counters of node b: %w", err)
 	}
 	return [2]report{r.a.report(0, 0), b.Report}, nil
 }

@@ -69,6 +69,6 @@ func (s *Summary) add(r Record, late bool) {
 	}
 	if late {
 		s.Broken = append(s.Broken,
-			fmt.Sprintf("rejoin: rail %d did not come back within %v of its heal", r.Rail, rejoinWait))
+			fmt.Sprintf("rejoin: rail %d did not rejoin within %v after it was healed", r.Rail, rejoinWait))
 	}
 }

@@ -45,7 +45,7 @@ type Device struct {
 func Look() (Report, error) {
 	devices, err := rail.Discover()
 	if err != nil {
-		return Report{}, fmt.Errorf("looking for network cards: %w", err)
+		return Report{}, fmt.Errorf("listing NICs: %w", err)
 	}
 	r := New(devices, lookRDMA())
 	for i := range r.Devices {
@@ -80,11 +80,11 @@ func New(devices []rail.Device, rdma RDMA) Report {
 	}
 	if len(r.Rails) == 0 {
 		r.Notes = append(r.Notes,
-			"no card can be used: a node without bindings stays on loopback, where only this host reaches it")
+			"no usable NIC: with empty Config.Rails a node listens only on loopback")
 	}
 	if len(r.RDMA) > 0 {
 		r.Notes = append(r.Notes,
-			"rails over verbs are used where they are named (rail.Verbs, --rail DEVICE/PORT), and not found by themselves")
+			"RDMA ports are used only with rail.Verbs, --rail DEVICE/PORT or Config.RDMA.Discover")
 	}
 	return r
 }
@@ -112,7 +112,7 @@ const (
 // Text gives the report as lines of at most so many columns.
 func (r Report) Text(width int) string {
 	width = min(max(width, narrowest), widest)
-	rows := [][]string{{"card", "state", "speed", "mtu", "numa", "rdma", "rail"}}
+	rows := [][]string{{"NIC", "state", "speed", "mtu", "numa", "rdma", "rail"}}
 	for _, d := range r.Devices {
 		rows = append(rows, []string{d.Name, state(d), speed(d.SpeedBits), number(d.MTU > 0, d.MTU), number(d.NUMA >= 0, d.NUMA),
 			orDash(d.RDMA), yesNo(d.Used)})
@@ -127,7 +127,7 @@ func (r Report) Text(width int) string {
 	}
 	fmt.Fprintln(&b)
 	plain := func(text string) { wrapWith(&b, text, "", width) }
-	plain(fmt.Sprintf("rails of a node without bindings: %d", len(r.Rails)))
+	plain(fmt.Sprintf("rails used by default: %d", len(r.Rails)))
 	wrap(&b, strings.Join(r.Rails, ", "), width)
 	for _, n := range r.Notes {
 		plain(n)

@@ -58,7 +58,7 @@ func TestWhatIsMissingIsNamed(t *testing.T) {
 		for _, want := range c.want {
 			assert.Contains(t, r.NoVerbs, want.Error())
 		}
-		assert.Contains(t, strings.Join(strings.Fields(r.Text(80)), " "), "no rails over verbs: "+r.NoVerbs)
+		assert.Contains(t, strings.Join(strings.Fields(r.Text(80)), " "), "RDMA is unavailable: "+r.NoVerbs)
 		for _, p := range r.RDMA {
 			assert.False(t, p.Usable, "without a library no port can be used")
 		}
@@ -72,7 +72,7 @@ func TestReport(t *testing.T) {
 	assert.True(t, r.Devices[0].Used)
 	assert.Equal(t, "mlx5_0", r.Devices[0].RDMA)
 	assert.False(t, r.Devices[3].Used)
-	assert.Contains(t, strings.Join(r.Notes, " "), "verbs")
+	assert.Contains(t, strings.Join(r.Notes, " "), "rail.Verbs")
 	b, err := json.Marshal(r)
 	require.NoError(t, err)
 	assert.Contains(t, string(b), `"speed_bits_per_s":100000000000`)
@@ -86,7 +86,7 @@ func TestReport(t *testing.T) {
 	assert.Contains(t, shared.Notes[0], "eth0, eth1 are all in subnet 10.0.0.0/24")
 
 	empty := New(nil, RDMA{})
-	assert.Contains(t, empty.Notes[0], "no card can be used")
+	assert.Contains(t, empty.Notes[0], "no usable NIC")
 	b, err = json.Marshal(empty)
 	require.NoError(t, err)
 	assert.NotContains(t, string(b), "null", "lists are lists, even empty ones")
@@ -115,7 +115,7 @@ func TestTextFitsAndIsAligned(t *testing.T) {
 		}
 	}
 	assert.Contains(t, text, "    10.0.0.1/24, ")
-	assert.Contains(t, text, "rails of a node without bindings: 2\n    10.0.0.1, [fd00::2]")
+	assert.Contains(t, text, "rails used by default: 2\n    10.0.0.1, [fd00::2]")
 }
 
 func TestThisHost(t *testing.T) {

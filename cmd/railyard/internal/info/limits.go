@@ -1,6 +1,7 @@
 package info
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -35,17 +36,17 @@ func limits(f facts) []Limit {
 		{"processors", strconv.Itoa(f.cpus), ""},
 		{"NUMA nodes", strconv.Itoa(f.nodes), ""},
 		{"locked memory", inBytes(f.memlock), below(f.memlock, fewBytes,
-			"RDMA cards lock registered memory: raise it with `ulimit -l unlimited`, or LimitMEMLOCK=infinity in a systemd unit")},
+			"RDMA pins registered memory: raise the limit with `ulimit -l unlimited`, or LimitMEMLOCK=infinity in a systemd unit")},
 		{"open files", orUnknown(f.files), below(f.files, fewFiles,
-			"each rail takes one: raise it with `ulimit -n 65536`, or LimitNOFILE=65536 in a systemd unit")},
+			"each rail needs a descriptor: raise the limit with `ulimit -n 65536`, or LimitNOFILE=65536 in a systemd unit")},
 		{"receive buffer of TCP, most", inBytes(last(f.receive)), below(last(f.receive), smallBuffer,
-			"it bounds the rate of long paths: sysctl -w net.ipv4.tcp_rmem=\"4096 131072 33554432\"")},
+			`limits throughput at high RTT: sysctl -w net.ipv4.tcp_rmem="4096 131072 33554432"`)},
 		{"send buffer of TCP, most", inBytes(last(f.send)), below(last(f.send), smallBuffer,
-			"it bounds the rate of long paths: sysctl -w net.ipv4.tcp_wmem=\"4096 131072 33554432\"")},
+			`limits throughput at high RTT: sysctl -w net.ipv4.tcp_wmem="4096 131072 33554432"`)},
 	}
 	congestion := Limit{Name: "congestion control of TCP", Value: orUnknown(f.congestion)}
 	if f.congestion == "bbr" {
-		congestion.Hint = "rails take cubic by themselves, which was 40 % faster between near hosts"
+		congestion.Hint = "rails select cubic instead, which is faster at low RTT"
 	}
 	return append(list, congestion)
 }
@@ -86,6 +87,14 @@ func inBytes(value string) string {
 	return fmt.Sprintf("%d KiB", n>>10)
 }
 
+// labels replace names in the text output. Scripts select limits by name, so the JSON output keeps those.
+var labels = map[string]string{
+	"processors":                  "CPUs",
+	"receive buffer of TCP, most": "max TCP receive buffer",
+	"send buffer of TCP, most":    "max TCP send buffer",
+	"congestion control of TCP":   "TCP congestion control",
+}
+
 // limitLines gives the limits as lines of the report.
 func (r Report) limitLines(b *strings.Builder, width int) {
 	if len(r.Limits) == 0 {
@@ -94,7 +103,7 @@ func (r Report) limitLines(b *strings.Builder, width int) {
 	fmt.Fprintln(b)
 	rows := [][]string{{"this host", ""}}
 	for _, l := range r.Limits {
-		rows = append(rows, []string{l.Name, l.Value})
+		rows = append(rows, []string{cmp.Or(labels[l.Name], l.Name), l.Value})
 	}
 	lines := align(rows)
 	fmt.Fprintln(b, strings.TrimRight(lines[0], " "))

@@ -77,7 +77,7 @@ func (r RDMA) missing() string {
 // rdmaText is the part of the text about RDMA ports.
 func (r Report) rdmaText(b *strings.Builder, width int) {
 	if len(r.RDMA) > 0 {
-		rows := [][]string{{"rdma port", "state", "link", "speed", "card", "usable"}}
+		rows := [][]string{{"rdma port", "state", "link", "speed", "NIC", "usable"}}
 		for _, p := range r.RDMA {
 			rows = append(rows, []string{p.Device + "/" + strconv.Itoa(p.Port), strings.ToLower(p.State), p.Link, speed(p.SpeedBits),
 				orDash(p.Netdev), yesNo(p.Usable)})
@@ -92,6 +92,6 @@ func (r Report) rdmaText(b *strings.Builder, width int) {
 	}
 	if r.NoVerbs != "" {
 		fmt.Fprintln(b)
-		wrapWith(b, "no rails over verbs: "+r.NoVerbs, "", width)
+		wrapWith(b, "RDMA is unavailable: "+r.NoVerbs, "", width)
 	}
 }

@@ -15,8 +15,8 @@ type Flags struct{ Level, Format string }
 // Add makes the flags.
 func (f *Flags) Add(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.Level, "log-level", "info", "`LEVEL` of the log: debug, info, warn or error")
-	flags.StringVar(&f.Format, "log-format", "console", "`FORMAT` of the log: console for people, json for programs")
+	flags.StringVar(&f.Level, "log-level", "info", "log `LEVEL`: debug, info, warn or error")
+	flags.StringVar(&f.Format, "log-format", "console", "log `FORMAT`: console or json")
 }
 
 // Log is a logger whose level may change while it is used.
@@ -29,7 +29,7 @@ type Log struct {
 func (f *Flags) New(out io.Writer) (Log, error) {
 	level, err := zap.ParseAtomicLevel(f.Level)
 	if err != nil {
-		return Log{}, fmt.Errorf("--log-level: there is no %q; there are debug, info, warn, error", f.Level)
+		return Log{}, fmt.Errorf("--log-level %q: must be debug, info, warn or error", f.Level)
 	}
 	var encoder zapcore.Encoder
 	switch f.Format {
@@ -42,7 +42,7 @@ func (f *Flags) New(out io.Writer) (Log, error) {
 		c.EncodeTime = zapcore.RFC3339NanoTimeEncoder
 		encoder = zapcore.NewJSONEncoder(c)
 	default:
-		return Log{}, fmt.Errorf("--log-format: there is no %q; there are console, json", f.Format)
+		return Log{}, fmt.Errorf("--log-format %q: must be console or json", f.Format)
 	}
 	return Log{zap.New(zapcore.NewCore(encoder, zapcore.Lock(zapcore.AddSync(out)), level)), &level}, nil
 }

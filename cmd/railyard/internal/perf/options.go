@@ -45,7 +45,7 @@ const (
 )
 
 // ErrOptions is wrapped by every error about Options.
-var ErrOptions = errors.New("wrong usage")
+var ErrOptions = errors.New("invalid usage")
 
 // kind is a test.
 type kind struct {
@@ -59,13 +59,13 @@ type kind struct {
 }
 
 var kinds = []kind{
-	{name: "put-bw", about: "bandwidth of puts", size: 4 << 20, start: (*bench).startPuts},
-	{name: "put-lat", about: "time of one put at a time", size: 8, window: 1, start: (*bench).startPuts},
-	{name: "get-bw", about: "bandwidth of gets", size: 4 << 20, get: true, start: (*bench).startGets},
-	{name: "msg-rate", about: "small messages one way", size: 64, message: true, start: (*bench).startStreams},
-	{name: "msg-lat", about: "round trip of one message at a time", size: 64, window: 1, message: true,
+	{name: "put-bw", about: "put bandwidth", size: 4 << 20, start: (*bench).startPuts},
+	{name: "put-lat", about: "put latency", size: 8, window: 1, start: (*bench).startPuts},
+	{name: "get-bw", about: "get bandwidth", size: 4 << 20, get: true, start: (*bench).startGets},
+	{name: "msg-rate", about: "one-way rate of small messages", size: 64, message: true, start: (*bench).startStreams},
+	{name: "msg-lat", about: "message round-trip time", size: 64, window: 1, message: true,
 		start: (*bench).startEchoes},
-	{name: "msg-bw", about: "large messages one way", size: 1 << 20, message: true, start: (*bench).startStreams},
+	{name: "msg-bw", about: "one-way bandwidth of large messages", size: 1 << 20, message: true, start: (*bench).startStreams},
 }
 
 // Tests lists the names and what they measure.
@@ -87,7 +87,7 @@ func (o *Options) test() (kind, error) {
 	i := slices.IndexFunc(kinds, func(k kind) bool { return k.name == o.Test })
 	if i < 0 {
 		names, _ := Tests()
-		return kind{}, fmt.Errorf("%w: there is no test %q; there are %s", ErrOptions, o.Test, strings.Join(names, ", "))
+		return kind{}, fmt.Errorf("%w: unknown test %q; available: %s", ErrOptions, o.Test, strings.Join(names, ", "))
 	}
 	k := kinds[i]
 	if o.Size == 0 {
@@ -106,20 +106,20 @@ func (o *Options) check(k kind) error {
 	}
 	switch {
 	case o.Rails < 1 || o.Rails > MaxRails:
-		return fmt.Errorf("%w: %d rails; 1 to %d are possible", ErrOptions, o.Rails, MaxRails)
+		return fmt.Errorf("%w: --rails %d: must be 1 to %d", ErrOptions, o.Rails, MaxRails)
 	case o.Size < 1 || o.Size > limit:
-		return fmt.Errorf("%w: size %d of %s; 1 to %d bytes are possible", ErrOptions, o.Size, k.name, limit)
+		return fmt.Errorf("%w: --size %d: %s supports 1 to %d bytes", ErrOptions, o.Size, k.name, limit)
 	case o.Time <= 0 || o.Time > MaxTime:
-		return fmt.Errorf("%w: time %v; more than 0 and at most %v is possible", ErrOptions, o.Time, MaxTime)
+		return fmt.Errorf("%w: --time %v: must be above 0 and at most %v", ErrOptions, o.Time, MaxTime)
 	case o.Window < 1 || o.Window > MaxWindow:
-		return fmt.Errorf("%w: window %d; 1 to %d are possible", ErrOptions, o.Window, MaxWindow)
+		return fmt.Errorf("%w: --window %d: must be 1 to %d", ErrOptions, o.Window, MaxWindow)
 	case o.Senders < 1 || o.Senders > MaxSenders:
-		return fmt.Errorf("%w: %d senders; 1 to %d are possible", ErrOptions, o.Senders, MaxSenders)
+		return fmt.Errorf("%w: --senders %d: must be 1 to %d", ErrOptions, o.Senders, MaxSenders)
 	case k.get && o.Size*int64(o.Window)*int64(o.Senders) > maxBuffers:
 		return fmt.Errorf("%w: gets of size %d with window %d and %d senders need more than %d bytes of memory",
 			ErrOptions, o.Size, o.Window, o.Senders, int64(maxBuffers))
 	case len(o.Local) > 0 && o.To == "":
-		return fmt.Errorf("%w: rails of this host are of use only towards another: say where it serves", ErrOptions)
+		return fmt.Errorf("%w: --rail requires --to", ErrOptions)
 	}
 	_, err := Bindings(o.Local)
 	return err

@@ -48,17 +48,17 @@ func TestOptionsAreChecked(t *testing.T) {
 	seen := map[string]bool{}
 	for word, harm := range map[string]func(*Options){
 		"put-bw, put-lat, get-bw, msg-rate, msg-lat, msg-bw": func(o *Options) { o.Test = "fly" },
-		"0 rails":        func(o *Options) { o.Rails = 0 },
-		"17 rails":       func(o *Options) { o.Rails = 17 },
+		"--rails 0":        func(o *Options) { o.Rails = 0 },
+		"--rails 17":       func(o *Options) { o.Rails = 17 },
 		"size -1":        func(o *Options) { o.Size = -1 },
 		"size 20000000":  func(o *Options) { o.Test, o.Size = "msg-bw", 20_000_000 },
 		"size 9":         func(o *Options) { o.Size = 9 << 30 },
 		"time 0s":        func(o *Options) { o.Time = 0 },
 		"time 25h0m0s":   func(o *Options) { o.Time = 25 * time.Hour },
 		"window 0":       func(o *Options) { o.Window = 0 },
-		"0 senders":      func(o *Options) { o.Senders = 0 },
+		"--senders 0":      func(o *Options) { o.Senders = 0 },
 		"memory":         func(o *Options) { o.Test, o.Size, o.Window, o.Senders = "get-bw", 1<<30, 2, 2 },
-		"another":        func(o *Options) { o.Local = []string{"127.0.0.1"} },
+		"requires --to":        func(o *Options) { o.Local = []string{"127.0.0.1"} },
 		"10.0.0.1:99999": func(o *Options) { o.To, o.Local = "x", []string{"10.0.0.1:99999"} },
 		"both use":       func(o *Options) { o.To, o.Local = "x", []string{"10.0.0.1:1", "10.0.0.1:1"} },
 	} {
@@ -130,10 +130,10 @@ func TestEveryTestMeasuresAndVerifies(t *testing.T) {
 				assert.Zero(t, r.Errors)
 				assert.Positive(t, watched)
 				assert.Equal(t, k.stream(), r.P50 == nil)
-				assert.Contains(t, r.Text(), "0 of them wrong")
+				assert.Contains(t, r.Text(), "0 corrupted")
 				return
 			}
-			t.Fatal("not one operation in any time")
+			t.Fatal("no operation in any time")
 		})
 	}
 }
@@ -270,9 +270,9 @@ func TestTargetFindsWrongBytes(t *testing.T) {
 	assert.EqualValues(t, 1, inspect(4096, 1, 1).Bad)
 	assert.EqualValues(t, 3, inspect(1024, 4, sumOf(expected[:1024])).Bad, "only the first is like the first")
 	for _, m := range []*Inspected{inspect(0, 1, 0), inspect(8192, 1, 0), inspect(1024, 5, 0), inspect(1024, 1<<62, 0)} {
-		assert.Contains(t, m.Refused, "are not in a region")
+		assert.Contains(t, m.Refused, "exceed the region")
 	}
-	assert.Contains(t, ask(&Inspect{Initiator: "j", Size: 1, Count: 1}).(*Inspected).Refused, "prepared")
+	assert.Contains(t, ask(&Inspect{Initiator: "j", Size: 1, Count: 1}).(*Inspected).Refused, "no test is set up")
 }
 
 func TestTargetLendsMemoryWithinBounds(t *testing.T) {
@@ -286,7 +286,7 @@ func TestTargetLendsMemoryWithinBounds(t *testing.T) {
 		defer s.mu.Unlock()
 		return len(s.spare)
 	}
-	assert.Contains(t, ask(&Prepare{Initiator: "i", Region: MaxSize + 1}).(*Ready).Refused, "more than")
+	assert.Contains(t, ask(&Prepare{Initiator: "i", Region: MaxSize + 1}).(*Ready).Refused, "exceeds")
 	first := ask(&Prepare{Initiator: "i", Region: 4096}).(*Ready)
 	second := ask(&Prepare{Initiator: "i", Region: 4096, Readable: true}).(*Ready)
 	assert.NotEqual(t, first.Key, second.Key, "a new test has a new key")
@@ -308,9 +308,9 @@ func TestResultOfNothing(t *testing.T) {
 	r.rates()
 	r.times(&hist.Histogram{})
 	assert.Nil(t, r.P50)
-	require.ErrorContains(t, r.verdict(), "not one operation")
+	require.ErrorContains(t, r.verdict(), "no operation")
 	r.Ops, r.Bad = 1, 1
-	require.ErrorContains(t, r.verdict(), "not what was sent")
+	require.ErrorContains(t, r.verdict(), "corrupted")
 	r.Errors, r.FirstErr = 3, "oops"
 	require.ErrorContains(t, r.verdict(), "oops")
 	require.ErrorIs(t, r.verdict(), ErrFailed)

@@ -127,13 +127,13 @@ func (r *Result) Text() string {
 	}
 	line("cpu", "%.3f s here, %.3f s at the target", r.CPUSeconds, r.CPUSecondsTarget)
 	if r.Bytes >= enoughBytes {
-		line("", "%.3f s for each GB", r.CPUPerGB)
+		line("", "%.3f s per GB", r.CPUPerGB)
 	}
 	if r.Settings.Verify {
-		line("verified", "%d pieces, %d of them wrong; %d lost, %d doubled", r.Verified, r.Bad, r.Lost, r.Doubled)
+		line("verified", "%d blocks, %d corrupted; %d lost, %d duplicated", r.Verified, r.Bad, r.Lost, r.Doubled)
 	}
 	if len(r.Trouble) > 0 {
-		line("rails", "%d lives lost; --json tells of each", r.Lives)
+		line("rails", "%d connections lost (details with --json)", r.Lives)
 	}
 	line("errors", "%d", r.Errors)
 	return b.String()

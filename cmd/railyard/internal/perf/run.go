@@ -53,13 +53,13 @@ func Run(ctx context.Context, o Options) (r Result, err error) {
 	defer system.Shutdown()
 	node, err := actors.Start(system, actors.Config{Name: "perf initiator", Rails: bindings, Checksums: o.Checksums})
 	if err != nil {
-		return r, fmt.Errorf("this side's node: %w", err)
+		return r, fmt.Errorf("starting the local node: %w", err)
 	}
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.Background(), endWait)
 		defer cancel()
 		if down := node.Shutdown(ctx); down != nil {
-			err = errors.Join(err, fmt.Errorf("this side's node did not shut down in order: %w", down))
+			err = errors.Join(err, fmt.Errorf("shutting down the local node: %w", down))
 		}
 	}()
 	b := &bench{o: &o, kind: k, node: node, system: system}
@@ -129,7 +129,7 @@ func (b *bench) ask(m any) (any, error) {
 	control := actor.NewPID(b.endpoint.Address(), controlName)
 	answer, err := b.system.Root.RequestFuture(control, m, controlWait).Result()
 	if err != nil {
-		return nil, fmt.Errorf("the target does not answer %T: %w", m, err)
+		return nil, fmt.Errorf("no reply from the target to %T: %w", m, err)
 	}
 	return answer, nil
 }
@@ -141,7 +141,7 @@ const initiator = "perf-initiator"
 func (b *bench) prepare() error {
 	keeper := actor.PropsFromFunc(func(actor.Context) {})
 	if _, err := b.system.Root.SpawnNamed(keeper, initiator); err != nil {
-		return fmt.Errorf("an actor that the target watches: %w", err)
+		return fmt.Errorf("spawning the liveness actor: %w", err)
 	}
 	m := &Prepare{Initiator: initiator, Readable: b.kind.get}
 	if !b.kind.message {
@@ -154,12 +154,12 @@ func (b *bench) prepare() error {
 	}
 	ready, ok := answer.(*Ready)
 	if !ok || ready.Refused != "" {
-		return fmt.Errorf("the target refuses the test: %s", ready.GetRefused())
+		return fmt.Errorf("the target refused the test: %s", ready.GetRefused())
 	}
 	b.test = ready.Test
 	if m.Region > 0 {
 		if err := b.key.UnmarshalBinary(ready.Key); err != nil {
-			return fmt.Errorf("the target's key cannot be read: %w", err)
+			return fmt.Errorf("decoding the target's key: %w", err)
 		}
 	}
 	return b.buffers()
@@ -170,7 +170,7 @@ func (b *bench) buffers() error {
 	if b.kind.get {
 		all, err := b.node.Alloc(b.o.Senders * b.o.Window * int(b.o.Size))
 		if err != nil {
-			return fmt.Errorf("no memory for gets to land in; make size, window or senders smaller: %w", err)
+			return fmt.Errorf("allocating get buffers (reduce --size, --window or --senders): %w", err)
 		}
 		for len(all) > 0 {
 			b.gets = append(b.gets, all[:b.o.Size:b.o.Size])
@@ -181,7 +181,7 @@ func (b *bench) buffers() error {
 	}
 	var err error
 	if b.source, err = b.node.Alloc(int(b.o.Size)); err != nil {
-		return fmt.Errorf("no memory for the source: %w", err)
+		return fmt.Errorf("allocating the source buffer: %w", err)
 	}
 	Fill(b.source)
 	for i := range b.source { // not what the target's memory holds already
@@ -204,7 +204,7 @@ func (b *bench) mark() (mark, error) {
 	}
 	counted, ok := answer.(*Counted)
 	if !ok {
-		return mark{}, fmt.Errorf("the target answers with %T instead of its counters", answer)
+		return mark{}, fmt.Errorf("unexpected reply %T from the target", answer)
 	}
 	return mark{at: time.Now(), cpu: cpuSeconds(), target: counted}, nil
 }
@@ -339,7 +339,7 @@ func (b *bench) settle(r *Result) error {
 		}
 		if time.Now().After(limit) {
 			r.Errors += sent - came
-			r.FirstErr = fmt.Sprintf("%d of %d messages have not come to the target", sent-came, sent)
+			r.FirstErr = fmt.Sprintf("%d of %d messages did not reach the target", sent-came, sent)
 			return nil
 		}
 		time.Sleep(5 * time.Millisecond) // the wait is bounded above
@@ -378,7 +378,7 @@ func (b *bench) inspect(r *Result) error {
 		}
 		seen, ok := answer.(*Inspected)
 		if !ok || seen.Refused != "" {
-			return fmt.Errorf("the target does not look at its memory: %s", seen.GetRefused())
+			return fmt.Errorf("the target could not verify its memory: %s", seen.GetRefused())
 		}
 		if done := started - r.Errors; seen.Landed >= done || time.Now().After(limit) {
 			r.Verified, r.Bad, r.Doubled, r.Lost = m.Count, seen.Bad, seen.Doubled, done-min(seen.Landed, done)
@@ -394,11 +394,11 @@ func (r *Result) verdict() error {
 	case r.Errors > 0:
 		return fmt.Errorf("%w: %d operations failed, the first with: %s", ErrFailed, r.Errors, r.FirstErr)
 	case r.Lost+r.Doubled > 0:
-		return fmt.Errorf("%w: the target was not told of %d puts, and again of %d", ErrFailed, r.Lost, r.Doubled)
+		return fmt.Errorf("%w: %d put notifications lost, %d duplicated", ErrFailed, r.Lost, r.Doubled)
 	case r.Bad > 0:
-		return fmt.Errorf("%w: %d of %d pieces were not what was sent", ErrFailed, r.Bad, r.Verified)
+		return fmt.Errorf("%w: %d of %d blocks corrupted", ErrFailed, r.Bad, r.Verified)
 	case r.Ops == 0:
-		return fmt.Errorf("%w: not one operation ended in %v s; give it more --time", ErrFailed, r.Seconds)
+		return fmt.Errorf("%w: no operation completed in %v s (increase --time)", ErrFailed, r.Seconds)
 	}
 	return nil
 }

@@ -45,7 +45,7 @@ func Serve(ctx context.Context, o ServeOptions) (err error) {
 	node, err := actors.Start(system, actors.Config{Name: "perf target", Rails: o.Rails, Checksums: true,
 		Admin: o.Admin, Logger: o.Log.Logger, LogLevel: o.Log.Level})
 	if err != nil {
-		return fmt.Errorf("the target's node: %w", err)
+		return fmt.Errorf("starting the target node: %w", err)
 	}
 	s := &server{node: node, system: system}
 	if err := s.spawn(); err != nil {
@@ -69,7 +69,7 @@ func shutdown(node *actors.Node) error {
 	ctx, cancel := context.WithTimeout(context.Background(), endWait)
 	defer cancel()
 	if err := node.Shutdown(ctx); err != nil {
-		return fmt.Errorf("the target's node did not shut down in order: %w", err)
+		return fmt.Errorf("shutting down the target node: %w", err)
 	}
 	return nil
 }
@@ -111,7 +111,7 @@ func startSecond(ctx context.Context, o Options) (*second, error) {
 	go func() {
 		var h hello
 		if err := json.NewDecoder(p.Out).Decode(&h); err != nil {
-			h.Error = "it said nothing: " + err.Error()
+			h.Error = "no output: " + err.Error()
 		}
 		said <- h
 		_, _ = io.Copy(io.Discard, p.Out)
@@ -123,9 +123,9 @@ func startSecond(ctx context.Context, o Options) (*second, error) {
 		if h.Error == "" {
 			return &second{p, h.Address}, nil
 		}
-		err = fmt.Errorf("the second process does not serve: %s", h.Error)
+		err = fmt.Errorf("the second process failed to start: %s", h.Error)
 	case <-timer.C:
-		err = fmt.Errorf("the second process does not serve after %v", connectWait)
+		err = fmt.Errorf("the second process was not ready after %v", connectWait)
 	case <-ctx.Done():
 		err = fmt.Errorf("stopped while the second process started: %w", context.Cause(ctx))
 	}

@@ -72,7 +72,7 @@ func (s *server) spawn() error {
 func (s *server) rest() error {
 	control := actor.NewPID(s.system.Address(), controlName)
 	if err := s.system.Root.StopFuture(control).Wait(); err != nil {
-		return fmt.Errorf("the target's control actor does not end: %w", err)
+		return fmt.Errorf("stopping the target's control actor: %w", err)
 	}
 	return nil
 }
@@ -153,7 +153,7 @@ func (c *control) prepare(ctx actor.Context, m *Prepare) *Ready {
 	who := initiatorOf(ctx, m.Initiator)
 	c.forget(who.String())
 	if len(c.prepared) >= maxPrepared {
-		return &Ready{Refused: fmt.Sprintf("%d tests are running here, the limit; wait for one to end", maxPrepared)}
+		return &Ready{Refused: fmt.Sprintf("limit of %d concurrent tests reached (retry later)", maxPrepared)}
 	}
 	c.tests++
 	p := &prepared{who: who, test: c.tests}
@@ -171,7 +171,7 @@ func (c *control) prepare(ctx actor.Context, m *Prepare) *Ready {
 
 func (c *control) register(p *prepared, m *Prepare) ([]byte, error) {
 	if m.Region > MaxSize {
-		return nil, fmt.Errorf("a region of %d bytes is more than the %d that a target lends", m.Region, MaxSize)
+		return nil, fmt.Errorf("a region of %d bytes exceeds the target's limit of %d", m.Region, MaxSize)
 	}
 	var err error
 	if p.buf, err = c.server.buffer(int(m.Region)); err != nil {
@@ -201,7 +201,7 @@ func (s *server) buffer(size int) ([]byte, error) {
 	}
 	b, err := s.node.Alloc(size)
 	if err != nil {
-		return nil, fmt.Errorf("the target has no %d bytes of memory: %w", size, err)
+		return nil, fmt.Errorf("allocating %d bytes at the target: %w", size, err)
 	}
 	Fill(b)
 	return b, nil
@@ -232,11 +232,11 @@ func (c *control) forget(who string) {
 func (c *control) inspect(ctx actor.Context, m *Inspect) *Inspected {
 	p := c.prepared[initiatorOf(ctx, m.Initiator).String()]
 	if p == nil || p.region == nil {
-		return &Inspected{Refused: "nothing has been prepared for this initiator"}
+		return &Inspected{Refused: "no test is set up for this initiator"}
 	}
 	size := uint64(len(p.buf))
 	if m.Size == 0 || m.Size > size || m.Count > size/m.Size {
-		return &Inspected{Refused: fmt.Sprintf("%d pieces of %d bytes are not in a region of %d", m.Count, m.Size, size)}
+		return &Inspected{Refused: fmt.Sprintf("%d blocks of %d bytes exceed the region of %d", m.Count, m.Size, size)}
 	}
 	answer := &Inspected{Landed: p.told.landed, Doubled: p.told.doubled}
 	for i := range m.Count {

@@ -119,7 +119,7 @@ func (b *bench) await(t *tally, began time.Time, op *rma.Op) bool {
 		select {
 		case <-op.Done():
 		case <-b.over:
-			return t.failed(fmt.Errorf("an operation was still under way when the test had to end: %s", op))
+			return t.failed(fmt.Errorf("an operation was still in flight at the deadline: %s", op))
 		}
 	}
 	return b.ended(t, began, op.Err())

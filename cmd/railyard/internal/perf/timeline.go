@@ -27,7 +27,7 @@ func writeTimeline(ctx context.Context, node *actors.Node, rails []rail.Binding,
 		select {
 		case <-ctx.Done():
 			if err := out.Flush(); err != nil {
-				return fmt.Errorf("the timeline could not be written to its end: %w", err)
+				return fmt.Errorf("flushing the timeline: %w", err)
 			}
 			return nil
 		case e := <-events:
@@ -63,7 +63,7 @@ func writeSample(out *bufio.Writer, at time.Time, total uint64, rails []uint64) 
 		fmt.Fprintf(out, " %d", n)
 	}
 	if err := out.WriteByte('\n'); err != nil {
-		return fmt.Errorf("the timeline cannot be written any more: %w", err)
+		return fmt.Errorf("writing the timeline: %w", err)
 	}
 	return nil
 }

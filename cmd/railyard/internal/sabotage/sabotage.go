@@ -45,7 +45,7 @@ func Parse(name string) (Kind, error) {
 			return Kind(i), nil
 		}
 	}
-	return None, fmt.Errorf("%w %q; there are %s", ErrKind, name, strings.Join(kinds[1:], ", "))
+	return None, fmt.Errorf("%w %q; available: %s", ErrKind, name, strings.Join(kinds[1:], ", "))
 }
 
 // FillerPut is the size in bytes of a put for nobody, which the load makes.

@@ -175,14 +175,14 @@ func (p *parser) step() (Step, error) {
 		}
 	}
 	if action < 0 {
-		return s, p.fail(word, "unknown command; there are "+strings.Join(actions[:], ", "))
+		return s, p.fail(word, "unknown command; available: "+strings.Join(actions[:], ", "))
 	}
 	s.Do = Action(action)
 	if err := p.arguments(&s); err != nil {
 		return s, err
 	}
 	if p.next < len(p.words) {
-		return s, p.fail(p.words[p.next], "nothing more is expected after "+word)
+		return s, p.fail(p.words[p.next], "unexpected argument after "+word)
 	}
 	return s, nil
 }
@@ -215,7 +215,7 @@ func (p *parser) arguments(s *Step) (err error) {
 
 func (p *parser) word(expected string) (string, error) {
 	if p.next >= len(p.words) {
-		return "", p.fail(p.words[len(p.words)-1], "after it is missing "+expected)
+		return "", p.fail(p.words[len(p.words)-1], "must be followed by "+expected)
 	}
 	p.next++
 	return p.words[p.next-1], nil
@@ -237,7 +237,7 @@ func (p *parser) rail() (Rail, error) {
 		return 0, p.fail(word, "a rail is a number, first or all")
 	}
 	if n < 0 || n >= p.rails {
-		return 0, p.fail(word, fmt.Sprintf("no such rail; the rails of this run are 0 to %d", p.rails-1))
+		return 0, p.fail(word, fmt.Sprintf("no such rail; must be 0 to %d", p.rails-1))
 	}
 	return Rail(n), nil
 }
@@ -256,9 +256,9 @@ func (p *parser) fault() (Fault, error) {
 		return Refuse, nil
 	case "oneway":
 	default:
-		return NoFault, p.fail(word, "unknown fault; there are reset, blackhole, oneway and refuse")
+		return NoFault, p.fail(word, "unknown fault; must be reset, blackhole, oneway or refuse")
 	}
-	way, err := p.word("the direction that is lost: to-target or to-source")
+	way, err := p.word("the direction to drop: to-target or to-source")
 	if err != nil {
 		return NoFault, err
 	}
@@ -272,14 +272,14 @@ func (p *parser) fault() (Fault, error) {
 }
 
 func (p *parser) flap(s *Step) error {
-	word, err := p.word("how often it flaps")
+	word, err := p.word("the number of flaps")
 	if err != nil {
 		return err
 	}
 	if s.Count, err = strconv.Atoi(word); err != nil || s.Count < 1 || s.Count > MaxFlaps {
-		return p.fail(word, fmt.Sprintf("a flap's count is a number from 1 to %d", MaxFlaps))
+		return p.fail(word, fmt.Sprintf("the number of flaps must be 1 to %d", MaxFlaps))
 	}
-	if s.Time, err = p.time("the time from one flap to the next"); err != nil {
+	if s.Time, err = p.time("the flap interval"); err != nil {
 		return err
 	}
 	s.Fault = Reset
@@ -307,7 +307,7 @@ func (p *parser) time(what string) (time.Duration, error) {
 	}
 	d, err := time.ParseDuration(word)
 	if err != nil {
-		return 0, p.fail(word, what+" must be a time such as 200ms or 1.5s")
+		return 0, p.fail(word, what+" must be a duration such as 200ms or 1.5s")
 	}
 	if d < 0 || d > MaxTime {
 		return 0, p.fail(word, fmt.Sprintf("%s must be between 0s and %v", what, MaxTime))

@@ -22,11 +22,11 @@ const (
 // Errors of asking a node.
 var (
 	// ErrAddress: no place to ask.
-	ErrAddress = errors.New("the address of a node's admin page is wanted, such as 127.0.0.1:7480 (Admin in its settings)")
+	ErrAddress = errors.New("expected an admin address such as 127.0.0.1:7480")
 	// ErrToken: the node wants a token, or another one.
-	ErrToken = errors.New("the node asks for its token: put it into RAILYARD_TOKEN, or a file for --token-file")
+	ErrToken = errors.New("missing or invalid token (set RAILYARD_TOKEN or --token-file)")
 	// ErrAnswer: somebody answers there, and it is no node.
-	ErrAnswer = errors.New("no node answers there")
+	ErrAnswer = errors.New("no Railyard admin server at this address")
 )
 
 // Node is where a node's page is.
@@ -43,7 +43,7 @@ func At(address, token string) (*Node, error) {
 	}
 	u, err := url.Parse(address)
 	if err != nil || u.Host == "" || u.Port() == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, fmt.Errorf("%w: %q is none", ErrAddress, address)
+		return nil, fmt.Errorf("%w, got %q", ErrAddress, address)
 	}
 	// The transport is its own: nothing of it is left when the program ends.
 	return &Node{url: u.Scheme + "://" + u.Host + "/api/state", token: token, client: &http.Client{
@@ -74,7 +74,7 @@ func (n *Node) Raw(ctx context.Context) ([]byte, error) {
 	}
 	text, err := io.ReadAll(io.LimitReader(answer.Body, maxAnswer))
 	if err != nil {
-		return nil, fmt.Errorf("the node's answer breaks off: %w", err)
+		return nil, fmt.Errorf("reading the response: %w", err)
 	}
 	return text, nil
 }
@@ -87,7 +87,7 @@ func (n *Node) Look(ctx context.Context) (*snapshot.Node, error) {
 	}
 	var s snapshot.Node
 	if err := json.Unmarshal(text, &s); err != nil {
-		return nil, fmt.Errorf("%w: its state cannot be read: %w", ErrAnswer, err)
+		return nil, fmt.Errorf("%w: invalid response: %w", ErrAnswer, err)
 	}
 	return &s, nil
 }

@@ -45,16 +45,16 @@ var columns = []column{
 	{"OUT", 9, false, 0, func(l *railLine) string { return rate(l.out) }},
 	{"IN", 9, false, 0, func(l *railLine) string { return rate(l.in) }},
 	{"RTT", 7, false, 0, func(l *railLine) string { return span(time.Duration(l.RoundTrip) * time.Microsecond) }},
-	{"FLIGHT", 8, false, 0, func(l *railLine) string { return size(float64(l.InFlight)) }},
-	{"ABLE TO", 9, false, 110, func(l *railLine) string { return rate(l.Rate) }},
+	{"UNACKED", 8, false, 0, func(l *railLine) string { return size(float64(l.InFlight)) }},
+	{"CAPACITY", 9, false, 110, func(l *railLine) string { return rate(l.Rate) }},
 	{"WEIGHT", 6, false, 110, func(l *railLine) string { return fmt.Sprintf("%.0f%%", 100*l.Weight) }},
-	{"LOST", 5, false, 80, func(l *railLine) string { return fmt.Sprint(l.Restarts) }},
+	{"FAILS", 5, false, 80, func(l *railLine) string { return fmt.Sprint(l.Restarts) }},
 	{"GEN", 5, false, 110, func(l *railLine) string { return fmt.Sprint(l.Generation) }},
-	{"FOR", 7, false, 120, func(l *railLine) string { return span(time.Duration(l.Since) * time.Millisecond) }},
+	{"SINCE", 7, false, 120, func(l *railLine) string { return span(time.Duration(l.Since) * time.Millisecond) }},
 	{"TREND", trendLength, true, 150, func(l *railLine) string { return trend(l.trend) }},
 	{"LOCAL", 21, true, 180, func(l *railLine) string { return l.Local }},
 	{"REMOTE", 21, true, 130, func(l *railLine) string { return l.Remote }},
-	{"WHY", 0, true, 200, func(l *railLine) string { return l.Reason }},
+	{"CAUSE", 0, true, 200, func(l *railLine) string { return l.Reason }},
 }
 
 // Lines draws a frame: exactly Height lines, none of them wider than the screen.
@@ -71,7 +71,7 @@ func Lines(f *Frame, s Screen) []string {
 			d.styled(plain, "")
 		}
 		d.lines = d.lines[:s.Height-1]
-		d.styled(dim, "q quit   up, down, page up, page down: rails   space: pause")
+		d.styled(dim, "q quit   up/down/pgup/pgdn scroll   space pause")
 	}
 	return d.lines
 }
@@ -102,9 +102,9 @@ func (d *drawing) top(f *Frame) {
 	title := fmt.Sprintf("railyard %s  %s  up %s  version %s", n.Name, n.Address, span(f.uptime()), n.Version)
 	d.styled(bold, title)
 	well, all := f.working()
-	d.styled(style, fmt.Sprintf("%s  %s  %d peers, %d of %d rails work, %d regions", n.At.Format("15:04:05"), status,
+	d.styled(style, fmt.Sprintf("%s  %s  peers %d  rails up %d/%d  regions %d", n.At.Format("15:04:05"), status,
 		len(n.Endpoints), well, all, n.Regions.Live))
-	d.styled(plain, fmt.Sprintf("out %s  in %s  messages out %s/s in %s/s  done %s/s  open %d", rate(f.out), rate(f.in),
+	d.styled(plain, fmt.Sprintf("out %s  in %s  messages out %s/s in %s/s  ops %s/s  pending %d", rate(f.out), rate(f.in),
 		count(f.sent), count(f.received), count(f.operations), f.open()))
 	times := make([]string, 0, 3)
 	for _, t := range []struct {
@@ -119,7 +119,7 @@ func (d *drawing) top(f *Frame) {
 		}
 		times = append(times, text)
 	}
-	d.styled(plain, "half / 99% within: "+strings.Join(times, ", "))
+	d.styled(plain, "latency p50 / p99: "+strings.Join(times, ", "))
 	d.redundancy(n.Endpoints)
 	for _, line := range protocols(n.Endpoints) {
 		d.styled(plain, line)
@@ -147,7 +147,7 @@ func (d *drawing) table(f *Frame, reserved int) {
 		d.row(&rows[i])
 	}
 	if hidden > 0 {
-		d.styled(dim, fmt.Sprintf("… and %d rails more", hidden))
+		d.styled(dim, fmt.Sprintf("… and %d more rails", hidden))
 	}
 }
 
@@ -189,23 +189,23 @@ func (d *drawing) below(f *Frame) []styledLine {
 	if d.Height > 0 {
 		room = max(2, d.Height/6)
 	}
-	list := []styledLine{{plain, ""}, {head, pad("FAILOVERS, the newest first", d.Width, true)}}
+	list := []styledLine{{plain, ""}, {head, pad("FAILOVERS (newest first)", d.Width, true)}}
 	for i := range min(room, len(f.Node.Failovers)) {
 		o := &f.Node.Failovers[len(f.Node.Failovers)-1-i]
-		gap, away, style := "gap open", "still away", red
+		gap, away, style := "stalled", "still down", red
 		if o.GapMs != nil {
-			gap = "gap " + span(milliseconds(*o.GapMs))
+			gap = "stall " + span(milliseconds(*o.GapMs))
 		}
 		switch {
 		case o.OutageMs != nil:
-			away, style = "away "+span(milliseconds(*o.OutageMs)), plain
+			away, style = "down "+span(milliseconds(*o.OutageMs)), plain
 		case o.Ended:
 			away, style = "ended", plain
 		}
 		list = append(list, styledLine{style, fmt.Sprintf("%s rail %d to %s: %s, %s rerouted, %s: %s",
 			o.At.Format("15:04:05"), o.Rail, o.Peer, gap, size(float64(o.Rerouted)), away, o.Cause)})
 	}
-	list = append(list, styledLine{head, pad("EVENTS, the newest first", d.Width, true)})
+	list = append(list, styledLine{head, pad("EVENTS (newest first)", d.Width, true)})
 	for i := range min(room, len(f.Node.Events)) {
 		e := &f.Node.Events[len(f.Node.Events)-1-i]
 		text := e.At.Format("15:04:05") + " " + e.Kind

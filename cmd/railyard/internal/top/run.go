@@ -37,7 +37,7 @@ func Run(ctx context.Context, o Options) error {
 	defer context.AfterFunc(ctx, program.Quit)()
 	_, err = program.Run()
 	if err != nil && ctx.Err() == nil && !errors.Is(err, tea.ErrInterrupted) {
-		return fmt.Errorf("the terminal does not do: %w", err)
+		return fmt.Errorf("terminal: %w", err)
 	}
 	return nil
 }
@@ -51,7 +51,7 @@ func Once(ctx context.Context, o Options, width int) error {
 			select {
 			case <-time.After(lookEvery):
 			case <-ctx.Done():
-				return fmt.Errorf("stopped between two looks: %w", ctx.Err())
+				return fmt.Errorf("interrupted: %w", ctx.Err())
 			}
 		}
 		n, err := o.Node.Look(ctx)
@@ -62,7 +62,7 @@ func Once(ctx context.Context, o Options, width int) error {
 	}
 	for _, line := range Lines(frame, Screen{Width: width, Color: o.Color}) {
 		if _, err := fmt.Fprintln(o.Out, line); err != nil {
-			return fmt.Errorf("the view could not be printed: %w", err)
+			return fmt.Errorf("writing the snapshot: %w", err)
 		}
 	}
 	return nil
@@ -112,7 +112,7 @@ func (m *model) Update(message tea.Msg) (tea.Model, tea.Cmd) {
 	case looked:
 		m.screen.Status = ""
 		if msg.err != nil {
-			m.screen.Status = msg.err.Error() + "; trying again"
+			m.screen.Status = msg.err.Error() + "; retrying"
 		} else {
 			m.frame = m.memory.Frame(msg.node)
 		}

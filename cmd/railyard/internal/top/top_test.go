@@ -200,7 +200,7 @@ func TestKeysAndTrouble(t *testing.T) {
 	m.Update(looked{node: after})
 	assert.Contains(t, m.View().Content, "out 90.0 MB/s")
 	m.Update(looked{err: ErrAnswer})
-	assert.Contains(t, m.View().Content, "trying again")
+	assert.Contains(t, m.View().Content, "retrying")
 	assert.True(t, m.View().AltScreen)
 	for key, scroll := range map[string]int{"end": 5, "home": 0, "pgdown": 5} {
 		m.key(key)
