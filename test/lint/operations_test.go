@@ -9,18 +9,17 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// This file: docs/operations.md explains every setting and every event, and no others.
-
-const operations = "docs/operations.md"
+// The reference tables list every setting and every event, and no others.
 
 // explained are the tables of the page: the heading of the first column, and where its names come from.
 var explained = []struct {
+	page    string
 	heading string
 	names   func(files []*source) []string
 }{
-	{"setting of actors.Config", func(files []*source) []string { return fields(files, "actors/config.go", "Config") }},
-	{"setting of rail.HealthConfig", func(files []*source) []string { return fields(files, "rail/health.go", "HealthConfig") }},
-	{"event", eventKinds},
+	{"docs/configuration.md", "setting of actors.Config", func(files []*source) []string { return fields(files, "actors/config.go", "Config") }},
+	{"docs/configuration.md", "setting of rail.HealthConfig", func(files []*source) []string { return fields(files, "rail/health.go", "HealthConfig") }},
+	{"docs/operations.md", "event", eventKinds},
 }
 
 // fields gives the exported fields of a struct.
@@ -91,18 +90,16 @@ func rows(page, heading string) (list []string) {
 	return list
 }
 
-func TestOperationsExplainsWhatThereIs(t *testing.T) {
+func TestReferenceTablesAreComplete(t *testing.T) {
 	files := tree(t)
-	page := ""
-	for _, s := range files {
-		if s.path == operations {
-			page = string(s.text)
-		}
+	text := make(map[string]string)
+	for _, s := range pages(files) {
+		text[s.path] = string(s.text)
 	}
 	for _, e := range explained {
 		names := e.names(files)
 		require.NotEmpty(t, names, e.heading)
-		require.ElementsMatch(t, names, rows(page, e.heading), "%s: %s", operations, e.heading)
+		require.ElementsMatch(t, names, rows(text[e.page], e.heading), "%s: %s", e.page, e.heading)
 	}
 	require.Equal(t, []string{"A", "B"}, rows("x\n| event | y |\n|---|---|\n| `A`, `B` | `C` |\n\n| other |\n| `D` |\n", "event"))
 }
