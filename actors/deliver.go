@@ -3,7 +3,9 @@ package actors
 import (
 	"errors"
 	"fmt"
+	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -11,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/actors/internal/codec"
+	"railyard/actors/internal/flow"
 	"railyard/actors/internal/stream"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
@@ -39,8 +42,19 @@ func (n *Node) Deliver(from *endpoint.Endpoint, batch []session.Delivery) {
 	n.awaitStart()
 	p := posting{node: n, from: from}
 	defer p.start()
-	for len(batch) > 0 {
-		batch = batch[p.unpack(batch):]
+	woken := 0
+	for group := range slices.Chunk(batch, flow.Group) {
+		if woken >= flow.Group { // let those actors run while their state is in the cache
+			woken = 0
+			p.start()
+			runtime.Gosched()
+		}
+		if len(group) > 1 {
+			woken += flow.Prefetch(group) - 1
+		}
+		for len(group) > 0 {
+			group = group[p.unpack(group):]
+		}
 	}
 	p.post()
 }

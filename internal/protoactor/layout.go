@@ -37,11 +37,15 @@ type mailboxLayout struct {
 	status      field[int32]
 	dispatcher  field[actor.Dispatcher]
 	middlewares field[[]actor.MailboxMiddleware]
+	invoker     field[actor.MessageInvoker]
+
+	system, systemHead field[unsafe.Pointer]
 
 	unbounded struct {
 		is            reflect.Type
 		ring, content field[unsafe.Pointer]
 		lock          field[sync.Mutex]
+		slots         field[[]any]
 		head, size    field[int64]
 	}
 	bounded struct {
@@ -57,6 +61,8 @@ var stock, errLayout = findMailbox()
 func findMailbox() (l mailboxLayout, err error) {
 	l.box = reflect.TypeOf(actor.Unbounded()())
 	l.status.find(l.box, "schedulerStatus", &err)
+	l.invoker.find(l.box, "invoker", &err)
+	l.systemHead.find(l.system.find(l.box, "systemMailbox", &err), "head", &err)
 	l.dispatcher.find(l.box, "dispatcher", &err)
 	if l.middlewares.find(l.box, "middlewares", &err); err != nil {
 		return l, err
@@ -72,6 +78,7 @@ func findMailbox() (l mailboxLayout, err error) {
 	ring := u.ring.find(u.is, "userMailbox", &err)
 	u.lock.find(ring, "lock", &err)
 	content := u.content.find(ring, "content", &err)
+	u.slots.find(content, "buffer", &err)
 	u.head.find(content, "head", &err)
 	u.size.find(content, "mod", &err)
 

@@ -12,7 +12,8 @@ import (
 //
 // Invariant: count is the sum over charges.
 type Inlet struct {
-	table *Table
+	table     *Table
+	footprint footprint
 	// placed counts the taken messages that are in the mailbox, or never will be.
 	placed atomic.Int64
 
@@ -23,6 +24,7 @@ type Inlet struct {
 	taken   int64
 	charges []charge // from first on, oldest first
 	first   int
+	inline  [1]charge // the first backing array of charges
 	count   int
 	crowd   *checkpoint
 	listed  bool // in Table.busy
@@ -66,7 +68,8 @@ func (l *Inlet) take(a *account, run []*session.Delivery) (due bool) {
 			l.charges[last].count++
 			l.charges[last].bytes += d.Cost
 		} else {
-			l.charges, due = append(l.charges, charge{account: a, count: 1, bytes: d.Cost}), true
+			due = due || last >= l.first
+			l.charges = append(l.charges, charge{account: a, count: 1, bytes: d.Cost})
 		}
 		total += d.Cost
 		d.Cost = 0
@@ -157,6 +160,6 @@ func (l *Inlet) retire(age int) bool {
 	if l.listed || l.relay != nil && l.relay.running || l.unused < unusedSweeps && !l.to.gone() {
 		return false
 	}
-	l.to, l.relay, l.charges = nil, nil, nil
+	l.to, l.relay, l.charges, l.inline[0] = nil, nil, nil, charge{}
 	return true
 }

@@ -84,6 +84,7 @@ func (t *Table) lock(id string) *Inlet {
 			continue
 		}
 		l := &Inlet{table: t, to: newRecipient(t.node, id, p)}
+		l.footprint, l.charges = footprintOf(l.to), l.inline[:0]
 		if !l.to.prompt {
 			l.relay = new(relay)
 		}
@@ -138,7 +139,8 @@ func (t *Table) poll() (polled int, progress bool) {
 	t.mu.Unlock()
 	var done refunds
 	var kept []*Inlet
-	for _, l := range list {
+	for i, l := range list {
+		prefetchNext(list[i:])
 		var busy bool
 		if done, busy = l.poll(done); busy {
 			kept = append(kept, l)

@@ -1,0 +1,16 @@
+#include "textflag.h"
+
+// func Lines(addresses []uintptr)
+TEXT ·Lines(SB), NOSPLIT, $0-24
+	MOVQ addresses_base+0(FP), SI
+	MOVQ addresses_len+8(FP), CX
+
+next:
+	DECQ       CX
+	JS         done
+	MOVQ       (SI)(CX*8), AX
+	PREFETCHT0 (AX)
+	JMP        next
+
+done:
+	RET
