@@ -36,6 +36,7 @@ type stream struct {
 	// reading and writing are held by the one who reads or writes.
 	reading, writing sync.Mutex
 	bulk             bulkWriter
+	batch            batch
 
 	mu sync.Mutex
 	// Owner of the rest: mu.
@@ -120,6 +121,7 @@ func (s *stream) CloseWrite() error {
 	if err != nil {
 		return s.opError("close", err)
 	}
+	s.flush()
 	if first {
 		s.tell(&frame{kind: frameFin, pos: pos})
 	}
@@ -140,6 +142,7 @@ func (s *stream) Close() error {
 	if region != nil {
 		_ = region.Revoke() // no put lands afterwards, whatever it returns
 	}
+	s.flush()
 	s.table.remove(s)
 	if live && !finSent {
 		s.tell(&frame{kind: frameFin, pos: pos})

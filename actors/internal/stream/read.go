@@ -39,7 +39,7 @@ func copyPiece(b []byte) piece {
 	if len(b) < worthPooling || len(b) > maxData {
 		return piece{data: bytes.Clone(b), size: uint64(len(b))}
 	}
-	buffer := copyToBuffer(b)
+	buffer := copyToBuffer(b, len(b))
 	return piece{data: *buffer, size: uint64(len(b)), buffer: buffer}
 }
 

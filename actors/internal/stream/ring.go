@@ -16,7 +16,7 @@ import (
 
 const (
 	// bulkFrom is the smallest write that uses the ring; maxPut is the largest put.
-	bulkFrom = 64 << 10
+	bulkFrom = 16 << 10
 	maxPut   = 1 << 20
 	// RingIdle is how long a ring outlives the last large write, at least; at most twice that.
 	RingIdle = 500 * time.Millisecond
@@ -40,9 +40,9 @@ type ringPut struct {
 // streamBuffers pools buffers by the base-2 logarithm of their size, up to maxPut.
 var streamBuffers [21]sync.Pool
 
-// copyToBuffer returns a pooled copy of 1 to maxPut bytes.
-func copyToBuffer(b []byte) *[]byte {
-	class := bits.Len(uint(len(b) - 1))
+// copyToBuffer returns a pooled copy of b with a capacity of at least size, which is 1 to maxPut.
+func copyToBuffer(b []byte, size int) *[]byte {
+	class := bits.Len(uint(size - 1))
 	buffer, ok := streamBuffers[class].Get().(*[]byte)
 	if !ok {
 		buffer = new(make([]byte, 1<<class))
@@ -77,18 +77,6 @@ func (s *stream) noteBulk(n int) {
 	}
 }
 
-// put starts a put of b, whose credit is reserved. Called with writing held.
-func (s *stream) put(pos uint64, b []byte) {
-	s.reap()
-	key, at, buffer := s.out.ring, s.bulk.ringAt, copyToBuffer(b)
-	s.bulk.ringAt = (at + uint64(len(b))) % key.Len()
-	landed := &frame{kind: frameLanded, pos: pos, id: at, n: uint64(len(b))}
-	op := s.e.StartPut(key, at, *buffer, rma.Notify(streamPID(s.target), landed))
-	s.mu.Lock()
-	s.puts = append(s.puts, ringPut{op, buffer})
-	s.mu.Unlock()
-}
-
 // reap recycles the buffers of finished puts, and reports whether none is in flight. A failed put leaves a gap, which ends the stream.
 func (s *stream) reap() bool {
 	var failure error
@@ -119,6 +107,7 @@ func (s *stream) checkIdle() {
 		return
 	}
 	defer s.writing.Unlock()
+	s.flush()
 	if !s.reap() || s.bulk.seen != s.bulk.bytes {
 		s.bulk.seen = s.bulk.bytes
 		time.AfterFunc(RingIdle, s.checkIdle)
