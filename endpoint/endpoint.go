@@ -113,6 +113,7 @@ func newEndpoint(m *Manager, address string, opener bool) (*Endpoint, error) {
 		m: m, address: address, hs: handshakeState{opener: opener}, s: s, policy: policy, root: m.cfg.System.Root,
 		log: m.cfg.Logger.With(zap.String("peer", address)), waiting: m.now(), lastWork: -idleAfter,
 		pending: make(map[pendingKey]*link), carriers: make(map[pendingKey]*carrier), asked: make(map[asker]*operation),
+		ops:     operationTable{waiters: new(sync.Pool)},
 		signals: signals{up: make(chan struct{}), down: make(chan struct{}), room: make(chan struct{}), calm: make(chan struct{})},
 	}
 	if opener {

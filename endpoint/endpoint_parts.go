@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"sync"
 	"time"
 
 	"railyard/endpoint/session"
@@ -39,8 +40,9 @@ type operationTable struct {
 	handles []operation   // for the next operations
 	freeOps []*session.Op // records for operations, empty, at most maxFreeOps
 	// handed holds the operations that were accepted and are still on their way through the actor.
-	handed []*session.Op
-	open   openOps
+	handed  []*session.Op
+	open    openOps
+	waiters *sync.Pool // of *waiter; needs no lock
 }
 
 // alarm is the timer for the session's next deadline.

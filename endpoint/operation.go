@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -21,7 +22,8 @@ type operation struct {
 	// notification, or goes through the actor, has it earlier. Owner: Endpoint.mu, from take on.
 	s *session.Op
 	// by is the actor that asked by message; nil: none.
-	by *client
+	by     *client
+	waiter atomic.Pointer[waiter]
 }
 
 // client is an actor that asked for an operation by message, and its own number for it.
@@ -37,7 +39,9 @@ func (o *operation) complete(e *Endpoint, err error) {
 	if err != nil {
 		err = o.failure(err)
 	}
-	if o.Complete(err) && o.by != nil {
+	first := o.Complete(err)
+	o.wake()
+	if first && o.by != nil {
 		e.root.Send(e.pid, &completed{o: o, err: err})
 	}
 }
@@ -143,10 +147,11 @@ func (o *operationTable) spareRecord() *session.Op {
 // False: it is to be done without the lock, which is held here.
 func (e *Endpoint) endAtOnce(f *session.Effect) bool {
 	o := f.Op.User.(*operation)
-	if f.Err != nil || o.by != nil || o.Awaited() {
+	if f.Err != nil || o.by != nil || o.waiter.Load() != nil || o.Awaited() {
 		return false
 	}
 	o.Complete(nil)
+	o.wake() // its caller may have begun to wait just now
 	e.reuse(f.Op)
 	return true
 }
@@ -177,7 +182,7 @@ func (e *Endpoint) newOperationSafely(c *rma.OpConfig) (o *operation, err error)
 
 // start makes an operation and begins it. One that others are ordered by goes through the endpoint's actor: behind what actors
 // have asked for by message before.
-func (e *Endpoint) start(c *rma.OpConfig, opts ...rma.Option) *rma.Op {
+func (e *Endpoint) start(c *rma.OpConfig, opts ...rma.Option) *operation {
 	if len(opts) > 0 { // most have none, and to copy what is empty costs small ones some percent
 		c.Options = rma.Apply(opts)
 	}
@@ -197,7 +202,7 @@ func (e *Endpoint) start(c *rma.OpConfig, opts ...rma.Option) *rma.Op {
 	if err != nil {
 		o.Complete(&rma.OpError{Op: opNames[c.Kind], Err: err})
 	}
-	return &o.Op
+	return o
 }
 
 // begin hands an operation to the session, in the goroutine of whoever asks for it: a mailbox would cost more than a small one
@@ -239,25 +244,25 @@ func (e *Endpoint) take(made *operation, c *rma.OpConfig) (o *operation, idle []
 // StartPut begins to write data at offset, in bytes, of the region of key at the peer. Data belongs to the endpoint until
 // the operation has completed.
 func (e *Endpoint) StartPut(key rma.Key, offset uint64, data []byte, opts ...rma.Option) *rma.Op {
-	return e.start(&rma.OpConfig{Kind: rma.PutOp, Key: key, Offset: offset, Data: data}, opts...)
+	return &e.start(&rma.OpConfig{Kind: rma.PutOp, Key: key, Offset: offset, Data: data}, opts...).Op
 }
 
 // StartGet begins to fill dst from offset, in bytes, of the region of key. Dst belongs to the endpoint until
 // the operation has completed.
 func (e *Endpoint) StartGet(key rma.Key, offset uint64, dst []byte, opts ...rma.Option) *rma.Op {
-	return e.start(&rma.OpConfig{Kind: rma.GetOp, Key: key, Offset: offset, Data: dst}, opts...)
+	return &e.start(&rma.OpConfig{Kind: rma.GetOp, Key: key, Offset: offset, Data: dst}, opts...).Op
 }
 
 // Put is StartPut, and waits until every byte is visible at the peer. When ctx ends first the operation is canceled (P3):
 // the error wraps ctx's and ErrCanceled, or ErrOutcomeUnknown where the peer could not be asked within Config.CancelWait; data is
 // free in each case. Where the cancel came too late Put returns nil.
 func (e *Endpoint) Put(ctx context.Context, key rma.Key, offset uint64, data []byte, opts ...rma.Option) error {
-	return e.finish(ctx, e.StartPut(key, offset, data, opts...))
+	return e.finish(ctx, e.start(&rma.OpConfig{Kind: rma.PutOp, Key: key, Offset: offset, Data: data}, opts...))
 }
 
 // Get is StartGet, and waits. When ctx ends first the operation is canceled and dst is free.
 func (e *Endpoint) Get(ctx context.Context, key rma.Key, offset uint64, dst []byte, opts ...rma.Option) error {
-	return e.finish(ctx, e.StartGet(key, offset, dst, opts...))
+	return e.finish(ctx, e.start(&rma.OpConfig{Kind: rma.GetOp, Key: key, Offset: offset, Data: dst}, opts...))
 }
 
 // Flush waits until all operations that were started before are done at the peer, well or not, and until all messages that were
@@ -266,8 +271,8 @@ func (e *Endpoint) Flush(ctx context.Context) error {
 	return e.finish(ctx, e.start(&rma.OpConfig{Kind: rma.FlushOp}))
 }
 
-func (e *Endpoint) finish(ctx context.Context, op *rma.Op) error {
-	if _ = op.Wait(ctx); op.Finished() { // perhaps since Wait gave up
+func (e *Endpoint) finish(ctx context.Context, op *operation) error {
+	if op.await(ctx.Done()); op.Finished() {
 		return op.Err()
 	}
 	// The context that bounds the cancel cannot be the one that has ended.

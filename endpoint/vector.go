@@ -12,23 +12,23 @@ import (
 // If a piece is out of bounds (rma.ErrBounds) or two overlap in the region (rma.ErrOverlap), nothing is sent. The list may be reused
 // at once; the memory that it names belongs to the endpoint until the operation has completed.
 func (e *Endpoint) StartPutV(key rma.Key, pieces []rma.Piece, opts ...rma.Option) *rma.Op {
-	return e.start(&rma.OpConfig{Kind: rma.PutOp, Key: key, Pieces: pieces}, opts...)
+	return &e.start(&rma.OpConfig{Kind: rma.PutOp, Key: key, Pieces: pieces}, opts...).Op
 }
 
 // StartGetV starts filling the pieces from the region of key as one operation, under the rules of StartPutV. Their destinations must
 // not overlap either. Up to 512 pieces are in flight at a time, and count towards MaxOpen.
 func (e *Endpoint) StartGetV(key rma.Key, pieces []rma.Piece, opts ...rma.Option) *rma.Op {
-	return e.start(&rma.OpConfig{Kind: rma.GetOp, Key: key, Pieces: pieces}, opts...)
+	return &e.start(&rma.OpConfig{Kind: rma.GetOp, Key: key, Pieces: pieces}, opts...).Op
 }
 
 // PutV calls StartPutV and waits, like Put.
 func (e *Endpoint) PutV(ctx context.Context, key rma.Key, pieces []rma.Piece, opts ...rma.Option) error {
-	return e.finish(ctx, e.StartPutV(key, pieces, opts...))
+	return e.finish(ctx, e.start(&rma.OpConfig{Kind: rma.PutOp, Key: key, Pieces: pieces}, opts...))
 }
 
 // GetV calls StartGetV and waits, like Get.
 func (e *Endpoint) GetV(ctx context.Context, key rma.Key, pieces []rma.Piece, opts ...rma.Option) error {
-	return e.finish(ctx, e.StartGetV(key, pieces, opts...))
+	return e.finish(ctx, e.start(&rma.OpConfig{Kind: rma.GetOp, Key: key, Pieces: pieces}, opts...))
 }
 
 // asksVectored is asks for the vectored operations.

@@ -64,5 +64,5 @@ func (bd *bed) startVaried(round int, kind rma.OpKind, key rma.Key, buf []byte) 
 	for at := 0; at < len(buf) && round%5 < 2; at += 32 << 10 {
 		c.Pieces = append(c.Pieces, rma.Piece{Offset: uint64(at), Data: buf[at:][:32<<10]})
 	}
-	return bd.ab.start(&c)
+	return &bd.ab.start(&c).Op
 }
