@@ -1,16 +1,15 @@
 package endpoint
 
 import (
+	"bytes"
 	"context"
-	"net"
 	"sync"
-	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"railyard/rail"
+	"railyard/rail/faultproxy"
 	"railyard/rail/railtest"
 	"railyard/rma"
 )
@@ -132,270 +131,70 @@ func (c *tapped) Close() {
 	c.Conn.Close()
 }
 
-// forwarder is a cable for TCP: what dials it is led to a target.
+// forwarder adapts a fault proxy to cable.
 type forwarder struct {
-	l *net.TCPListener
-	// Indexed by 0 (forth) and 1 (back).
-	hole [2]atomic.Bool
-	rate [2]atomic.Int64
-	held atomic.Uint64
-	stop chan struct{}
-	work sync.WaitGroup
+	proxy *faultproxy.Proxy
 
-	mu     sync.Mutex
-	target string
-	cut    bool
-	pairs  map[*passage]struct{}
-}
-
-// passage is one connection through a forwarder.
-type passage struct {
-	f    *forwarder
-	ways [2]*lane
-}
-
-// lane is one direction of a passage.
-type lane struct {
-	p        *passage
-	index    int
-	src, dst *net.TCPConn
-
-	mu    sync.Mutex // held while dst is written to
-	kept  []byte
-	ended bool
+	mu       sync.Mutex
+	holding  bool   // the direction from a to b is a black hole
+	released uint64 // bytes that earlier black holes held
+	seen     []byte
 }
 
 func newForwarder(t testing.TB) *forwarder {
 	t.Helper()
-	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	f := new(forwarder)
+	var err error
+	f.proxy, err = faultproxy.Listen(faultproxy.Config{Address: "127.0.0.1:0", Edit: func() faultproxy.Editor { return f }})
 	require.NoError(t, err)
-	f := &forwarder{l: l, stop: make(chan struct{}), pairs: make(map[*passage]struct{})}
-	f.work.Go(f.accept)
-	t.Cleanup(f.close)
+	t.Cleanup(func() { _ = f.proxy.Close() })
 	return f
 }
 
-func (f *forwarder) address() string { return f.l.Addr().String() }
+func (f *forwarder) address() string    { return f.proxy.Addr() }
+func (f *forwarder) lead(target string) { f.proxy.SetTarget(target) }
+func (f *forwarder) Reset()             { f.proxy.Disconnect() }
+func (f *forwarder) Cut()               { f.proxy.Cut(faultproxy.Reset) }
 
-func (f *forwarder) close() {
-	close(f.stop)
-	_ = f.l.Close()
-	f.Reset()
-	f.work.Wait()
-}
+// Slow limits both directions.
+func (f *forwarder) Slow(_ way, bytesPerSecond int) { f.proxy.Slow(float64(bytesPerSecond)) }
 
-func (f *forwarder) accept() {
-	for {
-		c, err := f.l.AcceptTCP()
-		if err != nil {
-			return
-		}
-		f.mu.Lock()
-		target := f.target
-		if f.cut {
-			target = ""
-		}
-		f.mu.Unlock()
-		if target == "" {
-			reset(c)
-			continue
-		}
-		f.work.Go(func() { f.join(c, target) })
-	}
-}
-
-// lead says where connections go from now on.
-func (f *forwarder) lead(target string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.target = target
-}
-
-// join joins a connection to the target.
-func (f *forwarder) join(near *net.TCPConn, target string) {
-	c, err := net.DialTimeout("tcp", target, time.Second)
-	if err != nil {
-		reset(near)
-		return
-	}
-	far := c.(*net.TCPConn)
-	for _, c := range []*net.TCPConn{near, far} {
-		_ = c.SetReadBuffer(256 << 10)
-	}
-	p := &passage{f: f}
-	p.ways[0] = &lane{p: p, index: 0, src: near, dst: far}
-	p.ways[1] = &lane{p: p, index: 1, src: far, dst: near}
-	f.mu.Lock()
-	select {
-	case <-f.stop:
-		f.cut = true
-	default:
-	}
-	if f.cut {
-		f.mu.Unlock()
-		reset(near)
-		reset(far)
-		return
-	}
-	f.pairs[p] = struct{}{}
-	f.mu.Unlock()
-	f.work.Go(p.ways[1].run)
-	p.ways[0].run()
-}
-
-// run passes on what comes until the source ends.
-func (l *lane) run() {
-	f := l.p.f
-	buf := make([]byte, 64<<10)
-	for {
-		room := buf
-		rate := int(f.rate[l.index].Load())
-		if rate > 0 {
-			room = buf[:min(len(buf), max(rate/200, 1<<10))]
-		}
-		n, err := l.src.Read(room)
-		if n > 0 {
-			l.pass(room[:n])
-		}
-		if err != nil {
-			l.end()
-			return
-		}
-		if rate > 0 {
-			select {
-			case <-time.After(time.Duration(n) * time.Second / time.Duration(rate)):
-			case <-f.stop:
-			}
-		}
-	}
-}
-
-// pass writes to the destination, or keeps in a black hole.
-func (l *lane) pass(b []byte) {
-	f := l.p.f
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if f.hole[l.index].Load() {
-		l.kept = append(l.kept, b...)
-		if l.index == 0 {
-			f.held.Add(uint64(len(b)))
-		}
-		return
-	}
-	l.release()
-	_, _ = l.dst.Write(b) // its end shows at the other lane
-}
-
-// release sends what was kept on its way. The caller holds mu.
-func (l *lane) release() {
-	if len(l.kept) > 0 {
-		_, _ = l.dst.Write(l.kept)
-		l.kept = nil
-	}
-}
-
-// end passes the source's end on, unless a black hole hides it.
-func (l *lane) end() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.ended = true
-	if !l.p.f.hole[l.index].Load() {
-		l.hangUp()
-	}
-}
-
-// hangUp closes the passage with resets. The caller holds mu of a lane.
-func (l *lane) hangUp() {
-	reset(l.src)
-	reset(l.dst)
-	f := l.p.f
-	f.mu.Lock()
-	delete(f.pairs, l.p)
-	f.mu.Unlock()
-}
-
-func reset(c *net.TCPConn) {
-	_ = c.SetLinger(0)
-	_ = c.Close()
-}
-
-func (f *forwarder) passages() []*passage {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	var list []*passage
-	for p := range f.pairs {
-		list = append(list, p)
-	}
-	return list
-}
-
-// Reset implements cable.
-func (f *forwarder) Reset() {
-	for _, p := range f.passages() {
-		for _, l := range p.ways {
-			reset(l.src)
-		}
-		f.mu.Lock()
-		delete(f.pairs, p)
-		f.mu.Unlock()
-	}
-}
-
-// Cut implements cable.
-func (f *forwarder) Cut() {
-	f.mu.Lock()
-	f.cut = true
-	f.mu.Unlock()
-	f.Reset()
-}
-
-func indices(d way) []int {
-	switch d {
-	case forth:
-		return []int{0}
-	case back:
-		return []int{1}
-	default:
-		return []int{0, 1}
-	}
-}
-
-// BlackHole implements cable.
 func (f *forwarder) BlackHole(d way) {
-	for _, i := range indices(d) {
-		f.hole[i].Store(true)
-	}
-}
-
-// Slow implements cable.
-func (f *forwarder) Slow(d way, bytesPerSecond int) {
-	for _, i := range indices(d) {
-		f.rate[i].Store(int64(bytesPerSecond))
-	}
-}
-
-// Held implements cable.
-func (f *forwarder) Held() uint64 { return f.held.Load() }
-
-// Heal implements cable. What was kept arrives before it returns, as far as its receivers take it.
-func (f *forwarder) Heal() {
 	f.mu.Lock()
-	f.cut = false
-	f.mu.Unlock()
-	for i := range f.hole {
-		f.hole[i].Store(false)
-		f.rate[i].Store(0)
+	defer f.mu.Unlock()
+	f.holding = f.holding || d != back
+	f.proxy.Cut(map[way]faultproxy.Fault{bothWays: faultproxy.BlackHole, forth: faultproxy.OneWayToTarget, back: faultproxy.OneWayToSource}[d])
+}
+
+func (f *forwarder) Held() uint64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.holding {
+		return f.released + f.proxy.InFlight()
 	}
-	for _, p := range f.passages() {
-		for _, l := range p.ways {
-			l.mu.Lock()
-			_ = l.dst.SetWriteDeadline(time.Now().Add(5 * time.Second))
-			l.release()
-			_ = l.dst.SetWriteDeadline(time.Time{})
-			if l.ended {
-				l.hangUp()
-			}
-			l.mu.Unlock()
-		}
+	return f.released
+}
+
+func (f *forwarder) Heal() {
+	held := f.Held()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.holding, f.released = false, held
+	f.proxy.Heal()
+}
+
+// Edit records the start of the traffic from a to b.
+func (f *forwarder) Edit(dst, src []byte) []byte {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.seen) < 1<<17 {
+		f.seen = append(f.seen, src...)
 	}
+	return append(dst, src...)
+}
+
+func (f *forwarder) saw(b []byte) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return bytes.Contains(f.seen, b)
 }

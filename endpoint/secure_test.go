@@ -348,28 +348,9 @@ func TestTLSHidesWhatIsWritten(t *testing.T) {
 		require.Equal(t, !visible, bd.back().secured)
 		secret := bytes.Repeat([]byte("what nobody may read. "), 1000)
 		region := bd.b.register(t, len(secret), rma.RemoteWrite)
-		cable := bd.cables[0].(*forwarder)
-		cable.BlackHole(forth) // it keeps what is sent
-		op := bd.ab.StartPut(region.Key(), 0, secret)
-		eventually(t, "the cable has the put", func() (bool, any) { return cable.Held() > uint64(len(secret)), cable.Held() })
-		require.Equal(t, visible, bytes.Contains(cable.keeps(), secret[:200]), kind)
-		cable.Heal()
-		<-op.Done()
-		require.NoError(t, op.Err())
+		require.NoError(t, bd.ab.Put(t.Context(), region.Key(), 0, secret))
+		require.Equal(t, visible, bd.cables[0].(*forwarder).saw(secret[:200]), kind)
 	}
-}
-
-// keeps gives the bytes that wait in black holes on their way forth.
-func (f *forwarder) keeps() (all []byte) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for p := range f.pairs {
-		l := p.ways[0]
-		l.mu.Lock()
-		all = append(all, l.kept...)
-		l.mu.Unlock()
-	}
-	return all
 }
 
 // Rails that cannot be encrypted are no use beside RequireTLS: the node says so instead of coming up without any.
