@@ -125,21 +125,71 @@ func TestMiddlewareSeesEveryConcurrentOperation(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
 		const callers, each = 32, 50
 		bd, c := bedWithCheckpoint(t, kind)
-		key := bd.b.register(t, callers*8, rma.RemoteWrite|rma.RemoteRead).Key()
-		var all sync.WaitGroup
-		for who := range uint64(callers) {
-			all.Go(func() {
-				for i := range byte(each) {
-					want, got := bytes.Repeat([]byte{i}, 8), make([]byte, 8)
-					assert.NoError(t, bd.ab.Put(t.Context(), key, who*8, want))
-					assert.NoError(t, bd.ab.Get(t.Context(), key, who*8, got))
-					assert.Equal(t, want, got)
-				}
-			})
-		}
-		all.Wait()
+		putAndGet(t, bd, callers, each)
 		for _, kind := range []string{"put", "get", "serve"} {
 			c.expect(t, callers*each, kind, 8)
 		}
 	})
+}
+
+// A message that middleware drops blocks nothing else. Its operations stay open until they are canceled or their rail is replaced.
+func TestMiddlewareDropsOperations(t *testing.T) {
+	bothKinds(t, func(t *testing.T, kind string) {
+		bd, c := bedWithCheckpoint(t, kind)
+		region := bd.b.register(t, 3, rma.RemoteWrite)
+		c.setClosed(true)
+		canceled, resent := bd.ab.StartPut(region.Key(), 0, []byte{1}), bd.ab.StartPut(region.Key(), 1, []byte{2})
+		c.expect(t, 2, "put", 1)
+		c.mu.Lock()
+		dropped := c.kept
+		c.closed, c.kept = false, nil
+		c.mu.Unlock()
+
+		require.NoError(t, bd.ab.Put(t.Context(), region.Key(), 2, []byte{3}))
+		require.NoError(t, canceled.Cancel(t.Context()))
+		require.False(t, resent.Finished())
+		for _, cable := range bd.cables {
+			cable.Reset()
+		}
+		require.NoError(t, resent.Wait(t.Context()))
+		require.NoError(t, bd.ab.Put(t.Context(), region.Key(), 1, []byte{4}))
+		for _, resend := range dropped {
+			resend()
+		}
+		require.NoError(t, bd.ab.Flush(t.Context()))
+		require.Equal(t, []byte{0, 4, 3}, region.Bytes(), "a stale message has no effect")
+	})
+}
+
+// Middleware may run in a caller, a writer or a reader. A panic in any of them costs only the connection.
+func TestMiddlewarePanicsAtSmallOperations(t *testing.T) {
+	bothKinds(t, func(t *testing.T, kind string) {
+		for _, at := range []string{"*rail.Put", "*rail.Get", "*rail.Serve"} {
+			b := &bomb{at: at, every: 10, times: 3}
+			bd := newBed(t, kind, bedSpec{both: func(cfg *Config) {
+				hasty(t)(cfg)
+				cfg.TransportProps = spy(b.see)
+			}})
+			putAndGet(t, bd, 8, 40)
+			require.Equal(t, b.times, b.count(), at)
+			bd.nobodyDown()
+		}
+	})
+}
+
+// putAndGet has concurrent callers write 8 bytes and read them back.
+func putAndGet(t *testing.T, bd *bed, callers, each int) {
+	key := bd.b.register(t, callers*8, rma.RemoteWrite|rma.RemoteRead).Key()
+	var all sync.WaitGroup
+	for who := range uint64(callers) {
+		all.Go(func() {
+			for i := range byte(each) {
+				want, got := bytes.Repeat([]byte{i}, 8), make([]byte, 8)
+				assert.NoError(t, bd.ab.Put(t.Context(), key, who*8, want))
+				assert.NoError(t, bd.ab.Get(t.Context(), key, who*8, got))
+				assert.Equal(t, want, got)
+			}
+		})
+	}
+	all.Wait()
 }
