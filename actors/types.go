@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/runtime/protoiface"
 	"google.golang.org/protobuf/runtime/protoimpl"
 
 	"railyard/endpoint"
@@ -18,6 +19,8 @@ type sentType struct {
 	made reflect.Type
 	// whole: no field is required, so that none needs to be looked for.
 	whole bool
+	// flat is the encoder of a generated type without nested messages, which needs no pass for sizes.
+	flat func(protoiface.MarshalInput) (protoiface.MarshalOutput, error)
 }
 
 // typeOf gives the type of m, which mostly is that of the last message.
@@ -41,8 +44,20 @@ func (p *peer) messageType(m protoreflect.Message) *sentType {
 	t := &sentType{ref: endpoint.NewRef(string(d.FullName())), whole: !requires(d, map[protoreflect.MessageDescriptor]bool{})}
 	if info, ok := m.Type().(*protoimpl.MessageInfo); ok && info.GoReflectType == reflect.TypeOf(m.Interface()) {
 		t.made = info.GoReflectType
+		if methods := m.ProtoMethods(); methods != nil && t.whole && !nests(d) {
+			t.flat = methods.Marshal
+		}
 	}
 	return p.messages.Put(d, t)
+}
+
+func nests(d protoreflect.MessageDescriptor) bool {
+	for i := range d.Fields().Len() {
+		if d.Fields().Get(i).Message() != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // requires tells whether a message of that type, or one inside it, may lack a field that has to be there.
@@ -64,9 +79,15 @@ func requires(d protoreflect.MessageDescriptor, seen map[protoreflect.MessageDes
 
 // append writes m behind b. sized: proto.Size(m) has been called since m was last changed.
 func (t *sentType) append(b []byte, m proto.Message, sized bool) ([]byte, error) {
-	out, err := proto.MarshalOptions{AllowPartial: t.whole, UseCachedSize: sized}.MarshalAppend(b, m)
+	var out protoiface.MarshalOutput
+	var err error
+	if t.flat != nil && t.made == reflect.TypeOf(m) { // a dynamic message may have the same descriptor
+		out, err = t.flat(protoiface.MarshalInput{Message: m.ProtoReflect(), Buf: b})
+	} else {
+		out.Buf, err = proto.MarshalOptions{AllowPartial: t.whole, UseCachedSize: sized}.MarshalAppend(b, m)
+	}
 	if err != nil {
 		return b, fmt.Errorf("message type %T does not encode (is it changed while it is being sent?): %w", m, err)
 	}
-	return out, nil
+	return out.Buf, nil
 }

@@ -9,9 +9,11 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/remote"
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
+	"google.golang.org/protobuf/runtime/protoiface"
 	"google.golang.org/protobuf/runtime/protoimpl"
 
 	"railyard/actors/internal/cache"
@@ -37,7 +39,21 @@ type protobufType struct {
 	protoreflect.MessageType
 	transport bool
 	// made is the Go type of generated messages: they are made by that, which is quicker than by protobuf's reflection. Nil: others.
-	made reflect.Type
+	made    reflect.Type
+	methods *protoiface.Methods // of a generated type
+}
+
+// merge decodes into an empty message. Calling a generated type's decoder directly skips the handling of options.
+func (t *protobufType) merge(payload []byte, m proto.Message) error {
+	if t.methods == nil || t.methods.Unmarshal == nil {
+		return mergeInto.Unmarshal(payload, m)
+	}
+	out, err := t.methods.Unmarshal(protoiface.UnmarshalInput{Message: m.ProtoReflect(), Buf: payload,
+		Flags: protoiface.UnmarshalCheckRequired, Resolver: protoregistry.GlobalTypes, Depth: protowire.DefaultRecursionLimit})
+	if err != nil || out.Flags&protoiface.UnmarshalInitialized != 0 {
+		return err
+	}
+	return proto.CheckInitialized(m)
 }
 
 func (t *protobufType) make() proto.Message {
@@ -190,7 +206,7 @@ func (t *protobufType) decode(name string, payload []byte, owned bool) (message 
 	if owned && len(payload) > wire.MaxInline {
 		kept, err = mergeOwned(payload, m)
 	} else {
-		err = mergeInto.Unmarshal(payload, m)
+		err = t.merge(payload, m)
 	}
 	if err != nil {
 		return nil, false, fmt.Errorf("message of type %q, %d bytes: %w: %w", name, len(payload), ErrBadPayload, err)
@@ -249,7 +265,7 @@ func (c *Codec) lookUp(name string) (*protobufType, error) {
 	zero := mt.Zero().Interface()
 	_, t.transport = zero.(remote.RootSerialized)
 	if _, generated := mt.(*protoimpl.MessageInfo); generated {
-		t.made = reflect.TypeOf(zero).Elem()
+		t.made, t.methods = reflect.TypeOf(zero).Elem(), mt.New().ProtoMethods()
 	}
 	return c.types.Put(name, t), nil
 }
