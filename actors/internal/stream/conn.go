@@ -73,7 +73,7 @@ func (s *stream) join(id, window uint64) {
 func (s *stream) send(f *frame) error {
 	o := outgoings.Get().(*endpoint.Outgoing)
 	payload := f.append(o.Payload[:0])
-	*o = endpoint.Outgoing{Payload: payload, Target: s.to, Type: s.typ, System: true}
+	*o = endpoint.Outgoing{Payload: payload, Target: s.to, Type: s.typ, System: true, Patient: len(f.body) >= bulkFrom}
 	err := s.e.TrySend(o)
 	*o = endpoint.Outgoing{Payload: payload}
 	outgoings.Put(o)

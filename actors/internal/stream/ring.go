@@ -18,6 +18,9 @@ const (
 	// bulkFrom is the smallest write that uses the ring; maxPut is the largest put.
 	bulkFrom = 16 << 10
 	maxPut   = 1 << 20
+	// maxRings is how many of a node's streams write through rings at once. More streams fill the rails with messages just as well,
+	// and without a window of memory each.
+	maxRings = 16
 	// RingIdle is how long a ring outlives the last large write, at least; at most twice that.
 	RingIdle = 500 * time.Millisecond
 )
@@ -26,9 +29,10 @@ const (
 //
 // Owner: stream.writing.
 type bulkWriter struct {
-	bytes  uint64 // written since the stream was last idle
-	seen   uint64 // bytes at the last check for idleness
-	ringAt uint64
+	bytes   uint64 // written since the stream was last idle
+	seen    uint64 // bytes at the last check for idleness
+	ringAt  uint64
+	counted bool // in Table.rings
 }
 
 // ringPut is a put in flight, with the copy of the bytes that it reads.
@@ -69,12 +73,19 @@ func (s *stream) noteBulk(n int) {
 	s.bulk.bytes += uint64(n)
 	s.mu.Lock()
 	// More than a window also proves that the reader is past the previous ring.
-	ask := !s.out.asked && s.bulk.bytes > s.out.window
+	ask := !s.out.asked && s.bulk.bytes > s.out.window && s.countRing()
 	s.out.asked = s.out.asked || ask
 	s.mu.Unlock()
 	if ask {
 		s.tell(&frame{kind: frameWantRing})
 	}
+}
+
+// countRing reports whether the stream may ask for a ring. Called with writing held.
+func (s *stream) countRing() bool {
+	n := s.table.rings.Load()
+	s.bulk.counted = n < maxRings && s.table.rings.CompareAndSwap(n, n+1)
+	return s.bulk.counted
 }
 
 // reap recycles the buffers of finished puts, and reports whether none is in flight. A failed put leaves a gap, which ends the stream.
@@ -113,7 +124,10 @@ func (s *stream) checkIdle() {
 		time.AfterFunc(RingIdle, s.checkIdle)
 		return
 	}
-	s.bulk.bytes, s.bulk.seen = 0, 0
+	if s.bulk.counted {
+		s.table.rings.Add(-1)
+	}
+	s.bulk.bytes, s.bulk.seen, s.bulk.counted = 0, 0, false
 	if !s.e.Has(feature.RingReturn) {
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"railyard/endpoint"
@@ -84,8 +85,9 @@ func (t *Table) Len() int {
 //
 // Invariant: byID has at most Config.MaxStreams streams that peers have opened, and those that were dialed here.
 type Table struct {
-	node Node
-	cfg  Config
+	rings atomic.Int32 // see maxRings
+	node  Node
+	cfg   Config
 
 	mu sync.Mutex
 	// Owner of the rest: mu.
