@@ -139,7 +139,7 @@ func TestPageIsFilled(t *testing.T) {
 	b, err := os.ReadFile(file)
 	require.NoError(t, err)
 	assert.True(t, strings.HasPrefix(string(b), "before\n"+begin+"\n3 rounds of 1 s each, "))
-	assert.Contains(t, string(b), "| put | 200 MB/s | raw | 100 MB/s | 2.00 (0.90-3.00) | >= 2 | ok |  |\n"+end+"\nafter\n")
+	assert.Contains(t, string(b), "| put | 200 MB/s | raw 100 MB/s | 2.00 (0.90-3.00); >= 2 |\n"+end+"\nafter\n")
 	assert.NotContains(t, string(b), "old")
 	require.NoError(t, os.WriteFile(file, []byte("no place"), 0o600))
 	_, err = readPage(file, "x")

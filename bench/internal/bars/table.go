@@ -131,9 +131,16 @@ func printTable(out io.Writer, lines []Line) {
 // markdown is the same for a page.
 func markdown(lines []Line, s settings) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s\n\n| %s |\n|%s\n", s, strings.Join(heads, " | "), strings.Repeat("---|", len(heads)))
+	fmt.Fprintf(&b, "%s\n\n| load | Railyard | against | ratio; bar |\n|---|---|---|---|\n", s)
 	for _, l := range lines {
-		fmt.Fprintf(&b, "| %s |\n", strings.Join(l.columns(), " | "))
+		against, result := strings.Join(append([]string{l.Against + " " + l.Theirs}, l.Others...), ", "), l.ratio()
+		if l.Bar != (Bar{}).String() {
+			result += "; " + l.Bar
+		}
+		if !l.OK || l.Skipped != "" {
+			result += " **" + l.verdict() + "**"
+		}
+		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", l.Load, l.Ours, against, result)
 	}
 	return b.String()
 }

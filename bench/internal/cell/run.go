@@ -55,7 +55,7 @@ func Run(ctx context.Context, c Cell) (r Result, err error) {
 		return r, err
 	}
 	both := [2]*talk{driver, server}
-	if err := sleep(ctx, min(c.Time/2, warmest)); err != nil {
+	if err := sleep(ctx, c.warmUp()); err != nil {
 		return r, err
 	}
 	before, err := ask(ctx, both, doMark)
@@ -182,4 +182,12 @@ func sleep(ctx context.Context, d time.Duration) error {
 	case <-ctx.Done():
 		return fmt.Errorf("the measurement was stopped: %w", context.Cause(ctx))
 	}
+}
+
+// warmUp is how long a load runs before it is measured. It takes longer to reach each of 10,000 actors, or to fill many streams.
+func (c Cell) warmUp() time.Duration {
+	if c.Spec.Load == Ask || c.Spec.Load == Spray || c.Spec.Load == Copy {
+		return min(2*c.Time, 3*warmest)
+	}
+	return min(c.Time/2, warmest)
 }
