@@ -39,11 +39,13 @@ const (
 	Narrow
 	// Poisoned makes the side Where send its packets to a card that does not exist.
 	Poisoned
+	// DropLarge silently drops packets larger than MTU, in both directions: an MTU black hole.
+	DropLarge
 )
 
 var kindNames = [...]string{LinkDown: "link down", BlackHole: "black hole", OneWay: "one way", Reset: "reset",
 	SwallowedReset: "swallowed reset", Loss: "loss", Slow: "slow", Delay: "delay", Flap: "flap",
-	AddressRemoved: "address removed", Narrow: "narrow", Poisoned: "poisoned neighbor"}
+	AddressRemoved: "address removed", Narrow: "narrow", Poisoned: "poisoned neighbor", DropLarge: "MTU black hole"}
 
 // String gives its name.
 func (k Kind) String() string {
@@ -115,6 +117,8 @@ func (l *Lab) steps(i int, c Cut) ([]step, error) {
 		return []step{here.down(i)}, nil
 	case BlackHole:
 		return l.both(func(h *host) step { return h.filtered(h.chains[i].ingress, drop()) }), nil
+	case DropLarge:
+		return l.both(func(h *host) step { return h.filtered(h.chains[i].ingress, dropLarge(c.MTU)) }), nil
 	case OneWay:
 		h := l.hosts[c.Where.Other()]
 		return []step{h.filtered(h.chains[i].ingress, drop())}, nil

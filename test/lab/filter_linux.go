@@ -61,6 +61,15 @@ func dropSome(percent float64) rule {
 	}
 }
 
+func dropLarge(mtu int) rule {
+	return rule{
+		&expr.Meta{Key: expr.MetaKeyLEN, Register: 1},
+		&expr.Byteorder{SourceRegister: 1, DestRegister: 1, Op: expr.ByteorderHton, Len: 4, Size: 4},
+		&expr.Cmp{Op: expr.CmpOpGt, Register: 1, Data: binary.BigEndian.AppendUint32(nil, uint32(mtu))},
+		&expr.Verdict{Kind: expr.VerdictDrop},
+	}
+}
+
 // reset answers TCP on card i with resets. Where passes is false they are stopped at the other end by the same rule.
 func reset(i int, passes bool) rule {
 	const flags, rst, isTCP, withReset = 13, 4, unix.IPPROTO_TCP, 1
