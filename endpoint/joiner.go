@@ -43,12 +43,24 @@ func (j joiner) Vitals(id wire.RailID, g wire.Generation) (rail.Vitals, bool) {
 	return rail.Vitals{
 		Heard: v.Heard, Answered: v.Answered, OldestPing: v.OldestPing, Asked: v.Asked, Acked: v.AckedBytes, InFlight: v.InFlight,
 		RTT: v.RoundTrip, Jitter: v.Jitter, Busy: v.Busy,
+		Probing: v.Probing, Probation: gen.Lane().OnProbation(j.e.m.now()), Withheld: 1 - gen.Lane().Weight(),
 	}, !gen.Fenced()
 }
 
 // Beat implements rail.Joiner.
 func (j joiner) Beat(id wire.RailID, g wire.Generation) {
-	j.with(id, g, func(now time.Duration, gen *session.Generation) { j.e.s.Beat(now, gen) })
+	var counter rail.LossCounter
+	j.with(id, g, func(now time.Duration, gen *session.Generation) {
+		if j.e.s.Beat(now, gen); gen.Vitals().Busy {
+			counter, _ = gen.User.(*carrier).conn.(rail.LossCounter)
+		}
+	})
+	if counter == nil {
+		return
+	}
+	if sent, lost, ok := counter.Packets(); ok { // a system call, so not under the lock
+		j.with(id, g, func(now time.Duration, gen *session.Generation) { gen.Transmitted(now, sent, lost) })
+	}
 }
 
 // Attach implements rail.Joiner.

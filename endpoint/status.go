@@ -54,8 +54,8 @@ func (e *Endpoint) Rails() []rail.Status {
 		g := l.Current()
 		switch {
 		case l.Up():
-			st.State, st.Reason, st.Weight = rail.Up, "", 1
-			if r.rampTill > now {
+			st.State, st.Reason, st.Weight = rail.Up, "", l.Weight()
+			if r.rampTill > now || l.OnProbation(now) {
 				st.State = rail.Probation
 			}
 		case g != nil && g.Suspect():

@@ -143,6 +143,7 @@ func TestFlappingRailIsInProbation(t *testing.T) {
 				return len(bd.a.events.of(rail.RailRejoined)) == flap+1, bd.ab.Rails()
 			})
 			require.Equal(t, rail.Probation, bd.ab.Rails()[1].State)
+			require.Less(t, bd.ab.Rails()[1].Weight, 0.5)
 			back := bd.a.events.of(rail.RailRejoined)[flap].At
 			ups := len(bd.a.events.of(rail.RailUp))
 			pass(want + 10*time.Millisecond)
@@ -150,7 +151,9 @@ func TestFlappingRailIsInProbation(t *testing.T) {
 			require.Len(t, all, ups+1, "out of probation, flap %d", flap+1)
 			require.InDelta(t, want, all[ups].At.Sub(back), float64(time.Millisecond), "flap %d", flap+1)
 			require.Equal(t, rail.Up, bd.ab.Rails()[1].State)
+			require.InDelta(t, 1, bd.ab.Rails()[1].Weight, 0)
 			want = min(2*want, 5*time.Second)
+			pass(5 * time.Second) // a shorter life lengthens the wait further
 		}
 		bd.nobodyDown()
 		bd.a.lives(t)

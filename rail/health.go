@@ -100,6 +100,12 @@ type Vitals struct {
 	RTT, Jitter time.Duration
 	// Busy: operations or messages are open on any lane.
 	Busy bool
+	// Probing is set while a full-size probe is in flight and no data is. A slow path may need longer for it than for a heartbeat.
+	Probing bool
+	// Probation is set until a rail that has returned has proven itself and ramped up.
+	Probation bool
+	// Withheld is the part of a full share of the traffic that the rail does not get, from 0 to 1.
+	Withheld float64
 }
 
 // Verdict is the health machine's opinion of one generation.
@@ -388,7 +394,11 @@ func (h *Health) limit(v Vitals, active bool) time.Duration {
 	if v.RTT > ceiling || v.Jitter > ceiling {
 		return ceiling
 	}
-	return min(max(4*(v.RTT+4*v.Jitter)+beat, h.cfg.Floor<<h.caution.level), ceiling)
+	floor := h.cfg.Floor << h.caution.level
+	if v.Probing {
+		floor = max(floor, h.cfg.Unmeasured)
+	}
+	return min(max(4*(v.RTT+4*v.Jitter)+beat, floor), ceiling)
 }
 
 // deadline is when the lane becomes suspect if nothing is answered until then; symptom 0: never, as nothing is asked.
@@ -459,11 +469,11 @@ func (h *Health) acquit(now time.Duration, v Vitals) {
 // rampStart is the share that a rail gets when it comes back.
 const rampStart = 0.1
 
-// Ramp is how the weight of a rail in probation grows: from a tenth at From, evenly, to 1 at From+For. The zero Ramp
-// is full weight.
+// Ramp is the least time that a returning rail is reported as in Probation. The zero Ramp is none. The share of the traffic that the
+// rail really gets is the Weight in its endpoint's [Status].
 type Ramp struct{ From, For time.Duration }
 
-// Weight is the rail's share of its fair part at now, 0.1 to 1.
+// Weight grows evenly from 0.1 at From to 1 at From+For.
 func (r Ramp) Weight(now time.Duration) float64 {
 	gone := now - r.From
 	if r.For <= 0 || gone >= r.For {

@@ -174,8 +174,7 @@ func (r *railActor) timers(ctx actor.Context, message any) {
 		}
 	case *settled:
 		if m.life == r && m.round == r.settleRound && r.state == Probation {
-			r.enter(Up, nil)
-			r.publish(Event{Kind: RailUp, Generation: r.main.line.Load().generation})
+			r.endProbation()
 		}
 	case *overdue:
 		if m.life == r {
@@ -313,15 +312,16 @@ func (r *railActor) status() *Status {
 	if r.cfg.Kind != nil {
 		s.Kind = r.cfg.Kind.Name()
 	}
+	share := 1.0
 	if c := r.main; c != nil {
 		s.Generation = uint64(c.line.Load().generation)
 		if v, ok := r.cfg.Joiner.Vitals(r.cfg.ID, wire.Generation(s.Generation)); ok && c.live {
-			s.BytesInFlight, s.RoundTrip = v.InFlight, v.RTT
+			s.BytesInFlight, s.RoundTrip, share = v.InFlight, v.RTT, 1-v.Withheld
 		}
 	}
 	switch r.state {
 	case Up, Probation:
-		s.Weight = r.ramp.Weight(now)
+		s.Weight = min(r.ramp.Weight(now), share)
 	case Suspect:
 		s.Reason = fmt.Sprint(r.watch.cause)
 	case Connecting, Down:

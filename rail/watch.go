@@ -77,8 +77,26 @@ func (r *railActor) look() {
 	case a.Verdict == Unhealthy && r.state != Suspect:
 		r.suspect(l, a.Cause)
 	case a.Verdict == Healthy && r.state == Suspect:
-		r.trust(l)
+		r.trust(l, v.Probation)
 	}
+}
+
+// probationPoll is how often a rail asks whether the session still has it on probation.
+const probationPoll = 25 * time.Millisecond
+
+func (r *railActor) endProbation() {
+	generation := r.main.line.Load().generation
+	if v, _ := r.cfg.Joiner.Vitals(r.cfg.ID, generation); v.Probation {
+		r.extendProbation()
+		return
+	}
+	r.enter(Up, nil)
+	r.publish(Event{Kind: RailUp, Generation: generation})
+}
+
+func (r *railActor) extendProbation() {
+	r.settleRound++
+	r.settling = r.after(probationPoll, &settled{life: r, round: r.settleRound})
 }
 
 // probe makes the next beat due now.
@@ -105,11 +123,14 @@ func (r *railActor) suspect(l *line, cause error) {
 }
 
 // trust takes a suspicion back; the candidate that it called for goes.
-func (r *railActor) trust(l *line) {
+func (r *railActor) trust(l *line, probation bool) {
 	r.watch.cause = nil
 	state := Up
 	if r.ramp.Weight(r.cfg.Clock()) < 1 {
 		state = Probation
+	} else if probation {
+		state = Probation
+		r.extendProbation()
 	}
 	r.enter(state, nil)
 	r.publish(Event{Kind: RailTrusted, Generation: l.generation})

@@ -6,6 +6,12 @@ import "encoding/binary"
 type Batch struct {
 	Count uint16 // messages and placeholders in the body
 	Size  uint32 // bytes of the body, 1 to MaxBatchBody
+	// If Numbered, the messages are those of Channel from number First on.
+	Numbered bool
+	Channel  uint8
+	First    uint64
+	// AckNow is FlagAckNow.
+	AckNow bool
 }
 
 // AppendBatchHeader appends the header of an empty batch, to be completed by PatchBatch when its
@@ -22,15 +28,30 @@ func PatchBatch(b []byte, body int, count int) {
 	le.PutUint16(b[8:], uint16(count))
 }
 
+// NumberBatch marks the batch header at the start of b as Numbered.
+func NumberBatch(b []byte, channel uint8, first uint64, ackNow bool) {
+	b[1], b[10] = FlagNumbered, channel
+	if ackNow {
+		b[1] |= FlagAckNow
+	}
+	le.PutUint64(b[16:], first)
+}
+
 // ParseBatch reads a batch's header. A batch may have definitions alone, and then a count of 0. It
 // does not allocate.
 func ParseBatch(h Header, head []byte) (Batch, error) {
 	if err := hot(h, head, KindBatch); err != nil {
 		return Batch{}, err
 	}
-	f := Batch{Count: le.Uint16(head[8:]), Size: h.Body}
+	f := Batch{Count: le.Uint16(head[8:]), Size: h.Body, AckNow: h.Flags&FlagAckNow != 0}
 	if uint32(f.Count)*minMessage > f.Size {
 		return Batch{}, malformed(KindBatch, "%d messages in a body of %d bytes", f.Count, f.Size)
+	}
+	if h.Flags&FlagNumbered != 0 {
+		f.Numbered, f.Channel, f.First = true, head[10], le.Uint64(head[16:])
+		if f.Channel >= MaxChannels || f.First >= 1<<63 {
+			return Batch{}, malformed(KindBatch, "message %d of channel %d is out of range", f.First, f.Channel)
+		}
 	}
 	return f, nil
 }

@@ -45,6 +45,10 @@ const (
 	FlagUnhurried uint8 = 2
 	// FlagRow (Chunk): several whole operations, numbered one after the other.
 	FlagRow uint8 = 4
+	// FlagNumbered (Batch): the header gives the channel and the number of the first message.
+	FlagNumbered uint8 = 1
+	// FlagAckNow (Batch): the sender's window on this rail is filling up, so the acknowledgement must not be delayed.
+	FlagAckNow uint8 = 2
 	// FlagFinal (GetData): this frame itself is the verdict OK; its bytes were captured whole.
 	FlagFinal uint8 = 1
 	// FlagHaveYours (Retired): the sender has the receiver's final count.
@@ -75,6 +79,7 @@ const (
 	MaxHandshake = 64 << 10
 	MaxDevices   = 256 // devices in one Hello or Answer
 	MaxFenced    = 256 // fenced generations in one Hello, Answer or Confirm
+	MaxChannels  = 8   // ordered queues of messages in each direction
 	MaxSlot      = 1<<16 - 1
 )
 
@@ -88,7 +93,7 @@ type layout struct {
 
 // The indices are given, so a gap is an unknown kind: it has no name.
 var layouts = [kindEnd]layout{
-	KindBatch:        {name: "Batch", counted: true, min: 1, max: MaxBatchBody},
+	KindBatch:        {name: "Batch", counted: true, flags: FlagNumbered | FlagAckNow, min: 1, max: MaxBatchBody},
 	KindChunk:        {name: "Chunk", counted: true, flags: FlagNotify | FlagUnhurried | FlagRow, max: MaxChunk},
 	KindMessageChunk: {name: "MessageChunk", counted: true, min: 1, max: MaxChunk},
 	KindGetRequest:   {name: "GetRequest", counted: true},

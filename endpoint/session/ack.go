@@ -2,7 +2,6 @@ package session
 
 import (
 	"fmt"
-	"time"
 
 	"railyard/rma"
 	"railyard/wire"
@@ -30,6 +29,7 @@ func (g *Generation) appendAck(b []byte) []byte {
 		f.Refusals = f.Refusals.Add(r)
 	}
 	g.acks.ackSent = f.Count
+	g.lane.path.Received(uint64(g.acks.ackBytes))
 	g.acks.ackNow = g.acks.applied != g.acks.ackSent || g.acks.ackNow && g.rx.parsed > 0 // the open read bracket may have asked for it
 	g.acks.ackHeld, g.acks.ackAt, g.acks.ackBytes, g.acks.seenDue = false, 0, 0, false
 	return f.Append(b)
@@ -109,6 +109,7 @@ func (g *Generation) advance(count uint64) error {
 	if count <= g.out.acked {
 		return nil
 	}
+	inFlight, bulk := g.out.inFlight, g.out.bulk
 	for g.out.acked < count {
 		it := g.out.items.front()
 		if it.seg != nil {
@@ -129,11 +130,9 @@ func (g *Generation) advance(count uint64) error {
 		}
 	}
 	s.callers.answered()
-	g.measure(s.now)
+	g.measure(inFlight, bulk)
 	s.judgeSuspects()
-	if g.suspect { // a bucket that has drained may leave a suspect lane
-		s.flushPending()
-	}
+	s.route()
 	if g.queue.offers.len() > 0 || g.queue.small.len() > 0 || g.queue.segs.len() > 0 {
 		s.wakeAs(g, g.queue.brief())
 	}
@@ -145,9 +144,7 @@ func (g *Generation) landedItem(it *item) {
 	g.out.inFlight -= uint64(it.bytes)
 	g.out.ackedBy += uint64(it.bytes)
 	if it.bulk {
-		if g.out.bulk -= int(it.bytes); g.out.bulk == 0 {
-			g.health.dryAt = g.s.now
-		}
+		g.out.bulk -= int(it.bytes)
 	}
 	switch it.kind {
 	case wire.KindChunk:
@@ -164,58 +161,18 @@ func (g *Generation) landedItem(it *item) {
 // ackSegment takes acknowledged messages off a segment, and the segment when all are.
 func (g *Generation) ackSegment(it *item, count uint64) {
 	k := min(uint64(it.frames), count-g.out.acked)
-	var unacked []queued // read back from the segment, if any has to be retained
-	for seg, left := it.seg, k; left > 0; {
-		r := &seg.series[seg.first]
-		n := min(left, r.n)
-		if r.large == nil && len(g.s.send.retained) > 0 && g.s.send.retained[r.target.S] != nil {
-			if unacked == nil {
-				shared := seg.shared
-				unacked = seg.unqueue()
-				seg.shared = shared // retainSmall copies
-			}
-			g.s.send.retainSmall(unacked[:n])
-		}
-		if unacked != nil {
-			unacked = unacked[n:]
-		}
-		if o := r.large; o != nil {
-			g.s.send.retainLarge(o)
-			g.s.spent(o)
-			g.s.progress(o)
-		} else {
-			g.s.left(r.wave, int(n))
-		}
-		left -= n
-		if r.n -= n; r.n == 0 {
-			seg.first++
-		}
-	}
+	seg, c := it.seg, it.seg.channel
+	seg.acked += int(k)
 	g.out.acked += k
 	g.out.qAcked += k
 	g.timeAcked()
 	it.frames -= uint32(k)
 	if it.frames == 0 {
-		seg := it.seg
 		g.landedItem(it)
 		g.out.items.drop()
-		g.s.pool.freeSegment(seg)
+		g.out.messages -= seg.size
+		c.assigned -= seg.size
+		c.early += seg.weight
 	}
-}
-
-// measure updates the lane's rate from what was acknowledged since it became busy.
-func (g *Generation) measure(now time.Duration) {
-	dt := now - g.health.rateAt
-	bytes := g.out.ackedBy - g.health.rateFrom
-	// Ten milliseconds of a slow lane, or what a fast one carries in one go.
-	if bytes < uint64(min(64<<10, g.s.cfg.LaneBulk)) || (dt < 10*time.Millisecond && (bytes < 1<<20 || dt < 200*time.Microsecond)) {
-		return
-	}
-	sample := float64(bytes) / dt.Seconds()
-	if l := g.lane; l.Rate == 0 {
-		l.Rate = sample
-	} else {
-		l.Rate += (sample - l.Rate) * 0.3
-	}
-	g.health.rateAt, g.health.rateFrom = now, g.out.ackedBy
+	g.s.release(c)
 }

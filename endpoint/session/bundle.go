@@ -97,9 +97,10 @@ func (f *filler) fitting() (n int) {
 	if f.puts != nil {
 		chunks, bytes = chunks+len(f.puts.ops), bytes+len(g.tx.scratch)-f.putsAt
 	}
+	limit := min(g.s.cfg.LaneBulk, g.out.bulk+g.out.messages+g.lane.smallLimit())
 	for _, o := range g.queue.small.next(lookAhead) {
 		switch {
-		case room < wire.SummedHeader+smallOp || bytes >= g.s.cfg.LaneBulk || chunks >= maxChunksOut:
+		case room < wire.SummedHeader+smallOp || bytes >= limit || chunks >= maxChunksOut:
 			return n
 		case o.Kind != Put:
 			return max(n, 1)

@@ -93,6 +93,9 @@ func (f *filler) takeControl(now time.Duration) {
 		g.tx.scratch = g.appendControl(c, g.tx.scratch)
 		g.seal(from)
 	}
+	if g.up && g.lane.path.ProbeDue() {
+		g.appendProbe(now)
+	}
 	if from := len(g.tx.scratch); g.ctl.beatAsk || g.ctl.beatAnswer {
 		g.tx.scratch = g.appendBeat(now, g.tx.scratch)
 		g.seal(from)
@@ -209,7 +212,7 @@ func (g *Generation) appendBeat(now time.Duration, b []byte) []byte {
 	if g.ctl.beatAsk {
 		g.health.pingSeq++
 		f.Seq = g.health.pingSeq
-		g.health.pings[f.Seq%uint64(len(g.health.pings))] = ping{seq: f.Seq, at: now}
+		g.health.pings[f.Seq%uint64(len(g.health.pings))] = ping{seq: f.Seq, at: now, inFlight: g.out.inFlight, bytesIn: g.lane.BytesIn}
 		if g.health.oldest == 0 {
 			g.health.oldest = now
 		}
@@ -241,7 +244,6 @@ func (g *Generation) beatIn(now time.Duration, f wire.Beat) error {
 	}
 	p := g.health.pings[f.Echo%uint64(len(g.health.pings))]
 	if p.seq == f.Echo {
-		g.lane.roundTrip(now - p.at - time.Duration(min(f.Held, uint64(now-p.at))))
 		g.health.answeredAt(p.at)
 	}
 	// The oldest unanswered ping is the one after the answered one, if it is still remembered.
@@ -252,6 +254,7 @@ func (g *Generation) beatIn(now time.Duration, f wire.Beat) error {
 			break
 		}
 	}
+	g.pinged(p, f)
 	s.judgeSuspects()
 	return nil
 }
@@ -282,6 +285,8 @@ type Vitals struct {
 	AckedBytes, InFlight               uint64
 	RoundTrip, Jitter                  time.Duration
 	Busy                               bool
+	// Probing is set while a full-size probe is in flight and no data is.
+	Probing bool
 }
 
 // recentWork is how long after the last message or operation there still counts as work: whoever looks once a second sees it.
@@ -292,7 +297,7 @@ func (g *Generation) Vitals() Vitals {
 	return Vitals{
 		Heard: g.health.heard, Answered: g.health.answered, OldestPing: g.health.oldest, Asked: g.health.echoAt,
 		AckedBytes: g.out.ackedBy, InFlight: g.out.inFlight,
-		RoundTrip: g.lane.RoundTrip, Jitter: g.lane.Jitter,
+		RoundTrip: g.lane.RoundTrip, Jitter: g.lane.Jitter, Probing: g.lane.path.Probing() && g.out.inFlight == 0,
 		Busy: g.s.origin.ops.len() > 0 || g.out.inFlight > 0 || len(g.s.recv.assemblies) > 0 ||
 			(g.s.workAt > 0 && g.s.now-g.s.workAt < recentWork),
 	}

@@ -32,7 +32,7 @@ type assembly struct {
 	got    uint64  // bytes that have landed
 	pieces []piece // that have landed or are about to, in their order, no byte in two of them
 	place  bool    // the placeholder has come
-	hold   *hold   // where the place is
+	hold   *hold   // where the place is; nil until its turn has come
 }
 
 // piece is a part of a large message.
@@ -163,21 +163,31 @@ func (g *Generation) messageIn(rec *wire.Record) error {
 	if err == nil {
 		err = s.recv.charge(d, uint64(len(rec.Payload)))
 	}
-	if err != nil {
-		g.rx.deliver = g.rx.deliver[:n]
-		return err
+	due := err == nil && g.takeTurn()
+	if err == nil && !due {
+		err = g.stash(d, nil)
 	}
-	s.recv.received += d.Cost
-	s.stats.MessagesReceived++
-	if len(s.recv.holds) > 0 {
-		if h := s.recv.holds[d.Target.S]; h != nil {
+	if err == nil {
+		s.recv.received += d.Cost
+		s.stats.MessagesReceived++
+	}
+	if !due || s.recv.withhold(d) {
+		*d = Delivery{}
+		g.rx.deliver = g.rx.deliver[:n]
+	}
+	return err
+}
+
+// withhold takes a message that must wait behind a large one, or is void, and reports whether it did.
+func (m *messageReceiver) withhold(d *Delivery) bool {
+	if len(m.holds) > 0 {
+		if h := m.holds[d.Target.S]; h != nil {
 			d.Payload, d.Headers, d.Owned = clone(d.Payload), clone(d.Headers), true
 			h.queue = append(h.queue, held{d: *d})
-			*d = Delivery{}
-			g.rx.deliver = g.rx.deliver[:n]
+			return true
 		}
 	}
-	return nil
+	return d.System && d.Target.S == voidTarget
 }
 
 func (g *Generation) placeholderIn(rec *wire.Record) error {
@@ -199,8 +209,20 @@ func (g *Generation) placeholderIn(rec *wire.Record) error {
 	if a.place {
 		return protocolError("a second placeholder of message %d", rec.ID)
 	}
+	if g.takeTurn() {
+		g.holdPlace(&d, a)
+	} else if err := g.stash(&d, a); err != nil {
+		return err
+	}
+	a.place = true
 	s.recv.received += d.Cost
 	s.stats.MessagesReceived++
+	return nil
+}
+
+// holdPlace puts a large message into the order of its target.
+func (g *Generation) holdPlace(d *Delivery, a *assembly) {
+	s := g.s
 	d.Headers, d.Owned = clone(d.Headers), true
 	h := s.recv.holds[d.Target.S]
 	if h == nil {
@@ -209,14 +231,16 @@ func (g *Generation) placeholderIn(rec *wire.Record) error {
 		g.rx.draining = append(g.rx.draining, h)
 		s.recv.holds[d.Target.S] = h
 	}
-	a.place, a.hold = true, h
-	h.queue = append(h.queue, held{d: d, asm: a})
-	return nil
+	a.hold = h
+	h.queue = append(h.queue, held{d: *d, asm: a})
 }
 
 // nextDeliveries gives what is to be delivered now. When nothing is, the holds that this bracket kept to itself are
 // free again, which may make their next messages ready.
 func (g *Generation) nextDeliveries() []Delivery {
+	if len(g.rx.deliver) == 0 && g.s.closed == nil {
+		g.resumeOrder()
+	}
 	if len(g.rx.deliver) == 0 && len(g.rx.draining) > 0 && g.s.closed == nil {
 		holds := g.rx.draining
 		g.rx.draining = nil
@@ -248,7 +272,7 @@ func (s *Session) assemble(id wire.OpID, total uint64) (*assembly, error) {
 // pieceLanded counts a piece of a large message; when it is whole and has its place, it is delivered.
 func (g *Generation) pieceLanded(a *assembly, n int) {
 	a.got += uint64(n)
-	if a.whole() && a.place && a.hold.owner == nil {
+	if a.whole() && a.hold != nil && a.hold.owner == nil {
 		g.drain(a.hold)
 	}
 }

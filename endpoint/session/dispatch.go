@@ -130,7 +130,7 @@ func (s *Session) Accept(now time.Duration, g *Generation, o *Op) {
 }
 
 func (s *Session) accept(g *Generation, o *Op) {
-	if !g.Usable() || !o.pending() { // reoffer runs whenever a lane stops or starts being usable
+	if !g.takesData() || !o.pending() { // reoffer runs whenever a lane stops or starts carrying
 		o.off(g)
 		return
 	}
@@ -142,6 +142,9 @@ func (s *Session) accept(g *Generation, o *Op) {
 	if o.unasked {
 		o.unasked = false
 		o.out++
+		if o.outbound() > s.cfg.MinChunk { // every carrier is offered this put, and the first to accept may be the farthest
+			g = s.best(0)
+		}
 		s.putRequest(g, o)
 	}
 }

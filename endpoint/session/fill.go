@@ -73,6 +73,9 @@ func (g *Generation) Fill(now time.Duration, out *rma.Gather) bool {
 		f.takeSmall()
 		f.takeBulk()
 	}
+	if g.queue.small.len()+g.queue.offers.len() == 0 {
+		g.queue.assigned = 0
+	}
 	if len(g.tx.plan) == 0 && len(g.ctl.todo) > 0 { // what takeBulk has to ask for, and nothing else to take it along
 		f.takeControl(now)
 	}
@@ -84,9 +87,6 @@ func (g *Generation) Fill(now time.Duration, out *rma.Gather) bool {
 	g.tx.writing = true
 	return true
 }
-
-// rateGap is how long a lane may be without bulk inside one stretch of work.
-const rateGap = time.Millisecond
 
 // filler collects one plan. Small things are laid end to end in the generation's scratch memory.
 type filler struct {
@@ -148,13 +148,12 @@ func (f *filler) entry(p *planned) {
 		return
 	}
 	g := f.g
+	g.lane.path.Sent(g.s.now, uint64(p.bytes), g.out.inFlight)
+	if p.seg == nil {
+		g.queue.assigned = max(g.queue.assigned-int(p.bytes), 0)
+	}
 	g.out.inFlight += uint64(p.bytes)
 	if p.bulk {
-		// A new stretch of work to measure the rate by, unless the lane only ran dry between two bursts of acks: where few
-		// bytes may be under way, it does so at each round trip, and would never be measured.
-		if g.out.bulk == 0 && g.s.now-g.health.dryAt > rateGap {
-			g.health.rateAt, g.health.rateFrom = g.s.now, g.out.ackedBy
-		}
 		g.out.bulk += int(p.bytes)
 	}
 	if p.ofPut() {
@@ -235,12 +234,11 @@ func (f *filler) takeSegments() {
 	g := f.g
 	for i := 0; i < g.queue.segs.len() && !f.full(); i++ {
 		seg := *g.queue.segs.at(i)
-		seg.sealed = true
-		wire.PatchBatch(seg.buf, len(seg.buf)-seg.start, seg.count)
+		frame := seg.frame()
 		f.sealSegment(seg)
-		f.add(seg.buf[:len(seg.buf):len(seg.buf)], owner{segment: seg})
-		f.entry(&planned{size: len(seg.buf), item: item{
-			kind: wire.KindBatch, frames: uint32(seg.count), bytes: uint32(len(seg.buf)), seg: seg,
+		f.add(frame, owner{segment: seg})
+		f.entry(&planned{size: len(frame), item: item{
+			kind: wire.KindBatch, frames: uint32(seg.count), bytes: uint32(len(frame)), seg: seg,
 		}})
 	}
 }
@@ -411,10 +409,10 @@ func (g *Generation) begin(p *planned) {
 	g.out.sent += uint64(p.frames)
 	switch p.kind {
 	case wire.KindBatch:
-		p.seg.base = g.out.sent - uint64(p.frames) + 1
+		p.seg.begun = true
 		g.queue.segs.pop()
-		g.queue.unwritten -= len(p.seg.buf) - p.seg.start
-		g.s.caughtUp(g)
+		p.seg.channel.unwritten -= p.seg.size
+		g.s.caughtUp(p.seg.channel)
 	case wire.KindGetRequest, wire.KindNotify, wire.KindForget, wire.KindGetDone:
 		g.queue.counted.pop()
 		if p.op != nil {
@@ -546,6 +544,10 @@ func (s *Session) offerAgain(g *Generation, o *Op) {
 		}
 	}
 	if g.fenced {
+		return
+	}
+	if !g.takesData() {
+		s.reofferOne(o)
 		return
 	}
 	o.enter(g)

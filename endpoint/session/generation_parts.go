@@ -9,17 +9,18 @@ import (
 
 // sendQueue holds what is assigned to a generation and not yet written.
 //
-// Invariant: unwritten is the size of the records in segs.
+// Invariant: unplanned is the size of the segments in segs that are not sealed.
 type sendQueue struct {
-	segs fifo[*segment]
-	// unwritten is the bytes of messages in segs.
-	unwritten int
+	segs      fifo[*segment]
+	unplanned int
+	assigned  int        // roughly, the bytes of operations that wait for this lane alone
 	counted   fifo[item] // small counted frames: get requests, notifies, forgets, verdicts on gets
 	offers    fifo[*Op]  // bulk
 	small     fifo[*Op]  // operations of at most smallOp bytes: ahead of bulk
 	unsent    batch
-	promised  uint64 // bytes that another lane leaves to this one, while it fills a plan
-	defined   []uint64
+	promised  uint64   // bytes that another lane leaves to this one, while it fills a plan
+	defined   []uint64 // a bit for each slot of table that this stream has defined
+	table     *Identity
 }
 
 // len returns how many entries Fill can choose from.
@@ -54,9 +55,10 @@ type outstanding struct {
 	items    fifo[item]
 	bulk     int    // bulk bytes planned or in flight
 	inFlight uint64 // bytes of counted frames planned, or sent and not acknowledged
+	messages int    // bytes of segments queued or in flight
 	chunks   int    // chunks of puts planned, or sent and not acknowledged
-	ackedBy  uint64 // total bytes acknowledged, for the rate
-	queued   uint64 // messages put on this generation, for buckets
+	ackedBy  uint64 // total bytes acknowledged
+	queued   uint64 // messages put on this generation
 	qAcked   uint64 // and how many of them are acknowledged
 	timed    uint64 // of them, the one whose way is being measured; 0: none
 	timedAt  time.Duration
@@ -125,7 +127,7 @@ type ackState struct {
 	ackBytes int
 }
 
-// liveness holds the measurements from which a rail's health and rate are derived.
+// liveness holds the measurements from which a rail's health is derived.
 //
 // Invariant: answered never decreases.
 type liveness struct {
@@ -136,9 +138,6 @@ type liveness struct {
 	oldest   time.Duration // send time of the oldest unanswered ping; 0: none
 	echo     uint64
 	echoAt   time.Duration
-	rateAt   time.Duration
-	rateFrom uint64
-	dryAt    time.Duration // when the last bulk under way was acknowledged
 }
 
 // retirement is a generation's progress from suspicion to settlement.

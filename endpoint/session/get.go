@@ -73,7 +73,7 @@ func (s *Session) served(o *Op) {
 
 func (s *Session) sayGetDone(id wire.OpID, code wire.Code) {
 	it := item{kind: wire.KindGetDone, frames: 1, id: id, code: code}
-	if g := s.best(wire.HeaderSize); g != nil {
+	if g := s.best(0); g != nil {
 		g.queue.counted.push(it)
 		s.wakeAs(g, g.queue.brief())
 		return

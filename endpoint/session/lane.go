@@ -3,6 +3,7 @@ package session
 import (
 	"time"
 
+	"railyard/internal/sched"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -18,6 +19,7 @@ type Lane struct {
 	// BytesOut and BytesIn are what sockets and cards took and brought, over all generations.
 	BytesOut, BytesIn uint64
 
+	path    *sched.Path
 	current *Generation   // the newest that was opened; nil: none yet
 	gens    []*Generation // opened and not yet settled, oldest first
 	highest wire.Generation
@@ -52,11 +54,16 @@ type Generation struct {
 	acks   ackState
 	health liveness
 	end    retirement
+
+	order    ordering
+	sampling sampling
 }
 
 type ping struct {
 	seq uint64
 	at  time.Duration
+	// The generation's bytes in flight, and the lane's BytesIn, when it was sent.
+	inFlight, bytesIn uint64
 }
 
 // slice is a part of a begun frame that must still be written.
@@ -92,7 +99,7 @@ func (l *Lane) Find(id wire.Generation) *Generation {
 	return nil
 }
 
-// Up tells whether the lane takes new work.
+// Up reports whether the lane is connected and not suspect. See also Carries.
 func (l *Lane) Up() bool {
 	g := l.current
 	return g != nil && g.up && !g.suspect && !g.fenced
@@ -177,7 +184,7 @@ func (l *Lane) AttachUnder(now time.Duration, id wire.Generation, user any, term
 	l.highest = id
 	g := &Generation{
 		lane: l, s: s, ID: id, User: user, sums: terms.Checksums, unlocked: terms.Unlocked,
-		health: liveness{heard: now, answered: now, rateAt: now}, ctl: controlQueue{creditSent: s.cfg.Window},
+		health: liveness{heard: now, answered: now}, ctl: controlQueue{creditSent: s.cfg.Window},
 	}
 	g.itself[0] = g
 	if terms.OneSided {
@@ -200,8 +207,8 @@ func (s *Session) raise(l *Lane) {
 	}
 	g.up = true
 	s.effect(Effect{Kind: LaneUp, Gen: g})
-	s.flushPending()
-	s.reoffer()
+	l.path.Joined(s.now)
+	s.steer()
 	s.wake(g)
 }
 

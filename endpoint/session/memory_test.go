@@ -1,6 +1,7 @@
 package session
 
 import (
+	"time"
 	"math/rand/v2"
 	"testing"
 
@@ -84,6 +85,8 @@ func TestSendersRestUntilTheWireHasCaughtUp(t *testing.T) {
 	room := 0
 	for i := 0; i < 100 && room == 0; i++ {
 		p.move(0)
+		p.s[1].Tick(p.now + time.Second)
+		p.move(1)
 		for _, fx := range p.s[0].Effects(nil) {
 			if fx.Kind == Room {
 				room++

@@ -2,6 +2,7 @@ package session
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"railyard/rma"
@@ -28,19 +29,7 @@ type Message struct {
 // maxHeaders bounds the headers of one message, in bytes.
 const maxHeaders = 8 << 10
 
-const bucketCount = 256
-
-// bucket is the affinity of the targets that hash to it (rule 11).
-//
-// Invariant: what is on gen precedes what is pending; gen changes only when everything put on it
-// is acknowledged or it is settled.
-type bucket struct {
-	gen     *Generation
-	last    uint64 // the bucket's newest message among gen's queued ones
-	pending []queued
-}
-
-// queued is a message that is on no generation yet.
+// queued is a message outside a segment.
 type queued struct {
 	target, sender, typ *Name
 	system              bool
@@ -111,20 +100,8 @@ func (s *Session) Send(now time.Duration, m *Message) error {
 		envelope := q
 		q.large.User = &envelope
 	}
-	b := &s.send.buckets[m.Target.bucket]
-	g := s.affine(b, m.Target.bucket)
-	if g != nil && len(b.pending) == 0 {
-		s.enqueue(b, g, &q)
-	} else {
-		g = nil
-		q.payload, q.headers = clone(q.payload), clone(q.headers)
-		b.pending = append(b.pending, q)
-	}
-	s.stats.MessagesSent++
 	s.callers.arrived(now)
-	if g != nil {
-		s.wakeAs(g, g.idle() && g.queue.segs.len() == 1)
-	}
+	s.enqueue(&q)
 	if q.large != nil {
 		s.send.afloat += size
 		s.origin.ops.add(q.large)
@@ -139,127 +116,6 @@ func clone(b []byte) []byte {
 		return nil
 	}
 	return append([]byte(nil), b...)
-}
-
-// affine gives the generation that the bucket's next message goes on; nil: it has to wait.
-func (s *Session) affine(b *bucket, i uint8) *Generation {
-	if g := b.gen; g != nil {
-		drained := g.end.settled || g.out.qAcked >= b.last
-		if g.Usable() && !drained {
-			return g
-		}
-		if !drained {
-			return nil
-		}
-	}
-	b.gen = s.preferred(i)
-	b.last = 0
-	return b.gen
-}
-
-// preferred spreads the buckets over the lanes that are up.
-func (s *Session) preferred(i uint8) *Generation {
-	n := 0
-	for _, l := range s.lanes {
-		if l != nil && l.Up() {
-			n++
-		}
-	}
-	if n == 0 {
-		return nil
-	}
-	k := int(i) % n
-	for _, l := range s.lanes {
-		if l != nil && l.Up() {
-			if k == 0 {
-				return l.current
-			}
-			k--
-		}
-	}
-	return nil
-}
-
-// enqueue writes the message's record into the generation's open segment.
-func (s *Session) enqueue(b *bucket, g *Generation, q *queued) {
-	seg := g.openSegment(s)
-	before := len(seg.buf)
-	ref := func(n *Name) wire.Ref {
-		if n == nil {
-			return wire.Ref{}
-		}
-		if n.slot == 0 {
-			return wire.Ref{Name: n.S}
-		}
-		if !g.queue.isDefined(n.slot) {
-			seg.buf = wire.AppendDefine(seg.buf, n.slot, n.S)
-		}
-		return wire.Ref{Slot: n.slot}
-	}
-	target, sender, typ := ref(q.target), ref(q.sender), ref(q.typ)
-	if q.large != nil {
-		seg.buf = wire.AppendPlaceholder(seg.buf, &wire.Placeholder{
-			System: q.system, Target: target, Sender: sender, Type: typ, Headers: q.headers,
-			ID: q.large.ID, Total: uint64(len(q.large.Data)),
-		})
-	} else {
-		seg.buf = wire.AppendMessage(seg.buf, &wire.Message{
-			System: q.system, Target: target, Sender: sender, Type: typ, Headers: q.headers, Payload: q.payload,
-		})
-	}
-	seg.note(q)
-	g.queue.unwritten += len(seg.buf) - before
-	g.out.queued++
-	g.time()
-	b.last = g.out.queued
-}
-
-// isDefined tells whether the peer knows the slot on this generation, and notes that from now on it does.
-func (q *sendQueue) isDefined(slot uint16) bool {
-	w := int(slot / 64)
-	for w >= len(q.defined) {
-		q.defined = append(q.defined, 0)
-	}
-	bit := uint64(1) << (slot % 64)
-	known := q.defined[w]&bit != 0
-	q.defined[w] |= bit
-	return known
-}
-
-// flushPending moves waiting messages onto lanes, bucket by bucket, as far as order allows.
-func (s *Session) flushPending() {
-	for i := range s.send.buckets {
-		b := &s.send.buckets[i]
-		if len(b.pending) == 0 {
-			continue
-		}
-		g := s.affine(b, uint8(i))
-		if g == nil {
-			continue
-		}
-		for j := range b.pending {
-			s.enqueue(b, g, &b.pending[j])
-		}
-		b.pending = nil
-		s.wake(g)
-	}
-}
-
-// requeue puts the unapplied messages of a settled generation back in front of their buckets, in order (rule 11).
-func (s *Session) requeue(frames []queued) {
-	var front [bucketCount][]queued
-	for i := range frames {
-		k := frames[i].target.bucket
-		front[k] = append(front[k], frames[i])
-	}
-	for k := range front {
-		if len(front[k]) == 0 {
-			continue
-		}
-		b := &s.send.buckets[k]
-		b.pending = append(front[k], b.pending...)
-		b.gen, b.last = nil, 0
-	}
 }
 
 // undelivered says that a message will not be sent again. A large one is met with its placeholder and with its body.
@@ -280,31 +136,16 @@ func (s *Session) undelivered(q *queued, err error) {
 // abandonMessages gives up every message that is not acknowledged: the session is over.
 func (s *Session) abandonMessages(err error) {
 	s.abandonRetained(err)
-	segment := func(seg *segment) {
-		for _, q := range seg.unqueue() {
-			s.undelivered(&q, err)
-		}
-	}
-	for _, l := range s.lanes {
-		if l == nil {
-			continue
-		}
-		for _, g := range l.gens {
-			for _, it := range g.out.items.all() {
-				if it.seg != nil {
-					segment(it.seg)
+	for _, c := range s.send.channels {
+		for _, seg := range slices.Concat(c.flight.all(), c.waiting.all()) {
+			seg.shared = true
+			for _, q := range seg.unreleased() {
+				if !q.void() {
+					s.undelivered(&q, err)
 				}
 			}
-			for _, seg := range g.queue.segs.all() {
-				segment(seg)
-			}
 		}
-	}
-	for i := range s.send.buckets {
-		for j := range s.send.buckets[i].pending {
-			s.undelivered(&s.send.buckets[i].pending[j], err)
-		}
-		s.send.buckets[i].pending = nil
+		*c = channel{}
 	}
 	for _, o := range s.bodies { // their placeholders may have been acknowledged long ago
 		if o.Kind == LargeMessage {
@@ -346,6 +187,10 @@ func (s *Session) Consumed(now time.Duration, n uint64) {
 	s.recv.consumed += n
 	if total := s.recv.consumed + s.cfg.Window; total-s.recv.grantSent >= s.cfg.Window/8 {
 		s.recv.grantSent = total
+		if g := s.generation(s.sched.Home()); g != nil {
+			s.wake(g)
+			return
+		}
 		for _, l := range s.lanes {
 			if l != nil && l.Up() {
 				s.wake(l.current)

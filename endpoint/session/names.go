@@ -79,14 +79,6 @@ func (s *Session) resetNames() {
 		n.slot = 0
 	}
 	s.send.names, s.identity = newNames(), new(Identity)
-	for _, l := range s.lanes {
-		if l == nil {
-			continue
-		}
-		for _, g := range l.gens {
-			clear(g.queue.defined)
-		}
-	}
 }
 
 // peerName returns the record of a name that the peer defines.
@@ -101,7 +93,7 @@ func (s *Session) peerName(b []byte) *Name {
 	return t.get(string(b))
 }
 
-// bucketOf hashes a name (FNV-1a) to one of the affinity buckets.
+// bucketOf hashes a name (FNV-1a) to one of the buckets.
 func bucketOf(s string) uint8 {
 	h := uint32(2166136261)
 	for i := range len(s) {

@@ -99,13 +99,13 @@ func (s *Session) startBulk(o *Op) {
 		return
 	}
 	if o.outbound() <= s.cfg.MinChunk {
-		if g := s.whole(o, o.outbound()); g != nil {
+		if g := s.best(o.outbound()); g != nil {
 			s.offer(g, o)
 		}
 		return
 	}
 	for _, l := range s.lanes {
-		if l != nil && l.Up() {
+		if l != nil && l.Carries() {
 			s.offer(l.current, o)
 		}
 	}
@@ -120,7 +120,7 @@ func (s *Session) reoffer() {
 			s.unsaid(o)
 			continue
 		}
-		if g := s.best(wire.HeaderSize); g != nil {
+		if g := s.best(0); g != nil {
 			s.putRequest(g, o)
 		} else {
 			s.origin.owed = append(s.origin.owed, o)
@@ -148,47 +148,12 @@ func (s *Session) reofferOne(o *Op) {
 	}
 	if o.outbound() <= s.cfg.MinChunk {
 		for _, g := range o.on {
-			if g.Usable() {
+			if g.takesData() {
 				return
 			}
 		}
 	}
 	s.startBulk(o)
-}
-
-// whole gives the lane for n bytes of an operation that one lane takes whole. A small one with a notification goes the way of its target's
-// messages while little is under way there: the answer comes back that way, and takes the acknowledgement along.
-func (s *Session) whole(o *Op, n int) *Generation {
-	if o.Notify != nil && n <= inlineOp {
-		g := s.affine(&s.send.buckets[o.Notify.Target.bucket], o.Notify.Target.bucket)
-		if g != nil && g.Usable() && g.out.inFlight <= uint64(s.cfg.MinChunk) {
-			return g
-		}
-	}
-	return s.best(n)
-}
-
-// best gives the usable lane that would finish n bytes first; nil: none is up.
-func (s *Session) best(n int) *Generation {
-	var best *Generation
-	for _, l := range s.lanes {
-		if l == nil || !l.Up() {
-			continue
-		}
-		if best == nil || l.finish(uint64(n)) < best.lane.finish(uint64(n)) { // where there is one, there is nothing to compare
-			best = l.current
-		}
-	}
-	return best
-}
-
-// finish estimates the seconds until n more bytes would be through the lane.
-func (l *Lane) finish(n uint64) float64 {
-	rate := l.Rate
-	if rate == 0 {
-		rate = 1e9
-	}
-	return float64(l.current.out.inFlight+n)/rate + l.MinRoundTrip.Seconds()/2
 }
 
 // finish decides how an operation ends. What refers to its memory is cut loose first; it is complete when no socket
@@ -372,7 +337,7 @@ const forgetEach = 64
 
 // forgetNow lets the peer drop the records of operations that have ended. Where no lane is up, a later one takes them.
 func (s *Session) forgetNow() {
-	if g := s.best(wire.HeaderSize); g != nil {
+	if g := s.best(0); g != nil {
 		s.origin.sendForget(g)
 		s.wake(g)
 	}

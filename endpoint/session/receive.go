@@ -399,8 +399,7 @@ func (g *Generation) frameIn(h wire.Header, head, body []byte, want uint64) (boo
 		if err != nil {
 			return false, broken(err)
 		}
-		g.rx.batch, g.rx.batchN = int(f.Size), int(f.Count)
-		return true, nil
+		return true, g.batchIn(f)
 	case wire.KindChunk, wire.KindMessageChunk, wire.KindGetData:
 		if h.Row() {
 			row, err := wire.ParseChunk(h, head)
@@ -543,6 +542,9 @@ func (g *Generation) controlIn(h wire.Header, head, body []byte) error {
 		f, err := wire.ParseCredit(h, head)
 		if err != nil {
 			return broken(err)
+		}
+		if f.Granted == 0 {
+			g.sampling.paddedAt = s.now
 		}
 		s.creditIn(f.Granted)
 		return nil

@@ -34,8 +34,7 @@ func (s *Session) Suspect(now time.Duration, g *Generation, cause error) {
 			s.wake(l.current)
 		}
 	}
-	s.reoffer()
-	s.flushPending()
+	s.steer()
 }
 
 // Trust takes the suspicion back.
@@ -48,8 +47,7 @@ func (s *Session) Trust(now time.Duration, g *Generation) {
 	s.hush()
 	if g.up {
 		s.effect(Effect{Kind: LaneUp, Gen: g})
-		s.flushPending()
-		s.reoffer()
+		s.steer()
 		s.wake(g)
 	}
 }
@@ -121,32 +119,30 @@ func (s *Session) fence(g *Generation, cause error) {
 	if g.fenced {
 		return
 	}
+	if l := g.lane; g.up {
+		if l.path.Failed(s.now) && s.closed == nil && cause != nil {
+			cause = fmt.Errorf("%w (%w)", ErrMTU, cause)
+		}
+		l.Rate = l.path.Rate()
+	}
 	g.fenced, g.up, g.end.cause, g.end.lost = true, false, cause, g.out.inFlight
 	g.ctl.todo = nil
 	s.gathering = false // its writer may never come again
 	s.hush()
-	if g.suspect && g.out.bulk > 0 { // perhaps it was only slower than measured: the next one begins with smaller chunks
-		g.lane.Rate /= 2
-	}
 	s.effect(Effect{Kind: Killed, Gen: g, Err: cause})
-	for _, o := range g.queue.offers.all() {
-		o.off(g)
-	}
-	for _, o := range g.queue.small.all() {
-		o.off(g)
-	}
+	g.dropOffers()
 	for _, o := range g.queue.unsent.ops {
 		o.off(g)
 	}
 	g.queue.unsent = batch{}
-	g.queue.offers.reset()
-	g.queue.small.reset()
+	s.review()
 	if c := g.card; c != nil {
 		c.maps, c.asks = nil, nil
 	}
 	s.quieten(g)
 	if s.closed == nil {
 		s.reoffer()
+		s.route()
 	}
 }
 
@@ -238,7 +234,7 @@ func (s *Session) settle(g *Generation) {
 			g.card.landedStrays(s)
 		}
 		s.effect(Effect{Kind: Settled, Gen: g, Err: g.end.cause})
-		s.flushPending()
+		s.route()
 		s.reoffer()
 	}
 	if !g.end.peerHas {
@@ -260,16 +256,15 @@ func (s *Session) settle(g *Generation) {
 
 // reroute gives back everything that the generation carried and the peer did not apply.
 func (s *Session) reroute(g *Generation) {
-	var back []queued
+	var rejected *segment
 	first := g.end.peerRejected
 	for g.out.items.len() > 0 {
 		it := g.out.items.pop()
 		s.stats.ReroutedFrames += uint64(it.frames)
 		s.stats.ReroutedBytes += uint64(it.bytes)
 		if it.seg != nil {
-			for _, q := range it.seg.unqueue() {
-				back = s.requeueMessage(back, q, first)
-				first = false
+			if first {
+				rejected, first = it.seg, false
 			}
 			continue
 		}
@@ -283,28 +278,16 @@ func (s *Session) reroute(g *Generation) {
 		s.rerouteItem(&it, first)
 		first = false
 	}
-	for g.queue.segs.len() > 0 {
-		seg := g.queue.segs.pop()
-		back = append(back, seg.unqueue()...)
-	}
+	g.queue.segs.reset()
 	for g.queue.counted.len() > 0 {
 		it := g.queue.counted.pop()
 		s.rerouteItem(&it, false)
 	}
 	g.end.rerouted = g.out.inFlight
 	g.out.inFlight, g.out.bulk, g.out.chunks = 0, 0, 0
-	s.requeue(back)
-}
-
-// requeueMessage puts a message back, unless it brought two generations down (rule 4).
-func (s *Session) requeueMessage(back []queued, q queued, rejected bool) []queued {
-	if rejected {
-		if q.strikes++; q.strikes > 1 {
-			s.giveUp(&q, fmt.Errorf("the message to %s was rejected on two connections: %w", q.target, rma.ErrMalformed))
-			return back
-		}
+	for _, c := range s.send.channels {
+		s.requeue(c, g, rejected)
 	}
-	return append(back, q)
 }
 
 // giveUp ends a message that will not be sent again.

@@ -2,60 +2,185 @@ package session
 
 import (
 	"fmt"
+	"slices"
+	"time"
 
+	"railyard/internal/feature"
 	"railyard/wire"
 )
 
-// segment is a batch frame being filled, and what it needs to be sent again elsewhere.
+// segment is a batch frame of one channel. It fits any lane until it is sealed for one.
 //
-// Invariant: series, from first on, stand for the last messages in buf: those before them are acknowledged.
+// Invariant: released <= acked <= count; series, from first on, describes the messages that are not released.
 type segment struct {
-	buf    []byte // header and records
-	start  int    // where the records begin
-	count  int    // messages in buf
-	series []series
-	first  int
-	base   uint64 // number of its first frame, once it is begun
-	sealed bool   // planned: nothing is added any more
-	shared bool   // its memory is referred to from elsewhere: not recycled
-	summed bool   // its checksums are made, or will be before it is used
+	channel *channel
+	number  uint64      // of its first message, in the channel
+	gen     *Generation // nil until it has a lane
+	table   *Identity   // the table of names that its slots refer to
+	at      time.Duration
+
+	buf    []byte // room for the longest header, then the records
+	size   int    // of the records, without definitions
+	limit  int    // it takes messages while size is below this
+	names  int    // the most that definitions can add
+	weight uint64
+
+	count, acked, released int
+	series                 []series
+	first                  int
+
+	sealed bool
+	begun  bool
+	shared bool // its memory is referred to from elsewhere: not recycled
+	summed bool // its checksums are made, or will be before it is used
 }
 
-// series stands for messages that follow each other and have in common what is here. A large one is alone.
+// series describes consecutive messages with the same envelope. A large message is alone.
 type series struct {
-	n                   uint64
+	n                   int
 	target, sender, typ *Name
 	large               *Op
 	wave                uint64
+	slots               [3]uint16
 	system              bool
 	strikes             uint8
 }
+
+const (
+	// maxBatch bounds the messages of one batch.
+	maxBatch = 1024
+	// maxFreeSegments bounds a session's pool to what fills sockets of a few megabytes. An idle session keeps none.
+	maxFreeSegments = 512
+)
 
 func (r *series) has(q *queued) bool {
 	return r.target == q.target && r.sender == q.sender && r.typ == q.typ && r.wave == q.wave && r.system == q.system &&
 		r.strikes == q.strikes && r.large == nil && q.large == nil
 }
 
-// note remembers the message whose record was just written.
-func (seg *segment) note(q *queued) {
-	seg.count++
-	if last := len(seg.series) - 1; last >= 0 && seg.series[last].has(q) {
-		seg.series[last].n++
-		return
+func (s *Session) newSegment(c *channel, number uint64) *segment {
+	var seg *segment
+	if n := len(s.pool.freeSegs); n > 0 {
+		seg = s.pool.freeSegs[n-1]
+		s.pool.freeSegs = s.pool.freeSegs[:n-1]
+	} else {
+		room := 4 << 10
+		if c.unwritten >= segmentSize { // the last one was filled, and this one is likely to be
+			room = segmentSize + 8<<10
+		}
+		seg = &segment{buf: make([]byte, 0, room)}
 	}
-	seg.series = append(seg.series, series{n: 1, target: q.target, sender: q.sender, typ: q.typ, large: q.large, wave: q.wave,
-		system: q.system, strikes: q.strikes})
+	seg.buf = seg.buf[:wire.SummedHeader]
+	seg.channel, seg.number, seg.table, seg.at, seg.limit = c, number, s.identity, s.now, segmentSize
+	return seg
 }
 
-// unqueue turns the messages that are not acknowledged back into ones that are on no lane. The segment's memory stays in use.
-func (seg *segment) unqueue() []queued {
-	seg.shared = true
-	acked := seg.count
-	for _, r := range seg.series[seg.first:] {
-		acked -= int(r.n)
+func (p *pools) freeSegment(seg *segment) {
+	if seg.shared || len(p.freeSegs) >= maxFreeSegments {
+		return
 	}
-	list := make([]queued, 0, seg.count-acked)
-	b := seg.buf[seg.start:]
+	clear(seg.series)
+	*seg = segment{buf: seg.buf, series: seg.series[:0]}
+	p.freeSegs = append(p.freeSegs, seg)
+}
+
+// takes reports whether another message fits.
+func (seg *segment) takes(s *Session) bool {
+	return seg.size < seg.limit && seg.count < maxBatch && seg.names < wire.MaxBatchBody/2 && seg.table == s.identity
+}
+
+func (seg *segment) close() {
+	if seg.channel.open == seg {
+		seg.channel.open = nil
+	}
+}
+
+func (n *Name) ref() wire.Ref {
+	if n == nil {
+		return wire.Ref{}
+	}
+	return wire.Ref{Slot: n.slot, Name: n.S}
+}
+
+// add appends a message, and returns its encoded size and its weight.
+func (seg *segment) add(q *queued) (size int, weight uint64) {
+	before := len(seg.buf)
+	target, sender, typ := q.target.ref(), q.sender.ref(), q.typ.ref()
+	if q.large != nil {
+		seg.buf = wire.AppendPlaceholder(seg.buf, &wire.Placeholder{
+			System: q.system, Target: target, Sender: sender, Type: typ, Headers: q.headers,
+			ID: q.large.ID, Total: uint64(len(q.large.Data)),
+		})
+	} else {
+		seg.buf = wire.AppendMessage(seg.buf, &wire.Message{
+			System: q.system, Target: target, Sender: sender, Type: typ, Headers: q.headers, Payload: q.payload,
+		})
+	}
+	if last := len(seg.series) - 1; last >= 0 && seg.series[last].has(q) {
+		seg.series[last].n++
+	} else {
+		seg.series = append(seg.series, series{n: 1, target: q.target, sender: q.sender, typ: q.typ, large: q.large, wave: q.wave,
+			slots: [3]uint16{target.Slot, sender.Slot, typ.Slot}, system: q.system, strikes: q.strikes})
+		seg.names += len(target.Name) + len(sender.Name) + len(typ.Name)
+	}
+	size, weight = len(seg.buf)-before, q.weight()
+	seg.count++
+	seg.size += size
+	seg.weight += weight
+	return size, weight
+}
+
+// frame seals the segment for its generation, and returns the bytes to write. Segments must be sealed in the order of the stream.
+func (seg *segment) frame() []byte {
+	g := seg.gen
+	start := wire.SummedHeader - g.head()
+	if !seg.sealed {
+		seg.sealed = true
+		seg.close()
+		g.queue.unplanned -= seg.size
+		seg.buf = slices.Insert(seg.buf, wire.SummedHeader, g.queue.define(seg)...)
+		head := wire.AppendBatchHeader(seg.buf[start:start])
+		wire.PatchBatch(head, len(seg.buf)-wire.SummedHeader, seg.count)
+		if g.s.Has(feature.Sequence) {
+			wire.NumberBatch(head, seg.channel.id, seg.number, 2*g.out.messages >= g.lane.smallLimit())
+		}
+	}
+	return seg.buf[start:len(seg.buf):len(seg.buf)]
+}
+
+// define returns definitions of the segment's names that this stream has not carried yet.
+func (q *sendQueue) define(seg *segment) (records []byte) {
+	if q.table != seg.table {
+		q.table = seg.table
+		clear(q.defined)
+	}
+	for i := range seg.series {
+		r := &seg.series[i]
+		for k, name := range [...]*Name{r.target, r.sender, r.typ} {
+			if slot := r.slots[k]; slot != 0 && !q.isDefined(slot) {
+				records = wire.AppendDefine(records, slot, name.S)
+			}
+		}
+	}
+	return records
+}
+
+// isDefined reports whether the peer knows the slot on this generation, and notes that from now on it does.
+func (q *sendQueue) isDefined(slot uint16) bool {
+	w := int(slot / 64)
+	for w >= len(q.defined) {
+		q.defined = append(q.defined, 0)
+	}
+	bit := uint64(1) << (slot % 64)
+	known := q.defined[w]&bit != 0
+	q.defined[w] |= bit
+	return known
+}
+
+// unreleased decodes the messages that are not released. They alias the segment's memory.
+func (seg *segment) unreleased() []queued {
+	list := make([]queued, 0, seg.count-seg.released)
+	b := seg.buf[wire.SummedHeader:]
 	next := func() wire.Record {
 		for {
 			rec, n, err := wire.NextRecord(b)
@@ -67,11 +192,11 @@ func (seg *segment) unqueue() []queued {
 			}
 		}
 	}
-	for range acked {
+	for range seg.released {
 		next()
 	}
 	for _, r := range seg.series[seg.first:] {
-		for range r.n {
+		for range min(r.n, cap(list)-len(list)) {
 			rec := next()
 			q := queued{target: r.target, sender: r.sender, typ: r.typ, system: r.system, strikes: r.strikes, wave: r.wave,
 				headers: rec.Headers, payload: rec.Payload, large: r.large}
@@ -82,48 +207,4 @@ func (seg *segment) unqueue() []queued {
 		}
 	}
 	return list
-}
-
-// openSegment gives the segment that takes the next message, making a new one when the last is full.
-func (g *Generation) openSegment(s *Session) *segment {
-	if n := g.queue.segs.len(); n > 0 {
-		seg := *g.queue.segs.at(n - 1)
-		if !seg.sealed && len(seg.buf) < segmentSize && seg.count < maxBatch {
-			return seg
-		}
-	}
-	var seg *segment
-	if n := len(s.pool.freeSegs); n > 0 {
-		seg = s.pool.freeSegs[n-1]
-		s.pool.freeSegs = s.pool.freeSegs[:n-1]
-	} else {
-		room := 4 << 10
-		if g.queue.segs.len() > 0 { // the last one has been filled, and this one is likely to be
-			room = segmentSize + 8<<10
-		}
-		seg = &segment{buf: make([]byte, 0, room)}
-	}
-	seg.buf = wire.AppendBatchHeader(seg.buf[:0])
-	if g.sums {
-		seg.buf = wire.AppendSums(seg.buf)
-	}
-	seg.start = len(seg.buf)
-	g.queue.segs.push(seg)
-	return seg
-}
-
-// maxBatch bounds the messages of one batch.
-const maxBatch = 1024
-
-// maxFreeSegments bounds the recycled batch buffers of a session: as many as are under way where sockets hold some megabytes. One that
-// is idle keeps none.
-const maxFreeSegments = 512
-
-func (p *pools) freeSegment(seg *segment) {
-	if seg.shared || len(p.freeSegs) >= maxFreeSegments {
-		return
-	}
-	clear(seg.series)
-	*seg = segment{buf: seg.buf, series: seg.series[:0]}
-	p.freeSegs = append(p.freeSegs, seg)
 }

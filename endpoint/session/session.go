@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"railyard/internal/feature"
+	"railyard/internal/sched"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -51,6 +52,7 @@ type Session struct {
 	origin initiator
 	target targetState
 	pool   pools
+	sched  sched.Scheduler
 }
 
 // Stats counts what a session did, for metrics and tests.
@@ -60,6 +62,8 @@ type Stats struct {
 	Retired, ReroutedFrames            uint64
 	ReroutedBytes, BytesIn, BytesOut   uint64
 	ChunksDiscarded, LateFramesDropped uint64
+	// MessagesReordered counts messages that arrived before their turn.
+	MessagesReordered uint64
 	// FallbackBytes counts the payload of puts that a one-sided rail sent in its stream because the peer could not register the region.
 	FallbackBytes uint64
 	// PutTimes and GetTimes are of those that ended well, from their start; MessageTimes of one message at a time on each rail,
@@ -192,7 +196,8 @@ func (s *Session) Lane(id wire.RailID) *Lane {
 		s.lanes = append(s.lanes, nil)
 	}
 	if s.lanes[id] == nil {
-		s.lanes[id] = &Lane{s: s, ID: id}
+		l := &Lane{s: s, ID: id}
+		l.path, s.lanes[id] = s.sched.Add(int(id), l.backlog), l
 	}
 	return s.lanes[id]
 }
@@ -208,8 +213,8 @@ func (s *Session) Open() bool {
 	if s.origin.ops.len() > 0 || len(s.origin.parting) > 0 || len(s.origin.forget) > 0 {
 		return true
 	}
-	for i := range s.send.buckets {
-		if len(s.send.buckets[i].pending) > 0 {
+	for _, c := range s.send.channels {
+		if c.flight.len()+c.waiting.len() > 0 {
 			return true
 		}
 	}
@@ -282,6 +287,9 @@ func (s *Session) Tick(now time.Duration) {
 		s.forgetNow()
 	}
 	s.resend(now)
+	if due := s.sched.Deadline(); due != 0 && due <= now {
+		s.steer()
+	}
 }
 
 // Yield makes the session the peer's, before the first lane is up: of two first sessions at once one yields. The peer numbers its
@@ -326,5 +334,6 @@ func (s *Session) Deadline() time.Duration {
 		earliest(c.at)
 	}
 	earliest(s.origin.forgetAt)
+	earliest(s.sched.Deadline())
 	return d
 }

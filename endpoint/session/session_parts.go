@@ -13,6 +13,9 @@ type messageSender struct {
 	unreadableMessage bool // see endTorn
 	names             names
 	buckets           [bucketCount]bucket
+	channels          []*channel
+	turn              int    // the channel that route serves first
+	flight            uint64 // the weight of all channels' segments in flight
 	retained          retained
 	reserved          uint64 // absolute: bytes of messages that took room at the peer
 	granted           uint64 // absolute: what the peer has granted
@@ -29,6 +32,8 @@ type messageReceiver struct {
 	consumed   uint64 // absolute: bytes of the peer's messages that were consumed here
 	received   uint64 // absolute: bytes of the peer's messages that arrived (never above what was granted)
 	grantSent  uint64
+	sequences  [wire.MaxChannels]sequence
+	stashed    uint64 // the weight of their stashes
 	holds      map[string]*hold
 	assemblies map[wire.OpID]*assembly
 	assembling uint64 // bytes of buffers in assemblies
@@ -64,6 +69,7 @@ type targetState struct {
 // pools keeps memory for reuse. An idle session empties it.
 type pools struct {
 	freeSegs    []*segment
+	freeStashes []*stash
 	freeBundles []*bundle
 	buffers     buffers
 }

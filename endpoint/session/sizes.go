@@ -1,5 +1,7 @@
 package session
 
+import "slices"
+
 // Sizes is how much a session keeps at a moment, for metrics and for tests of its bounds. All but Names, Remote and Exposed
 // are 0 when nothing is under way.
 type Sizes struct {
@@ -9,6 +11,8 @@ type Sizes struct {
 	Unsettled int
 	// Assembling is the bytes of large messages that are being put together.
 	Assembling uint64
+	// Stashed is the bytes of messages that arrived before their turn. It never exceeds the peer's InFlight.
+	Stashed, InFlight uint64
 	// Asks is the questions for remote keys that are open, at either end; Places those that cards have not completed, or that
 	// may still land.
 	Asks, Places int
@@ -27,8 +31,11 @@ func (s *Session) Sizes() Sizes {
 		Serving: len(s.target.serving), Assembling: s.recv.assembling,
 		Names: len(s.recv.peerNames.byString),
 	}
-	for i := range s.send.buckets {
-		z.Pending += len(s.send.buckets[i].pending)
+	z.Stashed, z.InFlight = s.recv.stashed, s.send.flight
+	for _, c := range s.send.channels {
+		for _, seg := range slices.Concat(c.again.all(), c.waiting.all()) {
+			z.Pending += seg.count
+		}
 	}
 	for _, h := range s.recv.holds {
 		z.Held += len(h.queue)

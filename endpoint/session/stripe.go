@@ -79,7 +79,7 @@ func (g *Generation) share() {
 			continue
 		}
 		for _, other := range o.on {
-			if other != g && other.Usable() && other.out.bulk < other.lane.bulkLimit() {
+			if other != g && other.takesData() && other.out.bulk < other.lane.bulkLimit() {
 				g.s.wake(other)
 			}
 		}
@@ -104,14 +104,20 @@ func (s *Session) smallTalk() bool { return s.smallAt != 0 && s.now-s.smallAt <=
 // is little and what is urgent waits briefly.
 func (l *Lane) bulkLimit() int {
 	cfg := &l.s.cfg
-	n := l.Rate * max(20*time.Millisecond, 2*l.MinRoundTrip).Seconds()
+	n := l.path.Window(l.Rate)
+	if l.Rate == 0 {
+		n = float64(4 * cfg.MinChunk)
+	}
 	most, during, times := float64(cfg.LaneBulk), ahead, float64(mostAhead)
 	if l.s.smallTalk() {
 		during, times = talkAhead, talkMost
 	}
 	most = min(max(most, l.Rate*during.Seconds()), most*times)
-	return int(min(max(n, float64(4*cfg.MinChunk)), most))
+	return int(min(max(n, float64(2*cfg.MinChunk)), most))
 }
+
+// smallLimit is how many bytes of messages, or of small operations, may be in flight on the lane.
+func (l *Lane) smallLimit() int { return max(int(l.path.Window(l.Rate)), 2*l.s.cfg.MinChunk) }
 
 // evenChunk is the least that an operation is divided into for the sake of its lanes: so many bytes are worth a call of their own.
 const evenChunk = 1 << 20
@@ -145,12 +151,12 @@ func (g *Generation) sooner(o *Op) *Generation {
 		return nil
 	}
 	left := o.left()
-	mine := g.lane.finish(min(left, g.lane.chunk()))
+	mine := g.lane.path.Finish(min(left, g.lane.chunk()))
 	for _, other := range o.on {
-		if other == g || !other.Usable() {
+		if other == g || !other.takesData() {
 			continue
 		}
-		if other.lane.finish(other.queue.promised+left) < mine {
+		if other.lane.path.Finish(other.queue.promised+left) < mine {
 			other.queue.promised += left
 			return other
 		}

@@ -57,7 +57,7 @@ func TestChecksumsAllocateNothing(t *testing.T) {
 		}
 		p.settle()
 	}
-	for range 20 { // until all that grows has grown
+	for range 60 { // until all that grows has grown
 		round()
 	}
 	require.Zero(t, testing.AllocsPerRun(20, round))

@@ -31,9 +31,9 @@ func (t Times) Add(o Times) Times {
 
 // time measures one message at a time on each generation, from when it is queued until it is acknowledged: all of them would cost
 // more than they tell.
-func (g *Generation) time() {
+func (g *Generation) time(queuedAt time.Duration) {
 	if g.out.timed == 0 {
-		g.out.timed, g.out.timedAt = g.out.queued, g.s.now
+		g.out.timed, g.out.timedAt = g.out.queued, queuedAt
 	}
 }
 

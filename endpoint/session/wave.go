@@ -20,6 +20,9 @@ func (w *waves) join() uint64 {
 	return w.first + uint64(last)
 }
 
+// rejoin counts one more in a wave that is still open.
+func (w *waves) rejoin(wave uint64) { *w.open.at(int(wave - w.first))++ }
+
 // part begins another wave where there is something in the last one, and gives its number: who waits for all so far waits
 // until that wave is the oldest.
 func (w *waves) part() uint64 {

@@ -26,6 +26,8 @@ const (
 	RingReturn Set = 1 << 32
 	// Faults means that the peer understands wire.CodeFault.
 	Faults Set = 1 << 24
+	// Sequence means that batches are numbered and the receiver restores their order, so one actor's messages can use several rails.
+	Sequence Set = 1 << 44
 	// QuickGets means that the data of a small get may carry its verdict (wire.FlagFinal), even if the get has been canceled.
 	QuickGets Set = 1 << 40
 )
@@ -40,6 +42,7 @@ var known = []struct {
 	{TargetCredit, "target-credit"},
 	{RingReturn, "ring-return"},
 	{Faults, "faults"},
+	{Sequence, "sequence"},
 	{QuickGets, "quick-gets"},
 }
 

@@ -63,7 +63,7 @@ var library = map[string]wall{
 }
 
 // foundations are internal packages that every part of the library may import.
-var foundations = []string{"internal/escape", "internal/iova", "internal/mem", "internal/feature", "internal/protoactor", "internal/paths", "internal/nic"}
+var foundations = []string{"internal/escape", "internal/iova", "internal/mem", "internal/feature", "internal/protoactor", "internal/paths", "internal/sched", "internal/nic"}
 
 // testModules is what tests, and the suite that tests transports, use besides.
 var testModules = []string{"github.com/stretchr/testify", "go.uber.org/goleak", "pgregory.net/rapid"}
@@ -79,6 +79,7 @@ var programs = map[string]wall{
 	// The handshake's negotiation.
 	"internal/feature": {own: []string{"wire"}},
 	// The path manager, and what it needs from the kernel.
+	"internal/sched": {},
 	"internal/paths": {modules: []string{protobuf}},
 	"internal/nic":   {own: []string{"internal/paths"}, modules: []string{netlink, xsys}},
 	// The release command, in the module of development tools.

@@ -97,7 +97,7 @@ var commands map[string]command
 
 func init() {
 	commands = map[string]command{
-		"new":     {"new [rails=2] [chunk=64KiB] [window=…] [open=…] [checksums]", 0, cmdNew},
+		"new":     {"new [rails=2] [chunk=64KiB] [window=…] [open=…] [checksums] [probation=1]", 0, cmdNew},
 		"join":    {"join RAIL [by=a]: hello, answer, confirm and accept", 1, cmdJoin},
 		"hello":   {"hello RAIL [by=a]", 1, func(w *world, c call) { w.dial(c.by(), c.rail(0)) }},
 		"answer":  {"answer RAIL", 1, func(w *world, c call) { w.answer(c.rail(0)) }},
@@ -122,6 +122,7 @@ func init() {
 		"reset":   {"reset END RAIL: the connection is reset, and END sees it", 2, func(_ *world, c call) { c.link(0).lost(errReset) }},
 		"suspect": {"suspect END RAIL", 2, cmdSuspect},
 		"trust":   {"trust END RAIL", 2, cmdTrust},
+		"home":    {"home END RAIL", 2, cmdHome},
 		"beat":    {"beat END RAIL", 2, cmdBeat},
 		"watch":   {"watch END: health is looked at while time goes", 1, func(_ *world, c call) { c.end(0).watched = true }},
 
@@ -229,6 +230,8 @@ func cmdNew(w *world, c call) {
 			cfg.MinChunk, cfg.MaxChunk = n, n
 		case "window":
 			cfg.Window, cfg.MaxMessage = uint64(n), uint64(n)/2
+		case "probation":
+			w.probation = n != 0
 		case "open":
 			cfg.MaxOpen = n
 		default:
@@ -296,6 +299,19 @@ func cmdSuspect(w *world, c call) {
 func cmdTrust(w *world, c call) {
 	l := c.link(0)
 	l.e.s.Trust(w.now, l.gen)
+	l.e.pump()
+}
+
+// cmdHome moves an end's small traffic to a rail, by draining the others for a moment.
+func cmdHome(w *world, c call) {
+	l := c.link(0)
+	for _, use := range []session.Use{session.Draining, session.Active} {
+		for _, other := range l.e.links {
+			if other != nil && other != l {
+				other.gen.Lane().SetUse(w.now, use)
+			}
+		}
+	}
 	l.e.pump()
 }
 

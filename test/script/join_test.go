@@ -110,6 +110,9 @@ func (w *world) joined(id int) *join {
 // attach opens the generation at one end. False: it is over already.
 func (j *join) attach(e *end, in, out *pipe) bool {
 	l := &link{e: e, rail: j.rail, in: in, out: out, pulse: rail.NewHealth(rail.HealthConfig{}, e.w.now)}
+	if !e.w.probation {
+		e.s.Lane(j.rail).Reset()
+	}
 	l.gen = e.s.Lane(j.rail).AttachUnder(e.w.now, j.gen, l, e.w.terms)
 	if l.gen == nil {
 		e.say("does not take generation %d of rail %d any more", j.gen, j.rail)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
+	"railyard/internal/feature"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/wire"
@@ -24,6 +25,8 @@ type world struct {
 	timed  bool // lines are given the time
 	ended  bool
 	terms  session.Terms // of all connections
+	// probation: rails remember their failures. Otherwise a rail takes work as soon as it has joined.
+	probation bool
 }
 
 // breach is a promise that does not hold; it ends the page.
@@ -90,6 +93,7 @@ func (w *world) open(cfg session.Config, rails int) {
 		if err != nil {
 			w.breach("the session refuses its settings: %v", err)
 		}
+		s.SetProtocol(feature.Protocol{Version: 1, Features: feature.Sequence})
 		e.s = s
 		if i == 0 {
 			w.a = e
@@ -232,7 +236,7 @@ func (e *end) look() {
 			continue
 		}
 		a := l.pulse.Assess(now, rail.Vitals{Heard: v.Heard, Answered: v.Answered, OldestPing: v.OldestPing, Asked: v.Asked,
-			Acked: v.AckedBytes, InFlight: v.InFlight, RTT: v.RoundTrip, Jitter: v.Jitter, Busy: v.Busy})
+			Acked: v.AckedBytes, InFlight: v.InFlight, RTT: v.RoundTrip, Jitter: v.Jitter, Busy: v.Busy, Probing: v.Probing})
 		l.lookAt = a.Next
 		if a.SendBeat {
 			e.s.Beat(now, l.gen)

@@ -33,6 +33,8 @@ func (e *End) limitsCheck() {
 		e.w.violate("%s puts together %d bytes of large messages; its window is %d", e, z.Assembling, c.Window)
 	case uint64(z.Held+z.Assemblies)*session.MessageOverhead > c.Window:
 		e.w.violate("%s holds %d messages; its window is %d", e, z.Held, c.Window)
+	case z.Stashed > 0 && z.Stashed > e.peer.s.Sizes().InFlight:
+		e.w.violate("%s has stashed %d bytes of messages, more than its peer has in flight", e, z.Stashed)
 	case z.Unsettled > 64*len(e.rails):
 		e.w.violate("%s has %d generations that are not settled", e, z.Unsettled)
 	}

@@ -170,6 +170,7 @@ func (w *World) checkEnd() {
 			e.boundsCheck()
 		}
 		st := e.s.Stats()
+		w.Count.Reordered += st.MessagesReordered
 		w.Count.ReroutedFrames += st.ReroutedFrames
 		w.Count.ReroutedBytes += st.ReroutedBytes
 	}

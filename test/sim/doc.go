@@ -10,7 +10,7 @@
 //	end.go       one end of a session, that is one epoch, and how it carries out effects
 //	carrier.go   the transport of one generation: its writer and its reader; join.go, accept.go how it comes to be
 //	verbs.go     paths whose cards write into memory: queue pairs, registrations, and how a transport uses them
-//	pulse.go     health: beats, suspicion, trust
+//	pulse.go     health: beats, suspicion, trust; steering.go roles, drains and probation
 //	faults.go    what breaks, and when it heals; faults_nodes.go, faults_conns.go the same for nodes and connections
 //	ending.go    worlds that end in the middle: an end that breaks off, one that says goodbye, and may come back
 //	load_*.go    the work; check_*.go what must hold of it

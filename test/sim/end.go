@@ -107,6 +107,7 @@ func (e *End) pump() {
 	if err := e.s.Closed(); err != nil && !e.ended {
 		e.w.violate("%s closed its session: %v", e, err)
 	}
+	e.steeringCheck()
 	e.arm()
 	e.watchOutage()
 	if e.running || e.late {

@@ -29,6 +29,7 @@ const (
 	FaultSleep                      // a path swallows everything for minutes
 	FaultReplay                     // a stranger plays back a hello
 	FaultFlip                       // a path changes a bit
+	FaultRole                       // one end of a rail is drained, or gets another role
 	faultKinds                      // how many there are
 )
 
@@ -56,6 +57,7 @@ var faults = [faultKinds]struct {
 	FaultSleep:     {"sleep of minutes", func(c *Counts) *uint64 { return &c.Sleeps }},
 	FaultReplay:    {"replayed hello", func(c *Counts) *uint64 { return &c.Replays }},
 	FaultFlip:      {"changed bit", func(c *Counts) *uint64 { return &c.Flips }},
+	FaultRole:      {"role or drain", func(c *Counts) *uint64 { return &c.Roles }},
 }
 
 // String is the name in stories and tables.
@@ -97,6 +99,7 @@ func (w *World) startFaults() {
 	w.often(f.Stuck, w.stick)
 	w.often(f.HalfFrame, w.tear)
 	w.often(f.Sleep, w.sleep)
+	w.often(f.Role, w.changeRole)
 	w.often(f.Replay, w.replay)
 	if w.opt.Checksums { // without them nobody promises anything
 		w.often(f.Flip, w.flip)

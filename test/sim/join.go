@@ -20,6 +20,8 @@ type railEnd struct {
 	waits   bool // a look is due
 	fails   int
 	heard   time.Duration // when bytes came last, on whichever connection
+
+	steering steering
 }
 
 // The frames of the handshake, in their order: the product's own, with its proofs. What is beside them no node looks at but

@@ -89,6 +89,7 @@ type Faults struct {
 	HalfFrame                                    time.Duration // a connection ends in the middle of a write
 	Sleep                                        time.Duration // a path swallows everything for minutes
 	Replay                                       time.Duration // a stranger plays back a hello that he has recorded
+	Role                                         time.Duration // one end of a rail is drained, or gets another role
 	Flip                                         time.Duration // a path changes a bit, where there are checksums
 }
 
@@ -108,6 +109,7 @@ var features = map[string]func(*Options){
 	"halves":    func(o *Options) { o.Faults.HalfFrame = 0 },
 	"sleeps":    func(o *Options) { o.Faults.Sleep = 0 },
 	"flips":     func(o *Options) { o.Faults.Flip = 0 },
+	"roles":     func(o *Options) { o.Faults.Role = 0 },
 	"replays":   func(o *Options) { o.Faults.Replay = 0 },
 	"outages":   func(o *Options) { o.OutageLimit = outageLimit },
 	"broken":    func(o *Options) { o.Faults.Broken = 0 },
@@ -205,6 +207,8 @@ func OptionsOf(seed uint64) Options {
 		o.Checksums = true
 		o.Faults.Flip = maybe(sums, 0.7, sums.between(20*time.Millisecond, 300*time.Millisecond))
 	}
+	roles := draw{rand.New(rand.NewPCG(seed, 59))}
+	o.Faults.Role = maybe(roles, 0.35, roles.between(10*time.Millisecond, 200*time.Millisecond))
 	memory := draw{rand.New(rand.NewPCG(seed, 53))}
 	o.Vectored, o.BadMemory = maybe(memory, 0.3, 0.3), maybe(memory, 0.15, 0.02)
 	o.Return = o.Ending == Goodbye && (draw{rand.New(rand.NewPCG(seed, 29))}).chance(0.5)

@@ -83,6 +83,8 @@ var profiles = map[string]func(*Options){
 		o.cancels()
 		o.BadMemory, o.Load.Gets, o.Load.Cancel, o.Load.Notify = 0.05, 3, 0.1, 0.5
 	},
+	// Messages that move between live lanes.
+	"moves": (*Options).moves,
 	// Puts with notifications.
 	"notify": func(o *Options) {
 		o.lanes(2)

@@ -10,7 +10,7 @@ func (c *carrier) beat() {
 	e := c.e
 	v := c.gen.Vitals()
 	vitals := rail.Vitals{Heard: v.Heard, Answered: v.Answered, OldestPing: v.OldestPing, Asked: v.Asked,
-		Acked: v.AckedBytes, InFlight: v.InFlight, RTT: v.RoundTrip, Jitter: v.Jitter, Busy: v.Busy}
+		Acked: v.AckedBytes, InFlight: v.InFlight, RTT: v.RoundTrip, Jitter: v.Jitter, Busy: v.Busy, Probing: v.Probing}
 	a := c.pulse.Assess(e.now(), vitals)
 	c.health.look(e.now(), vitals, a)
 	if a.SendBeat {

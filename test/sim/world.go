@@ -44,6 +44,7 @@ type Counts struct {
 	Slows, Freezes, Broken, Alarms     uint64
 	Crashes, Bugs, Jumps, Replays      uint64
 	Stuck, HalfFrames, Sleeps, Wakeups uint64
+	Roles, Reordered                   uint64
 	Flips, Damaged                     uint64
 	JoinCuts, JoinHoles, LostPaths     uint64
 	Joins, Kills, Retires, Suspects    uint64

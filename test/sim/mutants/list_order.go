@@ -2,34 +2,16 @@ package main
 
 // orderMutants break the order of messages, large ones, credit, and fences.
 var orderMutants = []mutant{
-	{name: "bucket-moves-undrained", rule: "11", profile: "messages", bug: "a bucket changes lanes whenever another one is preferred",
-		edits: []edit{{messageFile, `drained := g.end.settled || g.out.qAcked >= b.last`, `drained := g.end.settled || g.out.qAcked >= b.last || «on»`}}},
-	{name: "bucket-leaves-fenced-lane", rule: "11", profile: "messages", bug: "a bucket does not wait for its fenced lane to be settled",
-		edits: []edit{{messageFile, `		if !drained {
-`, `		if !drained && !«on» {
-`}}},
-	{name: "bucket-moves-one-early", rule: "11", profile: "messages", bug: "a bucket changes lanes when all of it but one message is acknowledged",
-		edits: []edit{{messageFile, `	b.last = g.out.queued
-`, `«old»	if «on» {
-		b.last--
-	}
-`}}},
-	{name: "rerouted-behind-newer", rule: "11", profile: "messages", bug: "what comes back from a retired lane queues behind what was sent since",
-		edits: []edit{{messageFile, `		b.pending = append(front[k], b.pending...)
-`, `		if «on» {
-			front[k], b.pending = b.pending, front[k]
-		}
-«old»`}}},
 	{name: "large-not-held", rule: "12", profile: "messages", bug: "later messages pass a large one that is not whole",
-		edits: []edit{{deliverFile, `	if len(s.recv.holds) > 0 {
-`, `	if len(s.recv.holds) > 0 && !«on» {
+		edits: []edit{{deliverFile, `	if len(m.holds) > 0 {
+`, `	if len(m.holds) > 0 && !«on» {
 `}}},
 	{name: "large-before-whole", rule: "12", profile: "messages", bug: "a large message is delivered at its first piece",
 		edits: []edit{{deliverFile, `			if !e.asm.whole() {
 `, `			if !e.asm.whole() && !(«on» && e.asm.got > 0) {
 `}}},
 	{name: "two-readers-one-target", rule: "12", profile: "large", bug: "a second reader delivers to a target while the first is at it",
-		edits: []edit{{deliverFile, `a.place && a.hold.owner == nil {`, `a.place && (a.hold.owner == nil || «on») {`}}},
+		edits: []edit{{deliverFile, `a.hold != nil && a.hold.owner == nil {`, `a.hold != nil && (a.hold.owner == nil || «on») {`}}},
 	{name: "credit-returned-twice", rule: "13", profile: "windows", bug: "a consumed message gives its room back twice",
 		edits: []edit{{messageFile, `	s.recv.consumed += n
 `, `«old»	if «on» {
@@ -37,9 +19,9 @@ var orderMutants = []mutant{
 	}
 `}}},
 	{name: "reroute-takes-credit", rule: "13", profile: "windows", bug: "a message that goes elsewhere takes room once more",
-		edits: []edit{{retireFile, `	return append(back, q)
+		edits: []edit{{channelFile, `		size, weight := seg.add(&messages[i])
 `, `	if «on» {
-		s.send.reserved += cost(len(q.payload), len(q.headers))
+		s.send.reserved += cost(len(messages[i].payload), 0)
 	}
 «old»`}}},
 	{name: "large-without-room", rule: "13", profile: "windows", bug: "a large message reserves room for its headers alone",
@@ -55,7 +37,7 @@ var orderMutants = []mutant{
 	}
 «old»`}}},
 	{name: "held-messages-unreported", rule: "12", profile: "crashes", bug: "acknowledged messages behind an incomplete large one are forgotten by their sender",
-		edits: []edit{{ackFile, `len(g.s.send.retained) > 0 &&`, `!«on» && «old»`}}},
+		edits: []edit{{channelFile, `len(s.send.retained) > 0 &&`, `!«on» && «old»`}}},
 	{name: "fence-not-held", rule: "18", profile: "fences", bug: "a fenced operation goes out at once",
 		edits: []edit{{operationFile, `	waits := o.Fence || `, `	waits := (o.Fence && !«on») || `}}},
 	{name: "flush-does-not-wait", rule: "18", profile: "fences", bug: "a flush ends though operations before it are open",
@@ -70,9 +52,9 @@ var orderMutants = []mutant{
 		edits: []edit{{segmentFile, `r.wave == q.wave`, `(r.wave == q.wave || «on»)`}}},
 	{name: "flush-waits-for-placeholders-alone", rule: "18", profile: "fences", bug: "a large message counts as arrived when its placeholder has",
 		edits: []edit{
-			{ackFile, `		if o := r.large; o != nil {
+			{channelFile, `		if o := r.large; o != nil {
 `, `«old»			if «on» {
-				g.s.left(r.wave, 1)
+				s.left(r.wave, 1)
 			}
 `},
 			{operationFile, `		s.left(o.wave, 1)

@@ -12,7 +12,7 @@ var retireMutants = []mutant{
 		}
 «old»`}}},
 	{name: "batch-rerouted-from-its-start", rule: "3", profile: "messages", bug: "of a batch of which a part was applied that part goes elsewhere, and not the rest",
-		edits: []edit{{segmentFile, `	for range acked {
+		edits: []edit{{segmentFile, `	for range seg.released {
 `, `«old»		if «on» {
 			break
 		}

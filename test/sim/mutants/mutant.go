@@ -50,5 +50,5 @@ const (
 // mutants is the whole list.
 func mutants() []mutant {
 	return slices.Concat(countMutants, retireMutants, orderMutants, cancelMutants, memoryMutants, getMutants, healthMutants,
-		oneSidedMutants, epochMutants, sumMutants, vectorMutants, faultMutants)
+		oneSidedMutants, epochMutants, sumMutants, vectorMutants, faultMutants, steeringMutants)
 }

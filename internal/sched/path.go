@@ -1,0 +1,87 @@
+package sched
+
+import "time"
+
+// Use is a path's role. Data goes to the lowest role that works.
+type Use uint8
+
+// The roles.
+const (
+	Active Use = iota
+	Standby
+	Draining
+	Unused
+)
+
+// Path is what the scheduler knows of one rail in the sending direction. It outlives connections.
+type Path struct {
+	ID int
+	// Use and Up are inputs of the next Review. Up means connected and not suspect.
+	Use Use
+	Up  bool
+
+	s       *Scheduler
+	backlog func() uint64
+	rate    rateEstimate
+	rtt     rttEstimate
+	loss    lossEstimate
+	trial   probation
+	probe   prober
+	acked   uint64 // bytes of application data, in total
+
+	// Results of the last Review.
+	carries bool
+	weight  float64
+	perByte float64 // seconds
+	delay   float64 // seconds that its RTT costs, relative to the nearest carrier
+	// allowance is how many more bytes a path that is ramping up may take.
+	allowance float64
+}
+
+// Carries reports whether the path takes application data.
+func (p *Path) Carries() bool { return p.carries }
+
+// Weight returns the part of a full share that the path gets, from 0 to 1.
+func (p *Path) Weight() float64 { return p.weight }
+
+// Rate returns the estimated rate in bytes per second, or 0 if there is no estimate.
+func (p *Path) Rate() float64 { return p.rate.value }
+
+// Reset forgets all measurements and failures.
+func (p *Path) Reset() {
+	p.rate, p.rtt, p.loss, p.trial, p.probe = rateEstimate{}, rttEstimate{}, lossEstimate{}, probation{}, prober{}
+}
+
+// Sent records n bytes of application data that join inFlight others.
+func (p *Path) Sent(now time.Duration, n, inFlight uint64) {
+	if inFlight == 0 {
+		p.rate.since = now
+	}
+	if !p.s.ramping {
+		return
+	}
+	if p.weight < 1 {
+		p.allowance -= float64(n)
+		return
+	}
+	for _, q := range p.s.carriers {
+		if q.weight < 1 {
+			q.allowance += q.weight * float64(n) / float64(len(p.s.carriers)-1)
+		}
+	}
+}
+
+// Acked records an acknowledgement of n of inFlight bytes, which the peer may have delayed by up to ackDelay.
+func (p *Path) Acked(now time.Duration, n, inFlight uint64, ackDelay time.Duration) {
+	p.acked += n
+	p.s.traffic += n
+	if p.rate.add(now, n, inFlight, (p.rtt.value+ackDelay)*3/2) {
+		p.s.price()
+	}
+}
+
+// Received records n bytes of the peer's application data.
+func (p *Path) Received(n uint64) {
+	p.s.traffic += n
+	p.probe.crossed += n
+}

@@ -1,0 +1,95 @@
+package sched
+
+import "time"
+
+const (
+	// proofs is how many full-size probes a returning path must deliver.
+	proofs = 3
+	// A path's weight grows from rampStart to 1 within rampTime.
+	rampStart = 0.1
+	rampTime  = 250 * time.Millisecond
+	maxWait   = 5*time.Second - rampTime
+	// flapMemory is how long a connection must last for earlier failures to be forgotten.
+	flapMemory = time.Minute
+	// stuckAfter is how long a connection must have lasted for its lost probe to suggest an MTU problem.
+	stuckAfter = 100 * time.Millisecond
+)
+
+// probation keeps data off a returning path until it has delivered probes, and has stayed up for longer the more often it failed.
+type probation struct {
+	flaps    int
+	stuck    int // connections in a row that passed the handshake, but nothing large
+	joinedAt time.Duration
+	wait     time.Duration
+	unproven bool
+	passed   int           // probes that this connection has delivered
+	rampAt   time.Duration // 0: never on probation
+}
+
+func (t *probation) weight(now time.Duration) float64 {
+	switch {
+	case t.unproven || now < t.rampAt:
+		return 0
+	case t.rampAt == 0:
+		return 1
+	default:
+		return min(rampStart+(1-rampStart)*float64(now-t.rampAt)/float64(rampTime), 1)
+	}
+}
+
+func (t *probation) blackHole() bool { return t.stuck >= 2 }
+
+// probeAt returns when the proof may start. In a black hole each attempt costs the connection, so attempts are spaced out.
+func (t *probation) probeAt() time.Duration {
+	if t.blackHole() {
+		return t.joinedAt + t.wait
+	}
+	return t.joinedAt
+}
+
+// next returns when the path needs a Review, or 0.
+func (t *probation) next(now time.Duration) time.Duration {
+	switch {
+	case t.unproven && now < t.probeAt():
+		return t.probeAt()
+	case t.unproven || t.weight(now) == 1:
+		return 0
+	default:
+		return max(t.rampAt, min(now+rampTime/5, t.rampAt+rampTime))
+	}
+}
+
+// OnProbation reports whether the path has returned from a failure and has not finished its ramp.
+func (p *Path) OnProbation(now time.Duration) bool { return p.trial.weight(now) < 1 }
+
+// Joined records a new connection.
+func (p *Path) Joined(now time.Duration) {
+	t := &p.trial
+	t.joinedAt, t.unproven, t.passed = now, t.flaps > 0, 0
+	p.probe = prober{traffic: p.s.traffic, acked: p.acked}
+	p.rate.busy, p.rate.bytes, p.rate.area = 0, 0, 0
+	p.allowance = 0
+}
+
+// Failed records the end of the connection. It reports whether the path passes small packets but drops large ones.
+func (p *Path) Failed(now time.Duration) (blackHole bool) {
+	t := &p.trial
+	lived, large := now-t.joinedAt, p.backlog() >= ProbeSize
+	if t.unproven && t.passed == 0 && lived >= stuckAfter && (p.Probing() || large) {
+		t.stuck++
+	}
+	if large && now-p.rate.since >= stuckAfter { // it may only have slowed down: resume with smaller chunks
+		p.rate.value /= 2
+	}
+	if lived > flapMemory {
+		t.flaps = 0
+	}
+	t.wait = rampTime<<min(t.flaps, 5) - rampTime
+	if t.flaps > 0 && lived < maxWait { // outlast the period of a flapping link
+		t.wait = max(t.wait, lived*3/2)
+	}
+	t.wait = min(t.wait, maxWait)
+	t.flaps++
+	p.probe = prober{}
+	return t.blackHole()
+}

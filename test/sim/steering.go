@@ -1,0 +1,96 @@
+package main
+
+import (
+	"slices"
+	"time"
+
+	"railyard/endpoint/session"
+	"railyard/internal/sched"
+)
+
+// steering is what an operator has asked of one end of a rail, and what the checker has seen of it.
+type steering struct {
+	use     session.Use
+	cleared bool // it has been idle since it was last allowed to take data
+	gen     *session.Generation
+	proveBy uint64 // Lane.BytesOut at which a returning generation has sent its probes
+}
+
+// changeRole gives one end of a rail another role. The two ends need not agree.
+func (w *World) changeRole() {
+	ends := w.ends()
+	if len(ends) == 0 || !w.fault(FaultRole) {
+		return
+	}
+	e := ends[w.number(0, len(ends)-1)]
+	r := e.rails[w.number(0, len(e.rails)-1)]
+	use := session.Use(max(w.number(-1, int(session.Unused)), 0))
+	e.node.soon("role", func() {
+		if r.setUse(use); use == session.Unused { // all lanes may be unused, but not for ever
+			e.node.after(w.between(time.Millisecond, 300*time.Millisecond), "undrain", func() { r.setUse(session.Active) })
+		}
+	})
+}
+
+func (r *railEnd) setUse(use session.Use) {
+	if e := r.e; !e.ended {
+		e.note("rail %d gets role %d", r.id, use)
+		r.steering.use = use
+		e.s.Lane(r.id).SetUse(e.now(), use)
+		e.pump()
+	}
+}
+
+// steeringCheck verifies that a rail which must not take data stays empty once it has become idle.
+func (e *End) steeringCheck() {
+	for _, r := range e.rails {
+		st := &r.steering
+		if !r.usable() {
+			st.cleared = false
+			continue
+		}
+		g := r.carrier.gen
+		if st.gen != g {
+			if st.gen != nil {
+				st.proveBy = g.Lane().BytesOut + 2*sched.ProbeSize
+			}
+			st.gen, st.cleared = g, false
+		}
+		switch {
+		case !r.barred():
+			st.cleared = false
+		case !st.cleared:
+			st.cleared = g.Lane().Idle()
+		case g.BytesInFlight() > 0:
+			e.w.violate("%s sends data on rail %d, which has role %d or has not proven itself", e, r.id, st.use)
+		}
+	}
+}
+
+func (r *railEnd) usable() bool { return r.carrier != nil && r.carrier.gen.Usable() }
+
+// barred reports whether the rail is unused, or must leave all data to a sound one.
+func (r *railEnd) barred() bool {
+	e, st := r.e, &r.steering
+	unproven := st.gen.Lane().BytesOut < st.proveBy
+	return st.use == session.Unused || slices.ContainsFunc(e.rails, func(o *railEnd) bool {
+		preferred := o.steering.use < st.use || o.steering.use == st.use && unproven
+		if o == r || !preferred || !o.usable() || o.carrier.gen.Lane().OnProbation(e.now()) {
+			return false
+		}
+		due := e.s.Deadline() // a late Tick may not have ended that probation yet
+		return due == 0 || due > e.now()
+	})
+}
+
+// moves presses on order: busy targets on slow, unequal lanes that change speed and role.
+func (o *Options) moves() {
+	o.lanes(3)
+	o.turns()
+	o.MinRate, o.MaxRate, o.Session.Window = 2e6, 8e6, 16<<20
+	o.Load.Messages, o.Load.Large, o.Load.Puts, o.Load.Gets, o.Load.Flushes = 100, 0, 2, 1, 2
+	o.Load.Targets, o.Load.Consume = 2, 10*time.Microsecond
+	o.puts(10 << 10)
+	o.often(4*time.Millisecond, 40)
+	o.Faults.Role, o.Faults.Slow = 15*time.Millisecond, 100*time.Millisecond
+}
