@@ -48,17 +48,17 @@ func TestOptionsAreChecked(t *testing.T) {
 	seen := map[string]bool{}
 	for word, harm := range map[string]func(*Options){
 		"put-bw, put-lat, get-bw, msg-rate, msg-lat, msg-bw": func(o *Options) { o.Test = "fly" },
-		"--rails 0":        func(o *Options) { o.Rails = 0 },
-		"--rails 17":       func(o *Options) { o.Rails = 17 },
+		"--rails 0":      func(o *Options) { o.Rails = 0 },
+		"--rails 17":     func(o *Options) { o.Rails = 17 },
 		"size -1":        func(o *Options) { o.Size = -1 },
 		"size 20000000":  func(o *Options) { o.Test, o.Size = "msg-bw", 20_000_000 },
 		"size 9":         func(o *Options) { o.Size = 9 << 30 },
 		"time 0s":        func(o *Options) { o.Time = 0 },
 		"time 25h0m0s":   func(o *Options) { o.Time = 25 * time.Hour },
 		"window 0":       func(o *Options) { o.Window = 0 },
-		"--senders 0":      func(o *Options) { o.Senders = 0 },
+		"--senders 0":    func(o *Options) { o.Senders = 0 },
 		"memory":         func(o *Options) { o.Test, o.Size, o.Window, o.Senders = "get-bw", 1<<30, 2, 2 },
-		"requires --to":        func(o *Options) { o.Local = []string{"127.0.0.1"} },
+		"requires --to":  func(o *Options) { o.Local = []string{"127.0.0.1"} },
 		"10.0.0.1:99999": func(o *Options) { o.To, o.Local = "x", []string{"10.0.0.1:99999"} },
 		"both use":       func(o *Options) { o.To, o.Local = "x", []string{"10.0.0.1:1", "10.0.0.1:1"} },
 	} {

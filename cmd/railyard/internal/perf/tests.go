@@ -2,6 +2,7 @@ package perf
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -70,8 +71,7 @@ func (b *bench) tally() *tally {
 func (b *bench) running() bool { return b.phase.Load() != resting }
 
 // ended counts an operation that has ended. False: the sender is to give up.
-func (b *bench) ended(t *tally, began time.Time, err error) bool {
-	d := time.Since(began)
+func (b *bench) ended(t *tally, d time.Duration, err error) bool {
 	b.live.Add(1)
 	if err != nil {
 		return t.failed(err)
@@ -98,56 +98,50 @@ func (t *tally) failed(err error) bool {
 // place says where the n-th operation goes: the region is used round and round.
 func (b *bench) place(n uint64) uint64 { return n % b.slots * uint64(b.o.Size) }
 
-// window keeps o.Window operations under way until the test rests: one that takes its time holds up no other. start begins the next
-// one in the i-th place of the window.
-func (b *bench) window(t *tally, start func(i int) *rma.Op) {
+// window runs o.Window callers until the test rests, so that a slow operation holds up no other. call makes one operation for caller i.
+func (b *bench) window(t *tally, call func(ctx context.Context, i int) error) {
 	for i := range b.o.Window {
 		b.senders.Go(func() {
-			for b.running() {
-				began := time.Now()
-				if !b.await(t, began, start(i)) {
+			ctx, cancel := untilClosed(b.over) // its own: callers would contend for a shared channel
+			defer cancel()
+			for began := time.Now(); b.running() && ctx.Err() == nil; {
+				err := call(ctx, i)
+				took := time.Since(began)
+				if err != nil && ctx.Err() != nil {
+					err = fmt.Errorf("an operation was still in flight at the deadline: %w", err)
+				}
+				if !b.ended(t, took, err) {
 					return
 				}
+				began = began.Add(took)
 			}
 		})
 	}
 }
 
-// await waits for the end of an operation. False: the sender is to give up.
-func (b *bench) await(t *tally, began time.Time, op *rma.Op) bool {
-	if !op.Finished() {
-		select {
-		case <-op.Done():
-		case <-b.over:
-			return t.failed(fmt.Errorf("an operation was still in flight at the deadline: %s", op))
-		}
-	}
-	return b.ended(t, began, op.Err())
-}
-
 func (b *bench) startPuts() {
 	for range b.o.Senders {
-		b.window(b.tally(), b.startPut)
+		b.window(b.tally(), b.put)
 	}
 }
 
-// startPut starts the next put. Where puts are verified the target is told of each, and counts whether each lands once.
-func (b *bench) startPut(int) *rma.Op {
+// put makes the next put. Where puts are verified the target is told of each, and counts whether each lands once.
+func (b *bench) put(ctx context.Context, _ int) error {
 	n := b.next.Add(1) - 1
 	to := b.place(n)
 	if !b.o.Verify {
-		return b.endpoint.StartPut(b.key, to, b.source)
+		return b.endpoint.Put(ctx, b.key, to, b.source)
 	}
 	counter := actor.NewPID(b.endpoint.Address(), controlName)
-	return b.endpoint.StartPut(b.key, to, b.source, rma.Notify(counter, &Landed{Test: b.test, Number: n}))
+	return b.endpoint.Put(ctx, b.key, to, b.source, rma.Notify(counter, &Landed{Test: b.test, Number: n}))
 }
 
 func (b *bench) startGets() {
 	for s := range b.o.Senders {
-		b.window(b.tally(), func(i int) *rma.Op {
+		b.window(b.tally(), func(ctx context.Context, i int) error {
 			piece, from := s*b.o.Window+i, b.place(b.next.Add(1)-1)
 			b.came[piece] = from + 1
-			return b.endpoint.StartGet(b.key, from, b.gets[piece])
+			return b.endpoint.Get(ctx, b.key, from, b.gets[piece])
 		})
 	}
 }
@@ -208,7 +202,7 @@ func (p *pinger) Receive(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
 	case *Echo:
-		p.bench.ended(p.tally, p.began, nil)
+		p.bench.ended(p.tally, time.Since(p.began), nil)
 		if p.bench.o.Verify {
 			p.tally.verified++
 			if !bytes.Equal(m.Padding, p.message.Padding) {

@@ -1,6 +1,7 @@
 package perf
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -15,13 +16,11 @@ func TestAWindowGoesOnBesideASlowOperation(t *testing.T) {
 	b := &bench{o: &Options{Window: 4}, over: over}
 	b.phase.Store(measuring)
 	slow := rma.NewOp(rma.OpConfig{Kind: rma.PutOp})
-	b.window(b.tally(), func(i int) *rma.Op {
+	b.window(b.tally(), func(ctx context.Context, i int) error {
 		if i == 0 && b.next.Add(1) == 1 {
-			return slow
+			return slow.Wait(ctx)
 		}
-		op := rma.NewOp(rma.OpConfig{Kind: rma.PutOp})
-		op.Complete(nil)
-		return op
+		return nil
 	})
 	// The sender of the slow one may be the last to get a processor.
 	require.Eventually(t, func() bool { return b.next.Load() > 0 && b.live.Load() > 1000 }, 20*time.Second, time.Millisecond)
