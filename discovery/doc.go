@@ -1,14 +1,9 @@
-// Package discovery keeps a node connected to the others without a cluster: it asks a Finder again and again where nodes are,
-// and connects to those that it does not know yet.
+// Package discovery keeps a node connected to the peers that a [Finder] lists: [Static], [DNS], package discovery/memberlist, or
+// your own. All of it is for applications. It is optional, since sending to a PID connects by itself.
 //
 //	keeper, err := discovery.Keep(discovery.Config{Node: node, Finder: discovery.Static("10.0.0.1:7400", "10.0.0.2:7400")})
 //	defer keeper.Close()
 //
-// A Finder is a list (Static), a DNS name (DNS), a memberlist (package discovery/memberlist), or one's own. To send to a node
-// nobody needs this: a PID with its address is enough.
-//
-// Invariant: a node that is found is connected to until it is found no more and its endpoint has ended; a Finder that fails
-// changes nothing.
-//
-// Owner: whoever called Keep, who ends it with Close before the node. Start reading at keep.go, then find.go.
+// A peer is forgotten when it is no longer listed and its session has ended. A failed lookup changes nothing. Close the [Keeper]
+// before the node.
 package discovery

@@ -10,24 +10,24 @@ import (
 	"strings"
 )
 
-// Finder says where nodes are.
+// Finder lists the addresses of nodes.
 type Finder interface {
-	// Find gives addresses ("host:port") that Node.Connect takes. This node's own may be among them, and several of one node.
-	// An entry "a:7400,b:7400" says that both belong to one node, so that a dead one costs no ConnectTime.
+	// Find returns "host:port" addresses, which may include this node's and several of one peer. An entry "a:7400,b:7400" groups
+	// the addresses of one peer, so that a dead one causes no delay.
 	Find(ctx context.Context) ([]string, error)
 }
 
-// Changing is a Finder that knows when to be asked again.
+// Changing is a [Finder] that signals changes.
 type Changing interface {
 	Finder
-	// Changed has an element when Find would give something else. It is never closed.
+	// Changed returns a channel that receives a value when the result of Find has changed. It is never closed.
 	Changed() <-chan struct{}
 }
 
-// ErrNoName: a DNS finder without a name.
-var ErrNoName = errors.New("a DNS finder needs a name to look up: set DNS.Name")
+// ErrNoName means that [DNS.Name] is empty.
+var ErrNoName = errors.New("discovery: DNS.Name is empty")
 
-// Static is a list that does not change.
+// Static returns a [Finder] for a fixed list.
 func Static(addresses ...string) Finder { return static(slices.Clone(addresses)) }
 
 type static []string
@@ -38,10 +38,9 @@ func (s static) Find(context.Context) ([]string, error) { return slices.Clone(s)
 type DNS struct {
 	// Name is looked up each time.
 	Name string
-	// Port is that of the nodes, for names with address records (A, AAAA). 0: the name has SRV records, as in
-	// "_railyard._tcp.example.org", which say host and port.
+	// Port is the nodes' port, for A and AAAA records. If it is 0, Name must have SRV records, as in "_railyard._tcp.example.org".
 	Port uint16
-	// Resolver is asked. Nil: the system's.
+	// Resolver defaults to net.DefaultResolver.
 	Resolver *net.Resolver
 }
 
@@ -58,7 +57,7 @@ func (d DNS) Find(ctx context.Context) ([]string, error) {
 	if d.Port == 0 {
 		_, records, err := r.LookupSRV(ctx, "", "", d.Name)
 		if err != nil {
-			return nil, fmt.Errorf("looking for nodes by the SRV records of %q: %w", d.Name, err)
+			return nil, fmt.Errorf("discovery: SRV lookup of %q: %w", d.Name, err)
 		}
 		for _, s := range records {
 			found = append(found, net.JoinHostPort(strings.TrimSuffix(s.Target, "."), strconv.Itoa(int(s.Port))))
@@ -67,7 +66,7 @@ func (d DNS) Find(ctx context.Context) ([]string, error) {
 	}
 	hosts, err := r.LookupHost(ctx, d.Name)
 	if err != nil {
-		return nil, fmt.Errorf("looking for nodes by the addresses of %q: %w", d.Name, err)
+		return nil, fmt.Errorf("discovery: address lookup of %q: %w", d.Name, err)
 	}
 	for _, h := range hosts {
 		found = append(found, net.JoinHostPort(h, strconv.Itoa(int(d.Port))))

@@ -23,24 +23,23 @@ const (
 const atOnce = 16
 
 // ErrConfig is wrapped by the errors of Keep.
-var ErrConfig = errors.New("discovery settings refused")
+var ErrConfig = errors.New("discovery: invalid configuration")
 
-// Connector is a node: *actors.Node is one.
+// Connector is the part of *actors.Node that a [Keeper] uses.
 type Connector interface {
 	Address() string
 	Connect(ctx context.Context, address string) (*endpoint.Endpoint, error)
 }
 
-// Config says what to keep connected to.
+// Config configures [Keep].
 type Config struct {
 	Node   Connector
 	Finder Finder
-	// Interval is the time between two questions to the Finder; one that is Changing is asked when it has changed as
-	// well. 0: 5 s.
+	// Interval is the time between lookups. A [Changing] finder is also queried on each change. The default is 5 s.
 	Interval time.Duration
-	// ConnectTime is how long a node may take to answer, until it is found again. 0: 5 s.
+	// ConnectTime is the timeout of each connection attempt. The default is 5 s.
 	ConnectTime time.Duration
-	// Logger gets what fails. Nil: nothing is logged.
+	// Logger, if set, logs failures.
 	Logger *zap.Logger
 }
 
@@ -54,15 +53,15 @@ type Keeper struct {
 	peers map[string]*endpoint.Endpoint // by the address that was found. Owner: mu
 }
 
-// Keep begins. Peers is complete only after some time: at once it knows nobody.
+// Keep starts connecting in the background, and returns at once.
 func Keep(cfg Config) (*Keeper, error) {
 	switch {
 	case cfg.Node == nil:
-		return nil, fmt.Errorf("%w: Node is nil: give the node that is to be connected", ErrConfig)
+		return nil, fmt.Errorf("%w: Node is nil", ErrConfig)
 	case cfg.Finder == nil:
-		return nil, fmt.Errorf("%w: Finder is nil: give one, such as discovery.Static", ErrConfig)
+		return nil, fmt.Errorf("%w: Finder is nil (use discovery.Static, for example)", ErrConfig)
 	case cfg.Interval < 0 || cfg.ConnectTime < 0:
-		return nil, fmt.Errorf("%w: Interval is %s, ConnectTime %s: give positive times, or 0 for the defaults",
+		return nil, fmt.Errorf("%w: Interval is %s, ConnectTime %s: neither may be negative",
 			ErrConfig, cfg.Interval, cfg.ConnectTime)
 	}
 	if cfg.Interval == 0 {
@@ -80,13 +79,13 @@ func Keep(cfg Config) (*Keeper, error) {
 	return k, nil
 }
 
-// Close ends it. Connections stay.
+// Close stops discovery. Established connections remain.
 func (k *Keeper) Close() {
 	k.cancel()
 	<-k.done
 }
 
-// Peers gives the addresses of the nodes that were found and are connected, sorted, each once.
+// Peers returns the sorted addresses of the discovered peers that are connected.
 func (k *Keeper) Peers() []string {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -124,7 +123,7 @@ func (k *Keeper) round(ctx context.Context) {
 	found, err := k.cfg.Finder.Find(ctx)
 	if err != nil {
 		if ctx.Err() == nil {
-			k.cfg.Logger.Warn("nodes could not be looked for", zap.Error(err))
+			k.cfg.Logger.Warn("peer discovery failed", zap.Error(err))
 		}
 		return
 	}
@@ -169,7 +168,7 @@ func (k *Keeper) connect(ctx context.Context, address string) {
 	defer done()
 	e, err := k.cfg.Node.Connect(ctx, address)
 	if err != nil {
-		k.cfg.Logger.Info("a node that was found does not answer", zap.String("peer", address), zap.Error(err))
+		k.cfg.Logger.Info("cannot connect to a discovered peer", zap.String("peer", address), zap.Error(err))
 		return
 	}
 	k.mu.Lock()

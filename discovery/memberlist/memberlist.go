@@ -17,24 +17,24 @@ import (
 )
 
 // ErrConfig is wrapped by the errors of Join about its settings.
-var ErrConfig = errors.New("memberlist settings refused")
+var ErrConfig = errors.New("memberlist: invalid configuration")
 
-// Config says who this member is.
+// Config configures [Join].
 type Config struct {
-	// Node is the address of this process's node: what the others find.
+	// Node is the Railyard address that this member announces.
 	Node string
 	// Bind is where the list listens, UDP and TCP: "10.0.0.1:7946". A host name is resolved once; an empty host means all
 	// addresses. Port 0: any free one, see Finder.Bound.
 	Bind string
-	// Seeds are where other members listen. One that is there is enough. None: the others join this one.
+	// Seeds are gossip addresses of other members. One live seed is enough, and the first member needs none.
 	Seeds []string
-	// Secret encrypts the list; the same on all members. Empty: it is readable.
+	// Secret, if set, encrypts the gossip. It must be the same on all members.
 	Secret []byte
 	// AcceptSecret is a second key that decrypts, for rotating Secret one member at a time. Empty: none.
 	AcceptSecret []byte
-	// Change may change the settings further. Nil: they are memberlist's for local networks.
+	// Change, if set, adjusts memberlist's default LAN configuration.
 	Change func(*hashicorp.Config)
-	// Logger gets the list's log. Nil: nothing is logged.
+	// Logger, if set, receives memberlist's log.
 	Logger *zap.Logger
 }
 
@@ -59,7 +59,7 @@ func Join(cfg Config) (*Finder, error) {
 		return nil, fmt.Errorf("%w: Bind is %q: want a port from 0 to 65535", ErrConfig, cfg.Bind)
 	}
 	if len(cfg.Node) == 0 || len(cfg.Node) > hashicorp.MetaMaxSize {
-		return nil, fmt.Errorf("%w: Node has %d bytes: give the node's address, of 1 to %d",
+		return nil, fmt.Errorf("%w: Node has %d bytes: must be the node's address, of 1 to %d bytes",
 			ErrConfig, len(cfg.Node), hashicorp.MetaMaxSize)
 	}
 	// The list takes anything but an IP address to mean all interfaces.
@@ -106,7 +106,7 @@ func (f *Finder) seek() {
 	}
 }
 
-// Bound is where this member listens.
+// Bound returns this member's gossip address.
 func (f *Finder) Bound() string {
 	n := f.list.LocalNode()
 	return n.Address()
@@ -127,7 +127,7 @@ func (f *Finder) Find(context.Context) ([]string, error) {
 // Changed implements discovery.Changing.
 func (f *Finder) Changed() <-chan struct{} { return f.changed }
 
-// Leave tells the others, within the time, and ends the member.
+// Leave announces this member's departure, waiting up to the timeout, and shuts it down.
 func (f *Finder) Leave(within time.Duration) error {
 	f.leave()
 	for _, m := range f.roster.members() { // one that misses this merely calls the address again

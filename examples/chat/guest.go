@@ -110,6 +110,6 @@ func (s *speaker) showRails() {
 		}
 	}
 	if len(peers) == 0 {
-		s.terminal.print("* the rails are the guests': ask there")
+		s.terminal.print("* /rails is available only to guests")
 	}
 }

@@ -1,12 +1,10 @@
-// Chat is a talk in two terminals or more, over rails that anybody may cut:
+// Chat is a chat room whose users can cut its rails:
 //
 //	go run ./examples/chat open 127.0.0.1:7400
 //	go run ./examples/chat join 127.0.0.1:7400 Ada
 //
-// Lines are said to all. Commands: /cut 1 cuts a rail, /mend 1 mends it, /rails shows them, /quit leaves. However many rails are
-// cut, the talk goes on over one that is left; when all are cut, what was said arrives once one is mended.
-//
-// Messages are plain Go types, which travel as JSON. Owner: main starts the node and ends it. Start reading at room.go, then guest.go.
+// Its commands are /cut N, /mend N, /rails and /quit. The chat continues while one rail is left. If all are cut, lines are
+// delivered once one is repaired. Its messages are plain Go types, sent as JSON.
 package main
 
 import (
@@ -53,7 +51,7 @@ func run(ctx context.Context, args []string, in io.Reader, out io.Writer) error 
 	}
 	address, err := netip.ParseAddrPort(args[1])
 	if err != nil {
-		return fmt.Errorf("%q is no address such as 127.0.0.1:7400; %w", args[1], errUsage)
+		return fmt.Errorf("%q is not an address such as 127.0.0.1:7400; %w", args[1], errUsage)
 	}
 	t := &terminal{in: lines(ctx, in), out: out, name: "host"}
 	if len(args) == 3 {

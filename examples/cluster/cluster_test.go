@@ -16,7 +16,7 @@ import (
 var told = []string{
 	"anna is up at 127", "=== three members know each other",
 	"anna is home to", "bert is home to", "cleo is home to", "=== each grain was called from each member",
-	"anna has heard the plums are ripe", "cleo has heard the plums are ripe", "=== what one publishes all hear",
+	"anna has heard the plums are ripe", "cleo has heard the plums are ripe", "=== every member received the published message",
 	`=== \w+ is killed`, "answers again within", "=== calls go on",
 	"dora is up at", "=== three members know each other", "dora is home to", "=== each grain was called from each member",
 	`all is well: \d\d calls answered`,

@@ -1,14 +1,9 @@
-// Cluster is protoactor's own cluster over rails, told in one command:
+// Cluster runs protoactor's cluster over rails:
 //
 //	go run ./examples/cluster
 //
-// It starts three members, each a process with two rails. They find each other by protoactor's automanaged provider, gossip,
-// and share grains: actors that live on one member and are called by name from each. One member is killed, without a
-// goodbye; its grains live on elsewhere, and another process takes its place.
-//
-// What an application changes for rails is in member.go: actors.Start, and actors.ClusterRemote in place of remote.Configure.
-//
-// Owner: main starts the members and ends them; a member ends when its input does. Start reading at member.go, then story.go.
+// It starts three member processes with two rails each, calls grains, kills one member, and replaces it. The only Railyard calls
+// are actors.Start and actors.ClusterRemote, in member.go.
 package main
 
 import (
@@ -45,9 +40,9 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	flags := flag.NewFlagSet("cluster", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	var s settings
-	flags.StringVar(&s.name, "member", "", "be a member of this name")
-	flags.IntVar(&s.port, "port", 0, "the port at which the provider of this member listens")
-	hosts := flags.String("hosts", "", "the providers of all members")
+	flags.StringVar(&s.name, "member", "", "run as the member with this name")
+	flags.IntVar(&s.port, "port", 0, "port of this member's cluster provider")
+	hosts := flags.String("hosts", "", "provider addresses of all members")
 	if err := flags.Parse(args); err != nil || flags.NArg() > 0 {
 		return fmt.Errorf("%q: %w", args, errUsage)
 	}

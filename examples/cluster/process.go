@@ -68,7 +68,7 @@ func (p *process) start(ctx context.Context) error {
 		return err
 	}
 	if _, err := fmt.Sscanf(line, "ready %s", &p.address); err != nil {
-		return fmt.Errorf("member %s says %q, and not that it is ready", p.name, line)
+		return fmt.Errorf("member %s printed %q instead of ready", p.name, line)
 	}
 	return nil
 }
@@ -76,7 +76,7 @@ func (p *process) start(ctx context.Context) error {
 func (p *process) line(ctx context.Context, from <-chan string) (string, error) {
 	select {
 	case <-ctx.Done():
-		return "", fmt.Errorf("member %s says nothing: %w", p.name, ctx.Err())
+		return "", fmt.Errorf("no output from member %s: %w", p.name, ctx.Err())
 	case line, ok := <-from:
 		if !ok {
 			return "", fmt.Errorf("member %s has ended", p.name)
@@ -88,7 +88,7 @@ func (p *process) line(ctx context.Context, from <-chan string) (string, error) 
 // ask gives the answer to a command.
 func (p *process) ask(ctx context.Context, command string) (string, error) {
 	if _, err := fmt.Fprintln(p.in, command); err != nil {
-		return "", fmt.Errorf("member %s hears no command: %w", p.name, err)
+		return "", fmt.Errorf("writing to member %s: %w", p.name, err)
 	}
 	return p.line(ctx, p.answers)
 }
@@ -128,7 +128,7 @@ func (p *process) end() error {
 	for range p.answers {
 	}
 	if errWait := p.cmd.Wait(); errWait != nil {
-		return errors.Join(err, fmt.Errorf("member %s did not end well: %w", p.name, errWait))
+		return errors.Join(err, fmt.Errorf("member %s failed: %w", p.name, errWait))
 	}
 	return err
 }

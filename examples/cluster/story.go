@@ -142,7 +142,7 @@ func (s *story) publish(ctx context.Context) error {
 		}
 		s.say("%s has %s", p.name, line)
 	}
-	s.say("=== what one publishes all hear")
+	s.say("=== every member received the published message")
 	return nil
 }
 

@@ -28,15 +28,15 @@ var told = []string{
 	`the red rail is down, a \w+ failure: `,
 	`=== the red cable is plugged in`,
 	`the red rail is back after \d+(\.\d+)?m?s`,
-	`=== the application was held up for \d+(\.\d+)?m?s at most`,
-	`=== the blue cable breaks`,
+	`=== the application stalled for \d+(\.\d+)?m?s at most`,
+	`=== the blue cable flaps`,
 	`the blue rail is down, a transient failure`,
 	`the blue rail is back after`,
 	`our policy on the blue rail: stop, after 0s \(4 lives lost`,
-	`=== the application was held up for \d+(\.\d+)?m?s at most`,
-	`\d+ messages: 0 lost, 0 doubled, 0 reordered`,
-	`\d+ puts of 1024 KiB: each found in memory as it was sent`,
-	`every promise was kept`,
+	`=== the application stalled for \d+(\.\d+)?m?s at most`,
+	`\d+ messages: 0 lost, 0 duplicated, 0 reordered`,
+	`\d+ puts of 1024 KiB, all verified`,
+	`all guarantees held`,
 }
 
 // inOrder asserts that each pattern is found behind the one before.
@@ -65,7 +65,7 @@ func TestInterrupted(t *testing.T) {
 	defer done()
 	var out bytes.Buffer
 	require.Error(t, run(ctx, &out))
-	assert.NotContains(t, out.String(), "every promise")
+	assert.NotContains(t, out.String(), "all guarantees")
 }
 
 func TestCommand(t *testing.T) {
@@ -129,13 +129,13 @@ func TestVerdict(t *testing.T) {
 		numbers []uint64
 		want    string
 	}{
-		"all of them":    {[]uint64{1, 2, 3, 4}, "0 lost, 0 doubled, 0 reordered"},
-		"a gap":          {[]uint64{1, 2, 4}, "1 lost, 0 doubled, 0 reordered"},
-		"none at all":    {nil, "4 lost, 0 doubled, 0 reordered"},
-		"the end":        {[]uint64{1, 2}, "2 lost, 0 doubled, 0 reordered"},
-		"twice":          {[]uint64{1, 2, 2, 3, 4}, "0 lost, 1 doubled, 0 reordered"},
-		"in wrong order": {[]uint64{1, 3, 2, 4}, "0 lost, 0 doubled, 1 reordered"},
-		"late and twice": {[]uint64{1, 3, 2, 2, 4}, "0 lost, 1 doubled, 1 reordered"},
+		"all of them":    {[]uint64{1, 2, 3, 4}, "0 lost, 0 duplicated, 0 reordered"},
+		"a gap":          {[]uint64{1, 2, 4}, "1 lost, 0 duplicated, 0 reordered"},
+		"none at all":    {nil, "4 lost, 0 duplicated, 0 reordered"},
+		"the end":        {[]uint64{1, 2}, "2 lost, 0 duplicated, 0 reordered"},
+		"twice":          {[]uint64{1, 2, 2, 3, 4}, "0 lost, 1 duplicated, 0 reordered"},
+		"in wrong order": {[]uint64{1, 3, 2, 4}, "0 lost, 0 duplicated, 1 reordered"},
+		"late and twice": {[]uint64{1, 3, 2, 2, 4}, "0 lost, 1 duplicated, 1 reordered"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := &load{sent: 4, puts: 1}

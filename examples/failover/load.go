@@ -47,7 +47,7 @@ func newLoad(ctx context.Context, left, right host) (*load, error) {
 	memory := make([]byte, putSize)
 	region, err := right.node.Register(memory, rma.RemoteWrite)
 	if err != nil {
-		return nil, fmt.Errorf("no memory to put into: %w", err)
+		return nil, fmt.Errorf("allocating the target buffer: %w", err)
 	}
 	l.key = region.Key() // both nodes are in one process; else it travels in a message
 	witness := func(c actor.Context) {
@@ -56,7 +56,7 @@ func newLoad(ctx context.Context, left, right host) (*load, error) {
 		}
 	}
 	if _, err := right.system.Root.SpawnNamed(actor.PropsFromFunc(witness), "witness"); err != nil {
-		return nil, fmt.Errorf("no witness of puts: %w", err)
+		return nil, fmt.Errorf("spawning the put checker: %w", err)
 	}
 	for i := range l.ledgers {
 		l.ledgers[i] = &ledger{missing: make(map[uint64]bool)}
@@ -139,12 +139,12 @@ func (l *load) verdict(out io.Writer) error {
 		doubled, reordered = doubled+g.doubled, reordered+g.reordered
 		g.mu.Unlock()
 	}
-	fmt.Fprintf(out, "\n%d messages: %d lost, %d doubled, %d reordered\n", l.sent*streams, lost, doubled, reordered)
-	fmt.Fprintf(out, "%d puts of %d KiB: each found in memory as it was sent\n", l.puts, putSize>>10)
+	fmt.Fprintf(out, "\n%d messages: %d lost, %d duplicated, %d reordered\n", l.sent*streams, lost, doubled, reordered)
+	fmt.Fprintf(out, "%d puts of %d KiB, all verified\n", l.puts, putSize>>10)
 	if lost+doubled+reordered > 0 || l.puts == 0 {
-		return errors.New("a promise was broken: look at the summary")
+		return errors.New("a guarantee was violated (see the summary)")
 	}
-	fmt.Fprintln(out, "every promise was kept")
+	fmt.Fprintln(out, "all guarantees held")
 	return nil
 }
 

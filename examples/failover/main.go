@@ -1,15 +1,9 @@
-// Failover is a program to copy from: supervised failover with a policy of the application's own, and events read by
-// the application itself. It needs no arguments and ends by itself:
+// Failover shows a custom supervision policy and how to read rail events, both in supervision.go:
 //
 //	go run ./examples/failover
 //
-// Two nodes are joined by three cables, red, green and blue, while one of them sends numbered messages and puts to the
-// other. The red cable is pulled and plugged in again; the blue one breaks so often that our policy gives its rail up.
-// Each event is printed in words. Exit 0 says that nothing was lost, doubled or reordered, and that after each put the
-// memory held what was put there.
-//
-// Start reading at supervision.go: that is the part to take along. main.go tells the story, load.go is the
-// application with its books.
+// One node sends numbered messages and puts to another over three rails. The red rail is cut and repaired, and the blue one flaps
+// until the policy stops it. The program exits with 0 if nothing was lost, duplicated, reordered or corrupted.
 package main
 
 import (
@@ -131,7 +125,7 @@ func (s *story) tell(ctx context.Context) error {
 			return err
 		}
 		s.show(scene)
-		s.say(time.Now(), fmt.Sprintf("=== the application was held up for %s at most", s.load.longestRound()))
+		s.say(time.Now(), fmt.Sprintf("=== the application stalled for %s at most", s.load.longestRound()))
 	}
 	return ctx.Err()
 }
@@ -144,7 +138,7 @@ func (s *story) pull(ctx context.Context) error {
 		return err
 	}
 	s.show(outage)
-	s.say(time.Now(), "=== the red cable is plugged in: what was on its way comes out now, and must do no harm")
+	s.say(time.Now(), "=== the red cable is plugged in again; its stale packets must do no harm")
 	s.cables["red"].Heal()
 	_, err := s.until(ctx, "red", rail.RailRejoined)
 	return err
@@ -153,7 +147,7 @@ func (s *story) pull(ctx context.Context) error {
 // wear breaks the blue cable until our policy has had enough.
 func (s *story) wear(ctx context.Context) error {
 	for range maxBreaks {
-		s.say(time.Now(), "=== the blue cable breaks, and is whole again at once")
+		s.say(time.Now(), "=== the blue cable flaps")
 		s.cables["blue"].Disconnect()
 		kind, err := s.until(ctx, "blue", rail.RailRejoined, rail.RailGaveUp)
 		if err != nil || kind == rail.RailGaveUp {

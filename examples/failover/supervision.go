@@ -34,7 +34,7 @@ const decisionRoom = 128
 func newPatience(lives int, names map[string]string) (*patience, error) {
 	inner, err := supervision.Default(supervision.DefaultConfig{}, rand.NewPCG(rand.Uint64(), rand.Uint64()))
 	if err != nil {
-		return nil, fmt.Errorf("no policy to build on: %w", err)
+		return nil, fmt.Errorf("default policy: %w", err)
 	}
 	return &patience{inner: inner, lives: lives, names: names, decisions: make(chan string, decisionRoom)}, nil
 }
@@ -45,7 +45,7 @@ func (p *patience) Decide(h supervision.History, f supervision.Failure, now time
 	// Two conditions more. Without another rail to the peer, giving up would cut us off. And silence (class Path) ends when the
 	// cable is plugged in: only what breaks and comes back, over and over, is worth giving up.
 	if d.Action == supervision.Restart && h.Flaps > p.lives && h.Reachable && f.Class != supervision.Path {
-		d = supervision.Directive{Action: supervision.Stop, Reason: fmt.Sprintf("%d lives lost within %s, and there are other rails",
+		d = supervision.Directive{Action: supervision.Stop, Reason: fmt.Sprintf("%d connections lost within %s, and there are other rails",
 			h.Flaps, supervision.RecentSpan)}
 	}
 	if h.Lived > 0 { // else no life has ended: one more dial has failed
@@ -125,11 +125,11 @@ func (w *watcher) words(e rail.Event) string {
 		}
 		return fmt.Sprintf("%s is down, a %s failure: %v", name, e.Class, cause)
 	case rail.RailRetired:
-		return "the work of " + name + " has moved to the others: both ends agree how far it had got"
+		return "the work of " + name + " has moved to the other rails"
 	case rail.RailRejoined:
 		return fmt.Sprintf("%s is back after %s, on probation", name, e.Outage.Round(time.Millisecond))
 	case rail.RailGaveUp:
-		return name + " is given up for as long as this peer is there"
+		return name + " is stopped for the rest of the session"
 	default: // rare, and the library's own words will do
 		return e.String()
 	}

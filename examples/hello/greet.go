@@ -82,11 +82,11 @@ func cardsToward(addresses []string) ([]rail.Binding, error) {
 		// Connecting a UDP socket sends nothing: the system only looks up the way.
 		c, err := net.Dial("udp", a)
 		if err != nil {
-			return nil, fmt.Errorf("no way to %q: %w", a, err)
+			return nil, fmt.Errorf("no route to %q: %w", a, err)
 		}
 		local := c.LocalAddr().(*net.UDPAddr).AddrPort().Addr()
 		if err := c.Close(); err != nil {
-			return nil, fmt.Errorf("looking for the way to %s: %w", a, err)
+			return nil, fmt.Errorf("resolving the route to %s: %w", a, err)
 		}
 		rails = append(rails, rail.TCP(local.String()))
 	}

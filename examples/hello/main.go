@@ -1,16 +1,10 @@
-// Hello is the smallest program on two terminals:
+// Hello is a client and server with their own protobuf messages (hello.proto):
 //
 //	go run ./examples/hello serve 127.0.0.1:7400
 //	go run ./examples/hello greet 127.0.0.1:7400 Ada
 //
-// The guest sends a message to an actor of the server, which answers and lends it a page of memory; then the guest
-// writes a letter straight into that page. With several addresses, one for each network card of the server and
-// separated by commas, there are several rails, and each may die meanwhile:
-//
-//	go run ./examples/hello serve 10.0.0.2:7400,10.0.1.2:7400
-//	go run ./examples/hello greet 10.0.0.2:7400,10.0.1.2:7400 Ada
-//
-// Owner: main starts the node and shuts it down. Start reading at serve.go, then greet.go; messages are in hello.proto.
+// The client sends a request, receives the key to a region, and writes into it with a put. For several rails, pass one address per
+// server NIC, separated by commas.
 package main
 
 //go:generate go build -o ../../bin/protoc-gen-go google.golang.org/protobuf/cmd/protoc-gen-go
@@ -60,7 +54,7 @@ func run(ctx context.Context, args []string) error {
 	addresses := strings.Split(args[1], ",")
 	for _, a := range addresses {
 		if _, err := netip.ParseAddrPort(a); err != nil {
-			return fmt.Errorf("%q is no address such as 127.0.0.1:7400; %w", a, errUsage)
+			return fmt.Errorf("%q is not an address such as 127.0.0.1:7400; %w", a, errUsage)
 		}
 	}
 	switch {

@@ -15,23 +15,23 @@ func demoCommand() *cobra.Command {
 	size := node.Bytes(64 << 20)
 	var cfg demo.Config
 	c := &cobra.Command{
-		Use: "demo", Short: "Break three nodes one after the other, under a load that checks itself", Args: cobra.NoArgs,
-		Long: "Starts three nodes of a new volume on two networks of this host, without root, and a client that writes, reads and\n" +
-			"checks. Then it cuts a network, stops a node, kills a node, and kills the primary, and tells the longest pause that the\n" +
-			"client saw each time.\n" +
-			"Exit 0: every acknowledged write was read back, and the three images are identical.",
+		Use: "demo", Short: "Inject failures into three local nodes under a self-checking load", Args: cobra.NoArgs,
+		Long: "Starts a new volume on three local nodes with two networks, and a client that writes, reads and verifies.\n" +
+			"It then cuts a network, suspends a replica, kills a replica and kills the primary, and reports the client's\n" +
+			"longest pause each time. It does not need root.\n" +
+			"Exits with 0 if every acknowledged write was read back and the three images are identical.",
 		RunE: func(c *cobra.Command, _ []string) (err error) {
 			if cfg.Program, err = os.Executable(); err != nil {
-				return fmt.Errorf("this program cannot start itself: %w", err)
+				return fmt.Errorf("locating this executable: %w", err)
 			}
 			cfg.Size, cfg.Out = int64(size), c.OutOrStdout()
 			return demo.Run(c.Context(), cfg)
 		},
 	}
 	f := c.Flags()
-	f.Var(&size, "size", "of the volume")
-	f.StringVar(&cfg.Dir, "data", "", "folder for the nodes' data, which stays; otherwise one that is removed")
-	f.IntVar(&cfg.Kills, "kills", 0, "how often any node is killed besides, one after the other")
-	f.DurationVar(&cfg.Scene, "scene", 3*time.Second, "how long each thing stays broken")
+	f.Var(&size, "size", "size of the volume")
+	f.StringVar(&cfg.Dir, "data", "", "keep the nodes' data in this directory (default: a temporary one)")
+	f.IntVar(&cfg.Kills, "kills", 0, "number of additional node kills")
+	f.DurationVar(&cfg.Scene, "scene", 3*time.Second, "duration of each failure")
 	return c
 }

@@ -76,10 +76,10 @@ func show(w io.Writer, s, before *node.Status) {
 	case s.Leads:
 		role = "about to be primary"
 	case !s.Whole:
-		role = "replica, being filled"
+		role = "replica, resyncing"
 	}
 	line("%s of %s at %s: %s", s.Node, s.Volume, s.Level, role)
-	line("  epoch %d, record %d, primary %s, in sync %s; council led by %s",
+	line("  epoch %d, record %d, primary %s, in sync %s; Raft leader %s",
 		s.Epoch, s.Last.Sequence, s.Primary, join(s.Roster.InSync), s.Leader)
 	line("  size %s, volume ID %s, generation %d", new(node.Bytes(s.Size)), cmp.Or(s.VolumeID, "none yet"), s.Generation)
 	for _, wait := range s.Waiting {
@@ -117,7 +117,7 @@ func progress(s, before *node.Status, n replica.Name) string {
 		done = width * (p.Total - p.Left) / p.Total
 	}
 	bar := strings.Repeat("#", done) + strings.Repeat(".", width-done)
-	text = fmt.Sprintf(": filling [%s] %d of %d extents left", bar, p.Left, p.Total)
+	text = fmt.Sprintf(": resyncing [%s] %d of %d extents left", bar, p.Left, p.Total)
 	if before != nil && at < len(before.Peers) && before.Peers[at].Left > p.Left {
 		text += fmt.Sprintf(", about %d s", p.Left/(before.Peers[at].Left-p.Left))
 	}

@@ -25,23 +25,23 @@ late       no write of an abandoned connection overwrites newer data (--count 10
 beside     throughput against QEMU's quorum driver; needs nbdkit, and --data on a tmpfs (--count 5)
 upgrade    a rolling upgrade from the program given as --old
 replace    each member is replaced by a new node
-grow       the volume is doubled
+grow       the volume grows to twice its size
 handovers  the pause that a handover adds (--count 10)
 failover   the primary ends under a client of another node that does not reconnect
 
 Exits with 0 if the trial passes and the three images are identical.`,
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			if cfg.Program, err = os.Executable(); err != nil {
-				return fmt.Errorf("this program cannot start nodes: %w", err)
+				return fmt.Errorf("locating this executable: %w", err)
 			}
 			cfg.Size, cfg.Out = int64(size), c.OutOrStdout()
 			return demo.Try(c.Context(), demo.Trial(args[0]), count, cfg)
 		},
 	}
 	f := c.Flags()
-	f.Var(&size, "size", "of the volume")
-	f.StringVar(&cfg.Dir, "data", "", "folder for the nodes' data, which stays; otherwise one that is removed")
-	f.IntVar(&count, "count", 0, "how often")
+	f.Var(&size, "size", "size of the volume")
+	f.StringVar(&cfg.Dir, "data", "", "keep the nodes' data in this directory (default: a temporary one)")
+	f.IntVar(&count, "count", 0, "number of repetitions")
 	f.StringVar(&cfg.Old, "old", "", "replicator binary to upgrade from")
 	f.DurationVar(&cfg.MaxPause, "max-pause", 250*time.Millisecond, "fail if a handover adds more; 0 means no limit")
 	return c

@@ -1,11 +1,7 @@
-// Tutorial is the program of docs/tutorial.md, which explains it part by part:
+// Tutorial runs the steps of docs/tutorial.md in a single process: a request, a put and a rail failure. It adds a custom
+// supervision policy.
 //
 //	go run ./examples/tutorial
-//
-// Two nodes in one process: a message with an answer, a put into memory of the other node, a cable that is pulled while they talk,
-// and a word in what happens to a rail that was lost.
-//
-// Owner: run starts everything and ends it. Start reading at run; node.go, memory.go and trouble.go are the chapters.
 package main
 
 import (

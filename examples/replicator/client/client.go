@@ -48,9 +48,9 @@ type Request struct {
 // Why a request has no success; compare with errors.Is.
 var (
 	// ErrLost: the connection has ended, and nobody knows what became of the request.
-	ErrLost = errors.New("the connection to the NBD server has ended")
+	ErrLost = errors.New("client: NBD connection closed")
 	// ErrRefused: the server answers with an error.
-	ErrRefused = errors.New("the NBD server refuses a request")
+	ErrRefused = errors.New("client: NBD request failed")
 )
 
 // Client is a connection.
@@ -86,7 +86,7 @@ func Dial(ctx context.Context, address, export string) (*Client, error) {
 	}
 	conn, err := (&net.Dialer{}).DialContext(ctx, network, address)
 	if err != nil {
-		return nil, fmt.Errorf("no connection to the NBD server: %w", err)
+		return nil, fmt.Errorf("client: cannot connect to the NBD server: %w", err)
 	}
 	return start(ctx, conn, export, false)
 }
@@ -100,7 +100,7 @@ func start(ctx context.Context, conn net.Conn, export string, mapping bool) (*Cl
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	size, err := shake(conn, export, mapping)
 	if !stop() && err == nil {
-		err = fmt.Errorf("%w: it took too long", ErrHandshake)
+		err = fmt.Errorf("%w: timeout", ErrHandshake)
 	}
 	if err != nil {
 		_ = conn.Close()

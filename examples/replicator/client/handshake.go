@@ -24,16 +24,16 @@ const (
 )
 
 // ErrHandshake is wrapped where a server is none, or does not have the export.
-var ErrHandshake = errors.New("no NBD server with that export")
+var ErrHandshake = errors.New("client: NBD handshake failed")
 
 // shake chooses the export, and gives its size in bytes.
 func shake(c net.Conn, export string, mapping bool) (size uint64, err error) {
 	var hello [18]byte
 	if _, err := io.ReadFull(c, hello[:]); err != nil {
-		return 0, fmt.Errorf("%w: its greeting: %w", ErrHandshake, err)
+		return 0, fmt.Errorf("%w: reading the banner: %w", ErrHandshake, err)
 	}
 	if binary.BigEndian.Uint64(hello[:]) != magicServer || binary.BigEndian.Uint64(hello[8:]) != magicOption {
-		return 0, fmt.Errorf("%w: it greets with %x", ErrHandshake, hello)
+		return 0, fmt.Errorf("%w: unexpected banner %x", ErrHandshake, hello)
 	}
 	if _, err := c.Write(binary.BigEndian.AppendUint32(nil, fixedFlags)); err != nil {
 		return 0, fmt.Errorf("%w: sending flags: %w", ErrHandshake, err)
@@ -58,7 +58,7 @@ func appendString(b []byte, s string) []byte {
 func negotiate(c net.Conn, option uint32, data []byte) (size uint64, err error) {
 	b := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, magicOption), option)
 	if _, err := c.Write(appendString(b, string(data))); err != nil {
-		return 0, fmt.Errorf("%w: choosing it: %w", ErrHandshake, err)
+		return 0, fmt.Errorf("%w: selecting the export: %w", ErrHandshake, err)
 	}
 	for {
 		kind, body, err := reply(c)
@@ -66,7 +66,7 @@ func negotiate(c net.Conn, option uint32, data []byte) (size uint64, err error) 
 		case err != nil:
 			return 0, err
 		case kind&replyError != 0:
-			return 0, fmt.Errorf("%w: it refuses with %#x: %s", ErrHandshake, kind, body)
+			return 0, fmt.Errorf("%w: refused with %#x: %s", ErrHandshake, kind, body)
 		case kind == replyAck:
 			return size, nil
 		case kind == replyInfo && len(body) >= 12 && binary.BigEndian.Uint16(body) == infoExport:
@@ -78,15 +78,15 @@ func negotiate(c net.Conn, option uint32, data []byte) (size uint64, err error) 
 func reply(c net.Conn) (kind uint32, body []byte, err error) {
 	var head [20]byte
 	if _, err := io.ReadFull(c, head[:]); err != nil {
-		return 0, nil, fmt.Errorf("%w: its answer: %w", ErrHandshake, err)
+		return 0, nil, fmt.Errorf("%w: reading the reply: %w", ErrHandshake, err)
 	}
 	n := binary.BigEndian.Uint32(head[16:])
 	if binary.BigEndian.Uint64(head[:]) != magicReply || n > 1<<16 {
-		return 0, nil, fmt.Errorf("%w: it answers with %x", ErrHandshake, head)
+		return 0, nil, fmt.Errorf("%w: unexpected reply %x", ErrHandshake, head)
 	}
 	body = make([]byte, n)
 	if _, err := io.ReadFull(c, body); err != nil {
-		return 0, nil, fmt.Errorf("%w: the body of its answer: %w", ErrHandshake, err)
+		return 0, nil, fmt.Errorf("%w: reading the reply body: %w", ErrHandshake, err)
 	}
 	return binary.BigEndian.Uint32(head[12:]), body, nil
 }

@@ -44,11 +44,11 @@ type Config struct {
 // Why a command was not agreed on; compare with errors.Is. Those of Roster.Apply besides.
 var (
 	// ErrNotLeader: another member has to propose it.
-	ErrNotLeader = errors.New("this member does not lead the council: propose it at the one that does")
+	ErrNotLeader = errors.New("raft: this member is not the leader")
 	// ErrNotAgreed: it may be yet.
-	ErrNotAgreed = errors.New("the council has not agreed in time: look at the roster, and propose it again")
+	ErrNotAgreed = errors.New("raft: proposal timed out (check the roster before retrying)")
 	// ErrStart is wrapped by errors of Start.
-	ErrStart = errors.New("no council")
+	ErrStart = errors.New("raft: cannot start")
 )
 
 // Council is a member's seat.
@@ -116,7 +116,7 @@ func (c *Council) Reset(first *replica.Roster) error {
 		s, err = c.takeSeat(first)
 	}
 	if err != nil {
-		return fmt.Errorf("resetting the council's log: %w", err)
+		return fmt.Errorf("resetting the Raft log: %w", err)
 	}
 	c.seat.Store(s)
 	return nil
@@ -182,7 +182,7 @@ func (c *Council) Leads() bool { return c.seat.Load().raft.State() == raft.Leade
 func (c *Council) Propose(command replica.Command) error {
 	data, err := json.Marshal(command)
 	if err != nil {
-		return fmt.Errorf("a command cannot be written: %w", err)
+		return fmt.Errorf("raft: encoding a command: %w", err)
 	}
 	s := c.seat.Load()
 	if command.Change != nil {

@@ -61,7 +61,7 @@ func (m *machine) current() replica.Roster {
 func (m *machine) Apply(log *raft.Log) any {
 	var c entry
 	if err := json.Unmarshal(log.Data, &c); err != nil {
-		return fmt.Errorf("a command of the roster cannot be read: bring all members to one version: %w", err)
+		return fmt.Errorf("raft: decoding a command (check the members' versions): %w", err)
 	}
 	roster := m.current()
 	if c.Recovered != nil {
@@ -98,7 +98,7 @@ func (m *machine) Restore(from io.ReadCloser) error {
 	defer from.Close()
 	var r replica.Roster
 	if err := json.NewDecoder(from).Decode(&r); err != nil {
-		return fmt.Errorf("a roster that was kept cannot be read: %w", err)
+		return fmt.Errorf("raft: decoding a snapshot: %w", err)
 	}
 	m.set(r)
 	return nil
@@ -110,7 +110,7 @@ type snapshot replica.Roster
 func (s snapshot) Persist(sink raft.SnapshotSink) error {
 	if err := json.NewEncoder(sink).Encode(replica.Roster(s)); err != nil {
 		_ = sink.Cancel()
-		return fmt.Errorf("the roster cannot be kept: %w", err)
+		return fmt.Errorf("raft: saving a snapshot: %w", err)
 	}
 	return sink.Close()
 }

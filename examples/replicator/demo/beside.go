@@ -82,7 +82,7 @@ func (s *side) measure(ctx context.Context, cfg Config, i int, p pattern) error 
 
 func (t *trial) ratios(peer, ours *side) error {
 	w := tabwriter.NewWriter(t.cfg.Out, 0, 0, 2, ' ', 0)
-	_, _ = fmt.Fprintln(w, "writes\tquorum of qemu's, a second\tours\tmedians' ratio\tasked for\tprocessor time a write\tours")
+	_, _ = fmt.Fprintln(w, "writes\tQEMU quorum IOPS\treplicator IOPS\tmedian ratio\ttarget\tQEMU CPU/write\treplicator CPU/write")
 	missed := 0
 	for i, p := range patterns {
 		ratio := median(ours.figures[i]) / median(peer.figures[i])
@@ -95,7 +95,7 @@ func (t *trial) ratios(peer, ours *side) error {
 	}
 	_ = w.Flush()
 	if missed > 0 {
-		return fmt.Errorf("%w: %d of the ratios are below what is asked for", ErrTrial, missed)
+		return fmt.Errorf("%w: %d ratios are below target", ErrTrial, missed)
 	}
 	return nil
 }

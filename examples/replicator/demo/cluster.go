@@ -121,7 +121,7 @@ func (c *cluster) start(m *machine, more ...string) error {
 		return fmt.Errorf("%s has no output: %w", m.name, err)
 	}
 	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("%s does not start: %w", m.name, err)
+		return fmt.Errorf("starting %s: %w", m.name, err)
 	}
 	m.process, m.exited = cmd, make(chan error, 1)
 	ready := make(chan bool, 1)
@@ -134,7 +134,7 @@ func (c *cluster) start(m *machine, more ...string) error {
 	case !there:
 		return fmt.Errorf("%s is not ready after %v: see %s.log", m.name, readyLooks*lookEvery, m.dir)
 	case !ok:
-		return fmt.Errorf("%s has ended at once: see %s.log", m.name, m.dir)
+		return fmt.Errorf("%s exited at startup: see %s.log", m.name, m.dir)
 	}
 	return nil
 }
@@ -178,10 +178,10 @@ func (c *cluster) stop() error {
 		switch {
 		case !there:
 			m.kill()
-			list = append(list, fmt.Errorf("%s does not end", m.name))
+			list = append(list, fmt.Errorf("%s did not exit", m.name))
 			continue
 		case err != nil:
-			list = append(list, fmt.Errorf("%s has ended badly, see %s.log: %w", m.name, m.dir, err))
+			list = append(list, fmt.Errorf("%s failed, see %s.log: %w", m.name, m.dir, err))
 		}
 		m.process = nil
 	}
@@ -239,7 +239,7 @@ func (c *cluster) calm(ctx context.Context) error {
 
 // even waits until all nodes have everything.
 func (c *cluster) even(ctx context.Context) error {
-	_, err := c.until(ctx, "all nodes with everything", func(s node.Status) bool {
+	_, err := c.until(ctx, "all nodes caught up", func(s node.Status) bool {
 		behind := slices.ContainsFunc(s.Peers, func(p replica.PeerStatus) bool {
 			return !p.InSync || !p.Running || p.Filling || p.Behind > 0
 		})

@@ -41,7 +41,7 @@ func (cfg Config) complete() (Config, func(error) error, error) {
 	if cfg.Dir == "" {
 		dir, err := os.MkdirTemp("", "replicator")
 		if err != nil {
-			return cfg, nil, fmt.Errorf("no folder for the nodes: %w", err)
+			return cfg, nil, fmt.Errorf("creating the data directory: %w", err)
 		}
 		cfg.Dir = dir
 		clean = func(err error) error {
@@ -52,7 +52,7 @@ func (cfg Config) complete() (Config, func(error) error, error) {
 		}
 	}
 	if err := os.MkdirAll(cfg.Dir, 0o700); err != nil {
-		return cfg, nil, fmt.Errorf("no folder for what is tried: %w", err)
+		return cfg, nil, fmt.Errorf("creating the trial directory: %w", err)
 	}
 	return cfg, clean, nil
 }
@@ -107,7 +107,7 @@ func (s *story) say(format string, args ...any) { _, _ = fmt.Fprintf(s.cfg.Out, 
 // tell breaks one thing after the other, and waits each time until all is well again.
 func (s *story) tell(ctx context.Context) error {
 	c := s.cluster
-	if err := s.scene(ctx, "nothing breaks", func() error { return s.rest(ctx) }); err != nil {
+	if err := s.scene(ctx, "no failure", func() error { return s.rest(ctx) }); err != nil {
 		return err
 	}
 	err := s.scene(ctx, "a network is cut", func() error {
@@ -140,7 +140,7 @@ func (s *story) tell(ctx context.Context) error {
 	if err := s.crash(ctx, "the primary is killed", primary); err != nil || s.cfg.Kills == 0 {
 		return err
 	}
-	return s.scene(ctx, fmt.Sprintf("any node is killed, %d times", s.cfg.Kills), func() error { return s.kills(ctx) })
+	return s.scene(ctx, fmt.Sprintf("a random node is killed, %d times", s.cfg.Kills), func() error { return s.kills(ctx) })
 }
 
 // kills kills one node or another, at any moment, and has each catch up before the next.

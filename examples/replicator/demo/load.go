@@ -112,7 +112,7 @@ func (l *load) check(at uint64) error {
 		return err
 	}
 	if !bytes.Equal(got, content(at, l.books[at])) {
-		return fmt.Errorf("block %d is not as version %d, which was acknowledged, wrote it", at, l.books[at])
+		return fmt.Errorf("block %d does not match its acknowledged version %d", at, l.books[at])
 	}
 	return nil
 }
@@ -151,7 +151,7 @@ func (l *load) do(q client.Request) error {
 		case errors.Is(err, client.ErrRefused):
 			return err
 		case took > patience:
-			return fmt.Errorf("no node has done it for %v: %w", patience, err)
+			return fmt.Errorf("no node completed the request within %v: %w", patience, err)
 		}
 		time.Sleep(pause)
 	}

@@ -33,7 +33,7 @@ const (
 var Trials = []Trial{Pauses, Kills, Late, Beside, Upgrade, Replace, Grow, Handovers, Failover}
 
 // ErrTrial is wrapped where a trial has another outcome than it must.
-var ErrTrial = errors.New("the trial has failed")
+var ErrTrial = errors.New("trial failed")
 
 // trial is one that runs.
 type trial struct {
@@ -55,7 +55,7 @@ func Try(ctx context.Context, what Trial, count int, cfg Config) (err error) {
 		Failover: t.preserving(t.failover),
 	}[what]
 	if do == nil {
-		return fmt.Errorf("%w: there is no %q, only %v", ErrTrial, what, Trials)
+		return fmt.Errorf("%w: unknown trial %q; available: %v", ErrTrial, what, Trials)
 	}
 	t.cluster = &cluster{program: cfg.Program, dir: cfg.Dir, size: cfg.Size, single: what == Beside}
 	if what == Upgrade {
@@ -118,7 +118,7 @@ func (t *trial) spawn(ctx context.Context, ready, name string, args ...string) (
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
 	if err := cmd.Start(); err != nil {
 		_ = log.Close()
-		return nil, fmt.Errorf("%s does not start; is it installed? %w", name, err)
+		return nil, fmt.Errorf("cannot start %s (is it installed?): %w", name, err)
 	}
 	h := &helper{cmd, log}
 	for range readyLooks {

@@ -53,7 +53,7 @@ func (m *Member) lookAfterPrimary() {
 		return
 	}
 	c.next = now + againIn
-	m.cfg.Log.Info("another primary is proposed", zap.String("before", string(r.Primary)), zap.String("next", string(next)),
+	m.cfg.Log.Info("proposing a new primary", zap.String("before", string(r.Primary)), zap.String("next", string(next)),
 		zap.Duration("silent", silent))
 	m.propose(replica.Command{Epoch: r.Epoch, Primary: next})
 }

@@ -195,7 +195,7 @@ func (d *disk) save(e replica.Save) error {
 	d.state.State = e.State
 	data, err := json.Marshal(d.state)
 	if err != nil {
-		return fmt.Errorf("a state cannot be written: %w", err)
+		return fmt.Errorf("encoding the member state: %w", err)
 	}
 	state := store.State{Data: data}
 	if e.State.Base != base {

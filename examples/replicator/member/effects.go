@@ -67,12 +67,12 @@ func (m *Member) register(e replica.Register) {
 	memory := make([]byte, e.Size)
 	region, err := m.cfg.Node.Register(memory, rma.RemoteWrite)
 	if err != nil {
-		m.cfg.Log.Error("no staging memory for a stream", zap.Error(err))
+		m.cfg.Log.Error("cannot allocate staging memory", zap.Error(err))
 		return
 	}
 	key, err := region.Key().MarshalBinary()
 	if err != nil {
-		m.cfg.Log.Error("a key cannot be written", zap.Error(err))
+		m.cfg.Log.Error("cannot encode an RMA key", zap.Error(err))
 		_ = region.Revoke()
 		return
 	}
@@ -108,6 +108,6 @@ func (m *Member) propose(c replica.Command) {
 // agree has the council decide. Whatever becomes of it, the roster tells; who still wants it asks again.
 func (m *Member) agree(c replica.Command) {
 	if err := m.cfg.Council.Propose(c); err != nil {
-		m.cfg.Log.Debug("a command was not agreed on", zap.Any("command", c), zap.Error(err))
+		m.cfg.Log.Debug("Raft proposal failed", zap.Any("command", c), zap.Error(err))
 	}
 }

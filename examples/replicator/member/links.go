@@ -69,7 +69,7 @@ func (m *Member) keepUp(l *link) {
 			m.tell(linked{l, e})
 			select {
 			case <-e.Done():
-				m.cfg.Log.Info("a member is out of reach", zap.String("member", string(l.name)), zap.Error(e.Err()))
+				m.cfg.Log.Info("member unreachable", zap.String("member", string(l.name)), zap.Error(e.Err()))
 			case <-l.ctx.Done():
 				return
 			}

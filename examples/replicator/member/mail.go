@@ -49,7 +49,7 @@ func (m *Member) open(b []byte) {
 		err = m.openControl(l)
 	}
 	if err != nil {
-		m.cfg.Log.Warn("a message cannot be read", zap.String("from", string(l.from)), zap.Error(err))
+		m.cfg.Log.Warn("cannot decode a message", zap.String("from", string(l.from)), zap.Error(err))
 	}
 }
 
@@ -130,7 +130,7 @@ func (m *Member) flush(l *link) {
 
 // breakOff gives up what waits for a member, and says so: from a Down on nobody counts on what was said before.
 func (m *Member) breakOff(l *link, err error) {
-	m.cfg.Log.Warn("letters to a member were given up", zap.String("member", string(l.name)), zap.Int("letters", len(l.out.waiting)),
+	m.cfg.Log.Warn("dropped messages to a member", zap.String("member", string(l.name)), zap.Int("letters", len(l.out.waiting)),
 		zap.Error(err))
 	l.out.waiting = nil
 	m.own = append(m.own, replica.Down{Peer: l.name}, replica.Up{Peer: l.name})

@@ -44,10 +44,10 @@ type Config struct {
 }
 
 // ErrState is wrapped by Start where the store's state cannot be read.
-var ErrState = errors.New("the store holds a state of another version: run the version that wrote it")
+var ErrState = errors.New("member: stored state has an unsupported version (run the release that wrote it)")
 
 // errBug ends a member whose turn has panicked: nobody knows what was half done.
-var errBug = errors.New("a bug in the member: report what follows, and start the node again")
+var errBug = errors.New("member: internal panic (please report it, and restart the node)")
 
 // Member is a replica.Member that runs: an actor, whose turns own what has Owner: turn.
 type Member struct {
@@ -143,7 +143,7 @@ func launch(cfg Config, state stored, scout bool) (*Member, error) {
 	props := actor.PropsFromFunc(m.receive, actor.WithMailbox(func() actor.Mailbox { return new(turns) }))
 	m.pid = cfg.System.NewLocalPID(Mailbox) // the first turn is taken before SpawnNamed returns
 	if _, err := cfg.System.Root.SpawnNamed(props, Mailbox); err != nil {
-		return nil, fmt.Errorf("no mailbox for the member: %w", err)
+		return nil, fmt.Errorf("spawning the member actor: %w", err)
 	}
 	cfg.Store.Follow(m.disk.durable)
 	m.work.Go(m.watch)
@@ -337,14 +337,14 @@ func (m *Member) Verify() { m.tell(replica.Verify{}) }
 func (m *Member) Damaged(e store.CorruptError) { m.damaged(e, 0) }
 
 func (m *Member) damaged(e store.CorruptError, read uint64) {
-	m.cfg.Log.Warn("a block is damaged, and is copied from another member", zap.Int64("offset", e.Offset))
+	m.cfg.Log.Warn("repairing a corrupt block from another member", zap.Int64("offset", e.Offset))
 	m.tell(replica.Damaged{Extent: uint64(e.Offset) / m.cfg.Settings.Extent, Op: read})
 }
 
 // failed: nobody knows what the store has.
 func (m *Member) failed(err error) {
 	m.failing.Do(func() {
-		m.cfg.Log.Error("the store has failed: this member says nothing any more", zap.Error(err))
+		m.cfg.Log.Error("store failed; this member has stopped", zap.Error(err))
 		m.disk.dead.Store(true)
 		if m.cfg.Failed != nil {
 			m.work.Go(func() { m.cfg.Failed(err) })

@@ -12,7 +12,7 @@ import (
 const maxWaiting = 4096
 
 // errBehind: a member takes its letters more slowly than they are written.
-var errBehind = errors.New("the member takes no letters: its window has been full for too long")
+var errBehind = errors.New("member: peer's flow-control window stayed full")
 
 // outbox sends letters to one member in their order, and keeps those for which the member's window has no room. Nobody waits for that: they
 // are tried again before the next one, and with every beat.

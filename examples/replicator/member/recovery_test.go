@@ -173,7 +173,7 @@ func TestDirectoryTrouble(t *testing.T) {
 	require.NoError(t, os.Truncate(filepath.Join(a.dir, "council", "council.db"), 9000))
 	p.stop()
 	a.start()
-	assert.Equal(t, 1, a.logs.FilterMessageSnippet("council's log").Len())
+	assert.Equal(t, 1, a.logs.FilterMessageSnippet("Raft log").Len())
 	p.start()
 	c.healthy(3)
 	b.stop()

@@ -83,7 +83,7 @@ func prepare(cfg *Config) (stored, error) {
 		cfg.Log.Warn("--new is ignored: the data directory already belongs to a volume")
 	}
 	if damage := cfg.Council.Health().Damage; damage != nil {
-		cfg.Log.Warn("the council's log will be fetched from the other members", zap.Error(damage))
+		cfg.Log.Warn("the Raft log will be fetched from the other members", zap.Error(damage))
 	}
 	if err := s.save(cfg.Store); err != nil || start.Lost == "" {
 		return s, err

@@ -22,11 +22,11 @@ func (m *Member) status() replica.Status {
 	})
 	if health.Disk != nil {
 		s.Waiting = append(s.Waiting, replica.Wait{Code: replica.WaitDisk,
-			Reason: "a change of primary may fail, because the council's disk does: " + health.Disk.Error(),
+			Reason: "a change of primary may fail, because the Raft log cannot be written: " + health.Disk.Error(),
 			Remedy: "free space on the file system of the data directory, or repair it; no restart is needed"})
 	}
 	if !explained && m.cfg.Council.Leader() == "" {
-		w := replica.Wait{Code: replica.WaitCouncil, Reason: "the council has no leader: that takes a majority with an intact council.db",
+		w := replica.Wait{Code: replica.WaitCouncil, Reason: "no Raft leader: an election needs a majority with an intact council.db",
 			Remedy: "start the other members and check `replicator status` there; if a majority has lost council.db for good, " +
 				"restart the node with the newest data with `replicator serve --force-survivor`"}
 		if health.Abstains {

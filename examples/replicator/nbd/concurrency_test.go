@@ -262,7 +262,7 @@ func TestListen(t *testing.T) {
 	l, err := Listen(t.Context(), "unix:"+path)
 	require.NoError(t, err)
 	_, err = Listen(t.Context(), "unix:"+path)
-	require.ErrorContains(t, err, "somebody serves")
+	require.ErrorContains(t, err, "is in use")
 	require.NoError(t, l.Close())
 
 	tcp, err := Listen(t.Context(), "127.0.0.1:0")
@@ -271,7 +271,7 @@ func TestListen(t *testing.T) {
 	require.ErrorContains(t, err, "HOST:PORT or unix:PATH")
 	require.NoError(t, tcp.Close())
 	_, err = Listen(t.Context(), "unix:"+t.TempDir())
-	require.ErrorContains(t, err, "cannot make the socket")
+	require.ErrorContains(t, err, "cannot create the socket")
 }
 
 // TestListenerFails: Serve says so.

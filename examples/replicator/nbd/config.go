@@ -67,7 +67,7 @@ func (cfg Config) complete() (Config, error) {
 	case cfg.Requests < 1 || cfg.Connections < 1:
 		return cfg, fmt.Errorf("nbd: %d requests on each of %d connections; at least one of each is needed", cfg.Requests, cfg.Connections)
 	case cfg.Handshake < 0 || cfg.Grace < 0:
-		return cfg, fmt.Errorf("nbd: Handshake is %v and Grace %v; a time cannot be negative", cfg.Handshake, cfg.Grace)
+		return cfg, fmt.Errorf("nbd: Handshake is %v and Grace %v; neither may be negative", cfg.Handshake, cfg.Grace)
 	case cfg.RequireTLS && cfg.TLS == nil:
 		return cfg, fmt.Errorf("nbd: RequireTLS needs TLS with a certificate")
 	case len(cfg.Exports) == 0:

@@ -15,7 +15,7 @@ import (
 
 var (
 	errDisconnected = errors.New("nbd: the client has disconnected")
-	errStopping     = errors.New("nbd: the server stops")
+	errStopping     = errors.New("nbd: server shutting down")
 	errGrace        = errors.New("nbd: requests in flight took longer than Grace after the end of the connection")
 )
 
@@ -79,7 +79,7 @@ func (c *conn) deadline(t time.Time) error {
 		return errStopping
 	}
 	if err := c.raw.SetDeadline(t); err != nil {
-		return fmt.Errorf("nbd: no deadline on this connection: %w", err)
+		return fmt.Errorf("nbd: setting a deadline: %w", err)
 	}
 	return nil
 }
@@ -189,10 +189,10 @@ func (c *conn) work(next job) {
 func (c *conn) readRequest() (request, error) {
 	var head [requestLength]byte
 	if _, err := io.ReadFull(c.in, head[:]); err != nil {
-		return request{}, fmt.Errorf("nbd: no further request: %w", err)
+		return request{}, fmt.Errorf("nbd: reading a request: %w", err)
 	}
 	if magic := order.Uint32(head[:]); magic != magicRequest {
-		return request{}, fmt.Errorf("nbd: a request begins with %#x", magic)
+		return request{}, fmt.Errorf("nbd: invalid request magic %#x", magic)
 	}
 	return parseRequest(head), nil
 }

@@ -65,7 +65,7 @@ type Range struct {
 
 // ErrGone is for a Device that cannot tell what has become or would become of a request, such as one that has been deposed: the
 // connection ends without an answer, and the client asks again on a new one.
-var ErrGone = errors.New("nbd: the device has gone from here; connect again")
+var ErrGone = errors.New("nbd: device no longer available (reconnect)")
 
 // codeOf translates what a device says.
 func codeOf(err error) code {

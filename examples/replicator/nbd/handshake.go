@@ -14,9 +14,9 @@ import (
 // This file: from the first byte until the client has chosen an export.
 
 var (
-	errAborted   = errors.New("nbd: the client has ended the handshake")
-	errTooLong   = errors.New("nbd: the client goes on negotiating and comes to no export")
-	errPipelined = errors.New("nbd: the client sent something behind its wish for TLS, before TLS")
+	errAborted   = errors.New("nbd: client aborted the handshake")
+	errTooLong   = errors.New("nbd: too many handshake options")
+	errPipelined = errors.New("nbd: plaintext data after STARTTLS")
 )
 
 // negotiate leads the handshake. It has succeeded once the client has an export.
@@ -28,15 +28,15 @@ func (c *conn) negotiate(ctx context.Context) error {
 	hello = order.AppendUint64(hello, magicOption)
 	hello = order.AppendUint16(hello, flagFixedNewstyle|flagNoZeroes)
 	if _, err := c.net.Write(hello); err != nil {
-		return fmt.Errorf("nbd: no greeting: %w", err)
+		return fmt.Errorf("nbd: sending the banner: %w", err)
 	}
 	var flags [4]byte
 	if _, err := io.ReadFull(c.in, flags[:]); err != nil {
-		return fmt.Errorf("nbd: no answer to the greeting: %w", err)
+		return fmt.Errorf("nbd: reading client flags: %w", err)
 	}
 	answer := order.Uint32(flags[:])
 	if answer&^clientFlags != 0 || answer&uint32(flagFixedNewstyle) == 0 {
-		return fmt.Errorf("nbd: the client's flags are %#x; it must speak fixed newstyle, and nothing that was not offered", answer)
+		return fmt.Errorf("nbd: unsupported client flags %#x (fixed newstyle is required)", answer)
 	}
 	c.noZeroes = answer&uint32(flagNoZeroes) != 0
 	for range maxOptions {
@@ -60,10 +60,10 @@ var tooBig = []byte("too big")
 func (c *conn) readOption() (option, []byte, error) {
 	var head [optionLength]byte
 	if _, err := io.ReadFull(c.in, head[:]); err != nil {
-		return 0, nil, fmt.Errorf("nbd: no option: %w", err)
+		return 0, nil, fmt.Errorf("nbd: reading an option: %w", err)
 	}
 	if magic := order.Uint64(head[:]); magic != magicOption {
-		return 0, nil, fmt.Errorf("nbd: an option begins with %#x", magic)
+		return 0, nil, fmt.Errorf("nbd: invalid option magic %#x", magic)
 	}
 	opt, length := option(order.Uint32(head[8:])), order.Uint32(head[12:])
 	if length > drainedOption {
@@ -92,7 +92,7 @@ func (c *conn) consider(ctx context.Context, opt option, data []byte) error {
 	case opt == optExportName:
 		return c.byName(data, big)
 	case big:
-		return c.refuse(opt, repErrTooBig, "no option needs that many bytes")
+		return c.refuse(opt, repErrTooBig, "option too large")
 	case opt == optStartTLS:
 		return c.startTLS(ctx, data)
 	case c.cfg.RequireTLS && !c.secure:
@@ -103,7 +103,7 @@ func (c *conn) consider(ctx context.Context, opt option, data []byte) error {
 		return c.list(data)
 	case optStructuredReply:
 		if len(data) != 0 {
-			return c.refuse(opt, repErrInvalid, "this option has no data")
+			return c.refuse(opt, repErrInvalid, "this option takes no data")
 		}
 		c.structured = true
 		return c.option(opt, repAck, nil)
@@ -112,7 +112,7 @@ func (c *conn) consider(ctx context.Context, opt option, data []byte) error {
 	case optInfo, optGo:
 		return c.info(opt, data)
 	default:
-		return c.refuse(opt, repErrUnsup, "this option is not known here")
+		return c.refuse(opt, repErrUnsup, "unsupported option")
 	}
 }
 
@@ -120,9 +120,9 @@ func (c *conn) consider(ctx context.Context, opt option, data []byte) error {
 func (c *conn) startTLS(ctx context.Context, data []byte) error {
 	switch {
 	case len(data) != 0:
-		return c.refuse(optStartTLS, repErrInvalid, "the wish for TLS has no data")
+		return c.refuse(optStartTLS, repErrInvalid, "STARTTLS takes no data")
 	case c.secure:
-		return c.refuse(optStartTLS, repErrInvalid, "this is TLS")
+		return c.refuse(optStartTLS, repErrInvalid, "TLS is already active")
 	case c.cfg.TLS == nil:
 		return c.refuse(optStartTLS, repErrPolicy, "this server has no certificate")
 	case c.in.Buffered() > 0: // it could be somebody else's, put in front of what the client says under TLS
@@ -135,7 +135,7 @@ func (c *conn) startTLS(ctx context.Context, data []byte) error {
 	ctx, done := context.WithTimeout(ctx, c.cfg.Handshake)
 	defer done()
 	if err := inner.HandshakeContext(ctx); err != nil {
-		return fmt.Errorf("nbd: no TLS: %w", err)
+		return fmt.Errorf("nbd: TLS handshake: %w", err)
 	}
 	c.wrap(inner)
 	c.secure, c.structured, c.mapped = true, false, nil
@@ -158,7 +158,7 @@ func (c *conn) option(opt option, reply optReply, data []byte) error {
 	b = order.AppendUint32(b, uint32(reply))
 	b = order.AppendUint32(b, uint32(len(data)))
 	if _, err := c.net.Write(append(b, data...)); err != nil {
-		return fmt.Errorf("nbd: no reply to option %d: %w", opt, err)
+		return fmt.Errorf("nbd: replying to option %d: %w", opt, err)
 	}
 	return nil
 }
@@ -173,11 +173,11 @@ func (c *conn) byName(name []byte, big bool) error {
 	h := c.server.find(string(name))
 	switch {
 	case c.cfg.RequireTLS && !c.secure:
-		return errors.New("nbd: the client asks for an export without TLS, and this server requires TLS")
+		return errors.New("nbd: client requested an export without the required TLS")
 	case big || h == nil:
-		return fmt.Errorf("nbd: the client asks for an export %.64q that there is not", name)
+		return fmt.Errorf("nbd: unknown export %.64q", name)
 	case h.export.MinBlock > blockSizeEveryoneHas:
-		return fmt.Errorf("nbd: the client asks for the export %q without being told its block size", h.export.Name)
+		return fmt.Errorf("nbd: client requested the export %q without negotiating its block size", h.export.Name)
 	}
 	c.enter(h)
 	b := order.AppendUint64(nil, uint64(c.size))
@@ -186,14 +186,14 @@ func (c *conn) byName(name []byte, big bool) error {
 		b = append(b, make([]byte, zeroesAfterExport)...)
 	}
 	if _, err := c.net.Write(b); err != nil {
-		return fmt.Errorf("nbd: no reply to the export's name: %w", err)
+		return fmt.Errorf("nbd: replying to EXPORT_NAME: %w", err)
 	}
 	return nil
 }
 
 func (c *conn) list(data []byte) error {
 	if len(data) != 0 {
-		return c.refuse(optList, repErrInvalid, "the wish for a list has no data")
+		return c.refuse(optList, repErrInvalid, "LIST takes no data")
 	}
 	for _, h := range c.server.hubs {
 		b := order.AppendUint32(nil, uint32(len(h.export.Name)))
@@ -209,15 +209,15 @@ func (c *conn) list(data []byte) error {
 func (c *conn) info(opt option, data []byte) error {
 	name, wants, ok := parseInfo(data)
 	if !ok {
-		return c.refuse(opt, repErrInvalid, "the lengths within this option do not add up")
+		return c.refuse(opt, repErrInvalid, "inconsistent option lengths")
 	}
 	h := c.server.find(name)
 	if h == nil {
-		return c.refuse(opt, repErrUnknown, "there is no export of this name")
+		return c.refuse(opt, repErrUnknown, "unknown export")
 	}
 	e := &h.export
 	if e.MinBlock > blockSizeEveryoneHas && opt == optGo && !slices.Contains(wants, infoBlockSize) {
-		return c.refuse(opt, repErrBlockSizeReqd, "ask for the block size: it is more than 512 bytes here")
+		return c.refuse(opt, repErrBlockSizeReqd, "block size negotiation is required: the minimum exceeds 512 bytes")
 	}
 	b := order.AppendUint16(nil, infoExport)
 	b = order.AppendUint64(b, uint64(c.device(h).Size()))

@@ -34,11 +34,11 @@ func Listen(ctx context.Context, address string) (net.Listener, error) {
 	}
 	l, err := new(net.ListenConfig).Listen(ctx, "unix", path)
 	if err != nil {
-		return nil, fmt.Errorf("nbd: cannot make the socket %q: %w", path, err)
+		return nil, fmt.Errorf("nbd: cannot create the socket %q: %w", path, err)
 	}
 	if err := os.Chmod(path, 0o600); err != nil {
 		_ = l.Close()
-		return nil, fmt.Errorf("nbd: the socket %q would be open to others: %w", path, err)
+		return nil, fmt.Errorf("nbd: cannot restrict access to the socket %q: %w", path, err)
 	}
 	return l, nil
 }
@@ -51,13 +51,13 @@ func removeStale(ctx context.Context, path string) error {
 	conn, err := new(net.Dialer).DialContext(ctx, "unix", path)
 	if err == nil {
 		_ = conn.Close()
-		return fmt.Errorf("nbd: somebody serves at the socket %q; stop it or choose another path", path)
+		return fmt.Errorf("nbd: the socket %q is in use (stop its server, or choose another path)", path)
 	}
 	if !errors.Is(err, syscall.ECONNREFUSED) {
 		return fmt.Errorf("nbd: is the socket %q in use? %w", path, err)
 	}
 	if err := os.Remove(path); err != nil {
-		return fmt.Errorf("nbd: the socket %q of a process that has died cannot be removed: %w", path, err)
+		return fmt.Errorf("nbd: cannot remove the stale socket %q: %w", path, err)
 	}
 	return nil
 }

@@ -59,18 +59,18 @@ func (c *conn) check(q request) (code, string) {
 		allowed |= flagReqOne
 	case cmdFlush, cmdCache:
 	default:
-		return codeInvalid, "this command is not known here"
+		return codeInvalid, "unsupported command"
 	}
 	switch {
 	case q.flags&^allowed != 0:
-		return codeInvalid, "flags that this command does not have here"
+		return codeInvalid, "unsupported command flags"
 	case q.command == cmdFlush:
 		if q.offset != 0 || q.length != 0 {
-			return codeInvalid, "a flush has no range"
+			return codeInvalid, "a flush takes no range"
 		}
 		return codeOK, ""
 	case writes && e.ReadOnly:
-		return codePermission, "the export is for reading only"
+		return codePermission, "the export is read-only"
 	}
 	return c.checkRange(q)
 }
@@ -80,7 +80,7 @@ func (c *conn) checkRange(q request) (code, string) {
 	size := uint64(c.size)
 	switch {
 	case q.length == 0:
-		return codeInvalid, "a range of no bytes"
+		return codeInvalid, "zero-length request"
 	case q.offset > size || uint64(q.length) > size-q.offset:
 		if q.command == cmdWrite || q.command == cmdWriteZeroes {
 			return codeNoSpace, "beyond the end of the export"
@@ -89,7 +89,7 @@ func (c *conn) checkRange(q request) (code, string) {
 	case (q.offset|uint64(q.length))&low != 0:
 		return codeInvalid, "not a multiple of the smallest block size"
 	case (q.command == cmdRead || q.command == cmdWrite) && int64(q.length) > int64(c.cfg.MaxPayload):
-		return codeInvalid, "more bytes than one request may have"
+		return codeInvalid, "request too large"
 	}
 	return codeOK, ""
 }

@@ -51,7 +51,7 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 		case ctx.Err() != nil:
 			return nil
 		case isTemporary(err):
-			s.cfg.Log.Warn("no connection was accepted", zap.Error(err))
+			s.cfg.Log.Warn("accept failed", zap.Error(err))
 			select {
 			case <-time.After(acceptPause):
 			case <-ctx.Done():
@@ -106,17 +106,17 @@ func (s *Server) serve(ctx context.Context, nc net.Conn, session Session) {
 	log := s.cfg.Log.With(zap.Stringer("remote", nc.RemoteAddr()))
 	err := c.negotiate(ctx)
 	if c.hub == nil {
-		log.Debug("a client came to no export", zap.Error(err))
+		log.Debug("client handshake failed", zap.Error(err))
 		return
 	}
 	log = log.With(zap.String("export", c.hub.export.Name), zap.Uint64("generation", c.generation))
 	if err == nil {
-		log.Info("a client has connected", zap.Bool("tls", c.secure))
+		log.Info("client connected", zap.Bool("tls", c.secure))
 		err = c.transmit()
 	}
 	c.hub.part(c)
 	c.device(c.hub).Ended(c.generation)
-	log.Info("a client's connection has ended", zap.Error(err))
+	log.Info("client disconnected", zap.Error(err))
 }
 
 // find gives the export with the name.

@@ -155,7 +155,7 @@ func (cfg *Config) parse() (p parsed, err error) {
 	case "C", "":
 		p.level = replica.LevelC
 	default:
-		return refuse("level is %q; A, B or C is needed", cfg.Level)
+		return refuse("level is %q: must be A, B or C", cfg.Level)
 	}
 	if p.secret, p.accepted, err = cfg.secrets(); err != nil {
 		return refuse("%w", err)
@@ -176,7 +176,7 @@ func (cfg *Config) clientTLS() (*tls.Config, error) {
 	}
 	pair, err := tls.LoadX509KeyPair(cfg.TLSCert, cfg.TLSKey)
 	if err != nil {
-		return nil, fmt.Errorf("the certificate for clients, with its key: %w", err)
+		return nil, fmt.Errorf("loading tls-cert and tls-key: %w", err)
 	}
 	t := &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{pair}}
 	if cfg.TLSClients == "" {
@@ -184,11 +184,11 @@ func (cfg *Config) clientTLS() (*tls.Config, error) {
 	}
 	text, err := os.ReadFile(cfg.TLSClients)
 	if err != nil {
-		return nil, fmt.Errorf("the authorities of clients: %w", err)
+		return nil, fmt.Errorf("reading tls-clients: %w", err)
 	}
 	t.ClientCAs, t.ClientAuth = x509.NewCertPool(), tls.RequireAndVerifyClientCert
 	if !t.ClientCAs.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("%s has no certificate of an authority", cfg.TLSClients)
+		return nil, fmt.Errorf("no CA certificate in %s", cfg.TLSClients)
 	}
 	return t, nil
 }

@@ -101,7 +101,7 @@ func Ask(ctx context.Context, data string) (s Status, err error) {
 	}
 	defer answer.Body.Close()
 	if err := json.NewDecoder(answer.Body).Decode(&s); err != nil {
-		return s, fmt.Errorf("%w: its status: %w", ErrControl, err)
+		return s, fmt.Errorf("%w: decoding the status: %w", ErrControl, err)
 	}
 	return s, nil
 }
@@ -114,7 +114,7 @@ func Command(ctx context.Context, data, method, path string) (*http.Response, er
 	}
 	if answer.StatusCode != http.StatusOK {
 		_ = answer.Body.Close()
-		return nil, fmt.Errorf("%w: it says %s", ErrControl, answer.Status)
+		return nil, fmt.Errorf("%w: %s", ErrControl, answer.Status)
 	}
 	return answer, nil
 }

@@ -10,14 +10,14 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 }
 
 var (
-	descPrimary = describe("primary", "Whether this node answers clients.")
-	descWhole   = describe("whole", "Whether this node's image is whole; else it is being filled.")
-	descEpoch   = describe("epoch", "How many primaries the volume has had.")
-	descRecords = describe("records_total", "Records in the log of this node, since the volume was made.")
-	descInSync  = describe("in_sync_members", "Members that are in sync, as this node knows.")
-	descDiffers = describe("differing_extents_total", "Extents that a verification found to differ, at a primary, since it became one.")
-	descBehind  = describe("member_behind_records", "Records that a member does not have on its disk, at a primary.", "member")
-	descFill    = describe("member_fill_extents", "Extents of 64 KiB that a member still lacks, at a primary.", "member")
+	descPrimary = describe("primary", "1 if this node is the serving primary.")
+	descWhole   = describe("whole", "1 if this node's image is complete, 0 while it is resyncing.")
+	descEpoch   = describe("epoch", "Current epoch, which increases with each new primary.")
+	descRecords = describe("records_total", "Sequence number of the last record in this node's log.")
+	descInSync  = describe("in_sync_members", "Members that are in sync, as known to this node.")
+	descDiffers = describe("differing_extents_total", "Mismatched extents found by verification since this node became primary.")
+	descBehind  = describe("member_behind_records", "Records not yet on a member's disk. Reported by the primary.", "member")
+	descFill    = describe("member_fill_extents", "Extents of 64 KiB left to resync to a member. Reported by the primary.", "member")
 )
 
 // Describe implements prometheus.Collector.

@@ -33,7 +33,7 @@ func (n *Node) show() (err error) {
 // act carries out what somebody has pressed.
 func (n *Node) act(_ context.Context, command string) error {
 	if command != "verify" {
-		return fmt.Errorf("%q is no command; there is verify", command)
+		return fmt.Errorf("unknown command %q; available: verify", command)
 	}
 	n.startVerify()
 	return nil

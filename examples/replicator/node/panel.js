@@ -24,9 +24,9 @@ function membersOf(s) {
 const works = r => r.State === 'up' || r.State === 'probation';
 
 function roleOf(m) {
-  if (m.rails && !m.rails.some(works)) return 'out of reach';
+  if (m.rails && !m.rails.some(works)) return 'unreachable';
   if (m.primary) return 'primary';
-  if (m.sight?.Filling) return 'being filled';
+  if (m.sight?.Filling) return 'resyncing';
   return m.inSync ? 'in sync' : 'out of sync';
 }
 
@@ -62,7 +62,7 @@ export default {
       {name: 'Records behind', number: true, cell: m => m.sight ? count(m.sight.Behind) : '–'},
       {name: 'Copied', draw: (td, m) => {
         const s = m.sight, done = s?.Filling && s.Total ? 1 - s.Left / s.Total : 1;
-        meterCell(td, done, s?.Filling ? `${count(s.Left)} extents left` : m.inSync ? 'all' : 'not known here');
+        meterCell(td, done, s?.Filling ? `${count(s.Left)} extents left` : m.inSync ? 'all' : 'unknown');
       }},
     ]);
   },
@@ -73,6 +73,6 @@ export default {
     say(parts.facts, `${bytes(s.Size)}, level ${s.Level || 'C'}; ${inSync} of ${all} members in sync; epoch ${s.Epoch}, record ` +
       count(s.Last.Sequence) + (s.Differs ? `; ${count(s.Differs)} extents differed` : ''));
     say(parts.waiting, (s.Waiting ?? []).map(w => `Waiting: ${w.Reason}. Remedy: ${w.Remedy}.`).join(' '));
-    parts.members.draw(membersOf(s), m => m.name, 'The council has not met yet.');
+    parts.members.draw(membersOf(s), m => m.name, 'Waiting for the first Raft election.');
   },
 };

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrCodec is wrapped by errors of Decode.
-var ErrCodec = errors.New("that is no message of a member: bring all members to one version")
+var ErrCodec = errors.New("replica: malformed message (check the members' versions)")
 
 // coder visits the fields of a message, in both directions: writing, it appends them; reading, it sets them. Numbers are
 // uvarints, lists begin with their length.

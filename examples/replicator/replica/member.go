@@ -45,19 +45,17 @@ type Settings struct {
 // Why an operation ends without success; compare with errors.Is.
 var (
 	// ErrNotPrimary: the operation has not begun.
-	ErrNotPrimary = errors.New("this member is not the primary: ask the one that is")
+	ErrNotPrimary = errors.New("replica: not the primary")
 	// ErrDeposed: the operation may have been carried out, or may be yet, before any later one.
-	ErrDeposed = errors.New("this member is not the primary any more, and nobody knows what became of the operation: " +
-		"repeat it at the new one")
+	ErrDeposed = errors.New("replica: primary changed, outcome unknown (retry at the new primary)")
 	// ErrDamaged: no member that is in sync has what is to be read.
-	ErrDamaged = errors.New("what is to be read is damaged here, and no other member that is in sync has it: " +
-		"write it anew, or bring back a member that was in sync")
+	ErrDamaged = errors.New("replica: block is corrupt and no in-sync member has it (overwrite it, or bring such a member back)")
 	// ErrCanceled: it never began.
-	ErrCanceled = errors.New("the operation was withdrawn before it began")
+	ErrCanceled = errors.New("replica: operation withdrawn before it started")
 	// ErrRange: it does not fit.
-	ErrRange = errors.New("the operation is beyond the end of the volume, or larger than the staging memory allows: make it smaller")
+	ErrRange = errors.New("replica: operation exceeds the volume or the staging memory")
 	// ErrSettings is wrapped by errors of New.
-	ErrSettings = errors.New("replication settings refused")
+	ErrSettings = errors.New("replica: invalid configuration")
 )
 
 // State is what of a member outlives it, beside its log and its image.
@@ -133,7 +131,7 @@ func New(set Settings, state State, last Position, now time.Duration) (*Member, 
 	case set.Self == "":
 		return nil, fmt.Errorf("%w: Self is empty", ErrSettings)
 	case set.Size == 0 || set.Size%set.Extent != 0:
-		return nil, fmt.Errorf("%w: Size %d is no multiple of %d", ErrSettings, set.Size, set.Extent)
+		return nil, fmt.Errorf("%w: Size %d is not a multiple of %d", ErrSettings, set.Size, set.Extent)
 	case set.Level < LevelA || set.Level > LevelC:
 		return nil, fmt.Errorf("%w: Level %d", ErrSettings, set.Level)
 	case set.Staging < 2*int64(set.Extent):

@@ -60,9 +60,9 @@ type Change struct {
 
 // Why a command is refused; compare with errors.Is. A Roster of its own shows what is in force.
 var (
-	ErrOvertaken = errors.New("the roster has changed meanwhile: look at it again")
-	ErrStranger  = errors.New("no such member: name one of the roster")
-	ErrTooFew    = errors.New("the in-sync set would be smaller than a quorum: wait until more members are back")
+	ErrOvertaken = errors.New("replica: roster changed concurrently (retry)")
+	ErrStranger  = errors.New("replica: no such member")
+	ErrTooFew    = errors.New("replica: in-sync set would fall below a quorum (wait for more members)")
 )
 
 // Found makes the first roster: everybody is in sync, since everybody is empty.
@@ -70,7 +70,7 @@ func Found(members []Name) (Roster, error) {
 	all := slices.Clone(members)
 	slices.Sort(all)
 	if len(all) == 0 || len(slices.Compact(slices.Clone(all))) != len(all) {
-		return Roster{}, fmt.Errorf("members %v: name each once, and one at least", members)
+		return Roster{}, fmt.Errorf("members %v: must be non-empty and without duplicates", members)
 	}
 	return Roster{Members: all, InSync: slices.Clone(all)}, nil
 }

@@ -100,7 +100,7 @@ func (p *appliedPosition) note(f *frame) {
 // checkpoint makes durable what is in the image, and lets the tail of the log come after it.
 func (s *Store) checkpoint() error {
 	if err := s.image.file.Sync(); err != nil {
-		return fmt.Errorf("store: the image is not durable: %w", err)
+		return fmt.Errorf("store: syncing the image: %w", err)
 	}
 	s.stamp.tail = s.place.position
 	s.touch(0)
@@ -138,7 +138,7 @@ func (s *Store) writeIndex() error {
 	}
 	if len(s.touched) > 0 {
 		if err := s.index.Sync(); err != nil {
-			return fmt.Errorf("store: the index is not durable: %w", err)
+			return fmt.Errorf("store: syncing the index: %w", err)
 		}
 	}
 	clear(s.touched)

@@ -18,7 +18,7 @@ const (
 // What is wrong; compare with errors.Is. An error of a disk is wrapped along (syscall.ENOSPC, syscall.EIO).
 var (
 	// ErrFailed: a write or sync has failed before. Nothing more is taken until the store has been opened again.
-	ErrFailed = errors.New("store: the disk has failed a write; mend it and open the store again")
+	ErrFailed = errors.New("store: disk write failed (repair the disk and restart)")
 	// ErrClosed: the store was closed.
 	ErrClosed = errors.New("store: closed")
 	// ErrMismatch: the files are of a store with other settings.
@@ -26,13 +26,13 @@ var (
 	// ErrCorruptLog: entries that were durable are not there any more. With Config.Salvage the store opens with what came before.
 	ErrCorruptLog = errors.New("store: the log has lost durable entries")
 	// ErrCorrupt: a block is not what was written; see CorruptError. Fill its extent from another copy.
-	ErrCorrupt = errors.New("store: a block is not as it was written")
+	ErrCorrupt = errors.New("store: block checksum mismatch")
 	// ErrVersion means that a newer release wrote the files. They are left untouched.
 	ErrVersion = errors.New("store: written by a newer release")
 	// ErrForeignImage is returned under Config.RefuseImage.
 	ErrForeignImage = errors.New("store: the image holds data, but has no log or index")
 	// ErrOrder: the record does not follow the last one.
-	ErrOrder = errors.New("store: the record does not follow the last one")
+	ErrOrder = errors.New("store: record out of sequence")
 	// ErrRange: what is asked for does not fit into the volume or the log.
 	ErrRange = errors.New("store: beyond the end of the volume, or too large for the log")
 )
@@ -41,7 +41,7 @@ var (
 type CorruptError struct{ Offset int64 } // bytes, of the block
 
 func (e *CorruptError) Error() string {
-	return fmt.Sprintf("store: the block at %d is not as it was written; fill its extent from another copy", e.Offset)
+	return fmt.Sprintf("store: checksum mismatch in the block at %d (restore it from another copy)", e.Offset)
 }
 
 // Unwrap makes it ErrCorrupt.

@@ -100,7 +100,7 @@ func (d Dir) Open(name string, size int64) (File, bool, error) {
 func (d Dir) create(path string, size int64) (File, error) {
 	f, err := os.OpenFile(path+".new", os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("store: %s cannot be made: %w", path, err)
+		return nil, fmt.Errorf("store: cannot create %s: %w", path, err)
 	}
 	err = file{f}.allocate(0, size)
 	if err == nil {
@@ -119,7 +119,7 @@ func (d Dir) create(path string, size int64) (File, error) {
 	if err != nil {
 		_ = f.Close()
 		_ = os.Remove(path + ".new")
-		return nil, fmt.Errorf("store: no room of %d bytes for %s: %w", size, path, err)
+		return nil, fmt.Errorf("store: cannot allocate %d bytes for %s: %w", size, path, err)
 	}
 	return made, nil
 }

@@ -28,11 +28,11 @@ func asFile(f *os.File, size int64) (File, error) {
 
 func mapped(f *os.File, size int64) (File, error) {
 	if err := syscall.Fallocate(int(f.Fd()), 0, 0, size); err != nil { // what has no space would be found out by a fault
-		return nil, fmt.Errorf("store: there is no memory for all of %s: %w", f.Name(), err)
+		return nil, fmt.Errorf("store: not enough memory for %s: %w", f.Name(), err)
 	}
 	b, err := syscall.Mmap(int(f.Fd()), 0, int(size), syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED)
 	if err != nil {
-		return nil, fmt.Errorf("store: %s is memory, and cannot be mapped: %w", f.Name(), err)
+		return nil, fmt.Errorf("store: cannot map the tmpfs file %s: %w", f.Name(), err)
 	}
 	return &memory{file: f, bytes: b}, nil
 }

@@ -71,7 +71,7 @@ var (
 )
 
 // errNoFrame: no entry that anybody has finished writing.
-var errNoFrame = errors.New("store: no entry of the log")
+var errNoFrame = errors.New("store: invalid log entry")
 
 // frameSize is what a payload needs in the log.
 func frameSize(payload int) int { return (headerBytes + payload + sector - 1) &^ (sector - 1) }

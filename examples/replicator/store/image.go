@@ -66,7 +66,7 @@ func (m *image) free(f *frame) bool {
 	}) == nil
 }
 
-var errOccupied = errors.New("store: occupied")
+var errOccupied = errors.New("store: busy")
 
 // insert makes a frame visible to reads.
 func (m *image) insert(f *frame) {

@@ -21,7 +21,7 @@ type memory struct {
 var _ Memory = (*memory)(nil)
 
 // errFault is for a page that is not there any more: somebody has cut the file, or the machine has lost that memory.
-var errFault = errors.New("store: memory behind a file is gone")
+var errFault = errors.New("store: fault in a mapped file")
 
 // use has something done with a part of the file. A fault on the way is an error like a disk's.
 func (m *memory) use(offset int64, length int, do func(part []byte)) (n int, err error) {

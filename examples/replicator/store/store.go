@@ -163,7 +163,7 @@ func (s *Store) Wait(ctx context.Context, mark Mark) error {
 		select {
 		case <-more:
 		case <-ctx.Done():
-			return fmt.Errorf("store: whether the change is durable is not known: %w", context.Cause(ctx))
+			return fmt.Errorf("store: durability of the write is unknown: %w", context.Cause(ctx))
 		}
 	}
 }
@@ -222,7 +222,7 @@ func (s *Store) Scrub(ctx context.Context, report func(CorruptError)) error {
 	b := make([]byte, Block)
 	for at := int64(0); at < s.Size(); at += Block {
 		if err := ctx.Err(); err != nil {
-			return fmt.Errorf("store: the scrub came to %d of %d bytes: %w", at, s.Size(), err)
+			return fmt.Errorf("store: scrub stopped at %d of %d bytes: %w", at, s.Size(), err)
 		}
 		err := s.image.read(b, at)
 		var damaged *CorruptError

@@ -106,7 +106,7 @@ func readSuper(log File) (best super, none bool, err error) {
 	for place := range int64(2) {
 		b := make([]byte, superBytes)
 		if _, err := log.ReadAt(b, place*superBytes); err != nil {
-			return best, false, fmt.Errorf("store: the beginning of the log cannot be read: %w", err)
+			return best, false, fmt.Errorf("store: reading the log header: %w", err)
 		}
 		s, none, e := decodeSuper(b)
 		switch {
@@ -129,10 +129,10 @@ func readSuper(log File) (best super, none bool, err error) {
 // writeSuper makes a super durable.
 func writeSuper(log File, s *super) error {
 	if _, err := log.WriteAt(s.encode(), int64(s.generation%2)*superBytes); err != nil {
-		return fmt.Errorf("store: the beginning of the log cannot be written: %w", err)
+		return fmt.Errorf("store: writing the log header: %w", err)
 	}
 	if err := log.Sync(); err != nil {
-		return fmt.Errorf("store: the beginning of the log is not durable: %w", err)
+		return fmt.Errorf("store: syncing the log header: %w", err)
 	}
 	return nil
 }

@@ -66,12 +66,12 @@ func (s *Store) change(ctx context.Context, e entry, payload []byte, sums []uint
 		select {
 		case s.turn <- struct{}{}:
 		case <-ctx.Done():
-			return 0, fmt.Errorf("store: the change was not taken: %w", context.Cause(ctx))
+			return 0, fmt.Errorf("store: write not accepted: %w", context.Cause(ctx))
 		}
 	}
 	defer func() { <-s.turn }()
 	if len(payload) > s.cfg.largest() {
-		return 0, fmt.Errorf("store: a change of %d bytes, where the log takes %d: %w", len(payload), s.cfg.largest(), ErrRange)
+		return 0, fmt.Errorf("store: write of %d bytes exceeds the log's limit of %d: %w", len(payload), s.cfg.largest(), ErrRange)
 	}
 	size := frameSize(len(payload))
 	skip, err := s.makeRoom(ctx, &e, size)
@@ -93,7 +93,7 @@ func (s *Store) change(ctx context.Context, e entry, payload []byte, sums []uint
 	}
 	if !s.prompt {
 		if ctx.Err() != nil && !s.image.free(f) {
-			return 0, fmt.Errorf("store: the image is being written where the change goes: %w", context.Cause(ctx))
+			return 0, fmt.Errorf("store: write overlaps an image write in progress: %w", context.Cause(ctx))
 		}
 		f.keep()
 		s.image.insert(f)
@@ -161,7 +161,7 @@ func (s *Store) makeRoom(ctx context.Context, e *entry, size int) (skip int, err
 			s.mu.Lock()
 		case <-ctx.Done():
 			s.mu.Lock()
-			return 0, fmt.Errorf("store: no room for the change: %w", context.Cause(ctx))
+			return 0, fmt.Errorf("store: no log space for the write: %w", context.Cause(ctx))
 		}
 	}
 }
@@ -288,7 +288,7 @@ func (s *Store) writeBatch(batch []*frame, durable uint64) error {
 	}
 	s.run = run
 	if err := s.log.Sync(); err != nil {
-		return fmt.Errorf("store: the log is not durable: %w", err)
+		return fmt.Errorf("store: syncing the log: %w", err)
 	}
 	return nil
 }
