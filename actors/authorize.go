@@ -5,15 +5,16 @@ import (
 	"strings"
 )
 
-// Access is what a peer wants of an actor of this node.
+// Access describes a peer's request, for [Config.Authorize].
 type Access struct {
-	// Peer is the address of the peer's node. That it is one of ours is what Secret proves; that it is this one, nothing does.
+	// Peer is the address that the peer claims. [Config.Secret] proves only that it belongs to the cluster; TLS can verify its
+	// host.
 	Peer string
-	// Target is the id of the actor that is addressed. Of a spawn: the name that it is to have; empty: any.
+	// Target is the id of the addressed actor. For a spawn it is the requested name, if any.
 	Target string
 	// Message is the name of the message's type, such as "actor.Watch" or "google.protobuf.StringValue".
 	Message string
-	// Kind is the kind of a spawn; empty: it is none.
+	// Kind is the actor kind of a spawn request, and empty otherwise.
 	Kind string
 }
 

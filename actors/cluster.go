@@ -11,18 +11,17 @@ import (
 	"google.golang.org/grpc/credentials"
 )
 
-// ErrNotOverGRPC is what connections of protoactor's own remote end with beside a node: there are to be none.
-var ErrNotOverGRPC = errors.New("this actor system talks over rails: nothing passes through protoactor's own remote")
+// ErrNotOverGRPC is the error of every connection attempt through the gRPC remote that [ClusterRemote] configures.
+var ErrNotOverGRPC = errors.New("actors: protoactor's gRPC remote is disabled on a Railyard node")
 
-// ClusterRemote gives the remote settings for protoactor's own cluster, which then runs over the node's rails: members,
-// gossip, grains, publish and subscribe.
+// ClusterRemote returns a remote configuration that makes protoactor's cluster (gossip, grains, pub/sub) run over the node's
+// rails.
 //
-//	node, err := actors.Start(system, actors.Config{…})
-//	c := cluster.New(system, cluster.Configure("shop", provider, lookup, actors.ClusterRemote(node), cluster.WithKinds(…)))
+//	c := cluster.New(system, cluster.Configure("shop", provider, lookup, actors.ClusterRemote(node)))
 //	c.StartMember()
 //
-// The cluster starts a remote of protoactor's, which here listens on loopback at any free port and refuses every connection,
-// in either direction. End the cluster first, then the node. Host, port and credentials of the result are not to be changed.
+// The cluster still starts a gRPC remote, which listens on loopback and refuses all connections. Do not change the host, port or
+// credentials of the result. Shut down the cluster before the node.
 func ClusterRemote(n *Node) *remote.Config {
 	return remote.Configure("127.0.0.1", 0,
 		remote.WithAdvertisedHost(n.Address()),

@@ -22,7 +22,7 @@ import (
 	"railyard/supervision"
 )
 
-// Defaults of Config, where a field's zero value does not say it all.
+// Default values of [Config].
 const (
 	DefaultOutageLimit = 30 * time.Second
 	DefaultCancelWait  = 5 * time.Second
@@ -35,34 +35,24 @@ const (
 	DefaultMaxSpawned = 65536
 )
 
-// ErrConfig is wrapped by every error of Start about a Config. The text names the field and its
-// value.
-var ErrConfig = errors.New("node settings refused")
+// ErrConfig is wrapped by the error that [Start] returns for an invalid [Config]. The message names the field.
+var ErrConfig = errors.New("actors: invalid configuration")
 
-// Config says how a node is reached and what it bears. The zero value is usable: every field's zero
-// is a documented default. Bad values are refused by Start, never corrected. It is not changed
-// after Start.
+// Config configures a node. A zero field selects its default, and [Start] rejects invalid values. Do not modify it after Start.
 type Config struct {
-	// Rails are the local cards that carry this node, one binding each: rail.TCP("10.0.0.1:7400") for
-	// an address, rail.Card("eth1", 7400) for whatever address a card has, rail.Verbs("mlx5_0", 1) for an RDMA port. Verbs rails
-	// are named, never found; TLS does not encrypt them, so with RequireTLS they are refused.
-	// Empty: every usable card that is found, each at a port that the system chooses; loopback,
-	// where there is none. A node that others are to find by a known address names its rails.
+	// Rails has one binding per local NIC: [rail.TCP] for an address, [rail.Card] for a NIC name, [rail.Verbs] for an RDMA port.
+	// The default is every usable NIC at an ephemeral port, or loopback if there is none. rail.TCP(":7400") is every usable NIC at
+	// a fixed port.
 	//
-	// Cards that are found or named are followed while the node runs: one that comes up joins, one
-	// that is away for a minute ends (its rails, at both ends) until it is back. An address that is
-	// named is kept however long it is away.
-	//
-	// rail.TCP(":7400") is every usable NIC at a fixed port. The node starts if at least one rail can be bound; it warns about the
-	// others and adds them when it can.
+	// The node starts if at least one rail can be bound, and adds the others when it can. A NIC that is missing for a minute loses
+	// its rails until it returns; an explicit address is retried forever.
 	Rails []rail.Binding
 	// Peers lists the addresses of nodes that have several, one list for each, beginning with the address in its PIDs. The node then
 	// reaches a peer even if that address is dead at first contact. After first contact it knows a peer's addresses anyway.
 	Peers [][]string
-	// Name is shown in logs and dashboards. Empty: the node's address.
+	// Name labels the node in logs and dashboards. The default is its address.
 	Name string
-	// Advertise is the address in this node's PIDs, "host:port" as peers dial it. Empty: the first
-	// rail's.
+	// Advertise is the "host:port" in this node's PIDs. The default is the address of the first rail.
 	Advertise string
 	// Secret is the pre-shared key that authenticates peers. It does not encrypt traffic; see TLS. Empty: any host that reaches this
 	// node can become its peer.
@@ -73,25 +63,22 @@ type Config struct {
 	// DisableFeatures names wire features that this node does not offer (docs/compatibility.md). Without "negotiation" it speaks the
 	// wire of the first release. Empty: it offers all.
 	DisableFeatures []string
-	// TLS encrypts rails over TCP (TLS 1.3), where the peer has it too. It needs a certificate, which both ends
-	// show, and the authorities to trust: RootCAs, and ClientCAs where those of callers differ. A
-	// peer's certificate must be for the host of its node's address, or for TLS.ServerName where that is set. TLSFiles makes one of
-	// files that may change. Nil: none.
+	// TLS enables mutual TLS 1.3 on TCP rails to peers that also have it. It needs a certificate and RootCAs; set ClientCAs if
+	// dialing peers use other CAs. A peer's certificate must be valid for the host in its node address, or for TLS.ServerName if
+	// that is set. See [TLSFiles].
 	TLS *tls.Config
-	// RequireTLS takes no rail but encrypted ones, in either direction. Without it a node that has TLS still
-	// takes plain rails to and from nodes that have none, for as long as they are being given theirs.
+	// RequireTLS rejects plaintext rails in both directions, and excludes RDMA rails. Without it, a node with TLS falls back to
+	// plaintext with peers that have none, which allows a gradual rollout.
 	RequireTLS bool
-	// Checksums gives every frame two sums (XXH3), on rails to peers that have set it too: bytes that a cable, card, switch or
-	// memory on the path changes then end a connection, whose work goes elsewhere, and reach nobody. Without
-	// it they pass where TCP's own checksum does not see them.
+	// Checksums adds XXH3 checksums to every frame, on rails to peers that also set it. They catch corruption that TCP's checksum
+	// misses: the connection is closed, and the data is retransmitted.
 	Checksums bool
 
-	// Policy judges failures of rails. Nil: supervision.Default.
+	// Policy decides whether and when a failed rail is redialed. The default is [supervision.Default].
 	Policy supervision.Policy
-	// OutageLimit is how long an endpoint outlives the last rail on which its peer was heard of. 0: 30 s.
+	// OutageLimit is how long a peer may be unreachable on all rails before its session ends. The default is 30 s.
 	OutageLimit time.Duration
-	// CancelWait bounds the wait for the verdict on a canceled operation where the context is the
-	// one that was canceled. 0: 5 s.
+	// CancelWait is how long Put waits for the peer to confirm a cancel after its context has ended. The default is 5 s.
 	CancelWait time.Duration
 	// SendWait is how long a plain Send waits for credit, in turn with other senders. After that the message is a dead letter with
 	// rma.ErrWindowFull. Each further Send to that target that fails waits half as long, and at least 10 ms. 0: 5 s.
@@ -104,63 +91,57 @@ type Config struct {
 	// exited. Watchers then get Terminated within a second instead of after OutageLimit. The trade-off: a firewall that rejects or a
 	// proxy that restarts looks the same, and messages to a peer that has not started yet fail instead of waiting for it.
 	EndOnRefusal bool
-	// Health sets the heartbeats of rails; zero fields are its own defaults.
+	// Health tunes heartbeats and failure detection.
 	Health rail.HealthConfig
-	// NoPolling: readers of rails over TCP sleep as soon as nothing is there. Otherwise one that waits for the answer to a
-	// small operation looks for it for 100 µs first, unless that was in vain lately, or the machine has one processor.
+	// NoPolling disables busy polling. By default, on a host with several CPUs, a TCP reader that expects a reply polls for up to
+	// 100 µs before it blocks, and backs off after misses.
 	NoPolling bool
 
-	// MaxMessage is the largest message that this node takes, in bytes. 0: 64 MiB.
+	// MaxMessage is the size of the largest message that this node accepts. The default is 64 MiB.
 	MaxMessage uint64
-	// Window is how many bytes of messages a peer may have under way to this node, until its actors
-	// have processed them: at least
-	// MaxMessage * 5/4 + 128 KiB. 0: that, or 64 MiB where that is more.
+	// Window limits the message bytes from one peer that are in flight or not yet processed. The minimum is MaxMessage*5/4 + 128
+	// KiB. The default is that minimum or 64 MiB, whichever is larger.
 	Window uint64
-	// MaxOpen bounds the open operations to one peer, 1048576 at most. 0: 262144.
+	// MaxOpen limits the operations in flight to one peer. The default is 262,144, and the maximum 1,048,576.
 	MaxOpen int
-	// MaxRegions bounds the registered regions. 0: 1048576.
+	// MaxRegions limits the registered regions. The default is 1,048,576.
 	MaxRegions int
-	// StreamWindow is how many bytes of one stream (Node.Listen) wait here to be read, and the size of the memory
-	// that is registered for a stream once large writes come: 64 KiB to 1 GiB. 0: 4 MiB.
+	// StreamWindow is the receive buffer size of each stream, from 64 KiB to 1 GiB. The default is 4 MiB.
 	StreamWindow uint64
-	// MaxStreams bounds the open streams that peers have dialed. 0: 4096.
+	// MaxStreams limits the open streams that peers have dialed. The default is 4096.
 	MaxStreams int
-	// MaxPeers bounds the endpoints of this node. 0: 4096.
+	// MaxPeers limits the connected peers. The default is 4096.
 	MaxPeers int
 
-	// Kinds is what peers may spawn here (Node.Spawn there), by name; nothing else. Nil: nothing. Their actors are stopped by
-	// Shutdown, when they have processed what they have.
+	// Kinds lists the actors that peers may create here with [Node.Spawn]. Shutdown stops them after their mailboxes are drained.
 	Kinds map[string]*actor.Props
-	// MaxSpawned bounds the living actors that were spawned for peers. 0: 65536.
+	// MaxSpawned limits the live actors that peers have spawned. The default is 65,536.
 	MaxSpawned int
-	// Allow are the ids of the actors that peers may address; one that ends in * stands for all that begin so. Empty: all.
-	// What answers a future, a Watch or a dead letter needs no entry; an actor that gets answers to its requests does.
+	// Allow lists the actor ids that peers may address; a trailing * matches any suffix. If it is empty, all are allowed. Futures,
+	// Terminated and dead letter responses need no entry, but an actor that receives replies does.
 	Allow []string
-	// Authorize is asked for everything that a peer wants, of what Allow allows, and for each spawn: with an error the
-	// peer does not get it, and learns so as ErrNotAllowed. It runs in a connection's reader, from many goroutines at
-	// once, and must not block. Nil: everything is allowed.
+	// Authorize, if set, is called for every spawn and for every message that passes Allow. An error rejects the request, and the
+	// peer sees [ErrNotAllowed]. It is called concurrently from connection readers, and must not block.
 	Authorize func(Access) error
-	// Serializers write and read messages beside protobuf, raw bytes and JSON. A message goes by the one that its
-	// SerializerHeader names; without that, protobuf messages by protobuf, and others by the first that takes them. Nil: none.
+	// Serializers adds to the built-in protobuf, raw and JSON serializers. Unless [SerializerHeader] selects one, a message that
+	// is not protobuf uses the first that supports its type.
 	Serializers []Serializer
-	// JSONTypes are types that travel as JSON, by the name that both nodes give them, each with a sample: &Order{} for
-	// messages of type *Order. Nil: none.
+	// JSONTypes registers Go types that are sent as JSON. Each name, which must match on both nodes, maps to a sample value such
+	// as &Order{}.
 	JSONTypes map[string]any
 	// RDMA holds discovery and the limit on pinned memory for verbs rails.
 	RDMA RDMAConfig
 
-	// Transports are kinds of rail beside those that are built in ("tcp", "verbs"), for bindings that name
-	// them.
+	// Transports adds custom transports to the built-in "tcp" and "verbs". A binding selects one by name.
 	Transports []rail.Kind
-	// RailProps and TransportProps let users add middleware to the actors of rails and transports.
-	// Nil: as they are.
+	// RailProps and TransportProps, if set, can add middleware to the rail and transport actors.
 	RailProps, TransportProps func(*actor.Props) *actor.Props
-	// Admin is where the node shows itself to people and to Prometheus (package admin): an IP address with a port, on loopback unless
-	// AdminToken is set, which has 16 characters at least and is asked of everybody who looks. Empty: nowhere.
+	// Admin, if set, is the IP:port of the dashboard and Prometheus metrics (package admin). A non-loopback address requires an
+	// AdminToken of at least 16 characters, which every client must then present.
 	Admin, AdminToken string
 	// Logger gets the framework's log. Nil: warnings and errors go to the actor system's logger. zap.NewNop() silences them.
 	Logger *zap.Logger
-	// LogLevel is the level of Logger, which the admin page then shows and changes at /log. Nil: it does neither.
+	// LogLevel, if set, is the level of Logger. The admin server shows and changes it at /log.
 	LogLevel *zap.AtomicLevel
 }
 
@@ -199,7 +180,7 @@ func (c Config) withDefaults() (Config, error) {
 func (c *Config) checkAdmin() error {
 	if c.Admin == "" {
 		if c.AdminToken != "" {
-			return refused("AdminToken", "set", "Admin is empty, so there is no page: give it an address, or leave the token out")
+			return refused("AdminToken", "set", "requires Admin")
 		}
 		return nil
 	}
@@ -211,7 +192,7 @@ func (c *Config) checkAdmin() error {
 
 func (c *Config) checkTLS() error {
 	if c.RequireTLS && c.TLS == nil {
-		return refused("RequireTLS", true, "TLS is nil, so no rail could be encrypted: give TLS a certificate")
+		return refused("RequireTLS", true, "requires TLS")
 	}
 	return nil
 }
@@ -219,12 +200,12 @@ func (c *Config) checkTLS() error {
 func (c *Config) checkKinds() error {
 	for name, props := range c.Kinds {
 		if name == "" || props == nil {
-			return refused("Kinds", fmt.Sprintf("%q: %v", name, props), "give each kind a name and its props")
+			return refused("Kinds", fmt.Sprintf("%q: %v", name, props), "each kind needs a name and props")
 		}
 	}
 	for i, id := range c.Allow {
 		if id == "" {
-			return refused("Allow["+strconv.Itoa(i)+"]", `""`, "give an actor's id, or the beginning of some and a *")
+			return refused("Allow["+strconv.Itoa(i)+"]", `""`, "must be an actor id, or a prefix followed by *")
 		}
 	}
 	return nil
@@ -241,7 +222,7 @@ func (c *Config) checkDurations() error {
 		{"SendWait", &c.SendWait, DefaultSendWait},
 	} {
 		if *d.value < 0 {
-			return refused(d.field, *d.value, fmt.Sprintf("give a positive time, or 0 for %s", d.def))
+			return refused(d.field, *d.value, fmt.Sprintf("must be positive, or 0 for %s", d.def))
 		}
 		if *d.value == 0 {
 			*d.value = d.def
@@ -260,7 +241,7 @@ func (c *Config) checkLimits() error {
 	}{{"MaxOpen", c.MaxOpen}, {"MaxRegions", c.MaxRegions}, {"MaxPeers", c.MaxPeers}, {"MaxStreams", c.MaxStreams},
 		{"MaxSpawned", c.MaxSpawned}} {
 		if n.value < 0 {
-			return refused(n.field, n.value, "give a positive number, or 0 for the default")
+			return refused(n.field, n.value, "must be positive, or 0 for the default")
 		}
 	}
 	if c.MaxStreams == 0 {
@@ -274,18 +255,18 @@ func (c *Config) checkLimits() error {
 	}
 	if c.StreamWindow < stream.MinWindow || c.StreamWindow > stream.MaxWindow {
 		return refused("StreamWindow", c.StreamWindow,
-			fmt.Sprintf("from %d to %d bytes, or 0 for the default", stream.MinWindow, stream.MaxWindow))
+			fmt.Sprintf("must be %d to %d bytes, or 0 for the default", stream.MinWindow, stream.MaxWindow))
 	}
 	if c.MaxMessage == 0 {
 		c.MaxMessage = DefaultMaxMessage
 	}
 	if c.MaxMessage > maxMaxMessage {
 		return refused("MaxMessage", c.MaxMessage,
-			fmt.Sprintf("at most %d: larger data travels by Put into a registered region", uint64(maxMaxMessage)))
+			fmt.Sprintf("must be at most %d (use Put for larger data)", uint64(maxMaxMessage)))
 	}
 	if need := windowFor(c.MaxMessage); c.Window != 0 && c.Window < need {
 		return refused("Window", c.Window,
-			fmt.Sprintf("at least %d, to let messages of MaxMessage (%d) through; or 0 for the default",
+			fmt.Sprintf("must be at least %d for a MaxMessage of %d, or 0 for the default",
 				need, c.MaxMessage))
 	}
 	_, err := c.session().WithDefaults()
@@ -321,11 +302,11 @@ func (c *Config) checkRails() error {
 	}
 	for i, b := range c.Rails {
 		if b.Kind == rail.KindVerbs && c.RequireTLS {
-			return refused("RequireTLS", true, "TLS does not encrypt what RDMA cards carry: leave rail.Verbs out")
+			return refused("RequireTLS", true, "RDMA rails cannot be encrypted (remove rail.Verbs)")
 		}
 		if kinds[b.Kind] == nil {
 			return refused("Rails["+strconv.Itoa(i)+"]", b.String(),
-				fmt.Sprintf("there is no kind of rail %q: use rail.TCP, rail.Card or rail.Verbs", b.Kind))
+				fmt.Sprintf("unknown transport %q (use rail.TCP, rail.Card or rail.Verbs)", b.Kind))
 		}
 	}
 	return c.checkRDMA()
@@ -340,10 +321,10 @@ func (c *Config) transports() (map[string]rail.Kind, error) {
 	for i, k := range c.Transports {
 		field := "Transports[" + strconv.Itoa(i) + "]"
 		if k == nil || k.Name() == "" {
-			return nil, refused(field, k, "give a transport that has a name")
+			return nil, refused(field, k, "must be a transport with a name")
 		}
 		if kinds[k.Name()] != nil {
-			return nil, refused(field, k.Name(), "that kind is there already: give it another name")
+			return nil, refused(field, k.Name(), "duplicate transport name")
 		}
 		kinds[k.Name()] = k
 	}
@@ -369,13 +350,13 @@ func (c *Config) links() rail.LinkSource {
 func checkAdvertise(address string) error {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
-		return refused("Advertise", address, `want "host:port" as peers dial it: `+err.Error())
+		return refused("Advertise", address, `must be "host:port": `+err.Error())
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
-		return refused("Advertise", address, "peers need a port from 1 to 65535")
+		return refused("Advertise", address, "the port must be 1 to 65535")
 	}
 	if ip := net.ParseIP(host); host == "" || (ip != nil && ip.IsUnspecified()) {
-		return refused("Advertise", address, "peers cannot dial an unspecified host: give one that they reach")
+		return refused("Advertise", address, "peers cannot dial an unspecified host")
 	}
 	return nil
 }

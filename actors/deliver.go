@@ -21,12 +21,11 @@ import (
 	"railyard/rma"
 )
 
-// ErrBadMessage: a peer sent a message that lacks something it needs.
-var ErrBadMessage = errors.New("the peer's message lacks a target, a type or an actor that it is about: " +
-	"the peer speaks another version")
+// ErrBadMessage means that a message from a peer lacks a required field.
+var ErrBadMessage = errors.New("actors: message lacks a target, type or subject PID")
 
-// ErrReserved: peers have nothing to say to the actors that this framework itself consists of.
-var ErrReserved = errors.New("that actor belongs to the framework and takes no messages from other nodes")
+// ErrReserved means that a peer addressed one of Railyard's own actors.
+var ErrReserved = errors.New("actors: target name is reserved for internal use")
 
 // reservedPrefix begins the ids of the framework's own actors: the endpoints', their rails' and
 // transports'.
@@ -35,9 +34,8 @@ const reservedPrefix = "railyard-$"
 // watchType is the name of the messages that Watch sends.
 const watchType = "actor.Watch"
 
-// Deliver implements endpoint.Host: messages for actors of this node. It runs in a connection's reader.
-//
-// Invariant: it waits for nothing, and whatever a message is, it costs that message alone.
+// Deliver implements [endpoint.Host]; applications do not call it. It runs in a connection's reader and never blocks. An invalid
+// message does not affect the others.
 func (n *Node) Deliver(from *endpoint.Endpoint, batch []session.Delivery) {
 	n.awaitStart()
 	p := posting{node: n, from: from}
@@ -98,7 +96,7 @@ func (n *Node) contain(from *endpoint.Endpoint, of ...*session.Delivery) {
 
 // blame reports a panic, and refuses the messages that brought it about.
 func (n *Node) blame(from *endpoint.Endpoint, value any, of ...*session.Delivery) {
-	n.log.Error("panic while messages were delivered (a bug in an actor's mailbox or dispatcher)",
+	n.log.Error("panic in a mailbox or dispatcher during delivery",
 		zap.Int("messages", len(of)), zap.Any("panic", value), zap.ByteString("stack", debug.Stack()))
 	for _, d := range of {
 		n.refuseSafely(from, d, &rail.PanicError{Value: value})
@@ -109,7 +107,7 @@ func (n *Node) blame(from *endpoint.Endpoint, value any, of ...*session.Delivery
 func (n *Node) refuseSafely(from *endpoint.Endpoint, d *session.Delivery, cause error) {
 	defer func() {
 		if value := recover(); value != nil {
-			n.log.Error("panic while a refused message was reported (a bug in who listens to events or dead letters)",
+			n.log.Error("panic in an event or dead letter subscriber while reporting a refused message",
 				zap.Stringer("target", d.Target), zap.Any("panic", value), zap.ByteString("stack", debug.Stack()))
 		}
 	}()
@@ -164,7 +162,7 @@ func (n *Node) deliverReserved(from *endpoint.Endpoint, d *session.Delivery) err
 		return nil
 	case d.Target.S == noticeTarget:
 		if err := n.refusedThere(from, d.Payload); err != nil {
-			n.log.Debug("notice of a refusal dropped", zap.String("peer", from.Address()), zap.Error(err))
+			n.log.Debug("refusal notice dropped", zap.String("peer", from.Address()), zap.Error(err))
 		}
 		return nil
 	default:
@@ -186,13 +184,13 @@ func (n *Node) deliverSystem(from *endpoint.Endpoint, id string, message actor.S
 	switch m := message.(type) {
 	case *actor.Terminated:
 		if m.Who == nil {
-			return fmt.Errorf("terminated, without who: %w", ErrBadMessage)
+			return fmt.Errorf("terminated message without a PID: %w", ErrBadMessage)
 		}
 		n.watches.terminated(from, target, m)
 		return nil
 	case *actor.Watch:
 		if m.Watcher == nil {
-			return fmt.Errorf("watch, without a watcher: %w", ErrBadMessage)
+			return fmt.Errorf("watch without a watcher: %w", ErrBadMessage)
 		}
 		if alive {
 			n.watched.add(from, target, m.Watcher)
@@ -200,7 +198,7 @@ func (n *Node) deliverSystem(from *endpoint.Endpoint, id string, message actor.S
 		}
 	case *actor.Unwatch:
 		if m.Watcher == nil {
-			return fmt.Errorf("unwatch, without a watcher: %w", ErrBadMessage)
+			return fmt.Errorf("unwatch without a watcher: %w", ErrBadMessage)
 		}
 		n.watched.remove(watchedPair{target, m.Watcher.Address, m.Watcher.Id})
 		if !alive {

@@ -7,19 +7,18 @@ import (
 	"railyard/endpoint"
 )
 
-// PeerFlow is how full the windows between this node and a peer are.
+// PeerFlow is the flow-control state between this node and one peer.
 type PeerFlow struct {
 	// Peer is the peer node's address.
 	Peer string
-	// Out is about messages to the peer.
+	// Out covers messages to the peer.
 	Out endpoint.Flow
-	// Unprocessed are the bytes of the peer's messages that actors here have not processed; Busy is how many actors
-	// had some when it was looked at last.
+	// Unprocessed counts the bytes from the peer that local actors have not processed. Busy counts those actors, as last sampled.
 	Unprocessed uint64
 	Busy        int
 }
 
-// Flow tells, for each peer that has an endpoint, how full the windows are, in the order of their addresses.
+// Flow returns the flow-control state of each connected peer, sorted by address.
 func (n *Node) Flow() []PeerFlow {
 	held := n.inlets.Held()
 	var list []PeerFlow
@@ -32,11 +31,10 @@ func (n *Node) Flow() []PeerFlow {
 // Overflow returns how many bytes of Config.MaxOverflow are in use.
 func (n *Node) Overflow() uint64 { return n.manager().Overflow() }
 
-// Mailbox gives an actor a mailbox for many messages from other nodes: those that come together get in together, and are taken out
-// together, which costs each of them less than half as much.
+// Mailbox returns an unbounded mailbox that enqueues and dequeues remote messages in batches. Use it for actors with a high
+// message rate:
 //
 //	props := actor.PropsFromProducer(newCounter, actor.WithMailbox(actors.Mailbox()))
 //
-// Otherwise it is like protoactor's own unbounded one: system messages go first, one message is processed at a time, and those of one
-// sender in their order.
+// As with protoactor's default, system messages go first, and each sender's messages are processed one at a time, in order.
 func Mailbox() actor.MailboxProducer { return func() actor.Mailbox { return new(flow.Inbox) } }

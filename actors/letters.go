@@ -27,28 +27,28 @@ func letterOf(message any) letter {
 	return letter{header: header, message: m, sender: sender}
 }
 
-// MessageUndelivered is published to the actor system's EventStream for every message of this node
-// that does not reach, or may not have reached, its target at a peer. The dead letter for the same
-// message follows it.
+// MessageUndelivered is published on the sender's EventStream for each remote message that did not, or may not have, reached its
+// target. The dead letter for that message follows.
 type MessageUndelivered struct {
-	// Target is whom it was for, Sender who sent it (nil: nobody who said so).
+	// Target and Sender are the message's PIDs. Sender may be nil.
 	Target, Sender *actor.PID
-	// Message is what was sent; an Undecoded where it cannot be made from its bytes again.
+	// Message is the original message, or an [Undecoded] if it cannot be decoded again.
 	Message any
-	// Cause is why; compare with errors.Is. rma.ErrOutcomeUnknown: it may have arrived. A RefusedError: it has, and the peer refused it.
+	// Cause is the reason. With rma.ErrOutcomeUnknown the message may have been delivered. With a [RefusedError] the peer rejected
+	// it.
 	Cause error
 }
 
-// Undecoded stands in dead letters for a message that could not be made from its bytes.
+// Undecoded stands in a dead letter for a message that could not be decoded.
 type Undecoded struct {
 	// Type is the message type's name, Size the payload's length in bytes.
 	Type string
 	Size int
-	// Cause is why.
+	// Cause is the decoding error.
 	Cause error
 }
 
-// String leaves the payload out.
+// String describes the message without its payload.
 func (u *Undecoded) String() string {
 	return fmt.Sprintf("undecoded message(type %q, %d bytes): %v", u.Type, u.Size, u.Cause)
 }
@@ -88,7 +88,7 @@ func (n *Node) mayBlock(pid *actor.PID) bool {
 	return ok && flow.Bounded(p)
 }
 
-// Undelivered implements endpoint.Host: a message that was taken, and that nobody will send again.
+// Undelivered implements [endpoint.Host]; applications do not call it.
 func (n *Node) Undelivered(to *endpoint.Endpoint, m *endpoint.Outgoing, err error) {
 	n.awaitStart()
 	if stream.IsTarget(m.Target.S) || m.Target.S == noticeTarget {

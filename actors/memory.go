@@ -15,7 +15,7 @@ import (
 )
 
 // ErrAlloc is wrapped by the errors of Node.Alloc.
-var ErrAlloc = errors.New("no memory outside the heap")
+var ErrAlloc = errors.New("actors: cannot allocate memory")
 
 // arena is the node's memory outside the Go heap.
 type arena struct {
@@ -28,7 +28,7 @@ type arena struct {
 func (a *arena) alloc(size int, regions *rma.Table) ([]byte, error) {
 	page := unix.Getpagesize()
 	if size <= 0 || size > math.MaxInt-page {
-		return nil, fmt.Errorf("%w: a size of %d bytes: give a positive one", ErrAlloc, size)
+		return nil, fmt.Errorf("%w: size %d is not positive", ErrAlloc, size)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -38,7 +38,7 @@ func (a *arena) alloc(size int, regions *rma.Table) ([]byte, error) {
 	pages, err := unix.Mmap(-1, 0, (size+page-1)/page*page,
 		unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
 	if err != nil {
-		return nil, fmt.Errorf("%w: the system refused %d bytes (see its limits on memory): %w",
+		return nil, fmt.Errorf("%w: mmap of %d bytes: %w",
 			ErrAlloc, size, err)
 	}
 	inLargePages(pages)

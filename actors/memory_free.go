@@ -13,9 +13,9 @@ import (
 // Errors of Node.Free.
 var (
 	// ErrInUse means that a region or an open operation still uses the memory.
-	ErrInUse = errors.New("memory is in use: revoke its regions and wait for its operations first")
+	ErrInUse = errors.New("actors: memory is in use (revoke its regions and wait for its operations first)")
 	// ErrNotAllocated means that the slice is not one that this node's Alloc returned, or that it was freed already.
-	ErrNotAllocated = errors.New("not a live allocation of this node")
+	ErrNotAllocated = errors.New("actors: not a live allocation of this node")
 )
 
 // allocation is one result of Alloc.

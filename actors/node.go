@@ -24,26 +24,23 @@ import (
 	"railyard/rma"
 )
 
-// ErrSystemInUse: an actor system carries one node in its life, since its PIDs have one address.
-var ErrSystemInUse = errors.New("this actor system has a node already, or had one: " +
-	"make a new system for another node")
+// ErrSystemInUse means that the actor system has or had a node. Its PIDs have one address, so it can have only one.
+var ErrSystemInUse = errors.New("actors: actor system was already used for a node (create a new system)")
 
-// ErrNoTarget: a PID that names nobody.
-var ErrNoTarget = errors.New("the target PID is nil or has no id: give the PID of an actor")
+// ErrNoTarget means that the target PID is nil or has no id.
+var ErrNoTarget = errors.New("actors: target PID is nil or has no id")
 
 // ErrOverflow is the cause of a dead letter that found neither credit nor space within Config.MaxOverflow. It wraps rma.ErrWindowFull.
 var ErrOverflow = endpoint.ErrOverflow
 
-// ErrProtoactor: flow control looks into protoactor's actors, and does not find there what it knows.
-var ErrProtoactor = errors.New("this version of protoactor-go has been changed inside: use the one in this module's go.mod")
+// ErrProtoactor means that this version of protoactor-go lacks the private fields that flow control reads.
+var ErrProtoactor = errors.New("actors: unsupported protoactor-go version (use the one in Railyard's go.mod)")
 
 // protoactorLocal is the address of PIDs made before the system had one.
 const protoactorLocal = "nonhost"
 
-// Node is an actor system on the network. Its actors send to PIDs of other nodes as to their own.
-// All methods may be called from any goroutine.
-//
-// Owner: whoever called Start, who ends it with Shutdown.
+// Node connects an actor system to the network. Create it with [Start], and release it with [Node.Shutdown]. It is safe for
+// concurrent use.
 type Node struct {
 	system *actor.ActorSystem
 	cfg    Config
@@ -86,21 +83,20 @@ var _ endpoint.Host = (*Node)(nil)
 
 var extensionID = extensions.NextExtensionID()
 
-// ExtensionID makes a Node an extension of its actor system, by which a second one is refused.
+// ExtensionID registers the node as an extension of its actor system; applications do not call it.
 func (n *Node) ExtensionID() extensions.ExtensionID { return extensionID }
 
 // starting lets one Start at a time look whether a system is free.
 var starting sync.Mutex
 
-// Start puts the actor system on the network: it listens on every rail, gives the system its
-// address, and lets PIDs of other nodes resolve. Start it before actors send; from then on
-// system.Root, Spawn, Send, Request and Watch are protoactor's own.
+// Start listens on the configured rails, sets the actor system's address, and makes remote PIDs resolvable. Call it before any
+// actor sends to another node.
 //
-// Errors wrap ErrConfig and name the field and its value, or are ErrSystemInUse; nothing is left
-// open then.
+// An invalid configuration yields an error that wraps [ErrConfig]; see also [ErrSystemInUse] and [ErrProtoactor]. Nothing is left
+// open after an error.
 func Start(system *actor.ActorSystem, cfg Config) (*Node, error) {
 	if system == nil {
-		return nil, refused("system", nil, "give the actor system that is to be reached: actor.NewActorSystem()")
+		return nil, refused("system", nil, "pass an actor system from actor.NewActorSystem()")
 	}
 	if err := protoactor.Check(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrProtoactor, err)
@@ -252,17 +248,16 @@ func (n *Node) outward(pid *actor.PID) *actor.PID {
 	return &actor.PID{Address: n.address, Id: pid.Id, RequestId: pid.RequestId}
 }
 
-// Address is the address in this node's PIDs.
+// Address returns the address in this node's PIDs.
 func (n *Node) Address() string { return n.address }
 
-// Events tells what happens to rails and endpoints.
+// Events returns the node's stream of rail, NIC and endpoint events.
 func (n *Node) Events() *rail.Events { return n.events }
 
-// Connect gives the endpoint of the node at address, any one of its addresses, once a rail to it is
-// up. The first send to a PID of that node does the same by itself. Several addresses of one node may be
-// given, separated by commas: they are raced.
+// Connect returns the endpoint for a peer, and waits until one rail to it is up. The address may be any of the peer's, or a
+// comma-separated list whose entries are raced. Sending to a remote PID connects implicitly.
 //
-// Errors: rma.ErrNoRoute, rma.ErrShutdown, rma.ErrPeerRestarted, ctx's.
+// Errors wrap [rma.ErrNoRoute], [rma.ErrShutdown], [rma.ErrPeerRestarted] or the context's error.
 func (n *Node) Connect(ctx context.Context, address string) (*endpoint.Endpoint, error) {
 	if n.isLocal(address) {
 		return nil, fmt.Errorf("connecting to %q, which is this node itself: %w", address, rma.ErrNoRoute)
@@ -279,10 +274,11 @@ func (n *Node) Connect(ctx context.Context, address string) (*endpoint.Endpoint,
 	return n.manager().Connect(ctx, address)
 }
 
-// Send sends to any PID, and waits for room in the peer's window until ctx ends. Nil: the message
-// will arrive exactly once, or come back as a dead letter. With an error it is not sent, and there
-// is no dead letter: rma.ErrWindowFull, rma.ErrTooLarge, rma.ErrShutdown, ErrNotProtobuf,
-// ErrNoTarget. A message in an actor.MessageEnvelope takes its headers and sender along.
+// Send sends a message to any PID, and waits for flow-control credit until ctx ends. Use an actor.MessageEnvelope to add headers
+// or a sender.
+//
+// If Send returns nil, the message is delivered exactly once or reported as a dead letter. Otherwise it was not sent and there is
+// no dead letter. Errors include [rma.ErrWindowFull], [rma.ErrTooLarge], [rma.ErrShutdown], [ErrNotProtobuf] and [ErrNoTarget].
 func (n *Node) Send(ctx context.Context, pid *actor.PID, message any) error {
 	if pid == nil || pid.Id == "" {
 		return ErrNoTarget
@@ -294,19 +290,18 @@ func (n *Node) Send(ctx context.Context, pid *actor.PID, message any) error {
 	return n.peer(pid.Address).process(pid.Id).sendWithin(ctx, letterOf(message))
 }
 
-// Register makes buf a region, which peers write and read with its key until it is revoked. buf
-// must stay where it is and be used for nothing else until Region.Revoke or Shutdown has returned.
+// Register exposes buf to peers that hold the region's key. Do not free or reuse buf until [rma.Region.Revoke] or [Node.Shutdown]
+// has returned.
 //
-// Errors: rma.ErrEmptyRegion, rma.ErrNoRights, rma.ErrTooManyRegions, rma.ErrEntropy,
-// rma.ErrShutdown.
+// Errors wrap [rma.ErrEmptyRegion], [rma.ErrNoRights], [rma.ErrTooManyRegions], [rma.ErrEntropy] or [rma.ErrShutdown].
 func (n *Node) Register(buf []byte, rights rma.Rights) (*rma.Region, error) {
 	return n.manager().Regions().Register(buf, rights)
 }
 
-// Alloc gives size bytes of zeros, page-aligned and outside the Go heap, where the garbage
-// collector does not look; from 2 MiB up in large pages, where the system has them, through which bulk data goes
-// faster. RDMA rails use them without copying, and pin them at first use. They are unmapped by Free or
-// Shutdown: nobody may touch them afterwards. The error wraps ErrAlloc.
+// Alloc returns size zeroed, page-aligned bytes outside the Go heap. From 2 MiB it uses transparent huge pages if available. RDMA
+// rails pin this memory at first use and access it zero-copy.
+//
+// [Node.Free] and [Node.Shutdown] unmap it; a later access crashes the process. Errors wrap [ErrAlloc].
 func (n *Node) Alloc(size int) ([]byte, error) { return n.memory.alloc(size, n.manager().Regions()) }
 
 // track runs f in a goroutine that Shutdown waits for; false: the node has ended.

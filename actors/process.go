@@ -193,7 +193,7 @@ func (p *process) prepare(o *outgoing, l letter) error {
 	if l.header != nil && l.header.Length() > 0 {
 		headers := codec.AppendHeaders(o.headers[:0], l.header)
 		if len(headers) > wire.MaxHeaders {
-			return fmt.Errorf("headers of %d bytes; at most %d travel with a message: %w",
+			return fmt.Errorf("headers of %d bytes exceed the limit of %d: %w",
 				len(headers), wire.MaxHeaders, rma.ErrTooLarge)
 		}
 		o.headers, o.Headers = headers, headers
@@ -282,6 +282,6 @@ func (p *process) senderOf(pid *actor.PID) *endpoint.Ref {
 // tooLarge is said before anything is allocated, where protobuf itself could not encode the
 // message.
 func tooLarge(m any, size int) error {
-	return fmt.Errorf("message of type %T has %d bytes; at most %d travel in one message: %w",
+	return fmt.Errorf("message of type %T has %d bytes, over the limit of %d: %w",
 		m, size, maxMaxMessage, rma.ErrTooLarge)
 }

@@ -21,10 +21,10 @@ const (
 	maxReason = 512
 )
 
-// RefusedError is the cause of a MessageUndelivered for a message that arrived at its peer and was refused there. It wraps
-// ErrUnknownType, ErrBadPayload, ErrBadHeaders, ErrReserved or ErrNotAllowed, where it is one of these.
+// RefusedError is the cause of a [MessageUndelivered] that the peer received and rejected. It may wrap [ErrUnknownType],
+// [ErrBadPayload], [ErrBadHeaders], [ErrReserved] or [ErrNotAllowed].
 type RefusedError struct {
-	// Peer is the address of the node that refused it, Reason what that node says.
+	// Peer is the address of the rejecting node, and Reason its explanation.
 	Peer, Reason string
 	kind         error
 }
@@ -32,7 +32,7 @@ type RefusedError struct {
 // Error implements error.
 func (e *RefusedError) Error() string { return fmt.Sprintf("refused by %s: %q", e.Peer, e.Reason) }
 
-// Unwrap gives the kind of refusal, nil where this node knows none.
+// Unwrap returns the sentinel error for the refusal, or nil if there is none.
 func (e *RefusedError) Unwrap() error { return e.kind }
 
 // refusals are the kinds of refusal; a notice has their number here, counted from 1. It only ever grows at its end.
@@ -46,7 +46,7 @@ type notice struct {
 	reason           string
 }
 
-var errBadNotice = errors.New("the notice of a refusal does not decode: the peer speaks another version")
+var errBadNotice = errors.New("actors: malformed refusal notice")
 
 func (r *notice) append(b []byte) []byte {
 	b = protowire.AppendString(b, r.target)

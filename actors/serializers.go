@@ -10,34 +10,34 @@ import (
 	"railyard/actors/internal/codec"
 )
 
-// Serializer turns messages into bytes and back. Those of a node are protobuf, raw, JSON, and what Config.Serializers adds.
-// All methods may be called from any goroutine; a panic costs the message.
+// Serializer encodes and decodes messages; register it in [Config.Serializers]. It must be safe for concurrent use. A panic fails
+// only the message at hand.
 type Serializer interface {
-	// Name is what peers know it by: letters, digits and hyphens. Both nodes have it under the same name.
+	// Name returns an identifier of letters, digits and hyphens, which must be the same on both nodes.
 	Name() string
-	// TypeName names the message's type for Decode; empty: this serializer does not write such messages.
+	// TypeName returns the name to pass to Decode, or "" if the message's type is not supported.
 	TypeName(message any) string
-	// Encode gives the message's bytes, which nobody changes afterwards.
+	// Encode returns the encoded message. The result must not be modified afterwards.
 	Encode(message any) ([]byte, error)
-	// Decode makes the message again. payload is nobody else's and may be kept.
+	// Decode reconstructs a message. It may retain payload.
 	Decode(typeName string, payload []byte) (any, error)
 }
 
-// The serializers that each node has.
+// Names of the built-in serializers.
 const (
-	// SerializerProtobuf writes protobuf messages; it is the one that they go by unless a header says otherwise.
+	// SerializerProtobuf is the default for protobuf messages.
 	SerializerProtobuf = codec.SerializerProtobuf
-	// SerializerRaw writes []byte as they are. Larger ones are not copied: who sends them changes them no more.
+	// SerializerRaw sends a []byte as it is. Large slices are not copied, so do not modify one after sending it.
 	SerializerRaw = codec.SerializerRaw
-	// SerializerJSON writes protobuf messages as their JSON form, types of Config.JSONTypes, and protoactor's
-	// *remote.JsonMessage (JSONMessage in later versions), which is what arrives where the type is not known.
+	// SerializerJSON encodes protobuf messages, the types in [Config.JSONTypes], and protoactor's *remote.JsonMessage (JSONMessage
+	// in later versions). A type that the receiver does not know arrives as the latter.
 	SerializerJSON = codec.SerializerJSON
 )
 
-// SerializerHeader is the header of a message that names the serializer it goes by. It arrives with the message.
+// SerializerHeader is the message header that selects a serializer by name. The receiver sees it too.
 const SerializerHeader = codec.SerializerHeader
 
-// SerializeWith is a sender middleware that has messages go by that serializer, unless their own header names one:
+// SerializeWith returns sender middleware that selects a serializer for messages without a [SerializerHeader]:
 //
 //	root := system.Root.Copy().WithSenderMiddleware(actors.SerializeWith(actors.SerializerJSON))
 func SerializeWith(name string) actor.SenderMiddleware {
@@ -56,14 +56,14 @@ func (c *Config) checkSerializers() error {
 	for i, s := range c.Serializers {
 		field := fmt.Sprintf("Serializers[%d]", i)
 		if s == nil {
-			return refused(field, nil, "give a serializer")
+			return refused(field, nil, "must not be nil")
 		}
 		name := s.Name()
 		if name == "" || len(name) > 64 || strings.Trim(strings.ToLower(name), "abcdefghijklmnopqrstuvwxyz0123456789-") != "" {
-			return refused(field, fmt.Sprintf("%q", name), "a serializer's name is 1 to 64 letters, digits and hyphens")
+			return refused(field, fmt.Sprintf("%q", name), "the name must be 1 to 64 letters, digits and hyphens")
 		}
 		if taken[name] {
-			return refused(field, name, "there is one of that name: give yours another name")
+			return refused(field, name, "duplicate serializer name")
 		}
 		taken[name] = true
 	}
@@ -71,31 +71,31 @@ func (c *Config) checkSerializers() error {
 	for name, sample := range c.JSONTypes {
 		t := reflect.TypeOf(sample)
 		if name == "" || t == nil {
-			return refused("JSONTypes", fmt.Sprintf("%q: %v", name, sample), "give each type a name and a sample of it")
+			return refused("JSONTypes", fmt.Sprintf("%q: %v", name, sample), "each type needs a name and a sample value")
 		}
 		if other := types[t]; other != "" {
-			return refused("JSONTypes", t, fmt.Sprintf("it has two names, %q and %q: give it one", min(name, other), max(name, other)))
+			return refused("JSONTypes", t, fmt.Sprintf("registered under two names, %q and %q", min(name, other), max(name, other)))
 		}
 		types[t] = name
 	}
 	return nil
 }
 
-// Why a message cannot be written or read; compare with errors.Is.
+// Serialization errors. Test for them with errors.Is.
 var (
-	// ErrNotProtobuf: the message is neither protobuf's nor one that a serializer of this node writes.
+	// ErrNotProtobuf means that the message is not protobuf, and no other serializer supports it.
 	ErrNotProtobuf = codec.ErrNotProtobuf
-	// ErrUnknownType: the receiving program has no message type of that name.
+	// ErrUnknownType means that the message type is not registered at the receiver.
 	ErrUnknownType = codec.ErrUnknownType
-	// ErrBadPayload: the bytes are not a message of the type that they came as.
+	// ErrBadPayload means that the payload is not a valid encoding of its type.
 	ErrBadPayload = codec.ErrBadPayload
-	// ErrBadHeaders: the bytes of the headers are not headers.
+	// ErrBadHeaders means that the message headers are malformed.
 	ErrBadHeaders = codec.ErrBadHeaders
-	// ErrNilMessage: nothing was sent.
+	// ErrNilMessage means that the message is nil.
 	ErrNilMessage = codec.ErrNilMessage
 )
 
-// ErrUnknownSerializer: this node has no serializer of the name in SerializerHeader.
+// ErrUnknownSerializer means that [SerializerHeader] names a serializer that is not registered.
 var ErrUnknownSerializer = codec.ErrUnknownSerializer
 
 func newCodec(c *Config) *codec.Codec {

@@ -185,7 +185,7 @@ func TestWhatSerializersCannotRead(t *testing.T) {
 		"no such serializer":  {bare, &point{X: 9}, ErrUnknownType, "gob"},
 		"no such proto type":  {b, foreign(t, "nowhere", "Unknown", nil), ErrUnknownType, "nowhere.Unknown"},
 		"it panics":           {b, &point{X: 1}, ErrBadPayload, "a bug in a deserializer"},
-		"it makes nothing":    {b, &point{X: 2}, ErrBadPayload, "made nothing"},
+		"it makes nothing":    {b, &point{X: 2}, ErrBadPayload, "returned nil"},
 		"it fails":            {b, &point{X: 3}, ErrBadPayload, "torn"},
 		"other JSON":          {b, order{ID: 1}, ErrBadPayload, "order"},
 		"no JSON":             {b, protoactor.NewJSON("x", "{"), ErrBadPayload, "JSON"},

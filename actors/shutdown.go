@@ -92,7 +92,7 @@ func (n *Node) shutdown(ctx context.Context) error {
 	n.streams.Shutdown()
 	err := n.manager().Shutdown(ctx)
 	if spawned.wait(ctx, 0); !spawned.onlyCallers() {
-		err = errors.Join(err, fmt.Errorf("actors that were spawned for peers are still at work: %w", ctx.Err()))
+		err = errors.Join(err, fmt.Errorf("remotely spawned actors are still running: %w", ctx.Err()))
 		n.system.Root.Stop(n.activator)
 	} else if len(spawned.ids) == 0 {
 		err = errors.Join(err, n.stopActivator(ctx))

@@ -83,8 +83,8 @@ func timesOf(t session.Times) snapshot.Times {
 	return snapshot.Times{Buckets: t.Buckets[:], Sum: t.Sum}
 }
 
-// Snapshot tells what the node is at this moment: peers, rails, counters. It costs a short lock of each endpoint. The admin page and the
-// metrics are made of it; its Events and Failovers are empty here.
+// Snapshot returns the node's current peers, rails and counters. It briefly locks each endpoint. Events and Failovers are left
+// empty; the admin server adds them.
 func (n *Node) Snapshot() snapshot.Node {
 	m := n.manager()
 	t := n.books.total()
@@ -145,7 +145,7 @@ func (n *Node) show() error {
 	return nil
 }
 
-// AdminURL is where the node's page is; empty: it has none (Config.Admin).
+// AdminURL returns the dashboard's URL, or "" if [Config.Admin] is not set.
 func (n *Node) AdminURL() string {
 	if n.page == nil {
 		return ""

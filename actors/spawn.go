@@ -18,18 +18,18 @@ import (
 	"railyard/rail"
 )
 
-// Why a peer did not spawn; compare with errors.Is.
+// Errors of remote spawning. Test for them with errors.Is.
 var (
-	// ErrUnknownKind: the peer spawns no actors of that kind.
-	ErrUnknownKind = errors.New("the peer knows no such kind of actor: name it in Config.Kinds there")
-	// ErrNameTaken: the peer has an actor of that name; its PID comes with the error.
-	ErrNameTaken = errors.New("an actor of that name is there: use it, or give another name")
-	// ErrNotAllowed: a node does not let its peer have what it asked for.
-	ErrNotAllowed = errors.New("not allowed: see Config.Allow and Config.Authorize of the node that was asked")
-	// ErrTooManySpawned: the peer has spawned for others as many actors as it will.
-	ErrTooManySpawned = errors.New("the peer has as many actors of others as it takes: stop some, or raise Config.MaxSpawned there")
-	// ErrSpawnFailed: the peer tried, and failed.
-	ErrSpawnFailed = errors.New("the peer could not make the actor: its log says why")
+	// ErrUnknownKind means that the kind is not in the peer's [Config.Kinds].
+	ErrUnknownKind = errors.New("actors: unknown actor kind (add it to the peer's Config.Kinds)")
+	// ErrNameTaken means that the peer already has an actor of that name. Its PID is returned with the error.
+	ErrNameTaken = errors.New("actors: actor name already in use")
+	// ErrNotAllowed means that the peer's [Config.Allow] or [Config.Authorize] rejected a message or spawn.
+	ErrNotAllowed = errors.New("actors: access denied by the receiver's Config.Allow or Config.Authorize")
+	// ErrTooManySpawned means that the peer has reached its [Config.MaxSpawned].
+	ErrTooManySpawned = errors.New("actors: too many remotely spawned actors (raise the peer's Config.MaxSpawned)")
+	// ErrSpawnFailed means that spawning failed at the peer.
+	ErrSpawnFailed = errors.New("actors: remote spawn failed (see the peer's log)")
 )
 
 // activatorName is how peers address whoever spawns; that of protoactor's own remote has it too.
@@ -56,16 +56,16 @@ const (
 	statusFailed
 )
 
-// Spawn starts an actor of a kind at the node at address, which is one of Config.Kinds there; that node chooses its name.
+// Spawn starts an actor with a generated name on the node at address. The kind must be in that node's [Config.Kinds].
 //
-// Errors: ErrUnknownKind, ErrNotAllowed, ErrTooManySpawned, ErrSpawnFailed; rma.ErrNoRoute, rma.ErrShutdown where there is no
-// such node, rma.ErrEndpointDown, rma.ErrPeerRestarted where it ended meanwhile (then the actor may have been there); ctx's.
+// Errors wrap [ErrUnknownKind], [ErrNotAllowed], [ErrTooManySpawned], [ErrSpawnFailed], rma.ErrNoRoute or rma.ErrShutdown. After
+// rma.ErrEndpointDown, rma.ErrPeerRestarted or the context's error, the actor may have been started.
 func (n *Node) Spawn(ctx context.Context, address, kind string) (*actor.PID, error) {
 	return n.SpawnNamed(ctx, address, "", kind)
 }
 
-// SpawnNamed is Spawn with a name, of at most 512 bytes: the same name makes the same PID, also after a restart of that node.
-// ErrNameTaken comes with the PID of the actor that has the name.
+// SpawnNamed is like [Node.Spawn] with a name of up to 512 bytes. A name always yields the same PID, even after the peer restarts.
+// If it is in use, SpawnNamed returns the existing PID and [ErrNameTaken].
 func (n *Node) SpawnNamed(ctx context.Context, address, name, kind string) (*actor.PID, error) {
 	pid, err := n.spawnAt(ctx, address, &remote.ActorPidRequest{Name: name, Kind: kind})
 	if err != nil {
@@ -143,12 +143,12 @@ func (n *Node) ask(ctx context.Context, pid *actor.PID, message any) (any, error
 func spawned(answer any) (*actor.PID, error) {
 	response, ok := answer.(*remote.ActorPidResponse)
 	if !ok {
-		return nil, fmt.Errorf("the answer is %T: %w", answer, ErrBadMessage)
+		return nil, fmt.Errorf("unexpected response %T: %w", answer, ErrBadMessage)
 	}
 	switch response.GetStatusCode() {
 	case remote.ResponseStatusCodeOK.ToInt32():
 		if response.GetPid() == nil {
-			return nil, fmt.Errorf("the answer names no actor: %w", ErrBadMessage)
+			return nil, fmt.Errorf("response has no PID: %w", ErrBadMessage)
 		}
 		return response.GetPid(), nil
 	case remote.ResponseStatusCodePROCESSNAMEALREADYEXIST.ToInt32():
@@ -172,7 +172,7 @@ func (n *Node) activate(from *endpoint.Endpoint, d *session.Delivery, message an
 	}
 	sender := n.senderOfDelivery(d)
 	if sender == nil {
-		return fmt.Errorf("a spawn that nobody waits for: %w", ErrBadMessage)
+		return fmt.Errorf("spawn request without a sender: %w", ErrBadMessage)
 	}
 	if err := n.authorize(Access{
 		Peer: from.Address(), Target: request.GetName(), Message: d.Type.S, Kind: request.GetKind(),
@@ -220,7 +220,7 @@ func (n *Node) startActivator() (*actor.PID, error) {
 	props := actor.PropsFromProducer(func() actor.Actor { return &activator{node: n, living: map[string]struct{}{}} })
 	pid, err := n.system.Root.SpawnNamed(props, activatorID)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %q names an actor of this system (%w): give yours another name", ErrConfig, activatorID, err)
+		return nil, fmt.Errorf("%w: the actor name %q is reserved (%w): rename your actor", ErrConfig, activatorID, err)
 	}
 	return pid, nil
 }
@@ -307,7 +307,7 @@ func (a *activator) spawn(ctx actor.Context, request *remote.ActorPidRequest) *r
 	case errors.As(err, &own):
 		return noActor(own.Code)
 	default:
-		a.node.log.Error("an actor could not be spawned for a peer", zap.String("kind", request.GetKind()), zap.Error(err))
+		a.node.log.Error("remote spawn failed", zap.String("kind", request.GetKind()), zap.Error(err))
 		return noActor(statusFailed)
 	}
 }
@@ -335,5 +335,5 @@ func (n *Node) stopActivator(ctx context.Context) error {
 		return nil
 	}
 	n.system.Root.Stop(n.activator)
-	return fmt.Errorf("actors that were spawned for peers are still at work: %w", err)
+	return fmt.Errorf("remotely spawned actors are still running: %w", err)
 }

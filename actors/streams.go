@@ -11,35 +11,34 @@ import (
 	"railyard/rail"
 )
 
-// What becomes of streams; compare with errors.Is. An endpoint's end is rma.ErrEndpointDown, rma.ErrPeerRestarted or
-// rma.ErrShutdown.
+// Errors of an open stream. When its session ends, it fails with rma.ErrEndpointDown, rma.ErrPeerRestarted or rma.ErrShutdown.
 var (
-	// ErrStreamClosed: the other end reads no more.
+	// ErrStreamClosed means that the other end has closed the stream.
 	ErrStreamClosed = stream.ErrStreamClosed
-	// ErrStreamReset: the other end has given the stream up in the middle.
+	// ErrStreamReset means that the other end aborted the stream. Data in flight is lost.
 	ErrStreamReset = stream.ErrStreamReset
 	// ErrStreamBroken means that bytes which Write had accepted could not be sent. It wraps the cause.
 	ErrStreamBroken = stream.ErrStreamBroken
-	// ErrStreamProtocol: the peer broke the rules of streams.
+	// ErrStreamProtocol means that the peer violated the stream protocol.
 	ErrStreamProtocol = stream.ErrStreamProtocol
 )
 
-// Why there is no listener, or no stream; compare with errors.Is.
+// Errors of [Node.Listen] and [Node.Dial].
 var (
-	// ErrServiceInUse: one listener a service.
+	// ErrServiceInUse means that the service already has a listener.
 	ErrServiceInUse = stream.ErrServiceInUse
 	// ErrServiceName: a service is named by 1 to 255 bytes.
 	ErrServiceName = stream.ErrServiceName
-	// ErrNoService: nobody listens there for that service.
+	// ErrNoService means that the peer has no listener for the service.
 	ErrNoService = stream.ErrNoService
-	// ErrServiceBusy: the listener's queue, or the node's limit of streams, is full.
+	// ErrServiceBusy means that the listener's backlog is full, or the peer has reached [Config.MaxStreams].
 	ErrServiceBusy = stream.ErrServiceBusy
 )
 
-// Listen takes the streams that peers open to a service of this node, a name of 1 to 255 bytes. The connections are ordered
-// streams of bytes over all rails: they survive every rail's death, have a window each, deadlines, and CloseWrite.
+// Listen accepts the streams that peers dial to service, a name of 1 to 255 bytes. A stream is an ordered net.Conn that uses all
+// rails and survives their failures. It has its own flow control, deadlines and CloseWrite.
 //
-// Errors: ErrServiceInUse, ErrServiceName, rma.ErrShutdown.
+// Errors wrap [ErrServiceInUse], [ErrServiceName] or rma.ErrShutdown.
 func (n *Node) Listen(service string) (net.Listener, error) { return n.streams.Listen(service) }
 
 // Dial opens a stream to a service of the node at address, and connects to that node if need be. While 1024 streams wait for

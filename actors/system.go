@@ -9,9 +9,8 @@ import (
 // registryTables is how many tables the registry of NewSystem has, of 32 maps each. Protoactor's has 1024.
 const registryTables = 32
 
-// NewSystem is actor.NewActorSystem with a smaller registry. Protoactor's consists of 32768 maps, 3 MB that the garbage collector looks
-// through each time, which takes it a millisecond. With this one small messages are 2 to 6 % faster, and many systems fit into a process.
-// It holds as many actors; of a million, each map has a thousand. The ids that it generates are unique across restarts, even before Start.
+// NewSystem is like actor.NewActorSystem, but its generated ids are unique across restarts even before [Start]. Its registry also
+// has fewer shards, which saves about 3 MB that every GC cycle would scan.
 func NewSystem(options ...actor.ConfigOption) *actor.ActorSystem {
 	system := actor.NewActorSystem(options...)
 	all := system.ProcessRegistry.LocalPIDs.LocalPIDs

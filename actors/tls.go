@@ -12,25 +12,24 @@ import (
 	"go.uber.org/zap"
 )
 
-// TLSPaths names the files of a node's TLS, PEM all of them.
+// TLSPaths names a node's PEM files.
 type TLSPaths struct {
-	// Certificate is the node's own, with the intermediate ones behind it; Key is its private key.
+	// Certificate holds the node's certificate, followed by any intermediates. Key holds its private key.
 	Certificate, Key string
-	// Authorities are those that peers' certificates must come from.
+	// Authorities holds the CA certificates that verify peers.
 	Authorities string
-	// Logger is told when changed files cannot be used: then the ones before stay in force. It may be nil.
+	// Logger, if set, gets a warning when a reload fails. The previous files then stay in use.
 	Logger *zap.Logger
 }
 
-// ErrTLSFiles is wrapped by every error about the files of TLSPaths; the text names the file.
-var ErrTLSFiles = errors.New("TLS files refused")
+// ErrTLSFiles is wrapped by the errors of [TLSFiles].
+var ErrTLSFiles = errors.New("actors: invalid TLS files")
 
 // tlsLookEvery is how often files are looked at, at most.
 const tlsLookEvery = time.Second
 
-// TLSFiles makes a Config.TLS of files, and follows them: each new connection sees what is in them, a second old
-// at most, with no need to start the node again. Connections that are up stay as they are. The error
-// wraps ErrTLSFiles.
+// TLSFiles returns a value for [Config.TLS] that reloads the files when they change. New connections see a change within a second;
+// established ones are not affected. Errors wrap [ErrTLSFiles].
 func TLSFiles(paths TLSPaths) (*tls.Config, error) {
 	if paths.Logger == nil {
 		paths.Logger = zap.NewNop()
@@ -100,7 +99,7 @@ func (f *tlsFiles) current() *tlsMaterial {
 		err = failed
 	}
 	if err != nil { // perhaps half of them are written: they are looked at again
-		f.paths.Logger.Warn("changed TLS files cannot be used, the ones before stay in force", zap.Error(err))
+		f.paths.Logger.Warn("cannot reload TLS files; keeping the previous ones", zap.Error(err))
 		return f.now
 	}
 	f.now, f.seen = fresh, seen
@@ -125,11 +124,11 @@ func (f *tlsFiles) load() (*tlsMaterial, error) {
 	}
 	text, err := os.ReadFile(f.paths.Authorities)
 	if err != nil {
-		return nil, fmt.Errorf("%w: the authorities: %w", ErrTLSFiles, err)
+		return nil, fmt.Errorf("%w: CA file: %w", ErrTLSFiles, err)
 	}
 	trusted := x509.NewCertPool()
 	if !trusted.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("%w: %s has no certificate in it: want PEM", ErrTLSFiles, f.paths.Authorities)
+		return nil, fmt.Errorf("%w: no PEM certificate in %s", ErrTLSFiles, f.paths.Authorities)
 	}
 	return &tlsMaterial{pair: &pair, trusted: trusted}, nil
 }
@@ -138,7 +137,7 @@ func (f *tlsFiles) load() (*tlsMaterial, error) {
 // is the endpoint's to check.
 func (f *tlsFiles) trust(state tls.ConnectionState) error {
 	if len(state.PeerCertificates) == 0 {
-		return errors.New("the peer shows no certificate")
+		return errors.New("actors: peer presented no certificate")
 	}
 	between := x509.NewCertPool()
 	for _, c := range state.PeerCertificates[1:] {

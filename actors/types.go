@@ -87,7 +87,7 @@ func (t *sentType) append(b []byte, m proto.Message, sized bool) ([]byte, error)
 		out.Buf, err = proto.MarshalOptions{AllowPartial: t.whole, UseCachedSize: sized}.MarshalAppend(b, m)
 	}
 	if err != nil {
-		return b, fmt.Errorf("message type %T does not encode (is it changed while it is being sent?): %w", m, err)
+		return b, fmt.Errorf("encoding message type %T (was it modified during Send?): %w", m, err)
 	}
 	return out.Buf, nil
 }

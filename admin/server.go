@@ -22,17 +22,17 @@ import (
 
 // Errors of Start.
 var (
-	// ErrOpen: others could look, and nothing would ask them who they are.
+	// ErrOpen means that a non-loopback address has no token.
 	ErrOpen = errors.New("admin: a non-loopback address needs a token (set one, or listen on 127.0.0.1)")
-	// ErrToken: a token that can be guessed is none.
+	// ErrToken means that the token is too short.
 	ErrToken = fmt.Errorf("admin: token is shorter than %d characters (generate one with `openssl rand -hex 16`)", minToken)
-	// ErrAddress: no address to listen on.
+	// ErrAddress means that the address is not IP:port.
 	ErrAddress = errors.New("admin: address must be IP:PORT, such as 127.0.0.1:7480")
-	// ErrListen: the address cannot be listened on.
+	// ErrListen means that the address cannot be bound.
 	ErrListen = errors.New("admin: cannot listen")
-	// ErrCollector: the application's metrics have a name that is taken.
+	// ErrCollector means that a collector cannot be registered, usually because of a duplicate metric name.
 	ErrCollector = errors.New("admin: cannot register metrics")
-	// ErrPanel: two panels of one name, or a name that does not fit into a URL.
+	// ErrPanel means that a panel's name is invalid or a duplicate.
 	ErrPanel = errors.New("admin: a panel needs a unique name of lowercase letters and digits")
 )
 
@@ -47,38 +47,37 @@ const (
 	closeLimit     = 2 * time.Second
 )
 
-// Config of a page.
+// Config configures a [Server].
 type Config struct {
-	// Address is where it listens, an IP address with a port; port 0 takes a free one.
+	// Address is the IP:port to listen on. Port 0 picks a free port.
 	Address string
-	// Token is asked of everybody who looks. Empty: nothing is asked, and Address must be on loopback.
+	// Token, if set, is required of every client. Without it, Address must be on loopback.
 	Token string
-	// Look makes a snapshot; it is called at most twice a second, and at each scrape of the metrics. Required.
+	// Look returns a snapshot, and is required. It is called up to twice a second, and for each metrics scrape.
 	Look func() snapshot.Node
-	// Events are the node's; nil: there is no event log.
+	// Events, if set, feeds the event log.
 	Events *rail.Events
-	// LogLevel tells and sets how much is logged, at /log: a zap.AtomicLevel does. Nil: there is no such place.
+	// LogLevel, if set, handles /log. A zap.AtomicLevel fits.
 	LogLevel http.Handler
-	// Collectors are what the application has counted beside the node.
+	// Collectors adds the application's metrics to /metrics.
 	Collectors []prometheus.Collector
-	// Panels are what the application shows and takes beside the node.
+	// Panels adds the application's sections to the dashboard.
 	Panels []Panel
 }
 
-// Panel is a part of the page that belongs to the application.
+// Panel is a section of the dashboard that the application provides.
 type Panel struct {
-	// Name is in the URL and in snapshot.Node.Panels: small letters and digits.
+	// Name, of lowercase letters and digits, identifies the panel in URLs and in snapshot.Node.Panels.
 	Name string
-	// Script is a JavaScript module that the page loads; its default export is described in page/page.js. Nil: the state is in
-	// /api/state, and nothing is drawn.
+	// Script, if set, is the JavaScript module that draws the panel. page/page.js describes its default export.
 	Script []byte
-	// State gives what /api/state has of the panel, for encoding/json. Nil: nothing.
+	// State, if set, returns the value that is encoded as the panel's JSON in /api/state.
 	State func() any
-	// Act carries a command out, one line of text from whoever may look. Its error is shown there. Nil: it takes none.
+	// Act, if set, runs a one-line command from any client with access to the dashboard. Its error is shown to that client.
 	Act func(ctx context.Context, command string) error
 }
 
-// Server is a page that listens.
+// Server is a running admin server.
 type Server struct {
 	cfg      Config
 	listener net.Listener
@@ -95,7 +94,7 @@ type Server struct {
 	err     error
 }
 
-// Validate tells whether Start would refuse the address and the token.
+// Validate returns the error that [Start] would return for an invalid address or token.
 func Validate(address, token string) error {
 	ap, err := netip.ParseAddrPort(address)
 	if err != nil {
@@ -110,7 +109,7 @@ func Validate(address, token string) error {
 	return nil
 }
 
-// Start listens. The error wraps ErrAddress, ErrOpen, ErrToken, ErrListen, ErrCollector or ErrPanel; nothing is left open then.
+// Start starts a server. Errors wrap [ErrAddress], [ErrOpen], [ErrToken], [ErrListen], [ErrCollector] or [ErrPanel].
 func Start(cfg Config) (*Server, error) {
 	if err := Validate(cfg.Address, cfg.Token); err != nil {
 		return nil, err
@@ -170,10 +169,10 @@ func checkPanels(panels []Panel) error {
 	return nil
 }
 
-// URL is where the page is.
+// URL returns the dashboard's URL.
 func (s *Server) URL() string { return "http://" + s.listener.Addr().String() + "/" }
 
-// Close ends the page and everybody's look at it. Each call gives what the first one gave.
+// Close stops the server and disconnects its clients. Later calls return the first call's result.
 func (s *Server) Close() error {
 	s.once.Do(func() {
 		s.stop() // streams end by it

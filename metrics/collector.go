@@ -11,8 +11,8 @@ import (
 	"railyard/snapshot"
 )
 
-// Collector gives the metrics of what a node is, rather than of what happens to it: rails, windows, operations. Register it beside a
-// Watcher. look is asked at each scrape: actors.Node.Snapshot.
+// Collector returns a collector for a node's rails, windows and operations. It calls look, normally actors.Node.Snapshot, on each
+// scrape. Use it together with [Watch].
 func Collector(look func() snapshot.Node) prometheus.Collector { return &collector{look} }
 
 type collector struct{ look func() snapshot.Node }

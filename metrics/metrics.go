@@ -14,8 +14,8 @@ import (
 	"railyard/wire"
 )
 
-// ErrRegister is wrapped by the error of a registry that does not take the metrics: is another node watched with the same one?
-// Give each a registry of its own, or wrap it (prometheus.WrapRegistererWith).
+// ErrRegister means that the registry rejected the metrics, usually because it has another node's. Use separate registries, or
+// prometheus.WrapRegistererWith.
 var ErrRegister = errors.New("metrics: cannot register (use a separate registry or labels for each node)")
 
 // buckets are in seconds: from what no user notices to what everybody does.
@@ -112,7 +112,7 @@ func (w *Watcher) all() []prometheus.Collector {
 	return []prometheus.Collector{w.gap, w.stages, w.rerouted, w.kinds, w.missed}
 }
 
-// Close ends the watch and takes the metrics out of the registry. Once is enough.
+// Close stops the watcher and unregisters its metrics.
 func (w *Watcher) Close() {
 	w.stop()
 	w.running.Wait()

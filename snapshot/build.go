@@ -12,11 +12,11 @@ import (
 // modulePath is this module, as build information names it. A release gives it another path than main has.
 var modulePath = path.Dir(reflect.TypeFor[Build]().PkgPath())
 
-// Build is what this program was built of.
+// Build holds the program's version information.
 type Build struct {
-	// Version is the module's, or the revision that it was built at; "unknown" where the program was built without either.
+	// Version is the module version, else the VCS revision, else "unknown".
 	Version string `json:"version"`
-	// Revision and Time are the commit's; empty where the build does not know them. Modified: the tree had other changes.
+	// Revision and Time describe the commit, if known. Modified reports uncommitted changes.
 	Revision string `json:"revision"`
 	Time     string `json:"time"`
 	Modified bool   `json:"modified"`
@@ -24,7 +24,7 @@ type Build struct {
 	Platform string `json:"platform"`
 }
 
-// ThisBuild tells of the program that runs.
+// ThisBuild returns the running program's version information.
 var ThisBuild = sync.OnceValue(func() Build {
 	info, ok := debug.ReadBuildInfo()
 	return buildOf(info, ok)

@@ -9,9 +9,9 @@ import (
 	"railyard/wire"
 )
 
-// Event is one fact of a node's event log.
+// Event is an entry of a node's event log.
 type Event struct {
-	// Sequence counts the log's events from 1 on: a hole says that some were not shown.
+	// Sequence numbers the events from 1. A gap means that some were omitted.
 	Sequence   uint64    `json:"sequence"`
 	At         time.Time `json:"at"`
 	Kind       string    `json:"kind"`
@@ -28,7 +28,7 @@ type Event struct {
 	Missed     uint64    `json:"missed,omitempty"`
 }
 
-// Failover is one loss of a rail, from when it was noticed to when it was back.
+// Failover is one rail failure, from detection to recovery.
 type Failover struct {
 	At         time.Time `json:"at"`
 	Peer       string    `json:"peer"`
@@ -38,12 +38,12 @@ type Failover struct {
 	Generation uint64    `json:"generation"`
 	Cause      string    `json:"cause"`
 	InFlight   uint64    `json:"in_flight_bytes"`
-	// GapMs is how long what the rail carried stood still; null until other rails carry it. Rerouted is what they carry again.
+	// GapMs is how long the rail's traffic stalled, or nil until other rails take over. Rerouted counts the retransmitted bytes.
 	GapMs    *float64 `json:"gap_ms"`
 	Rerouted uint64   `json:"rerouted_bytes"`
-	// OutageMs is how long the rail was away; null while it is.
+	// OutageMs is how long the rail was down, or nil while it still is.
 	OutageMs *float64 `json:"outage_ms"`
-	// Ended: the endpoint ended before the rail was back.
+	// Ended reports that tracking stopped before the rail recovered, usually because the session ended.
 	Ended bool `json:"ended,omitempty"`
 }
 
@@ -59,9 +59,8 @@ const (
 	ShownFailovers = 30
 )
 
-// Log keeps the newest events of a node and makes failovers of them. Safe from any goroutine; the zero value is empty.
-//
-// Invariant: failovers are in the order in which the rails were lost; of one rail at most one is open.
+// Log retains a node's recent events, and groups them into failovers in order of failure. The zero value is ready, and safe for
+// concurrent use.
 type Log struct {
 	mu        sync.Mutex
 	sequence  uint64

@@ -11,12 +11,12 @@ import (
 type Node struct {
 	At      time.Time `json:"at"`
 	Started time.Time `json:"started"`
-	// Name is for people; Address is in the node's PIDs; Incarnation names this start of it.
+	// Name is the node's label, Address the address in its PIDs, and Incarnation a random id of this run.
 	Name        string `json:"name"`
 	Address     string `json:"address"`
 	Incarnation string `json:"incarnation"`
 	Version     string `json:"version"`
-	// Listening are the addresses that peers dial, one a local device.
+	// Listening has the address that peers dial for each local NIC.
 	Listening []string `json:"listening"`
 	// NICs describes the same devices, and drained ones that are absent.
 	NICs []NIC `json:"nics,omitempty"`
@@ -28,11 +28,10 @@ type Node struct {
 	RDMA      RDMA       `json:"rdma,omitzero"`
 	Endpoints []Endpoint `json:"endpoints"`
 
-	// Events and Failovers are the newest ones, the oldest of them first. They are filled in by
-	// whoever keeps a Log.
+	// Events and Failovers are the most recent ones, oldest first. [Log.Fill] sets them.
 	Events    []Event    `json:"events"`
 	Failovers []Failover `json:"failovers"`
-	// Panels are what the application shows beside all this, by name.
+	// Panels holds the state of the application's dashboard panels, by name.
 	Panels map[string]json.RawMessage `json:"panels,omitempty"`
 }
 
@@ -45,18 +44,17 @@ type NIC struct {
 	Drained bool      `json:"drained"`
 }
 
-// Totals count what the node has done since its start, with all peers, those that are gone included.
+// Totals are counters since the node started, including past peers.
 type Totals struct {
 	MessagesSent     uint64 `json:"messages_sent"`
 	MessagesReceived uint64 `json:"messages_received"`
-	// Completed counts puts, gets and flushes that ended well; Canceled those taken back; Refused those that the peer refused
-	// (revoked, out of bounds, without the right).
+	// Completed, Canceled and Refused count puts, gets and flushes that succeeded, were canceled, or were rejected by the peer.
 	Completed uint64 `json:"operations_completed"`
 	Canceled  uint64 `json:"operations_canceled"`
 	Refused   uint64 `json:"operations_refused"`
 	BytesOut  uint64 `json:"bytes_out"`
 	BytesIn   uint64 `json:"bytes_in"`
-	// Retired counts lost generations of rails, ReroutedBytes what other rails carried in their place.
+	// Retired counts lost connections, and ReroutedBytes the bytes retransmitted because of them.
 	Retired       uint64 `json:"generations_retired"`
 	ReroutedBytes uint64 `json:"rerouted_bytes"`
 
@@ -65,17 +63,17 @@ type Totals struct {
 	Messages Times `json:"message_times"`
 }
 
-// Times counts how long things took: Buckets[i] holds those of less than 2^i microseconds and at least half of that; the last
-// bucket all that took longer, too.
+// Times is a latency histogram. Buckets[i] counts durations from 2^(i-1) to below 2^i microseconds, and the last has no upper
+// bound.
 type Times struct {
 	Buckets []uint64      `json:"buckets"`
 	Sum     time.Duration `json:"sum_ns"`
 }
 
-// Limit is the time below which all of a bucket lie.
+// Limit returns a bucket's upper bound.
 func Limit(bucket int) time.Duration { return time.Microsecond << bucket }
 
-// Count is the number of things timed.
+// Count returns the number of samples.
 func (t Times) Count() (n uint64) {
 	for _, k := range t.Buckets {
 		n += k
@@ -83,7 +81,7 @@ func (t Times) Count() (n uint64) {
 	return n
 }
 
-// Since gives what has been timed since an earlier snapshot of the same node.
+// Since returns the samples added since an earlier snapshot of the same node.
 func (t Times) Since(before Times) Times {
 	if len(before.Buckets) != len(t.Buckets) {
 		return t
@@ -98,7 +96,7 @@ func (t Times) Since(before Times) Times {
 	return d
 }
 
-// Quantile gives a time that the part q (0 to 1) of what was timed did not exceed, to a factor of two; false: nothing was timed.
+// Quantile returns an upper bound, within a factor of two, on the quantile q (0 to 1). It returns false if there are no samples.
 func (t Times) Quantile(q float64) (time.Duration, bool) {
 	n := t.Count()
 	if n == 0 {
@@ -126,8 +124,7 @@ type Endpoint struct {
 	// WireVersion and Features are what the two nodes agreed on. The version is 0 before the first handshake.
 	WireVersion uint32   `json:"wire_version"`
 	Features    []string `json:"features"`
-	// Window is what the peer lets us have under way, in bytes; UnderWay what of it its actors have not processed; Full how often
-	// a send found no room.
+	// Window is the peer's flow-control window in bytes, and UnderWay the part in use. Full counts the sends that found no credit.
 	Window   uint64 `json:"window_bytes"`
 	UnderWay uint64 `json:"under_way_bytes"`
 	Full     uint64 `json:"window_full"`
@@ -152,10 +149,10 @@ type Rail struct {
 	Reason     string `json:"reason,omitempty"`
 	Generation uint64 `json:"generation"`
 	Restarts   uint64 `json:"restarts"`
-	// Weight is the share of its fair part that it is given, 0 to 1: below 1 in probation.
+	// Weight is the fraction of its normal traffic share that the rail gets, from 0 to 1.
 	Weight   float64 `json:"weight"`
 	InFlight uint64  `json:"in_flight_bytes"`
-	// Rate is the measured ability in bytes a second, not what it carries at the moment: that is the difference of two BytesOut.
+	// Rate is the estimated capacity in bytes per second. For throughput, compare BytesOut between snapshots.
 	Rate      float64 `json:"rate_bytes_per_s"`
 	RoundTrip int64   `json:"round_trip_us"`
 	Since     int64   `json:"since_ms"` // how long it has been in State
@@ -167,7 +164,7 @@ type Rail struct {
 	OutOfService bool      `json:"out_of_service,omitempty"`
 }
 
-// OfRail makes a Rail of its status.
+// OfRail converts a rail's status.
 func OfRail(s rail.Status) Rail {
 	return Rail{
 		ID: uint32(s.ID), Kind: s.Kind, Local: s.Local, Remote: s.Remote, State: s.State, Reason: s.Reason,
@@ -177,5 +174,5 @@ func OfRail(s rail.Status) Rail {
 	}
 }
 
-// Working tells whether the rail takes work.
+// Working reports whether the rail is up or in probation.
 func (r *Rail) Working() bool { return r.State == rail.Up || r.State == rail.Probation }

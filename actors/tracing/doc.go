@@ -1,14 +1,10 @@
-// Package tracing takes OpenTelemetry's context from actor to actor, through the headers of messages, within a node and
-// between nodes:
+// Package tracing propagates OpenTelemetry context in message headers, between local and remote actors. All of it is for
+// applications.
 //
 //	t := tracing.New(nil)
 //	props := actor.PropsFromProducer(newCart,
 //		actor.WithReceiverMiddleware(t.Receiver(tracer)), actor.WithSenderMiddleware(t.Sender()))
 //	root := system.Root.Copy().WithSenderMiddleware(t.From(ctx))
 //
-// Each message that an actor processes is a span then, whose parent is the span in which it was sent. Inside Receive,
-// Context gives it, for what an actor calls meanwhile.
-//
-// Owner: nobody; a Tracing has no state. All functions may be called from any goroutine.
-// Invariant: a message without a trace gets no header.
+// Each traced message is processed in a child span of the span that sent it. Messages without a trace get no header.
 package tracing

@@ -9,12 +9,12 @@ import (
 	"go.opentelemetry.io/otel/trace"
 )
 
-// Tracing writes a trace into headers and reads it from there.
+// Tracing injects and extracts trace context. It is safe for concurrent use.
 type Tracing struct {
 	propagator propagation.TextMapPropagator
 }
 
-// New makes one by a propagator; nil: W3C trace context and baggage.
+// New returns a Tracing that uses the propagator. Nil selects W3C trace context and baggage.
 func New(p propagation.TextMapPropagator) Tracing {
 	if p == nil {
 		p = propagation.NewCompositeTextMapPropagator(propagation.TraceContext{}, propagation.Baggage{})
@@ -27,7 +27,7 @@ func (t Tracing) Inject(ctx context.Context, envelope *actor.MessageEnvelope) {
 	t.propagator.Inject(ctx, outgoing{envelope})
 }
 
-// Extract gives a context with what is in the headers of a message, on top of parent.
+// Extract returns parent with the trace context from a message's headers.
 func (t Tracing) Extract(parent context.Context, header actor.ReadonlyMessageHeader) context.Context {
 	if header == nil || header.Length() == 0 {
 		return parent
@@ -35,14 +35,14 @@ func (t Tracing) Extract(parent context.Context, header actor.ReadonlyMessageHea
 	return t.propagator.Extract(parent, incoming{header})
 }
 
-// Context gives, inside Receive, a context with the span of the message that is being processed.
+// Context returns a context with the span of the current message. Call it inside Receive.
 func (t Tracing) Context(ctx interface {
 	MessageHeader() actor.ReadonlyMessageHeader
 }) context.Context {
 	return t.Extract(context.Background(), ctx.MessageHeader())
 }
 
-// From is a sender middleware, mostly for a root context: what is sent carries the trace of ctx.
+// From returns sender middleware, typically for a root context, that attaches the trace of ctx to each message.
 func (t Tracing) From(ctx context.Context) actor.SenderMiddleware {
 	return func(next actor.SenderFunc) actor.SenderFunc {
 		return func(c actor.SenderContext, target *actor.PID, envelope *actor.MessageEnvelope) {
@@ -52,8 +52,8 @@ func (t Tracing) From(ctx context.Context) actor.SenderMiddleware {
 	}
 }
 
-// Sender is a sender middleware for actors: what one sends while it processes a message carries that message's trace on,
-// unless it carries one of its own.
+// Sender returns middleware that passes the current message's trace on to the messages that an actor sends, unless they have their
+// own.
 func (t Tracing) Sender() actor.SenderMiddleware {
 	return func(next actor.SenderFunc) actor.SenderFunc {
 		return func(c actor.SenderContext, target *actor.PID, envelope *actor.MessageEnvelope) {
@@ -69,8 +69,8 @@ func (t Tracing) Sender() actor.SenderMiddleware {
 	}
 }
 
-// Receiver is a receiver middleware: each message that carries a trace is processed in a span, named by its type. The actor
-// sees that span in the message's headers in place of the sender's.
+// Receiver returns middleware that processes each traced message in a span named after its type. That span replaces the sender's
+// in the headers.
 func (t Tracing) Receiver(tracer trace.Tracer) actor.ReceiverMiddleware {
 	return func(next actor.ReceiverFunc) actor.ReceiverFunc {
 		return func(c actor.ReceiverContext, envelope *actor.MessageEnvelope) {

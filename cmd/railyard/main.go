@@ -1,5 +1,4 @@
-// Command railyard is the tool: what this host has (info), how fast it is (perf), and what happens when cables
-// are pulled (demo failover). Everything is in internal/cli.
+// Command railyard inspects, benchmarks and tests the network between Railyard nodes. Run it with --help for its commands.
 package main
 
 import (

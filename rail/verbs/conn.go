@@ -16,7 +16,7 @@ import (
 )
 
 // errRunning is the answer to the handshake's calls after Run.
-var errRunning = errors.New("verbs: the connection belongs to its link since Run; the handshake is over")
+var errRunning = errors.New("verbs: handshake I/O after Run")
 
 // The lives of a connection, in the only order that they can take.
 const (

@@ -1,5 +1,5 @@
-// Package verbs is the rail kind "verbs": RDMA cards, through libibverbs, which is opened when the program runs. It needs
-// neither cgo nor headers to build.
+// Package verbs implements the "verbs" transport for RDMA. It loads libibverbs at run time, so building needs neither cgo nor headers.
+// Applications select it with rail.Verbs, and need only the error values from this package.
 //
 // Below are cards and queue pairs: Look reads sysfs and calls nothing else, Open gives a Card, a Card registers Memory and makes Queues.
 // Above is the transport: a Conn is one generation's queue pair, and the TCP connection over which handshake and wire-up

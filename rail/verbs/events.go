@@ -32,19 +32,19 @@ func (e *EventError) Error() string {
 	what := "event " + fmt.Sprint(e.Event)
 	switch e.Event {
 	case eventQueueFull:
-		what = "its completion queue is full"
+		what = "completion queue overrun"
 	case eventQueueFatal:
-		what = "its queue pair has failed"
+		what = "fatal queue pair error"
 	case eventQueueRefuse:
-		what = "it had to refuse a request of the peer's"
+		what = "invalid request from the peer"
 	case eventQueueAccess:
-		what = "the peer used a key that is not valid here, or not any more"
+		what = "the peer used an invalid or revoked key"
 	case eventCardFatal:
 		what = "the device has failed"
 	case eventPortDown:
 		what = "the port is down"
 	}
-	return fmt.Sprintf("verbs: %s says: %s", e.Port, what)
+	return fmt.Sprintf("verbs: asynchronous event on %s: %s", e.Port, what)
 }
 
 // Unwrap says what it amounts to for those who know nothing of cards.
@@ -86,7 +86,7 @@ func (c *Card) events() (*events, error) {
 func pollable(of, offset uintptr, name string) (*os.File, syscall.RawConn, error) {
 	fd, err := syscall.Dup(int(int32(word32(of, offset))))
 	if err != nil {
-		return nil, nil, fmt.Errorf("the descriptor of %s cannot be duplicated; are there too many open files? %w", name, err)
+		return nil, nil, fmt.Errorf("duplicating the descriptor of %s: %w", name, err)
 	}
 	syscall.CloseOnExec(fd)
 	if err := syscall.SetNonblock(fd, true); err != nil {

@@ -40,7 +40,7 @@ func (c *Conn) Expose(region *rma.Region) (rail.Exposed, error) {
 // Spend implements rail.OneSided. No key needs to be spent, because addresses are never reused.
 func (c *Conn) Spend() error {
 	if !c.usable() {
-		return fmt.Errorf("verbs: no key can be spent: %w", ErrClosed)
+		return fmt.Errorf("verbs: cannot retire a remote key: %w", ErrClosed)
 	}
 	return nil
 }

@@ -50,7 +50,7 @@ type arrival struct {
 func (in *inbound) arrived(slot, n int) (a arrival, err error) {
 	b := in.buf[slot*slotSize:][:n]
 	if n < headerSize {
-		return a, fmt.Errorf("verbs: a send of %d bytes: %w", n, ErrWireUp)
+		return a, fmt.Errorf("send of %d bytes: %w", n, ErrWireUp)
 	}
 	le := binary.LittleEndian
 	a = arrival{slot: slot, bytes: b[headerSize:], granted: le.Uint64(b)}
@@ -60,7 +60,7 @@ func (in *inbound) arrived(slot, n int) (a arrival, err error) {
 	a.granted &^= isOffer
 	at := len(a.bytes) - offerSize
 	if at < 0 || in.most == 0 {
-		return a, fmt.Errorf("verbs: an offer of memory in a send of %d bytes, with %d reads agreed on: %w", n, in.most, ErrWireUp)
+		return a, fmt.Errorf("read offer in a send of %d bytes, with %d reads negotiated: %w", n, in.most, ErrWireUp)
 	}
 	o := a.bytes[at:]
 	a.bytes = a.bytes[:at]

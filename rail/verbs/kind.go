@@ -76,7 +76,7 @@ func (k *Kind) Listen(ctx context.Context, b rail.Binding) (rail.Listener, error
 	case errors.Is(err, syscall.EADDRINUSE):
 		return nil, fmt.Errorf("verbs: %s is in use by another listener; free it or choose another port: %w", address, err)
 	case err != nil:
-		return nil, fmt.Errorf("verbs: cannot listen for the wire-up of %s at %s: %w", p.port, address, err)
+		return nil, fmt.Errorf("verbs: cannot listen for connection setup of %s at %s: %w", p.port, address, err)
 	}
 	k.common().listening.Store(l.Addr().String(), p)
 	return &listener{kind: k, l: l, path: p}, nil
@@ -167,7 +167,7 @@ func (k *Kind) Dial(ctx context.Context, local, remote string) (rail.Conn, error
 	d.SetMultipathTCP(false)
 	c, err := d.DialContext(ctx, "tcp", remote)
 	if err != nil {
-		return nil, fmt.Errorf("verbs: the wire-up of %s cannot reach %s from %s: %w", port, remote, local, err)
+		return nil, fmt.Errorf("verbs: connection setup of %s cannot reach %s from %s: %w", port, remote, local, err)
 	}
 	return k.carry(c.(*net.TCPConn), p, true), nil
 }
@@ -187,7 +187,7 @@ func (l *listener) Accept() (rail.Conn, error) {
 	}
 	if _, err := c.Write([]byte(greeting)); err != nil { // a fresh socket has room for it
 		_ = c.Close()
-		return nil, fmt.Errorf("verbs: a caller at %s was gone at once: %w", l.Addr(), err)
+		return nil, fmt.Errorf("verbs: client disconnected from %s: %w", l.Addr(), err)
 	}
 	return l.kind.carry(c.(*net.TCPConn), l.path, false), nil
 }

@@ -245,7 +245,7 @@ func (o *outbound) landed() (flight, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if len(o.flying) == 0 {
-		return flight{}, errors.New("verbs: the card completes a request that was not posted (a bug)")
+		return flight{}, errors.New("verbs: completion for a request that was not posted (please report this bug)")
 	}
 	f := o.flying[0]
 	o.flying = o.flying[1:]
@@ -271,7 +271,7 @@ func (o *outbound) renew(memory *Memory, slot int, granted uint64) (kick bool, e
 	}
 	o.posted++
 	if granted > o.sent+receives {
-		return false, fmt.Errorf("verbs: the peer tells of %d receives after %d sends of ours: %w", granted, o.sent, ErrWireUp)
+		return false, fmt.Errorf("peer reports %d receives after %d sends: %w", granted, o.sent, ErrWireUp)
 	}
 	o.granted = max(o.granted, granted)
 	return o.due(), o.tell()

@@ -85,13 +85,13 @@ func pathAt(root, address string, fabric rail.Fabric) (path, error) {
 	if err != nil {
 		ap, errPort := netip.ParseAddrPort(address)
 		if errPort != nil {
-			return path{}, fmt.Errorf("verbs: %q is not the address of an RDMA port, as \"railyard info\" shows them: %w", address, errPort)
+			return path{}, fmt.Errorf(`verbs: %q is not an RDMA port address (see "railyard info"): %w`, address, errPort)
 		}
 		ip = ap.Addr()
 	}
 	ports, err := look(root)
 	if err != nil {
-		return path{}, fmt.Errorf("verbs: %s is no RDMA port's address: %w", ip, err)
+		return path{}, fmt.Errorf("verbs: %s is not an RDMA port address: %w", ip, err)
 	}
 	for _, p := range ports {
 		if have, err := p.Address(); err == nil && have.WithZone("") == ip.Unmap().WithZone("") {
@@ -104,7 +104,7 @@ func pathAt(root, address string, fabric rail.Fabric) (path, error) {
 			return found, nil
 		}
 	}
-	return path{}, fmt.Errorf("verbs: no RDMA port has the address %s: %w", ip, ErrNoDevice)
+	return path{}, fmt.Errorf("no RDMA port has the address %s: %w", ip, ErrNoDevice)
 }
 
 // refresh looks the path up again.

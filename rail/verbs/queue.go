@@ -89,7 +89,7 @@ func (c *Card) NewQueue(depth int, packet uint32) (*Queue, error) {
 
 func (c *Card) newQueue(p path, depth int, packet uint32) (*Queue, error) {
 	if depth < 1 || depth > maxRequests {
-		return nil, fmt.Errorf("verbs: a queue of %d requests cannot be made; 1 to %d can", depth, maxRequests)
+		return nil, fmt.Errorf("verbs: queue depth is %d: must be 1 to %d", depth, maxRequests)
 	}
 	q := &Queue{card: c, path: p, depth: depth, packet: packet & packetMask}
 	if err := q.build(2 * depth); err != nil {

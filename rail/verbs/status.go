@@ -25,13 +25,13 @@ func (s Status) String() string {
 	case Flushed:
 		return "flushed, the queue pair was in the error state"
 	case RemoteInvalid:
-		return "the peer's card could not take the request"
+		return "the peer's HCA rejected the request"
 	case RemoteAccess:
-		return "the peer's card refused the key"
+		return "remote access error: the peer's HCA rejected the key"
 	case RetriesOver:
-		return "the peer's card did not answer"
+		return "retry count exceeded: no response from the peer's HCA"
 	case NotReadyOver:
-		return "the peer posted no receive in time"
+		return "RNR retry count exceeded: the peer posted no receive"
 	}
 	return "status " + strconv.Itoa(int(s)) + " of ibv_wc_status"
 }

@@ -48,12 +48,12 @@ func parseRecord(b []byte) (r Remote, err error) {
 	le := binary.LittleEndian
 	mine := record(r)
 	if string(b[:8]) != string(mine[:8]) || string(b[40:]) != string(mine[40:]) {
-		return r, fmt.Errorf("verbs: the peer tells %x of its queue pair: %w", b, ErrWireUp)
+		return r, fmt.Errorf("malformed queue pair parameters %x: %w", b, ErrWireUp)
 	}
 	r = Remote{Queue: le.Uint32(b[8:]), Packet: le.Uint32(b[12:]), LID: le.Uint16(b[16:]), MTU: le.Uint32(b[20:]), GID: GID(b[24:40]),
 		Initiates: b[18] &^ needsGRH, Global: b[18]&needsGRH != 0, Answers: b[19]}
 	if r.Queue > packetMask || r.Packet > packetMask || r.MTU < 1 || r.MTU > 5 {
-		return r, fmt.Errorf("verbs: the peer's queue pair cannot be: %+v: %w", r, ErrWireUp)
+		return r, fmt.Errorf("invalid queue pair parameters %+v: %w", r, ErrWireUp)
 	}
 	return r, nil
 }
@@ -97,7 +97,7 @@ func (c *Conn) wireUp() error {
 		return c.unwired(err)
 	}
 	if last[0] != isReady {
-		return fmt.Errorf("verbs: the peer says %q where it should be ready: %w", last, ErrWireUp)
+		return fmt.Errorf("received %q instead of the ready signal: %w", last, ErrWireUp)
 	}
 	if err := c.ctl.SetDeadline(time.Time{}); err != nil {
 		return err
@@ -111,7 +111,7 @@ func (c *Conn) unwired(err error) error {
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		err = io.EOF
 	}
-	return fmt.Errorf("verbs: wiring %s up with %s: %w", c.path.port, c.RemoteAddr(), err)
+	return fmt.Errorf("verbs: connecting %s to %s: %w", c.path.port, c.RemoteAddr(), err)
 }
 
 // openCard makes what is local: the protection domain, registered memory, the queue pair with its receives.
@@ -157,9 +157,9 @@ func (c *Conn) watch() {
 	n, err := c.ctl.Read(b[:])
 	switch {
 	case n > 0:
-		err = fmt.Errorf("verbs: the peer speaks after the wire-up: %w", ErrWireUp)
+		err = fmt.Errorf("unexpected data after connection setup: %w", ErrWireUp)
 	case errors.Is(err, io.EOF):
-		err = fmt.Errorf("verbs: %s ended the rail: %w", c.RemoteAddr(), err)
+		err = fmt.Errorf("verbs: connection closed by %s: %w", c.RemoteAddr(), err)
 	}
 	c.fail(false, err)
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // errNothingFilled is a bug in the link: it said that there was something to write and named no byte of it.
-var errNothingFilled = errors.New("verbs: the link named no bytes to write")
+var errNothingFilled = errors.New("verbs: link returned an empty write")
 
 // writeLoop is the writer goroutine.
 func (c *Conn) writeLoop() {

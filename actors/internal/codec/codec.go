@@ -119,11 +119,11 @@ func (c *Codec) Encode(s Serializer, message any) (name string, payload []byte, 
 	}()
 	typeName := s.TypeName(message)
 	if typeName == "" {
-		return "", nil, fmt.Errorf("serializer %q does not write message type %T: %w", s.Name(), message, ErrNotProtobuf)
+		return "", nil, fmt.Errorf("serializer %q does not support message type %T: %w", s.Name(), message, ErrNotProtobuf)
 	}
 	payload, err = s.Encode(message)
 	if err != nil {
-		return "", nil, fmt.Errorf("message type %T does not encode by serializer %q: %w", message, s.Name(), err)
+		return "", nil, fmt.Errorf("encoding message type %T with serializer %q: %w", message, s.Name(), err)
 	}
 	return s.Name() + nameEnd + typeName, payload, nil
 }
@@ -138,27 +138,27 @@ func AsProtobuf(message any) (proto.Message, error) {
 	case nil:
 		return nil, ErrNilMessage
 	default:
-		return nil, fmt.Errorf("message type %T is %w", message, ErrNotProtobuf)
+		return nil, fmt.Errorf("message type %T: %w", message, ErrNotProtobuf)
 	}
 }
 
 // panicked is the error of a serializer, or of protoactor's own, that panicked.
-func panicked(value any) error { return fmt.Errorf("it panicked: %v", value) }
+func panicked(value any) error { return fmt.Errorf("panic: %v", value) }
 
 // transportOf gives the protobuf message that carries one of protoactor's cluster.
 func transportOf(message remote.RootSerializable) (m proto.Message, err error) {
 	defer func() {
 		if value := recover(); value != nil {
-			err = fmt.Errorf("message type %T does not serialize: %w", message, panicked(value))
+			err = fmt.Errorf("serializing message type %T: %w", message, panicked(value))
 		}
 	}()
 	carried, err := message.Serialize()
 	if err != nil {
-		return nil, fmt.Errorf("message type %T does not serialize: %w", message, err)
+		return nil, fmt.Errorf("serializing message type %T: %w", message, err)
 	}
 	m, ok := carried.(proto.Message)
 	if !ok {
-		return nil, fmt.Errorf("message type %T serializes to %T, which is %w", message, carried, ErrNotProtobuf)
+		return nil, fmt.Errorf("message type %T serializes to %T: %w", message, carried, ErrNotProtobuf)
 	}
 	return m, nil
 }
@@ -222,7 +222,7 @@ func (t *protobufType) decode(name string, payload []byte, owned bool) (message 
 func (c *Codec) decodeOther(serializer, typeName string, payload []byte) (message any, err error) {
 	s := c.named(serializer)
 	if s == nil {
-		return nil, fmt.Errorf("message of type %q, serializer %q, which this node has not: %w", typeName, serializer, ErrUnknownType)
+		return nil, fmt.Errorf("message of type %q needs serializer %q: %w", typeName, serializer, ErrUnknownType)
 	}
 	defer func() {
 		if value := recover(); value != nil {
@@ -235,7 +235,7 @@ func (c *Codec) decodeOther(serializer, typeName string, payload []byte) (messag
 			message, err = nil, fmt.Errorf("message of type %q, serializer %q, %d bytes: %w: %w",
 				typeName, serializer, len(payload), ErrBadPayload, err)
 		case message == nil:
-			err = fmt.Errorf("serializer %q made nothing of a message of type %q: %w", serializer, typeName, ErrBadPayload)
+			err = fmt.Errorf("serializer %q returned nil for message type %q: %w", serializer, typeName, ErrBadPayload)
 		}
 	}()
 	return s.Decode(typeName, payload)
@@ -249,7 +249,7 @@ func carriedBy(m remote.RootSerialized, name string) (message any, err error) {
 			err = panicked(value)
 		}
 		if err != nil {
-			message, err = nil, fmt.Errorf("what a message of type %q carries: %w: %w", name, ErrBadPayload, err)
+			message, err = nil, fmt.Errorf("deserializing message type %q: %w: %w", name, ErrBadPayload, err)
 		}
 	}()
 	return m.Deserialize()

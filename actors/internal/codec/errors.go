@@ -4,11 +4,10 @@ import "errors"
 
 // Package actors exports and documents these errors.
 var (
-	ErrNotProtobuf = errors.New("no protobuf message, and no serializer takes it: see Config.JSONTypes and Config.Serializers")
-	ErrUnknownType = errors.New("this program knows no such message type: link in the package that registers it, " +
-		"or bring both nodes to one version")
-	ErrBadPayload        = errors.New("the payload does not decode: bring both nodes to one version of the message")
-	ErrBadHeaders        = errors.New("the headers do not decode: the peer speaks another version")
-	ErrNilMessage        = errors.New("the message is nil: send a message")
-	ErrUnknownSerializer = errors.New("no such serializer: add it to Config.Serializers")
+	ErrNotProtobuf       = errors.New("actors: no serializer for this type (use protobuf, Config.JSONTypes or Config.Serializers)")
+	ErrUnknownType       = errors.New("actors: unknown message type (import or register it on the receiving node)")
+	ErrBadPayload        = errors.New("actors: cannot decode payload (check that both nodes define the type alike)")
+	ErrBadHeaders        = errors.New("actors: malformed message headers")
+	ErrNilMessage        = errors.New("actors: message is nil")
+	ErrUnknownSerializer = errors.New("actors: unknown serializer (add it to Config.Serializers)")
 )

@@ -29,11 +29,11 @@ func ParseHeaders(b []byte) (map[string]string, error) {
 	for len(b) > 0 {
 		k, n := protowire.ConsumeString(b)
 		if n < 0 {
-			return nil, fmt.Errorf("%w: a key is cut off", ErrBadHeaders)
+			return nil, fmt.Errorf("%w: truncated key", ErrBadHeaders)
 		}
 		v, m := protowire.ConsumeString(b[n:])
 		if m < 0 {
-			return nil, fmt.Errorf("%w: the value of %q is cut off", ErrBadHeaders, k)
+			return nil, fmt.Errorf("%w: truncated value of %q", ErrBadHeaders, k)
 		}
 		headers[k] = v
 		b = b[n+m:]

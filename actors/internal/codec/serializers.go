@@ -106,7 +106,7 @@ func (j *jsonText) Decode(typeName string, payload []byte) (any, error) {
 		return m, protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(payload, m)
 	}
 	if !json.Valid(payload) {
-		return nil, errors.New("that is no JSON")
+		return nil, errors.New("invalid JSON")
 	}
 	return protoactor.NewJSON(typeName, string(payload)), nil
 }

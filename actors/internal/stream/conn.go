@@ -212,7 +212,7 @@ func (s *stream) await(ctx context.Context) error {
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return fmt.Errorf("no answer from the node: %w", ctx.Err())
+			return fmt.Errorf("no response from the peer: %w", ctx.Err())
 		}
 	}
 }
@@ -277,7 +277,7 @@ func (s *stream) apply(f *frame) error {
 		s.in.ringEnd = f.pos
 	case frameCredit:
 		if f.n > s.out.sent {
-			return fmt.Errorf("%w: %d bytes given back of %d", ErrStreamProtocol, f.n, s.out.sent)
+			return fmt.Errorf("%w: credit of %d bytes returned, %d outstanding", ErrStreamProtocol, f.n, s.out.sent)
 		}
 		s.out.freed = max(s.out.freed, f.n)
 	case frameFin:

@@ -66,7 +66,7 @@ type frame struct {
 	body       []byte
 }
 
-var errBadFrame = errors.New("the frame of a stream does not decode: the peer speaks another version")
+var errBadFrame = errors.New("actors: malformed stream frame")
 
 // maxFrameHead is the longest frame without its body.
 const maxFrameHead = 1 + 3*binary.MaxVarintLen64
@@ -82,14 +82,14 @@ func (f *frame) append(b []byte) []byte {
 // parseFrame reads a frame; its body is part of b.
 func parseFrame(b []byte) (frame, error) {
 	if len(b) == 0 || b[0] == 0 || frameKind(b[0]) > frameReturnRing {
-		return frame{}, fmt.Errorf("%w: an unknown kind", errBadFrame)
+		return frame{}, fmt.Errorf("%w: unknown kind", errBadFrame)
 	}
 	f := frame{kind: frameKind(b[0])}
 	b = b[1:]
 	for _, v := range []*uint64{&f.pos, &f.id, &f.n} {
 		x, n := binary.Uvarint(b)
 		if n <= 0 {
-			return frame{}, fmt.Errorf("%w: a number is cut off", errBadFrame)
+			return frame{}, fmt.Errorf("%w: truncated number", errBadFrame)
 		}
 		*v, b = x, b[n:]
 	}

@@ -52,7 +52,7 @@ func (r *receiver) arrive(pos uint64, p piece, window uint64) error {
 	end := pos + p.size
 	switch {
 	case r.got-r.given > window:
-		return fmt.Errorf("%w: %d bytes are under way, over the window of %d", ErrStreamProtocol, r.got-r.given, window)
+		return fmt.Errorf("%w: %d bytes in flight exceed the window of %d", ErrStreamProtocol, r.got-r.given, window)
 	case pos < r.next || twice || p.size == 0 || end < pos || (r.fin >= 0 && end > uint64(r.fin)):
 		return fmt.Errorf("%w: %d bytes at %d", ErrStreamProtocol, p.size, pos)
 	case pos > r.next:
@@ -76,7 +76,7 @@ func (r *receiver) push(p piece) {
 // end: the other end writes no more. The first release says so twice after CloseWrite and Close.
 func (r *receiver) end(pos uint64) error {
 	if (r.fin >= 0 && pos != uint64(r.fin)) || pos < r.next || pos > 1<<62 {
-		return fmt.Errorf("%w: an end at %d", ErrStreamProtocol, pos)
+		return fmt.Errorf("%w: unexpected end at %d", ErrStreamProtocol, pos)
 	}
 	r.fin = int64(pos)
 	return nil

@@ -48,7 +48,7 @@ func refusal(f *frame) error {
 		}
 		return ErrServiceBusy
 	default:
-		return fmt.Errorf("%w: the node refuses this version of streams (%d)", ErrStreamProtocol, f.n)
+		return fmt.Errorf("%w: peer refused the stream with unknown code %d", ErrStreamProtocol, f.n)
 	}
 }
 
@@ -238,7 +238,7 @@ func (t *Table) Deliver(from *endpoint.Endpoint, d *session.Delivery) error {
 	}
 	id, err := strconv.ParseUint(strings.TrimPrefix(d.Target.S, streamPrefix), 36, 64)
 	if err != nil {
-		return fmt.Errorf("%w: %q is no stream: %w", ErrStreamProtocol, d.Target.S, err)
+		return fmt.Errorf("%w: invalid stream id %q: %w", ErrStreamProtocol, d.Target.S, err)
 	}
 	t.mu.Lock()
 	s := t.byID[id]
