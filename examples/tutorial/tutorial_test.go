@@ -13,7 +13,6 @@ import (
 
 func TestMain(m *testing.M) { leaks.Main(m) }
 
-// The story is the one that docs/tutorial.md prints.
 func TestStory(t *testing.T) {
 	var out bytes.Buffer
 	require.NoError(t, run(t.Context(), &out), "%s", &out)

@@ -1,5 +1,5 @@
 // Package compat checks the promises of docs/compatibility.md against the first release, which it builds from git history, and runs the
-// commands of docs/install.md as a new user would. It needs git, tar, qemu-io and access to a module proxy.
+// manual's commands and programs as a new user would. It needs git, tar, qemu-io and access to a module proxy.
 //
 //	go test -C test/compat -v .
 package compat

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -9,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The changes fit the version of protoactor that this module uses, and the page names what does not run. The tests themselves
+// The changes fit the version of protoactor that this module uses, and -list names what does not run. The tests themselves
 // take minutes: go run ./test/upstream.
 func TestPatchesFit(t *testing.T) {
 	root, err := output(t.Context(), "list", "-m", "-f", "{{.Dir}}", protoactor)
@@ -23,20 +22,13 @@ func TestPatchesFit(t *testing.T) {
 		require.Error(t, switchOn(copied, file), "once on, it is not off")
 	}
 
-	page, err := os.ReadFile("../../docs/upstream.md")
-	require.NoError(t, err)
 	var listed strings.Builder
 	show(&listed)
 	for _, l := range left {
 		require.Contains(t, listed.String(), l.where)
-		require.Contains(t, string(page), "| "+l.where+" | "+l.why+" |")
 	}
 	for _, f := range flaky {
 		require.Contains(t, listed.String(), f.where())
-		require.Contains(t, string(page), "| "+f.where()+" | "+f.why+" |")
-	}
-	for _, p := range packages {
-		require.Contains(t, string(page), "`"+p+"`")
 	}
 }
 

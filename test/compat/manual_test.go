@@ -1,0 +1,133 @@
+package compat
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// reader follows a page of the manual in an empty directory.
+type reader struct {
+	*user
+	page string
+}
+
+// newReader changes only the page's ports, and the checkout's location, whose real path keeps the build cache valid.
+func newReader(t *testing.T, page string) *reader {
+	changes := []string{"../railyard", current.dir}
+	for _, documented := range []string{"7400", "7401"} {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		require.NoError(t, err)
+		defer l.Close()
+		changes = append(changes, documented, fmt.Sprint(l.Addr().(*net.TCPAddr).Port))
+	}
+	return &reader{&user{t: t, dir: t.TempDir()}, strings.NewReplacer(changes...).Replace(readFile(t, current.dir, page))}
+}
+
+func (r *reader) blocks(language string) (list []string) {
+	for _, m := range regexp.MustCompile("(?ms)^```"+language+"\n(.*?)^```").FindAllStringSubmatch(r.page, -1) {
+		list = append(list, m[1])
+	}
+	require.NotEmpty(r.t, list, "no %s block", language)
+	return list
+}
+
+// save writes each source to the file that its first line names, or else to main.go.
+func (r *reader) save(sources ...string) {
+	for _, source := range sources {
+		name := "main.go"
+		if m := regexp.MustCompile(`^// (\w+\.go)\n`).FindStringSubmatch(source); m != nil {
+			name = m[1]
+		}
+		require.NoError(r.t, os.WriteFile(filepath.Join(r.dir, name), []byte(source), 0o600))
+	}
+}
+
+// terminal runs a shell block, and leaves its last command running.
+func (r *reader) terminal(block string) *process {
+	last := strings.LastIndex(strings.TrimSpace(block), "\n") + 1
+	r.sh(block[:last])
+	return start(r.t, r.dir, strings.Fields(block[last:])...)
+}
+
+// expect skips output up to the next line with the text.
+func (p *process) expect(text string) {
+	p.t.Helper()
+	for p.out.Scan() {
+		if p.t.Log(p.out.Text()); strings.Contains(p.out.Text(), text) {
+			return
+		}
+	}
+	p.t.Fatalf("the output ended before %q", text)
+}
+
+func TestInstallAndFollowTheTutorial(t *testing.T) {
+	r := newReader(t, "docs/tutorial.md")
+	sh := r.blocks("sh")
+	require.Len(t, sh, 3)
+	r.sh(sh[0])
+	r.save(r.blocks("go")...)
+	server := r.terminal(sh[1])
+	server.expect("Press Enter")
+	client := r.terminal(sh[2])
+	prompt := ""
+	for line := range strings.Lines(r.blocks("text")[0]) {
+		if strings.HasPrefix(line, "RailDown") || strings.HasPrefix(line, "RailRejoined") {
+			prompt = server.ask("")
+		}
+		client.expect(strings.TrimSpace(line))
+	}
+	require.Contains(t, prompt, "exit", "the rail was cut and repaired")
+}
+
+// patch applies a diff whose hunks are separated by "@@" lines.
+func patch(t *testing.T, source, diff string) string {
+	for hunk := range strings.SplitSeq(diff, "@@\n") {
+		var before, after string
+		for line := range strings.Lines(hunk) {
+			if line[0] != '+' {
+				before += line[1:]
+			}
+			if line[0] != '-' {
+				after += line[1:]
+			}
+		}
+		require.Equal(t, 1, strings.Count(source, before), before)
+		source = strings.Replace(source, before, after, 1)
+	}
+	return source
+}
+
+func TestInstallAndFollowTheMigrationGuide(t *testing.T) {
+	for _, stage := range []string{"before", "after"} {
+		t.Run(stage, func(t *testing.T) {
+			r := newReader(t, "docs/migration.md")
+			source := r.blocks("go")[0]
+			if stage == "after" {
+				source = patch(t, source, r.blocks("diff")[0])
+			}
+			r.save(source)
+			r.sh("go mod init app\n" + r.blocks("sh")[0])
+			r.terminal("./app").expect("Press Enter")
+			require.Regexp(t, `"hello" +<nil>`, r.sh("./app hello"))
+			require.Equal(t, stage == "after", strings.Contains(r.sh("go list -deps"), "railyard/actors"))
+		})
+	}
+}
+
+func TestInstallAndRunTheOtherPrograms(t *testing.T) {
+	r := newReader(t, "README.md")
+	install := "go mod init app\n" + r.blocks("sh")[0]
+	r.save(r.blocks("go")...)
+	require.Contains(t, r.sh(install+"go run ."), "Hello, world!")
+
+	r = newReader(t, "docs/testing-apps.md")
+	r.save(r.blocks("go")...)
+	require.Contains(t, r.sh(install+"go test -vet=off -v"), "--- PASS: Test")
+}
