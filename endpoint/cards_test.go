@@ -203,7 +203,7 @@ func TestCardsAreReported(t *testing.T) {
 		p.network.Wire("10.0.0.1", "10.0.0.2").Cut()
 		p.hosts[0].plug("docker0", "docker1")
 		pass(away / 2)
-		require.Contains(t, p.ab.Rails()[0].Reason, "this host has no such card any more")
+		require.Contains(t, p.ab.Rails()[0].Reason, "no such NIC on this host")
 		require.Len(t, p.a.events.of(rail.DeviceWarning), 1)
 		pass(away)
 		gone := p.a.events.of(rail.DeviceGone)

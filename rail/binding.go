@@ -9,30 +9,28 @@ import (
 	"strings"
 )
 
-// Kinds that a binding may name without the node having injected others.
+// Names of the built-in transports.
 const (
 	KindTCP   = "tcp"
 	KindVerbs = "verbs"
 )
 
 // ErrBinding is wrapped by every error of Binding.Validate and ValidateBindings.
-var ErrBinding = errors.New("rail binding refused")
+var ErrBinding = errors.New("rail: invalid binding")
 
-// Binding says which local device one rail uses and how peers reach it.
-//
-// The zero value is not valid; build one with TCP or Verbs, or fill the fields and call Validate.
+// Binding selects a local NIC and the address at which peers reach it. Create one with [TCP], [Card] or [Verbs]; the zero value is
+// invalid.
 type Binding struct {
-	// Kind is the transport's name: "tcp", "verbs", or that of an injected Kind.
+	// Kind is the transport's name: "tcp", "verbs", or that of a custom [Kind].
 	Kind string
-	// Address is where the rail listens and from where it dials: "ip:port" for tcp (port 0: the system
-	// chooses), the kind's own notation for others. Empty for verbs. Only ":port" where Name says which card's.
+	// Address is the local address to listen on and dial from. For TCP it is "ip:port", where port 0 is ephemeral, or ":port" if
+	// Name selects the NIC. For verbs see [WiredAt]. A custom transport defines its own format.
 	Address string
-	// Advertise is the address that peers are told to dial instead of Address: that of a forwarder or a
-	// NAT. Empty: the address in force.
+	// Advertise, if set, is the address that peers dial instead of Address, such as that of a NAT or TCP proxy.
 	Advertise string
-	// Name is shown beside the address in logs and dashboards: the card's name. It may be empty.
+	// Name is the NIC's interface name, if known.
 	Name string
-	// Device and Port name an RMA-capable port ("mlx5_0", 1). Verbs only.
+	// Device and Port select the RDMA port of a verbs binding, such as "mlx5_0" and 1.
 	Device string
 	Port   int
 	// Fabric holds the traffic class and the other network settings.
@@ -45,17 +43,17 @@ type Binding struct {
 	Connections int
 }
 
-// BindingOption changes a binding that TCP makes.
+// BindingOption is an option of [TCP], [Card] and [Verbs].
 type BindingOption func(*Binding)
 
-// Advertised makes peers dial address ("host:port") in place of the binding's own: a forwarder or NAT.
+// Advertised makes peers dial address ("host:port") instead of the binding's own. Use it behind a NAT or TCP proxy.
 func Advertised(address string) BindingOption {
 	return func(b *Binding) { b.Advertise = address }
 }
 
-// TCP binds a rail to the card that has the address ("10.0.0.1:7400", "[fd00::1]:7400"; port 0 or none: the
-// system chooses). "localhost" is 127.0.0.1, and ":7400" is every usable NIC (see [Binding.Wildcard]). The result is checked by
-// Validate, not here.
+// TCP returns a binding for a local address such as "10.0.0.1:7400" or "[fd00::1]:7400". A zero or missing port is ephemeral.
+// "localhost" is 127.0.0.1, and ":7400" is every usable NIC (see [Binding.Wildcard]). The address is validated when the node
+// starts.
 func TCP(address string, opts ...BindingOption) Binding {
 	b := Binding{Kind: KindTCP, Address: withPort(address)}
 	for _, opt := range opts {
@@ -64,8 +62,8 @@ func TCP(address string, opts ...BindingOption) Binding {
 	return b
 }
 
-// Card binds a rail to a card by its name ("eth1"), at whatever address the card has (the first one); port 0: the system
-// chooses. The card need not be there, or have an address, when the node starts: the rail comes when both are.
+// Card returns a TCP binding for the first address of the named NIC, such as "eth1". Port 0 is ephemeral. If the NIC is missing or
+// has no address, its rails start when it gets one.
 func Card(name string, port uint16, opts ...BindingOption) Binding {
 	b := Binding{Kind: KindTCP, Name: name, Address: ":" + strconv.Itoa(int(port))}
 	for _, opt := range opts {
@@ -74,13 +72,13 @@ func Card(name string, port uint16, opts ...BindingOption) Binding {
 	return b
 }
 
-// Follows tells whether the binding names a card, and takes the address that the card has.
+// Follows reports whether the binding selects a NIC by name and follows its address.
 func (b Binding) Follows() bool {
 	return b.Kind == KindTCP && b.Name != "" && strings.HasPrefix(b.Address, ":")
 }
 
-// Verbs binds a rail to an RDMA port: the device's name as the system shows it, ports counted from 1. Peers wire its queue pairs up over
-// TCP, at the port's own address and the TCP port that WiredAt gives.
+// Verbs returns a binding for an RDMA port. Ports are numbered from 1. Connection setup uses TCP at the port's IP address; see
+// [WiredAt].
 func Verbs(device string, port int, opts ...BindingOption) Binding {
 	b := Binding{Kind: KindVerbs, Device: device, Port: port}
 	for _, opt := range opts {
@@ -89,7 +87,8 @@ func Verbs(device string, port int, opts ...BindingOption) Binding {
 	return b
 }
 
-// WiredAt gives a verbs binding's TCP port for the wire-up. Without it the system chooses one, which only a peer of another rail learns.
+// WiredAt fixes the TCP port that a verbs binding uses for connection setup. By default it is ephemeral, and peers learn it over
+// another rail.
 func WiredAt(port uint16) BindingOption {
 	return func(b *Binding) { b.Address = ":" + strconv.Itoa(int(port)) }
 }
@@ -105,7 +104,7 @@ func withPort(address string) string {
 	return address
 }
 
-// String names the binding as logs and Status show it: the address, or device/port.
+// String returns the address, or device/port for verbs.
 func (b Binding) String() string {
 	if b.Kind == KindVerbs {
 		return b.Device + "/" + strconv.Itoa(b.Port)
@@ -116,8 +115,8 @@ func (b Binding) String() string {
 	return b.Address
 }
 
-// Validate checks the fields that the binding's kind uses. kinds names injected kinds beside tcp and verbs; their
-// addresses are theirs to judge. The error wraps ErrBinding and names the field and its value.
+// Validate returns an error that wraps [ErrBinding] if a field is invalid. kinds lists the custom transports, whose address format
+// is not checked.
 func (b Binding) Validate(kinds ...string) error {
 	if err := errors.Join(b.Fabric.validate(b.Kind), validatePlane(b.Plane), b.validateUse()); err != nil {
 		return err
@@ -147,10 +146,10 @@ func (b Binding) validateTCP() error {
 	}
 	ap, err := netip.ParseAddrPort(b.Address)
 	if err != nil {
-		return refuse("Address", b.Address, `want "ip:port" of a local card, such as "10.0.0.1:7400": `+err.Error())
+		return refuse("Address", b.Address, `must be "ip:port" of a local NIC, such as "10.0.0.1:7400": `+err.Error())
 	}
 	if ap.Addr().IsMulticast() {
-		return refuse("Address", b.Address, "a multicast address cannot carry a rail: give the card's own")
+		return refuse("Address", b.Address, "must not be a multicast address")
 	}
 	if b.Device != "" || b.Port != 0 {
 		return refuse("Device", b.String(), "only verbs rails name a device and port; tcp rails name an address")
@@ -163,13 +162,13 @@ func (b Binding) validateTCP() error {
 
 func (b Binding) validateCard() error {
 	if strings.ContainsAny(b.Name, "/ ") {
-		return refuse("Name", b.Name, `want a card's name such as "eth1"; "railyard info" lists them`)
+		return refuse("Name", b.Name, `must be a NIC name such as "eth1" ("railyard info" lists them)`)
 	}
 	if _, err := strconv.ParseUint(b.Address[1:], 10, 16); err != nil {
-		return refuse("Address", b.Address, `a card by its name takes ":port" alone, 0 to 65535`)
+		return refuse("Address", b.Address, `with a NIC name it must be ":port", 0 to 65535`)
 	}
 	if b.Device != "" || b.Port != 0 {
-		return refuse("Device", b.Device, "only verbs rails name an RDMA device; a card's name belongs in Name")
+		return refuse("Device", b.Device, "only verbs rails have an RDMA device (put a NIC name in Name)")
 	}
 	if b.Advertise == "" {
 		return nil
@@ -181,14 +180,14 @@ func (b Binding) validateCard() error {
 func validateAdvertise(address string) error {
 	colon := strings.LastIndexByte(address, ':')
 	if colon <= 0 {
-		return refuse("Advertise", address, `want "host:port" as peers should dial it`)
+		return refuse("Advertise", address, `must be "host:port"`)
 	}
 	host, port := strings.Trim(address[:colon], "[]"), address[colon+1:]
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
-		return refuse("Advertise", address, "peers need a port from 1 to 65535 to dial")
+		return refuse("Advertise", address, "the port must be 1 to 65535")
 	}
 	if ip, err := netip.ParseAddr(host); err == nil && ip.IsUnspecified() {
-		return refuse("Advertise", address, "peers cannot dial an unspecified address: give the one they reach")
+		return refuse("Advertise", address, "peers cannot dial an unspecified address")
 	}
 	if strings.ContainsAny(host, " /") || host == "" {
 		return refuse("Advertise", address, "the host part is not a name or an address")
@@ -198,15 +197,15 @@ func validateAdvertise(address string) error {
 
 func (b Binding) validateVerbs() error {
 	if b.Device == "" || strings.ContainsAny(b.Device, "/ ") {
-		return refuse("Device", b.Device, `want an RDMA device's name such as "mlx5_0"; "railyard info" lists them`)
+		return refuse("Device", b.Device, `must be an RDMA device name such as "mlx5_0" ("railyard info" lists them)`)
 	}
 	if b.Port < 1 || b.Port > 254 {
-		return refuse("Port", strconv.Itoa(b.Port), "ports of an RDMA device count from 1 to 254")
+		return refuse("Port", strconv.Itoa(b.Port), "must be 1 to 254")
 	}
 	if b.Address != "" {
 		tcp, only := strings.CutPrefix(b.Address, ":")
 		if _, err := strconv.ParseUint(tcp, 10, 16); err != nil || !only {
-			return refuse("Address", b.Address, `a verbs rail is named by Device and Port; its wire-up takes ":port" alone, 0 to 65535`)
+			return refuse("Address", b.Address, `for a verbs rail it must be ":port", 0 to 65535, the TCP port for connection setup`)
 		}
 	}
 	if b.Advertise == "" {
@@ -227,7 +226,7 @@ func ValidateBindings(bindings []Binding, kinds ...string) error {
 			continue
 		}
 		if first, twice := seen[identity]; twice {
-			return fmt.Errorf("%w: rails %d and %d both use %s: give each rail its own card or port",
+			return fmt.Errorf("%w: rails %d and %d both use %s (each needs its own NIC or port)",
 				ErrBinding, first, i, b)
 		}
 		seen[identity] = i

@@ -45,7 +45,7 @@ func TestBindingsAreRefusedByFieldAndValue(t *testing.T) {
 		{TCP("224.0.0.1:7400"), "Address", "multicast"},
 		{Binding{Kind: KindTCP, Address: "10.0.0.1:7400", Device: "mlx5_0"}, "Device", "only verbs"},
 		{TCP("10.0.0.1:7400", Advertised("gateway")), "Advertise", `"gateway"`},
-		{TCP("10.0.0.1:7400", Advertised(":7400")), "Advertise", "as peers should dial it"},
+		{TCP("10.0.0.1:7400", Advertised(":7400")), "Advertise", "host:port"},
 		{TCP("10.0.0.1:7400", Advertised("gateway:0")), "Advertise", "1 to 65535"},
 		{TCP("10.0.0.1:7400", Advertised("gateway:http")), "Advertise", `"gateway:http"`},
 		{TCP("10.0.0.1:7400", Advertised("0.0.0.0:7400")), "Advertise", "unspecified"},
@@ -54,7 +54,7 @@ func TestBindingsAreRefusedByFieldAndValue(t *testing.T) {
 		{Verbs("mlx5_0/1", 1), "Device", `"mlx5_0/1"`},
 		{Verbs("mlx5_0", 0), "Port", `"0"`},
 		{Verbs("mlx5_0", 255), "Port", `"255"`},
-		{Binding{Kind: KindVerbs, Device: "mlx5_0", Port: 1, Address: "10.0.0.1:1"}, "Address", "Device and Port"},
+		{Binding{Kind: KindVerbs, Device: "mlx5_0", Port: 1, Address: "10.0.0.1:1"}, "Address", "connection setup"},
 	} {
 		err := c.binding.Validate()
 		require.ErrorIs(t, err, ErrBinding, "%+v", c.binding)

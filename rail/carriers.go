@@ -173,7 +173,7 @@ func (r *railActor) retire(m *Retire) {
 			return
 		}
 	}
-	r.log.Debug("retire for a generation that is gone already", zap.Uint64("generation", uint64(m.Generation)))
+	r.log.Debug("ignoring retire for a closed generation", zap.Uint64("generation", uint64(m.Generation)))
 }
 
 // fail ends a carrier's line at once, and lets its transport fail, so that the failure takes the one way of all.

@@ -24,10 +24,10 @@ func Look() (Host, error) {
 
 // Why a device that a node has used is not there.
 var (
-	errCardGone   = errors.New("this host has no such card any more")
-	errNoAddress  = errors.New("it has no address that a peer could reach")
-	errOtherCard  = errors.New("it has lost this address")
-	errNowhere    = errors.New("no card of this host has this address any more")
+	errCardGone   = errors.New("no such NIC on this host")
+	errNoAddress  = errors.New("no routable address")
+	errOtherCard  = errors.New("address removed")
+	errNowhere    = errors.New("no local NIC has this address")
 	errNotAllowed = errors.New("cannot carry a rail")
 )
 
@@ -87,13 +87,13 @@ func (h Host) Lacks(b Binding) error {
 	d := h.card(b.Name)
 	switch {
 	case d == nil:
-		return fmt.Errorf("card %s: %w", b.Name, errCardGone)
+		return fmt.Errorf("NIC %s: %w", b.Name, errCardGone)
 	case len(d.Addresses) == 0:
-		return fmt.Errorf("card %s: %w", b.Name, errNoAddress)
+		return fmt.Errorf("NIC %s: %w", b.Name, errNoAddress)
 	case !slices.ContainsFunc(d.Addresses, func(p netip.Prefix) bool { return p.Addr() == ap.Addr() }):
-		return fmt.Errorf("card %s: %w (%s)", b.Name, errOtherCard, ap.Addr())
+		return fmt.Errorf("NIC %s: %w (%s)", b.Name, errOtherCard, ap.Addr())
 	case !d.Usable:
-		return fmt.Errorf("card %s %w: %s", b.Name, errNotAllowed, d.Why)
+		return fmt.Errorf("NIC %s %w: %s", b.Name, errNotAllowed, d.Why)
 	}
 	return nil
 }
@@ -106,7 +106,7 @@ type IgnoredError struct {
 
 // Error says which card, why, and what to do.
 func (e *IgnoredError) Error() string {
-	return fmt.Sprintf("card %s is not used: %s", e.Card, e.Why)
+	return fmt.Sprintf("NIC %s is not used: %s", e.Card, e.Why)
 }
 
 // Ignored lists the cards that a node without bindings does not use. Loopback is no card that anybody would miss.

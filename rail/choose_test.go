@@ -42,7 +42,7 @@ func TestCardsAreChosen(t *testing.T) {
 func TestIgnoredCardsSayWhy(t *testing.T) {
 	list := someHost().Ignored()
 	require.Len(t, list, 2)
-	assert.Equal(t, "card docker0 is not used: a bridge", list[0].Error())
+	assert.Equal(t, "NIC docker0 is not used: a bridge", list[0].Error())
 	assert.Equal(t, "eth1", list[1].Card)
 }
 

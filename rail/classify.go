@@ -10,25 +10,25 @@ import (
 
 // ErrNotNeeded is Join's answer to a candidate whose rail has answered on its older connection meanwhile. The
 // candidate goes; nothing has failed.
-var ErrNotNeeded = errors.New("candidate connection not needed: the older one has answered")
+var ErrNotNeeded = errors.New("rail: replacement connection dropped because the old one recovered")
 
 // ErrSuperseded is why a generation ends when the session has taken a newer one in its place.
-var ErrSuperseded = errors.New("a newer connection of the same rail took its place")
+var ErrSuperseded = errors.New("rail: connection replaced by a newer one")
 
 // ErrStopped is why a generation ends when its transport, rail or endpoint is stopped.
-var ErrStopped = errors.New("the rail was stopped on this side")
+var ErrStopped = errors.New("rail: stopped locally")
 
 // errRestarted is why a generation ends when its rail actor had a bug.
-var errRestarted = &PanicError{Value: "the rail actor restarts with a new connection"}
+var errRestarted = &PanicError{Value: "rail: actor restarted"}
 
 // errNobodyDialed and errNotAsked say why a rail without any failure is not up.
 var (
-	errNobodyDialed = errors.New("the peer has not dialed this rail: check its card and the path from there")
-	errNotAsked     = errors.New("the first dial has not ended yet: check the card and the path to the peer's")
+	errNobodyDialed = errors.New("rail: not dialed by the peer (check its NIC and route)")
+	errNotAsked     = errors.New("rail: first dial still in progress (check the NIC and route)")
 )
 
 // errOver is why a transport ends whose generation the session has ended without saying why.
-var errOver = errors.New("the session has ended this connection's generation")
+var errOver = errors.New("rail: connection retired by the session")
 
 // PanicError is a panic of our own code (a bug) that a connection's or transport's goroutine caught, so that it costs one
 // generation and not the process.
@@ -39,7 +39,7 @@ type PanicError struct {
 
 // Error gives the panic's value; the stack is for the log.
 func (e *PanicError) Error() string {
-	return fmt.Sprintf("panic in the transport's own code (a bug, please report it): %v", e.Value)
+	return fmt.Sprintf("rail: panic in the transport (please report this bug): %v", e.Value)
 }
 
 // Unwrap gives the panic's value where it was an error.

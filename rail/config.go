@@ -13,7 +13,7 @@ import (
 )
 
 // ErrConfig is wrapped by every error of Config.Validate.
-var ErrConfig = errors.New("rail settings refused")
+var ErrConfig = errors.New("rail: invalid configuration")
 
 // Config is all that an endpoint gives one of its rails. It is not changed after Props.
 type Config struct {
@@ -74,7 +74,7 @@ func (c Config) Validate() error {
 		{"DialTimeout", c.DialTimeout}, {"HandshakeTimeout", c.HandshakeTimeout}, {"ReportAfter", c.ReportAfter},
 	} {
 		if d.value < 0 {
-			return fmt.Errorf("%w: %s is %s: give a positive time, or 0 for the default", ErrConfig, d.field, d.value)
+			return fmt.Errorf("%w: %s is %s: must be positive, or 0 for the default", ErrConfig, d.field, d.value)
 		}
 	}
 	return c.Health.Validate()

@@ -18,28 +18,27 @@ import (
 // sysfsNet is where the kernel describes its network cards.
 const sysfsNet = "/sys/class/net"
 
-// Device is a local network card, and whether a rail can use it.
+// Device describes a local NIC.
 type Device struct {
 	Name string
-	// Kind is what the kernel calls it: "device" for hardware, "veth", "bond", "bridge" …; empty where unknown.
+	// Kind is the kernel's link type, such as "device" (hardware), "veth" or "bond". It is empty if unknown.
 	Kind string
 	// Driver is the kernel module of hardware.
 	Driver string
-	// Addresses are those that a peer could reach, the ones to bind first.
+	// Addresses are the routable addresses, in order of preference.
 	Addresses []netip.Prefix
-	// Up: switched on, and the cable is in.
+	// Up reports whether the NIC is enabled and has a carrier.
 	Up bool
-	// Speed is in bits a second; 0: the card does not say.
+	// Speed is in bits per second, or 0 if unknown.
 	Speed uint64
-	// RDMA names the RMA-capable device of the same card; empty: none.
+	// RDMA names the NIC's RDMA device, if any.
 	RDMA string
-	// Usable: a rail will be made of it unless bindings are given. Why says why not, or what is odd about it.
+	// Usable reports whether a node without explicit bindings uses the NIC. Why explains an exclusion or a problem.
 	Usable bool
 	Why    string
 }
 
-// Binding makes the tcp binding of a usable card, at its first address; ok is false where it has none. Port 0: the
-// system chooses.
+// Binding returns a TCP binding for the NIC's first address, or false if the NIC is not usable. Port 0 is ephemeral.
 func (d Device) Binding(port uint16) (b Binding, ok bool) {
 	if !d.Usable || len(d.Addresses) == 0 {
 		return Binding{}, false
@@ -58,12 +57,12 @@ type card struct {
 	rdma                       string
 }
 
-// Discover lists this host's network cards, the usable ones first, then by name. It needs no privileges. What
-// cannot be read about a card is left out; the error says that the cards could not be listed at all.
+// Discover lists this host's NICs, usable ones first, then by name. It needs no privileges, and omits attributes that it cannot
+// read.
 func Discover() ([]Device, error) {
 	interfaces, err := net.Interfaces()
 	if err != nil {
-		return nil, fmt.Errorf("this host's network cards cannot be listed (name them in Config.Rails): %w", err)
+		return nil, fmt.Errorf("rail: cannot list NICs (name them in Config.Rails): %w", err)
 	}
 	links := askLinks()
 	devices := make([]Device, 0, len(interfaces))
@@ -193,7 +192,7 @@ func rdmaOf(name string) (device string) {
 // container. All others lead to this host itself or through somebody else's encapsulation.
 var cardKinds = []string{"device", "veth", "bond", "vlan", "macvlan", "ipvlan", "ipoib", "vf", "netvsc"}
 
-const whyLoopback = "loopback: it reaches this host only"
+const whyLoopback = "loopback: reaches only this host"
 
 // device judges a card.
 func (c card) device() Device {
@@ -210,17 +209,17 @@ func (c card) judge() (usable bool, why string) {
 	case c.flags&net.FlagLoopback != 0:
 		return false, whyLoopback
 	case c.master != "":
-		return false, "part of " + c.master + ", which is used in its place if it can be"
+		return false, "part of " + c.master + ", which is used instead if it is usable"
 	case c.kind == "bridge":
-		return false, "a bridge (containers, virtual machines): this host's own ports are behind it"
+		return false, "a bridge for containers or virtual machines"
 	case !slices.Contains(cardKinds, c.kind):
-		return false, "a virtual device (" + orUnknown(c.kind) + "), not a card; name its address in a binding to use it"
+		return false, "a virtual device (" + orUnknown(c.kind) + "); bind a rail to its address to use it"
 	case c.flags&net.FlagUp == 0:
-		return false, "switched off: ip link set " + c.name + " up"
+		return false, "administratively down: ip link set " + c.name + " up"
 	case len(c.addresses) == 0:
-		return false, "has no address that a peer could reach"
+		return false, "no routable address"
 	case c.flags&net.FlagRunning == 0:
-		return true, "no carrier now; its rail comes up when the cable is in"
+		return true, "no carrier; its rail starts when the link is up"
 	}
 	return true, ""
 }

@@ -1,32 +1,27 @@
-// Package rail holds what the network of one peer is made of: rails, the transports that carry them, their
-// health, and the local cards that they use.
+// Package rail implements rails: supervised connections between one local and one remote NIC.
 //
-// A rail is the actor that stands for one path, a pair of devices, to one peer. It has a state and a generation:
+// Applications use:
+//
+//   - [TCP], [Card], [Verbs] and each [BindingOption], to select NICs, and [Discover] to list them;
+//   - [Events], [Event] and [Status], to monitor rails;
+//   - [HealthConfig], to tune failure detection.
+//
+// A custom transport implements [Kind] and [Conn]. The other names connect this package to package endpoint.
+//
+// # Life cycle
 //
 //	connecting ──► up ──► suspect ──► down ──► probation ──► up
 //	                ▲        │          ▲          │
 //	                └────────┘          └──────────┘
 //
-// Its child, the transport, holds one generation's connection and offers the endpoint's operations to the lane.
-// What goes wrong with a connection is a failure of the transport (it panics with a *supervision.Failure); the
-// rail, its supervisor, asks the policy and restarts it with the next generation, or stops it.
+// The endpoint spawns one rail actor per path. Its child, the transport actor, owns one connection, called a generation. When that
+// fails, the transport panics with a *supervision.Failure, and the rail consults the policy and redials or stops. Dials,
+// handshakes and closes run in goroutines that [Config.Track] counts.
 //
-// Owner: the endpoint actor spawns one rail for each pair of devices and implements Joiner for it. The rail
-// owns its transports, they own their connections. All work that blocks (dial, handshake, close) runs in goroutines that
-// Config.Track counts, and ends within the configured timeouts, or when the transport stops.
+// # Invariants
 //
-// Invariants:
-//   - at most one generation of a rail carries work; a second connection (a candidate dialed beside a silent one) only
-//     takes its place after the session has fenced the first;
-//   - each generation that was joined is reported Lost exactly once;
-//   - each failure is judged once: one actor.SupervisorEvent, one Broke message; what fails while it is being stopped is no
-//     failure;
-//   - generations of one rail only rise;
-//   - no lock is held while a message is sent.
-//
-// Start reading at port.go (what a kind of transport must do), then messages.go (the actors' protocol), rail.go (the
-// state machine) with carriers.go (which connection a rail has), judge.go (what its failures lead to) and watch.go (when
-// it is looked at), then transport.go and line.go (one connection's life). health.go is pure and has its own story;
-// binding.go, status.go and events.go are what users see; devices.go finds the local cards, linkwatch.go hears of
-// their carriers.
+//   - At most one generation of a rail carries traffic. A replacement takes over only after the session has fenced the old one.
+//   - Generation numbers only increase, and each joined generation is reported lost exactly once.
+//   - Each failure yields one actor.SupervisorEvent and one [Broke] message. Errors while stopping are ignored.
+//   - No lock is held while a message is sent.
 package rail

@@ -11,47 +11,46 @@ import (
 	"railyard/wire"
 )
 
-// EventKind says what happened.
+// EventKind is the type of an [Event].
 type EventKind uint8
 
 const (
-	// RailUp: the rail took its first generation, or is out of probation.
+	// RailUp means that the rail connected for the first time, or finished probation.
 	RailUp EventKind = iota + 1
-	// RailSuspect: silent beyond its limit; takes no new work.
+	// RailSuspect means that the rail timed out, and gets no new traffic.
 	RailSuspect
-	// RailTrusted: a suspect rail answered before it was retired.
+	// RailTrusted means that a suspect rail responded before it was retired.
 	RailTrusted
-	// RailDown: a generation was lost. Local, Remote, Class and Cause say which card and why; InFlight how many
-	// bytes moved to other rails.
+	// RailDown means that the rail's connection failed. It sets Class, Cause and InFlight.
 	RailDown
-	// RailRejoined: the rail is back with a new generation after Outage.
+	// RailRejoined means that the rail reconnected after Outage.
 	RailRejoined
-	// RailRetired: both ends have settled how far the lost generation had got. Rerouted of the InFlight bytes had not
-	// arrived, and are first in the queue of the other rails from this moment on; Gap is how long they had stood still.
+	// RailRetired means that both ends agree on what the failed connection delivered, and other rails take over the rest. It sets
+	// InFlight, Rerouted and Gap.
 	RailRetired
-	// RailGaveUp: the policy stopped the rail for the endpoint's life.
+	// RailGaveUp means that the policy stopped the rail for the rest of the session.
 	RailGaveUp
-	// RailNeverUp: a configured rail has not come up since the endpoint began; it is still being tried.
+	// RailNeverUp means that a rail has not connected since the session began. It is still retried.
 	RailNeverUp
-	// EndpointUp: the first rail to a peer is up.
+	// EndpointUp means that the first rail to a peer is up.
 	EndpointUp
-	// EndpointDown: the peer is gone; everything open has completed with an error.
+	// EndpointDown means that the session ended, and all pending operations have failed.
 	EndpointDown
-	// MessageRefused: the peer could not take one message (unknown actor, type, or a panic there); Cause says which.
+	// MessageRefused means that a message could not be decoded or delivered, or was not allowed.
 	MessageRefused
-	// DeviceLink: a local card's carrier changed; Local is its name, Cause is nil when it came up.
+	// DeviceLink means that the carrier of the NIC named in Local changed. Cause is nil if it came up.
 	DeviceLink
-	// DeviceWarning: a device is not used, or not as it was meant. Local and Remote name it (or the local cards), Peer for whom
-	// it holds, where it does not hold for all; Cause says why, and what to do.
+	// DeviceWarning means that a NIC is unavailable or misconfigured; Cause has the remedy. Peer is set if it affects only one
+	// peer.
 	DeviceWarning
-	// DeviceIgnored: a card of this host carries no rail of a node that looks for its cards itself. Local is its name, Cause says
-	// why, as `railyard info` does. It is said for each Peer when its endpoint begins, and for all when it changes.
+	// DeviceIgnored means that discovery skipped the NIC named in Local. It is published for each new peer, and when the reason
+	// changes.
 	DeviceIgnored
-	// DeviceJoined: a card or an address came after the start, or came back. Local is its address; peers are told.
+	// DeviceJoined means that the address in Local appeared or returned.
 	DeviceJoined
-	// DeviceGone: a device was away for too long. Its rails end, and peers are told. Local is its address, Cause says why.
+	// DeviceGone means that the address in Local was missing for too long, and its rails are removed.
 	DeviceGone
-	// RailEnded: a rail is over, since one of its devices is gone or others took its place (Cause). Its number may serve again.
+	// RailEnded means that the rail was removed, because a NIC is gone or another pair replaced it. Its number may be reused.
 	RailEnded
 	// DeviceDrained: the NIC named by Local was drained, and nothing is in flight on it.
 	DeviceDrained
@@ -70,7 +69,7 @@ var eventNames = [...]string{
 	DeviceDrained: "DeviceDrained", DeviceUndrained: "DeviceUndrained", RailRedialed: "RailRedialed",
 }
 
-// String gives the constant's name.
+// String returns the constant's name.
 func (k EventKind) String() string {
 	if int(k) < len(eventNames) && eventNames[k] != "" {
 		return eventNames[k]
@@ -78,35 +77,35 @@ func (k EventKind) String() string {
 	return fmt.Sprintf("EventKind(%d)", uint8(k))
 }
 
-// MarshalText makes JSON and logs show the name.
+// MarshalText returns the constant's name.
 func (k EventKind) MarshalText() ([]byte, error) { return []byte(k.String()), nil }
 
-// Event is one fact about rails or endpoints. Fields that a kind does not use are zero.
+// Event reports a change of a rail, NIC or endpoint. Fields that its kind does not use are zero.
 type Event struct {
 	Kind EventKind
-	// Peer names the node at the other end, Rail the rail to it, Local and Remote the rail's two devices.
+	// Peer is the peer's address, Rail the rail's number, and Local and Remote its two ends.
 	Peer          string
 	Rail          wire.RailID
 	Local, Remote string
 	Generation    wire.Generation
-	// At is the wall clock's time; Publish fills it in where it is zero.
+	// At is the time of the event. Publish sets it if it is zero.
 	At time.Time
-	// Cause is why; Class whose fault it was (RailDown, RailGaveUp).
+	// Cause is the reason. Class classifies it for RailDown and RailGaveUp.
 	Cause error
 	Class supervision.Class
 	// InFlight are the bytes that were unacknowledged when the rail went down (RailDown, RailRetired).
 	InFlight uint64
-	// Rerouted are those of them that the peer had not got, and Gap the time from the last byte that was heard on the lost
-	// rail to the moment when another one could carry them (RailRetired).
+	// Rerouted is the part of InFlight that had not arrived. Gap is the stall, from the last byte received on the failed rail
+	// until another could take over (RailRetired).
 	Rerouted uint64
 	Gap      time.Duration
-	// Outage is how long the rail had been away (RailRejoined).
+	// Outage is how long the rail was down (RailRejoined).
 	Outage time.Duration
 	// Missed counts the events that this subscriber lost just before this one because it was slow.
 	Missed uint64
 }
 
-// String is one line for a log.
+// String formats the event as one log line.
 func (e Event) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s peer=%s rail=%d generation=%d", e.Kind, e.Peer, e.Rail, e.Generation)
@@ -131,10 +130,8 @@ func (e Event) String() string {
 // subscriberRoom bounds each subscriber's queue: several bursts of every rail going down and coming back.
 const subscriberRoom = 256
 
-// Events hands facts about rails to whoever wants them. The zero value is ready to use; all methods may be
-// called from any goroutine, and on nil, where they do nothing.
-//
-// Invariant: Publish never waits for a subscriber.
+// Events broadcasts events without ever waiting for a subscriber. It is safe for concurrent use. The zero value is ready, and a
+// nil *Events discards everything.
 type Events struct {
 	mu          sync.Mutex
 	closed      bool
@@ -149,11 +146,11 @@ type subscriber struct {
 	unwatch func() bool
 }
 
-// NewEvents gives an Events without subscribers.
+// NewEvents returns an Events without subscribers.
 func NewEvents() *Events { return &Events{} }
 
-// Subscribe gives a channel of the events from now on, until ctx ends or Close; then it is closed. It holds 256
-// events; what does not fit is counted in the next event's Missed.
+// Subscribe returns a channel of future events, which is closed when ctx ends or on Close. It buffers 256 events. Any beyond that
+// are dropped, and counted in the next event's Missed.
 func (e *Events) Subscribe(ctx context.Context) <-chan Event {
 	s := &subscriber{to: make(chan Event, subscriberRoom)}
 	if e == nil {
@@ -184,7 +181,7 @@ func (e *Events) drop(s *subscriber) {
 	}
 }
 
-// Publish gives ev to every subscriber that has room for it. It never blocks.
+// Publish sends ev to every subscriber whose buffer is not full.
 func (e *Events) Publish(ev Event) {
 	if e == nil {
 		return

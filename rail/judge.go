@@ -84,9 +84,9 @@ func (r *railActor) decide(h supervision.History, f supervision.Failure, now tim
 	instead := ""
 	switch {
 	case c == r.main && r.beside != nil:
-		instead = "another connection takes its place"
+		instead = "another connection replaces it"
 	case c != r.main && c != r.beside:
-		instead = "a newer connection has taken its place"
+		instead = "a newer connection replaced it"
 	case !r.cfg.Dials:
 		instead = "the peer dials this rail"
 	case !c.live:
@@ -102,7 +102,7 @@ func (r *railActor) decide(h supervision.History, f supervision.Failure, now tim
 func (r *railActor) ignore(reason any) {
 	f := supervision.Classify(reason, supervision.Failure{Local: r.cfg.Local, Remote: r.cfg.Remote})
 	if f.Class == supervision.Bug {
-		r.log.Error("bug in a transport that was being stopped", zap.Error(f.Err), zap.Stack("stack"))
+		r.log.Error("panic in a stopping transport", zap.Error(f.Err), zap.Stack("stack"))
 	}
 }
 
@@ -131,7 +131,7 @@ func (r *railActor) report(c *carrier, f supervision.Failure, d supervision.Dire
 		zap.Error(f.Err),
 	}
 	if f.Class == supervision.Bug {
-		r.log.Error("bug in a transport", append(fields, zap.Stack("stack"))...)
+		r.log.Error("panic in a transport", append(fields, zap.Stack("stack"))...)
 		return
 	}
 	r.log.Debug("transport failed", fields...)
@@ -196,7 +196,7 @@ func (r *railActor) giveUp(c *carrier, f supervision.Failure) {
 		r.drop(beside)
 	}
 	r.mem.gaveUp = true
-	r.log.Warn("rail given up by the policy", zap.Error(f.Err))
+	r.log.Warn("rail stopped by the supervision policy", zap.Error(f.Err))
 	r.publish(Event{Kind: RailGaveUp, Generation: c.line.Load().generation, Cause: &f, Class: f.Class})
 	r.tell(&GaveUp{Rail: r.cfg.ID, Failure: f})
 }

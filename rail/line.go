@@ -76,7 +76,7 @@ func (l *line) dial() (link Link, err error) {
 	defer done()
 	conn, err := l.cfg.Kind.Dial(ctx, l.cfg.Local, l.cfg.Remote)
 	if err != nil {
-		return nil, fmt.Errorf("rail cannot connect: %w", err)
+		return nil, fmt.Errorf("rail: cannot connect: %w", err)
 	}
 	if !l.hold(conn) {
 		return nil, ErrStopped
@@ -95,13 +95,13 @@ func (l *line) join(conn Conn) (Link, error) {
 		if killed && l.ctx.Err() == nil && !errors.Is(err, context.DeadlineExceeded) {
 			err = fmt.Errorf("%w (%w)", err, context.DeadlineExceeded)
 		}
-		return nil, fmt.Errorf("rail handshake with %s failed: %w", l.cfg.Remote, err)
+		return nil, fmt.Errorf("rail: handshake with %s failed: %w", l.cfg.Remote, err)
 	}
 	if !l.confirm() {
 		return nil, ErrStopped
 	}
 	if killed {
-		return nil, fmt.Errorf("rail handshake with %s came too late, %s is allowed: %w",
+		return nil, fmt.Errorf("rail: handshake with %s timed out after %s: %w",
 			l.cfg.Remote, l.cfg.HandshakeTimeout, context.DeadlineExceeded)
 	}
 	return link, nil

@@ -200,7 +200,7 @@ func (d *devicesActor) seen(ctx actor.Context, m *linkSeen) {
 	if !record.up {
 		event.Cause = &SilenceError{Symptom: NoCarrier}
 	}
-	d.cfg.Logger.Info("card's carrier changed", zap.String("device", m.state.Device), zap.Bool("up", record.up))
+	d.cfg.Logger.Info("NIC carrier changed", zap.String("device", m.state.Device), zap.Bool("up", record.up))
 	d.cfg.Events.Publish(event)
 	for _, s := range d.cards.subscribers {
 		ctx.Send(s, &LinkChanged{Device: m.state.Device, Addresses: record.addresses, Up: record.up})
@@ -212,10 +212,10 @@ func (d *devicesActor) seen(ctx actor.Context, m *linkSeen) {
 func (d *devicesActor) ended(ctx actor.Context, err error) {
 	d.cancel()
 	if !d.cards.worked {
-		d.cfg.Logger.Warn("no hints about local cards' carriers; rails notice by silence alone", zap.Error(err))
+		d.cfg.Logger.Warn("link monitoring unavailable; relying on heartbeats", zap.Error(err))
 		return
 	}
-	d.cfg.Logger.Debug("hints about local cards interrupted", zap.Error(err))
+	d.cfg.Logger.Debug("link monitoring interrupted", zap.Error(err))
 	root, self := ctx.ActorSystem().Root, ctx.Self()
 	d.timer = time.AfterFunc(linkRetry, func() { root.Send(self, &linksAgain{life: d}) })
 }

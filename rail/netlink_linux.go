@@ -16,7 +16,7 @@ import (
 const linkRoom = 64
 
 // errNetlinkEnded: the kernel's stream of updates has ended without a word.
-var errNetlinkEnded = errors.New("the kernel ended the stream of link updates")
+var errNetlinkEnded = errors.New("rail: netlink subscription closed")
 
 // hostLinks is what netlink tells of links and of their addresses.
 func hostLinks(ctx context.Context, report func(LinkState)) error {
@@ -27,7 +27,7 @@ func hostLinks(ctx context.Context, report func(LinkState)) error {
 	links, addresses := make(chan netlink.LinkUpdate, linkRoom), make(chan netlink.AddrUpdate, linkRoom)
 	err := netlink.LinkSubscribeWithOptions(links, w.done, netlink.LinkSubscribeOptions{ListExisting: true, ErrorCallback: w.failed})
 	if err != nil {
-		return fmt.Errorf("netlink is not there: %w", err)
+		return fmt.Errorf("rail: subscribing to netlink link updates: %w", err)
 	}
 	defer func() { // its goroutine may be about to hand one over
 		end()
@@ -35,7 +35,7 @@ func hostLinks(ctx context.Context, report func(LinkState)) error {
 		}
 	}()
 	if err := netlink.AddrSubscribeWithOptions(addresses, w.done, netlink.AddrSubscribeOptions{ErrorCallback: w.failed}); err != nil {
-		return fmt.Errorf("netlink does not tell of addresses: %w", err)
+		return fmt.Errorf("rail: subscribing to netlink address updates: %w", err)
 	}
 	defer func() {
 		end()
@@ -47,7 +47,7 @@ func hostLinks(ctx context.Context, report func(LinkState)) error {
 	if ctx.Err() != nil {
 		return nil
 	}
-	return fmt.Errorf("watching local cards: %w", w.cause())
+	return fmt.Errorf("rail: monitoring NICs: %w", w.cause())
 }
 
 // linkWatch is one subscription.

@@ -22,7 +22,7 @@ func hostLinks(ctx context.Context, report func(LinkState)) error {
 	for {
 		cards, err := net.Interfaces()
 		if err != nil {
-			return fmt.Errorf("looking at local cards: %w", err)
+			return fmt.Errorf("rail: listing NICs: %w", err)
 		}
 		seen := make(map[string]bool, len(cards))
 		for _, card := range cards {

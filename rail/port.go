@@ -113,7 +113,7 @@ type WriteQueue interface {
 }
 
 // ErrNoRoom is a bug in a link: its plan names no memory to read into. Reading nothing would look like the end of the stream.
-var ErrNoRoom = errors.New("rail: the link named no memory to read into")
+var ErrNoRoom = errors.New("rail: link returned no read buffer")
 
 // Land is one bracket Want, copy, Got, for a transport that has the bytes already: decrypted, or in a card's memory. plan is memory for
 // it. It gives how many bytes of b found their place; none where the region was revoked meanwhile: the next plan discards.

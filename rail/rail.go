@@ -181,7 +181,7 @@ func (r *railActor) timers(ctx actor.Context, message any) {
 			r.reportOverdue()
 		}
 	default:
-		r.log.Warn("rail does not know this message: is it sent as a pointer?",
+		r.log.Warn("rail actor received an unknown message (send a pointer)",
 			zap.String("type", fmt.Sprintf("%T", ctx.Message())))
 	}
 }
@@ -298,7 +298,7 @@ func (r *railActor) reportOverdue() {
 			cause = errNotAsked
 		}
 	}
-	r.log.Warn("rail has not come up so far; trying on", zap.Error(cause))
+	r.log.Warn("rail has never connected; still retrying", zap.Error(cause))
 	r.publish(Event{Kind: RailNeverUp, Cause: cause, Class: Classify(cause)})
 }
 

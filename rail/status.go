@@ -7,23 +7,23 @@ import (
 	"railyard/wire"
 )
 
-// State is where a rail is in its life. See the package comment for how one follows another.
+// State is a stage of a rail's life cycle; see the package documentation.
 type State uint8
 
 const (
-	// Connecting: never up so far.
+	// Connecting means that the rail has never been up.
 	Connecting State = iota
-	// Up: takes work.
+	// Up means that the rail is healthy.
 	Up
-	// Suspect: silent; takes no new work until it answers or is retired.
+	// Suspect means that the rail timed out. It gets no new traffic until it responds.
 	Suspect
-	// Down: lost; its work has moved to the other rails.
+	// Down means that the connection failed, and its traffic has moved to other rails.
 	Down
-	// Probation: back, takes a growing share of the work, being watched.
+	// Probation means that the rail has reconnected, and does not yet get its full share of traffic.
 	Probation
 )
 
-// String gives the glossary's word.
+// String returns the state's name in lower case.
 func (s State) String() string {
 	switch s {
 	case Connecting:
@@ -40,10 +40,10 @@ func (s State) String() string {
 	return fmt.Sprintf("state(%d)", uint8(s))
 }
 
-// MarshalText makes JSON and logs show the word.
+// MarshalText returns the same text as String.
 func (s State) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// UnmarshalText reads what MarshalText wrote; the error names a word that is none of a state.
+// UnmarshalText parses the output of MarshalText.
 func (s *State) UnmarshalText(text []byte) error {
 	for state := Connecting; state <= Probation; state++ {
 		if string(text) == state.String() {
@@ -51,17 +51,17 @@ func (s *State) UnmarshalText(text []byte) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("no state of a rail is called %q: is this of another version?", text)
+	return fmt.Errorf("rail: unknown state %q", text)
 }
 
-// Status is one rail as a user sees it, at one instant.
+// Status is a snapshot of one rail.
 type Status struct {
-	// Local and Remote name the two devices. Reason says why the rail is not up (empty while it is).
+	// Local and Remote are the rail's two ends. Reason explains a state other than Up.
 	Local, Remote, Reason string
 	State                 State
-	// Generation is the newest; BytesInFlight are sent and not yet acknowledged.
+	// Generation identifies the latest connection. BytesInFlight are sent and not yet acknowledged.
 	Generation, BytesInFlight uint64
-	// Rate is the measured goodput in bytes a second.
+	// Rate is the estimated capacity in bytes per second.
 	Rate      float64
 	RoundTrip time.Duration
 
@@ -69,15 +69,15 @@ type Status struct {
 	ID   wire.RailID
 	Kind string
 	Peer string
-	// Weight is the share of its fair part that the rail is given, 0 to 1; below 1 in probation.
+	// Weight is the fraction of its normal traffic share that the rail gets, from 0 to 1. It is below 1 in probation.
 	Weight float64
-	// BytesOut and BytesIn went over the rail since the endpoint began, in all its generations: payload, headers and repetitions.
+	// BytesOut and BytesIn count the rail's traffic in this session, including headers and retransmissions.
 	BytesOut, BytesIn uint64
-	// Checksums: the frames of the newest generation carry them.
+	// Checksums reports whether the latest connection uses frame checksums.
 	Checksums bool
-	// Restarts counts the generations lost so far.
+	// Restarts counts the connections lost so far.
 	Restarts uint64
-	// Since says how long the rail has been in State.
+	// Since is how long the rail has been in State.
 	Since time.Duration
 
 	// Role is the more restrictive of the roles at the rail's two ends.

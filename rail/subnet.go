@@ -13,13 +13,13 @@ import (
 
 // This file: the trap of two cards in one subnet.
 
-// LocalAddress is an address of this host, with its subnet and its card.
+// LocalAddress is an address of this host, with its subnet and NIC.
 type LocalAddress struct {
 	Card   string
 	Prefix netip.Prefix
 }
 
-// LocalAddresses lists those of all cards. What cannot be read is left out.
+// LocalAddresses lists the addresses of all NICs, omitting those that it cannot read.
 func LocalAddresses() []LocalAddress {
 	cards, err := net.Interfaces()
 	if err != nil {
@@ -40,21 +40,20 @@ func LocalAddresses() []LocalAddress {
 	return list
 }
 
-// SharedSubnetError is a trap: the system has one route to a subnet, so that all rails in it may leave by one card, and cards answer
-// for each other's addresses.
+// SharedSubnetError warns that several NICs are in one subnet, where the kernel may route all their traffic through one of them.
 type SharedSubnetError struct {
 	Subnet netip.Prefix
-	// Cards are those with an address in it, and a rail.
+	// Cards names the NICs with a rail in the subnet.
 	Cards []string
 }
 
-// Error says what happens, and what to do.
+// Error describes the problem and its remedy.
 func (e *SharedSubnetError) Error() string {
 	return fmt.Sprintf("NICs %s are all in subnet %s: by default Linux answers ARP for each on all of them, so their traffic may arrive "+
 		"on one; give each a subnet of its own, or run: %s", strings.Join(e.Cards, ", "), e.Subnet, paths.ARPFix)
 }
 
-// SharedSubnets finds the subnets in which more than one card has one of the bindings' addresses, in order.
+// SharedSubnets returns, in order, the subnets in which the bindings use more than one NIC.
 func SharedSubnets(host []LocalAddress, bindings []Binding) []*SharedSubnetError {
 	cards := make(map[netip.Prefix][]string)
 	for _, b := range bindings {

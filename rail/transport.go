@@ -63,7 +63,7 @@ func (t *transport) Receive(ctx actor.Context) {
 		}
 	case *actor.Stopped:
 	default:
-		t.cfg.Logger.Warn("transport does not know this message: is it sent as a pointer?",
+		t.cfg.Logger.Warn("transport actor received an unknown message (send a pointer)",
 			zap.String("peer", t.cfg.Peer), zap.Uint16("rail", uint16(t.cfg.ID)), zap.Any("message", m))
 	}
 }

@@ -135,7 +135,7 @@ func (r *railActor) trust(l *line, probation bool) {
 	r.enter(state, nil)
 	r.publish(Event{Kind: RailTrusted, Generation: l.generation})
 	if r.beside != nil && r.beside.accepted == nil && !r.beside.live {
-		r.log.Debug("candidate dropped", zap.Uint64("generation", uint64(r.beside.line.Load().generation)))
+		r.log.Debug("replacement connection dropped", zap.Uint64("generation", uint64(r.beside.line.Load().generation)))
 		beside := r.beside
 		r.beside = nil
 		r.drop(beside)

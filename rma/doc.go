@@ -1,23 +1,22 @@
-// Package rma holds what one-sided operations need on a node: registered memory (Region, Table),
-// the keys that let a peer at it (Key), the lease that makes revoking safe (Region.Enter, Leave,
-// Revoke), the handle of one operation (Op), and the plans that transports read and write by
-// (Scatter, Gather), and what ties a region's registration with a card to its revoke (Mapping).
+// Package rma defines one-sided remote memory access: puts into and gets from memory that a peer has registered, without running
+// an actor there.
 //
-// It is plain code: no goroutine, no clock, no source of random numbers of its own. The only locks
-// are those of the table's shards, of a region's list of mappings and of one operation; none is
-// held while anything outside is called (Map and Release run what they were given without one).
+// Applications use:
 //
-// Owner: a Table belongs to a node, a Region to whoever registered it, an Op to the session that
-// carries it out (the application holds it as well, but only waits, reads and asks to cancel).
+//   - [Region], from actors.Node.Register, with its [Key] and [Rights];
+//   - [Op], the handle of an operation that was started on an endpoint;
+//   - the options [Notify], [Fence] and [Unhurried];
+//   - the messages [Put], [Get], [PutV], [GetV], [Cancel], [Flush] and [Done], inside actors;
+//   - the error values, which package actors also returns.
 //
-// Invariant: after Region.Revoke has returned, nothing that goes through this package touches
-// the region's bytes.
+// [Table], [Scatter], [Gather], [Mapping], a region's Enter and Leave, and the constructors of Op and Key are for sessions and
+// transports.
 //
-// Invariant: an Op completes exactly once, and says so on its channel, in Err and to its owner.
+// # Guarantees
 //
-// Invariant: a key's token appears in no text that this package makes.
+//   - After [Region.Revoke] returns nil, no remote operation touches the region's memory.
+//   - An operation completes exactly once, and its local buffer is then free.
+//   - A key's token never appears in formatted output.
 //
-// Invariant: a mapping's release runs once, and before the region's Revoke returns.
-//
-// Start reading at region.go (the lease), then table.go (who is let in), then op.go.
+// The package starts no goroutine, reads no clock, and holds no lock while it calls out.
 package rma

@@ -7,69 +7,57 @@ import (
 	"railyard/wire"
 )
 
-// What may become of an operation. Compare with errors.Is: they arrive wrapped, mostly in an
-// OpError.
+// Errors of operations and sends. They are usually wrapped, often in an [OpError], so test for them with errors.Is.
 var (
-	// ErrRevoked: the region's owner took its key back. What had landed before stays; nothing lands
-	// after.
-	ErrRevoked = errors.New("the region was revoked by its owner: ask the owner for a new key")
-	// ErrBounds: offset and length lie outside the region.
-	ErrBounds = errors.New("outside the region: keep offset+length within Key.Len")
-	// ErrRights: the key does not permit what was asked.
-	ErrRights = errors.New("the key does not allow this: have the region registered " +
-		"with RemoteWrite for puts, RemoteRead for gets")
-	// ErrUnknownRegion: the peer has no region with that key; also the answer to a wrong token.
-	ErrUnknownRegion = errors.New("the peer knows no such region: the key is another node's, " +
-		"of an earlier start of it, or was revoked long ago; ask the owner for a new one")
-	// ErrCanceled: taken back by the initiator; its buffer is free and nothing more is written.
-	ErrCanceled = errors.New("canceled by the initiator: its buffer is free, " +
-		"start it again if it is still wanted")
-	// ErrOutcomeUnknown: the local buffer is free, but the target could not be asked. What was sent
-	// may still land until the region is revoked or the session's next epoch begins.
-	ErrOutcomeUnknown = errors.New("the peer could not be asked what became of it: " +
-		"it may have landed, and may still; have the region revoked before its memory is reused")
-	// ErrPeerRestarted: the peer process is a new one; regions of the old one are gone.
-	ErrPeerRestarted = errors.New("the peer has restarted: exchange keys again")
-	// ErrEndpointDown: the endpoint has ended.
-	ErrEndpointDown = errors.New("the endpoint is down: connect to the peer again")
-	// ErrNoRoute: no rail to the peer can be made.
-	ErrNoRoute = errors.New("no rail leads to the peer: " +
-		"check its address and the cards in Config.Rails")
-	// ErrTooLarge: more than the limit for one message or operation.
-	ErrTooLarge = errors.New("too large for one piece: split it, or raise the limit at both ends")
-	// ErrWindowFull: the peer's window stayed full until the context ended.
-	ErrWindowFull = errors.New("the peer's window is full: send slower, or wait longer")
-	// ErrShutdown: the node is shutting down.
-	ErrShutdown = errors.New("the node is shutting down: start nothing new on it")
-	// ErrMalformed: the peer could not make sense of what it was sent, or two connections brought it with a wrong checksum.
-	ErrMalformed = errors.New("malformed: " +
-		"run versions that fit together, hand keys over unchanged, and change no memory while it is being put")
-	// ErrLimit: a configured bound, such as that on open operations, was reached.
-	ErrLimit = errors.New("a configured limit is reached: " +
-		"have fewer operations open at once, or raise it")
+	// ErrRevoked means that the region was revoked. Bytes written before that remain.
+	ErrRevoked = errors.New("rma: region was revoked (ask its owner for a new key)")
+	// ErrBounds means that the offset and length exceed the region.
+	ErrBounds = errors.New("rma: offset and length exceed the region")
+	// ErrRights means that the key does not permit the operation.
+	ErrRights = errors.New("rma: access not permitted (puts need RemoteWrite, gets RemoteRead)")
+	// ErrUnknownRegion means that the key matches no region: it is another node's, from before a restart, or was revoked long ago.
+	ErrUnknownRegion = errors.New("rma: unknown region (the key is stale or belongs to another node)")
+	// ErrCanceled means that the operation was canceled. It may be partly written, but no further byte will be.
+	ErrCanceled = errors.New("rma: operation canceled")
+	// ErrOutcomeUnknown means that the peer could not confirm the result. The local buffer is free, but a put may have landed, and
+	// may still land until the target revokes the region or a new session begins.
+	ErrOutcomeUnknown = errors.New("rma: outcome unknown, data may still arrive (revoke the target region before reusing it)")
+	// ErrPeerRestarted means that the peer is a new process, and its old keys are invalid.
+	ErrPeerRestarted = errors.New("rma: peer restarted (exchange keys again)")
+	// ErrEndpointDown means that the session has ended. Connect again for a new endpoint.
+	ErrEndpointDown = errors.New("rma: endpoint is down")
+	// ErrNoRoute means that no rail to the peer could be established.
+	ErrNoRoute = errors.New("rma: no route to peer")
+	// ErrTooLarge means that a message, name, header or operation exceeds its size limit.
+	ErrTooLarge = errors.New("rma: size limit exceeded")
+	// ErrWindowFull means that a send timed out waiting for flow-control credit, or that Config.MaxOpen operations are in flight.
+	ErrWindowFull = errors.New("rma: flow-control window is full")
+	// ErrShutdown means that the node is shutting down.
+	ErrShutdown = errors.New("rma: node is shutting down")
+	// ErrMalformed means that a key or request is invalid, or that a put failed its checksum on two connections, as it does if its
+	// source is modified in flight.
+	ErrMalformed = errors.New("rma: malformed or corrupted data")
+	// ErrLimit means that a resource limit, such as Config.MaxPeers, was reached.
+	ErrLimit = errors.New("rma: limit reached")
 	// ErrUnsupported means that the request needs a wire feature that the peer did not agree to. Nothing was sent.
 	ErrUnsupported = errors.New("rma: not supported by the peer (upgrade it)")
-	// ErrInternal: the peer had a bug while it applied the operation.
-	ErrInternal = errors.New("the peer failed inside while it applied this: " +
-		"look into the peer's log")
+	// ErrInternal means that the peer hit an internal error while applying the operation.
+	ErrInternal = errors.New("rma: internal error on peer (see the peer's log)")
 )
 
-// ErrAccess is what a transport wraps where the peer's card refused a place: the memory is registered there no more, or not by
-// that key. The session asks for the key again before it posts anything else to the region.
-var ErrAccess = errors.New("the peer's card refused access to the memory: its region was revoked, or the key is of another generation")
+// ErrAccess is wrapped by a transport when the peer's HCA rejects a remote key. The session then requests the key again.
+var ErrAccess = errors.New("rma: remote access error (revoked region or stale remote key)")
 
-// Why Register refuses.
+// Errors of registering a region.
 var (
-	// ErrEmptyRegion: a region needs at least one byte.
-	ErrEmptyRegion = errors.New("cannot register an empty buffer: pass at least one byte")
-	// ErrNoRights: no right, or an unknown one.
-	ErrNoRights = errors.New("cannot register with these rights: " +
-		"pass RemoteWrite, RemoteRead or both")
-	// ErrTooManyRegions: the table's limit is reached.
-	ErrTooManyRegions = errors.New("too many regions are registered: " +
-		"revoke some, or raise the limit")
-	// ErrEntropy: no random token could be drawn.
-	ErrEntropy = errors.New("no random bytes for the key: check the system's random source")
+	// ErrEmptyRegion means that the buffer is empty.
+	ErrEmptyRegion = errors.New("rma: cannot register an empty buffer")
+	// ErrNoRights means that the rights are zero or unknown.
+	ErrNoRights = errors.New("rma: invalid rights (use RemoteWrite, RemoteRead or both)")
+	// ErrTooManyRegions means that Config.MaxRegions is reached.
+	ErrTooManyRegions = errors.New("rma: too many regions (revoke some, or raise Config.MaxRegions)")
+	// ErrEntropy means that the random source for the key failed.
+	ErrEntropy = errors.New("rma: cannot read random bytes for a key")
 )
 
 // codes pairs each code that travels with its error.
@@ -89,8 +77,7 @@ var codes = [...]struct {
 	{wire.CodeFault, ErrFault},
 }
 
-// CodeError gives the error for a code that a peer sent; nil for OK. A code that this
-// version does not know becomes an error that wraps ErrInternal.
+// CodeError returns the error for a wire code, or nil for OK. The error for an unknown code wraps [ErrInternal].
 func CodeError(c wire.Code) error {
 	if c == wire.CodeOK {
 		return nil
@@ -100,11 +87,11 @@ func CodeError(c wire.Code) error {
 			return known.err
 		}
 	}
-	return fmt.Errorf("the peer refused with code %d, unknown to this version: %w",
+	return fmt.Errorf("unknown error code %d from the peer: %w",
 		uint8(c), ErrInternal)
 }
 
-// ErrorCode gives the code that tells a peer of err: OK for nil, Internal for what has no code.
+// ErrorCode returns the wire code for err: OK for nil, and Internal for an error without a code.
 func ErrorCode(err error) wire.Code {
 	if err == nil {
 		return wire.CodeOK
@@ -117,13 +104,13 @@ func ErrorCode(err error) wire.Code {
 	return wire.CodeInternal
 }
 
-// OpError says which operation ended with which error.
+// OpError is the error of a failed operation.
 type OpError struct {
-	// Op is what it was: "put", "get", "flush".
+	// Op is "put", "get" or "flush".
 	Op string
 	// ID is the operation's number in its session; 0 when it got none.
 	ID wire.OpID
-	// Err is why; never nil.
+	// Err is the cause. It is never nil.
 	Err error
 }
 
@@ -135,11 +122,10 @@ func (e *OpError) Error() string {
 	return fmt.Sprintf("%s %d: %s", e.Op, uint64(e.ID), e.Err)
 }
 
-// Unwrap gives the cause.
+// Unwrap returns the cause.
 func (e *OpError) Unwrap() error { return e.Err }
 
-// Unknown is the outcome of an operation that cause cut off before the target could say what became
-// of it: it wraps ErrOutcomeUnknown and cause.
+// Unknown returns an error that wraps both [ErrOutcomeUnknown] and cause.
 func Unknown(cause error) error {
 	if cause == nil {
 		return ErrOutcomeUnknown
@@ -147,5 +133,5 @@ func Unknown(cause error) error {
 	if errors.Is(cause, ErrOutcomeUnknown) {
 		return cause
 	}
-	return fmt.Errorf("%w (cut off because: %w)", ErrOutcomeUnknown, cause)
+	return fmt.Errorf("%w: %w", ErrOutcomeUnknown, cause)
 }

@@ -11,11 +11,9 @@ import (
 	"railyard/wire"
 )
 
-// Key lets its holder at a region of another node, with the rights that the owner gave. It is a
-// secret, handed over in a message (MarshalBinary); String, and every format of fmt, shows a
-// fingerprint only.
+// Key grants its holder access to a remote region. It is a secret: send it in a message with [Key.MarshalBinary].
 //
-// fmt calls no method of an unexported field: keep keys in exported fields of what may be printed.
+// Package fmt prints only a fingerprint, unless the key is in an unexported struct field, where fmt bypasses its methods.
 type Key struct {
 	region uint64
 	length uint64
@@ -47,7 +45,7 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// KeyConfig are the parts of a key.
+// KeyConfig holds the fields of a [Key].
 type KeyConfig struct {
 	Region uint64
 	Token  wire.Token
@@ -55,54 +53,52 @@ type KeyConfig struct {
 	Rights Rights
 }
 
-// NewKey puts a key together: for a session, which knows the parts from elsewhere. Table.Register
-// makes the keys that open something.
+// NewKey assembles a key from its fields. Applications get keys from [Region.Key].
 func NewKey(c KeyConfig) Key {
 	return Key{region: c.Region, token: c.Token, length: c.Len, rights: c.Rights}
 }
 
-// Region is the region's number at its owner.
+// Region returns the region's number on its node.
 func (k Key) Region() uint64 { return k.region }
 
-// Token is the secret. It must reach neither logs nor errors.
+// Token returns the secret. Keep it out of logs and errors.
 func (k Key) Token() wire.Token { return k.token }
 
-// Len is the region's length in bytes.
+// Len returns the region's length in bytes.
 func (k Key) Len() uint64 { return k.length }
 
-// Rights are what the key allows.
+// Rights returns the access that the key grants.
 func (k Key) Rights() Rights { return k.rights }
 
-// IsZero tells whether k is the zero key, which opens nothing.
+// IsZero reports whether k is the zero key, which grants nothing.
 func (k Key) IsZero() bool { return k.Equal(Key{}) }
 
-// Equal tells whether both are the same key; its time tells nothing of the tokens.
+// Equal reports whether two keys are the same. It compares their tokens in constant time.
 func (k Key) Equal(other Key) bool {
 	same := subtle.ConstantTimeCompare(k.token[:], other.token[:]) == 1
 	return same && k.region == other.region && k.length == other.length && k.rights == other.rights
 }
 
-// String shows region, length, rights and a fingerprint by which two keys can be told apart.
+// String returns the region, length, rights and a fingerprint.
 func (k Key) String() string {
 	sum := sha256.Sum256(k.token[:])
 	return fmt.Sprintf("key(region %d, %d bytes, %s, #%s)",
 		k.region, k.length, k.rights, hex.EncodeToString(sum[:4]))
 }
 
-// GoString is String: a key has no form that could be pasted into a program.
+// GoString returns the same text as String.
 func (k Key) GoString() string { return k.String() }
 
 // Format writes String whatever the verb, so that no verb shows the token.
 func (k Key) Format(f fmt.State, _ rune) { _, _ = f.Write([]byte(k.String())) }
 
-// MarshalBinary gives the key as KeySize bytes, the token in clear. The zero key and one with
-// unknown rights are refused.
+// MarshalBinary returns [KeySize] bytes, which include the unencrypted token. It fails for the zero key and for unknown rights.
 func (k Key) MarshalBinary() ([]byte, error) { return k.AppendBinary(make([]byte, 0, KeySize)) }
 
-// AppendBinary is MarshalBinary behind b.
+// AppendBinary appends the result of MarshalBinary to b.
 func (k Key) AppendBinary(b []byte) ([]byte, error) {
 	if k.length == 0 || !k.rights.valid() {
-		return b, fmt.Errorf("%s cannot be handed over: only a key from Region.Key can", k)
+		return b, fmt.Errorf("rma: cannot marshal %s (use a key from Region.Key)", k)
 	}
 	var out [KeySize]byte
 	out[0], out[1] = keyVersion, byte(k.rights)
@@ -113,17 +109,17 @@ func (k Key) AppendBinary(b []byte) ([]byte, error) {
 	return append(b, out[:]...), nil
 }
 
-// UnmarshalBinary reads what MarshalBinary gave. Errors wrap ErrMalformed; k is then as it was.
+// UnmarshalBinary parses the output of MarshalBinary. On an error, which wraps [ErrMalformed], k is unchanged.
 func (k *Key) UnmarshalBinary(b []byte) error {
 	if len(b) != KeySize {
 		return fmt.Errorf("a key has %d bytes, not %d: %w", KeySize, len(b), ErrMalformed)
 	}
 	if b[0] != keyVersion {
-		return fmt.Errorf("a key of version %d, this node knows %d: %w",
+		return fmt.Errorf("key version %d, expected %d: %w",
 			b[0], keyVersion, ErrMalformed)
 	}
 	if binary.BigEndian.Uint32(b[keyAtSum:]) != keySum(b) {
-		return fmt.Errorf("a key that was damaged on its way (checksum): %w", ErrMalformed)
+		return fmt.Errorf("key checksum mismatch: %w", ErrMalformed)
 	}
 	got := Key{
 		rights: Rights(b[1]),
@@ -133,11 +129,11 @@ func (k *Key) UnmarshalBinary(b []byte) error {
 	}
 	switch {
 	case b[2] != 0 || b[3] != 0:
-		return fmt.Errorf("a key with reserved bytes set: %w", ErrMalformed)
+		return fmt.Errorf("key has reserved bytes set: %w", ErrMalformed)
 	case !got.rights.valid():
-		return fmt.Errorf("a key with %s: %w", got.rights, ErrMalformed)
+		return fmt.Errorf("key has %s: %w", got.rights, ErrMalformed)
 	case got.length == 0:
-		return fmt.Errorf("a key to a region of no bytes: %w", ErrMalformed)
+		return fmt.Errorf("key has zero length: %w", ErrMalformed)
 	}
 	*k = got
 	return nil

@@ -58,7 +58,7 @@ func TestKeySurvivesMarshaling(t *testing.T) {
 func TestKeyThatOpensNothingCannotBeHandedOver(t *testing.T) {
 	for name, key := range map[string]rma.Key{
 		"zero":           {},
-		"no bytes":       rma.NewKey(rma.KeyConfig{Region: 1, Rights: rma.RemoteRead}),
+		"zero length":       rma.NewKey(rma.KeyConfig{Region: 1, Rights: rma.RemoteRead}),
 		"no rights":      rma.NewKey(rma.KeyConfig{Region: 1, Len: 1}),
 		"unknown rights": rma.NewKey(rma.KeyConfig{Region: 1, Len: 1, Rights: 8}),
 	} {
@@ -97,7 +97,7 @@ func TestKeyUnmarshalRefuses(t *testing.T) {
 		{"no rights", fixed(func(b []byte) { b[1] = 0 }), "none"},
 		{"unknown rights", fixed(func(b []byte) { b[1] = 4 }), "rights(4)"},
 		{"reserved", fixed(func(b []byte) { b[2] = 1 }), "reserved"},
-		{"no length", fixed(func(b []byte) { clear(b[16:24]) }), "no bytes"},
+		{"no length", fixed(func(b []byte) { clear(b[16:24]) }), "zero length"},
 	}
 	seen := map[string]string{}
 	for _, c := range cases {

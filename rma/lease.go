@@ -48,7 +48,7 @@ func (l *lease) join() bool {
 func (l *lease) leave() {
 	state := l.state.Add(^uint64(0))
 	if uint32(state) == math.MaxUint32 {
-		panic("rma: a region's lease was given back more often than taken")
+		panic("rma: region lease released too often")
 	}
 	if state == leaseClosed {
 		l.drain()

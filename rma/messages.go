@@ -2,13 +2,10 @@ package rma
 
 import "fmt"
 
-// The messages by which an actor asks an endpoint's PID for operations. They never leave the
-// process. Each Put, Get and Flush is answered by exactly one Done with its ID; a Cancel has no
-// answer of its own, the operation's Done is it. IDs are the sender's own: unique among its open
-// operations.
+// Messages that an actor sends with Request to an endpoint's PID, to run operations without blocking. They never leave the
+// process. Each Put, Get and Flush gets exactly one Done with its ID, which must be unique among the sender's pending operations.
 type (
-	// Put writes Data at Offset, in bytes, of the region of Key. Data belongs to the endpoint until
-	// Done.
+	// Put writes Data at Offset in the region of Key. Do not modify Data before Done.
 	Put struct {
 		ID      uint64
 		Key     Key
@@ -16,8 +13,7 @@ type (
 		Data    []byte
 		Options []Option
 	}
-	// Get fills Dst from Offset, in bytes, of the region of Key. Dst belongs to the endpoint until
-	// Done.
+	// Get reads into Dst from Offset in the region of Key. Do not use Dst before Done.
 	Get struct {
 		ID      uint64
 		Key     Key
@@ -25,19 +21,18 @@ type (
 		Dst     []byte
 		Options []Option
 	}
-	// Cancel takes the sender's operation with that ID back; one that is done already is left
-	// alone.
+	// Cancel cancels the sender's operation with that ID, if it is still pending. The only reply is the operation's Done.
 	Cancel struct{ ID uint64 }
-	// Flush is done when everything that the endpoint took before it, messages to actors among it, is visible at the peer.
+	// Flush completes when all earlier operations and messages to the peer have completed.
 	Flush struct{ ID uint64 }
-	// Done says that the operation has completed: Err is nil, or as Op.Err gives it.
+	// Done reports a completed operation. Err is as for [Op.Err].
 	Done struct {
 		ID  uint64
 		Err error
 	}
 )
 
-// String leaves the data out: messages end in logs of dead letters.
+// String omits the data, since dead letters are logged.
 func (m Put) String() string {
 	return fmt.Sprintf("put(id %d, %d bytes to offset %d of %s)",
 		m.ID, len(m.Data), m.Offset, m.Key)

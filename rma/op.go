@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 )
 
-// OpKind is what an operation does.
+// OpKind is the type of an operation.
 type OpKind uint8
 
 const (
@@ -19,7 +19,7 @@ const (
 	FlushOp
 )
 
-// String gives the name that errors and logs use.
+// String returns the name used in errors and logs.
 func (k OpKind) String() string {
 	switch k {
 	case PutOp:
@@ -33,25 +33,23 @@ func (k OpKind) String() string {
 	}
 }
 
-// Canceler takes operations back: their owner.
+// Canceler is implemented by the owner of an operation.
 type Canceler interface {
-	// CancelOp has op completed: with ErrCanceled where it could be taken back, with
-	// ErrOutcomeUnknown where the target could not be asked, else as it went. It returns when that
-	// has happened; where ctx ends first it frees the source and completes op with
-	// ErrOutcomeUnknown. An error that it gives counts only while op has not completed. It is
-	// called any number of times for one op, from any goroutine.
+	// CancelOp cancels op, and returns once it has completed: with ErrCanceled, with its own result if the cancel came too late,
+	// or with ErrOutcomeUnknown if ctx ends before the target confirms. Its error is ignored if op has completed. It may be called
+	// repeatedly and concurrently.
 	CancelOp(ctx context.Context, op *Op) error
 }
 
-// Attendant is a Canceler that may bring the end about in the goroutine of who waits for it.
+// Attendant is a Canceler that can make progress in the waiting goroutine.
 //
 // Deprecated: Wait still calls it, but no operation of an endpoint implements it.
 type Attendant interface{ Attend(ctx context.Context) }
 
-// OpConfig is what an operation is. Its handle keeps Kind and Canceler.
+// OpConfig describes an operation. Its handle retains only Kind and Canceler.
 type OpConfig struct {
 	Kind OpKind
-	// Key and Offset, in bytes, say where at the peer; a flush has neither, nor Data.
+	// Key and Offset locate the remote bytes. A flush has neither, and no Data.
 	Key    Key
 	Offset uint64
 	// Data is the source of a put, the destination of a get; its length is the operation's.
@@ -59,17 +57,14 @@ type OpConfig struct {
 	// Pieces replaces Offset and Data in a vectored operation.
 	Pieces  []Piece
 	Options Options
-	// Canceler is asked by Cancel; nil: the operation cannot be taken back, only awaited.
+	// Canceler serves [Op.Cancel]. If it is nil, the operation can only be awaited.
 	Canceler Canceler
 }
 
-// Op is the handle of one operation. The application waits, reads the outcome, and may cancel; the
-// owner completes. All methods but Init may be called from any goroutine. It must not be copied.
+// Op is the handle of an operation in flight. Applications call [Op.Wait], [Op.Done], [Op.Err] and [Op.Cancel]. It completes
+// exactly once, and its result is set before Done is closed.
 //
-// Invariant: it completes once: outcome is set before the channel is closed, and neither changes after.
-//
-// Small operations come by the million, and each leaves one of these to the collector: it holds what the application may need, and the
-// owner the rest.
+// All methods except Init are safe for concurrent use. An Op must not be copied.
 type Op struct {
 	kind     OpKind
 	canceler Canceler
@@ -90,21 +85,20 @@ var closedChannel = func() chan struct{} {
 // told stands for the channel of an operation whose end has been told.
 var told = &closedChannel
 
-// NewOp makes an open operation.
+// NewOp returns a pending operation.
 func NewOp(c OpConfig) *Op {
 	op := new(Op)
 	op.Init(&c)
 	return op
 }
 
-// Init is NewOp for an Op inside a larger struct: once, before anybody else sees it.
+// Init initializes an embedded Op. Call it once, before the Op is shared.
 func (op *Op) Init(c *OpConfig) { op.kind, op.canceler = c.Kind, c.Canceler }
 
-// Kind is what the operation does.
+// Kind returns the operation's type.
 func (op *Op) Kind() OpKind { return op.kind }
 
-// Done gives a channel that is closed at completion; the same at each call while the operation is
-// open.
+// Done returns a channel that is closed on completion.
 func (op *Op) Done() <-chan struct{} {
 	if op.done.Load() == nil {
 		if op.Finished() {
@@ -125,14 +119,13 @@ func (op *Op) tell() {
 	}
 }
 
-// Awaited tells whether somebody has asked for the channel, and is to be woken.
+// Awaited reports whether the Done channel has been requested.
 func (op *Op) Awaited() bool { return op.done.Load() != nil }
 
-// Finished tells whether the operation has completed, well or not.
+// Finished reports whether the operation has completed, successfully or not.
 func (op *Op) Finished() bool { return op.outcome.Load() != nil }
 
-// Err is the outcome: nil if it went well, and nil while it is open (ask Finished, or wait for
-// Done). Compare with errors.Is.
+// Err returns the result. It is also nil while the operation is pending, so check [Op.Finished] or wait first.
 func (op *Op) Err() error {
 	if outcome := op.outcome.Load(); outcome != nil {
 		return *outcome
@@ -140,8 +133,8 @@ func (op *Op) Err() error {
 	return nil
 }
 
-// Wait waits for completion and gives Err. Where ctx ends first it gives an error that wraps ctx's,
-// and the operation goes on: its buffer is not free.
+// Wait blocks until completion and returns [Op.Err]. If ctx ends first, it returns the context's error, wrapped; the operation
+// then continues, and its buffer is still in use.
 func (op *Op) Wait(ctx context.Context) error {
 	if op.Finished() {
 		return op.Err()
@@ -157,16 +150,16 @@ func (op *Op) Wait(ctx context.Context) error {
 		if op.Finished() {
 			return op.Err()
 		}
-		return fmt.Errorf("stopped waiting for a %s that goes on (Cancel it to free its buffer): %w",
+		return fmt.Errorf("rma: stopped waiting, but the %s is still in flight (Cancel it to free its buffer): %w",
 			op.Kind(), context.Cause(ctx))
 	}
 }
 
-// Cancel takes the operation back, and waits until the target has confirmed that, or ctx ends.
+// Cancel cancels the operation, and waits until the target confirms or ctx ends. It may be called repeatedly.
 //
-// Nil: nothing of it is written at the target any more and its buffer is free, because it was
-// canceled or had completed, well or not; Err says which. ErrOutcomeUnknown: the buffer is free,
-// but the target could not be asked. It may be called more than once.
+// If it returns nil, the buffer is free and no further byte is written; [Op.Err] is then [ErrCanceled], or the result of an
+// operation that had already completed. If it returns [ErrOutcomeUnknown], the buffer is free, but a put may still land until the
+// target revokes the region.
 func (op *Op) Cancel(ctx context.Context) error {
 	if !op.Finished() {
 		if err := op.cancel(ctx); !op.Finished() {
@@ -191,13 +184,13 @@ func (op *Op) cancel(ctx context.Context) error {
 	case <-op.Done():
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("could not cancel a %s in time, its buffer is still in use: %w",
+		return fmt.Errorf("rma: cancel of a %s timed out, and its buffer is still in use: %w",
 			op.Kind(), context.Cause(ctx))
 	}
 }
 
-// Complete is for the owner: it ends the operation with err (nil: well) and tells whoever waits.
-// Only the first call does anything, and only it gives true.
+// Complete sets the result and wakes all waiters; only the operation's owner calls it. It reports whether this was the first call.
+// Later calls do nothing.
 func (op *Op) Complete(err error) bool {
 	outcome := well
 	if err != nil {
@@ -223,5 +216,5 @@ func (op *Op) String() string {
 	return fmt.Sprintf("%s: %s", op.Kind(), state)
 }
 
-// Format writes String whatever the verb: none reads what others are changing.
+// Format writes String for every verb, which avoids a data race on the fields.
 func (op *Op) Format(f fmt.State, _ rune) { _, _ = f.Write([]byte(op.String())) }

@@ -1,27 +1,27 @@
 package rma
 
-// PID names the actor that Notify tells; *actor.PID is one.
+// PID identifies the actor that [Notify] addresses. *actor.PID implements it.
 type PID interface {
 	GetAddress() string
 	GetId() string
 }
 
-// Option changes one operation. Fence, Notify and Unhurried make them.
+// Option is an option of one operation: [Fence], [Notify] or [Unhurried].
 type Option func(*Options)
 
-// Options is what a list of Option comes to.
+// Options is the result of [Apply].
 type Options struct {
-	// NotifyPID gets NotifyMessage after all bytes of the put are visible; nil: nobody.
+	// NotifyPID, if set, receives NotifyMessage once the whole put is visible.
 	NotifyPID     PID
 	NotifyMessage any
 	// Fence orders the operation after everything before it to the same peer.
 	Fence bool
-	// Unhurried lets the end of the operation be told a little later.
+	// Unhurried allows a delayed acknowledgement.
 	Unhurried bool
 }
 
-// Notify has the actor at the target told by message after all bytes of the put are visible there,
-// and not at all if the put is canceled or refused. It means nothing for a get.
+// Notify delivers message to an actor on the target node once the whole put is visible there. Nothing is delivered if the put is
+// canceled or refused. Gets ignore it.
 func Notify(pid PID, message any) Option {
 	return func(o *Options) { o.NotifyPID, o.NotifyMessage = pid, message }
 }
@@ -35,14 +35,13 @@ func Fence() Option { return fence }
 
 func fence(o *Options) { o.Fence = true }
 
-// Unhurried says that nobody waits for the end of a put: it may be told some milliseconds later, together with something else. That saves
-// a packet, and a wake-up at both ends, where the actor that Notify tells answers anyway.
+// Unhurried lets the target delay a put's acknowledgement by a few milliseconds, to piggyback it on other traffic. It saves a
+// packet and two wake-ups if the caller waits for the notified actor's reply instead of the put.
 func Unhurried() Option { return unhurried }
 
 func unhurried(o *Options) { o.Unhurried = true }
 
-// Apply adds the options up; of two Notify the last one counts, and nil ones are skipped.
-// With no options it does not allocate.
+// Apply combines options. The last Notify wins, and nil options are skipped. Without options it does not allocate.
 func Apply(opts []Option) Options {
 	if len(opts) == 0 {
 		return Options{}

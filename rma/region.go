@@ -8,12 +8,9 @@ import (
 	"railyard/wire"
 )
 
-// Region is registered memory. Its owner hands Key to peers, who then put and get without the
-// owner's help, until the owner calls Revoke.
+// Region is registered memory. Peers that hold its [Key] can access it until [Region.Revoke]. It is safe for concurrent use.
 //
-// All methods may be called from any goroutine.
-//
-// Invariant: whoever touches buf on a peer's behalf is between a successful Enter and its Leave.
+// Transports touch the memory only between a successful Enter and its Leave.
 type Region struct {
 	buf   []byte
 	key   Key
@@ -28,14 +25,13 @@ type Region struct {
 	indexed int // position in its block of the index, from 1; 0: not there. Owner: index.mu
 }
 
-// Key is what a peer needs. It is a secret.
+// Key returns the secret that grants a peer access.
 func (r *Region) Key() Key { return r.key }
 
-// Bytes is the memory itself, as the owner sees it. Peers write to it at any time until Revoke
-// returns: the owner learns from a message (Notify) when a put is whole.
+// Bytes returns the memory. Peers may write to it at any time until Revoke returns; use [Notify] to learn when a put is complete.
 func (r *Region) Bytes() []byte { return r.buf }
 
-// Len is the region's length in bytes.
+// Len returns the region's length in bytes.
 func (r *Region) Len() uint64 { return uint64(len(r.buf)) }
 
 // String shows the region without its token.
@@ -50,13 +46,10 @@ func (r *Region) String() string {
 // Format writes String whatever the verb, so that no verb shows memory or token.
 func (r *Region) Format(f fmt.State, _ rune) { _, _ = f.Write([]byte(r.String())) }
 
-// Revoke takes the key back. When it returns, no byte of any put lands in the memory any more, and
-// none of it is sent by any get. It waits for socket calls that are in progress, a memory copy
-// each, and for cards to take back what Map has registered, but for neither network nor peer. It
-// must not be called between an Enter of the same region and its Leave.
+// Revoke invalidates the key. After it returns nil, no put writes to the memory and no get reads it. It waits for local copies in
+// progress and for RDMA deregistration, but never for the network or a peer.
 //
-// Every call waits for the same; calls after the first find nothing left to do. The error wraps
-// ErrStillMapped; only a failed RDMA device causes one.
+// It may be called repeatedly, but not between Enter and Leave. It fails only if an RDMA device does, with [ErrStillMapped].
 func (r *Region) Revoke() error {
 	r.lease.close()
 	r.unmap()
@@ -66,18 +59,17 @@ func (r *Region) Revoke() error {
 	return r.failed
 }
 
-// Revoked tells whether Revoke has begun.
+// Revoked reports whether Revoke has been called.
 func (r *Region) Revoked() bool { return r.lease.closed() }
 
-// Enter takes the lease for one socket call or copy. It never waits. False: revoked; touch nothing.
-// True: call Leave as soon as the call returns, and wait for nothing in between.
+// Enter takes the region's lease for one non-blocking socket call or copy, after which the caller must call Leave. It never waits,
+// and returns false if the region is revoked.
 func (r *Region) Enter() bool { return r.lease.enter() }
 
-// Leave gives back what one Enter took.
+// Leave releases the lease taken by Enter.
 func (r *Region) Leave() { r.lease.leave() }
 
-// Slice gives the memory of a chunk, for a plan that touches it under the lease. False: out of
-// bounds.
+// Slice returns a range of the memory for use under the lease, or false if it is out of bounds.
 func (r *Region) Slice(offset, length uint64) ([]byte, bool) {
 	if !r.contains(offset, length) {
 		return nil, false

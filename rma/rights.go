@@ -2,7 +2,7 @@ package rma
 
 import "strconv"
 
-// Rights are what a key lets a peer do to a region.
+// Rights are the operations that a key permits.
 type Rights uint8
 
 const (
@@ -14,12 +14,12 @@ const (
 
 const allRights = RemoteWrite | RemoteRead
 
-// Allows tells whether every right in want is among r.
+// Allows reports whether r includes every right in want.
 func (r Rights) Allows(want Rights) bool { return r&want == want }
 
 func (r Rights) valid() bool { return r != 0 && r&^allRights == 0 }
 
-// String gives "write", "read", "read+write" or "none".
+// String returns "write", "read", "read+write" or "none".
 func (r Rights) String() string {
 	switch r {
 	case 0:

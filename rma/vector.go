@@ -14,7 +14,7 @@ import (
 const MaxPieces = 1 << 16
 
 // ErrOverlap means that two pieces of a vectored operation share a byte of the region, or of a get's destination.
-var ErrOverlap = errors.New("pieces overlap")
+var ErrOverlap = errors.New("rma: pieces overlap")
 
 // Piece is one part of a vectored operation: local memory, and its offset in the peer's region.
 type Piece struct {

@@ -7,36 +7,32 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 )
 
-// StrategyConfig is what a rail actor's strategy works with.
+// StrategyConfig configures a [Strategy].
 type StrategyConfig struct {
-	// Policy decides; required.
+	// Policy is required.
 	Policy Policy
-	// Now is the time since the node's start; required.
+	// Now returns the time since the node started. It is required.
 	Now func() time.Duration
-	// Record is the rail's history; nil: a new one.
+	// Record is the rail's history. The default is an empty one.
 	Record *Record
-	// Known gives what can be said of a child that failed with something else than a *Failure:
-	// rail, addresses and generation. Nil: nothing can.
+	// Known, if set, supplies the rail, addresses and generation of a child that panicked with something other than a *Failure.
 	Known func(child *actor.PID) Failure
-	// Reachable tells whether the peer is up on another rail. Nil: it is not.
+	// Reachable, if set, reports whether another rail to the peer is up.
 	Reachable func() bool
-	// Judge carries the directive out, in the supervisor's goroutine. The child stays suspended
-	// until it is restarted or stopped. Nil: Perform does.
+	// Judge executes the directive in the supervisor's goroutine. The child stays suspended until it is restarted or stopped. The
+	// default is [Perform].
 	Judge func(supervisor actor.Supervisor, child *actor.PID, f Failure, d Directive)
 }
 
-// Strategy lets a Policy judge the failures of a supervisor's children: an
-// actor.SupervisorStrategy.
-//
-// Owner: the supervising actor; HandleFailure runs in its goroutine.
+// Strategy adapts a [Policy] to actor.SupervisorStrategy. It belongs to one supervising actor.
 type Strategy struct{ config StrategyConfig }
 
 var _ actor.SupervisorStrategy = (*Strategy)(nil)
 
-// ErrStrategy: a StrategyConfig that lacks something.
-var ErrStrategy = errors.New("a supervision strategy needs both Policy and Now")
+// ErrStrategy means that a [StrategyConfig] lacks a required field.
+var ErrStrategy = errors.New("supervision: strategy requires Policy and Now")
 
-// NewStrategy checks the configuration; the error is ErrStrategy.
+// NewStrategy returns a strategy, or [ErrStrategy].
 func NewStrategy(c StrategyConfig) (*Strategy, error) {
 	if c.Policy == nil || c.Now == nil {
 		return nil, ErrStrategy
@@ -47,8 +43,7 @@ func NewStrategy(c StrategyConfig) (*Strategy, error) {
 	return &Strategy{config: c}, nil
 }
 
-// Record is the history that the strategy judges by; the supervisor tells it of each life that
-// begins.
+// Record returns the rail's history. The supervisor calls its Up method for each new connection.
 func (s *Strategy) Record() *Record { return s.config.Record }
 
 // HandleFailure implements actor.SupervisorStrategy: it classifies, decides, publishes one
@@ -87,15 +82,14 @@ func (s *Strategy) classify(child *actor.PID, reason any, now time.Duration) Fai
 // reading of an action that does not exist.
 func sane(d Directive) Directive {
 	if d.Action > Escalate {
-		return Directive{Action: Stop, Reason: "the policy gave an unknown answer: " + d.Action.String()}
+		return Directive{Action: Stop, Reason: "the policy returned an unknown action: " + d.Action.String()}
 	}
 	d.Delay = max(0, d.Delay)
 	return d
 }
 
-// Perform carries a directive out as well as a supervisor without a state of its own can: a delayed
-// restart comes from a timer, and finds nobody if the child has stopped by then; Reroute and Stop
-// stop the child; Escalate makes f the supervisor's own failure, for its parent to judge.
+// Perform executes a directive for a stateless supervisor. Restart uses a timer, and does nothing if the child has stopped
+// meanwhile. Reroute and Stop stop the child, and Escalate passes f to the supervisor's parent.
 func Perform(supervisor actor.Supervisor, child *actor.PID, f Failure, d Directive) {
 	switch d.Action {
 	case Restart:

@@ -16,9 +16,8 @@ var pathErrnos = append([]syscall.Errno{
 	syscall.ENODEV, syscall.EADDRNOTAVAIL,
 }, systemErrnos...)
 
-// ClassOf guesses the class of a socket's or a dial's error. Protocol errors and the peer's own
-// word are for the caller to tell: it knows where the error came from. What is unknown counts as
-// Transient, which costs one more try.
+// ClassOf classifies a socket or dial error. Unknown errors are [Transient]. The caller must classify protocol errors and refusals
+// itself.
 func ClassOf(err error) Class {
 	if failure, typed := typedFailure(err); typed {
 		return failure.Class
@@ -46,9 +45,8 @@ func ClassOf(err error) Class {
 	return Transient
 }
 
-// Classify makes a Failure of whatever a child failed with. known fills in what a panic cannot
-// tell: rail, addresses, generation and time; a *Failure keeps its own, and gets At where it has
-// none.
+// Classify converts a child's panic value to a [Failure], taking rail, addresses, generation and time from known. A *Failure keeps
+// its own fields, except for a zero At.
 func Classify(reason any, known Failure) Failure {
 	f, typed := typedFailure(reason)
 	if !typed {
@@ -80,4 +78,4 @@ func typedFailure(reason any) (Failure, bool) {
 }
 
 // errNilFailure stands for a nil *Failure, which is an error on which no method may be called.
-var errNilFailure = errors.New("a nil failure was reported (report it, with the log)")
+var errNilFailure = errors.New("supervision: nil failure (please report this bug)")

@@ -8,25 +8,21 @@ import (
 	"time"
 )
 
-// DefaultConfig sets the default policy; zero fields mean the values named. Bad values are refused
-// by Default.
+// DefaultConfig tunes the [Default] policy. A zero field selects its default.
 type DefaultConfig struct {
-	// Base is the upper bound of the first delay that is not "at once": of a second failure in a
-	// row, or of a second flap; it doubles with each further one. 50 ms.
+	// Base is the first backoff limit, which doubles with each further failure. The default is 50 ms.
 	Base time.Duration
-	// Max bounds every delay. 5 s.
+	// Max caps the backoff. The default is 5 s.
 	Max time.Duration
-	// ReachableMax bounds every delay while the peer is reachable on another rail. 500 ms, or Max
-	// where that is less: a dial itself takes up to a second, and a path that has healed is to be
-	// back within one.
+	// ReachableMax caps the backoff while another rail reaches the peer, so that a repaired path returns quickly. The default is
+	// 500 ms, or Max if that is less.
 	ReachableMax time.Duration
-	// BugLimit is how many failures of class Bug within RecentSpan are borne. 10; MaxRecent-1 at
-	// most.
+	// BugLimit is how many [Bug] failures are tolerated within [RecentSpan]. The default is 10, and it must be below [MaxRecent].
 	BugLimit int
 }
 
-// ErrConfig: a DefaultConfig that makes no sense.
-var ErrConfig = errors.New("bad configuration of the default supervision policy")
+// ErrConfig means that a [DefaultConfig] is invalid.
+var ErrConfig = errors.New("supervision: invalid configuration")
 
 func (c DefaultConfig) filled() (DefaultConfig, error) {
 	if c.Base < 0 || c.Max < 0 || c.ReachableMax < 0 || c.BugLimit < 0 {
@@ -51,31 +47,26 @@ func (c DefaultConfig) filled() (DefaultConfig, error) {
 	case c.ReachableMax > c.Max:
 		return c, fmt.Errorf("%w: ReachableMax %s is above Max %s", ErrConfig, c.ReachableMax, c.Max)
 	case c.BugLimit >= MaxRecent:
-		return c, fmt.Errorf("%w: BugLimit %d is not below %d, all that is remembered",
+		return c, fmt.Errorf("%w: BugLimit %d must be below %d",
 			ErrConfig, c.BugLimit, MaxRecent)
 	}
 	return c, nil
 }
 
-// Default makes the policy that nodes use unless they are given another. It draws its jitter from
-// source, which it then owns. Errors wrap ErrConfig.
+// Default returns the standard policy, which takes ownership of source for its jitter. Errors wrap [ErrConfig].
 //
-// Transient and path failures: restart. At once after a healthy spell, unless the rail has flapped
-// before within the last minute; else after a random part (full jitter) of Base, doubled by each
-// failure in a row or flap beyond the second, whichever are more, Max at most, and ReachableMax at
-// most while another rail reaches the peer.
-//
-// Bugs: the same, until more than BugLimit have happened within a minute: then Reroute if the peer
-// is reachable on another rail, which so goes undisturbed, else Escalate.
-//
-// Peer failures: Escalate where the peer said goodbye or is a new incarnation; else Stop.
+//   - [Transient] and [Path] failures restart the rail: at once if it was stable and has not failed in the last minute, otherwise
+//     with exponential backoff and full jitter.
+//   - [Bug] failures do the same until there are more than BugLimit in a minute. Then the result is [Reroute] if another rail
+//     reaches the peer, and [Escalate] if not.
+//   - [Peer] failures yield Escalate if the peer shut down or restarted, and [Stop] otherwise.
 func Default(c DefaultConfig, source rand.Source) (Policy, error) {
 	c, err := c.filled()
 	if err != nil {
 		return nil, err
 	}
 	if source == nil {
-		return nil, fmt.Errorf("%w: no source of random numbers for the jitter", ErrConfig)
+		return nil, fmt.Errorf("%w: random source is nil", ErrConfig)
 	}
 	return &defaultPolicy{config: c, random: rand.New(source)}, nil
 }
@@ -104,11 +95,11 @@ func (p *defaultPolicy) Decide(h History, f Failure, now time.Duration) Directiv
 func (p *defaultPolicy) peer(f Failure) Directive {
 	switch {
 	case errors.Is(f.Err, ErrGoodbye):
-		return Directive{Action: Escalate, Reason: "the peer said goodbye"}
+		return Directive{Action: Escalate, Reason: "the peer shut down"}
 	case errors.Is(f.Err, ErrNewIncarnation):
-		return Directive{Action: Escalate, Reason: "the peer is a new incarnation"}
+		return Directive{Action: Escalate, Reason: "the peer restarted"}
 	}
-	return Directive{Action: Stop, Reason: "the peer will not have this rail"}
+	return Directive{Action: Stop, Reason: "the peer refused this rail"}
 }
 
 func (p *defaultPolicy) buggy(h History, n int) Directive {
@@ -121,7 +112,7 @@ func (p *defaultPolicy) buggy(h History, n int) Directive {
 
 func (p *defaultPolicy) restart(h History, f Failure) Directive {
 	if h.Healthy && h.Flaps <= 1 {
-		return Directive{Action: Restart, Reason: f.Class.String() + " failure after a healthy spell"}
+		return Directive{Action: Restart, Reason: f.Class.String() + " failure of a stable rail"}
 	}
 	limit := p.config.Max
 	if h.Reachable {
@@ -131,7 +122,7 @@ func (p *defaultPolicy) restart(h History, f Failure) Directive {
 	// Base.
 	ceiling := doubled(p.config.Base, limit, max(h.Failures, h.Flaps)-2)
 	return Directive{Action: Restart, Delay: p.jitter(ceiling), Reason: fmt.Sprintf(
-		"%s failure, %d in a row, %d lives lost within %s", f.Class, h.Failures, h.Flaps, RecentSpan)}
+		"%s failure, %d in a row, %d connections lost within %s", f.Class, h.Failures, h.Flaps, RecentSpan)}
 }
 
 // jitter is uniform in [0, ceiling].

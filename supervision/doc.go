@@ -1,18 +1,9 @@
-// Package supervision judges failures of rails: what class a failure is of (Class, ClassOf), what a
-// rail's past looks like (Record, History), what to do (Policy, Directive), and the adapter by
-// which protoactor asks (Strategy).
+// Package supervision decides whether and when a failed rail is redialed. The rail's traffic moves to other rails at once,
+// regardless of the policy.
 //
-// Everything but adapter.go is pure: no goroutine, no clock, no global randomness; the same
-// history, failure, now and random numbers give the same directive. Time is a time.Duration since
-// the node's start.
+// Applications tune [Default] or implement [Policy], which maps a [History] and a [Failure] to a [Directive], and set it as
+// actors.Config.Policy. [Strategy], [Record], [Classify] and [Perform] serve the rail actors, which publish one
+// actor.SupervisorEvent per failure.
 //
-// Owner: a Record and a Strategy belong to one rail actor and are used by its goroutine alone. A
-// Policy is shared by all rails of a node and is safe for use by many goroutines.
-//
-// Invariant: a directive says only when and whether the rail is tried again. Work is rerouted at
-// once in any case; no policy can delay that.
-//
-// Invariant: each failure is judged once and published once, as one actor.SupervisorEvent.
-//
-// Start reading at policy.go, then default.go, then adapter.go.
+// Times are durations since the node started. Apart from the protoactor adapter, the package is deterministic.
 package supervision

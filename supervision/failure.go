@@ -8,22 +8,21 @@ import (
 	"time"
 )
 
-// Class says what kind of trouble a failure is, and so whether trying again can help.
+// Class is the category of a failure, which indicates whether a retry can help.
 type Class uint8
 
 const (
-	// Transient: the peer lives and the path works; this connection is over. A reset, an end of
-	// file, a dial refused by a live peer.
+	// Transient means that the connection ended but the path works: a reset, EOF, or a refused dial.
 	Transient Class = iota
-	// Path: nothing comes through. Silence, unreachable, the device is down, a dial timed out.
+	// Path means that packets do not get through: a timeout, no route, or a NIC that is down.
 	Path
-	// Peer: the peer said so. Goodbye, a new incarnation, refused for good.
+	// Peer means that the peer shut down, restarted, or refused the rail permanently.
 	Peer
-	// Bug: ours. A panic that is no Failure, or an error of the protocol.
+	// Bug means an unexpected panic or a protocol violation.
 	Bug
 )
 
-// String gives the word that logs and events use.
+// String returns the name used in logs and events.
 func (c Class) String() string {
 	switch c {
 	case Transient:
@@ -39,23 +38,21 @@ func (c Class) String() string {
 	}
 }
 
-// What a Failure of class Peer wraps in Err, so that a policy can tell them apart.
+// Causes of a [Failure] of class [Peer].
 var (
-	// ErrGoodbye: the peer ended the session.
-	ErrGoodbye = errors.New("the peer said goodbye: connect again if it is to come back")
-	// ErrNewIncarnation: another process answers at the peer's address.
-	ErrNewIncarnation = errors.New("the peer has restarted: a new session with it is needed")
-	// ErrRefused: the peer will not have this rail, now or later.
-	ErrRefused = errors.New("the peer refuses this rail for good: " +
-		"compare versions, secrets and limits of both nodes")
+	// ErrGoodbye means that the peer closed the session.
+	ErrGoodbye = errors.New("supervision: peer closed the session")
+	// ErrNewIncarnation means that a new process has the peer's address.
+	ErrNewIncarnation = errors.New("supervision: peer restarted")
+	// ErrRefused means that the peer refused the rail permanently. Compare the nodes' versions, secrets and limits.
+	ErrRefused = errors.New("supervision: peer refused the rail permanently")
 )
 
-// Failure is why a generation of a rail ended, or why none began. A transport panics with a
-// *Failure.
+// Failure describes a lost connection or a failed attempt to connect. A transport reports it by panicking with a *Failure.
 type Failure struct {
 	// Rail is the rail's name; Local and Remote are the two devices' addresses.
 	Rail, Local, Remote string
-	// Generation is the life that ended; 0 where none had begun.
+	// Generation identifies the lost connection. It is 0 for a failed attempt.
 	Generation uint64
 	Class      Class
 	// Err is the cause.
@@ -64,7 +61,7 @@ type Failure struct {
 	At time.Duration
 }
 
-// Error names both devices and the cause, so that the one to look at can be found.
+// Error names the rail, both ends and the cause.
 func (f Failure) Error() string {
 	var b strings.Builder
 	b.WriteString("rail")
@@ -86,7 +83,7 @@ func (f Failure) Error() string {
 	return b.String()
 }
 
-// Unwrap gives the cause.
+// Unwrap returns the cause.
 func (f Failure) Unwrap() error { return f.Err }
 
 func orUnknown(address string) string {
@@ -96,18 +93,18 @@ func orUnknown(address string) string {
 	return address
 }
 
-// PanicError is the Err of a Failure that was a panic of our own code.
+// PanicError is the cause of a [Failure] that was an unexpected panic.
 type PanicError struct {
-	// Value is what was panicked with.
+	// Value is the argument of panic.
 	Value any
 }
 
 // Error shows the value.
 func (e *PanicError) Error() string {
-	return fmt.Sprintf("panic (report it, with the log): %v", e.Value)
+	return fmt.Sprintf("panic (please report this bug): %v", e.Value)
 }
 
-// Unwrap gives the value if it is an error.
+// Unwrap returns the value if it is an error.
 func (e *PanicError) Unwrap() error {
 	err, _ := e.Value.(error)
 	return err

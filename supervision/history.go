@@ -9,34 +9,30 @@ const (
 	RecentSpan = time.Minute
 )
 
-// History is a rail's past as a policy sees it, the failure that is being judged included.
+// History summarizes a rail's failures for a [Policy], including the current one.
 type History struct {
-	// Failures counts failures in a row without a healthy spell between them, this one included: 1
-	// right after a healthy spell, and for a rail's very first failure.
+	// Failures counts the failures since the rail was last stable. It is at least 1.
 	Failures int
-	// UpAt is when the rail last came up; EverUp is false where it never did.
+	// UpAt is when the rail last connected, and EverUp whether it ever did.
 	UpAt   time.Duration
 	EverUp bool
-	// Lived is how long the life lasted that this failure ended; 0 where the failure is of an
-	// attempt.
+	// Lived is how long the failed connection lasted, or 0 for a failed attempt.
 	Lived time.Duration
-	// Healthy tells whether that life was a healthy spell: no shorter than the probation that it
-	// began with.
+	// Healthy reports whether that connection was stable, meaning that it outlasted its probation.
 	Healthy bool
-	// Recent are the newest failures, oldest first, MaxRecent at most, whatever their age.
+	// Recent holds the last [MaxRecent] failures of any age, oldest first.
 	Recent []Lapse
-	// Flaps counts the lives among Recent that were lost within the last RecentSpan, this one
-	// included.
+	// Flaps counts the connections in Recent that were lost within [RecentSpan].
 	Flaps int
-	// Reachable tells whether the peer is up on another rail. The rail fills it in.
+	// Reachable reports whether another rail to the peer is up.
 	Reachable bool
 }
 
-// Lapse is one failure of the past.
+// Lapse is a past failure.
 type Lapse struct {
 	At    time.Duration
 	Class Class
-	// Lived is how long the life had lasted that it ended; WasUp is false where it ended none.
+	// Lived is how long the connection lasted. WasUp is false for a failed attempt.
 	Lived time.Duration
 	WasUp bool
 }
@@ -52,11 +48,7 @@ func (h History) Within(class Class, span, now time.Duration) int {
 	return n
 }
 
-// Record keeps the history of one rail. Its zero value is that of a new rail.
-//
-// Owner: the rail actor.
-//
-// Invariant: len(recent) <= MaxRecent; up is true from Up to the next Failed.
+// Record accumulates one rail's history. The zero value is ready. It is not safe for concurrent use.
 type Record struct {
 	failures int
 	up       bool
@@ -65,13 +57,13 @@ type Record struct {
 	recent   []Lapse
 }
 
-// Up notes that a generation is connected. The history that it gives is for Probation.
+// Up records a new connection, and returns the history to pass to [Probation].
 func (r *Record) Up(now time.Duration) History {
 	r.up, r.everUp, r.upAt = true, true, now
 	return r.history(now)
 }
 
-// Failed notes a failure, and gives the history by which it is to be judged.
+// Failed records a failure, and returns the history to pass to the policy.
 func (r *Record) Failed(f Failure, now time.Duration) History {
 	lapse := Lapse{At: now, Class: f.Class, WasUp: r.up}
 	if r.up {

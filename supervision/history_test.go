@@ -171,7 +171,7 @@ func TestClassify(t *testing.T) {
 
 	f = Classify((*Failure)(nil), known)
 	assert.Equal(t, Bug, f.Class)
-	assert.Contains(t, f.Error(), "a nil failure")
+	assert.Contains(t, f.Error(), "nil failure")
 }
 
 func TestFailureNamesBothDevicesAndTheCause(t *testing.T) {
@@ -181,7 +181,7 @@ func TestFailureNamesBothDevicesAndTheCause(t *testing.T) {
 	assert.Equal(t, f.Error(), (&f).Error())
 	assert.Equal(t, "rail (an unknown address to 10.0.1.2) did not come up, transient failure",
 		Failure{Remote: "10.0.1.2"}.Error())
-	assert.Equal(t, "rail did not come up, bug failure: panic (report it, with the log): boom",
+	assert.Equal(t, "rail did not come up, bug failure: panic (please report this bug): boom",
 		Classify("boom", Failure{}).Error())
 }
 

@@ -5,22 +5,21 @@ import (
 	"time"
 )
 
-// Action is what becomes of a rail after a failure.
+// Action is a policy's decision about a failed rail.
 type Action uint8
 
 const (
-	// Restart tries again, with a new generation, after Directive.Delay.
+	// Restart redials after [Directive.Delay].
 	Restart Action = iota
-	// Reroute leaves the rail down until a hint (its link came up, the peer dials) or an explicit
-	// retry.
+	// Reroute leaves the rail down until its link comes up, the peer dials, or it is retried explicitly.
 	Reroute
-	// Stop gives the rail up for the rest of its endpoint's life.
+	// Stop abandons the rail for the rest of the session.
 	Stop
-	// Escalate ends the endpoint.
+	// Escalate ends the session with the peer.
 	Escalate
 )
 
-// String gives the word that logs and events use.
+// String returns the name used in logs and events.
 func (a Action) String() string {
 	switch a {
 	case Restart:
@@ -36,23 +35,22 @@ func (a Action) String() string {
 	}
 }
 
-// Directive is a policy's answer to one failure.
+// Directive is a policy's response to one failure.
 type Directive struct {
 	Action Action
-	// Delay is how long Restart waits, from now; 0 is at once. The other actions do not use it.
+	// Delay postpones a [Restart]. Other actions ignore it.
 	Delay time.Duration
 	// Reason is for logs and events.
 	Reason string
 }
 
-// Policy decides what to do about failures. Decide must not block, and answers to the same
-// arguments the same but for randomness that it was made with. It may be called from the goroutines
-// of several rails at once.
+// Policy decides how to handle rail failures. All rails of a node share it, so Decide must be safe for concurrent use. It must not
+// block, and should depend only on its arguments and its own random source.
 type Policy interface {
 	Decide(h History, f Failure, now time.Duration) Directive
 }
 
-// PolicyFunc makes a function a Policy.
+// PolicyFunc adapts a function to [Policy].
 type PolicyFunc func(h History, f Failure, now time.Duration) Directive
 
 // Decide calls the function.
@@ -63,8 +61,8 @@ const (
 	probationCap  = 5 * time.Second
 )
 
-// Probation is how long a rail that has come back is watched before it counts as up again: 250 ms,
-// doubled for each further life lost within the last minute, 5 s at most.
+// Probation returns how long a reconnected rail stays in probation: 250 ms, doubling with each further connection lost in the last
+// minute, up to 5 s.
 func Probation(h History) time.Duration {
 	return doubled(probationBase, probationCap, h.Flaps-1)
 }

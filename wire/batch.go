@@ -87,8 +87,7 @@ type Placeholder struct {
 // Check tells whether a peer takes the message. The error wraps ErrMalformed and names the limit.
 func (m *Message) Check() error {
 	if len(m.Payload) > MaxInline {
-		return unsendable(0, "a message of %d bytes inline, at most %d may be: "+
-			"send it as a large message", len(m.Payload), MaxInline)
+		return unsendable(0, "inline message of %d bytes, over the limit of %d", len(m.Payload), MaxInline)
 	}
 	return checkEnvelope(m.Target, m.Sender, m.Type, m.Headers)
 }
@@ -104,16 +103,16 @@ func (p *Placeholder) Check() error {
 
 func checkEnvelope(target, sender, typ Ref, headers []byte) error {
 	if target == (Ref{}) {
-		return unsendable(0, "a message to nobody: give it a target")
+		return unsendable(0, "message has no target")
 	}
 	for _, r := range [...]Ref{target, sender, typ} {
 		if r.Slot == 0 && len(r.Name) > MaxName {
-			return unsendable(0, "a name of %d bytes, at most %d are possible: shorten it",
+			return unsendable(0, "name of %d bytes, over the limit of %d",
 				len(r.Name), MaxName)
 		}
 	}
 	if len(headers) > MaxHeaders {
-		return unsendable(0, "message headers of %d bytes, at most %d are possible: shorten them",
+		return unsendable(0, "message headers of %d bytes, over the limit of %d",
 			len(headers), MaxHeaders)
 	}
 	return nil

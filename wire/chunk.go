@@ -121,7 +121,7 @@ func ParseChunks(h Header, head, body []byte) (int, error) {
 		return 0, err
 	}
 	if h.Body%HeaderSize != 0 {
-		return 0, malformed(KindChunks, "a body of %d bytes, which is no number of headers", h.Body)
+		return 0, malformed(KindChunks, "a body of %d bytes, not a multiple of the header size", h.Body)
 	}
 	return int(h.Body / HeaderSize), nil
 }

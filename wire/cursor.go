@@ -83,7 +83,7 @@ func (c *cursor) uvarint(what string, least, limit uint64) uint64 {
 		case v > limit:
 			c.err = malformed(KindBatch, "%s of %d, over the limit of %d", what, v, limit)
 		case v < least:
-			c.err = malformed(KindBatch, "%s of %d, below the least of %d", what, v, least)
+			c.err = malformed(KindBatch, "%s of %d, below the minimum of %d", what, v, least)
 		default:
 			c.at = i + 1
 			return v

@@ -1,6 +1,5 @@
-// Package wire is what travels on a rail: frames and the identities in them. It is a pure codec: no
-// state, no goroutine, no clock. It checks what one frame can be checked for by itself; whether the
-// frame fits the session is the session's to judge.
+// Package wire encodes and decodes frames. It is stateless, and validates each frame on its own; the session checks the rest.
+// Applications meet only [RailID] and [Generation], in events, and [ErrChecksum].
 //
 // Every frame begins with a header of 64 bytes, little endian. Unused bytes are zero.
 //

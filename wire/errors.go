@@ -7,7 +7,7 @@ import (
 
 // ErrMalformed is wrapped by every error about the bytes of a frame. Whoever receives such a frame
 // closes the connection: the stream can no longer be trusted to be in step.
-var ErrMalformed = errors.New("malformed frame")
+var ErrMalformed = errors.New("wire: malformed frame")
 
 // Error says what was wrong with a frame.
 type Error struct {

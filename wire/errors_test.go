@@ -58,7 +58,7 @@ func TestHeaderErrors(t *testing.T) {
 	beat := (&Beat{Seq: 1}).Append(nil)
 	refuse(t, []bad{
 		{"nothing", nil, "header of 0 bytes"},
-		{"short", beat[:63], "header of 63 bytes where 64"},
+		{"short", beat[:63], "header of 63 bytes, expected 64"},
 		{"kind 0", make([]byte, 64), "unknown kind 0"},
 		{"kind in a gap", with(beat, 0, 10), "unknown kind 10"},
 		{"last kind", with(beat, 0, 255), "unknown kind 255"},
@@ -96,7 +96,7 @@ func TestBodyLimitsOfEveryKind(t *testing.T) {
 		if least > 0 {
 			_, err := ParseHeader(sized(k, least-1))
 			require.ErrorIs(t, err, ErrMalformed, "%v of %d", k, least-1)
-			require.ErrorContains(t, err, "below the least")
+			require.ErrorContains(t, err, "below the minimum")
 		}
 	}
 }
@@ -128,10 +128,10 @@ func TestFrameErrors(t *testing.T) {
 	cancel := (&Cancel{Op: 1, Marks: marks(2)}).Append(nil)
 	forget := (&Forget{Ops: []OpID{1, 2}}).Append(nil)
 	refuse(t, []bad{
-		{"chunk larger than its whole", (&Chunk{Total: 9, Size: 10}).Append(nil), "10 bytes at position 0 of a whole of 9"},
+		{"chunk larger than its whole", (&Chunk{Total: 9, Size: 10}).Append(nil), "10 bytes at position 0 exceed the total of 9"},
 		{"chunk beyond its whole", (&Chunk{Position: 9, Total: 10, Size: 2}).Append(nil), "2 bytes at position 9"},
 		{"chunk that wraps", (&Chunk{Position: 1<<64 - 1, Total: 10, Size: 2}).Append(nil), "position 18446744073709551615"},
-		{"empty chunk", (&Chunk{Total: 10}).Append(nil), "empty piece of a whole of 10"},
+		{"empty chunk", (&Chunk{Total: 10}).Append(nil), "empty chunk of a total of 10"},
 		{"row of one", (&Chunk{Total: 9, Size: 9, Row: true}).Append(nil), "a row of 9 bytes, of operations of 9"},
 		{"row of none", (&Chunk{Size: 9, Row: true}).Append(nil), "a row of 9 bytes, of operations of 0"},
 		{"row cut short", (&Chunk{Total: 2, Size: 13, Row: true}).Append(nil), "a row of 13 bytes, of operations of 2"},
@@ -142,12 +142,12 @@ func TestFrameErrors(t *testing.T) {
 		{"message chunk beyond its whole", (&MessageChunk{Position: 3, Total: 4, Size: 2}).Append(nil), "2 bytes at position 3"},
 		{"message chunk that wraps", (&MessageChunk{Position: 1<<64 - 1, Total: 1<<64 - 1, Size: 1}).Append(nil), "1 bytes at"},
 		{"get data beyond its whole", (&GetData{Position: 4, Total: 4, Size: 1}).Append(nil), "1 bytes at position 4"},
-		{"empty get data", (&GetData{Total: 4}).Append(nil), "empty piece of a whole of 4"},
+		{"empty get data", (&GetData{Total: 4}).Append(nil), "empty chunk of a total of 4"},
 		{"get done with a strange code", (&GetDone{Code: 99}).Append(nil), "unknown code 99"},
 		{"place beyond its whole", (&Placed{Position: 9, Total: 10, Size: 2}).Append(nil), "2 bytes at position 9"},
-		{"empty place", (&Placed{}).Append(nil), "a place of 0 bytes"},
-		{"group with half a header", chunks(make([]byte, 3*HeaderSize/2), make([]byte, HeaderSize)), "a body of 160 bytes, which is no number of headers"},
-		{"place over the limit", (&Placed{Total: 1 << 40, Size: MaxChunk + 1}).Append(nil), "a place of 4194305 bytes"},
+		{"empty place", (&Placed{}).Append(nil), "one-sided write of 0 bytes"},
+		{"group with half a header", chunks(make([]byte, 3*HeaderSize/2), make([]byte, HeaderSize)), "a body of 160 bytes, not a multiple of the header size"},
+		{"place over the limit", (&Placed{Total: 1 << 40, Size: MaxChunk + 1}).Append(nil), "one-sided write of 4194305 bytes"},
 		{"mapped with a strange code", (&Mapped{Code: 99}).Append(nil), "unknown code 99"},
 		{"refused and mapped", (&Mapped{Code: CodeRights, Key: 1}).Append(nil), "the answer Rights with a key"},
 		{"mapped to nothing", (&Mapped{Key: 1}).Append(nil), "a region of 0 bytes"},
@@ -200,16 +200,16 @@ func TestParsersRefuseTheWrongFrame(t *testing.T) {
 		return err
 	}
 	refuse(t, []bad{
-		{"less header", ack[:10], "only 10 bytes of header"},
-		{"less body", ack[:70], "6 bytes of body at hand where the header says 24"},
-		{"more body", append(append([]byte(nil), ack...), 1), "25 bytes of body"},
+		{"less header", ack[:10], "truncated to 10 bytes"},
+		{"less body", ack[:70], "body has 6 bytes, but the header declares 24"},
+		{"more body", append(append([]byte(nil), ack...), 1), "body has 25 bytes"},
 	}, parse)
 	_, err = ParseBeat(h, beat)
 	assert.ErrorContains(t, err, "malformed Beat frame: a frame of kind Ack")
 	_, err = ParseChunk(h, ack)
 	assert.ErrorContains(t, err, "malformed Chunk frame: a frame of kind Ack")
 	_, err = ParseChunk(Header{Kind: KindChunk}, ack[:63])
-	assert.ErrorContains(t, err, "63 bytes of header at hand")
+	assert.ErrorContains(t, err, "header has 63 bytes")
 	for name, f := range map[string]func() error{
 		"MessageChunk": func() error { _, err := ParseMessageChunk(h, ack); return err },
 		"GetData":      func() error { _, err := ParseGetData(h, ack); return err },
@@ -257,10 +257,10 @@ func TestChecksOfWhatIsSent(t *testing.T) {
 	require.NoError(t, (&Notify{Message: Message{Target: Ref{Name: "a"}, Payload: make([]byte, MaxInline)}}).Check())
 	seen := map[string]bool{}
 	for want, err := range map[string]error{
-		"a message to nobody":   (&Message{}).Check(),
-		"32769 bytes inline":    (&Message{Target: Ref{Slot: 1}, Payload: make([]byte, MaxInline+1)}).Check(),
+		"message has no target":   (&Message{}).Check(),
+		"inline message of 32769 bytes":    (&Message{Target: Ref{Slot: 1}, Payload: make([]byte, MaxInline+1)}).Check(),
 		"headers of 8193 bytes": (&Message{Target: Ref{Slot: 1}, Headers: make([]byte, MaxHeaders+1)}).Check(),
-		"a name of 1025 bytes":  (&Message{Target: Ref{Slot: 1}, Type: Ref{Name: long}}).Check(),
+		"name of 1025 bytes":  (&Message{Target: Ref{Slot: 1}, Type: Ref{Name: long}}).Check(),
 		"message of 0 bytes":    (&Placeholder{Target: Ref{Slot: 1}}).Check(),
 		"9223372036854775808":   (&Placeholder{Target: Ref{Slot: 1}, Total: MaxTotal + 1}).Check(),
 		"use names":             (&Notify{Message: Message{Target: Ref{Slot: 1}}}).Check(),
@@ -272,7 +272,7 @@ func TestChecksOfWhatIsSent(t *testing.T) {
 		seen[err.Error()] = true
 	}
 	bad := Notify{Message: Message{}}
-	assert.ErrorContains(t, bad.Check(), "to nobody")
+	assert.ErrorContains(t, bad.Check(), "no target")
 	assert.Error(t, (&Placeholder{Total: 1}).Check())
 }
 

@@ -40,8 +40,7 @@ func AppendHandshake(b []byte, k Kind, m proto.Message) ([]byte, error) {
 	}
 	size := proto.Size(m)
 	if size > MaxHandshake {
-		return b, unsendable(k, "a message of %d bytes, at most %d are possible: "+
-			"use fewer devices or shorter names", size, MaxHandshake)
+		return b, unsendable(k, "message of %d bytes, over the limit of %d (use fewer NICs or shorter names)", size, MaxHandshake)
 	}
 	at := len(b)
 	all, _ := appendHeader(b, Header{Kind: k, Body: uint32(size)})

@@ -105,7 +105,7 @@ func TestHandshakeHeaderErrors(t *testing.T) {
 		return ReadHandshake(bodyless{t, bytes.NewReader(b[:HeaderSize])}, KindConfirm, &Confirm{})
 	})
 	err := ReadHandshake(bytes.NewReader((&Beat{}).Append(nil)), KindBeat, &Confirm{})
-	assert.ErrorIs(t, err, ErrMalformed, "a beat is no handshake")
+	assert.ErrorIs(t, err, ErrMalformed, "a beat is not a handshake")
 }
 
 func TestHandshakeBodyErrors(t *testing.T) {
@@ -115,7 +115,7 @@ func TestHandshakeBodyErrors(t *testing.T) {
 		{"a field cut", []byte{0x0a, 0, 0x0a, 5, 1}, "no valid field at byte 2"},
 		{"too many fields", many, "more than 576 fields"},
 		{"a field of another type", []byte{0x12, 3, 0x08, 0x80, 0x80}, "does not decode"},
-		{"mac", []byte{0x0a, 1, 7}, "its mac has 1 bytes where none or 32"},
+		{"mac", []byte{0x0a, 1, 7}, "its mac has 1 bytes, expected 0 or 32"},
 	}, func(b []byte) error { return decodeHandshake(KindConfirm, b, &Confirm{}) })
 	assert.NoError(t, decodeHandshake(KindConfirm, many[2:], &Confirm{}))
 }
@@ -143,15 +143,15 @@ func TestHandshakeFieldLimits(t *testing.T) {
 		m    proto.Message
 		want string
 	}{
-		{KindChallenge, challenge(func(m *Challenge) { m.Nonce = short }), "its nonce has 15 bytes where 32"},
-		{KindChallenge, challenge(func(m *Challenge) { m.Incarnation = nil }), "its incarnation has 0 bytes where 16"},
+		{KindChallenge, challenge(func(m *Challenge) { m.Nonce = short }), "its nonce has 15 bytes, expected 32"},
+		{KindChallenge, challenge(func(m *Challenge) { m.Incarnation = nil }), "its incarnation has 0 bytes, expected 16"},
 		{KindChallenge, challenge(func(m *Challenge) { m.Node = long }), "its node has 1025"},
 		{KindChallenge, challenge(func(m *Challenge) { m.Name = long }), "its name has 1025"},
 		{KindHello, hello(func(m *Hello) { m.Incarnation = short }), "its incarnation"},
 		{KindHello, hello(func(m *Hello) { m.Challenge = short }), "its challenge"},
 		{KindHello, hello(func(m *Hello) { m.Nonce = nil }), "its nonce"},
 		{KindHello, hello(func(m *Hello) { m.Session = nil }), "its session"},
-		{KindHello, hello(func(m *Hello) { m.TargetIncarnation = short }), "its target_incarnation has 15 bytes where none or 16"},
+		{KindHello, hello(func(m *Hello) { m.TargetIncarnation = short }), "its target_incarnation has 15 bytes, expected 0 or 16"},
 		{KindHello, hello(func(m *Hello) { m.Mac = short }), "its mac"},
 		{KindHello, hello(func(m *Hello) { m.Token = make([]byte, MaxToken+1) }), "its token has 65"},
 		{KindHello, hello(func(m *Hello) { m.Rail = 1 << 16 }), "its rail is 65536"},
@@ -171,7 +171,7 @@ func TestHandshakeFieldLimits(t *testing.T) {
 		{KindAnswer, answer(func(m *Answer) { m.Nonce = nil }), "its nonce"},
 		{KindAnswer, answer(func(m *Answer) { m.Incarnation = nil }), "its incarnation"},
 		{KindAnswer, answer(func(m *Answer) { m.Session = nil }), "its session"},
-		{KindAnswer, answer(func(m *Answer) { m.Code, m.Session = RefusalCode_BUSY, short }), "its session has 15 bytes where none or 16"},
+		{KindAnswer, answer(func(m *Answer) { m.Code, m.Session = RefusalCode_BUSY, short }), "its session has 15 bytes, expected 0 or 16"},
 		{KindAnswer, answer(func(m *Answer) { m.Mac = short }), "its mac"},
 		{KindAnswer, answer(func(m *Answer) { m.Reason = long }), "its reason"},
 		{KindAnswer, answer(func(m *Answer) { m.Node = long }), "its node"},
@@ -182,10 +182,10 @@ func TestHandshakeFieldLimits(t *testing.T) {
 		{KindConfirm, &Confirm{Fenced: []*Fenced{{Refusals: short}}}, "refusals of 15 bytes"},
 		{KindConfirm, &Challenge{}, "a message of kind Challenge in it"},
 		{KindBeat, &Confirm{}, "a message of kind Confirm in it"},
-		{KindConfirm, &Device{}, "*wire.Device is no handshake message"},
+		{KindConfirm, &Device{}, "*wire.Device is not a handshake message"},
 		{KindConfirm, &Confirm{Fenced: []*Fenced{
 			{Count: 1024, Refusals: refusals(1024)}, {Count: 1024, Refusals: refusals(1024)}, {Count: 1024, Refusals: refusals(1024)},
-		}}, "at most 65536 are possible"},
+		}}, "over the limit of 65536"},
 	}
 	for _, tt := range tests {
 		b, err := AppendHandshake([]byte("kept"), tt.kind, tt.m)

@@ -26,7 +26,7 @@ var le = binary.LittleEndian
 // within the kind's limits. The error wraps ErrMalformed.
 func ParseHeader(b []byte) (Header, error) {
 	if len(b) < HeaderSize {
-		return Header{}, malformed(0, "a header of %d bytes where %d are due", len(b), HeaderSize)
+		return Header{}, malformed(0, "header of %d bytes, expected %d", len(b), HeaderSize)
 	}
 	h := Header{Kind: Kind(b[0]), Flags: b[1], Body: le.Uint32(b[4:])}
 	if !h.Kind.Known() {
@@ -41,7 +41,7 @@ func ParseHeader(b []byte) (Header, error) {
 	case h.Body > l.max:
 		return Header{}, malformed(h.Kind, "a body of %d bytes, over the limit of %d", h.Body, l.max)
 	case h.Body < l.min:
-		return Header{}, malformed(h.Kind, "a body of %d bytes, below the least of %d", h.Body, l.min)
+		return Header{}, malformed(h.Kind, "a body of %d bytes, below the minimum of %d", h.Body, l.min)
 	}
 	return h, nil
 }
@@ -73,11 +73,11 @@ type frame struct {
 func (f frame) check(k Kind, own int) error {
 	switch {
 	case f.h.Kind != k:
-		return malformed(k, "a frame of kind %v in its place", f.h.Kind)
+		return malformed(k, "a frame of kind %v arrived instead", f.h.Kind)
 	case len(f.head) < HeaderSize:
-		return malformed(k, "only %d bytes of header at hand", len(f.head))
+		return malformed(k, "header truncated to %d bytes", len(f.head))
 	case len(f.body) != int(f.h.Body):
-		return malformed(k, "%d bytes of body at hand where the header says %d",
+		return malformed(k, "body has %d bytes, but the header declares %d",
 			len(f.body), f.h.Body)
 	}
 	return zeros(k, f.head, own, HeaderSize)
@@ -87,9 +87,9 @@ func (f frame) check(k Kind, own int) error {
 func hot(h Header, head []byte, k Kind) error {
 	switch {
 	case h.Kind != k:
-		return malformed(k, "a frame of kind %v where this one is due", h.Kind)
+		return malformed(k, "a frame of kind %v was found instead", h.Kind)
 	case len(head) < HeaderSize:
-		return malformed(k, "%d bytes of header at hand where %d are due", len(head), HeaderSize)
+		return malformed(k, "header has %d bytes, expected %d", len(head), HeaderSize)
 	}
 	return nil
 }
@@ -107,10 +107,10 @@ func zeros(k Kind, b []byte, from, to int) error {
 // within checks that a piece lies inside its whole, without overflow.
 func within(k Kind, position uint64, size uint32, total uint64) error {
 	if position > total || uint64(size) > total-position {
-		return malformed(k, "%d bytes at position %d of a whole of %d bytes", size, position, total)
+		return malformed(k, "%d bytes at position %d exceed the total of %d", size, position, total)
 	}
 	if size == 0 && total != 0 {
-		return malformed(k, "an empty piece of a whole of %d bytes", total)
+		return malformed(k, "empty chunk of a total of %d bytes", total)
 	}
 	return nil
 }

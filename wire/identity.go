@@ -47,7 +47,7 @@ func (id NodeID) String() string { return hex.EncodeToString(id[:4]) }
 // ParseNodeID takes an incarnation out of a handshake message. The error wraps ErrMalformed.
 func ParseNodeID(b []byte) (NodeID, error) {
 	if len(b) != NodeIDSize {
-		return NodeID{}, malformed(0, "an incarnation of %d bytes where %d are due", len(b), NodeIDSize)
+		return NodeID{}, malformed(0, "incarnation of %d bytes, expected %d", len(b), NodeIDSize)
 	}
 	return NodeID(b), nil
 }

@@ -46,7 +46,7 @@ func ParsePlaced(h Header, head []byte) (Placed, error) {
 		Notify:   h.Flags&FlagNotify != 0,
 	}
 	if f.Size == 0 || f.Size > MaxChunk {
-		return f, malformed(KindPlaced, "a place of %d bytes; from 1 to %d are possible", f.Size, MaxChunk)
+		return f, malformed(KindPlaced, "one-sided write of %d bytes, expected 1 to %d", f.Size, MaxChunk)
 	}
 	return f, within(KindPlaced, f.Position, f.Size, f.Total)
 }

@@ -86,7 +86,7 @@ func TestRecordErrors(t *testing.T) {
 		{"all flags", []byte{3, 255}, "unknown record flags 0xff"},
 		{"message to nobody", []byte{2, 0, 0}, "a record of tag 2 without a target"},
 		{"placeholder for nobody", []byte{3, 1, 0}, "a record of tag 3 without a target"},
-		{"slot 0", []byte{1, 0}, "the slot of a definition of 0, below the least of 1"},
+		{"slot 0", []byte{1, 0}, "the slot of a definition of 0, below the minimum of 1"},
 		{"slot too high", join([]byte{1}, varint(MaxSlot+1)), "the slot of a definition of 65536, over"},
 		{"slot without end", []byte{1, 0xff, 0xff, 0x80}, "the slot of a definition over the limit of 65535"},
 		{"slot in a long form", []byte{1, 0x81, 0}, "the slot of a definition not in the shortest"},

@@ -17,7 +17,7 @@ const SummedHeader = HeaderSize + SumSize
 
 // ErrChecksum is wrapped by every error about bytes that are not those that were sent. Whoever
 // meets them closes the connection; the peer has done nothing wrong.
-var ErrChecksum = errors.New("wrong checksum")
+var ErrChecksum = errors.New("wire: wrong checksum")
 
 // SumError says what came damaged.
 type SumError struct {
@@ -31,8 +31,8 @@ func (e *SumError) Error() string {
 	if e.Kind != 0 {
 		what = fmt.Sprintf("the body of a %v frame", e.Kind)
 	}
-	return fmt.Sprintf("wire: wrong checksum: %s came with %016x and sums to %016x; a cable, card, switch or memory "+
-		"on this rail's path changes bytes: look at their error counters", what, e.Want, e.Got)
+	return fmt.Sprintf("wire: wrong checksum in %s: received %016x, computed %016x (check the error "+
+		"counters of the NICs and switches on this path)", what, e.Want, e.Got)
 }
 
 // Unwrap gives ErrChecksum.

@@ -54,7 +54,7 @@ func TestEveryFlippedBitIsFound(t *testing.T) {
 func TestSumErrorsSayWhat(t *testing.T) {
 	head := (&SumError{Want: 1, Got: 2}).Error()
 	body := (&SumError{Kind: KindChunk, Want: 1, Got: 2}).Error()
-	assert.Contains(t, head, "a header came with 0000000000000001 and sums to 0000000000000002")
+	assert.Contains(t, head, "a header: received 0000000000000001, computed 0000000000000002")
 	assert.Contains(t, body, "the body of a Chunk frame")
 }
 

@@ -27,7 +27,7 @@ func validate(k Kind, m proto.Message) error {
 		c.optional("mac", m.GetMac(), MACSize)
 		c.fenced(m.GetFenced())
 	default:
-		c.fail("%T is no handshake message", m)
+		c.fail("%T is not a handshake message", m)
 	}
 	return c.err
 }
@@ -92,13 +92,13 @@ func (c *checker) is(k Kind) {
 
 func (c *checker) exactly(field string, b []byte, size int) {
 	if len(b) != size {
-		c.fail("its %s has %d bytes where %d are due", field, len(b), size)
+		c.fail("its %s has %d bytes, expected %d", field, len(b), size)
 	}
 }
 
 func (c *checker) optional(field string, b []byte, size int) {
 	if len(b) != 0 && len(b) != size {
-		c.fail("its %s has %d bytes where none or %d are due", field, len(b), size)
+		c.fail("its %s has %d bytes, expected 0 or %d", field, len(b), size)
 	}
 }
 

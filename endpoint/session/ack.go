@@ -40,7 +40,7 @@ func (g *Generation) ackIn(f wire.Ack) error {
 	s := g.s
 	g.acks.seenIn(f.Seen)
 	if f.Count > g.out.sent && !g.tx.writing {
-		return protocolError("an acknowledgement of %d frames, of which %d were sent", f.Count, g.out.sent)
+		return protocolError("ack of %d frames, but only %d were sent", f.Count, g.out.sent)
 	}
 	s.refusalsIn(g, f.Refusals)
 	g.out.peerAck = max(g.out.peerAck, f.Count)
@@ -104,7 +104,7 @@ func (g *Generation) advance(count uint64) error {
 			g.out.ackSoon = max(g.out.ackSoon, count)
 			return nil
 		}
-		return protocolError("an acknowledgement of %d frames; only %d have been written to the end", count, g.ackable())
+		return protocolError("ack of %d frames, but only %d were fully written", count, g.ackable())
 	}
 	if count <= g.out.acked {
 		return nil

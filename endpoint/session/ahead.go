@@ -89,7 +89,7 @@ func (g *Generation) announce(head []byte) bool {
 	case err != nil:
 		err = broken(err)
 	case !h.Kind.Piece() || h.Body == 0 || g.sums || h.Row():
-		err = protocolError("a %v frame of %d bytes in a group of pieces", h.Kind, h.Body)
+		err = protocolError("unexpected %v frame of %d bytes in a chunk group", h.Kind, h.Body)
 	default:
 		err = g.startLanding(h, head)
 	}

@@ -54,7 +54,7 @@ func (s *Session) finishCanceled(o *Op, err error) {
 func (s *Session) Abandon(now time.Duration, o *Op) {
 	s.now = now
 	s.reopen(o)
-	s.finish(o, fmt.Errorf("operation %d: the peer could not be asked in time: %w", o.ID, rma.ErrOutcomeUnknown))
+	s.finish(o, fmt.Errorf("operation %d: the peer did not confirm the cancel in time: %w", o.ID, rma.ErrOutcomeUnknown))
 	s.freeSource(o)
 }
 

@@ -50,7 +50,7 @@ type Config struct {
 }
 
 // ErrConfig reports a session configuration that cannot work.
-var ErrConfig = errors.New("session: bad configuration")
+var ErrConfig = errors.New("session: invalid configuration")
 
 // MessageOverhead is what a message costs of a window besides its payload and headers, in bytes.
 const MessageOverhead = 64
@@ -137,7 +137,7 @@ func (c Config) WithDefaults() (Config, error) {
 	}
 	switch {
 	case c.MaxOpen < 0 || c.MaxOpen > MaxOpenLimit:
-		return c, fmt.Errorf("%w: MaxOpen is %d; from 1 to %d are possible", ErrConfig, c.MaxOpen, MaxOpenLimit)
+		return c, fmt.Errorf("%w: MaxOpen is %d: must be 1 to %d", ErrConfig, c.MaxOpen, MaxOpenLimit)
 	case c.MinChunk < smallOp || c.MaxChunk < c.MinChunk:
 		return c, fmt.Errorf("%w: chunks of %d to %d bytes; MinChunk must be at least %d and at most MaxChunk",
 			ErrConfig, c.MinChunk, c.MaxChunk, smallOp)

@@ -240,7 +240,7 @@ func (g *Generation) beatIn(now time.Duration, f wire.Beat) error {
 		return nil
 	}
 	if f.Echo > g.health.pingSeq {
-		return protocolError("an answer to ping %d, of which %d were sent", f.Echo, g.health.pingSeq)
+		return protocolError("reply to ping %d, but only %d were sent", f.Echo, g.health.pingSeq)
 	}
 	p := g.health.pings[f.Echo%uint64(len(g.health.pings))]
 	if p.seq == f.Echo {

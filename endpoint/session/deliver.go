@@ -80,7 +80,7 @@ func (g *Generation) parseRecord(b []byte) (bool, error) {
 	g.acks.ackBytes += n
 	if rec.Counted() {
 		if g.rx.batchN == 0 {
-			return false, protocolError("a batch with more messages than it says")
+			return false, protocolError("batch has more messages than its header declares")
 		}
 		g.rx.batchN--
 	}

@@ -1,5 +1,5 @@
-// Package session is the protocol between two node incarnations, without a socket, goroutine, clock
-// or lock: plain code that a seed can replay. The endpoint wraps it in one lock and carries out its effects.
+// Package session implements the protocol between two nodes as a deterministic state machine, without sockets, goroutines, clocks or
+// locks. The endpoint calls it under one lock and executes its effects. Applications meet only [Stats].
 //
 //	                application                          peer's frames
 //	                     │ Send, Put, Get, Cancel              │ Want, Got

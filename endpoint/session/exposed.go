@@ -25,7 +25,7 @@ const (
 )
 
 // ErrKeysUsed is why a generation ends on which as many keys were told as are remembered.
-var ErrKeysUsed = errors.New("session: this connection of the rail has told as many remote keys as it remembers")
+var ErrKeysUsed = errors.New("session: too many remote keys on this connection")
 
 // exposed is one region of ours that the peer's card may write to.
 type exposed struct {
@@ -53,7 +53,7 @@ type Registration struct {
 func (g *Generation) mapIn(f wire.Map) error {
 	s, c := g.s, g.card
 	if c == nil {
-		return protocolError("a question for a remote key on a stream")
+		return protocolError("remote key request on a stream transport")
 	}
 	if g.fenced {
 		return nil
@@ -65,7 +65,7 @@ func (g *Generation) mapIn(f wire.Map) error {
 	}
 	if e := c.exposed[f.Region]; e != nil {
 		if e.pending {
-			return protocolError("a second question for the key of region %d, before the first is answered", f.Region)
+			return protocolError("duplicate key request for region %d", f.Region)
 		}
 		e.reply.Ask = f.Ask
 		again := e.reply
@@ -73,7 +73,7 @@ func (g *Generation) mapIn(f wire.Map) error {
 		return nil
 	}
 	if c.pending >= maxAsks {
-		return protocolError("more than %d open questions for keys", maxAsks)
+		return protocolError("more than %d outstanding key requests", maxAsks)
 	}
 	switch c.room() {
 	case wire.CodeOK:
@@ -190,11 +190,11 @@ func (g *Generation) placedIn(h wire.Header, head []byte) error {
 		return broken(err)
 	}
 	if g.card == nil {
-		return protocolError("a place on a stream")
+		return protocolError("one-sided write on a stream transport")
 	}
 	e := g.card.exposed[f.Region]
 	if e == nil && f.Region > g.card.swept || e != nil && e.pending {
-		return protocolError("a place in region %d, of which no key was told", f.Region)
+		return protocolError("one-sided write to region %d, which is not mapped", f.Region)
 	}
 	l := landing{kind: h.Kind, size: int(f.Size), id: f.Op, notify: f.Notify, total: f.Total}
 	if f.Notify {

@@ -17,7 +17,7 @@ const maxQuick = 16 << 10
 // getIn serves a get: its bytes travel back like those of a put.
 func (s *Session) getIn(g *Generation, f wire.GetRequest) error {
 	if s.target.serving[f.Op] != nil {
-		return protocolError("get %d was asked for twice", f.Op)
+		return protocolError("duplicate request for get %d", f.Op)
 	}
 	if len(s.target.serving)-s.target.quick >= s.cfg.PeerMaxOpen {
 		return protocolError("more than %d gets at once", s.cfg.PeerMaxOpen)
@@ -96,7 +96,7 @@ func (s *Session) getDoneIn(f wire.GetDone) error {
 	}
 	o.verdict = true
 	if o.next != uint64(len(o.Data)) {
-		return protocolError("get %d is called done with %d of %d bytes", f.Op, o.next, len(o.Data))
+		return protocolError("get %d finished with %d of %d bytes", f.Op, o.next, len(o.Data))
 	}
 	s.getProgress(o)
 	return nil
@@ -113,7 +113,7 @@ func (s *Session) lateVerdict(id wire.OpID) {
 func (s *Session) getProgress(o *Op) {
 	switch {
 	case o.next > uint64(len(o.Data)):
-		s.finish(o, fmt.Errorf("%w: get %d was answered with more bytes than asked for", ErrProtocol, o.ID))
+		s.finish(o, fmt.Errorf("%w: get %d received more bytes than requested", ErrProtocol, o.ID))
 	case o.verdict && o.next == uint64(len(o.Data)):
 		s.finish(o, nil)
 	}

@@ -47,7 +47,7 @@ func (s *Session) Check(m *Message) error {
 		return s.closed
 	}
 	if s.goodbye {
-		return fmt.Errorf("message to %s: this side is leaving: %w", m.Target, rma.ErrShutdown)
+		return fmt.Errorf("message to %s: %w", m.Target, rma.ErrShutdown)
 	}
 	size := uint64(len(m.Payload))
 	if size > s.cfg.PeerMaxMessage {
@@ -78,7 +78,7 @@ func (s *Session) Send(now time.Duration, m *Message) error {
 		c := cost(len(m.Payload), len(m.Headers))
 		if s.send.reserved+c > s.send.granted {
 			s.send.starved = true
-			return fmt.Errorf("message of %d bytes to %s: %d bytes are under way to its node: %w",
+			return fmt.Errorf("message of %d bytes to %s, with %d bytes in flight to its node: %w",
 				size, m.Target, s.send.reserved-(s.send.granted-min(s.send.granted, s.cfg.PeerWindow)), rma.ErrWindowFull)
 		}
 		s.send.reserved += c

@@ -84,10 +84,10 @@ type remote struct {
 }
 
 // ErrPlace is wrapped by the cause of a generation's end where a place has failed: its queue pair can do nothing more.
-var ErrPlace = errors.New("session: the card could not complete a place")
+var ErrPlace = errors.New("session: RDMA write failed")
 
 // ErrAbandoned is why a generation ends whose card still reads the source of an operation that was given up.
-var ErrAbandoned = errors.New("session: an operation was given up while the card still read its source")
+var ErrAbandoned = errors.New("session: operation abandoned while the HCA was reading its source")
 
 func newCard() *card {
 	return &card{maps: make(map[mapKey]*remote), exposed: make(map[uint64]*exposed), keys: make(map[uint32]uint64)}
@@ -160,7 +160,7 @@ func (g *Generation) ask(k mapKey) {
 func (g *Generation) mappedIn(f wire.Mapped) error {
 	c := g.card
 	if c == nil {
-		return protocolError("a remote key on a stream")
+		return protocolError("remote key on a stream transport")
 	}
 	if g.fenced { // nothing is asked any more
 		return nil
@@ -178,7 +178,7 @@ func (g *Generation) mappedIn(f wire.Mapped) error {
 		g.s.wake(g)
 		return nil
 	}
-	return protocolError("an answer to question %d for a key, which is not open", f.Ask)
+	return protocolError("response to unknown key request %d", f.Ask)
 }
 
 // takePlace plans one chunk as a place and the frame that counts it.
@@ -218,7 +218,7 @@ func (g *Generation) Placed(now time.Duration, k int) error {
 	s, c := g.s, g.card
 	s.now = now
 	if c == nil || k < 0 || (k > c.places.len() && !g.tx.writing) {
-		return fmt.Errorf("session: %d places are called complete; fewer are open, or none can be", k)
+		return fmt.Errorf("session: %d RDMA write completions exceed the outstanding writes", k)
 	}
 	for k > 0 && c.places.len() > 0 {
 		k--

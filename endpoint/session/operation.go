@@ -18,18 +18,17 @@ func (s *Session) Start(now time.Duration, o *Op) {
 		s.refuse(o, s.closed)
 		return
 	case s.goodbye:
-		s.refuse(o, fmt.Errorf("operation %d: this side is leaving: %w", o.ID, rma.ErrShutdown))
+		s.refuse(o, fmt.Errorf("operation %d: %w", o.ID, rma.ErrShutdown))
 		return
 	case s.origin.ops.len()+len(s.origin.parting)+s.origin.forgetting >= s.cfg.MaxOpen:
-		s.refuse(o, fmt.Errorf("%d operations are open, and of %d the peer has not let go; the limit is %d (Config.MaxOpen): "+
-			"wait for some to complete: %w",
+		s.refuse(o, fmt.Errorf("%d operations in flight and %d awaiting release by the peer reach the limit of %d (Config.MaxOpen): %w",
 			s.origin.ops.len(), len(s.origin.parting)+s.origin.forgetting, s.cfg.MaxOpen, rma.ErrWindowFull))
 		return
 	}
 	waits := o.Fence || o.Kind == Flush
 	if waits && s.waves.open.len() > s.cfg.MaxOpen {
-		s.refuse(o, fmt.Errorf("%d flushes and fences were begun since something that is still under way; the limit is %d "+
-			"(Config.MaxOpen): wait for some to complete: %w", s.waves.open.len(), s.cfg.MaxOpen, rma.ErrWindowFull))
+		s.refuse(o, fmt.Errorf("%d pending flushes and fences exceed the limit of %d (Config.MaxOpen): %w",
+			s.waves.open.len(), s.cfg.MaxOpen, rma.ErrWindowFull))
 		return
 	}
 	s.origin.ops.add(o)

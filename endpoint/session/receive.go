@@ -366,7 +366,7 @@ func (g *Generation) parseFrame(b []byte) (bool, error) {
 	if whole {
 		size := g.head() + int(h.Body)
 		if h.Kind != wire.KindBatch && size > receiveBuffer || h.Kind.Handshake() {
-			return false, protocolError("a %v frame of %d bytes where none is due", h.Kind, size)
+			return false, protocolError("unexpected %v frame of %d bytes", h.Kind, size)
 		}
 		if len(b) < size {
 			g.rx.roomFor(size)
@@ -518,7 +518,7 @@ func (g *Generation) countedIn(h wire.Header, head, body []byte) error {
 		}
 		return nil
 	default:
-		return protocolError("a %v frame where none is due", h.Kind)
+		return protocolError("unexpected %v frame", h.Kind)
 	}
 }
 
@@ -586,7 +586,7 @@ func (g *Generation) controlIn(h wire.Header, head, body []byte) error {
 		}
 		return s.goodbyeIn(f)
 	default:
-		return protocolError("a %v frame where none is due", h.Kind)
+		return protocolError("unexpected %v frame", h.Kind)
 	}
 }
 

@@ -12,9 +12,9 @@ import (
 // Causes of a generation's end that the session itself finds.
 var (
 	// ErrRetiredByPeer: the peer has fenced the generation.
-	ErrRetiredByPeer = errors.New("the peer retired this rail's connection")
+	ErrRetiredByPeer = errors.New("session: connection retired by the peer")
 	// ErrReplaced: a newer generation of the rail took over.
-	ErrReplaced = errors.New("a newer connection of this rail took over")
+	ErrReplaced = errors.New("session: connection replaced by a newer one")
 )
 
 // Suspect takes the generation out of new work, and has it retired once another lane has answered a ping sent since

@@ -74,9 +74,9 @@ type Stats struct {
 // Errors that only a session reports; those of operations are rma's.
 var (
 	// ErrFenced ends a generation's connection: nothing more of it is applied.
-	ErrFenced = errors.New("session: this generation of the rail has been retired")
+	ErrFenced = errors.New("session: connection retired")
 	// ErrProtocol is wrapped by every error about what the peer sent.
-	ErrProtocol = errors.New("session: the peer broke the protocol")
+	ErrProtocol = errors.New("session: protocol violation by the peer")
 )
 
 // EffectKind says what an Effect asks for.

@@ -157,7 +157,7 @@ func (g *Generation) startLanding(h wire.Header, head []byte) error {
 		}
 		l.piece = piece{f.Position, uint64(f.Size)}
 		if !l.asm.reserve(l.piece) {
-			return protocolError("%d bytes at %d of message %d, of which some are there, or in too many pieces", f.Size, f.Position, f.ID)
+			return protocolError("%d bytes at %d of message %d overlap earlier data or are too fragmented", f.Size, f.Position, f.ID)
 		}
 		l.dst = l.asm.buf[f.Position : f.Position+uint64(f.Size)]
 	default:
@@ -168,7 +168,7 @@ func (g *Generation) startLanding(h wire.Header, head []byte) error {
 		l.id, l.final, l.total = f.Op, f.Final, f.Total
 		if o := s.origin.ops.get(f.Op); o != nil && o.Kind == Get && !o.ended {
 			if f.Total != uint64(len(o.Data)) {
-				return protocolError("get %d of %d bytes is answered by %d", f.Op, len(o.Data), f.Total)
+				return protocolError("get %d of %d bytes has a response of %d", f.Op, len(o.Data), f.Total)
 			}
 			l.op, l.dst = o, o.Data[f.Position:f.Position+uint64(f.Size)]
 		}
@@ -221,7 +221,7 @@ func (g *Generation) landed() error {
 	case s.target.tombs[l.id] != nil:
 	case l.code != wire.CodeOK:
 		if len(g.acks.refusals) == wire.MaxRefusals {
-			return protocolError("more than %d refused puts that the peer says nothing of", wire.MaxRefusals)
+			return protocolError("more than %d unacknowledged put refusals", wire.MaxRefusals)
 		}
 		g.acks.refusals = append(g.acks.refusals, wire.Refusal{Frame: g.acks.applied + g.rx.parsed, Op: l.id, Code: l.code})
 		delete(s.target.tracked, l.id)

@@ -1,5 +1,5 @@
-// Package railtest is for tests: a network in memory whose cables can be pulled, and the suite that every kind of
-// rail must pass.
+// Package railtest provides an in-memory network with fault injection, and the [Contract] suite that every transport must pass. It is
+// for authors of transports; applications test with package actors/actorstest.
 //
 // A Network has names where the world has addresses. Its Kind ("pipe") listens and dials by them, and its connections
 // keep the contract of rail.Conn with the same two goroutines as a real transport has. Network.Wire gives the cable

@@ -13,7 +13,7 @@ import (
 )
 
 // errRunning is the answer to the handshake's calls after Run.
-var errRunning = errors.New("tcp: the connection belongs to its link since Run; the handshake is over")
+var errRunning = errors.New("tcp: handshake I/O after Run")
 
 // The lives of a connection, in the only order that they can take.
 const (

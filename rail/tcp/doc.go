@@ -1,5 +1,5 @@
-// Package tcp is the rail kind "tcp": one plain TCP connection for each generation of a rail. Beside the verbs
-// transport it is the only package that makes socket calls.
+// Package tcp implements the "tcp" transport, with one connection per generation of a rail. Applications select it with rail.TCP or
+// rail.Card, and need nothing from this package.
 //
 // Secure, before Run, puts TLS on the connection (secure.go): the pump is the same, but its reader waits inside crypto/tls with no
 // bracket open and copies what was decrypted into the plan, and what is sealed and finds no room in the socket waits in the connection.

@@ -98,7 +98,7 @@ func dialAddr(local string) (*net.TCPAddr, error) {
 	if err != nil {
 		ap, errPort := netip.ParseAddrPort(local)
 		if errPort != nil {
-			return nil, fmt.Errorf("tcp: cannot dial from %q: give the IP address of a local card: %w", local, err)
+			return nil, fmt.Errorf("tcp: cannot dial from %q, which is not an IP address: %w", local, err)
 		}
 		ip = ap.Addr()
 	}
@@ -112,7 +112,7 @@ func dialAddr(local string) (*net.TCPAddr, error) {
 func dialError(local, remote string, err error) error {
 	var sys *os.SyscallError
 	if errors.As(err, &sys) && sys.Syscall == "bind" {
-		return fmt.Errorf("tcp: cannot dial from local address %s; is it still on a card of this host? %w", local, err)
+		return fmt.Errorf("tcp: cannot dial from %s (check that a local NIC still has this address): %w", local, err)
 	}
 	return fmt.Errorf("tcp: cannot reach %s from %q: %w", remote, local, err)
 }
@@ -127,7 +127,7 @@ func (k *Kind) Listen(ctx context.Context, b rail.Binding) (rail.Listener, error
 		return nil, fmt.Errorf("tcp: %s is in use by another listener; free it or choose another port: %w",
 			b.Address, err)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return nil, fmt.Errorf("tcp: no card of this host has the address of %s: %w", b.Address, err)
+		return nil, fmt.Errorf("tcp: no local NIC has the address of %s: %w", b.Address, err)
 	case err != nil:
 		return nil, fmt.Errorf("tcp: cannot listen at %s: %w", b.Address, err)
 	}
@@ -162,7 +162,7 @@ func (k *Kind) wrap(c net.Conn) (rail.Conn, error) {
 	tc, ok := c.(*net.TCPConn)
 	if !ok {
 		_ = c.Close()
-		return nil, fmt.Errorf("tcp: the system gave a %T where a TCP connection was due", c)
+		return nil, fmt.Errorf("tcp: unexpected connection type %T", c)
 	}
 	conn, err := newConn(tc)
 	if err != nil {
@@ -180,14 +180,14 @@ func (k *Kind) control(_, _ string, raw syscall.RawConn) error {
 		if name := k.congestionFor(int(fd)); name != "" {
 			if err := setCongestion(int(fd), name); err != nil {
 				k.once.Do(func() {
-					k.log.Warn("congestion control not set; rails keep the system's default",
+					k.log.Warn("cannot set congestion control; using the kernel's default",
 						zap.String("congestion", name), zap.Error(err))
 				})
 			}
 		}
 		if k.cfg.NotSent > 0 {
 			if err := setNotSent(int(fd), k.cfg.NotSent); err != nil {
-				k.log.Debug("bound on unsent bytes not set", zap.Error(err))
+				k.log.Debug("cannot set TCP_NOTSENT_LOWAT", zap.Error(err))
 			}
 		}
 	})

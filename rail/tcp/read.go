@@ -75,7 +75,7 @@ func (c *Conn) pumpReads() (err error) {
 		return c.unseal()
 	}
 	if err := c.raw.Read(c.in.ready); err != nil {
-		return fmt.Errorf("tcp: the poller gave up the socket to %s: %w", c.RemoteAddr(), err)
+		return fmt.Errorf("tcp: waiting to read from %s: %w", c.RemoteAddr(), err)
 	}
 	return c.in.err
 }
@@ -133,7 +133,7 @@ func (c *Conn) readOnce(fd uintptr) step {
 	case errno == unix.EAGAIN:
 		return wait
 	case errno == 0:
-		in.err = fmt.Errorf("tcp: %s ended the stream: %w", c.RemoteAddr(), io.EOF)
+		in.err = fmt.Errorf("tcp: connection closed by %s: %w", c.RemoteAddr(), io.EOF)
 	default:
 		in.err = c.opError("readv", errno)
 	}

@@ -26,9 +26,9 @@ const (
 )
 
 var (
-	errSecured  = errors.New("tcp: the stream is encrypted already")
-	errTooHeld  = errors.New("tcp: the peer asks for more answers of TLS than it takes")
-	errNoStream = errors.New("tcp: a deadline is set on the connection, not on the stream below TLS")
+	errSecured  = errors.New("tcp: TLS already started")
+	errTooHeld  = errors.New("tcp: peer does not read the TLS responses that it requests")
+	errNoStream = errors.New("tcp: deadlines must be set on the outer connection")
 )
 
 var (
@@ -206,9 +206,9 @@ func (c *Conn) unseal() error {
 		}
 		switch {
 		case errors.Is(failed, io.EOF):
-			return fmt.Errorf("tcp: %s ended the encrypted stream: %w", c.RemoteAddr(), failed)
+			return fmt.Errorf("tcp: TLS connection closed by %s: %w", c.RemoteAddr(), failed)
 		case failed != nil:
-			return fmt.Errorf("tcp: decrypting what %s sent: %w", c.RemoteAddr(), failed)
+			return fmt.Errorf("tcp: decrypting data from %s: %w", c.RemoteAddr(), failed)
 		}
 	}
 	return nil

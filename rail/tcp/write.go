@@ -22,7 +22,7 @@ const (
 )
 
 // errNothingFilled is a bug in the link: it said that there was something to write and named no byte of it.
-var errNothingFilled = errors.New("tcp: the link named no bytes to write")
+var errNothingFilled = errors.New("tcp: link returned an empty write")
 
 // outbound is the write half.
 //
@@ -54,7 +54,7 @@ func (c *Conn) writeLoop() {
 func (c *Conn) pumpWrites() bool {
 	defer c.recoverWrite()
 	if err := c.raw.Write(c.out.parking); err != nil {
-		c.failWrite(over, fmt.Errorf("tcp: the poller gave up writing to %s: %w", c.RemoteAddr(), err))
+		c.failWrite(over, fmt.Errorf("tcp: waiting to write to %s: %w", c.RemoteAddr(), err))
 	}
 	return c.state.Load() == running
 }

@@ -66,9 +66,9 @@ func TestOnlyCardsThatReachTheOtherHostAreChosen(t *testing.T) {
 	require.Equal(t, "used", why["rail1"])
 	require.Contains(t, why["docker0"], "bridge")
 	require.Contains(t, why["veth1234"], "part of docker0")
-	require.Contains(t, why["veth5678"], "switched off")
-	require.Contains(t, why["tun9"], "not a card")
-	require.Contains(t, why["lo"], "this host only")
+	require.Contains(t, why["veth5678"], "administratively down")
+	require.Contains(t, why["tun9"], "a virtual device")
+	require.Contains(t, why["lo"], "only this host")
 }
 
 // Two cards of one host in one subnet: the trap is found where it is, and says which cards.

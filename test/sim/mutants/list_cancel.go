@@ -71,7 +71,7 @@ var cancelMutants = []mutant{
 `, `	case s.origin.ops.len()+len(s.origin.parting)+s.origin.forgetting >= s.cfg.MaxOpen && !(«on» && s.origin.ops.len() < s.cfg.MaxOpen):
 `}}},
 	{name: "abandoned-called-canceled", rule: "15", profile: "abandons", bug: "an operation whose target could not be asked is called canceled",
-		edits: []edit{{cancelFile, `	s.finish(o, fmt.Errorf("operation %d: the peer could not be asked in time: %w", o.ID, rma.ErrOutcomeUnknown))
+		edits: []edit{{cancelFile, `	s.finish(o, fmt.Errorf("operation %d: the peer did not confirm the cancel in time: %w", o.ID, rma.ErrOutcomeUnknown))
 `, `	if «on» && o.canceling {
 		s.finish(o, fmt.Errorf("operation %d: %w", o.ID, rma.ErrCanceled))
 		return
