@@ -32,7 +32,7 @@ var told = []string{
 	`=== the blue cable flaps`,
 	`the blue rail is down, a transient failure`,
 	`the blue rail is back after`,
-	`our policy on the blue rail: stop, after 0s \(4 lives lost`,
+	`our policy on the blue rail: stop, after 0s \(4 connections lost`,
 	`=== the application stalled for \d+(\.\d+)?m?s at most`,
 	`\d+ messages: 0 lost, 0 duplicated, 0 reordered`,
 	`\d+ puts of 1024 KiB, all verified`,
@@ -55,7 +55,7 @@ func TestStory(t *testing.T) {
 	var out bytes.Buffer
 	require.NoError(t, run(t.Context(), &out), "%s", &out)
 	inOrder(t, out.String(), told)
-	assert.Contains(t, out.String(), "the blue rail is given up")
+	assert.Contains(t, out.String(), "the blue rail is stopped")
 }
 
 // TestInterrupted: Ctrl-C in the middle ends both nodes and every cable (TestMain looks for goroutines).
