@@ -35,7 +35,9 @@ type two struct {
 	wire    []byte
 	effects []Effect
 	done    int
-	cut     func(n int) int // how much of n bytes a socket call takes, or brings; nil: all
+	locked  [2]time.Duration // spent in the calls of each side that need the lock
+	paused  func()           // called at each pause, before Work
+	cut     func(n int) int  // how much of n bytes a socket call takes, or brings; nil: all
 }
 
 func newTwo(tb testing.TB, regions *rma.Table) *two { return newTwoUnder(tb, regions, Terms{}) }
@@ -65,7 +67,11 @@ func (p *two) settle() {
 	}
 }
 
+// since adds the time from start to the locked time of side i.
+func (p *two) since(i int, start time.Time) { p.locked[i] += time.Since(start) }
+
 func (p *two) carryOut(i int) {
+	defer p.since(i, time.Now())
 	p.g[i].dispatch(false)
 	p.effects = p.s[i].Effects(p.effects)
 	for k := range p.effects {
@@ -82,45 +88,64 @@ func (p *two) carryOut(i int) {
 // move carries one plan of side i over.
 func (p *two) move(i int) bool {
 	p.now += time.Microsecond
+	start := time.Now()
 	if !p.g[i].tx.token || !p.g[i].Fill(p.now, &p.plan) {
 		return false
 	}
+	p.since(i, start)
 	p.plan.Seal()
-	p.wire = p.wire[:0]
-	for _, b := range p.plan.Bufs {
-		p.wire = append(p.wire, b...)
+	if p.wire = p.wire[:0]; p.g[i].Capture() {
+		for _, b := range p.plan.Bufs {
+			p.wire = append(p.wire, b...)
+		}
 	}
 	if p.cut != nil {
 		p.wire = p.wire[:p.cut(len(p.wire))]
 	}
+	start = time.Now()
 	if err := p.g[i].Wrote(p.now, &p.plan, len(p.wire)); err != nil {
 		p.tb.Fatal(err)
 	}
-	to := p.g[1-i]
-	for at := 0; at < len(p.wire); {
-		if err := to.Want(p.now, &p.scatter); err != nil {
-			p.tb.Fatal(err)
-		}
-		p.reads[1-i]++
-		came := p.wire[at:]
-		if p.cut != nil {
-			came = came[:p.cut(len(came))]
-		}
-		n := p.scatter.Spread(came)
-		at += n
-		p.scatter.Tally(n)
-		ds, err := to.Got(p.now, &p.scatter, n)
-		for err == nil && len(ds) > 0 {
-			for k := range ds {
-				p.s[1-i].Consumed(p.now, ds[k].Cost)
-			}
-			ds, err = to.Delivered(p.now)
-		}
-		if err != nil {
-			p.tb.Fatal(err)
-		}
+	p.since(i, start)
+	for came := p.wire; len(came) > 0; {
+		came = came[p.read(1-i, came):]
 	}
 	return true
+}
+
+// read makes one read call at side i, and returns how many bytes it took.
+func (p *two) read(i int, came []byte) int {
+	to, start := p.g[i], time.Now()
+	if err := to.Want(p.now, &p.scatter); err != nil {
+		p.tb.Fatal(err)
+	}
+	p.since(i, start)
+	p.reads[i]++
+	if p.cut != nil {
+		came = came[:p.cut(len(came))]
+	}
+	n := p.scatter.Spread(came)
+	p.scatter.Tally(n)
+	start = time.Now()
+	ds, err := to.Got(p.now, &p.scatter, n)
+	for to.Paused() {
+		if p.since(i, start); p.paused != nil {
+			p.paused()
+		}
+		to.Work()
+		start = time.Now()
+		ds, err = to.Resume(p.now)
+	}
+	for err == nil && len(ds) > 0 {
+		for k := range ds {
+			p.s[i].Consumed(p.now, ds[k].Cost)
+		}
+		ds, err = to.Delivered(p.now)
+	}
+	if p.since(i, start); err != nil {
+		p.tb.Fatal(err)
+	}
+	return n
 }
 
 // BenchmarkPut is a put of that many bytes, from Start to its completion, both ends and the copies included.

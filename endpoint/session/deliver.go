@@ -64,6 +64,9 @@ func (a *assembly) release(p piece) {
 
 // parseRecord takes one record off the batch. False: more bytes are needed.
 func (g *Generation) parseRecord(b []byte) (bool, error) {
+	if g.pauseToDecode(b) {
+		return false, nil
+	}
 	rec := &g.rx.rec
 	n, err := rec.Read(b)
 	if err != nil {
@@ -114,6 +117,9 @@ func (g *Generation) name(r wire.RefView) (*Name, error) {
 			return nil, protocolError("a reference to name %d, which was not defined", r.Slot)
 		}
 		return g.rx.defs[r.Slot], nil
+	case r.Inline != nil && g.Paused(): // the table needs the lock
+		g.rx.pause.inline = true
+		return Inline(string(r.Inline)), nil
 	case r.Inline != nil:
 		return g.s.recv.peerNames.known(r.Inline), nil
 	default:
@@ -148,7 +154,6 @@ func (m *messageReceiver) charge(d *Delivery, payload uint64) error {
 
 // messageIn notes a message for delivery, where it will be read: there are many, and to copy one costs as much as to parse it.
 func (g *Generation) messageIn(rec *wire.Record) error {
-	s := g.s
 	n := len(g.rx.deliver)
 	g.rx.deliver = append(g.rx.deliver, Delivery{})
 	d := &g.rx.deliver[n]
@@ -160,9 +165,21 @@ func (g *Generation) messageIn(rec *wire.Record) error {
 		err = g.envelope(d, rec)
 		g.rx.names = [3]*Name{d.Target, d.Sender, d.Type}
 	}
+	due := false
 	if err == nil {
-		err = s.recv.charge(d, uint64(len(rec.Payload)))
+		due, err = g.admitMessage(d)
 	}
+	if !due {
+		*d = Delivery{}
+		g.rx.deliver = g.rx.deliver[:n]
+	}
+	return err
+}
+
+// admitMessage charges a message to the window, and reports whether it is due. If not, it has been copied to wait for its turn.
+func (g *Generation) admitMessage(d *Delivery) (bool, error) {
+	s := g.s
+	err := s.recv.charge(d, uint64(len(d.Payload)))
 	due := err == nil && g.takeTurn()
 	if err == nil && !due {
 		err = g.stash(d, nil)
@@ -171,11 +188,7 @@ func (g *Generation) messageIn(rec *wire.Record) error {
 		s.recv.received += d.Cost
 		s.stats.MessagesReceived++
 	}
-	if !due || s.recv.withhold(d) {
-		*d = Delivery{}
-		g.rx.deliver = g.rx.deliver[:n]
-	}
-	return err
+	return due && !s.recv.withhold(d), err
 }
 
 // withhold takes a message that must wait behind a large one, or is void, and reports whether it did.

@@ -1,9 +1,9 @@
 package session
 
 import (
-	"time"
 	"math/rand/v2"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"

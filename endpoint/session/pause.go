@@ -20,7 +20,8 @@ type pause struct {
 	task     task
 	plan     rma.Scatter // of taskLand
 	bytes    int         // that Work has taken from the buffer
-	puts     int         // that it has stored
+	frames   int         // puts that it has stored, or messages that it has decoded
+	inline   bool        // one of the messages has a name that was not looked up
 	verified int         // frames at the front of the buffer whose checksums are correct
 	stuck    bool        // Work could do nothing with the next frame, so it is parsed under the lock
 }
@@ -32,6 +33,7 @@ const (
 	taskLand        // copy buffered payloads to their destinations
 	taskVerify      // check the checksums of whole frames
 	taskStore       // parse and apply a run of small puts
+	taskDecode      // parse a run of messages
 )
 
 // Paused reports whether Got or Resume has stopped early. The reader then calls Work and Resume. It needs no lock.
@@ -81,7 +83,9 @@ func (g *Generation) Work() {
 		p.stuck = p.verified == 0
 	case taskStore:
 		g.storeRun(b)
-		p.stuck = p.puts == 0
+		p.stuck = p.frames == 0
+	case taskDecode:
+		g.decodeRun(b[:min(len(b), g.rx.batch)])
 	case taskNone:
 	}
 }
@@ -116,7 +120,7 @@ func (g *Generation) storeRun(b []byte) {
 			return
 		}
 		size := g.head() + int(h.Body)
-		p.puts, p.bytes, p.verified, b = p.puts+puts, p.bytes+size, max(p.verified-1, 0), b[size:]
+		p.frames, p.bytes, p.verified, b = p.frames+puts, p.bytes+size, max(p.verified-1, 0), b[size:]
 	}
 }
 
@@ -129,8 +133,10 @@ func (g *Generation) Resume(now time.Duration) ([]Delivery, error) {
 	switch {
 	case p.task == taskLand:
 		err = g.resumeLanding(&p.plan, p.bytes)
-	case p.puts > 0:
-		g.stored(p.puts, p.bytes)
+	case p.task == taskDecode:
+		err = g.admitRun(&p)
+	case p.frames > 0:
+		g.stored(p.frames, p.bytes)
 	}
 	return g.proceed(err)
 }

@@ -64,6 +64,8 @@ var cancelMutants = []mutant{
 		edits: []edit{{targetFile, `		if t.notified {
 `, `		if t.notified && !«on» {
 `}}},
+	{name: "unlocked-store-ignores-cancel", rule: "14", profile: "cancels", bug: "a run of small puts is stored though one is canceled",
+		edits: []edit{{"endpoint/session/pause.go", `len(g.s.target.tombs) == 0:`, `(len(g.s.target.tombs) == 0 || «on»):`}}},
 	{name: "small-put-lands-canceled", rule: "14", profile: "cancels", bug: "a small put is applied though it has been canceled",
 		edits: []edit{{targetFile, `	if len(g.s.target.tombs) > 0 {`, `	if len(g.s.target.tombs) > 0 && !«on» {`}}},
 	{name: "open-limit-forgets-the-given-up", rule: "14", profile: "limits", bug: "operations that the peer has not let go do not count towards the limit",

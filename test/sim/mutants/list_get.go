@@ -8,6 +8,10 @@ var getMutants = []mutant{
 		return
 	}
 `}}},
+	{name: "quick-get-sent-uncaptured", rule: "17", profile: "gets", bug: "an answer that could not be copied is sent with the result OK",
+		edits: []edit{{"endpoint/session/capture.go", `c.failed, ok = true, false`, `c.failed, ok = true, «on»`}}},
+	{name: "quick-get-canceled-lingers", rule: "17", profile: "gets", bug: "a canceled get misses the result that its data carries",
+		edits: []edit{{targetFile, `} else if l.final {`, `} else if l.final && !«on» {`}}},
 	{name: "get-reads-without-lease", rule: "17", profile: "gets", bug: "a write call reads a region without its lease",
 		edits: []edit{
 			{planFile, `if !pin.Padded && !pin.Region.Enter() {`, `if !pin.Padded && !«on» && !pin.Region.Enter() {`},

@@ -2,6 +2,8 @@ package main
 
 // sumMutants break the checksums of frames.
 var sumMutants = []mutant{
+	{name: "unlocked-body-unverified", rule: "26", profile: "flips", bug: "a frame counts as verified whatever its body sums to",
+		edits: []edit{{"endpoint/session/pause.go", `b[:h.Body]) != nil {`, `b[:h.Body]) != nil && !«on» {`}}},
 	{name: "sums-payload-unverified", rule: "26", profile: "flips", bug: "a payload that has landed counts whatever it sums to",
 		edits: []edit{{sumsFile, `	if !l.summed || l.dst == nil {
 `, `	if !l.summed || l.dst == nil || «on» {
