@@ -110,6 +110,9 @@ func (n *Node) Snapshot() snapshot.Node {
 	for _, e := range m.Endpoints() {
 		s.Endpoints = append(s.Endpoints, endpointOf(e))
 	}
+	for _, nic := range m.NICs() {
+		s.NICs = append(s.NICs, snapshot.NIC(nic))
+	}
 	s.LostPeers = n.books.lostPeers()
 	return s
 }
@@ -133,7 +136,7 @@ func (n *Node) show() error {
 	if n.cfg.Admin == "" {
 		return nil
 	}
-	cfg := admin.Config{Address: n.cfg.Admin, Token: n.cfg.AdminToken, Look: n.Snapshot, Events: n.events}
+	cfg := admin.Config{Address: n.cfg.Admin, Token: n.cfg.AdminToken, Look: n.Snapshot, Events: n.events, Drainer: n}
 	if n.cfg.LogLevel != nil {
 		cfg.LogLevel = n.cfg.LogLevel
 	}

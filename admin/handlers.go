@@ -37,6 +37,8 @@ func (s *Server) handler(scrape http.Handler) http.Handler {
 	mux.Handle("GET /{$}", file("index.html", index))
 	mux.HandleFunc("GET /api/state", s.serveState)
 	mux.HandleFunc("GET /api/stream", s.serveStream)
+	mux.HandleFunc("POST /api/drain", s.serveDrain)
+	mux.HandleFunc("POST /api/undrain", s.serveDrain)
 	mux.Handle("GET /metrics", scrape)
 	if s.cfg.LogLevel != nil {
 		mux.Handle("GET /log", s.cfg.LogLevel)

@@ -63,6 +63,8 @@ type Config struct {
 	Collectors []prometheus.Collector
 	// Panels adds the application's sections to the dashboard.
 	Panels []Panel
+	// Drainer serves POST /api/drain and /api/undrain. If it is nil, they answer 501.
+	Drainer Drainer
 }
 
 // Panel is a section of the dashboard that the application provides.

@@ -191,6 +191,9 @@ func (a *acceptance) run(ctx context.Context) error {
 		return a.refuse(wire.RefusalCode_INSECURE, "a plain rail, where the session's others are encrypted")
 	}
 	a.e = e
+	if why := a.excluded(); why != nil {
+		return a.refuse(wire.RefusalCode_LIMIT, why.Error())
+	}
 	id, g := wire.RailID(h.GetRail()), wire.Generation(h.GetGeneration())
 	ok, serial := false, uint64(0)
 	e.look(func() { ok, serial = e.over() == nil && e.s.Lane(id).Reserve(g), e.inventory.serial })
@@ -434,6 +437,9 @@ func (a *acceptance) hearConfirm() error {
 	}
 	if !session.SameProof(confirm.GetMac(), session.ConfirmProof(a.proof, a.c, a.h, confirm)) {
 		return a.unauthentic("its confirmation does not prove that it knows the secret")
+	}
+	if feature.Agree(a.c, a.h).Features.Has(feature.Roles) { // otherwise the proof does not cover it
+		a.e.hearHandshakeReport(confirm.GetPaths())
 	}
 	list, err := wire.RetiredOf(confirm.GetFenced())
 	if err != nil {

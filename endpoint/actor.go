@@ -27,6 +27,7 @@ type endpointActor struct {
 	stopping bool
 	roster
 	planner
+	steerer
 }
 
 func newEndpointActor(e *Endpoint) *endpointActor {
@@ -91,7 +92,7 @@ func (a *endpointActor) facts(ctx actor.Context, message any) {
 		a.railsChanged(ctx)
 	case *actor.Stopping, *actor.Restarting:
 		a.stopping = true
-		for _, t := range []*time.Timer{a.timer, a.due, a.replan, a.assess} {
+		for _, t := range []*time.Timer{a.timer, a.due, a.replan, a.assess, a.steerTimer, a.sampleTimer} {
 			if t != nil {
 				t.Stop()
 			}
@@ -223,8 +224,10 @@ const besideGap = 100 * time.Millisecond
 // usable (rule 6), and watches the outage.
 func (a *endpointActor) railsChanged(ctx actor.Context) {
 	e := a.e
+	a.steer(ctx)
 	a.prune(ctx)
 	a.plan(ctx)
+	a.addSiblings(ctx)
 	a.tell()
 	a.search(ctx)
 	a.assessLater(ctx)
@@ -335,10 +338,14 @@ func (a *endpointActor) broke(ctx actor.Context, m *rail.Broke) {
 	e := a.e
 	e.mu.Lock()
 	f := m.Failure
-	e.lastFailure = &f
+	if e.lastFailure == nil || !e.planned(m.Rail, m.Generation) {
+		e.lastFailure = &f
+	}
 	if r := e.record(m.Rail); r != nil {
 		r.status.Reason = f.Error()
-		r.status.Restarts++
+		if r.failed = true; m.Carried && !e.planned(m.Rail, m.Generation) {
+			r.status.Restarts++
+		}
 	}
 	e.mu.Unlock()
 	a.railsChanged(ctx)

@@ -297,8 +297,10 @@ func (e *Endpoint) takeAnswer(with *greeting, h *wire.Hello, a *wire.Answer) (*w
 	if h.GetFirst() {
 		e.hearReport(a.GetPaths())
 		e.survey()
+	} else {
+		e.hearHandshakeReport(a.GetPaths())
 	}
-	confirm := &wire.Confirm{Fenced: wire.FencedOf(union)}
+	confirm := &wire.Confirm{Fenced: wire.FencedOf(union), Paths: e.handshakeReport()}
 	confirm.Mac = session.ConfirmProof(key, c, h, confirm)
 	return confirm, nil
 }

@@ -96,9 +96,11 @@ type railDialer struct {
 
 // Dial implements rail.Kind.
 func (k railDialer) Dial(ctx context.Context, _, _ string) (rail.Conn, error) {
-	k.e.mu.Lock()
-	d := k.r.dial
-	k.e.mu.Unlock()
+	var d paths.Dial
+	var excluded error
+	if k.e.look(func() { d, excluded = k.r.dial, k.e.exclusion(k.e.policyOf(k.r.path)) }); excluded != nil {
+		return nil, excluded
+	}
 	return k.e.m.dial(ctx, d)
 }
 

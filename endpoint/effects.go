@@ -162,21 +162,35 @@ func (e *Endpoint) settled(f *session.Effect) {
 	var lost, rerouted uint64
 	e.look(func() {
 		local, remote = e.devicesOf(c.rail)
-		gap, lost, rerouted = e.m.now()-f.Gen.Vitals().Heard, f.Gen.LostBytes(), f.Gen.ReroutedBytes()
+		gap, lost, rerouted = e.m.now()-e.stalledSince(f.Gen), f.Gen.LostBytes(), f.Gen.ReroutedBytes()
 	})
-	e.m.cfg.Events.Publish(rail.Event{Kind: rail.RailRetired, Peer: e.address, Rail: c.rail, Local: local, Remote: remote,
+	e.publishRail(rail.Event{Kind: rail.RailRetired, Peer: e.address, Rail: c.rail, Local: local, Remote: remote,
 		Generation: c.generation, Cause: f.Err, InFlight: lost, Rerouted: rerouted, Gap: max(gap, 0)})
+}
+
+// stalledSince returns since when the work of a lost generation has waited. The silence of an idle rail, which may last for
+// Health.ProcessBeat, is no part of that. Called with the lock held.
+func (e *Endpoint) stalledSince(g *session.Generation) time.Duration {
+	v := g.Vitals()
+	switch {
+	case g.LostBytes() == 0 && !v.Busy:
+		return e.m.now()
+	case v.OldestPing > v.Heard+2*e.m.beat(): // work that ends a pause begins with a heartbeat
+		return v.OldestPing
+	}
+	return v.Heard
 }
 
 func (e *Endpoint) laneUp(f *session.Effect) {
 	c := f.Gen.User.(*carrier)
 	e.mu.Lock()
+	first := !e.everUp
 	if r := e.record(c.rail); r != nil {
 		r.since = e.m.now()
+		first = first && useOf(r.use.policy) != session.Unused
 	}
 	local, remote := e.devicesOf(c.rail)
-	first := !e.everUp
-	e.everUp = true
+	e.everUp = e.everUp || first
 	over := e.life.ended()
 	e.mu.Unlock()
 	if over {

@@ -47,6 +47,7 @@ type Endpoint struct {
 	spare       [][]session.Effect // lists for effects, at most maxSpares
 	secured     bool               // the session was agreed on inside TLS: no plain rail may join it
 	network     network
+	steering    steering
 	rails       []*railRecord // by wire.RailID; nil where unknown
 	everUp      bool
 	waiting     time.Duration // since when an outage counts at the earliest: the endpoint's beginning, or when we were stopped
@@ -80,6 +81,8 @@ type railRecord struct {
 	since         time.Duration
 	rampTill      time.Duration
 	everUp        bool
+	failed        bool // a dial or a connection has failed
+	use           railUse
 	stopped       bool // given up by the policy
 }
 

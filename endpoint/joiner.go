@@ -71,6 +71,9 @@ func (j joiner) Attach(id wire.RailID, g wire.Generation, t *actor.PID, conn rai
 		if l == nil {
 			return
 		}
+		if r := e.record(id); r != nil {
+			e.prepareLane(now, r)
+		}
 		c := &carrier{e: e, rail: id, generation: g, transport: t, conn: conn, link: l}
 		_, cards := conn.(rail.OneSided)
 		terms := session.Terms{Checksums: l.sums, OneSided: cards, Unlocked: true}

@@ -39,6 +39,7 @@ type Manager struct {
 	start       time.Time
 	address     string
 	incarnation wire.NodeID
+	drains      drains
 	cards       *cards
 	book        addressBook
 	probing     chan struct{} // has an element for each probe in flight

@@ -19,7 +19,7 @@ func (c *cards) describe(host rail.Host) (list []paths.Address) {
 	wildcard := slices.ContainsFunc(c.m.cfg.Bindings, rail.Binding.Wildcard)
 	for _, h := range c.held {
 		a := paths.Address{Kind: h.force.Kind, Address: h.told.GetAddress(), Bound: h.force.Address,
-			Plane: h.force.Plane, Away: h.away != nil}
+			Plane: h.force.Plane, Away: h.away != nil, Role: paths.Role(h.force.Role), Connections: h.force.Connections}
 		ip := paths.IP(a.Bound)
 		if i := slices.IndexFunc(host.Addresses, func(l rail.LocalAddress) bool {
 			return !ip.IsLoopback() && l.Prefix.Addr().Unmap() == ip.WithZone("") && (ip.Zone() == "" || ip.Zone() == l.Card)
@@ -29,7 +29,7 @@ func (c *cards) describe(host rail.Host) (list []paths.Address) {
 		if a.NIC, a.Subnet = h.home.Card, h.home.Prefix; a.NIC != "" && c.m.overIP(a.Kind) {
 			nic.Describe(&a)
 		}
-		a.Standby = wildcard && !h.fixed && (ip.IsLoopback() || ip.Is6() && slices.ContainsFunc(c.held, func(o *held) bool {
+		a.Secondary = wildcard && !h.fixed && (ip.IsLoopback() || ip.Is6() && slices.ContainsFunc(c.held, func(o *held) bool {
 			return o.away == nil && o.asked.Name == h.asked.Name && paths.IP(o.force.Address).Is4()
 		}))
 		list = append(list, a)
@@ -50,7 +50,7 @@ func withIPv6(list []paths.Address, a paths.Address, host rail.Host) []paths.Add
 	if i < 0 || slices.ContainsFunc(list, func(b paths.Address) bool { return b.NIC == a.NIC && !b.Away && paths.IP(b.Bound).Is6() }) {
 		return list
 	}
-	a.Subnet, a.Standby, a.DialOnly = host.Addresses[i].Prefix, true, true
+	a.Subnet, a.Secondary, a.DialOnly = host.Addresses[i].Prefix, true, true
 	a.Bound = netip.AddrPortFrom(a.Subnet.Addr(), 0).String()
 	a.Address = a.Bound
 	return append(list, a)

@@ -8,9 +8,9 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"railyard/internal/feature"
 	"railyard/internal/paths"
 	"railyard/rail"
-	"railyard/wire"
 )
 
 // This file runs the path manager in the endpoint actor. Only the opener has paths to manage: the other end accepts what it dials.
@@ -68,6 +68,7 @@ func (a *endpointActor) pathNews(ctx actor.Context, message any) {
 	case *assess:
 		a.assess = nil
 		a.warnOfSharing()
+		a.warnOfUnnamed()
 	case *probed:
 		a.current = false
 		a.manager.Probed(a.e.m.now(), m.path, m.result)
@@ -77,6 +78,14 @@ func (a *endpointActor) pathNews(ctx actor.Context, message any) {
 			}
 		}
 		a.plan(ctx)
+	case *steerAgain:
+		a.steerTimer = nil
+		a.steer(ctx)
+	case *sampleSiblings:
+		a.sampleTimer = nil
+		a.e.findStragglers()
+		a.steer(ctx)
+		a.addSiblings(ctx)
 	case *searched:
 		a.searched(ctx, m.found)
 	}
@@ -106,41 +115,48 @@ func (a *endpointActor) resurvey(ctx actor.Context) {
 // pathState returns the state of a rail for the path manager. Called with the lock held.
 func (e *Endpoint) pathState(r *railRecord) paths.State {
 	switch {
-	case r.stopped:
+	case r.stopped || r.use.outOfService():
 		return paths.Abandoned
 	case e.s.Lane(r.id).Up():
 		return paths.Up
 	case e.connected(r.id) && e.s.Lane(r.id).Current().Suspect():
 		return paths.Suspect
-	case r.status.Restarts == 0 && !r.everUp:
+	case !r.failed && !r.everUp:
 		return paths.Dialing
 	}
 	return paths.Down
 }
 
+// planInput returns the topology, or nil if this end has nothing to plan, and the state of each path that has rails.
+func (a *endpointActor) planInput() (t *paths.Topology, rails []paths.Rail) {
+	e := a.e
+	e.mu.Lock()
+	defer e.unlock()
+	if t = e.network.topology; !e.hs.opener || e.over() != nil || t == nil {
+		return nil, nil
+	}
+	for r := range e.eachRail {
+		if e.updatePolicy(r); r.use.onlyContact() {
+			continue
+		}
+		if t != a.planned { // a pinned port, or the NIC's name, may have changed
+			if d := t.Dial(r.path); d.Kind != "" {
+				r.dial = d
+			}
+		}
+		if i := slices.IndexFunc(rails, func(sibling paths.Rail) bool { return sibling.Path == r.path }); i >= 0 {
+			rails[i].State = paths.Merge(rails[i].State, e.pathState(r))
+		} else {
+			rails = append(rails, paths.Rail{Path: r.path, State: e.pathState(r)})
+		}
+	}
+	return t, rails
+}
+
 // plan asks the path manager what to do, and does it.
 func (a *endpointActor) plan(ctx actor.Context) {
 	e := a.e
-	var t *paths.Topology
-	var rails []paths.Rail
-	ids := make(map[paths.Path]wire.RailID)
-	e.look(func() {
-		if !e.hs.opener || e.over() != nil || e.network.topology == nil {
-			return
-		}
-		t = e.network.topology
-		for _, r := range e.rails {
-			if r == nil {
-				continue
-			}
-			if t != a.planned { // a pinned port, or the NIC's name, may have changed
-				if d := t.Dial(r.path); d.Kind != "" {
-					r.dial = d
-				}
-			}
-			rails, ids[r.path] = append(rails, paths.Rail{Path: r.path, State: e.pathState(r)}), r.id
-		}
-	})
+	t, rails := a.planInput()
 	if t == nil || a.current && t == a.planned && slices.Equal(rails, a.plannedRails) {
 		return
 	}
@@ -151,12 +167,15 @@ func (a *endpointActor) plan(ctx actor.Context) {
 	plan := a.manager.Plan(now, t, rails)
 	a.planned, a.plannedRails, a.current = t, rails, len(plan.Start) == 0
 	for _, p := range plan.Gone {
-		a.end(ctx, ids[p], ErrDeviceGone)
+		a.endPath(ctx, p, ErrDeviceGone)
 	}
 	for _, p := range plan.Stop {
-		a.end(ctx, ids[p], errReplaced)
+		a.replacePath(ctx, p)
 	}
-	a.extend(ctx, t, plan.Start)
+	if a.extend(ctx, t, plan.Start); len(rails)+len(plan.Start) == 0 {
+		e.look(func() { e.lastFailure = errNoDataPath })
+		a.warn("no path for data", paths.Pair{}, errNoDataPath)
+	}
 	self := ctx.Self()
 	for _, p := range plan.Probe {
 		e.m.track(func() {
@@ -176,6 +195,34 @@ func (a *endpointActor) plan(ctx actor.Context) {
 	}
 }
 
+// endPath ends all rails on a path.
+func (a *endpointActor) endPath(ctx actor.Context, p paths.Path, cause error) {
+	for _, r := range a.e.records() {
+		if r.path == p {
+			a.end(ctx, r.id, cause)
+		}
+	}
+}
+
+// replacePath ends the rails on a path that others have replaced. Working ones are emptied first, so that neither end sees a failover;
+// the plan that follows their close ends them.
+func (a *endpointActor) replacePath(ctx actor.Context, p paths.Path) {
+	e, emptying := a.e, false
+	e.look(func() {
+		for r := range e.eachRail {
+			if r.path == p && e.isUp(r) && e.s.Has(feature.Roles) {
+				e.beginRedial(r)
+				emptying = true
+			}
+		}
+	})
+	if emptying {
+		a.steer(ctx)
+	} else {
+		a.endPath(ctx, p, errReplaced)
+	}
+}
+
 // extend starts a rail on each path. Numbers are assigned in the order of the bindings.
 func (a *endpointActor) extend(ctx actor.Context, t *paths.Topology, list []paths.Path) {
 	here := a.e.m.cards.current.Load()
@@ -185,7 +232,10 @@ func (a *endpointActor) extend(ctx actor.Context, t *paths.Topology, list []path
 		if !ok { // some are still stopping, and the next plan follows that
 			return
 		}
-		pid := a.ensure(ctx, id, railPlan{path: p, remote: paths.Zoned(p.Local, p.Remote), dial: t.Dial(p)})
+		pid := a.ensure(ctx, id, railPlan{path: p, remote: paths.Zoned(p.Local, p.Remote), dial: t.Dial(p), chosen: true})
+		if a.serial > 0 { // the peer has a list of rails, which lacks this one
+			a.serial++
+		}
 		ctx.Send(pid, &rail.Reachable{Yes: !a.e.silent()})
 	}
 }

@@ -21,6 +21,8 @@ type railPlan struct {
 	path   paths.Path
 	remote string
 	dial   paths.Dial
+	// chosen is set if the path manager asked for it.
+	chosen bool
 }
 
 // open starts the session's first rail on the path on which the peer answered.
@@ -44,6 +46,7 @@ func (a *endpointActor) ensure(ctx actor.Context, id wire.RailID, p railPlan) *a
 	r := e.rails[id]
 	if r == nil {
 		r = &railRecord{id: id, local: p.path.Local, remote: p.remote, path: p.path, dial: p.dial, since: e.m.now()}
+		r.use.contact = !p.chosen
 		if kind := e.m.cfg.Kinds[p.dial.Kind]; kind != nil {
 			r.kind = railDialer{kind, e, r}
 		}
@@ -57,8 +60,8 @@ func (a *endpointActor) ensure(ctx actor.Context, id wire.RailID, p railPlan) *a
 	}
 	props, err := rail.Props(rail.Config{
 		ID: id, Peer: e.address, Local: p.path.Local, Remote: p.remote, Kind: r.kind, Dials: opener && r.kind != nil,
-		Joiner: joiner{e}, Policy: e.policy, Health: e.m.cfg.Health, Clock: e.m.now, Track: e.m.track,
-		Events: e.m.cfg.Events, Logger: e.m.cfg.Logger,
+		Joiner: joiner{e}, Policy: e.railPolicy(id), Health: e.m.cfg.Health, Clock: e.m.now, Track: e.m.track,
+		Publish: e.publishRail, Logger: e.m.cfg.Logger,
 		RailProps: e.m.cfg.RailProps, TransportProps: e.m.cfg.TransportProps,
 	})
 	if err != nil {
@@ -84,6 +87,9 @@ func (a *endpointActor) accept(ctx actor.Context, m *accepted) {
 	pid := a.ensure(ctx, m.id, railPlan{path: m.path, remote: m.path.Remote})
 	e.mu.Lock()
 	if r := e.record(m.id); r != nil {
+		if r.path != m.path {
+			r.use = railUse{lossHidden: r.use.lossHidden}
+		}
 		r.path, r.local, r.remote = m.path, m.path.Local, m.path.Remote
 		// The opener may have ended the rail at once, and that news may have overtaken the handshake.
 		r.unlisted = a.listed.GetSerial() > m.serial && !slices.Contains(a.listed.GetRails(), uint32(m.id))
@@ -217,26 +223,32 @@ func (a *endpointActor) free() (wire.RailID, bool) {
 	return 0, false
 }
 
-// prune ends, at the side that does not dial, the rails that the opener no longer has.
+// prune ends, at the side that does not dial, the rails that the opener no longer has. At the opener it ends a rail that served
+// only for first contact.
 func (a *endpointActor) prune(ctx actor.Context) {
 	e := a.e
 	var over []wire.RailID
+	cause := errUnlisted
 	e.look(func() {
 		for _, r := range e.rails {
 			if r != nil && r.unlisted && !e.hs.opener && !e.connected(r.id) {
 				over = append(over, r.id)
 			}
+			if r != nil && e.hs.opener && r.use.onlyContact() && r.failed && !e.connected(r.id) {
+				over, cause = append(over, r.id), errContactOver
+			}
 		}
 	})
 	for _, id := range over {
-		a.end(ctx, id, errUnlisted)
+		a.end(ctx, id, cause)
 	}
 }
 
 // Why rails end, besides that a device is gone.
 var (
-	errReplaced = fmt.Errorf("rails that fit better have its devices: %w", rail.ErrStopped)
-	errUnlisted = fmt.Errorf("the peer does not dial it any more: %w", rail.ErrStopped)
+	errReplaced    = fmt.Errorf("rails that fit better have its devices: %w", rail.ErrStopped)
+	errContactOver = fmt.Errorf("it served only for first contact: %w", rail.ErrStopped)
+	errUnlisted    = fmt.Errorf("the peer does not dial it any more: %w", rail.ErrStopped)
 )
 
 // connected tells whether a rail has a connection. Called with the lock held.

@@ -18,13 +18,16 @@ var ErrSharedNIC = errors.New("rails share a NIC")
 
 // IndependentPaths returns how many of the rails that are up share no NIC with each other, at either host and in either direction. With
 // 2 or more, traffic continues when any one NIC fails. Switches and routers are not considered. An address whose NIC is unknown
-// (loopback, a custom transport, a peer without the feature "paths") counts as a NIC of its own.
+// (loopback, a custom transport, a peer without the feature "paths") counts as a NIC of its own. Standby rails count, and
+// drained ones do not.
 func (e *Endpoint) IndependentPaths() int {
-	t, up := e.railPaths(e.isUp)
+	t, up := e.railPaths(e.inService)
 	return t.Independent(up)
 }
 
 func (e *Endpoint) isUp(r *railRecord) bool { return e.s.Lane(r.id).Up() }
+
+func (e *Endpoint) inService(r *railRecord) bool { return e.isUp(r) && !r.use.outOfService() }
 
 // railPaths returns the topology and the paths of some rails. It calls keep with the lock held.
 func (e *Endpoint) railPaths(keep func(*railRecord) bool) (t *paths.Topology, list []paths.Path) {
@@ -37,13 +40,34 @@ func (e *Endpoint) railPaths(keep func(*railRecord) bool) (t *paths.Topology, li
 		if r == nil || !keep(r) {
 			continue
 		}
-		p := r.path
-		if i := slices.IndexFunc(t.Remote.Addresses, func(a paths.Address) bool { return a.Bound == p.Remote }); i >= 0 && !e.hs.opener {
-			p.Remote = t.Remote.Addresses[i].Address
+		if p := e.advertisedPath(r.path); !slices.Contains(list, p) {
+			list = append(list, p)
 		}
-		list = append(list, p)
 	}
 	return t, list
+}
+
+// advertisedPath returns a rail's path as the topology names it. The acceptor knows the opener's end by the address that it is bound to.
+// Called with the lock held.
+func (e *Endpoint) advertisedPath(p paths.Path) paths.Path {
+	if t := e.network.topology; t != nil && !e.hs.opener {
+		if i := slices.IndexFunc(t.Remote.Addresses, func(a paths.Address) bool { return a.Bound == p.Remote }); i >= 0 {
+			p.Remote = t.Remote.Addresses[i].Address
+		}
+	}
+	return p
+}
+
+// warnOfUnnamed warns if data leaves by a NIC that the configuration does not name, which happens only if no named NIC has a route.
+func (a *endpointActor) warnOfUnnamed() {
+	t, up := a.e.railPaths(a.e.inService)
+	for _, p := range up {
+		if nic := t.UnnamedEgress(p); nic != "" && a.e.m.namesNICs() {
+			a.warn("data leaves by a NIC that is not named", p.Pair,
+				fmt.Errorf("no NIC in Config.Rails has the route to %s, so data leaves by %q; name it as contact-only to forbid that",
+					a.e.address, nic))
+		}
+	}
 }
 
 // assessAfter leaves time for a pinned dial to fail and for its fallback to come up.

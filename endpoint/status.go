@@ -13,6 +13,15 @@ func (e *Endpoint) record(id wire.RailID) *railRecord {
 	return e.rails[id]
 }
 
+// eachRail iterates over the rails. Called with the lock held.
+func (e *Endpoint) eachRail(yield func(*railRecord) bool) {
+	for _, r := range e.rails {
+		if r != nil && !yield(r) {
+			return
+		}
+	}
+}
+
 // devicesOf names a rail's two devices. Called with the lock held.
 func (e *Endpoint) devicesOf(id wire.RailID) (local, remote string) {
 	if r := e.record(id); r != nil {
@@ -51,6 +60,8 @@ func (e *Endpoint) Rails() []rail.Status {
 			st.Kind = r.kind.Name()
 		}
 		st.Rate, st.RoundTrip, st.BytesOut, st.BytesIn = l.Rate, l.RoundTrip, l.BytesOut, l.BytesIn
+		e.updatePolicy(r)
+		st.Role, st.Drained, st.OutOfService = rail.Role(r.use.policy.Role), r.use.policy.Drained, r.use.outOfService()
 		g := l.Current()
 		switch {
 		case l.Up():

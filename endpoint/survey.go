@@ -9,6 +9,7 @@ import (
 
 	"railyard/internal/feature"
 	"railyard/internal/paths"
+	"railyard/rail"
 	"railyard/wire"
 )
 
@@ -24,8 +25,12 @@ type network struct {
 	ours, theirs *paths.Survey
 	reported     uint64
 	// implied is the serial of a survey that adds nothing to the handshake, or 0.
-	implied  uint64
-	sameHost bool
+	implied uint64
+	// applied is the serial of the peer's report that topology is made of.
+	applied uint64
+	// confined keeps data to the NICs that the configuration names. restricted puts a report into every handshake. Neither is reset.
+	confined, restricted bool
+	sameHost             bool
 	// entry is the address at which the opener first reached the peer. If that is a proxy, proxied is the device behind it.
 	entry   paths.Address
 	proxied string
@@ -66,7 +71,7 @@ func (e *Endpoint) dialable(advertised []paths.Address) []paths.Address {
 	byEntry, _ := e.m.book.lookup(n.entry.Address)
 	others := slices.Concat(byNode, byEntry)
 	if i := index(n.proxied); i >= 0 && index(n.entry.Address) < 0 {
-		list[i].Address, list[i].Bound, list[i].PinnedPort, list[i].Standby = n.entry.Address, "", 0, false
+		list[i].Address, list[i].Bound, list[i].PinnedPort, list[i].Secondary = n.entry.Address, "", 0, false
 		others = append(others, n.proxied)
 	}
 	if i := index(n.entry.Address); i >= 0 {
@@ -74,7 +79,7 @@ func (e *Endpoint) dialable(advertised []paths.Address) []paths.Address {
 	}
 	for _, address := range append(others, n.entry.Address, e.address) {
 		if index(address) < 0 {
-			list = append(list, paths.Address{Kind: n.entry.Kind, Address: address, Standby: true})
+			list = append(list, paths.Address{Kind: n.entry.Kind, Address: address, Secondary: true})
 		}
 	}
 	return list
@@ -88,7 +93,8 @@ func (e *Endpoint) survey() {
 	here := m.cards.current.Load()
 	e.mu.Lock()
 	advertised, pins := e.advertised(), !e.hs.opener && e.s.Has(feature.Paths)
-	t := &paths.Topology{Local: paths.Host{Addresses: here.addresses}, Remote: advertised, SameHost: n.sameHost}
+	theirs := n.theirs
+	t := &paths.Topology{Local: paths.Host{Addresses: m.drains.load().mark(here.addresses)}, Remote: advertised, SameHost: n.sameHost}
 	if e.hs.opener {
 		t.Remote.Addresses = e.dialable(advertised.Addresses)
 	}
@@ -98,7 +104,7 @@ func (e *Endpoint) survey() {
 		m.book.learn(e.address, advertised.Addresses, t.SameHost)
 	}
 	if t.Local.Routes = m.lookUpRoutes(t); pins && t.Local.Routes != nil {
-		t.Local.Addresses = slices.Clone(here.addresses)
+		t.Local.Addresses = slices.Clone(t.Local.Addresses)
 		for i, a := range here.addresses {
 			t.Local.Addresses[i].PinnedPort = m.cards.pinnedPort(a, slices.ContainsFunc(t.Remote.Addresses, func(to paths.Address) bool {
 				return t.Local.Routes[paths.Pair{Local: a.Bound, Remote: to.Address}].Pinnable
@@ -107,11 +113,18 @@ func (e *Endpoint) survey() {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	n.topology = t
+	if t.Local.Routes != nil {
+		n.confined = n.confined || m.namesNICs() && t.Confinable()
+		t.Forbid(n.confined)
+	}
+	n.topology, n.restricted = t, n.restricted || t.Local.Restricts(t.Remote.Addresses)
+	if theirs != nil {
+		n.applied = theirs.Serial
+	}
 	switch old := n.ours; {
 	case old == nil:
 		n.ours = &paths.Survey{Host: t.Local, Serial: 1}
-		if !slices.ContainsFunc(here.addresses, func(a paths.Address) bool { return a.NIC != "" }) {
+		if !n.restricted && !slices.ContainsFunc(here.addresses, func(a paths.Address) bool { return a.NIC != "" }) {
 			n.implied, n.reported = 1, 1
 		}
 	case !slices.Equal(old.Addresses, t.Local.Addresses) || !maps.Equal(old.Routes, t.Local.Routes):
@@ -161,6 +174,9 @@ func (e *Endpoint) hearReport(report []byte) {
 		e.m.caution("a path report is ignored", zap.String("peer", e.address), zap.Error(err))
 		return
 	}
+	if !e.Has(feature.Roles) {
+		theirs.Unrestrict()
+	}
 	e.mu.Lock()
 	old := e.network.theirs
 	fresh := old == nil || theirs.Serial > old.Serial
@@ -177,7 +193,32 @@ func (e *Endpoint) hearReport(report []byte) {
 	}
 }
 
-// answerPaths notes what a hello says about the opener. For a first hello it returns the report that goes into the answer.
+// handshakeReport returns the report that the peer must have before it sends on a new connection, or nil.
+func (e *Endpoint) handshakeReport() (report []byte) {
+	needed := false
+	if e.look(func() { needed = e.network.restricted && e.s.Has(feature.Roles) }); needed {
+		report, _ = e.report(0)
+	}
+	return report
+}
+
+// hearHandshakeReport returns once the topology includes the report, if there is one.
+func (e *Endpoint) hearHandshakeReport(report []byte) {
+	e.hearReport(report)
+	behind := false
+	if e.look(func() {
+		behind = len(report) > 0 && e.network.theirs != nil && e.network.applied < e.network.theirs.Serial
+	}); behind {
+		e.survey()
+	}
+}
+
+// namesNICs reports whether the configuration lists the NICs, as opposed to taking all.
+func (m *Manager) namesNICs() bool {
+	return !m.discovers() && !slices.ContainsFunc(m.cfg.Bindings, rail.Binding.Wildcard)
+}
+
+// answerPaths notes what a hello says about the opener. It returns the report that goes into the answer.
 func (a *acceptance) answerPaths() []byte {
 	e := a.e
 	e.mu.Lock()
@@ -185,7 +226,7 @@ func (a *acceptance) answerPaths() []byte {
 	e.network.sameHost = own(a.m.cards.current.Load().nets, a.conn.RemoteAddr())
 	e.mu.Unlock()
 	if !a.h.GetFirst() {
-		return nil
+		return e.handshakeReport()
 	}
 	e.survey()
 	report, serial := e.report(0)

@@ -61,6 +61,9 @@ func (e *Endpoint) hearDevices(payload []byte) {
 		e.log.Warn("what the peer tells of its devices is malformed", zap.Error(err))
 		return
 	}
+	if e.hearSteering(told) {
+		return
+	}
 	if len(told.GetPaths()) > 0 {
 		e.hearReport(told.GetPaths())
 		return

@@ -38,12 +38,14 @@ func (c HealthConfig) WithDefaults() HealthConfig {
 	}{
 		{&c.Beat, 50 * time.Millisecond}, {&c.Linger, 2 * time.Second}, {&c.IdleBeat, time.Second},
 		{&c.Floor, 120 * time.Millisecond}, {&c.Ceiling, 2 * time.Second},
-		{&c.Unmeasured, 500 * time.Millisecond},
 		{&c.Late, 50 * time.Millisecond}, {&c.Glance, 10 * time.Millisecond},
 	} {
 		if *f.field == 0 {
 			*f.field = f.value
 		}
+	}
+	if c.Unmeasured == 0 {
+		c.Unmeasured = min(max(500*time.Millisecond, c.Floor), c.Ceiling)
 	}
 	if c.ProcessBeat == 0 {
 		c.ProcessBeat = max(15*time.Second, c.IdleBeat)

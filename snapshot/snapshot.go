@@ -37,7 +37,7 @@ type Node struct {
 
 // NIC is one local device.
 type NIC struct {
-	// Name is what a drain takes: the interface, the RDMA port, or else the address.
+	// Name is what a drain takes: the network interface, or else the address.
 	Name    string    `json:"name"`
 	Address string    `json:"address"`
 	Role    rail.Role `json:"role"`

@@ -913,7 +913,7 @@ func (x *Devices) GetRedial() *Redial {
 	return nil
 }
 
-// Redial announces that the sender will close a connection on purpose. The receiver stops sending on it.
+// Redial says that the sender has emptied a connection. The receiver does the same, and closes it.
 type Redial struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Rail          uint32                 `protobuf:"varint,1,opt,name=rail,proto3" json:"rail,omitempty"`

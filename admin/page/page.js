@@ -8,6 +8,7 @@
 
 import {Model, ordered, works} from '/model.js';
 import {Picture} from '/picture.js';
+import {NICs} from '/nics.js';
 import {Chart} from '/chart.js';
 import {Table, say, stateCell, detailCell, meterCell} from '/table.js';
 import {bytes, rate, perSecond, count, micros, millis, span, clock, why, visible} from '/format.js';
@@ -20,6 +21,7 @@ const peersShown = 12;
 const model = new Model();
 const picture = new Picture($('picture'));
 const chart = new Chart($('chart'), $('legend'));
+const nics = new NICs($('nics'), $('drain-result'), $('drain-force'));
 const panels = [];
 let first = 0; // of the peers that are shown
 let shown = [];
@@ -31,10 +33,12 @@ const named = address => model.node.endpoints.find(e => e.peer === address)?.nam
 const colorOf = {RailUp: 'up', RailTrusted: 'up', EndpointUp: 'up', RailRejoined: 'probation', RailSuspect: 'suspect', RailDown: 'down',
   RailGaveUp: 'down', RailNeverUp: 'down', EndpointDown: 'down', MessageRefused: 'down'};
 
+const condition = r => [r.state, r.role, r.drained && 'drained'].filter(Boolean).join(', ');
+
 const tables = {
   rails: new Table($('rails'), 'Rails shown in the diagram', [
     {name: 'Peer', cell: r => r.endpoint.name}, {name: 'Rail', number: true, cell: r => String(r.rail)},
-    {name: 'State', draw: (td, r) => stateCell(td, r.state, r.reason)}, {name: 'Out', number: true, cell: r => rate(model.rail(r.endpoint.peer, r.rail).out)},
+    {name: 'State', draw: (td, r) => stateCell(td, condition(r), r.reason, r.out_of_service ? '' : r.state)}, {name: 'Out', number: true, cell: r => rate(model.rail(r.endpoint.peer, r.rail).out)},
     {name: 'In', number: true, cell: r => rate(model.rail(r.endpoint.peer, r.rail).in)},
     {name: 'RTT', number: true, cell: r => micros(r.round_trip_us)}, {name: 'In flight', number: true, cell: r => bytes(r.in_flight_bytes)},
     {name: 'Est. capacity', number: true, cell: r => r.rate_bytes_per_s ? rate(r.rate_bytes_per_s) : '–'}, {name: 'Weight', number: true, cell: r => Math.round(100 * r.weight) + ' %'},
@@ -158,6 +162,7 @@ function drawFirst() {
 function drawRest() {
   drawChart();
   tables.rails.draw(shown.flatMap(e => e.rails.map(r => ({...r, endpoint: e}))), r => r.endpoint.peer + '|' + r.rail, 'No rails yet.');
+  nics.draw(model.node.nics ?? []);
   tables.peers.draw(shown, e => e.peer, 'No peers yet.');
   const failovers = [...model.node.failovers].reverse();
   tables.failovers.draw(failovers, f => `${f.at}|${f.peer}|${f.rail}|${f.generation}`, 'No failovers yet.');

@@ -133,7 +133,7 @@ export class Picture {
     b.endpoint = e;
     b.rail = r;
     const total = now.out + now.in, able = works(r), flows = mayMove && total > 1000 && able;
-    const figure = able ? rate(total) : r.state, beside = able ? micros(r.round_trip_us) : 'for ' + span(r.since_ms);
+    const figure = r.drained ? 'drained' : able ? rate(total) : r.state, beside = able ? micros(r.round_trip_us) : 'for ' + span(r.since_ms);
     const text = at.narrow ? `${r.rail} · ${figure}` : `rail ${r.rail} · ${figure} · ${beside}`;
     const more = !able && r.reason ? why(r.reason)
       : `generation ${r.generation} · weight ${Math.round(100 * r.weight)} % · ${bytes(r.in_flight_bytes)} in flight`;

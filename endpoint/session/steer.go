@@ -37,6 +37,9 @@ func (l *Lane) Carries() bool { return l.path.Carries() }
 // Weight returns the part of a full share that the lane gets, from 0 to 1.
 func (l *Lane) Weight() float64 { return l.path.Weight() }
 
+// Saturated reports whether Rate is the lane's capacity, as opposed to a lower bound.
+func (l *Lane) Saturated() bool { return l.path.Saturated() }
+
 // OnProbation reports whether the lane has returned from a failure and has not finished its ramp.
 func (l *Lane) OnProbation(now time.Duration) bool { return l.path.OnProbation(now) }
 

@@ -37,7 +37,7 @@ func endsOf(list []Address, base int, address func(*Address) string) []end {
 	nics, mains := make(map[string]int), make(map[device]int)
 	for i := len(list) - 1; i >= 0; i-- {
 		a := &list[i]
-		if nics[a.link()] = base + i; !a.Standby && !a.Away && a.NIC != "" {
+		if nics[a.link()] = base + i; !a.Secondary && !a.Away && a.NIC != "" {
 			mains[device{a.Kind, a.NIC}] = base + i
 		}
 	}
@@ -45,11 +45,11 @@ func endsOf(list []Address, base int, address func(*Address) string) []end {
 	for i := range list {
 		a := &list[i]
 		e := end{Address: a, ip: IP(address(a)), slot: base + i, nic: nics[a.link()]}
-		if a.Standby || a.Away {
+		if a.Secondary || a.Away {
 			main, hasMain := mains[device{a.Kind, a.NIC}]
 			switch {
 			case a.Away: // it keeps its slot until the NIC is renumbered
-				e.spare = hasMain || a.Standby
+				e.spare = hasMain || a.Secondary
 			case hasMain:
 				e.slot = main
 			default:
@@ -97,6 +97,11 @@ func (t *Topology) candidates(rails []Rail) []*candidate {
 	return list
 }
 
+// dataCandidates returns the candidates that may have a rail.
+func (t *Topology) dataCandidates(rails []Rail) []*candidate {
+	return filter(t.candidates(rails), (*candidate).forData)
+}
+
 func newCandidate(p Path, l, r end) *candidate {
 	l.stray, r.stray = !p.PinLocal && l.route.strays(l.NIC), !p.PinRemote && r.route.strays(r.NIC)
 	return &candidate{
@@ -125,10 +130,10 @@ func (c *candidate) cost() (n int) {
 // at the wrong NIC, which breaks the pinned path.
 func (c *candidate) unpinned() bool { return c.ends[0].stray && c.ends[0].route.Pinnable }
 
-func (c *candidate) away() bool    { return c.ends[0].Away || c.ends[1].Away }
-func (c *candidate) down() bool    { return c.ends[0].Down || c.ends[1].Down }
-func (c *candidate) standby() bool { return c.ends[0].Standby || c.ends[1].Standby }
-func (c *candidate) up() bool      { return c.rail != nil && c.rail.State == Up }
+func (c *candidate) away() bool      { return c.ends[0].Away || c.ends[1].Away }
+func (c *candidate) down() bool      { return c.ends[0].Down || c.ends[1].Down }
+func (c *candidate) secondary() bool { return c.ends[0].Secondary || c.ends[1].Secondary }
+func (c *candidate) up() bool        { return c.rail != nil && c.rail.State == Up }
 
 // first orders true before false.
 func first(a, b bool) int {
@@ -144,7 +149,8 @@ func first(a, b bool) int {
 // compareClass orders candidates by what is known to matter.
 func compareClass(a, b *candidate) int {
 	return cmp.Or(first(a.preferred, b.preferred), first(!a.lastResort, !b.lastResort), first(a.labeled, b.labeled),
-		first(a.near, b.near), cmp.Compare(a.cost(), b.cost()), first(!a.standby(), !b.standby()), first(a.routed(), b.routed()))
+		first(a.near, b.near), cmp.Compare(a.cost(), b.cost()), cmp.Compare(a.roleRank(), b.roleRank()),
+		first(!a.secondary(), !b.secondary()), first(a.routed(), b.routed()))
 }
 
 // compare breaks ties by address, so that neither list order nor history matters: sites tend to number NICs alike on all hosts.
@@ -200,7 +206,7 @@ func (t *Topology) Candidates() []Path {
 // could break a pinned rail, unless they are in use.
 func (t *Topology) Checklist(running []Path) (list [][]Path) {
 	index := make(map[Pair]int)
-	for _, c := range t.candidates(nil) {
+	for _, c := range t.dataCandidates(nil) {
 		if (c.lastResort || c.unpinned() || c.ends[1].DialOnly) && !slices.Contains(running, c.Path) {
 			continue
 		}
@@ -228,12 +234,12 @@ func (t *Topology) unpaired(all []*candidate) (list []Unpaired) {
 	}
 	fits := slotsOf(all)
 	for _, l := range locals {
-		if why := t.fit(l.Address, remotes[0].Address); why != nil && !l.Standby && fits[l.slot] == 0 {
+		if why := t.fit(l.Address, remotes[0].Address); why != nil && !l.Secondary && fits[l.slot] == 0 {
 			list = append(list, Unpaired{Pair{Local: l.Bound}, why})
 		}
 	}
 	for _, r := range remotes {
-		if why := t.fit(locals[0].Address, r.Address); why != nil && !r.Standby && fits[r.slot] == 0 {
+		if why := t.fit(locals[0].Address, r.Address); why != nil && !r.Secondary && fits[r.slot] == 0 {
 			list = append(list, Unpaired{Pair{Remote: r.Address.Address}, why})
 		}
 	}

@@ -12,7 +12,7 @@ type Fixes struct{ Local, Remote []string }
 
 // Fixes returns the commands that make each preferred path keep to its own NICs, given the paths that work.
 func (t *Topology) Fixes(working []Path) (f Fixes) {
-	preferred := choose(t.candidates(nil))
+	preferred := choose(t.dataCandidates(nil))
 	for _, c := range preferred.all[:preferred.paired] {
 		if c.away() || c.down() {
 			continue

@@ -18,7 +18,7 @@ const (
 	Suspect
 	// Down has no connection, and redials by itself.
 	Down
-	// Abandoned was stopped by the supervision policy. It is neither replaced nor removed.
+	// Abandoned was stopped by the supervision policy, or is out of service. It is neither replaced nor removed.
 	Abandoned
 )
 
@@ -80,6 +80,7 @@ type round struct {
 func (m *Manager) Plan(now time.Duration, t *Topology, rails []Rail) Plan {
 	r := &round{Manager: m, now: now, all: t.candidates(rails)}
 	r.Unpaired = t.unpaired(r.all)
+	r.all = filter(r.all, (*candidate).forData)
 	for i := range rails {
 		if !slices.ContainsFunc(r.all, func(c *candidate) bool { return c.Path == rails[i].Path }) {
 			r.Gone = append(r.Gone, rails[i].Path)

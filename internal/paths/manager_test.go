@@ -141,7 +141,7 @@ func TestPreferredPaths(t *testing.T) {
 	sameHost.SameHost = true
 	dualStack := between("10.0.0.1/24 fd00::1/64", "10.0.0.2/24 fd00::2/64")
 	for _, a := range []*Address{&dualStack.Local.Addresses[1], &dualStack.Remote.Addresses[1]} {
-		a.NIC, a.Standby = "e0", true
+		a.NIC, a.Secondary = "e0", true
 	}
 	for name, c := range map[string]struct {
 		*Topology

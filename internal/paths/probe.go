@@ -70,7 +70,8 @@ func (r *round) probe() {
 		helps = r.improvement()
 	}
 	due := filter(r.all, func(c *candidate) bool {
-		return c.routed() && !c.ends[0].Away && (c.rail == nil || c.rail.State != Abandoned) && helps(c) && r.due(r.record(c.Path))
+		return c.routed() && !c.ends[0].Away && !c.forbidden() && !c.drained() &&
+			(c.rail == nil || c.rail.State != Abandoned) && helps(c) && r.due(r.record(c.Path))
 	})
 	if len(due) == 0 || r.probes.inFlight >= maxProbes || r.before(r.probes.next) {
 		return

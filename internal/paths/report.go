@@ -38,8 +38,9 @@ func (s *Survey) Encode(peer []Address) ([]byte, error) {
 		subnet, _ := a.Subnet.MarshalText() // it cannot fail
 		m.Addresses = append(m.Addresses, &ReportAddress{
 			Kind: a.Kind, Address: a.Address, Bound: a.Bound, Nic: printable(a.NIC), Parent: printable(a.Parent), Mac: a.MAC,
-			Subnet: string(subnet), PinnedPort: uint32(a.PinnedPort), Down: a.Down, Away: a.Away, Standby: a.Standby, WeakArp: a.WeakARP,
-			Plane: a.Plane, DialOnly: a.DialOnly,
+			Subnet: string(subnet), PinnedPort: uint32(a.PinnedPort), Down: a.Down, Away: a.Away, Secondary: a.Secondary,
+			WeakArp: a.WeakARP, Plane: a.Plane, DialOnly: a.DialOnly,
+			Role: uint32(a.Role), Connections: uint32(a.Connections), Drained: a.Drained,
 		})
 		for _, p := range peer {
 			r, known := s.Routes[Pair{a.Bound, p.Address}]
@@ -50,7 +51,7 @@ func (s *Survey) Encode(peer []Address) ([]byte, error) {
 			m.Routes = append(m.Routes, &ReportRoute{
 				From: uint32(i), To: uint32(slices.Index(m.Destinations, p.Address)), Egress: printable(r.Egress), Multipath: r.Multipath,
 				Unreachable: r.Unreachable, Pinnable: r.Pinnable, Gateway: r.Gateway.AsSlice(), NextHop: r.NextHop,
-				PinnedNextHop: r.PinnedNextHop,
+				PinnedNextHop: r.PinnedNextHop, Forbidden: r.Forbidden,
 			})
 		}
 	}
@@ -83,8 +84,9 @@ func Decode(b []byte) (*Survey, error) {
 		}
 		s.Addresses = append(s.Addresses, Address{
 			Kind: a.Kind, Address: a.Address, Bound: a.Bound, NIC: printable(a.Nic), Parent: printable(a.Parent), MAC: a.Mac,
-			Subnet: subnet, PinnedPort: uint16(a.PinnedPort), Down: a.Down, Away: a.Away, Standby: a.Standby, WeakARP: a.WeakArp,
-			Plane: a.Plane, DialOnly: a.DialOnly,
+			Subnet: subnet, PinnedPort: uint16(a.PinnedPort), Down: a.Down, Away: a.Away, Secondary: a.Secondary, WeakARP: a.WeakArp,
+			Plane: a.Plane, DialOnly: a.DialOnly, Drained: a.Drained,
+			Role: Role(min(a.Role, uint32(ContactOnly))), Connections: int(min(a.Connections, MaxRails)),
 		})
 	}
 	for _, r := range m.Routes {
@@ -94,7 +96,7 @@ func Decode(b []byte) (*Survey, error) {
 		gateway, _ := netip.AddrFromSlice(r.Gateway)
 		s.Routes[Pair{s.Addresses[r.From].Bound, m.Destinations[r.To]}] = Route{
 			Egress: printable(r.Egress), Multipath: r.Multipath, Unreachable: r.Unreachable, Pinnable: r.Pinnable, Gateway: gateway,
-			NextHop: r.NextHop, PinnedNextHop: r.PinnedNextHop,
+			NextHop: r.NextHop, PinnedNextHop: r.PinnedNextHop, Forbidden: r.Forbidden,
 		}
 	}
 	return s, nil

@@ -106,9 +106,12 @@ type ReportAddress struct {
 	PinnedPort    uint32                 `protobuf:"varint,9,opt,name=pinned_port,json=pinnedPort,proto3" json:"pinned_port,omitempty"`
 	Down          bool                   `protobuf:"varint,10,opt,name=down,proto3" json:"down,omitempty"`
 	Away          bool                   `protobuf:"varint,11,opt,name=away,proto3" json:"away,omitempty"`
-	Standby       bool                   `protobuf:"varint,12,opt,name=standby,proto3" json:"standby,omitempty"`
+	Secondary     bool                   `protobuf:"varint,12,opt,name=secondary,proto3" json:"secondary,omitempty"`
 	WeakArp       bool                   `protobuf:"varint,13,opt,name=weak_arp,json=weakArp,proto3" json:"weak_arp,omitempty"`
 	DialOnly      bool                   `protobuf:"varint,14,opt,name=dial_only,json=dialOnly,proto3" json:"dial_only,omitempty"`
+	Role          uint32                 `protobuf:"varint,15,opt,name=role,proto3" json:"role,omitempty"`
+	Connections   uint32                 `protobuf:"varint,16,opt,name=connections,proto3" json:"connections,omitempty"`
+	Drained       bool                   `protobuf:"varint,17,opt,name=drained,proto3" json:"drained,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -220,9 +223,9 @@ func (x *ReportAddress) GetAway() bool {
 	return false
 }
 
-func (x *ReportAddress) GetStandby() bool {
+func (x *ReportAddress) GetSecondary() bool {
 	if x != nil {
-		return x.Standby
+		return x.Secondary
 	}
 	return false
 }
@@ -241,6 +244,27 @@ func (x *ReportAddress) GetDialOnly() bool {
 	return false
 }
 
+func (x *ReportAddress) GetRole() uint32 {
+	if x != nil {
+		return x.Role
+	}
+	return 0
+}
+
+func (x *ReportAddress) GetConnections() uint32 {
+	if x != nil {
+		return x.Connections
+	}
+	return 0
+}
+
+func (x *ReportAddress) GetDrained() bool {
+	if x != nil {
+		return x.Drained
+	}
+	return false
+}
+
 // ReportRoute is a Route on the wire.
 type ReportRoute struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -253,6 +277,7 @@ type ReportRoute struct {
 	Gateway       []byte                 `protobuf:"bytes,7,opt,name=gateway,proto3" json:"gateway,omitempty"`
 	NextHop       string                 `protobuf:"bytes,8,opt,name=next_hop,json=nextHop,proto3" json:"next_hop,omitempty"`
 	PinnedNextHop string                 `protobuf:"bytes,9,opt,name=pinned_next_hop,json=pinnedNextHop,proto3" json:"pinned_next_hop,omitempty"`
+	Forbidden     bool                   `protobuf:"varint,10,opt,name=forbidden,proto3" json:"forbidden,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -350,6 +375,13 @@ func (x *ReportRoute) GetPinnedNextHop() string {
 	return ""
 }
 
+func (x *ReportRoute) GetForbidden() bool {
+	if x != nil {
+		return x.Forbidden
+	}
+	return false
+}
+
 var File_internal_paths_report_proto protoreflect.FileDescriptor
 
 const file_internal_paths_report_proto_rawDesc = "" +
@@ -359,7 +391,7 @@ const file_internal_paths_report_proto_rawDesc = "" +
 	"\x06serial\x18\x01 \x01(\x04R\x06serial\x12;\n" +
 	"\taddresses\x18\x02 \x03(\v2\x1d.railyard.paths.ReportAddressR\taddresses\x12\"\n" +
 	"\fdestinations\x18\x03 \x03(\tR\fdestinations\x123\n" +
-	"\x06routes\x18\x04 \x03(\v2\x1b.railyard.paths.ReportRouteR\x06routes\"\xd8\x02\n" +
+	"\x06routes\x18\x04 \x03(\v2\x1b.railyard.paths.ReportRouteR\x06routes\"\xac\x03\n" +
 	"\rReportAddress\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x14\n" +
@@ -373,10 +405,13 @@ const file_internal_paths_report_proto_rawDesc = "" +
 	"pinnedPort\x12\x12\n" +
 	"\x04down\x18\n" +
 	" \x01(\bR\x04down\x12\x12\n" +
-	"\x04away\x18\v \x01(\bR\x04away\x12\x18\n" +
-	"\astandby\x18\f \x01(\bR\astandby\x12\x19\n" +
+	"\x04away\x18\v \x01(\bR\x04away\x12\x1c\n" +
+	"\tsecondary\x18\f \x01(\bR\tsecondary\x12\x19\n" +
 	"\bweak_arp\x18\r \x01(\bR\aweakArp\x12\x1b\n" +
-	"\tdial_only\x18\x0e \x01(\bR\bdialOnly\"\x82\x02\n" +
+	"\tdial_only\x18\x0e \x01(\bR\bdialOnly\x12\x12\n" +
+	"\x04role\x18\x0f \x01(\rR\x04role\x12 \n" +
+	"\vconnections\x18\x10 \x01(\rR\vconnections\x12\x18\n" +
+	"\adrained\x18\x11 \x01(\bR\adrained\"\xa0\x02\n" +
 	"\vReportRoute\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\rR\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\rR\x02to\x12\x16\n" +
@@ -386,7 +421,9 @@ const file_internal_paths_report_proto_rawDesc = "" +
 	"\bpinnable\x18\x06 \x01(\bR\bpinnable\x12\x18\n" +
 	"\agateway\x18\a \x01(\fR\agateway\x12\x19\n" +
 	"\bnext_hop\x18\b \x01(\tR\anextHop\x12&\n" +
-	"\x0fpinned_next_hop\x18\t \x01(\tR\rpinnedNextHopB\x19Z\x17railyard/internal/pathsb\x06proto3"
+	"\x0fpinned_next_hop\x18\t \x01(\tR\rpinnedNextHop\x12\x1c\n" +
+	"\tforbidden\x18\n" +
+	" \x01(\bR\tforbiddenB\x19Z\x17railyard/internal/pathsb\x06proto3"
 
 var (
 	file_internal_paths_report_proto_rawDescOnce sync.Once

@@ -19,12 +19,17 @@ type Address struct {
 	PinnedPort uint16
 	// Down means no carrier. Away means that the host no longer has the address.
 	Down, Away bool
-	// Standby addresses need no rail of their own. They stand in for the main address of their NIC, or else are a last resort.
-	Standby bool
+	// Secondary addresses need no rail of their own. They stand in for the main address of their NIC, or else are a last resort.
+	Secondary bool
 	// WeakARP means that NIC answers ARP for the addresses of other NICs.
 	WeakARP bool
 	// DialOnly addresses have no listener.
 	DialOnly bool
+	// Role and Connections are the binding's.
+	Role        Role
+	Connections int
+	// Drained means that the NIC is out of service, and Forced that it is not even a last resort. Forced is not reported to peers.
+	Drained, Forced bool
 }
 
 // Route is a kernel's route from one of its addresses to one of the peer's. The zero value is unknown, and assumed to use the
@@ -35,6 +40,8 @@ type Route struct {
 	Multipath, Unreachable bool
 	// Pinnable means that the address's own NIC has an equally specific route, which a socket bound to that NIC would use.
 	Pinnable bool
+	// Forbidden means that Egress must carry no data.
+	Forbidden bool
 	// Gateway is the next hop on the address's own NIC, if there is one.
 	Gateway netip.Addr
 	// NextHop and PinnedNextHop are the MAC addresses that an ordinary and a pinned socket send to, if the peer is on the link.

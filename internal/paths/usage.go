@@ -35,8 +35,10 @@ func (t *Topology) Uses(p Path) (local, remote Use) {
 	return Use{l.egress(), l.ingress(r)}, Use{r.egress(), r.ingress(l)}
 }
 
-// NICs returns the host's NICs that have a main address.
-func (h *Host) NICs() []string { return h.links(func(a Address) bool { return !a.Standby }) }
+// NICs returns the host's NICs that have a main address and may carry data.
+func (h *Host) NICs() []string {
+	return h.links(func(a Address) bool { return !a.Secondary && a.Role != ContactOnly })
+}
 
 func (h *Host) links(keep func(Address) bool) (list []string) {
 	for _, a := range h.Addresses {

@@ -47,6 +47,9 @@ func (p *Path) Weight() float64 { return p.weight }
 // Rate returns the estimated rate in bytes per second, or 0 if there is no estimate.
 func (p *Path) Rate() float64 { return p.rate.value }
 
+// Saturated reports whether Rate is the path's capacity, as opposed to a lower bound.
+func (p *Path) Saturated() bool { return p.rate.limit }
+
 // Reset forgets all measurements and failures.
 func (p *Path) Reset() {
 	p.rate, p.rtt, p.loss, p.trial, p.probe = rateEstimate{}, rttEstimate{}, lossEstimate{}, probation{}, prober{}

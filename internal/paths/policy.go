@@ -1,0 +1,152 @@
+package paths
+
+import "slices"
+
+// Role is rail.Role, with the same values.
+type Role uint8
+
+// The roles, from the least to the most restrictive.
+const (
+	Active Role = iota
+	Standby
+	ContactOnly
+)
+
+// Policy is what the two hosts allow on a path. Given the same reports, both compute the same Role, Drained, Forbidden and Connections.
+type Policy struct {
+	Role Role
+	// Drained means that the path depends on a drained NIC, and Forced that this host forced that drain.
+	Drained, Forced bool
+	// Forbidden means that an end is routed over a NIC that must carry no data, and ForbiddenHere that this end is.
+	Forbidden, ForbiddenHere bool
+	Connections              int
+}
+
+// Carries reports whether the path may carry data at all.
+func (p Policy) Carries() bool { return p.Role != ContactOnly && !p.Forbidden }
+
+// Policy returns the policy of a path. It follows the NICs that packets use, which are not always those of the addresses.
+func (t *Topology) Policy(p Path) Policy {
+	l, r := t.sides(p)
+	drained := func(a Address) bool { return a.Drained }
+	return Policy{
+		Role: max(l.role(), r.role()), Drained: l.dependsOn(r, drained) || r.dependsOn(l, drained),
+		Forced:    l.dependsOn(r, func(a Address) bool { return a.Forced }),
+		Forbidden: l.forbidden() || r.forbidden(), ForbiddenHere: l.forbidden(), Connections: max(1, l.Connections, r.Connections),
+	}
+}
+
+// DependsOn reports whether the local end of a path sends or receives on the NIC of an address that matches.
+func (t *Topology) DependsOn(p Path, matches func(Address) bool) bool {
+	l, r := t.sides(p)
+	return l.dependsOn(r, matches)
+}
+
+func (s side) dependsOn(peer side, matches func(Address) bool) bool {
+	if own := matches(s.Address); own || s.Down || s.Away { // the detour around a dead NIC is no dependency
+		return own
+	}
+	others := s.links(func(a Address) bool { return matches(a) && a.link() != s.link() })
+	return slices.ContainsFunc(others, func(nic string) bool {
+		return slices.Contains(s.egress(), nic) || slices.Contains(s.ingress(peer), nic)
+	})
+}
+
+func (s side) forbidden() bool { return !s.pinned && s.route.Forbidden }
+
+func (s side) role() Role {
+	if egress, _ := s.roleOf(s.route.Egress); !s.pinned && egress == Standby {
+		return max(s.Role, Standby)
+	}
+	return s.Role
+}
+
+// roleOf returns the least restrictive role of the addresses on a NIC, and whether it has any.
+func (h *Host) roleOf(nic string) (role Role, named bool) {
+	for i := range h.Addresses {
+		if a := &h.Addresses[i]; nic != "" && a.NIC == nic && (!named || a.Role < role) {
+			role, named = a.Role, true
+		}
+	}
+	return role, named
+}
+
+// UnnamedEgress returns the NIC that the local end of a path sends on, if none of this node's addresses is on it.
+func (t *Topology) UnnamedEgress(p Path) string {
+	nic := t.Local.Routes[p.Pair].Egress
+	if _, named := t.Local.roleOf(nic); named || p.PinLocal {
+		return ""
+	}
+	return nic
+}
+
+// Confinable reports whether this host's data can be kept to its own NICs: one of them has a route to the peer, or all are down and may
+// have one later. Otherwise the addresses are evidently meant to be routed over other interfaces, as those of a dummy interface are.
+func (t *Topology) Confinable() bool {
+	allDown := true
+	for _, l := range t.Local.Addresses {
+		if l.Role == ContactOnly || l.NIC == "" {
+			continue
+		}
+		allDown = allDown && (l.Down || l.Away)
+		for _, r := range t.Remote.Addresses {
+			role, named := t.Local.roleOf(t.Local.Routes[Pair{l.Bound, r.Address}].Egress)
+			if named && role != ContactOnly && r.Role != ContactOnly && !r.Secondary {
+				return true
+			}
+		}
+	}
+	return allDown
+}
+
+// Forbid marks the local routes over contact-only NICs and, if confined, over NICs that have none of this node's addresses.
+func (t *Topology) Forbid(confined bool) {
+	for _, l := range t.Local.Addresses {
+		found := false
+		for _, r := range t.Remote.Addresses {
+			pair := Pair{l.Bound, r.Address}
+			route := t.Local.Routes[pair]
+			role, named := t.Local.roleOf(route.Egress)
+			hostName := r.Secondary && !IP(r.Address).IsValid() // it is listed last, and may resolve to any of the others
+			if role == ContactOnly || confined && !named && route.Egress != "" || found && hostName {
+				route.Forbidden, found = true, true
+				t.Local.Routes[pair] = route
+			}
+		}
+	}
+}
+
+// Restricts reports whether the host has a setting that its peer must know before it uses a rail.
+func (h *Host) Restricts(peer []Address) bool {
+	return slices.ContainsFunc(h.Addresses, func(a Address) bool {
+		return a.Role != Active || a.Drained || a.Connections > 1 ||
+			slices.ContainsFunc(peer, func(to Address) bool { return h.Routes[Pair{a.Bound, to.Address}].Forbidden })
+	})
+}
+
+// Unrestrict removes the roles, drains and connection counts, for a session without the feature "roles".
+func (h *Host) Unrestrict() {
+	for i := range h.Addresses {
+		a := &h.Addresses[i]
+		a.Role, a.Drained, a.Connections = Active, false, 0
+	}
+}
+
+func (c *candidate) forbidden() bool {
+	return !c.PinLocal && c.ends[0].route.Forbidden || !c.PinRemote && c.ends[1].route.Forbidden
+}
+
+func (c *candidate) drained() bool { return c.ends[0].Drained || c.ends[1].Drained }
+
+// forData reports whether a path may have a rail. One whose route has only moved to a forbidden NIC keeps it, to show the fault.
+func (c *candidate) forData() bool {
+	return c.ends[0].Role != ContactOnly && c.ends[1].Role != ContactOnly && (!c.forbidden() || c.rail != nil || c.near && c.down())
+}
+
+// roleRank pairs like with like, since an active NIC that is paired with a standby one would be idle.
+func (c *candidate) roleRank() Role {
+	if c.ends[0].Role != c.ends[1].Role {
+		return ContactOnly + 1
+	}
+	return c.ends[0].Role
+}
