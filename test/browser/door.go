@@ -13,13 +13,13 @@ const token = "0123456789abcdef"
 
 // door is a page that asks for a token: a wrong one is refused in words, the right one opens.
 func door(ctx context.Context, b *bench) error {
-	p, err := b.start(ctx, "page", "--peers", "2", "--rails", "3", "--token", token)
+	p, err := b.start(ctx, "page", "--real", "--peers", "2", "--rails", "2", "--token", token)
 	if err != nil {
 		return err
 	}
 	t, err := b.open(p.url)
 	if err == nil {
-		err = errors.Join(t.enters(), t.quiet("status of 401")) // what a browser says of a page that asks who is there
+		err = errors.Join(t.enters(), t.drains(), t.quiet("status of 401", "status of 409"))
 		t.close()
 	}
 	return errors.Join(err, p.leave())
@@ -51,4 +51,20 @@ func (t *tab) knock(token string) error {
 		return fmt.Errorf("the token cannot be typed: %w", err)
 	}
 	return nil
+}
+
+// drains takes both NICs out of service, which takes force for the second, and puts one back.
+func (t *tab) drains() error {
+	const first, second = "#nics tr:nth-child(1) button", "#nics tr:nth-child(2) button"
+	for _, step := range []struct{ button, label, result string }{
+		{first, "Drain", "is drained"}, {second, "Drain", "last working path"}, {"#drain-force", "Drain anyway", "is drained"},
+		{first, "Undrain", "back in service"},
+	} {
+		const shows = "document.querySelector(%q)?.textContent.includes(%q)"
+		if err := errors.Join(t.await(step.label, fmt.Sprintf(shows, step.button, step.label)), t.press(step.button),
+			t.await(step.result, fmt.Sprintf(shows, "#drain-result", step.result))); err != nil {
+			return err
+		}
+	}
+	return t.shoot("drain")
 }

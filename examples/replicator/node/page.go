@@ -19,7 +19,7 @@ func (n *Node) show() (err error) {
 		return nil
 	}
 	cfg := admin.Config{Address: n.cfg.Admin, Look: n.node.Snapshot, Events: n.node.Events(), Collectors: []prometheus.Collector{volume{n}},
-		Panels: []admin.Panel{{Name: "volume", Script: panelScript, State: func() any { return n.Status() }, Act: n.act}}}
+		Panels: []admin.Panel{{Name: "volume", Script: panelScript, State: func() any { return n.Status() }, Act: n.act}}, Drainer: n.node}
 	if n.cfg.LogLevel != nil {
 		cfg.LogLevel = n.cfg.LogLevel
 	}

@@ -110,7 +110,7 @@ func rootCommand(s streams, do works) *cobra.Command {
 		return usagef("%s: %w (see %s --help)", cmd.CommandPath(), err, cmd.CommandPath())
 	})
 	root.AddCommand(infoCommand(s, do), checkCommand(s, do), perfCommand(s, do), demoCommand(s, do), topCommand(s),
-		versionCommand(s), manCommand(s), completionCommand(s))
+		drainCommand(s, do), versionCommand(s), manCommand(s), completionCommand(s))
 	root.SetHelpCommand(helpCommand())
 	return root
 }

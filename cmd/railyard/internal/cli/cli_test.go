@@ -58,7 +58,7 @@ func TestWrongUsageIsOneLineAndCode2(t *testing.T) {
 		"help demo fly":                          `unknown help topic "demo fly"`,
 		"__complete":                             "requires at least",
 		"demo \x1bfly":                           "unknown command",
-		"fly":                                    `unknown command "fly"; available: check, completion, demo, info, man, perf, top, version`,
+		"fly":                                    `unknown command "fly"; available: check, completion, demo, drain, info, man, perf, top, version`,
 		"info --fast":                            "unknown flag",
 		"info eth0":                              `unexpected argument "eth0"`,
 		"perf fly":                               `unknown test "fly"; available: put-bw, put-lat`,

@@ -18,6 +18,7 @@ import (
 	"railyard/cmd/railyard/internal/perf"
 	"railyard/cmd/railyard/internal/rdmacheck"
 	"railyard/cmd/railyard/internal/sabotage"
+	"railyard/cmd/railyard/internal/top"
 	"railyard/endpoint"
 )
 
@@ -30,6 +31,8 @@ func idle(t *testing.T, begun *int) works {
 			*begun++
 			return endpoint.PathReport{Redundant: true}, nil
 		},
+		drain:      func(*top.Node, context.Context, string, bool) error { *begun++; return nil },
+		undrain:    func(*top.Node, context.Context, string) error { *begun++; return nil },
 		readScript: func(path string) (string, error) { return path, nil }, // a script is its own name
 		failover: func(_ context.Context, o demo.Options) (demo.Summary, error) {
 			*begun++
@@ -65,6 +68,7 @@ func FuzzCommandLine(f *testing.F) {
 		"perf put-bw --rails 2 --size 64KiB --time 1s --window 3 --senders 2 --verify --json", "perf put-bw --rail 127.0.0.1 --to 10.0.0.1:1",
 		"perf serve --rail 127.0.0.1:7400 --timeline x", "perf serve --rail x", "perf second-process --rails -1", "demo", "demo failover",
 		"demo failover --script default --rails 16 --pairs 64 --seed 9 --json", "demo failover --script wait\t1s", "demo failover --sabotage drop",
+		"drain 127.0.0.1:1 eth0 --undo",
 		"demo demo-second-process", "completion bash", "__complete perf ", "-h", "--", "-- info", "demo -- failover", "\x1b[2J", "info --json=\x00",
 	} {
 		f.Add(line)

@@ -45,20 +45,29 @@ func topCommand(s streams) *cobra.Command {
 	return cmd
 }
 
-func (f *topFlags) run(cmd *cobra.Command, address string, s streams) error {
+// adminPage returns the client of a node's admin page, or a usage error.
+func adminPage(address, tokenFile string) (*top.Node, error) {
 	token := os.Getenv(tokenVariable)
-	if f.tokenFile != "" {
-		b, err := os.ReadFile(f.tokenFile)
+	if tokenFile != "" {
+		b, err := os.ReadFile(tokenFile)
 		if err != nil {
-			return usagef("--token-file: %w", err)
+			return nil, usagef("--token-file: %w", err)
 		}
 		token = strings.TrimSpace(textfile.Decode(b))
 	}
 	node, err := top.At(address, token)
+	if err != nil {
+		return nil, usageError{err}
+	}
+	return node, nil
+}
+
+func (f *topFlags) run(cmd *cobra.Command, address string, s streams) error {
+	node, err := adminPage(address, f.tokenFile)
 	columns := width(s.out)
 	switch {
 	case err != nil:
-		return usageError{err}
+		return err
 	case f.json && !f.once:
 		return usagef("%s: --json requires --once", cmd.CommandPath())
 	case !f.once && columns == 0:

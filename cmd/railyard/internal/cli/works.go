@@ -9,6 +9,7 @@ import (
 	"railyard/cmd/railyard/internal/info"
 	"railyard/cmd/railyard/internal/perf"
 	"railyard/cmd/railyard/internal/rdmacheck"
+	"railyard/cmd/railyard/internal/top"
 	"railyard/endpoint"
 )
 
@@ -16,6 +17,8 @@ import (
 type works struct {
 	look       func() (info.Report, error)
 	check      func(context.Context, check.Options) (endpoint.PathReport, error)
+	drain      func(node *top.Node, ctx context.Context, nic string, force bool) error
+	undrain    func(node *top.Node, ctx context.Context, nic string) error
 	readScript func(path string) (string, error)
 	failover   func(context.Context, demo.Options) (demo.Summary, error)
 	browse     func(url string)
@@ -28,5 +31,6 @@ type works struct {
 
 func realWorks() works {
 	return works{look: info.Look, readScript: readScript, failover: demo.Run, browse: browse, demoHalf: demo.Serve,
-		check: check.Run, measure: perf.Run, serve: perf.Serve, perfHalf: perf.ServeSecond, rdmaCheck: rdmacheck.Run}
+		check: check.Run, measure: perf.Run, serve: perf.Serve, perfHalf: perf.ServeSecond, rdmaCheck: rdmacheck.Run,
+		drain: (*top.Node).Drain, undrain: (*top.Node).Undrain}
 }

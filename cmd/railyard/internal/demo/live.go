@@ -81,7 +81,7 @@ type livePace struct {
 func (r *run) direct(ctx context.Context) error {
 	r.live.begin(r)
 	page, err := admin.Start(admin.Config{
-		Address: r.options.Page, Look: r.a.node.Snapshot, Events: r.a.node.Events(),
+		Address: r.options.Page, Look: r.a.node.Snapshot, Events: r.a.node.Events(), Drainer: r.a.node,
 		Panels: []admin.Panel{{Name: "demo", Script: panelScript, State: r.live.state, Act: r.act}},
 	})
 	if err != nil {

@@ -41,7 +41,7 @@ type column struct {
 var columns = []column{
 	{"PEER", 16, true, 0, func(l *railLine) string { return l.name }},
 	{"RAIL", 4, false, 0, func(l *railLine) string { return fmt.Sprint(l.ID) }},
-	{"STATE", 10, true, 0, func(l *railLine) string { return l.State.String() }},
+	{"STATE", 10, true, 0, (*railLine).condition},
 	{"OUT", 9, false, 0, func(l *railLine) string { return rate(l.out) }},
 	{"IN", 9, false, 0, func(l *railLine) string { return rate(l.in) }},
 	{"RTT", 7, false, 0, func(l *railLine) string { return span(time.Duration(l.RoundTrip) * time.Microsecond) }},
@@ -269,4 +269,17 @@ func trend(samples []float64) string {
 		b.WriteRune(all[i])
 	}
 	return b.String()
+}
+
+// condition is the rail's state, unless a drain or a role says more.
+func (l *railLine) condition() string {
+	switch {
+	case l.Drained:
+		return "drained"
+	case l.Role == rail.Standby && (l.State == rail.Up || l.OutOfService):
+		return "standby"
+	case l.OutOfService:
+		return "contact"
+	}
+	return l.State.String()
 }
