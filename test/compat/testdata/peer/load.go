@@ -67,6 +67,9 @@ func (l *load) report() map[string]int {
 	for _, r := range l.peer.Rails() {
 		if r.State == rail.Up || r.State == rail.Probation {
 			counts["rails up"]++
+			if r.Local == l.node.Address() {
+				counts["first up"]++
+			}
 		}
 	}
 	return counts

@@ -4,6 +4,7 @@ package main
 
 import (
 	"bufio"
+	"context"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -23,6 +24,7 @@ func main() {
 	cfg := actors.Config{Secret: []byte("old and new"), SendWait: time.Minute, CancelWait: time.Minute}
 	flag.BoolVar(&cfg.Checksums, "checksums", false, "enable checksums")
 	kinds := flag.Bool("kinds", false, "list the frame kinds and exit")
+	first := flag.String("first", "{}", "JSON with more fields of the first rail")
 	flag.Parse()
 	if *kinds {
 		for k := range 256 {
@@ -39,6 +41,7 @@ func main() {
 		}
 		cfg.Rails = append(cfg.Rails, binding)
 	}
+	check(json.Unmarshal([]byte(*first), &cfg.Rails[0]))
 	system := actor.NewActorSystem()
 	l := &load{root: system.Root, node: must(actors.Start(system, cfg)), counts: map[string]int{}}
 	l.serve()
@@ -49,12 +52,25 @@ func main() {
 			continue
 		case "load":
 			l.start(address)
+		case "drain":
+			check(any(l.node).(drainer).Drain(context.Background(), l.node.Snapshot().Listening[1]))
+		case "undrain":
+			check(any(l.node).(drainer).Undrain(l.node.Snapshot().Listening[1]))
+		case "force":
+			check(any(l.node).(drainer).ForceDrain(context.Background(), l.node.Snapshot().Listening[1]))
 		case "stop":
 			l.stopped.Store(true)
 			l.drivers.Wait()
 		}
 		check(json.NewEncoder(os.Stdout).Encode(l.report()))
 	}
+}
+
+// drainer is a node of a later release. The commands for it apply to the second rail.
+type drainer interface {
+	Drain(context.Context, string) error
+	ForceDrain(context.Context, string) error
+	Undrain(string) error
 }
 
 func check(err error) {

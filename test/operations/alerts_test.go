@@ -1,0 +1,172 @@
+//go:build promtool
+
+package operations
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"railyard/actors"
+	"railyard/actors/actorstest"
+	"railyard/rail"
+)
+
+const scrapeInterval = 15 * time.Second
+
+// scenario is an incident. fired are the alerts that fire at some time, once each; ongoing those that still do two minutes after it.
+type scenario struct {
+	name, fired, ongoing string
+	configure            func(int, *actors.Config)
+	play                 func(*pair)
+}
+
+func fourConnections(_ int, c *actors.Config) { c.Rails[0].Connections, c.Rails[1].Connections = 4, 4 }
+
+var scenarios = []scenario{
+	{name: "a peer shuts down", play: func(p *pair) { require.NoError(p.t, p.Stop(1)) }},
+	{name: "a peer crashes", fired: "PeerLost", ongoing: "PeerLost", play: func(p *pair) { p.Kill(1) }},
+	{name: "a partition heals", fired: "PeerLost", play: func(p *pair) {
+		p.Partition(1)
+		time.Sleep(2 * time.Minute)
+		p.Heal()
+		_, err := p.Node(1).Connect(p.t.Context(), p.Node(0).Address())
+		require.NoError(p.t, err)
+	}},
+	{name: "a NIC with four connections fails", fired: "RailDown OneRailLeft", ongoing: "RailDown OneRailLeft", configure: fourConnections,
+		play: func(p *pair) { p.Cut(0, 1) }},
+	{name: "a drained NIC is unplugged", configure: fourConnections, play: func(p *pair) {
+		require.NoError(p.t, p.Node(0).Drain(p.t.Context(), p.Address(0, 1)))
+		p.Cut(0, 1)
+	}},
+	{name: "the peer drains a failed NIC", fired: "RailDown OneRailLeft", play: func(p *pair) {
+		p.Cut(1, 1)
+		time.Sleep(2 * time.Minute)
+		require.NoError(p.t, p.Node(1).Drain(p.t.Context(), p.Address(1, 1)))
+	}},
+	{name: "a NIC flaps", fired: "RailFlaps", ongoing: "RailFlaps", play: func(p *pair) {
+		for range 7 {
+			p.Cut(0, 1)
+			p.Heal()
+			time.Sleep(settle)
+		}
+	}},
+	{name: "the first failover is slow", fired: "SlowFailover", ongoing: "SlowFailover", play: func(p *pair) {
+		defer p.load()()
+		p.progresses()
+		p.Cut(0, 0)
+		p.Cut(0, 1)
+		time.Sleep(time.Second)
+		p.Heal()
+	}},
+	{name: "the peer keeps pausing", fired: "Suspicions", ongoing: "Suspicions", play: func(p *pair) {
+		key := p.region(1)
+		for range 12 {
+			p.Partition(1)
+			time.AfterFunc(1500*time.Millisecond, p.Heal)
+			require.NoError(p.t, p.peers[0].Put(p.t.Context(), key, 0, []byte{1}))
+			time.Sleep(settle)
+		}
+	}},
+	{name: "the receiver is slow", fired: "WindowFull", ongoing: "WindowFull", configure: smallWindow,
+		play: func(p *pair) { p.overload(6 * time.Minute) }},
+	{name: "regions leak", fired: "RegionsRunOut", ongoing: "RegionsRunOut", configure: func(_ int, c *actors.Config) { c.MaxRegions = 1 },
+		play: func(p *pair) { p.region(0) }},
+	{name: "events overflow", fired: "EventsMissed", ongoing: "EventsMissed", play: func(p *pair) {
+		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // so that the watcher cannot keep up
+		for range 2 {
+			for range 5000 {
+				p.Node(0).Events().Publish(rail.Event{Kind: rail.DeviceLink})
+			}
+			time.Sleep(time.Second)
+		}
+	}},
+}
+
+// record plays the scenario and returns the scrapes of node 0.
+func (s scenario) record(t *testing.T) (scrapes []map[string]float64) {
+	x, export := newExporter(t)
+	opts := []actorstest.Option{export}
+	if s.configure != nil {
+		opts = append(opts, actorstest.Configure(s.configure))
+	}
+	p, over := newPair(t, opts...), make(chan struct{})
+	go func() {
+		defer close(over)
+		time.Sleep(2*scrapeInterval + 900*time.Millisecond)
+		s.play(p)
+		time.Sleep(2 * time.Minute)
+	}()
+	for {
+		select {
+		case <-over:
+			return scrapes
+		case <-time.After(scrapeInterval):
+			scrapes = append(scrapes, x.scrape())
+		}
+	}
+}
+
+// unitTest returns a test file for promtool.
+func (s scenario) unitTest(rules string, scrapes []map[string]float64) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "rule_files: [%q]\nevaluation_interval: %s\ntests:\n- interval: %[2]s\n  input_series:\n", rules, scrapeInterval)
+	all := make(map[string]float64)
+	for _, scrape := range scrapes {
+		maps.Copy(all, scrape)
+	}
+	for series := range all {
+		var values []string
+		gap := "_"
+		for _, scrape := range scrapes {
+			if value, there := scrape[series]; there {
+				values, gap = append(values, fmt.Sprintf("%f", value)), "stale"
+			} else {
+				values, gap = append(values, gap), "_"
+			}
+		}
+		name, labels, _ := strings.Cut(strings.TrimSuffix(series, "}"), "{")
+		fmt.Fprintf(&b, "  - {series: '%s{instance=\"a\",job=\"app\",%s}', values: '%s'}\n", name, labels, strings.Join(values, " "))
+	}
+	b.WriteString("  promql_expr_test:\n")
+	const firing = `ALERTS{alertstate="firing",instance="a"}`
+	for expr, alerts := range map[string]string{firing: s.ongoing, "max_over_time(" + firing + "[1d])": s.fired} {
+		fmt.Fprintf(&b, "  - expr: count by (alertname) (%s)\n    eval_time: %s\n    exp_samples:\n", expr, time.Duration(len(scrapes)-1)*scrapeInterval)
+		for _, alert := range strings.Fields(alerts) {
+			fmt.Fprintf(&b, "    - {labels: '{alertname=\"Railyard%s\"}', value: 1}\n", alert)
+		}
+	}
+	return b.String()
+}
+
+func TestAlerts(t *testing.T) {
+	rules, err := filepath.Abs("../../docs/alerts.yml")
+	require.NoError(t, err)
+	var tested []string
+	for _, s := range scenarios {
+		tested = append(tested, strings.Fields(s.fired)...)
+		t.Run(s.name, func(t *testing.T) {
+			var scrapes []map[string]float64
+			synctest.Test(t, func(t *testing.T) { scrapes = s.record(t) })
+			file := filepath.Join(t.TempDir(), "test.yml")
+			require.NoError(t, os.WriteFile(file, []byte(s.unitTest(rules, scrapes)), 0o600))
+			out, err := exec.CommandContext(t.Context(), "promtool", "test", "rules", file).CombinedOutput()
+			require.NoError(t, err, "%s", out)
+		})
+	}
+	text, err := os.ReadFile(rules)
+	require.NoError(t, err)
+	for _, rule := range regexp.MustCompile(`alert: Railyard(\w+)`).FindAllStringSubmatch(string(text), -1) {
+		require.Contains(t, tested, rule[1], "no scenario fires it")
+	}
+}
