@@ -56,7 +56,10 @@ func (r *Route) live() *Endpoint {
 func (r *Route) Buffer(n int) []byte {
 	var b []byte
 	if e := r.to.Load(); e != nil {
-		e.look(func() { b = e.s.Buffer(n) })
+		e.look(func() { b = e.s.SpareBuffer(n) })
+		if memory := e.m.cfg.Session.Memory; b == nil && memory != nil {
+			b = memory(n)
+		}
 	}
 	if b == nil {
 		b = make([]byte, n)

@@ -42,6 +42,9 @@ func (s *Session) Buffer(n int) []byte {
 	return s.cfg.Memory(n)
 }
 
+// SpareBuffer is Buffer for a caller that would rather allocate without the lock: it returns nil if there is none to reuse.
+func (s *Session) SpareBuffer(n int) []byte { return s.pool.buffers.take(n) }
+
 // restore takes the memory of a large message back that is at the peer, where nothing refers to it.
 func (p *pools) restore(o *Op) {
 	if o.lent && o.err() == nil && !o.gaveUp && !o.lingers() && o.pins == 0 && o.posted == 0 && o.stray == 0 {
