@@ -84,6 +84,8 @@ func TestStraggler(t *testing.T) {
 	require.Equal(t, []uint64{3, 9, 21}, redials(100, 10, 10, true))
 	require.Empty(t, redials(100, 50, 50, true), "not much slower")
 	require.Empty(t, redials(100, 0, 100, true), "only unused")
+	require.Equal(t, []uint64{3, 9, 21}, redials(100, 0, 0, true), "set aside")
+	require.Empty(t, redials(100, 1, 10, true), "only probed")
 	require.Empty(t, redials(5, 0, 10, true), "light load")
 	require.Empty(t, redials(100, 10, 10, false), "in probation")
 }

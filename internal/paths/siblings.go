@@ -42,8 +42,10 @@ func (s *Sibling) Sample(total uint64, rate float64, ready bool) {
 	s.total, s.sent, s.rate, s.ready = total, total-min(s.total, total), rate, ready
 }
 
+func (s *Sibling) loaded() bool { return float64(s.sent) >= s.rate*SampleInterval.Seconds()/2 }
+
 // Straggler returns the index of the sibling to redial after a round of samples, or -1. Carrying little is not enough, since light
-// traffic stays on one rail: the sibling's capacity must be low too, and the busiest one must be loaded.
+// traffic stays on one rail: its capacity must be low too, and in use, as probes of an idle rail queue behind its siblings' data.
 func Straggler(siblings []*Sibling) int {
 	best := siblings[0]
 	for _, s := range siblings {
@@ -51,14 +53,14 @@ func Straggler(siblings []*Sibling) int {
 			best = s
 		}
 	}
-	if best.sent < minSample || best.rate == 0 || float64(best.sent) < best.rate*SampleInterval.Seconds()/slowFactor {
+	if best.sent < minSample || best.rate == 0 || !best.loaded() {
 		return -1
 	}
 	found := -1
 	for i, s := range siblings {
 		patience := cmp.Or(s.patience, firstPatience)
 		switch s.slow++; {
-		case !s.ready:
+		case !s.ready || !s.loaded():
 			s.slow = 0
 		case s.sent*slowFactor > best.sent || s.rate*slowFactor > best.rate:
 			s.slow, s.patience = 0, max(patience-1, firstPatience)

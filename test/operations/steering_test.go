@@ -217,6 +217,7 @@ func TestConnectionsCountAsOnePath(t *testing.T) {
 		p.Cut(0, 0)
 		time.Sleep(settle)
 		require.Equal(t, 1, p.peers[0].IndependentPaths())
+		require.Empty(t, p.seen(rail.RailRedialed))
 	})
 }
 
