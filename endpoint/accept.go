@@ -28,7 +28,7 @@ func (m *Manager) listen(l rail.Listener, device string) {
 			if errors.Is(err, net.ErrClosed) || m.closing.Load() {
 				return
 			}
-			m.log.Warn("cannot take a connection; trying on", zap.String("address", l.Addr()), zap.Error(err))
+			m.log.Warn("accept failed; retrying", zap.String("address", l.Addr()), zap.Error(err))
 			select {
 			case <-time.After(50 * time.Millisecond):
 				continue
@@ -72,7 +72,7 @@ func (m *Manager) admit(conn rail.Conn) bool {
 	}
 	if host := hostOf(conn.RemoteAddr()); m.failures.Barred(host, m.now()) {
 		if m.kept++; m.kept&(m.kept-1) == 0 { // a line at 1, 2, 4, 8, …
-			m.log.Warn("too many handshakes with callers of a host have failed; for a while its calls are not answered",
+			m.log.Warn("too many failed handshakes from a host; temporarily dropping its connections",
 				zap.String("host", host), zap.Uint64("calls so far, of all such hosts", m.kept))
 		}
 		return false
@@ -80,7 +80,7 @@ func (m *Manager) admit(conn rail.Conn) bool {
 	if dropped := m.pending.Add(conn, hostOf(conn.RemoteAddr()), m.cfg.MaxPending); dropped != nil {
 		dropped.Kill()                                          // its handshake ends, and closes it
 		if m.turnedAway++; m.turnedAway&(m.turnedAway-1) == 0 { // a line at 1, 2, 4, 8, …
-			m.log.Warn("more callers than MaxPending do not finish their handshake; the oldest are dropped",
+			m.log.Warn("too many pending handshakes; dropping the oldest",
 				zap.Int("MaxPending", m.cfg.MaxPending), zap.Uint64("dropped", m.turnedAway))
 		}
 	}
@@ -99,7 +99,7 @@ func (m *Manager) report(conn rail.Conn, err error) {
 		return
 	}
 	if errors.Is(err, errHungUp) { // it only wanted to know who is here
-		m.log.Debug("a caller hung up after the greeting", zap.String("from", conn.RemoteAddr()))
+		m.log.Debug("client disconnected before its hello", zap.String("from", conn.RemoteAddr()))
 		return
 	}
 	var refused *RefusedError
@@ -107,7 +107,7 @@ func (m *Manager) report(conn rail.Conn, err error) {
 		m.log.Debug("rail refused", zap.String("from", conn.RemoteAddr()), zap.Error(err))
 		return
 	}
-	m.caution("connection closed: it is no rail of a peer", zap.String("from", conn.RemoteAddr()),
+	m.caution("connection closed: invalid handshake", zap.String("from", conn.RemoteAddr()),
 		zap.String("at", conn.LocalAddr()), zap.Error(err))
 }
 
@@ -139,7 +139,7 @@ func (m *Manager) serve(conn rail.Conn, device string) error {
 }
 
 // errNoEcho: a hello to another challenge than ours.
-var errNoEcho = errors.New("its hello does not echo the challenge: it is old, or forged")
+var errNoEcho = errors.New("hello does not echo the challenge (stale or forged)")
 
 // wordless marks the end of the stream as that of a caller that says nothing.
 func wordless(err error) error {
@@ -150,7 +150,7 @@ func wordless(err error) error {
 }
 
 // errHungUp: a caller that says nothing, as one that asks who answers at an address.
-var errHungUp = errors.New("hung up without a word")
+var errHungUp = errors.New("closed without sending data")
 
 // acceptance is one hello being answered.
 type acceptance struct {
@@ -188,7 +188,7 @@ func (a *acceptance) run(ctx context.Context) error {
 		return a.refuse(code, reason)
 	}
 	if e.downgrades(a.conn, a.channel) {
-		return a.refuse(wire.RefusalCode_INSECURE, "a plain rail, where the session's others are encrypted")
+		return a.refuse(wire.RefusalCode_INSECURE, "plaintext rail in an encrypted session")
 	}
 	a.e = e
 	if why := a.excluded(); why != nil {
@@ -236,7 +236,7 @@ func (a *acceptance) authenticate() error {
 	case ended:
 		a.key = key
 	case h.GetFirst() && len(m.cfg.Secret) == 0 && len(h.GetToken()) < 16:
-		return a.unauthentic("its first hello has no token, and this node has no secret: set the same Config.Secret on both")
+		return a.unauthentic("the dialer has a secret and this node has none (set the same Config.Secret on both)")
 	default:
 		a.key = session.Key(m.cfg.Secret, h.GetToken(), h.GetSession())
 		if len(m.cfg.AcceptSecret) > 0 && !a.proves(a.key) {
@@ -248,7 +248,7 @@ func (a *acceptance) authenticate() error {
 		return nil // a join to a session of an earlier life: refused below, without a proof on either side
 	}
 	if !a.proves(a.key) {
-		return a.unauthentic("its hello does not prove that it knows the secret")
+		return a.unauthentic("hello failed authentication (check that the secrets match)")
 	}
 	return nil
 }
@@ -269,12 +269,12 @@ func (a *acceptance) check() (wire.RefusalCode, string) {
 	case h.GetVersion() < 1:
 		return wire.RefusalCode_VERSION, "version 0"
 	case h.GetVersion() > wire.Version:
-		return wire.RefusalCode_VERSION, fmt.Sprintf("the caller speaks version %d of the protocol, this node %d at most",
+		return wire.RefusalCode_VERSION, fmt.Sprintf("the dialer uses wire version %d; this node supports up to %d",
 			h.GetVersion(), wire.Version)
 	case h.GetTarget() != "" && h.GetTarget() != m.address:
 		return wire.RefusalCode_WRONG_NODE, "this is node " + m.address
 	case len(h.GetTargetIncarnation()) > 0 && !bytes.Equal(h.GetTargetIncarnation(), m.incarnation[:]):
-		return wire.RefusalCode_WRONG_NODE, "this is another incarnation"
+		return wire.RefusalCode_WRONG_NODE, "this node has restarted"
 	case h.GetNode() == "" || h.GetNode() == m.address:
 		return wire.RefusalCode_WRONG_NODE, "the hello comes from this node's own address; " + sharedAddressAdvice
 	case m.closing.Load():
@@ -297,7 +297,7 @@ func (a *acceptance) endpoint(ctx context.Context) (*Endpoint, wire.RefusalCode,
 		switch a.judge(ours, old) {
 		case session.Joins:
 			if ours.address != h.GetNode() {
-				return nil, wire.RefusalCode_UNKNOWN_SESSION, "the session is another node's"
+				return nil, wire.RefusalCode_UNKNOWN_SESSION, "the session belongs to another node"
 			}
 			return ours, wire.RefusalCode_OK, ""
 		case session.Opens:
@@ -319,15 +319,15 @@ func (a *acceptance) endpoint(ctx context.Context) (*Endpoint, wire.RefusalCode,
 		case session.Busy:
 			return nil, wire.RefusalCode_BUSY, "this node opens the session"
 		case session.Stale:
-			return nil, wire.RefusalCode_BUSY, "another session was agreed on after this caller was greeted"
+			return nil, wire.RefusalCode_BUSY, "another session was established during this handshake"
 		case session.Alive:
 			old.probeRails()
 			return nil, wire.RefusalCode_OLD_SESSION_ALIVE, "the earlier session with this address is still alive; " + sharedAddressAdvice
 		case session.Unknown:
-			return nil, wire.RefusalCode_UNKNOWN_SESSION, "no such session here, or it has ended"
+			return nil, wire.RefusalCode_UNKNOWN_SESSION, "unknown or closed session"
 		}
 	}
-	return nil, wire.RefusalCode_BUSY, "other first sessions came at the same time"
+	return nil, wire.RefusalCode_BUSY, "too many concurrent attempts to open a session"
 }
 
 // maxTurns bounds how often a first hello may find another session made meanwhile.
@@ -436,7 +436,7 @@ func (a *acceptance) hearConfirm() error {
 		return err
 	}
 	if !session.SameProof(confirm.GetMac(), session.ConfirmProof(a.proof, a.c, a.h, confirm)) {
-		return a.unauthentic("its confirmation does not prove that it knows the secret")
+		return a.unauthentic("confirmation failed authentication")
 	}
 	if feature.Agree(a.c, a.h).Features.Has(feature.Roles) { // otherwise the proof does not cover it
 		a.e.hearHandshakeReport(confirm.GetPaths())

@@ -165,13 +165,13 @@ func getConfig(m *rma.Get) rma.OpConfig {
 func (a *endpointActor) ask(ctx actor.Context, id uint64, c rma.OpConfig) {
 	e, sender := a.e, ctx.Sender()
 	if sender == nil {
-		e.log.Warn("an operation asked for by a message without a sender: use Request, so that Done finds its way",
+		e.log.Warn("operation message has no sender to receive Done (use Request)",
 			zap.Stringer("kind", c.Kind))
 		return
 	}
 	name := askerOf(sender, id)
 	if e.asked[name] != nil {
-		ctx.Respond(&rma.Done{ID: id, Err: fmt.Errorf("operation %d of %s is open already: give each open one its own ID", id, name.pid)})
+		ctx.Respond(&rma.Done{ID: id, Err: fmt.Errorf("operation ID %d of %s is already in use", id, name.pid)})
 		return
 	}
 	o, err := e.newOperationSafely(&c)
@@ -284,7 +284,7 @@ func (a *endpointActor) outage(ctx actor.Context, due time.Duration) {
 			cause = rma.ErrNoRoute
 		}
 		e.mu.Unlock()
-		e.end(fmt.Errorf("%s was not heard of on any rail for %s (Config.OutageLimit): %w", e.address, limit, join(cause, last)))
+		e.end(fmt.Errorf("%s was unreachable on all rails for %s (Config.OutageLimit): %w", e.address, limit, join(cause, last)))
 		return
 	}
 	if a.timer != nil {
@@ -317,7 +317,7 @@ func (a *endpointActor) peerLeaves() {
 	up := e.everUp
 	e.mu.Unlock()
 	if !up {
-		e.end(fmt.Errorf("node %s is shutting down, and takes no new session: %w", e.address,
+		e.end(fmt.Errorf("node %s is shutting down: %w", e.address,
 			join(supervision.ErrGoodbye, rma.ErrEndpointDown)))
 	}
 }
@@ -378,12 +378,12 @@ func (a *endpointActor) gaveUp(m *rail.GaveUp) {
 		cause = rma.ErrNoRoute
 	}
 	f := m.Failure
-	e.depart(fmt.Errorf("every rail to %s was given up by the policy: %w", e.address, join(cause, &f)), nil)
+	e.depart(fmt.Errorf("the supervision policy stopped every rail to %s: %w", e.address, join(cause, &f)), nil)
 }
 
 func (a *endpointActor) escalated(m *rail.Escalated) {
 	f := m.Failure
-	a.e.depart(fmt.Errorf("the policy ends the endpoint to %s: %w", a.e.address, join(rma.ErrEndpointDown, &f)), nil)
+	a.e.depart(fmt.Errorf("the supervision policy closed the endpoint to %s: %w", a.e.address, join(rma.ErrEndpointDown, &f)), nil)
 }
 
 // hint passes a card's carrier change on to the rails that use the card.

@@ -38,7 +38,7 @@ func offends(err error) bool {
 }
 
 // errSpokeFirst: every dialer waits for its greeting, whose nonce it has to echo.
-var errSpokeFirst = errors.New("it spoke before it was greeted, as no rail does")
+var errSpokeFirst = errors.New("client sent data before the handshake challenge")
 
 // hush keeps a caller waiting for a moment whose host has failed just now, proved or not. Whoever speaks meanwhile (a scanner, another
 // protocol, a recorded handshake) is gone before anything was made for it, above all keys for TLS.

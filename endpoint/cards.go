@@ -147,7 +147,7 @@ func (c *cards) open() error {
 	case len(failed) > 0:
 		return join(failed...)
 	default:
-		return fmt.Errorf("%w: Rails: none of the cards named is there with an address: %v", ErrConfig, m.cfg.Bindings)
+		return fmt.Errorf("%w: Rails: none of the named NICs exists with an address: %v", ErrConfig, m.cfg.Bindings)
 	}
 	c.publish(host, 1, unbound)
 	for _, w := range c.current.Load().warnings() {
@@ -280,7 +280,7 @@ func (c *cards) adjust() {
 	m := c.m
 	host, err := m.look()
 	if err != nil {
-		m.log.Warn("the host's cards cannot be looked at; trying again", zap.Error(err))
+		m.log.Warn("cannot list NICs; retrying", zap.Error(err))
 		c.later(cardRetry)
 		return
 	}
@@ -423,8 +423,8 @@ func (c *cards) log(e rail.Event) {
 	if e.Kind == rail.DeviceWarning {
 		level = zap.WarnLevel
 	}
-	c.m.log.Log(level, "local device", zap.Stringer("event", e.Kind), zap.String("local", e.Local), zap.Error(e.Cause))
+	c.m.log.Log(level, "local NIC changed", zap.Stringer("event", e.Kind), zap.String("local", e.Local), zap.Error(e.Cause))
 }
 
-// ErrDeviceGone is wrapped by the causes of DeviceGone and RailEnded: a device was away for too long.
-var ErrDeviceGone = errors.New("the device was away")
+// ErrDeviceGone is wrapped by the causes of the DeviceGone and RailEnded events when a NIC was missing for too long.
+var ErrDeviceGone = errors.New("the NIC was unavailable")

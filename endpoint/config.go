@@ -20,7 +20,7 @@ import (
 )
 
 // ErrConfig is wrapped by every error about a Config.
-var ErrConfig = errors.New("endpoint settings refused")
+var ErrConfig = errors.New("endpoint: invalid configuration")
 
 // Config is what a node gives its endpoints. It is not changed after Start.
 type Config struct {
@@ -29,8 +29,8 @@ type Config struct {
 	Host Host
 	// Kinds are the transports by name ("tcp"); each binding's kind must be there.
 	Kinds map[string]rail.Kind
-	// Bindings are the local devices; none: every usable card of the host. Those of cards, and cards that are found, are followed
-	// while the node runs: DeviceAway is how long one may be away until its rails end (1 min).
+	// Bindings selects the local NICs; the default is all usable ones. DeviceAway is how long a NIC may be missing before its
+	// rails are removed (1 min).
 	Bindings   []rail.Binding
 	DeviceAway time.Duration
 	// Name is shown to people; Advertise is the address in this node's PIDs (default: the first binding's).
@@ -49,7 +49,7 @@ type Config struct {
 	RequireTLS bool
 	// Checksums gives every frame checksums, on rails to peers that have it too.
 	Checksums bool
-	// Policy judges failures; nil: supervision's default.
+	// Policy handles rail failures. The default is [supervision.Default].
 	Policy supervision.Policy
 	// OutageLimit is how long an endpoint outlives the last rail on which its peer was heard of (30 s); CancelWait bounds
 	// the wait for a canceled operation's verdict where its context is the one that ended (5 s).
@@ -68,7 +68,7 @@ type Config struct {
 	MaxRegions int
 	Logger     *zap.Logger
 	Events     *rail.Events
-	// Links says when a local card's carrier or address comes or goes; nil: netlink. Look tells what this host has; nil: rail.Look.
+	// Links reports carrier and address changes (default: netlink). Look lists the host's NICs (default: [rail.Look]).
 	Links rail.LinkSource
 	Look  func() (rail.Host, error)
 	// Shares: the host says by Endpoint.Processed what each target has processed, so that no target takes all of a window.
@@ -207,7 +207,7 @@ func (c Config) withDefaults() (Config, error) {
 		{"HandshakeTimeout", &c.HandshakeTimeout, 5 * time.Second}, {"DeviceAway", &c.DeviceAway, time.Minute},
 	} {
 		if *d.value < 0 {
-			return c, fmt.Errorf("%w: %s is %s: give a positive time, or 0 for %s", ErrConfig, d.field, *d.value, d.def)
+			return c, fmt.Errorf("%w: %s is %s: must be positive, or 0 for %s", ErrConfig, d.field, *d.value, d.def)
 		}
 		if *d.value == 0 {
 			*d.value = d.def
@@ -219,7 +219,7 @@ func (c Config) withDefaults() (Config, error) {
 		def   int
 	}{{"MaxPending", &c.MaxPending, 1024}, {"MaxPeers", &c.MaxPeers, 4096}} {
 		if *n.value < 0 {
-			return c, fmt.Errorf("%w: %s is %d: give a positive number, or 0 for %d", ErrConfig, n.field, *n.value, n.def)
+			return c, fmt.Errorf("%w: %s is %d: must be positive, or 0 for %d", ErrConfig, n.field, *n.value, n.def)
 		}
 		if *n.value == 0 {
 			*n.value = n.def
@@ -234,7 +234,7 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	for i, b := range c.Bindings {
 		if c.Kinds[b.Kind] == nil {
-			return c, fmt.Errorf("%w: Rails: rail %d (%s) is of kind %q, which this node cannot carry", ErrConfig, i, b, b.Kind)
+			return c, fmt.Errorf("%w: Rails: rail %d (%s) has the unknown transport %q", ErrConfig, i, b, b.Kind)
 		}
 	}
 	if err := errors.Join(c.checkTLS(), c.checkHandshake()); err != nil {

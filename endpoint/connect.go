@@ -136,7 +136,7 @@ func (s *search) find(ctx context.Context) (*Endpoint, error) {
 		case <-ctx.Done():
 		}
 		if ctx.Err() != nil {
-			return nil, fmt.Errorf("nobody answers at %s: %w", s.address, join(rma.ErrNoRoute, ctx.Err(), *s.failure.Load()))
+			return nil, fmt.Errorf("no response from %s: %w", s.address, join(rma.ErrNoRoute, ctx.Err(), *s.failure.Load()))
 		}
 	}
 }

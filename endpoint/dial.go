@@ -18,15 +18,15 @@ import (
 
 // RefusedError is a handshake that the peer, or this side, has refused.
 type RefusedError struct {
-	// Peer is the node; Code why; Reason its own words.
+	// Peer is the other node. Code and Reason explain the refusal.
 	Peer   string
 	Code   wire.RefusalCode
 	Reason string
 }
 
-// Error says who refused and why.
+// Error names the node and the reason.
 func (r *RefusedError) Error() string {
-	return fmt.Sprintf("node %s refuses this rail: %s (%s)", r.Peer, r.Code, r.Reason)
+	return fmt.Sprintf("node %s refused the rail: %s (%s)", r.Peer, r.Code, r.Reason)
 }
 
 // stranger tells whether it was who the caller is, or what it speaks, that did not do.
@@ -88,7 +88,7 @@ func (e *Endpoint) shakeHands(ctx context.Context, id wire.RailID, g wire.Genera
 	}
 	greeted, err := e.m.hear(conn, hostOf(e.address), e.mustSecure())
 	if err != nil {
-		return nil, fmt.Errorf("waiting for %s to greet at %s: %w", e.address, conn.RemoteAddr(), err)
+		return nil, fmt.Errorf("waiting for the handshake of %s at %s: %w", e.address, conn.RemoteAddr(), err)
 	}
 	if err := e.checkChallenge(greeted.challenge); err != nil {
 		return nil, err
@@ -116,7 +116,7 @@ func (e *Endpoint) shakeHands(ctx context.Context, id wire.RailID, g wire.Genera
 		return nil, fmt.Errorf("confirming a rail to %s: %w", e.address, err)
 	}
 	if err := conn.SetDeadline(time.Time{}); err != nil {
-		return nil, fmt.Errorf("a rail to %s: %w", e.address, err)
+		return nil, fmt.Errorf("rail to %s: %w", e.address, err)
 	}
 	if hello.GetFirst() {
 		e.root.Send(e.pid, &agreed{})
@@ -127,11 +127,11 @@ func (e *Endpoint) shakeHands(ctx context.Context, id wire.RailID, g wire.Genera
 // checkChallenge sees whether the node at the other end is the one that is meant.
 func (e *Endpoint) checkChallenge(c *wire.Challenge) error {
 	if c.GetVersion() < 1 {
-		return &RefusedError{Peer: e.address, Code: wire.RefusalCode_VERSION, Reason: "its version is 0"}
+		return &RefusedError{Peer: e.address, Code: wire.RefusalCode_VERSION, Reason: "invalid wire version 0"}
 	}
 	if c.GetNode() != e.address {
 		return &RefusedError{Peer: e.address, Code: wire.RefusalCode_WRONG_NODE,
-			Reason: fmt.Sprintf("node %s answers at this address", c.GetNode())}
+			Reason: fmt.Sprintf("this address belongs to node %s", c.GetNode())}
 	}
 	id, err := wire.ParseNodeID(c.GetIncarnation())
 	if err != nil {
@@ -149,7 +149,7 @@ func (e *Endpoint) checkChallenge(c *wire.Challenge) error {
 		}
 	})
 	if gone { // it greets a dial of the session that we have given up: about the peer's own it says nothing
-		return &RefusedError{Peer: e.address, Code: wire.RefusalCode_BUSY, Reason: "the session that this dial was for was given up"}
+		return &RefusedError{Peer: e.address, Code: wire.RefusalCode_BUSY, Reason: "the session was abandoned during the dial"}
 	}
 	switch greeting {
 	case session.Meant:
@@ -158,7 +158,7 @@ func (e *Endpoint) checkChallenge(c *wire.Challenge) error {
 		e.root.Send(e.pid, &peerRestarted{})
 	case session.Stranger: // the one that we know is still heard of (rule 8)
 	}
-	return fmt.Errorf("node %s is another incarnation: %w", e.address, rma.ErrPeerRestarted)
+	return fmt.Errorf("node %s has a new incarnation: %w", e.address, rma.ErrPeerRestarted)
 }
 
 // stillBeats is for how many beats an old connection must stay silent after the peer has answered on a new one: a peer that was
@@ -182,7 +182,7 @@ func (e *Endpoint) displace(ctx context.Context, id wire.RailID, g wire.Generati
 		select {
 		case <-time.After(stillBeats * e.m.beat()):
 		case <-ctx.Done():
-			return fmt.Errorf("a rail to %s: %w", e.address, ctx.Err())
+			return fmt.Errorf("rail to %s: %w", e.address, ctx.Err())
 		}
 		spoke := false
 		e.look(func() { spoke = old.Revived(nonce, before) })
@@ -227,7 +227,7 @@ func (e *Endpoint) hello(id wire.RailID, g wire.Generation, with *greeting, conn
 		return nil, err
 	}
 	if !e.hs.opener {
-		return nil, &RefusedError{Peer: e.address, Code: wire.RefusalCode_BUSY, Reason: "its own first session was taken"}
+		return nil, &RefusedError{Peer: e.address, Code: wire.RefusalCode_BUSY, Reason: "superseded by the peer's session"}
 	}
 	err = errBroken //nolint:wastedassign // what it gives where this has a bug: release recovers
 	local, remote := e.devicesOf(id)
@@ -258,7 +258,7 @@ func (e *Endpoint) exchange(conn rail.Conn, hello *wire.Hello) (*wire.Answer, er
 	}
 	answer := &wire.Answer{}
 	if err := wire.ReadHandshake(conn, wire.KindAnswer, answer); err != nil {
-		return nil, fmt.Errorf("waiting for the answer of %s to a hello (none comes where the secrets differ): %w", e.address, err)
+		return nil, fmt.Errorf("no handshake response from %s (check that the secrets match): %w", e.address, err)
 	}
 	return answer, nil
 }
@@ -270,7 +270,7 @@ func (e *Endpoint) takeAnswer(with *greeting, h *wire.Hello, a *wire.Answer) (*w
 	key, given := with.channel.proof(e.hs.key), !bytes.Equal(h.GetSession(), e.hs.id[:])
 	e.mu.Unlock()
 	if given { // for the peer's own, while the answer was on its way: its proof is made with a key that is gone
-		return nil, fmt.Errorf("a rail to %s, whose session took the place of ours: %w", e.address, rail.ErrSuperseded)
+		return nil, fmt.Errorf("rail to %s, whose session superseded ours: %w", e.address, rail.ErrSuperseded)
 	}
 	if a.GetCode() != wire.RefusalCode_OK {
 		refused := &RefusedError{Peer: e.address, Code: a.GetCode(), Reason: a.GetReason()}
@@ -281,7 +281,7 @@ func (e *Endpoint) takeAnswer(with *greeting, h *wire.Hello, a *wire.Answer) (*w
 	}
 	if !bytes.Equal(a.GetNonce(), h.GetNonce()) || !session.SameProof(a.GetMac(), session.AnswerProof(key, c, h, a)) {
 		return nil, &RefusedError{Peer: e.address, Code: wire.RefusalCode_UNAUTHENTIC,
-			Reason: "its answer does not prove that it knows the secret"}
+			Reason: "response failed authentication (check that the secrets match)"}
 	}
 	list, err := wire.RetiredOf(a.GetFenced())
 	if err != nil {

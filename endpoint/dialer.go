@@ -132,7 +132,7 @@ func (m *Manager) ask(ctx context.Context, d paths.Dial, tlsName string) (contac
 	err := m.visit(ctx, d, func(conn rail.Conn) error {
 		greeted, err := m.hear(conn, tlsName, m.cfg.RequireTLS)
 		if err != nil {
-			return fmt.Errorf("no node greets at %s: %w", d.To, err)
+			return fmt.Errorf("no Railyard handshake from %s: %w", d.To, err)
 		}
 		c.node = greeted.challenge.GetNode()
 		c.incarnation, err = wire.ParseNodeID(greeted.challenge.GetIncarnation())

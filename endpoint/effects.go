@@ -112,9 +112,8 @@ func (e *Endpoint) kill(f *session.Effect) {
 	}
 }
 
-// ErrNoCard is why a region is not registered: the connection has no card that writes into memory by itself. It costs
-// nothing but speed: the peer sends the bytes as chunks instead.
-var ErrNoCard = errors.New("this kind of rail has no card to register memory with: its puts go through the stream")
+// ErrNoCard means that a connection has no HCA to register a region with. The peer then sends the data in frames.
+var ErrNoCard = errors.New("endpoint: transport does not support memory registration")
 
 // mapWanted registers a region for the peer's card, in a goroutine: that takes the card a while.
 func (e *Endpoint) mapWanted(f *session.Effect) {
@@ -135,7 +134,7 @@ func (e *Endpoint) mapWanted(f *session.Effect) {
 func (e *Endpoint) mapped(gen *session.Generation, r session.Registration) (again bool) {
 	c := gen.User.(*carrier)
 	if r.Err != nil && !errors.Is(r.Err, rma.ErrRevoked) {
-		e.log.Warn("a region was not mapped: its puts go through the stream",
+		e.log.Warn("cannot register a region with the HCA; falling back to copying",
 			zap.Uint16("rail", uint16(c.rail)), zap.Uint64("generation", uint64(c.generation)), zap.Error(r.Err))
 	}
 	e.locked(func(now time.Duration) {
@@ -150,7 +149,7 @@ func (e *Endpoint) mapped(gen *session.Generation, r session.Registration) (agai
 	}
 	r.Mapping.Release()
 	if err := c.conn.(rail.OneSided).Spend(); err != nil {
-		e.log.Debug("a key was not spent", zap.Error(err)) // the session tries a bounded number of times
+		e.log.Debug("cannot retire a remote key", zap.Error(err)) // the session tries a bounded number of times
 	}
 	return true
 }
@@ -201,7 +200,7 @@ func (e *Endpoint) laneUp(f *session.Effect) {
 		e.log.Info("endpoint up", zap.String("local", local), zap.String("remote", remote))
 		e.m.cfg.Events.Publish(rail.Event{Kind: rail.EndpointUp, Peer: e.address, Rail: c.rail, Local: local, Remote: remote,
 			Generation: c.generation})
-		e.attempt("the host is told that an endpoint is up", func() { e.m.cfg.Host.EndpointUp(e) })
+		e.attempt("reporting EndpointUp", func() { e.m.cfg.Host.EndpointUp(e) })
 	}
 	e.root.Send(e.pid, &railsChanged{})
 }

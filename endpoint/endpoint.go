@@ -18,8 +18,8 @@ import (
 	"railyard/wire"
 )
 
-// Endpoint stands for one peer node during one epoch. It outlives every rail. All methods may be called from any
-// goroutine, also from inside an actor.
+// Endpoint is one session with one peer. It survives rail failures, and ends when either node shuts down or restarts, or all rails
+// are down for Config.OutageLimit. Connect again for a new one. It is safe for concurrent use, including from actors.
 type Endpoint struct {
 	m       *Manager
 	address string // the peer node's, as in its PIDs
@@ -130,10 +130,10 @@ func newEndpoint(m *Manager, address string, opener bool) (*Endpoint, error) {
 	return e, nil
 }
 
-// Address is the peer node's address, as in its PIDs.
+// Address returns the address in the peer's PIDs.
 func (e *Endpoint) Address() string { return e.address }
 
-// Name is what the peer node calls itself: its address until it has told, or where it has no other name.
+// Name returns the peer's name, or its address if the name is not known.
 func (e *Endpoint) Name() string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -143,10 +143,10 @@ func (e *Endpoint) Name() string {
 	return e.hs.peerName
 }
 
-// PID takes the messages of package rma: Put, Get, Cancel, Flush.
+// PID returns the actor that accepts [rma.Put], [rma.Get], [rma.Cancel], [rma.Flush] and their vectored forms.
 func (e *Endpoint) PID() *actor.PID { return e.pid }
 
-// Err is why the endpoint has ended, or is about to and takes nothing new; nil while it lives.
+// Err returns nil while the endpoint accepts new work, and afterwards the reason why it ends.
 func (e *Endpoint) Err() error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -162,10 +162,10 @@ func (e *Endpoint) hasEnded() bool {
 	return e.life.ended()
 }
 
-// Done is closed when the endpoint has ended.
+// Done returns a channel that is closed when the endpoint has ended.
 func (e *Endpoint) Done() <-chan struct{} { return e.signals.down }
 
-// Stats gives the session's counters. They do not change once the session had a bug.
+// Stats returns the session's counters. They freeze after an internal panic.
 func (e *Endpoint) Stats() session.Stats {
 	e.mu.Lock()
 	defer e.unlock()
@@ -232,7 +232,7 @@ func (e *Endpoint) tick() {
 	e.arm()
 }
 
-// Consumed gives n bytes of the peer's window back: messages of that cost have left the mailbox.
+// Consumed returns n bytes of flow-control credit to the peer. Only the [Host] calls it.
 func (e *Endpoint) Consumed(n uint64) {
 	if e.consumed.Add(n) >= e.m.cfg.Session.Window/16 {
 		e.mu.Lock()
@@ -274,14 +274,14 @@ func (e *Endpoint) conclude(held map[string]int, cause error) {
 	e.log.Info("endpoint down", zap.Error(cause))
 	e.tellHeld(held, cause)
 	e.m.cfg.Events.Publish(rail.Event{Kind: rail.EndpointDown, Peer: e.address, Cause: cause})
-	e.attempt("the host is told that an endpoint is down", func() { e.m.cfg.Host.EndpointDown(e, cause) })
+	e.attempt("reporting EndpointDown", func() { e.m.cfg.Host.EndpointDown(e, cause) })
 	e.root.Send(e.pid, &finish{})
 }
 
 // tellHeld tells of messages that nobody else knows to be lost.
 func (e *Endpoint) tellHeld(held map[string]int, cause error) {
 	for target, n := range held {
-		e.log.Warn("messages had come, and are dropped: the large one before them never became whole",
+		e.log.Warn("dropped messages that were queued behind an incomplete large message",
 			zap.String("target", target), zap.Int("messages", n))
 		e.m.cfg.Events.Publish(rail.Event{Kind: rail.MessageRefused, Peer: e.address, Cause: fmt.Errorf(
 			"%d messages to %s were held behind a large one when the session ended: %w", n, target, cause)})
@@ -312,7 +312,7 @@ func (e *Endpoint) waitStill(ctx context.Context) error {
 		select {
 		case <-calm:
 		case <-ctx.Done():
-			return fmt.Errorf("waiting for the earlier endpoint to %s to come to rest: %w", e.address, ctx.Err())
+			return fmt.Errorf("waiting for the previous endpoint to %s to close: %w", e.address, ctx.Err())
 		}
 	}
 }

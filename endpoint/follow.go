@@ -40,7 +40,7 @@ type moves struct {
 }
 
 // errUnwanted: the card is there, and has the address, but another one is used, or none.
-var errUnwanted = errors.New("the node uses another address of its card, or none")
+var errUnwanted = errors.New("the node no longer uses this address of the NIC")
 
 // judgeCards compares the devices in use with what is wanted. It notes in each whether it is away; patience is how long it may be.
 func judgeCards(now, patience time.Duration, have []*presence, s situation) (m moves) {
@@ -103,7 +103,7 @@ func lacks(h *presence, lacks func(rail.Binding) error) error {
 
 func errAway(why error, patience time.Duration, fixed bool) error {
 	if fixed {
-		return fmt.Errorf("the device is away: %w; its rails are tried until it is back", why)
+		return fmt.Errorf("NIC unavailable: %w; retrying its rails until it returns", why)
 	}
-	return fmt.Errorf("the device is away: %w; its rails end unless it is back within %s", why, patience)
+	return fmt.Errorf("NIC unavailable: %w; its rails will be removed unless it returns within %s", why, patience)
 }

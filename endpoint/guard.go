@@ -21,7 +21,7 @@ import (
 // another one, which is closed and empty, so that nobody else has to know.
 
 // errBroken is what a call gives in the course of which the session had a bug.
-var errBroken = fmt.Errorf("a bug in the endpoint, which ends, came between: %w", join(rma.ErrOutcomeUnknown, rma.ErrEndpointDown))
+var errBroken = fmt.Errorf("endpoint: closed after an internal panic: %w", join(rma.ErrOutcomeUnknown, rma.ErrEndpointDown))
 
 // locked runs f on the session, and then carries out what it asks for.
 func (e *Endpoint) locked(f func(now time.Duration)) {
@@ -149,7 +149,7 @@ func (e *Endpoint) breakDown(bug any) {
 		w = e.giveUp(bug)
 	}
 	e.mu.Unlock()
-	e.log.Error("bug in an endpoint: its epoch ends", zap.Any("panic", bug), zap.Bool("first", first), zap.ByteString("stack", stack))
+	e.log.Error("internal panic; closing the endpoint", zap.Any("panic", bug), zap.Bool("first", first), zap.ByteString("stack", stack))
 	if first {
 		e.m.track(func() { e.windUp(w) })
 	}
@@ -158,18 +158,18 @@ func (e *Endpoint) breakDown(bug any) {
 // giveUp puts an empty session in the place of the one that had a bug. Called with the lock held.
 func (e *Endpoint) giveUp(bug any) *wreck {
 	w := &wreck{s: e.s}
-	w.cause = fmt.Errorf("a bug in the session with %s (%v): %w", e.address, bug, join(rma.ErrOutcomeUnknown, rma.ErrEndpointDown))
+	w.cause = fmt.Errorf("internal panic in the session with %s (%v): %w", e.address, bug, join(rma.ErrOutcomeUnknown, rma.ErrEndpointDown))
 	for _, c := range e.carriers {
 		w.carriers = append(w.carriers, c)
 	}
 	slices.SortFunc(w.carriers, func(a, b *carrier) int { return int(a.rail) - int(b.rail) })
 	e.life.unwind(w.cause)
-	e.attempt("the counters of a session with a bug are read", func() { e.crash.kept.stats = w.s.Stats() })
-	e.attempt("the window of a session with a bug is read", func() { e.crash.kept.flow.Window = w.s.PeerWindow() })
+	e.attempt("reading the counters of a failed session", func() { e.crash.kept.stats = w.s.Stats() })
+	e.attempt("reading the window of a failed session", func() { e.crash.kept.flow.Window = w.s.PeerWindow() })
 	e.crash.taken = e.crash.sending != 0 && e.crash.kept.stats.MessagesSent >= e.crash.sending
 	fresh, err := session.New(e.m.cfg.Session, e.m.regions)
 	if err != nil {
-		panic(fmt.Errorf("a session's settings were good once: %w", err)) // withDefaults has checked them
+		panic(fmt.Errorf("endpoint: validated session configuration was rejected: %w", err)) // withDefaults has checked them
 	}
 	fresh.Close(e.m.now(), w.cause)
 	e.s = fresh
@@ -185,10 +185,10 @@ func (e *Endpoint) giveUp(bug any) *wreck {
 func (e *Endpoint) windUp(w *wreck) {
 	e.lastWords(w)
 	for _, c := range w.carriers {
-		e.attempt("a connection is killed", c.conn.Kill)
+		e.attempt("aborting a connection", c.conn.Kill)
 	}
 	for _, c := range w.carriers {
-		e.attempt("a connection is closed", c.conn.Close)
+		e.attempt("closing a connection", c.conn.Close)
 	}
 	e.mu.Lock()
 	told, held, whole := e.salvage(w)
@@ -200,7 +200,7 @@ func (e *Endpoint) windUp(w *wreck) {
 	clear(e.carriers)
 	e.mu.Unlock()
 	for _, o := range left {
-		e.attempt("an operation is completed", func() { o.complete(e, w.cause) })
+		e.attempt("completing an operation", func() { o.complete(e, w.cause) })
 	}
 	if !whole {
 		e.tellUnknown(w.cause)
@@ -213,15 +213,15 @@ func (e *Endpoint) windUp(w *wreck) {
 
 // tellUnknown: the session could not even be closed, so that the messages that were under way cannot be given back one by one.
 func (e *Endpoint) tellUnknown(cause error) {
-	err := fmt.Errorf("messages to %s that had not arrived are lost, and not given back: %w", e.address, cause)
-	e.log.Error("messages that were under way are lost: the session had a bug, and cannot tell which", zap.Error(err))
+	err := fmt.Errorf("undelivered messages to %s were lost without dead letters: %w", e.address, cause)
+	e.log.Error("an unknown number of in-flight messages was lost after an internal panic", zap.Error(err))
 	e.m.cfg.Events.Publish(rail.Event{Kind: rail.MessageRefused, Peer: e.address, Cause: err})
 }
 
 // lastWords has each connection say goodbye, and waits for the peer to hang up, which it does at once when it hears that.
 func (e *Endpoint) lastWords(w *wreck) {
 	for _, c := range w.carriers {
-		e.attempt("a connection is woken", func() { c.wake(false) })
+		e.attempt("waking a connection", func() { c.wake(false) })
 	}
 	brief, done := context.WithTimeout(context.Background(), lastWords)
 	defer done()
@@ -251,7 +251,7 @@ func (e *Endpoint) settle(fx []session.Effect) {
 	for i := range fx {
 		switch f := &fx[i]; f.Kind {
 		case session.Completed, session.Undelivered, session.Unmap:
-			e.attempt("an effect is carried out", func() { e.do(f) })
+			e.attempt("running a session effect", func() { e.do(f) })
 		default: // of connections that are closed
 		}
 	}

@@ -15,7 +15,7 @@ import (
 const lastWords = 500 * time.Millisecond
 
 // errUnheard is why a shutdown does not wait for a peer's acknowledgements any longer.
-var errUnheard = errors.New("nothing is heard of the peer, so that nobody can say how far the work had got")
+var errUnheard = errors.New("the peer is not responding")
 
 // errStalled is why a shutdown stops waiting for credit.
 var errStalled = fmt.Errorf("the peer's actors have processed nothing for Config.OutageLimit: %w", rma.ErrWindowFull)
@@ -58,7 +58,7 @@ func (e *Endpoint) leave(ctx context.Context) error {
 		err = e.drain(ctx, func() bool { return e.s.Open() })
 	}
 	if err != nil {
-		err = fmt.Errorf("shutting down with work open to %s: %w", e.address, err)
+		err = fmt.Errorf("shutdown with traffic still in flight to %s: %w", e.address, err)
 	}
 	e.sayGoodbye()
 	e.end(rma.ErrShutdown)

@@ -207,7 +207,7 @@ func (e *Endpoint) deliverSafely(batch []session.Delivery, to func(batch []sessi
 	}
 	defer func() {
 		if value := recover(); value != nil {
-			e.log.Error("panic while messages were delivered (a bug in a receiving actor's dispatcher or in the host)",
+			e.log.Error("panic in a dispatcher or the host during delivery",
 				zap.Stringer("first target", batch[0].Target), zap.Any("panic", value), zap.ByteString("stack", debug.Stack()))
 			e.m.cfg.Events.Publish(rail.Event{Kind: rail.MessageRefused, Peer: e.address,
 				Cause: &rail.PanicError{Value: value}})

@@ -162,7 +162,7 @@ func (r *Route) keep(m *Outgoing) (*Outgoing, error) {
 	case m.System || m.Overflow:
 		return r.m.keepInOverflow(m, r.address)
 	default:
-		return nil, fmt.Errorf("%d bytes of messages wait for a connection to %s: %w", waiting, r.address, rma.ErrWindowFull)
+		return nil, fmt.Errorf("%d bytes of messages are already waiting for a connection to %s: %w", waiting, r.address, rma.ErrWindowFull)
 	}
 }
 

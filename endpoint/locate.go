@@ -229,7 +229,7 @@ const sharedAddressAdvice = "nodes behind NAT, such as containers, each need an 
 func (m *Manager) ensurePeer(ctx context.Context, c contact) (*Endpoint, error) {
 	switch {
 	case c.incarnation == m.incarnation:
-		return nil, fmt.Errorf("%s leads back to this node: %w", c.address, rma.ErrNoRoute)
+		return nil, fmt.Errorf("%s is this node's own address: %w", c.address, rma.ErrNoRoute)
 	case c.node == m.address:
 		return nil, fmt.Errorf("the node at %s claims this node's address %s; %s: %w",
 			c.address, c.node, sharedAddressAdvice, rma.ErrNoRoute)

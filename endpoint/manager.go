@@ -71,7 +71,7 @@ type Manager struct {
 }
 
 // errPeerExists says that an endpoint for the peer is there already.
-var errPeerExists = errors.New("an endpoint to this peer exists")
+var errPeerExists = errors.New("endpoint: already connected to this peer")
 
 // Start listens on the bindings that can be bound, at least one, and adds the others when they can.
 // On an error nothing is left open; it names the field and the value.
@@ -178,7 +178,7 @@ func (m *Manager) track(f func()) {
 		if err != nil {
 			var bug *rail.PanicError
 			_ = errors.As(err, &bug)
-			m.log.Error("bug in a goroutine of the node", zap.Error(err), zap.ByteString("stack", bug.Stack))
+			m.log.Error("internal panic in a node goroutine", zap.Error(err), zap.ByteString("stack", bug.Stack))
 		}
 	}()
 }
@@ -229,7 +229,7 @@ func (m *Manager) create(ctx context.Context, address string, opener bool, prepa
 		if m.closing.Load() { // the node's actor has gone
 			cause = rma.ErrShutdown
 		}
-		return nil, fmt.Errorf("endpoint to %s: its actor was not made: %w", address, join(cause, err))
+		return nil, fmt.Errorf("spawning the endpoint actor for %s: %w", address, join(cause, err))
 	}
 	if m.file(e) {
 		return e, nil
@@ -266,7 +266,7 @@ func (m *Manager) reserve(address string) (release func(), err error) {
 	case m.peers[address] != nil:
 		err = errPeerExists
 	case len(m.peers)+len(m.making) >= m.cfg.MaxPeers:
-		err = fmt.Errorf("%d peers are connected, the limit (MaxPeers): %w", m.cfg.MaxPeers, rma.ErrLimit)
+		err = fmt.Errorf("%d peers are connected (raise Config.MaxPeers): %w", m.cfg.MaxPeers, rma.ErrLimit)
 	}
 	if err != nil {
 		return nil, err
@@ -359,7 +359,7 @@ func (m *Manager) Shutdown(ctx context.Context) error {
 	case <-m.down:
 		return m.downErr
 	case <-ctx.Done():
-		return fmt.Errorf("waiting for an earlier Shutdown of node %s, which goes on: %w", m.address, ctx.Err())
+		return fmt.Errorf("waiting for a concurrent Shutdown of node %s: %w", m.address, ctx.Err())
 	}
 }
 

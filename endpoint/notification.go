@@ -11,7 +11,7 @@ import (
 )
 
 // ErrWrongNode means that the PID given to rma.Notify is not at the node that the put goes to. Nothing was written.
-var ErrWrongNode = errors.New("the PID to notify is not at the put's target node")
+var ErrWrongNode = errors.New("endpoint: the PID to notify is not at the put's target node")
 
 // notification delays a put until its notification's PID is known to be at the peer, and has credit like any other message.
 //

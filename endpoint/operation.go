@@ -96,14 +96,15 @@ func (e *Endpoint) newOperation(c *rma.OpConfig) (*operation, error) {
 	}
 	m, err := e.m.cfg.Host.Marshal(opts.NotifyPID, opts.NotifyMessage)
 	if err != nil {
-		return o, fmt.Errorf("the message of Notify: %w", err)
+		return o, fmt.Errorf("notification: %w", err)
 	}
 	if len(m.Payload)+len(m.Headers) > wire.MaxInline {
-		return o, fmt.Errorf("the message of Notify has %d bytes; at most %d: %w", len(m.Payload), wire.MaxInline, rma.ErrTooLarge)
+		return o, fmt.Errorf("notification of %d bytes exceeds the limit of %d: %w", len(m.Payload), wire.MaxInline, rma.ErrTooLarge)
 	}
 	for _, name := range []*Ref{m.Target, m.Sender, m.Type} {
 		if name != nil && len(name.S) > wire.MaxName {
-			return o, fmt.Errorf("a name of %d bytes in Notify; at most %d: %w", len(name.S), wire.MaxName, rma.ErrTooLarge)
+			return o, fmt.Errorf("name of %d bytes in a notification exceeds the limit of %d: %w",
+				len(name.S), wire.MaxName, rma.ErrTooLarge)
 		}
 	}
 	n := &session.Message{Target: session.Inline(m.Target.S), Type: &session.Name{S: m.Type.S}, Headers: m.Headers, Payload: m.Payload}
@@ -174,7 +175,7 @@ func (e *Endpoint) reuse(r *session.Op) {
 func (e *Endpoint) newOperationSafely(c *rma.OpConfig) (o *operation, err error) {
 	defer func() {
 		if value := recover(); value != nil {
-			err = fmt.Errorf("serializing the message of Notify panicked: %v", value)
+			err = fmt.Errorf("panic while serializing a notification: %v", value)
 		}
 	}()
 	return e.newOperation(c)
@@ -247,26 +248,29 @@ func (e *Endpoint) StartPut(key rma.Key, offset uint64, data []byte, opts ...rma
 	return &e.start(&rma.OpConfig{Kind: rma.PutOp, Key: key, Offset: offset, Data: data}, opts...).Op
 }
 
-// StartGet begins to fill dst from offset, in bytes, of the region of key. Dst belongs to the endpoint until
-// the operation has completed.
+// StartGet starts reading into dst from offset in the region of key. Do not use dst until the operation has completed.
 func (e *Endpoint) StartGet(key rma.Key, offset uint64, dst []byte, opts ...rma.Option) *rma.Op {
 	return &e.start(&rma.OpConfig{Kind: rma.GetOp, Key: key, Offset: offset, Data: dst}, opts...).Op
 }
 
-// Put is StartPut, and waits until every byte is visible at the peer. When ctx ends first the operation is canceled (P3):
-// the error wraps ctx's and ErrCanceled, or ErrOutcomeUnknown where the peer could not be asked within Config.CancelWait; data is
-// free in each case. Where the cancel came too late Put returns nil.
+// Put writes data at offset in the region of key, and waits until every byte is visible at the peer. When it returns, data may be
+// reused.
+//
+// If ctx ends first, the put is canceled, and the error wraps the context's error and [rma.ErrCanceled]. If the peer does not
+// confirm that within Config.CancelWait, it wraps [rma.ErrOutcomeUnknown] instead, and the put may still land. If the cancel came
+// too late, Put returns nil.
 func (e *Endpoint) Put(ctx context.Context, key rma.Key, offset uint64, data []byte, opts ...rma.Option) error {
 	return e.finish(ctx, e.start(&rma.OpConfig{Kind: rma.PutOp, Key: key, Offset: offset, Data: data}, opts...))
 }
 
-// Get is StartGet, and waits. When ctx ends first the operation is canceled and dst is free.
+// Get reads into dst from offset in the region of key, and waits for completion. If ctx ends first, the get is canceled. Nothing
+// is written to dst after Get returns.
 func (e *Endpoint) Get(ctx context.Context, key rma.Key, offset uint64, dst []byte, opts ...rma.Option) error {
 	return e.finish(ctx, e.start(&rma.OpConfig{Kind: rma.GetOp, Key: key, Offset: offset, Data: dst}, opts...))
 }
 
-// Flush waits until all operations that were started before are done at the peer, well or not, and until all messages that were
-// sent before have been delivered there, or come back.
+// Flush waits until all earlier operations have completed, successfully or not, and all earlier messages have been delivered or
+// reported as undelivered.
 func (e *Endpoint) Flush(ctx context.Context) error {
 	return e.finish(ctx, e.start(&rma.OpConfig{Kind: rma.FlushOp}))
 }

@@ -185,7 +185,7 @@ func (a *endpointActor) plan(ctx actor.Context) {
 		})
 	}
 	for _, u := range plan.Unpaired {
-		a.warn("device is in no rail", u.Pair, fmt.Errorf("no rail to %s is made of it: %w", e.address, u.Why))
+		a.warn("NIC is used in no rail", u.Pair, fmt.Errorf("not usable for a rail to %s: %w", e.address, u.Why))
 	}
 	if a.replan != nil {
 		a.replan.Stop()

@@ -246,9 +246,9 @@ func (a *endpointActor) prune(ctx actor.Context) {
 
 // Why rails end, besides that a device is gone.
 var (
-	errReplaced    = fmt.Errorf("rails that fit better have its devices: %w", rail.ErrStopped)
+	errReplaced    = fmt.Errorf("replaced by a better NIC pair: %w", rail.ErrStopped)
 	errContactOver = fmt.Errorf("it served only for first contact: %w", rail.ErrStopped)
-	errUnlisted    = fmt.Errorf("the peer does not dial it any more: %w", rail.ErrStopped)
+	errUnlisted    = fmt.Errorf("removed by the peer: %w", rail.ErrStopped)
 )
 
 // connected tells whether a rail has a connection. Called with the lock held.
@@ -271,7 +271,8 @@ func (a *endpointActor) end(ctx actor.Context, id wire.RailID, cause error) {
 	if r == nil {
 		return
 	}
-	e.log.Info("rail ended", zap.Uint16("rail", uint16(id)), zap.String("local", r.local), zap.String("remote", r.remote), zap.Error(cause))
+	e.log.Info("rail removed",
+		zap.Uint16("rail", uint16(id)), zap.String("local", r.local), zap.String("remote", r.remote), zap.Error(cause))
 	e.m.cfg.Events.Publish(rail.Event{Kind: rail.RailEnded, Peer: e.address, Rail: id, Local: r.local, Remote: r.remote, Cause: cause})
 	if r.pid != nil {
 		a.busy[id] = r.pid

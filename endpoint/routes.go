@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// MaxRoutes is how many addresses a node remembers that lead nowhere at present. Those with an endpoint, of which MaxPeers bounds the
-// number, do not count as such, and nor do those at which it is looking for a node.
+// MaxRoutes limits the cached routes to addresses that are neither connected nor being dialed. PIDs of an evicted route keep
+// working.
 const MaxRoutes = 16 << 10
 
 // routes are the ways to addresses.
@@ -98,7 +98,7 @@ func (r *Route) drop() {
 	r.m.routes.dropped.Add(1)
 }
 
-// Dropped tells whether the node has forgotten the route. It works all the same.
+// Dropped reports whether the route was evicted from the cache. It keeps working.
 func (r *Route) Dropped() bool {
 	r.m.lobby.mu.Lock()
 	defer r.m.lobby.mu.Unlock()

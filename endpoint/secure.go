@@ -60,12 +60,12 @@ func (c *Config) checkTLS() error {
 		return nil
 	}
 	if c.TLS == nil {
-		return fmt.Errorf("%w: RequireTLS is true and TLS is nil: give TLS a certificate and the authorities to trust", ErrConfig)
+		return fmt.Errorf("%w: RequireTLS requires TLS", ErrConfig)
 	}
 	for i, b := range c.Bindings {
 		if !secures(c.Kinds[b.Kind]) {
-			return fmt.Errorf("%w: RequireTLS is true, and rail %d of Rails (%s) is of kind %q, which cannot be encrypted: "+
-				"leave one of them out", ErrConfig, i, b, b.Kind)
+			return fmt.Errorf("%w: RequireTLS is set, but rail %d (%s) uses the transport %q, which cannot be encrypted",
+				ErrConfig, i, b, b.Kind)
 		}
 	}
 	return nil
@@ -85,11 +85,11 @@ func hardened(cfg *tls.Config) (*tls.Config, error) {
 	refuse := func(why string) error { return fmt.Errorf("%w: TLS: %s", ErrConfig, why) }
 	switch {
 	case cfg.MaxVersion != 0 && cfg.MaxVersion < tls.VersionTLS13:
-		return nil, refuse("MaxVersion is below TLS 1.3, the only version that rails speak: leave it 0")
+		return nil, refuse("MaxVersion is below the required TLS 1.3 (leave it 0)")
 	case len(cfg.Certificates) == 0 && cfg.GetCertificate == nil && cfg.GetConfigForClient == nil:
-		return nil, refuse("it has no certificate: both ends of a rail show one (Certificates, or GetCertificate)")
+		return nil, refuse("no certificate (set Certificates or GetCertificate)")
 	case cfg.InsecureSkipVerify && cfg.VerifyConnection == nil:
-		return nil, refuse("InsecureSkipVerify without VerifyConnection lets everybody in: give RootCAs, or a VerifyConnection")
+		return nil, refuse("InsecureSkipVerify without VerifyConnection accepts any peer (set RootCAs or VerifyConnection)")
 	}
 	c := cfg.Clone()
 	c.MinVersion, c.MaxVersion, c.NextProtos = tls.VersionTLS13, 0, []string{protocolName}
@@ -140,11 +140,11 @@ func (m *Manager) secure(conn rail.Securable, name string, dialer bool) (*channe
 		return nil, err
 	}
 	if state.NegotiatedProtocol != protocolName || len(state.PeerCertificates) == 0 {
-		return nil, fmt.Errorf("%s speaks TLS, but not that of rails (%s)", conn.RemoteAddr(), protocolName)
+		return nil, fmt.Errorf("%s did not negotiate the ALPN protocol %s", conn.RemoteAddr(), protocolName)
 	}
 	exporter, err := state.ExportKeyingMaterial(exporterLabel, nil, 32)
 	if err != nil {
-		return nil, fmt.Errorf("TLS with %s yields no key for proofs: %w", conn.RemoteAddr(), err)
+		return nil, fmt.Errorf("exporting TLS keying material for %s: %w", conn.RemoteAddr(), err)
 	}
 	return &channel{exporter: exporter, peer: state.PeerCertificates[0]}, nil
 }
@@ -158,7 +158,7 @@ func expecting(shared *tls.Config, name string) *tls.Config {
 	further := cfg.VerifyConnection
 	cfg.VerifyConnection = func(state tls.ConnectionState) error { // also where the user's own checks are the only ones
 		if len(state.PeerCertificates) == 0 {
-			return errors.New("it shows no certificate")
+			return errors.New("peer presented no certificate")
 		}
 		if err := state.PeerCertificates[0].VerifyHostname(cfg.ServerName); err != nil {
 			return err
@@ -176,7 +176,7 @@ func (m *Manager) doubt(peer string, err error) {
 	var refused *RefusedError
 	var distrust *distrustError
 	if errors.As(err, &distrust) || errors.As(err, &refused) && refused.stranger() {
-		m.caution("no rail: this node and its peer do not go together", zap.String("peer", peer), zap.Error(err))
+		m.caution("cannot connect: incompatible peer settings", zap.String("peer", peer), zap.Error(err))
 	}
 }
 
@@ -204,7 +204,7 @@ func (m *Manager) greet(conn rail.Conn) (*greeting, error) {
 	case first != tlsRecord:
 		return &greeting{challenge: c}, nil
 	case m.tls == nil:
-		return nil, errors.New("it asks for TLS, which this node does not have: set Config.TLS on both")
+		return nil, errors.New("the peer requires TLS, and this node has none (set Config.TLS on both)")
 	}
 	ch, err := m.secure(sec, "", false)
 	if err != nil {
@@ -231,7 +231,7 @@ func (m *Manager) hear(conn rail.Conn, name string, must bool) (*greeting, error
 	sec, can := conn.(rail.Securable)
 	if !can && m.cfg.RequireTLS {
 		return nil, &RefusedError{Peer: c.GetNode(), Code: wire.RefusalCode_INSECURE,
-			Reason: "rails of this kind are not encrypted, and this node takes no others (RequireTLS)"}
+			Reason: "RequireTLS is set, and this transport cannot be encrypted"}
 	}
 	if m.tls == nil || !can {
 		return &greeting{challenge: c}, nil
@@ -243,14 +243,14 @@ func (m *Manager) hear(conn rail.Conn, name string, must bool) (*greeting, error
 	ch, err := m.secure(sec, name, true) // also where it cannot succeed: so that the other end's log says why, too
 	if err != nil && !offered {
 		return nil, &RefusedError{Peer: c.GetNode(), Code: wire.RefusalCode_INSECURE,
-			Reason: "it offers no TLS, and this node takes no plain rail to it: set Config.TLS on both"}
+			Reason: "the peer offers no TLS, which this node requires (set Config.TLS on both)"}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("node %s: %w", c.GetNode(), &distrustError{err})
 	}
 	inside := &wire.Challenge{}
 	if err := wire.ReadHandshake(conn, wire.KindChallenge, inside); err != nil {
-		return nil, fmt.Errorf("node %s did not accept our side: %w", c.GetNode(), &distrustError{err})
+		return nil, fmt.Errorf("node %s rejected the TLS handshake: %w", c.GetNode(), &distrustError{err})
 	}
 	return &greeting{challenge: inside, channel: ch}, nil
 }
@@ -261,12 +261,12 @@ func (a *acceptance) insecure() string {
 	switch {
 	case a.channel != nil:
 		if err := a.channel.names(a.h.GetNode(), m.tls.ServerName); err != nil {
-			return fmt.Sprintf("the certificate is not that of node %s: %s", a.h.GetNode(), err)
+			return fmt.Sprintf("the certificate is not valid for node %s: %s", a.h.GetNode(), err)
 		}
 	case m.cfg.RequireTLS:
-		return "a plain rail, where this node takes TLS only: set Config.TLS on both"
+		return "plaintext rail to a node that requires TLS (set Config.TLS on both)"
 	case m.tls != nil && a.h.GetFeatures()&wire.FeatureTLS != 0:
-		return "a plain rail, though both nodes have TLS: somebody between them has changed the greeting"
+		return "plaintext rail although both nodes have TLS: the handshake was tampered with"
 	}
 	return ""
 }
@@ -304,8 +304,8 @@ func (m *Manager) warnOpen() {
 		if ip := net.ParseIP(hostOf(b.Address)); ip == nil || ip.IsLoopback() {
 			continue
 		}
-		m.log.Warn("no Secret and no TLS: whoever reaches this node may be its peer, and read what passes; "+
-			"set Config.Secret or Config.TLS on all nodes", zap.String("address", b.Address))
+		m.log.Warn("no Secret and no TLS: any host that reaches this node can become its peer (set "+
+			"Config.Secret or Config.TLS on all nodes)", zap.String("address", b.Address))
 		return
 	}
 }

@@ -120,10 +120,10 @@ func TestTLSRefuses(t *testing.T) {
 		}, "remote error: tls", "certificate signed by unknown authority"},
 		{"an expired certificate", func(t testing.TB) *tls.Config { return expired(t, good) }, "remote error: tls", "expired"},
 		{"a certificate for another name", func(t testing.TB) *tls.Config { return nodeTLS(t, good, "elsewhere.example") },
-			"the certificate is not that of node", "the certificate is not that of node"},
+			"the certificate is not valid for node", "the certificate is not valid for node"},
 		{"no certificate", func(t testing.TB) *tls.Config { return nameless(t, good) }, "remote error: tls", "didn't provide a certificate"},
-		{"no TLS", func(testing.TB) *tls.Config { return nil }, "a plain rail, where this node takes TLS only",
-			"a plain rail, where this node takes TLS only"},
+		{"no TLS", func(testing.TB) *tls.Config { return nil }, "plaintext rail to a node that requires TLS",
+			"plaintext rail to a node that requires TLS"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -163,7 +163,7 @@ func TestTLSDialerRefuses(t *testing.T) {
 			"certificate signed by unknown authority", "remote error: tls"},
 		"an expired certificate":         {func(t testing.TB) *tls.Config { return expired(t, good) }, "expired", "remote error: tls"},
 		"a certificate for another name": {func(t testing.TB) *tls.Config { return nodeTLS(t, good, "10.1.2.3") }, "127.0.0.1", "remote error: tls"},
-		"no TLS":                         {func(testing.TB) *tls.Config { return nil }, "it offers no TLS", "it asks for TLS"},
+		"no TLS":                         {func(testing.TB) *tls.Config { return nil }, "the peer offers no TLS", "the peer requires TLS"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -216,7 +216,7 @@ func TestTLSDowngradeIsRefused(t *testing.T) {
 	answer := &wire.Answer{}
 	require.NoError(t, wire.ReadHandshake(conn, wire.KindAnswer, answer))
 	require.Equal(t, wire.RefusalCode_INSECURE, answer.GetCode())
-	says(t, "b's", seen, "a plain rail, where this node takes TLS only")
+	says(t, "b's", seen, "plaintext rail to a node that requires TLS")
 }
 
 // Two nodes that would take plain rails, and both have TLS, are not kept plain by such a relay: the hello says what the greeting should have
@@ -226,8 +226,8 @@ func TestTLSDowngradeIsToldByBoth(t *testing.T) {
 		insists bool
 		words   string
 	}{
-		"neither insists":      {false, "a plain rail, though both nodes have TLS"},
-		"the acceptor insists": {true, "a plain rail, where this node takes TLS only"},
+		"neither insists":      {false, "plaintext rail although both nodes have TLS"},
+		"the acceptor insists": {true, "plaintext rail to a node that requires TLS"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := newGround(t, rail.KindTCP, 1)
@@ -335,7 +335,7 @@ func TestTLSReplayedJoinIsRefused(t *testing.T) {
 	hello.Mac = session.HelloProof(greeted.channel.proof(key), other.challenge, hello)
 	say(t, fresh, wire.KindHello, hello)
 	require.Zero(t, hungUp(t, fresh))
-	says(t, "b's", seen, "does not prove that it knows the secret")
+	says(t, "b's", seen, "failed authentication")
 	region := b.register(t, 8, rma.RemoteWrite)
 	require.NoError(t, steady.Put(t.Context(), region.Key(), 0, []byte("lives on")))
 }
@@ -365,8 +365,8 @@ func TestRequireTLSRefusesKindsThatCannotBeEncrypted(t *testing.T) {
 	m, err := Start(cfg)
 	require.Nil(t, m)
 	require.ErrorIs(t, err, ErrConfig)
-	require.ErrorContains(t, err, "RequireTLS is true, and rail 0 of Rails")
-	require.ErrorContains(t, err, `kind "pipe"`)
+	require.ErrorContains(t, err, "RequireTLS is set, but rail 0")
+	require.ErrorContains(t, err, `transport "pipe"`)
 
 	cfg.Bindings = g.near[1:]
 	m, err = Start(cfg)

@@ -26,7 +26,7 @@ func (r *Receipt) sign(e *Endpoint) {
 }
 
 // errEnded tells a Route that the endpoint is over, so that it makes a new one.
-var errEnded = errors.New("this endpoint has ended")
+var errEnded = errors.New("endpoint: closed")
 
 func cost(m *Outgoing) uint64 {
 	return uint64(len(m.Payload) + len(m.Headers) + session.MessageOverhead)
@@ -155,7 +155,7 @@ func (m *Manager) giveBack(from *Endpoint, o *Outgoing, cause error) {
 		return nil
 	})
 	if err != nil {
-		m.log.Error("panic while an undelivered message was given back (a bug in the host or in who listens to dead letters)",
+		m.log.Error("panic in the host or a dead letter subscriber while reporting an undelivered message",
 			zap.String("target", o.Target.S), zap.Error(err))
 	}
 }

@@ -151,18 +151,17 @@ func (e *Endpoint) told(b []byte) {
 	})
 }
 
-// Flow is how full the peer's window is, for dashboards.
+// Flow is the flow-control state toward one peer.
 type Flow struct {
-	// Window is what the peer lets us have under way, in bytes; UnderWay is what of it is not processed yet, as far as it has said.
+	// Window is the peer's window in bytes. UnderWay is the part that the peer has not yet reported as processed.
 	Window, UnderWay uint64
-	// Full counts sends that found no room: in the window, or in their target's share of it. One that waits may be counted
-	// more than once.
+	// Full counts the sends that found the window, or their target's share of it, full. A waiting send may count more than once.
 	Full uint64
 	// Open is the number of operations that have not completed.
 	Open int
 }
 
-// Flow tells how full the peer's window is.
+// Flow returns the flow-control state toward the peer.
 func (e *Endpoint) Flow() Flow {
 	e.mu.Lock()
 	defer e.unlock()

@@ -43,7 +43,7 @@ func (e *Endpoint) records() []railRecord {
 	return list
 }
 
-// Rails gives the state of each rail now, in the order of their numbers. A rail that never came up is there too.
+// Rails returns the status of each rail in order of its number, including rails that never connected.
 func (e *Endpoint) Rails() []rail.Status {
 	e.mu.Lock()
 	defer e.unlock()

@@ -50,7 +50,7 @@ func (e *Endpoint) sendDevices(news *wire.Devices) {
 		err = e.send(&Outgoing{Target: NewRefOnce(devicesTarget), Type: NewRefOnce(devicesType), System: true, Payload: payload})
 	}
 	if err != nil {
-		e.log.Warn("the peer cannot be told of changed devices", zap.Error(err))
+		e.log.Warn("cannot send a NIC update to the peer", zap.Error(err))
 	}
 }
 
@@ -58,7 +58,7 @@ func (e *Endpoint) sendDevices(news *wire.Devices) {
 func (e *Endpoint) hearDevices(payload []byte) {
 	told, err := wire.ParseDevices(payload)
 	if err != nil {
-		e.log.Warn("what the peer tells of its devices is malformed", zap.Error(err))
+		e.log.Warn("malformed NIC update from the peer", zap.Error(err))
 		return
 	}
 	if e.hearSteering(told) {

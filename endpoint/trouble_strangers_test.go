@@ -126,7 +126,7 @@ func TestAnyBytesOnARailsPort(t *testing.T) {
 }
 
 func closedLines(logs *observer.ObservedLogs) []observer.LoggedEntry {
-	return logs.FilterMessageSnippet("it is no rail of a peer").FilterLevelExact(zapcore.WarnLevel).All()
+	return logs.FilterMessageSnippet("invalid handshake").FilterLevelExact(zapcore.WarnLevel).All()
 }
 
 // Callers that say nothing are bounded, and keep no peer out.
@@ -406,8 +406,8 @@ func TestLaterVersions(t *testing.T) {
 	c := newCaller(bd)
 	_, answer := c.join(t, func(h *wire.Hello) { h.Version = wire.Version + 1 })
 	require.Equal(t, wire.RefusalCode_VERSION, answer.GetCode())
-	require.Contains(t, answer.GetReason(), "speaks version 2")
-	says(t, "b's", logs, "speaks version 2")
+	require.Contains(t, answer.GetReason(), "uses wire version 2")
+	says(t, "b's", logs, "uses wire version 2")
 	_, answer = c.join(t, func(h *wire.Hello) {
 		h.Features = 1 << 40
 		h.ProtoReflect().SetUnknown([]byte{0xf8, 0x3f, 1}) // field 1023: a number

@@ -30,7 +30,7 @@ func TestRailIsSuspectWhileSilentAndTrustedAgain(t *testing.T) {
 	story(t, nil, func(t *testing.T, y *yard) {
 		y.up()
 		y.silence()
-		assert.Contains(t, y.status().Reason, "not answered")
+		assert.Contains(t, y.status().Reason, "no heartbeat reply")
 		assert.Equal(t, []string{"RailUp", "RailSuspect"}, y.published())
 		y.hear()
 		assert.Equal(t, Up, y.status().State)

@@ -16,7 +16,7 @@ type Host struct {
 	Addresses []LocalAddress
 }
 
-// Look looks at this host. The error says that its cards could not be listed.
+// Look lists this host's NICs and addresses.
 func Look() (Host, error) {
 	cards, err := Discover()
 	return Host{Cards: cards, Addresses: LocalAddresses()}, err
@@ -31,8 +31,8 @@ var (
 	errNotAllowed = errors.New("cannot carry a rail")
 )
 
-// Choose gives the bindings that are meant, each with an address: those that name one as they are, those that name a card at that
-// card's first address, where it has one. No bindings mean every usable card. Their order is kept.
+// Choose resolves bindings to addresses, in order. A NIC name becomes its first address, if it has one, and no bindings mean every
+// usable NIC.
 func Choose(named []Binding, host Host) []Binding {
 	var chosen []Binding
 	if len(named) == 0 {
@@ -98,18 +98,18 @@ func (h Host) Lacks(b Binding) error {
 	return nil
 }
 
-// IgnoredError says why a card carries no rail of a node that looks for its cards itself.
+// IgnoredError explains why discovery skipped a NIC.
 type IgnoredError struct {
 	// Card is its name, Why what `railyard info` says of it.
 	Card, Why string
 }
 
-// Error says which card, why, and what to do.
+// Error names the NIC and the reason.
 func (e *IgnoredError) Error() string {
 	return fmt.Sprintf("NIC %s is not used: %s", e.Card, e.Why)
 }
 
-// Ignored lists the cards that a node without bindings does not use. Loopback is no card that anybody would miss.
+// Ignored lists the NICs, other than loopback, that discovery skips.
 func (h Host) Ignored() []*IgnoredError {
 	var list []*IgnoredError
 	for _, d := range h.Cards {

@@ -29,7 +29,7 @@ type Config struct {
 
 	// Joiner is the session's side; required.
 	Joiner Joiner
-	// Policy judges failures; required.
+	// Policy handles failures. It is required.
 	Policy supervision.Policy
 	// Probation says how long a rail that is back gets a reduced share (nil: supervision.Probation).
 	Probation func(supervision.History) time.Duration

@@ -9,28 +9,27 @@ import (
 // This file is pure: no clock, no goroutine. now is the monotonic time since the node's start; it comes in,
 // and the time of the next look goes out.
 
-// HealthConfig sets the health machine's times. The zero value of each field is the default named beside it.
+// HealthConfig tunes failure detection. A zero field selects the default in parentheses.
 type HealthConfig struct {
-	// Beat is the time between heartbeats while work is open, and Linger after (50 ms, 2 s).
+	// Beat is the heartbeat interval under traffic (50 ms). It stays in use for Linger after the traffic ends (2 s).
 	Beat, Linger time.Duration
-	// IdleBeat is the time between heartbeats otherwise (1 s). One end beats then, and the other answers.
+	// IdleBeat is the heartbeat interval of an idle rail (1 s).
 	IdleBeat time.Duration
-	// ProcessBeat takes the place of IdleBeat (15 s, or IdleBeat if that is more) where the connection is KeptAlive and IdleBeat a
-	// number of whole seconds: the two systems ask each other that often. They answer for a process that hangs, too, so it is found by
-	// this beat, or as soon as there is work.
+	// ProcessBeat is the idle heartbeat interval when kernel keepalives replace IdleBeat, as they do on TCP if that is whole
+	// seconds. It detects a hung process, whose kernel still responds (15 s, or IdleBeat if larger).
 	ProcessBeat time.Duration
-	// Floor and Ceiling bound the silence limit (120 ms, 2 s). Unmeasured is the limit before the first round trip
-	// is known (500 ms).
+	// Floor and Ceiling bound the RTT-based timeout (120 ms, 2 s). Unmeasured is the timeout before the first RTT sample (500 ms).
 	Floor, Ceiling, Unmeasured time.Duration
-	// Late: a look that comes so much after its time says that this node itself was stopped (50 ms).
+	// Late is the delay of a health check from which this process is assumed to have been paused, so that timeouts restart (50
+	// ms).
 	Late time.Duration
-	// Glance: a look a little late, by more than this, accuses nobody before it has looked once more (10 ms).
+	// Glance is the delay of a health check from which it is repeated before a rail becomes suspect (10 ms).
 	Glance time.Duration
-	// Stall multiplies the limit for bytes in flight that are not acknowledged while heartbeats pass (4).
+	// Stall is how many timeouts data may stay unacknowledged while heartbeats pass (4).
 	Stall int
 }
 
-// WithDefaults gives the settings as they will be in force.
+// WithDefaults returns c with the defaults filled in.
 func (c HealthConfig) WithDefaults() HealthConfig {
 	for _, f := range []struct {
 		field *time.Duration
@@ -57,20 +56,20 @@ func (c HealthConfig) WithDefaults() HealthConfig {
 }
 
 // ErrHealth is wrapped by every error of HealthConfig.Validate.
-var ErrHealth = errors.New("rail health settings refused")
+var ErrHealth = errors.New("rail: invalid health configuration")
 
-// Validate checks the settings as they will be in force, defaults filled in.
+// Validate checks the settings after filling in the defaults.
 func (c HealthConfig) Validate() error {
 	c = c.WithDefaults()
 	switch {
 	case c.Beat < time.Millisecond:
-		return fmt.Errorf("%w: Beat is %s: at least 1ms", ErrHealth, c.Beat)
+		return fmt.Errorf("%w: Beat is %s: must be at least 1ms", ErrHealth, c.Beat)
 	case c.IdleBeat < c.Beat:
 		return fmt.Errorf("%w: IdleBeat %s is shorter than Beat %s", ErrHealth, c.IdleBeat, c.Beat)
 	case c.ProcessBeat < c.IdleBeat:
 		return fmt.Errorf("%w: ProcessBeat %s is shorter than IdleBeat %s", ErrHealth, c.ProcessBeat, c.IdleBeat)
 	case c.Floor <= c.Beat:
-		return fmt.Errorf("%w: Floor %s must be above Beat %s, or every pause looks like silence",
+		return fmt.Errorf("%w: Floor %s must be above Beat %s",
 			ErrHealth, c.Floor, c.Beat)
 	case c.Ceiling < c.Floor:
 		return fmt.Errorf("%w: Ceiling %s is below Floor %s", ErrHealth, c.Ceiling, c.Floor)
@@ -81,7 +80,7 @@ func (c HealthConfig) Validate() error {
 		return fmt.Errorf("%w: want 0 <= Linger (%s) and 0 <= Glance (%s) <= Late (%s)",
 			ErrHealth, c.Linger, c.Glance, c.Late)
 	case c.Stall < 1:
-		return fmt.Errorf("%w: Stall is %d: at least 1", ErrHealth, c.Stall)
+		return fmt.Errorf("%w: Stall is %d: must be at least 1", ErrHealth, c.Stall)
 	}
 	return nil
 }
@@ -133,71 +132,67 @@ type Assessment struct {
 	Limit time.Duration
 }
 
-// Symptom says which kind of silence it was.
+// Symptom is the observation that made a rail suspect.
 type Symptom uint8
 
 const (
-	// NoAnswer: pings went out and nothing came back.
+	// NoAnswer means that heartbeats got no reply.
 	NoAnswer Symptom = iota + 1
-	// NoRoom: heartbeats could not even be written.
+	// NoRoom means that the send queue was too full for a heartbeat.
 	NoRoom
-	// NoProgress: heartbeats pass, but bytes in flight are not acknowledged.
+	// NoProgress means that heartbeats pass, but data is not acknowledged.
 	NoProgress
-	// NoCarrier: the local card says that its cable is out; nothing has been answered since.
+	// NoCarrier means that the local NIC lost its carrier, and no reply has arrived since.
 	NoCarrier
 	// Unheard: the peer reports that all its rails are silent; nothing has been answered since.
 	Unheard
 )
 
-// SilenceError is why a lane is suspect.
+// SilenceError is the reason why a rail is suspect.
 type SilenceError struct {
 	Symptom Symptom
-	// For is how long it had lasted when it was noticed, Limit how long it may last.
+	// For is how long the symptom had lasted, and Limit the timeout.
 	For, Limit time.Duration
 }
 
-// Error says what was seen and what to check.
+// Error describes the symptom.
 func (e *SilenceError) Error() string {
 	lasted, limit := e.For.Round(time.Millisecond), e.Limit.Round(time.Millisecond) // people read it
 	switch e.Symptom {
 	case Unheard:
 		return "the peer reports that it hears nothing: check the path to it"
 	case NoRoom:
-		return fmt.Sprintf("no heartbeat could be sent for %s (limit %s): the path or the peer takes no bytes",
+		return fmt.Sprintf("send queue blocked for %s (limit %s): no heartbeat could be sent",
 			lasted, limit)
 	case NoProgress:
-		return fmt.Sprintf("bytes in flight not acknowledged for %s (limit %s) though heartbeats pass", lasted, limit)
+		return fmt.Sprintf("data not acknowledged for %s (limit %s) although heartbeats pass", lasted, limit)
 	case NoCarrier:
-		return "the local card reports no carrier: check the cable or the switch port"
+		return "the local NIC has no carrier (check the cable and the switch port)"
 	case NoAnswer:
 	}
-	return fmt.Sprintf("heartbeats not answered for %s (limit %s): check the path to the peer's card", lasted, limit)
+	return fmt.Sprintf("no heartbeat reply for %s (limit %s)", lasted, limit)
 }
 
 // maxLates bounds how many late looks in a row excuse the peer: a node that is always late must still find a dead
 // rail one day.
 const maxLates = 5
 
-// Health judges one generation. It is told what the session sees and says when to beat, when to look again, and
-// whether to trust the lane.
+// Health is the failure detector of one generation. From the session's observations it decides when to send a heartbeat, when to
+// check again, and whether the lane is suspect.
 //
-// The silence limit is 4 × (round trip + 4 × jitter) + one beat, between Floor and Ceiling. A lane is suspect when
-//   - its oldest unanswered ping is older than the limit and nothing was answered within the limit. Where bytes keep
-//     coming meanwhile, as from a path that has become slow, the answer is taken to wait behind them, for Stall limits at
-//     most: who hears nothing is at the other end, and finds that out in time; or
-//   - a beat asked for two limits ago has not been answered, sent or not (one of them for the begun chunk in its way); or
-//   - bytes are in flight and none was acknowledged for Stall limits, though beats may pass. A chunk is acknowledged as
-//     a whole: its own time on the wire, the peer's turn to apply it and the wait for the writer each may take as
-//     long as one beat's round trip, hence 4; or
-//   - the card's carrier went away (Accuse), until something sent since is answered.
+// The timeout is 4 × (RTT + 4 × jitter) plus one heartbeat interval, between Floor and Ceiling. A lane is suspect if:
 //
-// A lane that was suspect and answered soon after was only late: its machines are busy, and for a while it may be silent for longer
-// (Caution).
+//   - its oldest pending ping exceeds the timeout, and nothing was acknowledged in that time. While other bytes arrive, the reply
+//     may be queued behind them, and gets up to Stall timeouts;
+//   - a heartbeat requested two timeouts ago has no reply, even if it was never sent (one timeout is for a chunk ahead of it);
+//   - no data in flight was acknowledged for Stall timeouts. A chunk's transfer, its processing and the wait for the writer may
+//     each take a round trip; or
+//   - the NIC lost its carrier (Accuse), until something sent afterwards is acknowledged.
 //
-// An idle lane's limit counts from its idle beat. When its own look comes late, the node was stopped and others
-// look silent that are not: all clocks of silence restart, and nobody is judged by that look.
+// A false alarm raises the timeout for a while (Caution). An idle lane's timeout counts from its idle heartbeat. A late check
+// means that this process was paused, and restarts all timeouts.
 //
-// Invariant: every look either answers Unhealthy or names a Next by which, if nothing is answered, a look would.
+// Invariant: each check returns Unhealthy, or a Next by which a check would, if no reply arrives.
 type Health struct {
 	cfg HealthConfig
 	// kept: the systems of both ends watch the connection while it is idle.
@@ -260,7 +255,7 @@ func NewHealth(cfg HealthConfig, now time.Duration) *Health {
 		beatAt: now - time.Hour}
 }
 
-// Accuse makes the lane suspect until something sent after now is answered: its card lost its carrier.
+// Accuse records a lost carrier. The lane is suspect until something sent after now is acknowledged.
 func (h *Health) Accuse(now time.Duration) { h.accuse(now, NoCarrier) }
 
 func (h *Health) accuse(now time.Duration, s Symptom) {

@@ -17,16 +17,16 @@ import (
 // linkRetry is how long the devices actor waits before it subscribes again.
 const linkRetry = 5 * time.Second
 
-// LinkState is a card's carrier, as a LinkSource reports it.
+// LinkState is a NIC's carrier state, as a [LinkSource] reports it.
 type LinkState struct {
 	Device string
 	Up     bool
-	// Gone: the host has no such card any more.
+	// Gone reports that the NIC was removed.
 	Gone bool
 }
 
-// LinkSource reports the state of every card, then each change of it and of its addresses, until ctx ends. It returns nil
-// then, and an error when it cannot go on.
+// LinkSource reports the state of every NIC, and then each change of carrier or address. It returns nil when ctx ends, and an
+// error if it cannot continue.
 type LinkSource func(ctx context.Context, report func(LinkState)) error
 
 // DevicesConfig is what the devices actor works with.
@@ -50,11 +50,10 @@ type (
 	WatchCards struct{ PID *actor.PID }
 )
 
-// CardsChanged says that the host's cards or their addresses are perhaps not what they were. Whoever gets it looks for himself.
+// CardsChanged means that the host's NICs or addresses may have changed, and should be listed again.
 type CardsChanged struct{ late }
 
-// LinkChanged is what subscribers get: a card's carrier came or went. Addresses are the card's, those it had last
-// where it has lost them with the carrier. It is a hint: only some flaps are seen.
+// LinkChanged tells subscribers that a NIC's carrier changed. Addresses are its last known ones. Short flaps may be missed.
 type LinkChanged struct {
 	Device    string
 	Addresses []netip.Addr

@@ -75,7 +75,7 @@ type (
 	}
 	// DialBeside makes the rail dial a candidate while it keeps the silent connection.
 	DialBeside struct{ late }
-	// LinkHint says that the local card's carrier went up or down. Never the proof of anything.
+	// LinkHint reports a carrier change of the local NIC. It is only a hint.
 	LinkHint struct {
 		late
 		Up bool
@@ -105,7 +105,7 @@ type (
 		Outage     time.Duration
 		Ramp       Ramp
 	}
-	// Broke says that a generation, or a dial for one (Carried is false then), has failed and has been judged.
+	// Broke reports the policy's decision about a failed generation, or about a failed dial if Carried is false.
 	Broke struct {
 		late
 		Rail       wire.RailID

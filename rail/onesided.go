@@ -2,20 +2,19 @@ package rail
 
 import "railyard/rma"
 
-// OneSided is a Conn whose card writes into the peer's memory, and lets the peer's card write into ours: a put's chunks go as
-// places (rma.Gather), whose completions a Placer is told. When its Close has returned, its card applies nothing more and
-// reads no source.
+// OneSided is a [Conn] with RDMA. A put's chunks are written directly to the peer's memory (see [rma.Gather]), and their
+// completions are reported to a [Placer]. After Close returns, its HCA accesses no memory.
 type OneSided interface {
 	Conn
-	// Expose registers a region for the peer's card. The mapping is released by the region's Revoke, or by whoever asked. It may
-	// take the card a while. Errors: rma.ErrRevoked, those of registering, and that the connection is over.
+	// Expose registers a region for remote access, and may block on the HCA. The caller or the region's Revoke releases the
+	// mapping. It fails with rma.ErrRevoked, a registration error, or if the connection has ended.
 	Expose(r *rma.Region) (Exposed, error)
 	// Spend registers memory of the connection's own until it ends, so that a key that was just released is not given again.
 	// It is called only for transports that do not set Exposed.FreshAddress.
 	Spend() error
 }
 
-// Exposed is a region that the peer's card may write to, by Key, from Address on.
+// Exposed is a region that the peer's HCA may write with Key, starting at Address.
 type Exposed struct {
 	Mapping *rma.Mapping
 	Address uint64
@@ -30,8 +29,8 @@ type Placer interface {
 	Link
 	// Placed says that the first k open places are complete. An error ends the connection.
 	Placed(k int) error
-	// PlaceFailed says that the first k open places are complete and the one behind them failed: it may have landed wholly, in
-	// part or not at all. err wraps rma.ErrAccess where the peer's card refused the key. The connection is over.
+	// PlaceFailed reports that the first k outstanding writes completed and the next one failed, which ends the connection. Any
+	// part of that write may have landed. err wraps rma.ErrAccess if the peer's HCA rejected the key.
 	PlaceFailed(k int, err error) error
 }
 

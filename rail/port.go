@@ -60,7 +60,7 @@ type Conn interface {
 	Unacked() (bytes int, ok bool)
 }
 
-// KeptAlive is a Conn that the systems of both ends can watch while nothing is under way: no process wakes for it.
+// KeptAlive is a [Conn] that supports kernel keepalives, which monitor an idle connection without waking either process.
 type KeptAlive interface {
 	Conn
 	// KeepAlive has the system ask the peer's for a sign of life whenever there was none for so long, a number of whole seconds, and
@@ -115,8 +115,8 @@ type WriteQueue interface {
 // ErrNoRoom is a bug in a link: its plan names no memory to read into. Reading nothing would look like the end of the stream.
 var ErrNoRoom = errors.New("rail: link returned no read buffer")
 
-// Land is one bracket Want, copy, Got, for a transport that has the bytes already: decrypted, or in a card's memory. plan is memory for
-// it. It gives how many bytes of b found their place; none where the region was revoked meanwhile: the next plan discards.
+// Land runs Want, a copy and Got for a transport that already has the bytes, such as after decryption. plan is scratch space. It
+// returns the number of bytes consumed, which is 0 if the region was revoked meanwhile; the next plan then discards them.
 func Land(l Link, plan *rma.Scatter, b []byte) (int, error) {
 	*plan = rma.Scatter{}
 	if err := l.Want(plan); err != nil {

@@ -6,7 +6,7 @@ import "crypto/tls"
 // nothing but TLS.
 type SecurableKind interface {
 	Kind
-	// Secures tells whether it is so.
+	// Secures reports whether the transport's connections support TLS.
 	Secures() bool
 }
 

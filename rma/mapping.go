@@ -8,12 +8,9 @@ import (
 	"sync/atomic"
 )
 
-// Mapping is a region's registration with a card, by which a peer's card reaches the memory without anybody's help here.
+// Mapping is a region's registration with an HCA. It is safe for concurrent use.
 //
-// All methods may be called from any goroutine.
-//
-// Invariant: its release runs exactly once: inside the region's Revoke, or in the first Release. Whoever calls either
-// returns only when it has run.
+// Invariant: its release function runs exactly once, in the region's Revoke or the first Release, and both wait for it.
 type Mapping struct {
 	once    sync.Once
 	release func()
@@ -21,13 +18,10 @@ type Mapping struct {
 	region atomic.Pointer[Region]
 }
 
-// Map has register make the region known to a card, and keeps it so until the mapping's Release or the region's Revoke,
-// whichever is first. Register gets the region's memory; what it returns takes the registration back, after which the card
-// touches the memory no more: it may block for as long as the card needs, but for no network and no peer.
+// Map calls register with the region's memory, and keeps the registration until the mapping's Release or the region's Revoke. The
+// function that register returns must stop all access by the HCA. It may wait for the device, but not for the network or a peer.
 //
-// A Revoke that begins meanwhile waits for register, and then takes back what it has made.
-//
-// Errors: ErrRevoked, and register's own.
+// A concurrent Revoke waits for register and then undoes it. Map returns [ErrRevoked] or the error of register.
 func (r *Region) Map(register func(buf []byte) (release func(), err error)) (*Mapping, error) {
 	if !r.Enter() {
 		return nil, fmt.Errorf("region %d cannot be mapped: %w", r.key.region, ErrRevoked)

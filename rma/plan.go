@@ -125,18 +125,13 @@ func (s *Scatter) Spread(b []byte) int {
 	return n
 }
 
-// Gather is what a stream writes next: buffers in order. Those that lie in a region (the answer to
-// a get) are leased for the time of one write call. Its maker fills it by Reset, Add and AddPinned;
-// its user brackets the write call by Acquire and Release.
+// Gather is the list of buffers for one write. Its producer calls Reset, Add and AddPinned. Its consumer calls Acquire before the
+// write and Release after it, which leases the buffers that lie in regions.
 //
-// On a one-sided generation it also has places: writes by the card. Who takes the first n bytes of
-// the plan posts, before those bytes and in their order, every place whose At is below n, and no
-// other. A place's source stays in use until the place is complete.
+// On a one-sided generation it also lists RDMA writes, called places. A consumer that takes the first n bytes must first post, in
+// order, exactly the places whose At is below n. A place's source stays in use until it completes.
 //
-// Invariant: a pinned buffer that still lies in its region is touched only between Acquire and
-// Release.
-//
-// Invariant: size is the sum of the buffers' lengths; Acquire changes no length.
+// Invariant: a buffer in a region is touched only between Acquire and Release, and size is the sum of the buffers' lengths.
 type Gather struct {
 	Bufs [][]byte
 	// Pins name the buffers that lie in regions, in increasing order of Index.

@@ -105,7 +105,7 @@ func (r *room) cut(ctx actor.Context, m cut) {
 	} else {
 		c.Cut(faultproxy.Reset)
 	}
-	r.tell(ctx, line{Text: fmt.Sprintf("%s %s rail %d", name, map[bool]string{false: "cuts", true: "mends"}[m.Mend], m.Rail)})
+	r.tell(ctx, line{Text: fmt.Sprintf("%s %s rail %d", name, map[bool]string{false: "cuts", true: "repairs"}[m.Mend], m.Rail)})
 }
 
 // command is a line that begins with a slash. False: it is to be the last.

@@ -150,12 +150,12 @@ func (a *Address) link() string {
 
 // Reasons why two addresses cannot form a rail.
 var (
-	errOtherKind   = errors.New("they are devices of different kinds")
+	errOtherKind   = errors.New("the NICs use different transports")
 	errOtherFamily = errors.New("one has an IPv4 address and the other an IPv6 address: give both NICs one of the same family")
 	errOtherPlane  = errors.New("they are labeled with different planes")
-	errNoAddress   = errors.New("the peer does not say where it can be dialed")
+	errNoAddress   = errors.New("the peer advertises no address")
 	errLoopback    = errors.New("loopback leads to its own host only: name a NIC's address in Config.Rails")
-	errLinkLocal   = errors.New("a link-local address is reached from a link-local address of the same link only")
+	errLinkLocal   = errors.New("a link-local address is reachable only from a link-local address on the same link")
 )
 
 // fit returns why two addresses cannot form a rail, or nil.
