@@ -69,7 +69,7 @@ func (s *Scheduler) Stripe(f Flow, hasRoom func(*Path) bool) *Path {
 		return best
 	}
 	var other *Path
-	least := best.Finish(f.Waiting) - spillDelay
+	least := best.Finish(f.Waiting/2) - spillDelay // all that waits will be held up by this batch
 	for _, p := range s.carriers {
 		if t := p.Finish(f.Next); t < least && hasRoom(p) {
 			other, least = p, t

@@ -18,11 +18,11 @@ const (
 	// proofTime is how long a proven path waits for the rest of its train.
 	proofTime = 100 * time.Millisecond
 
-	// An idle path is probed at most every refreshEvery, with at most 1/refreshPart of the session's traffic. One that is set aside
-	// is probed every retryEvery, however light that traffic is.
+	// An idle path is probed at most every refreshEvery, with at most 1/refreshPart of the session's traffic and of its own rate.
+	// One that is set aside is probed every retryEvery, however light that traffic is.
 	refreshEvery = time.Second
 	refreshPart  = 8
-	retryEvery   = 10 * time.Second
+	retryEvery   = 5 * time.Second
 )
 
 // prober measures a path that application data does not.
@@ -33,7 +33,7 @@ type prober struct {
 	round   int
 	sentAt  time.Duration
 	base    time.Duration    // the quickest plain round
-	recent  [3]time.Duration // what the padding added to the latest rounds
+	recent  [3]time.Duration // the latest full-size rounds
 	crossed uint64           // bytes of the peer's data during the train
 
 	// At the start of the last train, or of the last period with enough data.
@@ -66,7 +66,11 @@ func (p *Path) needsTrain(now time.Duration) bool {
 	case r.urgent, !p.carries && (now-r.at >= retryEvery || p.loss.lossy && !p.loss.confirmed):
 		return true
 	default:
-		return now-r.at >= refreshEvery && traffic >= uint64(refreshPart*max(r.round, proofs)*ProbeSize*(s.rivals-1))
+		budget, pause := refreshPart*max(r.round, proofs)*ProbeSize, refreshEvery
+		if p.rate.limit {
+			pause = max(pause, time.Duration(min(float64(budget)/p.rate.value, retryEvery.Seconds())*float64(time.Second)))
+		}
+		return now-r.at >= pause && traffic >= uint64(budget*(s.rivals-1))
 	}
 }
 
@@ -99,7 +103,7 @@ func (p *Path) ProbeAnswered(now, held time.Duration) {
 		}
 		return
 	}
-	r.recent[r.round%len(r.recent)] = took - r.base
+	r.recent[r.round%len(r.recent)] = took
 	t.passed, t.stuck = t.passed+1, 0
 	if r.round < plainRounds+proofs {
 		return
@@ -116,22 +120,25 @@ func (p *Path) concludeTrain(now time.Duration) bool {
 	if p.acked-r.acked+p.backlog() >= ProbeSize || rate.value == 0 && p.trial.unproven && p.s.traffic == r.traffic {
 		return true // data has taken over, or there is none to schedule
 	}
-	noise := resolution + r.base/16
+	base, noise := min(r.base, p.rtt.value), resolution+p.rtt.value/16
 	if r.crossed > lightLoad { // the answers queue behind the peer's data
-		noise += r.base
+		base, noise = r.base, resolution+r.base
 	}
 	took := r.recent
 	slices.Sort(took[:])
-	switch {
-	case r.round < plainRounds+trainRounds && (took[0] <= noise || p.loss.lossy):
+	limit := took[0]-base > noise
+	if r.round < plainRounds+trainRounds && (!limit || p.loss.lossy) {
 		return false
-	case took[0] > noise: // the median, as the first of them may have used the rest of a shaper's burst
-		rate.value, rate.limit, rate.at = ProbeSize/took[1].Seconds(), true, now
-	default:
-		if bound := ProbeSize / noise.Seconds(); bound >= rate.value {
-			rate.value, rate.at = bound, now
-		}
-		rate.limit = false
+	}
+	sample := ProbeSize / noise.Seconds()
+	if limit { // the median, as the first of them may have used the rest of a shaper's burst
+		sample = ProbeSize / (took[1] - base).Seconds()
+	}
+	if rate.limit && sample > rate.value*3/2 && r.round < 2*trainRounds { // data suffers if an improvement is not real
+		return false
+	}
+	if rate.limit = limit; limit || sample >= rate.value {
+		rate.value, rate.at = sample, now
 	}
 	return true
 }

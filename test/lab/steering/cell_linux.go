@@ -85,6 +85,7 @@ func (c cell) meets(got, base result) bool {
 type settings struct {
 	rate   int64 // bits per second
 	window time.Duration
+	until  string
 }
 
 func (c cell) run(s settings) (r result, err error) {
@@ -103,7 +104,7 @@ func (c cell) run(s settings) (r result, err error) {
 	if _, err := start(l, lab.B, job{}); err != nil {
 		return r, err
 	}
-	j := job{Load: c.load, Skip: settle, Window: s.window}
+	j := job{Load: c.load, Skip: settle, Window: s.window, Until: s.until}
 	if c.later {
 		j.Skip += lead
 	} else if err := c.impair(l, s.rate); err != nil {

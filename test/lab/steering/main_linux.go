@@ -34,7 +34,7 @@ func main() {
 	if err := lab.Enter(); err != nil {
 		log.Fatal(err)
 	}
-	results, missed := runAll(chosen, settings{*mbit * 1e6, *window}, *parallel), 0
+	results, missed := runAll(chosen, settings{rate: *mbit * 1e6, window: *window}, *parallel), 0
 	for _, c := range chosen {
 		got, err := results[c]()
 		base, baseErr := results[c.baseline()]()

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -33,6 +34,8 @@ type job struct {
 	Rails        int
 	Load         string
 	Skip, Window time.Duration
+	// Until, if set, ends the run without figures once the trace contains it.
+	Until string
 }
 
 type result struct {
@@ -133,7 +136,10 @@ func (c *client) measure(j job) result {
 			}
 		})
 	}
-	trace := c.trace(began, j.Skip+j.Window)
+	trace := c.trace(began, j)
+	if j.Until != "" {
+		return result{Trace: trace}
+	}
 	workers.Wait()
 	slices.Sort(latencies)
 	r.P99, r.Trace = latencies[len(latencies)*99/100], trace
@@ -141,9 +147,9 @@ func (c *client) measure(j job) result {
 }
 
 // trace describes the rails twice a second, and each failure.
-func (c *client) trace(began time.Time, length time.Duration) (lines []string) {
+func (c *client) trace(began time.Time, j job) (lines []string) {
 	events, tick := c.node.Events().Subscribe(context.Background()), time.Tick(500*time.Millisecond)
-	for time.Since(began) < length {
+	for time.Since(began) < j.Skip+j.Window {
 		line := ""
 		select {
 		case e := <-events:
@@ -157,6 +163,9 @@ func (c *client) trace(began time.Time, length time.Duration) (lines []string) {
 			}
 		}
 		lines = append(lines, fmt.Sprintf("%.1f s%s", time.Since(began).Seconds(), line))
+		if j.Until != "" && strings.Contains(line, j.Until) {
+			break
+		}
 	}
 	return lines
 }

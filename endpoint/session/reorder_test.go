@@ -1,0 +1,124 @@
+package session
+
+import (
+	"io"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"railyard/internal/feature"
+	"railyard/rma"
+	"railyard/wire"
+)
+
+func twoWith(t *testing.T, features feature.Set) *two {
+	t.Helper()
+	p := newTwo(t, newTable())
+	for _, s := range p.s {
+		s.SetProtocol(feature.Protocol{Version: 1, Features: features})
+	}
+	return p
+}
+
+// arrive gives bytes to the second end, and returns the targets of what it delivers.
+func (p *two) arrive(b []byte) (targets []string, err error) {
+	for g := p.g[1]; len(b) > 0 && err == nil; {
+		require.NoError(p.tb, g.Want(p.now, &p.scatter))
+		n := p.scatter.Spread(b)
+		b = b[n:]
+		var ds []Delivery
+		for ds, err = g.Got(p.now, &p.scatter, n); len(ds) > 0; ds, err = g.Delivered(p.now) {
+			for _, d := range ds {
+				targets = append(targets, d.Target.S)
+			}
+		}
+	}
+	return targets, err
+}
+
+// nextWrite returns the first end's next write.
+func (p *two) nextWrite() (b []byte) {
+	require.True(p.tb, p.g[0].Fill(p.now, &p.plan))
+	for _, part := range p.plan.Bufs {
+		b = append(b, part...)
+	}
+	require.NoError(p.tb, p.g[0].Wrote(p.now, &p.plan, len(b)))
+	return b
+}
+
+func numbered(channel uint8, number uint64, size int) []byte {
+	b := wire.AppendMessage(wire.AppendBatchHeader(nil), &wire.Message{System: true, Target: wire.Ref{Name: "t"}, Payload: make([]byte, size)})
+	wire.PatchBatch(b, len(b)-wire.HeaderSize, 1)
+	wire.NumberBatch(b, channel, number, false)
+	return b
+}
+
+func TestBadMessageNumbersAreProtocolErrors(t *testing.T) {
+	for name, b := range map[string][]byte{
+		"delivered before": append(numbered(0, 0, 1), numbered(0, 0, 1)...),
+		"stashed before":   append(numbered(0, 5, 1), numbered(0, 5, 1)...),
+		"no such channel":  numbered(wire.MaxChannels, 0, 1),
+		"near overflow":    numbered(0, 1<<64-1, 1),
+	} {
+		_, err := twoWith(t, feature.Sequence).arrive(b)
+		require.ErrorIs(t, err, ErrProtocol, name)
+	}
+	_, err := twoWith(t, 0).arrive(numbered(0, 0, 1))
+	require.ErrorIs(t, err, ErrProtocol, "not negotiated")
+}
+
+func TestTheStashIsBoundedWithoutCredit(t *testing.T) {
+	p := twoWith(t, feature.Sequence)
+	var err error
+	for number := uint64(1); err == nil; number++ {
+		require.LessOrEqual(t, p.s[1].Sizes().Stashed, uint64(maxStashed))
+		_, err = p.arrive(numbered(0, number, wire.MaxInline))
+	}
+	require.ErrorIs(t, err, ErrProtocol)
+	assert.Greater(t, p.s[1].Sizes().Stashed, uint64(maxFlight))
+}
+
+func TestAMessageThatIsGivenUpLeavesNoGap(t *testing.T) {
+	for _, features := range []feature.Set{0, feature.Sequence} {
+		p := twoWith(t, features)
+		s := p.s[0]
+		for _, target := range []string{"poison", "next"} {
+			require.NoError(t, s.Send(p.now, &Message{Target: s.Intern(target), Type: s.Intern("type")}))
+		}
+		for range 2 {
+			p.nextWrite()
+			s.Lost(p.now, p.g[0], io.EOF)
+			_, err := s.ExchangeFenced(p.now, []wire.Retired{{Generation: p.g[0].ID, Rejected: true, HaveYours: true}})
+			require.NoError(t, err)
+			p.g[0] = s.Lane(0).Attach(p.now, p.g[0].ID+2, nil)
+		}
+		var returned []string
+		for _, fx := range s.Effects(nil) {
+			if fx.Kind == Undelivered {
+				require.ErrorIs(t, fx.Err, rma.ErrMalformed)
+				returned = append(returned, fx.Message.Target.S)
+			}
+		}
+		assert.Equal(t, []string{"poison"}, returned)
+		require.NoError(t, s.Send(p.now, &Message{Target: s.Intern("later"), Type: s.Intern("type")}))
+		targets, err := p.arrive(p.nextWrite())
+		require.NoError(t, err)
+		assert.Equal(t, []string{"next", "later"}, targets)
+		s.Start(p.now, &Op{Kind: Flush})
+		p.settle()
+		assert.False(t, s.Open())
+	}
+}
+
+func TestQueuedMessagesSurviveANewTableOfNames(t *testing.T) {
+	p := twoWith(t, feature.Sequence)
+	s, want := p.s[0], []string{"a", "b", "c"}
+	for _, target := range want {
+		require.NoError(t, s.Send(p.now, &Message{Target: s.Intern(target)}))
+		s.resetNames()
+	}
+	targets, err := p.arrive(p.nextWrite())
+	require.NoError(t, err)
+	assert.Equal(t, want, targets)
+}
