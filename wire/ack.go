@@ -9,11 +9,15 @@ type Ack struct {
 	Count    uint64 // counted frames of this generation applied in order
 	Seen     uint64 // the highest count of the peer's Acks that was processed on this generation
 	Refusals Refusals
+	Behind   bool // FlagBehind
 }
 
 // Append appends the frame. It does not allocate where b has room.
 func (f *Ack) Append(b []byte) []byte {
 	b, head := appendHeader(b, Header{Kind: KindAck, Body: uint32(len(f.Refusals))})
+	if f.Behind {
+		head[1] = FlagBehind
+	}
 	le.PutUint64(head[8:], f.Count)
 	le.PutUint64(head[16:], f.Seen)
 	return append(b, f.Refusals...)
@@ -24,7 +28,7 @@ func ParseAck(h Header, head, body []byte) (Ack, error) {
 	if err := (frame{h, head, body}).check(KindAck, 24); err != nil {
 		return Ack{}, err
 	}
-	f := Ack{Count: le.Uint64(head[8:]), Seen: le.Uint64(head[16:])}
+	f := Ack{Count: le.Uint64(head[8:]), Seen: le.Uint64(head[16:]), Behind: h.Flags&FlagBehind != 0}
 	var err error
 	f.Refusals, err = parseRefusals(KindAck, body, f.Count)
 	return f, err

@@ -257,14 +257,14 @@ func TestChecksOfWhatIsSent(t *testing.T) {
 	require.NoError(t, (&Notify{Message: Message{Target: Ref{Name: "a"}, Payload: make([]byte, MaxInline)}}).Check())
 	seen := map[string]bool{}
 	for want, err := range map[string]error{
-		"message has no target":   (&Message{}).Check(),
-		"inline message of 32769 bytes":    (&Message{Target: Ref{Slot: 1}, Payload: make([]byte, MaxInline+1)}).Check(),
-		"headers of 8193 bytes": (&Message{Target: Ref{Slot: 1}, Headers: make([]byte, MaxHeaders+1)}).Check(),
-		"name of 1025 bytes":  (&Message{Target: Ref{Slot: 1}, Type: Ref{Name: long}}).Check(),
-		"message of 0 bytes":    (&Placeholder{Target: Ref{Slot: 1}}).Check(),
-		"9223372036854775808":   (&Placeholder{Target: Ref{Slot: 1}, Total: MaxTotal + 1}).Check(),
-		"use names":             (&Notify{Message: Message{Target: Ref{Slot: 1}}}).Check(),
-		"a body of ":            (&Notify{Message: ok}).Check(),
+		"message has no target":         (&Message{}).Check(),
+		"inline message of 32769 bytes": (&Message{Target: Ref{Slot: 1}, Payload: make([]byte, MaxInline+1)}).Check(),
+		"headers of 8193 bytes":         (&Message{Target: Ref{Slot: 1}, Headers: make([]byte, MaxHeaders+1)}).Check(),
+		"name of 1025 bytes":            (&Message{Target: Ref{Slot: 1}, Type: Ref{Name: long}}).Check(),
+		"message of 0 bytes":            (&Placeholder{Target: Ref{Slot: 1}}).Check(),
+		"9223372036854775808":           (&Placeholder{Target: Ref{Slot: 1}, Total: MaxTotal + 1}).Check(),
+		"use names":                     (&Notify{Message: Message{Target: Ref{Slot: 1}}}).Check(),
+		"a body of ":                    (&Notify{Message: ok}).Check(),
 	} {
 		require.ErrorContains(t, err, want)
 		require.ErrorIs(t, err, ErrMalformed)

@@ -49,6 +49,8 @@ const (
 	FlagNumbered uint8 = 1
 	// FlagAckNow (Batch): the sender's window on this rail is filling up, so the acknowledgement must not be delayed.
 	FlagAckNow uint8 = 2
+	// FlagBehind (Ack): numbered batches arrive faster than they are read, so more rails would not help.
+	FlagBehind uint8 = 1
 	// FlagFinal (GetData): this frame itself is the verdict OK; its bytes were captured whole.
 	FlagFinal uint8 = 1
 	// FlagHaveYours (Retired): the sender has the receiver's final count.
@@ -103,7 +105,7 @@ var layouts = [kindEnd]layout{
 	KindForget:       {name: "Forget", counted: true, min: 8, max: 8 * MaxForget},
 	KindPlaced:       {name: "Placed", counted: true, flags: FlagNotify},
 	KindBeat:         {name: "Beat"},
-	KindAck:          {name: "Ack", max: RefusalSize * MaxRefusals},
+	KindAck:          {name: "Ack", flags: FlagBehind, max: RefusalSize * MaxRefusals},
 	KindCredit:       {name: "Credit"},
 	KindRetired:      {name: "Retired", flags: retiredFlags, max: RefusalSize * MaxRefusals},
 	KindCancel:       {name: "Cancel", max: markSize * MaxMarks},

@@ -14,7 +14,7 @@ func protocolError(format string, args ...any) error {
 // appendAck encodes what has been applied, with the refusals that this stream has not carried yet. Where there are more than
 // fit, the count stops before the first that does not (rule 2).
 func (g *Generation) appendAck(b []byte) []byte {
-	f := wire.Ack{Count: g.acks.applied, Seen: g.out.peerAck}
+	f := wire.Ack{Count: g.acks.applied, Seen: g.out.peerAck, Behind: g.s.recv.lag > maxLag/2}
 	for _, r := range g.acks.refusals {
 		if r.Frame <= g.acks.ackSent {
 			continue
@@ -43,6 +43,7 @@ func (g *Generation) ackIn(f wire.Ack) error {
 		return protocolError("ack of %d frames, but only %d were sent", f.Count, g.out.sent)
 	}
 	s.refusalsIn(g, f.Refusals)
+	s.send.peerBehind = f.Behind
 	g.out.peerAck = max(g.out.peerAck, f.Count)
 	if f.Refusals.Len() > 0 { // told at once, ahead of further chunks: so the peer never keeps more than wire.MaxRefusals
 		g.acks.seenDue = true

@@ -137,14 +137,15 @@ func (s *Session) pathFor(c *channel, seg *segment) *sched.Path {
 	if c.assigned > 0 {
 		f.On = c.gen.lane.path
 	}
-	if s.Has(feature.Sequence) {
+	numbered := s.Has(feature.Sequence)
+	if numbered && !s.send.peerBehind {
 		return s.sched.Stripe(f, s.hasRoom)
 	}
 	if c.moveTo == nil || !c.moveTo.Carries() {
 		c.moveTo = s.sched.Move(f)
 	}
 	p := c.moveTo
-	if p == nil || f.On != nil && p != f.On {
+	if p == nil || !numbered && f.On != nil && p != f.On {
 		return nil
 	}
 	if c.moveTo = nil; !s.hasRoom(p) {

@@ -154,6 +154,7 @@ func (g *Generation) Got(now time.Duration, sc *rma.Scatter, n int) ([]Delivery,
 	var err error
 	if n > 0 {
 		g.health.heard = now
+		g.noteLag(n)
 		err = g.take(n, sc)
 		g.rx.plenty = g.rx.w >= receiveBuffer
 	}

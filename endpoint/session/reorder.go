@@ -38,6 +38,9 @@ const (
 	// maxStashed bounds the weight of all stashes. A sender overshoots maxFlight only by its open segments.
 	maxStashed     = maxFlight + 4<<20
 	maxFreeStashes = 64
+	// longRead is more than two of the largest packets that a NIC coalesces.
+	longRead = 160 << 10
+	maxLag   = 4 << 20
 )
 
 // weight returns what a message occupies in a stash. Both ends compute the same value.
@@ -72,6 +75,18 @@ func (g *Generation) batchIn(f wire.Batch) error {
 		}
 	}
 	return nil
+}
+
+// noteLag tracks whether most bytes of numbered batches arrive in long reads. If so, the reader is the bottleneck and not the rail,
+// and reordering would only slow it down.
+func (g *Generation) noteLag(read int) {
+	if g.order.current == nil || g.Landing() {
+		return
+	}
+	if read < longRead {
+		read = -read
+	}
+	g.s.recv.lag = min(max(g.s.recv.lag+read, 0), maxLag)
 }
 
 // takeTurn reports whether the message being parsed may be delivered now. If not, it must be stashed.

@@ -16,6 +16,7 @@ type messageSender struct {
 	channels          []*channel
 	turn              int    // the channel that route serves first
 	flight            uint64 // the weight of all channels' segments in flight
+	peerBehind        bool   // its latest Ack said so
 	retained          retained
 	reserved          uint64 // absolute: bytes of messages that took room at the peer
 	granted           uint64 // absolute: what the peer has granted
@@ -34,6 +35,7 @@ type messageReceiver struct {
 	grantSent  uint64
 	sequences  [wire.MaxChannels]sequence
 	stashed    uint64 // the weight of their stashes
+	lag        int    // see noteLag
 	holds      map[string]*hold
 	assemblies map[wire.OpID]*assembly
 	assembling uint64 // bytes of buffers in assemblies

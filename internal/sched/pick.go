@@ -78,7 +78,7 @@ func (s *Scheduler) Stripe(f Flow, hasRoom func(*Path) bool) *Path {
 	return other
 }
 
-// Move returns the best path for a flow that must drain before it changes paths, or nil if there is no carrier.
+// Move returns the best path for a flow that keeps to one path at a time, or nil if there is no carrier.
 func (s *Scheduler) Move(f Flow) *Path {
 	switch {
 	case s.home == nil:

@@ -9,7 +9,7 @@ const (
 	rampStart = 0.1
 	rampTime  = 250 * time.Millisecond
 	maxWait   = 5*time.Second - rampTime
-	// flapMemory is how long a connection must last for earlier failures to be forgotten.
+	// flapMemory is how long a connection or an outage must last for earlier failures to be forgotten.
 	flapMemory = time.Minute
 	// stuckAfter is how long a connection must have lasted for its lost probe to suggest an MTU problem.
 	stuckAfter = 100 * time.Millisecond
@@ -20,6 +20,7 @@ type probation struct {
 	flaps    int
 	stuck    int // connections in a row that passed the handshake, but nothing large
 	joinedAt time.Duration
+	failedAt time.Duration
 	wait     time.Duration
 	unproven bool
 	passed   int           // probes that this connection has delivered
@@ -65,6 +66,9 @@ func (p *Path) OnProbation(now time.Duration) bool { return p.trial.weight(now) 
 // Joined records a new connection.
 func (p *Path) Joined(now time.Duration) {
 	t := &p.trial
+	if now-t.failedAt > flapMemory {
+		t.flaps, t.wait = min(t.flaps, 1), 0
+	}
 	t.joinedAt, t.unproven, t.passed = now, t.flaps > 0, 0
 	p.probe = prober{traffic: p.s.traffic, acked: p.acked}
 	p.rate.busy, p.rate.bytes, p.rate.area = 0, 0, 0
@@ -89,7 +93,7 @@ func (p *Path) Failed(now time.Duration) (blackHole bool) {
 		t.wait = max(t.wait, lived*3/2)
 	}
 	t.wait = min(t.wait, maxWait)
-	t.flaps++
+	t.flaps, t.failedAt = t.flaps+1, now
 	p.probe = prober{}
 	return t.blackHole()
 }
