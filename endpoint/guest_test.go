@@ -4,6 +4,7 @@ package endpoint
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -64,6 +65,7 @@ func newGuestCable(t testing.TB, n int) *guestCable {
 		}
 		e.peers, err = netlink.NeighList(index, netlink.FAMILY_V4)
 		require.NoError(t, err)
+		e.peers = slices.DeleteFunc(e.peers, func(n netlink.Neigh) bool { return len(n.HardwareAddr) == 0 }) // unresolved
 		require.NotEmpty(t, e.routes)
 		require.NotEmpty(t, e.peers)
 	}
