@@ -69,7 +69,8 @@ func (f *Fabric) set(name, value string) (err error) {
 			err = refuse(name, value, "want strict or relaxed")
 		}
 	default:
-		err = refuse("the setting", name, "want role, connections, plane, dscp, tc, sl, pkey, gid or ordering after a comma; name each rail separately")
+		err = refuse("the setting", name,
+			"want role, connections, plane, dscp, tc, sl, pkey, gid or ordering after a comma; name each rail separately")
 	}
 	return err
 }

@@ -40,11 +40,12 @@ func (g *Generation) admitRun(p *pause) (err error) {
 	g.acks.ackBytes += p.bytes
 	kept := len(rx.deliver) - p.frames
 	for i := kept; i < len(rx.deliver) && g.s.closed == nil; i++ {
-		d, due := &rx.deliver[i], false
+		d := &rx.deliver[i]
 		if p.inline {
 			known := &g.s.recv.peerNames
 			d.Target, d.Sender, d.Type = known.canonical(d.Target), known.canonical(d.Sender), known.canonical(d.Type)
 		}
+		var due bool
 		if due, err = g.admitMessage(d); err != nil {
 			break
 		}

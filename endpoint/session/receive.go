@@ -275,39 +275,6 @@ func (g *Generation) closeRead(dry bool) error {
 	return err
 }
 
-// ackEach is after how many bytes an acknowledgement waits for nothing more; ackLong, at most, where a long operation is landing.
-const (
-	ackEach = 512 << 10
-	ackLong = 2 << 20
-)
-
-// patience is for how many bytes an acknowledgement may wait for the rest of the payload: half the operation's.
-func (l *landing) patience() int { return int(min(max(l.total/2, ackEach), ackLong)) }
-
-// ackDue decides when what was applied is acknowledged: at once if somebody waits for it, but with the next chunk where that has
-// begun to arrive; else soon, in the hope of company.
-func (g *Generation) ackDue() {
-	s := g.s
-	switch {
-	case g.acks.ackNow && g.rx.land.left > 0 && g.acks.ackBytes < g.rx.land.patience() && !g.fenced:
-		g.acks.ackHeld = true
-		if g.acks.ackAt == 0 {
-			g.acks.ackAt = s.now + s.cfg.AckDelay
-			s.due = true
-		}
-	case g.acks.ackNow, g.acks.ackBytes >= ackEach:
-		g.ackAtOnce()
-	case g.acks.ackAt == 0:
-		g.acks.ackAt = s.now + s.cfg.AckDelay
-		s.due = true
-	}
-}
-
-func (g *Generation) ackAtOnce() {
-	g.acks.ackNow, g.acks.ackHeld = true, false
-	g.s.wakeAs(g, g.queue.brief())
-}
-
 // parse works off the buffer as far as whole units are there.
 func (g *Generation) parse() error {
 	g.s.parsing = true

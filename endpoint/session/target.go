@@ -206,7 +206,8 @@ func (g *Generation) landed() error {
 	}
 	g.rx.parsed++
 	g.acks.ackBytes += wire.HeaderSize + l.size
-	g.acks.ackNow = g.acks.ackNow || !l.later && !(l.final && g.acks.ackBytes < 2*s.cfg.MinChunk)
+	unawaited := l.later || l.final && g.acks.ackBytes < 2*s.cfg.MinChunk // with more, the peer may run out of window
+	g.acks.ackNow = g.acks.ackNow || !unawaited
 	switch {
 	case l.kind == wire.KindMessageChunk:
 		g.pieceLanded(l.asm, l.size)

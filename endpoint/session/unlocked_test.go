@@ -59,7 +59,7 @@ func TestGetOfRegionRevokedBeforeCapture(t *testing.T) {
 	p, region := unlockedPair(t, 4<<10, false, feature.QuickGets)
 	get := p.startOn(region, Get, 4<<10)
 	p.oneWay(0)
-	region.Revoke()
+	require.NoError(t, region.Revoke())
 	p.settle()
 	require.ErrorIs(t, get.err(), rma.ErrRevoked)
 }
@@ -134,7 +134,7 @@ func effectOf(t *testing.T, stream []byte, each int, terms Terms) (log []string)
 		}
 		for ; len(ds) > 0; ds, err = g.Delivered(p.now) {
 			for _, d := range ds {
-				log = append(log, fmt.Sprint(d.Target, d.Sender, d.Type, d.Sender == d.Type, d.Payload, d.Cost))
+				log = append(log, fmt.Sprint(d.Target, d.Sender, d.Type, d.Sender == d.Type, string(d.Payload), d.Cost))
 			}
 		}
 	}

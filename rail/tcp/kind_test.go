@@ -102,7 +102,7 @@ func TestDialBlamesTheRightAddress(t *testing.T) {
 		is                        error
 	}{
 		// 192.0.2.0/24 is for documentation: no card has it.
-		{"local gone", "192.0.2.1", l.Addr().String(), "local address 192.0.2.1", syscall.EADDRNOTAVAIL},
+		{"local gone", "192.0.2.1", l.Addr().String(), "from 192.0.2.1", syscall.EADDRNOTAVAIL},
 		{"local is no address", "eth0", l.Addr().String(), `from "eth0"`, nil},
 		{"remote refuses", "127.0.0.1", "127.0.0.1:1", "cannot reach 127.0.0.1:1", syscall.ECONNREFUSED},
 		{"remote without port", "127.0.0.1", "127.0.0.1", "cannot reach 127.0.0.1", nil},
