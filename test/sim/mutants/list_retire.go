@@ -53,7 +53,7 @@ var retireMutants = []mutant{
 	{name: "leaves-with-messages-open", rule: "9", profile: "leaving", bug: "an end calls everything done, though messages of it are not acknowledged",
 		edits: []edit{{sessionFile, `			if g.outstanding() {
 `, `			if g.outstanding() && !«on» {
-`}}},
+`}, {sessionFile, `c.flight.len()+c.waiting.len() > 0`, `«old» && !«on»`}}},
 	{name: "goodbye-counts-the-refused", rule: "9", profile: "goodbyes", bug: "the final counts of a goodbye cover frames whose refusals the peer has not heard",
 		edits: []edit{{controlFile, `	if len(g.acks.refusals) > 0 {
 `, `	if len(g.acks.refusals) > 0 && !«on» {
