@@ -129,6 +129,7 @@ func (a *endpointActor) facts(ctx actor.Context, message any) {
 		a.outage(ctx, m.due)
 	case *rail.LinkChanged:
 		a.hint(ctx, m)
+		a.checkDetour(ctx, m)
 	default:
 		a.deviceNews(ctx, message)
 	}

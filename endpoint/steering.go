@@ -262,6 +262,14 @@ func (a *endpointActor) steer(ctx actor.Context) {
 	}
 }
 
+// checkDetour looks the routes up at once when a NIC goes down, since the kernel may have moved its connections to a forbidden one.
+func (a *endpointActor) checkDetour(ctx actor.Context, m *rail.LinkChanged) {
+	matters := false
+	if a.e.look(func() { matters = a.e.network.confined || a.e.network.restricted }); matters && !m.Up {
+		a.resurvey(ctx)
+	}
+}
+
 // hearSteering takes a message of the feature "roles", and reports whether it was one.
 func (e *Endpoint) hearSteering(told *wire.Devices) bool {
 	switch {

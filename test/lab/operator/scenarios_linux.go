@@ -1,0 +1,114 @@
+package main
+
+import (
+	"time"
+
+	"github.com/vishvananda/netlink"
+
+	"railyard/test/lab"
+)
+
+// idleRate is the most that heartbeats and probes may take, in Mbit/s.
+const idleRate = 1
+
+func (r *report) dataRate() int64 {
+	if r.untimed {
+		return 30e6
+	}
+	return 500e6
+}
+
+// drain compares maintenance under load with the same load's steady states, on two NICs and on one.
+func drain(r *report, side lab.Side) {
+	r.print("host %s: drain, unplug, replug and undrain, under load in both directions", side)
+	s := newSite(2, r.dataRate())
+	defer s.close()
+	for _, side := range sides {
+		s.start(side, "rail0:7400", "rail1:7400")
+	}
+	s.connect(0, 2)
+	s.both("load")
+	time.Sleep(r.period() / 2)
+	s.both("reset")
+	time.Sleep(r.period())
+	own := s.both("reset").Stall
+	began := time.Now()
+	s.ask(side, "drain rail0")
+	took := time.Since(began).Round(time.Millisecond)
+	rate := s.rate(0, r.period()/2)
+	r.check(rate < idleRate, "the drain took %s; then the NIC carries %.2f Mbit/s", took, rate)
+	stall := s.both("reset").Stall
+	time.Sleep(r.period())
+	own = max(own, s.both("reset").Stall)
+	must(s.Cut(0, lab.Cut{Kind: lab.LinkDown, Where: side}))
+	s.await("the carrier event", func() bool { return s.ask(side, "state").Events["DeviceLink"] > 0 })
+	time.Sleep(r.period())
+	must(s.Heal(0))
+	s.ask(side, "undrain rail0")
+	back := s.await("data on the NIC", func() bool { return s.rate(0, r.period()/8) > float64(r.dataRate())/4e6 })
+	s.awaitRails(2)
+	end := s.both("reset")
+	stall = max(stall, end.Stall)
+	r.timed(stall <= own+20*time.Millisecond, "longest stall %s; the run's own %s (limit: 20ms more)", stall, own)
+	r.timed(end.failovers() == 0, "%d failover events; data is back after %s", end.failovers(), back)
+}
+
+// period is how long a steady state is observed.
+func (r *report) period() time.Duration {
+	if r.untimed {
+		return time.Second
+	}
+	return 2 * time.Second
+}
+
+// standby makes first contact on a NIC that only one host calls standby.
+func standby(r *report, side lab.Side, cut lab.Kind) {
+	r.print("host %s has a standby NIC; both data NICs fail (%s)", side, cut)
+	s := newSite(3, r.dataRate())
+	defer s.close()
+	s.start(side, "rail0:7400,role=standby", "rail1:7400", "rail2:7400")
+	s.start(side.Other(), "rail0:7400", "rail1:7400", "rail2:7400")
+	s.connect(0, 3)
+	s.both("load")
+	two := s.rate(0, r.period())
+	must(s.Cut(1, lab.Cut{Kind: cut}))
+	one := s.rate(0, r.period())
+	r.timed(max(one, two) < idleRate, "it carries %.2f Mbit/s beside two data NICs, %.2f beside one", two, one)
+	s.both("reset")
+	must(s.Cut(2, lab.Cut{Kind: cut}))
+	s.awaitProgress()
+	rate, stall := s.rate(0, r.period()), s.both("reset").Stall
+	r.timed(stall < time.Second, "it takes over after a stall of %s (limit: 1s), and carries %.0f Mbit/s", stall, rate)
+	must(s.Heal(1))
+	must(s.Heal(2))
+	back := s.await("the hand-back", func() bool { return s.rate(0, r.period()/4) < idleRate })
+	s.awaitProgress()
+	r.print("       it is idle again %s after the repair", back)
+}
+
+// unnamed gives both hosts a default route over a NIC that one of them does not name.
+func unnamed(r *report, side lab.Side) {
+	r.print("host %s does not name its management NIC", side)
+	s := newSite(3, r.dataRate())
+	defer s.close()
+	for _, side := range sides {
+		try(s.Do(side, func() error { return netlink.RouteAdd(&netlink.Route{Gw: s.Address(side.Other(), 0).AsSlice()}) }))
+	}
+	s.start(side, "rail1:7400", "rail2:7400")
+	s.start(side.Other(), "rail0:7400", "rail1:7400", "rail2:7400")
+	s.connect(int(side), 2)
+	s.both("load")
+	time.Sleep(r.period())
+	r.check(s.carried(0) < putSize, "it has carried %d bytes", s.carried(0))
+	r.timed(s.both("state").failovers() == 0, "%d failover events", s.both("state").failovers())
+	for _, nic := range []int{1, 2} {
+		for _, side := range sides {
+			must(s.Cut(nic, lab.Cut{Kind: lab.LinkDown, Where: side}))
+		}
+	}
+	rate := s.rate(0, 2*r.period())
+	r.timed(rate < idleRate, "with both data NICs down it carries %.2f Mbit/s", rate)
+	s.await("an idle management NIC", func() bool { return s.rate(0, r.period()/2) < idleRate })
+	must(s.Heal(2))
+	s.awaitProgress()
+}

@@ -1,0 +1,124 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+
+	"railyard/rail"
+	"railyard/snapshot"
+	"railyard/test/lab"
+)
+
+// patience bounds each wait.
+const patience = time.Minute
+
+var sides = []lab.Side{lab.A, lab.B}
+
+// site is a lab with a node on each host. A opens the session.
+type site struct {
+	*lab.Lab
+	commands, answers [2]*os.File
+}
+
+func newSite(rails int, rates ...int64) *site {
+	return &site{Lab: must(lab.New(lab.Options{Rails: rails, Rates: rates}))}
+}
+
+func (s *site) close() {
+	try(s.Close())
+	for _, f := range slices.Concat(s.commands[:], s.answers[:]) {
+		f.Close()
+	}
+}
+
+func (s *site) start(side lab.Side, rails ...string) {
+	in, commands, err := os.Pipe()
+	try(err)
+	defer in.Close()
+	answers, out, err := os.Pipe()
+	try(err)
+	defer out.Close()
+	s.commands[side], s.answers[side] = commands, answers
+	args := append([]string{nodeArgument}, rails...)
+	must(s.Start(side, lab.Command{Path: must(os.Executable()), Args: args, Stdin: in, Stdout: out, Stderr: os.Stderr}))
+	s.ask(side, "state")
+}
+
+// connect makes first contact at one of B's NICs, and waits for so many rails.
+func (s *site) connect(nic, rails int) {
+	s.ask(lab.A, fmt.Sprintf("connect %s:7400", s.Address(lab.B, nic)))
+	s.awaitRails(rails)
+}
+
+func (s *site) ask(side lab.Side, command string) (answer state) {
+	must(fmt.Fprintln(s.commands[side], command))
+	try(json.NewDecoder(s.answers[side]).Decode(&answer))
+	return answer
+}
+
+// both sends a command to both nodes, and combines the answers.
+func (s *site) both(command string) state {
+	a, b := s.ask(lab.A, command), s.ask(lab.B, command)
+	for kind, n := range b.Events {
+		a.Events[kind] += n
+	}
+	return state{a.Bytes + b.Bytes, max(a.Stall, b.Stall).Round(100 * time.Microsecond), a.Events, append(a.Rails, b.Rails...)}
+}
+
+func (s state) failovers() int {
+	return s.Events["RailSuspect"] + s.Events["RailDown"] + s.Events["RailRetired"] + s.Events["RailRejoined"] + s.Events["RailNeverUp"]
+}
+
+// await returns how long it took until the condition held.
+func (s *site) await(what string, holds func() bool) time.Duration {
+	began := time.Now()
+	for ; !holds(); time.Sleep(20 * time.Millisecond) {
+		if time.Since(began) > patience {
+			panic(fmt.Sprintf("timed out waiting for %s: %+v", what, s.both("state")))
+		}
+	}
+	return time.Since(began).Round(time.Millisecond)
+}
+
+func (s *site) awaitRails(n int) {
+	s.await("the rails", func() bool {
+		return len(slices.DeleteFunc(s.both("state").Rails, func(r snapshot.Rail) bool { return r.State != rail.Up || r.OutOfService })) == 2*n
+	})
+}
+
+// awaitProgress waits until both nodes have completed puts that began after the call.
+func (s *site) awaitProgress() {
+	for _, side := range sides {
+		before := s.ask(side, "state").Bytes
+		s.await("progress", func() bool { return s.ask(side, "state").Bytes > before+2*putsInFlight*putSize })
+	}
+}
+
+// carried returns the bytes that have crossed a cable in both directions, by the kernels' counters.
+func (s *site) carried(nic int) int {
+	return int(must(s.Received(lab.A, nic)) + must(s.Received(lab.B, nic)))
+}
+
+// megabits returns the rate at which a count of bytes grows.
+func megabits(d time.Duration, count func() int) float64 {
+	before, began := count(), time.Now()
+	time.Sleep(d)
+	return float64(count()-before) * 8 / 1e6 / time.Since(began).Seconds()
+}
+
+func (s *site) rate(nic int, d time.Duration) float64 {
+	return megabits(d, func() int { return s.carried(nic) })
+}
+
+// run returns the output of a program on a host.
+func (s *site) run(side lab.Side, input string, args ...string) string {
+	var out strings.Builder
+	command := lab.Command{Path: must(exec.LookPath(args[0])), Args: args[1:], Stdin: strings.NewReader(input), Stdout: &out, Stderr: os.Stderr}
+	try(must(s.Start(side, command)).Wait())
+	return out.String()
+}
