@@ -17,8 +17,9 @@ func TestRolesOldAgainstNew(t *testing.T) {
 	}
 	for _, newDials := range []bool{false, true} {
 		connections := map[bool]int{false: 1, true: 3}[newDials]
+		dataRails := map[bool]int{false: 1, true: 2}[newDials] // a new opener pairs its one data rail with both of the peer's
 		for first, steps := range map[string][]step{
-			`{"Role":"contact-only"}`: {{"counts", [2]int{0, 1}}},
+			`{"Role":"contact-only"}`: {{"counts", [2]int{0, dataRails}}},
 			`{"Role":"standby"}`:      {{"counts", [2]int{0, 1}}, {"force", [2]int{1, 0}}, {"undrain", [2]int{0, 1}}},
 			`{"Connections":3}`:       {{"counts", [2]int{connections, 1}}, {"drain", [2]int{connections, 0}}, {"undrain", [2]int{connections, 1}}},
 		} {
