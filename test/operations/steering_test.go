@@ -11,6 +11,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/internal/raced"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/supervision"
@@ -23,7 +24,11 @@ type variant struct {
 }
 
 func variants(t *testing.T, test func(*testing.T, variant)) {
-	for _, v := range []variant{{0, false}, {1, false}, {0, true}, {1, true}} {
+	list := []variant{{1, false}, {0, false}, {0, true}, {1, true}}
+	if raced.On { // the detector makes these tests ten times slower
+		list = list[:1]
+	}
+	for _, v := range list {
 		virtual(t, fmt.Sprintf("%+v", v), func(t *testing.T) { test(t, v) })
 	}
 }
@@ -214,10 +219,11 @@ func TestConnectionsCountAsOnePath(t *testing.T) {
 			require.Len(t, p.rails(i, 1), want)
 			require.Equal(t, 2, peer.IndependentPaths())
 		}
+		time.Sleep(settle) // the connections share a full link, so the losers may be redialed
+		v.requireNoFailover(p)
 		p.Cut(0, 0)
-		time.Sleep(settle)
+		p.progresses()
 		require.Equal(t, 1, p.peers[0].IndependentPaths())
-		require.Empty(t, p.seen(rail.RailRedialed))
 	})
 }
 
