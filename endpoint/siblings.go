@@ -23,9 +23,10 @@ import (
 // Owner: Endpoint.mu.
 type redial struct {
 	history paths.Sibling
-	// generation is being replaced. requested is set once the peer was asked to close it, and closes if this end has to.
-	generation        wire.Generation
-	requested, closes bool
+	// generation is being replaced. closes is set if this end has to close it; otherwise the peer is asked to, next at askAt.
+	generation wire.Generation
+	closes     bool
+	askAt      time.Duration
 }
 
 var errEmptied = errors.New("the connection was emptied and closed, to be replaced")
@@ -120,7 +121,7 @@ func (e *Endpoint) sample(r *railRecord) {
 // beginRedial begins to empty and close a rail's connection. Called with the lock held.
 func (e *Endpoint) beginRedial(r *railRecord) {
 	if d := &r.use.redial; !e.redialing(r) {
-		d.generation, d.requested, d.closes = e.s.Lane(r.id).Current().ID, false, !e.s.Has(feature.Roles)
+		d.generation, d.askAt, d.closes = e.s.Lane(r.id).Current().ID, 0, !e.s.Has(feature.Roles)
 	}
 }
 
@@ -135,8 +136,8 @@ func (e *Endpoint) advanceRedial(now time.Duration, r *railRecord) *wire.Devices
 	case !e.redialing(r) || !e.vacant(r):
 	case d.closes:
 		e.disconnect(now, r, errEmptied)
-	case !d.requested:
-		d.requested = true
+	case now >= d.askAt: // a request is ignored if it overtakes the connection's handshake
+		d.askAt = now + plannedRetry
 		return &wire.Devices{Redial: &wire.Redial{Rail: uint32(r.id), Generation: uint64(d.generation)}}
 	}
 	return nil

@@ -123,6 +123,11 @@ func (r *round) improvement() func(*candidate) bool {
 	short := r.working.paired+len(abandoned) < r.preferred.paired
 	full := len(filter(r.all, func(c *candidate) bool { return c.rail != nil })) >= MaxRails
 	near := slotsOf(filter(r.all, func(c *candidate) bool { return c.near }))
+	// A preferred path that works may have been given up for a larger matching. Another pair of the stand-ins' ends can restore it.
+	displaced := slices.ContainsFunc(r.preferred.all[:r.preferred.paired], func(c *candidate) bool {
+		return c.rail == nil && r.usable(c) && !slices.Contains(r.working.all, c)
+	})
+	ideal := slotsOf(filter(r.working.all, func(c *candidate) bool { return c.preferred }))
 	return func(c *candidate) bool {
 		have, twin := cost[c.Pair]
 		switch {
@@ -136,6 +141,8 @@ func (r *round) improvement() func(*candidate) bool {
 			return c.cost() < have
 		case c.ends[0].Kind != "tcp" && !c.near && near.load(c) > 0: // no routes are known, and subnets suggest separate fabrics
 			return false
+		case displaced && c.cost() == 0 && ideal.load(c) == 0:
+			return true
 		}
 		return slices.ContainsFunc(c.ends[:], func(e end) bool { return !e.stray && (served[e.slot] == 0 || short && paired[e.slot] == 0) })
 	}

@@ -17,7 +17,8 @@ const (
 )
 
 func flowClass(port string, megabits int) string {
-	return fmt.Sprintf("class replace dev rail0 parent 1: classid 1:%s htb rate %dmbit burst 128k cburst 128k quantum 1514\n", port, megabits)
+	return fmt.Sprintf("class replace dev rail0 parent 1: classid 1:%s htb rate %dmbit burst 128k cburst 128k quantum 1514\n",
+		port, megabits)
 }
 
 // startCapped starts a load from the sender over so many connections.

@@ -87,7 +87,8 @@ func (s *site) await(what string, holds func() bool) time.Duration {
 
 func (s *site) awaitRails(n int) {
 	s.await("the rails", func() bool {
-		return len(slices.DeleteFunc(s.both("state").Rails, func(r snapshot.Rail) bool { return r.State != rail.Up || r.OutOfService })) == 2*n
+		up := slices.DeleteFunc(s.both("state").Rails, func(r snapshot.Rail) bool { return r.State != rail.Up || r.OutOfService })
+		return len(up) == 2*n
 	})
 }
 
@@ -118,7 +119,8 @@ func (s *site) rate(nic int, d time.Duration) float64 {
 // run returns the output of a program on a host.
 func (s *site) run(side lab.Side, input string, args ...string) string {
 	var out strings.Builder
-	command := lab.Command{Path: must(exec.LookPath(args[0])), Args: args[1:], Stdin: strings.NewReader(input), Stdout: &out, Stderr: os.Stderr}
+	command := lab.Command{Path: must(exec.LookPath(args[0])), Args: args[1:],
+		Stdin: strings.NewReader(input), Stdout: &out, Stderr: os.Stderr}
 	try(must(s.Start(side, command)).Wait())
 	return out.String()
 }
