@@ -26,7 +26,9 @@ func startPair(cfg actors.Config) (client, server *actors.Node, shutdown func())
 	check(err)
 	server, err = actors.Start(actor.NewActorSystem(), cfg)
 	check(err)
-	return client, server, func() { check(errors.Join(client.Shutdown(context.Background()), server.Shutdown(context.Background()))) }
+	return client, server, func() {
+		check(errors.Join(client.Shutdown(context.Background()), server.Shutdown(context.Background())))
+	}
 }
 
 func ExampleNode_SpawnNamed() {

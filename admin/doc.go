@@ -7,6 +7,7 @@
 //	GET  /metrics        Prometheus metrics
 //	GET  /log            the log level; PUT with level=debug sets it
 //	POST /panel/NAME     a one-line command for a panel
+//	POST /api/drain      drains the NIC in the form value nic; /api/undrain puts it back
 //	POST /login          exchanges the token for a cookie
 //
 // Without a token the server listens only on loopback, and checks the Host header to prevent DNS rebinding. With a token it may

@@ -58,7 +58,7 @@ func TestKeySurvivesMarshaling(t *testing.T) {
 func TestKeyThatOpensNothingCannotBeHandedOver(t *testing.T) {
 	for name, key := range map[string]rma.Key{
 		"zero":           {},
-		"zero length":       rma.NewKey(rma.KeyConfig{Region: 1, Rights: rma.RemoteRead}),
+		"zero length":    rma.NewKey(rma.KeyConfig{Region: 1, Rights: rma.RemoteRead}),
 		"no rights":      rma.NewKey(rma.KeyConfig{Region: 1, Len: 1}),
 		"unknown rights": rma.NewKey(rma.KeyConfig{Region: 1, Len: 1, Rights: 8}),
 	} {

@@ -41,8 +41,8 @@ const tables = {
     {name: 'State', draw: (td, r) => stateCell(td, condition(r), r.reason, r.out_of_service ? '' : r.state)}, {name: 'Out', number: true, cell: r => rate(model.rail(r.endpoint.peer, r.rail).out)},
     {name: 'In', number: true, cell: r => rate(model.rail(r.endpoint.peer, r.rail).in)},
     {name: 'RTT', number: true, cell: r => micros(r.round_trip_us)}, {name: 'In flight', number: true, cell: r => bytes(r.in_flight_bytes)},
-    {name: 'Est. capacity', number: true, cell: r => r.rate_bytes_per_s ? rate(r.rate_bytes_per_s) : '–'}, {name: 'Weight', number: true, cell: r => Math.round(100 * r.weight) + ' %'},
-    {name: 'Generation', number: true, cell: r => count(r.generation)}, {name: 'Disconnects', number: true, cell: r => count(r.restarts)},
+    {name: 'Capacity', number: true, cell: r => r.rate_bytes_per_s ? rate(r.rate_bytes_per_s) : '–'}, {name: 'Weight', number: true, cell: r => Math.round(100 * r.weight) + ' %'},
+    {name: 'Gen.', number: true, cell: r => count(r.generation)}, {name: 'Failures', number: true, cell: r => count(r.restarts)},
     {name: 'In state', number: true, cell: r => span(r.since_ms)}, {name: 'NICs', draw: (td, r) => detailCell(td, `${r.local} → ${r.remote}`, why(r.reason ?? ''))},
   ]),
   peers: new Table($('peers'), 'Peers shown in the diagram', [
@@ -50,9 +50,9 @@ const tables = {
     {name: 'Rails up', number: true, cell: e => `${e.rails.filter(works).length} of ${e.rails.length}`},
     {name: 'Independent paths', number: true, cell: e => count(e.independent_paths)},
     {name: 'Window in use', draw: (td, e) => meterCell(td, e.under_way_bytes / (e.window_bytes || 1), `${bytes(e.under_way_bytes)} of ${bytes(e.window_bytes)}`)},
-    {name: 'Blocked sends', number: true, cell: e => count(e.window_full)}, {name: 'Ops in flight', number: true, cell: e => count(e.operations_open)},
-    {name: 'Ops completed', number: true, cell: e => count(e.operations_completed)}, {name: 'Messages out', number: true, cell: e => count(e.messages_sent)},
-    {name: 'Messages in', number: true, cell: e => count(e.messages_received)},
+    {name: 'Blocked sends', number: true, cell: e => count(e.window_full)}, {name: 'Ops open', number: true, cell: e => count(e.operations_open)},
+    {name: 'Ops done', number: true, cell: e => count(e.operations_completed)}, {name: 'Msgs out', number: true, cell: e => count(e.messages_sent)},
+    {name: 'Msgs in', number: true, cell: e => count(e.messages_received)},
   ]),
   failovers: new Table($('failovers'), 'Rail failures, newest first', [
     {name: 'Time', cell: f => clock(f.at)}, {name: 'Rail', number: true, cell: f => String(f.rail)}, {name: 'Peer', cell: f => named(f.peer)},

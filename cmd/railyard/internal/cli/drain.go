@@ -17,14 +17,14 @@ func drainCommand(s streams, do works) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "drain ADDRESS NIC",
 		Short: "Take a NIC of a running node out of service, or put it back",
-		Long: "Moves all traffic off a NIC, in both directions, and returns when it can be unplugged. ADDRESS is the node's admin page.\n" +
+		Long: "Moves all traffic off a NIC, in both directions, and returns when it can be unplugged. ADDRESS is the node's admin address.\n" +
 			"NIC is an interface name, an RDMA port or a rail's address. The drain lasts until --undo or the node's restart.",
 		Example: "  railyard drain 127.0.0.1:7480 eth1\n" +
 			"  railyard drain 127.0.0.1:7480 eth1 --undo",
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case len(args) != 2:
-				return usagef("%s takes the address of an admin page and a NIC, such as 127.0.0.1:7480 eth1", cmd.CommandPath())
+				return usagef("%s takes an admin address and a NIC, such as 127.0.0.1:7480 eth1", cmd.CommandPath())
 			case f.undo && f.force:
 				return usagef("%s: --force does not apply to --undo", cmd.CommandPath())
 			}
