@@ -19,7 +19,7 @@ func door(ctx context.Context, b *bench) error {
 	}
 	t, err := b.open(p.url)
 	if err == nil {
-		err = errors.Join(t.enters(), t.drains(), t.quiet("status of 401", "status of 409"))
+		err = errors.Join(t.enters(), t.visit(p.url), t.drains(), t.quiet("status of 401", "status of 409"))
 		t.close()
 	}
 	return errors.Join(err, p.leave())
