@@ -17,8 +17,9 @@ func drainCommand(s streams, do works) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "drain ADDRESS NIC",
 		Short: "Take a NIC of a running node out of service, or put it back",
-		Long: "Moves all traffic off a NIC, in both directions, and returns when it can be unplugged. ADDRESS is the node's admin address.\n" +
-			"NIC is an interface name, an RDMA port or a rail's address. The drain lasts until --undo or the node's restart.",
+		Long: "Moves all traffic off a NIC, in both directions, and returns when it can be unplugged.\n" +
+			"ADDRESS is the node's admin address. NIC is an interface name, an RDMA port or a rail's address.\n" +
+			"The drain lasts until --undo or the node's restart.",
 		Example: "  railyard drain 127.0.0.1:7480 eth1\n" +
 			"  railyard drain 127.0.0.1:7480 eth1 --undo",
 		Args: func(cmd *cobra.Command, args []string) error {
