@@ -106,7 +106,8 @@ func transportRows() []bars.Row {
 // perfRows compare `railyard perf` with this report. Each slot of its --window is a caller.
 func perfRows() []bars.Row {
 	agree := func(load string, s cell.Spec, m bars.Metric) bars.Row {
-		return bars.Row{Load: load, Ours: side(bars.Perf, s), Metric: m, Bars: []bars.Bar{{Against: side(ours, s), Limit: 0.75, Ceiling: 1.25}}}
+		return bars.Row{Load: load, Ours: side(bars.Perf, s), Metric: m,
+			Bars: []bars.Bar{{Against: side(ours, s), Limit: 0.75, Ceiling: 1.25}}}
 	}
 	return []bars.Row{
 		agree("perf put-bw 4 MiB", put4M, bars.Bandwidth),
@@ -131,9 +132,11 @@ func figureRows() []bars.Row {
 		row("put 4 MiB, 4 rails", bars.With(put4M, func(s *cell.Spec) { s.Rails = 4 }), bars.Bandwidth, bars.Figure(ours, put4M)),
 		row("put 64 KiB", put64K, bars.Bandwidth, bars.Figure(raw, put64K)),
 		row("put 8 B, latency", putSingle, bars.Median, bars.Figure(raw, ping64)),
-		row("put 8 B, latency, no polling", bars.With(putSingle, func(s *cell.Spec) { s.Parked = true }), bars.Median, bars.Figure(raw, ping64)),
+		row("put 8 B, latency, no polling", bars.With(putSingle, func(s *cell.Spec) { s.Parked = true }),
+			bars.Median, bars.Figure(raw, ping64)),
 		row("put 8 B, pipelined", putSmall, bars.Rate, bars.Figure(raw, small)),
-		needsUCX(row("put 8 B, pipelined, UCX", putSmall, bars.Rate, bars.Figure(bars.UCXErrors, putSmall), bars.Figure(bars.UCX, putSmall))),
+		needsUCX(row("put 8 B, pipelined, UCX", putSmall, bars.Rate,
+			bars.Figure(bars.UCXErrors, putSmall), bars.Figure(bars.UCX, putSmall))),
 		row("ping 64 B, one CPU", single, bars.Median, bars.Figure(raw, single)),
 		row("ping 64 B behind puts, p99", busy, bars.P99, bars.Figure(ours, ping64)),
 		row("puts beside pings", busy, bars.Beside, bars.Bar{Against: side(ours, put4M), Theirs: &bars.Bandwidth}),
