@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -30,6 +31,10 @@ const (
 // ErrFailed is wrapped by the error of a test that ran, but not well; its Result is still worth a look.
 var ErrFailed = errors.New("the test failed")
 
+// liveHeap stands for an application's data, as in the benchmark report. On an empty heap, the GC's frequency would set the rate of
+// small operations.
+const liveHeap = 64 << 20
+
 // Run runs one test. ctx ends it early.
 func Run(ctx context.Context, o Options) (r Result, err error) {
 	k, err := o.test()
@@ -49,6 +54,7 @@ func Run(ctx context.Context, o Options) (r Result, err error) {
 	} else {
 		rails = len(bindings)
 	}
+	defer runtime.KeepAlive(make([]byte, liveHeap))
 	system := quietSystem()
 	defer system.Shutdown()
 	node, err := actors.Start(system, actors.Config{Name: "perf initiator", Rails: bindings, Checksums: o.Checksums})
