@@ -83,7 +83,11 @@ func FuzzBatchRecord(f *testing.F) {
 // but for unused bytes of the kinds with payload; so its lists are no longer than its body.
 func FuzzControl(f *testing.F) {
 	for _, b := range samples() {
-		f.Add(b)
+		for flags := range byte(4) {
+			flagged := bytes.Clone(b)
+			flagged[1] ^= flags
+			f.Add(flagged)
+		}
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		out, h, bare, err := reencode(b)
@@ -98,7 +102,10 @@ func FuzzControl(f *testing.F) {
 			end += int(h.Body)
 		}
 		b = append([]byte(nil), b...)
-		if h.Kind == KindBatch {
+		if h.Kind == KindBatch && h.Flags&FlagNumbered != 0 {
+			clear(b[11:16])
+			clear(b[24:HeaderSize])
+		} else if h.Kind == KindBatch {
 			copy(b[10:HeaderSize], make([]byte, HeaderSize)) // unused, and not looked at
 		}
 		if h.Kind == KindMessageChunk || h.Kind == KindGetData {

@@ -250,6 +250,11 @@ func reencodeBatch(h Header, head, body []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%w: count", ErrMalformed)
 	}
 	PatchBatch(out, len(out)-HeaderSize, count)
+	if f.Numbered {
+		NumberBatch(out, f.Channel, f.First, f.AckNow)
+	} else if f.AckNow {
+		out[1] = FlagAckNow
+	}
 	return out, nil
 }
 
