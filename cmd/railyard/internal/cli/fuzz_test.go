@@ -74,6 +74,9 @@ func FuzzCommandLine(f *testing.F) {
 		f.Add(line)
 	}
 	f.Fuzz(func(t *testing.T, line string) {
+		if strings.Contains(line, "--once") { // top has no stub, and would dial whatever address the fuzzer made up
+			return
+		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		var out, errOut bytes.Buffer
