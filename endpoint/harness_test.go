@@ -294,6 +294,9 @@ func launch(t testing.TB, g *ground, bindings []rail.Binding, changes ...func(*C
 	require.NoError(t, err)
 	g.lead(p)
 	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("latest events of %s:\n%s", p.Address(), p.events.latest(40))
+		}
 		p.leave(t, p.drain)
 		p.system.EventStream.Unsubscribe(seen)
 		p.system.Shutdown()
@@ -363,6 +366,17 @@ func follow(e *rail.Events) *eventLog {
 }
 
 func (l *eventLog) join() { <-l.done }
+
+// latest formats the last n events, one per line.
+func (l *eventLog) latest(n int) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var text strings.Builder
+	for _, ev := range l.list[max(len(l.list)-n, 0):] {
+		fmt.Fprintln(&text, ev)
+	}
+	return text.String()
+}
 
 // of gives the events of one kind.
 func (l *eventLog) of(kind rail.EventKind) []rail.Event {

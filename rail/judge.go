@@ -36,7 +36,7 @@ func (r *railActor) HandleFailure(system *actor.ActorSystem, sup actor.Superviso
 // messages pass all others. So each generation that took work has both its RailUp and its RailDown.
 func (r *railActor) catchUp() {
 	c := r.main
-	if c != r.judged || c.live || !c.line.Load().hasRun() {
+	if c != r.judged || c.live || !c.line.Load().wasAttached() {
 		return
 	}
 	c.live = true

@@ -28,8 +28,8 @@ type line struct {
 	conn Conn
 	// linked: the session counts on exactly one Lost.
 	linked, ended bool
-	// ran: the pump was started, so that the session may have given it work.
-	ran bool
+	// attached is set before the session gets the connection, and so before it can assign work to it.
+	attached bool
 	// inFlight are the bytes that were not acknowledged when the line ended.
 	inFlight uint64
 }
@@ -142,7 +142,6 @@ func (l *line) run(link Link, lost func(error)) bool {
 	if l.ended {
 		return false
 	}
-	l.ran = true
 	l.conn.Run(link, lost)
 	return true
 }
@@ -154,10 +153,18 @@ func (l *line) connection() Conn {
 	return l.conn
 }
 
-func (l *line) hasRun() bool {
+// attach marks the line as attached, unless it has ended. It reports whether it did.
+func (l *line) attach() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.ran
+	l.attached = !l.ended
+	return l.attached
+}
+
+func (l *line) wasAttached() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.attached
 }
 
 func (l *line) over() bool {

@@ -79,3 +79,35 @@ func TestRailWhoseDialFailsWasNeverDown(t *testing.T) {
 		require.Empty(t, y.published())
 	})
 }
+
+// slowAttach is a Joiner whose Attach returns only when the gate opens.
+type slowAttach struct {
+	Joiner
+	gate <-chan struct{}
+}
+
+func (j slowAttach) Attach(id wire.RailID, g wire.Generation, t *actor.PID, c Conn) {
+	j.Joiner.Attach(id, g, t, c)
+	<-j.gate
+}
+
+// The session uses a connection from Attach on, so its loss is a failover even if its goroutines never started.
+func TestRailRetiredWhileAttachingReportsItsLoss(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		gate := make(chan struct{})
+		y := hire(t, func(c *Config) { c.Joiner = slowAttach{c.Joiner, gate} })
+		defer y.close()
+		y.kind.set(func(context.Context) (Conn, error) {
+			time.Sleep(10 * ms) // so that the dial's goroutine runs Attach, and the rail's stays free
+			return y.kind.connect(), nil
+		})
+		y.send(&Connect{})
+		y.sleep(20 * ms)
+		require.Equal(t, []string{"join 1", "attach 1"}, y.joiner.read())
+		y.send(&Retire{Generation: 1, Cause: errCable})
+		close(gate)
+		synctest.Wait()
+		require.Equal(t, []string{"RailUp", "RailDown"}, y.published())
+		require.True(t, y.broke()[0].Carried)
+	})
+}

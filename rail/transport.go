@@ -119,7 +119,7 @@ func (t *transport) start(ctx actor.Context) {
 // carry puts the connection to work.
 func (t *transport) carry(ctx actor.Context, link Link) {
 	l, root, self := t.line, ctx.ActorSystem().Root, ctx.Self()
-	if l.over() {
+	if !l.attach() {
 		return
 	}
 	t.cfg.Joiner.Attach(t.cfg.ID, l.generation, self, l.conn)
