@@ -138,8 +138,8 @@ func (m *Manager) Listening() []rail.Binding {
 	return append([]rail.Binding(nil), m.cards.current.Load().bindings...)
 }
 
-// now is the monotonic time since the node's start.
-func (m *Manager) now() time.Duration { return time.Since(m.start) }
+// now returns the node's time. Zero means "never" to its users, so it is positive even where the clock stands still (testing/synctest).
+func (m *Manager) now() time.Duration { return max(time.Since(m.start), 1) }
 
 func (m *Manager) beat() time.Duration {
 	if m.cfg.Health.Beat > 0 {

@@ -22,7 +22,7 @@ func TestAFailoverTellsItsMoments(t *testing.T) {
 		defer w.Close()
 		work := newChores(t, bd.a)
 		for _, c := range bd.cables {
-			c.Slow(bothWays, 1<<20)
+			c.Slow(forth, 1<<20) // with slow acks too, all that is in flight at the cut may have arrived
 		}
 		work.add(bd.ab, bd.b, 12)
 		pass(300 * time.Millisecond)

@@ -44,7 +44,9 @@ func virtualBed(t *testing.T, spec bedSpec) *bed {
 			given(c)
 		}
 	}
-	return newBed(t, railtest.KindPipe, spec)
+	bd := newBed(t, railtest.KindPipe, spec)
+	synctest.Wait() // for the events and first heartbeats
+	return bd
 }
 
 // noLinks is a host whose cards nobody watches: netlink's socket is outside the bubble, and would keep its clock from moving.
