@@ -15,6 +15,9 @@ const sample = 1 << 20
 // lies gives the address of memory that this does not keep.
 func lies(mem []byte) uintptr { return uintptr(unsafe.Pointer(unsafe.SliceData(mem))) }
 
+// withoutExpiry returns a pool that keeps its memory however many GC cycles a test needs.
+func withoutExpiry() *reuse { return &reuse{watched: true} }
+
 // collected has the collector go round until so much is kept.
 func collected(t *testing.T, r *reuse, kept int) {
 	t.Helper()
@@ -29,7 +32,7 @@ func collected(t *testing.T, r *reuse, kept int) {
 
 // TestMessageMemoryServesAgain: when nobody refers to any part of it any more, and only then.
 func TestMessageMemoryServesAgain(t *testing.T) {
-	r := new(reuse)
+	r := withoutExpiry()
 	mem := r.take(sample)
 	assert.Len(t, mem, sample)
 	at, part := lies(mem), mem[sample/2:][:1]
@@ -65,7 +68,7 @@ func TestMessageMemoryIsGivenUp(t *testing.T) {
 
 // TestMessageMemoryIsBounded: what is above the bound is the heap's, and what does not fit makes room.
 func TestMessageMemoryIsBounded(t *testing.T) {
-	r := new(reuse)
+	r := withoutExpiry()
 	var used [][]byte
 	for n := range 2 * mostReused / sample {
 		used = append(used, r.take(sample))
