@@ -25,7 +25,7 @@ import (
 type process struct {
 	peer   *peer
 	id     string
-	target *endpoint.Ref
+	target endpoint.Ref
 
 	// small counts the small messages since the last large one, up to manySmall.
 	small atomic.Uint32
@@ -45,19 +45,23 @@ type senderRef struct {
 var _ actor.Process = (*process)(nil)
 
 func newProcess(p *peer, id string) *process {
-	target := endpoint.NewRef(id)
 	if isFuture(id) {
-		target = endpoint.NewRefOnce(id)
+		return &process{peer: p, id: id, target: *endpoint.NewRefOnce(id)}
 	}
-	return &process{peer: p, id: id, target: target}
+	return &process{peer: p, id: id, target: *endpoint.NewRef(id)}
 }
 
 // SendUserMessage implements actor.Process. It waits, Config.SendWait at most, while the peer's
 // window is full.
 func (p *process) SendUserMessage(pid *actor.PID, message any) {
-	l := letterOf(message)
-	if err := p.send(l); err != nil {
-		p.peer.node.undelivered(pid, l, err)
+	o := takeOutgoing()
+	defer o.free()
+	err := p.preparePlain(o, message)
+	if err == nil {
+		err = p.send(o)
+	}
+	if err != nil {
+		p.peer.node.undelivered(pid, letterOf(message), err)
 	}
 }
 
@@ -100,25 +104,35 @@ func (p *process) trySystem(l letter, receipt *endpoint.Receipt) error {
 	return p.peer.route.TrySend(&o.Outgoing)
 }
 
-// send is a plain Send: see Config.SendWait and Config.MaxOverflow.
-func (p *process) send(l letter) error {
-	o := takeOutgoing()
-	defer o.free()
-	o.Receipt = p.expectAnswer(l)
-	if err := p.prepare(o, l); err != nil {
-		return err
-	}
-	o.Overflow = mustNotWait(l)
+// preparePlain is prepare for a plain Send: see Config.SendWait and Config.MaxOverflow.
+func (p *process) preparePlain(o *outgoing, message any) error {
+	l := letterOf(message)
+	o.Receipt, o.Overflow = p.expectAnswer(l), mustNotWait(l)
 	o.Patient = !o.Overflow
+	return p.prepare(o, l)
+}
+
+// send passes a plain Send to the route.
+//
+// An idle actor replies on a new goroutine, and growing that stack costs more than the reply. So the functions from here down to the
+// session's queue keep their frames small: they leave errors and rare cases to others.
+func (p *process) send(o *outgoing) error {
 	err := p.peer.route.TrySend(&o.Outgoing)
 	if err != nil && o.Patient && errors.Is(err, rma.ErrWindowFull) {
-		n := p.peer.node
-		if err = p.peer.route.Post(n.ctx, &o.Outgoing, p.patience(n.cfg.SendWait), n.inlets.Awaited); errors.Is(err, rma.ErrWindowFull) {
-			p.givenUp.Add(1)
-		}
+		err = p.sendWithCredit(o)
 	}
 	if err == nil && p.givenUp.Load() != 0 {
 		p.givenUp.Store(0)
+	}
+	return err
+}
+
+// sendWithCredit waits for credit, and sends.
+func (p *process) sendWithCredit(o *outgoing) error {
+	n := p.peer.node
+	err := p.peer.route.Post(n.ctx, &o.Outgoing, p.patience(n.cfg.SendWait), n.inlets.Awaited)
+	if errors.Is(err, rma.ErrWindowFull) {
+		p.givenUp.Add(1)
 	}
 	return err
 }
@@ -199,7 +213,7 @@ func (p *process) prepare(o *outgoing, l letter) error {
 		o.headers, o.Headers = headers, headers
 	}
 	o.System = l.system
-	o.Target, o.Sender = p.target, p.senderOf(l.sender)
+	o.Target, o.Sender = &p.target, p.senderOf(l.sender)
 	return nil
 }
 

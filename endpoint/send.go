@@ -72,12 +72,18 @@ func (e *Endpoint) sendLocked(m *Outgoing) (idle []*actor.PID, err error) {
 			m.ease = e.signals.room
 		}
 	case m.Overflow && errors.Is(err, rma.ErrWindowFull):
-		var kept *Outgoing
-		if kept, err = e.m.keepInOverflow(m, e.address); err == nil {
-			e.pushAccepted(kept, e.s.TakeTicket())
-		}
+		err = e.acceptAsOverflow(m)
 	}
 	return idle, err
+}
+
+// acceptAsOverflow queues a message that has no credit. Called with the lock held.
+func (e *Endpoint) acceptAsOverflow(m *Outgoing) error {
+	kept, err := e.m.keepInOverflow(m, e.address)
+	if err == nil {
+		e.pushAccepted(kept, e.s.TakeTicket())
+	}
+	return err
 }
 
 // admit passes a message to the session, unless it has to wait: then the error wraps rma.ErrWindowFull. Called with the lock held.
@@ -86,10 +92,14 @@ func (e *Endpoint) admit(now time.Duration, m *Outgoing, ticket session.Ticket) 
 		return e.transmit(now, m, ticket)
 	}
 	m.Target.enter(e.s)
-	why := e.obstacle(m.Target, cost(m))
-	if why == nil {
-		return e.transmit(now, m, ticket)
+	if why := e.obstacle(m.Target, cost(m)); why != nil {
+		return e.notAdmitted(m, why)
 	}
+	return e.transmit(now, m, ticket)
+}
+
+// notAdmitted returns the error for a message that has met an obstacle. Called with the lock held.
+func (e *Endpoint) notAdmitted(m *Outgoing, why error) error {
 	var msg session.Message
 	e.describe(&msg, m)
 	if err := e.s.Check(&msg); err != nil {

@@ -151,7 +151,7 @@ func AppendMessage(b []byte, m *Message) []byte {
 // appended next: for who serializes straight into the batch. m.Payload is not looked at.
 func AppendMessageHead(b []byte, m *Message, size int) []byte {
 	b = append(b, byte(TagMessage), recordFlags(m.System, m.Headers))
-	b = appendEnvelope(b, m.Target, m.Sender, m.Type)
+	b = appendRef(appendRef(appendRef(b, m.Target), m.Sender), m.Type)
 	b = appendHeaders(b, m.Headers)
 	return binary.AppendUvarint(b, uint64(size))
 }
@@ -159,7 +159,7 @@ func AppendMessageHead(b []byte, m *Message, size int) []byte {
 // AppendPlaceholder appends a placeholder record. It does not allocate where b has room.
 func AppendPlaceholder(b []byte, p *Placeholder) []byte {
 	b = append(b, byte(TagPlaceholder), recordFlags(p.System, p.Headers))
-	b = appendEnvelope(b, p.Target, p.Sender, p.Type)
+	b = appendRef(appendRef(appendRef(b, p.Target), p.Sender), p.Type)
 	b = appendHeaders(b, p.Headers)
 	b = le.AppendUint64(b, uint64(p.ID))
 	return binary.AppendUvarint(b, p.Total)
@@ -173,10 +173,6 @@ func recordFlags(system bool, headers []byte) (flags byte) {
 		flags |= RecordHeaders
 	}
 	return flags
-}
-
-func appendEnvelope(b []byte, target, sender, typ Ref) []byte {
-	return appendRef(appendRef(appendRef(b, target), sender), typ)
 }
 
 func appendHeaders(b, headers []byte) []byte {

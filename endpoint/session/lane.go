@@ -224,5 +224,7 @@ func (s *Session) wakeAs(g *Generation, inline bool) {
 		return
 	}
 	g.tx.token = true
-	s.effect(Effect{Kind: Wake, Gen: g, Inline: inline})
+	s.fx = append(s.fx, Effect{}) // filled in place, as in completed
+	e := &s.fx[len(s.fx)-1]
+	e.Kind, e.Gen, e.Inline = Wake, g, inline
 }

@@ -78,8 +78,7 @@ func (s *Session) Send(now time.Duration, m *Message) error {
 		c := cost(len(m.Payload), len(m.Headers))
 		if s.send.reserved+c > s.send.granted {
 			s.send.starved = true
-			return fmt.Errorf("message of %d bytes to %s, with %d bytes in flight to its node: %w",
-				size, m.Target, s.send.reserved-(s.send.granted-min(s.send.granted, s.cfg.PeerWindow)), rma.ErrWindowFull)
+			return s.windowFull(m)
 		}
 		s.send.reserved += c
 	}
@@ -92,23 +91,33 @@ func (s *Session) Send(now time.Duration, m *Message) error {
 	if !m.Ticket.valid {
 		q.wave = s.waves.join()
 	}
-	if size > wire.MaxInline {
-		s.origin.nextOp++
-		// out counts its placeholder.
-		q.large = &Op{ID: s.origin.nextOp, Kind: LargeMessage, Data: m.Payload, lent: m.Lent, out: 1, wave: q.wave}
-		q.payload, q.headers = nil, clone(m.Headers)
-		envelope := q
-		q.large.User = &envelope
-	}
 	s.callers.arrived(now)
-	s.enqueue(&q)
-	if q.large != nil {
-		s.send.afloat += size
-		s.origin.ops.add(q.large)
-		s.addBody(q.large)
-		s.startBulk(q.large)
+	if size > wire.MaxInline {
+		s.enqueueLarge(&q, m.Lent)
+	} else {
+		s.enqueue(&q)
 	}
 	return nil
+}
+
+func (s *Session) windowFull(m *Message) error {
+	return fmt.Errorf("message of %d bytes to %s, with %d bytes in flight to its node: %w",
+		len(m.Payload), m.Target, s.send.reserved-(s.send.granted-min(s.send.granted, s.cfg.PeerWindow)), rma.ErrWindowFull)
+}
+
+// enqueueLarge queues a placeholder for the message, and sends its payload in chunks.
+func (s *Session) enqueueLarge(q *queued, lent bool) {
+	s.origin.nextOp++
+	// out counts its placeholder.
+	q.large = &Op{ID: s.origin.nextOp, Kind: LargeMessage, Data: q.payload, lent: lent, out: 1, wave: q.wave}
+	q.payload, q.headers = nil, clone(q.headers)
+	envelope := *q
+	q.large.User = &envelope
+	s.enqueue(q)
+	s.send.afloat += uint64(len(q.large.Data))
+	s.origin.ops.add(q.large)
+	s.addBody(q.large)
+	s.startBulk(q.large)
 }
 
 func clone(b []byte) []byte {

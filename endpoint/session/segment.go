@@ -105,29 +105,44 @@ func (n *Name) ref() wire.Ref {
 // add appends a message, and returns its encoded size and its weight.
 func (seg *segment) add(q *queued) (size int, weight uint64) {
 	before := len(seg.buf)
-	target, sender, typ := q.target.ref(), q.sender.ref(), q.typ.ref()
 	if q.large != nil {
-		seg.buf = wire.AppendPlaceholder(seg.buf, &wire.Placeholder{
-			System: q.system, Target: target, Sender: sender, Type: typ, Headers: q.headers,
-			ID: q.large.ID, Total: uint64(len(q.large.Data)),
-		})
+		seg.appendPlaceholder(q)
 	} else {
-		seg.buf = wire.AppendMessage(seg.buf, &wire.Message{
-			System: q.system, Target: target, Sender: sender, Type: typ, Headers: q.headers, Payload: q.payload,
-		})
+		seg.appendMessage(q)
 	}
 	if last := len(seg.series) - 1; last >= 0 && seg.series[last].has(q) {
 		seg.series[last].n++
 	} else {
-		seg.series = append(seg.series, series{n: 1, target: q.target, sender: q.sender, typ: q.typ, large: q.large, wave: q.wave,
-			slots: [3]uint16{target.Slot, sender.Slot, typ.Slot}, system: q.system, strikes: q.strikes})
-		seg.names += len(target.Name) + len(sender.Name) + len(typ.Name)
+		seg.startSeries(q)
 	}
 	size, weight = len(seg.buf)-before, q.weight()
 	seg.count++
 	seg.size += size
 	seg.weight += weight
 	return size, weight
+}
+
+func (seg *segment) appendMessage(q *queued) {
+	var m wire.Message // no literal, as in Session.Send
+	m.Target = q.target.ref()
+	m.Sender = q.sender.ref()
+	m.Type = q.typ.ref()
+	m.System, m.Headers, m.Payload = q.system, q.headers, q.payload
+	seg.buf = wire.AppendMessage(seg.buf, &m)
+}
+
+func (seg *segment) appendPlaceholder(q *queued) {
+	seg.buf = wire.AppendPlaceholder(seg.buf, &wire.Placeholder{
+		System: q.system, Target: q.target.ref(), Sender: q.sender.ref(), Type: q.typ.ref(), Headers: q.headers,
+		ID: q.large.ID, Total: uint64(len(q.large.Data)),
+	})
+}
+
+func (seg *segment) startSeries(q *queued) {
+	target, sender, typ := q.target.ref(), q.sender.ref(), q.typ.ref()
+	seg.series = append(seg.series, series{n: 1, target: q.target, sender: q.sender, typ: q.typ, large: q.large, wave: q.wave,
+		slots: [3]uint16{target.Slot, sender.Slot, typ.Slot}, system: q.system, strikes: q.strikes})
+	seg.names += len(target.Name) + len(sender.Name) + len(typ.Name)
 }
 
 // frame seals the segment for its generation, and returns the bytes to write. Segments must be sealed in the order of the stream.
