@@ -92,12 +92,13 @@ func regressionRows() (list []bars.Row) {
 
 func transportRows() []bars.Row {
 	checksums := bars.With(put4M, func(s *cell.Spec) { s.Checksums = true })
+	inPlace := bars.With(put4M, func(s *cell.Spec) { s.InPlace = true })
 	return []bars.Row{
 		row("put 4 MiB", put4M, bars.Bandwidth, bars.AtLeast(0.9, raw, put4M)),
 		row("put 4 MiB, CPU per GB", put4M, bars.CPU, bars.Figure(raw, put4M)),
 		row("get 4 MiB", get4M, bars.Bandwidth, bars.AtLeast(0.9, raw, put4M)),
 		row("put 4 MiB, checksums", checksums, bars.Bandwidth, bars.AtLeast(0.9, raw, checksums)),
-		needsUCX(row("put 4 MiB, UCX", put4M, bars.Bandwidth, bars.AtLeast(4, bars.UCXErrors, put4M), bars.Figure(bars.UCX, put4M))),
+		needsUCX(row("put 4 MiB, UCX", inPlace, bars.Bandwidth, bars.AtLeast(4, bars.UCXErrors, inPlace), bars.Figure(bars.UCX, inPlace))),
 		row("ping 64 B", ping64, bars.Median, bars.AtMost(0.35, proto, ping64)),
 		row("messages 1 MiB", mega, bars.Bandwidth, bars.AtLeast(3, proto, mega)),
 	}

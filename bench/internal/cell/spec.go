@@ -48,6 +48,8 @@ type Spec struct {
 	Parked    bool  `json:"parked,omitempty"`    // readers sleep at once when nothing is there
 	Beside    int64 `json:"beside,omitempty"`    // bytes of puts that go on beside pings; 0: none
 	Procs     int   `json:"procs,omitempty"`     // GOMAXPROCS of both processes; 0: all processors
+	// InPlace has every put overwrite the same bytes, as in ucx_perftest.
+	InPlace bool `json:"in_place,omitempty"`
 
 	// What there is besides, and not used while the load runs.
 	Crowd   int `json:"crowd,omitempty"`   // nodes in the server's process, each connected by two rails
@@ -63,6 +65,9 @@ const regionSize = 64 << 20
 // Region is how many bytes of memory the server has for puts and gets.
 func (s Spec) Region() int64 {
 	size := max(s.Size, s.Beside)
+	if s.InPlace {
+		return size
+	}
 	return max(regionSize/size*size, size)
 }
 
@@ -88,6 +93,9 @@ func (s Spec) String() string {
 	}
 	if s.TLS {
 		b.WriteString(", TLS")
+	}
+	if s.InPlace {
+		b.WriteString(", in place")
 	}
 	if s.Parked {
 		b.WriteString(", no polling")
