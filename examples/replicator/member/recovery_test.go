@@ -1,6 +1,8 @@
 package member
 
 import (
+	"bytes"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -10,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/store"
 )
 
 func TestForgottenNew(t *testing.T) {
@@ -42,6 +45,54 @@ func TestMajorityWithAMemberThatWasOutOfSync(t *testing.T) {
 	c.healthy(2).stop()
 	a.start()
 	c.reads(0, 2)
+}
+
+// The primary is lost while it resyncs both others: b, which is out of date, and p, which has a write that was never acknowledged.
+func TestMajorityServesInMidResync(t *testing.T) {
+	const extents, stride = 4, store.Extent / store.Block
+	c, p, a, b := newVolume(t)
+	b.stop()
+	for i := range int64(extents + 2) {
+		c.write(i*stride, 2)
+	}
+	if c.healthy(2) != p {
+		p, a = a, p
+	}
+	a.stop()
+	p.stop()
+	p.appendAlone(extents*store.Extent, bytes.Repeat([]byte{3}, 2*store.Extent))
+
+	a.start(func(cfg *Config) { cfg.Settings.FillRate = 1 }) // each resync stops after one extent
+	b.start()
+	c.until("the resync of b", func() bool { return b.Status().Intact })
+	b.stop() // or the primary would leave p alone
+	p.start()
+	c.until("the resync of p", func() bool { return p.Status().Intact })
+	a.stop()
+	b.start()
+
+	for i := range int64(extents) {
+		c.reads(i*stride, 2)
+	}
+	c.write(1, 4)
+	a.start()
+	c.healthy(3)
+	a.holds(1, 4)
+	require.True(t, bytes.Equal(p.image(), a.image()) && bytes.Equal(p.image(), b.image()), "the copies differ")
+}
+
+// appendAlone adds a write to a stopped primary's log, as if it had died before sending it.
+func (h *host) appendAlone(offset int64, data []byte) {
+	s, err := store.Open(store.Config{Disk: store.Dir(h.dir), Volume: 1, Size: volumeSize, Log: 1 << 20})
+	require.NoError(h.t, err)
+	record := store.Record{Epoch: s.Epoch(), Sequence: s.Sequence() + 1, Offset: offset, Length: int64(len(data)), Data: data}
+	require.NoError(h.t, errors.Join(s.Append(h.t.Context(), record), s.Close()))
+}
+
+func (h *host) image() []byte {
+	image := make([]byte, volumeSize)
+	require.NoError(h.t, h.parts.Store.Read(image, 0))
+	return image
 }
 
 // A write is on two of three disks. One of them loses it, and the other is away: the remaining two must not serve.

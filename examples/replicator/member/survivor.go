@@ -68,10 +68,10 @@ func (m *Member) survey() error {
 		if errors.Is(err, errLegacy) {
 			return err
 		}
-		if err != nil || !r.Status.Whole {
+		if err != nil || !r.Status.Whole && !r.Status.Intact {
 			continue
 		}
-		if own.Last.Before(r.Status.Last) {
+		if r.Status.Whole && own.Last.Before(r.Status.Last) {
 			ahead = fmt.Errorf("%s has newer data: use it there", n)
 		}
 		if !r.Abstains {

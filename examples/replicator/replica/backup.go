@@ -160,7 +160,7 @@ func (m *Member) take(item Item) bool {
 		m.state.Fill = item.Plan
 		m.save()
 	case EndItem:
-		m.state.Whole, m.state.Lost = true, ""
+		m.state.Whole, m.state.Intact, m.state.Lost = true, false, ""
 		m.wholeAt = m.save()
 	case GrowItem:
 		if item.Extent > math.MaxInt64/m.set.Extent {
@@ -197,25 +197,6 @@ func (m *Member) takeExtent(item Item) bool {
 	return true
 }
 
-// floorAt returns the newest record that may have been acknowledged with this member's help, when a resync begins. The lower it is,
-// the more members can take over if the primary dies meanwhile.
-func (m *Member) floorAt(item Item) Position {
-	own := item.Floor
-	if m.state.Whole {
-		own = m.last
-		if same := common(m.state.History, m.last.Sequence, item.History, item.At.Sequence); same > 0 {
-			era, _ := item.History.era(same)
-			own = Position{era.Epoch, same}
-		}
-	} else if m.state.Filled {
-		own = m.state.Floor
-	}
-	if own.Before(item.Floor) {
-		return own
-	}
-	return item.Floor
-}
-
 func (m *Member) takeRecord(item Item) bool {
 	h := item.Record
 	if h.Sequence != m.last.Sequence+1 || h.Epoch < m.last.Epoch || h.Epoch > item.Epoch || h.Volume != m.set.Volume ||
@@ -230,7 +211,7 @@ func (m *Member) takeRecord(item Item) bool {
 
 // begin: the image is being filled from here on, and the log goes on where the primary's is.
 func (m *Member) begin(item Item) {
-	m.state.Floor = m.floorAt(item)
+	m.state.Floor, m.state.Intact = m.floorAt(item)
 	m.state.Whole, m.state.Fill, m.state.Filled = false, item.Plan, true
 	blind := item.Plan.from(m.state.Rebuilt) != item.Plan // a hole here may stem from a record that the primary has discarded
 	if blind {
@@ -239,18 +220,24 @@ func (m *Member) begin(item Item) {
 	if item.Plan.Since == 0 && !m.legacy() { // holes are skipped, and so is the time at which they were made
 		m.state.Rebuilt = item.At.Sequence
 	}
-	m.state.Base, m.state.History = item.At, slices.Clone(item.History)
-	m.last, m.appending, m.syncing = item.At, nil, nil
-	m.appended, m.durable = 0, 0
-	m.state.Writer = tokenAfter(item.At.Epoch)
-	m.save()
-	m.appending = append(m.appending, mark{m.tickets, item.At.Sequence})
-	m.syncing = append(m.syncing, mark{m.tickets, item.At.Sequence})
+	if !m.state.Intact || !m.modern(m.in.id.Peer) { // otherwise its own token serves until the next record brings the primary's
+		m.state.Writer = tokenAfter(item.At.Epoch)
+	}
+	m.restartLog(item.At, slices.Clone(item.History))
 	if blind {
 		m.dirtied(Dirtied{m.in.id, m.extentsFrom(0)})
 		return
 	}
 	m.reportStale(m.in.id, item.Plan)
+}
+
+// restartLog discards the log, which continues after base, and saves the state. It returns the ticket.
+func (m *Member) restartLog(base Position, history History) uint64 {
+	m.state.Base, m.state.History = base, history
+	m.last, m.appended, m.durable = base, 0, 0
+	t := m.save()
+	m.appending, m.syncing = []mark{{t, base.Sequence}}, []mark{{t, base.Sequence}}
+	return t
 }
 
 // extentsFrom lists all extents from first on.

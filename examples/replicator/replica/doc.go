@@ -6,7 +6,7 @@
 //	history.go   positions in the log, and how far two logs agree
 //	member.go    the Member: its settings, its durable state, its inputs
 //	backup.go    the part of every member: promises, leases, streams that come in
-//	takeover.go  the part of a primary that is not one yet
+//	takeover.go  the part of a primary that is not one yet; intact.go how a copy takes over in mid-resync
 //	primary.go   clients' reads, writes and flushes; when they are answered
 //	peer.go      a primary's stream to one member; jobs.go its copies of extents and their checks
 //	damage.go    damaged blocks; repair.go how a primary fetches them; verify.go comparing all copies
@@ -37,6 +37,7 @@
 //     everything that was acknowledged is at a quorum of the rest.
 //   - A read is answered under a lease only, and not before every write that it may have seen is acknowledged.
 //   - A copy that may have lost anything counts for nothing until a primary of the current epoch has begun to resync it in full.
+//   - At levels B and C, a resync never takes an acknowledged write from a copy, nor its ability to take over.
 //   - Only copies of one volume, on one branch of its history and with the same settings, talk to each other.
 //
 // A store that fails, or whose disk is full, ends its member: nobody knows what it has. What a damaged disk still has may be filled

@@ -46,6 +46,15 @@ func (h History) era(sequence uint64) (Era, bool) {
 	return h[len(h)-1], true
 }
 
+// position returns the Position of a record.
+func (h History) position(sequence uint64) Position {
+	era, _ := h.era(sequence)
+	return Position{era.Epoch, sequence}
+}
+
+// complete reports whether no era has been forgotten.
+func (h History) complete() bool { return len(h) == 0 || h[0].First == 1 }
+
 // common is the number of the last record that two logs share; 0: none that they know of. A record is the same where its
 // epoch and its number are, and then so is all before it.
 func common(a History, lastA uint64, b History, lastB uint64) uint64 {

@@ -64,7 +64,8 @@ func (s State) vouches() bool { return s.Whole || s.Filled }
 
 // distrust makes the copy count for no more than an empty disk, until it has had a full resync.
 func (s *State) distrust(why string) {
-	s.Whole, s.Filled, s.Fill, s.Floor, s.Founder, s.Lost = false, false, FillMark{}, Position{}, 0, why
+	s.Whole, s.Intact, s.Filled = false, false, false
+	s.Fill, s.Floor, s.Founder, s.Lost = FillMark{}, Position{}, 0, why
 }
 
 // Survive declares this copy to be the volume, on a new branch of its history. It returns the state to save and the first roster of a new
@@ -80,7 +81,7 @@ func (s State) Survive(set Settings, last Position, others []Name) (State, Roste
 		s.Identity.ID, s.Identity.Size = set.Seed, set.Size
 	}
 	s.Identity.Forks = append(slices.Clone(s.Identity.Forks), fork)
-	s.Whole, s.Lost, s.Lineage = true, "", nil
+	s.Whole, s.Intact, s.Lost, s.Lineage = true, false, "", nil
 	self := []Name{set.Self}
 	return s, Roster{Epoch: max(s.Promised, last.Epoch) + 1, Primary: set.Self, Members: self, InSync: self,
 		Joining: sorted(without(others, set.Self)), Size: set.Size, Identity: s.Identity, Revised: true}

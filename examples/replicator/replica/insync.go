@@ -56,8 +56,8 @@ func (p *primary) settle() {
 		if x.waitingSince == 0 {
 			x.waitingSince = m.now
 		}
-		// Out of the set first: while it is filled nobody can take over with it. Where it is needed, or cannot be left out, it
-		// is filled all the same.
+		// A member leaves the set before its resync, so that a quorum of whole copies remains. If it is needed, or cannot be left
+		// out, it is resynced anyway.
 		needed := p.phase == opening || m.now-x.waitingSince > m.set.Stall && !x.dropped
 		if !m.roster.Has(x.name) || needed && !p.spares(x) {
 			x.begin()

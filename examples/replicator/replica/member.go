@@ -75,6 +75,7 @@ type State struct {
 	Founder  uint64 // random mark of a disk that was started as new
 	Lost     string // why the copy is not trusted, until it is whole again
 	Rebuilt  uint64 // before this record, the store does not know when each extent changed
+	Intact   bool   // not Whole, but the image has every write up to Floor, so the member can take over
 }
 
 // mark is a ticket and what it stands for.

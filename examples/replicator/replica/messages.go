@@ -9,8 +9,8 @@ type Message interface{ message() }
 // Ask is a new primary's question, and the demand to promise its epoch.
 type Ask struct{ Epoch uint64 }
 
-// Stand answers Ask: the epoch is promised, and this is where its sender stands. Last is the end of its log where its image is whole;
-// else the least that the log of a primary must have, if it Knows.
+// Stand answers Ask: the epoch is promised. If the sender Knows, it has helped to acknowledge nothing after Last. Whole means that it
+// can take over from there: its image is whole, or intact (see State.Intact).
 type Stand struct {
 	Epoch        uint64
 	Whole, Knows bool

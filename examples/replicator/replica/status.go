@@ -9,6 +9,7 @@ type Status struct {
 	Leads   bool // it is the primary, or about to be
 	Open    bool // and answers clients
 	Whole   bool // the image is that of Last
+	Intact  bool // it is being resynced, but can take over
 	Last    Position
 	Commit  uint64 // acknowledged at the level, at a primary
 	Damaged int    // extents that cannot be read here, and are not mended yet
@@ -43,7 +44,8 @@ type PeerStatus struct {
 // Status tells how things stand.
 func (m *Member) Status() Status {
 	s := Status{Epoch: m.roster.Epoch, Primary: m.roster.Primary, Whole: m.whole(), Last: m.last, Damaged: len(m.damage),
-		Writer: m.state.Writer, VolumeID: m.state.Identity.String(), Generation: len(m.state.Identity.Forks), Waiting: m.waiting()}
+		Writer: m.state.Writer, VolumeID: m.state.Identity.String(), Generation: len(m.state.Identity.Forks), Waiting: m.waiting(),
+		Intact: m.state.Intact}
 	if m.out == nil {
 		return s
 	}

@@ -112,23 +112,15 @@ func (p *primary) consider() {
 	if p.phase != asking || m.synced < p.stood {
 		return
 	}
-	missing, best, newest := 0, Stand{}, m.state.Lineage.committed()
-	lead := Name("")
+	lead, last := p.furthest()
+	missing := 0 // members that may have helped to acknowledge something after last
 	for _, n := range m.roster.InSync {
-		s := p.stands(n)
-		if !s.Knows || s.Epoch != p.epoch {
+		if s := p.stands(n); !s.Knows || s.Epoch != p.epoch || last.Before(s.Last) {
 			missing++
-			continue
-		}
-		if newest.Before(s.Last) {
-			newest = s.Last
-		}
-		if s.Whole && (lead == "" || best.Last.Before(s.Last) || n == m.set.Self && !s.Last.Before(best.Last)) {
-			lead, best = n, s
 		}
 	}
 	switch {
-	case missing >= m.roster.Quorum() || lead == "" || best.Last.Before(newest):
+	case missing >= m.roster.Quorum() || lead == "" || last.Before(m.state.Lineage.committed()):
 	case lead != m.set.Self:
 		if m.now >= p.proposed {
 			p.proposed = m.now + m.set.Retry
@@ -136,7 +128,10 @@ func (p *primary) consider() {
 		}
 	default:
 		p.phase = opening
-		p.first = m.last.Sequence + 1
+		p.first = last.Sequence + 1
+		if !m.state.Whole {
+			m.seal(p.epoch)
+		}
 		p.recordTenure()
 		p.sequence(Write{})
 		for _, peer := range p.peers {
@@ -144,6 +139,17 @@ func (p *primary) consider() {
 			peer.goOn()
 		}
 	}
+}
+
+// furthest returns the in-sync member that can take over with the newest record, preferring this one, or "" if none can.
+func (p *primary) furthest() (lead Name, last Position) {
+	for _, n := range p.m.roster.InSync {
+		s := p.stands(n)
+		if s.Whole && s.Epoch == p.epoch && (lead == "" || last.Before(s.Last) || n == p.m.set.Self && s.Last == last) {
+			lead, last = n, s.Last
+		}
+	}
+	return lead, last
 }
 
 // stands tells what a member has answered.
@@ -159,17 +165,15 @@ func (p *primary) stands(n Name) Stand {
 	return Stand{}
 }
 
-// standing is the member's answer to Ask. Whose image is being filled has nothing to offer, but knows how far a log must reach.
+// standing returns the member's answer to Ask, which is valid once its state is durable.
 func (m *Member) standing(epoch uint64) Stand {
-	if m.whole() {
+	if m.state.Whole {
 		return Stand{epoch, true, true, m.last}
 	}
-	return Stand{epoch, false, m.state.Filled, m.state.Floor}
+	return Stand{epoch, m.state.Intact, m.state.Filled, m.state.Floor}
 }
 
 // floor is the newest record that may have been acknowledged: all before the epoch's first, and what has been since.
 func (p *primary) floor() Position {
-	s := max(p.commit, p.first-1)
-	era, _ := p.m.state.History.era(s)
-	return Position{era.Epoch, s}
+	return p.m.state.History.position(max(p.commit, p.first-1))
 }

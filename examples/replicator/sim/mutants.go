@@ -62,6 +62,9 @@ var mutants = []mutant{
 	{"a block is repaired from a member that is behind", "repair.go", "x.cursor > r.upTo && ", ""},
 	{"damaged blocks are copied as good ones", "jobs.go", "case c.Bad != 0:", "case false:"},
 	{"records count as committed in a lineage before they are", "lineage.go", "t.Committed = p.hard", "t.Committed = m.last.Sequence"},
+	{"a copy in mid-resync cannot take over", "takeover.go", "Stand{epoch, m.state.Intact,", "Stand{epoch, false,"},
+	{"a copy in mid-resync takes over although it began empty", "intact.go", "return item.Floor, false", "return item.Floor, true"},
+	{"a copy in mid-resync claims the records that it skipped", "intact.go", "if item.Floor.Before(floor) {", "if true {"},
 	{"a release ends the lease of any epoch", "handover.go", "r.Epoch == m.state.Promised && ", ""},
 }
 

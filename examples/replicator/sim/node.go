@@ -362,7 +362,14 @@ func (n *node) changed(g change) {
 	if n.w.verbose && g.record != nil {
 		n.w.note("%s has record %+v", n.name, g.record.Header)
 	}
+	completes := g.state != nil && g.state.Whole && !n.store.state.Whole
+	if completes && g.state.Base != n.store.state.Base {
+		n.seals(g.state.Base.Epoch)
+	}
 	n.store.change(g, n.w.kept)
+	if completes || g.record != nil && n.store.state.Whole {
+		n.sameBytes()
+	}
 	n.syncs()
 	if n.w.level == replica.LevelB || n.w.seed%2 == 0 { // else, as members do, only what is on the disk is told
 		n.step(replica.Carried{Ticket: g.ticket})

@@ -54,21 +54,35 @@ func (w *world) working() (count int) {
 	return count
 }
 
-// stranded reports the one known limit: a member is halfway through a resync from a node that is gone, and no complete copy that is
-// left reaches as far as that member's did.
+// usable reports whether the node's image can be served. In mid-resync it cannot if it began empty, if version 1 began the resync, or
+// at level A, where it may mix flushed writes out of order.
+func (n *node) usable() bool {
+	return n.trusted() && (n.store.state.Whole || n.store.wasWhole && n.w.level != replica.LevelA)
+}
+
+// stranded reports whether no majority has a usable image, and none that is in sync reaches as far as what may have been acknowledged.
 func (w *world) stranded() bool {
-	var floor, best replica.Position
-	whole := false
-	for _, n := range w.listed() {
-		switch s := &n.store.state; {
-		case !n.trusted() || !w.roster.Has(n.name):
-		case s.Whole && !n.store.last.Before(best):
-			best, whole = n.store.last, true
-		case !s.Whole && floor.Before(s.Floor):
-			floor = s.Floor
+	var needed replica.Position
+	var offers []replica.Position
+	usable := 0
+	for _, name := range w.roster.Members {
+		n := w.nodes[w.index(name)]
+		at := n.store.last
+		if !n.store.state.Whole {
+			at = n.store.state.Floor
+		}
+		if n.usable() {
+			usable++
+		}
+		switch {
+		case !n.trusted() || !w.roster.Has(name):
+		case n.usable():
+			offers = append(offers, at)
+		case needed.Before(at):
+			needed = at
 		}
 	}
-	return !whole || best.Before(floor)
+	return usable < w.roster.Quorum() && !slices.ContainsFunc(offers, func(at replica.Position) bool { return !at.Before(needed) })
 }
 
 // try runs one operation at the primary, for a second at most.

@@ -1,6 +1,11 @@
 package main
 
-import "railyard/examples/replicator/replica"
+import (
+	"bytes"
+	"slices"
+
+	"railyard/examples/replicator/replica"
+)
 
 // keeps looks whether an effect keeps what its member has promised.
 func (n *node) keeps(effect replica.Effect) {
@@ -85,6 +90,35 @@ func (n *node) acknowledges(o *operation, err error) {
 	}
 	if have < need {
 		w.violate("%s acknowledges %v, which %d have: %d should", n.name, o.record, have, need)
+	}
+}
+
+// seals checks a node that takes over in mid-resync.
+func (n *node) seals(epoch uint64) {
+	w, floor := n.w, n.store.state.Floor
+	w.tally.Sealed++
+	w.note("%s takes over in mid-resync, from %v", n.name, floor)
+	if !n.usable() || w.acked.Epoch < epoch && floor.Before(w.acked) {
+		w.violate("%s takes over with an image that may lack acknowledged writes", n.name)
+	}
+}
+
+// sameBytes checks that whole copies at one record are identical, but for damage.
+func (n *node) sameBytes() {
+	s := n.store
+	first, ok := n.w.images[s.last]
+	if !ok {
+		n.w.images[s.last] = content{image: bytes.Clone(s.image), bad: slices.Clone(s.bad)}
+	}
+	if bytes.Equal(first.image, s.image) {
+		return
+	}
+	for at := uint64(0); at < uint64(min(len(first.image), len(s.image))); at += sector {
+		_, there := first.damagedIn(at, sector)
+		_, here := s.damagedIn(at, sector)
+		if !here && !there && !bytes.Equal(first.image[at:at+sector], s.image[at:at+sector]) {
+			n.w.violate("%s is whole at %v, and differs from another copy at %d", n.name, s.last, at)
+		}
 	}
 }
 

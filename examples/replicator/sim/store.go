@@ -16,11 +16,13 @@ type content struct {
 	log   []replica.Record
 	last  replica.Position
 	state replica.State
+
+	wasWhole bool // it was whole when version 2 began its resync, and has lost nothing since
 }
 
 func (c *content) clone() content {
 	return content{bytes.Clone(c.image), slices.Clone(c.dirt), slices.Clone(c.bad), slices.Clone(c.want),
-		slices.Clone(c.log), c.last, c.state}
+		slices.Clone(c.log), c.last, c.state, c.wasWhole}
 }
 
 // newest is the last of the log's records that changed an extent.
@@ -88,6 +90,7 @@ func (c *content) apply(g change, kept int) {
 		if g.state.Base != c.state.Base {
 			c.log, c.last = nil, g.state.Base
 		}
+		c.wasWhole = g.state.Format > 1 && g.state.Filled && (c.state.Whole || c.wasWhole)
 		c.state = *g.state
 	}
 }

@@ -25,6 +25,7 @@ type world struct {
 	links    map[[2]int]*link // lower index first
 	roster   replica.Roster
 	truth    map[replica.Position]replica.Record // what each epoch's primary has sequenced
+	images   map[replica.Position]content        // what a whole copy holds at each record
 	began    map[uint64]replica.Name             // who wrote in an epoch
 	clients  []*client
 	hist     map[uint64]*blockHistory // by block
@@ -40,7 +41,7 @@ type world struct {
 type tally struct {
 	Seeds, Acked, Reads, Unknown, Crashes, Freezes, Cuts, Isolated, Epochs, Fills, Revoked, Late, Dropped, Wiped, Withdrawn,
 	Repaired, Loaded, Salvaged, Files, Gone, Mistakes, Rotted, Merged, Holes, Added, Removed, Grown, Upgraded, Forced, Served,
-	Stranded uint64
+	Sealed, Stranded uint64
 }
 
 func (t *tally) add(o tally) {
@@ -130,6 +131,7 @@ func newWorld(o options) *world {
 	w := &world{options: o, rnd: rand.New(rand.NewPCG(o.seed, 2)), trace: 14695981039346656037, links: make(map[[2]int]*link),
 		truth: make(map[replica.Position]replica.Record), began: make(map[uint64]replica.Name), hist: make(map[uint64]*blockHistory)}
 	w.created, w.released = o.extents, make(map[uint64]bool)
+	w.images = make(map[replica.Position]content)
 	for i := range o.members + spares {
 		w.names = append(w.names, replica.Name(fmt.Sprintf("n%d", i)))
 	}
