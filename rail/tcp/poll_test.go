@@ -108,3 +108,14 @@ func TestPollingGivesWay(t *testing.T) {
 	p.woken = time.Time{} // it has slept
 	assert.True(t, look())
 }
+
+func TestNoPollingKeepsBothEndsFromPolling(t *testing.T) {
+	for _, off := range []bool{false, true} {
+		near, far := dialed(t, New(Config{NoPolling: off}))
+		for _, p := range []*poller{&near.in.poll, &far.in.poll} {
+			p.expect(true)
+			assert.Equal(t, !off && runtime.NumCPU() > 1, p.worth())
+			p.expect(false)
+		}
+	}
+}
