@@ -28,6 +28,7 @@ func TestTheSenderNoticesDefects(t *testing.T) {
 	for c, want := range map[cell]string{
 		{load: "bulk", defect: "mtu", rail: 1}:      session.ErrMTU.Error(),
 		{load: "messages", defect: "slow", rail: 1}: "10.77.1.1:7400 up weight 0.0",
+		{load: "bulk", defect: "loss10", rail: 1}:   "10.77.1.1:7400 up weight 0.0",
 	} {
 		t.Run(c.String(), func(t *testing.T) {
 			t.Parallel()
