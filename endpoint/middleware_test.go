@@ -106,7 +106,7 @@ func TestMiddlewareHoldsOperationsBack(t *testing.T) {
 			require.ErrorIs(t, canceled.Err(), rma.ErrCanceled)
 			c.expect(t, 1, "cancel", size)
 
-			time.Sleep(20 * time.Millisecond)
+			time.Sleep(20 * time.Millisecond) // no event marks a write that does not happen
 			require.False(t, put.Finished() || get.Finished())
 			require.Zero(t, bytes.Count(region.Bytes(), []byte{7}), "a put of %d bytes was written while held", size)
 			c.expect(t, 0, "serve", size)

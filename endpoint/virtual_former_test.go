@@ -66,6 +66,7 @@ func TestTheNextEpochAwaitsTheFormer(t *testing.T) {
 				close(h.hold)
 				require.NoError(t, <-connected)
 				require.True(t, at.still())
+				pass(0) // the entry is removed after its waiters are woken
 				require.Empty(t, slow.former)
 			})
 		})
