@@ -116,8 +116,9 @@ func (l *link) Got(in *rma.Scatter, n int) error {
 	for l.paused {
 		batch, err = l.resume(l.work())
 	}
-	if len(batch) > 0 && l.landing {
-		// The next read calls copy megabytes, and keep this processor for as long as there are any: whom the messages wake goes first.
+	// The goroutines that this read wakes go first: actors, if the next reads copy megabytes, and concurrent callers of Get, so that
+	// their next requests keep the peer busy meanwhile.
+	if len(batch) > 0 && l.landing || l.g.Answered() > 1 {
 		defer runtime.Gosched()
 	}
 	for len(batch) > 0 {

@@ -110,6 +110,7 @@ type readCall struct {
 	bytes   int
 	ackedBy uint64 // outstanding.ackedBy before it
 	payload uint64 // size of the operation that it continued
+	answers int    // gets that it has answered in full
 }
 
 // ackState is what we have applied of the peer's frames, and when we tell it so.

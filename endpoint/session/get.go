@@ -102,6 +102,9 @@ func (s *Session) getDoneIn(f wire.GetDone) error {
 	return nil
 }
 
+// Answered returns how many small gets the latest read has completed. The reader needs no lock for it.
+func (g *Generation) Answered() int { return g.rx.call.answers }
+
 // lateVerdict notes the verdict on a get that was canceled or has failed here.
 func (s *Session) lateVerdict(id wire.OpID) {
 	if o := cmp.Or(s.origin.parting[id], s.origin.ops.get(id)); o != nil && o.Kind == Get {

@@ -214,7 +214,10 @@ func (g *Generation) landed() error {
 	case l.kind == wire.KindGetData:
 		if o := l.op; o != nil && !o.ended {
 			o.next += uint64(l.size)
-			o.verdict = o.verdict || l.final
+			if l.final {
+				o.verdict = true
+				g.rx.call.answers++
+			}
 			s.getProgress(o)
 		} else if l.final {
 			s.lateVerdict(l.id)
