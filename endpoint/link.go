@@ -31,6 +31,8 @@ type link struct {
 	last farewell
 	// landing: behind the messages that have just come a larger payload follows.
 	landing bool
+	// answered is how many small gets the latest read has completed.
+	answered int
 	// sums: the handshake has agreed on checksums.
 	sums bool
 }
@@ -118,7 +120,7 @@ func (l *link) Got(in *rma.Scatter, n int) error {
 	}
 	// The goroutines that this read wakes go first: actors, if the next reads copy megabytes, and concurrent callers of Get, so that
 	// their next requests keep the peer busy meanwhile.
-	if len(batch) > 0 && l.landing || l.g.Answered() > 1 {
+	if len(batch) > 0 && l.landing || l.answered > 1 {
 		defer runtime.Gosched()
 	}
 	for len(batch) > 0 {
@@ -135,7 +137,7 @@ func (l *link) got(in *rma.Scatter, n int) ([]session.Delivery, error) {
 		return nil, nil
 	}
 	batch, err := l.g.Got(l.e.m.now(), in, n)
-	l.landing, l.paused = l.g.Landing(), l.g.Paused()
+	l.landing, l.paused, l.answered = l.g.Landing(), l.g.Paused(), l.g.Answered()
 	return batch, err
 }
 
@@ -157,7 +159,7 @@ func (l *link) resume(bug any) ([]session.Delivery, error) {
 		return nil, nil
 	}
 	batch, err := l.g.Resume(l.e.m.now())
-	l.landing, l.paused = l.g.Landing(), l.g.Paused()
+	l.landing, l.paused, l.answered = l.g.Landing(), l.g.Paused(), l.g.Answered()
 	return batch, err
 }
 

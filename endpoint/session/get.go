@@ -102,7 +102,7 @@ func (s *Session) getDoneIn(f wire.GetDone) error {
 	return nil
 }
 
-// Answered returns how many small gets the latest read has completed. The reader needs no lock for it.
+// Answered returns how many small gets the latest read has completed.
 func (g *Generation) Answered() int { return g.rx.call.answers }
 
 // lateVerdict notes the verdict on a get that was canceled or has failed here.
