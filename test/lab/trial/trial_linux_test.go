@@ -89,7 +89,15 @@ func TestNobodyNoticesACut(t *testing.T) {
 	for _, cuts := range ways {
 		t.Run(cuts[0].Kind.String()+" at "+cuts[0].Where.String(), func(t *testing.T) {
 			t.Parallel()
-			o, err := tool.Run(t.Context(), short(cuts...))
+			plan := short(cuts...)
+			switch cuts[0].Kind {
+			case lab.Loss: // about a thousand probe packets must pass, a train a second
+				plan.After = 16 * time.Second
+			case lab.Slow, lab.Flap: // probation, and the pause between probes, last up to 5 s
+				plan.After = 8 * time.Second
+			default:
+			}
+			o, err := tool.Run(t.Context(), plan)
 			require.NoError(t, err)
 			assert.Zero(t, o.Errors, o.FirstErr)
 			assert.Zero(t, o.Bad, "bytes that are not what was put")
