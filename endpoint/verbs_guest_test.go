@@ -20,9 +20,10 @@ import (
 )
 
 // verbsBed returns a bed and the kind that both its nodes use.
-func verbsBed(t *testing.T, cfg verbs.Config) (*bed, *verbs.Kind) {
+func verbsBed(t *testing.T, rails int, cfg verbs.Config) (*bed, *verbs.Kind) {
 	kind := verbs.New(cfg)
-	return newBed(t, rail.KindVerbs, bedSpec{both: func(c *Config) { c.Health, c.Kinds[rail.KindVerbs] = patientHealth, kind }}), kind
+	use := func(c *Config) { c.Health, c.Kinds[rail.KindVerbs] = patientHealth, kind }
+	return newBed(t, rail.KindVerbs, bedSpec{rails: rails, both: use}), kind
 }
 
 func roundTrip(t *testing.T, bd *bed, key rma.Key, from, into []byte) {
@@ -32,11 +33,12 @@ func roundTrip(t *testing.T, bd *bed, key rma.Key, from, into []byte) {
 	require.True(t, bytes.Equal(from, into))
 }
 
+// One rail keeps the counts exact. A second one would be probed, and might still be registering the region when the first get arrives.
 func TestGuestZeroCopy(t *testing.T) {
 	const size, rounds = 1 << 20, 3
 	for _, private := range []bool{false, true} {
 		t.Run(fmt.Sprint("private=", private), func(t *testing.T) {
-			bd, kind := verbsBed(t, verbs.Config{PrivateDomains: private})
+			bd, kind := verbsBed(t, 1, verbs.Config{PrivateDomains: private})
 			key := bd.b.register(t, size, rma.RemoteRead|rma.RemoteWrite).Key()
 			from, into := bd.a.register(t, size, rma.RemoteRead).Bytes(), bd.a.register(t, size, rma.RemoteRead).Bytes()
 			for round := range uint64(rounds) {
@@ -57,7 +59,7 @@ func TestGuestZeroCopy(t *testing.T) {
 
 func TestGuestALargeRegionIsRegisteredInTheBackground(t *testing.T) {
 	const size, part = 8 << 20, 64 << 10
-	bd, kind := verbsBed(t, verbs.Config{})
+	bd, kind := verbsBed(t, 2, verbs.Config{})
 	key, local := bd.b.register(t, size, rma.RemoteRead|rma.RemoteWrite).Key(), bd.a.register(t, size, rma.RemoteRead).Bytes()
 	fill(local[:part], 1)
 	eventually(t, "nothing is copied", func() (bool, any) {
@@ -69,7 +71,7 @@ func TestGuestALargeRegionIsRegisteredInTheBackground(t *testing.T) {
 
 func TestGuestMemoryOverTheLimitIsCopiedAndCounted(t *testing.T) {
 	const size = 128 << 10
-	bd, kind := verbsBed(t, verbs.Config{MaxPinnedTotal: size - 1})
+	bd, kind := verbsBed(t, 2, verbs.Config{MaxPinnedTotal: size - 1})
 	roundTrip(t, bd, bd.b.register(t, size, rma.RemoteRead|rma.RemoteWrite).Key(), bytes.Repeat([]byte{1}, size), make([]byte, size))
 	require.EqualValues(t, size, bd.ab.Stats().FallbackBytes)
 	require.Zero(t, kind.Stats().Registrations)
@@ -77,7 +79,7 @@ func TestGuestMemoryOverTheLimitIsCopiedAndCounted(t *testing.T) {
 }
 
 func TestGuestRegisterPutRevoke(t *testing.T) {
-	bd, kind := verbsBed(t, verbs.Config{})
+	bd, kind := verbsBed(t, 2, verbs.Config{})
 	memory, data, generations := make([]byte, 64<<10), make([]byte, 4<<10), bd.generations()
 	eventually(t, "all four connections have their buffers", func() (bool, any) { return kind.Stats().PinnedBytes >= 14<<20, kind.Stats() })
 	idle, rounds := kind.Stats().PinnedBytes, sized(50, 10_000)
@@ -97,7 +99,7 @@ func TestGuestRegisterPutRevoke(t *testing.T) {
 // Revoking the region around a put's source or a get's destination does not fail the operation.
 func TestGuestLocalMemoryIsRevokedInFlight(t *testing.T) {
 	const size = 512 << 10
-	bd, _ := verbsBed(t, verbs.Config{})
+	bd, _ := verbsBed(t, 2, verbs.Config{})
 	for _, start := range []func(rma.Key, uint64, []byte, ...rma.Option) *rma.Op{bd.ab.StartPut, bd.ab.StartGet} {
 		remote, local := bd.b.register(t, size, rma.RemoteRead|rma.RemoteWrite), bd.a.register(t, size, rma.RemoteRead)
 		fill(local.Bytes(), 1)
