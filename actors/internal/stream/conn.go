@@ -37,6 +37,7 @@ type stream struct {
 	reading, writing sync.Mutex
 	bulk             bulkWriter
 	batch            batch
+	turn             turn // shared by the streams of e
 
 	mu sync.Mutex
 	// Owner of the rest: mu.

@@ -71,7 +71,8 @@ type Config struct {
 // NewTable returns an empty table.
 func NewTable(node Node, cfg Config) *Table {
 	return &Table{node: node, cfg: cfg,
-		listeners: make(map[string]*listener), byID: make(map[uint64]*stream), accepted: make(map[uint64]bool)}
+		listeners: make(map[string]*listener), byID: make(map[uint64]*stream), accepted: make(map[uint64]bool),
+		turns: make(map[*endpoint.Endpoint]turn)}
 }
 
 // Len returns the number of open streams.
@@ -95,6 +96,7 @@ type Table struct {
 	byID      map[uint64]*stream
 	last      uint64
 	accepted  map[uint64]bool
+	turns     map[*endpoint.Endpoint]turn // until the endpoint ends
 	over      bool
 }
 
@@ -168,6 +170,10 @@ func (t *Table) add(e *endpoint.Endpoint, accepted bool) (*stream, error) {
 	}
 	t.last++
 	s := newStream(t, e, t.last)
+	if t.turns[e] == nil {
+		t.turns[e] = newTurn()
+	}
+	s.turn = t.turns[e]
 	t.byID[s.id] = s
 	if accepted {
 		t.accepted[s.id] = true
@@ -175,6 +181,7 @@ func (t *Table) add(e *endpoint.Endpoint, accepted bool) (*stream, error) {
 	t.mu.Unlock()
 	if err := e.Err(); err != nil { // nobody tells of its end any more
 		s.fail(err)
+		t.forget(e)
 	}
 	return s, nil
 }
@@ -186,8 +193,15 @@ func (t *Table) remove(s *stream) {
 	delete(t.accepted, s.id)
 }
 
+func (t *Table) forget(e *endpoint.Endpoint) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.turns, e)
+}
+
 // Down ends the streams of an endpoint that has ended.
 func (t *Table) Down(e *endpoint.Endpoint, cause error) {
+	t.forget(e)
 	for _, s := range t.matching(func(s *stream) bool { return s.e == e }) {
 		s.fail(fmt.Errorf("stream to %s: %w", s.remote, cause))
 	}

@@ -8,8 +8,8 @@ import (
 	"railyard/rma"
 )
 
-// sender is the write side of a stream. Like a TCP socket it copies what it accepts, so a write waits only for window credit, never for
-// the network, and a deadline leaves the stream usable.
+// sender is the write side of a stream. Like a TCP socket it copies what it accepts, so a write waits only for window credit and its
+// turn, never for an acknowledgement, and a deadline leaves the stream usable.
 //
 // Owner: stream.mu. Invariant: sent - freed <= window.
 type sender struct {
@@ -62,6 +62,12 @@ func (s *stream) writePiece(b []byte) (int, error) {
 	if bulk {
 		space = s.ringSpace()
 	}
+	if bulk && space == 0 {
+		if err := s.takeTurn(); err != nil {
+			return 0, err
+		}
+		defer s.turn.release()
+	}
 	pos, n, err := s.reserve(min(len(b), cmp.Or(space, maxData)))
 	if err != nil {
 		return 0, err
@@ -82,19 +88,27 @@ func (s *stream) writePiece(b []byte) (int, error) {
 func (s *stream) reserve(want int) (pos uint64, n int, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	credit, err := s.awaitCredit()
+	if err != nil {
+		return 0, 0, err
+	}
+	o, size := &s.out, min(uint64(want), credit)
+	o.sent += size + streamOverhead
+	o.pos += size
+	return o.pos - size, int(size), nil
+}
+
+// awaitCredit waits until the window has space, and returns how many bytes fit. Called with mu held.
+func (s *stream) awaitCredit() (uint64, error) {
 	for {
 		if err := s.writeError(); err != nil {
-			return 0, 0, err
+			return 0, err
 		}
-		o := &s.out
-		if free := o.window - (o.sent - o.freed); free > streamOverhead {
-			size := min(uint64(want), free-streamOverhead)
-			o.sent += size + streamOverhead
-			o.pos += size
-			return o.pos - size, int(size), nil
+		if free := s.out.window - (s.out.sent - s.out.freed); free > streamOverhead {
+			return free - streamOverhead, nil
 		}
 		if err := s.pause(&s.writeBy); err != nil {
-			return 0, 0, err
+			return 0, err
 		}
 	}
 }
