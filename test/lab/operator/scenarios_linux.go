@@ -11,6 +11,9 @@ import (
 // idleRate is the most that heartbeats and probes may take, in Mbit/s.
 const idleRate = 1
 
+// detourLimit is how long data may follow a changed route, as docs/networks.md states it.
+const detourLimit = 200 * time.Millisecond
+
 func (r *report) dataRate() int64 {
 	if r.untimed {
 		return 30e6
@@ -106,8 +109,11 @@ func unnamed(r *report, side lab.Side) {
 			must(s.Cut(nic, lab.Cut{Kind: lab.LinkDown, Where: side}))
 		}
 	}
+	time.Sleep(detourLimit)
+	detour := s.carried(0)
 	rate := s.rate(0, 2*r.period())
-	r.timed(rate < idleRate, "with both data NICs down it carries %.2f Mbit/s", rate)
+	r.timed(rate < idleRate, "with both data NICs down, %d bytes follow the default route within %s; then it carries %.2f Mbit/s",
+		detour, detourLimit, rate)
 	s.await("an idle management NIC", func() bool { return s.rate(0, r.period()/2) < idleRate })
 	must(s.Heal(2))
 	s.awaitProgress()
