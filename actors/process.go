@@ -54,6 +54,7 @@ func newProcess(p *peer, id string) *process {
 // SendUserMessage implements actor.Process. It waits, Config.SendWait at most, while the peer's
 // window is full.
 func (p *process) SendUserMessage(pid *actor.PID, message any) {
+	growStack(false)
 	o := takeOutgoing()
 	defer o.free()
 	err := p.preparePlain(o, message)
@@ -114,8 +115,7 @@ func (p *process) preparePlain(o *outgoing, message any) error {
 
 // send passes a plain Send to the route.
 //
-// An idle actor replies on a new goroutine, and growing that stack costs more than the reply. So the functions from here down to the
-// session's queue keep their frames small: they leave errors and rare cases to others.
+// The functions from here down to the socket keep their frames within sendDepth: they leave errors and rare cases to others.
 func (p *process) send(o *outgoing) error {
 	err := p.peer.route.TrySend(&o.Outgoing)
 	if err != nil && o.Patient && errors.Is(err, rma.ErrWindowFull) {
