@@ -29,6 +29,6 @@
 //
 // Invariant: the same seed gives the same world.
 //
-// Owner: a world owns everything in it. Usage: go run ./examples/replicator/sim --seeds 5000, or --mutants. Exit codes: 0 all
+// Owner: a world owns everything in it. Usage: go run ./examples/replicator/sim --seeds 5000 [--mutants]. Exit codes: 0 all
 // held, 1 something did not, 2 wrong usage. Start reading at world.go, then node.go.
 package main
