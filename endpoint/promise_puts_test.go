@@ -96,9 +96,13 @@ func TestPromise2EachOperationCompletesOnce(t *testing.T) {
 			}
 		}
 		work.Wait()
-		eventually(t, "each operation is answered", func() (bool, any) {
-			return counter.answered() == int(count), fmt.Sprint(counter.answered(), bd.a.sizes(), bd.b.sizes())
-		})
+		// Each fence costs a round trip, which is long on a busy machine: so the time limit is for a stall, not for the whole.
+		for seen := counter.answered(); seen < int(count); seen = counter.answered() {
+			eventually(t, "another operation is answered", func() (bool, any) {
+				return counter.answered() > seen, fmt.Sprint(counter.answered(), bd.a.sizes(), bd.b.sizes())
+			})
+		}
+		require.EqualValues(t, count, counter.answered())
 		ctx, done := context.WithTimeout(context.Background(), patience)
 		defer done()
 		require.NoError(t, bd.ab.Flush(ctx)) // a second answer would have come by now
