@@ -123,3 +123,21 @@ func TestDeadlineAndCloseEndAWriteBehindBusyStreams(t *testing.T) {
 		assert.Len(t, got, first+second, "exactly the counted bytes arrive")
 	})
 }
+
+func TestIncomingDataDoesNotCostAWriterItsTurn(t *testing.T) {
+	t.Parallel()
+	withBusyStreams(t, 4<<20, func(t *testing.T, b *busyStreams) {
+		from, to := b.open()
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			for err := error(nil); err == nil; time.Sleep(time.Millisecond) { // virtual
+				_, err = to.Write([]byte{1})
+			}
+		}()
+		defer func() { _ = to.Close(); <-done }()
+		require.NoError(t, from.SetWriteDeadline(time.Now().Add(2*time.Second)))
+		_, err := from.Write(make([]byte, 128<<10))
+		require.NoError(t, err)
+	})
+}

@@ -42,6 +42,7 @@ type stream struct {
 	mu sync.Mutex
 	// Owner of the rest: mu.
 	changed signal
+	stopped signal // writing has become impossible
 	closed  bool
 	failed  error // ends both directions
 	out     sender
@@ -67,7 +68,7 @@ func newStream(t *Table, e *endpoint.Endpoint, id uint64) *stream {
 func (s *stream) join(id, window uint64) {
 	s.opened, s.target, s.out.window = true, streamPrefix+strconv.FormatUint(id, 36), window
 	s.to = endpoint.NewRefOnce(s.target)
-	s.changed.broadcast()
+	s.wake()
 }
 
 // send sends a frame to the other end. It waits for nothing. mu is not held.
@@ -117,7 +118,7 @@ func (s *stream) CloseWrite() error {
 	}
 	first, pos := !s.out.fin, s.out.pos
 	s.out.fin = true
-	s.changed.broadcast()
+	s.wake()
 	s.mu.Unlock()
 	if err != nil {
 		return s.opError("close", err)
@@ -137,7 +138,7 @@ func (s *stream) Close() error {
 		return s.opError("close", net.ErrClosed)
 	}
 	s.closed = true
-	s.changed.broadcast()
+	s.wake()
 	region, live, finSent, pos := s.in.region, s.opened && s.failed == nil, s.out.fin, s.out.pos
 	s.mu.Unlock()
 	if region != nil {
@@ -166,7 +167,7 @@ func (s *stream) fail(err error) {
 	defer s.mu.Unlock()
 	if s.failed == nil {
 		s.failed = err
-		s.changed.broadcast()
+		s.wake()
 	}
 }
 
@@ -218,6 +219,14 @@ func (s *stream) await(ctx context.Context) error {
 	}
 }
 
+// wake announces a change. Called with mu held.
+func (s *stream) wake() {
+	s.changed.broadcast()
+	if s.closed || s.out.fin || s.failed != nil || s.out.over != nil {
+		s.stopped.broadcast()
+	}
+}
+
 // pause waits for a change, or until the deadline has passed. It is called with mu held, and gives it back meanwhile.
 func (s *stream) pause(d *deadline) error {
 	changed := s.changed.wait()
@@ -239,7 +248,7 @@ func (s *stream) frameIn(f *frame) {
 	}
 	s.mu.Lock()
 	err := s.apply(f)
-	s.changed.broadcast()
+	s.wake()
 	told, returned := s.opened && !s.closed, s.in.returnedRing()
 	s.mu.Unlock()
 	if returned != nil {

@@ -17,7 +17,7 @@ func (s *stream) takeTurn() error {
 	for {
 		s.mu.Lock()
 		_, err := s.awaitCredit()
-		changed := s.changed.wait()
+		stopped := s.stopped.wait() // not changed: a writer that wakes loses its place in the queue
 		s.mu.Unlock()
 		if err != nil {
 			return err
@@ -25,7 +25,7 @@ func (s *stream) takeTurn() error {
 		select {
 		case s.turn <- struct{}{}:
 			return nil
-		case <-changed:
+		case <-stopped:
 		case <-s.writeBy.wait():
 			return os.ErrDeadlineExceeded
 		}
