@@ -134,7 +134,7 @@ type Endpoint struct {
 	MessagesReceived uint64 `json:"messages_received"`
 	Completed        uint64 `json:"operations_completed"`
 	Rails            []Rail `json:"rails"`
-	// IndependentPaths counts the working rails that share no NIC. It is 0 in the state of a node of release 1f3871e.
+	// IndependentPaths counts the working rails that share no NIC. It is 0 in the state of a node of v0.1.0.
 	IndependentPaths int `json:"independent_paths"`
 }
 

@@ -10,7 +10,7 @@ import (
 	"railyard/examples/replicator/replica"
 )
 
-// Release 1f3871e forwards a client's bytes to the primary, and disconnects the client when the primary changes. This file speaks that
+// v0.1.0 forwards a client's bytes to the primary, and disconnects the client when the primary changes. This file speaks that
 // protocol in both roles, for rolling upgrades.
 
 const (

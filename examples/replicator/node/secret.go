@@ -27,7 +27,7 @@ func (cfg *Config) secrets() (secret, accepted []byte, err error) {
 	case cfg.AcceptSecretFile != "":
 		accepted, _, err = readSecret(cfg.AcceptSecretFile)
 	case !bytes.Equal(raw, secret):
-		accepted = raw // release 1f3871e counts a byte order mark as part of the key
+		accepted = raw // v0.1.0 counts a byte order mark as part of the key
 	}
 	return secret, accepted, err
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// version1 loads a store that release 1f3871e wrote: an adopted image, checkpointed records, and 4 more in the log when it was killed.
+// version1 loads a store that v0.1.0 wrote: an adopted image, checkpointed records, and 4 more in the log when it was killed.
 func version1(t *testing.T) (d *testDisk, image []byte) {
 	archive, err := zip.OpenReader("testdata/version1.zip")
 	require.NoError(t, err)
