@@ -15,6 +15,7 @@ import (
 
 	"railyard/endpoint/session"
 	"railyard/internal/feature"
+	"railyard/internal/paths"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/wire"
@@ -191,12 +192,13 @@ func (a *acceptance) run(ctx context.Context) error {
 		return a.refuse(wire.RefusalCode_INSECURE, "plaintext rail in an encrypted session")
 	}
 	a.e = e
-	if why := a.excluded(); why != nil {
+	serial, why := e.admitRail(a.path(), h.GetFirst())
+	if why != nil {
 		return a.refuse(wire.RefusalCode_LIMIT, why.Error())
 	}
 	id, g := wire.RailID(h.GetRail()), wire.Generation(h.GetGeneration())
-	ok, serial := false, uint64(0)
-	e.look(func() { ok, serial = e.over() == nil && e.s.Lane(id).Reserve(g), e.inventory.serial })
+	ok := false
+	e.look(func() { ok = e.over() == nil && e.s.Lane(id).Reserve(g) })
 	if !ok {
 		return a.refuse(wire.RefusalCode_STALE_GENERATION, fmt.Sprintf("generation %d of rail %d is not the newest", g, id))
 	}
@@ -214,10 +216,7 @@ func (a *acceptance) run(ctx context.Context) error {
 	}
 	l := e.newLink(id, g, session.Checksums(a.c, h))
 	m.dismiss(a.conn) // it is the rail's from here on: a shutdown must not kill it as an unfinished handshake
-	if !e.submit(&accepted{
-		id: id, path: a.path(), serial: serial,
-		message: &rail.Accepted{Generation: g, Conn: a.conn, Link: l},
-	}) {
+	if !e.acceptRail(id, a.path(), serial, &rail.Accepted{Generation: g, Conn: a.conn, Link: l}) {
 		return e.Err()
 	}
 	return nil
@@ -314,7 +313,7 @@ func (a *acceptance) endpoint(ctx context.Context) (*Endpoint, wire.RefusalCode,
 		case session.Replaces:
 			old.replaced(incarnation)
 		case session.Yields:
-			old.root.Send(old.pid, &yielded{})
+			old.yieldRails()
 			return old, wire.RefusalCode_OK, ""
 		case session.Busy:
 			return nil, wire.RefusalCode_BUSY, "this node opens the session"
@@ -376,8 +375,6 @@ func (a *acceptance) adopt(e *Endpoint) {
 	e.hs.key, e.hs.agreed, e.hs.agreedAt = a.key, true, a.m.now()
 	e.secured = a.channel != nil
 	e.hs.incarnation, e.hs.peerName = wire.NodeID(a.h.GetIncarnation()), a.h.GetName()
-	e.inventory.devices = a.h.GetDevices()
-	e.inventory.toldSerial = a.m.cards.current.Load().serial // the answer tells them
 	e.s.Yield()
 	e.s.SetProtocol(feature.Agree(a.c, a.h))
 	e.s.SetPeerLimits(a.h.GetWindow(), a.h.GetMaxMessage())
@@ -414,7 +411,6 @@ func (a *acceptance) answer() error {
 	err = errBroken // where this has a bug
 	e.locked(func(now time.Duration) {
 		cfg = e.s.Config()
-		e.inventory.toldSerial = max(e.inventory.toldSerial, local.serial)
 		union, err = e.s.ExchangeFenced(now, list)
 	})
 	if err != nil {
@@ -423,7 +419,7 @@ func (a *acceptance) answer() error {
 	answer := &wire.Answer{
 		Code: wire.RefusalCode_OK, Node: a.m.address, Incarnation: a.m.incarnation[:], Name: a.m.cfg.Name,
 		Nonce: a.h.GetNonce(), Session: a.h.GetSession(), Epoch: a.h.GetEpoch(), Devices: local.told,
-		Serial: local.serial, Device: a.device, Paths: a.answerPaths(),
+		Serial: local.serial, Device: a.device, Paths: e.helloReceived(a.h, a.conn.RemoteAddr(), local.serial),
 		Fenced: wire.FencedOf(union), Window: cfg.Window, MaxMessage: cfg.MaxMessage,
 	}
 	answer.Mac = session.AnswerProof(a.proof, a.c, a.h, answer)
@@ -439,7 +435,7 @@ func (a *acceptance) hearConfirm() error {
 		return a.unauthentic("confirmation failed authentication")
 	}
 	if feature.Agree(a.c, a.h).Features.Has(feature.Roles) { // otherwise the proof does not cover it
-		a.e.hearHandshakeReport(confirm.GetPaths())
+		a.e.confirmReceived(confirm.GetPaths())
 	}
 	list, err := wire.RetiredOf(confirm.GetFenced())
 	if err != nil {
@@ -448,4 +444,10 @@ func (a *acceptance) hearConfirm() error {
 	err = errBroken // where this has a bug
 	a.e.locked(func(now time.Duration) { _, err = a.e.s.ExchangeFenced(now, list) })
 	return err
+}
+
+// path returns the path of the connection being accepted. Its remote end is the address that the opener is bound to.
+func (a *acceptance) path() paths.Path {
+	local, pinned := a.m.cards.arrival(a.conn.LocalAddr())
+	return paths.Path{Pair: paths.Pair{Local: local, Remote: a.h.GetLocal()}, PinLocal: pinned, PinRemote: a.h.GetPinned()}
 }

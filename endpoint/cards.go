@@ -414,7 +414,7 @@ func (c *cards) tell(before *localDevices, news []rail.Event, back []string) {
 		return
 	}
 	for _, e := range m.all() {
-		e.root.Send(e.pid, &devicesChanged{back: back})
+		e.nicsChanged(back)
 	}
 }
 
@@ -427,4 +427,4 @@ func (c *cards) log(e rail.Event) {
 }
 
 // ErrDeviceGone is wrapped by the causes of the DeviceGone and RailEnded events when a NIC was missing for too long.
-var ErrDeviceGone = errors.New("the NIC was unavailable")
+var ErrDeviceGone = paths.ErrNICGone

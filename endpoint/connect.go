@@ -187,9 +187,7 @@ func timedOut(err error) bool {
 // cause returns why the search has not succeeded so far, or otherwise if nothing has failed.
 func (s *search) cause(otherwise error) error {
 	if e := s.found.Load(); e != nil {
-		e.mu.Lock()
-		defer e.mu.Unlock()
-		return cmp.Or(e.lastFailure, otherwise)
+		return cmp.Or(e.railFailure(), otherwise)
 	}
 	if err := s.failure.Load(); err != nil {
 		return *err

@@ -118,9 +118,6 @@ func (e *Endpoint) shakeHands(ctx context.Context, id wire.RailID, g wire.Genera
 	if err := conn.SetDeadline(time.Time{}); err != nil {
 		return nil, fmt.Errorf("rail to %s: %w", e.address, err)
 	}
-	if hello.GetFirst() {
-		e.root.Send(e.pid, &agreed{})
-	}
 	return l, nil
 }
 
@@ -230,7 +227,7 @@ func (e *Endpoint) hello(id wire.RailID, g wire.Generation, with *greeting, conn
 		return nil, &RefusedError{Peer: e.address, Code: wire.RefusalCode_BUSY, Reason: "superseded by the peer's session"}
 	}
 	err = errBroken //nolint:wastedassign // what it gives where this has a bug: release recovers
-	local, remote := e.devicesOf(id)
+	local, remote, pinned := e.railEnds(id)
 	h = &wire.Hello{
 		Features: e.m.offer(conn), Node: e.m.address, Incarnation: e.m.incarnation[:], Name: e.m.cfg.Name,
 		Challenge: c.GetNonce(), Nonce: make([]byte, wire.NonceSize), Target: e.address, TargetIncarnation: c.GetIncarnation(),
@@ -240,9 +237,7 @@ func (e *Endpoint) hello(id wire.RailID, g wire.Generation, with *greeting, conn
 	}
 	e.m.random(h.Nonce)
 	e.m.cfg.offer.Hello(c, h)
-	if r := e.record(id); r != nil && feature.Agree(c, h).Features.Has(feature.Paths) {
-		h.Pinned = r.path.PinLocal
-	}
+	h.Pinned = pinned && feature.Agree(c, h).Features.Has(feature.Paths)
 	if h.First && len(e.m.cfg.Secret) == 0 {
 		h.Token = e.hs.token
 	}
@@ -287,20 +282,11 @@ func (e *Endpoint) takeAnswer(with *greeting, h *wire.Hello, a *wire.Answer) (*w
 	if err != nil {
 		return nil, err
 	}
-	union, news, err := e.agree(with, h, a, list)
-	if news {
-		e.root.Send(e.pid, &devicesTold{})
-	}
+	union, err := e.agree(with, h, a, list)
 	if err != nil {
 		return nil, err
 	}
-	if h.GetFirst() {
-		e.hearReport(a.GetPaths())
-		e.survey()
-	} else {
-		e.hearHandshakeReport(a.GetPaths())
-	}
-	confirm := &wire.Confirm{Fenced: wire.FencedOf(union), Paths: e.handshakeReport()}
+	confirm := &wire.Confirm{Fenced: wire.FencedOf(union), Paths: e.answerReceived(h, a)}
 	confirm.Mac = session.ConfirmProof(key, c, h, confirm)
 	return confirm, nil
 }
@@ -316,29 +302,21 @@ func (e *Endpoint) believe(h *wire.Hello, code wire.RefusalCode) {
 	}
 }
 
-// agree takes over an answer that was checked. news: the actor has to look at the peer's devices.
-func (e *Endpoint) agree(with *greeting, h *wire.Hello, a *wire.Answer, list []wire.Retired) (union []wire.Retired, news bool, err error) {
+// agree takes over an answer that was checked.
+func (e *Endpoint) agree(with *greeting, h *wire.Hello, a *wire.Answer, list []wire.Retired) (union []wire.Retired, err error) {
 	e.mu.Lock()
 	defer e.release()
 	if err := e.over(); err != nil || !e.hs.opener {
-		return nil, false, join(rail.ErrSuperseded, err)
+		return nil, join(rail.ErrSuperseded, err)
 	}
 	err = errBroken //nolint:wastedassign // what it gives where this has a bug: release recovers
-	first := !e.hs.agreed
-	if first {
+	if !e.hs.agreed {
 		e.hs.agreed, e.hs.agreedAt, e.secured = true, e.m.now(), with.channel != nil
 		e.s.SetProtocol(feature.Agree(with.challenge, h))
 		e.s.SetPeerLimits(a.GetWindow(), a.GetMaxMessage())
 	}
-	if r := e.record(wire.RailID(h.GetRail())); r != nil && e.network.entry.Address == "" {
-		e.enter(r, a.GetDevice())
-	}
-	news = e.learn(&wire.Devices{Serial: a.GetSerial(), Devices: a.GetDevices()})
-	if first { // agreed sees to it
-		news, e.inventory.news = false, nil
-	}
 	union, err = e.s.ExchangeFenced(e.m.now(), list)
-	return union, news, err
+	return union, err
 }
 
 func writeHandshake(conn rail.Conn, k wire.Kind, m proto.Message) error {

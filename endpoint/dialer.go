@@ -87,23 +87,6 @@ func (m *Manager) dial(ctx context.Context, d paths.Dial) (rail.Conn, error) {
 	return won[0], nil
 }
 
-// railDialer is a transport that dials on the path of one rail.
-type railDialer struct {
-	rail.Kind
-	e *Endpoint
-	r *railRecord
-}
-
-// Dial implements rail.Kind.
-func (k railDialer) Dial(ctx context.Context, _, _ string) (rail.Conn, error) {
-	var d paths.Dial
-	var excluded error
-	if k.e.look(func() { d, excluded = k.r.dial, k.e.exclusion(k.e.policyOf(k.r.path)) }); excluded != nil {
-		return nil, excluded
-	}
-	return k.e.m.dial(ctx, d)
-}
-
 // visit connects, calls talk, and closes the connection.
 func (m *Manager) visit(ctx context.Context, d paths.Dial, talk func(rail.Conn) error) error {
 	dialing, done := context.WithTimeout(ctx, dialTimeout)

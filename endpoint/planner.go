@@ -260,3 +260,51 @@ func (a *endpointActor) warn(summary string, at paths.Pair, cause error) {
 	e.m.caution(summary, fields...)
 	e.m.cfg.Events.Publish(rail.Event{Kind: rail.DeviceWarning, Peer: e.address, Local: at.Local, Remote: at.Remote, Cause: cause})
 }
+
+// search starts a search if one is called for.
+func (a *endpointActor) search(ctx actor.Context) {
+	a.e.watchForExit()
+	e, self := a.e, ctx.Self()
+	if a.searching || !e.silent() {
+		return
+	}
+	e.mu.Lock()
+	opener, agreed, failed := e.hs.opener, e.hs.agreed, e.lastFailure != nil
+	e.mu.Unlock()
+	switch rails := e.records(); {
+	case !opener:
+		a.searching = true
+		e.m.track(func() {
+			defer e.root.Send(self, &searched{})
+			e.searchOpener()
+		})
+	case !agreed && failed && len(rails) == 1 && paths.Routed(rails[0].local):
+		a.searching = true
+		e.m.track(func() {
+			result := &searched{}
+			defer e.root.Send(self, result)
+			result.found = e.relocate(rails[0].remote, rails[0].dial)
+		})
+	}
+}
+
+// searched moves the first rail to where the peer was found, and searches on if the peer is still silent.
+func (a *endpointActor) searched(ctx actor.Context, found *contact) {
+	e := a.e
+	a.searching = false
+	e.mu.Lock()
+	move := found != nil && e.hs.opener && !e.hs.agreed && e.over() == nil
+	if move {
+		e.lastFailure = nil
+	}
+	e.mu.Unlock()
+	if move {
+		for _, r := range e.records() {
+			a.end(ctx, r.id, errReplaced)
+		}
+		a.open(ctx, *found)
+	}
+	if !e.m.closing.Load() {
+		a.search(ctx)
+	}
+}

@@ -65,15 +65,6 @@ func (e *Endpoint) recognize(c contact, asked time.Duration) bool {
 	return greeting == session.Meant
 }
 
-// probeRails makes all rails send a heartbeat, so that idle ones soon notice a peer that is gone.
-func (e *Endpoint) probeRails() {
-	for _, r := range e.records() {
-		if r.pid != nil {
-			e.root.Send(r.pid, &rail.Probe{})
-		}
-	}
-}
-
 // sendProbe sends a probe hello, and returns the time until its answer.
 func (e *Endpoint) sendProbe(ctx context.Context, d paths.Dial, report []byte, padding int) (rtt time.Duration, err error) {
 	m := e.m
@@ -136,16 +127,7 @@ func (a *acceptance) answerProbe() error {
 	if !e.Has(feature.Paths) {
 		return a.refuse(wire.RefusalCode_BUSY, "the session's first handshake is not complete")
 	}
-	if len(h.GetPaths()) == 0 { // a check, which may have added to the ARP cache
-		e.root.Send(e.pid, &resurvey{})
-	} else { // a report comes this way only while all rails are silent at the peer
-		for _, r := range e.records() {
-			if r.pid != nil {
-				e.root.Send(r.pid, &rail.PeerHearsNothing{})
-			}
-		}
-		e.hearReport(h.GetPaths())
-	}
+	e.probeReceived(h.GetPaths())
 	answer := &wire.Answer{Node: m.address, Incarnation: m.incarnation[:], Nonce: h.GetNonce(),
 		Session: h.GetSession(), Padding: h.GetPadding()}
 	answer.Mac = session.AnswerProof(a.proof, a.c, h, answer)

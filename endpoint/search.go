@@ -4,8 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/asynkron/protoactor-go/actor"
-
 	"railyard/internal/paths"
 )
 
@@ -19,58 +17,6 @@ const searchInterval = 400 * time.Millisecond
 func (e *Endpoint) silent() (silent bool) {
 	e.look(func() { silent = e.over() == nil && e.s.Silent() })
 	return silent
-}
-
-// search starts a search if one is called for.
-func (a *endpointActor) search(ctx actor.Context) {
-	a.e.watchForExit()
-	e, self := a.e, ctx.Self()
-	if a.searching || !e.silent() {
-		return
-	}
-	e.mu.Lock()
-	opener, agreed, failed := e.hs.opener, e.hs.agreed, e.lastFailure != nil
-	e.mu.Unlock()
-	switch rails := e.records(); {
-	case !opener:
-		a.searching = true
-		e.m.track(func() {
-			defer e.root.Send(self, &searched{})
-			e.searchOpener()
-		})
-	case !agreed && failed && len(rails) == 1 && paths.Routed(rails[0].local):
-		a.searching = true
-		e.m.track(func() {
-			result := &searched{}
-			defer e.root.Send(self, result)
-			if c, err := e.locatePeer(rails[0].remote); err == nil && c.node == e.address && c.dial != rails[0].dial {
-				result.found = &c
-			} else {
-				e.sleepUntil(e.m.now() + searchInterval)
-			}
-		})
-	}
-}
-
-// searched moves the first rail to where the peer was found, and searches on if the peer is still silent.
-func (a *endpointActor) searched(ctx actor.Context, found *contact) {
-	e := a.e
-	a.searching = false
-	e.mu.Lock()
-	move := found != nil && e.hs.opener && !e.hs.agreed && e.over() == nil
-	if move {
-		e.lastFailure = nil
-	}
-	e.mu.Unlock()
-	if move {
-		for _, r := range e.records() {
-			a.end(ctx, r.id, errReplaced)
-		}
-		a.open(ctx, *found)
-	}
-	if !e.m.closing.Load() {
-		a.search(ctx)
-	}
 }
 
 // sleepUntil reports whether the endpoint still lives at the given time.
@@ -109,11 +55,19 @@ func (e *Endpoint) searchOpener() {
 			if err != nil || !e.recognize(c, asked) {
 				return
 			}
-			var implied uint64
-			e.look(func() { implied = e.network.implied })
-			if report, _ := e.report(implied); report != nil && e.silent() {
+			if report := e.probeReport(); report != nil && e.silent() {
 				_, _ = e.sendProbe(e.m.ctx, c.dial, report, 0) // the next round tries again
 			}
 		})
 	}
+}
+
+// relocate looks for a peer whose first handshake at remote fails. It returns another way to reach it than tried, or else nil
+// after a pause.
+func (e *Endpoint) relocate(remote string, tried paths.Dial) *contact {
+	if c, err := e.locatePeer(remote); err == nil && c.node == e.address && c.dial != tried {
+		return &c
+	}
+	e.sleepUntil(e.m.now() + searchInterval)
+	return nil
 }

@@ -111,14 +111,6 @@ func (e *Endpoint) exclusion(p paths.Policy) error {
 	return nil
 }
 
-// excluded returns why the connection may not become a rail, or nil. A session may begin on any path.
-func (a *acceptance) excluded() (why error) {
-	if path := a.path(); !a.h.GetFirst() {
-		a.e.look(func() { why = a.e.exclusion(a.e.policyOf(path)) })
-	}
-	return why
-}
-
 // openingGrace is how long a session that began on another rail waits for an active one.
 const openingGrace = time.Second
 

@@ -217,27 +217,3 @@ func (e *Endpoint) hearHandshakeReport(report []byte) {
 func (m *Manager) namesNICs() bool {
 	return !m.discovers() && !slices.ContainsFunc(m.cfg.Bindings, rail.Binding.Wildcard)
 }
-
-// answerPaths notes what a hello says about the opener. It returns the report that goes into the answer.
-func (a *acceptance) answerPaths() []byte {
-	e := a.e
-	e.mu.Lock()
-	e.inventory.devices = a.h.GetDevices()
-	e.network.sameHost = own(a.m.cards.current.Load().nets, a.conn.RemoteAddr())
-	e.mu.Unlock()
-	if !a.h.GetFirst() {
-		return e.handshakeReport()
-	}
-	e.survey()
-	report, serial := e.report(0)
-	if serial == 1 { // later ones are also sent as messages, in case this answer is lost
-		e.markReported(serial)
-	}
-	return report
-}
-
-// path returns the path of the connection being accepted. Its remote end is the address that the opener is bound to.
-func (a *acceptance) path() paths.Path {
-	local, pinned := a.m.cards.arrival(a.conn.LocalAddr())
-	return paths.Path{Pair: paths.Pair{Local: local, Remote: a.h.GetLocal()}, PinLocal: pinned, PinRemote: a.h.GetPinned()}
-}

@@ -2,6 +2,7 @@ package paths
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"time"
 )
@@ -27,6 +28,9 @@ type Rail struct {
 	Path
 	State State
 }
+
+// ErrNICGone is the reason to end the rails in Plan.Gone. Users know it as endpoint.ErrDeviceGone.
+var ErrNICGone = errors.New("the NIC was unavailable")
 
 // Plan is what to do now.
 type Plan struct {
