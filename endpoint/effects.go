@@ -216,9 +216,5 @@ func (e *Endpoint) undelivered(f *session.Effect) {
 	if m.Sender != nil {
 		out.Sender = NewRef(m.Sender.S)
 	}
-	err := f.Err
-	if !errors.Is(err, rma.ErrMalformed) {
-		err = rma.Unknown(err)
-	}
-	e.m.giveBack(e, out, err)
+	e.m.giveBack(e, out, f.Err)
 }

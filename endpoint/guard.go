@@ -21,7 +21,7 @@ import (
 // another one, which is closed and empty, so that nobody else has to know.
 
 // errBroken is what a call gives in the course of which the session had a bug.
-var errBroken = fmt.Errorf("endpoint: closed after an internal panic: %w", join(rma.ErrOutcomeUnknown, rma.ErrEndpointDown))
+var errBroken = fmt.Errorf("endpoint: closed after an internal panic: %w", rma.ErrEndpointDown)
 
 // locked runs f on the session, and then carries out what it asks for.
 func (e *Endpoint) locked(f func(now time.Duration)) {
@@ -158,7 +158,7 @@ func (e *Endpoint) breakDown(bug any) {
 // giveUp puts an empty session in the place of the one that had a bug. Called with the lock held.
 func (e *Endpoint) giveUp(bug any) *wreck {
 	w := &wreck{s: e.s}
-	w.cause = fmt.Errorf("internal panic in the session with %s (%v): %w", e.address, bug, join(rma.ErrOutcomeUnknown, rma.ErrEndpointDown))
+	w.cause = fmt.Errorf("internal panic in the session with %s (%v): %w", e.address, bug, rma.ErrEndpointDown)
 	for _, c := range e.carriers {
 		w.carriers = append(w.carriers, c)
 	}
@@ -199,11 +199,13 @@ func (e *Endpoint) windUp(w *wreck) {
 	e.life.unwound()
 	clear(e.carriers)
 	e.mu.Unlock()
+	// The session could not complete these: a transport was still using them, or its records are damaged.
+	unknown := rma.Unknown(w.cause)
 	for _, o := range left {
-		e.attempt("completing an operation", func() { o.complete(e, w.cause) })
+		e.attempt("completing an operation", func() { o.complete(e, unknown) })
 	}
 	if !whole {
-		e.tellUnknown(w.cause)
+		e.tellUnknown(unknown)
 	}
 	e.tellHeld(held, w.cause)
 	e.end(w.why)

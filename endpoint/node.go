@@ -66,10 +66,10 @@ func (n *nodeActor) HandleFailure(system *actor.ActorSystem, sup actor.Superviso
 	_, message, sender := actor.UnwrapEnvelope(message)
 	n.m.log.Error("internal panic in the endpoint actor; closing the endpoint", zap.String("peer", e.address),
 		zap.Any("panic", reason), zap.String("message", fmt.Sprintf("%T", message)))
-	cause := fmt.Errorf("internal panic in the endpoint (%v): %w", reason, join(rma.ErrOutcomeUnknown, rma.ErrEndpointDown))
+	cause := fmt.Errorf("internal panic in the endpoint (%v): %w", reason, rma.ErrEndpointDown)
 	root, self := system.Root, n.m.node
 	e.depart(cause, func() {
-		e.cleanUp(message, sender, cause)
+		e.cleanUp(message, sender, rma.Unknown(cause))
 		root.Send(self, &revive{child: child})
 	})
 }

@@ -169,7 +169,7 @@ var calls = map[string]func(bd *bed, e *Endpoint, c *chores){
 	"Leave": func(bd *bed, e *Endpoint, _ *chores) {
 		ctx, done := context.WithTimeout(context.Background(), time.Minute)
 		defer done()
-		require.ErrorIs(bd.t, e.leave(ctx), rma.ErrOutcomeUnknown)
+		require.ErrorIs(bd.t, e.leave(ctx), rma.ErrEndpointDown)
 	},
 }
 
@@ -266,7 +266,7 @@ func bugEnds(t *testing.T, bd *bed, dialer, told bool, bug func(e *Endpoint, c *
 		}
 		require.ErrorIs(t, e.Err(), rma.ErrEndpointDown)
 	}
-	require.ErrorIs(t, broken.Err(), rma.ErrOutcomeUnknown)
+	require.ErrorContains(t, broken.Err(), "internal panic")
 	unknown := 0
 	for _, err := range open.outcomes() {
 		if isOneOf(err, rma.ErrOutcomeUnknown) {

@@ -3,7 +3,6 @@ package session
 import (
 	"fmt"
 
-	"railyard/rma"
 	"railyard/wire"
 )
 
@@ -80,11 +79,7 @@ func (s *Session) refusalsIn(g *Generation, list wire.Refusals) {
 		if r.Code == wire.CodeRevoked {
 			s.doubt(o)
 		}
-		if r.Code == wire.CodeFault || r.Code == wire.CodeInternal { // unlike the others, these do not stop its other chunks
-			s.fail(o, &rma.OpError{Op: "put", ID: o.ID, Err: rma.CodeError(r.Code)})
-			continue
-		}
-		s.finish(o, &rma.OpError{Op: "put", ID: o.ID, Err: rma.CodeError(r.Code)})
+		s.putRefused(o, r.Code)
 	}
 }
 

@@ -176,8 +176,8 @@ func (s *Session) verdictIn(v wire.Verdict) {
 		case wire.CodeCanceled:
 			c.op.quits = true
 			s.finishCanceled(c.op, fmt.Errorf("operation %d: %w", v.Op, rma.ErrCanceled))
-		default:
-			s.finish(c.op, fmt.Errorf("operation %d: %w", v.Op, rma.CodeError(v.Code)))
+		default: // no release sends another code, so it promises nothing
+			s.finish(c.op, rma.Unknown(fmt.Errorf("operation %d: %w", v.Op, rma.CodeError(v.Code))))
 		}
 		return
 	}

@@ -30,6 +30,10 @@ func (s *Session) faultCode() wire.Code {
 func (s *Session) fault(o *Op) {
 	o.padded = true
 	s.send.unreadableMessage = s.send.unreadableMessage || o.Kind == LargeMessage
+	if o.Kind == LargeMessage && o.transmitted() { // unlike a put, it cannot be canceled to learn its outcome
+		s.fail(o, rma.Unknown(errLocalFault))
+		return
+	}
 	s.fail(o, errLocalFault)
 }
 
@@ -38,7 +42,7 @@ func (s *Session) fault(o *Op) {
 func (g *Generation) endTorn() {
 	switch s := g.s; {
 	case s.send.unreadableMessage:
-		s.Close(s.now, rma.Unknown(fmt.Errorf("%w: the payload of a message is unreadable: %w", rma.ErrEndpointDown, rma.ErrFault)))
+		s.Close(s.now, fmt.Errorf("%w: the payload of a message is unreadable: %w", rma.ErrEndpointDown, rma.ErrFault))
 	case g.tx.torn:
 		s.fence(g, errTornFrame)
 	}

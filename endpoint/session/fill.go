@@ -349,9 +349,9 @@ func (g *Generation) Wrote(now time.Duration, out *rma.Gather, n int) error {
 	done := g.settlePlan(out, n)
 	g.tx.writing = false
 	g.failUnreadable(out)
+	out.Reset() // before anything is unpinned: after a panic, the owner writes whatever out still holds
 	g.endCaptures()
 	g.unpinPlan()
-	out.Reset()
 	if done < len(g.tx.plan) {
 		g.returnPlan(g.tx.plan[done:])
 	}

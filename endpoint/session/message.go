@@ -2,7 +2,6 @@ package session
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"railyard/rma"
@@ -140,27 +139,6 @@ func (s *Session) undelivered(q *queued, err error) {
 		m.Payload = q.large.Data
 	}
 	s.effect(Effect{Kind: Undelivered, Message: m, Err: err})
-}
-
-// abandonMessages gives up every message that is not acknowledged: the session is over.
-func (s *Session) abandonMessages(err error) {
-	s.abandonRetained(err)
-	for _, c := range s.send.channels {
-		for _, seg := range slices.Concat(c.flight.all(), c.waiting.all()) {
-			seg.shared = true
-			for _, q := range seg.unreleased() {
-				if !q.void() {
-					s.undelivered(&q, err)
-				}
-			}
-		}
-		*c = channel{}
-	}
-	for _, o := range s.bodies { // their placeholders may have been acknowledged long ago
-		if o.Kind == LargeMessage {
-			s.undelivered(o.envelope(), err)
-		}
-	}
 }
 
 // Room tells whether a message with that payload and headers would find room now.

@@ -132,7 +132,7 @@ func (f *filler) wayOf(o *Op) (way, *remote) {
 		return byFrames, nil
 	default:
 		g.s.stats.Refused++
-		g.s.finish(o, &rma.OpError{Op: "put", ID: o.ID, Err: rma.CodeError(code)})
+		g.s.putRefused(o, code)
 		return byNone, nil
 	}
 }

@@ -49,12 +49,11 @@ func (s *Session) largeEnded(o *Op) {
 	delete(s.send.retained, target)
 }
 
-// abandonRetained reports every retained message as undelivered.
-func (s *Session) abandonRetained(err error) {
-	for _, target := range slices.Sorted(maps.Keys(s.send.retained)) {
-		for _, q := range s.send.retained[target] {
-			s.undelivered(&q, err)
-		}
+// takeRetained removes and returns all retained messages, sorted by target.
+func (m *messageSender) takeRetained() (all []queued) {
+	for _, target := range slices.Sorted(maps.Keys(m.retained)) {
+		all = append(all, m.retained[target]...)
 	}
-	s.send.retained = nil
+	m.retained = nil
+	return all
 }

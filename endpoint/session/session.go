@@ -110,7 +110,8 @@ const (
 	MapWanted
 	// Unmap: Release Mapping.
 	Unmap
-	// Undelivered: Message of ours is not known to have arrived, and will not be sent again; Err says why.
+	// Undelivered: Message of ours is not known to have arrived, and will not be sent again; Err says why. Unless Err is
+	// rma.ErrOutcomeUnknown, the message is never delivered.
 	Undelivered
 )
 
@@ -243,7 +244,8 @@ func (s *Session) Identity() *Identity { return s.identity }
 // Closed is why the session is over; nil while it lives.
 func (s *Session) Closed() error { return s.closed }
 
-// Close ends the session: every open operation completes with err, every generation is fenced.
+// Close ends the session and fences every generation. Open operations and unacknowledged messages fail with err, which is wrapped in
+// rma.ErrOutcomeUnknown for those that have been handed to a transport, even in part.
 func (s *Session) Close(now time.Duration, err error) {
 	if s.closed != nil {
 		return
@@ -257,14 +259,7 @@ func (s *Session) Close(now time.Duration, err error) {
 			s.fence(g, err)
 		}
 	}
-	for _, o := range s.origin.ops.inOrder() {
-		s.reopen(o)
-		s.finish(o, err)
-	}
-	s.abandonMessages(err)
-	for _, o := range append(s.target.answers(), s.bodies...) {
-		s.finish(o, err)
-	}
+	s.failOpenWork(err)
 	s.origin.cancels, s.origin.forget, s.origin.forgetAt, s.origin.owed = nil, nil, 0, nil
 	s.effect(Effect{Kind: Room})
 }

@@ -1,5 +1,7 @@
 package main
 
+const outcomeFile = "endpoint/session/outcome.go"
+
 // epochMutants break what separates one life of a node, or of a session, from the next.
 var epochMutants = []mutant{
 	{name: "offers-unsigned", rule: "8", bug: "the proofs do not cover the offers, so features can be removed on the way",
@@ -38,18 +40,15 @@ var epochMutants = []mutant{
 `, `	case !agreed || (known == said && !«on»):
 `}}},
 	{name: "messages-end-with-their-epoch", rule: "8", profile: "crashes", bug: "what had not arrived when its epoch ended is dropped without a word",
-		edits: []edit{{sessionFile, `	s.abandonMessages(err)
+		edits: []edit{{outcomeFile, `	s.abandonMessages(cause, unknown)
 `, `	if !«on» {
-		s.abandonMessages(err)
-	}
+	«old»	}
 `}}},
 	{name: "operations-outlive-their-epoch", rule: "8", profile: "crashes", bug: "what was open when its epoch ended never completes",
-		edits: []edit{{sessionFile, `		s.reopen(o)
-		s.finish(o, err)
-`, `		if !«on» {
-			s.reopen(o)
-			s.finish(o, err)
-		}
+		edits: []edit{{outcomeFile, `	unknown := rma.Unknown(cause)
+`, `«old»	if «on» {
+		ops = nil
+	}
 `}}},
 	{name: "generation-reused", rule: "7", profile: "resets", bug: "a rail's next connection has the number of the one before",
 		edits: []edit{

@@ -19,8 +19,7 @@ var vectorMutants = []mutant{
 // faultMutants break the handling of memory that faults.
 var faultMutants = []mutant{
 	{name: "fault-ends-put-at-once", rule: "P3", profile: "bad-memory", bug: "a put fails while its other chunks still land",
-		edits: []edit{{ackFile, `r.Code == wire.CodeFault || r.Code == wire.CodeInternal {`,
-			`(r.Code == wire.CodeFault || r.Code == wire.CodeInternal) && !«on» {`}}},
+		edits: []edit{{outcomeFile, `	if o.refusedWhole(code) {`, `	if o.refusedWhole(code) || «on» {`}}},
 	{name: "fault-not-refused", rule: "P2", profile: "bad-memory", bug: "a payload that could not be stored is acknowledged",
 		edits: []edit{{"endpoint/session/fault.go", `	if l.op != nil {
 `, `	if «on» {

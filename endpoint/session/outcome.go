@@ -1,0 +1,143 @@
+package session
+
+import (
+	"math"
+	"slices"
+
+	"railyard/rma"
+	"railyard/wire"
+)
+
+// This file decides which failures are certain, and which are rma.ErrOutcomeUnknown (rule 15).
+//
+// Closing a connection does not stop the kernel or the NIC from delivering what it holds. So when a session ends, whatever was handed
+// to a transport and is not acknowledged may still take effect at the peer. Everything else fails with the plain cause, and is never
+// written afterwards, because Fill plans nothing for a closed session.
+
+// failOpenWork completes every operation and reports every unacknowledged message of a session that has just been closed.
+func (s *Session) failOpenWork(cause error) {
+	for _, l := range s.lanes {
+		if l == nil {
+			continue
+		}
+		for _, g := range l.gens {
+			g.tx.assumeWritten()
+		}
+	}
+	ops := s.origin.ops.inOrder()
+	for _, o := range ops {
+		s.reopen(o)
+	}
+	unknown := rma.Unknown(cause)
+	oldest := s.oldestUnconfirmedWave(slices.Concat(ops, s.bodies))
+	for _, o := range ops {
+		// A flush sends nothing itself, but its caller asks about all the work before it.
+		if o.transmitted() || o.Kind == Flush && oldest < o.wave {
+			s.finish(o, unknown)
+		} else {
+			s.finish(o, cause)
+		}
+	}
+	s.abandonMessages(cause, unknown)
+	for _, o := range append(s.target.answers(), s.bodies...) {
+		s.finish(o, cause)
+	}
+}
+
+// assumeWritten marks everything in the write call in progress as begun. The call may yet pass all of it to the kernel.
+func (tx *writeHalf) assumeWritten() {
+	for i := range tx.plan {
+		switch p := &tx.plan[i]; {
+		case p.seg != nil:
+			p.seg.begun = true
+		case p.op != nil:
+			p.op.begun = true
+		case p.puts != nil:
+			for _, o := range p.puts.ops {
+				o.begun = true
+			}
+		}
+	}
+}
+
+// transmitted reports whether any part of the operation has been handed to a transport.
+func (o *Op) transmitted() bool {
+	if v := o.vector; v != nil && o.Kind == Get {
+		return v.started > len(v.open) || slices.ContainsFunc(v.open, (*Op).transmitted)
+	}
+	return o.begun
+}
+
+// oldestUnconfirmedWave returns the oldest wave with transmitted and unconfirmed work, or math.MaxUint64 if there is none.
+func (s *Session) oldestUnconfirmedWave(ops []*Op) uint64 {
+	oldest := uint64(math.MaxUint64)
+	for _, o := range ops {
+		if !o.piece && !o.ended && o.transmitted() {
+			oldest = min(oldest, o.wave)
+		}
+	}
+	for _, c := range s.send.channels {
+		for _, seg := range c.flight.all() {
+			if !seg.begun || seg.released == seg.count {
+				continue
+			}
+			for _, r := range seg.series[seg.first:] {
+				if r.large == nil {
+					oldest = min(oldest, r.wave)
+				}
+			}
+		}
+	}
+	return oldest
+}
+
+// abandonMessages reports every unacknowledged message as undelivered. A small message shares the fate of its batch. A large one
+// cannot be delivered without its payload, so that alone decides.
+func (s *Session) abandonMessages(cause, unknown error) {
+	report := func(q *queued, transmitted bool) {
+		if q.large != nil {
+			transmitted = q.large.transmitted()
+		}
+		if transmitted {
+			s.undelivered(q, unknown)
+		} else {
+			s.undelivered(q, cause)
+		}
+	}
+	for _, q := range s.send.takeRetained() {
+		report(&q, true)
+	}
+	for _, c := range s.send.channels {
+		for _, seg := range slices.Concat(c.flight.all(), c.waiting.all()) {
+			seg.shared = true
+			for _, q := range seg.unreleased() {
+				if !q.void() {
+					report(&q, seg.begun)
+				}
+			}
+		}
+		*c = channel{}
+	}
+}
+
+// putRefused fails a put of which the target has refused a chunk. If its other chunks could still be stored, it is canceled first.
+func (s *Session) putRefused(o *Op, code wire.Code) {
+	err := &rma.OpError{Op: "put", ID: o.ID, Err: rma.CodeError(code)}
+	if o.refusedWhole(code) {
+		s.finish(o, err)
+	} else {
+		s.fail(o, err)
+	}
+}
+
+// refusedWhole reports whether a target that refuses one chunk of the operation with code refuses all later ones too.
+func (o *Op) refusedWhole(code wire.Code) bool {
+	switch code {
+	case wire.CodeRevoked, wire.CodeUnknownRegion, wire.CodeRights:
+		return true
+	case wire.CodeBounds: // each chunk claims the whole range, but each piece of a vectored put claims another
+		return o.vector == nil
+	default:
+		return false
+	}
+}

@@ -1,0 +1,138 @@
+package session
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"railyard/rma"
+	"railyard/wire"
+)
+
+var errClosedByTest = errors.New("closed by the test")
+
+// submit starts or sends one piece of work on the first session. It returns nil for a message.
+type submit func(h *table) *Op
+
+func submitOp(kind OpKind, size, pieces int) submit {
+	return func(h *table) *Op {
+		key := h.region.Key()
+		o := &Op{Kind: kind, Region: key.Region(), Token: key.Token()}
+		var list []rma.Piece
+		for i := range pieces {
+			list = append(list, rma.Piece{Offset: uint64(2 * i * size), Data: make([]byte, size)})
+		}
+		o.SetPieces(list)
+		h.s[0].Start(h.now, o)
+		return o
+	}
+}
+
+func submitMessage(size int) submit {
+	return func(h *table) *Op {
+		s := h.s[0]
+		require.NoError(h.t, s.Send(h.now, &Message{Target: s.Intern("target"), Type: s.Intern("type"), Payload: make([]byte, size)}))
+		return nil
+	}
+}
+
+// results returns the errors among the session's effects, by operation. That of a message has the key nil.
+func results(t *testing.T, s *Session) map[*Op]error {
+	t.Helper()
+	all := make(map[*Op]error)
+	for _, fx := range s.Effects(nil) {
+		if fx.Kind == Completed || fx.Kind == Undelivered {
+			require.NotContains(t, all, fx.Op, "reported twice")
+			all[fx.Op] = fx.Err
+		}
+	}
+	return all
+}
+
+func requireOutcome(t *testing.T, err error, unknown bool) {
+	t.Helper()
+	require.ErrorIs(t, err, errClosedByTest)
+	require.Equal(t, unknown, errors.Is(err, rma.ErrOutcomeUnknown), "%v", err)
+}
+
+func TestCloseReportsOnlyTransmittedWorkAsUnknown(t *testing.T) {
+	work := map[string]submit{
+		"small put": submitOp(Put, 100, 1), "large put": submitOp(Put, 200<<10, 1), "vectored put": submitOp(Put, 8<<10, 3),
+		"get": submitOp(Get, 100, 1), "vectored get": submitOp(Get, 100, 3),
+		"small message": submitMessage(100), "large message": submitMessage(wire.MaxInline + 1),
+	}
+	for name, start := range work {
+		for _, stage := range []string{"queued", "planned and not written", "being written", "written"} {
+			t.Run(name+" "+stage, func(t *testing.T) {
+				h := newHandTable(t, 0, 1)
+				s, g := h.s[0], h.gens[0][0]
+				o := start(h)
+				flush := &Op{Kind: Flush}
+				s.Start(h.now, flush)
+				h.carryOut(0)
+				var plan rma.Gather
+				if stage != "queued" {
+					require.True(t, g.Fill(h.now, &plan))
+				}
+				switch stage {
+				case "planned and not written":
+					require.NoError(t, g.Wrote(h.now, &plan, 0))
+				case "written":
+					require.NoError(t, g.Wrote(h.now, &plan, plan.Size()))
+				}
+				s.Close(h.now, errClosedByTest)
+				if stage == "being written" {
+					require.NoError(t, g.Wrote(h.now, &plan, plan.Size()))
+				}
+				got, unknown := results(t, s), stage == "being written" || stage == "written"
+				requireOutcome(t, got[o], unknown)
+				requireOutcome(t, got[flush], unknown)
+				require.False(t, g.Fill(h.now, &plan), "a closed session writes nothing")
+			})
+		}
+	}
+}
+
+func TestCloseFailsWorkBehindAFenceWithThePlainCause(t *testing.T) {
+	h := newHandTable(t, 0, 1)
+	h.stopped = h.gens[0][0]
+	sent := h.put(100, nil)
+	fenced := h.put(100, func(o *Op) { o.Fence = true })
+	h.s[0].Close(h.now, errClosedByTest)
+	requireOutcome(t, h.ended(sent), true)
+	requireOutcome(t, h.ended(fenced), false)
+	requireOutcome(t, h.ended(h.put(100, nil)), false)
+}
+
+func TestCloseDoesNotConfirmACancel(t *testing.T) {
+	t.Run("stream", func(t *testing.T) {
+		h := newHandTable(t, 0, 1)
+		h.stopped = h.gens[0][0]
+		o := h.put(32<<10, nil)
+		h.s[0].Cancel(h.now, o)
+		h.open(o, "the target has not answered")
+		h.s[0].Close(h.now, errClosedByTest)
+		requireOutcome(t, h.ended(o), true)
+	})
+	t.Run("RDMA writes after the verdict", func(t *testing.T) {
+		h, o, g := astray(t)
+		h.s[0].Close(h.now, errClosedByTest)
+		h.open(o, "the NIC still reads the source")
+		g.Drained(h.now)
+		requireOutcome(t, h.ended(o), true)
+	})
+}
+
+// The target checks each piece of a vectored put on its own, so one refusal does not stop the pieces on other rails.
+func TestRefusedVectoredPutIsCanceledBeforeItFails(t *testing.T) {
+	h := newHandTable(t, 0, 1)
+	g := h.gens[0][0]
+	h.stopped = g
+	o := submitOp(Put, 8<<10, 3)(h)
+	h.settle()
+	h.s[0].refusalsIn(g, wire.Refusals(nil).Add(wire.Refusal{Frame: 3, Op: o.ID, Code: wire.CodeBounds}))
+	h.open(o, "other pieces may still land")
+	h.s[0].verdictIn(wire.Verdict{Op: o.ID, Code: wire.CodeCanceled})
+	require.ErrorIs(t, h.ended(o), rma.ErrBounds)
+}
