@@ -27,47 +27,19 @@ func (m *Manager) Connect(ctx context.Context, address string) (*Endpoint, error
 	if err != nil {
 		return nil, err
 	}
-	m.lobby.mu.Lock()
-	until, waiting := m.lobby.serial, len(r.backlog.messages) > 0
-	m.lobby.mu.Unlock()
-	if waiting {
-		m.lobby.handOver(e)
-		m.lobby.wait(ctx, func() bool { return len(r.backlog.messages) == 0 || r.backlog.messages[0].serial > until })
-	}
+	r.awaitHandOver(ctx, e)
 	return e, nil
 }
 
-// resolve works off the backlog: each message goes to an endpoint, or is reported as undelivered.
-func (r *Route) resolve() {
-	for pause := time.Duration(0); r.unresolved(); {
-		time.Sleep(pause)
-		ctx, done := context.WithTimeout(r.m.ctx, r.m.cfg.OutageLimit)
-		s := &search{Route: r, resolver: true}
-		e, err := s.run(ctx)
-		done()
-		if err != nil {
-			s.warn(err)
-			r.giveUp(s.attempt, err) // later messages have not had an attempt
-			if pause = 0; !errors.Is(err, ErrOwnAddress) {
-				pause = 8 * lobbyPoll
-			}
-			continue
-		}
-		r.m.lobby.handOver(e)
-		pause = min(pause+lobbyPoll/2, 8*lobbyPoll) // any that remain wait for another address to be identified
+// connectBacklog makes one effort to connect on behalf of the route's backlog. If it fails, attempt identifies its last attempt.
+func (r *Route) connectBacklog() (e *Endpoint, attempt uint64, err error) {
+	ctx, done := context.WithTimeout(r.m.ctx, r.m.cfg.OutageLimit)
+	defer done()
+	s := &search{Route: r, resolver: true}
+	if e, err = s.run(ctx); err != nil {
+		s.warn(err)
 	}
-}
-
-// unresolved reports whether the route has a backlog. If not, its resolver must end.
-func (r *Route) unresolved() bool {
-	r.m.lobby.mu.Lock()
-	defer r.m.lobby.mu.Unlock()
-	if r.resolving = len(r.backlog.messages) > 0; !r.resolving {
-		if r.used = r.m.now(); r.node == r.m.address { // the name may move to another node
-			r.node = ""
-		}
-	}
-	return r.resolving
+	return e, s.attempt, err
 }
 
 // search is one effort to connect a route, by its resolver or by a caller of Connect.
@@ -143,11 +115,9 @@ func (s *search) find(ctx context.Context) (*Endpoint, error) {
 
 // try makes one attempt, and reports whether its result is final.
 func (s *search) try(ctx context.Context) (e *Endpoint, final bool, err error) {
-	m, l := s.m, &s.m.lobby
-	l.mu.Lock()
-	s.attempt = l.next()
-	known := s.node
-	l.mu.Unlock()
+	m := s.m
+	var known string
+	s.attempt, known = s.beginAttempt()
 	if s.address == m.address || known == m.address {
 		return nil, true, fmt.Errorf("%s: %w", s.address, ErrOwnAddress)
 	}
@@ -155,14 +125,11 @@ func (s *search) try(ctx context.Context) (e *Endpoint, final bool, err error) {
 		return e, true, nil
 	}
 	c, err := m.identify(ctx, s.address)
-	l.mu.Lock()
 	if err == nil && (c.node != m.address || c.incarnation == m.incarnation) {
-		s.node = c.node
-		l.version.Add(1)
+		s.identified(c.node)
 	} else if s.resolver {
-		s.failed = s.attempt
+		s.attemptFailed(s.attempt)
 	}
-	l.mu.Unlock()
 	if err == nil && c.incarnation == m.incarnation {
 		return nil, true, fmt.Errorf("%s: %w", s.address, ErrOwnAddress)
 	}
@@ -197,11 +164,7 @@ func (s *search) cause(otherwise error) error {
 
 // warn logs why the route does not connect, once until it has connected.
 func (r *Route) warn(cause error) {
-	r.m.lobby.mu.Lock()
-	first := cause != nil && !r.warned && !errors.Is(cause, ErrOwnAddress)
-	r.warned = r.warned || first
-	r.m.lobby.mu.Unlock()
-	if first {
+	if cause != nil && !errors.Is(cause, ErrOwnAddress) && r.warned.CompareAndSwap(false, true) {
 		r.m.caution("cannot connect to peer", zap.String("address", r.address), zap.Error(cause))
 	}
 }

@@ -195,7 +195,8 @@ func (r *Route) link(e *Endpoint) {
 		e.linked.serial, e.linked.at = l.next(), r.m.now()
 	}
 	l.version.Add(1)
-	r.node, r.warned = e.address, false
+	r.node = e.address
+	r.warned.Store(false)
 	r.to.Store(e)
 	r.hurry()
 }

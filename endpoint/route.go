@@ -18,13 +18,13 @@ type Route struct {
 	order   uint64 // of creation
 	to      atomic.Pointer[Endpoint]
 	retry   chan struct{} // ends the resolver's pause between attempts
+	warned  atomic.Bool   // a failure to connect has been logged since the last success
 
 	// Owner of the rest: Manager.lobby.mu.
 	backlog   backlog
 	resolving bool          // a goroutine works off the backlog
 	node      string        // the node that last answered at the address
 	failed    uint64        // lobby.serial at the start of the resolver's last failed attempt
-	warned    bool          // a failure to connect has been logged since the last success
 	dropped   bool          // the node has forgotten it
 	used      time.Duration // when it was made, or last started or stopped resolving
 }
