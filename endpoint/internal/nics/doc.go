@@ -1,0 +1,17 @@
+// Package nics tracks a node's local NICs and keeps a listener open on each.
+//
+// A device is one local address that the node listens on. Devices come and go while the node runs: a NIC is plugged in, DHCP assigns
+// another address, a driver is reloaded. After each change the [Tracker] scans the host, opens and closes listeners, and publishes a
+// new immutable [Snapshot], which any goroutine may read without a lock.
+//
+// A device that disappears is not removed at once, because its connections often survive a short absence:
+//
+//	present ⇄ missing → removed, after Config.RemoveAfter
+//
+// An address that the configuration names explicitly is never removed.
+//
+// The package knows nothing of peers or handshakes. It hands listeners to Config.Serve and reports changes to Config.Changed.
+//
+// Start reading at tracker.go. presence.go has the pure decision of what to open and close, and pinned.go the extra listeners that are
+// bound to one NIC.
+package nics

@@ -1,0 +1,227 @@
+package nics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"go.uber.org/zap"
+
+	"railyard/endpoint/internal/errs"
+	"railyard/rail"
+	"railyard/wire"
+)
+
+// Config is what a Tracker needs from its node. Only Bindings and Look may be empty.
+type Config struct {
+	// Bindings selects the NICs. If it is empty, all usable ones are used.
+	Bindings []rail.Binding
+	// Kinds are the transports, by name.
+	Kinds map[string]rail.Kind
+	// Look lists the host's NICs. The default asks the kernel.
+	Look func() (rail.Host, error)
+	// RemoveAfter is how long a device may be missing before its listener is closed.
+	RemoveAfter time.Duration
+
+	// Serve accepts connections until the listener is closed. It is called through Go, with the device's advertised address.
+	Serve func(l rail.Listener, advertised string)
+	// Changed is called after the devices or the kernel's routes have changed. returned lists the bound addresses of the devices that
+	// were missing and are back.
+	Changed func(returned []string)
+
+	// Go starts a goroutine that the node's shutdown waits for.
+	Go func(func())
+	// Now is the node's monotonic clock.
+	Now    func() time.Duration
+	Events *rail.Events
+	Log    *zap.Logger
+	// Warn logs a warning with a rate limit. It is used for those that a peer can provoke.
+	Warn func(text string, fields ...zap.Field)
+}
+
+// Tracker keeps a listener on each of the node's devices. Its methods are safe for concurrent use.
+type Tracker struct {
+	cfg     Config
+	ctx     context.Context
+	current atomic.Pointer[Snapshot]
+	// watchingRoutes is set while a goroutine receives the kernel's route changes.
+	watchingRoutes atomic.Bool
+	// routesChanged is set from a route change until Config.Changed has been called for it.
+	routesChanged atomic.Bool
+
+	mu sync.Mutex // guards the fields below
+	// devices is modified only by the one running scan, which may therefore read it without the lock.
+	devices  []*device
+	timer    *time.Timer // starts the next scheduled scan
+	scanning bool        // a goroutine runs scanLoop
+	dirty    bool        // the host has changed since the current scan began
+	closed   bool
+}
+
+// device is a local address with an open listener.
+type device struct {
+	presence
+	bound      rail.Binding // the requested binding, with the listener's actual address
+	advertised *wire.Device
+	listener   rail.Listener
+	lastSeenOn rail.LocalAddress
+	pinned     *pinnedListener // guarded by Tracker.mu
+}
+
+// fallbackAddress is used on a host without any usable NIC, where all peers must be local.
+const fallbackAddress = "127.0.0.1:0"
+
+// Open listens on every wanted binding that can be bound now, and fails if there is none. The others are retried after Start.
+// ctx must stay live until after Close.
+func Open(ctx context.Context, cfg Config) (*Tracker, error) {
+	t := &Tracker{cfg: cfg, ctx: ctx}
+	host, err := t.listHost()
+	if err != nil {
+		return nil, err
+	}
+	wanted := rail.Choose(cfg.Bindings, host)
+	fallback := t.usesAllNICs() && len(wanted) == 0
+	if fallback {
+		wanted = []rail.Binding{rail.TCP(fallbackAddress)}
+	}
+	var failures []error
+	var unbound []rail.Event
+	for i, b := range wanted {
+		d, err := t.listen(host, b, fallback || t.isExplicit(b))
+		if err == nil {
+			t.devices = append(t.devices, d)
+			continue
+		}
+		failures = append(failures, fmt.Errorf("rail %d (%s): %w", i, b, err))
+		if i == 0 && errors.Is(err, syscall.EADDRINUSE) { // another process owns the address that this node's PIDs would have
+			return nil, failures[0]
+		}
+		unbound = append(unbound, unboundWarning(b, err))
+	}
+	switch {
+	case len(t.devices) > 0:
+	case len(failures) > 0:
+		return nil, errs.Join(failures...)
+	default:
+		return nil, fmt.Errorf("none of the named NICs exists with an address: %v", cfg.Bindings)
+	}
+	t.publish(host, 1, unbound)
+	for _, w := range t.Snapshot().Warnings() {
+		t.log(w)
+	}
+	return t, nil
+}
+
+// Start serves the listeners and begins to follow changes. It is separate from Open because the node needs its own address before it
+// can answer a connection. Call it once, before any Rescan.
+func (t *Tracker) Start() {
+	for _, d := range t.devices {
+		t.serve(d.listener, d.advertised.GetAddress())
+	}
+	t.watchRoutes()
+}
+
+// CatchUp scans for changes since Open, if any could matter. Call it once change notifications reach Rescan.
+func (t *Tracker) CatchUp() {
+	if t.followsNICs() || len(t.Snapshot().unbound) > 0 {
+		t.Rescan()
+	}
+}
+
+// Close closes all listeners. No new one is opened afterwards.
+func (t *Tracker) Close() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.closed = true
+	if t.timer != nil {
+		t.timer.Stop()
+	}
+	for _, d := range t.devices {
+		d.close()
+	}
+}
+
+// Snapshot returns the current devices.
+func (t *Tracker) Snapshot() *Snapshot { return t.current.Load() }
+
+// DefaultAddress returns the address for the node's PIDs, which is that of its first binding. Call it before Start.
+//
+// An explicit address is used even while it cannot be bound, so that a node that starts with a dead NIC keeps its PIDs.
+func (t *Tracker) DefaultAddress() string {
+	if bindings := t.cfg.Bindings; len(bindings) > 0 && !sameBinding(bindings[0], t.devices[0].requested) {
+		first := bindings[0]
+		if first.Advertise != "" {
+			return first.Advertise
+		}
+		if at, err := netip.ParseAddrPort(first.Address); err == nil && at.Port() != 0 && !first.Wildcard() {
+			return at.String()
+		}
+	}
+	return t.devices[0].advertised.GetAddress()
+}
+
+// NamesNICs reports whether the configuration lists the NICs to use, as opposed to allowing all of them.
+func (t *Tracker) NamesNICs() bool {
+	return !t.usesAllNICs() && !slices.ContainsFunc(t.cfg.Bindings, rail.Binding.Wildcard)
+}
+
+func (t *Tracker) usesAllNICs() bool { return len(t.cfg.Bindings) == 0 }
+
+// followsNICs reports whether any binding stands for whatever addresses a NIC has, rather than for one fixed address.
+func (t *Tracker) followsNICs() bool {
+	return t.usesAllNICs() || slices.ContainsFunc(t.cfg.Bindings, func(b rail.Binding) bool { return b.Follows() || b.Wildcard() })
+}
+
+// isExplicit reports whether the configuration names this very address, and not just its NIC.
+func (t *Tracker) isExplicit(b rail.Binding) bool {
+	return slices.ContainsFunc(t.cfg.Bindings, func(named rail.Binding) bool { return sameBinding(named, b) })
+}
+
+// listHost lists the host's NICs. If all bindings are fixed addresses, the cheaper list of addresses is enough.
+func (t *Tracker) listHost() (rail.Host, error) {
+	switch {
+	case t.cfg.Look != nil:
+		return t.cfg.Look()
+	case t.followsNICs():
+		return rail.Look()
+	}
+	return rail.Host{Addresses: rail.LocalAddresses()}, nil
+}
+
+func (t *Tracker) listen(host rail.Host, b rail.Binding, explicit bool) (*device, error) {
+	l, err := t.cfg.Kinds[b.Kind].Listen(t.ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	d := &device{presence: presence{requested: b, explicit: explicit}, bound: b, listener: l}
+	d.everListed = d.whyUnlisted(host.Lacks) == nil
+	d.bound.Address = l.Addr()
+	d.advertised = &wire.Device{Kind: b.Kind, Address: b.Advertise, Name: b.Device}
+	if b.Advertise == "" {
+		d.advertised.Address = d.bound.Address
+	}
+	return d, nil
+}
+
+func (t *Tracker) serve(l rail.Listener, advertised string) {
+	t.cfg.Go(func() { t.cfg.Serve(l, advertised) })
+}
+
+// close closes the device's listeners. The caller holds Tracker.mu.
+func (d *device) close() {
+	_ = d.listener.Close() // the device is given up whether or not this fails
+	d.unpin()
+}
+
+var errNICAbsent = errors.New("this host has no NIC of that name with an address")
+
+func unboundWarning(b rail.Binding, why error) rail.Event {
+	return rail.Event{Kind: rail.DeviceWarning, Local: b.String(),
+		Cause: fmt.Errorf("it cannot be used yet, and is added when it can: %w", why)}
+}
