@@ -1,0 +1,115 @@
+package locate
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+
+	"railyard/endpoint/internal/errs"
+	"railyard/internal/nic"
+	"railyard/internal/paths"
+	"railyard/rail"
+	"railyard/wire"
+)
+
+// Time limits of one attempt. The first two equal a rail's, so that a path on which an attempt succeeds can also carry a rail.
+const (
+	dialTimeout    = time.Second
+	greetTimeout   = 2 * time.Second
+	resolveTimeout = 2 * time.Second
+)
+
+// Ask returns the node that answers on one path. peer is passed to Greet.
+func (l *Locator) Ask(ctx context.Context, d paths.Dial, peer string) (Contact, error) {
+	c := Contact{Address: d.To, Dial: d}
+	err := l.WithConn(ctx, d, func(conn rail.Conn) error {
+		challenge, err := l.Greet(conn, peer)
+		if err != nil {
+			return fmt.Errorf("no Railyard handshake from %s: %w", d.To, err)
+		}
+		c.Node = challenge.GetNode()
+		c.Incarnation, err = wire.ParseNodeID(challenge.GetIncarnation())
+		return err
+	})
+	return c, err
+}
+
+// WithConn opens a short-lived connection on a path, calls use, and closes it. The end of ctx interrupts use's reads and writes.
+func (l *Locator) WithConn(ctx context.Context, d paths.Dial, use func(rail.Conn) error) error {
+	dialCtx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	conn, err := l.Dial(dialCtx, d)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	if err := conn.SetDeadline(time.Now().Add(greetTimeout)); err != nil {
+		return err
+	}
+	defer context.AfterFunc(ctx, conn.Kill)()
+	err = use(conn)
+	var certificate *tls.CertificateVerificationError
+	var name x509.HostnameError
+	if err != nil && ctx.Err() != nil && !errors.As(err, &certificate) && !errors.As(err, &name) {
+		return ctx.Err() // this side killed the connection, so the I/O error says nothing about the peer
+	}
+	return err
+}
+
+// Dial connects on a path. If its remote end is a host name, the name's IP addresses are raced.
+func (l *Locator) Dial(ctx context.Context, d paths.Dial) (rail.Conn, error) {
+	ctx, kind := nic.WithPin(ctx, d.NIC), l.Kinds[d.Kind]
+	if paths.IP(d.To).IsValid() || !l.Local.OverIP(d.Kind) {
+		return kind.Dial(ctx, d.From, d.To)
+	}
+	list, err := resolve(ctx, d.To, []paths.Address{{Bound: d.From}})
+	if err != nil {
+		return nil, err
+	}
+	won, failures := race(ctx, len(list), sourceStagger, func(ctx context.Context, i int) (rail.Conn, error) {
+		return kind.Dial(ctx, d.From, list[i])
+	})
+	if len(won) == 0 {
+		return nil, errs.Join(failures...)
+	}
+	for _, late := range won[1:] {
+		late.Close()
+	}
+	return won[0], nil
+}
+
+// resolve returns the IP addresses of "host:port", limited to the IP families that the sources have.
+func resolve(ctx context.Context, address string, sources []paths.Address) (list []string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
+	defer cancel()
+	host, service, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, err
+	}
+	port, err := net.DefaultResolver.LookupPort(ctx, "tcp", service)
+	if err != nil {
+		return nil, err
+	}
+	if host == "" { // this host, as in net.Dial
+		host = "localhost"
+	}
+	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	if err != nil {
+		return nil, err
+	}
+	for _, ip := range ips {
+		if slices.ContainsFunc(sources, func(a paths.Address) bool { return paths.IP(a.Bound).Is4() == ip.Unmap().Is4() }) {
+			list = append(list, netip.AddrPortFrom(ip.Unmap(), uint16(port)).String())
+		}
+	}
+	if len(list) == 0 {
+		return nil, fmt.Errorf("%s resolves to %v, and no local address is of that IP family", host, ips)
+	}
+	return list[:min(len(list), paths.MaxAddresses)], nil
+}
