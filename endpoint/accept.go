@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"runtime/debug"
 	"syscall"
 	"time"
 
@@ -51,17 +50,6 @@ func (m *Manager) listen(l rail.Listener, device string) {
 			}
 		})
 	}
-}
-
-// safely calls f; a panic of it, a bug in a transport or of ours, becomes its error. It is for goroutines that no
-// supervisor watches: a panic there would end the process.
-func safely(f func() error) (err error) {
-	defer func() {
-		if value := recover(); value != nil {
-			err = &rail.PanicError{Value: value, Stack: debug.Stack()}
-		}
-	}()
-	return f()
 }
 
 // admit counts a connection whose handshake is not done; beyond the bounds another one makes room.
@@ -407,7 +395,7 @@ func (a *acceptance) answer() error {
 	}
 	var union []wire.Retired
 	var cfg session.Config
-	local := e.m.cards.current.Load()
+	local := e.m.nics.Snapshot()
 	err = errBroken // where this has a bug
 	e.locked(func(now time.Duration) {
 		cfg = e.s.Config()
@@ -418,8 +406,8 @@ func (a *acceptance) answer() error {
 	}
 	answer := &wire.Answer{
 		Code: wire.RefusalCode_OK, Node: a.m.address, Incarnation: a.m.incarnation[:], Name: a.m.cfg.Name,
-		Nonce: a.h.GetNonce(), Session: a.h.GetSession(), Epoch: a.h.GetEpoch(), Devices: local.told,
-		Serial: local.serial, Device: a.device, Paths: e.helloReceived(a.h, a.conn.RemoteAddr(), local.serial),
+		Nonce: a.h.GetNonce(), Session: a.h.GetSession(), Epoch: a.h.GetEpoch(), Devices: local.Devices,
+		Serial: local.Serial, Device: a.device, Paths: e.helloReceived(a.h, a.conn.RemoteAddr(), local.Serial),
 		Fenced: wire.FencedOf(union), Window: cfg.Window, MaxMessage: cfg.MaxMessage,
 	}
 	answer.Mac = session.AnswerProof(a.proof, a.c, a.h, answer)
@@ -448,6 +436,6 @@ func (a *acceptance) hearConfirm() error {
 
 // path returns the path of the connection being accepted. Its remote end is the address that the opener is bound to.
 func (a *acceptance) path() paths.Path {
-	local, pinned := a.m.cards.arrival(a.conn.LocalAddr())
+	local, pinned := a.m.nics.Arrival(a.conn.LocalAddr())
 	return paths.Path{Pair: paths.Pair{Local: local, Remote: a.h.GetLocal()}, PinLocal: pinned, PinRemote: a.h.GetPinned()}
 }

@@ -117,7 +117,7 @@ func (m *Manager) checkPeer(addresses []string) error {
 
 // Owns reports whether address is one of this node's at present.
 func (m *Manager) Owns(address string) bool {
-	return address == m.address || slices.ContainsFunc(m.cards.current.Load().addresses, func(a paths.Address) bool {
+	return address == m.address || slices.ContainsFunc(m.nics.Snapshot().Addresses, func(a paths.Address) bool {
 		return !a.DialOnly && !a.Away && (a.Address == address || a.Bound == address)
 	})
 }

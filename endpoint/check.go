@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"railyard/endpoint/internal/nics"
 	"railyard/internal/feature"
 	"railyard/internal/paths"
 	"railyard/rail"
@@ -61,7 +62,7 @@ const (
 	// The padding of a probe is twice the largest MTU of this host's NICs, within these bounds.
 	minPadding, maxPadding = 4 << 10, 56 << 10
 	// arpSettle is how long the peer may take to report the ARP entries that the probes made.
-	arpSettle = 2 * routeSettle
+	arpSettle = 2 * nics.RouteSettle
 )
 
 // CheckPaths tries every pair of this node's and the peer's addresses on connections of its own, which takes a few seconds. Call it

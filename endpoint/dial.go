@@ -232,7 +232,7 @@ func (e *Endpoint) hello(id wire.RailID, g wire.Generation, with *greeting, conn
 		Features: e.m.offer(conn), Node: e.m.address, Incarnation: e.m.incarnation[:], Name: e.m.cfg.Name,
 		Challenge: c.GetNonce(), Nonce: make([]byte, wire.NonceSize), Target: e.address, TargetIncarnation: c.GetIncarnation(),
 		Session: bytes.Clone(e.hs.id[:]), Epoch: 1, First: !e.hs.agreed, Rail: uint32(id), Generation: uint64(g),
-		Local: local, Remote: remote, Devices: e.m.cards.current.Load().told,
+		Local: local, Remote: remote, Devices: e.m.nics.Snapshot().Devices,
 		Fenced: wire.FencedOf(e.s.Fenced()), Window: e.s.Config().Window, MaxMessage: e.s.Config().MaxMessage,
 	}
 	e.m.random(h.Nonce)

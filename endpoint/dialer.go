@@ -26,15 +26,6 @@ const (
 	resolveTimeout = 2 * time.Second
 )
 
-// usesKernel reports whether a transport's connections are sockets that follow this host's routes.
-func (m *Manager) usesKernel(kind string) bool {
-	p, ok := m.cfg.Kinds[kind].(nic.Pinner)
-	return ok && p.PinsToNIC()
-}
-
-// overIP reports whether a transport's addresses are IP addresses or host names.
-func (m *Manager) overIP(kind string) bool { return kind == rail.KindVerbs || m.usesKernel(kind) }
-
 // resolve returns the addresses of "host:port" in the IP families that sources have.
 func resolve(ctx context.Context, address string, sources []paths.Address) (list []string, err error) {
 	ctx, done := context.WithTimeout(ctx, resolveTimeout)
@@ -68,7 +59,7 @@ func resolve(ctx context.Context, address string, sources []paths.Address) (list
 // dial connects on a path. The addresses of a host name are raced.
 func (m *Manager) dial(ctx context.Context, d paths.Dial) (rail.Conn, error) {
 	ctx, kind := nic.WithPin(ctx, d.NIC), m.cfg.Kinds[d.Kind]
-	if paths.IP(d.To).IsValid() || !m.overIP(d.Kind) {
+	if paths.IP(d.To).IsValid() || !m.nics.OverIP(d.Kind) {
 		return kind.Dial(ctx, d.From, d.To)
 	}
 	list, err := resolve(ctx, d.To, []paths.Address{{Bound: d.From}})

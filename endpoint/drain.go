@@ -60,7 +60,7 @@ func (s drainSet) mark(addresses []paths.Address) []paths.Address {
 // NICs returns the addresses that the node listens at, and the drained NICs that have none.
 func (m *Manager) NICs() (list []NIC) {
 	set := m.drains.load()
-	for _, a := range set.mark(m.cards.current.Load().addresses) {
+	for _, a := range set.mark(m.nics.Snapshot().Addresses) {
 		if !a.DialOnly {
 			list = append(list, NIC{Name: nicName(a), Address: a.Bound, Role: rail.Role(a.Role), Drained: a.Drained})
 		}
@@ -78,10 +78,10 @@ func (m *Manager) findNICs(text string) (names []string, err error) {
 	if m.closing.Load() {
 		return nil, rma.ErrShutdown
 	}
-	here := m.cards.current.Load()
+	here := m.nics.Snapshot()
 	var known []string
-	for i, b := range here.bindings {
-		a := here.addresses[i]
+	for i, b := range here.Bindings {
+		a := here.Addresses[i]
 		aliases := []string{a.NIC, a.Parent, a.Bound, a.Address, hostOf(a.Bound), b.Name, b.Device, b.String()}
 		if known = append(known, nicName(a)); text != "" && slices.Contains(aliases, text) {
 			names = append(names, nicName(a))
@@ -126,8 +126,7 @@ func (m *Manager) UndrainNIC(nic string) error {
 
 func (m *Manager) announce(kind rail.EventKind, names []string) {
 	for _, name := range names {
-		m.cards.log(rail.Event{Kind: kind, Local: name})
-		m.cfg.Events.Publish(rail.Event{Kind: kind, Local: name})
+		m.nics.Announce(rail.Event{Kind: kind, Local: name})
 	}
 }
 

@@ -454,7 +454,7 @@ func newGround(t testing.TB, kind string, rails int) *ground {
 		lay(t, g, rails)
 		return g
 	}
-	if nic, named := nics[kind]; named || kind == railtest.KindPipe || kind == kindCards {
+	if nic, named := nicModels[kind]; named || kind == railtest.KindPipe || kind == kindCards {
 		var options []railtest.Option
 		if kind != railtest.KindPipe {
 			options = append(options, railtest.WithNIC(nic))

@@ -122,11 +122,11 @@ func refusedEverywhere(err error) bool {
 
 // locateName tries all addresses of a host name, and what is remembered about the nodes there.
 func (m *Manager) locateName(ctx context.Context, tlsName string, t target) (contact, error) {
-	here := m.cards.current.Load()
-	if paths.IP(t.address).IsValid() || slices.ContainsFunc(here.addresses, func(a paths.Address) bool { return !m.overIP(a.Kind) }) {
+	here := m.nics.Snapshot()
+	if paths.IP(t.address).IsValid() || slices.ContainsFunc(here.Addresses, func(a paths.Address) bool { return !m.nics.OverIP(a.Kind) }) {
 		return m.locateAt(ctx, tlsName, t)
 	}
-	resolved, err := resolve(ctx, t.address, here.addresses)
+	resolved, err := resolve(ctx, t.address, here.Addresses)
 	if err != nil {
 		return contact{}, err
 	}
@@ -173,7 +173,7 @@ func (m *Manager) expects(ctx context.Context, t target, c contact) bool {
 	if t.node == "" || t.node == c.node {
 		return true
 	}
-	if !m.overIP(c.dial.Kind) {
+	if !m.nics.OverIP(c.dial.Kind) {
 		return false
 	}
 	resolved, _ := resolve(ctx, t.node, []paths.Address{{Bound: c.node}}) // a name that does not resolve matches nothing
@@ -182,13 +182,13 @@ func (m *Manager) expects(ctx context.Context, t target, c contact) bool {
 
 // sources returns a dial to address from each local address that fits, best first, and pinned where that is needed.
 func (m *Manager) sources(address string) (list []paths.Dial) {
-	t := &paths.Topology{Local: paths.Host{Addresses: m.cards.current.Load().addresses}, SameHost: true}
+	t := &paths.Topology{Local: paths.Host{Addresses: m.nics.Snapshot().Addresses}, SameHost: true}
 	for _, a := range t.Local.Addresses {
 		if to := (paths.Address{Kind: a.Kind, Address: address}); !slices.Contains(t.Remote.Addresses, to) {
 			t.Remote.Addresses = append(t.Remote.Addresses, to)
 		}
 	}
-	t.Local.Routes = m.lookUpRoutes(t)
+	t.Local.Routes = m.nics.Routes(t)
 	for _, p := range t.Candidates() {
 		if !slices.ContainsFunc(list, func(d paths.Dial) bool { return d.From == p.Local }) {
 			list = append(list, t.Dial(p))

@@ -18,6 +18,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/internal/admission"
+	"railyard/endpoint/internal/nics"
 	"railyard/internal/paths"
 	"railyard/rail"
 	"railyard/rma"
@@ -40,7 +41,7 @@ type Manager struct {
 	address     string
 	incarnation wire.NodeID
 	drains      drains
-	cards       *cards
+	nics        *nics.Tracker
 	book        addressBook
 	probing     chan struct{} // has an element for each probe in flight
 	node        *actor.PID    // parent of the endpoint actors
@@ -97,31 +98,23 @@ func Start(cfg Config) (*Manager, error) {
 	}
 	m.random(m.incarnation[:])
 	m.ctx, m.cancel = context.WithCancel(context.Background())
-	m.cards, m.probing = &cards{m: m}, make(chan struct{}, maxProbing)
-	err = m.cards.open()
-	if err == nil {
-		err = m.spawn()
-	}
-	if err != nil {
+	m.probing = make(chan struct{}, maxProbing)
+	if err := m.openNICs(); err != nil {
 		m.cancel()
-		m.cards.close()
+		return nil, err
+	}
+	if err := m.spawn(); err != nil {
+		m.cancel()
+		m.nics.Close()
 		return nil, err
 	}
 	m.address = m.cfg.Advertise
 	if m.address == "" {
-		m.address = m.cards.firstAddress()
+		m.address = m.nics.DefaultAddress()
 	}
-	m.cards.serve()
+	m.serveNICs()
 	m.warnOpen()
 	return m, nil
-}
-
-// warn tells of what is wrong with local cards. It is said once for each peer, since nobody listens yet when a node starts.
-func (m *Manager) warn(peer string) {
-	for _, w := range m.cards.current.Load().warnings() {
-		w.Peer = peer
-		m.cfg.Events.Publish(w)
-	}
 }
 
 // Address is the address in this node's PIDs.
@@ -132,11 +125,6 @@ func (m *Manager) Incarnation() wire.NodeID { return m.incarnation }
 
 // Regions is the node's registered memory.
 func (m *Manager) Regions() *rma.Table { return m.regions }
-
-// Listening gives the bindings with the addresses in force.
-func (m *Manager) Listening() []rail.Binding {
-	return append([]rail.Binding(nil), m.cards.current.Load().bindings...)
-}
 
 // now returns the node's time. Zero means "never" to its users, so it is positive even where the clock stands still (testing/synctest).
 func (m *Manager) now() time.Duration { return max(time.Since(m.start), 1) }
@@ -369,7 +357,7 @@ func (m *Manager) Drained() <-chan struct{} { return m.stop }
 func (m *Manager) shutdown(ctx context.Context) error {
 	m.drainLobby(ctx)
 	m.closing.Store(true)
-	m.cards.close()
+	m.nics.Close()
 	m.awaitHandshakes(ctx)
 	m.dropHandshakes()
 	var errs []error

@@ -299,7 +299,7 @@ func TestAPeerCannotMakeUsDialWithoutLimit(t *testing.T) {
 			dials.Kind = c.Kinds[rail.KindTCP]
 			c.Kinds = map[string]rail.Kind{rail.KindTCP: dials}
 		}, []string{"eth0 10.0.0.1/24"}, []string{"eth0 10.0.0.2/24"})
-		own := p.b.cards.current.Load().told[0]
+		own := p.b.nics.Snapshot().Devices[0]
 		before, seconds := dials.count(), fewer(10)
 		for serial := range uint64(100 * seconds) {
 			news := &wire.Devices{Serial: serial + 10, Devices: []*wire.Device{own}}

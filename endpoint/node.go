@@ -42,7 +42,7 @@ func (n *nodeActor) Receive(ctx actor.Context) {
 		n.endpoints[m.e.pid.GetId()] = m.e
 		ctx.Respond(&spawned{})
 	case *rail.CardsChanged:
-		n.m.cards.changed()
+		n.m.nics.Rescan()
 	case *actor.Terminated:
 		delete(n.endpoints, m.Who.GetId())
 	case *revive:

@@ -99,7 +99,7 @@ func (a *endpointActor) resurvey(ctx actor.Context) {
 	e.mu.Unlock()
 	switch a.outdated = a.surveying; {
 	case !live || a.surveying:
-	case !e.m.hasRoutes(e.m.cards.current.Load().addresses):
+	case !e.m.nics.HasRoutes():
 		e.survey()
 		a.railsChanged(ctx)
 	default:
@@ -225,8 +225,8 @@ func (a *endpointActor) replacePath(ctx actor.Context, p paths.Path) {
 
 // extend starts a rail on each path. Numbers are assigned in the order of the bindings.
 func (a *endpointActor) extend(ctx actor.Context, t *paths.Topology, list []paths.Path) {
-	here := a.e.m.cards.current.Load()
-	slices.SortStableFunc(list, func(p, q paths.Path) int { return here.place(p.Local) - here.place(q.Local) })
+	here := a.e.m.nics.Snapshot()
+	slices.SortStableFunc(list, func(p, q paths.Path) int { return here.Index(p.Local) - here.Index(q.Local) })
 	for _, p := range list {
 		id, ok := a.free()
 		if !ok { // some are still stopping, and the next plan follows that

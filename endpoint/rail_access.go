@@ -41,7 +41,7 @@ func (e *Endpoint) helloReceived(h *wire.Hello, from string, nicSerial uint64) (
 	e.mu.Lock()
 	e.inventory.devices = h.GetDevices()
 	e.inventory.toldSerial = max(e.inventory.toldSerial, nicSerial)
-	e.network.sameHost = own(e.m.cards.current.Load().nets, from)
+	e.network.sameHost = e.m.nics.Snapshot().IsLocal(from)
 	e.mu.Unlock()
 	if !h.GetFirst() {
 		return e.handshakeReport()

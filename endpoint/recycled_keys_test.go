@@ -13,8 +13,8 @@ import (
 	"railyard/supervision"
 )
 
-// nics are further kinds of bed: pipes with NICs that recycle keys in different ways.
-var nics = map[string]railtest.NIC{
+// nicModels are further kinds of bed: pipes with NICs that recycle keys in different ways.
+var nicModels = map[string]railtest.NIC{
 	"per-class LIFO":    {Keys: railtest.KeysPerClass},
 	"one LIFO":          {Keys: railtest.KeysLIFO},
 	"random":            {Keys: railtest.KeysRandom},
@@ -52,7 +52,7 @@ func stalePut(t *testing.T, bd *bed, memory []byte, delay time.Duration) int {
 
 func TestRevokeWithRecycledKeys(t *testing.T) {
 	t.Parallel()
-	for name := range nics {
+	for name := range nicModels {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			bd := newBed(t, name, bedSpec{rails: 1, both: reconnectAtOnce})

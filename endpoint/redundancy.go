@@ -62,7 +62,7 @@ func (e *Endpoint) advertisedPath(p paths.Path) paths.Path {
 func (a *endpointActor) warnOfUnnamed() {
 	t, up := a.e.railPaths(a.e.inService)
 	for _, p := range up {
-		if nic := t.UnnamedEgress(p); nic != "" && a.e.m.namesNICs() {
+		if nic := t.UnnamedEgress(p); nic != "" && a.e.m.nics.NamesNICs() {
 			a.warn("data leaves by a NIC that is not named", p.Pair,
 				fmt.Errorf("no NIC in Config.Rails has the route to %s, so data leaves by %q; name it as contact-only to forbid that",
 					a.e.address, nic))
@@ -74,7 +74,7 @@ func (a *endpointActor) warnOfUnnamed() {
 const assessAfter = 2500 * time.Millisecond
 
 func (a *endpointActor) assessLater(ctx actor.Context) {
-	if e := a.e; a.assess == nil && e.m.hasRoutes(e.m.cards.current.Load().addresses) {
+	if e := a.e; a.assess == nil && e.m.nics.HasRoutes() {
 		self := ctx.Self()
 		a.assess = time.AfterFunc(assessAfter, func() { e.root.Send(self, &assess{}) })
 	}

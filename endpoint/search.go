@@ -35,7 +35,7 @@ func (e *Endpoint) sleepUntil(t time.Duration) bool {
 // locatePeer races every address that is known for the peer or for another of its names.
 func (e *Endpoint) locatePeer(alias string) (contact, error) {
 	m := e.m
-	local := m.cards.current.Load().addresses
+	local := m.nics.Snapshot().Addresses
 	loopback := !slices.ContainsFunc(local, func(a paths.Address) bool { return !paths.IP(a.Bound).IsLoopback() })
 	var list []target
 	for _, t := range slices.Concat(m.targets(alias), m.targets(e.address)) {

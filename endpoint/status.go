@@ -47,7 +47,7 @@ func (e *Endpoint) records() []railRecord {
 func (e *Endpoint) Rails() []rail.Status {
 	e.mu.Lock()
 	defer e.unlock()
-	now, here := e.m.now(), e.m.cards.current.Load()
+	now, here := e.m.now(), e.m.nics.Snapshot()
 	var list []rail.Status
 	for _, r := range e.rails {
 		if r == nil {
@@ -76,8 +76,8 @@ func (e *Endpoint) Rails() []rail.Status {
 		default:
 			st.State = rail.Connecting
 		}
-		if k := here.place(r.local); k >= 0 && here.away[k] != nil && st.State != rail.Up && st.State != rail.Probation {
-			st.Reason = here.away[k].Error()
+		if k := here.Index(r.local); k >= 0 && here.Missing[k] != nil && st.State != rail.Up && st.State != rail.Probation {
+			st.Reason = here.Missing[k].Error()
 		}
 		if g != nil {
 			st.Generation, st.BytesInFlight, st.Checksums = uint64(g.ID), g.BytesInFlight(), g.Checksums()

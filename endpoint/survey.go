@@ -9,7 +9,6 @@ import (
 
 	"railyard/internal/feature"
 	"railyard/internal/paths"
-	"railyard/rail"
 	"railyard/wire"
 )
 
@@ -39,7 +38,7 @@ type network struct {
 // enter records how the session's first rail reached the peer's device. Called with the lock held.
 func (e *Endpoint) enter(r *railRecord, device string) {
 	n := &e.network
-	n.sameHost = own(e.m.cards.current.Load().nets, r.dial.To)
+	n.sameHost = e.m.nics.Snapshot().IsLocal(r.dial.To)
 	n.entry = paths.Address{Kind: r.dial.Kind, Address: r.remote}
 	if r.remote == device || r.dial.To == paths.Zoned(r.local, device) {
 		r.path.Remote = device
@@ -90,11 +89,11 @@ func (e *Endpoint) survey() {
 	m, n := e.m, &e.network
 	n.surveying.Lock()
 	defer n.surveying.Unlock()
-	here := m.cards.current.Load()
+	here := m.nics.Snapshot()
 	e.mu.Lock()
 	advertised, pins := e.advertised(), !e.hs.opener && e.s.Has(feature.Paths)
 	theirs := n.theirs
-	t := &paths.Topology{Local: paths.Host{Addresses: m.drains.load().mark(here.addresses)}, Remote: advertised, SameHost: n.sameHost}
+	t := &paths.Topology{Local: paths.Host{Addresses: m.drains.load().mark(here.Addresses)}, Remote: advertised, SameHost: n.sameHost}
 	if e.hs.opener {
 		t.Remote.Addresses = e.dialable(advertised.Addresses)
 	}
@@ -103,10 +102,10 @@ func (e *Endpoint) survey() {
 	if current {
 		m.book.learn(e.address, advertised.Addresses, t.SameHost)
 	}
-	if t.Local.Routes = m.lookUpRoutes(t); pins && t.Local.Routes != nil {
+	if t.Local.Routes = m.nics.Routes(t); pins && t.Local.Routes != nil {
 		t.Local.Addresses = slices.Clone(t.Local.Addresses)
-		for i, a := range here.addresses {
-			t.Local.Addresses[i].PinnedPort = m.cards.pinnedPort(a, slices.ContainsFunc(t.Remote.Addresses, func(to paths.Address) bool {
+		for i, a := range here.Addresses {
+			t.Local.Addresses[i].PinnedPort = m.nics.PinnedPort(a, slices.ContainsFunc(t.Remote.Addresses, func(to paths.Address) bool {
 				return t.Local.Routes[paths.Pair{Local: a.Bound, Remote: to.Address}].Pinnable
 			}))
 		}
@@ -114,7 +113,7 @@ func (e *Endpoint) survey() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if t.Local.Routes != nil {
-		n.confined = n.confined || m.namesNICs() && t.Confinable()
+		n.confined = n.confined || m.nics.NamesNICs() && t.Confinable()
 		t.Forbid(n.confined)
 	}
 	n.topology, n.restricted = t, n.restricted || t.Local.Restricts(t.Remote.Addresses)
@@ -124,7 +123,7 @@ func (e *Endpoint) survey() {
 	switch old := n.ours; {
 	case old == nil:
 		n.ours = &paths.Survey{Host: t.Local, Serial: 1}
-		if !n.restricted && !slices.ContainsFunc(here.addresses, func(a paths.Address) bool { return a.NIC != "" }) {
+		if !n.restricted && !slices.ContainsFunc(here.Addresses, func(a paths.Address) bool { return a.NIC != "" }) {
 			n.implied, n.reported = 1, 1
 		}
 	case !slices.Equal(old.Addresses, t.Local.Addresses) || !maps.Equal(old.Routes, t.Local.Routes):
@@ -211,9 +210,4 @@ func (e *Endpoint) hearHandshakeReport(report []byte) {
 	}); behind {
 		e.survey()
 	}
-}
-
-// namesNICs reports whether the configuration lists the NICs, as opposed to taking all.
-func (m *Manager) namesNICs() bool {
-	return !m.discovers() && !slices.ContainsFunc(m.cfg.Bindings, rail.Binding.Wildcard)
 }

@@ -21,14 +21,14 @@ const (
 // tell tells the peer what it has not been told yet.
 func (a *endpointActor) tell() {
 	e := a.e
-	local := e.m.cards.current.Load()
+	local := e.m.nics.Snapshot()
 	news := &wire.Devices{}
 	e.mu.Lock()
 	switch {
 	case !e.hs.agreed || e.over() != nil:
-	case !e.hs.opener && local.serial > e.inventory.toldSerial && !e.s.Has(feature.Paths): // otherwise the path report has them
-		e.inventory.toldSerial = local.serial
-		news.Serial, news.Devices = local.serial, local.told
+	case !e.hs.opener && local.Serial > e.inventory.toldSerial && !e.s.Has(feature.Paths): // otherwise the path report has them
+		e.inventory.toldSerial = local.Serial
+		news.Serial, news.Devices = local.Serial, local.Devices
 	case e.hs.opener && a.serial > a.said:
 		a.said, news.Serial = a.serial, a.serial
 		for _, r := range e.rails {

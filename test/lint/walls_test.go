@@ -48,8 +48,10 @@ var library = map[string]wall{
 	"rail/faultproxy":  {modules: []string{xsys}},
 	"rail/railtest":    {own: []string{"internal/rkeys", "rail", "rma", "wire"}, modules: testModules},
 
+	"endpoint/internal/errs":      {own: []string{"rail"}},
+	"endpoint/internal/nics":      {own: []string{"endpoint/internal/errs", "rail", "wire"}, modules: []string{zap}},
 	"endpoint/internal/admission": {own: []string{"rail"}, modules: []string{"golang.org/x/time"}},
-	"endpoint": {own: []string{"endpoint/internal/admission", "endpoint/session", "rail", "rma", "wire", "supervision"},
+	"endpoint": {own: []string{"endpoint/session", "rail", "rma", "wire", "supervision"},
 		modules: []string{protoactor, zap}},
 	"snapshot": {own: []string{"rail", "wire"}},
 	"metrics":  {own: []string{"rail", "snapshot", "wire"}, modules: []string{prometheus}},
@@ -160,7 +162,7 @@ func allowed(s *source, w wall, name string) bool {
 		if _, part := library[s.dir()]; part && contains(foundations, own) {
 			return true
 		}
-		if s.in("actors") && below(own, "actors/internal") {
+		if s.in("actors") && below(own, "actors/internal") || s.dir() == "endpoint" && below(own, "endpoint/internal") {
 			return true
 		}
 		// The tool may use all of the library that users see, and its own packages.
@@ -337,6 +339,7 @@ func TestWallsHaveNoGapsNobodyUses(t *testing.T) {
 func TestWallsCatch(t *testing.T) {
 	catches(t, wallsOf, []snippet{
 		{"upwards", "wire/x.go", "package wire\nimport _ \"railyard/rma\"", "wire must not import railyard/rma"},
+		{"a part of endpoint imports the whole", "endpoint/internal/nics/x.go", "package nics\nimport _ \"railyard/endpoint\"", "must not import"},
 		{"sideways", "rail/tcp/x.go", "package tcp\nimport _ \"railyard/endpoint/session\"", "rail/tcp must not import"},
 		{"a stranger", "rma/x.go", "package rma\nimport _ \"example.org/x\"", "rma must not import example.org/x"},
 		{"protobuf in session", "endpoint/session/x.go", "package session\nimport _ \"google.golang.org/protobuf/proto\"", "must not import"},

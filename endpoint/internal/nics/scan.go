@@ -1,7 +1,6 @@
 package nics
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -9,11 +8,9 @@ import (
 
 	"go.uber.org/zap"
 
+	"railyard/internal/paths"
 	"railyard/rail"
 )
-
-// ErrRemoved is wrapped by the cause of a DeviceGone event.
-var ErrRemoved = errors.New("the NIC was unavailable")
 
 const (
 	// scanDelay lets a burst of kernel notifications pass, so that it costs one scan.
@@ -117,7 +114,7 @@ func (t *Tracker) apply(diff changes) (events []rail.Event, returned []string) {
 		}
 		d.close()
 		events = append(events, rail.Event{Kind: rail.DeviceGone, Local: d.bound.Address,
-			Cause: fmt.Errorf("%w for %s: %w", ErrRemoved, t.cfg.RemoveAfter, d.missing)})
+			Cause: fmt.Errorf("%w for %s: %w", paths.ErrNICGone, t.cfg.RemoveAfter, d.missing)})
 	}
 	t.devices = kept
 	return events, returned
