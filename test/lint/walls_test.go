@@ -102,6 +102,8 @@ const purest = "examples/replicator/replica"
 
 // beyond are imports over a wall that the house plan does not name, each with its reason.
 var beyond = map[[2]string]string{
+	{"examples/replicator/sim", module + "/internal/mutation"}: "the simulators share one mutant runner",
+
 	{"rail/tcp", zap}:                                    "it logs once what a socket option refused",
 	{"endpoint", protobuf}:                               "handshake bodies are protobuf messages",
 	{"actors", "google.golang.org/grpc"}:                 "ClusterRemote refuses the connections of protoactor's own remote",

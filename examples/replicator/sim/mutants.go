@@ -1,17 +1,10 @@
 package main
 
 import (
-	"bytes"
-	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
 	"io"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"strings"
 	"time"
+
+	"railyard/internal/mutation"
 )
 
 // mutant is a deliberate bug: a text of package replica, which must be there exactly once, and what stands there instead.
@@ -71,79 +64,18 @@ var mutants = []mutant{
 // core is the package that is mutated, from the module's root.
 const core = "examples/replicator/replica"
 
-// mutated gives the source of a mutant's file.
-func (m *mutant) mutated(root string) (path string, text []byte, err error) {
-	path = filepath.Join(root, core, m.file)
-	if text, err = os.ReadFile(path); err != nil {
-		return "", nil, fmt.Errorf("no source to mutate: %w", err)
-	}
-	if n := bytes.Count(text, []byte(m.old)); n != 1 {
-		return "", nil, fmt.Errorf("%s has %q %d times, not once: bring the mutant up to date", m.file, m.old, n)
-	}
-	return path, bytes.Replace(text, []byte(m.old), []byte(m.new), 1), nil
-}
-
-// hunt builds the simulator with a mutant and plays until a checker speaks.
-func (m *mutant) hunt(ctx context.Context, root string, seeds uint64) (said string, err error) {
-	dir, err := os.MkdirTemp("", "mutant")
-	if err != nil {
-		return "", fmt.Errorf("no room for a mutant: %w", err)
-	}
-	defer os.RemoveAll(dir)
-	path, text, err := m.mutated(root)
-	if err != nil {
-		return "", err
-	}
-	changed, overlay, sim := filepath.Join(dir, "changed.go"), filepath.Join(dir, "overlay.json"), filepath.Join(dir, "sim")
-	list, err := json.Marshal(map[string]map[string]string{"Replace": {path: changed}})
-	if err = errors.Join(err, os.WriteFile(changed, text, 0o600), os.WriteFile(overlay, list, 0o600)); err != nil {
-		return "", fmt.Errorf("a mutant cannot be written: %w", err)
-	}
-	build := exec.CommandContext(ctx, "go", "build", "-overlay", overlay, "-o", sim, "./examples/replicator/sim")
-	build.Dir = root
-	if out, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("a mutant does not build: %w\n%s", err, out)
-	}
-	out, err := exec.CommandContext(ctx, sim, "--seeds", fmt.Sprint(seeds)).Output()
-	var exit *exec.ExitError
-	switch {
-	case err == nil:
-		return "", nil
-	case errors.As(err, &exit) && exit.ExitCode() == codeBroken:
-		lines := strings.Split(string(out), "\n")
-		for _, l := range lines {
-			if strings.HasPrefix(l, "seed ") {
-				return l, nil
-			}
-		}
-	}
-	return "", fmt.Errorf("a mutant's simulator ended otherwise: %w", err)
-}
-
-// huntAll shows for each mutant, or those whose name has a text, what caught it.
-func huntAll(out io.Writer, only string, seeds uint64) int {
-	dir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}").Output()
-	if err != nil {
-		fmt.Fprintf(out, "the module's root is not found: %v\n", err)
-		return codeUsage
-	}
-	hunted, survived := 0, 0
+// runnable converts the list for the runner.
+func runnable() []mutation.Mutant {
+	var all []mutation.Mutant
 	for _, m := range mutants {
-		if !strings.Contains(m.bug, only) {
-			continue
-		}
-		hunted++
-		begun := time.Now()
-		said, err := m.hunt(context.Background(), strings.TrimSpace(string(dir)), seeds)
-		if err != nil || said == "" {
-			survived++
-			said = fmt.Sprintf("NOT CAUGHT in %d worlds (%v)", seeds, err)
-		}
-		fmt.Fprintf(out, "%-70s %5.1fs  %s\n", m.bug, time.Since(begun).Seconds(), said)
+		all = append(all, mutation.Mutant{Name: m.bug, Simulator: "./examples/replicator/sim",
+			Edits: []mutation.Edit{{File: core + "/" + m.file, Old: m.old, New: m.new}}})
 	}
-	fmt.Fprintf(out, "%d mutants, %d not caught\n", hunted, survived)
-	if survived > 0 {
-		return codeBroken
-	}
-	return codeHeld
+	return all
+}
+
+// huntAll tries the mutants whose description contains only, prints what caught each, and returns the exit code.
+func huntAll(out io.Writer, only string, seeds uint64) int {
+	r := mutation.Runner{Only: only, Seeds: seeds, Timeout: time.Hour}
+	return r.Main(out, runnable(), false)
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/mutation"
 )
 
 func TestSeeds(t *testing.T) {
@@ -42,10 +44,7 @@ func TestReplay(t *testing.T) {
 }
 
 func TestMutantsFit(t *testing.T) {
-	for _, m := range mutants {
-		_, _, err := m.mutated("../../..")
-		require.NoError(t, err, m.bug)
-	}
+	require.NoError(t, mutation.Check("../../..", runnable()))
 }
 
 func TestUsage(t *testing.T) {

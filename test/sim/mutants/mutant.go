@@ -5,17 +5,19 @@ import "slices"
 // mutant is one deliberate bug.
 type mutant struct {
 	name string
-	// rule is the rule of the protocol, or the promise, that it breaks: "14", "P4".
+	// rule is the protocol rule or the guarantee that it breaks: "14", "P4".
 	rule string
-	// bug says what is wrong once it is on.
+	// bug says what goes wrong while it is active.
 	bug string
-	// profile of the simulator that makes its kind of trouble likely; "": worlds as they come.
+	// simulator is the package of the command that must catch it. The default is ./test/sim.
+	simulator string
+	// profile, if set, is the simulator's profile that makes the bug likely to show.
 	profile string
 	edits   []edit
 }
 
-// edit replaces a text by another in one file. In the new text «on» stands for the question whether the mutant is switched on,
-// and «old» for the old text; with the switch off it must do what the old one did.
+// edit replaces a text in one file. In the new text, «on» is true while the mutant is active, and «old» stands for the old text. See
+// mutation.Edit.
 type edit struct{ file, old, new string }
 
 // The files that are mutated.
