@@ -52,7 +52,7 @@ var library = map[string]wall{
 	"endpoint/internal/nics":      {own: []string{"endpoint/internal/errs", "rail", "wire"}, modules: []string{zap}},
 	"endpoint/internal/locate":    {own: []string{"endpoint/internal/errs", "rail", "wire"}},
 	"endpoint/internal/admission": {own: []string{"rail"}, modules: []string{"golang.org/x/time"}},
-	"endpoint": {own: []string{"endpoint/session", "rail", "rma", "wire", "supervision"},
+	"endpoint": {own: []string{"internal/railset", "endpoint/session", "rail", "rma", "wire", "supervision"},
 		modules: []string{protoactor, zap}},
 	"snapshot": {own: []string{"rail", "wire"}},
 	"metrics":  {own: []string{"rail", "snapshot", "wire"}, modules: []string{prometheus}},
@@ -82,9 +82,10 @@ var programs = map[string]wall{
 	// The handshake's negotiation.
 	"internal/feature": {own: []string{"wire"}},
 	// The path manager, and what it needs from the kernel.
-	"internal/sched": {},
-	"internal/paths": {modules: []string{protobuf}},
-	"internal/nic":   {own: []string{"internal/paths"}, modules: []string{netlink, xsys}},
+	"internal/sched":   {},
+	"internal/paths":   {modules: []string{protobuf}},
+	"internal/railset": {own: []string{"endpoint/session", "internal/feature", "internal/paths", "rail", "supervision", "wire"}},
+	"internal/nic":     {own: []string{"internal/paths"}, modules: []string{netlink, xsys}},
 	// The release command, in the module of development tools.
 	"tools": {modules: []string{"golang.org/x/mod"}},
 	// What Railyard is compared with. It is a module of its own, so nobody else gets these modules.

@@ -1,0 +1,180 @@
+package railset
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"railyard/endpoint/session"
+	"railyard/internal/feature"
+	"railyard/internal/paths"
+	"railyard/rail"
+	"railyard/wire"
+)
+
+// This file takes NICs out of service without a failover:
+//
+//	the draining node                                  its peer
+//	marks the NIC, and stops sending on its rails
+//	sends a path report with serial n           ───▶   stops sending on those rails
+//	                                                   waits until nothing is in flight there
+//	waits until nothing is in flight there      ◀───   sends Vacated: n
+//
+// A peer without the feature "roles" cannot confirm, so the rails are disconnected instead (steering.go).
+
+// Drains maps the name of each drained NIC of a node to whether its drain was forced. It is replaced, never changed.
+type Drains map[string]bool
+
+// NICName returns the name under which the NIC of an address is drained: its interface, or the address if that is unknown.
+func NICName(a paths.Address) string { return cmp.Or(a.NIC, a.Bound) }
+
+// Has reports whether a NIC is drained.
+func (d Drains) Has(name string) bool {
+	_, drained := d[name]
+	return drained
+}
+
+// With returns the drains with more NICs, and those of the NICs that were not drained before. A forced drain stays forced.
+func (d Drains) With(names []string, force bool) (next Drains, added []string) {
+	next = make(Drains)
+	maps.Copy(next, d)
+	for _, name := range names {
+		if !next.Has(name) {
+			added = append(added, name)
+		}
+		next[name] = next[name] || force
+	}
+	return next, added
+}
+
+// Without returns the drains without some NICs, and those of the NICs that were drained.
+func (d Drains) Without(names []string) (next Drains, removed []string) {
+	next = maps.Clone(d)
+	for _, name := range names {
+		if next.Has(name) {
+			delete(next, name)
+			removed = append(removed, name)
+		}
+	}
+	return next, removed
+}
+
+// Mark returns the addresses with their drain flags set.
+func (d Drains) Mark(addresses []paths.Address) []paths.Address {
+	if len(d) == 0 {
+		return addresses
+	}
+	list := slices.Clone(addresses)
+	for i, a := range list {
+		list[i].Forced, list[i].Drained = d[NICName(a)]
+	}
+	return list
+}
+
+// vacated holds the serials of the latest path reports whose drains each end has confirmed.
+type vacated struct{ sent, received uint64 }
+
+func (v *vacated) send(serial uint64) { v.sent = serial }
+
+func (v *vacated) receive(serial uint64) { v.received = max(v.received, serial) }
+
+// owesConfirmation reports whether the peer's report in force has a drain that this end has not confirmed.
+func (s *state) owesConfirmation() bool {
+	return s.reports.applied > s.vacated.sent && s.view.has(feature.Roles) &&
+		slices.ContainsFunc(s.reports.topology.Remote.Addresses, isDrained)
+}
+
+func isDrained(a paths.Address) bool { return a.Drained }
+
+// confirmDrain confirms the peer's drains once all drained rails are vacant.
+func (s *Set) confirmDrain() {
+	busy := func(r *Rail) bool { return r.policy.Drained && !s.view.lane(r.ID).vacant }
+	if s.owesConfirmation() && !slices.ContainsFunc(s.rails.list, busy) {
+		s.vacated.send(s.reports.applied)
+		s.emit(Send{&wire.Devices{Vacated: s.reports.applied}})
+	}
+}
+
+// drainProgress returns how far the drain of the local addresses that match has come with this peer. last means that only they reach
+// the peer. Rails on the addresses that are unavailable count as no alternative, whatever the topology says so far.
+func (s *state) drainProgress(matches, unavailable func(paths.Address) bool) (done, last bool) {
+	t := s.reports.topology
+	if t == nil {
+		return true, false
+	}
+	connected, vacant, elsewhere := false, true, false
+	for _, r := range s.rails.list {
+		switch lane, path := s.view.lane(r.ID), s.advertisedPath(r.Path); {
+		case !t.DependsOn(path, matches):
+			elsewhere = elsewhere || lane.up && !lane.probation && useOf(r.policy) < session.Draining && !t.DependsOn(path, unavailable)
+		case lane.connected && r.policy.Carries():
+			connected, vacant = true, vacant && r.policy.Drained && lane.vacant
+		}
+	}
+	confirmed := s.view.has(feature.Roles) && s.vacated.received >= s.reports.ours.Serial
+	return !connected || vacant && confirmed && elsewhere, connected && !elsewhere
+}
+
+// draining reports whether a drain of this node is still in progress with this peer.
+func (s *state) draining() bool {
+	if t := s.reports.topology; t == nil || !slices.ContainsFunc(t.Local.Addresses, isDrained) {
+		return false
+	}
+	done, _ := s.drainProgress(isDrained, isDrained)
+	return !done
+}
+
+// Drain follows a request to drain some NICs with one peer. The caller asks Isolates for every peer, adds the NICs to the node's Drains,
+// sends Resurvey to every set, and then calls Check until each peer is done.
+type Drain struct {
+	names []string
+	force bool
+	// giveUpAt is when the drain fails if the peer still has no other path.
+	giveUpAt alarm
+}
+
+// NewDrain returns a drain of the named NICs. A forced one may cut a peer off.
+func NewDrain(names []string, force bool) *Drain { return &Drain{names: names, force: force} }
+
+// lastPathPatience is how long a drain in progress tolerates that the other paths do not work.
+const lastPathPatience = time.Second
+
+// ErrUndrained ends a drain whose NIC was put back in service before the drain was complete.
+var ErrUndrained = errors.New("it was undrained meanwhile")
+
+func (d *Drain) progress(peer *Snapshot, drains Drains) (done, last bool) {
+	done, last = peer.drainProgress(
+		func(a paths.Address) bool { return slices.Contains(d.names, NICName(a)) },
+		func(a paths.Address) bool { return drains.Has(NICName(a)) })
+	return done, last && !d.force
+}
+
+// Isolates reports whether the drain must be refused, because it is not forced and would take the last working path to a peer.
+func (d *Drain) Isolates(peer *Snapshot, drains Drains) bool {
+	_, last := d.progress(peer, drains)
+	return last
+}
+
+// Check reports whether the drain is complete with a peer. If it is not, the caller checks again with the peer's next snapshot, or at
+// Deadline. The error is ErrUndrained, or rail.ErrLastPath if the other paths have failed; the caller then undoes the drain.
+func (d *Drain) Check(now time.Duration, peer *Snapshot, drains Drains) (done bool, err error) {
+	if slices.ContainsFunc(d.names, func(name string) bool { return !drains.Has(name) }) {
+		return false, ErrUndrained
+	}
+	done, last := d.progress(peer, drains)
+	switch {
+	case !last:
+		d.giveUpAt = 0
+	case d.giveUpAt.expire(now):
+		return false, rail.ErrLastPath
+	default:
+		d.giveUpAt.advance(now + lastPathPatience)
+	}
+	return done, nil
+}
+
+// Deadline returns when Check must be called again at the latest, or 0.
+func (d *Drain) Deadline() time.Duration { return time.Duration(d.giveUpAt) }
+
