@@ -88,6 +88,9 @@ func (p Program) Start() (*Process, error) {
 // PID is the process's number.
 func (p *Process) PID() int { return p.command.Process.Pid }
 
+// Signal sends a signal to the process. It fails once the process has exited.
+func (p *Process) Signal(s os.Signal) error { return p.command.Process.Signal(s) }
+
 // Ended is closed when the process is gone.
 func (p *Process) Ended() <-chan struct{} { return p.ended }
 

@@ -3,25 +3,22 @@ package main
 import (
 	"bytes"
 	"context"
-	"os"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"railyard/internal/leaks"
+	"railyard/test/internal/nodeproc"
 )
 
 // TestMain makes this binary a node as well.
 func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == nodeWord {
-		main()
-		return
-	}
+	nodeproc.Serve(startNode)
 	leaks.Main(m)
 }
 
-// What has to be exact is so in small numbers, too. What is fast enough only a quiet machine can tell.
+// TestSmall checks the counts and the memory. It leaves the times to the program, which needs an idle machine.
 func TestSmall(t *testing.T) {
 	ctx, done := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer done()
@@ -63,7 +60,7 @@ func TestSmall(t *testing.T) {
 func TestTable(t *testing.T) {
 	var out bytes.Buffer
 	missed := show(&out, []row{
-		told("time", "1s"), exactly("lost", 0, 0), exactly("told", 9, 10),
+		figure("time", "1s"), exactly("lost", 0, 0), exactly("told", 9, 10),
 		below("wait", 3*time.Millisecond, 20*time.Millisecond, brief), below("memory", uint64(300<<20), 200<<20, mib),
 		below("loss", 0.1, 0.1, percent),
 	})
@@ -77,7 +74,6 @@ func TestUsage(t *testing.T) {
 	for _, args := range [][]string{{"x"}, {"-bad"}, {"-run", "flood,nothing"}} {
 		require.ErrorIs(t, run(t.Context(), args, &bytes.Buffer{}), errUsage, "%q", args)
 	}
-	require.ErrorIs(t, serve(nil, &bytes.Buffer{}, &bytes.Buffer{}), errUsage)
 	chosen, err := choose("watches,flood")
 	require.NoError(t, err)
 	require.Equal(t, "watches", chosen[0].name)

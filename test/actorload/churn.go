@@ -10,10 +10,12 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"railyard/test/internal/nodeproc"
 )
 
-// churned has the live heaps of the client and the server, after a tenth of the short-lived actors and after all.
-type churned struct {
+// churnResult has the live heaps of the client and the server, after a tenth of the short-lived actors and after all.
+type churnResult struct {
 	actors      int
 	early, late [2]uint64
 }
@@ -23,8 +25,8 @@ const (
 	churnCallers = 64
 )
 
-func (c *churned) rows() []row {
-	list := []row{told("actors spawned, asked once and stopped", fmt.Sprint(c.actors))}
+func (c *churnResult) rows() []row {
+	list := []row{figure("actors spawned, asked once and stopped", fmt.Sprint(c.actors))}
 	for i, who := range []string{"client", "server"} {
 		what := fmt.Sprintf("%s heap: %s after %d, %s at the end; difference", who, mib(c.early[i]), c.actors/10, mib(c.late[i]))
 		list = append(list, below(what, max(c.early[i], c.late[i])-min(c.early[i], c.late[i]), churnLimit, mib))
@@ -32,13 +34,13 @@ func (c *churned) rows() []row {
 	return list
 }
 
-func churn(ctx context.Context, n counts) (c *churned, err error) {
-	s, err := enter(1, "")
+func churn(ctx context.Context, n counts) (c *churnResult, err error) {
+	s, err := newCluster(1, "")
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, s.leave()) }()
-	c = &churned{actors: n.shortLived}
+	defer func() { err = errors.Join(err, s.stop()) }()
+	c = &churnResult{actors: n.shortLived}
 	if c.early, err = s.churn(ctx, c.actors/10); err == nil {
 		c.late, err = s.churn(ctx, c.actors-c.actors/10)
 	}
@@ -46,7 +48,7 @@ func churn(ctx context.Context, n counts) (c *churned, err error) {
 }
 
 // churn runs n short-lived actors at the other node, and returns both live heaps.
-func (s *stage) churn(ctx context.Context, n int) (heaps [2]uint64, err error) {
+func (s *cluster) churn(ctx context.Context, n int) (heaps [2]uint64, err error) {
 	var begun atomic.Int64
 	var callers sync.WaitGroup
 	errs, server, root := make([]error, churnCallers), s.others[0], s.system.Root
@@ -54,19 +56,16 @@ func (s *stage) churn(ctx context.Context, n int) (heaps [2]uint64, err error) {
 		callers.Go(func() {
 			for errs[i] == nil && begun.Add(1) <= int64(n) {
 				var pid *actor.PID
-				if pid, errs[i] = s.node.Spawn(ctx, server.address, "echo"); errs[i] == nil {
+				if pid, errs[i] = s.node.Spawn(ctx, server.Address, "echo"); errs[i] == nil {
 					errs[i] = errors.Join(root.RequestFuture(pid, wrapperspb.Bool(true), patience).Wait(), root.StopFuture(pid).Wait())
 				}
 			}
 		})
 	}
 	callers.Wait()
-	answer, err := s.ask(ctx, server.at("heap"), wrapperspb.String(""))
-	if err = errors.Join(errors.Join(errs...), err); err == nil {
-		heaps[0] = liveHeap()
-		err = scan(answer, &heaps[1])
-	}
-	return heaps, err
+	heaps[1], err = heapCommand.Call(ctx, server.Process, nodeproc.None{})
+	heaps[0] = liveHeap()
+	return heaps, errors.Join(append(errs, err)...)
 }
 
 func liveHeap() uint64 {

@@ -13,7 +13,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"railyard/internal/child"
+	"railyard/test/internal/nodeproc"
 )
 
 var (
@@ -21,7 +21,7 @@ var (
 	errMissed = errors.New("a bar was missed")
 )
 
-// counts say how much of everything.
+// counts are the sizes of the trials.
 type counts struct {
 	messages         int
 	rounds, calls    int // calls of strangers in each round
@@ -35,7 +35,7 @@ var (
 	small = counts{messages: 256, rounds: 2, calls: 50, watchers: 10, actors: 10, restarts: 4, shortLived: 2000}
 )
 
-// trial is one thing that is tried: it gives lines of the table.
+// trial is one measurement. It returns rows of the table.
 type trial struct {
 	name string
 	do   func(context.Context, counts) ([]row, error)
@@ -49,20 +49,13 @@ var trials = []trial{
 	{"restarts", func(ctx context.Context, c counts) ([]row, error) { return rows(restarts(ctx, c)) }},
 }
 
-// trialTime bounds each of them.
+// trialTime bounds each trial.
 const trialTime = 10 * time.Minute
 
 func main() {
-	if len(os.Args) > 1 && os.Args[1] == nodeWord {
-		child.Ignore()
-		if err := serve(os.Args[2:], os.Stdin, os.Stdout); err != nil {
-			fmt.Fprintln(os.Stderr, "actorload: a node:", err)
-			os.Exit(1)
-		}
-		return
-	}
+	nodeproc.Serve(startNode)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // the second one ends it at once; the nodes end with their parent
+	context.AfterFunc(ctx, stop) // a second signal kills this process, and its children with it
 	err := run(ctx, os.Args[1:], os.Stdout)
 	stop()
 	switch {
@@ -81,7 +74,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	wanted := flags.String("run", "", "")
 	little := flags.Bool("small", false, "")
 	if err := flags.Parse(args); err != nil || flags.NArg() > 0 {
-		return fmt.Errorf("%w: %q; -run NAME,… and -small are", errUsage, args)
+		return fmt.Errorf("%w: %q; the flags are -run NAME,… and -small", errUsage, args)
 	}
 	chosen, err := choose(*wanted)
 	if err != nil {
@@ -122,7 +115,7 @@ next:
 				continue next
 			}
 		}
-		return nil, fmt.Errorf("%w: there is nothing to try by the name of %q", errUsage, name)
+		return nil, fmt.Errorf("%w: there is no trial %q", errUsage, name)
 	}
 	return chosen, nil
 }
@@ -130,24 +123,24 @@ next:
 // row is a line of the table.
 type row struct {
 	what, measured string
-	bar            string // empty: it is only told
+	bar            string // empty if the row has no limit
 	held           bool
 }
 
-// below is the line of something that has to be less than a bar.
+// below returns a row whose value must be less than a limit.
 func below[T int | int64 | uint64 | float64 | time.Duration](what string, got, bar T, text func(T) string) row {
 	return row{what: what, measured: text(got), bar: "< " + text(bar), held: got < bar}
 }
 
-// exactly is the line of something that has to be a number.
+// exactly returns a row whose value must equal a number.
 func exactly(what string, got, want int) row {
 	return row{what: what, measured: fmt.Sprint(got), bar: fmt.Sprint(want), held: got == want}
 }
 
-// told is a line without a bar.
-func told(what, measured string) row { return row{what: what, measured: measured, held: true} }
+// figure returns a row without a limit.
+func figure(what, measured string) row { return row{what: what, measured: measured, held: true} }
 
-// show prints the lines, and gives how many bars were missed.
+// show prints the rows, and returns how many missed their limit.
 func show(out io.Writer, list []row) (missed int) {
 	w := tabwriter.NewWriter(out, 0, 4, 2, ' ', 0)
 	for _, r := range list {
@@ -161,11 +154,11 @@ func show(out io.Writer, list []row) (missed int) {
 		}
 		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", r.what, r.measured, r.bar, verdict)
 	}
-	_ = w.Flush() // a terminal that is gone
+	_ = w.Flush() // fails only if the output is closed
 	return missed
 }
 
-// measured is what a trial has found.
+// measured is a trial's figures.
 type measured interface{ rows() []row }
 
 func rows[M measured](m M, err error) ([]row, error) {

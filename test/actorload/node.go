@@ -3,9 +3,7 @@ package main
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -16,43 +14,62 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"railyard/actors"
+	"railyard/test/internal/nodeproc"
 )
 
-// This file: the node of another process, and its actors. Orders are texts, loads are plain bytes that begin with a number.
-
+// The commands of a child's node.
 const (
-	// nodeWord is the argument that makes this program a node; readyWord begins the line by which that says where it is.
-	nodeWord  = "node"
-	readyWord = "ready "
+	// floodCommand sends Count messages at full speed to the slow actor at Address, and meanwhile measures the echo actor there.
+	floodCommand nodeproc.Command[traffic, floodReport] = "flood"
+	// streamCommand starts sending messages at full speed to the sink at Address, until the node stops.
+	streamCommand nodeproc.Command[traffic, nodeproc.None] = "stream"
+	// receivedCommand returns the number of messages that the sink has received.
+	receivedCommand nodeproc.Command[nodeproc.None, uint64] = "received"
+	heapCommand     nodeproc.Command[nodeproc.None, uint64] = "heap"
 )
 
-// serve is a node until its input ends.
-func serve(args []string, in io.Reader, out io.Writer) error {
-	if len(args) != 2 {
-		return fmt.Errorf("%w: a node wants an address and a folder, and has %q", errUsage, args)
-	}
-	h, err := start(args[0], args[1])
-	if err != nil {
-		return err
-	}
-	w := &worker{host: h, stop: make(chan struct{})}
-	if err := w.spawn(); err != nil {
-		return errors.Join(err, h.end())
-	}
-	fmt.Fprintln(out, readyWord+h.node.Address())
-	_, _ = io.Copy(io.Discard, in)
-	close(w.stop)
-	w.jobs.Wait()
-	return h.end()
+// nodeConfig holds the arguments of start.
+type nodeConfig struct{ Address, Folder string }
+
+type traffic struct {
+	Address     string
+	Count, Size int
 }
 
-// worker is what the actors of a node have in common.
+type floodReport struct {
+	InOrder, Lost, Requests int
+	P99                     time.Duration // of the requests
+}
+
+// worker is the state of a child's node.
 type worker struct {
 	host
-	jobs sync.WaitGroup
-	stop chan struct{}
-	// inOrder counts the numbered messages at "slow" that came in their turn; got those at "sink"; lost those that became dead letters.
-	inOrder, got, lost atomic.Uint64
+	streams sync.WaitGroup
+	stop    chan struct{}
+	// inOrder counts the messages that reached the slow actor in order, received those at the sink, and lost the undelivered ones.
+	inOrder, received, lost atomic.Uint64
+}
+
+// startNode runs in the child.
+func startNode(s *nodeproc.Server, c nodeConfig) (string, error) {
+	h, err := start(c.Address, c.Folder)
+	if err != nil {
+		return "", err
+	}
+	w := &worker{host: h, stop: make(chan struct{})}
+	floodCommand.Handle(s, w.flood)
+	streamCommand.Handle(s, func(t traffic) (nodeproc.None, error) {
+		w.streams.Go(func() { w.stream(t) })
+		return nodeproc.None{}, nil
+	})
+	receivedCommand.Handle(s, func(nodeproc.None) (uint64, error) { return w.received.Load(), nil })
+	heapCommand.Handle(s, func(nodeproc.None) (uint64, error) { return liveHeap(), nil })
+	s.OnStop = func() error {
+		close(w.stop)
+		w.streams.Wait()
+		return h.end()
+	}
+	return h.node.Address(), w.spawn()
 }
 
 // spawn starts the actors.
@@ -62,10 +79,7 @@ func (w *worker) spawn() error {
 			w.lost.Add(1)
 		}
 	})
-	all := map[string]actor.ReceiveFunc{
-		"echo": echo, "slow": w.slow, "sink": w.sink, "meter": w.meter,
-		"flood": w.order(w.flood), "pour": w.order(w.pour), "heap": w.order(func(string) string { return fmt.Sprint(liveHeap()) }),
-	}
+	all := map[string]actor.ReceiveFunc{"echo": echo, "slow": w.slow, "sink": w.sink}
 	for i := range usual.actors {
 		all[silent(i)] = func(actor.Context) {}
 	}
@@ -77,7 +91,7 @@ func (w *worker) spawn() error {
 	return nil
 }
 
-// silent is the name of an actor that only is there.
+// silent returns the name of an actor that exists only to be watched.
 func silent(i int) string { return fmt.Sprint("silent", i) }
 
 func echo(ctx actor.Context) {
@@ -86,7 +100,7 @@ func echo(ctx actor.Context) {
 	}
 }
 
-// slow takes a millisecond for each message, and tells how many have come in order when it is asked.
+// slow takes a millisecond for each message, and on request replies with the number that arrived in order.
 func (w *worker) slow(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
 	case []byte:
@@ -101,60 +115,28 @@ func (w *worker) slow(ctx actor.Context) {
 
 func (w *worker) sink(ctx actor.Context) {
 	if _, ok := ctx.Message().([]byte); ok {
-		w.got.Add(1)
+		w.received.Add(1)
 	}
 }
 
-// meter tells at once what has come to the sink.
-func (w *worker) meter(ctx actor.Context) {
-	if _, ok := ctx.Message().(*wrapperspb.BoolValue); ok {
-		ctx.Respond(wrapperspb.UInt64(w.got.Load()))
-	}
-}
-
-// order makes an actor that has each order carried out by a goroutine, whose answer goes to whoever gave it.
-func (w *worker) order(job func(order string) (answer string)) actor.ReceiveFunc {
-	return func(ctx actor.Context) {
-		m, ok := ctx.Message().(*wrapperspb.StringValue)
-		if !ok {
-			return
-		}
-		sender, root := ctx.Sender(), w.system.Root
-		w.jobs.Go(func() {
-			if answer := job(m.GetValue()); sender != nil {
-				root.Send(sender, wrapperspb.String(answer))
-			}
-		})
-	}
-}
-
-// flood sends messages as fast as they go, by a plain Send, to the slow actor at an address: "ADDRESS COUNT SIZE". Meanwhile it asks the
-// echo there again and again. Its answer is how many messages came in order, how many were lost on this side, how often it asked, and
-// the wait that one answer in a hundred exceeded, in nanoseconds.
-func (w *worker) flood(order string) string {
-	var address string
-	var count, size int
-	if _, err := fmt.Sscan(order, &address, &count, &size); err != nil {
-		return "flood: " + err.Error()
-	}
-	to, over := actor.NewPID(address, "slow"), make(chan struct{})
+func (w *worker) flood(t traffic) (floodReport, error) {
+	to, sent := actor.NewPID(t.Address, "slow"), make(chan struct{})
 	go func() {
-		defer close(over)
-		for i := range count {
-			w.system.Root.Send(to, numbered(i, size))
+		defer close(sent)
+		for i := range t.Count {
+			w.system.Root.Send(to, numbered(i, t.Size))
 		}
 	}()
-	waits, err := w.waits(actor.NewPID(address, "echo"), over)
-	<-over
+	latencies, err := w.latencies(actor.NewPID(t.Address, "echo"), sent)
+	<-sent
 	if err != nil {
-		return "flood: " + err.Error()
+		return floodReport{}, err
 	}
-	inOrder, err := w.ask(context.Background(), to, wrapperspb.Bool(true)) // its turn comes after all of them
-	n, ok := inOrder.(*wrapperspb.UInt64Value)
-	if err != nil || !ok {
-		return fmt.Sprintf("flood: the slow actor answers %v, %v", inOrder, err)
+	reply, err := w.ask(context.Background(), to, wrapperspb.Bool(true)) // it is processed after all of the messages
+	if err != nil {
+		return floodReport{}, err
 	}
-	return fmt.Sprint(n.GetValue(), w.lost.Load(), len(waits), int64(percentile99(waits)))
+	return floodReport{int(reply.(*wrapperspb.UInt64Value).GetValue()), int(w.lost.Load()), len(latencies), percentile99(latencies)}, nil
 }
 
 func numbered(i, size int) []byte {
@@ -163,27 +145,20 @@ func numbered(i, size int) []byte {
 	return m
 }
 
-// pour sends messages as fast as they go to the sink at an address until the node ends: "ADDRESS SIZE".
-func (w *worker) pour(order string) string {
-	var address string
-	var size int
-	if _, err := fmt.Sscan(order, &address, &size); err != nil {
-		return "pour: " + err.Error()
-	}
-	to := actor.NewPID(address, "sink")
-	m := numbered(0, size)
+func (w *worker) stream(t traffic) {
+	to, m := actor.NewPID(t.Address, "sink"), numbered(0, t.Size)
 	for {
 		select {
 		case <-w.stop:
-			return "poured"
+			return
 		default:
 			w.system.Root.Send(to, m)
 		}
 	}
 }
 
-// waits asks an echo again a millisecond after each answer until it is over, and gives how long each answer took.
-func (h host) waits(echo *actor.PID, over <-chan struct{}) (all []time.Duration, err error) {
+// latencies sends a request to an echo actor a millisecond after each reply, until over is closed. It returns the round-trip times.
+func (h host) latencies(echo *actor.PID, over <-chan struct{}) (all []time.Duration, err error) {
 	for {
 		asked := time.Now()
 		if err := h.system.Root.RequestFuture(echo, wrapperspb.String("meanwhile"), patience).Wait(); err != nil {
@@ -198,7 +173,6 @@ func (h host) waits(echo *actor.PID, over <-chan struct{}) (all []time.Duration,
 	}
 }
 
-// percentile99 is the wait that one in a hundred exceeds.
 func percentile99(waits []time.Duration) time.Duration {
 	slices.Sort(waits)
 	return waits[len(waits)*99/100]

@@ -1,36 +1,30 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"os"
-	"strings"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors"
-	"railyard/internal/child"
 	"railyard/rail"
+	"railyard/test/internal/nodeproc"
 )
 
-// patience bounds waits for one answer. It is no expectation of speed.
+// patience bounds each wait, so that a hang fails the trial.
 const patience = time.Minute
 
-// host is an actor system on the network.
+// host is an actor system with its node.
 type host struct {
 	system *actor.ActorSystem
 	node   *actors.Node
 }
 
-// start puts a node on two rails, the first of them at address. folder has the files of its TLS; empty: it has a secret.
+// start starts a node with two rails, the first at address. It uses the TLS files in folder, or a secret if folder is empty.
 func start(address, folder string) (host, error) {
-	system := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
-		return slog.New(slog.DiscardHandler)
-	}))
+	system := actor.NewActorSystem(nodeproc.Quiet())
 	cfg := actors.Config{Rails: []rail.Binding{rail.TCP(address), rail.TCP("127.0.0.1:0")}}
 	cfg.Kinds = map[string]*actor.Props{"echo": actor.PropsFromFunc(echo)}
 	if folder == "" {
@@ -50,7 +44,6 @@ func start(address, folder string) (host, error) {
 	return host{system, node}, nil
 }
 
-// end says goodbye.
 func (h host) end() error {
 	ctx, done := context.WithTimeout(context.Background(), patience)
 	defer done()
@@ -59,7 +52,7 @@ func (h host) end() error {
 	return err
 }
 
-// ask gives an actor's answer. ctx: when nobody waits any more.
+// ask returns an actor's reply. Only the deadline of ctx applies.
 func (h host) ask(ctx context.Context, to *actor.PID, question any) (any, error) {
 	limit := time.Hour
 	if at, ok := ctx.Deadline(); ok {
@@ -73,103 +66,47 @@ func (h host) ask(ctx context.Context, to *actor.PID, question any) (any, error)
 	return answer, nil
 }
 
-// process is a node in a process of its own.
-type process struct {
-	*child.Process
-	address string
-}
+// process is a node in a child process.
+type process struct{ *nodeproc.Process }
 
-// spawn starts one at address.
 func spawn(address, folder string) (*process, error) {
-	p, err := child.Start([]string{nodeWord, address, folder}, os.Stderr)
-	if err != nil {
-		return nil, err
-	}
-	line := make(chan string, 1)
-	go func() {
-		text, _ := bufio.NewReader(p.Out).ReadString('\n') // what is missing shows below
-		line <- text
-	}()
-	select {
-	case text := <-line:
-		where, ok := strings.CutPrefix(strings.TrimSpace(text), readyWord)
-		if !ok {
-			p.Kill()
-			return nil, fmt.Errorf("a node at %s says %q, and not that it is ready", address, text)
-		}
-		return &process{p, where}, nil
-	case <-time.After(patience):
-		p.Kill()
-		return nil, fmt.Errorf("a node at %s does not say that it is ready", address)
-	}
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	p, err := nodeproc.Start(ctx, nodeConfig{address, folder}, nodeproc.Options{})
+	return &process{p}, err
 }
 
-func (p *process) at(id string) *actor.PID { return actor.NewPID(p.address, id) }
+func (p *process) at(id string) *actor.PID { return actor.NewPID(p.Address, id) }
 
-// stage is the node of this process, and others.
-type stage struct {
+// cluster is this process's node and its child processes.
+type cluster struct {
 	host
 	others []*process
 }
 
-// enter starts this process's node and n others.
-func enter(n int, folder string) (*stage, error) {
+// newCluster starts this process's node and n children.
+func newCluster(n int, folder string) (*cluster, error) {
 	own, err := start("127.0.0.1:0", folder)
 	if err != nil {
 		return nil, err
 	}
-	s := &stage{host: own}
+	s := &cluster{host: own}
 	for range n {
 		p, err := spawn("127.0.0.1:0", folder)
 		if err != nil {
-			return nil, errors.Join(err, s.leave())
+			return nil, errors.Join(err, s.stop())
 		}
 		s.others = append(s.others, p)
 	}
 	return s, nil
 }
 
-// leave ends all.
-func (s *stage) leave() error {
+func (s *cluster) stop() error {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
+	defer cancel()
 	var errs []error
 	for _, p := range s.others {
-		errs = append(errs, p.End())
+		errs = append(errs, p.Stop(ctx))
 	}
 	return errors.Join(append(errs, s.end())...)
-}
-
-// resident is how much memory a process has now, and has had at most, in bytes.
-func resident(pid int) (now, most uint64, err error) {
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	if err != nil {
-		return 0, 0, fmt.Errorf("the memory of process %d: %w", pid, err)
-	}
-	for _, f := range []struct {
-		name string
-		to   *uint64
-	}{{"VmRSS:", &now}, {"VmHWM:", &most}} {
-		_, rest, _ := strings.Cut(string(b), f.name)
-		if _, err := fmt.Sscan(rest, f.to); err != nil {
-			return 0, 0, fmt.Errorf("the memory of process %d: no %s: %w", pid, f.name, err)
-		}
-		*f.to <<= 10
-	}
-	return now, most, nil
-}
-
-// processor is the time that processors have worked for a process.
-func processor(pid int) (time.Duration, error) {
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		return 0, fmt.Errorf("the processor time of process %d: %w", pid, err)
-	}
-	fields := strings.Fields(string(b)[strings.LastIndexByte(string(b), ')')+1:])
-	var user, system int // in hundredths of a second
-	if len(fields) < 13 {
-		return 0, fmt.Errorf("the processor time of process %d is not in %q", pid, b)
-	}
-	if _, err := fmt.Sscan(fields[11]+" "+fields[12], &user, &system); err != nil {
-		return 0, fmt.Errorf("the processor time of process %d: %w", pid, err)
-	}
-	return time.Duration(user+system) * 10 * time.Millisecond, nil
 }

@@ -11,46 +11,48 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"railyard/test/internal/nodeproc"
 )
 
-// restarted is what became of a node whose peer was killed and started again many times.
-type restarted struct {
+// restartsResult holds the figures of the restarts trial.
+type restartsResult struct {
 	restarts, noticed, more, answered int
 	took                              time.Duration
-	// heap in use and resident bytes, at the least in the first and in the second half.
+	// The minima of the first and the second half of the trial.
 	heap, resident [2]uint64
 	goroutines     [2]uint64
 }
 
 const (
-	// flatHeap and flatResident are how much more the second half may have: what a heap is more or less between two collections, and what
-	// the runtime keeps of it.
+	// flatHeap and flatResident are the growth that is allowed in the second half, for the variation between garbage collections
+	// and for free memory that the runtime retains.
 	flatHeap     = 1 << 20
 	flatResident = 16 << 20
 )
 
-func (r *restarted) rows() []row {
+func (r *restartsResult) rows() []row {
 	return []row{
 		exactly("restarts of a peer that its watcher was told of", r.noticed, r.restarts),
 		exactly("told more than once", r.more, 0),
 		exactly("successors that answered at the same PID", r.answered, r.restarts),
-		told("time", brief(r.took)),
+		figure("time", brief(r.took)),
 		below("heap, second half", r.heap[1], r.heap[0]+flatHeap, mib),
 		below("resident, second half", r.resident[1], r.resident[0]+flatResident, mib),
 		below("goroutines, second half", r.goroutines[1], r.goroutines[0]+5, func(n uint64) string { return fmt.Sprint(n) }),
 	}
 }
 
-// order of the watcher: begin.
+// watch asks the watcher to watch the peer again.
 type watch struct{ done chan struct{} }
 
-// restarts kills and starts a process over and over, at one address.
-func restarts(ctx context.Context, c counts) (r *restarted, err error) {
-	s, err := enter(1, "")
+// restarts repeatedly kills a child and starts another at the same address.
+func restarts(ctx context.Context, c counts) (r *restartsResult, err error) {
+	s, err := newCluster(1, "")
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, s.leave()) }()
+	defer func() { err = errors.Join(err, s.stop()) }()
 	peer := s.others[0]
 	told := make(chan struct{}, 16)
 	watcher := s.system.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
@@ -63,18 +65,18 @@ func restarts(ctx context.Context, c counts) (r *restarted, err error) {
 		}
 	}))
 	s.warmUp()
-	r = &restarted{restarts: c.restarts}
+	r = &restartsResult{restarts: c.restarts}
 	var all samples
 	began := time.Now()
 	for range c.restarts {
 		w := watch{make(chan struct{})}
 		s.system.Root.Send(watcher, w)
 		<-w.done
-		if err := s.answers(ctx, peer.at("echo")); err != nil { // the Watch may have come
+		if err := s.answers(ctx, peer.at("echo")); err != nil { // gives the Watch time to arrive
 			return nil, err
 		}
 		s.others[0].Kill()
-		p, err := spawn(peer.address, "")
+		p, err := spawn(peer.Address, "")
 		if err != nil {
 			return nil, err
 		}
@@ -101,9 +103,9 @@ func restarts(ctx context.Context, c counts) (r *restarted, err error) {
 	return r, nil
 }
 
-// warmUp lets protoactor's registry have what memory it ever takes: its 32 768 maps get their first when a name falls into them, which the
-// names of endpoints, rails and futures do one by one.
-func (s *stage) warmUp() {
+// warmUp fills protoactor's registry once. Each of its 32,768 maps allocates when the first name falls into it, which would
+// otherwise look like a slow leak.
+func (s *cluster) warmUp() {
 	registry := s.system.ProcessRegistry
 	for i := range 400_000 {
 		if pid, fresh := registry.Add(s.system.DeadLetter, fmt.Sprint("warm", i)); fresh {
@@ -112,8 +114,8 @@ func (s *stage) warmUp() {
 	}
 }
 
-// answers waits until an echo answers. What was sent before the restart is noticed belongs to the peer that is gone, and fails with it.
-func (s *stage) answers(ctx context.Context, echo *actor.PID) error {
+// answers retries until an echo actor replies. A request that is sent before the restart is noticed fails with the old session.
+func (s *cluster) answers(ctx context.Context, echo *actor.PID) error {
 	for {
 		_, err := s.ask(ctx, echo, wrapperspb.String("there?"))
 		if err == nil {
@@ -134,14 +136,14 @@ func (s *samples) take() error {
 	runtime.GC()
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	now, _, err := resident(os.Getpid())
+	now, _, err := nodeproc.Resident(os.Getpid())
 	s.heap = append(s.heap, m.HeapAlloc)
 	s.resident = append(s.resident, now)
 	s.goroutines = append(s.goroutines, uint64(runtime.NumGoroutine()))
 	return err
 }
 
-// halves gives the least of each half.
+// halves returns the minimum of each half.
 func halves(list []uint64) [2]uint64 {
 	half := len(list) / 2
 	return [2]uint64{slices.Min(list[:half]), slices.Min(list[half:])}

@@ -9,51 +9,50 @@ import (
 	"path/filepath"
 	"time"
 
-	"google.golang.org/protobuf/types/known/wrapperspb"
-
 	"railyard/actors"
 	"railyard/internal/certs"
 	"railyard/internal/raced"
+	"railyard/test/internal/nodeproc"
 )
 
-// crowded is what strangers have done to a stream of messages between two nodes with TLS.
-type crowded struct {
+// strangersResult holds the figures of the strangers trial.
+type strangersResult struct {
 	calls, failed int
-	// rates of the stream, in messages a second: with nobody else; while strangers call somebody else, who hangs up, since they run on this
-	// machine, too; and while they call the node. loss is what is missing then beside the one before.
+	// Message rates per second: undisturbed; while strangers connect to a dummy listener, which shows the CPU time that they take from
+	// this machine; and while they connect to the node. loss compares the last two.
 	alone, beside, called, loss float64
-	each                        time.Duration // processor time that a stranger costs the node
-	before, peak, down          uint64        // resident bytes of the node that is called
+	each                        time.Duration // the node's CPU time per connection
+	before, peak, down          uint64        // resident bytes of the receiving node
 	settled                     time.Duration
 }
 
 const (
-	// strangerEvery is the time between two calls.
+	// strangerEvery is the time between two connections.
 	strangerEvery = 2 * time.Millisecond
 	lossLimit     = 0.10
 	downTime      = 30 * time.Second
-	pourSize      = 1 << 10
-	warm          = (256 << 20) / pourSize // messages
+	streamSize    = 1 << 10
+	warm          = (256 << 20) / streamSize // messages
 )
 
-// downLimit is how much more memory than before is called back down, within downTime.
+// downLimit is how far above its former size the memory may remain after downTime.
 var downLimit = raced.Memory(32 << 20)
 
-func (c *crowded) rows() []row {
+func (c *strangersResult) rows() []row {
 	return []row{
-		told("calls of strangers, one in two milliseconds", fmt.Sprintf("%d, %d of which found nobody", c.calls, c.failed)),
-		told("messages of 1 KiB a second: alone", fmt.Sprintf("%.0f", c.alone)),
-		told("messages of 1 KiB a second: strangers call somebody else", fmt.Sprintf("%.0f", c.beside)),
-		told("messages of 1 KiB a second: strangers call the node", fmt.Sprintf("%.0f", c.called)),
-		told("processor time of the node for a stranger", brief(c.each)),
-		below("of the rate is lost", c.loss, lossLimit, percent),
-		told("resident before, and at most", mib(c.before)+", "+mib(c.peak)),
+		figure("connections of strangers, one every 2 ms", fmt.Sprintf("%d, %d of which failed", c.calls, c.failed)),
+		figure("messages of 1 KiB a second: alone", fmt.Sprintf("%.0f", c.alone)),
+		figure("messages of 1 KiB a second: strangers connect elsewhere", fmt.Sprintf("%.0f", c.beside)),
+		figure("messages of 1 KiB a second: strangers connect to the node", fmt.Sprintf("%.0f", c.called)),
+		figure("CPU time of the node per connection", brief(c.each)),
+		below("loss of rate", c.loss, lossLimit, percent),
+		figure("resident before, and peak", mib(c.before)+", "+mib(c.peak)),
 		below(fmt.Sprintf("resident %s later", brief(c.settled)), c.down, c.before+downLimit, mib),
 	}
 }
 
-// strangers has messages stream between two processes while this one calls one of them, in the ways of a stranger, every other second.
-func strangers(ctx context.Context, c counts) (r *crowded, err error) {
+// strangers streams messages between two children, and in every third interval opens unauthenticated connections to the receiver.
+func strangers(ctx context.Context, c counts) (r *strangersResult, err error) {
 	folder, err := os.MkdirTemp("", "actorload")
 	if err != nil {
 		return nil, err
@@ -62,14 +61,16 @@ func strangers(ctx context.Context, c counts) (r *crowded, err error) {
 	if err := writeTLS(folder); err != nil {
 		return nil, err
 	}
-	s, err := enter(2, folder)
+	s, err := newCluster(2, folder)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, s.leave()) }()
+	defer func() { err = errors.Join(err, s.stop()) }()
 	from, to := s.others[0], s.others[1]
-	s.system.Root.Send(from.at("pour"), wrapperspb.String(fmt.Sprint(to.address, " ", pourSize)))
-	m := &meter{s: s, to: to, span: time.Duration(c.calls) * strangerEvery}
+	if _, err := streamCommand.Call(ctx, from.Process, traffic{Address: to.Address, Size: streamSize}); err != nil {
+		return nil, err
+	}
+	m := &meter{to: to, span: time.Duration(c.calls) * strangerEvery}
 	if err := m.warmUp(ctx); err != nil {
 		return nil, err
 	}
@@ -78,40 +79,40 @@ func strangers(ctx context.Context, c counts) (r *crowded, err error) {
 		return nil, err
 	}
 	defer func() { _ = bare.Close() }()
-	crowd, err := newCrowd()
+	in, err := newIntruders()
 	if err != nil {
 		return nil, err
 	}
-	r = &crowded{calls: c.rounds * c.calls}
-	if r.before, _, err = resident(to.PID()); err != nil {
+	r = &strangersResult{calls: c.rounds * c.calls}
+	if r.before, _, err = nodeproc.Resident(to.PID()); err != nil {
 		return nil, err
 	}
-	var alone, beside, called spell
+	var alone, beside, called total
 	for range c.rounds {
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
 		for _, part := range []struct {
-			to *spell
+			to *total
 			do func()
 		}{
 			{&alone, func() { time.Sleep(m.span) }},
-			{&beside, func() { crowd.call(bare.Addr().String(), c.calls) }},
-			{&called, func() { crowd.call(to.address, c.calls) }},
+			{&beside, func() { in.call(bare.Addr().String(), c.calls) }},
+			{&called, func() { in.call(to.Address, c.calls) }},
 		} {
 			if err := m.during(ctx, part.do, part.to); err != nil {
 				return nil, err
 			}
 		}
 	}
-	crowd.wait()
-	r.alone, r.beside, r.called, r.failed = alone.rate(), beside.rate(), called.rate(), int(crowd.failed.Load())
+	in.wait()
+	r.alone, r.beside, r.called, r.failed = alone.rate(), beside.rate(), called.rate(), int(in.failed.Load())
 	r.loss = 1 - r.called/r.beside
 	r.each = (called.cpu - time.Duration(called.messages*float64(beside.cpu)/beside.messages)) / time.Duration(r.calls)
-	return r, r.comeDown(to.PID())
+	return r, r.awaitRelease(to.PID())
 }
 
-// bareListener takes calls, and hangs up.
+// bareListener accepts connections and closes them.
 func bareListener() (net.Listener, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -129,10 +130,10 @@ func bareListener() (net.Listener, error) {
 	return l, nil
 }
 
-// comeDown waits until the process has about the memory that it had.
-func (c *crowded) comeDown(pid int) (err error) {
+// awaitRelease waits until the process has shrunk to about its former size.
+func (c *strangersResult) awaitRelease(pid int) (err error) {
 	for since := time.Now(); ; time.Sleep(100 * time.Millisecond) {
-		if c.down, c.peak, err = resident(pid); err != nil {
+		if c.down, c.peak, err = nodeproc.Resident(pid); err != nil {
 			return err
 		}
 		c.settled = time.Since(since)
@@ -142,7 +143,7 @@ func (c *crowded) comeDown(pid int) (err error) {
 	}
 }
 
-// writeTLS makes the files of a node, which all nodes of the stage use.
+// writeTLS writes the certificate files that all nodes share.
 func writeTLS(folder string) error {
 	authority, err := certs.New("actorload")
 	if err != nil {
@@ -166,68 +167,59 @@ func pathsIn(folder string) actors.TLSPaths {
 		Authorities: filepath.Join(folder, "ca.pem")}
 }
 
-// meter reads how many messages a process has got.
+// meter reads how many messages a process has received.
 type meter struct {
-	s    *stage
 	to   *process
 	span time.Duration
 }
 
-func (m *meter) got(ctx context.Context) (uint64, error) {
-	answer, err := m.s.ask(ctx, m.to.at("meter"), wrapperspb.Bool(true))
-	if err != nil {
-		return 0, err
-	}
-	n, ok := answer.(*wrapperspb.UInt64Value)
-	if !ok {
-		return 0, fmt.Errorf("the meter answers by a %T", answer)
-	}
-	return n.GetValue(), nil
+func (m *meter) received(ctx context.Context) (uint64, error) {
+	return receivedCommand.Call(ctx, m.to.Process, nodeproc.None{})
 }
 
-// spell is what has come in a time, and what processor time the process had for it.
-type spell struct {
+// total sums the messages, wall time and CPU time of some measurements.
+type total struct {
 	messages  float64
 	took, cpu time.Duration
 }
 
-func (s spell) rate() float64 { return s.messages / s.took.Seconds() }
+func (s total) rate() float64 { return s.messages / s.took.Seconds() }
 
-// during adds what happens while f runs to a spell.
-func (m *meter) during(ctx context.Context, f func(), to *spell) error {
-	before, err := m.got(ctx)
+// during measures while f runs, and adds the result to a total.
+func (m *meter) during(ctx context.Context, f func(), to *total) error {
+	before, err := m.received(ctx)
 	if err != nil {
 		return err
 	}
-	cpu, err := processor(m.to.PID())
+	cpu, err := nodeproc.CPUTime(m.to.PID())
 	if err != nil {
 		return err
 	}
 	since := time.Now()
 	f()
 	took := time.Since(since)
-	after, err := m.got(ctx)
+	after, err := m.received(ctx)
 	if err != nil {
 		return err
 	}
-	cpuAfter, err := processor(m.to.PID())
+	cpuAfter, err := nodeproc.CPUTime(m.to.PID())
 	to.messages += float64(after - before)
 	to.took += took
 	to.cpu += cpuAfter - cpu
 	return err
 }
 
-// warmUp returns when the stream has filled the heap of who gets it more than once: it is then as large as the stream alone makes it.
+// warmUp waits until the receiver's heap has reached the size that the stream alone gives it.
 func (m *meter) warmUp(ctx context.Context) error {
 	got := uint64(0)
 	for since := time.Now(); time.Since(since) < patience; time.Sleep(m.span) {
 		var err error
-		if got, err = m.got(ctx); err != nil {
+		if got, err = m.received(ctx); err != nil {
 			return err
 		}
 		if got >= warm {
 			return nil
 		}
 	}
-	return fmt.Errorf("%d messages have come to %s in %v, and not %d", got, m.to.address, patience, warm)
+	return fmt.Errorf("%d messages have come to %s in %v, and not %d", got, m.to.Address, patience, warm)
 }

@@ -11,24 +11,24 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 )
 
-// watched is what watchers were told of the death of a peer.
-type watched struct {
+// watchesResult holds the figures of the watches trial.
+type watchesResult struct {
 	watches         int
-	told            int // pairs of watcher and watched that were told of
+	told            int // watches that were notified
 	twice           int
-	otherwise       int           // of another reason than that the peer is gone
-	since, together time.Duration // since its successor is there; from the first to the last
+	otherwise       int           // notifications with a reason other than AddressTerminated
+	since, together time.Duration // from the successor's start, and from the first notification, to the last
 }
 
 const watchLimit = 2 * time.Second
 
-func (w *watched) rows() []row {
+func (w *watchesResult) rows() []row {
 	return []row{
 		exactly("watches of a peer that were told of its death", w.told, w.watches),
 		exactly("told more than once", w.twice, 0),
 		exactly("told of something else than that it is gone", w.otherwise, 0),
 		below("the last was told, after its successor is there", w.since, watchLimit, brief),
-		told("and after the first", brief(w.together)),
+		figure("and after the first", brief(w.together)),
 	}
 }
 
@@ -37,10 +37,10 @@ type pair struct {
 	watched string
 }
 
-// records of Terminated, by whoever watched what.
+// records counts the Terminated messages of each watch.
 type records struct {
 	mu          sync.Mutex
-	of          map[pair]int // Owner: mu, as of the rest
+	of          map[pair]int
 	otherwise   int
 	first, last time.Time
 }
@@ -65,29 +65,29 @@ func (r *records) count() int {
 }
 
 // watches has actors of this node watch those of another process, which is killed and followed by another.
-func watches(ctx context.Context, c counts) (w *watched, err error) {
-	s, err := enter(1, "")
+func watches(ctx context.Context, c counts) (w *watchesResult, err error) {
+	s, err := newCluster(1, "")
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, s.leave()) }()
+	defer func() { err = errors.Join(err, s.stop()) }()
 	peer := s.others[0]
 	r := &records{of: make(map[pair]int)}
 	if err := s.watchAll(ctx, c, peer, r); err != nil {
 		return nil, err
 	}
 	peer.Kill()
-	successor, err := spawn(peer.address, "")
+	successor, err := spawn(peer.Address, "")
 	if err != nil {
 		return nil, err
 	}
 	s.others[0] = successor
 	since := time.Now()
-	w = &watched{watches: c.watchers * c.actors}
+	w = &watchesResult{watches: c.watchers * c.actors}
 	for r.count() < w.watches && time.Since(since) < patience && ctx.Err() == nil {
 		time.Sleep(time.Millisecond)
 	}
-	time.Sleep(100 * time.Millisecond) // for what should not come
+	time.Sleep(100 * time.Millisecond) // time for a duplicate to show up
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	w.told, w.otherwise, w.since, w.together = len(r.of), r.otherwise, max(0, r.last.Sub(since)), r.last.Sub(r.first)
@@ -100,7 +100,7 @@ func watches(ctx context.Context, c counts) (w *watched, err error) {
 }
 
 // watchAll returns when all watches are known to the peer.
-func (s *stage) watchAll(ctx context.Context, c counts, peer *process, r *records) error {
+func (s *cluster) watchAll(ctx context.Context, c counts, peer *process, r *records) error {
 	var ready sync.WaitGroup
 	for i := range c.watchers {
 		ready.Add(1)
@@ -120,7 +120,7 @@ func (s *stage) watchAll(ctx context.Context, c counts, peer *process, r *record
 		}
 	}
 	ready.Wait()
-	// System messages are not ordered with others: an answer to each watched actor's name says that its own have come.
+	// A round trip after the last Watch lets them all reach the peer.
 	_, err := s.ask(ctx, peer.at("echo"), wrapperspb.String("all have come"))
 	return err
 }

@@ -1,24 +1,21 @@
-// Command chaos runs several nodes over real links for a while, cuts the links in every way, stops, kills and restarts the nodes,
-// all from one seed, and says whether anybody noticed.
+// Command chaos runs several nodes over real links, cuts the links in every way, pauses, kills and restarts the nodes, and checks
+// that the guarantees hold.
 //
 //	go run ./test/chaos --seed 7 --time 2m
 //	go run ./test/chaos --soak 1h --json
 //
-// The nodes are processes on the two hosts of a lab (test/lab), one after the other at host A and B; each pair of nodes at different
-// hosts is under the load that checks itself (internal/load). A run is a row of rounds. In a round the script of that round is
-// played; then everything is healed, the load comes to rest, is checked to the last byte, and memory and descriptors are
-// measured, at this same quiet point each time. The seed makes the scripts (plan.go); when exactly bytes are in flight it cannot.
+// The nodes are processes that alternate between the two hosts of a lab (test/lab). Each pair of nodes on different hosts runs a
+// workload, which is the self-verifying load of internal/load. A run consists of rounds. A round plays a script of faults, heals
+// everything, lets the workloads finish, verifies every byte, and measures each idle process. The seed fixes the scripts, but not
+// the timing.
 //
-// What must hold:
-//   - lost, doubled, reordered, corrupted, late writes and endpoint errors are 0 wherever no node was killed;
-//   - the survivor of a killed peer: all that was open ends, the endpoint and each watcher are told once, no number of a message comes
-//     twice or out of order, what is reported as surely not delivered had not been, what is not reported had arrived, and
-//     nothing lands in memory after the end of the endpoint;
-//   - the nodes that live through the run hold no more memory, descriptors and goroutines at its end than after its beginning.
+// It checks that:
+//   - between nodes that stayed alive, nothing is lost, duplicated, reordered, corrupted or written late, and no endpoint ends;
+//   - when its peer is killed, a node ends every open operation and notifies the endpoint and each watcher once. No message arrives
+//     twice or out of order, none that was reported as undelivered has arrived, and nothing is written after the endpoint's end;
+//   - a node's memory, descriptors and goroutines do not grow from round to round. This takes at least six rounds.
 //
-// Exit codes: 0 all of it held, 1 something did not, 2 wrong usage. It needs root (see lab.Enter).
+// It exits with 1 if a check fails, and with 2 for wrong usage. It needs root or user namespaces.
 //
-// Owner: the director owns the lab, the nodes' processes and the books of each pair's bouts; a node process owns its node.
-//
-// Start reading at plan.go, then director_linux.go; node_linux.go is the other process.
+// Start reading at plan.go, then runner_linux.go. node_linux.go and workload_linux.go run in the nodes' processes.
 package main

@@ -1,13 +1,12 @@
 package main
 
 import (
-	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"log/slog"
+	"os"
+	"runtime"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"time"
@@ -17,74 +16,48 @@ import (
 	"railyard/actors"
 	"railyard/internal/load"
 	"railyard/rail"
+	"railyard/test/internal/nodeproc"
 )
 
-// This file: a node process.
-
-// node is an actor system on the network, and the bouts that it fights.
+// node is the state of a node's process.
 type node struct {
-	setup
-	system *actor.ActorSystem
-	node   *actors.Node
-	log    sync.WaitGroup
-	stop   context.CancelFunc
+	nodeConfig
+	system       *actor.ActorSystem
+	node         *actors.Node
+	eventCounter sync.WaitGroup
+	unsubscribe  context.CancelFunc
 
-	mu     sync.Mutex
-	bouts  map[string]*bout  // by peer. Owner: mu
-	arenas map[string][]byte // by peer; memory is used again by later bouts. Owner: mu
-	lives  uint64            // Owner: mu
-	missed uint64            // Owner: mu
-	strays uint64            // numbered messages that came for nobody here. Owner: mu
+	mu        sync.Mutex
+	workloads map[string]*workload // by peer
+	arenas    map[string][]byte    // by peer; later workloads reuse them
+	counters  measurement
 }
 
-// serve is a node process: it reads its setup, then requests, until it is told to end or its director is gone.
-func serve(in io.Reader, out io.Writer) error {
-	lines := bufio.NewScanner(in)
-	lines.Buffer(nil, 1<<20)
-	var s setup
-	if !lines.Scan() {
-		return errors.New("nobody says which node this is to be")
-	}
-	if err := json.Unmarshal(lines.Bytes(), &s); err != nil {
-		return fmt.Errorf("the setup makes no sense: %w", err)
-	}
-	n, err := newNode(s)
+// startNode runs in the node's process.
+func startNode(s *nodeproc.Server, config nodeConfig) (string, error) {
+	n, err := newNode(config)
 	if err != nil {
-		return err
+		return "", err
 	}
-	var saying sync.Mutex
-	reply := json.NewEncoder(out)
-	say := func(a answer) {
-		saying.Lock()
-		defer saying.Unlock()
-		_ = reply.Encode(a) // a director that is gone closes the requests too
-	}
-	say(answer{Address: n.node.Address()})
-	var working sync.WaitGroup
-	for lines.Scan() {
-		var r request
-		if err := json.Unmarshal(lines.Bytes(), &r); err != nil {
-			return fmt.Errorf("a request makes no sense: %w", err)
-		}
-		if r.Do == doEnd {
-			working.Wait()
-			a := answer{ID: r.ID}
-			if err := n.close(); err != nil {
-				a.Error = err.Error()
-			}
-			say(a)
-			return nil
-		}
-		working.Go(func() { say(n.answer(r)) })
-	}
-	return errors.New("the director is gone")
+	prepareCommand.Handle(s, func(r request) (report, error) { return report{}, n.prepare(r) })
+	beginCommand.Handle(s, n.onWorkload(func(w *workload, r request) error { return n.start(w, r.Address) }))
+	haltCommand.Handle(s, n.onWorkload(func(w *workload, _ request) error {
+		w.halt()
+		return nil
+	}))
+	reportCommand.Handle(s, n.onWorkload(func(*workload, request) error { return nil }))
+	verifyCommand.Handle(s, n.onWorkload(func(w *workload, _ request) error { return w.side.Finish() }))
+	closeCommand.Handle(s, func(r request) (report, error) { return report{}, n.closeWorkload(r.Peer) })
+	peerKilledCommand.Handle(s, n.peerKilled)
+	connectCommand.Handle(s, n.connect)
+	measureCommand.Handle(s, n.measure)
+	s.OnStop = n.close
+	return n.node.Address(), nil
 }
 
-func newNode(s setup) (*node, error) {
-	n := &node{setup: s, bouts: map[string]*bout{}, arenas: map[string][]byte{}}
-	n.system = actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
-		return slog.New(slog.DiscardHandler)
-	}))
+func newNode(s nodeConfig) (*node, error) {
+	n := &node{nodeConfig: s, workloads: map[string]*workload{}, arenas: map[string][]byte{}}
+	n.system = actor.NewActorSystem(nodeproc.Quiet())
 	config := actors.Config{Name: s.Name, Secret: s.Secret, CancelWait: patience, SendWait: patience}
 	for _, r := range s.Rails {
 		b, err := binding(r)
@@ -98,40 +71,40 @@ func newNode(s setup) (*node, error) {
 		return nil, fmt.Errorf("node %s: %w", s.Name, err)
 	}
 	var ctx context.Context
-	ctx, n.stop = context.WithCancel(context.Background())
+	ctx, n.unsubscribe = context.WithCancel(context.Background())
 	events := n.node.Events().Subscribe(ctx)
-	n.log.Go(func() { n.keep(events) })
+	n.eventCounter.Go(func() { n.countEvents(events) })
 	n.system.EventStream.Subscribe(n.undelivered)
 	return n, nil
 }
 
-// keep counts what happens to rails and endpoints.
-func (n *node) keep(events <-chan rail.Event) {
+// countEvents records the failures of rails and endpoints.
+func (n *node) countEvents(events <-chan rail.Event) {
 	for e := range events {
 		n.mu.Lock()
-		n.missed += e.Missed
+		n.counters.MissedEvents += e.Missed
 		if e.Kind == rail.RailDown {
-			n.lives++
+			n.counters.RailFailures++
 		}
-		for _, b := range n.bouts {
-			if b.address != e.Peer || b.endpoint == nil || e.Kind != rail.RailDown && e.Kind != rail.EndpointDown {
+		for _, w := range n.workloads {
+			if w.address != e.Peer || w.endpoint == nil || e.Kind != rail.RailDown && e.Kind != rail.EndpointDown {
 				continue
 			}
-			b.sign(e)
+			w.recordFailure(e)
 			if e.Kind == rail.EndpointDown {
-				b.ended++
+				w.ended++
 			}
 		}
 		n.mu.Unlock()
 	}
 }
 
-// undelivered gives each report about a message to the bout that it belongs to, and counts those that were for a predecessor.
+// undelivered passes each undelivered message to its workload, and counts the messages that arrived for no workload.
 func (n *node) undelivered(event any) {
 	if dead, ok := event.(*actor.DeadLetterEvent); ok {
 		if _, numbered := dead.Message.(*load.Numbered); numbered && dead.PID.GetAddress() == n.system.Address() {
 			n.mu.Lock()
-			n.strays++
+			n.counters.Strays++
 			n.mu.Unlock()
 		}
 		return
@@ -146,9 +119,9 @@ func (n *node) undelivered(event any) {
 	}
 	n.mu.Lock()
 	var side *load.Side
-	for _, b := range n.bouts {
-		if strings.HasPrefix(u.Target.GetId(), b.theirs+"-") {
-			side = b.side
+	for _, w := range n.workloads {
+		if strings.HasPrefix(u.Target.GetId(), w.theirs+"-") {
+			side = w.side
 		}
 	}
 	n.mu.Unlock()
@@ -157,91 +130,88 @@ func (n *node) undelivered(event any) {
 	}
 }
 
-func (n *node) bout(peer string) (*bout, error) {
+func (n *node) workload(peer string) (*workload, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if b := n.bouts[peer]; b != nil {
-		return b, nil
+	if w := n.workloads[peer]; w != nil {
+		return w, nil
 	}
-	return nil, fmt.Errorf("node %s has no bout with %s", n.Name, peer)
+	return nil, fmt.Errorf("node %s has no workload with %s", n.Name, peer)
 }
 
-func (n *node) answer(r request) answer {
-	a := answer{ID: r.ID}
-	var b *bout
-	var err error
-	switch r.Do {
-	case doPrepare:
-		err = n.prepare(r)
-	case doMeasure:
-		a.Health = measure()
-		n.mu.Lock()
-		a.Lives, a.Missed, a.Strays = n.lives, n.missed, n.strays
-		n.mu.Unlock()
-	case doMeet:
-		err = n.meet(r.Address)
-	case doStart, doHalt, doReport, doFinish, doOrphan, doClose:
-		if b, err = n.bout(r.Peer); err == nil {
-			err = n.within(b, r, &a)
+// onWorkload returns a handler that applies run to the requested workload, and then reports on it.
+func (n *node) onWorkload(run func(*workload, request) error) func(request) (report, error) {
+	return func(r request) (report, error) {
+		w, err := n.workload(r.Peer)
+		if err == nil {
+			err = run(w, r)
 		}
-	default:
-		err = fmt.Errorf("unknown request %q", r.Do)
-	}
-	if err != nil {
-		a.Error = err.Error()
-	}
-	return a
-}
-
-// within does what is asked of a bout.
-func (n *node) within(b *bout, r request, a *answer) (err error) {
-	switch r.Do {
-	case doStart:
-		return n.start(b, r.Address)
-	case doHalt:
-		b.halt()
-	case doFinish:
-		err = b.side.Finish()
-	case doOrphan:
-		err = b.orphaned()
-		a.Parting = b.side.Part(r.Arrived)
-	}
-	a.Report = b.side.Report(0, 0)
-	n.mu.Lock()
-	a.Ended, a.Noticed = b.ended, b.noticed(r.Since)
-	n.mu.Unlock()
-	a.Told = int(b.told.Load())
-	if r.Do == doClose || r.Do == doOrphan {
+		if err != nil {
+			return report{}, err
+		}
+		result := report{Report: w.side.Report(0, 0), Terminated: int(w.terminated.Load())}
 		n.mu.Lock()
-		delete(n.bouts, r.Peer)
-		n.mu.Unlock()
-		err = errors.Join(err, b.close())
+		defer n.mu.Unlock()
+		result.Ended, result.Noticed = w.ended, w.noticed(r.KilledAt)
+		return result, nil
 	}
-	return err
 }
 
-// meet connects to a peer before there is a bout: so a peer learns that this is a new process.
-func (n *node) meet(address string) error {
+func (n *node) peerKilled(r request) (report, error) {
+	var parting load.Parting
+	result, err := n.onWorkload(func(w *workload, r request) error {
+		err := w.awaitPeerDeath()
+		parting = w.side.Part(r.Arrived)
+		return err
+	})(r)
+	result.Parting = parting
+	return result, errors.Join(err, n.closeWorkload(r.Peer))
+}
+
+func (n *node) closeWorkload(peer string) error {
+	w, err := n.workload(peer)
+	if err != nil {
+		return err
+	}
+	n.mu.Lock()
+	delete(n.workloads, peer)
+	n.mu.Unlock()
+	return w.close()
+}
+
+func (n *node) connect(address string) (nodeproc.None, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	_, err := n.node.Connect(ctx, address)
-	return err
+	return nodeproc.None{}, err
+}
+
+func (n *node) measure(nodeproc.None) (measurement, error) {
+	debug.FreeOSMemory()
+	var memory runtime.MemStats
+	runtime.ReadMemStats(&memory)
+	descriptors, errDescriptors := os.ReadDir("/proc/self/fd")
+	resident, _, errResident := nodeproc.Resident(os.Getpid())
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.counters.Usage = usage{Heap: memory.HeapAlloc, Resident: resident, Descriptors: len(descriptors), Goroutines: runtime.NumGoroutine()}
+	return n.counters, errors.Join(errDescriptors, errResident)
 }
 
 func (n *node) close() error {
 	n.mu.Lock()
-	bouts := n.bouts
-	n.bouts = nil
+	workloads := n.workloads
+	n.workloads = nil
 	n.mu.Unlock()
-	for _, b := range bouts {
-		b.halt()
-		_ = b.close()
+	for _, w := range workloads {
+		w.halt()
+		_ = w.close()
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	err := n.node.Shutdown(ctx)
-	n.stop()
-	n.log.Wait()
+	n.unsubscribe()
+	n.eventCounter.Wait()
 	n.system.Shutdown()
 	return err
 }

@@ -11,34 +11,31 @@ import (
 	"railyard/test/lab"
 )
 
-// This file: what happens in a round, from a seed. It is pure.
-
-// deed is what an act does.
-type deed int
+type actionKind int
 
 const (
-	cutRail deed = iota + 1
+	cutRail actionKind = iota + 1
 	healRail
-	stopNode
-	wakeNode
+	pauseNode
+	resumeNode
 	killNode
-	bearNode
+	restartNode
 )
 
-var deedNames = [...]string{cutRail: "cut", healRail: "heal", stopNode: "stop", wakeNode: "wake", killNode: "kill", bearNode: "start"}
+var actionNames = [...]string{cutRail: "cut", healRail: "heal", pauseNode: "pause", resumeNode: "resume", killNode: "kill", restartNode: "start"}
 
-func (d deed) String() string { return deedNames[d] }
+func (d actionKind) String() string { return actionNames[d] }
 
-// act is one thing that happens in a round.
-type act struct {
+// action is one step of a script.
+type action struct {
 	at   time.Duration // since the round began
-	do   deed
+	do   actionKind
 	rail int     // cutRail and healRail
 	node int     // the others
 	cut  lab.Cut // cutRail
 }
 
-func (a act) String() string {
+func (a action) String() string {
 	switch a.do {
 	case cutRail:
 		return fmt.Sprintf("%6.2f s cut rail %d: %s at %s", a.at.Seconds(), a.rail, a.cut.Kind, a.cut.Where)
@@ -49,67 +46,67 @@ func (a act) String() string {
 	}
 }
 
-// world is what scripts are for.
-type world struct {
+// layout describes the nodes and rails that a script applies to.
+type layout struct {
 	nodes, rails int
-	rate         int64 // of a rail, bits a second
+	rate         int64 // of a rail, in bits per second
 	cuts         []lab.Kind
 }
 
-// The cuts of a lab's links. A wire in user space has no card whose rate can be shaped, and no link to lose.
+// The faults of a lab's links. A link through user space has no NIC whose rate can be shaped, and no carrier to lose.
 var (
 	linkCuts = []lab.Kind{lab.LinkDown, lab.BlackHole, lab.OneWay, lab.Reset, lab.SwallowedReset, lab.Loss, lab.Slow, lab.Flap,
 		lab.AddressRemoved, lab.Narrow, lab.Poisoned}
 	wireCuts = []lab.Kind{lab.BlackHole, lab.OneWay, lab.Reset, lab.SwallowedReset, lab.Loss, lab.Delay}
 )
 
-// How long things last.
+// Durations and probabilities of faults.
 const (
 	shortestCut = 300 * time.Millisecond
 	longestCut  = 5 * time.Second
-	// leastRest is how long a rail is well between two cuts, so that it is seen to come back.
-	leastRest              = 1500 * time.Millisecond
-	mostRest               = 4 * time.Second
-	stopChance, killChance = 0.5, 0.6
+	// minRest is the shortest time between two cuts of a rail, which lets it rejoin.
+	minRest                 = 1500 * time.Millisecond
+	maxRest                 = 4 * time.Second
+	pauseChance, killChance = 0.5, 0.6
 )
 
-// script makes a round's acts, in order. Everything that a round breaks it also mends before its end.
-func script(rng *rand.Rand, w world, length time.Duration) []act {
-	var acts []act
+// script returns a round's actions in order. It repairs every fault before the round ends.
+func script(rng *rand.Rand, w layout, length time.Duration) []action {
+	var actions []action
 	for rail := range w.rails {
-		acts = append(acts, cuts(rng, w, rail, length)...)
+		actions = append(actions, cuts(rng, w, rail, length)...)
 	}
 	stopped := -1
-	if rng.Float64() < stopChance {
+	if rng.Float64() < pauseChance {
 		stopped = rng.IntN(w.nodes)
 		from := between(rng, 0, length/2)
-		acts = append(acts, act{at: from, do: stopNode, node: stopped},
-			act{at: min(from+between(rng, 500*time.Millisecond, 6*time.Second), length), do: wakeNode, node: stopped})
+		actions = append(actions, action{at: from, do: pauseNode, node: stopped},
+			action{at: min(from+between(rng, 500*time.Millisecond, 6*time.Second), length), do: resumeNode, node: stopped})
 	}
-	// Node 0 is never killed: it is the one that sees all the others come and go. Who stands still cannot be met again.
+	// Node 0 is never killed: its usage is compared over the whole run. Neither is the paused node, which has a resume to come.
 	if rng.Float64() < killChance {
 		if node := 1 + rng.IntN(w.nodes-1); node != stopped {
 			from := between(rng, length/10, length*6/10)
-			acts = append(acts, act{at: from, do: killNode, node: node},
-				act{at: from + between(rng, 100*time.Millisecond, 2*time.Second), do: bearNode, node: node})
+			actions = append(actions, action{at: from, do: killNode, node: node},
+				action{at: from + between(rng, 100*time.Millisecond, 2*time.Second), do: restartNode, node: node})
 		}
 	}
-	slices.SortStableFunc(acts, func(a, b act) int { return int(a.at - b.at) })
-	return acts
+	slices.SortStableFunc(actions, func(a, b action) int { return int(a.at - b.at) })
+	return actions
 }
 
-// cuts makes one rail's: cut, healed, at rest, and so on.
-func cuts(rng *rand.Rand, w world, rail int, length time.Duration) []act {
-	var acts []act
-	for at := between(rng, 0, mostRest); at+shortestCut < length; {
+// cuts returns the alternating cuts and repairs of one rail.
+func cuts(rng *rand.Rand, w layout, rail int, length time.Duration) []action {
+	var actions []action
+	for at := between(rng, 0, maxRest); at+shortestCut < length; {
 		heal := min(at+between(rng, shortestCut, longestCut), length)
-		acts = append(acts, act{at: at, do: cutRail, rail: rail, cut: anyCut(rng, w)}, act{at: heal, do: healRail, rail: rail})
-		at = heal + between(rng, leastRest, mostRest)
+		actions = append(actions, action{at: at, do: cutRail, rail: rail, cut: anyCut(rng, w)}, action{at: heal, do: healRail, rail: rail})
+		at = heal + between(rng, minRest, maxRest)
 	}
-	return acts
+	return actions
 }
 
-func anyCut(rng *rand.Rand, w world) lab.Cut {
+func anyCut(rng *rand.Rand, w layout) lab.Cut {
 	c := lab.Cut{Kind: w.cuts[rng.IntN(len(w.cuts))], Where: lab.Side(rng.IntN(2))}
 	switch c.Kind {
 	case lab.Loss:
@@ -122,7 +119,7 @@ func anyCut(rng *rand.Rand, w world) lab.Cut {
 		c.Down, c.Up = between(rng, 20*time.Millisecond, 500*time.Millisecond), between(rng, 20*time.Millisecond, 500*time.Millisecond)
 	case lab.Narrow:
 		c.MTU = 600 + rng.IntN(800)
-	default: // the others have no measure
+	default: // the others have no parameter
 	}
 	return c
 }
@@ -131,12 +128,12 @@ func between(rng *rand.Rand, low, high time.Duration) time.Duration {
 	return low + time.Duration(rng.Int64N(int64(high-low)+1))
 }
 
-// scriptOf makes the script of a round of a run.
-func scriptOf(seed uint64, round int, w world, length time.Duration) []act {
+// scriptOf returns the script of a round. It depends only on its arguments.
+func scriptOf(seed uint64, round int, w layout, length time.Duration) []action {
 	return script(rand.New(rand.NewPCG(seed, uint64(round))), w, length)
 }
 
-// pairs are the nodes at different hosts: those that talk. Nodes with even numbers are at host A.
+// pairsOf returns the pairs of nodes on different hosts. Nodes with even numbers are on host A.
 func pairsOf(nodes int) [][2]int {
 	var all [][2]int
 	for i := range nodes {

@@ -12,7 +12,7 @@ import (
 	"railyard/test/lab"
 )
 
-var small = world{nodes: 3, rails: 2, rate: 1e9, cuts: linkCuts}
+var small = layout{nodes: 3, rails: 2, rate: 1e9, cuts: linkCuts}
 
 func TestASeedMakesTheSameScript(t *testing.T) {
 	assert.Equal(t, scriptOf(7, 3, small, 20*time.Second), scriptOf(7, 3, small, 20*time.Second))
@@ -20,10 +20,9 @@ func TestASeedMakesTheSameScript(t *testing.T) {
 	assert.NotEqual(t, scriptOf(8, 3, small, 20*time.Second), scriptOf(7, 3, small, 20*time.Second))
 }
 
-// TestScriptsMendWhatTheyBreak walks many scripts, and looks at what must hold in each.
-func TestScriptsMendWhatTheyBreak(t *testing.T) {
+func TestScriptsRepairEveryFault(t *testing.T) {
 	const length = 20 * time.Second
-	kinds, deeds := map[lab.Kind]int{}, map[deed]int{}
+	kinds, actionKinds := map[lab.Kind]int{}, map[actionKind]int{}
 	for round := range 1000 {
 		cut, stopped, dead := map[int]bool{}, map[int]bool{}, map[int]bool{}
 		last := time.Duration(0)
@@ -31,7 +30,7 @@ func TestScriptsMendWhatTheyBreak(t *testing.T) {
 			require.GreaterOrEqual(t, a.at, last, "in order")
 			require.LessOrEqual(t, a.at, length)
 			last = a.at
-			deeds[a.do]++
+			actionKinds[a.do]++
 			switch a.do {
 			case cutRail:
 				require.False(t, cut[a.rail], "a rail is cut once at a time")
@@ -40,16 +39,16 @@ func TestScriptsMendWhatTheyBreak(t *testing.T) {
 			case healRail:
 				require.True(t, cut[a.rail])
 				cut[a.rail] = false
-			case stopNode:
+			case pauseNode:
 				stopped[a.node] = true
-			case wakeNode:
+			case resumeNode:
 				require.True(t, stopped[a.node])
 				stopped[a.node] = false
 			case killNode:
 				require.NotZero(t, a.node, "node 0 lives")
 				require.False(t, stopped[a.node])
 				dead[a.node] = true
-			case bearNode:
+			case restartNode:
 				require.True(t, dead[a.node])
 				dead[a.node] = false
 			}
@@ -65,11 +64,11 @@ func TestScriptsMendWhatTheyBreak(t *testing.T) {
 			assert.Positive(t, kinds[k], "%s", k)
 		}
 	}
-	assert.Greater(t, deeds[cutRail], 5000, "at least five cuts a round")
-	assert.Positive(t, deeds[stopNode])
-	assert.Positive(t, deeds[killNode])
+	assert.Greater(t, actionKinds[cutRail], 5000, "at least five cuts a round")
+	assert.Positive(t, actionKinds[pauseNode])
+	assert.Positive(t, actionKinds[killNode])
 	for range 50 {
-		for _, a := range scriptOf(2, 1, world{nodes: 4, rails: 4, cuts: wireCuts}, length) {
+		for _, a := range scriptOf(2, 1, layout{nodes: 4, rails: 4, cuts: wireCuts}, length) {
 			assert.NotEqual(t, lab.Slow, a.cut.Kind)
 		}
 	}

@@ -160,6 +160,9 @@ func CardAddress(s Side, i int) netip.Addr {
 // Do runs f on a thread of the host: what sockets it opens are that host's. f must not wait for another call of Do.
 func (l *Lab) Do(s Side, f func() error) error { return l.hosts[s].do(f) }
 
+// Within returns Do for one host, in the form of nodeproc.Options.Within.
+func (l *Lab) Within(s Side) func(func() error) error { return l.hosts[s].do }
+
 // Received is how many bytes the host's card of rail i has taken in, headers included.
 func (l *Lab) Received(s Side, i int) (uint64, error) {
 	card, err := l.hosts[s].links.LinkByIndex(l.hosts[s].cards[i].Attrs().Index)

@@ -37,12 +37,12 @@ func (s *site) startCapped(sender lab.Side, connections int) {
 	s.start(sender, fmt.Sprint("rail0:7400,connections=", connections))
 	s.start(sender.Other(), "rail0:7400")
 	s.connect(0, connections)
-	s.ask(sender, "load")
+	s.startLoad(sender)
 }
 
 func (s *site) goodput() float64 {
 	time.Sleep(time.Second)
-	return megabits(3*time.Second, func() int { return s.both("state").Bytes })
+	return megabits(3*time.Second, func() int { return s.state().Bytes })
 }
 
 func oneFlow(sender lab.Side) float64 {
@@ -66,7 +66,7 @@ func flows(r *report, sender lab.Side) {
 	s.run(sender, flowClass(slow[1], flowCap/5), "tc", "-batch", "-")
 	took := s.await("the redial", func() bool { return !strings.Contains(ports(), slow[0]) })
 	s.awaitRails(4)
-	after, end := s.goodput(), s.both("state")
+	after, end := s.goodput(), s.state()
 	r.timed(after >= 3.5*one, "a flow that is slowed to a fifth is replaced after %s; then %.2f×", took, after/one)
 	r.timed(end.Events["RailRedialed"] == 1 && end.failovers() == 0, "%d redials, %d failover events",
 		end.Events["RailRedialed"], end.failovers())

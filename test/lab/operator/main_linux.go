@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 
+	"railyard/test/internal/nodeproc"
 	"railyard/test/lab"
 )
 
@@ -72,7 +73,7 @@ func must[T any](v T, err error) T {
 }
 
 func main() {
-	serveIfNode()
+	nodeproc.Serve(startNode)
 	out := log.New(os.Stdout, "", 0)
 	if err := lab.Enter(); err != nil {
 		out.Fatal(err)

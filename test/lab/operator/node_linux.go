@@ -1,12 +1,8 @@
 package main
 
 import (
-	"bufio"
 	"context"
-	"encoding/json"
-	"log/slog"
-	"os"
-	"strings"
+	"maps"
 	"sync"
 	"testing"
 	"time"
@@ -17,17 +13,26 @@ import (
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/snapshot"
+	"railyard/test/internal/nodeproc"
 )
 
 const (
-	nodeArgument = "node"
 	putSize      = 128 << 10
 	putsInFlight = 8
 )
 
-// state is a node's answer to each command.
+// The commands of a node.
+const (
+	connectCommand nodeproc.Command[string, nodeproc.None]        = "connect" // to an address
+	loadCommand    nodeproc.Command[nodeproc.None, nodeproc.None] = "load"
+	drainCommand   nodeproc.Command[string, nodeproc.None]        = "drain" // a NIC
+	undrainCommand nodeproc.Command[string, nodeproc.None]        = "undrain"
+	stateCommand   nodeproc.Command[bool, state]                  = "state" // true resets Stall afterwards
+)
+
+// state is what a node has observed.
 type state struct {
-	// Bytes were put so far. Stall is the longest time without a completed put, or without an answered request, since "reset".
+	// Bytes were put so far. Stall is the longest time without a completed put, or without an answered request, since the last reset.
 	Bytes  int
 	Stall  time.Duration
 	Events map[string]int
@@ -44,19 +49,16 @@ type node struct {
 	lastPut, lastAnswer time.Time
 }
 
-// serveIfNode does not return if this process was started as a node. Its further arguments are its rails.
-func serveIfNode() {
-	if len(os.Args) < 2 || os.Args[1] != nodeArgument {
-		return
-	}
+// startNode runs in the node's process.
+func startNode(s *nodeproc.Server, rails []string) (string, error) {
 	cfg := actors.Config{Secret: []byte("the secret of the operator lab"), OutageLimit: 2 * patience}
 	if testing.Testing() { // on a starved machine a false suspicion would make a drain fail
 		cfg.Health.Floor, cfg.Health.Ceiling = patience, patience
 	}
-	for _, text := range os.Args[2:] {
+	for _, text := range rails {
 		cfg.Rails = append(cfg.Rails, must(rail.ParseBinding(text)))
 	}
-	system := actors.NewSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }))
+	system := actors.NewSystem(nodeproc.Quiet())
 	n := &node{Node: must(actors.Start(system, cfg)), root: system.Root, state: state{Events: make(map[string]int)}}
 	go n.count(n.Events().Subscribe(context.Background()))
 	key := must(must(n.Register(make([]byte, putsInFlight*putSize), rma.RemoteWrite)).Key().MarshalBinary())
@@ -65,10 +67,24 @@ func serveIfNode() {
 			c.Respond(key)
 		}
 	}), "key"))
-	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
-		n.obey(lines.Text())
-	}
-	os.Exit(0)
+	handle(s, connectCommand, func(ctx context.Context, address string) error {
+		_, err := n.Connect(ctx, address)
+		return err
+	})
+	handle(s, loadCommand, n.load)
+	handle(s, drainCommand, func(ctx context.Context, nic string) error { return n.Drain(ctx, nic) })
+	handle(s, undrainCommand, func(_ context.Context, nic string) error { return n.Undrain(nic) })
+	stateCommand.Handle(s, n.report)
+	return n.Address(), nil
+}
+
+// handle registers a command that has no result, and bounds its time.
+func handle[In any](s *nodeproc.Server, c nodeproc.Command[In, nodeproc.None], run func(context.Context, In) error) {
+	c.Handle(s, func(argument In) (nodeproc.None, error) {
+		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		defer cancel()
+		return nodeproc.None{}, run(ctx, argument)
+	})
 }
 
 func (n *node) count(events <-chan rail.Event) {
@@ -79,33 +95,23 @@ func (n *node) count(events <-chan rail.Event) {
 	}
 }
 
-func (n *node) obey(command string) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	switch verb, argument, _ := strings.Cut(command, " "); verb {
-	case "connect":
-		must(n.Connect(ctx, argument))
-	case "load":
-		n.load(ctx)
-	case "drain":
-		try(n.Drain(ctx, argument))
-	case "undrain":
-		try(n.Undrain(argument))
-	}
+func (n *node) report(reset bool) (state, error) {
 	peers := n.Snapshot().Endpoints
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if len(peers) > 0 {
 		n.state.Rails = peers[0].Rails
 	}
-	try(json.NewEncoder(os.Stdout).Encode(n.state))
-	if command == "reset" {
+	report := n.state
+	report.Events = maps.Clone(report.Events)
+	if reset {
 		n.state.Stall = 0
 	}
+	return report, nil
 }
 
 // load starts pipelined puts and serial requests to the peer.
-func (n *node) load(ctx context.Context) {
+func (n *node) load(ctx context.Context, _ nodeproc.None) error {
 	address := n.Snapshot().Endpoints[0].Peer
 	peer, keeper := must(n.Connect(ctx, address)), actor.NewPID(address, "key")
 	ask := func() []byte { return must(n.root.RequestFuture(keeper, []byte{0}, 2*patience).Result()).([]byte) }
@@ -125,6 +131,7 @@ func (n *node) load(ctx context.Context) {
 			n.completed(&n.lastAnswer, 0)
 		}
 	}()
+	return nil
 }
 
 func (n *node) completed(last *time.Time, bytes int) {

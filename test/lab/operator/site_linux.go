@@ -1,7 +1,7 @@
 package main
 
 import (
-	"encoding/json"
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -11,6 +11,7 @@ import (
 
 	"railyard/rail"
 	"railyard/snapshot"
+	"railyard/test/internal/nodeproc"
 	"railyard/test/lab"
 )
 
@@ -22,7 +23,7 @@ var sides = []lab.Side{lab.A, lab.B}
 // site is a lab with a node on each host. A opens the session.
 type site struct {
 	*lab.Lab
-	commands, answers [2]*os.File
+	nodes [2]*nodeproc.Process
 }
 
 func newSite(rails int, rates ...int64) *site {
@@ -30,40 +31,45 @@ func newSite(rails int, rates ...int64) *site {
 }
 
 func (s *site) close() {
-	try(s.Close())
-	for _, f := range slices.Concat(s.commands[:], s.answers[:]) {
-		f.Close()
+	for _, p := range s.nodes {
+		if p != nil {
+			p.Kill()
+		}
 	}
+	try(s.Close())
 }
 
 func (s *site) start(side lab.Side, rails ...string) {
-	in, commands, err := os.Pipe()
-	try(err)
-	defer in.Close()
-	answers, out, err := os.Pipe()
-	try(err)
-	defer out.Close()
-	s.commands[side], s.answers[side] = commands, answers
-	args := append([]string{nodeArgument}, rails...)
-	must(s.Start(side, lab.Command{Path: must(os.Executable()), Args: args, Stdin: in, Stdout: out, Stderr: os.Stderr}))
-	s.ask(side, "state")
+	s.nodes[side] = must(nodeproc.Start(context.Background(), rails, nodeproc.Options{Within: s.Within(side)}))
 }
 
 // connect makes first contact at one of B's NICs, and waits for so many rails.
 func (s *site) connect(nic, rails int) {
-	s.ask(lab.A, fmt.Sprintf("connect %s:7400", s.Address(lab.B, nic)))
+	call(s, lab.A, connectCommand, fmt.Sprintf("%s:7400", s.Address(lab.B, nic)))
 	s.awaitRails(rails)
 }
 
-func (s *site) ask(side lab.Side, command string) (answer state) {
-	must(fmt.Fprintln(s.commands[side], command))
-	try(json.NewDecoder(s.answers[side]).Decode(&answer))
-	return answer
+func call[In, Out any](s *site, side lab.Side, c nodeproc.Command[In, Out], argument In) Out {
+	return must(c.Call(context.Background(), s.nodes[side], argument))
 }
 
-// both sends a command to both nodes, and combines the answers.
-func (s *site) both(command string) state {
-	a, b := s.ask(lab.A, command), s.ask(lab.B, command)
+func (s *site) startLoad(senders ...lab.Side) {
+	for _, side := range senders {
+		call(s, side, loadCommand, nodeproc.None{})
+	}
+}
+
+func (s *site) stateOf(side lab.Side) state { return call(s, side, stateCommand, false) }
+
+// state returns the combined state of both nodes.
+func (s *site) state() state { return combine(s.stateOf(lab.A), s.stateOf(lab.B)) }
+
+// reset is like state, and then starts a new measurement of stalls.
+func (s *site) reset() state {
+	return combine(call(s, lab.A, stateCommand, true), call(s, lab.B, stateCommand, true))
+}
+
+func combine(a, b state) state {
 	for kind, n := range b.Events {
 		a.Events[kind] += n
 	}
@@ -79,7 +85,7 @@ func (s *site) await(what string, holds func() bool) time.Duration {
 	began := time.Now()
 	for ; !holds(); time.Sleep(20 * time.Millisecond) {
 		if time.Since(began) > patience {
-			panic(fmt.Sprintf("timed out waiting for %s: %+v", what, s.both("state")))
+			panic(fmt.Sprintf("timed out waiting for %s: %+v", what, s.state()))
 		}
 	}
 	return time.Since(began).Round(time.Millisecond)
@@ -87,7 +93,7 @@ func (s *site) await(what string, holds func() bool) time.Duration {
 
 func (s *site) awaitRails(n int) {
 	s.await("the rails", func() bool {
-		up := slices.DeleteFunc(s.both("state").Rails, func(r snapshot.Rail) bool { return r.State != rail.Up || r.OutOfService })
+		up := slices.DeleteFunc(s.state().Rails, func(r snapshot.Rail) bool { return r.State != rail.Up || r.OutOfService })
 		return len(up) == 2*n
 	})
 }
@@ -95,8 +101,8 @@ func (s *site) awaitRails(n int) {
 // awaitProgress waits until both nodes have completed puts that began after the call.
 func (s *site) awaitProgress() {
 	for _, side := range sides {
-		before := s.ask(side, "state").Bytes
-		s.await("progress", func() bool { return s.ask(side, "state").Bytes > before+2*putsInFlight*putSize })
+		before := s.stateOf(side).Bytes
+		s.await("progress", func() bool { return s.stateOf(side).Bytes > before+2*putsInFlight*putSize })
 	}
 }
 

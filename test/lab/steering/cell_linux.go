@@ -1,16 +1,14 @@
 package main
 
 import (
-	"bufio"
-	"encoding/json"
+	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"time"
 
 	"github.com/vishvananda/netlink"
 
+	"railyard/test/internal/nodeproc"
 	"railyard/test/lab"
 )
 
@@ -101,26 +99,32 @@ func (c cell) run(s settings) (r result, err error) {
 		return r, err
 	}
 	defer func() { err = errors.Join(err, l.Close()) }()
-	if _, err := start(l, lab.B, job{}); err != nil {
-		return r, err
-	}
-	j := job{Load: c.load, Skip: settle, Window: s.window, Until: s.until}
-	if c.later {
-		j.Skip += lead
-	} else if err := c.impair(l, s.rate); err != nil {
-		return r, err
-	}
-	out, err := start(l, lab.A, j)
+	j := job{Skip: settle, Window: s.window, Until: s.until}
+	ctx, cancel := context.WithTimeout(context.Background(), lead+j.Skip+j.Window+patience)
+	defer cancel()
+	server, err := nodeproc.Start(ctx, nodeConfig{Rails: l.Rails()}, nodeproc.Options{Within: l.Within(lab.B)})
 	if err != nil {
 		return r, err
 	}
-	if c.later {
-		time.Sleep(lead)
+	defer server.Kill()
+	if !c.later {
 		if err := c.impair(l, s.rate); err != nil {
 			return r, err
 		}
 	}
-	return r, json.NewDecoder(out).Decode(&r)
+	client, err := nodeproc.Start(ctx, nodeConfig{Rails: l.Rails(), Load: c.load}, nodeproc.Options{Within: l.Within(lab.A)})
+	if err != nil {
+		return r, err
+	}
+	defer client.Kill()
+	if !c.later {
+		return measureCommand.Call(ctx, client, j)
+	}
+	j.Skip += lead
+	impaired := make(chan error, 1)
+	time.AfterFunc(lead, func() { impaired <- c.impair(l, s.rate) })
+	r, err = measureCommand.Call(ctx, client, j)
+	return r, errors.Join(err, <-impaired)
 }
 
 func (c cell) impair(l *lab.Lab, rate int64) error {
@@ -142,22 +146,4 @@ func (c cell) impair(l *lab.Lab, rate int64) error {
 	}
 	_, err := l.Cut(c.rail, cut)
 	return err
-}
-
-// start runs a node, waits until it is ready, and returns the rest of its output.
-func start(l *lab.Lab, side lab.Side, j job) (io.Reader, error) {
-	j.Rails = l.Rails()
-	encoded, err := json.Marshal(j)
-	if err != nil {
-		return nil, err
-	}
-	r, w := io.Pipe()
-	p, err := l.Start(side, lab.Command{Path: "/proc/self/exe", Args: []string{nodeCommand, string(encoded)}, Stdout: w, Stderr: os.Stderr})
-	if err != nil {
-		return nil, err
-	}
-	go func() { w.CloseWithError(p.Wait()) }()
-	out := bufio.NewReader(r)
-	_, err = out.ReadString('\n')
-	return out, err
 }

@@ -12,11 +12,12 @@ import (
 	"sync"
 	"time"
 
+	"railyard/test/internal/nodeproc"
 	"railyard/test/lab"
 )
 
 func main() {
-	serveIfNode()
+	nodeproc.Serve(startNode)
 	only := flag.String("run", "", "run the cells that match this regular expression")
 	mbit := flag.Int64("mbit", 40, "rate of a healthy rail in Mbit/s")
 	window := flag.Duration("time", 4*time.Second, "how long each cell is measured")

@@ -3,12 +3,9 @@ package main
 import (
 	"context"
 	"encoding/binary"
-	"encoding/json"
 	"fmt"
 	"io"
 	"log"
-	"log/slog"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -20,19 +17,26 @@ import (
 	"railyard/actors"
 	"railyard/rail"
 	"railyard/rma"
+	"railyard/test/internal/nodeproc"
 	"railyard/test/lab"
 )
 
 const (
-	nodeCommand = "node"
-	port        = 7400
-	patience    = time.Minute
+	port     = 7400
+	patience = time.Minute
 )
 
-// job is a node process's task. Without a load, it serves.
+// nodeConfig is what a node's process starts with. Without a load, the node is the server.
+type nodeConfig struct {
+	Rails int
+	Load  string
+}
+
+// measureCommand runs the client's load.
+const measureCommand nodeproc.Command[job, result] = "measure"
+
+// job says for how long a load runs before it is measured, and for how long it is measured.
 type job struct {
-	Rails        int
-	Load         string
 	Skip, Window time.Duration
 	// Until, if set, ends the run without figures once the trace contains it.
 	Until string
@@ -55,30 +59,27 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// serveIfNode does not return in a process that was started as a node.
-func serveIfNode() {
-	if len(os.Args) != 3 || os.Args[1] != nodeCommand {
-		return
-	}
-	var j job
-	check(json.Unmarshal([]byte(os.Args[2]), &j))
-	system := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }))
+// startNode runs in the node's process. A client returns once it is connected and ready to measure.
+func startNode(s *nodeproc.Server, config nodeConfig) (string, error) {
+	system := actor.NewActorSystem(nodeproc.Quiet())
 	cfg := actors.Config{Secret: []byte("the same on both nodes of the lab"), NoPolling: true} // polling would starve other cells
 	var server []string
-	for i := range j.Rails {
+	for i := range config.Rails {
 		cfg.Rails = append(cfg.Rails, rail.Card(fmt.Sprint("rail", i), port))
 		server = append(server, fmt.Sprintf("%s:%d", lab.CardAddress(lab.B, i), port))
 	}
 	node := must(actors.Start(system, cfg))
-	if j.Load == "" {
+	if config.Load == "" {
 		serve(system, node)
+		return node.Address(), nil
 	}
-	time.AfterFunc(j.Skip+j.Window+patience, func() { log.Fatalf("the %s load hangs", j.Load) })
 	check(node.AddPeer(server...))
 	c := &client{root: system.Root, node: node, sink: actor.NewPID(server[0], "sink")}
 	c.peer = must(node.Connect(context.Background(), server[0]))
-	check(json.NewEncoder(os.Stdout).Encode(c.measure(j)))
-	os.Exit(0)
+	l := loads[slices.IndexFunc(loads, func(l load) bool { return l.name == config.Load })]
+	operation := l.prepare(c)
+	measureCommand.Handle(s, func(j job) (result, error) { return c.measure(l, operation, j), nil })
+	return node.Address(), nil
 }
 
 // serve answers requests with its region's key, checks the order of messages, and confirms each block of a stream.
@@ -98,19 +99,17 @@ func serve(system *actor.ActorSystem, node *actors.Node) {
 		}
 	}), "sink"))
 	listener := must(node.Listen("sink"))
-	fmt.Println("ready")
-	conn, block := must(listener.Accept()), make([]byte, streamBlock)
-	for {
-		must(io.ReadFull(conn, block))
-		must(conn.Write(block[:1]))
-	}
+	go func() {
+		conn, block := must(listener.Accept()), make([]byte, streamBlock)
+		for {
+			must(io.ReadFull(conn, block))
+			must(conn.Write(block[:1]))
+		}
+	}()
 }
 
 // measure runs the load. Every operation that ends after j.Skip counts, even if it began before.
-func (c *client) measure(j job) result {
-	l := loads[slices.IndexFunc(loads, func(l load) bool { return l.name == j.Load })]
-	operation := l.prepare(c)
-	fmt.Println("ready")
+func (c *client) measure(l load, operation func(worker int), j job) result {
 	began := time.Now()
 	var mu sync.Mutex
 	var latencies []time.Duration

@@ -9,13 +9,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/endpoint/session"
+	"railyard/test/internal/nodeproc"
 	"railyard/test/lab"
 )
 
 var rootless error
 
 func TestMain(m *testing.M) {
-	serveIfNode()
+	nodeproc.Serve(startNode)
 	rootless = lab.Enter()
 	m.Run()
 }

@@ -34,8 +34,8 @@ func (r *run) compareCounters() error {
 	if err != nil {
 		return err
 	}
-	a, errA := r.nodes[0].ask("burst")
-	b, errB := r.nodes[1].ask("burst")
+	a, errA := r.nodes[0].ask(burstCommand)
+	b, errB := r.nodes[1].ask(burstCommand)
 	after, err := r.counters()
 	if err := errors.Join(errA, errB, err); err != nil {
 		return err

@@ -8,11 +8,12 @@ import (
 	"sync"
 	"time"
 
+	"railyard/test/internal/nodeproc"
 	"railyard/test/lab"
 )
 
 func main() {
-	serveIfNode()
+	nodeproc.Serve(startNode)
 	from, seeds := flag.Uint64("from", 1, "first seed"), flag.Uint64("seeds", 10, "number of seeds")
 	parallel, verbose := flag.Int("parallel", 5, "seeds that run at once"), flag.Bool("v", false, "print the trace of every seed")
 	flag.Parse()

@@ -1,16 +1,12 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"fmt"
 	"log"
-	"log/slog"
 	"os"
-	"sync"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -22,11 +18,26 @@ import (
 	"railyard/endpoint"
 	"railyard/rail"
 	"railyard/rma"
+	"railyard/test/internal/nodeproc"
 )
 
-// This file is the node process. It reads commands from stdin, and writes a line of JSON for each answer and event.
+// This file runs in the node's process.
 
-const nodeArgument = "node"
+// The commands of a node. All but load first wait for a session with the peer.
+const (
+	loadCommand   nodeproc.Command[nodeproc.None, status] = "load" // starts the verified load
+	statusCommand nodeproc.Command[nodeproc.None, status] = "status"
+	burstCommand  nodeproc.Command[nodeproc.None, status] = "burst" // puts at full speed for burstTime
+	checkCommand  nodeproc.Command[nodeproc.None, status] = "check" // fills in status.Check
+)
+
+// The events of a node.
+const (
+	verifiedEvent nodeproc.Event[time.Time] = "verified" // with the start of the round that the load has verified
+	traceEvent    nodeproc.Event[string]    = "trace"
+	endedEvent    nodeproc.Event[string]    = "ended" // the endpoint has ended
+	faultEvent    nodeproc.Event[string]    = "fault" // a guarantee was broken
+)
 
 type nodeConfig struct {
 	Rails   []string
@@ -34,16 +45,6 @@ type nodeConfig struct {
 	// Peer is the address in the peer's PIDs, and Others are further addresses that the node is given for it.
 	Peer   string
 	Others []string
-}
-
-// line is what a node prints.
-type line struct {
-	// Verified is when a round of the load began that has now been verified.
-	Verified time.Time `json:",omitzero"`
-	Event    string    `json:",omitempty"`
-	Ended    bool      `json:",omitempty"`
-	Fault    string    `json:",omitempty"`
-	Answer   *status   `json:",omitempty"`
 }
 
 type status struct {
@@ -59,8 +60,8 @@ const (
 type node struct {
 	nodeConfig
 	*actors.Node
-	root *actor.RootContext
-	mu   sync.Mutex // for stdout
+	root   *actor.RootContext
+	parent *nodeproc.Server
 }
 
 func must[T any](value T, err error) T {
@@ -70,14 +71,9 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-// serveIfNode runs the node and exits, if this process was started as one.
-func serveIfNode() {
-	if len(os.Args) != 3 || os.Args[1] != nodeArgument {
-		return
-	}
-	system := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }))
-	n := &node{root: system.Root}
-	must(0, json.Unmarshal([]byte(os.Args[2]), &n.nodeConfig))
+func startNode(parent *nodeproc.Server, config nodeConfig) (string, error) {
+	system := actor.NewActorSystem(nodeproc.Quiet())
+	n := &node{nodeConfig: config, root: system.Root, parent: parent}
 	cfg := actors.Config{Advertise: n.nodeConfig.Address, Secret: []byte("the secret of the topology lab"), NoPolling: true,
 		Peers: [][]string{append([]string{n.Peer}, n.Others...)}}
 	for _, text := range n.Rails {
@@ -91,26 +87,30 @@ func serveIfNode() {
 	events := n.Events().Subscribe(context.Background())
 	go func() {
 		for e := range events {
-			n.print(line{Event: e.String(), Ended: e.Kind == rail.EndpointDown})
+			traceEvent.Send(parent, e.String())
+			if e.Kind == rail.EndpointDown {
+				endedEvent.Send(parent, e.String())
+			}
 		}
 	}()
 	n.serve()
-	for in := bufio.NewScanner(os.Stdin); in.Scan(); {
-		n.print(line{Answer: n.obey(in.Text())})
-	}
-	os.Exit(0)
+	loadCommand.Handle(parent, func(nodeproc.None) (status, error) {
+		go n.load()
+		return status{}, nil
+	})
+	statusCommand.Handle(parent, func(nodeproc.None) (status, error) {
+		e, _ := n.connect()
+		return statusOf(e), nil
+	})
+	burstCommand.Handle(parent, n.burst)
+	checkCommand.Handle(parent, n.check)
+	return n.Node.Address(), nil
 }
 
 // Write puts a line of the log into the trace.
 func (n *node) Write(b []byte) (int, error) {
-	n.print(line{Event: string(bytes.TrimSpace(b))})
+	traceEvent.Send(n.parent, string(bytes.TrimSpace(b)))
 	return len(b), nil
-}
-
-func (n *node) print(l line) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	must(0, json.NewEncoder(os.Stdout).Encode(l))
 }
 
 // serve hands out the key of a region, and checks that the messages of each series arrive once and in order.
@@ -123,7 +123,7 @@ func (n *node) serve() {
 			c.Respond(wrapperspb.Bytes(key))
 		case *wrapperspb.UInt64Value:
 			if before, known := last[m.Value>>seriesShift]; known && m.Value != before+1 {
-				n.print(line{Fault: fmt.Sprintf("message %x came after %x", m.Value, before)})
+				faultEvent.Send(n.parent, fmt.Sprintf("message %x came after %x", m.Value, before))
 			}
 			last[m.Value>>seriesShift] = m.Value
 		}
@@ -132,26 +132,27 @@ func (n *node) serve() {
 
 const seriesShift = 20
 
-func (n *node) obey(command string) *status {
-	s := &status{}
-	switch command {
-	case "ping":
-		return s
-	case "load":
-		go n.load()
-		return s
-	}
+func (n *node) burst(nodeproc.None) (status, error) {
 	e, key := n.connect()
-	switch command {
-	case "burst":
-		data := make([]byte, burstPut)
-		for end := time.Now().Add(burstTime); time.Now().Before(end); {
-			must(0, e.Put(context.Background(), key, smallPut, data))
+	data := make([]byte, burstPut)
+	for end := time.Now().Add(burstTime); time.Now().Before(end); {
+		if err := e.Put(context.Background(), key, smallPut, data); err != nil {
+			return status{}, err
 		}
-	case "check":
-		s.Check = must(e.CheckPaths(context.Background()))
 	}
-	s.Independent = e.IndependentPaths()
+	return statusOf(e), nil
+}
+
+func (n *node) check(nodeproc.None) (status, error) {
+	e, _ := n.connect()
+	report, err := e.CheckPaths(context.Background())
+	s := statusOf(e)
+	s.Check = report
+	return s, err
+}
+
+func statusOf(e *endpoint.Endpoint) status {
+	s := status{Independent: e.IndependentPaths()}
 	for _, r := range e.Rails() {
 		if s.Rails++; r.State == rail.Up || r.State == rail.Probation {
 			s.Up++
@@ -164,7 +165,7 @@ func (n *node) connect() (*endpoint.Endpoint, rma.Key) {
 	for ; ; time.Sleep(20 * time.Millisecond) {
 		e, err := n.Connect(context.Background(), n.Peer)
 		if err != nil {
-			n.print(line{Event: "Connect: " + err.Error()})
+			traceEvent.Send(n.parent, "Connect: "+err.Error())
 			continue
 		}
 		answer, _ := n.root.RequestFuture(actor.NewPID(n.Peer, "target"), wrapperspb.Bool(true), 300*time.Millisecond).Result()
@@ -191,10 +192,10 @@ func (n *node) load() {
 			}
 			switch {
 			case err == nil && bytes.Equal(sent, back):
-				n.print(line{Verified: began})
+				verifiedEvent.Send(n.parent, began)
 				time.Sleep(100 * time.Millisecond)
 			case err == nil || e.Err() == nil:
-				n.print(line{Fault: fmt.Sprint("a put was not read back on a live endpoint: ", err)})
+				faultEvent.Send(n.parent, fmt.Sprint("a put was not read back on a live endpoint: ", err))
 				return
 			}
 		}

@@ -1,15 +1,14 @@
 package main
 
 import (
-	"bytes"
-	"encoding/json"
+	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"sync"
 	"time"
 
+	"railyard/test/internal/nodeproc"
 	"railyard/test/lab"
 )
 
@@ -32,16 +31,12 @@ func (t *trace) String() string {
 	return t.text.String()
 }
 
-// process is a node process as the run sees it.
+// process is a node's process, with what its events have reported.
 type process struct {
-	*lab.Process
-	name    rune
-	trace   *trace
-	stdin   *os.File
-	answers chan *status
+	*nodeproc.Process
+	name rune
 
-	mu      sync.Mutex
-	partial []byte
+	mu sync.Mutex
 	// verified is when the last verified round began.
 	verified time.Time
 	// mayEnd counts the restarts of the peer that no endpoint has ended for.
@@ -49,56 +44,48 @@ type process struct {
 	fault  error
 }
 
-func (p *process) start(ns *lab.Namespace, cfg nodeConfig) error {
-	in, stdin, err := os.Pipe()
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-	p.stdin, p.answers = stdin, make(chan *status, 1)
-	args := []string{nodeArgument, string(must(json.Marshal(cfg)))}
-	if p.Process, err = ns.Start(lab.Command{Path: "/proc/self/exe", Args: args, Stdin: in, Stdout: p, Stderr: p}); err != nil {
-		return err
-	}
-	_, err = p.ask("ping")
+func (p *process) start(ns *lab.Namespace, cfg nodeConfig, t *trace) (err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	p.Process, err = nodeproc.Start(ctx, cfg, nodeproc.Options{Within: ns.Do, Stderr: p, Listeners: []nodeproc.Listener{
+		traceEvent.Listen(func(text string) { t.printf("  %c: %s", p.name, text) }),
+		verifiedEvent.Listen(p.setVerified), endedEvent.Listen(p.endpointEnded), faultEvent.Listen(p.fail),
+	}})
 	return err
 }
 
 func (p *process) kill() {
 	if p != nil && p.Process != nil {
 		p.Kill()
-		p.stdin.Close()
 	}
 }
 
-// Write takes the process's output.
+// Write receives the standard error. Any output there is a crash or a report of the race detector.
 func (p *process) Write(b []byte) (int, error) {
+	p.fail("output: " + string(b))
+	return len(b), nil
+}
+
+func (p *process) fail(text string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	lines := bytes.Split(append(p.partial, b...), []byte("\n"))
-	p.partial = lines[len(lines)-1]
-	for _, text := range lines[:len(lines)-1] {
-		var l line
-		if json.Unmarshal(text, &l) != nil { // a crash, or a report of the race detector
-			l.Fault = "output: " + string(text)
-		}
-		if l.Ended {
-			if p.mayEnd--; p.mayEnd < 0 {
-				l.Fault = "the endpoint of a live peer ended: " + l.Event
-			}
-		}
-		switch {
-		case l.Fault != "":
-			p.fault = errors.Join(p.fault, fmt.Errorf("node %c: %s", p.name, l.Fault))
-		case l.Answer != nil:
-			p.answers <- l.Answer
-		case l.Event != "":
-			p.trace.printf("  %c: %s", p.name, l.Event)
-		default:
-			p.verified = l.Verified
-		}
+	p.fault = errors.Join(p.fault, fmt.Errorf("node %c: %s", p.name, text))
+}
+
+func (p *process) setVerified(began time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.verified = began
+}
+
+func (p *process) endpointEnded(event string) {
+	p.mu.Lock()
+	p.mayEnd--
+	unexpected := p.mayEnd < 0
+	p.mu.Unlock()
+	if unexpected {
+		p.fail("the endpoint of a live peer ended: " + event)
 	}
-	return len(b), nil
 }
 
 func (p *process) state() (verified time.Time, fault error) {
@@ -113,13 +100,12 @@ func (p *process) expectEnd() {
 	p.mayEnd++
 }
 
-func (p *process) ask(command string) (*status, error) {
-	fmt.Fprintln(p.stdin, command)
-	select {
-	case s := <-p.answers:
-		return s, nil
-	case <-p.Ended():
-	case <-time.After(patience):
+func (p *process) ask(c nodeproc.Command[nodeproc.None, status]) (status, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	s, err := c.Call(ctx, p.Process, nodeproc.None{})
+	if err != nil {
+		err = fmt.Errorf("node %c: %w", p.name, err)
 	}
-	return nil, fmt.Errorf("node %c did not answer %q", p.name, command)
+	return s, err
 }

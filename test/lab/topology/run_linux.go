@@ -68,7 +68,7 @@ func (r *run) play(script func() error) (err error) {
 	if err := errors.Join(r.start(1, nil), r.start(0, nil)); err != nil {
 		return err
 	}
-	if _, err := r.nodes[0].ask("status"); err != nil {
+	if _, err := r.nodes[0].ask(statusCommand); err != nil {
 		return err
 	}
 	if err := errors.Join(r.load(0), r.load(1)); err != nil {
@@ -94,13 +94,13 @@ func (r *run) start(h int, known []*nic) error {
 			cfg.Rails = append(cfg.Rails, fmt.Sprintf("%s:%d", n.link.Attrs().Name, nodePort))
 		}
 	}
-	r.nodes[h] = &process{name: rune('a' + h), trace: &r.trace}
-	return r.nodes[h].start(r.hosts[h], cfg)
+	r.nodes[h] = &process{name: rune('a' + h)}
+	return r.nodes[h].start(r.hosts[h], cfg, &r.trace)
 }
 
 func (r *run) load(h int) (err error) {
 	if r.sends[h] {
-		_, err = r.nodes[h].ask("load")
+		_, err = r.nodes[h].ask(loadCommand)
 	}
 	return err
 }

@@ -13,13 +13,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/endpoint"
+	"railyard/test/internal/nodeproc"
 	"railyard/test/lab"
 )
 
 var rootless error
 
 func TestMain(m *testing.M) {
-	serveIfNode()
+	nodeproc.Serve(startNode)
 	rootless = lab.Enter()
 	promise = patience // tests share the machine; the program checks the real limit
 	m.Run()
@@ -61,7 +62,7 @@ func on(t *testing.T, s spec, script func(r *run)) {
 
 func (r *run) check(t *testing.T) endpoint.PathReport {
 	t.Helper()
-	s, err := r.nodes[0].ask("check")
+	s, err := r.nodes[0].ask(checkCommand)
 	require.NoError(t, err)
 	return s.Check
 }
@@ -69,7 +70,7 @@ func (r *run) check(t *testing.T) endpoint.PathReport {
 func TestEightNICsGiveEightRails(t *testing.T) {
 	on(t, spec{layout: fabric, nics: [2]int{8, 8}}, func(r *run) {
 		require.Eventually(t, func() bool {
-			s, err := r.nodes[0].ask("status")
+			s, err := r.nodes[0].ask(statusCommand)
 			return err == nil && s.Rails == 8 && s.Up == 8 && s.Independent == 8
 		}, patience, 100*time.Millisecond)
 		require.NoError(t, r.checkCounters())
@@ -85,7 +86,7 @@ func TestPinnedRailOutlivesThePreferredRoute(t *testing.T) {
 				require.NoError(t, r.change(n, unplugged))
 			}
 		}
-		_, err := r.nodes[0].ask("burst")
+		_, err := r.nodes[0].ask(burstCommand)
 		require.NoError(t, err)
 		pairs, err := r.oracle()
 		require.NoError(t, err)

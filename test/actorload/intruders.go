@@ -15,53 +15,53 @@ import (
 	"railyard/wire"
 )
 
-// crowd are strangers, each of whom calls in one of the ways.
-type crowd struct {
-	hello  []byte      // the first that a TLS client says
-	badge  *tls.Config // with a certificate of nobody's
-	calls  sync.WaitGroup
-	next   int
-	failed atomic.Uint64 // calls that nobody took
+// intruders opens unauthenticated connections: some send garbage, some nothing, some a TLS hello, and some an untrusted certificate.
+type intruders struct {
+	hello     []byte      // a recorded ClientHello
+	untrusted *tls.Config // with a certificate that the node does not trust
+	calls     sync.WaitGroup
+	next      int
+	failed    atomic.Uint64 // connections that could not be opened
 }
 
 const (
-	// strangerHosts is from how many hosts they call. Every other call comes from the host of the peers, which is never kept out.
+	// strangerHosts is the number of source addresses. Every second connection comes from the peers' address, which is never blocked.
 	strangerHosts = 16
-	// strangerPatience is how long one stays that is not sent away.
+	// strangerPatience is how long a connection stays open unless the node closes it.
 	strangerPatience = 2 * time.Second
 )
 
-func newCrowd() (*crowd, error) {
+func newIntruders() (*intruders, error) {
 	a, err := certs.New("nobody")
 	if err != nil {
 		return nil, err
 	}
-	badge, err := a.Node("127.0.0.1")
+	untrusted, err := a.Node("127.0.0.1")
 	if err != nil {
 		return nil, err
 	}
-	badge.InsecureSkipVerify = true // a stranger does not care
-	badge.NextProtos = []string{"railyard/1"}
+	untrusted.InsecureSkipVerify = true // only the node verifies
+	untrusted.NextProtos = []string{"railyard/1"}
 	near, far := net.Pipe()
 	recorded := make(chan []byte, 1)
 	go func() {
 		b := make([]byte, 4<<10)
-		n, _ := far.Read(b) // nothing: the check below
+		n, _ := far.Read(b) // an empty read is reported below
 		_ = far.Close()
 		recorded <- b[:n]
 	}()
-	if err := tls.Client(near, badge).Handshake(); err == nil {
+	if err := tls.Client(near, untrusted).Handshake(); err == nil {
 		return nil, errors.New("a handshake with nobody has succeeded")
 	}
-	c := &crowd{badge: badge, hello: <-recorded}
+	c := &intruders{untrusted: untrusted, hello: <-recorded}
 	if len(c.hello) == 0 {
 		return nil, errors.New("a TLS client said nothing")
 	}
 	return c, nil
 }
 
-// call has n of them call an address, one after the other, and does not wait for their ends.
-func (c *crowd) call(to string, n int) {
+// call opens n connections at a steady rate, and does not wait for them to end.
+func (c *intruders) call(to string, n int) {
 	tick := time.NewTicker(strangerEvery)
 	defer tick.Stop()
 	for range n {
@@ -76,11 +76,11 @@ func (c *crowd) call(to string, n int) {
 	}
 }
 
-// wait returns when all have gone.
-func (c *crowd) wait() { c.calls.Wait() }
+// wait waits until all connections have ended.
+func (c *intruders) wait() { c.calls.Wait() }
 
-// visit is one of them: an error is that nobody took the call.
-func (c *crowd) visit(to string, i int) error {
+// visit runs one connection. It fails only if the dial does.
+func (c *intruders) visit(to string, i int) error {
 	host := net.IPv4(127, 0, 0, 1)
 	if i%2 == 1 {
 		host = net.IPv4(127, 0, 1, byte(1+i/2%strangerHosts))
@@ -94,16 +94,16 @@ func (c *crowd) visit(to string, i int) error {
 	}
 	defer func() { _ = conn.Close() }()
 	_ = conn.SetDeadline(time.Now().Add(strangerPatience)) // it has just been opened
-	// From here on it is the node's business how it ends.
+	// The node may end the connection in any way, so errors are ignored.
 	switch way := i / 2 % 10; {
 	case way < 4:
 		_, _ = conn.Write([]byte("not a word of a hello, however long one waits for it to make any sense at all"))
-	case way < 7: // says nothing
+	case way < 7: // sends nothing
 	case way < 9:
 		_, _ = conn.Write(c.hello)
 	default:
 		if wire.ReadHandshake(conn, wire.KindChallenge, &wire.Challenge{}) == nil {
-			_ = tls.Client(conn, c.badge).HandshakeContext(ctx)
+			_ = tls.Client(conn, c.untrusted).HandshakeContext(ctx)
 		}
 	}
 	_, _ = io.Copy(io.Discard, conn)

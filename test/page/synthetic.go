@@ -11,13 +11,13 @@ import (
 	"railyard/wire"
 )
 
-// maker makes snapshots up.
-type maker struct {
+// synthetic generates the snapshots of a node that does not exist.
+type synthetic struct {
 	peers, rails int
 	began        time.Time
 }
 
-func (m *maker) look() snapshot.Node {
+func (m *synthetic) snapshot() snapshot.Node {
 	now := time.Now()
 	passed := now.Sub(m.began).Seconds()
 	n := snapshot.Node{At: now, Started: m.began, Name: nodeName, Address: "127.0.0.1:7400", Incarnation: "1", Version: "test",
@@ -47,9 +47,9 @@ func (m *maker) look() snapshot.Node {
 	return n
 }
 
-// tell says what has happened to the made-up rails: one was lost and came back, those that are down were lost.
-func (m *maker) tell(events *rail.Events) {
-	for _, e := range m.look().Endpoints {
+// publishEvents publishes a failure for each rail that is down, and a failure and return for one more.
+func (m *synthetic) publishEvents(events *rail.Events) {
+	for _, e := range m.snapshot().Endpoints {
 		for _, r := range e.Rails {
 			if r.Working() && (e.Name != "node-001" || r.ID > 0) {
 				continue
