@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
 
+	"railyard/endpoint/internal/locate"
 	"railyard/rma"
 )
 
@@ -18,12 +18,12 @@ import (
 var ErrOwnAddress = fmt.Errorf("the address leads back to this node: %w", rma.ErrNoRoute)
 
 // Connect returns the endpoint to the node at address, which may be any of that node's. It waits until a rail is up and the endpoint has
-// the messages that were sent to that address before, so that a Flush covers them.
+// taken over the messages that were sent to that address earlier, so that a Flush covers them.
 func (m *Manager) Connect(ctx context.Context, address string) (*Endpoint, error) {
 	ctx, done := context.WithTimeout(ctx, m.cfg.OutageLimit)
 	defer done()
 	r := m.Route(address)
-	e, err := (&search{Route: r}).run(ctx)
+	e, err := (&connector{Route: r}).run(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -31,28 +31,42 @@ func (m *Manager) Connect(ctx context.Context, address string) (*Endpoint, error
 	return e, nil
 }
 
-// connectBacklog makes one effort to connect on behalf of the route's backlog. If it fails, attempt identifies its last attempt.
+// ConnectAny is Connect for several addresses of one node, in any order. It races them, and records them as that node's.
+func (m *Manager) ConnectAny(ctx context.Context, addresses ...string) (*Endpoint, error) {
+	if err := m.checkPeer(addresses); err != nil {
+		return nil, err
+	}
+	e, err := locate.RaceAddresses(ctx, addresses, m.Connect)
+	if err != nil {
+		return nil, err
+	}
+	m.book.Give(e.address, addresses)
+	e.root.Send(e.pid, &resurvey{}) // the new addresses may allow more rails
+	return e, nil
+}
+
+// connectBacklog connects on behalf of the messages that wait on the route. If it fails, attempt identifies its last attempt, so that
+// the caller can give up on only those messages that were sent before it.
 func (r *Route) connectBacklog() (e *Endpoint, attempt uint64, err error) {
 	ctx, done := context.WithTimeout(r.m.ctx, r.m.cfg.OutageLimit)
 	defer done()
-	s := &search{Route: r, resolver: true}
-	if e, err = s.run(ctx); err != nil {
-		s.warn(err)
+	c := &connector{Route: r, resolver: true}
+	if e, err = c.run(ctx); err != nil {
+		c.warn(err)
 	}
-	return e, s.attempt, err
+	return e, c.attempt, err
 }
 
-// search is one effort to connect a route, by its resolver or by a caller of Connect.
-type search struct {
+// connector connects a route, retrying until it succeeds or its context ends.
+type connector struct {
 	*Route
-	resolver bool
-	attempt  uint64 // lobby.serial at the start of the last attempt
-	// For the warning: the most telling failure so far, and the endpoint whose first rail is awaited.
-	failure atomic.Pointer[error]
-	found   atomic.Pointer[Endpoint]
+	resolver bool   // it runs for the route's backlog, not for a caller of Connect
+	attempt  uint64 // identifies the latest attempt; see Route.beginAttempt
+	backoff  locate.Backoff
+	found    atomic.Pointer[Endpoint] // the endpoint whose first rail is awaited, for the warning
 }
 
-// A search that has failed for warnAfter, or has had no answer for warnSilent, is logged.
+// A connector logs a warning after warnAfter if an attempt has failed by then, and otherwise after warnSilent.
 const (
 	warnAfter  = 500 * time.Millisecond
 	warnSilent = 1500 * time.Millisecond
@@ -60,21 +74,21 @@ const (
 
 var errNoAnswer = errors.New("no answer so far")
 
-// run returns the route's endpoint, once it is up.
-func (s *search) run(ctx context.Context) (*Endpoint, error) {
-	if e := s.Endpoint(); e != nil {
+// run returns the route's endpoint once a rail is up. It starts over if the peer restarts before that.
+func (c *connector) run(ctx context.Context) (*Endpoint, error) {
+	if e := c.Endpoint(); e != nil {
 		return e, nil
 	}
-	defer time.AfterFunc(warnAfter, func() { s.warn(s.cause(nil)) }).Stop()
-	defer time.AfterFunc(warnSilent, func() { s.warn(s.cause(errNoAnswer)) }).Stop()
+	defer time.AfterFunc(warnAfter, func() { c.warn(c.cause(nil)) }).Stop()
+	defer time.AfterFunc(warnSilent, func() { c.warn(c.cause(errNoAnswer)) }).Stop()
 	for {
-		e, err := s.find(ctx)
+		e, err := c.find(ctx)
 		if err != nil {
 			return nil, err
 		}
-		s.found.Store(e)
+		c.found.Store(e)
 		if err = e.waitUp(ctx); err == nil {
-			s.link(e)
+			c.link(e)
 			return e, nil
 		}
 		if ctx.Err() != nil || !errors.Is(err, rma.ErrPeerRestarted) {
@@ -83,86 +97,73 @@ func (s *search) run(ctx context.Context) (*Endpoint, error) {
 	}
 }
 
-// find returns an endpoint to the node at the address, up or not.
-func (s *search) find(ctx context.Context) (*Endpoint, error) {
-	m := s.m
-	var retry <-chan struct{}
-	if s.resolver {
-		retry = s.retry
+// find returns an endpoint to the node at the address, whose first rail may not be up yet.
+func (c *connector) find(ctx context.Context) (e *Endpoint, err error) {
+	m := c.m
+	var hurry <-chan struct{}
+	if c.resolver {
+		hurry = c.retry
 	}
-	for delay := 20 * time.Millisecond; ; delay = min(2*delay, time.Second) {
-		began, last := m.now(), m.lobby.closed.Load()
-		e, final, err := s.try(ctx)
+	finished := c.backoff.Retry(ctx, hurry, func() (final bool, _ error) {
+		lastAttempt := m.lobby.closed.Load() // Shutdown allows one attempt that starts after it has begun
+		e, final, err = c.try(ctx)
 		switch {
 		case final:
-			return e, err
-		case last || m.closing.Load():
-			return nil, fmt.Errorf("connecting to %s: %w", s.address, join(rma.ErrShutdown, err))
-		case s.failure.Load() == nil || !timedOut(err): // an answer says more than an attempt that was cut short
-			s.failure.Store(&err)
+		case lastAttempt || m.closing.Load():
+			final, err = true, fmt.Errorf("connecting to %s: %w", c.address, join(rma.ErrShutdown, err))
+		default:
+			m.log.Debug("no node found yet", zap.String("address", c.address), zap.Error(err))
 		}
-		m.log.Debug("no node found yet", zap.String("address", s.address), zap.Error(err))
-		select {
-		case <-time.After(began + delay - m.now()):
-		case <-retry:
-		case <-ctx.Done():
-		}
-		if ctx.Err() != nil {
-			return nil, fmt.Errorf("no response from %s: %w", s.address, join(rma.ErrNoRoute, ctx.Err(), *s.failure.Load()))
-		}
+		return final, err
+	})
+	if !finished {
+		return nil, fmt.Errorf("no response from %s: %w", c.address, join(rma.ErrNoRoute, ctx.Err(), c.backoff.Cause()))
 	}
+	return e, err
 }
 
-// try makes one attempt, and reports whether its result is final.
-func (s *search) try(ctx context.Context) (e *Endpoint, final bool, err error) {
-	m := s.m
+// try makes one attempt to find the node. If final is false, the failure may be temporary.
+func (c *connector) try(ctx context.Context) (e *Endpoint, final bool, err error) {
+	m := c.m
 	var known string
-	s.attempt, known = s.beginAttempt()
-	if s.address == m.address || known == m.address {
-		return nil, true, fmt.Errorf("%s: %w", s.address, ErrOwnAddress)
+	c.attempt, known = c.beginAttempt()
+	if c.address == m.address || known == m.address {
+		return nil, true, fmt.Errorf("%s: %w", c.address, ErrOwnAddress)
 	}
-	if e = cmp.Or(s.live(), m.peer(s.address)); e != nil {
+	if e = cmp.Or(c.live(), m.peer(c.address)); e != nil {
 		return e, true, nil
 	}
-	c, err := m.identify(ctx, s.address)
-	if err == nil && (c.node != m.address || c.incarnation == m.incarnation) {
-		s.identified(c.node)
-	} else if s.resolver {
-		s.attemptFailed(s.attempt)
+	found, err := m.identify(ctx, c.address)
+	if err == nil && (found.Node != m.address || found.Incarnation == m.incarnation) {
+		c.identified(found.Node)
+	} else if c.resolver {
+		c.attemptFailed(c.attempt)
 	}
-	if err == nil && c.incarnation == m.incarnation {
-		return nil, true, fmt.Errorf("%s: %w", s.address, ErrOwnAddress)
+	if err == nil && found.Incarnation == m.incarnation {
+		return nil, true, fmt.Errorf("%s: %w", c.address, ErrOwnAddress)
 	}
 	if err == nil {
-		e, err = m.ensurePeer(ctx, c)
+		e, err = m.ensurePeer(ctx, found)
 		return e, true, err
 	}
-	if e = m.peer(known); e != nil { // no other node has taken the address, and its last owner is connected by another one
+	if e = m.peer(known); e != nil { // the address is dead, but the node that last had it is connected at another one
 		return e, true, nil
 	}
-	if m.cfg.EndOnRefusal && errors.Is(err, errAllRefused) {
-		return nil, true, fmt.Errorf("connecting to %s (Config.EndOnRefusal): %w", s.address, join(rma.ErrNoRoute, err))
+	if m.cfg.EndOnRefusal && errors.Is(err, locate.ErrAllRefused) {
+		return nil, true, fmt.Errorf("connecting to %s (Config.EndOnRefusal): %w", c.address, join(rma.ErrNoRoute, err))
 	}
 	return nil, false, err
 }
 
-func timedOut(err error) bool {
-	var timeout net.Error
-	return errors.As(err, &timeout) && timeout.Timeout() || errors.Is(err, context.DeadlineExceeded)
-}
-
-// cause returns why the search has not succeeded so far, or otherwise if nothing has failed.
-func (s *search) cause(otherwise error) error {
-	if e := s.found.Load(); e != nil {
+// cause returns the latest reason why there is no connection yet, or otherwise if nothing has failed.
+func (c *connector) cause(otherwise error) error {
+	if e := c.found.Load(); e != nil {
 		return cmp.Or(e.railFailure(), otherwise)
 	}
-	if err := s.failure.Load(); err != nil {
-		return *err
-	}
-	return otherwise
+	return cmp.Or(c.backoff.Cause(), otherwise)
 }
 
-// warn logs why the route does not connect, once until it has connected.
+// warn logs why the route does not connect. It then stays quiet until the route has connected.
 func (r *Route) warn(cause error) {
 	if cause != nil && !errors.Is(cause, ErrOwnAddress) && r.warned.CompareAndSwap(false, true) {
 		r.m.caution("cannot connect to peer", zap.String("address", r.address), zap.Error(cause))

@@ -90,7 +90,7 @@ func (r *Route) mayLead(e *Endpoint) bool {
 	if to := r.live(); to != nil {
 		return to == e
 	}
-	if node := cmp.Or(r.node, r.m.book.nodeAt(r.address)); node != "" || r.address == e.address {
+	if node := cmp.Or(r.node, r.m.book.NodeAt(r.address)); node != "" || r.address == e.address {
 		return node == e.address || r.address == e.address
 	}
 	if r.failed > e.linked.serial {

@@ -18,6 +18,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/internal/admission"
+	"railyard/endpoint/internal/locate"
 	"railyard/endpoint/internal/nics"
 	"railyard/internal/paths"
 	"railyard/rail"
@@ -42,7 +43,8 @@ type Manager struct {
 	incarnation wire.NodeID
 	drains      drains
 	nics        *nics.Tracker
-	book        addressBook
+	book        *locate.Book
+	locator     *locate.Locator
 	probing     chan struct{} // has an element for each probe in flight
 	node        *actor.PID    // parent of the endpoint actors
 	watcher     *actor.PID    // the devices actor
@@ -93,7 +95,7 @@ func Start(cfg Config) (*Manager, error) {
 		pending: admission.NewPending(), failures: admission.NewFailures(),
 		graves: graves{room: cfg.MaxPeers, keep: max(2*cfg.HandshakeTimeout, cfg.OutageLimit)},
 	}
-	if err := m.openBook(); err != nil {
+	if err := m.openLocator(); err != nil {
 		return nil, err
 	}
 	m.random(m.incarnation[:])
@@ -103,6 +105,7 @@ func Start(cfg Config) (*Manager, error) {
 		m.cancel()
 		return nil, err
 	}
+	m.locator.Local = m.nics
 	if err := m.spawn(); err != nil {
 		m.cancel()
 		m.nics.Close()

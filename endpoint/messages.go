@@ -6,6 +6,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/endpoint/internal/locate"
 	"railyard/internal/paths"
 	"railyard/rail"
 	"railyard/wire"
@@ -57,7 +58,7 @@ type (
 	// open says where to dial first.
 	open struct {
 		noLetter
-		contact contact
+		contact locate.Contact
 	}
 	// agreed: the peer has answered the first hello.
 	agreed struct{ noLetter }

@@ -103,7 +103,7 @@ func (e *Endpoint) checkAddress(address string) {
 	ctx, done := context.WithTimeout(e.m.ctx, e.m.cfg.HandshakeTimeout)
 	defer done()
 	c, err := e.m.identify(ctx, address)
-	if err == nil && c.node == e.address {
+	if err == nil && c.Node == e.address {
 		e.m.Route(address).link(e)
 	} else {
 		err = fmt.Errorf("notify at %s, put to %s: %w", address, e.address, join(ErrWrongNode, err))

@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
+	"railyard/endpoint/internal/locate"
 	"railyard/internal/paths"
 	"railyard/rail"
 	"railyard/rail/railtest"
@@ -126,11 +127,11 @@ func TestOtherAddressesOfAPeer(t *testing.T) {
 				require.Equal(t, addresses, a.PeerAddresses(addresses[1]))
 			}
 			_, err := a.identify(t.Context(), addresses[0])
-			require.ErrorIs(t, err, errAllRefused)
+			require.ErrorIs(t, err, locate.ErrAllRefused)
 
 			f.Wire("10.0.0.1", "10.0.0.2").Stall(bothWays)
 			_, err = a.identify(t.Context(), addresses[0])
-			require.NotErrorIs(t, err, errAllRefused)
+			require.NotErrorIs(t, err, locate.ErrAllRefused)
 			other := f.node("10.0.1.2")
 			_, err = a.connectWithin(3*time.Second, addresses[0])
 			require.ErrorContains(t, err, "belongs to node 10.0.1.2:1")
@@ -244,7 +245,7 @@ func TestProbesNeedTheSessionKey(t *testing.T) {
 			_, err = e.sendProbe(t.Context(), e.records()[0].dial, report, 0)
 			pass(time.Second)
 			require.Equal(t, i == 1, err == nil, err)
-			require.Equal(t, i == 1, b.book.nodeAt("10.0.0.9:1") != "")
+			require.Equal(t, i == 1, b.book.NodeAt("10.0.0.9:1") != "")
 		}
 	})
 }

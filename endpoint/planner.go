@@ -8,6 +8,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"railyard/endpoint/internal/locate"
 	"railyard/internal/feature"
 	"railyard/internal/paths"
 	"railyard/rail"
@@ -31,7 +32,7 @@ type (
 	// searched ends a search for the peer. found is set if the first rail should move there.
 	searched struct {
 		noLetter
-		found *contact
+		found *locate.Contact
 	}
 )
 
@@ -289,7 +290,7 @@ func (a *endpointActor) search(ctx actor.Context) {
 }
 
 // searched moves the first rail to where the peer was found, and searches on if the peer is still silent.
-func (a *endpointActor) searched(ctx actor.Context, found *contact) {
+func (a *endpointActor) searched(ctx actor.Context, found *locate.Contact) {
 	e := a.e
 	a.searching = false
 	e.mu.Lock()

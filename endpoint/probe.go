@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"railyard/endpoint/internal/locate"
 	"railyard/endpoint/session"
 	"railyard/internal/feature"
 	"railyard/internal/paths"
@@ -23,8 +24,8 @@ import (
 // maxProbing bounds the probes and searches that a node runs at once, for all peers.
 const maxProbing = 512
 
-// whenAdmitted calls f once the node has capacity for another probe, unless the endpoint ends first.
-func (e *Endpoint) whenAdmitted(f func()) {
+// withProbeSlot calls f once the node has capacity for another probe, unless the endpoint ends first.
+func (e *Endpoint) withProbeSlot(f func()) {
 	select {
 	case e.m.probing <- struct{}{}:
 		defer func() { <-e.m.probing }()
@@ -36,9 +37,9 @@ func (e *Endpoint) whenAdmitted(f func()) {
 // probePath finds out whether the peer answers on a path.
 func (e *Endpoint) probePath(d paths.Dial) paths.Result {
 	result := paths.Failed
-	e.whenAdmitted(func() {
+	e.withProbeSlot(func() {
 		asked := e.m.now()
-		c, err := e.m.ask(e.m.ctx, d, hostOf(e.address))
+		c, err := e.m.locator.Ask(e.m.ctx, d, e.address)
 		e.log.Debug("path probed", zap.String("local", d.From), zap.String("pinned", d.NIC), zap.String("remote", d.To), zap.Error(err))
 		switch {
 		case errors.Is(err, syscall.ECONNREFUSED):
@@ -52,11 +53,11 @@ func (e *Endpoint) probePath(d paths.Dial) paths.Result {
 
 // recognize reports whether a greeting, asked for at the given time, is from the session's peer. If it is from a new incarnation and
 // the old one is silent, the endpoint ends (rule 8).
-func (e *Endpoint) recognize(c contact, asked time.Duration) bool {
+func (e *Endpoint) recognize(c locate.Contact, asked time.Duration) bool {
 	greeting := session.Stranger
 	e.look(func() {
-		if c.node == e.address && e.hs.agreed && asked >= e.hs.agreedAt {
-			greeting = e.s.Greet(true, e.hs.incarnation, c.incarnation)
+		if c.Node == e.address && e.hs.agreed && asked >= e.hs.agreedAt {
+			greeting = e.s.Greet(true, e.hs.incarnation, c.Incarnation)
 		}
 	})
 	if greeting == session.Restarted {
@@ -68,7 +69,7 @@ func (e *Endpoint) recognize(c contact, asked time.Duration) bool {
 // sendProbe sends a probe hello, and returns the time until its answer.
 func (e *Endpoint) sendProbe(ctx context.Context, d paths.Dial, report []byte, padding int) (rtt time.Duration, err error) {
 	m := e.m
-	err = m.visit(ctx, d, func(conn rail.Conn) error {
+	err = m.locator.WithConn(ctx, d, func(conn rail.Conn) error {
 		greeted, err := m.hear(conn, hostOf(e.address), e.mustSecure())
 		if err != nil {
 			return err

@@ -141,5 +141,5 @@ func (k railDialer) Dial(ctx context.Context, _, _ string) (rail.Conn, error) {
 	if k.e.look(func() { d, excluded = k.r.dial, k.e.exclusion(k.e.policyOf(k.r.path)) }); excluded != nil {
 		return nil, excluded
 	}
-	return k.e.m.dial(ctx, d)
+	return k.e.m.locator.Dial(ctx, d)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"railyard/endpoint/internal/locate"
 	"railyard/internal/paths"
 	"railyard/rail"
 	"railyard/wire"
@@ -26,13 +27,13 @@ type railPlan struct {
 }
 
 // open starts the session's first rail on the path on which the peer answered.
-func (a *endpointActor) open(ctx actor.Context, c contact) {
+func (a *endpointActor) open(ctx actor.Context, c locate.Contact) {
 	a.e.mu.Lock()
 	opener := a.e.hs.opener
 	a.e.mu.Unlock()
 	if id, ok := a.free(); ok && opener {
-		path := paths.Path{Pair: paths.Pair{Local: c.dial.From, Remote: c.address}, PinLocal: c.dial.NIC != ""}
-		a.ensure(ctx, id, railPlan{path: path, remote: c.address, dial: c.dial})
+		path := paths.Path{Pair: paths.Pair{Local: c.Dial.From, Remote: c.Address}, PinLocal: c.Dial.NIC != ""}
+		a.ensure(ctx, id, railPlan{path: path, remote: c.Address, dial: c.Dial})
 	}
 }
 

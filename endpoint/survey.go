@@ -66,8 +66,8 @@ func (e *Endpoint) dialable(advertised []paths.Address) []paths.Address {
 	index := func(address string) int {
 		return slices.IndexFunc(list, func(a paths.Address) bool { return a.Address == address })
 	}
-	byNode, _ := e.m.book.lookup(e.address)
-	byEntry, _ := e.m.book.lookup(n.entry.Address)
+	byNode := e.m.book.Given(e.address)
+	byEntry := e.m.book.Given(n.entry.Address)
 	others := slices.Concat(byNode, byEntry)
 	if i := index(n.proxied); i >= 0 && index(n.entry.Address) < 0 {
 		list[i].Address, list[i].Bound, list[i].PinnedPort, list[i].Secondary = n.entry.Address, "", 0, false
@@ -100,7 +100,7 @@ func (e *Endpoint) survey() {
 	current := !e.life.ended()
 	e.mu.Unlock()
 	if current {
-		m.book.learn(e.address, advertised.Addresses, t.SameHost)
+		m.book.Learn(e.address, advertised.Addresses, t.SameHost)
 	}
 	if t.Local.Routes = m.nics.Routes(t); pins && t.Local.Routes != nil {
 		t.Local.Addresses = slices.Clone(t.Local.Addresses)

@@ -14,6 +14,9 @@ import (
 // RouteSettle is how long route changes are collected before Config.Changed is called, since every endpoint then repeats its lookups.
 const RouteSettle = 150 * time.Millisecond
 
+// Addresses returns the current snapshot's Addresses.
+func (t *Tracker) Addresses() []paths.Address { return t.Snapshot().Addresses }
+
 // OverIP reports whether a transport's addresses are IP addresses or host names.
 func (t *Tracker) OverIP(kind string) bool { return kind == rail.KindVerbs || t.usesKernelRoutes(kind) }
 
@@ -24,7 +27,7 @@ func (t *Tracker) usesKernelRoutes(kind string) bool {
 }
 
 // HasRoutes reports whether the kernel's routes matter for any current device. If not, Routes makes no system calls.
-func (t *Tracker) HasRoutes() bool { return t.routesMatter(t.Snapshot().Addresses) }
+func (t *Tracker) HasRoutes() bool { return t.routesMatter(t.Addresses()) }
 
 func (t *Tracker) routesMatter(local []paths.Address) bool {
 	return t.usesKernelRoutes(rail.KindTCP) &&

@@ -1,0 +1,61 @@
+package endpoint
+
+import (
+	"fmt"
+	"slices"
+
+	"railyard/endpoint/internal/locate"
+	"railyard/internal/paths"
+	"railyard/rail"
+	"railyard/wire"
+)
+
+// openLocator creates the node's locator, with the configured peers in its address book.
+func (m *Manager) openLocator() error {
+	m.book = locate.NewBook(MaxRoutes+len(m.cfg.Peers), 2*m.cfg.MaxPeers)
+	m.locator = &locate.Locator{Kinds: m.cfg.Kinds, Book: m.book, Greet: m.readChallenge}
+	for _, addresses := range m.cfg.Peers {
+		if err := m.AddPeer(addresses...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (m *Manager) readChallenge(conn rail.Conn, peer string) (*wire.Challenge, error) {
+	greeted, err := m.hear(conn, hostOf(peer), m.cfg.RequireTLS)
+	if err != nil {
+		return nil, err
+	}
+	return greeted.challenge, nil
+}
+
+// AddPeer declares that the addresses, at most 32, belong to the node whose PIDs have the first one. A connection to any of them then
+// tries all, and skips those at which another node answers. It replaces that node's earlier list. The latest MaxRoutes lists are kept.
+func (m *Manager) AddPeer(addresses ...string) error {
+	if err := m.checkPeer(addresses); err != nil {
+		return err
+	}
+	m.book.Give(addresses[0], addresses)
+	return nil
+}
+
+func (m *Manager) checkPeer(addresses []string) error {
+	custom := slices.ContainsFunc(m.cfg.Bindings, func(b rail.Binding) bool { return b.Kind != rail.KindTCP && b.Kind != rail.KindVerbs })
+	if err := locate.CheckAddresses(addresses, custom); err != nil {
+		return fmt.Errorf("%w: Peers: %w", ErrConfig, err)
+	}
+	return nil
+}
+
+// PeerAddresses returns the addresses that the node at address last advertised, the one in its PIDs first, or nil.
+func (m *Manager) PeerAddresses(address string) []string {
+	return slices.Clone(m.book.Learned(address))
+}
+
+// Owns reports whether address is currently one of this node's.
+func (m *Manager) Owns(address string) bool {
+	return address == m.address || slices.ContainsFunc(m.nics.Addresses(), func(a paths.Address) bool {
+		return !a.DialOnly && !a.Away && (a.Address == address || a.Bound == address)
+	})
+}

@@ -1,0 +1,87 @@
+package endpoint
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"railyard/endpoint/internal/locate"
+	"railyard/internal/paths"
+	"railyard/rma"
+)
+
+// This file searches for the peer of an existing endpoint when none of its rails is responsive. The opener's path manager normally does
+// that by redialing; these are the cases that it does not cover.
+
+const (
+	// searchInterval is the least time between the starts of two searches.
+	searchInterval = 400 * time.Millisecond
+	// exitInterval is the pause between two checks of whether the peer's process has exited.
+	exitInterval = 200 * time.Millisecond
+)
+
+// silent reports whether the endpoint is live but none of its rails is responsive.
+func (e *Endpoint) silent() (silent bool) {
+	e.look(func() { silent = e.over() == nil && e.s.Silent() })
+	return silent
+}
+
+// searchOpener runs at the accepting end until the opener responds again or the endpoint ends. That end dials no rails, but the opener
+// may not know its new addresses, or that its packets do not arrive, and a restarted opener may never dial again.
+func (e *Endpoint) searchOpener() {
+	for asked := e.m.now() - searchInterval/2; e.sleepUntil(asked+searchInterval) && e.silent(); {
+		e.withProbeSlot(func() {
+			asked = e.m.now()
+			c, err := e.m.locator.FindNode(e.m.ctx, e.address, e.address)
+			if err != nil || !e.recognize(c, asked) {
+				return
+			}
+			if report := e.probeReport(); report != nil && e.silent() {
+				_, _ = e.sendProbe(e.m.ctx, c.Dial, report, 0) // the next round tries again
+			}
+		})
+	}
+}
+
+// relocate runs at an opener whose first handshake fails, so that it has no list of paths yet. It returns a way to the peer other than
+// the one tried, or else nil after a pause.
+func (e *Endpoint) relocate(remote string, tried paths.Dial) *locate.Contact {
+	if c, err := e.m.locator.FindNode(e.m.ctx, e.address, remote); err == nil && c.Node == e.address && c.Dial != tried {
+		return &c
+	}
+	e.sleepUntil(e.m.now() + searchInterval)
+	return nil
+}
+
+// watchForExit implements Config.EndOnRefusal: while the peer is silent, it ends the endpoint if all its addresses refuse connections.
+func (e *Endpoint) watchForExit() {
+	if !e.m.cfg.EndOnRefusal || !e.silent() || !e.probing.CompareAndSwap(false, true) {
+		return
+	}
+	e.m.track(func() {
+		for e.sleepUntil(e.m.now() + exitInterval) {
+			if !e.silent() {
+				e.probing.Store(false)
+				e.watchForExit() // it may have fallen silent again while the flag was still set
+				return
+			}
+			if _, err := e.m.locator.FindNode(e.m.ctx, e.address, e.address); errors.Is(err, locate.ErrAllRefused) && e.silent() {
+				e.end(fmt.Errorf("every address of %s refuses connections (Config.EndOnRefusal): %w",
+					e.address, join(rma.ErrEndpointDown, err)))
+			}
+		}
+	})
+}
+
+// sleepUntil sleeps until the node's clock reads t. It returns false, and early, if the endpoint or the node ends.
+func (e *Endpoint) sleepUntil(t time.Duration) bool {
+	timer := time.NewTimer(t - e.m.now())
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-e.Done():
+	case <-e.m.ctx.Done():
+	}
+	return false
+}
