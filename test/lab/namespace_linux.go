@@ -1,7 +1,9 @@
 package lab
 
 import (
+	"fmt"
 	"os"
+	"syscall"
 
 	"github.com/google/nftables"
 	"github.com/vishvananda/netlink"
@@ -49,4 +51,15 @@ func (n *Namespace) Drop(name string, on bool) error {
 	}
 	return n.h.add(n.h.filter.AddChain(&chain{Name: name, Table: table, Type: nftables.ChainTypeFilter,
 		Hooknum: nftables.ChainHookIngress, Priority: nftables.ChainPriorityFilter, Device: name}), drop())
+}
+
+// Start runs a command in the namespace.
+func (n *Namespace) Start(c Command) (*Process, error) {
+	p := c.process()
+	p.command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	if err := n.Do(p.command.Start); err != nil {
+		return nil, fmt.Errorf("lab: %s does not start in its namespace: %w", c.Path, err)
+	}
+	go p.wait()
+	return p, nil
 }
