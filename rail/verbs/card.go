@@ -25,7 +25,7 @@ type Card struct {
 
 	pollCQ, arm, postSend, postReceive uintptr
 	allocWindow, freeWindow            uintptr
-	windows                            bool // it has type 2B memory windows
+	windows                            bool // the device announces type 2B memory windows
 
 	total *atomic.Uint64 // the pinned bytes of all cards of a Kind; may be nil
 
@@ -53,7 +53,7 @@ func Open(port Port, limit uint64) (*Card, error) {
 		return nil, errors.Join(err, c.Close())
 	}
 	device := new(deviceAttr)
-	if err := number("ibv_query_device", lib.queryDevice, c.context, uintptr(unsafe.Pointer(device))); err != nil {
+	if err := control("ibv_query_device", lib.queryDevice, c.context, uintptr(unsafe.Pointer(device))); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
 	c.initiates, c.answers = atOnce(device.initiates), atOnce(device.answers)
@@ -89,11 +89,11 @@ func (l *library) openByName(name string) (uintptr, error) {
 func (c *Card) Close() error {
 	var errs []error
 	if c.domain != 0 {
-		errs = append(errs, number("ibv_dealloc_pd", c.lib.freePD, c.domain))
+		errs = append(errs, control("ibv_dealloc_pd", c.lib.freePD, c.domain))
 		c.domain = 0
 	}
 	if c.context != 0 {
-		errs = append(errs, number("ibv_close_device", c.lib.closeDevice, c.context))
+		errs = append(errs, control("ibv_close_device", c.lib.closeDevice, c.context))
 		c.context = 0
 	}
 	for ; c.orphans != nil; c.orphans = c.orphans.next {

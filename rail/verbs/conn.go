@@ -28,8 +28,8 @@ const (
 
 // Conn is one generation's queue pair, and the TCP connection by which it was wired up: see rail.Conn and rail.OneSided.
 //
-// It has at most four goroutines: carry (the only one that calls lost, reads and polls), the writer, the one that watches the
-// TCP connection, and after Kill the one that destroys the queue pair.
+// Its goroutines are carry (the only one that calls lost and reads), the writer, the watcher of the TCP connection, and those that wait
+// for the device: to expose a region, to stop the queue pair, and after Kill to tear it down.
 type Conn struct {
 	kind   *Kind
 	path   path
@@ -42,10 +42,11 @@ type Conn struct {
 	kick  chan struct{} // capacity 1: there is one token, so there is one kick
 	stop  chan struct{} // closed when state becomes over
 
-	link   rail.Link   // set once by Run, before state is running
-	placer rail.Placer // the link, where it is one
-	direct rail.Direct // likewise
-	lost   func(error)
+	link    rail.Link   // set once by Run, before state is running
+	placer  rail.Placer // the link, where it is one
+	direct  rail.Direct // likewise
+	lost    func(error)
+	session sessionDone
 
 	domain    *domain // set by carry, before it is wired up
 	in        inbound // Owner: carry
@@ -53,7 +54,9 @@ type Conn struct {
 	exposures exposures
 	peerReads atomic.Bool // it is wired up, and the peer accepts offers
 
-	// writing is held while somebody fills and posts; it has the plan.
+	// reading is held by carry from the end of the wire-up on, which is whenever it may call the link.
+	reading sync.Mutex
+	// writing is held while a goroutine fills and posts. It guards plan.
 	writing sync.Mutex
 	plan    rma.Gather
 
@@ -62,9 +65,15 @@ type Conn struct {
 	cause  error         // the first failure that carry did not find itself; it reports it
 	caused chan struct{} // closed when there is one
 
-	// works counts carry, the writer and the watcher; gone is closed when the queue pair is destroyed, after them.
-	works sync.WaitGroup
-	gone  chan struct{}
+	works  sync.WaitGroup // carry, the writer and the watcher
+	fenced chan struct{}  // closed when the HCA accesses no more memory for the connection
+	gone   chan struct{}  // closed when its resources are freed
+}
+
+// sessionLink is a link that belongs to a session. Connections of one session may inherit each other's registrations.
+type sessionLink interface {
+	// SessionDone returns the same channel for all links of a session, and closes it when the session ends.
+	SessionDone() <-chan struct{}
 }
 
 var _ rail.OneSided = (*Conn)(nil)
@@ -72,7 +81,7 @@ var _ rail.OneSided = (*Conn)(nil)
 // carry makes a connection of a fresh TCP connection.
 func (k *Kind) carry(ctl *net.TCPConn, p path, dialed bool) rail.Conn {
 	c := &Conn{kind: k, path: p, ctl: ctl, dialed: dialed, kick: make(chan struct{}, 1), stop: make(chan struct{}),
-		caused: make(chan struct{}), gone: make(chan struct{})}
+		caused: make(chan struct{}), fenced: make(chan struct{}), gone: make(chan struct{})}
 	return c
 }
 
@@ -140,6 +149,9 @@ func (c *Conn) Run(link rail.Link, lost func(error)) {
 	c.link, c.lost = link, lost
 	c.placer, _ = link.(rail.Placer)
 	c.direct, _ = link.(rail.Direct)
+	if l, ok := link.(sessionLink); ok {
+		c.session = l.SessionDone()
+	}
 	c.out.init()
 	if !c.state.CompareAndSwap(handshake, running) {
 		panic("verbs: Run was called twice on one connection")
@@ -157,26 +169,6 @@ func (c *Conn) Kick() {
 	}
 }
 
-// Kill ends the connection; see rail.Conn.
-func (c *Conn) Kill() {
-	c.mu.Lock()
-	if c.killed {
-		c.mu.Unlock()
-		return
-	}
-	c.killed = true
-	c.finish()
-	c.mu.Unlock()
-	c.cut()
-	go c.destroy()
-}
-
-// Close kills and waits until the queue pair is destroyed and the connection's goroutines have ended.
-func (c *Conn) Close() {
-	c.Kill()
-	<-c.gone
-}
-
 // Unacked is not known: a send that is complete has arrived, and says nothing of its bytes before.
 func (c *Conn) Unacked() (int, bool) { return 0, false }
 
@@ -187,15 +179,7 @@ func (c *Conn) finish() {
 	}
 }
 
-// cut stops the card and lets the peer know. It does not wait.
-func (c *Conn) cut() {
-	_ = c.out.fail() // destroying the queue pair is the barrier
-	c.out.interrupt()
-	_ = c.ctl.SetLinger(0)
-	_ = c.ctl.Close() // whoever waits for it is woken
-}
-
-// fail notes a failure for carry to report, and wakes it: at once (now), or when it has applied what had arrived.
+// fail records a failure for carry to report, and wakes it: at once (now), or when it has applied what had arrived. It does not wait.
 func (c *Conn) fail(now bool, err error) {
 	c.mu.Lock()
 	if c.cause == nil {
@@ -206,7 +190,8 @@ func (c *Conn) fail(now bool, err error) {
 		c.finish()
 	}
 	c.mu.Unlock()
-	if c.out.fail() != nil || now { // no flush completion will wake carry, or none is needed
+	c.out.stop()
+	if now {
 		c.out.interrupt()
 	}
 	_ = c.ctl.SetReadDeadline(time.Unix(1, 0)) // carry may wait for the peer's wire-up
@@ -226,29 +211,4 @@ func (c *Conn) verdict(err error) error {
 	default:
 		return err
 	}
-}
-
-// written waits for a WriteNow that may be under way; those that come later find the connection over, and must not wait while a
-// queue pair is destroyed, which may take a while.
-func (c *Conn) written() {
-	c.writing.Lock()
-	defer c.writing.Unlock()
-}
-
-// destroy takes everything back once nobody uses it any more.
-func (c *Conn) destroy() {
-	defer close(c.gone)
-	c.works.Wait()
-	c.written()
-	c.exposures.close()
-	if c.domain == nil {
-		return
-	}
-	if err := c.out.destroy(); err != nil {
-		c.domain.abort(err) // closing the device is the only way left to stop it
-	} else {
-		c.domain.leave(c)
-	}
-	c.in.release()
-	c.domain.release()
 }

@@ -14,6 +14,10 @@ type directRead struct {
 // maxDirectReads bounds the requests of one bracket.
 const maxDirectReads = 64
 
+// maxScatterToCQE is the longest read that mlx5 delivers inside its completion: 32 bytes, or 64 with MLX5_CQE_SIZE=128. The provider then
+// copies it to the request's address with the CPU, which crashes unless that address is a virtual one. Such reads go through a slot.
+const maxScatterToCQE = 64
+
 // readDirect asks the link where the oldest offer goes. If that memory is registered, it reads the offer there, with those that follow
 // it immediately.
 func (c *Conn) readDirect() error {
@@ -34,6 +38,9 @@ func (c *Conn) readDirect() error {
 			break
 		}
 		n := min(len(dst), a.left)
+		if n <= maxScatterToCQE {
+			break
+		}
 		m := c.inPlace(dst[:n], accessLocalWrite)
 		in.direct.likely = in.direct.likely || m != nil
 		if m == nil || int(a.asked.length) < a.left { // a part of it is on its way into slots already

@@ -1,32 +1,26 @@
 // Package verbs implements the "verbs" transport for RDMA. It loads libibverbs at run time, so building needs neither cgo nor headers.
 // Applications select it with rail.Verbs, and need only the error values from this package.
 //
-// Below are cards and queue pairs: Look reads sysfs and calls nothing else, Open gives a Card, a Card registers Memory and makes Queues.
-// Above is the transport: a Conn is one generation's queue pair, and the TCP connection over which handshake and wire-up
-// ran. It knows nothing of frames: a Link's bytes go in sends of at most 32 KiB through registered slots, the places
-// of a plan as writes before the send that has their frame, and what comes is copied where the Link wants it. Large pieces of
-// registered regions, which are answers to gets, are not sent: the peer's card reads them (offer.go, fetch.go).
+// The lower layer wraps the library: Look reads sysfs, Open returns a Card, and a Card registers Memory and creates Queues. The upper
+// layer is the transport. A Conn is one generation's queue pair, and the TCP connection that carried its handshake and setup. It knows
+// nothing of frames: a Link's bytes travel in sends of at most 32 KiB through registered slots, behind the RDMA writes that they
+// describe. Large answers to gets are not sent; the peer's HCA reads them (offer.go, fetch.go).
 //
-// A host without the library, without a card, with a port that is down or has no address is an ordinary host: each
-// is an error of its own that names what is missing. So is a build with the tag noverbs, which stays statically linked, and any
-// system or processor but those whose layouts are verified: linux on amd64 (layout.go).
+// A missing library, device, link or address each has its own error. So has a build with the tag noverbs, which stays statically
+// linked, and any platform but linux/amd64, the only one whose structure layouts are verified (layout.go).
 //
-// Owner: a Card, its Memory and its Queues belong to whoever made them, which closes them in the opposite order. A Queue's posts
-// belong to one goroutine at a time (outbound.mu), its polls to one (Conn.carry); Memory may be made and released from any. A Conn
-// belongs to the transport of its generation, as in package tcp.
+// A Card, its Memory and its Queues belong to their creator, which closes them in the opposite order. One goroutine at a time posts to a
+// Queue (outbound.mu), and one polls it (Conn.carry). Memory may be registered and released from any.
 //
-// Invariant: every posted request has exactly one completion, or none where its Queue is destroyed first; after Destroy has returned
-// the card applies nothing of that queue pair's, and reads no source of it. Conn.Close returns after that.
+// Invariants:
+//   - Any call but posting and polling may wait a minute for the firmware. Such control calls run only in a connection's own goroutines,
+//     in background jobs and in Revoke, and never under a lock that Kill or WriteNow takes (teardown.go).
+//   - Every posted request has exactly one completion, or none if its Queue is destroyed first. After Conn.Fence the HCA accesses no
+//     memory for that queue pair. A queue pair that had an error is never used again.
+//   - After Memory.Release returns nil, no byte lands in the memory by its key.
+//   - Application memory is registered under an address range that is never reused, so recycled keys are harmless.
+//   - A send is posted only if the peer has a receive for it (outbound.go).
 //
-// Invariant: after Release has returned no byte lands in the memory by its key.
-//
-// Invariant: application memory is registered under an address range that is never reused, so recycled keys are harmless.
-//
-// Invariant: a send is posted only where the peer has a receive for it (outbound.go).
-//
-// A queue pair that had an error is never used again: destroy it and make another.
-//
-// Start reading at Look in ports.go, card.go and queue.go for what is below; for the transport at kind.go, conn.go and wireup.go, then
-// outbound.go, write.go and read.go; domain.go, registry.go and expose.go have the regions; offer.go, fetch.go and direct.go the
-// answers to gets.
+// For the lower layer read ports.go, card.go and queue.go. For the transport read kind.go, conn.go and wireup.go, then outbound.go,
+// write.go and read.go. Regions are in domain.go, registry.go and expose.go, and gets in offer.go, fetch.go and direct.go.
 package verbs

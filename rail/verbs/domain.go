@@ -7,12 +7,25 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// domainLinger is how long a domain keeps its registrations for the reconnect of a rail. It is limited because a driver that cannot
+	// detach processes does not let its device be removed while it is open.
+	domainLinger = 30 * time.Second
+	// maxControlCalls bounds the registrations, and separately the connection setups, that are inside the driver for one port. Each
+	// occupies a thread for as long as the device hangs.
+	maxControlCalls = 8
+	// maxBacklog bounds a domain's background jobs. Memory that finds the backlog full is copied.
+	maxBacklog = 1024
 )
 
 // domain is a device context and protection domain, with the connections that use it.
 //
 // A shared domain serves all connections of a port. Its registrations grant no remote access: a peer reaches a region through a type 2
-// memory window, which is valid on one queue pair only. A device without such windows gets a private domain for each connection.
+// memory window, which is valid on one queue pair only. A device without such windows gets a private domain for each session.
 // Either way a peer cannot reach a region whose key it has not presented.
 type domain struct {
 	kind     *Kind
@@ -21,40 +34,75 @@ type domain struct {
 	shared   bool
 	events   *events
 	watching sync.WaitGroup
-	users    int // connections, and registrations in progress. Owner: domains.mu
+	users    int // connections, holds and background jobs. Owner: domains.mu
 	registry registry
+
+	calls   semaphore // control calls of background jobs
+	backlog atomic.Int32
+
+	withdrawn     chan struct{} // closed once no new connection can get the domain
+	withdrawnOnce sync.Once
 
 	mu    sync.Mutex
 	conns map[*Conn]handles
-	dead  error // the device has failed
+	holds map[sessionDone]chan struct{} // closing the value ends the session's hold
+	dead  error                         // the device has failed
 }
+
+// sessionDone identifies a session, and is closed when that ends. It is nil for a link that names no session.
+type sessionDone <-chan struct{}
 
 type domainName struct {
 	port           string
 	strictOrdering bool
+	session        sessionDone // nil for a shared domain
 }
 
 // handles identify a connection in the device's events.
 type handles struct{ qp, cq uintptr }
 
-// domains holds a Kind's shared domains.
+// semaphore bounds concurrent calls. Its capacity is the limit.
+type semaphore chan struct{}
+
+// acquire waits for a turn. It reports false if cancel is closed first.
+func (s semaphore) acquire(cancel <-chan struct{}) bool {
+	select {
+	case s <- struct{}{}:
+		return true
+	case <-cancel:
+		return false
+	}
+}
+
+func (s semaphore) release() { <-s }
+
+// domains holds the domains of a Kind that new connections may use.
 type domains struct {
-	mu     sync.Mutex
-	shared map[domainName]*domain
+	mu   sync.Mutex
+	open map[domainName]*domain
 	// private lists the ports on which a window could not be bound.
 	private map[domainName]bool
+	setups  map[string]semaphore // by port
+}
+
+// setupsOf returns the semaphore for connection setups on a port.
+func (all *domains) setupsOf(port Port) semaphore {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.setups == nil {
+		all.setups = make(map[string]semaphore)
+	}
+	if all.setups[port.String()] == nil {
+		all.setups[port.String()] = make(semaphore, maxControlCalls)
+	}
+	return all.setups[port.String()]
 }
 
 // acquireDomain returns the domain for a new connection, which must release it.
-func (k *Kind) acquireDomain(port Port, strictOrdering bool) (*domain, error) {
-	all, name := &k.common().domains, domainName{port.String(), strictOrdering}
-	all.mu.Lock()
-	d, private := all.shared[name], all.private[name]
-	if d != nil {
-		d.users++
-	}
-	all.mu.Unlock()
-	if d != nil {
+func (k *Kind) acquireDomain(port Port, strictOrdering bool, session sessionDone) (*domain, error) {
+	all := &k.common().domains
+	shared, private := domainName{port.String(), strictOrdering, nil}, domainName{port.String(), strictOrdering, session}
+	if d := all.acquire(private, shared); d != nil {
 		return d, nil
 	}
 	card, err := Open(port, k.cfg.MaxPinned) // without the lock: a hung device must not hold up the others
@@ -62,13 +110,17 @@ func (k *Kind) acquireDomain(port Port, strictOrdering bool) (*domain, error) {
 		return nil, err
 	}
 	card.total = &k.counters.pinned
-	d = &domain{kind: k, name: name, card: card, users: 1, conns: make(map[*Conn]handles)}
-	d.shared = card.windows && !private && !k.cfg.PrivateDomains && k.cfg.MaxPinned == 0
+	d := &domain{kind: k, name: private, card: card, users: 1, calls: make(semaphore, maxControlCalls), withdrawn: make(chan struct{}),
+		conns: make(map[*Conn]handles), holds: make(map[sessionDone]chan struct{})}
 	if d.events, err = card.events(); err != nil {
 		return nil, errors.Join(err, card.Close())
 	}
-	first := all.publish(d)
-	if first != d {
+	if !k.cfg.PrivateDomains && k.cfg.MaxPinned == 0 && !all.isPrivate(shared) && card.probeWindows() {
+		d.name, d.shared = shared, true
+	}
+	if !d.shared && (session == nil || k.cfg.MaxPinned != 0) { // MaxPinned is a limit for one connection
+		d.withdraw()
+	} else if first := all.publish(d); first != d {
 		d.release()
 		return first, nil
 	}
@@ -76,49 +128,129 @@ func (k *Kind) acquireDomain(port Port, strictOrdering bool) (*domain, error) {
 	return d, nil
 }
 
+// acquire adds a user to the first open domain with one of the names, and returns it or nil.
+func (all *domains) acquire(names ...domainName) *domain {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for _, name := range names {
+		if d := all.open[name]; d != nil {
+			d.users++
+			return d
+		}
+	}
+	return nil
+}
+
+func (all *domains) isPrivate(name domainName) bool {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	return all.private[name]
+}
+
 // publish offers a new domain to later connections. If another one was published meanwhile, it acquires and returns that.
 func (all *domains) publish(d *domain) *domain {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if all.shared == nil {
-		all.shared, all.private = make(map[domainName]*domain), make(map[domainName]bool)
-	}
-	if first := all.shared[d.name]; first != nil {
+	if first := all.open[d.name]; first != nil {
 		first.users++
 		return first
 	}
-	if d.shared {
-		all.shared[d.name] = d
+	if all.open == nil {
+		all.open = make(map[domainName]*domain)
 	}
+	all.open[d.name] = d
 	return d
 }
 
-// withdraw keeps new connections out of the domain. With private set they get domains of their own from now on.
-func (d *domain) withdraw(private bool) {
+// withdraw keeps new connections out of the domain.
+func (d *domain) withdraw() {
 	all := &d.kind.common().domains
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if all.shared[d.name] == d || private {
-		delete(all.shared, d.name)
+	if all.open[d.name] == d {
+		delete(all.open, d.name)
 	}
-	all.private[d.name] = all.private[d.name] || private
+	d.withdrawnOnce.Do(func() { close(d.withdrawn) })
 }
 
-// retain adds a user on behalf of an existing one.
-func (d *domain) retain() {
-	d.kind.common().domains.mu.Lock()
-	defer d.kind.common().domains.mu.Unlock()
+// stopSharing gives the port's later connections private domains.
+func (d *domain) stopSharing() {
+	d.withdraw()
+	all := &d.kind.common().domains
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	delete(all.open, d.name)
+	if all.private == nil {
+		all.private = make(map[domainName]bool)
+	}
+	all.private[d.name] = true
+}
+
+// background runs a job that makes control calls, and keeps the domain open for it. It reports false if the backlog is full. The
+// caller is a user of the domain.
+func (d *domain) background(job func()) bool {
+	if d.backlog.Add(1) > maxBacklog {
+		d.backlog.Add(-1)
+		return false
+	}
+	all := &d.kind.common().domains
+	all.mu.Lock()
 	d.users++
+	all.mu.Unlock()
+	go func() {
+		defer d.release()
+		defer d.backlog.Add(-1)
+		job()
+	}()
+	return true
 }
 
-// release removes a user. The last one closes the domain.
+// releaseAfterLinger removes a connection as a user, but holds the registrations for its successor while the session lives.
+func (d *domain) releaseAfterLinger(session sessionDone) {
+	if session == nil || isClosed(session) || isClosed(d.withdrawn) || d.registry.empty() {
+		d.release()
+		return
+	}
+	replaced := make(chan struct{})
+	d.mu.Lock()
+	if earlier := d.holds[session]; earlier != nil {
+		close(earlier)
+	}
+	d.holds[session] = replaced
+	d.mu.Unlock()
+	go func() {
+		defer d.release()
+		select {
+		case <-time.After(domainLinger):
+		case <-session:
+		case <-d.withdrawn:
+		case <-replaced:
+		}
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		if d.holds[session] == replaced {
+			delete(d.holds, session)
+		}
+	}()
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// release removes a user. The last one closes the domain, which waits for the device.
 func (d *domain) release() {
 	all := &d.kind.common().domains
 	all.mu.Lock()
 	d.users--
 	last := d.users == 0
-	if last && all.shared[d.name] == d {
-		delete(all.shared, d.name)
+	if last && all.open[d.name] == d {
+		delete(all.open, d.name)
 	}
 	all.mu.Unlock()
 	if !last {
@@ -145,8 +277,8 @@ func (d *domain) leave(c *Conn) {
 }
 
 func (d *domain) watch() {
-	for said := (*EventError)(nil); errors.As(d.events.wait(), &said); {
-		d.dispatch(said, uintptr(d.events.next.element))
+	for event := (*EventError)(nil); errors.As(d.events.wait(), &event); {
+		d.dispatch(event, uintptr(d.events.next.element))
 	}
 }
 
@@ -166,18 +298,20 @@ func (d *domain) dispatch(event *EventError, handle uintptr) {
 	}
 }
 
-// abort ends all connections without waiting for completions, which a failed device never delivers. It reports whether every queue
-// pair is known to have stopped.
-func (d *domain) abort(cause error) (stopped bool) {
-	d.withdraw(false)
+// abort ends all connections without waiting for completions, which a failed device never delivers. It returns those connections.
+func (d *domain) abort(cause error) []*Conn {
+	d.withdraw()
 	d.mu.Lock()
 	d.dead = cause
 	conns := slices.Collect(maps.Keys(d.conns))
 	d.mu.Unlock()
-	stopped = true
 	for _, c := range conns {
 		c.fail(true, cause)
-		stopped = c.out.fail() == nil && stopped
 	}
-	return stopped
+	return conns
+}
+
+// stopAll aborts the domain and waits for the device. It reports whether every queue pair is known to have stopped.
+func (d *domain) stopAll(cause error) bool {
+	return !slices.ContainsFunc(d.abort(cause), func(c *Conn) bool { return c.out.stop().wait() != nil })
 }

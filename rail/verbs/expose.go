@@ -8,33 +8,65 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"railyard/rail"
 	"railyard/rma"
 )
 
-// exposures holds the regions that one connection's peer may access.
+// exposeWait is how long TryExpose waits. A healthy device exposes tens of megabytes in that time, so that even the first put to an
+// ordinary region is an RDMA write.
+const exposeWait = 25 * time.Millisecond
+
+var errExposeClosed = fmt.Errorf("verbs: a region cannot be registered: %w", ErrClosed)
+
+// exposures holds the regions that one connection's peer may access, or soon may.
 type exposures struct {
-	// active is held shared during Expose, so that the connection can wait for it before it destroys the queue pair.
-	active sync.RWMutex
+	jobs sync.WaitGroup
 
 	mu      sync.Mutex
-	windows map[*rma.Region]rail.Exposed
+	regions map[*rma.Region]*exposure
+	closed  bool
 }
 
-// Expose implements rail.OneSided.
+// exposure is the result of giving the peer access to a region. Its other fields are valid once ready is closed.
+type exposure struct {
+	ready chan struct{}
+	rail.Exposed
+	window *rma.Mapping // nil in a private domain
+	err    error
+}
+
+func failedExposure(err error) *exposure {
+	e := &exposure{ready: make(chan struct{}), err: err}
+	close(e.ready)
+	return e
+}
+
+// Expose implements rail.OneSided. Once the connection has ended, releasing the mapping does not wait for the device: Fence is the barrier.
 func (c *Conn) Expose(region *rma.Region) (rail.Exposed, error) {
-	c.exposures.active.RLock()
-	defer c.exposures.active.RUnlock()
-	if c.usable() {
-		r := c.domain.registration(region, true)
-		select {
-		case <-r.ready:
-			return c.expose(region, r)
-		case <-c.stop:
-		}
+	e := c.exposure(region)
+	select {
+	case <-e.ready:
+		return e.Exposed, e.err
+	case <-c.stop:
+		return rail.Exposed{}, errExposeClosed
 	}
-	return rail.Exposed{}, fmt.Errorf("verbs: a region cannot be registered: %w", ErrClosed)
+}
+
+// TryExpose is like Expose, but waits for the device only briefly. If ready is false the work goes on in the background, and a later
+// call returns its result.
+func (c *Conn) TryExpose(region *rma.Region) (exposed rail.Exposed, ready bool, err error) {
+	e := c.exposure(region)
+	select {
+	case <-e.ready:
+		if errors.Is(e.err, errNotYet) {
+			return exposed, false, nil
+		}
+		return e.Exposed, true, e.err
+	case <-time.After(exposeWait):
+		return exposed, false, nil
+	}
 }
 
 // Spend implements rail.OneSided. No key needs to be spent, because addresses are never reused.
@@ -48,76 +80,139 @@ func (c *Conn) Spend() error {
 // usable reports whether the queue pair is connected and the connection has not ended.
 func (c *Conn) usable() bool { return c.out.wired.Load() && c.state.Load() == running }
 
-// expose gives the peer access to a registered region.
-func (c *Conn) expose(region *rma.Region, r *registration) (e rail.Exposed, err error) {
-	if r.err != nil {
-		return e, r.err
-	}
-	e = rail.Exposed{Mapping: r.mapping, Address: r.memory.Address(), Key: r.memory.Key(), FreshAddress: true}
-	if !c.domain.shared {
-		return e, nil
-	}
+// exposure returns a region's exposure, and starts it in the background if there is none. It makes no control call.
+func (c *Conn) exposure(region *rma.Region) *exposure {
 	x := &c.exposures
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if bound, ok := x.windows[region]; ok {
-		return bound, nil
+	if e := x.regions[region]; e != nil && c.state.Load() != over {
+		return e
 	}
-	e.Mapping, err = region.Map(func([]byte) (func(), error) {
-		w, err := c.bindWindow(region, r.memory)
-		e.Key = w.key
-		return func() { c.closeWindow(region, w) }, err
-	})
-	if err != nil {
-		return rail.Exposed{}, err
+	if x.closed || !c.usable() {
+		return failedExposure(errExposeClosed)
 	}
-	if x.windows == nil {
-		x.windows = make(map[*rma.Region]rail.Exposed)
+	if c.domain.shared && region.Len() > maxWindow { // checked first, because the private domain has to pin the region anew
+		c.reconnectPrivately(region, errWindowSize)
+		return failedExposure(fmt.Errorf("%w: %w", errNotYet, errWindowSize))
 	}
-	x.windows[region] = e
-	return e, nil
-}
-
-// bindWindow opens a window on the whole region. The send that tells the peer its key is queued behind the bind.
-func (c *Conn) bindWindow(region *rma.Region, m *Memory) (window, error) {
-	w, err := c.domain.card.newWindow()
-	if err == nil {
-		if err = c.out.bind(w, m, region); err != nil {
-			err = errors.Join(err, w.close())
+	r := c.domain.registration(region, true)
+	if r.done() && r.err != nil {
+		return failedExposure(r.err)
+	}
+	e := &exposure{ready: make(chan struct{})}
+	x.jobs.Add(1)
+	started := c.domain.background(func() {
+		defer x.jobs.Done()
+		defer close(e.ready)
+		if e.err = c.expose(region, r, e); e.err != nil {
+			x.remove(region, e)
 		}
+	})
+	if !started {
+		x.jobs.Done()
+		return failedExposure(errNotYet)
 	}
-	if err != nil {
-		c.kind.counters.failures.Add(1)
+	if x.regions == nil {
+		x.regions = make(map[*rma.Region]*exposure)
 	}
-	if errors.Is(err, errors.ErrUnsupported) { // mlx5 binds at most 2 GiB
-		c.domain.withdraw(true)
-		c.fail(false, fmt.Errorf("verbs: reconnecting with a private protection domain for a region of %d bytes: %w", region.Len(), err))
-	}
-	return w, err
+	x.regions[region] = e
+	return e
 }
 
-func (c *Conn) closeWindow(region *rma.Region, w window) {
-	if err := w.close(); err != nil {
-		c.fail(true, err)
+// expose waits for the registration and fills in e.
+func (c *Conn) expose(region *rma.Region, r *registration, e *exposure) (err error) {
+	select {
+	case <-r.ready:
+	case <-c.stop:
+		return errExposeClosed
 	}
-	c.exposures.mu.Lock()
-	defer c.exposures.mu.Unlock()
-	delete(c.exposures.windows, region)
+	if r.err != nil {
+		return r.err
+	}
+	key, grant := r.memory.Key(), r.mapping
+	if c.domain.shared {
+		if key, e.window, err = c.openWindow(region, r.memory); err != nil {
+			return err
+		}
+		grant = e.window
+	}
+	// The caller gets a mapping of its own, so that the end of a connection neither waits for the device nor unpins the region.
+	handle, err := region.Map(func([]byte) (func(), error) {
+		return func() {
+			if c.state.Load() == running || region.Revoked() {
+				grant.Release()
+				c.exposures.remove(region, e)
+			}
+		}, nil
+	})
+	if err == nil {
+		e.Exposed = rail.Exposed{Mapping: handle, Address: r.memory.Address(), Key: key, FreshAddress: true}
+	}
+	return err
 }
 
-// close closes all windows. The connection has ended, and its writer has returned.
-func (x *exposures) close() {
-	x.active.Lock()
-	defer x.active.Unlock()
+// openWindow binds a window to the whole region. The send that tells the peer its key is queued behind the bind.
+func (c *Conn) openWindow(region *rma.Region, m *Memory) (key uint32, mapping *rma.Mapping, err error) {
+	if !c.domain.calls.acquire(c.stop) {
+		return 0, nil, errExposeClosed
+	}
+	defer c.domain.calls.release()
+	mapping, err = region.Map(func([]byte) (func(), error) {
+		w, err := c.domain.card.newWindow()
+		if err == nil {
+			if err = c.out.bind(w, m, region); err != nil {
+				err = errors.Join(err, w.close())
+			}
+		}
+		if err != nil {
+			c.kind.counters.failures.Add(1)
+		}
+		key = w.key
+		return func() {
+			if err := w.close(); err != nil {
+				c.fail(true, err)
+			}
+		}, err
+	})
+	if errors.Is(err, errors.ErrUnsupported) {
+		c.reconnectPrivately(region, err)
+	}
+	return key, mapping, err
+}
+
+// reconnectPrivately ends a connection that cannot open a window on a region. Its successor needs none.
+func (c *Conn) reconnectPrivately(region *rma.Region, cause error) {
+	c.domain.stopSharing()
+	c.fail(false, fmt.Errorf("verbs: reconnecting with a private protection domain for a region of %d bytes: %w", region.Len(), cause))
+}
+
+func (x *exposures) remove(region *rma.Region, e *exposure) {
 	x.mu.Lock()
-	all := slices.Collect(maps.Values(x.windows))
+	defer x.mu.Unlock()
+	if x.regions[region] == e {
+		delete(x.regions, region)
+	}
+}
+
+// close closes all windows. The connection has ended.
+func (x *exposures) close() {
+	x.mu.Lock()
+	x.closed = true
+	x.mu.Unlock()
+	x.jobs.Wait()
+	x.mu.Lock()
+	all := slices.Collect(maps.Values(x.regions))
+	x.regions = nil
 	x.mu.Unlock()
 	for _, e := range all {
 		e.Mapping.Release()
+		if e.window != nil {
+			e.window.Release()
+		}
 	}
 }
 
-// inPlace returns the registration through which our HCA can access b, or nil if b has to be copied.
+// inPlace returns the registration through which our HCA can access b, or nil if b has to be copied. It makes no control call.
 func (c *Conn) inPlace(b []byte, access Access) *Memory {
 	if c.direct == nil || len(b) == 0 || !c.usable() {
 		return nil

@@ -25,7 +25,7 @@ type Config struct {
 	// MaxPinnedTotal bounds the application memory that all connections register together. Their own buffers do not count, so that
 	// a rail can always reconnect. Memory that does not fit is copied. 0: no limit but the kernel's.
 	MaxPinnedTotal uint64
-	// PrivateDomains gives every connection its own protection domain and registrations, even if the device has memory windows.
+	// PrivateDomains gives every session its own protection domain and registrations, even if the device has memory windows.
 	PrivateDomains bool
 }
 

@@ -4,6 +4,7 @@ package verbs
 
 import (
 	"fmt"
+	"runtime"
 	"sync"
 	"syscall"
 	"unsafe"
@@ -35,6 +36,9 @@ func openLibrary(name string) (*library, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w (%w)", ErrNoLibrary, err)
 	}
+	if errnoLocation() == 0 {
+		return nil, fmt.Errorf("%w (the C library lacks __errno_location)", ErrNoLibrary)
+	}
 	l := &library{}
 	for symbol, to := range map[string]*uintptr{
 		"ibv_get_device_list": &l.deviceList, "ibv_free_device_list": &l.freeDeviceList,
@@ -62,22 +66,56 @@ func Available() error {
 	return err
 }
 
-// pointer calls a function that gives a pointer, or null and an error number.
+// errnoLocation returns the address of the C function that finds the calling thread's errno.
+var errnoLocation = sync.OnceValue(func() uintptr {
+	f, _ := purego.Dlsym(purego.RTLD_DEFAULT, "__errno_location") // openLibrary reports its absence
+	return f
+})
+
+// callWithErrno calls a function and returns the errno that it set, which purego does not capture on Linux.
+//
+//go:uintptrescapes
+func callWithErrno(f uintptr, args ...uintptr) (uintptr, syscall.Errno) {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	location, _, _ := purego.SyscallN(errnoLocation())
+	errno := *(**int32)(unsafe.Pointer(&location))
+	*errno = 0
+	result, _, _ := purego.SyscallN(f, args...)
+	return result, syscall.Errno(*errno)
+}
+
+// pointer makes a control call that returns a pointer, or null with errno set.
 //
 //go:uintptrescapes
 func pointer(what string, f uintptr, args ...uintptr) (uintptr, error) {
-	p, _, errno := purego.SyscallN(f, args...)
+	p, errno := callWithErrno(f, args...)
 	if p == 0 {
-		return 0, &CallError{Call: what, Errno: syscall.Errno(errno)}
+		return 0, &CallError{Call: what, Errno: errno}
 	}
 	return p, nil
 }
 
-// number calls a function that gives 0 or an error number.
+// control makes a control call that returns 0, an error number, or -1 with errno set. Like pointer, it may wait a minute for the firmware.
 //
 //go:uintptrescapes
-func number(what string, f uintptr, args ...uintptr) error {
+func control(what string, f uintptr, args ...uintptr) error {
+	r, errno := callWithErrno(f, args...)
+	if int32(r) == -1 && errno != 0 {
+		return &CallError{Call: what, Errno: errno}
+	}
+	return callResult(what, r)
+}
+
+// dataPath makes a call that never waits for the device, and returns 0 or an error number.
+//
+//go:uintptrescapes
+func dataPath(what string, f uintptr, args ...uintptr) error {
 	r, _, _ := purego.SyscallN(f, args...)
+	return callResult(what, r)
+}
+
+func callResult(what string, r uintptr) error {
 	if n := int32(r); n != 0 {
 		return &CallError{Call: what, Errno: syscall.Errno(max(n, -n))}
 	}

@@ -46,13 +46,16 @@ var (
 	registered sync.Map
 )
 
-// Register makes buf known to the card, under its virtual address, until Release. ErrPinned and ErrMemlock say which limit was met.
+// Register registers buf under its virtual address, until Release. ErrPinned and ErrMemlock say which limit was met.
+//
+// The HCA never writes to a read-only mapping or a shared mapping of a disk file. For such memory RemoteWrite fails with EFAULT, and
+// other registrations cannot be the destination of a receive or read.
 func (c *Card) Register(buf []byte, access Access) (*Memory, error) {
-	return c.register(&Memory{buf: buf, address: uint64(mem.Of(buf).Start), access: access | accessLocalWrite})
+	return c.registerAt(buf, uint64(mem.Of(buf).Start), access, access&RemoteWrite != 0)
 }
 
 // registerFresh registers buf under an address range that is never reused.
-func (c *Card) registerFresh(buf []byte, access Access) (*Memory, error) {
+func (c *Card) registerFresh(buf []byte, access Access, mustWrite bool) (*Memory, error) {
 	if c.lib.registerAt == 0 {
 		return nil, fmt.Errorf("verbs: one-sided access needs ibv_reg_mr_iova2, from rdma-core 28 or later: %w", errors.ErrUnsupported)
 	}
@@ -60,7 +63,23 @@ func (c *Card) registerFresh(buf []byte, access Access) (*Memory, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.register(&Memory{buf: buf, address: address, access: access})
+	return c.registerAt(buf, address, access, mustWrite)
+}
+
+// registerAt registers buf as writable if the HCA may write to it, and otherwise as read-only, unless mustWrite is set.
+func (c *Card) registerAt(buf []byte, address uint64, access Access, mustWrite bool) (m *Memory, err error) {
+	if err = checkDMAWritable(buf); err == nil {
+		m, err = c.register(&Memory{buf: buf, address: address, access: access | accessLocalWrite})
+	}
+	if errors.Is(err, syscall.EFAULT) && !mustWrite {
+		return c.register(&Memory{buf: buf, address: address, access: access})
+	}
+	return m, err
+}
+
+// registerBuffer registers a connection's own buffer, which is on the Go heap.
+func (c *Card) registerBuffer(buf []byte) (*Memory, error) {
+	return c.register(&Memory{buf: buf, address: uint64(mem.Of(buf).Start), access: accessLocalWrite})
 }
 
 func (c *Card) register(m *Memory) (_ *Memory, err error) {
@@ -81,10 +100,7 @@ func (c *Card) register(m *Memory) (_ *Memory, err error) {
 	}
 	if err != nil {
 		m.unpin()
-		if errors.Is(err, syscall.ENOMEM) {
-			return nil, fmt.Errorf("%s: %d bytes more: %w (%w)", c.port, size, ErrMemlock, err)
-		}
-		return nil, err
+		return nil, fmt.Errorf("%s: %d bytes more: %w", c.port, size, nameMemlock(err))
 	}
 	m.local, m.remote = word32(m.handle, memoryLocalKey), word32(m.handle, memoryRemoteKey)
 	return m, nil
@@ -103,7 +119,7 @@ func (m *Memory) Address() uint64 { return m.address }
 // After an error the memory stays pinned. Every call returns the first one's result.
 func (m *Memory) Release() error {
 	m.once.Do(func() {
-		m.err = number("ibv_dereg_mr", m.card.lib.deregister, m.handle)
+		m.err = control("ibv_dereg_mr", m.card.lib.deregister, m.handle)
 		switch {
 		case m.err == nil:
 			m.unpin()

@@ -39,12 +39,11 @@ func (c *Conn) offerOf(region *rma.Region, b []byte) (offer, bool) {
 	if len(b) < leastOffer || !whole.Contains(part) || !c.peerReads.Load() || remoteAccess(region)&RemoteRead == 0 {
 		return offer{}, false
 	}
-	r := c.domain.registration(region, true)
-	if !r.done() {
+	e := c.exposure(region)
+	if !isClosed(e.ready) || e.err != nil {
 		return offer{}, false
 	}
-	e, err := c.expose(region, r)
-	return offer{address: e.Address + uint64(part.Start-whole.Start), key: e.Key, length: uint32(len(b))}, err == nil
+	return offer{address: e.Address + uint64(part.Start-whole.Start), key: e.Key, length: uint32(len(b))}, true
 }
 
 // countAnswers counts the answers to gets among the first n bytes of the plan, of which inPlace bytes were offered.

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"railyard/rail"
 	"railyard/rma"
 )
 
@@ -18,11 +19,10 @@ func readableRegion(t *testing.T, c *Conn, size int) *rma.Region {
 	r, err := rma.NewTable(rand.Reader, 1).Register(make([]byte, size), rma.RemoteRead)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = r.Revoke() }) // some tests have
-	c.domain = new(domain)
 	c.peerReads.Store(true)
-	entry, _ := c.domain.registry.entry(registryKey{r, true})
-	entry.memory = &Memory{address: 1 << 50, remote: 77}
-	close(entry.ready)
+	e := &exposure{ready: make(chan struct{}), Exposed: rail.Exposed{Address: 1 << 50, Key: 77}}
+	close(e.ready)
+	c.exposures.regions = map[*rma.Region]*exposure{r: e}
 	return r
 }
 

@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
-	"syscall"
-	"time"
 
 	"railyard/rma"
 )
@@ -54,20 +52,20 @@ type outbound struct {
 
 	mu sync.Mutex
 	// Owner of the rest: mu.
-	queue     *Queue
-	memory    *Memory
-	wired     atomic.Bool // may be read without mu
-	unstopped error       // why the last fail failed
-	binds     int         // in flight
-	held      []posting   // before it was wired up
-	free      []int       // slots
-	spare     []int       // places for headers alone
-	flying    []flight
-	sent      uint64 // sends, also those held
-	granted   uint64 // receives that the peer has posted in all
-	posted    uint64 // receives that we have posted in all
-	told      uint64 // and how many the peer has been told of
-	need      int    // slots that the writer waits for; 0: it does not wait
+	queue    *Queue
+	memory   *Memory
+	wired    atomic.Bool // may be read without mu
+	stopping *stopCall   // nil until stop is called
+	binds    int         // in flight
+	held     []posting   // before it was wired up
+	free     []int       // slots
+	spare    []int       // places for headers alone
+	flying   []flight
+	sent     uint64 // sends, also those held
+	granted  uint64 // receives that the peer has posted in all
+	posted   uint64 // receives that we have posted in all
+	told     uint64 // and how many the peer has been told of
+	need     int    // slots that the writer waits for; 0: it does not wait
 }
 
 func (o *outbound) init() {
@@ -298,49 +296,4 @@ func (o *outbound) settle() (kick bool, err error) {
 func (o *outbound) idle() bool {
 	sends, received := o.queue.Open()
 	return sends == 0 && received == 0
-}
-
-// fail puts the queue pair into the error state, in which everything posted completes. An error means that it may still be running.
-func (o *outbound) fail() error {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.queue != nil {
-		o.unstopped = o.queue.Fail()
-	}
-	return o.unstopped
-}
-
-// interrupt wakes carry without a completion.
-func (o *outbound) interrupt() {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.queue != nil {
-		o.queue.interrupt()
-	}
-}
-
-// destroyTries bounds how often a queue pair is destroyed again that did not let itself be.
-const destroyTries = 50
-
-// destroy ends the queue pair and deregisters the slots. Nobody posts or polls any more.
-func (o *outbound) destroy() error {
-	o.mu.Lock()
-	queue, memory := o.queue, o.memory
-	o.queue = nil
-	o.mu.Unlock()
-	if queue == nil {
-		return nil
-	}
-	err := queue.Destroy()
-	for try := 1; err != nil && !errors.Is(err, syscall.EIO) && try < destroyTries; try++ { // EIO: the device is gone for good
-		time.Sleep(20 * time.Millisecond)
-		err = queue.Destroy()
-	}
-	if queue.file != nil {
-		_ = queue.file.Close() // a duplicate
-	}
-	if memory != nil {
-		_ = memory.Release() // on failure it stays pinned
-	}
-	return err
 }

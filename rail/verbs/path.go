@@ -89,17 +89,23 @@ func pathAt(root, address string, fabric rail.Fabric) (path, error) {
 		}
 		ip = ap.Addr()
 	}
-	ports, err := look(root)
+	ports, err := list(root)
 	if err != nil {
 		return path{}, fmt.Errorf("verbs: %s is not an RDMA port address: %w", ip, err)
 	}
-	for _, p := range ports {
+	dir := func(p *Port) string { return filepath.Join(root, p.Device, "ports", strconv.Itoa(p.Port)) }
+	for i := range ports {
+		p := &ports[i]
+		p.readAddress(dir(p))
 		if have, err := p.Address(); err == nil && have.WithZone("") == ip.Unmap().WithZone("") {
 			return findPath(root, p.Device, p.Port, fabric)
 		}
 	}
 	fabric.GID = ip.String()
 	for _, p := range ports {
+		if !p.selectGID(dir(&p), fabric.GID) {
+			continue
+		}
 		if found, err := findPath(root, p.Device, p.Port, fabric); err == nil {
 			return found, nil
 		}

@@ -1,10 +1,13 @@
 package verbs
 
 import (
+	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -71,7 +74,7 @@ func find(root, device string, port int) (Port, error) {
 	if dir := filepath.Join(root, device); read(dir, "ports", strconv.Itoa(port), "state") != "" {
 		return readPort(dir, device, port), nil
 	}
-	ports, err := look(root)
+	ports, err := list(root)
 	if err != nil {
 		return Port{}, fmt.Errorf("%s/%d: %w", device, port, err)
 	}
@@ -83,6 +86,16 @@ func find(root, device string, port int) (Port, error) {
 }
 
 func look(root string) ([]Port, error) {
+	ports, err := list(root)
+	for i, p := range ports {
+		ports[i] = readPort(filepath.Join(root, p.Device), p.Device, p.Port)
+	}
+	return ports, err
+}
+
+// list returns the ports with their names only. Reading a port's state, LID or rate is a firmware command, so a search for one port
+// must not do that for the others.
+func list(root string) ([]Port, error) {
 	devices, err := os.ReadDir(root)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("the RDMA devices cannot be listed (%w): %w", err, ErrNoDevice)
@@ -92,7 +105,7 @@ func look(root string) ([]Port, error) {
 		entries, _ := os.ReadDir(filepath.Join(root, d.Name(), "ports")) // a device that is just leaving has none
 		for _, e := range entries {
 			if n, err := strconv.Atoi(e.Name()); err == nil {
-				ports = append(ports, readPort(filepath.Join(root, d.Name()), d.Name(), n))
+				ports = append(ports, Port{Device: d.Name(), Port: n})
 			}
 		}
 	}
@@ -118,7 +131,6 @@ func readPort(dir, device string, n int) Port {
 	if kind := read(dir, "node_type"); kind != "" {
 		p.NoRC = kind != "1: CA"
 	}
-	p.Ethernet = read(port, "link_layer") == "Ethernet"
 	if lid, err := strconv.ParseUint(read(port, "lid"), 0, 16); err == nil {
 		p.LID = uint16(lid)
 	}
@@ -130,30 +142,53 @@ func readPort(dir, device string, n int) Port {
 	if node, err := strconv.Atoi(read(dir, "device", "numa_node")); err == nil {
 		p.NUMA = node
 	}
-	p.chooseGID(port)
+	p.readAddress(port)
 	return p
 }
 
-// chooseGID takes the first routable RoCE v2 address, one mapped from IPv4 before others, and a link-local one only where there
-// is no other: a peer on the same wire can reach it. On InfiniBand it is the first address there is, which need not be used.
-// It reads no further than it has to: each connection looks again, and cards have tables of hundreds of addresses.
-func (p *Port) chooseGID(port string) {
-	best := 0
-	for i := 0; i < maxGIDs && best < mappedIPv4; i++ {
+// readAddress reads the link layer and the default GID, which the kernel answers without the device.
+//
+// The default is the first routable RoCE v2 GID, IPv4 before IPv6, and a link-local one only if there is no other. In a container the table
+// also lists the host's addresses, so those of this network namespace come first. On InfiniBand it is the first GID, which may go unused.
+func (p *Port) readAddress(dir string) {
+	p.Ethernet = read(dir, "link_layer") == "Ethernet"
+	var candidates []Port
+	for i := range maxGIDs {
 		index := strconv.Itoa(i)
-		gid, ok := parseGID(read(port, "gids", index))
-		if !ok {
+		gid, ok := parseGID(read(dir, "gids", index))
+		if !ok || p.Ethernet && read(dir, "gid_attrs", "types", index) != "RoCE v2" {
 			continue
 		}
-		if p.Ethernet && read(port, "gid_attrs", "types", index) != "RoCE v2" {
-			continue
+		c := *p
+		c.GID, c.GIDIndex, c.HasGID, c.Netdev = gid, i, true, read(dir, "gid_attrs", "ndevs", index)
+		if gid.rank() == mappedIPv4 && c.hasLocalGID() { // none is better, and each connection searches a table of hundreds
+			*p = c
+			return
 		}
-		if r := gid.rank(); r > best {
-			best = r
-			p.GID, p.GIDIndex, p.HasGID = gid, i, true
-			p.Netdev = read(port, "gid_attrs", "ndevs", index)
-		}
+		candidates = append(candidates, c)
 	}
+	if len(candidates) > 0 {
+		slices.SortStableFunc(candidates, func(a, b Port) int { return cmp.Compare(b.GID.rank(), a.GID.rank()) })
+		*p = candidates[max(slices.IndexFunc(candidates, Port.hasLocalGID), 0)]
+	}
+}
+
+// hasLocalGID reports whether a RoCE port's GID is an address of this network namespace. It binds a socket, because listing the
+// addresses takes a kernel lock that the driver of a hung NIC may hold.
+func (p Port) hasLocalGID() bool {
+	if !p.Ethernet {
+		return false
+	}
+	ip, err := p.Address()
+	if err != nil {
+		return false
+	}
+	socket, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(ip, 0)))
+	if err != nil {
+		return false
+	}
+	_ = socket.Close()
+	return true
 }
 
 // mappedIPv4 is the highest rank.

@@ -101,14 +101,14 @@ func (c *Card) newQueue(p path, depth int, packet uint32) (*Queue, error) {
 // build makes it, with room for so many completions.
 func (q *Queue) build(completions int) (err error) {
 	c, lib := q.card, q.card.lib
-	if err := number("ibv_query_port", lib.queryPort, c.context, uintptr(c.port.Port), uintptr(unsafe.Pointer(&q.port))); err != nil {
+	if err := control("ibv_query_port", lib.queryPort, c.context, uintptr(c.port.Port), uintptr(unsafe.Pointer(&q.port))); err != nil {
 		return err
 	}
 	if q.channel, err = pointer("ibv_create_comp_channel", lib.createChannel, c.context); err != nil {
 		return err
 	}
 	if q.cq, err = pointer("ibv_create_cq", lib.createCQ, c.context, uintptr(completions), 0, q.channel, 0); err != nil {
-		return err
+		return nameMemlock(err) // the driver pins the queues too
 	}
 	if q.file, q.raw, err = pollable(q.channel, channelFD, "verbs-completions"); err != nil {
 		return err
@@ -136,11 +136,11 @@ func (q *Queue) create() (err error) {
 	if errors.Is(err, errors.ErrUnsupported) {
 		return errors.Join(ErrNoRC, err)
 	}
-	return err
+	return nameMemlock(err)
 }
 
 func (q *Queue) modify(to string, attr *queueAttr, mask uintptr) error {
-	return number("ibv_modify_qp to "+to, q.card.lib.modifyQP, q.qp, uintptr(unsafe.Pointer(attr)), mask)
+	return control("ibv_modify_qp to "+to, q.card.lib.modifyQP, q.qp, uintptr(unsafe.Pointer(attr)), mask)
 }
 
 // Local is what the peer needs to Connect.
@@ -201,7 +201,7 @@ func (q *Queue) PostReceive(id uint64, m *Memory, offset, length int) error {
 	}
 	q.receive = receiveRequest{id: id<<1 | received, list: &q.list, count: 1}
 	q.receives.Add(1)
-	err = number("ibv_post_recv", q.card.postReceive, q.qp, uintptr(unsafe.Pointer(&q.receive)), uintptr(unsafe.Pointer(&q.bad)))
+	err = dataPath("ibv_post_recv", q.card.postReceive, q.qp, uintptr(unsafe.Pointer(&q.receive)), uintptr(unsafe.Pointer(&q.bad)))
 	if err != nil {
 		q.receives.Add(-1)
 	}
@@ -248,7 +248,7 @@ func (q *Queue) post(what string, op uint32, r Request) error {
 // postSend posts q.send.
 func (q *Queue) postSend(what string) error {
 	q.sends.Add(1)
-	err := number(what, q.card.postSend, q.qp, uintptr(unsafe.Pointer(&q.send)), uintptr(unsafe.Pointer(&q.bad)))
+	err := dataPath(what, q.card.postSend, q.qp, uintptr(unsafe.Pointer(&q.send)), uintptr(unsafe.Pointer(&q.bad)))
 	if err != nil {
 		q.sends.Add(-1)
 	}
@@ -290,6 +290,9 @@ func (q *Queue) Wait(to []Completion, limit time.Duration) (int, error) {
 		return 0, err
 	}
 	if q.interrupted.Load() {
+		if n, err := q.Poll(to); n > 0 || err != nil {
+			return n, err
+		}
 		return 0, os.ErrDeadlineExceeded
 	}
 	for {
@@ -299,7 +302,7 @@ func (q *Queue) Wait(to []Completion, limit time.Duration) (int, error) {
 			}
 			runtime.Gosched()
 		}
-		if err := number("ibv_req_notify_cq", q.card.arm, q.cq, 0); err != nil {
+		if err := dataPath("ibv_req_notify_cq", q.card.arm, q.cq, 0); err != nil {
 			return 0, err
 		}
 		if n, err := q.Poll(to); n > 0 || err != nil { // it came before the arming
@@ -311,7 +314,7 @@ func (q *Queue) Wait(to []Completion, limit time.Duration) (int, error) {
 	}
 }
 
-// interrupt makes the current Wait and all later ones time out.
+// interrupt makes the current Wait time out, and later ones unless a completion is there already.
 func (q *Queue) interrupt() {
 	q.interrupted.Store(true)
 	_ = q.file.SetReadDeadline(time.Unix(1, 0)) // fails only once the file is closed
@@ -348,7 +351,7 @@ func (q *Queue) Destroy() error {
 		if *handle == 0 || errs != nil { // what it is made of is ended after it
 			return
 		}
-		if err := number(what, f, *handle); err != nil {
+		if err := control(what, f, *handle); err != nil {
 			errs = append(errs, err)
 			return
 		}

@@ -21,7 +21,7 @@ const (
 
 // inbound is the read half.
 //
-// Owner: carry, and after it destroy.
+// Owner: carry, and after it tearDown.
 type inbound struct {
 	buf    []byte // the receives' memory
 	memory *Memory
@@ -60,9 +60,19 @@ func (c *Conn) carry() (err error) {
 			err = &rail.PanicError{Value: v, Stack: debug.Stack()}
 		}
 	}()
-	if err := c.wireUp(); err != nil {
+	peerReads, err := c.wireUp()
+	if err != nil {
 		return err
 	}
+	c.reading.Lock()
+	defer c.reading.Unlock()
+	if c.state.Load() != running { // Fence may have returned already, so nothing must be posted
+		return nil
+	}
+	if err := c.out.ready(); err != nil {
+		return err
+	}
+	c.peerReads.Store(peerReads)
 	c.works.Add(1)
 	go c.watch()
 	for c.state.Load() == running {
@@ -93,7 +103,7 @@ func (c *Conn) drain() error {
 	var why <-chan time.Time
 	if s := (*StatusError)(nil); errors.As(c.in.failed, &s) && s.Status == Flushed {
 		why = time.After(whyTime)
-		_ = c.out.fail() // it is flushing already
+		c.out.stop() // it is flushing already
 	} else {
 		c.fail(false, c.in.failed)
 	}
@@ -191,7 +201,7 @@ func (c *Conn) sent(failed error) error {
 	c.in.note(failed)
 	if s := (*StatusError)(nil); f.binds != nil && !f.binds.Revoked() && errors.As(failed, &s) && s.Status == bindFailed {
 		c.kind.counters.failures.Add(1)
-		c.domain.withdraw(true)
+		c.domain.stopSharing()
 	}
 	if !f.part || c.placer == nil || c.state.Load() != running {
 		return nil

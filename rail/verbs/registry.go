@@ -6,24 +6,18 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"railyard/rma"
 )
 
-const (
-	// maxInlineRegistration is the largest region that the data path registers itself, which takes about as long as copying it.
-	// Larger ones are registered in the background, and copied until then.
-	maxInlineRegistration = 4 << 20
-	// registrationRetry is how long a failure is remembered.
-	registrationRetry = time.Second
-)
+// registrationRetry is how long a failure is remembered.
+const registrationRetry = time.Second
+
+// errNotYet means that memory cannot be registered or exposed yet. It is copied meanwhile.
+var errNotYet = errors.New("verbs: the region cannot be registered yet")
 
 // registry holds a domain's registrations of application memory. Each lasts until its region is revoked or the domain is closed.
 type registry struct {
@@ -47,16 +41,10 @@ type registration struct {
 	forPeer bool // local use has a lower limit
 }
 
-func (r *registration) done() bool {
-	select {
-	case <-r.ready:
-		return true
-	default:
-		return false
-	}
-}
+func (r *registration) done() bool { return isClosed(r.ready) }
 
-// registration returns a region's registration, and starts it if there is none. forPeer says that the peer is to access the region.
+// registration returns a region's registration, and starts it in the background if there is none. forPeer says that the peer is to
+// access the region. It makes no control call: the data path calls it, in goroutines that other rails need.
 func (d *domain) registration(region *rma.Region, forPeer bool) *registration {
 	key := registryKey{region, forPeer && !d.shared}
 	r, created := d.registry.entry(key)
@@ -64,16 +52,10 @@ func (d *domain) registration(region *rma.Region, forPeer bool) *registration {
 		r.mapping.Release()
 		r, created = d.registry.entry(key)
 	}
-	switch {
-	case !created:
-	case region.Len() <= maxInlineRegistration:
-		d.register(key, r, forPeer)
-	default:
-		d.retain()
-		go func() {
-			defer d.release()
-			d.register(key, r, forPeer)
-		}()
+	if created && !d.background(func() { d.register(key, r, forPeer) }) {
+		d.registry.remove(key)
+		r.err = errNotYet
+		close(r.ready)
 	}
 	return r
 }
@@ -100,6 +82,12 @@ func (g *registry) remove(key registryKey) {
 	delete(g.entries, key)
 }
 
+func (g *registry) empty() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return len(g.entries) == 0
+}
+
 // releaseAll is called when no registration is in progress.
 func (g *registry) releaseAll() {
 	g.mu.Lock()
@@ -112,6 +100,8 @@ func (g *registry) releaseAll() {
 
 func (d *domain) register(key registryKey, r *registration, forPeer bool) {
 	defer close(r.ready)
+	d.calls.acquire(nil) // before Map, so that Revoke does not wait for other regions
+	defer d.calls.release()
 	var err error
 	r.mapping, err = key.region.Map(func([]byte) (func(), error) {
 		if r.memory, r.err = d.pin(key, forPeer); r.err != nil {
@@ -154,10 +144,7 @@ func (d *domain) pin(key registryKey, forPeer bool) (m *Memory, err error) {
 		// Safe: data counts as visible only after a later completion on the same queue pair, which relaxed writes never trail.
 		access |= accessRelaxedOrdering
 	}
-	m, err = d.card.registerFresh(key.region.Bytes(), access|accessLocalWrite)
-	if errors.Is(err, syscall.EFAULT) && remoteAccess(key.region)&RemoteWrite == 0 { // perhaps a read-only mapping
-		m, err = d.card.registerFresh(key.region.Bytes(), access)
-	}
+	m, err = d.card.registerFresh(key.region.Bytes(), access, remoteAccess(key.region)&RemoteWrite != 0)
 	if err == nil {
 		counters.registrations.Add(1)
 	}
@@ -168,7 +155,7 @@ func (d *domain) pin(key registryKey, forPeer bool) (m *Memory, err error) {
 func (d *domain) unpin(region *rma.Region, m *Memory) {
 	d.kind.counters.application.Add(-region.Len())
 	d.kind.counters.registrations.Add(-1)
-	if err := m.Release(); err != nil && !d.abort(err) {
+	if err := m.Release(); err != nil && !d.stopAll(err) {
 		region.ReleaseFailed(err)
 	}
 }
@@ -181,15 +168,4 @@ func remoteAccess(r *rma.Region) (access Access) {
 		access |= RemoteRead
 	}
 	return access
-}
-
-// memlockLimit returns how many bytes the kernel lets this process pin.
-func memlockLimit() uint64 {
-	var caps [2]unix.CapUserData
-	var limit unix.Rlimit
-	err := unix.Capget(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &caps[0])
-	if err == nil && caps[0].Effective&(1<<unix.CAP_IPC_LOCK) != 0 || unix.Getrlimit(unix.RLIMIT_MEMLOCK, &limit) != nil {
-		return math.MaxUint64
-	}
-	return limit.Cur
 }

@@ -2,11 +2,33 @@
 
 package verbs
 
+import (
+	"errors"
+	"fmt"
+)
+
+// maxWindow is the most that mlx5 binds (set_bind_wr in rdma-core). No query reports such a limit, so it is assumed for every device.
+const maxWindow = 2 << 30
+
+var errWindowSize = fmt.Errorf("a memory window covers at most 2 GiB: %w", errors.ErrUnsupported)
+
 // window is a type 2 memory window: a remote key that is valid only on the queue pair that bound it. It pins nothing.
 type window struct {
 	card   *Card
 	handle uintptr
 	key    uint32 // once it is bound
+}
+
+// probeWindows reports whether type 2B windows can be used. bnxt_re announces them, but its provider implements none.
+func (c *Card) probeWindows() bool {
+	if !c.windows {
+		return false
+	}
+	w, err := c.newWindow()
+	if err == nil {
+		_ = w.close() // closing the device frees it otherwise
+	}
+	return !errors.Is(err, errors.ErrUnsupported)
 }
 
 func (c *Card) newWindow() (window, error) {
@@ -19,7 +41,7 @@ func (c *Card) newWindow() (window, error) {
 	return window{card: c, handle: handle, key: key&^tag | (key+1)&tag}, nil
 }
 
-func (w window) close() error { return number("ibv_dealloc_mw", w.card.freeWindow, w.handle) }
+func (w window) close() error { return control("ibv_dealloc_mw", w.card.freeWindow, w.handle) }
 
 // bind posts a request that opens the window on all of m.
 func (q *Queue) bind(w window, m *Memory, access Access) error {

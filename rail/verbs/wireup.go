@@ -58,53 +58,48 @@ func parseRecord(b []byte) (r Remote, err error) {
 	return r, nil
 }
 
-// wireUp makes the queue pair and connects it to the peer's.
-func (c *Conn) wireUp() error {
+// wireUp creates the queue pair and connects it to the peer's. It reports whether the peer accepts offers.
+func (c *Conn) wireUp() (peerReads bool, err error) {
 	if err := c.ctl.SetDeadline(time.Now().Add(wireUpTime)); err != nil {
-		return err
+		return false, err
 	}
 	if c.state.Load() == over { // a deadline that fail has set is not to be undone
-		return os.ErrClosed
+		return false, os.ErrClosed
 	}
 	if err := c.hearGreeting(); err != nil {
-		return err
+		return false, err
 	}
 	if err := c.openCard(); err != nil {
-		return err
+		return false, err
 	}
 	queue := c.out.queue
 	if _, err := c.ctl.Write(record(queue.Local())); err != nil {
-		return c.unwired(err)
+		return false, c.unwired(err)
 	}
 	told := make([]byte, recordSize)
 	if _, err := io.ReadFull(c.ctl, told); err != nil {
-		return c.unwired(err)
+		return false, c.unwired(err)
 	}
 	peer, err := parseRecord(told)
 	if err != nil {
-		return err
+		return false, err
 	}
 	if err := queue.Connect(peer); err != nil {
-		return c.unwired(err)
+		return false, c.unwired(err)
 	}
 	ours, theirs := queue.Local().Reads(peer)
 	c.in.most = int(ours)
 	if _, err := c.ctl.Write([]byte{isReady}); err != nil {
-		return c.unwired(err)
+		return false, c.unwired(err)
 	}
 	var last [1]byte
 	if _, err := io.ReadFull(c.ctl, last[:]); err != nil {
-		return c.unwired(err)
+		return false, c.unwired(err)
 	}
 	if last[0] != isReady {
-		return fmt.Errorf("received %q instead of the ready signal: %w", last, ErrWireUp)
+		return false, fmt.Errorf("received %q instead of the ready signal: %w", last, ErrWireUp)
 	}
-	if err := c.ctl.SetDeadline(time.Time{}); err != nil {
-		return err
-	}
-	err = c.out.ready()
-	c.peerReads.Store(theirs > 0)
-	return err
+	return theirs > 0, c.ctl.SetDeadline(time.Time{})
 }
 
 func (c *Conn) unwired(err error) error {
@@ -114,13 +109,19 @@ func (c *Conn) unwired(err error) error {
 	return fmt.Errorf("verbs: connecting %s to %s: %w", c.path.port, c.RemoteAddr(), err)
 }
 
-// openCard makes what is local: the protection domain, registered memory, the queue pair with its receives.
+// openCard creates the local end: the protection domain, the buffers, and the queue pair with its receives. It holds no lock during
+// control calls, so that Kill and WriteNow never wait for the device.
 func (c *Conn) openCard() error {
+	setups := c.kind.common().domains.setupsOf(c.path.port)
+	if !setups.acquire(c.stop) {
+		return os.ErrClosed
+	}
+	defer setups.release()
 	p, err := c.path.refresh()
 	if err != nil {
 		return err
 	}
-	if c.domain, err = c.kind.acquireDomain(p.port, p.fabric.StrictOrdering); err != nil {
+	if c.domain, err = c.kind.acquireDomain(p.port, p.fabric.StrictOrdering, c.session); err != nil {
 		return err
 	}
 	card := c.domain.card
@@ -128,17 +129,17 @@ func (c *Conn) openCard() error {
 	_, _ = rand.Read(seed[:]) // it does not fail: the program would end
 	queue, err := card.newQueue(p, queueDepth, binary.LittleEndian.Uint32(seed[:]))
 	if err != nil {
-		c.domain.withdraw(false) // the next attempt opens the device again
+		c.domain.withdraw() // the next attempt opens the device again
 		return err
 	}
 	c.out.mu.Lock()
-	defer c.out.mu.Unlock()
-	c.out.queue = queue
-	if c.out.memory, err = card.Register(c.out.buf, 0); err != nil {
+	c.out.queue, c.out.posted = queue, receives
+	c.out.mu.Unlock()
+	if c.out.memory, err = card.registerBuffer(c.out.buf); err != nil { // no other goroutine reads it before ready
 		return err
 	}
 	c.in.buf = make([]byte, receives*slotSize)
-	if c.in.memory, err = card.Register(c.in.buf, 0); err != nil {
+	if c.in.memory, err = card.registerBuffer(c.in.buf); err != nil {
 		return err
 	}
 	for i := range receives {
@@ -146,7 +147,6 @@ func (c *Conn) openCard() error {
 			return err
 		}
 	}
-	c.out.posted = receives
 	return c.domain.join(c, queue)
 }
 
