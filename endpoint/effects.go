@@ -125,7 +125,7 @@ func (e *Endpoint) mapWanted(f *session.Effect) {
 		return
 	}
 	e.m.track(func() {
-		for e.mapped(gen, c.link.exposer.register(card, region)) { // the key was another region's, and may still be written by
+		for e.mapped(gen, c.link.expose(card, region)) { // the key was another region's, and may still be written by
 		}
 	})
 }

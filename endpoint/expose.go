@@ -6,12 +6,39 @@ import (
 	"sync"
 
 	"railyard/endpoint/session"
+	"railyard/internal/feature"
 	"railyard/internal/mem"
 	"railyard/rail"
 	"railyard/rma"
 )
 
 var errAddressReused = errors.New("the transport reuses addresses, and this connection has exposed the same memory before")
+
+// slowHCA is a connection that keeps waits for its device apart from everything else, as verbs.Conn does. With any other one-sided
+// connection, a failover waits for Close and a put for Expose.
+type slowHCA interface {
+	// TryExpose is Expose with a short wait, and always returns a fresh address. If ready is false, it goes on in the background.
+	TryExpose(r *rma.Region) (e rail.Exposed, ready bool, err error)
+	// Halt kills the connection, and waits until no call of the link is in progress.
+	Halt()
+	// Fence waits until the HCA accesses no memory for the connection.
+	Fence()
+}
+
+// expose registers a region for the peer's HCA. It may wait for the device, but only briefly if the peer can be told to ask again.
+func (l *link) expose(nic rail.OneSided, region *rma.Region) session.Registration {
+	hca, brief := nic.(slowHCA)
+	l.e.look(func() { brief = brief && l.e.s.Has(feature.PendingKeys) })
+	if !brief {
+		return l.exposer.register(nic, region)
+	}
+	e, ready, err := hca.TryExpose(region)
+	return session.Registration{Region: region, Mapping: e.Mapping, Address: e.Address, Key: e.Key, FreshAddress: true, Err: err,
+		Pending: !ready}
+}
+
+// SessionDone identifies the session to the verbs transport, which keeps registrations for its next connection until it is closed.
+func (l *link) SessionDone() <-chan struct{} { return l.e.Done() }
 
 // exposer registers regions with one connection's NIC.
 type exposer struct {

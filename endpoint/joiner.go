@@ -127,11 +127,22 @@ func (j joiner) Lost(id wire.RailID, g wire.Generation, cause error) {
 // breakOff closes what a lost connection has left open between two calls of its link: a bug in it must not keep operations
 // waiting for the end of a socket call that nobody makes. A one-sided generation waits for it in any case.
 func (e *Endpoint) breakOff(gen *session.Generation, cause error) {
-	gen.User.(*carrier).conn.Close() // from here on no call of its is in progress
+	conn := gen.User.(*carrier).conn
+	if hca, ok := conn.(slowHCA); ok {
+		hca.Halt()
+		e.locked(func(now time.Duration) {
+			if !e.life.panicked() {
+				gen.Halted(now)
+			}
+		})
+		hca.Fence() // the rail closes it, which also waits for windows and buffers to be freed
+	} else {
+		conn.Close() // from here on none of its calls is in progress
+	}
 	e.locked(func(now time.Duration) {
 		if !e.life.panicked() {
 			gen.BreakOff(now, cause)
-			gen.Drained(now) // Close has destroyed the queue pair, where there was one
+			gen.Drained(now) // its HCA, if it has one, accesses no more memory
 		}
 	})
 }

@@ -32,12 +32,14 @@
 //	Ack          (17) count u64 @8  seen u64 @16  flag 1 Behind     body: refusals
 //	Credit       (18) granted u64 @8
 //	Retired      (19) rail u16 @8  generation u64 @16  count u64 @24
-//	                  flags 1 HaveYours, 2 Rejected, 4 Done         body: refusals
+//	                  flags 1 HaveYours, 2 Rejected, 4 Done,        body: refusals
+//	                  8 Unfenced
 //	Cancel       (20) op u64 @8                                     body: marks
 //	Verdict      (21) op u64 @8  code u8 @16
 //	Goodbye      (22) reason u8 @8                                  body: marks
 //	Map          (23) ask u64 @8  token 16 @16  region u64 @32
 //	Mapped       (24) ask u64 @8  code u8 @16  key u32 @20  address u64 @24  length u64 @32
+//	                  flags 1 Pending
 //	Chunks       (25)                                               body: headers, see below
 //
 //	handshake: the body is a message of control.proto

@@ -61,8 +61,12 @@ const (
 	// FlagDone (Retired): the sender has forgotten the generation or never had it; no answer is
 	// wanted.
 	FlagDone uint8 = 4
+	// FlagUnfenced (Retired): the sender's HCA may still apply RDMA writes of the generation.
+	FlagUnfenced uint8 = 8
+	// FlagPending (Mapped): the region is still being registered.
+	FlagPending uint8 = 1
 
-	retiredFlags = FlagHaveYours | FlagRejected | FlagDone
+	retiredFlags = FlagHaveYours | FlagRejected | FlagDone | FlagUnfenced
 )
 
 // Limits. A parser refuses what is above them before anything is allocated for it.
@@ -112,7 +116,7 @@ var layouts = [kindEnd]layout{
 	KindVerdict:      {name: "Verdict"},
 	KindGoodbye:      {name: "Goodbye", max: markSize * MaxMarks},
 	KindMap:          {name: "Map"},
-	KindMapped:       {name: "Mapped"},
+	KindMapped:       {name: "Mapped", flags: FlagPending},
 	KindChunks:       {name: "Chunks", min: 2 * HeaderSize, max: MaxChunks * HeaderSize},
 	KindChallenge:    {name: "Challenge", max: MaxHandshake},
 	KindHello:        {name: "Hello", max: MaxHandshake},

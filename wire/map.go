@@ -32,11 +32,18 @@ type Mapped struct {
 	Key     uint32
 	Address uint64
 	Length  uint64 // bytes of the region; 0 unless Code is OK
+	// Pending, with CodeLimit, means that the region is still being registered, so a later Map may get a key. It is sent only if the
+	// feature "pending-keys" is agreed.
+	Pending bool
 }
 
 // Append appends the frame.
 func (f *Mapped) Append(b []byte) []byte {
-	b, head := appendHeader(b, Header{Kind: KindMapped})
+	h := Header{Kind: KindMapped}
+	if f.Pending {
+		h.Flags = FlagPending
+	}
+	b, head := appendHeader(b, h)
 	le.PutUint64(head[8:], f.Ask)
 	head[16] = byte(f.Code)
 	le.PutUint32(head[20:], f.Key)
@@ -54,10 +61,12 @@ func ParseMapped(h Header, head []byte) (Mapped, error) {
 		return Mapped{}, err
 	}
 	f := Mapped{Ask: le.Uint64(head[8:]), Code: Code(head[16]), Key: le.Uint32(head[20:]), Address: le.Uint64(head[24:]),
-		Length: le.Uint64(head[32:])}
+		Length: le.Uint64(head[32:]), Pending: h.Flags&FlagPending != 0}
 	switch {
 	case !f.Code.Known():
 		return f, malformed(KindMapped, "unknown code %d", head[16])
+	case f.Pending && f.Code != CodeLimit:
+		return f, malformed(KindMapped, "the answer %v is pending", f.Code)
 	case f.Code != CodeOK && (f.Key != 0 || f.Address != 0 || f.Length != 0):
 		return f, malformed(KindMapped, "the answer %v with a key", f.Code)
 	case f.Code == CodeOK && (f.Length == 0 || f.Address+f.Length < f.Address):

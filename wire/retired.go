@@ -13,6 +13,9 @@ type Retired struct {
 	Done       bool   // the sender has forgotten the generation or never had it: never answered
 	Rejected   bool   // the frame after Count was malformed and went down with the generation
 	Refusals   Refusals
+	// Unfenced means that Count is final, but the sender's HCA may still apply RDMA writes. It is not answered, and a Retired without
+	// it follows. It is sent only if the feature "early-retire" is agreed, and never in a handshake.
+	Unfenced bool
 }
 
 // Append appends the frame.
@@ -26,6 +29,9 @@ func (f *Retired) Append(b []byte) []byte {
 	}
 	if f.Rejected {
 		h.Flags |= FlagRejected
+	}
+	if f.Unfenced {
+		h.Flags |= FlagUnfenced
 	}
 	b, head := appendHeader(b, h)
 	le.PutUint16(head[8:], uint16(f.Rail))
@@ -49,6 +55,7 @@ func ParseRetired(h Header, head, body []byte) (Retired, error) {
 		HaveYours:  h.Flags&FlagHaveYours != 0,
 		Done:       h.Flags&FlagDone != 0,
 		Rejected:   h.Flags&FlagRejected != 0,
+		Unfenced:   h.Flags&FlagUnfenced != 0,
 	}
 	var err error
 	f.Refusals, err = parseRefusals(KindRetired, body, f.Count)

@@ -47,6 +47,8 @@ type Registration struct {
 	Err     error
 	// FreshAddress: see rail.Exposed.
 	FreshAddress bool
+	// Pending means that the registration is still in progress, and needs the feature "pending-keys". The peer copies, and asks again.
+	Pending bool
 }
 
 // mapIn is the peer's question for the key of one of our regions.
@@ -123,6 +125,8 @@ func (g *Generation) Mapped(now time.Duration, r Registration) (again bool) {
 	}
 	reply := wire.Mapped{Ask: e.ask, Key: r.Key, Address: r.Address, Length: r.Region.Len()}
 	switch {
+	case r.Pending:
+		reply = wire.Mapped{Ask: e.ask, Code: wire.CodeLimit, Pending: true}
 	case errors.Is(r.Err, rma.ErrRevoked):
 		reply = wire.Mapped{Ask: e.ask, Code: wire.CodeRevoked}
 	case r.Err != nil:

@@ -425,7 +425,7 @@ func (g *Generation) begin(p *planned) {
 	default:
 		if p.puts == nil {
 			p.op.begun = true
-			if g.card != nil && p.kind == wire.KindChunk && p.op.size() > smallOp {
+			if g.card != nil && p.kind == wire.KindChunk && p.op.size() > smallOp && g.card.refusedKey(p.op) {
 				g.s.stats.FallbackBytes += uint64(p.n)
 			}
 			break

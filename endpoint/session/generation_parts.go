@@ -159,6 +159,7 @@ type retirement struct {
 	havePeer     bool // peerFinal is known
 	peerRejected bool
 	peerRefusals wire.Refusals
+	peerFenced   bool // the peer's HCA applies no more RDMA writes
 	peerHas      bool // the peer has our final count
 	settled      bool // our side of it has been worked off
 }

@@ -18,13 +18,17 @@ import (
 
 // card is what a generation has when it is one-sided; nil on a stream.
 type card struct {
-	drained bool // the queue pair is destroyed: our card neither reads nor writes for this generation any more
+	drained bool // our HCA is fenced: it neither reads nor writes for this generation any more
+	halted  bool // the count became final before that (rule 29)
+	// released is set once the generation is settled and the peer's HCA is fenced, so that none of our RDMA writes can land.
+	released bool
+	held     []heldWrite // unacknowledged RDMA writes that wait for that
 
 	// Initiator. Places are posted and not complete, oldest first: at most maxPlaces, and a plan more.
 	places fifo[*Op]
 	taken  uint64 // places that have left the list: complete, or astray
 	acked  uint64 // places whose frame is acknowledged: they have landed
-	strays []*Op  // of places that were open when it was drained: until it is settled they may land
+	strays []*Op  // of places that were open when it was drained: until it is released they may land
 	maps   map[mapKey]*remote
 	asks   []*remote // the questions that are open: at most maxAsks
 	asked  uint64
@@ -77,6 +81,7 @@ type remote struct {
 	ask      uint64
 	answered bool
 	stale    bool // asked before something was learned that makes the answer worthless
+	pending  bool // the last answer was that the region is still being registered
 	code     wire.Code
 	key      uint32
 	address  uint64
@@ -118,6 +123,11 @@ func (f *filler) wayOf(o *Op) (way, *remote) {
 	case m == nil:
 		g.ask(mapKey{o.Region, o.Token})
 		return waiting, nil
+	case m.pending:
+		if m.answered && len(c.asks) < maxAsks/2 { // the target delays each such answer, which paces the questions
+			g.askFor(m)
+		}
+		return byFrames, nil
 	case !m.answered, c.places.len()+len(f.out.Places) >= maxPlaces:
 		return waiting, nil
 	}
@@ -149,11 +159,22 @@ func (g *Generation) ask(k mapKey) {
 			c.maps[m.mapKey] = m
 		}
 	}
+	c.maps[k] = &remote{mapKey: k}
+	g.askFor(c.maps[k])
+}
+
+func (g *Generation) askFor(m *remote) {
+	c := g.card
 	c.asked++
-	m := &remote{mapKey: k, ask: c.asked}
-	c.maps[k] = m
+	m.ask, m.answered = c.asked, false
 	c.asks = append(c.asks, m)
 	g.say(control{ask: m})
+}
+
+// refusedKey reports whether the peer has said that it cannot register a put's region.
+func (c *card) refusedKey(o *Op) bool {
+	m := c.maps[mapKey{o.Region, o.Token}]
+	return m != nil && m.answered && !m.pending && m.code != wire.CodeOK
 }
 
 // mappedIn is the answer to a question of ours.
@@ -174,6 +195,7 @@ func (g *Generation) mappedIn(f wire.Mapped) error {
 			delete(c.maps, m.mapKey)
 		} else {
 			m.answered, m.code, m.key, m.address, m.length = true, f.Code, f.Key, f.Address, f.Length
+			m.pending = f.Pending
 		}
 		g.s.wake(g)
 		return nil
@@ -301,7 +323,7 @@ func (s *Session) doubt(o *Op) {
 	}
 }
 
-// Drained says that the generation's queue pair is destroyed: our card reads no source of its places any more, and writes
+// Drained says that the generation's queue pair is flushed or destroyed: our card reads no source of its places any more, and writes
 // nothing of the peer's. It follows every end of a one-sided generation, whoever found it.
 func (g *Generation) Drained(now time.Duration) {
 	s, c := g.s, g.card
@@ -311,20 +333,25 @@ func (g *Generation) Drained(now time.Duration) {
 	}
 	c.drained, c.soon = true, 0 // what a write call still reports as posted is astray
 	s.fence(g, ErrFenced)
+	c.freePlaces(s)
+	s.quieten(g)
+}
+
+// freePlaces frees the sources of the open RDMA writes. One of the two HCAs is fenced, so nothing read from them now can land.
+func (c *card) freePlaces(s *Session) {
 	for c.places.len() > 0 {
 		o := c.places.pop()
 		o.posted--
-		if c.taken >= c.acked && !g.end.settled {
+		if c.taken >= c.acked && !c.released {
 			c.strays = append(c.strays, o)
 			o.stray++
 		}
 		c.taken++
 		s.outlived(o)
 	}
-	s.quieten(g)
 }
 
-// landedStrays: the generation is settled, so the peer's queue pair is destroyed as well: nothing can land any more.
+// landedStrays is called once the peer's HCA is fenced, so that nothing can land any more.
 func (c *card) landedStrays(s *Session) {
 	strays := c.strays
 	c.strays = nil

@@ -159,10 +159,7 @@ func (s *Session) quieten(g *Generation) {
 		c.conceal(s)
 	}
 	g.quiet = true
-	g.rx.land.spoil()
-	for i := range g.rx.next.all() {
-		g.rx.next.at(i).spoil()
-	}
+	g.spoilLandings()
 	g.rx.land = landing{}
 	g.rx.next.reset()
 	g.rx.parts = nil
@@ -202,8 +199,9 @@ func (s *Session) retiredIn(from *Generation, f *wire.Retired) error {
 		g.end.havePeer, g.end.peerFinal, g.end.peerRejected = true, f.Count, f.Rejected
 		g.end.peerRefusals = append(wire.Refusals(nil), f.Refusals...)
 	}
+	g.end.peerFenced = g.end.peerFenced || !f.Unfenced
 	g.end.peerHas = g.end.peerHas || f.HaveYours
-	if g.quiet && !f.Done && from != nil {
+	if g.quiet && !f.Done && !f.Unfenced && from != nil {
 		from.say(control{retired: g})
 	}
 	s.settle(g)
@@ -216,7 +214,7 @@ const maxRails = 256
 // settle works a fenced generation off once both final counts are known: what the peer had applied is
 // acknowledged, the rest goes elsewhere (rule 3). When the peer has our count too, the generation is forgotten.
 func (s *Session) settle(g *Generation) {
-	if !g.quiet || !g.end.havePeer || s.closed != nil {
+	if !g.CountIsFinal() || !g.end.havePeer || s.closed != nil {
 		return
 	}
 	if !g.end.settled {
@@ -230,12 +228,16 @@ func (s *Session) settle(g *Generation) {
 		_ = g.advance(g.end.peerFinal) // cannot fail: acked <= peerFinal <= whole
 		g.end.settled = true
 		s.reroute(g)
-		if g.card != nil {
-			g.card.landedStrays(s)
-		}
+		g.releaseWrites()
 		s.effect(Effect{Kind: Settled, Gen: g, Err: g.end.cause})
 		s.route()
 		s.reoffer()
+	}
+	if g.releaseWrites() {
+		s.reoffer()
+	}
+	if !g.quiet || !g.end.peerFenced { // a second Retired is due from the end whose HCA is not fenced
+		return
 	}
 	if !g.end.peerHas {
 		s.sayAll(control{retired: g}) // now with HaveYours
@@ -275,7 +277,9 @@ func (s *Session) reroute(g *Generation) {
 			}
 			continue
 		}
-		s.rerouteItem(&it, first)
+		if !g.holdWrite(it, first) {
+			s.rerouteItem(&it, first)
+		}
 		first = false
 	}
 	g.queue.segs.reset()
@@ -367,8 +371,8 @@ func (s *Session) Fenced() []wire.Retired {
 }
 
 func (g *Generation) retired() wire.Retired {
-	return wire.Retired{Rail: g.lane.ID, Generation: g.ID, Count: g.acks.applied, HaveYours: g.end.havePeer,
-		Rejected: g.rx.rejected, Refusals: encodeRefusals(g.acks.refusals)}
+	return wire.Retired{Rail: g.lane.ID, Generation: g.ID, Count: g.acks.applied, HaveYours: g.quiet && g.end.peerFenced,
+		Rejected: g.rx.rejected, Refusals: encodeRefusals(g.acks.refusals), Unfenced: !g.quiet}
 }
 
 // ExchangeFenced takes over the list that a handshake brought and gives the one to answer with: our unsettled

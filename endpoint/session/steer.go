@@ -46,6 +46,9 @@ func (l *Lane) OnProbation(now time.Duration) bool { return l.path.OnProbation(n
 // Idle reports whether no counted frame of ours is queued or unacknowledged on the lane, and none of the peer's is arriving.
 func (l *Lane) Idle() bool {
 	for _, g := range l.gens {
+		if g.card != nil && len(g.card.held) > 0 {
+			return false
+		}
 		if !g.end.settled && (g.out.inFlight > 0 || g.Backlogged() || !g.fenced && (g.Landing() || g.rx.batch > 0)) {
 			return false
 		}

@@ -30,6 +30,10 @@ const (
 	Sequence Set = 1 << 44
 	// QuickGets means that the data of a small get may carry its verdict (wire.FlagFinal), even if the get has been canceled.
 	QuickGets Set = 1 << 40
+	// EarlyRetire means that a generation's final count may be sent before its HCA is fenced (wire.FlagUnfenced).
+	EarlyRetire Set = 1 << 52
+	// PendingKeys means that a request for a remote key may be answered before the region is registered (wire.FlagPending).
+	PendingKeys Set = 1 << 53
 )
 
 var known = []struct {
@@ -44,6 +48,8 @@ var known = []struct {
 	{Faults, "faults"},
 	{Sequence, "sequence"},
 	{QuickGets, "quick-gets"},
+	{EarlyRetire, "early-retire"},
+	{PendingKeys, "pending-keys"},
 }
 
 // All returns every feature of this release.

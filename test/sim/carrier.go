@@ -13,6 +13,8 @@ import (
 // carrier is the transport of one generation at one end: a socket, a writer and a reader, each of which opens one
 // bracket at a time and lets the world go on inside it.
 type carrier struct {
+	reading bool // a read or its deliveries are in progress
+
 	r      *railEnd
 	e      *End
 	gen    *session.Generation
@@ -143,6 +145,7 @@ func (c *carrier) want() {
 		c.lost(err)
 		return
 	}
+	c.reading = true
 	c.e.node.soon("read", c.read)
 }
 
@@ -214,6 +217,7 @@ func (c *carrier) deliver(ds []session.Delivery, err error, then func()) {
 		c.e.w.violate("%s: what came on rail %d is refused: %v", c.e, c.r.id, err)
 	}
 	if len(ds) == 0 {
+		c.reading = false
 		then()
 		return
 	}

@@ -9,14 +9,15 @@ import (
 
 // What must hold of cards that write by themselves, besides what the memory shows. The checks know both ends and both cards.
 
-// settledCards: whoever settles a generation gives its work to others; no card may write for it any more, at either end.
+// settledCards checks that a generation is settled only when its HCAs are fenced, or known to be hung. The memory check shows whether
+// the writes that a hung one may still apply are held back.
 func (e *End) settledCards(g *session.Generation) {
 	for side, other := range e.epoch.lives.of(g).gens {
 		if other == nil {
 			continue
 		}
 		c := carrierOf(other)
-		if q := c.sock.qp; q != nil && !q.destroyed && !c.e.node.dead {
+		if q := c.sock.qp; q != nil && !q.destroyed && !c.e.node.dead && (!q.hung || other.IsQuiet()) {
 			e.w.violate("%s settled generation %d of rail %d; the queue pair of its end %d lives", e, g.ID, g.Lane().ID, side)
 		}
 	}

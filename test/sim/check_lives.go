@@ -47,7 +47,7 @@ func (c *livesCheck) attached(e *End, g *session.Generation) {
 func (c *livesCheck) settled(e *End, g *session.Generation) {
 	l := c.of(g)
 	other := 1 - e.side
-	if g := l.gens[other]; g != nil && !g.IsQuiet() {
+	if g := l.gens[other]; g != nil && !g.CountIsFinal() {
 		c.w.violate("%s settled generation %d of rail %d while its peer may still apply of it", e, g.ID, g.Lane().ID)
 	}
 	l.settled[e.side] = true

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
+	"railyard/internal/feature"
 	"railyard/internal/iova"
 	"railyard/internal/rkeys"
 	"railyard/rma"
@@ -23,6 +24,7 @@ const (
 	slotSize      = 4 << 10
 	notReadyDelay = 2 * time.Millisecond
 	retryLimit    = 250 * time.Millisecond
+	maxHang       = 200 * time.Millisecond
 )
 
 var (
@@ -47,6 +49,8 @@ type queuePair struct {
 	polling   bool
 	reported  bool // the process knows that it is broken
 	posted    int  // receive buffers that the process has posted
+	hung      bool // the HCA does not respond, and keeps the writes that arrive in stalled
+	stalled   []rma.Place
 }
 
 // write is a place under way. Its source is read when a packet of it lands, which is as late as a retransmission can be, unless
@@ -154,6 +158,10 @@ func (q *queuePair) arrive(p *writePart) {
 	data := p.source[p.from : p.from+p.n]
 	if !p.read && len(data) >= 32 && isAll(data, poison) {
 		q.w.violate("a card of %s reads %d bytes of a source that was given back, on path %s", p.q.end, len(data), q.s.conn.path.name)
+	}
+	if q.hung {
+		q.stalled = append(q.stalled, rma.Place{Source: slices.Clone(data), Address: p.address + uint64(p.from), Key: p.key})
+		return
 	}
 	if q.end == nil || !q.end.cards.write(p.key, p.address+uint64(p.from), data) {
 		q.w.Count.AccessErrors++
@@ -275,6 +283,41 @@ func (c *carrier) settleQueue() {
 
 // drain destroys the queue pair of a generation that is over, when the process comes to it.
 func (c *carrier) drain() {
+	if c.e.w.chance(0.3) {
+		c.hang()
+		return
+	}
+	c.destroy()
+}
+
+// hang keeps the queue pair alive for a while after its connection has ended. The HCA then applies the writes that it has kept, as
+// late as it can.
+func (c *carrier) hang() {
+	q, w := c.sock.qp, c.e.w
+	q.hung = true
+	end := w.now + w.between(0, maxHang)
+	var poll func()
+	poll = func() {
+		if !c.gone && !c.reading {
+			c.gone = true
+			c.gen.Halted(c.e.now())
+			c.e.pump()
+		}
+		if w.now < end {
+			c.e.node.after(min(end-w.now, w.between(0, maxHang/10)), "hung", poll)
+			return
+		}
+		for _, p := range q.stalled {
+			if q.destroyed || q.end == nil || !q.end.cards.write(p.Key, p.Address, p.Source) {
+				break
+			}
+		}
+		c.destroy()
+	}
+	c.e.node.soon("halt", poll)
+}
+
+func (c *carrier) destroy() {
 	c.e.node.soon("destroy", func() {
 		c.settleQueue()
 		c.sock.close(c.e.w.chance(c.e.w.opt.Zombies))
@@ -288,6 +331,11 @@ func (c *carrier) drain() {
 
 // register makes one of our regions known to the cards of a generation.
 func (e *End) register(g *session.Generation, region *rma.Region) {
+	if e.s.Has(feature.PendingKeys) && e.w.chance(0.2) {
+		g.Mapped(e.now(), session.Registration{Region: region, Pending: true})
+		e.pump()
+		return
+	}
 	reg := session.Registration{Region: region, FreshAddress: true}
 	reg.Mapping, reg.Err = region.Map(func(buf []byte) (func(), error) {
 		if e.w.chance(0.02) {

@@ -36,9 +36,9 @@ var countMutants = []mutant{
 	}
 `}}},
 	{name: "retired-without-refusals", rule: "2", profile: "revokes", bug: "Retired says the final count and no refusals",
-		edits: []edit{{retireFile, `	return wire.Retired{Rail: g.lane.ID, Generation: g.ID, Count: g.acks.applied, HaveYours: g.end.havePeer,
+		edits: []edit{{retireFile, `	return wire.Retired{Rail: g.lane.ID, Generation: g.ID, Count: g.acks.applied, HaveYours: g.quiet && g.end.peerFenced,
 `, `	if «on» {
-		return wire.Retired{Rail: g.lane.ID, Generation: g.ID, Count: g.acks.applied, HaveYours: g.end.havePeer, Rejected: g.rx.rejected}
+		return wire.Retired{Rail: g.lane.ID, Generation: g.ID, Count: g.acks.applied, HaveYours: g.quiet && g.end.peerFenced, Rejected: g.rx.rejected, Unfenced: !g.quiet}
 	}
 «old»`}}},
 	{name: "join-without-refusals", rule: "2", profile: "revokes", bug: "a join lists final counts and no refusals",

@@ -3,7 +3,7 @@ package main
 // retireMutants break what happens when a generation ends and the next one begins.
 var retireMutants = []mutant{
 	{name: "retire-wait-skipped", rule: "3", profile: "resets", bug: "work goes elsewhere before the peer has said how far it had got",
-		edits: []edit{{retireFile, `if !g.quiet || !g.end.havePeer || s.closed != nil {`, `if !g.quiet || (!g.end.havePeer && !«on») || s.closed != nil {`}}},
+		edits: []edit{{retireFile, `if !g.CountIsFinal() || !g.end.havePeer || s.closed != nil {`, `if !g.CountIsFinal() || (!g.end.havePeer && !«on») || s.closed != nil {`}}},
 	{name: "final-count-too-early", rule: "3", profile: "resets", bug: "the final count is said while a read call is in progress",
 		edits: []edit{{retireFile, `if g.quiet || g.rx.reading || g.tx.writing {`, `if g.quiet || (g.rx.reading && !«on») || g.tx.writing {`}}},
 	{name: "final-count-not-taken", rule: "3", profile: "resets", bug: "all that was under way goes elsewhere, whatever the peer had applied",
