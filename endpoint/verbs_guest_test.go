@@ -33,6 +33,15 @@ func roundTrip(t *testing.T, bd *bed, key rma.Key, from, into []byte) {
 	require.True(t, bytes.Equal(from, into))
 }
 
+// awaitZeroCopy repeats a round trip until the background registrations are done.
+func awaitZeroCopy(t *testing.T, bd *bed, kind *verbs.Kind, key rma.Key, from, into []byte) {
+	eventually(t, "nothing is copied", func() (bool, any) {
+		before := kind.Stats()
+		roundTrip(t, bd, key, from, into)
+		return kind.Stats().ZeroCopyBytes-before.ZeroCopyBytes == uint64(3*len(from)), before
+	})
+}
+
 // One rail keeps the counts exact. A second one would be probed, and might still be registering the region when the first get arrives.
 func TestGuestZeroCopy(t *testing.T) {
 	const size, rounds = 1 << 20, 3
@@ -41,18 +50,20 @@ func TestGuestZeroCopy(t *testing.T) {
 			bd, kind := verbsBed(t, 1, verbs.Config{PrivateDomains: private})
 			key := bd.b.register(t, size, rma.RemoteRead|rma.RemoteWrite).Key()
 			from, into := bd.a.register(t, size, rma.RemoteRead).Bytes(), bd.a.register(t, size, rma.RemoteRead).Bytes()
+			awaitZeroCopy(t, bd, kind, key, from, into)
+			before := kind.Stats()
 			for round := range uint64(rounds) {
 				fill(from, round+1)
 				roundTrip(t, bd, key, from, into)
 			}
 			s := kind.Stats()
 			t.Logf("%d puts and gets of 1 MiB: %+v", rounds, s)
-			require.Zero(t, s.CopiedBytes)
-			require.EqualValues(t, 3*rounds*size, s.ZeroCopyBytes, "the put's source, and both ends of the get")
-			require.Less(t, s.StreamBytes, uint64(size/8))
+			require.Equal(t, before.CopiedBytes, s.CopiedBytes)
+			require.EqualValues(t, 3*rounds*size, s.ZeroCopyBytes-before.ZeroCopyBytes, "the put's source, and both ends of the get")
+			require.Less(t, s.StreamBytes-before.StreamBytes, uint64(size/8))
 
 			roundTrip(t, bd, key, bytes.Clone(from), make([]byte, size))
-			require.EqualValues(t, 2*size, kind.Stats().CopiedBytes, "unregistered memory")
+			require.EqualValues(t, 2*size, kind.Stats().CopiedBytes-s.CopiedBytes, "unregistered memory")
 		})
 	}
 }
@@ -62,11 +73,7 @@ func TestGuestALargeRegionIsRegisteredInTheBackground(t *testing.T) {
 	bd, kind := verbsBed(t, 2, verbs.Config{})
 	key, local := bd.b.register(t, size, rma.RemoteRead|rma.RemoteWrite).Key(), bd.a.register(t, size, rma.RemoteRead).Bytes()
 	fill(local[:part], 1)
-	eventually(t, "nothing is copied", func() (bool, any) {
-		before := kind.Stats()
-		roundTrip(t, bd, key, local[:part], local[size-part:])
-		return kind.Stats().CopiedBytes == before.CopiedBytes, before
-	})
+	awaitZeroCopy(t, bd, kind, key, local[:part], local[size-part:])
 }
 
 func TestGuestMemoryOverTheLimitIsCopiedAndCounted(t *testing.T) {
@@ -99,9 +106,10 @@ func TestGuestRegisterPutRevoke(t *testing.T) {
 // Revoking the region around a put's source or a get's destination does not fail the operation.
 func TestGuestLocalMemoryIsRevokedInFlight(t *testing.T) {
 	const size = 512 << 10
-	bd, _ := verbsBed(t, 2, verbs.Config{})
+	bd, kind := verbsBed(t, 2, verbs.Config{})
 	for _, start := range []func(rma.Key, uint64, []byte, ...rma.Option) *rma.Op{bd.ab.StartPut, bd.ab.StartGet} {
 		remote, local := bd.b.register(t, size, rma.RemoteRead|rma.RemoteWrite), bd.a.register(t, size, rma.RemoteRead)
+		awaitZeroCopy(t, bd, kind, remote.Key(), local.Bytes()[:size/2], local.Bytes()[size/2:])
 		fill(local.Bytes(), 1)
 		op := start(remote.Key(), 0, local.Bytes())
 		eventually(t, "it has begun", func() (bool, any) { return hasCome(local.Bytes(), remote.Bytes(), 8), nil })

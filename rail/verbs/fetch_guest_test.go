@@ -37,7 +37,7 @@ func (r *carried) hears(t *testing.T, n int) []byte {
 	return r.link.kept
 }
 
-// offeredRegion is a region that the peer's card may read: the first answer from it has been sent, and had it registered.
+// offeredRegion is a region that the peer's card may read: the first answer from it has been copied, and its registration is done.
 func offeredRegion(t *testing.T, a, b *carried, size int) *rma.Region {
 	t.Helper()
 	region, err := rma.NewTable(rand.Reader, 1).Register(make([]byte, size), rma.RemoteRead)
@@ -47,6 +47,7 @@ func offeredRegion(t *testing.T, a, b *carried, size int) *rma.Region {
 	a.answer(t, region)
 	got := b.hears(t, size+2)
 	require.True(t, bytes.Equal(region.Bytes(), got[1:size+1]))
+	a.mustExpose(t, region)
 	return region
 }
 

@@ -289,7 +289,7 @@ func (e *end) still(what string) {
 	require.True(e.t, bytes.Equal(before, all), "a byte landed after %s", what)
 }
 
-// TestGuestNothingLandsAfterABarrier ends a target in the middle of a stream of writes, in both ways that the protocol relies on.
+// TestGuestNothingLandsAfterABarrier ends a target in the middle of a stream of writes, in each way that the protocol relies on.
 func TestGuestNothingLandsAfterABarrier(t *testing.T) {
 	a, b := wire(t)
 	for _, barrier := range []struct {
@@ -297,6 +297,12 @@ func TestGuestNothingLandsAfterABarrier(t *testing.T) {
 		end  func() error
 	}{
 		{"the queue pair was destroyed", func() error { return b.queue.Destroy() }},
+		{"the queue pair was flushed", func() error {
+			if err := b.queue.Fail(); err != nil || b.queue.flush(b.mem, patience) {
+				return err
+			}
+			return errors.New("its requests did not complete")
+		}},
 		{"the memory was released", func() error { return b.mem.Release() }},
 	} {
 		for range barriers() {
