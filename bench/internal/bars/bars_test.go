@@ -79,6 +79,20 @@ func TestRatioIsOfEachRound(t *testing.T) {
 	assert.InDelta(t, 0.9, ratio, 1e-9)
 }
 
+func TestFiguresAreThoseOfTheMedianRound(t *testing.T) {
+	b := NewBooks(Books{})
+	mine, theirs := Side{"rails", put4M}, Side{"raw", put4M}
+	// The sides' own medians, 300 and 400, are from different rounds, and their quotient is no round's ratio.
+	for _, round := range [][2]float64{{100, 400}, {300, 100}, {1000, 500}} {
+		b.results[mine] = append(b.results[mine], cell.Result{MBps: round[0]})
+		b.results[theirs] = append(b.results[theirs], cell.Result{MBps: round[1]})
+	}
+	l := b.Lines([]Row{testRow(Figure("raw", put4M))})[0]
+	assert.Equal(t, []string{"1000 MB/s", "500 MB/s", "2.00 (0.25-3.00)"}, []string{l.Ours, l.Theirs, l.ratio()})
+	assert.Equal(t, 1, medianRound([]float64{2, 1}, Bar{}))
+	assert.Equal(t, 0, medianRound([]float64{2, 1}, Bar{AtMost: true}))
+}
+
 func TestMiddle(t *testing.T) {
 	assert.True(t, math.IsNaN(middle(nil)))
 	assert.InDelta(t, 2.0, middle([]float64{3, 1, 2}), 0)
@@ -126,6 +140,7 @@ func TestBarAgainstNobody(t *testing.T) {
 	assert.False(t, lines[1].OK)
 	assert.InDelta(t, 200, *lines[0].Ratio, 0, "the value itself")
 	assert.Equal(t, "-", lines[0].Theirs)
+	assert.Equal(t, "-", lines[0].ratio(), "a value is not shown as a ratio")
 }
 
 func TestPageIsFilled(t *testing.T) {

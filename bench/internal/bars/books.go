@@ -161,10 +161,40 @@ func (b *Books) Ratio(mine, other Side, of Metric) float64 {
 	return ratio
 }
 
-// ratio is the median of ratios.
+// ratio returns the median round's ratio.
 func (b *Books) ratio(r Row, x Bar) (float64, error) {
 	all, err := b.ratios(r, x)
-	return middle(all), err
+	if err != nil {
+		return math.NaN(), err
+	}
+	return all[medianRound(all, x)], nil
+}
+
+// figures returns both sides' values in the median round, so that the printed ratio is their quotient. If a side has failed, it returns
+// the other one's median.
+func (b *Books) figures(r Row, x Bar) (ours, theirs float64) {
+	all, err := b.ratios(r, x)
+	if err != nil {
+		return b.Value(r.Ours, r.Metric), b.Value(x.Against, r.theirs(x))
+	}
+	round := medianRound(all, x)
+	if x.Against.Contender != "" {
+		theirs = r.theirs(x).Of(b.results[x.Against][round])
+	}
+	return r.Metric.Of(b.results[r.Ours][round]), theirs
+}
+
+// medianRound returns the index of the median ratio. Of the two middle ones of an even number, it takes the worse.
+func medianRound(ratios []float64, x Bar) int {
+	order := make([]int, len(ratios))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortFunc(order, func(i, j int) int { return cmp.Compare(ratios[i], ratios[j]) })
+	if x.AtMost {
+		return order[len(order)/2]
+	}
+	return order[(len(order)-1)/2]
 }
 
 // ratios are those of each round; where the bar is against nobody, the values.

@@ -10,7 +10,7 @@ import (
 
 // Contenders that are not directories of this module.
 const (
-	// Baseline is the contender "rails", built against the commit that --baseline names.
+	// Baseline is the contender "rails", built against the release or commit that --baseline names.
 	Baseline = "baseline"
 	// Perf is the command `railyard perf`.
 	Perf = "perf"
@@ -36,10 +36,12 @@ func compile(cmd *exec.Cmd) error {
 }
 
 // The scripts take the output file and the commit. The baseline runs today's loads, so they may use only that commit's API.
+// A release's name is looked up in docs/compatibility.md, because a clone may have no tags.
 const (
 	fromRoot    = `set -eo pipefail; cd "$(go list -m -f '{{.Dir}}' railyard)"; `
 	buildPerf   = fromRoot + `go build -ldflags=-w -o "$1" ./cmd/railyard`
-	buildCommit = fromRoot + `commit=$(git rev-parse --verify --end-of-options "$2^{commit}")
+	buildCommit = fromRoot + `release=$(awk -v name="$2" 'NF == 5 && $2 == name && $4 ~ /^[0-9a-f]+$/ { print $4 }' docs/compatibility.md)
+commit=$(git rev-parse --verify --end-of-options "${release:-$2}^{commit}")
 tree="$1-$commit"
 mkdir -p "$tree"
 git archive "$commit" | tar -xC "$tree"

@@ -23,6 +23,8 @@ type Line struct {
 	Bar     string    `json:"bar"`
 	OK      bool      `json:"ok"`
 	Why     string    `json:"why,omitempty"` // it is not ok, beside the ratio
+
+	absolute bool // there is no other side, so Ratio holds the value itself
 }
 
 // Lines makes the table.
@@ -54,9 +56,10 @@ func (b *Books) fill(l *Line, r Row, x Bar) {
 		l.OK, l.Skipped = true, r.Skipped
 		return
 	}
-	l.Ours = show(b.Value(r.Ours, r.Metric), r.Metric)
-	if x.Against.Contender != "" {
-		l.Theirs = show(b.Value(x.Against, r.theirs(x)), r.theirs(x))
+	ours, theirs := b.figures(r, x)
+	l.Ours = show(ours, r.Metric)
+	if l.absolute = x.Against.Contender == ""; !l.absolute {
+		l.Theirs = show(theirs, r.theirs(x))
 	}
 	ratio, err := b.ratio(r, x)
 	if err != nil {
@@ -89,7 +92,7 @@ func show(v float64, m Metric) string {
 }
 
 func (l Line) ratio() string {
-	if l.Ratio == nil {
+	if l.Ratio == nil || l.absolute {
 		return "-"
 	}
 	if len(l.Rounds) > 1 {
@@ -134,6 +137,9 @@ func markdown(lines []Line, s settings) string {
 	fmt.Fprintf(&b, "%s\n\n| load | Railyard | against | ratio; bar |\n|---|---|---|---|\n", s)
 	for _, l := range lines {
 		against, result := strings.Join(append([]string{l.Against + " " + l.Theirs}, l.Others...), ", "), l.ratio()
+		if l.absolute {
+			against = strings.Join(l.Others, ", ")
+		}
 		if l.Bar != (Bar{}).String() {
 			result += "; " + l.Bar
 		}
