@@ -1,87 +1,41 @@
-// Tutorial runs the steps of docs/tutorial.md in a single process: a request, a put and a rail failure. It adds a custom
-// supervision policy.
+// Tutorial is the program of docs/tutorial.md: a client puts data into a server's memory over two rails, while you cut one of them.
 //
-//	go run ./examples/tutorial
+//	go run ./examples/tutorial server
+//	go run ./examples/tutorial client   # in a second terminal
 package main
 
 import (
-	"context"
-	"errors"
-	"fmt"
-	"io"
+	"log"
 	"os"
-	"os/signal"
-	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors"
-	"railyard/internal/ports"
 	"railyard/rail"
-	"railyard/rail/faultproxy"
 )
 
+const serverAddress = "127.0.0.1:7400"
+
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
-	err := run(ctx, os.Stdout)
-	stop()
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "tutorial:", err)
-		os.Exit(1)
+	switch os.Args[len(os.Args)-1] {
+	case "server":
+		server()
+	case "client":
+		client()
+	default:
+		log.Fatal("run 'tutorial server' in one terminal, and 'tutorial client' in another")
 	}
 }
 
-// limit is for the whole story.
-const limit = time.Minute
-
-func run(ctx context.Context, out io.Writer) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	behind, err := ports.Free(1)
-	if err != nil {
-		return err
-	}
-	wire, err := faultproxy.Listen(faultproxy.Config{Address: "127.0.0.1:0", Target: behind[0].String()})
-	if err != nil {
-		return err
-	}
-	defer wire.Close()
-	server, err := start(actors.Config{Name: "server", Rails: []rail.Binding{
-		rail.TCP("127.0.0.1:0"),
-		rail.TCP(behind[0].String(), rail.Advertised(wire.Addr())), // whoever dials this rail goes through the cable
-	}})
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, server.end()) }()
-	client, err := start(actors.Config{Name: "client", Policy: calm(), Rails: []rail.Binding{
-		rail.TCP("127.0.0.1:0"),
-		rail.TCP("127.0.0.1:0"),
-	}})
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, client.end()) }()
-	events := client.node.Events().Subscribe(ctx)
-	if err := message(out, server, client); err != nil {
-		return err
-	}
-	if err := memory(ctx, out, server, client); err != nil {
-		return err
-	}
-	t := &trouble{out: out, server: server, client: client, events: events, wire: wire}
-	return t.happens(ctx)
+func start(rails ...rail.Binding) (*actor.RootContext, *actors.Node) {
+	system := actor.NewActorSystem()
+	node, err := actors.Start(system, actors.Config{Rails: rails, Secret: []byte("change me")})
+	check(err)
+	return system.Root, node
 }
 
-// message is the chapter of that name.
-func message(out io.Writer, server, client host) error {
-	if _, err := server.system.Root.SpawnNamed(actor.PropsFromFunc(greeter), "greeter"); err != nil {
-		return err
-	}
-	answer, err := greet(client, actor.NewPID(server.node.Address(), "greeter"), "Ada")
+func check(err error) {
 	if err != nil {
-		return err
+		log.Fatal(err)
 	}
-	fmt.Fprintln(out, "a message:", answer)
-	return nil
 }

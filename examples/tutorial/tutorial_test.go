@@ -1,33 +1,25 @@
 package main
 
 import (
-	"bytes"
-	"context"
+	"os"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"railyard/internal/leaks"
 )
 
-func TestMain(m *testing.M) { leaks.Main(m) }
-
-func TestStory(t *testing.T) {
-	var out bytes.Buffer
-	require.NoError(t, run(t.Context(), &out), "%s", &out)
-	assert.Regexp(t, `^a message: Hello, Ada!
-a put: 1048576 bytes are in the server's memory, and no actor ran for them
-rail 1 is down: .*
-rail 1 is back after \d.*
-meanwhile: \d+ questions, as many answers, the slowest after .*
-$`, out.String())
-}
-
-// Ctrl-C ends both nodes and the cable (TestMain looks for goroutines).
-func TestInterrupted(t *testing.T) {
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	var out bytes.Buffer
-	require.Error(t, run(ctx, &out))
+// The page's code blocks are built and run by test/compat, so these files only have to equal them.
+func TestThePageShowsThisProgram(t *testing.T) {
+	page, err := os.ReadFile("../../docs/tutorial.md")
+	require.NoError(t, err)
+	for _, name := range []string{"main.go", "server.go", "client.go"} {
+		source, err := os.ReadFile(name)
+		require.NoError(t, err)
+		_, inFile, _ := strings.Cut(string(source), "package main\n")
+		_, inPage, found := strings.Cut(string(page), "// "+name+"\npackage main\n")
+		require.True(t, found, name)
+		inPage, _, _ = strings.Cut(inPage, "```")
+		assert.Equal(t, inFile, inPage, name)
+	}
 }
