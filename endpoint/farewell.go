@@ -1,6 +1,8 @@
 package endpoint
 
 import (
+	"slices"
+
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -22,10 +24,15 @@ type leftover struct {
 	region *rma.Region
 }
 
-// keep notes what is left of a plan of which n bytes were written.
+// keep records what is left of a plan of which n bytes were written. It stops at the first RDMA write that was not posted: the frame
+// there would tell the peer of bytes that never arrive.
 func (f *farewell) keep(out *rma.Gather, n int) {
 	f.left = f.left[:0]
-	pins := out.Pins
+	end := out.Size()
+	if i := slices.IndexFunc(out.Places, func(p rma.Place) bool { return p.At >= n }); i >= 0 {
+		end = out.Places[i].At
+	}
+	pins, at := out.Pins, 0
 	for i, b := range out.Bufs {
 		p := leftover{}
 		if len(pins) > 0 && pins[0].Index == i {
@@ -34,11 +41,11 @@ func (f *farewell) keep(out *rma.Gather, n int) {
 			}
 			pins = pins[1:]
 		}
-		if n < len(b) {
-			p.b = b[n:]
+		if from, to := max(n-at, 0), min(end-at, len(b)); from < to {
+			p.b = b[from:to]
 			f.left = append(f.left, p)
 		}
-		n = max(n-len(b), 0)
+		at += len(b)
 	}
 }
 
