@@ -53,6 +53,10 @@ func (s *Session) finishCanceled(o *Op, err error) {
 // land until the region is revoked or the next epoch begins. The target is still told as soon as it can be.
 func (s *Session) Abandon(now time.Duration, o *Op) {
 	s.now = now
+	if !o.transmitted() && (o.pins == 0 || o.Kind == Get) { // nothing can land, so the outcome is known
+		s.Cancel(now, o)
+		return
+	}
 	s.reopen(o)
 	s.finish(o, fmt.Errorf("operation %d: the peer did not confirm the cancel in time: %w", o.ID, rma.ErrOutcomeUnknown))
 	s.freeSource(o)

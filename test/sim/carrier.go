@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"railyard/endpoint/session"
@@ -24,6 +25,7 @@ type carrier struct {
 	mailAt time.Duration
 
 	out     rma.Gather
+	tap     wiretap
 	writing bool // the writer's loop has the token
 	sc      rma.Scatter
 
@@ -77,6 +79,7 @@ func (c *carrier) fill() {
 		c.e.pump()
 		return
 	}
+	c.e.writers = append(c.e.writers, c)
 	c.e.pump()
 	c.e.plannedPlaces(c.out.Places)
 	if c.out.Size() == 0 {
@@ -101,6 +104,9 @@ func (c *carrier) write() {
 			c.e.w.violate("%s writes %d bytes of a source that was given back, on rail %d", c.e, len(b), c.r.id)
 		}
 	}
+	if c.e.panicked { // the endpoint waits for room, to say goodbye behind the plan
+		c.sock.out.limit += c.out.Size()
+	}
 	var n int
 	var err error
 	if c.sock.qp != nil {
@@ -109,6 +115,7 @@ func (c *carrier) write() {
 		n, err = c.sock.write(c.out.Bufs)
 	}
 	c.faultWrite()
+	c.faultMessage()
 	c.out.Release()
 	c.e.node.soon("wrote", func() { c.wrote(n, err) })
 }
@@ -116,6 +123,8 @@ func (c *carrier) write() {
 // wrote closes the bracket.
 func (c *carrier) wrote(n int, err error) {
 	c.e.w.Count.Bytes += uint64(n)
+	c.tap.wrote(&c.e.sent, &c.out, n)
+	c.e.writers = slices.DeleteFunc(c.e.writers, func(o *carrier) bool { return o == c })
 	refused := c.gen.Wrote(c.e.now(), &c.out, n)
 	c.e.pump()
 	switch {

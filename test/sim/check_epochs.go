@@ -64,6 +64,7 @@ func (e *End) overCheck() {
 	if n := len(e.app.open); n > 0 || e.s.OpenOps() > 0 {
 		w.violate("%s is over, with %d operations open (the session counts %d)", e, n, e.s.OpenOps())
 	}
+	e.app.flushCheck()
 	z := e.s.Sizes()
 	if z.Ops+z.Bodies+z.Owed+z.Cancels+z.Forget+z.Pending > 0 {
 		w.violate("%s is over and keeps work: %+v", e, z)
@@ -124,9 +125,14 @@ func (a *App) landed() {
 
 // over gives up the slot of an operation that nobody will complete.
 func (k *work) over() {
+	k.lateWriteCheck()
 	switch {
-	case k.slot.area.node.dead || !k.slot.put:
+	case !k.slot.put:
 		k.slot.release()
+	case k.slot.area.node.dead && !k.slot.revoked: // nothing is checked, but later puts may still be aimed there
+		k.slot.area.scribble(k.slot.at, k.slot.n)
+		k.slot.release()
+	case k.slot.area.node.dead:
 	default:
 		k.slot.over(k.name(), false)
 	}

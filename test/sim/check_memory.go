@@ -117,14 +117,16 @@ func (s *slot) before() []byte {
 	return s.area.shadow[s.at : s.at+s.n]
 }
 
-// visible tells whether all of the put is at the target, or was when the region was revoked.
-func (s *slot) visible() bool {
-	have := s.mem()
+// contents returns what is in the slot, or was when the region was revoked.
+func (s *slot) contents() []byte {
 	if s.revoked {
-		have = s.final
+		return s.final
 	}
-	return bytes.Equal(have, s.want())
+	return s.mem()
 }
+
+// visible reports whether all of the put has landed.
+func (s *slot) visible() bool { return bytes.Equal(s.contents(), s.want()) }
 
 // over ends the slot of a put: what is there is checked, and then nothing may change it any more.
 func (s *slot) over(what string, complete bool) {

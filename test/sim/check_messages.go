@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"encoding/binary"
+	"math"
 
 	"railyard/endpoint/session"
 )
@@ -15,6 +16,9 @@ type messageCheck struct {
 	open    int      // sent and not delivered
 	all     map[uint64]sentMessage
 	lost    map[uint64]bool // given up by the sender
+
+	undeliverable map[uint64]bool // given up with an error that rules out delivery
+	oldestUnknown uint64          // the least sentMessage.after of those with an unknown outcome
 }
 
 type targetCheck struct {
@@ -34,7 +38,7 @@ type sentMessage struct {
 
 func newMessageCheck(e *End) *messageCheck {
 	return &messageCheck{e: e, targets: make(map[string]*targetCheck), all: make(map[uint64]sentMessage),
-		lost: make(map[uint64]bool)}
+		lost: make(map[uint64]bool), undeliverable: make(map[uint64]bool), oldestUnknown: math.MaxUint64}
 }
 
 func (m *messageCheck) target(name string) *targetCheck {
@@ -56,12 +60,9 @@ func (m *messageCheck) sent(name string, s sentMessage) {
 }
 
 // givenUp: the sender gets a message back that is not known to have arrived, once and whole.
-func (m *messageCheck) givenUp(got *session.Message) {
+func (m *messageCheck) givenUp(got *session.Message, err error) {
 	w := m.e.w
-	id, seq, ok := identity(got.Headers)
-	if !ok {
-		id, seq, _ = identity(got.Payload)
-	}
+	id, seq, _ := messageIdentity(got.Headers, got.Payload)
 	x, known := m.all[id]
 	if !known || m.lost[id] {
 		w.violate("%s: a message to %s is given up that was never sent, or a second time", m.e, got.Target)
@@ -71,6 +72,7 @@ func (m *messageCheck) givenUp(got *session.Message) {
 		!bytes.Equal(got.Headers, messageBytes(id, seq, x.headers)) || got.Sender.String() != x.sender {
 		w.violate("%s: message %d to %s comes back with other content than was sent", m.e, seq, got.Target)
 	}
+	m.lossCheck(&x, got.Target.S, err)
 }
 
 // before names a message that was sent before the operation of that order, and has neither arrived nor come back; empty: none.
@@ -122,6 +124,7 @@ func (m *messageCheck) delivered(d *session.Delivery) {
 	if d.System != x.system || d.Sender.String() != x.sender || d.Type.String() != x.kind {
 		w.violate("%s: message %d to %s has another envelope than was sent", m.e, x.seq, d.Target)
 	}
+	m.lateDeliveryCheck(&x, d.Target.S)
 	t.expect = t.expect[1:]
 	t.delivered++
 	m.open--
@@ -144,6 +147,14 @@ func identity(b []byte) (id, seq uint64, ok bool) {
 		return 0, 0, false
 	}
 	return binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:]), true
+}
+
+// messageIdentity finds a message's identity, which is in its headers if it has any.
+func messageIdentity(headers, payload []byte) (id, seq uint64, ok bool) {
+	if len(headers) > 0 {
+		return identity(headers)
+	}
+	return identity(payload)
 }
 
 // windowCheck: what has been delivered and not consumed never exceeds the window.

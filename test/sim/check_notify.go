@@ -32,7 +32,7 @@ func (k *work) arrived() {
 		w.violate("%s is notified twice", k.name())
 	case k.completed && k.err == nil && !k.canceled:
 		w.violate("%s is notified after its completion", k.name())
-	case k.completed && k.err != nil && !k.abandoned:
+	case k.completed && k.err != nil && !k.unknown:
 		w.violate("%s is notified though it ended with: %v", k.name(), k.err)
 	case k.slot == nil:
 		w.violate("%s is notified; it had to be refused: %v", k.name(), k.evil)
@@ -45,7 +45,7 @@ func (k *work) arrived() {
 func (k *work) notifyCheck() {
 	w := k.app.w
 	switch {
-	case !k.notify || k.abandoned:
+	case !k.notify || k.unknown:
 	case k.err == nil && k.canceled && k.notified == 0:
 		// The verdict on a cancel that came too late says that it is being delivered; the delivery may take its time.
 		k.app.owed = append(k.app.owed, k)

@@ -26,6 +26,13 @@ type work struct {
 	notified                       int
 	canceled, abandoned, completed bool
 	err                            error
+	unknown                        bool        // the application was told that it may still take effect
+	afterEnd                       bool        // it was started on a closed session
+	pieces                         []rma.Piece // of a vectored operation
+
+	// Of a put that ended with its session: its slot at that moment, and whether it had written there.
+	snapshot     []byte
+	landedBefore bool
 }
 
 // String names it among those of its end; name, in the world.
@@ -42,18 +49,19 @@ func (k *work) outcome(err error) {
 	if k.completed {
 		w.violate("%s completed twice: %v and then %v", k.name(), k.err, err)
 	}
-	k.completed, k.err = true, err
+	k.completed, k.err, k.unknown = true, err, k.isUnknown(err)
 	switch {
 	case err == nil:
 		if k.evil != nil {
 			w.violate("%s completed well; it had to be refused: %v", k.name(), k.evil)
 		}
 		w.Count.Good++
-	case k.app.e.ended && errors.Is(err, k.app.e.cause):
-		k.abandoned = true // whether it has landed is not known
+	case k.app.e.endedBySession(err) && k.unknown:
 		w.Count.Over++
+	case k.app.e.endedBySession(err), k.app.e.refusesWork(err):
+		w.Count.UnsentOps++
 	case errors.Is(err, rma.ErrCanceled):
-		if !k.canceled {
+		if !k.canceled && !k.abandoned {
 			w.violate("%s is called canceled; nobody canceled it", k.name())
 		}
 		w.Count.Canceled++
@@ -115,12 +123,11 @@ func (k *work) finishPut() {
 	if k.slot == nil {
 		return
 	}
-	if k.app.e.ended && errors.Is(k.err, k.app.e.cause) {
-		k.app.dangling = append(k.app.dangling, k) // until the peer's end is over as well
-		k.app.landed()
+	if k.app.e.endedBySession(k.err) {
+		k.watch()
 		return
 	}
-	if errors.Is(k.err, rma.ErrOutcomeUnknown) && !k.slot.revoked {
+	if k.unknown && !k.slot.revoked {
 		k.slot.area.doomed = true // it may land until the revoke
 		k.app.peerRevokeSoon(k.slot)
 		return

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -42,6 +43,14 @@ type End struct {
 	over    bool // and nothing of it is in progress
 	left    bool // the peer has said goodbye
 
+	departing  bool // we have said goodbye without waiting for our work
+	panicked   bool
+	unreadable bool // a transport could not read a large message
+
+	// sent is what transports have accepted, and planned what was in their write calls when some work was given up.
+	sent, planned traffic
+	writers       []*carrier // those between Fill and Wrote
+
 	stillWaiters []func()
 }
 
@@ -55,7 +64,7 @@ type quietWaiter struct {
 func newEnd(n *Node, us *peer, opener bool) *End {
 	p, side := us.pair, us.side
 	e := &End{w: n.w, node: n, pair: p, side: side, opener: opener, waiting: n.clock(),
-		cards: newCards(n.w), denials: make(denials)}
+		cards: newCards(n.w), denials: make(denials), sent: newTraffic(), planned: newTraffic()}
 	cfg := n.w.opt.sessionFor(side)
 	cfg.Opener = opener
 	s, err := session.New(cfg, n.regions)
@@ -105,7 +114,10 @@ func (e *End) pump() {
 		e.fx = append(e.fx, e.s.Effects(nil)...)
 	}
 	if err := e.s.Closed(); err != nil && !e.ended {
-		e.w.violate("%s closed its session: %v", e, err)
+		if !e.unreadable || !errors.Is(err, errUnreadable) {
+			e.w.violate("%s closed its session: %v", e, err)
+		}
+		e.close(errUnreadable)
 	}
 	e.steeringCheck()
 	e.arm()
@@ -118,14 +130,22 @@ func (e *End) pump() {
 		return
 	}
 	if e.w.chance(e.w.opt.LateFx) {
-		e.late = true
-		e.node.soon("effects", func() {
-			e.late = false
-			e.carryOut()
-		})
+		e.delayEffects(e.node.turn())
 		return
 	}
 	e.carryOut()
+}
+
+// delayEffects holds effects back for d, unless they are already waiting.
+func (e *End) delayEffects(d time.Duration) {
+	if e.late {
+		return
+	}
+	e.late = true
+	e.node.after(d, "effects", func() {
+		e.late = false
+		e.carryOut()
+	})
 }
 
 func (e *End) carryOut() {
@@ -184,12 +204,12 @@ func (e *End) effect(fx session.Effect) {
 	case session.Undelivered:
 		e.app.undelivered(fx.Message, fx.Err)
 	case session.PeerLeft:
-		if e.w.opt.Ending != Goodbye || e.left {
+		if e.w.opt.Ending != Goodbye && !e.peer.departing || e.left {
 			e.w.violate("%s heard a goodbye that nobody said, or twice", e)
 		}
 		e.note("the peer says goodbye")
 		e.left = true
-		e.node.soon("close", func() { e.close(errOver) })
+		e.node.soon("close", func() { e.close(errPeerLeft) })
 	default:
 		e.w.violate("%s got an unknown effect %d", e, fx.Kind)
 	}

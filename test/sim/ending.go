@@ -138,8 +138,8 @@ func (w *World) over(ends ...*End) {
 
 // undelivered takes back a message that the session has given up. It may have arrived all the same.
 func (a *App) undelivered(m *session.Message, err error) {
-	if !a.e.ended || !errors.Is(err, a.e.cause) {
+	if unreadable := a.e.unreadable && errors.Is(err, rma.ErrFault); !unreadable && !a.e.endedBySession(err) {
 		a.w.violate("%s gave up a message to %s: %v", a.e, m.Target, err)
 	}
-	a.outbox.givenUp(m)
+	a.outbox.givenUp(m, err)
 }

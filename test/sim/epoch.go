@@ -1,7 +1,7 @@
 package main
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
 	"time"
 
@@ -24,12 +24,16 @@ func (x *Epoch) String() string { return fmt.Sprintf("epoch %d", x.n) }
 
 // Why an end is over. The operations that are open then complete with it.
 var (
-	errOver      = fmt.Errorf("sim: this end is over: %w", rma.ErrEndpointDown)
-	errOutage    = fmt.Errorf("sim: no rail was up for too long: %w", rma.ErrEndpointDown)
-	errBug       = fmt.Errorf("sim: a bug in the endpoint: %w", errors.Join(rma.ErrOutcomeUnknown, rma.ErrEndpointDown))
-	errForgotten = fmt.Errorf("sim: the peer has ended the session: %w", rma.ErrEndpointDown)
-	errReplaced  = fmt.Errorf("sim: the peer has opened another session: %w", rma.ErrEndpointDown)
-	errRestarted = fmt.Errorf("sim: the peer is another incarnation: %w", rma.ErrPeerRestarted)
+	errOver       = fmt.Errorf("sim: this end is over: %w", rma.ErrEndpointDown)
+	errOutage     = fmt.Errorf("sim: no rail was up for too long: %w", rma.ErrEndpointDown)
+	errBug        = fmt.Errorf("sim: a bug in the endpoint: %w", rma.ErrEndpointDown)
+	errShutdown   = fmt.Errorf("sim: the deadline of a shutdown has passed: %w", rma.ErrShutdown)
+	errGaveUp     = fmt.Errorf("sim: the supervision policy has given up: %w", rma.ErrEndpointDown)
+	errPeerLeft   = fmt.Errorf("sim: the peer has said goodbye: %w", rma.ErrEndpointDown)
+	errUnreadable = rma.ErrFault // the session has closed itself over a message that it cannot read
+	errForgotten  = fmt.Errorf("sim: the peer has ended the session: %w", rma.ErrEndpointDown)
+	errReplaced   = fmt.Errorf("sim: the peer has opened another session: %w", rma.ErrEndpointDown)
+	errRestarted  = fmt.Errorf("sim: the peer is another incarnation: %w", rma.ErrPeerRestarted)
 )
 
 // newEpoch is a session that nobody has heard of yet.
@@ -82,7 +86,9 @@ func (e *End) close(cause error) {
 		return
 	}
 	e.closeCheck(cause)
-	e.ended, e.cause = true, cause
+	e.noteOpenWrites()
+	e.noteStranded(cause)
+	e.ended, e.cause = true, cmp.Or(e.s.Closed(), cause)
 	e.note("%s is over here: %v", e.epoch, cause)
 	us := e.us()
 	us.end, us.former = nil, e

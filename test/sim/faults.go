@@ -30,6 +30,7 @@ const (
 	FaultReplay                     // a stranger plays back a hello
 	FaultFlip                       // a path changes a bit
 	FaultRole                       // one end of a rail is drained, or gets another role
+	FaultDepart                     // an end says goodbye with work in flight
 	faultKinds                      // how many there are
 )
 
@@ -57,6 +58,7 @@ var faults = [faultKinds]struct {
 	FaultSleep:     {"sleep of minutes", func(c *Counts) *uint64 { return &c.Sleeps }},
 	FaultReplay:    {"replayed hello", func(c *Counts) *uint64 { return &c.Replays }},
 	FaultFlip:      {"changed bit", func(c *Counts) *uint64 { return &c.Flips }},
+	FaultDepart:    {"goodbye with work in flight", func(c *Counts) *uint64 { return &c.Departures }},
 	FaultRole:      {"role or drain", func(c *Counts) *uint64 { return &c.Roles }},
 }
 
@@ -107,6 +109,7 @@ func (w *World) startFaults() {
 	if w.opt.Ending == Peace { // the endings are about a session that lives until then
 		w.often(f.Crash, w.crash)
 		w.often(f.Bug, w.bug)
+		w.often(f.Depart, w.depart)
 		w.often(f.Jump, w.jump)
 	}
 }
@@ -133,11 +136,10 @@ func (w *World) anyNode() *Node { return w.nodes[w.number(0, len(w.nodes)-1)] }
 
 // anyCarrier gives one end's live transport of some rail; nil: it has none now.
 func (w *World) anyCarrier() *carrier {
-	ends := w.ends()
-	if len(ends) == 0 {
+	e := w.anyEnd()
+	if e == nil {
 		return nil
 	}
-	e := ends[w.number(0, len(ends)-1)]
 	return e.rails[w.number(0, len(e.rails)-1)].carrier
 }
 

@@ -42,17 +42,6 @@ func (w *World) reviveAll() {
 	}
 }
 
-// bug ends one end's epoch by a failure of its endpoint's actor (rule 10).
-func (w *World) bug() {
-	ends := w.ends()
-	if len(ends) == 0 {
-		return
-	}
-	if e := ends[w.number(0, len(ends)-1)]; w.fault(FaultBug) {
-		e.node.soon("bug", func() { e.close(errBug) })
-	}
-}
-
 // jump has a node's clock leap, as that of a machine that was suspended does: all that its process waits for is due at once.
 func (w *World) jump() {
 	n := w.anyNode()

@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"math"
 	"strings"
 	"time"
 
@@ -17,11 +18,12 @@ type App struct {
 	home *home // ours, for the peer
 
 	// Messages.
-	outbox     *messageCheck // what we send
-	backlog    []outgoing    // found no room in the window
-	ids        uint64
-	seqs       map[string]uint64
-	unconsumed uint64
+	outbox        *messageCheck // what we send
+	backlog       []outgoing    // found no room in the window
+	ids           uint64
+	seqs          map[string]uint64
+	unconsumed    uint64
+	largePayloads map[*byte]bool // their first bytes
 
 	// Operations.
 	open    []*work
@@ -30,7 +32,10 @@ type App struct {
 	byID    map[uint64]*work
 	orders  uint64
 	graves  []graveBuffer
-	// dangling are puts that ended with their session: they may land until the peer's is over as well.
+	// failedFlushes were open when the session ended, and oldestUnknown is the order of the first operation that became unknown then.
+	failedFlushes []*work
+	oldestUnknown uint64
+	// dangling are puts that ended with their session. Their slots are watched until the peer's session is over as well.
 	dangling []*work
 	started  bool
 	goesOn   bool    // works on though the world is calm
@@ -49,7 +54,8 @@ const sealedSize = 64 << 10
 
 func newApp(e *End, h *home) *App {
 	a := &App{e: e, w: e.w, home: h, outbox: newMessageCheck(e), seqs: make(map[string]uint64),
-		works: make(map[*session.Op]*work), byID: make(map[uint64]*work)}
+		works: make(map[*session.Op]*work), byID: make(map[uint64]*work), largePayloads: make(map[*byte]bool),
+		oldestUnknown: math.MaxUint64}
 	a.ids = uint64(len(e.w.all)) << 32 // each end counts from there
 	return a
 }
@@ -172,6 +178,7 @@ func (a *App) send(o *outgoing) bool {
 		a.tell("sends message %d to %s, %d bytes", seq, o.target, o.size)
 		if o.size > wire.MaxInline {
 			w.Count.Large++
+			a.largePayloads[&m.Payload[0]] = true
 		} else {
 			fill(m.Payload, poison) // it may be reused at once
 		}
@@ -184,7 +191,7 @@ func (a *App) send(o *outgoing) bool {
 	switch {
 	case err == nil:
 		return true
-	case a.e.ended && errors.Is(err, a.e.cause):
+	case a.e.endedBySession(err), a.e.refusesWork(err):
 		return false
 	case errors.Is(err, rma.ErrWindowFull) && !o.system:
 		w.Count.WindowFull++

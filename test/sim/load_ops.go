@@ -164,7 +164,7 @@ func (a *App) flush() {
 // begin starts an operation, and what will become of it.
 func (a *App) begin(k *work) {
 	w, e := a.w, a.e
-	k.op.User = k
+	k.op.User, k.afterEnd = k, e.ended
 	a.open = append(a.open, k)
 	a.works[&k.op] = k
 	a.byID[k.id] = k
@@ -228,6 +228,7 @@ func (a *App) abandon(k *work) {
 	a.w.Count.Abandons++
 	a.tell("abandons %s", k)
 	k.abandoned = true
+	a.e.noteOpenWrites()
 	a.e.s.Abandon(a.e.now(), &k.op)
 	a.e.pump()
 }
@@ -240,6 +241,7 @@ func (a *App) completed(op *session.Op, err error) {
 	}
 	a.tell("hears of %s: it %s", k, verdict{err})
 	k.outcome(err)
+	k.transmissionCheck()
 	for i, have := range a.open {
 		if have == k {
 			a.open = append(a.open[:i], a.open[i+1:]...)

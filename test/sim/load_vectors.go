@@ -22,6 +22,7 @@ func (k *work) vectorize() {
 	if k.kind == session.Put {
 		k.slot.content = append([]byte(nil), k.data...)
 	}
+	k.pieces = pieces
 	k.op.SetPieces(pieces)
 	w.Count.Vectored++
 }

@@ -84,6 +84,7 @@ type Faults struct {
 	HoleFor, FreezeFor                           time.Duration // at the most
 	Crash                                        time.Duration // a node's process dies
 	Bug                                          time.Duration // an endpoint's actor fails: its epoch ends, its node lives
+	Depart                                       time.Duration // an end says goodbye with work in flight
 	Jump                                         time.Duration // a node's clock leaps
 	Stuck                                        time.Duration // one connection carries nothing for a while
 	HalfFrame                                    time.Duration // a connection ends in the middle of a write
@@ -104,6 +105,7 @@ var features = map[string]func(*Options){
 	"freezes":   func(o *Options) { o.Faults.Freeze = 0 },
 	"crashes":   func(o *Options) { o.Faults.Crash = 0 },
 	"bugs":      func(o *Options) { o.Faults.Bug = 0 },
+	"departs":   func(o *Options) { o.Faults.Depart = 0 },
 	"jumps":     func(o *Options) { o.Faults.Jump = 0 },
 	"stuck":     func(o *Options) { o.Faults.Stuck = 0 },
 	"halves":    func(o *Options) { o.Faults.HalfFrame = 0 },
@@ -209,6 +211,8 @@ func OptionsOf(seed uint64) Options {
 	}
 	roles := draw{rand.New(rand.NewPCG(seed, 59))}
 	o.Faults.Role = maybe(roles, 0.35, roles.between(10*time.Millisecond, 200*time.Millisecond))
+	departs := draw{rand.New(rand.NewPCG(seed, 61))}
+	o.Faults.Depart = maybe(departs, 0.2, departs.between(50*time.Millisecond, 500*time.Millisecond))
 	memory := draw{rand.New(rand.NewPCG(seed, 53))}
 	o.Vectored, o.BadMemory = maybe(memory, 0.3, 0.3), maybe(memory, 0.15, 0.02)
 	o.Return = o.Ending == Goodbye && (draw{rand.New(rand.NewPCG(seed, 29))}).chance(0.5)

@@ -176,6 +176,8 @@ var profiles = map[string]func(*Options){
 		o.Faults.Crash, o.Faults.Bug, o.Faults.Replay = 150*time.Millisecond, 200*time.Millisecond, 50*time.Millisecond
 		o.Faults.Reset, o.Faults.Hole, o.Faults.HoleFor = 100*time.Millisecond, 150*time.Millisecond, 500*time.Millisecond
 	},
+	// Sessions that end in every way, with work of all kinds in sockets that deliver it later.
+	"endings": (*Options).endings,
 	// Paths that sleep for minutes, bytes that are stuck, clocks that leap, and endpoints that do not wait long.
 	"sleepers": func(o *Options) {
 		o.lanes(2)
@@ -237,6 +239,11 @@ var verbsProfiles = map[string]func(*Options){
 		o.puts(300 << 10)
 		o.Faults = Faults{Broken: 4 * time.Millisecond}
 	},
+	// Sessions that end in every way, with RDMA writes in the network.
+	"verbs-endings": func(o *Options) {
+		o.endings()
+		o.Verbs = 0.8
+	},
 	// Queue pairs that are lost all the time, and cards that wake up long after.
 	"verbs-retires": func(o *Options) {
 		o.lanes(2)
@@ -285,6 +292,18 @@ func (o *Options) cancels() {
 	o.Load.Puts, o.Load.Gets, o.Load.Messages, o.Load.Large = 10, 0, 1, 0
 	o.Load.Cancel, o.Load.Evil, o.Load.Notify = 0.6, 0, 0.3
 	o.puts(100 << 10)
+}
+
+func (o *Options) endings() {
+	o.Ending, o.Nodes, o.Gone, o.Zombies, o.LateFx, o.BadMemory = Peace, 2, 0, 1, 0.5, 0.02
+	o.Lanes, o.OutageLimit, o.Length = min(o.Lanes, 2), 200*time.Millisecond, 1500*time.Millisecond
+	o.Load.Puts, o.Load.Gets, o.Load.Messages, o.Load.Large, o.Load.Flushes = 8, 2, 10, 1, 1
+	o.Load.Cancel, o.Load.Abandon, o.Load.Notify, o.Load.Evil, o.Load.Fence = 0.4, 0.1, 0.3, 0, 0.02
+	o.Session.MaxMessage = 64 << 10
+	o.puts(40 << 10)
+	o.often(10*time.Millisecond, 5)
+	o.Faults = Faults{Crash: 700 * time.Millisecond, Bug: 400 * time.Millisecond, Depart: 300 * time.Millisecond,
+		Hole: 400 * time.Millisecond, OneWay: 400 * time.Millisecond, Stuck: 200 * time.Millisecond, HoleFor: 800 * time.Millisecond}
 }
 
 // turns has every goroutine wait, some of them long, on paths that are short.

@@ -10,7 +10,7 @@ import (
 
 // pressures is the profiles in a fixed order; the plain one counts most.
 var pressures = []string{"", "", "", "", "", "cancels", "abandons", "gets", "revokes", "messages", "notify", "windows", "resets",
-	"fences", "silence", "crashes", "sleepers"}
+	"fences", "silence", "crashes", "sleepers", "endings", "verbs-endings"}
 
 // recipeOf gives the world of a seed in the tests.
 func recipeOf(seed uint64) recipe {

@@ -21,13 +21,14 @@ type World struct {
 	steps uint64
 	story story
 
-	nodes   []*Node // the newest incarnation of each
-	pairs   []*Pair
-	all     []*End     // that ever were, in the order in which they began
-	calm    bool       // no more faults, and no more new work
-	records []recorded // what a stranger has heard
-	Count   Counts
-	ended   func() bool // asked from time to time where it is set: yes ends the world without a verdict
+	nodes    []*Node // the newest incarnation of each
+	pairs    []*Pair
+	all      []*End     // that ever were, in the order in which they began
+	calm     bool       // no more faults, and no more new work
+	records  []recorded // what a stranger has heard
+	Count    Counts
+	stranded map[stranding]int
+	ended    func() bool // asked from time to time where it is set: yes ends the world without a verdict
 }
 
 // Counts is what happened in a world, or in many.
@@ -44,13 +45,15 @@ type Counts struct {
 	Slows, Freezes, Broken, Alarms     uint64
 	Crashes, Bugs, Jumps, Replays      uint64
 	Stuck, HalfFrames, Sleeps, Wakeups uint64
-	Roles, Reordered                   uint64
+	Roles, Reordered, Departures       uint64
 	Flips, Damaged                     uint64
 	JoinCuts, JoinHoles, LostPaths     uint64
 	Joins, Kills, Retires, Suspects    uint64
 	ReroutedFrames, ReroutedBytes      uint64
 	Agreed, Restarts, Outages          uint64
 	Bytes                              uint64
+	// Of work that failed with its session: what was never sent, and what took effect after its outcome was reported as unknown.
+	UnsentOps, UnsentMessages, LatePuts, LateMessages uint64
 	// Of paths whose cards write: places posted, regions registered, writes refused by the peer's card for want of a registration,
 	// those that nobody acknowledged, and packets that came to a queue pair that was no more.
 	Places, Maps, AccessErrors, Retries, CardRefusals uint64
@@ -114,6 +117,7 @@ func NewWorld(opt Options) *World {
 		opt.OutageLimit = outageLimit
 	}
 	w := &World{opt: opt, rnd: rand.New(rand.NewPCG(opt.Seed, 0x9e3779b97f4a7c15)), trace: 14695981039346656037}
+	w.stranded = make(map[stranding]int)
 	w.story.verbose, w.story.whole = opt.Verbose, opt.Verbose
 	return w
 }

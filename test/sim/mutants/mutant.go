@@ -52,5 +52,5 @@ const (
 // mutants is the whole list.
 func mutants() []mutant {
 	return slices.Concat(countMutants, retireMutants, orderMutants, cancelMutants, memoryMutants, getMutants, healthMutants,
-		oneSidedMutants, epochMutants, sumMutants, vectorMutants, faultMutants, steeringMutants)
+		oneSidedMutants, epochMutants, sumMutants, vectorMutants, faultMutants, steeringMutants, outcomeMutants)
 }
