@@ -9,10 +9,13 @@ import (
 )
 
 // minIndexed is the size of the smallest region that Covering finds. Less is copied faster than it is registered.
-const minIndexed = 4 << 10
+const minIndexed = 1 << smallClass
+
+// smallClass holds all regions below minIndexed, so that a search of a range never steps through blocks smaller than a page.
+const smallClass = 12
 
 // index finds regions by address. A region of less than 2^class bytes is filed under the block of that size in which it starts, so
-// a lookup reads two blocks of each class.
+// a lookup of one address reads two blocks of each class.
 type index struct {
 	mu      sync.RWMutex
 	blocks  map[block][]*Region
@@ -25,14 +28,11 @@ type block struct {
 }
 
 func blockOf(buf []byte) block {
-	class := bits.Len(uint(len(buf)))
+	class := max(bits.Len(uint(len(buf))), smallClass)
 	return block{class, mem.Of(buf).Start >> class}
 }
 
 func (x *index) add(r *Region) {
-	if len(r.buf) < minIndexed {
-		return
-	}
 	b := blockOf(r.buf)
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -67,7 +67,7 @@ func (t *Table) Covering(buf []byte) (found *Region) {
 	x, span := &t.index, mem.Of(buf)
 	x.mu.RLock()
 	defer x.mu.RUnlock()
-	for class := blockOf(buf).class; class < len(x.classes) && found == nil; class++ {
+	for class := max(blockOf(buf).class, bits.Len(minIndexed)); class < len(x.classes) && found == nil; class++ {
 		if x.classes[class] == 0 {
 			continue
 		}
@@ -94,12 +94,21 @@ func (t *Table) Local(buf []byte) *Region {
 	return r
 }
 
-// Overlaps reports whether buf shares a byte with a region from Register whose Revoke has not finished. It visits every region.
+// Overlaps reports whether buf shares a byte with a region from Register whose Revoke has not finished. It visits only the regions
+// that start near buf.
 func (t *Table) Overlaps(buf []byte) bool {
-	overlaps := func(r *Region) bool { return mem.Of(r.buf).Overlaps(mem.Of(buf)) }
-	for i := range t.shards {
-		if slices.ContainsFunc(t.shards[i].all(), overlaps) {
-			return true
+	x, span := &t.index, mem.Of(buf)
+	overlaps := func(r *Region) bool { return r.key.region != 0 && mem.Of(r.buf).Overlaps(span) }
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	for class, count := range x.classes {
+		if count == 0 {
+			continue
+		}
+		for number := max(span.Start>>class, 1) - 1; number <= span.End>>class; number++ {
+			if slices.ContainsFunc(x.blocks[block{class, number}], overlaps) {
+				return true
+			}
 		}
 	}
 	return false
