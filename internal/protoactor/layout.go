@@ -53,7 +53,29 @@ type mailboxLayout struct {
 		ring          field[unsafe.Pointer]
 		dropping      field[bool]
 		in, out, mask field[uint64]
+		slots         field[[]boundedSlot]
 	}
+}
+
+// boundedSlot mirrors one slot of actor.Bounded's ring. The slot for message number n is filled when position is n+1.
+type boundedSlot struct {
+	position uint64
+	data     any
+}
+
+// findSlots locates the slots of actor.Bounded's ring, whose type is private.
+func (l *mailboxLayout) findSlots(ring reflect.Type) error {
+	slots, ok := ring.Elem().FieldByName("nodes")
+	if ok = ok && slots.Type.Kind() == reflect.Slice; ok {
+		have, want := slots.Type.Elem(), reflect.TypeFor[boundedSlot]()
+		ok = have.Kind() == reflect.Struct && have.NumField() == want.NumField() &&
+			have.Field(0).Type == want.Field(0).Type && have.Field(1).Type == want.Field(1).Type
+	}
+	if !ok {
+		return fmt.Errorf("%v has no known slots", ring)
+	}
+	l.bounded.slots = field[[]boundedSlot](slots.Offset)
+	return nil
 }
 
 var stock, errLayout = findMailbox()
@@ -88,8 +110,10 @@ func findMailbox() (l mailboxLayout, err error) {
 	ring = b.ring.find(b.is, "userMailbox", &err)
 	b.in.find(ring, "queue", &err)
 	b.out.find(ring, "dequeue", &err)
-	b.mask.find(ring, "mask", &err)
-	return l, err
+	if b.mask.find(ring, "mask", &err); err != nil {
+		return l, err
+	}
+	return l, l.findSlots(ring)
 }
 
 func (l *mailboxLayout) queueOf(box actor.Mailbox) reflect.Value {

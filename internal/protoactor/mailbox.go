@@ -19,12 +19,25 @@ type Mailbox struct {
 	// Prompt means that posting neither waits nor runs the application's code, or that a custom mailbox has a method NonBlocking.
 	// Dropping marks actor.BoundedDropping.
 	Prompt, Dropping bool
+	// Detached means that the mailbox is of a known kind, and that posting never runs the application's code. It may still wait.
+	Detached bool
+}
+
+// ownMailbox is the mailbox of actors.Mailbox.
+type ownMailbox interface {
+	RunsConcurrently() bool
+	Rewrite(change func(message any) any)
 }
 
 // MailboxOf returns the mailbox of an actor.
 func MailboxOf(p *actor.ActorProcess) Mailbox {
 	m := Mailbox{Box: *(*actor.Mailbox)(unsafe.Add(unsafe.Pointer(p), inside.mailbox))}
 	if _, m.Prompt = m.Box.(interface{ NonBlocking() }); m.Prompt { // a custom mailbox that guarantees it
+		return m
+	}
+	if own, ok := m.Box.(ownMailbox); ok {
+		m.Detached = own.RunsConcurrently()
+		m.Prompt = m.Detached
 		return m
 	}
 	if reflect.TypeOf(m.Box) != stock.box {
@@ -38,7 +51,8 @@ func MailboxOf(p *actor.ActorProcess) Mailbox {
 	case stock.bounded.is:
 		m.bounded, m.Dropping = *stock.bounded.ring.of(queue.UnsafePointer()), *stock.bounded.dropping.of(queue.UnsafePointer())
 	}
-	m.Prompt = m.bounded == nil && len(*stock.middlewares.of(box)) == 0 && Concurrent(*stock.dispatcher.of(box))
+	m.Detached = len(*stock.middlewares.of(box)) == 0 && Concurrent(*stock.dispatcher.of(box))
+	m.Prompt = m.Detached && m.bounded == nil
 	return m
 }
 
@@ -107,5 +121,31 @@ func (p Position) Since(earlier Position) int64 {
 		return n + p.Size
 	default:
 		return n
+	}
+}
+
+// Rewrite replaces each queued user message by the result of change. The mailbox must be suspended, as it is between its actor's failure
+// and restart. It does nothing unless the mailbox is actor.Unbounded, actor.Bounded or actors.Mailbox.
+func (m Mailbox) Rewrite(change func(message any) any) {
+	own, isOwn := m.Box.(ownMailbox)
+	switch u, b := &stock.unbounded, &stock.bounded; {
+	case isOwn:
+		own.Rewrite(change)
+	case m.unbounded != nil:
+		u.lock.of(m.unbounded).Lock()
+		defer u.lock.of(m.unbounded).Unlock()
+		slots := *u.slots.of(*u.content.of(m.unbounded))
+		for i, message := range slots {
+			if message != nil {
+				slots[i] = change(message)
+			}
+		}
+	case m.bounded != nil && !m.Dropping: // the senders to a dropping mailbox also remove messages
+		slots, end := *b.slots.of(m.bounded), atomic.LoadUint64(b.in.of(m.bounded))
+		for n := atomic.LoadUint64(b.out.of(m.bounded)); n < end; n++ {
+			if slot := &slots[n%uint64(len(slots))]; atomic.LoadUint64(&slot.position) == n+1 {
+				slot.data = change(slot.data)
+			}
+		}
 	}
 }

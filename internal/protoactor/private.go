@@ -10,14 +10,14 @@ import (
 )
 
 // Flow control needs to know when a message has been processed, and whether posting one can block. Protoactor exports neither, so this
-// package reads private fields (see docs/decisions/0013-room-for-what-is-processed.md). It never writes them, and reads them as protoactor
-// does: atomically, under their lock, or because they never change.
+// package reads private fields (see docs/decisions/0013-room-for-what-is-processed.md). It accesses them as protoactor does:
+// atomically, under their lock, or because they never change. Only FailFuture, AfterFuture, BoundPID and Mailbox.Rewrite write.
 
 // inside says where these things are; found once, by name and type.
 var inside, errInside = lookInside()
 
 // offsets are where the fields are, in bytes from the beginning of what they are in.
-type offsets struct{ mailbox, dead, sender uintptr }
+type offsets struct{ mailbox, dead, sender, process uintptr }
 
 // lookInside finds the fields. An error says that protoactor has changed.
 func lookInside() (o offsets, err error) {
@@ -31,6 +31,7 @@ func lookInside() (o offsets, err error) {
 		{process, "mailbox", reflect.TypeFor[actor.Mailbox](), &o.mailbox},
 		{process, "dead", reflect.TypeFor[int32](), &o.dead},
 		{root, "senderMiddleware", reflect.TypeFor[actor.SenderFunc](), &o.sender},
+		{reflect.TypeFor[actor.PID](), "p", reflect.TypeFor[*actor.Process](), &o.process},
 	} {
 		field, ok := f.in.FieldByName(f.name)
 		if !ok || field.Type != f.of {

@@ -3,8 +3,6 @@ package protoactor
 import (
 	"reflect"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"unsafe"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -42,37 +40,17 @@ func RunsActor(function string) bool {
 	return strings.HasPrefix(function, actorPackage+".(*actorContext).Invoke")
 }
 
-type futureLayout struct {
-	is    reflect.Type
-	cond  field[*sync.Cond]
-	pipes field[[]*actor.PID]
-}
-
-// future is learned from the first one seen, since making a future takes an actor system.
-var future atomic.Pointer[futureLayout]
-
-// IsPlainFuture reports whether the process is a future that is not piped to other PIDs, so that completing it cannot block.
-func IsPlainFuture(p actor.Process) bool {
-	l := future.Load()
-	if l == nil {
-		if !isType(p, actorPackage, "futureProcess") {
-			return false
-		}
-		l = &futureLayout{is: reflect.TypeOf(p)}
-		var err error
-		embedded := reflect.PointerTo(l.is.Elem().Field(0).Type)
-		l.cond.find(embedded, "cond", &err)
-		if l.pipes.find(embedded, "pipes", &err); err != nil {
-			return false
-		}
-		future.Store(l)
+// Prompt reports whether sending to the process neither waits nor runs the application's code.
+func Prompt(p actor.Process) bool {
+	if a, ok := p.(*actor.ActorProcess); ok {
+		return MailboxOf(a).Prompt
 	}
-	return reflect.TypeOf(p) == l.is && !l.piped(reflect.ValueOf(p).UnsafePointer())
+	return IsPlainFuture(p)
 }
 
-func (l *futureLayout) piped(f unsafe.Pointer) bool {
-	lock := (*l.cond.of(f)).L
-	lock.Lock()
-	defer lock.Unlock()
-	return len(*l.pipes.of(f)) > 0
+// BoundPID returns a local PID that leads to p for good, whether or not p is in the registry. A copy of it is resolved by its id.
+func BoundPID(system *actor.ActorSystem, id string, p actor.Process) *actor.PID {
+	pid := system.NewLocalPID(id)
+	*(**actor.Process)(unsafe.Add(unsafe.Pointer(pid), inside.process)) = &p
+	return pid
 }

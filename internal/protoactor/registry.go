@@ -90,3 +90,6 @@ func StopActors(system *actor.ActorSystem) {
 		system.Root.Stop(system.NewLocalPID(id))
 	}
 }
+
+// NoHost is the address of the PIDs that a system made before it had one.
+const NoHost = "nonhost"

@@ -71,6 +71,15 @@ func (b *Inbox) PostSystemMessage(message any) {
 	}
 }
 
+// RunsConcurrently reports whether the dispatcher runs the actor in a goroutine of its own, so that posting never blocks.
+func (b *Inbox) RunsConcurrently() bool { return b.concurrent.Load() }
+
+// rewrite is the system message behind Rewrite. Only the goroutine that runs the mailbox may touch the messages it has taken out.
+type rewrite func(message any) any
+
+// Rewrite replaces each queued user message by the result of change, before any later system message is processed.
+func (b *Inbox) Rewrite(change func(message any) any) { b.PostSystemMessage(rewrite(change)) }
+
 // PostUserMessage implements actor.Mailbox.
 func (b *Inbox) PostUserMessage(message any) {
 	if b.Post([]any{message}) {
@@ -158,7 +167,15 @@ func (b *Inbox) nextSystem() any {
 }
 
 func (b *Inbox) obey(message any) {
-	switch message.(type) {
+	switch m := message.(type) {
+	case rewrite:
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		for _, queued := range [][]any{b.taken[b.next:], b.user} {
+			for i := range queued {
+				queued[i] = m(queued[i])
+			}
+		}
 	case *actor.SuspendMailbox:
 		b.suspended = true
 	case *actor.ResumeMailbox:
