@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"go.uber.org/zap"
 
 	"railyard/rail"
 	"railyard/rma"
@@ -40,36 +39,18 @@ func (a *endpointActor) Receive(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *handed:
 		e.served(m)
-		a.begin(m.o, nil)
+		e.beginHanded(m.o)
 	case *takeBack:
 		e.served(m)
 		e.cancel(m.o)
 	case *abandon:
 		e.served(m)
-		e.locked(func(now time.Duration) {
-			if !e.life.panicked() && m.o.s != nil {
-				e.s.Abandon(now, m.o.s)
-			}
-		})
+		e.abandon(m.o)
 	case *accepted:
 		e.served(m)
 		a.accept(ctx, m)
-	case *rma.Cancel:
-		a.cancelAsked(ctx, m.ID)
-	case rma.Cancel:
-		a.cancelAsked(ctx, m.ID)
-	case *completed:
-		e.served(m)
-		by := m.o.by
-		delete(e.asked, askerOf(by.pid, by.id))
-		m.told = true
-		ctx.Send(by.pid, &rma.Done{ID: by.id, Err: m.err})
 	default:
-		if id, c, ok := asks(m); ok {
-			a.ask(ctx, id, c)
-		} else {
-			a.facts(ctx, m)
-		}
+		a.facts(ctx, m)
 	}
 	if !a.stopping && e.starting.Load() == 0 && e.hasEnded() {
 		a.stopping = true
@@ -133,89 +114,6 @@ func (a *endpointActor) facts(ctx actor.Context, message any) {
 	default:
 		a.deviceNews(ctx, message)
 	}
-}
-
-// asks gives the operation that a message of an actor asks for.
-func asks(message any) (id uint64, c rma.OpConfig, ok bool) {
-	switch m := message.(type) {
-	case *rma.Put:
-		return m.ID, putConfig(m), true
-	case rma.Put:
-		return m.ID, putConfig(&m), true
-	case *rma.Get:
-		return m.ID, getConfig(m), true
-	case rma.Get:
-		return m.ID, getConfig(&m), true
-	case *rma.Flush:
-		return m.ID, rma.OpConfig{Kind: rma.FlushOp}, true
-	case rma.Flush:
-		return m.ID, rma.OpConfig{Kind: rma.FlushOp}, true
-	}
-	return asksVectored(message)
-}
-
-func putConfig(m *rma.Put) rma.OpConfig {
-	return rma.OpConfig{Kind: rma.PutOp, Key: m.Key, Offset: m.Offset, Data: m.Data, Options: rma.Apply(m.Options)}
-}
-
-func getConfig(m *rma.Get) rma.OpConfig {
-	return rma.OpConfig{Kind: rma.GetOp, Key: m.Key, Offset: m.Offset, Data: m.Dst, Options: rma.Apply(m.Options)}
-}
-
-// ask starts an operation for an actor; the answer is one rma.Done.
-func (a *endpointActor) ask(ctx actor.Context, id uint64, c rma.OpConfig) {
-	e, sender := a.e, ctx.Sender()
-	if sender == nil {
-		e.log.Warn("operation message has no sender to receive Done (use Request)",
-			zap.Stringer("kind", c.Kind))
-		return
-	}
-	name := askerOf(sender, id)
-	if e.asked[name] != nil {
-		ctx.Respond(&rma.Done{ID: id, Err: fmt.Errorf("operation ID %d of %s is already in use", id, name.pid)})
-		return
-	}
-	o, err := e.newOperationSafely(&c)
-	if err != nil {
-		ctx.Respond(&rma.Done{ID: id, Err: &rma.OpError{Op: c.Kind.String(), Err: err}})
-		return
-	}
-	o.by = &client{sender, id}
-	e.asked[name] = o
-	e.starting.Add(1) // until its Done is sent
-	a.begin(o, &c)
-}
-
-func (a *endpointActor) begin(o *operation, c *rma.OpConfig) {
-	if _, err := a.e.begin(o, c); err != nil {
-		o.complete(a.e, err)
-	}
-}
-
-// cancel takes an operation back. After a bug all of them end by themselves, and no earlier: connections may be at their memory.
-func (e *Endpoint) cancel(o *operation) {
-	e.locked(func(now time.Duration) {
-		if !e.life.panicked() && o.s != nil { // else it has completed
-			e.s.Cancel(now, o.s)
-		}
-	})
-}
-
-func (a *endpointActor) cancelAsked(ctx actor.Context, id uint64) {
-	e := a.e
-	if ctx.Sender() == nil {
-		return
-	}
-	o := e.asked[askerOf(ctx.Sender(), id)]
-	if o == nil {
-		return // done already: its Done is on the way
-	}
-	e.cancel(o)
-	time.AfterFunc(e.m.cfg.CancelWait, func() { // P3: at its deadline the outcome is unknown
-		if !o.Finished() {
-			e.submit(&abandon{o: o})
-		}
-	})
 }
 
 // besideGap keeps a dial that fails at once, as without a route, from being repeated in a busy loop: the policy paces it instead.

@@ -111,7 +111,7 @@ func bustle(bd *bed, mine, theirs *chores) {
 // watches is told once, and the next epoch works.
 func TestPanicInAnEndpointEndsItsEpoch(t *testing.T) {
 	for _, at := range []string{
-		"*endpoint.handed", "*rma.Put", "rma.Get", "rma.Flush", "*endpoint.completed", "*endpoint.takeBack", "*endpoint.abandon",
+		"*endpoint.handed", "*endpoint.takeBack", "*endpoint.abandon",
 		"*endpoint.railsChanged", "*rail.Joined", "*rail.Broke",
 	} {
 		for _, after := range []bool{false, true} {
@@ -130,7 +130,7 @@ func TestPanicInAnEndpointEndsItsEpoch(t *testing.T) {
 
 // The same at the end that accepts.
 func TestPanicInAnAcceptingEndpointEndsItsEpoch(t *testing.T) {
-	for _, at := range []string{"*endpoint.accepted", "*endpoint.handed", "*endpoint.railsChanged", "*rail.Broke", "rma.Get"} {
+	for _, at := range []string{"*endpoint.accepted", "*endpoint.handed", "*endpoint.railsChanged", "*rail.Broke"} {
 		for _, after := range []bool{false, true} {
 			t.Run(fmt.Sprint(at, " after ", after), func(t *testing.T) {
 				virtually(t, func(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"railyard/endpoint/internal/rmaport"
 	"railyard/endpoint/session"
 	"railyard/internal/paths"
 	"railyard/rail"
@@ -25,17 +26,15 @@ type Endpoint struct {
 	address string // the peer node's, as in its PIDs
 	log     *zap.Logger
 	policy  supervision.Policy
-	pid     *actor.PID
+	pid     *actor.PID    // the endpoint actor
+	port    *rmaport.Port // what applications know as its PID
 	root    *actor.RootContext
 
 	// consumed collects window bytes to give back at the next occasion.
 	consumed atomic.Uint64
 	// starting counts operations on their way to the actor; it ends only when there are none.
 	starting atomic.Int64
-	// asked are the open operations that actors asked for, by their own numbers.
-	// Owner: the endpoint actor's turn; they outlive its restart.
-	asked  map[asker]*operation
-	linked linked
+	linked   linked
 	// probing is set while the peer's addresses are tried for Config.EndOnRefusal.
 	probing atomic.Bool
 
@@ -115,7 +114,7 @@ func newEndpoint(m *Manager, address string, opener bool) (*Endpoint, error) {
 	e := &Endpoint{
 		m: m, address: address, hs: handshakeState{opener: opener}, s: s, policy: policy, root: m.cfg.System.Root,
 		log: m.cfg.Logger.With(zap.String("peer", address)), waiting: m.now(), lastWork: -idleAfter,
-		pending: make(map[pendingKey]*link), carriers: make(map[pendingKey]*carrier), asked: make(map[asker]*operation),
+		pending: make(map[pendingKey]*link), carriers: make(map[pendingKey]*carrier),
 		ops:     operationTable{waiters: new(sync.Pool)},
 		signals: signals{up: make(chan struct{}), down: make(chan struct{}), room: make(chan struct{}), calm: make(chan struct{})},
 	}
@@ -142,9 +141,6 @@ func (e *Endpoint) Name() string {
 	}
 	return e.hs.peerName
 }
-
-// PID returns the actor that accepts [rma.Put], [rma.Get], [rma.Cancel], [rma.Flush] and their vectored forms.
-func (e *Endpoint) PID() *actor.PID { return e.pid }
 
 // Err returns nil while the endpoint accepts new work, and afterwards the reason why it ends.
 func (e *Endpoint) Err() error {
@@ -329,24 +325,6 @@ func (e *Endpoint) submit(message any) bool {
 	e.mu.Unlock()
 	e.root.Send(e.pid, message)
 	return true
-}
-
-// hand gives an operation to the actor. What it takes, a shutdown that begins now waits for.
-func (e *Endpoint) hand(o *operation, c *rma.OpConfig) error {
-	if o.s == nil {
-		o.s = new(session.Op)
-	}
-	o.describe(c)
-	e.mu.Lock()
-	if err := e.life.refusal(); err != nil {
-		e.mu.Unlock()
-		return err
-	}
-	e.starting.Add(1)
-	e.ops.handed = append(e.ops.handed, o.s)
-	e.mu.Unlock()
-	e.root.Send(e.pid, &handed{o: o})
-	return nil
 }
 
 // wakeAll closes the channel that some wait on, and makes the next one.

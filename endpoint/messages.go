@@ -79,14 +79,6 @@ type (
 	}
 	// railsChanged: a rail came, went, or fell silent.
 	railsChanged struct{ noLetter }
-	// completed: an operation that an actor asked for has ended.
-	completed struct {
-		ticket
-		o   *operation
-		err error
-		// told: its Done has been sent.
-		told bool
-	}
 	// peerLeft: the peer said goodbye. peerLeaves: it refuses a rail since it is about to.
 	// peerRestarted: another incarnation answers, and the old one is silent.
 	// sessionLost: the peer does not know our session any more.
@@ -127,11 +119,3 @@ type noLetter struct{}
 
 // IgnoreDeadLetterLogging implements actor.IgnoreDeadLetterLogging.
 func (noLetter) IgnoreDeadLetterLogging() {}
-
-// asker names an operation that an actor asked for by its own number.
-type asker struct {
-	pid string
-	id  uint64
-}
-
-func askerOf(pid *actor.PID, id uint64) asker { return asker{pid.GetAddress() + "/" + pid.GetId(), id} }

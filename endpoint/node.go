@@ -1,11 +1,14 @@
 package endpoint
 
 import (
+	"cmp"
 	"fmt"
+	"sync"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"railyard/endpoint/internal/rmaport"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -13,6 +16,8 @@ import (
 // nodeActor is the parent of a node's endpoint actors, and judges their bugs.
 type nodeActor struct {
 	m *Manager
+	// ports returns the same table after a restart of this actor.
+	ports func() *rmaport.Table
 	// endpoints are those whose actor is there, by its id: some have ended already.
 	endpoints map[string]*Endpoint
 	sup       actor.Supervisor
@@ -25,7 +30,8 @@ func (m *Manager) spawn() error {
 		return err
 	}
 	m.watcher = m.cfg.System.Root.SpawnPrefix(devices, "railyard-devices-")
-	props := actor.PropsFromProducer(func() actor.Actor { return &nodeActor{m: m, endpoints: make(map[string]*Endpoint)} })
+	ports := sync.OnceValue(func() *rmaport.Table { return rmaport.NewTable(m.cfg.System, m.node, m.log) })
+	props := actor.PropsFromProducer(func() actor.Actor { return &nodeActor{m: m, ports: ports, endpoints: make(map[string]*Endpoint)} })
 	m.node = m.cfg.System.Root.SpawnPrefix(props, "railyard-")
 	return nil
 }
@@ -39,11 +45,15 @@ func (n *nodeActor) Receive(ctx actor.Context) {
 			// A bug in a rail actor costs its generation: it starts again, however often.
 			actor.WithSupervisor(actor.NewRestartingStrategy()))
 		m.e.pid = ctx.SpawnPrefix(props, "endpoint-")
+		m.e.port = n.ports().Open(m.e.pid, m.e.startRequested)
 		n.endpoints[m.e.pid.GetId()] = m.e
 		ctx.Respond(&spawned{})
 	case *rail.CardsChanged:
 		n.m.nics.Rescan()
 	case *actor.Terminated:
+		if e := n.endpoints[m.Who.GetId()]; e != nil {
+			e.port.Close(cmp.Or(e.Err(), rma.ErrEndpointDown))
+		}
 		delete(n.endpoints, m.Who.GetId())
 	case *revive:
 		if n.endpoints[m.child.GetId()] != nil { // a stopped actor must not be restarted: it would rise as a ghost
@@ -63,33 +73,25 @@ func (n *nodeActor) HandleFailure(system *actor.ActorSystem, sup actor.Superviso
 	if e == nil {
 		return
 	}
-	_, message, sender := actor.UnwrapEnvelope(message)
+	message = actor.UnwrapEnvelopeMessage(message)
 	n.m.log.Error("internal panic in the endpoint actor; closing the endpoint", zap.String("peer", e.address),
 		zap.Any("panic", reason), zap.String("message", fmt.Sprintf("%T", message)))
 	cause := fmt.Errorf("internal panic in the endpoint (%v): %w", reason, rma.ErrEndpointDown)
 	root, self := system.Root, n.m.node
 	e.depart(cause, func() {
-		e.cleanUp(message, sender, rma.Unknown(cause))
+		e.cleanUp(message, rma.Unknown(cause))
 		root.Send(self, &revive{child: child})
 	})
 }
 
 // cleanUp takes care of the message at which the endpoint's actor had a bug, once the epoch is over. How far its service
 // had got is not known: nobody may wait for it in vain, and nobody be told twice.
-func (e *Endpoint) cleanUp(message any, sender *actor.PID, cause error) {
+func (e *Endpoint) cleanUp(message any, cause error) {
 	switch m := message.(type) {
 	case *handed:
 		m.o.complete(e, cause)
 	case *accepted:
 		e.discard(m)
-	case *completed:
-		if !m.told {
-			e.root.Send(m.o.by.pid, &rma.Done{ID: m.o.by.id, Err: m.err})
-		}
-	default:
-		if id, c, ok := asks(message); ok && sender != nil && e.asked[askerOf(sender, id)] == nil {
-			e.root.Send(sender, &rma.Done{ID: id, Err: &rma.OpError{Op: c.Kind.String(), Err: cause}})
-		}
 	}
 	if t, ok := message.(counted); ok {
 		e.served(t)

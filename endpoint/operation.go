@@ -21,15 +21,9 @@ type operation struct {
 	// s is the session's record: from take on, until the operation has completed and the record may be another's. What needs a
 	// notification, or goes through the actor, has it earlier. Owner: Endpoint.mu, from take on.
 	s *session.Op
-	// by is the actor that asked by message; nil: none.
-	by     *client
+	// done takes the result of an operation that was requested by message. It is nil for any other.
+	done   func(error)
 	waiter atomic.Pointer[waiter]
-}
-
-// client is an actor that asked for an operation by message, and its own number for it.
-type client struct {
-	pid *actor.PID
-	id  uint64
 }
 
 var opNames = map[rma.OpKind]string{rma.PutOp: "put", rma.GetOp: "get", rma.FlushOp: "flush"}
@@ -41,8 +35,8 @@ func (o *operation) complete(e *Endpoint, err error) {
 	}
 	first := o.Complete(err)
 	o.wake()
-	if first && o.by != nil {
-		e.root.Send(e.pid, &completed{o: o, err: err})
+	if first && o.done != nil {
+		o.done(err)
 	}
 }
 
@@ -148,7 +142,7 @@ func (o *operationTable) spareRecord() *session.Op {
 // False: it is to be done without the lock, which is held here.
 func (e *Endpoint) endAtOnce(f *session.Effect) bool {
 	o := f.Op.User.(*operation)
-	if f.Err != nil || o.by != nil || o.waiter.Load() != nil || o.Awaited() {
+	if f.Err != nil || o.done != nil || o.waiter.Load() != nil || o.Awaited() {
 		return false
 	}
 	o.Complete(nil)
@@ -168,17 +162,6 @@ func (e *Endpoint) reuse(r *session.Op) {
 		*r = session.Op{}
 		e.ops.freeOps = append(e.ops.freeOps, r)
 	}
-}
-
-// newOperationSafely is newOperation for the endpoint's actor: a panic of what serializes an application's message is that
-// operation's error, and no bug of the endpoint.
-func (e *Endpoint) newOperationSafely(c *rma.OpConfig) (o *operation, err error) {
-	defer func() {
-		if value := recover(); value != nil {
-			err = fmt.Errorf("panic while serializing a notification: %v", value)
-		}
-	}()
-	return e.newOperation(c)
 }
 
 // start makes an operation and begins it. One that others are ordered by goes through the endpoint's actor: behind what actors
@@ -260,22 +243,27 @@ func (e *Endpoint) StartGet(key rma.Key, offset uint64, dst []byte, opts ...rma.
 // confirm that within Config.CancelWait, it wraps [rma.ErrOutcomeUnknown] instead, and the put may still land. If the cancel came
 // too late, Put returns nil.
 func (e *Endpoint) Put(ctx context.Context, key rma.Key, offset uint64, data []byte, opts ...rma.Option) error {
-	return e.finish(ctx, e.start(&rma.OpConfig{Kind: rma.PutOp, Key: key, Offset: offset, Data: data}, opts...))
+	return e.run(ctx, &rma.OpConfig{Kind: rma.PutOp, Key: key, Offset: offset, Data: data}, opts...)
 }
 
 // Get reads into dst from offset in the region of key, and waits for completion. If ctx ends first, the get is canceled. Nothing
 // is written to dst after Get returns.
 func (e *Endpoint) Get(ctx context.Context, key rma.Key, offset uint64, dst []byte, opts ...rma.Option) error {
-	return e.finish(ctx, e.start(&rma.OpConfig{Kind: rma.GetOp, Key: key, Offset: offset, Data: dst}, opts...))
+	return e.run(ctx, &rma.OpConfig{Kind: rma.GetOp, Key: key, Offset: offset, Data: dst}, opts...)
 }
 
 // Flush waits until all earlier operations have completed, successfully or not, and all earlier messages have been delivered or
 // reported as undelivered.
 func (e *Endpoint) Flush(ctx context.Context) error {
-	return e.finish(ctx, e.start(&rma.OpConfig{Kind: rma.FlushOp}))
+	return e.run(ctx, &rma.OpConfig{Kind: rma.FlushOp})
 }
 
-func (e *Endpoint) finish(ctx context.Context, op *operation) error {
+// run starts an operation and waits for it. If ctx ends first, it cancels the operation.
+func (e *Endpoint) run(ctx context.Context, c *rma.OpConfig, opts ...rma.Option) error {
+	if err := ctx.Err(); err != nil { // once sent, it could only be canceled with the peer's help
+		return fmt.Errorf("%w: %w", &rma.OpError{Op: c.Kind.String(), Err: rma.ErrCanceled}, err)
+	}
+	op := e.start(c, opts...)
 	if op.await(ctx.Done()); op.Finished() {
 		return op.Err()
 	}
@@ -287,24 +275,4 @@ func (e *Endpoint) finish(ctx context.Context, op *operation) error {
 		return err
 	}
 	return fmt.Errorf("%w: %w", op.Err(), ctx.Err())
-}
-
-// CancelOp implements rma.Canceler: an operation takes itself back.
-func (o *operation) CancelOp(ctx context.Context, op *rma.Op) error {
-	e := o.e
-	if !e.submit(&takeBack{o: o}) {
-		<-op.Done() // the endpoint has ended, and completes everything
-		return nil
-	}
-	select {
-	case <-op.Done():
-		return nil
-	case <-ctx.Done():
-	}
-	if !e.submit(&abandon{o: o}) {
-		<-op.Done()
-		return nil
-	}
-	<-op.Done()
-	return nil
 }

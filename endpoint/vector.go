@@ -23,25 +23,10 @@ func (e *Endpoint) StartGetV(key rma.Key, pieces []rma.Piece, opts ...rma.Option
 
 // PutV calls StartPutV and waits, like Put.
 func (e *Endpoint) PutV(ctx context.Context, key rma.Key, pieces []rma.Piece, opts ...rma.Option) error {
-	return e.finish(ctx, e.start(&rma.OpConfig{Kind: rma.PutOp, Key: key, Pieces: pieces}, opts...))
+	return e.run(ctx, &rma.OpConfig{Kind: rma.PutOp, Key: key, Pieces: pieces}, opts...)
 }
 
 // GetV calls StartGetV and waits, like Get.
 func (e *Endpoint) GetV(ctx context.Context, key rma.Key, pieces []rma.Piece, opts ...rma.Option) error {
-	return e.finish(ctx, e.start(&rma.OpConfig{Kind: rma.GetOp, Key: key, Pieces: pieces}, opts...))
-}
-
-// asksVectored is asks for the vectored operations.
-func asksVectored(message any) (id uint64, c rma.OpConfig, ok bool) {
-	switch m := message.(type) {
-	case rma.PutV:
-		return asksVectored(&m)
-	case rma.GetV:
-		return asksVectored(&m)
-	case *rma.PutV:
-		return m.ID, rma.OpConfig{Kind: rma.PutOp, Key: m.Key, Pieces: m.Pieces, Options: rma.Apply(m.Options)}, true
-	case *rma.GetV:
-		return m.ID, rma.OpConfig{Kind: rma.GetOp, Key: m.Key, Pieces: m.Pieces, Options: rma.Apply(m.Options)}, true
-	}
-	return 0, rma.OpConfig{}, false
+	return e.run(ctx, &rma.OpConfig{Kind: rma.GetOp, Key: key, Pieces: pieces}, opts...)
 }

@@ -1,9 +1,16 @@
 package rma
 
-import "fmt"
+import (
+	"errors"
+	"fmt"
+)
 
 // Messages that an actor sends with Request to an endpoint's PID, to run operations without blocking. They never leave the
-// process. Each Put, Get and Flush gets exactly one Done with its ID, which must be unique among the sender's pending operations.
+// process. Each Put, Get and Flush gets exactly one Done with its ID, which must be unique among the sender's pending operations
+// (ErrDuplicateID). That also holds after the endpoint has ended.
+//
+// An operation ends with its sender. It is canceled if the actor stops or is restarted, or if the sender is a future that times out.
+// The Done for a stopped actor is a dead letter, and a restarted one gets Orphaned instead.
 type (
 	// Put writes Data at Offset in the region of Key. Do not modify Data before Done.
 	Put struct {
@@ -30,7 +37,16 @@ type (
 		ID  uint64
 		Err error
 	}
+	// Orphaned replaces the Done of an operation that the actor requested before it was restarted. The operation's buffer is free.
+	// The new incarnation may use the same ID at once, and never mistakes this result for its own.
+	Orphaned struct {
+		ID  uint64
+		Err error
+	}
 )
+
+// ErrDuplicateID means that the sender already has a pending operation with that ID at the endpoint. Nothing was started.
+var ErrDuplicateID = errors.New("rma: operation ID is already in use")
 
 // String omits the data, since dead letters are logged.
 func (m Put) String() string {

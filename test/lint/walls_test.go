@@ -51,6 +51,7 @@ var library = map[string]wall{
 	"endpoint/internal/errs":      {own: []string{"rail"}},
 	"endpoint/internal/nics":      {own: []string{"endpoint/internal/errs", "rail", "wire"}, modules: []string{zap}},
 	"endpoint/internal/locate":    {own: []string{"endpoint/internal/errs", "rail", "wire"}},
+	"endpoint/internal/rmaport":   {own: []string{"rma"}, modules: []string{protoactor, zap}},
 	"endpoint/internal/admission": {own: []string{"rail"}, modules: []string{"golang.org/x/time"}},
 	"endpoint": {own: []string{"internal/railset", "endpoint/session", "rail", "rma", "wire", "supervision"},
 		modules: []string{protoactor, zap}},

@@ -1,0 +1,106 @@
+package endpoint
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"railyard/endpoint/session"
+	"railyard/rma"
+)
+
+// Operations that actors request by message pass through the endpoint actor, and so do flushes, fences and cancels. The actor's mailbox
+// keeps them in order.
+
+// PID returns the process that accepts [rma.Put], [rma.Get], [rma.Cancel], [rma.Flush] and their vectored forms. It answers them even
+// after the endpoint has ended. Its watchers get Terminated then.
+func (e *Endpoint) PID() *actor.PID { return e.port.PID() }
+
+// startRequested starts an operation that was requested by message. It is an rmaport.StartFunc.
+func (e *Endpoint) startRequested(c *rma.OpConfig, done func(error)) (cancel func()) {
+	o, err := e.newOperationSafely(c)
+	if err == nil {
+		o.done = done
+		err = e.hand(o, c)
+	}
+	if err != nil {
+		done(&rma.OpError{Op: c.Kind.String(), Err: err})
+		return func() {}
+	}
+	return func() {
+		if !e.submit(&takeBack{o: o}) || o.Finished() {
+			return
+		}
+		time.AfterFunc(e.m.cfg.CancelWait, func() { // without the peer's confirmation by then, the outcome is unknown
+			if !o.Finished() {
+				e.submit(&abandon{o: o})
+			}
+		})
+	}
+}
+
+// newOperationSafely is newOperation, but a panic in the notification's serializer fails only this operation.
+func (e *Endpoint) newOperationSafely(c *rma.OpConfig) (o *operation, err error) {
+	defer func() {
+		if value := recover(); value != nil {
+			err = fmt.Errorf("panic while serializing a notification: %v", value)
+		}
+	}()
+	return e.newOperation(c)
+}
+
+// hand queues an operation for the endpoint actor. From here on Shutdown waits for it, and its buffer counts as in use.
+func (e *Endpoint) hand(o *operation, c *rma.OpConfig) error {
+	if o.s == nil {
+		o.s = new(session.Op)
+	}
+	o.describe(c)
+	e.mu.Lock()
+	if err := e.life.refusal(); err != nil {
+		e.mu.Unlock()
+		return err
+	}
+	e.starting.Add(1)
+	e.ops.handed = append(e.ops.handed, o.s)
+	e.mu.Unlock()
+	e.root.Send(e.pid, &handed{o: o})
+	return nil
+}
+
+// beginHanded passes an operation from the actor's mailbox to the session.
+func (e *Endpoint) beginHanded(o *operation) {
+	if _, err := e.begin(o, nil); err != nil {
+		o.complete(e, err)
+	}
+}
+
+// CancelOp implements rma.Canceler. An endpoint that has ended completes every operation by itself.
+func (o *operation) CancelOp(ctx context.Context, op *rma.Op) error {
+	if o.e.submit(&takeBack{o: o}) {
+		select {
+		case <-op.Done():
+		case <-ctx.Done():
+			o.e.submit(&abandon{o: o})
+		}
+	}
+	<-op.Done()
+	return nil
+}
+
+// cancel asks the session to cancel an operation.
+func (e *Endpoint) cancel(o *operation) { e.ifOpen(o, (*session.Session).Cancel) }
+
+// abandon stops waiting for the peer to confirm a cancel.
+func (e *Endpoint) abandon(o *operation) { e.ifOpen(o, (*session.Session).Abandon) }
+
+// ifOpen calls a method of the session for an operation that still has its record. After a panic in the session nothing may complete
+// early, because connections may still use the operation's memory.
+func (e *Endpoint) ifOpen(o *operation, call func(*session.Session, time.Duration, *session.Op)) {
+	e.locked(func(now time.Duration) {
+		if !e.life.panicked() && o.s != nil {
+			call(e.s, now, o.s)
+		}
+	})
+}
