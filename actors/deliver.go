@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"github.com/asynkron/protoactor-go/remote"
 	"go.uber.org/zap"
 
 	"railyard/actors/internal/codec"
@@ -18,7 +17,6 @@ import (
 	"railyard/endpoint"
 	"railyard/endpoint/session"
 	"railyard/rail"
-	"railyard/rma"
 )
 
 // ErrBadMessage means that a message from a peer lacks a required field.
@@ -34,9 +32,9 @@ const reservedPrefix = "railyard-$"
 // watchType is the name of the messages that Watch sends.
 const watchType = "actor.Watch"
 
-// Deliver implements [endpoint.Host]; applications do not call it. It runs in a connection's reader and never blocks. An invalid
-// message does not affect the others.
-func (n *Node) Deliver(from *endpoint.Endpoint, batch []session.Delivery) {
+// deliver posts a peer's messages to their actors. It runs in a connection's reader and never blocks. An invalid message does not
+// affect the others.
+func (n *Node) deliver(from *endpoint.Endpoint, batch []session.Delivery) {
 	n.awaitStart()
 	p := posting{node: n, from: from}
 	defer p.start()
@@ -161,6 +159,9 @@ func (n *Node) deliverReserved(from *endpoint.Endpoint, d *session.Delivery) err
 		}
 		return nil
 	case d.Target.S == noticeTarget:
+		if n.receiveForwardNotice(from, d) {
+			return nil
+		}
 		if err := n.refusedThere(from, d.Payload); err != nil {
 			n.log.Debug("refusal notice dropped", zap.String("peer", from.Address()), zap.Error(err))
 		}
@@ -217,8 +218,7 @@ func (n *Node) refuse(from *endpoint.Endpoint, d *session.Delivery, cause error)
 		Cause: fmt.Errorf("message for %q: %w", d.Target.String(), cause)})
 	n.log.Debug("message refused", zap.String("peer", from.Address()),
 		zap.Stringer("target", d.Target), zap.Error(cause))
-	n.system.DeadLetter.SendUserMessage(n.system.NewLocalPID(d.Target.String()),
-		&actor.MessageEnvelope{Message: u, Sender: n.senderOfDelivery(d)})
+	n.deadLetter(n.system.NewLocalPID(d.Target.String()), u, n.senderOfDelivery(d), cause)
 	n.refuseWatch(d)
 	n.tellRefused(from, d, cause)
 }
@@ -233,44 +233,6 @@ func (n *Node) refuseWatch(d *session.Delivery) {
 		who := &actor.Terminated{Who: actor.NewPID(n.address, d.Target.String()), Why: actor.TerminatedReason_NotFound}
 		n.peer(w.Watcher.Address).process(w.Watcher.Id).SendSystemMessage(w.Watcher, who)
 	}
-}
-
-// EndpointUp implements endpoint.Host.
-func (n *Node) EndpointUp(e *endpoint.Endpoint) {
-	n.books.open(e)
-	tellConnected(n.system, e.Address())
-}
-
-// EndpointDown implements endpoint.Host.
-func (n *Node) EndpointDown(e *endpoint.Endpoint, cause error) {
-	n.awaitStart()
-	n.watches.down(e)
-	n.futures.down(e)
-	n.watched.down(e)
-	n.inlets.Down(e)
-	n.streams.Down(e, cause)
-	n.books.close(e)
-	n.system.EventStream.Publish(&remote.EndpointTerminatedEvent{Address: e.Address()})
-}
-
-// Marshal implements endpoint.Host.
-func (n *Node) Marshal(pid rma.PID, message any) (*endpoint.Outgoing, error) {
-	if pid == nil || pid.GetId() == "" {
-		return nil, fmt.Errorf("notify: %w", ErrNoTarget)
-	}
-	if o := stream.Notification(pid.GetId(), message); o != nil {
-		return o, nil
-	}
-	if address := pid.GetAddress(); address != "" && n.isLocal(address) {
-		return nil, fmt.Errorf("notify %s, a local actor: %w", pid.GetId(), endpoint.ErrWrongNode)
-	}
-	l := letterOf(message)
-	o := new(outgoing)
-	if err := n.peer(pid.GetAddress()).process(pid.GetId()).prepare(o, l); err != nil {
-		return nil, fmt.Errorf("notify %s/%s: %w", pid.GetAddress(), pid.GetId(), err)
-	}
-	o.Sender = nil
-	return &o.Outgoing, nil
 }
 
 // senderPID makes the PID of "address/id".

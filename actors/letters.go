@@ -7,9 +7,10 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors/internal/codec"
-	"railyard/actors/internal/flow"
 	"railyard/actors/internal/stream"
 	"railyard/endpoint"
+	"railyard/internal/protoactor"
+	"railyard/rma"
 	"railyard/wire"
 )
 
@@ -28,7 +29,10 @@ func letterOf(message any) letter {
 }
 
 // MessageUndelivered is published on the sender's EventStream for each remote message that did not, or may not have, reached its
-// target. The dead letter for that message follows.
+// target. A dead letter event for that message follows.
+//
+// The sender of a request that did not reach its target gets an actor.DeadLetterResponse. If the request may have run, a local actor
+// gets this value instead, and a future fails with Cause.
 type MessageUndelivered struct {
 	// Target and Sender are the message's PIDs. Sender may be nil.
 	Target, Sender *actor.PID
@@ -53,43 +57,70 @@ func (u *Undecoded) String() string {
 	return fmt.Sprintf("undecoded message(type %q, %d bytes): %v", u.Type, u.Size, u.Cause)
 }
 
-// undelivered makes a dead letter of a message that does not leave this node, with the cause beside
-// it. The dead letter process answers the sender, as it does for local ones; but not a future that has been answered, as it is where its
-// endpoint ends with the message: protoactor's futures take one answer, and a second may change what is being read.
+// undelivered reports a message that will not be sent, or not again, to the EventStream and to its sender.
 func (n *Node) undelivered(target *actor.PID, l letter, cause error) {
-	n.system.EventStream.Publish(
-		&MessageUndelivered{Target: target, Sender: l.sender, Message: l.message, Cause: cause})
-	if l.system {
-		n.system.DeadLetter.SendSystemMessage(target, l.message)
+	if isSpawnCancel(l.message) {
+		n.spawns.park(l.sender.GetId())
 		return
 	}
-	tell := func() {
-		n.system.DeadLetter.SendUserMessage(target, &actor.MessageEnvelope{Message: l.message, Sender: l.sender})
-	}
+	report := &MessageUndelivered{Target: target, Sender: l.sender, Message: l.message, Cause: cause}
+	n.system.EventStream.Publish(report)
 	switch {
-	case n.isOurFuture(l.sender):
-		if n.futures.fail(l.sender.Id, tell) {
-			return
+	case l.system:
+		n.system.DeadLetter.SendSystemMessage(target, l.message)
+	case errors.Is(cause, rma.ErrOutcomeUnknown):
+		n.tellUnknown(report)
+		n.deadLetter(target, l.message, nil, cause)
+	default:
+		n.deadLetter(target, l.message, l.sender, cause)
+	}
+}
+
+// tellUnknown tells the sender of a request that it may have run. A DeadLetterResponse would invite a retry.
+func (n *Node) tellUnknown(report *MessageUndelivered) {
+	switch sender := report.Sender; {
+	case n.isOurFuture(sender):
+		n.futures.failUnknown(sender.Id, notForwarded, report.Cause)
+	case n.isForeignFuture(sender):
+		n.notifyRequester(sender, forwardUnknownType)
+	case sender != nil && n.isLocal(sender.Address):
+		n.inlets.PostUser(sender.Id, report)
+	}
+}
+
+// deadLetter publishes a dead letter. Protoactor answers its sender, which may be nil, in the calling goroutine. A local sender that
+// could block that goroutine is therefore left out of the event, and answered apart.
+func (n *Node) deadLetter(target *actor.PID, message any, sender *actor.PID, cause error) {
+	publish := func(sender *actor.PID) {
+		n.system.DeadLetter.SendUserMessage(target, &actor.MessageEnvelope{Message: message, Sender: sender})
+	}
+	if sender == nil || !n.isLocal(sender.Address) {
+		publish(sender)
+		return
+	}
+	if isFuture(sender.Id) {
+		told := n.futures.fail(sender.Id, anyRequest, func(future actor.Process) {
+			if own, ok := future.(ownFuture); ok {
+				publish(nil)
+				own.fail(cause)
+			} else {
+				publish(sender)
+			}
+		})
+		if !told { // it has its one result
+			publish(nil)
 		}
-		l.sender = nil
-	case n.mayBlock(l.sender): // its own Receive may be the caller, so its mailbox would never drain
-		n.inlets.PostUser(l.sender.Id, &actor.DeadLetterResponse{Target: target})
-		l.sender = nil
+		return
 	}
-	tell()
+	if p, alive := n.system.ProcessRegistry.GetLocal(sender.Id); alive && !protoactor.Prompt(p) {
+		n.inlets.PostUser(sender.Id, &actor.DeadLetterResponse{Target: target})
+		sender = nil
+	}
+	publish(sender)
 }
 
-// mayBlock reports whether the PID, which may be nil, is a local actor with a bounded mailbox.
-func (n *Node) mayBlock(pid *actor.PID) bool {
-	if pid == nil || !n.isLocal(pid.Address) {
-		return false
-	}
-	p, ok := n.system.ProcessRegistry.GetLocal(pid.Id)
-	return ok && flow.Bounded(p)
-}
-
-// Undelivered implements [endpoint.Host]; applications do not call it.
-func (n *Node) Undelivered(to *endpoint.Endpoint, m *endpoint.Outgoing, err error) {
+// returned handles a message that an endpoint, or the wait for one, has given up.
+func (n *Node) returned(to *endpoint.Endpoint, m *endpoint.Outgoing, err error) {
 	n.awaitStart()
 	if stream.IsTarget(m.Target.S) || m.Target.S == noticeTarget {
 		return // both ends learn that the endpoint has ended; what was refused is a dead letter here already

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
+	"sort"
 	"strings"
 	"sync"
 	"unsafe"
@@ -19,9 +21,24 @@ var ErrAlloc = errors.New("actors: cannot allocate memory")
 
 // arena is the node's memory outside the Go heap.
 type arena struct {
-	mu     sync.Mutex
-	live   map[mem.Span]allocation
+	mu     sync.RWMutex
+	live   []allocation // by descending address, the order in which the kernel usually maps them
 	closed bool
+}
+
+// find returns the index of the allocation in which b starts, or else the index at which that would be. Called with the lock held.
+func (a *arena) find(b []byte) (i int, found bool) {
+	start := mem.Of(b).Start
+	i = sort.Search(len(a.live), func(i int) bool { return mem.Of(a.live[i].pages).Start <= start })
+	return i, i < len(a.live) && start < mem.Of(a.live[i].pages).End
+}
+
+// contains reports whether b is memory from Alloc.
+func (a *arena) contains(b []byte) bool {
+	a.mu.RLock()
+	defer a.mu.RUnlock()
+	_, found := a.find(b)
+	return found
 }
 
 // alloc maps size bytes of zeros.
@@ -42,11 +59,9 @@ func (a *arena) alloc(size int, regions *rma.Table) ([]byte, error) {
 			ErrAlloc, size, err)
 	}
 	inLargePages(pages)
-	if a.live == nil {
-		a.live = make(map[mem.Span]allocation)
-	}
 	buf := pages[:size:size]
-	a.live[mem.Of(buf)] = allocation{pages, regions.Local(buf)}
+	i, _ := a.find(buf)
+	a.live = slices.Insert(a.live, i, allocation{pages, regions.Local(buf)})
 	return buf, nil
 }
 

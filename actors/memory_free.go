@@ -3,6 +3,7 @@ package actors
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"golang.org/x/sys/unix"
 
@@ -35,8 +36,9 @@ func (a allocation) free() error {
 
 // Free unmaps memory from Alloc. buf must start where the allocation starts and have its capacity. Nobody may touch it afterwards.
 //
-// It returns ErrInUse, and frees nothing, while any part is registered or belongs to an open put or get. An operation that is requested
-// by message is open only once the endpoint has received that, so wait for its rma.Done. Other errors: ErrNotAllocated.
+// It returns ErrInUse, and frees nothing, while any part is registered or belongs to a put or get that has not completed, even one
+// that was requested by message and is still queued. Remote messages and notifications hold copies of such memory, so they do not keep
+// it in use. A message to a local actor is not copied, and Free does not know of it. Other errors: ErrNotAllocated.
 func (n *Node) Free(buf []byte) error {
 	a, err := n.memory.take(buf[:cap(buf)], n.manager().InUse)
 	if err != nil {
@@ -49,13 +51,14 @@ func (n *Node) Free(buf []byte) error {
 func (a *arena) take(buf []byte, inUse func([]byte) bool) (allocation, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	found, ok := a.live[mem.Of(buf)]
+	i, ok := a.find(buf)
 	switch {
-	case !ok:
-		return found, ErrNotAllocated
+	case !ok || mem.Of(buf) != mem.Of(a.live[i].local.Bytes()):
+		return allocation{}, ErrNotAllocated
 	case inUse(buf):
-		return found, ErrInUse
+		return allocation{}, ErrInUse
 	}
-	delete(a.live, mem.Of(buf))
+	found := a.live[i]
+	a.live = slices.Delete(a.live, i, i+1)
 	return found, nil
 }

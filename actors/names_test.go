@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"railyard/endpoint"
+	"railyard/internal/protoactor"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -80,7 +81,7 @@ func TestNotifyChecksTheAddress(t *testing.T) {
 	put := func(address string) error {
 		return e.Put(testContext(t), region.Key(), 0, []byte{1}, rma.Notify(actor.NewPID(address, "sink"), text(address)))
 	}
-	for _, address := range []string{a.Address(), protoactorLocal, byHostName(a.Address()), third.Address()} {
+	for _, address := range []string{a.Address(), protoactor.NoHost, byHostName(a.Address()), third.Address()} {
 		require.ErrorIs(t, put(address), endpoint.ErrWrongNode, address)
 	}
 	content := []byte{9}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"github.com/asynkron/protoactor-go/extensions"
 	"go.uber.org/zap"
 
 	"railyard/actors/internal/cache"
@@ -36,12 +35,18 @@ var ErrOverflow = endpoint.ErrOverflow
 // ErrProtoactor means that this version of protoactor-go lacks the private fields that flow control reads.
 var ErrProtoactor = errors.New("actors: unsupported protoactor-go version (use the one in Railyard's go.mod)")
 
-// protoactorLocal is the address of PIDs made before the system had one.
-const protoactorLocal = "nonhost"
-
 // Node connects an actor system to the network. Create it with [Start], and release it with [Node.Shutdown]. It is safe for
 // concurrent use.
+//
+//   - Messages: [Node.Address], [Node.Send], [Node.Spawn], [Node.SpawnNamed], [Node.AddPeer]
+//   - Puts and gets: [Node.Connect], [Node.Register], [Node.Alloc], [Node.Free]
+//   - Streams: [Node.Listen], [Node.Dial]
+//   - Operations: [Node.Events], [Node.Snapshot], [Node.Flow], [Node.Drain], [Node.Shutdown]
+//
+// The methods Deliver, Marshal, Undelivered, EndpointUp, EndpointDown and ExtensionID still exist, but are deprecated plumbing.
 type Node struct {
+	deprecatedHost
+
 	system *actor.ActorSystem
 	cfg    Config
 	log    *zap.Logger
@@ -68,6 +73,8 @@ type Node struct {
 	watches watches
 	watched watched
 	futures futures
+	spawns  spawnCalls
+	bounded boundedSends
 	// activator spawns for peers; spawning counts their requests that wait for it.
 	activator *actor.PID
 	spawning  atomic.Int64
@@ -78,13 +85,6 @@ type Node struct {
 	stopping  bool
 	ending    ending
 }
-
-var _ endpoint.Host = (*Node)(nil)
-
-var extensionID = extensions.NextExtensionID()
-
-// ExtensionID registers the node as an extension of its actor system; applications do not call it.
-func (n *Node) ExtensionID() extensions.ExtensionID { return extensionID }
 
 // starting lets one Start at a time look whether a system is free.
 var starting sync.Mutex
@@ -135,7 +135,9 @@ func newNode(system *actor.ActorSystem, cfg Config) *Node {
 	n.streams = stream.NewTable(n, stream.Config{Window: cfg.StreamWindow, MaxStreams: cfg.MaxStreams, DialWait: cfg.SendWait, Go: n.track})
 	n.watches = watches{node: n, byName: make(map[watchName][]*watch), sweepAt: minSweep}
 	n.watched = watched{node: n, by: make(map[string]map[watchedPair]*endpoint.Endpoint)}
-	n.futures = futures{node: n, waiting: make(map[string]*endpoint.Receipt), sweepAt: minSweep}
+	n.futures = futures{node: n, waiting: make(map[string]*request), sweepAt: minSweep}
+	n.spawns = spawnCalls{node: n, calls: make(map[string]*spawnCall)}
+	n.deprecatedHost = host{n}
 	n.inlets = flow.NewTable(&flow.Node{
 		System: system, LocalID: n.names.local, IsLocal: n.isLocal, Ask: n.ask, Blame: n.blame, Go: n.track, Ended: n.ended,
 	})
@@ -162,7 +164,7 @@ func (n *Node) open() error {
 		return err
 	}
 	m, err := endpoint.Start(endpoint.Config{
-		System: n.system, Host: n, Kinds: kinds, Bindings: n.bindings(), Name: n.cfg.Name, Advertise: n.cfg.Advertise,
+		System: n.system, Host: host{n}, Kinds: kinds, Bindings: n.bindings(), Name: n.cfg.Name, Advertise: n.cfg.Advertise,
 		AcceptSecret: n.cfg.AcceptSecret, DisableFeatures: n.cfg.DisableFeatures,
 		Secret: n.cfg.Secret, TLS: n.cfg.TLS, RequireTLS: n.cfg.RequireTLS, Checksums: n.cfg.Checksums,
 		Peers: n.cfg.Peers, Marks: true, MaxOverflow: n.cfg.MaxOverflow, EndOnRefusal: n.cfg.EndOnRefusal, Links: n.cfg.links(),
@@ -176,7 +178,7 @@ func (n *Node) open() error {
 		return err
 	}
 	n.address = m.Address()
-	for _, name := range []string{"", protoactorLocal, n.address} {
+	for _, name := range []string{"", protoactor.NoHost, n.address} {
 		n.local[name] = struct{}{}
 	}
 	for _, b := range m.Listening() {
@@ -274,8 +276,8 @@ func (n *Node) Connect(ctx context.Context, address string) (*endpoint.Endpoint,
 	return n.manager().Connect(ctx, address)
 }
 
-// Send sends a message to any PID, and waits for flow-control credit until ctx ends. Use an actor.MessageEnvelope to add headers
-// or a sender.
+// Send sends a message to any PID, and waits until ctx ends for flow-control credit, or for space in a local bounded mailbox. Use an
+// actor.MessageEnvelope to add headers or a sender.
 //
 // If Send returns nil, the message is delivered exactly once or reported as a dead letter. Otherwise it was not sent and there is
 // no dead letter. Errors include [rma.ErrWindowFull], [rma.ErrTooLarge], [rma.ErrShutdown], [ErrNotProtobuf] and [ErrNoTarget].
@@ -284,8 +286,7 @@ func (n *Node) Send(ctx context.Context, pid *actor.PID, message any) error {
 		return ErrNoTarget
 	}
 	if n.isLocal(pid.Address) {
-		n.system.Root.Send(pid, message)
-		return nil
+		return n.sendLocal(ctx, pid, message)
 	}
 	return n.peer(pid.Address).process(pid.Id).sendWithin(ctx, letterOf(message))
 }

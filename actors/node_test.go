@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"railyard/internal/protoactor"
 	"railyard/rail"
 	"railyard/rail/verbs"
 	"railyard/rma"
@@ -83,7 +84,7 @@ func TestBadConfigsAreRefused(t *testing.T) {
 			}
 			require.Empty(t, seen[err.Error()], "two errors share a message")
 			seen[err.Error()] = name
-			require.Equal(t, protoactorLocal, sys.Address(), "the system is as it was")
+			require.Equal(t, protoactor.NoHost, sys.Address(), "the system is as it was")
 		})
 	}
 	_, err = Start(nil, loopback(1))

@@ -74,7 +74,7 @@ func (p *posting) answer(id string, messages []any) bool {
 	future := actor.Process(system.DeadLetter)
 	if p.node.futures.answered(id) {
 		future, _ = system.ProcessRegistry.GetLocal(id)
-		if _, own := future.(reply); len(messages) > 1 || !own && !protoactor.IsPlainFuture(future) {
+		if _, own := future.(ownFuture); len(messages) > 1 || !own && !protoactor.IsPlainFuture(future) {
 			return false
 		}
 		if !protoactor.SendsPlainly(system.Root) {

@@ -51,8 +51,8 @@ func newProcess(p *peer, id string) *process {
 	return &process{peer: p, id: id, target: *endpoint.NewRef(id)}
 }
 
-// SendUserMessage implements actor.Process. It waits, Config.SendWait at most, while the peer's
-// window is full.
+// SendUserMessage implements actor.Process. While the peer's window is full it waits, for Config.SendWait at most, and no longer
+// than a request's timeout.
 func (p *process) SendUserMessage(pid *actor.PID, message any) {
 	growStack(false)
 	o := takeOutgoing()
@@ -108,8 +108,11 @@ func (p *process) trySystem(l letter, receipt *endpoint.Receipt) error {
 // preparePlain is prepare for a plain Send: see Config.SendWait and Config.MaxOverflow.
 func (p *process) preparePlain(o *outgoing, message any) error {
 	l := letterOf(message)
-	o.Receipt, o.Overflow = p.expectAnswer(l), mustNotWait(l)
-	o.Patient = !o.Overflow
+	o.Receipt, o.Overflow = p.trackRequest(l), mustNotWait(l)
+	if o.Receipt != nil {
+		o.future = l.sender.Id
+	}
+	o.Patient = !o.Overflow && o.Receipt == nil // a pause for pacing would not end with the future
 	return p.prepare(o, l)
 }
 
@@ -118,7 +121,7 @@ func (p *process) preparePlain(o *outgoing, message any) error {
 // The functions from here down to the socket keep their frames within sendDepth: they leave errors and rare cases to others.
 func (p *process) send(o *outgoing) error {
 	err := p.peer.route.TrySend(&o.Outgoing)
-	if err != nil && o.Patient && errors.Is(err, rma.ErrWindowFull) {
+	if err != nil && !o.Overflow && errors.Is(err, rma.ErrWindowFull) {
 		err = p.sendWithCredit(o)
 	}
 	if err == nil && p.givenUp.Load() != 0 {
@@ -130,8 +133,14 @@ func (p *process) send(o *outgoing) error {
 // sendWithCredit waits for credit, and sends.
 func (p *process) sendWithCredit(o *outgoing) error {
 	n := p.peer.node
-	err := p.peer.route.Post(n.ctx, &o.Outgoing, p.patience(n.cfg.SendWait), n.inlets.Awaited)
-	if errors.Is(err, rma.ErrWindowFull) {
+	ctx := n.ctx
+	if o.future != "" {
+		var done context.CancelFunc
+		ctx, done = n.futures.context(ctx, o.future)
+		defer done()
+	}
+	err := p.peer.route.Post(ctx, &o.Outgoing, p.patience(n.cfg.SendWait), n.inlets.Awaited)
+	if errors.Is(err, rma.ErrWindowFull) && ctx.Err() == nil {
 		p.givenUp.Add(1)
 	}
 	return err
@@ -152,8 +161,19 @@ func (p *process) sendWithin(ctx context.Context, l letter) error {
 	if err := p.prepare(o, l); err != nil {
 		return err
 	}
-	o.Receipt, o.Patient = p.expectAnswer(l), true
+	o.Receipt, o.Patient = p.trackRequest(l), true
 	return p.peer.route.Send(ctx, &o.Outgoing)
+}
+
+// sendOrQueue sends one of the node's own messages. Without credit it is queued within Config.MaxOverflow.
+func (p *process) sendOrQueue(l letter) error {
+	o := takeOutgoing()
+	defer o.free()
+	if err := p.prepare(o, l); err != nil {
+		return err
+	}
+	o.Overflow = true
+	return p.peer.route.TrySend(&o.Outgoing)
 }
 
 // mustNotWait reports whether the message is one of the framework's replies. They are sent from goroutines that serve every peer.
@@ -165,10 +185,15 @@ func mustNotWait(l letter) bool {
 	return false
 }
 
-// expectAnswer returns the receipt for a request from a local future, or nil for any other message.
-func (p *process) expectAnswer(l letter) *endpoint.Receipt {
-	if n := p.peer.node; n.isOurFuture(l.sender) {
+// trackRequest returns the receipt for a request from a local future, or nil for any other message. If the request is forwarded for
+// another node's future, it notifies that node first: the next actor may reply, and this node leave, at any time after the send.
+func (p *process) trackRequest(l letter) *endpoint.Receipt {
+	switch n := p.peer.node; {
+	case l.sender == nil || !isFuture(l.sender.Id):
+	case n.isLocal(l.sender.Address):
 		return n.futures.expect(l.sender.Id)
+	default:
+		n.notifyRequester(l.sender, forwardedType)
 	}
 	return nil
 }
@@ -177,6 +202,7 @@ func (p *process) expectAnswer(l letter) *endpoint.Receipt {
 type outgoing struct {
 	endpoint.Outgoing
 	payload, headers []byte
+	future           string // the id of the local future that sends it, if any
 }
 
 var outgoings = sync.Pool{New: func() any { return new(outgoing) }}
@@ -186,7 +212,7 @@ func takeOutgoing() *outgoing { return outgoings.Get().(*outgoing) }
 // free gives the memory back. The endpoint keeps none of it: what is larger is in memory of its
 // own.
 func (o *outgoing) free() {
-	o.Outgoing = endpoint.Outgoing{}
+	o.Outgoing, o.future = endpoint.Outgoing{}, ""
 	outgoings.Put(o)
 }
 
@@ -262,7 +288,8 @@ func (p *process) writeSmall(o *outgoing, t *sentType, m proto.Message) (err err
 	return err
 }
 
-// writeWith is write by another serializer. The payload stays where that has it.
+// writeWith is write by another serializer. A large payload is sent from where the serializer has it, unless that is memory from
+// Alloc: Free may unmap it while the message is queued, or is referred to by a dead letter.
 func (p *process) writeWith(o *outgoing, s codec.Serializer, message any) error {
 	name, payload, err := p.peer.node.codec.Encode(s, message)
 	if err != nil {
@@ -270,6 +297,9 @@ func (p *process) writeWith(o *outgoing, s codec.Serializer, message any) error 
 	}
 	if len(payload) > maxMaxMessage {
 		return tooLarge(message, len(payload))
+	}
+	if len(payload) > wire.MaxInline && p.peer.node.memory.contains(payload) {
+		payload, o.Lent = append(p.peer.route.Buffer(len(payload))[:0], payload...), true
 	}
 	o.Payload, o.Type = payload, p.peer.typeName(name)
 	return nil

@@ -29,6 +29,20 @@ type ending struct {
 	err    error
 }
 
+// wait returns the result of the first Shutdown, unless ctx ends before there is one.
+func (e *ending) wait(ctx context.Context) error {
+	select {
+	case <-e.done:
+	case <-ctx.Done():
+	}
+	select {
+	case <-e.done:
+		return e.err
+	default:
+		return fmt.Errorf("an earlier Shutdown is in progress: %w: %w", rma.ErrShutdown, ctx.Err())
+	}
+}
+
 // Shutdown ends the node, in this order:
 //
 //  1. The actors that were spawned for peers process their mailboxes and stop, for up to half of ctx's time.
@@ -40,7 +54,7 @@ type ending struct {
 //
 // Any goroutine may call Shutdown. A spawned actor that calls it stops afterwards. An event subscriber that runs in one of the node's own
 // goroutines cannot wait for them: its call returns once peers are told, or with rma.ErrShutdown if it is not the first.
-// Other repeated calls return the result of the first.
+// Other repeated calls wait for the first until their own ctx ends, and return its result.
 func (n *Node) Shutdown(ctx context.Context) error {
 	inActor, inNode := caller()
 	if inActor {
@@ -55,9 +69,11 @@ func (n *Node) Shutdown(ctx context.Context) error {
 		}()
 	}
 	switch {
-	case !inNode:
+	case !inNode && first:
 		<-n.ending.done
 		return n.ending.err
+	case !inNode:
+		return n.ending.wait(ctx)
 	case !first:
 		return fmt.Errorf("an earlier Shutdown is in progress: %w", rma.ErrShutdown)
 	}
@@ -88,9 +104,11 @@ func (n *Node) shutdown(ctx context.Context) error {
 	early, done := context.WithTimeout(ctx, part(ctx, 2, n.cfg.OutageLimit))
 	spawned.wait(early, spawnedStall)
 	done()
+	n.spawns.close()
 	n.cancel()
 	n.streams.Shutdown()
 	err := n.manager().Shutdown(ctx)
+	n.futures.close()
 	if spawned.wait(ctx, 0); !spawned.onlyCallers() {
 		err = errors.Join(err, fmt.Errorf("remotely spawned actors are still running: %w", ctx.Err()))
 		n.system.Root.Stop(n.activator)

@@ -86,11 +86,12 @@ func TestSpawnWhileTheNameIsEnding(t *testing.T) {
 	defer done()
 	_, err = b.SpawnNamed(soon, b.Address(), "me", "slow")
 	require.ErrorIs(t, err, context.DeadlineExceeded)
+	_, err = b.Spawn(ctx, b.Address(), "none") // behind the cancel
+	require.ErrorIs(t, err, ErrUnknownKind)
 	goOn <- true
-	eventually(t, func() bool { // whoever gave up has it
-		second, err := a.SpawnNamed(ctx, b.Address(), "me", "slow")
-		return errors.Is(err, ErrNameTaken) && second.String() == first.String()
-	}, "the second actor")
+	second, err := a.SpawnNamed(ctx, b.Address(), "me", "slow")
+	require.NoError(t, err, "the call that gave up has left no actor")
+	require.Equal(t, first.String(), second.String())
 	goOn <- true // its end, with the node's
 }
 
@@ -116,7 +117,7 @@ func TestSpawnWhileTheNodeIsEnding(t *testing.T) {
 			}
 		})))
 	b.sys.Root.Send(b.activator, &endSpawned{})
-	_, err = spawned(next(t, answers, "the answer, while the first actor is still ending"))
+	_, err = spawnedPID(next(t, answers, "the answer, while the first actor is still ending"))
 	require.ErrorIs(t, err, ErrTooManySpawned)
 	close(goOn)
 }

@@ -182,7 +182,7 @@ func TestTheEndOfAPeerThatIsKilled(t *testing.T) {
 	c.kill()
 	w.once(t, c.at("echo"), actor.TerminatedReason_AddressTerminated)
 	for _, f := range open {
-		require.ErrorIs(t, f.Wait(), actor.ErrDeadLetter)
+		require.ErrorIs(t, f.Wait(), rma.ErrOutcomeUnknown)
 	}
 	require.ErrorIs(t, e.Err(), rma.ErrEndpointDown)
 	w.nothing(t)
@@ -202,16 +202,18 @@ func TestAFutureIsAnsweredOnce(t *testing.T) {
 		require.True(t, ok)
 		a.sys.Root.RequestWithCustomSender(b.at("x"), text("x"), future)
 		if endsFirst {
-			a.futures.down(e)
+			a.futures.down(e, rma.ErrEndpointDown)
 		}
 		a.undelivered(b.at("x"), letter{message: text("x"), sender: future}, rma.ErrOutcomeUnknown)
-		a.futures.down(e)
+		a.futures.down(e, rma.ErrEndpointDown)
 		require.EqualValues(t, 1, answers.Load())
 	}
 }
 
 // counting stands for a future.
 type counting struct{ atomic.Int64 }
+
+func (c *counting) fail(error) { c.Add(1) }
 
 func (c *counting) SendUserMessage(*actor.PID, any)   { c.Add(1) }
 func (c *counting) SendSystemMessage(*actor.PID, any) {}

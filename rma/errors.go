@@ -19,9 +19,10 @@ var (
 	ErrUnknownRegion = errors.New("rma: unknown region (the key is stale or belongs to another node)")
 	// ErrCanceled means that the operation was canceled. It may be partly written, but no further byte will be.
 	ErrCanceled = errors.New("rma: operation canceled")
-	// ErrOutcomeUnknown means that the peer could not confirm the result. The local buffer is free, but a put may have landed, and
-	// may still land until the target revokes the region or a new session begins.
-	ErrOutcomeUnknown = errors.New("rma: outcome unknown, data may still arrive (revoke the target region before reusing it)")
+	// ErrOutcomeUnknown means that an operation, message, request or spawn has left this node, and that the peer has not confirmed it.
+	// It may have taken effect. The local buffer is free, but a put may still land until the target revokes the region or a new
+	// session begins. It comes with its cause.
+	ErrOutcomeUnknown = errors.New("rma: outcome unknown, it may still take effect")
 	// ErrPeerRestarted means that the peer is a new process, and its old keys are invalid.
 	ErrPeerRestarted = errors.New("rma: peer restarted (exchange keys again)")
 	// ErrEndpointDown means that the session has ended. Connect again for a new endpoint.

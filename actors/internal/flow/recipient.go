@@ -172,9 +172,3 @@ func (r *Recipient) Inbox() *Inbox {
 	box, _ := r.box.Box.(*Inbox)
 	return box
 }
-
-// Bounded reports whether the process is an actor with a bounded mailbox.
-func Bounded(p actor.Process) bool {
-	a, ok := p.(*actor.ActorProcess)
-	return ok && protoactor.MailboxOf(a).Capacity() > 0
-}

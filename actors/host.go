@@ -1,0 +1,92 @@
+package actors
+
+import (
+	"fmt"
+
+	"github.com/asynkron/protoactor-go/extensions"
+	"github.com/asynkron/protoactor-go/remote"
+
+	"railyard/actors/internal/stream"
+	"railyard/endpoint"
+	"railyard/endpoint/session"
+	"railyard/rma"
+)
+
+// host is the node as its endpoints and its actor system see it. It keeps their callbacks out of Node's own methods.
+type host struct{ node *Node }
+
+var _ endpoint.Host = host{}
+
+// deprecatedHost is embedded in Node, which had these methods in earlier releases.
+type deprecatedHost interface {
+	// Deprecated: only the node's own endpoints call it.
+	Deliver(from *endpoint.Endpoint, batch []session.Delivery)
+	// Deprecated: only the node's own endpoints call it.
+	Marshal(pid rma.PID, message any) (*endpoint.Outgoing, error)
+	// Deprecated: subscribe to MessageUndelivered on the actor system's EventStream.
+	Undelivered(to *endpoint.Endpoint, m *endpoint.Outgoing, err error)
+	// Deprecated: subscribe to Node.Events.
+	EndpointUp(e *endpoint.Endpoint)
+	// Deprecated: subscribe to Node.Events.
+	EndpointDown(e *endpoint.Endpoint, cause error)
+	// Deprecated: only the actor system calls it.
+	ExtensionID() extensions.ExtensionID
+}
+
+var extensionID = extensions.NextExtensionID()
+
+// ExtensionID implements extensions.Extension, which marks an actor system as having a node.
+func (host) ExtensionID() extensions.ExtensionID { return extensionID }
+
+// Deliver implements endpoint.Host.
+func (h host) Deliver(from *endpoint.Endpoint, batch []session.Delivery) { h.node.deliver(from, batch) }
+
+// Undelivered implements endpoint.Host.
+func (h host) Undelivered(to *endpoint.Endpoint, m *endpoint.Outgoing, err error) {
+	h.node.returned(to, m, err)
+}
+
+// EndpointUp implements endpoint.Host.
+func (h host) EndpointUp(e *endpoint.Endpoint) {
+	n := h.node
+	n.books.open(e)
+	n.spawns.up(e.Address())
+	tellConnected(n.system, e.Address())
+}
+
+// EndpointDown implements endpoint.Host.
+func (h host) EndpointDown(e *endpoint.Endpoint, cause error) {
+	n := h.node
+	n.awaitStart()
+	n.watches.down(e)
+	n.spawns.down(e.Address(), cause)
+	n.futures.down(e, cause)
+	n.watched.down(e)
+	n.inlets.Down(e)
+	n.streams.Down(e, cause)
+	n.books.close(e)
+	n.system.EventStream.Publish(&remote.EndpointTerminatedEvent{Address: e.Address()})
+}
+
+// Marshal implements endpoint.Host.
+func (h host) Marshal(pid rma.PID, message any) (*endpoint.Outgoing, error) {
+	n := h.node
+	if pid == nil || pid.GetId() == "" {
+		return nil, fmt.Errorf("notify: %w", ErrNoTarget)
+	}
+	if o := stream.Notification(pid.GetId(), message); o != nil {
+		return o, nil
+	}
+	if address := pid.GetAddress(); address != "" && n.isLocal(address) {
+		return nil, fmt.Errorf("notify %s, a local actor: %w", pid.GetId(), endpoint.ErrWrongNode)
+	}
+	o := new(outgoing)
+	if err := n.peer(pid.GetAddress()).process(pid.GetId()).prepare(o, letterOf(message)); err != nil {
+		return nil, fmt.Errorf("notify %s/%s: %w", pid.GetAddress(), pid.GetId(), err)
+	}
+	if n.memory.contains(o.Payload) { // the put keeps it, however small it is
+		o.Payload = append([]byte(nil), o.Payload...)
+	}
+	o.Sender = nil
+	return &o.Outgoing, nil
+}

@@ -1,0 +1,223 @@
+package actors
+
+import (
+	"container/list"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/asynkron/protoactor-go/remote"
+
+	"railyard/rma"
+	"railyard/supervision"
+)
+
+// cancelKind in a spawn request asks the activator to undo the request that the same future sent before. As a spawn request it cannot
+// overtake that one, and a release that does not know it merely answers that there is no such kind.
+const cancelKind = reservedPrefix + "cancel"
+
+// maxAbandoned bounds the failed spawns that a node still tries to undo. Beyond it the oldest is forgotten.
+const maxAbandoned = 4096
+
+// spawnCalls holds this node's spawn requests until it is known that the caller has the actor's PID, or that there is no actor.
+// A call that fails with an unknown outcome is abandoned: it is canceled at the peer, in this session or a later one.
+type spawnCalls struct {
+	node *Node
+
+	mu sync.Mutex
+	// Owner of the rest: mu.
+	calls     map[string]*spawnCall // by the id of their futures
+	abandoned list.List             // of *spawnCall, oldest first
+}
+
+// spawnCall is the future of one spawn request.
+type spawnCall struct {
+	calls     *spawnCalls
+	self      *actor.PID
+	activator *actor.PID
+	named     bool
+	result    chan spawnResult // takes one
+
+	// Owner of the rest: calls.mu.
+	returned  bool          // result has its value
+	abandoned *list.Element // nil unless it is being canceled
+	parked    bool          // no cancel is in flight; the next session sends one
+	late      *actor.PID    // from a reply that came after the call had failed
+}
+
+type spawnResult struct {
+	pid *actor.PID
+	err error
+}
+
+var _ ownFuture = (*spawnCall)(nil)
+
+// run sends a spawn request, and waits for its result until ctx ends.
+func (t *spawnCalls) run(ctx context.Context, activator *actor.PID, request *remote.ActorPidRequest) (*actor.PID, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	c := &spawnCall{calls: t, activator: activator, named: request.Name != "", result: make(chan spawnResult, 1)}
+	c.self = t.node.addFuture(c)
+	if err := t.node.Send(ctx, activator, &actor.MessageEnvelope{Message: request, Sender: c.self}); err != nil {
+		t.node.system.ProcessRegistry.Remove(c.self)
+		return nil, err
+	}
+	t.track(c)
+	defer context.AfterFunc(ctx, func() { c.fail(rma.Unknown(ctx.Err())) })()
+	result := <-c.result
+	return result.pid, result.err
+}
+
+// track enters a call whose request has been accepted, unless it has its result already.
+func (t *spawnCalls) track(c *spawnCall) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !c.returned {
+		t.calls[c.self.Id] = c
+	}
+}
+
+// forget drops a call. Called with the lock held.
+func (t *spawnCalls) forget(c *spawnCall) {
+	if c.abandoned != nil {
+		t.abandoned.Remove(c.abandoned)
+		c.abandoned = nil
+	}
+	delete(t.calls, c.self.Id)
+	t.node.system.ProcessRegistry.Remove(c.self)
+}
+
+// fail gives the caller an error, unless it has a result. If the actor may exist, the cancel is queued first, so that it precedes a retry.
+func (c *spawnCall) fail(err error) {
+	t := c.calls
+	t.mu.Lock()
+	if c.returned {
+		t.mu.Unlock()
+		return
+	}
+	c.returned = true
+	cancel := false
+	if errors.Is(err, rma.ErrOutcomeUnknown) && !errors.Is(err, rma.ErrPeerRestarted) {
+		t.calls[c.self.Id], c.abandoned = c, t.abandoned.PushBack(c)
+		if t.abandoned.Len() > maxAbandoned {
+			t.forget(t.abandoned.Front().Value.(*spawnCall))
+		}
+		cancel = worthRedialing(err)
+		c.parked = !cancel
+	} else {
+		t.forget(c)
+	}
+	t.mu.Unlock()
+	if cancel {
+		c.sendCancel()
+	}
+	c.result <- spawnResult{err: err}
+}
+
+// worthRedialing reports whether a cancel should open a new session. A peer that said goodbye has most likely stopped its actors.
+func worthRedialing(cause error) bool {
+	return !errors.Is(cause, supervision.ErrGoodbye) && !errors.Is(cause, rma.ErrNoRoute)
+}
+
+// sendCancel queues the cancel without waiting for credit.
+func (c *spawnCall) sendCancel() {
+	n, l := c.calls.node, letter{message: &remote.ActorPidRequest{Kind: cancelKind}, sender: c.self}
+	if n.isLocal(c.activator.Address) {
+		n.system.Root.RequestWithCustomSender(c.activator, l.message, l.sender)
+	} else if n.peer(c.activator.Address).process(c.activator.Id).sendOrQueue(l) != nil {
+		c.calls.park(c.self.Id)
+	}
+}
+
+// isSpawnCancel reports whether a message is the node's own cancel of a spawn, of which the application knows nothing.
+func isSpawnCancel(message any) bool {
+	request, ok := message.(*remote.ActorPidRequest)
+	return ok && request.GetKind() == cancelKind
+}
+
+// SendUserMessage implements actor.Process. It receives the reply to the request, and then the one to the cancel.
+func (c *spawnCall) SendUserMessage(_ *actor.PID, message any) {
+	message = actor.UnwrapEnvelopeMessage(message)
+	pid, err := spawnedPID(message)
+	t := c.calls
+	t.mu.Lock()
+	first, late := !c.returned, c.late
+	if c.returned = true; first || err != nil {
+		t.forget(c)
+	} else {
+		c.late = pid
+	}
+	t.mu.Unlock()
+	response, _ := message.(*remote.ActorPidResponse)
+	switch {
+	case first:
+		c.result <- spawnResult{pid, err}
+	case late != nil && response.GetStatusCode() != statusCanceled && !c.named:
+		// The peer cannot cancel. No one else has a generated name, whereas another caller may have adopted a named actor.
+		t.node.system.Root.Stop(late)
+	}
+}
+
+// SendSystemMessage implements actor.Process.
+func (*spawnCall) SendSystemMessage(*actor.PID, any) {}
+
+// Stop implements actor.Process.
+func (*spawnCall) Stop(*actor.PID) {}
+
+// park records that a call's cancel did not arrive.
+func (t *spawnCalls) park(id string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if c := t.calls[id]; c != nil {
+		c.parked = true
+	}
+}
+
+// resend sends the cancels of a peer's abandoned calls again, those for which due reports true. due runs with the lock held.
+func (t *spawnCalls) resend(address string, due func(*spawnCall) bool) {
+	var calls []*spawnCall
+	t.mu.Lock()
+	for at := t.abandoned.Front(); at != nil; {
+		c := at.Value.(*spawnCall)
+		if at = at.Next(); c.activator.Address == address && due(c) {
+			c.parked = false
+			calls = append(calls, c)
+		}
+	}
+	t.mu.Unlock()
+	for _, c := range calls {
+		c.sendCancel()
+	}
+}
+
+// up sends the cancels that wait for a session with the peer.
+func (t *spawnCalls) up(address string) {
+	t.resend(address, func(c *spawnCall) bool { return c.parked })
+}
+
+// down handles the cancels that a session has ended without answering.
+func (t *spawnCalls) down(address string, cause error) {
+	t.resend(address, func(c *spawnCall) bool {
+		if c.parked = true; errors.Is(cause, rma.ErrPeerRestarted) || errors.Is(cause, rma.ErrShutdown) {
+			t.forget(c)
+			return false
+		}
+		return worthRedialing(cause)
+	})
+}
+
+// close fails the calls that still wait, while the node can still send their cancels.
+func (t *spawnCalls) close() {
+	var waiting []*spawnCall
+	t.mu.Lock()
+	for _, c := range t.calls {
+		waiting = append(waiting, c)
+	}
+	t.mu.Unlock()
+	for _, c := range waiting {
+		c.fail(fmt.Errorf("no reply yet: %w", rma.Unknown(rma.ErrShutdown)))
+	}
+}
