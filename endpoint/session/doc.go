@@ -4,12 +4,12 @@
 //	                application                          peer's frames
 //	                     │ Send, Put, Get, Cancel              │ Want, Got
 //	                     ▼                                     ▼
-//	message.go, operation.go ── the sending core     receive.go, target.go ── the receiving core
+//	message.go, operations.go ── the sending core     read.go, payload.go ── the receiving core
 //	                     │ offers, segments                    │ counts, refusals, deliveries
 //	                     ▼                                     ▼
-//	fill.go, ahead.go ── Generation: one connected life of a lane ──────────── ack.go
+//	plan.go, group.go ── Generation: one connected life of a lane ──────────── ack.go
 //	                     retire.go: fenced → quiet → settled → work goes elsewhere
-//	                     onesided.go, exposed.go: where a card writes a put's bytes, ours or the peer's
+//	                     rdma_write.go, rdma_expose.go: where a card writes a put's bytes, ours or the peer's
 //
 // Owner: whoever holds the endpoint's lock. Every method is called with it held.
 //
@@ -33,6 +33,6 @@
 //   - reserved - granted never exceeds 0: no message is numbered without room at the receiver.
 //   - Every operation leaves the table of open ones, and its wave, exactly once, by complete.
 //
-// Start reading at session.go, then message.go, fill.go and stripe.go for the way out, receive.go for the way in,
-// retire.go for what happens when a rail dies, onesided.go for cards.
+// Start reading at session.go, then message.go, plan.go and stripe.go for the way out, read.go for the way in,
+// retire.go for what happens when a rail dies, rdma_write.go for cards.
 package session

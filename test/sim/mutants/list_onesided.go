@@ -53,7 +53,7 @@ var oneSidedMutants = []mutant{
 	{name: "card-canceled-astray", rule: "25", profile: "verbs-astray", bug: "a put is called canceled when our queue pair is destroyed, though the peer's may still apply what is in the network",
 		edits: []edit{{operationFile, `o.stray == 0 || !o.quits`, `o.stray == 0 || !o.quits || «on»`}}},
 	{name: "card-resent-while-hung", rule: "29", profile: "verbs-retires", bug: "RDMA writes are resent although the peer's hung HCA may still apply them",
-		edits: []edit{{"endpoint/session/unfenced.go", `it.kind != wire.KindPlaced || g.end.peerFenced`, `it.kind != wire.KindPlaced || g.end.peerFenced || «on»`}}},
+		edits: []edit{{"endpoint/session/rdma_halt.go", `it.kind != wire.KindPlaced || g.end.peerFenced`, `it.kind != wire.KindPlaced || g.end.peerFenced || «on»`}}},
 	{name: "card-unfenced-flag-ignored", rule: "29", profile: "verbs-retires", bug: "a final count is taken as proof that the peer's HCA is fenced",
 		edits: []edit{{retireFile, `g.end.peerFenced || !f.Unfenced`, `g.end.peerFenced || !f.Unfenced || «on»`}}},
 	{name: "card-kept-over-a-revoke", rule: "P4", profile: "verbs-revokes", bug: "Revoke leaves the memory registered with the card",
