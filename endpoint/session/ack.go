@@ -34,14 +34,14 @@ func (g *Generation) appendAck(b []byte) []byte {
 	return f.Append(b)
 }
 
-// ackIn takes over how far the peer has got, refusals first.
-func (g *Generation) ackIn(f wire.Ack) error {
+// handleAck takes over how far the peer has got, refusals first.
+func (g *Generation) handleAck(f wire.Ack) error {
 	s := g.s
-	g.acks.seenIn(f.Seen)
+	g.acks.markSeen(f.Seen)
 	if f.Count > g.out.sent && !g.tx.writing {
 		return protocolError("ack of %d frames, but only %d were sent", f.Count, g.out.sent)
 	}
-	s.refusalsIn(g, f.Refusals)
+	s.handleRefusals(g, f.Refusals)
 	s.send.peerBehind = f.Behind
 	g.out.peerAck = max(g.out.peerAck, f.Count)
 	if f.Refusals.Len() > 0 { // told at once, ahead of further chunks: so the peer never keeps more than wire.MaxRefusals
@@ -54,8 +54,8 @@ func (g *Generation) ackIn(f wire.Ack) error {
 	return g.advance(f.Count)
 }
 
-// seenIn: the peer has processed our acks up to count: their refusals need not be said again.
-func (a *ackState) seenIn(count uint64) {
+// markSeen: the peer has processed our acks up to count: their refusals need not be said again.
+func (a *ackState) markSeen(count uint64) {
 	if count <= a.seen {
 		return
 	}
@@ -67,8 +67,8 @@ func (a *ackState) seenIn(count uint64) {
 	a.refusals = a.refusals[:copy(a.refusals, a.refusals[n:])]
 }
 
-// refusalsIn ends the operations that the peer refused.
-func (s *Session) refusalsIn(g *Generation, list wire.Refusals) {
+// handleRefusals ends the operations that the peer refused.
+func (s *Session) handleRefusals(g *Generation, list wire.Refusals) {
 	for i := range list.Len() {
 		r := list.At(i)
 		o := s.origin.ops.get(r.Op)
@@ -77,7 +77,7 @@ func (s *Session) refusalsIn(g *Generation, list wire.Refusals) {
 		}
 		s.stats.Refused++
 		if r.Code == wire.CodeRevoked {
-			s.doubt(o)
+			s.invalidateKey(o)
 		}
 		s.putRefused(o, r.Code)
 	}
@@ -86,8 +86,8 @@ func (s *Session) refusalsIn(g *Generation, list wire.Refusals) {
 // ackable is how many frames the peer can have applied: the messages of a begun batch one by one, the last of them only
 // when all of it is written.
 func (g *Generation) ackable() uint64 {
-	if g.tx.restOf > 1 {
-		return g.out.whole + uint64(g.tx.restOf) - 1
+	if g.tx.restFrames > 1 {
+		return g.out.whole + uint64(g.tx.restFrames) - 1
 	}
 	return g.out.whole
 }
@@ -97,7 +97,7 @@ func (g *Generation) advance(count uint64) error {
 	s := g.s
 	if count > g.ackable() {
 		if g.tx.writing {
-			g.out.ackSoon = max(g.out.ackSoon, count)
+			g.out.earlyAck = max(g.out.earlyAck, count)
 			return nil
 		}
 		return protocolError("ack of %d frames, but only %d were fully written", count, g.ackable())
@@ -127,10 +127,10 @@ func (g *Generation) advance(count uint64) error {
 	}
 	s.callers.answered()
 	g.measure(inFlight, bulk)
-	s.judgeSuspects()
+	s.findWitnesses()
 	s.route()
 	if g.queue.offers.len() > 0 || g.queue.small.len() > 0 || g.queue.segs.len() > 0 {
-		s.wakeAs(g, g.queue.brief())
+		s.wakeInline(g, g.queue.brief())
 	}
 	return nil
 }
@@ -138,7 +138,7 @@ func (g *Generation) advance(count uint64) error {
 // landedItem does the sums for a frame that is acknowledged.
 func (g *Generation) landedItem(it *item) {
 	g.out.inFlight -= uint64(it.bytes)
-	g.out.ackedBy += uint64(it.bytes)
+	g.out.ackedBytes += uint64(it.bytes)
 	if it.bulk {
 		g.out.bulk -= int(it.bytes)
 	}
@@ -173,14 +173,14 @@ func (g *Generation) ackSegment(it *item, count uint64) {
 	g.s.release(c)
 }
 
-// ackEach is after how many bytes an acknowledgement waits for nothing more; ackLong, at most, where a long operation is landing.
+// ackEvery is after how many bytes an acknowledgement waits for nothing more; maxAckHold, at most, where a long operation is landing.
 const (
-	ackEach = 512 << 10
-	ackLong = 2 << 20
+	ackEvery   = 512 << 10
+	maxAckHold = 2 << 20
 )
 
 // patience is for how many bytes an acknowledgement may wait for the rest of the payload: half the operation's.
-func (l *landing) patience() int { return int(min(max(l.total/2, ackEach), ackLong)) }
+func (l *landing) patience() int { return int(min(max(l.total/2, ackEvery), maxAckHold)) }
 
 // ackDue decides when what was applied is acknowledged: at once if somebody waits for it, but with the next chunk where that has
 // begun to arrive; else soon, in the hope of company.
@@ -193,7 +193,7 @@ func (g *Generation) ackDue() {
 			g.acks.ackAt = s.now + s.cfg.AckDelay
 			s.due = true
 		}
-	case g.acks.ackNow, g.acks.ackBytes >= ackEach:
+	case g.acks.ackNow, g.acks.ackBytes >= ackEvery:
 		g.ackAtOnce()
 	case g.acks.ackAt == 0:
 		g.acks.ackAt = s.now + s.cfg.AckDelay
@@ -203,5 +203,5 @@ func (g *Generation) ackDue() {
 
 func (g *Generation) ackAtOnce() {
 	g.acks.ackNow, g.acks.ackHeld = true, false
-	g.s.wakeAs(g, g.queue.brief())
+	g.s.wakeInline(g, g.queue.brief())
 }

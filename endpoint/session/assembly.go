@@ -40,15 +40,15 @@ type piece struct{ at, n uint64 }
 
 func (a *assembly) whole() bool { return a.got == uint64(len(a.buf)) }
 
-// smallestPiece bounds the pieces that a message may come in: one for so many bytes. Chunks have twice as many at least, and each may be
+// minExtent bounds the pieces that a message may come in: one for so many bytes. Chunks have twice as many at least, and each may be
 // sent in two parts where it is sent again.
-const smallestPiece = smallOp / 2
+const minExtent = smallOp / 2
 
 // reserve notes a piece that begins to arrive. False: a part of it is there already, or is on its way, or there are too many.
 func (a *assembly) reserve(p piece) bool {
 	i, _ := slices.BinarySearchFunc(a.pieces, p.at, func(q piece, at uint64) int { return cmp.Compare(q.at, at) })
 	before, after := i > 0 && a.pieces[i-1].at+a.pieces[i-1].n > p.at, i < len(a.pieces) && a.pieces[i].at < p.at+p.n
-	if before || after || len(a.pieces) > len(a.buf)/smallestPiece {
+	if before || after || len(a.pieces) > len(a.buf)/minExtent {
 		return false
 	}
 	a.pieces = slices.Insert(a.pieces, i, p)
@@ -98,9 +98,9 @@ func (g *Generation) parseRecord(b []byte) (bool, error) {
 		g.rx.defs[rec.Slot] = g.s.peerName(rec.Name)
 		return true, nil
 	case wire.TagMessage:
-		err = g.messageIn(rec)
+		err = g.handleMessage(rec)
 	default:
-		err = g.placeholderIn(rec)
+		err = g.handlePlaceholder(rec)
 	}
 	if err != nil {
 		return false, err // it does not count: Rejected is about the frame behind the count
@@ -152,8 +152,8 @@ func (m *messageReceiver) charge(d *Delivery, payload uint64) error {
 	return nil
 }
 
-// messageIn notes a message for delivery, where it will be read: there are many, and to copy one costs as much as to parse it.
-func (g *Generation) messageIn(rec *wire.Record) error {
+// handleMessage notes a message for delivery, where it will be read: there are many, and to copy one costs as much as to parse it.
+func (g *Generation) handleMessage(rec *wire.Record) error {
 	n := len(g.rx.deliver)
 	g.rx.deliver = append(g.rx.deliver, Delivery{})
 	d := &g.rx.deliver[n]
@@ -203,7 +203,7 @@ func (m *messageReceiver) withhold(d *Delivery) bool {
 	return d.System && d.Target.S == voidTarget
 }
 
-func (g *Generation) placeholderIn(rec *wire.Record) error {
+func (g *Generation) handlePlaceholder(rec *wire.Record) error {
 	s := g.s
 	var d Delivery
 	if err := g.envelope(&d, rec); err != nil {

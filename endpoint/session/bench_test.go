@@ -209,7 +209,7 @@ func BenchmarkFill(b *testing.B) {
 		}
 		p.now += time.Millisecond
 		ack.Count = g.out.sent
-		if err := g.ackIn(ack); err != nil {
+		if err := g.handleAck(ack); err != nil {
 			b.Fatal(err)
 		}
 		p.carryOut(0)

@@ -17,8 +17,8 @@ type bundle struct {
 // open is those that are not acknowledged.
 func (b *bundle) open() []*Op { return b.ops[b.acked:] }
 
-// takePut copies a small put behind its header.
-func (f *filler) takePut(o *Op) {
+// addToBundle copies a small put behind its header.
+func (f *filler) addToBundle(o *Op) {
 	g := f.g
 	at, more := len(g.tx.scratch), f.continues(o)
 	switch deferred := g.defers(len(o.Data)); {
@@ -100,7 +100,7 @@ func (f *filler) fitting() (n int) {
 	limit := min(g.s.cfg.LaneBulk, g.out.bulk+g.out.messages+g.lane.smallLimit())
 	for _, o := range g.queue.small.next(lookAhead) {
 		switch {
-		case room < wire.SummedHeader+smallOp || bytes >= limit || chunks >= maxChunksOut:
+		case room < wire.SummedHeader+smallOp || bytes >= limit || chunks >= maxChunksInFlight:
 			return n
 		case o.Kind != Put:
 			return max(n, 1)

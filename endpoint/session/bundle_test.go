@@ -66,7 +66,7 @@ func TestPutsOfABundleAreApart(t *testing.T) {
 	}
 	first := g.out.sent - uint64(len(ops)) // frames before them
 	require.Equal(t, 1, g.out.items.len()-int(first-g.out.acked))
-	require.Equal(t, first+4, g.lastOf(ops[3]))
+	require.Equal(t, first+4, g.lastFrameOf(ops[3]))
 
 	each := wire.HeaderSize + 1
 	h.arrive(far, all[:len(all)-2*each-1]) // the last two, and a byte, are lost with the connection
@@ -75,7 +75,7 @@ func TestPutsOfABundleAreApart(t *testing.T) {
 	require.False(t, ops[1].done)
 	require.False(t, g.carries(ops[0]))
 	require.True(t, g.carries(ops[1]))
-	require.Equal(t, first+4, g.lastOf(ops[3]))
+	require.Equal(t, first+4, g.lastFrameOf(ops[3]))
 
 	h.s[0].Lost(h.now, g, ErrFenced)
 	h.s[1].Lost(h.now, far, ErrFenced)

@@ -107,7 +107,7 @@ func (s *Session) Withdraw(now time.Duration, g *Generation, o *Op) {
 	o.off(g)
 	for _, c := range s.origin.cancels {
 		if c.op == o && g.live() {
-			g.say(control{cancel: c})
+			g.sendControl(control{cancel: c})
 			s.wake(g)
 		}
 	}
@@ -125,14 +125,14 @@ func (s *Session) askCancel(o *Op) {
 		s.finishCanceled(o, fmt.Errorf("operation %d, before its first byte: %w", o.ID, rma.ErrCanceled))
 		return
 	}
-	s.cutLoose(o)
+	s.detach(o)
 	c := &cancel{op: o, id: o.ID, every: s.cfg.ResendEvery, at: s.now + s.cfg.ResendEvery}
 	for _, l := range s.lanes {
 		if l == nil {
 			continue
 		}
 		for _, g := range l.gens {
-			if last := g.lastOf(o); last > 0 && !g.end.settled {
+			if last := g.lastFrameOf(o); last > 0 && !g.end.settled {
 				c.marks = append(c.marks, wire.Mark{Rail: l.ID, Generation: g.ID, Frame: last})
 			}
 		}
@@ -140,11 +140,11 @@ func (s *Session) askCancel(o *Op) {
 	o.asking = true
 	s.origin.cancels = append(s.origin.cancels, c)
 	s.due = true
-	s.sayAll(control{cancel: c})
+	s.broadcast(control{cancel: c})
 }
 
-// lastOf is the number of the last frame of the operation on the generation; 0: none.
-func (g *Generation) lastOf(o *Op) uint64 {
+// lastFrameOf is the number of the last frame of the operation on the generation; 0: none.
+func (g *Generation) lastFrameOf(o *Op) uint64 {
 	var last uint64
 	n := g.out.acked
 	for i := range g.out.items.all() {
@@ -162,8 +162,8 @@ func (g *Generation) lastOf(o *Op) uint64 {
 	return last
 }
 
-// verdictIn is the target's answer to a Cancel: final.
-func (s *Session) verdictIn(v wire.Verdict) {
+// handleVerdict is the target's answer to a Cancel: final.
+func (s *Session) handleVerdict(v wire.Verdict) {
 	for i, c := range s.origin.cancels {
 		if c.id != v.Op {
 			continue

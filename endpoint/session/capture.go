@@ -89,7 +89,7 @@ func (g *Generation) endCaptures() {
 
 // shrink frees what a busy period has grown.
 func (tx *writeHalf) shrink() {
-	if !tx.writing && cap(tx.scratch) > leastScratch {
+	if !tx.writing && cap(tx.scratch) > idleScratch {
 		tx.scratch, tx.captures = nil, nil
 	}
 }

@@ -122,12 +122,12 @@ func (s *Session) assign(c *channel, inline bool) bool {
 		c.flight.push(seg)
 		s.send.flight += seg.weight
 	}
-	seg.gen, c.gen, seg.limit = g, g, g.lane.batchLimit()
+	seg.gen, c.gen, seg.limit = g, g, g.lane.segmentLimit()
 	c.unassigned -= seg.size
 	g.queue.segs.push(seg)
 	g.carry(c, seg.count, seg.size)
 	g.time(seg.at)
-	s.wakeAs(g, inline && g.idle() && g.queue.segs.len() == 1)
+	s.wakeInline(g, inline && g.idle() && g.queue.segs.len() == 1)
 	return true
 }
 
@@ -139,7 +139,7 @@ func (s *Session) pathFor(c *channel, seg *segment) *sched.Path {
 	}
 	numbered := s.Has(feature.Sequence)
 	if numbered && !s.send.peerBehind {
-		return s.sched.Stripe(f, s.hasRoom)
+		return s.sched.Stripe(f, s.takesMessages)
 	}
 	if c.moveTo == nil || !c.moveTo.Carries() {
 		c.moveTo = s.sched.Move(f)
@@ -148,19 +148,19 @@ func (s *Session) pathFor(c *channel, seg *segment) *sched.Path {
 	if p == nil || !numbered && f.On != nil && p != f.On {
 		return nil
 	}
-	if c.moveTo = nil; !s.hasRoom(p) {
+	if c.moveTo = nil; !s.takesMessages(p) {
 		return nil
 	}
 	return p
 }
 
-func (s *Session) hasRoom(p *sched.Path) bool {
+func (s *Session) takesMessages(p *sched.Path) bool {
 	l := s.lanes[p.ID]
 	return l.current.out.messages < l.smallLimit()
 }
 
-// batchLimit returns the size up to which a segment grows once it has a lane.
-func (l *Lane) batchLimit() int {
+// segmentLimit returns the size up to which a segment grows once it has a lane.
+func (l *Lane) segmentLimit() int {
 	if l.Rate == 0 {
 		return segmentSize
 	}

@@ -45,8 +45,8 @@ func (g *Generation) seal(at int) {
 	}
 }
 
-// sealLater has the payload of a chunk summed once it is planned. Its header is what scratch ends with.
-func (f *filler) sealLater(o *Op, p span, payload []byte) {
+// addSummed has the payload of a chunk summed once it is planned. Its header is what scratch ends with.
+func (f *filler) addSummed(o *Op, p span, payload []byte) {
 	g := f.g
 	g.tx.scratch = wire.AppendSums(g.tx.scratch)
 	x := rma.Sum{Body: payload, Value: p.sum, Known: p.summed}
@@ -63,8 +63,8 @@ func (f *filler) sealLater(o *Op, p span, payload []byte) {
 	f.out.Sums = append(f.out.Sums, x)
 }
 
-// sealSegment has a batch summed, once: nothing is added to it any more.
-func (f *filler) sealSegment(seg *segment) {
+// sumSegment has a batch summed, once: nothing is added to it any more.
+func (f *filler) sumSegment(seg *segment) {
 	if !f.g.sums || seg.summed {
 		return
 	}
@@ -88,8 +88,8 @@ func (tx *writeHalf) learnSums(out *rma.Gather) {
 	}
 }
 
-// maxCopies bounds the bytes of copies of answers to gets that are kept to be used again.
-const maxCopies = 4 << 20
+// maxFreeCopies bounds the bytes of copies of answers to gets that are kept to be used again.
+const maxFreeCopies = 4 << 20
 
 // copyOf gives memory for n bytes of an answer to a get.
 func (g *Generation) copyOf(n int) []byte {
@@ -104,7 +104,7 @@ func (g *Generation) copyOf(n int) []byte {
 }
 
 func (tx *writeHalf) freeCopy(b []byte) {
-	if b != nil && len(tx.copies)*cap(b) < maxCopies {
+	if b != nil && len(tx.copies)*cap(b) < maxFreeCopies {
 		tx.copies = append(tx.copies, b)
 	}
 }
@@ -137,10 +137,10 @@ func (l *landing) verify() error {
 	return wire.CheckBody(l.kind, l.want, l.landed.Sum)
 }
 
-// blames tells whether an error about what came is held against the first frame that does not count (rule 4). A wrong checksum is
+// blamesFrame tells whether an error about what came is held against the first frame that does not count (rule 4). A wrong checksum is
 // only where the frame's memory may have changed under way, which is an application's: that of a put. All else was
 // summed in memory of the session's own, so it is the path.
-func blames(err error) bool {
+func blamesFrame(err error) bool {
 	var sum *wire.SumError
 	return !errors.As(err, &sum) || sum.Kind == wire.KindChunk
 }

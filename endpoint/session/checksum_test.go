@@ -91,7 +91,7 @@ func TestABatchBeyondTheBuffer(t *testing.T) {
 	for i := range p.g[0].queue.segs.len() {
 		largest = max(largest, len((*p.g[0].queue.segs.at(i)).buf))
 	}
-	require.Greater(t, largest, receiveBuffer)
+	require.Greater(t, largest, readBufferSize)
 	p.settle()
 	require.Equal(t, p.s[0].Stats().MessagesSent, p.s[1].Stats().MessagesReceived)
 }

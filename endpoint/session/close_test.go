@@ -46,9 +46,9 @@ func TestALateCancelNeedsNoRoom(t *testing.T) {
 	ahead := func(op wire.OpID) wire.Cancel {
 		return wire.Cancel{Op: op, Marks: []wire.Mark{{Rail: 1, Generation: 3, Frame: 100}}}
 	}
-	require.NoError(t, g.cancelIn(ahead(1)))
-	require.NoError(t, g.cancelIn(wire.Cancel{Op: 2, Marks: []wire.Mark{{Rail: 0, Generation: 3, Frame: g.acks.applied}}}))
-	require.NoError(t, g.cancelIn(ahead(1)))
+	require.NoError(t, g.handleCancel(ahead(1)))
+	require.NoError(t, g.handleCancel(wire.Cancel{Op: 2, Marks: []wire.Mark{{Rail: 0, Generation: 3, Frame: g.acks.applied}}}))
+	require.NoError(t, g.handleCancel(ahead(1)))
 	require.Len(t, s.target.tombs, 1)
-	require.ErrorIs(t, g.cancelIn(ahead(3)), ErrProtocol)
+	require.ErrorIs(t, g.handleCancel(ahead(3)), ErrProtocol)
 }

@@ -63,23 +63,23 @@ const MaxOpenLimit = 1 << 20
 const (
 	maxWritePlan    = 2 << 20
 	sharedWritePlan = 4 << 20  // of operations that other lanes carry, too
-	longWritePlan   = 16 << 20 // of up to fewPieces
-	fewPieces       = 16
+	longWritePlan   = 16 << 20 // of up to fewEntries
+	fewEntries      = 16
 )
 
 // smallOp is the largest operation whose bytes are copied behind their header instead of being written from where they are.
 const smallOp = 2 << 10
 
-// copiedBody is the largest operation behind whose payload, where it is in no group, the next frames are read into the buffer, and copied
+// copiedOpSize is the largest operation behind whose payload, where it is in no group, the next frames are read into the buffer, and copied
 // from there: at the end of each call the kernels exchange acknowledgements, which takes longer than the copy.
-const copiedBody = 128 << 10
+const copiedOpSize = 128 << 10
 
 // inlineOp is the largest operation that is written by who begins it, where its lane is idle: the call takes less time than
 // waking a writer.
 const inlineOp = 16 << 10
 
-// receiveBuffer holds what arrives between bulk payloads; the largest inline record fits twice.
-const receiveBuffer = 80 << 10
+// readBufferSize holds what arrives between bulk payloads; the largest inline record fits twice.
+const readBufferSize = 80 << 10
 
 // ReadBuffer is what a reader borrows where that was full: a call that brings more is worth a quarter for messages of 1 KiB.
 type ReadBuffer [512 << 10]byte
@@ -121,7 +121,7 @@ func (c Config) WithDefaults() (Config, error) {
 		c.Memory = func(n int) []byte { return make([]byte, n) }
 	}
 	if c.ReadBuffers == nil {
-		c.ReadBuffers = new(oneBuffer)
+		c.ReadBuffers = new(singleBuffer)
 	}
 	if c.AckDelay == 0 {
 		c.AckDelay = 2 * time.Millisecond

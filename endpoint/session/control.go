@@ -18,8 +18,8 @@ type control struct {
 	bye     bool
 }
 
-// say queues c on the generation unless it waits there already.
-func (g *Generation) say(c control) {
+// sendControl queues c on the generation unless it waits there already.
+func (g *Generation) sendControl(c control) {
 	if g.fenced {
 		return
 	}
@@ -32,32 +32,32 @@ func (g *Generation) say(c control) {
 	g.s.wake(g)
 }
 
-// sayAll queues c on every live lane.
-func (s *Session) sayAll(c control) {
+// broadcast queues c on every live lane.
+func (s *Session) broadcast(c control) {
 	for _, l := range s.lanes {
 		if l != nil && l.current != nil {
-			l.current.say(c)
+			l.current.sendControl(c)
 		}
 	}
 }
 
-// retell queues everything that is unanswered on a generation that has just been attached.
-func (s *Session) retell(g *Generation) {
+// repeatUnanswered queues everything that is unanswered on a generation that has just been attached.
+func (s *Session) repeatUnanswered(g *Generation) {
 	for _, l := range s.lanes {
 		if l == nil {
 			continue
 		}
 		for _, old := range l.gens {
 			if old.quiet {
-				g.say(control{retired: old})
+				g.sendControl(control{retired: old})
 			}
 		}
 	}
 	for _, c := range s.origin.cancels {
-		g.say(control{cancel: c})
+		g.sendControl(control{cancel: c})
 	}
 	if s.bye {
-		g.say(control{bye: true})
+		g.sendControl(control{bye: true})
 	}
 }
 
@@ -70,7 +70,7 @@ func (s *Session) resend(now time.Duration) {
 		for _, g := range l.gens {
 			if g.end.retireAt != 0 && g.end.retireAt <= now {
 				g.end.retireAt = now + s.cfg.ResendEvery
-				s.sayAll(control{retired: g})
+				s.broadcast(control{retired: g})
 			}
 		}
 	}
@@ -78,13 +78,13 @@ func (s *Session) resend(now time.Duration) {
 		if c.at <= now {
 			c.every = min(2*c.every, time.Second)
 			c.at = now + c.every
-			s.sayAll(control{cancel: c})
+			s.broadcast(control{cancel: c})
 		}
 	}
 }
 
-// takeControl plans the uncounted frames.
-func (f *filler) takeControl(now time.Duration) {
+// addControl plans the uncounted frames.
+func (f *filler) addControl(now time.Duration) {
 	g := f.g
 	at := len(g.tx.scratch)
 	for len(g.ctl.todo) > 0 && !f.full() {
@@ -175,7 +175,7 @@ func encodeRefusals(list []wire.Refusal) wire.Refusals {
 func (s *Session) SayGoodbye(now time.Duration) {
 	s.now = now
 	s.goodbye, s.bye = true, true
-	s.sayAll(control{bye: true})
+	s.broadcast(control{bye: true})
 }
 
 // Leave refuses new work from now on; what is open goes on.
@@ -203,7 +203,7 @@ func (s *Session) Beat(now time.Duration, g *Generation) {
 		return
 	}
 	g.ctl.beatAsk = true
-	s.wakeAs(g, g.out.drained())
+	s.wakeInline(g, g.out.drained())
 }
 
 // appendBeat encodes a ping, or the answer to one, or both in one frame.
@@ -224,17 +224,17 @@ func (g *Generation) appendBeat(now time.Duration, b []byte) []byte {
 	return f.Append(b)
 }
 
-// beatIn hears a ping, an answer, or both.
-func (g *Generation) beatIn(now time.Duration, f wire.Beat) error {
+// handleBeat hears a ping, an answer, or both.
+func (g *Generation) handleBeat(now time.Duration, f wire.Beat) error {
 	s := g.s
-	g.acks.seenIn(f.Seen)
+	g.acks.markSeen(f.Seen)
 	if now-s.workAt > recentWork {
 		s.pool = pools{}
 		g.tx.shrink()
 	}
 	if f.Seq != 0 {
 		g.health.echo, g.health.echoAt, g.ctl.beatAnswer = f.Seq, now, true
-		s.wakeAs(g, g.out.drained())
+		s.wakeInline(g, g.out.drained())
 	}
 	if f.Echo == 0 {
 		return nil
@@ -255,7 +255,7 @@ func (g *Generation) beatIn(now time.Duration, f wire.Beat) error {
 		}
 	}
 	g.pinged(p, f)
-	s.judgeSuspects()
+	s.findWitnesses()
 	return nil
 }
 
@@ -296,7 +296,7 @@ const recentWork = 1200 * time.Millisecond
 func (g *Generation) Vitals() Vitals {
 	return Vitals{
 		Heard: g.health.heard, Answered: g.health.answered, OldestPing: g.health.oldest, Asked: g.health.echoAt,
-		AckedBytes: g.out.ackedBy, InFlight: g.out.inFlight,
+		AckedBytes: g.out.ackedBytes, InFlight: g.out.inFlight,
 		RoundTrip: g.lane.RoundTrip, Jitter: g.lane.Jitter, Probing: g.lane.path.Probing() && g.out.inFlight == 0,
 		Busy: g.s.origin.ops.len() > 0 || g.out.inFlight > 0 || len(g.s.recv.assemblies) > 0 ||
 			(g.s.workAt > 0 && g.s.now-g.s.workAt < recentWork),

@@ -18,8 +18,8 @@ type batch struct {
 // members is the User of an Op that stands for a dispatched batch.
 type members []*Op
 
-// maxMembers bounds the operations in one message.
-const maxMembers = 1024
+// maxBatchedOps bounds the operations in one message.
+const maxBatchedOps = 1024
 
 // Members returns the operations, with their sizes in bytes, that the Op of an Offered or Withdrawn effect stands for.
 // It may be used without the lock, until Accept.
@@ -38,7 +38,7 @@ func (o *Op) Members() iter.Seq2[*Op, int] {
 }
 
 // pending reports whether the operation has anything left to hand to a lane.
-func (o *Op) pending() bool { return o.unsent() || o.unasked && !o.ended && !o.canceling }
+func (o *Op) pending() bool { return o.unsent() || o.requestDue && !o.ended && !o.canceling }
 
 // outbound returns the bytes of payload that this side sends.
 func (o *Op) outbound() int {
@@ -73,7 +73,7 @@ func (s *Session) offer(g *Generation, o *Op) {
 
 func (g *Generation) collect(o *Op) {
 	b := &g.queue.unsent
-	if n := len(b.ops); n == maxMembers || n > 0 && b.ops[0].Kind != o.Kind {
+	if n := len(b.ops); n == maxBatchedOps || n > 0 && b.ops[0].Kind != o.Kind {
 		g.dispatch(false)
 	}
 	b.ops = append(b.ops, o)
@@ -139,8 +139,8 @@ func (s *Session) accept(g *Generation, o *Op) {
 	} else {
 		s.queue(g, o)
 	}
-	if o.unasked {
-		o.unasked = false
+	if o.requestDue {
+		o.requestDue = false
 		o.out++
 		if o.outbound() > s.cfg.MinChunk { // every carrier is offered this put, and the first to accept may be the farthest
 			g = s.best(0)

@@ -117,8 +117,8 @@ const recovery = 5 * time.Second
 // is given up by the first look, and whoever is dead is not waited for all of limit anew.
 func Resumed(now, limit time.Duration) time.Duration { return now - max(limit-recovery, 0) }
 
-// hush notes when the session falls silent, and which lanes did so together.
-func (s *Session) hush() {
+// updateSilence notes when the session falls silent, and which lanes did so together.
+func (s *Session) updateSilence() {
 	silent := s.Silent()
 	if silent && s.heardOf {
 		s.silentAt = s.now

@@ -37,9 +37,9 @@ func (s *Session) fault(o *Op) {
 	s.fail(o, errLocalFault)
 }
 
-// endTorn ends, before a plan is made, what a fault has left unable to continue. A message cannot be canceled, and the peer holds
+// failIfTorn ends, before a plan is made, what a fault has left unable to continue. A message cannot be canceled, and the peer holds
 // later ones back for it, so an unreadable one ends the epoch: then all of them are reported to their senders.
-func (g *Generation) endTorn() {
+func (g *Generation) failIfTorn() {
 	switch s := g.s; {
 	case s.send.unreadableMessage:
 		s.Close(s.now, fmt.Errorf("%w: the payload of a message is unreadable: %w", rma.ErrEndpointDown, rma.ErrFault))
@@ -58,7 +58,7 @@ func (g *Generation) failUnreadable(out *rma.Gather) {
 	}
 	for i := range out.Places {
 		if out.Places[i].Unreadable {
-			g.s.fault(g.tx.beingPosted(i))
+			g.s.fault(g.tx.rdmaWriteOp(i))
 		}
 	}
 }

@@ -30,39 +30,39 @@ func (q *sendQueue) len() int { return q.segs.len() + q.counted.len() + q.small.
 //
 // Owner: the holder of the write token, from Fill to Wrote. Invariant: rest is written before anything else.
 type writeHalf struct {
-	token    bool // somebody writes, or has been told to
-	writing  bool // between Fill and Wrote
-	plan     []planned
-	owners   []owner // of each buffer in the plan
-	rest     []slice // what is left of a begun frame, and control frames behind it
-	restOf   uint32  // counted frames that are whole once the first restLen bytes of rest are written
-	restLen  int
-	torn     bool     // rest lacks bytes that could not be read, so the stream cannot continue
-	scratch  []byte   // memory of headers, control frames and small payloads in this plan
-	copies   [][]byte // free, of answers to gets, where there are checksums
-	captures []capture
-	group    []slice // payloads, in the plan that is being made, whose headers go ahead of them
+	token      bool // somebody writes, or has been told to
+	writing    bool // between Fill and Wrote
+	plan       []planned
+	owners     []owner // of each buffer in the plan
+	rest       []slice // what is left of a begun frame, and control frames behind it
+	restFrames uint32  // counted frames that are whole once the first restBytes bytes of rest are written
+	restBytes  int
+	torn       bool     // rest lacks bytes that could not be read, so the stream cannot continue
+	scratch    []byte   // memory of headers, control frames and small payloads in this plan
+	copies     [][]byte // free, of answers to gets, where there are checksums
+	captures   []capture
+	group      []slice // payloads, in the plan that is being made, whose headers go ahead of them
 }
 
 // outstanding counts our frames until the peer acknowledges them.
 //
 // Invariant: acked <= sent and whole <= sent; items holds exactly the frames acked+1 to sent.
 type outstanding struct {
-	sent     uint64 // frames whose first byte was written
-	whole    uint64 // frames written to their last byte
-	acked    uint64
-	ackSoon  uint64 // an acknowledged count that overtook the end of our write call
-	items    fifo[item]
-	bulk     int    // bulk bytes planned or in flight
-	inFlight uint64 // bytes of counted frames planned, or sent and not acknowledged
-	messages int    // bytes of segments queued or in flight
-	chunks   int    // chunks of puts planned, or sent and not acknowledged
-	ackedBy  uint64 // total bytes acknowledged
-	queued   uint64 // messages put on this generation
-	qAcked   uint64 // and how many of them are acknowledged
-	timed    uint64 // of them, the one whose way is being measured; 0: none
-	timedAt  time.Duration
-	peerAck  uint64 // the highest count of the peer's acks that we processed
+	sent       uint64 // frames whose first byte was written
+	whole      uint64 // frames written to their last byte
+	acked      uint64
+	earlyAck   uint64 // an acknowledged count that overtook the end of our write call
+	items      fifo[item]
+	bulk       int    // bulk bytes planned or in flight
+	inFlight   uint64 // bytes of counted frames planned, or sent and not acknowledged
+	messages   int    // bytes of segments queued or in flight
+	chunks     int    // chunks of puts planned, or sent and not acknowledged
+	ackedBytes uint64 // total bytes acknowledged
+	queued     uint64 // messages put on this generation
+	qAcked     uint64 // and how many of them are acknowledged
+	timed      uint64 // of them, the one whose way is being measured; 0: none
+	timedAt    time.Duration
+	peerAck    uint64 // the highest count of the peer's acks that we processed
 }
 
 // controlQueue is the control state that the next Fill encodes.
@@ -79,7 +79,7 @@ type controlQueue struct {
 // Owner: the reader, from Want to the last Delivered. Invariant: buf[r:w] has arrived and is not yet parsed.
 type readHalf struct {
 	reading  bool
-	soon     bool        // small operations, one at a time: see fewBytes
+	soon     bool        // small operations, one at a time: see pollMessageBytes
 	buf      []byte      // what arrived between bulk payloads
 	lent     *ReadBuffer // borrowed: buf is that, and own what it was
 	own      []byte
@@ -107,10 +107,10 @@ type readHalf struct {
 
 // readCall describes the read call whose bytes are being parsed.
 type readCall struct {
-	bytes   int
-	ackedBy uint64 // outstanding.ackedBy before it
-	payload uint64 // size of the operation that it continued
-	answers int    // gets that it has answered in full
+	bytes      int
+	ackedBytes uint64 // outstanding.ackedBytes before it
+	payload    uint64 // size of the operation that it continued
+	answers    int    // gets that it has answered in full
 }
 
 // ackState is what we have applied of the peer's frames, and when we tell it so.
@@ -151,8 +151,8 @@ type retirement struct {
 	suspectAt time.Duration
 	// stalled: while it was suspect, no lane was heard.
 	stalled bool
-	// outlivedAt is when a suspect that another lane has outlived is retired, if it has shown no life since lastSign; 0: no lane has.
-	outlivedAt   time.Duration
+	// graceEnd is when a suspect that another lane has outlived is retired, if it has shown no life since lastSign; 0: no lane has.
+	graceEnd     time.Duration
 	lastSign     sign
 	retireAt     time.Duration // when Retired is said again
 	peerFinal    uint64

@@ -75,17 +75,17 @@ func (s *Session) sayGetDone(id wire.OpID, code wire.Code) {
 	it := item{kind: wire.KindGetDone, frames: 1, id: id, code: code}
 	if g := s.best(0); g != nil {
 		g.queue.counted.push(it)
-		s.wakeAs(g, g.queue.brief())
+		s.wakeInline(g, g.queue.brief())
 		return
 	}
 	s.target.verdicts = append(s.target.verdicts, it)
 }
 
-// getDoneIn is the verdict on a get of ours.
-func (s *Session) getDoneIn(f wire.GetDone) error {
+// handleGetDone is the verdict on a get of ours.
+func (s *Session) handleGetDone(f wire.GetDone) error {
 	o := s.origin.ops.get(f.Op)
 	if o == nil || o.Kind != Get || o.ended {
-		s.lateVerdict(f.Op)
+		s.handleLateResult(f.Op)
 		return nil
 	}
 	if f.Code != wire.CodeOK {
@@ -98,22 +98,22 @@ func (s *Session) getDoneIn(f wire.GetDone) error {
 	if o.next != uint64(len(o.Data)) {
 		return protocolError("get %d finished with %d of %d bytes", f.Op, o.next, len(o.Data))
 	}
-	s.getProgress(o)
+	s.finishGetIfComplete(o)
 	return nil
 }
 
 // Answered returns how many small gets the latest read has completed.
 func (g *Generation) Answered() int { return g.rx.call.answers }
 
-// lateVerdict notes the verdict on a get that was canceled or has failed here.
-func (s *Session) lateVerdict(id wire.OpID) {
+// handleLateResult notes the verdict on a get that was canceled or has failed here.
+func (s *Session) handleLateResult(id wire.OpID) {
 	if o := cmp.Or(s.origin.parting[id], s.origin.ops.get(id)); o != nil && o.Kind == Get {
 		o.verdict = true
 		s.part(o)
 	}
 }
 
-func (s *Session) getProgress(o *Op) {
+func (s *Session) finishGetIfComplete(o *Op) {
 	switch {
 	case o.next > uint64(len(o.Data)):
 		s.finish(o, fmt.Errorf("%w: get %d received more bytes than requested", ErrProtocol, o.ID))

@@ -9,8 +9,8 @@ import (
 // where they belong by one call. To the rules such a piece is a frame like any other, but that it has begun when its group has. So a group
 // is no longer than one chunk of the lane may be.
 
-// headsAhead is the longest Chunks frame, in bytes.
-const headsAhead = (1 + wire.MaxChunks) * wire.HeaderSize
+// maxGroupHeaders is the longest Chunks frame, in bytes.
+const maxGroupHeaders = (1 + wire.MaxChunks) * wire.HeaderSize
 
 // group is the one that a plan ends with and that is still open; its payloads are in Generation.group.
 type group struct {
@@ -68,8 +68,8 @@ func (f *filler) closeGroup() {
 	g.tx.group = g.tx.group[:0]
 }
 
-// aheadIn takes the headers of a group. Where one is malformed, what is before it still lands.
-func (g *Generation) aheadIn(h wire.Header, head, heads []byte) error {
+// handleGroup takes the headers of a group. Where one is malformed, what is before it still lands.
+func (g *Generation) handleGroup(h wire.Header, head, heads []byte) error {
 	n, err := wire.ParseChunks(h, head, heads)
 	if err != nil {
 		return broken(err)
@@ -100,19 +100,19 @@ func (g *Generation) announce(head []byte) bool {
 	return err == nil
 }
 
-// landNext begins with the next payload of the group.
-func (g *Generation) landNext() error {
+// startNext begins with the next payload of the group.
+func (g *Generation) startNext() error {
 	if g.rx.land = g.rx.next.pop(); g.rx.land.bad != nil {
 		err := g.rx.land.bad
 		g.rx.land = landing{}
 		return err
 	}
-	return g.landBuffered()
+	return g.takeBuffered()
 }
 
-// lineUp has the payloads that follow the landing one, of which n bytes are in the plan, read by the same call. False: not all of
+// planGroup has the payloads that follow the landing one, of which n bytes are in the plan, read by the same call. False: not all of
 // them, so that nothing else may be read behind them.
-func (g *Generation) lineUp(sc *rma.Scatter, n int) bool {
+func (g *Generation) planGroup(sc *rma.Scatter, n int) bool {
 	sc.Parts = g.rx.parts[:0]
 	for i := range g.rx.next.all() {
 		l := g.rx.next.at(i)
@@ -125,8 +125,8 @@ func (g *Generation) lineUp(sc *rma.Scatter, n int) bool {
 	return true
 }
 
-// takeParts notes n bytes that a read call brought behind the first payload. It gives how many of them are behind the group.
-func (g *Generation) takeParts(sc *rma.Scatter, n int) (int, error) {
+// advanceGroup notes n bytes that a read call brought behind the first payload. It gives how many of them are behind the group.
+func (g *Generation) advanceGroup(sc *rma.Scatter, n int) (int, error) {
 	parts := sc.Parts
 	defer clear(g.rx.parts) // an idle generation keeps nobody's memory alive
 	for i := 0; i < len(parts) && n > 0; i++ {

@@ -39,7 +39,7 @@ func TestGroupsAreReadByOneCall(t *testing.T) {
 	b, g := p.written(), p.g[1]
 	require.Equal(t, size*puts+(puts+1)*wire.HeaderSize, len(b))
 	require.NoError(t, g.Want(p.now, &p.scatter))
-	n := p.scatter.Spread(b[:receiveBuffer]) // a reader that slept
+	n := p.scatter.Spread(b[:readBufferSize]) // a reader that slept
 	_, err := g.Got(p.now, &p.scatter, n)
 	require.NoError(t, err)
 	require.NoError(t, g.Want(p.now, &p.scatter))

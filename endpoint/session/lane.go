@@ -192,9 +192,9 @@ func (l *Lane) AttachUnder(now time.Duration, id wire.Generation, user any, term
 	}
 	l.current = g
 	l.gens = append(l.gens, g)
-	s.hush()
-	s.buryTombs()
-	s.retell(g)
+	s.updateSilence()
+	s.sweep()
+	s.repeatUnanswered(g)
 	s.raise(l)
 	return g
 }
@@ -213,9 +213,9 @@ func (s *Session) raise(l *Lane) {
 }
 
 // wake gives the write token to the generation's writer unless it has it already.
-func (s *Session) wake(g *Generation) { s.wakeAs(g, false) }
+func (s *Session) wake(g *Generation) { s.wakeInline(g, false) }
 
-func (s *Session) wakeAs(g *Generation, inline bool) {
+func (s *Session) wakeInline(g *Generation, inline bool) {
 	if g.fenced {
 		return
 	}

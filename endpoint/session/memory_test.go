@@ -78,10 +78,10 @@ func TestSendersRestUntilTheWireHasCaughtUp(t *testing.T) {
 	m := Message{Target: p.s[0].Intern("target"), Type: p.s[0].Intern("type"), Payload: make([]byte, 1<<10)}
 	sent := 0
 	for ; !p.s[0].Ahead(m.Target); sent++ {
-		require.Less(t, sent, 2*enoughUnwritten>>10)
+		require.Less(t, sent, 2*maxUnwritten>>10)
 		require.NoError(t, p.s[0].Send(p.now, &m))
 	}
-	assert.Greater(t, sent, enoughUnwritten>>11)
+	assert.Greater(t, sent, maxUnwritten>>11)
 	room := 0
 	for i := 0; i < 100 && room == 0; i++ {
 		p.move(0)
@@ -164,7 +164,7 @@ func TestRefusalsKeptAreBounded(t *testing.T) {
 		return nil
 	}
 	require.NoError(t, arrive(wire.MaxRefusals))
-	g.acks.seenIn(1)
+	g.acks.markSeen(1)
 	require.NoError(t, arrive(1))
 	require.ErrorIs(t, arrive(1), ErrProtocol)
 	require.Len(t, g.acks.refusals, wire.MaxRefusals)

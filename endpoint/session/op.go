@@ -35,25 +35,25 @@ type Op struct {
 	// Unhurried: of a put whose end nobody waits for.
 	Unhurried bool
 
-	gaveUp    bool // a large message that was given back as undelivered
-	lent      bool // Data is the session's
-	begun     bool // a frame of it may have been written
-	held      bool // waits for its turn (Fence)
-	canceling bool // taken back; the target's verdict is open
-	ended     bool // its end is decided; it waits for pins
-	done      bool // Completed has been said
-	abandoned bool // no card may read Data any longer than it must
-	quits     bool // it ends as canceled, so nothing of it may land any more
-	zeroSent  bool // the one empty chunk of an empty put has been taken
-	verdict   bool // a get's verdict has come
-	asking    bool // its Cancel is not answered
-	padded    bool // Serve: zeros went instead of data
-	told      bool // a transport was told of it, and may come back to it at any time
-	piece     bool // a get for one piece of the vectored get in User
-	unasked   bool // its get request or notification is queued when a transport first accepts it
-	quick     bool // Serve: counted in targetState.quick
-	final     bool // Serve: its data frame is also its verdict
-	pins      int32
+	gaveUp     bool // a large message that was given back as undelivered
+	lent       bool // Data is the session's
+	begun      bool // a frame of it may have been written
+	held       bool // waits for its turn (Fence)
+	canceling  bool // taken back; the target's verdict is open
+	ended      bool // its end is decided; it waits for pins
+	done       bool // Completed has been said
+	abandoned  bool // no card may read Data any longer than it must
+	quits      bool // it ends as canceled, so nothing of it may land any more
+	emptyTaken bool // the one empty chunk of an empty put has been taken
+	verdict    bool // a get's verdict has come
+	asking     bool // its Cancel is not answered
+	padded     bool // Serve: zeros went instead of data
+	told       bool // a transport was told of it, and may come back to it at any time
+	piece      bool // a get for one piece of the vectored get in User
+	requestDue bool // its get request or notification is queued when a transport first accepts it
+	quick      bool // Serve: counted in targetState.quick
+	final      bool // Serve: its data frame is also its verdict
+	pins       int32
 	// posted is its places that a card may still read Data for; stray, those that may still land at the target though their
 	// queue pair here is gone.
 	posted, stray int32
@@ -148,7 +148,7 @@ func (o *Op) unsent() bool {
 	}
 	switch o.Kind {
 	case Put:
-		if o.size() == 0 && !o.zeroSent {
+		if o.size() == 0 && !o.emptyTaken {
 			return true
 		}
 	case Serve, LargeMessage:

@@ -16,8 +16,8 @@ type opTable struct {
 	n     int
 }
 
-// leastSlots is the size of a small table, which is kept when it runs empty; a larger one is given back.
-const leastSlots = 1 << 10
+// minSlots is the size of a small table, which is kept when it runs empty; a larger one is given back.
+const minSlots = 1 << 10
 
 func (t *opTable) len() int { return t.n }
 
@@ -51,7 +51,7 @@ func (t *opTable) link(o *Op) {
 
 func (t *opTable) grow() {
 	old := t.slots
-	t.slots = make([]*Op, max(leastSlots, 2*len(old)))
+	t.slots = make([]*Op, max(minSlots, 2*len(old)))
 	for _, o := range old {
 		for o != nil {
 			next := o.chained
@@ -74,7 +74,7 @@ func (t *opTable) remove(o *Op) {
 		return
 	}
 	*at, o.chained = o.chained, nil
-	if t.n--; t.n == 0 && len(t.slots) > leastSlots {
+	if t.n--; t.n == 0 && len(t.slots) > minSlots {
 		t.slots = nil
 	}
 }

@@ -66,14 +66,14 @@ func (s *Session) begin(o *Op) {
 			s.request(o)
 		}
 	default:
-		o.unasked = o.Notify != nil
+		o.requestDue = o.Notify != nil
 		s.startBulk(o)
 	}
 }
 
 // request offers a get to a lane. Without a lane it waits for reoffer.
 func (s *Session) request(o *Op) {
-	o.unasked = true
+	o.requestDue = true
 	s.startBulk(o)
 }
 
@@ -116,7 +116,7 @@ func (s *Session) reoffer() {
 	s.origin.owed = nil
 	for _, o := range owed {
 		if o.ended || o.canceling {
-			s.unsaid(o)
+			s.dropUnsentRequest(o)
 			continue
 		}
 		if g := s.best(0); g != nil {
@@ -163,9 +163,9 @@ func (s *Session) finish(o *Op, err error) {
 	}
 	o.resolve(err)
 	if o.vector != nil {
-		s.endPieces(o)
+		s.finishPieces(o)
 	}
-	s.cutLoose(o)
+	s.detach(o)
 	s.over(o)
 }
 
@@ -178,8 +178,8 @@ func (s *Session) over(o *Op) {
 	}
 }
 
-// cutLoose copies what is left of half-written frames of the operation aside, so that its memory is needed no more.
-func (s *Session) cutLoose(o *Op) {
+// detach copies what is left of half-written frames of the operation aside, so that its memory is needed no more.
+func (s *Session) detach(o *Op) {
 	if o.out == 0 {
 		return
 	}
@@ -203,7 +203,7 @@ func (s *Session) unpin(o *Op) {
 	}
 	switch {
 	case o.ended && !o.done:
-		s.cutLoose(o)
+		s.detach(o)
 		s.over(o)
 	case o.canceling && !o.ended:
 		s.askCancel(o)
@@ -247,7 +247,7 @@ func (s *Session) complete(o *Op) {
 		s.letGo(o)
 	}
 	if o.piece {
-		s.pieceDone(o)
+		s.completePiece(o)
 		return
 	}
 	if o.held || o.Notify != nil {
@@ -272,8 +272,8 @@ func (s *Session) spent(o *Op) {
 	s.part(o)
 }
 
-// unsaid drops the request or notify of an operation that was taken back: the peer does not have it.
-func (s *Session) unsaid(o *Op) {
+// dropUnsentRequest drops the request or notify of an operation that was taken back: the peer does not have it.
+func (s *Session) dropUnsentRequest(o *Op) {
 	o.verdict = true // of a get: none will come
 	s.spent(o)
 }
@@ -298,7 +298,7 @@ func (s *Session) letGo(o *Op) {
 		s.origin.forgetting++
 		s.origin.forget = append(s.origin.forget, o.ID)
 		switch {
-		case len(s.origin.forget) >= forgetEach:
+		case len(s.origin.forget) >= forgetBatch:
 			s.forgetNow()
 		case s.origin.forgetAt == 0:
 			s.origin.forgetAt = s.now + s.cfg.AckDelay
@@ -331,8 +331,8 @@ func (s *Session) progress(o *Op) {
 	}
 }
 
-// forgetEach is how many operations the peer is told to forget at once; fewer wait, Config.AckDelay at most, for the next put with Notify.
-const forgetEach = 64
+// forgetBatch is how many operations the peer is told to forget at once; fewer wait, Config.AckDelay at most, for the next put with Notify.
+const forgetBatch = 64
 
 // forgetNow lets the peer drop the records of operations that have ended. Where no lane is up, a later one takes them.
 func (s *Session) forgetNow() {

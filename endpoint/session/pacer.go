@@ -4,18 +4,18 @@ package session
 // may always fill it writes megabytes that nobody needs yet, into memory that no cache holds. So whoever can wait is told when there is
 // enough for the writer to do. It is advice: such a message has been taken like any other.
 
-// enoughUnwritten is how many bytes of small messages one channel has to write before senders may rest, and enoughAfloat how many of large
+// maxUnwritten is how many bytes of small messages one channel has to write before senders may rest, and maxLargeUnsent how many of large
 // ones may be under way. A quarter and half of that are left when they go on: a writer never waits for them to wake up.
 const (
-	enoughUnwritten = 1 << 20
-	enoughAfloat    = 16 << 20
+	maxUnwritten   = 1 << 20
+	maxLargeUnsent = 16 << 20
 )
 
 // Ahead tells whether whoever has just sent to the target may rest until there is Room.
 func (s *Session) Ahead(target *Name) bool {
 	i := int(s.send.buckets[target.bucket].channel)
-	backlog := i < len(s.send.channels) && s.sched.Home() != nil && s.send.channels[i].unwritten > enoughUnwritten
-	if s.send.afloat <= enoughAfloat && !backlog {
+	backlog := i < len(s.send.channels) && s.sched.Home() != nil && s.send.channels[i].unwritten > maxUnwritten
+	if s.send.afloat <= maxLargeUnsent && !backlog {
 		return false
 	}
 	s.send.resting = true
@@ -24,7 +24,7 @@ func (s *Session) Ahead(target *Name) bool {
 
 // caughtUp wakes those who rest, once the wire has caught up with them.
 func (s *Session) caughtUp(c *channel) {
-	if s.send.resting && s.send.afloat <= enoughAfloat/2 && (c == nil || c.unwritten <= enoughUnwritten/4) {
+	if s.send.resting && s.send.afloat <= maxLargeUnsent/2 && (c == nil || c.unwritten <= maxUnwritten/4) {
 		s.send.resting = false
 		s.effect(Effect{Kind: Room})
 	}

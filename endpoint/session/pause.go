@@ -18,7 +18,7 @@ import (
 // Invariant: task changes only under the lock. The other fields are the reader's.
 type pause struct {
 	task     task
-	plan     rma.Scatter // of taskLand
+	plan     rma.Scatter // of taskCopy
 	bytes    int         // that Work has taken from the buffer
 	frames   int         // puts that it has stored, or messages that it has decoded
 	inline   bool        // one of the messages has a name that was not looked up
@@ -30,7 +30,7 @@ type task uint8
 
 const (
 	taskNone   task = iota
-	taskLand        // copy buffered payloads to their destinations
+	taskCopy        // copy buffered payloads to their destinations
 	taskVerify      // check the checksums of whole frames
 	taskStore       // parse and apply a run of small puts
 	taskDecode      // parse a run of messages
@@ -45,9 +45,9 @@ func (g *Generation) pauseToLand(n int) bool {
 	if !g.unlocked || n <= smallOp || g.destination(l) == nil {
 		return false
 	}
-	p.task, p.plan = taskLand, rma.Scatter{First: l.dst[:n], Region: l.region, Landed: l.landed}
+	p.task, p.plan = taskCopy, rma.Scatter{First: l.dst[:n], Region: l.region, Landed: l.landed}
 	if n == l.left {
-		g.lineUp(&p.plan, n)
+		g.planGroup(&p.plan, n)
 	}
 	return true
 }
@@ -62,7 +62,7 @@ func (g *Generation) pauseBefore(h wire.Header) bool {
 		if g.buffered(h) {
 			p.task = taskVerify
 		}
-	case plainPut(h) && len(g.s.target.tombs) == 0:
+	case isPlainPut(h) && len(g.s.target.tombs) == 0:
 		p.task = taskStore
 	}
 	return g.Paused()
@@ -72,7 +72,7 @@ func (g *Generation) pauseBefore(h wire.Header) bool {
 func (g *Generation) Work() {
 	p, b := &g.rx.pause, g.rx.buf[g.rx.r:g.rx.w]
 	switch p.task {
-	case taskLand:
+	case taskCopy:
 		if p.plan.Acquire() {
 			defer p.plan.Release()
 			p.bytes = p.plan.Spread(b)
@@ -131,7 +131,7 @@ func (g *Generation) Resume(now time.Duration) ([]Delivery, error) {
 	g.rx.pause = pause{verified: p.verified, stuck: p.stuck}
 	var err error
 	switch {
-	case p.task == taskLand:
+	case p.task == taskCopy:
 		err = g.resumeLanding(&p.plan, p.bytes)
 	case p.task == taskDecode:
 		err = g.admitRun(&p)
@@ -150,5 +150,5 @@ func (g *Generation) resumeLanding(plan *rma.Scatter, n int) error {
 	if err := g.take(n, plan); err != nil || g.rx.land.left == 0 || g.s.closed != nil {
 		return err
 	}
-	return g.landBuffered()
+	return g.takeBuffered()
 }

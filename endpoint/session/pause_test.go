@@ -70,7 +70,7 @@ func TestCancelWaitsForUnlockedStore(t *testing.T) {
 		other := p.s[1].Lane(1).AttachUnder(p.now, 3, nil, Terms{})
 		put := p.startOn(region, Put, size)
 		p.paused = func() {
-			require.NoError(t, other.cancelIn(wire.Cancel{Op: put.ID}))
+			require.NoError(t, other.handleCancel(wire.Cancel{Op: put.ID}))
 			require.Empty(t, other.ctl.todo, "the cancel is confirmed while the put may still land")
 		}
 		p.oneWay(0)

@@ -23,9 +23,9 @@ type tracked struct {
 	notified       bool
 }
 
-// smallIn applies a put, or a row of them, that is whole in the buffer and that nothing special is to be done for: most small ones are
+// trySmallPuts applies a put, or a row of them, that is whole in the buffer and that nothing special is to be done for: most small ones are
 // such, and come by the hundred. False: nothing was done.
-func (g *Generation) smallIn(h wire.Header, head, behind []byte) bool {
+func (g *Generation) trySmallPuts(h wire.Header, head, behind []byte) bool {
 	if len(g.s.target.tombs) > 0 {
 		return false
 	}
@@ -36,15 +36,15 @@ func (g *Generation) smallIn(h wire.Header, head, behind []byte) bool {
 	return puts > 0
 }
 
-// plainPut reports whether a frame is a small put without options, or a row of them.
-func plainPut(h wire.Header) bool {
+// isPlainPut reports whether a frame is a small put without options, or a row of them.
+func isPlainPut(h wire.Header) bool {
 	return h.Kind == wire.KindChunk && (h.Flags == 0 && h.Body <= smallOp || h.Flags == wire.FlagRow)
 }
 
 // store copies a frame of plain puts to its region, and returns their number. It needs no lock. If it returns 0 the frame takes the
 // general path, which may write a part of it again.
 func (g *Generation) store(h wire.Header, head, behind []byte) int {
-	if !plainPut(h) || len(behind) < int(h.Body) {
+	if !isPlainPut(h) || len(behind) < int(h.Body) {
 		return 0
 	}
 	f, err := wire.ParseChunk(h, head)
@@ -84,8 +84,8 @@ func storeRow(region *rma.Region, f *wire.Chunk, body []byte) bool {
 	}
 }
 
-// rowIn applies a row put by put, where one of them is refused, canceled, or not waited for.
-func (g *Generation) rowIn(row *wire.Chunk) error {
+// handleRow applies a row put by put, where one of them is refused, canceled, or not waited for.
+func (g *Generation) handleRow(row *wire.Chunk) error {
 	one := *row
 	one.Row, one.Size = false, uint32(row.Total)
 	for i := range row.Ops() {
@@ -218,9 +218,9 @@ func (g *Generation) landed() error {
 				o.verdict = true
 				g.rx.call.answers++
 			}
-			s.getProgress(o)
+			s.finishGetIfComplete(o)
 		} else if l.final {
-			s.lateVerdict(l.id)
+			s.handleLateResult(l.id)
 		}
 	case s.target.tombs[l.id] != nil:
 	case l.code != wire.CodeOK:
@@ -258,8 +258,8 @@ func (s *Session) track(id wire.OpID) *tracked {
 	return t
 }
 
-// notifyIn takes the message that is due when the operation's last byte is applied (rule 16).
-func (g *Generation) notifyIn(id wire.OpID, rec *wire.Record) error {
+// handleNotify takes the message that is due when the operation's last byte is applied (rule 16).
+func (g *Generation) handleNotify(id wire.OpID, rec *wire.Record) error {
 	s := g.s
 	if err := s.trackable(id); err != nil {
 		return err
@@ -293,12 +293,12 @@ func (g *Generation) notifyIfWhole(t *tracked) {
 	t.notify = nil
 }
 
-// cancelIn sets the tombstone and answers with the verdict, once no read call is in progress on the memory.
-func (g *Generation) cancelIn(f wire.Cancel) error {
+// handleCancel sets the tombstone and answers with the verdict, once no read call is in progress on the memory.
+func (g *Generation) handleCancel(f wire.Cancel) error {
 	s := g.s
 	if t := s.target.tracked[f.Op]; t != nil {
 		if t.notified {
-			g.say(control{verdict: &wire.Verdict{Op: f.Op, Code: wire.CodeOK}})
+			g.sendControl(control{verdict: &wire.Verdict{Op: f.Op, Code: wire.CodeOK}})
 			return nil
 		}
 		t.decided, t.notify = wire.CodeCanceled, nil
@@ -342,7 +342,7 @@ func (s *Session) awaitReads(from *Generation, id wire.OpID, t *tombstone) {
 func (s *Session) sayVerdict(id wire.OpID, t *tombstone) {
 	t.verdict = false
 	v := &wire.Verdict{Op: id, Code: wire.CodeCanceled}
-	s.sayAll(control{verdict: v})
+	s.broadcast(control{verdict: v})
 	if s.passed(t) {
 		delete(s.target.tombs, id)
 	}
@@ -386,8 +386,8 @@ func (s *Session) passed(t *tombstone) bool {
 	return true
 }
 
-// buryTombs drops the tombstones that nothing can meet any more.
-func (s *Session) buryTombs() {
+// sweep drops the tombstones that nothing can meet any more.
+func (s *Session) sweep() {
 	for id, t := range s.target.tombs {
 		if !t.verdict && s.passed(t) {
 			delete(s.target.tombs, id)

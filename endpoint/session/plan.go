@@ -28,8 +28,8 @@ type item struct {
 	forget *[]wire.OpID // Forget: which
 }
 
-// ofPut tells whether it is a chunk of a put, whichever way its bytes go.
-func (it *item) ofPut() bool { return it.kind == wire.KindChunk || it.kind == wire.KindPlaced }
+// isPut tells whether it is a chunk of a put, whichever way its bytes go.
+func (it *item) isPut() bool { return it.kind == wire.KindChunk || it.kind == wire.KindPlaced }
 
 // planned is one entry of the plan between Fill and Wrote.
 type planned struct {
@@ -41,22 +41,22 @@ type planned struct {
 	sum  int  // where in the plan's Sums it is, counted from 1; 0: nowhere
 }
 
-// maxChunksOut bounds the chunks of puts under way on one generation: the peer keeps at most twice as many refusals,
+// maxChunksInFlight bounds the chunks of puts under way on one generation: the peer keeps at most twice as many refusals,
 // which is what one frame can carry (rule 2).
-const maxChunksOut = wire.MaxRefusals / 2
+const maxChunksInFlight = wire.MaxRefusals / 2
 
 // scratchSize bounds the headers, control frames and small payloads of one plan.
 const scratchSize = 64 << 10
 
-// leastScratch is what an idle generation keeps of it.
-const leastScratch = 4 << 10
+// idleScratch is what an idle generation keeps of it.
+const idleScratch = 4 << 10
 
 // Fill plans the next write call: what is left of a begun frame, control frames, messages, small operations,
 // bulk. False: nothing now, and the write token is given back.
 func (g *Generation) Fill(now time.Duration, out *rma.Gather) bool {
 	s := g.s
 	s.now, s.gathering = now, false
-	g.endTorn()
+	g.failIfTorn()
 	if g.fenced || s.closed != nil {
 		g.tx.token = false
 		return false
@@ -65,19 +65,19 @@ func (g *Generation) Fill(now time.Duration, out *rma.Gather) bool {
 	out.Reset()
 	g.tx.plan, g.tx.owners = g.tx.plan[:0], g.tx.owners[:0]
 	f := filler{g: g, out: out}
-	f.takeRest()
-	f.takeControl(now)
+	f.addRest()
+	f.addControl(now)
 	if !g.suspect && g.up {
-		f.takeCounted()
-		f.takeSegments()
-		f.takeSmall()
-		f.takeBulk()
+		f.addCounted()
+		f.addSegments()
+		f.addSmallOps()
+		f.addBulk()
 	}
 	if g.queue.small.len()+g.queue.offers.len() == 0 {
 		g.queue.assigned = 0
 	}
-	if len(g.tx.plan) == 0 && len(g.ctl.todo) > 0 { // what takeBulk has to ask for, and nothing else to take it along
-		f.takeControl(now)
+	if len(g.tx.plan) == 0 && len(g.ctl.todo) > 0 { // what addBulk has to ask for, and nothing else to take it along
+		f.addControl(now)
 	}
 	f.flush()
 	if len(g.tx.plan) == 0 {
@@ -106,7 +106,7 @@ type filler struct {
 
 func (f *filler) full() bool {
 	limit := longWritePlan
-	if f.copied || len(f.g.tx.plan) > fewPieces {
+	if f.copied || len(f.g.tx.plan) > fewEntries {
 		limit = maxWritePlan
 	}
 	return f.size >= limit || len(f.g.tx.scratch)-f.reserved > scratchSize-wire.SummedHeader || f.reserved >= maxCaptured ||
@@ -156,15 +156,15 @@ func (f *filler) entry(p *planned) {
 	if p.bulk {
 		g.out.bulk += int(p.bytes)
 	}
-	if p.ofPut() {
+	if p.isPut() {
 		g.out.chunks += int(p.frames)
 	}
 }
 
-func (f *filler) takeRest() {
+func (f *filler) addRest() {
 	g := f.g
 	if g.tx.scratch == nil {
-		g.tx.scratch = make([]byte, 0, leastScratch)
+		g.tx.scratch = make([]byte, 0, idleScratch)
 	}
 	g.tx.scratch = g.tx.scratch[:0]
 	if len(g.tx.rest) == 0 {
@@ -175,18 +175,18 @@ func (f *filler) takeRest() {
 		f.add(r.b, r.owner)
 		n += len(r.b)
 	}
-	if g.tx.restLen > 0 {
-		f.entry(&planned{size: g.tx.restLen, rest: true, item: item{frames: g.tx.restOf}})
+	if g.tx.restBytes > 0 {
+		f.entry(&planned{size: g.tx.restBytes, rest: true, item: item{frames: g.tx.restFrames}})
 	}
-	if behind := n - g.tx.restLen; behind > 0 {
+	if behind := n - g.tx.restBytes; behind > 0 {
 		f.entry(&planned{size: behind, rest: true})
 	}
 	clear(g.tx.rest)
 	g.tx.rest = g.tx.rest[:0]
 }
 
-// takeCounted plans get requests, notifies, forgets and verdicts on gets.
-func (f *filler) takeCounted() {
+// addCounted plans get requests, notifies, forgets and verdicts on gets.
+func (f *filler) addCounted() {
 	g := f.g
 	for i := 0; i < g.queue.counted.len() && !f.full(); i++ {
 		if next := g.queue.counted.at(i); next.op != nil && next.op.ended && !next.op.begun {
@@ -230,12 +230,12 @@ func (it *item) append(b []byte) []byte {
 	}
 }
 
-func (f *filler) takeSegments() {
+func (f *filler) addSegments() {
 	g := f.g
 	for i := 0; i < g.queue.segs.len() && !f.full(); i++ {
 		seg := *g.queue.segs.at(i)
 		frame := seg.frame()
-		f.sealSegment(seg)
+		f.sumSegment(seg)
 		f.add(frame, owner{segment: seg})
 		f.entry(&planned{size: len(frame), item: item{
 			kind: wire.KindBatch, frames: uint32(seg.count), bytes: uint32(len(frame)), seg: seg,
@@ -243,8 +243,8 @@ func (f *filler) takeSegments() {
 	}
 }
 
-// takeSmall copies small operations behind their headers.
-func (f *filler) takeSmall() {
+// addSmallOps copies small operations behind their headers.
+func (f *filler) addSmallOps() {
 	g := f.g
 	for n := f.fitting(); n > 0; n = f.fitting() {
 		for range n {
@@ -252,11 +252,11 @@ func (f *filler) takeSmall() {
 			switch {
 			case !o.unsent():
 			case o.Kind == Put:
-				f.takePut(o)
+				f.addToBundle(o)
 			default:
 				f.closeBundle()
 				for o.unsent() {
-					f.takeChunk(o, false)
+					f.addChunk(o, false)
 				}
 			}
 			o.off(g)
@@ -265,8 +265,8 @@ func (f *filler) takeSmall() {
 	f.closeBundle()
 }
 
-// takeChunk plans one chunk of the operation: header in scratch, payload from where it is, or copied if small.
-func (f *filler) takeChunk(o *Op, bulk bool) {
+// addChunk plans one chunk of the operation: header in scratch, payload from where it is, or copied if small.
+func (f *filler) addChunk(o *Op, bulk bool) {
 	g := f.g
 	p := o.take(g.piece(o))
 	ahead := bulk && f.ahead(p)
@@ -314,7 +314,7 @@ func (f *filler) takeChunk(o *Op, bulk bool) {
 	case ahead:
 		g.tx.group = append(g.tx.group, slice{b: payload, owner: owner{op: o, region: o.region()}})
 	case g.sums:
-		f.sealLater(o, p, payload)
+		f.addSummed(o, p, payload)
 		it.sum = len(f.out.Sums)
 	default:
 		f.add(payload, owner{op: o, region: o.region()})
@@ -357,8 +357,8 @@ func (g *Generation) Wrote(now time.Duration, out *rma.Gather, n int) error {
 	}
 	clear(g.tx.plan)
 	g.tx.plan = g.tx.plan[:0]
-	if g.out.ackSoon > g.out.acked {
-		if err := g.advance(g.out.ackSoon); err != nil {
+	if g.out.earlyAck > g.out.acked {
+		if err := g.advance(g.out.earlyAck); err != nil {
 			return err
 		}
 	}
@@ -367,7 +367,7 @@ func (g *Generation) Wrote(now time.Duration, out *rma.Gather, n int) error {
 		err = g.closeWrite()
 	}
 	if g.fenced {
-		s.quieten(g)
+		s.quietIfIdle(g)
 	}
 	return err
 }
@@ -389,15 +389,15 @@ func (g *Generation) settlePlan(out *rma.Gather, n int) int {
 		if end > n {
 			g.tx.keep(out, max(at, n), end)
 			if !p.led && p.frames > 0 {
-				g.tx.restOf, g.tx.restLen = 0, 0
+				g.tx.restFrames, g.tx.restBytes = 0, 0
 			}
 			if p.frames > 0 {
-				g.tx.restOf += p.frames
-				g.tx.restLen += end - max(at, n)
+				g.tx.restFrames += p.frames
+				g.tx.restBytes += end - max(at, n)
 			}
 		} else if p.frames > 0 {
 			g.out.whole += uint64(p.frames)
-			g.tx.restOf, g.tx.restLen = 0, 0
+			g.tx.restFrames, g.tx.restBytes = 0, 0
 		}
 		at = end
 	}
@@ -490,7 +490,7 @@ func (g *Generation) returnPlan(plan []planned) {
 		if p.bulk {
 			g.out.bulk -= int(p.bytes)
 		}
-		if p.ofPut() {
+		if p.isPut() {
 			g.out.chunks -= int(p.frames)
 		}
 		if p.puts != nil {
@@ -525,7 +525,7 @@ func (o *Op) giveBack(p span) {
 		return
 	}
 	if o.size() == 0 {
-		o.zeroSent = false
+		o.emptyTaken = false
 		return
 	}
 	b := o.setback()

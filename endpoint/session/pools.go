@@ -63,18 +63,18 @@ func (rx *readHalf) roomFor(n int) {
 	rx.r, rx.buf = 0, b
 }
 
-// oneBuffer keeps one for the next who asks.
-type oneBuffer struct{ free any }
+// singleBuffer keeps one for the next who asks.
+type singleBuffer struct{ free any }
 
 // Get gives what was put last, or nil.
-func (o *oneBuffer) Get() any {
+func (o *singleBuffer) Get() any {
 	b := o.free
 	o.free = nil
 	return b
 }
 
 // Put keeps b.
-func (o *oneBuffer) Put(b any) { o.free = b }
+func (o *singleBuffer) Put(b any) { o.free = b }
 
 // borrow has the buffer hold more, until the bracket ends.
 func (g *Generation) borrow() {

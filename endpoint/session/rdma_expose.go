@@ -19,9 +19,9 @@ import (
 
 // Bounds of what one generation exposes.
 const (
-	maxMapped = 4 << 10  // regions that are registered for it at one time
-	maxTold   = 16 << 10 // keys told without a fresh address in its life; then the next generation begins
-	maxTries  = 8        // registrations for one question
+	maxExposed       = 4 << 10  // regions that are registered for it at one time
+	maxIssuedKeys    = 16 << 10 // keys told without a fresh address in its life; then the next generation begins
+	maxRegistrations = 8        // registrations for one question
 )
 
 // ErrKeysUsed is why a generation ends on which as many keys were told as are remembered.
@@ -62,7 +62,7 @@ func (g *Generation) mapIn(f wire.Map) error {
 	}
 	region, code := s.regions.Check(rma.Claim{Region: f.Region, Token: f.Token, Want: rma.RemoteWrite})
 	if code != wire.CodeOK {
-		g.say(control{mapped: &wire.Mapped{Ask: f.Ask, Code: code}})
+		g.sendControl(control{mapped: &wire.Mapped{Ask: f.Ask, Code: code}})
 		return nil
 	}
 	if e := c.exposed[f.Region]; e != nil {
@@ -71,16 +71,16 @@ func (g *Generation) mapIn(f wire.Map) error {
 		}
 		e.reply.Ask = f.Ask
 		again := e.reply
-		g.say(control{mapped: &again})
+		g.sendControl(control{mapped: &again})
 		return nil
 	}
-	if c.pending >= maxAsks {
-		return protocolError("more than %d outstanding key requests", maxAsks)
+	if c.pending >= maxKeyRequests {
+		return protocolError("more than %d outstanding key requests", maxKeyRequests)
 	}
 	switch c.room() {
 	case wire.CodeOK:
 	case wire.CodeLimit:
-		g.say(control{mapped: &wire.Mapped{Ask: f.Ask, Code: wire.CodeLimit}})
+		g.sendControl(control{mapped: &wire.Mapped{Ask: f.Ask, Code: wire.CodeLimit}})
 		return nil
 	default:
 		s.fence(g, ErrKeysUsed)
@@ -94,10 +94,10 @@ func (g *Generation) mapIn(f wire.Map) error {
 
 // room tells whether one more region may be exposed: CodeLimit, not now; CodeInternal, not in this generation's life.
 func (c *card) room() wire.Code {
-	if len(c.keys) >= maxTold {
+	if len(c.keys) >= maxIssuedKeys {
 		return wire.CodeInternal
 	}
-	if len(c.exposed) < maxMapped {
+	if len(c.exposed) < maxExposed {
 		return wire.CodeOK
 	}
 	for id, e := range c.exposed {
@@ -106,7 +106,7 @@ func (c *card) room() wire.Code {
 			c.swept = max(c.swept, id)
 		}
 	}
-	if len(c.exposed) >= maxMapped {
+	if len(c.exposed) >= maxExposed {
 		return wire.CodeLimit
 	}
 	return wire.CodeOK
@@ -132,7 +132,7 @@ func (g *Generation) Mapped(now time.Duration, r Registration) (again bool) {
 	case r.Err != nil:
 		reply = wire.Mapped{Ask: e.ask, Code: wire.CodeInternal}
 	case !r.FreshAddress && s.told(r.Key):
-		if e.tries++; e.tries < maxTries {
+		if e.tries++; e.tries < maxRegistrations {
 			return true
 		}
 		s.unmap(r.Mapping)
@@ -147,7 +147,7 @@ func (g *Generation) Mapped(now time.Duration, r Registration) (again bool) {
 			c.keys[r.Key] = id
 		}
 	}
-	g.say(control{mapped: &reply})
+	g.sendControl(control{mapped: &reply})
 	return false
 }
 
@@ -186,8 +186,8 @@ func (c *card) conceal(s *Session) {
 	c.exposed, c.keys, c.pending = nil, nil, 0
 }
 
-// placedIn counts a chunk whose bytes the card has written.
-func (g *Generation) placedIn(h wire.Header, head []byte) error {
+// handlePlaced counts a chunk whose bytes the card has written.
+func (g *Generation) handlePlaced(h wire.Header, head []byte) error {
 	s := g.s
 	f, err := wire.ParsePlaced(h, head)
 	if err != nil {

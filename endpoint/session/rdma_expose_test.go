@@ -15,7 +15,7 @@ func TestFreshAddressesNeverWearAGenerationOut(t *testing.T) {
 	require.NoError(t, h.ended(first))
 	require.NoError(t, h.region.Revoke())
 	g := h.gens[0][1]
-	for range maxTold + 1 {
+	for range maxIssuedKeys + 1 {
 		r, err := h.regions.Register(make([]byte, 8), rma.RemoteWrite)
 		require.NoError(t, err)
 		require.NoError(t, g.mapIn(wire.Map{Ask: 1, Region: r.Key().Region(), Token: r.Key().Token()}))
@@ -26,7 +26,7 @@ func TestFreshAddressesNeverWearAGenerationOut(t *testing.T) {
 		g.ctl.todo = nil
 		require.NoError(t, r.Revoke())
 	}
-	require.LessOrEqual(t, len(g.card.exposed), maxMapped)
+	require.LessOrEqual(t, len(g.card.exposed), maxExposed)
 
 	late := h.put(64<<10, nil) // to a region that the target has forgotten
 	require.NoError(t, near.Placed(h.now, 1))

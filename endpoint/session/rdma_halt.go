@@ -29,7 +29,7 @@ func (g *Generation) Halted(now time.Duration) {
 	g.spoilLandings()
 	g.end.retireAt = s.now + s.cfg.ResendEvery
 	s.due = true
-	s.sayAll(control{retired: g})
+	s.broadcast(control{retired: g})
 	s.settle(g)
 }
 
@@ -71,6 +71,6 @@ func (g *Generation) releaseWrites() (resend bool) {
 		s.rerouteItem(&held[i].item, held[i].rejected)
 	}
 	c.freePlaces(s)
-	c.landedStrays(s)
+	c.releaseStrays(s)
 	return len(held) > 0
 }

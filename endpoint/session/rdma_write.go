@@ -24,13 +24,13 @@ type card struct {
 	released bool
 	held     []heldWrite // unacknowledged RDMA writes that wait for that
 
-	// Initiator. Places are posted and not complete, oldest first: at most maxPlaces, and a plan more.
+	// Initiator. Places are posted and not complete, oldest first: at most maxPosted, and a plan more.
 	places fifo[*Op]
 	taken  uint64 // places that have left the list: complete, or astray
 	acked  uint64 // places whose frame is acknowledged: they have landed
 	strays []*Op  // of places that were open when it was drained: until it is released they may land
-	maps   map[mapKey]*remote
-	asks   []*remote // the questions that are open: at most maxAsks
+	maps   map[regionAccess]*remote
+	asks   []*remote // the questions that are open: at most maxKeyRequests
 	asked  uint64
 	// What was learned of places while the write call that posts them was in progress: how many are complete, and that the
 	// source of one has to be freed.
@@ -46,38 +46,38 @@ type card struct {
 
 // Bounds of a one-sided generation.
 const (
-	maxAsks   = 64      // open questions for keys
-	maxPlaces = 1 << 10 // places posted and not complete
-	maxRemote = 4 << 10 // keys of the peer's that are remembered
-	maxPassed = 256     // operations that one look passes over because they wait for a key
+	maxKeyRequests = 64      // open questions for keys
+	maxPosted      = 1 << 10 // places posted and not complete
+	maxRemoteKeys  = 4 << 10 // keys of the peer's that are remembered
+	maxKeyWaits    = 256     // operations that one look passes over because they wait for a key
 )
 
 // Sizes of chunks on a one-sided generation.
 const (
-	maxPlace = 1 << 20  // a transport may have to fit a whole place into its bounce buffers
-	minTail  = 16 << 10 // a shorter answer to a get is copied instead of read by the peer's NIC
+	maxRDMAWrite = 1 << 20  // a transport may have to fit a whole place into its bounce buffers
+	minRDMARead  = 16 << 10 // a shorter answer to a get is copied instead of read by the peer's NIC
 )
 
-// oneSidedChunk adjusts n, the size of the operation's next chunk.
-func oneSidedChunk(o *Op, n uint64) uint64 {
+// rdmaChunkSize adjusts n, the size of the operation's next chunk.
+func rdmaChunkSize(o *Op, n uint64) uint64 {
 	if o.Kind == Put {
-		return min(n, maxPlace)
+		return min(n, maxRDMAWrite)
 	}
-	if left := o.contiguous(); left > n && left-n < minTail && n >= 2*minTail {
-		return n - minTail
+	if left := o.contiguous(); left > n && left-n < minRDMARead && n >= 2*minRDMARead {
+		return n - minRDMARead
 	}
 	return n
 }
 
-// mapKey is what a question is about: a wrong token is another question.
-type mapKey struct {
+// regionAccess is what a question is about: a wrong token is another question.
+type regionAccess struct {
 	region uint64
 	token  wire.Token
 }
 
 // remote is what is known of one of the peer's regions.
 type remote struct {
-	mapKey
+	regionAccess
 	ask      uint64
 	answered bool
 	stale    bool // asked before something was learned that makes the answer worthless
@@ -95,7 +95,7 @@ var ErrPlace = errors.New("session: RDMA write failed")
 var ErrAbandoned = errors.New("session: operation abandoned while the HCA was reading its source")
 
 func newCard() *card {
-	return &card{maps: make(map[mapKey]*remote), exposed: make(map[uint64]*exposed), keys: make(map[uint32]uint64)}
+	return &card{maps: make(map[regionAccess]*remote), exposed: make(map[uint64]*exposed), keys: make(map[uint32]uint64)}
 }
 
 // OneSided tells whether the generation's chunks are written by the card.
@@ -105,30 +105,30 @@ func (g *Generation) OneSided() bool { return g.card != nil }
 type way uint8
 
 const (
-	byFrames way = iota // header and payload in the stream
-	byPlace
-	byNone  // it has just ended: the claim is refused
-	waiting // for a key
+	transferInStream way = iota // header and payload in the stream
+	transferByRDMA
+	transferRefused // it has just ended: the claim is refused
+	waiting         // for a key
 )
 
-// wayOf decides how the operation's next chunk goes, and asks for the key where that is not known.
-func (f *filler) wayOf(o *Op) (way, *remote) {
+// chooseTransfer decides how the operation's next chunk goes, and asks for the key where that is not known.
+func (f *filler) chooseTransfer(o *Op) (way, *remote) {
 	g := f.g
 	c := g.card
 	if c == nil || o.Kind != Put || o.size() <= smallOp {
-		return byFrames, nil
+		return transferInStream, nil
 	}
-	m := c.maps[mapKey{o.Region, o.Token}]
+	m := c.maps[regionAccess{o.Region, o.Token}]
 	switch {
 	case m == nil:
-		g.ask(mapKey{o.Region, o.Token})
+		g.ask(regionAccess{o.Region, o.Token})
 		return waiting, nil
 	case m.pending:
-		if m.answered && len(c.asks) < maxAsks/2 { // the target delays each such answer, which paces the questions
+		if m.answered && len(c.asks) < maxKeyRequests/2 { // the target delays each such answer, which paces the questions
 			g.askFor(m)
 		}
-		return byFrames, nil
-	case !m.answered, c.places.len()+len(f.out.Places) >= maxPlaces:
+		return transferInStream, nil
+	case !m.answered, c.places.len()+len(f.out.Places) >= maxPosted:
 		return waiting, nil
 	}
 	code := m.code
@@ -137,29 +137,29 @@ func (f *filler) wayOf(o *Op) (way, *remote) {
 	}
 	switch code {
 	case wire.CodeOK:
-		return byPlace, m
+		return transferByRDMA, m
 	case wire.CodeLimit, wire.CodeInternal: // the peer's card cannot have it: the reader can
-		return byFrames, nil
+		return transferInStream, nil
 	default:
 		g.s.stats.Refused++
 		g.s.putRefused(o, code)
-		return byNone, nil
+		return transferRefused, nil
 	}
 }
 
 // ask queues a question for a key; with too many open it is left for later.
-func (g *Generation) ask(k mapKey) {
+func (g *Generation) ask(k regionAccess) {
 	c := g.card
-	if len(c.asks) >= maxAsks {
+	if len(c.asks) >= maxKeyRequests {
 		return
 	}
-	if len(c.maps) >= maxRemote { // whatever is needed is asked for again, which costs a round trip
+	if len(c.maps) >= maxRemoteKeys { // whatever is needed is asked for again, which costs a round trip
 		clear(c.maps)
 		for _, m := range c.asks {
-			c.maps[m.mapKey] = m
+			c.maps[m.regionAccess] = m
 		}
 	}
-	c.maps[k] = &remote{mapKey: k}
+	c.maps[k] = &remote{regionAccess: k}
 	g.askFor(c.maps[k])
 }
 
@@ -168,12 +168,12 @@ func (g *Generation) askFor(m *remote) {
 	c.asked++
 	m.ask, m.answered = c.asked, false
 	c.asks = append(c.asks, m)
-	g.say(control{ask: m})
+	g.sendControl(control{ask: m})
 }
 
 // refusedKey reports whether the peer has said that it cannot register a put's region.
 func (c *card) refusedKey(o *Op) bool {
-	m := c.maps[mapKey{o.Region, o.Token}]
+	m := c.maps[regionAccess{o.Region, o.Token}]
 	return m != nil && m.answered && !m.pending && m.code != wire.CodeOK
 }
 
@@ -192,7 +192,7 @@ func (g *Generation) mappedIn(f wire.Mapped) error {
 		}
 		c.asks = append(c.asks[:i], c.asks[i+1:]...)
 		if m.stale {
-			delete(c.maps, m.mapKey)
+			delete(c.maps, m.regionAccess)
 		} else {
 			m.answered, m.code, m.key, m.address, m.length = true, f.Code, f.Key, f.Address, f.Length
 			m.pending = f.Pending
@@ -203,8 +203,8 @@ func (g *Generation) mappedIn(f wire.Mapped) error {
 	return protocolError("response to unknown key request %d", f.Ask)
 }
 
-// takePlace plans one chunk as a place and the frame that counts it.
-func (f *filler) takePlace(o *Op, m *remote) {
+// addRDMAWrite plans one chunk as a place and the frame that counts it.
+func (f *filler) addRDMAWrite(o *Op, m *remote) {
 	g := f.g
 	p := o.take(g.piece(o))
 	source, base := o.from(p.at)
@@ -280,17 +280,17 @@ func (g *Generation) PlaceFailed(now time.Duration, k int, err error) error {
 	s, c := g.s, g.card
 	if errors.Is(err, rma.ErrAccess) {
 		if c.places.len() > 0 {
-			s.doubt(*c.places.front())
-		} else if o := g.tx.beingPosted(c.soon); o != nil {
-			s.doubt(o)
+			s.invalidateKey(*c.places.front())
+		} else if o := g.tx.rdmaWriteOp(c.soon); o != nil {
+			s.invalidateKey(o)
 		}
 	}
 	s.fence(g, fmt.Errorf("%w: %w", ErrPlace, err))
 	return nil
 }
 
-// beingPosted gives the operation of a place in the open plan, counted from 0.
-func (tx *writeHalf) beingPosted(n int) *Op {
+// rdmaWriteOp gives the operation of a place in the open plan, counted from 0.
+func (tx *writeHalf) rdmaWriteOp(n int) *Op {
 	for i := range tx.plan {
 		if tx.plan[i].kind != wire.KindPlaced {
 			continue
@@ -303,9 +303,9 @@ func (tx *writeHalf) beingPosted(n int) *Op {
 	return nil
 }
 
-// doubt has every generation ask again before it posts anything more to the operation's region (rule 24).
-func (s *Session) doubt(o *Op) {
-	k := mapKey{o.Region, o.Token}
+// invalidateKey has every generation ask again before it posts anything more to the operation's region (rule 24).
+func (s *Session) invalidateKey(o *Op) {
+	k := regionAccess{o.Region, o.Token}
 	for _, l := range s.lanes {
 		if l == nil {
 			continue
@@ -334,7 +334,7 @@ func (g *Generation) Drained(now time.Duration) {
 	c.drained, c.soon = true, 0 // what a write call still reports as posted is astray
 	s.fence(g, ErrFenced)
 	c.freePlaces(s)
-	s.quieten(g)
+	s.quietIfIdle(g)
 }
 
 // freePlaces frees the sources of the open RDMA writes. One of the two HCAs is fenced, so nothing read from them now can land.
@@ -351,8 +351,8 @@ func (c *card) freePlaces(s *Session) {
 	}
 }
 
-// landedStrays is called once the peer's HCA is fenced, so that nothing can land any more.
-func (c *card) landedStrays(s *Session) {
+// releaseStrays is called once the peer's HCA is fenced, so that nothing can land any more.
+func (c *card) releaseStrays(s *Session) {
 	strays := c.strays
 	c.strays = nil
 	for _, o := range strays {

@@ -491,8 +491,8 @@ func TestOneSidedFramesOnAStreamBreakTheProtocol(t *testing.T) {
 	b := (&wire.Placed{Op: 1, Region: 1, Total: 1, Size: 1}).Append(nil)
 	head, err := wire.ParseHeader(b)
 	require.NoError(t, err)
-	require.ErrorIs(t, stream.placedIn(head, b), ErrProtocol)
-	require.ErrorIs(t, card.placedIn(head, b), ErrProtocol, "no key of that region was told")
+	require.ErrorIs(t, stream.handlePlaced(head, b), ErrProtocol)
+	require.ErrorIs(t, card.handlePlaced(head, b), ErrProtocol, "no key of that region was told")
 }
 
 func TestARegionIsAskedForOnceAtATime(t *testing.T) {
@@ -502,7 +502,7 @@ func TestARegionIsAskedForOnceAtATime(t *testing.T) {
 	ask := wire.Map{Ask: 1, Region: key.Region(), Token: key.Token()}
 	require.NoError(t, g.mapIn(ask))
 	require.ErrorIs(t, g.mapIn(ask), ErrProtocol)
-	for range maxAsks - 1 {
+	for range maxKeyRequests - 1 {
 		r, err := h.regions.Register(make([]byte, 8), rma.RemoteWrite)
 		require.NoError(t, err)
 		require.NoError(t, g.mapIn(wire.Map{Ask: 1, Region: r.Key().Region(), Token: r.Key().Token()}))
@@ -533,16 +533,16 @@ func TestHowManyRegionsAreExposed(t *testing.T) {
 			require.NoError(t, r.Revoke())
 		}
 	}
-	for range maxMapped {
+	for range maxExposed {
 		expose(false)
 	}
-	require.Len(t, g.card.exposed, maxMapped)
+	require.Len(t, g.card.exposed, maxExposed)
 	expose(false)
-	require.Len(t, g.card.exposed, maxMapped, "one more goes by frames")
+	require.Len(t, g.card.exposed, maxExposed, "one more goes by frames")
 	for _, e := range g.card.exposed {
 		require.NoError(t, e.mapping.Region().Revoke())
 	}
-	for range maxTold - maxMapped {
+	for range maxIssuedKeys - maxExposed {
 		expose(true)
 	}
 	require.False(t, g.Fenced())

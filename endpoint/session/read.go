@@ -67,7 +67,7 @@ func (g *Generation) Want(now time.Duration, sc *rma.Scatter) error {
 		return ErrFenced
 	}
 	if g.rx.buf == nil {
-		g.rx.buf = make([]byte, receiveBuffer)
+		g.rx.buf = make([]byte, readBufferSize)
 	}
 	*sc = rma.Scatter{Soon: g.rx.soon}
 	g.rx.reading = true
@@ -96,10 +96,10 @@ func (g *Generation) Want(now time.Duration, sc *rma.Scatter) error {
 	if n == g.rx.land.left {
 		g.rx.r, g.rx.w = 0, 0
 		switch {
-		case !g.lineUp(sc, n):
+		case !g.planGroup(sc, n):
 		case g.rx.land.ahead:
-			sc.Then = g.rx.buf[:headsAhead]
-		case g.rx.land.whole() > copiedBody: // exactly one header: the next payload, too, goes where it belongs
+			sc.Then = g.rx.buf[:maxGroupHeaders]
+		case g.rx.land.whole() > copiedOpSize: // exactly one header: the next payload, too, goes where it belongs
 			sc.Then = g.rx.buf[:g.head()]
 		default:
 			sc.Then = g.rx.buf
@@ -150,13 +150,13 @@ func (g *Generation) Got(now time.Duration, sc *rma.Scatter, n int) ([]Delivery,
 	if sc.Faulted {
 		g.rx.land.fault(s)
 	}
-	g.rx.call = readCall{bytes: n, ackedBy: g.out.ackedBy, payload: g.rx.land.whole()}
+	g.rx.call = readCall{bytes: n, ackedBytes: g.out.ackedBytes, payload: g.rx.land.whole()}
 	var err error
 	if n > 0 {
 		g.health.heard = now
 		g.noteLag(n)
 		err = g.take(n, sc)
-		g.rx.plenty = g.rx.w >= receiveBuffer
+		g.rx.plenty = g.rx.w >= readBufferSize
 	}
 	return g.proceed(err)
 }
@@ -171,15 +171,15 @@ func (g *Generation) proceed(err error) ([]Delivery, error) {
 		return nil, nil
 	}
 	if err != nil {
-		g.rx.err, g.rx.rejected = err, blames(err)
+		g.rx.err, g.rx.rejected = err, blamesFrame(err)
 	}
 	if g.rx.parsed > 0 {
 		s.callers.answered()
 	}
 	d := g.nextDeliveries()
 	if call.bytes > 0 {
-		g.rx.soon = (g.rx.parsed > 0 || g.out.ackedBy > call.ackedBy) &&
-			g.moreSoon(call.bytes, max(call.payload, g.rx.land.whole()), len(d) > 0)
+		g.rx.soon = (g.rx.parsed > 0 || g.out.ackedBytes > call.ackedBytes) &&
+			g.expectsMore(call.bytes, max(call.payload, g.rx.land.whole()), len(d) > 0)
 	}
 	if len(d) > 0 {
 		return d, nil
@@ -188,21 +188,21 @@ func (g *Generation) proceed(err error) ([]Delivery, error) {
 }
 
 const (
-	// fewBytes is the traffic of messages one at a time: whoever is behind it waits for each answer, and the next one comes at once.
-	fewBytes = 4 << 10
-	// fewOps is that of operations of up to fewEach bytes, some at a time.
-	fewOps  = 1 << 20
-	fewEach = 64 << 10
+	// pollMessageBytes is the traffic of messages one at a time: whoever is behind it waits for each answer, and the next one comes at once.
+	pollMessageBytes = 4 << 10
+	// pollOpBytes is that of operations of up to pollOpSize bytes, some at a time.
+	pollOpBytes = 1 << 20
+	pollOpSize  = 64 << 10
 )
 
-// moreSoon tells whether more is likely to come soon, behind n bytes that somebody has waited for, of operations of up to size bytes.
+// expectsMore tells whether more is likely to come soon, behind n bytes that somebody has waited for, of operations of up to size bytes.
 // Where a lot is under way, a reader that does not sleep would take the processor from those that fill and empty the lane.
-func (g *Generation) moreSoon(n int, size uint64, messages bool) bool {
+func (g *Generation) expectsMore(n int, size uint64, messages bool) bool {
 	if messages || g.out.queued > g.out.qAcked {
-		return n <= fewBytes && g.out.inFlight <= fewBytes && g.out.bulk == 0 && g.rx.land.left == 0
+		return n <= pollMessageBytes && g.out.inFlight <= pollMessageBytes && g.out.bulk == 0 && g.rx.land.left == 0
 	}
 	answers := g.out.chunks == 0 // to gets, of which others are asked for as they come
-	return size <= fewEach && g.out.inFlight <= fewOps && (g.out.bulk == 0 || answers)
+	return size <= pollOpSize && g.out.inFlight <= pollOpBytes && (g.out.bulk == 0 || answers)
 }
 
 // take notes where n bytes went: the first of the landing payload, what is behind it in the buffer.
@@ -225,7 +225,7 @@ func (g *Generation) take(n int, sc *rma.Scatter) error {
 	if err := g.landed(); err != nil {
 		return err
 	}
-	n, err := g.takeParts(sc, n-k)
+	n, err := g.advanceGroup(sc, n-k)
 	g.rx.w += n
 	return err
 }
@@ -260,7 +260,7 @@ func (g *Generation) closeRead(dry bool) error {
 		g.acks.applied += g.rx.parsed
 		g.rx.parsed = 0
 		if len(s.target.tombs) > 0 {
-			s.buryTombs()
+			s.sweep()
 		}
 		g.ackDue()
 	} else if g.acks.ackHeld && dry {
@@ -268,7 +268,7 @@ func (g *Generation) closeRead(dry bool) error {
 	}
 	s.verdictsDue(g)
 	if g.fenced {
-		s.quieten(g)
+		s.quietIfIdle(g)
 	}
 	err := g.rx.err
 	g.rx.err = nil
@@ -286,7 +286,7 @@ func (g *Generation) parse() error {
 	}()
 	for g.rx.land.left == 0 {
 		if g.rx.next.len() > 0 {
-			if err := g.landNext(); err != nil {
+			if err := g.startNext(); err != nil {
 				return err
 			}
 			continue
@@ -333,7 +333,7 @@ func (g *Generation) parseFrame(b []byte) (bool, error) {
 	whole := g.buffered(h)
 	if whole {
 		size := g.head() + int(h.Body)
-		if h.Kind != wire.KindBatch && size > receiveBuffer || h.Kind.Handshake() {
+		if h.Kind != wire.KindBatch && size > readBufferSize || h.Kind.Handshake() {
 			return false, protocolError("unexpected %v frame of %d bytes", h.Kind, size)
 		}
 		if len(b) < size {
@@ -352,15 +352,15 @@ func (g *Generation) parseFrame(b []byte) (bool, error) {
 			return false, err
 		}
 	}
-	if h.Kind == wire.KindChunk && g.smallIn(h, head, body) {
+	if h.Kind == wire.KindChunk && g.trySmallPuts(h, head, body) {
 		return true, nil
 	}
 	g.rx.r += g.head()
-	return g.frameIn(h, head, body, want)
+	return g.handleFrame(h, head, body, want)
 }
 
-// frameIn applies a frame whose header has been taken off the buffer. want is the checksum of its body.
-func (g *Generation) frameIn(h wire.Header, head, body []byte, want uint64) (bool, error) {
+// handleFrame applies a frame whose header has been taken off the buffer. want is the checksum of its body.
+func (g *Generation) handleFrame(h wire.Header, head, body []byte, want uint64) (bool, error) {
 	switch h.Kind {
 	case wire.KindBatch:
 		f, err := wire.ParseBatch(h, head)
@@ -374,7 +374,7 @@ func (g *Generation) frameIn(h wire.Header, head, body []byte, want uint64) (boo
 			if err != nil {
 				return false, broken(err)
 			}
-			return true, g.rowIn(&row)
+			return true, g.handleRow(&row)
 		}
 		if err := g.startLanding(h, head); err != nil {
 			return false, err
@@ -382,23 +382,23 @@ func (g *Generation) frameIn(h wire.Header, head, body []byte, want uint64) (boo
 		if g.sums && !g.buffered(h) {
 			g.rx.land.summed, g.rx.land.want, g.rx.land.landed.Payload = true, want, g.rx.land.dst
 		}
-		return true, g.landBuffered()
+		return true, g.takeBuffered()
 	case wire.KindPlaced:
-		return true, g.placedIn(h, head)
+		return true, g.handlePlaced(h, head)
 	case wire.KindChunks:
 		g.rx.r += len(body)
-		return true, g.aheadIn(h, head, body)
+		return true, g.handleGroup(h, head, body)
 	default: // taken whole
 	}
 	g.rx.r += len(body)
 	if h.Kind.Counted() {
-		if err := g.countedIn(h, head, body); err != nil {
+		if err := g.handleCounted(h, head, body); err != nil {
 			return false, err // it does not count: Rejected is about the frame behind the count
 		}
 		g.rx.parsed++
 		return true, nil
 	}
-	return true, g.controlIn(h, head, body)
+	return true, g.handleControl(h, head, body)
 }
 
 func broken(err error) error { return fmt.Errorf("%w: %w", ErrProtocol, err) }
@@ -414,15 +414,15 @@ func (l *landing) copy(s *Session, b []byte) {
 	}
 }
 
-// landBuffered takes what the buffer already has of a payload.
-func (g *Generation) landBuffered() error {
+// takeBuffered takes what the buffer already has of a payload.
+func (g *Generation) takeBuffered() error {
 	if g.pauseToLand(min(g.rx.w-g.rx.r, g.rx.land.left)) {
 		return nil
 	}
 	return g.copyBuffered()
 }
 
-// copyBuffered is landBuffered without a pause.
+// copyBuffered is takeBuffered without a pause.
 func (g *Generation) copyBuffered() error {
 	l := &g.rx.land
 	have := g.rx.buf[g.rx.r:min(g.rx.w, g.rx.r+l.left)]
@@ -452,8 +452,8 @@ func (g *Generation) copyBuffered() error {
 	return g.landed()
 }
 
-// countedIn applies the small counted frames.
-func (g *Generation) countedIn(h wire.Header, head, body []byte) error {
+// handleCounted applies the small counted frames.
+func (g *Generation) handleCounted(h wire.Header, head, body []byte) error {
 	s := g.s
 	switch h.Kind {
 	case wire.KindGetRequest:
@@ -468,14 +468,14 @@ func (g *Generation) countedIn(h wire.Header, head, body []byte) error {
 		if err != nil {
 			return broken(err)
 		}
-		return s.getDoneIn(f)
+		return s.handleGetDone(f)
 	case wire.KindNotify:
 		op, rec, err := wire.ParseNotify(h, head, body)
 		if err != nil {
 			return broken(err)
 		}
 		g.acks.ackNow = g.acks.ackNow || h.Flags&wire.FlagUnhurried == 0
-		return g.notifyIn(op, &rec)
+		return g.handleNotify(op, &rec)
 	case wire.KindForget:
 		f, err := wire.ParseForget(h, head, body)
 		if err != nil {
@@ -490,8 +490,8 @@ func (g *Generation) countedIn(h wire.Header, head, body []byte) error {
 	}
 }
 
-// controlIn applies the uncounted frames.
-func (g *Generation) controlIn(h wire.Header, head, body []byte) error {
+// handleControl applies the uncounted frames.
+func (g *Generation) handleControl(h wire.Header, head, body []byte) error {
 	s := g.s
 	switch h.Kind {
 	case wire.KindBeat:
@@ -499,13 +499,13 @@ func (g *Generation) controlIn(h wire.Header, head, body []byte) error {
 		if err != nil {
 			return broken(err)
 		}
-		return g.beatIn(s.now, f)
+		return g.handleBeat(s.now, f)
 	case wire.KindAck:
 		f, err := wire.ParseAck(h, head, body)
 		if err != nil {
 			return broken(err)
 		}
-		return g.ackIn(f)
+		return g.handleAck(f)
 	case wire.KindCredit:
 		f, err := wire.ParseCredit(h, head)
 		if err != nil {
@@ -521,19 +521,19 @@ func (g *Generation) controlIn(h wire.Header, head, body []byte) error {
 		if err != nil {
 			return broken(err)
 		}
-		return s.retiredIn(g, &f)
+		return s.handleRetired(g, &f)
 	case wire.KindCancel:
 		f, err := wire.ParseCancel(h, head, body)
 		if err != nil {
 			return broken(err)
 		}
-		return g.cancelIn(f)
+		return g.handleCancel(f)
 	case wire.KindVerdict:
 		f, err := wire.ParseVerdict(h, head)
 		if err != nil {
 			return broken(err)
 		}
-		s.verdictIn(f)
+		s.handleVerdict(f)
 		return nil
 	case wire.KindMap:
 		f, err := wire.ParseMap(h, head)
@@ -552,14 +552,14 @@ func (g *Generation) controlIn(h wire.Header, head, body []byte) error {
 		if err != nil {
 			return broken(err)
 		}
-		return s.goodbyeIn(f)
+		return s.handleGoodbye(f)
 	default:
 		return protocolError("unexpected %v frame", h.Kind)
 	}
 }
 
-// goodbyeIn: the peer leaves; its final counts settle what was under way.
-func (s *Session) goodbyeIn(f wire.Goodbye) error {
+// handleGoodbye: the peer leaves; its final counts settle what was under way.
+func (s *Session) handleGoodbye(f wire.Goodbye) error {
 	for _, m := range f.Marks {
 		if int(m.Rail) < len(s.lanes) && s.lanes[m.Rail] != nil {
 			if g := s.lanes[m.Rail].Find(m.Generation); g != nil && m.Frame <= g.ackable() {

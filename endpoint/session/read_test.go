@@ -72,7 +72,7 @@ func TestWhoWritesBehindAFullLane(t *testing.T) {
 	key := region.Key()
 	for size, inline := range map[int]bool{8: true, 4 << 10: false} {
 		p := newTwo(t, regions)
-		for range maxChunksOut + 1 {
+		for range maxChunksInFlight + 1 {
 			p.s[0].Start(p.now, &Op{Kind: Put, Region: key.Region(), Token: key.Token(), Data: make([]byte, size)})
 		}
 		p.carryOut(0)

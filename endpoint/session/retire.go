@@ -26,8 +26,8 @@ func (s *Session) Suspect(now time.Duration, g *Generation, cause error) {
 		return
 	}
 	g.suspect, g.end.suspectAt, g.end.cause = true, now, cause
-	g.end.outlivedAt, g.end.lastSign, g.end.stalled = 0, g.sign(), false
-	s.hush()
+	g.end.graceEnd, g.end.lastSign, g.end.stalled = 0, g.sign(), false
+	s.updateSilence()
 	for _, l := range s.lanes {
 		if l != nil && l.current != nil && l.current != g && !l.current.fenced {
 			l.current.ctl.beatAsk = true
@@ -43,8 +43,8 @@ func (s *Session) Trust(now time.Duration, g *Generation) {
 	if g.fenced || !g.suspect {
 		return
 	}
-	g.suspect, g.end.cause, g.end.outlivedAt = false, nil, 0
-	s.hush()
+	g.suspect, g.end.cause, g.end.graceEnd = false, nil, 0
+	s.updateSilence()
 	if g.up {
 		s.effect(Effect{Kind: LaneUp, Gen: g})
 		s.steer()
@@ -60,7 +60,7 @@ func (s *Session) Lost(now time.Duration, g *Generation, cause error) {
 
 // sign is what grows while the lane lives: bytes acknowledged where some are in flight, since beats alone may pass; else
 // what was answered.
-func (g *Generation) sign() sign { return sign{g.out.ackedBy, g.health.answered} }
+func (g *Generation) sign() sign { return sign{g.out.ackedBytes, g.health.answered} }
 
 type sign struct {
 	acked    uint64
@@ -69,13 +69,13 @@ type sign struct {
 
 // alive tells whether the generation has shown life since then.
 func (g *Generation) alive(then sign) bool {
-	return g.out.ackedBy > then.acked || g.out.inFlight == 0 && g.health.answered > then.answered
+	return g.out.ackedBytes > then.acked || g.out.inFlight == 0 && g.health.answered > then.answered
 }
 
-// judgeSuspects finds what another lane has outlived; if it shows no life within its time it is retired.
-func (s *Session) judgeSuspects() {
+// findWitnesses finds what another lane has outlived; if it shows no life within its time it is retired.
+func (s *Session) findWitnesses() {
 	for _, l := range s.lanes {
-		if l == nil || l.current == nil || !l.current.suspect || l.current.fenced || l.current.end.outlivedAt != 0 {
+		if l == nil || l.current == nil || !l.current.suspect || l.current.fenced || l.current.end.graceEnd != 0 {
 			continue
 		}
 		for _, o := range s.lanes {
@@ -83,7 +83,7 @@ func (s *Session) judgeSuspects() {
 				continue
 			}
 			if o.current.health.answered >= l.current.end.suspectAt {
-				l.current.end.outlivedAt = s.now + s.grace(l.current)
+				l.current.end.graceEnd = s.now + s.grace(l.current)
 				s.due = true
 				break
 			}
@@ -102,10 +102,10 @@ func (s *Session) grace(g *Generation) time.Duration {
 // sentence retires the generation whose time has come, or gives it another one if it has shown life: its health machine will
 // trust it at its next look, or a witness comes again.
 func (s *Session) sentence(g *Generation) {
-	if g.end.outlivedAt == 0 || g.end.outlivedAt > s.now {
+	if g.end.graceEnd == 0 || g.end.graceEnd > s.now {
 		return
 	}
-	g.end.outlivedAt = 0
+	g.end.graceEnd = 0
 	if g.alive(g.end.lastSign) {
 		g.end.lastSign = g.sign()
 		return
@@ -128,7 +128,7 @@ func (s *Session) fence(g *Generation, cause error) {
 	g.fenced, g.up, g.end.cause, g.end.lost = true, false, cause, g.out.inFlight
 	g.ctl.todo = nil
 	s.gathering = false // its writer may never come again
-	s.hush()
+	s.updateSilence()
 	s.effect(Effect{Kind: Killed, Gen: g, Err: cause})
 	g.dropOffers()
 	for _, o := range g.queue.unsent.ops {
@@ -139,16 +139,16 @@ func (s *Session) fence(g *Generation, cause error) {
 	if c := g.card; c != nil {
 		c.maps, c.asks = nil, nil
 	}
-	s.quieten(g)
+	s.quietIfIdle(g)
 	if s.closed == nil {
 		s.reoffer()
 		s.route()
 	}
 }
 
-// quieten: once no socket call and no delivery of a fenced generation is in progress, and no card works for it any more, its
+// quietIfIdle: once no socket call and no delivery of a fenced generation is in progress, and no card works for it any more, its
 // final count is fixed.
-func (s *Session) quieten(g *Generation) {
+func (s *Session) quietIfIdle(g *Generation) {
 	if g.quiet || g.rx.reading || g.tx.writing {
 		return
 	}
@@ -171,15 +171,15 @@ func (s *Session) quieten(g *Generation) {
 	s.stats.Retired++
 	g.end.retireAt = s.now + s.cfg.ResendEvery
 	s.due = true
-	s.sayAll(control{retired: g})
+	s.broadcast(control{retired: g})
 	if len(s.target.tombs) > 0 {
-		s.buryTombs()
+		s.sweep()
 	}
 	s.settle(g)
 }
 
-// retiredIn: the peer has fenced a generation, and says how far it had got. from is where it was said; nil: in a handshake.
-func (s *Session) retiredIn(from *Generation, f *wire.Retired) error {
+// handleRetired: the peer has fenced a generation, and says how far it had got. from is where it was said; nil: in a handshake.
+func (s *Session) handleRetired(from *Generation, f *wire.Retired) error {
 	if int(f.Rail) >= maxRails {
 		return protocolError("a generation of rail %d; there are at most %d rails", f.Rail, maxRails)
 	}
@@ -188,9 +188,9 @@ func (s *Session) retiredIn(from *Generation, f *wire.Retired) error {
 	if g == nil { // never joined here, or settled and forgotten: then the peer has had our count
 		l.dead = max(l.dead, f.Generation)
 		l.highest = max(l.highest, f.Generation)
-		s.buryTombs()
+		s.sweep()
 		if !f.Done && from != nil {
-			from.say(control{stale: &wire.Retired{Rail: f.Rail, Generation: f.Generation, HaveYours: true, Done: true}})
+			from.sendControl(control{stale: &wire.Retired{Rail: f.Rail, Generation: f.Generation, HaveYours: true, Done: true}})
 		}
 		return nil
 	}
@@ -202,7 +202,7 @@ func (s *Session) retiredIn(from *Generation, f *wire.Retired) error {
 	g.end.peerFenced = g.end.peerFenced || !f.Unfenced
 	g.end.peerHas = g.end.peerHas || f.HaveYours
 	if g.quiet && !f.Done && !f.Unfenced && from != nil {
-		from.say(control{retired: g})
+		from.sendControl(control{retired: g})
 	}
 	s.settle(g)
 	return nil
@@ -224,7 +224,7 @@ func (s *Session) settle(g *Generation) {
 			return
 		}
 		g.out.whole = max(g.out.whole, g.end.peerFinal) // what the peer applied was written to the end
-		s.refusalsIn(g, g.end.peerRefusals)
+		s.handleRefusals(g, g.end.peerRefusals)
 		_ = g.advance(g.end.peerFinal) // cannot fail: acked <= peerFinal <= whole
 		g.end.settled = true
 		s.reroute(g)
@@ -240,10 +240,10 @@ func (s *Session) settle(g *Generation) {
 		return
 	}
 	if !g.end.peerHas {
-		s.sayAll(control{retired: g}) // now with HaveYours
+		s.broadcast(control{retired: g}) // now with HaveYours
 		return
 	}
-	s.sayAll(control{stale: &wire.Retired{Rail: g.lane.ID, Generation: g.ID, Count: g.acks.applied, HaveYours: true, Done: true,
+	s.broadcast(control{stale: &wire.Retired{Rail: g.lane.ID, Generation: g.ID, Count: g.acks.applied, HaveYours: true, Done: true,
 		Rejected: g.rx.rejected, Refusals: encodeRefusals(g.acks.refusals)}})
 	g.end.retireAt = 0
 	l := g.lane
@@ -321,7 +321,7 @@ func (s *Session) rerouteItem(it *item, rejected bool) {
 		return
 	case wire.KindGetRequest, wire.KindNotify:
 		if o.ended || o.canceling {
-			s.unsaid(o)
+			s.dropUnsentRequest(o)
 			return
 		}
 		s.origin.owed = append(s.origin.owed, o)
@@ -380,7 +380,7 @@ func (g *Generation) retired() wire.Retired {
 func (s *Session) ExchangeFenced(now time.Duration, list []wire.Retired) ([]wire.Retired, error) {
 	s.now = now
 	for i := range list {
-		if err := s.retiredIn(nil, &list[i]); err != nil {
+		if err := s.handleRetired(nil, &list[i]); err != nil {
 			return nil, err
 		}
 	}

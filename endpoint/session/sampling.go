@@ -77,7 +77,7 @@ func (g *Generation) pinged(p ping, f wire.Beat) {
 		m.probe = 0
 		l.path.ProbeAnswered(now, held)
 		if l.Rate = l.path.Rate(); l.path.ProbeDue() {
-			g.s.wakeAs(g, g.out.drained())
+			g.s.wakeInline(g, g.out.drained())
 		}
 	}
 	g.s.steer()

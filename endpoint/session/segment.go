@@ -47,8 +47,8 @@ type series struct {
 }
 
 const (
-	// maxBatch bounds the messages of one batch.
-	maxBatch = 1024
+	// maxSegmentMessages bounds the messages of one batch.
+	maxSegmentMessages = 1024
 	// maxFreeSegments bounds a session's pool to what fills sockets of a few megabytes. An idle session keeps none.
 	maxFreeSegments = 512
 )
@@ -86,7 +86,7 @@ func (p *pools) freeSegment(seg *segment) {
 
 // takes reports whether another message fits.
 func (seg *segment) takes(s *Session) bool {
-	return seg.size < seg.limit && seg.count < maxBatch && seg.names < wire.MaxBatchBody/2 && seg.table == s.identity
+	return seg.size < seg.limit && seg.count < maxSegmentMessages && seg.names < wire.MaxBatchBody/2 && seg.table == s.identity
 }
 
 func (seg *segment) close() {

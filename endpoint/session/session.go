@@ -319,7 +319,7 @@ func (s *Session) Deadline() time.Duration {
 		}
 		if l.current != nil && !l.current.fenced {
 			earliest(l.current.acks.ackAt)
-			earliest(l.current.end.outlivedAt)
+			earliest(l.current.end.graceEnd)
 		}
 		for _, g := range l.gens {
 			earliest(g.end.retireAt)

@@ -10,7 +10,7 @@ import (
 //
 // Invariant: reserved <= granted.
 type messageSender struct {
-	unreadableMessage bool // see endTorn
+	unreadableMessage bool // see failIfTorn
 	names             names
 	buckets           [bucketCount]bucket
 	channels          []*channel

@@ -4,19 +4,19 @@ import "time"
 
 // This file: which lane takes the next piece of an operation that several lanes could carry.
 
-// takeBulk lets each offered operation give a chunk while the lane has room for it and would not be the last to finish.
+// addBulk lets each offered operation give a chunk while the lane has room for it and would not be the last to finish.
 //
 // What it leaves to another lane is in that lane's way from then on: so a slow lane takes a part of what the fast one would only
 // come to later, and goes on being measured.
 //
 // Invariant: a lane that leaves an operation to another one wakes it, where it has room; one that becomes full wakes those
 // that had left something to it. So no operation waits for a lane that has no reason to look.
-func (f *filler) takeBulk() {
+func (f *filler) addBulk() {
 	g := f.g
 	limit := g.lane.bulkLimit()
 	took, passed := false, 0
 	g.s.forgetPromises()
-	for i := 0; i < g.queue.offers.len() && !f.full() && g.out.bulk < limit && g.out.chunks < maxChunksOut && passed < maxPassed; {
+	for i := 0; i < g.queue.offers.len() && !f.full() && g.out.bulk < limit && g.out.chunks < maxChunksInFlight && passed < maxKeyWaits; {
 		o := *g.queue.offers.at(i)
 		if !o.unsent() {
 			if i > 0 { // only the front can be popped; what is behind waits its turn
@@ -38,19 +38,19 @@ func (f *filler) takeBulk() {
 			i++
 			continue
 		}
-		switch way, m := f.wayOf(o); way {
-		case byFrames:
-			f.takeChunk(o, true)
+		switch way, m := f.chooseTransfer(o); way {
+		case transferInStream:
+			f.addChunk(o, true)
 			took = true
-		case byPlace:
+		case transferByRDMA:
 			f.closeGroup()
-			f.takePlace(o, m)
+			f.addRDMAWrite(o, m)
 			took = true
 		case waiting:
 			i++
 			passed++
 			continue
-		case byNone:
+		case transferRefused:
 			continue
 		}
 		if shared && f.size >= maxWritePlan { // what is left of it is theirs
@@ -87,18 +87,18 @@ func (g *Generation) share() {
 	}
 }
 
-// A lane that carries LaneBulk in less than ahead may have more under way, up to mostAhead times as much, so that its writer seldom
-// stops; while small things go to the peer, which wait behind it, that is talkAhead and talkMost.
+// A lane that carries LaneBulk in less than ahead may have more under way, up to bulkFactor times as much, so that its writer seldom
+// stops; while small things go to the peer, which wait behind it, that is interactiveBulkTime and interactiveBulkFactor.
 const (
-	ahead     = 4 * time.Millisecond
-	mostAhead = 8
-	talkAhead = 1600 * time.Microsecond
-	talkMost  = 4
-	silence   = 100 * time.Millisecond // so long after the last of them
+	ahead                 = 4 * time.Millisecond
+	bulkFactor            = 8
+	interactiveBulkTime   = 1600 * time.Microsecond
+	interactiveBulkFactor = 4
+	silence               = 100 * time.Millisecond // so long after the last of them
 )
 
-// smallTalk tells whether small things go to the peer.
-func (s *Session) smallTalk() bool { return s.smallAt != 0 && s.now-s.smallAt <= silence }
+// interactive tells whether small things go to the peer.
+func (s *Session) interactive() bool { return s.smallAt != 0 && s.now-s.smallAt <= silence }
 
 // bulkLimit is how many bulk bytes may be under way on the lane: a few milliseconds of its rate, so that what is stuck with it
 // is little and what is urgent waits briefly.
@@ -108,9 +108,9 @@ func (l *Lane) bulkLimit() int {
 	if l.Rate == 0 {
 		n = float64(4 * cfg.MinChunk)
 	}
-	most, during, times := float64(cfg.LaneBulk), ahead, float64(mostAhead)
-	if l.s.smallTalk() {
-		during, times = talkAhead, talkMost
+	most, during, times := float64(cfg.LaneBulk), ahead, float64(bulkFactor)
+	if l.s.interactive() {
+		during, times = interactiveBulkTime, interactiveBulkFactor
 	}
 	most = min(max(most, l.Rate*during.Seconds()), most*times)
 	return int(min(max(n, float64(2*cfg.MinChunk)), most))
@@ -119,8 +119,8 @@ func (l *Lane) bulkLimit() int {
 // smallLimit is how many bytes of messages, or of small operations, may be in flight on the lane.
 func (l *Lane) smallLimit() int { return max(int(l.path.Window(l.Rate)), 2*l.s.cfg.MinChunk) }
 
-// evenChunk is the least that an operation is divided into for the sake of its lanes: so many bytes are worth a call of their own.
-const evenChunk = 1 << 20
+// minShare is the least that an operation is divided into for the sake of its lanes: so many bytes are worth a call of their own.
+const minShare = 1 << 20
 
 // chunk is the size of one chunk on the lane: the largest where it is fast, a few milliseconds where it is slow. A lane that
 // was never measured may be slow: a chunk that takes longer than the silence limit would be cut off each time.
@@ -135,10 +135,10 @@ func (l *Lane) chunk() uint64 {
 func (g *Generation) piece(o *Op) uint64 {
 	n := g.lane.chunk()
 	if g.queue.offers.len() == 1 && len(o.on) > 1 {
-		n = min(n, max(uint64(o.size()/len(o.on)), evenChunk))
+		n = min(n, max(uint64(o.size()/len(o.on)), minShare))
 	}
 	if g.card != nil {
-		return oneSidedChunk(o, n)
+		return rdmaChunkSize(o, n)
 	}
 	return n
 }
@@ -201,7 +201,7 @@ func (o *Op) take(limit uint64) span {
 	p := span{at: o.next, n: min(uint64(o.size())-o.next, limit)}
 	o.next += p.n
 	if o.size() == 0 {
-		o.zeroSent = true
+		o.emptyTaken = true
 	}
 	return p
 }

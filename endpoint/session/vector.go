@@ -105,8 +105,8 @@ func (s *Session) startPieces(o *Op) {
 	}
 }
 
-// pieceDone takes the completion of one piece of a get.
-func (s *Session) pieceDone(piece *Op) {
+// completePiece takes the completion of one piece of a get.
+func (s *Session) completePiece(piece *Op) {
 	o := piece.User.(*Op)
 	v := o.vector
 	last := len(v.open) - 1
@@ -128,8 +128,8 @@ func (s *Session) pieceDone(piece *Op) {
 	s.unpin(o)
 }
 
-// endPieces ends the open pieces of a get that has ended.
-func (s *Session) endPieces(o *Op) {
+// finishPieces ends the open pieces of a get that has ended.
+func (s *Session) finishPieces(o *Op) {
 	for _, piece := range slices.Clone(o.vector.open) {
 		s.finish(piece, o.err())
 	}

@@ -47,5 +47,5 @@ func (g *Generation) BreakOff(now time.Duration, cause error) {
 		g.unpinLandings()
 		s.verdictsDue(g)
 	}
-	s.quieten(g)
+	s.quietIfIdle(g)
 }

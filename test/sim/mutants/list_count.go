@@ -3,7 +3,7 @@ package main
 // countMutants break the counting of frames and the refusals that travel with the counts.
 var countMutants = []mutant{
 	{name: "beat-is-counted", rule: "1", bug: "a heartbeat counts as a frame at the receiver",
-		edits: []edit{{controlFile, `func (g *Generation) beatIn(now time.Duration, f wire.Beat) error {
+		edits: []edit{{controlFile, `func (g *Generation) handleBeat(now time.Duration, f wire.Beat) error {
 	s := g.s
 `, `«old»	if «on» {
 		g.rx.parsed++
@@ -22,7 +22,7 @@ var countMutants = []mutant{
 	{name: "ack-without-refusals", rule: "2", profile: "revokes", bug: "an acknowledgement leaves the refusals out",
 		edits: []edit{{ackFile, `if r.Frame <= g.acks.ackSent {`, `if r.Frame <= g.acks.ackSent || «on» {`}}},
 	{name: "ack-before-its-refusals", rule: "2", profile: "revokes", bug: "a count is taken over before the refusals that came with it",
-		edits: []edit{{ackFile, `	s.refusalsIn(g, f.Refusals)
+		edits: []edit{{ackFile, `	s.handleRefusals(g, f.Refusals)
 `, `	if «on» {
 		if err := g.advance(f.Count); err != nil {
 			return err
@@ -32,7 +32,7 @@ var countMutants = []mutant{
 	{name: "refusals-forgotten-when-said", rule: "2", profile: "revokes", bug: "refusals are dropped once they are sent, before the peer is known to have them",
 		edits: []edit{{ackFile, `	g.acks.ackSent = f.Count
 `, `«old»	if «on» {
-		g.acks.seenIn(f.Count)
+		g.acks.markSeen(f.Count)
 	}
 `}}},
 	{name: "retired-without-refusals", rule: "2", profile: "revokes", bug: "Retired says the final count and no refusals",
