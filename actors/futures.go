@@ -52,6 +52,12 @@ type request struct {
 	failing bool
 }
 
+// waitsOn reports whether the reply has to come through the endpoint.
+func (r *request) waitsOn(e *endpoint.Endpoint) bool {
+	receipt := &r.receipt
+	return receipt.Endpoint() == e && !r.forwarded
+}
+
 // expect returns the receipt for a future's request.
 func (f *futures) expect(id string) *endpoint.Receipt {
 	r := new(request)
@@ -155,8 +161,7 @@ func (f *futures) failAll(match func(*request) bool, cause error) {
 // down fails the futures that wait for the peer of an endpoint that has ended. Those whose requests never left have been failed as dead
 // letters by now.
 func (f *futures) down(e *endpoint.Endpoint, cause error) {
-	f.failAll(func(r *request) bool { return r.receipt.Endpoint() == e && !r.forwarded },
-		fmt.Errorf("no reply from %s: %w", e.Address(), cause))
+	f.failAll(func(r *request) bool { return r.waitsOn(e) }, fmt.Errorf("no reply from %s: %w", e.Address(), cause))
 }
 
 // close fails the futures that outlive every session of the node: those whose requests were forwarded.

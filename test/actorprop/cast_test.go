@@ -114,6 +114,7 @@ func (p *program) worker(work func()) actor.ReceiveFunc {
 			case r.forward != nil:
 				next.to, next.address = r.forward, p.cluster.Address(r.forward.node, 0)
 				*m = *p.add(next)
+				p.locked(func() { r.forwarded = next })
 				ctx.Forward(next.pid())
 			case sender != nil:
 				next.to, next.address = &target{node: request.from.Index, id: sender.Id, life: request.from}, sender.Address
@@ -133,6 +134,7 @@ func sleeping(d time.Duration) func() { return func() { time.Sleep(d) } }
 func (p *program) configure(_ int, c *actors.Config) {
 	c.MaxMessage, c.Window, c.OutageLimit, c.SendWait = maxMessage, window, outageLimit, 20*time.Second
 	c.Serializers, c.Kinds, c.EndOnRefusal = []actors.Serializer{notes{}}, map[string]*actor.Props{}, p.rng.IntN(4) == 0
+	c.CancelWait, c.Kinds["tracked"] = cancelWait, actor.PropsFromFunc(p.tracked)
 	for _, kind := range kindNames {
 		c.Kinds[kind] = kinds[kind](p.worker(func() {}))
 	}
@@ -144,6 +146,7 @@ func (p *program) setup(n *actorstest.Node) {
 	p.lives[n.Index] = l
 	p.systems.Store(n.System, l)
 	named := map[string]*actor.Props{"slow": actor.PropsFromFunc(p.worker(sleeping(time.Second))), "quick": actor.PropsFromFunc(p.worker(func() {}))}
+	named["late"] = actor.PropsFromFunc(p.worker(sleeping(lateReply)))
 	for _, kind := range kindNames {
 		named[kind] = kinds[kind](p.worker(sleeping(time.Duration(p.rng.IntN(3)) * time.Millisecond)))
 	}

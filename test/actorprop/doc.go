@@ -7,4 +7,5 @@
 // A seed fixes the program and its faults, but not the Go scheduler: repeat a failing seed with -count.
 //
 // Owner: each seed has its own cluster. program_test.go generates, cast_test.go has the actors, and ledger_test.go checks.
+// rma_test.go and deadline_test.go add the steps and checks for puts and gets, and for calls that fail early.
 package main

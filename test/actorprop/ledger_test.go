@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -28,9 +29,14 @@ type record struct {
 	future    bool    // it is a future's request
 	retry     bool    // it was sent after the end of the previous epoch was reported
 	lastWords bool    // it was accepted right before Shutdown
+	hurried   bool    // its future may time out
+
+	forwarded     *record // what the receiver made of it
+	passedGateway bool    // the forwarded request has arrived, so the forwarder no longer matters
 
 	seenBy             []string
 	reported, resolved bool
+	denied             error // it was reported as not performed
 }
 
 func (r *record) String() string {
@@ -55,6 +61,9 @@ type ledger struct {
 	faults  []*fault
 	watches []*watch
 	closed  bool
+
+	transfers []*transfer
+	attempts  map[string]*attempt // by the last part of the actor's id
 }
 
 // watch is one watcher's interest in one target.
@@ -123,6 +132,8 @@ func (l *ledger) received(n *note, at *life, id string) *record {
 	switch last := l.last[key]; {
 	case at.Index != r.to.node || !strings.HasPrefix(id, r.to.id) || r.to.life != nil && r.to.life != at:
 		l.fail("%v reached %s in another node or incarnation", r, id)
+	case r.denied != nil:
+		l.fail("%v arrived after it was reported as not performed: %v", r, r.denied)
 	case slices.Contains(r.seenBy, id) || len(r.seenBy) > 0 && r.to.kind != "broadcast":
 		l.fail("%v arrived twice", r)
 	case !r.to.terminated.IsZero() && r.sent.After(r.to.terminated):
@@ -135,18 +146,27 @@ func (l *ledger) received(n *note, at *life, id string) *record {
 	return r
 }
 
+// failed checks an error for a message: unless it says that the outcome is unknown, the message must never arrive.
+func (l *ledger) failed(r *record, err error) {
+	if r.reported = true; errors.Is(err, rma.ErrOutcomeUnknown) {
+		return
+	}
+	if r.denied = err; len(r.seenBy) > 0 {
+		l.fail("%v arrived, and was reported as not performed: %v", r, err)
+	}
+}
+
 // undelivered checks a report at the sender's node.
 func (l *ledger) undelivered(n *note, at *life, cause error) *record {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	r := l.records[n.id]
-	r.reported = true
+	l.failed(r, cause)
 	others := func(f *fault) bool { return f != at.shutdown }
 	switch {
 	case at != r.from:
 		l.fail("%v was reported at another node", r)
-	case len(r.seenBy) > 0 && !errors.Is(cause, rma.ErrOutcomeUnknown):
-		l.fail("%v arrived, and was reported as not sent: %v", r, cause)
+	case r.hurried && errors.Is(cause, rma.ErrWindowFull):
 	case r.lastWords && !l.faulted(r.sent.Add(-noticed), others, at.Index, r.to.node):
 		l.fail("%v was accepted, and Shutdown did not send it: %v", r, cause)
 	case at.ended.IsZero() && !l.mayFail(r):
@@ -168,7 +188,11 @@ func (l *ledger) deadLetter(n *note) {
 
 // mayLackReply reports whether a request has a reason to stay without its reply.
 func (l *ledger) mayLackReply(r *record) bool {
-	for _, to := range []*target{r.to, r.forward} {
+	hops := []*target{r.to, r.forward}
+	if r.passedGateway {
+		hops = hops[1:]
+	}
+	for _, to := range hops {
 		hop := *r
 		if hop.to = to; to != nil && (l.mayFail(&hop) || l.mayVanish(&hop) || to.kind == "dropping") {
 			return true
@@ -186,8 +210,16 @@ func (l *ledger) resolved(request *record, result any, err error) {
 			if reply.seenBy = append(reply.seenBy, "future"); reply.answers != request {
 				l.fail("%v got the reply to %v", request, reply.answers)
 			}
-		} else if !l.mayLackReply(request) {
+			return
+		}
+		switch last := cmp.Or(request.forwarded, request); {
+		case errors.Is(err, actor.ErrTimeout) && request.hurried:
+		case !l.mayLackReply(request):
 			l.fail("%v failed without a fault: %v", request, err)
+		case errors.Is(err, actor.ErrDeadLetter):
+			l.failed(last, err)
+		case !errors.Is(err, rma.ErrOutcomeUnknown) && !errors.Is(err, actor.ErrTimeout):
+			l.fail("%v failed with an error of no class: %v", request, err)
 		}
 	})
 }
@@ -226,5 +258,5 @@ func (l *ledger) open() string {
 			return fmt.Sprintf("node %d was not told that %d/%s has stopped", w.from.Index, w.to.node, w.to.id)
 		}
 	}
-	return ""
+	return cmp.Or(l.openTransfer(), l.openAttempt())
 }

@@ -31,6 +31,7 @@ const (
 	maxMessage  = 96 << 10
 	window      = 256 << 10
 	outageLimit = 5 * time.Second
+	cancelWait  = 200 * time.Millisecond
 )
 
 func TestPrograms(t *testing.T) {
@@ -44,21 +45,23 @@ func TestPrograms(t *testing.T) {
 	t.Logf("%d seeds", seed-*first)
 }
 
-// program is one seed's run. Only the test's goroutine uses rng, lives, targets and down.
+// program is one seed's run. Only the test's goroutine uses rng, lives, targets, endpoints and down.
 type program struct {
 	ledger
-	rng     *rand.Rand
-	cluster *actorstest.Cluster
-	systems sync.Map // *life by actor system
-	lives   [nodes]*life
-	targets []*target
-	down    *fault       // at most one node is down at a time
-	broken  atomic.Bool  // a cut or partition lasts
-	jobs    atomic.Int64 // that clients have yet to finish
+	rng       *rand.Rand
+	cluster   *actorstest.Cluster
+	systems   sync.Map // *life by actor system
+	lives     [nodes]*life
+	targets   []*target
+	endpoints map[[2]int]connection // the last used, by the numbers of both nodes
+	down      *fault                // at most one node is down at a time
+	broken    atomic.Bool           // a cut or partition lasts
+	jobs      atomic.Int64          // that clients have yet to finish
 }
 
 func run(t *testing.T, seed uint64) {
-	p := &program{ledger: ledger{t: t, last: map[string]*record{}}, rng: rand.New(rand.NewPCG(seed, 28))}
+	p := &program{ledger: ledger{t: t, last: map[string]*record{}, attempts: map[string]*attempt{}},
+		rng: rand.New(rand.NewPCG(seed, 28)), endpoints: map[[2]int]connection{}}
 	t.Cleanup(func() { time.Sleep(2 * time.Hour) }) // the remaining futures time out
 	p.cluster = actorstest.New(t, nodes, actorstest.Configure(p.configure), actorstest.Setup(p.setup),
 		actorstest.Links(pick(p, 0, 200*time.Microsecond, 2*time.Millisecond), pick(p, 0, 20<<20)))
@@ -68,10 +71,10 @@ func run(t *testing.T, seed uint64) {
 			p.targets = append(p.targets, &target{node: node, id: kind, kind: kind})
 		}
 	}
-	usual := []func(){p.burst, p.burst, p.burst, p.burst, p.spawn, p.watch, p.stop, p.cut}
+	usual := []func(){p.burst, p.burst, p.burst, p.burst, p.spawn, p.watch, p.stop, p.cut, p.requestRMA, p.blockingRMA, p.hurriedSpawn}
 	rare := []func(){p.batch, p.flood, p.compete}
 	if seed%3 > 0 { // the other programs may lose nothing
-		rare = append(rare, p.partition, p.end, p.end)
+		rare = append(rare, p.partition, p.end, p.end, p.gatewayLeaves)
 	}
 	for range steps {
 		pick(p, pick(p, usual, usual, usual, usual, usual, rare)...)()
@@ -86,6 +89,9 @@ func run(t *testing.T, seed uint64) {
 		open := p.unfinished()
 		if open == "" {
 			return
+		}
+		if from := p.running(-1); !p.broken.Load() { // a failed spawn may wait for the next session
+			_, _ = from.Connect(p.within(time.Second), p.running(from.Index).Address())
 		}
 		if time.Now().After(deadline) {
 			p.locked(func() { p.fail("%s", open) })
@@ -186,9 +192,11 @@ func (p *program) batch() {
 }
 
 // send is Node.Send. A message that is refused counts as reported.
-func (p *program) send(r record, limit time.Duration) error {
-	err := r.from.Send(p.within(limit), r.pid(), p.add(&r))
-	p.locked(func() { r.reported = r.reported || err != nil })
+func (p *program) send(r record, limit time.Duration) (err error) {
+	p.timed("Send", limit, 0, func(d time.Duration) { err = r.from.Send(p.within(d), r.pid(), p.add(&r)) })
+	if err != nil {
+		p.locked(func() { p.failed(&r, err) })
+	}
 	return err
 }
 
@@ -220,12 +228,17 @@ func (p *program) flood() {
 	for ; err == nil && taken <= window; taken += r.size {
 		if next := *r; notify {
 			err = e.Put(p.within(100*time.Millisecond), region.Key(), 0, []byte{1}, rma.Notify(r.pid(), p.add(&next)))
-			p.locked(func() { next.reported = next.reported || err != nil })
+			if err != nil {
+				p.locked(func() { p.failed(&next, err) })
+			}
 		} else {
 			err = p.send(next, 100*time.Millisecond)
 		}
 	}
 	p.expect(taken <= window || r.to.kind == "dropping", r, began, "more than a window was sent while nothing was processed")
+	if r.to.kind != "broadcast" {
+		p.hurriedRequest(*r)
+	}
 	err = r.from.System.Root.RequestFuture(r.to.life.PID("nobody"), []byte{1}, 10*time.Second).Wait()
 	p.expect(errors.Is(err, actor.ErrDeadLetter), r, began, fmt.Sprint("a request to another id is held up: ", err))
 }
@@ -329,6 +342,8 @@ func (p *program) partition() {
 	for range 3 {
 		p.burstFrom(l)
 	}
+	p.requestRMAFrom(l)
+	go p.spawnFrom(l, pick(p, p.shortDeadline(), 2*outageLimit))()
 	time.Sleep(time.Duration(p.rng.IntN(8000)) * time.Microsecond)
 	p.breakFor(pick(p, time.Second, outageLimit+time.Second), &fault{node: l.Index, hard: true}, func() { p.cluster.Partition(l.Index) })
 }
@@ -340,12 +355,17 @@ func (p *program) end() {
 	r := p.message(l, l.clients[1].Id, &target{node: p.running(l.Index).Index, id: "slow"}, 8)
 	p.do(l, l.clients[1], func(ctx actor.Context) { ctx.Request(r.pid(), p.add(r)) })
 	time.Sleep(pick(p, 0, 50*time.Millisecond))
+	p.requestRMAFrom(pick(p, l, p.running(l.Index)))
 	last := p.message(l, "last", p.elsewhere(l.Index), 8)
 	last.lastWords = p.rng.IntN(2) == 0
 	_ = p.send(*last, time.Second) // send records a refusal
+	p.endNode(l, last.lastWords)
+}
+
+func (p *program) endNode(l *life, orderly bool) {
 	p.down = p.begin(&fault{node: l.Index, hard: true, death: true})
 	p.locked(func() { l.ended, l.shutdown = time.Now(), p.down })
-	if last.lastWords {
+	if orderly {
 		_ = p.cluster.Stop(l.Index) // the ledger checks each message that it fails to send
 	} else {
 		p.cluster.Kill(l.Index)
