@@ -1,0 +1,68 @@
+package handshake
+
+import (
+	"errors"
+	"io"
+	"syscall"
+
+	"railyard/endpoint/internal/errs"
+	"railyard/wire"
+)
+
+// ErrPeerExists is the error of Directory.Create for an address that has an endpoint already.
+var ErrPeerExists = errors.New("endpoint: already connected to this peer")
+
+// SharedAddressAdvice ends the errors about two nodes that have the same address.
+const SharedAddressAdvice = "nodes behind NAT, such as containers, each need an address of their own in Config.Advertise"
+
+var (
+	errNoEcho    = errors.New("hello does not echo the challenge (stale or forged)")
+	errSentEarly = errors.New("client sent data before the handshake challenge")
+	// errNoHello is the normal end of a connection that was only opened to see which node answers.
+	errNoHello = errors.New("closed without sending data")
+)
+
+// refusal wraps a result of Node.RefusedError, so that this package can read the code without knowing that type.
+type refusal struct {
+	error
+	code wire.RefusalCode
+}
+
+func (r *refusal) Unwrap() error { return r.error }
+
+func (n *Node) refused(peer string, code wire.RefusalCode, reason string) error {
+	return &refusal{n.RefusedError(peer, code, reason), code}
+}
+
+// tlsError is a TLS handshake that either end has rejected.
+type tlsError struct{ err error }
+
+func (e *tlsError) Error() string { return "no TLS: " + e.err.Error() }
+
+func (e *tlsError) Unwrap() error { return e.err }
+
+// Incompatible reports whether a handshake failed because the two nodes' secrets, TLS settings or versions do not match. Unlike an
+// outage, that needs an operator.
+func Incompatible(err error) bool {
+	var r *refusal
+	if errors.As(err, &r) && (r.code == wire.RefusalCode_UNAUTHENTIC || r.code == wire.RefusalCode_INSECURE ||
+		r.code == wire.RefusalCode_VERSION) {
+		return true
+	}
+	var rejected *tlsError
+	return errors.As(err, &rejected)
+}
+
+// isOffense reports whether an incoming handshake failed in a way that a legitimate peer's does not. Broken paths and busy nodes are
+// normal. An unfinished TLS handshake always counts, because it is the most expensive failure.
+func isOffense(err error) bool {
+	return Incompatible(err) || errors.Is(err, wire.ErrMalformed) || errors.Is(err, errNoEcho) || errors.Is(err, errSentEarly)
+}
+
+// markNoHello adds errNoHello to a read error that means that the dialer has closed the connection.
+func markNoHello(err error) error {
+	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+		return errs.Join(errNoHello, err)
+	}
+	return err
+}

@@ -1,0 +1,94 @@
+package handshake
+
+import (
+	"bytes"
+	"fmt"
+	"time"
+
+	"railyard/endpoint/session"
+	"railyard/internal/feature"
+	"railyard/rail"
+	"railyard/wire"
+)
+
+// Recognize reports whether a greeting came from the session's peer. asked is when the connection that carried it was dialed. If it came
+// from a new process at the peer's address while the old one is silent, the endpoint is notified of the restart (rule 8).
+func Recognize(e Endpoint, node string, incarnation wire.NodeID, asked time.Duration) bool {
+	who := session.Stranger
+	_ = e.Locked(func(v View) error { // after a panic, who is unchanged
+		// A greeting from before the session was agreed may be that of the peer's predecessor.
+		if node == e.Address() && v.State.agreed && asked >= v.State.agreedAt {
+			who = v.Session.Greet(true, v.State.peerIncarnation, incarnation)
+		}
+		return nil
+	})
+	if who == session.Restarted {
+		e.Notify(Event{Kind: PeerRestarted})
+	}
+	return who == session.Meant
+}
+
+// Probe sends a probe on a new connection, and returns the time until the Answer. Either end of a session may send one. It delivers an
+// optional path report, and the peer echoes its padding, which shows whether large packets pass in both directions.
+func (n *Node) Probe(e Endpoint, conn rail.Conn, report []byte, padding int) (rtt time.Duration, err error) {
+	peer := e.Address()
+	greeting, err := n.ReadGreeting(conn, peer, snapshot(e).encrypted)
+	if err != nil {
+		return 0, err
+	}
+	c, state := greeting.Challenge, snapshot(e)
+	h := n.newHello(conn, peer, c)
+	h.Session, h.TargetIncarnation = state.id[:], state.peerIncarnation[:]
+	h.Probe, h.Paths, h.Padding = true, report, make([]byte, padding)
+	// Without the feature the proof would not cover Probe, and the Hello could pass for a rail's.
+	if !bytes.Equal(c.GetIncarnation(), h.TargetIncarnation) || !feature.Agree(c, h).Features.Has(feature.Paths) {
+		return 0, fmt.Errorf("another process (%q) answers at %s", c.GetNode(), conn.RemoteAddr())
+	}
+	key := greeting.ProofKey(state.key)
+	h.Mac = session.HelloProof(key, c, h)
+	sent := n.Now()
+	answer, err := exchange(conn, peer, h)
+	rtt = n.Now() - sent
+	switch {
+	case err != nil:
+	case !session.SameProof(answer.GetMac(), session.AnswerProof(key, c, h, answer)):
+		err = n.refused(peer, wire.RefusalCode_UNAUTHENTIC, "its answer to a probe has no valid proof")
+	case answer.GetCode() != wire.RefusalCode_OK:
+		notifyRefusal(e, h, answer.GetCode())
+		err = n.refused(peer, answer.GetCode(), answer.GetReason())
+	}
+	return rtt, err
+}
+
+func (in *incoming) isProbe() bool { return in.hello.GetProbe() && in.features().Has(feature.Paths) }
+
+// answerProbe serves a probe and closes its connection. It changes no rail and no generation.
+func (in *incoming) answerProbe() error {
+	h := in.hello
+	e := in.dir.BySession(in.sessionID())
+	if e == nil || e.Address() != h.GetNode() {
+		return in.refuse(wire.RefusalCode_UNKNOWN_SESSION, "the probe is for a session that this node does not have")
+	}
+	hasPaths := false
+	err := e.Locked(func(v View) error {
+		// Checked again, because authenticate lets a Hello for an unknown session pass, and the session may have appeared since.
+		if !in.signedWith(v.State.key) || in.greeting.downgrades(in.conn, v.State) {
+			return in.unauthentic("its probe is not protected like the session's rails")
+		}
+		hasPaths = v.Session.Has(feature.Paths)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	if !hasPaths {
+		return in.refuse(wire.RefusalCode_BUSY, "the session's first handshake is not complete")
+	}
+	e.ProbeReceived(h.GetPaths())
+	if err := in.sendAnswer(&wire.Answer{Session: h.GetSession(), Padding: h.GetPadding()}); err != nil {
+		return err
+	}
+	linger(in.conn)
+	in.conn.Close()
+	return nil
+}
