@@ -40,7 +40,7 @@ type Server struct {
 	pending  admission.Pending
 	failures admission.Failures
 	stats    Stats
-	idle     chan struct{} // set while Stop waits; closed when no handshake is pending
+	idle     chan struct{} // set while Drain waits; closed when no handshake is pending
 }
 
 // Stats counts a Server's connections.
@@ -102,21 +102,25 @@ func (s *Server) handle(ctx context.Context, conn rail.Conn, device string) {
 	}
 }
 
-// Stop refuses all new handshakes, waits until the pending ones have finished or ctx ends, and kills those that remain.
+// Stop makes the Server drop new connections, and refuse every Hello because the node is shutting down.
+func (s *Server) Stop() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.stopped.Store(true)
+}
+
+// Drain waits until the pending handshakes have finished or ctx ends, and kills those that remain. Call it once, after Stop.
 //
 // The wait is for the dialers' sake. Each either gets a refusal that says that the node is shutting down, or a rail on which it will get
 // a goodbye. A killed connection would leave it redialing until its outage limit.
-func (s *Server) Stop(ctx context.Context) {
+func (s *Server) Drain(ctx context.Context) {
 	s.mu.Lock()
-	s.stopped.Store(true)
 	if s.pending.Len() == 0 {
 		s.mu.Unlock()
 		return
 	}
-	if s.idle == nil {
-		s.idle = make(chan struct{})
-	}
-	idle := s.idle
+	idle := make(chan struct{})
+	s.idle = idle
 	s.mu.Unlock()
 	select {
 	case <-idle:
