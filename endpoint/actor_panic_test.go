@@ -17,7 +17,7 @@ import (
 	"railyard/supervision"
 )
 
-// mine is a bug in one of our actors: it panics once, at a message of a type, before or after that has been served.
+// mine injects one panic into an actor, before or after it handles a message of a given type.
 type mine struct {
 	*bomb
 	after bool
@@ -41,12 +41,12 @@ func (m *mine) lay(p *actor.Props) *actor.Props {
 	}))
 }
 
-// inEndpoints lays the mine in the endpoints' actors: those that the node's actor spawns.
+// inEndpoints injects the panic into the endpoint actors.
 func (m *mine) inEndpoints(c *Config) {
 	inEndpoints(c, m.lay)
 }
 
-// inEndpoints changes the props of the endpoints' actors.
+// inEndpoints changes the props of the endpoint actors.
 func inEndpoints(c *Config, change func(*actor.Props) *actor.Props) {
 	changing := func(next actor.SpawnFunc) actor.SpawnFunc {
 		return func(s *actor.ActorSystem, id string, p *actor.Props, parent actor.SpawnerContext) (*actor.PID, error) {
@@ -56,11 +56,11 @@ func inEndpoints(c *Config, change func(*actor.Props) *actor.Props) {
 	atRoot(c, "railyard-", func(p *actor.Props) *actor.Props { return p.Configure(actor.WithSpawnMiddleware(changing)) })
 }
 
-// inNode lays it in the node's actor, inDevices in the one that watches cards.
+// inNode injects the panic into the node actor, and inDevices into the actor that reports link changes.
 func (m *mine) inNode(c *Config)    { atRoot(c, "railyard-$", m.lay) }
 func (m *mine) inDevices(c *Config) { atRoot(c, "railyard-devices-", m.lay) }
 
-// atRoot changes the props of the root actor with the prefix of a name.
+// atRoot changes the props of the top-level actor whose name has the prefix.
 func atRoot(c *Config, prefix string, change func(*actor.Props) *actor.Props) {
 	devices := "railyard-devices-"
 	c.System.Root.WithSpawnMiddleware(func(next actor.SpawnFunc) actor.SpawnFunc {
@@ -74,8 +74,8 @@ func atRoot(c *Config, prefix string, change func(*actor.Props) *actor.Props) {
 	})
 }
 
-// bustle makes every kind of message go to a's endpoint actor: operations of all sorts, some taken back, rails that come
-// and go. It stops early where the endpoint has ended.
+// bustle causes every kind of message to reach a's endpoint actor, by starting and canceling operations and breaking rails. It stops
+// early if the endpoint ends.
 func bustle(bd *bed, mine, theirs *chores) {
 	for _, c := range bd.cables {
 		c.Slow(bothWays, 16<<20)
@@ -95,7 +95,7 @@ func bustle(bd *bed, mine, theirs *chores) {
 		put := &rma.OpConfig{Kind: rma.PutOp, Key: other.Key(), Data: make([]byte, 8<<20)}
 		given, err := bd.ab.newOperation(put)
 		require.NoError(bd.t, err)
-		if bd.ab.hand(given, put) == nil { // as by a Cancel whose context ends before the peer has answered
+		if bd.ab.hand(given, put) == nil { // as Cancel does when its context ends before the peer has answered
 			mine.handles = append(mine.handles, &given.Op)
 			bd.ab.submit(&abandon{o: given})
 		}
@@ -107,8 +107,8 @@ func bustle(bd *bed, mine, theirs *chores) {
 	}
 }
 
-// A bug in an endpoint's actor, at whatever message, ends that epoch at both ends: everything open completes once, whoever
-// watches is told once, and the next epoch works.
+// Whichever message it was handling, a panic in the endpoint actor ends the session at both ends. Every open operation completes once,
+// the hosts are notified once, and the next session works.
 func TestPanicInAnEndpointEndsItsEpoch(t *testing.T) {
 	for _, at := range []string{
 		"*endpoint.handed", "*endpoint.takeBack", "*endpoint.abandon",
@@ -118,7 +118,7 @@ func TestPanicInAnEndpointEndsItsEpoch(t *testing.T) {
 			t.Run(fmt.Sprint(at, " after ", after), func(t *testing.T) {
 				virtually(t, func(t *testing.T) {
 					m := newMine(at, after)
-					m.every = 1 << 30 // not before the rails are up
+					m.every = 1 << 30 // no panic before the rails are up
 					bd := virtualBed(t, bedSpec{a: m.inEndpoints})
 					bd.arm(m)
 					epochEnds(t, bd, m)
@@ -128,7 +128,7 @@ func TestPanicInAnEndpointEndsItsEpoch(t *testing.T) {
 	}
 }
 
-// The same at the end that accepts.
+// The same holds for the endpoint that accepted the session.
 func TestPanicInAnAcceptingEndpointEndsItsEpoch(t *testing.T) {
 	for _, at := range []string{"*endpoint.accepted", "*endpoint.handed", "*endpoint.railsChanged", "*rail.Broke"} {
 		for _, after := range []bool{false, true} {
@@ -145,7 +145,7 @@ func TestPanicInAnAcceptingEndpointEndsItsEpoch(t *testing.T) {
 	}
 }
 
-// arm makes the mine go off at the next message of its type.
+// arm makes the actor panic at the next message of the mine's type.
 func (bd *bed) arm(m *mine) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -177,7 +177,7 @@ func epochEnds(t *testing.T, bd *bed, m *mine) {
 	require.Len(t, bd.a.downCauses(), 1, "the new epoch lives")
 }
 
-// A bug in the node's actor costs the epochs that it holds, and no more: who connects afterwards is connected.
+// A panic in the node actor ends the sessions of its children. Later connections succeed.
 func TestPanicInTheNodesActor(t *testing.T) {
 	for _, after := range []bool{false, true} {
 		t.Run(fmt.Sprint("after ", after), func(t *testing.T) {
@@ -190,7 +190,7 @@ func TestPanicInTheNodesActor(t *testing.T) {
 				ctx, done := context.WithTimeout(context.Background(), patience)
 				defer done()
 				_, err := a.Connect(ctx, b.Address())
-				if !after { // else it may have been up for an instant
+				if !after { // otherwise the endpoint may have been up briefly
 					require.ErrorIs(t, err, rma.ErrEndpointDown)
 				}
 				pass(time.Second)
@@ -203,7 +203,7 @@ func TestPanicInTheNodesActor(t *testing.T) {
 	}
 }
 
-// A bug in the actor that watches cards costs hints.
+// A panic in the devices actor loses only notifications of link changes.
 func TestPanicInTheDevicesActor(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		m := newMine("*rail.WatchDevices", false)
@@ -214,7 +214,7 @@ func TestPanicInTheDevicesActor(t *testing.T) {
 	})
 }
 
-// faulty is a kind with a bug: its connections, or dialing itself, panic once at a call.
+// faulty is a transport that panics once, in a chosen call of a connection or in Dial.
 type faulty struct {
 	rail.Kind
 	bomb *bomb
@@ -266,7 +266,7 @@ func (l *faultyLink) Fill(g *rma.Gather) bool {
 
 func (l *faultyLink) Wrote(g *rma.Gather, n int) error {
 	if n > 0 {
-		l.kind.at("Written") // the bytes are on their way, and nobody is told
+		l.kind.at("Written") // the bytes were written, but the session is not told
 	}
 	return l.Link.Wrote(g, n)
 }
@@ -287,7 +287,7 @@ func (l *faultyLink) Want(s *rma.Scatter) error {
 	return err
 }
 
-// faultyListener is the acceptor's half of a faulty kind.
+// faultyListener returns faulty connections at the accepting end.
 type faultyListener struct {
 	rail.Listener
 	kind *faulty
@@ -309,7 +309,7 @@ func (l *faultyListener) Accept() (rail.Conn, error) {
 	return &faultyConn{Conn: c, kind: l.kind}, nil
 }
 
-// A bug in a connection, at whatever point of its work, costs its generation: nothing is lost, the endpoint lives, and the bug is told as one.
+// A panic anywhere in a transport closes that connection and is reported as a panic. No data is lost, and the endpoint survives.
 func TestPanicInAConnectionCostsItsGeneration(t *testing.T) {
 	for _, call := range []string{"Dial", "Write", "Run", "Fill", "Filled", "Written", "Want", "Wanted", "Read"} {
 		for _, end := range []string{"dialer", "acceptor"} {
@@ -342,7 +342,7 @@ func generationEnds(t *testing.T, call string, dialer bool) {
 	b.mu.Lock()
 	b.every = 1
 	b.mu.Unlock()
-	if call == "Dial" || call == "Write" || call == "Run" { // a new connection meets it
+	if call == "Dial" || call == "Write" || call == "Run" { // these calls happen only on a new connection
 		bd.cables[0].Reset()
 	}
 	mine.add(bd.ab, bd.b, 3)
@@ -355,12 +355,12 @@ func generationEnds(t *testing.T, call string, dialer bool) {
 	bd.nobodyDown()
 	bd.a.lives(t)
 	bd.b.lives(t)
-	for _, e := range []*Endpoint{bd.ab, bd.back()} { // the generation has been settled, and every lease given back
+	for _, e := range []*Endpoint{bd.ab, bd.back()} { // the failed generation must settle and release all its leases
 		e.mu.Lock()
 		require.False(t, e.s.Open())
 		e.mu.Unlock()
 	}
-	if !dialer && call == "Write" { // in the handshake, before there is a generation to lose
+	if !dialer && call == "Write" { // the panic is in the handshake, before a generation exists
 		return
 	}
 	bugs, overtaken := 0, 0
@@ -369,14 +369,14 @@ func generationEnds(t *testing.T, call string, dialer bool) {
 		switch {
 		case is && supervision.ClassOf(err) == supervision.Bug || fmt.Sprint(ev.Reason) == b.value():
 			bugs++
-		case is && errors.Is(err, session.ErrRetiredByPeer): // it saw the end of the stream first, and said so on the other rail
+		case is && errors.Is(err, session.ErrRetiredByPeer): // the peer saw the connection close first, and reported that over the other rail
 			overtaken++
 		}
 	}
 	require.True(t, bugs == 1 || bugs == 0 && overtaken == 1, "%v", at.crashes())
 }
 
-// nextEpoch sees that an epoch has ended, once at either end, and that work goes well in another one.
+// nextEpoch checks that a session has ended exactly once at each end, and that a new one works.
 func (bd *bed) nextEpoch(t *testing.T, ended *Endpoint) {
 	t.Helper()
 	for _, p := range []*peer{bd.a, bd.b} {

@@ -32,8 +32,8 @@ func TestWhatIsAnOffence(t *testing.T) {
 	}
 }
 
-// A host whose callers fail again and again is not greeted for a while. Others are, and it too when it has let some time go by; and
-// one from which a peer has come always is.
+// A host with too many failed handshakes gets no challenge until some time has passed. Other hosts are unaffected, and one from which a
+// peer has authenticated is never barred.
 func TestAHostThatFailsIsNotAnswered(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		bd := virtualBed(t, bedSpec{rails: 1, both: func(c *Config) { c.Secret = callerSecret }})
@@ -46,7 +46,7 @@ func TestAHostThatFailsIsNotAnswered(t *testing.T) {
 			if wire.ReadHandshake(conn, wire.KindChallenge, c) != nil {
 				return false
 			}
-			_, err = conn.Write(make([]byte, wire.HeaderSize)) // no hello
+			_, err = conn.Write(make([]byte, wire.HeaderSize)) // not a valid hello
 			require.NoError(t, err)
 			require.Zero(t, hungUp(t, conn))
 			pass(0)
@@ -70,7 +70,8 @@ func TestAHostThatFailsIsNotAnswered(t *testing.T) {
 	})
 }
 
-// Where a host's caller has just failed, the next one that speaks before it is greeted gets no greeting. Who waits for it, as rails do, gets it.
+// After a failed handshake from a host, a client there that sends before the challenge is dropped. One that waits, as real dialers do, is
+// served.
 func TestWhoSpeaksFirstIsNotGreeted(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		bd := virtualBed(t, bedSpec{rails: 1, both: func(c *Config) { c.Secret = callerSecret }})
@@ -83,12 +84,12 @@ func TestWhoSpeaksFirstIsNotGreeted(t *testing.T) {
 		}
 		speakFirst := func(host string) (heard int) {
 			conn := call(host)
-			_, err := conn.Write(make([]byte, wire.HeaderSize)) // no hello
+			_, err := conn.Write(make([]byte, wire.HeaderSize)) // not a valid hello
 			require.NoError(t, err)
 			defer pass(0)
 			return hungUp(t, conn)
 		}
-		for _, host := range []string{"stranger", "a0"} { // a peer's host, too
+		for _, host := range []string{"stranger", "a0"} { // this also applies to a peer's host
 			require.NotZero(t, speakFirst(host), "nothing was known of it")
 			require.Zero(t, speakFirst(host))
 			require.NoError(t, wire.ReadHandshake(call(host), wire.KindChallenge, &wire.Challenge{}))

@@ -11,7 +11,7 @@ import (
 	"railyard/rma"
 )
 
-// BenchmarkSendAndWrite is the way of a small message through the endpoint's lock: sent, planned, written, acknowledged.
+// BenchmarkSendAndWrite measures a small message's calls under the endpoint's lock, from Send to its acknowledgement.
 func BenchmarkSendAndWrite(b *testing.B) {
 	g := newGround(b, railtest.KindPipe, 1)
 	e, here, there, s := benchPair(b, g, rma.NewTable(nil, 0))
@@ -30,7 +30,7 @@ func BenchmarkSendAndWrite(b *testing.B) {
 	}
 }
 
-// BenchmarkRowOfPuts is the way of 256 small puts through the endpoint's lock: begun, planned, written, acknowledged.
+// BenchmarkRowOfPuts measures the calls under the endpoint's lock for 256 small puts, from their start to their acknowledgement.
 func BenchmarkRowOfPuts(b *testing.B) {
 	table := rma.NewTable(rand.Reader, 0)
 	region, err := table.Register(make([]byte, 1<<12), rma.RemoteWrite)
@@ -57,7 +57,7 @@ func BenchmarkRowOfPuts(b *testing.B) {
 	}
 }
 
-// benchPair gives an endpoint, and a session that it is connected with: both ends of the connection, for move.
+// benchPair returns an endpoint and both ends of its connection to a bare session, for use with move.
 func benchPair(b *testing.B, g *ground, regions *rma.Table) (e *Endpoint, here, there end, s *session.Session) {
 	node := launch(b, g, g.near)
 	e, err := node.create(b.Context(), "peer:1", false, func(*Endpoint) {})
@@ -72,7 +72,7 @@ func benchPair(b *testing.B, g *ground, regions *rma.Table) (e *Endpoint, here, 
 	return e, end{fill: mine.Fill, wrote: mine.Wrote, want: mine.Want, got: mine.Got}, there, s
 }
 
-// BenchmarkIdleLink is what a look for work costs that finds none.
+// BenchmarkIdleLink measures the cost of asking an idle link for data to write.
 func BenchmarkIdleLink(b *testing.B) {
 	g := newGround(b, railtest.KindPipe, 1)
 	node := launch(b, g, g.near)
@@ -88,7 +88,7 @@ func BenchmarkIdleLink(b *testing.B) {
 	}
 }
 
-// BenchmarkPutSmall is the whole way of a put of 8 bytes over loopback, many of them under way: both ends are in this process.
+// BenchmarkPutSmall measures 8-byte puts over loopback with many in flight. Both ends run in this process.
 func BenchmarkPutSmall(b *testing.B) {
 	near, far := startNode(b, 1), startNode(b, 1)
 	e := connect(b, near, far)
@@ -112,7 +112,7 @@ func BenchmarkPutSmall(b *testing.B) {
 	require.NoError(b, e.Flush(b.Context()))
 }
 
-// end is one end's half of a connection.
+// end is one side of a connection.
 type end struct {
 	fill  func(*rma.Gather) bool
 	wrote func(*rma.Gather, int) error
@@ -120,7 +120,7 @@ type end struct {
 	got   func(*rma.Scatter, int) error
 }
 
-// gives takes what comes, and gives the window back.
+// gives returns a function that passes received bytes to the session and returns their credit.
 func gives(s *session.Session, g *session.Generation) func(in *rma.Scatter, n int) error {
 	return func(in *rma.Scatter, n int) error {
 		d, err := g.Got(0, in, n)
@@ -134,7 +134,7 @@ func gives(s *session.Session, g *session.Generation) func(in *rma.Scatter, n in
 	}
 }
 
-// move brings all that one end has to say to the other.
+// move transfers everything that one end has to write to the other.
 func move(b *testing.B, from, to end, out *rma.Gather) {
 	for from.fill(out) {
 		for _, buf := range out.Bufs {

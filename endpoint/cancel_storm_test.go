@@ -21,20 +21,20 @@ import (
 // Sizes of the storm.
 const (
 	stormRound = 32
-	// stormWatch is how long nothing may land after the last operation of a round was taken back.
+	// stormWatch is how long the test watches for late writes after a round's last cancel or revoke.
 	stormWatch = 2 * time.Second
-	// stormLimit is when those of a round that have not come far enough are taken back all the same.
+	// stormLimit is when a round aborts its remaining puts, even if they have not progressed as far as planned.
 	stormLimit = 20 * time.Second
-	// stormRate, in bytes a second and rail, makes a put last long enough to be taken back in its middle.
+	// stormRate is each rail's rate in bytes per second. It is low enough for a put to be aborted halfway.
 	stormRate = 192 << 20
 )
 
-// storm takes back many large puts while they are under way, and uses their memory at once for something else.
+// storm cancels or revokes many large puts in flight, and reuses their memory at once.
 type storm struct {
 	t   testing.TB
 	bd  *bed
 	rnd *rand.Rand
-	// source and target memory of each put of a round; the next round uses the same.
+	// The source and target memory of each put in a round. All rounds share it.
 	source, target [stormRound][]byte
 	size           int
 	number         uint64
@@ -49,21 +49,19 @@ type victim struct {
 	source, target []byte
 	region         *rma.Region
 	op             *rma.Op
-	word           uint64 // what it carries
+	word           uint64 // the seed of its payload
 	revoke         bool
-	after          int // of peeks samples: so many let land before it is taken back
+	after          int // how many of the peeks samples must have landed before it is aborted
 	reused         [peeks]bool
 }
 
-// P3 and P4: what was canceled or revoked in the middle never lands in memory that is used again, costs no rail and no
-// endpoint, and disturbs nothing else.
-//
-// Where cards write, a region that is revoked costs the connections that wrote to it: TestTakenBackUnderACard.
+// A put that is canceled or revoked in flight never writes to memory that has been reused, breaks no rail or endpoint, and does not
+// disturb other traffic. With RDMA, a revoke does cost connections: see TestAbortedRDMAWriteSparesReusedMemory.
 func TestPromise3And4TakenBackInFlight(t *testing.T) {
 	allStreams(t, func(t *testing.T, kind string) {
 		rnd := seeded(t)
 		bd := newBed(t, kind, bedSpec{rails: 2, both: func(c *Config) {
-			// Here a rail that breaks is a failure.
+			// No rail may fail in this test.
 			c.Health = patientHealth
 		}})
 		for _, c := range bd.cables {
@@ -71,7 +69,7 @@ func TestPromise3And4TakenBackInFlight(t *testing.T) {
 		}
 		s := &storm{t: t, bd: bd, rnd: rnd, size: 4 << 20}
 		all := sized(100, 1000)
-		if raced.On && !full { // fresh memory is very slow then
+		if raced.On && !full { // allocating is very slow under the race detector
 			s.size, all = 1<<20, 2*stormRound
 		}
 		for i := range stormRound {
@@ -79,12 +77,12 @@ func TestPromise3And4TakenBackInFlight(t *testing.T) {
 			fill(s.target[i], 1)
 		}
 		generations := bd.generations()
-		// So small that they go ahead of the bulk.
+		// These are small enough to overtake the large puts.
 		small := startPuts(t, bd.ab, bd.b, putSpec{workers: 2, largest: 2 << 10, pause: time.Millisecond, seed: rnd.Uint64()})
 		there := startTalk(t, bd.a, bd.b, talkSpec{targets: 2, pause: time.Millisecond, large: 64 << 10, seed: rnd.Uint64()})
 		back := startTalk(t, bd.b, bd.a, talkSpec{targets: 2, pause: time.Millisecond, large: 64 << 10, seed: rnd.Uint64()})
 
-		// On a busy machine more of them end before they are taken back: then it takes more of them.
+		// On a busy machine more puts finish before they are aborted, so more rounds are needed.
 		inPart := all * 30 / 100
 		for done := 0; done < 5*all && (done < all || s.partial < inPart); {
 			n := min(max(all-done, inPart-s.partial), stormRound)
@@ -142,11 +140,11 @@ func (s *storm) round(n int) {
 	}
 }
 
-// peeks is how many places of its target a victim is looked at, to see how far it has landed.
+// peeks is the number of places at which a put's target is sampled to see how far it has progressed.
 const peeks = 64
 
-// peek counts the places that have landed. It looks at memory that is being written to: that is not for the race detector,
-// and a wrong answer does no harm.
+// peek counts the sampled places that have landed. It deliberately reads memory that is being written, since a wrong answer only shifts
+// the moment of the abort.
 //
 //go:norace
 func (v *victim) peek() int {
@@ -160,7 +158,7 @@ func (v *victim) peek() int {
 	return n
 }
 
-// takeBack cancels or revokes, and writes over the memory at both ends as soon as it is free.
+// takeBack cancels or revokes a put, and overwrites the memory at both ends as soon as it is released.
 func (s *storm) takeBack(v *victim) {
 	ctx, done := context.WithTimeout(context.Background(), patience)
 	defer done()
@@ -189,7 +187,7 @@ func (s *storm) takeBack(v *victim) {
 	fill(v.target, ^v.word)
 }
 
-// reuse writes over the places where a chunk was landing: what a call still in progress would write there comes after.
+// reuse overwrites the places where a chunk was landing, so that a write that is still in progress would show.
 func (v *victim) reuse() {
 	piece := len(v.target) / peeks
 	var landed [peeks]bool
@@ -207,7 +205,7 @@ func (v *victim) reuse() {
 	}
 }
 
-// count looks at how much had landed.
+// count records how much of the put had landed.
 func (s *storm) count(v *victim) {
 	landed := 0
 	for i := 0; i < len(v.target); i += 8 {

@@ -11,10 +11,10 @@ import (
 	"railyard/rma"
 )
 
-// soon bounds what must need no network: generous, as the machine may be busy.
+// soon bounds a call that must not wait for the network. It is generous because the machine may be busy.
 const soon = 5 * time.Second
 
-// within runs f and fails the test where it takes too long.
+// within runs f and fails the test if it takes longer than limit.
 func within(t testing.TB, limit time.Duration, what string, f func()) {
 	t.Helper()
 	begin := time.Now()
@@ -22,13 +22,13 @@ func within(t testing.TB, limit time.Duration, what string, f func()) {
 	require.Less(t, time.Since(begin), limit, what)
 }
 
-// stuck begins a large put and makes the network swallow it once it is under way.
+// stuck starts a large put and cuts the cables while it is in flight.
 func stuck(bd *bed, cut func(c cable)) (op *rma.Op, region *rma.Region, source []byte) {
 	region, source = stuckIn(bd, cut, func(key rma.Key, source []byte) { op = bd.ab.StartPut(key, 0, source) })
 	return op, region, source
 }
 
-// stuckIn is stuck for a put that begin begins.
+// stuckIn is like stuck, but calls begin to start the put.
 func stuckIn(bd *bed, cut func(c cable), begin func(key rma.Key, source []byte)) (region *rma.Region, source []byte) {
 	size := 16 << 20 / scale
 	region = bd.b.register(bd.t, size, rma.RemoteWrite)
@@ -58,7 +58,7 @@ var outages = []struct {
 	{"cut", func(c cable) { c.Cut() }},
 }
 
-// P3: where the peer cannot be asked, Cancel frees the source at its deadline and says that the outcome is unknown.
+// If the peer is unreachable, Cancel releases the source buffer at its deadline and reports that the outcome is unknown.
 func TestPromise3CancelWithoutAnyRail(t *testing.T) {
 	allStreams(t, func(t *testing.T, kind string) {
 		for _, outage := range outages {
@@ -72,7 +72,7 @@ func TestPromise3CancelWithoutAnyRail(t *testing.T) {
 				})
 				require.True(t, op.Finished())
 				require.ErrorIs(t, op.Err(), rma.ErrOutcomeUnknown)
-				fill(source, 99) // the source is free
+				fill(source, 99) // the application may reuse the source now
 
 				bd.heal()
 				bd.allUp()
@@ -80,7 +80,7 @@ func TestPromise3CancelWithoutAnyRail(t *testing.T) {
 				defer done()
 				require.NoError(t, bd.ab.Put(ctx, region.Key(), 0, []byte{1}))
 				require.NoError(t, bd.ab.Flush(ctx))
-				require.NoError(t, region.Revoke()) // until here some of the put may still have landed
+				require.NoError(t, region.Revoke()) // part of the put may land until this returns
 				old, blank := 0, 0
 				for i := 8; i < len(region.Bytes()); i += 8 {
 					switch word := binary.LittleEndian.Uint64(region.Bytes()[i:]) - uint64(i); word {
@@ -100,7 +100,7 @@ func TestPromise3CancelWithoutAnyRail(t *testing.T) {
 	})
 }
 
-// P3: a put that no lane has taken yet is taken back at once, without any rail.
+// A put that no rail has started to send is canceled at once, even if all rails are down.
 func TestPromise3CancelBeforeTheFirstByte(t *testing.T) {
 	allKinds(t, func(t *testing.T, kind string) {
 		bd := newBed(t, kind, bedSpec{})
@@ -121,7 +121,7 @@ func TestPromise3CancelBeforeTheFirstByte(t *testing.T) {
 	})
 }
 
-// P3: a put whose own context ends is canceled within Config.CancelWait.
+// A put whose context ends is canceled within Config.CancelWait.
 func TestPromise3ContextEndsWithoutAnyRail(t *testing.T) {
 	allStreams(t, func(t *testing.T, kind string) {
 		bd := newBed(t, kind, bedSpec{a: func(c *Config) { c.CancelWait = 50 * time.Millisecond }})
@@ -140,7 +140,7 @@ func TestPromise3ContextEndsWithoutAnyRail(t *testing.T) {
 	})
 }
 
-// P4: Revoke is local. It waits for no peer, and what the network still holds never lands.
+// Revoke is local. It does not wait for the peer, and data that is still in the network never lands.
 func TestPromise4RevokeWithoutAnyRail(t *testing.T) {
 	allStreams(t, func(t *testing.T, kind string) {
 		for _, outage := range outages {

@@ -14,11 +14,11 @@ import (
 	"railyard/wire"
 )
 
-// noise is a kind whose connections change a bit now and then, of what comes in at one address.
+// noise is a transport that periodically flips a bit in the data that arrives at one address.
 type noise struct {
 	rail.Kind
-	at    string // the address of the binding that is noisy
-	every int64  // bytes between two of them
+	at    string // the local address whose incoming data is corrupted
+	every int64  // the number of bytes between two flips
 	left  atomic.Int64
 	flips atomic.Int64
 }
@@ -57,7 +57,7 @@ type noisyLink struct {
 	k *noise
 }
 
-// Got changes a bit of what the read call has brought, before anybody has looked at it.
+// Got flips a bit in the bytes just read, before the session sees them.
 func (l *noisyLink) Got(s *rma.Scatter, n int) error {
 	if n > 0 && l.k.left.Add(-int64(n)) <= 0 && s.Acquire() {
 		l.k.left.Store(l.k.every)
@@ -74,7 +74,7 @@ func (l *noisyLink) Got(s *rma.Scatter, n int) error {
 
 func withChecksums(c *Config) { c.Checksums = true }
 
-// P2, P5: whatever a cable changes reaches nobody. It costs connections of that cable, and nothing else.
+// Corrupted data never reaches the application. It only breaks connections on the faulty cable.
 func TestChangedBitsReachNobody(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
 		rnd := seeded(t)
@@ -101,7 +101,7 @@ func TestChangedBitsReachNobody(t *testing.T) {
 	})
 }
 
-// Checksums are in force where both nodes have set them, and nothing is wrong where one has not.
+// Checksums are used if both nodes enable them. If only one does, the nodes still connect.
 func TestChecksumsAreAgreedOn(t *testing.T) {
 	set := map[bool]func(*Config){true: withChecksums}
 	allStreams(t, func(t *testing.T, kind string) {
@@ -124,7 +124,7 @@ func TestChecksumsAreAgreedOn(t *testing.T) {
 	})
 }
 
-// Who changes the greeting so that only one end thinks of checksums is found out.
+// The handshake's proofs detect a challenge that was modified so that only one end would use checksums.
 func TestTheProofsCoverChecksums(t *testing.T) {
 	key := make([]byte, 32)
 	c := &wire.Challenge{Features: wire.FeatureChecksums, Nonce: make([]byte, wire.NonceSize)}
@@ -137,7 +137,7 @@ func TestTheProofsCoverChecksums(t *testing.T) {
 	require.Equal(t, session.HelloProof(key, c, alone), session.HelloProof(key, heard, alone), "a node of before has the proofs of before")
 }
 
-// A node whose session had a bug says goodbye in a frame that its peer believes.
+// The goodbye that follows a session's panic has valid checksums, so the peer accepts it.
 func TestAFarewellCarriesChecksums(t *testing.T) {
 	l := &link{sums: true}
 	var out rma.Gather

@@ -15,7 +15,7 @@ import (
 	"railyard/rma"
 )
 
-// P2: a put completes when every byte is visible, and nothing of it is applied after that, while rails break.
+// Even while rails break, a put completes only when all its bytes are visible, and writes nothing afterwards.
 func TestPromise2PutCompletesWhenVisible(t *testing.T) {
 	allKinds(t, func(t *testing.T, kind string) {
 		rnd := seeded(t)
@@ -31,7 +31,7 @@ func TestPromise2PutCompletesWhenVisible(t *testing.T) {
 	})
 }
 
-// doneCounter is an actor that counts the answers to each operation that it asked for.
+// doneCounter is an actor that counts the Done messages for each operation that it has requested.
 type doneCounter struct {
 	mu   sync.Mutex
 	errs map[uint64][]error
@@ -51,15 +51,14 @@ func (c *doneCounter) answered() int {
 	return len(c.errs)
 }
 
-// P2: every operation that an actor asks for is answered exactly once, though canceled, refused, or carried by rails
-// that break.
+// Every operation that an actor requests gets exactly one Done, even if it is canceled or refused, or its rail breaks.
 func TestPromise2EachOperationCompletesOnce(t *testing.T) {
 	allKinds(t, func(t *testing.T, kind string) {
 		rnd := seeded(t)
 		bd := newBed(t, kind, bedSpec{rails: 2})
 		const size = 80 << 10
 		count := uint64(800 / scale)
-		// Each put has a place of its own, and gets another region: what overlaps is the application's to order.
+		// Puts go to disjoint ranges and gets use another region, because overlapping operations have no defined order.
 		region := bd.b.register(t, int(count)*size, rma.RemoteWrite)
 		readable := bd.b.register(t, size, rma.RemoteRead)
 		revoked := bd.b.register(t, size, rma.RemoteWrite|rma.RemoteRead)
@@ -96,7 +95,7 @@ func TestPromise2EachOperationCompletesOnce(t *testing.T) {
 			}
 		}
 		work.Wait()
-		// Each fence costs a round trip, which is long on a busy machine: so the time limit is for a stall, not for the whole.
+		// Each fence costs a round trip, which is slow on a busy machine, so the time limit applies to a stall and not to the total.
 		for seen := counter.answered(); seen < int(count); seen = counter.answered() {
 			eventually(t, "another operation is answered", func() (bool, any) {
 				return counter.answered() > seen, fmt.Sprint(counter.answered(), bd.a.sizes(), bd.b.sizes())
@@ -105,7 +104,7 @@ func TestPromise2EachOperationCompletesOnce(t *testing.T) {
 		require.EqualValues(t, count, counter.answered())
 		ctx, done := context.WithTimeout(context.Background(), patience)
 		defer done()
-		require.NoError(t, bd.ab.Flush(ctx)) // a second answer would have come by now
+		require.NoError(t, bd.ab.Flush(ctx)) // a duplicate Done would have arrived by now
 		counter.mu.Lock()
 		defer counter.mu.Unlock()
 		kinds := map[string]int{}

@@ -10,22 +10,22 @@ import (
 	"railyard/rail"
 )
 
-// trouble does to the cables whatever a seed says.
+// trouble applies a seeded random sequence of faults to the cables.
 type trouble struct {
 	cables []cable
 	rnd    *rand.Rand
-	at     *peer // who is to lose more than least rails
+	at     *peer // the node that must lose more than least rails
 	least  int
 	resets int
 	holes  int
 }
 
-// run makes trouble for a time, and heals everything. On a machine with little time for us it goes on until enough rails were lost.
+// run injects faults for the duration, and then heals all cables. On a slow machine it continues until enough rails have failed.
 func (tr *trouble) run(d time.Duration) {
 	for end := time.Now().Add(d); time.Now().Before(end) || tr.lost() <= tr.least && time.Now().Before(end.Add(patience)); {
 		w := tr.cables[tr.rnd.IntN(len(tr.cables))]
 		tr.one(w)
-		if tr.rnd.IntN(4) > 0 { // else the next fault finds this one still there
+		if tr.rnd.IntN(4) > 0 { // otherwise this fault overlaps the next
 			w.Heal()
 		}
 		tr.sleep(5, 80)
@@ -60,18 +60,18 @@ func (tr *trouble) one(w cable) {
 			tr.resets++
 			tr.sleep(1, 40)
 		}
-	case 7: // a slow spell
+	case 7: // a period of low bandwidth
 		w.Slow(bothWays, 4<<20)
 		tr.sleep(50, 300)
 	}
 }
 
-// sleep lets a random number of milliseconds go by: the time between faults is part of what a seed chooses.
+// sleep pauses for a random number of milliseconds, so that the seed also determines the time between faults.
 func (tr *trouble) sleep(least, most int) {
 	time.Sleep(time.Duration(least+tr.rnd.IntN(most-least)) * time.Millisecond)
 }
 
-// P1: messages arrive exactly once and in order, both ways, whatever the rails do.
+// Messages arrive exactly once and in order, in both directions, however the rails fail.
 func TestPromise1MessagesExactlyOnceInOrder(t *testing.T) {
 	allKinds(t, func(t *testing.T, kind string) {
 		rnd := seeded(t)

@@ -21,7 +21,7 @@ func (idleConn) Kill()                {}
 func (idleConn) Close()               {}
 func (idleConn) Unacked() (int, bool) { return 0, false }
 
-// A rail without a card registers no memory: a peer that asks for a key is refused, and its put goes as chunks.
+// A transport without an HCA cannot register memory. It refuses the peer's request for a remote key, and the put is sent in frames.
 func TestAQuestionForAKeyIsRefused(t *testing.T) {
 	g := newGround(t, railtest.KindPipe, 1)
 	node := launch(t, g, g.near)
@@ -56,7 +56,7 @@ func TestAQuestionForAKeyIsRefused(t *testing.T) {
 	require.Zero(t, e.Stats().Refused)
 }
 
-// hand is a generation's reading half without an endpoint around it.
+// hand is the reading side of a generation that has no endpoint.
 type hand struct{ g *session.Generation }
 
 func (h hand) Want(in *rma.Scatter) error { return h.g.Want(0, in) }
@@ -65,7 +65,7 @@ func (h hand) Got(in *rma.Scatter, n int) error {
 	return err
 }
 
-// feed moves one plan from a writing half to a reading one.
+// feed passes the bytes of one write from a sender to a receiver.
 func feed(t *testing.T, fill func(*rma.Gather) bool, to interface {
 	Want(in *rma.Scatter) error
 	Got(in *rma.Scatter, n int) error

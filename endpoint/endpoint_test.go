@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 	leaks.Main(tidy{m})
 }
 
-// host is a Host that keeps what it is given.
+// host is a Host that records what it receives.
 type host struct {
 	mu    sync.Mutex
 	got   []string

@@ -11,8 +11,8 @@ import (
 	"railyard/rail"
 )
 
-// A failover tells each of its moments once and in order, how much was carried again, and how long that had stood still; metrics say
-// the same.
+// A failover publishes each of its events once and in order, with the number of bytes resent and the length of the stall. The metrics
+// agree.
 func TestAFailoverTellsItsMoments(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		bd := virtualBed(t, bedSpec{})
@@ -22,7 +22,7 @@ func TestAFailoverTellsItsMoments(t *testing.T) {
 		defer w.Close()
 		work := newChores(t, bd.a)
 		for _, c := range bd.cables {
-			c.Slow(forth, 1<<20) // with slow acks too, all that is in flight at the cut may have arrived
+			c.Slow(forth, 1<<20) // only one direction: with slow acks too, all data in flight at the cut might already have arrived
 		}
 		work.add(bd.ab, bd.b, 12)
 		pass(300 * time.Millisecond)
@@ -49,7 +49,7 @@ func TestAFailoverTellsItsMoments(t *testing.T) {
 			require.Len(t, list, 1, "%s", kind)
 			return list[0]
 		}
-		// Both ends notice at the same moment: where the peer says so first, nothing is left to suspect here.
+		// Both ends detect the failure at the same moment. If the peer's notice arrives first, this end publishes no RailSuspect.
 		suspects := since(bd.a, rail.RailSuspect, cut)
 		if len(suspects) == 0 {
 			suspects = since(bd.b, rail.RailSuspect, cut)

@@ -16,7 +16,7 @@ import (
 	"railyard/wire"
 )
 
-// P5: a rail's death at any instant loses nothing, doubles nothing, and shows only as events.
+// A rail that fails at any moment loses and duplicates nothing. The application sees only events.
 func TestPromise5RailDeathIsOnlyAnEvent(t *testing.T) {
 	allKinds(t, func(t *testing.T, kind string) {
 		rnd := seeded(t)
@@ -28,7 +28,7 @@ func TestPromise5RailDeathIsOnlyAnEvent(t *testing.T) {
 		for i := range resets {
 			k := rnd.IntN(len(bd.cables))
 			before := bd.generations()[k]
-			time.Sleep(time.Duration(rnd.IntN(30)) * time.Millisecond) // the random instant
+			time.Sleep(time.Duration(rnd.IntN(30)) * time.Millisecond) // fail at a random moment
 			bd.cables[k].Reset()
 			eventually(t, fmt.Sprintf("rail %d is back after reset %d", k, i), func() (bool, any) {
 				r := bd.ab.Rails()[k]
@@ -43,12 +43,12 @@ func TestPromise5RailDeathIsOnlyAnEvent(t *testing.T) {
 		for _, p := range []*peer{bd.a, bd.b} {
 			require.Empty(t, p.undelivered())
 		}
-		// One that comes before the rail has taken its new connection up is no death.
+		// A reset that comes before the rail has adopted its new connection is not reported as a failure.
 		bd.deathsAreTold(resets * 9 / 10)
 	})
 }
 
-// hasty makes rails come back at once, however often they broke: more breaks in less time.
+// hasty makes rails redial at once however often they have failed, so that a test can break them more often.
 func hasty(t testing.TB) func(*Config) {
 	return func(c *Config) {
 		var err error
@@ -58,7 +58,7 @@ func hasty(t testing.TB) func(*Config) {
 	}
 }
 
-// deathsAreTold checks the events of a's rails: which card, which generation, why, and that each rail came back.
+// deathsAreTold checks that a's events name the NIC, generation and cause of each rail failure, and that each rail came back.
 func (bd *bed) deathsAreTold(least int) {
 	t := bd.t
 	downs := bd.a.events.of(rail.RailDown)
@@ -84,8 +84,8 @@ func (bd *bed) deathsAreTold(least int) {
 	}
 }
 
-// The late-write test's puts: how many at once, of what size, in chunks of what size, and the rails' bytes a second, which
-// keep the puts under way for long enough to be cut.
+// Parameters of the late-write test: the number of concurrent puts, their size, their chunk size, and a rail's bytes per second. The rate
+// keeps the puts in flight long enough to be cut.
 const (
 	latePuts  = 8
 	lateSize  = 256 << 10
@@ -93,8 +93,8 @@ const (
 	lateRate  = 16 << 20
 )
 
-// P6: a rail whose card stalls, swallows chunks, and wakes up when they have been written another way and overwritten
-// with newer data, changes nothing.
+// A rail stalls with chunks in flight. They are resent on another rail and then overwritten with newer data. When the stalled rail
+// delivers them after all, they must not land.
 func TestPromise6NoLateWrite(t *testing.T) {
 	allStreams(t, func(t *testing.T, kind string) {
 		bd := newBed(t, kind, bedSpec{both: func(c *Config) {
@@ -105,21 +105,21 @@ func TestPromise6NoLateWrite(t *testing.T) {
 		swallowed, cuts, rounds := uint64(0), 0, 0
 		for want := uint64(sized(100, 1000)); cuts < sized(5, 20) || swallowed < want; rounds++ {
 			require.Less(t, rounds, 200, "only %d chunks were swallowed, in %d cuts", swallowed, cuts)
-			// A cut that comes between two chunks holds nothing back, and does not count.
+			// A cut between two chunks holds nothing back, so it does not count.
 			if n := bd.lateRound(region, rounds) / (lateChunk + wire.HeaderSize); n > 0 {
 				swallowed += n
 				cuts++
 			}
 		}
-		time.Sleep(200 * time.Millisecond) // whatever is later still
+		time.Sleep(200 * time.Millisecond) // give any remaining late chunk time to arrive
 		bd.unchanged(region, hash(fmt.Sprint("new", rounds-1)))
 		t.Logf("%d chunks were swallowed in %d of %d cuts", swallowed, cuts, rounds)
 		bd.nobodyDown()
 	})
 }
 
-// lateRound lets one rail swallow chunks of old data, has them written over the other one, writes newer data, and lets
-// the first rail wake up. It gives how many bytes were swallowed.
+// lateRound stalls one rail with old data in flight, lets the other rail complete those puts, writes newer data, and then releases the
+// first rail. It returns how many bytes were held back.
 func (bd *bed) lateRound(region *rma.Region, cut int) uint64 {
 	t, k := bd.t, cut%len(bd.cables)
 	c := bd.cables[k]
@@ -138,13 +138,13 @@ func (bd *bed) lateRound(region *rma.Region, cut int) uint64 {
 	bd.waitAll(ops)
 	bd.waitAll(bd.startAll(region, newer))
 	held = c.Held() - held
-	c.Heal() // what was swallowed goes on its way
+	c.Heal() // the held bytes are now delivered
 	bd.allUp()
 	bd.unchanged(region, newer)
 	return held
 }
 
-// startAll begins to write every slot of the region.
+// startAll starts a put to every slot of the region.
 func (bd *bed) startAll(region *rma.Region, word uint64) []*rma.Op {
 	ops := make([]*rma.Op, latePuts)
 	for i := range ops {
@@ -174,7 +174,7 @@ func (bd *bed) unchanged(region *rma.Region, word uint64) {
 	}
 }
 
-// No work waits for a heartbeat to be noticed: with hours between them, bursts over idle rails still get through.
+// Progress never depends on a heartbeat: with hours between heartbeats, bursts on idle rails still get through.
 func TestNoWorkWaitsForAHeartbeat(t *testing.T) {
 	allKinds(t, func(t *testing.T, kind string) {
 		rnd := seeded(t)
@@ -203,7 +203,7 @@ func TestNoWorkWaitsForAHeartbeat(t *testing.T) {
 	})
 }
 
-// P7: a sender whose receiver gives no room back is told so, and goes on when there is room again.
+// A sender gets an error while its receiver returns no credit, and continues once it does.
 func TestPromise7SlowReceiverSlowsItsSender(t *testing.T) {
 	allKinds(t, func(t *testing.T, kind string) {
 		bd := newBed(t, kind, bedSpec{both: func(c *Config) {
@@ -239,7 +239,7 @@ func TestPromise7SlowReceiverSlowsItsSender(t *testing.T) {
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		require.Greater(t, bytes, uint64(1<<19))
 		require.ErrorIs(t, route.TrySend(&Outgoing{Target: target, Type: typ, Payload: make([]byte, 90<<10)}), rma.ErrWindowFull)
-		// System messages and puts are held up by no window.
+		// System messages and puts need no credit.
 		require.NoError(t, route.TrySend(&Outgoing{Target: NewRef("sys"), Type: NewRef("text"), System: true}))
 		region := bd.b.register(t, 1<<20, rma.RemoteWrite)
 		ctx, done := context.WithTimeout(context.Background(), patience)
@@ -251,7 +251,7 @@ func TestPromise7SlowReceiverSlowsItsSender(t *testing.T) {
 		bd.b.setWithhold(false)
 		bd.back().Consumed(bd.b.takeWithheld())
 		require.NoError(t, <-waiting)
-		for range 200 { // several windows more
+		for range 200 { // enough to fill the window several more times
 			require.NoError(t, send(ctx))
 		}
 		eventually(t, "everything arrives", func() (bool, any) { return bd.b.arrived("slow") == sent, sent })

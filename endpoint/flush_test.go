@@ -22,7 +22,7 @@ func post(t *testing.T, r *Route, target string, n int) {
 	}
 }
 
-// When a flush is done, every message that was sent before it is in its mailbox at the peer, whatever becomes of rails.
+// When a flush completes, every earlier message is in its mailbox at the peer, even if rails fail.
 func TestAFlushMeansThatMessagesAreThere(t *testing.T) {
 	for name, fault := range map[string]func(cable){
 		"calm": func(cable) {}, "reset": cable.Reset, "cut": cable.Cut, "silent": func(c cable) { c.BlackHole(bothWays) },
@@ -48,7 +48,7 @@ func TestAFlushMeansThatMessagesAreThere(t *testing.T) {
 	}
 }
 
-// The same for messages that were sent before there was a connection: Connect waits until they are the session's.
+// The same holds for messages sent before there was a connection, because Connect waits until the session has them.
 func TestAFlushBehindTheFirstMessages(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		a, b, _ := virtualNodes(t, time.Millisecond)
@@ -59,7 +59,7 @@ func TestAFlushBehindTheFirstMessages(t *testing.T) {
 	})
 }
 
-// A put with Fence is not begun before the messages sent before it have arrived.
+// A put with Fence does not start before the messages sent before it have arrived.
 func TestAFencedPutWaitsForMessages(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		bd := virtualBed(t, bedSpec{})

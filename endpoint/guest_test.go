@@ -18,8 +18,8 @@ import (
 	"railyard/rma"
 )
 
-// In the guest that test/rdma boots, tests run over verbs rails: rail N is between rxeN and rxeNb. All tests have the same rails, and cut
-// them: so they run one at a time.
+// In the virtual machine that test/rdma boots, the tests run over verbs, with rail N between rxeN and rxeNb. All tests share and cut
+// these rails, so they run one at a time.
 func init() {
 	together, breath, scale = "1", 5*time.Millisecond, 4
 	mainKinds, streamKinds, cardKinds, oneSidedKind = []string{rail.KindVerbs}, nil, nil, rail.KindVerbs
@@ -33,14 +33,14 @@ func init() {
 	}
 }
 
-// guestCable is the wire of a rail of the guest, between two cards. It does what test/rdma/guest-rails does, without a program that
-// would take longer to start than a rail to break.
+// guestCable is the link between the two NICs of a rail in the virtual machine. It injects the same faults as test/rdma/guest-rails, but
+// by netlink, because starting a program would take longer than a failover.
 type guestCable struct {
 	t    testing.TB
-	ends [2]cardEnd // forth, back: by who sends
+	ends [2]cardEnd // indexed by the sending end: forth, then back
 }
 
-// cardEnd is a card with what the system knows of the way to the other end; it forgets it when the card goes down.
+// cardEnd is a NIC with its routes and neighbor entries, which the kernel forgets when the NIC goes down.
 type cardEnd struct {
 	link   netlink.Link
 	routes []netlink.Route
@@ -59,7 +59,7 @@ func newGuestCable(t testing.TB, n int) *guestCable {
 		all, err := netlink.RouteListFiltered(netlink.FAMILY_V4, &netlink.Route{LinkIndex: index}, netlink.RT_FILTER_OIF|netlink.RT_FILTER_TABLE)
 		require.NoError(t, err)
 		for _, r := range all {
-			if r.Table < 250 { // those above are the system's own
+			if r.Table < 250 { // higher tables are the kernel's own
 				e.routes = append(e.routes, r)
 			}
 		}
@@ -72,7 +72,7 @@ func newGuestCable(t testing.TB, n int) *guestCable {
 	return c
 }
 
-// toward gives the ends that send in a direction.
+// toward returns the ends that send in a direction.
 func (c *guestCable) toward(d way) []cardEnd {
 	switch d {
 	case forth:
@@ -84,13 +84,13 @@ func (c *guestCable) toward(d way) []cardEnd {
 	}
 }
 
-// Reset takes the link down and up again: nothing else ends both ends of a queue pair.
+// Reset takes the link down and up again, which is the only way to break both ends of a queue pair.
 func (c *guestCable) Reset() {
 	c.Cut()
 	c.Heal()
 }
 
-// BlackHole sends all to a card that is not there.
+// BlackHole sends all packets to a MAC address that does not exist.
 func (c *guestCable) BlackHole(d way) {
 	for _, e := range c.toward(d) {
 		for _, p := range e.peers {
@@ -100,7 +100,7 @@ func (c *guestCable) BlackHole(d way) {
 	}
 }
 
-// Slow slows what is sent in a direction down to so many bytes a second.
+// Slow limits a direction to rate bytes per second.
 func (c *guestCable) Slow(d way, rate int) { c.shape(d, netlink.NetemQdiscAttrs{Rate64: uint64(rate)}) }
 
 func (c *guestCable) shape(d way, how netlink.NetemQdiscAttrs) {
@@ -116,7 +116,7 @@ func rootOf(l netlink.Link) netlink.QdiscAttrs {
 	return netlink.QdiscAttrs{LinkIndex: l.Attrs().Index, Handle: netlink.MakeHandle(1, 0), Parent: netlink.HANDLE_ROOT}
 }
 
-// Cut takes one end's link down: both lose their carrier.
+// Cut takes one end's link down, so that both lose their carrier.
 func (c *guestCable) Cut() { assert.NoError(c.t, netlink.LinkSetDown(c.ends[0].link)) }
 
 func (c *guestCable) Heal() {
@@ -138,12 +138,12 @@ func (c *guestCable) Heal() {
 	}
 }
 
-// Hold lets what is sent forth come so much later; what waits already keeps its time.
+// Hold delays packets in the forward direction. Those that are already queued keep their departure time.
 func (c *guestCable) Hold(d time.Duration) {
 	c.shape(forth, netlink.NetemQdiscAttrs{Rate64: lateRate, Latency: uint32(d.Microseconds())})
 }
 
-// Held gives how many bytes are on their way forth.
+// Held returns how many bytes are queued in the forward direction.
 func (c *guestCable) Held() uint64 {
 	list, err := netlink.QdiscList(c.ends[0].link)
 	assert.NoError(c.t, err)
@@ -155,8 +155,8 @@ func (c *guestCable) Held() uint64 {
 	return 0
 }
 
-// The late-write test for cards: what one has sent and the wire holds back comes when it has been written another way, and newer
-// data over it. Its queue pair is gone by then, and none of it lands.
+// The late-write test for RDMA. The link delays an HCA's writes until they have been repeated on another rail and overwritten with newer
+// data. Their queue pair is gone by then, so none of them lands.
 func TestGuestNoLateWrite(t *testing.T) {
 	const latency, packet = 2 * time.Second, 4096
 	bd := newBed(t, rail.KindVerbs, bedSpec{both: func(c *Config) {
@@ -181,7 +181,7 @@ func TestGuestNoLateWrite(t *testing.T) {
 		bd.waitAll(ops)
 		newer := hash(fmt.Sprint("new", round))
 		bd.waitAll(bd.startAll(region, newer))
-		// A cut that comes when the rail has no more to send makes nothing late, and does not count.
+		// A cut when the rail has nothing left to send delays nothing, so it does not count.
 		if held := c.Held() / packet; held > 0 {
 			late += held
 			cuts++

@@ -16,7 +16,7 @@ import (
 	"railyard/rma"
 )
 
-// Strangers that call, say what is no hello, and hang up, take little of a load's rate, and nothing of them stays.
+// Clients that connect, send garbage and disconnect cost a running load little throughput, and leave no state behind.
 func TestStrangersHarmNoLoad(t *testing.T) {
 	strangers := sized(300, 10_000)
 	bd := newBed(t, rail.KindTCP, bedSpec{rails: 1, both: func(c *Config) { c.Secret, c.Health = callerSecret, patientHealth }})
@@ -50,7 +50,7 @@ func TestStrangersHarmNoLoad(t *testing.T) {
 		return m.HeapAlloc + m.StackInuse
 	}
 	before := memory()
-	// The strangers run on this machine too: what they take is measured against a bare listener.
+	// The clients use this machine's CPUs too, so the baseline is the same flood against a plain listener.
 	bare := bareListener(t)
 	var calls sync.WaitGroup
 	strangersTo := func(n int, dial func() net.Conn) func() {
@@ -97,7 +97,7 @@ func TestStrangersHarmNoLoad(t *testing.T) {
 	bd.nobodyDown()
 }
 
-// bareListener takes calls, reads something, and closes them.
+// bareListener accepts connections, reads from them once, and closes them.
 func bareListener(t testing.TB) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

@@ -19,43 +19,43 @@ import (
 	"railyard/wire"
 )
 
-// What the dialer of a fuzzed handshake does: each step is one of these bytes, some with bytes behind them.
+// The steps of a fuzzed dialer's script. Each is one byte, and some take arguments from the following bytes.
 const (
-	sayHello   = 'h' // as a peer with the secret would
-	sayConfirm = 'c' // likewise, after our answer
-	sayForged  = 'f' // a hello proved with another secret
-	sayOld     = 'o' // a true hello, to the challenge of an earlier connection
-	sayLie     = 'l' // a true hello, changed after its proof was made; next: which bytes
-	sayJoin    = 'j' // a join of a session that is there, without its key
-	sayFirst   = 'p' // a first hello in the name of a peer that is there, without the secret
-	sayWrong   = 'w' // a confirm that proves nothing
-	sayAnswer  = 'a' // what only we may say
+	sayHello   = 'h' // a valid hello
+	sayConfirm = 'c' // a valid confirm
+	sayForged  = 'f' // a hello signed with another secret
+	sayOld     = 'o' // a valid hello for the challenge of an earlier connection
+	sayLie     = 'l' // a valid hello with one bit of its proof flipped; the next two bytes select it
+	sayJoin    = 'j' // a hello that joins an existing session, without its key
+	sayFirst   = 'p' // a first hello in the name of an existing peer, without the secret
+	sayWrong   = 'w' // a confirm with an invalid proof
+	sayAnswer  = 'a' // a frame that only the acceptor may send
 	sayGreet   = 'g'
-	sayRaw     = 'r' // next: how many of the bytes behind it, as they are
+	sayRaw     = 'r' // raw bytes; the next byte is their number
 	hearAnswer = 'n'
 )
 
-// untouchedRail is a rail that no peer uses: only a stranger's hello names it.
+// untouchedRail is a rail number that only the fuzzed hellos use.
 const untouchedRail = 41
 
 // stranger is the dialer's end of one fuzzed handshake.
 type stranger struct {
 	conn  rail.Conn
 	m     *Manager
-	peer  *Endpoint // to a peer that is there, at the node under test
+	peer  *Endpoint // the tested node's endpoint to a legitimate peer
 	old   *wire.Challenge
 	now   *wire.Challenge
 	node  string
 	key   []byte
-	hello *wire.Hello // the last that was true, and to this challenge
-	// frames that went out so far, and whether they were a true hello alone, or that and its confirm.
+	hello *wire.Hello // the last valid hello for this connection's challenge
+	// How many frames were sent, whether the first was a valid hello, and whether the second was its confirm.
 	frames         int
 	proved, agreed bool
 }
 
-// FuzzHandshake feeds the acceptor any frames in any order, most of them nearly right. Whatever comes, it does not panic, closes
-// the connection and ends; and but for a true hello to its own nonce nothing changes: no endpoint is made, the one that is there
-// keeps its session, no generation is reserved.
+// FuzzHandshake sends the acceptor arbitrary sequences of frames, most of them nearly valid. The acceptor must never panic, and must
+// close the connection and return. Without a valid hello for its own nonce nothing may change: no endpoint is created, the existing one
+// keeps its session, and no generation is reserved.
 func FuzzHandshake(f *testing.F) {
 	secret := []byte("a secret of all nodes")
 	bd := newBed(f, railtest.KindPipe, bedSpec{rails: 1, both: func(c *Config) {
@@ -77,7 +77,7 @@ func FuzzHandshake(f *testing.F) {
 	}
 	challenge := &wire.Challenge{Version: 1, Nonce: make([]byte, 32), Node: m.address, Incarnation: m.incarnation[:]}
 	whole := frame(f, wire.KindHello, forged(secret, m, challenge))
-	for _, n := range []int{1, wire.HeaderSize - 1, wire.HeaderSize, wire.HeaderSize + 20, 255} { // true frames, cut off
+	for _, n := range []int{1, wire.HeaderSize - 1, wire.HeaderSize, wire.HeaderSize + 20, 255} { // truncated valid frames
 		f.Add(append([]byte{sayRaw, byte(n)}, whole[:n]...))
 	}
 	for i, k := range []wire.Kind{wire.KindBeat, wire.KindAck, wire.KindBatch, wire.KindRetired, wire.KindGoodbye, wire.KindChunk} {
@@ -121,7 +121,7 @@ func FuzzHandshake(f *testing.F) {
 	})
 }
 
-// state is what a stranger must not change.
+// state is what an unauthenticated client must not be able to change.
 type state struct {
 	Peers, Sessions int
 	Session, Key    string
@@ -146,7 +146,7 @@ func dialed(t testing.TB, network *railtest.Network) rail.Conn {
 	return conn
 }
 
-// challengeOf has one connection greeted, and hangs up.
+// challengeOf returns the challenge of one connection, and closes it.
 func challengeOf(t testing.TB, m *Manager, network *railtest.Network, ears rail.Listener) *wire.Challenge {
 	near := dialed(t, network)
 	far, err := ears.Accept()
@@ -161,7 +161,7 @@ func challengeOf(t testing.TB, m *Manager, network *railtest.Network, ears rail.
 	return c
 }
 
-// forged makes the hello of a node that is no peer yet, proved with the key that a secret gives.
+// forged returns the first hello of an unknown node, signed with the key derived from secret.
 func forged(secret []byte, m *Manager, c *wire.Challenge) *wire.Hello {
 	h := &wire.Hello{Version: wire.Version, Node: "stranger:1", Incarnation: bytes.Repeat([]byte{7}, 16), Challenge: c.GetNonce(),
 		Nonce: bytes.Repeat([]byte{8}, wire.NonceSize), Target: m.address, TargetIncarnation: m.incarnation[:],
@@ -177,7 +177,7 @@ func frame(t testing.TB, k wire.Kind, m proto.Message) []byte {
 	return b
 }
 
-// play does what the script says, until a write or a read fails: then we have been hung up on.
+// play runs the script until a read or write fails, which means that the acceptor has closed the connection.
 func (s *stranger) play(t testing.TB, script []byte) {
 	s.now = &wire.Challenge{}
 	if wire.ReadHandshake(s.conn, wire.KindChallenge, s.now) != nil {
@@ -187,7 +187,7 @@ func (s *stranger) play(t testing.TB, script []byte) {
 		step := script[0]
 		script = script[1:]
 		if step == hearAnswer {
-			// Not for long: without a hello there is nothing to hear, and the acceptor has patience.
+			// Wait only briefly: without a hello no answer comes, and the acceptor's timeout is long.
 			_ = s.conn.SetDeadline(time.Now().Add(50 * time.Millisecond))
 			if wire.ReadHandshake(s.conn, wire.KindAnswer, &wire.Answer{}) != nil {
 				return
@@ -203,14 +203,14 @@ func (s *stranger) play(t testing.TB, script []byte) {
 			return
 		}
 	}
-	// What is still to be judged has to be read first: hanging up drops what the pipe holds.
+	// Let the acceptor read what was sent, because closing the pipe discards its contents.
 	if s.proved || s.frames > 0 {
 		_ = s.conn.SetDeadline(time.Now().Add(5 * time.Millisecond))
 		_, _ = io.Copy(io.Discard, io.LimitReader(s.conn, 1<<16))
 	}
 }
 
-// say gives the bytes of a step, and what is left of the script.
+// say returns the bytes to send for a step, and the rest of the script.
 func (s *stranger) say(t testing.TB, step byte, script []byte) (b, rest []byte) {
 	s.frames++
 	next := func() byte {
@@ -268,7 +268,7 @@ func (s *stranger) say(t testing.TB, step byte, script []byte) (b, rest []byte) 
 	return b, script
 }
 
-// helloWith makes this stranger's hello to a challenge.
+// helloWith returns this client's hello for a challenge, signed with secret.
 func (s *stranger) helloWith(secret []byte, c *wire.Challenge) *wire.Hello {
 	h := forged(secret, s.m, c)
 	h.Node = s.node

@@ -20,13 +20,13 @@ import (
 	"railyard/wire"
 )
 
-// observed makes a node log to a list.
+// observed returns a log recorder, and an option that makes a node write to it.
 func observed() (*observer.ObservedLogs, func(*Config)) {
 	core, logs := observer.New(zapcore.InfoLevel)
 	return logs, func(c *Config) { c.Logger = zap.New(core) }
 }
 
-// call dials b's first rail as anybody may.
+// call opens a raw connection to b's first listener.
 func call(t testing.TB, bd *bed) rail.Conn {
 	t.Helper()
 	ctx, done := context.WithTimeout(context.Background(), patience)
@@ -36,7 +36,7 @@ func call(t testing.TB, bd *bed) rail.Conn {
 		local = "127.0.0.1:0"
 	}
 	var conn rail.Conn
-	eventually(t, "b takes a call", func() (bool, any) { // many at once may be too many for its backlog
+	eventually(t, "b takes a call", func() (bool, any) { // many concurrent dials may overflow its backlog
 		var err error
 		conn, err = bd.b.cfg.Kinds[bd.kind].Dial(ctx, local, bd.b.Listening()[0].Address)
 		return err == nil, err
@@ -46,7 +46,7 @@ func call(t testing.TB, bd *bed) rail.Conn {
 	return conn
 }
 
-// hungUp waits until the peer has closed the connection, and gives how many bytes came before.
+// hungUp waits until the peer closes the connection, and returns how many bytes it sent before that.
 func hungUp(t testing.TB, conn rail.Conn) int {
 	t.Helper()
 	total := 0
@@ -67,7 +67,7 @@ func isTimeout(err error) bool {
 	return errors.As(err, &t) && t.Timeout()
 }
 
-// challenged reads the greeting.
+// challenged reads the acceptor's challenge.
 func challenged(t testing.TB, conn rail.Conn) *wire.Challenge {
 	t.Helper()
 	c := &wire.Challenge{}
@@ -75,11 +75,11 @@ func challenged(t testing.TB, conn rail.Conn) *wire.Challenge {
 	return c
 }
 
-// Whatever comes to a rail's port: the connection is closed, one line is logged, and the node and its endpoints live on.
+// Whatever bytes arrive at a listener, the connection is closed, one line is logged, and the node and its endpoints survive.
 func TestAnyBytesOnARailsPort(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
 		logs, observe := observed()
-		// Here a rail that breaks is a failure.
+		// No rail may fail in this test.
 		bd := newBed(t, kind, bedSpec{rails: 1, both: func(c *Config) { c.Health = patientHealth }, b: func(c *Config) {
 			observe(c)
 			c.HandshakeTimeout = time.Second
@@ -114,7 +114,7 @@ func TestAnyBytesOnARailsPort(t *testing.T) {
 			before := len(closedLines(logs))
 			conn := call(t, bd)
 			challenged(t, conn)
-			_, _ = conn.Write(c.bytes) // the peer may hang up in the middle
+			_, _ = conn.Write(c.bytes) // the node may close the connection before the write has finished
 			require.Zero(t, hungUp(t, conn), "%s is answered", c.name)
 			eventually(t, c.name+" makes one line", func() (bool, any) { return len(closedLines(logs)) == before+1, closedLines(logs) })
 		}
@@ -129,7 +129,7 @@ func closedLines(logs *observer.ObservedLogs) []observer.LoggedEntry {
 	return logs.FilterMessageSnippet("invalid handshake").FilterLevelExact(zapcore.WarnLevel).All()
 }
 
-// Callers that say nothing are bounded, and keep no peer out.
+// The number of clients that send nothing is bounded, and they keep no peer out.
 func TestIdleCallersAreBounded(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
 		const pending, callers = 50, 500
@@ -143,9 +143,9 @@ func TestIdleCallersAreBounded(t *testing.T) {
 		require.LessOrEqual(t, most, pending)
 		eventually(t, "those that are too many are dropped", func() (bool, any) {
 			n := bd.b.pendingHandshakes()
-			return n == pending/2, n // they are all of one host
+			return n == pending/2, n // they all come from one host, which gets half of the limit
 		})
-		// A peer still comes in: rails reset now return.
+		// A real peer can still connect: its rails come back after a reset.
 		for _, c := range bd.cables {
 			c.Reset()
 		}
@@ -168,7 +168,7 @@ func (m *Manager) pendingHandshakes() int {
 	return m.pending.Len()
 }
 
-// A node with another secret hears nothing, and its Connect fails; so does one without.
+// A node with a different secret, or none, gets no reply, and its Connect fails.
 func TestWrongSecretIsMetWithSilence(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
 		for name, secret := range map[string][]byte{"another": []byte("another secret of a node"), "none": nil} {
@@ -197,7 +197,7 @@ func (w *witness) upCount() int {
 	return w.ups
 }
 
-// caller is a peer without a node: it says what a test wants it to.
+// caller is a scripted dialer without a node, which can send any handshake frame.
 type caller struct {
 	bd           *bed
 	node         string
@@ -215,7 +215,7 @@ func newCaller(bd *bed) *caller {
 	return c
 }
 
-// hello makes a first hello for rail 0; it proves the key where there is one.
+// hello returns a first hello for rail 0, signed if the caller has a key.
 func (c *caller) hello(ch *wire.Challenge) *wire.Hello {
 	h := &wire.Hello{Version: wire.Version, Node: c.node, Incarnation: bytes.Repeat([]byte{8}, wire.NodeIDSize),
 		Challenge: ch.GetNonce(), Nonce: bytes.Repeat([]byte{9}, wire.NonceSize), Target: ch.GetNode(),
@@ -236,7 +236,7 @@ func say(t testing.TB, conn rail.Conn, k wire.Kind, h *wire.Hello) {
 	require.NoError(t, err)
 }
 
-// join dials and does the whole handshake for a rail's generation; change edits the hello before its proof.
+// join dials and runs a whole handshake. change may edit the hello before it is signed.
 func (c *caller) join(t testing.TB, change func(*wire.Hello)) (rail.Conn, *wire.Answer) {
 	t.Helper()
 	conn := call(t, c.bd)
@@ -262,11 +262,11 @@ func (c *caller) join(t testing.TB, change func(*wire.Hello)) (rail.Conn, *wire.
 
 func secretBed(t *testing.T, kind string) *bed {
 	bd := newBed(t, kind, bedSpec{rails: 1, both: func(c *Config) { c.Secret = callerSecret }})
-	bd.b.drain = 100 * time.Millisecond // a caller that is gone settles nothing
+	bd.b.drain = 100 * time.Millisecond // the scripted dialer acknowledges nothing, so Shutdown must not wait for it
 	return bd
 }
 
-// A hello of which anything was changed on its way is met with silence, and changes nothing.
+// A hello that was modified in transit gets no reply and changes nothing.
 func TestForgedHelloIsMetWithSilence(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
 		bd := secretBed(t, kind)
@@ -293,7 +293,7 @@ func TestForgedHelloIsMetWithSilence(t *testing.T) {
 			require.Zero(t, hungUp(t, conn), "a hello with another %s is answered", name)
 		}
 		require.Len(t, bd.b.all(), 1)
-		// The true one is taken.
+		// The unmodified hello is accepted.
 		conn, answer := c.join(t, func(*wire.Hello) {})
 		require.Equal(t, wire.RefusalCode_OK, answer.GetCode())
 		eventually(t, "the caller has an endpoint", func() (bool, any) { return bd.b.peer(c.node) != nil, nil })
@@ -302,7 +302,7 @@ func TestForgedHelloIsMetWithSilence(t *testing.T) {
 	})
 }
 
-// A join that is not the newest of its rail is refused.
+// A hello for a generation that is not its rail's newest is refused.
 func TestStaleGenerationIsRefused(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
 		bd := secretBed(t, kind)
@@ -349,7 +349,7 @@ func answers(conn rail.Conn, seq uint64) error {
 	}
 }
 
-// A peer that is one, and then sends what is no frame, loses that generation and nothing else.
+// An authenticated peer that sends an invalid frame loses that connection and nothing else.
 func TestGarbageAfterTheHandshakeEndsOneGeneration(t *testing.T) {
 	batch := func(records []byte, count int) []byte {
 		b := append(wire.AppendBatchHeader(nil), records...)
@@ -398,7 +398,8 @@ func TestGarbageAfterTheHandshakeEndsOneGeneration(t *testing.T) {
 	})
 }
 
-// A peer of a later version may offer more than this node knows; one that speaks another protocol is refused in words, and logged.
+// A peer of a later release may offer features that this node does not know. One that requires another wire version gets a refusal with a
+// reason, which is also logged.
 func TestLaterVersions(t *testing.T) {
 	logs, observe := observed()
 	bd := newBed(t, rail.KindTCP, bedSpec{rails: 1, both: func(c *Config) { c.Secret = callerSecret }, b: observe})
@@ -410,7 +411,7 @@ func TestLaterVersions(t *testing.T) {
 	says(t, "b's", logs, "uses wire version 2")
 	_, answer = c.join(t, func(h *wire.Hello) {
 		h.Features = 1 << 40
-		h.ProtoReflect().SetUnknown([]byte{0xf8, 0x3f, 1}) // field 1023: a number
+		h.ProtoReflect().SetUnknown([]byte{0xf8, 0x3f, 1}) // field 1023, a varint
 	})
 	require.Equal(t, wire.RefusalCode_OK, answer.GetCode())
 	bd.nobodyDown()

@@ -17,29 +17,30 @@ import (
 // way is a direction of a cable.
 type way = railtest.Direction
 
-// The directions: forth is from a, which dials, to b.
+// The directions. forth is from a, which dials, to b.
 const (
 	bothWays = railtest.Both
 	forth    = railtest.Forth
 	back     = railtest.Back
 )
 
-// cable is the path of one rail, with faults that hold until Heal.
+// cable is the network path of one rail. Its faults last until Heal.
 type cable interface {
-	// Reset ends the connections that are there, with resets to both ends. What was under way is lost.
+	// Reset resets both ends of the existing connections. Data in flight is lost.
 	Reset()
-	// BlackHole keeps all bytes, and resets, until Heal, when they go on to where they were sent.
+	// BlackHole holds back all bytes and resets until Heal, and then delivers them.
 	BlackHole(d way)
-	// Slow bounds the bytes a second.
+	// Slow limits the rate.
 	Slow(d way, bytesPerSecond int)
-	// Cut is Reset, and dials fail.
+	// Cut is like Reset, and also makes dials fail.
 	Cut()
 	Heal()
-	// Held is how many bytes from a to b the black holes so far have swallowed after the sender had handed them over.
+	// Held returns how many bytes from a to b black holes have held back so far, after the sender had written them.
 	Held() uint64
 }
 
-// pipeWire is a cable in memory. Others lead to the same card from a's other cards: TCP's forwarder stands in those ways too.
+// pipeWire is an in-memory cable. Its faults also affect others, the wires from a's other NICs to the same NIC of b, as those of a TCP
+// forwarder in front of that NIC would.
 type pipeWire struct {
 	railtest.Wire
 	others []railtest.Wire
@@ -54,7 +55,7 @@ func (w *pipeWire) Cut() {
 	}
 }
 
-// BlackHole also makes a dead sender's bytes arrive later, as those of a kernel that goes on retransmitting.
+// BlackHole also delivers the bytes of a sender that has closed since, like a kernel that keeps retransmitting.
 func (w *pipeWire) BlackHole(d way) {
 	for _, o := range append(w.others, w.Wire) {
 		o.Zombie(true)
@@ -71,7 +72,7 @@ func (w *pipeWire) Heal() {
 
 func (w *pipeWire) Held() uint64 { return w.tap.held(w.from) }
 
-// tap is a kind that notes how many bytes a connection had in the network when its dialer killed it.
+// tap is a transport that records how many bytes a connection had in flight when its dialer killed it.
 type tap struct {
 	rail.Kind
 	mu sync.Mutex
@@ -96,7 +97,7 @@ func (k *tap) Dial(ctx context.Context, local, remote string) (rail.Conn, error)
 	return t, nil
 }
 
-// tappedCard is tapped for a connection with a card.
+// tappedCard is tapped for a connection with an HCA.
 type tappedCard struct {
 	*tapped
 	card rail.OneSided

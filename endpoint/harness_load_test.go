@@ -17,9 +17,9 @@ import (
 	"railyard/rma"
 )
 
-// This file: loads whose every byte says what it is, and the host that checks them.
+// This file has message loads with verifiable payloads, and the Host that verifies them.
 
-// witness is a Host that checks each message at its arrival.
+// witness is a Host that verifies each message as it arrives.
 type witness struct {
 	mu      sync.Mutex
 	streams map[string]*stream
@@ -29,12 +29,12 @@ type witness struct {
 	lost    []lostMessage
 	// notified is called for each Notify, with the number that it carries.
 	notified func(id uint64) error
-	// withheld is what was not given back to the peer's window, while withhold is set.
+	// While withhold is set, no credit is returned to the peer, and withheld adds it up.
 	withhold bool
 	withheld uint64
 }
 
-// stream is what has come for one target.
+// stream counts what has arrived for one target.
 type stream struct{ next, bytes uint64 }
 
 type ended struct {
@@ -48,7 +48,7 @@ type lostMessage struct {
 	err    error
 }
 
-// The types of messages: numbered ones of a stream, those of Notify, and those that nobody checks.
+// The message types: numbered messages of a stream, notifications of puts, and messages that are not verified.
 const (
 	numberedType = "numbered"
 	notifyType   = "landed"
@@ -84,14 +84,14 @@ func (w *witness) take(e *Endpoint, d *session.Delivery) {
 	e.Consumed(d.Cost)
 }
 
-// note keeps a finding. The caller holds mu.
+// note records a violation. The caller holds mu.
 func (w *witness) note(err error) {
 	if len(w.wrong) < 10 {
 		w.wrong = append(w.wrong, err.Error())
 	}
 }
 
-// accuse keeps a finding of a load.
+// accuse records a violation that a load has found.
 func (w *witness) accuse(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -104,7 +104,7 @@ func (w *witness) faults() []string {
 	return append([]string(nil), w.wrong...)
 }
 
-// numbered checks a message of a stream: the next number, and the bytes that belong to it.
+// numbered verifies that a message has its stream's next number, and the payload for that number.
 func (w *witness) numbered(d *session.Delivery) error {
 	seq, err := unstamp(d.Target.S, d.Payload)
 	if err != nil {
@@ -138,7 +138,7 @@ func (w *witness) notify(d *session.Delivery) error {
 	return f(binary.LittleEndian.Uint64(d.Payload))
 }
 
-// arrived is how many messages of a stream have come.
+// arrived returns how many messages of a stream have arrived.
 func (w *witness) arrived(target string) uint64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -169,7 +169,7 @@ func (w *witness) Undelivered(_ *Endpoint, m *Outgoing, err error) {
 	w.lost = append(w.lost, l)
 }
 
-// undelivered gives what came back.
+// undelivered returns the messages that were reported as undelivered.
 func (w *witness) undelivered() []lostMessage {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -200,7 +200,7 @@ func (w *witness) downCauses() []error {
 	return list
 }
 
-// stamp fills a payload that says which message of which stream it is, in every byte.
+// stamp fills a payload with bytes that all depend on the stream and the message's number.
 func stamp(target string, seq uint64, b []byte) {
 	word := hash(target) ^ seq*0x9e3779b97f4a7c15
 	var head [16]byte
@@ -213,7 +213,7 @@ func stamp(target string, seq uint64, b []byte) {
 // leastStamp is the size of the smallest payload that stamp can fill.
 const leastStamp = 16
 
-// unstamp gives the number of a stamped payload; an error says what is wrong with its bytes.
+// unstamp returns the number of a stamped payload, or an error if any byte is wrong.
 func unstamp(target string, b []byte) (uint64, error) {
 	if len(b) < leastStamp {
 		return 0, fmt.Errorf("a message of %d bytes for %s", len(b), target)
@@ -236,7 +236,7 @@ func hash(s string) uint64 {
 	return h
 }
 
-// fill writes a pattern of which every eight bytes differ from those of other words and places.
+// fill writes a pattern in which each group of eight bytes depends on word and on its offset.
 func fill(b []byte, word uint64) {
 	i := 0
 	for ; i+8 <= len(b); i += 8 {
@@ -247,7 +247,7 @@ func fill(b []byte, word uint64) {
 	}
 }
 
-// foreign gives the place of the first byte that fill did not write; -1: there is none.
+// foreign returns the offset of the first byte that differs from fill's pattern, or -1.
 func foreign(b []byte, word uint64) int {
 	i := 0
 	for ; i+8 <= len(b); i += 8 {
@@ -263,7 +263,7 @@ func foreign(b []byte, word uint64) int {
 	return -1
 }
 
-// talk sends numbered messages of mixed sizes to some targets until it is told to stop.
+// talk is a load that sends numbered messages of mixed sizes to several targets until it is stopped.
 type talk struct {
 	t        testing.TB
 	from, to *peer
@@ -277,8 +277,8 @@ type talk struct {
 	large    int
 }
 
-// talkSpec says how a talk goes: to how many targets, with a pause after each message, and how many bytes the
-// largest messages have (0: 300 KiB).
+// talkSpec configures a talk: the number of targets, the pause after each message, and the size of the largest message (by default 300
+// KiB).
 type talkSpec struct {
 	targets int
 	pause   time.Duration
@@ -286,7 +286,7 @@ type talkSpec struct {
 	seed    uint64
 }
 
-// startTalk starts a sender for each target; finish ends it.
+// startTalk starts a sender for each target. Call finish to stop them.
 func startTalk(t testing.TB, from, to *peer, spec talkSpec) *talk {
 	if spec.large == 0 {
 		spec.large = 300 << 10 / scale
@@ -334,7 +334,7 @@ func (tk *talk) send(i int, rnd *rand.Rand) {
 	}
 }
 
-// ahead bounds the messages of one stream under way, so that a test ends soon after its sending, on a busy machine too.
+// ahead bounds a stream's messages in flight, so that a test ends soon after its last send even on a busy machine.
 const ahead = 100
 
 // keepUp waits while the stream is too far ahead of its receiver.
@@ -348,7 +348,7 @@ func (tk *talk) keepUp(i int) {
 	}
 }
 
-// size is mostly small, at times the largest that travels whole, and at times large.
+// size returns a random message size: usually small, sometimes the largest that fits in one frame, and sometimes larger.
 func (tk *talk) size(rnd *rand.Rand) int {
 	switch n := rnd.IntN(100); {
 	case n < 90:
@@ -360,13 +360,13 @@ func (tk *talk) size(rnd *rand.Rand) int {
 	}
 }
 
-// stop ends the sending.
+// stop stops the senders.
 func (tk *talk) stop() {
 	tk.once.Do(func() { close(tk.stopping) })
 	tk.work.Wait()
 }
 
-// total is how many messages have been sent.
+// total returns how many messages have been sent.
 func (tk *talk) total() uint64 {
 	var n uint64
 	for i := range tk.sent {
@@ -392,7 +392,7 @@ func (tk *talk) finish() {
 	require.Empty(tk.t, tk.from.faults())
 }
 
-// sizes shows what the node's sessions keep, for a failure's report.
+// sizes describes what the node's sessions still hold, for a failure message.
 func (p *peer) sizes() string {
 	s := ""
 	for _, e := range p.all() {

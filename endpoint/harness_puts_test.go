@@ -16,10 +16,9 @@ import (
 	"railyard/rma"
 )
 
-// puts writes stamped bytes into regions of the target until it is told to stop. Each worker has a region of its own.
-//
-// At each completion the whole must be there. The target's owner then writes something else over it, which must
-// still be there before the next put: nothing is applied after the completion.
+// puts is a load that writes patterns into the target's regions until it is stopped. Each worker has its own region. When a put
+// completes, all its bytes must be there. The target then overwrites them, and its bytes must still be there before the next put, which
+// shows that nothing was written after the completion.
 type puts struct {
 	t        testing.TB
 	e        *Endpoint
@@ -40,14 +39,14 @@ type putWorker struct {
 	region *rma.Region
 	rnd    *rand.Rand
 	source []byte
-	// want is how many bytes of which stamp the next notification must find.
+	// The length and the pattern that the next notification must find in the region.
 	want, word atomic.Uint64
 	round      uint64
 }
 
 type putSpec struct {
 	workers int
-	// largest is the size of the largest put (0: 1.5 MiB).
+	// largest is the size of the largest put. The default is 1.5 MiB.
 	largest int
 	pause   time.Duration
 	seed    uint64
@@ -87,7 +86,7 @@ func (p *puts) stop() {
 	p.work.Wait()
 }
 
-// finish stops, and waits for the last puts. It gives how many have completed.
+// finish stops the load, waits for the last puts, and returns how many have completed.
 func (p *puts) finish() uint64 {
 	p.t.Helper()
 	p.stop()
@@ -130,7 +129,7 @@ func (w *putWorker) once() error {
 	if w.want.Load() != 0 {
 		return errors.New("completed before the notification")
 	}
-	// The notification came first, and with it the owner's own bytes: see notify.
+	// The notification came before the completion, so notify has already overwritten the bytes.
 	if at := foreign(w.region.Bytes()[:len(data)], ^word); at >= 0 {
 		return fmt.Errorf("byte %d of %d was written after the notification", at, len(data))
 	}
@@ -138,7 +137,7 @@ func (w *putWorker) once() error {
 	return nil
 }
 
-// notify checks that the put is whole when the target hears of it, and writes over it.
+// notify checks that the put is complete when the target is notified, and then overwrites it.
 func (p *puts) notify(id uint64) error {
 	w := p.workers[id]
 	n := w.want.Swap(0)

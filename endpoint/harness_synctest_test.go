@@ -17,24 +17,24 @@ import (
 	"railyard/rma"
 )
 
-// This file: two nodes whose actors, timers and cables live in a bubble with a clock of its own. Minutes of outage cost
-// nothing, times are exact, and what is left behind by anybody is a failure of the test: the bubble would not end.
+// This file runs nodes in a testing/synctest bubble. Its fake clock makes minutes of outage free and times exact, and any leaked
+// goroutine fails the test.
 
-// virtually runs a test in a bubble.
+// virtually runs a test in a synctest bubble.
 func virtually(t *testing.T, test func(t *testing.T)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		// A wait that never ends would let the bubble's clock run for ever.
+		// Periodic timers would keep the fake clock running forever in a test that hangs.
 		dog := time.AfterFunc(24*time.Hour, func() { panic("the test waits for what does not come") })
 		t.Cleanup(func() {
-			pass(2 * time.Second) // protoactor's dead letters have a goroutine that lives for a moment
+			pass(2 * time.Second) // let protoactor's dead-letter throttle goroutine exit
 			dog.Stop()
 		})
 		test(t)
 	})
 }
 
-// virtualBed is newBed in a bubble.
+// virtualBed is newBed for use inside virtually.
 func virtualBed(t *testing.T, spec bedSpec) *bed {
 	t.Helper()
 	given := spec.both
@@ -49,19 +49,19 @@ func virtualBed(t *testing.T, spec bedSpec) *bed {
 	return bd
 }
 
-// noLinks is a host whose cards nobody watches: netlink's socket is outside the bubble, and would keep its clock from moving.
+// noLinks is a link source that reports nothing. The real one reads a netlink socket, which would keep the fake clock from advancing.
 func noLinks(ctx context.Context, _ func(rail.LinkState)) error {
 	<-ctx.Done()
 	return nil
 }
 
-// pass lets time go by, and everybody do what is due.
+// pass advances the fake clock, and waits until all goroutines are idle.
 func pass(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }
 
-// chores are operations whose completions are counted: some by handle, some asked for by an actor.
+// chores is a set of operations whose completions are counted. Some are started by method calls, and some by messages from an actor.
 type chores struct {
 	t       testing.TB
 	from    *peer
@@ -86,14 +86,14 @@ func newChores(t testing.TB, from *peer) *chores {
 	return c
 }
 
-// add starts puts, gets and flushes of mixed sizes in both ways of asking.
+// add starts puts, gets and flushes of mixed sizes, both by call and by message.
 func (c *chores) add(e *Endpoint, to *peer, n int) {
 	for i := range n {
 		size := 1 + i*97<<10
 		write, read := to.register(c.t, size, rma.RemoteWrite), to.register(c.t, size, rma.RemoteRead)
 		c.handles = append(c.handles, e.StartPut(write.Key(), 0, make([]byte, size)),
 			e.StartGet(read.Key(), 0, make([]byte, size)), &e.start(&rma.OpConfig{Kind: rma.FlushOp}).Op)
-		other := to.register(c.t, size, rma.RemoteWrite) // puts that overlap would be the application's to order
+		other := to.register(c.t, size, rma.RemoteWrite) // a separate region, because overlapping puts have no defined order
 		c.ask(e, func(id uint64) any { return &rma.Put{ID: id, Key: other.Key(), Data: make([]byte, size)} })
 		c.ask(e, func(id uint64) any { return rma.Get{ID: id, Key: read.Key(), Dst: make([]byte, size)} })
 		c.ask(e, func(id uint64) any { return rma.Flush{ID: id} })
@@ -105,7 +105,7 @@ func (c *chores) ask(e *Endpoint, message func(id uint64) any) {
 	e.root.RequestWithCustomSender(e.PID(), message(c.asked), c.asker)
 }
 
-// outcomes gives how each operation has ended. It fails the test where one has not, or has twice.
+// outcomes returns each operation's result. It fails the test unless each has completed exactly once.
 func (c *chores) outcomes() []error {
 	c.t.Helper()
 	synctest.Wait()
@@ -123,7 +123,7 @@ func (c *chores) outcomes() []error {
 	return list
 }
 
-// well requires that everything went well.
+// well requires that every operation has succeeded.
 func (c *chores) well() {
 	c.t.Helper()
 	for i, err := range c.outcomes() {
@@ -131,7 +131,7 @@ func (c *chores) well() {
 	}
 }
 
-// failed requires that whatever did not go well ended for the reason, and that it was something.
+// failed requires that at least one operation has failed, and that every failure matches reason.
 func (c *chores) failed(reason error) {
 	c.t.Helper()
 	n := 0
@@ -144,7 +144,7 @@ func (c *chores) failed(reason error) {
 	require.NotZero(c.t, n, "everything went well")
 }
 
-// leaves shuts a node down and gives how long it took. It fails the test where that was beyond the limit and the goodbye.
+// leaves shuts a node down and returns how long that took. It fails the test if that exceeds limit plus the time for a goodbye.
 func (p *peer) leaves(t testing.TB, limit time.Duration) (time.Duration, error) {
 	t.Helper()
 	ctx, done := context.WithTimeout(context.Background(), limit)
@@ -156,8 +156,7 @@ func (p *peer) leaves(t testing.TB, limit time.Duration) (time.Duration, error) 
 	return took, err
 }
 
-// lives pairs the ups and downs that a node has published: each generation that was announced has at most one down, and
-// no other has any.
+// lives checks a node's rail events: a generation goes down at most once, and only after it was up.
 func (p *peer) lives(t testing.TB) {
 	t.Helper()
 	ups, downs := make(map[string]int), make(map[string]int)
@@ -166,7 +165,7 @@ func (p *peer) lives(t testing.TB) {
 	}
 	for _, kind := range []rail.EventKind{rail.RailUp, rail.RailRejoined} {
 		for _, ev := range p.events.of(kind) {
-			ups[name(ev)]++ // a second RailUp says that probation is over
+			ups[name(ev)]++ // a second RailUp marks the end of probation
 		}
 	}
 	for _, ev := range p.events.of(rail.RailDown) {
@@ -176,7 +175,7 @@ func (p *peer) lives(t testing.TB) {
 	}
 }
 
-// isOneOf tells whether an error is any of those.
+// isOneOf reports whether err matches any error in the list.
 func isOneOf(err error, list ...error) bool {
 	for _, e := range list {
 		if errors.Is(err, e) {

@@ -28,16 +28,16 @@ import (
 	"railyard/rma"
 )
 
-// This file makes two nodes with faulty cables between them, over either kind of transport. Loads that check what
-// arrives are in harness_load_test.go and harness_puts_test.go, the cables in harness_cable_test.go.
+// This file sets up two nodes with cables between them that can fail, over any transport. The cables are in harness_cable_test.go, and
+// the loads that verify what arrives in harness_load_test.go and harness_puts_test.go.
 
-// patience is how long anything that must happen may take; only a failing test waits for it.
+// patience bounds the wait for something that must happen. Only a failing test waits that long.
 const patience = 30 * time.Second
 
-// full asks for the long runs.
+// full selects the long form of each test.
 var full = os.Getenv("RAILYARD_FULL") == "1"
 
-// sized gives the size of a run: the second one where RAILYARD_FULL is set.
+// sized returns long if RAILYARD_FULL is set, and plain otherwise.
 func sized(plain, long int) int {
 	if full {
 		return long
@@ -45,7 +45,7 @@ func sized(plain, long int) int {
 	return plain
 }
 
-// fewer gives how often something is repeated that the race detector makes slow, and whose races, if any, it sees at once.
+// fewer reduces a number of repetitions under the race detector, which is slow and needs few to find a race.
 func fewer(times int) int {
 	if raced.On && !full {
 		return times / 3
@@ -53,7 +53,7 @@ func fewer(times int) int {
 	return times
 }
 
-// seeded makes a test's source of choices and says how to have the same ones again.
+// seeded returns a random source for a test, and logs the RAILYARD_SEED that reproduces it.
 func seeded(t testing.TB) *rand.Rand {
 	seed := rand.Uint64()
 	if s, err := strconv.ParseUint(os.Getenv("RAILYARD_SEED"), 10, 64); err == nil {
@@ -66,38 +66,38 @@ func seeded(t testing.TB) *rand.Rand {
 const (
 	// kindTLS is TCP with TLS on every rail.
 	kindTLS = "tls"
-	// kindCards is the pipe with cards, which write a put's bytes into the peer's memory by themselves.
+	// kindCards is the in-memory transport with simulated HCAs, which write a put's bytes directly into the peer's memory.
 	kindCards = "cards"
 )
 
-// The kinds of rails that tests run over. In a guest with RDMA cards it is these alone.
+// The transports that tests run over. guest_test.go replaces them with verbs in the RDMA virtual machine.
 var (
 	mainKinds   = []string{railtest.KindPipe, rail.KindTCP}
 	streamKinds = []string{kindTLS}
 	cardKinds   = []string{kindCards}
-	// oneSidedKind is one that has cards.
+	// oneSidedKind is a transport with HCAs.
 	oneSidedKind = kindCards
-	// together is how many tests run at a time, on however few processors: most of them wait.
+	// together is how many tests run in parallel, regardless of the number of CPUs, since they mostly wait.
 	together = "4"
-	// breath is what loads rest after each step that have no pause of their own, and scale is what sizes and amounts are divided by: an
-	// emulated processor bears less, and its clock leaps while all rest.
+	// These lighten the tests for an emulated CPU. breath is the pause after each step of a load that has none of its own, and scale
+	// divides sizes and counts.
 	breath time.Duration
 	scale  = 1
-	// grounds makes the bindings and cables of kinds that only some machines have.
+	// grounds has the setup functions for transports that only some machines have.
 	grounds = map[string]func(t testing.TB, g *ground, rails int){}
 )
 
-// bothKinds runs a test over the pipe in memory and over TCP, side by side and beside other tests: all of them mostly wait.
+// bothKinds runs a test over the in-memory pipe and over TCP, in parallel with other tests.
 func bothKinds(t *testing.T, test func(t *testing.T, kind string)) {
 	overKinds(t, test, mainKinds)
 }
 
-// allStreams also runs a test over encrypted rails. A test that slows puts down is for streams: a cable's rate holds up no card.
+// allStreams is bothKinds plus TLS. It is for tests that slow puts down, since a cable's rate limit does not apply to simulated HCAs.
 func allStreams(t *testing.T, test func(t *testing.T, kind string)) {
 	overKinds(t, test, mainKinds, streamKinds)
 }
 
-// allKinds also runs a test over rails with cards.
+// allKinds is allStreams plus simulated HCAs.
 func allKinds(t *testing.T, test func(t *testing.T, kind string)) {
 	overKinds(t, test, mainKinds, streamKinds, cardKinds)
 }
@@ -122,30 +122,30 @@ type peer struct {
 	cfg    Config
 	system *actor.ActorSystem
 	events *eventLog
-	// drain is how long the node may take to leave when the test ends.
+	// drain bounds the node's Shutdown at the end of the test.
 	drain time.Duration
-	// mu guards what the system's event stream has shown.
+	// mu guards the fields below, which record the actor system's event stream.
 	mu    sync.Mutex
 	crash []actor.SupervisorEvent
 	dead  []string
 }
 
-// bedSpec is what a bed is made of; the zero value has two rails and default settings.
+// bedSpec configures a bed. The zero value gives two rails and default settings.
 type bedSpec struct {
 	rails int
 	// both, a and b change the nodes' settings.
 	both, a, b func(*Config)
 }
 
-// bed is two nodes and the cables between them. Rail i runs over cable i; a dials.
+// bed is a test bed of two nodes and the cables between them. Rail i runs over cable i, and node a dials.
 type bed struct {
 	t      testing.TB
 	kind   string
 	cables []cable
-	// network is what the cables are of, where they are not sockets.
+	// network is the in-memory network, or nil with real sockets.
 	network *railtest.Network
 	a, b    *peer
-	// ab is a's endpoint to b; ba, the other way, is there once something has arrived.
+	// ab is a's endpoint to b. The method back returns the opposite one.
 	ab *Endpoint
 	// startB starts b again at the same addresses.
 	startB func() *peer
@@ -177,8 +177,7 @@ func (bd *bed) connect() {
 	bd.allUp()
 }
 
-// connectTo connects as an application would that goes on trying: a Connect gives up after OutageLimit, and a handshake with TLS may take
-// longer than a short one where a busy machine runs the tests.
+// connectTo connects, and retries like an application would. On a busy machine a TLS handshake can outlast a test's short OutageLimit.
 func connectTo(t testing.TB, from *peer, address string) *Endpoint {
 	t.Helper()
 	ctx, done := context.WithTimeout(context.Background(), patience)
@@ -193,14 +192,14 @@ func connectTo(t testing.TB, from *peer, address string) *Endpoint {
 	}
 }
 
-// heal ends all faults.
+// heal removes all faults from the cables.
 func (bd *bed) heal() {
 	for _, w := range bd.cables {
 		w.Heal()
 	}
 }
 
-// allUp waits until every rail takes work at both ends.
+// allUp waits until every rail is usable at both ends.
 func (bd *bed) allUp() {
 	bd.t.Helper()
 	eventually(bd.t, "all rails are up at both ends", func() (bool, any) {
@@ -221,7 +220,7 @@ func (bd *bed) allUp() {
 	})
 }
 
-// generations gives the generation of each rail, which a restart changes.
+// generations returns each rail's generation, which increases when the rail reconnects.
 func (bd *bed) generations() []uint64 {
 	var list []uint64
 	for _, r := range bd.ab.Rails() {
@@ -230,21 +229,21 @@ func (bd *bed) generations() []uint64 {
 	return list
 }
 
-// back gives b's endpoint to a.
+// back returns b's endpoint to a.
 func (bd *bed) back() *Endpoint {
 	e := bd.b.peer(bd.a.Address())
 	require.NotNil(bd.t, e, "b has no endpoint to a")
 	return e
 }
 
-// nobodyDown fails the test where an endpoint has ended.
+// nobodyDown fails the test if an endpoint has ended.
 func (bd *bed) nobodyDown() {
 	bd.t.Helper()
 	require.Empty(bd.t, bd.a.downCauses(), "a's endpoint ended")
 	require.Empty(bd.t, bd.b.downCauses(), "b's endpoint ended")
 }
 
-// eventually waits for a condition that must come true; what is shown where it does not.
+// eventually waits until cond holds. If it never does, the test fails and prints cond's second result.
 func eventually(t testing.TB, what string, cond func() (bool, any)) {
 	t.Helper()
 	end := time.Now().Add(patience)
@@ -260,13 +259,13 @@ func eventually(t testing.TB, what string, cond func() (bool, any)) {
 	}
 }
 
-// launch starts a node of the ground. It is shut down when the test ends.
+// launch starts a node on the test network. It is shut down when the test ends.
 func launch(t testing.TB, g *ground, bindings []rail.Binding, changes ...func(*Config)) *peer {
 	t.Helper()
 	p := &peer{witness: newWitness(), drain: 10 * time.Second}
 	p.system = actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
 		return slog.New(slog.NewTextHandler(io.Discard, nil))
-	}), actor.WithDeadLetterThrottleInterval(time.Millisecond)) // its goroutine outlives the system by so much
+	}), actor.WithDeadLetterThrottleInterval(time.Millisecond)) // the throttle's goroutine outlives the system by this interval
 	p.cfg = Config{System: p.system, Host: p.witness, Kinds: g.kinds, Bindings: bindings, Logger: testLogger(),
 		Events: rail.NewEvents(), OutageLimit: patience, TLS: g.tls, RequireTLS: g.tls != nil}
 	for _, change := range changes {
@@ -282,7 +281,7 @@ func launch(t testing.TB, g *ground, bindings []rail.Binding, changes ...func(*C
 		case *actor.SupervisorEvent:
 			p.crash = append(p.crash, *ev)
 		case *actor.DeadLetterEvent:
-			// These carry what somebody waits for; a timer's tick that comes too late is nothing.
+			// Losing one of these would leave a caller waiting. Other dead letters, such as late timer ticks, are harmless.
 			switch m := ev.Message.(type) {
 			case *handed, *takeBack, *abandon, *accepted, *rail.Accepted:
 				p.dead = append(p.dead, fmt.Sprintf("%T to %s", m, ev.PID.GetId()))
@@ -308,7 +307,7 @@ func launch(t testing.TB, g *ground, bindings []rail.Binding, changes ...func(*C
 	return p
 }
 
-// leave shuts the node down; work that cannot be drained in time is no failure here.
+// leave shuts the node down. Work that cannot finish in time does not fail the test.
 func (p *peer) leave(t testing.TB, limit time.Duration) {
 	ctx, done := context.WithTimeout(context.Background(), limit)
 	defer done()
@@ -317,14 +316,14 @@ func (p *peer) leave(t testing.TB, limit time.Duration) {
 	}
 }
 
-// crashes gives the failures that the system's supervisors have published so far.
+// crashes returns the failures that the actor system's supervisors have published so far.
 func (p *peer) crashes() []actor.SupervisorEvent {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return append([]actor.SupervisorEvent(nil), p.crash...)
 }
 
-// register makes a region of n bytes at the node.
+// register registers a new region of n bytes at the node.
 func (p *peer) register(t testing.TB, n int, rights rma.Rights) *rma.Region {
 	t.Helper()
 	r, err := p.Regions().Register(make([]byte, n), rights)
@@ -344,7 +343,7 @@ func testLogger() *zap.Logger {
 	return l
 }
 
-// eventLog keeps what a node published.
+// eventLog records the events that a node publishes.
 type eventLog struct {
 	mu   sync.Mutex
 	list []rail.Event
@@ -378,7 +377,7 @@ func (l *eventLog) latest(n int) string {
 	return text.String()
 }
 
-// of gives the events of one kind.
+// of returns the events of one kind.
 func (l *eventLog) of(kind rail.EventKind) []rail.Event {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -391,7 +390,7 @@ func (l *eventLog) of(kind rail.EventKind) []rail.Event {
 	return list
 }
 
-// tidy runs tests, and fails where they leave open files behind: like goroutines they are counted once, for tests run side by side.
+// tidy runs the tests and fails if they leak file descriptors. It counts once for the whole run, because tests run in parallel.
 type tidy struct{ *testing.M }
 
 // Run implements goleak.TestingM.
@@ -399,7 +398,7 @@ func (m tidy) Run() int {
 	_ = flag.Set("test.parallel", together) // -parallel overrides it
 	before := openFiles()
 	code := m.M.Run()
-	// Sockets close behind the goroutines that end last, of which nobody tells: it looks until they have, for so long.
+	// The last sockets are closed by goroutines that nothing waits for, so poll for a while.
 	for end := time.Now().Add(patience); code == 0; time.Sleep(2 * time.Millisecond) {
 		now := openFiles()
 		if len(now) <= len(before) {
@@ -413,7 +412,7 @@ func (m tidy) Run() int {
 	return code
 }
 
-// openFiles lists them, but for those of the runtime's poller.
+// openFiles lists the process's open files, except those of the runtime's poller.
 func openFiles() (names []string) {
 	list, err := os.ReadDir("/proc/self/fd")
 	if err != nil {
@@ -421,23 +420,23 @@ func openFiles() (names []string) {
 	}
 	for _, f := range list {
 		to, err := os.Readlink("/proc/self/fd/" + f.Name())
-		if err == nil && !strings.HasPrefix(to, "anon_inode:") { // an error: it is the one that lists the folder
+		if err == nil && !strings.HasPrefix(to, "anon_inode:") { // the descriptor that listed the directory is already closed, and gives an error
 			names = append(names, to)
 		}
 	}
 	return names
 }
 
-// ground is where nodes stand: bindings with cables between them.
+// ground is a test network: the bindings of two nodes, and the cables between them.
 type ground struct {
 	kinds     map[string]rail.Kind
-	tls       *tls.Config // of both nodes; nil: their rails are plain
+	tls       *tls.Config // for both nodes; nil for plaintext
 	near, far []rail.Binding
 	cables    []cable
-	network   *railtest.Network // nil: there are real sockets
+	network   *railtest.Network // nil with real sockets
 }
 
-// lead makes the forwarders that a node advertises lead to where it listens now.
+// lead points the forwarders that a node advertises at its current listeners.
 func (g *ground) lead(p *peer) {
 	for _, b := range p.Listening() {
 		for _, c := range g.cables {

@@ -17,10 +17,11 @@ import (
 	"railyard/rma"
 )
 
-// idleEnv makes the test binary the client of TestIdleConnections: "address count".
+// idleEnv, set to "address count", makes the test binary run idleClient.
 const idleEnv = "RAILYARD_TEST_IDLE"
 
-// idleClient opens connections that say nothing, says so on its standard output, and holds them until its input ends.
+// idleClient opens connections and sends nothing on them. It reports on standard output when they are open, and holds them until its
+// input ends.
 func idleClient(order string) {
 	var address string
 	var n int
@@ -46,7 +47,7 @@ func idleClient(order string) {
 	os.Exit(0)
 }
 
-// TestIdleConnections: thousands of strangers who say nothing take bounded room, and keep no peer out.
+// Thousands of idle connections use bounded resources, and keep no peer out.
 func TestIdleConnections(t *testing.T) {
 	n := 10000
 	var limit syscall.Rlimit
@@ -80,7 +81,7 @@ func TestIdleConnections(t *testing.T) {
 	require.NoError(t, err)
 	require.Greater(t, opened, n/2, "the client could not even connect")
 
-	// The load that was there lives on, and a new peer gets in beside the strangers.
+	// The existing peer keeps working, and a new one can connect.
 	region, err := a.Regions().Register(make([]byte, 1<<20), rma.RemoteWrite)
 	require.NoError(t, err)
 	ctx, done := context.WithTimeout(context.Background(), 20*time.Second)

@@ -12,9 +12,9 @@ import (
 	"railyard/wire"
 )
 
-// This file: a peer's lives one after the other, and what is still under way of those that are over.
+// This file tests peers that restart, and frames of their earlier processes that are still in flight.
 
-// life is a caller's process with a session to open.
+// life is one incarnation of a scripted dialer, with its own session.
 type life struct {
 	c                    *caller
 	session, incarnation []byte
@@ -27,7 +27,7 @@ func (c *caller) life(n byte) *life {
 	return l
 }
 
-// join does a whole handshake with a first hello.
+// join runs a whole handshake with a first hello, and returns the answer's code.
 func (l *life) join(t testing.TB, g uint64) wire.RefusalCode {
 	t.Helper()
 	l.c.key = l.key
@@ -35,7 +35,7 @@ func (l *life) join(t testing.TB, g uint64) wire.RefusalCode {
 	return a.GetCode()
 }
 
-// ask says a first hello on a connection that was greeted, and gives the answer.
+// ask sends a first hello in reply to a challenge, and returns the answer's code.
 func (l *life) ask(t testing.TB, conn rail.Conn, ch *wire.Challenge) wire.RefusalCode {
 	t.Helper()
 	h := l.c.hello(ch)
@@ -47,8 +47,8 @@ func (l *life) ask(t testing.TB, conn rail.Conn, ch *wire.Challenge) wire.Refusa
 	return a.GetCode()
 }
 
-// A peer whose connection stays open and silent, as that of a host that lost its power: its next life is turned away while the
-// old one was heard of lately, and ends it afterwards. Nobody else would for as long as the kernel keeps the socket.
+// A peer loses power, so its connection stays open but silent. Its next incarnation is refused while the old one still counts as alive,
+// and replaces it afterwards. Otherwise the old session would last as long as the kernel keeps the socket.
 func TestASilentSessionGivesWayToTheNextLife(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
 		bd := secretBed(t, kind)
@@ -70,8 +70,8 @@ func TestASilentSessionGivesWayToTheNextLife(t *testing.T) {
 	})
 }
 
-// A hello that a process said before it died, and that comes when its next life has agreed on a session: it ends nothing, though
-// no rail of the new session is up yet.
+// A process sends a hello and dies, and the hello arrives after its successor has opened a session. It must not end that session, even if
+// none of its rails is up yet.
 func TestAHelloOfADeadProcessEndsNoSession(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
 		bd := secretBed(t, kind)
@@ -86,7 +86,7 @@ func TestAHelloOfADeadProcessEndsNoSession(t *testing.T) {
 		require.NoError(t, e.Err())
 		require.Same(t, e, bd.b.peer(c.node))
 		require.Equal(t, wire.RefusalCode_OK, after.join(t, 3), "it goes on")
-		// A life that is greeted now is a later one.
+		// An incarnation that is challenged from now on must be a later one, so it is accepted.
 		eventually(t, "the third life is taken", func() (bool, any) {
 			return c.life(12).join(t, 1) == wire.RefusalCode_OK, e.Rails()
 		})
@@ -94,7 +94,7 @@ func TestAHelloOfADeadProcessEndsNoSession(t *testing.T) {
 	})
 }
 
-// A session that one end has given up is not opened again by an early hello of it: the other end may still live in it.
+// A delayed first hello must not reopen a session that this end has closed, because the other end may still be using it.
 func TestAnEndedSessionIsNotOpenedAgain(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
 		bd := secretBed(t, kind)

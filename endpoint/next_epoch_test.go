@@ -12,7 +12,7 @@ import (
 	"railyard/rma"
 )
 
-// slowHost takes its time for one message.
+// slowHost blocks in the delivery of one message.
 type slowHost struct {
 	Host
 	hold chan struct{}
@@ -27,7 +27,7 @@ func (h *slowHost) Deliver(from *Endpoint, batch []session.Delivery) {
 	h.Host.Deliver(from, batch)
 }
 
-// While a message of an ended epoch is still being delivered the next one with that peer does not begin, at whichever end it is (rule 8).
+// While a message of an ended session is still being delivered, at either end, no new session with that peer begins (rule 8).
 func TestTheNextEpochAwaitsTheFormer(t *testing.T) {
 	for _, dialer := range []bool{true, false} {
 		t.Run(fmt.Sprint("at the dialer ", dialer), func(t *testing.T) {

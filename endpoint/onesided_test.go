@@ -31,16 +31,16 @@ func TestCardsWritePuts(t *testing.T) {
 	bd.nobodyDown()
 }
 
-// hasCome tells whether a put has come to a place of its target. It looks at memory that is being written to: that is not for the race
-// detector, and a wrong answer does no harm.
+// hasCome reports whether a put has reached an offset of its target. It deliberately reads memory that is being written, since a wrong
+// answer only shifts the moment of the abort.
 //
 //go:norace
 func hasCome(memory, data []byte, at int) bool {
 	return *(*uint64)(unsafe.Pointer(&memory[at])) == *(*uint64)(unsafe.Pointer(&data[at]))
 }
 
-// What was canceled or revoked while cards wrote it never lands in memory that is used again. A revoked region costs the
-// connections whose cards wrote to it; the rails come back.
+// A put that is canceled or revoked during its RDMA write never lands in reused memory. Revoking a region breaks the connections that
+// were writing to it, and their rails come back.
 func TestTakenBackUnderACard(t *testing.T) {
 	bd := newBed(t, oneSidedKind, bedSpec{rails: 2, both: func(c *Config) { c.Health = patientHealth }})
 	size := 1 << 20 / scale
@@ -52,7 +52,7 @@ func TestTakenBackUnderACard(t *testing.T) {
 		require.NoError(t, err)
 		fill(data, hash(fmt.Sprint("round", round)))
 		op := bd.startVaried(round, rma.PutOp, region.Key(), data)
-		for at := size / 8 * (round % 8); at > 0 && !hasCome(memory, data, at) && !op.Finished(); { // another moment each time
+		for at := size / 8 * (round % 8); at > 0 && !hasCome(memory, data, at) && !op.Finished(); { // abort at a different point in each round
 			time.Sleep(20 * time.Microsecond)
 		}
 		if round%2 == 0 {
@@ -62,7 +62,7 @@ func TestTakenBackUnderACard(t *testing.T) {
 			require.ErrorIs(t, err, rma.ErrCanceled)
 		}
 		seen := slices.Clone(memory)
-		copy(memory, other) // it is used again at once
+		copy(memory, other) // reuse the memory at once
 		landed := 0
 		for i := 0; i < size; i += 8 {
 			if bytes.Equal(seen[i:i+8], data[i:i+8]) {
@@ -93,8 +93,8 @@ func TestTakenBackUnderACard(t *testing.T) {
 	bd.nobodyDown()
 }
 
-// A get is taken back at either end while its bytes come: memory that was given up as a destination gets none of them any more, and
-// memory that was revoked gives none away of what is written to it next.
+// A get is aborted at either end while its data is in flight. A canceled destination receives no more bytes, and a revoked source does
+// not leak what is written to it afterwards.
 func TestGetsTakenBack(t *testing.T) {
 	bd := newBed(t, oneSidedKind, bedSpec{rails: 2, both: func(c *Config) { c.Health = patientHealth }})
 	size := 1 << 20 / scale
@@ -106,11 +106,11 @@ func TestGetsTakenBack(t *testing.T) {
 		copy(memory, data)
 		region, err := bd.b.Regions().Register(memory, rma.RemoteRead)
 		require.NoError(t, err)
-		require.NoError(t, bd.ab.Get(t.Context(), region.Key(), 0, into)) // cards read it from now on
+		require.NoError(t, bd.ab.Get(t.Context(), region.Key(), 0, into)) // after this first get, the HCAs read the region directly
 		require.True(t, bytes.Equal(data, into), "a get that completed has other bytes")
 		copy(into, other)
 		op := bd.startVaried(round, rma.GetOp, region.Key(), into)
-		for at := size / 8 * (round % 8); at > 0 && !hasCome(into, data, at) && !op.Finished(); { // another moment each time
+		for at := size / 8 * (round % 8); at > 0 && !hasCome(into, data, at) && !op.Finished(); { // abort at a different point in each round
 			time.Sleep(20 * time.Microsecond)
 		}
 		if round%2 == 0 {
@@ -121,7 +121,7 @@ func TestGetsTakenBack(t *testing.T) {
 		}
 		err = op.Wait(t.Context())
 		seen := slices.Clone(into)
-		copy(into, other) // it is used again at once
+		copy(into, other) // reuse the memory at once
 		switch {
 		case err == nil:
 			whole++

@@ -10,7 +10,8 @@ import (
 	"railyard/endpoint/session"
 )
 
-// Whatever completes first, the list has what is open, in its order, in a ring of a size that follows; also where places begin anew.
+// In whatever order operations complete, the list holds the open ones in order and its ring stays proportional in size, also when the
+// positions wrap around.
 func TestOpenOps(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for _, first := range []uint32{0, math.MaxUint32 - 500} {
@@ -30,12 +31,12 @@ func TestOpenOps(t *testing.T) {
 				}
 				if len(open) > 1 && r.IntN(step.most) < len(open) {
 					i := r.IntN(len(open))
-					if r.IntN(4) > 0 { // most end in their order; the first one never does
+					if r.IntN(4) > 0 { // most complete in order, and the first never does
 						i = 1
 					}
 					i = max(i, 1)
 					l.remove(open[i])
-					l.remove(open[i]) // it is not there any more
+					l.remove(open[i]) // removing it again does nothing
 					open = append(open[:i], open[i+1:]...)
 				}
 				require.Equal(t, len(open), l.count)

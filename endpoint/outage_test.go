@@ -14,7 +14,7 @@ import (
 	"railyard/supervision"
 )
 
-// All rails silent for seconds, and healed: everything completes, and no endpoint ends.
+// All rails are silent for seconds and then recover. Everything completes, and no endpoint ends.
 func TestOutageOfAllRailsIsWaitedOut(t *testing.T) {
 	allKinds(t, func(t *testing.T, kind string) {
 		rnd := seeded(t)
@@ -39,14 +39,14 @@ func TestOutageOfAllRailsIsWaitedOut(t *testing.T) {
 	})
 }
 
-// crowd is open work of all sorts towards a peer that will not answer any more.
+// crowd is a mix of open operations and messages to a peer that will never answer again.
 type crowd struct {
 	bd   *bed
 	ops  []*rma.Op
 	sent uint64
 }
 
-// openWork cuts all rails and starts operations and messages of which some were under way before.
+// openWork cuts all rails, with some operations and messages in flight and others started afterwards.
 func openWork(bd *bed) *crowd {
 	c := &crowd{bd: bd}
 	start := func() {
@@ -74,7 +74,7 @@ func (c *crowd) send(size int) {
 	c.sent++
 }
 
-// ends waits until the endpoint has ended, once and with the cause, and everything open with it.
+// ends waits until the endpoint has ended, once and with the cause, and until all the open work has failed.
 func (c *crowd) ends(cause error) {
 	t, a := c.bd.t, c.bd.a
 	ctx, done := context.WithTimeout(context.Background(), patience)
@@ -105,13 +105,13 @@ func (c *crowd) ends(cause error) {
 	eventually(t, "the event is published", func() (bool, any) { return len(a.events.of(rail.EndpointDown)) > 0, nil })
 	require.Len(t, a.events.of(rail.EndpointDown), 1)
 	for _, l := range a.undelivered() {
-		if !errors.Is(l.err, rma.ErrNoRoute) { // sent when the endpoint had ended already
+		if !errors.Is(l.err, rma.ErrNoRoute) { // ErrNoRoute is for a message that was sent after the endpoint had ended
 			require.ErrorIs(t, l.err, cause)
 		}
 	}
 }
 
-// accounted says which message has neither arrived nor come back, or came back twice; empty: none.
+// accounted describes a message that neither arrived nor was reported, or was reported twice. It returns "" if there is none.
 func (c *crowd) accounted() string {
 	times := make(map[uint64]int)
 	for _, l := range c.bd.a.undelivered() {
@@ -133,7 +133,7 @@ func (c *crowd) accounted() string {
 	return ""
 }
 
-// held is how many messages to a target the node has, or had when the session ended, behind a large one that is not whole.
+// held returns how many messages to a target wait behind an incomplete large one, or did when the session ended.
 func (p *peer) held(target string) int {
 	n := 0
 	for _, e := range p.all() {
@@ -150,7 +150,7 @@ func (p *peer) held(target string) int {
 	return n
 }
 
-// A peer that is gone: every open operation and message ends with a typed error within OutageLimit, once.
+// When the peer is gone, every open operation and message fails exactly once, with a typed error, within OutageLimit.
 func TestPeerGoneEndsEverythingOnce(t *testing.T) {
 	allKinds(t, func(t *testing.T, kind string) {
 		bd := newBed(t, kind, bedSpec{a: func(c *Config) { c.OutageLimit = 5 * time.Second }})
@@ -160,15 +160,15 @@ func TestPeerGoneEndsEverythingOnce(t *testing.T) {
 		require.ErrorIs(t, bd.ab.StartPut(rma.Key{}, 0, nil).Err(), rma.ErrEndpointDown)
 		_, err := bd.a.Connect(context.Background(), bd.b.Address())
 		require.ErrorIs(t, err, rma.ErrNoRoute)
-		// Healed, a new endpoint is made.
+		// Once the cables are healed, a new endpoint connects.
 		bd.heal()
 		bd.connect()
 		require.NoError(t, bd.ab.Flush(context.Background()))
 	})
 }
 
-// A peer that falls silent while every socket stays open, as behind a black hole or without power: both ends tell their
-// applications within OutageLimit and the time that it takes to notice, and a new epoch begins when it is back.
+// The peer falls silent while all sockets stay open, as after a power loss. Both ends notify their applications within OutageLimit plus
+// the detection time, and a new session begins when the peer is back.
 func TestPeerSilentEndsEverythingOnce(t *testing.T) {
 	allKinds(t, func(t *testing.T, kind string) {
 		bd := newBed(t, kind, bedSpec{both: func(c *Config) { c.OutageLimit = 5 * time.Second }})
@@ -186,7 +186,7 @@ func TestPeerSilentEndsEverythingOnce(t *testing.T) {
 		for _, err := range []error{put.Err(), bd.ab.Err(), back.Err()} {
 			require.ErrorIs(t, err, rma.ErrEndpointDown)
 		}
-		for _, p := range []*peer{bd.a, bd.b} { // Done comes before the host hears of it
+		for _, p := range []*peer{bd.a, bd.b} { // Done is closed before the host is notified
 			eventually(t, "the host is told", func() (bool, any) { return len(p.downCauses()) > 0, nil })
 			require.Len(t, p.downCauses(), 1)
 		}
@@ -196,14 +196,14 @@ func TestPeerSilentEndsEverythingOnce(t *testing.T) {
 	})
 }
 
-// A peer that was restarted at its address: a new incarnation ends the epoch, and the next one works.
+// A peer restarts at the same address. Its new incarnation ends the old session, and the next one works.
 func TestPeerRestartedBeginsANewEpoch(t *testing.T) {
 	allKinds(t, func(t *testing.T, kind string) {
 		bd := newBed(t, kind, bedSpec{})
 		old := bd.b.register(t, 8, rma.RemoteWrite)
 		work := openWork(bd)
 		before := bd.b
-		before.leave(t, time.Millisecond) // its goodbye reaches nobody
+		before.leave(t, time.Millisecond) // its goodbye is lost
 		next := bd.startB()
 		bd.heal()
 		work.ends(rma.ErrPeerRestarted)
@@ -219,7 +219,7 @@ func TestPeerRestartedBeginsANewEpoch(t *testing.T) {
 	})
 }
 
-// A peer that says goodbye: what it had taken is done, and the rest ends with the reason.
+// When the peer shuts down, the work that it had accepted completes, and the rest fails with that reason.
 func TestPeerSaysGoodbye(t *testing.T) {
 	allKinds(t, func(t *testing.T, kind string) {
 		bd := newBed(t, kind, bedSpec{})
@@ -231,7 +231,7 @@ func TestPeerSaysGoodbye(t *testing.T) {
 		within(t, soon, "the goodbye is heard", func() { <-bd.ab.Done() })
 		require.ErrorIs(t, bd.ab.Err(), rma.ErrEndpointDown)
 		require.ErrorIs(t, bd.ab.Err(), supervision.ErrGoodbye)
-		tk.finish() // what the leaving node had accepted has arrived
+		tk.finish() // every message that the departing node had accepted has arrived
 		require.Empty(t, bd.b.undelivered())
 		causes := bd.b.downCauses()
 		require.Len(t, causes, 1)

@@ -11,8 +11,8 @@ import (
 	"railyard/wire"
 )
 
-// Behind a bug a connection writes what is left of its plan, also where that lies in a region, and the goodbye behind it: whatever the
-// socket takes at a time, the stream is whole.
+// After a panic, a connection writes the rest of its unfinished frames, including parts in a region, and then the goodbye. The stream is
+// valid however many bytes each write takes.
 func TestAFarewellLeavesTheStreamWhole(t *testing.T) {
 	table := rma.NewTable(rand.Reader, 0)
 	region, err := table.Register(bytes.Repeat([]byte{3}, 50), rma.RemoteRead)
@@ -45,10 +45,10 @@ func TestAFarewellLeavesTheStreamWhole(t *testing.T) {
 	}
 }
 
-// Where nobody knows what is left, nothing is said: a goodbye in the middle of a frame would be taken for its bytes.
+// If the rest of the unfinished frame is unknown, no goodbye is sent, because the peer would read it as part of that frame.
 func TestAFarewellThatCannotBeSaid(t *testing.T) {
 	var out rma.Gather
-	l := &link{torn: true} // and there is no generation to ask
+	l := &link{torn: true} // it has no generation that could supply the rest
 	require.False(t, l.last.say(l, &out))
 	require.True(t, l.last.failed)
 	require.False(t, l.last.say(l, &out))

@@ -15,15 +15,15 @@ import (
 	"railyard/rma"
 )
 
-// This file: bugs in the session itself, at every kind of call that takes the endpoint's lock.
+// This file injects panics into the session, in every kind of call that takes the endpoint's lock.
 
-// sabotage makes an endpoint's session one that has a bug, in one of three ways.
+// sabotage makes an endpoint's session panic. There are three degrees of damage.
 type sabotage func(e *Endpoint)
 
 var sabotages = map[string]sabotage{
-	// The session is as good as before: what it has can be told.
+	// The session is intact, so it can still report its open work.
 	"sound": func(e *Endpoint) { e.locked(func(time.Duration) { panic("a bug in the session") }) },
-	// Its memory is overwritten: it panics at the next call, and whoever tries to close it.
+	// Its memory is overwritten, so the next call panics, and so does closing it.
 	"spoiled": func(e *Endpoint) {
 		e.mu.Lock()
 		defer e.mu.Unlock()
@@ -31,7 +31,7 @@ var sabotages = map[string]sabotage{
 			*c.link.g = session.Generation{}
 		}
 	},
-	// Nothing of it is there.
+	// The session is missing altogether.
 	"gone": func(e *Endpoint) {
 		e.mu.Lock()
 		defer e.mu.Unlock()
@@ -39,7 +39,7 @@ var sabotages = map[string]sabotage{
 	},
 }
 
-// ambush sabotages an endpoint once it is armed, at the next call of a kind.
+// ambush, once armed, sabotages an endpoint at the next call of a given kind.
 type ambush struct {
 	at    string
 	how   sabotage
@@ -54,7 +54,7 @@ func (a *ambush) see(call string, e *Endpoint) {
 	}
 }
 
-// ambushKind has connections whose links lie in wait.
+// ambushKind is a transport that triggers an ambush in the calls of its links.
 type ambushKind struct {
 	rail.Kind
 	a *ambush
@@ -123,7 +123,7 @@ func (l *ambushLink) Got(in *rma.Scatter, n int) error {
 	return l.link.Got(in, n)
 }
 
-// ambushHost lies in wait between a message's arrival and its count.
+// ambushHost triggers an ambush during a delivery, before the session has counted the message.
 type ambushHost struct {
 	Host
 	a *ambush
@@ -139,7 +139,7 @@ func (a *ambush) lay(c *Config) {
 	c.Host = &ambushHost{Host: c.Host, a: a}
 }
 
-// calls are what the application, a timer or an actor does at an endpoint.
+// calls are the ways in which an application, a timer or an actor enters an endpoint.
 var calls = map[string]func(bd *bed, e *Endpoint, c *chores){
 	"Send": func(bd *bed, e *Endpoint, _ *chores) {
 		err := e.TrySend(&Outgoing{Target: NewRef("x"), Type: NewRef("t"), Payload: []byte("bug")})
@@ -173,11 +173,11 @@ var calls = map[string]func(bd *bed, e *Endpoint, c *chores){
 	},
 }
 
-// A bug in the session, at whatever call it shows and whatever it leaves of the session, ends that epoch at both ends and no more:
-// what was open completes once, as unknown, the peer is told, the next epoch works.
+// A panic in the session ends that session at both ends and nothing else, whatever the call and the damage. Open work completes once with
+// an unknown outcome, the peer is told, and the next session works.
 func TestABugInTheSessionEndsItsEpoch(t *testing.T) {
 	t.Parallel()
-	left := fewer(2 * len(sabotages) * len(calls)) // the order is another one each time
+	left := fewer(2 * len(sabotages) * len(calls)) // a random subset, since map order varies
 	for how, spoil := range sabotages {
 		for _, end := range []string{"dialer", "acceptor"} {
 			for call, do := range calls {
@@ -199,7 +199,7 @@ func TestABugInTheSessionEndsItsEpoch(t *testing.T) {
 	}
 }
 
-// The same at the calls of its connections.
+// The same holds for panics in the calls that connections make.
 func TestABugInTheSessionAtItsConnections(t *testing.T) {
 	t.Parallel()
 	for how, spoil := range sabotages {
@@ -216,7 +216,7 @@ func TestABugInTheSessionAtItsConnections(t *testing.T) {
 						told := how != "spoiled" || end != "dialer"
 						bugEnds(t, bd, end == "dialer", told, func(*Endpoint, *chores) {
 							a.armed.Store(true)
-							for _, e := range []*Endpoint{bd.ab, bd.back()} { // the one that has the bug already refuses it
+							for _, e := range []*Endpoint{bd.ab, bd.back()} { // the endpoint that has already panicked refuses it
 								_ = e.TrySend(&Outgoing{Target: NewRef("x"), Type: NewRef("t"), Payload: []byte("bug")})
 							}
 							pass(50 * time.Millisecond)
@@ -229,8 +229,8 @@ func TestABugInTheSessionAtItsConnections(t *testing.T) {
 	}
 }
 
-// bugEnds has work in both directions, a bug in the middle of it, and looks at what becomes of all that. Not told: nobody knows how the
-// frame ends that had been begun, so that no goodbye can stand behind it, and the peer does not dial: it hears by the next epoch.
+// bugEnds starts work in both directions, injects a panic, and checks the consequences. told is false if no goodbye can be sent, because
+// the rest of an unfinished frame is unknown. A peer that does not dial then finds out only from the next session.
 func bugEnds(t *testing.T, bd *bed, dialer, told bool, bug func(e *Endpoint, c *chores)) {
 	t.Helper()
 	ab, ba := bd.ab, bd.back()
@@ -252,7 +252,7 @@ func bugEnds(t *testing.T, bd *bed, dialer, told bool, bug func(e *Endpoint, c *
 	}
 	before := broken.Stats()
 	bug(broken, open)
-	pass(2 * time.Second) // far below OutageLimit: the peer was told
+	pass(2 * time.Second) // far below OutageLimit, so the peer must have been told
 	if !told {
 		bd.heal()
 		bd.connect()
@@ -286,7 +286,7 @@ func bugEnds(t *testing.T, bd *bed, dialer, told bool, bug func(e *Endpoint, c *
 	require.Len(t, node.downCauses(), 1, "the new epoch lives")
 }
 
-// A message in the course of whose sending the session has a bug is told of once: by the error, or by its coming back.
+// If the session panics while it takes a message, the failure is reported exactly once: either by the send's error, or as undelivered.
 func TestABugWhileAMessageIsSentIsToldOnce(t *testing.T) {
 	for _, stored := range []bool{false, true} {
 		t.Run(fmt.Sprint("stored ", stored), func(t *testing.T) {
@@ -295,12 +295,12 @@ func TestABugWhileAMessageIsSentIsToldOnce(t *testing.T) {
 				for _, c := range bd.cables {
 					c.BlackHole(bothWays)
 				}
-				for i := range 3 { // these are the session's
+				for i := range 3 { // the session accepts these
 					require.NoError(t, bd.ab.TrySend(&Outgoing{Target: NewRef("x"), Type: NewRef("t"), Payload: []byte{byte(i)}}))
 				}
 				n := uint64(1)
 				if !stored {
-					n = 2 // as if the bug came before the session had noted it
+					n = 2 // as if the panic came before the session had counted the message
 				}
 				bd.ab.locked(func(time.Duration) {
 					bd.ab.crash.sending = bd.ab.s.Sent() + n - 1
@@ -315,7 +315,7 @@ func TestABugWhileAMessageIsSentIsToldOnce(t *testing.T) {
 	}
 }
 
-// A session that cannot even be closed gives no message back; that some are lost is said once.
+// A session that cannot even be closed cannot list its messages. One event reports that some were lost.
 func TestMessagesOfASessionThatIsGoneAreToldOf(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		bd := virtualBed(t, bedSpec{})
@@ -329,7 +329,7 @@ func TestMessagesOfASessionThatIsGoneAreToldOf(t *testing.T) {
 	})
 }
 
-// A goroutine of the node that nobody supervises does not end the process.
+// A panic in a goroutine that no actor supervises does not end the process.
 func TestPanicInAGoroutineOfTheNode(t *testing.T) {
 	g := newGround(t, railtest.KindPipe, 1)
 	node := launch(t, g, g.near)

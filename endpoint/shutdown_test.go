@@ -13,7 +13,7 @@ import (
 	"railyard/rma"
 )
 
-// virtualNodes starts two nodes that know nothing of each other. Each byte takes delay on its way.
+// virtualNodes starts two nodes that are not connected, on a network with the given one-way delay.
 func virtualNodes(t *testing.T, delay time.Duration) (a, b *peer, ground *ground) {
 	g := newGround(t, railtest.KindPipe, 2)
 	quiet := func(c *Config) { c.Links = noLinks }
@@ -39,7 +39,7 @@ func TestShutdownWithNobodyEver(t *testing.T) {
 	})
 }
 
-// What waits for a node that nobody has found is given back.
+// Messages that still wait for a first connection are reported as undelivered.
 func TestShutdownBeforeTheFirstDialSucceeds(t *testing.T) {
 	for name, fault := range map[string]func(cable){
 		"nobody listens": func(cable) {}, "cut": cable.Cut, "silent": func(c cable) { c.BlackHole(bothWays) },
@@ -70,8 +70,8 @@ func TestShutdownBeforeTheFirstDialSucceeds(t *testing.T) {
 	}
 }
 
-// While the first rail is asked for, shaken hands with, and while the second joins: with 200 ms a way that takes some
-// seconds, and each instant of it is a good one to leave, for either node and for both.
+// With a delay of 200 ms, finding the peer and joining two rails takes seconds. Either node, or both, may shut down at any moment of
+// that.
 func TestShutdownDuringHandshakes(t *testing.T) {
 	t.Parallel()
 	moments := fewer(40)
@@ -113,12 +113,12 @@ func leaveAt(t *testing.T, who string, at time.Duration) {
 	}
 	require.Less(t, time.Since(start), 5*time.Second, "nothing was open, at %s", at)
 	if who == "acceptor" {
-		done() // nobody is there to connect to
+		done() // there is no node left to connect to
 	}
 	if r := <-connected; r.err == nil {
 		select {
 		case <-r.e.Done():
-		case <-time.After(patience + time.Second): // OutageLimit, where the acceptor went before it had a rail to say so on
+		case <-time.After(patience + time.Second): // OutageLimit applies if the acceptor left before it had a rail for its goodbye
 			require.Fail(t, "the endpoint outlives its node or its peer", "at %s", at)
 		}
 	}
@@ -127,7 +127,7 @@ func leaveAt(t *testing.T, who string, at time.Duration) {
 	}
 }
 
-// A dialer whose first handshake has reached the acceptor when that leaves hears of it, and does not wait for its OutageLimit.
+// If the acceptor shuts down during the first handshake, the dialer learns of it and does not wait for its OutageLimit.
 func TestAnAcceptorThatLeavesDuringAHandshakeSaysSo(t *testing.T) {
 	t.Parallel()
 	told := 0
@@ -153,7 +153,7 @@ func TestAnAcceptorThatLeavesDuringAHandshakeSaysSo(t *testing.T) {
 			_, err := b.leaves(t, 10*time.Second)
 			require.NoError(t, err)
 			if !met {
-				done() // nobody is there to connect to
+				done() // there is no node left to connect to
 				require.Error(t, <-connected)
 				return
 			}
@@ -165,7 +165,7 @@ func TestAnAcceptorThatLeavesDuringAHandshakeSaysSo(t *testing.T) {
 	require.Greater(t, told, 10)
 }
 
-// Work that is open is finished first; whatever happens to a rail meanwhile.
+// Shutdown finishes the open work first, even if a rail fails meanwhile.
 func TestShutdownFinishesOpenWork(t *testing.T) {
 	for name, trouble := range map[string]func(bd *bed){
 		"calm":                  func(*bed) {},
@@ -214,7 +214,7 @@ func TestShutdownFinishesOpenWork(t *testing.T) {
 	}
 }
 
-// A silent peer is not waited for until the context ends: a quarter of it, and at least as long as silence may last unnoticed.
+// Shutdown waits for a silent peer for a quarter of its context's time, but at least as long as it can take to detect the silence.
 func TestShutdownBesideASilentPeer(t *testing.T) {
 	for _, c := range []struct{ limit, most time.Duration }{
 		{time.Second, time.Second}, {4 * time.Second, 2 * time.Second}, {time.Minute, 15 * time.Second},
@@ -235,7 +235,7 @@ func TestShutdownBesideASilentPeer(t *testing.T) {
 					open.add(bd.ab, bd.b, 5)
 					took, err := bd.a.leaves(t, c.limit)
 					require.Error(t, err, "ended: %v", bd.a.downCauses())
-					// Until both ends have noticed the silence, each at the ceiling of its limit and a beat, something may be heard.
+					// The wait starts only when both ends have detected the silence, which can take each the ceiling plus one heartbeat.
 					require.LessOrEqual(t, took, c.most+4*time.Second)
 					open.failed(rma.ErrShutdown)
 				})
@@ -244,7 +244,7 @@ func TestShutdownBesideASilentPeer(t *testing.T) {
 	}
 }
 
-// Idle rails that fell silent, and a generation that cannot be settled, are no reason to stay.
+// Shutdown does not wait for idle rails that have fallen silent, or for a generation that cannot be settled.
 func TestShutdownOfAnIdleNodeBesideASilentPeer(t *testing.T) {
 	for name, fault := range map[string]func(cable){"cut": cable.Cut, "silent": func(c cable) { c.BlackHole(bothWays) }} {
 		for _, since := range []time.Duration{0, time.Second, 10 * time.Second} {
@@ -292,7 +292,7 @@ func TestShutdownTwiceAtOnce(t *testing.T) {
 	})
 }
 
-// Both leave, at the same time or one a little later, with work open in both directions: both are done soon.
+// Both nodes shut down, together or shortly after each other, with work open in both directions. Both finish promptly.
 func TestShutdownBesideOneOfThePeer(t *testing.T) {
 	for _, later := range []time.Duration{0, time.Microsecond, time.Millisecond, 3 * time.Millisecond, 30 * time.Millisecond, 300 * time.Millisecond} {
 		t.Run(later.String(), func(t *testing.T) {
@@ -324,7 +324,7 @@ func TestShutdownBesideOneOfThePeer(t *testing.T) {
 	}
 }
 
-// An operation that goes through the endpoint's actor, which has not come to it yet, was accepted: Shutdown waits for it, and takes no other.
+// An operation that is still in the endpoint actor's mailbox counts as accepted. Shutdown waits for it, and refuses new ones.
 func TestShutdownWaitsForWhatTheActorHasNotSeen(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		hold, held := make(chan struct{}), false

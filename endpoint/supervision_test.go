@@ -18,7 +18,7 @@ import (
 	"railyard/wire"
 )
 
-// spy sees every message before an actor of ours does.
+// spy returns middleware that sees every message before the actor does.
 func spy(see func(message any)) func(*actor.Props) *actor.Props {
 	return func(p *actor.Props) *actor.Props {
 		return p.Configure(actor.WithReceiverMiddleware(func(next actor.ReceiverFunc) actor.ReceiverFunc {
@@ -30,7 +30,7 @@ func spy(see func(message any)) func(*actor.Props) *actor.Props {
 	}
 }
 
-// bomb panics at some messages of one type: at the nth, then at each nth after it, a few times in all.
+// bomb panics at every nth message of one type, a limited number of times.
 type bomb struct {
 	at    string
 	every int
@@ -46,7 +46,7 @@ func (b *bomb) see(message any) {
 	}
 }
 
-// hit counts one more, and panics where it is due.
+// hit counts a message, and panics if that is due.
 func (b *bomb) hit() {
 	b.mu.Lock()
 	b.seen++
@@ -68,12 +68,12 @@ func (b *bomb) count() int {
 	return b.went
 }
 
-// A bug in an actor costs a generation: nothing is lost or doubled, and the supervisor's event tells of it once.
+// A panic in a rail or transport actor closes one connection. No data is lost or duplicated, and the supervisor publishes one event.
 func TestPanicInAnActorCostsAGeneration(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		bomb *bomb
-		rail bool // in the rail's actor, else in the transport's
+		rail bool // panic in the rail actor, and not in the transport actor
 	}{
 		{name: "transport, at a put", bomb: &bomb{at: "*rail.Put", every: 20, times: 5}},
 		{name: "transport, at a cancel", bomb: &bomb{at: "*rail.Cancel", every: 3, times: 3}},
@@ -160,7 +160,7 @@ func TestEachTransportFailureIsOneSupervisorEvent(t *testing.T) {
 						told[fmt.Sprint(f.Rail, "/", f.Generation)]++
 					}
 				}
-				// A candidate that breaks before it takes its predecessor's place is a failure, and no death.
+				// A replacement connection that breaks before it takes over is a supervisor event, but no RailDown.
 				same := len(deaths) >= 5
 				for name, n := range deaths {
 					same = same && n == 1 && told[name] == 1
@@ -174,7 +174,7 @@ func TestEachTransportFailureIsOneSupervisorEvent(t *testing.T) {
 	})
 }
 
-// A policy of the user's own decides what becomes of a rail.
+// A custom supervision policy decides what happens to a failed rail.
 func TestPluggedPolicyDecides(t *testing.T) {
 	always := func(a supervision.Action) func(*Config) {
 		return func(c *Config) {
@@ -186,7 +186,7 @@ func TestPluggedPolicyDecides(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
 		bedOf := func(t *testing.T, a supervision.Action) *bed {
 			bd := newBed(t, kind, bedSpec{both: func(c *Config) { c.Health = patientHealth }, a: always(a)})
-			bd.b.drain = 100 * time.Millisecond // a's endpoint may end, and then settles nothing with b
+			bd.b.drain = 100 * time.Millisecond // a's endpoint may end, and then acknowledges nothing more
 			return bd
 		}
 		t.Run("stop", func(t *testing.T) {
@@ -207,7 +207,7 @@ func TestPluggedPolicyDecides(t *testing.T) {
 			bd.works()
 			require.Empty(t, bd.a.events.of(rail.RailRejoined))
 			require.Empty(t, bd.a.events.of(rail.RailGaveUp))
-			if kind == rail.KindTCP { // its card's link comes up: that is the hint it waits for
+			if kind == rail.KindTCP { // the rail waits for its NIC's link to come up
 				bd.ab.root.Send(bd.ab.PID(), &rail.LinkChanged{Up: true, Addresses: []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1})}})
 				bd.allUp()
 			}
@@ -224,7 +224,7 @@ func TestPluggedPolicyDecides(t *testing.T) {
 	})
 }
 
-// works uses what is left of the rails: a flush goes over every one that is thought to be there.
+// works exercises the remaining rails. A flush uses every rail that is believed to be up.
 func (bd *bed) works() {
 	bd.t.Helper()
 	region := bd.b.register(bd.t, 4<<20, rma.RemoteWrite)
@@ -233,7 +233,7 @@ func (bd *bed) works() {
 	require.NoError(bd.t, bd.ab.Put(ctx, region.Key(), 0, make([]byte, 4<<20)))
 }
 
-// offered counts the messages of operations to transports.
+// offered counts the messages by which operations reach transport actors.
 type offered struct {
 	mu      sync.Mutex
 	puts    map[offer]int
@@ -257,7 +257,7 @@ func (o *offered) see(message any) {
 	}
 }
 
-// of counts how many lanes each operation was offered to; it fails the test where a lane was told twice.
+// of returns how many lanes each operation was offered to. It fails the test if a lane got the same operation twice.
 func (o *offered) of(t testing.TB, told map[offer]int) map[any]int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -269,7 +269,7 @@ func (o *offered) of(t testing.TB, told map[offer]int) map[any]int {
 	return lanes
 }
 
-// One message an operation and lane where several lanes may share it, and never one a chunk.
+// A striped operation costs one message for each lane, and not one for each chunk.
 func TestOneMessagePerOperationAndLane(t *testing.T) {
 	virtually(t, func(t *testing.T) { // on a real clock, a busy machine can make the scheduler set a lane aside
 		seen := &offered{puts: make(map[offer]int), cancels: make(map[offer]int)}

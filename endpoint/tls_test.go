@@ -39,7 +39,7 @@ func nodeTLS(t testing.TB, a *certs.Authority, names ...string) *tls.Config {
 	return cfg
 }
 
-// expired has a certificate that is of yesterday.
+// expired returns a configuration whose certificate expired yesterday.
 func expired(t testing.TB, a *certs.Authority) *tls.Config {
 	cfg := nodeTLS(t, a, "127.0.0.1")
 	leaf, err := a.Issue(certs.Request{Names: []string{"127.0.0.1"}, For: -time.Hour})
@@ -48,20 +48,20 @@ func expired(t testing.TB, a *certs.Authority) *tls.Config {
 	return cfg
 }
 
-// nameless shows no certificate to those it dials, though it has one for those who dial it.
+// nameless returns a configuration that has a server certificate, but presents none as a client.
 func nameless(t testing.TB, a *certs.Authority) *tls.Config {
 	cfg := nodeTLS(t, a, "127.0.0.1")
 	cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &tls.Certificate{}, nil }
 	return cfg
 }
 
-// says waits for a line, of level warn at least, with the words in its text or error.
+// says waits for a log line of at least warning level that has the words in its text or error.
 func says(t testing.TB, whose string, logs *observer.ObservedLogs, words string) {
 	t.Helper()
 	eventually(t, whose+" log says "+words, func() (bool, any) { return said(logs, words) })
 }
 
-// said tells whether there is such a line, or gives those that there are.
+// said reports whether there is such a line. It also returns the lines, for a failure message.
 func said(logs *observer.ObservedLogs, words string) (bool, any) {
 	var seen []string
 	for _, l := range logs.All() {
@@ -79,15 +79,15 @@ func said(logs *observer.ObservedLogs, words string) (bool, any) {
 	return false, seen
 }
 
-// refusal is what both sides have to say of a dialer that is not let in, or does not want to be.
+// refusal is what each side must report when a connection is refused.
 type refusal struct {
-	fails    string // in what its Connect says
-	refusing string // in the acceptor's log
+	fails    string // expected in the error of the dialer's Connect
+	refusing string // expected in the acceptor's log
 	logs     *observer.ObservedLogs
 }
 
-// refuses connects, for a moment each time, until both have said so: on a busy machine a refusal may need longer, and a connection that
-// is reset may lose its last words.
+// refuses repeats short connection attempts until both sides have reported the refusal. One attempt may not be enough, because the
+// machine may be busy, or a reset may overtake the TLS alert.
 func (r refusal) refuses(t testing.TB, from *peer, address string) {
 	t.Helper()
 	heard := false
@@ -102,15 +102,15 @@ func (r refusal) refuses(t testing.TB, from *peer, address string) {
 	})
 }
 
-// Whoever is not to be let in is told so, both logs say why, and the node and the talk that it has go on as they were.
+// A dialer without a valid certificate is refused, both ends log why, and the node's existing traffic is unaffected.
 func TestTLSRefuses(t *testing.T) {
 	t.Parallel()
 	good := authority(t)
 	for _, c := range []struct {
 		name     string
-		a        func(t testing.TB) *tls.Config // of the newcomer, who dials; nil: it has none
-		fails    string                         // in what its Connect says
-		refusing string                         // in b's log
+		a        func(t testing.TB) *tls.Config // the dialer's configuration, or nil for no TLS
+		fails    string                         // expected in the error of its Connect
+		refusing string                         // expected in b's log
 	}{
 		{"a certificate of another authority", func(t testing.TB) *tls.Config {
 			cfg := nodeTLS(t, authority(t), "127.0.0.1")
@@ -150,14 +150,14 @@ func TestTLSRefuses(t *testing.T) {
 	}
 }
 
-// A dialer judges as strictly: it does not talk to a node whose certificate will not do, or that has none.
+// A dialer is just as strict: it refuses an acceptor whose certificate is invalid or missing.
 func TestTLSDialerRefuses(t *testing.T) {
 	t.Parallel()
 	good := authority(t)
 	for name, c := range map[string]struct {
 		b        func(t testing.TB) *tls.Config
 		fails    string
-		refusing string // in b's log
+		refusing string // expected in b's log
 	}{
 		"a certificate of another authority": {func(t testing.TB) *tls.Config { return nodeTLS(t, authority(t), "127.0.0.1") },
 			"certificate signed by unknown authority", "remote error: tls"},
@@ -179,7 +179,7 @@ func TestTLSDialerRefuses(t *testing.T) {
 	}
 }
 
-// Nodes that are being given TLS, one after the other, stay connected to those that have none yet.
+// During a rolling introduction of TLS, nodes that have it stay connected to those that do not yet.
 func TestTLSMayComeLater(t *testing.T) {
 	good := authority(t)
 	for name, has := range map[string][2]bool{"the dialer has it": {true, false}, "the acceptor has it": {false, true}} {
@@ -198,8 +198,8 @@ func TestTLSMayComeLater(t *testing.T) {
 	}
 }
 
-// A relay that rewrites the first greeting, so that neither side knows that the other has TLS, opens no plain rail: not where TLS is
-// required, and not for a session that has it.
+// A relay removes the TLS offer from the first challenge. No plaintext rail results if TLS is required, or if the session already uses
+// it.
 func TestTLSDowngradeIsRefused(t *testing.T) {
 	g := newGround(t, rail.KindTCP, 1)
 	g.tls = nodeTLS(t, authority(t), "127.0.0.1")
@@ -219,8 +219,8 @@ func TestTLSDowngradeIsRefused(t *testing.T) {
 	says(t, "b's", seen, "plaintext rail to a node that requires TLS")
 }
 
-// Two nodes that would take plain rails, and both have TLS, are not kept plain by such a relay: the hello says what the greeting should have
-// said. Nor is one that insists. Both logs say it, and who talks to the node by TLS goes on.
+// The same relay also fails between two nodes for which TLS is optional, because the hello still shows the dialer's offer. Both ends log
+// the attempt, and the node's other TLS peers are unaffected.
 func TestTLSDowngradeIsToldByBoth(t *testing.T) {
 	for name, c := range map[string]struct {
 		insists bool
@@ -238,7 +238,7 @@ func TestTLSDowngradeIsToldByBoth(t *testing.T) {
 			b := launch(t, g, []rail.Binding{rail.TCP("127.0.0.1:0", rail.Advertised(relay.Addr().String()))}, observeB,
 				func(cfg *Config) { cfg.RequireTLS = c.insists })
 			go relay.run(b.Listening()[0].Address)
-			peer := launch(t, g, []rail.Binding{rail.TCP("127.0.0.1:0")}) // it insists, so that the relay does not matter
+			peer := launch(t, g, []rail.Binding{rail.TCP("127.0.0.1:0")}) // it requires TLS, so it ignores the missing offer
 			steady := connectTo(t, peer, b.Address())
 			a := launch(t, g, g.near, observeA, func(cfg *Config) { cfg.RequireTLS, cfg.OutageLimit = false, 2*time.Second })
 			_, err := a.Connect(context.Background(), b.Address())
@@ -266,7 +266,7 @@ func stripper(t testing.TB) *strippingRelay {
 	return &strippingRelay{Listener: l, t: t}
 }
 
-// run relays until the listener closes, and takes the features out of each acceptor's greeting.
+// run relays connections until the listener closes, and removes the features from each challenge.
 func (r *strippingRelay) run(target string) {
 	for {
 		near, err := r.Accept()
@@ -301,7 +301,7 @@ func (r *strippingRelay) run(target string) {
 	}
 }
 
-// A join that was seen on one encrypted connection is worth nothing on another, though its sender has a good certificate.
+// A hello that was recorded on one TLS connection is refused on another, even from a client with a valid certificate.
 func TestTLSReplayedJoinIsRefused(t *testing.T) {
 	g := newGround(t, rail.KindTCP, 1)
 	g.tls = nodeTLS(t, authority(t), "127.0.0.1")
@@ -330,7 +330,7 @@ func TestTLSReplayedJoinIsRefused(t *testing.T) {
 	require.Zero(t, hungUp(t, again))
 	says(t, "b's", seen, "does not echo the challenge")
 
-	fresh, other := open() // the nonce of this connection, and the proof of another one
+	fresh, other := open() // use this connection's nonce, but the other connection's key
 	hello.Challenge = other.challenge.GetNonce()
 	hello.Mac = session.HelloProof(greeted.channel.proof(key), other.challenge, hello)
 	say(t, fresh, wire.KindHello, hello)
@@ -340,7 +340,7 @@ func TestTLSReplayedJoinIsRefused(t *testing.T) {
 	require.NoError(t, steady.Put(t.Context(), region.Key(), 0, []byte("lives on")))
 }
 
-// What is written over an encrypted rail is not on the wire: the cable sees no run of it.
+// The bytes of a put on an encrypted rail do not appear on the cable.
 func TestTLSHidesWhatIsWritten(t *testing.T) {
 	for kind, visible := range map[string]bool{rail.KindTCP: true, kindTLS: false} {
 		bd := newBed(t, kind, bedSpec{rails: 1})
@@ -353,7 +353,7 @@ func TestTLSHidesWhatIsWritten(t *testing.T) {
 	}
 }
 
-// Rails that cannot be encrypted are no use beside RequireTLS: the node says so instead of coming up without any.
+// With RequireTLS, a transport that cannot be encrypted makes Start fail. Otherwise the node would run without usable rails.
 func TestRequireTLSRefusesKindsThatCannotBeEncrypted(t *testing.T) {
 	tlsConfig := nodeTLS(t, authority(t), "127.0.0.1")
 	g := newGround(t, railtest.KindPipe, 1)
@@ -374,7 +374,7 @@ func TestRequireTLSRefusesKindsThatCannotBeEncrypted(t *testing.T) {
 	require.NoError(t, m.Shutdown(t.Context()))
 }
 
-// A node that anybody may reach and join says so once, naming the first such rail; one on loopback does not, nor one with a secret or TLS.
+// A node that any host could join warns once, and names the first such listener. A node on loopback, or with a secret or TLS, does not.
 func TestOpenRailsAreWarnedOf(t *testing.T) {
 	for name, c := range map[string]struct {
 		rails []string

@@ -24,11 +24,10 @@ import (
 	"railyard/wire"
 )
 
-// This file: a peer of version 1 as it was before any feature was added. What it says is recorded in testdata/version1, byte by byte, and
-// what it proves is computed here, by nothing that the package itself uses. Nodes are restarted one by one when they are given a
-// new program: each must talk to it.
+// This file tests against a peer of wire version 1 without any features, as a node meets during a rolling upgrade. Its frames are
+// recorded in testdata/version1, and its proofs are computed here, independently of the production code.
 
-// recorded gives a frame of that peer.
+// recorded returns the bytes of a recorded frame.
 func recorded(t testing.TB, name string) []byte {
 	t.Helper()
 	text, err := os.ReadFile("testdata/version1/" + name + ".hex")
@@ -38,14 +37,14 @@ func recorded(t testing.TB, name string) []byte {
 	return b
 }
 
-// as reads a recorded handshake frame.
+// as decodes a recorded handshake frame.
 func as[M proto.Message](t testing.TB, name string, k wire.Kind, m M) M {
 	t.Helper()
 	require.NoError(t, wire.ReadHandshake(strings.NewReader(string(recorded(t, name))), k, m))
 	return m
 }
 
-// elder makes the proofs of version 1.
+// elder computes the proofs of version 1.
 type elder struct{ key []byte }
 
 func newElder(secret, session []byte) elder {
@@ -62,7 +61,7 @@ func elderField(b []byte) []byte { return append(elderNumber(uint64(len(b))), b.
 
 func elderNumber(n uint64) []byte { return binary.LittleEndian.AppendUint64(nil, n) }
 
-// proof is what a frame of a role proves; the frame's own fields are behind what all of them have in common.
+// proof returns the proof for a role. It covers the fields that all frames share, and then the frame's own.
 func (e elder) proof(role string, c *wire.Challenge, h *wire.Hello, own ...[]byte) []byte {
 	var all []byte
 	for _, f := range [][]byte{[]byte(role), c.GetNonce(), h.GetNonce(), []byte(h.GetNode()), h.GetIncarnation(),
@@ -82,7 +81,7 @@ func (e elder) proof(role string, c *wire.Challenge, h *wire.Hello, own ...[]byt
 	return elderMAC(e.key, all)
 }
 
-// Nothing of these tests has fenced generations: the list is empty.
+// noneFenced is the encoding of an empty list of fenced generations, which is all that these tests need.
 var noneFenced = elderNumber(0)
 
 func (e elder) hello(c *wire.Challenge, h *wire.Hello) []byte {
@@ -102,7 +101,7 @@ func (e elder) confirm(c *wire.Challenge, h *wire.Hello) []byte {
 	return e.proof("confirm", c, h, noneFenced)
 }
 
-// What was recorded is read, and what is said with the same content are the same bytes.
+// The recorded frames decode, and the same content encodes to the same bytes.
 func TestFramesOfVersion1(t *testing.T) {
 	for name, x := range map[string]struct {
 		kind wire.Kind
@@ -127,7 +126,7 @@ func TestFramesOfVersion1(t *testing.T) {
 	require.Equal(t, e.answer(c, h, a), session.AnswerProof(e.key, c, h, a))
 }
 
-// A dialer of version 1 opens a session, and a message of its arrives and is acknowledged.
+// A dialer of version 1 opens a session, and its message is delivered and acknowledged.
 func TestADialerOfVersion1IsServed(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
 		bd := secretBed(t, kind)
@@ -151,7 +150,7 @@ func TestADialerOfVersion1IsServed(t *testing.T) {
 	})
 }
 
-// heardAck reads frames, all of them such as version 1 knows, until one acknowledges something.
+// heardAck reads frames until one acknowledges something. All of them must exist in version 1.
 func heardAck(t *testing.T, conn rail.Conn) {
 	t.Helper()
 	for {
@@ -182,7 +181,7 @@ func readFull(t *testing.T, conn rail.Conn, b []byte) {
 	}
 }
 
-// An acceptor of version 1 is dialed, and told nothing that it does not know.
+// This node dials an acceptor of version 1, and sends it nothing that it would not understand.
 func TestAnAcceptorOfVersion1IsDialed(t *testing.T) {
 	g := newGround(t, railtest.KindPipe, 1)
 	ears, err := g.kinds[railtest.KindPipe].Listen(t.Context(), g.far[0])
@@ -201,13 +200,13 @@ func TestAnAcceptorOfVersion1IsDialed(t *testing.T) {
 	require.NoError(t, ears.Close())
 }
 
-// elderWords are what an acceptor of version 1 says.
+// elderWords are the frames that an acceptor of version 1 sends.
 type elderWords struct {
 	challenge *wire.Challenge
 	answer    *wire.Answer
 }
 
-// accept answers whoever asks who is there, shakes hands once, and hears a message.
+// accept serves connections that only read the challenge, then completes one handshake and reads a message.
 func (w *elderWords) accept(ears rail.Listener) error {
 	w.challenge.Node = ears.Addr()
 	for {
@@ -231,7 +230,7 @@ func (w *elderWords) accept(ears rail.Listener) error {
 			conn.Close()
 			return err
 		}
-		conn.Close() // it only asked
+		conn.Close() // the dialer only wanted the challenge
 	}
 }
 

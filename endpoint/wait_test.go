@@ -13,7 +13,7 @@ import (
 	"railyard/rma"
 )
 
-// deaf is a host whose connection's reader does not come back from the first message that it delivers until it is let go.
+// deaf is a Host that blocks the connection's reader in its first delivery, until it is released.
 type deaf struct {
 	Host
 	once       sync.Once
@@ -57,7 +57,7 @@ func TestWaitEndsWithItsContext(t *testing.T) {
 	require.Eventually(t, op.Finished, 10*time.Second, time.Millisecond)
 }
 
-// A put may end at the moment at which its context does: then that is how it ended, and nobody is told that it goes on.
+// If a put completes just as its context ends, the caller gets its real result, and not an error that says that it continues.
 func TestAPutEndsAsItsContextDoes(t *testing.T) {
 	near, far := startNode(t, 1), startNode(t, 1)
 	e := connect(t, near, far)
@@ -73,7 +73,7 @@ func TestAPutEndsAsItsContextDoes(t *testing.T) {
 	}
 }
 
-// Some wait for puts at once, others send messages and take puts back: everybody gets what is theirs.
+// Concurrent callers wait for puts, send messages and cancel puts, and each gets its own result.
 func TestConcurrentPutsMessagesAndCancels(t *testing.T) {
 	near, far := startNode(t, 2), startNode(t, 2)
 	e := connect(t, near, far)
