@@ -1,0 +1,28 @@
+package hostapi
+
+import (
+	"railyard/internal/feature"
+	"railyard/internal/outbound"
+)
+
+// Endpoint is an *endpoint.Endpoint as its node sees it. It is safe for concurrent use.
+type Endpoint interface {
+	// Has reports whether both nodes have the features.
+	Has(feature.Set) bool
+	// Send sends in this session without waiting; it fails once the endpoint has ended. If a Patient message was sent while the rails are
+	// behind, caughtUp is closed when they no longer are. The sender should wait for that, for at most outbound.MaxPause.
+	Send(*outbound.Message) (caughtUp <-chan struct{}, err error)
+
+	// Consumed returns n bytes of the window to the peer.
+	Consumed(n uint64)
+	// ReturnMark sends the payload of a credit mark back to the peer.
+	ReturnMark(payload []byte)
+	// ReportTotal tells a peer without credit marks how many bytes of its messages an actor has processed in this session.
+	ReportTotal(target string, processed uint64)
+	// ReportStep returns after how many bytes an actor's progress is worth reporting.
+	ReportStep() uint64
+}
+
+// Of returns the node's view of e, which must be an *endpoint.Endpoint. Package endpoint sets it when it is initialized, since any exported
+// way there would be public.
+var Of func(e outbound.Owner) Endpoint

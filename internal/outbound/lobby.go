@@ -1,0 +1,233 @@
+package outbound
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"railyard/rma"
+)
+
+// LobbyConfig is what a Lobby is made of.
+type LobbyConfig struct {
+	Budget *Budget
+	// Window is this node's own, in bytes. A peer's is not known before the handshake, so each backlog may take half of this one.
+	Window uint64
+	// MaxRoutes is how many routes the lobby keeps before it evicts idle ones.
+	MaxRoutes int
+	// NodeAt returns the node that the address book has for an address, or "".
+	NodeAt func(address string) string
+}
+
+// Lobby holds the messages that wait for a session, in one backlog for each address.
+//
+// A backlog has one resolver: the caller's task that connects to the address. Send says when to start it. It reports each attempt
+// (BeginAttempt, then Identified or AttemptFailed), and its result (Link and TakeReady, or GiveUp). It repeats until Resolved lets it end.
+type Lobby struct {
+	cfg LobbyConfig
+	// version changes whenever a backlog may have come to concern another outbox. Senders read it without the lock; see Route.Direct.
+	version atomic.Uint64
+	serial  uint64 // puts messages, connection attempts and links into one order
+	closed  bool
+	changed bool
+
+	backlogged []*Route // the routes that have messages, by Route.index
+	table      routeTable
+}
+
+// NewLobby returns an empty lobby.
+func NewLobby(cfg LobbyConfig) *Lobby {
+	return &Lobby{cfg: cfg, table: routeTable{byAddress: make(map[string]*Route)}}
+}
+
+// backlog is one route's messages, oldest first.
+type backlog struct {
+	messages []*Accepted
+	targets  []string          // the keys of oldest
+	oldest   map[string]uint64 // by target, the serial of its first message
+	bytes    uint64
+}
+
+func (b *backlog) add(a *Accepted) {
+	if b.oldest == nil {
+		b.oldest = make(map[string]uint64)
+	}
+	if b.oldest[a.Target.S] == 0 {
+		b.oldest[a.Target.S], b.targets = a.serial, append(b.targets, a.Target.S)
+	}
+	b.messages = append(b.messages, a)
+	b.bytes += a.Cost()
+}
+
+// Placement says where a message goes, and what the caller has to do for it.
+type Placement struct {
+	// Outbox is the one that the route leads to, or nil. If Held is nil, the caller sends the message to it.
+	Outbox *Outbox
+	// Held is the lobby's copy. If Outbox is set too, the caller passes it to [Outbox.TakeTicket] before it releases the lobby's lock.
+	Held *Accepted
+	// Resolve, if not nil, is the route whose resolver the caller must start.
+	Resolve *Route
+}
+
+// Send adds a message to the route's backlog, unless an outbox can take it right away. If the backlog is full, the error wraps
+// rma.ErrWindowFull, and the sender may try again after the next change (see Changed).
+func (l *Lobby) Send(now time.Duration, r *Route, m *Message) (Placement, error) {
+	r = l.table.restore(r)
+	o := r.Outbox()
+	if o != nil && !l.holds(now, o, m.Target.S) {
+		return Placement{Outbox: o}, nil
+	}
+	a, err := l.accept(r, m)
+	if err != nil {
+		return Placement{}, err
+	}
+	a.serial = l.nextSerial()
+	if len(r.backlog.messages) == 0 {
+		r.index, l.backlogged = len(l.backlogged), append(l.backlogged, r)
+		l.invalidate()
+	}
+	r.backlog.add(a)
+	p := Placement{Outbox: o, Held: a}
+	if !r.resolving {
+		r.resolving, r.failed, r.usedAt = true, 0, now
+		p.Resolve = r
+	}
+	return p, nil
+}
+
+// accept copies a message for the route's backlog. An empty backlog takes a message of any size.
+func (l *Lobby) accept(r *Route, m *Message) (*Accepted, error) {
+	switch waiting := r.backlog.bytes; {
+	case l.closed:
+		return nil, fmt.Errorf("message to %s: %w", r.address, rma.ErrShutdown)
+	case waiting == 0 || waiting+m.Cost() <= l.cfg.Window/2:
+		return m.accept(r.address), nil
+	case m.System || m.Overflow:
+		return l.cfg.Budget.accept(m, r.address)
+	default:
+		return nil, fmt.Errorf("%d bytes of messages are already waiting for a connection to %s: %w", waiting, r.address, rma.ErrWindowFull)
+	}
+}
+
+// take removes the matching messages from a route's backlog and returns them.
+func (l *Lobby) take(r *Route, match func(*Accepted) bool) (taken []*Accepted) {
+	all := r.backlog.messages
+	r.backlog = backlog{}
+	for _, a := range all {
+		if match(a) {
+			taken = append(taken, a)
+		} else {
+			r.backlog.add(a)
+		}
+	}
+	if len(taken) == 0 {
+		return nil
+	}
+	l.changed = true
+	if len(taken) == len(all) {
+		end := len(l.backlogged) - 1
+		last := l.backlogged[end]
+		last.index, l.backlogged[r.index] = r.index, last
+		l.backlogged = slices.Delete(l.backlogged, end, end+1)
+	}
+	return taken
+}
+
+func (l *Lobby) nextSerial() uint64 {
+	l.serial++
+	return l.serial
+}
+
+// invalidate sends all senders through the lobby again, until each has found that no backlog concerns its outbox.
+func (l *Lobby) invalidate() {
+	l.version.Add(1)
+	l.changed = true
+}
+
+// Changed reports whether anything has happened since its last call that could end a wait for the lobby.
+func (l *Lobby) Changed() bool {
+	changed := l.changed
+	l.changed = false
+	return changed
+}
+
+// BeginAttempt numbers an attempt to connect a route. It also returns the node that last answered at the address, or "".
+func (l *Lobby) BeginAttempt(r *Route) (attempt uint64, node string) { return l.nextSerial(), r.node }
+
+// Identified records which node answers at the route's address. self says that it is this node.
+func (l *Lobby) Identified(r *Route, node string, self bool) {
+	r.node, r.self = node, self
+	l.invalidate()
+}
+
+// AttemptFailed records that no node answered an attempt of the route's resolver.
+func (l *Lobby) AttemptFailed(r *Route, attempt uint64) {
+	r.failed, l.changed = attempt, true
+}
+
+// Link makes a route lead to an outbox whose session is up. It returns the route that has changed, whose resolver should stop pausing
+// between attempts, or nil.
+func (l *Lobby) Link(now time.Duration, r *Route, o *Outbox) *Route {
+	r = l.table.restore(r)
+	if r.to.Load() == o || o.Stopped() {
+		return nil
+	}
+	if o.link.serial == 0 {
+		o.link.serial, o.link.at = l.nextSerial(), now
+	}
+	l.invalidate()
+	r.node, r.self = o.address, false
+	r.to.Store(o)
+	return r
+}
+
+// GiveUp removes the messages that were in the route's backlog when a failed attempt began, for the caller to report. Later ones deserve an
+// attempt of their own.
+func (l *Lobby) GiveUp(r *Route, attempt uint64) []*Accepted {
+	taken := l.take(r, func(a *Accepted) bool { return a.serial <= attempt })
+	for _, a := range taken {
+		l.cfg.Budget.release(a)
+	}
+	return taken
+}
+
+// GiveUpUnlinked empties the backlog of every route that leads to no outbox. It returns their messages for the caller to report.
+func (l *Lobby) GiveUpUnlinked() (taken []*Accepted) {
+	for _, r := range l.Backlogged() {
+		if r.Outbox() == nil {
+			taken = append(taken, l.GiveUp(r, math.MaxUint64)...)
+		}
+	}
+	return taken
+}
+
+// Resolved reports whether the route's backlog is empty. If so, its resolver must end, and the next message starts a new one.
+func (l *Lobby) Resolved(now time.Duration, r *Route) bool {
+	if len(r.backlog.messages) > 0 {
+		return false
+	}
+	r.resolving, r.usedAt = false, now
+	if r.self { // a name of this node may later move to another
+		r.node, r.self = "", false
+	}
+	return true
+}
+
+// Close refuses further messages that would need a backlog.
+func (l *Lobby) Close() { l.closed, l.changed = true, true }
+
+// Empty reports whether no route has a backlog.
+func (l *Lobby) Empty() bool { return len(l.backlogged) == 0 }
+
+// Backlogged returns the routes that have a backlog.
+func (l *Lobby) Backlogged() []*Route { return slices.Clone(l.backlogged) }
+
+// Serial returns the present point in the lobby's order, for Pending.
+func (l *Lobby) Serial() uint64 { return l.serial }
+
+// Pending reports whether the route's backlog still has a message that it had when Serial returned serial.
+func (l *Lobby) Pending(r *Route, serial uint64) bool {
+	return len(r.backlog.messages) > 0 && r.backlog.messages[0].serial <= serial
+}

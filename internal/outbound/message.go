@@ -1,0 +1,76 @@
+package outbound
+
+import (
+	"bytes"
+	"sync/atomic"
+
+	"railyard/endpoint/session"
+	"railyard/wire"
+)
+
+// Message is a message to a remote actor. It belongs to its sender, who may reuse it as soon as the call that was given it has a result.
+type Message struct {
+	// Sender is zero if the message has none.
+	Target, Sender, Type Name
+	Headers, Payload     []byte
+	// System messages need no credit.
+	System bool
+	// Lent means that Payload is one of the session's large buffers, which the sender gives up.
+	Lent bool
+	// Overflow means that the sender cannot wait: without credit, the message is charged to the Budget.
+	Overflow bool
+	// Patient means that the sender is willing to pause while the rails are behind.
+	Patient bool
+	// Receipt may be nil.
+	Receipt *Receipt
+}
+
+// Cost returns how many bytes of the peer's window the message takes.
+func (m *Message) Cost() uint64 {
+	return uint64(len(m.Payload) + len(m.Headers) + session.MessageOverhead)
+}
+
+// encode fills in the session's form of the message.
+func (m *Message) encode(s *session.Session, msg *session.Message) {
+	size := len(m.Payload)
+	msg.Target, msg.Sender, msg.Type = m.Target.resolve(s, size), m.Sender.resolve(s, size), m.Type.resolve(s, size)
+	msg.System, msg.Headers, msg.Payload, msg.Lent = m.System, m.Headers, m.Payload, m.Lent
+}
+
+// Accepted is a copy of a message whose sender has been told that it will be sent, and that no session has taken yet.
+type Accepted struct {
+	Message
+	// Address is where the message was sent.
+	Address string
+
+	budgeted uint64 // bytes of the Budget that it holds
+	serial   uint64 // its place in the lobby's order
+	// A ticket makes a flush in the issuer's session wait for the message while that is in the lobby.
+	ticket session.Ticket
+	issuer *Outbox
+}
+
+// Issuer returns the outbox whose flushes still wait for a message that has left the lobby, or nil. See [Outbox.DropTicket].
+func (a *Accepted) Issuer() *Outbox { return a.issuer }
+
+// accept copies the message, so that it outlives its sender's call.
+func (m *Message) accept(address string) *Accepted {
+	a := &Accepted{Message: *m, Address: address}
+	a.Headers = bytes.Clone(m.Headers)
+	if !m.Lent || len(m.Payload) <= wire.MaxInline {
+		a.Payload = bytes.Clone(m.Payload)
+	}
+	return a
+}
+
+// Receipt records which outbox, and so which session, first accepted a message. Any goroutine may read it.
+type Receipt struct{ by atomic.Pointer[Outbox] }
+
+// Outbox returns nil until an outbox has accepted the message.
+func (r *Receipt) Outbox() *Outbox { return r.by.Load() }
+
+func (r *Receipt) sign(o *Outbox) {
+	if r != nil {
+		r.by.CompareAndSwap(nil, o)
+	}
+}

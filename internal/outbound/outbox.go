@@ -1,0 +1,325 @@
+package outbound
+
+import (
+	"container/list"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"railyard/endpoint/session"
+	"railyard/rma"
+)
+
+// ErrStopped means that the outbox's session is ending. The message was not sent, and may be tried in the next session.
+var ErrStopped = errors.New("endpoint: closed")
+
+// Owner is the caller's object behind an Outbox or a Route.
+type Owner interface {
+	// Address returns the address in the peer's PIDs for an outbox, and the address that senders use for a route.
+	Address() string
+}
+
+// Config is what an Outbox is made of.
+type Config struct {
+	Owner   Owner
+	Session *session.Session
+	Budget  *Budget
+	// Totals is set if a peer without credit marks reports running totals instead. With neither, only the window limits a target.
+	Totals bool
+}
+
+// Outbox passes messages to one session as the peer's credit allows, and queues those that have to wait.
+//
+//	running ──Drain──▶ draining ──Stop──▶ stopped ──Abandon──▶ empty
+//
+// Draining may be skipped. Only Stopped and Owner may be called without the session's lock. After any other call, the caller carries out the
+// session's effects and checks Deadline.
+type Outbox struct {
+	s       *session.Session
+	budget  *Budget
+	owner   Owner
+	address string
+	link    link // Owner: the lobby's lock
+
+	draining bool
+	stopped  atomic.Bool
+	cause    error // set with stopped
+
+	credit   credit
+	queues   queues
+	priority priority
+	full     uint64 // sends that found no credit
+
+	// refused holds accepted messages that the session rejected because it is ending. Abandon returns them.
+	refused []*entry
+	// watched lists the waiters that want to hear when their target stalls. Tick checks them at reviewAt.
+	watched  list.List
+	reviewAt time.Duration
+	// unverified holds, by address, the notifications that wait for AddressChecked.
+	unverified map[string][]*Notification
+}
+
+// NewOutbox returns an empty outbox.
+func NewOutbox(cfg Config) *Outbox {
+	return &Outbox{s: cfg.Session, budget: cfg.Budget, owner: cfg.Owner, address: cfg.Owner.Address(), credit: credit{useTotals: cfg.Totals}}
+}
+
+// Owner returns Config.Owner.
+func (o *Outbox) Owner() Owner { return o.owner }
+
+// MaxPause bounds how long a Patient sender pauses after its message was taken.
+const MaxPause = 10 * time.Millisecond
+
+// Send passes a message to the session if it has credit. Without credit it returns an error that wraps rma.ErrWindowFull, unless the
+// message is marked Overflow and fits the budget. pause asks the sender to wait for the session's next Room effect, or MaxPause.
+func (o *Outbox) Send(now time.Duration, m *Message) (pause bool, err error) {
+	if o.stopped.Load() {
+		return false, ErrStopped
+	}
+	err = o.admit(now, m, session.Ticket{})
+	if err == nil {
+		return m.Patient && o.s.Ahead(m.Target.Cache.name), nil
+	}
+	if !m.Overflow || !errors.Is(err, rma.ErrWindowFull) {
+		return false, err
+	}
+	a, err := o.budget.accept(m, o.address)
+	if err == nil {
+		o.pushAccepted(now, a, o.s.TakeTicket())
+	}
+	return false, err
+}
+
+// admit passes a message to the session. If the message has to wait, the error wraps rma.ErrWindowFull.
+func (o *Outbox) admit(now time.Duration, m *Message, ticket session.Ticket) error {
+	if !m.System {
+		m.Target.Cache.bind(o.s)
+		if why := o.obstacle(&m.Target, m.Cost()); why != nil {
+			return o.refusal(m, why)
+		}
+	}
+	return o.transmit(now, m, ticket)
+}
+
+// refusal returns the error for a message that has met an obstacle. Errors that waiting cannot cure come first.
+func (o *Outbox) refusal(m *Message, why error) error {
+	var msg session.Message
+	m.encode(o.s, &msg)
+	if err := o.s.Check(&msg); err != nil {
+		return err
+	}
+	if o.draining {
+		return fmt.Errorf("message to %s: %w", m.Target.S, rma.ErrShutdown)
+	}
+	o.full++
+	return fmt.Errorf("message of %d bytes to %s: %w: %w", len(m.Payload), m.Target.S, why, rma.ErrWindowFull)
+}
+
+// transmit passes a message to the session and charges its target.
+func (o *Outbox) transmit(now time.Duration, m *Message, ticket session.Ticket) error {
+	var msg session.Message // filled in place, because a composite literal would be built and then copied
+	m.encode(o.s, &msg)
+	msg.Ticket = ticket
+	if err := o.s.Send(now, &msg); err != nil {
+		return err
+	}
+	m.Receipt.sign(o)
+	if !m.System {
+		o.credit.charge(now, o.s, &m.Target, m.Cost())
+		if o.Waiting() {
+			o.admitted(now, m.Target.S, m.Cost())
+		}
+	}
+	return nil
+}
+
+// TakeTicket makes later flushes wait for a message that the lobby holds although its route leads to this outbox.
+func (o *Outbox) TakeTicket(a *Accepted) {
+	if !o.stopped.Load() {
+		a.issuer, a.ticket = o, o.s.TakeTicket()
+	}
+}
+
+// DropTicket lets flushes go on without a message that has left the lobby for somewhere else. The outbox must be the message's Issuer.
+func (o *Outbox) DropTicket(a *Accepted) {
+	if !o.stopped.Load() {
+		o.s.DropTicket(a.ticket)
+	}
+}
+
+// Adopt takes a message from the lobby, and queues it if there is no credit. After an error, the caller reports it as undelivered.
+func (o *Outbox) Adopt(now time.Duration, a *Accepted) error {
+	queued := false
+	defer func() { // also if the session panics: the budget outlives it
+		if !queued {
+			o.budget.release(a)
+		}
+	}()
+	if o.stopped.Load() {
+		return o.cause
+	}
+	var ticket session.Ticket
+	if a.issuer == o {
+		ticket = a.ticket
+	}
+	err := o.admit(now, &a.Message, ticket)
+	if errors.Is(err, rma.ErrWindowFull) {
+		if a.issuer != o {
+			ticket = o.s.TakeTicket()
+		}
+		o.pushAccepted(now, a, ticket)
+		queued, err = true, nil
+	}
+	if err == nil && a.issuer == o {
+		a.issuer = nil
+	}
+	return err
+}
+
+func (o *Outbox) pushAccepted(now time.Duration, a *Accepted, ticket session.Ticket) {
+	a.Receipt.sign(o)
+	o.push(now, &entry{target: a.Target, cost: a.Cost(), accepted: a, ticket: ticket})
+}
+
+// push queues an entry that has met an obstacle.
+func (o *Outbox) push(now time.Duration, e *entry) {
+	first := o.queues.push(now, e)
+	if first && o.priority.entry == nil && errors.Is(o.shortage(&e.target, e.cost), errWindow) {
+		o.priority = priority{entry: e}
+	}
+	o.s.AwaitRoom()
+}
+
+// remove takes an entry out of its queue, and reports whether it was the first there.
+func (o *Outbox) remove(e *entry) (first bool) {
+	if e.accepted != nil {
+		o.budget.release(e.accepted)
+	}
+	if e.waiter != nil {
+		o.unwatch(e.waiter)
+	}
+	if o.priority.entry == e {
+		o.priority = priority{}
+	}
+	return o.queues.remove(e)
+}
+
+// Serve passes every queued entry that has credit to the session, oldest first. The caller calls it on each Room effect.
+func (o *Outbox) Serve(now time.Duration) {
+	if o.stopped.Load() {
+		return
+	}
+	o.credit.markNotifications(now, o.s)
+	if !o.Waiting() {
+		return
+	}
+	// Entries older than the one with priority must not be held back for it, so it is chosen again when the scan reaches it.
+	before := o.priority
+	o.priority = priority{}
+	for e := range o.queues.heads() {
+		switch why := o.shortage(&e.target, e.cost); {
+		case why == nil:
+			o.dispatch(now, e)
+		case o.priority.entry != nil || !errors.Is(why, errWindow):
+		case e == before.entry:
+			o.priority = before
+		default:
+			o.priority = priority{entry: e}
+		}
+	}
+	o.s.AwaitRoom()
+}
+
+// dispatch passes the first entry of a queue to the session.
+func (o *Outbox) dispatch(now time.Duration, e *entry) {
+	switch {
+	case e.notification != nil:
+		o.remove(e)
+		o.chargeNotification(now, e.notification)
+		o.s.Resume(now, e.notification.put, nil)
+	case e.waiter != nil:
+		o.finish(e.waiter, o.transmit(now, &e.waiter.message, session.Ticket{}))
+	default:
+		err := o.transmit(now, &e.accepted.Message, e.ticket)
+		o.remove(e)
+		if err != nil {
+			o.refused = append(o.refused, e)
+		}
+	}
+}
+
+// Deadline returns when to call Tick, or 0 if there is no need.
+func (o *Outbox) Deadline() time.Duration {
+	at := o.priority.holdUntil
+	if o.watched.Len() > 0 && (at == 0 || o.reviewAt < at) {
+		return o.reviewAt
+	}
+	return at
+}
+
+// Tick does what is due. An early call is harmless.
+func (o *Outbox) Tick(now time.Duration) {
+	if until := o.priority.holdUntil; until != 0 && now >= until {
+		o.reviewHold(now)
+	}
+	if o.watched.Len() > 0 && now >= o.reviewAt {
+		o.reviewWaiters(now)
+	}
+}
+
+// Waiting reports whether anything is queued.
+func (o *Outbox) Waiting() bool { return len(o.queues.all) > 0 }
+
+// LastProgress returns when any target last processed something or was sent something, or else when the first entry was queued.
+// It is meaningful only while Waiting.
+func (o *Outbox) LastProgress() time.Duration { return o.queues.progressAt }
+
+// Free returns how many bytes of the peer's window are unused.
+func (o *Outbox) Free() uint64 { return o.credit.free(o.s) }
+
+// Full returns how many sends have found no credit.
+func (o *Outbox) Full() uint64 { return o.full }
+
+// Drain begins a shutdown. Messages that were accepted are still sent. Those whose senders wait were not accepted, and fail with
+// rma.ErrShutdown, as does any later one that finds no credit.
+func (o *Outbox) Drain(now time.Duration) {
+	o.draining = true
+	for _, e := range o.queues.entries() {
+		if e.waiter != nil {
+			o.finish(e.waiter, fmt.Errorf("message to %s/%s: %w", o.address, e.target.S, rma.ErrShutdown))
+		}
+	}
+	o.Serve(now)
+}
+
+// Stop ends the outbox's use of the session, and the lobby's use of the outbox. Only the first cause counts.
+func (o *Outbox) Stop(cause error) {
+	if !o.stopped.Load() {
+		o.cause = cause
+		o.stopped.Store(true)
+	}
+}
+
+// Stopped reports whether Stop has been called.
+func (o *Outbox) Stopped() bool { return o.stopped.Load() }
+
+// Abandon empties a stopped outbox once its session is closed. Waiting senders get ErrStopped. The accepted messages, none of which has left
+// this node, are returned in order for the caller to report.
+func (o *Outbox) Abandon() (undelivered []*Accepted) {
+	for _, e := range o.refused {
+		undelivered = append(undelivered, e.accepted)
+	}
+	o.refused = nil
+	for _, e := range o.queues.entries() {
+		if e.waiter != nil {
+			o.finish(e.waiter, ErrStopped)
+			continue
+		}
+		o.remove(e)
+		if e.accepted != nil {
+			undelivered = append(undelivered, e.accepted)
+		}
+	}
+	return undelivered
+}

@@ -1,0 +1,160 @@
+package outbound
+
+import (
+	"container/list"
+	"errors"
+	"fmt"
+	"time"
+
+	"railyard/endpoint/session"
+	"railyard/rma"
+)
+
+// Waiter is a sender that blocks until its message has credit. The outbox calls its functions from inside its own methods, so they must not
+// block or call back.
+//
+// Actors that wait for each other's credit would deadlock, since a blocked actor processes nothing. No node can see such a cycle, so the
+// outbox goes by its symptoms: the target has stalled, and some peer waits for an actor of this node. The sender is then released, and its
+// message keeps its place in the queue at the expense of the Budget.
+type Waiter struct {
+	// Done is called once, with the result of the send.
+	Done func(error)
+	// Stalled is called at intervals while the target makes no progress. The sender then calls Release if a peer may be waiting for this node.
+	// It is nil for a sender that cannot be part of a cycle.
+	Stalled func()
+	// Limit is how long the target must have stalled before a Release that finds the budget used up fails the send.
+	Limit time.Duration
+
+	entry   entry
+	message Message
+	refusal error         // why the message had to wait
+	watch   *list.Element // in Outbox.watched
+}
+
+const (
+	// stallAfter is how long a target must make no progress before its senders suspect a cycle.
+	stallAfter = 250 * time.Millisecond
+	// reviewEvery is how often they are asked again, because a peer may start waiting for this node at any time.
+	reviewEvery = stallAfter / 4
+)
+
+// Wait sends a message now if it has credit, and otherwise queues it. Its memory must stay unchanged until w.Done is called.
+func (o *Outbox) Wait(now time.Duration, m *Message, w *Waiter) {
+	err := ErrStopped
+	if !o.stopped.Load() {
+		err = o.admit(now, m, session.Ticket{})
+	}
+	if !errors.Is(err, rma.ErrWindowFull) {
+		w.Done(err)
+		return
+	}
+	w.message, w.refusal, w.entry = *m, err, entry{target: m.Target, cost: m.Cost(), waiter: w}
+	o.push(now, &w.entry)
+	if w.Stalled == nil {
+		return
+	}
+	w.watch = o.watched.PushBack(w)
+	if at := o.nextReview(now, w); o.watched.Len() == 1 || at < o.reviewAt {
+		o.reviewAt = at
+	}
+	o.review(now, w)
+}
+
+// Release answers Waiter.Stalled: the sender may be part of a cycle. It does nothing if the target has made progress since.
+func (o *Outbox) Release(now time.Duration, w *Waiter) {
+	if !w.waiting() || o.stopped.Load() {
+		return
+	}
+	stalled := now - o.queueOf(w).progressAt
+	if stalled < stallAfter {
+		return
+	}
+	if err := o.moveToBudget(w); err != nil && stalled >= w.Limit {
+		o.withdraw(now, w, err)
+	}
+}
+
+// Expire ends a wait whose time is up, unless it has ended. If the sender may be part of a cycle, its message moves to the budget as with
+// Release. Otherwise the send fails with an error that wraps rma.ErrWindowFull and cause.
+func (o *Outbox) Expire(now time.Duration, w *Waiter, inCycle bool, cause error) {
+	if !w.waiting() {
+		return
+	}
+	if w.Stalled != nil && (inCycle || o.queueOf(w).overflowing) && !o.stopped.Load() {
+		if err := o.moveToBudget(w); err != nil {
+			o.withdraw(now, w, err)
+		}
+		return
+	}
+	o.withdraw(now, w, fmt.Errorf("%w: %w", w.refusal, cause))
+}
+
+func (w *Waiter) waiting() bool { return w.entry.place != nil && w.entry.waiter != nil }
+
+func (o *Outbox) queueOf(w *Waiter) *queue { return o.queues.byTarget[w.entry.target.S] }
+
+// moveToBudget turns a waiter's entry into an accepted message.
+func (o *Outbox) moveToBudget(w *Waiter) error {
+	a, err := o.budget.accept(&w.message, o.address)
+	if err != nil {
+		return err
+	}
+	a.Receipt.sign(o)
+	o.queueOf(w).overflowing = true
+	o.unwatch(w)
+	w.message, w.entry.waiter, w.entry.accepted, w.entry.ticket = Message{}, nil, a, o.s.TakeTicket()
+	w.Done(nil)
+	return nil
+}
+
+// finish removes a waiter's entry and gives it its result. It reports whether the entry was the first in its queue.
+func (o *Outbox) finish(w *Waiter, err error) (first bool) {
+	first = o.remove(&w.entry)
+	w.Done(err)
+	return first
+}
+
+// withdraw fails a waiter. The entry behind it may be small enough to be sent now.
+func (o *Outbox) withdraw(now time.Duration, w *Waiter, err error) {
+	if o.finish(w, err) {
+		o.Serve(now)
+	}
+}
+
+func (o *Outbox) unwatch(w *Waiter) {
+	if w.watch != nil {
+		o.watched.Remove(w.watch)
+		w.watch = nil
+	}
+}
+
+// nextReview returns when a waiter's target will count as stalled, but no sooner than reviewEvery from now.
+func (o *Outbox) nextReview(now time.Duration, w *Waiter) time.Duration {
+	return max(o.queueOf(w).progressAt+stallAfter, now+reviewEvery)
+}
+
+// review acts on a waiter whose target has stalled.
+func (o *Outbox) review(now time.Duration, w *Waiter) {
+	switch q := o.queueOf(w); {
+	case now-q.progressAt < stallAfter:
+	case q.overflowing:
+		o.Release(now, w)
+	default:
+		w.Stalled()
+	}
+}
+
+// reviewWaiters reviews every watched waiter, and schedules the next round.
+func (o *Outbox) reviewWaiters(now time.Duration) {
+	waiters := make([]*Waiter, 0, o.watched.Len()) // a copy, because reviewing one waiter may finish others
+	for at := o.watched.Front(); at != nil; at = at.Next() {
+		waiters = append(waiters, at.Value.(*Waiter))
+	}
+	o.reviewAt = now + stallAfter
+	for _, w := range waiters {
+		if w.waiting() {
+			o.reviewAt = min(o.reviewAt, o.nextReview(now, w))
+			o.review(now, w)
+		}
+	}
+}
