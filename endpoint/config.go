@@ -103,32 +103,6 @@ type Host interface {
 	EndpointDown(e *Endpoint, cause error)
 }
 
-// Outgoing is a message to an actor of a peer.
-type Outgoing struct {
-	// Target is the actor's id at the peer. Sender is the sending PID as "address/id"; it may be nil. Type is the name by
-	// which the peer decodes Payload.
-	Target, Sender, Type *Ref
-	// System messages are never held up by a full window.
-	System bool
-	// Patient: whoever sends it can wait, and does so for an instant where the wire is far behind.
-	Patient bool
-	Headers []byte
-	// Payload may be reused after the call unless it is larger than wire.MaxInline: then it is the endpoint's.
-	Payload []byte
-	// Lent: Payload is from Route.Buffer.
-	Lent bool
-	// Address is the peer's, where the message comes back (Host.Undelivered).
-	Address string
-	// Overflow is for senders that cannot wait: without credit, the message is queued within Config.MaxOverflow.
-	Overflow bool
-	// Receipt, if not nil, records the endpoint that accepts the message.
-	Receipt *Receipt
-	// budgeted is what the message holds of Config.MaxOverflow.
-	budgeted uint64
-	// ease is closed when the wire has caught up. Nil: it is not behind.
-	ease <-chan struct{}
-}
-
 // Notes is what a host keeps of a name that a peer uses often: of the actor, or of the message type. Any goroutine may look, without a
 // lock.
 type Notes struct{ Target, Type atomic.Value }
@@ -137,56 +111,6 @@ type Notes struct{ Target, Type atomic.Value }
 func NotesOf(n *session.Name) *Notes {
 	notes, _ := n.Value.(*Notes)
 	return notes
-}
-
-// Ref is a name in messages to one route; it remembers its number in the session in use.
-//
-// Owner: one Route, under the lock of its endpoint. A Ref must not be used with two routes.
-type Ref struct {
-	S    string
-	once bool
-	name *session.Name
-	in   *session.Identity // not the session: a name is remembered for longer than an epoch lasts
-	uses int               // in that session, until there are often of them
-	// unmarked counts the bytes sent to this target since its last credit mark.
-	unmarked uint64
-}
-
-// often is how many uses it takes for a name to get a number: the session's table is bounded, and a node may send a few messages
-// each to any number of actors. What is large counts as many, one for each largeUse bytes.
-const (
-	often    = 16
-	largeUse = 1 << 10
-)
-
-// NewRef makes a Ref of a name.
-func NewRef(s string) *Ref { return &Ref{S: s} }
-
-// NewRefOnce makes a Ref of a name that is used once, such as a future's: it takes no place in the session's tables.
-func NewRefOnce(s string) *Ref { return &Ref{S: s, once: true} }
-
-// enter forgets what the Ref knows of another session.
-func (r *Ref) enter(s *session.Session) {
-	if id := s.Identity(); r.in != id {
-		r.name, r.in, r.uses, r.unmarked = nil, id, 0, 0
-	}
-}
-
-// resolve gives the name's record in the session, for a message of size bytes.
-func (r *Ref) resolve(s *session.Session, size int) *session.Name {
-	if r == nil {
-		return nil
-	}
-	r.enter(s)
-	if r.uses < often && !r.once {
-		if r.uses += 1 + size/largeUse; r.uses >= often {
-			r.name = s.Intern(r.S)
-		}
-	}
-	if r.name == nil {
-		r.name = session.Inline(r.S)
-	}
-	return r.name
 }
 
 func (c Config) withDefaults() (Config, error) {

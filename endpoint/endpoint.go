@@ -12,6 +12,7 @@ import (
 
 	"railyard/endpoint/internal/rmaport"
 	"railyard/endpoint/session"
+	"railyard/internal/outbound"
 	"railyard/internal/paths"
 	"railyard/rail"
 	"railyard/rma"
@@ -34,15 +35,13 @@ type Endpoint struct {
 	consumed atomic.Uint64
 	// starting counts operations on their way to the actor; it ends only when there are none.
 	starting atomic.Int64
-	linked   linked
 	// probing is set while the peer's addresses are tried for Config.EndOnRefusal.
 	probing atomic.Bool
 
 	mu sync.Mutex
 	// Owner of the rest: mu.
 	s           *session.Session
-	shares      shares
-	outbox      outbox
+	outbox      *outbound.Outbox
 	spare       [][]session.Effect // lists for effects, at most maxSpares
 	secured     bool               // the session was agreed on inside TLS: no plain rail may join it
 	network     network
@@ -62,6 +61,8 @@ type Endpoint struct {
 	alarm     alarm
 	crash     crashRecord
 	signals   signals
+
+	outboxSignals outboxSignals
 }
 
 // railRecord is what the endpoint knows of one rail.
@@ -116,8 +117,9 @@ func newEndpoint(m *Manager, address string, opener bool) (*Endpoint, error) {
 		log: m.cfg.Logger.With(zap.String("peer", address)), waiting: m.now(), lastWork: -idleAfter,
 		pending: make(map[pendingKey]*link), carriers: make(map[pendingKey]*carrier),
 		ops:     operationTable{waiters: new(sync.Pool)},
-		signals: signals{up: make(chan struct{}), down: make(chan struct{}), room: make(chan struct{}), calm: make(chan struct{})},
+		signals: signals{up: make(chan struct{}), down: make(chan struct{}), calm: make(chan struct{})},
 	}
+	e.outbox = outbound.NewOutbox(outbound.Config{Owner: e, Session: s, Budget: m.overflow, Totals: m.cfg.Shares})
 	if opener {
 		m.random(e.hs.id[:])
 		if len(m.cfg.Secret) == 0 {
@@ -228,14 +230,6 @@ func (e *Endpoint) tick() {
 	e.arm()
 }
 
-// Consumed returns n bytes of flow-control credit to the peer. Only the [Host] calls it.
-func (e *Endpoint) Consumed(n uint64) {
-	if e.consumed.Add(n) >= e.m.cfg.Session.Window/16 {
-		e.mu.Lock()
-		e.release()
-	}
-}
-
 // end is the one way in which an endpoint ends. Where it had a bug, it ends when that is wound up, and for that reason.
 func (e *Endpoint) end(cause error) {
 	if held, ok := e.close(cause); ok {
@@ -253,6 +247,7 @@ func (e *Endpoint) close(cause error) (held map[string]int, ok bool) {
 	if e.alarm.timer != nil {
 		e.alarm.timer.Stop()
 	}
+	e.outbox.Stop(cause)
 	e.m.forget(e)
 	held = e.s.Held()
 	e.s.Close(e.m.now(), fmt.Errorf("peer %s: %w", e.address, cause))
@@ -264,7 +259,6 @@ func (e *Endpoint) close(cause error) (held map[string]int, ok bool) {
 func (e *Endpoint) conclude(held map[string]int, cause error) {
 	e.abandonOutbox(fmt.Errorf("peer %s: %w", e.address, cause))
 	close(e.signals.down)
-	e.wakeAll(&e.signals.room)
 	e.wakeAll(&e.signals.calm)
 	e.rest()
 	e.log.Info("endpoint down", zap.Error(cause))

@@ -65,10 +65,9 @@ type crashRecord struct {
 	taken   bool
 }
 
-// signals are the channels on which callers wait. Endpoint.mu guards room and calm.
+// signals are the channels on which callers wait. Endpoint.mu guards calm.
 type signals struct {
 	up   chan struct{} // closed when the first rail is up
 	down chan struct{} // closed when it has ended
-	room chan struct{} // closed and replaced whenever there may be room in the window
 	calm chan struct{} // closed and replaced whenever a generation has become quiet
 }

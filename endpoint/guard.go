@@ -164,6 +164,7 @@ func (e *Endpoint) giveUp(bug any) *wreck {
 	}
 	slices.SortFunc(w.carriers, func(a, b *carrier) int { return int(a.rail) - int(b.rail) })
 	e.life.unwind(w.cause)
+	e.outbox.Stop(w.cause)
 	e.attempt("reading the counters of a failed session", func() { e.crash.kept.stats = w.s.Stats() })
 	e.attempt("reading the window of a failed session", func() { e.crash.kept.flow.Window = w.s.PeerWindow() })
 	e.crash.taken = e.crash.sending != 0 && e.crash.kept.stats.MessagesSent >= e.crash.sending

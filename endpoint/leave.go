@@ -20,37 +20,18 @@ var errUnheard = errors.New("the peer is not responding")
 // errStalled is why a shutdown stops waiting for credit.
 var errStalled = fmt.Errorf("the peer's actors have processed nothing for Config.OutageLimit: %w", rma.ErrWindowFull)
 
-// outboxOpen reports whether messages wait for credit that may still come. Called with the lock held.
-func (e *Endpoint) outboxOpen() bool {
-	return len(e.outbox.queues) > 0 && e.m.now()-e.outbox.moved < e.m.cfg.OutageLimit
-}
-
-// dismissSenders fails the messages whose senders still wait: they were never accepted. Called with the lock held.
-func (e *Endpoint) dismissSenders(now time.Duration) {
-	for _, q := range e.outbox.queues {
-		for at := q.Front(); at != nil; {
-			w := at.Value.(*entry)
-			if at = at.Next(); w.result != nil {
-				e.remove(w)
-				w.result <- fmt.Errorf("message to %s/%s: %w", e.address, w.target.S, rma.ErrShutdown)
-			}
-		}
-	}
-	e.serve(now)
-}
-
 // leave drains one endpoint, says goodbye, and ends it.
 func (e *Endpoint) leave(ctx context.Context) error {
-	e.locked(func(now time.Duration) {
+	e.withOutbox(func(now time.Duration) {
 		e.life.drain()
-		e.dismissSenders(now)
+		e.outbox.Drain(now)
 	})
 	err := e.poll(ctx, func() bool { return len(e.ops.handed) == 0 })
 	if err == nil {
 		err = e.drain(ctx, e.outboxOpen)
 	}
 	e.locked(func(time.Duration) {
-		if e.s.Leave(); err == nil && len(e.outbox.queues) > 0 && !e.life.ended() {
+		if e.s.Leave(); err == nil && e.outbox.Waiting() && !e.life.ended() {
 			err = errStalled
 		}
 	})
@@ -96,6 +77,7 @@ func (e *Endpoint) depart(cause error, afterwards func()) {
 	e.mu.Lock()
 	first := e.life.part(cause)
 	if first {
+		e.outbox.Stop(cause)
 		e.m.forget(e)
 	}
 	e.mu.Unlock()

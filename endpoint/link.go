@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/session"
+	"railyard/internal/outbound"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/wire"
@@ -193,8 +194,8 @@ func (e *Endpoint) own(d *session.Delivery) func(batch []session.Delivery) {
 		return nil
 	}
 	switch d.Target.String() {
-	case toldTarget:
-		return func(batch []session.Delivery) { e.told(batch[0].Payload) }
+	case outbound.ReportTarget:
+		return func(batch []session.Delivery) { e.creditReported(batch[0].Payload) }
 	case devicesTarget:
 		return func(batch []session.Delivery) { e.hearDevices(batch[0].Payload) }
 	default:

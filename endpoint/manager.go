@@ -20,6 +20,7 @@ import (
 	"railyard/endpoint/internal/admission"
 	"railyard/endpoint/internal/locate"
 	"railyard/endpoint/internal/nics"
+	"railyard/internal/outbound"
 	"railyard/internal/paths"
 	"railyard/rail"
 	"railyard/rma"
@@ -36,7 +37,7 @@ type Manager struct {
 	tls         *tls.Config // what rails speak; nil: none
 	lines       admission.LogLimit
 	lobby       lobby
-	overflow    overflow
+	overflow    *outbound.Budget
 	regions     *rma.Table
 	start       time.Time
 	address     string
@@ -65,7 +66,6 @@ type Manager struct {
 	former     map[string]*Endpoint     // ended, and something of them is still in progress
 	making     map[string]chan struct{} // by address: endpoints whose actor is not there yet; closed when it is
 	sessions   map[[wire.SessionSize]byte]*Endpoint
-	routes     routes
 	graves     graves
 	pending    admission.Pending
 	turnedAway uint64
@@ -91,13 +91,14 @@ func Start(cfg Config) (*Manager, error) {
 		cfg: cfg, tls: secure, log: cfg.Logger, regions: rma.NewTable(crand.Reader, cfg.MaxRegions), start: wholeSecond(time.Now()),
 		stop: make(chan struct{}), down: make(chan struct{}), peers: make(map[string]*Endpoint), former: make(map[string]*Endpoint),
 		making:   make(map[string]chan struct{}),
-		sessions: make(map[[wire.SessionSize]byte]*Endpoint), routes: routes{by: make(map[string]*Route), room: MaxRoutes},
+		sessions: make(map[[wire.SessionSize]byte]*Endpoint), overflow: outbound.NewBudget(cfg.MaxOverflow),
 		pending: admission.NewPending(), failures: admission.NewFailures(),
 		graves: graves{room: cfg.MaxPeers, keep: max(2*cfg.HandshakeTimeout, cfg.OutageLimit)},
 	}
 	if err := m.openLocator(); err != nil {
 		return nil, err
 	}
+	m.lobby.open(m, MaxRoutes)
 	m.random(m.incarnation[:])
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.probing = make(chan struct{}, maxProbing)

@@ -17,13 +17,6 @@ func (e *Endpoint) Protocol() (version uint32, features []string) {
 	return p.Version, p.Features.Names()
 }
 
-// Has reports whether both nodes have the features. It is for Railyard's own packages; applications call [Endpoint.Protocol].
-func (e *Endpoint) Has(f feature.Set) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.s.Has(f)
-}
-
 // checkHandshake validates what handshakes carry, and derives the node's offer.
 func (c *Config) checkHandshake() error {
 	for _, text := range [][2]string{{"Name", c.Name}, {"Advertise", c.Advertise}} {

@@ -4,29 +4,56 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"sync/atomic"
 	"time"
 
+	"railyard/internal/outbound"
 	"railyard/rma"
 )
 
+// MaxRoutes limits the cached routes to addresses that are neither connected nor being dialed. PIDs of an evicted route keep
+// working.
+const MaxRoutes = 16 << 10
+
 // Route carries the messages to one address. Endpoints come and go behind it, and the first message connects. It stays usable for the
-// life of the node, even after the node has forgotten it (MaxRoutes).
+// life of the node, even after the node has evicted it from its cache (MaxRoutes).
 type Route struct {
 	m       *Manager
 	address string
-	order   uint64 // of creation
-	to      atomic.Pointer[Endpoint]
+	state   *outbound.Route
 	retry   chan struct{} // ends the resolver's pause between attempts
 	warned  atomic.Bool   // a failure to connect has been logged since the last success
+}
 
-	// Owner of the rest: Manager.lobby.mu.
-	backlog   backlog
-	resolving bool          // a goroutine works off the backlog
-	node      string        // the node that last answered at the address
-	failed    uint64        // lobby.serial at the start of the resolver's last failed attempt
-	dropped   bool          // the node has forgotten it
-	used      time.Duration // when it was made, or last started or stopped resolving
+func routeOf(state *outbound.Route) *Route { return state.Owner().(*Route) }
+
+// Route returns the route to an address.
+func (m *Manager) Route(address string) *Route {
+	l := m.lobby.lock()
+	defer m.lobby.unlock()
+	if state := l.Find(address); state != nil {
+		return routeOf(state)
+	}
+	r := &Route{m: m, address: address, retry: make(chan struct{}, 1)}
+	_, err := netip.ParseAddrPort(address)
+	r.state = l.Add(m.now(), r, err == nil)
+	return r
+}
+
+// RoutesDropped returns how many routes the node has evicted so far. When that changes, a caller with its own cache of routes can use
+// Route.Dropped to prune it.
+func (m *Manager) RoutesDropped() uint64 {
+	l := m.lobby.lock()
+	defer m.lobby.unlock()
+	return l.Evictions()
+}
+
+// Dropped reports whether the route was evicted from the cache. It keeps working.
+func (r *Route) Dropped() bool {
+	l := r.m.lobby.lock()
+	defer r.m.lobby.unlock()
+	return l.Evicted(r.state)
 }
 
 // Address returns the address that the route leads to.
@@ -37,25 +64,21 @@ func (r *Route) Endpoint() *Endpoint {
 	if e := r.live(); e != nil {
 		return e
 	}
-	if other := r.standIn(); other != nil {
-		return other.Endpoint()
+	l := r.m.lobby.lock()
+	defer r.m.lobby.unlock()
+	if current := l.Find(r.address); current != nil { // differs from r.state after an eviction
+		return endpointOf(current.Outbox())
 	}
 	return nil
 }
 
-func (r *Route) live() *Endpoint {
-	e := r.to.Load()
-	if e != nil && e.Err() != nil {
-		r.to.CompareAndSwap(e, nil)
-		return nil
-	}
-	return e
-}
+// live returns the endpoint that this very route is linked to, or nil.
+func (r *Route) live() *Endpoint { return endpointOf(r.state.Outbox()) }
 
 // Buffer returns n uninitialized bytes for the payload of a large message (Outgoing.Lent).
 func (r *Route) Buffer(n int) []byte {
 	var b []byte
-	if e := r.to.Load(); e != nil {
+	if e := r.live(); e != nil {
 		e.look(func() { b = e.s.SpareBuffer(n) })
 		if memory := e.m.cfg.Session.Memory; b == nil && memory != nil {
 			b = memory(n)
@@ -67,24 +90,30 @@ func (r *Route) Buffer(n int) []byte {
 	return b
 }
 
-// TrySend sends without waiting. After nil, the message arrives exactly once and in order, or is reported to Host.Undelivered.
+// TrySend sends without waiting for credit. After nil, the message arrives exactly once and in order, or is reported to Host.Undelivered.
 func (r *Route) TrySend(m *Outgoing) error {
-	_, err := r.try(m)
+	var msg outbound.Message
+	m.convert(&msg)
+	_, _, err := r.try(context.Background(), &msg)
 	return err
 }
 
-// try is TrySend. It also returns the endpoint that the result comes from, if any.
-func (r *Route) try(m *Outgoing) (e *Endpoint, err error) {
+// try sends without waiting for credit. After rma.ErrWindowFull, either e is the endpoint that lacks credit, or the route's backlog is
+// full, and changed is closed when it may no longer be.
+func (r *Route) try(ctx context.Context, m *outbound.Message) (e *Endpoint, changed <-chan struct{}, err error) {
 	for {
-		if e = r.to.Load(); e == nil || e.linked.clear.Load() != r.m.lobby.version.Load() {
-			if e, err = r.enqueue(m); e == nil {
-				return nil, err
+		if e = endpointOf(r.state.Direct()); e == nil {
+			if e, changed, err = r.enqueue(m); e == nil {
+				return nil, changed, err
 			}
 		}
-		if err = e.send(m); err == nil || !errors.Is(err, errEnded) {
-			return e, err
+		caughtUp, err := e.trySend(m)
+		if caughtUp != nil {
+			pauseUntil(ctx, caughtUp)
 		}
-		r.to.CompareAndSwap(e, nil)
+		if err == nil || !errors.Is(err, outbound.ErrStopped) {
+			return e, nil, err
+		}
 	}
 }
 
@@ -96,7 +125,7 @@ func (r *Route) Send(ctx context.Context, m *Outgoing) error {
 			return err
 		}
 	}
-	return r.send(ctx, m, waitPolicy{})
+	return r.send(ctx, m, cyclePolicy{})
 }
 
 // Post is Send for a caller that may be inside an actor. It waits for at most limit. If the target stalls while awaited reports that a
@@ -104,23 +133,25 @@ func (r *Route) Send(ctx context.Context, m *Outgoing) error {
 func (r *Route) Post(ctx context.Context, m *Outgoing, limit time.Duration, awaited func() bool) error {
 	ctx, done := context.WithTimeout(ctx, limit)
 	defer done()
-	return r.send(ctx, m, waitPolicy{limit, awaited})
+	return r.send(ctx, m, cyclePolicy{limit, awaited})
 }
 
-func (r *Route) send(ctx context.Context, m *Outgoing, p waitPolicy) error {
+func (r *Route) send(ctx context.Context, m *Outgoing, p cyclePolicy) error {
+	var msg outbound.Message
+	m.convert(&msg)
 	for {
-		e, err := r.try(m)
+		e, changed, err := r.try(ctx, &msg)
 		if err == nil || !errors.Is(err, rma.ErrWindowFull) {
 			return err
 		}
 		if e != nil {
-			if err = e.await(ctx, m, p); !errors.Is(err, errEnded) {
+			if err = e.awaitCredit(ctx, &msg, p); !errors.Is(err, outbound.ErrStopped) {
 				return err
 			}
 			continue
 		}
 		select {
-		case <-time.After(lobbyPoll):
+		case <-changed:
 		case <-ctx.Done():
 			return fmt.Errorf("%w: %w", err, ctx.Err())
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/outbound"
 	"railyard/rail/railtest"
 )
 
@@ -15,12 +16,18 @@ func greet(t *testing.T, r *Route) {
 	require.NoError(t, r.TrySend(&Outgoing{Target: NewRef("x"), Type: NewRef("t"), Payload: []byte("hello")}))
 }
 
+func cachedRoutes(m *Manager) int {
+	l := m.lobby.lock()
+	defer m.lobby.unlock()
+	return l.Routes()
+}
+
 // Addresses that were tried and lead nowhere are forgotten, the oldest first; those that lead to an endpoint, or may yet, are not.
 func TestRoutesAreBounded(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		bd := virtualBed(t, bedSpec{both: func(c *Config) { c.OutageLimit = time.Second }})
 		a := bd.a
-		a.routes.room = 16
+		a.lobby.open(a.Manager, 16)
 		live := a.Route(bd.b.Address())
 		greet(t, live)
 		var dead []*Route
@@ -30,11 +37,11 @@ func TestRoutesAreBounded(t *testing.T) {
 			pass(2 * time.Second) // it is given up
 		}
 		require.Len(t, a.undelivered(), 100)
-		require.LessOrEqual(t, len(a.allRoutes()), 16+1)
+		require.LessOrEqual(t, cachedRoutes(a.Manager), 16+1)
 		require.False(t, live.Dropped())
 		require.True(t, dead[0].Dropped())
 		require.False(t, dead[99].Dropped())
-		require.EqualValues(t, 101-len(a.allRoutes()), a.RoutesDropped())
+		require.EqualValues(t, 101-cachedRoutes(a.Manager), a.RoutesDropped())
 		bd.nobodyDown()
 	})
 }
@@ -43,11 +50,11 @@ func TestRoutesAreBounded(t *testing.T) {
 func TestRoutesThatAreResolvingStay(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		a, _, _ := virtualNodes(t, 0)
-		a.routes.room = 4
+		a.lobby.open(a.Manager, 4)
 		for i := range 20 {
 			greet(t, a.Route(fmt.Sprintf("nobody%d:1", i)))
 		}
-		require.Len(t, a.allRoutes(), 20)
+		require.Equal(t, 20, cachedRoutes(a.Manager))
 		_, err := a.leaves(t, time.Second)
 		require.NoError(t, err)
 		require.Len(t, a.undelivered(), 20)
@@ -61,7 +68,7 @@ func TestADroppedRouteIsUsedAgain(t *testing.T) {
 		t.Run(fmt.Sprint("known again ", known), func(t *testing.T) {
 			virtually(t, func(t *testing.T) {
 				a, b, _ := virtualNodes(t, time.Millisecond)
-				a.routes.room = 4
+				a.lobby.open(a.Manager, 4)
 				old := a.Route(b.Address())
 				for i := range 8 {
 					a.Route(fmt.Sprintf("nobody%d:1", i))
@@ -127,13 +134,16 @@ func TestASilentAddressDelaysOthersBriefly(t *testing.T) {
 		a, b, _ := virtualNodes(t, time.Millisecond)
 		e := connectTo(t, a, b.Address())
 		silent := a.Route("192.0.2.1:1")
-		silent.resolving, silent.used = true, a.now() // as if its dial hung
-		require.NoError(t, silent.TrySend(letter(0)))
+		var held outbound.Message
+		letter(0).convert(&held)
+		_, err := a.lobby.lock().Send(a.now(), silent.state, &held) // no resolver starts, as if its dial hung
+		a.lobby.unlock()
+		require.NoError(t, err)
 		began := time.Now()
 		require.NoError(t, a.Route(b.Address()).TrySend(letter(0)))
 		require.NoError(t, e.Flush(t.Context()))
 		require.EqualValues(t, 1, b.arrived("t"))
-		require.InDelta(t, identifyIP, time.Since(began), float64(50*time.Millisecond))
+		require.InDelta(t, 250*time.Millisecond, time.Since(began), float64(50*time.Millisecond))
 	})
 }
 

@@ -1,171 +1,209 @@
 package endpoint
 
 import (
+	"context"
 	"errors"
-	"fmt"
-	"sync/atomic"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"go.uber.org/zap"
 
-	"railyard/endpoint/session"
-	"railyard/rma"
+	"railyard/internal/outbound"
 )
 
-// Receipt records the endpoint, and so the epoch, that first accepted a message (Outgoing.Receipt).
-type Receipt struct{ by atomic.Pointer[Endpoint] }
+// This file gives an outbound.Outbox its lock, its timer and the calls that block.
 
-// Endpoint returns nil until an endpoint has accepted the message. It is set before that endpoint ends.
-func (r *Receipt) Endpoint() *Endpoint { return r.by.Load() }
+// outboxSignals wakes the outbox at its deadline, and the senders that pause for the rails.
+//
+// Owner: Endpoint.mu.
+type outboxSignals struct {
+	timer    *time.Timer
+	armedFor time.Duration // 0 while the timer is not running
+	caughtUp chan struct{} // nil while no sender pauses
+}
 
-func (r *Receipt) sign(e *Endpoint) {
-	if r != nil {
-		r.by.CompareAndSwap(nil, e)
+// schedule makes sure that e.tickOutbox runs no later than the outbox's deadline.
+func (s *outboxSignals) schedule(e *Endpoint) {
+	at := e.outbox.Deadline()
+	if at == 0 || s.armedFor != 0 && s.armedFor <= at {
+		return
+	}
+	s.armedFor = at
+	if s.timer == nil {
+		s.timer = time.AfterFunc(at-e.m.now(), e.tickOutbox)
+	} else {
+		s.timer.Reset(at - e.m.now())
 	}
 }
 
-// errEnded tells a Route that the endpoint is over, so that it makes a new one.
-var errEnded = errors.New("endpoint: closed")
-
-func cost(m *Outgoing) uint64 {
-	return uint64(len(m.Payload) + len(m.Headers) + session.MessageOverhead)
+func (s *outboxSignals) disarm() {
+	s.armedFor = 0
+	if s.timer != nil {
+		s.timer.Stop()
+	}
 }
 
-// TrySend sends in this epoch, without waiting. If the endpoint has ended, it returns the endpoint's error.
-func (e *Endpoint) TrySend(m *Outgoing) error {
-	err := e.send(m)
-	if errors.Is(err, errEnded) {
-		return fmt.Errorf("message to %s: %w", m.Target.S, e.Err())
+// pause returns the channel that resume will close.
+func (s *outboxSignals) pause() <-chan struct{} {
+	if s.caughtUp == nil {
+		s.caughtUp = make(chan struct{})
 	}
-	return err
+	return s.caughtUp
 }
 
-// send passes a message to the session. It never waits for credit.
-func (e *Endpoint) send(m *Outgoing) error {
-	idle, err := e.sendLocked(m)
-	e.probe(idle)
-	if m.ease != nil {
-		m.rest()
+func (s *outboxSignals) resume() {
+	if s.caughtUp != nil {
+		close(s.caughtUp)
+		s.caughtUp = nil
 	}
-	if err != nil && errors.Is(err, errBroken) && e.hasTaken() { // it is reported with all the others, and must not be reported twice
+}
+
+// endpointOf returns the endpoint that owns an outbox, or nil for nil.
+func endpointOf(o *outbound.Outbox) *Endpoint {
+	if o == nil {
 		return nil
 	}
+	return o.Owner().(*Endpoint)
+}
+
+// withOutbox is locked for calls that may move the outbox's deadline.
+func (e *Endpoint) withOutbox(f func(now time.Duration)) {
+	e.locked(func(now time.Duration) {
+		f(now)
+		e.outboxSignals.schedule(e)
+	})
+}
+
+func (e *Endpoint) tickOutbox() {
+	e.withOutbox(func(now time.Duration) {
+		e.outboxSignals.disarm()
+		e.outbox.Tick(now)
+	})
+}
+
+// creditCame handles the session's Room effect: the peer has granted credit, or the rails have caught up.
+func (e *Endpoint) creditCame() {
+	e.withOutbox(func(now time.Duration) {
+		e.outboxSignals.resume()
+		e.outbox.Serve(now)
+	})
+}
+
+// creditReported handles a message to outbound.ReportTarget.
+func (e *Endpoint) creditReported(payload []byte) {
+	e.withOutbox(func(now time.Duration) { e.outbox.HandleReport(now, payload) })
+}
+
+// send sends one of the endpoint's own messages. It never waits.
+func (e *Endpoint) send(m *Outgoing) error {
+	var msg outbound.Message
+	m.convert(&msg)
+	_, err := e.trySend(&msg)
 	return err
 }
 
-func (e *Endpoint) sendLocked(m *Outgoing) (idle []*actor.PID, err error) {
+// trySend passes a message to the outbox without waiting. If caughtUp is not nil, the sender should pause.
+func (e *Endpoint) trySend(m *outbound.Message) (caughtUp <-chan struct{}, err error) {
+	idle, caughtUp, err := e.sendLocked(m)
+	e.probe(idle)
+	if err != nil && errors.Is(err, errBroken) && e.hasTaken() {
+		return nil, nil // the session took the message before it panicked, and reports it with all the others
+	}
+	return caughtUp, err
+}
+
+// sendLocked is the part of trySend that holds the lock. It is on every message's path, so it avoids withOutbox's closures and clock.
+func (e *Endpoint) sendLocked(m *outbound.Message) (idle []*actor.PID, caughtUp <-chan struct{}, err error) {
 	e.mu.Lock()
 	defer e.release()
 	if e.over() != nil {
-		return nil, errEnded
+		return nil, nil, outbound.ErrStopped
 	}
 	err = errBroken //nolint:wastedassign // the result after a panic, which release recovers
 	now := e.moment()
 	idle = e.working(now)
 	e.crash.sending = e.s.Sent() + 1
-	err = e.admit(now, m, session.Ticket{})
+	pause, err := e.outbox.Send(now, m)
 	e.crash.sending = 0
-	switch {
-	case err == nil:
-		if m.Patient && e.s.Ahead(m.Target.name) {
-			m.ease = e.signals.room
-		}
-	case m.Overflow && errors.Is(err, rma.ErrWindowFull):
-		err = e.acceptAsOverflow(m)
+	if pause {
+		caughtUp = e.outboxSignals.pause()
 	}
-	return idle, err
+	if e.outbox.Waiting() {
+		e.outboxSignals.schedule(e)
+	}
+	return idle, caughtUp, err
 }
 
-// acceptAsOverflow queues a message that has no credit. Called with the lock held.
-func (e *Endpoint) acceptAsOverflow(m *Outgoing) error {
-	kept, err := e.m.keepInOverflow(m, e.address)
-	if err == nil {
-		e.pushAccepted(kept, e.s.TakeTicket())
-	}
-	return err
-}
-
-// admit passes a message to the session, unless it has to wait: then the error wraps rma.ErrWindowFull. Called with the lock held.
-func (e *Endpoint) admit(now time.Duration, m *Outgoing, ticket session.Ticket) error {
-	if m.System {
-		return e.transmit(now, m, ticket)
-	}
-	m.Target.enter(e.s)
-	if why := e.obstacle(m.Target, cost(m)); why != nil {
-		return e.notAdmitted(m, why)
-	}
-	return e.transmit(now, m, ticket)
-}
-
-// notAdmitted returns the error for a message that has met an obstacle. Called with the lock held.
-func (e *Endpoint) notAdmitted(m *Outgoing, why error) error {
-	var msg session.Message
-	e.describe(&msg, m)
-	if err := e.s.Check(&msg); err != nil {
-		return err
-	}
-	if e.life.draining() {
-		return fmt.Errorf("message to %s: %w", m.Target.S, rma.ErrShutdown)
-	}
-	e.shares.full++
-	return fmt.Errorf("message of %d bytes to %s: %w: %w", len(m.Payload), m.Target.S, why, rma.ErrWindowFull)
-}
-
-func (e *Endpoint) describe(msg *session.Message, m *Outgoing) {
-	size := len(m.Payload)
-	msg.Target, msg.Sender, msg.Type = m.Target.resolve(e.s, size), m.Sender.resolve(e.s, size), m.Type.resolve(e.s, size)
-	msg.System, msg.Headers, msg.Payload, msg.Lent = m.System, m.Headers, m.Payload, m.Lent
-}
-
-// transmit passes a message whose turn has come to the session. Called with the lock held.
-func (e *Endpoint) transmit(now time.Duration, m *Outgoing, ticket session.Ticket) error {
-	var msg session.Message // no literal, as in Session.Send
-	e.describe(&msg, m)
-	msg.Ticket = ticket
-	if err := e.s.Send(now, &msg); err != nil {
-		return err
-	}
-	m.Receipt.sign(e)
-	if !m.System {
-		e.charge(now, m.Target, cost(m))
-		if len(e.outbox.queues) > 0 {
-			e.admitted(now, m.Target.S, cost(m))
-		}
-	}
-	return nil
-}
-
-// pushAccepted queues a message that owns its memory. Called with the lock held.
-func (e *Endpoint) pushAccepted(m *Outgoing, ticket session.Ticket) {
-	m.Receipt.sign(e)
-	e.push(&entry{target: m.Target, cost: cost(m), message: m, ticket: ticket})
-}
-
-// longestRest bounds how long a sender rests after its message was taken. Resting only serves speed.
-const longestRest = 10 * time.Millisecond
-
-func (m *Outgoing) rest() {
-	limit := time.NewTimer(longestRest)
+// pauseUntil delays a sender that is ahead of the rails. Its message has been taken, so the end of ctx is no error.
+func pauseUntil(ctx context.Context, caughtUp <-chan struct{}) {
+	limit := time.NewTimer(outbound.MaxPause)
 	defer limit.Stop()
 	select {
-	case <-m.ease:
+	case <-caughtUp:
 	case <-limit.C:
+	case <-ctx.Done():
 	}
-	m.ease = nil
 }
 
-// giveBack reports a message that is not known to have arrived. A panic in the host affects only that message.
-func (m *Manager) giveBack(from *Endpoint, o *Outgoing, cause error) {
-	if o.System && o.Type.S == MarkType {
-		return
+// cyclePolicy describes a sender that may be part of a wait cycle; see Route.Post. With the zero value it never is.
+type cyclePolicy struct {
+	limit   time.Duration
+	awaited func() bool // takes the host's locks, so it is not called under the endpoint's
+}
+
+// awaitCredit sends a message, and blocks until it has credit or ctx ends.
+func (e *Endpoint) awaitCredit(ctx context.Context, m *outbound.Message, p cyclePolicy) error {
+	result := make(chan error, 1)
+	w := &outbound.Waiter{Limit: p.limit, Done: func(err error) { result <- err }}
+	var stalled chan struct{}
+	if p.awaited != nil {
+		stalled = make(chan struct{}, 1)
+		w.Stalled = func() { notify(stalled) }
 	}
-	err := safely(func() error {
-		m.cfg.Host.Undelivered(from, o, cause)
-		return nil
+	panicked := true
+	e.withOutbox(func(now time.Duration) {
+		e.outbox.Wait(now, m, w)
+		panicked = false
 	})
-	if err != nil {
-		m.log.Error("panic in the host or a dead letter subscriber while reporting an undelivered message",
-			zap.String("target", o.Target.S), zap.Error(err))
+	if panicked {
+		return errBroken
+	}
+	for {
+		select {
+		case err := <-result:
+			return err
+		case <-stalled:
+			if p.awaited() {
+				e.withOutbox(func(now time.Duration) { e.outbox.Release(now, w) })
+			}
+		case <-ctx.Done():
+			inCycle, cause := p.awaited != nil && p.awaited(), ctx.Err()
+			e.withOutbox(func(now time.Duration) { e.outbox.Expire(now, w, inCycle, cause) })
+			return <-result
+		}
+	}
+}
+
+// notify wakes the receiver of a channel with a buffer of one, unless a wake-up is already pending.
+func notify(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// outboxOpen reports whether messages wait for credit that may still come. Called with the lock held.
+func (e *Endpoint) outboxOpen() bool {
+	return e.outbox.Waiting() && e.m.now()-e.outbox.LastProgress() < e.m.cfg.OutageLimit
+}
+
+// abandonOutbox empties the outbox of an endpoint that has ended. Accepted messages are reported; senders that still wait try again.
+func (e *Endpoint) abandonOutbox(cause error) {
+	e.mu.Lock()
+	unsent := e.outbox.Abandon()
+	e.outboxSignals.disarm()
+	e.outboxSignals.resume()
+	e.mu.Unlock()
+	for _, a := range unsent {
+		e.m.reportUnsent(e, a, cause)
 	}
 }

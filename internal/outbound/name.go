@@ -11,6 +11,9 @@ type Name struct {
 // NewName returns a name with a cache of its own.
 func NewName(s string) Name { return Name{S: s, Cache: new(NameCache)} }
 
+// NewNameOnce is NewName for a name that is not worth interning; see NameCache.Once.
+func NewNameOnce(s string) Name { return Name{S: s, Cache: &NameCache{Once: true}} }
+
 // NameCache is what one name needs to remember between messages to one address. The zero value is ready for use.
 //
 // Owner: the lock of the outbox that the address leads to.

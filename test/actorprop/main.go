@@ -18,15 +18,15 @@ type mutant struct{ name, file, text, replacement string }
 var mutants = []mutant{
 	{"ids-repeat", "internal/protoactor/registry.go", "rand.Uint64N(1<<59)", "rand.Uint64N(1)"},
 	{"epoch-fails-next", "actors/futures.go", "receipt.Endpoint() == e", "(receipt.Endpoint() == e || receipt.Endpoint() == nil)"},
-	{"aliases-unordered", "endpoint/lobby.go", "e != nil && !l.holds(e, m.Target.S)", "e != nil && len(r.backlog.messages) == 0"},
+	{"aliases-unordered", "internal/outbound/lobby.go", "!l.holds(now, o, m.Target.S)", "len(r.backlog.messages) == 0"},
 	{"shutdown-drops", "endpoint/lobby.go", "limit := lastAttempt", "limit := 0 * lastAttempt"},
 	{"held-unreported", "endpoint/session/message.go", "s.abandonRetained(err)", ""},
 	{"router-survives-stop", "actors/internal/flow/recipient.go", "case stop:", "case stop && false:"},
-	{"cycle-unbroken", "endpoint/overflow.go", "e.breakCycle(w, p, expired != nil)", ""},
-	{"queue-jumped", "endpoint/outbox.go", "e.outbox.queues[target.S] != nil", "false"},
+	{"cycle-unbroken", "endpoint/route.go", "cyclePolicy{limit, awaited}", "cyclePolicy{}"},
+	{"queue-jumped", "internal/outbound/admission.go", "o.queues.byTarget[target.S] != nil", "false"},
 	{"reader-blocks", "internal/protoactor/mailbox.go", " && Concurrent(*stock.dispatcher.of(box))", ""},
 	{"router-escapes", "actors/internal/flow/recipient.go", "n += routee.unprocessed()", "_ = routee"},
-	{"notify-escapes", "endpoint/notification.go", "e.obstacle(n.target, n.cost) != nil", "false"},
+	{"notify-escapes", "internal/outbound/notification.go", "o.obstacle(&n.entry.target, n.entry.cost) != nil", "false"},
 	{"drop-leaks-credit", "actors/internal/flow/relay.go", "if action == relayDrop {", "if action == relayDrop {\nl.Posted(-1)"},
 }
 

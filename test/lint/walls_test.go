@@ -53,7 +53,8 @@ var library = map[string]wall{
 	"endpoint/internal/locate":    {own: []string{"endpoint/internal/errs", "rail", "wire"}},
 	"endpoint/internal/rmaport":   {own: []string{"rma"}, modules: []string{protoactor, zap}},
 	"endpoint/internal/admission": {own: []string{"rail"}, modules: []string{"golang.org/x/time"}},
-	"endpoint": {own: []string{"internal/railset", "endpoint/session", "rail", "rma", "wire", "supervision"},
+	"endpoint": {own: []string{"internal/hostapi", "internal/outbound", "internal/railset",
+		"endpoint/session", "rail", "rma", "wire", "supervision"},
 		modules: []string{protoactor, zap}},
 	"snapshot": {own: []string{"rail", "wire"}},
 	"metrics":  {own: []string{"rail", "snapshot", "wire"}, modules: []string{prometheus}},
@@ -78,8 +79,12 @@ var programs = map[string]wall{
 	// What several programs share: no user can import it.
 	"internal": {own: []string{"rma"}, modules: []string{protoactor, protobuf, xsys}},
 	// The parts of package actors.
-	"actors/internal": {own: []string{"endpoint", "endpoint/session", "rma", "wire", "internal/feature", "internal/protoactor"},
+	"actors/internal": {own: []string{"internal/hostapi", "internal/outbound",
+		"endpoint", "endpoint/session", "rma", "wire", "internal/feature", "internal/protoactor"},
 		modules: []string{protoactor, protobuf}},
+	// Queues and credit of outgoing messages, and the part of an endpoint that only package actors uses.
+	"internal/outbound": {own: []string{"endpoint/session", "internal/feature", "rma", "wire"}},
+	"internal/hostapi":  {own: []string{"internal/feature", "internal/outbound"}},
 	// The handshake's negotiation.
 	"internal/feature": {own: []string{"wire"}},
 	// The path manager, and what it needs from the kernel.

@@ -6,16 +6,18 @@ import (
 	"railyard/endpoint"
 	"railyard/endpoint/session"
 	"railyard/internal/feature"
+	"railyard/internal/hostapi"
 )
 
 // inflow counts what one peer has sent in one session and local actors have not processed.
 //
 // Owner: Table.inflows, until the endpoint ends. All methods may be called from any goroutine.
 type inflow struct {
-	from      *endpoint.Endpoint
-	tellEvery uint64
-	held      atomic.Int64 // bytes of the window
-	marks     atomic.Int64 // credit marks
+	from  *endpoint.Endpoint
+	peer  hostapi.Endpoint // from, for returning credit
+	step  uint64           // see hostapi.Endpoint.ReportStep
+	held  atomic.Int64     // bytes of the window
+	marks atomic.Int64     // credit marks
 	// unnamed is the account of the targets whose names the session does not keep.
 	unnamed account
 }
@@ -33,7 +35,8 @@ func (t *Table) inflow(from *endpoint.Endpoint) *inflow {
 	if in, ok := t.inflows.Load(from); ok {
 		return in.(*inflow)
 	}
-	fresh := &inflow{from: from, tellEvery: from.TellEvery()}
+	peer := hostapi.Of(from)
+	fresh := &inflow{from: from, peer: peer, step: peer.ReportStep()}
 	fresh.unnamed.in = fresh
 	in, _ := t.inflows.LoadOrStore(from, fresh)
 	if from.Err() != nil { // EndpointDown may have run already
@@ -51,7 +54,7 @@ func (t *Table) account(from *endpoint.Endpoint, target *session.Name) *account 
 		return a
 	}
 	a := &account{in: t.inflow(from)}
-	if !from.Has(feature.TargetCredit) {
+	if !a.in.peer.Has(feature.TargetCredit) {
 		a.target = target.S
 	}
 	notes.Target.CompareAndSwap(nil, a)
@@ -72,12 +75,12 @@ func (t *Table) lockInlet(a *account, target string) *Inlet {
 
 // refund returns credit to the peer. No lock may be held.
 func (a *account) refund(bytes uint64) {
-	a.in.from.Consumed(bytes)
+	a.in.peer.Consumed(bytes)
 	if a.target == "" {
 		return
 	}
-	if total, step := a.consumed.Add(bytes), a.in.tellEvery; total/step != (total-bytes)/step {
-		a.in.from.Processed(a.target, total)
+	if total, step := a.consumed.Add(bytes), a.in.step; total/step != (total-bytes)/step {
+		a.in.peer.ReportTotal(a.target, total)
 	}
 }
 
@@ -99,14 +102,14 @@ func (r refunds) pay() {
 			c.account.refund(c.bytes)
 		} else {
 			in.marks.Add(-1)
-			in.from.ReturnMark(c.mark)
+			in.peer.ReturnMark(c.mark)
 		}
 	}
 }
 
 // pressing reports whether so much credit is held that a sender may be waiting for it.
 func (in *inflow) pressing() bool {
-	return in.held.Load() >= int64(in.tellEvery) || in.marks.Load() > 0
+	return in.held.Load() >= int64(in.step) || in.marks.Load() > 0
 }
 
 func (t *Table) anyPressing() bool {

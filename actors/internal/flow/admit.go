@@ -5,6 +5,7 @@ import (
 
 	"railyard/endpoint"
 	"railyard/endpoint/session"
+	"railyard/internal/hostapi"
 )
 
 // Admit charges the messages to their target's inlet. The caller posts them to a prompt recipient; for any other, the relay has them.
@@ -47,5 +48,5 @@ func (t *Table) Refund(from *endpoint.Endpoint, d *session.Delivery) {
 		t.account(from, d.Target).refund(d.Cost)
 		return
 	}
-	from.Consumed(d.Cost)
+	hostapi.Of(from).Consumed(d.Cost)
 }

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"railyard/endpoint"
+	"railyard/internal/hostapi"
+	"railyard/internal/outbound"
 )
 
 // streamOverhead is what each piece costs of a stream's window besides its bytes.
@@ -27,6 +29,7 @@ const streamOverhead = 64
 type stream struct {
 	table  *Table
 	e      *endpoint.Endpoint
+	peer   hostapi.Endpoint // e, for sending frames
 	id     uint64
 	local  streamAddr
 	remote streamAddr
@@ -49,17 +52,16 @@ type stream struct {
 	puts    []ringPut // oldest first
 	in      receiver
 	// opened: the other end is known; from then on target, to and typ do not change.
-	opened bool
-	target string
-	to     *endpoint.Ref
-	typ    *endpoint.Ref
+	opened  bool
+	target  string
+	to, typ outbound.Name
 }
 
 var _ net.Conn = (*stream)(nil)
 
 func newStream(t *Table, e *endpoint.Endpoint, id uint64) *stream {
-	s := &stream{table: t, e: e, id: id, window: t.cfg.Window, readBy: newDeadline(), writeBy: newDeadline(),
-		typ: endpoint.NewRef(streamType)}
+	s := &stream{table: t, e: e, peer: hostapi.Of(e), id: id, window: t.cfg.Window, readBy: newDeadline(), writeBy: newDeadline(),
+		typ: outbound.NewName(streamType)}
 	s.in = receiver{early: make(map[uint64]piece), fin: -1}
 	return s
 }
@@ -67,25 +69,9 @@ func newStream(t *Table, e *endpoint.Endpoint, id uint64) *stream {
 // join makes the stream's other end known. Called with mu held.
 func (s *stream) join(id, window uint64) {
 	s.opened, s.target, s.out.window = true, streamPrefix+strconv.FormatUint(id, 36), window
-	s.to = endpoint.NewRefOnce(s.target)
+	s.to = outbound.NewNameOnce(s.target)
 	s.wake()
 }
-
-// send sends a frame to the other end. It waits for nothing. mu is not held.
-func (s *stream) send(f *frame) error {
-	o := outgoings.Get().(*endpoint.Outgoing)
-	payload := f.append(o.Payload[:0])
-	*o = endpoint.Outgoing{Payload: payload, Target: s.to, Type: s.typ, System: true, Patient: len(f.body) >= bulkFrom}
-	err := s.e.TrySend(o)
-	*o = endpoint.Outgoing{Payload: payload}
-	outgoings.Put(o)
-	return err
-}
-
-var outgoings = sync.Pool{New: func() any { return new(endpoint.Outgoing) }}
-
-// tell sends a frame that only helps: where it cannot be sent the endpoint has ended, which is told otherwise.
-func (s *stream) tell(f *frame) { _ = s.send(f) }
 
 // Read implements net.Conn.
 func (s *stream) Read(b []byte) (int, error) {

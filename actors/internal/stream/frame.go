@@ -97,12 +97,6 @@ func parseFrame(b []byte) (frame, error) {
 	return f, nil
 }
 
-// notify makes the message that carries the frame.
-func (f *frame) notify(target string) *endpoint.Outgoing {
-	return &endpoint.Outgoing{Target: endpoint.NewRefOnce(target), Type: endpoint.NewRef(streamType),
-		Payload: f.append(make([]byte, 0, maxFrameHead))}
-}
-
 // maxData is the longest body of a data frame.
 const maxData = wire.MaxInline - maxFrameHead
 
@@ -112,7 +106,7 @@ func Notification(target string, message any) *endpoint.Outgoing {
 	if !ok {
 		return nil
 	}
-	o := f.notify(target)
-	o.System = true // a stream has its own window
-	return o
+	return &endpoint.Outgoing{Target: endpoint.NewRefOnce(target), Type: endpoint.NewRef(streamType),
+		System:  true, // a stream has its own window
+		Payload: f.append(make([]byte, 0, maxFrameHead))}
 }

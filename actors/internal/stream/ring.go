@@ -128,7 +128,7 @@ func (s *stream) checkIdle() {
 		s.table.rings.Add(-1)
 	}
 	s.bulk.bytes, s.bulk.seen, s.bulk.counted = 0, 0, false
-	if !s.e.Has(feature.RingReturn) {
+	if !s.peer.Has(feature.RingReturn) {
 		return
 	}
 	s.mu.Lock()

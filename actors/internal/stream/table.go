@@ -145,9 +145,7 @@ func (t *Table) dial(ctx context.Context, address, service string) (*stream, err
 	}
 	s.local, s.remote = streamAddr{t.node.Address(), strconv.FormatUint(s.id, 36)}, streamAddr{address, service}
 	open := &frame{kind: frameOpen, pos: streamVersion, id: s.id, n: s.window}
-	o := open.notify(listenPrefix + service)
-	o.System = true
-	if err = e.TrySend(o); err == nil {
+	if err = sendTo(e, listenPrefix+service, open); err == nil {
 		err = s.await(ctx)
 	}
 	if err != nil {
@@ -314,9 +312,8 @@ func (t *Table) accept(from *endpoint.Endpoint, l *listener, f *frame) (refused,
 
 // answer sends a frame to an end of a stream that has no end here.
 func (t *Table) answer(to *endpoint.Endpoint, id uint64, f *frame) {
-	o := f.notify(streamPrefix + strconv.FormatUint(id, 36))
-	o.System = true
-	_ = to.TrySend(o) // where it cannot be sent the endpoint has ended, and the peer's end with it
+	// This fails only if the endpoint has ended, which ends the peer's stream too.
+	_ = sendTo(to, streamPrefix+strconv.FormatUint(id, 36), f)
 }
 
 // MaxWindow keeps a ring what one operation can name.

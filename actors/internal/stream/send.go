@@ -1,0 +1,49 @@
+package stream
+
+import (
+	"sync"
+	"time"
+
+	"railyard/endpoint"
+	"railyard/internal/hostapi"
+	"railyard/internal/outbound"
+)
+
+// Frames travel as system messages. They need none of the session's credit, since each stream has a window of its own.
+
+var messages = sync.Pool{New: func() any { return new(outbound.Message) }}
+
+// send sends a frame to the other end. After a large one it may pause for the rails, so mu must not be held.
+func (s *stream) send(f *frame) error {
+	m := messages.Get().(*outbound.Message)
+	payload := f.append(m.Payload[:0])
+	*m = outbound.Message{Payload: payload, Target: s.to, Type: s.typ, System: true, Patient: len(f.body) >= bulkFrom}
+	caughtUp, err := s.peer.Send(m)
+	*m = outbound.Message{Payload: payload}
+	messages.Put(m)
+	if caughtUp != nil {
+		s.awaitRails(caughtUp)
+	}
+	return err
+}
+
+// awaitRails pauses a writer that is ahead of the rails. Its frame has been sent, so the write deadline only ends the pause.
+func (s *stream) awaitRails(caughtUp <-chan struct{}) {
+	limit := time.NewTimer(outbound.MaxPause)
+	defer limit.Stop()
+	select {
+	case <-caughtUp:
+	case <-limit.C:
+	case <-s.writeBy.wait():
+	}
+}
+
+// tell sends a control frame. That fails only if the endpoint has ended, which the stream learns from its table.
+func (s *stream) tell(f *frame) { _ = s.send(f) }
+
+// sendTo sends a frame without a body to a listener, or to a stream that has no open end here.
+func sendTo(e *endpoint.Endpoint, target string, f *frame) error {
+	_, err := hostapi.Of(e).Send(&outbound.Message{Target: outbound.NewNameOnce(target), Type: outbound.NewName(streamType), System: true,
+		Payload: f.append(make([]byte, 0, maxFrameHead))})
+	return err
+}

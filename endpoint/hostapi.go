@@ -1,0 +1,89 @@
+package endpoint
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"railyard/internal/feature"
+	"railyard/internal/hostapi"
+	"railyard/internal/outbound"
+)
+
+// hostView implements hostapi.Endpoint.
+type hostView struct{ e *Endpoint }
+
+func init() {
+	hostapi.Of = func(e outbound.Owner) hostapi.Endpoint { return hostView{e.(*Endpoint)} }
+}
+
+func (h hostView) Has(f feature.Set) bool {
+	h.e.mu.Lock()
+	defer h.e.mu.Unlock()
+	return h.e.s.Has(f)
+}
+
+func (h hostView) Send(m *outbound.Message) (caughtUp <-chan struct{}, err error) {
+	caughtUp, err = h.e.trySend(m)
+	if err != nil && errors.Is(err, outbound.ErrStopped) {
+		err = fmt.Errorf("message to %s: %w", m.Target.S, h.e.Err())
+	}
+	return caughtUp, err
+}
+
+// Consumed takes the lock only for each sixteenth of the window. Smaller amounts reach the session with the next release of the lock.
+func (h hostView) Consumed(n uint64) {
+	if e := h.e; e.consumed.Add(n) >= e.m.cfg.Session.Window/16 {
+		e.mu.Lock()
+		e.release()
+	}
+}
+
+func (h hostView) ReturnMark(payload []byte) {
+	h.e.locked(func(now time.Duration) { h.e.outbox.ReturnMark(now, payload) })
+}
+
+func (h hostView) ReportTotal(target string, processed uint64) {
+	h.e.locked(func(now time.Duration) { h.e.outbox.ReportTotal(now, target, processed) })
+}
+
+func (h hostView) ReportStep() uint64 { return outbound.ReportStep(h.e.m.cfg.Session.Window) }
+
+// Has reports whether both nodes have the features.
+//
+// Deprecated: use [Endpoint.Protocol].
+func (e *Endpoint) Has(f feature.Set) bool { return hostView{e}.Has(f) }
+
+// TrySend sends in this epoch, without waiting for credit. If the endpoint has ended, it returns the endpoint's error.
+//
+// Deprecated: send to a PID, or use actors.Node.Send.
+func (e *Endpoint) TrySend(m *Outgoing) error {
+	var msg outbound.Message
+	m.convert(&msg)
+	caughtUp, err := hostView{e}.Send(&msg)
+	if caughtUp != nil {
+		pauseUntil(context.Background(), caughtUp)
+	}
+	return err
+}
+
+// Consumed returns n bytes of flow-control credit to the peer.
+//
+// Deprecated: only a [Host] calls it. An actors.Node returns credit by itself.
+func (e *Endpoint) Consumed(n uint64) { hostView{e}.Consumed(n) }
+
+// ReturnMark sends the payload of a credit mark back to the peer.
+//
+// Deprecated: only a [Host] calls it. An actors.Node returns credit by itself.
+func (e *Endpoint) ReturnMark(payload []byte) { hostView{e}.ReturnMark(payload) }
+
+// Processed tells a peer that sends no credit marks how many bytes of its messages target has processed since the session began.
+//
+// Deprecated: only a [Host] calls it. An actors.Node returns credit by itself.
+func (e *Endpoint) Processed(target string, total uint64) { hostView{e}.ReportTotal(target, total) }
+
+// TellEvery returns the step, in bytes, in which a host reports a target's progress with Processed.
+//
+// Deprecated: only a [Host] calls it. An actors.Node returns credit by itself.
+func (e *Endpoint) TellEvery() uint64 { return hostView{e}.ReportStep() }
