@@ -16,14 +16,13 @@ import (
 	"railyard/internal/outbound"
 )
 
-// streamOverhead is what each piece costs of a stream's window besides its bytes.
+// streamOverhead is charged to a stream's window for each piece, so that tiny writes cannot exhaust the reader's memory.
 const streamOverhead = 64
 
-// stream is one end of a stream of bytes. Small writes travel as messages; large ones are put straight into a ring of
-// memory that the other end registers on request, each with a notification behind it. Both name
-// the position of their bytes, by which the reader has them in order.
+// stream is one end of a byte stream. Small writes travel as messages. Large ones are puts into a ring buffer that the other end registers
+// on request, each followed by a notification. The two kinds can overtake each other, so both carry their position in the stream.
 //
-// Invariant: what was sent and not given back is at most the other end's window, so neither queue nor ring is overrun.
+// Invariant: bytes sent minus credit returned never exceeds the other end's window, so neither its queue nor its ring overflows.
 //
 // Owner: its Table, from Open until Close. All methods may be called from any goroutine.
 type stream struct {
@@ -36,7 +35,7 @@ type stream struct {
 	window uint64
 
 	readBy, writeBy deadline
-	// reading and writing are held by the one who reads or writes.
+	// reading and writing serialize concurrent calls of Read and of Write.
 	reading, writing sync.Mutex
 	bulk             bulkWriter
 	batch            batch
@@ -51,7 +50,7 @@ type stream struct {
 	out     sender
 	puts    []ringPut // oldest first
 	in      receiver
-	// opened: the other end is known; from then on target, to and typ do not change.
+	// opened is set once the other end is known. From then on target, to and typ do not change.
 	opened  bool
 	target  string
 	to, typ outbound.Name
@@ -66,7 +65,7 @@ func newStream(t *Table, e *endpoint.Endpoint, id uint64) *stream {
 	return s
 }
 
-// join makes the stream's other end known. Called with mu held.
+// join records the other end's id and window, which opens the stream. Called with mu held.
 func (s *stream) join(id, window uint64) {
 	s.opened, s.target, s.out.window = true, streamPrefix+strconv.FormatUint(id, 36), window
 	s.to = outbound.NewNameOnce(s.target)
@@ -147,7 +146,7 @@ func (s *stream) abort(err error) {
 	s.tell(&frame{kind: frameReset})
 }
 
-// fail ends both directions at once; what has come can still be read.
+// fail ends both directions at once. Bytes that have already arrived can still be read.
 func (s *stream) fail(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -213,7 +212,7 @@ func (s *stream) wake() {
 	}
 }
 
-// pause waits for a change, or until the deadline has passed. It is called with mu held, and gives it back meanwhile.
+// pause waits for a change, or until the deadline has passed. It is called with mu held, and releases it while it waits.
 func (s *stream) pause(d *deadline) error {
 	changed := s.changed.wait()
 	s.mu.Unlock()
@@ -226,7 +225,7 @@ func (s *stream) pause(d *deadline) error {
 	}
 }
 
-// frameIn takes a frame of the other end's. It waits for nothing.
+// frameIn handles a frame from the other end. It runs in a rail's reader, so it never blocks.
 func (s *stream) frameIn(f *frame) {
 	if f.kind == frameWantRing {
 		s.lendRing()
@@ -248,7 +247,7 @@ func (s *stream) frameIn(f *frame) {
 	}
 }
 
-// apply is frameIn with mu held; an error says what the peer did wrong.
+// apply is the part of frameIn that holds mu. An error describes how the peer broke the protocol.
 func (s *stream) apply(f *frame) error {
 	switch f.kind {
 	case frameAccepted:

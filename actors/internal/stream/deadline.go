@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// deadline is one direction's of a stream.
+// deadline is a stream's read or write deadline.
 type deadline struct {
 	mu    sync.Mutex
 	timer *time.Timer
@@ -15,7 +15,7 @@ type deadline struct {
 
 func newDeadline() deadline { return deadline{passed: make(chan struct{})} }
 
-// set moves the deadline; the zero time: never.
+// set moves the deadline. The zero time removes it.
 func (d *deadline) set(t time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -46,7 +46,7 @@ func (d *deadline) set(t time.Time) {
 	close(ch)
 }
 
-// wait gives what is closed when the deadline passes.
+// wait returns a channel that is closed when the deadline passes.
 func (d *deadline) wait() <-chan struct{} {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -62,7 +62,7 @@ func isClosed(ch <-chan struct{}) bool {
 	}
 }
 
-// signal wakes all who wait for a change. Owner: the lock of what changes.
+// signal wakes all goroutines that wait for a change. The lock of the changing state guards it.
 type signal struct{ ch chan struct{} }
 
 func (s *signal) wait() <-chan struct{} {

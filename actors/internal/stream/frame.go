@@ -9,8 +9,7 @@ import (
 	"railyard/wire"
 )
 
-// Frames of streams travel as system messages to targets that no actor can be: a listener's, or one end of a stream. So they
-// take no room of the window for actors' messages; each stream has its own.
+// Frames are addressed to a listener or to one end of a stream, by names that no actor can have.
 const (
 	listenPrefix = "railyard-$listen/"
 	streamPrefix = "railyard-$stream/"
@@ -20,7 +19,7 @@ const (
 type frameKind byte
 
 const (
-	// frameOpen, to a listener: make a stream with the end id here, whose window is n; pos is the version.
+	// frameOpen asks a listener for a stream. id is the dialer's end, n its window, and pos the version.
 	frameOpen frameKind = iota + 1
 	// frameAccepted: the stream's other end is id, and its window n.
 	frameAccepted
@@ -30,11 +29,11 @@ const (
 	frameData
 	// frameLanded: n bytes for pos are in the ring at id.
 	frameLanded
-	// frameWantRing: register memory for me to put into.
+	// frameWantRing asks the reader to register a ring for the writer's puts.
 	frameWantRing
-	// frameRing: body is its key.
+	// frameRing answers frameWantRing: body is the ring's key.
 	frameRing
-	// frameCredit: n bytes of the window have been given back in total.
+	// frameCredit: n bytes of the window have been returned in total.
 	frameCredit
 	// frameFin: the stream ends at pos.
 	frameFin
@@ -53,13 +52,13 @@ const (
 	refusedVersion
 )
 
-// refusedForNow marks a refusedBusy that comes from a full accept queue. The first release ignores it.
+// refusedForNow marks a refusedBusy that comes from a full accept queue. A v0.1.0 peer ignores it.
 const refusedForNow = 1
 
-// streamVersion is that of these frames.
+// streamVersion is the version of the frame format.
 const streamVersion = 1
 
-// frame is one of them, in either direction.
+// frame is one message of the stream protocol. Its kind says what the other fields mean.
 type frame struct {
 	kind       frameKind
 	pos, id, n uint64
@@ -79,7 +78,7 @@ func (f *frame) append(b []byte) []byte {
 	return append(b, f.body...)
 }
 
-// parseFrame reads a frame; its body is part of b.
+// parseFrame decodes a frame. Its body refers to b.
 func parseFrame(b []byte) (frame, error) {
 	if len(b) == 0 || b[0] == 0 || frameKind(b[0]) > frameReturnRing {
 		return frame{}, fmt.Errorf("%w: unknown kind", errBadFrame)

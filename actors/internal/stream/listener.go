@@ -8,7 +8,7 @@ import (
 	"railyard/rma"
 )
 
-// listener is one service's.
+// listener queues the incoming streams of one service until they are accepted.
 type listener struct {
 	table   *Table
 	service string
@@ -54,7 +54,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	return nil, &net.OpError{Op: "accept", Net: streamNetwork, Addr: l.Addr(), Err: net.ErrClosed}
 }
 
-// Close implements net.Listener. Streams that nobody has accepted are closed.
+// Close implements net.Listener. Streams that have not been accepted are closed.
 func (l *listener) Close() error {
 	err := net.ErrClosed
 	l.once.Do(func() {
@@ -77,7 +77,7 @@ func (l *listener) Close() error {
 // Addr implements net.Listener.
 func (l *listener) Addr() net.Addr { return streamAddr{l.table.node.Address(), l.service} }
 
-// claim takes a place in the queue: who has one puts a stream there without waiting.
+// claim reserves a place in the queue, so that the caller can add a stream without blocking.
 func (l *listener) claim() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -94,13 +94,13 @@ func (l *listener) taken() {
 	l.mu.Unlock()
 }
 
-// drain closes what nobody will accept.
+// drain closes the queued streams of a closed listener.
 func (l *listener) drain() {
 	for {
 		select {
 		case s := <-l.queue:
 			l.taken()
-			_ = s.Close() // it is open: nobody else has it
+			_ = s.Close() // cannot fail: no user has had the stream to close it
 		default:
 			return
 		}

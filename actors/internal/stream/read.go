@@ -10,15 +10,15 @@ import (
 	"railyard/rma"
 )
 
-// receiver is what has come and is not read.
+// receiver is the read side of a stream. It holds the bytes that have arrived and are not read yet.
 //
 // Owner: stream.mu. Invariant: got - given never exceeds the window, which bounds queue and early.
 type receiver struct {
 	queue  []piece // in order, the first at the position that is read next
 	early  map[uint64]piece
-	next   uint64 // the position behind the queue
+	next   uint64 // the position after the queue's last byte
 	fin    int64  // where the stream ends; -1: not known
-	got    uint64 // of the window, in total
+	got    uint64 // window used by all arrivals so far; read and given count what was read, and what was returned as credit
 	read   uint64
 	given  uint64
 	ring   []byte
@@ -27,7 +27,7 @@ type receiver struct {
 	ringEnd uint64
 }
 
-// piece is a part of the stream; size is its length as it came.
+// piece is a run of the stream's bytes. size is its length on arrival, before any of it was read.
 type piece struct {
 	data   []byte
 	size   uint64
@@ -45,7 +45,7 @@ func copyPiece(b []byte) piece {
 
 func (p piece) cost() uint64 { return p.size + streamOverhead }
 
-// arrive puts a piece where it belongs.
+// arrive appends a piece to the queue, or keeps it aside until the bytes before it have arrived.
 func (r *receiver) arrive(pos uint64, p piece, window uint64) error {
 	r.got += p.cost()
 	_, twice := r.early[pos]
@@ -73,7 +73,7 @@ func (r *receiver) push(p piece) {
 	r.next += p.size
 }
 
-// end: the other end writes no more. The first release says so twice after CloseWrite and Close.
+// end records that the other end writes no more. A v0.1.0 peer says so twice, on CloseWrite and on Close.
 func (r *receiver) end(pos uint64) error {
 	if (r.fin >= 0 && pos != uint64(r.fin)) || pos < r.next || pos > 1<<62 {
 		return fmt.Errorf("%w: unexpected end at %d", ErrStreamProtocol, pos)
@@ -110,8 +110,8 @@ func (s *stream) read(b []byte) (int, error) {
 	}
 }
 
-// take copies what is there, and gives its room back. It is called with both locks held, and copies without mu: nobody
-// else takes pieces.
+// take copies queued bytes out, and returns their credit. It is called with reading and mu held. It releases mu while it copies, which is
+// safe because only the holder of reading removes pieces.
 func (s *stream) take(b []byte) int {
 	r := &s.in
 	n := 0

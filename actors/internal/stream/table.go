@@ -122,13 +122,13 @@ func (t *Table) Dial(ctx context.Context, address, service string) (net.Conn, er
 	return s, nil
 }
 
-// tooSlow is a time-out for package net.
+// tooSlow marks an error as a timeout, in the sense of net.Error.
 type tooSlow struct{ error }
 
-// Timeout is how net.OpError knows.
+// Timeout makes a net.OpError that wraps it report a timeout.
 func (tooSlow) Timeout() bool { return true }
 
-// Unwrap gives the cause.
+// Unwrap returns the cause.
 func (e tooSlow) Unwrap() error { return e.error }
 
 func (t *Table) dial(ctx context.Context, address, service string) (*stream, error) {
@@ -149,13 +149,13 @@ func (t *Table) dial(ctx context.Context, address, service string) (*stream, err
 		err = s.await(ctx)
 	}
 	if err != nil {
-		_ = s.Close() // the error before matters
+		_ = s.Close() // err says more than a failure to close would
 		return nil, err
 	}
 	return s, nil
 }
 
-// add makes an end of a stream.
+// add creates and registers the local end of a stream.
 func (t *Table) add(e *endpoint.Endpoint, accepted bool) (*stream, error) {
 	t.mu.Lock()
 	if t.over {
@@ -177,7 +177,7 @@ func (t *Table) add(e *endpoint.Endpoint, accepted bool) (*stream, error) {
 		t.accepted[s.id] = true
 	}
 	t.mu.Unlock()
-	if err := e.Err(); err != nil { // nobody tells of its end any more
+	if err := e.Err(); err != nil { // Down may have run already, and would have missed this stream
 		s.fail(err)
 		t.forget(e)
 	}
@@ -205,7 +205,7 @@ func (t *Table) Down(e *endpoint.Endpoint, cause error) {
 	}
 }
 
-// Shutdown closes everything, and lets nothing new come.
+// Shutdown closes all listeners and streams, and refuses new ones.
 func (t *Table) Shutdown() {
 	t.mu.Lock()
 	t.over = true
@@ -215,10 +215,10 @@ func (t *Table) Shutdown() {
 	}
 	t.mu.Unlock()
 	for _, l := range open {
-		_ = l.Close() // closed by its user meanwhile
+		_ = l.Close() // fails only if its user has closed it meanwhile
 	}
 	for _, s := range t.matching(func(*stream) bool { return true }) {
-		_ = s.Close() // closed by its user meanwhile
+		_ = s.Close() // fails only if its user has closed it meanwhile
 	}
 }
 
@@ -239,7 +239,7 @@ func IsTarget(target string) bool {
 	return strings.HasPrefix(target, streamPrefix) || strings.HasPrefix(target, listenPrefix)
 }
 
-// Deliver takes a frame. It runs in a connection's reader and waits for nothing.
+// Deliver handles a frame. It runs in a rail's reader, so it never blocks.
 func (t *Table) Deliver(from *endpoint.Endpoint, d *session.Delivery) error {
 	f, err := parseFrame(d.Payload)
 	if err != nil {
@@ -258,13 +258,13 @@ func (t *Table) Deliver(from *endpoint.Endpoint, d *session.Delivery) error {
 	switch {
 	case s != nil && s.e == from:
 		s.frameIn(&f)
-	case f.kind == frameAccepted: // whoever dialed waits no more
+	case f.kind == frameAccepted: // the dialer has given up
 		t.answer(from, f.id, &frame{kind: frameReset})
 	}
-	return nil // what comes for a stream that is closed here has been answered by its Closed
+	return nil // the stream is closed here, and its peer has been told so
 }
 
-// open makes the stream that a peer dials.
+// open creates the local end of a stream that a peer dials.
 func (t *Table) open(from *endpoint.Endpoint, service string, f *frame) error {
 	if f.kind != frameOpen {
 		return fmt.Errorf("%w: a frame of kind %d for a listener", ErrStreamProtocol, f.kind)
@@ -301,7 +301,7 @@ func (t *Table) accept(from *endpoint.Endpoint, l *listener, f *frame) (refused,
 		t.remove(s)
 		return refusedBusy, refusedForNow
 	}
-	// The answer goes before the stream is anybody's: it is the first thing that the peer hears of it.
+	// The answer is sent before Accept can return the stream, so that no data frame overtakes it.
 	s.tell(&frame{kind: frameAccepted, id: s.id, n: s.window})
 	l.queue <- s
 	if isClosed(l.done) {
@@ -310,11 +310,11 @@ func (t *Table) accept(from *endpoint.Endpoint, l *listener, f *frame) (refused,
 	return 0, 0
 }
 
-// answer sends a frame to an end of a stream that has no end here.
+// answer sends a frame to a peer's stream that has no local end.
 func (t *Table) answer(to *endpoint.Endpoint, id uint64, f *frame) {
 	// This fails only if the endpoint has ended, which ends the peer's stream too.
 	_ = sendTo(to, streamPrefix+strconv.FormatUint(id, 36), f)
 }
 
-// MaxWindow keeps a ring what one operation can name.
+// MaxWindow is the largest window of a stream. It keeps a ring within the size that one operation can address.
 const MaxWindow = 1 << 30
