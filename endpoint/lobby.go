@@ -146,9 +146,7 @@ func (m *Manager) handOver(e *Endpoint) (changed <-chan struct{}, deadline time.
 	}
 	changed = m.lobby.nextChange()
 	m.lobby.unlock()
-	for _, state := range ready.Hurry {
-		notify(routeOf(state).retry)
-	}
+	hurry(ready.Hurry)
 	if len(ready.Messages) > 0 {
 		var idle []*actor.PID
 		e.withOutbox(func(now time.Duration) { idle = e.working(now) }) // carries out Adopt's effects, which could not under the lobby's lock
@@ -207,8 +205,13 @@ func (r *Route) attemptFailed(attempt uint64) {
 func (r *Route) link(e *Endpoint) {
 	l := r.m.lobby.lock()
 	defer r.m.lobby.unlock()
-	if state := l.Link(r.m.now(), r.state, e.outbox); state != nil {
-		routeOf(state).warned.Store(false)
+	r.warned.Store(false)
+	hurry(l.Link(r.m.now(), r.state, e.outbox))
+}
+
+// hurry ends the pause of the routes' resolvers between two attempts.
+func hurry(routes []*outbound.Route) {
+	for _, state := range routes {
 		notify(routeOf(state).retry)
 	}
 }
@@ -227,9 +230,7 @@ func (m *Manager) drainLobby(ctx context.Context) {
 	defer done()
 	l := m.lobby.lock()
 	l.Close()
-	for _, state := range l.Backlogged() {
-		notify(routeOf(state).retry)
-	}
+	hurry(l.Backlogged())
 	m.lobby.unlock()
 	m.lobby.wait(ctx, (*outbound.Lobby).Empty)
 	unsent := m.lobby.lock().GiveUpUnlinked()

@@ -167,20 +167,27 @@ func (l *Lobby) AttemptFailed(r *Route, attempt uint64) {
 	r.failed, l.changed = attempt, true
 }
 
-// Link makes a route lead to an outbox whose session is up. It returns the route that has changed, whose resolver should stop pausing
-// between attempts, or nil.
-func (l *Lobby) Link(now time.Duration, r *Route, o *Outbox) *Route {
+// Link makes a route lead to an outbox whose session is up. It returns the routes whose resolvers should make their next attempt now.
+func (l *Lobby) Link(now time.Duration, r *Route, o *Outbox) (hurry []*Route) {
 	r = l.table.restore(r)
 	if r.to.Load() == o || o.Stopped() {
 		return nil
 	}
-	if o.link.serial == 0 {
-		o.link.serial, o.link.at = l.nextSerial(), now
-	}
 	l.invalidate()
 	r.node, r.self = o.address, false
 	r.to.Store(o)
-	return r
+	hurry = append(hurry, r)
+	if o.link.serial != 0 {
+		return hurry
+	}
+	o.link.serial, o.link.at = l.nextSerial(), now
+	// The grace period of unidentified addresses starts now. One that is backing off would sleep through it, and then be overtaken.
+	for _, other := range l.backlogged {
+		if _, until := l.mayLead(now, other, o); until != 0 {
+			hurry = append(hurry, other)
+		}
+	}
+	return hurry
 }
 
 // GiveUp removes the messages that were in the route's backlog when a failed attempt began, for the caller to report. Later ones deserve an

@@ -100,6 +100,16 @@ func TestWhatEndsTheWaitForAnotherAddress(t *testing.T) {
 	}
 }
 
+func TestANewSessionHurriesUnidentifiedAddresses(t *testing.T) {
+	l := newTestLobby(t, 0)
+	l.book["known"] = "elsewhere"
+	unknown := l.send("unknown", "a", 1).Resolve
+	l.send("known", "a", 2)
+	o := newTestOutbox(t, "node", l.cfg.Budget).Outbox
+	require.Equal(t, []*Route{l.route("node"), unknown}, l.Link(l.now, l.route("node"), o))
+	require.Equal(t, []*Route{l.route("alias")}, l.Link(l.now, l.route("alias"), o))
+}
+
 func TestABacklogIsBounded(t *testing.T) {
 	l := newTestLobby(t, part+entryOverhead)
 	r := l.route("node")
