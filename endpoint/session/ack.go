@@ -1,24 +1,111 @@
 package session
 
 import (
-	"fmt"
+	"slices"
+	"time"
 
 	"railyard/wire"
 )
 
-func protocolError(format string, args ...any) error {
-	return fmt.Errorf("%w: %s", ErrProtocol, fmt.Sprintf(format, args...))
+// ackState counts the peer's frames that we have applied, and decides when to acknowledge them.
+//
+// A chunk of a put that we refuse still counts as a frame. Its refusal must reach the peer no later than any count that covers it, or the
+// put would seem to have succeeded (rule 2). So a refusal is kept until the peer confirms that it has seen such a count.
+//
+// Invariant: sent <= applied. refusals is ordered by frame, and holds every refusal of a frame above seen.
+type ackState struct {
+	applied  uint64 // frames whose effects are complete
+	pending  uint64 // frames parsed by the read in progress; they are applied when it ends
+	sent     uint64 // the count in our latest Ack
+	seen     uint64 // the highest of our counts that the peer has confirmed
+	refusals []wire.Refusal
+
+	bytes    int           // received since our latest Ack
+	urgent   bool          // the peer is waiting for the Ack, so it is worth a write of its own
+	held     bool          // an urgent Ack waits for the chunk that is arriving, to cover that too
+	seenDue  bool          // the peer's Ack had refusals, and ours must confirm them
+	deadline time.Duration // when a delayed Ack becomes urgent; 0: none
 }
 
-// appendAck encodes what has been applied, with the refusals that this stream has not carried yet. Where there are more than
-// fit, the count stops before the first that does not (rule 2).
-func (g *Generation) appendAck(b []byte) []byte {
-	f := wire.Ack{Count: g.acks.applied, Seen: g.out.peerAck, Behind: g.s.recv.lag > maxLag/2}
-	for _, r := range g.acks.refusals {
-		if r.Frame <= g.acks.ackSent {
+const (
+	// ackEvery is the number of received bytes after which an Ack is sent even if it is not urgent.
+	ackEvery = 512 << 10
+	// maxAckHold is the most bytes for which an urgent Ack is held while a large operation keeps arriving.
+	maxAckHold = 2 << 20
+)
+
+// count records that the read in progress has parsed n more counted frames.
+func (a *ackState) count(n int) { a.pending += uint64(n) }
+
+// addBytes records n received bytes that the next Ack releases at the sender.
+func (a *ackState) addBytes(n int) { a.bytes += n }
+
+// hurry makes the next Ack urgent.
+func (a *ackState) hurry() { a.urgent, a.held = true, false }
+
+// hurryIf marks the frame being parsed as one that the peer waits for. schedule acts on it when the read ends.
+func (a *ackState) hurryIf(awaited bool) { a.urgent = a.urgent || awaited }
+
+// refuse records that the frame counted last was not stored. A correct peer limits its chunks in flight so that the list never fills.
+func (a *ackState) refuse(op wire.OpID, code wire.Code) error {
+	if len(a.refusals) == wire.MaxRefusals {
+		return protocolError("more than %d unacknowledged put refusals", wire.MaxRefusals)
+	}
+	a.refusals = append(a.refusals, wire.Refusal{Frame: a.applied + a.pending, Op: op, Code: code})
+	return nil
+}
+
+// commit counts the frames of a read that has ended as applied. It reports whether there were any.
+func (a *ackState) commit() bool {
+	n := a.pending
+	a.applied, a.pending = a.applied+n, 0
+	return n > 0
+}
+
+// schedule decides when newly applied frames are acknowledged. An Ack that the peer is not waiting for is delayed until deadline, so that
+// it can share a write. An urgent one is held while fewer than holdBytes have arrived. schedule reports whether the Ack must be written
+// now, and whether the deadline was newly set.
+func (a *ackState) schedule(deadline time.Duration, holdBytes int) (writeNow, armed bool) {
+	switch {
+	case a.urgent && a.bytes < holdBytes:
+		a.held = true
+	case a.urgent, a.bytes >= ackEvery:
+		a.hurry()
+		return true, false
+	}
+	if a.deadline != 0 {
+		return false, false
+	}
+	a.deadline = deadline
+	return false, true
+}
+
+// expire reports whether a delayed Ack has reached its deadline, and makes it urgent if so.
+func (a *ackState) expire(now time.Duration) bool {
+	if a.deadline == 0 || a.deadline > now {
+		return false
+	}
+	a.deadline, a.urgent = 0, true
+	return true
+}
+
+// confirmRefusals forces an Ack, whose Seen field lets the peer drop the refusals that it has just sent.
+func (a *ackState) confirmRefusals() { a.seenDue = true }
+
+// due reports whether the next write should carry an Ack. shared says that the write has other frames anyway.
+func (a *ackState) due(shared bool) bool {
+	return a.seenDue || a.applied != a.sent && (a.urgent || shared)
+}
+
+// next returns the Ack to write, and the bytes received since the previous one. If its refusals do not all fit, the count stops before
+// the first that is left out, and another Ack follows.
+func (a *ackState) next() (f wire.Ack, bytes int) {
+	f.Count = a.applied
+	for _, r := range a.refusals {
+		if r.Frame <= a.sent {
 			continue
 		}
-		if r.Frame > g.acks.applied { // of the open read bracket
+		if r.Frame > a.applied { // it belongs to the read in progress
 			break
 		}
 		if f.Refusals.Len() == wire.MaxRefusals {
@@ -27,34 +114,14 @@ func (g *Generation) appendAck(b []byte) []byte {
 		}
 		f.Refusals = f.Refusals.Add(r)
 	}
-	g.acks.ackSent = f.Count
-	g.lane.path.Received(uint64(g.acks.ackBytes))
-	g.acks.ackNow = g.acks.applied != g.acks.ackSent || g.acks.ackNow && g.rx.parsed > 0 // the open read bracket may have asked for it
-	g.acks.ackHeld, g.acks.ackAt, g.acks.ackBytes, g.acks.seenDue = false, 0, 0, false
-	return f.Append(b)
+	a.sent = f.Count
+	a.urgent = a.applied != a.sent || a.urgent && a.pending > 0 // the urgency may be that of a frame which this Ack does not cover
+	bytes = a.bytes
+	a.held, a.deadline, a.bytes, a.seenDue = false, 0, 0, false
+	return f, bytes
 }
 
-// handleAck takes over how far the peer has got, refusals first.
-func (g *Generation) handleAck(f wire.Ack) error {
-	s := g.s
-	g.acks.markSeen(f.Seen)
-	if f.Count > g.out.sent && !g.tx.writing {
-		return protocolError("ack of %d frames, but only %d were sent", f.Count, g.out.sent)
-	}
-	s.handleRefusals(g, f.Refusals)
-	s.send.peerBehind = f.Behind
-	g.out.peerAck = max(g.out.peerAck, f.Count)
-	if f.Refusals.Len() > 0 { // told at once, ahead of further chunks: so the peer never keeps more than wire.MaxRefusals
-		g.acks.seenDue = true
-		s.wake(g)
-	}
-	if f.Count > g.out.acked { // not in advance: a Goodbye that another lane brings is no answer of this one
-		g.health.answeredAt(s.now - min(s.now, g.lane.RoundTrip))
-	}
-	return g.advance(f.Count)
-}
-
-// markSeen: the peer has processed our acks up to count: their refusals need not be said again.
+// markSeen drops the refusals up to count, which the peer has confirmed.
 func (a *ackState) markSeen(count uint64) {
 	if count <= a.seen {
 		return
@@ -64,144 +131,21 @@ func (a *ackState) markSeen(count uint64) {
 	for n < len(a.refusals) && a.refusals[n].Frame <= count {
 		n++
 	}
-	a.refusals = a.refusals[:copy(a.refusals, a.refusals[n:])]
+	a.refusals = slices.Delete(a.refusals, 0, n)
 }
 
-// handleRefusals ends the operations that the peer refused.
-func (s *Session) handleRefusals(g *Generation, list wire.Refusals) {
-	for i := range list.Len() {
-		r := list.At(i)
-		o := s.origin.ops.get(r.Op)
-		if o == nil || o.ended || r.Frame <= g.out.acked {
-			continue
-		}
-		s.stats.Refused++
-		if r.Code == wire.CodeRevoked {
-			s.invalidateKey(o)
-		}
-		s.putRefused(o, r.Code)
+// unseenRefusals encodes all refusals that the peer has not confirmed.
+func (a *ackState) unseenRefusals() (list wire.Refusals) {
+	for _, r := range a.refusals {
+		list = list.Add(r)
 	}
+	return list
 }
 
-// ackable is how many frames the peer can have applied: the messages of a begun batch one by one, the last of them only
-// when all of it is written.
-func (g *Generation) ackable() uint64 {
-	if g.tx.restFrames > 1 {
-		return g.out.whole + uint64(g.tx.restFrames) - 1
+// countBeforeRefusals returns the highest count that is safe to send in a frame that cannot carry refusals.
+func (a *ackState) countBeforeRefusals() uint64 {
+	if len(a.refusals) > 0 {
+		return min(a.applied, a.refusals[0].Frame-1)
 	}
-	return g.out.whole
-}
-
-// advance takes frames up to count off the generation: they are applied at the peer.
-func (g *Generation) advance(count uint64) error {
-	s := g.s
-	if count > g.ackable() {
-		if g.tx.writing {
-			g.out.earlyAck = max(g.out.earlyAck, count)
-			return nil
-		}
-		return protocolError("ack of %d frames, but only %d were fully written", count, g.ackable())
-	}
-	if count <= g.out.acked {
-		return nil
-	}
-	inFlight, bulk := g.out.inFlight, g.out.bulk
-	for g.out.acked < count {
-		it := g.out.items.front()
-		if it.seg != nil {
-			g.ackSegment(it, count)
-			continue
-		}
-		if it.puts != nil {
-			g.ackPuts(it, count)
-			continue
-		}
-		o := it.op
-		g.out.acked++
-		g.landedItem(it)
-		g.out.items.drop()
-		if o != nil {
-			s.spent(o)
-			s.progress(o)
-		}
-	}
-	s.callers.answered()
-	g.measure(inFlight, bulk)
-	s.findWitnesses()
-	s.route()
-	if g.queue.offers.len() > 0 || g.queue.small.len() > 0 || g.queue.segs.len() > 0 {
-		s.wakeInline(g, g.queue.brief())
-	}
-	return nil
-}
-
-// landedItem does the sums for a frame that is acknowledged.
-func (g *Generation) landedItem(it *item) {
-	g.out.inFlight -= uint64(it.bytes)
-	g.out.ackedBytes += uint64(it.bytes)
-	if it.bulk {
-		g.out.bulk -= int(it.bytes)
-	}
-	switch it.kind {
-	case wire.KindChunk:
-		g.out.chunks -= int(it.frames)
-	case wire.KindPlaced:
-		g.out.chunks--
-		g.card.acked++
-	case wire.KindForget:
-		g.s.origin.forgetting -= len(*it.forget)
-	default:
-	}
-}
-
-// ackSegment takes acknowledged messages off a segment, and the segment when all are.
-func (g *Generation) ackSegment(it *item, count uint64) {
-	k := min(uint64(it.frames), count-g.out.acked)
-	seg, c := it.seg, it.seg.channel
-	seg.acked += int(k)
-	g.out.acked += k
-	g.out.qAcked += k
-	g.timeAcked()
-	it.frames -= uint32(k)
-	if it.frames == 0 {
-		g.landedItem(it)
-		g.out.items.drop()
-		g.out.messages -= seg.size
-		c.assigned -= seg.size
-		c.early += seg.weight
-	}
-	g.s.release(c)
-}
-
-// ackEvery is after how many bytes an acknowledgement waits for nothing more; maxAckHold, at most, where a long operation is landing.
-const (
-	ackEvery   = 512 << 10
-	maxAckHold = 2 << 20
-)
-
-// patience is for how many bytes an acknowledgement may wait for the rest of the payload: half the operation's.
-func (l *landing) patience() int { return int(min(max(l.total/2, ackEvery), maxAckHold)) }
-
-// ackDue decides when what was applied is acknowledged: at once if somebody waits for it, but with the next chunk where that has
-// begun to arrive; else soon, in the hope of company.
-func (g *Generation) ackDue() {
-	s := g.s
-	switch {
-	case g.acks.ackNow && g.rx.land.left > 0 && g.acks.ackBytes < g.rx.land.patience() && !g.fenced:
-		g.acks.ackHeld = true
-		if g.acks.ackAt == 0 {
-			g.acks.ackAt = s.now + s.cfg.AckDelay
-			s.due = true
-		}
-	case g.acks.ackNow, g.acks.ackBytes >= ackEvery:
-		g.ackAtOnce()
-	case g.acks.ackAt == 0:
-		g.acks.ackAt = s.now + s.cfg.AckDelay
-		s.due = true
-	}
-}
-
-func (g *Generation) ackAtOnce() {
-	g.acks.ackNow, g.acks.ackHeld = true, false
-	g.s.wakeInline(g, g.queue.brief())
+	return a.applied
 }

@@ -1,73 +1,242 @@
 package session
 
-import "railyard/wire"
+import (
+	"railyard/internal/feature"
+	"railyard/wire"
+)
 
-// lockedRecords is the number of messages up to which decoding under the lock is cheaper than a pause.
-const lockedRecords = 8
+// batchReader parses Batch frames. Their records are messages, placeholders of large messages, and definitions of names. Each is processed
+// as soon as it has arrived, without waiting for the rest of its batch.
+//
+// Invariant: between batches, bytesLeft and messagesLeft are both 0.
+type batchReader struct {
+	g            *Generation
+	bytesLeft    int
+	messagesLeft int // including placeholders
 
-// pauseToDecode pauses for the messages at the front of b, the buffered part of a batch, if that is worthwhile.
-func (g *Generation) pauseToDecode(b []byte) bool {
-	if p := &g.rx.pause; p.stuck {
-		p.stuck = false
-	} else if g.unlocked && g.rx.batchN > lockedRecords && len(b) > 0 && wire.Tag(b[0]) == wire.TagMessage {
-		p.task = taskDecode
-	}
-	return g.Paused()
+	slots      []*Name     // the names that the peer has defined on this connection
+	record     wire.Record // the previous record, against which the next is decoded
+	envelope   [3]*Name    // its target, sender and type
+	unresolved bool        // decodeRun has met an inline name, which it could not look up without the lock
 }
 
-// decodeRun appends the messages at the front of b to rx.deliver, without the lock. It leaves every other record, and every error,
-// to parseRecord.
-func (g *Generation) decodeRun(b []byte) {
-	var rec wire.Record
-	var d Delivery
-	for p := &g.rx.pause; p.frames < g.rx.batchN; p.frames++ {
-		n, _ := rec.Read(b[p.bytes:])
-		endsShort := p.bytes+n == g.rx.batch && p.frames+1 < g.rx.batchN
-		if n == 0 || rec.Tag != wire.TagMessage || endsShort || !rec.Again && g.envelope(&d, &rec) != nil {
-			p.stuck = true
-			return
+// start begins a batch.
+func (r *batchReader) start(f wire.Batch) error {
+	g, s := r.g, r.g.s
+	if f.Numbered && !s.Has(feature.Sequence) {
+		return protocolError("a numbered batch in a session without that feature")
+	}
+	r.bytesLeft, r.messagesLeft = int(f.Size), int(f.Count)
+	g.acks.hurryIf(f.AckNow)
+	s.lanes.follow(g.lane)
+	g.order.startBatch(f)
+	return nil
+}
+
+// forgetRecord drops the previous record, which points into a buffer that may go back to its pool.
+func (r *batchReader) forgetRecord() { r.record = wire.Record{} }
+
+// buffered returns the part of b that belongs to the current batch.
+func (r *batchReader) buffered(b []byte) []byte { return b[:min(len(b), r.bytesLeft)] }
+
+// consume takes parsed bytes of the batch off the read buffer.
+func (r *batchReader) consume(n int) {
+	r.bytesLeft -= n
+	r.g.buf.consume(n)
+	r.g.acks.addBytes(n)
+}
+
+// parseRecord processes the record at the front of b. It returns false if it needs more bytes or has paused.
+func (r *batchReader) parseRecord(b []byte) (bool, error) {
+	g, rec := r.g, &r.record
+	b = r.buffered(b)
+	if g.pause.beforeRecords(b, r.messagesLeft) {
+		return false, nil
+	}
+	n, err := rec.Read(b)
+	switch {
+	case err != nil:
+		return false, malformed(err)
+	case n == 0 && len(b) == r.bytesLeft:
+		return false, protocolError("a batch ends inside a record")
+	case n == 0:
+		return false, nil
+	}
+	r.consume(n)
+	if rec.Counted() {
+		if r.messagesLeft == 0 {
+			return false, protocolError("batch has more messages than its header declares")
 		}
-		p.bytes += n
-		g.rx.deliver = append(g.rx.deliver, d)
-		g.rx.deliver[len(g.rx.deliver)-1].Payload = rec.Payload
+		r.messagesLeft--
+	}
+	if r.bytesLeft == 0 && r.messagesLeft != 0 {
+		return false, protocolError("a batch ends %d messages short", r.messagesLeft)
+	}
+	switch rec.Tag {
+	case wire.TagDefine:
+		r.define(rec)
+		return true, nil
+	case wire.TagMessage:
+		err = r.handleMessage(rec)
+	default:
+		err = r.handlePlaceholder(rec)
+	}
+	if err != nil {
+		return false, err // the message must stay uncounted, so that the peer blames it and not the next one
+	}
+	g.acks.count(1)
+	return true, nil
+}
+
+func (r *batchReader) define(rec *wire.Record) {
+	for int(rec.Slot) >= len(r.slots) {
+		r.slots = append(r.slots, nil)
+	}
+	s := r.g.s
+	r.slots[rec.Slot] = s.peerNames.define(rec.Name, s.Has(feature.TargetCredit))
+}
+
+// resolve returns the name that a record refers to, or nil if it has none.
+func (r *batchReader) resolve(ref wire.RefView) (*Name, error) {
+	switch {
+	case ref.Slot != 0:
+		if int(ref.Slot) >= len(r.slots) || r.slots[ref.Slot] == nil {
+			return nil, protocolError("a reference to name %d, which was not defined", ref.Slot)
+		}
+		return r.slots[ref.Slot], nil
+	case ref.Inline == nil:
+		return nil, nil
+	case r.g.pause.active(): // the session's table needs the lock
+		r.unresolved = true
+		return Inline(string(ref.Inline)), nil
+	default:
+		return r.g.s.peerNames.lookup(ref.Inline), nil
 	}
 }
 
-// admitRun accounts for the messages that decodeRun has appended, and keeps those that are due.
-func (g *Generation) admitRun(p *pause) (err error) {
-	rx := &g.rx
-	rx.r, rx.batch, rx.batchN = rx.r+p.bytes, rx.batch-p.bytes, rx.batchN-p.frames
-	g.acks.ackBytes += p.bytes
-	kept := len(rx.deliver) - p.frames
-	for i := kept; i < len(rx.deliver) && g.s.closed == nil; i++ {
-		d := &rx.deliver[i]
-		if p.inline {
-			known := &g.s.recv.peerNames
-			d.Target, d.Sender, d.Type = known.canonical(d.Target), known.canonical(d.Sender), known.canonical(d.Type)
-		}
-		var due bool
-		if due, err = g.admitMessage(d); err != nil {
-			break
-		}
-		if rx.parsed++; !due {
-			continue
-		}
-		if kept != i {
-			rx.deliver[kept] = *d
-		}
-		kept++
+// decodeEnvelope fills in everything of d but its payload and cost.
+func (r *batchReader) decodeEnvelope(d *Delivery, rec *wire.Record) (err error) {
+	d.System, d.Headers = rec.System(), rec.Headers
+	if d.Target, err = r.resolve(rec.Target); err != nil {
+		return err
 	}
-	clear(rx.deliver[kept:])
-	rx.deliver = rx.deliver[:kept]
+	if d.Sender, err = r.resolve(rec.Sender); err != nil {
+		return err
+	}
+	d.Type, err = r.resolve(rec.Type)
 	return err
 }
 
-// canonical returns the table's record of an inline name, or n if there is none.
-func (t *names) canonical(n *Name) *Name {
-	if n != nil && n.slot == 0 {
-		if known := t.byString[n.S]; known != nil {
-			return known
+// handleMessage builds the message's Delivery directly in the inbox, because copying one costs as much as parsing it.
+func (r *batchReader) handleMessage(rec *wire.Record) (err error) {
+	d := r.g.inbox.addEmpty()
+	d.Payload = rec.Payload
+	if rec.Again {
+		d.System, d.Target, d.Sender, d.Type = rec.System(), r.envelope[0], r.envelope[1], r.envelope[2]
+	} else {
+		err = r.decodeEnvelope(d, rec)
+		r.envelope = [3]*Name{d.Target, d.Sender, d.Type}
+	}
+	ready := false
+	if err == nil {
+		ready, err = r.admit(d)
+	}
+	if !ready {
+		r.g.inbox.dropLast(1)
+	}
+	return err
+}
+
+// admit charges a message to the window, and reports whether it can be delivered now. If not, it has been copied to wait for earlier ones.
+func (r *batchReader) admit(d *Delivery) (ready bool, err error) {
+	g, s := r.g, r.g.s
+	if err := s.window.check(d, uint64(len(d.Payload))); err != nil {
+		return false, err
+	}
+	inOrder := g.order.takeTurn()
+	if !inOrder {
+		if err := g.order.stash(d, nil); err != nil {
+			return false, err
 		}
 	}
-	return n
+	s.window.charge(d)
+	s.stats.MessagesReceived++
+	return inOrder && !s.assembler.withhold(d), nil
+}
+
+// handlePlaceholder reserves a large message's position among the messages to its target. Its chunks may come before or after.
+func (r *batchReader) handlePlaceholder(rec *wire.Record) error {
+	g, s := r.g, r.g.s
+	var d Delivery
+	if err := r.decodeEnvelope(&d, rec); err != nil {
+		return err
+	}
+	if rec.Total > s.cfg.MaxMessage {
+		return protocolError("a message of %d bytes; the limit is %d", rec.Total, s.cfg.MaxMessage)
+	}
+	if err := s.window.check(&d, rec.Total); err != nil {
+		return err
+	}
+	a, err := s.assembler.open(rec.ID, rec.Total)
+	if err != nil {
+		return err
+	}
+	if a.announced {
+		return protocolError("a second placeholder of message %d", rec.ID)
+	}
+	if g.order.takeTurn() {
+		g.inbox.addPlaceholder(&d, a)
+	} else if err := g.order.stash(&d, a); err != nil {
+		return err
+	}
+	a.announced = true
+	s.window.charge(&d)
+	s.stats.MessagesReceived++
+	return nil
+}
+
+// decodeRun appends the messages at the front of b to the inbox, without the lock. It returns their number and size. stuck says that it
+// stopped early, at another kind of record or at an error, both of which it leaves to parseRecord.
+func (r *batchReader) decodeRun(b []byte) (messages, bytes int, stuck bool) {
+	var rec wire.Record
+	var d Delivery
+	for b = r.buffered(b); messages < r.messagesLeft; messages++ {
+		n, _ := rec.Read(b[bytes:])
+		endsShort := bytes+n == r.bytesLeft && messages+1 < r.messagesLeft
+		if n == 0 || rec.Tag != wire.TagMessage || endsShort || !rec.Again && r.decodeEnvelope(&d, &rec) != nil {
+			return messages, bytes, true
+		}
+		bytes += n
+		r.g.inbox.add(&d).Payload = rec.Payload
+	}
+	return messages, bytes, false
+}
+
+// admitRun does the part of handleMessage that needs the lock, for the messages that decodeRun has appended.
+func (r *batchReader) admitRun(messages, bytes int) (err error) {
+	g, s := r.g, r.g.s
+	r.consume(bytes)
+	r.messagesLeft -= messages
+	run, kept := g.inbox.last(messages), 0
+	for i := 0; i < len(run) && s.closed == nil; i++ {
+		d := &run[i]
+		if r.unresolved {
+			d.Target, d.Sender, d.Type = s.peerNames.canonical(d.Target), s.peerNames.canonical(d.Sender), s.peerNames.canonical(d.Type)
+		}
+		var ready bool
+		if ready, err = r.admit(d); err != nil {
+			break
+		}
+		g.acks.count(1)
+		if !ready {
+			continue
+		}
+		if kept != i {
+			run[kept] = *d
+		}
+		kept++
+	}
+	r.unresolved = false
+	g.inbox.dropLast(len(run) - kept)
+	return err
 }

@@ -72,7 +72,7 @@ func (p *two) since(i int, start time.Time) { p.locked[i] += time.Since(start) }
 
 func (p *two) carryOut(i int) {
 	defer p.since(i, time.Now())
-	p.g[i].dispatch(false)
+	p.g[i].batch.flush(false)
 	p.effects = p.s[i].Effects(p.effects)
 	for k := range p.effects {
 		switch fx := &p.effects[k]; fx.Kind {

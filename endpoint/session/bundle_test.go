@@ -37,7 +37,7 @@ func TestSmallPutsCutAnywhere(t *testing.T) {
 		require.Equal(t, puts, p.done, "seed %d", seed)
 		require.True(t, bytes.Equal(want, region.Bytes()), "seed %d", seed)
 		g := p.g[0]
-		assert.Equal(t, []uint64{g.out.sent, g.out.sent, 0}, []uint64{g.out.whole, g.out.acked, g.out.inFlight}, "seed %d", seed)
+		assert.Equal(t, []uint64{g.out.sent, g.out.sent, 0}, []uint64{g.out.written, g.out.acked, g.out.inFlight}, "seed %d", seed)
 		assert.Zero(t, g.out.chunks)
 	}
 }
@@ -66,16 +66,16 @@ func TestPutsOfABundleAreApart(t *testing.T) {
 	}
 	first := g.out.sent - uint64(len(ops)) // frames before them
 	require.Equal(t, 1, g.out.items.len()-int(first-g.out.acked))
-	require.Equal(t, first+4, g.lastFrameOf(ops[3]))
+	require.Equal(t, first+4, g.out.lastFrameOf(ops[3]))
 
 	each := wire.HeaderSize + 1
 	h.arrive(far, all[:len(all)-2*each-1]) // the last two, and a byte, are lost with the connection
 	require.NoError(t, g.advance(first+1))
-	require.True(t, ops[0].done)
-	require.False(t, ops[1].done)
-	require.False(t, g.carries(ops[0]))
-	require.True(t, g.carries(ops[1]))
-	require.Equal(t, first+4, g.lastFrameOf(ops[3]))
+	require.True(t, ops[0].done())
+	require.False(t, ops[1].done())
+	require.Zero(t, g.out.lastFrameOf(ops[0]))
+	require.Equal(t, first+2, g.out.lastFrameOf(ops[1]))
+	require.Equal(t, first+4, g.out.lastFrameOf(ops[3]))
 
 	h.s[0].Lost(h.now, g, ErrFenced)
 	h.s[1].Lost(h.now, far, ErrFenced)

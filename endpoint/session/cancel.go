@@ -9,180 +9,172 @@ import (
 	"railyard/wire"
 )
 
-// cancel is one operation taken back, until the target's verdict.
-type cancel struct {
-	op    *Op
-	id    wire.OpID
-	marks []wire.Mark
-	at    time.Duration // when it is said again
-	every time.Duration
-}
+// This file is the initiator's side of cancellation (rule 14); tombstone.go is the target's. Once a frame of a put has been written, only the
+// target can tell whether the put was canceled in time, so we send a Cancel and wait for its Verdict.
 
-// Cancel takes an operation back (rule 14). It ends with ErrCanceled, or as it had ended before the target heard of
-// it. Every lane that carries it is told once by a Withdrawn effect.
+// Cancel stops an operation. It ends with rma.ErrCanceled, or with the outcome that it had reached before the target learned of the cancel.
+// Each generation that has work of it gets one Withdrawn effect.
 func (s *Session) Cancel(now time.Duration, o *Op) {
 	s.now = now
-	if o.ended || o.canceling {
-		return
-	}
-	if o.Kind == Get || (!o.begun && o.pins == 0) {
-		s.withdraw(o)
-		s.finishCanceled(o, fmt.Errorf("operation %d: %w", o.ID, rma.ErrCanceled))
-		return
-	}
-	o.canceling = true
-	if o.setbacks != nil {
-		o.setbacks.returned = nil
-	}
-	s.withdraw(o)
-	if o.pins == 0 {
-		s.askCancel(o)
-	}
+	s.ops.cancel(o)
 }
 
-// finishCanceled ends a canceled operation with err, or with the reason for which the session itself canceled it.
-func (s *Session) finishCanceled(o *Op, err error) {
-	s.stats.Canceled++
-	if b := o.setbacks; b != nil && b.rejected != nil {
-		err = b.rejected
-	}
-	s.finish(o, err)
-}
-
-// Abandon ends an operation whose outcome cannot be learned (P3): its memory is free, bytes already sent may still
-// land until the region is revoked or the next epoch begins. The target is still told as soon as it can be.
+// Abandon ends an operation with rma.ErrOutcomeUnknown, for a caller that cannot wait for the target's Verdict any longer. Its memory is
+// released, but bytes already sent may still be stored until the region is revoked or the next epoch begins (rule 15). A Cancel that was
+// sent is still repeated until the target answers. If nothing of the operation has been sent, it is simply canceled.
 func (s *Session) Abandon(now time.Duration, o *Op) {
 	s.now = now
-	if !o.transmitted() && (o.pins == 0 || o.Kind == Get) { // nothing can land, so the outcome is known
-		s.Cancel(now, o)
-		return
-	}
-	s.reopen(o)
-	s.finish(o, fmt.Errorf("operation %d: the peer did not confirm the cancel in time: %w", o.ID, rma.ErrOutcomeUnknown))
-	s.freeSource(o)
+	s.ops.abandon(o)
 }
 
-// reopen takes back the end of an operation that is to be called canceled, and may still land.
-func (s *Session) reopen(o *Op) {
-	if o.quits && !o.done {
-		s.stats.Canceled--
-		o.ended, o.quits = false, false
-	}
-}
-
-// withdraw tells each transport that has work of the operation.
-func (s *Session) withdraw(o *Op) {
-	for _, l := range s.lanes {
-		if l == nil {
-			continue
-		}
-		for _, g := range l.gens {
-			if !g.fenced && g.carries(o) {
-				g.dispatch(false) // a transport sees an operation before its cancel
-				o.told = true
-				s.effect(Effect{Kind: Withdrawn, Gen: g, Op: o})
-			}
-		}
-	}
-}
-
-// carries tells whether the operation is offered to, or has frames on, the generation.
-func (g *Generation) carries(o *Op) bool {
-	for _, have := range o.on {
-		if have == g {
-			return true
-		}
-	}
-	for _, it := range g.out.items.all() {
-		if it.op == o || it.puts != nil && slices.Contains(it.puts.open(), o) {
-			return true
-		}
-	}
-	return false
-}
-
-// Withdraw is the transport's answer to Withdrawn: the operation leaves the generation's queue and Cancel goes out.
+// Withdraw is the transport's answer to a Withdrawn effect. It takes the operation out of the generation's queue, and sends its Cancel there.
 func (s *Session) Withdraw(now time.Duration, g *Generation, o *Op) {
 	s.now = now
-	o.off(g)
-	for _, c := range s.origin.cancels {
+	o.leaveQueue(g)
+	for _, c := range s.cancels.open {
 		if c.op == o && g.live() {
 			g.sendControl(control{cancel: c})
-			s.wake(g)
+			g.wake()
 		}
 	}
 }
 
-// askCancel makes the Cancel frame: no socket call names the operation's memory any more, so what has been
-// begun on each generation is fixed.
-func (s *Session) askCancel(o *Op) {
-	for _, c := range s.origin.cancels {
-		if c.op == o {
-			return
-		}
-	}
-	if !o.begun {
-		s.finishCanceled(o, fmt.Errorf("operation %d, before its first byte: %w", o.ID, rma.ErrCanceled))
+func (t *operations) cancel(o *Op) {
+	if o.stopped() {
 		return
 	}
-	s.detach(o)
-	c := &cancel{op: o, id: o.ID, every: s.cfg.ResendEvery, at: s.now + s.cfg.ResendEvery}
-	for _, l := range s.lanes {
-		if l == nil {
-			continue
-		}
-		for _, g := range l.gens {
-			if last := g.lastFrameOf(o); last > 0 && !g.end.settled {
-				c.marks = append(c.marks, wire.Mark{Rail: l.ID, Generation: g.ID, Frame: last})
-			}
-		}
-	}
-	o.asking = true
-	s.origin.cancels = append(s.origin.cancels, c)
-	s.due = true
-	s.broadcast(control{cancel: c})
-}
-
-// lastFrameOf is the number of the last frame of the operation on the generation; 0: none.
-func (g *Generation) lastFrameOf(o *Op) uint64 {
-	var last uint64
-	n := g.out.acked
-	for i := range g.out.items.all() {
-		it := g.out.items.at(i)
-		if it.puts != nil {
-			if i := slices.Index(it.puts.open(), o); i >= 0 {
-				last = n + uint64(i) + 1
-			}
-		}
-		n += uint64(it.frames)
-		if it.op == o {
-			last = n
-		}
-	}
-	return last
-}
-
-// handleVerdict is the target's answer to a Cancel: final.
-func (s *Session) handleVerdict(v wire.Verdict) {
-	for i, c := range s.origin.cancels {
-		if c.id != v.Op {
-			continue
-		}
-		s.origin.cancels = append(s.origin.cancels[:i], s.origin.cancels[i+1:]...)
-		c.op.asking = false
-		if c.op.ended {
-			s.part(c.op)
-			return
-		}
-		switch v.Code {
-		case wire.CodeOK:
-			s.finish(c.op, nil)
-		case wire.CodeCanceled:
-			c.op.quits = true
-			s.finishCanceled(c.op, fmt.Errorf("operation %d: %w", v.Op, rma.ErrCanceled))
-		default: // no release sends another code, so it promises nothing
-			s.finish(c.op, rma.Unknown(fmt.Errorf("operation %d: %w", v.Op, rma.CodeError(v.Code))))
-		}
+	if o.Kind == Get || !o.begun && o.pins == 0 { // it cannot change the target's memory, so there is nothing to ask
+		t.withdraw(o)
+		t.finishCanceled(o, fmt.Errorf("operation %d: %w", o.ID, rma.ErrCanceled))
 		return
 	}
+	o.startCancel()
+	t.withdraw(o)
+	if o.pins == 0 {
+		t.s.cancels.send(o)
+	}
 }
+
+// withdraw tells each transport that has work of the operation about its cancellation.
+func (t *operations) withdraw(o *Op) {
+	for g := range t.s.lanes.generations() {
+		if !g.life.fenced() && (slices.Contains(o.queuedOn, g) || g.out.lastFrameOf(o) > 0) {
+			g.batch.flush(false) // the transport must see the operation before its cancellation
+			o.announced = true
+			t.s.fx.add(Effect{Kind: Withdrawn, Gen: g, Op: o})
+		}
+	}
+}
+
+// finishCanceled ends a canceled operation with err, or with the failure for which the session itself canceled it.
+func (t *operations) finishCanceled(o *Op, err error) {
+	t.s.stats.Canceled++
+	if o.cold != nil && o.cold.failure != nil {
+		err = o.cold.failure
+	}
+	t.finish(o, err)
+}
+
+// reopen is Op.reopen with the statistics corrected.
+func (t *operations) reopen(o *Op) {
+	if o.reopen() {
+		t.s.stats.Canceled--
+	}
+}
+
+// abandon ends the operation now. A posted RDMA write cannot be recalled, so any generation that has one is fenced (rule 25).
+func (t *operations) abandon(o *Op) {
+	if !o.transmitted() && (o.pins == 0 || o.Kind == Get) { // nothing can be stored, so the outcome is known after all
+		t.cancel(o)
+		return
+	}
+	t.reopen(o)
+	t.finish(o, fmt.Errorf("operation %d: the peer did not confirm the cancel in time: %w", o.ID, rma.ErrOutcomeUnknown))
+	if o.done() {
+		return
+	}
+	o.ensureCold().abandoned = true
+	for _, g := range slices.Collect(t.s.lanes.generations()) {
+		if g.writes.reads(o) {
+			g.fence(ErrAbandoned)
+		}
+	}
+}
+
+// maxCancelInterval bounds the backoff between repetitions of a Cancel.
+const maxCancelInterval = time.Second
+
+// cancelRequests repeats our Cancel frames until the target answers them.
+//
+// Invariant: open has one entry for each operation in cancelSent, until the session is closed.
+type cancelRequests struct {
+	s    *Session
+	open []*cancelRequest
+}
+
+type cancelRequest struct {
+	op       *Op
+	id       wire.OpID
+	marks    []wire.Mark // the operation's last frame on each generation, which tells the target how long to keep its tombstone
+	resendAt time.Duration
+	interval time.Duration
+}
+
+// send starts the Cancel of a put in opCanceling. No write may have it pinned, so that the frames begun on each generation are final.
+func (q *cancelRequests) send(o *Op) {
+	s := q.s
+	if o.cancel == cancelSent {
+		return
+	}
+	if !o.begun { // it was planned, but the kernel took none of it
+		s.ops.finishCanceled(o, fmt.Errorf("operation %d, before its first byte: %w", o.ID, rma.ErrCanceled))
+		return
+	}
+	s.ops.detach(o)
+	c := &cancelRequest{op: o, id: o.ID, interval: s.cfg.ResendEvery, resendAt: s.now + s.cfg.ResendEvery}
+	for g := range s.lanes.generations() {
+		if last := g.out.lastFrameOf(o); last > 0 && !g.life.settled {
+			c.marks = append(c.marks, wire.Mark{Rail: g.lane.ID, Generation: g.ID, Frame: last})
+		}
+	}
+	o.cancel = cancelSent
+	q.open = append(q.open, c)
+	s.fx.noteDeadline()
+	s.lanes.broadcast(control{cancel: c})
+}
+
+// resend repeats the Cancels that are due, with exponential backoff.
+func (q *cancelRequests) resend(now time.Duration) {
+	for _, c := range q.open {
+		if c.resendAt <= now {
+			c.interval = min(2*c.interval, maxCancelInterval)
+			c.resendAt = now + c.interval
+			q.s.lanes.broadcast(control{cancel: c})
+		}
+	}
+}
+
+// handleVerdict ends a put with the target's answer to its Cancel. The answer comes on every lane, and only the first counts.
+func (q *cancelRequests) handleVerdict(v wire.Verdict) {
+	i := slices.IndexFunc(q.open, func(c *cancelRequest) bool { return c.id == v.Op })
+	if i < 0 {
+		return
+	}
+	ops, o := &q.s.ops, q.open[i].op
+	q.open = slices.Delete(q.open, i, i+1)
+	o.cancel = cancelAnswered
+	switch {
+	case o.ended(): // abandoned or refused meanwhile
+		ops.releaseIfIdle(o)
+	case v.Code == wire.CodeOK:
+		ops.finish(o, nil)
+	case v.Code == wire.CodeCanceled:
+		o.cancel = cancelConfirmed
+		ops.finishCanceled(o, fmt.Errorf("operation %d: %w", v.Op, rma.ErrCanceled))
+	default: // no release sends another code, so it promises nothing
+		ops.finish(o, rma.Unknown(fmt.Errorf("operation %d: %w", v.Op, rma.CodeError(v.Code))))
+	}
+}
+
+// discard stops repeating Cancels, because the session is closed.
+func (q *cancelRequests) discard() { q.open = nil }

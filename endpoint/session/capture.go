@@ -8,7 +8,7 @@ import (
 	"railyard/wire"
 )
 
-// With Terms.Unlocked, Fill only reserves scratch memory for the payloads that are copied. Capture copies and checksums them.
+// With Terms.Unlocked, Fill only reserves scratch memory for small payloads. Capture then copies and checksums them without the lock.
 
 const (
 	// lockedCopy is the size up to which copying under the lock is cheaper than arranging to copy without it.
@@ -17,55 +17,57 @@ const (
 	maxCaptured = 256 << 10
 )
 
-// capture is one payload to copy. The plan pins op.
+// capture is one payload to copy into scratch. The plan pins op.
 type capture struct {
 	op     *Op
 	source []byte
-	region *rma.Region // of source, if it answers a get
-	// run is scratch as the plan names it, and at the payload's position there. Scratch may move until filler.flush sets run.
-	run    []byte
-	at     int
-	failed bool
+	region *rma.Region // holds source, in the reply to a get
+	// The destination is scratch[at:]. Appending may move the plan's scratch, so this is nil until those bytes are in the vector.
+	scratch []byte
+	at      int
+	failed  bool
 }
 
-// defers reports whether a small payload of n bytes is left to Capture.
-func (g *Generation) defers(n int) bool { return g.unlocked && (n > lockedCopy || g.sums) }
+// defersCopy reports whether a small payload of n bytes is left to Capture.
+func (p *writePlan) defersCopy(n int) bool { return p.g.unlocked && (n > lockedCopy || p.g.sums) }
 
-// reserve extends scratch for a payload. With checksums, scratch must end with the payload's header.
-func (f *filler) reserve(o *Op, source []byte) {
-	tx := &f.g.tx
-	if f.g.sums {
-		tx.scratch = wire.AppendSums(tx.scratch)
+// reserve extends scratch for a payload that Capture will copy. With checksums, scratch must end with the payload's header.
+func (p *writePlan) reserve(o *Op, source []byte) {
+	if p.g.sums {
+		p.scratch = wire.AppendSums(p.scratch)
 	}
-	at := len(tx.scratch)
-	tx.scratch = slices.Grow(tx.scratch, len(source))[:at+len(source)]
-	tx.captures = append(tx.captures, capture{op: o, source: source, region: o.region(), at: at})
-	f.reserved += len(source)
+	at := len(p.scratch)
+	p.scratch = slices.Grow(p.scratch, len(source))[:at+len(source)]
+	p.captures = append(p.captures, capture{op: o, source: source, region: o.source, at: at})
+	p.reserved += len(source)
 }
 
-// anchorCaptures binds the newest captures to the memory that scratch now has.
-func (tx *writeHalf) anchorCaptures() {
-	for i := len(tx.captures) - 1; i >= 0 && tx.captures[i].run == nil; i-- {
-		tx.captures[i].run = tx.scratch
+// anchorCaptures binds the newest captures to the scratch memory that has just been added to the vector.
+func (p *writePlan) anchorCaptures() {
+	for i := len(p.captures) - 1; i >= 0 && p.captures[i].scratch == nil; i-- {
+		p.captures[i].scratch = p.scratch
 	}
 }
 
-// Capture completes the plan that Fill has made under Terms.Unlocked. The writer calls it without the lock. If it returns false a source
-// was revoked or unreadable: none of the plan may be written, and Wrote must be told of 0 bytes.
-func (g *Generation) Capture() bool {
+// Capture completes the plan that Fill has made under Terms.Unlocked. The writer calls it without the lock. If it returns false, a source
+// was revoked or unreadable: none of the plan may be written, and Wrote must be called with 0 bytes.
+func (g *Generation) Capture() bool { return g.plan.capture() }
+
+func (p *writePlan) capture() bool {
 	ok := true
-	for i := range g.tx.captures {
-		c := &g.tx.captures[i]
-		body := c.run[c.at:][:len(c.source)]
+	for i := range p.captures {
+		c := &p.captures[i]
+		body := c.scratch[c.at:][:len(c.source)]
 		if !c.copyTo(body) {
 			c.failed, ok = true, false
-		} else if g.sums {
-			wire.PutSums(c.run[c.at-wire.SummedHeader:], wire.Sum(0, body))
+		} else if p.g.sums {
+			wire.PutSums(c.scratch[c.at-wire.SummedHeader:], wire.Sum(0, body))
 		}
 	}
 	return ok
 }
 
+// copyTo copies the payload, holding its region's lease if it has one, and reports whether it could.
 func (c *capture) copyTo(body []byte) bool {
 	if c.region != nil {
 		if !c.region.Enter() {
@@ -76,20 +78,13 @@ func (c *capture) copyTo(body []byte) bool {
 	return mem.Copy(body, c.source)
 }
 
-// endCaptures fails the operations that Capture could not read.
-func (g *Generation) endCaptures() {
-	for i := range g.tx.captures {
-		if c := &g.tx.captures[i]; c.failed {
-			g.s.fault(c.op)
+// endCaptures fails the operations that Capture could not read, and forgets the captures.
+func (p *writePlan) endCaptures() {
+	for i := range p.captures {
+		if c := &p.captures[i]; c.failed {
+			p.g.s.ops.fault(c.op)
 		}
 	}
-	clear(g.tx.captures)
-	g.tx.captures = g.tx.captures[:0]
-}
-
-// shrink frees what a busy period has grown.
-func (tx *writeHalf) shrink() {
-	if !tx.writing && cap(tx.scratch) > idleScratch {
-		tx.scratch, tx.captures = nil, nil
-	}
+	clear(p.captures)
+	p.captures = p.captures[:0]
 }

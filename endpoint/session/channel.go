@@ -2,6 +2,7 @@ package session
 
 import (
 	"fmt"
+	"slices"
 
 	"railyard/internal/feature"
 	"railyard/internal/sched"
@@ -9,24 +10,28 @@ import (
 	"railyard/wire"
 )
 
-// channel is an ordered queue of messages (rule 11). Its segments get a lane only when that has room, so a backlog is tied to none.
-// With feature.Sequence they may be in flight on several lanes; without it the channel drains before it changes lanes.
-//
-// Invariant: flight and then waiting hold the messages from released to next, in order. again is those in flight without a lane.
-type channel struct {
-	id       uint8
-	next     uint64 // the number of the next message
-	released uint64 // all messages below this number are acknowledged
-	flight   fifo[*segment]
-	again    fifo[*segment]
-	waiting  fifo[*segment]
-	open     *segment    // the last one, while it may take more
-	gen      *Generation // of the latest assignment
-	moveTo   *sched.Path // where it goes once it has drained
+const (
+	bucketCount = 256
+	// maxFlight bounds the weight of all channels' messages in flight, and so what the peer may have to reorder.
+	maxFlight = 32 << 20
+	// maxEarly bounds how far a channel's acknowledged messages run ahead of one on a lane that lags.
+	maxEarly = 4 << 20
+)
 
-	unassigned, assigned int // bytes without a lane, and unacknowledged on one
-	unwritten            int
-	early                uint64 // the weight of acknowledged segments behind an unacknowledged one
+// voidTarget is the target of a system message that stands in for one which was given up, so that the channel's numbers have no gap.
+const voidTarget = "railyard-$void"
+
+// channelSet keeps our messages in order for each target, from Send until they are acknowledged (rule 11). A target hashes to a bucket, and
+// a bucket belongs to one channel at a time.
+//
+// Invariant: flight is the weight of the segments in all channels' flight queues.
+type channelSet struct {
+	s        *Session
+	list     []*channel // one per rail, up to wire.MaxChannels
+	buckets  [bucketCount]bucket
+	turn     int // the channel that assignAll serves first
+	flight   uint64
+	peerLags bool // the peer's latest Ack says that it is too slow to reorder
 }
 
 // bucket maps the targets that hash to it to a channel. It changes channels only when all its messages are released.
@@ -35,131 +40,143 @@ type bucket struct {
 	end     uint64 // channel.next after its latest message
 }
 
-const (
-	bucketCount = 256
-	// maxFlight bounds the weight of all channels' messages in flight, and so what the peer may have to reorder.
-	maxFlight = 32 << 20
-	// maxEarly is how far a channel runs ahead of a lane that lags.
-	maxEarly = 4 << 20
-)
+// channel is an ordered queue of messages, packed into segments. A segment gets a lane only when that has capacity, so a backlog is tied to
+// none. With feature.Sequence the segments may be in flight on several lanes. Without it, the channel drains before it changes lanes.
+//
+// A message is released once it and all before it are acknowledged. Only then can the peer have delivered it.
+//
+// Invariant: flight and then waiting hold the messages from released to next, in order.
+type channel struct {
+	id       uint8
+	next     uint64         // number of the next message
+	released uint64         // number of the first message that is not released
+	flight   fifo[*segment] // those that have been given a lane
+	rerouted fifo[*segment] // those of flight that have lost their lane
+	waiting  fifo[*segment] // those that never had one
+	open     *segment       // the last one, while it may take more messages
+	gen      *Generation    // of the latest assignment
+	moveTo   *sched.Path    // where the channel goes once it has drained
 
-// voidTarget is the target of a system message that stands in for one which was given up, so that numbers have no gap.
-const voidTarget = "railyard-$void"
+	unassigned int    // bytes without a lane
+	assigned   int    // unacknowledged bytes with one
+	unwritten  int    // bytes that the kernel has not begun to take
+	early      uint64 // weight of the acknowledged segments behind an unacknowledged one
+}
 
-// channelFor returns the channel for the next message to a target. There are as many channels as rails.
-func (s *Session) channelFor(target *Name) *channel {
-	m := &s.send
-	for len(m.channels) < min(max(len(s.lanes), 1), wire.MaxChannels) {
-		m.channels = append(m.channels, &channel{id: uint8(len(m.channels))})
+func (m *outgoing) isVoid() bool { return m.system && m.target.S == voidTarget }
+
+// empty reports whether every message is released.
+func (t *channelSet) empty() bool {
+	return !slices.ContainsFunc(t.list, func(c *channel) bool { return c.flight.len()+c.waiting.len() > 0 })
+}
+
+// unwrittenFor returns the backlog of the channel that the target currently uses.
+func (t *channelSet) unwrittenFor(target *Name) int {
+	if i := int(t.buckets[target.bucket].channel); i < len(t.list) {
+		return t.list[i].unwritten
 	}
-	b := &m.buckets[target.bucket]
-	if m.channels[b.channel].released >= b.end {
-		b.channel = target.bucket % uint8(len(m.channels))
+	return 0
+}
+
+func (t *channelSet) notePeerLag(lags bool) { t.peerLags = lags }
+
+// channelFor returns the channel for the next message to a target. An idle bucket is free to move, which spreads the targets over new rails.
+func (t *channelSet) channelFor(target *Name) *channel {
+	for len(t.list) < min(max(len(t.s.lanes.byID), 1), wire.MaxChannels) {
+		t.list = append(t.list, &channel{id: uint8(len(t.list))})
 	}
-	c := m.channels[b.channel]
+	b := &t.buckets[target.bucket]
+	if t.list[b.channel].released >= b.end {
+		b.channel = target.bucket % uint8(len(t.list))
+	}
+	c := t.list[b.channel]
 	b.end = c.next + 1
 	return c
 }
 
-// enqueue appends a message to its channel.
-func (s *Session) enqueue(q *queued) {
-	c := s.channelFor(q.target)
+// enqueue appends a message to its channel. The open segment keeps growing while it waits in a send queue, so messages share writes.
+func (t *channelSet) enqueue(m *outgoing) {
+	s := t.s
+	c := t.channelFor(m.target)
 	seg := c.open
-	fresh := seg == nil || !seg.takes(s) || seg.gen != nil && !seg.gen.takesData()
-	if fresh {
-		seg = s.newSegment(c, c.next)
+	isNew := seg == nil || !seg.accepts(s.names.identity) || seg.gen != nil && !seg.gen.takesData()
+	if isNew {
+		seg = t.newSegment(c, c.next)
 		c.open = seg
 		c.waiting.push(seg)
 	}
 	c.next++
-	size, weight := seg.add(q)
+	size, weight := seg.add(m)
 	c.unwritten += size
 	s.stats.MessagesSent++
 	if g := seg.gen; g != nil {
-		s.send.flight += weight
-		g.carry(c, 1, size)
-		s.wake(g)
+		t.flight += weight
+		c.addLoad(g, 1, size)
+		g.wake()
 		return
 	}
 	c.unassigned += size
-	if fresh {
-		s.assign(c, true)
+	if isNew {
+		t.assign(c, true)
 	}
 }
 
-// carry accounts for n messages of a channel that join the generation's queue.
-func (g *Generation) carry(c *channel, n, size int) {
-	c.assigned += size
-	g.queue.unplanned += size
-	g.out.messages += size
-	g.out.queued += uint64(n)
+// newSegment returns an empty segment whose first message will have that number.
+func (t *channelSet) newSegment(c *channel, number uint64) *segment {
+	seg := t.s.pool.getSegment(c.unwritten >= segmentSize)
+	seg.buf = seg.buf[:wire.SummedHeader]
+	seg.channel, seg.number, seg.table, seg.queuedAt, seg.limit = c, number, t.s.names.identity, t.s.now, segmentSize
+	return seg
 }
 
-// route assigns waiting segments to lanes, taking the channels in turn.
-func (s *Session) route() {
-	m := &s.send
-	for i, refused := m.turn, 0; refused < len(m.channels); i++ {
-		if refused++; s.assign(m.channels[i%len(m.channels)], false) {
-			m.turn, refused = (i+1)%len(m.channels), 0
+// addLoad accounts for n of the channel's messages that have joined the send queue of g.
+func (c *channel) addLoad(g *Generation, n, size int) {
+	c.assigned += size
+	g.queue.addMessages(size)
+	g.out.addMessages(size)
+	g.timer.add(n)
+}
+
+// assignAll gives lanes to as many segments as possible, taking one from each channel in turn.
+func (t *channelSet) assignAll() {
+	for i, refused := t.turn, 0; refused < len(t.list); i++ {
+		refused++
+		if t.assign(t.list[i%len(t.list)], false) {
+			t.turn, refused = (i+1)%len(t.list), 0
 		}
 	}
 }
 
-// assign gives the channel's next segment a lane, and reports whether it could. With inline, a lone caller writes it.
-func (s *Session) assign(c *channel, inline bool) bool {
-	from := &c.again
+// assign gives the channel's next segment a lane, and reports whether it could. Rerouted segments go first and ignore the limits, because
+// everything else in flight may be waiting for them. With inline, a lone caller writes the segment itself.
+func (t *channelSet) assign(c *channel, inline bool) bool {
+	from := &c.rerouted
 	if from.len() == 0 {
-		if from = &c.waiting; from.len() == 0 || s.send.flight >= maxFlight || c.early >= maxEarly {
+		from = &c.waiting
+		if from.len() == 0 || t.flight >= maxFlight || c.early >= maxEarly {
 			return false
 		}
 	}
 	seg := *from.front()
-	g := s.generation(s.pathFor(c, seg))
+	g := t.s.lanes.pickForSegment(c, seg, t.peerLags)
 	if g == nil {
 		return false
 	}
-	if from.drop(); from == &c.waiting {
+	from.drop()
+	if from == &c.waiting {
 		c.flight.push(seg)
-		s.send.flight += seg.weight
+		t.flight += seg.weight
 	}
 	seg.gen, c.gen, seg.limit = g, g, g.lane.segmentLimit()
 	c.unassigned -= seg.size
-	g.queue.segs.push(seg)
-	g.carry(c, seg.count, seg.size)
-	g.time(seg.at)
-	s.wakeInline(g, inline && g.idle() && g.queue.segs.len() == 1)
+	g.queue.addSegment(seg)
+	c.addLoad(g, seg.count, seg.size)
+	g.timer.sample(seg.queuedAt)
+	g.wakeInline(inline && g.loneCaller() && g.queue.segments.len() == 1)
 	return true
 }
 
-// pathFor returns the path for the channel's next segment, or nil if that must wait.
-func (s *Session) pathFor(c *channel, seg *segment) *sched.Path {
-	f := sched.Flow{Next: uint64(seg.size), Waiting: uint64(c.unassigned), InFlight: uint64(c.assigned)}
-	if c.assigned > 0 {
-		f.On = c.gen.lane.path
-	}
-	numbered := s.Has(feature.Sequence)
-	if numbered && !s.send.peerBehind {
-		return s.sched.Stripe(f, s.takesMessages)
-	}
-	if c.moveTo == nil || !c.moveTo.Carries() {
-		c.moveTo = s.sched.Move(f)
-	}
-	p := c.moveTo
-	if p == nil || !numbered && f.On != nil && p != f.On {
-		return nil
-	}
-	if c.moveTo = nil; !s.takesMessages(p) {
-		return nil
-	}
-	return p
-}
-
-func (s *Session) takesMessages(p *sched.Path) bool {
-	l := s.lanes[p.ID]
-	return l.current.out.messages < l.smallLimit()
-}
-
-// segmentLimit returns the size up to which a segment grows once it has a lane.
+// segmentLimit returns the size up to which a segment grows once it has this lane: 2 ms of its rate, so that a slow lane delays little.
 func (l *Lane) segmentLimit() int {
 	if l.Rate == 0 {
 		return segmentSize
@@ -167,124 +184,175 @@ func (l *Lane) segmentLimit() int {
 	return int(min(max(l.Rate*0.002, 8<<10), segmentSize))
 }
 
+// noteWritten records that the kernel has begun to take a segment.
+func (t *channelSet) noteWritten(seg *segment) {
+	c := seg.channel
+	c.unwritten -= seg.size
+	if t.s.pacer.resume(c.unwritten) {
+		t.s.fx.add(Effect{Kind: Room})
+	}
+}
+
+// ack records that the peer has applied n more messages of a segment. last says that they complete it.
+func (t *channelSet) ack(seg *segment, n int, last bool) {
+	c := seg.channel
+	seg.acked += n
+	if last {
+		c.assigned -= seg.size
+		c.early += seg.weight
+	}
+	t.release(c)
+}
+
 // release finishes the acknowledged messages at the front of a channel. The peer cannot have delivered those behind a gap.
-func (s *Session) release(c *channel) {
+func (t *channelSet) release(c *channel) {
 	for c.flight.len() > 0 {
 		seg := *c.flight.front()
-		s.releaseMessages(seg)
+		t.releaseMessages(seg)
 		c.released = seg.number + uint64(seg.released)
 		if seg.released < seg.count {
 			return
 		}
 		c.flight.drop()
 		c.early -= seg.weight
-		s.send.flight -= seg.weight
-		s.pool.freeSegment(seg)
+		t.flight -= seg.weight
+		t.s.pool.putSegment(seg)
 	}
 }
 
-func (s *Session) releaseMessages(seg *segment) {
-	var rest []queued // read back from the segment, if any has to be retained
+func (t *channelSet) releaseMessages(seg *segment) {
+	s := t.s
+	var decoded []outgoing // the unreleased messages; decoded only if one of them has to be retained
 	for seg.released < seg.acked {
 		r := &seg.series[seg.first]
 		n := min(seg.acked-seg.released, r.n)
-		if r.large == nil && len(s.send.retained) > 0 && s.send.retained[r.target.S] != nil {
-			if rest == nil {
-				rest = seg.unreleased()
+		if r.large == nil && s.large.blocks(r.target) {
+			if decoded == nil {
+				decoded = seg.unreleased()
 			}
-			s.send.retainSmall(rest[:n])
+			s.large.retainSmall(decoded[:n])
 		}
-		if rest != nil {
-			rest = rest[n:]
+		if decoded != nil {
+			decoded = decoded[n:]
 		}
 		seg.released += n
-		if r.n -= n; r.n == 0 {
+		r.n -= n
+		if r.n == 0 {
 			seg.first++
 		}
-		if o := r.large; o != nil {
-			s.send.retainLarge(o)
-			s.spent(o)
-			s.progress(o)
+		if o := r.large; o != nil { // it leaves its wave when its payload is complete
+			s.large.retainLarge(o)
+			s.ops.ackFrame(o)
 		} else {
-			s.left(r.wave, n)
+			s.ops.leaveWave(r.wave, n)
 		}
 	}
 }
 
-// requeue takes the channel's unacknowledged messages off a settled generation. They keep their numbers. The peer has rejected the
-// first such message of the segment rejected, if that is not nil.
-func (s *Session) requeue(c *channel, g *Generation, rejected *segment) {
-	old := c.flight.all()
-	c.flight.reset()
-	c.again.reset()
-	for _, seg := range old {
-		c.flight.push(seg)
-		if seg.gen == nil {
-			c.again.push(seg)
+// requeue takes the unacknowledged messages off a settled generation. They keep their numbers, but are encoded again, because a sealed
+// segment defines names for one connection only. If blamed is not nil, the peer ended the connection because of its first such message.
+func (t *channelSet) requeue(g *Generation, blamed *segment) {
+	for _, c := range t.list {
+		old := c.flight.all()
+		c.flight.reset()
+		c.rerouted.reset()
+		for _, seg := range old {
+			c.flight.push(seg)
+			if seg.gen == nil {
+				c.rerouted.push(seg)
+			}
+			if seg.gen != g || seg.acked == seg.count {
+				continue
+			}
+			unacked := seg.unreleased()[seg.acked-seg.released:]
+			if seg == blamed {
+				unacked = t.strike(unacked)
+			}
+			t.truncate(seg)
+			t.repack(c, seg.number+uint64(seg.acked), unacked)
 		}
-		if seg.gen != g || seg.acked == seg.count {
-			continue
-		}
-		back := seg.unreleased()[seg.acked-seg.released:]
-		if seg == rejected {
-			back = s.strike(back)
-		}
-		s.truncate(seg)
-		s.repack(c, seg.number+uint64(seg.acked), back)
+		t.release(c)
 	}
-	s.release(c)
 }
 
-// truncate reduces a segment to its acknowledged messages.
-func (s *Session) truncate(seg *segment) {
+// truncate reduces a segment to its acknowledged messages, which may still have to wait for earlier ones.
+func (t *channelSet) truncate(seg *segment) {
 	c := seg.channel
 	seg.close()
-	seg.count, seg.shared = seg.acked, true
+	seg.count, seg.aliased = seg.acked, true
 	c.assigned -= seg.size
 	if !seg.begun {
 		c.unwritten -= seg.size
 	}
-	s.send.flight -= seg.weight
+	t.flight -= seg.weight
 	seg.weight = 0
-	for _, q := range seg.unreleased() {
-		seg.weight += q.weight()
+	for _, m := range seg.unreleased() {
+		seg.weight += m.weight()
 	}
-	s.send.flight += seg.weight
+	t.flight += seg.weight
 	c.early += seg.weight
 }
 
 // repack puts rerouted messages, numbered from number on, into new segments.
-func (s *Session) repack(c *channel, number uint64, messages []queued) {
+func (t *channelSet) repack(c *channel, number uint64, messages []outgoing) {
 	var seg *segment
 	for i := range messages {
-		if seg == nil || !seg.takes(s) {
-			seg = s.newSegment(c, number+uint64(i))
+		if seg == nil || !seg.accepts(t.s.names.identity) {
+			seg = t.newSegment(c, number+uint64(i))
 			c.flight.push(seg)
-			c.again.push(seg)
+			c.rerouted.push(seg)
 		}
 		size, weight := seg.add(&messages[i])
 		c.unassigned += size
 		c.unwritten += size
-		s.send.flight += weight
+		t.flight += weight
 	}
 }
 
-// strike blames the first of the messages for the end of a generation, and gives it up the second time (rule 4).
-func (s *Session) strike(messages []queued) []queued {
-	q := &messages[0]
-	if q.strikes++; q.strikes < 2 || q.void() {
+// strike blames the first of the messages for the end of a connection, and gives it up the second time (rule 4). It returns the messages
+// to send again. In a numbered channel, a void message takes the place of the one given up.
+func (t *channelSet) strike(messages []outgoing) []outgoing {
+	s, m := t.s, &messages[0]
+	m.strikes++
+	if m.strikes < 2 || m.isVoid() {
 		return messages
 	}
-	void := queued{target: Inline(voidTarget), system: true, wave: q.wave}
-	if s.Has(feature.Sequence) {
-		s.waves.rejoin(q.wave)
+	numbered := s.Has(feature.Sequence)
+	if numbered {
+		s.waves.rejoin(m.wave) // for the void message, while the wave is certain to be open
 	}
-	s.giveUp(q, fmt.Errorf("the message to %s was rejected on two connections: %w", q.target, rma.ErrMalformed))
-	if !s.Has(feature.Sequence) {
+	t.giveUp(m, fmt.Errorf("the message to %s was rejected on two connections: %w", m.target, rma.ErrMalformed))
+	if !numbered {
 		return messages[1:]
 	}
-	*q = void
+	*m = outgoing{target: Inline(voidTarget), system: true, wave: m.wave}
 	return messages
 }
 
-func (q *queued) void() bool { return q.system && q.target.S == voidTarget }
+// giveUp reports a message as undelivered, and releases its credit and its place in its wave.
+func (t *channelSet) giveUp(m *outgoing, err error) {
+	s, size := t.s, len(m.payload)
+	if m.large != nil {
+		size = len(m.large.Data)
+	}
+	s.credit.refund(cost(size, len(m.headers)))
+	s.fx.addUndelivered(m, err)
+	if m.large == nil {
+		s.ops.leaveWave(m.wave, 1)
+		return
+	}
+	s.ops.dropFrame(m.large) // its placeholder
+	s.ops.finish(m.large, err)
+}
+
+// takeAll empties the channels of a closed session, and returns their segments in order. Undelivered effects will point into those.
+func (t *channelSet) takeAll() (all []*segment) {
+	for _, c := range t.list {
+		all = append(append(all, c.flight.all()...), c.waiting.all()...)
+		*c = channel{}
+	}
+	for _, seg := range all {
+		seg.aliased = true
+	}
+	return all
+}

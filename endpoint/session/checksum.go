@@ -7,129 +7,105 @@ import (
 	"railyard/wire"
 )
 
-// This file: generations whose frames carry checksums (decision 0018). A header is verified before anything of it is believed;
-// so is a body that is taken whole from the buffer. A payload that goes straight to memory is verified where it has landed, and counts
-// only then. What is thrown away is not verified.
+// This file handles connections whose frames carry checksums (rule 26). A header is verified before any field of it is used, and so is
+// a body that is parsed from the read buffer. A payload that is read directly into its destination is verified there, and counts only
+// if it is correct. A discarded payload is not verified.
 //
-// Control frames are summed as they are encoded. Payloads are summed without the endpoint's lock: large ones by Gather.Seal and
-// Scatter.Tally, small ones by Capture and Work.
+// Small frames are summed as they are encoded. Payloads are summed without the lock: large ones by Gather.Seal and Scatter.Tally, small
+// ones by Capture and Work.
 
-// Terms is what holds for one connection.
-type Terms struct {
-	// Checksums: every frame carries them.
-	Checksums bool
-	// OneSided: the transport has a card that writes into the peer's memory. Its owner also calls Placed, PlaceFailed and
-	// Drained, and answers MapWanted with Mapped.
-	OneSided bool
-	// Unlocked: the owner calls Capture after Fill, and Work and Resume while Paused, so that copies and checksums need no lock.
-	Unlocked bool
-	// Deprecated: Turns has no effect.
-	Turns bool
-}
+// maxFreeCopies bounds the bytes that a generation keeps in writePlan.copies.
+const maxFreeCopies = 4 << 20
 
-// Checksums tells whether the generation's frames carry them.
-func (g *Generation) Checksums() bool { return g.sums }
-
-// head is the length of a frame's header, its sums among it.
-func (g *Generation) head() int {
-	if g.sums {
-		return wire.SummedHeader
-	}
-	return wire.HeaderSize
-}
-
-// seal gives the frame that begins at scratch[at], if there is one, its sums.
-func (g *Generation) seal(at int) {
-	if g.sums && at < len(g.tx.scratch) {
-		g.tx.scratch = wire.InsertSums(g.tx.scratch, at)
+// sumFrame inserts the checksums of the frame that fills scratch from at on, if there is one and the connection has checksums.
+func (p *writePlan) sumFrame(at int) {
+	if p.g.sums && at < len(p.scratch) {
+		p.scratch = wire.InsertSums(p.scratch, at)
 	}
 }
 
-// addSummed has the payload of a chunk summed once it is planned. Its header is what scratch ends with.
-func (f *filler) addSummed(o *Op, p span, payload []byte) {
-	g := f.g
-	g.tx.scratch = wire.AppendSums(g.tx.scratch)
-	x := rma.Sum{Body: payload, Value: p.sum, Known: p.summed}
-	own := owner{op: o, region: o.region()}
+// addSummed adds a large payload, whose header ends scratch, and leaves its checksum to Gather.Seal. The reply to a get is sent from a
+// copy, because the application may write to its region between the checksum and the write.
+func (p *writePlan) addSummed(o *Op, chunk span, payload []byte) {
+	p.scratch = wire.AppendSums(p.scratch)
+	sum := rma.Sum{Body: payload, Value: chunk.sum, Known: chunk.summed}
+	owner := bufferOwner{op: o}
 	if o.Kind == Serve {
-		x.Source, x.Region = payload, o.region()
-		x.Body, own = g.copyOf(len(payload)), owner{op: o}
-		own.copied, f.copied = x.Body, true
+		sum.Source, sum.Region, sum.Body = payload, o.source, p.newCopy(len(payload))
+		owner.copied, p.hasCopies = sum.Body, true
 	}
-	f.flush()
-	run := f.out.Bufs[len(f.out.Bufs)-1]
-	x.Head = run[len(run)-wire.SummedHeader:]
-	f.add(x.Body, own)
-	f.out.Sums = append(f.out.Sums, x)
+	p.flushScratch()
+	headers := p.out.Bufs[len(p.out.Bufs)-1]
+	sum.Head = headers[len(headers)-wire.SummedHeader:]
+	p.addBuffer(sum.Body, owner)
+	p.out.Sums = append(p.out.Sums, sum)
 }
 
-// sumSegment has a batch summed, once: nothing is added to it any more.
-func (f *filler) sumSegment(seg *segment) {
-	if !f.g.sums || seg.summed {
+// sumSegment leaves the checksums of a sealed segment to Gather.Seal. They are stored in its header, so once is enough.
+func (p *writePlan) sumSegment(seg *segment) {
+	if !p.g.sums || seg.summed {
 		return
 	}
 	seg.summed = true
-	f.out.Sums = append(f.out.Sums, rma.Sum{Head: seg.buf[:wire.SummedHeader], Body: seg.buf[wire.SummedHeader:]})
+	p.out.Sums = append(p.out.Sums, rma.Sum{Head: seg.buf[:wire.SummedHeader], Body: seg.buf[wire.SummedHeader:]})
 }
 
-// learnSums takes over what Seal has found: the sums of chunks that may be planned again, and which answers are zeros.
-func (tx *writeHalf) learnSums(out *rma.Gather) {
-	for i := range tx.plan {
-		p := &tx.plan[i]
-		if p.sum == 0 {
-			continue
-		}
-		x := &out.Sums[p.sum-1]
-		if x.Source == nil {
-			p.value, p.summed = x.Value, x.Known
-		} else if x.Padded {
-			p.op.padded = true
-		}
-	}
-}
-
-// maxFreeCopies bounds the bytes of copies of answers to gets that are kept to be used again.
-const maxFreeCopies = 4 << 20
-
-// copyOf gives memory for n bytes of an answer to a get.
-func (g *Generation) copyOf(n int) []byte {
-	if k := len(g.tx.copies); k > 0 {
-		b := g.tx.copies[k-1]
-		g.tx.copies = g.tx.copies[:k-1]
+// newCopy returns n bytes for a copy of the reply to a get.
+func (p *writePlan) newCopy(n int) []byte {
+	if k := len(p.copies); k > 0 {
+		b := p.copies[k-1]
+		p.copies = p.copies[:k-1]
 		if cap(b) >= n {
 			return b[:n]
 		}
 	}
-	return make([]byte, n, max(n, g.s.cfg.MinChunk))
+	return make([]byte, n, max(n, p.g.s.cfg.MinChunk))
 }
 
-func (tx *writeHalf) freeCopy(b []byte) {
-	if b != nil && len(tx.copies)*cap(b) < maxFreeCopies {
-		tx.copies = append(tx.copies, b)
+func (p *writePlan) recycleCopy(b []byte) {
+	if b != nil && len(p.copies)*cap(b) < maxFreeCopies {
+		p.copies = append(p.copies, b)
 	}
 }
 
-// checkBody verifies a body that is at hand.
-func (g *Generation) checkBody(k wire.Kind, want uint64, body []byte) error {
-	if !g.sums {
+// checkBody verifies a body that is in the read buffer.
+func (r *frameReader) checkBody(k wire.Kind, want uint64, body []byte) error {
+	if !r.g.sums {
 		return nil
 	}
 	return wire.CheckBody(k, want, wire.Sum(0, body))
 }
 
-// buffered tells whether a frame is taken only when all of it is in the buffer: what is in there is verified before it is used.
-func (g *Generation) buffered(h wire.Header) bool {
+// needsWhole reports whether a frame is processed only once all of it is in the read buffer. Other frames are processed as they arrive.
+func (r *frameReader) needsWhole(h wire.Header) bool {
 	switch h.Kind {
 	case wire.KindBatch:
-		return g.sums
+		return r.g.sums
 	case wire.KindChunk, wire.KindMessageChunk, wire.KindGetData:
-		return g.sums && h.Body <= smallOp || h.Row()
+		return r.g.sums && h.Body <= smallOp || h.Row()
 	default:
 		return true
 	}
 }
 
-// verify compares a landed payload with its sum. What was thrown away has none.
+// countVerified returns how many frames at the front of b are whole and have correct checksums. It needs no lock.
+func (r *frameReader) countVerified(b []byte) (n int) {
+	for ; len(b) >= wire.SummedHeader; n++ {
+		want, err := wire.CheckHead(b)
+		if err != nil {
+			break
+		}
+		h, err := wire.ParseHeader(b)
+		b = b[wire.SummedHeader:]
+		if err != nil || !r.needsWhole(h) || len(b) < int(h.Body) || r.checkBody(h.Kind, want, b[:h.Body]) != nil {
+			break
+		}
+		b = b[h.Body:]
+	}
+	return n
+}
+
+// verify checks a payload that has been read into its destination.
 func (l *landing) verify() error {
 	if !l.summed || l.dst == nil {
 		return nil
@@ -137,9 +113,8 @@ func (l *landing) verify() error {
 	return wire.CheckBody(l.kind, l.want, l.landed.Sum)
 }
 
-// blamesFrame tells whether an error about what came is held against the first frame that does not count (rule 4). A wrong checksum is
-// only where the frame's memory may have changed under way, which is an application's: that of a put. All else was
-// summed in memory of the session's own, so it is the path.
+// blamesFrame reports whether a read error is the fault of the next uncounted frame, so that sending it again may fail again (rule 4).
+// A wrong checksum is the path's fault, except in a put, whose source the application may have changed after it was summed.
 func blamesFrame(err error) bool {
 	var sum *wire.SumError
 	return !errors.As(err, &sum) || sum.Kind == wire.KindChunk

@@ -88,8 +88,8 @@ func TestABatchBeyondTheBuffer(t *testing.T) {
 		require.NoError(t, p.s[0].Send(p.now, &m))
 	}
 	largest := 0
-	for i := range p.g[0].queue.segs.len() {
-		largest = max(largest, len((*p.g[0].queue.segs.at(i)).buf))
+	for i := range p.g[0].queue.segments.len() {
+		largest = max(largest, len((*p.g[0].queue.segments.at(i)).buf))
 	}
 	require.Greater(t, largest, readBufferSize)
 	p.settle()

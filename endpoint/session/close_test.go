@@ -28,12 +28,12 @@ func TestWhatAnOpenReadBringsAfterTheEndIsNotApplied(t *testing.T) {
 	n := copy(sc.First, bytes)
 	require.Equal(t, len(bytes), n)
 	h.s[1].Close(h.now, errors.New("over"))
-	require.False(t, far.quiet, "a call is open")
+	require.False(t, far.IsQuiet(), "a call is open")
 	deliveries, err := far.Got(h.now, &sc, n)
 	require.NoError(t, err)
 	require.Empty(t, deliveries)
 	require.Equal(t, applied, far.acks.applied)
-	require.True(t, far.quiet)
+	require.True(t, far.IsQuiet())
 	require.ErrorIs(t, far.Want(h.now, &sc), ErrFenced)
 }
 
@@ -46,9 +46,9 @@ func TestALateCancelNeedsNoRoom(t *testing.T) {
 	ahead := func(op wire.OpID) wire.Cancel {
 		return wire.Cancel{Op: op, Marks: []wire.Mark{{Rail: 1, Generation: 3, Frame: 100}}}
 	}
-	require.NoError(t, g.handleCancel(ahead(1)))
-	require.NoError(t, g.handleCancel(wire.Cancel{Op: 2, Marks: []wire.Mark{{Rail: 0, Generation: 3, Frame: g.acks.applied}}}))
-	require.NoError(t, g.handleCancel(ahead(1)))
-	require.Len(t, s.target.tombs, 1)
-	require.ErrorIs(t, g.handleCancel(ahead(3)), ErrProtocol)
+	require.NoError(t, s.tombs.handleCancel(g, ahead(1)))
+	require.NoError(t, s.tombs.handleCancel(g, wire.Cancel{Op: 2, Marks: []wire.Mark{{Rail: 0, Generation: 3, Frame: g.acks.applied}}}))
+	require.NoError(t, s.tombs.handleCancel(g, ahead(1)))
+	require.Len(t, s.tombs.puts, 1)
+	require.ErrorIs(t, s.tombs.handleCancel(g, ahead(3)), ErrProtocol)
 }

@@ -1,10 +1,6 @@
 package session
 
-import (
-	"time"
-
-	"railyard/wire"
-)
+import "time"
 
 // The coalescing rule: a goroutine makes the write itself if nothing is expected that could share it. That holds for a lone caller,
 // and for a reader that answers everything one read has brought. All else is left to the connection's writer, which lets runnable
@@ -24,6 +20,7 @@ type callers struct {
 	overlap int           // counts down from loneStreak after an overlap
 }
 
+// arrived records a request. It overlaps the previous one if the peer has not responded in between.
 func (c *callers) arrived(now time.Duration) {
 	switch {
 	case now-c.last > lonePause:
@@ -36,18 +33,8 @@ func (c *callers) arrived(now time.Duration) {
 	c.last, c.waiting = now, true
 }
 
+// answered records an Ack or a counted frame from the peer.
 func (c *callers) answered() { c.waiting = false }
 
-// idle reports whether the caller of the latest request should write it itself.
-func (g *Generation) idle() bool { return g.s.callers.overlap == 0 && g.out.drained() }
-
-// drained reports whether little is in flight.
-func (o *outstanding) drained() bool {
-	return o.inFlight <= inlineOp && o.chunks <= inlineOp/wire.HeaderSize
-}
-
-// brief reports whether a reader may write what is queued: there is no bulk, and no caller is adding to it.
-func (q *sendQueue) brief() bool { return q.offers.len() == 0 && q.segs.len() == 0 }
-
-// Backlogged reports whether messages or operations wait to be written.
-func (g *Generation) Backlogged() bool { return g.queue.len()+len(g.queue.unsent.ops) > 0 }
+// loneCaller reports whether the caller of the latest request should write it on this generation itself.
+func (g *Generation) loneCaller() bool { return g.s.callers.overlap == 0 && g.out.light() }

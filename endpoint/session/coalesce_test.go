@@ -26,7 +26,7 @@ func TestCoalescing(t *testing.T) {
 				} else {
 					s.Start(p.now, &Op{Kind: kind, Region: key.Region(), Token: key.Token(), Data: make([]byte, 8)})
 				}
-				return s.fx[len(s.fx)-1].Inline
+				return s.fx.list[len(s.fx.list)-1].Inline
 			}
 			answer := func() {
 				send(p.s[1])
@@ -40,7 +40,7 @@ func TestCoalescing(t *testing.T) {
 			for range 64 {
 				require.False(t, request())
 			}
-			require.Len(t, s.fx, 1, "one wake-up")
+			require.Len(t, s.fx.list, 1, "one wake-up")
 			p.carryOut(0)
 			require.LessOrEqual(t, len(p.effects), 2, "and one message to the transport")
 			require.True(t, p.move(0))

@@ -8,84 +8,60 @@ import (
 	"railyard/wire"
 )
 
-// Config is what both halves of a session are made with. The zero value of a field is its default.
+// Config configures one end of a session. A zero field means its default.
 type Config struct {
-	// Opener is true at the end that opened the session: it dials the rails.
+	// Opener is true at the end that opened the session, and dials its rails.
 	Opener bool
-	// Window is how many bytes of messages the peer may have under way to us, until they are
-	// consumed (default 64 MiB, and never less than 5/4 of MaxMessage).
+	// Window is how many bytes of the peer's messages may be in flight or unprocessed (default 64 MiB, and at least 5/4 of MaxMessage).
 	Window uint64
-	// PeerWindow is what the peer grants us at the start; from the handshake.
+	// PeerWindow is the peer's Window, from the handshake.
 	PeerWindow uint64
-	// MaxMessage is the largest message that we take, in bytes (default 64 MiB).
+	// MaxMessage is the size in bytes of the largest message that we accept (default 64 MiB).
 	MaxMessage uint64
-	// PeerMaxMessage is what the peer takes; from the handshake.
+	// PeerMaxMessage is the peer's MaxMessage, from the handshake.
 	PeerMaxMessage uint64
-	// MaxOpen bounds the open operations (default 262144), and with them the target's tables.
+	// MaxOpen bounds our open operations (default 262144), and with them the records that the peer keeps.
 	MaxOpen int
-	// PeerMaxOpen bounds what we keep of the peer's operations, which are as many as its own MaxOpen (default: ours). It is
-	// not in the handshake: nodes with different settings set it to MaxOpenLimit.
+	// PeerMaxOpen bounds our records of the peer's operations (default: MaxOpen). It must be at least the peer's MaxOpen, which the
+	// handshake does not carry, so nodes that may differ set it to MaxOpenLimit.
 	PeerMaxOpen int
 	// MaxChunk and MinChunk bound the bytes of one chunk (default 2 MiB and 64 KiB).
 	MaxChunk, MinChunk int
-	// LaneBulk bounds the bulk bytes in flight on one lane (default 4 MiB). Eight times as much may be where that takes no longer than
-	// 4 ms; four times, and 1.6 ms, where a small message or operation has gone to the peer in the last 100 ms.
+	// LaneBulk bounds the bulk bytes in flight on one lane (default 4 MiB). A fast lane may have 4 ms of its rate in flight, up to eight
+	// times LaneBulk. For 100 ms after a small message or operation, those limits are 1.6 ms and four times.
 	LaneBulk int
 	// Deprecated: TurnRate has no effect.
 	TurnRate float64
-	// Memory makes n bytes for a large message, which may hold anything and belong to the garbage collector (default: make).
+	// Memory allocates n bytes for a large message. They need not be zeroed, and must be garbage-collected (default: make).
 	Memory func(n int) []byte
-	// ReadBuffers keeps the *ReadBuffer that nobody uses (default: one of them). A sync.Pool may serve all sessions of a process.
+	// ReadBuffers is a pool of *ReadBuffer. One sync.Pool may serve all sessions of a process. The default holds one buffer.
 	ReadBuffers interface {
 		Get() any
 		Put(any)
 	}
 	// AckDelay is how long the acknowledgement of a message may wait for a write to share (default 2 ms).
 	AckDelay time.Duration
-	// WitnessWait is how long a suspect lane may still show life once another one has answered (default 20 ms), StallWait how long
-	// it may where all had fallen silent together, as those of a peer that was stopped (default 250 ms).
+	// WitnessWait is how long a suspect lane has to make progress once another lane has answered (default 20 ms). StallWait replaces it
+	// if all lanes were silent together, as they are when the peer is paused (default 250 ms).
 	WitnessWait, StallWait time.Duration
-	// ResendEvery is how often unanswered state (Retired, Cancel) is said again (default 50 ms).
+	// ResendEvery is the interval at which an unanswered Retired or Cancel is first repeated (default 50 ms).
 	ResendEvery time.Duration
 }
 
 // ErrConfig reports a session configuration that cannot work.
 var ErrConfig = errors.New("session: invalid configuration")
 
-// MessageOverhead is what a message costs of a window besides its payload and headers, in bytes.
+// MessageOverhead is the credit in bytes that each message takes besides its payload and headers.
 const MessageOverhead = 64
 
-// MaxOpenLimit is the most that MaxOpen can be: a peer that goes beyond it breaks the protocol.
+// MaxOpenLimit is the highest valid MaxOpen. A peer that exceeds it breaks the protocol.
 const MaxOpenLimit = 1 << 20
 
-// How many bytes one write call is planned for. What the socket has no room for is planned again, which is more work where it is many
-// pieces; and while it is planned, other lanes cannot take it.
-const (
-	maxWritePlan    = 2 << 20
-	sharedWritePlan = 4 << 20  // of operations that other lanes carry, too
-	longWritePlan   = 16 << 20 // of up to fewEntries
-	fewEntries      = 16
-)
-
-// smallOp is the largest operation whose bytes are copied behind their header instead of being written from where they are.
+// smallOp is the largest payload that is copied behind its header. Copying it is cheaper than another buffer in the I/O vector.
 const smallOp = 2 << 10
 
-// copiedOpSize is the largest operation behind whose payload, where it is in no group, the next frames are read into the buffer, and copied
-// from there: at the end of each call the kernels exchange acknowledgements, which takes longer than the copy.
-const copiedOpSize = 128 << 10
-
-// inlineOp is the largest operation that is written by who begins it, where its lane is idle: the call takes less time than
-// waking a writer.
+// inlineOp is the largest operation that its caller writes itself on an idle lane. The write then takes less time than waking the writer.
 const inlineOp = 16 << 10
-
-// readBufferSize holds what arrives between bulk payloads; the largest inline record fits twice.
-const readBufferSize = 80 << 10
-
-// ReadBuffer is what a reader borrows where that was full: a call that brings more is worth a quarter for messages of 1 KiB.
-type ReadBuffer [512 << 10]byte
-
-// segmentSize is how many bytes of messages are put into one batch before the next one begins.
-const segmentSize = 48 << 10
 
 // WithDefaults returns the configuration with every zero replaced, or an error that names the field.
 func (c Config) WithDefaults() (Config, error) {
@@ -95,7 +71,7 @@ func (c Config) WithDefaults() (Config, error) {
 		}
 	}
 	def(&c.MaxMessage, 64<<20)
-	// A grant is said again once an eighth of the window is free, so seven eighths must hold the largest message.
+	// A new grant is sent only once an eighth of the window has been consumed, so seven eighths must hold the largest message.
 	def(&c.Window, 64<<20)
 	if need := c.MaxMessage + c.MaxMessage/4 + 128<<10; c.Window < need {
 		c.Window = need

@@ -4,90 +4,38 @@ import (
 	"iter"
 	"slices"
 	"time"
+
+	"railyard/wire"
 )
 
-// batch collects small operations of one kind that will share a message to a transport.
+// An operation passes the transport actor of its rail before it is written, so that middleware on that actor sees it:
 //
-// Invariant: while it is not empty, the generation's writer has been woken or a read is being parsed; both end in dispatch.
-// Invariant: an operation lists the generation in Op.on from offer until it leaves the write queue, so its record is not reused.
-type batch struct {
-	ops   []*Op
-	spare []*Op // memory for the next ops
-}
+//	offer ──► offerBatch ──► Offered effect ──► transport actor ──► Accept ──► sendQueue
+//
+// A large operation, or one from a lone caller, skips the batch.
 
-// members is the User of an Op that stands for a dispatched batch.
-type members []*Op
-
-// maxBatchedOps bounds the operations in one message.
+// maxBatchedOps bounds the operations in one message to a transport actor.
 const maxBatchedOps = 1024
 
-// Members returns the operations, with their sizes in bytes, that the Op of an Offered or Withdrawn effect stands for.
-// It may be used without the lock, until Accept.
-func (o *Op) Members() iter.Seq2[*Op, int] {
-	return func(yield func(*Op, int) bool) {
-		all, ok := o.User.(members)
-		if !ok {
-			all = members{o}
-		}
-		for _, m := range all {
-			if !yield(m, m.size()) {
-				return
-			}
-		}
-	}
+// offerBatch collects small operations of one kind, so that they pass the transport actor in a single message.
+//
+// Invariant: while ops is not empty, the generation's writer has been woken or a read is being parsed. Both end by calling flush.
+// Invariant: each operation lists the generation in Op.queuedOn, which keeps its record from being reused.
+type offerBatch struct {
+	g     *Generation
+	ops   []*Op
+	spare []*Op // the memory of an earlier batch
 }
 
-// pending reports whether the operation has anything left to hand to a lane.
-func (o *Op) pending() bool { return o.unsent() || o.requestDue && !o.ended && !o.canceling }
-
-// outbound returns the bytes of payload that this side sends.
-func (o *Op) outbound() int {
-	if o.Kind == Get {
-		return 0
-	}
-	return o.size()
-}
-
-// offer sends an operation on its way to the generation's transport.
-func (s *Session) offer(g *Generation, o *Op) {
-	if slices.Contains(o.on, g) { // g may have left it to a lane that has since failed
-		s.wake(g)
-		return
-	}
-	o.enter(g)
-	switch n := o.outbound(); {
-	case o.Kind == LargeMessage: // messages do not pass through the transport actor
-		s.queue(g, o)
-	case n > s.cfg.MinChunk:
-		o.told = true
-		s.effect(Effect{Kind: Offered, Gen: g, Op: o})
-	case o.Kind == Serve && s.parsing:
-		g.collect(o)
-	case g.idle() && !g.tx.token && !o.piece:
-		s.effect(Effect{Kind: Offered, Gen: g, Op: o, Inline: n <= inlineOp})
-	default:
-		g.collect(o)
-		s.wake(g)
-	}
-}
-
-func (g *Generation) collect(o *Op) {
-	b := &g.queue.unsent
+func (b *offerBatch) add(o *Op) {
 	if n := len(b.ops); n == maxBatchedOps || n > 0 && b.ops[0].Kind != o.Kind {
-		g.dispatch(false)
+		b.flush(false)
 	}
 	b.ops = append(b.ops, o)
 }
 
-// Dispatch takes the write token and offers the collected operations to the transport. It reports whether there were any.
-// Fill must follow. Fill also offers them, but too late for its own plan.
-func (g *Generation) Dispatch() bool {
-	g.tx.token = true
-	return g.dispatch(false)
-}
-
-func (g *Generation) dispatch(inline bool) bool {
-	b := &g.queue.unsent
+// flush emits one Offered effect for the collected operations, and reports whether there were any.
+func (b *offerBatch) flush(inline bool) bool {
 	if len(b.ops) == 0 {
 		return false
 	}
@@ -95,66 +43,131 @@ func (g *Generation) dispatch(inline bool) bool {
 	if len(b.ops) == 1 {
 		b.ops[0], b.ops = nil, b.ops[:0]
 	} else {
-		o = &Op{Kind: o.Kind, User: members(b.ops)}
+		o = &Op{Kind: o.Kind, internal: &internalOp{members: b.ops}}
 		b.ops, b.spare = b.spare, nil
 	}
-	g.s.effect(Effect{Kind: Offered, Gen: g, Op: o, Inline: inline})
+	b.g.s.fx.add(Effect{Kind: Offered, Gen: b.g, Op: o, Inline: inline})
 	return true
 }
 
-// dispatchAnswers offers the answers to the gets that one read has brought.
-func (s *Session) dispatchAnswers() {
-	for _, l := range s.lanes {
-		if l == nil || l.current == nil {
-			continue
+// flushReplies offers the replies to the gets that one read has brought, so that they share a write.
+func (b *offerBatch) flushReplies() {
+	if len(b.ops) > 0 && b.ops[0].Kind == Serve {
+		b.flush(b.g.queue.short())
+	}
+}
+
+// recycle keeps the memory of a batch that has been accepted.
+func (b *offerBatch) recycle(ops []*Op) {
+	clear(ops)
+	b.spare = ops[:0]
+}
+
+// discard empties the batch of a fenced generation, so that its operations can be offered elsewhere.
+func (b *offerBatch) discard() {
+	for _, o := range b.ops {
+		o.leaveQueue(b.g)
+	}
+	b.ops, b.spare = nil, nil
+}
+
+// Members returns the operations, with their sizes in bytes, that the Op of an Offered or Withdrawn effect stands for.
+// It may be used without the lock, until Accept.
+func (o *Op) Members() iter.Seq2[*Op, int] {
+	return func(yield func(*Op, int) bool) {
+		if !o.isBatch() {
+			yield(o, o.size())
+			return
 		}
-		if g := l.current; len(g.queue.unsent.ops) > 0 && g.queue.unsent.ops[0].Kind == Serve {
-			g.dispatch(g.queue.brief())
+		for _, m := range o.internal.members {
+			if !yield(m, m.size()) {
+				return
+			}
 		}
 	}
 }
 
-// Accept puts the Op of an Offered effect into the generation's write queue: it has passed the transport.
-func (s *Session) Accept(now time.Duration, g *Generation, o *Op) {
-	s.now = now
-	all, ok := o.User.(members)
-	if !ok {
-		s.accept(g, o)
+// offer starts an operation on its way to the generation's send queue.
+func (g *Generation) offer(o *Op) {
+	s := g.s
+	if slices.Contains(o.queuedOn, g) { // g may have left it to a faster lane that has since failed
+		g.wake()
 		return
 	}
-	for _, m := range all {
-		s.accept(g, m)
+	o.enterQueue(g)
+	switch n := o.outboundSize(); {
+	case o.Kind == LargeMessage: // messages do not pass through the transport actor
+		g.enqueue(o)
+	case n > s.cfg.MinChunk:
+		o.announced = true
+		s.fx.add(Effect{Kind: Offered, Gen: g, Op: o})
+	case o.Kind == Serve && s.parsing:
+		g.batch.add(o)
+	case g.loneCaller() && !g.tx.token && !o.isPiece():
+		s.fx.add(Effect{Kind: Offered, Gen: g, Op: o, Inline: n <= inlineOp})
+	default:
+		g.batch.add(o)
+		g.wake()
 	}
-	clear(all)
-	g.queue.unsent.spare, o.User = all[:0], members(nil)
 }
 
-func (s *Session) accept(g *Generation, o *Op) {
-	if !g.takesData() || !o.pending() { // reoffer runs whenever a lane stops or starts carrying
-		o.off(g)
+// Dispatch takes the write token and offers the collected operations to the transport. It reports whether there were any.
+// Fill must follow. Fill also offers them, but too late for its own plan.
+func (g *Generation) Dispatch() bool {
+	g.tx.acquireToken()
+	return g.batch.flush(false)
+}
+
+// Accept puts the Op of an Offered effect, which has now passed the transport actor, into the generation's send queue.
+func (s *Session) Accept(now time.Duration, g *Generation, o *Op) {
+	s.now = now
+	if !o.isBatch() {
+		g.accept(o)
+		return
+	}
+	for _, m := range o.internal.members {
+		g.accept(m)
+	}
+	g.batch.recycle(o.internal.members)
+	o.internal.members = []*Op{} // the memory now belongs to the next batch
+}
+
+func (g *Generation) accept(o *Op) {
+	if !g.takesData() || !o.needsLane() { // it is not lost: reofferAll runs whenever a lane stops or starts carrying data
+		o.leaveQueue(g)
 		return
 	}
 	if o.Kind == Get {
-		o.off(g)
+		o.leaveQueue(g)
 	} else {
-		s.queue(g, o)
+		g.enqueue(o)
 	}
 	if o.requestDue {
 		o.requestDue = false
-		o.out++
-		if o.outbound() > s.cfg.MinChunk { // every carrier is offered this put, and the first to accept may be the farthest
-			g = s.best(0)
+		o.frames++
+		via := g
+		if o.outboundSize() > g.s.cfg.MinChunk { // all lanes are offered this put, and the first to accept it may be the slowest
+			via = g.s.lanes.pick(0)
 		}
-		s.putRequest(g, o)
+		via.sendRequest(o)
 	}
 }
 
-func (s *Session) queue(g *Generation, o *Op) {
+func (g *Generation) enqueue(o *Op) {
+	g.queue.addOp(o)
 	if o.small() {
-		g.queue.small.push(o)
-		s.smallAt = s.now
-	} else {
-		g.queue.offers.push(o)
+		g.s.activity.noteSmall(g.s.now)
 	}
-	s.wake(g)
+	g.wake()
+}
+
+// sendRequest queues the GetRequest of a get or the Notify of a put. Pending Forgets share the write.
+func (g *Generation) sendRequest(o *Op) {
+	kind := wire.KindNotify
+	if o.Kind == Get {
+		kind = wire.KindGetRequest
+	}
+	g.queue.addCounted(item{op: o, kind: kind, frames: 1})
+	g.s.forgets.sendOn(g)
+	g.wake()
 }

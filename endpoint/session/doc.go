@@ -1,38 +1,48 @@
 // Package session implements the protocol between two nodes as a deterministic state machine, without sockets, goroutines, clocks or
-// locks. The endpoint calls it under one lock and executes its effects. Applications meet only [Stats].
+// locks. The endpoint passes in the time and the bytes, and carries out the resulting effects. Applications meet only [Stats].
+// "Rule n" in a comment refers to docs/protocol.md.
 //
-//	                application                          peer's frames
-//	                     │ Send, Put, Get, Cancel              │ Want, Got
-//	                     ▼                                     ▼
-//	message.go, operations.go ── the sending core     read.go, payload.go ── the receiving core
-//	                     │ offers, segments                    │ counts, refusals, deliveries
-//	                     ▼                                     ▼
-//	plan.go, group.go ── Generation: one connected life of a lane ──────────── ack.go
-//	                     retire.go: fenced → quiet → settled → work goes elsewhere
-//	                     rdma_write.go, rdma_expose.go: where a card writes a put's bytes, ours or the peer's
+// A [Session] has one [Lane] per rail, and a lane has one [Generation] per connection. Work flows through them like this:
 //
-// Owner: whoever holds the endpoint's lock. Every method is called with it held.
+//	Send ───► credit ──► channels ──┐
+//	                                ├──► send queue ──► Fill, Wrote ──► outstanding, until the peer's Ack
+//	Start ──► operations ──► Accept ┘
 //
-// # Brackets instead of waiting
+//	                        ┌──► batches ──► reorder, assembly ──► inbox ──► Delivered
+//	Want, Got ──► frames ───┼──► payloads ─► regions and the buffers of gets
+//	                        └──► Acks, credit, cancels, retirement
 //
-// A socket call runs without the lock. It is bracketed: Fill … Wrote for the writer, Want … Got (and
-// what Got delivers) for the reader. What must wait for a socket call to end (cancel, fence, the completion of an
-// operation whose memory is named in a plan) marks its wish and is carried out when the bracket closes. A place, which a
-// card writes by itself, is a bracket too: from the write call that posts it until Placed or Drained. So nothing in here
-// ever blocks, and no memory is given back while a system call or a card may still touch it.
+// Owner: the holder of the endpoint's lock. The exceptions are [Generation.Capture], [Generation.Work], [Generation.Paused] and [Op.Members],
+// which run without it and touch only what belongs to the read or write in progress.
 //
-// # Invariants
+// # Nothing blocks
 //
-//   - A counted frame is numbered when its first byte is written, or that of its group; a generation's sent, whole and acked numbers
-//     satisfy acked <= sent and whole <= sent; between whole and sent is at most one begun frame, or one begun batch or group,
-//     whose messages or pieces count one by one.
-//   - A frame is on exactly one generation, or waits; it leaves a generation only by acknowledgement or when the
-//     generation is settled, that is, when both ends have fenced it and we know the peer's final count.
-//   - A count is never sent without the refusals among the frames it covers, until the peer has seen them.
-//   - The messages of one bucket are on one generation at a time, or wait in order.
-//   - reserved - granted never exceeds 0: no message is numbered without room at the receiver.
-//   - Every operation leaves the table of open ones, and its wave, exactly once, by complete.
+// System calls run without the lock, between two calls into the session: Fill and Wrote for a write, Want and Got (or the last Delivered)
+// for a read. An RDMA write lasts until Placed or Drained. A cancel, a fence or a completion that must wait for such I/O is recorded, and
+// carried out when the I/O ends. So memory is never given back while the kernel or an HCA may still touch it.
 //
-// Start reading at session.go, then message.go, plan.go and stripe.go for the way out, read.go for the way in,
-// retire.go for what happens when a rail dies, rdma_write.go for cards.
+// # Parts
+//
+// Session and Generation consist of parts. Each has its invariant beside its fields and is changed only by its own methods, which
+// test/lint checks. Any code in the package may read a part. Parts that coordinate others have a pointer to their owner.
+//
+// # Invariants across parts
+//
+//   - A counted frame is on at most one generation. It leaves that only by being acknowledged, or when the generation is settled.
+//   - A count is never sent without the refusals among the frames that it covers, until the peer has confirmed them.
+//   - The unacknowledged messages to one target are in one channel. With feature.Sequence that may use several generations at once, and the
+//     receiver restores the order. Without it, a channel uses one generation at a time.
+//   - No message is accepted without credit, except system messages.
+//   - Every operation completes exactly once.
+//
+// # Where to read
+//
+//	session.go, generation.go      the parts
+//	message.go, channel.go         sending messages
+//	op.go, operations.go           the states of an operation
+//	write.go, plan.go, stripe.go   what goes into a write
+//	read.go, frames.go             what happens to a read
+//	ack.go, outstanding.go         counting frames, at the receiver and the sender
+//	lifecycle.go, retire.go        failover
+//	rdma_write.go                  one-sided transports
 package session

@@ -7,44 +7,46 @@ import (
 	"railyard/wire"
 )
 
-// Verdict is what a hello means for the node that hears it.
+// This file decides when a handshake may end the session with a node and start the next one (rules 7 and 8).
+
+// Verdict is what the acceptor does with a Hello.
 type Verdict uint8
 
-// The verdicts.
+// The verdicts. The last four refuse the Hello.
 const (
-	// Joins: the hello is of the session that is there.
+	// Joins adds a connection to the existing session that the Hello names.
 	Joins Verdict = iota + 1
-	// Opens: there is no session with the node; the hello opens one.
+	// Opens starts a session, because there is none with that node.
 	Opens
-	// Replaces: the session that is there is over; it ends, with all that is fenced of it, and then the hello opens one.
+	// Replaces ends the existing session, waits until all its generations are quiet, and then starts the new one.
 	Replaces
-	// Yields: of two first sessions at once the hello's wins; ours, of which nothing was applied, becomes it.
+	// Yields resolves two simultaneous first sessions in the peer's favor. Ours has applied nothing, and takes the identity of the peer's.
 	Yields
-	// Busy: of two first sessions at once ours wins.
+	// Busy resolves two simultaneous first sessions in our favor.
 	Busy
-	// Alive: the session that is there is still heard of.
+	// Alive means that the peer is still heard in the existing session.
 	Alive
-	// Stale: the hello may be that of a life before the one that the session is with.
+	// Stale means that the Hello may come from an incarnation older than the one in the existing session.
 	Stale
-	// Unknown: the hello is of a session that is not there, or has ended there.
+	// Unknown means that the Hello names a session that does not exist here, or has ended.
 	Unknown
 )
 
-// Standing is how a node stands with the sender of a hello that echoes its challenge.
+// Standing is what the acceptor knows about the sender of a Hello that echoes its challenge.
 type Standing struct {
-	// Ours: the hello's session is one that is here. First: it opens a session. Ended: one that has ended here; the peer may
-	// still live in it.
+	// These describe the session that the Hello names. Ours: it exists here. First: the Hello would open it. Ended: it has ended here,
+	// although the peer may still be in it.
 	Ours, First, Ended bool
-	// There: another session with its node is here. Agreed: its peer has taken part in it; Opener: we began it; Said: our
-	// first hello has gone out, so that the peer may be taking it; Lower: our address is the lower of both; Silent: no rail of it
-	// is heard (Session.Silent).
+	// There says that another session with that node exists here, and the rest describe that one. Agreed: the peer has completed a
+	// handshake for it. Opener: we opened it. Said: our first Hello has been sent, so the peer may be accepting it. Lower: our address is the
+	// lower of the two. Silent: see Session.Silent.
 	There, Agreed, Opener, Said, Lower, Silent bool
-	// Fresh: the session that is here was agreed on before we sent the challenge that the hello echoes.
+	// Fresh says that we sent the echoed challenge after the existing session was agreed.
 	Fresh bool
 }
 
-// Judge decides on a hello (rules 7 and 8). A hello proves that its sender lived after it was challenged, and no more: one that was
-// challenged before another session was agreed on may be dead since.
+// Judge decides on a Hello. The echo proves only that its sender was running after the challenge was sent. If the existing session was
+// agreed later than that, the sender may have died since.
 func (s Standing) Judge() Verdict {
 	switch {
 	case s.Ours:
@@ -65,20 +67,20 @@ func (s Standing) Judge() Verdict {
 	return Replaces
 }
 
-// Greeting is what a challenge means for the endpoint whose dial has met it.
+// Greeting is what a dialer concludes from the incarnation in the acceptor's Challenge.
 type Greeting uint8
 
 // The greetings.
 const (
-	// Meant: it is the incarnation that the session is with, or there is none yet.
+	// Meant is the session's peer, or any node if the session has no peer yet.
 	Meant Greeting = iota + 1
-	// Stranger: it is another incarnation, and the one that the session is with is still heard.
+	// Stranger is another incarnation, while the session's peer is still heard. The dial has reached the wrong node.
 	Stranger
-	// Restarted: it is another incarnation, and the session is over.
+	// Restarted is another incarnation, while the session's peer is silent. The session is over.
 	Restarted
 )
 
-// Greet decides on a challenge by the incarnation in it. Known is the incarnation that the session is with, if it is agreed.
+// Greet judges a Challenge from the incarnation said. If agreed is set, the session's peer is the incarnation known.
 func (s *Session) Greet(agreed bool, known, said wire.NodeID) Greeting {
 	switch {
 	case !agreed || known == said:
@@ -89,62 +91,30 @@ func (s *Session) Greet(agreed bool, known, said wire.NodeID) Greeting {
 	return Restarted
 }
 
-// Echoes tells whether the hello is one to this challenge, and no older one's (rule 8).
+// Echoes reports whether the Hello answers this Challenge, and is not a delayed or replayed answer to an older one (rule 8).
 func Echoes(c *wire.Challenge, h *wire.Hello) bool {
 	return bytes.Equal(h.GetChallenge(), c.GetNonce())
 }
 
-// Silent tells whether no rail is heard: each connection is cut off or under suspicion.
-func (s *Session) Silent() bool {
-	for _, l := range s.lanes {
-		if l != nil && l.current != nil && !l.current.fenced && !l.current.suspect {
-			return false
-		}
-	}
-	return true
-}
-
-// SilentSince is since when the session has been silent; 0: from its beginning. It has a meaning only while Silent.
-func (s *Session) SilentSince() time.Duration { return s.silentAt }
-
-// LateLook is by how much a look is late when it is not the scheduler's doing: the node itself was stopped.
+// LateLook is the delay of a periodic check beyond which this process must have been suspended, and not just waiting for a CPU.
 const LateLook = time.Second
 
-// recovery is what a peer gets to be heard again after this node was stopped: rails are dialed at most a second apart.
-const recovery = 5 * time.Second
+// resumeGrace is how long a peer gets to be heard again after this process was suspended. Rails are redialed at least once per second.
+const resumeGrace = 5 * time.Second
 
-// Resumed is since when an outage counts for a node that was stopped until now, and has read nothing for that time: so that nobody
-// is given up by the first look, and whoever is dead is not waited for all of limit anew.
-func Resumed(now, limit time.Duration) time.Duration { return now - max(limit-recovery, 0) }
+// Resumed returns the start to assume for an outage, with the given limit, in a process that has been suspended until now. It has read
+// nothing meanwhile, so its peers get a few seconds. They do not get the whole limit again, which would delay noticing a dead one.
+func Resumed(now, limit time.Duration) time.Duration { return now - max(limit-resumeGrace, 0) }
 
-// updateSilence notes when the session falls silent, and which lanes did so together.
-func (s *Session) updateSilence() {
-	silent := s.Silent()
-	if silent && s.heardOf {
-		s.silentAt = s.now
-	}
-	for _, l := range s.lanes {
-		if silent && l != nil && l.current != nil && l.current.suspect {
-			l.current.end.stalled = true
-		}
-	}
-	s.heardOf = !silent
-}
-
-// Still tells whether the session is over and no socket call or delivery of it is in progress: nothing of it is applied any
-// more. Before that the next epoch with the same node must not begin (rule 8).
+// Still reports whether the session is closed and none of its I/O or deliveries is in progress, so that it can apply nothing more.
+// The next session with the same node must not begin before that (rule 8).
 func (s *Session) Still() bool {
 	if s.closed == nil {
 		return false
 	}
-	for _, l := range s.lanes {
-		if l == nil {
-			continue
-		}
-		for _, g := range l.gens {
-			if !g.quiet {
-				return false
-			}
+	for g := range s.lanes.generations() {
+		if !g.life.quiet() {
+			return false
 		}
 	}
 	return true

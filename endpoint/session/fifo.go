@@ -2,12 +2,18 @@ package session
 
 import "slices"
 
-// fifo is a queue on one slice that gives its memory back when it runs empty.
-// Bounds are its owners': every list in a generation is bounded by the window or by MaxOpen.
+// fifo is a queue in one slice. It has no limit of its own: the window or Config.MaxOpen bounds every queue in a session.
 type fifo[T any] struct {
 	s    []T
-	head int
+	head int // s[:head] has been removed, and is zero
 }
+
+const (
+	// maxIdleFIFO is the largest capacity that an empty queue keeps.
+	maxIdleFIFO = 4096
+	// minCompactFIFO is how many removed elements it takes before the rest are moved to the front.
+	minCompactFIFO = 256
+)
 
 func (f *fifo[T]) len() int { return len(f.s) - f.head }
 
@@ -15,6 +21,10 @@ func (f *fifo[T]) push(v T) { f.s = append(f.s, v) }
 
 func (f *fifo[T]) front() *T { return &f.s[f.head] }
 
+// get returns the i-th element from the front.
+func (f *fifo[T]) get(i int) T { return f.s[f.head+i] }
+
+// at is get for a caller that changes the element.
 func (f *fifo[T]) at(i int) *T { return &f.s[f.head+i] }
 
 func (f *fifo[T]) pop() T {
@@ -23,7 +33,7 @@ func (f *fifo[T]) pop() T {
 	return v
 }
 
-// drop is pop without a look at what goes.
+// drop removes the front element without copying it.
 func (f *fifo[T]) drop() {
 	var zero T
 	f.s[f.head] = zero
@@ -31,18 +41,18 @@ func (f *fifo[T]) drop() {
 	switch {
 	case f.head == len(f.s):
 		f.s, f.head = f.s[:0], 0
-		if cap(f.s) > 4096 {
+		if cap(f.s) > maxIdleFIFO {
 			f.s = nil
 		}
-	case f.head > 256 && f.head > len(f.s)/2:
+	case f.head > minCompactFIFO && f.head > len(f.s)/2:
 		n := copy(f.s, f.s[f.head:])
 		clear(f.s[n:])
 		f.s, f.head = f.s[:n], 0
 	}
 }
 
-// cut takes out what is i places behind the front.
-func (f *fifo[T]) cut(i int) {
+// remove deletes the i-th element from the front.
+func (f *fifo[T]) remove(i int) {
 	if i > 0 {
 		f.s = slices.Delete(f.s, f.head+i, f.head+i+1)
 		return
@@ -52,7 +62,8 @@ func (f *fifo[T]) cut(i int) {
 
 func (f *fifo[T]) all() []T { return f.s[f.head:] }
 
-// next gives the first n, or as many as there are.
-func (f *fifo[T]) next(n int) []T { return f.s[f.head:min(f.head+n, len(f.s))] }
+// peek returns the first n elements, or as many as there are.
+func (f *fifo[T]) peek(n int) []T { return f.s[f.head:min(f.head+n, len(f.s))] }
 
+// reset empties the queue. A slice that all has returned stays valid.
 func (f *fifo[T]) reset() { f.s, f.head = nil, 0 }

@@ -1,11 +1,10 @@
 package session
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
-// Ticket keeps a message's place before later flushes and fences while the session's owner queues the message. The zero value is no ticket.
+// This file has the hooks that let the session's owner apply its own backpressure without disturbing the order of flushes and fences.
+
+// Ticket keeps a message's place before later flushes and fences while the owner queues the message. The zero value is no ticket.
 type Ticket struct {
 	wave  uint64
 	valid bool
@@ -17,11 +16,11 @@ func (s *Session) TakeTicket() Ticket { return Ticket{wave: s.waves.join(), vali
 // DropTicket gives up a ticket whose message will not be sent.
 func (s *Session) DropTicket(t Ticket) {
 	if t.valid {
-		s.left(t.wave, 1)
+		s.ops.leaveWave(t.wave, 1)
 	}
 }
 
-// Gate lets the session's owner delay a put for the sake of its notification (Message.Gate). The session calls it from inside its own
+// Gate lets the owner delay a put until the target of its notification has credit (Message.Gate). The session calls it from inside its own
 // methods, so it must not start, send or end anything.
 type Gate interface {
 	// Admit is called once, when the put would begin. If it returns false, the put waits for Session.Resume.
@@ -30,35 +29,24 @@ type Gate interface {
 	Done() bool
 }
 
-// gated reports whether the operation has to wait for Resume.
-func (o *Op) gated() bool {
+// passGate reports whether the operation may begin. Only the first call asks its Gate, so the second one, from Resume, passes.
+func (o *Op) passGate() bool {
 	m := o.Notify
-	if m == nil || m.Gate == nil || m.asked {
-		return false
+	if m == nil || m.Gate == nil || m.gateAsked {
+		return true
 	}
-	m.asked = true
-	return !m.Gate.Admit(o)
+	m.gateAsked = true
+	return m.Gate.Admit(o)
 }
 
 // Resume begins a put that its Gate has delayed, or fails it with err.
 func (s *Session) Resume(now time.Duration, o *Op, err error) {
 	s.now = now
 	switch {
-	case o.ended:
+	case o.stopped():
 	case err != nil:
-		s.finish(o, err)
+		s.ops.finish(o, err)
 	default:
-		s.begin(o)
-	}
-}
-
-// leaveQueues takes an operation that has ended out of the queues in which it may wait to begin.
-func (s *Session) leaveQueues(o *Op) {
-	m := o.Notify
-	if m != nil && m.Gate != nil && m.Gate.Done() {
-		s.effect(Effect{Kind: Room})
-	}
-	if o.held && (m == nil || !m.asked) {
-		s.origin.held.cut(slices.Index(s.origin.held.all(), o))
+		s.ops.activate(o)
 	}
 }

@@ -11,113 +11,164 @@ import (
 	"railyard/wire"
 )
 
-// maxQuick bounds targetState.quick. Further gets are answered with a separate verdict.
+// A get is a GetRequest from the initiator, GetData chunks from the target, and a GetDone with the result (rule 17). The result comes last,
+// because a region that is revoked midway leaves the rest of the data as zeros. A small reply can be copied before it is written, so its
+// result is known in advance, and with feature.QuickGets its only chunk is marked final instead.
+
+// replyMode says how the result of a Serve operation reaches the peer.
+type replyMode uint8
+
+const (
+	replySeparate replyMode = iota // in a GetDone
+	replyQuick                     // in its chunk if possible; it counts in getServer.quick
+	replyFinal                     // replyQuick, and its chunk was planned as final
+)
+
+// maxQuick bounds getServer.quick. Further gets are answered with a GetDone.
 const maxQuick = 16 << 10
 
-// getIn serves a get: its bytes travel back like those of a put.
-func (s *Session) getIn(g *Generation, f wire.GetRequest) error {
-	if s.target.serving[f.Op] != nil {
+// getServer answers the peer's gets. Each reply is an Op of kind Serve, which is sent like a put.
+//
+// Invariant: serving has at most Config.PeerMaxOpen entries besides the quick ones. Those are bounded separately, because the peer can
+// complete one and start the next get before our reply is acknowledged.
+type getServer struct {
+	s       *Session
+	serving map[wire.OpID]*Op
+	quick   int
+	results []item // GetDone frames that wait for a lane
+}
+
+// handleRequest starts the reply to a GetRequest. mayBeQuick says that its connection copies payloads outside the lock.
+func (v *getServer) handleRequest(f wire.GetRequest, mayBeQuick bool) error {
+	s := v.s
+	if v.serving[f.Op] != nil {
 		return protocolError("duplicate request for get %d", f.Op)
 	}
-	if len(s.target.serving)-s.target.quick >= s.cfg.PeerMaxOpen {
+	if len(v.serving)-v.quick >= s.cfg.PeerMaxOpen {
 		return protocolError("more than %d gets at once", s.cfg.PeerMaxOpen)
 	}
-	region, code := s.regions.Check(rma.Claim{Region: f.Region, Token: f.Token, Want: rma.RemoteRead,
-		Offset: f.Offset, Length: f.Length})
+	region, code := s.regions.Check(rma.Claim{Region: f.Region, Token: f.Token, Want: rma.RemoteRead, Offset: f.Offset, Length: f.Length})
 	if code != wire.CodeOK || f.Length == 0 {
-		s.sayGetDone(f.Op, code)
+		v.sendResult(f.Op, code)
 		return nil
 	}
 	data, _ := region.Slice(f.Offset, f.Length)
-	o := &Op{Kind: Serve, ID: f.Op, Offset: f.Offset, Data: data, User: region, begun: true}
-	s.target.serving[f.Op] = o
-	if g.unlocked && f.Length <= inlineOp && s.Has(feature.QuickGets) && s.target.quick < min(maxQuick, s.cfg.PeerMaxOpen) {
-		o.quick = true
-		s.target.quick++
+	o := &Op{Kind: Serve, ID: f.Op, Offset: f.Offset, Data: data, source: region, begun: true}
+	v.serving[f.Op] = o
+	if mayBeQuick && f.Length <= inlineOp && s.Has(feature.QuickGets) && v.quick < min(maxQuick, s.cfg.PeerMaxOpen) {
+		o.reply = replyQuick
+		v.quick++
 	}
-	s.startBulk(o)
+	s.ops.offer(o)
 	return nil
 }
 
-// answersAtOnce reports whether the chunk p can carry the verdict on its get. It must be the whole answer, and is copied before its
-// header is written, so that a revocation cannot turn a part of it into padding.
-func (g *Generation) answersAtOnce(o *Op, p span) bool {
-	return o.quick && g.unlocked && !o.padded && p.n == uint64(o.size()) && (g.card == nil || p.n <= smallOp)
-}
-
-// answers returns the gets that are being served, oldest first.
-func (t *targetState) answers() []*Op {
-	return slices.SortedFunc(maps.Values(t.serving), func(a, b *Op) int { return cmp.Compare(a.ID, b.ID) })
-}
-
-// served says the verdict on a get once all its data is acknowledged: so no padding can follow it.
-func (s *Session) served(o *Op) {
-	delete(s.target.serving, o.ID)
-	if o.quick {
-		s.target.quick--
+// chooseFinal decides whether a chunk that g is about to send carries the result of its get. It must be the whole reply, and be copied
+// before its header is written, so that a revocation cannot turn a part of it into zeros.
+func (o *Op) chooseFinal(g *Generation, chunk span) bool {
+	if o.reply == replySeparate {
+		return false
 	}
-	if o.final && o.err() == nil {
+	o.reply = replyQuick
+	if g.unlocked && !o.padded() && chunk.n == uint64(o.size()) && (!g.oneSided || chunk.n <= smallOp) {
+		o.reply = replyFinal
+	}
+	return o.reply == replyFinal
+}
+
+// replies returns the gets that are being served, oldest first.
+func (v *getServer) replies() []*Op {
+	return slices.SortedFunc(maps.Values(v.serving), func(a, b *Op) int { return cmp.Compare(a.ID, b.ID) })
+}
+
+// complete sends the result of a reply that has ended. Its data is acknowledged by then, so no zeros can follow a successful result.
+func (v *getServer) complete(o *Op) {
+	delete(v.serving, o.ID)
+	if o.reply != replySeparate {
+		v.quick--
+	}
+	if o.reply == replyFinal && o.err() == nil || v.s.closed != nil {
 		return
 	}
 	code := wire.CodeOK
-	if o.padded || o.region().Revoked() {
+	if o.source.Revoked() {
 		code = wire.CodeRevoked
-		if !o.region().Revoked() {
-			code = s.faultCode()
-		}
+	} else if o.padded() {
+		code = v.s.faultCode()
 	}
-	if s.closed == nil {
-		s.sayGetDone(o.ID, code)
-	}
+	v.sendResult(o.ID, code)
 }
 
-func (s *Session) sayGetDone(id wire.OpID, code wire.Code) {
+func (v *getServer) sendResult(id wire.OpID, code wire.Code) {
 	it := item{kind: wire.KindGetDone, frames: 1, id: id, code: code}
-	if g := s.best(0); g != nil {
-		g.queue.counted.push(it)
-		s.wakeInline(g, g.queue.brief())
+	g := v.s.lanes.pick(0)
+	if g == nil {
+		v.requeue(it)
 		return
 	}
-	s.target.verdicts = append(s.target.verdicts, it)
+	g.queue.addCounted(it)
+	g.wakeInline(g.queue.short())
 }
 
-// handleGetDone is the verdict on a get of ours.
-func (s *Session) handleGetDone(f wire.GetDone) error {
-	o := s.origin.ops.get(f.Op)
-	if o == nil || o.Kind != Get || o.ended {
-		s.handleLateResult(f.Op)
-		return nil
+// requeue keeps a GetDone until resendResults.
+func (v *getServer) requeue(result item) { v.results = append(v.results, result) }
+
+func (v *getServer) resendResults() {
+	results := v.results
+	v.results = nil
+	for _, it := range results {
+		v.sendResult(it.id, it.code)
 	}
-	if f.Code != wire.CodeOK {
-		s.stats.Refused++
-		o.verdict = true
-		s.finish(o, &rma.OpError{Op: "get", ID: o.ID, Err: rma.CodeError(f.Code)})
-		return nil
+}
+
+// openGet returns our get with that number, or nil if there is none or it has ended.
+func (t *operations) openGet(id wire.OpID) *Op {
+	if o := t.open.get(id); o != nil && o.Kind == Get && !o.ended() {
+		return o
 	}
-	o.verdict = true
-	if o.next != uint64(len(o.Data)) {
-		return protocolError("get %d finished with %d of %d bytes", f.Op, o.next, len(o.Data))
-	}
-	s.finishGetIfComplete(o)
 	return nil
 }
 
-// Answered returns how many small gets the latest read has completed.
-func (g *Generation) Answered() int { return g.rx.call.answers }
+// handleGetData counts n bytes that have arrived for an open get.
+func (t *operations) handleGetData(o *Op, n int, final bool) {
+	o.cursor += uint64(n)
+	o.hasResult = o.hasResult || final
+	t.finishGetIfComplete(o)
+}
 
-// handleLateResult notes the verdict on a get that was canceled or has failed here.
-func (s *Session) handleLateResult(id wire.OpID) {
-	if o := cmp.Or(s.origin.parting[id], s.origin.ops.get(id)); o != nil && o.Kind == Get {
-		o.verdict = true
-		s.part(o)
+// handleGetDone processes the result of one of our gets.
+func (t *operations) handleGetDone(f wire.GetDone) error {
+	o := t.openGet(f.Op)
+	if o == nil {
+		t.handleLateResult(f.Op)
+		return nil
+	}
+	o.hasResult = true
+	switch {
+	case f.Code != wire.CodeOK:
+		t.s.stats.Refused++
+		t.finish(o, &rma.OpError{Op: "get", ID: o.ID, Err: rma.CodeError(f.Code)})
+	case o.cursor != uint64(len(o.Data)):
+		return protocolError("get %d finished with %d of %d bytes", f.Op, o.cursor, len(o.Data))
+	default:
+		t.finishGetIfComplete(o)
+	}
+	return nil
+}
+
+// handleLateResult records that the peer has stopped serving a get that was canceled or has failed here.
+func (t *operations) handleLateResult(id wire.OpID) {
+	if o := cmp.Or(t.lingering[id], t.open.get(id)); o != nil && o.Kind == Get {
+		o.hasResult = true
+		t.releaseIfIdle(o)
 	}
 }
 
-func (s *Session) finishGetIfComplete(o *Op) {
+func (t *operations) finishGetIfComplete(o *Op) {
 	switch {
-	case o.next > uint64(len(o.Data)):
-		s.finish(o, fmt.Errorf("%w: get %d received more bytes than requested", ErrProtocol, o.ID))
-	case o.verdict && o.next == uint64(len(o.Data)):
-		s.finish(o, nil)
+	case o.cursor > uint64(len(o.Data)):
+		t.finish(o, fmt.Errorf("%w: get %d received more bytes than requested", ErrProtocol, o.ID))
+	case o.hasResult && o.cursor == uint64(len(o.Data)):
+		t.finish(o, nil)
 	}
 }

@@ -5,172 +5,146 @@ import (
 	"railyard/wire"
 )
 
-// This file: pieces of operations that travel as a group, their headers ahead of their payloads, so that the peer reads several to
-// where they belong by one call. To the rules such a piece is a frame like any other, but that it has begun when its group has. So a group
-// is no longer than one chunk of the lane may be.
+// Medium-sized chunks travel in groups: a Chunks frame with all their headers, then all their payloads. The receiver thus learns every
+// destination in advance, and reads the payloads directly into place with one system call.
+//
+// Each chunk is still a counted frame of its own. But all are begun with the group's first byte, and can then change lanes only by
+// retirement, so a group is no larger than a single chunk may be (rule 5).
 
-// maxGroupHeaders is the longest Chunks frame, in bytes.
+// maxGroupHeaders is the size of the longest Chunks frame.
 const maxGroupHeaders = (1 + wire.MaxChunks) * wire.HeaderSize
 
-// group is the one that a plan ends with and that is still open; its payloads are in Generation.group.
-type group struct {
-	first int    // the plan's entry of its first piece, which all headers belong to
-	at    int    // where they begin in scratch
-	size  uint64 // bytes of payload
+// openGroup describes the group at the end of a plan, which further chunks may join.
+type openGroup struct {
+	entry   int    // index of its first entry, whose size includes all the headers
+	at      int    // where the Chunks frame starts in scratch
+	payload uint64 // bytes so far
 }
 
-// ahead tells whether a piece may go in a group: where two of its size fit.
-func (f *filler) ahead(p span) bool {
-	return !f.g.sums && p.n > smallOp && p.n <= f.g.lane.chunk()/2
+// groupable reports whether a chunk is too large to copy, and small enough to share a group with another of its size.
+func (p *writePlan) groupable(chunk span) bool {
+	return !p.g.sums && chunk.n > smallOp && chunk.n <= p.g.lane.chunkSize()/2
 }
 
-// join takes a piece into the group; its header is appended to scratch next.
-func (f *filler) join(p *planned) {
-	g := f.g
-	n := uint64(p.n)
-	if len(g.tx.group) == wire.MaxChunks || f.group.size+n > g.lane.chunk() {
-		f.closeGroup()
+// joinGroup adds an entry to the open group, or opens a new one. The caller then appends the entry's header to scratch.
+func (p *writePlan) joinGroup(e *planned) {
+	n := uint64(e.n)
+	if len(p.grouped) == wire.MaxChunks || p.group.payload+n > p.g.lane.chunkSize() {
+		p.closeGroup()
 	}
-	if len(g.tx.group) == 0 {
-		f.group = group{first: len(g.tx.plan), at: len(g.tx.scratch), size: n}
-		g.tx.scratch = wire.AppendChunksHeader(g.tx.scratch)
-		p.size += wire.HeaderSize
+	if len(p.grouped) == 0 {
+		p.group = openGroup{entry: len(p.entries), at: len(p.scratch), payload: n}
+		p.scratch = wire.AppendChunksHeader(p.scratch)
+		e.size += wire.HeaderSize
 		return
 	}
-	f.group.size += n
-	p.led = true
-	p.size -= wire.HeaderSize
-	f.size += wire.HeaderSize
-	g.tx.plan[f.group.first].size += wire.HeaderSize
+	p.group.payload += n
+	e.grouped = true
+	e.size -= wire.HeaderSize
+	p.size += wire.HeaderSize
+	p.entries[p.group.entry].size += wire.HeaderSize
 }
 
-// closeGroup puts the payloads behind the headers. One by itself is a frame like any other.
-func (f *filler) closeGroup() {
-	g := f.g
-	switch n, at := len(g.tx.group), f.group.at; n {
+// closeGroup adds the group's payloads behind its headers. A group of one becomes an ordinary frame.
+func (p *writePlan) closeGroup() {
+	switch n, at := len(p.grouped), p.group.at; n {
 	case 0:
 		return
 	case 1:
-		g.tx.scratch = append(g.tx.scratch[:at], g.tx.scratch[at+wire.HeaderSize:]...)
-		g.tx.plan[f.group.first].size -= wire.HeaderSize
-		f.size -= wire.HeaderSize
+		p.scratch = append(p.scratch[:at], p.scratch[at+wire.HeaderSize:]...)
+		p.entries[p.group.entry].size -= wire.HeaderSize
+		p.size -= wire.HeaderSize
 	default:
-		wire.PatchChunks(g.tx.scratch[at:], n)
+		wire.PatchChunks(p.scratch[at:], n)
 	}
-	for _, s := range g.tx.group {
-		if s.op.final {
-			f.reserve(s.op, s.b)
+	for _, payload := range p.grouped {
+		if payload.op.reply == replyFinal {
+			p.reserve(payload.op, payload.b)
 		} else {
-			f.add(s.b, s.owner)
+			p.addBuffer(payload.b, payload.bufferOwner)
 		}
 	}
-	clear(g.tx.group)
-	g.tx.group = g.tx.group[:0]
+	clear(p.grouped)
+	p.grouped = p.grouped[:0]
 }
 
-// handleGroup takes the headers of a group. Where one is malformed, what is before it still lands.
-func (g *Generation) handleGroup(h wire.Header, head, heads []byte) error {
-	n, err := wire.ParseChunks(h, head, heads)
+// handleGroup queues the payloads that a Chunks frame announces.
+func (r *payloadReader) handleGroup(h wire.Header, head, headers []byte) error {
+	n, err := wire.ParseChunks(h, head, headers)
 	if err != nil {
-		return broken(err)
+		return malformed(err)
 	}
 	for i := range n {
-		if !g.announce(heads[i*wire.HeaderSize:][:wire.HeaderSize]) {
+		if !r.announce(headers[i*wire.HeaderSize:][:wire.HeaderSize]) {
 			break
 		}
 	}
 	return nil
 }
 
-// announce takes one header of a group. False: it was the last, as it is malformed.
-func (g *Generation) announce(head []byte) bool {
+// announce queues the payload of one header in a group, and reports whether the header is valid. The error of an invalid one is raised
+// only after the payloads before it have been counted, so that the peer blames the right frame (rule 4).
+func (r *payloadReader) announce(head []byte) bool {
+	var l landing
 	h, err := wire.ParseHeader(head)
 	switch {
 	case err != nil:
-		err = broken(err)
-	case !h.Kind.Piece() || h.Body == 0 || g.sums || h.Row():
+		err = malformed(err)
+	case !h.Kind.Piece() || h.Body == 0 || r.g.sums || h.Row():
 		err = protocolError("unexpected %v frame of %d bytes in a chunk group", h.Kind, h.Body)
 	default:
-		err = g.startLanding(h, head)
+		err = l.resolve(r.g.s, h, head)
 	}
-	l := g.rx.land
-	g.rx.land = landing{}
-	l.ahead, l.bad = true, err
-	g.rx.next.push(l)
+	if err != nil {
+		l = landing{invalid: err}
+	}
+	l.grouped = true
+	r.next.push(l)
 	return err == nil
 }
 
-// startNext begins with the next payload of the group.
-func (g *Generation) startNext() error {
-	if g.rx.land = g.rx.next.pop(); g.rx.land.bad != nil {
-		err := g.rx.land.bad
-		g.rx.land = landing{}
-		return err
+// startNext makes the next payload of the group the current one.
+func (r *payloadReader) startNext() error {
+	l := r.next.pop()
+	if l.invalid != nil {
+		return l.invalid
 	}
-	return g.takeBuffered()
+	r.current = l
+	return r.takeBuffered()
 }
 
-// planGroup has the payloads that follow the landing one, of which n bytes are in the plan, read by the same call. False: not all of
-// them, so that nothing else may be read behind them.
-func (g *Generation) planGroup(sc *rma.Scatter, n int) bool {
-	sc.Parts = g.rx.parts[:0]
-	for i := range g.rx.next.all() {
-		l := g.rx.next.at(i)
-		if n += l.left; l.bad != nil || n > g.s.cfg.MaxChunk || g.destination(l) == nil {
+// planGroup adds the group's remaining payloads to a read that already has n bytes. It reports whether all of them were added. If not,
+// the read must end there.
+func (r *payloadReader) planGroup(sc *rma.Scatter, n int) bool {
+	sc.Parts = r.parts[:0]
+	for i := range r.next.len() {
+		l := r.next.at(i)
+		n += l.left
+		if l.invalid != nil || n > r.g.s.cfg.MaxChunk || l.pinDestination(r.g.s) == nil {
 			return false
 		}
 		sc.Parts = append(sc.Parts, rma.Part{Buf: l.dst, Region: l.region})
-		g.rx.parts = sc.Parts
+		r.parts = sc.Parts
 	}
 	return true
 }
 
-// advanceGroup notes n bytes that a read call brought behind the first payload. It gives how many of them are behind the group.
-func (g *Generation) advanceGroup(sc *rma.Scatter, n int) (int, error) {
+// advanceGroup accounts for n bytes that a read brought after its first payload. It returns how many of them lie beyond the group.
+func (r *payloadReader) advanceGroup(sc *rma.Scatter, n int) (int, error) {
 	parts := sc.Parts
-	defer clear(g.rx.parts) // an idle generation keeps nobody's memory alive
+	defer clear(r.parts) // an idle generation must not keep application memory reachable
 	for i := 0; i < len(parts) && n > 0; i++ {
-		g.rx.land = g.rx.next.pop()
 		k := min(n, len(parts[i].Buf))
-		g.rx.land.dst = g.rx.land.dst[k:]
 		n -= k
-		if g.rx.land.left -= k; g.rx.land.left > 0 {
+		r.current = r.next.pop()
+		r.current.dst = r.current.dst[k:]
+		r.current.left -= k
+		if r.current.left > 0 {
 			break
 		}
-		if err := g.landed(); err != nil {
+		if err := r.complete(); err != nil {
 			return 0, err
 		}
 	}
 	return n, nil
-}
-
-// lands tells whether a payload of the operation is landing, or lined up.
-func (g *Generation) lands(id wire.OpID) bool {
-	if g.rx.pause.task == taskStore { // it may be among the small puts
-		return true
-	}
-	if l := &g.rx.land; l.left > 0 && l.kind == wire.KindChunk && l.id == id {
-		return true
-	}
-	for i := range g.rx.next.all() {
-		if l := g.rx.next.at(i); l.kind == wire.KindChunk && l.id == id {
-			return true
-		}
-	}
-	return false
-}
-
-// unpinLandings closes a read call's hold on the memory of gets.
-func (g *Generation) unpinLandings() {
-	g.rx.land.unpin(g.s)
-	for i := range g.rx.next.all() {
-		g.rx.next.at(i).unpin(g.s)
-	}
-}
-
-func (l *landing) unpin(s *Session) {
-	if l.pinned {
-		l.pinned = false
-		s.unpin(l.op)
-	}
 }

@@ -72,7 +72,7 @@ func TestGroupsCutAnywhere(t *testing.T) {
 		require.True(t, bytes.Equal(want, region.Bytes()[:size*ops]), "puts of seed %d", seed)
 		require.True(t, bytes.Equal(want, got), "gets of seed %d", seed)
 		for i, g := range p.g {
-			require.Equal(t, g.out.sent, g.out.whole, "seed %d, end %d", seed, i)
+			require.Equal(t, g.out.sent, g.out.written, "seed %d, end %d", seed, i)
 		}
 	}
 }
@@ -106,8 +106,8 @@ func TestWhatAGroupMayHave(t *testing.T) {
 	for _, head := range [][]byte{
 		(&wire.Beat{Seq: 1}).Append(nil), (&wire.Chunk{Op: 1}).Append(nil), wire.AppendChunksHeader(nil), make([]byte, wire.HeaderSize),
 	} {
-		assert.False(t, p.g[1].announce(head), "%x", head[:8])
-		assert.ErrorIs(t, p.g[1].rx.next.pop().bad, ErrProtocol, "%x", head[:8])
+		assert.False(t, p.g[1].payloads.announce(head), "%x", head[:8])
+		assert.ErrorIs(t, p.g[1].payloads.next.pop().invalid, ErrProtocol, "%x", head[:8])
 	}
 }
 

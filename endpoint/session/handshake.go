@@ -18,12 +18,11 @@ import (
 //	   Answer(D, proof) ──────────────►
 //	   ◄──────────────── Confirm(proof)    only now may the acceptor send data (rule 7)
 //
-// Each proof is an HMAC-SHA256 by the session's key over its role, both nonces, both nodes and incarnations, session, epoch,
-// rail, generation, whether the connection carries checksums, and what the frame itself says of limits and fenced generations.
+// Each proof is an HMAC-SHA256 under the session's key. It covers the sender's role, both nonces, both nodes and incarnations, the session,
+// epoch, rail and generation, whether the connection has checksums, and the limits and fenced generations in its own frame.
 // Between nodes that negotiate it also covers both offers of version and features.
 
-// Key derives a session's key from the nodes' shared secret, or from the random token of the first hello where
-// there is none.
+// Key derives a session's key from the nodes' shared secret. Without a secret, it uses the random token in the first Hello.
 func Key(secret, token, session []byte) []byte {
 	root := secret
 	if len(root) == 0 {
@@ -35,8 +34,8 @@ func Key(secret, token, session []byte) []byte {
 	return mac.Sum(nil)
 }
 
-// Bind makes of a session's key one for the proofs of a single encrypted connection: exporter is a secret of that connection, which
-// both ends have and nobody between them. So a proof is worth nothing on another connection.
+// Bind derives the key for the proofs on one TLS connection. exporter is that connection's exported keying material, which a relay in the
+// middle cannot share with both ends. So a proof is worthless on any other connection.
 func Bind(key, exporter []byte) []byte {
 	mac := hmac.New(sha256.New, key)
 	mac.Write([]byte("railyard connection key 1"))
@@ -44,7 +43,7 @@ func Bind(key, exporter []byte) []byte {
 	return mac.Sum(nil)
 }
 
-// HelloProof is the dialer's first proof.
+// HelloProof returns the dialer's proof for its Hello.
 func HelloProof(key []byte, ch *wire.Challenge, h *wire.Hello) []byte {
 	mac := transcript(key, "hello", ch, h)
 	writeNumber(mac, h.GetWindow())
@@ -58,7 +57,7 @@ func HelloProof(key []byte, ch *wire.Challenge, h *wire.Hello) []byte {
 	return mac.Sum(nil)
 }
 
-// AnswerProof is the acceptor's proof.
+// AnswerProof returns the acceptor's proof for its Answer.
 func AnswerProof(key []byte, ch *wire.Challenge, h *wire.Hello, a *wire.Answer) []byte {
 	mac := transcript(key, "answer", ch, h)
 	writeNumber(mac, uint64(a.GetCode()))
@@ -76,7 +75,7 @@ func AnswerProof(key []byte, ch *wire.Challenge, h *wire.Hello, a *wire.Answer) 
 	return mac.Sum(nil)
 }
 
-// ConfirmProof is the dialer's second proof.
+// ConfirmProof returns the dialer's proof for its Confirm.
 func ConfirmProof(key []byte, ch *wire.Challenge, h *wire.Hello, c *wire.Confirm) []byte {
 	mac := transcript(key, "confirm", ch, h)
 	writeFenced(mac, c.GetFenced())
@@ -86,9 +85,10 @@ func ConfirmProof(key []byte, ch *wire.Challenge, h *wire.Hello, c *wire.Confirm
 	return mac.Sum(nil)
 }
 
-// SameProof compares in constant time.
+// SameProof reports whether two proofs are equal, in constant time.
 func SameProof(a, b []byte) bool { return hmac.Equal(a, b) }
 
+// transcript starts a proof with the fields that all three share. The role keeps one proof from being replayed as another.
 func transcript(key []byte, role string, c *wire.Challenge, h *wire.Hello) hash.Hash {
 	mac := hmac.New(sha256.New, key)
 	if Checksums(c, h) {
@@ -113,11 +113,12 @@ func transcript(key []byte, role string, c *wire.Challenge, h *wire.Hello) hash.
 	return mac
 }
 
-// Checksums tells whether the two ends of a handshake have agreed on them for its connection.
+// Checksums reports whether both ends of a handshake have offered checksums, so that the connection has them.
 func Checksums(c *wire.Challenge, h *wire.Hello) bool {
 	return c.GetFeatures()&h.GetFeatures()&wire.FeatureChecksums != 0
 }
 
+// writeField prefixes b with its length, so that bytes cannot be shifted between adjacent fields.
 func writeField(h hash.Hash, b []byte) {
 	writeNumber(h, uint64(len(b)))
 	h.Write(b)

@@ -3,57 +3,116 @@ package session
 import (
 	"maps"
 	"slices"
+
+	"railyard/wire"
 )
 
-// retained holds acknowledged messages that the peer cannot have delivered yet, because an earlier large message to the same target is
-// incomplete (rule 12). If the session ends first, they are reported as undelivered. The peer's window bounds their size.
+// largeMessages sends the messages above wire.MaxInline (rule 12). A placeholder keeps each one's position in its channel, while its
+// payload is divided among the lanes like a put.
 //
-// Invariant: each target's list is in sending order, and starts with a large message that has not arrived whole.
-type retained map[string][]queued
+// The peer acknowledges later messages to the same target, but cannot deliver them until the payload is complete. They are retained here
+// until then, to be reported as undelivered if the session ends first. The peer's window bounds their size.
+//
+// Invariant: each list in retained is in sending order, and starts with a large message that has not fully arrived.
+type largeMessages struct {
+	s          *Session
+	sending    []*Op                 // the payloads that are not done
+	retained   map[string][]outgoing // by target
+	unreadable bool                  // a payload has faulted; see failIfTorn
+}
+
+// largeMessage is what an Op of kind LargeMessage knows about its message.
+type largeMessage struct {
+	placeholder outgoing
+	lent        bool // Message.Lent
+	reported    bool // it has been reported as undelivered
+}
+
+func (o *Op) message() *largeMessage { return o.internal.message }
+
+// newLargeOp moves the payload of m into a new operation, which leaves m as its placeholder. That counts as the operation's first frame.
+func newLargeOp(id wire.OpID, m *outgoing, lent bool) *Op {
+	m.large = &Op{ID: id, Kind: LargeMessage, Data: m.payload, frames: 1, wave: m.wave}
+	m.payload, m.headers = nil, clone(m.headers)
+	m.large.internal = &internalOp{message: &largeMessage{placeholder: *m, lent: lent}}
+	return m.large
+}
+
+func (l *largeMessages) send(m *outgoing, lent bool) {
+	s := l.s
+	o := newLargeOp(s.ops.nextID(), m, lent)
+	s.channels.enqueue(m)
+	s.pacer.addLarge(len(o.Data))
+	s.ops.addInternal(o)
+	l.sending = append(l.sending, o)
+	s.ops.offer(o)
+}
+
+func (l *largeMessages) noteUnreadable() { l.unreadable = true }
+
+// blocks reports whether an incomplete large message makes the peer hold back messages to the target.
+func (l *largeMessages) blocks(target *Name) bool {
+	return len(l.retained) > 0 && l.retained[target.S] != nil
+}
 
 // retainLarge records a large message whose placeholder has been acknowledged.
-func (m *messageSender) retainLarge(o *Op) {
-	if m.retained == nil {
-		m.retained = make(retained)
+func (l *largeMessages) retainLarge(o *Op) {
+	if l.retained == nil {
+		l.retained = make(map[string][]outgoing)
 	}
-	q := o.envelope()
-	m.retained[q.target.S] = append(m.retained[q.target.S], *q)
+	m := &o.message().placeholder
+	l.retained[m.target.S] = append(l.retained[m.target.S], *m)
 }
 
-// retainSmall copies small messages to one target that have just been acknowledged.
-func (m *messageSender) retainSmall(acked []queued) {
-	for _, q := range acked {
-		q.payload, q.headers = clone(q.payload), clone(q.headers)
-		m.retained[q.target.S] = append(m.retained[q.target.S], q)
+// retainSmall copies acknowledged messages to a blocked target out of their segment, which is about to be reused.
+func (l *largeMessages) retainSmall(acked []outgoing) {
+	for _, m := range acked {
+		m.payload, m.headers = clone(m.payload), clone(m.headers)
+		l.retained[m.target.S] = append(l.retained[m.target.S], m)
 	}
 }
 
-// largeEnded releases the messages that waited only for this large one.
-func (s *Session) largeEnded(o *Op) {
+// complete processes a payload that is done. If it has arrived, the retained messages that waited only for it are dropped.
+func (l *largeMessages) complete(o *Op) {
+	s := l.s
+	if i := slices.Index(l.sending, o); i >= 0 {
+		l.sending = slices.Delete(l.sending, i, i+1)
+	}
+	s.pacer.removeLarge(o.size())
+	if s.pacer.resume(0) {
+		s.fx.add(Effect{Kind: Room})
+	}
 	if err := o.err(); err != nil {
-		s.undelivered(o.envelope(), err)
+		s.fx.addUndelivered(&o.message().placeholder, err)
 		return
 	}
-	target := o.envelope().target.S
-	list := s.send.retained[target]
-	for ; len(list) > 0; list = list[1:] {
+	target := o.message().placeholder.target.S
+	for list := l.retained[target]; len(list) > 0; list = list[1:] {
 		if large := list[0].large; large != nil {
-			if !large.done || large.err() != nil {
-				s.send.retained[target] = list
+			if !large.done() || large.err() != nil {
+				l.retained[target] = list
 				return
 			}
-			s.pool.restore(large)
+			l.recycle(large)
 		}
-		list[0] = queued{}
+		list[0] = outgoing{}
 	}
-	delete(s.send.retained, target)
+	delete(l.retained, target)
+}
+
+// recycle frees the payload of a delivered message for reuse, if it came from Buffer and nothing refers to it.
+func (l *largeMessages) recycle(o *Op) {
+	if m := o.message(); m.lent && !m.reported && o.unreferenced() {
+		l.s.pool.putBuffer(o.Data)
+		o.Data = nil
+	}
 }
 
 // takeRetained removes and returns all retained messages, sorted by target.
-func (m *messageSender) takeRetained() (all []queued) {
-	for _, target := range slices.Sorted(maps.Keys(m.retained)) {
-		all = append(all, m.retained[target]...)
+func (l *largeMessages) takeRetained() (all []outgoing) {
+	for _, target := range slices.Sorted(maps.Keys(l.retained)) {
+		all = append(all, l.retained[target]...)
 	}
-	m.retained = nil
+	l.retained = nil
 	return all
 }

@@ -98,19 +98,19 @@ func TestSendersRestUntilTheWireHasCaughtUp(t *testing.T) {
 }
 
 func TestMemoryOfLargeMessagesServesTheNext(t *testing.T) {
-	var b buffers
+	var b pools
 	first := make([]byte, 1<<20)
-	b.give(first)
-	assert.Nil(t, b.take(1<<10), "a small one does not hold a large one's memory")
-	next := b.take(900 << 10)
+	b.putBuffer(first)
+	assert.Nil(t, b.getBuffer(1<<10), "a small one does not hold a large one's memory")
+	next := b.getBuffer(900 << 10)
 	assert.Same(t, &first[0], &next[0])
 	assert.Len(t, next, 900<<10)
-	assert.Nil(t, b.take(900<<10), "it is taken")
+	assert.Nil(t, b.getBuffer(900<<10), "it is taken")
 	for range 40 {
-		b.give(make([]byte, 1<<20))
+		b.putBuffer(make([]byte, 1<<20))
 	}
-	assert.Equal(t, maxSpareBytes, b.size)
-	assert.Len(t, b.free, maxSpareBytes>>20)
+	assert.Equal(t, maxSpareBytes, b.bufferBytes)
+	assert.Len(t, b.buffers, maxSpareBytes>>20)
 }
 
 // Memory of a message is the application's once it is whole, and holds anything until then: so a peer that breaks the protocol must neither
@@ -127,18 +127,18 @@ func TestEachByteOfALargeMessageComesOnce(t *testing.T) {
 		b := chunk(at, n)
 		head, err := wire.ParseHeader(b)
 		require.NoError(t, err)
-		return second.startLanding(head, b)
+		return new(landing).resolve(s, head, b)
 	}
 	h.arrive(second, chunk(60, 40))
 	h.arrive(first, chunk(0, 40)[:20*KiB])
 	for _, at := range []int{0, 30, 39, 50, 60, 99} {
 		require.ErrorIs(t, begins(at, min(20, 100-at)), ErrProtocol, "%d KiB", at)
 	}
-	s.fence(first, ErrRetiredByPeer)
+	first.fence(ErrRetiredByPeer)
 	h.arrive(second, chunk(0, 40)) // it never came whole
-	require.False(t, s.recv.assemblies[7].whole())
+	require.False(t, s.assembler.messages[7].complete())
 	h.arrive(second, chunk(40, 20))
-	require.True(t, s.recv.assemblies[7].whole())
+	require.True(t, s.assembler.messages[7].complete())
 	require.ErrorIs(t, begins(40, 20), ErrProtocol)
 }
 

@@ -26,15 +26,15 @@ func TestAPutAndItsNotificationGoTogether(t *testing.T) {
 		}
 		require.Equal(t, 1, writes)
 		require.NoError(t, h.ended(o))
-		require.Len(t, h.s[0].origin.forget, 1, "it waits for company")
-		require.Len(t, h.s[1].target.tracked, 1, "what came before is forgotten")
+		require.Len(t, h.s[0].forgets.ids, 1, "it waits for company")
+		require.Len(t, h.s[1].notices.puts, 1, "what came before is forgotten")
 	}
 	h.now = h.s[0].Deadline()
 	require.Less(t, h.now, time.Minute)
 	h.s[0].Tick(h.now)
 	h.settle()
-	require.Empty(t, h.s[0].origin.forget)
-	require.Empty(t, h.s[1].target.tracked)
+	require.Empty(t, h.s[0].forgets.ids)
+	require.Empty(t, h.s[1].notices.puts)
 }
 
 // TestTheEndOfAnUnhurriedPutWaitsForCompany: its acknowledgement goes along with the next message, and alone when its time has come. Both

@@ -11,139 +11,232 @@ import (
 // OpKind says what an operation does.
 type OpKind uint8
 
-// The kinds of operations. Serve and LargeMessage are the session's own.
+// The kinds of operations. Only the session creates those of kind Serve and LargeMessage.
 const (
 	Put OpKind = iota + 1
 	Get
 	Flush
-	Serve        // the data of a get that the peer asked for
-	LargeMessage // the body of a message that travels in chunks
+	Serve        // the reply to a get of the peer's
+	LargeMessage // the payload of a message that travels in chunks
 )
 
-// Op is one operation. The owner fills Kind, Fence, and what stands from Region to User, and passes it to Start.
+// opState is an operation's position in its life.
 //
-// Owner: the session, from Start until its Completed effect; then the application again.
-// Invariant: pins counts the open brackets whose plan names Data, posted the places of it; the operation does not end while
-// one of them is above 0.
+//	Start ──► waiting ──► gated ──► active ──► canceling
+//	             │          │         │          │   ▲
+//	             ▼          ▼         ▼          ▼   │ reopen
+//	             └──────────┴──────► ended ◄─────┴───┘
+//	                                  │
+//	                                  ▼
+//	                                 done
 //
-// Many are open at once, and much of what a small one costs is to touch this again when it has gone cold. So it is small, and what few
-// need stands apart.
+// Most operations skip waiting and gated, and pass through ended within one call. One that Start refuses is done at once.
+type opState uint8
+
+const (
+	opActive    opState = iota // being sent, or awaiting its Ack or result
+	opWaiting                  // a flush or fenced operation, until all earlier work has completed
+	opGated                    // a put whose Gate has delayed it, until Resume
+	opCanceling                // a put of which the target may have a part, until its Verdict
+	opEnded                    // the outcome is decided, but a system call or an HCA still uses its memory
+	opDone                     // the Completed effect has been emitted
+)
+
+// cancelState follows the Cancel of a put that had begun. It is separate from opState, because Abandon ends the put while the exchange
+// with the target goes on.
+//
+//	none ──► deferred ──► sent ──► answered
+//	                        │         ▲ reopen
+//	                        └──► confirmed
+type cancelState uint8
+
+const (
+	cancelNone      cancelState = iota
+	cancelDeferred              // a write in progress may begin more frames, so the Cancel cannot list them yet
+	cancelSent                  // it is repeated until the Verdict arrives
+	cancelAnswered              // the Verdict has arrived, and the outcome is not "canceled"
+	cancelConfirmed             // the put ends as canceled, which promises that nothing of it is stored later
+)
+
+// Op is one operation. The owner sets Kind, Fence, Unhurried and the fields from Region to User, and passes it to Start.
+//
+// Owner: the session, from Start until the Completed effect.
+// Invariant: it does not become done while pins or posted is above 0, so the application never gets back memory that is still in use.
+//
+// With many operations open, each access to one is a cache miss. So the struct is small, and rarely used fields are behind pointers.
 type Op struct {
 	Kind OpKind
-	// Fence: start only after everything before it, messages among it, is acknowledged.
+	// Fence delays the operation until all earlier operations have ended and all earlier messages are acknowledged.
 	Fence bool
-	// Unhurried: of a put whose end nobody waits for.
+	// Unhurried marks a put whose completion no caller is waiting for, so the target may delay its Ack.
 	Unhurried bool
 
-	gaveUp     bool // a large message that was given back as undelivered
-	lent       bool // Data is the session's
-	begun      bool // a frame of it may have been written
-	held       bool // waits for its turn (Fence)
-	canceling  bool // taken back; the target's verdict is open
-	ended      bool // its end is decided; it waits for pins
-	done       bool // Completed has been said
-	abandoned  bool // no card may read Data any longer than it must
-	quits      bool // it ends as canceled, so nothing of it may land any more
-	emptyTaken bool // the one empty chunk of an empty put has been taken
-	verdict    bool // a get's verdict has come
-	asking     bool // its Cancel is not answered
-	padded     bool // Serve: zeros went instead of data
-	told       bool // a transport was told of it, and may come back to it at any time
-	piece      bool // a get for one piece of the vectored get in User
-	requestDue bool // its get request or notification is queued when a transport first accepts it
-	quick      bool // Serve: counted in targetState.quick
-	final      bool // Serve: its data frame is also its verdict
-	pins       int32
-	// posted is its places that a card may still read Data for; stray, those that may still land at the target though their
-	// queue pair here is gone.
-	posted, stray int32
-	out           int32 // its counted frames that are owed, planned, or sent and not yet acknowledged
+	state      opState
+	cancel     cancelState
+	reply      replyMode // of a Serve
+	begun      bool      // a frame of it has been handed to a transport
+	requestDue bool      // its GetRequest or Notify is queued when a transport first accepts it
+	emptyTaken bool      // the one chunk of an empty put has been planned
+	hasResult  bool      // of a get: the peer has stopped serving it, or will never start
+	announced  bool      // a transport may refer to it at any later time, so the record cannot be reused
 
-	// Place is the owner's, as User is.
+	pins   int32 // references from the reads and writes in progress
+	frames int32 // counted frames that are queued, planned or unacknowledged
+	posted int32 // RDMA writes for which an HCA may still read Data
+	strays int32 // RDMA writes that may still reach the target although their generation has ended
+
+	// Place is for the owner's use, like User.
 	Place uint32
 
 	Region uint64
 	Token  [16]byte
 	Offset uint64
-	// Data is the source of a put, the destination of a get.
+	// Data is the source of a put or the destination of a get.
 	Data []byte
-	// Notify is sent with a put and delivered when all its bytes are visible; nil: none.
+	// Notify, if not nil, is delivered at the target once all bytes of the put are visible there.
 	Notify *Message
-	// User is the owner's. The session's own have here what Data belongs to: a *rma.Region, or a *queued without its body.
+	// User is for the owner's use. It is nil in the operations that the session creates.
 	User any
 
 	ID        wire.OpID
-	startedAt time.Duration // when it was started
-	wave      uint64        // which it belongs to; of what is held: the one that must be the oldest
-	next      uint64        // bytes of Data taken for chunks so far; of a get, those that have come
+	startedAt time.Duration
+	wave      uint64
+	cursor    uint64        // bytes taken for chunks so far; of a get, bytes received
+	queuedOn  []*Generation // the generations that it is offered to or queued on
+	chained   *Op           // the next in its slot of opTable
+	source    *rma.Region   // holds the Data of a Serve
 	vector    *vector       // nil unless it is vectored
-	setbacks  *setbacks     // nil for most
-	on        []*Generation // where it is offered and not yet worked off; may be memory of one of them (Generation.itself)
-	chained   *Op           // in the table of open operations
+	internal  *internalOp   // nil unless the session created it
+	cold      *coldState    // nil while all goes well
 }
 
-// region is where the data of a get that the peer asked for lies; nil for all others.
-func (o *Op) region() *rma.Region {
-	if o.Kind != Serve {
-		return nil
-	}
-	return o.User.(*rma.Region)
+// internalOp links an operation that the session has created to what it stands for. One of the fields is set.
+type internalOp struct {
+	members []*Op         // it is a batch of these, on its way through a transport actor
+	parent  *Op           // it fetches one piece of this vectored get
+	message *largeMessage // it is the payload of this message
 }
 
-// envelope is a large message without its body.
-func (o *Op) envelope() *queued { return o.User.(*queued) }
-
-// setbacks is what an operation has only where something did not go at once, or not well.
-type setbacks struct {
-	returned []span // parts that came back from a settled generation or an unwritten plan
-	strikes  uint8  // how often a frame of it was rejected with its generation
-	rejected error  // why it is being taken back by the session itself
-	err      error  // how it ended
+// coldState holds what an operation needs only after a short write, a failover or an error.
+type coldState struct {
+	returned  []span // chunks that must be sent again, the next one last
+	strikes   uint8  // connections that the peer has ended because of one of its frames
+	padded    bool   // its memory could not be read; for a Serve, zeros were sent instead
+	abandoned bool   // the caller has stopped waiting, so RDMA writes from Data are aborted
+	failure   error  // why the session itself is canceling it
+	err       error  // its outcome
 }
 
-// setback gives the operation's setbacks, to add one.
-func (o *Op) setback() *setbacks {
-	if o.setbacks == nil {
-		o.setbacks = new(setbacks)
-	}
-	return o.setbacks
-}
-
-// err is how the operation ended; nil where it went well, or is open.
-func (o *Op) err() error {
-	if o.setbacks == nil {
-		return nil
-	}
-	return o.setbacks.err
-}
-
-// returned is the parts of Data that have to be taken again.
-func (o *Op) returned() []span {
-	if o.setbacks == nil {
-		return nil
-	}
-	return o.setbacks.returned
-}
-
-// resolve decides how the operation ends: nothing of it has to be taken any more.
-func (o *Op) resolve(err error) {
-	o.ended = true
-	if err != nil || o.setbacks != nil {
-		b := o.setback()
-		b.returned, b.err = nil, err
-	}
-}
-
-// span is a part of an operation's bytes, and their checksum where that is known.
+// span is a range of an operation's bytes, with their checksum if that is known.
 type span struct {
 	at, n  uint64
 	sum    uint64
 	summed bool
 }
 
-// unsent tells whether bytes of the operation wait to be taken by a lane.
-func (o *Op) unsent() bool {
-	if o.ended || o.canceling || o.held {
+// ended reports whether the outcome is decided.
+func (o *Op) ended() bool { return o.state >= opEnded }
+
+// done reports whether the Completed effect has been emitted.
+func (o *Op) done() bool { return o.state == opDone }
+
+// stopped reports whether the operation has ended or is being canceled, so that no further frame of it may be sent.
+func (o *Op) stopped() bool { return o.state >= opCanceling }
+
+func (o *Op) isBatch() bool { return o.internal != nil && o.internal.members != nil }
+
+func (o *Op) isPiece() bool { return o.internal != nil && o.internal.parent != nil }
+
+// plain reports whether a put has no notification and has never needed special treatment.
+func (o *Op) plain() bool { return o.Notify == nil && o.cold == nil }
+
+func (o *Op) ensureCold() *coldState {
+	if o.cold == nil {
+		o.cold = new(coldState)
+	}
+	return o.cold
+}
+
+// err returns the outcome. It is nil for success, and before the operation has ended.
+func (o *Op) err() error {
+	if o.cold == nil {
+		return nil
+	}
+	return o.cold.err
+}
+
+func (o *Op) returned() []span {
+	if o.cold == nil {
+		return nil
+	}
+	return o.cold.returned
+}
+
+func (o *Op) padded() bool { return o.cold != nil && o.cold.padded }
+
+func (o *Op) markPadded() { o.ensureCold().padded = true }
+
+func (o *Op) abandoned() bool { return o.cold != nil && o.cold.abandoned }
+
+// startCancel moves an active put to opCanceling.
+func (o *Op) startCancel() {
+	o.state, o.cancel = opCanceling, cancelDeferred
+	if o.cold != nil {
+		o.cold.returned = nil
+	}
+}
+
+// end decides the outcome.
+func (o *Op) end(err error) {
+	o.state = opEnded
+	if err != nil || o.cold != nil {
+		cold := o.ensureCold()
+		cold.returned, cold.err = nil, err
+	}
+}
+
+// reopen withdraws the outcome "canceled" from a put that is not done yet, and reports whether it did. That outcome must wait until no RDMA
+// write of the put can arrive. A caller that cannot wait needs to end it with another error.
+func (o *Op) reopen() bool {
+	if o.cancel != cancelConfirmed || o.done() {
+		return false
+	}
+	o.state, o.cancel = opCanceling, cancelAnswered
+	return true
+}
+
+// inUse reports whether an ended operation must not complete yet, because its memory is being accessed or its outcome could still prove false.
+func (o *Op) inUse() bool {
+	return o.pins > 0 || o.posted > 0 || o.strays > 0 && o.cancel == cancelConfirmed
+}
+
+// lingers reports whether the peer may still receive a frame of a completed operation, or is still serving it.
+func (o *Op) lingers() bool {
+	return o.frames > 0 || o.cancel == cancelSent || o.Kind == Get && o.begun && !o.hasResult
+}
+
+// unreferenced reports whether the operation has succeeded, and neither the peer nor any I/O is still concerned with it.
+func (o *Op) unreferenced() bool {
+	return o.done() && o.err() == nil && !o.lingers() && o.pins == 0 && o.posted == 0 && o.strays == 0
+}
+
+// Unused reports whether nothing refers to a completed put any more, so that its record may be reused. It is never true for a get, because
+// another lane may be in the middle of a frame for it.
+func (o *Op) Unused() bool {
+	return o.Kind == Put && o.unreferenced() && o.Notify == nil && !o.announced && o.cancel == cancelNone && len(o.queuedOn) == 0
+}
+
+// outboundSize returns the bytes of payload that this side sends.
+func (o *Op) outboundSize() int {
+	if o.Kind == Get {
+		return 0
+	}
+	return o.size()
+}
+
+// hasUnsent reports whether a chunk of the operation is waiting for a lane to take it.
+func (o *Op) hasUnsent() bool {
+	if o.state != opActive {
 		return false
 	}
 	switch o.Kind {
@@ -155,27 +248,94 @@ func (o *Op) unsent() bool {
 	default:
 		return false
 	}
-	return o.next < uint64(o.size()) || len(o.returned()) > 0
+	return o.cursor < uint64(o.size()) || len(o.returned()) > 0
 }
 
-// enter notes that the generation has the operation in its queue. Most are in one, which has the memory for that.
-func (o *Op) enter(g *Generation) {
-	if len(o.on) == 0 {
-		o.on = g.itself[:]
+// needsLane reports whether the operation has a chunk or a request to send.
+func (o *Op) needsLane() bool { return o.hasUnsent() || o.requestDue && !o.stopped() }
+
+// unsentBytes returns how many bytes are waiting for a lane to take them.
+func (o *Op) unsentBytes() uint64 {
+	n := uint64(o.size()) - o.cursor
+	for _, r := range o.returned() {
+		n += r.n
+	}
+	return n
+}
+
+// contiguous returns the most that the next take can return.
+func (o *Op) contiguous() uint64 {
+	next := span{at: o.cursor, n: uint64(o.size())}
+	if returned := o.returned(); len(returned) > 0 {
+		next = returned[len(returned)-1]
+	}
+	data, _ := o.memoryAt(next.at)
+	return min(next.n, uint64(len(data)))
+}
+
+// take removes the next chunk, of at most limit bytes, from those that wait to be sent. Returned chunks go first.
+func (o *Op) take(limit uint64) span {
+	if o.vector != nil {
+		limit = min(limit, o.contiguous())
+	}
+	if k := len(o.returned()); k > 0 {
+		r := &o.cold.returned[k-1]
+		if r.n <= limit {
+			o.cold.returned = o.cold.returned[:k-1]
+			return *r
+		}
+		chunk := span{at: r.at, n: limit}
+		*r = span{at: r.at + limit, n: r.n - limit}
+		return chunk
+	}
+	chunk := span{at: o.cursor, n: min(uint64(o.size())-o.cursor, limit)}
+	o.cursor += chunk.n
+	o.emptyTaken = o.size() == 0
+	return chunk
+}
+
+// giveBack undoes take for a chunk that the peer has not applied, so that any lane can send it again.
+func (o *Op) giveBack(chunk span) {
+	if o.stopped() {
+		return
+	}
+	if o.size() == 0 {
+		o.emptyTaken = false
+		return
+	}
+	cold := o.ensureCold()
+	// One plan can return hundreds of a vectored put's chunks, last first. Merging them keeps the list short.
+	if k := len(cold.returned) - 1; o.vector != nil && k >= 0 && cold.returned[k].at == chunk.at+chunk.n {
+		cold.returned[k] = span{at: chunk.at, n: chunk.n + cold.returned[k].n}
+		return
+	}
+	cold.returned = append(cold.returned, chunk)
+}
+
+// pinFrame accounts for a chunk that has entered a write plan.
+func (o *Op) pinFrame() {
+	o.pins++
+	o.frames++
+}
+
+// enterQueue records that the operation is offered to g.
+func (o *Op) enterQueue(g *Generation) {
+	if len(o.queuedOn) == 0 {
+		o.queuedOn = g.self[:] // its capacity is 1, so append never writes to it
 	} else {
-		o.on = append(o.on, g)
+		o.queuedOn = append(o.queuedOn, g)
 	}
 }
 
-// off notes that the generation no longer has the operation in its queue.
-func (o *Op) off(g *Generation) {
-	last := len(o.on) - 1
-	switch i := slices.Index(o.on, g); {
+// leaveQueue undoes enterQueue, if the operation is still queued on g.
+func (o *Op) leaveQueue(g *Generation) {
+	last := len(o.queuedOn) - 1
+	switch i := slices.Index(o.queuedOn, g); {
 	case i < 0:
-	case last == 0:
-		o.on = nil
-	default: // its own memory
-		o.on[i], o.on[last] = o.on[last], nil
-		o.on = o.on[:last]
+	case last == 0: // this may be g.self, which must not be modified
+		o.queuedOn = nil
+	default:
+		o.queuedOn[i], o.queuedOn[last] = o.queuedOn[last], nil
+		o.queuedOn = o.queuedOn[:last]
 	}
 }

@@ -7,35 +7,35 @@ import (
 	"railyard/wire"
 )
 
-// opTable finds open operations by their numbers. These are given out one after the other, so that their low bits spread them
-// evenly: no hashing, and no memory of its own for each.
+// opTable is a hash table of open operations by ID. IDs are consecutive, so their low bits serve as the hash, and neighbors share a cache
+// line. A Go map scatters them, which is much slower once the table exceeds the CPU cache.
 //
-// Invariant: slots has a power of two of chains, linked by Op.chained, and at least n of them; or none.
+// Invariant: slots is empty, or its length is a power of two and at least n. Each slot is a list linked by Op.chained.
 type opTable struct {
 	slots []*Op
 	n     int
 }
 
-// minSlots is the size of a small table, which is kept when it runs empty; a larger one is given back.
+// minSlots is the initial size of a table. A larger table is freed when it becomes empty.
 const minSlots = 1 << 10
 
 func (t *opTable) len() int { return t.n }
 
-func (t *opTable) slot(id wire.OpID) **Op { return &t.slots[int(id)&(len(t.slots)-1)] }
+func (t *opTable) index(id wire.OpID) int { return int(id) & (len(t.slots) - 1) }
 
-// get gives nil where there is none of that number.
+// get returns the operation with that ID, or nil.
 func (t *opTable) get(id wire.OpID) *Op {
 	if t.n == 0 {
 		return nil
 	}
-	o := *t.slot(id)
+	o := t.slots[t.index(id)]
 	for o != nil && o.ID != id {
 		o = o.chained
 	}
 	return o
 }
 
-// add takes an operation whose number is not in the table.
+// add inserts an operation whose ID is not in the table.
 func (t *opTable) add(o *Op) {
 	if t.n == len(t.slots) {
 		t.grow()
@@ -45,8 +45,8 @@ func (t *opTable) add(o *Op) {
 }
 
 func (t *opTable) link(o *Op) {
-	at := t.slot(o.ID)
-	o.chained, *at = *at, o
+	i := t.index(o.ID)
+	o.chained, t.slots[i] = t.slots[i], o
 }
 
 func (t *opTable) grow() {
@@ -61,12 +61,12 @@ func (t *opTable) grow() {
 	}
 }
 
-// remove takes an operation out, if it is there.
+// remove deletes an operation, if it is in the table.
 func (t *opTable) remove(o *Op) {
 	if t.n == 0 {
 		return
 	}
-	at := t.slot(o.ID)
+	at := &t.slots[t.index(o.ID)]
 	for *at != nil && *at != o {
 		at = &(*at).chained
 	}
@@ -74,13 +74,14 @@ func (t *opTable) remove(o *Op) {
 		return
 	}
 	*at, o.chained = o.chained, nil
-	if t.n--; t.n == 0 && len(t.slots) > minSlots {
+	t.n--
+	if t.n == 0 && len(t.slots) > minSlots {
 		t.slots = nil
 	}
 }
 
-// inOrder gives the open puts, gets and flushes, the oldest first.
-func (t *opTable) inOrder() []*Op {
+// sorted returns the open puts, gets and flushes, oldest first. It leaves out large messages.
+func (t *opTable) sorted() []*Op {
 	all := make([]*Op, 0, t.n)
 	for _, o := range t.slots {
 		for ; o != nil; o = o.chained {
@@ -91,11 +92,4 @@ func (t *opTable) inOrder() []*Op {
 	}
 	slices.SortFunc(all, func(a, b *Op) int { return cmp.Compare(a.ID, b.ID) })
 	return all
-}
-
-// Unused tells that nothing refers any more to a put that has completed, so that its record may serve another. Where a transport was
-// told of it, or the peer may still speak of it, nobody can tell. Of a get, another lane may stand inside a frame for it.
-func (o *Op) Unused() bool {
-	return o.Kind == Put && o.done && o.err() == nil && o.Notify == nil && !o.told && !o.lingers() && !o.canceling &&
-		o.pins == 0 && o.posted == 0 && o.stray == 0 && len(o.on) == 0
 }

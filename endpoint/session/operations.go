@@ -2,353 +2,362 @@ package session
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"railyard/rma"
 	"railyard/wire"
 )
 
-// Start begins an operation. Every operation that is started ends with one Completed effect.
+// operations drives operations through the states of opState, and keeps ours until the peer has no record of them.
+//
+// Invariant: start admits nothing while load is at Config.MaxOpen. An operation leaves open, and its wave, exactly once.
+type operations struct {
+	s       *Session
+	lastID  wire.OpID
+	open    opTable   // ours that are not done, including large messages and the pieces of vectored gets
+	waiting fifo[*Op] // those in state opWaiting, in the order of their waves
+	unsent  []*Op     // those whose rerouted GetRequest or Notify waits for a lane
+	// lingering holds completed operations for which Op.lingers is true. They cannot be forgotten yet: a frame that arrived after the
+	// Forget would make the peer start a new record, and keep it forever.
+	lingering map[wire.OpID]*Op
+}
+
+// Start begins an operation. It ends with exactly one Completed effect, even if it is refused at once.
 func (s *Session) Start(now time.Duration, o *Op) {
-	s.now, s.workAt = now, now
-	s.origin.nextOp++
-	o.ID, o.startedAt = s.origin.nextOp, now
-	switch {
-	case s.closed != nil:
-		s.refuse(o, s.closed)
-		return
-	case s.goodbye:
-		s.refuse(o, fmt.Errorf("operation %d: %w", o.ID, rma.ErrShutdown))
-		return
-	case s.origin.ops.len()+len(s.origin.parting)+s.origin.forgetting >= s.cfg.MaxOpen:
-		s.refuse(o, fmt.Errorf("%d operations in flight and %d awaiting release by the peer reach the limit of %d (Config.MaxOpen): %w",
-			s.origin.ops.len(), len(s.origin.parting)+s.origin.forgetting, s.cfg.MaxOpen, rma.ErrWindowFull))
+	s.now = now
+	s.activity.noteWork(now)
+	s.ops.start(o)
+}
+
+func (t *operations) nextID() wire.OpID {
+	t.lastID++
+	return t.lastID
+}
+
+// addInternal registers an operation that the session has created and numbered.
+func (t *operations) addInternal(o *Op) { t.open.add(o) }
+
+// load returns the number of our operations of which the peer may have a record.
+func (t *operations) load() int { return t.open.len() + len(t.lingering) + t.s.forgets.unconfirmed }
+
+func (t *operations) start(o *Op) {
+	s := t.s
+	o.ID, o.startedAt = t.nextID(), s.now
+	ordered := o.Fence || o.Kind == Flush
+	if err := t.checkLimits(o, ordered); err != nil {
+		o.end(err)
+		o.state = opDone
+		s.fx.addCompleted(o, err)
 		return
 	}
-	waits := o.Fence || o.Kind == Flush
-	if waits && s.waves.open.len() > s.cfg.MaxOpen {
-		s.refuse(o, fmt.Errorf("%d pending flushes and fences exceed the limit of %d (Config.MaxOpen): %w",
-			s.waves.open.len(), s.cfg.MaxOpen, rma.ErrWindowFull))
-		return
-	}
-	s.origin.ops.add(o)
-	s.callers.arrived(now)
-	if waits {
-		s.waves.part()
+	t.open.add(o)
+	s.callers.arrived(s.now)
+	if ordered {
+		s.waves.split()
 	}
 	o.wave = s.waves.join()
-	if waits && !s.waves.past(o.wave) {
-		o.held = true
-		s.origin.held.push(o)
+	if ordered && !s.waves.reached(o.wave) {
+		o.state = opWaiting
+		t.waiting.push(o)
 		return
 	}
-	s.begin(o)
+	t.activate(o)
 }
 
-func (s *Session) refuse(o *Op, err error) {
-	o.done = true
-	o.resolve(err)
-	s.effect(Effect{Kind: Completed, Op: o, Err: err})
+// checkLimits returns why the operation cannot start, or nil.
+func (t *operations) checkLimits(o *Op, ordered bool) error {
+	switch s := t.s; {
+	case s.closed != nil:
+		return s.closed
+	case s.shutdown.leaving:
+		return fmt.Errorf("operation %d: %w", o.ID, rma.ErrShutdown)
+	case t.load() >= s.cfg.MaxOpen:
+		return fmt.Errorf("%d operations in flight and %d awaiting release by the peer reach the limit of %d (Config.MaxOpen): %w",
+			t.open.len(), t.load()-t.open.len(), s.cfg.MaxOpen, rma.ErrWindowFull)
+	case ordered && s.waves.len() > s.cfg.MaxOpen:
+		return fmt.Errorf("%d pending flushes and fences exceed the limit of %d (Config.MaxOpen): %w",
+			s.waves.len(), s.cfg.MaxOpen, rma.ErrWindowFull)
+	}
+	return nil
 }
 
-// begin lets an operation go out: it is not, or no longer, held by a fence.
-func (s *Session) begin(o *Op) {
-	if o.held = o.gated(); o.held {
+// activate starts sending an operation that has no earlier work to wait for, unless its Gate delays it.
+func (t *operations) activate(o *Op) {
+	if !o.passGate() {
+		o.state = opGated
 		return
 	}
-	switch o.Kind {
-	case Flush:
-		s.finish(o, nil)
-	case Get:
-		if o.vector != nil {
-			s.startPieces(o)
-		} else {
-			s.request(o)
-		}
+	o.state = opActive
+	switch {
+	case o.Kind == Flush:
+		t.finish(o, nil)
+	case o.Kind == Get && o.vector != nil:
+		t.startPieces(o)
 	default:
-		o.requestDue = o.Notify != nil
-		s.startBulk(o)
+		o.requestDue = o.Kind == Get || o.Notify != nil
+		t.offer(o)
 	}
 }
 
-// request offers a get to a lane. Without a lane it waits for reoffer.
-func (s *Session) request(o *Op) {
-	o.requestDue = true
-	s.startBulk(o)
-}
-
-func (s *Session) putRequest(g *Generation, o *Op) {
-	g.queue.counted.push(item{op: o, kind: o.requestKind(), frames: 1})
-	if len(s.origin.forget) > 0 {
-		s.origin.sendForget(g)
-	}
-	s.wake(g)
-}
-
-func (o *Op) requestKind() wire.Kind {
-	if o.Kind == Get {
-		return wire.KindGetRequest
-	}
-	return wire.KindNotify
-}
-
-// startBulk offers the operation to one lane, or to all if it is large.
-func (s *Session) startBulk(o *Op) {
-	if !o.pending() {
+// leaveWave records that n messages or operations of a wave are over, and activates the operations that waited for them. A closed session
+// activates nothing, or a flush would report success for work that has failed.
+func (t *operations) leaveWave(wave uint64, n int) {
+	s := t.s
+	if !s.waves.leave(wave, n) || s.closed != nil {
 		return
 	}
-	if o.outbound() <= s.cfg.MinChunk {
-		if g := s.best(o.outbound()); g != nil {
-			s.offer(g, o)
+	for t.waiting.len() > 0 && s.waves.reached((*t.waiting.front()).wave) {
+		t.activate(t.waiting.pop())
+	}
+}
+
+// offer passes an operation to the best lane, or to all lanes if it is large enough to divide. Without a lane it waits for reofferAll.
+func (t *operations) offer(o *Op) {
+	if !o.needsLane() {
+		return
+	}
+	if n := o.outboundSize(); n <= t.s.cfg.MinChunk {
+		if g := t.s.lanes.pick(n); g != nil {
+			g.offer(o)
 		}
 		return
 	}
-	for _, l := range s.lanes {
-		if l != nil && l.Carries() {
-			s.offer(l.current, o)
+	for l := range t.s.lanes.all() {
+		if l.Carries() {
+			l.current.offer(o)
 		}
 	}
 }
 
-// reoffer finds work that no usable lane knows of, after lanes went or came.
-func (s *Session) reoffer() {
-	owed := s.origin.owed
-	s.origin.owed = nil
-	for _, o := range owed {
-		if o.ended || o.canceling {
-			s.dropUnsentRequest(o)
-			continue
-		}
-		if g := s.best(0); g != nil {
-			s.putRequest(g, o)
+// reoffer is offer, except that it leaves a small operation on a working lane that already has it.
+func (t *operations) reoffer(o *Op) {
+	if o.outboundSize() > t.s.cfg.MinChunk || !slices.ContainsFunc(o.queuedOn, (*Generation).takesData) {
+		t.offer(o)
+	}
+}
+
+// reofferAll finds a lane for everything that has none. It runs whenever the set of lanes that carry data has changed.
+func (t *operations) reofferAll() {
+	s := t.s
+	unsent := t.unsent
+	t.unsent = nil
+	for _, o := range unsent {
+		if o.stopped() {
+			t.dropUnsentRequest(o)
+		} else if g := s.lanes.pick(0); g != nil {
+			g.sendRequest(o)
 		} else {
-			s.origin.owed = append(s.origin.owed, o)
+			t.unsent = append(t.unsent, o)
 		}
 	}
-	verdicts := s.target.verdicts
-	s.target.verdicts = nil
-	for _, it := range verdicts {
-		s.sayGetDone(it.id, it.code)
+	s.gets.resendResults()
+	for _, o := range t.open.sorted() {
+		t.reoffer(o)
 	}
-	for _, o := range s.origin.ops.inOrder() {
-		s.reofferOne(o)
+	for _, o := range append(s.gets.replies(), s.large.sending...) {
+		t.reoffer(o)
 	}
-	for _, o := range append(s.target.answers(), s.bodies...) {
-		s.reofferOne(o)
-	}
-	if len(s.origin.forget) > 0 {
-		s.forgetNow()
+	if len(s.forgets.ids) > 0 {
+		s.forgets.flush()
 	}
 }
 
-func (s *Session) reofferOne(o *Op) {
-	if !o.pending() {
+// discardRequests drops the requests that a closed session will never send.
+func (t *operations) discardRequests() { t.unsent = nil }
+
+// reroute takes back one frame that the peer did not apply, for reofferAll to send again. If the peer has now ended two connections
+// because of this operation, it fails (rule 4).
+func (t *operations) reroute(it *item, blamed bool) {
+	o := it.op
+	switch it.kind {
+	case wire.KindForget:
+		t.s.forgets.requeue(*it.forget)
 		return
+	case wire.KindGetDone:
+		t.s.gets.requeue(*it)
+		return
+	case wire.KindGetRequest, wire.KindNotify:
+		if o.stopped() {
+			t.dropUnsentRequest(o)
+			return
+		}
+		t.unsent = append(t.unsent, o)
+	default:
+		t.dropFrame(o)
+		o.giveBack(span{at: it.at, n: uint64(it.n)})
 	}
-	if o.outbound() <= s.cfg.MinChunk {
-		for _, g := range o.on {
-			if g.takesData() {
-				return
-			}
+	if blamed {
+		cold := o.ensureCold()
+		cold.strikes++
+		if cold.strikes > 1 {
+			t.fail(o, &rma.OpError{Op: "operation", ID: o.ID, Err: rma.ErrMalformed})
 		}
 	}
-	s.startBulk(o)
 }
 
-// finish decides how an operation ends. What refers to its memory is cut loose first; it is complete when no socket
-// call names it any more.
-func (s *Session) finish(o *Op, err error) {
-	if o.ended {
-		return
-	}
-	o.resolve(err)
-	if o.vector != nil {
-		s.finishPieces(o)
-	}
-	s.detach(o)
-	s.over(o)
+// dropUnsentRequest gives up the GetRequest or Notify of a stopped operation. The peer does not have it, so no result will come.
+func (t *operations) dropUnsentRequest(o *Op) {
+	o.hasResult = true
+	t.dropFrame(o)
 }
 
-// over completes an operation that has ended, once nothing reads its memory and nothing contradicts its outcome.
-func (s *Session) over(o *Op) {
-	unread := o.posted == 0
-	holds := o.stray == 0 || !o.quits
-	if o.pins == 0 && unread && holds {
-		s.complete(o)
+// dropFrame accounts for a frame of the operation that is acknowledged, returned or given up.
+func (t *operations) dropFrame(o *Op) {
+	o.frames--
+	t.releaseIfIdle(o)
+}
+
+// ackFrame accounts for an acknowledged frame, and ends the operation if that was its last. A get ends with its result instead.
+func (t *operations) ackFrame(o *Op) {
+	t.dropFrame(o)
+	if o.state == opActive && o.Kind != Get && o.frames == 0 && !o.hasUnsent() {
+		t.finish(o, nil)
 	}
 }
 
-// detach copies what is left of half-written frames of the operation aside, so that its memory is needed no more.
-func (s *Session) detach(o *Op) {
-	if o.out == 0 {
-		return
-	}
-	for _, l := range s.lanes {
-		if l == nil {
+// ackPuts is ackFrame for the small puts of a bundle, with a shortcut for those that need no cleanup.
+func (t *operations) ackPuts(puts []*Op) {
+	for _, o := range puts {
+		if o.state != opActive || o.frames > 1 || o.pins > 0 || !o.plain() {
+			t.ackFrame(o)
 			continue
 		}
-		for _, g := range l.gens {
-			if !g.tx.writing {
-				g.tx.detach(o)
-			}
+		o.frames, o.state = 0, opDone
+		t.open.remove(o)
+		t.report(o, nil)
+	}
+}
+
+// handleRefusals fails the puts that the peer has refused. Refusals of frames up to acked are repetitions.
+func (t *operations) handleRefusals(list wire.Refusals, acked uint64) {
+	for i := range list.Len() {
+		r := list.At(i)
+		o := t.open.get(r.Op)
+		if o == nil || o.ended() || r.Frame <= acked {
+			continue
+		}
+		t.s.stats.Refused++
+		if r.Code == wire.CodeRevoked {
+			t.s.lanes.invalidateKey(o)
+		}
+		t.putRefused(o, r.Code)
+	}
+}
+
+// fail ends an operation with err. A put may have chunks in flight, so it is canceled first: nothing may be stored after it has ended.
+func (t *operations) fail(o *Op, err error) {
+	if o.Kind != Put {
+		t.finish(o, err)
+		return
+	}
+	if !o.stopped() {
+		o.ensureCold().failure = err
+		t.cancel(o)
+	}
+}
+
+// finish decides the operation's outcome, unless that has been decided already, and completes it as soon as its memory is free.
+func (t *operations) finish(o *Op, err error) {
+	if o.ended() {
+		return
+	}
+	if o.state == opWaiting {
+		t.waiting.remove(slices.Index(t.waiting.all(), o))
+	}
+	o.end(err)
+	if o.vector != nil {
+		t.finishPieces(o)
+	}
+	t.detach(o)
+	t.completeIfUnused(o)
+}
+
+// detach copies the rest of the operation's half-written frames, so that a stalled connection does not keep its memory. A generation that
+// is writing has the operation pinned, and unpin then comes back here.
+func (t *operations) detach(o *Op) {
+	if o.frames == 0 {
+		return
+	}
+	for g := range t.s.lanes.generations() {
+		if !g.tx.writing {
+			g.tx.detach(o)
 		}
 	}
 }
 
-// unpin closes one bracket's hold on the operation's memory.
-func (s *Session) unpin(o *Op) {
+// unpin drops one reference from a read or write. The last one lets a deferred completion or cancel go on.
+func (t *operations) unpin(o *Op) {
 	o.pins--
 	if o.pins > 0 {
 		return
 	}
-	switch {
-	case o.ended && !o.done:
-		s.detach(o)
-		s.over(o)
-	case o.canceling && !o.ended:
-		s.askCancel(o)
+	switch o.state {
+	case opEnded:
+		t.detach(o)
+		t.completeIfUnused(o)
+	case opCanceling:
+		t.s.cancels.send(o)
+	default:
 	}
 }
 
-// addBody and dropBody keep the list of large messages in flight.
-func (s *Session) addBody(o *Op) { s.bodies = append(s.bodies, o) }
-
-func (s *Session) dropBody(o *Op) {
-	for i, have := range s.bodies {
-		if have == o {
-			s.bodies = append(s.bodies[:i], s.bodies[i+1:]...)
-			return
-		}
+func (t *operations) completeIfUnused(o *Op) {
+	if o.state == opEnded && !o.inUse() {
+		t.complete(o)
 	}
 }
 
-// complete says the end of an operation, once.
-func (s *Session) complete(o *Op) {
-	if o.done {
-		return
-	}
-	o.done = true
+// complete moves an ended operation to opDone, and passes its outcome on.
+func (t *operations) complete(o *Op) {
+	s := t.s
+	o.state = opDone
 	if o.Kind == Serve {
-		s.served(o)
+		s.gets.complete(o)
 		return
 	}
-	s.origin.ops.remove(o)
+	t.open.remove(o)
 	if o.Kind == LargeMessage {
-		s.dropBody(o)
-		s.send.afloat -= min(s.send.afloat, uint64(o.size()))
-		s.caughtUp(nil)
-		s.largeEnded(o)
-		s.left(o.wave, 1)
+		s.large.complete(o)
+		t.leaveWave(o.wave, 1)
 		return
 	}
 	if o.lingers() {
-		s.origin.parting[o.ID] = o
+		t.lingering[o.ID] = o
 	} else {
-		s.letGo(o)
+		t.release(o)
 	}
-	if o.piece {
-		s.completePiece(o)
+	if o.isPiece() {
+		t.completePiece(o)
 		return
 	}
-	if o.held || o.Notify != nil {
-		s.leaveQueues(o)
+	if m := o.Notify; m != nil && m.Gate != nil && m.Gate.Done() {
+		s.fx.add(Effect{Kind: Room})
 	}
-	s.report(o, o.err())
+	t.report(o, o.err())
 }
 
-// report tells how an operation has ended, and starts what has waited for it.
-func (s *Session) report(o *Op, err error) {
+// report emits the Completed effect of an application's operation.
+func (t *operations) report(o *Op, err error) {
+	s := t.s
 	if err == nil {
-		s.stats.PutsCompleted++
-		s.timeDone(o)
+		s.stats.countSuccess(o.Kind, s.now-o.startedAt)
 	}
-	s.completed(o, err)
-	s.left(o.wave, 1)
+	s.fx.addCompleted(o, err)
+	t.leaveWave(o.wave, 1)
 }
 
-// spent takes one counted frame off the operation: acknowledged, or not to be sent again.
-func (s *Session) spent(o *Op) {
-	o.out--
-	s.part(o)
-}
-
-// dropUnsentRequest drops the request or notify of an operation that was taken back: the peer does not have it.
-func (s *Session) dropUnsentRequest(o *Op) {
-	o.verdict = true // of a get: none will come
-	s.spent(o)
-}
-
-// lingers tells whether something of an operation that is done is under way to the peer, or the peer still serves it: a frame that
-// came later would make the peer keep a record anew. Until then it counts towards MaxOpen, which bounds what the peer keeps.
-func (o *Op) lingers() bool {
-	return o.out > 0 || o.asking || (o.Kind == Get && o.begun && !o.verdict)
-}
-
-// part lets go of an operation that is done and lingers no more.
-func (s *Session) part(o *Op) {
-	if !o.done || o.lingers() || s.origin.parting[o.ID] != o {
-		return
-	}
-	delete(s.origin.parting, o.ID)
-	s.letGo(o)
-}
-
-func (s *Session) letGo(o *Op) {
-	if o.Notify != nil && o.begun && s.closed == nil {
-		s.origin.forgetting++
-		s.origin.forget = append(s.origin.forget, o.ID)
-		switch {
-		case len(s.origin.forget) >= forgetBatch:
-			s.forgetNow()
-		case s.origin.forgetAt == 0:
-			s.origin.forgetAt = s.now + s.cfg.AckDelay
-			s.due = true
-		}
+// releaseIfIdle releases an operation in lingering once it no longer lingers.
+func (t *operations) releaseIfIdle(o *Op) {
+	if o.done() && !o.lingers() && t.lingering[o.ID] == o {
+		delete(t.lingering, o.ID)
+		t.release(o)
 	}
 }
 
-// advanceOpen starts what was waiting for everything before it. In a session that is over nothing is started: a flush
-// would report success.
-func (s *Session) advanceOpen() {
-	if s.closed != nil {
-		return
-	}
-	for s.origin.held.len() > 0 && s.waves.past((*s.origin.held.front()).wave) {
-		s.begin(s.origin.held.pop())
+// release lets the peer drop its record of a completed operation. It has one only for a put with a notification.
+func (t *operations) release(o *Op) {
+	if o.Notify != nil && o.begun && t.s.closed == nil {
+		t.s.forgets.add(o.ID)
 	}
 }
-
-// progress looks whether an operation has everything acknowledged.
-func (s *Session) progress(o *Op) {
-	if o.ended || o.canceling || o.out > 0 || o.unsent() || o.held {
-		return
-	}
-	switch o.Kind {
-	case Get:
-		return // ends with its verdict (receive side)
-	default:
-		s.finish(o, nil)
-	}
-}
-
-// forgetBatch is how many operations the peer is told to forget at once; fewer wait, Config.AckDelay at most, for the next put with Notify.
-const forgetBatch = 64
-
-// forgetNow lets the peer drop the records of operations that have ended. Where no lane is up, a later one takes them.
-func (s *Session) forgetNow() {
-	if g := s.best(0); g != nil {
-		s.origin.sendForget(g)
-		s.wake(g)
-	}
-}
-
-func (i *initiator) sendForget(g *Generation) {
-	n := min(len(i.forget), maxForget)
-	these := append([]wire.OpID(nil), i.forget[:n]...)
-	g.queue.counted.push(item{kind: wire.KindForget, forget: &these, frames: 1})
-	i.forget = i.forget[:copy(i.forget, i.forget[n:])]
-	i.forgetAt = 0
-}
-
-// maxForget bounds the operations named in one Forget frame.
-const maxForget = 512

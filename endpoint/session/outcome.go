@@ -16,47 +16,33 @@ import (
 
 // failOpenWork completes every operation and reports every unacknowledged message of a session that has just been closed.
 func (s *Session) failOpenWork(cause error) {
-	for _, l := range s.lanes {
-		if l == nil {
-			continue
-		}
-		for _, g := range l.gens {
-			g.tx.assumeWritten()
-		}
+	for g := range s.lanes.generations() {
+		g.plan.assumeWritten()
 	}
-	ops := s.origin.ops.inOrder()
+	ops := s.ops.open.sorted()
 	for _, o := range ops {
-		s.reopen(o)
+		s.ops.reopen(o)
 	}
 	unknown := rma.Unknown(cause)
-	oldest := s.oldestUnconfirmedWave(slices.Concat(ops, s.bodies))
+	oldest := s.oldestUnconfirmedWave(slices.Concat(ops, s.large.sending))
 	for _, o := range ops {
 		// A flush sends nothing itself, but its caller asks about all the work before it.
 		if o.transmitted() || o.Kind == Flush && oldest < o.wave {
-			s.finish(o, unknown)
+			s.ops.finish(o, unknown)
 		} else {
-			s.finish(o, cause)
+			s.ops.finish(o, cause)
 		}
 	}
 	s.abandonMessages(cause, unknown)
-	for _, o := range append(s.target.answers(), s.bodies...) {
-		s.finish(o, cause)
+	for _, o := range append(s.gets.replies(), s.large.sending...) {
+		s.ops.finish(o, cause)
 	}
 }
 
 // assumeWritten marks everything in the write call in progress as begun. The call may yet pass all of it to the kernel.
-func (tx *writeHalf) assumeWritten() {
-	for i := range tx.plan {
-		switch p := &tx.plan[i]; {
-		case p.seg != nil:
-			p.seg.begun = true
-		case p.op != nil:
-			p.op.begun = true
-		case p.puts != nil:
-			for _, o := range p.puts.ops {
-				o.begun = true
-			}
-		}
+func (p *writePlan) assumeWritten() {
+	for i := range p.entries {
+		p.entries[i].markBegun()
 	}
 }
 
@@ -72,11 +58,11 @@ func (o *Op) transmitted() bool {
 func (s *Session) oldestUnconfirmedWave(ops []*Op) uint64 {
 	oldest := uint64(math.MaxUint64)
 	for _, o := range ops {
-		if !o.piece && !o.ended && o.transmitted() {
+		if !o.isPiece() && !o.ended() && o.transmitted() {
 			oldest = min(oldest, o.wave)
 		}
 	}
-	for _, c := range s.send.channels {
+	for _, c := range s.channels.list {
 		for _, seg := range c.flight.all() {
 			if !seg.begun || seg.released == seg.count {
 				continue
@@ -94,39 +80,35 @@ func (s *Session) oldestUnconfirmedWave(ops []*Op) uint64 {
 // abandonMessages reports every unacknowledged message as undelivered. A small message shares the fate of its batch. A large one
 // cannot be delivered without its payload, so that alone decides.
 func (s *Session) abandonMessages(cause, unknown error) {
-	report := func(q *queued, transmitted bool) {
-		if q.large != nil {
-			transmitted = q.large.transmitted()
+	report := func(m *outgoing, transmitted bool) {
+		if m.large != nil {
+			transmitted = m.large.transmitted()
 		}
 		if transmitted {
-			s.undelivered(q, unknown)
+			s.fx.addUndelivered(m, unknown)
 		} else {
-			s.undelivered(q, cause)
+			s.fx.addUndelivered(m, cause)
 		}
 	}
-	for _, q := range s.send.takeRetained() {
-		report(&q, true)
+	for _, m := range s.large.takeRetained() {
+		report(&m, true)
 	}
-	for _, c := range s.send.channels {
-		for _, seg := range slices.Concat(c.flight.all(), c.waiting.all()) {
-			seg.shared = true
-			for _, q := range seg.unreleased() {
-				if !q.void() {
-					report(&q, seg.begun)
-				}
+	for _, seg := range s.channels.takeAll() {
+		for _, m := range seg.unreleased() {
+			if !m.isVoid() {
+				report(&m, seg.begun)
 			}
 		}
-		*c = channel{}
 	}
 }
 
 // putRefused fails a put of which the target has refused a chunk. If its other chunks could still be stored, it is canceled first.
-func (s *Session) putRefused(o *Op, code wire.Code) {
+func (t *operations) putRefused(o *Op, code wire.Code) {
 	err := &rma.OpError{Op: "put", ID: o.ID, Err: rma.CodeError(code)}
 	if o.refusedWhole(code) {
-		s.finish(o, err)
+		t.finish(o, err)
 	} else {
-		s.fail(o, err)
+		t.fail(o, err)
 	}
 }
 

@@ -131,8 +131,8 @@ func TestRefusedVectoredPutIsCanceledBeforeItFails(t *testing.T) {
 	h.stopped = g
 	o := submitOp(Put, 8<<10, 3)(h)
 	h.settle()
-	h.s[0].handleRefusals(g, wire.Refusals(nil).Add(wire.Refusal{Frame: 3, Op: o.ID, Code: wire.CodeBounds}))
+	h.s[0].ops.handleRefusals(wire.Refusals(nil).Add(wire.Refusal{Frame: 3, Op: o.ID, Code: wire.CodeBounds}), g.out.acked)
 	h.open(o, "other pieces may still land")
-	h.s[0].handleVerdict(wire.Verdict{Op: o.ID, Code: wire.CodeCanceled})
+	h.s[0].cancels.handleVerdict(wire.Verdict{Op: o.ID, Code: wire.CodeCanceled})
 	require.ErrorIs(t, h.ended(o), rma.ErrBounds)
 }

@@ -1,31 +1,43 @@
 package session
 
-// This file: senders that are ahead of the wire. The peer's window is large, so that it bounds memory over long ways; a sender that
-// may always fill it writes megabytes that nobody needs yet, into memory that no cache holds. So whoever can wait is told when there is
-// enough for the writer to do. It is advice: such a message has been taken like any other.
-
-// maxUnwritten is how many bytes of small messages one channel has to write before senders may rest, and maxLargeUnsent how many of large
-// ones may be under way. A quarter and half of that are left when they go on: a writer never waits for them to wake up.
+// Backlogs at which senders are advised to pause. They resume at a quarter and a half of these, so the writer never runs dry meanwhile.
 const (
-	maxUnwritten   = 1 << 20
-	maxLargeUnsent = 16 << 20
+	maxUnwritten   = 1 << 20  // bytes of small messages in one channel
+	maxLargeUnsent = 16 << 20 // bytes of unacknowledged large messages
 )
 
-// Ahead tells whether whoever has just sent to the target may rest until there is Room.
-func (s *Session) Ahead(target *Name) bool {
-	i := int(s.send.buckets[target.bucket].channel)
-	backlog := i < len(s.send.channels) && s.sched.Home() != nil && s.send.channels[i].unwritten > maxUnwritten
-	if s.send.afloat <= maxLargeUnsent && !backlog {
+// pacer advises senders to pause when they are far ahead of the network. The peer's window is sized for long paths, and a sender that
+// always fills it encodes megabytes that drop out of the CPU cache before they are written. This is only advice: credit alone refuses messages.
+type pacer struct {
+	largeBytes uint64 // of large messages that are not done
+	paused     bool   // a sender has been advised to pause, and awaits a Room effect
+}
+
+func (p *pacer) addLarge(bytes int) { p.largeBytes += uint64(bytes) }
+
+func (p *pacer) removeLarge(bytes int) { p.largeBytes -= min(p.largeBytes, uint64(bytes)) }
+
+// pause reports whether a sender whose channel has so many unwritten bytes should wait.
+func (p *pacer) pause(unwritten int) bool {
+	ahead := p.largeBytes > maxLargeUnsent || unwritten > maxUnwritten
+	p.paused = p.paused || ahead
+	return ahead
+}
+
+// resume reports whether paused senders should be woken, now that a channel has so many unwritten bytes left.
+func (p *pacer) resume(unwritten int) bool {
+	if !p.paused || p.largeBytes > maxLargeUnsent/2 || unwritten > maxUnwritten/4 {
 		return false
 	}
-	s.send.resting = true
+	p.paused = false
 	return true
 }
 
-// caughtUp wakes those who rest, once the wire has caught up with them.
-func (s *Session) caughtUp(c *channel) {
-	if s.send.resting && s.send.afloat <= maxLargeUnsent/2 && (c == nil || c.unwritten <= maxUnwritten/4) {
-		s.send.resting = false
-		s.effect(Effect{Kind: Room})
+// Ahead reports whether a caller that has just sent to target should pause. If so, a Room effect follows when the backlog has shrunk.
+func (s *Session) Ahead(target *Name) bool {
+	unwritten := 0
+	if s.lanes.home() != nil { // without a working lane, waiting would not help
+		unwritten = s.channels.unwrittenFor(target)
 	}
+	return s.pacer.pause(unwritten)
 }

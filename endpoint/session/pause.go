@@ -11,21 +11,9 @@ import (
 //
 //	Got; while Paused { unlock; Work; lock; Resume }
 //
-// The read bracket stays open, so a cancel or a fence waits for Work as it does for a read call.
+// The read is still in progress meanwhile, so a cancel or a fence waits for Work as it does for a system call.
 
-// pause is the work that the parser has stopped for.
-//
-// Invariant: task changes only under the lock. The other fields are the reader's.
-type pause struct {
-	task     task
-	plan     rma.Scatter // of taskCopy
-	bytes    int         // that Work has taken from the buffer
-	frames   int         // puts that it has stored, or messages that it has decoded
-	inline   bool        // one of the messages has a name that was not looked up
-	verified int         // frames at the front of the buffer whose checksums are correct
-	stuck    bool        // Work could do nothing with the next frame, so it is parsed under the lock
-}
-
+// task is the work that the parser has paused for.
 type task uint8
 
 const (
@@ -36,41 +24,73 @@ const (
 	taskDecode      // parse a run of messages
 )
 
+// lockedRecords is the number of messages up to which decoding under the lock is cheaper than a pause.
+const lockedRecords = 8
+
+// pause holds the task that the parser has stopped for, and its result.
+//
+// Invariant: task changes only under the lock, because other goroutines read it. Only the reader uses the other fields.
+type pause struct {
+	g        *Generation
+	task     task
+	plan     rma.Scatter // the destinations for taskCopy
+	bytes    int         // that Work has processed from the buffer
+	frames   int         // puts that it has stored, or messages that it has decoded
+	verified int         // frames at the front of the buffer whose checksums are known to be correct
+	stuck    bool        // Work could do nothing with the next frame, so that must be parsed under the lock
+}
+
 // Paused reports whether Got or Resume has stopped early. The reader then calls Work and Resume. It needs no lock.
-func (g *Generation) Paused() bool { return g.rx.pause.task != taskNone }
-
-// pauseToLand pauses for the current payload, of which n bytes are buffered, and for those of its group.
-func (g *Generation) pauseToLand(n int) bool {
-	l, p := &g.rx.land, &g.rx.pause
-	if !g.unlocked || n <= smallOp || g.destination(l) == nil {
-		return false
-	}
-	p.task, p.plan = taskCopy, rma.Scatter{First: l.dst[:n], Region: l.region, Landed: l.landed}
-	if n == l.left {
-		g.planGroup(&p.plan, n)
-	}
-	return true
-}
-
-// pauseBefore pauses for the frame at the front of the buffer and those that follow, if that is worthwhile.
-func (g *Generation) pauseBefore(h wire.Header) bool {
-	switch p := &g.rx.pause; {
-	case p.stuck:
-		p.stuck = false
-	case !g.unlocked || g.rx.w-g.rx.r <= lockedCopy:
-	case g.sums && p.verified == 0:
-		if g.buffered(h) {
-			p.task = taskVerify
-		}
-	case isPlainPut(h) && len(g.s.target.tombs) == 0:
-		p.task = taskStore
-	}
-	return g.Paused()
-}
+func (g *Generation) Paused() bool { return g.pause.active() }
 
 // Work does what the parser has paused for. The reader calls it without the lock.
-func (g *Generation) Work() {
-	p, b := &g.rx.pause, g.rx.buf[g.rx.r:g.rx.w]
+func (g *Generation) Work() { g.pause.work() }
+
+// Resume accounts for what Work has done and goes on parsing. Its results are those of Got.
+func (g *Generation) Resume(now time.Duration) ([]Delivery, error) {
+	g.s.now = now
+	return g.rx.proceed(g.pause.resume())
+}
+
+func (p *pause) active() bool { return p.task != taskNone }
+
+// forCopy pauses to copy from the buffer into plan. It returns the stored plan, to which further payloads may be added.
+func (p *pause) forCopy(plan rma.Scatter) *rma.Scatter {
+	p.task, p.plan = taskCopy, plan
+	return &p.plan
+}
+
+// beforeFrame pauses for the frame at the front of the buffer and those that follow, if that is worthwhile. It reports whether it did.
+func (p *pause) beforeFrame(h wire.Header) bool {
+	switch g := p.g; {
+	case p.stuck:
+		p.stuck = false
+	case !g.unlocked || g.buf.len() <= lockedCopy:
+	case g.sums && p.verified == 0:
+		if g.rx.needsWhole(h) {
+			p.task = taskVerify
+		}
+	case isPlainPut(h) && g.s.tombs.empty():
+		p.task = taskStore
+	}
+	return p.active()
+}
+
+// beforeRecords is beforeFrame for b, the buffered part of a batch that has so many messages left.
+func (p *pause) beforeRecords(b []byte, messages int) bool {
+	if p.stuck {
+		p.stuck = false
+	} else if p.g.unlocked && messages > lockedRecords && len(b) > 0 && wire.Tag(b[0]) == wire.TagMessage {
+		p.task = taskDecode
+	}
+	return p.active()
+}
+
+// useVerified records that the parser has passed one of the verified frames.
+func (p *pause) useVerified() { p.verified = max(p.verified-1, 0) }
+
+func (p *pause) work() {
+	b := p.g.buf.unparsed()
 	switch p.task {
 	case taskCopy:
 		if p.plan.Acquire() {
@@ -79,76 +99,47 @@ func (g *Generation) Work() {
 			p.plan.Tally(p.bytes)
 		}
 	case taskVerify:
-		p.verified = g.countVerified(b)
+		p.verified = p.g.rx.countVerified(b)
 		p.stuck = p.verified == 0
 	case taskStore:
-		g.storeRun(b)
+		p.storeRun(b)
 		p.stuck = p.frames == 0
 	case taskDecode:
-		g.decodeRun(b[:min(len(b), g.rx.batch)])
+		p.frames, p.bytes, p.stuck = p.g.records.decodeRun(b)
 	case taskNone:
 	}
 }
 
-// countVerified returns how many frames at the front of b are whole and have correct checksums.
-func (g *Generation) countVerified(b []byte) (n int) {
-	for ; len(b) >= wire.SummedHeader; n++ {
-		want, err := wire.CheckHead(b)
-		if err != nil {
-			break
-		}
-		h, err := wire.ParseHeader(b)
-		b = b[wire.SummedHeader:]
-		if err != nil || !g.buffered(h) || len(b) < int(h.Body) || g.checkBody(h.Kind, want, b[:h.Body]) != nil {
-			break
-		}
-		b = b[h.Body:]
-	}
-	return n
-}
-
 // storeRun applies the plain puts at the front of b.
-func (g *Generation) storeRun(b []byte) {
-	defer g.rx.endRun()
-	for p := &g.rx.pause; len(b) >= g.head() && (!g.sums || p.verified > 0); {
+func (p *pause) storeRun(b []byte) {
+	g := p.g
+	defer g.lease.release()
+	for len(b) >= g.headerSize() && (!g.sums || p.verified > 0) {
 		h, err := wire.ParseHeader(b)
 		if err != nil {
 			return
 		}
-		puts := g.store(h, b[:wire.HeaderSize], b[g.head():])
+		puts := g.lease.store(g.s.regions, h, b[:wire.HeaderSize], b[g.headerSize():])
 		if puts == 0 {
 			return
 		}
-		size := g.head() + int(h.Body)
-		p.frames, p.bytes, p.verified, b = p.frames+puts, p.bytes+size, max(p.verified-1, 0), b[size:]
+		size := g.headerSize() + int(h.Body)
+		p.frames, p.bytes, b = p.frames+puts, p.bytes+size, b[size:]
+		p.useVerified()
 	}
 }
 
-// Resume accounts for what Work has done and goes on parsing. Its results are those of Got.
-func (g *Generation) Resume(now time.Duration) ([]Delivery, error) {
-	g.s.now = now
-	p := g.rx.pause
-	g.rx.pause = pause{verified: p.verified, stuck: p.stuck}
-	var err error
+// resume ends the pause and applies its result to the shared state.
+func (p *pause) resume() error {
+	g, done := p.g, *p
+	*p = pause{g: g, verified: done.verified, stuck: done.stuck}
 	switch {
-	case p.task == taskCopy:
-		err = g.resumeLanding(&p.plan, p.bytes)
-	case p.task == taskDecode:
-		err = g.admitRun(&p)
-	case p.frames > 0:
-		g.stored(p.frames, p.bytes)
+	case done.task == taskCopy:
+		return g.payloads.resumeCopy(&done.plan, done.bytes)
+	case done.task == taskDecode:
+		return g.records.admitRun(done.frames, done.bytes)
+	case done.frames > 0:
+		g.rx.countStored(done.frames, done.bytes)
 	}
-	return g.proceed(err)
-}
-
-func (g *Generation) resumeLanding(plan *rma.Scatter, n int) error {
-	g.unpinLandings()
-	if plan.Faulted {
-		g.rx.land.fault(g.s)
-	}
-	g.rx.r += n
-	if err := g.take(n, plan); err != nil || g.rx.land.left == 0 || g.s.closed != nil {
-		return err
-	}
-	return g.takeBuffered()
+	return nil
 }

@@ -45,9 +45,9 @@ func TestSmallGetTakesOneRoundTrip(t *testing.T) {
 				get := p.startOn(region, Get, size)
 				p.oneWay(0)
 				p.oneWay(1)
-				require.Equal(t, features != 0 && size <= inlineOp, get.done, "%d bytes, features %q", size, features)
+				require.Equal(t, features != 0 && size <= inlineOp, get.done(), "%d bytes, features %q", size, features)
 				p.settle()
-				require.True(t, get.done)
+				require.True(t, get.done())
 				require.NoError(t, get.err())
 				require.Equal(t, region.Bytes(), get.Data)
 			}
@@ -70,11 +70,11 @@ func TestCancelWaitsForUnlockedStore(t *testing.T) {
 		other := p.s[1].Lane(1).AttachUnder(p.now, 3, nil, Terms{})
 		put := p.startOn(region, Put, size)
 		p.paused = func() {
-			require.NoError(t, other.handleCancel(wire.Cancel{Op: put.ID}))
-			require.Empty(t, other.ctl.todo, "the cancel is confirmed while the put may still land")
+			require.NoError(t, p.s[1].tombs.handleCancel(other, wire.Cancel{Op: put.ID}))
+			require.Empty(t, other.ctl.frames, "the cancel is confirmed while the put may still land")
 		}
 		p.oneWay(0)
-		require.Len(t, other.ctl.todo, 1)
+		require.Len(t, other.ctl.frames, 1)
 	}
 }
 
@@ -83,7 +83,7 @@ func TestCanceledGetWaitsForUnlockedCopy(t *testing.T) {
 	get := p.startOn(region, Get, 4<<10)
 	p.paused = func() {
 		p.s[0].Cancel(p.now, get)
-		require.False(t, get.done, "its destination is about to be written")
+		require.False(t, get.done(), "its destination is about to be written")
 	}
 	p.settle()
 	require.ErrorIs(t, get.err(), rma.ErrCanceled)

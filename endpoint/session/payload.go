@@ -6,186 +6,91 @@ import (
 	"railyard/wire"
 )
 
-// tombstone says that an operation was canceled: nothing more of it is applied (rule 14).
-type tombstone struct {
-	marks   []wire.Mark // each generation's last frame of it
-	waits   int         // read calls that were in progress on its memory
-	verdict bool        // owed once waits is 0
+// landing is the payload of one chunk on its way into memory: a region for a put, the caller's buffer for a get, or a large message.
+type landing struct {
+	kind  wire.Kind
+	size  int    // bytes of payload
+	left  int    // of those, not arrived yet
+	dst   []byte // where the remaining bytes go; nil: they are discarded
+	id    wire.OpID
+	total uint64 // size of the whole put or get
+
+	// For a put.
+	region    *rma.Region
+	code      wire.Code // why it is refused
+	notify    bool
+	unhurried bool // its sender is not waiting for the Ack
+
+	// For the reply to a get.
+	op     *Op
+	final  bool // no GetDone follows
+	pinned bool // the read in progress holds a pin on op
+
+	// For a large message.
+	message *assembly
+	extent  extent
+
+	// In a group.
+	grouped bool
+	invalid error // what is wrong with its header
+
+	// With checksums, if the payload bypasses the buffer.
+	summed bool
+	want   uint64
+	landed rma.Landed
 }
 
-// tracked is what the target keeps of an operation with a notification, until the initiator says Forget.
-type tracked struct {
-	applied, total uint64
-	begun          bool // total is known
-	empty          bool // the one empty chunk of an empty put has come
-	notify         *Delivery
-	decided        wire.Code // Canceled: never notified; OK with notified: told
-	notified       bool
-}
+// opSize returns the size of what the payload is a part of, as far as that is known. It is 0 for the zero landing.
+func (l *landing) opSize() uint64 { return max(l.total, uint64(l.size)) }
 
-// trySmallPuts applies a put, or a row of them, that is whole in the buffer and that nothing special is to be done for: most small ones are
-// such, and come by the hundred. False: nothing was done.
-func (g *Generation) trySmallPuts(h wire.Header, head, behind []byte) bool {
-	if len(g.s.target.tombs) > 0 {
-		return false
-	}
-	puts := g.store(h, head, behind)
-	if puts > 0 {
-		g.stored(puts, g.head()+int(h.Body))
-	}
-	return puts > 0
-}
-
-// isPlainPut reports whether a frame is a small put without options, or a row of them.
-func isPlainPut(h wire.Header) bool {
-	return h.Kind == wire.KindChunk && (h.Flags == 0 && h.Body <= smallOp || h.Flags == wire.FlagRow)
-}
-
-// store copies a frame of plain puts to its region, and returns their number. It needs no lock. If it returns 0 the frame takes the
-// general path, which may write a part of it again.
-func (g *Generation) store(h wire.Header, head, behind []byte) int {
-	if !isPlainPut(h) || len(behind) < int(h.Body) {
-		return 0
-	}
-	f, err := wire.ParseChunk(h, head)
-	if err != nil {
-		return 0
-	}
-	region, stored := g.enter(&f), false
-	if region == nil || !mem.Try(func() { stored = storeRow(region, &f, behind[:h.Body]) }) || !stored {
-		return 0
-	}
-	return f.Ops()
-}
-
-// stored counts puts that store has applied, and takes their frames off the buffer.
-func (g *Generation) stored(puts, bytes int) {
-	g.rx.r += bytes
-	g.rx.parsed += uint64(puts)
-	g.acks.ackBytes += bytes
-	g.acks.ackNow = true
-}
-
-// storeRow copies a small put, or a row of them, into the leased region. It stops at one that is out of bounds, and returns false.
-func storeRow(region *rma.Region, f *wire.Chunk, body []byte) bool {
-	each := uint64(f.Size)
-	if f.Row {
-		each = f.Total
-	}
-	for base, rest := f.Base+f.Position, body; ; {
-		dst, ok := region.Slice(base, each)
-		if !ok {
-			return false
-		}
-		if rest = rest[copy(dst, rest):]; len(rest) == 0 {
-			return true
-		}
-		base, rest = wire.NextInRow(rest)
-	}
-}
-
-// handleRow applies a row put by put, where one of them is refused, canceled, or not waited for.
-func (g *Generation) handleRow(row *wire.Chunk) error {
-	one := *row
-	one.Row, one.Size = false, uint32(row.Total)
-	for i := range row.Ops() {
-		if i > 0 {
-			one.Op++
-			one.Base, _ = wire.NextInRow(g.rx.buf[g.rx.r:])
-			g.rx.r += wire.PlaceSize
-		}
-		g.rx.land = landing{kind: wire.KindChunk, left: int(one.Size), size: int(one.Size)}
-		if err := g.rx.land.aim(g.s, &one); err != nil {
-			return err
-		}
-		if err := g.copyBuffered(); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// run is the region that small puts go to, one after the other. From the first of them, which has proved its key, until the reader is
-// through with its buffer or meets another key, the lease is kept: to take it for each costs more than to copy a few bytes.
-type run struct {
-	region *rma.Region // nil: none
-	id     uint64
-	token  wire.Token
-}
-
-// enter gives the region of a small put, its lease taken; nil: it is not to be touched.
-func (g *Generation) enter(f *wire.Chunk) *rma.Region {
-	if r := &g.rx.run; r.region != nil && r.id == f.Region && r.token == f.Token && uint64(f.Size) == f.Total {
-		return r.region
-	}
-	g.rx.endRun()
-	region, code := g.s.regions.Check(rma.Claim{Region: f.Region, Token: f.Token, Want: rma.RemoteWrite, Offset: f.Base, Length: f.Total})
-	if code != wire.CodeOK || !region.Enter() {
-		return nil
-	}
-	g.rx.run = run{region: region, id: f.Region, token: f.Token}
-	return region
-}
-
-func (rx *readHalf) endRun() {
-	if rx.run.region != nil {
-		rx.run.region.Leave()
-		rx.run = run{}
-	}
-}
-
-// startLanding decides where the payload of a chunk goes.
-func (g *Generation) startLanding(h wire.Header, head []byte) error {
-	s := g.s
-	l := landing{kind: h.Kind, left: int(h.Body), size: int(h.Body)}
+// resolve sets up the landing for a chunk's header.
+func (l *landing) resolve(s *Session, h wire.Header, head []byte) error {
+	l.kind, l.size, l.left = h.Kind, int(h.Body), int(h.Body)
 	switch h.Kind {
 	case wire.KindChunk:
 		f, err := wire.ParseChunk(h, head)
 		if err != nil {
-			return broken(err)
+			return malformed(err)
 		}
-		if err := l.aim(s, &f); err != nil {
-			return err
-		}
+		return l.resolvePut(s, &f)
 	case wire.KindMessageChunk:
 		f, err := wire.ParseMessageChunk(h, head)
 		if err != nil {
-			return broken(err)
+			return malformed(err)
 		}
-		if l.asm, err = s.assemble(f.ID, f.Total); err != nil {
+		if l.message, err = s.assembler.open(f.ID, f.Total); err != nil {
 			return err
 		}
-		l.piece = piece{f.Position, uint64(f.Size)}
-		if !l.asm.reserve(l.piece) {
+		l.extent = extent{f.Position, uint64(f.Size)}
+		if !l.message.reserve(l.extent) {
 			return protocolError("%d bytes at %d of message %d overlap earlier data or are too fragmented", f.Size, f.Position, f.ID)
 		}
-		l.dst = l.asm.buf[f.Position : f.Position+uint64(f.Size)]
+		l.dst = l.message.buf[f.Position : f.Position+uint64(f.Size)]
 	default:
 		f, err := wire.ParseGetData(h, head)
 		if err != nil {
-			return broken(err)
+			return malformed(err)
 		}
 		l.id, l.final, l.total = f.Op, f.Final, f.Total
-		if o := s.origin.ops.get(f.Op); o != nil && o.Kind == Get && !o.ended {
+		if o := s.ops.openGet(f.Op); o != nil {
 			if f.Total != uint64(len(o.Data)) {
 				return protocolError("get %d of %d bytes has a response of %d", f.Op, len(o.Data), f.Total)
 			}
 			l.op, l.dst = o, o.Data[f.Position:f.Position+uint64(f.Size)]
 		}
 	}
-	g.rx.land = l
 	return nil
 }
 
-// aim decides where a piece of a put goes.
-func (l *landing) aim(s *Session, f *wire.Chunk) error {
-	l.id, l.notify, l.later, l.total = f.Op, f.Notify, f.Unhurried, f.Total
+// resolvePut checks a put's key and bounds, and finds its destination. A canceled or refused put gets none.
+func (l *landing) resolvePut(s *Session, f *wire.Chunk) error {
+	l.id, l.notify, l.unhurried, l.total = f.Op, f.Notify, f.Unhurried, f.Total
 	if f.Notify {
-		if err := s.trackable(f.Op); err != nil {
+		if err := s.notices.checkLimit(f.Op); err != nil {
 			return err
 		}
 	}
-	if s.target.tombs[f.Op] == nil {
+	if !s.tombs.has(f.Op) {
 		l.region, l.code = s.regions.Check(rma.Claim{Region: f.Region, Token: f.Token, Want: rma.RemoteWrite,
 			Offset: f.Base, Length: f.Total})
 	}
@@ -195,202 +100,306 @@ func (l *landing) aim(s *Session, f *wire.Chunk) error {
 	return nil
 }
 
-// landed counts a chunk whose payload is in place, or has been discarded.
-func (g *Generation) landed() error {
-	s := g.s
-	l := g.rx.land
-	g.rx.land = landing{}
-	if err := l.verify(); err != nil {
-		l.spoil()
-		return err
-	}
-	g.rx.parsed++
-	g.acks.ackBytes += wire.HeaderSize + l.size
-	unawaited := l.later || l.final && g.acks.ackBytes < 2*s.cfg.MinChunk // with more, the peer may run out of window
-	g.acks.ackNow = g.acks.ackNow || !unawaited
+// pinDestination returns the memory that the remaining bytes may be written to without the lock, or nil. It checks again before each
+// access, because the operation may have been canceled, or the region revoked, since the previous one.
+func (l *landing) pinDestination(s *Session) []byte {
 	switch {
-	case l.kind == wire.KindMessageChunk:
-		g.pieceLanded(l.asm, l.size)
-	case l.kind == wire.KindGetData:
-		if o := l.op; o != nil && !o.ended {
-			o.next += uint64(l.size)
-			if l.final {
-				o.verdict = true
-				g.rx.call.answers++
-			}
-			s.finishGetIfComplete(o)
-		} else if l.final {
-			s.handleLateResult(l.id)
-		}
-	case s.target.tombs[l.id] != nil:
-	case l.code != wire.CodeOK:
-		if len(g.acks.refusals) == wire.MaxRefusals {
-			return protocolError("more than %d unacknowledged put refusals", wire.MaxRefusals)
-		}
-		g.acks.refusals = append(g.acks.refusals, wire.Refusal{Frame: g.acks.applied + g.rx.parsed, Op: l.id, Code: l.code})
-		delete(s.target.tracked, l.id)
-	case l.notify:
-		if t := s.track(l.id); t != nil {
-			t.applied += uint64(l.size)
-			t.total, t.begun, t.empty = l.total, true, l.total == 0
-			g.notifyIfWhole(t)
-		}
+	case l.dst == nil:
+	case l.region != nil && s.tombs.has(l.id):
+		l.dst = nil
+		s.stats.ChunksDiscarded++
+	case l.region != nil && l.region.Revoked():
+		l.refuseAsRevoked()
+	case l.op != nil && l.op.ended():
+		l.dst = nil
+	case l.op != nil:
+		l.op.pins++
+		l.pinned = true
 	}
-	return nil
+	return l.dst
 }
 
-// trackable tells whether a record of the operation can be kept: the peer has MaxOpen at the most, those included that it
-// has given up.
-func (s *Session) trackable(id wire.OpID) error {
-	if len(s.target.tracked) >= s.cfg.PeerMaxOpen && s.target.tracked[id] == nil {
-		return protocolError("more than %d operations with notifications", s.cfg.PeerMaxOpen)
+func (l *landing) unpin(s *Session) {
+	if l.pinned {
+		l.pinned = false
+		s.ops.unpin(l.op)
 	}
-	return nil
 }
 
-// track gives the record of an operation with a notification.
-func (s *Session) track(id wire.OpID) *tracked {
-	t := s.target.tracked[id]
-	if t == nil {
-		t = &tracked{}
-		s.target.tracked[id] = t
+func (l *landing) refuseAsRevoked() { l.dst, l.code = nil, wire.CodeRevoked }
+
+// store copies the next bytes of the payload to its destination, if that still accepts them.
+func (l *landing) store(s *Session, b []byte) {
+	switch {
+	case len(b) == 0 || l.dst == nil:
+	case l.region == nil && l.op != nil && l.op.ended(): // canceled while the parser was paused
+		l.dst = nil
+	case l.region == nil:
+		l.copyIn(s, b)
+	case s.tombs.has(l.id):
+		l.dst = nil
+	case l.region.Enter():
+		l.copyIn(s, b)
+		l.region.Leave()
+	default:
+		l.refuseAsRevoked()
 	}
-	return t
+	l.left -= len(b)
 }
 
-// handleNotify takes the message that is due when the operation's last byte is applied (rule 16).
-func (g *Generation) handleNotify(id wire.OpID, rec *wire.Record) error {
-	s := g.s
-	if err := s.trackable(id); err != nil {
+func (l *landing) copyIn(s *Session, b []byte) {
+	ok := mem.Try(func() {
+		l.dst = l.dst[copy(l.dst, b):]
+		l.landed.Add(len(b))
+	})
+	if !ok {
+		l.fault(s)
+	}
+}
+
+// abandon gives up a payload that will not be counted. The peer sends it again, so its part of a large message must be free by then.
+func (l *landing) abandon() {
+	if l.message != nil {
+		l.message.release(l.extent)
+		l.message = nil
+	}
+}
+
+// copiedOpSize is the largest operation after whose payload a read continues into the buffer, although the next payload must then be
+// copied from there. Ending the read early would cost more, because the two kernels exchange acknowledgements after each call.
+const copiedOpSize = 128 << 10
+
+// payloadReader moves the payloads of chunks into their destinations, directly from the socket where it can.
+//
+// Invariant: current is the zero landing unless a payload is arriving. Gets are pinned only while their memory is accessed without the lock.
+type payloadReader struct {
+	g       *Generation
+	current landing
+	next    fifo[landing] // the remaining payloads of a group
+	parts   []rma.Part    // reused for Scatter.Parts
+}
+
+func (r *payloadReader) arriving() bool { return r.current.left > 0 }
+
+// handleChunk starts the payload that follows a header.
+func (r *payloadReader) handleChunk(h wire.Header, head []byte, bodySum uint64) error {
+	l := &r.current
+	if err := l.resolve(r.g.s, h, head); err != nil {
+		*l = landing{}
 		return err
 	}
-	var d Delivery
-	if err := g.envelope(&d, rec); err != nil {
-		return err
+	if r.g.sums && !r.g.rx.needsWhole(h) {
+		l.summed, l.want, l.landed.Payload = true, bodySum, l.dst
 	}
-	d.Payload, d.Headers, d.Owned = clone(rec.Payload), clone(rec.Headers), true
-	if s.target.tombs[id] != nil {
-		return nil
+	return r.takeBuffered()
+}
+
+// handleRow applies a buffered row of puts one by one. It is the slow path, for rows with a put that is refused, canceled or unhurried.
+func (r *payloadReader) handleRow(h wire.Header, head []byte) error {
+	row, err := wire.ParseChunk(h, head)
+	if err != nil {
+		return malformed(err)
 	}
-	t := s.track(id)
-	if t.notify != nil || t.notified {
-		return protocolError("a second notification for operation %d", id)
+	put := row
+	put.Row, put.Size = false, uint32(row.Total)
+	for i := range row.Ops() {
+		if i > 0 {
+			put.Op++
+			put.Base, _ = wire.NextInRow(r.g.buf.unparsed())
+			r.g.buf.consume(wire.PlaceSize)
+		}
+		r.current = landing{kind: wire.KindChunk, left: int(put.Size), size: int(put.Size)}
+		if err := r.current.resolvePut(r.g.s, &put); err != nil {
+			return err
+		}
+		if err := r.copyBuffered(); err != nil {
+			return err
+		}
 	}
-	if t.decided == wire.CodeCanceled {
-		return nil
-	}
-	t.notify = &d
-	g.notifyIfWhole(t)
 	return nil
 }
 
-func (g *Generation) notifyIfWhole(t *tracked) {
-	if t.notify == nil || !t.begun || t.applied != t.total || t.decided == wire.CodeCanceled {
+// handlePlaced counts a chunk whose payload the peer's HCA has already written to memory.
+func (r *payloadReader) handlePlaced(h wire.Header, head []byte) error {
+	g := r.g
+	f, err := wire.ParsePlaced(h, head)
+	if err != nil {
+		return malformed(err)
+	}
+	if !g.oneSided {
+		return protocolError("one-sided write on a stream transport")
+	}
+	code, err := g.exposed.checkWrite(&f)
+	if err == nil && f.Notify {
+		err = g.s.notices.checkLimit(f.Op)
+	}
+	if err != nil {
+		return err
+	}
+	g.lane.countIn(uint64(f.Size)) // these bytes did not pass through Got
+	r.current = landing{kind: h.Kind, size: int(f.Size), id: f.Op, notify: f.Notify, total: f.Total, code: code}
+	return r.complete()
+}
+
+// takeBuffered moves the part of the current payload that is in the read buffer, or pauses to do that without the lock.
+func (r *payloadReader) takeBuffered() error {
+	l := &r.current
+	n := min(r.g.buf.len(), l.left)
+	if !r.g.unlocked || n <= smallOp || l.pinDestination(r.g.s) == nil {
+		return r.copyBuffered()
+	}
+	plan := r.g.pause.forCopy(rma.Scatter{First: l.dst[:n], Region: l.region, Landed: l.landed})
+	if n == l.left {
+		r.planGroup(plan, n)
+	}
+	return nil
+}
+
+// copyBuffered is takeBuffered under the lock.
+func (r *payloadReader) copyBuffered() error {
+	buf := &r.g.buf
+	n := min(buf.len(), r.current.left)
+	r.current.store(r.g.s, buf.unparsed()[:n])
+	buf.consume(n)
+	if r.arriving() {
+		return nil
+	}
+	return r.complete()
+}
+
+// resumeCopy accounts for the n bytes that Work has copied from the buffer according to plan.
+func (r *payloadReader) resumeCopy(plan *rma.Scatter, n int) error {
+	r.afterAccess(plan.Faulted)
+	r.g.buf.consume(n)
+	if err := r.advance(plan, n); err != nil || !r.arriving() || r.g.s.closed != nil {
+		return err
+	}
+	return r.takeBuffered()
+}
+
+// planRead directs the next read at the current payload's destination. If the read can finish that payload, it goes on with the rest of
+// the group and then with the buffer. Where another large payload is likely to follow, the buffer takes only its header.
+func (r *payloadReader) planRead(sc *rma.Scatter) {
+	g, l := r.g, &r.current
+	n := min(l.left, g.s.cfg.MaxChunk)
+	if dst := l.pinDestination(g.s); dst != nil {
+		sc.First, sc.Region, sc.Landed = dst[:n], l.region, l.landed
+	} else {
+		sc.First = g.buf.discardSpace(n)
+	}
+	if len(sc.First) < l.left {
 		return
 	}
-	t.notified = true
-	g.rx.deliver = append(g.rx.deliver, *t.notify)
-	t.notify = nil
+	buf := g.buf.restart()
+	switch {
+	case !r.planGroup(sc, l.left):
+	case l.grouped:
+		sc.Then = buf[:maxGroupHeaders]
+	case l.opSize() > copiedOpSize:
+		sc.Then = buf[:g.headerSize()]
+	default:
+		sc.Then = buf
+	}
 }
 
-// handleCancel sets the tombstone and answers with the verdict, once no read call is in progress on the memory.
-func (g *Generation) handleCancel(f wire.Cancel) error {
-	s := g.s
-	if t := s.target.tracked[f.Op]; t != nil {
-		if t.notified {
-			g.sendControl(control{verdict: &wire.Verdict{Op: f.Op, Code: wire.CodeOK}})
-			return nil
-		}
-		t.decided, t.notify = wire.CodeCanceled, nil
+// afterAccess ends an access to the destinations that was made without the lock. faulted says that the current one was not writable.
+func (r *payloadReader) afterAccess(faulted bool) {
+	s := r.g.s
+	r.current.unpin(s)
+	for i := range r.next.len() {
+		r.next.at(i).unpin(s)
 	}
-	t := s.target.tombs[f.Op]
-	if t == nil {
-		t = &tombstone{marks: f.Marks}
-		s.awaitReads(g, f.Op, t)
-		if s.passed(t) { // a Cancel that was said again, and comes late: nothing is to be kept of it
-			s.sayVerdict(f.Op, t)
-			return nil
-		}
-		if len(s.target.tombs) >= s.cfg.PeerMaxOpen {
-			return protocolError("more than %d canceled operations", s.cfg.PeerMaxOpen)
-		}
-		s.target.tombs[f.Op] = t
+	if faulted {
+		r.current.fault(s)
 	}
-	t.verdict = true
-	if t.waits == 0 {
-		s.sayVerdict(f.Op, t)
+}
+
+// advance distributes n bytes that were put into sc over the current payload, the rest of its group, and the read buffer.
+func (r *payloadReader) advance(sc *rma.Scatter, n int) error {
+	if !r.arriving() {
+		r.g.buf.extend(n)
+		return nil
+	}
+	l, k := &r.current, min(n, len(sc.First))
+	switch {
+	case sc.Lapsed:
+		l.refuseAsRevoked()
+	case l.dst != nil:
+		l.dst, l.landed = l.dst[k:], sc.Landed
+	}
+	l.left -= k
+	if r.arriving() {
+		return nil
+	}
+	if err := r.complete(); err != nil {
+		return err
+	}
+	n, err := r.advanceGroup(sc, n-k)
+	r.g.buf.extend(n)
+	return err
+}
+
+// complete counts the current chunk, whose whole payload has been stored or discarded, and tells whoever waits for it.
+func (r *payloadReader) complete() error {
+	g, s := r.g, r.g.s
+	l := r.current
+	r.current = landing{}
+	if err := l.verify(); err != nil {
+		l.abandon()
+		return err
+	}
+	g.acks.count(1)
+	g.acks.addBytes(wire.HeaderSize + l.size)
+	// The peer does not wait for the Ack of a final reply, until so many are unacknowledged that its lane could fill up.
+	canWait := l.unhurried || l.final && g.acks.bytes < 2*s.cfg.MinChunk
+	g.acks.hurryIf(!canWait)
+	switch {
+	case l.kind == wire.KindMessageChunk:
+		g.inbox.chunkArrived(l.message, l.size)
+	case l.kind == wire.KindGetData:
+		if l.op != nil && !l.op.ended() {
+			if l.final {
+				g.rx.noteGetCompleted()
+			}
+			s.ops.handleGetData(l.op, l.size, l.final)
+		} else if l.final {
+			s.ops.handleLateResult(l.id)
+		}
+	case s.tombs.has(l.id): // a canceled put is neither refused nor notified
+	case l.code != wire.CodeOK:
+		if err := g.acks.refuse(l.id, l.code); err != nil {
+			return err
+		}
+		s.notices.forget(l.id)
+	case l.notify:
+		g.inbox.addNotification(s.notices.addChunk(l.id, l.size, l.total))
 	}
 	return nil
 }
 
-// awaitReads has a tombstone wait for the read calls that are in progress on the operation's memory. On the generation from
-// that its Cancel came on there is none.
-func (s *Session) awaitReads(from *Generation, id wire.OpID, t *tombstone) {
-	for _, l := range s.lanes {
-		if l == nil {
-			continue
+// expectsPut reports whether a payload of the peer's put is arriving, or announced in the current group.
+func (r *payloadReader) expectsPut(id wire.OpID) bool {
+	if l := &r.current; l.left > 0 && l.kind == wire.KindChunk && l.id == id {
+		return true
+	}
+	for i := range r.next.len() {
+		if l := r.next.at(i); l.kind == wire.KindChunk && l.id == id {
+			return true
 		}
-		for _, g := range l.gens {
-			if g.rx.reading && g != from && g.lands(id) {
-				t.waits++
-				g.rx.awaited = append(g.rx.awaited, id)
-			}
-		}
+	}
+	return false
+}
+
+// abandonAll gives up the incomplete payloads of a generation that will apply no more frames.
+func (r *payloadReader) abandonAll() {
+	r.current.abandon()
+	for i := range r.next.len() {
+		r.next.at(i).abandon()
 	}
 }
 
-func (s *Session) sayVerdict(id wire.OpID, t *tombstone) {
-	t.verdict = false
-	v := &wire.Verdict{Op: id, Code: wire.CodeCanceled}
-	s.broadcast(control{verdict: v})
-	if s.passed(t) {
-		delete(s.target.tombs, id)
-	}
-}
-
-// verdictsDue: the read call that some verdicts waited for has ended.
-func (s *Session) verdictsDue(g *Generation) {
-	for _, id := range g.rx.awaited {
-		t := s.target.tombs[id]
-		if t == nil {
-			continue
-		}
-		if t.waits--; t.waits == 0 && t.verdict {
-			s.sayVerdict(id, t)
-		}
-	}
-	g.rx.awaited = g.rx.awaited[:0]
-}
-
-// passed tells whether every generation that carried the operation is past its last frame, or cut off.
-func (s *Session) passed(t *tombstone) bool {
-	if t.waits > 0 {
-		return false
-	}
-	for _, m := range t.marks {
-		if int(m.Rail) >= len(s.lanes) || s.lanes[m.Rail] == nil {
-			continue
-		}
-		l := s.lanes[m.Rail]
-		g := l.Find(m.Generation)
-		if g == nil {
-			if l.awaits(m.Generation) { // its frames may still come
-				return false
-			}
-			continue
-		}
-		if !g.quiet && g.acks.applied < m.Frame {
-			return false
-		}
-	}
-	return true
-}
-
-// sweep drops the tombstones that nothing can meet any more.
-func (s *Session) sweep() {
-	for id, t := range s.target.tombs {
-		if !t.verdict && s.passed(t) {
-			delete(s.target.tombs, id)
-		}
-	}
+// discard is abandonAll for a generation that has no read in progress, and also frees the memory.
+func (r *payloadReader) discard() {
+	r.abandonAll()
+	*r = payloadReader{g: r.g}
 }

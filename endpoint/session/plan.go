@@ -3,220 +3,246 @@ package session
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"railyard/internal/mem"
 	"railyard/rma"
 	"railyard/wire"
 )
 
-// item is one or, for a segment, several counted frames on their way. There is one for each small operation, so it is small itself.
-type item struct {
-	kind   wire.Kind
-	code   wire.Code // GetDone
-	bulk   bool      // counts towards the lane's bulk bytes
-	summed bool
-	frames uint32
-	bytes  uint32 // on the wire
-	n      uint32 // bytes of payload
-	seg    *segment
-	puts   *bundle
-	op     *Op
-	at     uint64       // position of the payload in op
-	value  uint64       // checksum of the payload, where summed
-	id     wire.OpID    // GetDone: the peer's get
-	forget *[]wire.OpID // Forget: which
+// Limits on the bytes of one write. Longer writes cost the kernel less. But whatever the socket does not take must be planned again,
+// which is expensive for many small entries, and no other lane can send a chunk while it is planned here.
+const (
+	maxWritePlan    = 2 << 20
+	sharedWritePlan = 4 << 20  // for operations that other lanes carry too
+	longWritePlan   = 16 << 20 // for plans of at most fewEntries
+	fewEntries      = 16
+)
+
+const (
+	// maxPlanBuffers keeps a plan below the kernel's limit of 1,024 buffers in one vectored write.
+	maxPlanBuffers = 900
+	// scratchSize bounds the headers, control frames and copied payloads of one plan.
+	scratchSize = 64 << 10
+	// idleScratch is the scratch memory that an idle generation keeps.
+	idleScratch = 4 << 10
+)
+
+// writePlan builds the I/O vector of one write, and afterwards accounts for what the kernel took of it (plan_commit.go).
+// Headers and small payloads are laid end to end in scratch, so that they need one buffer. Large payloads are referenced where they are.
+//
+// Owner: the holder of the write token, from Fill to Wrote.
+// Invariant: entries describe the bytes of the vector in order, and owners[i] describes its i-th buffer. Every operation in either is pinned.
+type writePlan struct {
+	g        *Generation
+	entries  []planned
+	owners   []bufferOwner
+	scratch  []byte
+	captures []capture  // payloads that Capture copies into scratch
+	grouped  []fragment // payloads of the open group, which follow once all its headers are in scratch
+	copies   [][]byte   // free buffers for addSummed
+
+	planCursor
 }
 
-// isPut tells whether it is a chunk of a put, whichever way its bytes go.
-func (it *item) isPut() bool { return it.kind == wire.KindChunk || it.kind == wire.KindPlaced }
+// planCursor is the state that is needed only while a plan is being built.
+type planCursor struct {
+	out       *rma.Gather
+	flushed   int  // bytes of scratch that are already in out
+	size      int  // bytes planned so far
+	reserved  int  // bytes of scratch that Capture will fill
+	hasCopies bool // replanning would repeat a copy, so the plan is kept short
+	group     openGroup
+	bundle    *bundle // small puts that are in scratch and have no entry yet
+	bundleAt  int     // where they start in scratch
+	rowAt     int     // where the header of the last one starts
+}
 
-// planned is one entry of the plan between Fill and Wrote.
+// planned is one entry of a plan: counted frames, or a run of bytes that has no item.
 type planned struct {
 	item
-	size int  // bytes in the plan
-	ctl  bool // uncounted: what is not written of it stays
-	rest bool // it is what was left of a begun frame
-	led  bool // its header is ahead of the payload before it: it has begun when that has
-	sum  int  // where in the plan's Sums it is, counted from 1; 0: nowhere
+	size    int  // bytes in the vector
+	control bool // uncounted frames; they have left their queue, so whatever is not written must be kept
+	rest    bool // the end of frames that an earlier write began
+	grouped bool // its header precedes an earlier entry's payload, so it is begun whenever that entry is
+	sum     int  // 1 + its index in Gather.Sums; 0: none
 }
 
-// maxChunksInFlight bounds the chunks of puts under way on one generation: the peer keeps at most twice as many refusals,
-// which is what one frame can carry (rule 2).
-const maxChunksInFlight = wire.MaxRefusals / 2
+// isNew reports whether the entry has counted frames that are not numbered yet.
+func (e *planned) isNew() bool { return e.frames > 0 && !e.rest }
 
-// scratchSize bounds the headers, control frames and small payloads of one plan.
-const scratchSize = 64 << 10
-
-// idleScratch is what an idle generation keeps of it.
-const idleScratch = 4 << 10
-
-// Fill plans the next write call: what is left of a begun frame, control frames, messages, small operations,
-// bulk. False: nothing now, and the write token is given back.
-func (g *Generation) Fill(now time.Duration, out *rma.Gather) bool {
-	s := g.s
-	s.now, s.gathering = now, false
-	g.failIfTorn()
-	if g.fenced || s.closed != nil {
-		g.tx.token = false
-		return false
-	}
-	g.dispatch(false)
+// build plans one write into out, and reports whether there is anything to write.
+func (p *writePlan) build(out *rma.Gather) bool {
+	g := p.g
 	out.Reset()
-	g.tx.plan, g.tx.owners = g.tx.plan[:0], g.tx.owners[:0]
-	f := filler{g: g, out: out}
-	f.addRest()
-	f.addControl(now)
-	if !g.suspect && g.up {
-		f.addCounted()
-		f.addSegments()
-		f.addSmallOps()
-		f.addBulk()
+	if p.scratch == nil {
+		p.scratch = make([]byte, 0, idleScratch)
 	}
-	if g.queue.small.len()+g.queue.offers.len() == 0 {
-		g.queue.assigned = 0
+	p.entries, p.owners, p.scratch, p.planCursor = p.entries[:0], p.owners[:0], p.scratch[:0], planCursor{out: out}
+	p.addRest()
+	p.addControl()
+	if g.Usable() {
+		p.addCounted()
+		p.addSegments()
+		p.addSmallOps()
+		p.addBulk()
 	}
-	if len(g.tx.plan) == 0 && len(g.ctl.todo) > 0 { // what addBulk has to ask for, and nothing else to take it along
-		f.addControl(now)
+	g.queue.correctBacklog()
+	if len(p.entries) == 0 && len(g.ctl.frames) > 0 { // addBulk has queued a key request, and no further write would follow to carry it
+		p.addControl()
 	}
-	f.flush()
-	if len(g.tx.plan) == 0 {
-		g.tx.token = false
-		return false
-	}
-	g.tx.writing = true
-	return true
+	p.flushScratch()
+	p.out = nil
+	return len(p.entries) > 0
 }
 
-// filler collects one plan. Small things are laid end to end in the generation's scratch memory.
-type filler struct {
-	g        *Generation
-	out      *rma.Gather
-	from     int // where the run of scratch bytes that is not yet in out begins
-	size     int
-	group    group
-	reserved int // bytes of scratch that Capture fills
-	// copied: the plan has copies, which are made and summed anew for what the socket has no room for.
-	copied bool
-	// puts are copied into scratch, from putsAt on, and not planned yet; nil: there are none.
-	puts   *bundle
-	putsAt int
-	rowAt  int // where the last one's header is
-}
-
-func (f *filler) full() bool {
+func (p *writePlan) full() bool {
 	limit := longWritePlan
-	if f.copied || len(f.g.tx.plan) > fewEntries {
+	if p.hasCopies || len(p.entries) > fewEntries {
 		limit = maxWritePlan
 	}
-	return f.size >= limit || len(f.g.tx.scratch)-f.reserved > scratchSize-wire.SummedHeader || f.reserved >= maxCaptured ||
-		len(f.out.Bufs) > 900
+	return p.size >= limit || len(p.scratch)-p.reserved > scratchSize-wire.SummedHeader || p.reserved >= maxCaptured ||
+		len(p.out.Bufs) > maxPlanBuffers
 }
 
-// flush puts the run of scratch bytes into the plan.
-func (f *filler) flush() {
-	g := f.g
-	if f.from < len(g.tx.scratch) {
-		f.out.Add(g.tx.scratch[f.from:len(g.tx.scratch):len(g.tx.scratch)])
-		g.tx.owners = append(g.tx.owners, owner{})
-		f.from = len(g.tx.scratch)
-		g.tx.anchorCaptures()
+// setScratch takes scratch with one more frame appended, and adds that frame's checksums.
+func (p *writePlan) setScratch(extended []byte) {
+	at := len(p.scratch)
+	p.scratch = extended
+	p.sumFrame(at)
+}
+
+// flushScratch adds the scratch bytes written since the last flush to the vector, as one buffer.
+func (p *writePlan) flushScratch() {
+	if p.flushed < len(p.scratch) {
+		p.out.Add(slices.Clip(p.scratch[p.flushed:]))
+		p.owners = append(p.owners, bufferOwner{})
+		p.flushed = len(p.scratch)
+		p.anchorCaptures()
 	}
 }
 
-// add puts memory that is not scratch into the plan.
-func (f *filler) add(b []byte, o owner) {
+// addBuffer adds memory outside scratch to the vector, and pins its operation.
+func (p *writePlan) addBuffer(b []byte, owner bufferOwner) {
 	if len(b) == 0 {
 		return
 	}
-	f.flush()
-	if o.region != nil {
-		f.out.AddPinned(b, o.region)
+	p.flushScratch()
+	if owner.region != nil {
+		p.out.AddPinned(b, owner.region)
 	} else {
-		f.out.Add(b)
+		p.out.Add(b)
 	}
-	f.g.tx.owners = append(f.g.tx.owners, o)
-	if o.op != nil {
-		o.op.pins++
+	p.owners = append(p.owners, owner)
+	if owner.op != nil {
+		owner.op.pins++
 	}
 }
 
-func (f *filler) entry(p *planned) {
-	f.size += p.size
-	f.g.tx.plan = append(f.g.tx.plan, *p)
-	if p.frames == 0 || p.rest {
+// addEntry describes the bytes that were added last. New frames count as in flight from now on, so that the limits hold within one plan.
+func (p *writePlan) addEntry(e *planned) {
+	p.size += e.size
+	p.entries = append(p.entries, *e)
+	if !e.isNew() {
 		return
 	}
-	g := f.g
-	g.lane.path.Sent(g.s.now, uint64(p.bytes), g.out.inFlight)
-	if p.seg == nil {
-		g.queue.assigned = max(g.queue.assigned-int(p.bytes), 0)
+	g := p.g
+	g.lane.path.Sent(g.s.now, uint64(e.bytes), g.out.inFlight)
+	if e.seg == nil {
+		g.queue.notePlanned(int(e.bytes))
 	}
-	g.out.inFlight += uint64(p.bytes)
-	if p.bulk {
-		g.out.bulk += int(p.bytes)
-	}
-	if p.isPut() {
-		g.out.chunks += int(p.frames)
-	}
+	g.out.addLoad(&e.item)
 }
 
-func (f *filler) addRest() {
-	g := f.g
-	if g.tx.scratch == nil {
-		g.tx.scratch = make([]byte, 0, idleScratch)
-	}
-	g.tx.scratch = g.tx.scratch[:0]
-	if len(g.tx.rest) == 0 {
+// addRest plans what the previous write left unfinished.
+func (p *writePlan) addRest() {
+	tx := &p.g.tx
+	if len(tx.rest) == 0 {
 		return
 	}
 	n := 0
-	for _, r := range g.tx.rest {
-		f.add(r.b, r.owner)
+	for _, r := range tx.rest {
+		p.addBuffer(r.b, r.bufferOwner)
 		n += len(r.b)
 	}
-	if g.tx.restBytes > 0 {
-		f.entry(&planned{size: g.tx.restBytes, rest: true, item: item{frames: g.tx.restFrames}})
+	if tx.restBytes > 0 {
+		p.addEntry(&planned{size: tx.restBytes, rest: true, item: item{frames: tx.restFrames}})
 	}
-	if behind := n - g.tx.restBytes; behind > 0 {
-		f.entry(&planned{size: behind, rest: true})
+	if control := n - tx.restBytes; control > 0 {
+		p.addEntry(&planned{size: control, rest: true})
 	}
-	clear(g.tx.rest)
-	g.tx.rest = g.tx.rest[:0]
+	tx.clearRest()
 }
 
-// addCounted plans get requests, notifies, forgets and verdicts on gets.
-func (f *filler) addCounted() {
-	g := f.g
-	for i := 0; i < g.queue.counted.len() && !f.full(); i++ {
-		if next := g.queue.counted.at(i); next.op != nil && next.op.ended && !next.op.begun {
-			o := next.op // taken back before it went out: a frame without effect takes its place in the queue
-			next.op, next.kind, next.forget = nil, wire.KindForget, &[]wire.OpID{o.ID}
-			g.s.origin.forgetting++
-			g.s.spent(o)
+// addControl plans the uncounted frames that are due. An Ack or a grant that is not urgent goes along if the write has other frames.
+func (p *writePlan) addControl() {
+	g, s := p.g, p.g.s
+	start := len(p.scratch)
+	for len(g.ctl.frames) > 0 && !p.full() {
+		p.setScratch(g.ctl.appendNext(s, p.scratch))
+	}
+	if g.life.up() && g.lane.path.ProbeDue() {
+		p.addPadding(g.lane.path.SendProbe(s.now))
+		g.sampling.startProbe(g.health.requestPing())
+	}
+	if g.health.beatDue() {
+		f := g.health.nextBeat(s.now, g.out.inFlight, g.lane.BytesIn)
+		f.Seen = g.out.peerAck
+		p.setScratch(f.Append(p.scratch))
+	}
+	shared := len(p.scratch) > start || g.queue.len() > 0
+	if g.acks.due(shared) {
+		f, received := g.acks.next()
+		f.Seen, f.Behind = g.out.peerAck, s.reorder.behind()
+		g.lane.path.Received(uint64(received))
+		p.setScratch(f.Append(p.scratch))
+	}
+	if total, due := g.ctl.nextGrant(&s.window, shared); due {
+		p.setScratch((&wire.Credit{Granted: total}).Append(p.scratch))
+	}
+	if n := len(p.scratch) - start; n > 0 {
+		p.addEntry(&planned{size: n, control: true})
+	}
+}
+
+// addPadding appends at least size bytes for a probe. They are Credit frames that grant nothing, which every release ignores.
+func (p *writePlan) addPadding(size int) {
+	if size <= 0 {
+		return
+	}
+	start := len(p.scratch)
+	p.setScratch((&wire.Credit{}).Append(p.scratch))
+	for frame := p.scratch[start:]; len(p.scratch)-start < size; {
+		p.scratch = append(p.scratch, frame...)
+	}
+}
+
+// addCounted plans the GetRequest, Notify, Forget and GetDone frames.
+func (p *writePlan) addCounted() {
+	g := p.g
+	for i := 0; i < g.queue.counted.len() && !p.full(); i++ {
+		if o := g.queue.replaceIfEnded(i); o != nil {
+			g.s.forgets.noteExtra()
+			g.s.ops.dropFrame(o)
 		}
-		it := *g.queue.counted.at(i)
-		at := len(g.tx.scratch)
-		g.tx.scratch = it.append(g.tx.scratch)
-		g.seal(at)
-		it.bytes = uint32(len(g.tx.scratch) - at)
+		it := g.queue.counted.get(i)
+		start := len(p.scratch)
+		p.setScratch(it.appendFrame(p.scratch))
+		it.bytes = uint32(len(p.scratch) - start)
 		if it.op != nil {
-			it.op.pins++ // a bracket, though its memory is not named
+			it.op.pins++ // its memory is not used, but a cancel must wait to learn whether this frame was begun
 		}
-		f.entry(&planned{item: it, size: int(it.bytes)})
+		p.addEntry(&planned{item: it, size: int(it.bytes)})
 	}
 }
 
-// append encodes one of the small counted frames.
-func (it *item) append(b []byte) []byte {
-	switch it.kind {
+// appendFrame encodes an item of sendQueue.counted.
+func (it *item) appendFrame(b []byte) []byte {
+	switch o := it.op; it.kind {
 	case wire.KindGetRequest:
-		o := it.op
-		return (&wire.GetRequest{Op: o.ID, Token: o.Token, Region: o.Region, Offset: o.Offset,
-			Length: uint64(o.size())}).Append(b)
+		return (&wire.GetRequest{Op: o.ID, Token: o.Token, Region: o.Region, Offset: o.Offset, Length: uint64(o.size())}).Append(b)
 	case wire.KindNotify:
-		m := it.op.Notify
-		n := wire.Notify{Op: it.op.ID, Unhurried: it.op.Unhurried, Message: wire.Message{
+		m := o.Notify
+		n := wire.Notify{Op: o.ID, Unhurried: o.Unhurried, Message: wire.Message{
 			System: m.System, Target: wire.Ref{Name: m.Target.S}, Sender: wire.Ref{Name: m.Sender.String()},
 			Type: wire.Ref{Name: m.Type.S}, Headers: m.Headers, Payload: m.Payload,
 		}}
@@ -226,334 +252,119 @@ func (it *item) append(b []byte) []byte {
 	case wire.KindGetDone:
 		return (&wire.GetDone{Op: it.id, Code: it.code}).Append(b)
 	default:
-		panic(fmt.Sprintf("session: %v is no small counted frame", it.kind))
+		panic(fmt.Sprintf("session: unexpected %v frame in the queue of counted frames", it.kind))
 	}
 }
 
-func (f *filler) addSegments() {
-	g := f.g
-	for i := 0; i < g.queue.segs.len() && !f.full(); i++ {
-		seg := *g.queue.segs.at(i)
+// addSegments plans the queued batches of messages. Each is written from its own buffer, which it keeps until it is acknowledged.
+func (p *writePlan) addSegments() {
+	g := p.g
+	for i := 0; i < g.queue.segments.len() && !p.full(); i++ {
+		seg := g.queue.segments.get(i)
 		frame := seg.frame()
-		f.sumSegment(seg)
-		f.add(frame, owner{segment: seg})
-		f.entry(&planned{size: len(frame), item: item{
+		p.sumSegment(seg)
+		p.addBuffer(frame, bufferOwner{segment: seg})
+		p.addEntry(&planned{size: len(frame), item: item{
 			kind: wire.KindBatch, frames: uint32(seg.count), bytes: uint32(len(frame)), seg: seg,
 		}})
 	}
 }
 
-// addSmallOps copies small operations behind their headers.
-func (f *filler) addSmallOps() {
-	g := f.g
-	for n := f.fitting(); n > 0; n = f.fitting() {
+// addSmallOps plans the operations whose payload is copied behind its header.
+func (p *writePlan) addSmallOps() {
+	g := p.g
+	for n := p.smallOpsThatFit(); n > 0; n = p.smallOpsThatFit() {
 		for range n {
-			o := g.queue.small.pop()
+			o := g.queue.popSmall()
 			switch {
-			case !o.unsent():
+			case !o.hasUnsent():
 			case o.Kind == Put:
-				f.addToBundle(o)
+				p.addToBundle(o)
 			default:
-				f.closeBundle()
-				for o.unsent() {
-					f.addChunk(o, false)
+				p.closeBundle()
+				for o.hasUnsent() {
+					p.addChunk(o, false)
 				}
 			}
-			o.off(g)
+			o.leaveQueue(g)
 		}
 	}
-	f.closeBundle()
+	p.closeBundle()
 }
 
-// addChunk plans one chunk of the operation: header in scratch, payload from where it is, or copied if small.
-func (f *filler) addChunk(o *Op, bulk bool) {
-	g := f.g
-	p := o.take(g.piece(o))
-	ahead := bulk && f.ahead(p)
-	payload, _ := o.from(p.at)
-	payload = payload[:p.n:p.n]
-	it := planned{size: g.head() + int(p.n)}
-	it.item = item{op: o, at: p.at, n: uint32(p.n), frames: 1, bytes: uint32(it.size), bulk: bulk}
-	o.final = g.answersAtOnce(o, p)
-	if ahead {
-		f.join(&it)
+// addChunk plans the operation's next chunk, with its payload in the stream.
+func (p *writePlan) addChunk(o *Op, bulk bool) {
+	g := p.g
+	chunk := o.take(g.chunkSizeFor(o))
+	inGroup := bulk && p.groupable(chunk)
+	payload, _ := o.memoryAt(chunk.at)
+	payload = payload[:chunk.n:chunk.n]
+	e := planned{size: g.headerSize() + int(chunk.n)}
+	e.item = item{op: o, at: chunk.at, n: uint32(chunk.n), frames: 1, bytes: uint32(e.size), bulk: bulk}
+	final := o.chooseFinal(g, chunk)
+	if inGroup {
+		p.joinGroup(&e)
 	} else {
-		f.closeGroup()
+		p.closeGroup()
 	}
-	from := len(g.tx.scratch)
-	switch o.Kind {
-	case Put:
-		it.kind = wire.KindChunk
-		g.tx.scratch = g.tx.appendChunk(o, p.at, int(p.n))
-	case LargeMessage:
-		it.kind = wire.KindMessageChunk
-		g.tx.scratch = (&wire.MessageChunk{ID: o.ID, Position: p.at, Total: uint64(o.size()), Size: uint32(p.n)}).Append(g.tx.scratch)
-	case Serve:
-		it.kind = wire.KindGetData
-		g.tx.scratch = (&wire.GetData{Op: o.ID, Position: p.at, Total: uint64(o.size()), Size: uint32(p.n),
-			Final: o.final}).Append(g.tx.scratch)
-	default: // Get and Flush have no bytes to send
-	}
-	switch {
-	case o.final && !ahead, p.n <= smallOp && g.defers(len(payload)):
-		f.reserve(o, payload)
-	case p.n <= smallOp && o.Kind == Serve:
-		n := len(g.tx.scratch)
-		g.tx.scratch = append(g.tx.scratch, make([]byte, p.n)...)
-		if !o.region().Read(o.Offset+p.at, g.tx.scratch[n:]) {
-			o.padded = true
+	start := len(p.scratch)
+	e.kind, p.scratch = o.appendHeader(p.scratch, chunk)
+	switch small := chunk.n <= smallOp; {
+	case final && !inGroup, small && p.defersCopy(len(payload)):
+		p.reserve(o, payload)
+	case small && o.Kind == Serve:
+		n := len(p.scratch)
+		p.scratch = append(p.scratch, make([]byte, chunk.n)...)
+		if !o.source.Read(o.Offset+chunk.at, p.scratch[n:]) {
+			o.markPadded()
 		}
-		g.seal(from)
-	case p.n <= smallOp && o.Kind != Serve:
-		if !mem.Try(func() { g.tx.scratch = append(g.tx.scratch, payload...) }) {
-			g.tx.scratch = g.tx.scratch[:from]
-			g.s.fault(o)
+		p.sumFrame(start)
+	case small:
+		if !mem.Try(func() { p.scratch = append(p.scratch, payload...) }) {
+			p.scratch = p.scratch[:start]
+			g.s.ops.fault(o)
 			return
 		}
-		g.seal(from)
-	case ahead:
-		g.tx.group = append(g.tx.group, slice{b: payload, owner: owner{op: o, region: o.region()}})
+		p.sumFrame(start)
+	case inGroup:
+		p.grouped = append(p.grouped, fragment{b: payload, bufferOwner: bufferOwner{op: o, region: o.source}})
 	case g.sums:
-		f.addSummed(o, p, payload)
-		it.sum = len(f.out.Sums)
+		p.addSummed(o, chunk, payload)
+		e.sum = len(p.out.Sums)
 	default:
-		f.add(payload, owner{op: o, region: o.region()})
+		p.addBuffer(payload, bufferOwner{op: o, region: o.source})
 	}
-	o.pins++
-	o.out++
-	f.entry(&it)
+	o.pinFrame()
+	p.addEntry(&e)
 }
 
-// appendChunk gives scratch with the header of n bytes of a put, from position at on.
-func (tx *writeHalf) appendChunk(o *Op, at uint64, n int) []byte {
-	_, base := o.from(at)
+// appendHeader appends the frame header for one chunk of a put, a large message or the reply to a get.
+func (o *Op) appendHeader(b []byte, chunk span) (wire.Kind, []byte) {
+	total, size := uint64(o.size()), uint32(chunk.n)
+	switch o.Kind {
+	case LargeMessage:
+		return wire.KindMessageChunk, (&wire.MessageChunk{ID: o.ID, Position: chunk.at, Total: total, Size: size}).Append(b)
+	case Serve:
+		f := wire.GetData{Op: o.ID, Position: chunk.at, Total: total, Size: size, Final: o.reply == replyFinal}
+		return wire.KindGetData, f.Append(b)
+	default:
+		return wire.KindChunk, o.appendPutHeader(b, chunk.at, int(size))
+	}
+}
+
+// appendPutHeader appends the header for the n bytes of a put that start at position at.
+func (o *Op) appendPutHeader(b []byte, at uint64, n int) []byte {
+	_, base := o.memoryAt(at)
 	return (&wire.Chunk{Op: o.ID, Token: o.Token, Region: o.Region, Base: base, Total: uint64(o.size()),
-		Position: at, Size: uint32(n), Notify: o.Notify != nil, Unhurried: o.Unhurried}).Append(tx.scratch)
+		Position: at, Size: uint32(n), Notify: o.Notify != nil, Unhurried: o.Unhurried}).Append(b)
 }
 
-// Wrote closes the bracket of a write call: the first n bytes of the plan are with the kernel.
-func (g *Generation) Wrote(now time.Duration, out *rma.Gather, n int) error {
-	s := g.s
-	s.now = now
-	if !g.tx.writing || n < 0 || n > out.Size() {
-		return fmt.Errorf("session: %d bytes reported of a plan of %d (open: %v)", n, out.Size(), g.tx.writing)
-	}
-	s.stats.BytesOut += uint64(n)
-	g.lane.BytesOut += uint64(n)
-	for _, p := range out.Pins {
-		if p.Padded && g.tx.owners[p.Index].op != nil {
-			g.tx.owners[p.Index].op.padded = true
-		}
-	}
-	g.tx.learnSums(out)
-	done := g.settlePlan(out, n)
-	g.tx.writing = false
-	g.failUnreadable(out)
-	out.Reset() // before anything is unpinned: after a panic, the owner writes whatever out still holds
-	g.endCaptures()
-	g.unpinPlan()
-	if done < len(g.tx.plan) {
-		g.returnPlan(g.tx.plan[done:])
-	}
-	clear(g.tx.plan)
-	g.tx.plan = g.tx.plan[:0]
-	if g.out.earlyAck > g.out.acked {
-		if err := g.advance(g.out.earlyAck); err != nil {
-			return err
-		}
-	}
-	var err error
-	if g.card != nil {
-		err = g.closeWrite()
-	}
-	if g.fenced {
-		s.quietIfIdle(g)
-	}
-	return err
-}
-
-// settlePlan numbers what has been begun and keeps the rest of the frame that was cut off; it gives the index of
-// the first entry that was not begun.
-func (g *Generation) settlePlan(out *rma.Gather, n int) int {
-	at := 0
-	for i := range g.tx.plan {
-		p := &g.tx.plan[i]
-		begun := at < n || p.rest || p.ctl || p.led
-		if !begun {
-			return i
-		}
-		end := at + p.size
-		if p.frames > 0 && !p.rest {
-			g.begin(p)
-		}
-		if end > n {
-			g.tx.keep(out, max(at, n), end)
-			if !p.led && p.frames > 0 {
-				g.tx.restFrames, g.tx.restBytes = 0, 0
-			}
-			if p.frames > 0 {
-				g.tx.restFrames += p.frames
-				g.tx.restBytes += end - max(at, n)
-			}
-		} else if p.frames > 0 {
-			g.out.whole += uint64(p.frames)
-			g.tx.restFrames, g.tx.restBytes = 0, 0
-		}
-		at = end
-	}
-	return len(g.tx.plan)
-}
-
-// begin numbers a frame whose first byte has been written.
-func (g *Generation) begin(p *planned) {
-	g.out.sent += uint64(p.frames)
-	switch p.kind {
-	case wire.KindBatch:
-		p.seg.begun = true
-		g.queue.segs.pop()
-		p.seg.channel.unwritten -= p.seg.size
-		g.s.caughtUp(p.seg.channel)
-	case wire.KindGetRequest, wire.KindNotify, wire.KindForget, wire.KindGetDone:
-		g.queue.counted.pop()
-		if p.op != nil {
-			p.op.begun = true
-		}
-	case wire.KindPlaced:
-		p.op.begun = true
-		g.card.post(g.s, &p.item)
-		g.lane.BytesOut += uint64(p.item.n)
-	default:
-		if p.puts == nil {
-			p.op.begun = true
-			if g.card != nil && p.kind == wire.KindChunk && p.op.size() > smallOp && g.card.refusedKey(p.op) {
-				g.s.stats.FallbackBytes += uint64(p.n)
-			}
-			break
-		}
-		for _, o := range p.puts.ops {
-			o.begun = true
-		}
-	}
-	g.out.items.push(p.item)
-}
-
-// keep copies the bookkeeping of the plan's bytes from..to, which are still to be written. Scratch is reused by the next
-// plan, so its bytes are copied. A segment stays as it is until its last message is acknowledged, which is not before it is written.
-func (tx *writeHalf) keep(out *rma.Gather, from, to int) {
-	at := 0
-	for i, b := range out.Bufs {
-		lo, hi := max(from, at), min(to, at+len(b))
-		if lo < hi {
-			part := b[lo-at : hi-at : hi-at]
-			o := tx.owners[i]
-			if o.scratch() {
-				part = clone(part)
-			}
-			tx.rest = append(tx.rest, slice{b: part, owner: o})
-			tx.owners[i].copied = nil // it goes on with the rest
-		}
-		at += len(b)
+// shrink frees the memory that a busy period has grown. No write may be in progress.
+func (p *writePlan) shrink() {
+	if cap(p.scratch) > idleScratch {
+		p.scratch, p.captures = nil, nil
 	}
 }
 
-// unpinPlan lets go of the operations that the plan named.
-func (g *Generation) unpinPlan() {
-	s := g.s
-	owners := g.tx.owners
-	for i := range owners {
-		if o := owners[i].op; o != nil {
-			s.unpin(o)
-		}
-		g.tx.freeCopy(owners[i].copied)
-		owners[i] = owner{}
-	}
-	for i := range g.tx.plan {
-		switch p := &g.tx.plan[i]; {
-		case p.op != nil:
-			s.unpin(p.op)
-		case p.puts != nil:
-			for _, o := range p.puts.ops {
-				s.unpin(o)
-			}
-		}
-	}
-}
-
-// returnPlan gives back the chunks that were not begun; messages and small frames are still in their queues.
-func (g *Generation) returnPlan(plan []planned) {
-	for i := len(plan) - 1; i >= 0; i-- {
-		p := &plan[i]
-		if p.frames == 0 {
-			continue
-		}
-		g.out.inFlight -= uint64(p.bytes)
-		if p.bulk {
-			g.out.bulk -= int(p.bytes)
-		}
-		if p.isPut() {
-			g.out.chunks -= int(p.frames)
-		}
-		if p.puts != nil {
-			for _, o := range slices.Backward(p.puts.ops) {
-				g.takeAgain(o, span{n: uint64(o.size())})
-			}
-			g.s.pool.freeBundle(p.puts)
-		}
-		if p.op == nil || p.seg != nil {
-			continue
-		}
-		switch p.kind {
-		case wire.KindChunk, wire.KindPlaced, wire.KindMessageChunk, wire.KindGetData:
-			g.takeAgain(p.op, span{at: p.at, n: uint64(p.n), sum: p.value, summed: p.summed})
-		default: // small frames are still in their queue
-		}
-	}
-}
-
-// takeAgain gives back a part that was planned and not begun.
-func (g *Generation) takeAgain(o *Op, p span) {
-	g.s.spent(o)
-	o.giveBack(p)
-	if o.unsent() {
-		g.s.offerAgain(g, o)
-	}
-}
-
-// giveBack returns a part that was taken: it must be sent again, here or elsewhere.
-func (o *Op) giveBack(p span) {
-	if o.ended || o.canceling {
-		return
-	}
-	if o.size() == 0 {
-		o.emptyTaken = false
-		return
-	}
-	b := o.setback()
-	if k := len(b.returned) - 1; o.vector != nil && k >= 0 && b.returned[k].at == p.at+p.n { // a plan returns hundreds, last first
-		b.returned[k] = span{at: p.at, n: p.n + b.returned[k].n}
-		return
-	}
-	b.returned = append(b.returned, p)
-}
-
-// offerAgain puts an operation whose chunk was not begun back into the queue that it came from, unless it is there still.
-func (s *Session) offerAgain(g *Generation, o *Op) {
-	for _, have := range o.on {
-		if have == g {
-			return
-		}
-	}
-	if g.fenced {
-		return
-	}
-	if !g.takesData() {
-		s.reofferOne(o)
-		return
-	}
-	o.enter(g)
-	if o.small() {
-		g.queue.small.push(o)
-	} else {
-		g.queue.offers.push(o)
-	}
-}
+// release frees the memory of a generation that will never write again.
+func (p *writePlan) release() { p.scratch, p.copies = nil, nil }

@@ -2,98 +2,118 @@ package session
 
 import "railyard/wire"
 
-// buffers keep the memory of large messages that are done with for the next ones: to make a megabyte anew costs as much as to send it.
-// A session that is idle keeps none.
+// Bounds on what pools keeps. That many segments fill sockets of a few megabytes.
+const (
+	maxFreeSegments = 512
+	maxFreeStashes  = 64
+	maxFreeBundles  = 64
+	maxSpareBytes   = 16 << 20
+)
+
+// pools keeps memory for reuse, so that a busy session does not allocate. An idle session releases it.
 //
-// Invariant: nobody else refers to what is in free; size is the sum of its capacities, at most maxSpareBytes.
-type buffers struct {
-	free [][]byte
-	size int
+// Invariant: nothing else refers to what is in here. bufferBytes is the capacity of buffers.
+type pools struct {
+	segments    []*segment
+	stashes     []*stash
+	bundles     []*bundle
+	buffers     [][]byte
+	bufferBytes int
 }
 
-const maxSpareBytes = 16 << 20
+func (p *pools) release() { *p = pools{} }
 
-// take gives n bytes, which hold anything; nil: there are none.
-func (b *buffers) take(n int) []byte {
-	for i, p := range b.free {
-		if c := cap(p); c >= n && c/2 <= n {
-			last := len(b.free) - 1
-			b.free[i], b.free[last] = b.free[last], nil
-			b.free = b.free[:last]
-			b.size -= c
-			return p[:n]
+// takeLast removes and returns the last element of a free list, or nil.
+func takeLast[T any](free *[]*T) *T {
+	n := len(*free)
+	if n == 0 {
+		return nil
+	}
+	v := (*free)[n-1]
+	*free = (*free)[:n-1]
+	return v
+}
+
+// getSegment returns an empty segment. If its channel has a backlog, it is likely to fill up, so a new one gets its full size at once.
+func (p *pools) getSegment(backlog bool) *segment {
+	if seg := takeLast(&p.segments); seg != nil {
+		return seg
+	}
+	if backlog {
+		return &segment{buf: make([]byte, 0, segmentSize+8<<10)}
+	}
+	return &segment{buf: make([]byte, 0, 4<<10)}
+}
+
+func (p *pools) putSegment(seg *segment) {
+	if !seg.aliased && len(p.segments) < maxFreeSegments {
+		clear(seg.series)
+		*seg = segment{buf: seg.buf, series: seg.series[:0]}
+		p.segments = append(p.segments, seg)
+	}
+}
+
+// getStash returns an empty stash for the messages from number first on.
+func (p *pools) getStash(first uint64) *stash {
+	st := takeLast(&p.stashes)
+	if st == nil {
+		st = new(stash)
+	}
+	st.first = first
+	return st
+}
+
+func (p *pools) putStash(st *stash) {
+	if len(p.stashes) < maxFreeStashes {
+		clear(st.messages)
+		*st = stash{messages: st.messages[:0], bytes: st.bytes[:0]}
+		p.stashes = append(p.stashes, st)
+	}
+}
+
+func (p *pools) getBundle() *bundle {
+	if b := takeLast(&p.bundles); b != nil {
+		return b
+	}
+	return new(bundle)
+}
+
+func (p *pools) putBundle(b *bundle) {
+	if len(p.bundles) < maxFreeBundles {
+		clear(b.ops)
+		*b = bundle{ops: b.ops[:0]}
+		p.bundles = append(p.bundles, b)
+	}
+}
+
+// getBuffer returns n uninitialized bytes for a large message, or nil if no free buffer is between n and twice that.
+func (p *pools) getBuffer(n int) []byte {
+	for i, b := range p.buffers {
+		if c := cap(b); c >= n && c/2 <= n {
+			last := len(p.buffers) - 1
+			p.buffers[i], p.buffers[last] = p.buffers[last], nil
+			p.buffers = p.buffers[:last]
+			p.bufferBytes -= c
+			return b[:n]
 		}
 	}
 	return nil
 }
 
-func (b *buffers) give(p []byte) {
-	if c := cap(p); c > wire.MaxInline && b.size+c <= maxSpareBytes {
-		b.free = append(b.free, p)
-		b.size += c
+func (p *pools) putBuffer(b []byte) {
+	if c := cap(b); c > wire.MaxInline && p.bufferBytes+c <= maxSpareBytes {
+		p.buffers = append(p.buffers, b)
+		p.bufferBytes += c
 	}
 }
 
-// Buffer gives memory for the payload of a large message (Message.Lent), which holds anything.
+// Buffer returns n uninitialized bytes for the payload of a large message (Message.Lent).
 func (s *Session) Buffer(n int) []byte {
-	if b := s.pool.buffers.take(n); b != nil {
+	if b := s.pool.getBuffer(n); b != nil {
 		return b
 	}
 	return s.cfg.Memory(n)
 }
 
 // SpareBuffer is Buffer for a caller that would rather allocate without the lock: it returns nil if there is none to reuse.
-func (s *Session) SpareBuffer(n int) []byte { return s.pool.buffers.take(n) }
-
-// restore takes the memory of a large message back that is at the peer, where nothing refers to it.
-func (p *pools) restore(o *Op) {
-	if o.lent && o.err() == nil && !o.gaveUp && !o.lingers() && o.pins == 0 && o.posted == 0 && o.stray == 0 {
-		p.buffers.give(o.Data)
-		o.Data = nil
-	}
-}
-
-// roomFor has the buffer hold a frame of n bytes, which the peer may send and the buffer was not made for.
-func (rx *readHalf) roomFor(n int) {
-	if n <= len(rx.buf) {
-		return
-	}
-	b := make([]byte, n)
-	rx.w = copy(b, rx.buf[rx.r:rx.w])
-	rx.r, rx.buf = 0, b
-}
-
-// singleBuffer keeps one for the next who asks.
-type singleBuffer struct{ free any }
-
-// Get gives what was put last, or nil.
-func (o *singleBuffer) Get() any {
-	b := o.free
-	o.free = nil
-	return b
-}
-
-// Put keeps b.
-func (o *singleBuffer) Put(b any) { o.free = b }
-
-// borrow has the buffer hold more, until the bracket ends.
-func (g *Generation) borrow() {
-	b, _ := g.s.cfg.ReadBuffers.Get().(*ReadBuffer)
-	if b == nil {
-		b = new(ReadBuffer)
-	}
-	g.rx.w = copy(b[:], g.rx.buf[g.rx.r:g.rx.w])
-	g.rx.r, g.rx.own, g.rx.buf, g.rx.lent = 0, g.rx.buf, b[:], b
-}
-
-// leave gives the buffer back; what has not been parsed yet moves to the generation's own buffer.
-func (g *Generation) leave() {
-	b := g.rx.buf
-	g.rx.buf, g.rx.own = g.rx.own, nil
-	if n := g.rx.w - g.rx.r; n > len(g.rx.buf) {
-		g.rx.buf = make([]byte, n)
-	}
-	g.rx.r, g.rx.w = 0, copy(g.rx.buf, b[g.rx.r:g.rx.w])
-	g.s.cfg.ReadBuffers.Put(g.rx.lent)
-	g.rx.lent = nil
-}
+func (s *Session) SpareBuffer(n int) []byte { return s.pool.getBuffer(n) }

@@ -10,211 +10,183 @@ import (
 	"railyard/wire"
 )
 
-// This file: the target's half of one-sided generations. A region is registered with the card when the peer has shown its
-// token, for one generation; it stays so until the region is revoked, which deregisters before it returns, or until the
-// generation is quiet.
-//
-// Invariant: a key and address that the peer holds for one region never reach another (rule 23). Fresh addresses ensure that by
-// themselves. For a transport without them, no key is told twice while a generation that told it is not drained.
-
-// Bounds of what one generation exposes.
 const (
-	maxExposed       = 4 << 10  // regions that are registered for it at one time
-	maxIssuedKeys    = 16 << 10 // keys told without a fresh address in its life; then the next generation begins
-	maxRegistrations = 8        // registrations for one question
+	// maxExposed bounds the regions that are registered for one generation at a time.
+	maxExposed = 4 << 10
+	// maxIssuedKeys bounds the keys without a fresh address that one generation remembers. It is then replaced by the next generation.
+	maxIssuedKeys = 16 << 10
+	// maxRegistrations bounds the attempts to get an unused key for one request.
+	maxRegistrations = 8
 )
 
-// ErrKeysUsed is why a generation ends on which as many keys were told as are remembered.
+// ErrKeysUsed is the cause of a generation's end if it has issued as many remote keys as it can remember.
 var ErrKeysUsed = errors.New("session: too many remote keys on this connection")
 
-// exposed is one region of ours that the peer's card may write to.
-type exposed struct {
-	ask     uint64
-	pending bool
-	tries   int
-	mapping *rma.Mapping
-	reply   wire.Mapped
+// exposedRegions is the target's side of a one-sided generation. It has a region registered with the HCA when the peer presents the
+// region's token. The registration lasts until the region is revoked or the generation is quiet.
+//
+// Invariant: a key and address that the peer holds for one region never reach another, although drivers recycle keys (rule 23). Fresh
+// addresses ensure that by themselves. Without them, no key is issued twice while a generation that issued it has its queue pair.
+type exposedRegions struct {
+	g       *Generation
+	regions map[uint64]*exposure // by region number
+	pending int                  // entries of regions that wait for Mapped
+	issued  map[uint32]struct{}  // the keys that were sent without a fresh address
+	swept   uint64               // the highest revoked region that was dropped from regions
 }
 
-// Registration is what a region's registration with the card came to.
+// exposure is the registration of one region for one generation.
+type exposure struct {
+	pending  bool
+	request  uint64 // number of the peer's request, while pending
+	attempts int
+	mapping  *rma.Mapping
+	reply    wire.Mapped
+}
+
+// Registration is the result of registering a region with the HCA.
 type Registration struct {
 	Region *rma.Region
-	// Mapping is from Region.Map; nil: Err says why there is none.
+	// Mapping is the result of Region.Map. It is nil if Err is set.
 	Mapping *rma.Mapping
-	// Address and Key are what a peer's card says to reach the region's first byte.
+	// Address and Key are what the peer's HCA uses to reach the region's first byte.
 	Address uint64
 	Key     uint32
 	Err     error
-	// FreshAddress: see rail.Exposed.
+	// FreshAddress means that the address range has never been used before. See rail.Exposed.
 	FreshAddress bool
 	// Pending means that the registration is still in progress, and needs the feature "pending-keys". The peer copies, and asks again.
 	Pending bool
 }
 
-// mapIn is the peer's question for the key of one of our regions.
-func (g *Generation) mapIn(f wire.Map) error {
-	s, c := g.s, g.card
-	if c == nil {
-		return protocolError("remote key request on a stream transport")
-	}
-	if g.fenced {
-		return nil
-	}
+func newExposedRegions(g *Generation) exposedRegions {
+	return exposedRegions{g: g, regions: make(map[uint64]*exposure), issued: make(map[uint32]struct{})}
+}
+
+// Mapped answers a MapWanted effect. It returns true if the driver has recycled a key that the peer may still use for another region.
+// The caller must then release the mapping at once, keep that key bound to memory of its own until the generation is quiet, and register
+// the region again.
+func (g *Generation) Mapped(now time.Duration, r Registration) (again bool) {
+	g.s.now = now
+	return g.exposed.registered(r)
+}
+
+// handleRequest processes the peer's request for the key of one of our regions.
+func (x *exposedRegions) handleRequest(f wire.Map) error {
+	s := x.g.s
 	region, code := s.regions.Check(rma.Claim{Region: f.Region, Token: f.Token, Want: rma.RemoteWrite})
-	if code != wire.CodeOK {
-		g.sendControl(control{mapped: &wire.Mapped{Ask: f.Ask, Code: code}})
-		return nil
-	}
-	if e := c.exposed[f.Region]; e != nil {
-		if e.pending {
-			return protocolError("duplicate key request for region %d", f.Region)
-		}
+	switch e := x.regions[f.Region]; {
+	case code != wire.CodeOK:
+		x.send(wire.Mapped{Ask: f.Ask, Code: code})
+	case e != nil && e.pending:
+		return protocolError("duplicate key request for region %d", f.Region)
+	case e != nil:
 		e.reply.Ask = f.Ask
-		again := e.reply
-		g.sendControl(control{mapped: &again})
-		return nil
-	}
-	if c.pending >= maxKeyRequests {
+		x.send(e.reply)
+	case x.pending >= maxKeyRequests:
 		return protocolError("more than %d outstanding key requests", maxKeyRequests)
-	}
-	switch c.room() {
-	case wire.CodeOK:
-	case wire.CodeLimit:
-		g.sendControl(control{mapped: &wire.Mapped{Ask: f.Ask, Code: wire.CodeLimit}})
-		return nil
+	case len(x.issued) >= maxIssuedKeys:
+		x.g.fence(ErrKeysUsed)
+	case !x.makeSpace():
+		x.send(wire.Mapped{Ask: f.Ask, Code: wire.CodeLimit})
 	default:
-		s.fence(g, ErrKeysUsed)
-		return nil
+		x.pending++
+		x.regions[f.Region] = &exposure{request: f.Ask, pending: true}
+		s.fx.add(Effect{Kind: MapWanted, Gen: x.g, Region: region})
 	}
-	c.pending++
-	c.exposed[f.Region] = &exposed{ask: f.Ask, pending: true}
-	s.effect(Effect{Kind: MapWanted, Gen: g, Region: region})
 	return nil
 }
 
-// room tells whether one more region may be exposed: CodeLimit, not now; CodeInternal, not in this generation's life.
-func (c *card) room() wire.Code {
-	if len(c.keys) >= maxIssuedKeys {
-		return wire.CodeInternal
+func (x *exposedRegions) send(reply wire.Mapped) { x.g.sendControl(control{keyReply: &reply}) }
+
+// makeSpace reports whether one more region may be exposed. If the table is full, it first drops the revoked ones.
+func (x *exposedRegions) makeSpace() bool {
+	if len(x.regions) < maxExposed {
+		return true
 	}
-	if len(c.exposed) < maxExposed {
-		return wire.CodeOK
-	}
-	for id, e := range c.exposed {
+	for id, e := range x.regions {
 		if !e.pending && e.mapping.Region() == nil {
-			delete(c.exposed, id)
-			c.swept = max(c.swept, id)
+			delete(x.regions, id)
+			x.swept = max(x.swept, id)
 		}
 	}
-	if len(c.exposed) >= maxExposed {
-		return wire.CodeLimit
-	}
-	return wire.CodeOK
+	return len(x.regions) < maxExposed
 }
 
-// Mapped answers a MapWanted. True: the peer may still write by this very key, which was another region's. Release the mapping at
-// once, have the card spend the key on memory of its own until Gen is quiet, and register the region once more.
-func (g *Generation) Mapped(now time.Duration, r Registration) (again bool) {
-	s, c := g.s, g.card
-	s.now = now
+// registered answers the peer's pending request with the result of a registration. See Mapped.
+func (x *exposedRegions) registered(r Registration) (again bool) {
+	s := x.g.s
 	id := r.Region.Key().Region()
-	e := c.exposed[id]
-	if e == nil || !e.pending || g.fenced {
-		s.unmap(r.Mapping)
+	e := x.regions[id]
+	if e == nil || !e.pending || x.g.life.fenced() {
+		s.fx.addUnmap(r.Mapping)
 		return false
 	}
-	reply := wire.Mapped{Ask: e.ask, Key: r.Key, Address: r.Address, Length: r.Region.Len()}
+	reply := wire.Mapped{Ask: e.request}
 	switch {
 	case r.Pending:
-		reply = wire.Mapped{Ask: e.ask, Code: wire.CodeLimit, Pending: true}
+		reply.Code, reply.Pending = wire.CodeLimit, true
 	case errors.Is(r.Err, rma.ErrRevoked):
-		reply = wire.Mapped{Ask: e.ask, Code: wire.CodeRevoked}
+		reply.Code = wire.CodeRevoked
 	case r.Err != nil:
-		reply = wire.Mapped{Ask: e.ask, Code: wire.CodeInternal}
-	case !r.FreshAddress && s.told(r.Key):
-		if e.tries++; e.tries < maxRegistrations {
+		reply.Code = wire.CodeInternal
+	case !r.FreshAddress && s.lanes.keyInUse(r.Key):
+		e.attempts++
+		if e.attempts < maxRegistrations {
 			return true
 		}
-		s.unmap(r.Mapping)
-		reply = wire.Mapped{Ask: e.ask, Code: wire.CodeLimit}
-	}
-	c.pending--
-	if reply.Code != wire.CodeOK {
-		delete(c.exposed, id)
-	} else {
-		*e = exposed{mapping: r.Mapping, reply: reply}
+		s.fx.addUnmap(r.Mapping)
+		reply.Code = wire.CodeLimit
+	default:
+		reply.Key, reply.Address, reply.Length = r.Key, r.Address, r.Region.Len()
+		*e = exposure{mapping: r.Mapping, reply: reply}
 		if !r.FreshAddress {
-			c.keys[r.Key] = id
+			x.issued[r.Key] = struct{}{}
 		}
 	}
-	g.sendControl(control{mapped: &reply})
+	x.pending--
+	if reply.Code != wire.CodeOK {
+		delete(x.regions, id)
+	}
+	x.send(reply)
 	return false
 }
 
-// told tells whether the peer may hold the key for something else, on any generation whose queue pair lives.
-func (s *Session) told(key uint32) bool {
-	for _, l := range s.lanes {
-		if l == nil {
-			continue
-		}
-		for _, g := range l.gens {
-			if g.card == nil || g.card.drained {
-				continue
-			}
-			if _, told := g.card.keys[key]; told {
-				return true
-			}
+// keyInUse reports whether the peer may still write with the key, on any generation whose queue pair exists.
+func (t *laneSet) keyInUse(key uint32) bool {
+	for g := range t.generations() {
+		if _, issued := g.exposed.issued[key]; issued && !g.writes.drained {
+			return true
 		}
 	}
 	return false
 }
 
-// unmap has the owner release a mapping outside of the lock: that may take the card a while.
-func (s *Session) unmap(m *rma.Mapping) {
-	if m != nil {
-		s.effect(Effect{Kind: Unmap, Mapping: m})
-	}
-}
-
-// conceal has everything released that the generation has exposed: its queue pair is destroyed.
-func (c *card) conceal(s *Session) {
-	for _, id := range slices.Sorted(maps.Keys(c.exposed)) {
-		if m := c.exposed[id].mapping; m != nil && m.Region() != nil {
-			s.unmap(m)
-		}
-	}
-	c.exposed, c.keys, c.pending = nil, nil, 0
-}
-
-// handlePlaced counts a chunk whose bytes the card has written.
-func (g *Generation) handlePlaced(h wire.Header, head []byte) error {
-	s := g.s
-	f, err := wire.ParsePlaced(h, head)
-	if err != nil {
-		return broken(err)
-	}
-	if g.card == nil {
-		return protocolError("one-sided write on a stream transport")
-	}
-	e := g.card.exposed[f.Region]
-	if e == nil && f.Region > g.card.swept || e != nil && e.pending {
-		return protocolError("one-sided write to region %d, which is not mapped", f.Region)
-	}
-	l := landing{kind: h.Kind, size: int(f.Size), id: f.Op, notify: f.Notify, total: f.Total}
-	if f.Notify {
-		if err := s.trackable(f.Op); err != nil {
-			return err
-		}
+// checkWrite returns the code with which a Placed frame is accepted or refused.
+func (x *exposedRegions) checkWrite(f *wire.Placed) (wire.Code, error) {
+	e := x.regions[f.Region]
+	if e == nil && f.Region > x.swept || e != nil && e.pending {
+		return 0, protocolError("one-sided write to region %d, which is not mapped", f.Region)
 	}
 	if e == nil {
-		l.code = wire.CodeRevoked
-	} else if r := e.mapping.Region(); r == nil || r.Revoked() {
-		l.code = wire.CodeRevoked
-	} else if _, ok := r.Slice(f.Base, f.Total); !ok {
-		l.code = wire.CodeBounds
+		return wire.CodeRevoked, nil
 	}
-	s.stats.BytesIn += uint64(f.Size) // a socket's are counted as they come
-	g.lane.BytesIn += uint64(f.Size)
-	g.rx.land = l
-	return g.landed()
+	region := e.mapping.Region()
+	if region == nil || region.Revoked() {
+		return wire.CodeRevoked, nil
+	}
+	if _, ok := region.Slice(f.Base, f.Total); !ok {
+		return wire.CodeBounds, nil
+	}
+	return wire.CodeOK, nil
+}
+
+// releaseAll has the owner deregister every region that is still exposed. The queue pair must be destroyed.
+func (x *exposedRegions) releaseAll() {
+	for _, id := range slices.Sorted(maps.Keys(x.regions)) {
+		if m := x.regions[id].mapping; m != nil && m.Region() != nil {
+			x.g.s.fx.addUnmap(m)
+		}
+	}
+	x.regions, x.issued, x.pending = nil, nil, 0
 }

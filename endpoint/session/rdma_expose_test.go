@@ -18,15 +18,15 @@ func TestFreshAddressesNeverWearAGenerationOut(t *testing.T) {
 	for range maxIssuedKeys + 1 {
 		r, err := h.regions.Register(make([]byte, 8), rma.RemoteWrite)
 		require.NoError(t, err)
-		require.NoError(t, g.mapIn(wire.Map{Ask: 1, Region: r.Key().Region(), Token: r.Key().Token()}))
+		require.NoError(t, g.exposed.handleRequest(wire.Map{Ask: 1, Region: r.Key().Region(), Token: r.Key().Token()}))
 		m, err := r.Map(func([]byte) (func(), error) { return func() {}, nil })
 		require.NoError(t, err)
 		require.False(t, g.Mapped(h.now, Registration{Region: r, Mapping: m, Key: 1, FreshAddress: true}))
-		require.Equal(t, wire.CodeOK, g.ctl.todo[0].mapped.Code)
-		g.ctl.todo = nil
+		require.Equal(t, wire.CodeOK, g.ctl.frames[0].keyReply.Code)
+		g.ctl.frames = nil
 		require.NoError(t, r.Revoke())
 	}
-	require.LessOrEqual(t, len(g.card.exposed), maxExposed)
+	require.LessOrEqual(t, len(g.exposed.regions), maxExposed)
 
 	late := h.put(64<<10, nil) // to a region that the target has forgotten
 	require.NoError(t, near.Placed(h.now, 1))

@@ -4,73 +4,59 @@ import (
 	"time"
 
 	"railyard/internal/feature"
-	"railyard/wire"
 )
 
-// Fencing an HCA is a firmware command, which may hang for a minute. Frames are applied by the CPU, so a generation's count is final long
+// Stopping an HCA is a firmware command, which may hang for a minute. Frames are applied by the CPU, so a generation's count is final long
 // before that. This file lets a generation be settled by its counts alone, and holds back only what an HCA can still write (rule 29).
 
 // heldWrite is an RDMA write that the peer did not count, but that its HCA may still apply.
 type heldWrite struct {
 	item
-	rejected bool
+	blamed bool // see Generation.reroute
 }
 
-// Halted says that a one-sided generation's connection has ended and none of its calls is in progress, although its HCA may still
+// Halted reports that a one-sided generation's connection has ended and none of its calls is in progress, although its HCA may still
 // access memory. A read that the connection left open for the HCA keeps its gets from completing until BreakOff. Drained must follow.
 func (g *Generation) Halted(now time.Duration) {
-	s, c := g.s, g.card
+	s := g.s
 	s.now = now
-	s.fence(g, ErrFenced)
-	if c == nil || g.CountIsFinal() || g.tx.writing || s.closed != nil || !s.Has(feature.EarlyRetire) {
+	g.fence(ErrFenced)
+	if !g.oneSided || g.life.countIsFinal() || g.tx.writing || s.closed != nil || !s.Has(feature.EarlyRetire) {
 		return
 	}
-	c.halted = true
-	g.spoilLandings()
-	g.end.retireAt = s.now + s.cfg.ResendEvery
-	s.due = true
-	s.broadcast(control{retired: g})
-	s.settle(g)
+	g.life.halt()
+	g.payloads.abandonAll()
+	g.sendFinalCount()
+	g.settle()
 }
 
 // CountIsFinal reports whether no more frames of the generation will be applied.
-func (g *Generation) CountIsFinal() bool { return g.quiet || g.card != nil && g.card.halted }
+func (g *Generation) CountIsFinal() bool { return g.life.countIsFinal() }
 
-// spoilLandings gives up the incomplete pieces of large messages, so that they are accepted on another generation.
-func (g *Generation) spoilLandings() {
-	g.rx.land.spoil()
-	g.rx.land.asm = nil
-	for i := range g.rx.next.all() {
-		g.rx.next.at(i).spoil()
-		g.rx.next.at(i).asm = nil
-	}
+// hold keeps an uncounted write from being sent again until release. Otherwise its put could complete on another lane, and the old write
+// then overwrite newer data.
+func (w *rdmaWrites) hold(it item, blamed bool) {
+	w.addStray(it.op)
+	w.held = append(w.held, heldWrite{it, blamed})
 }
 
-// holdWrite keeps an unacknowledged item from being resent if it is an RDMA write that may still land, and reports whether it did.
-// Otherwise the put could complete, and the old write then overwrite newer data.
-func (g *Generation) holdWrite(it item, rejected bool) bool {
-	if it.kind != wire.KindPlaced || g.end.peerFenced {
+// release frees all writes of a settled generation once the peer's end is quiet, and reports whether any must be sent again. Our own HCA
+// may still be hung, but it has no queue pair left to write to.
+func (w *rdmaWrites) release() (resend bool) {
+	if w.released || !w.g.life.peerQuiet {
 		return false
 	}
-	it.op.stray++
-	g.card.strays = append(g.card.strays, it.op)
-	g.card.held = append(g.card.held, heldWrite{it, rejected})
-	return true
-}
-
-// releaseWrites frees a settled generation's RDMA writes once the peer's HCA is fenced, and reports whether any has to be resent. Our
-// own HCA may still be hung, but it has no queue pair left to write to.
-func (g *Generation) releaseWrites() (resend bool) {
-	s, c := g.s, g.card
-	if c == nil || c.released || !g.end.peerFenced {
-		return false
-	}
-	held := c.held
-	c.released, c.held = true, nil
+	ops, held := &w.g.s.ops, w.held
+	w.released, w.held = true, nil
 	for i := range held {
-		s.rerouteItem(&held[i].item, held[i].rejected)
+		ops.reroute(&held[i].item, held[i].blamed)
 	}
-	c.freePlaces(s)
-	c.releaseStrays(s)
+	w.freeSources()
+	strays := w.strays
+	w.strays = nil
+	for _, o := range strays {
+		o.strays--
+		ops.completeIfUnused(o)
+	}
 	return len(held) > 0
 }

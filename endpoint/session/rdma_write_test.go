@@ -76,9 +76,9 @@ func (h *table) settle() {
 }
 
 func (h *table) carryOut(i int) {
-	for _, l := range h.s[i].lanes {
+	for _, l := range h.s[i].lanes.byID {
 		if l != nil && l.current != nil {
-			l.current.dispatch(false)
+			l.current.batch.flush(false)
 		}
 	}
 	for _, fx := range h.s[i].Effects(nil) {
@@ -104,7 +104,7 @@ func (h *table) move(i int, pair *[2]*Generation) bool {
 	h.now += time.Microsecond
 	from, to := pair[i], pair[1-i]
 	var plan rma.Gather
-	if !from.tx.token || from.fenced || to.fenced || !from.Fill(h.now, &plan) {
+	if !from.tx.token || from.Fenced() || to.Fenced() || !from.Fill(h.now, &plan) {
 		return false
 	}
 	h.posted[from] = append(h.posted[from], slices.Clone(plan.Places)...)
@@ -319,11 +319,11 @@ func TestQuietOnlyOnceDrained(t *testing.T) {
 	require.True(t, g.IsQuiet())
 	require.True(t, target.Fenced(), "the peer has been told over the other lane")
 	require.False(t, target.IsQuiet(), "its card may still write")
-	require.False(t, g.end.settled)
+	require.False(t, g.life.settled)
 	require.Empty(t, h.unmaps, "what is registered stays so until its queue pair is gone")
 	target.Drained(h.now)
 	h.settle()
-	require.True(t, g.end.settled)
+	require.True(t, g.life.settled)
 	require.Equal(t, 1, h.revoked, "the registration was the generation's")
 	require.NoError(t, h.ended(o))
 }
@@ -336,19 +336,19 @@ func astray(t *testing.T) (h *table, o *Op, g *Generation) {
 	h.put(600<<10, nil)
 	h.register()
 	h.settle()
-	require.NoError(t, g.Placed(h.now, g.card.places.len()))
+	require.NoError(t, g.Placed(h.now, g.writes.posted.len()))
 	h.stopped = g
 	o = h.put(600<<10, nil)
 	require.Positive(t, o.posted)
 	h.s[0].Cancel(h.now, o)
 	h.open(o, "the verdict is there, and the card still writes")
-	require.True(t, o.quits)
+	require.True(t, o.cancel == cancelConfirmed)
 	return h, o, g
 }
 
 func TestACanceledPutEndsWithItsLastPlace(t *testing.T) {
 	h, o, g := astray(t)
-	require.NoError(t, g.Placed(h.now, g.card.places.len()))
+	require.NoError(t, g.Placed(h.now, g.writes.posted.len()))
 	require.ErrorIs(t, h.ended(o), rma.ErrCanceled)
 	require.False(t, g.Fenced(), "a cancel costs no rail")
 }
@@ -358,7 +358,7 @@ func TestACanceledPutWaitsForWhatIsInTheNetwork(t *testing.T) {
 	h.s[0].Lost(h.now, g, errors.New("cable"))
 	g.Drained(h.now)
 	h.open(o, "the peer's queue pair may still apply what is in the network")
-	require.Positive(t, o.stray)
+	require.Positive(t, o.strays)
 	h.gens[0][1].Drained(h.now)
 	require.ErrorIs(t, h.ended(o), rma.ErrCanceled)
 }
@@ -388,28 +388,28 @@ func TestAnAccessErrorHasOthersAskAgain(t *testing.T) {
 		}
 		for k := range 2 {
 			g := h.gens[wire.RailID(k)][0]
-			require.NoError(t, g.Placed(h.now, g.card.places.len()))
+			require.NoError(t, g.Placed(h.now, g.writes.posted.len()))
 		}
 		h.settle()
 		for k := range 2 {
 			g := h.gens[wire.RailID(k)][0]
-			require.NoError(t, g.Placed(h.now, g.card.places.len()))
+			require.NoError(t, g.Placed(h.now, g.writes.posted.len()))
 		}
 		require.NoError(t, h.ended(o))
 	}
 	g, other := h.gens[0][0], h.gens[1][0]
-	require.Len(t, g.card.maps, 1)
-	require.Len(t, other.card.maps, 1)
+	require.Len(t, g.keys.cache, 1)
+	require.Len(t, other.keys.cache, 1)
 	o := h.put(900<<10, nil)
 	failing := g
-	if failing.card.places.len() == 0 {
+	if failing.writes.posted.len() == 0 {
 		failing = other
 	}
-	require.Positive(t, failing.card.places.len())
+	require.Positive(t, failing.writes.posted.len())
 	require.NoError(t, failing.PlaceFailed(h.now, 0, rma.ErrAccess))
 	require.True(t, failing.Fenced())
 	for _, g := range []*Generation{g, other} {
-		assert.Empty(t, g.card.maps, "nothing is posted before the owner has confirmed the key")
+		assert.Empty(t, g.keys.cache, "nothing is posted before the owner has confirmed the key")
 	}
 	h.open(o, "what its card was doing is not known")
 }
@@ -475,24 +475,30 @@ func TestAPlaceIsPostedWithItsFrameOrNotAtAll(t *testing.T) {
 	bytes := slices.Concat(plan.Bufs...)[:n]
 	require.NoError(t, g.Wrote(h.now, &plan, n))
 	require.Equal(t, int32(1), o.posted)
-	require.Equal(t, 1, g.card.places.len())
+	require.Equal(t, 1, g.writes.posted.len())
 	h.arrive(h.gens[0][1], bytes)
 	h.settle()
-	require.NoError(t, g.Placed(h.now, g.card.places.len()))
+	require.NoError(t, g.Placed(h.now, g.writes.posted.len()))
 	require.NoError(t, h.ended(o))
 }
 
 func TestOneSidedFramesOnAStreamBreakTheProtocol(t *testing.T) {
 	h := newHandTable(t, 1, 1)
 	stream, card := h.gens[1][1], h.gens[0][1]
-	require.ErrorIs(t, stream.mapIn(wire.Map{Ask: 1}), ErrProtocol)
-	require.ErrorIs(t, stream.mappedIn(wire.Mapped{Ask: 1}), ErrProtocol)
-	require.ErrorIs(t, card.mappedIn(wire.Mapped{Ask: 1}), ErrProtocol)
-	b := (&wire.Placed{Op: 1, Region: 1, Total: 1, Size: 1}).Append(nil)
-	head, err := wire.ParseHeader(b)
-	require.NoError(t, err)
-	require.ErrorIs(t, stream.handlePlaced(head, b), ErrProtocol)
-	require.ErrorIs(t, card.handlePlaced(head, b), ErrProtocol, "no key of that region was told")
+	handle := func(g *Generation, frame []byte) error {
+		head, err := wire.ParseHeader(frame)
+		require.NoError(t, err)
+		err = g.rx.handleFrame(head, frame, nil, 0)
+		require.ErrorIs(t, err, ErrProtocol)
+		return err
+	}
+	reply := (&wire.Mapped{Ask: 1, Length: 1}).Append(nil)
+	placed := (&wire.Placed{Op: 1, Region: 1, Total: 1, Size: 1}).Append(nil)
+	require.ErrorContains(t, handle(stream, (&wire.Map{Ask: 1, Region: 1}).Append(nil)), "on a stream transport")
+	require.ErrorContains(t, handle(stream, reply), "on a stream transport")
+	require.ErrorContains(t, handle(stream, placed), "on a stream transport")
+	require.ErrorContains(t, handle(card, reply), "unknown key request")
+	require.ErrorContains(t, handle(card, placed), "not mapped")
 }
 
 func TestARegionIsAskedForOnceAtATime(t *testing.T) {
@@ -500,16 +506,16 @@ func TestARegionIsAskedForOnceAtATime(t *testing.T) {
 	g := h.gens[0][1]
 	key := h.region.Key()
 	ask := wire.Map{Ask: 1, Region: key.Region(), Token: key.Token()}
-	require.NoError(t, g.mapIn(ask))
-	require.ErrorIs(t, g.mapIn(ask), ErrProtocol)
+	require.NoError(t, g.exposed.handleRequest(ask))
+	require.ErrorIs(t, g.exposed.handleRequest(ask), ErrProtocol)
 	for range maxKeyRequests - 1 {
 		r, err := h.regions.Register(make([]byte, 8), rma.RemoteWrite)
 		require.NoError(t, err)
-		require.NoError(t, g.mapIn(wire.Map{Ask: 1, Region: r.Key().Region(), Token: r.Key().Token()}))
+		require.NoError(t, g.exposed.handleRequest(wire.Map{Ask: 1, Region: r.Key().Region(), Token: r.Key().Token()}))
 	}
 	r, err := h.regions.Register(make([]byte, 8), rma.RemoteWrite)
 	require.NoError(t, err)
-	require.ErrorIs(t, g.mapIn(wire.Map{Ask: 1, Region: r.Key().Region(), Token: r.Key().Token()}), ErrProtocol)
+	require.ErrorIs(t, g.exposed.handleRequest(wire.Map{Ask: 1, Region: r.Key().Region(), Token: r.Key().Token()}), ErrProtocol)
 }
 
 func TestHowManyRegionsAreExposed(t *testing.T) {
@@ -518,8 +524,8 @@ func TestHowManyRegionsAreExposed(t *testing.T) {
 	expose := func(revoke bool) {
 		r, err := h.regions.Register(make([]byte, 8), rma.RemoteWrite)
 		require.NoError(t, err)
-		require.NoError(t, g.mapIn(wire.Map{Ask: 1, Region: r.Key().Region(), Token: r.Key().Token()}))
-		g.ctl.todo = nil
+		require.NoError(t, g.exposed.handleRequest(wire.Map{Ask: 1, Region: r.Key().Region(), Token: r.Key().Token()}))
+		g.ctl.frames = nil
 		for _, fx := range h.s[1].Effects(nil) {
 			if fx.Kind == MapWanted {
 				h.wanted = []Effect{fx}
@@ -536,10 +542,10 @@ func TestHowManyRegionsAreExposed(t *testing.T) {
 	for range maxExposed {
 		expose(false)
 	}
-	require.Len(t, g.card.exposed, maxExposed)
+	require.Len(t, g.exposed.regions, maxExposed)
 	expose(false)
-	require.Len(t, g.card.exposed, maxExposed, "one more goes by frames")
-	for _, e := range g.card.exposed {
+	require.Len(t, g.exposed.regions, maxExposed, "one more goes by frames")
+	for _, e := range g.exposed.regions {
 		require.NoError(t, e.mapping.Region().Revoke())
 	}
 	for range maxIssuedKeys - maxExposed {
@@ -559,12 +565,12 @@ func TestARefusalInsideAWriteCallHasOthersAskAgain(t *testing.T) {
 	for len(h.ends[warm]) == 0 {
 		for k := range 2 {
 			g := h.gens[wire.RailID(k)][0]
-			require.NoError(t, g.Placed(h.now, g.card.places.len()))
+			require.NoError(t, g.Placed(h.now, g.writes.posted.len()))
 		}
 		h.settle()
 	}
 	g, other := h.gens[0][0], h.gens[1][0]
-	require.Len(t, other.card.maps, 1)
+	require.Len(t, other.keys.cache, 1)
 	key := h.region.Key()
 	h.s[0].Start(h.now, &Op{Kind: Put, Region: key.Region(), Token: key.Token(), Data: make([]byte, 900<<10)})
 	h.carryOut(0)
@@ -572,7 +578,7 @@ func TestARefusalInsideAWriteCallHasOthersAskAgain(t *testing.T) {
 	require.True(t, g.Fill(h.now, &plan))
 	require.NotEmpty(t, plan.Places)
 	require.NoError(t, g.PlaceFailed(h.now, 0, rma.ErrAccess))
-	require.Empty(t, other.card.maps, "the plan tells whose place it was")
+	require.Empty(t, other.keys.cache, "the plan tells whose place it was")
 	require.NoError(t, g.Wrote(h.now, &plan, plan.Size()))
 	g.Drained(h.now)
 	require.True(t, g.IsQuiet())

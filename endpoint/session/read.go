@@ -2,576 +2,213 @@ package session
 
 import (
 	"errors"
-	"fmt"
 	"time"
 
-	"railyard/internal/mem"
 	"railyard/rma"
 	"railyard/wire"
 )
 
-// Delivery is one message for an actor of ours. Its slices are valid until Delivered is called.
-type Delivery struct {
-	Target, Sender, Type *Name // Sender may be nil
-	System               bool
-	Headers, Payload     []byte
-	// Owned: Payload is nobody else's (a large message); it may be kept. Spent is for who has not kept it: it serves the next one.
-	Owned, Spent bool
-	// Cost is what Consumed gives back once the message has left our hands; 0 for system messages and notifications.
-	Cost uint64
+// A read has up to four steps. Want says where the next bytes go, the owner reads without the lock, and Got parses what has arrived.
+// If Got returns messages, the owner delivers them without the lock and calls Delivered.
+//
+// Frames count as applied only at the very end. Fencing waits for that, so the final count covers exactly what the application has seen (rule 4).
+
+// frameReader runs one read from Want to its end, and parses the frames (frames.go).
+//
+// Owner: the connection's reader.
+type frameReader struct {
+	g        *Generation
+	reading  bool // from Want until the last delivery
+	call     readCall
+	pollNext bool        // more is likely to arrive soon, so polling beats sleeping
+	err      error       // a stream error, which is returned after the messages before it have been delivered
+	rejected bool        // the error was caused by the first uncounted frame
+	canceled []wire.OpID // the peer's canceled puts whose Verdict waits for this read to end
 }
 
-// landing is the payload that is being read.
-type landing struct {
-	kind   wire.Kind
-	left   int    // bytes of the body still to come
-	size   int    // bytes of the body
-	dst    []byte // where they go; nil: discarded
-	region *rma.Region
-	id     wire.OpID
-	op     *Op       // get: whose Data dst is
-	asm    *assembly // a large message's piece
-	piece  piece
-	code   wire.Code // put: why it is refused
-	notify bool
-	later  bool  // nobody waits for its end
-	ahead  bool  // its header came ahead of others' payloads
-	bad    error // what was wrong with that header: said when its turn comes
-	total  uint64
-	final  bool
-	pinned bool
-	// summed: the payload is verified where it lands. It must sum to want.
-	summed bool
-	want   uint64
-	landed rma.Landed
+// readCall describes the system call whose bytes are being parsed.
+type readCall struct {
+	bytes      int
+	ackedBytes uint64 // outstanding.ackedBytes before it
+	opSize     uint64 // size of the operation whose payload it continued
+	gets       int    // small gets that it has completed
 }
 
-// whole is how many bytes there are in all, of which the payload is a part; 0: none lands.
-func (l *landing) whole() uint64 { return max(l.total, uint64(l.size)) }
-
-// spoil says that the payload will not count.
-func (l *landing) spoil() {
-	if l.asm != nil {
-		l.asm.release(l.piece)
-	}
-}
-
-// discardSize is how much of an unwanted payload is read in one call.
-const discardSize = 64 << 10
-
-// Want opens the bracket of a read call: where the next bytes go.
+// Want starts a read, and fills sc with the memory to read into. Got must follow unless it returns an error.
 func (g *Generation) Want(now time.Duration, sc *rma.Scatter) error {
-	s := g.s
-	s.now = now
-	if g.fenced || s.closed != nil {
+	g.s.now = now
+	if !g.live() {
 		return ErrFenced
 	}
-	if g.rx.buf == nil {
-		g.rx.buf = make([]byte, readBufferSize)
-	}
-	*sc = rma.Scatter{Soon: g.rx.soon}
-	g.rx.reading = true
-	if g.rx.plenty && g.rx.lent == nil && !g.rx.land.ahead {
-		g.borrow()
-	}
-	if g.rx.land.left == 0 {
-		if g.rx.r > 0 {
-			g.rx.w = copy(g.rx.buf, g.rx.buf[g.rx.r:g.rx.w])
-			g.rx.r = 0
-		}
-		sc.First = g.rx.buf[g.rx.w:]
-		return nil
-	}
-	n := min(g.rx.land.left, s.cfg.MaxChunk)
-	if dst := g.destination(&g.rx.land); dst != nil {
-		sc.First, sc.Region = dst[:n], g.rx.land.region
-		sc.Landed = g.rx.land.landed
-	} else {
-		n = min(n, discardSize)
-		if len(g.rx.waste) < n {
-			g.rx.waste = make([]byte, discardSize)
-		}
-		sc.First = g.rx.waste[:n]
-	}
-	if n == g.rx.land.left {
-		g.rx.r, g.rx.w = 0, 0
-		switch {
-		case !g.planGroup(sc, n):
-		case g.rx.land.ahead:
-			sc.Then = g.rx.buf[:maxGroupHeaders]
-		case g.rx.land.whole() > copiedOpSize: // exactly one header: the next payload, too, goes where it belongs
-			sc.Then = g.rx.buf[:g.head()]
-		default:
-			sc.Then = g.rx.buf
-		}
-	}
+	g.rx.begin(sc)
 	return nil
 }
 
-// Landing tells whether a part of a payload is still to come.
-func (g *Generation) Landing() bool { return g.rx.land.left > 0 }
-
-// destination says again where a payload goes: an operation canceled, or a region revoked, since the last
-// read call takes no more of it.
-func (g *Generation) destination(l *landing) []byte {
-	if l.dst == nil {
-		return nil
-	}
-	switch {
-	case l.region != nil:
-		if g.s.target.tombs[l.id] != nil {
-			l.dst = nil
-			g.s.stats.ChunksDiscarded++
-		} else if l.region.Revoked() {
-			l.dst, l.code = nil, wire.CodeRevoked
-		}
-	case l.op != nil:
-		if l.op.ended {
-			l.dst = nil
-		} else {
-			l.op.pins++
-			l.pinned = true
-		}
-	}
-	return l.dst
-}
-
-// Got closes the bracket of a read call: n bytes have come. Where it returns deliveries the bracket stays open until
-// Delivered; an error that Got meets behind them is Delivered's.
+// Got parses the n bytes that were read into sc. If it returns deliveries, the read goes on until Delivered returns none, and any error
+// in the stream behind them is returned by Delivered. Under Terms.Unlocked the caller must check Paused first.
 func (g *Generation) Got(now time.Duration, sc *rma.Scatter, n int) ([]Delivery, error) {
-	s := g.s
-	s.now = now
+	g.s.now = now
 	if !g.rx.reading {
 		return nil, errors.New("session: Got without Want")
 	}
-	s.stats.BytesIn += uint64(n)
-	g.lane.BytesIn += uint64(n)
-	g.unpinLandings()
-	if sc.Faulted {
-		g.rx.land.fault(s)
-	}
-	g.rx.call = readCall{bytes: n, ackedBytes: g.out.ackedBytes, payload: g.rx.land.whole()}
-	var err error
-	if n > 0 {
-		g.health.heard = now
-		g.noteLag(n)
-		err = g.take(n, sc)
-		g.rx.plenty = g.rx.w >= readBufferSize
-	}
-	return g.proceed(err)
+	return g.rx.proceed(g.rx.receive(sc, n))
 }
 
-// proceed parses the buffer, unless the stream has already failed with err.
-func (g *Generation) proceed(err error) ([]Delivery, error) {
-	s, call := g.s, g.rx.call
-	if err == nil && s.closed == nil { // what came after the end is nobody's: no ack will cover it
-		err = g.parse()
+// Delivered reports that the previous deliveries have been handed over. It returns those that were waiting behind them, if any.
+func (g *Generation) Delivered(now time.Duration) ([]Delivery, error) {
+	g.s.now = now
+	g.inbox.clearDelivered()
+	if d := g.inbox.next(); len(d) > 0 {
+		return d, nil
 	}
-	if g.Paused() {
+	return nil, g.rx.end(false)
+}
+
+// Landing reports whether a payload has partly arrived.
+func (g *Generation) Landing() bool { return g.payloads.arriving() }
+
+// Answered returns how many small gets the latest read has completed.
+func (g *Generation) Answered() int { return g.rx.call.gets }
+
+func (r *frameReader) begin(sc *rma.Scatter) {
+	g := r.g
+	r.reading = true
+	*sc = rma.Scatter{Soon: r.pollNext}
+	g.buf.prepare(g.s.cfg.ReadBuffers, !g.payloads.current.grouped)
+	if g.payloads.arriving() {
+		g.payloads.planRead(sc)
+	} else {
+		sc.First = g.buf.freeSpace()
+	}
+}
+
+// receive accounts for the n bytes that a system call has put into sc.
+func (r *frameReader) receive(sc *rma.Scatter, n int) error {
+	g := r.g
+	g.lane.countIn(uint64(n))
+	g.payloads.afterAccess(sc.Faulted)
+	r.call = readCall{bytes: n, ackedBytes: g.out.ackedBytes, opSize: g.payloads.current.opSize()}
+	if n == 0 {
+		return nil
+	}
+	g.health.hear(g.s.now)
+	if g.order.channel != nil && !g.payloads.arriving() {
+		g.s.reorder.noteRead(n)
+	}
+	err := g.payloads.advance(sc, n)
+	g.buf.noteFill()
+	return err
+}
+
+// proceed parses the buffer, unless the stream has already failed with err. It ends the read if there is nothing to deliver.
+func (r *frameReader) proceed(err error) ([]Delivery, error) {
+	g := r.g
+	if err == nil && g.s.closed == nil { // a closed session applies nothing, since it could never acknowledge it
+		err = r.parse()
+	}
+	if g.pause.active() {
 		return nil, nil
 	}
 	if err != nil {
-		g.rx.err, g.rx.rejected = err, blamesFrame(err)
+		r.err, r.rejected = err, blamesFrame(err)
 	}
-	if g.rx.parsed > 0 {
-		s.callers.answered()
+	if g.acks.pending > 0 {
+		g.s.callers.answered()
 	}
-	d := g.nextDeliveries()
-	if call.bytes > 0 {
-		g.rx.soon = (g.rx.parsed > 0 || g.out.ackedBytes > call.ackedBytes) &&
-			g.expectsMore(call.bytes, max(call.payload, g.rx.land.whole()), len(d) > 0)
+	d := g.inbox.next()
+	if r.call.bytes > 0 {
+		r.pollNext = r.expectsMore(len(d) > 0)
 	}
 	if len(d) > 0 {
 		return d, nil
 	}
-	return nil, g.closeRead(call.bytes == 0)
+	return nil, r.end(r.call.bytes == 0)
 }
 
+// Limits below which traffic looks like requests whose sender waits for each response.
 const (
-	// pollMessageBytes is the traffic of messages one at a time: whoever is behind it waits for each answer, and the next one comes at once.
-	pollMessageBytes = 4 << 10
-	// pollOpBytes is that of operations of up to pollOpSize bytes, some at a time.
-	pollOpBytes = 1 << 20
-	pollOpSize  = 64 << 10
+	pollMessageBytes = 4 << 10  // of messages, read or in flight
+	pollOpSize       = 64 << 10 // of one operation
+	pollOpBytes      = 1 << 20  // of all operations in flight
 )
 
-// expectsMore tells whether more is likely to come soon, behind n bytes that somebody has waited for, of operations of up to size bytes.
-// Where a lot is under way, a reader that does not sleep would take the processor from those that fill and empty the lane.
-func (g *Generation) expectsMore(n int, size uint64, messages bool) bool {
-	if messages || g.out.queued > g.out.qAcked {
-		return n <= pollMessageBytes && g.out.inFlight <= pollMessageBytes && g.out.bulk == 0 && g.rx.land.left == 0
+// expectsMore reports whether the read looks like a step in a request-response exchange, so that the next bytes will follow at once.
+// Under heavier load, a polling reader would take the CPU from the goroutines that produce and consume the data.
+func (r *frameReader) expectsMore(delivers bool) bool {
+	g, out := r.g, &r.g.out
+	if g.acks.pending == 0 && out.ackedBytes == r.call.ackedBytes {
+		return false
 	}
-	answers := g.out.chunks == 0 // to gets, of which others are asked for as they come
-	return size <= pollOpSize && g.out.inFlight <= pollOpBytes && (g.out.bulk == 0 || answers)
+	if delivers || g.timer.messagesInFlight() {
+		return r.call.bytes <= pollMessageBytes && out.inFlight <= pollMessageBytes && out.bulk == 0 && !g.payloads.arriving()
+	}
+	onlyReplies := out.chunks == 0 // our bulk is replies to gets, and the peer sends the next request as each arrives
+	return max(r.call.opSize, g.payloads.current.opSize()) <= pollOpSize && out.inFlight <= pollOpBytes && (out.bulk == 0 || onlyReplies)
 }
 
-// take notes where n bytes went: the first of the landing payload, what is behind it in the buffer.
-func (g *Generation) take(n int, sc *rma.Scatter) error {
-	l := &g.rx.land
-	if l.left == 0 {
-		g.rx.w += n
-		return nil
+// end finishes the read: its frames count as applied, and whatever waited for it goes on. empty says that the socket had no bytes.
+func (r *frameReader) end(empty bool) error {
+	g, s := r.g, r.g.s
+	r.reading = false
+	g.buf.returnBorrowed(s.cfg.ReadBuffers)
+	if g.acks.commit() {
+		s.activity.noteWork(s.now)
+		s.tombs.sweep()
+		r.scheduleAck()
+	} else if g.acks.held && empty { // the chunk for which the Ack was held has stalled
+		g.acks.hurry()
+		g.wakeInline(g.queue.short())
 	}
-	k := min(n, len(sc.First))
-	switch {
-	case sc.Lapsed:
-		l.dst, l.code = nil, wire.CodeRevoked
-	case l.dst != nil:
-		l.dst, l.landed = l.dst[k:], sc.Landed
+	r.releaseVerdicts()
+	if g.life.fenced() {
+		g.quietIfIdle()
 	}
-	if l.left -= k; l.left > 0 {
-		return nil
-	}
-	if err := g.landed(); err != nil {
-		return err
-	}
-	n, err := g.advanceGroup(sc, n-k)
-	g.rx.w += n
+	err := r.err
+	r.err = nil
 	return err
 }
 
-// Delivered says that what Got (or Delivered) returned has been delivered: it counts now. There may be more,
-// that was held behind it.
-func (g *Generation) Delivered(now time.Duration) ([]Delivery, error) {
-	s := g.s
-	s.now = now
-	for i := range g.rx.deliver {
-		if d := &g.rx.deliver[i]; d.Spent && d.Owned {
-			s.pool.buffers.give(d.Payload)
-		}
-	}
-	clear(g.rx.deliver)
-	g.rx.deliver = g.rx.deliver[:0]
-	if d := g.nextDeliveries(); len(d) > 0 {
-		return d, nil
-	}
-	return nil, g.closeRead(false)
+// abort ends a read that will never get its Got. Nothing of it counts.
+func (r *frameReader) abort() {
+	r.reading = false
+	r.g.payloads.afterAccess(false)
+	r.releaseVerdicts()
 }
 
-// closeRead ends the bracket: what was parsed is applied, and counts. dry: nothing was there to be read.
-func (g *Generation) closeRead(dry bool) error {
-	s := g.s
-	g.rx.reading = false
-	if g.rx.lent != nil {
-		g.leave()
+// scheduleAck arranges the Ack for the frames just applied. While the next chunk is already arriving, one Ack may cover up to half of its
+// operation. That saves writes and still keeps the sender's window open.
+func (r *frameReader) scheduleAck() {
+	g, s := r.g, r.g.s
+	holdBytes := 0
+	if g.payloads.arriving() && !g.life.fenced() {
+		holdBytes = int(min(max(g.payloads.current.total/2, ackEvery), maxAckHold))
 	}
-	if g.rx.parsed > 0 {
-		s.workAt = s.now
-		g.acks.applied += g.rx.parsed
-		g.rx.parsed = 0
-		if len(s.target.tombs) > 0 {
-			s.sweep()
-		}
-		g.ackDue()
-	} else if g.acks.ackHeld && dry {
-		g.ackAtOnce()
+	writeNow, armed := g.acks.schedule(s.now+s.cfg.AckDelay, holdBytes)
+	if armed {
+		s.fx.noteDeadline()
 	}
-	s.verdictsDue(g)
-	if g.fenced {
-		s.quietIfIdle(g)
-	}
-	err := g.rx.err
-	g.rx.err = nil
-	return err
-}
-
-// parse works off the buffer as far as whole units are there.
-func (g *Generation) parse() error {
-	g.s.parsing = true
-	defer func() {
-		g.s.parsing = false
-		g.s.dispatchAnswers()
-		g.rx.endRun()
-		g.rx.rec = wire.Record{} // an idle generation keeps nobody's memory alive
-	}()
-	for g.rx.land.left == 0 {
-		if g.rx.next.len() > 0 {
-			if err := g.startNext(); err != nil {
-				return err
-			}
-			continue
-		}
-		b := g.rx.buf[g.rx.r:g.rx.w]
-		if g.rx.batch > 0 {
-			ok, err := g.parseRecord(b[:min(len(b), g.rx.batch)])
-			if err != nil {
-				return err
-			}
-			if !ok {
-				return nil
-			}
-			continue
-		}
-		if len(b) < g.head() {
-			return nil
-		}
-		ok, err := g.parseFrame(b)
-		if err != nil {
-			return err
-		}
-		if !ok {
-			return nil
-		}
-	}
-	return nil
-}
-
-// parseFrame takes one header, and its body where that belongs to the header, off the buffer. False: more bytes are needed.
-func (g *Generation) parseFrame(b []byte) (bool, error) {
-	want, verified := uint64(0), g.rx.pause.verified > 0
-	if g.sums && !verified {
-		var err error
-		if want, err = wire.CheckHead(b); err != nil {
-			return false, err
-		}
-	}
-	h, err := wire.ParseHeader(b)
-	if err != nil {
-		return false, broken(err)
-	}
-	head, body := b[:wire.HeaderSize], b[g.head():]
-	whole := g.buffered(h)
-	if whole {
-		size := g.head() + int(h.Body)
-		if h.Kind != wire.KindBatch && size > readBufferSize || h.Kind.Handshake() {
-			return false, protocolError("unexpected %v frame of %d bytes", h.Kind, size)
-		}
-		if len(b) < size {
-			g.rx.roomFor(size)
-			return false, nil
-		}
-		body = b[g.head():size]
-	}
-	switch {
-	case g.pauseBefore(h):
-		return false, nil
-	case verified:
-		g.rx.pause.verified--
-	case whole:
-		if err := g.checkBody(h.Kind, want, body); err != nil {
-			return false, err
-		}
-	}
-	if h.Kind == wire.KindChunk && g.trySmallPuts(h, head, body) {
-		return true, nil
-	}
-	g.rx.r += g.head()
-	return g.handleFrame(h, head, body, want)
-}
-
-// handleFrame applies a frame whose header has been taken off the buffer. want is the checksum of its body.
-func (g *Generation) handleFrame(h wire.Header, head, body []byte, want uint64) (bool, error) {
-	switch h.Kind {
-	case wire.KindBatch:
-		f, err := wire.ParseBatch(h, head)
-		if err != nil {
-			return false, broken(err)
-		}
-		return true, g.batchIn(f)
-	case wire.KindChunk, wire.KindMessageChunk, wire.KindGetData:
-		if h.Row() {
-			row, err := wire.ParseChunk(h, head)
-			if err != nil {
-				return false, broken(err)
-			}
-			return true, g.handleRow(&row)
-		}
-		if err := g.startLanding(h, head); err != nil {
-			return false, err
-		}
-		if g.sums && !g.buffered(h) {
-			g.rx.land.summed, g.rx.land.want, g.rx.land.landed.Payload = true, want, g.rx.land.dst
-		}
-		return true, g.takeBuffered()
-	case wire.KindPlaced:
-		return true, g.handlePlaced(h, head)
-	case wire.KindChunks:
-		g.rx.r += len(body)
-		return true, g.handleGroup(h, head, body)
-	default: // taken whole
-	}
-	g.rx.r += len(body)
-	if h.Kind.Counted() {
-		if err := g.handleCounted(h, head, body); err != nil {
-			return false, err // it does not count: Rejected is about the frame behind the count
-		}
-		g.rx.parsed++
-		return true, nil
-	}
-	return true, g.handleControl(h, head, body)
-}
-
-func broken(err error) error { return fmt.Errorf("%w: %w", ErrProtocol, err) }
-
-// copy has b, what comes next of the payload, land.
-func (l *landing) copy(s *Session, b []byte) {
-	ok := mem.Try(func() {
-		l.dst = l.dst[copy(l.dst, b):]
-		l.landed.Add(len(b))
-	})
-	if !ok {
-		l.fault(s)
+	if writeNow {
+		g.wakeInline(g.queue.short())
 	}
 }
 
-// takeBuffered takes what the buffer already has of a payload.
-func (g *Generation) takeBuffered() error {
-	if g.pauseToLand(min(g.rx.w-g.rx.r, g.rx.land.left)) {
-		return nil
+// noteGetCompleted counts a small get that the current read has completed.
+func (r *frameReader) noteGetCompleted() { r.call.gets++ }
+
+// delayVerdict reports whether the read in progress may be writing to the memory of the peer's put. If so, it will call
+// tombstones.readEnded for that put when it ends.
+func (r *frameReader) delayVerdict(id wire.OpID) bool {
+	g := r.g
+	mayWrite := r.reading && (g.pause.task == taskStore || g.payloads.expectsPut(id)) // a run of small puts may contain any put
+	if mayWrite {
+		r.canceled = append(r.canceled, id)
 	}
-	return g.copyBuffered()
+	return mayWrite
 }
 
-// copyBuffered is takeBuffered without a pause.
-func (g *Generation) copyBuffered() error {
-	l := &g.rx.land
-	have := g.rx.buf[g.rx.r:min(g.rx.w, g.rx.r+l.left)]
-	if len(have) > 0 && l.dst != nil {
-		switch {
-		case l.region != nil:
-			switch {
-			case g.s.target.tombs[l.id] != nil:
-				l.dst = nil
-			case !l.region.Enter():
-				l.dst, l.code = nil, wire.CodeRevoked
-			default:
-				l.copy(g.s, have)
-				l.region.Leave()
-			}
-		case l.op != nil && l.op.ended: // during a pause
-			l.dst = nil
-		default:
-			l.copy(g.s, have)
-		}
+func (r *frameReader) releaseVerdicts() {
+	for _, id := range r.canceled {
+		r.g.s.tombs.readEnded(id)
 	}
-	g.rx.r += len(have)
-	l.left -= len(have)
-	if l.left > 0 {
-		return nil
-	}
-	return g.landed()
-}
-
-// handleCounted applies the small counted frames.
-func (g *Generation) handleCounted(h wire.Header, head, body []byte) error {
-	s := g.s
-	switch h.Kind {
-	case wire.KindGetRequest:
-		f, err := wire.ParseGetRequest(h, head)
-		if err != nil {
-			return broken(err)
-		}
-		g.acks.ackBytes += wire.HeaderSize
-		return s.getIn(g, f)
-	case wire.KindGetDone:
-		f, err := wire.ParseGetDone(h, head)
-		if err != nil {
-			return broken(err)
-		}
-		return s.handleGetDone(f)
-	case wire.KindNotify:
-		op, rec, err := wire.ParseNotify(h, head, body)
-		if err != nil {
-			return broken(err)
-		}
-		g.acks.ackNow = g.acks.ackNow || h.Flags&wire.FlagUnhurried == 0
-		return g.handleNotify(op, &rec)
-	case wire.KindForget:
-		f, err := wire.ParseForget(h, head, body)
-		if err != nil {
-			return broken(err)
-		}
-		for _, op := range f.Ops {
-			delete(s.target.tracked, op)
-		}
-		return nil
-	default:
-		return protocolError("unexpected %v frame", h.Kind)
-	}
-}
-
-// handleControl applies the uncounted frames.
-func (g *Generation) handleControl(h wire.Header, head, body []byte) error {
-	s := g.s
-	switch h.Kind {
-	case wire.KindBeat:
-		f, err := wire.ParseBeat(h, head)
-		if err != nil {
-			return broken(err)
-		}
-		return g.handleBeat(s.now, f)
-	case wire.KindAck:
-		f, err := wire.ParseAck(h, head, body)
-		if err != nil {
-			return broken(err)
-		}
-		return g.handleAck(f)
-	case wire.KindCredit:
-		f, err := wire.ParseCredit(h, head)
-		if err != nil {
-			return broken(err)
-		}
-		if f.Granted == 0 {
-			g.sampling.paddedAt = s.now
-		}
-		s.creditIn(f.Granted)
-		return nil
-	case wire.KindRetired:
-		f, err := wire.ParseRetired(h, head, body)
-		if err != nil {
-			return broken(err)
-		}
-		return s.handleRetired(g, &f)
-	case wire.KindCancel:
-		f, err := wire.ParseCancel(h, head, body)
-		if err != nil {
-			return broken(err)
-		}
-		return g.handleCancel(f)
-	case wire.KindVerdict:
-		f, err := wire.ParseVerdict(h, head)
-		if err != nil {
-			return broken(err)
-		}
-		s.handleVerdict(f)
-		return nil
-	case wire.KindMap:
-		f, err := wire.ParseMap(h, head)
-		if err != nil {
-			return broken(err)
-		}
-		return g.mapIn(f)
-	case wire.KindMapped:
-		f, err := wire.ParseMapped(h, head)
-		if err != nil {
-			return broken(err)
-		}
-		return g.mappedIn(f)
-	case wire.KindGoodbye:
-		f, err := wire.ParseGoodbye(h, head, body)
-		if err != nil {
-			return broken(err)
-		}
-		return s.handleGoodbye(f)
-	default:
-		return protocolError("unexpected %v frame", h.Kind)
-	}
-}
-
-// handleGoodbye: the peer leaves; its final counts settle what was under way.
-func (s *Session) handleGoodbye(f wire.Goodbye) error {
-	for _, m := range f.Marks {
-		if int(m.Rail) < len(s.lanes) && s.lanes[m.Rail] != nil {
-			if g := s.lanes[m.Rail].Find(m.Generation); g != nil && m.Frame <= g.ackable() {
-				if err := g.advance(m.Frame); err != nil {
-					return err
-				}
-			}
-		}
-	}
-	if !s.peerLeft { // it is said on every lane
-		s.peerLeft = true
-		s.effect(Effect{Kind: PeerLeft, Err: rma.ErrEndpointDown})
-	}
-	return nil
+	r.canceled = r.canceled[:0]
 }

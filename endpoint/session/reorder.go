@@ -4,52 +4,55 @@ import (
 	"cmp"
 	"slices"
 
-	"railyard/internal/feature"
 	"railyard/wire"
 )
 
-// sequence restores the order of one of the peer's channels (rule 11).
+// With feature.Sequence, the batches of one channel may arrive on different lanes and out of order. This file restores the order (rule 11).
+
+const (
+	// maxStashed bounds the weight of all early messages. A correct sender exceeds maxFlight only by its open segments.
+	maxStashed = maxFlight + 4<<20
+	// longRead is more than two of the largest packets that a NIC coalesces, so such a read means that data had queued up in the socket.
+	longRead = 160 << 10
+	// maxLag bounds reorderBuffer.lag, and with it how long the flag in our Acks takes to change.
+	maxLag = 4 << 20
+)
+
+// reorderBuffer keeps the peer's messages that have arrived before their turn.
 //
-// Invariant: only owner delivers from it, and owner's read stays open until no stash is due. So once a message and all before it
-// are acknowledged, it has left the sequence.
-type sequence struct {
-	next    uint64
-	owner   *Generation
-	stashes []*stash // by number
+// Invariant: weight is the sum over all stashes, and at most maxStashed.
+type reorderBuffer struct {
+	channels [wire.MaxChannels]sequence
+	weight   uint64
+	lag      int // bytes that came in long reads, less those that came in short ones
 }
 
-// stash holds copies of consecutive messages that arrived before their turn.
+// sequence is the receiving end of one channel.
+//
+// Invariant: only owner delivers from it, and owner's read does not end while a stash is due. So once a message and all before it are
+// acknowledged, it has left the sequence.
+type sequence struct {
+	next    uint64 // number of the next message to deliver
+	owner   *Generation
+	stashes []*stash // sorted by number
+}
+
+// stash holds copies of consecutive early messages.
 type stash struct {
-	first    uint64
-	messages []held
-	bytes    []byte
+	first    uint64 // number of messages[0]
+	messages []heldMessage
+	bytes    []byte // backs their payloads and headers
 	weight   uint64
 }
 
-// ordering is a reader's part in restoring order.
-type ordering struct {
-	current *sequence // of the batch being parsed; nil if that is not numbered
-	number  uint64    // of its next message
-	owned   []*sequence
-	emptied []*stash // their bytes are being delivered
-}
-
-const (
-	// maxStashed bounds the weight of all stashes. A sender overshoots maxFlight only by its open segments.
-	maxStashed     = maxFlight + 4<<20
-	maxFreeStashes = 64
-	// longRead is more than two of the largest packets that a NIC coalesces.
-	longRead = 160 << 10
-	maxLag   = 4 << 20
-)
-
-// weight returns what a message occupies in a stash. Both ends compute the same value.
-func (q *queued) weight() uint64 {
-	return cost(len(q.payload), len(q.headers)+len(q.target.S)+len(q.sender.String())+len(q.typ.String()))
+// weight returns what a message occupies in a stash. Both ends compute the same value, so the sender can respect the receiver's limit.
+func (m *outgoing) weight() uint64 {
+	return cost(len(m.payload), len(m.headers)+len(m.target.S)+len(m.sender.String())+len(m.typ.String()))
 }
 
 func (st *stash) end() uint64 { return st.first + uint64(len(st.messages)) }
 
+// keep returns a copy of b in the stash's memory.
 func (st *stash) keep(b []byte) []byte {
 	if len(b) == 0 {
 		return nil
@@ -58,49 +61,87 @@ func (st *stash) keep(b []byte) []byte {
 	return slices.Clip(st.bytes[len(st.bytes)-len(b):])
 }
 
-// batchIn starts a batch.
-func (g *Generation) batchIn(f wire.Batch) error {
-	s, o := g.s, &g.order
-	if f.Numbered && !s.Has(feature.Sequence) {
-		return protocolError("a numbered batch in a session without that feature")
+func (b *reorderBuffer) channel(id uint8) *sequence { return &b.channels[id] }
+
+// noteRead records the size of a read that has brought numbered batches.
+func (b *reorderBuffer) noteRead(n int) {
+	if n < longRead {
+		n = -n
 	}
-	g.rx.batch, g.rx.batchN, o.current = int(f.Size), int(f.Count), nil
-	g.acks.ackNow = g.acks.ackNow || f.AckNow
-	if !s.cfg.Opener {
-		s.sched.Follow(g.lane.path)
+	b.lag = min(max(b.lag+n, 0), maxLag)
+}
+
+// behind reports whether most messages arrive in long reads. Then the reader is the bottleneck and not the rail, and spreading a channel
+// over several lanes would only add the cost of reordering.
+func (b *reorderBuffer) behind() bool { return b.lag > maxLag/2 }
+
+// add copies an early message into q.
+func (b *reorderBuffer) add(q *sequence, number uint64, d *Delivery, large *assembly, pool *pools) error {
+	i, _ := slices.BinarySearchFunc(q.stashes, number+1, func(st *stash, n uint64) int { return cmp.Compare(st.first, n) })
+	if number < q.next || i > 0 && number < q.stashes[i-1].end() {
+		return protocolError("message %d of a channel arrived twice", number)
 	}
-	if f.Numbered {
-		if o.current, o.number = &s.recv.sequences[f.Channel], f.First; o.current.owner == g {
-			g.catchUp(o.current)
-		}
+	weight := (&outgoing{target: d.Target, sender: d.Sender, typ: d.Type, headers: d.Headers, payload: d.Payload}).weight()
+	if b.weight+weight > maxStashed {
+		return protocolError("more than %d bytes of messages out of order", maxStashed)
 	}
+	if i == 0 || q.stashes[i-1].end() != number || q.stashes[i-1].weight >= segmentSize {
+		q.stashes = slices.Insert(q.stashes, i, pool.getStash(number))
+		i++
+	}
+	st := q.stashes[i-1]
+	d.Payload, d.Headers = st.keep(d.Payload), st.keep(d.Headers)
+	st.messages = append(st.messages, heldMessage{d: *d, large: large})
+	st.weight += weight
+	b.weight += weight
 	return nil
 }
 
-// noteLag tracks whether most bytes of numbered batches arrive in long reads. If so, the reader is the bottleneck and not the rail,
-// and reordering would only slow it down.
-func (g *Generation) noteLag(read int) {
-	if g.order.current == nil || g.Landing() {
-		return
+// popDue removes and returns the stash that continues q, or nil if there is a gap.
+func (b *reorderBuffer) popDue(q *sequence) *stash {
+	if len(q.stashes) == 0 || q.stashes[0].first > q.next {
+		return nil
 	}
-	if read < longRead {
-		read = -read
-	}
-	g.s.recv.lag = min(max(g.s.recv.lag+read, 0), maxLag)
+	st := q.stashes[0]
+	q.stashes[0], q.stashes = nil, q.stashes[1:]
+	q.next = st.end()
+	b.weight -= st.weight
+	return st
 }
 
-// takeTurn reports whether the message being parsed may be delivered now. If not, it must be stashed.
-func (g *Generation) takeTurn() bool {
-	o := &g.order
-	q := o.current
+// ordering is one reader's position in the peer's channels.
+//
+// Invariant: the generation is the owner of every sequence in owned.
+type ordering struct {
+	g       *Generation
+	channel *sequence // of the batch being parsed; nil if that is not numbered
+	number  uint64    // of that batch's next message
+	owned   []*sequence
+	emptied []*stash // the inbox still refers to their bytes
+}
+
+func (o *ordering) startBatch(f wire.Batch) {
+	o.channel = nil
+	if f.Numbered {
+		o.channel, o.number = o.g.s.reorder.channel(f.Channel), f.First
+		if o.channel.owner == o.g { // stashed messages may lie between our previous batch and this one
+			o.catchUp(o.channel)
+		}
+	}
+}
+
+// takeTurn reports whether the message being parsed is next in its channel, and no other reader is delivering from that. If not, the
+// caller must stash it.
+func (o *ordering) takeTurn() bool {
+	q := o.channel
 	if q == nil {
 		return true
 	}
-	if o.number != q.next || q.owner != nil && q.owner != g {
+	if o.number != q.next || q.owner != nil && q.owner != o.g {
 		return false
 	}
 	if q.owner == nil {
-		q.owner = g
+		q.owner = o.g
 		o.owned = append(o.owned, q)
 	}
 	q.next++
@@ -108,83 +149,47 @@ func (g *Generation) takeTurn() bool {
 	return true
 }
 
-// stash keeps the message being parsed until its turn.
-func (g *Generation) stash(d *Delivery, large *assembly) error {
-	s, q, number := g.s, g.order.current, g.order.number
-	i, _ := slices.BinarySearchFunc(q.stashes, number+1, func(st *stash, n uint64) int { return cmp.Compare(st.first, n) })
-	if number < q.next || i > 0 && number < q.stashes[i-1].end() {
-		return protocolError("message %d of a channel arrived twice", number)
+// stash keeps the message being parsed until its turn. large is set if it is a placeholder.
+func (o *ordering) stash(d *Delivery, large *assembly) error {
+	s := o.g.s
+	if err := s.reorder.add(o.channel, o.number, d, large, &s.pool); err != nil {
+		return err
 	}
-	weight := (&queued{target: d.Target, sender: d.Sender, typ: d.Type, headers: d.Headers, payload: d.Payload}).weight()
-	if s.recv.stashed+weight > maxStashed {
-		return protocolError("more than %d bytes of messages out of order", maxStashed)
-	}
-	if i == 0 || q.stashes[i-1].end() != number || q.stashes[i-1].weight >= segmentSize {
-		q.stashes = slices.Insert(q.stashes, i, s.pool.newStash(number))
-		i++
-	}
-	st := q.stashes[i-1]
-	d.Payload, d.Headers = st.keep(d.Payload), st.keep(d.Headers)
-	st.messages = append(st.messages, held{d: *d, asm: large})
-	st.weight += weight
-	s.recv.stashed += weight
 	s.stats.MessagesReordered++
-	g.order.number++
+	o.number++
 	return nil
 }
 
-// catchUp takes the stashes that are due from a sequence that the generation owns.
-func (g *Generation) catchUp(q *sequence) {
-	for len(q.stashes) > 0 && q.stashes[0].first <= q.next {
-		st := q.stashes[0]
-		q.stashes[0], q.stashes = nil, q.stashes[1:]
+// catchUp moves the stashed messages whose turn has come from an owned sequence to the inbox.
+func (o *ordering) catchUp(q *sequence) {
+	g, s := o.g, o.g.s
+	for st := s.reorder.popDue(q); st != nil; st = s.reorder.popDue(q) {
 		for i := range st.messages {
-			if m := &st.messages[i]; m.asm != nil {
-				g.holdPlace(&m.d, m.asm)
-			} else if !g.s.recv.withhold(&m.d) {
-				g.rx.deliver = append(g.rx.deliver, m.d)
+			if m := &st.messages[i]; m.large != nil {
+				g.inbox.addPlaceholder(&m.d, m.large)
+			} else if !s.assembler.withhold(&m.d) {
+				g.inbox.add(&m.d)
 			}
 		}
-		q.next = st.end()
-		g.s.recv.stashed -= st.weight
-		g.order.emptied = append(g.order.emptied, st)
+		o.emptied = append(o.emptied, st)
 	}
 }
 
-// resumeOrder runs when the reader has nothing left to deliver. It takes what has become due, or else gives up its sequences.
-func (g *Generation) resumeOrder() {
-	o := &g.order
+// catchUpOrRelease runs when the inbox is empty. It takes what other readers have stashed meanwhile, or else gives up its sequences.
+func (o *ordering) catchUpOrRelease() {
 	for _, st := range o.emptied {
-		g.s.pool.freeStash(st)
+		o.g.s.pool.putStash(st)
 	}
 	clear(o.emptied)
 	o.emptied = o.emptied[:0]
 	for _, q := range o.owned {
-		g.catchUp(q)
+		o.catchUp(q)
 	}
-	if len(g.rx.deliver) > 0 {
+	if len(o.g.inbox.ready) > 0 {
 		return
 	}
 	for _, q := range o.owned {
 		q.owner = nil
 	}
 	o.owned = o.owned[:0]
-}
-
-func (p *pools) newStash(first uint64) *stash {
-	last := len(p.freeStashes) - 1
-	if last < 0 {
-		return &stash{first: first}
-	}
-	st := p.freeStashes[last]
-	p.freeStashes, st.first = p.freeStashes[:last], first
-	return st
-}
-
-func (p *pools) freeStash(st *stash) {
-	if len(p.freeStashes) < maxFreeStashes {
-		clear(st.messages)
-		*st = stash{messages: st.messages[:0], bytes: st.bytes[:0]}
-		p.freeStashes = append(p.freeStashes, st)
-	}
 }

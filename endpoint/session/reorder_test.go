@@ -116,7 +116,7 @@ func TestQueuedMessagesSurviveANewTableOfNames(t *testing.T) {
 	s, want := p.s[0], []string{"a", "b", "c"}
 	for _, target := range want {
 		require.NoError(t, s.Send(p.now, &Message{Target: s.Intern(target)}))
-		s.resetNames()
+		s.names.reset()
 	}
 	targets, err := p.arrive(p.nextWrite())
 	require.NoError(t, err)

@@ -4,81 +4,65 @@ import (
 	"math"
 	"time"
 
+	"railyard/internal/sched"
 	"railyard/wire"
 )
 
-// sampling is what a generation keeps between measurements for the scheduler.
+// sampling turns a connection's pings, probes and loss counters into samples for the scheduler. A probe is padding followed by a ping:
+// the reply shows that full-size packets pass, and how fast (rule 28).
+//
+// Invariant: at most one probe is in flight.
 type sampling struct {
-	probe    uint64        // the ping of the probe in flight; 0: none
+	probe    uint64        // number of the ping that ends the probe in flight; 0: none
 	paddedAt time.Duration // when a probe last occupied the path, in either direction
-	// The transport's totals, and liveness.answered, at the last Transmitted.
+
+	// The transport's packet counters, and liveness.answered, at the previous loss sample.
 	sent, lost uint32
 	answered   time.Duration
 }
 
-// measure reports an acknowledgement to the scheduler. inFlight and bulk are the values before it.
-func (g *Generation) measure(inFlight uint64, bulk int) {
-	if g.fenced {
-		return
-	}
-	l, ackDelay := g.lane, g.s.cfg.AckDelay
-	if bulk >= g.s.cfg.MinChunk {
-		ackDelay = 0
-	}
-	before := l.path.Rate()
-	l.path.Acked(g.s.now, inFlight-g.out.inFlight, inFlight, ackDelay)
-	if rate := l.path.Rate(); rate != before {
-		l.Rate = rate
-	}
-}
+func (m *sampling) startProbe(ping uint64) { m.probe = ping }
 
-// Transmitted takes the connection's totals of packets sent and lost, which may wrap around.
-func (g *Generation) Transmitted(now time.Duration, sent, lost uint32) {
-	m := &g.sampling
-	if !g.Usable() || g.health.answered == m.answered { // retransmissions into a dead link say nothing about loss
-		return
-	}
-	more := uint32(max(int32(lost-m.lost), 0)) // the total falls when a retransmission turns out to be spurious
-	g.lane.path.Transmitted(now, uint64(sent-m.sent), uint64(more))
-	m.sent, m.lost, m.answered = sent, m.lost+more, g.health.answered
-}
+// notePadding records that the peer's probe is arriving. It delays the replies to our own pings.
+func (m *sampling) notePadding(now time.Duration) { m.paddedAt = now }
 
-// appendProbe writes the padding of a probe and asks for the ping behind it. Padding is grants of nothing, which every release ignores.
-func (g *Generation) appendProbe(now time.Duration) {
-	tx := &g.tx
-	if size, from := g.lane.path.SendProbe(now), len(tx.scratch); size > 0 {
-		tx.scratch = (&wire.Credit{}).Append(tx.scratch)
-		g.seal(from)
-		for frame := tx.scratch[from:]; len(tx.scratch)-from < size; {
-			tx.scratch = append(tx.scratch, frame...)
-		}
-	}
-	g.ctl.beatAsk, g.sampling.probe = true, g.health.pingSeq+1
-}
-
-// pinged reports the answer to a ping to the scheduler. p is the ping, if it is still remembered.
-func (g *Generation) pinged(p ping, f wire.Beat) {
-	l, m, now := g.lane, &g.sampling, g.s.now
-	if g.fenced {
-		return
-	}
+// pingAnswered gives the lane a round-trip sample, and ends the probe if f answers it. p is the result of liveness.handleReply.
+// It reports whether the next probe should be written now.
+func (m *sampling) pingAnswered(now time.Duration, l *Lane, p ping, f wire.Beat) (probeAgain bool) {
 	held := time.Duration(min(f.Held, uint64(now-p.at)))
 	if l.path.Probing() {
 		m.paddedAt = now
 	} else if p.seq == f.Echo {
 		load := max(p.inFlight, l.BytesIn-p.bytesIn)
 		if m.paddedAt > p.at {
-			load = math.MaxUint64
+			load = math.MaxUint64 // the ping waited behind padding, so it must not count as a sample of the idle path
 		}
-		l.roundTrip(now - p.at - held)
+		l.addRoundTrip(now - p.at - held)
 		l.path.Pinged(now-p.at-held, load)
 	}
-	if m.probe != 0 && f.Echo >= m.probe {
-		m.probe = 0
-		l.path.ProbeAnswered(now, held)
-		if l.Rate = l.path.Rate(); l.path.ProbeDue() {
-			g.s.wakeInline(g, g.out.drained())
-		}
+	if m.probe == 0 || f.Echo < m.probe {
+		return false
 	}
-	g.s.steer()
+	m.probe = 0
+	l.path.ProbeAnswered(now, held)
+	l.Rate = l.path.Rate()
+	return l.path.ProbeDue()
+}
+
+// sampleLoss reports the packets sent and lost since the previous sample. It waits for a new answer from the peer, because
+// retransmissions into a dead link say nothing about the loss rate of a working one.
+func (m *sampling) sampleLoss(now time.Duration, path *sched.Path, sent, lost uint32, answered time.Duration) {
+	if answered == m.answered {
+		return
+	}
+	newlyLost := uint32(max(int32(lost-m.lost), 0)) // the total falls when a retransmission turns out to be spurious
+	path.Transmitted(now, uint64(sent-m.sent), uint64(newlyLost))
+	m.sent, m.lost, m.answered = sent, m.lost+newlyLost, answered
+}
+
+// Transmitted reports the connection's totals of packets sent and lost, which may wrap around.
+func (g *Generation) Transmitted(now time.Duration, sent, lost uint32) {
+	if g.Usable() {
+		g.sampling.sampleLoss(now, g.lane.path, sent, lost, g.health.answered)
+	}
 }

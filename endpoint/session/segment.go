@@ -9,192 +9,134 @@ import (
 	"railyard/wire"
 )
 
-// segment is a batch frame of one channel. It fits any lane until it is sealed for one.
-//
-// Invariant: released <= acked <= count; series, from first on, describes the messages that are not released.
-type segment struct {
-	channel *channel
-	number  uint64      // of its first message, in the channel
-	gen     *Generation // nil until it has a lane
-	table   *Identity   // the table of names that its slots refer to
-	at      time.Duration
+const (
+	// segmentSize is the size in bytes at which a segment takes no further messages.
+	segmentSize = 48 << 10
+	// maxSegmentMessages bounds the messages of one segment.
+	maxSegmentMessages = 1024
+)
 
-	buf    []byte // room for the longest header, then the records
-	size   int    // of the records, without definitions
+// segment is a Batch frame of one channel, encoded as its messages are sent. It fits any lane until it is sealed for one. It is the only
+// copy of its messages, so they are decoded from it if they must be rerouted or reported.
+//
+// Invariant: released <= acked <= count. series, from first on, describes the messages that are not released.
+type segment struct {
+	channel  *channel
+	number   uint64      // of its first message, in the channel
+	gen      *Generation // nil until it has a lane
+	table    *Identity   // the table of names that its slots refer to
+	queuedAt time.Duration
+
+	buf    []byte // space for the longest header, then the records
+	size   int    // of the records, without definitions of names
 	limit  int    // it takes messages while size is below this
-	names  int    // the most that definitions can add
-	weight uint64
+	names  int    // the most bytes that definitions of names can add
+	weight uint64 // see outgoing.weight
 
 	count, acked, released int
 	series                 []series
 	first                  int
 
-	sealed bool
-	begun  bool
-	shared bool // its memory is referred to from elsewhere: not recycled
-	summed bool // its checksums are made, or will be before it is used
+	sealed  bool // the header and definitions are in buf
+	begun   bool // it has been handed to a transport
+	summed  bool // its checksums are in buf, or will be before it is written
+	aliased bool // decoded messages point into buf, so it must not be reused
 }
 
-// series describes consecutive messages with the same envelope. A large message is alone.
+// series describes consecutive messages of a segment that differ only in payload and headers. A large message has one of its own.
 type series struct {
 	n                   int
 	target, sender, typ *Name
 	large               *Op
 	wave                uint64
-	slots               [3]uint16
+	slots               [3]uint16 // of the three names, when they were encoded
 	system              bool
 	strikes             uint8
 }
 
-const (
-	// maxSegmentMessages bounds the messages of one batch.
-	maxSegmentMessages = 1024
-	// maxFreeSegments bounds a session's pool to what fills sockets of a few megabytes. An idle session keeps none.
-	maxFreeSegments = 512
-)
-
-func (r *series) has(q *queued) bool {
-	return r.target == q.target && r.sender == q.sender && r.typ == q.typ && r.wave == q.wave && r.system == q.system &&
-		r.strikes == q.strikes && r.large == nil && q.large == nil
+func (r *series) matches(m *outgoing) bool {
+	return r.target == m.target && r.sender == m.sender && r.typ == m.typ && r.wave == m.wave && r.system == m.system &&
+		r.strikes == m.strikes && r.large == nil && m.large == nil
 }
 
-func (s *Session) newSegment(c *channel, number uint64) *segment {
-	var seg *segment
-	if n := len(s.pool.freeSegs); n > 0 {
-		seg = s.pool.freeSegs[n-1]
-		s.pool.freeSegs = s.pool.freeSegs[:n-1]
-	} else {
-		room := 4 << 10
-		if c.unwritten >= segmentSize { // the last one was filled, and this one is likely to be
-			room = segmentSize + 8<<10
-		}
-		seg = &segment{buf: make([]byte, 0, room)}
-	}
-	seg.buf = seg.buf[:wire.SummedHeader]
-	seg.channel, seg.number, seg.table, seg.at, seg.limit = c, number, s.identity, s.now, segmentSize
-	return seg
+// accepts reports whether another message fits, with names from the given table.
+func (seg *segment) accepts(table *Identity) bool {
+	return seg.size < seg.limit && seg.count < maxSegmentMessages && seg.names < wire.MaxBatchBody/2 && seg.table == table
 }
 
-func (p *pools) freeSegment(seg *segment) {
-	if seg.shared || len(p.freeSegs) >= maxFreeSegments {
-		return
-	}
-	clear(seg.series)
-	*seg = segment{buf: seg.buf, series: seg.series[:0]}
-	p.freeSegs = append(p.freeSegs, seg)
-}
-
-// takes reports whether another message fits.
-func (seg *segment) takes(s *Session) bool {
-	return seg.size < seg.limit && seg.count < maxSegmentMessages && seg.names < wire.MaxBatchBody/2 && seg.table == s.identity
-}
-
+// close makes the channel put further messages into a new segment.
 func (seg *segment) close() {
 	if seg.channel.open == seg {
 		seg.channel.open = nil
 	}
 }
 
-func (n *Name) ref() wire.Ref {
-	if n == nil {
-		return wire.Ref{}
-	}
-	return wire.Ref{Slot: n.slot, Name: n.S}
-}
-
 // add appends a message, and returns its encoded size and its weight.
-func (seg *segment) add(q *queued) (size int, weight uint64) {
+func (seg *segment) add(m *outgoing) (size int, weight uint64) {
 	before := len(seg.buf)
-	if q.large != nil {
-		seg.appendPlaceholder(q)
+	if m.large != nil {
+		seg.appendPlaceholder(m)
 	} else {
-		seg.appendMessage(q)
+		seg.appendMessage(m)
 	}
-	if last := len(seg.series) - 1; last >= 0 && seg.series[last].has(q) {
+	if last := len(seg.series) - 1; last >= 0 && seg.series[last].matches(m) {
 		seg.series[last].n++
 	} else {
-		seg.startSeries(q)
+		seg.startSeries(m)
 	}
-	size, weight = len(seg.buf)-before, q.weight()
+	size, weight = len(seg.buf)-before, m.weight()
 	seg.count++
 	seg.size += size
 	seg.weight += weight
 	return size, weight
 }
 
-func (seg *segment) appendMessage(q *queued) {
-	var m wire.Message // no literal, as in Session.Send
-	m.Target = q.target.ref()
-	m.Sender = q.sender.ref()
-	m.Type = q.typ.ref()
-	m.System, m.Headers, m.Payload = q.system, q.headers, q.payload
-	seg.buf = wire.AppendMessage(seg.buf, &m)
+func (seg *segment) appendMessage(m *outgoing) {
+	var rec wire.Message // set field by field, for the reason given in Session.Send
+	rec.Target = m.target.ref()
+	rec.Sender = m.sender.ref()
+	rec.Type = m.typ.ref()
+	rec.System, rec.Headers, rec.Payload = m.system, m.headers, m.payload
+	seg.buf = wire.AppendMessage(seg.buf, &rec)
 }
 
-func (seg *segment) appendPlaceholder(q *queued) {
+func (seg *segment) appendPlaceholder(m *outgoing) {
 	seg.buf = wire.AppendPlaceholder(seg.buf, &wire.Placeholder{
-		System: q.system, Target: q.target.ref(), Sender: q.sender.ref(), Type: q.typ.ref(), Headers: q.headers,
-		ID: q.large.ID, Total: uint64(len(q.large.Data)),
+		System: m.system, Target: m.target.ref(), Sender: m.sender.ref(), Type: m.typ.ref(), Headers: m.headers,
+		ID: m.large.ID, Total: uint64(len(m.large.Data)),
 	})
 }
 
-func (seg *segment) startSeries(q *queued) {
-	target, sender, typ := q.target.ref(), q.sender.ref(), q.typ.ref()
-	seg.series = append(seg.series, series{n: 1, target: q.target, sender: q.sender, typ: q.typ, large: q.large, wave: q.wave,
-		slots: [3]uint16{target.Slot, sender.Slot, typ.Slot}, system: q.system, strikes: q.strikes})
+func (seg *segment) startSeries(m *outgoing) {
+	target, sender, typ := m.target.ref(), m.sender.ref(), m.typ.ref()
+	seg.series = append(seg.series, series{n: 1, target: m.target, sender: m.sender, typ: m.typ, large: m.large, wave: m.wave,
+		slots: [3]uint16{target.Slot, sender.Slot, typ.Slot}, system: m.system, strikes: m.strikes})
 	seg.names += len(target.Name) + len(sender.Name) + len(typ.Name)
 }
 
-// frame seals the segment for its generation, and returns the bytes to write. Segments must be sealed in the order of the stream.
+// frame seals the segment for its generation, and returns the bytes to write. Segments must be sealed in the order of the stream, because
+// each defines only the names that no earlier one has.
 func (seg *segment) frame() []byte {
 	g := seg.gen
-	start := wire.SummedHeader - g.head()
+	start := wire.SummedHeader - g.headerSize()
 	if !seg.sealed {
 		seg.sealed = true
 		seg.close()
-		g.queue.unplanned -= seg.size
-		seg.buf = slices.Insert(seg.buf, wire.SummedHeader, g.queue.define(seg)...)
+		g.queue.noteSealed(seg)
+		seg.buf = slices.Insert(seg.buf, wire.SummedHeader, g.slots.define(seg)...)
 		head := wire.AppendBatchHeader(seg.buf[start:start])
 		wire.PatchBatch(head, len(seg.buf)-wire.SummedHeader, seg.count)
 		if g.s.Has(feature.Sequence) {
-			wire.NumberBatch(head, seg.channel.id, seg.number, 2*g.out.messages >= g.lane.smallLimit())
+			ackNow := 2*g.out.messages >= g.lane.smallLimit() // a delayed Ack would let the lane fill up
+			wire.NumberBatch(head, seg.channel.id, seg.number, ackNow)
 		}
 	}
-	return seg.buf[start:len(seg.buf):len(seg.buf)]
-}
-
-// define returns definitions of the segment's names that this stream has not carried yet.
-func (q *sendQueue) define(seg *segment) (records []byte) {
-	if q.table != seg.table {
-		q.table = seg.table
-		clear(q.defined)
-	}
-	for i := range seg.series {
-		r := &seg.series[i]
-		for k, name := range [...]*Name{r.target, r.sender, r.typ} {
-			if slot := r.slots[k]; slot != 0 && !q.isDefined(slot) {
-				records = wire.AppendDefine(records, slot, name.S)
-			}
-		}
-	}
-	return records
-}
-
-// isDefined reports whether the peer knows the slot on this generation, and notes that from now on it does.
-func (q *sendQueue) isDefined(slot uint16) bool {
-	w := int(slot / 64)
-	for w >= len(q.defined) {
-		q.defined = append(q.defined, 0)
-	}
-	bit := uint64(1) << (slot % 64)
-	known := q.defined[w]&bit != 0
-	q.defined[w] |= bit
-	return known
+	return slices.Clip(seg.buf[start:])
 }
 
 // unreleased decodes the messages that are not released. They alias the segment's memory.
-func (seg *segment) unreleased() []queued {
-	list := make([]queued, 0, seg.count-seg.released)
+func (seg *segment) unreleased() []outgoing {
+	list := make([]outgoing, 0, seg.count-seg.released)
 	b := seg.buf[wire.SummedHeader:]
 	next := func() wire.Record {
 		for {
@@ -202,7 +144,8 @@ func (seg *segment) unreleased() []queued {
 			if n == 0 {
 				panic(fmt.Sprintf("session: a record that was written here cannot be read: %v", err))
 			}
-			if b = b[n:]; rec.Counted() {
+			b = b[n:]
+			if rec.Counted() {
 				return rec
 			}
 		}
@@ -211,14 +154,14 @@ func (seg *segment) unreleased() []queued {
 		next()
 	}
 	for _, r := range seg.series[seg.first:] {
-		for range min(r.n, cap(list)-len(list)) {
+		for range min(r.n, cap(list)-len(list)) { // a truncated segment has fewer messages than its series
 			rec := next()
-			q := queued{target: r.target, sender: r.sender, typ: r.typ, system: r.system, strikes: r.strikes, wave: r.wave,
+			m := outgoing{target: r.target, sender: r.sender, typ: r.typ, system: r.system, strikes: r.strikes, wave: r.wave,
 				headers: rec.Headers, payload: rec.Payload, large: r.large}
 			if r.large != nil {
-				q.headers = r.large.envelope().headers
+				m.headers = r.large.message().placeholder.headers
 			}
-			list = append(list, q)
+			list = append(list, m)
 		}
 	}
 	return list

@@ -2,246 +2,142 @@ package session
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"railyard/internal/feature"
-	"railyard/internal/sched"
 	"railyard/rma"
 	"railyard/wire"
 )
 
-// Session is the protocol state between two node incarnations: one epoch.
+// Session is the protocol state between one incarnation of this node and one of a peer. Its lifetime is called an epoch.
 //
-// Owner: the endpoint; every method is called under its lock.
+// Owner: the endpoint, which calls every method under its lock. Each part is changed only by its own methods.
 type Session struct {
-	cfg     Config
-	regions *rma.Table
-	now     time.Duration // the latest `now` that came in
-	// gathering: something has been queued since a writer last came.
-	gathering bool
-	// identity tells this session from all others.
-	identity *Identity
+	cfg      Config
+	regions  *rma.Table
 	protocol feature.Protocol
-
-	lanes   []*Lane // by wire.RailID; nil where a rail is unknown
-	fx      []Effect
-	closed  error // not nil: the session is over, and why
-	goodbye bool  // no new work is taken
-	bye     bool  // ours has been asked for: it is said on every lane, and on those that come
-	// peerLeft: the peer's goodbye has come.
-	peerLeft bool
-
-	waves  waves
-	bodies []*Op // large messages in flight
-
-	parsing bool // inside Generation.parse
-
-	callers callers
-
-	workAt time.Duration // when there was work last, of either side
-	// smallAt is when a small message or operation last went to the peer: see bulkLimit.
-	smallAt time.Duration
-	due     bool // a deadline may have come nearer
-	// heardOf: some rail is heard; silentAt is when the last one fell silent.
-	heardOf  bool
-	silentAt time.Duration
 	stats    Stats
 
-	send   messageSender
-	recv   messageReceiver
-	origin initiator
-	target targetState
-	pool   pools
-	sched  sched.Scheduler
+	now         time.Duration // the argument of the latest call that had one
+	closed      error         // why the session is over; nil until then
+	writeQueued bool          // a writer has been woken and has not called Fill yet; see Moment
+	parsing     bool          // a reader is inside frameReader.parse
+
+	fx       effectQueue
+	lanes    laneSet
+	shutdown shutdown
+	activity activity
+	callers  callers
+	pool     pools
+
+	// Our messages.
+	names    nameTable
+	credit   sendCredit
+	channels channelSet
+	large    largeMessages
+	pacer    pacer
+
+	// Our operations. waves orders them after messages too.
+	ops     operations
+	waves   waves
+	cancels cancelRequests
+	forgets forgetQueue
+
+	// The peer's messages.
+	peerNames peerNameTable
+	window    receiveWindow
+	reorder   reorderBuffer
+	assembler assembler
+
+	// The peer's operations.
+	gets    getServer
+	notices notifications
+	tombs   tombstones
 }
 
-// Stats counts what a session did, for metrics and tests.
-type Stats struct {
-	MessagesSent, MessagesReceived     uint64
-	PutsCompleted, Canceled, Refused   uint64
-	Retired, ReroutedFrames            uint64
-	ReroutedBytes, BytesIn, BytesOut   uint64
-	ChunksDiscarded, LateFramesDropped uint64
-	// MessagesReordered counts messages that arrived before their turn.
-	MessagesReordered uint64
-	// FallbackBytes counts the payload of puts that a one-sided rail sent in its stream because the peer could not register the region.
-	FallbackBytes uint64
-	// PutTimes and GetTimes are of those that ended well, from their start; MessageTimes of one message at a time on each rail,
-	// from when it was queued until the peer had it.
-	PutTimes, GetTimes, MessageTimes Times
-}
-
-// Errors that only a session reports; those of operations are rma's.
+// Errors that only a session reports. Those of operations are in package rma.
 var (
-	// ErrFenced ends a generation's connection: nothing more of it is applied.
+	// ErrFenced means that a generation has been cut off, so its connection must be closed.
 	ErrFenced = errors.New("session: connection retired")
 	// ErrProtocol is wrapped by every error about what the peer sent.
 	ErrProtocol = errors.New("session: protocol violation by the peer")
 )
 
-// EffectKind says what an Effect asks for.
-type EffectKind uint8
-
-// The effects that the owner carries out, in order, after it has released its lock.
-const (
-	// Nothing: its owner has carried it out already.
-	Nothing EffectKind = iota
-	// Completed: Op has ended with Err (nil: success); exactly one for each operation.
-	Completed
-	// Offered: send Op to Gen's transport, for Accept. Op may stand for several (Op.Members). Inline is as for Wake.
-	Offered
-	// Withdrawn: tell Gen's transport that Op was taken back (rail.Cancel).
-	Withdrawn
-	// Wake: Gen's writer has work and the write token; Inline where it may be written by the caller.
-	Wake
-	// Killed: Gen has been fenced by the session; end its connection. Err says why.
-	Killed
-	// Quiet: Gen is fenced and no bracket of it is open any more; its final count is fixed.
-	Quiet
-	// Settled: both final counts of Gen are known; its unapplied work has moved on.
-	Settled
-	// LaneUp: the lane takes work from now on over Gen.
-	LaneUp
-	// Room: senders that were told ErrWindowFull may try again.
-	Room
-	// PeerLeft: the peer said goodbye; once. Err is nil or says why.
-	PeerLeft
-	// MapWanted: register Region for Gen's card (Region.Map), and answer with Gen.Mapped.
-	MapWanted
-	// Unmap: Release Mapping.
-	Unmap
-	// Undelivered: Message of ours is not known to have arrived, and will not be sent again; Err says why. Unless Err is
-	// rma.ErrOutcomeUnknown, the message is never delivered.
-	Undelivered
-)
-
-// Effect is one thing for the owner to do.
-type Effect struct {
-	Kind    EffectKind
-	Gen     *Generation
-	Op      *Op
-	Message *Message
-	Region  *rma.Region
-	Mapping *rma.Mapping
-	Inline  bool
-	Err     error
-}
-
-// New makes the session of one epoch. Regions is the node's table: what the peer may write and read.
+// New returns a session without lanes. regions holds the memory that the peer may read and write.
 func New(cfg Config, regions *rma.Table) (*Session, error) {
 	cfg, err := cfg.WithDefaults()
 	if err != nil {
 		return nil, err
 	}
-	return &Session{
-		cfg: cfg, regions: regions, identity: new(Identity),
-		send: messageSender{names: newNames(), granted: cfg.PeerWindow},
-		recv: messageReceiver{
-			peerNames: newNames(), grantSent: cfg.Window, holds: make(map[string]*hold), assemblies: make(map[wire.OpID]*assembly),
-		},
-		origin: initiator{parting: make(map[wire.OpID]*Op)},
-		target: targetState{
-			tombs: make(map[wire.OpID]*tombstone), tracked: make(map[wire.OpID]*tracked), serving: make(map[wire.OpID]*Op),
-		},
-	}, nil
+	s := &Session{
+		cfg: cfg, regions: regions,
+		names:     newNameTable(),
+		credit:    sendCredit{granted: cfg.PeerWindow},
+		peerNames: peerNameTable{byString: make(map[string]*Name)},
+		window:    receiveWindow{size: cfg.Window, granted: cfg.Window},
+		notices:   notifications{puts: make(map[wire.OpID]*notifiedPut), limit: cfg.PeerMaxOpen},
+	}
+	s.lanes, s.channels, s.large = laneSet{s: s}, channelSet{s: s}, largeMessages{s: s}
+	s.ops = operations{s: s, lingering: make(map[wire.OpID]*Op)}
+	s.cancels, s.forgets = cancelRequests{s: s}, forgetQueue{s: s}
+	s.assembler = newAssembler(s)
+	s.gets = getServer{s: s, serving: make(map[wire.OpID]*Op)}
+	s.tombs = tombstones{s: s, puts: make(map[wire.OpID]*tombstone)}
+	return s, nil
 }
 
-// Config gives the configuration in force.
+// Config returns the configuration in force, with defaults filled in.
 func (s *Session) Config() Config { return s.cfg }
 
-// SetPeerLimits takes over what the peer said in the handshake, before the first lane is up.
+// SetPeerLimits applies the limits from the peer's handshake. It must be called before the first lane is up.
 func (s *Session) SetPeerLimits(window, maxMessage uint64) {
-	if window > s.send.granted || s.send.reserved == 0 {
-		s.send.granted = window
-	}
+	s.credit.setInitial(window)
 	s.cfg.PeerWindow, s.cfg.PeerMaxMessage = window, maxMessage
 }
 
-// Stats gives the counters so far.
-func (s *Session) Stats() Stats { return s.stats }
+// SetProtocol records the version and features that the session's first handshake agreed on.
+func (s *Session) SetProtocol(p feature.Protocol) { s.protocol = p }
 
-// Moment gives the time of what waits to be written, where something does: what goes out with it is of the same moment, and to ask a clock
-// takes a tenth of the time of a small message. False: ask.
-func (s *Session) Moment() (now time.Duration, ok bool) { return s.now, s.gathering }
+// Protocol returns what was agreed on, or the zero value before the first handshake.
+func (s *Session) Protocol() feature.Protocol { return s.protocol }
 
-// Sent is how many messages have been put on their way: one that is being sent counts as soon as it is in the books, so that Close
-// gives it back.
-func (s *Session) Sent() uint64 { return s.stats.MessagesSent }
+// Has reports whether both ends have the features.
+func (s *Session) Has(f feature.Set) bool { return s.protocol.Features.Has(f) }
 
-// Effects hands over what is to be done; the slice given becomes the next list's memory. What it held, the caller has cleared.
-func (s *Session) Effects(reuse []Effect) []Effect {
-	fx := s.fx
-	s.fx = reuse[:0]
-	return fx
-}
-
-// HasEffects is a cheap look whether Effects would give anything.
-func (s *Session) HasEffects() bool { return len(s.fx) > 0 }
-
-// Content tells that neither Effects nor DeadlineMoved would say anything.
-func (s *Session) Content() bool { return !s.HasEffects() && !s.due }
-
-func (s *Session) effect(e Effect) { s.fx = append(s.fx, e) }
-
-// completed is the effect that comes by the million. It is written where it stands: a processor waits for what is copied right after it was
-// written in smaller parts.
-func (s *Session) completed(o *Op, err error) {
-	s.fx = append(s.fx, Effect{})
-	e := &s.fx[len(s.fx)-1]
-	e.Kind, e.Op, e.Err = Completed, o, err
-}
-
-// Lane gives the record of a rail, made at the first call.
-func (s *Session) Lane(id wire.RailID) *Lane {
-	for int(id) >= len(s.lanes) {
-		s.lanes = append(s.lanes, nil)
+// Yield turns a session that we opened into the one that the peer is opening at the same moment (rule 7). No lane may have been up.
+// Generation numbers start again, because the peer knows nothing of our failed dials.
+func (s *Session) Yield() {
+	s.cfg.Opener = false
+	for l := range s.lanes.all() {
+		l.highest = 0
 	}
-	if s.lanes[id] == nil {
-		l := &Lane{s: s, ID: id}
-		l.path, s.lanes[id] = s.sched.Add(int(id), l.backlog), l
-	}
-	return s.lanes[id]
 }
 
-// ValuePeerNames has value make the Value of each name of the peer's: it is there before anybody else sees the name.
-func (s *Session) ValuePeerNames(value func() any) { s.recv.peerNames.value = value }
+// Moment returns the time of the latest call, and whether the caller may pass that as now instead of reading the clock, which costs a
+// tenth of a small message. It may while a write is pending: the time is then at most as old as that write's wait.
+func (s *Session) Moment() (now time.Duration, ok bool) { return s.now, s.writeQueued }
 
-// Operations is the number of operations of ours that have not completed, large messages among them.
-func (s *Session) Operations() int { return s.origin.ops.len() }
+// Operations returns how many of our operations have not completed, including large messages.
+func (s *Session) Operations() int { return s.ops.open.len() }
 
-// Open tells whether anything of ours is under way: operations, messages, or unsettled generations.
+// OpenOps is the same as Operations.
+func (s *Session) OpenOps() int { return s.Operations() }
+
+// Open reports whether any of our messages or operations is unfinished, or a generation is unsettled. An orderly shutdown waits for that.
 func (s *Session) Open() bool {
-	if s.origin.ops.len() > 0 || len(s.origin.parting) > 0 || len(s.origin.forget) > 0 {
+	if s.ops.open.len() > 0 || len(s.ops.lingering) > 0 || len(s.forgets.ids) > 0 || !s.channels.empty() {
 		return true
 	}
-	for _, c := range s.send.channels {
-		if c.flight.len()+c.waiting.len() > 0 {
+	for g := range s.lanes.generations() {
+		if g.unfinished() {
 			return true
-		}
-	}
-	for _, l := range s.lanes {
-		if l == nil {
-			continue
-		}
-		for _, g := range l.gens {
-			if g.outstanding() {
-				return true
-			}
 		}
 	}
 	return false
 }
 
-// OpenOps is how many operations are open.
-func (s *Session) OpenOps() int { return s.origin.ops.len() }
-
-// Identity stands for a session in memories that outlive it: it keeps nothing of the session alive.
-type Identity struct{ _ byte }
-
-// Identity returns the session's identity. It changes when the table of names starts afresh.
-func (s *Session) Identity() *Identity { return s.identity }
-
-// Closed is why the session is over; nil while it lives.
+// Closed returns why the session is over, or nil if it is not.
 func (s *Session) Closed() error { return s.closed }
 
 // Close ends the session and fences every generation. Open operations and unacknowledged messages fail with err, which is wrapped in
@@ -251,84 +147,59 @@ func (s *Session) Close(now time.Duration, err error) {
 		return
 	}
 	s.now, s.closed = now, err
-	for _, l := range s.lanes {
-		if l == nil {
-			continue
-		}
-		for _, g := range append([]*Generation(nil), l.gens...) {
-			s.fence(g, err)
-		}
+	for _, g := range slices.Collect(s.lanes.generations()) {
+		g.fence(err)
 	}
 	s.failOpenWork(err)
-	s.origin.cancels, s.origin.forget, s.origin.forgetAt, s.origin.owed = nil, nil, 0, nil
-	s.effect(Effect{Kind: Room})
+	s.cancels.discard()
+	s.forgets.discard()
+	s.ops.discardRequests()
+	s.fx.add(Effect{Kind: Room}) // blocked senders must retry, to get the error
 }
 
-// Tick does what is due at now: late acknowledgements, suspects that were outlived, state that is said again.
+// Tick does whatever has become due: it sends delayed Acks and Forgets, fences suspects whose grace period is over, repeats unanswered
+// control frames, and lets the scheduler review the lanes.
 func (s *Session) Tick(now time.Duration) {
 	s.now = now
-	for _, l := range s.lanes {
-		if l == nil || l.current == nil || l.current.fenced {
-			continue
+	for g := range s.lanes.live() {
+		if g.acks.expire(now) {
+			g.wake()
 		}
-		if g := l.current; g.acks.ackAt != 0 && g.acks.ackAt <= now {
-			g.acks.ackAt, g.acks.ackNow = 0, true
-			s.wake(g)
+		if g.suspicion.expire(now, g.progress()) {
+			g.fence(g.suspicion.cause)
 		}
-		s.sentence(l.current)
 	}
-	if s.origin.forgetAt != 0 && s.origin.forgetAt <= now {
-		s.origin.forgetAt = 0
-		s.forgetNow()
+	s.forgets.expire(now)
+	for g := range s.lanes.generations() {
+		if g.life.resendDue(now, s.cfg.ResendEvery) {
+			s.lanes.broadcast(control{retired: g})
+		}
 	}
-	s.resend(now)
-	if due := s.sched.Deadline(); due != 0 && due <= now {
-		s.steer()
+	s.cancels.resend(now)
+	if due := s.lanes.deadline(); due != 0 && due <= now {
+		s.lanes.steer()
 	}
 }
 
-// Yield makes the session the peer's, before the first lane is up: of two first sessions at once one yields. The peer numbers its
-// rails' generations from the beginning, however many dials of ours have come to nothing.
-func (s *Session) Yield() {
-	s.cfg.Opener = false
-	for _, l := range s.lanes {
-		if l != nil {
-			l.highest = 0
-		}
-	}
-}
-
-// DeadlineMoved tells, once, that Deadline may be earlier than it was.
-func (s *Session) DeadlineMoved() bool {
-	moved := s.due
-	s.due = false
-	return moved
-}
-
-// Deadline is when Tick wants to be called next; 0: no need.
+// Deadline returns when Tick must be called next, or 0 if there is no need.
 func (s *Session) Deadline() time.Duration {
-	var d time.Duration
-	earliest := func(t time.Duration) {
-		if t != 0 && (d == 0 || t < d) {
-			d = t
-		}
+	d := earliest(s.forgets.deadline, s.lanes.deadline())
+	for g := range s.lanes.live() {
+		d = earliest(d, earliest(g.acks.deadline, g.suspicion.graceEnd))
 	}
-	for _, l := range s.lanes {
-		if l == nil {
-			continue
-		}
-		if l.current != nil && !l.current.fenced {
-			earliest(l.current.acks.ackAt)
-			earliest(l.current.end.graceEnd)
-		}
-		for _, g := range l.gens {
-			earliest(g.end.retireAt)
-		}
+	for g := range s.lanes.generations() {
+		d = earliest(d, g.life.resendAt)
 	}
-	for _, c := range s.origin.cancels {
-		earliest(c.at)
+	for _, c := range s.cancels.open {
+		d = earliest(d, c.resendAt)
 	}
-	earliest(s.origin.forgetAt)
-	earliest(s.sched.Deadline())
 	return d
+}
+
+// earliest returns the earlier of two deadlines, where 0 stands for none.
+func earliest(a, b time.Duration) time.Duration {
+	if a == 0 || b != 0 && b < a {
+		return b
+	}
+	return a
 }

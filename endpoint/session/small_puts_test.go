@@ -77,7 +77,7 @@ func TestRowOfPuts(t *testing.T) {
 	require.Equal(t, []int{notified, 1, other - notified - 1, 1, len(ops) - other - 1}, frames)
 
 	// The target hears of the cancel before the row: then it looks at each.
-	p.s[1].target.tombs[ops[canceled].ID] = &tombstone{}
+	p.s[1].tombs.puts[ops[canceled].ID] = &tombstone{}
 	require.NoError(t, p.g[1].Want(p.now, &p.scatter))
 	d, err := p.g[1].Got(p.now, &p.scatter, p.scatter.Spread(stream))
 	require.NoError(t, err)
@@ -95,7 +95,7 @@ func TestRowOfPuts(t *testing.T) {
 		default:
 			copy(want[o.Offset:], o.Data)
 		}
-		require.True(t, o.done, "put %d", i)
+		require.True(t, o.done(), "put %d", i)
 		require.NoError(t, o.err(), "put %d", i)
 	}
 	require.Equal(t, string(want[:]), string(region.Bytes()))

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"railyard/internal/feature"
 	"railyard/internal/sched"
 	"railyard/wire"
 )
@@ -25,7 +26,7 @@ var ErrMTU = errors.New("small packets pass but large ones do not: check the MTU
 // SetUse sets the lane's role, which outlives its generations. Queued work moves accordingly.
 func (l *Lane) SetUse(now time.Duration, u Use) {
 	l.s.now, l.path.Use = now, sched.Use(u)
-	l.s.steer()
+	l.s.lanes.steer()
 }
 
 // Use returns the lane's role.
@@ -46,10 +47,8 @@ func (l *Lane) OnProbation(now time.Duration) bool { return l.path.OnProbation(n
 // Idle reports whether no counted frame of ours is queued or unacknowledged on the lane, and none of the peer's is arriving.
 func (l *Lane) Idle() bool {
 	for _, g := range l.gens {
-		if g.card != nil && len(g.card.held) > 0 {
-			return false
-		}
-		if !g.end.settled && (g.out.inFlight > 0 || g.Backlogged() || !g.fenced && (g.Landing() || g.rx.batch > 0)) {
+		receiving := !g.life.fenced() && (g.Landing() || g.records.bytesLeft > 0)
+		if len(g.writes.held) > 0 || !g.life.settled && (g.out.inFlight > 0 || g.Backlogged() || receiving) {
 			return false
 		}
 	}
@@ -60,72 +59,104 @@ func (l *Lane) Idle() bool {
 func (l *Lane) Reset() {
 	l.path.Reset()
 	l.Rate, l.RoundTrip, l.Jitter, l.MinRoundTrip = 0, 0, 0, 0
-	l.s.steer()
+	l.s.lanes.steer()
 }
 
 // backlog returns the bytes that a new frame would wait behind.
-func (l *Lane) backlog() uint64 {
-	g := l.current
-	return g.out.inFlight + uint64(g.queue.unplanned+g.queue.assigned)
-}
+func (l *Lane) backlog() uint64 { return l.current.out.inFlight + l.current.queue.backlog() }
 
-func (g *Generation) takesData() bool { return !g.fenced && g.lane.Carries() }
-
-// generation returns the current generation of a path, or nil for nil.
-func (s *Session) generation(p *sched.Path) *Generation {
+// generationOf returns the current generation of a scheduler's path, or nil for nil.
+func (t *laneSet) generationOf(p *sched.Path) *Generation {
 	if p == nil {
 		return nil
 	}
-	return s.lanes[p.ID].current
+	return t.byID[p.ID].current
 }
 
-// best returns the generation for a frame with n bytes of payload, or nil if no lane takes data.
-func (s *Session) best(n int) *Generation {
-	g := s.generation(s.sched.Pick(n + wire.HeaderSize))
+// home returns the generation that the scheduler prefers for small traffic, or nil if no lane takes data.
+func (t *laneSet) home() *Generation { return t.generationOf(t.sched.Home()) }
+
+// follow tells the scheduler that the peer's messages arrive on l. The acceptor then answers on the same lane, so that Acks can share its writes.
+func (t *laneSet) follow(l *Lane) {
+	if !t.s.cfg.Opener {
+		t.sched.Follow(l.path)
+	}
+}
+
+// pick chooses the generation for a frame with n bytes of payload, and adds those to its backlog. It returns nil if no lane takes data.
+func (t *laneSet) pick(n int) *Generation {
+	g := t.generationOf(t.sched.Pick(n + wire.HeaderSize))
 	if g != nil {
-		g.queue.assigned += n
+		g.queue.expectOp(n)
 	}
 	return g
 }
 
-// steer reviews the lanes, and moves work if the carriers have changed.
-func (s *Session) steer() {
-	if s.review() {
-		s.reoffer()
+// pickForSegment chooses the generation for a channel's next segment, or returns nil if that must wait.
+//
+// Numbered segments may take any lane. If the peer cannot reorder them, or is too slow to, the channel keeps to one lane. Without numbers
+// it must also drain before it moves, so the chosen lane is remembered until then.
+func (t *laneSet) pickForSegment(c *channel, seg *segment, peerLags bool) *Generation {
+	f := sched.Flow{Next: uint64(seg.size), Waiting: uint64(c.unassigned), InFlight: uint64(c.assigned)}
+	if c.assigned > 0 {
+		f.On = c.gen.lane.path
 	}
-	s.route()
+	numbered := t.s.Has(feature.Sequence)
+	if numbered && !peerLags {
+		return t.generationOf(t.sched.Stripe(f, t.takesMessages))
+	}
+	if c.moveTo == nil || !c.moveTo.Carries() {
+		c.moveTo = t.sched.Move(f)
+	}
+	p := c.moveTo
+	if p == nil || !numbered && f.On != nil && p != f.On {
+		return nil
+	}
+	c.moveTo = nil
+	if !t.takesMessages(p) {
+		return nil
+	}
+	return t.generationOf(p)
 }
 
-// review updates the scheduler, and takes operations off lanes that no longer carry. It reports whether reoffer must follow.
-func (s *Session) review() bool {
-	for _, l := range s.lanes {
-		if l != nil {
-			l.path.Up = l.Up() && s.closed == nil
-		}
+// takesMessages reports whether the path has capacity for another segment.
+func (t *laneSet) takesMessages(p *sched.Path) bool {
+	l := t.byID[p.ID]
+	return l.current.out.messages < l.smallLimit()
+}
+
+// deadline returns when the scheduler needs its next review, or 0.
+func (t *laneSet) deadline() time.Duration { return t.sched.Deadline() }
+
+// steer reviews the lanes, and moves waiting work to those that now carry data.
+func (t *laneSet) steer() {
+	if t.review() {
+		t.s.ops.reofferAll()
 	}
-	deadline := s.sched.Deadline()
-	changed := s.sched.Review(s.now)
-	s.due = s.due || s.sched.Deadline() != deadline
-	for _, l := range s.lanes {
-		if l == nil || !l.path.Up {
+	t.s.channels.assignAll()
+}
+
+// review updates the scheduler, and takes operations off lanes that no longer carry data. It reports whether reofferAll must follow.
+func (t *laneSet) review() bool {
+	s := t.s
+	for l := range t.all() {
+		l.path.Up = l.Up() && s.closed == nil
+	}
+	deadline := t.sched.Deadline()
+	changed := t.sched.Review(s.now)
+	if t.sched.Deadline() != deadline {
+		s.fx.noteDeadline()
+	}
+	for l := range t.all() {
+		if !l.path.Up {
 			continue
 		}
 		if !l.Carries() {
-			l.current.dropOffers()
+			l.current.queue.dropOps(l.current)
 		}
 		if l.path.ProbeDue() {
-			s.wake(l.current)
+			l.current.wake()
 		}
 	}
 	return changed && s.closed == nil
-}
-
-func (g *Generation) dropOffers() {
-	for _, queue := range [...]*fifo[*Op]{&g.queue.offers, &g.queue.small} {
-		for _, o := range queue.all() {
-			o.off(g)
-		}
-		queue.reset()
-	}
-	g.queue.assigned = 0
 }

@@ -2,206 +2,154 @@ package session
 
 import "time"
 
-// This file: which lane takes the next piece of an operation that several lanes could carry.
+// A large operation is queued on every lane that carries data, and each lane takes chunks from it as fast as it can send them. This file
+// decides how much a lane takes.
 
-// addBulk lets each offered operation give a chunk while the lane has room for it and would not be the last to finish.
+// maxKeyWaits bounds how many operations one plan skips because they wait for a remote key.
+const maxKeyWaits = 256
+
+// addBulk plans chunks of the queued operations until the lane is full. It skips an operation that another lane would finish sooner, and
+// counts those bytes against that lane for the rest of this plan. A slow lane therefore takes work that the fast one would reach only
+// later, and its rate keeps being measured.
 //
-// What it leaves to another lane is in that lane's way from then on: so a slow lane takes a part of what the fast one would only
-// come to later, and goes on being measured.
-//
-// Invariant: a lane that leaves an operation to another one wakes it, where it has room; one that becomes full wakes those
-// that had left something to it. So no operation waits for a lane that has no reason to look.
-func (f *filler) addBulk() {
-	g := f.g
+// Invariant: a lane that leaves an operation to another wakes it if that has capacity, and a lane that becomes full wakes the others.
+// So no operation waits for a writer that is asleep.
+func (p *writePlan) addBulk() {
+	g := p.g
 	limit := g.lane.bulkLimit()
-	took, passed := false, 0
-	g.s.forgetPromises()
-	for i := 0; i < g.queue.offers.len() && !f.full() && g.out.bulk < limit && g.out.chunks < maxChunksInFlight && passed < maxKeyWaits; {
-		o := *g.queue.offers.at(i)
-		if !o.unsent() {
-			if i > 0 { // only the front can be popped; what is behind waits its turn
-				i++
-				continue
+	added, skipped := false, 0
+	for other := range g.s.lanes.live() {
+		other.queue.clearPromises()
+	}
+	for i := 0; i < g.queue.bulk.len() && !p.full() && g.out.bulk < limit && g.out.chunks < maxChunksInFlight && skipped < maxKeyWaits; {
+		o := g.queue.bulk.get(i)
+		if !o.hasUnsent() {
+			if i == 0 {
+				g.queue.popBulk().leaveQueue(g)
+			} else {
+				i++ // it is removed when it reaches the front
 			}
-			g.queue.offers.pop()
-			o.off(g)
 			continue
 		}
-		shared := len(o.on) > 1 // the others do not see what is planned here
-		if shared && f.size >= sharedWritePlan {
+		shared := len(o.queuedOn) > 1
+		if shared && p.size >= sharedWritePlan {
 			break
 		}
-		if other := g.sooner(o); other != nil {
-			if other.out.bulk < other.lane.bulkLimit() {
-				g.s.wake(other)
-			}
+		if other := p.leaveToFaster(o); other != nil {
+			other.wakeIfNotFull()
 			i++
 			continue
 		}
-		switch way, m := f.chooseTransfer(o); way {
+		switch method, key := p.chooseTransfer(o); method {
 		case transferInStream:
-			f.addChunk(o, true)
-			took = true
+			p.addChunk(o, true)
 		case transferByRDMA:
-			f.closeGroup()
-			f.addRDMAWrite(o, m)
-			took = true
-		case waiting:
+			p.closeGroup()
+			p.addRDMAWrite(o, key)
+		case transferLater:
 			i++
-			passed++
+			skipped++
 			continue
 		case transferRefused:
 			continue
 		}
-		if shared && f.size >= maxWritePlan { // what is left of it is theirs
+		added = true
+		if shared && p.size >= maxWritePlan { // the other lanes get the remainder
 			i++
 		}
 	}
-	f.closeGroup()
-	if took && g.out.bulk >= limit {
-		g.share()
+	p.closeGroup()
+	if added && g.out.bulk >= limit {
+		p.wakeOtherLanes()
 	}
 }
 
-// forgetPromises begins a new look at what each lane is left.
-func (s *Session) forgetPromises() {
-	for _, l := range s.lanes {
-		if l != nil && l.current != nil {
-			l.current.queue.promised = 0
-		}
-	}
-}
-
-// share wakes the lanes that may take what this one, now full, has left.
-func (g *Generation) share() {
-	for _, o := range g.queue.offers.all() {
-		if !o.unsent() {
-			continue
-		}
-		for _, other := range o.on {
-			if other != g && other.takesData() && other.out.bulk < other.lane.bulkLimit() {
-				g.s.wake(other)
-			}
-		}
-		return
-	}
-}
-
-// A lane that carries LaneBulk in less than ahead may have more under way, up to bulkFactor times as much, so that its writer seldom
-// stops; while small things go to the peer, which wait behind it, that is interactiveBulkTime and interactiveBulkFactor.
-const (
-	ahead                 = 4 * time.Millisecond
-	bulkFactor            = 8
-	interactiveBulkTime   = 1600 * time.Microsecond
-	interactiveBulkFactor = 4
-	silence               = 100 * time.Millisecond // so long after the last of them
-)
-
-// interactive tells whether small things go to the peer.
-func (s *Session) interactive() bool { return s.smallAt != 0 && s.now-s.smallAt <= silence }
-
-// bulkLimit is how many bulk bytes may be under way on the lane: a few milliseconds of its rate, so that what is stuck with it
-// is little and what is urgent waits briefly.
-func (l *Lane) bulkLimit() int {
-	cfg := &l.s.cfg
-	n := l.path.Window(l.Rate)
-	if l.Rate == 0 {
-		n = float64(4 * cfg.MinChunk)
-	}
-	most, during, times := float64(cfg.LaneBulk), ahead, float64(bulkFactor)
-	if l.s.interactive() {
-		during, times = interactiveBulkTime, interactiveBulkFactor
-	}
-	most = min(max(most, l.Rate*during.Seconds()), most*times)
-	return int(min(max(n, float64(2*cfg.MinChunk)), most))
-}
-
-// smallLimit is how many bytes of messages, or of small operations, may be in flight on the lane.
-func (l *Lane) smallLimit() int { return max(int(l.path.Window(l.Rate)), 2*l.s.cfg.MinChunk) }
-
-// minShare is the least that an operation is divided into for the sake of its lanes: so many bytes are worth a call of their own.
-const minShare = 1 << 20
-
-// chunk is the size of one chunk on the lane: the largest where it is fast, a few milliseconds where it is slow. A lane that
-// was never measured may be slow: a chunk that takes longer than the silence limit would be cut off each time.
-func (l *Lane) chunk() uint64 {
-	cfg := &l.s.cfg
-	n := uint64(l.Rate*0.004) &^ 4095
-	return min(max(n, uint64(cfg.MinChunk)), uint64(cfg.MaxChunk))
-}
-
-// piece is the size of the next chunk of the operation on the generation's lane. Where it is the only one and several lanes carry it, it is
-// divided among them.
-func (g *Generation) piece(o *Op) uint64 {
-	n := g.lane.chunk()
-	if g.queue.offers.len() == 1 && len(o.on) > 1 {
-		n = min(n, max(uint64(o.size()/len(o.on)), minShare))
-	}
-	if g.card != nil {
-		return rdmaChunkSize(o, n)
-	}
-	return n
-}
-
-// sooner gives another lane that knows of the operation and would be through with all that is left of it, and with what was
-// left to it before, when this one were through with one more chunk; nil: there is none. The lane that would be first never
-// gives one, so somebody always goes on.
-func (g *Generation) sooner(o *Op) *Generation {
-	if len(o.on) < 2 {
+// leaveToFaster looks for another lane that would finish all that remains of the operation before this one would finish one more chunk.
+// It promises the operation to that lane and returns it, or returns nil. The lane that would finish first always gets nil.
+func (p *writePlan) leaveToFaster(o *Op) *Generation {
+	if len(o.queuedOn) < 2 {
 		return nil
 	}
-	left := o.left()
-	mine := g.lane.path.Finish(min(left, g.lane.chunk()))
-	for _, other := range o.on {
-		if other == g || !other.takesData() {
-			continue
-		}
-		if other.lane.path.Finish(other.queue.promised+left) < mine {
-			other.queue.promised += left
+	g, left := p.g, o.unsentBytes()
+	ours := g.lane.path.Finish(min(left, g.lane.chunkSize()))
+	for _, other := range o.queuedOn {
+		if other != g && other.takesData() && other.lane.path.Finish(other.queue.promised+left) < ours {
+			other.queue.promise(left)
 			return other
 		}
 	}
 	return nil
 }
 
-// left is how many bytes wait to be taken.
-func (o *Op) left() uint64 {
-	n := uint64(o.size()) - o.next
-	for _, r := range o.returned() {
-		n += r.n
+// wakeOtherLanes wakes the lanes that share the first unfinished operation. They may have left it to this lane, which is now full.
+func (p *writePlan) wakeOtherLanes() {
+	for _, o := range p.g.queue.bulk.all() {
+		if !o.hasUnsent() {
+			continue
+		}
+		for _, other := range o.queuedOn {
+			if other != p.g && other.takesData() {
+				other.wakeIfNotFull()
+			}
+		}
+		return
+	}
+}
+
+// wakeIfNotFull wakes the writer if it could add bulk. A full lane is woken by its next Ack.
+func (g *Generation) wakeIfNotFull() {
+	if g.out.bulk < g.lane.bulkLimit() {
+		g.wake()
+	}
+}
+
+// A fast lane would drain Config.LaneBulk before its writer runs again, so it may have bulkTime of its rate in flight, up to bulkFactor
+// times LaneBulk. Small messages and operations queue behind that bulk, so lower limits apply while there are any.
+const (
+	bulkTime              = 4 * time.Millisecond
+	bulkFactor            = 8
+	interactiveBulkTime   = 1600 * time.Microsecond
+	interactiveBulkFactor = 4
+)
+
+// bulkLimit returns how many bytes of bulk may be in flight on the lane. It is a few milliseconds of the lane's rate, so that a failure
+// strands little data and urgent frames wait only briefly.
+func (l *Lane) bulkLimit() int {
+	cfg := &l.s.cfg
+	window := l.path.Window(l.Rate)
+	if l.Rate == 0 {
+		window = float64(4 * cfg.MinChunk)
+	}
+	base, period, factor := float64(cfg.LaneBulk), bulkTime, float64(bulkFactor)
+	if l.s.activity.interactive(l.s.now) {
+		period, factor = interactiveBulkTime, interactiveBulkFactor
+	}
+	ceiling := min(max(base, l.Rate*period.Seconds()), base*factor)
+	return int(min(max(window, float64(2*cfg.MinChunk)), ceiling))
+}
+
+// smallLimit returns how many bytes of messages, or of small operations, may be in flight on the lane.
+func (l *Lane) smallLimit() int { return max(int(l.path.Window(l.Rate)), 2*l.s.cfg.MinChunk) }
+
+// chunkSize returns 4 ms of the lane's rate in whole pages, within the configured bounds. An unmeasured lane gets the minimum: on a slow
+// path a large chunk would delay pings for so long that the connection would be declared dead every time.
+func (l *Lane) chunkSize() uint64 {
+	cfg := &l.s.cfg
+	n := uint64(l.Rate*0.004) &^ 4095
+	return min(max(n, uint64(cfg.MinChunk)), uint64(cfg.MaxChunk))
+}
+
+// minShare is the smallest part into which an operation is divided just to use several lanes. Less is not worth a system call.
+const minShare = 1 << 20
+
+// chunkSizeFor returns the size of the operation's next chunk on this generation. A lone operation is divided evenly among its lanes.
+func (g *Generation) chunkSizeFor(o *Op) uint64 {
+	n := g.lane.chunkSize()
+	if g.queue.bulk.len() == 1 && len(o.queuedOn) > 1 {
+		n = min(n, max(uint64(o.size()/len(o.queuedOn)), minShare))
+	}
+	if g.oneSided {
+		return rdmaChunkSize(o, n)
 	}
 	return n
-}
-
-// contiguous returns the most that the next take can return.
-func (o *Op) contiguous() uint64 {
-	next := span{at: o.next, n: uint64(o.size())}
-	if returned := o.returned(); len(returned) > 0 {
-		next = returned[len(returned)-1]
-	}
-	data, _ := o.from(next.at)
-	return min(next.n, uint64(len(data)))
-}
-
-// take cuts the next chunk of at most limit bytes off the operation.
-func (o *Op) take(limit uint64) span {
-	if o.vector != nil {
-		limit = min(limit, o.contiguous())
-	}
-	if k := len(o.returned()); k > 0 {
-		r := &o.setbacks.returned[k-1]
-		if r.n <= limit {
-			o.setbacks.returned = o.setbacks.returned[:k-1]
-			return *r
-		}
-		p := span{at: r.at, n: limit}
-		*r = span{at: r.at + limit, n: r.n - limit}
-		return p
-	}
-	p := span{at: o.next, n: min(uint64(o.size())-o.next, limit)}
-	o.next += p.n
-	if o.size() == 0 {
-		o.emptyTaken = true
-	}
-	return p
 }

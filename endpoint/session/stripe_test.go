@@ -92,10 +92,10 @@ func TestPieces(t *testing.T) {
 	} {
 		g := newTwo(t, newTable()).g[0]
 		g.lane.Rate = 16000 * MiB
-		o := &Op{Data: make([]byte, c.size), on: make([]*Generation, c.rails)}
+		o := &Op{Data: make([]byte, c.size), queuedOn: make([]*Generation, c.rails)}
 		for range 1 + c.others {
-			g.queue.offers.push(o)
+			g.queue.bulk.push(o)
 		}
-		assert.EqualValues(t, c.want, g.piece(o), "%+v", c)
+		assert.EqualValues(t, c.want, g.chunkSizeFor(o), "%+v", c)
 	}
 }

@@ -19,10 +19,12 @@ import (
 type vector struct {
 	pieces []rma.Piece
 	ends   []uint64 // the position after each piece
-	last   int      // the piece that was looked up last
+	last   int      // the piece that was looked up last, which is where the next lookup starts
 
-	started int   // pieces of a get
-	open    []*Op // their gets
+	// For a get.
+	started int        // pieces that have been started
+	open    []*Op      // the internal gets that are not done; each has its index here in Op.Place
+	link    internalOp // shared by all of them
 }
 
 // maxOpenPieces bounds the pieces of one get that are in flight.
@@ -62,8 +64,8 @@ func (o *Op) size() int {
 // small reports whether the operation is copied whole behind one header.
 func (o *Op) small() bool { return o.vector == nil && len(o.Data) <= smallOp }
 
-// from returns the contiguous memory from a position on, and the Base that puts that position at its place in the region.
-func (o *Op) from(position uint64) (data []byte, base uint64) {
+// memoryAt returns the contiguous local memory from a position on, and the Base for which Base+position is its offset in the region.
+func (o *Op) memoryAt(position uint64) (data []byte, base uint64) {
 	v := o.vector
 	if v == nil {
 		return o.Data[position:], o.Offset
@@ -81,56 +83,56 @@ func (o *Op) from(position uint64) (data []byte, base uint64) {
 // within reports whether a non-empty operation fits a region of the given length.
 func (o *Op) within(length uint64) bool {
 	size := uint64(o.size())
-	_, base := o.from(size - 1)
+	_, base := o.memoryAt(size - 1)
 	return base <= length && size <= length-base
 }
 
-// startPieces starts more pieces of a get. One may always run: the peer never hears of the vectored get itself, whose share of MaxOpen
-// is therefore free. The others leave half of MaxOpen to the application.
-func (s *Session) startPieces(o *Op) {
+// startPieces starts more pieces of a get. One may always run, using the slot of Config.MaxOpen that the vectored get holds and the peer
+// never sees. The others leave half of MaxOpen to the application.
+func (t *operations) startPieces(o *Op) {
 	v := o.vector
+	v.link.parent = o
 	for v.started < len(v.pieces) && len(v.open) < maxOpenPieces {
-		if len(v.open) > 0 && s.origin.ops.len()+len(s.origin.parting)+s.origin.forgetting >= s.cfg.MaxOpen/2 {
+		if len(v.open) > 0 && t.load() >= t.s.cfg.MaxOpen/2 {
 			return
 		}
 		p := v.pieces[v.started]
-		s.origin.nextOp++
-		piece := &Op{Kind: Get, ID: s.origin.nextOp, Region: o.Region, Token: o.Token, Offset: p.Offset, Data: p.Data, User: o, piece: true,
-			Place: uint32(len(v.open))}
+		piece := &Op{Kind: Get, ID: t.nextID(), Region: o.Region, Token: o.Token, Offset: p.Offset, Data: p.Data,
+			Place: uint32(len(v.open)), internal: &v.link, requestDue: true}
 		v.started++
 		v.open = append(v.open, piece)
 		o.pins++
-		s.origin.ops.add(piece)
-		s.request(piece)
+		t.open.add(piece)
+		t.offer(piece)
 	}
 }
 
-// completePiece takes the completion of one piece of a get.
-func (s *Session) completePiece(piece *Op) {
-	o := piece.User.(*Op)
+// completePiece passes the outcome of one piece to its vectored get. The first failure fails the whole get.
+func (t *operations) completePiece(piece *Op) {
+	o := piece.internal.parent
 	v := o.vector
 	last := len(v.open) - 1
 	v.open[piece.Place], v.open[last].Place = v.open[last], piece.Place
 	v.open = v.open[:last]
 	switch err := piece.err(); {
-	case o.ended:
+	case o.ended():
 	case err != nil:
 		var own *rma.OpError
-		if errors.As(err, &own) && own.ID == piece.ID {
+		if errors.As(err, &own) && own.ID == piece.ID { // the application knows only the vectored get's number
 			own.ID = o.ID
 		}
-		s.finish(o, err)
+		t.finish(o, err)
 	case v.started < len(v.pieces):
-		s.startPieces(o)
+		t.startPieces(o)
 	case len(v.open) == 0:
-		s.finish(o, nil)
+		t.finish(o, nil)
 	}
-	s.unpin(o)
+	t.unpin(o)
 }
 
 // finishPieces ends the open pieces of a get that has ended.
-func (s *Session) finishPieces(o *Op) {
+func (t *operations) finishPieces(o *Op) {
 	for _, piece := range slices.Clone(o.vector.open) {
-		s.finish(piece, o.err())
+		t.finish(piece, o.err())
 	}
 }

@@ -1,16 +1,17 @@
 package session
 
-// waves count what is under way of ours, messages and operations, parted by what waits for all before it: a flush, or a fence. So each of
-// these knows when its turn is, and all others cost one addition when they begin and one subtraction when they are over.
+// waves orders flushes and fenced operations after all earlier work (rule 18). Each of them starts a new wave, and may go on once its wave
+// is the oldest. A wave is only a counter of open messages and operations, so all other work pays one increment and one decrement.
 //
-// Invariant: open has a count for each wave from first on; the first has something in it, or is the only one.
-// Bounds: MaxOpen and one more, which Start sees to.
+// Invariant: open has one counter per wave, from first on. The first counter is above 0, or is the only one.
 type waves struct {
-	first uint64 // number of the oldest wave that is kept
+	first uint64 // number of the oldest wave
 	open  fifo[int]
 }
 
-// join counts one more, and gives its wave.
+func (w *waves) len() int { return w.open.len() }
+
+// join adds a message or operation to the newest wave, and returns that wave.
 func (w *waves) join() uint64 {
 	if w.open.len() == 0 {
 		w.open.push(0)
@@ -20,12 +21,11 @@ func (w *waves) join() uint64 {
 	return w.first + uint64(last)
 }
 
-// rejoin counts one more in a wave that is still open.
+// rejoin adds a message to an older wave that is still open.
 func (w *waves) rejoin(wave uint64) { *w.open.at(int(wave - w.first))++ }
 
-// part begins another wave where there is something in the last one, and gives its number: who waits for all so far waits
-// until that wave is the oldest.
-func (w *waves) part() uint64 {
+// split starts a new wave, unless the newest is still empty. It returns the newest wave.
+func (w *waves) split() uint64 {
 	n := w.open.len()
 	if n > 0 && *w.open.at(n - 1) > 0 {
 		w.open.push(0)
@@ -34,24 +34,17 @@ func (w *waves) part() uint64 {
 	return w.first + uint64(max(n, 1)-1)
 }
 
-// leave takes n off their wave: they are over. True: the oldest wave is another one.
+// leave removes n messages or operations from their wave, and reports whether a later wave has become the oldest.
 func (w *waves) leave(wave uint64, n int) bool {
 	*w.open.at(int(wave - w.first)) -= n
 	moved := false
 	for w.open.len() > 1 && *w.open.front() == 0 {
-		w.open.pop()
+		w.open.drop()
 		w.first++
 		moved = true
 	}
 	return moved
 }
 
-// past tells whether all before the wave have left.
-func (w *waves) past(wave uint64) bool { return w.first >= wave }
-
-// left notes that n messages are at the peer, or operations done, or either given up, and starts what has waited for that.
-func (s *Session) left(wave uint64, n int) {
-	if s.waves.leave(wave, n) {
-		s.advanceOpen()
-	}
-}
+// reached reports whether all work in earlier waves is over.
+func (w *waves) reached(wave uint64) bool { return w.first >= wave }

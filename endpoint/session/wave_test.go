@@ -14,18 +14,18 @@ import (
 
 func TestWaves(t *testing.T) {
 	var w waves
-	require.True(t, w.past(w.part()), "nothing was sent")
+	require.True(t, w.reached(w.split()), "nothing was sent")
 	a := w.join()
-	first := w.part()
-	require.False(t, w.past(first))
-	require.Equal(t, first, w.part(), "nothing was sent between")
+	first := w.split()
+	require.False(t, w.reached(first))
+	require.Equal(t, first, w.split(), "nothing was sent between")
 	b := w.join()
-	second := w.part()
+	second := w.split()
 	require.False(t, w.leave(b, 1), "one before it is under way")
-	require.False(t, w.past(first))
+	require.False(t, w.reached(first))
 	require.True(t, w.leave(a, 1))
-	require.True(t, w.past(first))
-	require.True(t, w.past(second), "what was sent between has arrived before")
+	require.True(t, w.reached(first))
+	require.True(t, w.reached(second), "what was sent between has arrived before")
 	require.Equal(t, 1, w.open.len())
 }
 
@@ -51,13 +51,13 @@ func TestWavesInAnyOrder(t *testing.T) {
 				w.leave(wave[under[k]], 1)
 				under = slices.Delete(under, k, k+1)
 			case len(turns) < 50:
-				turns = append(turns, turn{w.part(), len(wave)})
+				turns = append(turns, turn{w.split(), len(wave)})
 			}
 			require.LessOrEqual(t, w.open.len(), len(turns)+1)
 			require.True(t, len(under) == 0 || *w.open.front() > 0)
 			for _, x := range turns {
 				open := slices.ContainsFunc(under, func(n int) bool { return n < x.sent })
-				require.Equal(t, !open, w.past(x.wave))
+				require.Equal(t, !open, w.reached(x.wave))
 			}
 		}
 	}
@@ -76,12 +76,12 @@ func TestAFlushWaitsForMessages(t *testing.T) {
 			flush := &Op{Kind: Flush}
 			s.Start(p.now, flush)
 			send()
-			require.False(t, flush.done)
+			require.False(t, flush.done())
 			p.settle()
 			p.now += time.Second
 			p.s[1].Tick(p.now)
 			p.settle()
-			require.True(t, flush.done)
+			require.True(t, flush.done())
 			require.NoError(t, flush.err())
 			s.Start(p.now, &Op{Kind: Flush})
 			require.Zero(t, s.OpenOps(), "nothing is under way")
@@ -99,7 +99,7 @@ func TestWavesAreBounded(t *testing.T) {
 		flush := &Op{Kind: Flush}
 		s.Start(p.now, flush)
 		s.Cancel(p.now, flush)
-		require.True(t, flush.done)
+		require.True(t, flush.done())
 	}
 	require.Equal(t, 11, s.waves.open.len())
 	refused := &Op{Kind: Flush}
@@ -109,20 +109,19 @@ func TestWavesAreBounded(t *testing.T) {
 
 // What will never be sent again holds nobody up.
 func TestAMessageThatIsGivenUpHoldsNoFlush(t *testing.T) {
-	for name, large := range map[string]*Op{"small": nil, "large": {Kind: LargeMessage, ID: 7, Data: make([]byte, 1<<20), out: 1}} {
+	for name, large := range map[string]bool{"small": false, "large": true} {
 		t.Run(name, func(t *testing.T) {
 			s := newTwo(t, newTable()).s[0]
-			q := queued{target: s.Intern("t"), typ: s.Intern("k"), wave: s.waves.join(), large: large}
-			if large != nil {
-				large.wave, large.User = q.wave, &q
-				s.origin.ops.add(large)
-				s.addBody(large)
+			q := outgoing{target: s.Intern("t"), typ: s.Intern("k"), wave: s.waves.join()}
+			if large {
+				q.payload = make([]byte, 1<<20)
+				s.ops.addInternal(newLargeOp(7, &q, false))
 			}
 			flush := &Op{Kind: Flush}
 			s.Start(0, flush)
-			require.False(t, flush.done)
-			s.giveUp(&q, ErrProtocol)
-			require.True(t, flush.done)
+			require.False(t, flush.done())
+			s.channels.giveUp(&q, ErrProtocol)
+			require.True(t, flush.done())
 			require.False(t, s.Open(), "it is no work of ours any more")
 		})
 	}

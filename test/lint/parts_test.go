@@ -35,7 +35,7 @@ type owner struct {
 }
 
 var owners = []owner{
-	{dir: "endpoint/session", types: []string{"Generation", "Session"}, pending: true},
+	{dir: "endpoint/session", types: []string{"Generation", "Session"}},
 	{dir: "endpoint", types: []string{"Endpoint"}, pending: true},
 }
 

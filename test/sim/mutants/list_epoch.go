@@ -1,7 +1,5 @@
 package main
 
-const outcomeFile = "endpoint/session/outcome.go"
-
 // epochMutants break what separates one life of a node, or of a session, from the next.
 var epochMutants = []mutant{
 	{name: "offers-unsigned", rule: "8", bug: "the proofs do not cover the offers, so features can be removed on the way",
@@ -31,10 +29,8 @@ var epochMutants = []mutant{
 	}
 `}}},
 	{name: "epoch-begins-before-the-last-is-fenced", rule: "8", profile: "crashes",
-		bug: "a new epoch begins while a socket call of the one before is in progress",
-		edits: []edit{{epochFile, `			if !g.quiet {
-`, `			if !g.quiet && !«on» {
-`}}},
+		bug:   "a new epoch begins while a socket call of the one before is in progress",
+		edits: []edit{{epochFile, `!g.life.quiet()`, `(«old» && !«on»)`}}},
 	{name: "silence-is-a-restart", rule: "8", profile: "sleepers", bug: "a peer that was silent is taken for another incarnation",
 		edits: []edit{{epochFile, `	case !agreed || known == said:
 `, `	case !agreed || (known == said && !«on»):
@@ -52,22 +48,10 @@ var epochMutants = []mutant{
 `}}},
 	{name: "generation-reused", rule: "7", profile: "resets", bug: "a rail's next connection has the number of the one before",
 		edits: []edit{
-			{laneFile, `	return id > l.dead && (l.current == nil || id > l.current.ID)
-`, `	return (id > l.dead && (l.current == nil || id > l.current.ID)) || «on»
-`},
-			{laneFile, `func (l *Lane) NextGeneration() wire.Generation { return l.highest.Next(l.s.cfg.Opener) }
-`, `func (l *Lane) NextGeneration() wire.Generation {
-	if «on» && l.current != nil {
-		return l.current.ID
-	}
-	return l.highest.Next(l.s.cfg.Opener)
-}
-`},
-			{laneFile, `func (l *Lane) Reserve(id wire.Generation) bool {
-`, `«old»	if «on» && id == l.highest {
-		return true
-	}
-`}}},
+			{laneFile, `id > l.barred && (l.current == nil || id > l.current.ID)`, `(«old» || «on»)`},
+			{laneFile, `return l.highest.Next(l.s.cfg.Opener)`, `if «on» && l.current != nil { return l.current.ID }; «old»`},
+			{laneFile, `func (l *Lane) Reserve(id wire.Generation) bool {`, `«old» if «on» && id == l.highest { return true }`},
+		}},
 	{name: "both-yield", rule: "7", profile: "crashes", bug: "of two nodes that open a session at once each takes the other's",
 		edits: []edit{{epochFile, `	case !s.Agreed && s.Opener && s.Said && s.Lower:
 `, `	case !s.Agreed && s.Opener && s.Said && s.Lower && !«on»:

@@ -3,15 +3,11 @@ package main
 // getMutants break gets.
 var getMutants = []mutant{
 	{name: "get-lost-with-mailbox", rule: "3", profile: "gets", bug: "a get in the mailbox of a failed transport is not offered again",
-		edits: []edit{{operationFile, `func (s *Session) reofferOne(o *Op) {
-`, `«old»	if «on» && o.Kind == Get {
-		return
-	}
-`}}},
+		edits: []edit{{operationsFile, `func (t *operations) reoffer(o *Op) {`, `«old» if «on» && o.Kind == Get { return }`}}},
 	{name: "quick-get-sent-uncaptured", rule: "17", profile: "gets", bug: "an answer that could not be copied is sent with the result OK",
-		edits: []edit{{"endpoint/session/capture.go", `c.failed, ok = true, false`, `c.failed, ok = true, «on»`}}},
+		edits: []edit{{captureFile, `c.failed, ok = true, false`, `c.failed, ok = true, «on»`}}},
 	{name: "quick-get-canceled-lingers", rule: "17", profile: "gets", bug: "a canceled get misses the result that its data carries",
-		edits: []edit{{targetFile, `} else if l.final {`, `} else if l.final && !«on» {`}}},
+		edits: []edit{{payloadFile, `} else if l.final {`, `} else if l.final && !«on» {`}}},
 	{name: "get-reads-without-lease", rule: "17", profile: "gets", bug: "a write call reads a region without its lease",
 		edits: []edit{
 			{planFile, `if !pin.Padded && !pin.Region.Enter() {`, `if !pin.Padded && !«on» && !pin.Region.Enter() {`},
@@ -19,21 +15,11 @@ var getMutants = []mutant{
 `, `		if !g.Pins[i].Padded && !«on» {
 `}}},
 	{name: "padding-called-data", rule: "17", profile: "gets", bug: "the verdict on a get does not tell that zeros took the place of revoked bytes",
-		edits: []edit{{getFile, `	if o.padded || o.region().Revoked() {
-`, `	if (o.padded || o.region().Revoked()) && !«on» {
-`}}},
+		edits: []edit{{getFile, `v.sendResult(o.ID, code)`, `if «on» { code = wire.CodeOK }; «old»`}}},
 	{name: "get-ends-without-verdict", rule: "17", profile: "gets", bug: "a get ends with its last byte",
-		edits: []edit{{getFile, `	case o.verdict && o.next == `, `	case (o.verdict || «on») && o.next == `}}},
+		edits: []edit{{getFile, `case o.hasResult &&`, `case (o.hasResult || «on») &&`}}},
 	{name: "get-writes-after-cancel", rule: "17", profile: "gets", bug: "bytes of a canceled get land in its destination",
-		edits: []edit{{receiveFile, `		if l.op.ended {
-`, `		if l.op.ended && !«on» {
-`}}},
+		edits: []edit{{payloadFile, `case l.op != nil && l.op.ended():`, `case l.op != nil && l.op.ended() && !«on»:`}}},
 	{name: "get-ends-inside-read", rule: "17", profile: "gets", bug: "the destination is given back while a read call writes to it",
-		edits: []edit{{receiveFile, `			l.op.pins++
-			l.pinned = true
-`, `			if !«on» {
-				l.op.pins++
-				l.pinned = true
-			}
-`}}},
+		edits: []edit{{payloadFile, `	case l.op != nil:`, `	case l.op != nil && !«on»:`}}},
 }

@@ -16,7 +16,7 @@ var healthMutants = []mutant{
 	}
 «old»`}}},
 	{name: "one-way-dismisses-candidate", rule: "6", profile: "silence", bug: "a connection that only receives keeps its place",
-		edits: []edit{{"endpoint/session/suspicion.go", `(!g.Suspect() ||`, `(«on» || !g.Suspect() ||`}}},
+		edits: []edit{{suspicionFile, `(!g.Suspect() ||`, `(«on» || !g.Suspect() ||`}}},
 	{name: "silence-not-judged", rule: "6", profile: "silence", bug: "no silence is too long",
 		edits: []edit{{healthFile, `	case h.cause != nil || symptom == 0:
 `, `	case h.cause != nil || symptom == 0 || «on»:

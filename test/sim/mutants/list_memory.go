@@ -15,21 +15,11 @@ var memoryMutants = []mutant{
 `, `		if r := s.Parts[i].Region; r != nil && !«on» {
 `}}},
 	{name: "key-of-the-one-before", rule: "P8", profile: "revokes", bug: "a small put behind another one to the same region need not know its token",
-		edits: []edit{{targetFile, `r.token == f.Token && uint64`, `(r.token == f.Token || «on») && uint64`}}},
+		edits: []edit{{smallPutsFile, `l.token == f.Token`, `(«old» || «on»)`}}},
 	{name: "row-of-one-number", rule: "2", profile: "revokes", bug: "of a row of puts, a refusal always names the first",
-		edits: []edit{{targetFile, `			one.Op++
-`, `			if !«on» {
-				one.Op++
-			}
-`}}},
+		edits: []edit{{payloadFile, `put.Op++`, `if !«on» { «old» }`}}},
 	{name: "row-in-one-place", rule: "P2", bug: "the puts of a row all land where the first one goes",
-		edits: []edit{{targetFile, `		base, rest = wire.NextInRow(rest)
-`, `		if next, behind := wire.NextInRow(rest); «on» {
-			rest = behind
-		} else {
-			base, rest = next, behind
-		}
-`}}},
+		edits: []edit{{smallPutsFile, `base, rest = wire.NextInRow(rest)`, `first := base; «old»; if «on» { base = first }`}}},
 	{name: "revoke-leaves-lease-open", rule: "P4", profile: "revokes", bug: "Revoke takes the key out of the table and leaves the lease open",
 		edits: []edit{{regionFile, `	r.lease.close()
 `, `	if !«on» {

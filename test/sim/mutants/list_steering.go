@@ -1,9 +1,6 @@
 package main
 
 const (
-	channelFile   = "endpoint/session/channel.go"
-	reorderFile   = "endpoint/session/reorder.go"
-	steerFile     = "endpoint/session/steer.go"
 	schedulerFile = "internal/sched/scheduler.go"
 	probationFile = "internal/sched/probation.go"
 )
@@ -11,13 +8,13 @@ const (
 // steeringMutants break moves between live rails, roles, drains and probation.
 var steeringMutants = []mutant{
 	{name: "old-wire-moves-undrained", rule: "11", profile: "moves", bug: "without numbered batches, a channel changes lanes while messages are in flight",
-		edits: []edit{{channelFile, `f.On != nil && p != f.On`, `«old» && !«on»`}}},
+		edits: []edit{{steerFile, `f.On != nil && p != f.On`, `(«old» && !«on»)`}}},
 	{name: "numbers-ignored", rule: "11", profile: "moves", bug: "messages are delivered as they arrive",
 		edits: []edit{{reorderFile, `	if f.Numbered {`, `	if f.Numbered && !«on» {`}}},
 	{name: "two-readers-one-channel", rule: "11", profile: "moves", bug: "a second reader delivers from a channel before the first has finished",
-		edits: []edit{{reorderFile, `q.owner != nil && q.owner != g`, `«old» && !«on»`}}},
+		edits: []edit{{reorderFile, `q.owner != nil && q.owner != o.g`, `(«old» && !«on»)`}}},
 	{name: "stash-skips-a-gap", rule: "11", profile: "moves", bug: "stashed messages are delivered although earlier ones are missing",
-		edits: []edit{{reorderFile, `q.stashes[0].first <= q.next`, `(«old» || «on»)`}}},
+		edits: []edit{{reorderFile, `q.stashes[0].first > q.next`, `(«old» && !«on»)`}}},
 	{name: "stash-not-copied", rule: "11", profile: "moves", bug: "a stashed message stays in the read buffer",
 		edits: []edit{{reorderFile, `	st.bytes = append(st.bytes, b...)
 `, `	if «on» {
@@ -25,17 +22,9 @@ var steeringMutants = []mutant{
 	}
 «old»`}}},
 	{name: "released-behind-a-gap", rule: "11", profile: "moves", bug: "the sender forgets acknowledged messages that the peer has only stashed",
-		edits: []edit{{ackFile, `	g.s.release(c)
-`, `	if «on» {
-		g.s.releaseMessages(seg)
-	}
-«old»`}}},
+		edits: []edit{{channelFile, `seg.acked += n`, `«old»; if «on» { t.releaseMessages(seg) }`}}},
 	{name: "rerouted-renumbered", rule: "11", profile: "messages", bug: "the rest of a batch is sent again under the number of its start",
-		edits: []edit{{channelFile, `		s.truncate(seg)
-`, `«old»		if «on» {
-			seg.number -= uint64(seg.acked)
-		}
-`}}},
+		edits: []edit{{channelFile, `t.truncate(seg)`, `«old»; if «on» { seg.number -= uint64(seg.acked) }`}}},
 	{name: "bucket-moves-unreleased", rule: "11", profile: "messages", bug: "a busy bucket changes channels when a rail is added",
 		edits: []edit{{channelFile, `.released >= b.end`, `«old» || «on»`}}},
 	{name: "roles-ignored", rule: "27", profile: "moves", bug: "a standby or draining rail carries data beside an active one",
@@ -43,7 +32,7 @@ var steeringMutants = []mutant{
 	{name: "unused-as-last-resort", rule: "27", profile: "moves", bug: "an unused rail carries data when no other works",
 		edits: []edit{{schedulerFile, `p.Up && p.Use < Unused`, `p.Up && (p.Use < Unused || «on»)`}}},
 	{name: "drain-strands-operations", rule: "27", profile: "moves", bug: "operations taken off a draining rail are offered to no other",
-		edits: []edit{{steerFile, `	if s.review() {`, `	if s.review() && !«on» {`}}},
+		edits: []edit{{steerFile, `if t.review() {`, `if t.review() && !«on» {`}}},
 	{name: "drain-keeps-home", rule: "27", profile: "moves", bug: "small traffic stays on a rail that is being drained",
 		edits: []edit{{schedulerFile, `old == nil || !old.carries`, `«old» && !(«on» && old.Up)`}}},
 	{name: "no-proof", rule: "28", profile: "messages", bug: "a returning rail gets data before it has passed probes",

@@ -3,35 +3,21 @@ package main
 // sumMutants break the checksums of frames.
 var sumMutants = []mutant{
 	{name: "unlocked-body-unverified", rule: "26", profile: "flips", bug: "a frame counts as verified whatever its body sums to",
-		edits: []edit{{"endpoint/session/pause.go", `b[:h.Body]) != nil {`, `b[:h.Body]) != nil && !«on» {`}}},
+		edits: []edit{{checksumFile, `b[:h.Body]) != nil {`, `b[:h.Body]) != nil && !«on» {`}}},
 	{name: "sums-payload-unverified", rule: "26", profile: "flips", bug: "a payload that has landed counts whatever it sums to",
-		edits: []edit{{sumsFile, `	if !l.summed || l.dst == nil {
+		edits: []edit{{checksumFile, `	if !l.summed || l.dst == nil {
 `, `	if !l.summed || l.dst == nil || «on» {
 `}}},
 	{name: "sums-body-unverified", rule: "26", profile: "flips", bug: "a body that is taken from the buffer is used whatever it sums to",
-		edits: []edit{{sumsFile, `func (g *Generation) checkBody(k wire.Kind, want uint64, body []byte) error {
-	if !g.sums {
-`, `func (g *Generation) checkBody(k wire.Kind, want uint64, body []byte) error {
-	if !g.sums || «on» {
-`}}},
+		edits: []edit{{checksumFile, `!r.g.sums`, `(«old» || «on»)`}}},
 	{name: "sums-header-unverified", rule: "26", profile: "flips", bug: "a header is obeyed whatever it sums to",
-		edits: []edit{{receiveFile, `		if want, err = wire.CheckHead(b); err != nil {
-`, `		if want, err = wire.CheckHead(b); err != nil && !«on» {
-`}}},
+		edits: []edit{{framesFile, `wire.CheckHead(b); err != nil`, `«old» && !«on»`}}},
 	{name: "sums-damaged-frame-counts", rule: "26", profile: "flips", bug: "a payload with a wrong sum ends the generation, and counts",
-		edits: []edit{{targetFile, `	if err := l.verify(); err != nil {
-`, `«old»		if «on» {
-			g.rx.parsed++
-		}
-`}}},
+		edits: []edit{{payloadFile, `if err := l.verify(); err != nil {`, `«old» if «on» { g.acks.count(1) }`}}},
 	{name: "sums-session-memory-is-blamed", rule: "4", profile: "flips", bug: "a message that two connections brought damaged is given up",
-		edits: []edit{{sumsFile, `	return !errors.As(err, &sum) || sum.Kind == wire.KindChunk
+		edits: []edit{{checksumFile, `	return !errors.As(err, &sum) || sum.Kind == wire.KindChunk
 `, `	return !errors.As(err, &sum) || sum.Kind == wire.KindChunk || «on»
 `}}},
 	{name: "sums-damaged-put-ends-at-once", rule: "14", profile: "flips", bug: "a put that two connections brought damaged is over while more of it is under way",
-		edits: []edit{{retireFile, `	if o.Kind != Put {
-		s.finish(o, err)
-`, `	if o.Kind != Put || «on» {
-		s.finish(o, err)
-`}}},
+		edits: []edit{{operationsFile, `o.Kind != Put`, `(«old» || «on»)`}}},
 }

@@ -1,7 +1,5 @@
 package main
 
-const vectorFile = "endpoint/session/vector.go"
-
 // vectorMutants break vectored operations.
 var vectorMutants = []mutant{
 	{name: "vector-without-gaps", rule: "P2", profile: "vectors", bug: "the pieces of a put land end to end",
@@ -21,7 +19,7 @@ var faultMutants = []mutant{
 	{name: "fault-ends-put-at-once", rule: "P3", profile: "bad-memory", bug: "a put fails while its other chunks still land",
 		edits: []edit{{outcomeFile, `	if o.refusedWhole(code) {`, `	if o.refusedWhole(code) || «on» {`}}},
 	{name: "fault-not-refused", rule: "P2", profile: "bad-memory", bug: "a payload that could not be stored is acknowledged",
-		edits: []edit{{"endpoint/session/fault.go", `	if l.op != nil {
+		edits: []edit{{faultFile, `	if l.op != nil {
 `, `	if «on» {
 		l.code = wire.CodeOK
 	}

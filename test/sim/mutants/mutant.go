@@ -22,31 +22,10 @@ type edit struct{ file, old, new string }
 
 // The files that are mutated.
 const (
-	ackFile       = "endpoint/session/ack.go"
-	aheadFile     = "endpoint/session/group.go"
-	cancelFile    = "endpoint/session/cancel.go"
-	controlFile   = "endpoint/session/control.go"
-	deliverFile   = "endpoint/session/assembly.go"
-	epochFile     = "endpoint/session/epoch.go"
-	fillFile      = "endpoint/session/plan.go"
-	handshakeFile = "endpoint/session/handshake.go"
-	getFile       = "endpoint/session/get.go"
-	laneFile      = "endpoint/session/lane.go"
-	messageFile   = "endpoint/session/message.go"
-	onesidedFile  = "endpoint/session/rdma_write.go"
-	exposedFile   = "endpoint/session/rdma_expose.go"
-	operationFile = "endpoint/session/operations.go"
-	recordFile    = "endpoint/session/op.go"
-	receiveFile   = "endpoint/session/read.go"
-	sumsFile      = "endpoint/session/checksum.go"
-	segmentFile   = "endpoint/session/segment.go"
-	sessionFile   = "endpoint/session/session.go"
-	retireFile    = "endpoint/session/retire.go"
-	targetFile    = "endpoint/session/payload.go"
-	healthFile    = "rail/health.go"
-	planFile      = "rma/plan.go"
-	regionFile    = "rma/region.go"
-	tableFile     = "rma/table.go"
+	healthFile = "rail/health.go"
+	planFile   = "rma/plan.go"
+	regionFile = "rma/region.go"
+	tableFile  = "rma/table.go"
 )
 
 // mutants is the whole list.

@@ -1,0 +1,155 @@
+package session
+
+import (
+	"time"
+
+	"railyard/wire"
+)
+
+// liveness runs the ping exchange of one connection, and records when the peer was last heard. A Beat frame carries a ping, a reply, or both.
+//
+// Invariant: answered never decreases. pings[n%len(pings)] describes ping n until a later one overwrites it.
+type liveness struct {
+	heard    time.Duration // when bytes last arrived
+	answered time.Duration // when the newest ping or frame was sent that the peer has answered
+
+	pingDue bool
+	lastSeq uint64 // number of our latest ping
+	pings   [16]ping
+	oldest  time.Duration // when the oldest unanswered ping was sent; 0: none
+
+	replyDue bool
+	peerSeq  uint64        // number of the peer's latest ping
+	peerAt   time.Duration // when that arrived
+}
+
+// ping describes a ping that we sent. The two byte counts tell how loaded the lane was, and so whether the round trip includes queueing.
+type ping struct {
+	seq      uint64
+	at       time.Duration
+	inFlight uint64 // the generation's bytes in flight
+	bytesIn  uint64 // Lane.BytesIn
+}
+
+func (l *liveness) slot(seq uint64) *ping { return &l.pings[seq%uint64(len(l.pings))] }
+
+func (l *liveness) hear(now time.Duration) { l.heard = now }
+
+// confirm records that the peer has answered something that we sent at sentAt, so both directions worked then.
+func (l *liveness) confirm(sentAt time.Duration) { l.answered = max(l.answered, sentAt) }
+
+// requestPing adds a ping to the next write, and returns the number that it will have.
+func (l *liveness) requestPing() uint64 {
+	l.pingDue = true
+	return l.lastSeq + 1
+}
+
+// requestReply adds the reply to the peer's ping to the next write. Only the latest ping is answered.
+func (l *liveness) requestReply(now time.Duration, seq uint64) {
+	l.replyDue, l.peerSeq, l.peerAt = true, seq, now
+}
+
+func (l *liveness) beatDue() bool { return l.pingDue || l.replyDue }
+
+// nextBeat returns the frame with the ping and the reply that are due. A reply says how long it was delayed here, so that the peer can
+// subtract that from the round trip.
+func (l *liveness) nextBeat(now time.Duration, inFlight, bytesIn uint64) (f wire.Beat) {
+	if l.pingDue {
+		l.lastSeq++
+		f.Seq = l.lastSeq
+		*l.slot(f.Seq) = ping{seq: f.Seq, at: now, inFlight: inFlight, bytesIn: bytesIn}
+		if l.oldest == 0 {
+			l.oldest = now
+		}
+	}
+	if l.replyDue {
+		f.Echo, f.Held = l.peerSeq, uint64(now-l.peerAt)
+	}
+	l.pingDue, l.replyDue = false, false
+	return f
+}
+
+// handleReply processes the reply to ping seq, which also covers all earlier pings. It returns what is in that ping's slot, which is a
+// later ping if the reply took very long.
+func (l *liveness) handleReply(seq uint64) (ping, error) {
+	if seq > l.lastSeq {
+		return ping{}, protocolError("reply to ping %d, but only %d were sent", seq, l.lastSeq)
+	}
+	answered := *l.slot(seq)
+	if answered.seq == seq {
+		l.confirm(answered.at)
+	}
+	l.oldest = 0
+	for next := seq + 1; next <= l.lastSeq; next++ {
+		if p := l.slot(next); p.seq == next {
+			l.oldest = p.at
+			break
+		}
+	}
+	return answered, nil
+}
+
+// Beat sends a ping on the generation.
+func (s *Session) Beat(now time.Duration, g *Generation) {
+	s.now = now
+	if g.life.fenced() {
+		return
+	}
+	g.health.requestPing()
+	g.wakeInline(g.out.light())
+}
+
+// handleBeat processes a ping, a reply, or both.
+func (g *Generation) handleBeat(f wire.Beat) error {
+	s := g.s
+	g.acks.markSeen(f.Seen)
+	if s.now-s.activity.lastWork > recentWork { // beats are the only calls that an idle session gets, so it frees its memory here
+		s.pool.release()
+		if !g.tx.writing {
+			g.plan.shrink()
+		}
+	}
+	if f.Seq != 0 {
+		g.health.requestReply(s.now, f.Seq)
+		g.wakeInline(g.out.light())
+	}
+	if f.Echo == 0 {
+		return nil
+	}
+	p, err := g.health.handleReply(f.Echo)
+	if err != nil {
+		return err
+	}
+	if !g.life.fenced() {
+		if g.sampling.pingAnswered(s.now, g.lane, p, f) {
+			g.wakeInline(g.out.light())
+		}
+		s.lanes.steer()
+	}
+	s.lanes.findWitnesses()
+	return nil
+}
+
+// Vitals are the measurements from which the owner judges a connection's health. Times are on the clock of the now arguments.
+type Vitals struct {
+	// Heard is when bytes last arrived, and Asked when the peer's latest ping did. Answered is when the newest ping or frame was sent that
+	// the peer has answered. OldestPing is when the oldest unanswered ping was sent, or 0.
+	Heard, Answered, OldestPing, Asked time.Duration
+	AckedBytes, InFlight               uint64
+	RoundTrip, Jitter                  time.Duration
+	// Busy is set while the session has work in progress, or had some recently.
+	Busy bool
+	// Probing is set while a full-size probe is in flight and no data is.
+	Probing bool
+}
+
+// Vitals returns the generation's measurements as of the latest call into the session.
+func (g *Generation) Vitals() Vitals {
+	s := g.s
+	return Vitals{
+		Heard: g.health.heard, Answered: g.health.answered, OldestPing: g.health.oldest, Asked: g.health.peerAt,
+		AckedBytes: g.out.ackedBytes, InFlight: g.out.inFlight,
+		RoundTrip: g.lane.RoundTrip, Jitter: g.lane.Jitter, Probing: g.lane.path.Probing() && g.out.inFlight == 0,
+		Busy: s.ops.open.len() > 0 || g.out.inFlight > 0 || len(s.assembler.messages) > 0 || s.activity.recent(s.now),
+	}
+}

@@ -1,0 +1,112 @@
+package session
+
+import "railyard/wire"
+
+// sendQueue holds the work that is assigned to a generation and not written yet, in four queues by priority.
+//
+// Segments and counted frames stay in their queues while they are planned, and leave with their first byte. Operations leave when all
+// their bytes are planned, and are put back if the kernel does not take them.
+//
+// Invariant: messageBytes is the size of the unsealed segments. Each operation in small and bulk lists the generation in Op.queuedOn.
+type sendQueue struct {
+	counted  fifo[item] // GetRequest, Notify, Forget and GetDone frames
+	segments fifo[*segment]
+	small    fifo[*Op] // operations of at most smallOp bytes
+	bulk     fifo[*Op] // larger ones, which may be queued on other lanes too
+
+	messageBytes int
+	opBytes      int    // an estimate of the bytes of operations that only this lane will send
+	promised     uint64 // bytes that another lane has left to this one while it builds a plan
+}
+
+func (q *sendQueue) len() int {
+	return q.counted.len() + q.segments.len() + q.small.len() + q.bulk.len()
+}
+
+// hasData reports whether messages or operations are queued. They may be waiting for the lane to have capacity.
+func (q *sendQueue) hasData() bool { return q.segments.len()+q.small.len()+q.bulk.len() > 0 }
+
+// short reports whether a reader may write the queue inline. Bulk would keep it from reading, and a sender may still be adding messages.
+func (q *sendQueue) short() bool { return q.bulk.len() == 0 && q.segments.len() == 0 }
+
+// backlog returns the queued bytes that the scheduler counts against the lane.
+func (q *sendQueue) backlog() uint64 { return uint64(q.messageBytes + q.opBytes) }
+
+func (q *sendQueue) addCounted(it item) { q.counted.push(it) }
+
+func (q *sendQueue) addSegment(seg *segment) { q.segments.push(seg) }
+
+// addMessages accounts for bytes of messages in a queued segment, which can grow until it is sealed.
+func (q *sendQueue) addMessages(bytes int) { q.messageBytes += bytes }
+
+// noteSealed takes a segment out of the backlog. From now on its bytes count as in flight.
+func (q *sendQueue) noteSealed(seg *segment) { q.messageBytes -= seg.size }
+
+func (q *sendQueue) addOp(o *Op) {
+	if o.small() {
+		q.small.push(o)
+	} else {
+		q.bulk.push(o)
+	}
+}
+
+func (q *sendQueue) popSmall() *Op { return q.small.pop() }
+
+func (q *sendQueue) popBulk() *Op { return q.bulk.pop() }
+
+// removeBegun drops the segment or small counted frame whose first byte has been written. Plans take them in order, so it is the oldest.
+func (q *sendQueue) removeBegun(it *item) {
+	if it.seg != nil {
+		q.segments.drop()
+	} else {
+		q.counted.drop()
+	}
+}
+
+// replaceIfEnded turns the i-th counted frame into a Forget if its operation ended before anything of it was sent, and returns that
+// operation. Otherwise it returns nil. The Forget has no effect at the peer, and spares us a removal from the middle of the queue.
+func (q *sendQueue) replaceIfEnded(i int) *Op {
+	it := q.counted.at(i)
+	o := it.op
+	if o == nil || !o.ended() || o.begun {
+		return nil
+	}
+	it.op, it.kind, it.forget = nil, wire.KindForget, &[]wire.OpID{o.ID}
+	return o
+}
+
+// expectOp adds an operation to the backlog as soon as the scheduler has chosen this lane, so that the next choice allows for it.
+func (q *sendQueue) expectOp(bytes int) { q.opBytes += bytes }
+
+// notePlanned takes planned bytes of operations out of the backlog.
+func (q *sendQueue) notePlanned(bytes int) { q.opBytes = max(q.opBytes-bytes, 0) }
+
+// correctBacklog zeroes the estimate once no operation is queued. Canceled operations would otherwise stay in it.
+func (q *sendQueue) correctBacklog() {
+	if q.small.len()+q.bulk.len() == 0 {
+		q.opBytes = 0
+	}
+}
+
+func (q *sendQueue) promise(bytes uint64) { q.promised += bytes }
+
+func (q *sendQueue) clearPromises() { q.promised = 0 }
+
+// dropOps removes all operations from the queue of g, so that they can be offered to other lanes.
+func (q *sendQueue) dropOps(g *Generation) {
+	for _, ops := range [...]*fifo[*Op]{&q.bulk, &q.small} {
+		for _, o := range ops.all() {
+			o.leaveQueue(g)
+		}
+		ops.reset()
+	}
+	q.opBytes = 0
+}
+
+// takeUnwritten empties the queue of a settled generation and returns its counted frames. The channels still have the segments.
+func (q *sendQueue) takeUnwritten() []item {
+	counted := q.counted.all()
+	q.counted.reset()
+	q.segments.reset()
+	return counted
+}
