@@ -22,7 +22,9 @@ const (
 	restartNode
 )
 
-var actionNames = [...]string{cutRail: "cut", healRail: "heal", pauseNode: "pause", resumeNode: "resume", killNode: "kill", restartNode: "start"}
+var actionNames = [...]string{
+	cutRail: "cut", healRail: "heal", pauseNode: "pause", resumeNode: "resume", killNode: "kill", restartNode: "start",
+}
 
 func (d actionKind) String() string { return actionNames[d] }
 

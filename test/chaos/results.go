@@ -74,8 +74,8 @@ func (r *results) addFinished(name string, ends [2]namedReport) {
 	}
 	for _, e := range ends {
 		if e.Ended+e.Terminated > 0 {
-			r.fail("%s: at %s the endpoint ended %d times and the watcher was notified %d times although no node was killed", name, e.who, e.Ended,
-				e.Terminated)
+			r.fail("%s: at %s the endpoint ended %d times and the watcher was notified %d times although no node was killed",
+				name, e.who, e.Ended, e.Terminated)
 		}
 		r.addNotes(name, e.Report.Notes)
 	}

@@ -54,7 +54,7 @@ const firstPort = 7400
 // After every silentRestart-th kill, the restarted node does not contact its peers.
 const silentRestart = 4
 
-// // settleWait bounds the time that a workload takes to finish once all faults are healed.
+// settleWait bounds the time that a workload takes to finish once all faults are healed.
 const settleWait = patience
 
 // replyWait bounds each command. It is longer than the waits inside a node.
@@ -120,8 +120,8 @@ func (r *runner) run(ctx context.Context) (err error) {
 // launch starts a node's process. It retries, because a fault may have removed the NICs' addresses.
 func (r *runner) launch(ctx context.Context, n *nodeSlot) error {
 	side := lab.Side(n.number % 2)
-	config := nodeConfig{Name: n.name, Secret: r.secret, Seed: r.seed*1000 + uint64(n.number), Rails: r.network.listen(side, firstPort+n.number),
-		PutRate: r.rate / float64(2*len(pairsOf(r.options.nodes)))}
+	config := nodeConfig{Name: n.name, Secret: r.secret, Seed: r.seed*1000 + uint64(n.number),
+		Rails: r.network.listen(side, firstPort+n.number), PutRate: r.rate / float64(2*len(pairsOf(r.options.nodes)))}
 	for limit := time.Now().Add(patience); ; {
 		attempt, cancel := context.WithTimeout(ctx, replyWait)
 		p, err := nodeproc.Start(attempt, config, r.network.place(side))
@@ -303,6 +303,7 @@ func (r *runner) settle(ctx context.Context) error {
 			return err
 		}
 	}
+	r.results.RailFailures = 0
 	for _, n := range r.nodes {
 		a, err := call(ctx, n, measureCommand, nodeproc.None{})
 		if err != nil {
@@ -311,6 +312,7 @@ func (r *runner) settle(ctx context.Context) error {
 		r.results.Health[n.name] = append(r.results.Health[n.name], a.Usage)
 		r.logf("%s: %d MiB of heap, %d MiB resident, %d descriptors, %d goroutines, %d rail failures", n.name, a.Usage.Heap>>20,
 			a.Usage.Resident>>20, a.Usage.Descriptors, a.Usage.Goroutines, a.RailFailures)
+		r.results.RailFailures += a.RailFailures
 		r.results.Strays += a.Strays - n.strays
 		n.strays = a.Strays
 		if a.MissedEvents > 0 {
