@@ -1,8 +1,8 @@
 package compat
 
 import (
+	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -15,8 +15,8 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// breaks lists what the first release has and tr lacks.
-func breaks(t *testing.T, tr *tree) []string {
+// breaks lists what a release has and tr lacks.
+func breaks(t *testing.T, released, tr *tree) []string {
 	var found []string
 	for _, change := range apidiff.ModuleChanges(exports(t, released), exports(t, tr)).Changes {
 		if !change.Compatible {
@@ -30,12 +30,14 @@ func breaks(t *testing.T, tr *tree) []string {
 }
 
 func TestNothingReleasedIsGone(t *testing.T) {
-	t.Parallel()
-	for _, gone := range breaks(t, current) {
-		t.Errorf("incompatible with %s: %s", firstRelease, gone)
-	}
+	forEachRelease(t, func(t *testing.T, release *tree) {
+		for _, gone := range breaks(t, release, current) {
+			t.Errorf("incompatible with %s: %s", release.name, gone)
+		}
+	})
 }
 
+// TestGuardsNoticeBreaks removes one name of each kind from v0.2.0, and compares the result with each release up to that one.
 func TestGuardsNoticeBreaks(t *testing.T) {
 	t.Parallel()
 	edits := []struct{ dir, pattern, with, want string }{
@@ -48,18 +50,18 @@ func TestGuardsNoticeBreaks(t *testing.T) {
 		{"admin", `"GET /api/stream"`, `"GET /api/events"`, "route GET /api/stream"},
 		{"wire", `KindForget: +\{.*`, "", "frame 8 Forget"},
 	}
-	broken := copyOfCurrent(t)
+	var script strings.Builder
 	for _, e := range edits {
-		files, err := filepath.Glob(filepath.Join(broken.dir, e.dir, "*.go"))
-		require.NoError(t, err)
-		for _, file := range files {
-			require.NoError(t, os.WriteFile(file, []byte(regexp.MustCompile(e.pattern).ReplaceAllString(readFile(t, file), e.with)), 0o600))
-		}
+		fmt.Fprintf(&script, "sed -Ei 's#%s#%s#g' %s/*.go\n", e.pattern, e.with, e.dir)
 	}
-	found := breaks(t, broken)
-	t.Log("\n" + strings.Join(found, "\n"))
-	for _, e := range edits {
-		assert.Contains(t, found, e.want)
+	broken, err := export("a broken v0.2.0", releases[1].commit, script.String())
+	require.NoError(t, err)
+	for _, release := range releases[:2] {
+		found := breaks(t, release, broken)
+		t.Logf("%s:\n%s", release.name, strings.Join(found, "\n"))
+		for _, e := range edits {
+			assert.Contains(t, found, e.want, release.name)
+		}
 	}
 }
 

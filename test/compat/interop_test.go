@@ -46,12 +46,13 @@ func await(p *process, before counts, names ...string) {
 }
 
 func TestOldAgainstNew(t *testing.T) {
-	t.Parallel()
-	for name, trees := range map[string][2]*tree{"old dials": {released, current}, "new dials": {current, released}} {
-		for _, checksums := range []bool{false, true} {
-			t.Run(fmt.Sprintf("%s, checksums %t", name, checksums), func(t *testing.T) { interoperate(t, trees[0], trees[1], checksums) })
+	forEachRelease(t, func(t *testing.T, release *tree) {
+		for name, trees := range map[string][2]*tree{"old dials": {release, current}, "new dials": {current, release}} {
+			for _, checksums := range []bool{false, true} {
+				t.Run(fmt.Sprintf("%s, checksums %t", name, checksums), func(t *testing.T) { interoperate(t, trees[0], trees[1], checksums) })
+			}
 		}
-	}
+	})
 }
 
 func interoperate(t *testing.T, dialing, accepting *tree, checksums bool) {
@@ -65,7 +66,7 @@ func interoperate(t *testing.T, dialing, accepting *tree, checksums bool) {
 		t.Cleanup(func() { require.NoError(t, proxy.Close()) })
 		_, port, err := net.SplitHostPort(proxy.Addr())
 		require.NoError(t, err)
-		behind := "127.77.31.1:" + port
+		behind := "127.77.33.1:" + port
 		proxy.SetTarget(behind)
 		proxies, args = append(proxies, proxy), append(args, behind+"="+proxy.Addr())
 	}

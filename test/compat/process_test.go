@@ -5,7 +5,9 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -16,6 +18,8 @@ type process struct {
 	t   *testing.T
 	in  io.Writer
 	out *bufio.Scanner
+	// interrupt stops the process with SIGINT, and returns its standard error.
+	interrupt func() string
 }
 
 func start(t *testing.T, dir string, args ...string) *process {
@@ -30,12 +34,17 @@ func start(t *testing.T, dir string, args ...string) *process {
 	out, err := cmd.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, cmd.Start())
+	wait := sync.OnceValue(cmd.Wait)
 	t.Cleanup(func() {
-		if err := cmd.Wait(); t.Failed() {
+		if err := wait(); t.Failed() {
 			t.Logf("%s: %v\n%s", args[0], err, &log)
 		}
 	})
-	return &process{t, in, bufio.NewScanner(out)}
+	return &process{t, in, bufio.NewScanner(out), func() string {
+		require.NoError(t, cmd.Process.Signal(os.Interrupt))
+		require.NoError(t, wait())
+		return log.String()
+	}}
 }
 
 func (p *process) ask(line string) string {

@@ -35,10 +35,13 @@ var fixtureContents = []string{"read -P 0xa1 0 8k", "read -P 0xb2 8k 8k", "read 
 
 func TestReplicatorOpensVersion1(t *testing.T) {
 	t.Parallel()
-	var old, now map[string]bool
-	t.Run("released", func(t *testing.T) { old = serveFixture(t, released, version1) })
-	t.Run("current", func(t *testing.T) { now = serveFixture(t, current, version1) })
-	require.Empty(t, missing(t, old, now), "metric types and labels that running nodes no longer export")
+	var now map[string]bool
+	require.True(t, t.Run("current", func(t *testing.T) { now = serveFixture(t, current, version1) }))
+	for _, release := range releases {
+		t.Run(release.name, func(t *testing.T) {
+			require.Empty(t, missing(t, serveFixture(t, release, version1), now), "metric types and labels that running nodes no longer export")
+		})
+	}
 }
 
 func TestReplicatorOpensVersion2(t *testing.T) {
@@ -47,9 +50,10 @@ func TestReplicatorOpensVersion2(t *testing.T) {
 }
 
 func TestReplicatorRollingUpgrade(t *testing.T) {
-	t.Parallel()
 	const pkg = "./examples/replicator"
-	t.Log(run(t, ".", current.build(t, pkg), "trial", "upgrade", "--size", "16M", "--old", released.build(t, pkg)))
+	forEachRelease(t, func(t *testing.T, release *tree) {
+		t.Log(run(t, ".", current.build(t, pkg), "trial", "upgrade", "--size", "16M", "--old", release.build(t, pkg)))
+	})
 }
 
 // serveFixture checks the fixture's contents through every node, and returns the metrics that the nodes export.

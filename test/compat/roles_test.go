@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// An old peer cannot be told to avoid a rail, so the new node keeps that rail disconnected.
+// A v0.1.0 peer cannot be told to avoid a rail, so the new node keeps that rail disconnected.
 func TestRolesOldAgainstNew(t *testing.T) {
 	t.Parallel()
 	type step struct {
@@ -24,8 +24,9 @@ func TestRolesOldAgainstNew(t *testing.T) {
 			`{"Connections":3}`:       {{"counts", [2]int{connections, 1}}, {"drain", [2]int{connections, 0}}, {"undrain", [2]int{connections, 1}}},
 		} {
 			t.Run(fmt.Sprintf("%s, new dials %t", first, newDials), func(t *testing.T) {
-				old := start(t, ".", released.build(t, "peer"), "127.0.0.1:0", "127.0.0.1:0")
-				recent := start(t, ".", current.build(t, "peer"), "--first", first, "127.0.0.1:0", "127.0.0.1:0")
+				oldPeer, newPeer := releases[0].build(t, "peer"), current.build(t, "peer")
+				old := start(t, ".", oldPeer, "127.0.0.1:0", "127.0.0.1:0")
+				recent := start(t, ".", newPeer, "--first", first, "127.0.0.1:0", "127.0.0.1:0")
 				order := map[bool][]*process{false: {old, recent}, true: {recent, old}}[newDials]
 				for i, p := range order {
 					p.ask("load " + order[1-i].ask("address"))
@@ -42,6 +43,34 @@ func TestRolesOldAgainstNew(t *testing.T) {
 				}
 				old.ask("stop")
 				recent.ask("stop")
+			})
+		}
+	}
+}
+
+// From v0.2.0 on, a drain returns once the peer has confirmed it, and all connections stay up. Either side may be the old one.
+func TestDrainsOldAgainstNew(t *testing.T) {
+	t.Parallel()
+	for _, release := range releases[1:] {
+		for name, trees := range map[string][2]*tree{"old dials": {release, current}, "new dials": {current, release}} {
+			t.Run(release.name+", "+name, func(t *testing.T) {
+				dialing, accepting := trees[0].build(t, "peer"), trees[1].build(t, "peer")
+				dialer := start(t, ".", dialing, "127.0.0.1:0", "127.0.0.1:0")
+				acceptor := start(t, ".", accepting, "--first", `{"Connections":3}`, "127.0.0.1:0", "127.0.0.1:0")
+				dialer.ask("load " + acceptor.ask("address"))
+				acceptor.ask("load " + dialer.ask("address"))
+				both := []*process{dialer, acceptor}
+				for _, draining := range both {
+					for _, command := range []string{"drain", "undrain"} {
+						for _, p := range both {
+							await(p, counts{"first up": 2, "rails up": 3}, "first up", "rails up")
+							await(p, countsOf(p, "counts"), "received", "notified", "gets", "streamed")
+						}
+						draining.ask(command)
+					}
+				}
+				dialer.ask("stop")
+				acceptor.ask("stop")
 			})
 		}
 	}

@@ -2,10 +2,14 @@ package compat
 
 import (
 	"context"
+	"fmt"
+	"hash/crc32"
 	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -14,19 +18,24 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// firstRelease is the commit that every later one must be compatible with.
-const firstRelease = "1f3871e"
-
 // patience bounds each wait for a process.
 const patience = time.Minute
 
 // tree is one version of the source.
 type tree struct {
-	dir, bin string
+	name, commit string // of a release
+	dir, bin     string
+
 	building sync.Mutex
+	built    []string // packages
 }
 
-var released, current *tree
+var (
+	current *tree
+	// releases are those of the table in docs/compatibility.md, oldest first.
+	releases    []*tree
+	releaseLine = regexp.MustCompile(`(?m)^\| (v\d+\.\d+\.\d+) \| ([0-9a-f]{7,40}) \|$`)
+)
 
 func TestMain(m *testing.M) {
 	scratch, err := os.MkdirTemp("", "compat")
@@ -38,13 +47,54 @@ func TestMain(m *testing.M) {
 	if err != nil {
 		log.Panic(err)
 	}
-	current = &tree{dir: root, bin: filepath.Join(scratch, "new")}
-	released = &tree{dir: filepath.Join(scratch, firstRelease), bin: filepath.Join(scratch, "old")}
-	export := command(context.Background(), root, "bash", "-ec", `set -o pipefail; mkdir "$1"; git archive "$0" | tar -xC "$1"`, firstRelease, released.dir)
-	if out, err := export.CombinedOutput(); err != nil {
-		log.Panicf("cannot export %s; a shallow clone needs git fetch --unshallow: %v\n%s", firstRelease, err, out)
+	current = &tree{dir: root, bin: scratch}
+	page, err := os.ReadFile(filepath.Join(root, "docs/compatibility.md"))
+	if err != nil {
+		log.Panic(err)
+	}
+	for _, line := range releaseLine.FindAllStringSubmatch(string(page), -1) {
+		release, err := export(line[1], line[2], "")
+		if err != nil {
+			log.Panic(err)
+		}
+		releases = append(releases, release)
+	}
+	if len(releases) < 2 {
+		log.Panic("docs/compatibility.md has no table of releases")
 	}
 	m.Run()
+}
+
+// export returns a commit's tree after a shell script has edited it. The tree is kept in the user's cache directory, because Go's build
+// cache is keyed by the path of the source, and a temporary directory would be compiled anew in every run.
+func export(name, commit, edit string) (*tree, error) {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return nil, err
+	}
+	dir := filepath.Join(cache, "railyard/releases", fmt.Sprintf("%s-%08x", commit, crc32.ChecksumIEEE([]byte(edit))))
+	const script = `set -o pipefail
+		[ ! -d "$1" ] || exit 0
+		mkdir -p "$1.$$/src"
+		trap 'rm -rf "$1.$$"' EXIT
+		git archive "$0" | tar -xC "$1.$$/src"
+		(cd "$1.$$/src" && eval "$2")
+		mv -T "$1.$$" "$1" || [ -d "$1" ]`
+	if out, err := command(context.Background(), current.dir, "bash", "-ec", script, commit, dir, edit).CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("cannot export %s; a shallow clone needs git fetch --unshallow: %w\n%s", name, err, out)
+	}
+	return &tree{name: name, commit: commit, dir: filepath.Join(dir, "src"), bin: filepath.Join(dir, "bin")}, nil
+}
+
+// forEachRelease runs a test against each release, in parallel.
+func forEachRelease(t *testing.T, test func(t *testing.T, release *tree)) {
+	t.Parallel()
+	for _, release := range releases {
+		t.Run(release.name, func(t *testing.T) {
+			t.Parallel()
+			test(t, release)
+		})
+	}
 }
 
 // build returns the binary of a package of the tree. For "peer" it builds testdata/peer against the tree.
@@ -53,7 +103,7 @@ func (tr *tree) build(t *testing.T, pkg string) string {
 	tr.building.Lock()
 	defer tr.building.Unlock()
 	binary := filepath.Join(tr.bin, filepath.Base(pkg))
-	if _, err := os.Stat(binary); err == nil {
+	if slices.Contains(tr.built, pkg) {
 		return binary
 	}
 	sources := []string{pkg}
@@ -62,7 +112,8 @@ func (tr *tree) build(t *testing.T, pkg string) string {
 		sources, err = filepath.Glob(filepath.Join(current.dir, "test/compat/testdata/peer/*.go"))
 		require.NoError(t, err)
 	}
-	run(t, tr.dir, append([]string{"go", "build", "-ldflags=-s", "-o", binary}, sources...)...)
+	run(t, tr.dir, append([]string{"go", "build", "-buildvcs=false", "-ldflags=-s", "-o", binary}, sources...)...)
+	tr.built = append(tr.built, pkg)
 	return binary
 }
 
