@@ -139,7 +139,7 @@ func (b Binding) Validate(kinds ...string) error {
 
 func (b Binding) validateTCP() error {
 	if b.Follows() {
-		return b.validateCard()
+		return b.validateNamedNIC()
 	}
 	if b.Wildcard() {
 		return b.validateWildcard()
@@ -160,7 +160,7 @@ func (b Binding) validateTCP() error {
 	return validateAdvertise(b.Advertise)
 }
 
-func (b Binding) validateCard() error {
+func (b Binding) validateNamedNIC() error {
 	if strings.ContainsAny(b.Name, "/ ") {
 		return refuse("Name", b.Name, `must be a NIC name such as "eth1" ("railyard info" lists them)`)
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestBindingsThatAreFine(t *testing.T) {
+func TestValidBindings(t *testing.T) {
 	for _, b := range []Binding{
 		TCP("10.0.0.1:7400"), TCP("10.0.0.1"), TCP("[fd00::1]:7400"), TCP("fd00::1"), TCP("[fe80::1%eth0]:7400"),
 		TCP("127.0.0.1:0"), TCP("10.0.0.1:7400", Advertised("gateway.example.org:9000")),
@@ -26,7 +26,7 @@ func TestBindingsThatAreFine(t *testing.T) {
 	require.NoError(t, ValidateBindings(nil))
 }
 
-func TestBindingsAreRefusedByFieldAndValue(t *testing.T) {
+func TestInvalidBindingNamesFieldAndValue(t *testing.T) {
 	seen := map[string]bool{}
 	for _, c := range []struct {
 		binding     Binding

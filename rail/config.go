@@ -110,9 +110,9 @@ func Props(cfg Config) (*actor.Props, error) {
 		return nil, err
 	}
 	cfg = cfg.withDefaults()
-	kept := &memory{}
+	persistent := &persistentState{}
 	props := actor.PropsFromProducer(
-		func() actor.Actor { return newRailActor(&cfg, kept) },
+		func() actor.Actor { return newRailActor(&cfg, persistent) },
 		actor.WithDispatcher(actor.NewSynchronizedDispatcher(throughput)),
 	)
 	if cfg.RailProps != nil {

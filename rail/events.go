@@ -128,7 +128,7 @@ func (e Event) String() string {
 }
 
 // subscriberRoom bounds each subscriber's queue: several bursts of every rail going down and coming back.
-const subscriberRoom = 256
+const subscriberBuffer = 256
 
 // Events broadcasts events without ever waiting for a subscriber. It is safe for concurrent use. The zero value is ready, and a
 // nil *Events discards everything.
@@ -152,7 +152,7 @@ func NewEvents() *Events { return &Events{} }
 // Subscribe returns a channel of future events, which is closed when ctx ends or on Close. It buffers 256 events. Any beyond that
 // are dropped, and counted in the next event's Missed.
 func (e *Events) Subscribe(ctx context.Context) <-chan Event {
-	s := &subscriber{to: make(chan Event, subscriberRoom)}
+	s := &subscriber{to: make(chan Event, subscriberBuffer)}
 	if e == nil {
 		close(s.to)
 		return s.to

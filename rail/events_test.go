@@ -25,7 +25,7 @@ import (
 
 func TestMain(m *testing.M) { leaks.Main(m) }
 
-func TestEventsReachEverySubscriberWithATime(t *testing.T) {
+func TestEventsReachAllSubscribersWithTimestamp(t *testing.T) {
 	events := NewEvents()
 	a, b := events.Subscribe(t.Context()), events.Subscribe(t.Context())
 	noon := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
@@ -48,10 +48,10 @@ func TestEventsReachEverySubscriberWithATime(t *testing.T) {
 func TestEventsCountWhatASlowSubscriberMissed(t *testing.T) {
 	events := NewEvents()
 	slow := events.Subscribe(t.Context())
-	for i := range subscriberRoom + 10 {
+	for i := range subscriberBuffer + 10 {
 		events.Publish(Event{Kind: RailUp, InFlight: uint64(i)})
 	}
-	for i := range subscriberRoom {
+	for i := range subscriberBuffer {
 		e := <-slow
 		require.Equal(t, uint64(i), e.InFlight)
 		require.Zero(t, e.Missed)
@@ -102,7 +102,7 @@ func TestEventsUnderConcurrentUse(t *testing.T) {
 	events.Close()
 }
 
-func TestEventsOfNobodyAreFine(t *testing.T) {
+func TestEventsWithoutSubscribers(t *testing.T) {
 	var none *Events
 	none.Publish(Event{})
 	none.Close()
@@ -136,7 +136,7 @@ type refusal struct{ error }
 
 func (refusal) FailureClass() supervision.Class { return supervision.Peer }
 
-func TestClassifySaysWhoseFaultItIs(t *testing.T) {
+func TestClassify(t *testing.T) {
 	timeout := &net.OpError{Op: "dial", Err: os.ErrDeadlineExceeded}
 	for _, c := range []struct {
 		err  error
@@ -164,10 +164,10 @@ func TestClassifySaysWhoseFaultItIs(t *testing.T) {
 	assert.NoError(t, (&PanicError{Value: "text"}).Unwrap())
 }
 
-func TestErrorsDoNotShareMessages(t *testing.T) {
+func TestErrorMessagesAreDistinct(t *testing.T) {
 	seen := map[string]error{}
 	for _, err := range []error{
-		ErrNotNeeded, ErrSuperseded, ErrStopped, errRestarted, errOver, errNobodyDialed, errNotAsked, errNetlinkEnded,
+		ErrNotNeeded, ErrSuperseded, ErrStopped, errRestarted, errRetired, errNotDialed, errStillDialing, errNetlinkEnded,
 		ErrBinding, ErrConfig, ErrHealth, &SilenceError{Symptom: NoAnswer}, &SilenceError{Symptom: NoRoom},
 		&SilenceError{Symptom: NoProgress}, &SilenceError{Symptom: NoCarrier},
 	} {

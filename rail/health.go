@@ -175,7 +175,7 @@ func (e *SilenceError) Error() string {
 
 // maxLates bounds how many late looks in a row excuse the peer: a node that is always late must still find a dead
 // rail one day.
-const maxLates = 5
+const maxLateChecks = 5
 
 // Health is the failure detector of one generation. From the session's observations it decides when to send a heartbeat, when to
 // check again, and whether the lane is suspect.
@@ -196,11 +196,11 @@ const maxLates = 5
 type Health struct {
 	cfg HealthConfig
 	// kept: the systems of both ends watch the connection while it is idle.
-	kept bool
+	keepalive bool
 	// due is when the next look was promised.
 	due time.Duration
 	// beatAt is when the last beat was asked for; asked the oldest such that nothing sent since was answered (0: none).
-	beatAt, asked time.Duration
+	beatAt, unansweredAt time.Duration
 	// urged: the next look beats, whoever else does.
 	urged bool
 	// busyAt is when work was last seen, busy whether there ever was any; activeFrom when the fast beat began.
@@ -212,14 +212,14 @@ type Health struct {
 	acked, inFlight      uint64
 	movedAt              time.Duration
 	// clock is the earliest that silence counts from: the start, or the last late look.
-	clock time.Duration
+	timeoutsFrom time.Duration
 	// lates counts late looks since the last answer; glanced says that a look was already repeated.
-	lates   int
-	glanced bool
+	lateChecks int
+	rechecked  bool
 	// cause is set while the lane is suspect, since accusedAt.
-	cause     *SilenceError
-	accusedAt time.Duration
-	caution   Caution
+	cause       *SilenceError
+	suspectedAt time.Duration
+	caution     Caution
 }
 
 // Caution is what a rail has learned of its machines by false alarms: answers that were missed, and came after all. Each doubles the
@@ -231,37 +231,37 @@ type Caution struct {
 }
 
 const (
-	cautionFor  = 2 * time.Minute
-	cautionMost = 2
+	cautionPeriod = 2 * time.Minute
+	maxCaution    = 2
 )
 
 // alarmed is the caution after one more false alarm.
-func (c Caution) alarmed(now time.Duration) Caution {
-	return Caution{level: min(c.at(now).level+1, cautionMost), until: now + cautionFor}
+func (c Caution) afterFalseAlarm(now time.Duration) Caution {
+	return Caution{level: min(c.at(now).level+1, maxCaution), until: now + cautionPeriod}
 }
 
 // at is what is left of it.
 func (c Caution) at(now time.Duration) Caution {
 	for c.level > 0 && now >= c.until {
 		c.level--
-		c.until += cautionFor
+		c.until += cautionPeriod
 	}
 	return c
 }
 
 // NewHealth starts to watch a generation that has just joined. cfg is taken with its defaults filled in.
 func NewHealth(cfg HealthConfig, now time.Duration) *Health {
-	return &Health{cfg: cfg.WithDefaults(), due: now, clock: now, answeredAt: now, movedAt: now,
+	return &Health{cfg: cfg.WithDefaults(), due: now, timeoutsFrom: now, answeredAt: now, movedAt: now,
 		beatAt: now - time.Hour}
 }
 
 // Accuse records a lost carrier. The lane is suspect until something sent after now is acknowledged.
-func (h *Health) Accuse(now time.Duration) { h.accuse(now, NoCarrier) }
+func (h *Health) Accuse(now time.Duration) { h.suspect(now, NoCarrier) }
 
-func (h *Health) accuse(now time.Duration, s Symptom) {
+func (h *Health) suspect(now time.Duration, s Symptom) {
 	if h.cause == nil {
 		h.cause = &SilenceError{Symptom: s}
-		h.accusedAt = now
+		h.suspectedAt = now
 	}
 }
 
@@ -272,16 +272,16 @@ func (h *Health) Urge() { h.urged = true }
 func (h *Health) Assess(now time.Duration, v Vitals) Assessment {
 	lateness := now - h.due
 	h.observe(now, v)
-	late := lateness > h.cfg.Late && h.lates < maxLates
+	late := lateness > h.cfg.Late && h.lateChecks < maxLateChecks
 	if late {
-		h.lates++
-		h.clock = now
-		h.glanced = false
+		h.lateChecks++
+		h.timeoutsFrom = now
+		h.rechecked = false
 	}
 	beat := h.beat(now, v, late)
 
 	if h.cause != nil {
-		h.acquit(now, v)
+		h.clearIfRecovered(now, v)
 	}
 	h.caution = h.caution.at(now)
 	limit := h.limit(v, h.active)
@@ -291,17 +291,17 @@ func (h *Health) Assess(now time.Duration, v Vitals) Assessment {
 	case h.cause != nil || symptom == 0:
 	case now < deadline:
 		next = min(next, deadline)
-	case lateness > h.cfg.Glance && !h.glanced:
-		h.glanced = true
+	case lateness > h.cfg.Glance && !h.rechecked:
+		h.rechecked = true
 		next = min(next, now+h.cfg.Glance)
 	default:
 		h.cause = &SilenceError{Symptom: symptom, For: now - h.silentSince(v, symptom), Limit: limit}
-		h.accusedAt = now
+		h.suspectedAt = now
 		// The fast beat goes on while suspect, so that an answer is noticed soon.
 		next = min(next, now+h.cfg.Beat)
 	}
 	if !h.active && h.cause == nil {
-		next = h.together(next)
+		next = h.alignIdle(next)
 	}
 	h.due = max(next, now+time.Millisecond)
 	a := Assessment{SendBeat: beat, Next: h.due, Limit: limit}
@@ -321,11 +321,11 @@ func (h *Health) observe(now time.Duration, v Vitals) {
 	if v.Answered > h.answered || v.Acked != h.acked {
 		// The answer came between the last look and now, at the latest when the last byte was heard.
 		h.answeredAt = max(h.answeredAt, min(v.Heard, now))
-		h.lates, h.glanced = 0, false
+		h.lateChecks, h.rechecked = 0, false
 	}
 	h.answered, h.acked = max(h.answered, v.Answered), v.Acked
-	if h.asked != 0 && h.answered >= h.asked {
-		h.asked = 0
+	if h.unansweredAt != 0 && h.answered >= h.unansweredAt {
+		h.unansweredAt = 0
 	}
 }
 
@@ -344,9 +344,9 @@ func (h *Health) beat(now time.Duration, v Vitals, late bool) bool {
 		return false
 	}
 	h.beatAt, h.urged = now, false
-	if h.asked == 0 {
+	if h.unansweredAt == 0 {
 		// At time 0 a beat would look like none.
-		h.asked = max(now, 1)
+		h.unansweredAt = max(now, 1)
 	}
 	return true
 }
@@ -362,7 +362,7 @@ func (h *Health) beatDue(v Vitals) time.Duration {
 }
 
 // together moves a look at an idle lane to the end of its slot: those of a node fall together, and one wake-up serves many.
-func (h *Health) together(t time.Duration) time.Duration {
+func (h *Health) alignIdle(t time.Duration) time.Duration {
 	slot := h.cfg.IdleBeat / 16
 	return t + (slot-t%slot)%slot
 }
@@ -372,7 +372,7 @@ func (h *Health) interval() time.Duration {
 	if h.active || h.cause != nil {
 		return h.cfg.Beat
 	}
-	if h.kept {
+	if h.keepalive {
 		return h.cfg.ProcessBeat
 	}
 	return h.cfg.IdleBeat
@@ -408,7 +408,7 @@ func (h *Health) deadline(v Vitals, limit time.Duration) (time.Duration, Symptom
 		}
 	}
 	if v.OldestPing > 0 {
-		since := h.patient(v, h.silentSince(v, NoAnswer), limit)
+		since := h.extendWhileReceiving(v, h.silentSince(v, NoAnswer), limit)
 		if h.active {
 			// Pings of an idle lane were sent under the idle limit: the short one counts from when work began.
 			soonest(min(max(since, h.activeFrom)+limit, since+h.limit(v, false)), NoAnswer)
@@ -416,8 +416,8 @@ func (h *Health) deadline(v Vitals, limit time.Duration) (time.Duration, Symptom
 			soonest(since+limit, NoAnswer)
 		}
 	}
-	if h.asked > 0 {
-		soonest(h.patient(v, max(h.silentSince(v, NoRoom), h.activeFrom), limit)+2*limit, NoRoom)
+	if h.unansweredAt > 0 {
+		soonest(h.extendWhileReceiving(v, max(h.silentSince(v, NoRoom), h.activeFrom), limit)+2*limit, NoRoom)
 	}
 	if v.InFlight > 0 {
 		soonest(h.silentSince(v, NoProgress)+time.Duration(h.cfg.Stall)*limit, NoProgress)
@@ -426,7 +426,7 @@ func (h *Health) deadline(v Vitals, limit time.Duration) (time.Duration, Symptom
 }
 
 // patient moves the moment that silence counts from to when bytes last came: an answer may wait behind them.
-func (h *Health) patient(v Vitals, since, limit time.Duration) time.Duration {
+func (h *Health) extendWhileReceiving(v Vitals, since, limit time.Duration) time.Duration {
 	return max(since, min(v.Heard, since+time.Duration(h.cfg.Stall-1)*limit))
 }
 
@@ -434,32 +434,32 @@ func (h *Health) patient(v Vitals, since, limit time.Duration) time.Duration {
 func (h *Health) silentSince(v Vitals, s Symptom) time.Duration {
 	switch s {
 	case NoRoom:
-		return max(h.asked, h.answeredAt, h.clock)
+		return max(h.unansweredAt, h.answeredAt, h.timeoutsFrom)
 	case NoProgress:
-		return max(h.movedAt, h.clock)
+		return max(h.movedAt, h.timeoutsFrom)
 	case NoAnswer, NoCarrier, Unheard:
 	}
-	return max(v.OldestPing, h.answeredAt, h.clock)
+	return max(v.OldestPing, h.answeredAt, h.timeoutsFrom)
 }
 
 // acquit ends a suspicion once the lane has shown what it was missed for. Only something sent since counts where the
 // suspicion rests on other grounds than silence.
-func (h *Health) acquit(now time.Duration, v Vitals) {
+func (h *Health) clearIfRecovered(now time.Duration, v Vitals) {
 	var cleared bool
 	switch h.cause.Symptom {
 	case NoCarrier:
-		cleared = v.Answered > h.accusedAt
+		cleared = v.Answered > h.suspectedAt
 	case NoProgress:
-		cleared = h.movedAt > h.accusedAt
+		cleared = h.movedAt > h.suspectedAt
 	case NoAnswer, NoRoom, Unheard:
-		cleared = h.answeredAt > h.accusedAt
+		cleared = h.answeredAt > h.suspectedAt
 	}
 	if cleared {
-		if h.cause.Limit > 0 && now-h.accusedAt <= time.Duration(h.cfg.Stall)*h.cause.Limit {
-			h.caution = h.caution.alarmed(now)
+		if h.cause.Limit > 0 && now-h.suspectedAt <= time.Duration(h.cfg.Stall)*h.cause.Limit {
+			h.caution = h.caution.afterFalseAlarm(now)
 		}
 		h.cause = nil
-		h.clock, h.glanced = now, false
+		h.timeoutsFrom, h.rechecked = now, false
 	}
 }
 

@@ -13,7 +13,7 @@ const ms = time.Millisecond
 
 // lab is one lane as its health machine sees it: beats go out when asked for, and come back a round trip later. Time
 // goes from look to look.
-type lab struct {
+type healthSim struct {
 	health *Health
 	now    time.Duration
 	// due is the next look. delay makes a look late by what it returns.
@@ -40,8 +40,8 @@ type lab struct {
 	last     Assessment
 }
 
-func newLab(measured time.Duration) *lab {
-	l := &lab{now: time.Second, measured: measured}
+func newHealthSim(measured time.Duration) *healthSim {
+	l := &healthSim{now: time.Second, measured: measured}
 	l.trip = func(time.Duration) time.Duration { return l.measured }
 	l.delay = func(time.Duration) time.Duration { return 0 }
 	l.health = NewHealth(HealthConfig{}, l.now)
@@ -51,7 +51,7 @@ func newLab(measured time.Duration) *lab {
 }
 
 // arrive takes in the answers that have come by now.
-func (l *lab) arrive() {
+func (l *healthSim) arrive() {
 	var open []time.Duration
 	for _, sent := range l.pings {
 		back := sent + l.trip(sent)
@@ -69,7 +69,7 @@ func (l *lab) arrive() {
 	l.pings = open
 }
 
-func (l *lab) vitals() Vitals {
+func (l *healthSim) vitals() Vitals {
 	v := Vitals{Heard: l.heard, Answered: l.answered, Asked: l.asked, RTT: l.measured, Jitter: l.jitter, Busy: l.busy,
 		Acked: l.acked, InFlight: l.inFlight}
 	if len(l.pings) > 0 {
@@ -79,7 +79,7 @@ func (l *lab) vitals() Vitals {
 }
 
 // look makes the next look, with its delay.
-func (l *lab) look() {
+func (l *healthSim) check() {
 	l.now = l.due + l.delay(l.due)
 	l.arrive()
 	was := l.last.Verdict
@@ -101,14 +101,14 @@ func (l *lab) look() {
 }
 
 // until looks until t.
-func (l *lab) until(t time.Duration) {
+func (l *healthSim) until(t time.Duration) {
 	for l.due <= t {
-		l.look()
+		l.check()
 	}
 	l.now = max(l.now, t)
 }
 
-func (l *lab) symptom(t *testing.T) Symptom {
+func (l *healthSim) symptom(t *testing.T) Symptom {
 	t.Helper()
 	var silence *SilenceError
 	require.ErrorAs(t, l.last.Cause, &silence)
@@ -116,8 +116,8 @@ func (l *lab) symptom(t *testing.T) Symptom {
 	return silence.Symptom
 }
 
-func TestHealthBeatsFastWhileWorkIsOpenAndSlowlyWhenIdle(t *testing.T) {
-	l := newLab(ms)
+func TestHeartbeatIntervalFollowsLoad(t *testing.T) {
+	l := newHealthSim(ms)
 	l.until(5 * time.Second)
 	assert.InDelta(t, 5, len(l.beats), 1, "an idle rail beats once a second")
 
@@ -138,26 +138,26 @@ func TestHealthBeatsFastWhileWorkIsOpenAndSlowlyWhenIdle(t *testing.T) {
 	assert.Empty(t, l.suspects)
 }
 
-func TestHealthBeatsAtOnceWhenWorkBegins(t *testing.T) {
-	l := newLab(ms)
+func TestHeartbeatIsSentWhenTrafficBegins(t *testing.T) {
+	l := newHealthSim(ms)
 	l.until(3 * time.Second)
 	l.busy = true
 	// The session's probe looks ahead of time.
 	l.due = l.now + 7*ms
-	l.look()
+	l.check()
 	assert.True(t, l.last.SendBeat)
 	assert.LessOrEqual(t, l.last.Next-l.now, 50*ms)
 
-	l = newLab(ms)
+	l = newHealthSim(ms)
 	l.until(3 * time.Second)
 	l.health.Urge()
 	l.due = l.now + 7*ms
-	l.look()
+	l.check()
 	assert.True(t, l.last.SendBeat, "urged")
 }
 
-func TestHealthLeavesIdleBeatsToThePeer(t *testing.T) {
-	l := newLab(ms)
+func TestPeerHeartbeatsSuppressIdleOnes(t *testing.T) {
+	l := newHealthSim(ms)
 	l.until(3 * time.Second)
 	l.beats = nil
 	for l.now < 10*time.Second { // the peer beats a little slower than once a second
@@ -179,15 +179,15 @@ func TestHealthLeavesIdleBeatsToThePeer(t *testing.T) {
 	assert.Empty(t, l.suspects)
 }
 
-// TestHealthLeavesIdleBeatsToTheSystems: where they watch the connection, a process that hangs is found by the few beats that are left.
-func TestHealthLeavesIdleBeatsToTheSystems(t *testing.T) {
-	l := newLab(ms)
-	l.health.kept = true
+// TestKernelKeepalivesReplaceIdleHeartbeats: where they watch the connection, a process that hangs is found by the few beats that are left.
+func TestKernelKeepalivesReplaceIdleHeartbeats(t *testing.T) {
+	l := newHealthSim(ms)
+	l.health.keepalive = true
 	l.until(time.Minute)
 	assert.InDelta(t, 4, len(l.beats), 1)
 
 	l.busy, l.due = true, l.now+7*ms // the session's probe
-	l.look()
+	l.check()
 	assert.True(t, l.last.SendBeat, "at once when work begins")
 	l.busy = false
 	l.until(l.now + 10*time.Second)
@@ -198,7 +198,7 @@ func TestHealthLeavesIdleBeatsToTheSystems(t *testing.T) {
 	assert.LessOrEqual(t, l.suspects[0]-l.cut, 16200*ms)
 }
 
-func TestHealthLimitFollowsRoundTripAndJitter(t *testing.T) {
+func TestTimeoutFollowsRTTAndJitter(t *testing.T) {
 	for _, c := range []struct {
 		name        string
 		rtt, jitter time.Duration
@@ -223,7 +223,7 @@ func TestHealthLimitFollowsRoundTripAndJitter(t *testing.T) {
 }
 
 func TestHealthSuspectsACutRailAndTrustsItAgain(t *testing.T) {
-	l := newLab(ms)
+	l := newHealthSim(ms)
 	l.busy = true
 	l.cut = 3*time.Second + 13*ms
 	l.until(l.cut + time.Second)
@@ -238,8 +238,8 @@ func TestHealthSuspectsACutRailAndTrustsItAgain(t *testing.T) {
 	assert.Len(t, l.suspects, 1, "and stays healthy")
 }
 
-func TestHealthGivesAnIdleRailTheTimeOfItsBeat(t *testing.T) {
-	l := newLab(ms)
+func TestIdleTimeoutIncludesIdleInterval(t *testing.T) {
+	l := newHealthSim(ms)
 	l.cut = 10*time.Second + 500*ms
 	l.until(l.cut + 5*time.Second)
 	require.Len(t, l.suspects, 1)
@@ -250,9 +250,9 @@ func TestHealthGivesAnIdleRailTheTimeOfItsBeat(t *testing.T) {
 	assert.Len(t, l.trusts, 1, "a suspect rail beats fast, so that its answer is noticed soon")
 }
 
-func TestHealthDoesNotHoldAnIdlePingAgainstTheBusyLimit(t *testing.T) {
+func TestIdlePingIsNotJudgedByBusyTimeout(t *testing.T) {
 	// The idle ping of t=4s is answered late but within the idle limit; work begins meanwhile.
-	l := newLab(ms)
+	l := newHealthSim(ms)
 	l.trip = func(sent time.Duration) time.Duration {
 		if sent >= 3900*ms && sent < 4300*ms {
 			return 400 * ms
@@ -268,8 +268,8 @@ func TestHealthDoesNotHoldAnIdlePingAgainstTheBusyLimit(t *testing.T) {
 	assert.Empty(t, l.suspects)
 }
 
-func TestHealthCountsNoProgressAsSilenceThoughBeatsPass(t *testing.T) {
-	l := newLab(ms)
+func TestStalledDataIsSuspectDespiteHeartbeats(t *testing.T) {
+	l := newHealthSim(ms)
 	l.busy, l.inFlight = true, 1<<20
 	l.until(2 * time.Second)
 	// So far nothing was acknowledged since t=1s.
@@ -283,8 +283,8 @@ func TestHealthCountsNoProgressAsSilenceThoughBeatsPass(t *testing.T) {
 	assert.Len(t, l.trusts, 1, "an acknowledgement does")
 }
 
-func TestHealthStaysCalmWhileASlowRailMoves(t *testing.T) {
-	l := newLab(ms)
+func TestSlowProgressIsHealthy(t *testing.T) {
+	l := newHealthSim(ms)
 	l.busy, l.inFlight = true, 1<<20
 	for range 50 {
 		l.until(l.now + 400*ms)
@@ -293,8 +293,8 @@ func TestHealthStaysCalmWhileASlowRailMoves(t *testing.T) {
 	assert.Empty(t, l.suspects)
 }
 
-func TestHealthDoesNotHoldBytesJustSentAgainstTheTimeWhenNoneWere(t *testing.T) {
-	l := newLab(ms)
+func TestStallTimerStartsWithNewData(t *testing.T) {
+	l := newHealthSim(ms)
 	l.until(1900 * ms) // idle: the next look is far away
 	idle := l.due
 	l.inFlight, l.busy = 1000, true
@@ -305,8 +305,8 @@ func TestHealthDoesNotHoldBytesJustSentAgainstTheTimeWhenNoneWere(t *testing.T) 
 	assert.Equal(t, NoProgress, l.symptom(t))
 }
 
-func TestHealthBearsWithAnswersThatWaitBehindWhatComes(t *testing.T) {
-	l := newLab(ms)
+func TestIncomingDataExtendsTimeout(t *testing.T) {
+	l := newHealthSim(ms)
 	l.busy = true
 	l.until(3 * time.Second)
 	l.cut = 3 * time.Second // of the answers alone
@@ -315,15 +315,15 @@ func TestHealthBearsWithAnswersThatWaitBehindWhatComes(t *testing.T) {
 		l.until(l.now + 5*ms)
 	}
 	assert.Empty(t, l.suspects)
-	quiet := l.heard
+	discardLogs := l.heard
 	l.until(4 * time.Second)
 	require.Len(t, l.suspects, 1)
 	assert.Equal(t, NoAnswer, l.symptom(t))
-	assert.InDelta(t, 120, float64((l.suspects[0]-quiet)/ms), 15)
+	assert.InDelta(t, 120, float64((l.suspects[0]-discardLogs)/ms), 15)
 }
 
-func TestHealthDoesNotBearWithThemForEver(t *testing.T) {
-	l := newLab(ms)
+func TestTimeoutExtensionIsBounded(t *testing.T) {
+	l := newHealthSim(ms)
 	l.busy = true
 	l.until(3 * time.Second)
 	l.cut = 3 * time.Second
@@ -335,8 +335,8 @@ func TestHealthDoesNotBearWithThemForEver(t *testing.T) {
 	assert.InDelta(t, 4*120, float64((l.suspects[0]-3*time.Second)/ms), 60)
 }
 
-func TestHealthSeesThatBeatsCannotEvenBeSent(t *testing.T) {
-	l := newLab(ms)
+func TestBlockedHeartbeatsAreSuspect(t *testing.T) {
+	l := newHealthSim(ms)
 	l.busy = true
 	l.until(3 * time.Second)
 	l.blocked = true
@@ -346,8 +346,8 @@ func TestHealthSeesThatBeatsCannotEvenBeSent(t *testing.T) {
 	assert.LessOrEqual(t, l.suspects[0]-3*time.Second, 50*ms+2*120*ms+10*ms)
 }
 
-func TestHealthBlamesNobodyWhenTheNodeItselfWasStopped(t *testing.T) {
-	l := newLab(ms)
+func TestLocalPauseRestartsTimeouts(t *testing.T) {
+	l := newHealthSim(ms)
 	l.busy = true
 	l.until(3 * time.Second)
 	// Stopped for a minute. The answers to the last pings lie in the socket and are read only after this look.
@@ -358,7 +358,7 @@ func TestHealthBlamesNobodyWhenTheNodeItselfWasStopped(t *testing.T) {
 		}
 		return 0
 	}
-	l.look()
+	l.check()
 	assert.Equal(t, l.cut+time.Minute, l.now)
 	assert.Equal(t, Healthy, l.last.Verdict)
 	assert.True(t, l.last.SendBeat, "it asks again instead")
@@ -366,8 +366,8 @@ func TestHealthBlamesNobodyWhenTheNodeItselfWasStopped(t *testing.T) {
 	assert.Empty(t, l.suspects)
 }
 
-func TestHealthFindsADeadRailEvenWhenEveryLookIsLate(t *testing.T) {
-	l := newLab(ms)
+func TestDeadRailIsFoundDespiteLateChecks(t *testing.T) {
+	l := newHealthSim(ms)
 	l.busy = true
 	l.until(3 * time.Second)
 	l.cut = l.now
@@ -376,8 +376,8 @@ func TestHealthFindsADeadRailEvenWhenEveryLookIsLate(t *testing.T) {
 	assert.NotEmpty(t, l.suspects)
 }
 
-func TestHealthLooksTwiceWhenALittleLate(t *testing.T) {
-	l := newLab(ms)
+func TestSlightlyLateCheckIsRepeated(t *testing.T) {
+	l := newHealthSim(ms)
 	l.busy = true
 	l.until(3 * time.Second)
 	l.cut = l.now
@@ -388,15 +388,15 @@ func TestHealthLooksTwiceWhenALittleLate(t *testing.T) {
 	assert.LessOrEqual(t, l.suspects[0]-l.cut, 50*ms+120*ms+4*30*ms)
 }
 
-func TestHealthAccusedByItsCardNeedsAnAnswerSentSince(t *testing.T) {
-	l := newLab(40 * ms)
+func TestCarrierLossClearsOnlyOnNewerAnswer(t *testing.T) {
+	l := newHealthSim(40 * ms)
 	l.busy = true
 	l.until(3 * time.Second)
 	l.pings = append(l.pings, l.now)
 	l.now += ms
 	l.health.Accuse(l.now)
 	l.due = l.now
-	l.look()
+	l.check()
 	require.Equal(t, Unhealthy, l.last.Verdict)
 	assert.Equal(t, NoCarrier, l.symptom(t))
 	accused := l.now
@@ -415,7 +415,7 @@ func TestHealthAccusedByItsCardNeedsAnAnswerSentSince(t *testing.T) {
 
 func TestHealthNeverSuspectsAPeerThatAnswersWithinItsBound(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		l := newLab(time.Duration(rapid.IntRange(10, 150_000).Draw(t, "rtt µs")) * time.Microsecond)
+		l := newHealthSim(time.Duration(rapid.IntRange(10, 150_000).Draw(t, "rtt µs")) * time.Microsecond)
 		l.jitter = time.Duration(rapid.IntRange(0, 20_000).Draw(t, "jitter µs")) * time.Microsecond
 		bound := l.measured + 4*l.jitter
 		seed := rapid.Uint64().Draw(t, "seed")
@@ -436,7 +436,7 @@ func TestHealthNeverSuspectsAPeerThatAnswersWithinItsBound(t *testing.T) {
 
 func TestHealthAlwaysSuspectsWithinItsLimitWhenAllIsSilent(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		l := newLab(time.Duration(rapid.IntRange(10, 600_000).Draw(t, "rtt µs")) * time.Microsecond)
+		l := newHealthSim(time.Duration(rapid.IntRange(10, 600_000).Draw(t, "rtt µs")) * time.Microsecond)
 		l.jitter = time.Duration(rapid.IntRange(0, 50_000).Draw(t, "jitter µs")) * time.Microsecond
 		l.busy = true
 		l.cut = 2*time.Second + time.Duration(rapid.IntRange(0, 2000).Draw(t, "cut ms"))*ms
@@ -450,7 +450,7 @@ func TestHealthAlwaysSuspectsWithinItsLimitWhenAllIsSilent(t *testing.T) {
 	})
 }
 
-func TestHealthLateLookNeverSuspects(t *testing.T) {
+func TestLateCheckNeverSuspects(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := NewHealth(HealthConfig{}, time.Second)
 		due := time.Second
@@ -473,7 +473,7 @@ func TestHealthLateLookNeverSuspects(t *testing.T) {
 				t.Fatalf("next look at %v is not after %v", a.Next, now)
 			}
 			if delay > 50*ms {
-				if a.Verdict == Unhealthy && verdict == Healthy && lates < maxLates {
+				if a.Verdict == Unhealthy && verdict == Healthy && lates < maxLateChecks {
 					t.Fatalf("a look %v late suspected: %v", delay, a.Cause)
 				}
 				lates++
@@ -483,7 +483,7 @@ func TestHealthLateLookNeverSuspects(t *testing.T) {
 	})
 }
 
-func TestHealthLooksWithoutAllocating(t *testing.T) {
+func TestAssessDoesNotAllocate(t *testing.T) {
 	h := NewHealth(HealthConfig{}, time.Second)
 	now := time.Second
 	v := Vitals{RTT: ms, Busy: true}
@@ -494,7 +494,7 @@ func TestHealthLooksWithoutAllocating(t *testing.T) {
 	}))
 }
 
-func TestHealthSettingsAreRefusedByName(t *testing.T) {
+func TestInvalidHealthSettingIsNamed(t *testing.T) {
 	require.NoError(t, HealthConfig{}.Validate())
 	seen := map[string]bool{}
 	for _, c := range []HealthConfig{
@@ -518,8 +518,8 @@ func TestRampGrowsFromATenthToOne(t *testing.T) {
 	assert.InDelta(t, 1, r.Weight(time.Hour), 0)
 }
 
-func TestHealthIsPatientForAWhileAfterAnswersThatWereOnlyLate(t *testing.T) {
-	l := newLab(ms)
+func TestFalseAlarmRaisesTimeoutTemporarily(t *testing.T) {
+	l := newHealthSim(ms)
 	l.busy = true
 	stall := func(d time.Duration) {
 		l.cut, l.heal = l.now, l.now+d
@@ -539,9 +539,9 @@ func TestHealthIsPatientForAWhileAfterAnswersThatWereOnlyLate(t *testing.T) {
 	require.Len(t, l.trusts, 3)
 	assert.Equal(t, 480*ms, l.last.Limit, "more is never added")
 	last := l.trusts[2]
-	l.until(last + cautionFor + 100*ms)
+	l.until(last + cautionPeriod + 100*ms)
 	assert.Equal(t, 240*ms, l.last.Limit)
-	l.until(last + 2*cautionFor + 100*ms)
+	l.until(last + 2*cautionPeriod + 100*ms)
 	assert.Equal(t, 120*ms, l.last.Limit)
 
 	stall(4 * time.Second)
@@ -549,10 +549,10 @@ func TestHealthIsPatientForAWhileAfterAnswersThatWereOnlyLate(t *testing.T) {
 	assert.Equal(t, 120*ms, l.last.Limit, "so long an outage is none of a busy machine")
 }
 
-func TestCautionWearsOff(t *testing.T) {
-	assert.Equal(t, Caution{1, cautionFor + 1}, Caution{}.alarmed(1))
-	assert.Equal(t, Caution{2, cautionFor + 2}, Caution{}.alarmed(1).alarmed(2))
-	assert.Equal(t, Caution{2, cautionFor + 3}, Caution{}.alarmed(1).alarmed(2).alarmed(3))
-	assert.Equal(t, Caution{1, 2*cautionFor + 3}, Caution{2, cautionFor + 3}.at(cautionFor+3))
-	assert.Zero(t, Caution{2, cautionFor}.at(time.Hour).level)
+func TestCautionDecays(t *testing.T) {
+	assert.Equal(t, Caution{1, cautionPeriod + 1}, Caution{}.afterFalseAlarm(1))
+	assert.Equal(t, Caution{2, cautionPeriod + 2}, Caution{}.afterFalseAlarm(1).afterFalseAlarm(2))
+	assert.Equal(t, Caution{2, cautionPeriod + 3}, Caution{}.afterFalseAlarm(1).afterFalseAlarm(2).afterFalseAlarm(3))
+	assert.Equal(t, Caution{1, 2*cautionPeriod + 3}, Caution{2, cautionPeriod + 3}.at(cautionPeriod+3))
+	assert.Zero(t, Caution{2, cautionPeriod}.at(time.Hour).level)
 }

@@ -187,14 +187,14 @@ type (
 	// dialed: the handshake is done.
 	dialed struct {
 		late
-		line *line
-		link Link
+		attempt *attempt
+		link    Link
 	}
 	// broken: the dial, the handshake or the stream has failed.
 	broken struct {
 		late
-		line  *line
-		cause error
+		attempt *attempt
+		cause   error
 	}
 )
 
@@ -203,50 +203,50 @@ type (
 	// fail: the session has fenced the generation; fail with this.
 	fail struct {
 		late
-		line    *line
+		attempt *attempt
 		failure *supervision.Failure
 	}
 	// renewed: the dial in progress began before the card's link came up; it was dropped, begin this one.
-	renewed struct {
+	dialRestarted struct {
 		late
-		line *line
+		attempt *attempt
 	}
 )
 
 // Transport to rail.
 type (
 	// carrying: the line is attached and runs.
-	carrying struct {
+	transportAttached struct {
 		late
-		line *line
+		attempt *attempt
 	}
 	// withdrawn: a candidate that nobody needs any more. It is no failure.
-	withdrawn struct {
+	candidateNotNeeded struct {
 		late
-		line *line
+		attempt *attempt
 	}
 )
 
 // Rail to itself, from timers. life tells this incarnation's timers from those of one before a restart.
 type (
-	tick struct {
+	healthCheckDue struct {
 		late
-		life  *railActor
-		round uint64
+		owner *railActor
+		seq   uint64
 	}
-	again struct {
+	redialDue struct {
 		late
-		life    *railActor
-		carrier *carrier
-		round   uint64
+		owner *railActor
+		child *transportChild
+		seq   uint64
 	}
-	overdue struct {
+	neverUpDue struct {
 		late
-		life *railActor
+		owner *railActor
 	}
 	settled struct {
 		late
-		life  *railActor
-		round uint64
+		owner *railActor
+		seq   uint64
 	}
 )

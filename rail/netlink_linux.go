@@ -13,7 +13,7 @@ import (
 // This file: the LinkSource of a real host.
 
 // linkRoom bounds the netlink updates that wait for the actor; the kernel keeps more, and says when it drops some.
-const linkRoom = 64
+const updateBuffer = 64
 
 // errNetlinkEnded: the kernel's stream of updates has ended without a word.
 var errNetlinkEnded = errors.New("rail: netlink subscription closed")
@@ -24,7 +24,7 @@ func hostLinks(ctx context.Context, report func(LinkState)) error {
 	end := sync.OnceFunc(func() { close(w.done) })
 	defer end()
 	defer context.AfterFunc(ctx, end)()
-	links, addresses := make(chan netlink.LinkUpdate, linkRoom), make(chan netlink.AddrUpdate, linkRoom)
+	links, addresses := make(chan netlink.LinkUpdate, updateBuffer), make(chan netlink.AddrUpdate, updateBuffer)
 	err := netlink.LinkSubscribeWithOptions(links, w.done, netlink.LinkSubscribeOptions{ListExisting: true, ErrorCallback: w.failed})
 	if err != nil {
 		return fmt.Errorf("rail: subscribing to netlink link updates: %w", err)

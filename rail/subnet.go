@@ -21,19 +21,19 @@ type LocalAddress struct {
 
 // LocalAddresses lists the addresses of all NICs, omitting those that it cannot read.
 func LocalAddresses() []LocalAddress {
-	cards, err := net.Interfaces()
+	nics, err := net.Interfaces()
 	if err != nil {
 		return nil
 	}
 	var list []LocalAddress
-	for _, card := range cards {
-		addresses, err := card.Addrs()
+	for _, nic := range nics {
+		addresses, err := nic.Addrs()
 		if err != nil {
 			continue
 		}
 		for _, a := range addresses {
 			if p, err := netip.ParsePrefix(a.String()); err == nil {
-				list = append(list, LocalAddress{Card: card.Name, Prefix: p})
+				list = append(list, LocalAddress{Card: nic.Name, Prefix: p})
 			}
 		}
 	}
@@ -55,7 +55,7 @@ func (e *SharedSubnetError) Error() string {
 
 // SharedSubnets returns, in order, the subnets in which the bindings use more than one NIC.
 func SharedSubnets(host []LocalAddress, bindings []Binding) []*SharedSubnetError {
-	cards := make(map[netip.Prefix][]string)
+	nics := make(map[netip.Prefix][]string)
 	for _, b := range bindings {
 		ap, err := netip.ParseAddrPort(b.Address)
 		if b.Kind != KindTCP || err != nil {
@@ -64,14 +64,14 @@ func SharedSubnets(host []LocalAddress, bindings []Binding) []*SharedSubnetError
 		for _, a := range host {
 			ip := a.Prefix.Addr().Unmap()
 			subnet := a.Prefix.Masked()
-			if ip != ap.Addr().Unmap().WithZone("") || ip.IsLinkLocalUnicast() || slices.Contains(cards[subnet], a.Card) {
+			if ip != ap.Addr().Unmap().WithZone("") || ip.IsLinkLocalUnicast() || slices.Contains(nics[subnet], a.Card) {
 				continue // every card has the link-local subnet, and an address says which is meant
 			}
-			cards[subnet] = append(cards[subnet], a.Card)
+			nics[subnet] = append(nics[subnet], a.Card)
 		}
 	}
 	var list []*SharedSubnetError
-	for subnet, names := range cards {
+	for subnet, names := range nics {
 		if len(names) > 1 {
 			slices.Sort(names)
 			list = append(list, &SharedSubnetError{Subnet: subnet, Cards: names})

@@ -17,8 +17,8 @@ import (
 // Invariant: Receive never blocks; what blocks runs under Config.Track and answers by message.
 type transport struct {
 	cfg     *Config
-	carrier *carrier
-	line    *line
+	child   *transportChild
+	attempt *attempt
 	queue   WriteQueue // of the line's link, if it has one
 }
 
@@ -26,40 +26,40 @@ type transport struct {
 func (t *transport) Receive(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *Put:
-		if t.own(m.Lane, m.Generation) {
+		if t.holds(m.Lane, m.Generation) {
 			t.write(m.Op, m.Inline)
 		}
 	case *Get:
-		if t.own(m.Lane, m.Generation) {
+		if t.holds(m.Lane, m.Generation) {
 			t.write(m.Op, m.Inline)
 		}
 	case *Serve:
-		if t.own(m.Lane, m.Generation) {
+		if t.holds(m.Lane, m.Generation) {
 			t.write(m.Op, m.Inline)
 		}
 	case *Cancel:
-		if t.own(m.Lane, m.Generation) {
+		if t.holds(m.Lane, m.Generation) {
 			t.cancel(m.Op)
 		}
 	case *actor.Started:
 		t.start(ctx)
-	case *renewed:
-		if m.line != t.line && m.line == t.carrier.line.Load() {
+	case *dialRestarted:
+		if m.attempt != t.attempt && m.attempt == t.child.attempt.Load() {
 			t.start(ctx)
 		}
 	case *dialed:
-		if m.line == t.line {
-			t.carry(ctx, m.link)
+		if m.attempt == t.attempt {
+			t.attach(ctx, m.link)
 		}
 	case *broken:
-		t.broken(ctx, m)
+		t.onBroken(ctx, m)
 	case *fail:
-		if m.line == t.line {
+		if m.attempt == t.attempt {
 			t.fail(m.failure)
 		}
 	case *actor.Stopping, *actor.Restarting:
-		if t.line != nil {
-			t.line.end(t.line.failure(ErrStopped))
+		if t.attempt != nil {
+			t.attempt.end(t.attempt.failure(ErrStopped))
 		}
 	case *actor.Stopped:
 	default:
@@ -72,76 +72,76 @@ func (t *transport) Receive(ctx actor.Context) {
 func (t *transport) write(op any, inline bool) {
 	switch {
 	case t.queue == nil:
-		t.cfg.Joiner.Offer(t.cfg.ID, t.line.generation, op)
+		t.cfg.Joiner.Offer(t.cfg.ID, t.attempt.generation, op)
 	case !t.queue.Enqueue(op, inline):
 	case inline:
-		t.line.conn.WriteNow()
+		t.attempt.conn.WriteNow()
 	default:
-		t.line.conn.Kick()
+		t.attempt.conn.Kick()
 	}
 }
 
 func (t *transport) cancel(op any) {
 	if t.queue == nil {
-		t.cfg.Joiner.Withdraw(t.cfg.ID, t.line.generation, op)
+		t.cfg.Joiner.Withdraw(t.cfg.ID, t.attempt.generation, op)
 	} else if t.queue.EnqueueCancel(op) {
-		t.line.conn.Kick()
+		t.attempt.conn.Kick()
 	}
 }
 
 // own tells whether a message is for the generation that this transport holds now. Those for one before stay in the
 // mailbox over a restart; the session has taken their work back.
-func (t *transport) own(lane wire.RailID, g wire.Generation) bool {
-	return t.line != nil && lane == t.cfg.ID && g == t.line.generation
+func (t *transport) holds(lane wire.RailID, g wire.Generation) bool {
+	return t.attempt != nil && lane == t.cfg.ID && g == t.attempt.generation
 }
 
 // start begins the life that the rail has prepared.
 func (t *transport) start(ctx actor.Context) {
-	t.line, t.queue = t.carrier.line.Load(), nil
-	if link := t.carrier.accepted; link != nil {
-		t.carry(ctx, link)
+	t.attempt, t.queue = t.child.attempt.Load(), nil
+	if link := t.child.accepted; link != nil {
+		t.attach(ctx, link)
 		return
 	}
-	l, root, self := t.line, ctx.ActorSystem().Root, ctx.Self()
+	a, root, self := t.attempt, ctx.ActorSystem().Root, ctx.Self()
 	t.cfg.Track(func() {
-		link, err := l.dial()
+		link, err := a.dial()
 		switch {
-		case l.over():
+		case a.hasEnded():
 			// Whoever ended it knows why.
 		case err != nil:
-			root.Send(self, &broken{line: l, cause: err})
+			root.Send(self, &broken{attempt: a, cause: err})
 		default:
-			root.Send(self, &dialed{line: l, link: link})
+			root.Send(self, &dialed{attempt: a, link: link})
 		}
 	})
 }
 
 // carry puts the connection to work.
-func (t *transport) carry(ctx actor.Context, link Link) {
-	l, root, self := t.line, ctx.ActorSystem().Root, ctx.Self()
-	if !l.attach() {
+func (t *transport) attach(ctx actor.Context, link Link) {
+	a, root, self := t.attempt, ctx.ActorSystem().Root, ctx.Self()
+	if !a.attach() {
 		return
 	}
-	t.cfg.Joiner.Attach(t.cfg.ID, l.generation, self, l.conn)
-	if !l.run(link, func(err error) { root.Send(self, &broken{line: l, cause: err}) }) {
+	t.cfg.Joiner.Attach(t.cfg.ID, a.generation, self, a.conn)
+	if !a.run(link, func(err error) { root.Send(self, &broken{attempt: a, cause: err}) }) {
 		return
 	}
 	t.queue, _ = link.(WriteQueue)
-	ctx.Send(ctx.Parent(), &carrying{line: l})
+	ctx.Send(ctx.Parent(), &transportAttached{attempt: a})
 }
 
 // broken ends this life: as a failure for the rail to judge, or quietly where the candidate was not needed.
-func (t *transport) broken(ctx actor.Context, m *broken) {
-	if m.line != t.line || t.line.over() {
+func (t *transport) onBroken(ctx actor.Context, m *broken) {
+	if m.attempt != t.attempt || t.attempt.hasEnded() {
 		return
 	}
 	if errors.Is(m.cause, ErrNotNeeded) {
-		t.line.end(m.cause)
-		ctx.Send(ctx.Parent(), &withdrawn{line: t.line})
+		t.attempt.end(m.cause)
+		ctx.Send(ctx.Parent(), &candidateNotNeeded{attempt: t.attempt})
 		return
 	}
-	f := t.line.failure(m.cause)
-	t.line.end(f)
+	f := t.attempt.failure(m.cause)
+	t.attempt.end(f)
 	t.fail(f)
 }
 

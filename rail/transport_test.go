@@ -18,7 +18,7 @@ import (
 )
 
 // trip makes an actor panic at the messages that when picks.
-func trip(when func(message any) bool) func(*actor.Props) *actor.Props {
+func panicOn(when func(message any) bool) func(*actor.Props) *actor.Props {
 	return func(p *actor.Props) *actor.Props {
 		return p.Configure(actor.WithReceiverMiddleware(func(next actor.ReceiverFunc) actor.ReceiverFunc {
 			return func(c actor.ReceiverContext, m *actor.MessageEnvelope) {
@@ -32,27 +32,27 @@ func trip(when func(message any) bool) func(*actor.Props) *actor.Props {
 }
 
 // transport is where the newest generation's operations go.
-func (y *yard) transport() (*actor.PID, wire.Generation) {
-	y.joiner.mu.Lock()
-	defer y.joiner.mu.Unlock()
-	for g := y.joiner.last; g > 0; g-- {
-		if l := y.joiner.lives[g]; l != nil && l.attached {
+func (fx *fixture) transport() (*actor.PID, wire.Generation) {
+	fx.joiner.mu.Lock()
+	defer fx.joiner.mu.Unlock()
+	for g := fx.joiner.last; g > 0; g-- {
+		if l := fx.joiner.generations[g]; l != nil && l.attached {
 			return l.transport, g
 		}
 	}
 	return nil, 0
 }
 
-func (y *yard) offers(g wire.Generation) int {
-	y.joiner.mu.Lock()
-	defer y.joiner.mu.Unlock()
-	return y.joiner.of(g).offers
+func (fx *fixture) offers(g wire.Generation) int {
+	fx.joiner.mu.Lock()
+	defer fx.joiner.mu.Unlock()
+	return fx.joiner.of(g).offers
 }
 
-func TestTransportOffersOnlyItsOwnGenerationsWork(t *testing.T) {
-	story(t, nil, func(t *testing.T, y *yard) {
-		y.up()
-		pid, g := y.transport()
+func TestTransportDropsWorkOfOtherGenerations(t *testing.T) {
+	runFixture(t, nil, func(t *testing.T, fx *fixture) {
+		fx.up()
+		pid, g := fx.transport()
 		for _, m := range []any{
 			&Put{Op: 1, Lane: 7, Generation: g}, &Get{Op: 2, Lane: 7, Generation: g},
 			&Serve{Op: 3, Lane: 7, Generation: g},
@@ -60,30 +60,30 @@ func TestTransportOffersOnlyItsOwnGenerationsWork(t *testing.T) {
 			&Cancel{Op: 7, Lane: 7, Generation: g}, &Cancel{Op: 8, Lane: 7, Generation: g + 2},
 			&Cancel{Op: 9, Lane: 6, Generation: g}, Put{Op: 10, Lane: 7, Generation: g}, "nonsense",
 		} {
-			y.system.Root.Send(pid, m)
+			fx.system.Root.Send(pid, m)
 		}
 		synctest.Wait()
-		assert.Equal(t, 3, y.offers(g))
-		assert.Equal(t, "withdraw 1 7", y.joiner.read()[2])
-		assert.Len(t, y.joiner.read(), 3)
+		assert.Equal(t, 3, fx.offers(g))
+		assert.Equal(t, "withdraw 1 7", fx.joiner.read()[2])
+		assert.Len(t, fx.joiner.read(), 3)
 
 		// The same transport, restarted, drops what is for its life before.
-		y.kind.newest().snap(errCable)
-		y.sleep(100 * ms)
-		again, next := y.transport()
+		fx.kind.newest().breakWith(errCable)
+		fx.sleep(100 * ms)
+		again, next := fx.transport()
 		require.True(t, again.Equal(pid), "the child is restarted, not replaced")
 		require.Equal(t, g+2, next)
-		y.system.Root.Send(pid, &Put{Op: 11, Lane: 7, Generation: g})
-		y.system.Root.Send(pid, &Put{Op: 12, Lane: 7, Generation: next})
+		fx.system.Root.Send(pid, &Put{Op: 11, Lane: 7, Generation: g})
+		fx.system.Root.Send(pid, &Put{Op: 12, Lane: 7, Generation: next})
 		synctest.Wait()
-		assert.Equal(t, 3, y.offers(g))
-		assert.Equal(t, 1, y.offers(next))
+		assert.Equal(t, 3, fx.offers(g))
+		assert.Equal(t, 1, fx.offers(next))
 	})
 }
 
-func TestTransportThatPanicsUnderLoadLosesItsGenerationAlone(t *testing.T) {
+func TestTransportPanicCostsOneGeneration(t *testing.T) {
 	var puts atomic.Int64
-	panics := trip(func(m any) bool {
+	panics := panicOn(func(m any) bool {
 		_, put := m.(*Put)
 		return put && puts.Add(1)%100 == 0
 	})
@@ -91,14 +91,14 @@ func TestTransportThatPanicsUnderLoadLosesItsGenerationAlone(t *testing.T) {
 		fixed(supervision.Directive{Delay: 10 * ms})(c)
 		c.TransportProps = panics
 	}
-	story(t, change, func(t *testing.T, y *yard) {
-		y.up()
+	runFixture(t, change, func(t *testing.T, fx *fixture) {
+		fx.up()
 		stop := make(chan struct{})
 		for range 4 {
-			y.work.Go(func() {
+			fx.work.Go(func() {
 				for {
-					pid, g := y.transport()
-					y.system.Root.Send(pid, &Put{Op: "op", Lane: 7, Generation: g})
+					pid, g := fx.transport()
+					fx.system.Root.Send(pid, &Put{Op: "op", Lane: 7, Generation: g})
 					select {
 					case <-stop:
 						return
@@ -107,12 +107,12 @@ func TestTransportThatPanicsUnderLoadLosesItsGenerationAlone(t *testing.T) {
 				}
 			})
 		}
-		y.sleep(2 * time.Second)
+		fx.sleep(2 * time.Second)
 		close(stop)
 		// The longest probation.
-		y.sleep(6 * time.Second)
-		require.NotEmpty(t, y.broke())
-		for _, b := range y.broke() {
+		fx.sleep(6 * time.Second)
+		require.NotEmpty(t, fx.broke())
+		for _, b := range fx.broke() {
 			assert.Equal(t, supervision.Bug, b.Failure.Class)
 			assert.Equal(t, "7", b.Failure.Rail)
 			if b.Carried {
@@ -120,23 +120,23 @@ func TestTransportThatPanicsUnderLoadLosesItsGenerationAlone(t *testing.T) {
 			}
 			assert.Contains(t, b.Failure.Error(), "tripped")
 		}
-		assert.Equal(t, Up, y.status().State)
+		assert.Equal(t, Up, fx.status().State)
 	})
 }
 
-func TestTransportWithABugGivesItsConnectionUpAtOnce(t *testing.T) {
-	panics := trip(func(m any) bool { _, put := m.(*Put); return put })
+func TestTransportPanicClosesConnection(t *testing.T) {
+	panics := panicOn(func(m any) bool { _, put := m.(*Put); return put })
 	change := func(c *Config) {
 		fixed(supervision.Directive{Delay: time.Minute})(c)
 		c.TransportProps = panics
 	}
-	story(t, change, func(t *testing.T, y *yard) {
-		y.up()
-		pid, g := y.transport()
-		y.system.Root.Send(pid, &Put{Op: "op", Lane: 7, Generation: g})
+	runFixture(t, change, func(t *testing.T, fx *fixture) {
+		fx.up()
+		pid, g := fx.transport()
+		fx.system.Root.Send(pid, &Put{Op: "op", Lane: 7, Generation: g})
 		synctest.Wait()
-		assert.True(t, y.kind.newest().gone(), "work moves now, whenever the rail comes back")
-		assert.Equal(t, "lost 1", y.joiner.read()[2])
+		assert.True(t, fx.kind.newest().gone(), "work moves now, whenever the rail comes back")
+		assert.Equal(t, "lost 1", fx.joiner.read()[2])
 	})
 }
 
@@ -151,128 +151,128 @@ func TestTransportMayPanicInItsLifecycle(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var left atomic.Int64
 			left.Store(3)
-			panics := trip(func(m any) bool { return sick(m) && left.Add(-1) >= 0 })
-			story(t, func(c *Config) { c.TransportProps = panics }, func(t *testing.T, y *yard) {
-				y.send(&Connect{})
+			panics := panicOn(func(m any) bool { return sick(m) && left.Add(-1) >= 0 })
+			runFixture(t, func(c *Config) { c.TransportProps = panics }, func(t *testing.T, fx *fixture) {
+				fx.send(&Connect{})
 				for range 4 {
-					y.sleep(10 * time.Second)
-					y.kind.newest().snap(errCable)
-					y.sleep(10 * time.Second)
-					y.send(&Retire{Generation: wire.Generation(y.status().Generation), Cause: errCable})
+					fx.sleep(10 * time.Second)
+					fx.kind.newest().breakWith(errCable)
+					fx.sleep(10 * time.Second)
+					fx.send(&Retire{Generation: wire.Generation(fx.status().Generation), Cause: errCable})
 				}
-				y.sleep(10 * time.Second)
+				fx.sleep(10 * time.Second)
 				assert.Negative(t, left.Load(), "the trap was used up")
-				assert.Equal(t, Up, y.status().State)
+				assert.Equal(t, Up, fx.status().State)
 			})
 		})
 	}
 }
 
-func TestRailActorWithABugTakesUpWhereItWas(t *testing.T) {
+func TestRailActorResumesAfterRestart(t *testing.T) {
 	var left atomic.Int64
 	left.Store(1)
-	panics := trip(func(m any) bool {
+	panics := panicOn(func(m any) bool {
 		_, probe := m.(*Probe)
 		return probe && left.Add(-1) >= 0
 	})
-	story(t, func(c *Config) { c.RailProps = panics }, func(t *testing.T, y *yard) {
-		y.up()
-		y.sleep(time.Second)
-		y.published()
-		first := y.kind.newest()
-		y.send(&Probe{})
-		y.sleep(10 * ms)
+	runFixture(t, func(c *Config) { c.RailProps = panics }, func(t *testing.T, fx *fixture) {
+		fx.up()
+		fx.sleep(time.Second)
+		fx.published()
+		first := fx.kind.newest()
+		fx.send(&Probe{})
+		fx.sleep(10 * ms)
 		assert.True(t, first.gone())
-		assert.Equal(t, Probation, y.status().State)
-		assert.Equal(t, []string{"RailDown", "RailRejoined"}, y.published())
-		assert.Equal(t, []string{"join 1", "attach 1", "lost 1", "join 3", "attach 3"}, y.joiner.read())
+		assert.Equal(t, Probation, fx.status().State)
+		assert.Equal(t, []string{"RailDown", "RailRejoined"}, fx.published())
+		assert.Equal(t, []string{"join 1", "attach 1", "lost 1", "join 3", "attach 3"}, fx.joiner.read())
 		// Its parent's own supervisor judged it; that is not one of the rail's failures.
-		require.Len(t, y.supervised(), 1)
-		y.mu.Lock()
-		y.judged = nil
-		y.mu.Unlock()
+		require.Len(t, fx.supervised(), 1)
+		fx.mu.Lock()
+		fx.supervisorEvents = nil
+		fx.mu.Unlock()
 		// Timers of the life before are void, and health goes on in the new one.
-		y.silence()
+		fx.makeSuspect()
 	})
 }
 
 // bench is a transport under a bare supervisor that only counts, without a rail.
-func bench(t *testing.T, tell func(y *yard, pid *actor.PID, c *carrier, failures *[]any)) {
+func runBareTransport(t *testing.T, run func(fx *fixture, pid *actor.PID, c *transportChild, failures *[]any)) {
 	t.Helper()
-	story(t, nil, func(t *testing.T, y *yard) {
-		cfg := Config{ID: 7, Joiner: y.joiner, Kind: y.kind, Clock: y.joiner.clock, Track: func(f func()) { y.work.Go(f) }}
+	runFixture(t, nil, func(t *testing.T, fx *fixture) {
+		cfg := Config{ID: 7, Joiner: fx.joiner, Kind: fx.kind, Clock: fx.joiner.clock, Track: func(f func()) { fx.work.Go(f) }}
 		cfg = cfg.withDefaults()
-		c := &carrier{}
-		c.line.Store(newLine(&cfg, 9))
+		c := &transportChild{}
+		c.attempt.Store(newAttempt(&cfg, 9))
 		var failures []any
 		count := actor.NewOneForOneStrategy(0, 0, func(reason any) actor.Directive {
 			failures = append(failures, reason)
 			return actor.ResumeDirective
 		})
-		props := actor.PropsFromProducer(func() actor.Actor { return &transport{cfg: &cfg, carrier: c} },
+		props := actor.PropsFromProducer(func() actor.Actor { return &transport{cfg: &cfg, child: c} },
 			actor.WithDispatcher(actor.NewSynchronizedDispatcher(1)))
 		var pid *actor.PID
-		parent := y.system.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
+		parent := fx.system.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
 			if _, is := ctx.Message().(*actor.Started); is {
 				pid = ctx.Spawn(props)
 			}
 		}, actor.WithSupervisor(count), actor.WithDispatcher(actor.NewSynchronizedDispatcher(1))))
 		synctest.Wait()
-		tell(y, pid, c, &failures)
-		require.NoError(t, y.system.Root.StopFuture(parent).Wait())
-		y.mu.Lock()
-		y.judged = nil
-		y.mu.Unlock()
+		run(fx, pid, c, &failures)
+		require.NoError(t, fx.system.Root.StopFuture(parent).Wait())
+		fx.mu.Lock()
+		fx.supervisorEvents = nil
+		fx.mu.Unlock()
 	})
 }
 
-func TestTransportDropsWhatIsNotForItsLine(t *testing.T) {
-	bench(t, func(y *yard, pid *actor.PID, c *carrier, failures *[]any) {
-		own := c.line.Load()
-		other := newLine(own.cfg, 11)
+func TestTransportIgnoresStaleMessages(t *testing.T) {
+	runBareTransport(t, func(fx *fixture, pid *actor.PID, c *transportChild, failures *[]any) {
+		own := c.attempt.Load()
+		other := newAttempt(own.cfg, 11)
 		f := own.failure(errCable)
 		for _, m := range []any{
-			&broken{line: other, cause: errCable}, &fail{line: other, failure: f}, &dialed{line: other, link: fakeLink{}},
-			&renewed{line: own}, &renewed{line: other},
+			&broken{attempt: other, cause: errCable}, &fail{attempt: other, failure: f}, &dialed{attempt: other, link: fakeLink{}},
+			&dialRestarted{attempt: own}, &dialRestarted{attempt: other},
 		} {
-			y.system.Root.Send(pid, m)
+			fx.system.Root.Send(pid, m)
 			synctest.Wait()
 		}
-		assert.Empty(y.t, *failures)
-		assert.Equal(y.t, []string{"join 9", "attach 9"}, y.joiner.read(), "one life, begun once")
+		assert.Empty(fx.t, *failures)
+		assert.Equal(fx.t, []string{"join 9", "attach 9"}, fx.joiner.read(), "one life, begun once")
 
 		// Another has ended the line: its end is that one's to explain.
 		own.end(f)
-		y.system.Root.Send(pid, &broken{line: own, cause: errCable})
-		assert.Empty(y.t, *failures)
-		y.system.Root.Send(pid, &fail{line: own, failure: f})
-		assert.Equal(y.t, []any{f}, *failures)
+		fx.system.Root.Send(pid, &broken{attempt: own, cause: errCable})
+		assert.Empty(fx.t, *failures)
+		fx.system.Root.Send(pid, &fail{attempt: own, failure: f})
+		assert.Equal(fx.t, []any{f}, *failures)
 	})
 }
 
-func TestLineThatEndedDoesNotRun(t *testing.T) {
-	bench(t, func(y *yard, _ *actor.PID, c *carrier, _ *[]any) {
-		cfg := c.line.Load().cfg
-		l := newLine(cfg, 11)
-		conn := y.kind.connect()
-		require.True(y.t, l.hold(conn))
+func TestEndedAttemptDoesNotRun(t *testing.T) {
+	runBareTransport(t, func(fx *fixture, _ *actor.PID, c *transportChild, _ *[]any) {
+		cfg := c.attempt.Load().cfg
+		l := newAttempt(cfg, 11)
+		conn := fx.kind.connect()
+		require.True(fx.t, l.adopt(conn))
 		l.end(errCable)
-		assert.False(y.t, l.run(fakeLink{}, func(error) {}))
-		assert.Zero(y.t, conn.runs)
-		late := y.kind.connect()
-		assert.False(y.t, l.hold(late))
+		assert.False(fx.t, l.run(fakeLink{}, func(error) {}))
+		assert.Zero(fx.t, conn.runs)
+		late := fx.kind.connect()
+		assert.False(fx.t, l.adopt(late))
 		synctest.Wait()
-		assert.True(y.t, late.gone())
+		assert.True(fx.t, late.gone())
 	})
 }
 
 // census keeps the transports that are alive.
-type census struct {
+type transportTracker struct {
 	mu    sync.Mutex
 	alive map[string]bool
 }
 
-func (n *census) count(p *actor.Props) *actor.Props {
+func (n *transportTracker) count(p *actor.Props) *actor.Props {
 	return p.Configure(actor.WithReceiverMiddleware(func(next actor.ReceiverFunc) actor.ReceiverFunc {
 		return func(c actor.ReceiverContext, m *actor.MessageEnvelope) {
 			n.mu.Lock()
@@ -288,45 +288,45 @@ func (n *census) count(p *actor.Props) *actor.Props {
 	}))
 }
 
-// TestRailSurvivesAnything sends random commands and faults in a seeded order, with real concurrency, and checks what
+// TestRailUnderRandomFaults sends random commands and faults in a seeded order, with real concurrency, and checks what
 // must hold whatever happens: see yard.close, and that the rail comes up when the faults end.
-func TestRailSurvivesAnything(t *testing.T) {
+func TestRailUnderRandomFaults(t *testing.T) {
 	for seed := range uint64(40) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 7))
 			var sick atomic.Bool
 			var dice atomic.Uint64
-			panics := trip(func(m any) bool {
+			panics := panicOn(func(m any) bool {
 				switch m.(type) {
 				case *Put, *dialed, *broken, *fail, *actor.Restarting:
 					return sick.Load() && dice.Add(0x9e3779b97f4a7c15)%16 == 0
 				}
 				return false
 			})
-			all := &census{alive: map[string]bool{}}
+			all := &transportTracker{alive: map[string]bool{}}
 			change := func(c *Config) {
 				c.TransportProps = func(p *actor.Props) *actor.Props { return panics(all.count(p)) }
 				c.Dials = seed%4 != 0
 			}
-			story(t, change, func(t *testing.T, y *yard) {
+			runFixture(t, change, func(t *testing.T, fx *fixture) {
 				sick.Store(true)
-				y.send(&Connect{})
+				fx.send(&Connect{})
 				for range 300 {
-					y.fate(random)
+					fx.randomEvent(random)
 					if random.IntN(3) == 0 {
 						time.Sleep(time.Duration(random.IntN(200)) * ms)
 					}
 				}
 				sick.Store(false)
-				y.kind.set(nil)
-				y.joiner.change(func(j *fakeJoiner) { j.silent, j.unknown, j.join = false, false, nil })
-				y.sleep(10 * time.Second)
+				fx.kind.set(nil)
+				fx.joiner.change(func(j *fakeJoiner) { j.silent, j.unknown, j.join = false, false, nil })
+				fx.sleep(10 * time.Second)
 				if seed%4 == 0 {
-					y.acceptNext()
+					fx.acceptNext()
 				}
-				y.sleep(10 * time.Second)
-				require.Equal(t, Up, y.status().State)
-				y.rise(t)
+				fx.sleep(10 * time.Second)
+				require.Equal(t, Up, fx.status().State)
+				fx.checkGenerationsIncrease(t)
 				all.mu.Lock()
 				defer all.mu.Unlock()
 				require.Len(t, all.alive, 1, "one transport is left")
@@ -336,50 +336,50 @@ func TestRailSurvivesAnything(t *testing.T) {
 }
 
 // acceptNext hands the rail a connection that the peer dialed.
-func (y *yard) acceptNext() {
-	g := y.joiner.NextGeneration(7)
-	y.joiner.change(func(j *fakeJoiner) { j.of(g).joined = true })
-	y.system.Root.Send(y.rail, &Accepted{Generation: g, Conn: y.kind.connect(), Link: fakeLink{}})
+func (fx *fixture) acceptNext() {
+	g := fx.joiner.NextGeneration(7)
+	fx.joiner.change(func(j *fakeJoiner) { j.of(g).joined = true })
+	fx.system.Root.Send(fx.rail, &Accepted{Generation: g, Conn: fx.kind.connect(), Link: fakeLink{}})
 }
 
 // fate is one random thing that happens to a rail.
-func (y *yard) fate(random *rand.Rand) {
-	root := y.system.Root
+func (fx *fixture) randomEvent(random *rand.Rand) {
+	root := fx.system.Root
 	switch random.IntN(16) {
 	case 0:
-		root.Send(y.rail, &Connect{})
+		root.Send(fx.rail, &Connect{})
 	case 1, 2:
-		root.Send(y.rail, &DialBeside{})
+		root.Send(fx.rail, &DialBeside{})
 	case 3:
-		root.Send(y.rail, &LinkHint{Up: random.IntN(2) == 0})
+		root.Send(fx.rail, &LinkHint{Up: random.IntN(2) == 0})
 	case 4:
-		root.Send(y.rail, &Reachable{Yes: random.IntN(2) == 0})
+		root.Send(fx.rail, &Reachable{Yes: random.IntN(2) == 0})
 	case 5:
-		root.Send(y.rail, &Probe{})
+		root.Send(fx.rail, &Probe{})
 	case 6:
-		_, g := y.transport()
-		root.Send(y.rail, &Retire{Generation: g, Cause: errCable})
+		_, g := fx.transport()
+		root.Send(fx.rail, &Retire{Generation: g, Cause: errCable})
 	case 7:
-		y.acceptNext()
+		fx.acceptNext()
 	case 8, 9:
-		y.kind.mu.Lock()
-		conns := y.kind.conns
-		y.kind.mu.Unlock()
+		fx.kind.mu.Lock()
+		conns := fx.kind.conns
+		fx.kind.mu.Unlock()
 		if len(conns) > 0 {
-			conns[len(conns)-1-random.IntN(min(3, len(conns)))].snap(errCable)
+			conns[len(conns)-1-random.IntN(min(3, len(conns)))].breakWith(errCable)
 		}
 	case 10:
-		y.joiner.change(func(j *fakeJoiner) { j.silent = !j.silent })
+		fx.joiner.change(func(j *fakeJoiner) { j.silent = !j.silent })
 	case 11:
-		y.joiner.change(func(j *fakeJoiner) { j.unknown = random.IntN(4) == 0 })
+		fx.joiner.change(func(j *fakeJoiner) { j.unknown = random.IntN(4) == 0 })
 	case 12:
-		y.kind.set(refused)
+		fx.kind.set(refused)
 	case 13:
-		y.kind.set(swallowed)
+		fx.kind.set(blackHoled)
 	case 14:
-		y.kind.set(nil)
+		fx.kind.set(nil)
 	default:
-		pid, g := y.transport()
+		pid, g := fx.transport()
 		if pid != nil {
 			root.Send(pid, &Put{Op: "op", Lane: 7, Generation: g})
 		}
@@ -387,12 +387,12 @@ func (y *yard) fate(random *rand.Rand) {
 }
 
 // rise checks that the generations that carried work rose.
-func (y *yard) rise(t *testing.T) {
+func (fx *fixture) checkGenerationsIncrease(t *testing.T) {
 	t.Helper()
-	y.mu.Lock()
-	defer y.mu.Unlock()
+	fx.mu.Lock()
+	defer fx.mu.Unlock()
 	last := wire.Generation(0)
-	for _, m := range y.told {
+	for _, m := range fx.toParent {
 		if joined, is := m.(*Joined); is {
 			require.Greater(t, joined.Generation, last)
 			last = joined.Generation

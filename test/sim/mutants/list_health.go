@@ -3,14 +3,14 @@ package main
 // healthMutants break the judgement of silence.
 var healthMutants = []mutant{
 	{name: "late-look-judges", rule: "6", profile: "silence", bug: "a node that was stopped itself judges its peers by the time that it missed",
-		edits: []edit{{healthFile, `	late := lateness > h.cfg.Late && h.lates < maxLates
-`, `	late := lateness > h.cfg.Late && h.lates < maxLates && !«on»
+		edits: []edit{{healthFile, `	late := lateness > h.cfg.Late && h.lateChecks < maxLateChecks
+`, `	late := lateness > h.cfg.Late && h.lateChecks < maxLateChecks && !«on»
 `},
-			{healthFile, `	case lateness > h.cfg.Glance && !h.glanced:
-`, `	case lateness > h.cfg.Glance && !h.glanced && !«on»:
+			{healthFile, `	case lateness > h.cfg.Glance && !h.rechecked:
+`, `	case lateness > h.cfg.Glance && !h.rechecked && !«on»:
 `}}},
 	{name: "hearing-is-an-answer", rule: "6", profile: "silence", bug: "a lane that brings bytes and takes none is trusted",
-		edits: []edit{{healthFile, `	if h.asked != 0 && h.answered >= h.asked {
+		edits: []edit{{healthFile, `	if h.unansweredAt != 0 && h.answered >= h.unansweredAt {
 `, `	if «on» && v.Heard > h.answeredAt {
 		h.answeredAt, h.movedAt = v.Heard, now
 	}
@@ -22,8 +22,8 @@ var healthMutants = []mutant{
 `, `	case h.cause != nil || symptom == 0 || «on»:
 `}}},
 	{name: "unwritten-beats-not-missed", rule: "6", profile: "clogged", bug: "a beat that could not be written is not missed",
-		edits: []edit{{healthFile, `	if h.asked > 0 {
-`, `	if h.asked > 0 && !«on» {
+		edits: []edit{{healthFile, `	if h.unansweredAt > 0 {
+`, `	if h.unansweredAt > 0 && !«on» {
 `}}},
 	{name: "acquitted-without-answer", rule: "6", profile: "silence", bug: "a suspicion ends by itself",
 		edits: []edit{{healthFile, `	if cleared {

@@ -54,7 +54,7 @@ func (c *fakeConn) Run(_ Link, lost func(error)) {
 }
 
 // snap ends the stream with err, as the socket would; after Kill it does nothing.
-func (c *fakeConn) snap(err error) {
+func (c *fakeConn) breakWith(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.lost != nil && !c.killed {
@@ -88,12 +88,12 @@ func (c *fakeConn) gone() bool {
 }
 
 // keptConn is one that the system watches, if it is asked to.
-type keptConn struct {
+type keepaliveConn struct {
 	*fakeConn
 	every time.Duration
 }
 
-func (c *keptConn) KeepAlive(every time.Duration) bool {
+func (c *keepaliveConn) KeepAlive(every time.Duration) bool {
 	c.every = every
 	return true
 }
@@ -151,7 +151,7 @@ func (k *fakeKind) newest() *fakeConn {
 
 func refused(context.Context) (Conn, error) { return nil, errors.New("connection refused") }
 
-func swallowed(ctx context.Context) (Conn, error) {
+func blackHoled(ctx context.Context) (Conn, error) {
 	<-ctx.Done()
 	return nil, ctx.Err()
 }
@@ -160,7 +160,7 @@ func swallowed(ctx context.Context) (Conn, error) {
 type fakeLink struct{ Link }
 
 // life is what the fake session knows of one generation.
-type life struct {
+type generationRecord struct {
 	joined, attached bool
 	transport        *actor.PID
 	lost             []error
@@ -169,11 +169,11 @@ type life struct {
 
 // fakeJoiner is a session that believes everything, and keeps a journal.
 type fakeJoiner struct {
-	mu      sync.Mutex
-	clock   func() time.Duration
-	last    wire.Generation
-	lives   map[wire.Generation]*life
-	journal []string
+	mu          sync.Mutex
+	clock       func() time.Duration
+	last        wire.Generation
+	generations map[wire.Generation]*generationRecord
+	journal     []string
 	// join, where set, replaces the handshake. silent: beats are not answered. unknown: Vitals knows nothing. idle: no work is open.
 	join            func(ctx context.Context, g wire.Generation, conn Conn) (Link, error)
 	silent, unknown bool
@@ -182,14 +182,14 @@ type fakeJoiner struct {
 	oldest          time.Duration
 	inFlight        uint64
 	// looked, where set, runs while the rail looks at its health.
-	looked func()
+	onVitals func()
 }
 
-func (j *fakeJoiner) of(g wire.Generation) *life {
-	if j.lives[g] == nil {
-		j.lives[g] = &life{}
+func (j *fakeJoiner) of(g wire.Generation) *generationRecord {
+	if j.generations[g] == nil {
+		j.generations[g] = &generationRecord{}
 	}
-	return j.lives[g]
+	return j.generations[g]
 }
 
 func (j *fakeJoiner) note(format string, args ...any) {
@@ -222,10 +222,10 @@ func (j *fakeJoiner) Join(ctx context.Context, _ wire.RailID, g wire.Generation,
 
 func (j *fakeJoiner) Vitals(_ wire.RailID, g wire.Generation) (Vitals, bool) {
 	j.mu.Lock()
-	looked := j.looked
+	onVitals := j.onVitals
 	j.mu.Unlock()
-	if looked != nil {
-		looked()
+	if onVitals != nil {
+		onVitals()
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -297,7 +297,7 @@ func (j *fakeJoiner) read() []string {
 }
 
 // yard is one rail under test, with a stand-in for the endpoint above it. It runs in a synctest bubble.
-type yard struct {
+type fixture struct {
 	t      *testing.T
 	system *actor.ActorSystem
 	kind   *fakeKind
@@ -307,87 +307,87 @@ type yard struct {
 	rail   *actor.PID
 	work   sync.WaitGroup
 
-	mu     sync.Mutex
-	told   []any
-	judged []*actor.SupervisorEvent
+	mu               sync.Mutex
+	toParent         []any
+	supervisorEvents []*actor.SupervisorEvent
 }
 
 // quiet keeps protoactor's own log out of the tests' output.
-func quiet(c *actor.Config) {
+func discardLogs(c *actor.Config) {
 	c.LoggerFactory = func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }
 }
 
 // hire starts a rail; change adapts its settings.
-func hire(t *testing.T, change func(*Config)) *yard {
+func newFixture(t *testing.T, change func(*Config)) *fixture {
 	t.Helper()
 	start := time.Now()
 	clock := func() time.Duration { return time.Second + time.Since(start) }
-	y := &yard{t: t, system: actor.NewActorSystem(quiet), kind: &fakeKind{}}
-	y.joiner = &fakeJoiner{clock: clock, lives: map[wire.Generation]*life{}}
+	fx := &fixture{t: t, system: actor.NewActorSystem(discardLogs), kind: &fakeKind{}}
+	fx.joiner = &fakeJoiner{clock: clock, generations: map[wire.Generation]*generationRecord{}}
 	events := NewEvents()
-	y.events = events.Subscribe(t.Context())
+	fx.events = events.Subscribe(t.Context())
 	policy, err := supervision.Default(supervision.DefaultConfig{}, rand.NewPCG(1, 2))
 	require.NoError(t, err)
-	cfg := Config{ID: 7, Peer: "peer", Local: "10.0.0.1:0", Remote: "10.0.0.2:7400", Kind: y.kind, Dials: true,
-		Joiner: y.joiner, Policy: policy, Clock: clock, Events: events, Track: func(f func()) { y.work.Go(f) }}
+	cfg := Config{ID: 7, Peer: "peer", Local: "10.0.0.1:0", Remote: "10.0.0.2:7400", Kind: fx.kind, Dials: true,
+		Joiner: fx.joiner, Policy: policy, Clock: clock, Events: events, Track: func(f func()) { fx.work.Go(f) }}
 	if change != nil {
 		change(&cfg)
 	}
 	props, err := Props(cfg)
 	require.NoError(t, err)
-	y.system.EventStream.Subscribe(func(evt any) {
+	fx.system.EventStream.Subscribe(func(evt any) {
 		if e, ok := evt.(*actor.SupervisorEvent); ok {
-			y.mu.Lock()
-			defer y.mu.Unlock()
-			y.judged = append(y.judged, e)
+			fx.mu.Lock()
+			defer fx.mu.Unlock()
+			fx.supervisorEvents = append(fx.supervisorEvents, e)
 		}
 	})
 	started := make(chan struct{})
-	y.parent = y.system.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
+	fx.parent = fx.system.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
 		switch m := ctx.Message().(type) {
 		case *actor.Started:
-			y.rail = ctx.Spawn(props)
+			fx.rail = ctx.Spawn(props)
 			close(started)
 		case *Joined, *Broke, *GaveUp, *Escalated:
-			y.mu.Lock()
-			defer y.mu.Unlock()
-			y.told = append(y.told, m)
+			fx.mu.Lock()
+			defer fx.mu.Unlock()
+			fx.toParent = append(fx.toParent, m)
 		}
 	}))
 	<-started
-	return y
+	return fx
 }
 
-func (y *yard) send(message any) {
-	y.system.Root.Send(y.rail, message)
+func (fx *fixture) send(message any) {
+	fx.system.Root.Send(fx.rail, message)
 	synctest.Wait()
 }
 
 // up connects and waits for the first generation.
-func (y *yard) up() {
-	y.t.Helper()
-	y.send(&Connect{})
-	require.Equal(y.t, Up, y.status().State)
+func (fx *fixture) up() {
+	fx.t.Helper()
+	fx.send(&Connect{})
+	require.Equal(fx.t, Up, fx.status().State)
 }
 
-func (y *yard) status() *Status {
-	y.t.Helper()
-	s, err := y.system.Root.RequestFuture(y.rail, &Describe{}, time.Second).Result()
-	require.NoError(y.t, err)
+func (fx *fixture) status() *Status {
+	fx.t.Helper()
+	s, err := fx.system.Root.RequestFuture(fx.rail, &Describe{}, time.Second).Result()
+	require.NoError(fx.t, err)
 	return s.(*Status)
 }
 
-func (y *yard) sleep(d time.Duration) {
+func (fx *fixture) sleep(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }
 
 // published drains the events so far, as their names.
-func (y *yard) published() []string {
+func (fx *fixture) published() []string {
 	var names []string
 	for {
 		select {
-		case e := <-y.events:
+		case e := <-fx.events:
 			names = append(names, e.Kind.String())
 		default:
 			return names
@@ -395,18 +395,18 @@ func (y *yard) published() []string {
 	}
 }
 
-func (y *yard) supervised() []*actor.SupervisorEvent {
-	y.mu.Lock()
-	defer y.mu.Unlock()
-	return slices.Clone(y.judged)
+func (fx *fixture) supervised() []*actor.SupervisorEvent {
+	fx.mu.Lock()
+	defer fx.mu.Unlock()
+	return slices.Clone(fx.supervisorEvents)
 }
 
 // broke gives the Broke messages so far.
-func (y *yard) broke() []*Broke {
-	y.mu.Lock()
-	defer y.mu.Unlock()
+func (fx *fixture) broke() []*Broke {
+	fx.mu.Lock()
+	defer fx.mu.Unlock()
 	var all []*Broke
-	for _, m := range y.told {
+	for _, m := range fx.toParent {
 		if b, ok := m.(*Broke); ok {
 			all = append(all, b)
 		}
@@ -415,48 +415,48 @@ func (y *yard) broke() []*Broke {
 }
 
 // heard gives the types that the parent was told, in order.
-func (y *yard) heard() []string {
-	y.mu.Lock()
-	defer y.mu.Unlock()
+func (fx *fixture) parentMessages() []string {
+	fx.mu.Lock()
+	defer fx.mu.Unlock()
 	var all []string
-	for _, m := range y.told {
+	for _, m := range fx.toParent {
 		all = append(all, fmt.Sprintf("%T", m)[len("*rail."):])
 	}
 	return all
 }
 
 // close stops everything and checks what must hold at the end of any story.
-func (y *yard) close() {
-	y.t.Helper()
+func (fx *fixture) close() {
+	fx.t.Helper()
 	synctest.Wait()
 	// Before the stop: what fails while the endpoint stops is told to nobody.
-	require.Len(y.t, y.broke(), len(y.supervised()), "each failure is judged, published and told once")
-	require.NoError(y.t, y.system.Root.StopFuture(y.parent).Wait())
+	require.Len(fx.t, fx.broke(), len(fx.supervised()), "each failure is judged, published and told once")
+	require.NoError(fx.t, fx.system.Root.StopFuture(fx.parent).Wait())
 	synctest.Wait()
-	y.work.Wait()
-	y.system.Shutdown()
-	y.kind.mu.Lock()
-	for i, c := range y.kind.conns {
-		require.True(y.t, c.gone(), "connection %d is still open", i)
-		require.LessOrEqual(y.t, c.runs, 1)
+	fx.work.Wait()
+	fx.system.Shutdown()
+	fx.kind.mu.Lock()
+	for i, c := range fx.kind.conns {
+		require.True(fx.t, c.gone(), "connection %d is still open", i)
+		require.LessOrEqual(fx.t, c.runs, 1)
 	}
-	y.kind.mu.Unlock()
-	y.joiner.mu.Lock()
-	defer y.joiner.mu.Unlock()
-	for g, l := range y.joiner.lives {
+	fx.kind.mu.Unlock()
+	fx.joiner.mu.Lock()
+	defer fx.joiner.mu.Unlock()
+	for g, l := range fx.joiner.generations {
 		want := 0
 		if l.joined {
 			want = 1
 		}
-		require.Len(y.t, l.lost, want, "generation %d: joined %v", g, l.joined)
+		require.Len(fx.t, l.lost, want, "generation %d: joined %v", g, l.joined)
 	}
 }
 
 // story runs one in a bubble of its own time.
-func story(t *testing.T, change func(*Config), tell func(t *testing.T, y *yard)) {
+func runFixture(t *testing.T, change func(*Config), run func(t *testing.T, fx *fixture)) {
 	synctest.Test(t, func(t *testing.T) {
-		y := hire(t, change)
-		defer y.close()
-		tell(t, y)
+		fx := newFixture(t, change)
+		defer fx.close()
+		run(t, fx)
 	})
 }

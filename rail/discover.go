@@ -49,7 +49,7 @@ func (d Device) Binding(port uint16) (b Binding, ok bool) {
 }
 
 // card is what was read about one interface; the judgement about it is pure.
-type card struct {
+type interfaceInfo struct {
 	name, kind, driver, master string
 	flags                      net.Flags
 	addresses                  []netip.Prefix
@@ -64,10 +64,10 @@ func Discover() ([]Device, error) {
 	if err != nil {
 		return nil, fmt.Errorf("rail: cannot list NICs (name them in Config.Rails): %w", err)
 	}
-	links := askLinks()
+	links := queryNetlink()
 	devices := make([]Device, 0, len(interfaces))
 	for _, ifi := range interfaces {
-		c := readCard(sysfsNet, ifi, links[ifi.Name].kind)
+		c := readInterface(sysfsNet, ifi, links[ifi.Name].kind)
 		if c.master == "" {
 			c.master = links[ifi.Name].master
 		}
@@ -86,27 +86,27 @@ func Discover() ([]Device, error) {
 }
 
 // told is what netlink tells of an interface.
-type told struct{ kind, master string }
+type netlinkInfo struct{ kind, master string }
 
 // askLinks asks netlink what each interface is, and part of what. Without netlink nothing is known, and sysfs has to do: it shows
 // the namespace that it was mounted in, which need not be ours.
-func askLinks() map[string]told {
+func queryNetlink() map[string]netlinkInfo {
 	links, _ := netlink.LinkList() // a list that was interrupted by a change is still better than none
 	names := make(map[int]string, len(links))
 	for _, link := range links {
 		names[link.Attrs().Index] = link.Attrs().Name
 	}
-	list := make(map[string]told, len(links))
+	list := make(map[string]netlinkInfo, len(links))
 	for _, link := range links {
-		list[link.Attrs().Name] = told{kind: link.Type(), master: names[link.Attrs().MasterIndex]}
+		list[link.Attrs().Name] = netlinkInfo{kind: link.Type(), master: names[link.Attrs().MasterIndex]}
 	}
 	return list
 }
 
 // readCard collects what the system tells of one interface. Unreadable facts stay empty.
-func readCard(sysfs string, ifi net.Interface, kind string) card {
+func readInterface(sysfs string, ifi net.Interface, kind string) interfaceInfo {
 	dir := filepath.Join(sysfs, ifi.Name)
-	c := card{
+	c := interfaceInfo{
 		name: ifi.Name, kind: kind, flags: ifi.Flags,
 		driver: linkBase(filepath.Join(dir, "device", "driver")),
 		master: linkBase(filepath.Join(dir, "master")),
@@ -117,13 +117,13 @@ func readCard(sysfs string, ifi net.Interface, kind string) card {
 		c.kind = sysfsKind(dir)
 	}
 	if addresses, err := ifi.Addrs(); err == nil {
-		c.addresses = reachable(addresses)
+		c.addresses = routable(addresses)
 	}
 	return c
 }
 
 // reachable keeps the addresses that another host could dial, IPv4 first: peers pair them by subnet.
-func reachable(addresses []net.Addr) []netip.Prefix {
+func routable(addresses []net.Addr) []netip.Prefix {
 	var kept []netip.Prefix
 	for _, a := range addresses {
 		p, err := netip.ParsePrefix(a.String())
@@ -190,21 +190,21 @@ func rdmaOf(name string) (device string) {
 
 // cardKinds are the kinds of interface behind which there is a card or a cable, if only a virtual one to another host or
 // container. All others lead to this host itself or through somebody else's encapsulation.
-var cardKinds = []string{"device", "veth", "bond", "vlan", "macvlan", "ipvlan", "ipoib", "vf", "netvsc"}
+var usableKinds = []string{"device", "veth", "bond", "vlan", "macvlan", "ipvlan", "ipoib", "vf", "netvsc"}
 
 const whyLoopback = "loopback: reaches only this host"
 
 // device judges a card.
-func (c card) device() Device {
+func (c interfaceInfo) device() Device {
 	d := Device{
 		Name: c.name, Kind: c.kind, Driver: c.driver, Addresses: c.addresses, Speed: c.speed, RDMA: c.rdma,
 		Up: c.flags&net.FlagUp != 0 && c.flags&net.FlagRunning != 0,
 	}
-	d.Usable, d.Why = c.judge()
+	d.Usable, d.Why = c.usability()
 	return d
 }
 
-func (c card) judge() (usable bool, why string) {
+func (c interfaceInfo) usability() (usable bool, why string) {
 	switch {
 	case c.flags&net.FlagLoopback != 0:
 		return false, whyLoopback
@@ -212,7 +212,7 @@ func (c card) judge() (usable bool, why string) {
 		return false, "part of " + c.master + ", which is used instead if it is usable"
 	case c.kind == "bridge":
 		return false, "a bridge for containers or virtual machines"
-	case !slices.Contains(cardKinds, c.kind):
+	case !slices.Contains(usableKinds, c.kind):
 		return false, "a virtual device (" + orUnknown(c.kind) + "); bind a rail to its address to use it"
 	case c.flags&net.FlagUp == 0:
 		return false, "administratively down: ip link set " + c.name + " up"

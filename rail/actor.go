@@ -15,11 +15,11 @@ import (
 // memory is what a rail actor keeps over its own restart after a bug.
 //
 // Owner: the rail actor's turn.
-type memory struct {
+type persistentState struct {
 	// record judges the rail's own lives, trials those of candidates beside a silent one.
-	record, trials supervision.Record
+	history, candidateHistory supervision.Record
 	// wanted: Connect has come; a restarted actor dials at once.
-	wanted bool
+	connectRequested bool
 	// gaveUp: the policy stopped the rail.
 	gaveUp bool
 	// everUp and downAt tell a rejoin and its outage. restarts counts lost generations and failed dials.
@@ -31,9 +31,9 @@ type memory struct {
 	// caution outlives generations, too.
 	caution Caution
 	// reported: RailNeverUp has been published.
-	reported bool
+	neverUpReported bool
 	// last is the newest failure, for Status.
-	last error
+	lastFailure error
 	// renamed is the configuration in force after a rename; nil: as it was made.
 	renamed *Config
 }
@@ -42,21 +42,21 @@ type memory struct {
 //
 // Owner: the rail actor, but for line, which the transport loads when a life of it starts, and accepted, written
 // before the message that starts that life.
-type carrier struct {
-	pid  *actor.PID
-	line atomic.Pointer[line]
+type transportChild struct {
+	pid     *actor.PID
+	attempt atomic.Pointer[attempt]
 	// accepted is the link of a connection that the peer dialed; nil: this carrier dials.
 	accepted Link
 	// began is when its present life did.
-	began time.Duration
+	startedAt time.Duration
 	// live: attached, and carries work.
 	live bool
 	// waiting: failed, its line has ended, and it stays suspended until its next life: at due, or when
 	// held, upon a hint or Connect only.
-	waiting, held bool
-	due           time.Duration
-	timer         *time.Timer
-	round         uint64
+	waiting, untilHint bool
+	due                time.Duration
+	timer              *time.Timer
+	seq                uint64
 }
 
 // railActor is one path to one peer. See the package comment for its states.
@@ -67,40 +67,40 @@ type carrier struct {
 //
 // Invariant: state is Up, Suspect or Probation exactly while main is live.
 type railActor struct {
-	cfg  *Config
-	mem  *memory
-	log  *zap.Logger
-	self *actor.PID
+	cfg        *Config
+	persistent *persistentState
+	log        *zap.Logger
+	self       *actor.PID
 	// parent is the endpoint; system sends from timers and from the supervisor's turn.
 	parent *actor.PID
 	system *actor.ActorSystem
 
-	state        State
-	since        time.Duration
-	main, beside *carrier
+	state              State
+	since              time.Duration
+	current, candidate *transportChild
 	// leaving are carriers told to fail, whose failure has not come yet.
-	leaving []*carrier
-	watch   watch
-	ramp    Ramp
+	superseded []*transportChild
+	monitor    monitor
+	ramp       Ramp
 	// judges are the strategies for main and for others; judged is the child whose failure is in hand.
-	judges  [2]*supervision.Strategy
-	judged  *carrier
-	sup     actor.Supervisor
-	overdue *time.Timer
+	strategies   [2]*supervision.Strategy
+	failed       *transportChild
+	sup          actor.Supervisor
+	neverUpTimer *time.Timer
 	// settling ends probation; settleRound tells the timer in force from older ones.
 	settling    *time.Timer
 	settleRound uint64
 	stopping    bool
 }
 
-func newRailActor(cfg *Config, mem *memory) *railActor {
-	if mem.renamed != nil {
-		cfg = mem.renamed
+func newRailActor(cfg *Config, persistent *persistentState) *railActor {
+	if persistent.renamed != nil {
+		cfg = persistent.renamed
 	}
-	r := &railActor{cfg: cfg, mem: mem}
+	r := &railActor{cfg: cfg, persistent: persistent}
 	r.log = r.logger()
 	r.state = Connecting
-	if mem.everUp {
+	if persistent.everUp {
 		r.state = Down
 	}
 	return r
@@ -115,14 +115,14 @@ func (r *railActor) logger() *zap.Logger {
 func (r *railActor) rename(local, remote string) {
 	cfg := *r.cfg
 	cfg.Local, cfg.Remote = local, remote
-	r.cfg, r.mem.renamed = &cfg, &cfg
+	r.cfg, r.persistent.renamed = &cfg, &cfg
 	r.log = r.logger()
 }
 
 // Receive implements actor.Actor.
 func (r *railActor) Receive(ctx actor.Context) {
-	if r.stopping && !lifecycle(ctx.Message()) {
-		r.refuse(ctx.Message())
+	if r.stopping && !isLifecycle(ctx.Message()) {
+		r.discard(ctx.Message())
 		return
 	}
 	switch m := ctx.Message().(type) {
@@ -134,7 +134,7 @@ func (r *railActor) Receive(ctx actor.Context) {
 		r.stop(errRestarted)
 	case *actor.Stopped, *actor.Terminated:
 	case *Connect:
-		r.mem.wanted = true
+		r.persistent.connectRequested = true
 		r.connect(ctx)
 	case *Accepted:
 		r.accept(ctx, m)
@@ -143,42 +143,42 @@ func (r *railActor) Receive(ctx actor.Context) {
 	case *DialBeside:
 		r.dialBeside(ctx)
 	case *LinkHint:
-		r.hint(ctx, m.Up)
+		r.linkChanged(ctx, m.Up)
 	case *PeerHearsNothing:
-		r.unheard()
+		r.onPeerHearsNothing()
 	case *Reachable:
-		r.reachable(m.Yes)
+		r.setReachable(m.Yes)
 	case *Probe:
 		r.probe()
 	case *Describe:
 		ctx.Respond(r.status())
-	case *carrying:
-		r.carrying(m.line)
-	case *withdrawn:
-		r.withdrawn(m.line)
+	case *transportAttached:
+		r.onAttached(m.attempt)
+	case *candidateNotNeeded:
+		r.onNotNeeded(m.attempt)
 	default:
-		r.timers(ctx, m)
+		r.onTimer(ctx, m)
 	}
 }
 
 // timers takes the messages that the rail's own timers send. Those of a life before a restart are void.
-func (r *railActor) timers(ctx actor.Context, message any) {
+func (r *railActor) onTimer(ctx actor.Context, message any) {
 	switch m := message.(type) {
-	case *tick:
-		if m.life == r && m.round == r.watch.round {
-			r.look()
+	case *healthCheckDue:
+		if m.owner == r && m.seq == r.monitor.seq {
+			r.checkHealth()
 		}
-	case *again:
-		if m.life == r && m.round == m.carrier.round {
-			r.retry(m.carrier)
+	case *redialDue:
+		if m.owner == r && m.seq == m.child.seq {
+			r.redialIfNeeded(m.child)
 		}
 	case *settled:
-		if m.life == r && m.round == r.settleRound && r.state == Probation {
+		if m.owner == r && m.seq == r.settleRound && r.state == Probation {
 			r.endProbation()
 		}
-	case *overdue:
-		if m.life == r {
-			r.reportOverdue()
+	case *neverUpDue:
+		if m.owner == r {
+			r.reportNeverUp()
 		}
 	default:
 		r.log.Warn("rail actor received an unknown message (send a pointer)",
@@ -186,7 +186,7 @@ func (r *railActor) timers(ctx actor.Context, message any) {
 	}
 }
 
-func lifecycle(message any) bool {
+func isLifecycle(message any) bool {
 	switch message.(type) {
 	case *actor.Stopping, *actor.Restarting, *actor.Stopped, *actor.Terminated, *actor.Started:
 		return true
@@ -197,11 +197,11 @@ func lifecycle(message any) bool {
 func (r *railActor) started(ctx actor.Context) {
 	r.self, r.parent, r.system = ctx.Self(), ctx.Parent(), ctx.ActorSystem()
 	r.since = r.cfg.Clock()
-	r.arrangeSupervision()
-	if !r.mem.everUp && !r.mem.reported {
-		r.overdue = r.after(r.cfg.ReportAfter, &overdue{life: r})
+	r.initStrategies()
+	if !r.persistent.everUp && !r.persistent.neverUpReported {
+		r.neverUpTimer = r.after(r.cfg.ReportAfter, &neverUpDue{owner: r})
 	}
-	if r.mem.wanted {
+	if r.persistent.connectRequested {
 		r.connect(ctx)
 	}
 }
@@ -215,52 +215,52 @@ func (r *railActor) after(d time.Duration, message any) *time.Timer {
 // stop ends all lines before the children are stopped, so that no connection outlives the rail's decision to end.
 func (r *railActor) stop(cause error) {
 	r.stopping = true
-	r.watch.stop()
-	for _, t := range []*time.Timer{r.overdue, r.settling} {
+	r.monitor.stop()
+	for _, t := range []*time.Timer{r.neverUpTimer, r.settling} {
 		if t != nil {
 			t.Stop()
 		}
 	}
-	carried := r.main != nil && r.main.live
-	for _, c := range append([]*carrier{r.main, r.beside}, r.leaving...) {
+	carried := r.current != nil && r.current.live
+	for _, c := range append([]*transportChild{r.current, r.candidate}, r.superseded...) {
 		if c != nil {
-			c.halt()
-			l := c.line.Load()
-			l.end(l.failure(cause))
+			c.cancelRedial()
+			a := c.attempt.Load()
+			a.end(a.failure(cause))
 		}
 	}
 	if carried {
-		l := r.main.line.Load()
-		r.mem.downAt, r.mem.last = r.cfg.Clock(), cause
-		r.publish(Event{Kind: RailDown, Generation: l.generation, Cause: l.failure(cause), Class: Classify(cause),
-			InFlight: l.loss()})
+		a := r.current.attempt.Load()
+		r.persistent.downAt, r.persistent.lastFailure = r.cfg.Clock(), cause
+		r.publish(Event{Kind: RailDown, Generation: a.generation, Cause: a.failure(cause), Class: Classify(cause),
+			InFlight: a.lostBytes()})
 	}
 }
 
 // refuse takes care of what a rail that is stopping is still given.
-func (r *railActor) refuse(message any) {
+func (r *railActor) discard(message any) {
 	if m, ok := message.(*Accepted); ok {
-		l := acceptedLine(r.cfg, m)
-		l.end(l.failure(ErrStopped))
+		a := acceptedAttempt(r.cfg, m)
+		a.end(a.failure(ErrStopped))
 	}
 }
 
 // halt stops the carrier's timer and makes what it has sent already void.
-func (c *carrier) halt() {
-	c.round++
+func (c *transportChild) cancelRedial() {
+	c.seq++
 	if c.timer != nil {
 		c.timer.Stop()
 	}
 }
 
 // enter changes the state. cause is for the log: why the rail is not up.
-func (r *railActor) enter(s State, cause error) {
+func (r *railActor) setState(s State, cause error) {
 	if s == r.state {
 		return
 	}
 	fields := []zap.Field{zap.Stringer("from", r.state), zap.Stringer("to", s)}
-	if r.main != nil {
-		fields = append(fields, zap.Uint64("generation", uint64(r.main.line.Load().generation)))
+	if r.current != nil {
+		fields = append(fields, zap.Uint64("generation", uint64(r.current.attempt.Load().generation)))
 	}
 	if cause != nil {
 		fields = append(fields, zap.Error(cause))
@@ -279,23 +279,23 @@ func (r *railActor) publish(e Event) {
 	r.cfg.Events.Publish(e)
 }
 
-func (r *railActor) tell(message any) {
+func (r *railActor) notifyParent(message any) {
 	if r.parent != nil {
 		r.system.Root.Send(r.parent, message)
 	}
 }
 
 // reportOverdue says once that a configured rail has not come up. It goes on being tried.
-func (r *railActor) reportOverdue() {
-	if r.mem.everUp || r.mem.reported {
+func (r *railActor) reportNeverUp() {
+	if r.persistent.everUp || r.persistent.neverUpReported {
 		return
 	}
-	r.mem.reported = true
-	cause := r.mem.last
+	r.persistent.neverUpReported = true
+	cause := r.persistent.lastFailure
 	if cause == nil {
-		cause = errNobodyDialed
+		cause = errNotDialed
 		if r.cfg.Dials {
-			cause = errNotAsked
+			cause = errStillDialing
 		}
 	}
 	r.log.Warn("rail has never connected; still retrying", zap.Error(cause))
@@ -307,14 +307,14 @@ func (r *railActor) status() *Status {
 	now := r.cfg.Clock()
 	s := &Status{
 		Local: r.cfg.Local, Remote: r.cfg.Remote, ID: r.cfg.ID, Peer: r.cfg.Peer, State: r.state,
-		Restarts: r.mem.restarts, Since: now - r.since,
+		Restarts: r.persistent.restarts, Since: now - r.since,
 	}
 	if r.cfg.Kind != nil {
 		s.Kind = r.cfg.Kind.Name()
 	}
 	share := 1.0
-	if c := r.main; c != nil {
-		s.Generation = uint64(c.line.Load().generation)
+	if c := r.current; c != nil {
+		s.Generation = uint64(c.attempt.Load().generation)
 		if v, ok := r.cfg.Joiner.Vitals(r.cfg.ID, wire.Generation(s.Generation)); ok && c.live {
 			s.BytesInFlight, s.RoundTrip, share = v.InFlight, v.RTT, 1-v.Withheld
 		}
@@ -323,10 +323,10 @@ func (r *railActor) status() *Status {
 	case Up, Probation:
 		s.Weight = min(r.ramp.Weight(now), share)
 	case Suspect:
-		s.Reason = fmt.Sprint(r.watch.cause)
+		s.Reason = fmt.Sprint(r.monitor.cause)
 	case Connecting, Down:
-		if r.mem.last != nil {
-			s.Reason = r.mem.last.Error()
+		if r.persistent.lastFailure != nil {
+			s.Reason = r.persistent.lastFailure.Error()
 		}
 	}
 	return s

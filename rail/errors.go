@@ -23,12 +23,12 @@ var errRestarted = &PanicError{Value: "rail: actor restarted"}
 
 // errNobodyDialed and errNotAsked say why a rail without any failure is not up.
 var (
-	errNobodyDialed = errors.New("rail: not dialed by the peer (check its NIC and route)")
-	errNotAsked     = errors.New("rail: first dial still in progress (check the NIC and route)")
+	errNotDialed    = errors.New("rail: not dialed by the peer (check its NIC and route)")
+	errStillDialing = errors.New("rail: first dial still in progress (check the NIC and route)")
 )
 
 // errOver is why a transport ends whose generation the session has ended without saying why.
-var errOver = errors.New("rail: connection retired by the session")
+var errRetired = errors.New("rail: connection retired by the session")
 
 // PanicError is a panic of our own code (a bug) that a connection's or transport's goroutine caught, so that it costs one
 // generation and not the process.

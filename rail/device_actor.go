@@ -15,7 +15,7 @@ import (
 // This file: the devices actor, which tells whoever wants to know when a local card's carrier, or an address, comes or goes.
 
 // linkRetry is how long the devices actor waits before it subscribes again.
-const linkRetry = 5 * time.Second
+const resubscribeDelay = 5 * time.Second
 
 // LinkState is a NIC's carrier state, as a [LinkSource] reports it.
 type LinkState struct {
@@ -62,16 +62,16 @@ type LinkChanged struct {
 
 // From the devices actor's source and timer.
 type (
-	linkSeen struct {
-		life      *devicesActor
+	linkReported struct {
+		owner     *devicesActor
 		state     LinkState
 		addresses []netip.Addr
 	}
-	linksEnded struct {
-		life *devicesActor
-		err  error
+	sourceEnded struct {
+		owner *devicesActor
+		err   error
 	}
-	linksAgain struct{ life *devicesActor }
+	resubscribeDue struct{ owner *devicesActor }
 )
 
 // DevicesProps makes the devices actor, one a node. Without netlink it logs one line, and there are no hints.
@@ -85,18 +85,18 @@ func DevicesProps(cfg DevicesConfig) (*actor.Props, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = zap.NewNop()
 	}
-	kept := &cards{links: make(map[string]linkRecord)}
+	state := &devicesState{links: make(map[string]linkRecord)}
 	return actor.PropsFromProducer(
-		func() actor.Actor { return &devicesActor{cfg: &cfg, cards: kept, cancel: func() {}} },
+		func() actor.Actor { return &devicesActor{cfg: &cfg, state: state, cancel: func() {}} },
 		actor.WithDispatcher(actor.NewSynchronizedDispatcher(throughput)),
 	), nil
 }
 
 // cards is what the actor knows, kept over its own restart.
-type cards struct {
+type devicesState struct {
 	links       map[string]linkRecord
 	subscribers []*actor.PID
-	follower    *actor.PID // nil: nobody
+	nicWatcher  *actor.PID // nil: nobody
 	// worked: the source has reported something, so that trying again makes sense.
 	worked bool
 }
@@ -104,13 +104,13 @@ type cards struct {
 type linkRecord struct {
 	up bool
 	// addresses are those it had last, has those of the latest report.
-	addresses, has []netip.Addr
+	addresses, current []netip.Addr
 }
 
 // devicesActor keeps the carrier of each card. Owner of the source's goroutine, which ends with it.
 type devicesActor struct {
 	cfg    *DevicesConfig
-	cards  *cards
+	state  *devicesState
 	cancel context.CancelFunc
 	timer  *time.Timer
 }
@@ -126,35 +126,35 @@ func (d *devicesActor) Receive(ctx actor.Context) {
 			d.timer.Stop()
 		}
 	case *WatchCards:
-		d.cards.follower = m.PID
+		d.state.nicWatcher = m.PID
 	case *WatchDevices:
-		d.forget(m.PID)
-		d.cards.subscribers = append(d.cards.subscribers, m.PID)
+		d.unsubscribe(m.PID)
+		d.state.subscribers = append(d.state.subscribers, m.PID)
 		ctx.Watch(m.PID)
 	case *UnwatchDevices:
-		d.forget(m.PID)
+		d.unsubscribe(m.PID)
 		ctx.Unwatch(m.PID)
 	case *actor.Terminated:
-		d.forget(m.Who)
-	case *linkSeen:
-		if m.life == d {
-			d.seen(ctx, m)
+		d.unsubscribe(m.Who)
+	case *linkReported:
+		if m.owner == d {
+			d.onLinkReported(ctx, m)
 		}
-	case *linksEnded:
-		if m.life == d {
-			d.ended(ctx, m.err)
+	case *sourceEnded:
+		if m.owner == d {
+			d.onSourceEnded(ctx, m.err)
 		}
-	case *linksAgain:
-		if m.life == d {
+	case *resubscribeDue:
+		if m.owner == d {
 			d.subscribe(ctx)
 		}
 	}
 }
 
-func (d *devicesActor) forget(pid *actor.PID) {
-	for i, s := range d.cards.subscribers {
+func (d *devicesActor) unsubscribe(pid *actor.PID) {
+	for i, s := range d.state.subscribers {
 		if s.Equal(pid) {
-			d.cards.subscribers = append(d.cards.subscribers[:i], d.cards.subscribers[i+1:]...)
+			d.state.subscribers = append(d.state.subscribers[:i], d.state.subscribers[i+1:]...)
 			return
 		}
 	}
@@ -162,34 +162,34 @@ func (d *devicesActor) forget(pid *actor.PID) {
 
 // subscribe starts the source in a goroutine of its own.
 func (d *devicesActor) subscribe(ctx actor.Context) {
-	life, cancel := context.WithCancel(context.Background())
+	sourceCtx, cancel := context.WithCancel(context.Background())
 	d.cancel = cancel
 	root, self, source := ctx.ActorSystem().Root, ctx.Self(), d.cfg.Source
 	d.cfg.Track(func() {
-		err := source(life, func(s LinkState) {
-			if life.Err() == nil {
-				root.Send(self, &linkSeen{life: d, state: s, addresses: addressesOf(s.Device)})
+		err := source(sourceCtx, func(s LinkState) {
+			if sourceCtx.Err() == nil {
+				root.Send(self, &linkReported{owner: d, state: s, addresses: addressesOf(s.Device)})
 			}
 		})
-		if life.Err() == nil {
-			root.Send(self, &linksEnded{life: d, err: err})
+		if sourceCtx.Err() == nil {
+			root.Send(self, &sourceEnded{owner: d, err: err})
 		}
 	})
 }
 
 // seen tells the subscribers of a change. What is seen of a card first is no change.
-func (d *devicesActor) seen(ctx actor.Context, m *linkSeen) {
-	d.cards.worked = true
-	old, known := d.cards.links[m.state.Device]
-	record := linkRecord{up: m.state.Up, addresses: m.addresses, has: m.addresses}
+func (d *devicesActor) onLinkReported(ctx actor.Context, m *linkReported) {
+	d.state.worked = true
+	old, known := d.state.links[m.state.Device]
+	record := linkRecord{up: m.state.Up, addresses: m.addresses, current: m.addresses}
 	if len(record.addresses) == 0 {
 		record.addresses = old.addresses
 	}
-	d.cards.links[m.state.Device] = record
+	d.state.links[m.state.Device] = record
 	if m.state.Gone {
-		delete(d.cards.links, m.state.Device)
+		delete(d.state.links, m.state.Device)
 	}
-	if f := d.cards.follower; f != nil && (!known || m.state.Gone || old.up != record.up || !slices.Equal(old.has, record.has)) {
+	if f := d.state.nicWatcher; f != nil && (!known || m.state.Gone || old.up != record.up || !slices.Equal(old.current, record.current)) {
 		ctx.Send(f, &CardsChanged{})
 	}
 	if !known || old.up == record.up {
@@ -201,22 +201,22 @@ func (d *devicesActor) seen(ctx actor.Context, m *linkSeen) {
 	}
 	d.cfg.Logger.Info("NIC carrier changed", zap.String("device", m.state.Device), zap.Bool("up", record.up))
 	d.cfg.Events.Publish(event)
-	for _, s := range d.cards.subscribers {
+	for _, s := range d.state.subscribers {
 		ctx.Send(s, &LinkChanged{Device: m.state.Device, Addresses: record.addresses, Up: record.up})
 	}
 }
 
 // ended: no more hints from this subscription. One that has worked is made again: the kernel ends it when
 // it had to drop updates.
-func (d *devicesActor) ended(ctx actor.Context, err error) {
+func (d *devicesActor) onSourceEnded(ctx actor.Context, err error) {
 	d.cancel()
-	if !d.cards.worked {
+	if !d.state.worked {
 		d.cfg.Logger.Warn("link monitoring unavailable; relying on heartbeats", zap.Error(err))
 		return
 	}
 	d.cfg.Logger.Debug("link monitoring interrupted", zap.Error(err))
 	root, self := ctx.ActorSystem().Root, ctx.Self()
-	d.timer = time.AfterFunc(linkRetry, func() { root.Send(self, &linksAgain{life: d}) })
+	d.timer = time.AfterFunc(resubscribeDelay, func() { root.Send(self, &resubscribeDue{owner: d}) })
 }
 
 // addressesOf gives a card's addresses by its name; none where it is gone.

@@ -29,7 +29,7 @@ func addressesOfBindings(list []Binding) (addresses []string) {
 	return addresses
 }
 
-func TestCardsAreChosen(t *testing.T) {
+func TestChooseResolvesBindings(t *testing.T) {
 	host := someHost()
 	found := Choose(nil, host)
 	assert.Equal(t, []string{"10.1.2.3:0", "[fd00::1]:0"}, addressesOfBindings(found))
@@ -39,14 +39,14 @@ func TestCardsAreChosen(t *testing.T) {
 	require.NoError(t, ValidateBindings(named))
 }
 
-func TestIgnoredCardsSayWhy(t *testing.T) {
+func TestIgnoredNICsHaveReasons(t *testing.T) {
 	list := someHost().Ignored()
 	require.Len(t, list, 2)
 	assert.Equal(t, "NIC docker0 is not used: a bridge", list[0].Error())
 	assert.Equal(t, "eth1", list[1].Card)
 }
 
-func TestWhatTheHostLacksHasAReason(t *testing.T) {
+func TestLacksExplainsMissingNIC(t *testing.T) {
 	host := someHost()
 	on := func(card, address string) Binding { return Binding{Kind: KindTCP, Name: card, Address: address} }
 	for _, there := range []Binding{on("eth0", "10.1.2.3:0"), TCP("172.17.0.1:1"), TCP("127.0.0.9:1"), {Kind: "pipe", Address: "x"}} {
@@ -57,8 +57,8 @@ func TestWhatTheHostLacksHasAReason(t *testing.T) {
 		b    Binding
 		want error
 	}{
-		{on("eth9", "10.0.0.1:0"), errCardGone}, {on("eth1", "10.0.0.1:0"), errNoAddress}, {on("eth0", "10.0.0.1:0"), errOtherCard},
-		{on("docker0", "172.17.0.1:0"), errNotAllowed}, {TCP("10.0.0.1:1"), errNowhere},
+		{on("eth9", "10.0.0.1:0"), errNoSuchNIC}, {on("eth1", "10.0.0.1:0"), errNoAddress}, {on("eth0", "10.0.0.1:0"), errAddressRemoved},
+		{on("docker0", "172.17.0.1:0"), errNotAllowed}, {TCP("10.0.0.1:1"), errAddressNotLocal},
 	} {
 		err := host.Lacks(c.b)
 		require.ErrorIs(t, err, c.want)
@@ -67,7 +67,7 @@ func TestWhatTheHostLacksHasAReason(t *testing.T) {
 	assert.Len(t, seen, 5)
 }
 
-func TestBindingsOfCards(t *testing.T) {
+func TestBindingsByNICName(t *testing.T) {
 	b := Card("eth1", 7400, Advertised("gate.example:1"))
 	require.NoError(t, b.Validate())
 	assert.True(t, b.Follows())

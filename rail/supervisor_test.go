@@ -30,53 +30,53 @@ func busy(gate <-chan struct{}) func(*actor.Props) *actor.Props {
 }
 
 // A generation that carried work has one RailUp and one RailDown, also where its failure comes before the news that it carries.
-func TestRailWhoseConnectionDiesBeforeItIsNoted(t *testing.T) {
+func TestFailureOvertakingAttachReportsUpAndDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		gate := make(chan struct{})
-		y := hire(t, func(c *Config) { c.RailProps = busy(gate) })
-		defer y.close()
-		y.kind.set(func(context.Context) (Conn, error) {
+		fx := newFixture(t, func(c *Config) { c.RailProps = busy(gate) })
+		defer fx.close()
+		fx.kind.set(func(context.Context) (Conn, error) {
 			time.Sleep(10 * ms)
-			return y.kind.connect(), nil
+			return fx.kind.connect(), nil
 		})
-		y.send(&Connect{})
-		go y.system.Root.Send(y.rail, &Probe{})
+		fx.send(&Connect{})
+		go fx.system.Root.Send(fx.rail, &Probe{})
 		time.Sleep(20 * ms)
-		require.Equal(t, []string{"join 1", "attach 1"}, y.joiner.read(), "the session has it")
-		require.Empty(t, y.published(), "the rail has not noted it")
-		y.kind.newest().snap(errCable)
+		require.Equal(t, []string{"join 1", "attach 1"}, fx.joiner.read(), "the session has it")
+		require.Empty(t, fx.published(), "the rail has not noted it")
+		fx.kind.newest().breakWith(errCable)
 		synctest.Wait()
 		close(gate)
 		synctest.Wait()
-		require.Len(t, y.events, 2)
-		up, down := <-y.events, <-y.events
+		require.Len(t, fx.events, 2)
+		up, down := <-fx.events, <-fx.events
 		assert.Equal(t, RailUp, up.Kind)
 		assert.Equal(t, wire.Generation(1), up.Generation)
 		assert.Equal(t, RailDown, down.Kind)
 		assert.Equal(t, wire.Generation(1), down.Generation)
 		assert.Equal(t, supervision.Transient, down.Class)
 		require.ErrorIs(t, down.Cause, errCable)
-		require.Len(t, y.broke(), 1)
-		assert.True(t, y.broke()[0].Carried)
-		y.sleep(time.Second)
-		assert.Equal(t, []string{"RailRejoined", "RailUp"}, y.published())
-		assert.Equal(t, []string{"Joined", "Broke", "Joined"}, y.heard())
-		require.Len(t, y.supervised(), 1)
+		require.Len(t, fx.broke(), 1)
+		assert.True(t, fx.broke()[0].Carried)
+		fx.sleep(time.Second)
+		assert.Equal(t, []string{"RailRejoined", "RailUp"}, fx.published())
+		assert.Equal(t, []string{"Joined", "Broke", "Joined"}, fx.parentMessages())
+		require.Len(t, fx.supervised(), 1)
 	})
 }
 
 // A dial that fails was never up: a failure that is told and judged, and no RailDown.
-func TestRailWhoseDialFailsWasNeverDown(t *testing.T) {
-	story(t, nil, func(t *testing.T, y *yard) {
-		y.kind.set(refused)
-		y.send(&Connect{})
-		y.sleep(time.Second)
-		require.NotEmpty(t, y.broke())
-		require.Len(t, y.supervised(), len(y.broke()))
-		for _, b := range y.broke() {
+func TestFailedDialPublishesNoRailDown(t *testing.T) {
+	runFixture(t, nil, func(t *testing.T, fx *fixture) {
+		fx.kind.set(refused)
+		fx.send(&Connect{})
+		fx.sleep(time.Second)
+		require.NotEmpty(t, fx.broke())
+		require.Len(t, fx.supervised(), len(fx.broke()))
+		for _, b := range fx.broke() {
 			require.False(t, b.Carried)
 		}
-		require.Empty(t, y.published())
+		require.Empty(t, fx.published())
 	})
 }
 
@@ -95,19 +95,19 @@ func (j slowAttach) Attach(id wire.RailID, g wire.Generation, t *actor.PID, c Co
 func TestRailRetiredWhileAttachingReportsItsLoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		gate := make(chan struct{})
-		y := hire(t, func(c *Config) { c.Joiner = slowAttach{c.Joiner, gate} })
-		defer y.close()
-		y.kind.set(func(context.Context) (Conn, error) {
+		fx := newFixture(t, func(c *Config) { c.Joiner = slowAttach{c.Joiner, gate} })
+		defer fx.close()
+		fx.kind.set(func(context.Context) (Conn, error) {
 			time.Sleep(10 * ms) // so that the dial's goroutine runs Attach, and the rail's stays free
-			return y.kind.connect(), nil
+			return fx.kind.connect(), nil
 		})
-		y.send(&Connect{})
-		y.sleep(20 * ms)
-		require.Equal(t, []string{"join 1", "attach 1"}, y.joiner.read())
-		y.send(&Retire{Generation: 1, Cause: errCable})
+		fx.send(&Connect{})
+		fx.sleep(20 * ms)
+		require.Equal(t, []string{"join 1", "attach 1"}, fx.joiner.read())
+		fx.send(&Retire{Generation: 1, Cause: errCable})
 		close(gate)
 		synctest.Wait()
-		require.Equal(t, []string{"RailUp", "RailDown"}, y.published())
-		require.True(t, y.broke()[0].Carried)
+		require.Equal(t, []string{"RailUp", "RailDown"}, fx.published())
+		require.True(t, fx.broke()[0].Carried)
 	})
 }

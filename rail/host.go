@@ -24,11 +24,11 @@ func Look() (Host, error) {
 
 // Why a device that a node has used is not there.
 var (
-	errCardGone   = errors.New("no such NIC on this host")
-	errNoAddress  = errors.New("no routable address")
-	errOtherCard  = errors.New("address removed")
-	errNowhere    = errors.New("no local NIC has this address")
-	errNotAllowed = errors.New("cannot carry a rail")
+	errNoSuchNIC       = errors.New("no such NIC on this host")
+	errNoAddress       = errors.New("no routable address")
+	errAddressRemoved  = errors.New("address removed")
+	errAddressNotLocal = errors.New("no local NIC has this address")
+	errNotAllowed      = errors.New("cannot carry a rail")
 )
 
 // Choose resolves bindings to addresses, in order. A NIC name becomes its first address, if it has one, and no bindings mean every
@@ -52,7 +52,7 @@ func Choose(named []Binding, host Host) []Binding {
 			chosen = append(chosen, b)
 			continue
 		}
-		if d := host.card(b.Name); d != nil && len(d.Addresses) > 0 {
+		if d := host.device(b.Name); d != nil && len(d.Addresses) > 0 {
 			port := b.Address[len(":"):]
 			b.Address = net.JoinHostPort(d.Addresses[0].Addr().String(), port)
 			chosen = append(chosen, b)
@@ -62,7 +62,7 @@ func Choose(named []Binding, host Host) []Binding {
 }
 
 // card finds a card by its name; nil: there is none.
-func (h Host) card(name string) *Device {
+func (h Host) device(name string) *Device {
 	i := slices.IndexFunc(h.Cards, func(d Device) bool { return d.Name == name })
 	if i < 0 {
 		return nil
@@ -82,16 +82,16 @@ func (h Host) Lacks(b Binding) error {
 				return nil
 			}
 		}
-		return errNowhere
+		return errAddressNotLocal
 	}
-	d := h.card(b.Name)
+	d := h.device(b.Name)
 	switch {
 	case d == nil:
-		return fmt.Errorf("NIC %s: %w", b.Name, errCardGone)
+		return fmt.Errorf("NIC %s: %w", b.Name, errNoSuchNIC)
 	case len(d.Addresses) == 0:
 		return fmt.Errorf("NIC %s: %w", b.Name, errNoAddress)
 	case !slices.ContainsFunc(d.Addresses, func(p netip.Prefix) bool { return p.Addr() == ap.Addr() }):
-		return fmt.Errorf("NIC %s: %w (%s)", b.Name, errOtherCard, ap.Addr())
+		return fmt.Errorf("NIC %s: %w (%s)", b.Name, errAddressRemoved, ap.Addr())
 	case !d.Usable:
 		return fmt.Errorf("NIC %s %w: %s", b.Name, errNotAllowed, d.Why)
 	}

@@ -18,54 +18,54 @@ func (r *railActor) HandleFailure(system *actor.ActorSystem, sup actor.Superviso
 	stats *actor.RestartStatistics, reason, message any) {
 	c := r.find(child)
 	if c == nil || r.stopping {
-		r.ignore(reason)
+		r.logLateFailure(reason)
 		return
 	}
-	r.sup, r.judged = sup, c
-	strategy := r.judges[0]
-	if r.judged != r.main {
+	r.sup, r.failed = sup, c
+	strategy := r.strategies[0]
+	if r.failed != r.current {
 		// A candidate's failures do not end main's life: they have a record of their own.
-		strategy = r.judges[1]
+		strategy = r.strategies[1]
 	}
-	r.catchUp()
+	r.markUpIfAttached()
 	strategy.HandleFailure(system, sup, child, stats, reason, message)
-	r.judged = nil
+	r.failed = nil
 }
 
 // catchUp takes up that main's connection had begun to carry work, where a failure has overtaken that news: supervision's
 // messages pass all others. So each generation that took work has both its RailUp and its RailDown.
-func (r *railActor) catchUp() {
-	c := r.main
-	if c != r.judged || c.live || !c.line.Load().wasAttached() {
+func (r *railActor) markUpIfAttached() {
+	c := r.current
+	if c != r.failed || c.live || !c.attempt.Load().wasAttached() {
 		return
 	}
 	c.live = true
-	r.rise()
+	r.markUp()
 }
 
 // arrangeSupervision makes the two strategies over the records that outlive this actor's restarts.
-func (r *railActor) arrangeSupervision() {
-	for i, record := range []*supervision.Record{&r.mem.record, &r.mem.trials} {
+func (r *railActor) initStrategies() {
+	for i, record := range []*supervision.Record{&r.persistent.history, &r.persistent.candidateHistory} {
 		strategy, err := supervision.NewStrategy(supervision.StrategyConfig{
 			Policy: supervision.PolicyFunc(r.decide),
 			Now:    r.cfg.Clock,
 			Record: record,
 			Known: func(*actor.PID) supervision.Failure {
-				return r.judged.line.Load().known()
+				return r.failed.attempt.Load().describe()
 			},
-			Reachable: func() bool { return r.mem.reachable },
-			Judge:     r.judge,
+			Reachable: func() bool { return r.persistent.reachable },
+			Judge:     r.onDecision,
 		})
 		if err != nil {
 			// Validate has seen to it that Policy and Clock are there.
 			panic(err)
 		}
-		r.judges[i] = strategy
+		r.strategies[i] = strategy
 	}
 }
 
-func (r *railActor) find(child *actor.PID) *carrier {
-	for _, c := range append([]*carrier{r.main, r.beside}, r.leaving...) {
+func (r *railActor) find(child *actor.PID) *transportChild {
+	for _, c := range append([]*transportChild{r.current, r.candidate}, r.superseded...) {
 		if c != nil && c.pid.Equal(child) {
 			return c
 		}
@@ -76,21 +76,21 @@ func (r *railActor) find(child *actor.PID) *carrier {
 // decide asks the policy, and turns restarts that this rail cannot or need not do into reroutes, so that the
 // supervisor's event tells what really happens.
 func (r *railActor) decide(h supervision.History, f supervision.Failure, now time.Duration) supervision.Directive {
-	c := r.judged
+	c := r.failed
 	d := r.cfg.Policy.Decide(h, f, now)
 	if d.Action != supervision.Restart {
 		return d
 	}
 	instead := ""
 	switch {
-	case c == r.main && r.beside != nil:
+	case c == r.current && r.candidate != nil:
 		instead = "another connection replaces it"
-	case c != r.main && c != r.beside:
+	case c != r.current && c != r.candidate:
 		instead = "a newer connection replaced it"
 	case !r.cfg.Dials:
 		instead = "the peer dials this rail"
 	case !c.live:
-		d.Delay = max(d.Delay, redialMin)
+		d.Delay = max(d.Delay, minRedialDelay)
 	}
 	if instead != "" {
 		return supervision.Directive{Action: supervision.Reroute, Reason: d.Reason + "; " + instead}
@@ -99,7 +99,7 @@ func (r *railActor) decide(h supervision.History, f supervision.Failure, now tim
 }
 
 // ignore: a transport has failed while it was being stopped. That is no failure of the rail's, unless a bug shows.
-func (r *railActor) ignore(reason any) {
+func (r *railActor) logLateFailure(reason any) {
 	f := supervision.Classify(reason, supervision.Failure{Local: r.cfg.Local, Remote: r.cfg.Remote})
 	if f.Class == supervision.Bug {
 		r.log.Error("panic in a stopping transport", zap.Error(f.Err), zap.Stack("stack"))
@@ -107,26 +107,26 @@ func (r *railActor) ignore(reason any) {
 }
 
 // judge carries out what was decided about a transport's failure.
-func (r *railActor) judge(_ actor.Supervisor, _ *actor.PID, f supervision.Failure, d supervision.Directive) {
-	c := r.judged
-	l := c.line.Load()
-	l.end(&f)
+func (r *railActor) onDecision(_ actor.Supervisor, _ *actor.PID, f supervision.Failure, d supervision.Directive) {
+	c := r.failed
+	a := c.attempt.Load()
+	a.end(&f)
 	carried := c.live
 	c.live = false
-	r.mem.restarts++
-	r.mem.last = &f
-	r.report(c, f, d)
-	if c == r.main && carried {
-		r.fall(l, f)
+	r.persistent.restarts++
+	r.persistent.lastFailure = &f
+	r.logFailure(c, f, d)
+	if c == r.current && carried {
+		r.markDown(a, f)
 	}
-	r.tell(&Broke{Rail: r.cfg.ID, Generation: l.generation, Carried: carried, Failure: f, Directive: d})
-	r.carryOut(c, f, d)
+	r.notifyParent(&Broke{Rail: r.cfg.ID, Generation: a.generation, Carried: carried, Failure: f, Directive: d})
+	r.applyDirective(c, f, d)
 }
 
 // report logs a failure: loudly where a connection was lost or a bug shows, quietly where a dial failed once more.
-func (r *railActor) report(c *carrier, f supervision.Failure, d supervision.Directive) {
+func (r *railActor) logFailure(c *transportChild, f supervision.Failure, d supervision.Directive) {
 	fields := []zap.Field{
-		zap.Uint64("generation", uint64(c.line.Load().generation)), zap.Stringer("class", f.Class),
+		zap.Uint64("generation", uint64(c.attempt.Load().generation)), zap.Stringer("class", f.Class),
 		zap.Stringer("action", d.Action), zap.Duration("delay", d.Delay), zap.String("why", d.Reason),
 		zap.Error(f.Err),
 	}
@@ -138,29 +138,29 @@ func (r *railActor) report(c *carrier, f supervision.Failure, d supervision.Dire
 }
 
 // fall ends main's life as the rail's generation.
-func (r *railActor) fall(l *line, f supervision.Failure) {
-	if r.watch.health != nil {
-		r.mem.caution = r.watch.health.caution
+func (r *railActor) markDown(a *attempt, f supervision.Failure) {
+	if r.monitor.health != nil {
+		r.persistent.caution = r.monitor.health.caution
 	}
-	r.watch.stop()
+	r.monitor.stop()
 	if r.settling != nil {
 		r.settling.Stop()
 	}
-	r.mem.downAt = r.cfg.Clock()
-	r.enter(Down, f.Err)
-	r.publish(Event{Kind: RailDown, Generation: l.generation, Cause: &f, Class: f.Class, InFlight: l.loss()})
+	r.persistent.downAt = r.cfg.Clock()
+	r.setState(Down, f.Err)
+	r.publish(Event{Kind: RailDown, Generation: a.generation, Cause: &f, Class: f.Class, InFlight: a.lostBytes()})
 }
 
 // carryOut does what the directive says with a failed carrier, which is suspended.
-func (r *railActor) carryOut(c *carrier, f supervision.Failure, d supervision.Directive) {
+func (r *railActor) applyDirective(c *transportChild, f supervision.Failure, d supervision.Directive) {
 	switch d.Action {
 	case supervision.Restart:
-		r.wait(c, d.Delay)
+		r.scheduleRedial(c, d.Delay)
 	case supervision.Reroute:
-		r.set(c)
+		r.reroute(c)
 	case supervision.Escalate:
 		r.remove(c)
-		r.tell(&Escalated{Rail: r.cfg.ID, Failure: f})
+		r.notifyParent(&Escalated{Rail: r.cfg.ID, Failure: f})
 	case supervision.Stop:
 		fallthrough
 	default:
@@ -170,13 +170,13 @@ func (r *railActor) carryOut(c *carrier, f supervision.Failure, d supervision.Di
 }
 
 // set puts a failed carrier aside: for the one that takes its place, for the peer's next dial, or for a hint.
-func (r *railActor) set(c *carrier) {
-	if c == r.main && r.beside == nil && r.cfg.Dials {
-		c.halt()
-		c.waiting, c.held = true, true
+func (r *railActor) reroute(c *transportChild) {
+	if c == r.current && r.candidate == nil && r.cfg.Dials {
+		c.cancelRedial()
+		c.waiting, c.untilHint = true, true
 		return
 	}
-	promote := c == r.main && r.beside != nil
+	promote := c == r.current && r.candidate != nil
 	r.remove(c)
 	if promote {
 		r.promote()
@@ -184,36 +184,36 @@ func (r *railActor) set(c *carrier) {
 }
 
 // giveUp: the rail is over for the endpoint's life, unless it was only a candidate that failed.
-func (r *railActor) giveUp(c *carrier, f supervision.Failure) {
-	wasMain := c == r.main
+func (r *railActor) giveUp(c *transportChild, f supervision.Failure) {
+	wasCurrent := c == r.current
 	r.remove(c)
-	if !wasMain {
+	if !wasCurrent {
 		return
 	}
-	if r.beside != nil {
-		beside := r.beside
-		r.beside = nil
-		r.drop(beside)
+	if r.candidate != nil {
+		candidate := r.candidate
+		r.candidate = nil
+		r.drop(candidate)
 	}
-	r.mem.gaveUp = true
+	r.persistent.gaveUp = true
 	r.log.Warn("rail stopped by the supervision policy", zap.Error(f.Err))
-	r.publish(Event{Kind: RailGaveUp, Generation: c.line.Load().generation, Cause: &f, Class: f.Class})
-	r.tell(&GaveUp{Rail: r.cfg.ID, Failure: f})
+	r.publish(Event{Kind: RailGaveUp, Generation: c.attempt.Load().generation, Cause: &f, Class: f.Class})
+	r.notifyParent(&GaveUp{Rail: r.cfg.ID, Failure: f})
 }
 
 // remove stops a failed carrier and forgets it. A stopped child must never be restarted: it would rise as a ghost.
-func (r *railActor) remove(c *carrier) {
-	c.halt()
+func (r *railActor) remove(c *transportChild) {
+	c.cancelRedial()
 	r.sup.StopChildren(c.pid)
 	switch c {
-	case r.main:
-		r.main = nil
-	case r.beside:
-		r.beside = nil
+	case r.current:
+		r.current = nil
+	case r.candidate:
+		r.candidate = nil
 	default:
-		for i, leaving := range r.leaving {
-			if leaving == c {
-				r.leaving = append(r.leaving[:i], r.leaving[i+1:]...)
+		for i, superseded := range r.superseded {
+			if superseded == c {
+				r.superseded = append(r.superseded[:i], r.superseded[i+1:]...)
 				break
 			}
 		}

@@ -22,29 +22,29 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 )
 
-func TestCardsAreJudgedWithAReason(t *testing.T) {
+func TestNICUsability(t *testing.T) {
 	const on = net.FlagUp | net.FlagRunning
 	address := []netip.Prefix{netip.MustParsePrefix("10.0.0.1/24")}
 	for _, c := range []struct {
-		card   card
+		info   interfaceInfo
 		usable bool
 		why    string
 	}{
-		{card{name: "eth0", kind: "device", flags: on, addresses: address}, true, ""},
-		{card{name: "eth0", kind: "veth", flags: on, addresses: address}, true, ""},
-		{card{name: "bond0", kind: "bond", flags: on, addresses: address}, true, ""},
-		{card{name: "eth1", kind: "device", flags: net.FlagUp, addresses: address}, true, "no carrier"},
-		{card{name: "eth2", kind: "device", addresses: address}, false, "ip link set eth2 up"},
-		{card{name: "eth3", kind: "device", flags: on}, false, "no routable address"},
-		{card{name: "eth4", kind: "device", flags: on, master: "bond0", addresses: address}, false, "part of bond0"},
-		{card{name: "veth1", kind: "veth", flags: on, master: "docker0"}, false, "part of docker0"},
-		{card{name: "docker0", kind: "bridge", flags: on, addresses: address}, false, "a bridge"},
-		{card{name: "tun0", kind: "tuntap", flags: on, addresses: address}, false, "a virtual device (tuntap)"},
-		{card{name: "what0", flags: on, addresses: address}, false, "of unknown kind"},
-		{card{name: "lo", kind: "device", flags: on | net.FlagLoopback, addresses: address}, false, "loopback"},
+		{interfaceInfo{name: "eth0", kind: "device", flags: on, addresses: address}, true, ""},
+		{interfaceInfo{name: "eth0", kind: "veth", flags: on, addresses: address}, true, ""},
+		{interfaceInfo{name: "bond0", kind: "bond", flags: on, addresses: address}, true, ""},
+		{interfaceInfo{name: "eth1", kind: "device", flags: net.FlagUp, addresses: address}, true, "no carrier"},
+		{interfaceInfo{name: "eth2", kind: "device", addresses: address}, false, "ip link set eth2 up"},
+		{interfaceInfo{name: "eth3", kind: "device", flags: on}, false, "no routable address"},
+		{interfaceInfo{name: "eth4", kind: "device", flags: on, master: "bond0", addresses: address}, false, "part of bond0"},
+		{interfaceInfo{name: "veth1", kind: "veth", flags: on, master: "docker0"}, false, "part of docker0"},
+		{interfaceInfo{name: "docker0", kind: "bridge", flags: on, addresses: address}, false, "a bridge"},
+		{interfaceInfo{name: "tun0", kind: "tuntap", flags: on, addresses: address}, false, "a virtual device (tuntap)"},
+		{interfaceInfo{name: "what0", flags: on, addresses: address}, false, "of unknown kind"},
+		{interfaceInfo{name: "lo", kind: "device", flags: on | net.FlagLoopback, addresses: address}, false, "loopback"},
 	} {
-		t.Run(c.card.name+" "+c.card.kind, func(t *testing.T) {
-			d := c.card.device()
+		t.Run(c.info.name+" "+c.info.kind, func(t *testing.T) {
+			d := c.info.device()
 			assert.Equal(t, c.usable, d.Usable)
 			if c.why == "" {
 				assert.Empty(t, d.Why)
@@ -55,13 +55,13 @@ func TestCardsAreJudgedWithAReason(t *testing.T) {
 			if ok {
 				require.NoError(t, b.Validate())
 				assert.Equal(t, "10.0.0.1:7400", b.Address)
-				assert.Equal(t, c.card.name, b.Name)
+				assert.Equal(t, c.info.name, b.Name)
 			}
 		})
 	}
 }
 
-func TestCardFactsComeFromSysfs(t *testing.T) {
+func TestReadInterfaceFromSysfs(t *testing.T) {
 	sysfs := t.TempDir()
 	dir := filepath.Join(sysfs, "card0")
 	require.NoError(t, os.MkdirAll(filepath.Join(dir, "device"), 0o755))
@@ -69,17 +69,17 @@ func TestCardFactsComeFromSysfs(t *testing.T) {
 	require.NoError(t, os.Symlink("../bond7", filepath.Join(dir, "master")))
 	speed := filepath.Join(dir, "speed")
 	require.NoError(t, os.WriteFile(speed, []byte("100000\n"), 0o644))
-	c := readCard(sysfs, net.Interface{Name: "card0"}, "")
-	assert.Equal(t, card{name: "card0", kind: "device", driver: "mlx5_core", master: "bond7", speed: 100_000_000_000}, c)
+	c := readInterface(sysfs, net.Interface{Name: "card0"}, "")
+	assert.Equal(t, interfaceInfo{name: "card0", kind: "device", driver: "mlx5_core", master: "bond7", speed: 100_000_000_000}, c)
 	for _, unknown := range []string{"-1\n", "", "fast", "99999999999999"} {
 		require.NoError(t, os.WriteFile(speed, []byte(unknown), 0o644))
 		assert.Zero(t, readSpeed(speed), unknown)
 	}
-	assert.Equal(t, card{name: "gone"}, readCard(sysfs, net.Interface{Name: "gone"}, ""))
-	assert.Equal(t, "veth", readCard(sysfs, net.Interface{Name: "gone"}, "veth").kind)
+	assert.Equal(t, interfaceInfo{name: "gone"}, readInterface(sysfs, net.Interface{Name: "gone"}, ""))
+	assert.Equal(t, "veth", readInterface(sysfs, net.Interface{Name: "gone"}, "veth").kind)
 }
 
-func TestReachableAddressesComeFirstIPv4(t *testing.T) {
+func TestRoutableAddressesListIPv4First(t *testing.T) {
 	var list []net.Addr
 	for _, s := range []string{"fd00::1/64", "fe80::1/64", "10.1.2.3/24", "169.254.0.1/16", "127.0.0.1/8", "224.0.0.1/4"} {
 		ip, n, err := net.ParseCIDR(s)
@@ -88,10 +88,10 @@ func TestReachableAddressesComeFirstIPv4(t *testing.T) {
 	}
 	list = append(list, &net.UnixAddr{Name: "odd"})
 	assert.Equal(t, []netip.Prefix{netip.MustParsePrefix("10.1.2.3/24"), netip.MustParsePrefix("fd00::1/64")},
-		reachable(list))
+		routable(list))
 }
 
-func TestDiscoverFindsThisHostsCards(t *testing.T) {
+func TestDiscoverListsLocalNICs(t *testing.T) {
 	devices, err := Discover()
 	require.NoError(t, err)
 	usable := true
@@ -137,7 +137,7 @@ func (s *script) run(ctx context.Context, report func(LinkState)) error {
 	}
 }
 
-func TestDevicesActorTellsItsSubscribersOfChanges(t *testing.T) {
+func TestDevicesActorNotifiesSubscribers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var work sync.WaitGroup
 		source := newScript()
@@ -145,7 +145,7 @@ func TestDevicesActorTellsItsSubscribersOfChanges(t *testing.T) {
 		published := events.Subscribe(t.Context())
 		props, err := DevicesProps(DevicesConfig{Track: func(f func()) { work.Go(f) }, Source: source.run, Events: events})
 		require.NoError(t, err)
-		system := actor.NewActorSystem(quiet)
+		system := actor.NewActorSystem(discardLogs)
 		devices := system.Root.Spawn(props)
 		got := make(chan LinkChanged, 16)
 		listener := actor.PropsFromFunc(func(ctx actor.Context) {
@@ -185,7 +185,7 @@ func TestDevicesActorTellsItsSubscribersOfChanges(t *testing.T) {
 		// The subscription breaks and is made again: what changed meanwhile is told.
 		<-source.starts
 		source.fail <- errors.New("no buffer space")
-		time.Sleep(linkRetry + time.Second)
+		time.Sleep(resubscribeDelay + time.Second)
 		synctest.Wait()
 		require.Len(t, source.starts, 1)
 		require.Equal(t, 2, see("lo", true))
@@ -208,7 +208,7 @@ func TestDevicesActorTellsItsSubscribersOfChanges(t *testing.T) {
 	})
 }
 
-func TestDevicesActorWithoutNetlinkSaysSoOnce(t *testing.T) {
+func TestDevicesActorWarnsOnceWithoutNetlink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var work sync.WaitGroup
 		core, logs := observer.New(zapcore.InfoLevel)
@@ -216,7 +216,7 @@ func TestDevicesActorWithoutNetlinkSaysSoOnce(t *testing.T) {
 		props, err := DevicesProps(DevicesConfig{Track: func(f func()) { work.Go(f) }, Logger: zap.New(core),
 			Source: func(context.Context, func(LinkState)) error { starts++; return errors.New("not permitted") }})
 		require.NoError(t, err)
-		system := actor.NewActorSystem(quiet)
+		system := actor.NewActorSystem(discardLogs)
 		devices := system.Root.Spawn(props)
 		time.Sleep(time.Hour)
 		synctest.Wait()
@@ -230,7 +230,7 @@ func TestDevicesActorWithoutNetlinkSaysSoOnce(t *testing.T) {
 	require.ErrorIs(t, err, ErrConfig)
 }
 
-func TestNetlinkReportsEveryCardAndEndsWithItsContext(t *testing.T) {
+func TestNetlinkReportsAllNICsUntilCanceled(t *testing.T) {
 	defer goleak.VerifyNone(t, goleak.IgnoreCurrent())
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
