@@ -12,77 +12,77 @@ import (
 	"railyard/wire"
 )
 
-// memory is what a rail actor keeps over its own restart after a bug.
+// persistentState survives a restart of the rail actor, so that a panic does not reset backoff or forget an outage.
 //
-// Owner: the rail actor's turn.
+// Owner: the rail actor.
 type persistentState struct {
-	// record judges the rail's own lives, trials those of candidates beside a silent one.
+	// history records the failures of the rail's own connections. Candidates have a separate one, so that failed dials beside a suspect
+	// connection do not lengthen the rail's backoff.
 	history, candidateHistory supervision.Record
-	// wanted: Connect has come; a restarted actor dials at once.
+	// connectRequested makes a restarted actor dial without waiting for another Connect.
 	connectRequested bool
-	// gaveUp: the policy stopped the rail.
+	// gaveUp is set once the policy has stopped the rail.
 	gaveUp bool
-	// everUp and downAt tell a rejoin and its outage. restarts counts lost generations and failed dials.
+	// everUp tells a rejoin from the first connection, and downAt is when the outage began. restarts counts lost generations and failed
+	// dials.
 	everUp   bool
 	downAt   time.Duration
 	restarts uint64
-	// reachable: the peer is up on another rail.
+	// reachable is set while another rail reaches the peer.
 	reachable bool
-	// caution outlives generations, too.
+	// caution passes the memory of false alarms from one generation's failure detector to the next.
 	caution Caution
-	// reported: RailNeverUp has been published.
+	// neverUpReported is set once RailNeverUp has been published.
 	neverUpReported bool
-	// last is the newest failure, for Status.
+	// lastFailure is shown in Status while the rail is not up.
 	lastFailure error
-	// renamed is the configuration in force after a rename; nil: as it was made.
+	// renamed replaces the original configuration after the peer has moved the rail to other NICs.
 	renamed *Config
 }
 
-// carrier is one transport child and the line of its present life.
+// transportChild is the rail's record of one transport actor. Each restart of that actor runs a new attempt.
 //
-// Owner: the rail actor, but for line, which the transport loads when a life of it starts, and accepted, written
-// before the message that starts that life.
+// Owner: the rail actor. The transport reads attempt and accepted when it starts; the rail sets both before the message that starts it.
 type transportChild struct {
 	pid     *actor.PID
 	attempt atomic.Pointer[attempt]
-	// accepted is the link of a connection that the peer dialed; nil: this carrier dials.
+	// accepted is the link of a connection that the peer dialed. If it is nil, the transport dials.
 	accepted Link
-	// began is when its present life did.
+	// startedAt is when the current attempt began.
 	startedAt time.Duration
-	// live: attached, and carries work.
+	// live is set while the connection is attached to the session.
 	live bool
-	// waiting: failed, its line has ended, and it stays suspended until its next life: at due, or when
-	// held, upon a hint or Connect only.
+	// waiting is set while the actor is suspended after a failure. It is restarted at due or, with untilHint, only by a LinkHint or
+	// Connect. seq invalidates timer messages that are already in the mailbox.
 	waiting, untilHint bool
 	due                time.Duration
 	timer              *time.Timer
 	seq                uint64
 }
 
-// railActor is one path to one peer. See the package comment for its states.
+// railActor runs one rail: it dials, supervises its transports and monitors their health.
 //
-// Invariant: main carries the rail's work or is to carry it next; beside is a candidate for main's place, there only
-// while main is and does not wait (who fails with a candidate beside it goes). No other carrier is ever restarted.
-// Both are nil where the rail waits for the peer to dial.
+// Invariant: current carries the rail's traffic, or will next. candidate is a second connection that may replace it, and exists only
+// beside a current that is not waiting. Only these two are ever restarted. Both are nil while the rail waits for the peer to dial.
 //
-// Invariant: state is Up, Suspect or Probation exactly while main is live.
+// Invariant: state is Up, Suspect or Probation exactly while current is live.
 type railActor struct {
 	cfg        *Config
 	persistent *persistentState
 	log        *zap.Logger
 	self       *actor.PID
-	// parent is the endpoint; system sends from timers and from the supervisor's turn.
+	// parent is the endpoint. system is for sending where there is no actor.Context: in timers and in HandleFailure.
 	parent *actor.PID
 	system *actor.ActorSystem
 
 	state              State
 	since              time.Duration
 	current, candidate *transportChild
-	// leaving are carriers told to fail, whose failure has not come yet.
+	// superseded are children that were told to fail, and whose failure has not arrived yet.
 	superseded []*transportChild
 	monitor    monitor
 	ramp       Ramp
-	// judges are the strategies for main and for others; judged is the child whose failure is in hand.
+	// strategies supervise current and all other children, in that order. failed is the child whose failure is being handled.
 	strategies   [2]*supervision.Strategy
 	failed       *transportChild
 	sup          actor.Supervisor
@@ -111,7 +111,7 @@ func (r *railActor) logger() *zap.Logger {
 		zap.String("local", r.cfg.Local), zap.String("remote", r.cfg.Remote))
 }
 
-// rename makes the rail one of other devices, from its next connection on. Lines that are there keep what they were made of.
+// rename moves the rail to other NICs for future connections. It copies the configuration, because running attempts read it.
 func (r *railActor) rename(local, remote string) {
 	cfg := *r.cfg
 	cfg.Local, cfg.Remote = local, remote
@@ -161,7 +161,7 @@ func (r *railActor) Receive(ctx actor.Context) {
 	}
 }
 
-// timers takes the messages that the rail's own timers send. Those of a life before a restart are void.
+// onTimer handles the messages of the rail's own timers, and drops stale ones.
 func (r *railActor) onTimer(ctx actor.Context, message any) {
 	switch m := message.(type) {
 	case *healthCheckDue:
@@ -206,13 +206,13 @@ func (r *railActor) started(ctx actor.Context) {
 	}
 }
 
-// after sends message to the rail itself when d has gone by.
+// after sends message to the rail itself after d.
 func (r *railActor) after(d time.Duration, message any) *time.Timer {
 	root, self := r.system.Root, r.self
 	return time.AfterFunc(max(d, 0), func() { root.Send(self, message) })
 }
 
-// stop ends all lines before the children are stopped, so that no connection outlives the rail's decision to end.
+// stop closes all connections at once, without waiting for the children to be stopped.
 func (r *railActor) stop(cause error) {
 	r.stopping = true
 	r.monitor.stop()
@@ -237,7 +237,7 @@ func (r *railActor) stop(cause error) {
 	}
 }
 
-// refuse takes care of what a rail that is stopping is still given.
+// discard drops a message that arrives while the rail is stopping. The rail owns an accepted connection, so it has to close that.
 func (r *railActor) discard(message any) {
 	if m, ok := message.(*Accepted); ok {
 		a := acceptedAttempt(r.cfg, m)
@@ -245,7 +245,7 @@ func (r *railActor) discard(message any) {
 	}
 }
 
-// halt stops the carrier's timer and makes what it has sent already void.
+// cancelRedial stops the redial timer, and invalidates a message that it has already sent.
 func (c *transportChild) cancelRedial() {
 	c.seq++
 	if c.timer != nil {
@@ -253,7 +253,7 @@ func (c *transportChild) cancelRedial() {
 	}
 }
 
-// enter changes the state. cause is for the log: why the rail is not up.
+// setState changes and logs the state. cause, if not nil, is why the rail is not up.
 func (r *railActor) setState(s State, cause error) {
 	if s == r.state {
 		return
@@ -269,7 +269,7 @@ func (r *railActor) setState(s State, cause error) {
 	r.state, r.since = s, r.cfg.Clock()
 }
 
-// publish fills in which rail it is.
+// publish adds the rail's identity to an event, and publishes it.
 func (r *railActor) publish(e Event) {
 	e.Peer, e.Rail, e.Local, e.Remote = r.cfg.Peer, r.cfg.ID, r.cfg.Local, r.cfg.Remote
 	if r.cfg.Publish != nil {
@@ -285,7 +285,7 @@ func (r *railActor) notifyParent(message any) {
 	}
 }
 
-// reportOverdue says once that a configured rail has not come up. It goes on being tried.
+// reportNeverUp warns, once, that the rail has not connected yet. Dialing continues.
 func (r *railActor) reportNeverUp() {
 	if r.persistent.everUp || r.persistent.neverUpReported {
 		return
@@ -302,7 +302,7 @@ func (r *railActor) reportNeverUp() {
 	r.publish(Event{Kind: RailNeverUp, Cause: cause, Class: Classify(cause)})
 }
 
-// status is what the rail itself knows; the session adds rates.
+// status returns what the rail actor knows. It lacks the rates and byte counts, which the session keeps.
 func (r *railActor) status() *Status {
 	now := r.cfg.Clock()
 	s := &Status{

@@ -11,26 +11,26 @@ import (
 	"railyard/wire"
 )
 
-// line is one generation's hold on the outside: a dial in progress, then its connection. The transport works with
-// it, the rail may end it at any time, and so may the goroutine that dials.
+// attempt is one generation's dial and handshake and, if they succeed, its connection. The transport actor, the rail actor and the dialing
+// goroutine may each end it at any time.
 //
-// Invariant: ended only becomes true, and whoever makes it so kills the connection, has it closed, and reports
-// the generation Lost if it was linked. Whoever comes later finds it ended and does the part that is left.
+// Invariant: ended never becomes false again. The call that sets it closes the connection and, if the generation has joined, reports it
+// Lost. A dial or handshake that finishes later sees ended, and does the same for what it has acquired.
 type attempt struct {
 	cfg        *Config
 	generation wire.Generation
-	// ctx ends with the line: it stops a dial or handshake in progress.
+	// ctx is canceled when the attempt ends, which aborts a dial or handshake in progress.
 	ctx    context.Context
 	cancel context.CancelFunc
 
 	mu sync.Mutex
-	// Owner of the rest: mu.
+	// mu guards the remaining fields.
 	conn Conn
-	// linked: the session counts on exactly one Lost.
+	// joined is set once the session knows the generation, and so expects exactly one call of Lost.
 	joined, ended bool
 	// attached is set before the session gets the connection, and so before it can assign work to it.
 	attached bool
-	// inFlight are the bytes that were not acknowledged when the line ended.
+	// inFlight are the bytes that were unacknowledged when the attempt ended.
 	inFlight uint64
 }
 
@@ -39,14 +39,14 @@ func newAttempt(cfg *Config, g wire.Generation) *attempt {
 	return &attempt{cfg: cfg, generation: g, ctx: ctx, cancel: cancel}
 }
 
-// acceptedLine is for a generation whose handshake is done.
+// acceptedAttempt wraps a connection that the peer dialed, whose handshake is already done.
 func acceptedAttempt(cfg *Config, m *Accepted) *attempt {
 	a := newAttempt(cfg, m.Generation)
 	a.conn, a.joined = m.Conn, true
 	return a
 }
 
-// known is what can be said of any failure of this line. Only a linked one has lost a generation.
+// describe returns a Failure that identifies this attempt. Its Generation stays 0 until the attempt has joined.
 func (a *attempt) describe() supervision.Failure {
 	f := supervision.Failure{Rail: fmt.Sprint(a.cfg.ID), Local: a.cfg.Local, Remote: a.cfg.Remote}
 	a.mu.Lock()
@@ -57,15 +57,14 @@ func (a *attempt) describe() supervision.Failure {
 	return f
 }
 
-// failure is err as this line's failure.
+// failure classifies err, and attributes it to this attempt.
 func (a *attempt) failure(err error) *supervision.Failure {
 	f := a.describe()
 	f.Class, f.Err, f.At = Classify(err), err, a.cfg.Clock()
 	return &f
 }
 
-// dial makes the connection and does the handshake. It blocks, and ends within the two timeouts or with the line. The
-// link is that of a joined generation, of which the line takes care from then on.
+// dial connects and runs the handshake. It blocks until then, until a timeout, or until the attempt ends.
 func (a *attempt) dial() (link Link, err error) {
 	defer func() {
 		if value := recover(); value != nil {
@@ -87,7 +86,7 @@ func (a *attempt) dial() (link Link, err error) {
 func (a *attempt) join(conn Conn) (Link, error) {
 	ctx, done := context.WithTimeout(a.ctx, a.cfg.HandshakeTimeout)
 	defer done()
-	// A handshake that ignores its context is woken by the death of its connection.
+	// Killing the connection unblocks a handshake that ignores its context.
 	stopKill := context.AfterFunc(ctx, conn.Kill)
 	link, err := a.cfg.Joiner.Join(ctx, a.cfg.ID, a.generation, conn)
 	killed := !stopKill()
@@ -107,7 +106,7 @@ func (a *attempt) join(conn Conn) (Link, error) {
 	return link, nil
 }
 
-// hold takes conn over; false: the line has ended, and conn with it.
+// adopt stores conn. If the attempt has already ended, it closes conn and returns false.
 func (a *attempt) adopt(conn Conn) bool {
 	a.mu.Lock()
 	ended := a.ended
@@ -122,7 +121,8 @@ func (a *attempt) adopt(conn Conn) bool {
 	return !ended
 }
 
-// confirm notes that the session has joined the generation; false: the line has ended, and the session knows.
+// markJoined records that the session has joined the generation. If the attempt has already ended, it reports the generation lost and
+// returns false.
 func (a *attempt) markJoined() bool {
 	a.mu.Lock()
 	ended := a.ended
@@ -134,9 +134,9 @@ func (a *attempt) markJoined() bool {
 	return !ended
 }
 
-// run starts the pump; false: the line has ended.
+// run starts the connection's reader and writer, unless the attempt has ended. It reports whether it did.
 func (a *attempt) run(link Link, lost func(error)) bool {
-	// Under the lock, so that Close cannot come between: Run only starts goroutines, and sends nothing.
+	// The lock keeps Close from running first. That is safe because Run only starts goroutines, and sends no message.
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.ended {
@@ -146,14 +146,14 @@ func (a *attempt) run(link Link, lost func(error)) bool {
 	return true
 }
 
-// connection is what the line holds; nil: nothing yet.
+// connection returns the connection, or nil while the dial is in progress.
 func (a *attempt) connection() Conn {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.conn
 }
 
-// attach marks the line as attached, unless it has ended. It reports whether it did.
+// attach marks the attempt as attached, unless it has ended. It reports whether it did.
 func (a *attempt) attach() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -173,21 +173,21 @@ func (a *attempt) hasEnded() bool {
 	return a.ended
 }
 
-// lost notes how many bytes were in flight when the session fenced the generation.
+// setLostBytes records how many bytes were in flight when the session fenced the generation.
 func (a *attempt) setLostBytes(n uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.inFlight = n
 }
 
-// loss gives the bytes in flight when the line ended.
+// lostBytes returns the bytes that were in flight when the attempt ended.
 func (a *attempt) lostBytes() uint64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.inFlight
 }
 
-// end ends the line, once; cause is why. It does not wait.
+// end aborts the dial or closes the connection, without waiting. Only the first call has an effect.
 func (a *attempt) end(cause error) {
 	a.mu.Lock()
 	if a.ended {

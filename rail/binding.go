@@ -93,7 +93,7 @@ func WiredAt(port uint16) BindingOption {
 	return func(b *Binding) { b.Address = ":" + strconv.Itoa(int(port)) }
 }
 
-// withPort replaces "localhost", adds ":0" to a bare IP address and leaves everything else as it is, for Validate to judge.
+// withPort replaces "localhost", and adds ":0" to a bare IP address. Validate reports anything else that is wrong.
 func withPort(address string) string {
 	if host, _, _ := strings.Cut(address, ":"); strings.EqualFold(host, "localhost") {
 		address = "127.0.0.1" + address[len(host):]
@@ -237,8 +237,7 @@ func ValidateBindings(bindings []Binding, kinds ...string) error {
 	return nil
 }
 
-// identity gives what makes a rail unique on its node; fixed is false where the system chooses a port, since
-// two such bindings never collide.
+// identity returns a name that no other binding of the node may share. fixed is false for an ephemeral port, which cannot collide.
 func (b Binding) identity() (name string, fixed bool) {
 	if b.Kind != KindTCP {
 		return b.Kind + " " + b.String() + " " + b.Fabric.GID, true

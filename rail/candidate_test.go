@@ -12,7 +12,7 @@ import (
 	"railyard/wire"
 )
 
-// silence makes the rail suspect.
+// makeSuspect stops answering heartbeats until the rail is suspect.
 func (fx *fixture) makeSuspect() {
 	fx.t.Helper()
 	fx.joiner.change(func(j *fakeJoiner) { j.silent = true })
@@ -20,7 +20,7 @@ func (fx *fixture) makeSuspect() {
 	require.Equal(fx.t, Suspect, fx.status().State)
 }
 
-// hear makes beats be answered again, and that be noticed.
+// resumeAnswers answers heartbeats again, and waits until the rail has noticed.
 func (fx *fixture) resumeAnswers() {
 	fx.joiner.change(func(j *fakeJoiner) { j.silent = false })
 	fx.sleep(120 * ms)

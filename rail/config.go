@@ -15,19 +15,21 @@ import (
 // ErrConfig is wrapped by every error of Config.Validate.
 var ErrConfig = errors.New("rail: invalid configuration")
 
-// Config is all that an endpoint gives one of its rails. It is not changed after Props.
+// Config configures one rail actor. It must not change after Props.
+//
+// Plumbing: applications do not need it.
 type Config struct {
-	// ID numbers the rail in its session, the same at both ends. Peer names the node at the other end.
+	// ID is the rail's number in its session, the same at both ends. Peer is the peer's address.
 	ID   wire.RailID
 	Peer string
-	// Local and Remote are the two devices' addresses, as Kind dials them and as events name them.
+	// Local and Remote are the addresses of the two NICs, in the format that Kind dials.
 	Local, Remote string
 	// Kind makes the connections. Only a rail that dials needs one.
 	Kind Kind
-	// Dials: this side opened the session and dials; the other side only accepts.
+	// Dials is set on the side that opened the session. The other side only accepts.
 	Dials bool
 
-	// Joiner is the session's side; required.
+	// Joiner connects the rail to its session. It is required.
 	Joiner Joiner
 	// Policy handles failures. It is required.
 	Policy supervision.Policy
@@ -36,13 +38,13 @@ type Config struct {
 	Health    HealthConfig
 	// DialTimeout and HandshakeTimeout bound a dial's two phases (1 s, 2 s).
 	DialTimeout, HandshakeTimeout time.Duration
-	// ReportAfter: a rail that is not up after this long is reported as RailNeverUp, once (5 s).
+	// ReportAfter is how long the first connection may take before RailNeverUp is published (5 s).
 	ReportAfter time.Duration
 
 	// Clock is the monotonic time since the node's start; required.
 	Clock func() time.Duration
-	// Track runs f in a goroutine that the endpoint joins before its shutdown ends; required. f ends within the
-	// timeouts above, or sooner when the rail stops.
+	// Track runs f in a goroutine that the endpoint's shutdown waits for. It is required. f returns within the timeouts above, or sooner
+	// if the rail stops.
 	Track func(f func())
 	// Events and Logger may be nil.
 	Events *Events
@@ -53,7 +55,7 @@ type Config struct {
 	RailProps, TransportProps func(*actor.Props) *actor.Props
 }
 
-// Validate names the field that is missing or out of range. The error wraps ErrConfig or ErrHealth.
+// Validate returns an error that names a missing or invalid field, and wraps ErrConfig or ErrHealth.
 func (c Config) Validate() error {
 	for _, need := range []struct {
 		missing bool
@@ -100,11 +102,13 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// throughput is how many messages an actor of ours serves in a sender's goroutine before it lets others run.
+// throughput is how many messages an actor processes in a sender's goroutine before it yields.
 const throughput = 64
 
-// Props makes the rail actor. The endpoint spawns it as its child, and sends Connect where it dials. The
-// endpoint's supervisor may restart it after a bug: it then takes up where it was, with a new generation.
+// Props returns the props of a rail actor. The endpoint spawns it, and sends Connect if it is to dial. If the actor is restarted after a
+// panic, it keeps its failure history and continues with a new generation.
+//
+// Plumbing: applications do not need it.
 func Props(cfg Config) (*actor.Props, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err

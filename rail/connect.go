@@ -10,18 +10,17 @@ import (
 	"railyard/wire"
 )
 
-// This file: which carrier a rail has, and how one takes another's place.
-
 const (
-	// rejoinMax is the longest wait for the next try while the peer is reachable on another rail.
+	// maxRedialDelay caps the backoff while another rail reaches the peer.
 	maxRedialDelay = time.Second
-	// renewAfter: a dial older than this when the card's link comes up was sent into the void.
+	// staleDialAge is the age from which a dial is restarted when the NIC's link comes up. Its SYN was probably lost, and the kernel would
+	// wait a second to repeat it.
 	staleDialAge = 20 * time.Millisecond
-	// redialMin keeps a policy that always says "at once" from spinning over a dial that fails at once.
+	// minRedialDelay prevents a busy loop if the policy never waits and the dial fails immediately.
 	minRedialDelay = time.Millisecond
 )
 
-// spawn makes a transport for a line. accepted is nil where it is to dial.
+// spawn starts a transport actor for an attempt. It dials if accepted is nil.
 func (r *railActor) spawn(ctx actor.Context, a *attempt, accepted Link) *transportChild {
 	c := &transportChild{accepted: accepted, startedAt: r.cfg.Clock()}
 	c.attempt.Store(a)
@@ -40,7 +39,7 @@ func (r *railActor) nextAttempt() *attempt {
 	return newAttempt(r.cfg, r.cfg.Joiner.NextGeneration(r.cfg.ID))
 }
 
-// connect dials now where the rail has no connection, and is not at it.
+// connect dials now, unless the rail is connected, already dialing, or not allowed to dial.
 func (r *railActor) connect(ctx actor.Context) {
 	switch {
 	case r.persistent.gaveUp || !r.cfg.Dials:
@@ -51,7 +50,7 @@ func (r *railActor) connect(ctx actor.Context) {
 	}
 }
 
-// dialBeside dials a candidate and keeps the silent connection: which of them lives is for Join to find out.
+// dialBeside dials a candidate and keeps the suspect connection open, since it may only be slow. Joiner.Join decides which stays.
 func (r *railActor) dialBeside(ctx actor.Context) {
 	switch {
 	case r.current == nil || r.current.waiting:
@@ -64,7 +63,7 @@ func (r *railActor) dialBeside(ctx actor.Context) {
 	}
 }
 
-// accept takes a connection that the peer dialed. The session has fenced the older ones already.
+// accept takes over a connection that the peer dialed. The session has already fenced the older ones.
 func (r *railActor) accept(ctx actor.Context, m *Accepted) {
 	if (m.Local != "" && m.Local != r.cfg.Local) || (m.Remote != "" && m.Remote != r.cfg.Remote) {
 		r.rename(m.Local, m.Remote)
@@ -88,7 +87,7 @@ func (r *railActor) accept(ctx actor.Context, m *Accepted) {
 	}
 }
 
-// newest is the highest generation that carries, or is about to.
+// newest returns the highest generation that carries traffic, or is about to.
 func (r *railActor) newest() wire.Generation {
 	var g wire.Generation
 	for _, c := range []*transportChild{r.current, r.candidate} {
@@ -99,7 +98,7 @@ func (r *railActor) newest() wire.Generation {
 	return g
 }
 
-// carrying: a transport has attached its line. It takes main's place if it was a candidate.
+// onAttached handles a connection that the session has started to use. If it is the candidate, it replaces the current one.
 func (r *railActor) onAttached(a *attempt) {
 	if a.hasEnded() {
 		return
@@ -110,12 +109,12 @@ func (r *railActor) onAttached(a *attempt) {
 		r.markUp()
 	case r.candidate != nil && r.candidate.attempt.Load() == a:
 		r.candidate.live = true
-		// The old one's failure, when judged, gives its place to the new one.
+		// The candidate is promoted when this failure reaches the supervisor.
 		r.fail(r.current, ErrSuperseded)
 	}
 }
 
-// promote gives the candidate main's place.
+// promote makes the candidate the current connection.
 func (r *railActor) promote() {
 	r.current, r.candidate = r.candidate, nil
 	if r.current.live {
@@ -123,10 +122,10 @@ func (r *railActor) promote() {
 	}
 }
 
-// onlyLate: a rail that was given up for its silence and was back sooner had nothing, but machines that are busy.
+// falseAlarmOutage is the outage below which a timeout is blamed on busy hosts instead of the network.
 const falseAlarmOutage = time.Second
 
-// rise begins main's life as the rail's generation.
+// markUp announces the current connection, and starts to monitor it.
 func (r *railActor) markUp() {
 	now := r.cfg.Clock()
 	a := r.current.attempt.Load()
@@ -160,7 +159,7 @@ func (r *railActor) markUp() {
 	r.checkHealth()
 }
 
-// retire: the session has fenced a generation; its transport fails with the session's cause.
+// retire fails the transport of a generation that the session has fenced, with the session's cause.
 func (r *railActor) retire(m *Retire) {
 	cause := m.Cause
 	if cause == nil {
@@ -176,7 +175,7 @@ func (r *railActor) retire(m *Retire) {
 	r.log.Debug("ignoring retire for a closed generation", zap.Uint64("generation", uint64(m.Generation)))
 }
 
-// fail ends a carrier's line at once, and lets its transport fail, so that the failure takes the one way of all.
+// fail closes a child's connection at once, and makes its actor panic, so that every failure passes through the supervisor.
 func (r *railActor) fail(c *transportChild, cause error) {
 	a := c.attempt.Load()
 	f := a.failure(cause)
@@ -184,7 +183,7 @@ func (r *railActor) fail(c *transportChild, cause error) {
 	r.system.Root.Send(c.pid, &fail{attempt: a, failure: f})
 }
 
-// leave takes the candidate out of the rail, for a newer one; its failure is still to come.
+// supersede removes the candidate to make way for a newer one. A running candidate is kept track of until its failure arrives.
 func (r *railActor) supersede(c *transportChild) {
 	r.candidate = nil
 	if c.waiting {
@@ -195,7 +194,7 @@ func (r *railActor) supersede(c *transportChild) {
 	r.fail(c, ErrSuperseded)
 }
 
-// drop stops a carrier that nobody needs. It is no failure.
+// drop stops a child that is no longer needed, without counting a failure.
 func (r *railActor) drop(c *transportChild) {
 	c.cancelRedial()
 	a := c.attempt.Load()
@@ -203,19 +202,19 @@ func (r *railActor) drop(c *transportChild) {
 	r.system.Root.Stop(c.pid)
 }
 
-// withdrawn: Join found that the older connection has answered.
+// onNotNeeded handles a candidate that Joiner.Join has rejected because the suspect connection answered.
 func (r *railActor) onNotNeeded(a *attempt) {
 	switch {
 	case r.candidate != nil && r.candidate.attempt.Load() == a:
 		r.drop(r.candidate)
 		r.candidate = nil
 	case r.current != nil && r.current.attempt.Load() == a:
-		// The older one has died meanwhile and this one was promoted: it has to dial again.
+		// The suspect connection has failed since, and this candidate was promoted, so the rail has to dial again.
 		r.fail(r.current, ErrNotNeeded)
 	}
 }
 
-// wait leaves a failed carrier suspended until its next life.
+// scheduleRedial leaves a failed child suspended, and restarts it after delay.
 func (r *railActor) scheduleRedial(c *transportChild, delay time.Duration) {
 	c.cancelRedial()
 	c.waiting, c.untilHint = true, false
@@ -227,7 +226,7 @@ func (r *railActor) scheduleRedial(c *transportChild, delay time.Duration) {
 	c.timer = r.after(delay, &redialDue{owner: r, child: c, seq: c.seq})
 }
 
-// retry: a waiting carrier's time has come. A candidate's place is beside a suspect connection only.
+// redialIfNeeded handles the end of a child's backoff. A candidate is needed only while the rail is still suspect.
 func (r *railActor) redialIfNeeded(c *transportChild) {
 	if c == r.candidate && r.state != Suspect {
 		r.candidate = nil
@@ -237,7 +236,7 @@ func (r *railActor) redialIfNeeded(c *transportChild) {
 	r.redial(c)
 }
 
-// again begins a waiting carrier's next life, with a new generation.
+// redial restarts a waiting child with a new generation.
 func (r *railActor) redial(c *transportChild) {
 	if !c.waiting || (c != r.current && c != r.candidate) {
 		return
@@ -249,7 +248,8 @@ func (r *railActor) redial(c *transportChild) {
 	r.sup.RestartChildren(c.pid)
 }
 
-// hint: the card's link changed. Up: try at once. Down: suspect it, until something is answered.
+// linkChanged handles a carrier change of the local NIC. A link that comes up cuts the backoff short. One that goes down makes the rail
+// suspect until the peer answers.
 func (r *railActor) linkChanged(ctx actor.Context, up bool) {
 	c := r.current
 	switch {
@@ -269,7 +269,7 @@ func (r *railActor) linkChanged(ctx actor.Context, up bool) {
 	}
 }
 
-// renew replaces a dial in progress by a new one. Nothing has failed: the card was not there when it began.
+// restartDial replaces a dial that began while the link was down. That does not count as a failure.
 func (r *railActor) restartDial(c *transportChild) {
 	old := c.attempt.Load()
 	old.end(old.failure(ErrStopped))
@@ -279,7 +279,7 @@ func (r *railActor) restartDial(c *transportChild) {
 	r.system.Root.Send(c.pid, &dialRestarted{attempt: a})
 }
 
-// reachable shortens a long wait when another rail has shown that the peer lives.
+// setReachable records whether another rail reaches the peer. If so, it shortens a long backoff.
 func (r *railActor) setReachable(yes bool) {
 	r.persistent.reachable = yes
 	c := r.current

@@ -12,9 +12,7 @@ import (
 	"go.uber.org/zap"
 )
 
-// This file: the devices actor, which tells whoever wants to know when a local card's carrier, or an address, comes or goes.
-
-// linkRetry is how long the devices actor waits before it subscribes again.
+// resubscribeDelay is how long the devices actor waits after its source has failed.
 const resubscribeDelay = 5 * time.Second
 
 // LinkState is a NIC's carrier state, as a [LinkSource] reports it.
@@ -29,11 +27,13 @@ type LinkState struct {
 // error if it cannot continue.
 type LinkSource func(ctx context.Context, report func(LinkState)) error
 
-// DevicesConfig is what the devices actor works with.
+// DevicesConfig configures the devices actor, which reports changes of the local NICs' carriers and addresses.
+//
+// Plumbing: applications do not need it.
 type DevicesConfig struct {
-	// Track runs f in a goroutine that the node joins before its shutdown ends; required.
+	// Track runs f in a goroutine that the node's shutdown waits for. It is required.
 	Track func(f func())
-	// Source is where changes come from; nil: netlink.
+	// Source reports the changes. The default is netlink on Linux, and polling elsewhere.
 	Source LinkSource
 	// Events gets a DeviceLink for each change; it and Logger may be nil.
 	Events *Events
@@ -42,25 +42,35 @@ type DevicesConfig struct {
 
 // To the devices actor, as pointers.
 type (
-	// WatchDevices subscribes PID to LinkChanged, until UnwatchDevices or its end.
+	// WatchDevices subscribes PID to LinkChanged, until UnwatchDevices or until it stops.
+	//
+	// Plumbing: applications do not need it.
 	WatchDevices struct{ PID *actor.PID }
-	// UnwatchDevices ends it.
+	// UnwatchDevices ends a subscription.
+	//
+	// Plumbing: applications do not need it.
 	UnwatchDevices struct{ PID *actor.PID }
-	// WatchCards makes PID the one that gets CardsChanged.
+	// WatchCards makes PID the only receiver of CardsChanged.
+	//
+	// Plumbing: applications do not need it.
 	WatchCards struct{ PID *actor.PID }
 )
 
 // CardsChanged means that the host's NICs or addresses may have changed, and should be listed again.
+//
+// Plumbing: applications do not need it.
 type CardsChanged struct{ late }
 
 // LinkChanged tells subscribers that a NIC's carrier changed. Addresses are its last known ones. Short flaps may be missed.
+//
+// Plumbing: applications do not need it.
 type LinkChanged struct {
 	Device    string
 	Addresses []netip.Addr
 	Up        bool
 }
 
-// From the devices actor's source and timer.
+// From the devices actor's source and timer. owner identifies the actor instance, so that those from before a restart are ignored.
 type (
 	linkReported struct {
 		owner     *devicesActor
@@ -74,7 +84,10 @@ type (
 	resubscribeDue struct{ owner *devicesActor }
 )
 
-// DevicesProps makes the devices actor, one a node. Without netlink it logs one line, and there are no hints.
+// DevicesProps returns the props of a node's devices actor. If its source is unavailable, it logs one warning, and rails rely on
+// heartbeats alone.
+//
+// Plumbing: applications do not need it.
 func DevicesProps(cfg DevicesConfig) (*actor.Props, error) {
 	if cfg.Track == nil {
 		return nil, fmt.Errorf("%w: DevicesConfig.Track is required", ErrConfig)
@@ -92,22 +105,23 @@ func DevicesProps(cfg DevicesConfig) (*actor.Props, error) {
 	), nil
 }
 
-// cards is what the actor knows, kept over its own restart.
+// devicesState survives a restart of the devices actor.
 type devicesState struct {
 	links       map[string]linkRecord
 	subscribers []*actor.PID
-	nicWatcher  *actor.PID // nil: nobody
-	// worked: the source has reported something, so that trying again makes sense.
+	nicWatcher  *actor.PID // receives CardsChanged; may be nil
+	// worked is set once the source has reported anything. A source that never has is not retried.
 	worked bool
 }
 
 type linkRecord struct {
 	up bool
-	// addresses are those it had last, has those of the latest report.
+	// current are the addresses in the latest report. addresses are the latest non-empty ones, which still identify the NIC's rails after
+	// it has lost them.
 	addresses, current []netip.Addr
 }
 
-// devicesActor keeps the carrier of each card. Owner of the source's goroutine, which ends with it.
+// devicesActor tracks the carrier of each NIC. It owns the source's goroutine, and stops it when it stops.
 type devicesActor struct {
 	cfg    *DevicesConfig
 	state  *devicesState
@@ -177,7 +191,7 @@ func (d *devicesActor) subscribe(ctx actor.Context) {
 	})
 }
 
-// seen tells the subscribers of a change. What is seen of a card first is no change.
+// onLinkReported notifies the subscribers of a change. The first report of a NIC is not a carrier change.
 func (d *devicesActor) onLinkReported(ctx actor.Context, m *linkReported) {
 	d.state.worked = true
 	old, known := d.state.links[m.state.Device]
@@ -206,8 +220,8 @@ func (d *devicesActor) onLinkReported(ctx actor.Context, m *linkReported) {
 	}
 }
 
-// ended: no more hints from this subscription. One that has worked is made again: the kernel ends it when
-// it had to drop updates.
+// onSourceEnded subscribes again later if the source has worked before. A netlink subscription ends when the kernel has had to drop
+// updates.
 func (d *devicesActor) onSourceEnded(ctx actor.Context, err error) {
 	d.cancel()
 	if !d.state.worked {
@@ -219,7 +233,7 @@ func (d *devicesActor) onSourceEnded(ctx actor.Context, err error) {
 	d.timer = time.AfterFunc(resubscribeDelay, func() { root.Send(self, &resubscribeDue{owner: d}) })
 }
 
-// addressesOf gives a card's addresses by its name; none where it is gone.
+// addressesOf returns the addresses of the named NIC, or none if it is gone.
 func addressesOf(device string) []netip.Addr {
 	ifi, err := net.InterfaceByName(device)
 	if err != nil {

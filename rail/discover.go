@@ -15,7 +15,7 @@ import (
 	"github.com/vishvananda/netlink"
 )
 
-// sysfsNet is where the kernel describes its network cards.
+// sysfsNet is where the kernel describes its network interfaces.
 const sysfsNet = "/sys/class/net"
 
 // Device describes a local NIC.
@@ -48,7 +48,7 @@ func (d Device) Binding(port uint16) (b Binding, ok bool) {
 	return b, true
 }
 
-// card is what was read about one interface; the judgement about it is pure.
+// interfaceInfo is what the kernel reports about one interface. Deciding on its usability needs no further I/O.
 type interfaceInfo struct {
 	name, kind, driver, master string
 	flags                      net.Flags
@@ -85,11 +85,11 @@ func Discover() ([]Device, error) {
 	return devices, nil
 }
 
-// told is what netlink tells of an interface.
+// netlinkInfo is an interface's link type, and the bond or bridge that it belongs to.
 type netlinkInfo struct{ kind, master string }
 
-// askLinks asks netlink what each interface is, and part of what. Without netlink nothing is known, and sysfs has to do: it shows
-// the namespace that it was mounted in, which need not be ours.
+// queryNetlink returns netlink's view of each interface, or nothing if netlink is unavailable. It is preferred to sysfs, which shows the
+// network namespace that mounted it, and not necessarily ours.
 func queryNetlink() map[string]netlinkInfo {
 	links, _ := netlink.LinkList() // a list that was interrupted by a change is still better than none
 	names := make(map[int]string, len(links))
@@ -103,7 +103,7 @@ func queryNetlink() map[string]netlinkInfo {
 	return list
 }
 
-// readCard collects what the system tells of one interface. Unreadable facts stay empty.
+// readInterface collects the attributes of one interface, and leaves unreadable ones empty.
 func readInterface(sysfs string, ifi net.Interface, kind string) interfaceInfo {
 	dir := filepath.Join(sysfs, ifi.Name)
 	c := interfaceInfo{
@@ -122,7 +122,7 @@ func readInterface(sysfs string, ifi net.Interface, kind string) interfaceInfo {
 	return c
 }
 
-// reachable keeps the addresses that another host could dial, IPv4 first: peers pair them by subnet.
+// routable returns the addresses that another host could dial, IPv4 first.
 func routable(addresses []net.Addr) []netip.Prefix {
 	var kept []netip.Prefix
 	for _, a := range addresses {
@@ -148,7 +148,7 @@ func linkBase(path string) string {
 	return filepath.Base(target)
 }
 
-// readSpeed gives bits a second; the kernel tells megabits, or -1, or an error.
+// readSpeed returns bits per second, or 0 if unknown. The file holds Mbit/s, or -1.
 func readSpeed(path string) uint64 {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -161,7 +161,7 @@ func readSpeed(path string) uint64 {
 	return uint64(megabits) * 1_000_000
 }
 
-// sysfsKind tells hardware and the plainest virtual kinds apart.
+// sysfsKind recognizes hardware and the most common virtual link types without netlink.
 func sysfsKind(dir string) string {
 	for entry, kind := range map[string]string{
 		"device": "device", "bridge": "bridge", "bonding": "bond", "tun_flags": "tuntap",
@@ -173,8 +173,8 @@ func sysfsKind(dir string) string {
 	return ""
 }
 
-// rdmaOf gives the RDMA device of a network card. Errors mean that there is none, and so does a panic over
-// hardware that the library does not expect.
+// rdmaOf returns the name of a NIC's RDMA device, or "". The library can panic on hardware that it does not expect, which is treated as
+// having none.
 func rdmaOf(name string) (device string) {
 	defer func() {
 		if recover() != nil {
@@ -188,13 +188,13 @@ func rdmaOf(name string) (device string) {
 	return device
 }
 
-// cardKinds are the kinds of interface behind which there is a card or a cable, if only a virtual one to another host or
-// container. All others lead to this host itself or through somebody else's encapsulation.
+// usableKinds are the link types that lead to another host or container directly. The others stay on this host, or are tunnels over some
+// other NIC.
 var usableKinds = []string{"device", "veth", "bond", "vlan", "macvlan", "ipvlan", "ipoib", "vf", "netvsc"}
 
 const whyLoopback = "loopback: reaches only this host"
 
-// device judges a card.
+// device converts the attributes, and decides whether the NIC is usable.
 func (c interfaceInfo) device() Device {
 	d := Device{
 		Name: c.name, Kind: c.kind, Driver: c.driver, Addresses: c.addresses, Speed: c.speed, RDMA: c.rdma,

@@ -8,54 +8,54 @@ import (
 	"railyard/wire"
 )
 
-// ErrNotNeeded is Join's answer to a candidate whose rail has answered on its older connection meanwhile. The
-// candidate goes; nothing has failed.
+// ErrNotNeeded is returned by Joiner.Join if the suspect connection has answered while its replacement was being dialed. It does not count
+// as a failure.
 var ErrNotNeeded = errors.New("rail: replacement connection dropped because the old one recovered")
 
-// ErrSuperseded is why a generation ends when the session has taken a newer one in its place.
+// ErrSuperseded is the cause of a generation's end if a newer one replaces it.
 var ErrSuperseded = errors.New("rail: connection replaced by a newer one")
 
-// ErrStopped is why a generation ends when its transport, rail or endpoint is stopped.
+// ErrStopped is the cause of a generation's end if its transport, rail or endpoint is stopped.
 var ErrStopped = errors.New("rail: stopped locally")
 
-// errRestarted is why a generation ends when its rail actor had a bug.
+// errRestarted is the cause of a generation's end if its rail actor panics.
 var errRestarted = &PanicError{Value: "rail: actor restarted"}
 
-// errNobodyDialed and errNotAsked say why a rail without any failure is not up.
+// The causes of RailNeverUp for a rail that has had no failure.
 var (
 	errNotDialed    = errors.New("rail: not dialed by the peer (check its NIC and route)")
 	errStillDialing = errors.New("rail: first dial still in progress (check the NIC and route)")
 )
 
-// errOver is why a transport ends whose generation the session has ended without saying why.
+// errRetired is the cause of a generation's end if the session gives none.
 var errRetired = errors.New("rail: connection retired by the session")
 
-// PanicError is a panic of our own code (a bug) that a connection's or transport's goroutine caught, so that it costs one
-// generation and not the process.
+// PanicError is a panic that a connection's goroutine has recovered, so that it ends one generation instead of the process.
 type PanicError struct {
 	Value any
 	Stack []byte
 }
 
-// Error gives the panic's value; the stack is for the log.
+// Error includes the panic's value, but not the stack.
 func (e *PanicError) Error() string {
 	return fmt.Sprintf("rail: panic in the transport (please report this bug): %v", e.Value)
 }
 
-// Unwrap gives the panic's value where it was an error.
+// Unwrap returns the panic's value if that is an error.
 func (e *PanicError) Unwrap() error {
 	err, _ := e.Value.(error)
 	return err
 }
 
-// Classed is an error that knows whose fault it is: the session's refusals are.
+// Classed is an error that states its own failure class, such as a refused handshake.
+//
+// Plumbing: applications do not need it.
 type Classed interface {
 	error
 	FailureClass() supervision.Class
 }
 
-// Classify says whose fault err is: what this package and the session know, then what the error itself
-// tells. What is unknown is transient, which costs one more try.
+// Classify returns the failure class of err. An unknown error is transient, which at worst costs another dial.
 func Classify(err error) supervision.Class {
 	var failure *supervision.Failure
 	if errors.As(err, &failure) {

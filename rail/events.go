@@ -52,11 +52,11 @@ const (
 	DeviceGone
 	// RailEnded means that the rail was removed, because a NIC is gone or another pair replaced it. Its number may be reused.
 	RailEnded
-	// DeviceDrained: the NIC named by Local was drained, and nothing is in flight on it.
+	// DeviceDrained means that the NIC named in Local was drained, and nothing is in flight on it.
 	DeviceDrained
-	// DeviceUndrained: the NIC named by Local is back in service.
+	// DeviceUndrained means that the NIC named in Local is back in service.
 	DeviceUndrained
-	// RailRedialed: a connection stayed much slower than others on the same NICs, and is replaced by one from another port.
+	// RailRedialed means that a connection stayed much slower than others on the same NICs, and is replaced by one from another port.
 	RailRedialed
 )
 
@@ -127,7 +127,7 @@ func (e Event) String() string {
 	return b.String()
 }
 
-// subscriberRoom bounds each subscriber's queue: several bursts of every rail going down and coming back.
+// subscriberBuffer is the length of each subscriber's queue. It holds several failovers of every rail.
 const subscriberBuffer = 256
 
 // Events broadcasts events without ever waiting for a subscriber. It is safe for concurrent use. The zero value is ready, and a
@@ -138,11 +138,11 @@ type Events struct {
 	subscribers map[*subscriber]struct{}
 }
 
-// subscriber is one Subscribe call. Owner: Events.mu guards the fields, and sending on or closing to.
+// subscriber is one subscription. Events.mu guards its fields, and all sends on its channel.
 type subscriber struct {
 	to     chan Event
 	missed uint64
-	// unwatch releases the subscription's hold on its context.
+	// unwatch unregisters the subscription from its context.
 	unwatch func() bool
 }
 

@@ -8,7 +8,7 @@ import (
 	"railyard/rail"
 )
 
-// Who wants to know of failovers reads a node's events, which are actors.Node.Events.
+// To follow failovers, subscribe to a node's events, which actors.Node.Events returns.
 func ExampleEvents_Subscribe() {
 	events := rail.NewEvents() // a node has its own
 	ctx, done := context.WithCancel(context.Background())

@@ -53,7 +53,7 @@ func (c *fakeConn) Run(_ Link, lost func(error)) {
 	c.pumps.Go(func() { <-c.dead })
 }
 
-// snap ends the stream with err, as the socket would; after Kill it does nothing.
+// breakWith ends the stream with err, as a socket would. After Kill it does nothing.
 func (c *fakeConn) breakWith(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -87,7 +87,7 @@ func (c *fakeConn) gone() bool {
 	return c.killed && c.closed
 }
 
-// keptConn is one that the system watches, if it is asked to.
+// keepaliveConn is a fakeConn that supports kernel keepalives.
 type keepaliveConn struct {
 	*fakeConn
 	every time.Duration
@@ -159,7 +159,7 @@ func blackHoled(ctx context.Context) (Conn, error) {
 // fakeLink is never called: fakeConn moves no bytes.
 type fakeLink struct{ Link }
 
-// life is what the fake session knows of one generation.
+// generationRecord is what the fake session knows of one generation.
 type generationRecord struct {
 	joined, attached bool
 	transport        *actor.PID
@@ -167,7 +167,7 @@ type generationRecord struct {
 	offers, beats    int
 }
 
-// fakeJoiner is a session that believes everything, and keeps a journal.
+// fakeJoiner is a session that accepts every call, and keeps a journal of them.
 type fakeJoiner struct {
 	mu          sync.Mutex
 	clock       func() time.Duration
@@ -181,7 +181,7 @@ type fakeJoiner struct {
 	answered        time.Duration
 	oldest          time.Duration
 	inFlight        uint64
-	// looked, where set, runs while the rail looks at its health.
+	// onVitals, if set, runs during each health check.
 	onVitals func()
 }
 
@@ -296,7 +296,7 @@ func (j *fakeJoiner) read() []string {
 	return slices.Clone(j.journal)
 }
 
-// yard is one rail under test, with a stand-in for the endpoint above it. It runs in a synctest bubble.
+// fixture is one rail under test, with a stand-in for its endpoint. It runs in a synctest bubble.
 type fixture struct {
 	t      *testing.T
 	system *actor.ActorSystem
@@ -312,12 +312,12 @@ type fixture struct {
 	supervisorEvents []*actor.SupervisorEvent
 }
 
-// quiet keeps protoactor's own log out of the tests' output.
+// discardLogs keeps protoactor's log out of the test output.
 func discardLogs(c *actor.Config) {
 	c.LoggerFactory = func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }
 }
 
-// hire starts a rail; change adapts its settings.
+// newFixture starts a rail. change, if not nil, adjusts its configuration.
 func newFixture(t *testing.T, change func(*Config)) *fixture {
 	t.Helper()
 	start := time.Now()
@@ -401,7 +401,7 @@ func (fx *fixture) supervised() []*actor.SupervisorEvent {
 	return slices.Clone(fx.supervisorEvents)
 }
 
-// broke gives the Broke messages so far.
+// broke returns the Broke messages so far.
 func (fx *fixture) broke() []*Broke {
 	fx.mu.Lock()
 	defer fx.mu.Unlock()
@@ -414,7 +414,7 @@ func (fx *fixture) broke() []*Broke {
 	return all
 }
 
-// heard gives the types that the parent was told, in order.
+// parentMessages returns the types of the messages to the parent, in order.
 func (fx *fixture) parentMessages() []string {
 	fx.mu.Lock()
 	defer fx.mu.Unlock()
@@ -425,11 +425,11 @@ func (fx *fixture) parentMessages() []string {
 	return all
 }
 
-// close stops everything and checks what must hold at the end of any story.
+// close stops everything, and checks the invariants that hold at the end of every test.
 func (fx *fixture) close() {
 	fx.t.Helper()
 	synctest.Wait()
-	// Before the stop: what fails while the endpoint stops is told to nobody.
+	// Checked before the stop, because failures during it are not reported.
 	require.Len(fx.t, fx.broke(), len(fx.supervised()), "each failure is judged, published and told once")
 	require.NoError(fx.t, fx.system.Root.StopFuture(fx.parent).Wait())
 	synctest.Wait()
@@ -452,7 +452,7 @@ func (fx *fixture) close() {
 	}
 }
 
-// story runs one in a bubble of its own time.
+// runFixture runs a test on a new fixture, in virtual time.
 func runFixture(t *testing.T, change func(*Config), run func(t *testing.T, fx *fixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		fx := newFixture(t, change)

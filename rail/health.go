@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// This file is pure: no clock, no goroutine. now is the monotonic time since the node's start; it comes in,
-// and the time of the next look goes out.
+// This file is deterministic, so that the simulator can run it: it has no clock and no goroutine. Callers pass in the monotonic time since
+// the node started, and get back the time of the next check.
 
 // HealthConfig tunes failure detection. A zero field selects the default in parentheses.
 type HealthConfig struct {
@@ -85,21 +85,23 @@ func (c HealthConfig) Validate() error {
 	return nil
 }
 
-// Vitals is what the session knows of one generation's lane. Times count from the node's start.
+// Vitals are the session's measurements of one generation. Times count from the node's start.
+//
+// Plumbing: applications do not need it.
 type Vitals struct {
-	// Heard is when any byte came last.
+	// Heard is when the latest byte arrived.
 	Heard time.Duration
-	// Answered is when the newest of our pings or counted frames was sent that the peer has answered.
+	// Answered is the send time of the newest ping or frame that the peer has acknowledged.
 	Answered time.Duration
-	// OldestPing is when the oldest unanswered ping was sent; 0: none is.
+	// OldestPing is the send time of the oldest unanswered ping, or 0.
 	OldestPing time.Duration
-	// Asked is when the peer's newest ping came; 0: none has.
+	// Asked is when the peer's latest ping arrived, or 0.
 	Asked time.Duration
-	// Acked counts what the peer has acknowledged; InFlight are bytes sent and not acknowledged.
+	// Acked is the total of acknowledged bytes. InFlight are bytes sent and not yet acknowledged.
 	Acked, InFlight uint64
-	// RTT and Jitter are smoothed; RTT 0: not measured yet.
+	// RTT and Jitter are smoothed. RTT is 0 before the first sample.
 	RTT, Jitter time.Duration
-	// Busy: operations or messages are open on any lane.
+	// Busy is set while the session has operations or messages in flight on any rail.
 	Busy bool
 	// Probing is set while a full-size probe is in flight and no data is. A slow path may need longer for it than for a heartbeat.
 	Probing bool
@@ -109,26 +111,29 @@ type Vitals struct {
 	Withheld float64
 }
 
-// Verdict is the health machine's opinion of one generation.
+// Verdict is the failure detector's opinion of one generation.
+//
+// Plumbing: applications do not need it.
 type Verdict uint8
 
-// Healthy lanes take work; Unhealthy ones are suspect: they take none, and are retired as soon as another lane has
-// answered.
+// An Unhealthy generation is suspect: it gets no new traffic, and is retired if another rail answers while it stays silent.
 const (
 	Healthy Verdict = iota
 	Unhealthy
 )
 
-// Assessment is the outcome of one look.
+// Assessment is the result of one health check.
+//
+// Plumbing: applications do not need it.
 type Assessment struct {
 	Verdict Verdict
-	// Cause says why the lane is Unhealthy: a *SilenceError. It stays the same until it answers.
+	// Cause is a *SilenceError while the verdict is Unhealthy. It does not change during one suspicion.
 	Cause error
 	// SendBeat asks for a heartbeat now.
 	SendBeat bool
-	// Next is when to look again, at the latest: always after now.
+	// Next is the latest time for the next check. It is always in the future.
 	Next time.Duration
-	// Limit is the silence limit in force.
+	// Limit is the current timeout.
 	Limit time.Duration
 }
 
@@ -144,7 +149,7 @@ const (
 	NoProgress
 	// NoCarrier means that the local NIC lost its carrier, and no reply has arrived since.
 	NoCarrier
-	// Unheard: the peer reports that all its rails are silent; nothing has been answered since.
+	// Unheard means that the peer reports all its rails as silent, and no reply has arrived since.
 	Unheard
 )
 
@@ -157,7 +162,7 @@ type SilenceError struct {
 
 // Error describes the symptom.
 func (e *SilenceError) Error() string {
-	lasted, limit := e.For.Round(time.Millisecond), e.Limit.Round(time.Millisecond) // people read it
+	lasted, limit := e.For.Round(time.Millisecond), e.Limit.Round(time.Millisecond)
 	switch e.Symptom {
 	case Unheard:
 		return "the peer reports that it hears nothing: check the path to it"
@@ -173,8 +178,7 @@ func (e *SilenceError) Error() string {
 	return fmt.Sprintf("no heartbeat reply for %s (limit %s)", lasted, limit)
 }
 
-// maxLates bounds how many late looks in a row excuse the peer: a node that is always late must still find a dead
-// rail one day.
+// maxLateChecks bounds how many late checks in a row restart the timeouts. Otherwise an overloaded node would never detect a dead rail.
 const maxLateChecks = 5
 
 // Health is the failure detector of one generation. From the session's observations it decides when to send a heartbeat, when to
@@ -193,41 +197,44 @@ const maxLateChecks = 5
 // means that this process was paused, and restarts all timeouts.
 //
 // Invariant: each check returns Unhealthy, or a Next by which a check would, if no reply arrives.
+//
+// Plumbing: applications do not need it.
 type Health struct {
 	cfg HealthConfig
-	// kept: the systems of both ends watch the connection while it is idle.
+	// keepalive is set if kernel keepalives monitor the idle connection.
 	keepalive bool
-	// due is when the next look was promised.
+	// due is when the next check should run. Its lateness reveals a pause of this process.
 	due time.Duration
-	// beatAt is when the last beat was asked for; asked the oldest such that nothing sent since was answered (0: none).
+	// beatAt is when the latest heartbeat was requested. unansweredAt is the time of the oldest request that has had no reply, or 0.
 	beatAt, unansweredAt time.Duration
-	// urged: the next look beats, whoever else does.
+	// urged forces a heartbeat at the next check.
 	urged bool
-	// busyAt is when work was last seen, busy whether there ever was any; activeFrom when the fast beat began.
+	// busyAt is when traffic was last seen, if busy is set. active is set while the fast heartbeat runs, since activeFrom.
 	busyAt, activeFrom time.Duration
 	busy, active       bool
-	// answered, acked and inFlight are the vitals seen last; answeredAt and movedAt when the first two last advanced, or
-	// when bytes were seen in flight after none.
+	// answered, acked and inFlight are from the previous check. answeredAt is when the peer last answered anything. movedAt is when data
+	// was last acknowledged, or first seen in flight.
 	answered, answeredAt time.Duration
 	acked, inFlight      uint64
 	movedAt              time.Duration
-	// clock is the earliest that silence counts from: the start, or the last late look.
+	// timeoutsFrom is the earliest time from which a timeout counts: the start, the latest late check, or a recovery.
 	timeoutsFrom time.Duration
-	// lates counts late looks since the last answer; glanced says that a look was already repeated.
+	// lateChecks counts the late checks since the last answer. rechecked is set once a slightly late check has been repeated.
 	lateChecks int
 	rechecked  bool
-	// cause is set while the lane is suspect, since accusedAt.
+	// cause is set while the lane is suspect, since suspectedAt.
 	cause       *SilenceError
 	suspectedAt time.Duration
 	caution     Caution
 }
 
-// Caution is what a rail has learned of its machines by false alarms: answers that were missed, and came after all. Each doubles the
-// least silence limit, twice at most, for two minutes: a cut is noticed somewhat later then, and nothing is given up for nothing
-// again and again. The zero Caution is none.
+// Caution remembers false alarms: replies that missed the timeout, but did arrive. Each doubles HealthConfig.Floor for two minutes, up to
+// four times its value. On overloaded hosts that trades slower detection for fewer needless failovers. The zero value has no effect.
+//
+// Plumbing: applications do not need it.
 type Caution struct {
 	level int
-	until time.Duration // when level falls by one
+	until time.Duration // when level drops by one
 }
 
 const (
@@ -235,12 +242,12 @@ const (
 	maxCaution    = 2
 )
 
-// alarmed is the caution after one more false alarm.
+// afterFalseAlarm returns c raised by one level.
 func (c Caution) afterFalseAlarm(now time.Duration) Caution {
 	return Caution{level: min(c.at(now).level+1, maxCaution), until: now + cautionPeriod}
 }
 
-// at is what is left of it.
+// at returns c as it has decayed by now.
 func (c Caution) at(now time.Duration) Caution {
 	for c.level > 0 && now >= c.until {
 		c.level--
@@ -249,7 +256,7 @@ func (c Caution) at(now time.Duration) Caution {
 	return c
 }
 
-// NewHealth starts to watch a generation that has just joined. cfg is taken with its defaults filled in.
+// NewHealth returns the detector for a generation that has just joined. Zero fields of cfg select their defaults.
 func NewHealth(cfg HealthConfig, now time.Duration) *Health {
 	return &Health{cfg: cfg.WithDefaults(), due: now, timeoutsFrom: now, answeredAt: now, movedAt: now,
 		beatAt: now - time.Hour}
@@ -265,10 +272,10 @@ func (h *Health) suspect(now time.Duration, s Symptom) {
 	}
 }
 
-// Urge makes a heartbeat due at the next look, which may come at any time.
+// Urge forces a heartbeat at the next check.
 func (h *Health) Urge() { h.urged = true }
 
-// Assess looks at the lane's vitals.
+// Assess runs one check. It may be called earlier than the previous one asked for.
 func (h *Health) Assess(now time.Duration, v Vitals) Assessment {
 	lateness := now - h.due
 	h.observe(now, v)
@@ -297,7 +304,7 @@ func (h *Health) Assess(now time.Duration, v Vitals) Assessment {
 	default:
 		h.cause = &SilenceError{Symptom: symptom, For: now - h.silentSince(v, symptom), Limit: limit}
 		h.suspectedAt = now
-		// The fast beat goes on while suspect, so that an answer is noticed soon.
+		// Heartbeats stay fast while the lane is suspect, so that a recovery is noticed soon.
 		next = min(next, now+h.cfg.Beat)
 	}
 	if !h.active && h.cause == nil {
@@ -311,15 +318,15 @@ func (h *Health) Assess(now time.Duration, v Vitals) Assessment {
 	return a
 }
 
-// observe takes in what has been answered since the last look.
+// observe records the progress since the previous check.
 func (h *Health) observe(now time.Duration, v Vitals) {
-	// Bytes that were not there at the last look, which may be long ago, are not the ones that hang.
+	// If nothing was in flight at the previous check, which may be long ago, these bytes have only just been sent.
 	if v.Acked != h.acked || v.InFlight == 0 || h.inFlight == 0 {
 		h.movedAt = now
 	}
 	h.inFlight = v.InFlight
 	if v.Answered > h.answered || v.Acked != h.acked {
-		// The answer came between the last look and now, at the latest when the last byte was heard.
+		// The answer arrived no later than the latest byte.
 		h.answeredAt = max(h.answeredAt, min(v.Heard, now))
 		h.lateChecks, h.rechecked = 0, false
 	}
@@ -329,7 +336,7 @@ func (h *Health) observe(now time.Duration, v Vitals) {
 	}
 }
 
-// beat decides whether a heartbeat is due, and keeps the account of those that were asked for.
+// beat reports whether a heartbeat is due, and if so records the request.
 func (h *Health) beat(now time.Duration, v Vitals, late bool) bool {
 	if v.Busy || v.InFlight > 0 {
 		h.busyAt, h.busy = now, true
@@ -345,14 +352,14 @@ func (h *Health) beat(now time.Duration, v Vitals, late bool) bool {
 	}
 	h.beatAt, h.urged = now, false
 	if h.unansweredAt == 0 {
-		// At time 0 a beat would look like none.
+		// 0 would mean that there is no request.
 		h.unansweredAt = max(now, 1)
 	}
 	return true
 }
 
-// beatDue is when the next beat is due. On an idle lane one end's are enough: who hears them in time only answers, and leaves it to the
-// other to miss an answer.
+// beatDue returns when the next heartbeat is due. An idle lane needs them from one end only, so an end that receives them in time just
+// replies.
 func (h *Health) beatDue(v Vitals) time.Duration {
 	due := h.beatAt + h.interval()
 	if !h.active && h.cause == nil && v.Asked > 0 && v.RTT > 0 {
@@ -361,13 +368,13 @@ func (h *Health) beatDue(v Vitals) time.Duration {
 	return due
 }
 
-// together moves a look at an idle lane to the end of its slot: those of a node fall together, and one wake-up serves many.
+// alignIdle rounds the time of an idle lane's check up to a common grid, so that one wakeup serves many rails.
 func (h *Health) alignIdle(t time.Duration) time.Duration {
 	slot := h.cfg.IdleBeat / 16
 	return t + (slot-t%slot)%slot
 }
 
-// interval is the time between beats now.
+// interval returns the current time between heartbeats.
 func (h *Health) interval() time.Duration {
 	if h.active || h.cause != nil {
 		return h.cfg.Beat
@@ -378,7 +385,7 @@ func (h *Health) interval() time.Duration {
 	return h.cfg.IdleBeat
 }
 
-// limit is how long a lane may be silent.
+// limit returns the timeout.
 func (h *Health) limit(v Vitals, active bool) time.Duration {
 	beat := h.cfg.Beat
 	if !active {
@@ -398,7 +405,7 @@ func (h *Health) limit(v Vitals, active bool) time.Duration {
 	return min(max(4*(v.RTT+4*v.Jitter)+beat, floor), ceiling)
 }
 
-// deadline is when the lane becomes suspect if nothing is answered until then; symptom 0: never, as nothing is asked.
+// deadline returns when, and for which symptom, the lane becomes suspect unless a reply arrives. The symptom is 0 if no reply is pending.
 func (h *Health) deadline(v Vitals, limit time.Duration) (time.Duration, Symptom) {
 	var at time.Duration
 	var symptom Symptom
@@ -410,7 +417,7 @@ func (h *Health) deadline(v Vitals, limit time.Duration) (time.Duration, Symptom
 	if v.OldestPing > 0 {
 		since := h.extendWhileReceiving(v, h.silentSince(v, NoAnswer), limit)
 		if h.active {
-			// Pings of an idle lane were sent under the idle limit: the short one counts from when work began.
+			// A ping sent while idle had the idle timeout. The shorter one counts only from when traffic began.
 			soonest(min(max(since, h.activeFrom)+limit, since+h.limit(v, false)), NoAnswer)
 		} else {
 			soonest(since+limit, NoAnswer)
@@ -425,12 +432,13 @@ func (h *Health) deadline(v Vitals, limit time.Duration) (time.Duration, Symptom
 	return at, symptom
 }
 
-// patient moves the moment that silence counts from to when bytes last came: an answer may wait behind them.
+// extendWhileReceiving moves the start of a timeout up to the latest received byte, since the reply may be queued behind data. It adds at
+// most Stall-1 timeouts.
 func (h *Health) extendWhileReceiving(v Vitals, since, limit time.Duration) time.Duration {
 	return max(since, min(v.Heard, since+time.Duration(h.cfg.Stall-1)*limit))
 }
 
-// silentSince is the moment that a symptom counts from.
+// silentSince returns the time from which a symptom's timeout counts.
 func (h *Health) silentSince(v Vitals, s Symptom) time.Duration {
 	switch s {
 	case NoRoom:
@@ -442,8 +450,8 @@ func (h *Health) silentSince(v Vitals, s Symptom) time.Duration {
 	return max(v.OldestPing, h.answeredAt, h.timeoutsFrom)
 }
 
-// acquit ends a suspicion once the lane has shown what it was missed for. Only something sent since counts where the
-// suspicion rests on other grounds than silence.
+// clearIfRecovered ends a suspicion once its symptom is gone. After a carrier loss, only a reply to something sent later counts, as older
+// replies may have been buffered.
 func (h *Health) clearIfRecovered(now time.Duration, v Vitals) {
 	var cleared bool
 	switch h.cause.Symptom {

@@ -11,25 +11,25 @@ import (
 
 const ms = time.Millisecond
 
-// lab is one lane as its health machine sees it: beats go out when asked for, and come back a round trip later. Time
-// goes from look to look.
+// healthSim drives a failure detector on a simulated lane, where each heartbeat is answered after a round trip. Time jumps from check to
+// check.
 type healthSim struct {
 	health *Health
 	now    time.Duration
-	// due is the next look. delay makes a look late by what it returns.
+	// due is the time of the next check, and delay returns how late it runs.
 	due   time.Duration
 	delay func(due time.Duration) time.Duration
-	// trip is the round trip of the ping sent at a time; measured is what the session tells of it.
+	// trip returns the real round trip of a ping sent at a given time. measured is the estimate in Vitals.
 	trip             func(sent time.Duration) time.Duration
 	measured, jitter time.Duration
-	// cut: nothing that would come back after it does, until heal. 0: never.
+	// From cut until heal no reply arrives. A cut of 0 means never.
 	cut, heal time.Duration
-	// blocked: beats are asked for, but the socket takes none.
+	// blocked means that the socket accepts no heartbeat.
 	blocked  bool
 	busy     bool
 	inFlight uint64
 	acked    uint64
-	// pings are those not answered, oldest first; answered and heard what came back.
+	// pings are the unanswered ones, oldest first. answered and heard are as in Vitals.
 	pings           []time.Duration
 	answered, heard time.Duration
 	asked           time.Duration // when the peer's last ping came
@@ -50,7 +50,7 @@ func newHealthSim(measured time.Duration) *healthSim {
 	return l
 }
 
-// arrive takes in the answers that have come by now.
+// arrive processes the replies that are due.
 func (l *healthSim) arrive() {
 	var open []time.Duration
 	for _, sent := range l.pings {
@@ -78,7 +78,7 @@ func (l *healthSim) vitals() Vitals {
 	return v
 }
 
-// look makes the next look, with its delay.
+// check runs the next health check, with its delay.
 func (l *healthSim) check() {
 	l.now = l.due + l.delay(l.due)
 	l.arrive()
@@ -100,7 +100,7 @@ func (l *healthSim) check() {
 	}
 }
 
-// until looks until t.
+// until runs the checks up to t.
 func (l *healthSim) until(t time.Duration) {
 	for l.due <= t {
 		l.check()
@@ -142,7 +142,7 @@ func TestHeartbeatIsSentWhenTrafficBegins(t *testing.T) {
 	l := newHealthSim(ms)
 	l.until(3 * time.Second)
 	l.busy = true
-	// The session's probe looks ahead of time.
+	// A Probe runs the check early.
 	l.due = l.now + 7*ms
 	l.check()
 	assert.True(t, l.last.SendBeat)
@@ -179,7 +179,7 @@ func TestPeerHeartbeatsSuppressIdleOnes(t *testing.T) {
 	assert.Empty(t, l.suspects)
 }
 
-// TestKernelKeepalivesReplaceIdleHeartbeats: where they watch the connection, a process that hangs is found by the few beats that are left.
+// With kernel keepalives, the few remaining heartbeats still detect a hung process.
 func TestKernelKeepalivesReplaceIdleHeartbeats(t *testing.T) {
 	l := newHealthSim(ms)
 	l.health.keepalive = true
@@ -295,7 +295,7 @@ func TestSlowProgressIsHealthy(t *testing.T) {
 
 func TestStallTimerStartsWithNewData(t *testing.T) {
 	l := newHealthSim(ms)
-	l.until(1900 * ms) // idle: the next look is far away
+	l.until(1900 * ms) // idle, so the next check is far away
 	idle := l.due
 	l.inFlight, l.busy = 1000, true
 	l.until(idle + 4*120*ms - 60*ms)
@@ -350,7 +350,7 @@ func TestLocalPauseRestartsTimeouts(t *testing.T) {
 	l := newHealthSim(ms)
 	l.busy = true
 	l.until(3 * time.Second)
-	// Stopped for a minute. The answers to the last pings lie in the socket and are read only after this look.
+	// The process is paused for a minute. The replies wait in the socket, and are read only after this check.
 	l.cut, l.heal = l.now, l.now+time.Minute+100*ms
 	l.delay = func(due time.Duration) time.Duration {
 		if due < l.cut+ms*60 {

@@ -8,9 +8,9 @@ import (
 	"slices"
 )
 
-// This file: which addresses of this host a node's bindings mean at one moment. It is pure but for Look.
-
-// Host is what one look at this host has shown.
+// Host is a snapshot of this host's NICs and addresses.
+//
+// Plumbing: applications do not need it.
 type Host struct {
 	Cards     []Device
 	Addresses []LocalAddress
@@ -22,7 +22,7 @@ func Look() (Host, error) {
 	return Host{Cards: cards, Addresses: LocalAddresses()}, err
 }
 
-// Why a device that a node has used is not there.
+// The reasons that Host.Lacks gives.
 var (
 	errNoSuchNIC       = errors.New("no such NIC on this host")
 	errNoAddress       = errors.New("no routable address")
@@ -61,7 +61,7 @@ func Choose(named []Binding, host Host) []Binding {
 	return chosen
 }
 
-// card finds a card by its name; nil: there is none.
+// device returns the named NIC, or nil.
 func (h Host) device(name string) *Device {
 	i := slices.IndexFunc(h.Cards, func(d Device) bool { return d.Name == name })
 	if i < 0 {
@@ -70,7 +70,7 @@ func (h Host) device(name string) *Device {
 	return &h.Cards[i]
 }
 
-// Lacks says why the host does not have a binding's device: nil where it has, and where that cannot be told.
+// Lacks returns why the host cannot serve a binding. It returns nil if the host can, or if only a dial could tell.
 func (h Host) Lacks(b Binding) error {
 	ap, err := netip.ParseAddrPort(b.Address)
 	if b.Kind != KindTCP || err != nil || ap.Addr().IsLoopback() {
@@ -100,7 +100,7 @@ func (h Host) Lacks(b Binding) error {
 
 // IgnoredError explains why discovery skipped a NIC.
 type IgnoredError struct {
-	// Card is its name, Why what `railyard info` says of it.
+	// Card is the NIC's name, and Why the reason that `railyard info` shows.
 	Card, Why string
 }
 

@@ -10,42 +10,42 @@ import (
 	"railyard/wire"
 )
 
-// This file is the whole protocol of the rail and transport actors. All messages are sent as pointers.
+// This file lists all messages of the rail and transport actors. They are sent as pointers.
 //
-// Invariant: everything about a generation carries its number. A mailbox may hold messages for the generation
-// before; whoever receives one for a generation that it does not hold drops it.
+// Invariant: a message about a generation identifies it. A mailbox may still hold messages for an earlier one, which the receiver drops.
 
-// Joiner makes the session's decisions for a rail; the endpoint implements it. All methods may be called
-// from any goroutine, none may block but Join, and each takes a generation that is over as nothing to do.
+// Joiner is a rail's view of its session; the endpoint implements it. Its methods may be called from any goroutine, and only Join may
+// block. Calls for a generation that has ended do nothing.
+//
+// Plumbing: applications do not need it.
 type Joiner interface {
-	// NextGeneration gives the number for the next dial of this rail.
+	// NextGeneration returns the number for the rail's next dial.
 	NextGeneration(id wire.RailID) wire.Generation
-	// Join runs the dialer's handshake on conn (blocking, within ctx) and returns the link of the live
-	// generation. An error leaves nothing joined; the connection is killed then, at the latest when ctx
-	// ends. ErrNotNeeded says that the rail's older connection has answered meanwhile.
+	// Join runs the dialer's handshake on conn, within ctx, and returns the new generation's link. After an error nothing is joined, and
+	// the caller kills the connection. ErrNotNeeded means that the rail's older connection has answered meanwhile.
 	Join(ctx context.Context, id wire.RailID, g wire.Generation, conn Conn) (Link, error)
-	// Vitals of the generation for its health; ok is false when it is over.
+	// Vitals returns the generation's measurements. ok is false if it has ended.
 	Vitals(id wire.RailID, g wire.Generation) (v Vitals, ok bool)
-	// Beat makes the session send a heartbeat on the lane now (it wakes the writer itself).
+	// Beat sends a heartbeat on the generation now.
 	Beat(id wire.RailID, g wire.Generation)
-	// Attach tells the session which transport carries g from now on. Run comes right after; the lane starts
-	// to take work. It may come after Lost for the same generation, and is void then.
+	// Attach makes the session send g's operations to the transport t. Conn.Run follows immediately. If Lost came first, Attach does
+	// nothing.
 	Attach(id wire.RailID, g wire.Generation, t *actor.PID, conn Conn)
-	// Suspect: the health machine has not heard from the lane for too long. The session decides: it retires
-	// the generation once another lane has answered, and sends Retire to the rail.
+	// Suspect reports a timeout. The session stops giving the generation new traffic. Once another rail has answered, it fences the
+	// generation and sends Retire.
 	Suspect(id wire.RailID, g wire.Generation, cause error)
-	// Trust: healthy again after Suspect.
+	// Trust reports that a suspect generation has answered.
 	Trust(id wire.RailID, g wire.Generation)
-	// Lost: the stream of g is over (socket error, panic, killed); the session fences it. It comes exactly
-	// once for each generation whose Join returned a link or that came as Accepted.
+	// Lost reports that g's connection has ended, and makes the session fence it. It is called exactly once for each generation that Join
+	// returned or that came in Accepted.
 	Lost(id wire.RailID, g wire.Generation, cause error)
-	// Offer: op (of Put, Get, Serve) may be worked on by this generation's lane. Withdraw: of Cancel.
-	// They are called only if the generation's Link is not a WriteQueue.
+	// Offer passes on the Op of a Put, Get or Serve, and Withdraw that of a Cancel. They are called only if the generation's Link is not a
+	// WriteQueue.
 	Offer(id wire.RailID, g wire.Generation, op any)
 	Withdraw(id wire.RailID, g wire.Generation, op any)
 }
 
-// late is in every message that may reach an actor that has just ended: it stays out of the dead letters' log.
+// late is embedded in messages that may arrive after their actor has stopped, which is normal and is not logged.
 type late struct{}
 
 // IgnoreDeadLetterLogging implements actor.IgnoreDeadLetterLogging.
@@ -53,11 +53,15 @@ func (late) IgnoreDeadLetterLogging() {}
 
 // Endpoint to rail.
 type (
-	// Connect makes the rail dial now, whatever it was waiting for. Nothing happens where it is
-	// connected or dialing, where the peer dials, and where the rail was given up.
+	// Connect makes the rail dial now, even during a backoff. It is ignored if the rail is connected or dialing, only accepts, or was
+	// stopped by the policy.
+	//
+	// Plumbing: applications do not need it.
 	Connect struct{ late }
-	// Accepted gives the rail a generation whose handshake the peer has confirmed. The rail owns Conn from now on. Local and
-	// Remote are its devices: the peer may have given the rail's number to another pair. Empty: as they were.
+	// Accepted hands the rail a connection that the peer dialed, after its handshake. The rail owns Conn from then on. Local and Remote,
+	// if set, move the rail to other NICs, since the peer may reuse a rail's number.
+	//
+	// Plumbing: applications do not need it.
 	Accepted struct {
 		late
 		Generation    wire.Generation
@@ -65,38 +69,53 @@ type (
 		Link          Link
 		Local, Remote string
 	}
-	// Retire says that the session has fenced a generation. It counts as the generation's failure, with Cause.
+	// Retire reports that the session has fenced a generation. The rail treats that as a failure with Cause.
+	//
+	// Plumbing: applications do not need it.
 	Retire struct {
 		late
 		Generation wire.Generation
 		Cause      error
-		// InFlight are the bytes that were not acknowledged then.
+		// InFlight are the bytes that were unacknowledged at that moment.
 		InFlight uint64
 	}
-	// DialBeside makes the rail dial a candidate while it keeps the silent connection.
+	// DialBeside makes a suspect rail dial a second connection, and keep the first one open meanwhile.
+	//
+	// Plumbing: applications do not need it.
 	DialBeside struct{ late }
-	// LinkHint reports a carrier change of the local NIC. It is only a hint.
+	// LinkHint reports a carrier change of the local NIC. Heartbeats still decide whether the rail works.
+	//
+	// Plumbing: applications do not need it.
 	LinkHint struct {
 		late
 		Up bool
 	}
-	// PeerHearsNothing makes the rail suspect until something is answered.
+	// PeerHearsNothing makes the rail suspect until the peer answers, because the peer reports that all its rails are silent.
+	//
+	// Plumbing: applications do not need it.
 	PeerHearsNothing struct{ late }
-	// Reachable says whether the peer is reachable on another rail.
+	// Reachable reports whether another rail reaches the peer, which shortens backoff.
+	//
+	// Plumbing: applications do not need it.
 	Reachable struct {
 		late
 		Yes bool
 	}
-	// Probe asks for a heartbeat and a fresh look now: work has begun on an idle rail, or another rail is suspect.
+	// Probe makes the rail send a heartbeat and check its state now, for example when traffic begins or another rail is suspect.
+	//
+	// Plumbing: applications do not need it.
 	Probe struct{ late }
-	// Describe is answered with a Status by a request's sender: what the rail itself knows (state, reason, restarts).
+	// Describe requests a *Status with what the rail actor knows: state, reason and restarts.
+	//
+	// Plumbing: applications do not need it.
 	Describe struct{ late }
 )
 
 // Rail to endpoint (its parent).
 type (
-	// Joined says that a generation carries work from now on. Rejoined and Outage say that the rail was down before.
-	// Ramp is how its weight grows; the zero Ramp is full weight at once.
+	// Joined reports that a generation carries traffic. If the rail was up before, Rejoined is set and Outage is how long it was down.
+	//
+	// Plumbing: applications do not need it.
 	Joined struct {
 		late
 		Rail       wire.RailID
@@ -106,6 +125,8 @@ type (
 		Ramp       Ramp
 	}
 	// Broke reports the policy's decision about a failed generation, or about a failed dial if Carried is false.
+	//
+	// Plumbing: applications do not need it.
 	Broke struct {
 		late
 		Rail       wire.RailID
@@ -114,13 +135,17 @@ type (
 		Failure    supervision.Failure
 		Directive  supervision.Directive
 	}
-	// GaveUp says that the policy has stopped the rail for the endpoint's life.
+	// GaveUp reports that the policy has stopped the rail for the rest of the session.
+	//
+	// Plumbing: applications do not need it.
 	GaveUp struct {
 		late
 		Rail    wire.RailID
 		Failure supervision.Failure
 	}
-	// Escalated says that the policy wants the endpoint to end because of a failure.
+	// Escalated reports that the policy ends the session because of a failure.
+	//
+	// Plumbing: applications do not need it.
 	Escalated struct {
 		late
 		Rail    wire.RailID
@@ -182,15 +207,15 @@ type Operation struct {
 	Offset, Size uint64
 }
 
-// Transport to itself, from the goroutines that work for it.
+// To a transport, from its dialing goroutine and its connection.
 type (
-	// dialed: the handshake is done.
+	// dialed reports a successful handshake.
 	dialed struct {
 		late
 		attempt *attempt
 		link    Link
 	}
-	// broken: the dial, the handshake or the stream has failed.
+	// broken reports that the dial, the handshake or the connection has failed.
 	broken struct {
 		late
 		attempt *attempt
@@ -200,13 +225,13 @@ type (
 
 // Rail to transport.
 type (
-	// fail: the session has fenced the generation; fail with this.
+	// fail makes the transport panic with failure, if it still runs that attempt.
 	fail struct {
 		late
 		attempt *attempt
 		failure *supervision.Failure
 	}
-	// renewed: the dial in progress began before the card's link came up; it was dropped, begin this one.
+	// dialRestarted makes the transport run a new attempt in place of a dial that the rail has aborted.
 	dialRestarted struct {
 		late
 		attempt *attempt
@@ -215,19 +240,19 @@ type (
 
 // Transport to rail.
 type (
-	// carrying: the line is attached and runs.
+	// transportAttached reports that the session uses the connection.
 	transportAttached struct {
 		late
 		attempt *attempt
 	}
-	// withdrawn: a candidate that nobody needs any more. It is no failure.
+	// candidateNotNeeded reports that the suspect connection has answered, so the candidate has ended without a failure.
 	candidateNotNeeded struct {
 		late
 		attempt *attempt
 	}
 )
 
-// Rail to itself, from timers. life tells this incarnation's timers from those of one before a restart.
+// To a rail, from its timers. owner identifies the actor instance, so that timers from before a restart are ignored.
 type (
 	healthCheckDue struct {
 		late

@@ -6,21 +6,21 @@ import (
 	"go.uber.org/zap"
 )
 
-// overGrace is how long a generation that the session has ended may wait for the session's Retire, which knows the cause.
+// retireGrace is how long the rail waits for Retire after the session has dropped a generation. Only Retire carries the cause.
 const retireGrace = 100 * time.Millisecond
 
-// watch is a rail's eye on main's health. It lives from rise to fall.
+// monitor runs the failure detector of the current connection, from markUp to markDown.
 //
-// Owner: the rail actor. Invariant: line is nil exactly while nothing is watched, and then no tick is in force.
+// Owner: the rail actor. Invariant: attempt is nil exactly while nothing is monitored, and then no check is scheduled.
 type monitor struct {
 	health  *Health
 	attempt *attempt
 	timer   *time.Timer
-	// round tells the tick in force from older ones that are still in the mailbox.
+	// seq distinguishes the scheduled check from older ones that are still in the mailbox.
 	seq uint64
 	// cause is set while the lane is suspect.
 	cause error
-	// over: the session did not know the generation at the last look.
+	// missing is set if the session did not know the generation at the previous check.
 	missing bool
 }
 
@@ -41,7 +41,7 @@ func (w *monitor) stop() {
 	w.health, w.attempt, w.timer, w.cause, w.missing = nil, nil, nil, nil, false
 }
 
-// schedule makes the next tick the one in force.
+// scheduleCheck replaces the scheduled health check by one after d.
 func (r *railActor) scheduleCheck(d time.Duration) {
 	r.monitor.seq++
 	if r.monitor.timer != nil {
@@ -50,7 +50,7 @@ func (r *railActor) scheduleCheck(d time.Duration) {
 	r.monitor.timer = r.after(d, &healthCheckDue{owner: r, seq: r.monitor.seq})
 }
 
-// look asks the health machine about main, and does what it says.
+// checkHealth passes the session's measurements to the failure detector, and acts on its assessment.
 func (r *railActor) checkHealth() {
 	a := r.monitor.attempt
 	if a == nil || a.hasEnded() {
@@ -99,7 +99,7 @@ func (r *railActor) extendProbation() {
 	r.settling = r.after(probationPoll, &settled{owner: r, seq: r.settleRound})
 }
 
-// probe makes the next beat due now.
+// probe sends a heartbeat and checks the rail's health now.
 func (r *railActor) probe() {
 	if r.monitor.attempt != nil {
 		r.monitor.health.Urge()
@@ -107,7 +107,8 @@ func (r *railActor) probe() {
 	}
 }
 
-// unheard suspects the rail on the peer's word. By itself an end that still receives waits four times as long.
+// onPeerHearsNothing suspects the rail at the peer's request. An end that still receives would take four times as long to notice a one-way
+// failure by itself.
 func (r *railActor) onPeerHearsNothing() {
 	if r.monitor.attempt != nil {
 		r.monitor.health.suspect(r.cfg.Clock(), Unheard)
@@ -122,7 +123,7 @@ func (r *railActor) suspect(a *attempt, cause error) {
 	r.cfg.Joiner.Suspect(r.cfg.ID, a.generation, cause)
 }
 
-// trust takes a suspicion back; the candidate that it called for goes.
+// trust ends a suspicion, and drops the candidate that was dialed because of it.
 func (r *railActor) trust(a *attempt, probation bool) {
 	r.monitor.cause = nil
 	state := Up

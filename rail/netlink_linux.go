@@ -10,15 +10,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// This file: the LinkSource of a real host.
-
-// linkRoom bounds the netlink updates that wait for the actor; the kernel keeps more, and says when it drops some.
+// updateBuffer is the length of each queue of netlink updates. The kernel buffers more, and reports an error if it drops any.
 const updateBuffer = 64
 
-// errNetlinkEnded: the kernel's stream of updates has ended without a word.
+// errNetlinkEnded is the cause if a subscription closes without an error.
 var errNetlinkEnded = errors.New("rail: netlink subscription closed")
 
-// hostLinks is what netlink tells of links and of their addresses.
+// hostLinks is the default LinkSource. It subscribes to netlink's link and address updates.
 func hostLinks(ctx context.Context, report func(LinkState)) error {
 	w := &linkWatch{report: report, links: make(map[int]LinkState), done: make(chan struct{})}
 	end := sync.OnceFunc(func() { close(w.done) })
@@ -29,7 +27,7 @@ func hostLinks(ctx context.Context, report func(LinkState)) error {
 	if err != nil {
 		return fmt.Errorf("rail: subscribing to netlink link updates: %w", err)
 	}
-	defer func() { // its goroutine may be about to hand one over
+	defer func() { // drain the channel, or the library's goroutine may block on it forever
 		end()
 		for range links {
 		}
@@ -53,14 +51,14 @@ func hostLinks(ctx context.Context, report func(LinkState)) error {
 // linkWatch is one subscription.
 type linkWatch struct {
 	report func(LinkState)
-	links  map[int]LinkState // by index. Owner: whoever calls next.
+	links  map[int]LinkState // by interface index; used only by next
 	done   chan struct{}
 
 	mu   sync.Mutex
-	last error // Owner: mu
+	last error // guarded by mu
 }
 
-// failed is called in the goroutine that closes a channel, before it does.
+// failed records an error. The library calls it before it closes the channel.
 func (w *linkWatch) failed(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -76,7 +74,7 @@ func (w *linkWatch) cause() error {
 	return w.last
 }
 
-// next reports one update; false: there are no more.
+// next waits for one update and reports it. It returns false when a subscription has ended.
 func (w *linkWatch) next(links <-chan netlink.LinkUpdate, addresses <-chan netlink.AddrUpdate) bool {
 	const running = unix.IFF_UP | unix.IFF_RUNNING
 	select {
@@ -100,7 +98,7 @@ func (w *linkWatch) next(links <-chan netlink.LinkUpdate, addresses <-chan netli
 		if !ok {
 			return false
 		}
-		if state, known := w.links[u.LinkIndex]; known { // else its link is told of soon
+		if state, known := w.links[u.LinkIndex]; known { // otherwise its link update is still to come
 			w.report(state)
 		}
 	}

@@ -9,12 +9,10 @@ import (
 	"time"
 )
 
-// This file: the LinkSource of a host without netlink, which has to look.
-
-// linkLook is how often it looks: so late a card's loss is noticed at most, where no rail has noticed it before.
+// linkPollInterval bounds how late a NIC's change is noticed, unless heartbeats notice it first.
 const linkPollInterval = 2 * time.Second
 
-// hostLinks looks at the cards every two seconds, and reports those that have changed.
+// hostLinks is the default LinkSource without netlink. It polls the NICs, and reports those that have changed.
 func hostLinks(ctx context.Context, report func(LinkState)) error {
 	known := make(map[string]string)
 	ticker := time.NewTicker(linkPollInterval)
@@ -27,7 +25,7 @@ func hostLinks(ctx context.Context, report func(LinkState)) error {
 		seen := make(map[string]bool, len(nics))
 		for _, nic := range nics {
 			seen[nic.Name] = true
-			addresses, _ := nic.Addrs() // a card that has just gone has none
+			addresses, _ := nic.Addrs() // a NIC that was just removed has none
 			if now := fmt.Sprint(nic.Flags, addresses); known[nic.Name] != now {
 				known[nic.Name] = now
 				report(LinkState{Device: nic.Name, Up: nic.Flags&net.FlagUp != 0 && nic.Flags&net.FlagRunning != 0})

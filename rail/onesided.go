@@ -9,8 +9,8 @@ type OneSided interface {
 	// Expose registers a region for remote access, and may block on the HCA. The caller or the region's Revoke releases the
 	// mapping. It fails with rma.ErrRevoked, a registration error, or if the connection has ended.
 	Expose(r *rma.Region) (Exposed, error)
-	// Spend registers memory of the connection's own until it ends, so that a key that was just released is not given again.
-	// It is called only for transports that do not set Exposed.FreshAddress.
+	// Spend registers scratch memory for the rest of the connection, so that the driver does not hand out a just-released key again. It is
+	// called only for transports that do not set Exposed.FreshAddress.
 	Spend() error
 }
 
@@ -24,18 +24,19 @@ type Exposed struct {
 	FreshAddress bool
 }
 
-// Placer is a Link that has places posted. Its calls come from one goroutine, also inside the bracket that posts the places.
+// Placer is a Link that receives the completions of its RDMA writes. Its methods are called from one goroutine at a time, possibly between
+// the Fill and Wrote that post those writes.
 type Placer interface {
 	Link
-	// Placed says that the first k open places are complete. An error ends the connection.
+	// Placed reports that the first k outstanding writes have completed. An error ends the connection.
 	Placed(k int) error
 	// PlaceFailed reports that the first k outstanding writes completed and the next one failed, which ends the connection. Any
 	// part of that write may have landed. err wraps rma.ErrAccess if the peer's HCA rejected the key.
 	PlaceFailed(k int, err error) error
 }
 
-// Direct is a Link whose operations a OneSided connection may serve without copying. A read bracket whose buffers need no lease may
-// then stay open while the NIC fills them. If the connection ends meanwhile it omits Got, and the link closes the bracket after Close.
+// Direct is a Link whose operations a OneSided connection may serve without copying. If a read's buffers need no lease, the NIC may take
+// its time to fill them between Want and Got. If the connection ends meanwhile it omits Got, and the link finishes the read after Close.
 type Direct interface {
 	Link
 	// Covering returns a local region that contains all of b, or nil.

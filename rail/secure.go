@@ -2,25 +2,22 @@ package rail
 
 import "crypto/tls"
 
-// SecurableKind is a Kind that may tell that all its connections are Securable: only rails of such a kind are of use to a node that takes
-// nothing but TLS.
+// SecurableKind is a Kind that can declare that all its connections are [Securable]. A node that requires TLS uses only such kinds.
 type SecurableKind interface {
 	Kind
 	// Secures reports whether the transport's connections support TLS.
 	Secures() bool
 }
 
-// Securable is a Conn whose stream can be encrypted while its handshake lasts. What a Link sees is the same
-// either way.
+// Securable is a Conn that can switch to TLS during its handshake. The Link sees the same bytes either way.
 type Securable interface {
 	Conn
-	// Peek waits for the first byte that has not been read, and leaves it in the stream. It heeds the deadline.
+	// Peek waits for the next byte, until the deadline, and returns it without consuming it.
 	Peek() (byte, error)
-	// Secure does TLS's own handshake on the stream as it stands, from the dialer's side or the acceptor's; from then
-	// on Read, Write and the pump carry what is inside. It heeds the deadline, and is called once at most. Where it fails
-	// the stream is as plain as it was, and of no more use than to wait until the peer hangs up.
+	// Secure runs the TLS handshake, within the deadline, and encrypts all later traffic. It is called at most once. If it fails, the
+	// stream stays unencrypted, and is only good for waiting until the peer closes it.
 	//
-	// No bracket of the link is open while the reader waits for the peer's bytes: they are decrypted aside, and
-	// copied under the region's lease.
+	// The reader must not wait for the peer between Link.Want and Link.Got. It decrypts into its own buffer, and copies from there with
+	// [Land].
 	Secure(cfg *tls.Config, dialer bool) (tls.ConnectionState, error)
 }

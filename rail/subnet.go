@@ -11,9 +11,9 @@ import (
 	"railyard/internal/paths"
 )
 
-// This file: the trap of two cards in one subnet.
-
 // LocalAddress is an address of this host, with its subnet and NIC.
+//
+// Plumbing: applications do not need it.
 type LocalAddress struct {
 	Card   string
 	Prefix netip.Prefix
@@ -65,7 +65,7 @@ func SharedSubnets(host []LocalAddress, bindings []Binding) []*SharedSubnetError
 			ip := a.Prefix.Addr().Unmap()
 			subnet := a.Prefix.Masked()
 			if ip != ap.Addr().Unmap().WithZone("") || ip.IsLinkLocalUnicast() || slices.Contains(nics[subnet], a.Card) {
-				continue // every card has the link-local subnet, and an address says which is meant
+				continue // all NICs share the link-local subnet, but such an address names its NIC
 			}
 			nics[subnet] = append(nics[subnet], a.Card)
 		}

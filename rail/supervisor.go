@@ -9,11 +9,9 @@ import (
 	"railyard/supervision"
 )
 
-// This file: the rail as its transports' supervisor.
-
 var _ actor.SupervisorStrategy = (*railActor)(nil)
 
-// HandleFailure implements actor.SupervisorStrategy: each failure of a transport comes here, once.
+// HandleFailure implements actor.SupervisorStrategy. It is called once for each failure of a transport.
 func (r *railActor) HandleFailure(system *actor.ActorSystem, sup actor.Supervisor, child *actor.PID,
 	stats *actor.RestartStatistics, reason, message any) {
 	c := r.find(child)
@@ -24,7 +22,7 @@ func (r *railActor) HandleFailure(system *actor.ActorSystem, sup actor.Superviso
 	r.sup, r.failed = sup, c
 	strategy := r.strategies[0]
 	if r.failed != r.current {
-		// A candidate's failures do not end main's life: they have a record of their own.
+		// A candidate's failure says nothing about the current connection, so it has its own history.
 		strategy = r.strategies[1]
 	}
 	r.markUpIfAttached()
@@ -32,8 +30,8 @@ func (r *railActor) HandleFailure(system *actor.ActorSystem, sup actor.Superviso
 	r.failed = nil
 }
 
-// catchUp takes up that main's connection had begun to carry work, where a failure has overtaken that news: supervision's
-// messages pass all others. So each generation that took work has both its RailUp and its RailDown.
+// markUpIfAttached handles a failure that has overtaken transportAttached, as system messages can. Otherwise a generation that carried
+// traffic would publish neither RailUp nor RailDown.
 func (r *railActor) markUpIfAttached() {
 	c := r.current
 	if c != r.failed || c.live || !c.attempt.Load().wasAttached() {
@@ -43,7 +41,7 @@ func (r *railActor) markUpIfAttached() {
 	r.markUp()
 }
 
-// arrangeSupervision makes the two strategies over the records that outlive this actor's restarts.
+// initStrategies builds both strategies on the persistent failure histories.
 func (r *railActor) initStrategies() {
 	for i, record := range []*supervision.Record{&r.persistent.history, &r.persistent.candidateHistory} {
 		strategy, err := supervision.NewStrategy(supervision.StrategyConfig{
@@ -57,7 +55,7 @@ func (r *railActor) initStrategies() {
 			Judge:     r.onDecision,
 		})
 		if err != nil {
-			// Validate has seen to it that Policy and Clock are there.
+			// Config.Validate guarantees Policy and Clock.
 			panic(err)
 		}
 		r.strategies[i] = strategy
@@ -73,8 +71,8 @@ func (r *railActor) find(child *actor.PID) *transportChild {
 	return nil
 }
 
-// decide asks the policy, and turns restarts that this rail cannot or need not do into reroutes, so that the
-// supervisor's event tells what really happens.
+// decide consults the policy. It turns a Restart that is impossible or unnecessary into Reroute, so that the SupervisorEvent reports what
+// really happens.
 func (r *railActor) decide(h supervision.History, f supervision.Failure, now time.Duration) supervision.Directive {
 	c := r.failed
 	d := r.cfg.Policy.Decide(h, f, now)
@@ -98,7 +96,7 @@ func (r *railActor) decide(h supervision.History, f supervision.Failure, now tim
 	return d
 }
 
-// ignore: a transport has failed while it was being stopped. That is no failure of the rail's, unless a bug shows.
+// logLateFailure handles the failure of a transport that is already being stopped. Only a panic is worth logging then.
 func (r *railActor) logLateFailure(reason any) {
 	f := supervision.Classify(reason, supervision.Failure{Local: r.cfg.Local, Remote: r.cfg.Remote})
 	if f.Class == supervision.Bug {
@@ -106,7 +104,7 @@ func (r *railActor) logLateFailure(reason any) {
 	}
 }
 
-// judge carries out what was decided about a transport's failure.
+// onDecision records a transport's failure, reports it to the endpoint, and applies the policy's directive.
 func (r *railActor) onDecision(_ actor.Supervisor, _ *actor.PID, f supervision.Failure, d supervision.Directive) {
 	c := r.failed
 	a := c.attempt.Load()
@@ -123,7 +121,7 @@ func (r *railActor) onDecision(_ actor.Supervisor, _ *actor.PID, f supervision.F
 	r.applyDirective(c, f, d)
 }
 
-// report logs a failure: loudly where a connection was lost or a bug shows, quietly where a dial failed once more.
+// logFailure logs a panic as an error, and other failures at debug level, since a dead path fails on every redial.
 func (r *railActor) logFailure(c *transportChild, f supervision.Failure, d supervision.Directive) {
 	fields := []zap.Field{
 		zap.Uint64("generation", uint64(c.attempt.Load().generation)), zap.Stringer("class", f.Class),
@@ -137,7 +135,7 @@ func (r *railActor) logFailure(c *transportChild, f supervision.Failure, d super
 	r.log.Debug("transport failed", fields...)
 }
 
-// fall ends main's life as the rail's generation.
+// markDown stops monitoring the current connection, and publishes its loss.
 func (r *railActor) markDown(a *attempt, f supervision.Failure) {
 	if r.monitor.health != nil {
 		r.persistent.caution = r.monitor.health.caution
@@ -151,7 +149,7 @@ func (r *railActor) markDown(a *attempt, f supervision.Failure) {
 	r.publish(Event{Kind: RailDown, Generation: a.generation, Cause: &f, Class: f.Class, InFlight: a.lostBytes()})
 }
 
-// carryOut does what the directive says with a failed carrier, which is suspended.
+// applyDirective restarts, parks or stops a failed child, which is suspended until then.
 func (r *railActor) applyDirective(c *transportChild, f supervision.Failure, d supervision.Directive) {
 	switch d.Action {
 	case supervision.Restart:
@@ -164,12 +162,13 @@ func (r *railActor) applyDirective(c *transportChild, f supervision.Failure, d s
 	case supervision.Stop:
 		fallthrough
 	default:
-		// An action that a user's policy invented: the safe reading is to give the rail up.
+		// A custom policy may return an unknown action. Stopping the rail is the safe response.
 		r.giveUp(c, f)
 	}
 }
 
-// set puts a failed carrier aside: for the one that takes its place, for the peer's next dial, or for a hint.
+// reroute leaves a failed child down. If the rail has no other way to reconnect, the child is kept for a LinkHint or Connect. Otherwise
+// the candidate or the peer's next dial replaces it.
 func (r *railActor) reroute(c *transportChild) {
 	if c == r.current && r.candidate == nil && r.cfg.Dials {
 		c.cancelRedial()
@@ -183,7 +182,7 @@ func (r *railActor) reroute(c *transportChild) {
 	}
 }
 
-// giveUp: the rail is over for the endpoint's life, unless it was only a candidate that failed.
+// giveUp stops the rail for the rest of the session. If only a candidate failed, it stops just that.
 func (r *railActor) giveUp(c *transportChild, f supervision.Failure) {
 	wasCurrent := c == r.current
 	r.remove(c)
@@ -201,7 +200,7 @@ func (r *railActor) giveUp(c *transportChild, f supervision.Failure) {
 	r.notifyParent(&GaveUp{Rail: r.cfg.ID, Failure: f})
 }
 
-// remove stops a failed carrier and forgets it. A stopped child must never be restarted: it would rise as a ghost.
+// remove stops a failed child and forgets it. It must never be restarted afterwards: protoactor would revive it as an orphan.
 func (r *railActor) remove(c *transportChild) {
 	c.cancelRedial()
 	r.sup.StopChildren(c.pid)

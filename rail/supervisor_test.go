@@ -14,8 +14,7 @@ import (
 	"railyard/wire"
 )
 
-// busy keeps an actor at its first Probe until the gate opens: what is sent to it meanwhile queues up, and supervision's
-// own messages pass the others.
+// busy blocks an actor at its first Probe until the gate opens. Messages queue up meanwhile, and system messages overtake the others.
 func busy(gate <-chan struct{}) func(*actor.Props) *actor.Props {
 	return func(p *actor.Props) *actor.Props {
 		return p.Configure(actor.WithReceiverMiddleware(func(next actor.ReceiverFunc) actor.ReceiverFunc {
@@ -29,7 +28,7 @@ func busy(gate <-chan struct{}) func(*actor.Props) *actor.Props {
 	}
 }
 
-// A generation that carried work has one RailUp and one RailDown, also where its failure comes before the news that it carries.
+// A generation that carried traffic has one RailUp and one RailDown, even if its failure overtakes transportAttached.
 func TestFailureOvertakingAttachReportsUpAndDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		gate := make(chan struct{})
@@ -65,7 +64,7 @@ func TestFailureOvertakingAttachReportsUpAndDown(t *testing.T) {
 	})
 }
 
-// A dial that fails was never up: a failure that is told and judged, and no RailDown.
+// A failed dial is supervised and reported to the parent, but the rail was never up, so there is no RailDown.
 func TestFailedDialPublishesNoRailDown(t *testing.T) {
 	runFixture(t, nil, func(t *testing.T, fx *fixture) {
 		fx.kind.set(refused)

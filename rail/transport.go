@@ -9,17 +9,17 @@ import (
 	"railyard/wire"
 )
 
-// transport is the actor that holds one generation's connection. It dials (or was given an accepted connection),
-// attaches it to the session, writes the operations that it is sent, and fails when the stream does.
+// transport is the actor that holds one generation's connection. It dials, or is given an accepted connection. It attaches that to the
+// session, queues the operations that it is sent, and panics when the connection fails.
 //
-// Owner: its rail, which gives each of its lives a line through the carrier.
+// Owner: its rail, which supplies a new attempt in child for each restart.
 //
-// Invariant: Receive never blocks; what blocks runs under Config.Track and answers by message.
+// Invariant: Receive never blocks. Blocking work runs under Config.Track, and reports back by message.
 type transport struct {
 	cfg     *Config
 	child   *transportChild
 	attempt *attempt
-	queue   WriteQueue // of the line's link, if it has one
+	queue   WriteQueue // of the attempt's link, if it has one
 }
 
 // Receive implements actor.Actor.
@@ -89,13 +89,13 @@ func (t *transport) cancel(op any) {
 	}
 }
 
-// own tells whether a message is for the generation that this transport holds now. Those for one before stay in the
-// mailbox over a restart; the session has taken their work back.
+// holds reports whether a message is for the current generation. Messages for an earlier one stay in the mailbox across a restart, and can
+// be dropped because the session has rerouted their work.
 func (t *transport) holds(lane wire.RailID, g wire.Generation) bool {
 	return t.attempt != nil && lane == t.cfg.ID && g == t.attempt.generation
 }
 
-// start begins the life that the rail has prepared.
+// start runs the attempt that the rail has prepared.
 func (t *transport) start(ctx actor.Context) {
 	t.attempt, t.queue = t.child.attempt.Load(), nil
 	if link := t.child.accepted; link != nil {
@@ -107,7 +107,7 @@ func (t *transport) start(ctx actor.Context) {
 		link, err := a.dial()
 		switch {
 		case a.hasEnded():
-			// Whoever ended it knows why.
+			// The call that ended the attempt has reported the cause.
 		case err != nil:
 			root.Send(self, &broken{attempt: a, cause: err})
 		default:
@@ -116,7 +116,7 @@ func (t *transport) start(ctx actor.Context) {
 	})
 }
 
-// carry puts the connection to work.
+// attach hands the connection to the session, and starts its reader and writer.
 func (t *transport) attach(ctx actor.Context, link Link) {
 	a, root, self := t.attempt, ctx.ActorSystem().Root, ctx.Self()
 	if !a.attach() {
@@ -130,7 +130,7 @@ func (t *transport) attach(ctx actor.Context, link Link) {
 	ctx.Send(ctx.Parent(), &transportAttached{attempt: a})
 }
 
-// broken ends this life: as a failure for the rail to judge, or quietly where the candidate was not needed.
+// onBroken ends the attempt. It reports a failure to the rail, unless this is a candidate that is no longer needed.
 func (t *transport) onBroken(ctx actor.Context, m *broken) {
 	if m.attempt != t.attempt || t.attempt.hasEnded() {
 		return
@@ -145,5 +145,5 @@ func (t *transport) onBroken(ctx actor.Context, m *broken) {
 	t.fail(f)
 }
 
-// fail hands the failure to the supervisor, the rail. A panic with a typed failure is how protoactor is told.
+// fail passes the failure to the rail. In protoactor, a panic is the only way to invoke the supervisor.
 func (t *transport) fail(f error) { panic(f) }

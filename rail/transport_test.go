@@ -17,7 +17,7 @@ import (
 	"railyard/wire"
 )
 
-// trip makes an actor panic at the messages that when picks.
+// panicOn makes an actor panic at the messages that when selects.
 func panicOn(when func(message any) bool) func(*actor.Props) *actor.Props {
 	return func(p *actor.Props) *actor.Props {
 		return p.Configure(actor.WithReceiverMiddleware(func(next actor.ReceiverFunc) actor.ReceiverFunc {
@@ -67,7 +67,7 @@ func TestTransportDropsWorkOfOtherGenerations(t *testing.T) {
 		assert.Equal(t, "withdraw 1 7", fx.joiner.read()[2])
 		assert.Len(t, fx.joiner.read(), 3)
 
-		// The same transport, restarted, drops what is for its life before.
+		// The restarted transport drops messages for its earlier generation.
 		fx.kind.newest().breakWith(errCable)
 		fx.sleep(100 * ms)
 		again, next := fx.transport()
@@ -186,17 +186,17 @@ func TestRailActorResumesAfterRestart(t *testing.T) {
 		assert.Equal(t, Probation, fx.status().State)
 		assert.Equal(t, []string{"RailDown", "RailRejoined"}, fx.published())
 		assert.Equal(t, []string{"join 1", "attach 1", "lost 1", "join 3", "attach 3"}, fx.joiner.read())
-		// Its parent's own supervisor judged it; that is not one of the rail's failures.
+		// The parent's supervisor handled the panic, so it is not one of the rail's own failures.
 		require.Len(t, fx.supervised(), 1)
 		fx.mu.Lock()
 		fx.supervisorEvents = nil
 		fx.mu.Unlock()
-		// Timers of the life before are void, and health goes on in the new one.
+		// Timers from before the restart are ignored, and monitoring continues.
 		fx.makeSuspect()
 	})
 }
 
-// bench is a transport under a bare supervisor that only counts, without a rail.
+// runBareTransport runs a transport without a rail, under a supervisor that only records failures.
 func runBareTransport(t *testing.T, run func(fx *fixture, pid *actor.PID, c *transportChild, failures *[]any)) {
 	t.Helper()
 	runFixture(t, nil, func(t *testing.T, fx *fixture) {
@@ -241,7 +241,7 @@ func TestTransportIgnoresStaleMessages(t *testing.T) {
 		assert.Empty(fx.t, *failures)
 		assert.Equal(fx.t, []string{"join 9", "attach 9"}, fx.joiner.read(), "one life, begun once")
 
-		// Another has ended the line: its end is that one's to explain.
+		// The call that ended the attempt reports the cause, so the transport does not.
 		own.end(f)
 		fx.system.Root.Send(pid, &broken{attempt: own, cause: errCable})
 		assert.Empty(fx.t, *failures)
@@ -266,7 +266,7 @@ func TestEndedAttemptDoesNotRun(t *testing.T) {
 	})
 }
 
-// census keeps the transports that are alive.
+// transportTracker records the transports that are running.
 type transportTracker struct {
 	mu    sync.Mutex
 	alive map[string]bool
@@ -288,8 +288,8 @@ func (n *transportTracker) count(p *actor.Props) *actor.Props {
 	}))
 }
 
-// TestRailUnderRandomFaults sends random commands and faults in a seeded order, with real concurrency, and checks what
-// must hold whatever happens: see yard.close, and that the rail comes up when the faults end.
+// Commands and faults arrive in a seeded random order, with real concurrency. The invariants of fixture.close must hold, and the rail must
+// come up when the faults end.
 func TestRailUnderRandomFaults(t *testing.T) {
 	for seed := range uint64(40) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -342,7 +342,7 @@ func (fx *fixture) acceptNext() {
 	fx.system.Root.Send(fx.rail, &Accepted{Generation: g, Conn: fx.kind.connect(), Link: fakeLink{}})
 }
 
-// fate is one random thing that happens to a rail.
+// randomEvent applies one random command or fault.
 func (fx *fixture) randomEvent(random *rand.Rand) {
 	root := fx.system.Root
 	switch random.IntN(16) {
@@ -386,7 +386,7 @@ func (fx *fixture) randomEvent(random *rand.Rand) {
 	}
 }
 
-// rise checks that the generations that carried work rose.
+// checkGenerationsIncrease checks the order of the generations that carried traffic.
 func (fx *fixture) checkGenerationsIncrease(t *testing.T) {
 	t.Helper()
 	fx.mu.Lock()
