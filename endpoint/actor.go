@@ -3,34 +3,31 @@ package endpoint
 import (
 	"bytes"
 	"fmt"
-	"net/netip"
-	"slices"
-	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/internal/railset"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/supervision"
-	"railyard/wire"
 )
 
-// throughput is how many messages an actor of ours serves in a sender's goroutine before it lets others run.
+// throughput is how many messages an endpoint or rail actor handles in a sender's goroutine before it yields.
 const throughput = 64
 
-// endpointActor supervises the rails of one epoch and starts its operations.
+// endpointActor owns the rails of one session and supervises their actors. It also puts flushes and cancels in order with the
+// operations that were requested before them. messages.go has its protocol.
 type endpointActor struct {
 	e     *Endpoint
-	timer *time.Timer
-	// stopping: the actor has been told to stop, or is at it.
+	rails railDriver
+	// stopping is set while the actor must not stop itself: it is already stopping, or has yet to empty its mailbox after a restart.
 	stopping bool
-	roster
-	planner
-	steerer
+	// restarted is set in the instance that follows a panic. It only empties the mailbox, and leaves the published rails as they were.
+	restarted bool
 }
 
 func newEndpointActor(e *Endpoint) *endpointActor {
-	return &endpointActor{e: e, roster: roster{busy: make(map[wire.RailID]*actor.PID)}}
+	return &endpointActor{e: e, rails: newRailDriver(e)}
 }
 
 // Receive implements actor.Actor.
@@ -46,11 +43,30 @@ func (a *endpointActor) Receive(ctx actor.Context) {
 	case *abandon:
 		e.served(m)
 		e.abandon(m.o)
+
 	case *accepted:
 		e.served(m)
-		a.accept(ctx, m)
+		a.step(ctx, m.event, nil)
+	case *railEvent:
+		a.step(ctx, m.event, m.done)
+	case *railsChanged:
+		a.step(ctx, railset.LanesChanged{}, nil)
+	case *railTimer:
+		a.rails.stopTimer() // so that the step sets it again, even to the same time
+		a.step(ctx, railset.Tick{}, nil)
+	case *rail.Joined:
+		a.step(ctx, railset.RailJoined{Rail: m.Rail}, nil)
+	case *rail.Broke:
+		a.step(ctx, railset.RailBroke{Broke: m}, nil)
+	case *rail.GaveUp:
+		a.step(ctx, railset.RailGaveUp{GaveUp: m}, nil)
+	case *rail.LinkChanged:
+		a.step(ctx, railset.LinkChanged{LinkChanged: m}, nil)
+	case *actor.Terminated:
+		a.rails.terminated(ctx, m.Who)
+
 	default:
-		a.facts(ctx, m)
+		a.receiveLifecycle(ctx)
 	}
 	if !a.stopping && e.starting.Load() == 0 && e.hasEnded() {
 		a.stopping = true
@@ -58,146 +74,55 @@ func (a *endpointActor) Receive(ctx actor.Context) {
 	}
 }
 
-// facts takes what rails, handshakes and timers report.
-func (a *endpointActor) facts(ctx actor.Context, message any) {
+func (a *endpointActor) step(ctx actor.Context, event railset.Event, done chan<- struct{}) {
+	if !a.restarted {
+		a.rails.handle(ctx, event, done)
+	} else if connection, ok := event.(railset.Accepted); ok {
+		a.e.discard(connection)
+	}
+}
+
+// receiveLifecycle handles the messages that start and stop the actor, and those that end the endpoint.
+func (a *endpointActor) receiveLifecycle(ctx actor.Context) {
 	e := a.e
-	switch m := message.(type) {
+	switch m := ctx.Message().(type) {
 	case *actor.Started:
-		if e.hasEnded() { // restarted: what is in the mailbox is answered first
-			a.stopping = true
-			ctx.Send(ctx.Self(), &finish{})
-			return
-		}
-		e.m.warn(e.address)
-		ctx.Send(e.m.watcher, &rail.WatchDevices{PID: ctx.Self()})
-		a.railsChanged(ctx)
+		a.started(ctx)
 	case *actor.Stopping, *actor.Restarting:
 		a.stopping = true
-		for _, t := range []*time.Timer{a.timer, a.due, a.replan, a.assess, a.steerTimer, a.sampleTimer} {
-			if t != nil {
-				t.Stop()
-			}
-		}
+		a.rails.stopTimer()
 		e.end(fmt.Errorf("the endpoint was stopped: %w", rma.ErrEndpointDown))
-	case *open:
-		a.open(ctx, m.contact)
-	case *agreed:
-		a.railsChanged(ctx)
-	case *yielded:
-		a.yield(ctx)
-	case *railsChanged:
-		a.railsChanged(ctx)
-	case *rail.Joined:
-		a.joined(m)
-		a.resurvey(ctx) // its handshake has filled the ARP cache
-	case *rail.Broke:
-		a.broke(ctx, m)
-	case *rail.GaveUp:
-		a.gaveUp(m)
-	case *rail.Escalated:
-		a.escalated(m)
 	case *finish:
 		a.stopping = false
 	case *peerLeft:
 		e.end(fmt.Errorf("node %s has shut down: %w", e.address, join(supervision.ErrGoodbye, rma.ErrEndpointDown)))
 	case *peerLeaves:
-		a.peerLeaves()
+		if !e.signals.wasUp() { // otherwise the peer says goodbye on a rail when its work is done
+			e.end(fmt.Errorf("node %s is shutting down: %w", e.address, join(supervision.ErrGoodbye, rma.ErrEndpointDown)))
+		}
 	case *peerRestarted:
 		e.end(fmt.Errorf("node %s: %w", e.address, rma.ErrPeerRestarted))
 	case *sessionLost:
 		a.sessionLost(m.id)
-	case *outage:
-		a.outage(ctx, m.due)
-	case *rail.LinkChanged:
-		a.hint(ctx, m)
-		a.checkDetour(ctx, m)
-	default:
-		a.deviceNews(ctx, message)
+	case *rail.Escalated:
+		f := m.Failure
+		e.depart(fmt.Errorf("the supervision policy closed the endpoint to %s: %w", e.address, join(rma.ErrEndpointDown, &f)), nil)
 	}
 }
 
-// besideGap keeps a dial that fails at once, as without a route, from being repeated in a busy loop: the policy paces it instead.
-const besideGap = 100 * time.Millisecond
-
-// railsChanged tells every rail whether the peer is reachable on another one, dials beside silent rails where none is
-// usable (rule 6), and watches the outage.
-func (a *endpointActor) railsChanged(ctx actor.Context) {
+func (a *endpointActor) started(ctx actor.Context) {
 	e := a.e
-	a.steer(ctx)
-	a.prune(ctx)
-	a.plan(ctx)
-	a.addSiblings(ctx)
-	a.tell()
-	a.search(ctx)
-	a.assessLater(ctx)
-	type note struct {
-		pid    *actor.PID
-		other  bool
-		beside bool
-	}
-	var notes []note
-	e.look(func() {
-		usable, now := 0, e.m.now()
-		for _, r := range e.rails {
-			if r != nil && e.s.Lane(r.id).Up() {
-				usable++
-			}
-		}
-		for _, r := range e.rails {
-			if r == nil || r.pid == nil {
-				continue
-			}
-			others := usable
-			l := e.s.Lane(r.id)
-			if l.Up() {
-				others--
-			}
-			silent := l.Current() != nil && l.Current().Suspect()
-			beside := silent && usable == 0 && e.hs.opener && now >= r.besideAfter
-			if beside {
-				r.besideAfter = now + besideGap
-			} else if !silent || usable > 0 {
-				r.besideAfter = 0
-			}
-			notes = append(notes, note{r.pid, others > 0, beside})
-		}
-	})
-	for _, n := range notes {
-		ctx.Send(n.pid, &rail.Reachable{Yes: n.other})
-		if n.beside {
-			ctx.Send(n.pid, &rail.DialBeside{})
-		}
-	}
-	a.outage(ctx, 0)
-}
-
-// outage ends the endpoint when the peer was not heard of on any rail for OutageLimit, or sets the time to look again.
-func (a *endpointActor) outage(ctx actor.Context, due time.Duration) {
-	e := a.e
-	now := e.m.now()
-	over, next := e.outage(now, due)
-	if over {
-		e.mu.Lock()
-		cause, last, limit := rma.ErrEndpointDown, e.lastFailure, e.m.cfg.OutageLimit
-		if !e.everUp {
-			cause = rma.ErrNoRoute
-		}
-		e.mu.Unlock()
-		e.end(fmt.Errorf("%s was unreachable on all rails for %s (Config.OutageLimit): %w", e.address, limit, join(cause, last)))
+	if e.hasEnded() { // finish goes to the back of the mailbox, so that everything before it is handled first
+		a.restarted, a.stopping = true, true
+		ctx.Send(ctx.Self(), &finish{})
 		return
 	}
-	if a.timer != nil {
-		a.timer.Stop()
-		a.timer = nil
-	}
-	if next > 0 {
-		root, self := e.root, ctx.Self()
-		next += time.Millisecond
-		a.timer = time.AfterFunc(next, func() { root.Send(self, &outage{due: now + next}) })
-	}
+	e.m.warn(e.address)
+	ctx.Send(e.m.watcher, &rail.WatchDevices{PID: ctx.Self()})
+	a.step(ctx, railset.LanesChanged{}, nil)
 }
 
-// sessionLost: the peer has ended the session, which may have been given up for the peer's own since then.
+// sessionLost ends the endpoint, unless it has since given up that session for one that the peer opened.
 func (a *endpointActor) sessionLost(id []byte) {
 	e := a.e
 	e.mu.Lock()
@@ -205,95 +130,5 @@ func (a *endpointActor) sessionLost(id []byte) {
 	e.mu.Unlock()
 	if ours {
 		e.end(fmt.Errorf("node %s has ended the session: %w", e.address, rma.ErrEndpointDown))
-	}
-}
-
-// peerLeaves: the peer has refused a rail because it shuts down. Over rails that are up it says goodbye when it is done; where there
-// never was one, it cannot.
-func (a *endpointActor) peerLeaves() {
-	e := a.e
-	e.mu.Lock()
-	up := e.everUp
-	e.mu.Unlock()
-	if !up {
-		e.end(fmt.Errorf("node %s is shutting down: %w", e.address,
-			join(supervision.ErrGoodbye, rma.ErrEndpointDown)))
-	}
-}
-
-func (a *endpointActor) joined(m *rail.Joined) {
-	e := a.e
-	e.mu.Lock()
-	if r := e.record(m.Rail); r != nil {
-		r.everUp = true
-		if m.Ramp.For > 0 {
-			r.rampTill = m.Ramp.From + m.Ramp.For
-		}
-	}
-	e.mu.Unlock()
-}
-
-func (a *endpointActor) broke(ctx actor.Context, m *rail.Broke) {
-	e := a.e
-	e.mu.Lock()
-	f := m.Failure
-	if e.lastFailure == nil || !e.planned(m.Rail, m.Generation) {
-		e.lastFailure = &f
-	}
-	if r := e.record(m.Rail); r != nil {
-		r.status.Reason = f.Error()
-		if r.failed = true; m.Carried && !e.planned(m.Rail, m.Generation) {
-			r.status.Restarts++
-		}
-	}
-	e.mu.Unlock()
-	a.railsChanged(ctx)
-}
-
-// gaveUp: a rail that the policy has stopped. Without any rail left there is nothing to wait for.
-func (a *endpointActor) gaveUp(m *rail.GaveUp) {
-	e := a.e
-	e.mu.Lock()
-	left := 0
-	for _, r := range e.rails {
-		if r == nil {
-			continue
-		}
-		if r.id == m.Rail {
-			r.status.Reason = "given up: " + m.Failure.Error()
-			r.stopped = true
-		}
-		if !r.stopped {
-			left++
-		}
-	}
-	everUp := e.everUp
-	e.mu.Unlock()
-	if left > 0 {
-		return
-	}
-	cause := rma.ErrEndpointDown
-	if !everUp {
-		cause = rma.ErrNoRoute
-	}
-	f := m.Failure
-	e.depart(fmt.Errorf("the supervision policy stopped every rail to %s: %w", e.address, join(cause, &f)), nil)
-}
-
-func (a *endpointActor) escalated(m *rail.Escalated) {
-	f := m.Failure
-	a.e.depart(fmt.Errorf("the supervision policy closed the endpoint to %s: %w", a.e.address, join(rma.ErrEndpointDown, &f)), nil)
-}
-
-// hint passes a card's carrier change on to the rails that use the card.
-func (a *endpointActor) hint(ctx actor.Context, m *rail.LinkChanged) {
-	for _, r := range a.e.records() {
-		if r.pid == nil {
-			continue
-		}
-		ap, err := netip.ParseAddrPort(r.local)
-		if err == nil && slices.Contains(m.Addresses, ap.Addr().Unmap()) {
-			ctx.Send(r.pid, &rail.LinkHint{Up: m.Up})
-		}
 	}
 }

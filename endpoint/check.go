@@ -11,6 +11,7 @@ import (
 	"railyard/endpoint/internal/nics"
 	"railyard/internal/feature"
 	"railyard/internal/paths"
+	"railyard/internal/railset"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -72,9 +73,10 @@ func (e *Endpoint) CheckPaths(ctx context.Context) (PathReport, error) {
 	if !e.Has(feature.Paths) {
 		return PathReport{}, fmt.Errorf("node %s does not report its routes: %w", e.address, rma.ErrUnsupported)
 	}
-	e.survey()
-	t, running := e.railPaths(e.isUp)
-	pairs := t.Checklist(running)
+	e.awaitRails(railset.Resurvey{})
+	rails := e.currentRails()
+	t := rails.Topology()
+	pairs := t.Checklist(rails.PathsUp())
 	report := PathReport{Peer: e.address, Pairs: make([]PairReport, len(pairs))}
 	tried := make([]paths.Path, len(pairs))
 	var group sync.WaitGroup
@@ -94,9 +96,8 @@ func (e *Endpoint) CheckPaths(ctx context.Context) (PathReport, error) {
 	if err := join(ctx.Err(), e.Err()); err != nil {
 		return PathReport{}, fmt.Errorf("checking the paths to %s: %w", e.address, err)
 	}
-	e.survey()
-	t, _ = e.railPaths(e.isUp)
-	report.conclude(t, tried)
+	e.awaitRails(railset.Resurvey{})
+	report.conclude(e.rails.snapshot().Topology(), tried)
 	return report, nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/internal/locate"
+	"railyard/internal/railset"
 	"railyard/rma"
 )
 
@@ -41,7 +42,7 @@ func (m *Manager) ConnectAny(ctx context.Context, addresses ...string) (*Endpoin
 		return nil, err
 	}
 	m.book.Give(e.address, addresses)
-	e.root.Send(e.pid, &resurvey{}) // the new addresses may allow more rails
+	e.tellRails(railset.Resurvey{}) // the new addresses may allow more rails
 	return e, nil
 }
 

@@ -49,7 +49,7 @@ func (m *Manager) ensurePeer(ctx context.Context, c locate.Contact) (*Endpoint, 
 		if err != nil {
 			return nil, err
 		}
-		e.root.Send(e.pid, &open{contact: c})
+		e.openRails(c.Address, c.Dial)
 		return e, nil
 	}
 }

@@ -11,9 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"railyard/endpoint/session"
-	"railyard/internal/feature"
-	"railyard/internal/paths"
+	"railyard/internal/railset"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -26,43 +24,48 @@ type NIC struct {
 	Drained       bool
 }
 
-// drainSet holds the names of the drained NICs, and for each whether the drain was forced. It is not changed once it is shared.
-type drainSet map[string]bool
-
-// drains is a node's drainSet.
+// drains holds a node's drained NICs.
 type drains struct {
-	// changing serializes changes with their checks. It is taken before any lock of an endpoint.
+	// changing makes a check and its change atomic, so that two drains cannot each rely on the other's NIC. It is taken before any lock
+	// of an endpoint.
 	changing sync.Mutex
-	current  atomic.Pointer[drainSet]
+	current  atomic.Pointer[railset.Drains]
 }
 
-func (d *drains) load() drainSet {
+func (d *drains) load() railset.Drains {
 	if set := d.current.Load(); set != nil {
 		return *set
 	}
 	return nil
 }
 
-func nicName(a paths.Address) string { return cmp.Or(a.NIC, a.Bound) }
+// add drains NICs unless check refuses, and returns those that were not drained before.
+func (d *drains) add(names []string, force bool, check func(railset.Drains) error) (added []string, err error) {
+	d.changing.Lock()
+	defer d.changing.Unlock()
+	if err := check(d.load()); err != nil {
+		return nil, err
+	}
+	next, added := d.load().With(names, force)
+	d.current.Store(&next)
+	return added, nil
+}
 
-// mark returns the addresses with their drain flags set.
-func (s drainSet) mark(addresses []paths.Address) []paths.Address {
-	if len(s) == 0 {
-		return addresses
-	}
-	list := slices.Clone(addresses)
-	for i, a := range list {
-		list[i].Forced, list[i].Drained = s[nicName(a)]
-	}
-	return list
+// remove puts NICs back in service, and returns those that were drained.
+func (d *drains) remove(names []string) (removed []string) {
+	d.changing.Lock()
+	defer d.changing.Unlock()
+	next, removed := d.load().Without(names)
+	d.current.Store(&next)
+	return removed
 }
 
 // NICs returns the addresses that the node listens at, and the drained NICs that have none.
 func (m *Manager) NICs() (list []NIC) {
 	set := m.drains.load()
-	for _, a := range set.mark(m.nics.Snapshot().Addresses) {
+	for _, a := range set.Mark(m.nics.Snapshot().Addresses) {
 		if !a.DialOnly {
-			list = append(list, NIC{Name: nicName(a), Address: a.Bound, Role: rail.Role(a.Role), Drained: a.Drained})
+			list = append(list, NIC{Name: railset.NICName(a), Address: a.Bound, Role: rail.Role(a.Role), Drained: a.Drained})
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(set)) {
@@ -82,13 +85,13 @@ func (m *Manager) findNICs(text string) (names []string, err error) {
 	var known []string
 	for i, b := range here.Bindings {
 		a := here.Addresses[i]
+		known = append(known, railset.NICName(a))
 		aliases := []string{a.NIC, a.Parent, a.Bound, a.Address, hostOf(a.Bound), b.Name, b.Device, b.String()}
-		if known = append(known, nicName(a)); text != "" && slices.Contains(aliases, text) {
-			names = append(names, nicName(a))
+		if text != "" && slices.Contains(aliases, text) {
+			names = append(names, railset.NICName(a))
 		}
 	}
-	_, drained := m.drains.load()[text]
-	if drained || slices.ContainsFunc(m.cfg.Bindings, func(b rail.Binding) bool { return b.Follows() && b.Name == text }) {
+	if m.drains.load().Has(text) || slices.ContainsFunc(m.cfg.Bindings, func(b rail.Binding) bool { return b.Follows() && b.Name == text }) {
 		names = append(names, text) // it may be absent
 	}
 	if len(names) == 0 {
@@ -103,14 +106,7 @@ func (m *Manager) DrainNIC(ctx context.Context, nic string, force bool) error {
 	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return err
 	}
-	added, err := m.beginDrain(names, force)
-	if err == nil {
-		err = m.awaitDrain(ctx, names, force)
-	}
-	if errors.Is(err, rail.ErrLastPath) {
-		m.endDrain(added)
-	}
-	if err != nil {
+	if err := m.drain(ctx, names, force); err != nil {
 		return fmt.Errorf("draining %q: %w", nic, err)
 	}
 	m.announce(rail.DeviceDrained, names)
@@ -120,7 +116,7 @@ func (m *Manager) DrainNIC(ctx context.Context, nic string, force bool) error {
 // UndrainNIC implements actors.Node.Undrain.
 func (m *Manager) UndrainNIC(nic string) error {
 	names, err := m.findNICs(nic)
-	m.announce(rail.DeviceUndrained, m.endDrain(names))
+	m.announce(rail.DeviceUndrained, m.undrain(names))
 	return err
 }
 
@@ -130,107 +126,84 @@ func (m *Manager) announce(kind rail.EventKind, names []string) {
 	}
 }
 
-// beginDrain marks NICs as drained, and returns those that were not.
-func (m *Manager) beginDrain(names []string, force bool) (added []string, err error) {
-	m.drains.changing.Lock()
-	defer m.drains.changing.Unlock()
-	for _, e := range m.Endpoints() {
-		if !force && e.drainProgress(names).last {
-			return nil, e.lastPathError()
+func (m *Manager) drain(ctx context.Context, names []string, force bool) error {
+	d := railset.NewDrain(names, force)
+	added, err := m.drains.add(names, force, func(drained railset.Drains) error {
+		for _, e := range m.Endpoints() {
+			if d.Isolates(e.currentRails(), drained) {
+				return fmt.Errorf("%w to %s", rail.ErrLastPath, e.address)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	endpoints := m.Endpoints()
+	for i, applied := range resurveyAll(endpoints) {
+		if err = endpoints[i].awaitDrain(ctx, railset.NewDrain(names, force), applied); err != nil {
+			break
 		}
 	}
-	set := make(drainSet)
-	maps.Copy(set, m.drains.load())
-	for _, name := range names {
-		forced, drained := set[name]
-		if set[name] = forced || force; !drained {
-			added = append(added, name)
-		}
+	if errors.Is(err, rail.ErrLastPath) {
+		m.undrain(added)
 	}
-	m.setDrains(set)
-	return added, nil
+	return err
 }
 
-// endDrain puts NICs back in service, and returns those that were drained.
-func (m *Manager) endDrain(names []string) (removed []string) {
-	m.drains.changing.Lock()
-	defer m.drains.changing.Unlock()
-	set := maps.Clone(m.drains.load())
-	for _, name := range names {
-		if _, drained := set[name]; drained {
-			delete(set, name)
-			removed = append(removed, name)
-		}
+// undrainWait bounds how long undrain waits for the endpoints. It has no context, and its caller may be running in one of their turns.
+const undrainWait = time.Second
+
+// undrain puts NICs back in service, and returns those that were drained. It waits until the rails know, so that a drain which follows
+// can count on these NICs.
+func (m *Manager) undrain(names []string) (removed []string) {
+	if removed = m.drains.remove(names); len(removed) == 0 {
+		return nil
 	}
-	if len(removed) > 0 {
-		m.setDrains(set)
+	ctx, cancel := context.WithTimeout(context.Background(), undrainWait)
+	defer cancel()
+	endpoints := m.Endpoints()
+	for i, applied := range resurveyAll(endpoints) {
+		select {
+		case <-applied:
+		case <-endpoints[i].Done():
+		case <-ctx.Done():
+		}
 	}
 	return removed
 }
 
-// setDrains returns once every endpoint's topology has the set.
-func (m *Manager) setDrains(set drainSet) {
-	m.drains.current.Store(&set)
-	for _, e := range m.all() {
-		agreed := false
-		if e.look(func() { agreed = e.hs.agreed }); agreed { // otherwise its first survey is still to come
-			e.survey()
-			e.root.Send(e.pid, &railsChanged{})
-		}
+// resurveyAll makes the endpoints apply the node's drains. Each channel is closed when its endpoint has done so.
+func resurveyAll(endpoints []*Endpoint) (applied []<-chan struct{}) {
+	for _, e := range endpoints {
+		applied = append(applied, e.askRails(railset.Resurvey{}))
 	}
+	return applied
 }
 
-func (e *Endpoint) lastPathError() error { return fmt.Errorf("%w to %s", rail.ErrLastPath, e.address) }
-
-// lastPathPatience is how long a drain in progress tolerates that the other paths do not work.
-const lastPathPatience = time.Second
-
-var errUndrained = errors.New("it was undrained meanwhile")
-
-func (m *Manager) awaitDrain(ctx context.Context, names []string, force bool) error {
-	tick := time.NewTicker(minPoll)
-	defer tick.Stop()
-	for waiting, redundant := m.Endpoints(), m.now(); len(waiting) > 0; {
-		e, set := waiting[0], m.drains.load()
-		switch p := e.drainProgress(names); {
-		case slices.ContainsFunc(names, func(name string) bool { _, drained := set[name]; return !drained }):
-			return errUndrained
-		case p.done:
-			waiting, redundant = waiting[1:], m.now()
-			continue
-		case force || !p.last:
-			redundant = m.now()
-		case m.now()-redundant > lastPathPatience:
-			return e.lastPathError()
-		}
+// awaitDrain waits until a drain is complete with this peer. It first checks when changed is closed, and then after each step of the
+// rail set.
+func (e *Endpoint) awaitDrain(ctx context.Context, d *railset.Drain, changed <-chan struct{}) error {
+	var deadline <-chan time.Time
+	for {
 		select {
-		case <-tick.C:
+		case <-changed:
+		case <-deadline:
+		case <-e.Done():
+			return nil
 		case <-ctx.Done():
 			return fmt.Errorf("traffic with %s may still be in flight, and the drain goes on: %w", e.address, ctx.Err())
 		}
-	}
-	return nil
-}
-
-// drainProgress is the state of a drain with one peer. last means that only the drained NICs reach it.
-type drainProgress struct{ done, last bool }
-
-func (e *Endpoint) drainProgress(names []string) drainProgress {
-	e.mu.Lock()
-	defer e.unlock()
-	n := &e.network
-	if n.topology == nil || e.life.ended() {
-		return drainProgress{done: true}
-	}
-	connected, vacant, elsewhere := false, true, false
-	for r := range e.eachRail {
-		policy := e.policyOf(r.path)
-		if !n.topology.DependsOn(e.advertisedPath(r.path), func(a paths.Address) bool { return slices.Contains(names, nicName(a)) }) {
-			elsewhere = elsewhere || e.isUp(r) && !e.s.Lane(r.id).OnProbation(e.m.now()) && useOf(policy) < session.Draining
-		} else if e.connected(r.id) && policy.Carries() {
-			connected, vacant = true, vacant && r.use.policy.Drained && e.vacant(r)
+		rails := e.rails.lastCommitted()
+		switch done, err := d.Check(e.m.now(), rails.Snapshot, e.m.drains.load()); {
+		case errors.Is(err, rail.ErrLastPath):
+			return fmt.Errorf("%w to %s", err, e.address)
+		case done || err != nil:
+			return err
+		}
+		changed, deadline = rails.replaced, nil
+		if at := d.Deadline(); at != 0 {
+			deadline = time.After(at - e.m.now())
 		}
 	}
-	confirmed := e.s.Has(feature.Roles) && e.steering.vacatedHeard >= n.ours.Serial
-	return drainProgress{done: !connected || vacant && confirmed && elsewhere, last: connected && !elsewhere}
 }

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"time"
 
-	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
 	"railyard/endpoint/session"
 	"railyard/internal/outbound"
+	"railyard/internal/railset"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -88,31 +88,6 @@ func (e *Endpoint) manifest(op *session.Op) *rail.Manifest {
 	return m
 }
 
-// kill ends the connection of a generation that the session has fenced, and lets its rail judge that.
-func (e *Endpoint) kill(f *session.Effect) {
-	c := f.Gen.User.(*carrier)
-	c.conn.Kill()
-	var pid *actor.PID
-	var over bool
-	var lost uint64
-	e.look(func() {
-		if r := e.record(c.rail); r != nil {
-			pid = r.pid
-			r.since = e.m.now()
-			if f.Err != nil {
-				r.status.Reason = f.Err.Error()
-			}
-		}
-		over, lost = e.life.ended(), f.Gen.LostBytes()
-	})
-	if pid != nil && !over {
-		e.root.Send(pid, &rail.Retire{Generation: c.generation, Cause: f.Err, InFlight: lost})
-	}
-	if !over {
-		e.root.Send(e.pid, &railsChanged{})
-	}
-}
-
 // ErrNoCard means that a connection has no HCA to register a region with. The peer then sends the data in frames.
 var ErrNoCard = errors.New("endpoint: transport does not support memory registration")
 
@@ -157,14 +132,16 @@ func (e *Endpoint) mapped(gen *session.Generation, r session.Registration) (agai
 
 func (e *Endpoint) settled(f *session.Effect) {
 	c := f.Gen.User.(*carrier)
-	var local, remote string
+	if e.rails.snapshot().Planned(c.rail, c.generation) {
+		return
+	}
+	local, remote, _ := e.railEnds(c.rail)
 	var gap time.Duration
 	var lost, rerouted uint64
 	e.look(func() {
-		local, remote = e.devicesOf(c.rail)
 		gap, lost, rerouted = e.m.now()-e.stalledSince(f.Gen), f.Gen.LostBytes(), f.Gen.ReroutedBytes()
 	})
-	e.publishRail(rail.Event{Kind: rail.RailRetired, Peer: e.address, Rail: c.rail, Local: local, Remote: remote,
+	e.m.cfg.Events.Publish(rail.Event{Kind: rail.RailRetired, Peer: e.address, Rail: c.rail, Local: local, Remote: remote,
 		Generation: c.generation, Cause: f.Err, InFlight: lost, Rerouted: rerouted, Gap: max(gap, 0)})
 }
 
@@ -181,31 +158,6 @@ func (e *Endpoint) stalledSince(g *session.Generation) time.Duration {
 	return v.Heard
 }
 
-func (e *Endpoint) laneUp(f *session.Effect) {
-	c := f.Gen.User.(*carrier)
-	e.mu.Lock()
-	first := !e.everUp
-	if r := e.record(c.rail); r != nil {
-		r.since = e.m.now()
-		first = first && useOf(r.use.policy) != session.Unused
-	}
-	local, remote := e.devicesOf(c.rail)
-	e.everUp = e.everUp || first
-	over := e.life.ended()
-	e.mu.Unlock()
-	if over {
-		return
-	}
-	if first {
-		close(e.signals.up)
-		e.log.Info("endpoint up", zap.String("local", local), zap.String("remote", remote))
-		e.m.cfg.Events.Publish(rail.Event{Kind: rail.EndpointUp, Peer: e.address, Rail: c.rail, Local: local, Remote: remote,
-			Generation: c.generation})
-		e.attempt("reporting EndpointUp", func() { e.m.cfg.Host.EndpointUp(e) })
-	}
-	e.root.Send(e.pid, &railsChanged{})
-}
-
 // undelivered gives a message back that nobody will send again.
 func (e *Endpoint) undelivered(f *session.Effect) {
 	m := f.Message
@@ -218,4 +170,44 @@ func (e *Endpoint) undelivered(f *session.Effect) {
 		out.Sender = NewRef(m.Sender.S)
 	}
 	e.m.giveBack(e, out, f.Err)
+}
+
+// kill closes the connection of a generation that the session has fenced, and has its rail apply the supervision policy.
+func (e *Endpoint) kill(f *session.Effect) {
+	c := f.Gen.User.(*carrier)
+	c.conn.Kill()
+	var ended bool
+	var lost uint64
+	e.look(func() { ended, lost = e.life.ended(), f.Gen.LostBytes() })
+	e.tellRails(railset.LaneFailed{Rail: c.rail, Cause: f.Err}) // first, so that the status has a reason when RailDown is published
+	if ended {
+		return
+	}
+	if _, present := e.rails.snapshot().Rail(c.rail); present {
+		if pid := e.rails.actorOf(c.rail); pid != nil {
+			e.root.Send(pid, &rail.Retire{Generation: c.generation, Cause: f.Err, InFlight: lost})
+		}
+	}
+	e.root.Send(e.pid, &railsChanged{})
+}
+
+// laneUp announces the endpoint when its first rail for data is up.
+func (e *Endpoint) laneUp(f *session.Effect) {
+	c := f.Gen.User.(*carrier)
+	r, _ := e.rails.snapshot().Rail(c.rail)
+	e.mu.Lock()
+	ended := e.life.ended()
+	first := !ended && r.MayCarry() && e.signals.markUp()
+	e.mu.Unlock()
+	if ended {
+		return
+	}
+	if first {
+		e.log.Info("endpoint up", zap.String("local", r.Local), zap.String("remote", r.Remote))
+		e.m.cfg.Events.Publish(rail.Event{Kind: rail.EndpointUp, Peer: e.address, Rail: c.rail, Local: r.Local, Remote: r.Remote,
+			Generation: c.generation})
+		e.attempt("reporting EndpointUp", func() { e.m.cfg.Host.EndpointUp(e) })
+	}
+	e.tellRails(railset.LaneUp{Rail: c.rail})
+	e.root.Send(e.pid, &railsChanged{})
 }

@@ -13,7 +13,6 @@ import (
 	"railyard/endpoint/internal/rmaport"
 	"railyard/endpoint/session"
 	"railyard/internal/outbound"
-	"railyard/internal/paths"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/supervision"
@@ -30,6 +29,7 @@ type Endpoint struct {
 	pid     *actor.PID    // the endpoint actor
 	port    *rmaport.Port // what applications know as its PID
 	root    *actor.RootContext
+	rails   *publishedRails
 
 	// consumed collects window bytes to give back at the next occasion.
 	consumed atomic.Uint64
@@ -40,50 +40,23 @@ type Endpoint struct {
 
 	mu sync.Mutex
 	// Owner of the rest: mu.
-	s           *session.Session
-	outbox      *outbound.Outbox
-	spare       [][]session.Effect // lists for effects, at most maxSpares
-	secured     bool               // the session was agreed on inside TLS: no plain rail may join it
-	network     network
-	steering    steering
-	rails       []*railRecord // by wire.RailID; nil where unknown
-	everUp      bool
-	waiting     time.Duration // since when an outage counts at the earliest: the endpoint's beginning, or when we were stopped
-	life        lifecycle
-	lastWork    time.Duration // when the application last asked for something
-	lastFailure error
-	pending     map[pendingKey]*link    // joined, and not yet attached
-	carriers    map[pendingKey]*carrier // attached, and not yet quiet
+	s         *session.Session
+	outbox    *outbound.Outbox
+	spare     [][]session.Effect // lists for effects, at most maxSpares
+	secured   bool               // the session was agreed on inside TLS: no plain rail may join it
+	laneWatch laneWatch
+	life      lifecycle
+	lastWork  time.Duration           // when the application last asked for something
+	pending   map[pendingKey]*link    // joined, and not yet attached
+	carriers  map[pendingKey]*carrier // attached, and not yet quiet
 
-	hs        handshakeState
-	inventory inventory
-	ops       operationTable
-	alarm     alarm
-	crash     crashRecord
-	signals   signals
+	hs      handshakeState
+	ops     operationTable
+	alarm   alarm
+	crash   crashRecord
+	signals signals
 
 	outboxSignals outboxSignals
-}
-
-// railRecord is what the endpoint knows of one rail.
-//
-// Owner: Endpoint.mu.
-type railRecord struct {
-	id            wire.RailID
-	local, remote string
-	path          paths.Path
-	dial          paths.Dial    // how the opener connects
-	besideAfter   time.Duration // when the next candidate may be asked for
-	unlisted      bool          // the opener does not count it among its rails
-	kind          rail.Kind
-	pid           *actor.PID
-	status        rail.Status
-	since         time.Duration
-	rampTill      time.Duration
-	everUp        bool
-	failed        bool // a dial or a connection has failed
-	use           railUse
-	stopped       bool // given up by the policy
 }
 
 // carrier is what a generation's User field holds: how to reach its transport.
@@ -114,7 +87,7 @@ func newEndpoint(m *Manager, address string, opener bool) (*Endpoint, error) {
 	}
 	e := &Endpoint{
 		m: m, address: address, hs: handshakeState{opener: opener}, s: s, policy: policy, root: m.cfg.System.Root,
-		log: m.cfg.Logger.With(zap.String("peer", address)), waiting: m.now(), lastWork: -idleAfter,
+		log: m.cfg.Logger.With(zap.String("peer", address)), rails: newPublishedRails(), lastWork: -idleAfter,
 		pending: make(map[pendingKey]*link), carriers: make(map[pendingKey]*carrier),
 		ops:     operationTable{waiters: new(sync.Pool)},
 		signals: signals{up: make(chan struct{}), down: make(chan struct{}), calm: make(chan struct{})},
@@ -184,13 +157,7 @@ func (e *Endpoint) working(now time.Duration) []*actor.PID {
 	if !idle {
 		return nil
 	}
-	var pids []*actor.PID
-	for _, r := range e.rails {
-		if r != nil && r.pid != nil {
-			pids = append(pids, r.pid)
-		}
-	}
-	return pids
+	return e.rails.allActors()
 }
 
 // moment is the time at which something is asked for. Called with the lock held.
@@ -342,24 +309,14 @@ func (e *Endpoint) waitUp(ctx context.Context) error {
 	case <-e.signals.down:
 		return e.Err()
 	case <-ctx.Done():
-		e.mu.Lock()
-		last := e.lastFailure
-		e.mu.Unlock()
-		return fmt.Errorf("connecting to %s: %w", e.address, join(rma.ErrNoRoute, ctx.Err(), last))
+		return fmt.Errorf("connecting to %s: %w", e.address, join(rma.ErrNoRoute, ctx.Err(), e.railFailure()))
 	}
 }
 
-// outage tells whether the peer has not been heard of on any rail for OutageLimit, or when to look again. due is when this look was
-// to be; 0: it was not planned. A look that comes late shows that this node itself was stopped: it waits a little more (rule 6).
-func (e *Endpoint) outage(now, due time.Duration) (over bool, next time.Duration) {
-	e.mu.Lock()
-	defer e.unlock()
-	if e.life.ended() || !e.s.Silent() {
-		return false, 0
+// unreachable returns the error for a peer that no rail reaches any more. It depends on whether one ever did.
+func (e *Endpoint) unreachable() error {
+	if e.signals.wasUp() {
+		return rma.ErrEndpointDown
 	}
-	if due > 0 && now-due > session.LateLook {
-		e.waiting = session.Resumed(now, e.m.cfg.OutageLimit)
-	}
-	left := max(e.waiting, e.s.SilentSince()) + e.m.cfg.OutageLimit - now
-	return left <= 0, left
+	return rma.ErrNoRoute
 }

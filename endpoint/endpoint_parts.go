@@ -23,16 +23,6 @@ type handshakeState struct {
 	peerName    string
 }
 
-// inventory is what the two nodes have told each other about their devices.
-//
-// Owner: Endpoint.mu.
-type inventory struct {
-	devices    []*wire.Device // the peer's
-	serial     uint64         // of devices, or of the rails that the opener has told
-	news       *wire.Devices  // the newest that the peer has told and nobody has looked at; nil: none
-	toldSerial uint64         // of ours: what the peer has been told
-}
-
 // operationTable tracks operations from acceptance to completion, and recycles their records.
 //
 // Owner: Endpoint.mu. Invariant: a record is in at most one of handed, open and freeOps.
@@ -70,4 +60,23 @@ type signals struct {
 	up   chan struct{} // closed when the first rail is up
 	down chan struct{} // closed when it has ended
 	calm chan struct{} // closed and replaced whenever a generation has become quiet
+}
+
+// wasUp reports whether a rail has ever been up for data.
+func (s *signals) wasUp() bool {
+	select {
+	case <-s.up:
+		return true
+	default:
+		return false
+	}
+}
+
+// markUp releases the callers that wait for the first rail, and reports whether this is the first call.
+func (s *signals) markUp() bool {
+	if s.wasUp() {
+		return false
+	}
+	close(s.up)
+	return true
 }

@@ -62,22 +62,3 @@ func TestOnlyOneOfTwoCanCall(t *testing.T) {
 		})
 	}
 }
-
-// A node that was itself stopped when it was to give a peer up gives it a little more time, and not all of OutageLimit again.
-func TestWhoWasStoppedWaitsALittleMore(t *testing.T) {
-	virtually(t, func(t *testing.T) {
-		a, b, g := virtualNodes(t, time.Millisecond)
-		e := connectTo(t, a, b.Address())
-		for _, c := range g.cables {
-			c.BlackHole(bothWays)
-		}
-		pass(10 * time.Second)
-		now := a.now() + time.Hour
-		over, next := e.outage(now, now-10*time.Second)
-		require.False(t, over)
-		require.Greater(t, next, time.Second)
-		require.LessOrEqual(t, next, 5*time.Second)
-		over, _ = e.outage(now+next, now+next)
-		require.True(t, over)
-	})
-}

@@ -58,11 +58,14 @@ func (e *Endpoint) release() {
 		e.breakDown(bug)
 		return
 	}
-	if s := e.s; s != nil && s.Content() && e.consumed.Load() == 0 { // as after most calls; a bug cannot show here
+	if s := e.s; s != nil && s.Content() && e.consumed.Load() == 0 && !e.laneWatch.active() { // as after most calls; a bug cannot show here
 		e.mu.Unlock()
 		return
 	}
-	fx, over := e.collect()
+	fx, lanesChanged, over := e.collect()
+	if lanesChanged {
+		defer e.root.Send(e.pid, &railsChanged{})
+	}
 	if len(fx) == 0 {
 		return
 	}
@@ -84,7 +87,7 @@ func (e *Endpoint) release() {
 }
 
 // collect takes what the session asks for, and gives the lock back. over: the session has closed itself.
-func (e *Endpoint) collect() (fx []session.Effect, over error) {
+func (e *Endpoint) collect() (fx []session.Effect, lanesChanged bool, over error) {
 	defer e.unlock()
 	if e.consumed.Load() > 0 { // looked at first: to swap is dear, and mostly there is nothing
 		e.s.Consumed(e.m.now(), e.consumed.Swap(0))
@@ -92,8 +95,9 @@ func (e *Endpoint) collect() (fx []session.Effect, over error) {
 	if e.s.DeadlineMoved() {
 		e.arm()
 	}
+	lanesChanged = e.laneWatch.active() && e.laneWatch.fire(e.m.now(), e.s)
 	if !e.s.HasEffects() {
-		return nil, nil
+		return nil, lanesChanged, nil
 	}
 	var next []session.Effect
 	if k := len(e.spare) - 1; k >= 0 {
@@ -116,7 +120,7 @@ func (e *Endpoint) collect() (fx []session.Effect, over error) {
 	if !e.life.ended() {
 		over = e.s.Closed()
 	}
-	return fx, over
+	return fx, lanesChanged, over
 }
 
 // keepsake is what the outside may still ask for of a session that had a bug.

@@ -3,12 +3,12 @@ package endpoint
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/endpoint/session"
+	"railyard/internal/railset"
 	"railyard/rail"
 	"railyard/supervision"
 	"railyard/wire"
@@ -71,9 +71,6 @@ func (j joiner) Attach(id wire.RailID, g wire.Generation, t *actor.PID, conn rai
 		if l == nil {
 			return
 		}
-		if r := e.record(id); r != nil {
-			e.prepareLane(now, r)
-		}
 		c := &carrier{e: e, rail: id, generation: g, transport: t, conn: conn, link: l}
 		_, cards := conn.(rail.OneSided)
 		terms := session.Terms{Checksums: l.sums, OneSided: cards, Unlocked: true}
@@ -86,12 +83,14 @@ func (j joiner) Attach(id wire.RailID, g wire.Generation, t *actor.PID, conn rai
 // Suspect implements rail.Joiner. Where no other rail is usable, candidates are dialed beside the silent ones (rule 6).
 func (j joiner) Suspect(id wire.RailID, g wire.Generation, cause error) {
 	e := j.e
+	found := false
 	j.with(id, g, func(now time.Duration, gen *session.Generation) {
 		e.s.Suspect(now, gen, cause)
-		if r := e.record(id); r != nil {
-			r.status.Reason, r.since = fmt.Sprint(cause), now
-		}
+		found = true
 	})
+	if found {
+		e.tellRails(railset.LaneFailed{Rail: id, Cause: cause})
+	}
 	e.root.Send(e.pid, &railsChanged{})
 }
 

@@ -197,7 +197,7 @@ func (e *Endpoint) own(d *session.Delivery) func(batch []session.Delivery) {
 	case outbound.ReportTarget:
 		return func(batch []session.Delivery) { e.creditReported(batch[0].Payload) }
 	case devicesTarget:
-		return func(batch []session.Delivery) { e.hearDevices(batch[0].Payload) }
+		return func(batch []session.Delivery) { e.receiveRailUpdate(batch[0].Payload) }
 	default:
 		return nil
 	}

@@ -2,14 +2,10 @@ package endpoint
 
 import (
 	"sync/atomic"
-	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"railyard/endpoint/internal/locate"
-	"railyard/internal/paths"
-	"railyard/rail"
-	"railyard/wire"
+	"railyard/internal/railset"
 )
 
 // This file is the whole protocol of the endpoint and node actors, besides rma's messages (rma/messages.go) and
@@ -46,37 +42,20 @@ type (
 	// accepted brings a connection whose handshake the peer has confirmed (submit).
 	accepted struct {
 		ticket
-		id      wire.RailID
-		path    paths.Path
-		serial  uint64 // of the opener's list of rails when the handshake began
-		message *rail.Accepted
+		event railset.Accepted
 	}
 )
 
 // To the endpoint actor, as facts.
 type (
-	// open says where to dial first.
-	open struct {
+	// railEvent carries an event for the rail set. If done is not nil, it is closed once the event is in force (Endpoint.askRails).
+	railEvent struct {
 		noLetter
-		contact locate.Contact
+		event railset.Event
+		done  chan<- struct{}
 	}
-	// agreed: the peer has answered the first hello.
-	agreed struct{ noLetter }
-	// yielded: the peer's first session was taken instead of ours; our rails stop dialing.
-	yielded struct{ noLetter }
-	// devicesChanged: local devices came or went; those at the addresses back were away for a while. devicesTold: the peer has told
-	// of its own.
-	devicesChanged struct {
-		noLetter
-		back []string
-	}
-	devicesTold struct{ noLetter }
-	// revise: it is time to look at the devices that the peer has told. freed: the rail that had this number has stopped.
-	revise struct{ noLetter }
-	freed  struct {
-		noLetter
-		id wire.RailID
-	}
+	// railTimer says that the rail set's deadline has come.
+	railTimer struct{ noLetter }
 	// railsChanged: a rail came, went, or fell silent.
 	railsChanged struct{ noLetter }
 	// peerLeft: the peer said goodbye. peerLeaves: it refuses a rail since it is about to.
@@ -88,11 +67,6 @@ type (
 	sessionLost   struct {
 		noLetter
 		id []byte
-	}
-	// outage: look whether the peer has been silent on all rails for too long. due is when the look was to be.
-	outage struct {
-		noLetter
-		due time.Duration
 	}
 	// finish: the endpoint has ended; stop when nothing submitted is on its way.
 	finish struct{ noLetter }

@@ -181,7 +181,7 @@ func TestCardsThatComeAndGo(t *testing.T) {
 		require.Len(t, p.a.events.of(rail.DeviceGone), 2)
 		require.Len(t, p.a.events.of(rail.RailEnded), 4)
 		require.Len(t, p.b.events.of(rail.RailEnded), 4, "the acceptor's records end with the opener's")
-		require.LessOrEqual(t, len(p.ab.rails), 4, "numbers serve again")
+		require.Less(t, int(p.ab.Rails()[0].ID), 4, "numbers are reused")
 	})
 }
 
@@ -308,13 +308,13 @@ func TestAPeerCannotMakeUsDialWithoutLimit(t *testing.T) {
 			}
 			b, err := wire.AppendDevices(nil, news)
 			require.NoError(t, err)
-			p.ab.hearDevices(b)
+			p.ab.receiveRailUpdate(b)
 			pass(10 * time.Millisecond)
 			require.LessOrEqual(t, len(p.ab.Rails()), maxRails)
 		}
 		require.Less(t, dials.count()-before, seconds*maxRails*10, "each rail a few times a second at most")
-		p.ab.hearDevices([]byte{0xff})
-		p.ab.hearDevices(nil) // older than what is known
+		p.ab.receiveRailUpdate([]byte{0xff})
+		p.ab.receiveRailUpdate(nil) // older than what is known
 		region := p.b.register(t, 8, rma.RemoteWrite)
 		require.NoError(t, p.ab.Put(t.Context(), region.Key(), 0, make([]byte, 8)))
 		p.nobodyDown()

@@ -91,7 +91,7 @@ func (e *Endpoint) cleanUp(message any, cause error) {
 	case *handed:
 		m.o.complete(e, cause)
 	case *accepted:
-		e.discard(m)
+		e.discard(m.event)
 	}
 	if t, ok := message.(counted); ok {
 		e.served(t)

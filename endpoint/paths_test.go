@@ -242,7 +242,8 @@ func TestProbesNeedTheSessionKey(t *testing.T) {
 		right := e.hs.key
 		for i, key := range [][]byte{[]byte("wrong"), right} {
 			e.look(func() { e.hs.key = key })
-			_, err = e.sendProbe(t.Context(), e.records()[0].dial, report, 0)
+			first, _ := e.rails.snapshot().Rail(0)
+			_, err = e.sendProbe(t.Context(), first.Dial, report, 0)
 			pass(time.Second)
 			require.Equal(t, i == 1, err == nil, err)
 			require.Equal(t, i == 1, b.book.NodeAt("10.0.0.9:1") != "")

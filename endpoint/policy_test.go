@@ -238,8 +238,7 @@ func TestReroutedRailStaysDown(t *testing.T) {
 		work.well()
 		require.Equal(t, rail.Down, bd.ab.Rails()[1].State)
 		require.Empty(t, bd.a.events.of(rail.RailGaveUp))
-		r := bd.ab.records()[1]
-		bd.ab.root.Send(r.pid, &rail.LinkHint{Up: true})
+		bd.ab.root.Send(bd.ab.rails.actorOf(1), &rail.LinkHint{Up: true})
 		bd.allUp()
 		bd.nobodyDown()
 		bd.a.lives(t)

@@ -1,145 +1,97 @@
 package endpoint
 
 import (
-	"context"
+	"go.uber.org/zap"
 
 	"railyard/internal/paths"
+	"railyard/internal/railset"
 	"railyard/rail"
 	"railyard/wire"
 )
 
-// This file is the only way in which handshakes, searches and NIC tracking read or change an endpoint's rails. Unless a method says
-// otherwise, it is called without the endpoint's lock.
+// This file is the only way in which handshakes, searches and NIC tracking reach an endpoint's rails. They read the latest snapshot, and
+// send events to the endpoint actor. Only railEnds may be called with the endpoint's lock held.
 
-// railEnds returns the addresses of a rail, and whether its local socket is bound to a NIC. It is called with the lock held.
+// railEnds returns the addresses of a rail, and whether its local socket is bound to a NIC.
 func (e *Endpoint) railEnds(id wire.RailID) (local, remote string, pinned bool) {
-	if r := e.record(id); r != nil {
-		return r.local, r.remote, r.path.PinLocal
-	}
-	return "", "", false
+	r, _ := e.rails.snapshot().Rail(id)
+	return r.Local, r.Remote, r.Path.PinLocal
+}
+
+// openRails starts the session's first rail, on the path on which the peer has answered.
+func (e *Endpoint) openRails(address string, dial paths.Dial) {
+	e.tellRails(railset.Located{Address: address, Dial: dial})
 }
 
 // admitRail returns why the peer's connection on a path may not become a rail, or else the serial to pass to acceptRail. A session's
 // first rail may use any path.
 func (e *Endpoint) admitRail(path paths.Path, first bool) (serial uint64, excluded error) {
-	e.look(func() {
-		if serial = e.inventory.serial; !first {
-			excluded = e.exclusion(e.policyOf(path))
-		}
-	})
-	return serial, excluded
+	rails := e.currentRails()
+	if !first {
+		excluded = rails.Exclusion(path)
+	}
+	return rails.ListSerial(), excluded
 }
 
 // acceptRail hands a connection whose handshake is complete to its rail. It returns false if the endpoint has ended.
 func (e *Endpoint) acceptRail(id wire.RailID, path paths.Path, serial uint64, m *rail.Accepted) bool {
-	return e.submit(&accepted{id: id, path: path, serial: serial, message: m})
+	m.Local, m.Remote = path.Local, path.Remote
+	return e.submit(&accepted{event: railset.Accepted{Rail: id, Path: path, ListSerial: serial, Message: m}})
+}
+
+// discard closes an accepted connection that no rail takes.
+func (e *Endpoint) discard(a railset.Accepted) {
+	e.mu.Lock()
+	e.dropPending(a.Rail, a.Message.Generation)
+	e.mu.Unlock()
+	a.Message.Conn.Kill()
+	e.m.track(a.Message.Conn.Close)
 }
 
 // helloReceived records what a hello from the address from says about the opener, and returns the path report for the answer.
 // nicSerial is the serial of the NIC list in that answer. It may block for route lookups.
 func (e *Endpoint) helloReceived(h *wire.Hello, from string, nicSerial uint64) (report []byte) {
-	e.mu.Lock()
-	e.inventory.devices = h.GetDevices()
-	e.inventory.toldSerial = max(e.inventory.toldSerial, nicSerial)
-	e.network.sameHost = e.m.nics.Snapshot().IsLocal(from)
-	e.mu.Unlock()
-	if !h.GetFirst() {
-		return e.handshakeReport()
-	}
-	e.survey()
-	report, serial := e.report(0)
-	if serial == 1 { // later ones are also sent as messages, in case this answer is lost
-		e.markReported(serial)
-	}
-	return report
+	e.awaitRails(railset.HelloReceived{Hello: h, SameHost: e.m.nics.Snapshot().IsLocal(from), NICSerial: nicSerial})
+	return e.reportOrNil(e.rails.snapshot().HandshakeReport(h.GetFirst()))
 }
 
 // answerReceived records what an authentic, positive answer says about the peer, and returns the path report for the confirmation.
 // It is called once the session has its protocol, and may block for route lookups.
 func (e *Endpoint) answerReceived(h *wire.Hello, a *wire.Answer) (report []byte) {
-	e.mu.Lock()
-	first := e.network.entry.Address == ""
-	if r := e.record(wire.RailID(h.GetRail())); r != nil && first {
-		e.enter(r, a.GetDevice())
-	}
-	news := e.learn(&wire.Devices{Serial: a.GetSerial(), Devices: a.GetDevices()})
-	if first { // the survey below covers them
-		news, e.inventory.news = false, nil
-	}
-	e.mu.Unlock()
-	if news {
-		e.root.Send(e.pid, &devicesTold{})
-	}
-	if h.GetFirst() {
-		e.hearReport(a.GetPaths())
-		e.survey()
-		e.root.Send(e.pid, &agreed{})
-	} else {
-		e.hearHandshakeReport(a.GetPaths())
-	}
-	return e.handshakeReport()
+	r, _ := e.rails.snapshot().Rail(wire.RailID(h.GetRail()))
+	e.awaitRails(railset.AnswerReceived{Hello: h, Answer: a, SameHost: e.m.nics.Snapshot().IsLocal(r.Dial.To)})
+	return e.reportOrNil(e.rails.snapshot().HandshakeReport(false))
 }
 
 // confirmReceived returns once the rails obey the path report of a confirmation, if it has one.
-func (e *Endpoint) confirmReceived(report []byte) { e.hearHandshakeReport(report) }
-
-// probeReceived takes the path report of an authentic probe hello, which may have none.
-func (e *Endpoint) probeReceived(report []byte) {
-	if len(report) == 0 { // a check, which may have added to the ARP cache
-		e.root.Send(e.pid, &resurvey{})
-		return
+func (e *Endpoint) confirmReceived(report []byte) {
+	if len(report) > 0 {
+		e.awaitRails(railset.ConfirmReceived{Report: report})
 	}
-	for _, r := range e.records() { // a report comes this way only while all rails are silent at the peer
-		if r.pid != nil {
-			e.root.Send(r.pid, &rail.PeerHearsNothing{})
-		}
-	}
-	e.hearReport(report)
 }
 
+// probeReceived takes the path report of an authentic probe hello, which may have none.
+func (e *Endpoint) probeReceived(report []byte) { e.tellRails(railset.ProbeReceived{Report: report}) }
+
 // probeReport returns the path report to send to a silent opener, or nil if it would say nothing new.
-func (e *Endpoint) probeReport() []byte {
-	var implied uint64
-	e.look(func() { implied = e.network.implied })
-	report, _ := e.report(implied)
+func (e *Endpoint) probeReport() []byte { return e.reportOrNil(e.rails.snapshot().ProbeReport()) }
+
+// reportOrNil logs why a report could not be encoded. The connection works without one.
+func (e *Endpoint) reportOrNil(report []byte, err error) []byte {
+	if err != nil {
+		e.m.caution("the peer gets no path report", zap.String("peer", e.address), zap.Error(err))
+	}
 	return report
 }
 
 // yieldRails stops the rails that dial, because the peer's session has replaced ours.
-func (e *Endpoint) yieldRails() { e.root.Send(e.pid, &yielded{}) }
+func (e *Endpoint) yieldRails() { e.tellRails(railset.Yielded{}) }
 
 // probeRails makes all rails send a heartbeat, so that idle ones soon notice a peer that is gone.
-func (e *Endpoint) probeRails() {
-	for _, r := range e.records() {
-		if r.pid != nil {
-			e.root.Send(r.pid, &rail.Probe{})
-		}
-	}
-}
+func (e *Endpoint) probeRails() { e.probe(e.rails.allActors()) }
 
 // nicsChanged reports a change of the node's addresses or routes. back are the addresses that have returned.
-func (e *Endpoint) nicsChanged(back []string) { e.root.Send(e.pid, &devicesChanged{back: back}) }
+func (e *Endpoint) nicsChanged(back []string) { e.tellRails(railset.Resurvey{Back: back}) }
 
 // railFailure returns the latest failure of any rail, or nil.
-func (e *Endpoint) railFailure() error {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.lastFailure
-}
-
-// railDialer is a transport that dials on the path of one rail.
-type railDialer struct {
-	rail.Kind
-	e *Endpoint
-	r *railRecord
-}
-
-// Dial implements rail.Kind.
-func (k railDialer) Dial(ctx context.Context, _, _ string) (rail.Conn, error) {
-	var d paths.Dial
-	var excluded error
-	if k.e.look(func() { d, excluded = k.r.dial, k.e.exclusion(k.e.policyOf(k.r.path)) }); excluded != nil {
-		return nil, excluded
-	}
-	return k.e.m.locator.Dial(ctx, d)
-}
+func (e *Endpoint) railFailure() error { return e.rails.snapshot().LastFailure() }

@@ -2,281 +2,215 @@ package endpoint
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
-	"railyard/endpoint/internal/locate"
 	"railyard/internal/paths"
+	"railyard/internal/railset"
 	"railyard/rail"
 	"railyard/wire"
 )
 
-// This file: which rails an endpoint has. The opener makes them, and ends them, as the devices of both sides come and go; the other
-// side has those that the opener dials.
-
-// railPlan describes a new rail. remote is the address shown to users; dial is set only at the opener.
-type railPlan struct {
-	path   paths.Path
-	remote string
-	dial   paths.Dial
-	// chosen is set if the path manager asked for it.
-	chosen bool
-}
-
-// open starts the session's first rail on the path on which the peer answered.
-func (a *endpointActor) open(ctx actor.Context, c locate.Contact) {
-	a.e.mu.Lock()
-	opener := a.e.hs.opener
-	a.e.mu.Unlock()
-	if id, ok := a.free(); ok && opener {
-		path := paths.Path{Pair: paths.Pair{Local: c.Dial.From, Remote: c.Address}, PinLocal: c.Dial.NIC != ""}
-		a.ensure(ctx, id, railPlan{path: path, remote: c.Address, dial: c.Dial})
-	}
-}
-
-// ensure makes the rail's actor unless it is there.
-func (a *endpointActor) ensure(ctx actor.Context, id wire.RailID, p railPlan) *actor.PID {
-	e := a.e
-	e.mu.Lock()
-	for int(id) >= len(e.rails) {
-		e.rails = append(e.rails, nil)
-	}
-	r := e.rails[id]
-	if r == nil {
-		r = &railRecord{id: id, local: p.path.Local, remote: p.remote, path: p.path, dial: p.dial, since: e.m.now()}
-		r.use.contact = !p.chosen
-		if kind := e.m.cfg.Kinds[p.dial.Kind]; kind != nil {
-			r.kind = railDialer{kind, e, r}
-		}
-		e.rails[id] = r
-	}
-	opener := e.hs.opener
-	pid := r.pid
-	e.mu.Unlock()
-	if pid != nil {
-		return pid
-	}
-	props, err := rail.Props(rail.Config{
-		ID: id, Peer: e.address, Local: p.path.Local, Remote: p.remote, Kind: r.kind, Dials: opener && r.kind != nil,
-		Joiner: joiner{e}, Policy: e.railPolicy(id), Health: e.m.cfg.Health, Clock: e.m.now, Track: e.m.track,
-		Publish: e.publishRail, Logger: e.m.cfg.Logger,
-		RailProps: e.m.cfg.RailProps, TransportProps: e.m.cfg.TransportProps,
-	})
-	if err != nil {
-		panic(fmt.Errorf("rail %d to %s: %w", id, e.address, err)) // checked at Start: a bug
-	}
-	pid = ctx.SpawnPrefix(props, fmt.Sprintf("rail-%d-", id))
-	e.mu.Lock()
-	r.pid = pid
-	e.mu.Unlock()
-	if opener {
-		ctx.Send(pid, &rail.Connect{})
-	}
-	return pid
-}
-
-// accept hands a connection that the peer dialed to its rail. The peer may have given the rail's number to another pair.
-func (a *endpointActor) accept(ctx actor.Context, m *accepted) {
-	e := a.e
-	if _, busy := a.busy[m.id]; busy || e.Err() != nil { // the peer dials again
-		e.discard(m)
-		return
-	}
-	pid := a.ensure(ctx, m.id, railPlan{path: m.path, remote: m.path.Remote})
-	e.mu.Lock()
-	if r := e.record(m.id); r != nil {
-		if r.path != m.path {
-			r.use = railUse{lossHidden: r.use.lossHidden}
-		}
-		r.path, r.local, r.remote = m.path, m.path.Local, m.path.Remote
-		// The opener may have ended the rail at once, and that news may have overtaken the handshake.
-		r.unlisted = a.listed.GetSerial() > m.serial && !slices.Contains(a.listed.GetRails(), uint32(m.id))
-	}
-	e.mu.Unlock()
-	m.message.Local, m.message.Remote = m.path.Local, m.path.Remote
-	ctx.Send(pid, m.message)
-}
-
-// discard ends a connection that no rail takes.
-func (e *Endpoint) discard(m *accepted) {
-	e.mu.Lock()
-	e.dropPending(m.id, m.message.Generation)
-	e.mu.Unlock()
-	m.message.Conn.Kill()
-	e.m.track(m.message.Conn.Close)
-}
-
-// yield stops the rails that dial: the peer opened the session, and dials.
-func (a *endpointActor) yield(ctx actor.Context) {
-	e := a.e
-	e.mu.Lock()
-	var stop []*actor.PID
-	for _, r := range e.rails {
-		if r != nil && r.pid != nil {
-			stop = append(stop, r.pid)
-		}
-	}
-	e.rails = nil
-	e.mu.Unlock()
-	for _, pid := range stop {
-		ctx.Stop(pid)
-	}
-}
-
-// roster is what the endpoint actor needs to number its rails, and to keep the peer informed of them.
+// railDriver runs an endpoint's rail set: it steps the state machine, publishes its snapshots and carries out its actions.
 //
 // Owner: the endpoint actor's turn.
-type roster struct {
-	// busy are numbers whose rail is still stopping: nothing that it says may be taken for its successor's.
-	busy map[wire.RailID]*actor.PID
-	// serial counts the changes of this side's rails, said what the peer was told of it.
-	serial, said uint64
-	pace         pace
-	// listed is the opener's latest list of rails, at the other end.
-	listed *wire.Devices
-	// due looks at what the peer has told.
-	due *time.Timer
+type railDriver struct {
+	e   *Endpoint
+	set *railset.Set
+	// timer sends a Tick at deadline, which is 0 while it is stopped.
+	timer    *time.Timer
+	deadline time.Duration
+	// stopping maps the ID of each rail actor that has been told to stop to the rail's number.
+	stopping map[string]wire.RailID
+	// followUps are the results of actions that were carried out within the turn.
+	followUps []railset.Event
+	waiters   []surveyWaiter
 }
 
-// deviceNews takes what has changed about devices.
-func (a *endpointActor) deviceNews(ctx actor.Context, message any) {
-	switch m := message.(type) {
-	case *devicesChanged:
-		a.devicesChanged(ctx, m.back)
-	case *devicesTold:
-		a.devicesTold(ctx)
-	case *revise:
-		a.pace.took(a.e.m.now())
-		a.takeTold(ctx)
-	case *actor.Terminated:
-		for id, pid := range a.busy {
-			if pid.Equal(m.Who) { // what it has sent is in the mailbox already
-				ctx.Send(ctx.Self(), &freed{id: id})
-			}
-		}
-	case *freed:
-		if delete(a.busy, m.id); len(a.busy) == 0 {
-			a.railsChanged(ctx)
-		}
-	default:
-		a.pathNews(ctx, message)
-	}
+// surveyWaiter is a goroutine that waits for done to be closed, once the survey with that number is in force.
+type surveyWaiter struct {
+	survey uint64
+	done   chan<- struct{}
 }
 
-// devicesChanged: the opener pairs anew, the other side tells the opener. Rails at devices that are back need not wait.
-func (a *endpointActor) devicesChanged(ctx actor.Context, back []string) {
-	for _, r := range a.e.records() {
-		if r.pid != nil && slices.Contains(back, r.local) {
-			ctx.Send(r.pid, &rail.LinkHint{Up: true})
-		}
-	}
-	a.resurvey(ctx)
+func newRailDriver(e *Endpoint) railDriver {
+	cfg := railset.Config{Peer: e.address, OutageLimit: e.m.cfg.OutageLimit, NamesNICs: e.m.nics.NamesNICs()}
+	return railDriver{e: e, set: railset.New(e.m.now(), cfg), stopping: make(map[string]wire.RailID)}
 }
 
-// devicesTold: the peer has told something new. It is looked at no more often than its pace allows.
-func (a *endpointActor) devicesTold(ctx actor.Context) {
-	if a.due != nil {
-		a.due.Stop()
+// handle applies an event. If done is not nil, it is closed once the event and the survey that it needs are in force.
+func (d *railDriver) handle(ctx actor.Context, event railset.Event, done chan<- struct{}) {
+	d.step(ctx, event)
+	if done != nil {
+		d.waiters = append(d.waiters, surveyWaiter{d.set.SurveyNeeded(), done})
 	}
-	if a.e.silent() { // the news may be the only way to the peer
-		a.pace.gap = paceMin
+	for len(d.followUps) > 0 {
+		event, d.followUps = d.followUps[0], d.followUps[1:]
+		d.step(ctx, event)
 	}
-	root, self := a.e.root, ctx.Self()
-	wait := a.pace.wait(a.e.m.now())
-	if wait == 0 {
-		a.pace.took(a.e.m.now())
-		a.takeTold(ctx)
-		return
-	}
-	a.due = time.AfterFunc(wait, func() { root.Send(self, &revise{}) })
+	d.setTimer(ctx.Self())
+	d.releaseWaiters()
 }
 
-// takeTold does what follows from what the peer has told.
-func (a *endpointActor) takeTold(ctx actor.Context) {
-	e := a.e
-	e.mu.Lock()
-	told := e.inventory.news
-	e.inventory.news = nil
-	if told != nil && !e.hs.opener {
-		a.listed = told
-		for _, r := range e.rails {
-			if r != nil {
-				r.unlisted = !slices.Contains(told.GetRails(), uint32(r.id))
-			}
-		}
-	}
-	e.mu.Unlock()
-	a.resurvey(ctx)
-}
-
-// free gives the lowest number that no rail has.
-func (a *endpointActor) free() (wire.RailID, bool) {
-	a.e.mu.Lock()
-	defer a.e.mu.Unlock()
-	for id := range wire.RailID(maxRails) {
-		if _, busy := a.busy[id]; !busy && a.e.record(id) == nil {
-			return id, true
-		}
-	}
-	return 0, false
-}
-
-// prune ends, at the side that does not dial, the rails that the opener no longer has. At the opener it ends a rail that served
-// only for first contact.
-func (a *endpointActor) prune(ctx actor.Context) {
-	e := a.e
-	var over []wire.RailID
-	cause := errUnlisted
+func (d *railDriver) step(ctx actor.Context, event railset.Event) {
+	e := d.e
+	var view railset.View
 	e.look(func() {
-		for _, r := range e.rails {
-			if r != nil && r.unlisted && !e.hs.opener && !e.connected(r.id) {
-				over = append(over, r.id)
-			}
-			if r != nil && e.hs.opener && r.use.onlyContact() && r.failed && !e.connected(r.id) {
-				over, cause = append(over, r.id), errContactOver
-			}
-		}
+		e.laneWatch.stop()
+		view = d.set.Observe(e.m.now(), e.s, e.over() != nil)
 	})
-	for _, id := range over {
-		a.end(ctx, id, cause)
+	actions := d.set.Step(e.m.now(), view, event)
+	snapshot := d.set.Snapshot()
+	e.rails.publish(snapshot)
+	for _, action := range actions {
+		d.carryOut(ctx, action)
+	}
+	e.rails.commit(snapshot)
+	if snapshot.Watching() { // releasing the lock also checks for a change since the view was taken
+		e.locked(func(time.Duration) { e.laneWatch.start(snapshot) })
 	}
 }
 
-// Why rails end, besides that a device is gone.
-var (
-	errReplaced    = fmt.Errorf("replaced by a better NIC pair: %w", rail.ErrStopped)
-	errContactOver = fmt.Errorf("it served only for first contact: %w", rail.ErrStopped)
-	errUnlisted    = fmt.Errorf("removed by the peer: %w", rail.ErrStopped)
-)
-
-// connected tells whether a rail has a connection. Called with the lock held.
-func (e *Endpoint) connected(id wire.RailID) bool {
-	g := e.s.Lane(id).Current()
-	return g != nil && !g.Fenced()
+func (d *railDriver) setTimer(self *actor.PID) {
+	e, at := d.e, d.set.Deadline()
+	switch {
+	case at == d.deadline:
+	case at == 0:
+		d.stopTimer()
+	case d.timer == nil:
+		d.timer = time.AfterFunc(at-e.m.now(), func() { e.root.Send(self, &railTimer{}) })
+	default:
+		d.timer.Reset(at - e.m.now())
+	}
+	d.deadline = at
 }
 
-// end ends a rail for good. What it carried goes on over the others; its number is free once its actor has stopped.
-func (a *endpointActor) end(ctx actor.Context, id wire.RailID, cause error) {
-	e := a.e
-	var r *railRecord
-	e.locked(func(now time.Duration) {
-		if r = e.record(id); r != nil {
-			e.rails[id] = nil
-			a.serial++
-			e.s.Lane(id).FenceOlder(now, ^wire.Generation(0), cause)
-		}
-	})
-	if r == nil {
-		return
+func (d *railDriver) stopTimer() {
+	if d.timer != nil {
+		d.timer.Stop()
 	}
+	d.deadline = 0
+}
+
+func (d *railDriver) releaseWaiters() {
+	var waiting []surveyWaiter
+	for _, w := range d.waiters {
+		if d.set.SurveyDone(w.survey) {
+			close(w.done)
+		} else {
+			waiting = append(waiting, w)
+		}
+	}
+	d.waiters = waiting
+}
+
+// terminated frees the number of a rail whose actor has stopped. Terminated is a system message and overtakes what that actor has
+// sent, so the event goes to the back of the mailbox.
+func (d *railDriver) terminated(ctx actor.Context, who *actor.PID) {
+	if id, ok := d.stopping[who.GetId()]; ok {
+		delete(d.stopping, who.GetId())
+		ctx.Send(ctx.Self(), &railEvent{event: railset.RailStopped{Rail: id}})
+	}
+}
+
+func (d *railDriver) carryOut(ctx actor.Context, action railset.Action) {
+	switch e := d.e; a := action.(type) {
+	case railset.LaneAction:
+		e.locked(func(now time.Duration) { a.Apply(now, e.s) })
+	case railset.StartRail:
+		e.rails.setActor(a.Rail, ctx.SpawnPrefix(e.railProps(a), fmt.Sprintf("rail-%d-", a.Rail)))
+	case railset.StopRail:
+		d.stopRail(ctx, a)
+	case railset.AbandonRail:
+		ctx.Stop(e.rails.takeActor(a.Rail))
+	case railset.Tell:
+		ctx.Send(e.rails.actorOf(a.Rail), a.Message)
+	case railset.Discard:
+		e.discard(a.Accepted)
+	case railset.Send:
+		e.sendRailUpdate(a.Message)
+	case railset.Survey:
+		d.survey(ctx, a)
+	case railset.Probe:
+		d.inBackground(ctx, railset.Probed{Path: a.Path, Result: paths.Failed}, func() railset.Event {
+			return railset.Probed{Path: a.Path, Result: e.probePath(a.Dial)}
+		})
+	case railset.FindOpener:
+		d.search(ctx, func() *railset.Located {
+			e.searchOpener()
+			return nil
+		})
+	case railset.Relocate:
+		d.search(ctx, func() *railset.Located {
+			if c := e.relocate(a.Remote, a.Tried); c != nil {
+				return &railset.Located{Address: c.Address, Dial: c.Dial}
+			}
+			return nil
+		})
+	case railset.WatchForExit:
+		e.watchForExit()
+	case railset.OutageExpired:
+		e.end(fmt.Errorf("%s was unreachable on all rails for %s (Config.OutageLimit): %w",
+			e.address, e.m.cfg.OutageLimit, join(e.unreachable(), a.LastFailure)))
+	case railset.AllGivenUp:
+		e.depart(fmt.Errorf("the supervision policy stopped every rail to %s: %w", e.address, join(e.unreachable(), a.LastFailure)), nil)
+	case railset.Warn:
+		e.warnOfPaths(a)
+	case railset.LogError:
+		e.m.caution(a.Summary, zap.String("peer", e.address), zap.Error(a.Err))
+	case railset.AnnounceRedial:
+		e.log.Info("redialing a slow connection", zap.Uint16("rail", uint16(a.Event.Rail)), zap.String("local", a.Event.Local))
+		e.m.cfg.Events.Publish(a.Event)
+	default:
+		panic(fmt.Sprintf("endpoint: unknown action %T", action))
+	}
+}
+
+func (d *railDriver) stopRail(ctx actor.Context, a railset.StopRail) {
+	e := d.e
 	e.log.Info("rail removed",
-		zap.Uint16("rail", uint16(id)), zap.String("local", r.local), zap.String("remote", r.remote), zap.Error(cause))
-	e.m.cfg.Events.Publish(rail.Event{Kind: rail.RailEnded, Peer: e.address, Rail: id, Local: r.local, Remote: r.remote, Cause: cause})
-	if r.pid != nil {
-		a.busy[id] = r.pid
-		ctx.Stop(r.pid)
+		zap.Uint16("rail", uint16(a.Rail)), zap.String("local", a.Local), zap.String("remote", a.Remote), zap.Error(a.Cause))
+	e.m.cfg.Events.Publish(rail.Event{Kind: rail.RailEnded, Peer: e.address, Rail: a.Rail, Local: a.Local, Remote: a.Remote, Cause: a.Cause})
+	pid := e.rails.takeActor(a.Rail)
+	d.stopping[pid.GetId()] = a.Rail
+	ctx.Stop(pid)
+}
+
+// survey runs a survey. One that looks up routes makes system calls, which an actor's turn must not wait for.
+func (d *railDriver) survey(ctx actor.Context, a railset.Survey) {
+	if m := d.e.m; m.nics.HasRoutes() {
+		d.inBackground(ctx, railset.Surveyed{}, func() railset.Event { return d.e.survey(a) })
+	} else {
+		d.followUps = append(d.followUps, d.e.survey(a))
 	}
+}
+
+func (d *railDriver) search(ctx actor.Context, find func() *railset.Located) {
+	m := d.e.m
+	d.inBackground(ctx, railset.Searched{Final: true}, func() railset.Event {
+		found := find()
+		return railset.Searched{Found: found, Final: m.closing.Load()}
+	})
+}
+
+// inBackground runs work in a goroutine and sends its result to the actor. If work panics, failed is sent instead, since the set waits
+// for an answer.
+func (d *railDriver) inBackground(ctx actor.Context, failed railset.Event, work func() railset.Event) {
+	e, self := d.e, ctx.Self()
+	e.m.track(func() {
+		result := &railEvent{event: failed}
+		defer e.root.Send(self, result)
+		result.event = work()
+	})
+}
+
+func (e *Endpoint) warnOfPaths(w railset.Warn) {
+	fields := []zap.Field{zap.String("peer", e.address), zap.Error(w.Cause)}
+	if w.At != (paths.Pair{}) {
+		fields = append(fields, zap.String("local", w.At.Local), zap.String("remote", w.At.Remote))
+	}
+	e.m.caution(w.Summary, fields...)
+	e.m.cfg.Events.Publish(rail.Event{Kind: rail.DeviceWarning, Peer: e.address, Local: w.At.Local, Remote: w.At.Remote, Cause: w.Cause})
 }

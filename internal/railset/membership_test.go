@@ -103,8 +103,9 @@ func TestPausedProcessGivesThePeerMoreTime(t *testing.T) {
 		e.cut(0)
 		e.now += time.Hour
 		e.step(first)
+		e.pass(time.Second)
 		require.Empty(t, taken[OutageExpired](e))
-		e.pass(5 * time.Second)
+		e.pass(4 * time.Second)
 		require.Len(t, taken[OutageExpired](e), 1)
 	}
 }

@@ -1,0 +1,92 @@
+package endpoint
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"railyard/internal/railset"
+	"railyard/rail"
+	"railyard/supervision"
+	"railyard/wire"
+)
+
+// This file configures rail actors. They know nothing of roles and drains, so their dialer, their events and their supervision policy
+// consult the rail set's snapshot.
+
+func (e *Endpoint) railProps(r railset.StartRail) *actor.Props {
+	cfg := rail.Config{
+		ID: r.Rail, Peer: e.address, Local: r.Local, Remote: r.Remote,
+		Joiner: joiner{e}, Policy: e.railPolicy(r.Rail), Health: e.m.cfg.Health, Clock: e.m.now, Track: e.m.track,
+		Publish: (&railPublisher{e: e}).publish, Logger: e.m.cfg.Logger,
+		RailProps: e.m.cfg.RailProps, TransportProps: e.m.cfg.TransportProps,
+	}
+	if kind := e.m.cfg.Kinds[r.Kind]; kind != nil {
+		cfg.Kind, cfg.Dials = railDialer{kind, e, r.Rail}, true
+	}
+	props, err := rail.Props(cfg)
+	if err != nil { // Start has validated the configuration
+		panic(fmt.Errorf("rail %d to %s: %w", r.Rail, e.address, err))
+	}
+	return props
+}
+
+// railDialer is a transport that dials on the present path of one rail, unless that path is excluded.
+type railDialer struct {
+	rail.Kind
+	e  *Endpoint
+	id wire.RailID
+}
+
+// Dial implements rail.Kind.
+func (k railDialer) Dial(ctx context.Context, _, _ string) (rail.Conn, error) {
+	rails := k.e.currentRails()
+	r, ok := rails.Rail(k.id)
+	if !ok || r.Dial.Kind == "" { // the rail was removed, or its number now belongs to a session that the peer opened
+		return nil, rail.ErrStopped
+	}
+	if err := rails.Exclusion(r.Path); err != nil {
+		return nil, err
+	}
+	return k.e.m.locator.Dial(ctx, r.Dial)
+}
+
+// railPublisher publishes the events of one rail actor, except those about a planned loss.
+type railPublisher struct {
+	e *Endpoint
+	// lossHidden is set if the latest RailDown was not published. The rail's return is then a plain RailUp.
+	lossHidden atomic.Bool
+}
+
+func (p *railPublisher) publish(event rail.Event) {
+	hide := false
+	switch rails := p.e.rails.snapshot(); event.Kind {
+	case rail.RailSuspect, rail.RailTrusted, rail.RailNeverUp:
+		hide = rails.Planned(event.Rail, event.Generation)
+	case rail.RailDown:
+		hide = rails.Planned(event.Rail, event.Generation)
+		p.lossHidden.Store(hide)
+	case rail.RailRejoined:
+		if p.lossHidden.Load() {
+			event.Kind, event.Outage = rail.RailUp, 0
+		}
+	default:
+	}
+	if !hide {
+		p.e.m.cfg.Events.Publish(event)
+	}
+}
+
+// railPolicy returns the supervision policy of one rail. It keeps a planned loss from the user's policy, which might give the rail up.
+func (e *Endpoint) railPolicy(id wire.RailID) supervision.Policy {
+	return supervision.PolicyFunc(func(h supervision.History, f supervision.Failure, now time.Duration) supervision.Directive {
+		networkFailure := f.Class == supervision.Transient || f.Class == supervision.Path
+		if networkFailure && e.rails.snapshot().Planned(id, wire.Generation(f.Generation)) {
+			return supervision.Directive{Action: supervision.Restart, Delay: railset.RetryInterval, Reason: "the loss was planned"}
+		}
+		return e.policy.Decide(h, f, now)
+	})
+}
