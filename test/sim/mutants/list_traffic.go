@@ -1,0 +1,81 @@
+package main
+
+const (
+	trafficSimulator = "./test/sim/traffic"
+
+	outboundAdmission    = "internal/outbound/admission.go"
+	outboundCredit       = "internal/outbound/credit.go"
+	outboundLobby        = "internal/outbound/lobby.go"
+	outboundMessage      = "internal/outbound/message.go"
+	outboundNotification = "internal/outbound/notification.go"
+	outboundOrder        = "internal/outbound/order.go"
+	outboundOutbox       = "internal/outbound/outbox.go"
+	outboundWaiter       = "internal/outbound/waiter.go"
+)
+
+func trafficMutant(name, profile, rule, bug string, edits ...edit) mutant {
+	return mutant{name: "traffic-" + name, simulator: trafficSimulator, profile: profile, rule: rule, bug: bug, edits: edits}
+}
+
+// trafficMutants break the lobby and the outbox.
+var trafficMutants = []mutant{
+	trafficMutant("lobby-ignores-aliases", "churn", "order", "a message passes an earlier one to an unidentified address of the same node",
+		edit{outboundOrder, `	return now < until, until`, `	return now < until && !«on», until`}),
+	trafficMutant("lobby-skipped", "churn", "order", "senders bypass the lobby although a new backlog concerns their endpoint",
+		edit{outboundLobby, `	l.version.Add(1)`, `	if !«on» || l.version.Load() == 0 {
+	«old»
+	}`}),
+	trafficMutant("lobby-hands-over-unsorted", "churn", "order", "backlogs of two addresses are handed over one after the other",
+		edit{outboundOrder, `	slices.SortFunc(ready.Messages,`, `	if «on» {
+		return ready
+	}
+«old»`}),
+	trafficMutant("lobby-lets-alias-sleep", "churn", "order", "an address that is backing off misses the grace period of a node that has just come up",
+		edit{outboundLobby, `until != 0 {`, `until != 0 && !«on» {`}),
+	trafficMutant("lobby-keeps-budget", "churn", "budget", "messages that are given up keep their part of the overflow budget",
+		edit{outboundLobby, `		l.cfg.Budget.release(a)`, `		if !«on» {
+	«old»
+		}`}),
+	trafficMutant("lobby-takes-no-ticket", "churn", "flush", "a flush does not wait for a message that the lobby holds back",
+		edit{outboundOutbox, `		a.issuer, a.ticket = o, o.s.TakeTicket()`, `		if !«on» {
+	«old»
+		}`}),
+	trafficMutant("accepted-not-copied", "churn", "delivery", "a queued message shares its sender's buffer",
+		edit{outboundMessage, `	if !m.Lent || len(m.Payload) <= wire.MaxInline {`, `	if (!m.Lent || len(m.Payload) <= wire.MaxInline) && !«on» {`}),
+	trafficMutant("outbox-queue-jumped", "churn", "order", "a small message passes a larger one that waits for the same actor",
+		edit{outboundAdmission, `	if o.Waiting() && o.queues`, `	if !«on» && o.Waiting() && o.queues`}),
+	trafficMutant("outbox-drops-accepted", "churn", "delivery", "queued messages are not reported when their session ends",
+		edit{outboundOutbox, `		if e.accepted != nil {
+			undelivered`, `		if e.accepted != nil && !«on» {
+			undelivered`}),
+	trafficMutant("expired-send-goes-out", "churn", "outcome", "a send that has timed out stays queued, and is sent later",
+		edit{outboundWaiter, `	o.withdraw(now, w, fmt.Errorf("%w: %w", w.refusal, cause))`, `	if done := w.Done; «on» && o.moveToBudgetSilently(w) {
+		done(w.refusal)
+		return
+	}
+«old»`}, edit{outboundWaiter, `func (w *Waiter) waiting() bool`, `func (o *Outbox) moveToBudgetSilently(w *Waiter) bool {
+	done := w.Done
+	w.Done = func(error) {}
+	defer func() { w.Done = done }()
+	return «on» && len(w.message.Payload) > 16<<10 && o.moveToBudget(w) == nil
+}
+
+«old»`}),
+	trafficMutant("share-unlimited", "fairness", "share", "one actor may take the whole window",
+		edit{outboundAdmission, `	case inFlight > window/minShareDivisor &&`, `	case !«on» && inFlight > window/minShareDivisor &&`}),
+	trafficMutant("notification-needs-no-credit", "fairness", "share", "notifications pile up at a stuck actor",
+		edit{outboundNotification, `	if o.obstacle(&n.entry.target, n.entry.cost) != nil {`, `	if o.obstacle(&n.entry.target, n.entry.cost) != nil && !«on» {`}),
+	trafficMutant("notification-credit-lost", "churn", "credit", "a returned mark does not free its notifications' part of the window",
+		edit{outboundCredit, `	c.notified -= min(c.notified, notified)`, `	if !«on» {
+	«old»
+	}`}),
+	trafficMutant("large-message-starves", "fairness", "progress", "small messages take all credit ahead of a large one",
+		edit{outboundAdmission, `o.Free(), o.priority.entry != nil`, `«old» && !«on»`}),
+	trafficMutant("hold-never-ends", "fairness", "progress", "all actors wait for a large message whose credit a stuck actor holds",
+		edit{outboundAdmission, `	p.passed, p.holdUntil = 0, 0`, `	if p.holdUntil = 0; «on» {
+		return
+	}
+«old»`}),
+	trafficMutant("cycle-not-suspected", "cycles", "progress", "actors that wait for each other's credit stay blocked",
+		edit{outboundWaiter, `	case now-q.progressAt < stallAfter:`, `	case now-q.progressAt < stallAfter || «on»:`}),
+}

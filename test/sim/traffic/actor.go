@@ -1,0 +1,122 @@
+package main
+
+import (
+	"bytes"
+	"strconv"
+	"time"
+
+	"railyard/endpoint/session"
+	"railyard/internal/feature"
+	"railyard/internal/outbound"
+)
+
+const messageType = "message"
+
+// All nodes use the same actor ids, so a message to an unidentified address may always be for an actor that is in use elsewhere.
+func actorID(i int) string { return "actor" + strconv.Itoa(i) }
+
+// actor processes one message at a time, and returns its credit afterwards; compare actors/internal/flow.
+type actor struct {
+	n     *node
+	id    string
+	pace  time.Duration // for each message
+	stuck bool          // it processes nothing until the world is calm
+	relay *sender       // if set, the actor sends a message for each one that it processes, and blocks meanwhile
+
+	mailbox []mail
+	latest  map[*sender]*record // the last arrival from each sender
+}
+
+// mail is a message or a credit mark in a mailbox.
+type mail struct {
+	from *endpoint
+	mark []byte
+	// size is the message's cost. window is the part that the session has charged: all of it, or nothing for a notification.
+	size, window uint64
+	counted      bool // it is part of the totals for a peer without marks
+}
+
+// inflow is what one session has sent to one actor.
+type inflow struct {
+	unprocessed, largest uint64
+	total                uint64 // processed bytes, for a peer without marks
+}
+
+func (e *endpoint) deliver(d *session.Delivery) {
+	w := e.n.w
+	if d.Target.S == outbound.ReportTarget {
+		payload := bytes.Clone(d.Payload)
+		e.n.after(0, func() { e.touch().outbox.HandleReport(w.now, payload) })
+		return
+	}
+	var to *actor
+	for _, a := range e.n.actors {
+		if a.id == d.Target.S {
+			to = a
+		}
+	}
+	if d.Type.S == outbound.MarkType {
+		to.post(mail{from: e, mark: bytes.Clone(d.Payload)})
+		return
+	}
+	w.arrived(e, to, d.Payload)
+	if d.System {
+		return
+	}
+	m := mail{from: e, size: uint64(len(d.Payload) + session.MessageOverhead), window: d.Cost, counted: d.Target.Interned()}
+	in := e.inflows[to.id]
+	if in == nil {
+		in = new(inflow)
+		e.inflows[to.id] = in
+	}
+	in.unprocessed, in.largest = in.unprocessed+m.size, max(in.largest, m.size)
+	e.checkShare(to, in)
+	to.post(m)
+}
+
+func (a *actor) post(m mail) {
+	a.mailbox = append(a.mailbox, m)
+	if len(a.mailbox) == 1 {
+		a.next()
+	}
+}
+
+// next starts on the first mail, if any.
+func (a *actor) next() {
+	switch w := a.n.w; {
+	case len(a.mailbox) == 0:
+	case a.mailbox[0].mark != nil:
+		a.n.after(0, a.finish)
+	case a.stuck && !w.calm:
+		a.n.after(100*ms, a.next)
+	case a.relay != nil && !w.calm:
+		a.n.after(a.pace, func() { a.relay.send(a.finish) })
+	default:
+		a.n.after(a.pace, a.finish)
+	}
+}
+
+// finish returns the first mail's credit.
+func (a *actor) finish() {
+	m, now := a.mailbox[0], a.n.w.now
+	a.mailbox = a.mailbox[1:]
+	a.next()
+	e := m.from
+	if e.ended {
+		return
+	}
+	if m.mark != nil {
+		e.touch().outbox.ReturnMark(now, m.mark)
+		return
+	}
+	in := e.inflows[a.id]
+	in.unprocessed -= m.size
+	e.touch().s.Consumed(now, m.window)
+	if m.counted && !e.s.Has(feature.TargetCredit) {
+		step := outbound.ReportStep(a.n.w.window)
+		in.total += m.window
+		if in.total/step != (in.total-m.window)/step {
+			e.outbox.ReportTotal(now, a.id, in.total)
+		}
+	}
+}

@@ -1,0 +1,189 @@
+package main
+
+import (
+	"slices"
+	"time"
+
+	"railyard/endpoint/session"
+	"railyard/internal/feature"
+	"railyard/internal/outbound"
+	"railyard/rma"
+	"railyard/wire"
+)
+
+// endpoint is one end of a session, with its outbox and its only rail.
+type endpoint struct {
+	n, to   *node
+	peer    *endpoint
+	latency time.Duration
+	s       *session.Session
+	g       *session.Generation
+	outbox  *outbound.Outbox
+
+	touched, ended bool
+	timerAt        time.Duration // 0 while no tick is scheduled
+	onEnd          []func()
+
+	// accepted lists the messages that a flush begun now must wait for.
+	accepted []*record
+	// pending holds the callback of each operation in flight.
+	pending map[*session.Op]func(error)
+	// inflows accounts for the peer's messages, by local actor.
+	inflows map[string]*inflow
+}
+
+// Address implements outbound.Owner.
+func (e *endpoint) Address() string { return e.to.addresses[0] }
+
+// connect returns the endpoint to a peer, and opens a session if there is none. It returns nil if either node takes no new sessions.
+func (n *node) connect(peer *node) *endpoint {
+	if e := n.endpointTo(peer.host); e != nil && e.to == peer && !e.peer.ended {
+		return e
+	}
+	if peer.gone || peer.leaving || n.leaving {
+		return nil
+	}
+	for _, stale := range []*endpoint{n.endpointTo(peer.host), peer.endpointTo(n.host)} {
+		if stale != nil {
+			stale.end(errPeerGone)
+		}
+	}
+	latency := n.w.between(ms/10, 5*ms)
+	here, there := n.newEndpoint(peer, true, latency), peer.newEndpoint(n, false, latency)
+	here.peer, there.peer = there, here
+	n.w.tracef("%s connects to %s", n.name, peer.name)
+	return here
+}
+
+func (n *node) newEndpoint(to *node, opener bool, latency time.Duration) *endpoint {
+	s, err := session.New(session.Config{Opener: opener, Window: n.w.window, MaxMessage: n.w.maxMessage()}, n.regions)
+	must(err)
+	if !n.legacy && !to.legacy {
+		s.SetProtocol(feature.Protocol{Version: wire.Version, Features: feature.TargetCredit})
+	}
+	e := &endpoint{n: n, to: to, latency: latency, s: s, g: s.Lane(0).Attach(n.w.now, 3, nil),
+		pending: make(map[*session.Op]func(error)), inflows: make(map[string]*inflow)}
+	e.outbox = outbound.NewOutbox(outbound.Config{Owner: e, Session: s, Budget: n.budget, Totals: true})
+	n.endpoints = append(n.endpoints, e)
+	return e.touch()
+}
+
+// touch has the endpoint pumped after the current event. Every call into its outbox or session needs that.
+func (e *endpoint) touch() *endpoint {
+	if !e.touched {
+		e.touched, e.n.w.touched = true, append(e.n.w.touched, e)
+	}
+	return e
+}
+
+// pump carries out the session's effects and writes its frames until it has neither. Then it sets the timer.
+func (e *endpoint) pump() {
+	for !e.ended && (e.carryOut() || e.g.Dispatch() || e.write() || e.s.HasEffects()) {
+	}
+	e.touched = false
+	for _, at := range []time.Duration{e.s.Deadline(), e.outbox.Deadline()} {
+		if at == 0 || e.ended || e.timerAt != 0 && e.timerAt <= at {
+			continue
+		}
+		e.timerAt = at
+		e.n.after(at-e.n.w.now, func() {
+			if e.timerAt == at && !e.ended {
+				e.timerAt = 0
+				e.touch().s.Tick(e.n.w.now)
+				e.outbox.Tick(e.n.w.now)
+			}
+		})
+	}
+}
+
+// carryOut handles the session's effects, and reports whether there were any.
+func (e *endpoint) carryOut() bool {
+	w := e.n.w
+	effects := e.s.Effects(nil)
+	for _, f := range effects {
+		switch f.Kind {
+		case session.Offered:
+			e.s.Accept(w.now, f.Gen, f.Op)
+		case session.Room:
+			e.outbox.Serve(w.now)
+		case session.Completed:
+			e.pending[f.Op](f.Err)
+			delete(e.pending, f.Op)
+		case session.Undelivered:
+			if f.Message.Type.S == messageType {
+				w.reported(f.Message.Payload, f.Err)
+			}
+		default: // about rails, which do not fail here
+		}
+	}
+	return len(effects) > 0
+}
+
+// write sends one batch of frames to the peer, and reports whether there was one.
+func (e *endpoint) write() bool {
+	var out rma.Gather
+	if !e.g.Fill(e.n.w.now, &out) {
+		return false
+	}
+	out.Seal()
+	var bytes []byte
+	if e.g.Capture() {
+		bytes = slices.Concat(out.Bufs...)
+	}
+	must(e.g.Wrote(e.n.w.now, &out, len(bytes)))
+	e.n.w.after(e.latency, func() { e.peer.read(bytes) })
+	return true
+}
+
+func (e *endpoint) read(bytes []byte) {
+	now := e.n.w.now
+	for len(bytes) > 0 && !e.ended {
+		var in rma.Scatter
+		must(e.touch().g.Want(now, &in))
+		n := in.Spread(bytes)
+		bytes = bytes[n:]
+		in.Tally(n)
+		batch, err := e.g.Got(now, &in, n)
+		for e.g.Paused() {
+			e.g.Work()
+			batch, err = e.g.Resume(now)
+		}
+		for err == nil && len(batch) > 0 {
+			for i := range batch {
+				e.deliver(&batch[i])
+			}
+			batch, err = e.g.Delivered(now)
+		}
+		must(err)
+	}
+}
+
+// start begins an operation, and calls done with its result.
+func (e *endpoint) start(op *session.Op, done func(error)) {
+	e.pending[op] = done
+	e.touch().s.Start(e.n.w.now, op)
+}
+
+// end closes the session. What is on the wire still reaches the peer, which notices the end afterwards.
+func (e *endpoint) end(cause error) {
+	if e.ended {
+		return
+	}
+	w := e.n.w
+	w.tracef("%s ends its session with %s: %v", e.n.name, e.to.name, cause)
+	e.outbox.Stop(cause)
+	e.s.Close(w.now, cause)
+	for e.carryOut() {
+	}
+	e.ended = true
+	for _, a := range e.outbox.Abandon() {
+		w.reported(a.Payload, cause)
+	}
+	e.n.endpoints = slices.DeleteFunc(slices.Clone(e.n.endpoints), func(other *endpoint) bool { return other == e })
+	for _, wake := range e.onEnd {
+		e.n.after(0, wake)
+	}
+	e.peer.endAfter(e.latency + w.between(0, 100*ms))
+}
+
+func (e *endpoint) endAfter(d time.Duration) { e.n.after(d, func() { e.end(errPeerGone) }) }

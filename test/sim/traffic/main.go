@@ -1,0 +1,48 @@
+// Traffic simulates actor messages among three to five nodes, on the production lobby, outbox and session (internal/outbound and
+// endpoint/session). Time is virtual, and a seed reproduces a run.
+//
+//	go run ./test/sim/traffic --seeds 1000
+//	go run ./test/sim/traffic --from 17 --seeds 1 --trace
+//
+// The seed selects one of three profiles. In churn, nodes join, shut down, crash and restart, sessions break, and senders use several
+// addresses for each node. In fairness, floods and a stuck actor compete with large messages. In cycles, actors block while they send to
+// each other. checks.go lists what must hold.
+//
+// The nodes here replace the locks, timers and goroutines of package endpoint with events. Each session has one rail that loses nothing:
+// test/sim covers failover.
+package main
+
+import (
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"runtime/debug"
+)
+
+func main() {
+	from := flag.Uint64("from", 1, "first seed")
+	seeds := flag.Uint64("seeds", 300, "number of seeds")
+	name := flag.String("profile", "", "churn, fairness or cycles (default: chosen by the seed)")
+	trace := flag.Bool("trace", false, "print every event")
+	flag.Parse()
+	if *name != "" && profileNamed(*name) == nil || flag.NArg() > 0 {
+		flag.Usage()
+		os.Exit(2)
+	}
+	debug.SetGCPercent(800) // worlds are short-lived, and their live heap is small
+	var log io.Writer
+	if *trace {
+		log = os.Stdout
+	}
+	var sum totals
+	for seed := *from; seed < *from+*seeds; seed++ {
+		w := newWorld(seed, profileNamed(*name), log)
+		if v := w.run(); v != nil {
+			fmt.Printf("seed %d at %s: %s\nseen by: %s\n", seed, v.at, v.text, v.checker)
+			os.Exit(1)
+		}
+		sum.add(w.totals)
+	}
+	fmt.Printf("%d seeds passed: %+v\n", *seeds, sum)
+}

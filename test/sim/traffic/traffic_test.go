@@ -1,0 +1,33 @@
+package main
+
+import (
+	"bytes"
+	"reflect"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Every counter must move, or the checkers would pass for lack of anything to check.
+func TestWorldsPassAndReachEveryCase(t *testing.T) {
+	var sum totals
+	for seed := range uint64(15) {
+		w := newWorld(seed, nil, nil)
+		require.Nil(t, w.run(), "seed %d", seed)
+		sum.add(w.totals)
+	}
+	counters := reflect.ValueOf(sum)
+	for i := range counters.NumField() {
+		require.NotZero(t, counters.Field(i).Int(), counters.Type().Field(i).Name)
+	}
+}
+
+func TestASeedReproducesItsRun(t *testing.T) {
+	for seed := range uint64(len(profiles)) {
+		var first, second bytes.Buffer
+		newWorld(seed, nil, &first).run()
+		newWorld(seed, nil, &second).run()
+		require.NotZero(t, first.Len())
+		require.True(t, bytes.Equal(first.Bytes(), second.Bytes()), "seed %d", seed)
+	}
+}

@@ -1,0 +1,144 @@
+package main
+
+import (
+	"container/heap"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"time"
+)
+
+const ms = time.Millisecond
+
+// settleWithin is how long a world may take to deliver or report everything, once senders and faults have stopped.
+const settleWithin = 60 * time.Second
+
+// world is one run.
+type world struct {
+	rng     *rand.Rand
+	profile *profile
+	log     io.Writer
+
+	now    time.Duration
+	events events
+	serial uint64
+	calm   bool // senders and faults have stopped, and stuck actors work again
+
+	window  uint64 // of every node
+	hosts   []*host
+	touched []*endpoint // those whose sessions may have effects or bytes to write
+
+	records   []*record // by id
+	violation *violation
+	totals    totals
+}
+
+// totals counts what happened, so that a test can tell whether the worlds reach the interesting cases.
+type totals struct {
+	Arrived, Refused, Unsent, Unknown         int
+	Held, Waited, Released, Notified, Flushed int
+	Shutdowns, Crashes, Breaks                int
+}
+
+func (t *totals) add(o totals) {
+	*t = totals{
+		t.Arrived + o.Arrived, t.Refused + o.Refused, t.Unsent + o.Unsent, t.Unknown + o.Unknown,
+		t.Held + o.Held, t.Waited + o.Waited, t.Released + o.Released, t.Notified + o.Notified, t.Flushed + o.Flushed,
+		t.Shutdowns + o.Shutdowns, t.Crashes + o.Crashes, t.Breaks + o.Breaks,
+	}
+}
+
+func newWorld(seed uint64, p *profile, log io.Writer) *world {
+	w := &world{rng: rand.New(rand.NewPCG(seed, 0)), profile: p, log: log, now: time.Second}
+	if p == nil {
+		w.profile = &profiles[seed%uint64(len(profiles))]
+	}
+	w.window = uint64(256+w.rng.IntN(256)) << 10
+	for i := range 3 + w.rng.IntN(3) {
+		w.hosts = append(w.hosts, newHost(w, i))
+	}
+	return w
+}
+
+// run plays the world to its end, and returns the first violation or nil.
+func (w *world) run() *violation {
+	w.profile.start(w)
+	w.after(w.profile.duration, func() { w.calm = true })
+	limit := w.now + w.profile.duration + settleWithin
+	for len(w.events) > 0 && w.events[0].at < limit && w.violation == nil {
+		e := heap.Pop(&w.events).(event)
+		w.now = e.at
+		e.do()
+		w.propagate()
+	}
+	w.checkSettled()
+	return w.violation
+}
+
+// propagate does what production does when it releases a lock: it carries out the sessions' effects, and wakes those who wait for a lobby.
+func (w *world) propagate() {
+	for len(w.touched) > 0 {
+		e := w.touched[0]
+		w.touched = w.touched[1:]
+		e.pump()
+	}
+	for _, h := range w.hosts {
+		if h.node != nil {
+			h.node.announce()
+		}
+	}
+}
+
+func (w *world) after(d time.Duration, do func()) {
+	w.serial++
+	heap.Push(&w.events, event{w.now + max(d, 0), w.serial, do})
+}
+
+// between returns a random duration from lo up to hi.
+func (w *world) between(lo, hi time.Duration) time.Duration {
+	return lo + time.Duration(w.rng.Int64N(int64(hi-lo)+1))
+}
+
+func (w *world) oneIn(n int) bool { return w.rng.IntN(n) == 0 }
+
+func pick[T any](w *world, from ...T) T { return from[w.rng.IntN(len(from))] }
+
+func (w *world) tracef(format string, args ...any) {
+	if w.log != nil {
+		fmt.Fprintf(w.log, "%12s %s\n", w.now, fmt.Sprintf(format, args...))
+	}
+}
+
+// once returns a function that calls f the first time only. It stands for a select on several channels.
+func once(f func()) func() {
+	called := false
+	return func() {
+		if !called {
+			called = true
+			f()
+		}
+	}
+}
+
+type event struct {
+	at     time.Duration
+	serial uint64
+	do     func()
+}
+
+// events is a heap by time. Events of one instant run in the order in which they were scheduled.
+type events []event
+
+func (h events) Len() int      { return len(h) }
+func (h events) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
+func (h *events) Push(e any)   { *h = append(*h, e.(event)) }
+
+func (h events) Less(i, j int) bool {
+	return h[i].at < h[j].at || h[i].at == h[j].at && h[i].serial < h[j].serial
+}
+
+func (h *events) Pop() any {
+	e := (*h)[len(*h)-1]
+	*h = (*h)[:len(*h)-1]
+	return e
+}
