@@ -20,7 +20,7 @@ var mutants = []mutant{
 	{"epoch-fails-next", "actors/futures.go", "receipt.Endpoint() == e", "(receipt.Endpoint() == e || receipt.Endpoint() == nil)"},
 	{"aliases-unordered", "internal/outbound/lobby.go", "!l.holds(now, o, m.Target.S)", "len(r.backlog.messages) == 0"},
 	{"shutdown-drops", "endpoint/lobby.go", "limit := lastAttempt", "limit := 0 * lastAttempt"},
-	{"held-unreported", "endpoint/session/outcome.go", "report(&q, true)", "_ = q"},
+	{"held-unreported", "endpoint/session/outcome.go", "report(&m, true)", "_ = m"},
 	{"router-survives-stop", "actors/internal/flow/recipient.go", "case stop:", "case stop && false:"},
 	{"cycle-unbroken", "endpoint/route.go", "cyclePolicy{limit, awaited}", "cyclePolicy{}"},
 	{"queue-jumped", "internal/outbound/admission.go", "o.queues.byTarget[target.S] != nil", "false"},
