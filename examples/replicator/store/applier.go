@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// This file: how what is durable in the log comes into the image, and the log's tail after it.
+// This file writes durable log entries into the image, and advances the log's tail.
 
 // applyLog is the applier. It ends when the syncer has ended and nothing is left.
 func (s *Store) applyLog() {
@@ -38,10 +38,10 @@ func (s *Store) applyLog() {
 	}
 }
 
-// linger is how long the applier lets changes gather: being woken for each costs the writes more than it does them good.
+// linger is how long the applier lets changes gather. Waking it for each one would slow the writes down.
 const linger = 5 * time.Millisecond
 
-// rest waits until changes have gathered, or somebody is in need of room.
+// rest waits until changes have gathered, or a writer needs log space.
 func (s *Store) rest() {
 	select {
 	case <-s.hurry:
@@ -51,19 +51,16 @@ func (s *Store) rest() {
 }
 
 func (s *Store) applyBatch(batch []*frame) error {
-	if err := s.stampDurable(batch[len(batch)-1].end); err != nil {
+	if err := s.persist(func() error { return s.stampDurable(batch[len(batch)-1].end) }); err != nil {
 		return err
 	}
 	for _, f := range batch {
 		if f.kind != kindState && f.kind != kindSkip {
-			if err := s.image.apply(f, !s.prompt, s.touch); err != nil {
+			if err := s.persist(func() error { return s.applyFrame(f) }); err != nil {
 				return err
 			}
 		}
 		s.place.note(f)
-		if early, ok := s.image.file.(Early); ok && !s.prompt { // much at once would hold up whoever waits for the log
-			early.Begin(f.offset, f.length)
-		}
 		s.mu.Lock()
 		s.pending -= int64(f.size())
 		if f.isRecord() {
@@ -79,6 +76,14 @@ func (s *Store) applyBatch(batch []*frame) error {
 		}
 	}
 	return nil
+}
+
+func (s *Store) applyFrame(f *frame) error {
+	err := s.image.apply(f, !s.prompt, s.touch)
+	if early, ok := s.image.file.(Early); ok && !s.prompt { // a large writeback at the checkpoint would delay the log's syncs
+		early.Begin(f.offset, f.length)
+	}
+	return err
 }
 
 // touch notes that an extent's entry has to be written.
@@ -99,18 +104,18 @@ func (p *appliedPosition) note(f *frame) {
 
 // checkpoint makes durable what is in the image, and lets the tail of the log come after it.
 func (s *Store) checkpoint() error {
-	if err := s.image.file.Sync(); err != nil {
-		return fmt.Errorf("store: syncing the image: %w", err)
+	if err := s.persist(s.syncImage); err != nil {
+		return err
 	}
 	s.stamp.tail = s.place.position
 	s.touch(0)
-	if err := s.writeIndex(); err != nil {
+	if err := s.persist(s.writeIndex); err != nil {
 		return err
 	}
-	err := s.updateSuper(func(next *super) {
+	advance := func(next *super) {
 		next.tail, next.last, next.state, next.entries = s.place.position, s.place.last, s.place.state, s.entries
-	})
-	if err != nil {
+	}
+	if err := s.persist(func() error { return s.updateSuper(advance) }); err != nil {
 		return err
 	}
 	s.mu.Lock()
@@ -156,9 +161,9 @@ func (s *Store) indexOf(first int64, n int) []byte {
 		}
 		stripe := s.image.stripe(e)
 		stripe.Lock()
-		x := &s.image.extents[e]
+		x := s.image.extents.get(e)
 		if x.dirt > 0 && !x.stored {
-			x.stored = true
+			s.image.extents.edit(e).stored = true
 			s.entries++
 		}
 		x.encode(b[i*indexEntry:])

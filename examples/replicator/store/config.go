@@ -3,6 +3,8 @@ package store
 import (
 	"errors"
 	"fmt"
+
+	"railyard/examples/replicator/internal/diskwatch"
 )
 
 // Sizes in bytes.
@@ -25,7 +27,7 @@ var (
 	ErrMismatch = errors.New("store: the settings do not match the stored volume")
 	// ErrCorruptLog: entries that were durable are not there any more. With Config.Salvage the store opens with what came before.
 	ErrCorruptLog = errors.New("store: the log has lost durable entries")
-	// ErrCorrupt: a block is not what was written; see CorruptError. Fill its extent from another copy.
+	// ErrCorrupt: a block is not what was written, or cannot be read; see CorruptError. Fill its extent from another copy.
 	ErrCorrupt = errors.New("store: block checksum mismatch")
 	// ErrVersion means that a newer release wrote the files. They are left untouched.
 	ErrVersion = errors.New("store: written by a newer release")
@@ -37,7 +39,7 @@ var (
 	ErrRange = errors.New("store: beyond the end of the volume, or too large for the log")
 )
 
-// CorruptError names the block that has another checksum than what was written there.
+// CorruptError names a block that fails its checksum, or that the disk cannot read. Find it with errors.As.
 type CorruptError struct{ Offset int64 } // bytes, of the block
 
 func (e *CorruptError) Error() string {
@@ -54,11 +56,15 @@ type Config struct {
 	Size    int64 // of the image; a multiple of Block
 	Log     int64 // of the ring log; a multiple of Block from 512 KiB to 1 GiB; 0: 64 MiB
 	Pending int64 // of changes that are not in the image yet; 0: a quarter of Log
-	Salvage bool  // open even if the log is damaged or missing; see Store.Lost
+	Salvage bool  // open even if the log is damaged or missing; unless Trust is set, Store.Lost then always reports a loss
 
 	Restored    bool // the files come from a backup; see Store.Lost
 	Trust       bool // accept blocks whose checksums were lost; only for the last remaining copy
 	RefuseImage bool // do not adopt an existing image as the contents of a new store
+
+	MayHaveGrown bool // accept a Size above the stored one, which stays in force until Grow
+	// Watch, if set, times the store's I/O. A write or sync that fails is then repeated until it succeeds, instead of causing ErrFailed.
+	Watch *diskwatch.Watch
 }
 
 func (c Config) complete() (Config, error) {

@@ -9,6 +9,8 @@
 //
 //	frame.go   what an entry of the log looks like; super.go where the log begins, twice
 //	index.go   for each extent of 64 KiB the newest record in it, and the checksum of each block of 4 KiB
+//	table.go   the index in memory, for written extents only
+//	retry.go   what happens after an I/O error
 //	edges.go   checksums of partly written blocks
 //	loss.go    detects and remembers lost data; migrate.go converts older formats; grow.go extends the volume
 //	file.go    the few things that are done with files, so that tests can be a disk that loses power
@@ -23,7 +25,8 @@
 // Invariant: what is recovered is all that was durable, in the order of the log, and perhaps some of what came next; never a later change
 // without an earlier one.
 //
-// Invariant: after an error of a disk's write nothing more is taken (ErrFailed): nobody knows what such a disk has.
+// Invariant: after a failed write or sync nothing more becomes durable until it has been repeated with success (Config.Watch). Without
+// that option the store accepts nothing more (ErrFailed).
 //
 // Start reading at store.go, then frame.go and applier.go.
 package store

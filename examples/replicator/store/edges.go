@@ -2,7 +2,6 @@ package store
 
 import (
 	"bytes"
-	"errors"
 	"hash/crc32"
 	"iter"
 )
@@ -47,7 +46,7 @@ func (f *frame) block(at int64) blockState {
 	n := at/Block - f.offset/Block
 	switch {
 	case !f.isRecord() && uint16(f.id)&blockBit(at) != 0:
-		return blockState{bad: true}
+		return blockState{sum: f.edges[0], bad: true}
 	case !f.covers(at):
 		i := min(n, 1)
 		return blockState{sum: f.edges[i], bad: f.flags&(flagBadEdge<<i) != 0}
@@ -57,15 +56,12 @@ func (f *frame) block(at int64) blockState {
 	return blockState{sum: f.blocks[n], zero: f.blocks[n] == zeroSum && isZero(f.data[at-f.offset:][:Block])}
 }
 
-// sealEdges computes a new frame's edge checksums. A corrupt block stays corrupt. The caller has the turn.
-func (m *image) sealEdges(f *frame) error {
+// sealEdges computes a new frame's edge checksums. A corrupt or unreadable block stays corrupt. The caller has the turn.
+func (m *image) sealEdges(f *frame) {
 	b := make([]byte, Block)
 	f.flags |= flagEdges
 	for i, at := range f.partialBlocks() {
 		err := m.read(b, at)
-		if err != nil && !errors.Is(err, ErrCorrupt) {
-			return err
-		}
 		part := f.overlay(b, at)
 		if err != nil || !f.zeroes() && crc32.Checksum(part, castagnoli) != f.blocks[at/Block-f.offset/Block] {
 			f.flags |= flagBadEdge << i
@@ -73,7 +69,6 @@ func (m *image) sealEdges(f *frame) error {
 		}
 		f.edges[i] = crc32.Checksum(b, castagnoli)
 	}
-	return nil
 }
 
 func isZero(b []byte) bool { return len(b) == 0 || b[0] == 0 && bytes.Equal(b[1:], b[:len(b)-1]) }

@@ -2,8 +2,9 @@ package store
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"hash/crc32"
+	"slices"
 )
 
 // Hole reports whether an extent is known to be all zero, as of the newest changes. It does not read the image.
@@ -18,18 +19,39 @@ func (s *Store) Hole(extent int64) bool {
 }
 
 // Allocated returns the extents that are not holes, in order.
-func (s *Store) Allocated() (list []int64) {
-	for e := range extentsIn(s.Size()) {
-		if !s.Hole(e) {
-			list = append(list, e)
-		}
-	}
-	return list
+func (s *Store) Allocated() []int64 {
+	return s.image.find(func(x *extent) bool { return x.zero != allBlocks })
 }
 
-// ReadExtent reads an extent that may be damaged. Bit i of bad is set if block i is corrupt; such blocks are zero in p. Want holds the
-// checksum that each block should have, or 0 if that is unknown.
+// Occupied returns the extents that are worth checking, in order: those of Allocated, and the holes for which the file system has data.
+func (s *Store) Occupied() []int64 {
+	list := s.Allocated()
+	for _, r := range dataRanges(s.image.file, s.Size(), Extent) {
+		for e := r.from / Extent; e < extentsIn(r.to); e++ {
+			if s.Hole(e) {
+				list = append(list, e)
+			}
+		}
+	}
+	slices.Sort(list)
+	return slices.Compact(list)
+}
+
+// ReadExtent reads an extent that may be damaged. Bit i of bad is set if block i is corrupt or unreadable; such blocks are zero in p.
+// Want holds the checksum that each block should have, or 0 if that is unknown.
 func (s *Store) ReadExtent(extent int64, p []byte) (bad uint16, want [Extent / Block]uint32, err error) {
+	bad, want, err = s.ReadUnverified(extent, p)
+	for i := range perExtent {
+		if bad&(1<<i) != 0 {
+			clear(p[i*Block:][:Block])
+		}
+	}
+	return bad, want, err
+}
+
+// ReadUnverified is ReadExtent, but leaves in p whatever the disk holds for the bad blocks. Another copy's checksum may yet confirm it.
+// For a block whose own checksum was lost, want is that of its bytes, so that an equal block in another copy can confirm it.
+func (s *Store) ReadUnverified(extent int64, p []byte) (bad uint16, want [Extent / Block]uint32, err error) {
 	from, to := s.image.bounds(extent)
 	if extent < 0 || extent >= extentsIn(s.Size()) || int64(len(p)) != to-from {
 		return 0, want, fmt.Errorf("store: reading %d bytes of extent %d: %w", len(p), extent, ErrRange)
@@ -37,19 +59,14 @@ func (s *Store) ReadExtent(extent int64, p []byte) (bad uint16, want [Extent / B
 	stripe := s.image.stripe(extent)
 	stripe.RLock()
 	defer stripe.RUnlock()
-	err = s.image.readBlocks(extent, p, from)
-	if err != nil && !errors.Is(err, ErrCorrupt) {
-		return 0, want, err
-	}
+	bad, unreadable, _ := s.image.readBlocks(extent, p, from)
 	x := s.image.current(extent)
-	for at := from; at < to; at += Block {
-		state, data := x.block(at), p[at-from:][:Block]
-		if !state.bad {
-			want[(at-from)/Block] = state.sum
-		}
-		if err != nil && !state.matches(data) {
-			bad |= blockBit(at)
-			clear(data)
+	for i := range len(p) / Block {
+		switch bit := uint16(1) << i; {
+		case x.unchecked&bit == 0:
+			want[i] = x.sums[i]
+		case unreadable&bit == 0:
+			want[i] = crc32.Checksum(p[i*Block:][:Block], castagnoli)
 		}
 	}
 	return bad, want, nil
@@ -74,4 +91,15 @@ func (s *Store) FillBlock(ctx context.Context, offset int64, at uint64, data []b
 		return 0, fmt.Errorf("store: filling the block at %d with %d bytes: %w", offset, len(data), ErrRange)
 	}
 	return s.change(ctx, entry{kind: kindFill, volume: s.cfg.Volume, sequence: at, offset: offset, length: Block}, data, nil)
+}
+
+// FillBadBlock is FillBlock for a block that stays unreadable. It records the checksum that the block should have, by which a good copy
+// can be recognized later.
+func (s *Store) FillBadBlock(ctx context.Context, offset int64, at uint64, data []byte, want uint32) (Mark, error) {
+	if offset%Block != 0 || len(data) != Block || !s.within(offset, Block) {
+		return 0, fmt.Errorf("store: marking the block at %d with %d bytes: %w", offset, len(data), ErrRange)
+	}
+	e := entry{kind: kindFill, flags: flagEdges, sequence: at, id: uint64(blockBit(offset)), offset: offset, length: Block}
+	e.edges[0] = want
+	return s.change(ctx, e, data, nil)
 }

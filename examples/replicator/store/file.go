@@ -43,8 +43,31 @@ type sizer interface {
 	size(name string) (int64, error)
 }
 
-// sparse is a File that reports the first offset from a given one that may hold data.
-type sparse interface{ nextData(offset int64) int64 }
+// sparse is a File that reports the first range from an offset on that may hold data. From is math.MaxInt64 if there is none.
+type sparse interface {
+	nextData(offset int64) (from, to int64)
+}
+
+// byteRange is a part of a file.
+type byteRange struct{ from, to int64 }
+
+// dataRanges returns the parts of a file's first size bytes that may hold data, widened to multiples of unit. It collects them before the
+// caller reads any: cached pages count as data, so alternating between the two would follow the kernel's readahead through the whole file.
+func dataRanges(f File, size, unit int64) (list []byteRange) {
+	holes, ok := f.(sparse)
+	if !ok {
+		return []byteRange{{0, size}}
+	}
+	for at := int64(0); at < size; {
+		from, to := holes.nextData(at)
+		if from >= size {
+			break
+		}
+		at = min((min(to, size)+unit-1)/unit*unit, size)
+		list = append(list, byteRange{from / unit * unit, at})
+	}
+	return list
+}
 
 // resizer is a File whose size can be changed, durably and with its space allocated.
 type resizer interface{ resize(size int64) error }

@@ -49,13 +49,19 @@ func (f file) allocate(offset, length int64) error {
 	return err
 }
 
-func (f file) nextData(offset int64) int64 {
-	const seekData = 3
-	next, err := f.Seek(offset, seekData)
+func (f file) nextData(offset int64) (from, to int64) {
+	const seekData, seekHole = 3, 4
+	from, err := f.Seek(offset, seekData)
 	if errors.Is(err, syscall.ENXIO) {
-		return math.MaxInt64
+		return math.MaxInt64, math.MaxInt64
 	}
-	return max(next, offset) // after any other error, the caller reads the range
+	if err == nil {
+		to, err = f.Seek(from, seekHole)
+	}
+	if err != nil {
+		return offset, math.MaxInt64 // the caller has to read the rest
+	}
+	return from, max(to, from+1) // the range may have been trimmed between the calls
 }
 
 func (f file) Zero(offset, length int64) error {

@@ -17,6 +17,7 @@ import (
 //	96 payload, up to the next multiple of 512
 //
 // With flagEdges, the two edge checksums (edges.go) take the place of the volume. The id of a fill is a bitmap of its corrupt blocks.
+// A fill of one corrupt block may have flagEdges: the first checksum is then the one that the block should have.
 //
 // Numbers are little endian. Position counts bytes since the log was made, so an entry of an earlier round of the ring is none of this one.
 // Durable is the position up to which the log was durable when the entry was written: an entry that is missing before it was lost by
@@ -137,6 +138,8 @@ type frame struct {
 	memory *[]byte  // that data has of its own, to be given back; nil: it is the caller's, who waits until everything is done
 	blocks []uint32 // crc32c of data's part in each block of the image
 	end    uint64   // the position behind it
+
+	applied int64 // bytes from offset on that are in the image
 }
 
 // newFrame makes a frame of an entry and its data. Where there is not one checksum for each block, they are made here.

@@ -1,8 +1,10 @@
 package store
 
 import (
+	"bytes"
 	"fmt"
 	"hash/crc32"
+	"slices"
 )
 
 // The index file has one entry per extent, and no entry crosses a sector boundary:
@@ -43,13 +45,14 @@ func (b blockState) matches(data []byte) bool {
 	return !b.bad && crc32.Checksum(data, castagnoli) == b.sum
 }
 
-func blankExtent() extent {
+// blank describes an extent that was never written.
+var blank = func() extent {
 	x := extent{zero: allBlocks}
 	for i := range x.sums {
 		x.sums[i] = zeroSum
 	}
 	return x
-}
+}()
 
 // blockBit returns the bit of the block at an image offset in its extent's bitmaps.
 func blockBit(at int64) uint16 { return 1 << (at % Extent / Block) }
@@ -91,7 +94,7 @@ func entrySum(b []byte) uint32 { return crc32.Checksum(b[8:indexEntry], castagno
 // decodeExtent parses an entry. A damaged entry yields an extent without checksums.
 func decodeExtent(b []byte) (x extent, ok bool) {
 	if [indexEntry]byte(b) == [indexEntry]byte{} {
-		return blankExtent(), true
+		return blank, true
 	}
 	if le.Uint32(b) != magicIndex || le.Uint32(b[4:]) != entrySum(b) {
 		return extent{unchecked: allBlocks, stored: true}, false
@@ -128,31 +131,57 @@ func extentsIn(size int64) int64 { return (size + Extent - 1) / Extent }
 
 func indexSize(size int64) int64 { return (extentsIn(size)*indexEntry + sector - 1) &^ (sector - 1) }
 
-// readIndex loads the index, and returns the extents whose entries are damaged.
+// readIndex loads the index, and returns the extents whose entries are damaged or unreadable. It skips the holes of the file.
 func (s *Store) readIndex() (damaged []int64, err error) {
-	all := make([]extent, extentsIn(s.Size()))
 	buffer := make([]byte, longestIndex)
-	var b []byte
-	for e := range all {
-		if len(b) == 0 {
-			b = buffer[:min(len(buffer), (len(all)-e)*indexEntry)]
-			if _, err := s.index.ReadAt(b, int64(e)*indexEntry); err != nil {
-				return nil, fmt.Errorf("store: reading the index: %w", err)
+	for _, r := range dataRanges(s.index, extentsIn(s.Size())*indexEntry, sector) {
+		for at := r.from; at < r.to; at += longestIndex {
+			b := buffer[:min(longestIndex, r.to-at)]
+			if err := s.readEntries(b, at); err != nil {
+				return nil, err
+			}
+			for e := at / indexEntry; len(b) > 0; e, b = e+1, b[indexEntry:] {
+				if !s.loadEntry(e, b[:indexEntry]) {
+					damaged = append(damaged, e)
+				}
 			}
 		}
-		x, ok := decodeExtent(b[:indexEntry])
-		if !ok {
-			damaged = append(damaged, int64(e))
-		} else if e == 0 {
-			s.stamp = decodeStamp(b)
-		}
-		if x.stored {
-			s.entries++
-		}
-		all[e], b = x, b[indexEntry:]
 	}
-	s.image.extents = all
 	return damaged, checkVersion("index", s.stamp.version)
+}
+
+// readEntries reads a part of the index. Sectors that the disk has lost are returned as invalid entries.
+func (s *Store) readEntries(b []byte, at int64) error {
+	if _, err := s.index.ReadAt(b, at); err == nil {
+		return nil
+	}
+	for part := range slices.Chunk(b, sector) {
+		if _, err := s.index.ReadAt(part, at); isMediaError(err) {
+			copy(part, bytes.Repeat([]byte{0xff}, sector))
+			for page := at &^ (Block - 1); page < at&^(Block-1)+Block && page < indexSize(s.Size()); page += sector {
+				s.touched[page/sector] = true // the kernel has to read a page that is written only in part
+			}
+		} else if err != nil {
+			return fmt.Errorf("store: reading the index: %w", err)
+		}
+		at += sector
+	}
+	return nil
+}
+
+// loadEntry puts an entry into the table, and reports whether it was valid.
+func (s *Store) loadEntry(e int64, b []byte) bool {
+	x, ok := decodeExtent(b)
+	if ok && e == 0 {
+		s.stamp = decodeStamp(b)
+	}
+	if x.stored {
+		s.entries++
+	}
+	if x != blank {
+		*s.image.extents.edit(e) = x
+	}
+	return ok
 }
 
 // stampDurable records in the index how much of the log is durable. Without it, rot in the log's last entry would look like a write torn

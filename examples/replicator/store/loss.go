@@ -68,28 +68,35 @@ func (s *Store) indexIsStale() bool {
 // such blocks, or only those that were never written.
 func (s *Store) audit(all bool) error {
 	buffer := make([]byte, Extent)
-	for e := int64(0); e < extentsIn(s.Size()); e++ {
-		x := &s.image.extents[e]
-		if x.zero == 0 || x.dirt > 0 && !all {
-			continue
-		}
-		from, to := s.image.bounds(e)
-		if f, ok := s.image.file.(sparse); ok {
-			if next := f.nextData(from) / Extent; next > e {
-				e = next - 1
+	for _, r := range dataRanges(s.image.file, s.Size(), Extent) {
+		for e := r.from / Extent; e < extentsIn(r.to); e++ {
+			if x := s.image.extents.get(e); x.zero == 0 || x.dirt > 0 && !all {
 				continue
 			}
-		}
-		if _, err := s.image.file.ReadAt(buffer[:to-from], from); err != nil {
-			return fmt.Errorf("store: checking the image at %d: %w", from, err)
-		}
-		for at := from; at < to; at += Block {
-			if bit := blockBit(at); x.zero&bit != 0 && !isZero(buffer[at-from:][:Block]) {
-				x.zero, x.unchecked = x.zero&^bit, x.unchecked|bit
-				x.changed(s.last.Sequence)
-				s.touch(e)
+			if err := s.auditExtent(e, buffer); err != nil {
+				return err
 			}
 		}
+	}
+	return nil
+}
+
+func (s *Store) auditExtent(e int64, buffer []byte) error {
+	from, to := s.image.bounds(e)
+	suspect, err := readEachBlock(s.image.file, buffer[:to-from], from)
+	if err != nil && !isMediaError(err) {
+		return fmt.Errorf("store: checking the image at %d: %w", from, err)
+	}
+	for at := from; at < to; at += Block {
+		if !isZero(buffer[at-from:][:Block]) {
+			suspect |= blockBit(at)
+		}
+	}
+	if suspect &= s.image.extents.get(e).zero; suspect != 0 {
+		x := s.image.extents.edit(e)
+		x.zero, x.unchecked = x.zero&^suspect, x.unchecked|suspect
+		x.changed(s.last.Sequence)
+		s.touch(e)
 	}
 	return nil
 }
@@ -98,12 +105,14 @@ func (s *Store) audit(all bool) error {
 func (s *Store) trustUnchecked() error {
 	b := make([]byte, Block)
 	for _, e := range s.Unreadable() {
-		x := &s.image.extents[e]
+		x := s.image.extents.edit(e)
 		for at, to := s.image.bounds(e); at < to; at += Block {
 			if x.unchecked&blockBit(at) == 0 {
 				continue
 			}
-			if _, err := s.image.file.ReadAt(b, at); err != nil {
+			if _, err := s.image.file.ReadAt(b, at); isMediaError(err) {
+				continue
+			} else if err != nil {
 				return fmt.Errorf("store: adopting the block at %d: %w", at, err)
 			}
 			x.setBlock(at, blockState{sum: crc32.Checksum(b, castagnoli), zero: isZero(b)})

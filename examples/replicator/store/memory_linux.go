@@ -81,7 +81,7 @@ func (m *memory) Close() error {
 	return errors.Join(err, m.file.Close())
 }
 
-func (m *memory) nextData(offset int64) int64 { return file{m.file}.nextData(offset) }
+func (m *memory) nextData(offset int64) (from, to int64) { return file{m.file}.nextData(offset) }
 
 func (m *memory) resize(size int64) error {
 	if err := (file{m.file}).resize(size); err != nil {

@@ -20,9 +20,8 @@ func checkVersion(file string, version uint64) error {
 
 // migrateIndex converts the entries of extents that no record has touched. Version 1 left adopted data clean, so resyncs skipped it.
 func (s *Store) migrateIndex() {
-	blank := blankExtent()
-	for e := range s.image.extents {
-		x := &s.image.extents[e]
+	for e := range s.image.extents.paged() {
+		x := s.image.extents.edit(e)
 		if x.dirt > 0 || *x == blank {
 			continue
 		}
@@ -31,7 +30,7 @@ func (s *Store) migrateIndex() {
 		} else {
 			x.changed(0)
 		}
-		s.touch(int64(e))
+		s.touch(e)
 	}
 }
 
@@ -44,7 +43,7 @@ func (s *Store) migrateEdges(f *frame) error {
 		if _, err := s.image.file.ReadAt(b, at); err != nil {
 			return fmt.Errorf("store: migrating the block at %d: %w", at, err)
 		}
-		want := s.image.extents[at/Extent].block(at)
+		want := s.image.extents.edit(at / Extent).block(at)
 		verified := want.matches(b)
 		if !verified && want.zero && s.super.lost == 0 {
 			clear(b)

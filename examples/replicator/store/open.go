@@ -15,7 +15,7 @@ func Open(cfg Config) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{
-		cfg: cfg, touched: make(map[int64]bool), image: new(image),
+		cfg: cfg, touched: make(map[int64]bool), image: &image{watch: cfg.Watch},
 		turn: make(chan struct{}, 1), syncer: make(chan struct{}, 1), hurry: make(chan struct{}, 1), lull: time.NewTimer(linger),
 	}
 	if err := s.load(); err != nil {
@@ -28,6 +28,7 @@ func Open(cfg Config) (*Store, error) {
 	}
 	log, ok := s.log.(Memory)
 	s.prompt = ok && log.IsMemory()
+	s.retries, s.allocated = cfg.Watch != nil && !s.prompt, s.Size()
 	s.work.Go(s.syncLog)
 	s.work.Go(s.applyLog)
 	return s, nil

@@ -14,6 +14,9 @@ func (s *Store) recover(damaged []int64) error {
 	}
 	if s.cfg.Restored {
 		lost |= lostToRestore
+	} else if s.cfg.Salvage && !s.cfg.Trust && s.super.incarnation > 0 {
+		// After a power loss nothing says how far the log reached, so a log that has lost its end looks complete.
+		lost |= lostLog
 	}
 	if lost != 0 {
 		if err := s.lose(lost); err != nil {
@@ -34,7 +37,7 @@ func (s *Store) recover(damaged []int64) error {
 		return err
 	}
 	for _, e := range damaged {
-		s.image.extents[e].changed(s.last.Sequence)
+		s.image.extents.edit(e).changed(s.last.Sequence)
 		s.touch(e)
 	}
 	if migrating || created || s.super.lost != 0 {
@@ -83,25 +86,25 @@ func (r *replay) run() error {
 		if errors.Is(err, errNoFrame) {
 			break
 		}
+		if isMediaError(err) {
+			s.place.last, s.place.state = s.last, s.state
+			return s.salvage(fmt.Errorf("%w: %w", ErrCorruptLog, err))
+		}
 		if err != nil {
 			return err
-		}
-		next := at + uint64(e.size())
-		if e.kind == kindSkip {
-			next = at + ring - at%ring
 		}
 		if err := r.apply(&e, data); err != nil {
 			return err
 		}
 		r.incarnation = e.incarnation
 		s.note(&e, data, place{position: at})
-		s.place.position = next
+		s.place.position = s.after(&e)
 	}
 	s.place.last, s.place.state = s.last, s.state
 	return r.checkEnd()
 }
 
-// continues tells whether an entry is what comes next, and not something that an earlier crash has left behind.
+// continues reports whether an entry is what comes next, and not something that an earlier crash has left behind.
 func (r *replay) continues(e *entry) bool {
 	s := r.store
 	fits := e.kind == kindState || s.within(e.offset, e.length)
@@ -134,7 +137,9 @@ func (r *replay) checkEnd() error {
 	}
 	b := make([]byte, sector)
 	for at := end + sector; at < limit; at += sector {
-		if _, err := s.log.ReadAt(b, s.where(at)); err != nil {
+		if _, err := s.log.ReadAt(b, s.where(at)); isMediaError(err) {
+			continue // it is beyond the end, and is only evidence
+		} else if err != nil {
 			return fmt.Errorf("store: the log cannot be searched: %w", err)
 		}
 		e, err := decodeHeader(b)
@@ -145,7 +150,7 @@ func (r *replay) checkEnd() error {
 	return nil
 }
 
-// where gives the place of a position in the log's file.
+// where returns the file offset of a position in the log.
 func (s *Store) where(position uint64) int64 { return ringStart + int64(position%uint64(s.cfg.Log)) }
 
 // readFrame reads the entry at a position. errNoFrame: there is none that is whole.

@@ -57,7 +57,14 @@ type Store struct {
 	entries     uint64           // Owner: Open, then the applier: written extents in the index file
 	unverified  int64            // set by Open
 
-	growMu  sync.Mutex // held by Grow
+	retries         bool // set by Open: writes are repeated until they succeed
+	imageSyncFailed bool // Owner: the applier
+
+	growMu    sync.Mutex
+	allocated int64 // Owner: growMu; the size that the files have room for
+
+	// logMu is held from a write of the log to its sync. The kernel reports a failed writeback once, and it must reach the right writer.
+	logMu   sync.Mutex
 	superMu sync.Mutex
 	super   super // Owner: Open, then superMu: the newest on disk
 
@@ -75,6 +82,7 @@ type Store struct {
 	pending int64 // bytes, of frames that are not in the image
 	recent  recent
 	follow  func(Mark, error)
+	damaged func(CorruptError)
 	progress,
 	room chan struct{} // closed, and forgotten, when something has become durable, and when there is more room; nil: nobody waits
 }
@@ -86,20 +94,20 @@ type appliedPosition struct {
 	state    []byte
 }
 
-// Last gives the position of the newest record.
+// Last returns the position of the newest record.
 func (s *Store) Last() Position {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.last
 }
 
-// Sequence gives the number of the newest record.
+// Sequence returns the number of the newest record.
 func (s *Store) Sequence() uint64 { return s.Last().Sequence }
 
-// Epoch gives the epoch of the newest record.
+// Epoch returns the epoch of the newest record.
 func (s *Store) Epoch() uint64 { return s.Last().Epoch }
 
-// State gives what was saved last; the caller leaves it as it is.
+// State returns what was saved last; the caller leaves it as it is.
 func (s *Store) State() []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -184,14 +192,23 @@ func (s *Store) Follow(tell func(durable Mark, failed error)) {
 	s.follow = tell
 }
 
-// Durable gives the mark up to which everything is durable.
+// FollowDamage has report called for each block that a change leaves corrupt, because it overwrites a corrupt block in part. Report must
+// not wait for the store.
+func (s *Store) FollowDamage(report func(CorruptError)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.damaged = report
+}
+
+// Durable returns the mark up to which everything is durable.
 func (s *Store) Durable() Mark {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return Mark(s.durable)
 }
 
-// Read fills p with the bytes from offset on, as of the newest changes. A block that is damaged is a *CorruptError.
+// Read fills p with the bytes from offset on, as of the newest changes. The error for a damaged or unreadable block wraps a
+// *CorruptError.
 func (s *Store) Read(p []byte, offset int64) error {
 	if !s.within(offset, int64(len(p))) {
 		return fmt.Errorf("store: a read of %d bytes at %d: %w", len(p), offset, ErrRange)
@@ -199,12 +216,12 @@ func (s *Store) Read(p []byte, offset int64) error {
 	return s.image.read(p, offset)
 }
 
-// Dirty gives the extents in which something has changed behind the record with the number, in their order; some perhaps for no reason.
+// Dirty returns the extents in which something has changed behind the record with the number, in their order; some perhaps for no reason.
 func (s *Store) Dirty(since uint64) []int64 {
 	return s.image.find(func(x *extent) bool { return x.dirt > since })
 }
 
-// Sum gives the crc32c (Castagnoli) of an extent as of the newest changes.
+// Sum returns the crc32c (Castagnoli) of an extent as of the newest changes.
 func (s *Store) Sum(extent int64) (uint32, error) {
 	if extent < 0 || extent >= extentsIn(s.Size()) {
 		return 0, fmt.Errorf("store: there is no extent %d: %w", extent, ErrRange)
@@ -217,26 +234,28 @@ func (s *Store) Sum(extent int64) (uint32, error) {
 	return crc32.Checksum(b, castagnoli), nil
 }
 
-// Scrub reads the whole image, and reports each block that is damaged, once. It ends with ctx.
+// Scrub reads every extent of Occupied, and reports each block that is damaged or unreadable, once. It ends with ctx.
 func (s *Store) Scrub(ctx context.Context, report func(CorruptError)) error {
-	b := make([]byte, Block)
-	for at := int64(0); at < s.Size(); at += Block {
+	b := make([]byte, Extent)
+	for _, e := range s.Occupied() {
+		from, to := s.image.bounds(e)
 		if err := ctx.Err(); err != nil {
-			return fmt.Errorf("store: scrub stopped at %d of %d bytes: %w", at, s.Size(), err)
+			return fmt.Errorf("store: scrub stopped at %d of %d bytes: %w", from, s.Size(), err)
 		}
-		err := s.image.read(b, at)
-		var damaged *CorruptError
-		switch {
-		case errors.As(err, &damaged):
-			report(*damaged)
-		case err != nil:
+		bad, _, err := s.ReadUnverified(e, b[:to-from])
+		if err != nil {
 			return err
+		}
+		for at := from; at < to; at += Block {
+			if bad&blockBit(at) != 0 {
+				report(CorruptError{Offset: at})
+			}
 		}
 	}
 	return nil
 }
 
-// Load gives the record with the number, where the log still has it.
+// Load returns the record with the number, where the log still has it.
 func (s *Store) Load(sequence uint64) (r Record, found bool, err error) {
 	var e entry
 	var data []byte
@@ -250,7 +269,9 @@ func (s *Store) Load(sequence uint64) (r Record, found bool, err error) {
 		return r, false, nil
 	}
 	if x.frame == nil {
+		op := s.cfg.Watch.Begin()
 		e, data, err = s.readFrame(x.position)
+		s.cfg.Watch.End(op)
 	}
 	if errors.Is(err, errNoFrame) || err == nil && e.sequence != sequence {
 		return r, false, nil // the ring has come round meanwhile
@@ -281,7 +302,10 @@ func (s *Store) Close() error {
 	notify(s.syncer)
 	s.work.Wait()
 	err := s.failed
-	s.fail(ErrClosed) // whoever still waits for room
+	if err == nil && s.allocated > s.Size() {
+		err = s.resizeFiles(s.Size()) // a stopped node's image is exactly the volume
+	}
+	s.fail(ErrClosed) // wakes the callers that still wait for log space
 	return errors.Join(err, s.image.file.Close(), s.log.Close(), s.index.Close())
 }
 

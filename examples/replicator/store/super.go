@@ -39,7 +39,7 @@ func (s *super) matches(cfg *Config) error {
 	switch {
 	case s.volume != cfg.Volume:
 		return fmt.Errorf("%w: it has a different name", ErrMismatch)
-	case cfg.Size < s.origin || cfg.Size > s.size:
+	case cfg.Size < s.origin || cfg.Size > s.size && !cfg.MayHaveGrown:
 		return fmt.Errorf("%w: its size is %d bytes, not %d", ErrMismatch, s.size, cfg.Size)
 	case s.ring != cfg.Log:
 		return fmt.Errorf("%w: its log size is %d bytes, not %d", ErrMismatch, s.ring, cfg.Log)
@@ -105,11 +105,14 @@ func readSuper(log File) (best super, none bool, err error) {
 	found, empty := false, 0
 	for place := range int64(2) {
 		b := make([]byte, superBytes)
-		if _, err := log.ReadAt(b, place*superBytes); err != nil {
-			return best, false, fmt.Errorf("store: reading the log header: %w", err)
+		_, unread := readEachBlock(log, b, place*superBytes)
+		if unread != nil && !isMediaError(unread) {
+			return best, false, fmt.Errorf("store: reading the log header: %w", unread)
 		}
 		s, none, e := decodeSuper(b)
 		switch {
+		case none && unread != nil:
+			err = fmt.Errorf("%w: reading its header: %w", ErrCorruptLog, unread)
 		case none:
 			empty++
 		case errors.Is(e, ErrVersion):
@@ -128,7 +131,12 @@ func readSuper(log File) (best super, none bool, err error) {
 
 // writeSuper makes a super durable.
 func writeSuper(log File, s *super) error {
-	if _, err := log.WriteAt(s.encode(), int64(s.generation%2)*superBytes); err != nil {
+	b, at := s.encode(), int64(s.generation%2)*superBytes
+	_, err := log.WriteAt(b, at)
+	if isMediaError(err) { // an unreadable page can only be replaced as a whole
+		_, err = log.WriteAt(append(b, make([]byte, superBytes-len(b))...), at)
+	}
+	if err != nil {
 		return fmt.Errorf("store: writing the log header: %w", err)
 	}
 	if err := log.Sync(); err != nil {
@@ -144,6 +152,8 @@ func (s *Store) updateSuper(change func(next *super)) error {
 	next := s.super
 	next.generation++
 	change(&next)
+	s.logMu.Lock()
+	defer s.logMu.Unlock()
 	if err := writeSuper(s.log, &next); err != nil {
 		return err
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// This file: how a change comes into the log.
+// This file appends changes to the log.
 
 // wait gives the channel that is closed with the next piece of news.
 func wait(news *chan struct{}) chan struct{} {
@@ -85,18 +85,17 @@ func (s *Store) change(ctx context.Context, e entry, payload []byte, sums []uint
 		if ctx.Err() != nil && !s.prompt {
 			return 0, fmt.Errorf("store: a partial block has to be read first: %w", context.Cause(ctx))
 		}
-		if err := s.image.sealEdges(f); err != nil {
-			err = fmt.Errorf("%w: %w", ErrFailed, err)
-			s.fail(err)
-			return 0, err
-		}
+		s.image.sealEdges(f)
+		defer s.reportBadEdges(f.entry)
 	}
 	if !s.prompt {
-		if ctx.Err() != nil && !s.image.free(f) {
+		f.keep()
+		if ctx.Err() == nil {
+			s.image.insert(f)
+		} else if !s.image.tryInsert(f) {
+			f.free()
 			return 0, fmt.Errorf("store: write overlaps an image write in progress: %w", context.Cause(ctx))
 		}
-		f.keep()
-		s.image.insert(f)
 	}
 	if skip > 0 {
 		s.enqueue(newFrame(gap, nil, nil), skip)
@@ -106,6 +105,17 @@ func (s *Store) change(ctx context.Context, e entry, payload []byte, sums []uint
 		s.doNow()
 	}
 	return Mark(f.position + uint64(size)), nil
+}
+
+func (s *Store) reportBadEdges(e entry) {
+	s.mu.Lock()
+	report := s.damaged
+	s.mu.Unlock()
+	for i, at := range e.partialBlocks() {
+		if report != nil && e.flags&(flagBadEdge<<i) != 0 {
+			report(CorruptError{Offset: at})
+		}
+	}
 }
 
 // doNow does what the syncer and the applier do, with what is in line. The caller has the turn.
@@ -233,7 +243,7 @@ func (s *Store) syncLog() {
 
 // makeDurable writes frames into the log, of which so much is durable, and passes them on.
 func (s *Store) makeDurable(batch []*frame, durable uint64) {
-	if err := s.writeBatch(batch, durable); err != nil {
+	if err := s.persist(func() error { return s.writeBatch(batch, durable) }); err != nil {
 		s.fail(fmt.Errorf("%w: %w", ErrFailed, err))
 		return
 	}
@@ -256,6 +266,8 @@ const (
 
 // writeBatch writes frames, small neighbors together, and makes them durable.
 func (s *Store) writeBatch(batch []*frame, durable uint64) error {
+	s.logMu.Lock()
+	defer s.logMu.Unlock()
 	run, from := s.run[:0], int64(0)
 	flush := func() error {
 		if len(run) == 0 {
