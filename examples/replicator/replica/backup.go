@@ -46,16 +46,20 @@ func (m *Member) askedBy(from Name, ask Ask) {
 		m.deferred = Stream{Peer: from, Epoch: ask.Epoch}
 		return
 	case ask.Epoch > m.state.Promised:
-		if m.out != nil {
-			m.stepDown() // there is a newer one, whatever becomes of it
+		m.stepDown() // there is a newer primary, whatever becomes of it
+		if ask.Epoch > m.claimed.Epoch {
+			m.claimed = Stream{Peer: from, Epoch: ask.Epoch}
 		}
-		if m.now < m.leased {
+		if m.now < m.leased || m.disk.aside { // its answer could make the new primary give way to it
 			m.deferred = Stream{Peer: from, Epoch: ask.Epoch}
 			return
 		}
 		m.promise(ask.Epoch)
 	}
-	m.held = append(m.held, held{m.tickets, from, m.standing(ask.Epoch)})
+	answer := held{m.tickets, from, m.standing(ask.Epoch)}
+	if n := len(m.held); n == 0 || m.held[n-1] != answer { // the question is repeated for as long as the disk hangs
+		m.held = append(m.held, answer)
+	}
 	m.onDisk(m.synced)
 }
 
@@ -82,6 +86,9 @@ func (m *Member) opened(from Name, open Open) {
 			m.welcome()
 		}
 		return
+	}
+	if m.in != nil && len(m.in.taking) > 0 {
+		return // it is asked again; otherwise each new stream would queue more data behind a hung disk
 	}
 	m.closeIn()
 	m.in = &inflow{id: Stream{from, open.Epoch, open.Stream}, next: 1, early: make(map[uint64]Item)}
@@ -146,7 +153,11 @@ func (m *Member) take(item Item) bool {
 	case RecordItem:
 		return m.takeRecord(item)
 	case BeginItem:
-		m.begin(item)
+		if !m.begin(item) {
+			return false
+		}
+	case ListItem:
+		m.emit(ListData{m.ticket(), m.in.id})
 	case FillItem:
 		if item.Extent >= m.set.Size/m.set.Extent || item.Staged < 0 || item.Staged+int64(m.set.Extent) > m.set.Staging {
 			return false
@@ -209,8 +220,8 @@ func (m *Member) takeRecord(item Item) bool {
 	return true
 }
 
-// begin: the image is being filled from here on, and the log goes on where the primary's is.
-func (m *Member) begin(item Item) {
+// begin starts a resync: the log continues where the primary's ends. It returns false to get a new stream, with a full resync.
+func (m *Member) begin(item Item) bool {
 	m.state.Floor, m.state.Intact = m.floorAt(item)
 	m.state.Whole, m.state.Fill, m.state.Filled = false, item.Plan, true
 	blind := item.Plan.from(m.state.Rebuilt) != item.Plan // a hole here may stem from a record that the primary has discarded
@@ -224,11 +235,15 @@ func (m *Member) begin(item Item) {
 		m.state.Writer = tokenAfter(item.At.Epoch)
 	}
 	m.restartLog(item.At, slices.Clone(item.History))
-	if blind {
+	switch {
+	case !blind:
+		m.reportStale(m.in.id, item.Plan)
+	case m.modern(m.in.id.Peer):
+		return false
+	default:
 		m.dirtied(Dirtied{m.in.id, m.extentsFrom(0)})
-		return
 	}
-	m.reportStale(m.in.id, item.Plan)
+	return true
 }
 
 // restartLog discards the log, which continues after base, and saves the state. It returns the ticket.
@@ -255,16 +270,6 @@ func (m *Member) reportStale(s Stream, plan FillMark) {
 		return
 	}
 	m.emit(ReportData{s, plan})
-}
-
-// dirtied has a report for whoever asked: the stream that comes in, or one that goes out.
-func (m *Member) dirtied(d Dirtied) {
-	switch {
-	case m.out != nil:
-		m.out.step(d)
-	case m.in != nil && m.in.id == d.Stream:
-		m.send(d.Stream.Peer, Dirt{d.Stream.Epoch, d.Stream.Number, d.Extents})
-	}
 }
 
 func (m *Member) checked(c Checked) {

@@ -211,7 +211,7 @@ func (m *Item) fields(c *coder) {
 	case CheckItem:
 		c.u64(&m.Extent)
 		number(c, &m.Sum)
-	case EndItem:
+	case EndItem, ListItem:
 	default:
 		c.failed = true
 	}
@@ -294,6 +294,25 @@ func visit(c *coder, kind byte, m Message) (byte, Message) {
 		c.content(&m.Copy)
 		return 15, made(c, m)
 	}
+	return visitRevision1(c, kind, m)
+}
+
+// visitRevision1 continues visit.
+func visitRevision1(c *coder, kind byte, m Message) (byte, Message) {
+	switch m := m.(type) {
+	case DirtPart:
+		(*Dirt)(&m).fields(c)
+		return 16, made(c, m)
+	case Hold:
+		c.stream(&m.Epoch, &m.Size)
+		return 17, made(c, m)
+	case Held:
+		text := []byte(m.Err)
+		c.stream(&m.Epoch, &m.Size)
+		c.blob(&text)
+		m.Err = string(text)
+		return 18, made(c, m)
+	}
 	if int(kind) >= len(kinds) || kinds[kind] == nil {
 		c.failed = true
 		return 0, nil
@@ -311,7 +330,7 @@ func made[M Message](c *coder, m M) Message {
 
 // kinds are the messages by the numbers of their types.
 var kinds = [...]Message{nil, Ask{}, Stand{}, Refused{}, Open{}, Welcome{}, Item{}, Dirt{}, Ack{}, Differs{}, Broken{}, Ping{}, Pong{},
-	Hello{}, Release{}, Fetched{}}
+	Hello{}, Release{}, Fetched{}, DirtPart{}, Hold{}, Held{}}
 
 // Encode gives the bytes of a message.
 func Encode(m Message) []byte {

@@ -29,7 +29,8 @@ func (m *Member) hello() Hello {
 		Volume: m.set.Volume, Size: m.set.Size, Level: m.set.Level, Shared: m.set.Shared,
 		Identity: m.state.Identity, Lineage: m.state.Lineage, Founder: m.state.Founder, Used: m.last != Position{},
 		Whole: m.whole(), Vouches: m.state.vouches(), Last: m.last,
-		Epoch: m.roster.Epoch, Version: m.roster.Version, Members: m.roster.All()}
+		Epoch: m.roster.Epoch, Version: m.roster.Version, Members: m.roster.All(),
+		Revision: m.revision(), DiskFault: m.disk.fault, DiskDelayed: m.disk.delayed}
 }
 
 // Admitted returns the latest Hello of each peer that holds the same volume with the same settings.
@@ -47,6 +48,19 @@ func (m *Member) Admitted() []Hello {
 func (m *Member) modern(n Name) bool {
 	c := m.contact(n)
 	return c != nil && c.hello != nil && c.hello.Format > 1
+}
+
+// revision returns the Hello.Revision of this member. An owner that sets no DiskTimeout may not know the effects of revision 1.
+func (m *Member) revision() int {
+	if m.legacy() || m.set.DiskTimeout == 0 {
+		return 0
+	}
+	return 1
+}
+
+// revised reports whether both this member and n speak revision 1.
+func (m *Member) revised(n Name) bool {
+	return m.modern(n) && min(m.revision(), m.contact(n).hello.Revision) >= 1
 }
 
 // legacyPeer returns an admitted peer that speaks version 1, or "".

@@ -23,21 +23,32 @@ type Copy struct {
 }
 
 // Apply combines the store's copy with the received one. It reports whether the result has to be written.
+//
+// A block counts as good if the other copy's checksum confirms it, even where its own member could not. A stale copy may thus keep the
+// last good version of a block. A block that stays damaged keeps its bytes, and the checksum that it should have.
 func (g *Merge) Apply(own Copy) (merged Copy, write bool) {
 	merged.Data = bytes.Clone(own.Data)
 	size := len(own.Data) / ExtentBlocks
 	for i := range ExtentBlocks {
 		block, bit := merged.Data[i*size:][:size], uint16(1)<<i
-		switch good := own.Bad&bit == 0; {
-		case good && g.Current:
-		case g.Copy.Bad&bit == 0:
+		switch {
+		case g.Current && own.Bad&bit == 0:
+		case g.Copy.Bad&bit == 0, g.Current && g.Copy.matches(i, own.Want[i]):
 			copy(block, g.Copy.Data[i*size:])
-		case good && g.Copy.Want[i] != 0 && Checksum(block) == g.Copy.Want[i]: // a stale extent may hold the last good copy of a block
+		case own.matches(i, g.Copy.Want[i]):
+		case g.Current:
+			merged.Bad, merged.Want[i] = merged.Bad|bit, own.Want[i]
 		default:
-			merged.Bad |= bit
+			merged.Bad, merged.Want[i] = merged.Bad|bit, g.Copy.Want[i]
 		}
 	}
 	return merged, !g.Current || merged.Bad != own.Bad
+}
+
+// matches reports whether block i has a checksum, which is 0 if it is unknown.
+func (c *Copy) matches(i int, want uint32) bool {
+	size := len(c.Data) / ExtentBlocks
+	return want != 0 && size > 0 && Checksum(c.Data[i*size:][:size]) == want
 }
 
 // flaw is an extent of the own image with damaged blocks.

@@ -8,11 +8,12 @@
 //	backup.go    the part of every member: promises, leases, streams that come in
 //	takeover.go  the part of a primary that is not one yet; intact.go how a copy takes over in mid-resync
 //	primary.go   clients' reads, writes and flushes; when they are answered
-//	peer.go      a primary's stream to one member; jobs.go its copies of extents and their checks
+//	peer.go      a primary's stream to one member; jobs.go its copies of extents and their checks; worklist.go which extents
 //	damage.go    damaged blocks; repair.go how a primary fetches them; verify.go comparing all copies
 //	identity.go  which volume a copy belongs to, and whether it can be trusted; lineage.go whether it has diverged
 //	contacts.go  the exchange of Hellos; admission.go which peers are compatible
-//	handover.go  planned changes of primary; membership.go changes of members and size
+//	handover.go  planned changes of primary; membership.go changes of members; grow.go of the size
+//	health.go    what a member does when its disk hangs, fails or is slow
 //	writer.go    fencing of superseded client connections
 //	status.go    what a member reports; waiting.go what it waits for
 //	insync.go    leases, and who is dropped from and taken into the in-sync set
@@ -40,8 +41,8 @@
 //   - At levels B and C, a resync never takes an acknowledged write from a copy, nor its ability to take over.
 //   - Only copies of one volume, on one branch of its history and with the same settings, talk to each other.
 //
-// A store that fails, or whose disk is full, ends its member: nobody knows what it has. What a damaged disk still has may be filled
-// again; State.Start says how a member begins after a loss.
+// A store that cannot write reports no tickets until it can again, and its member steps aside meanwhile. A disk that has lost data is
+// resynced; State.Start says how a member begins after a loss.
 //
 // Owner: whoever made the Member calls it from one place at a time, and carries out its effects in their order.
 //

@@ -165,6 +165,19 @@ type Merge struct {
 // ReportData is ReportDirt, except that where the mark names record 0 the stale extents are all those that may not be zero.
 type ReportData ReportDirt
 
+// ListData asks for the extents that are not holes, or are damaged, after all that came before. Dirtied answers, and may follow the
+// ticket. Like Reserve, it is emitted only if Settings.DiskTimeout is set.
+type ListData struct {
+	Ticket uint64
+	Stream Stream
+}
+
+// Reserve allocates the space for a Grow to Size, and releases what was reserved beyond that. Other effects need not wait for it.
+// Reserved answers.
+type Reserve struct{ Size uint64 }
+
+func (ListData) effect()   {}
+func (Reserve) effect()    {}
 func (Admit) effect()      {}
 func (Forget) effect()     {}
 func (Grow) effect()       {}

@@ -153,6 +153,6 @@ func (m *Member) startOver() {
 		m.admit(c.name, false)
 	}
 	m.state.distrust(m.state.Lost)
-	m.state.Promised, m.state.Lineage, m.held, m.roster = 0, nil, nil, Roster{}
+	m.state.Promised, m.state.Lineage, m.held, m.roster, m.claimed = 0, nil, nil, Roster{}, Stream{}
 	m.emit(Forget{})
 }

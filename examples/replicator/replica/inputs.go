@@ -1,5 +1,7 @@
 package replica
 
+import "time"
+
 // Input is what happens to a Member: one of the types below.
 type Input interface{ input() }
 
@@ -98,7 +100,9 @@ type Flush struct{ Op uint64 }
 type Withdraw struct{ Ops []uint64 }
 
 // Verify compares the checksums of all extents with those of each member that is in step.
-type Verify struct{}
+type Verify struct {
+	Stop bool // end the verification in progress instead
+}
 
 // Handover makes another member the primary: To, or for "" the most suitable one. See Member.Refusal.
 type Handover struct{ To Name }
@@ -107,6 +111,19 @@ type Handover struct{ To Name }
 type Reconfigure struct {
 	Add, Remove Name
 	Size        uint64
+	Replaces    Name // with Add: the member that is to be removed once the new one is in sync; see Roster.Replacing
+}
+
+// DiskReport describes the disk. One is due with every Tick if Settings.DiskTimeout is set.
+type DiskReport struct {
+	Delay time.Duration // age of the oldest operation in flight
+	Err   string        // the latest failure since the previous report
+}
+
+// Reserved answers Reserve. Err is empty if the space is allocated.
+type Reserved struct {
+	Size uint64
+	Err  string
 }
 
 // Inspected answers Inspect.
@@ -121,6 +138,8 @@ type Merged struct {
 	Bad            uint16
 }
 
+func (DiskReport) input()  {}
+func (Reserved) input()    {}
 func (Handover) input()    {}
 func (Reconfigure) input() {}
 func (Inspected) input()   {}

@@ -77,7 +77,7 @@ func (p *primary) spares(x *peer) bool {
 
 // caughtUp reports whether the member is close enough to be counted on.
 func (x *peer) caughtUp() bool {
-	return x.current() && x.durable+caughtUp >= x.p.m.last.Sequence && x.durable > 0
+	return x.current() && !x.stalled() && x.durable+caughtUp >= x.p.m.last.Sequence && x.durable > 0
 }
 
 // propose asks for the roster that is due, again and again until it has changed. It does so before the epoch is open too: the quorum

@@ -29,8 +29,7 @@ type job struct {
 type filler struct {
 	plan         FillMark
 	filling      bool // from BeginItem to the acknowledgement of EndItem
-	planned      [2]bool
-	jobs         []job  // what is left, by extent
+	work         worklist
 	total        int    // of a filling
 	reading      bool   // the job's extent is being read: no write touches it
 	job          job    // in hand
@@ -44,7 +43,7 @@ type filler struct {
 	waitingSince time.Duration
 }
 
-// waits: that nothing moves is not the member's doing.
+// waits reports whether the stream is idle because of this primary, and not because of the member.
 func (x *peer) waits() bool {
 	return x.stage == planning || x.filling && x.taken == x.items && x.ended == 0 && x.cursor > x.p.m.last.Sequence
 }
@@ -56,38 +55,9 @@ func (x *peer) begin() {
 	x.cursor = m.last.Sequence + 1
 	x.moved = m.now
 	x.put(Item{Kind: BeginItem, At: m.last, Floor: x.p.floor(), Plan: x.plan, History: slices.Clone(m.state.History)}, nil)
+	x.work = worklist{awaited: [2]bool{true, true}}
 	m.reportStale(x.id(), x.plan)
 	x.p.sequence(Write{}) // tells the member the current writer token
-}
-
-// dirt has the extents that have changed here, or there; the union of both is to be copied.
-func (x *peer) dirt(extents []uint64, here bool) {
-	side := 0
-	if here {
-		side = 1
-	}
-	if !x.filling || x.planned[side] || x.ended > 0 {
-		return
-	}
-	x.planned[side] = true
-	last := x.p.m.set.Size / x.p.m.set.Extent
-	if m := x.p.m; here && x.plan.Since == 0 && m.state.Rebuilt > 0 && !m.modern(x.name) {
-		// A version 1 member has no State.Rebuilt, so it must see every extent change, holes too.
-		extents = append(m.extentsFrom(x.plan.Below), extents...)
-	}
-	for _, e := range extents {
-		if e < last {
-			x.jobs = append(x.jobs, job{extent: e})
-		}
-	}
-	if !x.planned[0] || !x.planned[1] {
-		return
-	}
-	slices.SortFunc(x.jobs, func(a, b job) int { return int(a.extent) - int(b.extent) })
-	x.jobs = slices.Compact(x.jobs)
-	x.total = len(x.jobs)
-	x.moved = x.p.m.now
-	x.pump()
 }
 
 // repair copies an extent that was found to differ.
@@ -102,10 +72,10 @@ func (x *peer) repair(extent uint64) {
 // nextJob begins with the next extent, or ends the filling; false: nothing to do now.
 func (x *peer) nextJob() bool {
 	m := x.p.m
-	if x.reading || x.content != nil || x.filling && (!x.planned[0] || !x.planned[1]) || m.now < x.nextFill {
+	if x.reading || x.content != nil || x.filling && x.work.pending() || m.now < x.nextFill {
 		return false
 	}
-	if len(x.jobs) == 0 && x.filling && x.ended == 0 {
+	if x.work.left() == 0 && x.filling && x.ended == 0 {
 		x.put(Item{Kind: EndItem}, nil)
 		x.ended = x.items
 		return true
@@ -113,8 +83,8 @@ func (x *peer) nextJob() bool {
 	switch {
 	case len(x.repairs) > 0:
 		x.job = x.repairs[0]
-	case len(x.jobs) > 0:
-		x.job = x.jobs[0]
+	case x.work.left() > 0:
+		x.job = job{extent: x.work.first(), check: !x.filling}
 	default:
 		return false
 	}
@@ -156,12 +126,12 @@ func (x *peer) extentRead(extent uint64, c Copy) {
 func (x *peer) finishJob() {
 	if x.job.repair {
 		x.repairs = x.repairs[1:]
-	} else if x.jobs = x.jobs[1:]; len(x.jobs) == 0 {
-		x.jobs = nil // frees a list as long as the volume
+	} else {
+		x.work.pop()
 	}
 }
 
-// copyDue: the stream has come to where the copy belongs.
+// copyDue reports whether the stream has reached the record after which the copy belongs.
 func (x *peer) copyDue() bool { return x.content != nil && x.cursor > x.upTo }
 
 func (x *peer) sendCopy() bool {

@@ -45,7 +45,7 @@ func (l Lineage) committed() Position {
 	return Position{}
 }
 
-// learn adds to the member's lineage, and reports whether anything was new.
+// learn adds to the member's lineage, and reports whether anything was new. It queues no saves behind a failed disk.
 func (m *Member) learn(more Lineage) bool {
 	all := slices.Concat(m.state.Lineage, more)
 	slices.SortFunc(all, func(a, b Tenure) int {
@@ -53,7 +53,7 @@ func (m *Member) learn(more Lineage) bool {
 	})
 	all = slices.CompactFunc(all, func(a, b Tenure) bool { return a.Epoch == b.Epoch })
 	all = all[max(0, len(all)-maxTenures):]
-	if m.legacy() || m.set.Level == LevelA || slices.Equal(all, m.state.Lineage) {
+	if m.legacy() || m.set.Level == LevelA || m.disk.fault != "" || slices.Equal(all, m.state.Lineage) {
 		return false
 	}
 	m.state.Lineage = all

@@ -40,6 +40,9 @@ type Settings struct {
 	Seed uint64
 	// Shared describes further settings on which all members must agree.
 	Shared string
+	// DiskTimeout is how long a disk operation may take before the member steps aside (see DiskReport). With 0 it never does,
+	// and it also grows without reserving space and verifies holes, as v0.2.0 did.
+	DiskTimeout time.Duration
 }
 
 // Why an operation ends without success; compare with errors.Is.
@@ -112,6 +115,10 @@ type Member struct {
 	in       *inflow
 	out      *primary // nil: not primary, nor about to be
 	asked    time.Duration
+	claimed  Stream // sender and epoch of the newest Ask, which may be ahead of the roster
+
+	disk        diskHealth
+	reservation reservation
 
 	damage  []*flaw       // extents that cannot be read
 	mending time.Duration // they are not asked for again before
@@ -182,6 +189,10 @@ func (m *Member) Step(now time.Duration, in Input) []Effect {
 		m.inspected(in)
 	case Merged:
 		m.merged(in)
+	case DiskReport:
+		m.diskReported(in)
+	case Reserved:
+		m.reserved(in)
 	default:
 		m.toPrimary(in)
 	}
@@ -274,6 +285,13 @@ func (m *Member) tick() {
 	m.stand()
 	m.askAgain()
 	m.mend()
+	if m.in != nil && len(m.in.taking) > 0 { // tells the primary that the disk is busy, and nothing was lost
+		m.in.unasked = true
+		m.acknowledge()
+	}
+	if m.reservation.done && m.now > m.reservation.until {
+		m.release()
+	}
 	if m.out != nil {
 		m.out.tick()
 	}
@@ -315,7 +333,9 @@ func (m *Member) deliver(from Name, message Message) {
 		}
 	case Release:
 		m.released(msg)
-	case Stand, Welcome, Dirt, Ack, Differs, Broken, Pong, Fetched:
+	case Hold:
+		m.reserveFor(from, msg)
+	case Stand, Welcome, Dirt, DirtPart, Ack, Differs, Broken, Pong, Fetched, Held:
 		if m.out != nil {
 			m.out.told(from, message)
 		}

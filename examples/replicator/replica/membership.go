@@ -34,9 +34,11 @@ func (m *Member) Refusal(in Input) error {
 	case Handover:
 		_, err = p.heir(in.To)
 	case Reconfigure:
-		_, err = p.plan(in)
+		if _, err = p.plan(in); err == nil {
+			err = p.growthRefusal(in)
+		}
 	case Verify:
-		if p.verifying() {
+		if p.verifying() && !in.Stop {
 			err = ErrBusy
 		}
 	}
@@ -46,7 +48,7 @@ func (m *Member) Refusal(in Input) error {
 // unchanged returns the Change that keeps everything as it is.
 func (p *primary) unchanged() Change {
 	r := &p.m.roster
-	c := Change{Members: r.Members, Joining: r.Joining, InSync: r.InSync, Size: p.m.set.Size}
+	c := Change{Members: r.Members, Joining: r.Joining, InSync: r.InSync, Size: p.m.set.Size, Replacing: r.Replacing}
 	for _, x := range p.peers {
 		if x.dropped {
 			c.InSync = without(c.InSync, x.name)
@@ -76,6 +78,9 @@ func (p *primary) plan(q Reconfigure) (Change, error) {
 			return c, fmt.Errorf("a volume has at most %d members", MaxMembers)
 		}
 		c.Joining = with(c.Joining, q.Add)
+		if q.Replaces != "" {
+			c.Replacing = append(slices.Clone(c.Replacing), Replacement{q.Replaces, q.Add})
+		}
 	}
 	c.Members, c.Joining, c.InSync = without(c.Members, q.Remove), without(c.Joining, q.Remove), without(c.InSync, q.Remove)
 	if memory, _ := p.quorumOf(c.InSync, majority(c.Members), nil); memory == 0 {
@@ -85,10 +90,15 @@ func (p *primary) plan(q Reconfigure) (Change, error) {
 }
 
 func (p *primary) reconfigure(q Reconfigure) {
-	if c, err := p.plan(q); err == nil {
+	switch c, err := p.plan(q); {
+	case err != nil || p.growthRefusal(q) != nil:
+		return
+	case q.Size > p.m.set.Size && p.m.revision() > 0:
+		p.beginGrowth(q)
+	default:
 		p.beginTransition(c)
-		p.settle()
 	}
+	p.settle()
 }
 
 func (p *primary) beginTransition(c Change) {
@@ -145,21 +155,5 @@ func (p *primary) followRoster() {
 	p.peers = peers
 	for _, x := range peers {
 		x.goOn()
-	}
-}
-
-// grow enlarges the image, unless it is that large already.
-func (m *Member) grow(size uint64) {
-	if size > m.set.Size {
-		m.set.Size, m.grownAt = size, m.ticket()
-		m.emit(Grow{m.grownAt, size})
-	}
-}
-
-// sendSize has the member grow before any item that needs the new size: it may learn the roster later than the primary.
-func (x *peer) sendSize() {
-	if size := x.p.m.set.Size; x.size < size {
-		x.size = size
-		x.put(Item{Kind: GrowItem, Extent: size / x.p.m.set.Extent}, nil)
 	}
 }

@@ -52,6 +52,10 @@ const (
 	PartialItem // a FillItem with damaged blocks, in Copy
 	FetchItem   // asks for the receiver's copy of an extent
 	GrowItem    // the volume has Extent extents from here on
+
+	// Revision 1.
+
+	ListItem // asks for a Dirt with the extents that may hold data
 )
 
 // Item is one step of a stream. Those with data arrive as the notification of their put. They are taken in the order of their numbers.
@@ -135,18 +139,33 @@ type Fetched struct {
 	Copy                 Copy
 }
 
-func (Hello) message()   {}
-func (Release) message() {}
-func (Fetched) message() {}
-func (Ask) message()     {}
-func (Stand) message()   {}
-func (Refused) message() {}
-func (Open) message()    {}
-func (Welcome) message() {}
-func (Item) message()    {}
-func (Dirt) message()    {}
-func (Ack) message()     {}
-func (Differs) message() {}
-func (Broken) message()  {}
-func (Ping) message()    {}
-func (Pong) message()    {}
+// DirtPart precedes a Dirt whose list is too long for one message.
+type DirtPart Dirt
+
+// Hold asks a member to allocate the space for a larger volume, and to keep it for a while. Size 0 releases it.
+type Hold struct{ Epoch, Size uint64 }
+
+// Held answers Hold. Err is empty if the space is allocated.
+type Held struct {
+	Epoch, Size uint64
+	Err         string
+}
+
+func (DirtPart) message() {}
+func (Hold) message()     {}
+func (Held) message()     {}
+func (Hello) message()    {}
+func (Release) message()  {}
+func (Fetched) message()  {}
+func (Ask) message()      {}
+func (Stand) message()    {}
+func (Refused) message()  {}
+func (Open) message()     {}
+func (Welcome) message()  {}
+func (Item) message()     {}
+func (Dirt) message()     {}
+func (Ack) message()      {}
+func (Differs) message()  {}
+func (Broken) message()   {}
+func (Ping) message()     {}
+func (Pong) message()     {}

@@ -38,6 +38,9 @@ type peer struct {
 	appended, durable uint64
 	whole             bool
 	moved             time.Duration // when it last made progress, or had nothing to do
+	acked             time.Duration // when it last acknowledged, with or without progress
+	target            uint64        // what was committed at targetAt; it moves on when the member has that
+	targetAt          time.Duration
 
 	dropped        bool   // it counts for nothing, until a roster after droppedVersion has it
 	droppedVersion uint64 // in force when it was dropped
@@ -51,7 +54,9 @@ type peer struct {
 	fetching
 }
 
-func newPeer(p *primary, n Name) *peer { return &peer{p: p, name: n, moved: p.m.now} }
+func newPeer(p *primary, n Name) *peer {
+	return &peer{p: p, name: n, moved: p.m.now, targetAt: p.m.now}
+}
 
 func (x *peer) id() Stream { return Stream{x.name, x.p.epoch, x.number} }
 
@@ -154,6 +159,7 @@ func (x *peer) ack(a Ack) {
 	if x.stage < planning || a.Items > x.items {
 		return
 	}
+	x.acked = m.now
 	if a.Items > x.taken || a.Appended > x.appended || a.Durable > x.durable || x.idle() {
 		x.moved = m.now
 	}
@@ -197,16 +203,25 @@ func (x *peer) tick() {
 	}
 	x.goOn()
 	x.endAudit()
+	if x.durable >= x.target {
+		x.target, x.targetAt = x.p.commit, m.now
+	}
 	if x.idle() || x.waits() {
 		x.moved = m.now
 	}
 	if x.stalled() && x.stage >= planning {
 		x.p.drop(x)
-		x.open()
+		// A new stream does not help a member that waits for its disk, and would restart its resync.
+		if busy := m.now-x.acked < m.set.Stall && x.taken < x.items; !busy || m.now-x.moved > m.set.DiskTimeout {
+			x.open()
+		}
 	}
 }
 
-// stalled: nothing has moved for too long.
+// lags reports whether the member lacks a write that was acknowledged a while ago, even if it makes progress.
+func (x *peer) lags() bool { return x.p.m.now-x.targetAt > 2*x.p.m.set.Stall }
+
+// stalled reports whether the stream has made no progress for too long.
 func (x *peer) stalled() bool { return x.p.m.now-x.moved > x.p.m.set.Stall }
 
 // pump sends what there is room for: a copy that is due, else the next record, else nothing.

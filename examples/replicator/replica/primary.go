@@ -20,7 +20,11 @@ func (p *primary) step(in Input) {
 	case Withdraw:
 		p.withdraw(in.Ops)
 	case Verify:
-		p.verify()
+		if in.Stop {
+			p.stopVerifying()
+		} else {
+			p.verify()
+		}
 	case Handover:
 		p.beginHandover(in.To)
 	case Reconfigure:
@@ -31,7 +35,7 @@ func (p *primary) step(in Input) {
 		}
 	case Dirtied:
 		if peer := p.stream(in.Stream); peer != nil {
-			peer.dirt(in.Extents, true)
+			peer.listed(ours, in.Extents, false)
 		}
 	case Loaded:
 		if peer := p.stream(in.Stream); peer != nil {
@@ -79,8 +83,14 @@ func (p *primary) told(from Name, message Message) {
 		}
 	case Dirt:
 		if now(msg.Epoch, msg.Stream) {
-			peer.dirt(msg.Extents, false)
+			peer.listed(theirs, msg.Extents, false)
 		}
+	case DirtPart:
+		if now(msg.Epoch, msg.Stream) {
+			peer.listed(theirs, msg.Extents, true)
+		}
+	case Held:
+		p.held(from, msg)
 	case Ack:
 		if now(msg.Epoch, msg.Stream) {
 			peer.ack(msg)
@@ -115,6 +125,9 @@ func (p *primary) upDown(n Name) {
 		if peer.name == n {
 			peer.abandon()
 			peer.stand, peer.retry = Stand{}, 0
+			if p.growth != nil {
+				delete(p.growth.reserved, n) // a restart releases the space
+			}
 			peer.goOn()
 		}
 	}
@@ -130,6 +143,7 @@ func (p *primary) tick() {
 		peer.tick()
 	}
 	p.consider()
+	p.grow()
 	p.settle()
 	p.handOver()
 	p.repair()
@@ -191,6 +205,7 @@ func (p *primary) sequence(w Write) {
 		Zero: w.Zero, Offset: w.Offset, Length: w.Length}
 	rec := Record{h, w.Data, w.Sums}
 	m.append(Append{Record: rec})
+	p.beginSample(h.Sequence)
 	p.recent = append(p.recent, rec)
 	p.bytes += len(w.Data)
 	p.unacked += len(w.Data)
@@ -223,6 +238,7 @@ func (p *primary) advance() {
 	if p.phase < opening {
 		return
 	}
+	p.compareDisks()
 	commit, hard := p.reached(nil)
 	for _, rec := range p.after(p.commit) {
 		if rec.Header.Sequence > commit {

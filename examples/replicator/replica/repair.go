@@ -19,6 +19,7 @@ type round struct {
 type fetching struct {
 	askAt   time.Duration // when the request is due, or due again
 	replied bool
+	stale   bool // it was being resynced when it was first asked
 }
 
 // parked is a read that waits for the repair of an extent.
@@ -81,12 +82,13 @@ func (p *primary) nextFlaw() *flaw {
 	return nil
 }
 
-func (x *peer) owesCopy() bool { return x.current() && !x.replied && x.p.m.modern(x.name) }
+func (x *peer) owesCopy() bool { return x.stage == running && !x.replied && x.p.m.modern(x.name) }
 
 // askForCopy sends the request of the round in progress when the stream has come that far.
 func (x *peer) askForCopy() {
 	m, r := x.p.m, x.p.round
 	if r != nil && x.cursor > r.upTo && x.owesCopy() && m.now >= x.askAt {
+		x.stale = x.stale || !x.current()
 		x.askAt = m.now + 2*m.set.Stall
 		x.put(Item{Kind: FetchItem, Extent: r.extent, Round: r.number}, nil)
 	}
@@ -95,6 +97,9 @@ func (x *peer) askForCopy() {
 func (x *peer) fetched(f Fetched) {
 	if r := x.p.round; r != nil && f.Round == r.number && uint64(len(f.Copy.Data)) == x.p.m.set.Extent {
 		x.replied = true
+		if x.stale { // only this member's checksums can tell which of its blocks are up to date
+			f.Copy = Copy{Data: f.Copy.Data, Bad: allBlocks}
+		}
 		x.p.merge(f.Copy)
 	}
 }
@@ -160,7 +165,7 @@ func (p *primary) askedEveryone() bool {
 	for _, x := range p.peers {
 		if x.current() {
 			heard++
-		} else if x.stage < planning && slices.Contains(p.m.up, x.name) && !x.stalled() {
+		} else if x.stage < running && slices.Contains(p.m.up, x.name) && !x.stalled() {
 			return false
 		}
 	}

@@ -22,7 +22,13 @@ type Roster struct {
 	Size     uint64   `json:",omitempty"` // of the volume, once it has been revised
 	Revised  bool     `json:",omitempty"` // there was a Change, which version 1 members cannot follow
 	Identity Identity `json:",omitzero"`  // set once
+
+	// Replacing lets an interrupted replacement be told from a mistyped one. It is only advice: v0.2.0 members do not keep it.
+	Replacing []Replacement `json:",omitempty"`
 }
+
+// Replacement says that New was added in order to remove Old.
+type Replacement struct{ Old, New Name }
 
 // Quorum is how many members must have what is acknowledged: a majority.
 func (r *Roster) Quorum() int { return majority(r.Members) }
@@ -56,6 +62,7 @@ type Command struct {
 type Change struct {
 	Members, Joining, InSync []Name
 	Size                     uint64
+	Replacing                []Replacement `json:",omitempty"`
 }
 
 // Why a command is refused; compare with errors.Is. A Roster of its own shows what is in force.
@@ -97,6 +104,12 @@ func (r *Roster) Apply(c Command) (Roster, error) {
 	if g := c.Change; g != nil {
 		set = sorted(g.InSync)
 		next.Members, next.Joining, next.Size, next.Revised = sorted(g.Members), sorted(g.Joining), max(r.Size, g.Size), true
+		next.Replacing = nil
+		for _, x := range g.Replacing {
+			if all := next.All(); slices.Contains(all, x.Old) && slices.Contains(all, x.New) {
+				next.Replacing = append(next.Replacing, x)
+			}
+		}
 	}
 	for _, n := range set {
 		if !slices.Contains(next.Members, n) {

@@ -24,6 +24,10 @@ type Status struct {
 	Verifications uint64 // begun by this primary
 	Verifying     bool
 	Repaired      int // extents of the primary, since the latest verification began
+
+	DiskFault    string // why this member's disk counts as failed; empty if it works
+	SteppedAside bool   // it has given up its roles because of that
+	Degraded     []Name // members whose copies are missing or lag, as far as this one knows
 }
 
 // PeerStatus is how a primary sees a member.
@@ -45,7 +49,10 @@ type PeerStatus struct {
 func (m *Member) Status() Status {
 	s := Status{Epoch: m.roster.Epoch, Primary: m.roster.Primary, Whole: m.whole(), Last: m.last, Damaged: len(m.damage),
 		Writer: m.state.Writer, VolumeID: m.state.Identity.String(), Generation: len(m.state.Identity.Forks), Waiting: m.waiting(),
-		Intact: m.state.Intact}
+		Intact: m.state.Intact, DiskFault: m.disk.fault, SteppedAside: m.disk.aside, Degraded: m.degraded()}
+	if m.claimed.Epoch > s.Epoch { // with a hung disk the consensus learns nothing, and clients still have to find the primary
+		s.Epoch, s.Primary = m.claimed.Epoch, m.claimed.Peer
+	}
 	if m.out == nil {
 		return s
 	}
@@ -58,7 +65,7 @@ func (m *Member) Status() Status {
 			bytes += len(rec.Data)
 		}
 		s.Peers = append(s.Peers, PeerStatus{Name: x.name, InSync: x.inSync(), Running: x.stage == running, Filling: x.filling,
-			Left: len(x.jobs), Total: x.total, BytesBehind: bytes, LeaseGranted: x.grant,
+			Left: x.work.left(), Total: x.total, BytesBehind: bytes, LeaseGranted: x.grant,
 			Verified: x.audit.complete && !x.audit.running, Repaired: x.audit.repaired, Refusal: m.refusalOf(x.name),
 			Behind: m.last.Sequence - min(x.durable, m.last.Sequence)})
 	}

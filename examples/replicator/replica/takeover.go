@@ -43,7 +43,9 @@ type primary struct {
 
 	handover      handover
 	transition    *transition // nil: none
-	round         *round      // nil: none
+	growth        *growth     // nil: none
+	sample        latencySample
+	round         *round // nil: none
 	rounds        uint64
 	repaired      int // own extents, since the latest verification began
 	verifications uint64
@@ -58,7 +60,7 @@ type answerable struct {
 // stand makes the member the primary that the roster wants, as soon as its promise to an older one allows.
 func (m *Member) stand() {
 	r := &m.roster
-	if r.Primary != m.set.Self || m.out != nil || m.now < m.leased || !m.legacy() && !m.state.Identity.settled() {
+	if r.Primary != m.set.Self || m.out != nil || m.now < m.leased || m.disk.aside || !m.legacy() && !m.state.Identity.settled() {
 		return
 	}
 	if r.Epoch <= m.state.Promised { // it was, and has forgotten what it did: that epoch is over

@@ -28,8 +28,9 @@ const (
 	WaitResync    = "resync"
 	WaitPeer      = "peer"
 	WaitDamage    = "damage"
-	WaitCouncil   = "council" // reported by the owner of the consensus, as is the next
+	WaitCouncil   = "council" // reported by the owner of the consensus
 	WaitDisk      = "disk"
+	WaitDegraded  = "degraded"
 )
 
 const (
@@ -96,8 +97,51 @@ func (m *Member) waiting() []Wait {
 		w.Code = WaitRemoved
 		return append(list, w)
 	}
-	list = append(list, m.waitingForData()...)
-	return append(list, m.waitingForPeers()...)
+	return slices.Concat(list, m.waitingForDisks(), m.waitingForData(), m.waitingForPeers(), m.waitingForCopies())
+}
+
+// degraded lists the members that are unreachable, out of sync, lagging or on a failed disk.
+func (m *Member) degraded() (list []Name) {
+	for _, n := range m.roster.Members {
+		ok := m.state.Whole && m.disk.fault == ""
+		if n != m.set.Self {
+			ok = slices.Contains(m.up, n) && m.contact(n).healthy() &&
+				(m.out == nil || slices.ContainsFunc(m.out.peers, func(x *peer) bool { return x.name == n && x.counts() && !x.lags() }))
+		}
+		if !ok || !m.roster.Has(n) {
+			list = append(list, n)
+		}
+	}
+	return list
+}
+
+// healthy reports whether the peer says that its copy is whole and its disk works. A member of version 1 keeps no contacts.
+func (c *contact) healthy() bool { return c == nil || c.hello.Whole && c.hello.DiskFault == "" }
+
+func (m *Member) waitingForDisks() (list []Wait) {
+	const remedy = "repair the disk or free space on it, and the member rejoins by itself; or replace the disk"
+	switch {
+	case m.disk.aside:
+		list = append(list, Wait{WaitDisk, "this member has given up its roles, because its disk has failed: " + m.disk.fault, remedy})
+	case m.disk.fault != "":
+		list = append(list, Wait{WaitDisk, "this member's disk has failed, and too few others are healthy to take over: " + m.disk.fault, remedy})
+	}
+	for _, h := range m.Admitted() {
+		if h.DiskFault != "" {
+			list = append(list, Wait{WaitDisk, fmt.Sprintf("the disk of %s has failed: %s", h.Name, h.DiskFault), remedy})
+		}
+	}
+	return list
+}
+
+// waitingForCopies names the degraded members that are running; waitingForPeers has the others.
+func (m *Member) waitingForCopies() []Wait {
+	lagging := slices.DeleteFunc(m.degraded(), func(n Name) bool { return n != m.set.Self && m.contact(n) == nil })
+	if len(lagging) == 0 || m.roster.Epoch == 0 {
+		return nil
+	}
+	return []Wait{{WaitDegraded, "fewer copies than intended; not up to date: " + joinNames(lagging),
+		"none while they catch up; if this lasts, see `replicator status` at those nodes"}}
 }
 
 // removed reports whether the newest known roster leaves this member out.

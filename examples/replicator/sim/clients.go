@@ -178,7 +178,7 @@ func (o *operation) answered(err error, buffer []byte) {
 			w.tally.Reads++
 		}
 	case errors.Is(err, replica.ErrNotPrimary), errors.Is(err, replica.ErrCanceled),
-		errors.Is(err, replica.ErrDamaged) && w.tally.Rotted > 0, errors.Is(err, replica.ErrRange) && w.tally.Grown > 0:
+		errors.Is(err, replica.ErrDamaged) && w.tally.Rotted+w.tally.ReadErrors > 0, errors.Is(err, replica.ErrRange) && w.tally.Grown > 0:
 		if errors.Is(err, replica.ErrCanceled) {
 			w.tally.Withdrawn++
 		}

@@ -50,6 +50,8 @@ func (w *world) inform(n *node, r replica.Roster) {
 	w.after(max(0, n.deaf-w.now)+w.upTo(100*time.Millisecond), func() {
 		switch {
 		case n.member == nil || n.flags.wrong != nil:
+		case n.suffers(hung): // Raft cannot store the entry
+			n.soon(beat, func(n *node) { w.inform(n, r) })
 		case n.deaf > w.now || len(n.store.state.Identity.Forks) < len(r.Identity.Forks):
 			w.inform(n, r)
 		case !n.heard.Newer(&r):
@@ -64,7 +66,7 @@ func (w *world) nominate() {
 	w.after(100*time.Millisecond, func() {
 		i := w.index(w.roster.Primary)
 		if i < 0 || w.nodes[i].member == nil || w.nodes[i].flags.wrong != nil ||
-			max(w.nodes[i].thaw, w.nodes[i].deaf) > w.now+100*time.Millisecond {
+			max(w.nodes[i].thaw, w.nodes[i].deaf) > w.now+100*time.Millisecond || w.nodes[i].member.Status().SteppedAside {
 			w.elect()
 		}
 		w.nominate()
@@ -73,7 +75,7 @@ func (w *world) nominate() {
 
 func (w *world) elect() {
 	n := w.listed()[w.rnd.IntN(len(w.roster.Members))]
-	if n.member != nil {
+	if n.member != nil && !n.member.Status().SteppedAside {
 		w.propose(n, replica.Command{Epoch: w.roster.Epoch, Primary: n.name})
 	}
 }

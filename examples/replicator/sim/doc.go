@@ -12,6 +12,7 @@
 //	faults.go     crashes, stalls, cuts, elections, members that hear nothing; ending.go then all heals, and
 //	              everything is compared
 //	disks.go      wipes, salvage, backups, lost files, nodes gone for good, wrong flags, bit rot; extents.go damage and holes
+//	diskfaults.go disks that hang, are slow, full or return errors, and what the volume must do meanwhile
 //	admin.go      handovers, changes of membership, growth
 //	progress.go   service by a bare majority; forced recovery; scenarios.go long sequences of faults
 //	promises.go   what is looked at as it happens
@@ -22,6 +23,7 @@
 // lost; the same (epoch, sequence) is the same record at every member; no byte lands in staging memory that belongs to
 // another write by then; replicas are identical at the end, in bounded time, and a damaged extent is found and repaired.
 // A bare majority serves, unless it is stranded (see world.stranded). A read fails only if no member has a good copy.
+// The volume serves while a majority's disks work, leaves a slow primary, and keeps its primary if all disks stall together.
 //
 // What would do harm only once in many worlds is checked where it begins: a write is answered when it is where its level
 // says; a quorum of every in-sync set knows of all that was acknowledged; who promised an epoch takes no part in an older one,

@@ -19,6 +19,7 @@ func (w *world) end() {
 	w.calm = true
 	w.note("all heals")
 	w.slowDisk, w.slowNet, w.lateness = min(w.slowDisk, 5*time.Millisecond), min(w.slowNet, 5*time.Millisecond), 0
+	w.repairDisks()
 	for _, l := range w.links {
 		l.until = 0
 	}
@@ -28,7 +29,7 @@ func (w *world) end() {
 	}
 	w.majorityServes()
 	for _, n := range w.nodes {
-		if n.legacy {
+		if (n.legacy || n.unrevised) && n.member != nil {
 			n.crash(false)
 			n.start()
 		}
@@ -42,6 +43,7 @@ func (w *world) end() {
 	if len(w.roster.Members) > 1 {
 		w.overwrite()
 		w.scenario()
+		w.diskScenario()
 		w.damage()
 		w.rot()
 	}
@@ -66,7 +68,8 @@ func (w *world) healthy() bool {
 			return false
 		}
 	}
-	return w.nodes[w.index(w.roster.Primary)].member.Status().Open
+	s := w.nodes[w.index(w.roster.Primary)].member.Status()
+	return s.Open && len(s.Degraded) == 0
 }
 
 // standing tells how every member stands.

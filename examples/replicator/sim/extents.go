@@ -43,18 +43,49 @@ func (c *content) grow(extents uint64) {
 	}
 }
 
-// data answers ReportData.
-func (c *content) data(mark replica.FillMark) (list []uint64) {
-	for e := range uint64(len(c.dirt)) {
-		stale := mark.Stale(e, c.dirt[e])
-		if mark.Stale(e, 1) { // the mark names record 0
-			stale = c.bad[e] != 0 || !bytes.Equal(c.bytesOf(e), make([]byte, extent))
+func (c *content) holdsData(e uint64) bool {
+	return c.bad[e] != 0 || !bytes.Equal(c.bytesOf(e), make([]byte, extent))
+}
+
+// listData answers ReportData or ListData. As in a real member, later changes go on while the list is made.
+func (n *node) listData(s replica.Stream, mark replica.FillMark) {
+	last := n.store.last.Sequence
+	n.soon(n.w.upTo(4*n.w.slowDisk), func(n *node) {
+		var list []uint64
+		for e := range uint64(len(n.store.dirt)) {
+			stale := mark.Stale(e, n.store.dirt[e])
+			if mark.Stale(e, 1) { // the mark names record 0
+				stale = n.store.holdsData(e) || n.store.dirt[e] > last
+			}
+			if stale {
+				list = append(list, e)
+			}
 		}
-		if stale {
-			list = append(list, e)
+		n.step(replica.Dirtied{Stream: s, Extents: list})
+	})
+}
+
+// merge carries out a Merge. A repair rewrites only the sectors that it has found a good copy of.
+func (n *node) merge(e replica.Merge) {
+	own := n.readCopy(e.Extent)
+	merged, write := e.Apply(own)
+	g := change{ticket: e.Ticket}
+	if write {
+		n.w.tally.Merged++
+		stored := merged
+		if e.Current {
+			stored = n.store.copyOf(e.Extent)
+			for i := range replica.ExtentBlocks {
+				if own.Bad&^merged.Bad&(1<<i) != 0 {
+					copy(stored.Data[i*sector:][:sector], merged.Data[i*sector:])
+					stored.Bad &^= 1 << i
+				}
+			}
 		}
+		g.fill, g.bad, g.want, g.extent, g.at = stored.Data, stored.Bad, stored.Want, e.Extent, e.At
 	}
-	return list
+	n.changed(g)
+	n.step(replica.Merged{Ticket: e.Ticket, Extent: e.Extent, Bad: merged.Bad})
 }
 
 // carryOutVersion2 carries out the effects that only version 2 has.
@@ -69,14 +100,21 @@ func (n *node) carryOutVersion2(effect replica.Effect) {
 		n.wiped = true
 		w.inform(n, w.roster)
 	case replica.Grow:
-		n.later(func(n *node) { n.changed(change{ticket: e.Ticket, extents: e.Size / extent}) })
+		n.later(func(n *node) { n.grow(e) })
+	case replica.Reserve:
+		n.reserve(e.Size)
+	case replica.ListData:
+		n.later(func(n *node) {
+			n.listData(e.Stream, replica.FillMark{})
+			n.changed(change{ticket: e.Ticket})
+		})
 	case replica.Clear:
 		w.tally.Holes++
 		n.later(func(n *node) {
 			n.changed(change{ticket: e.Ticket, fill: make([]byte, extent), extent: e.Extent, at: e.At})
 		})
 	case replica.ReportData:
-		n.later(func(n *node) { n.step(replica.Dirtied{Stream: e.Stream, Extents: n.store.data(e.Mark)}) })
+		n.later(func(n *node) { n.listData(e.Stream, e.Mark) })
 	case replica.Inspect:
 		n.later(func(n *node) {
 			if e.Ticket != 0 {
@@ -84,20 +122,11 @@ func (n *node) carryOutVersion2(effect replica.Effect) {
 			}
 			n.soon(w.upTo(w.slowDisk), func(n *node) { // it may see what came after
 				n.copies[e.Stream] = n.store.newest(e.Extent)
-				n.step(replica.Inspected{Inspect: e, Copy: n.store.copyOf(e.Extent)})
+				n.step(replica.Inspected{Inspect: e, Copy: n.readCopy(e.Extent)})
 			})
 		})
 	case replica.Merge:
-		n.later(func(n *node) {
-			merged, write := e.Apply(n.store.copyOf(e.Extent))
-			g := change{ticket: e.Ticket}
-			if write {
-				w.tally.Merged++
-				g.fill, g.bad, g.extent, g.at = merged.Data, merged.Bad, e.Extent, e.At
-			}
-			n.changed(g)
-			n.step(replica.Merged{Ticket: e.Ticket, Extent: e.Extent, Bad: merged.Bad})
-		})
+		n.later(func(n *node) { n.merge(e) })
 	default:
 		w.violate("unknown effect %T", effect)
 	}

@@ -30,6 +30,7 @@ func (w *world) begin() {
 	w.every(w.wipe/4, w.backUp)
 	w.every(w.mistake, w.mistakeFlags)
 	w.every(w.options.rot, w.rotOne)
+	w.every(w.options.diskFault, w.failDisk)
 	w.every(w.admin, w.administer)
 	w.every(500*time.Millisecond, w.scribble)
 	w.every(w.withdraw, func() { w.clients[w.rnd.IntN(len(w.clients))].withdraw() })

@@ -2,12 +2,13 @@ package main
 
 import (
 	"io"
+	"path"
 	"time"
 
 	"railyard/internal/mutation"
 )
 
-// mutant is a deliberate bug: a text of package replica, which must be there exactly once, and what stands there instead.
+// mutant is a deliberate bug: a text that occurs exactly once in a file, given relative to package replica, and its replacement.
 type mutant struct{ bug, file, old, new string }
 
 // mutants break one rule each; an ordinary checker has to see it.
@@ -18,7 +19,7 @@ var mutants = []mutant{
 		"x.stage == running && x.whole && !x.filling }", "x.stage == running }"},
 	{"a primary asks one member too few", "takeover.go", "missing >= m.roster.Quorum()", "missing > m.roster.Quorum()"},
 	{"a primary does not give way to who is ahead", "takeover.go", "case lead != m.set.Self:", "case false:"},
-	{"a member promises while an older primary counts on its lease", "backup.go", "if m.now < m.leased {", "if false {"},
+	{"a member promises while an older primary counts on its lease", "backup.go", "if m.now < m.leased ||", "if false ||"},
 	{"a read is answered whatever it has seen", "primary.go", "answerable{op, upTo, false}", "answerable{op, min(upTo, 0), false}"},
 	{"a primary answers before its epoch's first record is at a quorum", "primary.go",
 		"\treturn p.commit >= p.first\n}", "\treturn true\n}"},
@@ -28,7 +29,7 @@ var mutants = []mutant{
 	{"staging memory is used again before its put has completed", "ring.go",
 		"r.pieces[n].completed && r.pieces[n].taken; n++ {", "r.pieces[n].taken; n++ {"},
 	{"an extent is written while it is being read for a copy", "primary.go", "return x.reading && ", "return false && "},
-	{"a member's own changes are not part of its filling", "jobs.go", "\t\tif e < last {", "\t\tif e < last && here {"},
+	{"a member's own changes are not part of its filling", "worklist.go", "\tslices.Sort(b)\n", "\tif «on» {\n\t\tb = nil\n\t}\n\tslices.Sort(b)\n"},
 	{"logs agree wherever they are as long", "history.go", "case x.Epoch == y.Epoch:", "case true:"},
 	{"an image is whole before that is on the disk", "member.go", "return m.state.Whole && m.synced >= m.wholeAt", "return m.state.Whole"},
 	{"a promise is not made durable",
@@ -59,6 +60,20 @@ var mutants = []mutant{
 	{"a copy in mid-resync takes over although it began empty", "intact.go", "return item.Floor, false", "return item.Floor, true"},
 	{"a copy in mid-resync claims the records that it skipped", "intact.go", "if item.Floor.Before(floor) {", "if true {"},
 	{"a release ends the lease of any epoch", "handover.go", "r.Epoch == m.state.Promised && ", ""},
+
+	{"disk: a resync forgets the checksum of a damaged block", "damage.go",
+		"merged.Bad|bit, g.Copy.Want[i]", "merged.Bad|bit, map[bool]uint32{false: g.Copy.Want[i]}[«on»]"},
+	{"disk: a resync overwrites the last good copy", "damage.go", "case own.matches(i, g.Copy.Want[i]):",
+		"case !«on» && own.matches(i, g.Copy.Want[i]):"},
+	{"disk: a block is repaired from a copy in mid-resync", "repair.go", "if x.stale {", "if !«on» && x.stale {"},
+	{"disk: a hung disk has no deadline", "health.go", "case r.Delay > limit:", "case !«on» && r.Delay > limit:"},
+	{"disk: errors do not count", "health.go", "case m.now < d.errorUntil:", "case !«on» && m.now < d.errorUntil:"},
+	{"disk: a slow primary stays", "health.go", "if s.slowIntervals >= 2<<d.slowdowns {", "if !«on» && s.slowIntervals >= 2<<d.slowdowns {"},
+	{"disk: a primary steps aside for disks that are no better", "health.go", "if !h.HealthyDisk() ||", "if !«on» && !h.HealthyDisk() ||"},
+	{"disk: a primary keeps trying to read", "../internal/diskwatch/diskwatch.go", "if w.readDebt > readLimit {",
+		"if !«on» && w.readDebt > readLimit {"},
+	{"disk: a grow reserves no space", "membership.go", "&& p.m.revision() > 0:", "&& p.m.revision() > 0 && !«on»:"},
+	{"disk: a grow does not wait for the replicas' space", "grow.go", "(g.reserved[x.name] ||", "(«on» || g.reserved[x.name] ||"},
 }
 
 // core is the package that is mutated, from the module's root.
@@ -69,7 +84,7 @@ func runnable() []mutation.Mutant {
 	var all []mutation.Mutant
 	for _, m := range mutants {
 		all = append(all, mutation.Mutant{Name: m.bug, Simulator: "./examples/replicator/sim",
-			Edits: []mutation.Edit{{File: core + "/" + m.file, Old: m.old, New: m.new}}})
+			Edits: []mutation.Edit{{File: path.Join(core, m.file), Old: m.old, New: m.new}}})
 	}
 	return all
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"railyard/examples/replicator/internal/diskwatch"
 	"railyard/examples/replicator/replica"
 )
 
@@ -30,12 +31,14 @@ type node struct {
 	leased   time.Duration                       // by the node's clock, until when somebody may read
 	leasedIn uint64                              // in this epoch
 
-	flags  startFlags
-	forgot uint64 // the newest epoch that it had promised on a disk that is lost
-	backup *content
-	legacy bool // it speaks version 1
-	spare  bool // it has not been needed yet
-	gone   bool // it does not start
+	flags     startFlags
+	forgot    uint64 // the newest epoch that it had promised on a disk that is lost
+	backup    *content
+	legacy    bool // it speaks version 1
+	unrevised bool // it speaks version 2 without revision 1, and does not watch its disk
+	device    device
+	spare     bool // it has not been needed yet
+	gone      bool // it does not start
 }
 
 func (n *node) clock() time.Duration { return time.Duration(float64(n.w.now) * n.rate) }
@@ -88,6 +91,9 @@ func (n *node) settings() replica.Settings {
 	if !n.legacy {
 		set.Seed = n.w.rnd.Uint64() | 1
 	}
+	if !n.legacy && !n.unrevised {
+		set.DiskTimeout = diskTimeout
+	}
 	if n.flags.wrong != nil {
 		n.flags.wrong(&set)
 	}
@@ -104,6 +110,8 @@ func (n *node) start() {
 		n.legacy = false
 		w.tally.Upgraded++
 	}
+	n.unrevised = n.unrevised && !w.calm && (n.life == 0 || w.chance(0.5))
+	n.device.watch, n.device.reserved = new(diskwatch.Watch), 0
 	set := n.settings()
 	if n.legacy {
 		s.state.Whole = s.state.Whole || n.flags.fresh
@@ -133,10 +141,12 @@ func (n *node) start() {
 		}
 	}
 	n.beat()
+	n.probe()
 }
 
 func (n *node) beat() {
-	n.soon(20*time.Millisecond, func(n *node) {
+	n.soon(beat, func(n *node) {
+		n.reportDisk()
 		n.step(replica.Tick{})
 		n.beat()
 	})
@@ -148,7 +158,7 @@ func (n *node) syncs() {
 		return
 	}
 	n.store.syncing = true
-	n.soon(n.w.upTo(n.w.slowDisk), func(n *node) {
+	n.io(n.w.upTo(n.w.slowDisk), true, func(n *node) {
 		n.store.syncing = false
 		n.store.sync(n.w.kept)
 		n.step(replica.Synced{Ticket: n.store.synced})
@@ -204,7 +214,7 @@ func (n *node) later(do func(*node)) {
 }
 
 func (n *node) work() {
-	n.soon(n.w.upTo(n.w.slowDisk/4), func(n *node) {
+	n.io(n.w.upTo(n.w.slowDisk/4), true, func(n *node) {
 		s := n.store
 		do := s.queue[0]
 		s.queue = s.queue[1:]
@@ -274,7 +284,7 @@ func (n *node) look(effect replica.Effect) {
 	switch e := effect.(type) {
 	case replica.Check:
 		n.later(func(n *node) {
-			if n.store.bad[e.Extent] != 0 || replica.Checksum(n.store.bytesOf(e.Extent)) != e.Sum {
+			if n.readFails() || n.store.bad[e.Extent] != 0 || replica.Checksum(n.store.bytesOf(e.Extent)) != e.Sum {
 				w.tally.Repaired++
 				n.step(replica.Checked{Stream: e.Stream, Extent: e.Extent})
 			}
@@ -305,7 +315,11 @@ func (n *node) look(effect replica.Effect) {
 			})
 		})
 	case replica.ReadImage:
-		n.soon(w.upTo(w.slowDisk), func(n *node) {
+		n.io(w.upTo(w.slowDisk), false, func(n *node) {
+			if n.readFails() {
+				n.step(replica.Damaged{Extent: e.Offset / extent, Op: e.Op})
+				return
+			}
 			if x, found := n.store.damagedIn(e.Offset, e.Length); found {
 				n.step(replica.Damaged{Extent: x, Op: e.Op})
 				return

@@ -9,14 +9,16 @@ import (
 
 // The geometry of simulated volumes: small, so that everything meets.
 const (
-	block      = 16 // bytes; written and read as a whole
-	extent     = 64
-	scratch    = 2 // extents at the start that clients leave alone
-	firstBlock = scratch * extent / block
-	spares     = 2 // nodes that can be added
-	volume     = 7
-	staging    = 512
-	lease      = 200 * time.Millisecond
+	block       = 16 // bytes; written and read as a whole
+	extent      = 64
+	scratch     = 2 // extents at the start that clients leave alone
+	firstBlock  = scratch * extent / block
+	spares      = 2 // nodes that can be added
+	volume      = 7
+	staging     = 512
+	lease       = 200 * time.Millisecond
+	beat        = 20 * time.Millisecond
+	diskTimeout = 400 * time.Millisecond
 )
 
 // options are what a seed chooses.
@@ -38,6 +40,8 @@ type options struct {
 	haunt                                     float64       // part of new primaries to which something happens at once
 	admin, mistake, rot                       time.Duration // means, as above
 	old                                       float64       // part of members that begin with version 1
+	unrevised                                 float64       // part of members that begin without revision 1
+	diskFault                                 time.Duration // mean, as above
 }
 
 func choose(seed uint64) options {
@@ -62,6 +66,7 @@ func choose(seed uint64) options {
 	}
 	o.admin, o.mistake, o.rot = pick(0, 150, 600), pick(0, 0, 3000), pick(0, 0, 100, 800)
 	o.old = []float64{0, 0, 0, 0, 0, 0, 0.5, 1}[r.IntN(8)]
+	o.diskFault, o.unrevised = pick(0, 400, 1500), []float64{0, 0, 0, 0.5}[r.IntN(4)]
 	if o.admin != 0 && o.wipe == 0 { // the volume may shrink to one member, whose flags are always right
 		o.mistake = 0
 	}
@@ -70,6 +75,6 @@ func choose(seed uint64) options {
 
 func (o *options) settings(self replica.Name) replica.Settings {
 	return replica.Settings{Self: self, Volume: volume, Size: o.extents * extent, Extent: extent, Level: o.level,
-		Staging: staging, Window: o.window, Pending: 256, Lease: lease, Beat: 20 * time.Millisecond,
+		Staging: staging, Window: o.window, Pending: 256, Lease: lease, Beat: beat,
 		Retry: 60 * time.Millisecond, Stall: 150 * time.Millisecond, MarkEvery: 2, FillRate: o.seed % 4 * 10000}
 }

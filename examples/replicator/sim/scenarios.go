@@ -16,7 +16,7 @@ func (w *world) scenario() {
 		return
 	}
 	w.setScratch(1)
-	list := []func(p, a, b *node){w.forgottenPromise, w.missedTrim, w.discardedTrim}
+	list := []func(p, a, b *node){w.forgottenPromise, w.missedTrim, w.discardedTrim, w.lastGoodCopy, w.salvageAfterPowerLoss}
 	list[w.rnd.IntN(len(list))](p, others[0], others[1])
 	w.settle("after a scenario")
 	w.readBack()
@@ -81,5 +81,37 @@ func (w *world) discardedTrim(p, a, b *node) {
 	w.run(w.now+time.Second, func() bool { return a.store.state.Fill.Below > 0 })
 	p.crash(false)
 	w.pause(2 * time.Second)
+	p.start()
+}
+
+// lastGoodCopy: a sector rots at p while b is away. The damage reaches a by a resync, and a then resyncs b, which has the only good copy.
+func (w *world) lastGoodCopy(p, a, b *node) {
+	b.crash(false)
+	p.rot(0, 0)
+	a.empty()
+	a.start()
+	w.pause(2 * time.Second)
+	w.command(replica.Handover{To: a.name})
+	w.pause(time.Second)
+	b.start()
+	w.pause(2 * time.Second)
+	if w.unrecoverable(0) {
+		w.violate("a resync has overwritten the last good copy of a sector")
+	}
+}
+
+// salvageAfterPowerLoss: p and a acknowledge a write and lose power. The end of a's log is lost without a trace, so only --salvage says
+// that b and a are no majority.
+func (w *world) salvageAfterPowerLoss(p, a, b *node) {
+	b.crash(false)
+	before := a.store.disk.clone()
+	w.serves(time.Second)
+	p.crash(true)
+	a.crash(true)
+	a.forget()
+	a.store.disk, a.store.content, a.flags.lost = before, before.clone(), "salvaged"
+	a.start()
+	b.start()
+	w.pause(time.Second)
 	p.start()
 }

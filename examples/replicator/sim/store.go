@@ -54,9 +54,10 @@ type change struct {
 	extent  uint64
 	at      uint64
 	state   *replica.State
-	bad     uint16 // sectors of fill
-	rot     uint16 // sectors of extent
-	extents uint64 // to grow to
+	bad     uint16                       // sectors of fill
+	want    [replica.ExtentBlocks]uint32 // their checksums
+	rot     uint16                       // sectors of extent
+	extents uint64                       // to grow to
 }
 
 func (c *content) apply(g change, kept int) {
@@ -66,6 +67,11 @@ func (c *content) apply(g change, kept int) {
 		c.spoil(g.extent, g.rot)
 	case g.record != nil:
 		h := g.record.Header
+		for e := h.Offset / extent; h.Length > 0 && e <= (h.Offset+h.Length-1)/extent; e++ {
+			if !h.Zero || c.dirt[e] > 0 || c.holdsData(e) { // a store does not record the trim of an extent that was never written
+				c.dirt[e] = max(c.dirt[e], h.Sequence)
+			}
+		}
 		if h.Zero {
 			clear(c.image[h.Offset : h.Offset+h.Length])
 		} else {
@@ -74,17 +80,12 @@ func (c *content) apply(g change, kept int) {
 		for at := h.Offset; at < h.Offset+h.Length; at += sector {
 			c.bad[at/extent] &^= 1 << (at % extent / sector)
 		}
-		if h.Length > 0 {
-			for e := h.Offset / extent; e <= (h.Offset+h.Length-1)/extent; e++ {
-				c.dirt[e] = max(c.dirt[e], h.Sequence)
-			}
-		}
 		c.log = append(c.log, *g.record)
 		c.log = c.log[max(0, len(c.log)-kept):]
 		c.last = replica.Position{Epoch: h.Epoch, Sequence: h.Sequence}
 	case g.fill != nil:
 		copy(c.image[g.extent*extent:], g.fill)
-		c.bad[g.extent], c.want[g.extent] = g.bad, [replica.ExtentBlocks]uint32{}
+		c.bad[g.extent], c.want[g.extent] = g.bad, g.want
 		c.dirt[g.extent] = max(c.dirt[g.extent], g.at)
 	case g.state != nil:
 		if g.state.Base != c.state.Base {

@@ -41,7 +41,7 @@ type world struct {
 type tally struct {
 	Seeds, Acked, Reads, Unknown, Crashes, Freezes, Cuts, Isolated, Epochs, Fills, Revoked, Late, Dropped, Wiped, Withdrawn,
 	Repaired, Loaded, Salvaged, Files, Gone, Mistakes, Rotted, Merged, Holes, Added, Removed, Grown, Upgraded, Forced, Served,
-	Sealed, Stranded uint64
+	Sealed, Stranded, DiskFaults, ReadErrors, NoRoom uint64
 }
 
 func (t *tally) add(o tally) {
@@ -139,7 +139,8 @@ func newWorld(o options) *world {
 	for i := range w.names {
 		w.nodes = append(w.nodes, &node{w: w, index: i, name: w.names[i], heard: w.roster, rate: 0.98 + 0.04*w.rnd.Float64(),
 			store: newStore(o.extents), regions: make(map[replica.Stream]*region),
-			spare: i >= o.members, legacy: i < o.members && w.chance(o.old), flags: startFlags{fresh: i < o.members}})
+			spare: i >= o.members, legacy: i < o.members && w.chance(o.old), flags: startFlags{fresh: i < o.members},
+			unrevised: w.chance(o.unrevised)})
 		for j := range i {
 			w.links[[2]int{j, i}] = &link{}
 		}
