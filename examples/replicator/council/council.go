@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"railyard/actors"
+	"railyard/examples/replicator/internal/diskwatch"
 	"railyard/examples/replicator/replica"
 )
 
@@ -39,6 +40,8 @@ type Config struct {
 
 	// Managed says that a member will call Gate and Reset. Until then the council talks to no peer, and begins no log of its own.
 	Managed bool
+	// Watch, if set, times the writes to the log.
+	Watch *diskwatch.Watch
 }
 
 // Why a command was not agreed on; compare with errors.Is. Those of Roster.Apply besides.
@@ -58,6 +61,7 @@ type Council struct {
 	damage     error
 	gate       atomic.Pointer[func(replica.Name) bool]
 	seat       atomic.Pointer[seat]
+	suspended  atomic.Bool
 	changing   sync.Mutex // serializes Reset and Close
 }
 
@@ -168,14 +172,31 @@ func (c *Council) Resign(ctx context.Context) error {
 	return await(ctx, s.raft.LeadershipTransfer())
 }
 
+// Suspend cuts this member off from the group until Resume. It is for a disk that hangs: Raft's main loop then waits for it, but a leader
+// keeps sending heartbeats. If this member leads, the first of successors that can be reached starts an election at once.
+func (c *Council) Suspend(successors []replica.Name) {
+	leads := c.Leads()
+	if c.suspended.Store(true); leads {
+		go c.seat.Load().transport.callElection(successors) // ends within the transport's timeouts
+	}
+}
+
+// Resume undoes Suspend.
+func (c *Council) Resume() { c.suspended.Store(false) }
+
 // Leader names the member that leads, as far as this one knows; empty: nobody.
 func (c *Council) Leader() replica.Name {
+	if c.suspended.Load() {
+		return "" // what Raft says may be long out of date
+	}
 	_, id := c.seat.Load().raft.LeaderWithID()
 	return replica.Name(id)
 }
 
-// Leads tells whether this member does.
-func (c *Council) Leads() bool { return c.seat.Load().raft.State() == raft.Leader }
+// Leads reports whether this member is the leader.
+func (c *Council) Leads() bool {
+	return !c.suspended.Load() && c.seat.Load().raft.State() == raft.Leader
+}
 
 // Propose has the council agree on a command. It waits for that, a second at most. The error is ErrNotLeader, ErrNotAgreed, or why the
 // command does not fit the roster (replica.ErrOvertaken and others).

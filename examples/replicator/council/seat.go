@@ -60,6 +60,7 @@ func (c *Council) takeSeat(first *replica.Roster) (*seat, error) {
 		}
 		return nil, errors.Join(err, s.close())
 	}
+	s.store.running.Store(true)
 	close(s.started)
 	s.work.Go(s.transport.forward)
 	s.work.Go(s.maintain)
@@ -81,7 +82,7 @@ func (s *seat) load(first *replica.Roster) (err error) {
 	if err != nil {
 		return err
 	}
-	s.store = &storage{BoltStore: db, ctx: s.ctx, dir: cfg.Dir}
+	s.store = &storage{BoltStore: db, ctx: s.ctx, dir: cfg.Dir, watch: cfg.Watch}
 	if err := s.store.check(); err != nil {
 		return err
 	}

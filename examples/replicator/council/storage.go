@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,6 +16,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+
+	"railyard/examples/replicator/internal/diskwatch"
 )
 
 const (
@@ -37,6 +40,8 @@ type storage struct {
 	*raftboltdb.BoltStore
 	ctx     context.Context
 	dir     string
+	watch   *diskwatch.Watch
+	running atomic.Bool // Raft has started
 	trouble atomic.Pointer[error]
 
 	mu       sync.Mutex // serializes writes and changes of the reserve
@@ -47,6 +52,54 @@ type storage struct {
 func (s *storage) number(key string) uint64 {
 	n, _ := s.GetUint64([]byte(key))
 	return n
+}
+
+// catchFault turns a memory fault into an error once Raft runs. Bolt maps its file, so that is how a read error shows.
+func (s *storage) catchFault(access func() error) (err error) {
+	if !s.running.Load() {
+		return access() // seat.load takes a fault for a damaged file
+	}
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		switch cause := recover().(type) {
+		case nil:
+		case interface{ Addr() uintptr }:
+			err = fmt.Errorf("reading %s: %w", dbFile, syscall.EIO)
+			s.watch.Failed(err)
+		default:
+			panic(cause)
+		}
+	}()
+	return access()
+}
+
+// GetLog implements raft.LogStore. Raft panics if it cannot read a committed entry, so this waits for the disk.
+func (s *storage) GetLog(index uint64, entry *raft.Log) error {
+	for {
+		err := s.catchFault(func() error { return s.BoltStore.GetLog(index, entry) })
+		if !errors.Is(err, syscall.EIO) || s.ctx.Err() != nil {
+			return err
+		}
+		time.Sleep(diskwatch.RetryPause)
+	}
+}
+
+// Get implements raft.StableStore.
+func (s *storage) Get(key []byte) (value []byte, err error) {
+	err = s.catchFault(func() error { value, err = s.BoltStore.Get(key); return err })
+	return value, err
+}
+
+// GetUint64 implements raft.StableStore.
+func (s *storage) GetUint64(key []byte) (n uint64, err error) {
+	err = s.catchFault(func() error { n, err = s.BoltStore.GetUint64(key); return err })
+	return n, err
+}
+
+// FirstIndex implements raft.LogStore.
+func (s *storage) FirstIndex() (index uint64, err error) {
+	err = s.catchFault(func() error { index, err = s.BoltStore.FirstIndex(); return err })
+	return index, err
 }
 
 // check reads the whole log, because raft panics if it meets a damaged entry later.
@@ -87,12 +140,13 @@ func (s *storage) reserve() {
 func (s *storage) write(transaction func() error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	first := transaction()
+	defer s.watch.End(s.watch.Begin())
+	first := s.catchFault(transaction)
 	err := first
 	if s.reserved && isDiskFull(err) {
 		s.reserved = false
 		_ = os.Remove(filepath.Join(s.dir, reserveFile))
-		err = transaction()
+		err = s.catchFault(transaction)
 	}
 	if first != nil || s.reserved {
 		s.trouble.Store(&first)
@@ -128,7 +182,7 @@ func (s *storage) SetUint64(key []byte, value uint64) error {
 }
 
 func (s *storage) setNumber(key string, value uint64) error {
-	if s.number(key) == value {
+	if stored, err := s.GetUint64([]byte(key)); stored == value && !errors.Is(err, syscall.EIO) {
 		return nil
 	}
 	return s.write(func() error { return s.BoltStore.SetUint64([]byte(key), value) })

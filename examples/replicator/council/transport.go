@@ -14,6 +14,7 @@ import (
 var (
 	errNotAdmitted = errors.New("the peer is not known to hold the same volume")
 	errAbstaining  = errors.New("this member does not vote until it has fetched the log")
+	errSuspended   = errors.New("this member's disk has failed")
 )
 
 // transport keeps raft from talking to peers of another volume, whose logs it would mix with its own, and from taking part in
@@ -30,6 +31,8 @@ func (t *transport) allow(peer raft.ServerID, election bool) error {
 	switch {
 	case t.seat.ctx.Err() != nil || !t.seat.council.admits(replica.Name(peer)):
 		return errNotAdmitted
+	case t.seat.council.suspended.Load():
+		return errSuspended
 	case election && t.seat.abstains.Load():
 		return errAbstaining
 	}
@@ -64,6 +67,8 @@ func (t *transport) forward() {
 			}
 			select {
 			case t.incoming <- rpc:
+			case <-time.After(dialTime): // Raft waits for the disk, and the sender has given up; its connection must not pile up here
+				rpc.Respond(nil, errSuspended)
 			case <-t.seat.ctx.Done():
 			}
 		case <-t.seat.ctx.Done():
@@ -97,7 +102,7 @@ func (t *transport) AppendEntries(id raft.ServerID, to raft.ServerAddress, q *ra
 	s := t.seat
 	for t.allow(id, false) != nil {
 		<-s.started
-		if s.ctx.Err() != nil || s.raft.State() != raft.Leader || s.raft.CurrentTerm() != q.Term ||
+		if s.ctx.Err() != nil || s.council.suspended.Load() || s.raft.State() != raft.Leader || s.raft.CurrentTerm() != q.Term ||
 			!slices.ContainsFunc(s.servers(), func(x raft.Server) bool { return x.ID == id }) {
 			return errNotAdmitted
 		}
@@ -122,4 +127,15 @@ func (t *transport) RequestPreVote(id raft.ServerID, to raft.ServerAddress, q *r
 		return err
 	}
 	return t.NetworkTransport.RequestPreVote(id, to, q, r)
+}
+
+// callElection does the last step of a leadership transfer, without Raft's main loop. If it fails, the followers time out.
+func (t *transport) callElection(successors []replica.Name) {
+	self := []byte(t.LocalAddr())
+	q := raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: self, Addr: self}}
+	for _, n := range successors {
+		if t.TimeoutNow(raft.ServerID(n), raft.ServerAddress(n), &q, new(raft.TimeoutNowResponse)) == nil {
+			return
+		}
+	}
 }
