@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. `.ci/run alerts` tests each of them with promtool, on series recorded from running nodes.
+# Alert rules for Prometheus. `.ci/run alerts` tests each of them with promtool, the library's on series recorded from running nodes.
 # Connections on the same pair of NICs count as one path. Drained rails have no railyard_rail_up, so they raise no alert.
 groups:
   - name: railyard
@@ -65,3 +65,32 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} dropped events before counting them"
           what_to_do: "Failover counts are too low. Check the host's CPU load."
+  - name: replicator
+    rules:
+      - alert: ReplicatorCopyDegraded
+        expr: replicator_member_degraded == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "the copy of {{ $labels.member }} is missing or lags, as seen from {{ $labels.instance }}"
+          what_to_do: "replicator status names the cause and the remedy. The volume stops if it loses its majority."
+      - alert: ReplicatorDiskFailed
+        expr: max_over_time(replicator_disk_failed[5m]) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "the disk of {{ $labels.instance }} hangs, returns errors or is much slower than the others"
+          what_to_do: "The node's log has the reason. It rejoins by itself when the disk works again."
+      - alert: ReplicatorFewMembers
+        expr: replicator_members < 3
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "the volume of {{ $labels.instance }} has too few members to survive the loss of one"
+          what_to_do: "Add a node with replicator member add."
+      - alert: ReplicatorDamagedBlocks
+        expr: replicator_damaged_extents > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has blocks for which no good copy has been found"
+          what_to_do: "Start the members that are down, or overwrite the blocks that replicator scrub lists."

@@ -73,6 +73,15 @@ func growCommand() *cobra.Command {
 	})
 }
 
+func evictCommand() *cobra.Command {
+	return newOperation(&cobra.Command{
+		Use: "evict CLIENT", Short: "Make a client's writes fail, so that another one can write", Args: cobra.ExactArgs(1),
+		Long: "CLIENT is an ID from `replicator status`. The connection stays open for reading, so that the client does not reconnect.",
+	}, 30*time.Second, func(ctx context.Context, o *operation, args []string) (control.Result, error) {
+		return o.request(ctx, control.Request{Kind: control.Evict, Client: strings.TrimSpace(args[0])})
+	})
+}
+
 func verifyCommand() *cobra.Command {
 	return newOperation(&cobra.Command{
 		Use: "verify", Short: "Compare all copies, repair differences and report the result", Args: cobra.NoArgs,

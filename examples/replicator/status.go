@@ -22,7 +22,7 @@ func statusCommand() *cobra.Command {
 	var data string
 	var asJSON, watch bool
 	c := &cobra.Command{
-		Use: "status", Short: "Show a node's role, its peers and rails, and what it waits for", Args: cobra.NoArgs,
+		Use: "status", Short: "Show a node's role, its peers, rails and clients, and what it waits for", Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			var before *node.Status
 			for {
@@ -75,6 +75,8 @@ func show(w io.Writer, s, before *node.Status) {
 		role = "primary"
 	case s.Leads:
 		role = "about to be primary"
+	case s.DiskFault != "":
+		role = "replica, disk failed"
 	case !s.Whole:
 		role = "replica, resyncing"
 	}
@@ -95,6 +97,19 @@ func show(w io.Writer, s, before *node.Status) {
 			line("    out of reach")
 		}
 	}
+	for _, c := range s.Clients {
+		line("  client %s: %s at %s since %s, %s", c.ID, c.Address, c.Node, c.Since.Local().Format(time.DateTime), access(c))
+	}
+}
+
+func access(c node.Client) string {
+	switch {
+	case c.Barred:
+		return "writes refused"
+	case c.Wrote:
+		return "has written"
+	}
+	return "has not written"
 }
 
 // progress tells what the primary knows of a member.

@@ -164,6 +164,10 @@ func TestAlerts(t *testing.T) {
 			require.NoError(t, err, "%s", out)
 		})
 	}
+	t.Run("replicator", func(t *testing.T) {
+		out, err := exec.CommandContext(t.Context(), "promtool", "test", "rules", "testdata/replicator-alerts.yml").CombinedOutput()
+		require.NoError(t, err, "%s", out)
+	})
 	text, err := os.ReadFile(rules)
 	require.NoError(t, err)
 	for _, rule := range regexp.MustCompile(`alert: Railyard(\w+)`).FindAllStringSubmatch(string(text), -1) {

@@ -24,10 +24,11 @@ var (
 // request asks a member for a report, and to begin at most one thing.
 type request struct {
 	ID          uint64
-	Epoch       uint64 // that the next three are meant for
+	Epoch       uint64 // that the next four are meant for
 	Handover    *replica.Handover
 	Reconfigure *replica.Reconfigure
 	Verify      bool
+	StopVerify  bool   `json:",omitempty"`
 	Room        uint64 // the size that the store should be able to grow to
 }
 
@@ -40,6 +41,8 @@ func (q *request) input() replica.Input {
 		return *q.Reconfigure
 	case q.Verify:
 		return replica.Verify{}
+	case q.StopVerify:
+		return replica.Verify{Stop: true}
 	}
 	return nil
 }

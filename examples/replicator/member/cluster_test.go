@@ -21,6 +21,7 @@ import (
 
 	"railyard/actors"
 	"railyard/examples/replicator/council"
+	"railyard/examples/replicator/internal/diskwatch"
 	"railyard/examples/replicator/nbd"
 	"railyard/examples/replicator/replica"
 	"railyard/examples/replicator/store"
@@ -35,12 +36,13 @@ var clusters atomic.Uint32
 // host is a member with its node, store and council. Member is nil while it is stopped.
 type host struct {
 	*Member
-	t     *testing.T
-	name  replica.Name
-	peers []replica.Name
-	dir   string
-	parts Config
-	logs  *observer.ObservedLogs
+	t      *testing.T
+	name   replica.Name
+	peers  []replica.Name
+	dir    string
+	parts  Config
+	logs   *observer.ObservedLogs
+	faulty *faultyDisk // nil: a plain directory
 }
 
 // cluster has three hosts that know each other, and three spare ones that know those.
@@ -101,12 +103,17 @@ func (h *host) try(options ...func(*Config)) (err error) {
 	cfg := Config{Log: zap.New(core), News: news, Failed: func(err error) { h.t.Error(err) },
 		System: actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) })),
 		Settings: replica.Settings{Volume: 1, Size: volumeSize, Level: replica.LevelC, Staging: 1 << 20, Window: 1 << 20, Pending: 1 << 20,
-			Lease: 300 * time.Millisecond, Beat: 50 * time.Millisecond, Retry: 100 * time.Millisecond, Stall: 800 * time.Millisecond}}
+			Lease: 300 * time.Millisecond, Beat: 50 * time.Millisecond, Retry: 100 * time.Millisecond, Stall: 800 * time.Millisecond,
+			DiskTimeout: limit}, Watch: new(diskwatch.Watch)}
 	for _, option := range options {
 		option(&cfg)
 	}
 	require.NoError(h.t, os.MkdirAll(h.dir, 0o700))
-	cfg.Store, err = store.Open(store.Config{Disk: store.Dir(h.dir), Volume: 1, Size: int64(cfg.Settings.Size), Log: 1 << 20})
+	disk := store.Disk(store.Dir(h.dir))
+	if h.faulty != nil {
+		disk = h.faulty
+	}
+	cfg.Store, err = store.Open(store.Config{Disk: disk, Volume: 1, Size: int64(cfg.Settings.Size), Log: 1 << 20, Watch: cfg.Watch})
 	require.NoError(h.t, err)
 	cfg.Node, err = actors.Start(cfg.System, actors.Config{Rails: []rail.Binding{rail.TCP(string(h.name))}, Secret: []byte(h.t.Name())})
 	require.NoError(h.t, err)

@@ -59,38 +59,74 @@ func (m *Member) Resign(ctx context.Context) error {
 
 // Add makes the node at address n a member, once it runs and has been resynced. That goes on if ctx ends; Remove calls it off.
 func (m *Member) Add(ctx context.Context, n replica.Name, progress func(Progress)) error {
-	return (&job{m: m, progress: progress}).add(ctx, n)
+	return (&job{m: m, progress: progress}).add(ctx, replica.Reconfigure{Add: n})
 }
 
 // Remove takes a member or a joining node out of the volume, unless the rest would have no working majority.
 func (m *Member) Remove(ctx context.Context, n replica.Name, progress func(Progress)) error {
 	j := &job{m: m, progress: progress}
-	if err := j.watch(ctx, func(r *report) (bool, error) { return true, checkMember(r, n) }); err != nil {
+	if err := j.watch(ctx, func(r *report) (bool, error) { return j.checkMember(ctx, r, n) }); err != nil {
 		return err
 	}
-	return j.remove(ctx, n)
+	return j.remove(ctx, n, "")
 }
 
-// Replace adds next and then removes old, so that the number of copies never drops.
+// Replace adds next and then removes old, so that the number of copies never drops. Next must not be a member already, unless an
+// interrupted Replace of old has added it.
 func (m *Member) Replace(ctx context.Context, old, next replica.Name, progress func(Progress)) error {
 	if old == next {
 		return fmt.Errorf("%w: to replace only the disk of %s, start it on an empty data directory", ErrRefused, old)
 	}
 	j := &job{m: m, progress: progress}
-	if err := j.watch(ctx, func(r *report) (bool, error) { return true, checkMember(r, old) }); err != nil {
+	err := j.watch(ctx, func(r *report) (bool, error) {
+		if done, err := j.checkMember(ctx, r, old); !done || err != nil {
+			return done, err
+		}
+		if slices.Contains(r.Roster.Members, next) && !slices.Contains(r.Roster.Replacing, replica.Replacement{Old: old, New: next}) {
+			return true, fmt.Errorf("%w: %s is a member already, so this would leave one copy fewer; if you want that, run "+
+				"`replicator member remove %s`", ErrRefused, next, old)
+		}
+		return true, nil
+	})
+	if err != nil {
 		return err
 	}
-	if err := j.add(ctx, next); err != nil {
+	if err := j.add(ctx, replica.Reconfigure{Add: next, Replaces: old}); err != nil {
 		return err
 	}
-	return j.remove(ctx, old)
+	return j.remove(ctx, old, next)
 }
 
-func checkMember(r *report, n replica.Name) error {
-	if !slices.Contains(r.Roster.All(), n) {
-		return fmt.Errorf("%w: %q is not among the members %v", ErrRefused, n, r.Roster.All())
+// checkMember refuses a node that is not in the roster. An interrupted removal may have left it with a vote, and the administrator will
+// take the refusal as leave to stop it, so that waits until the votes are settled.
+func (j *job) checkMember(ctx context.Context, r *report, n replica.Name) (done bool, err error) {
+	switch {
+	case slices.Contains(r.Roster.All(), n):
+		return true, nil
+	case !j.votesSettled(ctx, r):
+		return false, nil
 	}
-	return nil
+	return true, fmt.Errorf("%w: %q is not among the members %v", ErrRefused, n, r.Roster.All())
+}
+
+// votesSettled reports whether each member that works has the Raft configuration of the report's roster. Asking the primary is not
+// enough: if it fails, the others elect a leader by their own configurations, and may need the vote of a node that was removed.
+func (j *job) votesSettled(ctx context.Context, r *report) bool {
+	if r.Adjusting {
+		return false
+	}
+	for _, n := range r.Roster.Members {
+		if !r.peer(n).Running {
+			continue
+		}
+		there, err := j.m.call(ctx, n, request{})
+		stale := err != nil || there.Adjusting || there.Roster.Version < r.Roster.Version
+		if stale && !errors.Is(err, errLegacy) && there.Status.DiskFault == "" {
+			j.show(Progress{Step: fmt.Sprintf("waiting for %s to learn the new membership", n)})
+			return false
+		}
+	}
+	return true
 }
 
 func checkAddress(n replica.Name) error {
@@ -103,7 +139,8 @@ func checkAddress(n replica.Name) error {
 	return nil
 }
 
-func (j *job) add(ctx context.Context, n replica.Name) error {
+func (j *job) add(ctx context.Context, q replica.Reconfigure) error {
+	n := q.Add
 	if err := checkAddress(n); err != nil {
 		return err
 	}
@@ -112,14 +149,14 @@ func (j *job) add(ctx context.Context, n replica.Name) error {
 		p := r.peer(n)
 		switch listed := slices.Contains(r.Roster.Joining, n); {
 		case slices.Contains(r.Roster.Members, n):
-			return !r.Adjusting, nil
+			return j.votesSettled(ctx, r), nil
 		case !listed && joining:
 			return false, fmt.Errorf("%w: %s has been removed meanwhile", ErrRefused, n)
 		case !listed:
 			j.show(Progress{Step: fmt.Sprintf("adding %s", n)})
-			return false, j.prompt(ctx, r, request{Reconfigure: &replica.Reconfigure{Add: n}})
+			return false, j.prompt(ctx, r, request{Reconfigure: &q})
 		case p.Refusal.Code != "" && p.Refusal.Code != replica.WaitNotMember:
-			return false, errors.Join(fmt.Errorf("%w: %s: %s", ErrRefused, p.Refusal.Reason, p.Refusal.Remedy), j.remove(ctx, n))
+			return false, errors.Join(fmt.Errorf("%w: %s: %s", ErrRefused, p.Refusal.Reason, p.Refusal.Remedy), j.remove(ctx, n, ""))
 		case p.Running:
 			j.show(Progress{fmt.Sprintf("resyncing %s", n), max(0, p.Total-p.Left), p.Total})
 		default:
@@ -130,12 +167,18 @@ func (j *job) add(ctx context.Context, n replica.Name) error {
 	})
 }
 
-func (j *job) remove(ctx context.Context, n replica.Name) error {
+// remove takes n out of the volume. If it has a successor, it does so only while that one is in sync.
+func (j *job) remove(ctx context.Context, n, successor replica.Name) error {
 	return j.watch(ctx, func(r *report) (bool, error) {
+		listed := slices.Contains(r.Roster.All(), n)
+		if listed && successor != "" && !r.Roster.Has(successor) {
+			j.show(Progress{Step: fmt.Sprintf("waiting for %s to be in sync", successor)})
+			return false, nil
+		}
 		j.show(Progress{Step: fmt.Sprintf("removing %s", n)})
 		switch {
-		case !slices.Contains(r.Roster.All(), n):
-			return !r.Adjusting, nil
+		case !listed:
+			return j.votesSettled(ctx, r), nil
 		case r.Status.Primary == n:
 			return false, j.prompt(ctx, r, request{Handover: &replica.Handover{}})
 		}
@@ -143,7 +186,7 @@ func (j *job) remove(ctx context.Context, n replica.Name) error {
 	})
 }
 
-// Grow enlarges the volume to size bytes, if every running member has the space. The others grow when they return.
+// Grow enlarges the volume to size bytes, if every running member can allocate the space. The others grow when they return.
 func (m *Member) Grow(ctx context.Context, size uint64, progress func(Progress)) error {
 	if size == 0 || size > math.MaxInt64 || size%m.cfg.Settings.Extent != 0 {
 		return fmt.Errorf("%w: the size must be a positive multiple of %d bytes, not %d", ErrRefused, m.cfg.Settings.Extent, size)
@@ -194,7 +237,8 @@ type Compared struct {
 	Repaired int  // extents that were damaged or differed
 }
 
-// Compare checks every member's copy against the primary's, and repairs what differs. It starts over if the primary changes.
+// Compare checks every member's copy against the primary's, and repairs what differs. It starts over if the primary changes, and
+// stops when ctx ends.
 func (m *Member) Compare(ctx context.Context, progress func(Progress)) (Comparison, error) {
 	j := &job{m: m, progress: progress}
 	var c Comparison
@@ -214,16 +258,19 @@ func (m *Member) Compare(ctx context.Context, progress func(Progress)) (Comparis
 			return false, nil
 		}
 		c = Comparison{int(r.Size / m.cfg.Settings.Extent), s.Damaged, []Compared{{s.Primary, false, s.Repaired}}}
-		left := 0
+		left, total := 0, 0
 		for _, p := range s.Peers {
 			c.Members = append(c.Members, Compared{p.Name, p.Verified, p.Repaired})
 			c.Members[0].Complete = c.Members[0].Complete || p.Verified
 			if !p.Filling {
-				left = max(left, p.Left)
+				left, total = left+p.Left, total+p.Total
 			}
 		}
-		j.show(Progress{"comparing", c.Extents - left, c.Extents})
+		j.show(Progress{"comparing", max(0, total-left), total})
 		return !s.Verifying, nil
 	})
+	if ctx.Err() != nil && epoch != 0 {
+		_, _ = m.call(m.ctx, j.newest.Primary, request{Epoch: epoch, StopVerify: true}) // if this is lost, it merely runs to its end
+	}
 	return c, err
 }

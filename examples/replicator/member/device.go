@@ -5,17 +5,19 @@ import (
 	"errors"
 	"sync"
 	"syscall"
+	"time"
 
 	"railyard/examples/replicator/nbd"
 	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/spare"
 	"railyard/examples/replicator/store"
 )
 
 // largest is the most bytes of one record: larger writes are several, which go over the rails beside each other.
 const largest = 1 << 20
 
-// clients are the operations that wait for an answer.
-type clients struct {
+// operations are the client requests that wait for an answer.
+type operations struct {
 	mu      sync.Mutex
 	next    uint64
 	waiting map[uint64]*operation // Owner: mu; at most what the NBD server lets in
@@ -26,6 +28,21 @@ type operation struct {
 	done    chan error
 	look    func() error  // of a read: it reads the store
 	reading chan struct{} // Owner: turn, until done has something; closed when the store has been read. nil: that never began
+
+	// Owner: the goroutine that calls look.
+	damage *store.CorruptError // found by the previous call
+	since  time.Time           // when that block was first found damaged
+}
+
+// retryRead reports whether a read that has found a damaged block should wait for its repair. It should not if the block is unreadable
+// again after each repair, and the member has had the time to step aside.
+func (o *operation) retryRead(damage *store.CorruptError, set *replica.Settings) bool {
+	if o.damage == nil || *o.damage != *damage {
+		o.damage, o.since = damage, time.Now()
+		return true
+	}
+	time.Sleep(set.Beat)
+	return time.Since(o.since) < max(set.DiskTimeout, 2*set.Stall)
 }
 
 // device is the volume as an nbd.Device.
@@ -35,7 +52,7 @@ type device struct{ m *Member }
 func (m *Member) Device() nbd.Device { return device{m} }
 
 // begin gives an operation its number.
-func (c *clients) begin(look func() error) (uint64, *operation) {
+func (c *operations) begin(look func() error) (uint64, *operation) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.next++
@@ -48,7 +65,7 @@ func (c *clients) begin(look func() error) (uint64, *operation) {
 	return c.next, o
 }
 
-func (c *clients) take(op uint64) *operation {
+func (c *operations) take(op uint64) *operation {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	o := c.waiting[op]
@@ -56,14 +73,14 @@ func (c *clients) take(op uint64) *operation {
 	return o
 }
 
-func (c *clients) answer(a replica.Answer) {
+func (c *operations) answer(a replica.Answer) {
 	if o := c.take(a.Op); o != nil {
 		o.done <- a.Err
 	}
 }
 
 // read fills the buffer of a read beside everything else.
-func (c *clients) read(m *Member, r replica.ReadImage) {
+func (c *operations) read(m *Member, r replica.ReadImage) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	o := c.waiting[r.Op]
@@ -76,8 +93,8 @@ func (c *clients) read(m *Member, r replica.ReadImage) {
 		err := o.look()
 		close(left)
 		var damaged *store.CorruptError
-		if errors.As(err, &damaged) {
-			m.damaged(*damaged, r.Op)
+		if errors.As(err, &damaged) && o.retryRead(damaged, &m.cfg.Settings) {
+			m.damaged(*damaged, r.Op, err)
 			return
 		}
 		if err != nil {
@@ -89,7 +106,7 @@ func (c *clients) read(m *Member, r replica.ReadImage) {
 	})
 }
 
-func (c *clients) end() {
+func (c *operations) end() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.ended = true
@@ -99,8 +116,7 @@ func (c *clients) end() {
 	}
 }
 
-// wait gives the end of an operation. One that nobody waits for any more is withdrawn, and waited for all the same: nothing of it may
-// land later.
+// wait returns the result of an operation. If ctx ends, it withdraws the operation but still waits, so that nothing of it lands later.
 func (d device) wait(ctx context.Context, op uint64, o *operation) error {
 	var err error
 	select {
@@ -108,9 +124,6 @@ func (d device) wait(ctx context.Context, op uint64, o *operation) error {
 	case <-ctx.Done():
 		d.m.tell(replica.Withdraw{Ops: []uint64{op}})
 		err = <-o.done
-	}
-	if o.reading != nil {
-		<-o.reading
 	}
 	switch {
 	case errors.Is(err, replica.ErrNotPrimary), errors.Is(err, replica.ErrDeposed):
@@ -126,16 +139,52 @@ func (d device) wait(ctx context.Context, op uint64, o *operation) error {
 // Size implements nbd.Device.
 func (d device) Size() int64 { return d.m.cfg.Store.Size() }
 
-// ReadAt implements nbd.Device.
+// ReadAt implements nbd.Device. It reads into a buffer of its own, which it can abandon to a hung disk when the member steps aside.
 func (d device) ReadAt(ctx context.Context, p []byte, offset int64) error {
-	return d.m.View(ctx, offset, int64(len(p)), func() error { return d.m.cfg.Store.Read(p, offset) })
+	buffer := spare.Take(len(p))
+	_, err := d.view(ctx, offset, int64(len(p)), func() error { return d.m.cfg.Store.Read(*buffer, offset) })
+	if err == nil {
+		copy(p, *buffer)
+		spare.Give(buffer)
+	}
+	return err
+}
+
+// Map implements nbd.Mapper, at the granularity of extents.
+func (d device) Map(ctx context.Context, offset, length int64) ([]nbd.Segment, error) {
+	var segments []nbd.Segment
+	_, err := d.view(ctx, offset, length, func() error {
+		for at, end := offset, offset+length; at < end; {
+			next := nbd.Segment{Length: min(end-at, store.Extent-at%store.Extent), Hole: d.m.cfg.Store.Hole(at / store.Extent)}
+			if n := len(segments); n > 0 && segments[n-1].Hole == next.Hole {
+				segments[n-1].Length += next.Length
+			} else {
+				segments = append(segments, next)
+			}
+			at += next.Length
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return segments, nil
+}
+
+// view is View, except that after an error look may still be running.
+func (d device) view(ctx context.Context, offset, length int64, look func() error) (*operation, error) {
+	op, o := d.m.operations.begin(look)
+	d.m.tell(replica.Read{Op: op, Offset: uint64(offset), Length: uint64(length)})
+	return o, d.wait(ctx, op, o)
 }
 
 // View calls look, which reads a range of the store, under the rules of a client's read. It may call it again after a repair.
 func (m *Member) View(ctx context.Context, offset, length int64, look func() error) error {
-	op, o := m.clients.begin(look)
-	m.tell(replica.Read{Op: op, Offset: uint64(offset), Length: uint64(length)})
-	return device{m}.wait(ctx, op, o)
+	o, err := device{m}.view(ctx, offset, length, look)
+	if o.reading != nil {
+		<-o.reading
+	}
+	return err
 }
 
 // Write replicates w, setting its Op and Sums. The member takes over w.Data, unless a write of at most 1 MiB without Durable fails.
@@ -152,7 +201,7 @@ func (d device) WriteAt(ctx context.Context, w nbd.Write) error {
 // write makes records of a write, and waits for all of them. Data stay as they are.
 func (d device) write(ctx context.Context, w replica.Write, data []byte) error {
 	if w.Zero || w.Length <= largest {
-		op, o := d.m.clients.begin(nil)
+		op, o := d.m.operations.begin(nil)
 		w.Op, w.Data, w.Sums = op, data, store.Sums(data, int64(w.Offset))
 		d.m.tell(w)
 		return d.wait(ctx, op, o)
@@ -168,7 +217,7 @@ func (d device) write(ctx context.Context, w replica.Write, data []byte) error {
 		piece.Data = data[:piece.Length:piece.Length]
 		piece.Sums = store.Sums(piece.Data, int64(piece.Offset))
 		data = data[piece.Length:]
-		op, o := d.m.clients.begin(nil)
+		op, o := d.m.operations.begin(nil)
 		piece.Op = op
 		parts = append(parts, part{op, o})
 		d.m.tell(piece)
@@ -184,7 +233,7 @@ func (d device) write(ctx context.Context, w replica.Write, data []byte) error {
 
 // Flush implements nbd.Device.
 func (d device) Flush(ctx context.Context) error {
-	op, o := d.m.clients.begin(nil)
+	op, o := d.m.operations.begin(nil)
 	d.m.tell(replica.Flush{Op: op})
 	return d.wait(ctx, op, o)
 }

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"go.uber.org/zap"
+
 	"railyard/examples/replicator/replica"
 	"railyard/examples/replicator/store"
 )
@@ -29,9 +31,10 @@ type written struct {
 //
 // Invariant: its queue is bounded by what the replica.Member has open: Settings.Pending, and the items of one stream.
 type disk struct {
-	m    *Member
-	some chan struct{} // tasks; room for one notice
-	dead atomic.Bool   // the store has failed
+	m      *Member
+	some   chan struct{}         // tasks; room for one notice
+	dead   atomic.Bool           // the member has stopped for good
+	broken atomic.Pointer[error] // why no task can be carried out until a restart
 
 	// Owner: who carries a task out: run while it is working, else the turn.
 	state stored // as it was saved last
@@ -59,15 +62,15 @@ func notify(c chan struct{}) {
 // atOnce is how many bytes of a record are brought to the store in a turn: that takes less time than waking somebody for it.
 const atOnce = 64 << 10
 
-// atNoTime is a context for what waits for nothing.
-var atNoTime = func() context.Context {
+// noWait is a context that has ended, for calls that must not block.
+var noWait = func() context.Context {
 	ctx, done := context.WithCancel(context.Background())
 	done()
 	return ctx
 }()
 
 func (d *disk) do(t task) {
-	if d.doAtOnce(t) {
+	if d.broken.Load() != nil || d.doAtOnce(t) {
 		return
 	}
 	d.mu.Lock()
@@ -78,7 +81,7 @@ func (d *disk) do(t task) {
 
 // doAtOnce carries out a small record, unless something is before it or the store has no room. Owner: turn.
 func (d *disk) doAtOnce(t task) bool {
-	if _, record := t.effect.(replica.Append); !record || len(t.data) > atOnce {
+	if e, record := t.effect.(replica.Append); !record || e.Record.Header.Length > atOnce {
 		return false
 	}
 	d.mu.Lock()
@@ -87,12 +90,12 @@ func (d *disk) doAtOnce(t task) bool {
 	if !first {
 		return false
 	}
-	err := d.carryOut(atNoTime, t)
+	err := d.carryOut(noWait, t)
 	if errors.Is(err, context.Canceled) {
 		return false
 	}
 	if err != nil {
-		d.m.failed(err)
+		d.m.storeFailed(err)
 	}
 	return true
 }
@@ -114,7 +117,7 @@ func (d *disk) run() {
 		for _, t := range list {
 			if err := d.carryOut(d.m.ctx, t); err != nil {
 				if d.m.ctx.Err() == nil {
-					d.m.failed(err)
+					d.m.storeFailed(err)
 				}
 				return
 			}
@@ -149,7 +152,12 @@ func (d *disk) carryOut(ctx context.Context, t task) error {
 	case replica.Merge:
 		return d.merge(ctx, e)
 	case replica.Grow:
-		return d.wrote(e.Ticket, d.last, st.Grow(ctx, int64(e.Size)))
+		// Only a member that has missed the reservation can lack the space. It counts as having a failed disk until there is some.
+		err := d.m.cfg.Watch.Retry(func() bool { return ctx.Err() != nil }, func() error { return st.Grow(ctx, int64(e.Size)) })
+		return d.wrote(e.Ticket, d.last, err)
+	case replica.ListData:
+		d.list(e.Stream, replica.FillMark{}, func(uint64) []int64 { return st.Occupied() })
+		return d.wrote(e.Ticket, d.last, nil)
 	case replica.Forget:
 		return d.forget()
 	case replica.Save:
@@ -166,28 +174,29 @@ func (d *disk) carryOut(ctx context.Context, t task) error {
 		}
 		return d.wrote(e.Ticket, d.last, nil)
 	default:
-		return d.look(t.effect)
+		d.query(t.effect)
+		return nil
 	}
 }
 
-// look carries out what only reads.
-func (d *disk) look(effect replica.Effect) error {
+// query carries out the effects that only read.
+func (d *disk) query(effect replica.Effect) {
 	st := d.m.cfg.Store
 	switch e := effect.(type) {
 	case replica.ReportDirt:
-		d.m.tell(replica.Dirtied{Stream: e.Stream, Extents: stale(e.Mark, st.Dirty)})
+		d.list(e.Stream, e.Mark, st.Dirty)
 	case replica.ReportData:
-		d.m.tell(replica.Dirtied{Stream: e.Stream, Extents: stale(e.Mark, d.dataSince)})
+		d.list(e.Stream, e.Mark, dataSince(st, st.Sequence()))
 	case replica.Load:
 		r, found, err := st.Load(e.Sequence)
-		if err != nil {
-			return err
+		if err != nil { // the member gets a resync from the image instead
+			d.m.cfg.Log.Warn("cannot read a record from the log", zap.Error(err))
+			d.m.cfg.Watch.ReadFailed(err)
 		}
 		d.m.tell(replica.Loaded{Stream: e.Stream, Found: found, Record: replica.Record{Data: r.Data, Header: replica.Header{
 			Epoch: r.Epoch, Volume: d.m.cfg.Settings.Volume, Sequence: r.Sequence, ID: r.ID, Zero: r.Zero,
 			Offset: uint64(r.Offset), Length: uint64(r.Length)}}})
 	}
-	return nil
 }
 
 func (d *disk) save(e replica.Save) error {
@@ -236,7 +245,7 @@ func (d *disk) durable(upTo store.Mark, err error) {
 	switch {
 	case d.m.ctx.Err() != nil:
 	case err != nil:
-		d.m.failed(err)
+		d.m.storeFailed(err)
 	case d.settle(upTo):
 		d.m.nudge(&d.m.done)
 	}

@@ -8,7 +8,8 @@
 //	sources.go    the memory of writes, which serves again
 //	disk.go       what is asked of the store, in order, in a goroutine of its own
 //	device.go     clients' operations
-//	care.go       whoever leads the council looks after a primary
+//	monitor.go    the Raft leader replaces a silent primary
+//	health.go     reports on the disk, and what follows from its failure; reserving space
 //	state.go      the stored state, and what flags and losses make of it; survivor.go forced recovery
 //	peers.go      which nodes are dialed, and which the council may talk to
 //	extents.go    the store's side of resync and repair

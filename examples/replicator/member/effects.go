@@ -43,12 +43,14 @@ func (m *Member) carryOut(effect replica.Effect) {
 		m.forgetting.Add(1)
 		m.disk.do(task{effect: e})
 	case replica.Save, replica.Check, replica.ReportDirt, replica.ReportData, replica.Load, replica.Inspect, replica.Merge, replica.Clear,
-		replica.Grow:
+		replica.Grow, replica.ListData:
 		m.disk.do(task{effect: e})
+	case replica.Reserve:
+		m.reserve(e.Size)
 	case replica.ReadImage:
-		m.clients.read(m, e)
+		m.operations.read(m, e)
 	case replica.Answer:
-		m.clients.answer(e)
+		m.operations.answer(e)
 	case replica.Propose:
 		m.propose(e.Command)
 	}

@@ -2,6 +2,7 @@ package member
 
 import (
 	"context"
+	"slices"
 
 	"go.uber.org/zap"
 
@@ -27,17 +28,28 @@ func stale(mark replica.FillMark, changed func(since uint64) []int64) []uint64 {
 	return list
 }
 
-// dataSince is Store.Dirty, but leaves holes out of a full resync.
-func (d *disk) dataSince(record uint64) []int64 {
-	if record == 0 {
-		return d.m.cfg.Store.Allocated()
+// list answers with the stale extents from a goroutine of its own, because writes must not wait for a walk through the whole index.
+func (d *disk) list(s replica.Stream, mark replica.FillMark, changed func(since uint64) []int64) {
+	d.m.work.Go(func() { d.m.tell(replica.Dirtied{Stream: s, Extents: stale(mark, changed)}) })
+}
+
+// dataSince returns Store.Dirty, changed to leave holes out of a full resync. Extents that become holes after the record last, while the
+// list is being made, stay in it: the other copy has to record their change too.
+func dataSince(st *store.Store, last uint64) func(record uint64) []int64 {
+	return func(record uint64) []int64 {
+		if record > 0 {
+			return st.Dirty(record)
+		}
+		list := st.Allocated()
+		list = append(list, st.Dirty(last)...)
+		slices.Sort(list)
+		return slices.Compact(list)
 	}
-	return d.m.cfg.Store.Dirty(record)
 }
 
 func (d *disk) readExtent(extent uint64) (c replica.Copy, err error) {
 	c.Data = make([]byte, d.m.cfg.Settings.Extent)
-	c.Bad, c.Want, err = d.m.cfg.Store.ReadExtent(int64(extent), c.Data)
+	c.Bad, c.Want, err = d.m.cfg.Store.ReadUnverified(int64(extent), c.Data)
 	return c, err
 }
 
@@ -72,16 +84,20 @@ func (d *disk) merge(ctx context.Context, e replica.Merge) error {
 	return d.wrote(e.Ticket, mark, nil)
 }
 
-// writeMerged stores the result of a Merge. A repair leaves the blocks alone that stay damaged: their checksums can still identify a
-// good copy at a member that is out of sync.
+// writeMerged stores the result of a Merge. Blocks that stay damaged keep their checksums, which can still identify a good copy at a
+// member that is out of sync.
 func (d *disk) writeMerged(ctx context.Context, e *replica.Merge, merged replica.Copy, wasBad uint16) (mark store.Mark, err error) {
 	st := d.m.cfg.Store
 	if !e.Current {
-		return st.FillExtent(ctx, int64(e.Extent), e.At, merged.Data, merged.Bad)
+		mark, err = st.FillExtent(ctx, int64(e.Extent), e.At, merged.Data, merged.Bad)
 	}
 	for i := int64(0); i < replica.ExtentBlocks && err == nil; i++ {
-		if wasBad&^merged.Bad&(1<<i) != 0 {
-			mark, err = st.FillBlock(ctx, int64(e.Extent)*store.Extent+i*store.Block, e.At, merged.Data[i*store.Block:][:store.Block])
+		offset, data := int64(e.Extent)*store.Extent+i*store.Block, merged.Data[i*store.Block:][:store.Block]
+		switch bit := uint16(1) << i; {
+		case e.Current && wasBad&^merged.Bad&bit != 0:
+			mark, err = st.FillBlock(ctx, offset, e.At, data)
+		case !e.Current && merged.Want[i] != 0:
+			mark, err = st.FillBadBlock(ctx, offset, e.At, data, merged.Want[i])
 		}
 	}
 	return mark, err

@@ -52,7 +52,11 @@ func (j *job) watch(ctx context.Context, step func(*report) (done bool, err erro
 		if r := j.m.cfg.Council.Roster(); r.Newer(&j.newest) {
 			j.newest = r
 		}
-		r, err := j.m.call(ctx, j.newest.Primary, request{})
+		primary := j.newest.Primary
+		if s, _ := j.m.Stand(); s.Epoch > j.newest.Epoch { // this member's own roster is stuck behind a failed disk
+			primary = s.Primary
+		}
+		r, err := j.m.call(ctx, primary, request{})
 		if r.Roster.Newer(&j.newest) {
 			j.newest = r.Roster
 		}

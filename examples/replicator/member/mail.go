@@ -20,6 +20,7 @@ const (
 	kindWell                    // yes
 	kindRequest                 // of an administrative command
 	kindReport                  // answers it
+	kindClients                 // the sender's NBD connections; older releases ignore it
 )
 
 // letter is what a member's shell says to another.
@@ -76,11 +77,15 @@ func (m *Member) openControl(l letter) (err error) {
 			m.petitions.add(petition{l.from, c})
 		}
 	case kindAsk:
-		if !m.scout {
+		if !m.scout && !m.health.aside {
 			m.post(l.from, kindWell, nil)
 		}
 	case kindWell:
-		m.care.heard[l.from] = m.now()
+		m.monitor.heard[l.from] = m.now()
+	case kindClients:
+		if m.cfg.Clients != nil {
+			err = m.cfg.Clients.Heard(string(l.from), l.content)
+		}
 	case kindRequest:
 		var q request
 		if err = json.Unmarshal(l.content, &q); err == nil {
@@ -93,6 +98,25 @@ func (m *Member) openControl(l letter) (err error) {
 		}
 	}
 	return err
+}
+
+// announceClients sends this node's connections to the others, if that is due.
+func (m *Member) announceClients() {
+	if m.cfg.Clients == nil {
+		return
+	}
+	list, err := m.cfg.Clients.Outgoing()
+	if err != nil {
+		m.cfg.Log.Error("cannot encode the list of clients", zap.Error(err))
+	}
+	if list == nil {
+		return
+	}
+	for _, h := range m.core.Admitted() {
+		if h.Revision > 0 {
+			m.post(h.Name, kindClients, list)
+		}
+	}
 }
 
 func unseal(b []byte) (letter, bool) {

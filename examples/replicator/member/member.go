@@ -17,6 +17,8 @@ import (
 
 	"railyard/actors"
 	"railyard/examples/replicator/council"
+	"railyard/examples/replicator/internal/clients"
+	"railyard/examples/replicator/internal/diskwatch"
 	"railyard/examples/replicator/replica"
 	"railyard/examples/replicator/store"
 	"railyard/rma"
@@ -41,6 +43,12 @@ type Config struct {
 	// ForceSurvivor makes this copy the volume after a majority has lost its data; see Member.Recovery. Start refuses it if it finds a
 	// working majority or a newer copy.
 	ForceSurvivor bool
+
+	// Watch is the one of the store and the council. With it and Settings.DiskTimeout, a member whose disk fails steps aside until the disk
+	// works again, and Failed is called only for internal errors.
+	Watch *diskwatch.Watch
+	// Clients, if set, is kept in step with those of the other members.
+	Clients *clients.Table
 }
 
 // ErrState is wrapped by Start where the store's state cannot be read.
@@ -59,28 +67,30 @@ type Member struct {
 	work  sync.WaitGroup
 	pid   *actor.PID
 
-	disk      *disk
-	clients   clients
-	petitions *petitions
-	beat      notice
-	roster    notice
-	done      notice                     // the store has made something durable, or, at LevelB, carried it out
-	settled   chan struct{}              // it has, and nobody has noticed; room for one
-	lone      bool                       // there is one processor
-	own       []replica.Input            // Owner: turn; what it has to tell itself
-	staged    map[replica.Stream]*staged // Owner: turn
-	sources   sources                    // Owner: turn
-	care      care                       // Owner: turn
-	failing   sync.Once
-	stand     standing
+	disk       *disk
+	operations operations
+	petitions  *petitions
+	beat       notice
+	roster     notice
+	done       notice                     // the store has made something durable, or, at LevelB, carried it out
+	settled    chan struct{}              // it has, and nobody has noticed; room for one
+	lone       bool                       // there is one processor
+	own        []replica.Input            // Owner: turn; what it has to tell itself
+	staged     map[replica.Stream]*staged // Owner: turn
+	sources    sources                    // Owner: turn
+	monitor    monitor                    // Owner: turn
+	health     diskHealth                 // Owner: turn
+	failing    sync.Once
+	stand      standing
 
-	linksByName atomic.Pointer[map[replica.Name]*link]
-	forgetting  atomic.Int32         // resets of the council that are pending
-	calls       map[uint64]*outgoing // Owner: turn
-	lastCall    uint64               // Owner: turn
-	waits       waitLog
-	scout       bool // it only finds out who else is running, and changes nothing
-	recovery    string
+	linksByName  atomic.Pointer[map[replica.Name]*link]
+	forgetting   atomic.Int32         // resets of the council that are pending
+	calls        map[uint64]*outgoing // Owner: turn
+	lastCall     uint64               // Owner: turn
+	waits        waitLog
+	reservations chan uint64 // holds the newest size for reserveSpace
+	scout        bool        // it only finds out who else is running, and changes nothing
+	recovery     string
 }
 
 // notice is news of which one in the mailbox is enough: whoever takes it looks how things are then.
@@ -135,17 +145,19 @@ func launch(cfg Config, state stored, scout bool) (*Member, error) {
 	m.linksByName.Store(&map[replica.Name]*link{})
 	m.ctx, m.end = context.WithCancel(context.Background())
 	m.settled, m.lone = make(chan struct{}, 1), runtime.GOMAXPROCS(0) == 1
-	m.clients.waiting = make(map[uint64]*operation)
+	m.operations.waiting = make(map[uint64]*operation)
 	m.stand.changed = make(chan struct{})
-	m.care.heard = make(map[replica.Name]time.Duration)
+	m.monitor.heard = make(map[replica.Name]time.Duration)
 	m.petitions = newPetitions(m.agree)
-	m.disk = newDisk(m, state)
+	m.disk, m.reservations = newDisk(m, state), make(chan uint64, 1)
 	props := actor.PropsFromFunc(m.receive, actor.WithMailbox(func() actor.Mailbox { return new(turns) }))
 	m.pid = cfg.System.NewLocalPID(Mailbox) // the first turn is taken before SpawnNamed returns
 	if _, err := cfg.System.Root.SpawnNamed(props, Mailbox); err != nil {
 		return nil, fmt.Errorf("spawning the member actor: %w", err)
 	}
 	cfg.Store.Follow(m.disk.durable)
+	cfg.Store.FollowDamage(m.Damaged)
+	m.work.Go(m.reserveSpace)
 	m.work.Go(m.watch)
 	m.work.Go(m.gather)
 	m.work.Go(m.disk.run)
@@ -245,12 +257,16 @@ func (m *Member) noticed(n *notice) {
 	n.posted.Store(false) // first: what comes from here on is another one
 	switch n {
 	case &m.beat:
+		m.reportDisk()
 		m.step(replica.Tick{})
-		m.lookAfterPrimary()
+		s := m.status()
+		m.followDisk(&s)
+		m.monitorPrimary()
+		m.announceClients()
 		m.tendLinks()
 		m.expireCalls()
 		if !m.scout {
-			m.waits.update(m.cfg.Log, m.now(), m.status().Waiting)
+			m.waits.update(m.cfg.Log, m.now(), s.Waiting)
 		}
 		for _, l := range m.links() {
 			m.look(l)
@@ -334,14 +350,14 @@ func (m *Member) Status() replica.Status {
 func (m *Member) Verify() { m.tell(replica.Verify{}) }
 
 // Damaged says that a block of the store is not as it was written: it is mended from another member.
-func (m *Member) Damaged(e store.CorruptError) { m.damaged(e, 0) }
+func (m *Member) Damaged(e store.CorruptError) { m.damaged(e, 0, nil) }
 
-func (m *Member) damaged(e store.CorruptError, read uint64) {
-	m.cfg.Log.Warn("repairing a corrupt block from another member", zap.Int64("offset", e.Offset))
+func (m *Member) damaged(e store.CorruptError, read uint64, cause error) {
+	m.cfg.Log.Warn("repairing a corrupt or unreadable block from another member", zap.Int64("offset", e.Offset), zap.Error(cause))
 	m.tell(replica.Damaged{Extent: uint64(e.Offset) / m.cfg.Settings.Extent, Op: read})
 }
 
-// failed: nobody knows what the store has.
+// failed stops the member for good, because its state is unknown.
 func (m *Member) failed(err error) {
 	m.failing.Do(func() {
 		m.cfg.Log.Error("store failed; this member has stopped", zap.Error(err))
@@ -356,7 +372,7 @@ func (m *Member) failed(err error) {
 func (m *Member) Close() {
 	m.end()
 	_ = m.cfg.System.Root.StopFuture(m.pid).Wait() // no turn begins after it
-	m.clients.end()
+	m.operations.end()
 	m.work.Wait()
 	for _, s := range m.staged {
 		_ = s.region.Revoke()

@@ -64,7 +64,7 @@ func (m *Member) tendLinks() {
 			l.end()
 			next := maps.Clone(m.links())
 			delete(next, n)
-			delete(m.care.heard, n)
+			delete(m.monitor.heard, n)
 			m.linksByName.Store(&next)
 		}
 	}

@@ -18,7 +18,7 @@ const (
 func (m *Member) status() replica.Status {
 	s, health := m.core.Status(), m.cfg.Council.Health()
 	explained := slices.ContainsFunc(s.Waiting, func(w replica.Wait) bool {
-		return w.Code != replica.WaitPeer && w.Code != replica.WaitResync && w.Code != replica.WaitDamage
+		return w.Code != replica.WaitPeer && w.Code != replica.WaitResync && w.Code != replica.WaitDamage && w.Code != replica.WaitDegraded
 	})
 	if health.Disk != nil {
 		s.Waiting = append(s.Waiting, replica.Wait{Code: replica.WaitDisk,

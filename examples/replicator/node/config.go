@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 
 	"go.uber.org/zap"
@@ -24,7 +25,7 @@ const minLog = 8 << 20 // a quarter of it holds the largest record
 type Config struct {
 	Data   string   `yaml:"data"`   // this node's data directory
 	Volume string   `yaml:"volume"` // name of the volume and of the NBD export
-	Size   Bytes    `yaml:"size"`   // a multiple of 64K; a volume that was grown also starts with an earlier size
+	Size   Bytes    `yaml:"size"`   // a multiple of 64K; the stored size counts if the volume has grown, or has yet to
 	Rails  []string `yaml:"rails"`  // LISTEN or LISTEN=DIALED, both HOST:PORT; the first one names the node
 	Peers  []string `yaml:"peers"`  // addresses of the other members
 
@@ -52,6 +53,9 @@ type Config struct {
 	// Verbosity and LogFormat are for the program that builds Logger. Start ignores them.
 	Verbosity string `yaml:"log-level"`
 	LogFormat string `yaml:"log-format"`
+
+	DiskTimeout time.Duration `yaml:"disk-timeout"` // deadline of a disk operation; at least 1s; 0: DefaultDiskTimeout
+	Exclusive   bool          `yaml:"exclusive"`    // refuse a second writer while the first is connected
 }
 
 // ErrConfig is wrapped by errors about a Config.
@@ -131,6 +135,10 @@ func (cfg *Config) parse() (p parsed, err error) {
 		return refuse("size is %d bytes; it must be a positive multiple of 64K", cfg.Size)
 	case cfg.Log != 0 && cfg.Log < minLog:
 		return refuse("log-size is %d bytes; it must be at least 8M", cfg.Log)
+	case cfg.DiskTimeout != 0 && cfg.DiskTimeout < minDiskTimeout:
+		return refuse("disk-timeout is %v; it must be at least %v", cfg.DiskTimeout, minDiskTimeout)
+	case cfg.Exclusive && cfg.MultiConn:
+		return refuse("exclusive allows one writing connection and multi-conn several: set only one of them")
 	case len(cfg.Rails) == 0:
 		return refuse("at least one rail is required")
 	case cfg.New && (cfg.Restored || cfg.ForceSurvivor):

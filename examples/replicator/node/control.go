@@ -24,6 +24,9 @@ type Status struct {
 	Leader  replica.Name // of the council
 	Roster  replica.Roster
 	Members []Reach
+
+	Clients   []Client // of all reachable nodes, except those of v0.2.0 and earlier
+	Exclusive bool     // a second writer is refused
 }
 
 // Reach is how a member can be reached from a node.
@@ -61,7 +64,7 @@ func (n *Node) listenControl() error {
 	return nil
 }
 
-// scrub reads the whole image, and answers with the damaged blocks, one offset a line.
+// scrub reads the data of the image, and answers with the damaged blocks, one offset a line.
 func (n *Node) scrub(w http.ResponseWriter, r *http.Request) {
 	err := n.store.Scrub(r.Context(), func(e store.CorruptError) {
 		_, _ = fmt.Fprintln(w, e.Offset)
@@ -76,7 +79,7 @@ func (n *Node) scrub(w http.ResponseWriter, r *http.Request) {
 func (n *Node) Status() Status {
 	roster := n.council.Roster()
 	s := Status{Node: n.node.Address(), Volume: n.cfg.Volume, Size: n.store.Size(), Level: n.cfg.Level, Status: n.member.Status(),
-		Leader: n.council.Leader(), Roster: roster}
+		Leader: n.council.Leader(), Roster: roster, Clients: n.listClients(), Exclusive: n.clients.Exclusive()}
 	for _, name := range roster.All() {
 		if string(name) == s.Node {
 			continue

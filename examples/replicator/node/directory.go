@@ -76,6 +76,7 @@ func (n *Node) openStore() (err error) {
 		n.store, err = store.Open(store.Config{
 			Disk: store.Dir(cfg.Data), Volume: number(cfg.Volume), Size: int64(cfg.Size), Log: int64(cfg.Log),
 			Salvage: cfg.Salvage || cfg.Restored || cfg.ForceSurvivor, Restored: cfg.Restored, Trust: cfg.ForceSurvivor, RefuseImage: true,
+			MayHaveGrown: true, Watch: n.watch,
 		})
 	}
 	switch {
@@ -90,6 +91,10 @@ func (n *Node) openStore() (err error) {
 		return fmt.Errorf("%w; check --data, --volume, --size and --log-size (`replicator grow` enlarges a volume)", err)
 	case err != nil:
 		return err
+	}
+	if stored := Bytes(n.store.Size()); stored < cfg.Size {
+		n.log.Warn("--size is larger than this copy, which grows only if `replicator grow` was or is run",
+			zap.Stringer("size", &cfg.Size), zap.Stringer("stored", &stored))
 	}
 	if blocks := n.store.Unverified(); blocks > 0 {
 		n.log.Warn("accepted blocks that have no checksum to compare with", zap.Int64("blocks", blocks))

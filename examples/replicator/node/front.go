@@ -40,7 +40,7 @@ func (n *Node) openFront(secure *tls.Config) (err error) {
 	if err != nil {
 		return err
 	}
-	if f.relay, err = relay.New(backend{n.member.Device(), n.member, n.store}, f.dialRelay); err != nil {
+	if f.relay, err = relay.New(backend{n.member.Device(), n.member}, f.dialRelay, n.clients); err != nil {
 		return err
 	}
 	l, err := n.node.Listen(relay.Service)
@@ -103,7 +103,12 @@ func (f *front) serve(server *nbd.Server, c net.Conn) {
 		f.awaitRemoval(ctx)
 		cancel()
 	})
-	session, err := f.relay.Open(ctx, f.n.cfg.MultiConn)
+	if f.n.clients.Exclusive() {
+		if err := detectDeadClient(c); err != nil {
+			f.n.log.Warn("cannot shorten the keepalive of a client's connection", zap.Error(err))
+		}
+	}
+	session, err := f.relay.Open(ctx, clientAddress(c), f.n.cfg.MultiConn)
 	switch {
 	case err == nil:
 		defer session.Close()

@@ -1,6 +1,10 @@
 package node
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"slices"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
 
 // volume is a node as Prometheus sees it.
 type volume struct{ n *Node }
@@ -18,11 +22,19 @@ var (
 	descDiffers = describe("differing_extents_total", "Mismatched extents found by verification since this node became primary.")
 	descBehind  = describe("member_behind_records", "Records not yet on a member's disk. Reported by the primary.", "member")
 	descFill    = describe("member_fill_extents", "Extents of 64 KiB left to resync to a member. Reported by the primary.", "member")
+
+	descMembers  = describe("members", "Members of the volume, which is the intended number of copies.")
+	descDegraded = describe("member_degraded", "1 if a member's copy is missing or lags, as known to this node.", "member")
+	descDisk     = describe("disk_failed", "1 if this node's disk hangs, returns errors or is much slower than the others.")
+	descDamaged  = describe("damaged_extents", "Extents of this node's copy with blocks that have not been repaired yet.")
 )
 
 // Describe implements prometheus.Collector.
 func (volume) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descPrimary, descWhole, descEpoch, descRecords, descInSync, descDiffers, descBehind, descFill} {
+	for _, d := range []*prometheus.Desc{
+		descPrimary, descWhole, descEpoch, descRecords, descInSync, descDiffers, descBehind, descFill,
+		descMembers, descDegraded, descDisk, descDamaged,
+	} {
 		to <- d
 	}
 }
@@ -39,6 +51,12 @@ func (v volume) Collect(to chan<- prometheus.Metric) {
 	say(descEpoch, prometheus.GaugeValue, float64(s.Epoch))
 	say(descRecords, prometheus.CounterValue, float64(s.Last.Sequence))
 	say(descInSync, prometheus.GaugeValue, float64(len(s.Roster.InSync)))
+	say(descMembers, prometheus.GaugeValue, float64(len(s.Roster.Members)))
+	say(descDisk, prometheus.GaugeValue, yes[s.DiskFault != ""])
+	say(descDamaged, prometheus.GaugeValue, float64(s.Damaged))
+	for _, name := range s.Roster.Members {
+		say(descDegraded, prometheus.GaugeValue, yes[slices.Contains(s.Degraded, name)], string(name))
+	}
 	if !s.Open {
 		return
 	}

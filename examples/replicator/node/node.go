@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,8 @@ import (
 	"railyard/actors"
 	"railyard/admin"
 	"railyard/examples/replicator/council"
+	"railyard/examples/replicator/internal/clients"
+	"railyard/examples/replicator/internal/diskwatch"
 	"railyard/examples/replicator/member"
 	"railyard/examples/replicator/replica"
 	"railyard/examples/replicator/store"
@@ -41,6 +44,8 @@ type Node struct {
 	cfg     Config
 	log     *zap.Logger
 	lock    *os.File
+	watch   *diskwatch.Watch
+	clients *clients.Table
 	node    *actors.Node
 	store   *store.Store
 	council *council.Council
@@ -62,7 +67,9 @@ func Start(cfg Config) (n *Node, err error) {
 	if cfg.Logger == nil {
 		cfg.Logger = zap.NewNop()
 	}
-	n = &Node{cfg: cfg, log: cfg.Logger, failed: make(chan error, 1), verify: make(chan struct{}, 1)}
+	cfg.DiskTimeout = cmp.Or(cfg.DiskTimeout, DefaultDiskTimeout)
+	n = &Node{cfg: cfg, log: cfg.Logger, failed: make(chan error, 1), verify: make(chan struct{}, 1), watch: new(diskwatch.Watch),
+		clients: clients.New(string(p.members[0]), cfg.Exclusive, cfg.Logger)}
 	n.ctx, n.end = context.WithCancel(context.Background())
 	if err := n.start(p); err != nil {
 		return nil, errors.Join(err, n.Close())
@@ -93,7 +100,7 @@ func (n *Node) start(p parsed) (err error) {
 	}
 	news := make(chan struct{}, 1)
 	n.council, err = council.Start(council.Config{Node: n.node, Members: p.members, Dir: filepath.Join(n.cfg.Data, "council"),
-		Managed: true, Changed: func(replica.Roster) {
+		Managed: true, Watch: n.watch, Changed: func(replica.Roster) {
 			select {
 			case news <- struct{}{}:
 			default:
@@ -104,13 +111,15 @@ func (n *Node) start(p parsed) (err error) {
 	}
 	n.member, err = member.Start(member.Config{System: system, Node: n.node, Store: n.store, Council: n.council, News: news,
 		Fresh: n.cfg.New, Restored: n.cfg.Restored, ForceSurvivor: n.cfg.ForceSurvivor,
-		Failed: func(err error) { n.failed <- err }, Log: n.log,
+		Failed: func(err error) { n.failed <- err }, Log: n.log, Watch: n.watch, Clients: n.clients,
 		Settings: replica.Settings{Volume: number(n.cfg.Volume), Size: uint64(n.store.Size()), Level: p.level, Staging: staging,
-			Window: window, Pending: pending, Lease: lease, Beat: beat, Retry: retry, Stall: stall, FillRate: uint64(n.cfg.FillRate)}})
+			Window: window, Pending: pending, Lease: lease, Beat: beat, Retry: retry, Stall: stall, FillRate: uint64(n.cfg.FillRate),
+			DiskTimeout: n.cfg.DiskTimeout}})
 	if err != nil {
 		return err
 	}
 	n.work.Go(func() { n.saveAddresses(addresses) })
+	n.work.Go(n.probeDisk)
 	for _, e := range n.store.Unreadable() {
 		n.member.Damaged(store.CorruptError{Offset: e * store.Extent})
 	}
@@ -133,7 +142,7 @@ func number(name string) uint64 {
 // quiet is protoactor's own log: what matters of it is in the node's.
 func quiet(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-// Failed has what has ended the member, if something does: its store. Close the node then.
+// Failed delivers the internal error that has stopped the member. Close the node then. A failed disk shows in Status instead.
 func (n *Node) Failed() <-chan error { return n.failed }
 
 // Close ends the node: its clients, its member, and all the rest.

@@ -37,7 +37,7 @@ type trio struct {
 	nodes   []*Node
 }
 
-func newTrio(t testing.TB) *trio {
+func newTrio(t testing.TB, options ...func(*Config)) *trio {
 	t.Helper()
 	x := &trio{t: t, nodes: make([]*Node, 3)}
 	dir := t.TempDir()
@@ -47,6 +47,9 @@ func newTrio(t testing.TB) *trio {
 		data := filepath.Join(dir, fmt.Sprint(i))
 		cfg := Config{Data: data, Volume: "v", Size: 8 << 20, Log: 8 << 20, Rails: []string{free[2*i].String(), free[2*i+1].String()},
 			NBD: []string{"unix:" + data + ".sock"}, Admin: "127.0.0.1:0"}
+		for _, option := range options {
+			option(&cfg)
+		}
 		x.configs = append(x.configs, cfg)
 	}
 	for i := range x.configs {

@@ -6,11 +6,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"go.uber.org/zap"
 
 	"railyard/examples/replicator/internal/control"
 	"railyard/examples/replicator/member"
+	"railyard/examples/replicator/replica"
 )
 
 // Resign hands the roles of primary and Raft leader to another member, if this node has them. Call it before a planned Close.
@@ -61,7 +63,11 @@ func (n *Node) dispatch(ctx context.Context, q control.Request, progress func(me
 	case control.Add:
 		return ok("%s is a member and in sync", q.Member), n.member.Add(ctx, q.Member, progress)
 	case control.Remove:
-		return ok("%s is not a member any more; stop it", q.Member), n.member.Remove(ctx, q.Member, progress)
+		err := n.member.Remove(ctx, q.Member, progress)
+		left := slices.DeleteFunc(slices.Clone(n.council.Roster().Members), func(m replica.Name) bool { return m == q.Member })
+		return ok("%s is not a member any more; stop it. Copies left: %d", q.Member, len(left)), err
+	case control.Evict:
+		return ok("client %s cannot write any more", q.Client), n.evict(ctx, q.Client)
 	case control.Replace:
 		return ok("%s has replaced %s; stop the old node", q.With, q.Member), n.member.Replace(ctx, q.Member, q.With, progress)
 	case control.Grow:

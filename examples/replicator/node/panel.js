@@ -17,7 +17,7 @@ function membersOf(s) {
     const here = name === s.Node, sight = (s.Peers ?? []).find(p => p.Name === name);
     const rails = here ? null : s.Members?.find(m => m.Member === name)?.Rails ?? [];
     const inSync = (s.Roster.InSync ?? []).includes(name);
-    return {name, here, sight, rails, inSync, primary: name === s.Primary};
+    return {name, here, sight, rails, inSync, primary: name === s.Primary, degraded: (s.Degraded ?? []).includes(name)};
   });
 }
 
@@ -27,7 +27,8 @@ function roleOf(m) {
   if (m.rails && !m.rails.some(works)) return 'unreachable';
   if (m.primary) return 'primary';
   if (m.sight?.Filling) return 'resyncing';
-  return m.inSync ? 'in sync' : 'out of sync';
+  if (!m.inSync) return 'out of sync';
+  return m.degraded ? 'lagging' : 'in sync';
 }
 
 export default {

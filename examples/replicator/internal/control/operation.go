@@ -24,6 +24,7 @@ const (
 	Replace  = "replace"
 	Grow     = "grow"
 	Verify   = "verify"
+	Evict    = "evict"
 )
 
 // Request asks a node for an administrative operation.
@@ -31,6 +32,7 @@ type Request struct {
 	Kind         string
 	Member, With replica.Name
 	Size         int64
+	Client       string
 	Timeout      time.Duration // 0: none
 }
 

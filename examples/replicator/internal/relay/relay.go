@@ -17,6 +17,7 @@ import (
 	"sync"
 	"time"
 
+	"railyard/examples/replicator/internal/clients"
 	"railyard/examples/replicator/member"
 	"railyard/examples/replicator/nbd"
 	"railyard/examples/replicator/replica"
@@ -49,9 +50,11 @@ type Dialer func(ctx context.Context, node replica.Name) (net.Conn, error)
 
 // Relay opens sessions for this node's clients, and serves those of other nodes while this node is the primary.
 type Relay struct {
-	volume Volume
-	dial   Dialer
-	server *nbd.Server
+	volume  Volume
+	dial    Dialer
+	server  *nbd.Server
+	clients *clients.Table
+	lock    writeLock
 
 	mu      sync.Mutex
 	issued  uint64             // the newest token
@@ -64,14 +67,14 @@ type stream struct {
 }
 
 // New returns a relay. It starts nothing.
-func New(volume Volume, dial Dialer) (*Relay, error) {
+func New(volume Volume, dial Dialer, table *clients.Table) (*Relay, error) {
 	// MultiConn turns off the server's own fencing: tokens do that.
 	export := nbd.Export{Device: device{local{Volume: volume}}, MultiConn: true}
 	server, err := nbd.New(nbd.Config{Exports: []nbd.Export{export}, Connections: maxStreams})
 	if err != nil {
 		return nil, err
 	}
-	return &Relay{volume: volume, dial: dial, server: server, streams: make(map[uint64]*stream)}, nil
+	return &Relay{volume: volume, dial: dial, server: server, clients: table, streams: make(map[uint64]*stream)}, nil
 }
 
 // tokenBase is smaller than the tokens of an epoch, and larger than those of all earlier epochs.
@@ -113,7 +116,7 @@ func (r *Relay) Serve(ctx context.Context, conn net.Conn) {
 	}
 	defer r.replaceStream(w.Token, conn)()
 	if send(conn, w) == nil {
-		r.server.ServeConn(ctx, conn, nbd.Session{Device: device{local{r.volume, w, h.Shared}}})
+		r.server.ServeConn(ctx, conn, nbd.Session{Device: device{local{r.volume, r, w, h.Shared}}})
 	}
 }
 

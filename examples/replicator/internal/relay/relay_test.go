@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"go.uber.org/zap"
 
 	"railyard/examples/replicator/client"
+	"railyard/examples/replicator/internal/clients"
 	"railyard/examples/replicator/member"
 	"railyard/examples/replicator/nbd"
 	"railyard/examples/replicator/replica"
@@ -72,10 +74,10 @@ func (r *rig) locked(do func()) {
 	do()
 }
 
-func newRig(t *testing.T) *rig {
+func newRig(t *testing.T, exclusive bool) *rig {
 	r := &rig{epoch: 1, hold: make(chan chan struct{}, 1)}
 	var err error
-	r.near, err = New(fakeVolume{rig: r, leads: true}, nil)
+	r.near, err = New(fakeVolume{rig: r, leads: true}, nil, clients.New("near", exclusive, zap.NewNop()))
 	require.NoError(t, err)
 	r.far, err = New(fakeVolume{rig: r}, func(context.Context, replica.Name) (net.Conn, error) {
 		if r.cut.Load() {
@@ -85,13 +87,13 @@ func newRig(t *testing.T) *rig {
 		r.locked(func() { r.conn = a })
 		go r.near.Serve(t.Context(), b)
 		return a, nil
-	})
+	}, clients.New("far", false, zap.NewNop()))
 	require.NoError(t, err)
 	return r
 }
 
 func open(t *testing.T, r *Relay, shared bool) *Session {
-	s, err := r.Open(t.Context(), shared)
+	s, err := r.Open(t.Context(), "pipe", shared)
 	require.NoError(t, err)
 	t.Cleanup(s.Close)
 	return s
@@ -107,7 +109,7 @@ func write(t *testing.T, s *Session, data string) <-chan error {
 
 func TestReissueWaitsForTheBrokenStreamsWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+		r := newRig(t, false)
 		s, release := open(t, r.far, false), make(chan struct{})
 		r.hold <- release
 		first := write(t, s, "a")
@@ -134,7 +136,7 @@ func TestWriteFromAPartitionedNode(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := newRig(t)
+				r := newRig(t, false)
 				s := open(t, r.far, c.shared)
 				r.cut.Store(true)
 				r.locked(func() { _ = r.conn.Close() })

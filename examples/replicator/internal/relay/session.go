@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"railyard/examples/replicator/client"
+	"railyard/examples/replicator/internal/clients"
 	"railyard/examples/replicator/nbd"
 	"railyard/examples/replicator/replica"
 )
@@ -23,6 +24,7 @@ const (
 type Session struct {
 	relay      *Relay
 	hello      hello
+	client     *clients.Local
 	ctx        context.Context
 	cancel     context.CancelCauseFunc
 	done       chan struct{}
@@ -31,7 +33,7 @@ type Session struct {
 }
 
 // Open starts a session, which lasts until ctx ends or Close is called. Unless it is shared, it is fenced once a newer session writes.
-func (r *Relay) Open(ctx context.Context, shared bool) (*Session, error) {
+func (r *Relay) Open(ctx context.Context, address string, shared bool) (*Session, error) {
 	s := &Session{relay: r, hello: hello{Shared: shared}, done: make(chan struct{})}
 	brief, cancel := context.WithTimeout(ctx, openTime)
 	defer cancel()
@@ -39,7 +41,7 @@ func (r *Relay) Open(ctx context.Context, shared bool) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.hello.Token = l.Token
+	s.hello.Token, s.client = l.Token, r.clients.Add(l.Token, address)
 	s.link.Store(l)
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
 	go s.follow(l)
@@ -53,6 +55,7 @@ func (s *Session) NBD() nbd.Session { return nbd.Session{Device: device{s}, Gene
 func (s *Session) Close() {
 	s.cancel(net.ErrClosed)
 	<-s.done
+	s.client.Remove()
 }
 
 func (s *Session) findPrimary(ctx context.Context) (*link, error) {
@@ -142,8 +145,26 @@ func (s *Session) Size() int64 { return s.link.Load().Size() }
 
 // Do executes a request, and takes ownership of a write's data.
 func (s *Session) Do(ctx context.Context, q client.Request) error {
+	if q.Command == client.Read || q.Command == client.Flush {
+		return s.retry(ctx, func(t target) error { return t.Do(ctx, q) })
+	}
+	err := s.write(ctx, q)
+	switch {
+	case err == nil:
+		s.client.Wrote()
+	case errors.Is(err, errOccupied):
+		s.client.Bar("another client is writing") // for good: what this one has cached is out of date by the time the other has left
+		return errBarred
+	}
+	return err
+}
+
+func (s *Session) write(ctx context.Context, q client.Request) error {
 	return s.retry(ctx, func(t target) error {
-		if s.superseded.Load() && q.Command != client.Read && q.Command != client.Flush {
+		if s.client.Barred() {
+			return errOccupied
+		}
+		if s.superseded.Load() {
 			return errFenced
 		}
 		err := t.Do(ctx, q)

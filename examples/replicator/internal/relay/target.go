@@ -25,6 +25,7 @@ type target interface {
 // local is this node's member, bound to one session and one epoch.
 type local struct {
 	Volume
+	relay   *Relay
 	welcome welcome
 	shared  bool
 }
@@ -36,6 +37,9 @@ func (l local) Do(ctx context.Context, q client.Request) error {
 	case client.Flush:
 		return l.Flush(ctx)
 	default:
+		if err := l.relay.claim(ctx, l.welcome.Token); err != nil {
+			return err
+		}
 		err := l.Write(ctx, replica.Write{
 			Offset: uint64(q.Offset), Length: uint64(q.Length), Data: q.Data, Zero: q.Command != client.Write, Durable: q.FUA,
 			Epoch: l.welcome.Epoch, Writer: l.welcome.Token, Shared: l.shared,

@@ -1,0 +1,82 @@
+package node
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"railyard/examples/replicator/client"
+	"railyard/examples/replicator/internal/control"
+)
+
+func TestExclusiveWriter(t *testing.T) {
+	x := newTrio(t, func(c *Config) { c.Exclusive = true })
+	p := x.primary(3)
+	a, b := (p+1)%3, (p+2)%3
+	write := func(c *client.Client, seed uint64) error {
+		return c.Do(t.Context(), client.Request{Command: client.Write, Data: random(seed, 4096)})
+	}
+	first := x.connect(a)
+	require.NoError(t, write(first, 1))
+	require.ErrorIs(t, write(x.connect(p), 2), syscall.EPERM)
+	x.close(p)
+	require.ErrorIs(t, write(x.connect(b), 3), syscall.EPERM, "after a change of primary")
+	x.has(b, 0, random(1, 4096))
+	require.NoError(t, write(first, 4))
+
+	var writer Client
+	require.Eventually(t, func() bool {
+		list := x.nodes[b].Status().Clients
+		if len(list) != 2 {
+			return false
+		}
+		writer = list[0]
+		return writer.Wrote && list[1].Barred
+	}, limit, beat)
+	assert.Equal(t, x.configs[a].Rails[0], writer.Node)
+	evict := func(id string) control.Outcome {
+		return x.nodes[b].operate(t.Context(), control.Request{Kind: control.Evict, Client: id}, nil).Outcome
+	}
+	assert.Equal(t, control.Refused, evict("0.0"))
+	assert.Equal(t, control.OK, evict(writer.ID))
+	require.ErrorIs(t, write(first, 5), syscall.EPERM)
+	second := x.connect(b)
+	require.NoError(t, write(second, 6))
+	second.Close()
+	require.NoError(t, write(x.connect(a), 7), "the writer has left")
+}
+
+func (x *trio) metrics(i int) string {
+	c := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	answer, err := c.Get(x.nodes[i].page.URL() + "metrics")
+	require.NoError(x.t, err)
+	defer answer.Body.Close()
+	text, err := io.ReadAll(answer.Body)
+	require.NoError(x.t, err)
+	return string(text)
+}
+
+func TestMissingCopyAndFailedDiskShowInMetrics(t *testing.T) {
+	x := newTrio(t)
+	p := x.primary(3)
+	failing, other := (p+1)%3, (p+2)%3
+	degraded := `replicator_member_degraded{member="` + x.configs[failing].Rails[0] + `"} `
+	shows := func(i int, series string, meanwhile func()) {
+		t.Helper()
+		require.Eventually(t, func() bool { meanwhile(); return strings.Contains(x.metrics(i), series) }, limit, beat, series)
+	}
+	fail := func() { x.nodes[failing].watch.Failed(syscall.EIO) }
+	shows(other, "replicator_members 3", func() {})
+	shows(other, "replicator_damaged_extents 0", func() {})
+	shows(failing, "replicator_disk_failed 1", fail)
+	shows(other, degraded+"1", fail)
+	shows(other, degraded+"0", func() {})
+	x.close(failing)
+	shows(other, degraded+"1", func() {})
+	shows(p, degraded+"1", func() {})
+}
