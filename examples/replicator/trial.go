@@ -17,7 +17,7 @@ func trialCommand() *cobra.Command {
 	var count int
 	c := &cobra.Command{
 		Use: "trial NAME", Short: "Test a volume with fio and QEMU's tools", Args: cobra.ExactArgs(1),
-		Long: `Starts three nodes on this host, without root, and runs one trial. It needs fio, qemu-utils and qemu-system-common.
+		Long: `Starts three nodes on this host, and runs one trial. It needs fio, qemu-utils and qemu-system-common.
 
 pauses     the longest write while a replica is stopped or killed, or a network is cut
 kills      each node is killed in turn, under a client that reconnects (--count 20)
@@ -28,8 +28,10 @@ replace    each member is replaced by a new node
 grow       the volume grows to twice its size
 handovers  the pause that a handover adds (--count 10)
 failover   the primary ends under a client of another node that does not reconnect
+freeze     each node's file system hangs in turn; needs root, loop devices and xfsprogs
+large      time and memory of an almost empty volume, such as --size 10T; needs the same
 
-Exits with 0 if the trial passes and the three images are identical.`,
+Exits with 0 if the trial passes and the three copies are identical.`,
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			if cfg.Program, err = os.Executable(); err != nil {
 				return fmt.Errorf("locating this executable: %w", err)

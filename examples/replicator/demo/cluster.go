@@ -43,7 +43,8 @@ type cluster struct {
 	networks []*network
 	single   bool // each node has one processor (GOMAXPROCS), where they share a few with others and no disk holds one up
 	machines []*machine
-	added    int // machines ever added
+	added    int        // machines ever added
+	disks    *loopDisks // nil: the nodes share the file system of dir
 }
 
 // build makes networks and folders, and starts every node with a volume that is new.
@@ -74,6 +75,11 @@ func (c *cluster) addMachine() (*machine, error) {
 	}
 	c.added++
 	m := &machine{name: fmt.Sprintf("node %d", c.added), dir: filepath.Join(c.dir, fmt.Sprintf("node%d", c.added))}
+	if c.disks != nil {
+		if err := c.disks.mount(m.dir); err != nil {
+			return nil, err
+		}
+	}
 	for rail, at := range free {
 		listen, dialed := at.String(), at.String()
 		if c.networks != nil {

@@ -27,10 +27,13 @@ const (
 	Grow      Trial = "grow"      // the volume is doubled
 	Handovers Trial = "handovers" // the pause that a handover causes
 	Failover  Trial = "failover"  // the primary ends under a client that does not reconnect
+
+	Freeze Trial = "freeze" // each node's file system hangs in turn
+	Large  Trial = "large"  // time and memory of an almost empty volume
 )
 
 // Trials are all of them.
-var Trials = []Trial{Pauses, Kills, Late, Beside, Upgrade, Replace, Grow, Handovers, Failover}
+var Trials = []Trial{Pauses, Kills, Late, Beside, Upgrade, Replace, Grow, Handovers, Failover, Freeze, Large}
 
 // ErrTrial is wrapped where a trial has another outcome than it must.
 var ErrTrial = errors.New("trial failed")
@@ -52,7 +55,7 @@ func Try(ctx context.Context, what Trial, count int, cfg Config) (err error) {
 	do := map[Trial]func(context.Context) error{
 		Pauses: t.pauses, Kills: t.kills, Late: t.late, Beside: t.beside, Upgrade: t.preserving(t.upgrade),
 		Replace: t.preserving(t.replace), Grow: t.preserving(t.grow), Handovers: t.preserving(t.handovers),
-		Failover: t.preserving(t.failover),
+		Failover: t.preserving(t.failover), Freeze: t.preserving(t.freeze), Large: t.large,
 	}[what]
 	if do == nil {
 		return fmt.Errorf("%w: unknown trial %q; available: %v", ErrTrial, what, Trials)
@@ -66,11 +69,15 @@ func Try(ctx context.Context, what Trial, count int, cfg Config) (err error) {
 	if what == Pauses || what == Kills || what == Late {
 		t.cluster.networks = []*network{newNetwork(), newNetwork()}
 	}
+	if what == Freeze || what == Large {
+		t.cluster.disks = &loopDisks{size: cfg.Size}
+		defer func() { err = errors.Join(err, t.cluster.disks.remove()) }()
+	}
 	defer t.cluster.remove()
 	if _, err := raise(ctx, t.cluster); err != nil {
 		return err
 	}
-	if err := do(ctx); err != nil {
+	if err := do(ctx); err != nil || what == Large { // qemu-img would read the holes too
 		return err
 	}
 	return t.same(ctx)
