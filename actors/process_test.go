@@ -20,6 +20,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"railyard/internal/leaks"
+	"railyard/internal/ports"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -143,6 +144,11 @@ type childNode struct {
 // startChild starts one at address ("127.0.0.1:0": any port); it ends with the test at the latest, in order.
 func startChild(t *testing.T, address string) *childNode {
 	t.Helper()
+	if address == "127.0.0.1:0" { // the kernel could give an ephemeral port to a connection while the child restarts
+		free, err := ports.Free(1)
+		require.NoError(t, err)
+		address = free[0].String()
+	}
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), childEnv+"="+address)
 	stdin, err := cmd.StdinPipe()
