@@ -119,11 +119,17 @@ func checkDrainedNICsAreIdle(receiver *conn, data chunk) {
 	if receiver.socket.peer.closed { // the sender has fenced the connection, and no longer depends on it
 		return
 	}
-	for _, c := range []*nic{receiver.socket.nic, receiver.socket.peer.nic} {
-		if c.confirmed() && data.avoidable {
-			c.node.w.fail("drains", "%s receives data, although the drain of %s has returned", receiver, c)
+	for _, s := range []*socket{receiver.socket, receiver.socket.peer} {
+		if s.nic.confirmed() && data.avoidable && !overlapsHandshake(s.nic.drain, s) {
+			s.w.fail("drains", "%s receives data, although the drain of %s has returned", receiver, s.nic)
 		}
 	}
+}
+
+// overlapsHandshake reports whether a socket's handshake was in progress during a drain. A drain does not wait for handshakes, so the
+// peer may use such a connection until the path report arrives (docs/networks.md).
+func overlapsHandshake(d *drain, s *socket) bool {
+	return s.dialedAt <= d.returnedAt && (s.conn == nil || s.conn.attachedAt >= d.beganAt)
 }
 
 // checkOtherPathRemains: an unforced drain begins only if every peer with which the NIC carries data has a working rail on another NIC.

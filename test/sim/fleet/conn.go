@@ -15,12 +15,13 @@ import (
 
 // conn moves the bytes of one generation between its session and its socket, and runs its failure detector.
 type conn struct {
-	e       *endpoint
-	rail    *railActor
-	socket  *socket
-	gen     *session.Generation
-	health  *rail.Health
-	suspect bool
+	e          *endpoint
+	rail       *railActor
+	socket     *socket
+	gen        *session.Generation
+	health     *rail.Health
+	suspect    bool
+	attachedAt time.Duration
 	// steadySince is since when the lane has been fit for data without a break, or 0.
 	steadySince time.Duration
 }

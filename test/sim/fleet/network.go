@@ -56,10 +56,11 @@ var errReset = errors.New("connection reset")
 
 // socket is one end of a stream. Like TCP, it delivers in order, and stalls while its path is broken.
 type socket struct {
-	w      *world
-	nic    *nic
-	peer   *socket
-	closed bool
+	w        *world
+	nic      *nic
+	peer     *socket
+	closed   bool
+	dialedAt time.Duration
 	// inFlight are the packets that the peer has yet to receive. While there are any, the delivery of the first is scheduled.
 	inFlight []packet
 	// onReset is called if the peer closes first.
@@ -76,8 +77,8 @@ type packet struct {
 }
 
 func (w *world) newSocket(from, to *nic) *socket {
-	s := &socket{w: w, nic: from}
-	s.peer = &socket{w: w, nic: to, peer: s}
+	s := &socket{w: w, nic: from, dialedAt: w.now}
+	s.peer = &socket{w: w, nic: to, peer: s, dialedAt: w.now}
 	return s
 }
 

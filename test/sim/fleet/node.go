@@ -172,7 +172,8 @@ type drain struct {
 	nic   *nic
 	force bool
 	// waiting counts the peers with which it is not complete.
-	waiting int
+	waiting             int
+	beganAt, returnedAt time.Duration
 }
 
 // confirmed reports whether the drain of a NIC has returned successfully, and has not been undone.
@@ -194,7 +195,7 @@ func (c *nic) startDrain(force bool) {
 	if !force {
 		checkOtherPathRemains(c)
 	}
-	d := &drain{nic: c, force: force, waiting: len(n.live())}
+	d := &drain{nic: c, force: force, waiting: len(n.live()), beganAt: n.w.now}
 	c.drain = d
 	n.drains, _ = n.drains.With(names, force)
 	for _, e := range n.live() {
@@ -246,6 +247,7 @@ func (e *endpoint) checkDrains() {
 		}
 		if done {
 			if d.waiting--; d.waiting == 0 {
+				d.returnedAt = e.w.now
 				e.w.note("drain is complete", d.nic)
 			}
 		}

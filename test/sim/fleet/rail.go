@@ -101,7 +101,7 @@ func (r *railActor) lost(c *conn, cause error) {
 // attach makes a socket the rail's connection, and reports whether the session has taken it.
 func (r *railActor) attach(s *socket, g wire.Generation) bool {
 	e := r.e
-	c := &conn{e: e, rail: r, socket: s, health: rail.NewHealth(rail.HealthConfig{}, e.w.now)}
+	c := &conn{e: e, rail: r, socket: s, attachedAt: e.w.now, health: rail.NewHealth(rail.HealthConfig{}, e.w.now)}
 	e.call(func() {
 		if s.closed {
 			return
