@@ -37,13 +37,16 @@ type laneState struct {
 	connected, up, suspect bool
 	probation              bool
 	use                    session.Use
-	// carries says that the scheduler sends application data on the lane. A vacant lane does not, and has nothing in flight.
-	carries, vacant bool
+	// carries says that the scheduler sends application data on the lane.
+	carries bool
+	// vacant says that the lane is being taken out of use, carries no data and has nothing in flight. Other lanes are never vacant, so
+	// that their traffic does not keep waking a set that watches.
+	vacant bool
 }
 
 func stateOf(now time.Duration, l *session.Lane) laneState {
 	st := laneState{up: l.Up(), probation: l.OnProbation(now), use: l.Use(), carries: l.Carries()}
-	st.vacant = !st.carries && l.Idle()
+	st.vacant = st.use >= session.Draining && !st.carries && l.Idle()
 	if g := l.Current(); g != nil {
 		st.generation, st.connected, st.suspect = g.ID, !g.Fenced(), g.Suspect()
 	}
