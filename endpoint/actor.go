@@ -1,11 +1,11 @@
 package endpoint
 
 import (
-	"bytes"
 	"fmt"
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/endpoint/internal/handshake"
 	"railyard/internal/railset"
 	"railyard/rail"
 	"railyard/rma"
@@ -126,7 +126,7 @@ func (a *endpointActor) started(ctx actor.Context) {
 func (a *endpointActor) sessionLost(id []byte) {
 	e := a.e
 	e.mu.Lock()
-	ours := bytes.Equal(id, e.hs.id[:])
+	ours := handshake.SessionID(id) == e.hs.ID()
 	e.mu.Unlock()
 	if ours {
 		e.end(fmt.Errorf("node %s has ended the session: %w", e.address, rma.ErrEndpointDown))

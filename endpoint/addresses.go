@@ -7,27 +7,17 @@ import (
 	"railyard/endpoint/internal/locate"
 	"railyard/internal/paths"
 	"railyard/rail"
-	"railyard/wire"
 )
 
-// openLocator creates the node's locator, with the configured peers in its address book.
-func (m *Manager) openLocator() error {
+// openBook creates the node's address book, with the configured peers in it.
+func (m *Manager) openBook() error {
 	m.book = locate.NewBook(MaxRoutes+len(m.cfg.Peers), 2*m.cfg.MaxPeers)
-	m.locator = &locate.Locator{Kinds: m.cfg.Kinds, Book: m.book, Greet: m.readChallenge}
 	for _, addresses := range m.cfg.Peers {
 		if err := m.AddPeer(addresses...); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func (m *Manager) readChallenge(conn rail.Conn, peer string) (*wire.Challenge, error) {
-	greeted, err := m.hear(conn, hostOf(peer), m.cfg.RequireTLS)
-	if err != nil {
-		return nil, err
-	}
-	return greeted.challenge, nil
 }
 
 // AddPeer declares that the addresses, at most 32, belong to the node whose PIDs have the first one. A connection to any of them then

@@ -1,8 +1,6 @@
 package endpoint
 
 import (
-	"errors"
-	"fmt"
 	"testing"
 	"time"
 
@@ -12,25 +10,6 @@ import (
 	"railyard/rail"
 	"railyard/wire"
 )
-
-func TestWhatIsAnOffence(t *testing.T) {
-	for text, c := range map[string]struct {
-		err  error
-		does bool
-	}{
-		"a broken path":   {errors.New("connection reset"), false},
-		"a busy node":     {&RefusedError{Code: wire.RefusalCode_BUSY}, false},
-		"no secret":       {&RefusedError{Code: wire.RefusalCode_UNAUTHENTIC}, true},
-		"no frame":        {fmt.Errorf("hello: %w", wire.ErrMalformed), true},
-		"an old hello":    {errNoEcho, true},
-		"no patience":     {errSpokeFirst, true},
-		"only a look":     {wordless(errHungUp), false},
-		"half of TLS":     {&distrustError{errors.New("no certificate was shown")}, true},
-		"a later version": {&RefusedError{Code: wire.RefusalCode_VERSION}, true},
-	} {
-		require.Equal(t, c.does, offends(c.err), text)
-	}
-}
 
 // A host with too many failed handshakes gets no challenge until some time has passed. Other hosts are unaffected, and one from which a
 // peer has authenticated is never barred.

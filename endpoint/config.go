@@ -8,15 +8,18 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"unicode/utf8"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"railyard/endpoint/internal/handshake"
 	"railyard/endpoint/session"
 	"railyard/internal/feature"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/supervision"
+	"railyard/wire"
 )
 
 // ErrConfig is wrapped by every error about a Config.
@@ -185,3 +188,41 @@ func (c Config) withDefaults() (Config, error) {
 
 // readBuffers are those of all sessions: there are as many as there are readers at work.
 var readBuffers sync.Pool
+
+// checkTLS replaces TLS with its hardened copy. It rejects RequireTLS with a transport whose every rail would be refused.
+func (c *Config) checkTLS() (err error) {
+	if c.RequireTLS && c.TLS == nil {
+		return fmt.Errorf("%w: RequireTLS requires TLS", ErrConfig)
+	}
+	for i, b := range c.Bindings {
+		if kind, ok := c.Kinds[b.Kind].(rail.SecurableKind); c.RequireTLS && (!ok || !kind.Secures()) {
+			return fmt.Errorf("%w: RequireTLS is set, but rail %d (%s) uses the transport %q, which cannot be encrypted",
+				ErrConfig, i, b, b.Kind)
+		}
+	}
+	if c.TLS, err = handshake.Harden(c.TLS); err != nil {
+		return fmt.Errorf("%w: TLS: %w", ErrConfig, err)
+	}
+	return nil
+}
+
+// checkHandshake validates the settings that handshakes carry, and derives the protocol that the node offers.
+func (c *Config) checkHandshake() error {
+	for _, text := range [][2]string{{"Name", c.Name}, {"Advertise", c.Advertise}} {
+		if !utf8.ValidString(text[1]) || len(text[1]) > wire.MaxName {
+			return fmt.Errorf("%w: %s is %.64q: want valid UTF-8 of at most %d bytes", ErrConfig, text[0], text[1], wire.MaxName)
+		}
+	}
+	if len(c.AcceptSecret) > 0 && len(c.Secret) == 0 {
+		return fmt.Errorf("%w: AcceptSecret is set and Secret is empty: set Secret to the key that this node dials with", ErrConfig)
+	}
+	features, err := feature.Without(c.DisableFeatures)
+	if err != nil {
+		return fmt.Errorf("%w: DisableFeatures: %w", ErrConfig, err)
+	}
+	if !c.Marks {
+		features &^= feature.TargetCredit
+	}
+	c.offer = feature.Protocol{Version: wire.Version, Features: features}
+	return nil
+}

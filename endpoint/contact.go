@@ -6,19 +6,15 @@ import (
 	"fmt"
 	"time"
 
+	"railyard/endpoint/internal/handshake"
 	"railyard/endpoint/internal/locate"
 	"railyard/rma"
 )
 
-// sharedAddressAdvice ends the errors about two nodes with one address.
-const sharedAddressAdvice = "nodes behind NAT, such as containers, each need an address of their own in Config.Advertise"
-
 // identify finds the node that answers at an address, or at another address of the same node.
 func (m *Manager) identify(ctx context.Context, address string) (locate.Contact, error) {
 	c, err := m.locator.Find(ctx, address)
-	if err != nil {
-		m.doubt(address, err)
-	}
+	m.warnIfIncompatible(address, err)
 	return c, err
 }
 
@@ -29,7 +25,7 @@ func (m *Manager) ensurePeer(ctx context.Context, c locate.Contact) (*Endpoint, 
 		return nil, fmt.Errorf("%s is this node's own address: %w", c.Address, rma.ErrNoRoute)
 	case c.Node == m.address:
 		return nil, fmt.Errorf("the node at %s claims this node's address %s; %s: %w",
-			c.Address, c.Node, sharedAddressAdvice, rma.ErrNoRoute)
+			c.Address, c.Node, handshake.SharedAddressAdvice, rma.ErrNoRoute)
 	}
 	for {
 		if e := m.peer(c.Node); e != nil {
@@ -42,8 +38,8 @@ func (m *Manager) ensurePeer(ctx context.Context, c locate.Contact) (*Endpoint, 
 			}
 			continue
 		}
-		e, err := m.create(ctx, c.Node, true, func(e *Endpoint) { e.hs.incarnation = c.Incarnation })
-		if errors.Is(err, errPeerExists) {
+		e, err := m.create(ctx, c.Node, true, func(e *Endpoint) { e.hs.Open(m.cfg.Secret, c.Incarnation) })
+		if errors.Is(err, handshake.ErrPeerExists) {
 			continue
 		}
 		if err != nil {
@@ -61,7 +57,7 @@ func (e *Endpoint) leadsTo(ctx context.Context, c locate.Contact) (bool, error) 
 	deadline := e.m.now() + e.m.cfg.Health.WithDefaults().Ceiling + time.Second // time enough to detect dead rails
 	for e.m.now() < deadline {
 		same := false
-		e.look(func() { same = e.hs.incarnation == c.Incarnation })
+		e.look(func() { same = e.hs.PeerIncarnation() == c.Incarnation })
 		if same {
 			return true, nil
 		}
@@ -80,5 +76,5 @@ func (e *Endpoint) leadsTo(ctx context.Context, c locate.Contact) (bool, error) 
 		}
 	}
 	return false, fmt.Errorf("the node at %s claims the address %s of a peer that is still connected; %s: %w",
-		c.Address, c.Node, sharedAddressAdvice, join(rma.ErrNoRoute, ctx.Err()))
+		c.Address, c.Node, handshake.SharedAddressAdvice, join(rma.ErrNoRoute, ctx.Err()))
 }

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"railyard/endpoint/internal/handshake"
 	"railyard/internal/railset"
 	"railyard/rail"
 	"railyard/rma"
@@ -86,7 +87,7 @@ func (m *Manager) findNICs(text string) (names []string, err error) {
 	for i, b := range here.Bindings {
 		a := here.Addresses[i]
 		known = append(known, railset.NICName(a))
-		aliases := []string{a.NIC, a.Parent, a.Bound, a.Address, hostOf(a.Bound), b.Name, b.Device, b.String()}
+		aliases := []string{a.NIC, a.Parent, a.Bound, a.Address, handshake.HostOf(a.Bound), b.Name, b.Device, b.String()}
 		if text != "" && slices.Contains(aliases, text) {
 			names = append(names, railset.NICName(a))
 		}

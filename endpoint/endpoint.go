@@ -10,6 +10,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"railyard/endpoint/internal/handshake"
 	"railyard/endpoint/internal/rmaport"
 	"railyard/endpoint/session"
 	"railyard/internal/outbound"
@@ -43,14 +44,13 @@ type Endpoint struct {
 	s         *session.Session
 	outbox    *outbound.Outbox
 	spare     [][]session.Effect // lists for effects, at most maxSpares
-	secured   bool               // the session was agreed on inside TLS: no plain rail may join it
 	laneWatch laneWatch
 	life      lifecycle
 	lastWork  time.Duration           // when the application last asked for something
 	pending   map[pendingKey]*link    // joined, and not yet attached
 	carriers  map[pendingKey]*carrier // attached, and not yet quiet
 
-	hs      handshakeState
+	hs      handshake.State
 	ops     operationTable
 	alarm   alarm
 	crash   crashRecord
@@ -86,21 +86,13 @@ func newEndpoint(m *Manager, address string, opener bool) (*Endpoint, error) {
 		}
 	}
 	e := &Endpoint{
-		m: m, address: address, hs: handshakeState{opener: opener}, s: s, policy: policy, root: m.cfg.System.Root,
+		m: m, address: address, s: s, policy: policy, root: m.cfg.System.Root,
 		log: m.cfg.Logger.With(zap.String("peer", address)), rails: newPublishedRails(), lastWork: -idleAfter,
 		pending: make(map[pendingKey]*link), carriers: make(map[pendingKey]*carrier),
 		ops:     operationTable{waiters: new(sync.Pool)},
 		signals: signals{up: make(chan struct{}), down: make(chan struct{}), calm: make(chan struct{})},
 	}
 	e.outbox = outbound.NewOutbox(outbound.Config{Owner: e, Session: s, Budget: m.overflow, Totals: m.cfg.Shares})
-	if opener {
-		m.random(e.hs.id[:])
-		if len(m.cfg.Secret) == 0 {
-			e.hs.token = make([]byte, 32)
-			m.random(e.hs.token)
-		}
-		e.hs.key = session.Key(m.cfg.Secret, e.hs.token, e.hs.id[:])
-	}
 	return e, nil
 }
 
@@ -111,10 +103,10 @@ func (e *Endpoint) Address() string { return e.address }
 func (e *Endpoint) Name() string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.hs.peerName == "" {
+	if e.hs.PeerName() == "" {
 		return e.address
 	}
-	return e.hs.peerName
+	return e.hs.PeerName()
 }
 
 // Err returns nil while the endpoint accepts new work, and afterwards the reason why it ends.
@@ -215,7 +207,7 @@ func (e *Endpoint) close(cause error) (held map[string]int, ok bool) {
 		e.alarm.timer.Stop()
 	}
 	e.outbox.Stop(cause)
-	e.m.forget(e)
+	e.m.peers.retire(e.m.now(), e)
 	held = e.s.Held()
 	e.s.Close(e.m.now(), fmt.Errorf("peer %s: %w", e.address, cause))
 	e.life.end(cause)
@@ -250,7 +242,7 @@ func (e *Endpoint) rest() {
 	e.mu.Lock()
 	defer e.unlock()
 	if e.life.ended() && e.still() {
-		e.m.rested(e)
+		e.m.peers.remove(e)
 	}
 }
 

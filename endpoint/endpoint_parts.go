@@ -5,23 +5,7 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
-	"railyard/wire"
 )
-
-// handshakeState identifies the session and its peer.
-//
-// Owner: Endpoint.mu. Invariant: id, key and incarnation do not change once agreed is set.
-type handshakeState struct {
-	opener      bool
-	id          [wire.SessionSize]byte
-	key         []byte // proves that a rail belongs to the session
-	token       []byte
-	said        bool // our first hello has gone out: the peer may be taking it
-	agreed      bool // the peer has answered the first hello, or we have accepted one
-	agreedAt    time.Duration
-	incarnation wire.NodeID
-	peerName    string
-}
 
 // operationTable tracks operations from acceptance to completion, and recycles their records.
 //

@@ -180,7 +180,7 @@ func (e *Endpoint) giveUp(bug any) *wreck {
 	e.s = fresh
 	w.why = e.over()
 	if !e.life.ended() {
-		e.m.forget(e)
+		e.m.peers.retire(e.m.now(), e)
 	}
 	return w
 }

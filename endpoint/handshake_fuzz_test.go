@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/proto"
 
+	"railyard/endpoint/internal/handshake"
 	"railyard/endpoint/session"
 	"railyard/rail"
 	"railyard/rail/railtest"
@@ -97,7 +98,7 @@ func FuzzHandshake(f *testing.F) {
 		theirs, err := ears.Accept()
 		require.NoError(t, err)
 		go func() {
-			err := m.serve(theirs, "")
+			err := m.server.Accept(m.ctx, theirs, "")
 			if err != nil {
 				theirs.Close()
 			}
@@ -124,18 +125,19 @@ func FuzzHandshake(f *testing.F) {
 // state is what an unauthenticated client must not be able to change.
 type state struct {
 	Peers, Sessions int
-	Session, Key    string
+	Session         handshake.SessionID
+	Key             string
 	Next            wire.Generation
 	Ended           bool
 }
 
 func stateOf(m *Manager, e *Endpoint) state {
-	m.mu.Lock()
-	peers, sessions := len(m.peers), len(m.sessions)
-	m.mu.Unlock()
+	m.peers.mu.Lock()
+	peers, sessions := len(m.peers.live), len(m.peers.bySession)
+	m.peers.mu.Unlock()
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return state{Peers: peers, Sessions: sessions, Session: string(e.hs.id[:]), Key: string(e.hs.key),
+	return state{Peers: peers, Sessions: sessions, Session: e.hs.ID(), Key: string(e.hs.Key()),
 		Next: e.s.Lane(untouchedRail).NextGeneration(), Ended: e.life.ended()}
 }
 
@@ -152,7 +154,7 @@ func challengeOf(t testing.TB, m *Manager, network *railtest.Network, ears rail.
 	far, err := ears.Accept()
 	require.NoError(t, err)
 	end := make(chan error, 1)
-	go func() { end <- m.serve(far, "") }()
+	go func() { end <- m.server.Accept(m.ctx, far, "") }()
 	c := &wire.Challenge{}
 	require.NoError(t, wire.ReadHandshake(near, wire.KindChallenge, c))
 	near.Close()
@@ -245,7 +247,8 @@ func (s *stranger) say(t testing.TB, step byte, script []byte) (b, rest []byte) 
 		b = frame(t, wire.KindHello, h)
 	case sayJoin:
 		h := s.helloWith(s.key, s.now)
-		h.First, h.Session, h.Node, h.Generation = false, s.peer.hs.id[:], s.peer.address, 1<<20
+		id := s.peer.hs.ID()
+		h.First, h.Session, h.Node, h.Generation = false, id[:], s.peer.address, 1<<20
 		h.Mac = session.HelloProof(session.Key([]byte("another secret"), nil, h.GetSession()), s.now, h)
 		b = frame(t, wire.KindHello, h)
 	case sayFirst:

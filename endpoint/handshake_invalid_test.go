@@ -162,11 +162,7 @@ func TestIdleCallersAreBounded(t *testing.T) {
 	})
 }
 
-func (m *Manager) pendingHandshakes() int {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.pending.Len()
-}
+func (m *Manager) pendingHandshakes() int { return m.server.Stats().Pending }
 
 // A node with a different secret, or none, gets no reply, and its Connect fails.
 func TestWrongSecretIsMetWithSilence(t *testing.T) {

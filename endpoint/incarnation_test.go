@@ -107,27 +107,3 @@ func TestAnEndedSessionIsNotOpenedAgain(t *testing.T) {
 		require.Equal(t, wire.RefusalCode_OK, c.life(11).join(t, 1))
 	})
 }
-
-// What greets a dial of a session that was given up for the peer's own judges nothing: it may be the peer's old life.
-func TestAGreetingOfAYieldedDialEndsNoSession(t *testing.T) {
-	bothKinds(t, func(t *testing.T, kind string) {
-		bd := newBed(t, kind, bedSpec{})
-		back := bd.back()
-		for _, c := range bd.cables {
-			c.Cut()
-		}
-		eventually(t, "a is silent", func() (bool, any) {
-			back.mu.Lock()
-			defer back.mu.Unlock()
-			return back.s.Silent(), nil
-		})
-		err := back.checkChallenge(&wire.Challenge{Version: wire.Version, Node: bd.a.Address(),
-			Incarnation: bytes.Repeat([]byte{5}, wire.NodeIDSize)})
-		var refused *RefusedError
-		require.ErrorAs(t, err, &refused)
-		require.NotErrorIs(t, err, rma.ErrPeerRestarted)
-		bd.heal()
-		bd.allUp()
-		bd.nobodyDown()
-	})
-}

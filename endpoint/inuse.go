@@ -1,7 +1,6 @@
 package endpoint
 
 import (
-	"maps"
 	"slices"
 
 	"railyard/endpoint/session"
@@ -10,9 +9,7 @@ import (
 
 // InUse reports whether a region, or an operation that has started and not completed, shares a byte with buf. It visits all of them.
 func (m *Manager) InUse(buf []byte) bool {
-	m.mu.Lock()
-	endpoints := slices.AppendSeq(slices.Collect(maps.Values(m.peers)), maps.Values(m.former))
-	m.mu.Unlock()
+	endpoints := m.peers.listAll()
 	return m.regions.Overlaps(buf) || slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return e.uses(buf) })
 }
 

@@ -28,7 +28,9 @@ func (j joiner) NextGeneration(id wire.RailID) wire.Generation {
 
 // Join implements rail.Joiner.
 func (j joiner) Join(ctx context.Context, id wire.RailID, g wire.Generation, conn rail.Conn) (rail.Link, error) {
-	return j.e.join(ctx, id, g, conn)
+	link, err := j.e.m.local.Dial(ctx, handshakeEndpoint{j.e}, conn, id, g)
+	j.e.m.warnIfIncompatible(j.e.address, err)
+	return link, err
 }
 
 // Vitals implements rail.Joiner.

@@ -78,7 +78,7 @@ func (e *Endpoint) depart(cause error, afterwards func()) {
 	first := e.life.part(cause)
 	if first {
 		e.outbox.Stop(cause)
-		e.m.forget(e)
+		e.m.peers.retire(e.m.now(), e)
 	}
 	e.mu.Unlock()
 	e.m.track(func() {

@@ -3,9 +3,6 @@ package endpoint
 import (
 	"context"
 	crand "crypto/rand"
-	"crypto/tls"
-	"encoding/binary"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -18,11 +15,11 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/internal/admission"
+	"railyard/endpoint/internal/handshake"
 	"railyard/endpoint/internal/locate"
 	"railyard/endpoint/internal/nics"
 	"railyard/internal/outbound"
 	"railyard/internal/paths"
-	"railyard/rail"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -30,51 +27,41 @@ import (
 // maxRails bounds the rails between two nodes.
 const maxRails = paths.MaxRails
 
-// Manager is the network side of one node: it listens, keeps one Endpoint a peer and one Route an address.
+// Manager is the network side of one node. It accepts connections, and keeps one Endpoint for each peer and one Route for each address.
+// It is safe for concurrent use.
 type Manager struct {
+	// Start sets these fields. The parts that change afterwards have locks of their own.
 	cfg         Config
-	log         *zap.Logger
-	tls         *tls.Config // what rails speak; nil: none
-	lines       admission.LogLimit
-	lobby       lobby
-	overflow    *outbound.Budget
-	regions     *rma.Table
-	start       time.Time
 	address     string
 	incarnation wire.NodeID
-	drains      drains
-	nics        *nics.Tracker
-	book        *locate.Book
-	locator     *locate.Locator
-	probing     chan struct{} // has an element for each probe in flight
-	node        *actor.PID    // parent of the endpoint actors
-	watcher     *actor.PID    // the devices actor
+	start       time.Time
+	log         *zap.Logger
+	logLimit    admission.LogLimit
+	regions     *rma.Table
 
+	nics       *nics.Tracker
+	drains     drains
+	book       *locate.Book
+	locator    *locate.Locator
+	probeSlots chan struct{} // a semaphore
+	local      *handshake.Node
+	server     *handshake.Server
+	peers      *peerTable
+	lobby      lobby
+	overflow   *outbound.Budget
+
+	node       *actor.PID // the parent of the endpoint actors
+	watcher    *actor.PID // the actor that reports link changes
+	goroutines goroutineGroup
+
+	// Shutdown sets closing when it stops accepting connections, cancels ctx when every endpoint has ended, and finally closes
+	// stopped, after it has set stopErr.
+	closing atomic.Bool
 	ctx     context.Context
 	cancel  context.CancelFunc
-	stop    chan struct{} // closed when Shutdown begins to close
-	closing atomic.Bool
-	down    chan struct{} // closed when Shutdown has ended, with downErr
-	downErr error
-	work    sync.WaitGroup
-	workMu  sync.Mutex // orders track against the end of Shutdown
-	over    bool
-
-	mu sync.Mutex
-	// Owner of the rest: mu. It may be taken while an endpoint's lock is held, never the other way round.
-	peers      map[string]*Endpoint
-	former     map[string]*Endpoint     // ended, and something of them is still in progress
-	making     map[string]chan struct{} // by address: endpoints whose actor is not there yet; closed when it is
-	sessions   map[[wire.SessionSize]byte]*Endpoint
-	graves     graves
-	pending    admission.Pending
-	turnedAway uint64
-	failures   admission.Failures
-	kept       uint64 // calls that were not answered for what their host has done before
+	stopped chan struct{}
+	stopErr error
 }
-
-// errPeerExists says that an endpoint for the peer is there already.
-var errPeerExists = errors.New("endpoint: already connected to this peer")
 
 // Start listens on the bindings that can be bound, at least one, and adds the others when they can.
 // On an error nothing is left open; it names the field and the value.
@@ -83,344 +70,174 @@ func Start(cfg Config) (*Manager, error) {
 	if err != nil {
 		return nil, err
 	}
-	secure, err := hardened(cfg.TLS)
-	if err != nil {
-		return nil, err
-	}
 	m := &Manager{
-		cfg: cfg, tls: secure, log: cfg.Logger, regions: rma.NewTable(crand.Reader, cfg.MaxRegions), start: wholeSecond(time.Now()),
-		stop: make(chan struct{}), down: make(chan struct{}), peers: make(map[string]*Endpoint), former: make(map[string]*Endpoint),
-		making:   make(map[string]chan struct{}),
-		sessions: make(map[[wire.SessionSize]byte]*Endpoint), overflow: outbound.NewBudget(cfg.MaxOverflow),
-		pending: admission.NewPending(), failures: admission.NewFailures(),
-		graves: graves{room: cfg.MaxPeers, keep: max(2*cfg.HandshakeTimeout, cfg.OutageLimit)},
+		cfg: cfg, start: wholeSecond(time.Now()), log: cfg.Logger, regions: rma.NewTable(crand.Reader, cfg.MaxRegions),
+		probeSlots: make(chan struct{}, maxProbes), peers: newPeerTable(cfg.MaxPeers, max(2*cfg.HandshakeTimeout, cfg.OutageLimit)),
+		overflow: outbound.NewBudget(cfg.MaxOverflow), goroutines: goroutineGroup{log: cfg.Logger}, stopped: make(chan struct{}),
 	}
-	if err := m.openLocator(); err != nil {
+	_, _ = crand.Read(m.incarnation[:]) // it never returns an error
+	if err := m.openBook(); err != nil {
 		return nil, err
 	}
 	m.lobby.open(m, MaxRoutes)
-	m.random(m.incarnation[:])
 	m.ctx, m.cancel = context.WithCancel(context.Background())
-	m.probing = make(chan struct{}, maxProbing)
 	if err := m.openNICs(); err != nil {
 		m.cancel()
 		return nil, err
 	}
-	m.locator.Local = m.nics
-	if err := m.spawn(); err != nil {
+	if err := m.spawnActors(); err != nil {
 		m.cancel()
 		m.nics.Close()
 		return nil, err
 	}
-	m.address = m.cfg.Advertise
+	m.address = cfg.Advertise
 	if m.address == "" {
 		m.address = m.nics.DefaultAddress()
 	}
+	m.openHandshakes()
+	m.locator = &locate.Locator{Local: m.nics, Kinds: cfg.Kinds, Book: m.book, Greet: m.local.Identify}
 	m.serveNICs()
-	m.warnOpen()
+	m.warnIfUnprotected()
 	return m, nil
 }
 
-// Address is the address in this node's PIDs.
+// wholeSecond drops the fraction of a second from t. The clocks of all nodes on a host then tick together, so that one wake-up serves
+// the idle rails of many.
+func wholeSecond(t time.Time) time.Time { return t.Add(-time.Duration(t.Nanosecond())) }
+
+// Address returns the address in this node's PIDs.
 func (m *Manager) Address() string { return m.address }
 
-// Incarnation names this start of the node.
+// Incarnation returns the random ID that distinguishes this run of the node from earlier ones at the same address.
 func (m *Manager) Incarnation() wire.NodeID { return m.incarnation }
 
-// Regions is the node's registered memory.
+// Regions returns the table of the node's registered memory.
 func (m *Manager) Regions() *rma.Table { return m.regions }
 
-// now returns the node's time. Zero means "never" to its users, so it is positive even where the clock stands still (testing/synctest).
-func (m *Manager) now() time.Duration { return max(time.Since(m.start), 1) }
-
-func (m *Manager) beat() time.Duration {
-	if m.cfg.Health.Beat > 0 {
-		return m.cfg.Health.Beat
-	}
-	return 50 * time.Millisecond
-}
-
-// random fills b. The system's source of randomness does not fail (crypto/rand ends the program if it does).
-func (m *Manager) random(b []byte) { _, _ = crand.Read(b) }
-
-// source makes a source for jitter.
-func (m *Manager) source() rand.Source {
-	var seed [16]byte
-	m.random(seed[:])
-	return rand.NewPCG(binary.LittleEndian.Uint64(seed[:]), binary.LittleEndian.Uint64(seed[8:]))
-}
-
-// track runs f in a goroutine that Shutdown waits for. After Shutdown has ended f runs in the caller's goroutine. A panic of f is a
-// bug that costs what f was for: nobody supervises such a goroutine, and the process lives.
-func (m *Manager) track(f func()) {
-	m.workMu.Lock()
-	if m.over {
-		m.workMu.Unlock()
-		f()
-		return
-	}
-	m.work.Add(1)
-	m.workMu.Unlock()
-	go func() {
-		defer m.work.Done()
-		err := safely(func() error {
-			f()
-			return nil
-		})
-		if err != nil {
-			var bug *rail.PanicError
-			_ = errors.As(err, &bug)
-			m.log.Error("internal panic in a node goroutine", zap.Error(err), zap.ByteString("stack", bug.Stack))
-		}
-	}()
-}
-
-// peer gives the endpoint to a node; nil: none.
-func (m *Manager) peer(address string) *Endpoint {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.peers[address]
-}
-
-func (m *Manager) bySession(id []byte) *Endpoint {
-	if len(id) != wire.SessionSize {
-		return nil
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.sessions[[wire.SessionSize]byte(id)]
-}
-
-// rekey files the endpoint under another session.
-func (m *Manager) rekey(e *Endpoint, id [wire.SessionSize]byte) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	delete(m.sessions, e.hs.id)
-	m.sessions[id] = e
-}
-
-// create makes the endpoint to a peer and its actor. prepare is called before anybody else sees it. errPeerExists: there is
-// one, perhaps just made by somebody else.
-func (m *Manager) create(ctx context.Context, address string, opener bool, prepare func(e *Endpoint)) (*Endpoint, error) {
-	release, err := m.reserve(address)
-	if err != nil {
-		return nil, err
-	}
-	defer release()
-	if err := m.awaitFormer(ctx, address); err != nil {
-		return nil, err
-	}
-	e, err := newEndpoint(m, address, opener)
-	if err != nil {
-		return nil, err
-	}
-	prepare(e)
-	// The actor comes first: an endpoint that others find can be sent to, and ended.
-	if _, err := m.cfg.System.Root.RequestFuture(m.node, &spawnEndpoint{e: e}, 5*time.Second).Result(); err != nil {
-		cause := rma.ErrEndpointDown
-		if m.closing.Load() { // the node's actor has gone
-			cause = rma.ErrShutdown
-		}
-		return nil, fmt.Errorf("spawning the endpoint actor for %s: %w", address, join(cause, err))
-	}
-	if m.file(e) {
-		return e, nil
-	}
-	e.end(rma.ErrShutdown)
-	return nil, e.Err()
-}
-
-// file enters an endpoint in the books; false: the node is closing, or its actor has met its end already.
-func (m *Manager) file(e *Endpoint) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.closing.Load() || e.over() != nil {
-		return false
-	}
-	m.peers[e.address], m.sessions[e.hs.id] = e, e
-	return true
-}
-
-// reserve sees to it that only one endpoint to a peer is made at a time; release lets the next one look.
-func (m *Manager) reserve(address string) (release func(), err error) {
-	m.mu.Lock()
-	if made := m.making[address]; made != nil {
-		m.mu.Unlock()
-		<-made
-		return nil, errPeerExists
-	}
-	defer m.mu.Unlock()
-	switch {
-	case m.closing.Load():
-		err = rma.ErrShutdown
-	case m.peers[address] != nil:
-		err = errPeerExists
-	case len(m.peers)+len(m.making) >= m.cfg.MaxPeers:
-		err = fmt.Errorf("%d peers are connected (raise Config.MaxPeers): %w", m.cfg.MaxPeers, rma.ErrLimit)
-	}
-	if err != nil {
-		return nil, err
-	}
-	made := make(chan struct{})
-	m.making[address] = made
-	return func() {
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		delete(m.making, address)
-		close(made)
-	}, nil
-}
-
-// awaitFormer waits until nothing of the earlier endpoint to a peer is in progress: only then may the next epoch begin (rule 8).
-func (m *Manager) awaitFormer(ctx context.Context, address string) error {
-	m.mu.Lock()
-	former := m.former[address]
-	m.mu.Unlock()
-	if former == nil {
-		return nil
-	}
-	return former.waitStill(ctx)
-}
-
-// rested takes an endpoint of which nothing is in progress any more out of the next one's way. Called with the endpoint's lock
-// held.
-func (m *Manager) rested(e *Endpoint) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.former[e.address] == e {
-		delete(m.former, e.address)
-	}
-}
-
-// forget takes an endpoint that has ended, or is about to, out of the books. Called with the endpoint's lock held.
-func (m *Manager) forget(e *Endpoint) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.peers[e.address] == e {
-		delete(m.peers, e.address)
-		m.former[e.address] = e
-	}
-	if m.sessions[e.hs.id] == e {
-		delete(m.sessions, e.hs.id)
-		m.graves.bury(m.now(), e.hs.id, e.hs.key)
-	}
-}
-
-// hasEnded tells whether a session has ended here of late, and gives its key.
-func (m *Manager) hasEnded(id []byte) (key []byte, ended bool) {
-	if len(id) != wire.SessionSize {
-		return nil, false
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.graves.find([wire.SessionSize]byte(id))
-}
-
-func (m *Manager) all() []*Endpoint {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	list := make([]*Endpoint, 0, len(m.peers))
-	for _, e := range m.peers {
-		list = append(list, e)
-	}
-	return list
-}
-
-// Endpoints gives the endpoints that live, in the order of their addresses.
+// Endpoints returns the live endpoints, in the order of their addresses.
 func (m *Manager) Endpoints() []*Endpoint {
 	list := m.all()
 	slices.SortFunc(list, func(a, b *Endpoint) int { return strings.Compare(a.address, b.address) })
 	return list
 }
 
-// Shutdown drains what was accepted, says goodbye, ends every endpoint, and leaves no goroutine, socket or region. It ends
-// within ctx and half a second for the goodbye: then what was still open has completed with rma.ErrShutdown, and the error
-// says so. A peer of which nothing is heard any more is waited for during a quarter of the time that ctx gives, but
-// at least as long as it may take to notice a silence (Config.Health.Ceiling), and OutageLimit at most.
+// all returns the live endpoints, in no particular order.
+func (m *Manager) all() []*Endpoint { return m.peers.listLive() }
+
+// peer returns the live endpoint to a node, or nil.
+func (m *Manager) peer(address string) *Endpoint { return m.peers.withAddress(address) }
+
+// now returns the node's monotonic time. Zero means "never" to its users, so it is positive even on the fake clock of testing/synctest.
+func (m *Manager) now() time.Duration { return max(time.Since(m.start), 1) }
+
+// beat returns the heartbeat interval of a busy rail.
+func (m *Manager) beat() time.Duration { return m.cfg.Health.WithDefaults().Beat }
+
+// source returns a new random source for jitter.
+func (m *Manager) source() rand.Source { return rand.NewPCG(rand.Uint64(), rand.Uint64()) }
+
+// track runs f in a goroutine that Shutdown waits for.
+func (m *Manager) track(f func()) { m.goroutines.start(f) }
+
+// caution logs a warning with a rate limit. It is for warnings that other hosts can provoke, so that they cannot flood the log.
+func (m *Manager) caution(text string, fields ...zap.Field) {
+	suppressed, ok := m.logLimit.Allow(m.now())
+	if !ok {
+		return
+	}
+	if suppressed > 0 {
+		fields = append(fields, zap.Uint64("lines left out", suppressed))
+	}
+	m.log.Warn(text, fields...)
+}
+
+// spawnTimeout bounds the wait for the node actor, which never blocks and so answers at once unless it has stopped.
+const spawnTimeout = 5 * time.Second
+
+// create makes the endpoint to a peer, and its actor. It calls init before any other goroutine can see the endpoint. The error is
+// handshake.ErrPeerExists if there is one already, perhaps just made by another goroutine.
+func (m *Manager) create(ctx context.Context, address string, opener bool, init func(e *Endpoint)) (*Endpoint, error) {
+	release, err := m.peers.reserve(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	if old := m.peers.predecessor(address); old != nil {
+		if err := old.waitStill(ctx); err != nil {
+			return nil, err
+		}
+	}
+	e, err := newEndpoint(m, address, opener)
+	if err != nil {
+		return nil, err
+	}
+	init(e)
+	// The actor must exist before the endpoint is in the table, because any goroutine that finds it there may send to it.
+	if _, err := m.cfg.System.Root.RequestFuture(m.node, &spawnEndpoint{e: e}, spawnTimeout).Result(); err != nil {
+		cause := rma.ErrEndpointDown
+		if m.closing.Load() { // the node actor has stopped
+			cause = rma.ErrShutdown
+		}
+		return nil, fmt.Errorf("spawning the endpoint actor for %s: %w", address, join(cause, err))
+	}
+	e.mu.Lock()
+	added := e.over() == nil && m.peers.add(e) // its actor may have failed already
+	e.mu.Unlock()
+	if !added {
+		e.end(rma.ErrShutdown)
+		return nil, e.Err()
+	}
+	return e, nil
+}
+
+// Shutdown finishes the work that was accepted, says goodbye to every peer, and leaves no goroutine, socket or region behind. It returns
+// at most half a second after ctx ends. Work that is still open by then completes with rma.ErrShutdown, and the error says so.
 //
-// Of several calls the first one counts; the others wait for it within their own ctx.
+// It waits for an unresponsive peer for a quarter of ctx's time, but for at least Config.Health.Ceiling and at most Config.OutageLimit.
+//
+// Only the first call shuts the node down. Later ones wait for its result, within their own ctx.
 func (m *Manager) Shutdown(ctx context.Context) error {
 	if m.lobby.closed.CompareAndSwap(false, true) {
-		m.downErr = m.shutdown(ctx)
-		close(m.down)
-		return m.downErr
+		m.stopErr = m.shutdown(ctx)
+		close(m.stopped)
+		return m.stopErr
 	}
 	select {
-	case <-m.down:
-		return m.downErr
+	case <-m.stopped:
+		return m.stopErr
 	case <-ctx.Done():
 		return fmt.Errorf("waiting for a concurrent Shutdown of node %s: %w", m.address, ctx.Err())
 	}
 }
 
 // Drained returns a channel that is closed once Shutdown has ended every endpoint, before it waits for the node's goroutines.
-func (m *Manager) Drained() <-chan struct{} { return m.stop }
+func (m *Manager) Drained() <-chan struct{} { return m.ctx.Done() }
 
 func (m *Manager) shutdown(ctx context.Context) error {
 	m.drainLobby(ctx)
-	m.closing.Store(true)
-	m.nics.Close()
-	m.awaitHandshakes(ctx)
-	m.dropHandshakes()
-	var errs []error
+	m.stopAccepting(ctx)
+	endpoints := m.all()
+	failures := make([]error, len(endpoints))
 	var group sync.WaitGroup
-	var mu sync.Mutex
-	for _, e := range m.all() {
-		group.Go(func() {
-			if err := e.leave(ctx); err != nil {
-				mu.Lock()
-				errs = append(errs, err)
-				mu.Unlock()
-			}
-		})
+	for i, e := range endpoints {
+		group.Go(func() { failures[i] = e.leave(ctx) })
 	}
 	group.Wait()
-	close(m.stop)
 	m.cancel()
-	stopped := m.cfg.System.Root.StopFuture(m.node)
-	_ = stopped.Wait() // its time-out is ten seconds; the actors end long before
+	// These waits time out after ten seconds, but the actors never block and stop at once.
+	_ = m.cfg.System.Root.StopFuture(m.node).Wait()
 	_ = m.cfg.System.Root.StopFuture(m.watcher).Wait()
-	m.dropHandshakes()
-	m.work.Wait()
-	m.workMu.Lock()
-	m.over = true
-	m.workMu.Unlock()
-	m.work.Wait()
-	return join(append(errs, m.regions.Close())...)
+	m.goroutines.wait()
+	return join(append(failures, m.regions.Close())...)
 }
 
-// awaitHandshakes waits, for as long as last words may take, until the handshakes that have begun are over: each is refused, so that
-// the peer does not wait for us until its OutageLimit, or becomes a rail on which a goodbye is said.
-func (m *Manager) awaitHandshakes(ctx context.Context) {
-	brief, done := context.WithTimeout(ctx, lastWords)
-	defer done()
-	t := time.NewTicker(2 * time.Millisecond)
-	defer t.Stop()
-	for {
-		m.mu.Lock()
-		open := m.pending.Len()
-		m.mu.Unlock()
-		if open == 0 {
-			return
-		}
-		select {
-		case <-t.C:
-		case <-brief.Done():
-			return
-		}
-	}
+// stopAccepting closes the listeners, and gives the handshakes that have begun a moment to finish. No endpoint is added afterwards.
+func (m *Manager) stopAccepting(ctx context.Context) {
+	m.closing.Store(true)
+	m.peers.seal()
+	m.server.Stop()
+	m.nics.Close()
+	ctx, cancel := context.WithTimeout(ctx, lastWords)
+	defer cancel()
+	m.server.Drain(ctx)
 }
-
-func (m *Manager) dropHandshakes() {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for conn := range m.pending.All() {
-		conn.Kill()
-	}
-}
-
-// wholeSecond is t without its fraction of a second: idle rails of all nodes of a host are then looked at together, and one wake-up
-// serves many.
-func wholeSecond(t time.Time) time.Time { return t.Add(-time.Duration(t.Nanosecond())) }

@@ -67,7 +67,7 @@ func TestTheNextEpochAwaitsTheFormer(t *testing.T) {
 				require.NoError(t, <-connected)
 				require.True(t, at.still())
 				pass(0) // the entry is removed after its waiters are woken
-				require.Empty(t, slow.former)
+				require.Empty(t, slow.peers.retiring)
 			})
 		})
 	}

@@ -20,7 +20,7 @@ func (m *Manager) Listening() []rail.Binding {
 func (m *Manager) openNICs() (err error) {
 	m.nics, err = nics.Open(m.ctx, nics.Config{
 		Bindings: m.cfg.Bindings, Kinds: m.cfg.Kinds, Look: m.cfg.Look, RemoveAfter: m.cfg.DeviceAway,
-		Serve: m.listen, Changed: m.notifyNICChange,
+		Serve: func(l rail.Listener, device string) { m.server.Serve(m.ctx, l, device) }, Changed: m.notifyNICChange,
 		Go: m.track, Now: m.now, Events: m.cfg.Events, Log: m.log, Warn: m.caution,
 	})
 	if err != nil {

@@ -23,8 +23,8 @@ type nodeActor struct {
 	sup       actor.Supervisor
 }
 
-// spawn makes the node actor and the devices actor.
-func (m *Manager) spawn() error {
+// spawnActors starts the node actor and the actor that reports link changes.
+func (m *Manager) spawnActors() error {
 	devices, err := rail.DevicesProps(rail.DevicesConfig{Track: m.track, Source: m.cfg.Links, Events: m.cfg.Events, Logger: m.log})
 	if err != nil {
 		return err

@@ -291,7 +291,7 @@ func connectBoth(t *testing.T, kind string) {
 	session := func(e *Endpoint) string {
 		e.mu.Lock()
 		defer e.mu.Unlock()
-		return fmt.Sprintf("%x", e.hs.id)
+		return fmt.Sprintf("%x", e.hs.ID())
 	}
 	require.Equal(t, session(there.e), session(back.e))
 	require.Empty(t, a.downCauses())

@@ -146,9 +146,7 @@ func TestAnAcceptorThatLeavesDuringAHandshakeSaysSo(t *testing.T) {
 				connected <- err
 			}()
 			pass(at)
-			b.Manager.mu.Lock()
-			met := b.pending.Total() >= 2 // the first one asked who is there, the second one is to be a rail
-			b.Manager.mu.Unlock()
+			met := b.server.Stats().Started >= 2 // the first connection only identifies the node, and the second is a rail's
 			start := time.Now()
 			_, err := b.leaves(t, 10*time.Second)
 			require.NoError(t, err)

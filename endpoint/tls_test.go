@@ -16,6 +16,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
+	"railyard/endpoint/internal/handshake"
 	"railyard/endpoint/session"
 	"railyard/internal/certs"
 	"railyard/rail"
@@ -140,9 +141,7 @@ func TestTLSRefuses(t *testing.T) {
 			refusal{c.fails, c.refusing, seenB}.refuses(t, newcomer, b.Address())
 			says(t, "the newcomer's", seenA, c.fails)
 			require.Nil(t, b.peer(newcomer.Address()), "the newcomer has an endpoint")
-			b.Manager.mu.Lock()
-			require.True(t, b.failures.Recent("127.0.0.1", 0), "it counts against its host")
-			b.Manager.mu.Unlock()
+			require.NotZero(t, b.server.Stats().Offenses, "it counts against its host")
 			require.NoError(t, steady.Err())
 			region := b.register(t, 8, rma.RemoteWrite)
 			require.NoError(t, steady.Put(t.Context(), region.Key(), 0, []byte("lives on")))
@@ -192,7 +191,7 @@ func TestTLSMayComeLater(t *testing.T) {
 				}
 			}
 			bd := newBed(t, rail.KindTCP, bedSpec{a: side(0), b: side(1)})
-			require.False(t, bd.ab.secured)
+			require.False(t, bd.ab.hs.Encrypted())
 			bd.nobodyDown()
 		})
 	}
@@ -208,7 +207,7 @@ func TestTLSDowngradeIsRefused(t *testing.T) {
 	b := launch(t, g, []rail.Binding{rail.TCP("127.0.0.1:0", rail.Advertised(relay.Addr().String()))}, observe)
 	go relay.run(b.Listening()[0].Address)
 	a := launch(t, g, g.near)
-	require.True(t, connectTo(t, a, b.Address()).secured, "who requires TLS starts it whatever the greeting says")
+	require.True(t, connectTo(t, a, b.Address()).hs.Encrypted(), "who requires TLS starts it whatever the greeting says")
 	c := &caller{bd: &bed{t: t, kind: rail.KindTCP, b: b}, node: "127.0.0.1:9", session: bytes.Repeat([]byte{7}, wire.SessionSize)}
 	conn := call(t, c.bd)
 	h := c.hello(challenged(t, conn))
@@ -247,7 +246,7 @@ func TestTLSDowngradeIsToldByBoth(t *testing.T) {
 			says(t, "a's", seenA, c.words)
 			says(t, "b's", seenB, c.words)
 			require.Nil(t, b.peer(a.Address()), "a has an endpoint")
-			require.True(t, steady.secured)
+			require.True(t, steady.hs.Encrypted())
 			region := b.register(t, 8, rma.RemoteWrite)
 			require.NoError(t, steady.Put(t.Context(), region.Key(), 0, []byte("lives on")))
 		})
@@ -311,17 +310,16 @@ func TestTLSReplayedJoinIsRefused(t *testing.T) {
 	c := &caller{bd: &bed{t: t, kind: rail.KindTCP, b: b}, node: "127.0.0.1:9", session: bytes.Repeat([]byte{7}, wire.SessionSize)}
 	token := bytes.Repeat([]byte{3}, 32)
 	key := session.Key(nil, token, c.session)
-	open := func() (rail.Conn, *greeting) {
+	open := func() (rail.Conn, handshake.Greeting) {
 		conn := call(t, c.bd)
-		m := &Manager{tls: b.tls}
-		greeted, err := m.hear(conn, "127.0.0.1", true)
+		greeted, err := b.local.ReadGreeting(conn, "127.0.0.1", true)
 		require.NoError(t, err)
 		return conn, greeted
 	}
 	conn, greeted := open()
-	hello := c.hello(greeted.challenge)
+	hello := c.hello(greeted.Challenge)
 	hello.Token = token
-	hello.Mac = session.HelloProof(greeted.channel.proof(key), greeted.challenge, hello)
+	hello.Mac = session.HelloProof(greeted.ProofKey(key), greeted.Challenge, hello)
 	say(t, conn, wire.KindHello, hello)
 	require.NoError(t, wire.ReadHandshake(conn, wire.KindAnswer, &wire.Answer{}), "the first time it is good")
 
@@ -331,8 +329,8 @@ func TestTLSReplayedJoinIsRefused(t *testing.T) {
 	says(t, "b's", seen, "does not echo the challenge")
 
 	fresh, other := open() // use this connection's nonce, but the other connection's key
-	hello.Challenge = other.challenge.GetNonce()
-	hello.Mac = session.HelloProof(greeted.channel.proof(key), other.challenge, hello)
+	hello.Challenge = other.Challenge.GetNonce()
+	hello.Mac = session.HelloProof(greeted.ProofKey(key), other.Challenge, hello)
 	say(t, fresh, wire.KindHello, hello)
 	require.Zero(t, hungUp(t, fresh))
 	says(t, "b's", seen, "failed authentication")
@@ -344,8 +342,8 @@ func TestTLSReplayedJoinIsRefused(t *testing.T) {
 func TestTLSHidesWhatIsWritten(t *testing.T) {
 	for kind, visible := range map[string]bool{rail.KindTCP: true, kindTLS: false} {
 		bd := newBed(t, kind, bedSpec{rails: 1})
-		require.Equal(t, !visible, bd.ab.secured)
-		require.Equal(t, !visible, bd.back().secured)
+		require.Equal(t, !visible, bd.ab.hs.Encrypted())
+		require.Equal(t, !visible, bd.back().hs.Encrypted())
 		secret := bytes.Repeat([]byte("what nobody may read. "), 1000)
 		region := bd.b.register(t, len(secret), rma.RemoteWrite)
 		require.NoError(t, bd.ab.Put(t.Context(), region.Key(), 0, secret))

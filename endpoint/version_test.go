@@ -221,7 +221,7 @@ func (w *elderWords) accept(ears rail.Listener) error {
 			return err
 		}
 		h := &wire.Hello{}
-		err = writeHandshake(conn, wire.KindChallenge, w.challenge)
+		err = writeFrame(conn, wire.KindChallenge, w.challenge)
 		if err == nil {
 			err = wire.ReadHandshake(conn, wire.KindHello, h)
 		}
@@ -241,7 +241,7 @@ func (w *elderWords) serve(conn rail.Conn, h *wire.Hello) error {
 	}
 	a.Node, a.Nonce, a.Session, a.Devices[0].Address = c.GetNode(), h.GetNonce(), h.GetSession(), c.GetNode()
 	a.Mac = e.answer(c, h, a)
-	if err := writeHandshake(conn, wire.KindAnswer, a); err != nil {
+	if err := writeFrame(conn, wire.KindAnswer, a); err != nil {
 		return err
 	}
 	confirm := &wire.Confirm{}
@@ -270,4 +270,12 @@ func (w *elderWords) serve(conn rail.Conn, h *wire.Hello) error {
 			return err
 		}
 	}
+}
+
+func writeFrame(conn rail.Conn, kind wire.Kind, m proto.Message) error {
+	b, err := wire.AppendHandshake(nil, kind, m)
+	if err == nil {
+		_, err = conn.Write(b)
+	}
+	return err
 }

@@ -91,6 +91,12 @@ func (n *Node) ReadGreeting(conn rail.Conn, peer string, needTLS bool) (Greeting
 	return Greeting{Challenge: inner, tls: state}, nil
 }
 
+// Identify reads the greeting on a connection that is only opened to see which node answers.
+func (n *Node) Identify(conn rail.Conn, peer string) (*wire.Challenge, error) {
+	g, err := n.ReadGreeting(conn, peer, false)
+	return g.Challenge, err
+}
+
 // checkEncryption returns why the acceptor must refuse a Hello for the way in which it arrived, or nil.
 func (n *Node) checkEncryption(g Greeting, h *wire.Hello) error {
 	switch {
