@@ -50,11 +50,12 @@ type Endpoint struct {
 	pending   map[pendingKey]*link    // joined, and not yet attached
 	carriers  map[pendingKey]*carrier // attached, and not yet quiet
 
-	hs      handshake.State
-	ops     operationTable
-	alarm   alarm
-	crash   crashRecord
-	signals signals
+	hs         handshake.State
+	ops        operationTable
+	alarm      alarm
+	crash      crashRecord
+	conditions conditionSet
+	signals    signals
 
 	outboxSignals outboxSignals
 }

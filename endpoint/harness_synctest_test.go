@@ -152,7 +152,7 @@ func (p *peer) leaves(t testing.TB, limit time.Duration) (time.Duration, error) 
 	start := time.Now()
 	err := p.Shutdown(ctx)
 	took := time.Since(start)
-	require.LessOrEqual(t, took, limit+lastWords+10*time.Millisecond)
+	require.LessOrEqual(t, took, limit+goodbyeTimeout+10*time.Millisecond)
 	return took, err
 }
 

@@ -26,7 +26,23 @@ func (e *Endpoint) unlock() {
 		e.breakDown(bug)
 		return
 	}
+	if !e.conditions.empty() {
+		e.evaluateAndUnlock()
+		return
+	}
 	e.mu.Unlock()
+}
+
+// evaluateAndUnlock wakes the goroutines whose condition is now met, and releases the lock. Conditions call the session, so they may panic.
+func (e *Endpoint) evaluateAndUnlock() {
+	defer func() {
+		if bug := recover(); bug != nil {
+			e.breakDown(bug)
+		} else {
+			e.mu.Unlock()
+		}
+	}()
+	e.conditions.evaluate(e.m.now())
 }
 
 // The lists of effects that are kept for the next ones: how many, one for each who may be carrying some out, and how long.

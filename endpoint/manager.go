@@ -237,7 +237,7 @@ func (m *Manager) stopAccepting(ctx context.Context) {
 	m.peers.seal()
 	m.server.Stop()
 	m.nics.Close()
-	ctx, cancel := context.WithTimeout(ctx, lastWords)
+	ctx, cancel := context.WithTimeout(ctx, goodbyeTimeout)
 	defer cancel()
 	m.server.Drain(ctx)
 }

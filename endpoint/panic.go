@@ -1,7 +1,6 @@
 package endpoint
 
 import (
-	"context"
 	"fmt"
 	"runtime/debug"
 	"slices"
@@ -129,10 +128,7 @@ func (e *Endpoint) lastWords(w *wreck) {
 	for _, c := range w.carriers {
 		e.attempt("waking a connection", func() { c.wake(false) })
 	}
-	brief, done := context.WithTimeout(context.Background(), lastWords)
-	defer done()
-	// Who is silent does not answer; what was written reaches it, or does not.
-	_ = e.poll(brief, func() bool {
+	e.awaitHangUp(func() bool {
 		return !slices.ContainsFunc(w.carriers, func(c *carrier) bool { return !c.lost && !c.link.last.failed })
 	})
 }

@@ -191,11 +191,6 @@ func notify(c chan<- struct{}) {
 	}
 }
 
-// outboxOpen reports whether messages wait for credit that may still come. Called with the lock held.
-func (e *Endpoint) outboxOpen() bool {
-	return e.outbox.Waiting() && e.m.now()-e.outbox.LastProgress() < e.m.cfg.OutageLimit
-}
-
 // abandonOutbox empties the outbox of an endpoint that has ended. Accepted messages are reported; senders that still wait try again.
 func (e *Endpoint) abandonOutbox(cause error) {
 	e.mu.Lock()

@@ -9,70 +9,91 @@ import (
 	"railyard/rma"
 )
 
-// This file: how an endpoint ends in good order, by its node's shutdown or on its own.
+// This file ends an endpoint in an orderly way, so that the peer learns of it at once and not after its outage limit.
 
-// lastWords is how long a peer may take to hang up once goodbye has been said. One that hears it does so at once.
-const lastWords = 500 * time.Millisecond
+// goodbyeTimeout bounds the wait for the peer to close its connections after a goodbye. A peer that receives one does so at once.
+const goodbyeTimeout = 500 * time.Millisecond
 
-// errUnheard is why a shutdown does not wait for a peer's acknowledgements any longer.
-var errUnheard = errors.New("the peer is not responding")
+// The reasons why Shutdown gives up on a peer before its context ends.
+var (
+	errUnresponsive = errors.New("the peer is not responding")
+	errStalled      = fmt.Errorf("the peer's actors have processed nothing for Config.OutageLimit: %w", rma.ErrWindowFull)
+)
 
-// errStalled is why a shutdown stops waiting for credit.
-var errStalled = fmt.Errorf("the peer's actors have processed nothing for Config.OutageLimit: %w", rma.ErrWindowFull)
-
-// leave drains one endpoint, says goodbye, and ends it.
+// leave is the endpoint's part in the node's shutdown. It finishes the accepted work, says goodbye, and ends the endpoint.
 func (e *Endpoint) leave(ctx context.Context) error {
-	e.withOutbox(func(now time.Duration) {
-		e.life.drain()
-		e.outbox.Drain(now)
-	})
-	err := e.poll(ctx, func() bool { return len(e.ops.handed) == 0 })
-	if err == nil {
-		err = e.drain(ctx, e.outboxOpen)
-	}
-	e.locked(func(time.Duration) {
-		if e.s.Leave(); err == nil && e.outbox.Waiting() && !e.life.ended() {
-			err = errStalled
-		}
-	})
-	if err == nil {
-		err = e.drain(ctx, func() bool { return e.s.Open() })
-	}
+	err := e.finishWork(ctx)
 	if err != nil {
 		err = fmt.Errorf("shutdown with traffic still in flight to %s: %w", e.address, err)
 	}
 	e.sayGoodbye()
 	e.end(rma.ErrShutdown)
-	<-e.signals.down // a bug is wound up first
+	<-e.Done() // after a panic, end does nothing, and the cleanup ends the endpoint
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return join(err, e.life.bug)
 }
 
-// drain waits until nothing is open. It gives up when nothing has been heard of the peer for a while: see Shutdown.
-func (e *Endpoint) drain(ctx context.Context, isOpen func() bool) error {
+// finishWork refuses new work, and waits for the accepted work in the order of the stages that it passes through: the actor's mailbox,
+// the outbox, and the session.
+func (e *Endpoint) finishWork(ctx context.Context) error {
+	e.withOutbox(func(now time.Duration) {
+		e.life.drain()
+		e.outbox.Drain(now)
+	})
+	err := e.waitUntil(ctx, whenever(func() bool { return len(e.ops.handed) == 0 }))
+	if err == nil {
+		err = e.waitWhileResponsive(ctx, e.outboxEmptyOrStalled)
+	}
+	e.locked(func(time.Duration) {
+		e.s.Leave()
+		if err == nil && e.outbox.Waiting() && !e.life.ended() {
+			err = errStalled
+		}
+	})
+	if err != nil {
+		return err
+	}
+	return e.waitWhileResponsive(ctx, whenever(func() bool { return !e.s.Open() }))
+}
+
+// outboxEmptyOrStalled is the condition that no message waits for credit, or that none has come for Config.OutageLimit.
+func (e *Endpoint) outboxEmptyOrStalled(now time.Duration) (bool, time.Duration) {
+	stalledAt := e.outbox.LastProgress() + e.m.cfg.OutageLimit
+	return !e.outbox.Waiting() || now >= stalledAt, stalledAt
+}
+
+// waitWhileResponsive is waitUntil, but gives up once the peer has been silent for the time that Manager.Shutdown documents.
+func (e *Endpoint) waitWhileResponsive(ctx context.Context, test condition) error {
 	patience := e.m.cfg.Health.WithDefaults().Ceiling
 	if deadline, limited := ctx.Deadline(); limited {
 		patience = max(patience, time.Until(deadline)/4)
 	}
-	heard, unheard := e.m.now(), false
-	err := e.poll(ctx, func() bool {
-		now := e.m.now()
-		if !e.s.Silent() {
-			heard = now
+	var giveUpAt time.Duration // 0 while the peer responds
+	gaveUp := false
+	err := e.waitUntil(ctx, func(now time.Duration) (bool, time.Duration) {
+		met, recheckAt := test(now)
+		if met || !e.s.Silent() {
+			giveUpAt = 0
+			return met, recheckAt
 		}
-		open := isOpen()
-		unheard = open && now-heard >= patience
-		return unheard || !open
+		if giveUpAt == 0 {
+			giveUpAt = now + patience
+		}
+		if recheckAt == 0 || giveUpAt < recheckAt {
+			recheckAt = giveUpAt
+		}
+		gaveUp = now >= giveUpAt
+		return gaveUp, recheckAt
 	})
-	if unheard {
-		return fmt.Errorf("%w (waited for %s)", errUnheard, patience)
+	if gaveUp {
+		return fmt.Errorf("%w (waited for %s)", errUnresponsive, patience)
 	}
 	return err
 }
 
-// depart ends the endpoint for a reason of this side's own: new work is refused from now on, and the peer is told before
-// the rails go. It does not wait; afterwards, where given, is called when the endpoint has ended.
+// depart ends the endpoint for a local reason other than shutdown, without finishing its work. New work is refused at once, and the peer
+// gets a goodbye before the rails close. It does not block. If afterwards is not nil, it is called when the endpoint has ended.
 func (e *Endpoint) depart(cause error, afterwards func()) {
 	e.mu.Lock()
 	first := e.life.part(cause)
@@ -86,38 +107,23 @@ func (e *Endpoint) depart(cause error, afterwards func()) {
 			e.sayGoodbye()
 			e.end(cause)
 		}
-		<-e.signals.down
+		<-e.Done()
 		if afterwards != nil {
 			afterwards()
 		}
 	})
 }
 
-// sayGoodbye tells the peer that this side leaves, on every rail, and waits for it to hang up.
+// sayGoodbye sends a goodbye on every rail, including any whose handshake has just finished, and waits for the peer to close them.
 func (e *Endpoint) sayGoodbye() {
 	e.locked(func(now time.Duration) { e.s.SayGoodbye(now) })
-	brief, done := context.WithTimeout(context.Background(), lastWords)
-	defer done()
-	// Who is silent does not answer; what was written reaches it, or does not. A rail that is about to be attached says it, too.
-	_ = e.poll(brief, func() bool { return e.s.Silent() && len(e.pending) == 0 })
+	e.awaitHangUp(func() bool { return e.s.Silent() && len(e.pending) == 0 })
 }
 
-// poll waits until cond holds, which it looks at with the lock held.
-func (e *Endpoint) poll(ctx context.Context, cond func() bool) error {
-	t := time.NewTicker(2 * time.Millisecond)
-	defer t.Stop()
-	for {
-		ok := false
-		e.look(func() { ok = e.life.ended() || cond() })
-		if ok {
-			return nil
-		}
-		select {
-		case <-t.C:
-		case <-e.signals.down:
-			return nil
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
+// awaitHangUp waits for at most goodbyeTimeout until hungUp holds. A timeout is no error: the goodbye is a courtesy, and a peer that
+// misses it ends its endpoint after its outage limit.
+func (e *Endpoint) awaitHangUp(hungUp func() bool) {
+	ctx, cancel := context.WithTimeout(context.Background(), goodbyeTimeout)
+	defer cancel()
+	_ = e.waitUntil(ctx, whenever(hungUp))
 }
