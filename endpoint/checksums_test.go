@@ -141,7 +141,7 @@ func TestTheProofsCoverChecksums(t *testing.T) {
 func TestAFarewellCarriesChecksums(t *testing.T) {
 	l := &link{sums: true}
 	var out rma.Gather
-	require.True(t, l.last.say(l, &out))
+	require.True(t, l.last.fill(l, &out))
 	require.Len(t, out.Bufs, 1)
 	_, err := wire.CheckHead(out.Bufs[0])
 	require.NoError(t, err)

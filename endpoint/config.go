@@ -25,44 +25,46 @@ import (
 // ErrConfig is wrapped by every error about a Config.
 var ErrConfig = errors.New("endpoint: invalid configuration")
 
-// Config is what a node gives its endpoints. It is not changed after Start.
+// Config configures a Manager. Applications use actors.Config, from which this is derived. It must not change after Start. A zero field
+// selects the default given in parentheses.
 type Config struct {
 	System *actor.ActorSystem
-	// Host takes deliveries and is told of endpoints; required.
+	// Host receives messages and is notified of endpoints. It is required, as is System.
 	Host Host
-	// Kinds are the transports by name ("tcp"); each binding's kind must be there.
+	// Kinds are the transports by name, such as "tcp". Every binding's kind must be among them.
 	Kinds map[string]rail.Kind
 	// Bindings selects the local NICs; the default is all usable ones. DeviceAway is how long a NIC may be missing before its
 	// rails are removed (1 min).
 	Bindings   []rail.Binding
 	DeviceAway time.Duration
-	// Name is shown to people; Advertise is the address in this node's PIDs (default: the first binding's).
+	// Name is the node's display name. Advertise is the address in its PIDs (that of the first binding).
 	Name, Advertise string
 	// Peers lists the addresses of nodes that have several; see [Manager.AddPeer].
 	Peers [][]string
-	// Secret is shared by all nodes; empty: each session has a random token of its own.
+	// Secret authenticates peers, and must be the same on all nodes. If it is empty, any node may open a session, and a random token ties
+	// that session's rails together.
 	Secret []byte
 	// AcceptSecret is a second secret that dialing peers may prove instead.
 	AcceptSecret []byte
 	// DisableFeatures names wire features that this node does not offer.
 	DisableFeatures []string
-	// TLS encrypts the rails that can be, where the peer has it too; RequireTLS takes no others. A peer's certificate must be for the host
-	// of its node's address, or for TLS.ServerName where that is set.
+	// TLS encrypts a rail if its transport supports that and the peer has TLS too. RequireTLS refuses all other rails. A peer's
+	// certificate must be valid for the host in its address, or for TLS.ServerName if that is set.
 	TLS        *tls.Config
 	RequireTLS bool
-	// Checksums gives every frame checksums, on rails to peers that have it too.
+	// Checksums adds checksums to every frame, if the peer enables them too.
 	Checksums bool
 	// Policy handles rail failures. The default is [supervision.Default].
 	Policy supervision.Policy
-	// OutageLimit is how long an endpoint outlives the last rail on which its peer was heard of (30 s); CancelWait bounds
-	// the wait for a canceled operation's verdict where its context is the one that ended (5 s).
+	// OutageLimit is how long an endpoint survives without a responsive rail (30 s). CancelWait is how long an operation whose context
+	// has ended waits for the peer to confirm the cancellation (5 s).
 	OutageLimit, CancelWait time.Duration
 	// Health sets the rails' heartbeats.
 	Health rail.HealthConfig
 	// Session sets windows and limits.
 	Session session.Config
-	// MaxPending bounds connections whose handshake is not done (1024): beyond it the oldest makes room.
-	// HandshakeTimeout bounds their time (5 s).
+	// MaxPending bounds the incoming connections whose handshake is unfinished (1024); beyond it the oldest is dropped. HandshakeTimeout
+	// bounds the duration of each (5 s).
 	MaxPending       int
 	HandshakeTimeout time.Duration
 	// MaxPeers bounds endpoints (4096).
@@ -74,8 +76,8 @@ type Config struct {
 	// Links reports carrier and address changes (default: netlink). Look lists the host's NICs (default: [rail.Look]).
 	Links rail.LinkSource
 	Look  func() (rail.Host, error)
-	// Shares: the host says by Endpoint.Processed what each target has processed, so that no target takes all of a window.
-	// Both ends of a session have it, or neither.
+	// Shares says that the Host reports each target's progress with Endpoint.Processed, so that one slow target cannot use up the whole
+	// window. It must be the same at both ends of a session.
 	Shares bool
 	// Marks says that the host returns credit marks (MarkType). They replace Shares with peers that have them too.
 	Marks bool
@@ -89,33 +91,34 @@ type Config struct {
 	offer feature.Protocol // set by checkHandshake
 }
 
-// Host is what an endpoint asks of the node above: actors implements it.
+// Host is the layer above the endpoints, which delivers and encodes messages. Package actors implements it.
 type Host interface {
-	// Deliver hands messages to local actors: those that have come together, in their order. It is called without a lock, from a
-	// connection's reader, and must not block. Readers of one endpoint may call it at the same time, for different targets. Unless a
-	// message is Owned its slices are valid during the call only. What it has cost is given back by Endpoint.Consumed. A panic costs all
-	// of them.
+	// Deliver passes messages that arrived together to local actors, in order. It is called from a connection's reader without any lock,
+	// and must not block. Several readers of one endpoint may call it concurrently, for different targets. Unless a message is Owned, its
+	// slices are valid only during the call. The Host returns each message's cost with Endpoint.Consumed. If Deliver panics, the rest of
+	// the batch is lost.
 	Deliver(from *Endpoint, batch []session.Delivery)
-	// Marshal makes the message that rma.Notify names; its target is an actor at the peer.
+	// Marshal encodes the message of an rma.Notify option, for an actor at the peer.
 	Marshal(pid rma.PID, message any) (*Outgoing, error)
-	// Undelivered: a message of ours that is not known to have arrived and will not be sent again. to is nil where
-	// no endpoint was ever made.
+	// Undelivered reports an outgoing message that is not known to have arrived and will not be sent again. to is nil if no endpoint ever
+	// took it.
 	Undelivered(to *Endpoint, m *Outgoing, err error)
-	// EndpointUp is called when a peer's first rail is up; EndpointDown once, when the endpoint has ended.
+	// EndpointUp is called when a peer's first rail is up. EndpointDown is called once, when the endpoint has ended.
 	EndpointUp(e *Endpoint)
 	EndpointDown(e *Endpoint, cause error)
 }
 
-// Notes is what a host keeps of a name that a peer uses often: of the actor, or of the message type. Any goroutine may look, without a
-// lock.
+// Notes is where a Host caches what it has looked up for a name that a peer uses often: the actor, or the message type. It is safe for
+// concurrent use.
 type Notes struct{ Target, Type atomic.Value }
 
-// NotesOf gives a name's; nil: it is not kept.
+// NotesOf returns the Notes of a name, or nil if the session does not cache that name.
 func NotesOf(n *session.Name) *Notes {
 	notes, _ := n.Value.(*Notes)
 	return notes
 }
 
+// withDefaults validates the configuration, and returns a copy with all defaults filled in.
 func (c Config) withDefaults() (Config, error) {
 	for _, need := range []struct {
 		missing bool
@@ -186,7 +189,7 @@ func (c Config) withDefaults() (Config, error) {
 	return c, err
 }
 
-// readBuffers are those of all sessions: there are as many as there are readers at work.
+// readBuffers is shared by all sessions, so the number of buffers follows the number of active readers and not that of connections.
 var readBuffers sync.Pool
 
 // checkTLS replaces TLS with its hardened copy. It rejects RequireTLS with a transport whose every rail would be refused.

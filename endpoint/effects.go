@@ -19,8 +19,8 @@ func (e *Endpoint) carryOut(fx []session.Effect) {
 	defer func() {
 		if bug := recover(); bug != nil {
 			e.mu.Lock()
-			e.breakDown(bug)
-			e.settle(fx[i:])
+			e.handlePanic(bug)
+			e.carryOutAwaited(fx[i:])
 		}
 	}()
 	for ; i < len(fx); i++ {

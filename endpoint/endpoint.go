@@ -134,7 +134,7 @@ func (e *Endpoint) Stats() session.Stats {
 	e.mu.Lock()
 	defer e.unlock()
 	if e.life.panicked() {
-		return e.crash.kept.stats
+		return e.crash.stats
 	}
 	return e.s.Stats()
 }

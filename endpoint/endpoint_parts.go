@@ -27,18 +27,6 @@ type alarm struct {
 	armed time.Duration // when timer fires; 0: not armed
 }
 
-// crashRecord is what callers may still ask about a session that has panicked.
-//
-// Owner: Endpoint.mu.
-type crashRecord struct {
-	// kept is what the session had counted.
-	kept keepsake
-	// sending is what the session's count of messages will be once the one that is just being sent is there; 0: none is.
-	// taken: it was there when a bug came between.
-	sending uint64
-	taken   bool
-}
-
 // signals are the channels on which callers wait. Endpoint.mu guards calm.
 type signals struct {
 	up   chan struct{} // closed when the first rail is up

@@ -30,7 +30,7 @@ func (e *Endpoint) Flow() Flow {
 	e.mu.Lock()
 	defer e.unlock()
 	if e.life.panicked() {
-		return Flow{Window: e.crash.kept.flow.Window, Full: e.outbox.Full()} // nothing is in flight any more
+		return Flow{Window: e.crash.window, Full: e.outbox.Full()} // nothing is in flight any more
 	}
 	w := e.s.PeerWindow()
 	return Flow{Window: w, UnderWay: w - min(w, e.outbox.Free()), Full: e.outbox.Full(), Open: e.s.Operations()}

@@ -14,7 +14,8 @@ import (
 	"railyard/wire"
 )
 
-// joiner is the endpoint as its rails see it.
+// joiner implements rail.Joiner, the interface through which a rail's actors reach the session. It is a separate type so that these
+// methods stay out of the endpoint's exported API.
 type joiner struct{ e *Endpoint }
 
 var _ rail.Joiner = joiner{}
@@ -49,7 +50,7 @@ func (j joiner) Vitals(id wire.RailID, g wire.Generation) (rail.Vitals, bool) {
 	}, !gen.Fenced()
 }
 
-// Beat implements rail.Joiner.
+// Beat implements rail.Joiner. On a busy connection it also passes the kernel's packet loss counters to the scheduler.
 func (j joiner) Beat(id wire.RailID, g wire.Generation) {
 	var counter rail.LossCounter
 	j.with(id, g, func(now time.Duration, gen *session.Generation) {
@@ -65,7 +66,7 @@ func (j joiner) Beat(id wire.RailID, g wire.Generation) {
 	}
 }
 
-// Attach implements rail.Joiner.
+// Attach implements rail.Joiner. It turns the link that the handshake has registered into a generation of the session.
 func (j joiner) Attach(id wire.RailID, g wire.Generation, t *actor.PID, conn rail.Conn) {
 	e := j.e
 	e.locked(func(now time.Duration) {
@@ -74,15 +75,16 @@ func (j joiner) Attach(id wire.RailID, g wire.Generation, t *actor.PID, conn rai
 			return
 		}
 		c := &carrier{e: e, rail: id, generation: g, transport: t, conn: conn, link: l}
-		_, cards := conn.(rail.OneSided)
-		terms := session.Terms{Checksums: l.sums, OneSided: cards, Unlocked: true}
+		_, oneSided := conn.(rail.OneSided)
+		terms := session.Terms{Checksums: l.sums, OneSided: oneSided, Unlocked: true}
 		if l.g = e.s.Lane(id).AttachUnder(now, g, c, terms); l.g != nil {
 			e.carriers[pendingKey{id, g}] = c
 		}
 	})
 }
 
-// Suspect implements rail.Joiner. Where no other rail is usable, candidates are dialed beside the silent ones (rule 6).
+// Suspect implements rail.Joiner. If no other rail is usable, the endpoint actor then dials replacements while the silent connections
+// stay open (rule 6).
 func (j joiner) Suspect(id wire.RailID, g wire.Generation, cause error) {
 	e := j.e
 	found := false
@@ -125,8 +127,9 @@ func (j joiner) Lost(id wire.RailID, g wire.Generation, cause error) {
 	}
 }
 
-// breakOff closes what a lost connection has left open between two calls of its link: a bug in it must not keep operations
-// waiting for the end of a socket call that nobody makes. A one-sided generation waits for it in any case.
+// breakOff ends the I/O that the session still counts as in progress on a lost connection. After a panic in the transport, the call that
+// would have ended it never comes, and its operations would wait forever. With RDMA it is needed in any case, to learn when the HCA has
+// stopped.
 func (e *Endpoint) breakOff(gen *session.Generation, cause error) {
 	conn := gen.User.(*carrier).conn
 	if hca, ok := conn.(slowHCA); ok {
@@ -158,6 +161,7 @@ func (j joiner) Withdraw(id wire.RailID, g wire.Generation, op any) {
 	j.with(id, g, func(now time.Duration, gen *session.Generation) { j.e.s.Withdraw(now, gen, op.(*session.Op)) })
 }
 
+// with calls f under the lock, unless the session has already forgotten the generation.
 func (j joiner) with(id wire.RailID, g wire.Generation, f func(now time.Duration, gen *session.Generation)) {
 	j.e.locked(func(now time.Duration) {
 		if gen := j.e.find(id, g); gen != nil {

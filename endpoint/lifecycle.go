@@ -6,13 +6,14 @@ import "railyard/rma"
 //
 //	running → draining → parting → ended
 //
-// Phases may be skipped. A panic in the session leads to unwinding and from there to parting; after the end, to endedUnwinding and back.
+// Phases may be skipped. A panic in the session leads to unwinding, and from there to parting once the connections are closed. A panic
+// after the end leads to endedUnwinding, and back to ended.
 type phase uint8
 
 const (
 	phaseRunning   phase = iota
-	phaseDraining        // the node shuts down: accepted work goes on, and no new operation starts
-	phaseParting         // nothing is accepted; the peer is being told
+	phaseDraining        // the node is shutting down: accepted work continues, but no new operation starts
+	phaseParting         // no work is accepted, and the peer is being sent a goodbye
 	phaseUnwinding       // connections may still use the memory of a session that panicked, so the endpoint cannot end yet
 	phaseEnded
 	phaseEndedUnwinding
@@ -43,9 +44,10 @@ func (l *lifecycle) refusal() error {
 	return l.cause
 }
 
+// drain stops new operations from starting.
 func (l *lifecycle) drain() { l.phase = max(l.phase, phaseDraining) }
 
-// part reports whether cause is the first reason to end.
+// part records that the endpoint is about to end, and reports whether cause is the first reason for that.
 func (l *lifecycle) part(cause error) bool {
 	if l.phase >= phaseParting {
 		return false
@@ -54,10 +56,12 @@ func (l *lifecycle) part(cause error) bool {
 	return true
 }
 
+// mayEnd reports whether end may be called: the endpoint has not ended, and no cleanup after a panic is in progress.
 func (l *lifecycle) mayEnd() bool { return l.phase <= phaseParting }
 
 func (l *lifecycle) end(cause error) { l.phase, l.cause = phaseEnded, cause }
 
+// unwind records a panic in the session.
 func (l *lifecycle) unwind(bug error) {
 	l.part(bug)
 	if l.bug = bug; l.ended() {
@@ -67,6 +71,7 @@ func (l *lifecycle) unwind(bug error) {
 	}
 }
 
+// unwound records that no connection uses the memory of the session that panicked any more.
 func (l *lifecycle) unwound() {
 	if l.ended() {
 		l.phase = phaseEnded

@@ -29,7 +29,7 @@ type link struct {
 	// Owner of the rest: Endpoint.mu.
 	// torn: the stream may stand inside a frame.
 	torn bool
-	last farewell
+	last panicGoodbye
 	// landing: behind the messages that have just come a larger payload follows.
 	landing bool
 	// answered is how many small gets the latest read has completed.
@@ -47,7 +47,7 @@ func (l *link) Wrote(out *rma.Gather, n int) error {
 	if !ok && size > n && size == out.Size() { // else the session has taken note
 		l.e.mu.Lock()
 		defer l.e.mu.Unlock()
-		l.last.keep(out, n)
+		l.last.keepUnwritten(out, n)
 	}
 	return err
 }

@@ -6,24 +6,28 @@ import (
 	"railyard/endpoint/session"
 )
 
-// locked runs f on the session, and then carries out what it asks for.
+// This file has the two ways to release Endpoint.mu after a call into the session. release also carries out the effects that the call
+// has produced, and unlock is for calls that produce none. Both recover a panic under the lock (see panic.go), which works only if they
+// are deferred directly. Code that reads plain fields may use the mutex itself.
+
+// locked calls f under the lock, and then carries out the session's effects.
 func (e *Endpoint) locked(f func(now time.Duration)) {
 	e.mu.Lock()
 	defer e.release()
 	f(e.m.now())
 }
 
-// look runs f with the lock held, where f asks the session for nothing that has to be carried out.
+// look calls f under the lock. f must not cause effects in the session, because nothing would carry them out until a later call.
 func (e *Endpoint) look(f func()) {
 	e.mu.Lock()
 	defer e.unlock()
 	f()
 }
 
-// unlock gives the lock back. It must be deferred directly: then it also takes a panic of what was done under the lock.
+// unlock releases the lock, and recovers a panic under it. It must be deferred directly.
 func (e *Endpoint) unlock() {
 	if bug := recover(); bug != nil {
-		e.breakDown(bug)
+		e.handlePanic(bug)
 		return
 	}
 	if !e.conditions.empty() {
@@ -37,7 +41,7 @@ func (e *Endpoint) unlock() {
 func (e *Endpoint) evaluateAndUnlock() {
 	defer func() {
 		if bug := recover(); bug != nil {
-			e.breakDown(bug)
+			e.handlePanic(bug)
 		} else {
 			e.mu.Unlock()
 		}
@@ -45,19 +49,21 @@ func (e *Endpoint) evaluateAndUnlock() {
 	e.conditions.evaluate(e.m.now())
 }
 
-// The lists of effects that are kept for the next ones: how many, one for each who may be carrying some out, and how long.
+// Effect slices are reused. Several goroutines may be carrying out effects at once, so up to maxSpares slices are kept, each with a
+// capacity of at most maxSpare.
 const (
 	maxSpares = 4
 	maxSpare  = 4096
 )
 
-// release is unlock, and carries the session's effects out.
+// release is like unlock, but then carries out the session's effects, without the lock. It must be deferred directly.
 func (e *Endpoint) release() {
 	if bug := recover(); bug != nil {
-		e.breakDown(bug)
+		e.handlePanic(bug)
 		return
 	}
-	if s := e.s; s != nil && s.Content() && e.consumed.Load() == 0 && !e.laneWatch.active() { // as after most calls; a bug cannot show here
+	// Most calls leave nothing to do. This check must not panic, because the recover above is already past.
+	if s := e.s; s != nil && s.Content() && e.consumed.Load() == 0 && !e.laneWatch.active() && e.conditions.empty() {
 		e.mu.Unlock()
 		return
 	}
@@ -69,7 +75,7 @@ func (e *Endpoint) release() {
 		return
 	}
 	e.carryOut(fx)
-	if over != nil { // the session itself found that the peer breaks the protocol
+	if over != nil { // the session has closed itself, because the peer violated the protocol
 		e.end(over)
 	}
 	e.mu.Lock()
@@ -85,10 +91,10 @@ func (e *Endpoint) release() {
 	e.mu.Unlock()
 }
 
-// collect takes what the session asks for, and gives the lock back. over: the session has closed itself.
+// collect takes the session's effects, does their bookkeeping, and releases the lock. over is set if the session has closed itself.
 func (e *Endpoint) collect() (fx []session.Effect, lanesChanged bool, over error) {
 	defer e.unlock()
-	if e.consumed.Load() > 0 { // looked at first: to swap is dear, and mostly there is nothing
+	if e.consumed.Load() > 0 { // a load is much cheaper than a swap, and usually finds 0
 		e.s.Consumed(e.m.now(), e.consumed.Swap(0))
 	}
 	if e.s.DeadlineMoved() {
@@ -113,7 +119,7 @@ func (e *Endpoint) collect() (fx []session.Effect, lanesChanged bool, over error
 		case session.Quiet:
 			c := f.Gen.User.(*carrier)
 			delete(e.carriers, pendingKey{c.rail, c.generation})
-		default: // nothing to remember
+		default: // no bookkeeping
 		}
 	}
 	if !e.life.ended() {

@@ -36,6 +36,7 @@ func (m *Manager) serveNICs() {
 	m.nics.CatchUp()
 }
 
+// notifyNICChange makes every endpoint reconsider its rails.
 func (m *Manager) notifyNICChange(returned []string) {
 	for _, e := range m.all() {
 		e.nicsChanged(returned)

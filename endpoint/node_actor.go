@@ -13,12 +13,12 @@ import (
 	"railyard/rma"
 )
 
-// nodeActor is the parent of a node's endpoint actors, and judges their bugs.
+// nodeActor is the parent and supervisor of a node's endpoint actors.
 type nodeActor struct {
 	m *Manager
 	// ports returns the same table after a restart of this actor.
 	ports func() *rmaport.Table
-	// endpoints are those whose actor is there, by its id: some have ended already.
+	// endpoints maps each child's ID to its endpoint, until the child has stopped. The endpoint may have ended before that.
 	endpoints map[string]*Endpoint
 	sup       actor.Supervisor
 }
@@ -42,7 +42,7 @@ func (n *nodeActor) Receive(ctx actor.Context) {
 	case *spawnEndpoint:
 		props := actor.PropsFromProducer(func() actor.Actor { return newEndpointActor(m.e) },
 			actor.WithDispatcher(actor.NewSynchronizedDispatcher(throughput)),
-			// A bug in a rail actor costs its generation: it starts again, however often.
+			// A rail actor that panics loses its connection and is restarted, without a limit on the number of restarts.
 			actor.WithSupervisor(actor.NewRestartingStrategy()))
 		m.e.pid = ctx.SpawnPrefix(props, "endpoint-")
 		m.e.port = n.ports().Open(m.e.pid, m.e.startRequested)
@@ -56,15 +56,15 @@ func (n *nodeActor) Receive(ctx actor.Context) {
 		}
 		delete(n.endpoints, m.Who.GetId())
 	case *revive:
-		if n.endpoints[m.child.GetId()] != nil { // a stopped actor must not be restarted: it would rise as a ghost
+		if n.endpoints[m.child.GetId()] != nil { // restarting a stopped actor would run it without a registered PID
 			n.sup.RestartChildren(m.child)
 		}
 	}
 }
 
-// HandleFailure implements actor.SupervisorStrategy: a bug in an endpoint actor ends that epoch (rule 10). A new one begins at
-// the next use. The actor stays suspended while the peer is told; then, restarted, it finds its epoch over and completes
-// what is in its mailbox before it stops.
+// HandleFailure implements actor.SupervisorStrategy. A panic in an endpoint actor ends its session (rule 10), and the next use of the
+// peer opens a new one. The actor stays suspended while the peer gets its goodbye. It is then restarted only to fail the requests in its
+// mailbox, after which it stops.
 func (n *nodeActor) HandleFailure(system *actor.ActorSystem, sup actor.Supervisor, child *actor.PID,
 	_ *actor.RestartStatistics, reason, message any) {
 	system.EventStream.Publish(&actor.SupervisorEvent{Child: child, Reason: reason, Directive: actor.RestartDirective})
@@ -79,14 +79,14 @@ func (n *nodeActor) HandleFailure(system *actor.ActorSystem, sup actor.Superviso
 	cause := fmt.Errorf("internal panic in the endpoint (%v): %w", reason, rma.ErrEndpointDown)
 	root, self := system.Root, n.m.node
 	e.depart(cause, func() {
-		e.cleanUp(message, rma.Unknown(cause))
+		e.abandonMessage(message, rma.Unknown(cause))
 		root.Send(self, &revive{child: child})
 	})
 }
 
-// cleanUp takes care of the message at which the endpoint's actor had a bug, once the epoch is over. How far its service
-// had got is not known: nobody may wait for it in vain, and nobody be told twice.
-func (e *Endpoint) cleanUp(message any, cause error) {
+// abandonMessage finishes the message that the endpoint actor was handling when it panicked. It is unknown how far the actor got, so every step
+// here must be harmless if it has already been done.
+func (e *Endpoint) abandonMessage(message any, cause error) {
 	switch m := message.(type) {
 	case *handed:
 		m.o.complete(e, cause)

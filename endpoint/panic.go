@@ -12,154 +12,173 @@ import (
 	"railyard/rma"
 )
 
-// This file: the lock's way out, and what becomes of a bug in the session or in what carries out its effects: it costs the epoch, at
-// whatever call it shows (rule 10). Who called goes on as if the endpoint had just ended.
+// This file contains a panic in the session, or in the code that carries out its effects. Such a bug ends that endpoint but not the node
+// (rule 10), and the call that hit it behaves as if the endpoint had just ended.
 //
-// Invariant: a session that had a bug is called once more, to be closed, when none of its connections is in use; e.s is then
-// another one, which is closed and empty, so that nobody else has to know.
+// The failed session is replaced at once by an empty, closed one, so other code needs no special case. A background goroutine then says
+// goodbye and closes the connections. Only after that, when no transport can touch an operation's memory any more, does it close the
+// failed session and complete the operations.
 
-// errBroken is what a call gives in the course of which the session had a bug.
+// errBroken is the result of a call during which the session panicked.
 var errBroken = fmt.Errorf("endpoint: closed after an internal panic: %w", rma.ErrEndpointDown)
 
-// keepsake is what the outside may still ask for of a session that had a bug.
-type keepsake struct {
-	stats session.Stats
-	flow  Flow
+// crashRecord preserves what callers may still ask about a session after it has panicked.
+//
+// Owner: Endpoint.mu.
+type crashRecord struct {
+	stats  session.Stats
+	window uint64 // the peer's
+	// sending is the number that the message being sent will have in the session's count, or 0 outside a send.
+	sending uint64
+	// taken is set if the panic interrupted a send after the session had counted the message. The session then reports that message as
+	// undelivered, so the send must not fail as well.
+	taken bool
 }
 
-// hasTaken tells whether the message in the course of whose sending the session had its bug was in its books.
+// beginSend and endSend bracket a call that passes a message to the session.
+func (c *crashRecord) beginSend(s *session.Session) { c.sending = s.Sent() + 1 }
+func (c *crashRecord) endSend()                     { c.sending = 0 }
+
+// saveStats and saveWindow read from the failed session, so either may panic again.
+func (c *crashRecord) saveStats(s *session.Session) {
+	c.stats = s.Stats()
+	c.taken = c.sending != 0 && c.stats.MessagesSent >= c.sending
+}
+
+func (c *crashRecord) saveWindow(s *session.Session) { c.window = s.PeerWindow() }
+
+// hasTaken reports whether the session took the message whose send made it panic.
 func (e *Endpoint) hasTaken() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.crash.taken
 }
 
-// wreck is what is left of a session that had a bug.
-type wreck struct {
+// failedSession is a session that has panicked, with the connections that were attached to it.
+type failedSession struct {
 	s        *session.Session
 	carriers []*carrier
-	// cause ends what was open; why is what the endpoint ends with: the same, unless it was about to end.
-	cause, why error
+	// cause is the error for its open work. endCause is the endpoint's, which differs if that was already ending for another reason.
+	cause, endCause error
 }
 
-// breakDown gives the session up, at the first bug. Called with the lock held, and gives it back.
-func (e *Endpoint) breakDown(bug any) {
+// handlePanic handles a recovered panic, and starts the cleanup if it is the first. It is called with the lock held, and releases it.
+func (e *Endpoint) handlePanic(bug any) {
 	stack := debug.Stack()
 	first := !e.life.panicked()
-	var w *wreck
+	var failed *failedSession
 	if first {
-		w = e.giveUp(bug)
+		failed = e.replaceSession(bug)
 	}
 	e.mu.Unlock()
 	e.log.Error("internal panic; closing the endpoint", zap.Any("panic", bug), zap.Bool("first", first), zap.ByteString("stack", stack))
 	if first {
-		e.m.track(func() { e.windUp(w) })
+		e.m.track(func() { e.cleanUpAfterPanic(failed) })
 	}
 }
 
-// giveUp puts an empty session in the place of the one that had a bug. Called with the lock held.
-func (e *Endpoint) giveUp(bug any) *wreck {
-	w := &wreck{s: e.s}
-	w.cause = fmt.Errorf("internal panic in the session with %s (%v): %w", e.address, bug, rma.ErrEndpointDown)
+// replaceSession replaces the failed session with an empty, closed one. It is called with the lock held.
+func (e *Endpoint) replaceSession(bug any) *failedSession {
+	failed := &failedSession{s: e.s}
+	failed.cause = fmt.Errorf("internal panic in the session with %s (%v): %w", e.address, bug, rma.ErrEndpointDown)
 	for _, c := range e.carriers {
-		w.carriers = append(w.carriers, c)
+		failed.carriers = append(failed.carriers, c)
 	}
-	slices.SortFunc(w.carriers, func(a, b *carrier) int { return int(a.rail) - int(b.rail) })
-	e.life.unwind(w.cause)
-	e.outbox.Stop(w.cause)
-	e.attempt("reading the counters of a failed session", func() { e.crash.kept.stats = w.s.Stats() })
-	e.attempt("reading the window of a failed session", func() { e.crash.kept.flow.Window = w.s.PeerWindow() })
-	e.crash.taken = e.crash.sending != 0 && e.crash.kept.stats.MessagesSent >= e.crash.sending
+	slices.SortFunc(failed.carriers, func(a, b *carrier) int { return int(a.rail) - int(b.rail) })
+	e.life.unwind(failed.cause)
+	e.outbox.Stop(failed.cause)
+	e.attempt("reading the counters of a failed session", func() { e.crash.saveStats(failed.s) })
+	e.attempt("reading the window of a failed session", func() { e.crash.saveWindow(failed.s) })
 	fresh, err := session.New(e.m.cfg.Session, e.m.regions)
 	if err != nil {
-		panic(fmt.Errorf("endpoint: validated session configuration was rejected: %w", err)) // withDefaults has checked them
+		panic(fmt.Errorf("endpoint: validated session configuration was rejected: %w", err)) // Start has validated it
 	}
-	fresh.Close(e.m.now(), w.cause)
+	fresh.Close(e.m.now(), failed.cause)
 	e.s = fresh
-	w.why = e.over()
+	failed.endCause = e.over()
 	if !e.life.ended() {
 		e.m.peers.retire(e.m.now(), e)
 	}
-	return w
+	return failed
 }
 
-// windUp ends what had a bug: the peer is told, the connections are closed, and only then, with nobody at the memory of
-// operations any more, whoever waits is told.
-func (e *Endpoint) windUp(w *wreck) {
-	e.lastWords(w)
-	for _, c := range w.carriers {
+// cleanUpAfterPanic says goodbye, closes the connections, and completes the failed session's work. The order matters: a completion lets the
+// application reuse its memory, which an open connection could still access.
+func (e *Endpoint) cleanUpAfterPanic(failed *failedSession) {
+	e.sayGoodbyeAfterPanic(failed)
+	for _, c := range failed.carriers {
 		e.attempt("aborting a connection", c.conn.Kill)
 	}
-	for _, c := range w.carriers {
+	for _, c := range failed.carriers {
 		e.attempt("closing a connection", c.conn.Close)
 	}
 	e.mu.Lock()
-	told, held, whole := e.salvage(w)
+	effects, held, complete := e.salvage(failed)
 	e.mu.Unlock()
-	e.settle(told)
+	e.carryOutAwaited(effects)
 	e.mu.Lock()
 	left := e.ops.open.take()
 	e.life.unwound()
 	clear(e.carriers)
 	e.mu.Unlock()
 	// The session could not complete these: a transport was still using them, or its records are damaged.
-	unknown := rma.Unknown(w.cause)
+	unknown := rma.Unknown(failed.cause)
 	for _, o := range left {
 		e.attempt("completing an operation", func() { o.complete(e, unknown) })
 	}
-	if !whole {
-		e.tellUnknown(unknown)
+	if !complete {
+		e.reportUnlistedLoss(unknown)
 	}
-	e.tellHeld(held, w.cause)
-	e.end(w.why)
+	e.tellHeld(held, failed.cause)
+	e.end(failed.endCause)
 	e.wakeAll(&e.signals.calm)
 	e.rest()
 }
 
-// tellUnknown: the session could not even be closed, so that the messages that were under way cannot be given back one by one.
-func (e *Endpoint) tellUnknown(cause error) {
+// reportUnlistedLoss reports that messages may have been lost. It is for a session that is too damaged to list them one by one.
+func (e *Endpoint) reportUnlistedLoss(cause error) {
 	err := fmt.Errorf("undelivered messages to %s were lost without dead letters: %w", e.address, cause)
 	e.log.Error("an unknown number of in-flight messages was lost after an internal panic", zap.Error(err))
 	e.m.cfg.Events.Publish(rail.Event{Kind: rail.MessageRefused, Peer: e.address, Cause: err})
 }
 
-// lastWords has each connection say goodbye, and waits for the peer to hang up, which it does at once when it hears that.
-func (e *Endpoint) lastWords(w *wreck) {
-	for _, c := range w.carriers {
+// sayGoodbyeAfterPanic wakes each connection's writer, which then sends a goodbye (see panic_goodbye.go), and waits for the peer to hang up.
+func (e *Endpoint) sayGoodbyeAfterPanic(failed *failedSession) {
+	for _, c := range failed.carriers {
 		e.attempt("waking a connection", func() { c.wake(false) })
 	}
 	e.awaitHangUp(func() bool {
-		return !slices.ContainsFunc(w.carriers, func(c *carrier) bool { return !c.lost && !c.link.last.failed })
+		return !slices.ContainsFunc(failed.carriers, func(c *carrier) bool { return !c.lost && !c.link.last.failed })
 	})
 }
 
-// salvage closes the session that had a bug, as far as that works, and gives what it has to tell. Called with the lock held.
-// whole: all of that worked.
-func (e *Endpoint) salvage(w *wreck) (fx []session.Effect, held map[string]int, whole bool) {
-	whole = true
-	take := func() { fx = append(fx, w.s.Effects(nil)...) }
-	for _, step := range []func(){take, func() { held = w.s.Held() }, func() { w.s.Close(e.m.now(), w.cause) }, take} {
-		err := safely(func() error { // it is the same bug, or follows from it
+// salvage closes the failed session as far as that works, and returns its remaining effects and its counts of held messages. complete
+// reports whether every step succeeded. It is called with the lock held.
+func (e *Endpoint) salvage(failed *failedSession) (fx []session.Effect, held map[string]int, complete bool) {
+	complete = true
+	take := func() { fx = append(fx, failed.s.Effects(nil)...) }
+	for _, step := range []func(){take, func() { held = failed.s.Held() }, func() { failed.s.Close(e.m.now(), failed.cause) }, take} {
+		err := safely(func() error { // a further panic follows from the first, and is not logged
 			step()
 			return nil
 		})
-		whole = whole && err == nil
+		complete = complete && err == nil
 	}
-	return fx, held, whole
+	return fx, held, complete
 }
 
-// settle carries out what others wait for, whatever else has become of the session.
-func (e *Endpoint) settle(fx []session.Effect) {
+// carryOutAwaited carries out those effects of a failed session that callers are waiting for, each protected from a further panic.
+func (e *Endpoint) carryOutAwaited(fx []session.Effect) {
 	for i := range fx {
 		switch f := &fx[i]; f.Kind {
 		case session.Completed, session.Undelivered, session.Unmap:
 			e.attempt("running a session effect", func() { e.do(f) })
-		default: // of connections that are closed
+		default: // the others concern connections, which are being closed
 		}
 	}
 }
 
-// attempt calls f; a panic of it is logged, and goes no further.
+// attempt calls f, and logs a panic in it instead of passing it on. what describes f for the log.
 func (e *Endpoint) attempt(what string, f func()) {
 	err := safely(func() error {
 		f()

@@ -7,26 +7,28 @@ import (
 	"railyard/wire"
 )
 
-// farewell is how a connection says goodbye in the place of a session that had a bug: behind what is left of the frames that were begun.
+// panicGoodbye writes a connection's goodbye when its session has panicked and cannot do so itself. A goodbye must begin at a frame boundary,
+// so the rest of any partly written frame goes first.
 //
-// Invariant: what is left refers to memory of operations, none of which ends before the connection is closed (windUp).
-//
-// Owner: Endpoint.mu.
-type farewell struct {
+// Owner: Endpoint.mu. Invariant: left may point into the memory of operations, which stay open until the connection is closed (see
+// cleanUpAfterPanic).
+type panicGoodbye struct {
 	left []leftover
-	// said: the goodbye is among what was written, or left. failed: it cannot be said, because nobody knows what is left.
+	// said is set once the goodbye has been handed to the connection. failed is set if the rest of the frame is unknown, so that no
+	// goodbye can be sent.
 	said, failed bool
 }
 
-// leftover is a piece of a plan that was not written; region is where it lies, nil: in memory of an operation or of the session.
+// leftover is a buffer that has not been written. region is the region that contains it, or nil for the memory of an operation or of the
+// session.
 type leftover struct {
 	b      []byte
 	region *rma.Region
 }
 
-// keep records what is left of a plan of which n bytes were written. It stops at the first RDMA write that was not posted: the frame
-// there would tell the peer of bytes that never arrive.
-func (f *farewell) keep(out *rma.Gather, n int) {
+// keepUnwritten records what remains of a write of which n bytes went out. It stops at the first RDMA write that was not posted, because the frame
+// there would announce bytes that never arrive.
+func (f *panicGoodbye) keepUnwritten(out *rma.Gather, n int) {
 	f.left = f.left[:0]
 	end := out.Size()
 	if i := slices.IndexFunc(out.Places, func(p rma.Place) bool { return p.At >= n }); i >= 0 {
@@ -49,10 +51,10 @@ func (f *farewell) keep(out *rma.Gather, n int) {
 	}
 }
 
-// say plans the rest of what was begun, and the goodbye behind it. False: there is nothing more to say.
-func (f *farewell) say(l *link, out *rma.Gather) bool {
+// fill fills out with the unwritten bytes, followed by the goodbye. It returns false if there is nothing more to write.
+func (f *panicGoodbye) fill(l *link, out *rma.Gather) bool {
 	out.Reset()
-	if l.torn && len(f.left) == 0 && !f.said { // the session knows, if it still knows anything
+	if l.torn && len(f.left) == 0 && !f.said { // the write was cut short before the panic, so only the session has the rest
 		err := safely(func() error {
 			l.g.Rest(func(b []byte, region *rma.Region) { f.left = append(f.left, leftover{b, region}) })
 			return nil

@@ -31,13 +31,13 @@ func TestAFarewellLeavesTheStreamWhole(t *testing.T) {
 			plan(&out)
 			l := &link{torn: true}
 			got := append([]byte(nil), bytes.Join(out.Bufs, nil)[:first]...)
-			l.last.keep(&out, first)
-			for l.last.say(l, &out) {
+			l.last.keepUnwritten(&out, first)
+			for l.last.fill(l, &out) {
 				all := bytes.Join(out.Bufs, nil)
 				n := min(step, len(all))
 				got = append(got, all[:n]...)
 				if l.torn = n < len(all); l.torn {
-					l.last.keep(&out, n)
+					l.last.keepUnwritten(&out, n)
 				}
 			}
 			require.Equal(t, want, got, "first %d, then %d", first, step)
@@ -49,7 +49,25 @@ func TestAFarewellLeavesTheStreamWhole(t *testing.T) {
 func TestAFarewellThatCannotBeSaid(t *testing.T) {
 	var out rma.Gather
 	l := &link{torn: true} // it has no generation that could supply the rest
-	require.False(t, l.last.say(l, &out))
+	require.False(t, l.last.fill(l, &out))
 	require.True(t, l.last.failed)
-	require.False(t, l.last.say(l, &out))
+	require.False(t, l.last.fill(l, &out))
+}
+
+// A Placed frame without its RDMA write would make the peer deliver a put's notification before its bytes.
+func TestFarewellOmitsFramesOfUnpostedRDMAWrites(t *testing.T) {
+	var plan rma.Gather
+	plan.Add([]byte("aaaa"))
+	plan.Add([]byte("bbbbcccc"))
+	plan.AddPlace(rma.Place{At: 0})
+	plan.AddPlace(rma.Place{At: 8})
+	for written, want := range map[int]string{0: "", 2: "aabbbb", 8: "", 9: "ccc"} {
+		var f panicGoodbye
+		f.keepUnwritten(&plan, written)
+		got := ""
+		for _, p := range f.left {
+			got += string(p.b)
+		}
+		require.Equal(t, want, got, "after %d bytes", written)
+	}
 }

@@ -121,9 +121,9 @@ func (e *Endpoint) sendLocked(m *outbound.Message) (idle []*actor.PID, caughtUp 
 	err = errBroken //nolint:wastedassign // the result after a panic, which release recovers
 	now := e.moment()
 	idle = e.working(now)
-	e.crash.sending = e.s.Sent() + 1
+	e.crash.beginSend(e.s)
 	pause, err := e.outbox.Send(now, m)
-	e.crash.sending = 0
+	e.crash.endSend()
 	if pause {
 		caughtUp = e.outboxSignals.pause()
 	}

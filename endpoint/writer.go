@@ -11,14 +11,16 @@ import (
 	"railyard/rma"
 )
 
-// writeToken is the right to write to one connection. It is acquired without the endpoint's lock.
+// writeToken is the right to write to one connection. It is acquired without the endpoint's lock, by the connection's writer goroutine or
+// by a caller that writes inline.
 //
-// Invariant: after every call of acquire, some holder plans a write.
+// Invariant: after every call of acquire, successful or not, some holder calls the session for data, so no wake-up is lost.
 type writeToken struct {
 	state atomic.Uint32
 	// turn says how the holder makes its next write.
 	turn atomic.Uint32
-	// running is set by the first Fill. Before a connection runs it remembers a Kick, but WriteNow would lose the token.
+	// running is set by the first Fill. Until then only Kick may wake the connection, because it remembers a Kick but would ignore
+	// WriteNow, and the token would never be released.
 	running atomic.Bool
 }
 
@@ -31,15 +33,16 @@ const (
 
 // Values of writeToken.turn.
 const (
-	turnGather uint32 = iota // the writer goroutine lets runnable callers go first
-	turnStream               // its last write was large, so it goes on at once
-	turnInline               // another goroutine makes one write
-	turnSpent                // it has made that write, and leaves any backlog to the writer goroutine
+	turnGather uint32 = iota // the writer goroutine yields first, so that runnable callers can add to the write
+	turnStream               // the writer goroutine's last write was large, so it continues without yielding
+	turnInline               // a caller makes one write in its own goroutine
+	turnSpent                // that caller has made its write, and leaves any backlog to the writer goroutine
 )
 
 // largeWrite is the size at which the cost of a system call no longer matters.
 const largeWrite = 512 << 10
 
+// acquire reports whether the caller now holds the token, and so has to start a write. If not, the current holder will see the new work.
 func (t *writeToken) acquire(inline bool) bool {
 	if t.state.Swap(tokenWanted) != tokenFree {
 		return false
@@ -64,7 +67,8 @@ func (t *writeToken) wrote(turn uint32, size int) {
 	}
 }
 
-// writeQueue holds what the transport actor has passed on since the last write was planned. Its lock is taken last.
+// writeQueue holds the operations that the transport actor has passed on since the last write was prepared. It has its own lock so that
+// the actor need not take the endpoint's; no other lock is taken while it is held.
 type writeQueue struct {
 	mu      sync.Mutex
 	entries []queuedOp
@@ -110,7 +114,7 @@ func (l *link) EnqueueCancel(op any) bool {
 	return l.token.acquire(false)
 }
 
-// wake starts a write, unless one is already due.
+// wake starts a write, unless one is already due. With inline, the write happens in the calling goroutine.
 func (c *carrier) wake(inline bool) {
 	inline = inline && c.link.token.running.Load()
 	switch {
@@ -122,18 +126,18 @@ func (c *carrier) wake(inline bool) {
 	}
 }
 
-// planResult is the outcome of one attempt to plan a write.
+// planResult is the outcome of one attempt to get the next write from the session.
 type planResult uint8
 
 const (
 	planEmpty planResult = iota
 	planReady
-	planFarewell   // the goodbye after a panic, which the session has no part in
+	planGoodbye    // the goodbye after a panic, which the session has no part in
 	planDispatched // operations have just been sent to the transport; the next attempt includes them
 	planForWriter  // there is a backlog, and this is not the writer goroutine
 )
 
-// Fill implements rail.Link.
+// Fill implements rail.Link. It is called by the token's holder, and releases the token when there is nothing left to write.
 func (l *link) Fill(out *rma.Gather) bool {
 	t := &l.token
 	if !t.running.Load() {
@@ -155,8 +159,8 @@ func (l *link) Fill(out *rma.Gather) bool {
 			t.turn.Store(turnGather)
 			l.g.User.(*carrier).conn.Kick()
 			return false
-		case planReady, planFarewell:
-			if out.Seal(); (result == planFarewell || l.g.Capture()) && out.Probe() {
+		case planReady, planGoodbye:
+			if out.Seal(); (result == planGoodbye || l.g.Capture()) && out.Probe() {
 				t.wrote(turn, out.Size())
 				return true
 			}
@@ -166,13 +170,14 @@ func (l *link) Fill(out *rma.Gather) bool {
 	return false
 }
 
+// plan is the part of Fill that holds the endpoint's lock. It lists the buffers for the next write in out.
 func (l *link) plan(out *rma.Gather, turn uint32, first bool) planResult {
 	e := l.e
 	e.mu.Lock()
 	defer e.release()
 	if e.life.panicked() {
-		if l.last.say(l, out) {
-			return planFarewell
+		if l.last.fill(l, out) {
+			return planGoodbye
 		}
 		return planEmpty
 	}
@@ -191,7 +196,7 @@ func (l *link) plan(out *rma.Gather, turn uint32, first bool) planResult {
 	}
 }
 
-// discard drops a plan that names unreadable memory. The session fails that operation, and plans again without it.
+// discard drops a prepared write that refers to unreadable memory. The session fails that operation, and leaves it out of the next write.
 func (l *link) discard(out *rma.Gather) {
 	if _, err := l.wrote(out, 0); err != nil {
 		l.e.locked(func(now time.Duration) {
