@@ -13,8 +13,7 @@ import (
 	"railyard/rail/railtest"
 )
 
-// oneWay is a transport whose calls out of a node are let through only so many times: a firewall, or a path that is broken in one
-// direction.
+// oneWay is a transport that allows only a limited number of outgoing dials, like a firewall that blocks one direction.
 type oneWay struct {
 	rail.Kind
 	left atomic.Int64
@@ -27,11 +26,11 @@ func (k *oneWay) Dial(ctx context.Context, local, remote string) (rail.Conn, err
 	return k.Kind.Dial(ctx, local, remote)
 }
 
-// Two nodes that begin at once, of which only one can call: whichever that is, its session is the one.
+// Two nodes open a session at the same time, but only one of them can dial. That node's session wins, whichever it is.
 func TestOnlyOneOfTwoCanCall(t *testing.T) {
 	for _, c := range []struct {
 		name      string
-		near, far int64 // how many calls get out of each
+		near, far int64 // how many dials succeed from each node
 	}{
 		{name: "the higher address", near: 1, far: 1 << 40},
 		{name: "the lower address", near: 1 << 40, far: 1},

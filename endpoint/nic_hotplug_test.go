@@ -19,23 +19,23 @@ import (
 	"railyard/wire"
 )
 
-// This file: nodes whose cards and addresses come and go while they run.
+// This file tests nodes whose NICs and addresses come and go while they run.
 
-// fakeHost is a host whose cards the test plugs in and pulls out.
+// fakeHost is a host whose NICs the test adds and removes.
 type fakeHost struct {
 	mu      sync.Mutex
 	host    rail.Host
 	changes chan struct{}
 }
 
-// newFakeHost has cards such as "eth0 10.0.0.1/24"; one without an address is not usable.
+// newFakeHost returns a host with NICs such as "eth0 10.0.0.1/24". One without an address is unusable.
 func newFakeHost(cards ...string) *fakeHost {
 	h := &fakeHost{changes: make(chan struct{}, 64)}
 	h.plug(cards...)
 	return h
 }
 
-// plug makes these the host's cards.
+// plug replaces the host's NICs.
 func (h *fakeHost) plug(cards ...string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -73,17 +73,17 @@ func (h *fakeHost) watch(ctx context.Context, report func(rail.LinkState)) error
 	}
 }
 
-// away is how long devices may be away in these tests.
+// away is Config.DeviceAway in these tests.
 const away = 10 * time.Second
 
-// plugged is two nodes that follow their cards; they stand on a network in memory that carries "tcp".
+// plugged is two nodes on fake hosts, connected by an in-memory network that poses as "tcp".
 type plugged struct {
 	*bed
 	hosts   [2]*fakeHost
 	network *railtest.Network
 }
 
-// newPlugged starts two nodes with a card each, in a bubble, and connects them. change changes their settings.
+// newPlugged starts and connects two nodes with the given NICs, inside a synctest bubble. change may edit their settings.
 func newPlugged(t *testing.T, change func(*Config), a, b []string) *plugged {
 	p := &plugged{network: railtest.NewNetwork(), hosts: [2]*fakeHost{newFakeHost(a...), newFakeHost(b...)}}
 	g := &ground{kinds: map[string]rail.Kind{rail.KindTCP: p.network.Kind()}}
@@ -100,7 +100,7 @@ func newPlugged(t *testing.T, change func(*Config), a, b []string) *plugged {
 	return p
 }
 
-// pairs names the devices of each rail that is up at a's end.
+// pairs describes each of an endpoint's rails as "local>remote", followed by its state unless it is up.
 func (p *plugged) pairs(e *Endpoint) (list []string) {
 	for _, r := range e.Rails() {
 		text := bare(r.Local) + ">" + bare(r.Remote)
@@ -113,7 +113,7 @@ func (p *plugged) pairs(e *Endpoint) (list []string) {
 	return list
 }
 
-// bare is an address without its port.
+// bare returns an address without its port.
 func bare(address string) string {
 	ap, err := netip.ParseAddrPort(address)
 	if err != nil {
@@ -122,7 +122,7 @@ func bare(address string) string {
 	return ap.Addr().String()
 }
 
-// become waits until both ends have these rails and no others, and all are up. They are named as a sees them.
+// become waits until both ends have exactly these rails, all of them up. They are written from a's point of view.
 func (p *plugged) become(want ...string) {
 	p.t.Helper()
 	slices.Sort(want)
@@ -138,7 +138,7 @@ func (p *plugged) become(want ...string) {
 	})
 }
 
-// Cards come and go at both ends under a load: each has its rail while it is there, and nothing is lost.
+// NICs come and go at both ends under load. Each has a rail while it exists, and no data is lost.
 func TestCardsThatComeAndGo(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		p := newPlugged(t, nil, []string{"eth0 10.0.0.1/24"}, []string{"eth0 10.0.0.2/24"})
@@ -147,25 +147,25 @@ func TestCardsThatComeAndGo(t *testing.T) {
 		back := startTalk(t, p.b, p.a, talkSpec{targets: 2, pause: 30 * time.Millisecond, large: 40 << 10, seed: 2})
 		load := startPuts(t, p.ab, p.b, putSpec{workers: 2, pause: 20 * time.Millisecond, largest: 100 << 10, seed: 3})
 
-		p.hosts[1].plug("eth0 10.0.0.2/24", "eth1 10.0.1.2/24") // at the side that accepts: it tells the other
+		p.hosts[1].plug("eth0 10.0.0.2/24", "eth1 10.0.1.2/24") // the accepting end has to announce its new NIC
 		p.become("10.0.0.1>10.0.0.2", "10.0.0.1>10.0.1.2")
-		p.hosts[0].plug("eth0 10.0.0.1/24", "eth1 10.0.1.1/24") // the straight pair takes the place of the crooked one
+		p.hosts[0].plug("eth0 10.0.0.1/24", "eth1 10.0.1.1/24") // the pair within one subnet replaces the pair across subnets
 		p.become("10.0.0.1>10.0.0.2", "10.0.1.1>10.0.1.2")
 
-		p.hosts[1].plug("eth0 10.0.0.2/24", "eth1") // away, for now
+		p.hosts[1].plug("eth0 10.0.0.2/24", "eth1") // a short absence
 		pass(away / 2)
 		require.Empty(t, p.b.events.of(rail.DeviceGone))
 		p.hosts[1].plug("eth0 10.0.0.2/24", "eth1 10.0.1.2/24")
 		pass(away)
 		p.become("10.0.0.1>10.0.0.2", "10.0.1.1>10.0.1.2")
 
-		p.hosts[1].plug("eth0 10.0.0.2/24", "eth1") // for good: a's second card goes with what is left
+		p.hosts[1].plug("eth0 10.0.0.2/24", "eth1") // a permanent one, so a's second NIC pairs with b's remaining one
 		pass(away + time.Second)
 		p.become("10.0.0.1>10.0.0.2", "10.0.1.1>10.0.0.2")
 		p.hosts[0].plug("eth0 10.0.0.1/24")
 		pass(away + time.Second)
 		p.become("10.0.0.1>10.0.0.2")
-		p.hosts[0].plug("eth0 10.0.5.1/24") // another address: it joins before the old one ends
+		p.hosts[0].plug("eth0 10.0.5.1/24") // the new address gets a rail before the old one is removed
 		p.become("10.0.0.1>10.0.0.2", "10.0.5.1>10.0.0.2")
 		pass(away + time.Second)
 		p.become("10.0.5.1>10.0.0.2")
@@ -185,12 +185,12 @@ func TestCardsThatComeAndGo(t *testing.T) {
 	})
 }
 
-// What is wrong with a card is said in events and in the rail's reason, with the words of `railyard info`.
+// A NIC's problem appears once in the events and in its rail's Reason, in the same words as in `railyard info`.
 func TestCardsAreReported(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		p := newPlugged(t, func(c *Config) { c.OutageLimit = time.Hour }, []string{"eth0 10.0.0.1/24", "docker0"}, []string{"eth0 10.0.0.2/24"})
 		p.become("10.0.0.1>10.0.0.2")
-		synctest.Wait() // the events' reader has a goroutine of its own
+		synctest.Wait() // the events are recorded by another goroutine
 		ignored := p.a.events.of(rail.DeviceIgnored)
 		require.Len(t, ignored, 1)
 		require.Equal(t, p.b.Address(), ignored[0].Peer)
@@ -218,7 +218,7 @@ func TestCardsAreReported(t *testing.T) {
 	})
 }
 
-// A card that is named is waited for; an address that is named is kept, however long it is away.
+// A NIC that the configuration names is used once it appears. An address that it names is kept however long it is missing.
 func TestCardsThatAreNamed(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		named := func(c *Config) { c.Bindings = []rail.Binding{rail.Card("eth0", 7400), rail.Card("eth1", 7400)} }
@@ -252,7 +252,7 @@ func TestCardsThatAreNamed(t *testing.T) {
 	})
 }
 
-// Two cards at each end in one subnet, on cables of their own: neither subnets nor the order tell which pair reaches.
+// Each end has two NICs in one subnet, on separate cables. Neither the subnets nor the order show which pairs work, so probes must.
 func TestDialsTellWhichPairReaches(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		p := newPlugged(t, nil, []string{"eth0 10.9.0.1/24"}, []string{"eth0 10.9.0.2/24", "eth1 10.0.0.3/24", "eth2 10.0.0.4/24"})
@@ -266,7 +266,7 @@ func TestDialsTellWhichPairReaches(t *testing.T) {
 		cut(straight)
 		p.hosts[0].plug("eth0 10.9.0.1/24", "eth1 10.0.0.1/24", "eth2 10.0.0.2/24")
 		p.become("10.9.0.1>10.9.0.2", "10.0.0.1>10.0.0.4", "10.0.0.2>10.0.0.3")
-		// Somebody moves the cables.
+		// The cables are swapped.
 		for _, c := range straight {
 			p.network.Wire(c[0], c[1]).Heal()
 		}
@@ -277,7 +277,7 @@ func TestDialsTellWhichPairReaches(t *testing.T) {
 	})
 }
 
-// Cards that only routers join, and not all of them with each other: where the order has chosen wrongly, dials tell.
+// The NICs are connected only through routers, and not every pair works. Probes correct the pairing that their order suggests.
 func TestDialsTellWhichRoutedPairReaches(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		p := newPlugged(t, nil, []string{"eth0 10.9.0.1/24"}, []string{"eth0 10.9.0.2/24", "eth1 10.3.0.1/24", "eth2 10.4.0.1/24"})
@@ -290,12 +290,12 @@ func TestDialsTellWhichRoutedPairReaches(t *testing.T) {
 	})
 }
 
-// A peer that tells new devices again and again makes this side dial no more than its pace and its rails allow.
+// A peer that keeps announcing new NICs causes only a bounded rate of dials.
 func TestAPeerCannotMakeUsDialWithoutLimit(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		dials := &countedKind{}
 		p := newPlugged(t, func(c *Config) {
-			c.DisableFeatures = []string{"paths"} // devices are then told in a plain list
+			c.DisableFeatures = []string{"paths"} // NICs are then announced as a plain list
 			dials.Kind = c.Kinds[rail.KindTCP]
 			c.Kinds = map[string]rail.Kind{rail.KindTCP: dials}
 		}, []string{"eth0 10.0.0.1/24"}, []string{"eth0 10.0.0.2/24"})
@@ -341,7 +341,7 @@ func (k *countedKind) count() int {
 	return k.n
 }
 
-// Behind a NAT: b's own addresses lead nowhere, a reaches it through a forwarder only, and b cannot dial a's either.
+// Both nodes are behind NAT and advertise unreachable addresses. Node a reaches b only through a proxy.
 func TestARailThroughAForwarder(t *testing.T) {
 	f := newForwarder(t)
 	g := newGround(t, rail.KindTCP, 1)

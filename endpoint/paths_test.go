@@ -20,7 +20,7 @@ import (
 	"railyard/rma"
 )
 
-// fabric is a routed network in memory, in a bubble. Every address reaches every other until a wire is cut.
+// fabric is an in-memory routed network inside a synctest bubble. Every address reaches every other until a wire is cut.
 type fabric struct {
 	*railtest.Network
 	t *testing.T

@@ -16,17 +16,17 @@ import (
 	"railyard/supervision"
 )
 
-// ruling is one decision of a policy.
+// ruling is one decision of a supervision policy.
 type ruling struct {
 	at time.Time
 	h  supervision.History
 	f  supervision.Failure
 	d  supervision.Directive
-	// next is the place of the dial that follows.
+	// next is the index of the dial that follows.
 	next int
 }
 
-// court keeps what a policy decides, and when its rails dial.
+// court records a policy's decisions, and when the rails dial.
 type court struct {
 	supervision.Policy
 	rail.Kind
@@ -35,7 +35,7 @@ type court struct {
 	dials   map[string][]time.Time
 }
 
-// court makes a node's rails dial and be judged on record, by the default policy.
+// preside returns an option that gives a node the default policy, and records its decisions and dials.
 func (c *court) preside(t testing.TB) func(*Config) {
 	return func(cfg *Config) {
 		var err error
@@ -63,7 +63,7 @@ func (c *court) Dial(ctx context.Context, local, remote string) (rail.Conn, erro
 	return c.Kind.Dial(ctx, local, remote)
 }
 
-// clear forgets what was.
+// clear discards the records.
 func (c *court) clear() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -71,7 +71,7 @@ func (c *court) clear() {
 	clear(c.dials)
 }
 
-// obeyed checks that each dial came when the ruling before it said, to the microsecond, and gives the longest delay.
+// obeyed checks that each dial came exactly when the preceding decision said, and returns the longest delay.
 func (c *court) obeyed(t testing.TB, local string) time.Duration {
 	t.Helper()
 	c.mu.Lock()
@@ -83,7 +83,7 @@ func (c *court) obeyed(t testing.TB, local string) time.Duration {
 		require.Equal(t, supervision.Restart, r.d.Action)
 		want := r.d.Delay
 		if !r.h.Healthy {
-			want = max(want, time.Millisecond) // a dial that failed at once is not repeated at once
+			want = max(want, time.Millisecond) // a dial that fails immediately is repeated after a minimum pause
 		}
 		require.InDelta(t, want, dials[r.next].Sub(r.at), float64(time.Microsecond), "after failure %d", i+1)
 		longest = max(longest, r.d.Delay)
@@ -91,8 +91,8 @@ func (c *court) obeyed(t testing.TB, local string) time.Duration {
 	return longest
 }
 
-// A rail whose cable is out is tried again at the policy's pace: at once, then after random parts of 50 ms doubled each time, of
-// half a second at most while the peer is reachable on another rail, of five where it is not.
+// A rail with a cut cable is redialed at once, and then with jittered backoff that starts at 50 ms and doubles. The cap is half a second
+// while another rail reaches the peer, and five seconds otherwise.
 func TestRailsAreTriedAtThePolicysPace(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		c := &court{}
@@ -131,7 +131,7 @@ func TestRailsAreTriedAtThePolicysPace(t *testing.T) {
 	})
 }
 
-// A rail that flaps is watched longer each time: 250 ms after its first loss, doubled with each more, five seconds at most.
+// A flapping rail's probation starts at 250 ms and doubles with each failure, up to five seconds.
 func TestFlappingRailIsInProbation(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		bd := virtualBed(t, bedSpec{})
@@ -153,7 +153,7 @@ func TestFlappingRailIsInProbation(t *testing.T) {
 			require.Equal(t, rail.Up, bd.ab.Rails()[1].State)
 			require.InDelta(t, 1, bd.ab.Rails()[1].Weight, 0)
 			want = min(2*want, 5*time.Second)
-			pass(5 * time.Second) // a shorter life lengthens the wait further
+			pass(5 * time.Second) // a shorter uptime would lengthen the probation further
 		}
 		bd.nobodyDown()
 		bd.a.lives(t)
@@ -161,7 +161,7 @@ func TestFlappingRailIsInProbation(t *testing.T) {
 	})
 }
 
-// decided is a policy that answers one thing.
+// decided returns an option for a policy that always takes the same action.
 func decided(a supervision.Action) func(*Config) {
 	return func(c *Config) {
 		c.Policy = supervision.PolicyFunc(func(supervision.History, supervision.Failure, time.Duration) supervision.Directive {
@@ -170,7 +170,7 @@ func decided(a supervision.Action) func(*Config) {
 	}
 }
 
-// A policy that escalates ends the endpoint, and tells the peer on the rails that are left: it ends at once, too.
+// When the policy escalates, the endpoint sends a goodbye on the remaining rails, so the peer's endpoint ends at once too.
 func TestEscalationIsSaidToThePeer(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		bd := virtualBed(t, bedSpec{a: decided(supervision.Escalate)})
@@ -198,8 +198,8 @@ func TestEscalationIsSaidToThePeer(t *testing.T) {
 	})
 }
 
-// A policy that stops rails: the rest carries the work; with the last one the endpoint ends. Then there is no rail to tell
-// the peer on, and it ends by its own outage limit.
+// As the policy stops rails, the others take over, and the endpoint ends with the last one. No rail is then left for a goodbye, so the
+// peer waits for its outage limit.
 func TestRailsStoppedOneByOne(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		bd := virtualBed(t, bedSpec{a: decided(supervision.Stop)})
@@ -226,7 +226,7 @@ func TestRailsStoppedOneByOne(t *testing.T) {
 	})
 }
 
-// A rail that is only rerouted stays down until a hint; its work goes on elsewhere, and the endpoint lives.
+// After a Reroute decision, the rail stays down until its link comes up. Its work moves to other rails, and the endpoint survives.
 func TestReroutedRailStaysDown(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		bd := virtualBed(t, bedSpec{a: decided(supervision.Reroute)})

@@ -22,7 +22,7 @@ func cachedRoutes(m *Manager) int {
 	return l.Routes()
 }
 
-// Addresses that were tried and lead nowhere are forgotten, the oldest first; those that lead to an endpoint, or may yet, are not.
+// Routes to unreachable addresses are evicted, oldest first. Those that are connected or still connecting stay.
 func TestRoutesAreBounded(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		bd := virtualBed(t, bedSpec{both: func(c *Config) { c.OutageLimit = time.Second }})
@@ -34,7 +34,7 @@ func TestRoutesAreBounded(t *testing.T) {
 		for i := range 100 {
 			dead = append(dead, a.Route(fmt.Sprintf("nobody%d:1", i)))
 			greet(t, dead[i])
-			pass(2 * time.Second) // it is given up
+			pass(2 * time.Second) // long enough for the attempt to fail
 		}
 		require.Len(t, a.undelivered(), 100)
 		require.LessOrEqual(t, cachedRoutes(a.Manager), 16+1)
@@ -46,7 +46,7 @@ func TestRoutesAreBounded(t *testing.T) {
 	})
 }
 
-// While the node looks for somebody at an address, what waits for that is not forgotten, however many there are.
+// A route with messages that wait for a connection is never evicted, however many such routes there are.
 func TestRoutesThatAreResolvingStay(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		a, _, _ := virtualNodes(t, 0)
@@ -61,8 +61,7 @@ func TestRoutesThatAreResolvingStay(t *testing.T) {
 	})
 }
 
-// A route that was forgotten works when it is used again: by itself where the address is not known otherwise, else together with
-// the one that took its place, in order.
+// An evicted route works when it is used again. If a new route to its address exists, their messages stay in order.
 func TestADroppedRouteIsUsedAgain(t *testing.T) {
 	for _, known := range []bool{false, true} {
 		t.Run(fmt.Sprint("known again ", known), func(t *testing.T) {
@@ -97,7 +96,7 @@ func TestADroppedRouteIsUsedAgain(t *testing.T) {
 	}
 }
 
-// letter is a numbered message to one target.
+// letter returns a numbered message to one target.
 func letter(seq uint64) *Outgoing {
 	p := make([]byte, leastStamp)
 	stamp("t", seq, p)
@@ -147,7 +146,7 @@ func TestASilentAddressDelaysOthersBriefly(t *testing.T) {
 	})
 }
 
-// resender sends whatever comes back once more.
+// resender is a Host that sends every undelivered message again.
 type resender struct {
 	Host
 	again func(m *Outgoing) error
@@ -155,12 +154,12 @@ type resender struct {
 }
 
 func (r *resender) Undelivered(to *Endpoint, m *Outgoing, err error) {
-	if r.came++; r.again(letter(0)) != nil { // it is leaving
+	if r.came++; r.again(letter(0)) != nil { // the node is shutting down
 		r.Host.Undelivered(to, m, err)
 	}
 }
 
-// What is sent because something came back is worth another try: a node that appears is found, however much comes back meanwhile.
+// A message that is resent after being undelivered gets a new connection attempt, so a node that starts later is found.
 func TestWhatIsSentAgainLooksAgain(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		g := newGround(t, railtest.KindPipe, 2)
