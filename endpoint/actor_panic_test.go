@@ -109,7 +109,7 @@ func bustle(bd *bed, mine, theirs *chores) {
 
 // Whichever message it was handling, a panic in the endpoint actor ends the session at both ends. Every open operation completes once,
 // the hosts are notified once, and the next session works.
-func TestPanicInAnEndpointEndsItsEpoch(t *testing.T) {
+func TestPanicInEndpointActorEndsItsSession(t *testing.T) {
 	for _, at := range []string{
 		"*endpoint.handed", "*endpoint.takeBack", "*endpoint.abandon",
 		"*endpoint.railsChanged", "*rail.Joined", "*rail.Broke",
@@ -129,7 +129,7 @@ func TestPanicInAnEndpointEndsItsEpoch(t *testing.T) {
 }
 
 // The same holds for the endpoint that accepted the session.
-func TestPanicInAnAcceptingEndpointEndsItsEpoch(t *testing.T) {
+func TestPanicInAcceptingEndpointActorEndsItsSession(t *testing.T) {
 	for _, at := range []string{"*endpoint.accepted", "*endpoint.handed", "*endpoint.railsChanged", "*rail.Broke"} {
 		for _, after := range []bool{false, true} {
 			t.Run(fmt.Sprint(at, " after ", after), func(t *testing.T) {
@@ -178,7 +178,7 @@ func epochEnds(t *testing.T, bd *bed, m *mine) {
 }
 
 // A panic in the node actor ends the sessions of its children. Later connections succeed.
-func TestPanicInTheNodesActor(t *testing.T) {
+func TestPanicInNodeActorEndsOnlyExistingSessions(t *testing.T) {
 	for _, after := range []bool{false, true} {
 		t.Run(fmt.Sprint("after ", after), func(t *testing.T) {
 			virtually(t, func(t *testing.T) {
@@ -204,7 +204,7 @@ func TestPanicInTheNodesActor(t *testing.T) {
 }
 
 // A panic in the devices actor loses only notifications of link changes.
-func TestPanicInTheDevicesActor(t *testing.T) {
+func TestPanicInDevicesActorEndsNoSession(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		m := newMine("*rail.WatchDevices", false)
 		bd := virtualBed(t, bedSpec{a: m.inDevices})
@@ -310,7 +310,7 @@ func (l *faultyListener) Accept() (rail.Conn, error) {
 }
 
 // A panic anywhere in a transport closes that connection and is reported as a panic. No data is lost, and the endpoint survives.
-func TestPanicInAConnectionCostsItsGeneration(t *testing.T) {
+func TestPanicInTransportCostsOnlyItsConnection(t *testing.T) {
 	for _, call := range []string{"Dial", "Write", "Run", "Fill", "Filled", "Written", "Want", "Wanted", "Read"} {
 		for _, end := range []string{"dialer", "acceptor"} {
 			if call == "Dial" && end == "acceptor" {

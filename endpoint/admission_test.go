@@ -13,7 +13,7 @@ import (
 
 // A host with too many failed handshakes gets no challenge until some time has passed. Other hosts are unaffected, and one from which a
 // peer has authenticated is never barred.
-func TestAHostThatFailsIsNotAnswered(t *testing.T) {
+func TestHostWithManyFailedHandshakesIsBarred(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		bd := virtualBed(t, bedSpec{rails: 1, both: func(c *Config) { c.Secret = callerSecret }})
 		greeted := func(host string) bool {
@@ -51,7 +51,7 @@ func TestAHostThatFailsIsNotAnswered(t *testing.T) {
 
 // After a failed handshake from a host, a client there that sends before the challenge is dropped. One that waits, as real dialers do, is
 // served.
-func TestWhoSpeaksFirstIsNotGreeted(t *testing.T) {
+func TestSuspectClientThatSendsFirstGetsNoChallenge(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		bd := virtualBed(t, bedSpec{rails: 1, both: func(c *Config) { c.Secret = callerSecret }})
 		call := func(host string) rail.Conn {

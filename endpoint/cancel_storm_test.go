@@ -57,7 +57,7 @@ type victim struct {
 
 // A put that is canceled or revoked in flight never writes to memory that has been reused, breaks no rail or endpoint, and does not
 // disturb other traffic. With RDMA, a revoke does cost connections: see TestAbortedRDMAWriteSparesReusedMemory.
-func TestPromise3And4TakenBackInFlight(t *testing.T) {
+func TestStormOfCancelsAndRevokesSparesReusedMemory(t *testing.T) {
 	allStreams(t, func(t *testing.T, kind string) {
 		rnd := seeded(t)
 		bd := newBed(t, kind, bedSpec{rails: 2, both: func(c *Config) {

@@ -59,7 +59,7 @@ var outages = []struct {
 }
 
 // If the peer is unreachable, Cancel releases the source buffer at its deadline and reports that the outcome is unknown.
-func TestPromise3CancelWithoutAnyRail(t *testing.T) {
+func TestCancelWithoutAnyRailReportsUnknownOutcome(t *testing.T) {
 	allStreams(t, func(t *testing.T, kind string) {
 		for _, outage := range outages {
 			t.Run(outage.name, func(t *testing.T) {
@@ -101,7 +101,7 @@ func TestPromise3CancelWithoutAnyRail(t *testing.T) {
 }
 
 // A put that no rail has started to send is canceled at once, even if all rails are down.
-func TestPromise3CancelBeforeTheFirstByte(t *testing.T) {
+func TestCancelBeforeTheFirstByteNeedsNoRail(t *testing.T) {
 	allKinds(t, func(t *testing.T, kind string) {
 		bd := newBed(t, kind, bedSpec{})
 		region := bd.b.register(t, 1<<20, rma.RemoteWrite)
@@ -122,7 +122,7 @@ func TestPromise3CancelBeforeTheFirstByte(t *testing.T) {
 }
 
 // A put whose context ends is canceled within Config.CancelWait.
-func TestPromise3ContextEndsWithoutAnyRail(t *testing.T) {
+func TestCancelByContextReturnsWithinCancelWait(t *testing.T) {
 	allStreams(t, func(t *testing.T, kind string) {
 		bd := newBed(t, kind, bedSpec{a: func(c *Config) { c.CancelWait = 50 * time.Millisecond }})
 		ctx, end := context.WithCancel(context.Background())
@@ -141,7 +141,7 @@ func TestPromise3ContextEndsWithoutAnyRail(t *testing.T) {
 }
 
 // Revoke is local. It does not wait for the peer, and data that is still in the network never lands.
-func TestPromise4RevokeWithoutAnyRail(t *testing.T) {
+func TestRevokeWithoutAnyRailBlocksLateWrites(t *testing.T) {
 	allStreams(t, func(t *testing.T, kind string) {
 		for _, outage := range outages {
 			t.Run(outage.name, func(t *testing.T) {

@@ -75,7 +75,7 @@ func (l *noisyLink) Got(s *rma.Scatter, n int) error {
 func withChecksums(c *Config) { c.Checksums = true }
 
 // Corrupted data never reaches the application. It only breaks connections on the faulty cable.
-func TestChangedBitsReachNobody(t *testing.T) {
+func TestChecksumsKeepCorruptedDataFromApplications(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
 		rnd := seeded(t)
 		var noisy *noise
@@ -102,7 +102,7 @@ func TestChangedBitsReachNobody(t *testing.T) {
 }
 
 // Checksums are used if both nodes enable them. If only one does, the nodes still connect.
-func TestChecksumsAreAgreedOn(t *testing.T) {
+func TestChecksumsAreUsedOnlyIfBothNodesEnableThem(t *testing.T) {
 	set := map[bool]func(*Config){true: withChecksums}
 	allStreams(t, func(t *testing.T, kind string) {
 		for _, both := range []struct{ a, b bool }{{true, true}, {true, false}, {false, true}, {false, false}} {
@@ -125,7 +125,7 @@ func TestChecksumsAreAgreedOn(t *testing.T) {
 }
 
 // The handshake's proofs detect a challenge that was modified so that only one end would use checksums.
-func TestTheProofsCoverChecksums(t *testing.T) {
+func TestTamperingWithTheChecksumOfferFailsTheHandshake(t *testing.T) {
 	key := make([]byte, 32)
 	c := &wire.Challenge{Features: wire.FeatureChecksums, Nonce: make([]byte, wire.NonceSize)}
 	h := &wire.Hello{Features: wire.FeatureChecksums, Nonce: make([]byte, wire.NonceSize)}
@@ -138,7 +138,7 @@ func TestTheProofsCoverChecksums(t *testing.T) {
 }
 
 // The goodbye that follows a session's panic has valid checksums, so the peer accepts it.
-func TestAFarewellCarriesChecksums(t *testing.T) {
+func TestGoodbyeAfterPanicCarriesChecksums(t *testing.T) {
 	l := &link{sums: true}
 	var out rma.Gather
 	require.True(t, l.last.fill(l, &out))

@@ -16,7 +16,7 @@ import (
 )
 
 // Even while rails break, a put completes only when all its bytes are visible, and writes nothing afterwards.
-func TestPromise2PutCompletesWhenVisible(t *testing.T) {
+func TestPutCompletesWhenVisible(t *testing.T) {
 	allKinds(t, func(t *testing.T, kind string) {
 		rnd := seeded(t)
 		bd := newBed(t, kind, bedSpec{rails: 3})
@@ -52,7 +52,7 @@ func (c *doneCounter) answered() int {
 }
 
 // Every operation that an actor requests gets exactly one Done, even if it is canceled or refused, or its rail breaks.
-func TestPromise2EachOperationCompletesOnce(t *testing.T) {
+func TestEachOperationCompletesOnce(t *testing.T) {
 	allKinds(t, func(t *testing.T, kind string) {
 		rnd := seeded(t)
 		bd := newBed(t, kind, bedSpec{rails: 2})

@@ -72,7 +72,7 @@ func (tr *trouble) sleep(least, most int) {
 }
 
 // Messages arrive exactly once and in order, in both directions, however the rails fail.
-func TestPromise1MessagesExactlyOnceInOrder(t *testing.T) {
+func TestMessagesArriveExactlyOnceInOrder(t *testing.T) {
 	allKinds(t, func(t *testing.T, kind string) {
 		rnd := seeded(t)
 		bd := newBed(t, kind, bedSpec{rails: 3})

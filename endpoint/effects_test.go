@@ -22,7 +22,7 @@ func (idleConn) Close()               {}
 func (idleConn) Unacked() (int, bool) { return 0, false }
 
 // A transport without an HCA cannot register memory. It refuses the peer's request for a remote key, and the put is sent in frames.
-func TestAQuestionForAKeyIsRefused(t *testing.T) {
+func TestRemoteKeyRequestIsRefusedWithoutAnHCA(t *testing.T) {
 	g := newGround(t, railtest.KindPipe, 1)
 	node := launch(t, g, g.near)
 	e, err := node.create(t.Context(), "peer:1", false, func(*Endpoint) {})

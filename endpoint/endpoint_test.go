@@ -140,7 +140,7 @@ func railsUp(t testing.TB, e *Endpoint, n int) {
 	}, 10*time.Second, 2*time.Millisecond, "%+v", e.Rails())
 }
 
-func TestMessagesAndOperations(t *testing.T) {
+func TestTwoNodesExchangeMessagesAndOperations(t *testing.T) {
 	a, b := startNode(t, 3), startNode(t, 3)
 	e := connect(t, a, b)
 	railsUp(t, e, 3)

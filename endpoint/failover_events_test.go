@@ -13,7 +13,7 @@ import (
 
 // A failover publishes each of its events once and in order, with the number of bytes resent and the length of the stall. The metrics
 // agree.
-func TestAFailoverTellsItsMoments(t *testing.T) {
+func TestFailoverPublishesEachEventOnceInOrder(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		bd := virtualBed(t, bedSpec{})
 		registry := prometheus.NewRegistry()

@@ -17,7 +17,7 @@ import (
 )
 
 // A rail that fails at any moment loses and duplicates nothing. The application sees only events.
-func TestPromise5RailDeathIsOnlyAnEvent(t *testing.T) {
+func TestRailFailureIsOnlyAnEvent(t *testing.T) {
 	allKinds(t, func(t *testing.T, kind string) {
 		rnd := seeded(t)
 		bd := newBed(t, kind, bedSpec{rails: 3, both: hasty(t)})
@@ -95,7 +95,7 @@ const (
 
 // A rail stalls with chunks in flight. They are resent on another rail and then overwritten with newer data. When the stalled rail
 // delivers them after all, they must not land.
-func TestPromise6NoLateWrite(t *testing.T) {
+func TestStalledRailCausesNoLateWrite(t *testing.T) {
 	allStreams(t, func(t *testing.T, kind string) {
 		bd := newBed(t, kind, bedSpec{both: func(c *Config) {
 			hasty(t)(c)
@@ -204,7 +204,7 @@ func TestNoWorkWaitsForAHeartbeat(t *testing.T) {
 }
 
 // A sender gets an error while its receiver returns no credit, and continues once it does.
-func TestPromise7SlowReceiverSlowsItsSender(t *testing.T) {
+func TestSlowReceiverSlowsItsSender(t *testing.T) {
 	allKinds(t, func(t *testing.T, kind string) {
 		bd := newBed(t, kind, bedSpec{both: func(c *Config) {
 			c.Session = session.Config{MaxMessage: 100 << 10, Window: 1 << 20}

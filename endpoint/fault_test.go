@@ -105,7 +105,7 @@ func TestAnOldPeerSeesAFaultAsAnInternalError(t *testing.T) {
 	require.ErrorIs(t, bd.ab.Get(t.Context(), region.Key(), 0, []byte{1}), rma.ErrInternal)
 }
 
-func TestAnUnreadableMessageEndsTheEpoch(t *testing.T) {
+func TestUnreadableMessagePayloadEndsTheSession(t *testing.T) {
 	bd := newBed(t, mainKinds[0], bedSpec{})
 	bd.b.drain = 0
 	payload := damage{size: 1 << 20, keep: 512 << 10}.memory(t)

@@ -27,7 +27,7 @@ func (k *oneWay) Dial(ctx context.Context, local, remote string) (rail.Conn, err
 }
 
 // Two nodes open a session at the same time, but only one of them can dial. That node's session wins, whichever it is.
-func TestOnlyOneOfTwoCanCall(t *testing.T) {
+func TestSimultaneousOpenSucceedsIfOnlyOneNodeCanDial(t *testing.T) {
 	for _, c := range []struct {
 		name      string
 		near, far int64 // how many dials succeed from each node

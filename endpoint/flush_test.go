@@ -23,7 +23,7 @@ func post(t *testing.T, r *Route, target string, n int) {
 }
 
 // When a flush completes, every earlier message is in its mailbox at the peer, even if rails fail.
-func TestAFlushMeansThatMessagesAreThere(t *testing.T) {
+func TestFlushWaitsForEarlierMessages(t *testing.T) {
 	for name, fault := range map[string]func(cable){
 		"calm": func(cable) {}, "reset": cable.Reset, "cut": cable.Cut, "silent": func(c cable) { c.BlackHole(bothWays) },
 	} {
@@ -49,7 +49,7 @@ func TestAFlushMeansThatMessagesAreThere(t *testing.T) {
 }
 
 // The same holds for messages sent before there was a connection, because Connect waits until the session has them.
-func TestAFlushBehindTheFirstMessages(t *testing.T) {
+func TestFlushCoversMessagesSentBeforeConnecting(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		a, b, _ := virtualNodes(t, time.Millisecond)
 		post(t, a.Route(b.Address()), "t", 100)

@@ -76,7 +76,7 @@ func challenged(t testing.TB, conn rail.Conn) *wire.Challenge {
 }
 
 // Whatever bytes arrive at a listener, the connection is closed, one line is logged, and the node and its endpoints survive.
-func TestAnyBytesOnARailsPort(t *testing.T) {
+func TestGarbageOnAListenerClosesOnlyThatConnection(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
 		logs, observe := observed()
 		// No rail may fail in this test.
@@ -130,7 +130,7 @@ func closedLines(logs *observer.ObservedLogs) []observer.LoggedEntry {
 }
 
 // The number of clients that send nothing is bounded, and they keep no peer out.
-func TestIdleCallersAreBounded(t *testing.T) {
+func TestSilentClientsAreBounded(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
 		const pending, callers = 50, 500
 		bd := newBed(t, kind, bedSpec{b: func(c *Config) { c.MaxPending = pending }})
@@ -165,7 +165,7 @@ func TestIdleCallersAreBounded(t *testing.T) {
 func (m *Manager) pendingHandshakes() int { return m.server.Stats().Pending }
 
 // A node with a different secret, or none, gets no reply, and its Connect fails.
-func TestWrongSecretIsMetWithSilence(t *testing.T) {
+func TestWrongSecretGetsNoReply(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
 		for name, secret := range map[string][]byte{"another": []byte("another secret of a node"), "none": nil} {
 			t.Run(name, func(t *testing.T) {
@@ -263,7 +263,7 @@ func secretBed(t *testing.T, kind string) *bed {
 }
 
 // A hello that was modified in transit gets no reply and changes nothing.
-func TestForgedHelloIsMetWithSilence(t *testing.T) {
+func TestModifiedHelloGetsNoReply(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
 		bd := secretBed(t, kind)
 		c := newCaller(bd)
@@ -396,7 +396,7 @@ func TestGarbageAfterTheHandshakeEndsOneGeneration(t *testing.T) {
 
 // A peer of a later release may offer features that this node does not know. One that requires another wire version gets a refusal with a
 // reason, which is also logged.
-func TestLaterVersions(t *testing.T) {
+func TestUnknownFeaturesAreIgnoredAndUnknownVersionsRefused(t *testing.T) {
 	logs, observe := observed()
 	bd := newBed(t, rail.KindTCP, bedSpec{rails: 1, both: func(c *Config) { c.Secret = callerSecret }, b: observe})
 	bd.b.drain = 100 * time.Millisecond

@@ -48,7 +48,7 @@ func idleClient(order string) {
 }
 
 // Thousands of idle connections use bounded resources, and keep no peer out.
-func TestIdleConnections(t *testing.T) {
+func TestThousandsOfIdleConnectionsKeepNoPeerOut(t *testing.T) {
 	n := 10000
 	var limit syscall.Rlimit
 	require.NoError(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))

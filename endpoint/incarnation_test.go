@@ -49,7 +49,7 @@ func (l *life) ask(t testing.TB, conn rail.Conn, ch *wire.Challenge) wire.Refusa
 
 // A peer loses power, so its connection stays open but silent. Its next incarnation is refused while the old one still counts as alive,
 // and replaces it afterwards. Otherwise the old session would last as long as the kernel keeps the socket.
-func TestASilentSessionGivesWayToTheNextLife(t *testing.T) {
+func TestRestartedPeerReplacesItsSilentSession(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
 		bd := secretBed(t, kind)
 		c := newCaller(bd)
@@ -72,7 +72,7 @@ func TestASilentSessionGivesWayToTheNextLife(t *testing.T) {
 
 // A process sends a hello and dies, and the hello arrives after its successor has opened a session. It must not end that session, even if
 // none of its rails is up yet.
-func TestAHelloOfADeadProcessEndsNoSession(t *testing.T) {
+func TestLateHelloFromDeadProcessEndsNoSession(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
 		bd := secretBed(t, kind)
 		c := newCaller(bd)

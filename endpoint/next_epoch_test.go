@@ -28,7 +28,7 @@ func (h *slowHost) Deliver(from *Endpoint, batch []session.Delivery) {
 }
 
 // While a message of an ended session is still being delivered, at either end, no new session with that peer begins (rule 8).
-func TestTheNextEpochAwaitsTheFormer(t *testing.T) {
+func TestNewSessionWaitsForDeliveriesOfTheOldOne(t *testing.T) {
 	for _, dialer := range []bool{true, false} {
 		t.Run(fmt.Sprint("at the dialer ", dialer), func(t *testing.T) {
 			virtually(t, func(t *testing.T) {

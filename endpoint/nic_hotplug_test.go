@@ -139,7 +139,7 @@ func (p *plugged) become(want ...string) {
 }
 
 // NICs come and go at both ends under load. Each has a rail while it exists, and no data is lost.
-func TestCardsThatComeAndGo(t *testing.T) {
+func TestRailsFollowNICsThatComeAndGo(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		p := newPlugged(t, nil, []string{"eth0 10.0.0.1/24"}, []string{"eth0 10.0.0.2/24"})
 		p.become("10.0.0.1>10.0.0.2")
@@ -186,7 +186,7 @@ func TestCardsThatComeAndGo(t *testing.T) {
 }
 
 // A NIC's problem appears once in the events and in its rail's Reason, in the same words as in `railyard info`.
-func TestCardsAreReported(t *testing.T) {
+func TestNICProblemsAreReportedOnce(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		p := newPlugged(t, func(c *Config) { c.OutageLimit = time.Hour }, []string{"eth0 10.0.0.1/24", "docker0"}, []string{"eth0 10.0.0.2/24"})
 		p.become("10.0.0.1>10.0.0.2")
@@ -219,7 +219,7 @@ func TestCardsAreReported(t *testing.T) {
 }
 
 // A NIC that the configuration names is used once it appears. An address that it names is kept however long it is missing.
-func TestCardsThatAreNamed(t *testing.T) {
+func TestNamedNICIsAwaitedAndExplicitAddressIsKept(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		named := func(c *Config) { c.Bindings = []rail.Binding{rail.Card("eth0", 7400), rail.Card("eth1", 7400)} }
 		p := newPlugged(t, named, []string{"eth0 10.0.0.1/24"}, []string{"eth0 10.0.0.2/24", "eth1 10.0.1.2/24", "eth2 10.0.2.2/24"})
@@ -253,7 +253,7 @@ func TestCardsThatAreNamed(t *testing.T) {
 }
 
 // Each end has two NICs in one subnet, on separate cables. Neither the subnets nor the order show which pairs work, so probes must.
-func TestDialsTellWhichPairReaches(t *testing.T) {
+func TestProbesFindTheCabledPairsInOneSubnet(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		p := newPlugged(t, nil, []string{"eth0 10.9.0.1/24"}, []string{"eth0 10.9.0.2/24", "eth1 10.0.0.3/24", "eth2 10.0.0.4/24"})
 		straight := [][2]string{{"10.0.0.1", "10.0.0.3"}, {"10.0.0.2", "10.0.0.4"}}
@@ -278,7 +278,7 @@ func TestDialsTellWhichPairReaches(t *testing.T) {
 }
 
 // The NICs are connected only through routers, and not every pair works. Probes correct the pairing that their order suggests.
-func TestDialsTellWhichRoutedPairReaches(t *testing.T) {
+func TestProbesFindTheRoutedPairsThatWork(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		p := newPlugged(t, nil, []string{"eth0 10.9.0.1/24"}, []string{"eth0 10.9.0.2/24", "eth1 10.3.0.1/24", "eth2 10.4.0.1/24"})
 		p.network.Wire("10.1.0.1", "10.3.0.1").Cut()
@@ -291,7 +291,7 @@ func TestDialsTellWhichRoutedPairReaches(t *testing.T) {
 }
 
 // A peer that keeps announcing new NICs causes only a bounded rate of dials.
-func TestAPeerCannotMakeUsDialWithoutLimit(t *testing.T) {
+func TestFloodOfNICUpdatesCausesBoundedDials(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		dials := &countedKind{}
 		p := newPlugged(t, func(c *Config) {
@@ -342,7 +342,7 @@ func (k *countedKind) count() int {
 }
 
 // Both nodes are behind NAT and advertise unreachable addresses. Node a reaches b only through a proxy.
-func TestARailThroughAForwarder(t *testing.T) {
+func TestRailWorksThroughNATAndAProxy(t *testing.T) {
 	f := newForwarder(t)
 	g := newGround(t, rail.KindTCP, 1)
 	nowhere := rail.Advertised("127.0.0.2:9")

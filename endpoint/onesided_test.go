@@ -15,7 +15,7 @@ import (
 )
 
 // NICs write a put's bytes even if its region has a recycled key.
-func TestCardsWritePuts(t *testing.T) {
+func TestHCAsWritePutsDirectly(t *testing.T) {
 	bd := newBed(t, kindCards, bedSpec{rails: 2, both: func(c *Config) { c.Health = patientHealth }})
 	const size, rounds = 1 << 20, 4
 	for round := range rounds {
@@ -41,7 +41,7 @@ func hasCome(memory, data []byte, at int) bool {
 
 // A put that is canceled or revoked during its RDMA write never lands in reused memory. Revoking a region breaks the connections that
 // were writing to it, and their rails come back.
-func TestTakenBackUnderACard(t *testing.T) {
+func TestAbortedRDMAWriteSparesReusedMemory(t *testing.T) {
 	bd := newBed(t, oneSidedKind, bedSpec{rails: 2, both: func(c *Config) { c.Health = patientHealth }})
 	size := 1 << 20 / scale
 	data, other := make([]byte, size), slices.Repeat([]byte{1}, size)
@@ -95,7 +95,7 @@ func TestTakenBackUnderACard(t *testing.T) {
 
 // A get is aborted at either end while its data is in flight. A canceled destination receives no more bytes, and a revoked source does
 // not leak what is written to it afterwards.
-func TestGetsTakenBack(t *testing.T) {
+func TestAbortedGetSparesReusedMemory(t *testing.T) {
 	bd := newBed(t, oneSidedKind, bedSpec{rails: 2, both: func(c *Config) { c.Health = patientHealth }})
 	size := 1 << 20 / scale
 	data, other, secret := make([]byte, size), slices.Repeat([]byte{1}, size), slices.Repeat([]byte{2}, size)

@@ -12,7 +12,7 @@ import (
 
 // In whatever order operations complete, the list holds the open ones in order and its ring stays proportional in size, also when the
 // positions wrap around.
-func TestOpenOps(t *testing.T) {
+func TestOpenOpsKeepsOrderWhateverCompletesFirst(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for _, first := range []uint32{0, math.MaxUint32 - 500} {
 		l := openOps{first: first}

@@ -151,7 +151,7 @@ func (p *peer) held(target string) int {
 }
 
 // When the peer is gone, every open operation and message fails exactly once, with a typed error, within OutageLimit.
-func TestPeerGoneEndsEverythingOnce(t *testing.T) {
+func TestUnreachablePeerFailsAllOpenWorkOnce(t *testing.T) {
 	allKinds(t, func(t *testing.T, kind string) {
 		bd := newBed(t, kind, bedSpec{a: func(c *Config) { c.OutageLimit = 5 * time.Second }})
 		work := openWork(bd)
@@ -169,7 +169,7 @@ func TestPeerGoneEndsEverythingOnce(t *testing.T) {
 
 // The peer falls silent while all sockets stay open, as after a power loss. Both ends notify their applications within OutageLimit plus
 // the detection time, and a new session begins when the peer is back.
-func TestPeerSilentEndsEverythingOnce(t *testing.T) {
+func TestSilentPeerFailsAllOpenWorkOnce(t *testing.T) {
 	allKinds(t, func(t *testing.T, kind string) {
 		bd := newBed(t, kind, bedSpec{both: func(c *Config) { c.OutageLimit = 5 * time.Second }})
 		back := bd.back()
@@ -197,7 +197,7 @@ func TestPeerSilentEndsEverythingOnce(t *testing.T) {
 }
 
 // A peer restarts at the same address. Its new incarnation ends the old session, and the next one works.
-func TestPeerRestartedBeginsANewEpoch(t *testing.T) {
+func TestPeerRestartBeginsANewSession(t *testing.T) {
 	allKinds(t, func(t *testing.T, kind string) {
 		bd := newBed(t, kind, bedSpec{})
 		old := bd.b.register(t, 8, rma.RemoteWrite)
@@ -220,7 +220,7 @@ func TestPeerRestartedBeginsANewEpoch(t *testing.T) {
 }
 
 // When the peer shuts down, the work that it had accepted completes, and the rest fails with that reason.
-func TestPeerSaysGoodbye(t *testing.T) {
+func TestPeerShutdownFinishesAcceptedWorkAndFailsTheRest(t *testing.T) {
 	allKinds(t, func(t *testing.T, kind string) {
 		bd := newBed(t, kind, bedSpec{})
 		tk := startTalk(t, bd.b, bd.a, talkSpec{targets: 2})
@@ -240,7 +240,7 @@ func TestPeerSaysGoodbye(t *testing.T) {
 }
 
 // Two nodes that connect to each other at the same time end up with one session, and lose nothing.
-func TestBothConnectAtOnce(t *testing.T) {
+func TestSimultaneousConnectsYieldOneSession(t *testing.T) {
 	allKinds(t, func(t *testing.T, kind string) {
 		for round := range fewer(50) {
 			ok := t.Run(fmt.Sprint("round", round), func(t *testing.T) { connectBoth(t, kind) })

@@ -13,7 +13,7 @@ import (
 
 // After a panic, a connection writes the rest of its unfinished frames, including parts in a region, and then the goodbye. The stream is
 // valid however many bytes each write takes.
-func TestAFarewellLeavesTheStreamWhole(t *testing.T) {
+func TestGoodbyeAfterPanicFollowsTheUnfinishedFrame(t *testing.T) {
 	table := rma.NewTable(rand.Reader, 0)
 	region, err := table.Register(bytes.Repeat([]byte{3}, 50), rma.RemoteRead)
 	require.NoError(t, err)
@@ -46,7 +46,7 @@ func TestAFarewellLeavesTheStreamWhole(t *testing.T) {
 }
 
 // If the rest of the unfinished frame is unknown, no goodbye is sent, because the peer would read it as part of that frame.
-func TestAFarewellThatCannotBeSaid(t *testing.T) {
+func TestNoGoodbyeAfterPanicIfTheFrameCannotBeFinished(t *testing.T) {
 	var out rma.Gather
 	l := &link{torn: true} // it has no generation that could supply the rest
 	require.False(t, l.last.fill(l, &out))

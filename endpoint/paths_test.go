@@ -113,7 +113,7 @@ func TestPlaneLabelsDecidePairs(t *testing.T) {
 	})
 }
 
-func TestOtherAddressesOfAPeer(t *testing.T) {
+func TestPeerIsFoundAtItsOtherAddresses(t *testing.T) {
 	for _, given := range []bool{false, true} {
 		onFabric(t, func(t *testing.T, f fabric) {
 			a, addresses := f.node("10.0.0.1"), []string{"10.0.0.2:1", "10.0.1.2:1"}
@@ -185,7 +185,7 @@ func TestPathDiesBeforeTheFirstHandshake(t *testing.T) {
 	})
 }
 
-func TestTwoNodesWithOneAddress(t *testing.T) {
+func TestSecondNodeWithTheSameAddressIsRejected(t *testing.T) {
 	onFabric(t, func(t *testing.T, f fabric) {
 		inside := func(c *Config) { c.Advertise = "172.17.0.2:1" }
 		server, first, second := f.node("10.0.0.1"), f.node("10.0.0.2", inside), f.node("10.0.0.3", inside)
@@ -213,7 +213,7 @@ func (k *lateKind) Listen(ctx context.Context, b rail.Binding) (rail.Listener, e
 	return k.Kind.Listen(ctx, b)
 }
 
-func TestStartDegraded(t *testing.T) {
+func TestNodeStartsWithAnAddressThatCannotBeBound(t *testing.T) {
 	onFabric(t, func(t *testing.T, f fabric) {
 		core, logs := observer.New(zap.WarnLevel)
 		kind := &lateKind{Kind: f.Kind(), address: "10.0.0.2:1"}

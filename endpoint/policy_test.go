@@ -93,7 +93,7 @@ func (c *court) obeyed(t testing.TB, local string) time.Duration {
 
 // A rail with a cut cable is redialed at once, and then with jittered backoff that starts at 50 ms and doubles. The cap is half a second
 // while another rail reaches the peer, and five seconds otherwise.
-func TestRailsAreTriedAtThePolicysPace(t *testing.T) {
+func TestRedialsFollowThePolicysBackoff(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		c := &court{}
 		bd := virtualBed(t, bedSpec{a: c.preside(t), b: func(cfg *Config) { cfg.OutageLimit = time.Hour }})
@@ -132,7 +132,7 @@ func TestRailsAreTriedAtThePolicysPace(t *testing.T) {
 }
 
 // A flapping rail's probation starts at 250 ms and doubles with each failure, up to five seconds.
-func TestFlappingRailIsInProbation(t *testing.T) {
+func TestFlappingRailGetsLongerProbation(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		bd := virtualBed(t, bedSpec{})
 		pass(2 * time.Minute)
@@ -171,7 +171,7 @@ func decided(a supervision.Action) func(*Config) {
 }
 
 // When the policy escalates, the endpoint sends a goodbye on the remaining rails, so the peer's endpoint ends at once too.
-func TestEscalationIsSaidToThePeer(t *testing.T) {
+func TestEscalationEndsThePeersEndpointToo(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		bd := virtualBed(t, bedSpec{a: decided(supervision.Escalate)})
 		ab, ba := bd.ab, bd.back()
@@ -200,7 +200,7 @@ func TestEscalationIsSaidToThePeer(t *testing.T) {
 
 // As the policy stops rails, the others take over, and the endpoint ends with the last one. No rail is then left for a goodbye, so the
 // peer waits for its outage limit.
-func TestRailsStoppedOneByOne(t *testing.T) {
+func TestEndpointEndsWhenThePolicyStopsItsLastRail(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		bd := virtualBed(t, bedSpec{a: decided(supervision.Stop)})
 		ab, ba := bd.ab, bd.back()

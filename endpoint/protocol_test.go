@@ -42,7 +42,7 @@ func offers(dialer, acceptor feature.Protocol) (*wire.Challenge, *wire.Hello) {
 	return c, h
 }
 
-func TestALaterReleaseStepsDown(t *testing.T) {
+func TestLaterReleaseNegotiatesDownToThisOne(t *testing.T) {
 	today := feature.Protocol{Version: wire.Version, Features: feature.All()}
 	later := feature.Protocol{Version: wire.Version + 2, Features: feature.All() | 1<<63}
 	require.Equal(t, today, feature.Agree(offers(later, today)))
@@ -99,7 +99,7 @@ func TestSecretRotation(t *testing.T) {
 	}
 }
 
-func TestBadHandshakeSettings(t *testing.T) {
+func TestInvalidHandshakeSettingsAreRejected(t *testing.T) {
 	for _, c := range []Config{{Name: "Z\xfcrich"}, {Advertise: "\xff:1"}, {Name: string(make([]byte, wire.MaxName+1))}} {
 		require.ErrorContains(t, c.checkHandshake(), "want valid UTF-8")
 	}

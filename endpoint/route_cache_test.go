@@ -160,7 +160,7 @@ func (r *resender) Undelivered(to *Endpoint, m *Outgoing, err error) {
 }
 
 // A message that is resent after being undelivered gets a new connection attempt, so a node that starts later is found.
-func TestWhatIsSentAgainLooksAgain(t *testing.T) {
+func TestResentMessageStartsANewSearch(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		g := newGround(t, railtest.KindPipe, 2)
 		quiet := func(c *Config) { c.Links = noLinks }

@@ -175,7 +175,7 @@ var calls = map[string]func(bd *bed, e *Endpoint, c *chores){
 
 // A panic in the session ends that session at both ends and nothing else, whatever the call and the damage. Open work completes once with
 // an unknown outcome, the peer is told, and the next session works.
-func TestABugInTheSessionEndsItsEpoch(t *testing.T) {
+func TestSessionPanicInAnyCallEndsOnlyThatSession(t *testing.T) {
 	t.Parallel()
 	left := fewer(2 * len(sabotages) * len(calls)) // a random subset, since map order varies
 	for how, spoil := range sabotages {
@@ -200,7 +200,7 @@ func TestABugInTheSessionEndsItsEpoch(t *testing.T) {
 }
 
 // The same holds for panics in the calls that connections make.
-func TestABugInTheSessionAtItsConnections(t *testing.T) {
+func TestSessionPanicDuringIOEndsOnlyThatSession(t *testing.T) {
 	t.Parallel()
 	for how, spoil := range sabotages {
 		for _, end := range []string{"dialer", "acceptor"} {
@@ -287,7 +287,7 @@ func bugEnds(t *testing.T, bd *bed, dialer, told bool, bug func(e *Endpoint, c *
 }
 
 // If the session panics while it takes a message, the failure is reported exactly once: either by the send's error, or as undelivered.
-func TestABugWhileAMessageIsSentIsToldOnce(t *testing.T) {
+func TestPanicDuringSendReportsTheMessageOnce(t *testing.T) {
 	for _, stored := range []bool{false, true} {
 		t.Run(fmt.Sprint("stored ", stored), func(t *testing.T) {
 			virtually(t, func(t *testing.T) {
@@ -316,7 +316,7 @@ func TestABugWhileAMessageIsSentIsToldOnce(t *testing.T) {
 }
 
 // A session that cannot even be closed cannot list its messages. One event reports that some were lost.
-func TestMessagesOfASessionThatIsGoneAreToldOf(t *testing.T) {
+func TestMessagesLostWithAnUnclosableSessionAreReported(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		bd := virtualBed(t, bedSpec{})
 		require.NoError(t, bd.ab.TrySend(&Outgoing{Target: NewRef("x"), Type: NewRef("t"), Payload: []byte("lost, perhaps")}))
@@ -330,7 +330,7 @@ func TestMessagesOfASessionThatIsGoneAreToldOf(t *testing.T) {
 }
 
 // A panic in a goroutine that no actor supervises does not end the process.
-func TestPanicInAGoroutineOfTheNode(t *testing.T) {
+func TestPanicInNodeGoroutineDoesNotEndTheProcess(t *testing.T) {
 	g := newGround(t, railtest.KindPipe, 1)
 	node := launch(t, g, g.near)
 	done := make(chan struct{})

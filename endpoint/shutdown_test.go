@@ -28,7 +28,7 @@ func virtualNodes(t *testing.T, delay time.Duration) (a, b *peer, ground *ground
 	return a, b, g
 }
 
-func TestShutdownWithNobodyEver(t *testing.T) {
+func TestShutdownOfANodeThatNeverHadAPeer(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		a, _, _ := virtualNodes(t, 0)
 		took, err := a.leaves(t, time.Minute)
@@ -128,7 +128,7 @@ func leaveAt(t *testing.T, who string, at time.Duration) {
 }
 
 // If the acceptor shuts down during the first handshake, the dialer learns of it and does not wait for its OutageLimit.
-func TestAnAcceptorThatLeavesDuringAHandshakeSaysSo(t *testing.T) {
+func TestDialerLearnsOfAShutdownDuringItsHandshake(t *testing.T) {
 	t.Parallel()
 	told := 0
 	for at := 10 * time.Millisecond; at < 800*time.Millisecond; at += 20 * time.Millisecond {
@@ -213,7 +213,7 @@ func TestShutdownFinishesOpenWork(t *testing.T) {
 }
 
 // Shutdown waits for a silent peer for a quarter of its context's time, but at least as long as it can take to detect the silence.
-func TestShutdownBesideASilentPeer(t *testing.T) {
+func TestShutdownGivesUpOnASilentPeer(t *testing.T) {
 	for _, c := range []struct{ limit, most time.Duration }{
 		{time.Second, time.Second}, {4 * time.Second, 2 * time.Second}, {time.Minute, 15 * time.Second},
 	} {
@@ -243,7 +243,7 @@ func TestShutdownBesideASilentPeer(t *testing.T) {
 }
 
 // Shutdown does not wait for idle rails that have fallen silent, or for a generation that cannot be settled.
-func TestShutdownOfAnIdleNodeBesideASilentPeer(t *testing.T) {
+func TestShutdownOfAnIdleNodeIgnoresASilentPeer(t *testing.T) {
 	for name, fault := range map[string]func(cable){"cut": cable.Cut, "silent": func(c cable) { c.BlackHole(bothWays) }} {
 		for _, since := range []time.Duration{0, time.Second, 10 * time.Second} {
 			t.Run(fmt.Sprint(name, " since ", since), func(t *testing.T) {
@@ -262,7 +262,7 @@ func TestShutdownOfAnIdleNodeBesideASilentPeer(t *testing.T) {
 	}
 }
 
-func TestShutdownTwiceAtOnce(t *testing.T) {
+func TestConcurrentShutdownsShareOneResult(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		bd := virtualBed(t, bedSpec{})
 		bd.b.drain = time.Second
@@ -291,7 +291,7 @@ func TestShutdownTwiceAtOnce(t *testing.T) {
 }
 
 // Both nodes shut down, together or shortly after each other, with work open in both directions. Both finish promptly.
-func TestShutdownBesideOneOfThePeer(t *testing.T) {
+func TestShutdownWhilePeerShutsDown(t *testing.T) {
 	for _, later := range []time.Duration{0, time.Microsecond, time.Millisecond, 3 * time.Millisecond, 30 * time.Millisecond, 300 * time.Millisecond} {
 		t.Run(later.String(), func(t *testing.T) {
 			virtually(t, func(t *testing.T) {
@@ -323,7 +323,7 @@ func TestShutdownBesideOneOfThePeer(t *testing.T) {
 }
 
 // An operation that is still in the endpoint actor's mailbox counts as accepted. Shutdown waits for it, and refuses new ones.
-func TestShutdownWaitsForWhatTheActorHasNotSeen(t *testing.T) {
+func TestShutdownWaitsForOperationsInTheActorsMailbox(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		hold, held := make(chan struct{}), false
 		bd := virtualBed(t, bedSpec{a: func(c *Config) {

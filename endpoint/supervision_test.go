@@ -69,7 +69,7 @@ func (b *bomb) count() int {
 }
 
 // A panic in a rail or transport actor closes one connection. No data is lost or duplicated, and the supervisor publishes one event.
-func TestPanicInAnActorCostsAGeneration(t *testing.T) {
+func TestPanicInRailOrTransportActorCostsOneConnection(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		bomb *bomb
@@ -175,7 +175,7 @@ func TestEachTransportFailureIsOneSupervisorEvent(t *testing.T) {
 }
 
 // A custom supervision policy decides what happens to a failed rail.
-func TestPluggedPolicyDecides(t *testing.T) {
+func TestCustomPolicyDecidesWhatHappensToARail(t *testing.T) {
 	always := func(a supervision.Action) func(*Config) {
 		return func(c *Config) {
 			c.Policy = supervision.PolicyFunc(func(supervision.History, supervision.Failure, time.Duration) supervision.Directive {

@@ -104,7 +104,7 @@ func (r refusal) refuses(t testing.TB, from *peer, address string) {
 }
 
 // A dialer without a valid certificate is refused, both ends log why, and the node's existing traffic is unaffected.
-func TestTLSRefuses(t *testing.T) {
+func TestTLSAcceptorRefusesBadCertificates(t *testing.T) {
 	t.Parallel()
 	good := authority(t)
 	for _, c := range []struct {
@@ -150,7 +150,7 @@ func TestTLSRefuses(t *testing.T) {
 }
 
 // A dialer is just as strict: it refuses an acceptor whose certificate is invalid or missing.
-func TestTLSDialerRefuses(t *testing.T) {
+func TestTLSDialerRefusesBadCertificates(t *testing.T) {
 	t.Parallel()
 	good := authority(t)
 	for name, c := range map[string]struct {
@@ -179,7 +179,7 @@ func TestTLSDialerRefuses(t *testing.T) {
 }
 
 // During a rolling introduction of TLS, nodes that have it stay connected to those that do not yet.
-func TestTLSMayComeLater(t *testing.T) {
+func TestOptionalTLSAllowsPlaintextPeers(t *testing.T) {
 	good := authority(t)
 	for name, has := range map[string][2]bool{"the dialer has it": {true, false}, "the acceptor has it": {false, true}} {
 		t.Run(name, func(t *testing.T) {
@@ -220,7 +220,7 @@ func TestTLSDowngradeIsRefused(t *testing.T) {
 
 // The same relay also fails between two nodes for which TLS is optional, because the hello still shows the dialer's offer. Both ends log
 // the attempt, and the node's other TLS peers are unaffected.
-func TestTLSDowngradeIsToldByBoth(t *testing.T) {
+func TestTLSDowngradeIsLoggedAtBothEnds(t *testing.T) {
 	for name, c := range map[string]struct {
 		insists bool
 		words   string
@@ -373,7 +373,7 @@ func TestRequireTLSRefusesKindsThatCannotBeEncrypted(t *testing.T) {
 }
 
 // A node that any host could join warns once, and names the first such listener. A node on loopback, or with a secret or TLS, does not.
-func TestOpenRailsAreWarnedOf(t *testing.T) {
+func TestUnprotectedListenerCausesOneWarning(t *testing.T) {
 	for name, c := range map[string]struct {
 		rails []string
 		with  func(*Config)

@@ -102,7 +102,7 @@ func (e elder) confirm(c *wire.Challenge, h *wire.Hello) []byte {
 }
 
 // The recorded frames decode, and the same content encodes to the same bytes.
-func TestFramesOfVersion1(t *testing.T) {
+func TestVersion1FramesDecodeAndEncodeUnchanged(t *testing.T) {
 	for name, x := range map[string]struct {
 		kind wire.Kind
 		m    proto.Message

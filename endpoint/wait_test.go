@@ -58,7 +58,7 @@ func TestWaitEndsWithItsContext(t *testing.T) {
 }
 
 // If a put completes just as its context ends, the caller gets its real result, and not an error that says that it continues.
-func TestAPutEndsAsItsContextDoes(t *testing.T) {
+func TestPutThatCompletesAsItsContextEndsReportsItsResult(t *testing.T) {
 	near, far := startNode(t, 1), startNode(t, 1)
 	e := connect(t, near, far)
 	region, err := far.Regions().Register(make([]byte, 1<<12), rma.RemoteWrite)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// testPattern matches one alternative of a -run or -skip pattern in a script, such as ^TestHashes$ or ^TestPromise(1|2).
+// testPattern matches one alternative of a -run or -skip pattern in a script, such as ^TestHashes$ or ^TestCancel(Before|By).
 var testPattern = regexp.MustCompile(`\^(Test[\w\[\]-]*)(?:\(([\w|]+)\))?(\$?)`)
 
 // deadPatterns finds the alternatives that match no test. After a rename, go test would silently run only the other alternatives.
