@@ -1,152 +1,16 @@
 package session
 
 import (
-	"math/rand/v2"
+	"fmt"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/feature"
 	"railyard/rma"
 	"railyard/wire"
 )
-
-// seeded is a source of tokens that is the same in every run.
-type seeded struct{ *rand.Rand }
-
-func (e seeded) Read(b []byte) (int, error) {
-	for i := range b {
-		b[i] = byte(e.Uint32())
-	}
-	return len(b), nil
-}
-
-func newTable() *rma.Table { return rma.NewTable(seeded{rand.New(rand.NewPCG(1, 2))}, 0) }
-
-// two is both ends of a session on one lane whose wire is a copy in memory. Nothing in it allocates once it runs.
-type two struct {
-	reads   [2]int // brackets of read calls so far, at each side
-	tb      testing.TB
-	now     time.Duration
-	s       [2]*Session
-	g       [2]*Generation
-	plan    rma.Gather
-	scatter rma.Scatter
-	wire    []byte
-	effects []Effect
-	done    int
-	locked  [2]time.Duration // spent in the calls of each side that need the lock
-	paused  func()           // called at each pause, before Work
-	cut     func(n int) int  // how much of n bytes a socket call takes, or brings; nil: all
-}
-
-func newTwo(tb testing.TB, regions *rma.Table) *two { return newTwoUnder(tb, regions, Terms{}) }
-
-func newTwoUnder(tb testing.TB, regions *rma.Table, terms Terms) *two {
-	tb.Helper()
-	p := &two{tb: tb, now: time.Second}
-	for i, table := range []*rma.Table{newTable(), regions} {
-		s, err := New(Config{Opener: i == 0}, table)
-		require.NoError(tb, err)
-		p.s[i] = s
-		p.g[i] = s.Lane(0).AttachUnder(p.now, 3, nil, terms)
-	}
-	p.settle()
-	return p
-}
-
-// settle carries out effects and moves bytes until nothing is left to do.
-func (p *two) settle() {
-	for moved := true; moved; {
-		moved = false
-		for i := range p.s {
-			p.carryOut(i)
-			moved = p.move(i) || moved
-			p.carryOut(1 - i)
-		}
-	}
-}
-
-// since adds the time from start to the locked time of side i.
-func (p *two) since(i int, start time.Time) { p.locked[i] += time.Since(start) }
-
-func (p *two) carryOut(i int) {
-	defer p.since(i, time.Now())
-	p.g[i].batch.flush(false)
-	p.effects = p.s[i].Effects(p.effects)
-	for k := range p.effects {
-		switch fx := &p.effects[k]; fx.Kind {
-		case Offered:
-			p.s[i].Accept(p.now, fx.Gen, fx.Op)
-		case Completed:
-			p.done++
-		default:
-		}
-	}
-}
-
-// move carries one plan of side i over.
-func (p *two) move(i int) bool {
-	p.now += time.Microsecond
-	start := time.Now()
-	if !p.g[i].tx.token || !p.g[i].Fill(p.now, &p.plan) {
-		return false
-	}
-	p.since(i, start)
-	p.plan.Seal()
-	if p.wire = p.wire[:0]; p.g[i].Capture() {
-		for _, b := range p.plan.Bufs {
-			p.wire = append(p.wire, b...)
-		}
-	}
-	if p.cut != nil {
-		p.wire = p.wire[:p.cut(len(p.wire))]
-	}
-	start = time.Now()
-	if err := p.g[i].Wrote(p.now, &p.plan, len(p.wire)); err != nil {
-		p.tb.Fatal(err)
-	}
-	p.since(i, start)
-	for came := p.wire; len(came) > 0; {
-		came = came[p.read(1-i, came):]
-	}
-	return true
-}
-
-// read makes one read call at side i, and returns how many bytes it took.
-func (p *two) read(i int, came []byte) int {
-	to, start := p.g[i], time.Now()
-	if err := to.Want(p.now, &p.scatter); err != nil {
-		p.tb.Fatal(err)
-	}
-	p.since(i, start)
-	p.reads[i]++
-	if p.cut != nil {
-		came = came[:p.cut(len(came))]
-	}
-	n := p.scatter.Spread(came)
-	p.scatter.Tally(n)
-	start = time.Now()
-	ds, err := to.Got(p.now, &p.scatter, n)
-	for to.Paused() {
-		if p.since(i, start); p.paused != nil {
-			p.paused()
-		}
-		to.Work()
-		start = time.Now()
-		ds, err = to.Resume(p.now)
-	}
-	for err == nil && len(ds) > 0 {
-		for k := range ds {
-			p.s[i].Consumed(p.now, ds[k].Cost)
-		}
-		ds, err = to.Delivered(p.now)
-	}
-	if p.since(i, start); err != nil {
-		p.tb.Fatal(err)
-	}
-	return n
-}
 
 // BenchmarkPut is a put of that many bytes, from Start to its completion, both ends and the copies included.
 func BenchmarkPut(b *testing.B) { benchmarkPuts(b, Terms{}) }
@@ -160,7 +24,7 @@ func benchmarkPuts(b *testing.B, terms Terms) {
 			regions := newTable()
 			region, err := regions.Register(make([]byte, size), rma.RemoteWrite)
 			require.NoError(b, err)
-			p, data, key := newTwoUnder(b, regions, terms), make([]byte, size), region.Key()
+			p, data, key := newPairUnder(b, regions, terms), make([]byte, size), region.Key()
 			ops := make([]Op, 16)
 			b.SetBytes(int64(size))
 			b.ReportAllocs()
@@ -178,7 +42,7 @@ func benchmarkPuts(b *testing.B, terms Terms) {
 
 // BenchmarkMessages is 64 messages of 64 bytes in one go.
 func BenchmarkMessages(b *testing.B) {
-	p := newTwo(b, newTable())
+	p := newPair(b, newTable())
 	m := Message{Target: p.s[0].Intern("target"), Type: p.s[0].Intern("type"), Payload: make([]byte, 64)}
 	b.ReportAllocs()
 	for b.Loop() {
@@ -193,7 +57,7 @@ func BenchmarkMessages(b *testing.B) {
 
 // BenchmarkFill is the writer's half alone: one plan of chunks, taken as a whole.
 func BenchmarkFill(b *testing.B) {
-	p := newTwo(b, newTable())
+	p := newPair(b, newTable())
 	g := p.g[0]
 	data := make([]byte, 1<<20)
 	ack := wire.Ack{}
@@ -224,5 +88,41 @@ func byteCount(n int) string {
 		return "64KiB"
 	default:
 		return "64B"
+	}
+}
+
+// BenchmarkUnderLock reports the time per request that each end spends in the session calls which need the endpoint's lock.
+func BenchmarkUnderLock(b *testing.B) {
+	for _, c := range []struct {
+		name           string
+		kind           OpKind // 0: a message
+		size, together int
+	}{
+		{"message200B", 0, 200, 256}, {"message32KiB", 0, 32 << 10, 16}, {"put8B", Put, 8, 64}, {"put2KiB", Put, 2 << 10, 64},
+		{"put4KiB", Put, 4 << 10, 64}, {"get4KiB", Get, 4 << 10, 64}, {"chunk1MiB", Put, 1 << 20, 4},
+	} {
+		for _, mode := range []struct{ sums, unlocked bool }{{false, false}, {false, true}, {true, false}, {true, true}} {
+			b.Run(fmt.Sprintf("%s/checksums=%t/unlocked=%t", c.name, mode.sums, mode.unlocked), func(b *testing.B) {
+				p, region := newUnlockedPair(b, c.size, mode.sums, feature.All())
+				p.g[0].unlocked, p.g[1].unlocked = mode.unlocked, mode.unlocked
+				s, key, data, ops := p.s[0], region.Key(), make([]byte, c.size), make([]Op, c.together)
+				m := Message{Target: s.Intern("target"), Type: s.Intern("type"), Payload: data}
+				for b.Loop() {
+					start := time.Now()
+					for i := range ops {
+						if c.kind != 0 {
+							ops[i] = Op{Kind: c.kind, Region: key.Region(), Token: key.Token(), Data: data}
+							s.Start(p.now, &ops[i])
+						} else if err := s.Send(p.now, &m); err != nil {
+							b.Fatal(err)
+						}
+					}
+					p.since(0, start)
+					p.settle()
+				}
+				b.ReportMetric(float64(p.locked[0])/float64(b.N*c.together), "initiator-ns")
+				b.ReportMetric(float64(p.locked[1])/float64(b.N*c.together), "target-ns")
+			})
+		}
 	}
 }

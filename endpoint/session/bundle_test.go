@@ -12,12 +12,12 @@ import (
 	"railyard/wire"
 )
 
-// TestSmallPutsCutAnywhere: sockets take and give what they like, and acknowledgements come from the middle of a bundle.
-func TestSmallPutsCutAnywhere(t *testing.T) {
+// TestSmallPutsSurviveShortReadsAndWrites: sockets take and give what they like, and acknowledgements come from the middle of a bundle.
+func TestSmallPutsSurviveShortReadsAndWrites(t *testing.T) {
 	for seed := range uint64(100) {
 		rng := rand.New(rand.NewPCG(seed, 11))
 		const most, puts = 64, 300
-		p, region := withRegion(t, most*puts, Terms{Checksums: seed%2 == 1})
+		p, region := newPairWithRegion(t, most*puts, Terms{Checksums: seed%2 == 1})
 		p.cut = func(n int) int { return 1 + rng.IntN(n) }
 		size := func() int { return rng.IntN(most + 1) } // some are empty
 		if seed%4 < 2 {
@@ -42,9 +42,9 @@ func TestSmallPutsCutAnywhere(t *testing.T) {
 	}
 }
 
-// TestPutsOfABundleAreApart: what is acknowledged, canceled or lost is each by itself.
-func TestPutsOfABundleAreApart(t *testing.T) {
-	h := newHandTable(t, 0, 2)
+// TestBundledPutsAreAcknowledgedAndReroutedSeparately: what is acknowledged, canceled or lost is each by itself.
+func TestBundledPutsAreAcknowledgedAndReroutedSeparately(t *testing.T) {
+	h := newRig(t, 0, 2)
 	ops := make([]*Op, 5)
 	for i := range ops {
 		ops[i] = &Op{Kind: Put, Region: h.region.Key().Region(), Token: h.region.Key().Token(), Offset: uint64(i), Data: []byte{byte(i + 1)},
@@ -55,9 +55,9 @@ func TestPutsOfABundleAreApart(t *testing.T) {
 	var g, far *Generation
 	var all []byte
 	var plan rma.Gather
-	for _, pair := range h.gens {
-		if pair[0].tx.token && pair[0].Fill(h.now, &plan) && g == nil {
-			g, far = pair[0], pair[1]
+	for _, ends := range h.gens {
+		if ends[0].tx.token && ends[0].Fill(h.now, &plan) && g == nil {
+			g, far = ends[0], ends[1]
 			for _, b := range plan.Bufs {
 				all = append(all, b...)
 			}
@@ -81,7 +81,7 @@ func TestPutsOfABundleAreApart(t *testing.T) {
 	h.s[1].Lost(h.now, far, ErrFenced)
 	h.settle()
 	for i, o := range ops {
-		require.Equal(t, []error{nil}, h.ends[o], "put %d", i)
+		require.Equal(t, []error{nil}, h.outcomes[o], "put %d", i)
 	}
 	require.Equal(t, []byte{1, 2, 3, 4, 5}, h.region.Bytes()[:5])
 	require.Equal(t, uint64(3), h.s[0].Stats().ReroutedFrames)

@@ -12,37 +12,9 @@ import (
 	"railyard/wire"
 )
 
-// summed is two ends whose frames carry checksums, and a region of the second.
-func summed(tb testing.TB, size int) (*two, *rma.Region) {
-	return withRegion(tb, size, Terms{Checksums: true})
-}
-
-// withRegion is two ends, and a region of the second that may be read and written.
-func withRegion(tb testing.TB, size int, terms Terms) (*two, *rma.Region) {
-	regions := newTable()
-	region, err := regions.Register(make([]byte, size), rma.RemoteWrite|rma.RemoteRead)
-	require.NoError(tb, err)
-	return newTwoUnder(tb, regions, terms), region
-}
-
-func (p *two) start(o *Op, region *rma.Region) {
-	o.Region, o.Token = region.Key().Region(), region.Key().Token()
-	p.s[0].Start(p.now, o)
-	p.carryOut(0)
-}
-
-// written is one write call of the first end, as it comes to the second.
-func (p *two) written() []byte {
-	require.True(p.tb, p.g[0].Fill(p.now, &p.plan))
-	p.plan.Seal()
-	b := slices.Concat(p.plan.Bufs...)
-	require.NoError(p.tb, p.g[0].Wrote(p.now, &p.plan, len(b)))
-	return b
-}
-
 func TestChecksumsAllocateNothing(t *testing.T) {
 	const size = 64 << 10
-	p, region := summed(t, size)
+	p, region := newSummedPair(t, size)
 	ops, data, into := make([]Op, 32), make([]byte, size), make([]byte, size)
 	message := Message{Target: p.s[0].Intern("target"), Type: p.s[0].Intern("type"), Payload: make([]byte, 64)}
 	round := func() {
@@ -78,8 +50,8 @@ func TestChecksumsAllocateNothing(t *testing.T) {
 }
 
 // A batch is taken whole, and may be larger than what a reader's buffer is made for.
-func TestABatchBeyondTheBuffer(t *testing.T) {
-	p, _ := summed(t, 1)
+func TestReadBufferGrowsForLargeSummedBatch(t *testing.T) {
+	p, _ := newSummedPair(t, 1)
 	for _, m := range []Message{
 		{Payload: make([]byte, wire.MaxInline)}, {Payload: make([]byte, segmentSize-wire.MaxInline-1<<10)},
 		{Payload: make([]byte, wire.MaxInline), Headers: make([]byte, maxHeaders)},
@@ -97,9 +69,9 @@ func TestABatchBeyondTheBuffer(t *testing.T) {
 }
 
 // What the socket did not begin is summed once.
-func TestAnUnbegunChunkKeepsItsSum(t *testing.T) {
+func TestReplannedChunkKeepsItsChecksum(t *testing.T) {
 	const size = 40 << 10
-	p, region := summed(t, size)
+	p, region := newSummedPair(t, size)
 	op := Op{Kind: Put, Data: bytes.Repeat([]byte{7}, size)}
 	p.start(&op, region)
 	require.True(t, p.g[0].Fill(p.now, &p.plan))
@@ -117,9 +89,9 @@ func TestAnUnbegunChunkKeepsItsSum(t *testing.T) {
 }
 
 // Memory that was taken back between the read and the look at it is not looked at: that is a revoke, and no damage.
-func TestARevokeBeforeTheSum(t *testing.T) {
+func TestRevokeBeforeVerificationRefusesThePut(t *testing.T) {
 	const size = 40 << 10
-	p, region := summed(t, size)
+	p, region := newSummedPair(t, size)
 	op := Op{Kind: Put, Data: make([]byte, size)}
 	p.start(&op, region)
 	b := p.written()
@@ -142,9 +114,9 @@ func TestARevokeBeforeTheSum(t *testing.T) {
 }
 
 // An answer that was revoked before it was copied is zeros, and its get is told.
-func TestARevokeBeforeTheCopy(t *testing.T) {
+func TestRevokeBeforeCopySendsZerosAndFailsTheGet(t *testing.T) {
 	const size = 40 << 10
-	p, region := summed(t, size)
+	p, region := newSummedPair(t, size)
 	copy(region.Bytes(), bytes.Repeat([]byte{9}, size))
 	op := Op{Kind: Get, Data: make([]byte, size)}
 	p.start(&op, region)
@@ -162,9 +134,9 @@ func TestARevokeBeforeTheCopy(t *testing.T) {
 }
 
 // Answers to gets are copied before they are summed, and again where the socket had no room for them: so not many go into one call.
-func TestCopiedAnswersGoInShortCalls(t *testing.T) {
+func TestCopiedRepliesUseShortPlans(t *testing.T) {
 	const size = 16 << 20
-	p, region := summed(t, size)
+	p, region := newSummedPair(t, size)
 	p.s[1].Lane(0).Rate = 16 << 30
 	p.start(&Op{Kind: Get, Data: make([]byte, size)}, region)
 	require.True(t, p.move(0))

@@ -9,13 +9,13 @@ import (
 )
 
 // A lone caller writes inline, overlapping requests share one message and one write, and a caller that is alone again is noticed.
-func TestCoalescing(t *testing.T) {
+func TestOverlappingRequestsShareOneWrite(t *testing.T) {
 	for name, kind := range map[string]OpKind{"put": Put, "get": Get, "message": 0} {
 		t.Run(name, func(t *testing.T) {
 			regions := newTable()
 			region, err := regions.Register(make([]byte, 8), rma.RemoteWrite|rma.RemoteRead)
 			require.NoError(t, err)
-			p := newTwo(t, regions)
+			p := newPair(t, regions)
 			s, key := p.s[0], region.Key()
 			send := func(s *Session) {
 				require.NoError(t, s.Send(p.now, &Message{Target: s.Intern("target"), Type: s.Intern("type")}))

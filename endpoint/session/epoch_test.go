@@ -10,7 +10,7 @@ import (
 	"railyard/wire"
 )
 
-func TestWhatAHelloMeans(t *testing.T) {
+func TestJudgeDecidesOnHello(t *testing.T) {
 	there := Standing{First: true, There: true, Agreed: true, Silent: true, Fresh: true}
 	for name, c := range map[string]struct {
 		change func(*Standing)
@@ -41,7 +41,7 @@ func TestWhatAHelloMeans(t *testing.T) {
 }
 
 // However often we have dialed for a session that yields, the peer's begins with its first generation.
-func TestTheNumbersOfASessionThatYieldsBeginAnew(t *testing.T) {
+func TestYieldRestartsGenerationNumbers(t *testing.T) {
 	s, err := New(Config{Opener: true}, rma.NewTable(nil, 0))
 	require.NoError(t, err)
 	theirs := s.Lane(0).NextGeneration()
@@ -55,7 +55,7 @@ func TestTheNumbersOfASessionThatYieldsBeginAnew(t *testing.T) {
 }
 
 // fresh is a session with one rail up.
-func fresh(t *testing.T) (*Session, *Generation) {
+func newSessionWithRail(t *testing.T) (*Session, *Generation) {
 	t.Helper()
 	s, err := New(Config{Opener: true}, rma.NewTable(nil, 0))
 	require.NoError(t, err)
@@ -66,8 +66,8 @@ func fresh(t *testing.T) (*Session, *Generation) {
 	return s, g
 }
 
-func TestSilentFromWhenTheLastRailIsNotHeard(t *testing.T) {
-	s, g := fresh(t)
+func TestSilenceBeginsWhenLastRailIsSuspectOrLost(t *testing.T) {
+	s, g := newSessionWithRail(t)
 	require.False(t, s.Silent())
 	other := s.Lane(1).Attach(2*time.Second, s.Lane(1).NextGeneration(), nil)
 	s.Suspect(3*time.Second, g, nil)
@@ -83,8 +83,8 @@ func TestSilentFromWhenTheLastRailIsNotHeard(t *testing.T) {
 	require.Equal(t, 6*time.Second, s.SilentSince(), "a silent connection that is lost has been silent before")
 }
 
-func TestWhatAChallengeMeans(t *testing.T) {
-	s, g := fresh(t)
+func TestGreetDetectsRestartOnlyWhenSilent(t *testing.T) {
+	s, g := newSessionWithRail(t)
 	one, two := wire.NodeID{1}, wire.NodeID{2}
 	require.Equal(t, Meant, s.Greet(true, one, one))
 	require.Equal(t, Meant, s.Greet(false, one, two), "nobody has agreed yet: it may be anyone")
@@ -93,8 +93,8 @@ func TestWhatAChallengeMeans(t *testing.T) {
 	require.Equal(t, Restarted, s.Greet(true, one, two))
 }
 
-func TestStillWhenNothingIsInProgress(t *testing.T) {
-	s, g := fresh(t)
+func TestStillWaitsForReadInProgress(t *testing.T) {
+	s, g := newSessionWithRail(t)
 	require.False(t, s.Still(), "it lives")
 	var sc rma.Scatter
 	require.NoError(t, g.Want(2*time.Second, &sc))
@@ -105,7 +105,7 @@ func TestStillWhenNothingIsInProgress(t *testing.T) {
 	require.True(t, s.Still())
 }
 
-func TestOnlyAnEchoOfThisChallengeCounts(t *testing.T) {
+func TestEchoesRequiresCurrentNonce(t *testing.T) {
 	c := &wire.Challenge{Nonce: []byte("fresh")}
 	require.True(t, Echoes(c, &wire.Hello{Challenge: []byte("fresh")}))
 	require.False(t, Echoes(c, &wire.Hello{Challenge: []byte("stale")}))

@@ -12,27 +12,10 @@ import (
 	"railyard/wire"
 )
 
-// fast is two ends that know their lane to be fast, and a region of the second.
-func fast(tb testing.TB, size int) (*two, *rma.Region) {
-	p, region := withRegion(tb, size, Terms{})
-	for _, s := range p.s {
-		s.Lane(0).Rate = 16e9
-	}
-	return p, region
-}
-
-func pattern(seed, size int) []byte {
-	b := make([]byte, size)
-	for i := range b {
-		b[i] = byte(seed*31 + i*7 + i>>8)
-	}
-	return b
-}
-
-// TestGroupsAreReadByOneCall: several payloads go where they belong, and next to nothing of them is copied.
-func TestGroupsAreReadByOneCall(t *testing.T) {
+// TestGroupIsReadWithOneCall: several payloads go where they belong, and next to nothing of them is copied.
+func TestGroupIsReadWithOneCall(t *testing.T) {
 	const size, puts = 64 << 10, 16
-	p, region := fast(t, size*puts)
+	p, region := newFastPair(t, size*puts)
 	for i := range puts {
 		p.start(&Op{Kind: Put, Data: pattern(i, size), Offset: uint64(i * size)}, region)
 	}
@@ -53,12 +36,12 @@ func TestGroupsAreReadByOneCall(t *testing.T) {
 	}
 }
 
-// TestGroupsCutAnywhere: sockets take and give what they like, and cut a group at any byte.
-func TestGroupsCutAnywhere(t *testing.T) {
+// TestGroupsSurviveShortReadsAndWrites: sockets take and give what they like, and cut a group at any byte.
+func TestGroupsSurviveShortReadsAndWrites(t *testing.T) {
 	for seed := range uint64(50) {
 		rng := rand.New(rand.NewPCG(seed, 7))
 		const size, ops = 10 << 10, 40
-		p, region := fast(t, 2*size*ops)
+		p, region := newFastPair(t, 2*size*ops)
 		want := pattern(int(seed), size*ops)
 		copy(region.Bytes()[size*ops:], want)
 		got := make([]byte, size*ops)
@@ -77,8 +60,8 @@ func TestGroupsCutAnywhere(t *testing.T) {
 	}
 }
 
-// piecesFor makes a group of puts of 4 bytes each to the region.
-func piecesFor(region *rma.Region, chunks ...wire.Chunk) []byte {
+// groupOfPuts makes a group of puts of 4 bytes each to the region.
+func groupOfPuts(region *rma.Region, chunks ...wire.Chunk) []byte {
 	b := wire.AppendChunksHeader(nil)
 	for i, f := range chunks {
 		f.Op, f.Region, f.Token, f.Total, f.Size = wire.OpID(i+1), region.Key().Region(), region.Key().Token(), 4, 4
@@ -88,10 +71,10 @@ func piecesFor(region *rma.Region, chunks ...wire.Chunk) []byte {
 	return b
 }
 
-// TestAMalformedPieceOfAGroup: what is before it counts, so that the piece that gets the blame is that one.
-func TestAMalformedPieceOfAGroup(t *testing.T) {
-	p, region := fast(t, 16)
-	b := piecesFor(region, wire.Chunk{}, wire.Chunk{Base: 4}, wire.Chunk{Base: 8, Position: 1}, wire.Chunk{Base: 12})
+// TestChunksBeforeMalformedHeaderInGroupAreCounted: what is before it counts, so that the piece that gets the blame is that one.
+func TestChunksBeforeMalformedHeaderInGroupAreCounted(t *testing.T) {
+	p, region := newFastPair(t, 16)
+	b := groupOfPuts(region, wire.Chunk{}, wire.Chunk{Base: 4}, wire.Chunk{Base: 8, Position: 1}, wire.Chunk{Base: 12})
 	require.NoError(t, p.g[1].Want(p.now, &p.scatter))
 	_, err := p.g[1].Got(p.now, &p.scatter, p.scatter.Spread(append(b, "aaaabbbbccccdddd"...)))
 	require.ErrorIs(t, err, wire.ErrMalformed)
@@ -100,9 +83,9 @@ func TestAMalformedPieceOfAGroup(t *testing.T) {
 	assert.Equal(t, "aaaabbbb"+string(make([]byte, 8)), string(region.Bytes()))
 }
 
-// TestWhatAGroupMayHave: pieces, with something in them.
-func TestWhatAGroupMayHave(t *testing.T) {
-	p, _ := fast(t, 16)
+// TestGroupAcceptsOnlyNonEmptyChunks: pieces, with something in them.
+func TestGroupAcceptsOnlyNonEmptyChunks(t *testing.T) {
+	p, _ := newFastPair(t, 16)
 	for _, head := range [][]byte{
 		(&wire.Beat{Seq: 1}).Append(nil), (&wire.Chunk{Op: 1}).Append(nil), wire.AppendChunksHeader(nil), make([]byte, wire.HeaderSize),
 	} {
@@ -111,8 +94,8 @@ func TestWhatAGroupMayHave(t *testing.T) {
 	}
 }
 
-// TestARegionRevokedInAGroup: the read call ends before its part, whose put is refused; those behind it land.
-func TestARegionRevokedInAGroup(t *testing.T) {
+// TestRevokedRegionInGroupRefusesOnlyItsPut: the read call ends before its part, whose put is refused; those behind it land.
+func TestRevokedRegionInGroupRefusesOnlyItsPut(t *testing.T) {
 	regions := newTable()
 	var three [3]*rma.Region
 	for i := range three {
@@ -120,7 +103,7 @@ func TestARegionRevokedInAGroup(t *testing.T) {
 		require.NoError(t, err)
 		three[i] = r
 	}
-	p := newTwo(t, regions)
+	p := newPair(t, regions)
 	g := p.g[1]
 	b := wire.AppendChunksHeader(nil)
 	for i, r := range three {

@@ -13,10 +13,10 @@ import (
 var errClosedByTest = errors.New("closed by the test")
 
 // submit starts or sends one piece of work on the first session. It returns nil for a message.
-type submit func(h *table) *Op
+type submit func(h *rig) *Op
 
 func submitOp(kind OpKind, size, pieces int) submit {
-	return func(h *table) *Op {
+	return func(h *rig) *Op {
 		key := h.region.Key()
 		o := &Op{Kind: kind, Region: key.Region(), Token: key.Token()}
 		var list []rma.Piece
@@ -30,7 +30,7 @@ func submitOp(kind OpKind, size, pieces int) submit {
 }
 
 func submitMessage(size int) submit {
-	return func(h *table) *Op {
+	return func(h *rig) *Op {
 		s := h.s[0]
 		require.NoError(h.t, s.Send(h.now, &Message{Target: s.Intern("target"), Type: s.Intern("type"), Payload: make([]byte, size)}))
 		return nil
@@ -65,7 +65,7 @@ func TestCloseReportsOnlyTransmittedWorkAsUnknown(t *testing.T) {
 	for name, start := range work {
 		for _, stage := range []string{"queued", "planned and not written", "being written", "written"} {
 			t.Run(name+" "+stage, func(t *testing.T) {
-				h := newHandTable(t, 0, 1)
+				h := newRig(t, 0, 1)
 				s, g := h.s[0], h.gens[0][0]
 				o := start(h)
 				flush := &Op{Kind: Flush}
@@ -95,44 +95,44 @@ func TestCloseReportsOnlyTransmittedWorkAsUnknown(t *testing.T) {
 }
 
 func TestCloseFailsWorkBehindAFenceWithThePlainCause(t *testing.T) {
-	h := newHandTable(t, 0, 1)
+	h := newRig(t, 0, 1)
 	h.stopped = h.gens[0][0]
 	sent := h.put(100, nil)
 	fenced := h.put(100, func(o *Op) { o.Fence = true })
 	h.s[0].Close(h.now, errClosedByTest)
-	requireOutcome(t, h.ended(sent), true)
-	requireOutcome(t, h.ended(fenced), false)
-	requireOutcome(t, h.ended(h.put(100, nil)), false)
+	requireOutcome(t, h.outcome(sent), true)
+	requireOutcome(t, h.outcome(fenced), false)
+	requireOutcome(t, h.outcome(h.put(100, nil)), false)
 }
 
 func TestCloseDoesNotConfirmACancel(t *testing.T) {
 	t.Run("stream", func(t *testing.T) {
-		h := newHandTable(t, 0, 1)
+		h := newRig(t, 0, 1)
 		h.stopped = h.gens[0][0]
 		o := h.put(32<<10, nil)
 		h.s[0].Cancel(h.now, o)
-		h.open(o, "the target has not answered")
+		h.requireOpen(o, "the target has not answered")
 		h.s[0].Close(h.now, errClosedByTest)
-		requireOutcome(t, h.ended(o), true)
+		requireOutcome(t, h.outcome(o), true)
 	})
 	t.Run("RDMA writes after the verdict", func(t *testing.T) {
-		h, o, g := astray(t)
+		h, o, g := canceledPutWithOpenWrites(t)
 		h.s[0].Close(h.now, errClosedByTest)
-		h.open(o, "the NIC still reads the source")
+		h.requireOpen(o, "the NIC still reads the source")
 		g.Drained(h.now)
-		requireOutcome(t, h.ended(o), true)
+		requireOutcome(t, h.outcome(o), true)
 	})
 }
 
 // The target checks each piece of a vectored put on its own, so one refusal does not stop the pieces on other rails.
 func TestRefusedVectoredPutIsCanceledBeforeItFails(t *testing.T) {
-	h := newHandTable(t, 0, 1)
+	h := newRig(t, 0, 1)
 	g := h.gens[0][0]
 	h.stopped = g
 	o := submitOp(Put, 8<<10, 3)(h)
 	h.settle()
 	h.s[0].ops.handleRefusals(wire.Refusals(nil).Add(wire.Refusal{Frame: 3, Op: o.ID, Code: wire.CodeBounds}), g.out.acked)
-	h.open(o, "other pieces may still land")
+	h.requireOpen(o, "other pieces may still land")
 	h.s[0].cancels.handleVerdict(wire.Verdict{Op: o.ID, Code: wire.CodeCanceled})
-	require.ErrorIs(t, h.ended(o), rma.ErrBounds)
+	require.ErrorIs(t, h.outcome(o), rma.ErrBounds)
 }

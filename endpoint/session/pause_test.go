@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -13,35 +12,11 @@ import (
 	"railyard/wire"
 )
 
-// unlockedPair returns two sessions that are driven as endpoints drive them, and a region of sevens at the second.
-func unlockedPair(tb testing.TB, size int, sums bool, features feature.Set) (*two, *rma.Region) {
-	regions := newTable()
-	region, err := regions.Register(bytes.Repeat([]byte{7}, size), rma.RemoteWrite|rma.RemoteRead)
-	require.NoError(tb, err)
-	p := newTwoUnder(tb, regions, Terms{Unlocked: true, Checksums: sums})
-	for _, s := range p.s {
-		s.SetProtocol(feature.Protocol{Version: wire.Version, Features: features})
-	}
-	return p, region
-}
-
-func (p *two) startOn(region *rma.Region, kind OpKind, size int) *Op {
-	o := &Op{Kind: kind, Region: region.Key().Region(), Token: region.Key().Token(), Data: make([]byte, size)}
-	p.s[0].Start(p.now, o)
-	return o
-}
-
-// oneWay sends what side i has queued.
-func (p *two) oneWay(i int) {
-	p.carryOut(i)
-	p.move(i)
-}
-
 func TestSmallGetTakesOneRoundTrip(t *testing.T) {
 	for _, size := range []int{1, smallOp, smallOp + 1, inlineOp, inlineOp + 1} {
 		for _, features := range []feature.Set{0, feature.QuickGets} {
 			for _, sums := range []bool{false, true} {
-				p, region := unlockedPair(t, size, sums, features)
+				p, region := newUnlockedPair(t, size, sums, features)
 				get := p.startOn(region, Get, size)
 				p.oneWay(0)
 				p.oneWay(1)
@@ -55,8 +30,8 @@ func TestSmallGetTakesOneRoundTrip(t *testing.T) {
 	}
 }
 
-func TestGetOfRegionRevokedBeforeCapture(t *testing.T) {
-	p, region := unlockedPair(t, 4<<10, false, feature.QuickGets)
+func TestGetFailsIfRegionIsRevokedBeforeCapture(t *testing.T) {
+	p, region := newUnlockedPair(t, 4<<10, false, feature.QuickGets)
 	get := p.startOn(region, Get, 4<<10)
 	p.oneWay(0)
 	require.NoError(t, region.Revoke())
@@ -66,7 +41,7 @@ func TestGetOfRegionRevokedBeforeCapture(t *testing.T) {
 
 func TestCancelWaitsForUnlockedStore(t *testing.T) {
 	for _, size := range []int{1 << 10, 4 << 10} {
-		p, region := unlockedPair(t, size, false, 0)
+		p, region := newUnlockedPair(t, size, false, 0)
 		other := p.s[1].Lane(1).AttachUnder(p.now, 3, nil, Terms{})
 		put := p.startOn(region, Put, size)
 		p.paused = func() {
@@ -79,7 +54,7 @@ func TestCancelWaitsForUnlockedStore(t *testing.T) {
 }
 
 func TestCanceledGetWaitsForUnlockedCopy(t *testing.T) {
-	p, region := unlockedPair(t, 4<<10, false, feature.QuickGets)
+	p, region := newUnlockedPair(t, 4<<10, false, feature.QuickGets)
 	get := p.startOn(region, Get, 4<<10)
 	p.paused = func() {
 		p.s[0].Cancel(p.now, get)
@@ -91,9 +66,9 @@ func TestCanceledGetWaitsForUnlockedCopy(t *testing.T) {
 }
 
 // Pauses must not change what a stream does, however it is cut into reads and whatever is wrong with it.
-func TestPausesChangeNothing(t *testing.T) {
+func TestPausesDoNotChangeParsing(t *testing.T) {
 	for _, sums := range []bool{false, true} {
-		p, region := unlockedPair(t, 4<<10, sums, feature.All())
+		p, region := newUnlockedPair(t, 4<<10, sums, feature.All())
 		s := p.s[0]
 		for i := range 40 {
 			m := Message{Target: s.Intern(fmt.Sprint(i / 15)), Type: s.Intern("type"), Payload: []byte{byte(i)}}
@@ -119,7 +94,7 @@ func TestPausesChangeNothing(t *testing.T) {
 
 // effectOf describes what a fresh session does with a stream that arrives in reads of at most each bytes.
 func effectOf(t *testing.T, stream []byte, each int, terms Terms) (log []string) {
-	p, region := unlockedPair(t, 4<<10, terms.Checksums, feature.All())
+	p, region := newUnlockedPair(t, 4<<10, terms.Checksums, feature.All())
 	g := p.g[1]
 	g.unlocked = terms.Unlocked
 	var err error
@@ -139,40 +114,4 @@ func effectOf(t *testing.T, stream []byte, each int, terms Terms) (log []string)
 		}
 	}
 	return append(log, fmt.Sprint(err, g.acks.applied, g.acks.refusals, wire.Sum(0, region.Bytes())))
-}
-
-// BenchmarkUnderLock reports the time per request that each end spends in the session calls which need the endpoint's lock.
-func BenchmarkUnderLock(b *testing.B) {
-	for _, c := range []struct {
-		name           string
-		kind           OpKind // 0: a message
-		size, together int
-	}{
-		{"message200B", 0, 200, 256}, {"message32KiB", 0, 32 << 10, 16}, {"put8B", Put, 8, 64}, {"put2KiB", Put, 2 << 10, 64},
-		{"put4KiB", Put, 4 << 10, 64}, {"get4KiB", Get, 4 << 10, 64}, {"chunk1MiB", Put, 1 << 20, 4},
-	} {
-		for _, mode := range []struct{ sums, unlocked bool }{{false, false}, {false, true}, {true, false}, {true, true}} {
-			b.Run(fmt.Sprintf("%s/checksums=%t/unlocked=%t", c.name, mode.sums, mode.unlocked), func(b *testing.B) {
-				p, region := unlockedPair(b, c.size, mode.sums, feature.All())
-				p.g[0].unlocked, p.g[1].unlocked = mode.unlocked, mode.unlocked
-				s, key, data, ops := p.s[0], region.Key(), make([]byte, c.size), make([]Op, c.together)
-				m := Message{Target: s.Intern("target"), Type: s.Intern("type"), Payload: data}
-				for b.Loop() {
-					start := time.Now()
-					for i := range ops {
-						if c.kind != 0 {
-							ops[i] = Op{Kind: c.kind, Region: key.Region(), Token: key.Token(), Data: data}
-							s.Start(p.now, &ops[i])
-						} else if err := s.Send(p.now, &m); err != nil {
-							b.Fatal(err)
-						}
-					}
-					p.since(0, start)
-					p.settle()
-				}
-				b.ReportMetric(float64(p.locked[0])/float64(b.N*c.together), "initiator-ns")
-				b.ReportMetric(float64(p.locked[1])/float64(b.N*c.together), "target-ns")
-			})
-		}
-	}
 }

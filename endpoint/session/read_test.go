@@ -1,6 +1,8 @@
 package session
 
 import (
+	"errors"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -8,9 +10,35 @@ import (
 	"railyard/rma"
 )
 
-// TestReadsOfManyPuts: those of up to 128 KiB share read calls, also behind one that did not fit; larger ones are read where they belong, with
+// A read call that was open when the session ended may still bring frames. Nobody will acknowledge them: they are applied as
+// little as what comes after.
+func TestReadInProgressAppliesNothingAfterClose(t *testing.T) {
+	h := newRig(t, 0, 1)
+	near, far := h.gens[0][0], h.gens[0][1]
+	require.NoError(t, h.s[0].Send(h.now, &Message{Target: h.s[0].Intern("target"), Type: h.s[0].Intern("type"), Payload: []byte("late")}))
+	var plan rma.Gather
+	require.True(t, near.Fill(h.now, &plan))
+	bytes := slices.Concat(plan.Bufs...)
+	require.NoError(t, near.Wrote(h.now, &plan, len(bytes)))
+
+	applied := far.acks.applied
+	var sc rma.Scatter
+	require.NoError(t, far.Want(h.now, &sc))
+	n := copy(sc.First, bytes)
+	require.Equal(t, len(bytes), n)
+	h.s[1].Close(h.now, errors.New("over"))
+	require.False(t, far.IsQuiet(), "a call is open")
+	deliveries, err := far.Got(h.now, &sc, n)
+	require.NoError(t, err)
+	require.Empty(t, deliveries)
+	require.Equal(t, applied, far.acks.applied)
+	require.True(t, far.IsQuiet())
+	require.ErrorIs(t, far.Want(h.now, &sc), ErrFenced)
+}
+
+// TestMediumPutsShareReadCalls: those of up to 128 KiB share read calls, also behind one that did not fit; larger ones are read where they belong, with
 // the next header.
-func TestReadsOfManyPuts(t *testing.T) {
+func TestMediumPutsShareReadCalls(t *testing.T) {
 	regions := newTable()
 	region, err := regions.Register(make([]byte, 1<<20), rma.RemoteWrite)
 	require.NoError(t, err)
@@ -20,7 +48,7 @@ func TestReadsOfManyPuts(t *testing.T) {
 		"64 KiB":  {size: 64 << 10, puts: 32, least: 4, most: 10},
 		"256 KiB": {size: 256 << 10, puts: 8, least: 32, most: 33}, // in chunks of 64 KiB, since nothing was measured yet
 	} {
-		p := newTwo(t, regions)
+		p := newPair(t, regions)
 		for range c.puts {
 			p.s[0].Start(p.now, &Op{Kind: Put, Region: key.Region(), Token: key.Token(), Data: make([]byte, c.size)})
 		}
@@ -30,8 +58,8 @@ func TestReadsOfManyPuts(t *testing.T) {
 	}
 }
 
-// TestSoon: a reader is told that more comes soon behind what is small and alone, and not behind a stream.
-func TestSoon(t *testing.T) {
+// TestReaderPollsOnlyAfterLightTraffic: a reader is told that more comes soon behind what is small and alone, and not behind a stream.
+func TestReaderPollsOnlyAfterLightTraffic(t *testing.T) {
 	regions := newTable()
 	region, err := regions.Register(make([]byte, 1<<20), rma.RemoteWrite)
 	require.NoError(t, err)
@@ -46,7 +74,7 @@ func TestSoon(t *testing.T) {
 		"a put":         {put: 64 << 10, puts: 1, soon: true},
 		"a large put":   {put: 1 << 20, puts: 1},
 	} {
-		p := newTwo(t, regions)
+		p := newPair(t, regions)
 		m := &Message{Target: p.s[0].Intern("target"), Type: p.s[0].Intern("type"), Payload: make([]byte, 64)}
 		for range c.messages {
 			require.NoError(t, p.s[0].Send(p.now, m))
@@ -63,15 +91,15 @@ func TestSoon(t *testing.T) {
 	}
 }
 
-// TestWhoWritesBehindAFullLane: the reader, which an acknowledgement has told of room, writes small operations itself, and leaves long ones to
+// TestReaderWritesOnlySmallOperationsInline: the reader, which an acknowledgement has told of room, writes small operations itself, and leaves long ones to
 // the writer.
-func TestWhoWritesBehindAFullLane(t *testing.T) {
+func TestReaderWritesOnlySmallOperationsInline(t *testing.T) {
 	regions := newTable()
 	region, err := regions.Register(make([]byte, 4<<10), rma.RemoteWrite)
 	require.NoError(t, err)
 	key := region.Key()
 	for size, inline := range map[int]bool{8: true, 4 << 10: false} {
-		p := newTwo(t, regions)
+		p := newPair(t, regions)
 		for range maxChunksInFlight + 1 {
 			p.s[0].Start(p.now, &Op{Kind: Put, Region: key.Region(), Token: key.Token(), Data: make([]byte, size)})
 		}

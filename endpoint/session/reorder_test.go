@@ -12,41 +12,6 @@ import (
 	"railyard/wire"
 )
 
-func twoWith(t *testing.T, features feature.Set) *two {
-	t.Helper()
-	p := newTwo(t, newTable())
-	for _, s := range p.s {
-		s.SetProtocol(feature.Protocol{Version: 1, Features: features})
-	}
-	return p
-}
-
-// arrive gives bytes to the second end, and returns the targets of what it delivers.
-func (p *two) arrive(b []byte) (targets []string, err error) {
-	for g := p.g[1]; len(b) > 0 && err == nil; {
-		require.NoError(p.tb, g.Want(p.now, &p.scatter))
-		n := p.scatter.Spread(b)
-		b = b[n:]
-		var ds []Delivery
-		for ds, err = g.Got(p.now, &p.scatter, n); len(ds) > 0; ds, err = g.Delivered(p.now) {
-			for _, d := range ds {
-				targets = append(targets, d.Target.S)
-			}
-		}
-	}
-	return targets, err
-}
-
-// nextWrite returns the first end's next write.
-func (p *two) nextWrite() (b []byte) {
-	require.True(p.tb, p.g[0].Fill(p.now, &p.plan))
-	for _, part := range p.plan.Bufs {
-		b = append(b, part...)
-	}
-	require.NoError(p.tb, p.g[0].Wrote(p.now, &p.plan, len(b)))
-	return b
-}
-
 func numbered(channel uint8, number uint64, size int) []byte {
 	b := wire.AppendMessage(wire.AppendBatchHeader(nil), &wire.Message{System: true, Target: wire.Ref{Name: "t"}, Payload: make([]byte, size)})
 	wire.PatchBatch(b, len(b)-wire.HeaderSize, 1)
@@ -61,15 +26,15 @@ func TestBadMessageNumbersAreProtocolErrors(t *testing.T) {
 		"no such channel":  numbered(wire.MaxChannels, 0, 1),
 		"near overflow":    numbered(0, 1<<64-1, 1),
 	} {
-		_, err := twoWith(t, feature.Sequence).arrive(b)
+		_, err := newPairWith(t, feature.Sequence).arrive(b)
 		require.ErrorIs(t, err, ErrProtocol, name)
 	}
-	_, err := twoWith(t, 0).arrive(numbered(0, 0, 1))
+	_, err := newPairWith(t, 0).arrive(numbered(0, 0, 1))
 	require.ErrorIs(t, err, ErrProtocol, "not negotiated")
 }
 
-func TestTheStashIsBoundedWithoutCredit(t *testing.T) {
-	p := twoWith(t, feature.Sequence)
+func TestEarlySystemMessagesAreBounded(t *testing.T) {
+	p := newPairWith(t, feature.Sequence)
 	var err error
 	for number := uint64(1); err == nil; number++ {
 		require.LessOrEqual(t, p.s[1].Sizes().Stashed, uint64(maxStashed))
@@ -79,9 +44,9 @@ func TestTheStashIsBoundedWithoutCredit(t *testing.T) {
 	assert.Greater(t, p.s[1].Sizes().Stashed, uint64(maxFlight))
 }
 
-func TestAMessageThatIsGivenUpLeavesNoGap(t *testing.T) {
+func TestDroppedMessageLeavesNoGapInItsChannel(t *testing.T) {
 	for _, features := range []feature.Set{0, feature.Sequence} {
-		p := twoWith(t, features)
+		p := newPairWith(t, features)
 		s := p.s[0]
 		for _, target := range []string{"poison", "next"} {
 			require.NoError(t, s.Send(p.now, &Message{Target: s.Intern(target), Type: s.Intern("type")}))
@@ -111,8 +76,8 @@ func TestAMessageThatIsGivenUpLeavesNoGap(t *testing.T) {
 	}
 }
 
-func TestQueuedMessagesSurviveANewTableOfNames(t *testing.T) {
-	p := twoWith(t, feature.Sequence)
+func TestQueuedMessagesSurviveNameTableReset(t *testing.T) {
+	p := newPairWith(t, feature.Sequence)
 	s, want := p.s[0], []string{"a", "b", "c"}
 	for _, target := range want {
 		require.NoError(t, s.Send(p.now, &Message{Target: s.Intern(target)}))

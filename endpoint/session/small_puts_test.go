@@ -11,8 +11,8 @@ import (
 	"railyard/wire"
 )
 
-// TestSmallPutsInARow: the first proves the key for those behind it, and for no others.
-func TestSmallPutsInARow(t *testing.T) {
+// TestCachedLeaseDoesNotBypassAccessChecks: the first proves the key for those behind it, and for no others.
+func TestCachedLeaseDoesNotBypassAccessChecks(t *testing.T) {
 	regions := newTable()
 	var two [2]*rma.Region
 	for i := range two {
@@ -20,7 +20,7 @@ func TestSmallPutsInARow(t *testing.T) {
 		require.NoError(t, err)
 		two[i] = r
 	}
-	p := newTwo(t, regions)
+	p := newPair(t, regions)
 	a, b := two[0].Key(), two[1].Key()
 	var stream []byte
 	for i, f := range []wire.Chunk{
@@ -46,9 +46,9 @@ func TestSmallPutsInARow(t *testing.T) {
 	}
 }
 
-// TestRowOfPuts: what follows each other is one frame on the way, and each for itself at both ends.
-func TestRowOfPuts(t *testing.T) {
-	p, region := withRegion(t, 64, Terms{})
+// TestPutsInRowSucceedAndFailSeparately: what follows each other is one frame on the way, and each for itself at both ends.
+func TestPutsInRowSucceedAndFailSeparately(t *testing.T) {
+	p, region := newPairWithRegion(t, 64, Terms{})
 	const outside, canceled, notified, other = 2, 4, 6, 9
 	ops := make([]*Op, 12)
 	for i := range ops {

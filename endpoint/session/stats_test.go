@@ -27,11 +27,11 @@ func TestTimesFallIntoTheirBuckets(t *testing.T) {
 }
 
 // What went over each lane adds up to what went over all, and what ended is timed.
-func TestLanesAndTimesAreCounted(t *testing.T) {
+func TestStatsCountBytesAndLatencies(t *testing.T) {
 	regions := newTable()
 	region, err := regions.Register(make([]byte, 4096), rma.RemoteWrite|rma.RemoteRead)
 	require.NoError(t, err)
-	p, key := newTwo(t, regions), region.Key()
+	p, key := newPair(t, regions), region.Key()
 	for _, kind := range []OpKind{Put, Get, Flush} {
 		p.s[0].Start(p.now, &Op{Kind: kind, Region: key.Region(), Token: key.Token(), Data: make([]byte, 4096)})
 	}

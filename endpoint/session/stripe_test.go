@@ -10,8 +10,8 @@ import (
 	"railyard/rma"
 )
 
-// TestBulkLimit: a lane has milliseconds of its rate under way, and a very fast one more than LaneBulk, but only in front of bulk.
-func TestBulkLimit(t *testing.T) {
+// TestBulkLimitFollowsRateAndSmallTraffic: a lane has milliseconds of its rate under way, and a very fast one more than LaneBulk, but only in front of bulk.
+func TestBulkLimitFollowsRateAndSmallTraffic(t *testing.T) {
 	const MiB = 1 << 20
 	for name, c := range map[string]struct {
 		rate  float64 // in bytes a second
@@ -28,7 +28,7 @@ func TestBulkLimit(t *testing.T) {
 		"20 MiB/s, a message just now": {rate: 20 * MiB, quiet: time.Millisecond, limit: 419430},
 		"16 GiB/s, one a while ago":    {rate: 16000 * MiB, quiet: time.Second, limit: 32 * MiB},
 	} {
-		p := newTwo(t, newTable())
+		p := newPair(t, newTable())
 		s := p.s[0]
 		if c.quiet > 0 {
 			require.NoError(t, s.Send(p.now, &Message{Target: s.Intern("target"), Type: s.Intern("type"), Payload: make([]byte, 64)}))
@@ -41,39 +41,14 @@ func TestBulkLimit(t *testing.T) {
 	}
 }
 
-// TestAcknowledgementsOfLongOperations: the more there is of an operation, the more of it one acknowledgement covers.
-func TestAcknowledgementsOfLongOperations(t *testing.T) {
-	const MiB = 1 << 20
-	for size, want := range map[int]int{MiB: MiB, 2 * MiB: MiB, 4 * MiB: 2 * MiB, 16 * MiB: 2 * MiB} {
-		regions := newTable()
-		region, err := regions.Register(make([]byte, size), rma.RemoteWrite)
-		require.NoError(t, err)
-		p := newTwo(t, regions)
-		p.s[0].Lane(0).Rate = 16000 * MiB
-		p.s[0].cfg.MaxChunk = MiB
-		for range 4 * MiB / min(size, 4*MiB) {
-			p.start(&Op{Kind: Put, Data: make([]byte, size)}, region)
-		}
-		b := p.written()
-		for at, g := 0, p.g[1]; !g.tx.token; {
-			require.NoError(t, g.Want(p.now, &p.scatter))
-			n := p.scatter.Spread(b[at:])
-			_, err := g.Got(p.now, &p.scatter, n)
-			require.NoError(t, err)
-			at += n
-		}
-		assert.Equal(t, want, int(p.g[1].acks.applied)*MiB, "of operations of %d MiB", size/MiB)
-	}
-}
-
-// TestPlansOfWriteCalls: a call may take many bytes in a few pieces, but not in many, which would be planned again where the socket is full.
-func TestPlansOfWriteCalls(t *testing.T) {
+// TestLongPlansHaveFewEntries: a call may take many bytes in a few pieces, but not in many, which would be planned again where the socket is full.
+func TestLongPlansHaveFewEntries(t *testing.T) {
 	const MiB = 1 << 20
 	for size, want := range map[int]int{64 << 10: 2 * MiB, 256 << 10: 17 << 18, MiB: 16 * MiB, 8 * MiB: 16 * MiB} {
 		regions := newTable()
 		region, err := regions.Register(make([]byte, size), rma.RemoteWrite)
 		require.NoError(t, err)
-		p := newTwo(t, regions)
+		p := newPair(t, regions)
 		p.s[0].Lane(0).Rate = 16000 * MiB
 		for range 24 * MiB / size {
 			p.start(&Op{Kind: Put, Data: make([]byte, size)}, region)
@@ -83,14 +58,14 @@ func TestPlansOfWriteCalls(t *testing.T) {
 	}
 }
 
-// TestPieces: an operation that is alone is divided among the rails that carry it; of several, each rail takes large pieces.
-func TestPieces(t *testing.T) {
+// TestLoneOperationIsDividedAmongLanes: an operation that is alone is divided among the rails that carry it; of several, each rail takes large pieces.
+func TestLoneOperationIsDividedAmongLanes(t *testing.T) {
 	const MiB = 1 << 20
 	for _, c := range []struct{ size, rails, others, want int }{
 		{4 * MiB, 1, 0, 2 * MiB}, {4 * MiB, 2, 0, 2 * MiB}, {4 * MiB, 4, 0, MiB}, {2 * MiB, 4, 0, MiB}, {64 * MiB, 4, 0, 2 * MiB},
 		{4 * MiB, 4, 1, 2 * MiB},
 	} {
-		g := newTwo(t, newTable()).g[0]
+		g := newPair(t, newTable()).g[0]
 		g.lane.Rate = 16000 * MiB
 		o := &Op{Data: make([]byte, c.size), queuedOn: make([]*Generation, c.rails)}
 		for range 1 + c.others {

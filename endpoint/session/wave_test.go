@@ -12,7 +12,7 @@ import (
 	"railyard/wire"
 )
 
-func TestWaves(t *testing.T) {
+func TestWaveIsReachedWhenEarlierOnesAreEmpty(t *testing.T) {
 	var w waves
 	require.True(t, w.reached(w.split()), "nothing was sent")
 	a := w.join()
@@ -30,7 +30,7 @@ func TestWaves(t *testing.T) {
 }
 
 // Whatever the order in which messages arrive, somebody's turn comes exactly when all before have.
-func TestWavesInAnyOrder(t *testing.T) {
+func TestWavesAllowAnyOrderOfCompletion(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 200 {
 		var w waves
@@ -64,10 +64,10 @@ func TestWavesInAnyOrder(t *testing.T) {
 }
 
 // A flush, and what is fenced, waits for the messages before it, small or large, and for none behind it.
-func TestAFlushWaitsForMessages(t *testing.T) {
+func TestFlushWaitsForEarlierMessages(t *testing.T) {
 	for name, size := range map[string]int{"small": 10, "large": 3 * wire.MaxInline} {
 		t.Run(name, func(t *testing.T) {
-			p := newTwo(t, newTable())
+			p := newPair(t, newTable())
 			s := p.s[0]
 			send := func() {
 				require.NoError(t, s.Send(p.now, &Message{Target: s.Intern("t"), Type: s.Intern("k"), Payload: make([]byte, size)}))
@@ -91,7 +91,7 @@ func TestAFlushWaitsForMessages(t *testing.T) {
 
 // Who begins flushes and gives them up again, while a message does not arrive, is stopped at a bound.
 func TestWavesAreBounded(t *testing.T) {
-	p := newTwo(t, newTable())
+	p := newPair(t, newTable())
 	s := p.s[0]
 	s.cfg.MaxOpen = 10
 	for range 100 {
@@ -108,10 +108,10 @@ func TestWavesAreBounded(t *testing.T) {
 }
 
 // What will never be sent again holds nobody up.
-func TestAMessageThatIsGivenUpHoldsNoFlush(t *testing.T) {
+func TestDroppedMessageDoesNotBlockFlush(t *testing.T) {
 	for name, large := range map[string]bool{"small": false, "large": true} {
 		t.Run(name, func(t *testing.T) {
-			s := newTwo(t, newTable()).s[0]
+			s := newPair(t, newTable()).s[0]
 			q := outgoing{target: s.Intern("t"), typ: s.Intern("k"), wave: s.waves.join()}
 			if large {
 				q.payload = make([]byte, 1<<20)

@@ -9,9 +9,9 @@ import (
 )
 
 // What a connection that broke off had planned goes over the other lane, whether or not the peer has had it, and lands once.
-func TestBreakOffInsideAWrite(t *testing.T) {
+func TestBreakOffDuringWriteReroutesThePlan(t *testing.T) {
 	for _, written := range []bool{false, true} {
-		h := newHandTable(t, 0, 2)
+		h := newRig(t, 0, 2)
 		op := &Op{Kind: Put, Region: h.region.Key().Region(), Token: h.region.Key().Token(), Data: make([]byte, 100)}
 		for i := range op.Data {
 			op.Data[i] = byte(i + 1)
@@ -20,15 +20,15 @@ func TestBreakOffInsideAWrite(t *testing.T) {
 		h.carryOut(0)
 		var g *Generation
 		var plan rma.Gather
-		for _, pair := range h.gens {
-			if pair[0].tx.token && pair[0].Fill(h.now, &plan) {
-				g = pair[0]
+		for _, ends := range h.gens {
+			if ends[0].tx.token && ends[0].Fill(h.now, &plan) {
+				g = ends[0]
 				if written {
 					var all []byte
 					for _, b := range plan.Bufs {
 						all = append(all, b...)
 					}
-					h.arrive(pair[1], all)
+					h.arrive(ends[1], all)
 				}
 				break
 			}
@@ -36,9 +36,9 @@ func TestBreakOffInsideAWrite(t *testing.T) {
 		require.NotNil(t, g)
 		g.BreakOff(h.now, ErrFenced)
 		require.True(t, g.IsQuiet())
-		require.Empty(t, h.ends[op], "the peer has not said what it had")
+		require.Empty(t, h.outcomes[op], "the peer has not said what it had")
 		h.settle()
-		require.Equal(t, []error{nil}, h.ends[op])
+		require.Equal(t, []error{nil}, h.outcomes[op])
 		require.Equal(t, op.Data, h.region.Bytes()[:100])
 		require.Zero(t, op.pins)
 		g.BreakOff(h.now, ErrFenced) // twice is nothing
@@ -46,8 +46,8 @@ func TestBreakOffInsideAWrite(t *testing.T) {
 }
 
 // A read call that nobody ends does not hold up the generation, nor the operation whose memory it was for.
-func TestBreakOffInsideARead(t *testing.T) {
-	h := newHandTable(t, 0, 2)
+func TestBreakOffDuringReadMakesGenerationQuiet(t *testing.T) {
+	h := newRig(t, 0, 2)
 	g := h.gens[0][0]
 	var in rma.Scatter
 	require.NoError(t, g.Want(h.now, &in))

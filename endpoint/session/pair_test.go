@@ -1,0 +1,256 @@
+package session
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"railyard/internal/feature"
+	"railyard/rma"
+	"railyard/wire"
+)
+
+// seeded is a source of tokens that is the same in every run.
+type seeded struct{ *rand.Rand }
+
+func (e seeded) Read(b []byte) (int, error) {
+	for i := range b {
+		b[i] = byte(e.Uint32())
+	}
+	return len(b), nil
+}
+
+func newTable() *rma.Table { return rma.NewTable(seeded{rand.New(rand.NewPCG(1, 2))}, 0) }
+
+// two is both ends of a session on one lane whose wire is a copy in memory. Nothing in it allocates once it runs.
+type pair struct {
+	reads   [2]int // brackets of read calls so far, at each side
+	tb      testing.TB
+	now     time.Duration
+	s       [2]*Session
+	g       [2]*Generation
+	plan    rma.Gather
+	scatter rma.Scatter
+	wire    []byte
+	effects []Effect
+	done    int
+	locked  [2]time.Duration // spent in the calls of each side that need the lock
+	paused  func()           // called at each pause, before Work
+	cut     func(n int) int  // how much of n bytes a socket call takes, or brings; nil: all
+}
+
+func newPair(tb testing.TB, regions *rma.Table) *pair { return newPairUnder(tb, regions, Terms{}) }
+
+func newPairUnder(tb testing.TB, regions *rma.Table, terms Terms) *pair {
+	tb.Helper()
+	p := &pair{tb: tb, now: time.Second}
+	for i, table := range []*rma.Table{newTable(), regions} {
+		s, err := New(Config{Opener: i == 0}, table)
+		require.NoError(tb, err)
+		p.s[i] = s
+		p.g[i] = s.Lane(0).AttachUnder(p.now, 3, nil, terms)
+	}
+	p.settle()
+	return p
+}
+
+// settle carries out effects and moves bytes until nothing is left to do.
+func (p *pair) settle() {
+	for moved := true; moved; {
+		moved = false
+		for i := range p.s {
+			p.carryOut(i)
+			moved = p.move(i) || moved
+			p.carryOut(1 - i)
+		}
+	}
+}
+
+// since adds the time from start to the locked time of side i.
+func (p *pair) since(i int, start time.Time) { p.locked[i] += time.Since(start) }
+
+func (p *pair) carryOut(i int) {
+	defer p.since(i, time.Now())
+	p.g[i].batch.flush(false)
+	p.effects = p.s[i].Effects(p.effects)
+	for k := range p.effects {
+		switch fx := &p.effects[k]; fx.Kind {
+		case Offered:
+			p.s[i].Accept(p.now, fx.Gen, fx.Op)
+		case Completed:
+			p.done++
+		default:
+		}
+	}
+}
+
+// move carries one plan of side i over.
+func (p *pair) move(i int) bool {
+	p.now += time.Microsecond
+	start := time.Now()
+	if !p.g[i].tx.token || !p.g[i].Fill(p.now, &p.plan) {
+		return false
+	}
+	p.since(i, start)
+	p.plan.Seal()
+	if p.wire = p.wire[:0]; p.g[i].Capture() {
+		for _, b := range p.plan.Bufs {
+			p.wire = append(p.wire, b...)
+		}
+	}
+	if p.cut != nil {
+		p.wire = p.wire[:p.cut(len(p.wire))]
+	}
+	start = time.Now()
+	if err := p.g[i].Wrote(p.now, &p.plan, len(p.wire)); err != nil {
+		p.tb.Fatal(err)
+	}
+	p.since(i, start)
+	for came := p.wire; len(came) > 0; {
+		came = came[p.read(1-i, came):]
+	}
+	return true
+}
+
+// read makes one read call at side i, and returns how many bytes it took.
+func (p *pair) read(i int, came []byte) int {
+	to, start := p.g[i], time.Now()
+	if err := to.Want(p.now, &p.scatter); err != nil {
+		p.tb.Fatal(err)
+	}
+	p.since(i, start)
+	p.reads[i]++
+	if p.cut != nil {
+		came = came[:p.cut(len(came))]
+	}
+	n := p.scatter.Spread(came)
+	p.scatter.Tally(n)
+	start = time.Now()
+	ds, err := to.Got(p.now, &p.scatter, n)
+	for to.Paused() {
+		if p.since(i, start); p.paused != nil {
+			p.paused()
+		}
+		to.Work()
+		start = time.Now()
+		ds, err = to.Resume(p.now)
+	}
+	for err == nil && len(ds) > 0 {
+		for k := range ds {
+			p.s[i].Consumed(p.now, ds[k].Cost)
+		}
+		ds, err = to.Delivered(p.now)
+	}
+	if p.since(i, start); err != nil {
+		p.tb.Fatal(err)
+	}
+	return n
+}
+
+// summed is two ends whose frames carry checksums, and a region of the second.
+func newSummedPair(tb testing.TB, size int) (*pair, *rma.Region) {
+	return newPairWithRegion(tb, size, Terms{Checksums: true})
+}
+
+// newPairWithRegion is two ends, and a region of the second that may be read and written.
+func newPairWithRegion(tb testing.TB, size int, terms Terms) (*pair, *rma.Region) {
+	regions := newTable()
+	region, err := regions.Register(make([]byte, size), rma.RemoteWrite|rma.RemoteRead)
+	require.NoError(tb, err)
+	return newPairUnder(tb, regions, terms), region
+}
+
+func (p *pair) start(o *Op, region *rma.Region) {
+	o.Region, o.Token = region.Key().Region(), region.Key().Token()
+	p.s[0].Start(p.now, o)
+	p.carryOut(0)
+}
+
+// written is one write call of the first end, as it comes to the second.
+func (p *pair) written() []byte {
+	require.True(p.tb, p.g[0].Fill(p.now, &p.plan))
+	p.plan.Seal()
+	b := slices.Concat(p.plan.Bufs...)
+	require.NoError(p.tb, p.g[0].Wrote(p.now, &p.plan, len(b)))
+	return b
+}
+
+// fast is two ends that know their lane to be fast, and a region of the second.
+func newFastPair(tb testing.TB, size int) (*pair, *rma.Region) {
+	p, region := newPairWithRegion(tb, size, Terms{})
+	for _, s := range p.s {
+		s.Lane(0).Rate = 16e9
+	}
+	return p, region
+}
+
+func pattern(seed, size int) []byte {
+	b := make([]byte, size)
+	for i := range b {
+		b[i] = byte(seed*31 + i*7 + i>>8)
+	}
+	return b
+}
+
+// newUnlockedPair returns two sessions that are driven as endpoints drive them, and a region of sevens at the second.
+func newUnlockedPair(tb testing.TB, size int, sums bool, features feature.Set) (*pair, *rma.Region) {
+	regions := newTable()
+	region, err := regions.Register(bytes.Repeat([]byte{7}, size), rma.RemoteWrite|rma.RemoteRead)
+	require.NoError(tb, err)
+	p := newPairUnder(tb, regions, Terms{Unlocked: true, Checksums: sums})
+	for _, s := range p.s {
+		s.SetProtocol(feature.Protocol{Version: wire.Version, Features: features})
+	}
+	return p, region
+}
+
+func (p *pair) startOn(region *rma.Region, kind OpKind, size int) *Op {
+	o := &Op{Kind: kind, Region: region.Key().Region(), Token: region.Key().Token(), Data: make([]byte, size)}
+	p.s[0].Start(p.now, o)
+	return o
+}
+
+// oneWay sends what side i has queued.
+func (p *pair) oneWay(i int) {
+	p.carryOut(i)
+	p.move(i)
+}
+
+func newPairWith(t *testing.T, features feature.Set) *pair {
+	t.Helper()
+	p := newPair(t, newTable())
+	for _, s := range p.s {
+		s.SetProtocol(feature.Protocol{Version: 1, Features: features})
+	}
+	return p
+}
+
+// arrive gives bytes to the second end, and returns the targets of what it delivers.
+func (p *pair) arrive(b []byte) (targets []string, err error) {
+	for g := p.g[1]; len(b) > 0 && err == nil; {
+		require.NoError(p.tb, g.Want(p.now, &p.scatter))
+		n := p.scatter.Spread(b)
+		b = b[n:]
+		var ds []Delivery
+		for ds, err = g.Got(p.now, &p.scatter, n); len(ds) > 0; ds, err = g.Delivered(p.now) {
+			for _, d := range ds {
+				targets = append(targets, d.Target.S)
+			}
+		}
+	}
+	return targets, err
+}
+
+// nextWrite returns the first end's next write.
+func (p *pair) nextWrite() (b []byte) {
+	require.True(p.tb, p.g[0].Fill(p.now, &p.plan))
+	for _, part := range p.plan.Bufs {
+		b = append(b, part...)
+	}
+	require.NoError(p.tb, p.g[0].Wrote(p.now, &p.plan, len(b)))
+	return b
+}

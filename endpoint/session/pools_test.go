@@ -1,0 +1,23 @@
+package session
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+func TestLargeBuffersAreReusedUpToLimit(t *testing.T) {
+	var b pools
+	first := make([]byte, 1<<20)
+	b.putBuffer(first)
+	assert.Nil(t, b.getBuffer(1<<10), "a small one does not hold a large one's memory")
+	next := b.getBuffer(900 << 10)
+	assert.Same(t, &first[0], &next[0])
+	assert.Len(t, next, 900<<10)
+	assert.Nil(t, b.getBuffer(900<<10), "it is taken")
+	for range 40 {
+		b.putBuffer(make([]byte, 1<<20))
+	}
+	assert.Equal(t, maxSpareBytes, b.bufferBytes)
+	assert.Len(t, b.buffers, maxSpareBytes>>20)
+}
