@@ -10,8 +10,7 @@ import (
 	"railyard/wire"
 )
 
-// A refusal is kept until the peer has said that it knows of it, which it does before it sends more than one frame can carry. A peer
-// that never says so must not fill the memory.
+// A refusal is kept until the peer confirms it. A peer that never does must get a protocol error, and not exhaust our memory.
 func TestUnconfirmedRefusalsAreBounded(t *testing.T) {
 	p := newPair(t, newTable())
 	g := p.g[1]
@@ -38,7 +37,7 @@ func TestUnconfirmedRefusalsAreBounded(t *testing.T) {
 	require.Len(t, g.acks.refusals, wire.MaxRefusals)
 }
 
-// An honest peer never comes to that bound, however many of its puts are refused.
+// The sender's limit on chunks in flight keeps the receiver's list of refusals within its bound, even if every put is refused.
 func TestCorrectPeerStaysBelowRefusalLimit(t *testing.T) {
 	for _, size := range []int{8, 6 << 10} {
 		p, region := newPairWithRegion(t, 64<<10, Terms{})
@@ -55,7 +54,7 @@ func TestCorrectPeerStaysBelowRefusalLimit(t *testing.T) {
 	}
 }
 
-// TestOneAckCoversMoreOfLargerOperations: the more there is of an operation, the more of it one acknowledgement covers.
+// While chunks keep arriving, the receiver holds its Ack for half the operation, up to maxAckHold.
 func TestOneAckCoversMoreOfLargerOperations(t *testing.T) {
 	const MiB = 1 << 20
 	for size, want := range map[int]int{MiB: MiB, 2 * MiB: MiB, 4 * MiB: 2 * MiB, 16 * MiB: 2 * MiB} {

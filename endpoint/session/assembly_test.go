@@ -8,8 +8,8 @@ import (
 	"railyard/wire"
 )
 
-// Memory of a message is the application's once it is whole, and holds anything until then: so a peer that breaks the protocol must neither
-// write to it later nor leave a part out.
+// A large message's buffer is not zeroed, and belongs to the application once it is complete. Overlapping chunks would let a peer leave a
+// gap in it, or write to it after delivery.
 func TestOverlappingChunksOfLargeMessageAreRejected(t *testing.T) {
 	const KiB = 1 << 10
 	h := newRig(t, 0, 2)
@@ -30,7 +30,7 @@ func TestOverlappingChunksOfLargeMessageAreRejected(t *testing.T) {
 		require.ErrorIs(t, begins(at, min(20, 100-at)), ErrProtocol, "%d KiB", at)
 	}
 	first.fence(ErrRetiredByPeer)
-	h.arrive(second, chunk(0, 40)) // it never came whole
+	h.arrive(second, chunk(0, 40)) // the first attempt was incomplete, so this is no overlap
 	require.False(t, s.assembler.messages[7].complete())
 	h.arrive(second, chunk(40, 20))
 	require.True(t, s.assembler.messages[7].complete())

@@ -12,10 +12,10 @@ import (
 	"railyard/wire"
 )
 
-// BenchmarkPut is a put of that many bytes, from Start to its completion, both ends and the copies included.
+// BenchmarkPut measures puts from Start to completion, including both ends and the copies.
 func BenchmarkPut(b *testing.B) { benchmarkPuts(b, Terms{}) }
 
-// BenchmarkSummedPut is the same with checksums.
+// BenchmarkSummedPut is BenchmarkPut with checksums.
 func BenchmarkSummedPut(b *testing.B) { benchmarkPuts(b, Terms{Checksums: true}) }
 
 func benchmarkPuts(b *testing.B, terms Terms) {
@@ -40,7 +40,7 @@ func benchmarkPuts(b *testing.B, terms Terms) {
 	}
 }
 
-// BenchmarkMessages is 64 messages of 64 bytes in one go.
+// BenchmarkMessages measures a burst of 64 messages of 64 bytes, including both ends.
 func BenchmarkMessages(b *testing.B) {
 	p := newPair(b, newTable())
 	m := Message{Target: p.s[0].Intern("target"), Type: p.s[0].Intern("type"), Payload: make([]byte, 64)}
@@ -55,7 +55,7 @@ func BenchmarkMessages(b *testing.B) {
 	}
 }
 
-// BenchmarkFill is the writer's half alone: one plan of chunks, taken as a whole.
+// BenchmarkFill measures only the sender of a 1 MiB put, over a socket that takes every write in full.
 func BenchmarkFill(b *testing.B) {
 	p := newPair(b, newTable())
 	g := p.g[0]

@@ -12,7 +12,7 @@ import (
 	"railyard/wire"
 )
 
-// TestSmallPutsSurviveShortReadsAndWrites: sockets take and give what they like, and acknowledgements come from the middle of a bundle.
+// Reads and writes end at random bytes, so Acks also arrive for parts of a bundle.
 func TestSmallPutsSurviveShortReadsAndWrites(t *testing.T) {
 	for seed := range uint64(100) {
 		rng := rand.New(rand.NewPCG(seed, 11))
@@ -21,7 +21,7 @@ func TestSmallPutsSurviveShortReadsAndWrites(t *testing.T) {
 		p.cut = func(n int) int { return 1 + rng.IntN(n) }
 		size := func() int { return rng.IntN(most + 1) } // some are empty
 		if seed%4 < 2 {
-			size = func() int { return 8 } // then they go as rows
+			size = func() int { return 8 } // equal sizes form rows
 		}
 		want := make([]byte, most*puts)
 		for i := range puts {
@@ -42,13 +42,12 @@ func TestSmallPutsSurviveShortReadsAndWrites(t *testing.T) {
 	}
 }
 
-// TestBundledPutsAreAcknowledgedAndReroutedSeparately: what is acknowledged, canceled or lost is each by itself.
 func TestBundledPutsAreAcknowledgedAndReroutedSeparately(t *testing.T) {
 	h := newRig(t, 0, 2)
 	ops := make([]*Op, 5)
 	for i := range ops {
 		ops[i] = &Op{Kind: Put, Region: h.region.Key().Region(), Token: h.region.Key().Token(), Offset: uint64(i), Data: []byte{byte(i + 1)},
-			Unhurried: i%2 > 0} // else they would be a row
+			Unhurried: i%2 > 0} // alternating options keep them from forming a row
 		h.s[0].Start(h.now, ops[i])
 	}
 	h.carryOut(0)
@@ -69,7 +68,7 @@ func TestBundledPutsAreAcknowledgedAndReroutedSeparately(t *testing.T) {
 	require.Equal(t, first+4, g.out.lastFrameOf(ops[3]))
 
 	each := wire.HeaderSize + 1
-	h.arrive(far, all[:len(all)-2*each-1]) // the last two, and a byte, are lost with the connection
+	h.arrive(far, all[:len(all)-2*each-1]) // the last two puts and one byte of the third are lost
 	require.NoError(t, g.advance(first+1))
 	require.True(t, ops[0].done())
 	require.False(t, ops[1].done())

@@ -29,11 +29,11 @@ func TestChecksumsAllocateNothing(t *testing.T) {
 		}
 		p.settle()
 	}
-	for range 60 { // until all that grows has grown
+	for range 60 { // warm up the buffers and pools
 		round()
 	}
 	require.Zero(t, testing.AllocsPerRun(20, round))
-	// A get costs a few records of its own at its owner, and no copy of its bytes.
+	// A get allocates a few records at the target, but no buffer for its bytes.
 	get := func() {
 		ops[0] = Op{Kind: Get, Data: into}
 		p.start(&ops[0], region)
@@ -49,7 +49,7 @@ func TestChecksumsAllocateNothing(t *testing.T) {
 	require.Less(t, int(after.TotalAlloc-before.TotalAlloc), 20*size/4)
 }
 
-// A batch is taken whole, and may be larger than what a reader's buffer is made for.
+// With checksums a batch is buffered whole before it is parsed, and it can be larger than readBufferSize.
 func TestReadBufferGrowsForLargeSummedBatch(t *testing.T) {
 	p, _ := newSummedPair(t, 1)
 	for _, m := range []Message{
@@ -68,7 +68,6 @@ func TestReadBufferGrowsForLargeSummedBatch(t *testing.T) {
 	require.Equal(t, p.s[0].Stats().MessagesSent, p.s[1].Stats().MessagesReceived)
 }
 
-// What the socket did not begin is summed once.
 func TestReplannedChunkKeepsItsChecksum(t *testing.T) {
 	const size = 40 << 10
 	p, region := newSummedPair(t, size)
@@ -88,7 +87,7 @@ func TestReplannedChunkKeepsItsChecksum(t *testing.T) {
 	require.Equal(t, op.Data, region.Bytes())
 }
 
-// Memory that was taken back between the read and the look at it is not looked at: that is a revoke, and no damage.
+// A region that is revoked between the read and the checksum must not be touched. That refuses the put, and is no checksum error.
 func TestRevokeBeforeVerificationRefusesThePut(t *testing.T) {
 	const size = 40 << 10
 	p, region := newSummedPair(t, size)
@@ -113,7 +112,6 @@ func TestRevokeBeforeVerificationRefusesThePut(t *testing.T) {
 	require.ErrorIs(t, op.err(), rma.ErrRevoked)
 }
 
-// An answer that was revoked before it was copied is zeros, and its get is told.
 func TestRevokeBeforeCopySendsZerosAndFailsTheGet(t *testing.T) {
 	const size = 40 << 10
 	p, region := newSummedPair(t, size)
@@ -133,7 +131,7 @@ func TestRevokeBeforeCopySendsZerosAndFailsTheGet(t *testing.T) {
 	require.ErrorIs(t, op.err(), rma.ErrRevoked)
 }
 
-// Answers to gets are copied before they are summed, and again where the socket had no room for them: so not many go into one call.
+// With checksums, the reply to a get is copied each time it is planned. A long plan would repeat many copies after a short write.
 func TestCopiedRepliesUseShortPlans(t *testing.T) {
 	const size = 16 << 20
 	p, region := newSummedPair(t, size)

@@ -16,21 +16,21 @@ func TestJudgeDecidesOnHello(t *testing.T) {
 		change func(*Standing)
 		want   Verdict
 	}{
-		"the session that is here":                     {func(s *Standing) { s.Ours = true }, Joins},
-		"though it calls itself the first":             {func(s *Standing) { s.Ours, s.There = true, true }, Joins},
-		"a join to a session of an earlier life":       {func(s *Standing) { s.First = false }, Unknown},
-		"even where there is none at all":              {func(s *Standing) { s.First, s.There = false, false }, Unknown},
-		"the first of a peer that is new here":         {func(s *Standing) { s.There = false }, Opens},
-		"two at once, and the peer's wins":             {func(s *Standing) { s.Agreed, s.Opener = false, true }, Yields},
-		"though nobody answered ours yet":              {func(s *Standing) { s.Agreed, s.Opener, s.Fresh = false, true, false }, Yields},
-		"two at once, and ours wins":                   {func(s *Standing) { s.Agreed, s.Opener, s.Said, s.Lower = false, true, true, true }, Busy},
-		"unless our hello has not gone out":            {func(s *Standing) { s.Agreed, s.Opener, s.Lower = false, true, true }, Yields},
-		"another session, and the old one is heard":    {func(s *Standing) { s.Silent = false }, Alive},
-		"perhaps the hello of a dead process":          {func(s *Standing) { s.Fresh = false }, Stale},
-		"a session that has ended here":                {func(s *Standing) { s.Ended = true }, Unknown},
-		"even where there is none now":                 {func(s *Standing) { s.Ended, s.There = true, false }, Unknown},
-		"its sender lives, and the old one is silent":  {func(*Standing) {}, Replaces},
-		"whoever opened the old one, if it was agreed": {func(s *Standing) { s.Opener, s.Lower = true, true }, Replaces},
+		"names the existing session":                     {func(s *Standing) { s.Ours = true }, Joins},
+		"names the existing session and is marked first": {func(s *Standing) { s.Ours, s.There = true, true }, Joins},
+		"joins an unknown session":                       {func(s *Standing) { s.First = false }, Unknown},
+		"joins while no session exists":                  {func(s *Standing) { s.First, s.There = false, false }, Unknown},
+		"first contact":                                  {func(s *Standing) { s.There = false }, Opens},
+		"simultaneous, the peer wins":                    {func(s *Standing) { s.Agreed, s.Opener = false, true }, Yields},
+		"simultaneous, with an old challenge":            {func(s *Standing) { s.Agreed, s.Opener, s.Fresh = false, true, false }, Yields},
+		"simultaneous, we win":                           {func(s *Standing) { s.Agreed, s.Opener, s.Said, s.Lower = false, true, true, true }, Busy},
+		"simultaneous, but our Hello is unsent":          {func(s *Standing) { s.Agreed, s.Opener, s.Lower = false, true, true }, Yields},
+		"new session while the old one is heard":         {func(s *Standing) { s.Silent = false }, Alive},
+		"challenge older than the existing session":      {func(s *Standing) { s.Fresh = false }, Stale},
+		"reopens an ended session":                       {func(s *Standing) { s.Ended = true }, Unknown},
+		"reopens an ended session while none exists":     {func(s *Standing) { s.Ended, s.There = true, false }, Unknown},
+		"new session while the old one is silent":        {func(*Standing) {}, Replaces},
+		"new session after one that we opened":           {func(s *Standing) { s.Opener, s.Lower = true, true }, Replaces},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := there
@@ -40,7 +40,7 @@ func TestJudgeDecidesOnHello(t *testing.T) {
 	}
 }
 
-// However often we have dialed for a session that yields, the peer's begins with its first generation.
+// The peer's first generation must be accepted, however many numbers our own dials have used up.
 func TestYieldRestartsGenerationNumbers(t *testing.T) {
 	s, err := New(Config{Opener: true}, rma.NewTable(nil, 0))
 	require.NoError(t, err)
@@ -51,15 +51,15 @@ func TestYieldRestartsGenerationNumbers(t *testing.T) {
 	require.False(t, s.Lane(0).Reserve(theirs))
 	s.Yield()
 	require.True(t, s.Lane(0).Reserve(theirs))
-	require.False(t, s.Lane(0).NextGeneration().Dialer(), "and our own numbers are those of the side that accepts")
+	require.False(t, s.Lane(0).NextGeneration().Dialer(), "we now number our dials as the acceptor")
 }
 
-// fresh is a session with one rail up.
+// newSessionWithRail returns a session with one attached generation.
 func newSessionWithRail(t *testing.T) (*Session, *Generation) {
 	t.Helper()
 	s, err := New(Config{Opener: true}, rma.NewTable(nil, 0))
 	require.NoError(t, err)
-	require.True(t, s.Silent(), "nobody has been heard yet")
+	require.True(t, s.Silent(), "the peer has never been heard")
 	require.Zero(t, s.SilentSince())
 	g := s.Lane(0).Attach(1*time.Second, s.Lane(0).NextGeneration(), nil)
 	require.NotNil(t, g)
@@ -80,14 +80,14 @@ func TestSilenceBeginsWhenLastRailIsSuspectOrLost(t *testing.T) {
 	s.Suspect(6*time.Second, g, nil)
 	s.Lost(7*time.Second, g, ErrFenced)
 	require.True(t, s.Silent())
-	require.Equal(t, 6*time.Second, s.SilentSince(), "a silent connection that is lost has been silent before")
+	require.Equal(t, 6*time.Second, s.SilentSince(), "the silence began with the suspicion")
 }
 
 func TestGreetDetectsRestartOnlyWhenSilent(t *testing.T) {
 	s, g := newSessionWithRail(t)
 	one, two := wire.NodeID{1}, wire.NodeID{2}
 	require.Equal(t, Meant, s.Greet(true, one, one))
-	require.Equal(t, Meant, s.Greet(false, one, two), "nobody has agreed yet: it may be anyone")
+	require.Equal(t, Meant, s.Greet(false, one, two), "the session has no peer yet")
 	require.Equal(t, Stranger, s.Greet(true, one, two))
 	s.Suspect(2*time.Second, g, nil)
 	require.Equal(t, Restarted, s.Greet(true, one, two))
@@ -95,7 +95,7 @@ func TestGreetDetectsRestartOnlyWhenSilent(t *testing.T) {
 
 func TestStillWaitsForReadInProgress(t *testing.T) {
 	s, g := newSessionWithRail(t)
-	require.False(t, s.Still(), "it lives")
+	require.False(t, s.Still(), "the session is not closed")
 	var sc rma.Scatter
 	require.NoError(t, g.Want(2*time.Second, &sc))
 	s.Close(3*time.Second, ErrFenced)

@@ -12,7 +12,7 @@ import (
 	"railyard/wire"
 )
 
-// TestGroupIsReadWithOneCall: several payloads go where they belong, and next to nothing of them is copied.
+// After the first read has brought the headers, a second one puts all remaining payloads directly into the region.
 func TestGroupIsReadWithOneCall(t *testing.T) {
 	const size, puts = 64 << 10, 16
 	p, region := newFastPair(t, size*puts)
@@ -22,7 +22,7 @@ func TestGroupIsReadWithOneCall(t *testing.T) {
 	b, g := p.written(), p.g[1]
 	require.Equal(t, size*puts+(puts+1)*wire.HeaderSize, len(b))
 	require.NoError(t, g.Want(p.now, &p.scatter))
-	n := p.scatter.Spread(b[:readBufferSize]) // a reader that slept
+	n := p.scatter.Spread(b[:readBufferSize]) // the first read can only fill the buffer
 	_, err := g.Got(p.now, &p.scatter, n)
 	require.NoError(t, err)
 	require.NoError(t, g.Want(p.now, &p.scatter))
@@ -36,7 +36,6 @@ func TestGroupIsReadWithOneCall(t *testing.T) {
 	}
 }
 
-// TestGroupsSurviveShortReadsAndWrites: sockets take and give what they like, and cut a group at any byte.
 func TestGroupsSurviveShortReadsAndWrites(t *testing.T) {
 	for seed := range uint64(50) {
 		rng := rand.New(rand.NewPCG(seed, 7))
@@ -60,7 +59,7 @@ func TestGroupsSurviveShortReadsAndWrites(t *testing.T) {
 	}
 }
 
-// groupOfPuts makes a group of puts of 4 bytes each to the region.
+// groupOfPuts returns the headers of a group of 4-byte puts to the region.
 func groupOfPuts(region *rma.Region, chunks ...wire.Chunk) []byte {
 	b := wire.AppendChunksHeader(nil)
 	for i, f := range chunks {
@@ -71,7 +70,7 @@ func groupOfPuts(region *rma.Region, chunks ...wire.Chunk) []byte {
 	return b
 }
 
-// TestChunksBeforeMalformedHeaderInGroupAreCounted: what is before it counts, so that the piece that gets the blame is that one.
+// The sender blames the first uncounted frame for the failure, so that must be the malformed one.
 func TestChunksBeforeMalformedHeaderInGroupAreCounted(t *testing.T) {
 	p, region := newFastPair(t, 16)
 	b := groupOfPuts(region, wire.Chunk{}, wire.Chunk{Base: 4}, wire.Chunk{Base: 8, Position: 1}, wire.Chunk{Base: 12})
@@ -83,7 +82,6 @@ func TestChunksBeforeMalformedHeaderInGroupAreCounted(t *testing.T) {
 	assert.Equal(t, "aaaabbbb"+string(make([]byte, 8)), string(region.Bytes()))
 }
 
-// TestGroupAcceptsOnlyNonEmptyChunks: pieces, with something in them.
 func TestGroupAcceptsOnlyNonEmptyChunks(t *testing.T) {
 	p, _ := newFastPair(t, 16)
 	for _, head := range [][]byte{
@@ -94,7 +92,7 @@ func TestGroupAcceptsOnlyNonEmptyChunks(t *testing.T) {
 	}
 }
 
-// TestRevokedRegionInGroupRefusesOnlyItsPut: the read call ends before its part, whose put is refused; those behind it land.
+// The read ends before the revoked region's payload. The next reads discard that payload and store the ones after it.
 func TestRevokedRegionInGroupRefusesOnlyItsPut(t *testing.T) {
 	regions := newTable()
 	var three [3]*rma.Region

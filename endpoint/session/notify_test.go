@@ -9,8 +9,7 @@ import (
 	"railyard/wire"
 )
 
-// TestPutNotifyAndForgetShareOneWrite: where one lane takes all bytes of a put, one write has them, the notification, and what the peer
-// may forget of earlier puts. The last ones are said when their time has come.
+// A put that fits one lane is written together with its Notify and with the previous put's Forget. The last Forget is sent by its timer.
 func TestPutNotifyAndForgetShareOneWrite(t *testing.T) {
 	h := newRig(t, 0, 2)
 	for range 3 {
@@ -26,8 +25,8 @@ func TestPutNotifyAndForgetShareOneWrite(t *testing.T) {
 		}
 		require.Equal(t, 1, writes)
 		require.NoError(t, h.outcome(o))
-		require.Len(t, h.s[0].forgets.ids, 1, "it waits for company")
-		require.Len(t, h.s[1].notices.puts, 1, "what came before is forgotten")
+		require.Len(t, h.s[0].forgets.ids, 1, "the Forget waits for the next write")
+		require.Len(t, h.s[1].notices.puts, 1, "the earlier puts are forgotten")
 	}
 	h.now = h.s[0].Deadline()
 	require.Less(t, h.now, time.Minute)
@@ -37,8 +36,7 @@ func TestPutNotifyAndForgetShareOneWrite(t *testing.T) {
 	require.Empty(t, h.s[1].notices.puts)
 }
 
-// TestAckOfUnhurriedPutIsDelayed: its acknowledgement goes along with the next message, and alone when its time has come. Both
-// ways are one lane, so that there is company.
+// The Ack shares the write of the next message, or is sent by its timer if there is none.
 func TestAckOfUnhurriedPutIsDelayed(t *testing.T) {
 	h := newRig(t, 0, 2)
 	put := func() *Op {
@@ -46,7 +44,7 @@ func TestAckOfUnhurriedPutIsDelayed(t *testing.T) {
 			Notify: &Message{Target: h.s[0].Intern("a"), Type: h.s[0].Intern("t")}}
 		h.s[0].Start(h.now, o)
 		h.settle()
-		require.Empty(t, h.outcomes[o], "nobody waits for its end")
+		require.Empty(t, h.outcomes[o], "the Ack is delayed")
 		return o
 	}
 	first := put()

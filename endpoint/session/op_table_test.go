@@ -36,5 +36,5 @@ func TestOpTableAgreesWithMap(t *testing.T) {
 	}
 	assert.Zero(t, table.len())
 	assert.Nil(t, table.get(7))
-	assert.Empty(t, table.slots, "what many needed is given back")
+	assert.Empty(t, table.slots, "an empty table frees its slots")
 }

@@ -9,7 +9,7 @@ import (
 	"railyard/rma"
 )
 
-// A record serves another only where nothing refers to it any more.
+// The owner reuses an Op for which Unused is true, so a wrong answer would send another operation's memory.
 func TestOnlySuccessfulUnreferencedPutsAreUnused(t *testing.T) {
 	regions := newTable()
 	region, err := regions.Register(make([]byte, 1<<20), rma.RemoteWrite|rma.RemoteRead)
@@ -29,14 +29,14 @@ func TestOnlySuccessfulUnreferencedPutsAreUnused(t *testing.T) {
 	taken := start(&Op{Kind: Put, Data: make([]byte, 8)})
 	p.s[0].Cancel(p.now, taken)
 	for _, o := range []*Op{small, whole, shared, read} {
-		assert.False(t, o.Unused(), "it is under way")
+		assert.False(t, o.Unused(), "it is in flight")
 	}
 	p.settle()
 	assert.Equal(t, 6, p.done)
 	assert.True(t, small.Unused())
 	assert.True(t, whole.Unused())
 	assert.False(t, shared.Unused(), "a transport was told of it")
-	assert.False(t, read.Unused(), "another lane may stand inside a frame for it")
+	assert.False(t, read.Unused(), "another lane may be in the middle of a frame for it")
 	assert.False(t, refused.Unused())
 	assert.False(t, taken.Unused())
 }

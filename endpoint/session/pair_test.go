@@ -14,7 +14,7 @@ import (
 	"railyard/wire"
 )
 
-// seeded is a source of tokens that is the same in every run.
+// seeded is a deterministic source of region tokens.
 type seeded struct{ *rand.Rand }
 
 func (e seeded) Read(b []byte) (int, error) {
@@ -26,9 +26,9 @@ func (e seeded) Read(b []byte) (int, error) {
 
 func newTable() *rma.Table { return rma.NewTable(seeded{rand.New(rand.NewPCG(1, 2))}, 0) }
 
-// two is both ends of a session on one lane whose wire is a copy in memory. Nothing in it allocates once it runs.
+// pair connects two sessions by one in-memory lane. Side 0 is the opener. It does not allocate once it is warm, so benchmarks use it too.
 type pair struct {
-	reads   [2]int // brackets of read calls so far, at each side
+	reads   [2]int // read calls so far, at each side
 	tb      testing.TB
 	now     time.Duration
 	s       [2]*Session
@@ -40,7 +40,7 @@ type pair struct {
 	done    int
 	locked  [2]time.Duration // spent in the calls of each side that need the lock
 	paused  func()           // called at each pause, before Work
-	cut     func(n int) int  // how much of n bytes a socket call takes, or brings; nil: all
+	cut     func(n int) int  // how many of n bytes a read or write transfers; nil: all
 }
 
 func newPair(tb testing.TB, regions *rma.Table) *pair { return newPairUnder(tb, regions, Terms{}) }
@@ -88,7 +88,7 @@ func (p *pair) carryOut(i int) {
 	}
 }
 
-// move carries one plan of side i over.
+// move makes one write at side i and feeds it to the other side. It reports whether there was anything to write.
 func (p *pair) move(i int) bool {
 	p.now += time.Microsecond
 	start := time.Now()
@@ -151,12 +151,12 @@ func (p *pair) read(i int, came []byte) int {
 	return n
 }
 
-// summed is two ends whose frames carry checksums, and a region of the second.
+// newSummedPair is newPairWithRegion with checksums.
 func newSummedPair(tb testing.TB, size int) (*pair, *rma.Region) {
 	return newPairWithRegion(tb, size, Terms{Checksums: true})
 }
 
-// newPairWithRegion is two ends, and a region of the second that may be read and written.
+// newPairWithRegion returns a pair, and a readable and writable region at side 1.
 func newPairWithRegion(tb testing.TB, size int, terms Terms) (*pair, *rma.Region) {
 	regions := newTable()
 	region, err := regions.Register(make([]byte, size), rma.RemoteWrite|rma.RemoteRead)
@@ -170,7 +170,7 @@ func (p *pair) start(o *Op, region *rma.Region) {
 	p.carryOut(0)
 }
 
-// written is one write call of the first end, as it comes to the second.
+// written makes one write at side 0, and returns its bytes without delivering them.
 func (p *pair) written() []byte {
 	require.True(p.tb, p.g[0].Fill(p.now, &p.plan))
 	p.plan.Seal()
@@ -179,7 +179,7 @@ func (p *pair) written() []byte {
 	return b
 }
 
-// fast is two ends that know their lane to be fast, and a region of the second.
+// newFastPair is newPairWithRegion with a lane that counts as fast, and so uses the largest chunks.
 func newFastPair(tb testing.TB, size int) (*pair, *rma.Region) {
 	p, region := newPairWithRegion(tb, size, Terms{})
 	for _, s := range p.s {
@@ -196,7 +196,7 @@ func pattern(seed, size int) []byte {
 	return b
 }
 
-// newUnlockedPair returns two sessions that are driven as endpoints drive them, and a region of sevens at the second.
+// newUnlockedPair returns a pair with Terms.Unlocked, as endpoints use it, and a region at side 1 that is filled with sevens.
 func newUnlockedPair(tb testing.TB, size int, sums bool, features feature.Set) (*pair, *rma.Region) {
 	regions := newTable()
 	region, err := regions.Register(bytes.Repeat([]byte{7}, size), rma.RemoteWrite|rma.RemoteRead)
@@ -229,7 +229,7 @@ func newPairWith(t *testing.T, features feature.Set) *pair {
 	return p
 }
 
-// arrive gives bytes to the second end, and returns the targets of what it delivers.
+// arrive feeds bytes to side 1, and returns the targets of the messages that it delivers.
 func (p *pair) arrive(b []byte) (targets []string, err error) {
 	for g := p.g[1]; len(b) > 0 && err == nil; {
 		require.NoError(p.tb, g.Want(p.now, &p.scatter))
@@ -243,14 +243,4 @@ func (p *pair) arrive(b []byte) (targets []string, err error) {
 		}
 	}
 	return targets, err
-}
-
-// nextWrite returns the first end's next write.
-func (p *pair) nextWrite() (b []byte) {
-	require.True(p.tb, p.g[0].Fill(p.now, &p.plan))
-	for _, part := range p.plan.Bufs {
-		b = append(b, part...)
-	}
-	require.NoError(p.tb, p.g[0].Wrote(p.now, &p.plan, len(b)))
-	return b
 }

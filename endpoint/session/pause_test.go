@@ -65,7 +65,7 @@ func TestCanceledGetWaitsForUnlockedCopy(t *testing.T) {
 	require.False(t, p.s[0].Open())
 }
 
-// Pauses must not change what a stream does, however it is cut into reads and whatever is wrong with it.
+// Streams with one flipped bit, cut into reads of various sizes, must have the same effect with and without Terms.Unlocked.
 func TestPausesDoNotChangeParsing(t *testing.T) {
 	for _, sums := range []bool{false, true} {
 		p, region := newUnlockedPair(t, 4<<10, sums, feature.All())

@@ -42,10 +42,10 @@ func TestRecycledKeyIsNotIssuedTwice(t *testing.T) {
 	next, err := h.regions.Register(make([]byte, 1<<20), rma.RemoteWrite)
 	require.NoError(t, err)
 	h.region = next
-	h.keys = 0 // the card gives the key of the revoked region again
+	h.keys = 0 // the driver recycles the key of the revoked region
 	o = h.put(64<<10, nil)
 	require.Len(t, h.wanted, 1)
-	require.True(t, h.register(), "a write by the old key may be under way")
+	require.True(t, h.register(), "a write with the old key may be in flight")
 	require.False(t, h.register())
 	require.NoError(t, g.Placed(h.now, 1))
 	require.NoError(t, h.outcome(o))
@@ -94,7 +94,7 @@ func TestExposedRegionsAndIssuedKeysAreBounded(t *testing.T) {
 	}
 	require.Len(t, g.exposed.regions, maxExposed)
 	expose(false)
-	require.Len(t, g.exposed.regions, maxExposed, "one more goes by frames")
+	require.Len(t, g.exposed.regions, maxExposed, "a further region is not exposed")
 	for _, e := range g.exposed.regions {
 		require.NoError(t, e.mapping.Region().Revoke())
 	}
@@ -103,5 +103,5 @@ func TestExposedRegionsAndIssuedKeysAreBounded(t *testing.T) {
 	}
 	require.False(t, g.Fenced())
 	expose(true)
-	require.True(t, g.Fenced(), "a generation that has told so many keys makes room for the next")
+	require.True(t, g.Fenced(), "the generation is replaced at the limit of issued keys")
 }

@@ -16,8 +16,8 @@ func TestRDMAPutWaitsForKeyAndCompletions(t *testing.T) {
 	h := newRig(t, 1, 0)
 	g := h.gens[0][0]
 	o := h.put(130<<10, func(o *Op) { o.Offset = 4096 })
-	require.Len(t, h.wanted, 1, "one question for one region")
-	require.Empty(t, h.posted[g], "no place goes without a key")
+	require.Len(t, h.wanted, 1, "one key request per region")
+	require.Empty(t, h.posted[g], "no RDMA write is posted without a key")
 	require.False(t, h.register())
 	places := h.posted[g]
 	require.Len(t, places, 3)
@@ -25,15 +25,15 @@ func TestRDMAPutWaitsForKeyAndCompletions(t *testing.T) {
 	require.Equal(t, uint64(1<<20+4096+64<<10), places[1].Address)
 	require.Len(t, places[2].Source, 2<<10)
 	require.Zero(t, g.out.acked-g.out.sent, "the peer has counted them")
-	h.requireOpen(o, "a card may still read its source")
+	h.requireOpen(o, "the HCA may still read its source")
 	require.NoError(t, g.Placed(h.now, 2))
-	h.requireOpen(o, "one place is open")
+	h.requireOpen(o, "one write is open")
 	require.NoError(t, g.Placed(h.now, 1))
 	require.NoError(t, h.outcome(o))
 
 	h.put(64<<10, nil)
 	require.Empty(t, h.wanted, "the key is known")
-	require.Error(t, g.Placed(h.now, 2), "only one place is open")
+	require.Error(t, g.Placed(h.now, 2), "only one write is open")
 	require.Error(t, g.Placed(h.now, -1))
 }
 
@@ -44,7 +44,7 @@ func TestRDMABytesAreCountedAtBothEnds(t *testing.T) {
 	h.settle()
 	out, in := h.s[0].Stats().BytesOut, h.s[1].Stats().BytesIn
 	require.Greater(t, out, uint64(130<<10))
-	require.Equal(t, out, in, "all of it has come")
+	require.Equal(t, out, in, "all bytes have arrived")
 	require.Equal(t, out, h.s[0].Lane(0).BytesOut)
 	require.Equal(t, in, h.s[1].Lane(0).BytesIn)
 }
@@ -66,32 +66,32 @@ func TestRDMAPutWithoutAccessIsRefused(t *testing.T) {
 				h.register()
 			}
 			require.ErrorIs(t, h.outcome(o), c.want)
-			require.Empty(t, h.posted[h.gens[0][0]], "the card would only break the queue pair")
+			require.Empty(t, h.posted[h.gens[0][0]], "a refused write would break the queue pair")
 			require.False(t, h.gens[0][0].Fenced())
 		})
 	}
-	t.Run("revoked before it is asked", func(t *testing.T) {
+	t.Run("revoked before the key request", func(t *testing.T) {
 		h := newRig(t, 1, 0)
 		require.NoError(t, h.region.Revoke())
 		require.ErrorIs(t, h.outcome(h.put(64<<10, nil)), rma.ErrRevoked)
 	})
-	t.Run("revoked while it is registered", func(t *testing.T) {
+	t.Run("revoked during the registration", func(t *testing.T) {
 		h := newRig(t, 1, 0)
 		o := h.put(64<<10, nil)
 		require.NoError(t, h.region.Revoke())
 		h.register()
 		require.ErrorIs(t, h.outcome(o), rma.ErrRevoked)
 	})
-	t.Run("revoked when its places have been counted by nobody", func(t *testing.T) {
+	t.Run("revoked after the key was issued", func(t *testing.T) {
 		h := newRig(t, 1, 0)
 		first := h.put(64<<10, nil)
 		h.register()
 		require.NoError(t, h.gens[0][0].Placed(h.now, 1))
 		require.NoError(t, h.outcome(first))
 		require.NoError(t, h.region.Revoke())
-		require.Equal(t, 1, h.revoked, "the registration goes with the revoke")
+		require.Equal(t, 1, h.revoked, "Revoke releases the registration")
 		o := h.put(64<<10, nil)
-		h.requireOpen(o, "its card has not said what became of the place")
+		h.requireOpen(o, "its RDMA write is not complete")
 		require.NoError(t, h.gens[0][0].Placed(h.now, 1))
 		require.ErrorIs(t, h.outcome(o), rma.ErrRevoked)
 	})
@@ -113,7 +113,7 @@ func TestSmallPutsNeedNoRemoteKey(t *testing.T) {
 	require.Empty(t, h.wanted)
 }
 
-// postedPut is a put whose places are with the card and not complete.
+// postedPut returns a put with one RDMA write that is posted and not complete, and the generation that posted it.
 func postedPut(t *testing.T, oneSided, streams int) (*rig, *Op, *Generation) {
 	t.Helper()
 	h := newRig(t, oneSided, streams)
@@ -141,7 +141,7 @@ func TestAbandonFencesGenerationWithOpenRDMAWrite(t *testing.T) {
 	h.settle()
 	require.True(t, g.Fenced())
 	require.Contains(t, h.killed, g)
-	h.requireOpen(o, "the card may still read its source")
+	h.requireOpen(o, "the HCA may still read its source")
 	require.False(t, g.IsQuiet())
 	g.Drained(h.now)
 	require.NoError(t, h.outcome(o), "the peer had counted it")
@@ -154,22 +154,22 @@ func TestOneSidedGenerationIsQuietOnlyOnceDrained(t *testing.T) {
 	target := h.gens[g.Lane().ID][1]
 	h.s[0].Lost(h.now, g, errors.New("cable"))
 	h.settle()
-	require.True(t, target.Fenced() || !g.IsQuiet(), "nothing is said of a generation that is not quiet")
+	require.True(t, target.Fenced() || !g.IsQuiet(), "Retired is not sent before the generation is quiet")
 	g.Drained(h.now)
 	h.settle()
 	require.True(t, g.IsQuiet())
 	require.True(t, target.Fenced(), "the peer has been told over the other lane")
-	require.False(t, target.IsQuiet(), "its card may still write")
+	require.False(t, target.IsQuiet(), "its HCA may still write")
 	require.False(t, g.life.settled)
-	require.Empty(t, h.unmaps, "what is registered stays so until its queue pair is gone")
+	require.Empty(t, h.unmaps, "registrations last until the queue pair is destroyed")
 	target.Drained(h.now)
 	h.settle()
 	require.True(t, g.life.settled)
-	require.Equal(t, 1, h.revoked, "the registration was the generation's")
+	require.Equal(t, 1, h.revoked, "the registration ends with its generation")
 	require.NoError(t, h.outcome(o))
 }
 
-// astray is a put that was canceled, and answered so over a stream, while places of it are with the card.
+// canceledPutWithOpenWrites returns a put whose cancel the target has confirmed over a stream lane, while its RDMA writes on g are open.
 func canceledPutWithOpenWrites(t *testing.T) (h *rig, o *Op, g *Generation) {
 	t.Helper()
 	h = newRig(t, 1, 1)
@@ -182,7 +182,7 @@ func canceledPutWithOpenWrites(t *testing.T) (h *rig, o *Op, g *Generation) {
 	o = h.put(600<<10, nil)
 	require.Positive(t, o.posted)
 	h.s[0].Cancel(h.now, o)
-	h.requireOpen(o, "the verdict is there, and the card still writes")
+	h.requireOpen(o, "the Verdict has arrived, but RDMA writes are open")
 	require.True(t, o.cancel == cancelConfirmed)
 	return h, o, g
 }
@@ -252,7 +252,7 @@ func TestAccessErrorInvalidatesKeyOnAllLanes(t *testing.T) {
 	for _, g := range []*Generation{g, other} {
 		assert.Empty(t, g.keys.cache, "nothing is posted before the owner has confirmed the key")
 	}
-	h.requireOpen(o, "what its card was doing is not known")
+	h.requireOpen(o, "the failed write may have been applied")
 }
 
 func TestRDMACompletionMayPrecedeWrote(t *testing.T) {
@@ -269,7 +269,7 @@ func TestRDMACompletionMayPrecedeWrote(t *testing.T) {
 	var plan rma.Gather
 	require.True(t, g.Fill(h.now, &plan))
 	require.Len(t, plan.Places, 1)
-	require.NoError(t, g.Placed(h.now, 1), "the card may be faster than the call that told it")
+	require.NoError(t, g.Placed(h.now, 1), "the HCA may complete a write before Wrote")
 	require.NoError(t, g.Wrote(h.now, &plan, plan.Size()))
 	require.Zero(t, o.posted)
 
@@ -308,7 +308,7 @@ func TestRDMAWriteIsPostedOnlyWithItsFrame(t *testing.T) {
 
 func TestUnexpectedRDMAFramesAreProtocolErrors(t *testing.T) {
 	h := newRig(t, 1, 1)
-	stream, card := h.gens[1][1], h.gens[0][1]
+	stream, oneSided := h.gens[1][1], h.gens[0][1]
 	handle := func(g *Generation, frame []byte) error {
 		head, err := wire.ParseHeader(frame)
 		require.NoError(t, err)
@@ -321,8 +321,8 @@ func TestUnexpectedRDMAFramesAreProtocolErrors(t *testing.T) {
 	require.ErrorContains(t, handle(stream, (&wire.Map{Ask: 1, Region: 1}).Append(nil)), "on a stream transport")
 	require.ErrorContains(t, handle(stream, reply), "on a stream transport")
 	require.ErrorContains(t, handle(stream, placed), "on a stream transport")
-	require.ErrorContains(t, handle(card, reply), "unknown key request")
-	require.ErrorContains(t, handle(card, placed), "not mapped")
+	require.ErrorContains(t, handle(oneSided, reply), "unknown key request")
+	require.ErrorContains(t, handle(oneSided, placed), "not mapped")
 }
 
 func TestAccessErrorDuringWriteInvalidatesKey(t *testing.T) {
@@ -347,7 +347,7 @@ func TestAccessErrorDuringWriteInvalidatesKey(t *testing.T) {
 	require.True(t, g.Fill(h.now, &plan))
 	require.NotEmpty(t, plan.Places)
 	require.NoError(t, g.PlaceFailed(h.now, 0, rma.ErrAccess))
-	require.Empty(t, other.keys.cache, "the plan tells whose place it was")
+	require.Empty(t, other.keys.cache, "the failed write is found in the plan")
 	require.NoError(t, g.Wrote(h.now, &plan, plan.Size()))
 	g.Drained(h.now)
 	require.True(t, g.IsQuiet())

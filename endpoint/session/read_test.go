@@ -10,8 +10,8 @@ import (
 	"railyard/rma"
 )
 
-// A read call that was open when the session ended may still bring frames. Nobody will acknowledge them: they are applied as
-// little as what comes after.
+// A read that was in progress when the session closed may still bring frames. They could never be acknowledged, so they must not be
+// applied.
 func TestReadInProgressAppliesNothingAfterClose(t *testing.T) {
 	h := newRig(t, 0, 1)
 	near, far := h.gens[0][0], h.gens[0][1]
@@ -36,8 +36,7 @@ func TestReadInProgressAppliesNothingAfterClose(t *testing.T) {
 	require.ErrorIs(t, far.Want(h.now, &sc), ErrFenced)
 }
 
-// TestMediumPutsShareReadCalls: those of up to 128 KiB share read calls, also behind one that did not fit; larger ones are read where they belong, with
-// the next header.
+// Puts of up to copiedOpSize share reads. A larger one is read directly into its region, one chunk and the next header per call.
 func TestMediumPutsShareReadCalls(t *testing.T) {
 	regions := newTable()
 	region, err := regions.Register(make([]byte, 1<<20), rma.RemoteWrite)
@@ -58,7 +57,6 @@ func TestMediumPutsShareReadCalls(t *testing.T) {
 	}
 }
 
-// TestReaderPollsOnlyAfterLightTraffic: a reader is told that more comes soon behind what is small and alone, and not behind a stream.
 func TestReaderPollsOnlyAfterLightTraffic(t *testing.T) {
 	regions := newTable()
 	region, err := regions.Register(make([]byte, 1<<20), rma.RemoteWrite)
@@ -91,8 +89,7 @@ func TestReaderPollsOnlyAfterLightTraffic(t *testing.T) {
 	}
 }
 
-// TestReaderWritesOnlySmallOperationsInline: the reader, which an acknowledgement has told of room, writes small operations itself, and leaves long ones to
-// the writer.
+// An Ack frees capacity on a full lane. The reader then writes queued small puts itself, but leaves bulk to the writer.
 func TestReaderWritesOnlySmallOperationsInline(t *testing.T) {
 	regions := newTable()
 	region, err := regions.Register(make([]byte, 4<<10), rma.RemoteWrite)
@@ -104,7 +101,7 @@ func TestReaderWritesOnlySmallOperationsInline(t *testing.T) {
 			p.s[0].Start(p.now, &Op{Kind: Put, Region: key.Region(), Token: key.Token(), Data: make([]byte, size)})
 		}
 		p.carryOut(0)
-		for p.move(0) { // until nothing more may be under way
+		for p.move(0) { // until the lane is full
 		}
 		require.False(t, p.g[0].tx.token)
 		p.carryOut(1)

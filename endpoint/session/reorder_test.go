@@ -52,7 +52,7 @@ func TestDroppedMessageLeavesNoGapInItsChannel(t *testing.T) {
 			require.NoError(t, s.Send(p.now, &Message{Target: s.Intern(target), Type: s.Intern("type")}))
 		}
 		for range 2 {
-			p.nextWrite()
+			p.written()
 			s.Lost(p.now, p.g[0], io.EOF)
 			_, err := s.ExchangeFenced(p.now, []wire.Retired{{Generation: p.g[0].ID, Rejected: true, HaveYours: true}})
 			require.NoError(t, err)
@@ -67,7 +67,7 @@ func TestDroppedMessageLeavesNoGapInItsChannel(t *testing.T) {
 		}
 		assert.Equal(t, []string{"poison"}, returned)
 		require.NoError(t, s.Send(p.now, &Message{Target: s.Intern("later"), Type: s.Intern("type")}))
-		targets, err := p.arrive(p.nextWrite())
+		targets, err := p.arrive(p.written())
 		require.NoError(t, err)
 		assert.Equal(t, []string{"next", "later"}, targets)
 		s.Start(p.now, &Op{Kind: Flush})
@@ -83,7 +83,7 @@ func TestQueuedMessagesSurviveNameTableReset(t *testing.T) {
 		require.NoError(t, s.Send(p.now, &Message{Target: s.Intern(target)}))
 		s.names.reset()
 	}
-	targets, err := p.arrive(p.nextWrite())
+	targets, err := p.arrive(p.written())
 	require.NoError(t, err)
 	assert.Equal(t, want, targets)
 }

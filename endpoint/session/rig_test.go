@@ -11,8 +11,8 @@ import (
 	"railyard/wire"
 )
 
-// table is both ends of a session whose lanes are worked by hand: the first lanes are one-sided, each with a card that keeps
-// what was posted until the test lets it go on.
+// rig connects two sessions by several lanes, of which the first are one-sided. RDMA writes stay open, and registrations stay unanswered,
+// until the test completes them.
 type rig struct {
 	t        *testing.T
 	now      time.Duration
@@ -26,8 +26,8 @@ type rig struct {
 	outcomes map[*Op][]error
 	killed   []*Generation
 	keys     uint32
-	revoked  int         // registrations that were taken back
-	stopped  *Generation // what it writes goes nowhere
+	revoked  int         // registrations that were released
+	stopped  *Generation // its writes are dropped
 }
 
 func newRig(t *testing.T, oneSided, streams int) *rig {
@@ -56,7 +56,7 @@ func newRig(t *testing.T, oneSided, streams int) *rig {
 	return h
 }
 
-// settle carries out all effects but those that tests answer themselves, and moves the streams until they are silent.
+// settle carries out effects and moves bytes until nothing is left to do. It only records MapWanted, for register.
 func (h *rig) settle() {
 	for range 1000 {
 		moved := false
@@ -70,7 +70,7 @@ func (h *rig) settle() {
 			return
 		}
 	}
-	h.t.Fatal("the sessions never come to rest")
+	h.t.Fatal("the sessions never become idle")
 }
 
 func (h *rig) carryOut(i int) {
@@ -97,7 +97,7 @@ func (h *rig) carryOut(i int) {
 	}
 }
 
-// move carries one plan over. A cut lane carries nothing.
+// move makes one write at side i of a lane and feeds it to the other end. It does nothing if either end is fenced.
 func (h *rig) move(i int, ends *[2]*Generation) bool {
 	h.now += time.Microsecond
 	from, to := ends[i], ends[1-i]
@@ -128,7 +128,7 @@ func (h *rig) arrive(to *Generation, bytes []byte) {
 	}
 }
 
-// register answers the oldest question for a key.
+// register answers the oldest MapWanted with the next key. It reports whether the session rejected that key as recycled.
 func (h *rig) register() bool {
 	fx := h.wanted[0]
 	r := Registration{Region: fx.Region, Address: 1 << 20}
@@ -155,11 +155,11 @@ func (h *rig) put(n int, change func(*Op)) *Op {
 	return o
 }
 
-// ended gives how the operation ended, which it must have, once.
+// outcome requires that the operation has completed exactly once, and returns its error.
 func (h *rig) outcome(o *Op) error {
 	h.t.Helper()
 	h.settle()
-	require.Len(h.t, h.outcomes[o], 1, "ends of operation %d", o.ID)
+	require.Len(h.t, h.outcomes[o], 1, "outcomes of operation %d", o.ID)
 	return h.outcomes[o][0]
 }
 

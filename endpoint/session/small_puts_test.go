@@ -11,23 +11,23 @@ import (
 	"railyard/wire"
 )
 
-// TestCachedLeaseDoesNotBypassAccessChecks: the first proves the key for those behind it, and for no others.
+// Consecutive small puts share one lease, but a wrong token or offset among them must still be refused.
 func TestCachedLeaseDoesNotBypassAccessChecks(t *testing.T) {
 	regions := newTable()
-	var two [2]*rma.Region
-	for i := range two {
+	var both [2]*rma.Region
+	for i := range both {
 		r, err := regions.Register(make([]byte, 8), rma.RemoteWrite)
 		require.NoError(t, err)
-		two[i] = r
+		both[i] = r
 	}
 	p := newPair(t, regions)
-	a, b := two[0].Key(), two[1].Key()
+	a, b := both[0].Key(), both[1].Key()
 	var stream []byte
 	for i, f := range []wire.Chunk{
 		{Region: a.Region(), Token: a.Token(), Base: 0},
 		{Region: a.Region(), Token: a.Token(), Base: 2},
-		{Region: a.Region(), Token: b.Token(), Base: 4}, // not its token
-		{Region: a.Region(), Token: a.Token(), Base: 7}, // half outside
+		{Region: a.Region(), Token: b.Token(), Base: 4}, // the other region's token
+		{Region: a.Region(), Token: a.Token(), Base: 7}, // partly out of bounds
 		{Region: b.Region(), Token: b.Token(), Base: 0},
 		{Region: a.Region(), Token: a.Token(), Base: 6},
 	} {
@@ -38,15 +38,15 @@ func TestCachedLeaseDoesNotBypassAccessChecks(t *testing.T) {
 	_, err := p.g[1].Got(p.now, &p.scatter, p.scatter.Spread(stream))
 	require.NoError(t, err)
 	assert.EqualValues(t, 6, p.g[1].acks.applied)
-	assert.Equal(t, "aabb\x00\x00ff", string(two[0].Bytes()))
-	assert.Equal(t, "ee\x00\x00\x00\x00\x00\x00", string(two[1].Bytes()))
+	assert.Equal(t, "aabb\x00\x00ff", string(both[0].Bytes()))
+	assert.Equal(t, "ee\x00\x00\x00\x00\x00\x00", string(both[1].Bytes()))
 	assert.Equal(t, []wire.Refusal{{Frame: 3, Op: 3, Code: wire.CodeUnknownRegion}, {Frame: 4, Op: 4, Code: wire.CodeBounds}}, p.g[1].acks.refusals)
-	for _, r := range two {
-		require.NoError(t, r.Revoke(), "it would wait for a lease that nobody gives back")
+	for _, r := range both {
+		require.NoError(t, r.Revoke(), "a leaked lease would block this")
 	}
 }
 
-// TestPutsInRowSucceedAndFailSeparately: what follows each other is one frame on the way, and each for itself at both ends.
+// Consecutive puts of one size share a header. One of them is out of bounds and one is canceled, and the others must still succeed.
 func TestPutsInRowSucceedAndFailSeparately(t *testing.T) {
 	p, region := newPairWithRegion(t, 64, Terms{})
 	const outside, canceled, notified, other = 2, 4, 6, 9
@@ -67,7 +67,7 @@ func TestPutsInRowSucceedAndFailSeparately(t *testing.T) {
 	for b := stream; len(b) > 0; {
 		h, err := wire.ParseHeader(b)
 		require.NoError(t, err)
-		if h.Kind == wire.KindChunk { // else the notification
+		if h.Kind == wire.KindChunk { // the other frame is the Notify
 			f, err := wire.ParseChunk(h, b)
 			require.NoError(t, err)
 			frames = append(frames, f.Ops())
@@ -76,7 +76,7 @@ func TestPutsInRowSucceedAndFailSeparately(t *testing.T) {
 	}
 	require.Equal(t, []int{notified, 1, other - notified - 1, 1, len(ops) - other - 1}, frames)
 
-	// The target hears of the cancel before the row: then it looks at each.
+	// A tombstone that precedes the row forces the target to apply it put by put.
 	p.s[1].tombs.puts[ops[canceled].ID] = &tombstone{}
 	require.NoError(t, p.g[1].Want(p.now, &p.scatter))
 	d, err := p.g[1].Got(p.now, &p.scatter, p.scatter.Spread(stream))

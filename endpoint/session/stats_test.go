@@ -26,7 +26,6 @@ func TestTimesFallIntoTheirBuckets(t *testing.T) {
 	}
 }
 
-// What went over each lane adds up to what went over all, and what ended is timed.
 func TestStatsCountBytesAndLatencies(t *testing.T) {
 	regions := newTable()
 	region, err := regions.Register(make([]byte, 4096), rma.RemoteWrite|rma.RemoteRead)

@@ -10,7 +10,7 @@ import (
 	"railyard/rma"
 )
 
-// TestBulkLimitFollowsRateAndSmallTraffic: a lane has milliseconds of its rate under way, and a very fast one more than LaneBulk, but only in front of bulk.
+// A lane has a few milliseconds of its rate in flight. A fast one exceeds LaneBulk, but by less while small messages are being sent.
 func TestBulkLimitFollowsRateAndSmallTraffic(t *testing.T) {
 	const MiB = 1 << 20
 	for name, c := range map[string]struct {
@@ -41,7 +41,7 @@ func TestBulkLimitFollowsRateAndSmallTraffic(t *testing.T) {
 	}
 }
 
-// TestLongPlansHaveFewEntries: a call may take many bytes in a few pieces, but not in many, which would be planned again where the socket is full.
+// A write may be long if it has few entries. Many entries would be expensive to plan again after a short write.
 func TestLongPlansHaveFewEntries(t *testing.T) {
 	const MiB = 1 << 20
 	for size, want := range map[int]int{64 << 10: 2 * MiB, 256 << 10: 17 << 18, MiB: 16 * MiB, 8 * MiB: 16 * MiB} {
@@ -58,7 +58,7 @@ func TestLongPlansHaveFewEntries(t *testing.T) {
 	}
 }
 
-// TestLoneOperationIsDividedAmongLanes: an operation that is alone is divided among the rails that carry it; of several, each rail takes large pieces.
+// With other operations queued, every lane is busy anyway, and takes chunks of the full size.
 func TestLoneOperationIsDividedAmongLanes(t *testing.T) {
 	const MiB = 1 << 20
 	for _, c := range []struct{ size, rails, others, want int }{

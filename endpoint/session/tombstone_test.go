@@ -8,8 +8,7 @@ import (
 	"railyard/wire"
 )
 
-// A Cancel goes out on every lane, and is said again: a copy may come when its operation is long over, and the target keeps as
-// much as it may of others.
+// A Cancel is repeated on every lane, so a copy can arrive long after its put has ended, when the table of tombstones is full of others.
 func TestLateCancelDoesNotCountAgainstTombstoneLimit(t *testing.T) {
 	h := newRig(t, 0, 2)
 	s, g := h.s[1], h.gens[0][1]

@@ -21,15 +21,15 @@ func TestWaveIsReachedWhenEarlierOnesAreEmpty(t *testing.T) {
 	require.Equal(t, first, w.split(), "nothing was sent between")
 	b := w.join()
 	second := w.split()
-	require.False(t, w.leave(b, 1), "one before it is under way")
+	require.False(t, w.leave(b, 1), "one before it is in flight")
 	require.False(t, w.reached(first))
 	require.True(t, w.leave(a, 1))
 	require.True(t, w.reached(first))
-	require.True(t, w.reached(second), "what was sent between has arrived before")
+	require.True(t, w.reached(second), "the message in between has already completed")
 	require.Equal(t, 1, w.open.len())
 }
 
-// Whatever the order in which messages arrive, somebody's turn comes exactly when all before have.
+// A flush may go on exactly when all messages before it have completed, in whatever order they do.
 func TestWavesAllowAnyOrderOfCompletion(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 200 {
@@ -63,7 +63,6 @@ func TestWavesAllowAnyOrderOfCompletion(t *testing.T) {
 	}
 }
 
-// A flush, and what is fenced, waits for the messages before it, small or large, and for none behind it.
 func TestFlushWaitsForEarlierMessages(t *testing.T) {
 	for name, size := range map[string]int{"small": 10, "large": 3 * wire.MaxInline} {
 		t.Run(name, func(t *testing.T) {
@@ -84,12 +83,12 @@ func TestFlushWaitsForEarlierMessages(t *testing.T) {
 			require.True(t, flush.done())
 			require.NoError(t, flush.err())
 			s.Start(p.now, &Op{Kind: Flush})
-			require.Zero(t, s.OpenOps(), "nothing is under way")
+			require.Zero(t, s.OpenOps(), "nothing is in flight")
 		})
 	}
 }
 
-// Who begins flushes and gives them up again, while a message does not arrive, is stopped at a bound.
+// A canceled flush leaves its wave behind while an earlier message is unacknowledged. Repeating that must hit a limit.
 func TestWavesAreBounded(t *testing.T) {
 	p := newPair(t, newTable())
 	s := p.s[0]
@@ -107,7 +106,6 @@ func TestWavesAreBounded(t *testing.T) {
 	require.ErrorIs(t, refused.err(), rma.ErrWindowFull)
 }
 
-// What will never be sent again holds nobody up.
 func TestDroppedMessageDoesNotBlockFlush(t *testing.T) {
 	for name, large := range map[string]bool{"small": false, "large": true} {
 		t.Run(name, func(t *testing.T) {
@@ -122,7 +120,7 @@ func TestDroppedMessageDoesNotBlockFlush(t *testing.T) {
 			require.False(t, flush.done())
 			s.channels.giveUp(&q, ErrProtocol)
 			require.True(t, flush.done())
-			require.False(t, s.Open(), "it is no work of ours any more")
+			require.False(t, s.Open(), "the message is no longer open")
 		})
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"railyard/rma"
 )
 
-// What a connection that broke off had planned goes over the other lane, whether or not the peer has had it, and lands once.
+// The put must complete exactly once, whether or not the interrupted write had reached the peer.
 func TestBreakOffDuringWriteReroutesThePlan(t *testing.T) {
 	for _, written := range []bool{false, true} {
 		h := newRig(t, 0, 2)
@@ -36,16 +36,15 @@ func TestBreakOffDuringWriteReroutesThePlan(t *testing.T) {
 		require.NotNil(t, g)
 		g.BreakOff(h.now, ErrFenced)
 		require.True(t, g.IsQuiet())
-		require.Empty(t, h.outcomes[op], "the peer has not said what it had")
+		require.Empty(t, h.outcomes[op], "the peer's final count is not known yet")
 		h.settle()
 		require.Equal(t, []error{nil}, h.outcomes[op])
 		require.Equal(t, op.Data, h.region.Bytes()[:100])
 		require.Zero(t, op.pins)
-		g.BreakOff(h.now, ErrFenced) // twice is nothing
+		g.BreakOff(h.now, ErrFenced) // a second call has no effect
 	}
 }
 
-// A read call that nobody ends does not hold up the generation, nor the operation whose memory it was for.
 func TestBreakOffDuringReadMakesGenerationQuiet(t *testing.T) {
 	h := newRig(t, 0, 2)
 	g := h.gens[0][0]
