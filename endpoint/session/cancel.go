@@ -9,8 +9,8 @@ import (
 	"railyard/wire"
 )
 
-// This file is the initiator's side of cancellation (rule 14); tombstone.go is the target's. Once a frame of a put has been written, only the
-// target can tell whether the put was canceled in time, so we send a Cancel and wait for its Verdict.
+// This file is the initiator's side of cancellation (rule 14); tombstone.go is the target's. Once a frame of a put has been written, only
+// the target can tell whether the put was canceled in time, so we send a Cancel and wait for its Verdict.
 
 // Cancel stops an operation. It ends with rma.ErrCanceled, or with the outcome that it had reached before the target learned of the cancel.
 // Each generation that has work of it gets one Withdrawn effect.
@@ -27,7 +27,8 @@ func (s *Session) Abandon(now time.Duration, o *Op) {
 	s.ops.abandon(o)
 }
 
-// Withdraw is the transport's answer to a Withdrawn effect. It takes the operation out of the generation's queue, and sends its Cancel there.
+// Withdraw is the transport's answer to a Withdrawn effect. It takes the operation out of the generation's queue, and
+// sends its Cancel there.
 func (s *Session) Withdraw(now time.Duration, g *Generation, o *Op) {
 	s.now = now
 	o.leaveQueue(g)

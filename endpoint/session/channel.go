@@ -80,7 +80,8 @@ func (t *channelSet) unwrittenFor(target *Name) int {
 
 func (t *channelSet) notePeerLag(lags bool) { t.peerLags = lags }
 
-// channelFor returns the channel for the next message to a target. An idle bucket is free to move, which spreads the targets over new rails.
+// channelFor returns the channel for the next message to a target. An idle bucket is free to move, which spreads the
+// targets over new rails.
 func (t *channelSet) channelFor(target *Name) *channel {
 	for len(t.list) < min(max(len(t.s.lanes.byID), 1), wire.MaxChannels) {
 		t.list = append(t.list, &channel{id: uint8(len(t.list))})

@@ -12,8 +12,8 @@
 //	Want, Got ──► frames ───┼──► payloads ─► regions and the buffers of gets
 //	                        └──► Acks, credit, cancels, retirement
 //
-// Owner: the holder of the endpoint's lock. The exceptions are [Generation.Capture], [Generation.Work], [Generation.Paused] and [Op.Members],
-// which run without it and touch only what belongs to the read or write in progress.
+// Owner: the holder of the endpoint's lock. The exceptions are [Generation.Capture], [Generation.Work], [Generation.Paused] and
+// [Op.Members], which run without it and touch only what belongs to the read or write in progress.
 //
 // # Nothing blocks
 //

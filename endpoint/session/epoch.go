@@ -38,8 +38,8 @@ type Standing struct {
 	// although the peer may still be in it.
 	Ours, First, Ended bool
 	// There says that another session with that node exists here, and the rest describe that one. Agreed: the peer has completed a
-	// handshake for it. Opener: we opened it. Said: our first Hello has been sent, so the peer may be accepting it. Lower: our address is the
-	// lower of the two. Silent: see Session.Silent.
+	// handshake for it. Opener: we opened it. Said: our first Hello has been sent, so the peer may be accepting it. Lower: our address is
+	// the lower of the two. Silent: see Session.Silent.
 	There, Agreed, Opener, Said, Lower, Silent bool
 	// Fresh says that we sent the echoed challenge after the existing session was agreed.
 	Fresh bool

@@ -6,7 +6,8 @@ import (
 	"railyard/wire"
 )
 
-// liveness runs the ping exchange of one connection, and records when the peer was last heard. A Beat frame carries a ping, a reply, or both.
+// liveness runs the ping exchange of one connection, and records when the peer was last heard. A Beat frame carries a
+// ping, a reply, or both.
 //
 // Invariant: answered never decreases. pings[n%len(pings)] describes ping n until a later one overwrites it.
 type liveness struct {

@@ -16,8 +16,8 @@ type Name struct {
 	bucket uint8  // see channelSet
 }
 
-// maxNames bounds each end's table of names. A full table starts afresh. Without feature.TargetCredit the peer's flow control relies on both
-// tables staying equal, so further names are sent in full instead.
+// maxNames bounds each end's table of names. A full table starts afresh. Without feature.TargetCredit the peer's flow control relies on
+// both tables staying equal, so further names are sent in full instead.
 const maxNames = 1<<16 - 2
 
 // Inline returns a name that is not interned. It is sent in full with each message, and takes no space in either table.

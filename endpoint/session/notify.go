@@ -115,7 +115,8 @@ func (r *frameReader) handleNotify(id wire.OpID, rec *wire.Record) error {
 }
 
 const (
-	// forgetBatch is how many completed puts are worth a Forget frame of their own. Fewer wait for the next request, or for Config.AckDelay.
+	// forgetBatch is how many completed puts are worth a Forget frame of their own. Fewer wait for the next request,
+	// or for Config.AckDelay.
 	forgetBatch = 64
 	// maxForget bounds the operations in one Forget frame.
 	maxForget = 512

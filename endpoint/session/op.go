@@ -205,7 +205,8 @@ func (o *Op) reopen() bool {
 	return true
 }
 
-// inUse reports whether an ended operation must not complete yet, because its memory is being accessed or its outcome could still prove false.
+// inUse reports whether an ended operation must not complete yet, because its memory is being accessed or its outcome
+// could still prove false.
 func (o *Op) inUse() bool {
 	return o.pins > 0 || o.posted > 0 || o.strays > 0 && o.cancel == cancelConfirmed
 }

@@ -35,7 +35,8 @@ func (it *item) isPut() bool { return it.kind == wire.KindChunk || it.kind == wi
 // refusals that we have not confirmed. Together they must fit into one frame (rule 2).
 const maxChunksInFlight = wire.MaxRefusals / 2
 
-// outstanding numbers our counted frames and keeps them until the peer acknowledges them. It also totals the load that they put on the lane.
+// outstanding numbers our counted frames and keeps them until the peer acknowledges them. It also totals the load
+// that they put on the lane.
 //
 // Invariant: acked <= sent and written <= sent. items holds exactly the frames acked+1 to sent, until the generation is settled.
 type outstanding struct {

@@ -7,7 +7,8 @@ const (
 )
 
 // pacer advises senders to pause when they are far ahead of the network. The peer's window is sized for long paths, and a sender that
-// always fills it encodes megabytes that drop out of the CPU cache before they are written. This is only advice: credit alone refuses messages.
+// always fills it encodes megabytes that drop out of the CPU cache before they are written. This is only advice:
+// credit alone refuses messages.
 type pacer struct {
 	largeBytes uint64 // of large messages that are not done
 	paused     bool   // a sender has been advised to pause, and awaits a Room effect

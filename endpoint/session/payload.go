@@ -171,7 +171,8 @@ const copiedOpSize = 128 << 10
 
 // payloadReader moves the payloads of chunks into their destinations, directly from the socket where it can.
 //
-// Invariant: current is the zero landing unless a payload is arriving. Gets are pinned only while their memory is accessed without the lock.
+// Invariant: current is the zero landing unless a payload is arriving. Gets are pinned only while their memory is
+// accessed without the lock.
 type payloadReader struct {
 	g       *Generation
 	current landing

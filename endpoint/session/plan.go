@@ -31,7 +31,8 @@ const (
 // Headers and small payloads are laid end to end in scratch, so that they need one buffer. Large payloads are referenced where they are.
 //
 // Owner: the holder of the write token, from Fill to Wrote.
-// Invariant: entries describe the bytes of the vector in order, and owners[i] describes its i-th buffer. Every operation in either is pinned.
+// Invariant: entries describe the bytes of the vector in order, and owners[i] describes its i-th buffer. Every
+// operation in either is pinned.
 type writePlan struct {
 	g        *Generation
 	entries  []planned

@@ -26,12 +26,14 @@ const (
 var (
 	// ErrPlace is wrapped by the cause of a generation's end if an RDMA write has failed, which leaves the queue pair unusable.
 	ErrPlace = errors.New("session: RDMA write failed")
-	// ErrAbandoned is the cause of a generation's end if that was the only way to stop its HCA from reading an abandoned operation's source.
+	// ErrAbandoned is the cause of a generation's end if that was the only way to stop its HCA from reading an
+	// abandoned operation's source.
 	ErrAbandoned = errors.New("session: operation abandoned while the HCA was reading its source")
 )
 
 // rdmaWrites tracks a generation's RDMA writes from when they are posted until they can neither read local memory nor reach the peer's.
-// A write that is still open when our queue pair is destroyed becomes a stray: it may be in the network, and the peer's HCA may yet apply it.
+// A write that is still open when our queue pair is destroyed becomes a stray: it may be in the network, and the
+// peer's HCA may yet apply it.
 //
 // Invariant: Op.posted and Op.strays count an operation's entries in posted and strays, over all generations.
 type rdmaWrites struct {

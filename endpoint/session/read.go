@@ -11,7 +11,8 @@ import (
 // A read has up to four steps. Want says where the next bytes go, the owner reads without the lock, and Got parses what has arrived.
 // If Got returns messages, the owner delivers them without the lock and calls Delivered.
 //
-// Frames count as applied only at the very end. Fencing waits for that, so the final count covers exactly what the application has seen (rule 4).
+// Frames count as applied only at the very end. Fencing waits for that, so the final count covers exactly what the
+// application has seen (rule 4).
 
 // frameReader runs one read from Want to its end, and parses the frames (frames.go).
 //

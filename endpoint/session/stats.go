@@ -98,8 +98,8 @@ func (t *messageTimer) ack(n int, now time.Duration, times *Times) {
 // in flight.
 type Sizes struct {
 	// Ops counts our open operations, and Bodies the large messages among them. Owed and Verdicts count the requests and the results of
-	// gets that wait for a lane, and Pending the messages. Cancels counts unanswered Cancels. Held counts the peer's messages that wait for a
-	// large one. Parting counts completed operations that still concern the peer, Forget those that it may forget, and Forgetting those
+	// gets that wait for a lane, and Pending the messages. Cancels counts unanswered Cancels. Held counts the peer's messages that wait for
+	// a large one. Parting counts completed operations that still concern the peer, Forget those that it may forget, and Forgetting those
 	// for which it has not confirmed that.
 	Ops, Bodies, Owed, Cancels, Verdicts, Forget, Pending, Held, Parting, Forgetting int
 	// These count what is kept for the peer: targets blocked by a large message, incomplete large messages, canceled puts, puts with

@@ -76,7 +76,8 @@ func (t *laneSet) generationOf(p *sched.Path) *Generation {
 // home returns the generation that the scheduler prefers for small traffic, or nil if no lane takes data.
 func (t *laneSet) home() *Generation { return t.generationOf(t.sched.Home()) }
 
-// follow tells the scheduler that the peer's messages arrive on l. The acceptor then answers on the same lane, so that Acks can share its writes.
+// follow tells the scheduler that the peer's messages arrive on l. The acceptor then answers on the same lane, so
+// that Acks can share its writes.
 func (t *laneSet) follow(l *Lane) {
 	if !t.s.cfg.Opener {
 		t.sched.Follow(l.path)
