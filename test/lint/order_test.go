@@ -25,13 +25,13 @@ var ordered = []string{"wire", "rma", "endpoint/session", "supervision", "intern
 
 // anyOrder are the functions that may walk a map, each with the reason why the order cannot show.
 var anyOrder = map[string]string{
-	"internal/paths.Manager.Forget":       "it resets every record alike",
-	"endpoint/session.Session.buryTombs":  "it only deletes, and whether a tombstone goes does not depend on the others",
-	"endpoint/session.Session.Sizes":      "it only sums up lengths, for tests",
-	"endpoint/session.Session.Held":       "it counts into a map again",
-	"endpoint/session.card.room":          "it counts those that are live",
-	"endpoint/session.Session.resetNames": "it does the same to each name",
-	"rma.shard.all":                       "its list is for Table.Close, which revokes each; every revoke stands for itself",
+	"internal/paths.Manager.Forget":             "it resets every record alike",
+	"endpoint/session.tombstones.sweep":         "it only deletes, and whether a tombstone goes does not depend on the others",
+	"endpoint/session.Session.Sizes":            "it only sums up lengths, for tests",
+	"endpoint/session.Session.Held":             "it counts into a map again",
+	"endpoint/session.exposedRegions.makeSpace": "it deletes the revoked regions and keeps the highest of their numbers",
+	"endpoint/session.nameTable.reset":          "it does the same to each name",
+	"rma.shard.all":                             "its list is for Table.Close, which revokes each; every revoke stands for itself",
 }
 
 // walk is one place where a map is walked.

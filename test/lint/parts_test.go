@@ -5,15 +5,10 @@ import (
 	"fmt"
 	"go/ast"
 	"go/build"
-	"go/importer"
 	"go/parser"
 	"go/token"
 	"go/types"
-	"io"
-	"os"
-	"os/exec"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -231,7 +226,7 @@ func (c *partChecker) trespass(fn *types.Func, e ast.Expr, replaced bool) *types
 }
 
 // outsideChanges type-checks the files of one package and returns the changes that break the rule for the parts of the named types.
-func outsideChanges(t *testing.T, files []*source, imports types.Importer, fset *token.FileSet, names []string) (found []finding) {
+func outsideChanges(t *testing.T, files []*source, imports types.Importer, names []string) (found []finding) {
 	t.Helper()
 	c := &partChecker{
 		owners: map[*types.TypeName]bool{}, parts: map[*types.TypeName]bool{}, mutators: map[*types.Func]bool{},
@@ -240,6 +235,7 @@ func outsideChanges(t *testing.T, files []*source, imports types.Importer, fset 
 			Selections: map[*ast.SelectorExpr]*types.Selection{},
 		},
 	}
+	fset := token.NewFileSet()
 	var syntax []*ast.File
 	var funcs []*ast.FuncDecl
 	for _, s := range files {
@@ -269,21 +265,6 @@ func outsideChanges(t *testing.T, files []*source, imports types.Importer, fset 
 	return found
 }
 
-// compiled returns an importer for the dependencies of the package in dir, which reads what the go command has compiled.
-func compiled(t *testing.T, fset *token.FileSet, dir string) types.Importer {
-	t.Helper()
-	list := exec.CommandContext(t.Context(), "go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}", "./"+dir)
-	list.Dir, list.Stderr = root(t), os.Stderr
-	out, err := list.Output()
-	require.NoError(t, err)
-	exports := make(map[string]string)
-	for line := range strings.Lines(string(out)) {
-		path, file, _ := strings.Cut(strings.TrimSpace(line), " ")
-		exports[path] = file
-	}
-	return importer.ForCompiler(fset, "gc", func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) })
-}
-
 func TestPartsOwnTheirState(t *testing.T) {
 	for _, o := range owners {
 		if o.pending && !*checkPending {
@@ -298,8 +279,7 @@ func TestPartsOwnTheirState(t *testing.T) {
 				require.NoError(t, err)
 				return built
 			})
-			fset := token.NewFileSet()
-			for _, f := range outsideChanges(t, files, compiled(t, fset, o.dir), fset, o.types) {
+			for _, f := range outsideChanges(t, files, exported(t, "./"+o.dir), o.types) {
 				t.Errorf("%s: %s", f.where, f.what)
 			}
 		})
@@ -321,7 +301,7 @@ func (p *part) grow() { p.n++; p.q.push(1); *p = part{} }
 	method := func(body string) string { return prelude + "func (o *Owner) f() { " + body + " }" }
 	const file, caught = "x/x.go", "only methods of part may"
 	catches(t, func(files []*source) []finding {
-		return outsideChanges(t, files, nil, token.NewFileSet(), []string{"Owner"})
+		return outsideChanges(t, files, nil, []string{"Owner"})
 	}, []snippet{
 		{"assignment", file, method("o.p.n = 1"), "f changes o.p.n: " + caught},
 		{"increment", file, method("o.p.n++"), caught},
