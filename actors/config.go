@@ -284,7 +284,7 @@ const maxMaxMessage = 1<<31 - 1
 func windowFor(message uint64) uint64 { return message + message/4 + 128<<10 }
 
 func (c *Config) session() session.Config {
-	return session.Config{Window: c.Window, MaxMessage: c.MaxMessage, MaxOpen: c.MaxOpen, Memory: new(reuse).take}
+	return session.Config{Window: c.Window, MaxMessage: c.MaxMessage, MaxOpen: c.MaxOpen, Memory: messageMemory}
 }
 
 // checkRails names the binding's field where one is wrong.
