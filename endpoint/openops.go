@@ -2,21 +2,21 @@ package endpoint
 
 import "railyard/endpoint/session"
 
-// openOps is the records of the operations that the session has not called complete, in their order: who is to be told where it cannot.
+// openOps lists the operations that the session has not completed, oldest first, so that they can be failed if the session panics.
 //
-// They lie in a ring, so that one that completes touches no other record: with many open, those are in no cache, or in that of the
-// processor that is beginning others.
+// It is a ring indexed by Op.Place, so a removal touches no other record. With many open operations, each record that a map or a linked
+// list touched would be a cache miss.
 //
 // Owner: Endpoint.mu.
-// Invariant: a record is in ring[Place%len(ring)], or not in here. Places count up and begin anew behind the highest; those of what is open
-// are from first on, span of them. Others there have gone.
+// Invariant: an open operation is in ring[Place%len(ring)], and its Place is one of the span numbers from first on. Those wrap around.
+// The slots of completed operations are nil.
 type openOps struct {
-	ring        []*session.Op // as many as a power of two, or none
+	ring        []*session.Op // its length is 0 or a power of two
 	first, span uint32
 	count       int
 }
 
-const leastOpen = 64
+const minOpenRing = 64
 
 func (l *openOps) at(place uint32) **session.Op { return &l.ring[place&uint32(len(l.ring)-1)] }
 
@@ -34,11 +34,11 @@ func (l *openOps) put(r *session.Op) {
 	l.span++
 }
 
-// makeRoom doubles the ring, or closes the gaps where half of it are some.
+// makeRoom doubles a full ring, or compacts it if at least half of its slots are nil.
 func (l *openOps) makeRoom() {
 	old := *l
 	if l.count > len(l.ring)/2 || len(l.ring) == 0 {
-		l.ring = make([]*session.Op, max(2*len(l.ring), leastOpen))
+		l.ring = make([]*session.Op, max(2*len(l.ring), minOpenRing))
 		for i := range l.span {
 			*l.at(l.first + i) = *old.at(l.first + i)
 		}
@@ -69,7 +69,7 @@ func (l *openOps) remove(r *session.Op) {
 	}
 }
 
-// take empties the list, and gives what was on it, the oldest first.
+// take empties the list, and returns its operations, oldest first.
 func (l *openOps) take() (all []*operation) {
 	for i := range l.span {
 		if r := *l.at(l.first + i); r != nil {

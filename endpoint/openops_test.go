@@ -40,7 +40,7 @@ func TestOpenOpsKeepsOrderWhateverCompletesFirst(t *testing.T) {
 					open = append(open[:i], open[i+1:]...)
 				}
 				require.Equal(t, len(open), l.count)
-				require.LessOrEqual(t, len(l.ring), max(leastOpen, 4*most))
+				require.LessOrEqual(t, len(l.ring), max(minOpenRing, 4*most))
 			}
 		}
 		var want []*operation
