@@ -10,29 +10,29 @@ import (
 	"railyard/internal/protoactor"
 )
 
-// Inbox is a mailbox that takes and gives many messages at a time.
+// Inbox is a mailbox that moves messages in batches, so that a rail's reader and the actor rarely contend for its lock.
 //
-// Invariant: from Start on, one goroutine runs or the mailbox is idle: it has no system messages, and no others or the actor is suspended.
-// What comes before Start waits for it.
+// Invariant: from Start on, either exactly one goroutine processes messages, or the mailbox is idle. An idle mailbox has no system
+// messages, and has user messages only while the actor is suspended. Messages posted before Start wait for it.
 type Inbox struct {
 	invoker    actor.MessageInvoker
 	dispatcher actor.Dispatcher
 
 	concurrent atomic.Bool  // the dispatcher runs the actor in a goroutine of its own
 	urgent     atomic.Bool  // there are system messages
-	processed  atomic.Int64 // user messages, ever
+	processed  atomic.Int64 // user messages, in total
 
 	mu sync.Mutex
 	// Owner: mu.
 	system, user []any
-	posted       int64 // user messages, ever
+	posted       int64 // user messages, in total
 	idle         bool
 
 	// Owner: the goroutine that runs; while the mailbox is idle, mu.
 	taken     []any // the user messages that came before those in user; next is the index of the one to come next
 	next      int
-	before    int64 // user messages that came before those in taken, ever
-	tellAt    int   // what next is to be when processed is brought up to date
+	before    int64 // how many user messages preceded those in taken
+	tellAt    int   // the value of next at which processed is updated again
 	suspended bool
 }
 
@@ -47,7 +47,7 @@ func (b *Inbox) RegisterHandlers(invoker actor.MessageInvoker, dispatcher actor.
 	b.concurrent.Store(protoactor.Concurrent(dispatcher))
 }
 
-// Start implements actor.Mailbox. It has somebody process what there is.
+// Start implements actor.Mailbox. It schedules the processing of the queued messages.
 func (b *Inbox) Start() { b.dispatcher.Schedule(b.run) }
 
 // UserMessageCount implements actor.Mailbox. It counts the message in hand, and up to a sixteenth of those taken out with it that have been
@@ -87,14 +87,14 @@ func (b *Inbox) PostUserMessage(message any) {
 	}
 }
 
-// Post queues messages. True: the mailbox was idle, and the caller is to start it.
+// Post queues messages. It reports whether the mailbox was idle, in which case the caller must call Start.
 func (b *Inbox) Post(messages []any) (start bool) {
 	from := 0
 	for i, m := range messages {
 		if e, ok := m.(*actor.MessageEnvelope); ok {
 			m = e.Message
 		}
-		if batch, ok := m.(actor.MessageBatch); ok { // as with protoactor's own: what is in it goes before it
+		if batch, ok := m.(actor.MessageBatch); ok { // as in protoactor's mailboxes, a batch follows its contents
 			start = b.queue(messages[from:i]) || start
 			start = b.Post(batch.GetMessages()) || start
 			from = i
@@ -119,7 +119,7 @@ func (b *Inbox) run() {
 	}
 }
 
-// work is run up to a panic of the actor. True: the mailbox is idle, and may be somebody else's.
+// work processes messages until the actor panics or the mailbox is idle. In the second case another goroutine may already own it.
 func (b *Inbox) work() (idle bool) {
 	var message any
 	defer func() {
@@ -153,7 +153,7 @@ func (b *Inbox) work() (idle bool) {
 	}
 }
 
-// nextSystem takes out the oldest system message; there is one.
+// nextSystem removes the oldest system message, which must exist.
 func (b *Inbox) nextSystem() any {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -185,13 +185,13 @@ func (b *Inbox) obey(message any) {
 	}
 }
 
-// tell brings processed up to date.
+// tell publishes the count of processed messages. An atomic store for each message would cost too much.
 func (b *Inbox) tell() {
 	b.processed.Store(b.before + int64(b.next))
 	b.tellAt = b.next + len(b.taken)/16 + 1
 }
 
-// refill takes out what has come. False: the mailbox is idle now.
+// refill takes the next batch of user messages. It returns false if there is nothing to do, and has then marked the mailbox idle.
 func (b *Inbox) refill() bool {
 	b.tell()
 	b.mu.Lock()
