@@ -1,0 +1,33 @@
+//go:build linux && amd64 && !noverbs
+
+package verbs
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
+)
+
+func TestSharedMappingsThatOverlapAreFound(t *testing.T) {
+	const maps = `1000-2000 rw-p 00000000 00:00 0 
+2000-3000 rw-s 00000000 103:02 17                  /data/a file (deleted)
+3000-4000 rw-p 00000000 103:02 18                  /data/private
+4000-5000 rw-s 00000000 00:01 19                   /dev/zero (deleted)
+`
+	file, anonymous := sharedMapping{unix.Mkdev(0x103, 2), "/data/a file (deleted)"}, sharedMapping{unix.Mkdev(0, 1), "/dev/zero (deleted)"}
+	for span, want := range map[[2]uintptr][]sharedMapping{
+		{0x1000, 0x2000}: nil,
+		{0x1000, 0x2001}: {file},
+		{0x3000, 0x4000}: nil,
+		{0x2fff, 0x4001}: {file, anonymous},
+	} {
+		got, err := sharedMappings(strings.NewReader(maps), span[0], span[1])
+		require.NoError(t, err)
+		require.Equal(t, want, got, "%x", span)
+	}
+	_, err := sharedMappings(strings.NewReader("nonsense\n"), 0, 1)
+	require.Error(t, err)
+	require.False(t, sharedMapping{device: unix.Mkdev(4000, 4000)}.inMemory(), "an unknown file system may need writeback")
+}

@@ -1,0 +1,241 @@
+// Queue pairs and completion queues.
+#include "fake.h"
+
+#include <sys/eventfd.h>
+
+struct completion {
+	struct ibv_wc wc;
+	// mlx5 returns a short read inside its completion. Polling copies it to the request's address as if that were a virtual one.
+	void *scatter_to;
+	char data[MAX_SCATTER];
+};
+
+struct cq {
+	struct ibv_cq ibv;
+	bool armed;
+	unsigned head, tail;
+	struct completion ring[2 * MAX_DEPTH];
+};
+
+struct channel {
+	struct ibv_comp_channel ibv;
+	struct cq *cq;
+};
+
+struct qp *qps[MAX_QPS];
+
+struct ibv_comp_channel *ibv_create_comp_channel(struct ibv_context *c)
+{
+	struct channel *channel = calloc(1, sizeof *channel);
+	channel->ibv.fd = eventfd(0, EFD_SEMAPHORE | EFD_CLOEXEC);
+	return &channel->ibv;
+}
+
+int ibv_destroy_comp_channel(struct ibv_comp_channel *channel)
+{
+	close(channel->fd);
+	free(channel);
+	return 0;
+}
+
+int ibv_get_cq_event(struct ibv_comp_channel *channel, struct ibv_cq **cq, void **cq_context)
+{
+	eventfd_t one;
+	*cq = &((struct channel *)channel)->cq->ibv;
+	return eventfd_read(channel->fd, &one);
+}
+
+void ibv_ack_cq_events(struct ibv_cq *cq, unsigned count) {}
+
+struct ibv_cq *ibv_create_cq(struct ibv_context *c, int size, void *cq_context, struct ibv_comp_channel *channel, int vector)
+{
+	int error = size > 2 * MAX_DEPTH ? EINVAL : firmware(device_of(c), CALL_create_cq);
+	if (error)
+		return fail(error);
+	struct cq *cq = calloc(1, sizeof *cq);
+	cq->ibv = (struct ibv_cq){.context = c, .channel = channel, .cqe = size};
+	((struct channel *)channel)->cq = cq;
+	return &cq->ibv;
+}
+
+int ibv_destroy_cq(struct ibv_cq *cq)
+{
+	int error = firmware(device_of(cq->context), CALL_destroy_cq);
+	if (!error)
+		free(cq);
+	return error;
+}
+
+int req_notify_cq(struct ibv_cq *cq, int solicited_only)
+{
+	lock();
+	((struct cq *)cq)->armed = true;
+	unlock();
+	return 0;
+}
+
+int poll_cq(struct ibv_cq *queue, int most, struct ibv_wc *wc)
+{
+	struct cq *cq = (struct cq *)queue;
+	int count = 0;
+	lock();
+	while (count < most && cq->head != cq->tail) {
+		struct completion *c = &cq->ring[cq->head++ % (2 * MAX_DEPTH)];
+		if (c->scatter_to)
+			memcpy(c->scatter_to, c->data, c->wc.byte_len);
+		wc[count++] = c->wc;
+	}
+	unlock();
+	return count;
+}
+
+static void complete(struct qp *qp, struct completion c)
+{
+	struct cq *cq = (struct cq *)qp->ibv.send_cq;
+	if (qp->device->removed)
+		return;
+	require(cq->tail - cq->head < (unsigned)cq->ibv.cqe, "completion queue overrun");
+	cq->ring[cq->tail++ % (2 * MAX_DEPTH)] = c;
+	if (cq->armed)
+		eventfd_write(cq->ibv.channel->fd, 1);
+	cq->armed = false;
+}
+
+bool scatters_to_completion(struct qp *qp, struct request *r)
+{
+	return r->wr.opcode == IBV_WR_RDMA_READ && r->sge.length <= qp->device->scatter_bytes;
+}
+
+// complete_send completes the oldest request.
+void complete_send(struct qp *qp, enum ibv_wc_status status)
+{
+	struct request *r = &qp->sends[qp->send_head++ % MAX_DEPTH];
+	struct completion c = {.wc = {.wr_id = r->wr.wr_id, .status = status, .byte_len = r->sge.length}};
+	if (status == IBV_WC_SUCCESS && scatters_to_completion(qp, r)) {
+		c.scatter_to = (void *)r->sge.addr;
+		memcpy(c.data, r->data, r->sge.length);
+	}
+	complete(qp, c);
+}
+
+// complete_receive completes the oldest receive.
+void complete_receive(struct qp *qp, enum ibv_wc_status status, uint32_t length)
+{
+	uint64_t id = qp->receives[qp->receive_head++ % MAX_DEPTH].id;
+	complete(qp, (struct completion){.wc = {.wr_id = id, .status = status, .byte_len = length}});
+}
+
+// enter_error_state stops a queue pair, which drops its stale data and flushes its requests.
+void enter_error_state(struct qp *qp)
+{
+	qp->ibv.state = IBV_QPS_ERR;
+	land_stale_data(qp);
+	while (qp->send_head != qp->send_tail)
+		complete_send(qp, IBV_WC_WR_FLUSH_ERR);
+	while (qp->receive_head != qp->receive_tail)
+		complete_receive(qp, IBV_WC_WR_FLUSH_ERR, 0);
+}
+
+struct ibv_qp *ibv_create_qp(struct ibv_pd *pd, struct ibv_qp_init_attr *attr)
+{
+	static uint32_t last_number;
+	struct device *d = device_of(pd->context);
+	if (attr->cap.max_inline_data > d->max_inline || attr->cap.max_send_wr > MAX_DEPTH)
+		return fail(EINVAL);
+	int error = firmware(d, CALL_create_qp);
+	if (error)
+		return fail(error);
+
+	struct qp *qp = calloc(1, sizeof *qp);
+	qp->ibv = (struct ibv_qp){.context = pd->context, .pd = pd, .send_cq = attr->send_cq};
+	qp->device = d;
+	qp->depth = attr->cap.max_send_wr;
+	lock();
+	attr->cap.max_inline_data = d->max_inline;
+	for (int tries = 0; qps[++last_number % MAX_QPS]; tries++)
+		require(tries < MAX_QPS, "too many queue pairs");
+	qp->ibv.qp_num = last_number;
+	qps[last_number % MAX_QPS] = qp;
+	d->objects++;
+	unlock();
+	return &qp->ibv;
+}
+
+int ibv_modify_qp(struct ibv_qp *queue, struct ibv_qp_attr *attr, int mask)
+{
+	struct qp *qp = (struct qp *)queue;
+	int error = firmware(qp->device, CALL_modify_qp);
+	if (error)
+		return error;
+	lock();
+	if (mask & IBV_QP_DEST_QPN)
+		qp->peer = attr->dest_qp_num;
+	if (attr->qp_state == IBV_QPS_ERR)
+		enter_error_state(qp);
+	else if (queue->state == IBV_QPS_ERR)
+		error = EINVAL;
+	else
+		queue->state = attr->qp_state;
+	unlock();
+	return error;
+}
+
+int ibv_destroy_qp(struct ibv_qp *queue)
+{
+	struct qp *qp = (struct qp *)queue;
+	int error = firmware(qp->device, CALL_destroy_qp);
+	if (error)
+		return error;
+	lock();
+	require(!has_bound_window(qp), "a queue pair is destroyed before its windows, which Soft-RoCE does not survive");
+	queue->state = IBV_QPS_ERR;
+	land_stale_data(qp);
+	qps[queue->qp_num % MAX_QPS] = NULL;
+	qp->device->objects--;
+	unlock();
+	free(qp);
+	return 0;
+}
+
+int post_send(struct ibv_qp *queue, struct ibv_send_wr *wr, struct ibv_send_wr **bad)
+{
+	struct qp *qp = (struct qp *)queue;
+	struct request r = {.wr = *wr};
+	if (wr->opcode == IBV_WR_BIND_MW) {
+		if (wr->bind_mw.bind_info.length > 1UL << 31) // mlx5's limit
+			return EOPNOTSUPP;
+		if (qp->device->bind_errno)
+			return qp->device->bind_errno;
+		r.window = wr->bind_mw.mw->rkey;
+		r.base = wr->bind_mw.bind_info.mr->lkey;
+	} else {
+		r.sge = *wr->sg_list;
+	}
+	if (wr->send_flags & IBV_SEND_INLINE) {
+		require(r.sge.length <= MAX_INLINE, "too much inline data");
+		memcpy(r.data, (void *)r.sge.addr, r.sge.length);
+	}
+	lock();
+	require(queue->state >= IBV_QPS_RTS, "a request is posted before the queue pair is connected");
+	require(qp->send_tail - qp->send_head < qp->depth, "send queue overrun");
+	qp->sends[qp->send_tail++ % MAX_DEPTH] = r;
+	if (queue->state == IBV_QPS_ERR)
+		enter_error_state(qp);
+	pthread_cond_signal(&work_posted);
+	unlock();
+	return 0;
+}
+
+int post_recv(struct ibv_qp *queue, struct ibv_recv_wr *wr, struct ibv_recv_wr **bad)
+{
+	struct qp *qp = (struct qp *)queue;
+	lock();
+	require(qp->receive_tail - qp->receive_head < qp->depth, "receive queue overrun");
+	unsigned slot = qp->receive_tail++ % MAX_DEPTH;
+	qp->receives[slot].id = wr->wr_id;
+	qp->receives[slot].sge = *wr->sg_list;
+	if (queue->state == IBV_QPS_ERR)
+		enter_error_state(qp);
+	unlock();
+	return 0;
+}
