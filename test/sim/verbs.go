@@ -160,7 +160,7 @@ func (q *queuePair) arrive(p *writePart) {
 		q.w.violate("a card of %s reads %d bytes of a source that was given back, on path %s", p.q.end, len(data), q.s.conn.path.name)
 	}
 	if q.hung {
-		q.stalled = append(q.stalled, rma.Place{Source: slices.Clone(data), Address: p.address + uint64(p.from), Key: p.key})
+		q.keep(p)
 		return
 	}
 	if q.end == nil || !q.end.cards.write(p.key, p.address+uint64(p.from), data) {
@@ -294,12 +294,12 @@ func (c *carrier) drain() {
 // late as it can.
 func (c *carrier) hang() {
 	q, w := c.sock.qp, c.e.w
-	q.hung = true
 	end := w.now + w.between(0, maxHang)
 	var poll func()
 	poll = func() {
 		if !c.gone && !c.reading {
 			c.gone = true
+			q.stall()
 			c.gen.Halted(c.e.now())
 			c.e.pump()
 		}
@@ -307,14 +307,40 @@ func (c *carrier) hang() {
 			c.e.node.after(min(end-w.now, w.between(0, maxHang/10)), "hung", poll)
 			return
 		}
-		for _, p := range q.stalled {
-			if q.destroyed || q.end == nil || !q.end.cards.write(p.Key, p.Address, p.Source) {
-				break
-			}
-		}
+		q.applyStalled()
 		c.destroy()
 	}
 	c.e.node.soon("halt", poll)
+}
+
+// stall hangs the HCA, which keeps the writes that are on their way to it. The reader has stopped, so no frame behind them counts.
+func (q *queuePair) stall() {
+	q.hung = true
+	if q.broken != nil {
+		return
+	}
+	for _, p := range q.s.in.flight {
+		if p.write != nil {
+			q.keep(p.write)
+		}
+	}
+}
+
+func (q *queuePair) keep(p *writePart) {
+	q.stalled = append(q.stalled, rma.Place{Source: slices.Clone(p.source[p.from:][:p.n]), Address: p.address + uint64(p.from), Key: p.key})
+}
+
+// applyStalled writes what a hung HCA has kept, and checks the memory before the application can overwrite a late byte.
+func (q *queuePair) applyStalled() {
+	if q.destroyed || q.end == nil || len(q.stalled) == 0 {
+		return
+	}
+	for _, p := range q.stalled {
+		if !q.end.cards.write(p.Key, p.Address, p.Source) {
+			break
+		}
+	}
+	q.end.node.memoryCheck()
 }
 
 func (c *carrier) destroy() {

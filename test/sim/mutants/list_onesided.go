@@ -33,9 +33,9 @@ var oneSidedMutants = []mutant{
 		edits: []edit{{cancelFile, `if o.done() {`, `if «on» && o.pins == 0 && !o.done() { t.complete(o) } else «old»`}}},
 	{name: "card-canceled-astray", rule: "25", profile: "verbs-astray", bug: "a put is called canceled when our queue pair is destroyed, though the peer's may still apply what is in the network",
 		edits: []edit{{opFile, `o.strays > 0`, `(«old» && !«on»)`}}},
-	{name: "card-resent-while-hung", rule: "29", profile: "verbs-retires", bug: "RDMA writes are resent although the peer's hung HCA may still apply them",
+	{name: "card-resent-while-hung", rule: "29", profile: "verbs-astray", bug: "RDMA writes are resent although the peer's hung HCA may still apply them",
 		edits: []edit{{retireFile, `!g.life.peerQuiet`, `(«old» && !«on»)`}}},
-	{name: "card-unfenced-flag-ignored", rule: "29", profile: "verbs-retires", bug: "a final count is taken as proof that the peer's HCA is fenced",
+	{name: "card-unfenced-flag-ignored", rule: "29", profile: "verbs-astray", bug: "a final count is taken as proof that the peer's HCA is fenced",
 		edits: []edit{{lifecycleFile, `!f.Unfenced`, `(«old» || «on»)`}}},
 	{name: "card-kept-over-a-revoke", rule: "P4", profile: "verbs-revokes", bug: "Revoke leaves the memory registered with the card",
 		edits: []edit{{regionFile, `	r.unmap()
