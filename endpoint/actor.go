@@ -34,18 +34,18 @@ func newEndpointActor(e *Endpoint) *endpointActor {
 func (a *endpointActor) Receive(ctx actor.Context) {
 	e := a.e
 	switch m := ctx.Message().(type) {
-	case *handed:
-		e.served(m)
-		e.beginHanded(m.o)
-	case *takeBack:
-		e.served(m)
+	case *startOp:
+		e.handled(m)
+		e.beginQueued(m.o)
+	case *cancelOp:
+		e.handled(m)
 		e.cancel(m.o)
-	case *abandon:
-		e.served(m)
+	case *abandonOp:
+		e.handled(m)
 		e.abandon(m.o)
 
 	case *accepted:
-		e.served(m)
+		e.handled(m)
 		a.step(ctx, m.event, nil)
 	case *railEvent:
 		a.step(ctx, m.event, m.done)
@@ -68,7 +68,7 @@ func (a *endpointActor) Receive(ctx actor.Context) {
 	default:
 		a.receiveLifecycle(ctx)
 	}
-	if !a.stopping && e.starting.Load() == 0 && e.hasEnded() {
+	if !a.stopping && e.submitted.Load() == 0 && e.hasEnded() {
 		a.stopping = true
 		ctx.Stop(ctx.Self())
 	}

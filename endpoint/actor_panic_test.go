@@ -95,9 +95,9 @@ func bustle(bd *bed, mine, theirs *chores) {
 		put := &rma.OpConfig{Kind: rma.PutOp, Key: other.Key(), Data: make([]byte, 8<<20)}
 		given, err := bd.ab.newOperation(put)
 		require.NoError(bd.t, err)
-		if bd.ab.hand(given, put) == nil { // as Cancel does when its context ends before the peer has answered
+		if bd.ab.enqueue(given, put) == nil { // as Cancel does when its context ends before the peer has answered
 			mine.handles = append(mine.handles, &given.Op)
-			bd.ab.submit(&abandon{o: given})
+			bd.ab.submit(&abandonOp{o: given})
 		}
 		bd.cables[i%len(bd.cables)].Reset()
 		pass(300 * time.Millisecond)
@@ -111,7 +111,7 @@ func bustle(bd *bed, mine, theirs *chores) {
 // the hosts are notified once, and the next session works.
 func TestPanicInEndpointActorEndsItsSession(t *testing.T) {
 	for _, at := range []string{
-		"*endpoint.handed", "*endpoint.takeBack", "*endpoint.abandon",
+		"*endpoint.startOp", "*endpoint.cancelOp", "*endpoint.abandonOp",
 		"*endpoint.railsChanged", "*rail.Joined", "*rail.Broke",
 	} {
 		for _, after := range []bool{false, true} {
@@ -130,7 +130,7 @@ func TestPanicInEndpointActorEndsItsSession(t *testing.T) {
 
 // The same holds for the endpoint that accepted the session.
 func TestPanicInAcceptingEndpointActorEndsItsSession(t *testing.T) {
-	for _, at := range []string{"*endpoint.accepted", "*endpoint.handed", "*endpoint.railsChanged", "*rail.Broke"} {
+	for _, at := range []string{"*endpoint.accepted", "*endpoint.startOp", "*endpoint.railsChanged", "*rail.Broke"} {
 		for _, after := range []bool{false, true} {
 			t.Run(fmt.Sprint(at, " after ", after), func(t *testing.T) {
 				virtually(t, func(t *testing.T) {

@@ -61,14 +61,14 @@ func (e *Endpoint) waitUntil(ctx context.Context, test condition) error {
 		}
 		return test(now)
 	}
-	e.look(func() { e.conditions.add(c) })
-	defer e.look(func() { e.conditions.remove(c) })
+	e.inspect(func() { e.conditions.add(c) })
+	defer e.inspect(func() { e.conditions.remove(c) })
 	for {
 		select {
 		case <-c.met:
 			return nil
 		case <-c.timer.C:
-			e.look(func() {}) // the unlock evaluates the conditions
+			e.inspect(func() {}) // the unlock evaluates the conditions
 		case <-ctx.Done():
 			select {
 			case <-c.met: // both are ready, as when there is nothing to wait for and ctx had ended before the call

@@ -35,6 +35,6 @@ func TestWaitUntilReturnsAtTheMomentOfTheChange(t *testing.T) {
 
 		time.AfterFunc(delay, func() { e.end(errors.New("ended by the test")) })
 		require.NoError(t, waitsForDelay(t.Context(), never))
-		e.look(func() { require.True(t, e.conditions.empty()) })
+		e.inspect(func() { require.True(t, e.conditions.empty()) })
 	})
 }

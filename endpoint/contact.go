@@ -57,7 +57,7 @@ func (e *Endpoint) leadsTo(ctx context.Context, c locate.Contact) (bool, error) 
 	deadline := e.m.now() + e.m.cfg.Health.WithDefaults().Ceiling + time.Second // time enough to detect dead rails
 	for e.m.now() < deadline {
 		same := false
-		e.look(func() { same = e.hs.PeerIncarnation() == c.Incarnation })
+		e.inspect(func() { same = e.hs.PeerIncarnation() == c.Incarnation })
 		if same {
 			return true, nil
 		}

@@ -34,7 +34,7 @@ func (e *Endpoint) do(f *session.Effect) {
 	case session.Wake:
 		f.Gen.User.(*carrier).wake(f.Inline)
 	case session.Completed:
-		f.Op.User.(*operation).complete(e, f.Err)
+		f.Op.User.(*operation).complete(f.Err)
 	case session.Offered:
 		e.offer(f)
 	case session.Withdrawn:
@@ -43,8 +43,8 @@ func (e *Endpoint) do(f *session.Effect) {
 	case session.Killed:
 		e.kill(f)
 	case session.Quiet:
-		e.wakeAll(&e.signals.calm)
-		e.rest()
+		e.signalQuiet()
+		e.unregisterIfQuiet()
 	case session.Settled:
 		e.settled(f)
 	case session.LaneUp:
@@ -138,7 +138,7 @@ func (e *Endpoint) settled(f *session.Effect) {
 	local, remote, _ := e.railEnds(c.rail)
 	var gap time.Duration
 	var lost, rerouted uint64
-	e.look(func() {
+	e.inspect(func() {
 		gap, lost, rerouted = e.m.now()-e.stalledSince(f.Gen), f.Gen.LostBytes(), f.Gen.ReroutedBytes()
 	})
 	e.m.cfg.Events.Publish(rail.Event{Kind: rail.RailRetired, Peer: e.address, Rail: c.rail, Local: local, Remote: remote,
@@ -178,7 +178,7 @@ func (e *Endpoint) kill(f *session.Effect) {
 	c.conn.Kill()
 	var ended bool
 	var lost uint64
-	e.look(func() { ended, lost = e.life.ended(), f.Gen.LostBytes() })
+	e.inspect(func() { ended, lost = e.life.ended(), f.Gen.LostBytes() })
 	e.tellRails(railset.LaneFailed{Rail: c.rail, Cause: f.Err}) // first, so that the status has a reason when RailDown is published
 	if ended {
 		return

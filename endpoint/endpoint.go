@@ -1,8 +1,6 @@
 package endpoint
 
 import (
-	"context"
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,7 +13,6 @@ import (
 	"railyard/endpoint/session"
 	"railyard/internal/outbound"
 	"railyard/rail"
-	"railyard/rma"
 	"railyard/supervision"
 	"railyard/wire"
 )
@@ -24,7 +21,7 @@ import (
 // are down for Config.OutageLimit. Connect again for a new one. It is safe for concurrent use, including from actors.
 type Endpoint struct {
 	m       *Manager
-	address string // the peer node's, as in its PIDs
+	address string // the peer's, as in its PIDs
 	log     *zap.Logger
 	policy  supervision.Policy
 	pid     *actor.PID    // the endpoint actor
@@ -32,10 +29,10 @@ type Endpoint struct {
 	root    *actor.RootContext
 	rails   *publishedRails
 
-	// consumed collects window bytes to give back at the next occasion.
+	// consumed is the credit that actors have freed. The next holder of the lock passes it to the session.
 	consumed atomic.Uint64
-	// starting counts operations on their way to the actor; it ends only when there are none.
-	starting atomic.Int64
+	// submitted counts the messages with a ticket in the actor's mailbox. The actor stops only when there are none.
+	submitted atomic.Int64
 	// probing is set while the peer's addresses are tried for Config.EndOnRefusal.
 	probing atomic.Bool
 
@@ -43,12 +40,12 @@ type Endpoint struct {
 	// Owner of the rest: mu.
 	s         *session.Session
 	outbox    *outbound.Outbox
-	spare     [][]session.Effect // lists for effects, at most maxSpares
+	spare     [][]session.Effect // empty slices for effects, at most maxSpares
 	laneWatch laneWatch
 	life      lifecycle
-	lastWork  time.Duration           // when the application last asked for something
-	pending   map[pendingKey]*link    // joined, and not yet attached
-	carriers  map[pendingKey]*carrier // attached, and not yet quiet
+	lastWork  time.Duration           // when the application last sent a message or started an operation
+	pending   map[pendingKey]*link    // connections between their handshake and their transport actor
+	carriers  map[pendingKey]*carrier // connections that may still have I/O in progress
 
 	hs         handshake.State
 	ops        operationTable
@@ -60,7 +57,7 @@ type Endpoint struct {
 	outboxSignals outboxSignals
 }
 
-// carrier is what a generation's User field holds: how to reach its transport.
+// carrier leads from a generation, whose User field holds it, to its connection and transport actor.
 type carrier struct {
 	e          *Endpoint
 	rail       wire.RailID
@@ -68,7 +65,7 @@ type carrier struct {
 	transport  *actor.PID
 	conn       rail.Conn
 	link       *link
-	// lost: the connection is over. Owner: Endpoint.mu.
+	// lost is set once the connection has ended. Owner: Endpoint.mu.
 	lost bool
 }
 
@@ -90,8 +87,8 @@ func newEndpoint(m *Manager, address string, opener bool) (*Endpoint, error) {
 		m: m, address: address, s: s, policy: policy, root: m.cfg.System.Root,
 		log: m.cfg.Logger.With(zap.String("peer", address)), rails: newPublishedRails(), lastWork: -idleAfter,
 		pending: make(map[pendingKey]*link), carriers: make(map[pendingKey]*carrier),
-		ops:     operationTable{waiters: new(sync.Pool)},
-		signals: signals{up: make(chan struct{}), down: make(chan struct{}), calm: make(chan struct{})},
+		ops:     newOperationTable(),
+		signals: newSignals(),
 	}
 	e.outbox = outbound.NewOutbox(outbound.Config{Owner: e, Session: s, Budget: m.overflow, Totals: m.cfg.Shares})
 	return e, nil
@@ -114,11 +111,11 @@ func (e *Endpoint) Name() string {
 func (e *Endpoint) Err() error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.over()
+	return e.endCause()
 }
 
-// over is why nothing new is taken; nil while there is no reason. Called with the lock held.
-func (e *Endpoint) over() error { return e.life.cause }
+// endCause is Err for a caller that holds the lock.
+func (e *Endpoint) endCause() error { return e.life.cause }
 
 func (e *Endpoint) hasEnded() bool {
 	e.mu.Lock()
@@ -139,12 +136,12 @@ func (e *Endpoint) Stats() session.Stats {
 	return e.s.Stats()
 }
 
-// idleAfter is how long nothing must have been asked for until new work makes the rails beat at once.
+// idleAfter is the pause in the application's work after which new work makes the rails send heartbeats at once.
 const idleAfter = time.Second
 
-// working notes that the application asks for something. It gives the rails that have been idle: to be probed once the
-// lock is released, so that one that fell silent meanwhile is noticed now. Called with the lock held.
-func (e *Endpoint) working(now time.Duration) []*actor.PID {
+// noteActivity records that the application has new work. After a pause it returns the rails' actors, which the caller passes to probe
+// once it has released the lock. A rail that failed silently while idle is then detected now. Called with the lock held.
+func (e *Endpoint) noteActivity(now time.Duration) []*actor.PID {
 	idle := now-e.lastWork > idleAfter
 	e.lastWork = now
 	if !idle {
@@ -153,163 +150,17 @@ func (e *Endpoint) working(now time.Duration) []*actor.PID {
 	return e.rails.allActors()
 }
 
-// moment is the time at which something is asked for. Called with the lock held.
-func (e *Endpoint) moment() time.Duration {
-	if now, ok := e.s.Moment(); ok {
-		return now
-	}
-	return e.m.now()
-}
-
 func (e *Endpoint) probe(rails []*actor.PID) {
 	for _, pid := range rails {
 		e.root.Send(pid, &rail.Probe{})
 	}
 }
 
-// arm sets the timer to the session's next deadline. Called with the lock held.
-func (e *Endpoint) arm() {
-	at := e.s.Deadline()
-	if at == 0 || (e.alarm.armed != 0 && e.alarm.armed <= at) || e.life.ended() {
-		return
+// moment returns the time for new work. In a burst the session's recent reading will do, which saves a call of the clock. Called with
+// the lock held.
+func (e *Endpoint) moment() time.Duration {
+	if now, ok := e.s.Moment(); ok {
+		return now
 	}
-	e.alarm.armed = at
-	d := max(at-e.m.now(), 0)
-	if e.alarm.timer == nil {
-		e.alarm.timer = time.AfterFunc(d, e.tick)
-	} else {
-		e.alarm.timer.Reset(d)
-	}
-}
-
-func (e *Endpoint) tick() {
-	e.mu.Lock()
-	defer e.release()
-	e.alarm.armed = 0
-	e.s.Tick(e.m.now())
-	e.arm()
-}
-
-// end is the one way in which an endpoint ends. Where it had a bug, it ends when that is wound up, and for that reason.
-func (e *Endpoint) end(cause error) {
-	if held, ok := e.close(cause); ok {
-		e.conclude(held, cause)
-	}
-}
-
-// close closes the session; false: the endpoint has ended, or had a bug.
-func (e *Endpoint) close(cause error) (held map[string]int, ok bool) {
-	e.mu.Lock()
-	defer e.release()
-	if !e.life.mayEnd() {
-		return nil, false
-	}
-	if e.alarm.timer != nil {
-		e.alarm.timer.Stop()
-	}
-	e.outbox.Stop(cause)
-	e.m.peers.retire(e.m.now(), e)
-	held = e.s.Held()
-	e.s.Close(e.m.now(), fmt.Errorf("peer %s: %w", e.address, cause))
-	e.life.end(cause)
-	return held, true
-}
-
-// conclude tells of the end.
-func (e *Endpoint) conclude(held map[string]int, cause error) {
-	e.abandonOutbox(fmt.Errorf("peer %s: %w", e.address, cause))
-	close(e.signals.down)
-	e.wakeAll(&e.signals.calm)
-	e.rest()
-	e.log.Info("endpoint down", zap.Error(cause))
-	e.tellHeld(held, cause)
-	e.m.cfg.Events.Publish(rail.Event{Kind: rail.EndpointDown, Peer: e.address, Cause: cause})
-	e.attempt("reporting EndpointDown", func() { e.m.cfg.Host.EndpointDown(e, cause) })
-	e.root.Send(e.pid, &finish{})
-}
-
-// tellHeld tells of messages that nobody else knows to be lost.
-func (e *Endpoint) tellHeld(held map[string]int, cause error) {
-	for target, n := range held {
-		e.log.Warn("dropped messages that were queued behind an incomplete large message",
-			zap.String("target", target), zap.Int("messages", n))
-		e.m.cfg.Events.Publish(rail.Event{Kind: rail.MessageRefused, Peer: e.address, Cause: fmt.Errorf(
-			"%d messages to %s were held behind a large one when the session ended: %w", n, target, cause)})
-	}
-}
-
-// rest takes an endpoint that has ended out of the way of the next one to the same peer, once nothing of it is in progress.
-func (e *Endpoint) rest() {
-	e.mu.Lock()
-	defer e.unlock()
-	if e.life.ended() && e.still() {
-		e.m.peers.remove(e)
-	}
-}
-
-// still tells whether nothing of an ended endpoint is in progress: no socket call, and no delivery. Called with the lock held.
-func (e *Endpoint) still() bool { return !e.life.unwinding() && e.s.Still() }
-
-// waitStill waits until nothing of an ended endpoint is in progress.
-func (e *Endpoint) waitStill(ctx context.Context) error {
-	for {
-		var calm <-chan struct{}
-		still := false
-		e.look(func() { calm, still = e.signals.calm, e.still() })
-		if still {
-			return nil
-		}
-		select {
-		case <-calm:
-		case <-ctx.Done():
-			return fmt.Errorf("waiting for the previous endpoint to %s to close: %w", e.address, ctx.Err())
-		}
-	}
-}
-
-// submit sends the actor what must not be lost: the actor ends only when none of it is on its way. False: the
-// endpoint has ended, and nothing was sent.
-func (e *Endpoint) submit(message any) bool {
-	e.mu.Lock()
-	if e.over() != nil {
-		e.mu.Unlock()
-		return false
-	}
-	e.starting.Add(1)
-	e.mu.Unlock()
-	e.root.Send(e.pid, message)
-	return true
-}
-
-// wakeAll closes the channel that some wait on, and makes the next one.
-func (e *Endpoint) wakeAll(ch *chan struct{}) {
-	e.mu.Lock()
-	close(*ch)
-	*ch = make(chan struct{})
-	e.mu.Unlock()
-}
-
-// waitUp waits until a rail is up.
-func (e *Endpoint) waitUp(ctx context.Context) error {
-	select {
-	case <-e.signals.up:
-		return nil
-	default:
-	}
-	select {
-	case <-e.signals.up:
-		return nil
-	case <-e.signals.down:
-		return e.Err()
-	case <-ctx.Done():
-		return fmt.Errorf("connecting to %s: %w", e.address, join(rma.ErrNoRoute, ctx.Err(), e.railFailure()))
-	}
-}
-
-// unreachable returns the error for a peer that no rail reaches any more. It depends on whether one ever did.
-func (e *Endpoint) unreachable() error {
-	if e.signals.wasUp() {
-		return rma.ErrEndpointDown
-	}
-	return rma.ErrNoRoute
+	return e.m.now()
 }

@@ -28,7 +28,7 @@ type slowHCA interface {
 // expose registers a region for the peer's HCA. It may wait for the device, but only briefly if the peer can be told to ask again.
 func (l *link) expose(nic rail.OneSided, region *rma.Region) session.Registration {
 	hca, brief := nic.(slowHCA)
-	l.e.look(func() { brief = brief && l.e.s.Has(feature.PendingKeys) })
+	l.e.inspect(func() { brief = brief && l.e.s.Has(feature.PendingKeys) })
 	if !brief {
 		return l.exposer.register(nic, region)
 	}

@@ -126,7 +126,7 @@ func (e handshakeEndpoint) Locked(f func(handshake.View) error) (err error) {
 	e.mu.Lock()
 	defer e.release()
 	err = errBroken //nolint:wastedassign // the result after a panic, which release recovers
-	return f(handshake.View{State: &e.hs, Session: e.s, Err: e.over(), Ended: e.life.ended(), Quiet: e.signals.calm, Done: e.Done()})
+	return f(handshake.View{State: &e.hs, Session: e.s, Err: e.endCause(), Ended: e.life.ended(), Quiet: e.signals.quieted, Done: e.Done()})
 }
 
 func (e handshakeEndpoint) Notify(event handshake.Event) {
@@ -170,12 +170,12 @@ func (e handshakeEndpoint) ProbeReceived(report []byte) { e.probeReceived(report
 
 func (e handshakeEndpoint) AddLink(id wire.RailID, g wire.Generation, checksums bool) rail.Link {
 	l := &link{e: e.Endpoint, sums: checksums}
-	e.look(func() { e.pending[pendingKey{id, g}] = l })
+	e.inspect(func() { e.pending[pendingKey{id, g}] = l })
 	return l
 }
 
 func (e handshakeEndpoint) DropLink(id wire.RailID, g wire.Generation) {
-	e.look(func() { e.dropPending(id, g) })
+	e.inspect(func() { e.dropPending(id, g) })
 }
 
 func (e handshakeEndpoint) AcceptRail(conn rail.Conn, h *wire.Hello, link rail.Link, serial uint64) error {

@@ -283,7 +283,7 @@ func launch(t testing.TB, g *ground, bindings []rail.Binding, changes ...func(*C
 		case *actor.DeadLetterEvent:
 			// Losing one of these would leave a caller waiting. Other dead letters, such as late timer ticks, are harmless.
 			switch m := ev.Message.(type) {
-			case *handed, *takeBack, *abandon, *accepted, *rail.Accepted:
+			case *startOp, *cancelOp, *abandonOp, *accepted, *rail.Accepted:
 				p.dead = append(p.dead, fmt.Sprintf("%T to %s", m, ev.PID.GetId()))
 			}
 		}

@@ -3,11 +3,11 @@ package endpoint
 import (
 	"slices"
 
-	"railyard/endpoint/session"
 	"railyard/rail"
 )
 
-// InUse reports whether a region, or an operation that has started and not completed, shares a byte with buf. It visits all of them.
+// InUse reports whether a region, or an operation that has started and not completed, shares a byte with buf. It visits every
+// open operation.
 func (m *Manager) InUse(buf []byte) bool {
 	endpoints := m.peers.listAll()
 	return m.regions.Overlaps(buf) || slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return e.uses(buf) })
@@ -16,8 +16,7 @@ func (m *Manager) InUse(buf []byte) bool {
 func (e *Endpoint) uses(buf []byte) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	uses := func(r *session.Op) bool { return r != nil && r.Uses(buf) && !r.User.(*operation).Finished() }
-	return slices.ContainsFunc(e.ops.open.ring, uses) || slices.ContainsFunc(e.ops.handed, uses)
+	return e.ops.uses(buf)
 }
 
 // Kind returns the transport of that name, or nil.

@@ -83,7 +83,7 @@ func (r *Route) enqueue(m *outbound.Message) (direct *Endpoint, changed <-chan s
 		return e, nil, nil
 	}
 	if e != nil {
-		e.look(func() { e.outbox.TakeTicket(p.Held) })
+		e.inspect(func() { e.outbox.TakeTicket(p.Held) })
 	}
 	if p.Resolve != nil {
 		r.m.track(routeOf(p.Resolve).resolve)
@@ -142,14 +142,14 @@ func (m *Manager) handOver(e *Endpoint) (changed <-chan struct{}, deadline time.
 	errs := make([]error, len(ready.Messages))
 	for i, a := range ready.Messages {
 		errs[i] = errBroken // the result after a panic
-		e.look(func() { errs[i] = e.outbox.Adopt(e.moment(), a) })
+		e.inspect(func() { errs[i] = e.outbox.Adopt(e.moment(), a) })
 	}
 	changed = m.lobby.nextChange()
 	m.lobby.unlock()
 	hurry(ready.Hurry)
 	if len(ready.Messages) > 0 {
 		var idle []*actor.PID
-		e.withOutbox(func(now time.Duration) { idle = e.working(now) }) // carries out Adopt's effects, which could not under the lobby's lock
+		e.withOutbox(func(now time.Duration) { idle = e.noteActivity(now) }) // carries out Adopt's effects, which could not under the lobby's lock
 		e.probe(idle)
 	}
 	for i, a := range ready.Messages {

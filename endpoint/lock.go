@@ -17,8 +17,8 @@ func (e *Endpoint) locked(f func(now time.Duration)) {
 	f(e.m.now())
 }
 
-// look calls f under the lock. f must not cause effects in the session, because nothing would carry them out until a later call.
-func (e *Endpoint) look(f func()) {
+// inspect calls f under the lock. f must not cause effects in the session, because nothing would carry them out until a later call.
+func (e *Endpoint) inspect(f func()) {
 	e.mu.Lock()
 	defer e.unlock()
 	f()
@@ -81,7 +81,7 @@ func (e *Endpoint) release() {
 	e.mu.Lock()
 	for i := range fx {
 		if f := &fx[i]; f.Kind == session.Completed {
-			e.reuse(f.Op)
+			e.recycle(f.Op)
 		}
 	}
 	if cap(fx) <= maxSpare && len(e.spare) < maxSpares {
@@ -112,8 +112,8 @@ func (e *Endpoint) collect() (fx []session.Effect, lanesChanged bool, over error
 	for i := range fx {
 		switch f := &fx[i]; f.Kind {
 		case session.Completed:
-			e.ops.open.remove(f.Op)
-			if e.endAtOnce(f) {
+			e.ops.closed(f.Op)
+			if e.completeUnderLock(f) {
 				f.Kind = session.Nothing
 			}
 		case session.Quiet:

@@ -163,7 +163,7 @@ func (m *Manager) create(ctx context.Context, address string, opener bool, init 
 	}
 	defer release()
 	if old := m.peers.predecessor(address); old != nil {
-		if err := old.waitStill(ctx); err != nil {
+		if err := old.waitQuiet(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -181,7 +181,7 @@ func (m *Manager) create(ctx context.Context, address string, opener bool, init 
 		return nil, fmt.Errorf("spawning the endpoint actor for %s: %w", address, join(cause, err))
 	}
 	e.mu.Lock()
-	added := e.over() == nil && m.peers.add(e) // its actor may have failed already
+	added := e.endCause() == nil && m.peers.add(e) // its actor may have failed already
 	e.mu.Unlock()
 	if !added {
 		e.end(rma.ErrShutdown)

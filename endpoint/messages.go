@@ -8,88 +8,101 @@ import (
 	"railyard/internal/railset"
 )
 
-// This file is the whole protocol of the endpoint and node actors, besides rma's messages (rma/messages.go) and
-// what rails report (rail/messages.go, rail/linkwatch.go).
+// This file has the messages of the node and endpoint actors. They also receive the reports of rails and NICs, which package rail defines.
 
-// To the node actor.
+// Messages to the node actor.
 type (
-	// spawnEndpoint makes the actor of an endpoint; the answer, spawned, comes when e.pid is there.
+	// spawnEndpoint starts an endpoint's actor. The reply, spawned, means that e.pid and e.port are set.
 	spawnEndpoint struct{ e *Endpoint }
 	spawned       struct{}
-	// revive restarts an endpoint actor that had a bug, now that its epoch is over.
+	// revive restarts an endpoint actor that panicked, once its session has ended, so that it empties its mailbox.
 	revive struct {
-		noLetter
+		disposable
 		child *actor.PID
 	}
 )
 
-// To the endpoint actor, from the endpoint's methods. Those sent by submit are marked; the actor outlives them.
+// Messages that the endpoint actor must handle before it stops, because a caller or a connection waits for them.
 type (
-	// handed is an operation that others are ordered by: begin it (submit).
-	handed struct {
+	// startOp starts an operation, behind those that were queued before it.
+	startOp struct {
 		ticket
 		o *operation
 	}
-	// takeBack cancels an operation, abandon gives its outcome up (submit).
-	takeBack struct {
+	// cancelOp cancels an operation.
+	cancelOp struct {
 		ticket
 		o *operation
 	}
-	abandon struct {
+	// abandonOp stops waiting for the peer to confirm a cancel.
+	abandonOp struct {
 		ticket
 		o *operation
 	}
-	// accepted brings a connection whose handshake the peer has confirmed (submit).
+	// accepted brings an incoming connection that has completed its handshake.
 	accepted struct {
 		ticket
 		event railset.Accepted
 	}
 )
 
-// To the endpoint actor, as facts.
+// Messages to the endpoint actor that no longer matter once it has stopped.
 type (
 	// railEvent carries an event for the rail set. If done is not nil, it is closed once the event is in force (Endpoint.askRails).
 	railEvent struct {
-		noLetter
+		disposable
 		event railset.Event
 		done  chan<- struct{}
 	}
-	// railTimer says that the rail set's deadline has come.
-	railTimer struct{ noLetter }
-	// railsChanged: a rail came, went, or fell silent.
-	railsChanged struct{ noLetter }
-	// peerLeft: the peer said goodbye. peerLeaves: it refuses a rail since it is about to.
-	// peerRestarted: another incarnation answers, and the old one is silent.
-	// sessionLost: the peer does not know our session any more.
-	peerLeft      struct{ noLetter }
-	peerLeaves    struct{ noLetter }
-	peerRestarted struct{ noLetter }
-	sessionLost   struct {
-		noLetter
+	// railTimer means that the rail set's deadline has come.
+	railTimer struct{ disposable }
+	// railsChanged means that a lane has come up, gone down or fallen silent.
+	railsChanged struct{ disposable }
+	// peerLeft means that the peer has said goodbye.
+	peerLeft struct{ disposable }
+	// peerLeaves means that the peer has refused a rail because it is shutting down.
+	peerLeaves struct{ disposable }
+	// peerRestarted means that another process answers at the peer's address, and that the former one is silent.
+	peerRestarted struct{ disposable }
+	// sessionLost means that the peer no longer knows the session with this id.
+	sessionLost struct {
+		disposable
 		id []byte
 	}
-	// finish: the endpoint has ended; stop when nothing submitted is on its way.
-	finish struct{ noLetter }
+	// finish means that the endpoint has ended. The actor stops once no ticket is outstanding.
+	finish struct{ disposable }
 )
 
-// ticket is in every message that Endpoint.starting counts. Whoever serves it, or cleans up after a bug in that, takes it
-// off the count; only the first does.
+// ticket marks a message that Endpoint.submitted counts. It is used once: by the actor, or by the cleanup after the actor has panicked.
 type ticket struct{ used atomic.Bool }
 
 func (t *ticket) use() bool { return t.used.CompareAndSwap(false, true) }
 
-// counted is a message with a ticket.
-type counted interface{ use() bool }
+// ticketed is a message with a ticket.
+type ticketed interface{ use() bool }
 
-// served takes a message off the count of those that the actor outlives.
-func (e *Endpoint) served(m counted) {
+// submit sends the actor a message with a ticket. It sends nothing, and reports false, if the endpoint is ending.
+func (e *Endpoint) submit(message ticketed) bool {
+	e.mu.Lock()
+	if e.endCause() != nil {
+		e.mu.Unlock()
+		return false
+	}
+	e.submitted.Add(1)
+	e.mu.Unlock()
+	e.root.Send(e.pid, message)
+	return true
+}
+
+// handled uses a message's ticket.
+func (e *Endpoint) handled(m ticketed) {
 	if m.use() {
-		e.starting.Add(-1)
+		e.submitted.Add(-1)
 	}
 }
 
-// noLetter keeps facts that come too late, after their actor has ended, out of the dead letters' log.
-type noLetter struct{}
+// disposable keeps a message that arrives after its actor has stopped out of the dead letter log.
+type disposable struct{}
 
 // IgnoreDeadLetterLogging implements actor.IgnoreDeadLetterLogging.
-func (noLetter) IgnoreDeadLetterLogging() {}
+func (disposable) IgnoreDeadLetterLogging() {}

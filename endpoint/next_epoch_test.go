@@ -48,7 +48,7 @@ func TestNewSessionWaitsForDeliveriesOfTheOldOne(t *testing.T) {
 				at.depart(rma.ErrEndpointDown, nil)
 				pass(time.Second)
 				require.True(t, at.hasEnded())
-				require.False(t, at.still())
+				require.False(t, at.quiet())
 
 				short, done := context.WithTimeout(t.Context(), time.Second)
 				defer done()
@@ -65,7 +65,7 @@ func TestNewSessionWaitsForDeliveriesOfTheOldOne(t *testing.T) {
 
 				close(h.hold)
 				require.NoError(t, <-connected)
-				require.True(t, at.still())
+				require.True(t, at.quiet())
 				pass(0) // the entry is removed after its waiters are woken
 				require.Empty(t, slow.peers.retiring)
 			})

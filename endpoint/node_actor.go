@@ -88,12 +88,12 @@ func (n *nodeActor) HandleFailure(system *actor.ActorSystem, sup actor.Superviso
 // here must be harmless if it has already been done.
 func (e *Endpoint) abandonMessage(message any, cause error) {
 	switch m := message.(type) {
-	case *handed:
-		m.o.complete(e, cause)
+	case *startOp:
+		m.o.complete(cause)
 	case *accepted:
 		e.discard(m.event)
 	}
-	if t, ok := message.(counted); ok {
-		e.served(t)
+	if t, ok := message.(ticketed); ok {
+		e.handled(t)
 	}
 }

@@ -64,7 +64,7 @@ func (l *openOps) remove(r *session.Op) {
 		l.first++
 		l.span--
 	}
-	if l.count == 0 && len(l.ring) > maxFreeOps {
+	if l.count == 0 && len(l.ring) > maxFreeRecords {
 		l.ring = nil
 	}
 }

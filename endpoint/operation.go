@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync/atomic"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -14,22 +13,20 @@ import (
 	"railyard/wire"
 )
 
-// operation is one put, get or flush: the application's handle, and the way from there to the session's record of it.
+// operation is one put, get or flush. It links the application's handle to the session's record.
 type operation struct {
 	rma.Op
 	e *Endpoint
-	// s is the session's record: from take on, until the operation has completed and the record may be another's. What needs a
-	// notification, or goes through the actor, has it earlier. Owner: Endpoint.mu, from take on.
+	// s is the session's record. It becomes nil when the record is recycled after completion. Owner: Endpoint.mu, once the operation is
+	// queued or started.
 	s *session.Op
 	// done takes the result of an operation that was requested by message. It is nil for any other.
 	done   func(error)
 	waiter atomic.Pointer[waiter]
 }
 
-var opNames = map[rma.OpKind]string{rma.PutOp: "put", rma.GetOp: "get", rma.FlushOp: "flush"}
-
-// complete tells whoever waits. Only the first call for an operation does.
-func (o *operation) complete(e *Endpoint, err error) {
+// complete sets the result and wakes the caller or requester. Only the first call has an effect.
+func (o *operation) complete(err error) {
 	if err != nil {
 		err = o.failure(err)
 	}
@@ -40,41 +37,26 @@ func (o *operation) complete(e *Endpoint, err error) {
 	}
 }
 
-// failure is err as an error of this operation. It stands apart because what errors.As fills is allocated: not for those that go well.
+// failure wraps err in an rma.OpError. It is a function of its own so that the target of errors.As is allocated only on failure.
 func (o *operation) failure(err error) error {
 	var typed *rma.OpError
 	if errors.As(err, &typed) {
 		return err
 	}
-	failed := &rma.OpError{Op: opNames[o.Kind()], Err: err}
-	if o.s != nil { // the record of what fails is never another's; it has no number yet where it was not begun
+	failed := &rma.OpError{Op: o.Kind().String(), Err: err}
+	if o.s != nil { // a failed operation's record is never recycled; its ID is 0 if it did not start
 		failed.ID = o.s.ID
 	}
 	return failed
 }
 
-// init makes o the owner of its handle.
+// init sets up the handle, whose Cancel then calls CancelOp.
 func (o *operation) init(e *Endpoint, c *rma.OpConfig) {
 	o.e, c.Canceler = e, o
 	o.Init(c)
 }
 
-// handlesEach is how many operations share one piece of memory, which they keep together: to allocate each by itself took an eighth of the
-// time of a small put.
-const handlesEach = 8
-
-// handle gives an operation for which nothing is to be prepared. Called with the lock held.
-func (e *Endpoint) handle(c *rma.OpConfig) *operation {
-	if len(e.ops.handles) == 0 {
-		e.ops.handles = make([]operation, handlesEach)
-	}
-	o := &e.ops.handles[0]
-	e.ops.handles = e.ops.handles[1:]
-	o.init(e, c)
-	return o
-}
-
-// newOperation prepares an operation for the session. An error says what is wrong with the request itself.
+// newOperation validates the pieces and serializes the notification. Both can be slow, so it runs without the lock.
 func (e *Endpoint) newOperation(c *rma.OpConfig) (*operation, error) {
 	o := new(operation)
 	o.init(e, c)
@@ -110,7 +92,7 @@ func (e *Endpoint) newOperation(c *rma.OpConfig) (*operation, error) {
 	return o, nil
 }
 
-// opKinds are the session's words for the kinds of operations.
+// opKinds maps the kinds of package rma to the session's.
 var opKinds = [...]session.OpKind{rma.PutOp: session.Put, rma.GetOp: session.Get, rma.FlushOp: session.Flush}
 
 // describe fills the operation's record for the session.
@@ -124,53 +106,34 @@ func (o *operation) describe(c *rma.OpConfig) {
 	}
 }
 
-// maxFreeOps bounds the records that are kept for the next operations.
-const maxFreeOps = 1024
-
-// spareRecord gives an empty record. Called with the lock held.
-func (o *operationTable) spareRecord() *session.Op {
-	k := len(o.freeOps) - 1
-	if k < 0 {
-		return new(session.Op)
-	}
-	r := o.freeOps[k]
-	o.freeOps = o.freeOps[:k]
-	return r
-}
-
-// endAtOnce completes an operation that has gone well and for which nobody is to be woken, as most small ones, while its record is at hand.
-// False: it is to be done without the lock, which is held here.
-func (e *Endpoint) endAtOnce(f *session.Effect) bool {
+// completeUnderLock completes a successful operation that no goroutine or actor waits for, as is usual for pipelined puts, while its
+// record is still in the cache. It reports false if the completion has to run after the lock is released.
+func (e *Endpoint) completeUnderLock(f *session.Effect) bool {
 	o := f.Op.User.(*operation)
 	if f.Err != nil || o.done != nil || o.waiter.Load() != nil || o.Awaited() {
 		return false
 	}
 	o.Complete(nil)
 	o.wake() // its caller may have begun to wait just now
-	e.reuse(f.Op)
+	e.recycle(f.Op)
 	return true
 }
 
-// reuse takes the record back from an operation that has completed, where that went well and nothing else refers to it, and keeps some for
-// the next. Called with the lock held.
-func (e *Endpoint) reuse(r *session.Op) {
-	if !r.Unused() || e.m.cfg.TransportProps != nil { // middleware may keep a message, and with it the record
-		return
-	}
-	r.User.(*operation).s = nil
-	if len(e.ops.freeOps) < maxFreeOps {
-		*r = session.Op{}
-		e.ops.freeOps = append(e.ops.freeOps, r)
+// recycle frees a completed operation's record for reuse, if nothing refers to it any more. Called with the lock held.
+func (e *Endpoint) recycle(r *session.Op) {
+	if r.Unused() && e.m.cfg.TransportProps == nil { // middleware may keep a message, and with it the record
+		r.User.(*operation).s = nil
+		e.ops.freeRecord(r)
 	}
 }
 
-// start makes an operation and begins it. One that others are ordered by goes through the endpoint's actor: behind what actors
-// have asked for by message before.
+// start creates an operation and starts it. Flushes and fences go through the endpoint actor, so that they follow the operations that
+// were requested by message.
 func (e *Endpoint) start(c *rma.OpConfig, opts ...rma.Option) *operation {
-	if len(opts) > 0 { // most have none, and to copy what is empty costs small ones some percent
+	if len(opts) > 0 { // copying empty options would cost a small put several percent
 		c.Options = rma.Apply(opts)
 	}
-	var o *operation // nil: nothing has to be prepared
+	var o *operation // stays nil if there is nothing to prepare
 	var err error
 	ordered := c.Kind == rma.FlushOp || c.Options.Fence
 	if ordered || c.Pieces != nil || c.Options.NotifyPID != nil {
@@ -179,53 +142,51 @@ func (e *Endpoint) start(c *rma.OpConfig, opts ...rma.Option) *operation {
 	switch {
 	case err != nil:
 	case ordered:
-		err = e.hand(o, c)
+		err = e.enqueue(o, c)
 	default:
 		o, err = e.begin(o, c)
 	}
 	if err != nil {
-		o.Complete(&rma.OpError{Op: opNames[c.Kind], Err: err})
+		o.Complete(&rma.OpError{Op: c.Kind.String(), Err: err})
 	}
 	return o
 }
 
-// begin hands an operation to the session, in the goroutine of whoever asks for it: a mailbox would cost more than a small one
-// does itself. o is nil where it needs no preparation, c where it has been described: it went through the actor. An error says that
-// nothing is taken any more.
+// begin passes an operation to the session in the caller's goroutine, since a mailbox would cost more than a small put does. o is nil
+// if it needed no preparation, and c is nil if it was queued. An error means that the endpoint accepts no new work.
 func (e *Endpoint) begin(o *operation, c *rma.OpConfig) (*operation, error) {
-	taken, idle, err := e.take(o, c)
+	o, idle, err := e.beginLocked(o, c)
 	e.probe(idle)
-	return taken, err
+	return o, err
 }
 
-// take gives the rails that have been idle.
-func (e *Endpoint) take(made *operation, c *rma.OpConfig) (o *operation, idle []*actor.PID, err error) {
+// beginLocked is the part of begin that holds the lock. It also returns the rails to probe.
+func (e *Endpoint) beginLocked(prepared *operation, c *rma.OpConfig) (o *operation, idle []*actor.PID, err error) {
 	e.mu.Lock()
 	defer e.release()
-	if o = made; o == nil {
-		o = e.handle(c)
+	if o = prepared; o == nil {
+		o = e.ops.newHandle()
+		o.init(e, c)
 	}
 	if c == nil {
-		i := slices.Index(e.ops.handed, o.s) // nearly always the first
-		e.ops.handed[i], e.ops.handed[0] = e.ops.handed[0], nil
-		e.ops.handed = e.ops.handed[1:]
+		e.ops.dequeue(o.s)
 	} else {
 		if err := e.life.refusal(); err != nil {
 			return o, nil, err
 		}
 		if o.s == nil {
-			o.s = e.ops.spareRecord()
+			o.s = e.ops.newRecord()
 		}
 		o.describe(c)
 	}
-	e.ops.open.add(o.s) // before the session is asked for anything: it may have a bug
+	e.ops.opened(o.s) // first, so that the operation is completed even if the session panics
 	now := e.moment()
-	idle = e.working(now)
+	idle = e.noteActivity(now)
 	e.s.Start(now, o.s)
 	return o, idle, nil
 }
 
-// StartPut begins to write data at offset, in bytes, of the region of key at the peer. Data belongs to the endpoint until
+// StartPut starts writing data at offset in the region of key. Data belongs to the endpoint until
 // the operation has completed.
 func (e *Endpoint) StartPut(key rma.Key, offset uint64, data []byte, opts ...rma.Option) *rma.Op {
 	return &e.start(&rma.OpConfig{Kind: rma.PutOp, Key: key, Offset: offset, Data: data}, opts...).Op

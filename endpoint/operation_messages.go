@@ -23,19 +23,19 @@ func (e *Endpoint) startRequested(c *rma.OpConfig, done func(error)) (cancel fun
 	o, err := e.newOperationSafely(c)
 	if err == nil {
 		o.done = done
-		err = e.hand(o, c)
+		err = e.enqueue(o, c)
 	}
 	if err != nil {
 		done(&rma.OpError{Op: c.Kind.String(), Err: err})
 		return func() {}
 	}
 	return func() {
-		if !e.submit(&takeBack{o: o}) || o.Finished() {
+		if !e.submit(&cancelOp{o: o}) || o.Finished() {
 			return
 		}
 		time.AfterFunc(e.m.cfg.CancelWait, func() { // without the peer's confirmation by then, the outcome is unknown
 			if !o.Finished() {
-				e.submit(&abandon{o: o})
+				e.submit(&abandonOp{o: o})
 			}
 		})
 	}
@@ -51,8 +51,8 @@ func (e *Endpoint) newOperationSafely(c *rma.OpConfig) (o *operation, err error)
 	return e.newOperation(c)
 }
 
-// hand queues an operation for the endpoint actor. From here on Shutdown waits for it, and its buffer counts as in use.
-func (e *Endpoint) hand(o *operation, c *rma.OpConfig) error {
+// enqueue queues an operation for the endpoint actor. From here on Shutdown waits for it, and its buffer counts as in use.
+func (e *Endpoint) enqueue(o *operation, c *rma.OpConfig) error {
 	if o.s == nil {
 		o.s = new(session.Op)
 	}
@@ -62,27 +62,27 @@ func (e *Endpoint) hand(o *operation, c *rma.OpConfig) error {
 		e.mu.Unlock()
 		return err
 	}
-	e.starting.Add(1)
-	e.ops.handed = append(e.ops.handed, o.s)
+	e.submitted.Add(1)
+	e.ops.queue(o.s)
 	e.mu.Unlock()
-	e.root.Send(e.pid, &handed{o: o})
+	e.root.Send(e.pid, &startOp{o: o})
 	return nil
 }
 
-// beginHanded passes an operation from the actor's mailbox to the session.
-func (e *Endpoint) beginHanded(o *operation) {
+// beginQueued passes an operation from the actor's mailbox to the session.
+func (e *Endpoint) beginQueued(o *operation) {
 	if _, err := e.begin(o, nil); err != nil {
-		o.complete(e, err)
+		o.complete(err)
 	}
 }
 
 // CancelOp implements rma.Canceler. An endpoint that has ended completes every operation by itself.
 func (o *operation) CancelOp(ctx context.Context, op *rma.Op) error {
-	if o.e.submit(&takeBack{o: o}) {
+	if o.e.submit(&cancelOp{o: o}) {
 		select {
 		case <-op.Done():
 		case <-ctx.Done():
-			o.e.submit(&abandon{o: o})
+			o.e.submit(&abandonOp{o: o})
 		}
 	}
 	<-op.Done()

@@ -95,7 +95,7 @@ func (e *Endpoint) replaceSession(bug any) *failedSession {
 	}
 	fresh.Close(e.m.now(), failed.cause)
 	e.s = fresh
-	failed.endCause = e.over()
+	failed.endCause = e.endCause()
 	if !e.life.ended() {
 		e.m.peers.retire(e.m.now(), e)
 	}
@@ -117,22 +117,22 @@ func (e *Endpoint) cleanUpAfterPanic(failed *failedSession) {
 	e.mu.Unlock()
 	e.carryOutAwaited(effects)
 	e.mu.Lock()
-	left := e.ops.open.take()
+	left := e.ops.takeOpen()
 	e.life.unwound()
 	clear(e.carriers)
 	e.mu.Unlock()
 	// The session could not complete these: a transport was still using them, or its records are damaged.
 	unknown := rma.Unknown(failed.cause)
 	for _, o := range left {
-		e.attempt("completing an operation", func() { o.complete(e, unknown) })
+		e.attempt("completing an operation", func() { o.complete(unknown) })
 	}
 	if !complete {
 		e.reportUnlistedLoss(unknown)
 	}
-	e.tellHeld(held, failed.cause)
+	e.reportHeld(held, failed.cause)
 	e.end(failed.endCause)
-	e.wakeAll(&e.signals.calm)
-	e.rest()
+	e.signalQuiet()
+	e.unregisterIfQuiet()
 }
 
 // reportUnlistedLoss reports that messages may have been lost. It is for a session that is too damaged to list them one by one.

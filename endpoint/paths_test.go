@@ -240,7 +240,7 @@ func TestProbesNeedTheSessionKey(t *testing.T) {
 		report, err := (&paths.Survey{Serial: 9, Host: paths.Host{Addresses: []paths.Address{{Address: "10.0.0.9:1"}}}}).Encode(nil)
 		require.NoError(t, err)
 		for i := range 2 {
-			e.look(func() { e.hs.Key()[0] ^= 1 }) // first corrupts the key, then restores it
+			e.inspect(func() { e.hs.Key()[0] ^= 1 }) // first corrupts the key, then restores it
 			first, _ := e.rails.snapshot().Rail(0)
 			_, err = e.sendProbe(t.Context(), first.Dial, report, 0)
 			pass(time.Second)

@@ -22,7 +22,7 @@ const (
 
 // silent reports whether the endpoint is live but none of its rails is responsive.
 func (e *Endpoint) silent() (silent bool) {
-	e.look(func() { silent = e.over() == nil && e.s.Silent() })
+	e.inspect(func() { silent = e.endCause() == nil && e.s.Silent() })
 	return silent
 }
 

@@ -91,7 +91,7 @@ func (w *laneWatch) fire(now time.Duration, s *session.Session) bool {
 // currentRails returns the latest snapshot with the lanes as they are now.
 func (e *Endpoint) currentRails() *railset.Snapshot {
 	s := e.rails.snapshot()
-	e.look(func() { s = s.With(s.Observe(e.m.now(), e.s, e.over() != nil)) })
+	e.inspect(func() { s = s.With(s.Observe(e.m.now(), e.s, e.endCause() != nil)) })
 	return s
 }
 

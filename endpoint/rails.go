@@ -57,9 +57,9 @@ func (d *railDriver) handle(ctx actor.Context, event railset.Event, done chan<- 
 func (d *railDriver) step(ctx actor.Context, event railset.Event) {
 	e := d.e
 	var view railset.View
-	e.look(func() {
+	e.inspect(func() {
 		e.laneWatch.stop()
-		view = d.set.Observe(e.m.now(), e.s, e.over() != nil)
+		view = d.set.Observe(e.m.now(), e.s, e.endCause() != nil)
 	})
 	actions := d.set.Step(e.m.now(), view, event)
 	snapshot := d.set.Snapshot()

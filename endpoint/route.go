@@ -79,7 +79,7 @@ func (r *Route) live() *Endpoint { return endpointOf(r.state.Outbox()) }
 func (r *Route) Buffer(n int) []byte {
 	var b []byte
 	if e := r.live(); e != nil {
-		e.look(func() { b = e.s.SpareBuffer(n) })
+		e.inspect(func() { b = e.s.SpareBuffer(n) })
 		if memory := e.m.cfg.Session.Memory; b == nil && memory != nil {
 			b = memory(n)
 		}

@@ -115,12 +115,12 @@ func (e *Endpoint) trySend(m *outbound.Message) (caughtUp <-chan struct{}, err e
 func (e *Endpoint) sendLocked(m *outbound.Message) (idle []*actor.PID, caughtUp <-chan struct{}, err error) {
 	e.mu.Lock()
 	defer e.release()
-	if e.over() != nil {
+	if e.endCause() != nil {
 		return nil, nil, outbound.ErrStopped
 	}
 	err = errBroken //nolint:wastedassign // the result after a panic, which release recovers
 	now := e.moment()
-	idle = e.working(now)
+	idle = e.noteActivity(now)
 	e.crash.beginSend(e.s)
 	pause, err := e.outbox.Send(now, m)
 	e.crash.endSend()

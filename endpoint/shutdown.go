@@ -41,7 +41,7 @@ func (e *Endpoint) finishWork(ctx context.Context) error {
 		e.life.drain()
 		e.outbox.Drain(now)
 	})
-	err := e.waitUntil(ctx, whenever(func() bool { return len(e.ops.handed) == 0 }))
+	err := e.waitUntil(ctx, whenever(func() bool { return e.ops.noneQueued() }))
 	if err == nil {
 		err = e.waitWhileResponsive(ctx, e.outboxEmptyOrStalled)
 	}

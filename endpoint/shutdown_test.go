@@ -330,7 +330,7 @@ func TestShutdownWaitsForOperationsInTheActorsMailbox(t *testing.T) {
 			inEndpoints(c, func(p *actor.Props) *actor.Props {
 				return p.Configure(actor.WithReceiverMiddleware(func(next actor.ReceiverFunc) actor.ReceiverFunc {
 					return func(ctx actor.ReceiverContext, env *actor.MessageEnvelope) {
-						if _, is := env.Message.(*handed); is && !held {
+						if _, is := env.Message.(*startOp); is && !held {
 							held = true
 							<-hold
 						}

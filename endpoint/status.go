@@ -11,7 +11,7 @@ var ErrSharedNIC = railset.ErrSharedNIC
 
 // Rails returns the status of each rail in order of its number, including rails that never connected.
 func (e *Endpoint) Rails() (list []rail.Status) {
-	e.look(func() { list = e.rails.snapshot().Status(e.m.now(), e.s) })
+	e.inspect(func() { list = e.rails.snapshot().Status(e.m.now(), e.s) })
 	here := e.m.nics.Snapshot()
 	for i := range list {
 		st := &list[i]

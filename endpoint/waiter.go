@@ -6,12 +6,8 @@ type waiter struct{ signal chan struct{} }
 
 // await blocks until the operation completes or stop, which may be nil, is closed. Only one goroutine may call it.
 func (o *operation) await(stop <-chan struct{}) {
-	pool := o.e.ops.waiters
-	w, _ := pool.Get().(*waiter)
-	if w == nil {
-		w = &waiter{signal: make(chan struct{}, 1)}
-	}
-	defer pool.Put(w)
+	w := o.e.ops.takeWaiter()
+	defer o.e.ops.putWaiter(w)
 	o.waiter.Store(w)
 	if !o.Finished() && w.wait(stop) {
 		return

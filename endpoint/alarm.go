@@ -1,0 +1,46 @@
+package endpoint
+
+import "time"
+
+// alarm is the one timer for all of the session's deadlines.
+//
+// Owner: Endpoint.mu.
+type alarm struct {
+	timer *time.Timer
+	at    time.Duration // when the timer fires, or 0 if it is not set
+}
+
+// covers reports whether the timer fires no later than the deadline. An early tick is harmless, and cheaper than moving the timer.
+func (a *alarm) covers(deadline time.Duration) bool { return a.at != 0 && a.at <= deadline }
+
+func (a *alarm) set(now, deadline time.Duration, e *Endpoint) {
+	a.at = deadline
+	if wait := max(deadline-now, 0); a.timer == nil {
+		a.timer = time.AfterFunc(wait, e.tick)
+	} else {
+		a.timer.Reset(wait)
+	}
+}
+
+func (a *alarm) fired() { a.at = 0 }
+
+func (a *alarm) stop() {
+	if a.timer != nil {
+		a.timer.Stop()
+	}
+}
+
+// arm sets the alarm for the session's next deadline. Called with the lock held.
+func (e *Endpoint) arm() {
+	if deadline := e.s.Deadline(); deadline != 0 && !e.alarm.covers(deadline) && !e.life.ended() {
+		e.alarm.set(e.m.now(), deadline, e)
+	}
+}
+
+func (e *Endpoint) tick() {
+	e.mu.Lock()
+	defer e.release()
+	e.alarm.fired()
+	e.s.Tick(e.m.now())
+	e.arm()
+}

@@ -1,0 +1,78 @@
+package endpoint
+
+import (
+	"fmt"
+
+	"go.uber.org/zap"
+
+	"railyard/rail"
+	"railyard/rma"
+)
+
+// end ends the endpoint; every way of ending leads here. After a panic in the session it does nothing, until the cleanup calls it.
+func (e *Endpoint) end(cause error) {
+	if held, ok := e.close(cause); ok {
+		e.announceEnd(held, cause)
+	}
+}
+
+// close closes the session, which completes its pending work. It returns how many received messages, by target, were still waiting for
+// an earlier one. ok is false if the endpoint has already ended, or is cleaning up after a panic.
+func (e *Endpoint) close(cause error) (held map[string]int, ok bool) {
+	e.mu.Lock()
+	defer e.release()
+	if !e.life.mayEnd() {
+		return nil, false
+	}
+	e.alarm.stop()
+	e.outbox.Stop(cause)
+	e.m.peers.retire(e.m.now(), e)
+	held = e.s.Held()
+	e.s.Close(e.m.now(), fmt.Errorf("peer %s: %w", e.address, cause))
+	e.life.end(cause)
+	return held, true
+}
+
+// announceEnd notifies waiting callers, event subscribers, the host and the actor. The messages that never left are reported first:
+// the host treats the requests that remain as possibly run.
+func (e *Endpoint) announceEnd(held map[string]int, cause error) {
+	e.abandonOutbox(fmt.Errorf("peer %s: %w", e.address, cause))
+	e.signals.markDown()
+	e.signalQuiet()
+	e.unregisterIfQuiet()
+	e.log.Info("endpoint down", zap.Error(cause))
+	e.reportHeld(held, cause)
+	e.m.cfg.Events.Publish(rail.Event{Kind: rail.EndpointDown, Peer: e.address, Cause: cause})
+	e.attempt("reporting EndpointDown", func() { e.m.cfg.Host.EndpointDown(e, cause) })
+	e.root.Send(e.pid, &finish{})
+}
+
+// reportHeld reports the messages that arrived and were never delivered.
+func (e *Endpoint) reportHeld(held map[string]int, cause error) {
+	for target, n := range held {
+		e.log.Warn("dropped messages that were queued behind an incomplete large message",
+			zap.String("target", target), zap.Int("messages", n))
+		e.m.cfg.Events.Publish(rail.Event{Kind: rail.MessageRefused, Peer: e.address, Cause: fmt.Errorf(
+			"%d messages to %s were held behind a large one when the session ended: %w", n, target, cause)})
+	}
+}
+
+// unregisterIfQuiet removes an endpoint that has ended from the manager, once it is quiet. See waitQuiet.
+func (e *Endpoint) unregisterIfQuiet() {
+	e.mu.Lock()
+	defer e.unlock()
+	if e.life.ended() && e.quiet() {
+		e.m.peers.remove(e)
+	}
+}
+
+// quiet reports whether no socket call or delivery is in progress. Called with the lock held.
+func (e *Endpoint) quiet() bool { return !e.life.unwinding() && e.s.Still() }
+
+// unreachable returns the error for a peer that no rail reaches any more. It depends on whether one ever did.
+func (e *Endpoint) unreachable() error {
+	if e.signals.wasUp() {
+		return rma.ErrEndpointDown
+	}
+	return rma.ErrNoRoute
+}
