@@ -33,13 +33,18 @@ func countsOf(p *process, request string) (c counts) {
 	return c
 }
 
-// await waits until each named count has grown beyond its value in before.
+// await waits until each named count has grown beyond its value in before. On an overloaded machine one cancel can take several slow
+// rounds of puts and gets, so each finished get restarts the time limit. The process's lifetime bounds the total.
 func await(p *process, before counts, names ...string) {
 	p.t.Helper()
-	deadline := time.Now().Add(patience)
+	var deadline time.Time
+	gets := -1
 	for _, name := range names {
-		for countsOf(p, "counts")[name] <= before[name] {
-			require.True(p.t, time.Now().Before(deadline), "no progress of %s", name)
+		for now := countsOf(p, "counts"); now[name] <= before[name]; now = countsOf(p, "counts") {
+			if now["gets"] > gets {
+				gets, deadline = now["gets"], time.Now().Add(patience)
+			}
+			require.True(p.t, time.Now().Before(deadline), "no progress of %s from %v to %v", name, before, now)
 			time.Sleep(20 * time.Millisecond) // polling another process
 		}
 	}
