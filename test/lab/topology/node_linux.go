@@ -137,6 +137,7 @@ func (n *node) burst(nodeproc.None) (status, error) {
 	data := make([]byte, burstPut)
 	for end := time.Now().Add(burstTime); time.Now().Before(end); {
 		if err := e.Put(context.Background(), key, smallPut, data); err != nil {
+			faultEvent.Send(n.parent, "a put of a burst failed: "+err.Error()) // the caller retries errors, but not faults
 			return status{}, err
 		}
 	}
