@@ -65,7 +65,7 @@ func (s *cluster) churn(ctx context.Context, n int) (heaps [2]uint64, err error)
 	callers.Wait()
 	heaps[1], err = heapCommand.Call(ctx, server.Process, nodeproc.None{})
 	heaps[0] = liveHeap()
-	return heaps, errors.Join(append(errs, err)...)
+	return heaps, errors.Join(errors.Join(errs...), err)
 }
 
 func liveHeap() uint64 {

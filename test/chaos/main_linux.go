@@ -166,36 +166,36 @@ func run(ctx context.Context, o options, out io.Writer) error {
 }
 
 // print writes the table.
-func (b *results) print(out io.Writer) {
+func (r *results) print(out io.Writer) {
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	row := func(name, format string, args ...any) { fmt.Fprintf(t, name+"\t"+format+"\n", args...) }
-	row("time", "%.0f s, %d rounds", b.Time.Seconds(), b.Rounds)
-	row("cuts", "%d; nodes paused %d times, killed %d times", b.Cuts, b.Stops, b.Kills)
-	for _, k := range slices.Sorted(maps.Keys(b.ByKind)) {
-		row("  "+k, "%d", b.ByKind[k])
+	row("time", "%.0f s, %d rounds", r.Time.Seconds(), r.Rounds)
+	row("cuts", "%d; nodes paused %d times, killed %d times", r.Cuts, r.Stops, r.Kills)
+	for _, k := range slices.Sorted(maps.Keys(r.ByKind)) {
+		row("  "+k, "%d", r.ByKind[k])
 	}
-	row("workloads", "%d, of which a kill ended %d", b.Workloads, b.Interrupted)
-	row("moved", "%.1f GB in %d puts", float64(b.bytes())/1e9, b.Counted.Completed+b.Survivors.Completed)
+	row("workloads", "%d, of which a kill ended %d", r.Workloads, r.Interrupted)
+	row("moved", "%.1f GB in %d puts", float64(r.bytes())/1e9, r.Counted.Completed+r.Survivors.Completed)
 	row("messages", "%d sent; %d reported undelivered after a death, %d neither, of which %d were strays at a successor",
-		b.Counted.Sent+b.Survivors.Sent, b.Parting.Reported, b.Parting.Silent, b.Strays)
-	row("unknown", "%d puts, after a death", b.Survivors.Unknown)
-	row("lost", "%d", b.Lost)
-	row("doubled", "%d", b.Doubled)
-	row("reordered", "%d", b.Reordered)
-	row("corrupted", "%d", b.Corrupted)
-	row("late writes", "%d", b.LateWrites)
-	row("endpoint errors", "%d", b.EndpointErrors)
-	for _, name := range slices.Sorted(maps.Keys(b.Health)) {
-		if points := b.Health[name]; len(points) > 0 {
+		r.Counted.Sent+r.Survivors.Sent, r.Parting.Reported, r.Parting.Silent, r.Strays)
+	row("unknown", "%d puts, after a death", r.Survivors.Unknown)
+	row("lost", "%d", r.Lost)
+	row("doubled", "%d", r.Doubled)
+	row("reordered", "%d", r.Reordered)
+	row("corrupted", "%d", r.Corrupted)
+	row("late writes", "%d", r.LateWrites)
+	row("endpoint errors", "%d", r.EndpointErrors)
+	for _, name := range slices.Sorted(maps.Keys(r.Health)) {
+		if points := r.Health[name]; len(points) > 0 {
 			first, last := points[0], points[len(points)-1]
 			row(name, "%d measurements; heap %d -> %d MiB, resident %d -> %d MiB, descriptors %d -> %d, goroutines %d -> %d", len(points),
 				first.Heap>>20, last.Heap>>20, first.Resident>>20, last.Resident>>20, first.Descriptors, last.Descriptors, first.Goroutines,
 				last.Goroutines)
 		}
 	}
-	row("wrong", "%d", b.Wrong)
+	row("wrong", "%d", r.Wrong)
 	_ = t.Flush()
-	for _, f := range b.Failures {
+	for _, f := range r.Failures {
 		fmt.Fprintln(out, "  "+f)
 	}
 }
