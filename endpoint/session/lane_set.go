@@ -66,7 +66,10 @@ func (t *laneSet) live() iter.Seq[*Generation] {
 // generations yields the live generations and those that are being retired. The loop body must not fence one, which could remove it.
 func (t *laneSet) generations() iter.Seq[*Generation] {
 	return func(yield func(*Generation) bool) {
-		for l := range t.all() {
+		for _, l := range t.byID { // not t.all(): an iterator inside an iterator allocates
+			if l == nil {
+				continue
+			}
 			for _, g := range l.gens {
 				if !yield(g) {
 					return
