@@ -29,10 +29,14 @@ func (s *Session) faultCode() wire.Code {
 // fault fails an operation whose Data cannot be accessed.
 func (t *operations) fault(o *Op) {
 	o.markPadded()
+	err := errLocalFault
 	if o.Kind == LargeMessage {
 		t.s.large.noteUnreadable()
+		if o.transmitted() { // unlike a put, it cannot be canceled to learn its outcome
+			err = rma.Unknown(err)
+		}
 	}
-	t.fail(o, errLocalFault)
+	t.fail(o, err)
 }
 
 // failIfTorn ends whatever a fault has left unable to continue. An unreadable message ends the whole session: it cannot be canceled, and

@@ -136,3 +136,20 @@ func TestRefusedVectoredPutIsCanceledBeforeItFails(t *testing.T) {
 	h.s[0].cancels.handleVerdict(wire.Verdict{Op: o.ID, Code: wire.CodeCanceled})
 	require.ErrorIs(t, h.outcome(o), rma.ErrBounds)
 }
+
+// The rest of a half-written frame may be readable again later, so the message can still be delivered.
+func TestFaultInTransmittedLargeMessageIsUnknown(t *testing.T) {
+	for _, transmitted := range []bool{false, true} {
+		h := newRig(t, 0, 1)
+		s := h.s[0]
+		h.stopped = h.gens[0][0]
+		submitMessage(wire.MaxInline + 1)(h)
+		if transmitted {
+			h.settle()
+		}
+		s.ops.fault(s.large.sending[0])
+		err := results(t, s)[nil]
+		require.ErrorIs(t, err, rma.ErrFault)
+		require.Equal(t, transmitted, errors.Is(err, rma.ErrOutcomeUnknown), "%v", err)
+	}
+}
