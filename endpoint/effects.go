@@ -49,6 +49,8 @@ func (e *Endpoint) do(f *session.Effect) {
 		e.settled(f)
 	case session.LaneUp:
 		e.laneUp(f)
+	case session.ProbationEnded:
+		e.probationEnded(f)
 	case session.Room:
 		e.creditCame()
 	case session.PeerLeft:
@@ -189,6 +191,13 @@ func (e *Endpoint) kill(f *session.Effect) {
 		}
 	}
 	e.root.Send(e.pid, &railsChanged{})
+}
+
+// probationEnded makes the rail check its state, upon which it publishes RailUp.
+func (e *Endpoint) probationEnded(f *session.Effect) {
+	if pid := e.rails.actorOf(f.Gen.Lane().ID); pid != nil {
+		e.root.Send(pid, &rail.Probe{})
+	}
 }
 
 // laneUp announces the endpoint when its first rail for data is up.

@@ -76,7 +76,7 @@ func (j joiner) Attach(id wire.RailID, g wire.Generation, t *actor.PID, conn rai
 		}
 		c := &carrier{e: e, rail: id, generation: g, transport: t, conn: conn, link: l}
 		_, oneSided := conn.(rail.OneSided)
-		terms := session.Terms{Checksums: l.sums, OneSided: oneSided, Unlocked: true}
+		terms := session.Terms{Checksums: l.sums, OneSided: oneSided, Unlocked: true, ReportProbation: true}
 		if l.g = e.s.Lane(id).AttachUnder(now, g, c, terms); l.g != nil {
 			e.carriers[pendingKey{id, g}] = c
 		}

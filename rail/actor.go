@@ -81,16 +81,15 @@ type railActor struct {
 	// superseded are children that were told to fail, and whose failure has not arrived yet.
 	superseded []*transportChild
 	monitor    monitor
-	ramp       Ramp
+	// onProbation is set from a rejoin until RailUp, and so outlasts a suspicion. ramp is from the deprecated Config.Probation.
+	onProbation bool
+	ramp        Ramp
 	// strategies supervise current and all other children, in that order. failed is the child whose failure is being handled.
 	strategies   [2]*supervision.Strategy
 	failed       *transportChild
 	sup          actor.Supervisor
 	neverUpTimer *time.Timer
-	// settling ends probation; settleRound tells the timer in force from older ones.
-	settling    *time.Timer
-	settleRound uint64
-	stopping    bool
+	stopping     bool
 }
 
 func newRailActor(cfg *Config, persistent *persistentState) *railActor {
@@ -172,10 +171,6 @@ func (r *railActor) onTimer(ctx actor.Context, message any) {
 		if m.owner == r && m.seq == m.child.seq {
 			r.redialIfNeeded(m.child)
 		}
-	case *settled:
-		if m.owner == r && m.seq == r.settleRound && r.state == Probation {
-			r.endProbation()
-		}
 	case *neverUpDue:
 		if m.owner == r {
 			r.reportNeverUp()
@@ -216,10 +211,8 @@ func (r *railActor) after(d time.Duration, message any) *time.Timer {
 func (r *railActor) stop(cause error) {
 	r.stopping = true
 	r.monitor.stop()
-	for _, t := range []*time.Timer{r.neverUpTimer, r.settling} {
-		if t != nil {
-			t.Stop()
-		}
+	if r.neverUpTimer != nil {
+		r.neverUpTimer.Stop()
 	}
 	carried := r.current != nil && r.current.live
 	for _, c := range append([]*transportChild{r.current, r.candidate}, r.superseded...) {

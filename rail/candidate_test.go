@@ -41,18 +41,34 @@ func TestSilentRailIsSuspectUntilItAnswers(t *testing.T) {
 }
 
 func TestTrustedRailResumesProbation(t *testing.T) {
+	runFixture(t, nil, func(t *testing.T, fx *fixture) {
+		fx.up()
+		fx.sleep(time.Second)
+		fx.kind.newest().breakWith(errCable)
+		fx.sleep(100 * ms)
+		fx.makeSuspect()
+		fx.resumeAnswers()
+		require.Equal(t, Probation, fx.status().State)
+
+		fx.makeSuspect()
+		fx.endProbation()
+		fx.published()
+		fx.resumeAnswers()
+		assert.Equal(t, []string{"RailTrusted", "RailUp"}, fx.published(), "probation ended during the suspicion")
+	})
+}
+
+func TestDeprecatedProbationSettingDelaysRailUp(t *testing.T) {
 	runFixture(t, func(c *Config) {
 		c.Probation = func(supervision.History) time.Duration { return 5 * time.Second }
 	}, func(t *testing.T, fx *fixture) {
 		fx.up()
 		fx.sleep(time.Second)
 		fx.kind.newest().breakWith(errCable)
-		fx.sleep(100 * ms)
+		fx.sleep(4999 * ms)
+		fx.endProbation()
 		require.Equal(t, Probation, fx.status().State)
-		fx.makeSuspect()
-		fx.resumeAnswers()
-		assert.Equal(t, Probation, fx.status().State)
-		fx.sleep(5 * time.Second)
+		fx.sleep(2 * ms)
 		assert.Equal(t, Up, fx.status().State)
 	})
 }

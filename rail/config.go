@@ -33,7 +33,9 @@ type Config struct {
 	Joiner Joiner
 	// Policy handles failures. It is required.
 	Policy supervision.Policy
-	// Probation says how long a rail that is back gets a reduced share (nil: supervision.Probation).
+	// Probation, if set, returns the least time for which a reconnected rail reports the state Probation.
+	//
+	// Deprecated: it does not affect traffic. The session's scheduler decides when probation ends (Vitals.Probation).
 	Probation func(supervision.History) time.Duration
 	Health    HealthConfig
 	// DialTimeout and HandshakeTimeout bound a dial's two phases (1 s, 2 s).
@@ -94,9 +96,6 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Logger == nil {
 		c.Logger = zap.NewNop()
-	}
-	if c.Probation == nil {
-		c.Probation = supervision.Probation
 	}
 	c.Health = c.Health.WithDefaults()
 	return c

@@ -133,7 +133,7 @@ func (r *railActor) markUp() {
 	joined := &Joined{Rail: r.cfg.ID, Generation: a.generation, Rejoined: r.persistent.everUp}
 	event := Event{Kind: RailUp, Generation: a.generation}
 	state := Up
-	r.ramp = Ramp{}
+	r.onProbation, r.ramp = joined.Rejoined, Ramp{}
 	if joined.Rejoined {
 		joined.Outage = now - r.persistent.downAt
 		event.Kind, event.Outage = RailRejoined, joined.Outage
@@ -141,10 +141,9 @@ func (r *railActor) markUp() {
 		if joined.Outage < falseAlarmOutage && errors.As(r.persistent.lastFailure, &silence) && silence.Symptom != NoCarrier {
 			r.persistent.caution = r.persistent.caution.afterFalseAlarm(now)
 		}
-		if d := r.cfg.Probation(h); d > 0 {
-			state, r.ramp = Probation, Ramp{From: now, For: d}
-			r.settleRound++
-			r.settling = r.after(d, &settled{owner: r, seq: r.settleRound})
+		state = Probation
+		if r.cfg.Probation != nil {
+			r.ramp = Ramp{From: now, For: r.cfg.Probation(h)}
 		}
 	}
 	joined.Ramp = r.ramp

@@ -181,6 +181,8 @@ type fakeJoiner struct {
 	answered        time.Duration
 	oldest          time.Duration
 	inFlight        uint64
+	// probation is set by a loss, as the scheduler does, until endProbation.
+	probation bool
 	// onVitals, if set, runs during each health check.
 	onVitals func()
 }
@@ -230,7 +232,10 @@ func (j *fakeJoiner) Vitals(_ wire.RailID, g wire.Generation) (Vitals, bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	v := Vitals{RTT: time.Millisecond, Busy: !j.idle, InFlight: j.inFlight, Acked: uint64(j.answered),
-		Answered: j.answered, Heard: j.answered, OldestPing: j.oldest}
+		Answered: j.answered, Heard: j.answered, OldestPing: j.oldest, Probation: j.probation}
+	if j.probation {
+		v.Withheld = 0.9
+	}
 	return v, !j.unknown && len(j.of(g).lost) == 0
 }
 
@@ -269,6 +274,7 @@ func (j *fakeJoiner) Lost(_ wire.RailID, g wire.Generation, cause error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.of(g).lost = append(j.of(g).lost, cause)
+	j.probation = true
 	j.note("lost %d", g)
 }
 
@@ -368,6 +374,12 @@ func (fx *fixture) up() {
 	fx.t.Helper()
 	fx.send(&Connect{})
 	require.Equal(fx.t, Up, fx.status().State)
+}
+
+// endProbation does what the endpoint does when the scheduler ends the rail's probation.
+func (fx *fixture) endProbation() {
+	fx.joiner.change(func(j *fakeJoiner) { j.probation = false })
+	fx.send(&Probe{})
 }
 
 func (fx *fixture) status() *Status {

@@ -471,11 +471,12 @@ func (h *Health) clearIfRecovered(now time.Duration, v Vitals) {
 	}
 }
 
-// rampStart is the share that a rail gets when it comes back.
+// rampStart is the initial Weight of a Ramp.
 const rampStart = 0.1
 
-// Ramp is the least time that a returning rail is reported as in Probation. The zero Ramp is none. The share of the traffic that the
-// rail really gets is the Weight in its endpoint's [Status].
+// Ramp is the period that Config.Probation has asked for. The zero Ramp is none.
+//
+// Deprecated: the session's scheduler decides on probation. A rail's real share of the traffic is the Weight in its [Status].
 type Ramp struct{ From, For time.Duration }
 
 // Weight grows evenly from 0.1 at From to 1 at From+For.

@@ -101,7 +101,8 @@ type (
 		late
 		Yes bool
 	}
-	// Probe makes the rail send a heartbeat and check its state now, for example when traffic begins or another rail is suspect.
+	// Probe makes the rail send a heartbeat and check its state now: traffic has begun, another rail is suspect, or the scheduler has
+	// ended its probation.
 	//
 	// Plumbing: applications do not need it.
 	Probe struct{ late }
@@ -122,7 +123,8 @@ type (
 		Generation wire.Generation
 		Rejoined   bool
 		Outage     time.Duration
-		Ramp       Ramp
+		// Deprecated: Ramp is zero unless Config.Probation is set.
+		Ramp Ramp
 	}
 	// Broke reports the policy's decision about a failed generation, or about a failed dial if Carried is false.
 	//
@@ -268,10 +270,5 @@ type (
 	neverUpDue struct {
 		late
 		owner *railActor
-	}
-	settled struct {
-		late
-		owner *railActor
-		seq   uint64
 	}
 )

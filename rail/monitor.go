@@ -69,7 +69,11 @@ func (r *railActor) checkHealth() {
 	r.monitor.missing = false
 	now := r.cfg.Clock()
 	result := r.monitor.health.Assess(now, v)
-	r.scheduleCheck(result.Next - now)
+	next, rampEnd := result.Next, r.ramp.From+r.ramp.For
+	if now < rampEnd {
+		next = min(next, rampEnd)
+	}
+	r.scheduleCheck(next - now)
 	if result.SendBeat {
 		r.cfg.Joiner.Beat(r.cfg.ID, a.generation)
 	}
@@ -77,26 +81,14 @@ func (r *railActor) checkHealth() {
 	case result.Verdict == Unhealthy && r.state != Suspect:
 		r.suspect(a, result.Cause)
 	case result.Verdict == Healthy && r.state == Suspect:
-		r.trust(a, v.Probation)
+		r.trust(a)
 	}
-}
-
-// probationPoll is how often a rail asks whether the session still has it on probation.
-const probationPoll = 25 * time.Millisecond
-
-func (r *railActor) endProbation() {
-	generation := r.current.attempt.Load().generation
-	if v, _ := r.cfg.Joiner.Vitals(r.cfg.ID, generation); v.Probation {
-		r.extendProbation()
-		return
+	// The scheduler triggers a check, by a Probe, when it ends the probation.
+	if r.state == Probation && !v.Probation && now >= rampEnd {
+		r.onProbation = false
+		r.setState(Up, nil)
+		r.publish(Event{Kind: RailUp, Generation: a.generation})
 	}
-	r.setState(Up, nil)
-	r.publish(Event{Kind: RailUp, Generation: generation})
-}
-
-func (r *railActor) extendProbation() {
-	r.settleRound++
-	r.settling = r.after(probationPoll, &settled{owner: r, seq: r.settleRound})
 }
 
 // probe sends a heartbeat and checks the rail's health now.
@@ -124,14 +116,11 @@ func (r *railActor) suspect(a *attempt, cause error) {
 }
 
 // trust ends a suspicion, and drops the candidate that was dialed because of it.
-func (r *railActor) trust(a *attempt, probation bool) {
+func (r *railActor) trust(a *attempt) {
 	r.monitor.cause = nil
 	state := Up
-	if r.ramp.Weight(r.cfg.Clock()) < 1 {
+	if r.onProbation {
 		state = Probation
-	} else if probation {
-		state = Probation
-		r.extendProbation()
 	}
 	r.setState(state, nil)
 	r.publish(Event{Kind: RailTrusted, Generation: a.generation})

@@ -141,9 +141,6 @@ func (r *railActor) markDown(a *attempt, f supervision.Failure) {
 		r.persistent.caution = r.monitor.health.caution
 	}
 	r.monitor.stop()
-	if r.settling != nil {
-		r.settling.Stop()
-	}
 	r.persistent.downAt = r.cfg.Clock()
 	r.setState(Down, f.Err)
 	r.publish(Event{Kind: RailDown, Generation: a.generation, Cause: &f, Class: f.Class, InFlight: a.lostBytes()})

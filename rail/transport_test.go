@@ -109,8 +109,8 @@ func TestTransportPanicCostsOneGeneration(t *testing.T) {
 		}
 		fx.sleep(2 * time.Second)
 		close(stop)
-		// The longest probation.
 		fx.sleep(6 * time.Second)
+		fx.endProbation()
 		require.NotEmpty(t, fx.broke())
 		for _, b := range fx.broke() {
 			assert.Equal(t, supervision.Bug, b.Failure.Class)
@@ -162,6 +162,7 @@ func TestTransportMayPanicInItsLifecycle(t *testing.T) {
 				}
 				fx.sleep(10 * time.Second)
 				assert.Negative(t, left.Load(), "the trap was used up")
+				fx.endProbation()
 				assert.Equal(t, Up, fx.status().State)
 			})
 		})
@@ -325,6 +326,7 @@ func TestRailUnderRandomFaults(t *testing.T) {
 					fx.acceptNext()
 				}
 				fx.sleep(10 * time.Second)
+				fx.endProbation()
 				require.Equal(t, Up, fx.status().State)
 				fx.checkGenerationsIncrease(t)
 				all.mu.Lock()

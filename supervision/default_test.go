@@ -123,7 +123,7 @@ func TestRailThatFlapsWaitsLonger(t *testing.T) {
 	}
 	up := func(life time.Duration) {
 		h := r.Up(now)
-		fmt.Fprintf(&story, "%v up, probation %s\n", now.Truncate(ms), Probation(h))
+		fmt.Fprintf(&story, "%v up, stable after %s\n", now.Truncate(ms), Probation(h))
 		now += life
 	}
 	fail(Transient) // refused: the peer is not there yet
@@ -138,23 +138,23 @@ func TestRailThatFlapsWaitsLonger(t *testing.T) {
 	up(3 * time.Second)
 	fail(Path)
 	now = time.Hour + 30*time.Second
-	up(999 * ms) // shorter than its probation
+	up(999 * ms) // too short to be stable
 	fail(Path)
 	now = time.Hour + 40*time.Second
 	up(10 * time.Minute)
 	fail(Transient)
 	assert.Equal(t, strings.TrimLeft(`
 0s transient, not healthy: restart 50ms
-1s up, probation 250ms
+1s up, stable after 250ms
 1h0m1s path, healthy till then: restart 0s
 1h0m1s path, not healthy: restart 50ms
-1h0m10s up, probation 250ms
+1h0m10s up, stable after 250ms
 1h0m13s path, healthy till then: restart 50ms
-1h0m20s up, probation 500ms
+1h0m20s up, stable after 500ms
 1h0m23s path, healthy till then: restart 100ms
-1h0m30s up, probation 1s
+1h0m30s up, stable after 1s
 1h0m30.999s path, not healthy: restart 200ms
-1h0m40s up, probation 2s
+1h0m40s up, stable after 2s
 1h10m40s transient, healthy till then: restart 0s
 `, "\n"), story.String())
 }
@@ -215,7 +215,7 @@ func TestCeilingNeverFalls(t *testing.T) {
 			t.Fatalf("%+v waits %s, %+v only %s", h, before.Delay, worse, after.Delay)
 		}
 		if Probation(worse) < Probation(h) || Probation(h) < 250*ms || Probation(worse) > 5*time.Second {
-			t.Fatalf("probations %s, %s", Probation(h), Probation(worse))
+			t.Fatalf("stable after %s, %s", Probation(h), Probation(worse))
 		}
 	})
 }

@@ -18,7 +18,8 @@ type History struct {
 	EverUp bool
 	// Lived is how long the failed connection lasted, or 0 for a failed attempt.
 	Lived time.Duration
-	// Healthy reports whether that connection was stable, meaning that it outlasted its probation.
+	// Healthy reports whether that connection was stable: it lasted 250 ms, doubled for each further connection lost in the minute before
+	// it, up to 5 s.
 	Healthy bool
 	// Recent holds the last [MaxRecent] failures of any age, oldest first.
 	Recent []Lapse
@@ -57,7 +58,7 @@ type Record struct {
 	recent   []Lapse
 }
 
-// Up records a new connection, and returns the history to pass to [Probation].
+// Up records a new connection, and returns the history so far.
 func (r *Record) Up(now time.Duration) History {
 	r.up, r.everUp, r.upAt = true, true, now
 	return r.history(now)
@@ -69,8 +70,8 @@ func (r *Record) Failed(f Failure, now time.Duration) History {
 	if r.up {
 		lapse.Lived = max(0, now-r.upAt)
 	}
-	// The probation is the one that this life began with.
-	healthy := r.up && lapse.Lived >= Probation(r.history(r.upAt))
+	// The connection is measured against the history that it began with.
+	healthy := r.up && lapse.Lived >= stableAfter(r.history(r.upAt))
 	if healthy {
 		r.failures = 0
 	}
@@ -86,7 +87,7 @@ func (r *Record) Failed(f Failure, now time.Duration) History {
 	return h
 }
 
-// history is a copy: a policy may keep it.
+// history returns a copy, which a policy may keep.
 func (r *Record) history(now time.Duration) History {
 	h := History{
 		Failures: r.failures,

@@ -57,17 +57,20 @@ type PolicyFunc func(h History, f Failure, now time.Duration) Directive
 func (p PolicyFunc) Decide(h History, f Failure, now time.Duration) Directive { return p(h, f, now) }
 
 const (
-	probationBase = 250 * time.Millisecond
-	probationCap  = 5 * time.Second
+	stableBase = 250 * time.Millisecond
+	stableCap  = 5 * time.Second
 )
 
-// Probation returns how long a reconnected rail stays in probation: 250 ms, doubling with each further connection lost in the last
-// minute, up to 5 s.
-func Probation(h History) time.Duration {
-	return doubled(probationBase, probationCap, h.Flaps-1)
-}
+// stableAfter returns how long a connection must last to count as stable, which resets the backoff.
+func stableAfter(h History) time.Duration { return doubled(stableBase, stableCap, h.Flaps-1) }
 
-// doubled is base times 2^times, limit at most; base where times is not positive.
+// Probation returns how long a new connection must last to be [History.Healthy].
+//
+// Deprecated: despite its name it does not decide how long probation lasts. The session's scheduler does, and rail.RailUp reports
+// the end.
+func Probation(h History) time.Duration { return stableAfter(h) }
+
+// doubled returns base × 2^times, up to limit. It returns base if times is not positive.
 func doubled(base, limit time.Duration, times int) time.Duration {
 	d := min(base, limit)
 	for ; times > 0 && d < limit; times-- {

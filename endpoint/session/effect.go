@@ -37,6 +37,8 @@ const (
 	// Undelivered reports that Message is not known to have arrived, and will not be sent again. Err says why. Unless Err is
 	// rma.ErrOutcomeUnknown, the message is never delivered.
 	Undelivered
+	// ProbationEnded reports that the lane of Gen has finished its probation. It needs Terms.ReportProbation.
+	ProbationEnded
 )
 
 // Effect is one thing for the owner to do. Its Kind says which of the other fields are set.

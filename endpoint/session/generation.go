@@ -12,12 +12,13 @@ type Generation struct {
 	User any
 
 	// These never change.
-	lane     *Lane
-	s        *Session
-	self     [1]*Generation // backs Op.queuedOn, without an allocation, for operations that are queued only here
-	sums     bool           // Terms.Checksums
-	oneSided bool           // Terms.OneSided
-	unlocked bool           // Terms.Unlocked
+	lane            *Lane
+	s               *Session
+	self            [1]*Generation // backs Op.queuedOn, without an allocation, for operations that are queued only here
+	sums            bool           // Terms.Checksums
+	oneSided        bool           // Terms.OneSided
+	unlocked        bool           // Terms.Unlocked
+	reportProbation bool           // Terms.ReportProbation
 
 	life      lifecycle
 	suspicion suspicion
@@ -60,6 +61,8 @@ type Terms struct {
 	OneSided bool
 	// Unlocked moves copies and checksums out of the lock. The owner must then call Capture after Fill, and Work and Resume while Paused.
 	Unlocked bool
+	// ReportProbation asks for the ProbationEnded effect, which owners written for earlier releases do not know.
+	ReportProbation bool
 	// Deprecated: Turns has no effect.
 	Turns bool
 }
@@ -68,8 +71,8 @@ func newGeneration(l *Lane, id wire.Generation, user any, terms Terms) *Generati
 	s := l.s
 	g := &Generation{
 		ID: id, User: user, lane: l, s: s, sums: terms.Checksums, oneSided: terms.OneSided, unlocked: terms.Unlocked,
-		health: liveness{heard: s.now, answered: s.now},
-		ctl:    controlQueue{creditSent: s.cfg.Window}, // the handshake has granted the first window
+		reportProbation: terms.ReportProbation, health: liveness{heard: s.now, answered: s.now},
+		ctl: controlQueue{creditSent: s.cfg.Window}, // the handshake has granted the first window
 	}
 	g.self[0] = g
 	g.batch, g.plan = offerBatch{g: g}, writePlan{g: g}

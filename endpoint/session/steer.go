@@ -41,7 +41,7 @@ func (l *Lane) Weight() float64 { return l.path.Weight() }
 // Saturated reports whether Rate is the lane's capacity, as opposed to a lower bound.
 func (l *Lane) Saturated() bool { return l.path.Saturated() }
 
-// OnProbation reports whether the lane has returned from a failure and has not finished its ramp.
+// OnProbation reports whether the lane has failed, and has not yet returned and finished its ramp.
 func (l *Lane) OnProbation(now time.Duration) bool { return l.path.OnProbation(now) }
 
 // Idle reports whether no counted frame of ours is queued or unacknowledged on the lane, and none of the peer's is arriving.
@@ -157,6 +157,9 @@ func (t *laneSet) review() bool {
 		}
 		if l.path.ProbeDue() {
 			l.current.wake()
+		}
+		if l.path.ProbationEnded(s.now) && l.current.reportProbation {
+			s.fx.add(Effect{Kind: ProbationEnded, Gen: l.current})
 		}
 	}
 	return changed && s.closed == nil

@@ -52,7 +52,8 @@ func (p *Path) Saturated() bool { return p.rate.limit }
 
 // Reset forgets all measurements and failures.
 func (p *Path) Reset() {
-	p.rate, p.rtt, p.loss, p.trial, p.probe = rateEstimate{}, rttEstimate{}, lossEstimate{}, probation{}, prober{}
+	p.rate, p.rtt, p.loss, p.probe = rateEstimate{}, rttEstimate{}, lossEstimate{}, prober{}
+	p.trial = probation{open: p.trial.open} // this ends a probation, which still has to be announced
 }
 
 // Sent records n bytes of application data that join inFlight others.

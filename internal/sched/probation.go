@@ -23,6 +23,7 @@ type probation struct {
 	failedAt time.Duration
 	wait     time.Duration
 	unproven bool
+	open     bool          // the end of the probation has not been announced yet
 	passed   int           // probes that this connection has delivered
 	rampAt   time.Duration // 0: never on probation
 }
@@ -60,8 +61,17 @@ func (t *probation) next(now time.Duration) time.Duration {
 	}
 }
 
-// OnProbation reports whether the path has returned from a failure and has not finished its ramp.
+// OnProbation reports whether the path has failed, and has not yet returned and finished its ramp.
 func (p *Path) OnProbation(now time.Duration) bool { return p.trial.weight(now) < 1 }
+
+// ProbationEnded reports, once for each probation, that it is over. Deadline asks for a Review at that moment.
+func (p *Path) ProbationEnded(now time.Duration) bool {
+	ended := p.trial.open && !p.OnProbation(now)
+	if ended {
+		p.trial.open = false
+	}
+	return ended
+}
 
 // Joined records a new connection.
 func (p *Path) Joined(now time.Duration) {
@@ -94,6 +104,7 @@ func (p *Path) Failed(now time.Duration) (blackHole bool) {
 	}
 	t.wait = min(t.wait, maxWait)
 	t.flaps, t.failedAt = t.flaps+1, now
+	t.unproven, t.open = true, true
 	p.probe = prober{}
 	return t.blackHole()
 }

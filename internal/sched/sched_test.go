@@ -56,6 +56,21 @@ func (w *network) fail(l *link) (blackHole bool) {
 	return blackHole
 }
 
+func TestEndOfProbationIsAnnouncedOnce(t *testing.T) {
+	w := newNetwork(2)
+	l := w.links[1]
+	require.False(t, l.ProbationEnded(w.now), "a first connection has no probation")
+	w.fail(l)
+	require.True(t, l.OnProbation(w.now), "it begins with the failure")
+	w.join(l)
+	for l.OnProbation(w.now) {
+		require.False(t, l.ProbationEnded(w.now))
+		w.run(ms, 0)
+	}
+	require.True(t, l.ProbationEnded(w.now))
+	require.False(t, l.ProbationEnded(w.now))
+}
+
 // run keeps up to window bytes queued, in operations of 4 KiB.
 func (w *network) run(d time.Duration, window uint64) {
 	const step, size = ms / 10, 4 << 10

@@ -32,6 +32,8 @@ type carrier struct {
 	pulse   *rail.Health
 	health  healthCheck
 	suspect bool
+	// onProbation is set once the lane has been seen on probation, and announced once the session has reported the end.
+	onProbation, announced bool
 }
 
 func carrierOf(g *session.Generation) *carrier { return g.User.(*carrier) }

@@ -12,8 +12,10 @@
 //	verbs.go     paths whose cards write into memory: queue pairs, registrations, and how a transport uses them
 //	pulse.go     health: beats, suspicion, trust; steering.go roles, drains and probation
 //	faults.go    what breaks, and when it heals; faults_nodes.go, faults_conns.go the same for nodes and connections
+//	             faults_sessions.go how a live node ends a session with work in flight
 //	ending.go    worlds that end in the middle: an end that breaks off, one that says goodbye, and may come back
 //	load_*.go    the work; check_*.go what must hold of it
+//	wiretap.go   which work has really left a node, for check_outcomes.go
 //	recipe.go    a world as flags; batch.go many worlds on all processors; tally.go what happened in them
 //	story.go     what is told of a world; shrink.go the smallest world that fails so; report.go both on a page
 //	settings.go  the command line; soak.go worlds without an end; regress.go failures that are kept

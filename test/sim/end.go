@@ -195,6 +195,8 @@ func (e *End) effect(fx session.Effect) {
 	case session.LaneUp:
 		e.note("rail %d generation %d is up", fx.Gen.Lane().ID, fx.Gen.ID)
 		e.epoch.lives.up(e, fx.Gen)
+	case session.ProbationEnded:
+		carrierOf(fx.Gen).probationEnded()
 	case session.Room:
 		e.app.room()
 	case session.MapWanted:

@@ -56,6 +56,7 @@ func (e *End) steeringCheck() {
 			}
 			st.gen, st.cleared = g, false
 		}
+		r.carrier.probationCheck()
 		switch {
 		case !r.barred():
 			st.cleared = false
@@ -64,6 +65,27 @@ func (e *End) steeringCheck() {
 		case g.BytesInFlight() > 0:
 			e.w.violate("%s sends data on rail %d, which has role %d or has not proven itself", e, r.id, st.use)
 		}
+	}
+}
+
+// probationEnded takes the session's announcement, which must come once, and not early.
+func (c *carrier) probationEnded() {
+	if c.announced || c.gen.Usable() && c.gen.Lane().OnProbation(c.e.now()) {
+		c.e.w.violate("%s announces the end of rail %d's probation twice, or too early", c.e, c.r.id)
+	}
+	c.announced = true
+}
+
+// probationCheck requires that a probation which is over has been announced, unless a Tick or an effect is still pending.
+func (c *carrier) probationCheck() {
+	e := c.e
+	if c.gen.Lane().OnProbation(e.now()) {
+		c.onProbation = true
+		return
+	}
+	due := e.s.Deadline()
+	if c.onProbation && !c.announced && len(e.fx) == 0 && (due == 0 || due > e.now()) {
+		e.w.violate("%s has ended rail %d's probation without announcing it", e, c.r.id)
 	}
 }
 
