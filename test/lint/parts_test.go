@@ -1,7 +1,6 @@
 package lint
 
 import (
-	"flag"
 	"fmt"
 	"go/ast"
 	"go/build"
@@ -24,17 +23,14 @@ import (
 
 // owner names the structs of one package whose parts are checked.
 type owner struct {
-	dir     string
-	types   []string
-	pending bool // checked only with -parts.pending
+	dir   string
+	types []string
 }
 
 var owners = []owner{
 	{dir: "endpoint/session", types: []string{"Generation", "Session"}},
-	{dir: "endpoint", types: []string{"Endpoint"}, pending: true},
+	{dir: "endpoint", types: []string{"Endpoint"}},
 }
-
-var checkPending = flag.Bool("parts.pending", false, "also check the owners whose parts are not converted yet")
 
 // partChecker finds outside changes to the parts of one package.
 type partChecker struct {
@@ -267,9 +263,6 @@ func outsideChanges(t *testing.T, files []*source, imports types.Importer, names
 
 func TestPartsOwnTheirState(t *testing.T) {
 	for _, o := range owners {
-		if o.pending && !*checkPending {
-			continue
-		}
 		t.Run(o.types[len(o.types)-1], func(t *testing.T) {
 			files := only(production(tree(t)), func(s *source) bool {
 				if s.dir() != o.dir {
