@@ -9,8 +9,8 @@ import (
 	"railyard/wire"
 )
 
-// The listening side of a handshake: what endpoint/internal/handshake/accept.go does with sockets and goroutines, step for step, with the same
-// decisions (session.Standing).
+// The listening side of a handshake: what endpoint/internal/handshake/accept.go does with sockets and goroutines, step for step, with the
+// same decisions (session.Standing).
 
 // acceptance is one hello being answered.
 type acceptance struct {
