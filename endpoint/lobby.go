@@ -25,7 +25,9 @@ type lobby struct {
 }
 
 func (l *lobby) open(m *Manager, maxRoutes int) {
-	l.state = outbound.NewLobby(outbound.LobbyConfig{Budget: m.overflow, Window: m.cfg.Session.Window, MaxRoutes: maxRoutes, NodeAt: m.book.NodeAt})
+	l.state = outbound.NewLobby(outbound.LobbyConfig{
+		Budget: m.overflow, Window: m.cfg.Session.Window, MaxRoutes: maxRoutes, NodeAt: m.book.NodeAt,
+	})
 }
 
 func (l *lobby) lock() *outbound.Lobby {
@@ -136,7 +138,7 @@ func (m *Manager) awaitOthers(e *Endpoint, changed <-chan struct{}, deadline tim
 	}
 }
 
-// handOver moves the messages that are ready to the endpoint. More may be ready when changed is closed, or at the deadline unless that is 0.
+// handOver moves the messages that are ready to the endpoint. More may be ready when changed is closed, or at a deadline other than 0.
 func (m *Manager) handOver(e *Endpoint) (changed <-chan struct{}, deadline time.Duration) {
 	ready := m.lobby.lock().TakeReady(m.now(), e.outbox)
 	errs := make([]error, len(ready.Messages))

@@ -26,8 +26,8 @@ func (n *Notification) Init(target string, cost uint64, unverified string) {
 	n.address = unverified
 }
 
-// AdmitPut reports whether a put may begin. If not, the outbox resumes it later. If check is not empty, the caller must find out whether that
-// address is the peer's, and call AddressChecked.
+// AdmitPut reports whether a put may begin. If not, the outbox resumes it later. If check is not empty, the caller must find out whether
+// that address is the peer's, and call AddressChecked.
 func (o *Outbox) AdmitPut(now time.Duration, n *Notification, put *session.Op) (begin bool, check string) {
 	n.put = put
 	if n.address != "" {

@@ -9,8 +9,8 @@ import (
 )
 
 // This file keeps messages in order across the addresses of one node. A sender may use two PIDs of one actor, and only a connection shows
-// that their addresses belong together. So while a backlog may yet turn out to be for some outbox, later messages to the same actor id at that
-// outbox wait too.
+// that their addresses belong together. So while a backlog may yet turn out to be for some outbox, later messages to the same actor id
+// at that outbox wait too.
 
 // An address that has not answered delays other addresses' messages for at most its grace period. A host name needs a lookup first.
 const (

@@ -33,8 +33,8 @@ type Config struct {
 //
 //	running ──Drain──▶ draining ──Stop──▶ stopped ──Abandon──▶ empty
 //
-// Draining may be skipped. Only Stopped and Owner may be called without the session's lock. After any other call, the caller carries out the
-// session's effects and checks Deadline.
+// Draining may be skipped. Only Stopped and Owner may be called without the session's lock. After any other call, the caller carries out
+// the session's effects and checks Deadline.
 type Outbox struct {
 	s       *session.Session
 	budget  *Budget
@@ -62,7 +62,9 @@ type Outbox struct {
 
 // NewOutbox returns an empty outbox.
 func NewOutbox(cfg Config) *Outbox {
-	return &Outbox{s: cfg.Session, budget: cfg.Budget, owner: cfg.Owner, address: cfg.Owner.Address(), credit: credit{useTotals: cfg.Totals}}
+	return &Outbox{
+		s: cfg.Session, budget: cfg.Budget, owner: cfg.Owner, address: cfg.Owner.Address(), credit: credit{useTotals: cfg.Totals},
+	}
 }
 
 // Owner returns Config.Owner.
@@ -304,8 +306,8 @@ func (o *Outbox) Stop(cause error) {
 // Stopped reports whether Stop has been called.
 func (o *Outbox) Stopped() bool { return o.stopped.Load() }
 
-// Abandon empties a stopped outbox once its session is closed. Waiting senders get ErrStopped. The accepted messages, none of which has left
-// this node, are returned in order for the caller to report.
+// Abandon empties a stopped outbox once its session is closed. Waiting senders get ErrStopped. The accepted messages, none of which has
+// left this node, are returned in order for the caller to report.
 func (o *Outbox) Abandon() (undelivered []*Accepted) {
 	for _, e := range o.refused {
 		undelivered = append(undelivered, e.accepted)

@@ -19,8 +19,8 @@ import (
 type Waiter struct {
 	// Done is called once, with the result of the send.
 	Done func(error)
-	// Stalled is called at intervals while the target makes no progress. The sender then calls Release if a peer may be waiting for this node.
-	// It is nil for a sender that cannot be part of a cycle.
+	// Stalled is called at intervals while the target makes no progress. The sender then calls Release if a peer may be waiting for
+	// this node. It is nil for a sender that cannot be part of a cycle.
 	Stalled func()
 	// Limit is how long the target must have stalled before a Release that finds the budget used up fails the send.
 	Limit time.Duration

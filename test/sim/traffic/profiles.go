@@ -93,7 +93,8 @@ func populateChurn(n *node) {
 // sendAcrossJoin sends to a second address of a node that may not be up yet. Some time after the node has connected, it sends to the same
 // actor at the first address. The second one's resolver may still be backing off then.
 func sendAcrossJoin(n *node, to *host) {
-	s := &sender{n: n, to: to, addresses: to.addresses[1:2], firstActor: len(n.actors) - 1, actors: 1, kinds: []sendKind{try}, least: 8, most: 8}
+	s := &sender{n: n, to: to, addresses: to.addresses[1:2], firstActor: len(n.actors) - 1, actors: 1,
+		kinds: []sendKind{try}, least: 8, most: 8}
 	s.send(func() {
 		n.poll(outageLimit, func() bool { return to.node != nil && n.connect(to.node) != nil }, func() {
 			if e := n.endpointTo(to); e != nil {
@@ -142,7 +143,8 @@ func populateFairness(n *node) {
 	w.after(800*ms, large.start)
 }
 
-// populateCycles joins the nodes' first actors in a ring. Each passes on what it receives and blocks meanwhile, while a flood fills the ring.
+// populateCycles joins the nodes' first actors in a ring. Each passes on what it receives and blocks meanwhile.
+// A flood fills the ring.
 func populateCycles(n *node) {
 	w := n.w
 	next := w.hosts[(n.host.index+1)%len(w.hosts)]
