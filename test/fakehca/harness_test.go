@@ -281,7 +281,7 @@ func startLoad(t *testing.T, call func() error) *load {
 			select {
 			case <-quit:
 				return
-			case <-time.After(time.Millisecond):
+			case <-time.After(10 * time.Millisecond):
 			}
 		}
 	}()
