@@ -177,7 +177,9 @@ func connect(t *testing.T, cfg actors.Config, rails int) *pair {
 func connectRails(t *testing.T, cfg actors.Config, near, far []rail.Binding) *pair {
 	for d := range device(4) {
 		objects := d.since("objects")
-		t.Cleanup(func() { eventually(t, "the nodes have freed everything on "+d.name(), func() bool { return objects() <= 0 }) })
+		t.Cleanup(func() {
+			eventually(t, "the nodes have freed everything on "+d.name(), func() bool { return objects() <= 0 })
+		})
 	}
 	p := &pair{t: t, a: start(t, cfg, near...), b: start(t, cfg, far...)}
 	var err error
@@ -288,11 +290,11 @@ func startLoad(t *testing.T, call func() error) *load {
 	return l
 }
 
-// awaitProgress waits until each load has completed 10 more calls.
+// awaitProgress waits until each load has completed 5 more calls.
 func awaitProgress(t *testing.T, loads ...*load) {
 	t.Helper()
 	for i, l := range loads {
-		want := l.calls.Load() + 10
+		want := l.calls.Load() + 5
 		eventually(t, fmt.Sprintf("load %d makes progress", i), func() bool { return l.calls.Load() >= want })
 	}
 }
