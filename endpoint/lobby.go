@@ -151,7 +151,8 @@ func (m *Manager) handOver(e *Endpoint) (changed <-chan struct{}, deadline time.
 	hurry(ready.Hurry)
 	if len(ready.Messages) > 0 {
 		var idle []*actor.PID
-		e.withOutbox(func(now time.Duration) { idle = e.noteActivity(now) }) // carries out Adopt's effects, which could not under the lobby's lock
+		// This also carries out Adopt's effects. They may write to a socket, so they had to wait until the lobby was unlocked.
+		e.withOutbox(func(now time.Duration) { idle = e.noteActivity(now) })
 		e.probe(idle)
 	}
 	for i, a := range ready.Messages {
