@@ -7,8 +7,8 @@ import (
 )
 
 // condition is something about an endpoint's state that a goroutine waits for. It is evaluated under the endpoint's lock, by whichever
-// goroutine releases it, so it must be quick and must not block. If the mere passing of time can make it true, recheckAt says when; otherwise
-// recheckAt is 0.
+// goroutine releases it, so it must be quick and must not block. If the mere passing of time can make it true, recheckAt says when;
+// otherwise recheckAt is 0.
 type condition func(now time.Duration) (met bool, recheckAt time.Duration)
 
 // conditionSet holds the conditions that goroutines are waiting for. Evaluating them at every unlock spares each piece of code that changes

@@ -51,7 +51,8 @@ func (m *Manager) ensurePeer(ctx context.Context, c locate.Contact) (*Endpoint, 
 }
 
 // leadsTo reports whether the endpoint's peer is the process that answered. If it is not, there are two explanations. Either the peer has
-// restarted: then its rails fall silent, the endpoint ends, and the result is false. Or two live nodes claim one address, which is an error.
+// restarted: then its rails fall silent, the endpoint ends, and the result is false. Or two live nodes claim one address, which is an
+// error.
 func (e *Endpoint) leadsTo(ctx context.Context, c locate.Contact) (bool, error) {
 	const askInterval = 100 * time.Millisecond
 	deadline := e.m.now() + e.m.cfg.Health.WithDefaults().Ceiling + time.Second // time enough to detect dead rails

@@ -403,3 +403,15 @@ func TestUnprotectedListenerCausesOneWarning(t *testing.T) {
 		})
 	}
 }
+
+// A refusal is raised in package handshake, but applications match it by this package's type.
+func TestRefusedHandshakeIsARefusedError(t *testing.T) {
+	g := newGround(t, rail.KindTCP, 1)
+	b := launch(t, g, g.far)
+	a := launch(t, g, g.near, func(c *Config) { c.TLS, c.RequireTLS = nodeTLS(t, authority(t), "127.0.0.1"), true })
+	_, err := a.identify(t.Context(), b.Address())
+	var refused *RefusedError
+	require.ErrorAs(t, err, &refused)
+	require.Equal(t, wire.RefusalCode_INSECURE, refused.Code)
+	require.Equal(t, b.Address(), refused.Peer)
+}

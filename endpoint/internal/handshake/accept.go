@@ -40,7 +40,8 @@ func (s *Server) Accept(ctx context.Context, conn rail.Conn, device string) (err
 	if err := conn.SetDeadline(deadline); err != nil {
 		return err
 	}
-	in := &incoming{server: s, node: s.node, dir: s.cfg.Directory, conn: conn, device: device, greetedAt: s.node.Now(), hello: &wire.Hello{}}
+	in := &incoming{server: s, node: s.node, dir: s.cfg.Directory, conn: conn, device: device, hello: &wire.Hello{}}
+	in.greetedAt = s.node.Now()
 	if in.greeting, err = s.node.sendGreeting(conn); err != nil {
 		return err
 	}
@@ -74,7 +75,9 @@ func (s *Server) Accept(ctx context.Context, conn rail.Conn, device string) (err
 // sessionID returns the session that the Hello names. Package wire has checked its length.
 func (in *incoming) sessionID() SessionID { return SessionID(in.hello.GetSession()) }
 
-func (in *incoming) features() feature.Set { return feature.Agree(in.greeting.Challenge, in.hello).Features }
+func (in *incoming) features() feature.Set {
+	return feature.Agree(in.greeting.Challenge, in.hello).Features
+}
 
 // minTokenSize is the length of the shortest token that is accepted in place of a secret.
 const minTokenSize = 16
