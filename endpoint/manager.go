@@ -228,7 +228,7 @@ func (m *Manager) shutdown(ctx context.Context) error {
 	_ = m.cfg.System.Root.StopFuture(m.node).Wait()
 	_ = m.cfg.System.Root.StopFuture(m.watcher).Wait()
 	m.goroutines.wait()
-	return join(append(failures, m.regions.Close())...)
+	return join(join(failures...), m.regions.Close())
 }
 
 // stopAccepting closes the listeners, and gives the handshakes that have begun a moment to finish. No endpoint is added afterwards.

@@ -84,8 +84,8 @@ func (n *nodeActor) HandleFailure(system *actor.ActorSystem, sup actor.Superviso
 	})
 }
 
-// abandonMessage finishes the message that the endpoint actor was handling when it panicked. It is unknown how far the actor got, so every step
-// here must be harmless if it has already been done.
+// abandonMessage finishes the message that the endpoint actor was handling when it panicked. It is unknown how far the actor got, so
+// every step here must be harmless if it has already been done.
 func (e *Endpoint) abandonMessage(message any, cause error) {
 	switch m := message.(type) {
 	case *startOp:

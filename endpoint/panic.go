@@ -142,7 +142,8 @@ func (e *Endpoint) reportUnlistedLoss(cause error) {
 	e.m.cfg.Events.Publish(rail.Event{Kind: rail.MessageRefused, Peer: e.address, Cause: err})
 }
 
-// sayGoodbyeAfterPanic wakes each connection's writer, which then sends a goodbye (see panic_goodbye.go), and waits for the peer to hang up.
+// sayGoodbyeAfterPanic wakes each connection's writer, which then sends a goodbye (see panic_goodbye.go), and waits for the peer to hang
+// up.
 func (e *Endpoint) sayGoodbyeAfterPanic(failed *failedSession) {
 	for _, c := range failed.carriers {
 		e.attempt("waking a connection", func() { c.wake(false) })

@@ -7,8 +7,8 @@ import (
 	"railyard/wire"
 )
 
-// panicGoodbye writes a connection's goodbye when its session has panicked and cannot do so itself. A goodbye must begin at a frame boundary,
-// so the rest of any partly written frame goes first.
+// panicGoodbye writes a connection's goodbye when its session has panicked and cannot do so itself. A goodbye must begin at a frame
+// boundary, so the rest of any partly written frame goes first.
 //
 // Owner: Endpoint.mu. Invariant: left may point into the memory of operations, which stay open until the connection is closed (see
 // cleanUpAfterPanic).
@@ -26,8 +26,8 @@ type leftover struct {
 	region *rma.Region
 }
 
-// keepUnwritten records what remains of a write of which n bytes went out. It stops at the first RDMA write that was not posted, because the frame
-// there would announce bytes that never arrive.
+// keepUnwritten records what remains of a write of which n bytes went out. It stops at the first RDMA write that was not posted, because
+// the frame there would announce bytes that never arrive.
 func (f *panicGoodbye) keepUnwritten(out *rma.Gather, n int) {
 	f.left = f.left[:0]
 	end := out.Size()
