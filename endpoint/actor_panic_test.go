@@ -17,17 +17,17 @@ import (
 	"railyard/supervision"
 )
 
-// mine injects one panic into an actor, before or after it handles a message of a given type.
-type mine struct {
+// panicInjector injects one panic into an actor, before or after it handles a message of a given type.
+type panicInjector struct {
 	*bomb
 	after bool
 }
 
-func newMine(at string, after bool) *mine {
-	return &mine{bomb: &bomb{at: at, every: 1, times: 1}, after: after}
+func newPanicInjector(at string, after bool) *panicInjector {
+	return &panicInjector{bomb: &bomb{at: at, every: 1, times: 1}, after: after}
 }
 
-func (m *mine) lay(p *actor.Props) *actor.Props {
+func (m *panicInjector) wrapProps(p *actor.Props) *actor.Props {
 	return p.Configure(actor.WithReceiverMiddleware(func(next actor.ReceiverFunc) actor.ReceiverFunc {
 		return func(ctx actor.ReceiverContext, env *actor.MessageEnvelope) {
 			if !m.after {
@@ -42,8 +42,8 @@ func (m *mine) lay(p *actor.Props) *actor.Props {
 }
 
 // inEndpoints injects the panic into the endpoint actors.
-func (m *mine) inEndpoints(c *Config) {
-	inEndpoints(c, m.lay)
+func (m *panicInjector) inEndpoints(c *Config) {
+	inEndpoints(c, m.wrapProps)
 }
 
 // inEndpoints changes the props of the endpoint actors.
@@ -57,8 +57,8 @@ func inEndpoints(c *Config, change func(*actor.Props) *actor.Props) {
 }
 
 // inNode injects the panic into the node actor, and inDevices into the actor that reports link changes.
-func (m *mine) inNode(c *Config)    { atRoot(c, "railyard-$", m.lay) }
-func (m *mine) inDevices(c *Config) { atRoot(c, "railyard-devices-", m.lay) }
+func (m *panicInjector) inNode(c *Config)    { atRoot(c, "railyard-$", m.wrapProps) }
+func (m *panicInjector) inDevices(c *Config) { atRoot(c, "railyard-devices-", m.wrapProps) }
 
 // atRoot changes the props of the top-level actor whose name has the prefix.
 func atRoot(c *Config, prefix string, change func(*actor.Props) *actor.Props) {
@@ -74,9 +74,9 @@ func atRoot(c *Config, prefix string, change func(*actor.Props) *actor.Props) {
 	})
 }
 
-// bustle causes every kind of message to reach a's endpoint actor, by starting and canceling operations and breaking rails. It stops
+// exerciseActor causes every kind of message to reach a's endpoint actor, by starting and canceling operations and breaking rails. It stops
 // early if the endpoint ends.
-func bustle(bd *bed, mine, theirs *chores) {
+func exerciseActor(bd *bed, mine, theirs *chores) {
 	for _, c := range bd.cables {
 		c.Slow(bothWays, 16<<20)
 	}
@@ -117,11 +117,11 @@ func TestPanicInEndpointActorEndsItsSession(t *testing.T) {
 		for _, after := range []bool{false, true} {
 			t.Run(fmt.Sprint(at, " after ", after), func(t *testing.T) {
 				virtually(t, func(t *testing.T) {
-					m := newMine(at, after)
+					m := newPanicInjector(at, after)
 					m.every = 1 << 30 // no panic before the rails are up
 					bd := virtualBed(t, bedSpec{a: m.inEndpoints})
 					bd.arm(m)
-					epochEnds(t, bd, m)
+					requireSessionEnds(t, bd, m)
 				})
 			})
 		}
@@ -134,28 +134,28 @@ func TestPanicInAcceptingEndpointActorEndsItsSession(t *testing.T) {
 		for _, after := range []bool{false, true} {
 			t.Run(fmt.Sprint(at, " after ", after), func(t *testing.T) {
 				virtually(t, func(t *testing.T) {
-					m := newMine(at, after)
+					m := newPanicInjector(at, after)
 					m.every = 1 << 30
 					bd := virtualBed(t, bedSpec{b: m.inEndpoints})
 					bd.arm(m)
-					epochEnds(t, bd, m)
+					requireSessionEnds(t, bd, m)
 				})
 			})
 		}
 	}
 }
 
-// arm makes the actor panic at the next message of the mine's type.
-func (bd *bed) arm(m *mine) {
+// arm makes the actor panic at the next message of the injector's type.
+func (bd *bed) arm(m *panicInjector) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.every = 1
 }
 
-func epochEnds(t *testing.T, bd *bed, m *mine) {
+func requireSessionEnds(t *testing.T, bd *bed, m *panicInjector) {
 	ab, ba := bd.ab, bd.back()
 	mine, theirs := newChores(t, bd.a), newChores(t, bd.b)
-	bustle(bd, mine, theirs)
+	exerciseActor(bd, mine, theirs)
 	pass(2 * time.Second)
 	require.Equal(t, 1, m.count(), "the bug has shown")
 	for _, e := range []*Endpoint{ab, ba} {
@@ -173,7 +173,7 @@ func epochEnds(t *testing.T, bd *bed, m *mine) {
 			}
 		}
 	}
-	bd.nextEpoch(t, ab)
+	bd.requireNewSessionWorks(t, ab)
 	require.Len(t, bd.a.downCauses(), 1, "the new epoch lives")
 }
 
@@ -182,7 +182,7 @@ func TestPanicInNodeActorEndsOnlyExistingSessions(t *testing.T) {
 	for _, after := range []bool{false, true} {
 		t.Run(fmt.Sprint("after ", after), func(t *testing.T) {
 			virtually(t, func(t *testing.T) {
-				m := newMine("*endpoint.spawnEndpoint", after)
+				m := newPanicInjector("*endpoint.spawnEndpoint", after)
 				g := newGround(t, railtest.KindPipe, 2)
 				quiet := func(c *Config) { c.Links = noLinks }
 				b := launch(t, g, g.far, quiet)
@@ -206,56 +206,56 @@ func TestPanicInNodeActorEndsOnlyExistingSessions(t *testing.T) {
 // A panic in the devices actor loses only notifications of link changes.
 func TestPanicInDevicesActorEndsNoSession(t *testing.T) {
 	virtually(t, func(t *testing.T) {
-		m := newMine("*rail.WatchDevices", false)
+		m := newPanicInjector("*rail.WatchDevices", false)
 		bd := virtualBed(t, bedSpec{a: m.inDevices})
 		require.Equal(t, 1, m.count())
-		bd.works()
+		bd.requireRailsWork()
 		bd.nobodyDown()
 	})
 }
 
-// faulty is a transport that panics once, in a chosen call of a connection or in Dial.
-type faulty struct {
+// panickingKind is a transport that panics once, in a chosen call of a connection or in Dial.
+type panickingKind struct {
 	rail.Kind
 	bomb *bomb
 }
 
-func (k *faulty) Dial(ctx context.Context, local, remote string) (rail.Conn, error) {
+func (k *panickingKind) Dial(ctx context.Context, local, remote string) (rail.Conn, error) {
 	k.at("Dial")
 	c, err := k.Kind.Dial(ctx, local, remote)
 	if err != nil {
 		return nil, err
 	}
-	return &faultyConn{Conn: c, kind: k}, nil
+	return &panickingConn{Conn: c, kind: k}, nil
 }
 
-func (k *faulty) at(call string) {
+func (k *panickingKind) at(call string) {
 	if k.bomb.at == call {
 		k.bomb.hit()
 	}
 }
 
-type faultyConn struct {
+type panickingConn struct {
 	rail.Conn
-	kind *faulty
+	kind *panickingKind
 }
 
-func (c *faultyConn) Write(b []byte) (int, error) {
+func (c *panickingConn) Write(b []byte) (int, error) {
 	c.kind.at("Write")
 	return c.Conn.Write(b)
 }
 
-func (c *faultyConn) Run(l rail.Link, lost func(error)) {
+func (c *panickingConn) Run(l rail.Link, lost func(error)) {
 	c.kind.at("Run")
-	c.Conn.Run(&faultyLink{Link: l, kind: c.kind}, lost)
+	c.Conn.Run(&panickingLink{Link: l, kind: c.kind}, lost)
 }
 
-type faultyLink struct {
+type panickingLink struct {
 	rail.Link
-	kind *faulty
+	kind *panickingKind
 }
 
-func (l *faultyLink) Fill(g *rma.Gather) bool {
+func (l *panickingLink) Fill(g *rma.Gather) bool {
 	l.kind.at("Fill")
 	ok := l.Link.Fill(g)
 	if ok {
@@ -264,21 +264,21 @@ func (l *faultyLink) Fill(g *rma.Gather) bool {
 	return ok
 }
 
-func (l *faultyLink) Wrote(g *rma.Gather, n int) error {
+func (l *panickingLink) Wrote(g *rma.Gather, n int) error {
 	if n > 0 {
 		l.kind.at("Written") // the bytes were written, but the session is not told
 	}
 	return l.Link.Wrote(g, n)
 }
 
-func (l *faultyLink) Got(s *rma.Scatter, n int) error {
+func (l *panickingLink) Got(s *rma.Scatter, n int) error {
 	if n > 0 {
 		l.kind.at("Read")
 	}
 	return l.Link.Got(s, n)
 }
 
-func (l *faultyLink) Want(s *rma.Scatter) error {
+func (l *panickingLink) Want(s *rma.Scatter) error {
 	l.kind.at("Want")
 	err := l.Link.Want(s)
 	if err == nil {
@@ -287,26 +287,26 @@ func (l *faultyLink) Want(s *rma.Scatter) error {
 	return err
 }
 
-// faultyListener returns faulty connections at the accepting end.
-type faultyListener struct {
+// panickingListener returns panicking connections at the accepting end.
+type panickingListener struct {
 	rail.Listener
-	kind *faulty
+	kind *panickingKind
 }
 
-func (k *faulty) Listen(ctx context.Context, b rail.Binding) (rail.Listener, error) {
+func (k *panickingKind) Listen(ctx context.Context, b rail.Binding) (rail.Listener, error) {
 	l, err := k.Kind.Listen(ctx, b)
 	if err != nil {
 		return nil, err
 	}
-	return &faultyListener{Listener: l, kind: k}, nil
+	return &panickingListener{Listener: l, kind: k}, nil
 }
 
-func (l *faultyListener) Accept() (rail.Conn, error) {
+func (l *panickingListener) Accept() (rail.Conn, error) {
 	c, err := l.Listener.Accept()
 	if err != nil {
 		return nil, err
 	}
-	return &faultyConn{Conn: c, kind: l.kind}, nil
+	return &panickingConn{Conn: c, kind: l.kind}, nil
 }
 
 // A panic anywhere in a transport closes that connection and is reported as a panic. No data is lost, and the endpoint survives.
@@ -317,16 +317,16 @@ func TestPanicInTransportCostsOnlyItsConnection(t *testing.T) {
 				continue
 			}
 			t.Run(call+" "+end, func(t *testing.T) {
-				virtually(t, func(t *testing.T) { generationEnds(t, call, end == "dialer") })
+				virtually(t, func(t *testing.T) { requireOnlyConnectionEnds(t, call, end == "dialer") })
 			})
 		}
 	}
 }
 
-func generationEnds(t *testing.T, call string, dialer bool) {
+func requireOnlyConnectionEnds(t *testing.T, call string, dialer bool) {
 	b := &bomb{at: call, every: 1 << 30, times: 1}
 	lay := func(c *Config) {
-		c.Kinds = map[string]rail.Kind{railtest.KindPipe: &faulty{Kind: c.Kinds[railtest.KindPipe], bomb: b}}
+		c.Kinds = map[string]rail.Kind{railtest.KindPipe: &panickingKind{Kind: c.Kinds[railtest.KindPipe], bomb: b}}
 	}
 	spec := bedSpec{b: lay}
 	if dialer {
@@ -349,12 +349,12 @@ func generationEnds(t *testing.T, call string, dialer bool) {
 	theirs.add(bd.back(), bd.a, 3)
 	pass(10 * time.Second)
 	require.Equal(t, 1, b.count(), "the bug has shown")
-	mine.well()
-	theirs.well()
+	mine.requireSuccess()
+	theirs.requireSuccess()
 	bd.allUp()
 	bd.nobodyDown()
-	bd.a.lives(t)
-	bd.b.lives(t)
+	bd.a.requirePairedRailEvents(t)
+	bd.b.requirePairedRailEvents(t)
 	for _, e := range []*Endpoint{bd.ab, bd.back()} { // the failed generation must settle and release all its leases
 		e.mu.Lock()
 		require.False(t, e.s.Open())
@@ -376,13 +376,13 @@ func generationEnds(t *testing.T, call string, dialer bool) {
 	require.True(t, bugs == 1 || bugs == 0 && overtaken == 1, "%v", at.crashes())
 }
 
-// nextEpoch checks that a session has ended exactly once at each end, and that a new one works.
-func (bd *bed) nextEpoch(t *testing.T, ended *Endpoint) {
+// requireNewSessionWorks checks that a session has ended exactly once at each end, and that a new one works.
+func (bd *bed) requireNewSessionWorks(t *testing.T, ended *Endpoint) {
 	t.Helper()
 	for _, p := range []*peer{bd.a, bd.b} {
 		require.Len(t, p.downCauses(), 1)
 		require.Len(t, p.events.of(rail.EndpointDown), 1)
-		p.lives(t)
+		p.requirePairedRailEvents(t)
 	}
 	bd.heal()
 	bd.connect()
@@ -391,6 +391,6 @@ func (bd *bed) nextEpoch(t *testing.T, ended *Endpoint) {
 	next.add(bd.ab, bd.b, 3)
 	other.add(bd.back(), bd.a, 3)
 	pass(5 * time.Second)
-	next.well()
-	other.well()
+	next.requireSuccess()
+	other.requireSuccess()
 }

@@ -27,7 +27,7 @@ func TestHostWithManyFailedHandshakesIsBarred(t *testing.T) {
 			}
 			_, err = conn.Write(make([]byte, wire.HeaderSize)) // not a valid hello
 			require.NoError(t, err)
-			require.Zero(t, hungUp(t, conn))
+			require.Zero(t, awaitClose(t, conn))
 			pass(0)
 			return true
 		}
@@ -66,7 +66,7 @@ func TestSuspectClientThatSendsFirstGetsNoChallenge(t *testing.T) {
 			_, err := conn.Write(make([]byte, wire.HeaderSize)) // not a valid hello
 			require.NoError(t, err)
 			defer pass(0)
-			return hungUp(t, conn)
+			return awaitClose(t, conn)
 		}
 		for _, host := range []string{"stranger", "a0"} { // this also applies to a peer's host
 			require.NotZero(t, speakFirst(host), "nothing was known of it")

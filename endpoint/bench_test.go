@@ -68,7 +68,7 @@ func benchPair(b *testing.B, g *ground, regions *rma.Table) (e *Endpoint, here, 
 	theirs := s.Lane(0).Attach(0, 3, nil)
 	there = end{fill: func(out *rma.Gather) bool { return theirs.Fill(0, out) },
 		wrote: func(out *rma.Gather, n int) error { return theirs.Wrote(0, out, n) },
-		want:  func(in *rma.Scatter) error { return theirs.Want(0, in) }, got: gives(s, theirs)}
+		want:  func(in *rma.Scatter) error { return theirs.Want(0, in) }, got: receiveAndCredit(s, theirs)}
 	return e, end{fill: mine.Fill, wrote: mine.Wrote, want: mine.Want, got: mine.Got}, there, s
 }
 
@@ -120,8 +120,8 @@ type end struct {
 	got   func(*rma.Scatter, int) error
 }
 
-// gives returns a function that passes received bytes to the session and returns their credit.
-func gives(s *session.Session, g *session.Generation) func(in *rma.Scatter, n int) error {
+// receiveAndCredit returns a function that passes received bytes to the session and returns their credit.
+func receiveAndCredit(s *session.Session, g *session.Generation) func(in *rma.Scatter, n int) error {
 	return func(in *rma.Scatter, n int) error {
 		d, err := g.Got(0, in, n)
 		for len(d) > 0 && err == nil {

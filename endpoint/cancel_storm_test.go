@@ -44,8 +44,8 @@ type storm struct {
 	canceled, revoked    int
 }
 
-// victim is one put of a round.
-type victim struct {
+// stormPut is one put of a round.
+type stormPut struct {
 	source, target []byte
 	region         *rma.Region
 	op             *rma.Op
@@ -104,10 +104,10 @@ func TestStormOfCancelsAndRevokesSparesReusedMemory(t *testing.T) {
 }
 
 func (s *storm) round(n int) {
-	victims := make([]*victim, n)
+	victims := make([]*stormPut, n)
 	for i := range victims {
 		s.number++
-		v := &victim{source: s.source[i], target: s.target[i], revoke: s.rnd.IntN(2) == 0,
+		v := &stormPut{source: s.source[i], target: s.target[i], revoke: s.rnd.IntN(2) == 0,
 			word: hash(fmt.Sprint("victim", s.number)), after: 1 + s.rnd.IntN(peeks*9/10)}
 		fill(v.source, v.word)
 		region, err := s.bd.b.Regions().Register(v.target, rma.RemoteWrite)
@@ -119,13 +119,13 @@ func (s *storm) round(n int) {
 		v.op = s.bd.ab.StartPut(v.region.Key(), 0, v.source)
 	}
 	var work sync.WaitGroup
-	waiting := append([]*victim(nil), victims...)
+	waiting := append([]*stormPut(nil), victims...)
 	for end := time.Now().Add(stormLimit); len(waiting) > 0; time.Sleep(100 * time.Microsecond) {
 		late := time.Now().After(end)
-		waiting = slices.DeleteFunc(waiting, func(v *victim) bool {
+		waiting = slices.DeleteFunc(waiting, func(v *stormPut) bool {
 			due := late || v.op.Finished() || v.peek() >= v.after
 			if due {
-				work.Go(func() { s.takeBack(v) })
+				work.Go(func() { s.abort(v) })
 			}
 			return due
 		})
@@ -133,7 +133,7 @@ func (s *storm) round(n int) {
 	work.Wait()
 	time.Sleep(stormWatch)
 	for i, v := range victims {
-		if at := foreign(v.target, ^v.word); at >= 0 {
+		if at := firstMismatch(v.target, ^v.word); at >= 0 {
 			s.t.Errorf("put %d of the round (revoked: %v): byte %d landed after it was taken back", i, v.revoke, at)
 		}
 		require.NoError(s.t, v.region.Revoke())
@@ -147,7 +147,7 @@ const peeks = 64
 // the moment of the abort.
 //
 //go:norace
-func (v *victim) peek() int {
+func (v *stormPut) peek() int {
 	n := 0
 	for k := range peeks {
 		i := k * (len(v.target) / peeks)
@@ -158,8 +158,8 @@ func (v *victim) peek() int {
 	return n
 }
 
-// takeBack cancels or revokes a put, and overwrites the memory at both ends as soon as it is released.
-func (s *storm) takeBack(v *victim) {
+// abort cancels or revokes a put, and overwrites the memory at both ends as soon as it is released.
+func (s *storm) abort(v *stormPut) {
 	ctx, done := context.WithTimeout(context.Background(), patience)
 	defer done()
 	if v.revoke {
@@ -188,7 +188,7 @@ func (s *storm) takeBack(v *victim) {
 }
 
 // reuse overwrites the places where a chunk was landing, so that a write that is still in progress would show.
-func (v *victim) reuse() {
+func (v *stormPut) reuse() {
 	piece := len(v.target) / peeks
 	var landed [peeks]bool
 	for k := range landed {
@@ -206,7 +206,7 @@ func (v *victim) reuse() {
 }
 
 // count records how much of the put had landed.
-func (s *storm) count(v *victim) {
+func (s *storm) count(v *stormPut) {
 	landed := 0
 	for i := 0; i < len(v.target); i += 8 {
 		reused := v.reused[i/(len(v.target)/peeks)] && i%(len(v.target)/peeks) != 0

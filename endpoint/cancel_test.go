@@ -22,14 +22,14 @@ func within(t testing.TB, limit time.Duration, what string, f func()) {
 	require.Less(t, time.Since(begin), limit, what)
 }
 
-// stuck starts a large put and cuts the cables while it is in flight.
-func stuck(bd *bed, cut func(c cable)) (op *rma.Op, region *rma.Region, source []byte) {
-	region, source = stuckIn(bd, cut, func(key rma.Key, source []byte) { op = bd.ab.StartPut(key, 0, source) })
+// startStuckPut starts a large put and cuts the cables while it is in flight.
+func startStuckPut(bd *bed, cut func(c cable)) (op *rma.Op, region *rma.Region, source []byte) {
+	region, source = startStuckWith(bd, cut, func(key rma.Key, source []byte) { op = bd.ab.StartPut(key, 0, source) })
 	return op, region, source
 }
 
-// stuckIn is like stuck, but calls begin to start the put.
-func stuckIn(bd *bed, cut func(c cable), begin func(key rma.Key, source []byte)) (region *rma.Region, source []byte) {
+// startStuckWith is like startStuckPut, but calls begin to start the put.
+func startStuckWith(bd *bed, cut func(c cable), begin func(key rma.Key, source []byte)) (region *rma.Region, source []byte) {
 	size := 16 << 20 / scale
 	region = bd.b.register(bd.t, size, rma.RemoteWrite)
 	source = make([]byte, size)
@@ -64,7 +64,7 @@ func TestCancelWithoutAnyRailReportsUnknownOutcome(t *testing.T) {
 		for _, outage := range outages {
 			t.Run(outage.name, func(t *testing.T) {
 				bd := newBed(t, kind, bedSpec{})
-				op, region, source := stuck(bd, outage.cut)
+				op, region, source := startStuckPut(bd, outage.cut)
 				ctx, done := context.WithTimeout(context.Background(), 100*time.Millisecond)
 				defer done()
 				within(t, soon, "Cancel ends at its deadline", func() {
@@ -128,7 +128,7 @@ func TestCancelByContextReturnsWithinCancelWait(t *testing.T) {
 		ctx, end := context.WithCancel(context.Background())
 		defer end()
 		put := make(chan error, 1)
-		stuckIn(bd, outages[0].cut, func(key rma.Key, source []byte) {
+		startStuckWith(bd, outages[0].cut, func(key rma.Key, source []byte) {
 			go func() { put <- bd.ab.Put(ctx, key, 0, source) }()
 		})
 		within(t, soon, "Put ends with its context", func() {
@@ -146,7 +146,7 @@ func TestRevokeWithoutAnyRailBlocksLateWrites(t *testing.T) {
 		for _, outage := range outages {
 			t.Run(outage.name, func(t *testing.T) {
 				bd := newBed(t, kind, bedSpec{})
-				op, region, source := stuck(bd, outage.cut)
+				op, region, source := startStuckPut(bd, outage.cut)
 				within(t, soon, "Revoke is local", func() { require.NoError(t, region.Revoke()) })
 				fill(region.Bytes(), 42)
 				require.False(t, op.Finished())
@@ -157,7 +157,7 @@ func TestRevokeWithoutAnyRailBlocksLateWrites(t *testing.T) {
 				fill(source, 99)
 				bd.allUp()
 				require.NoError(t, bd.ab.Flush(ctx))
-				require.Equal(t, -1, foreign(region.Bytes(), 42))
+				require.Equal(t, -1, firstMismatch(region.Bytes(), 42))
 				bd.nobodyDown()
 			})
 		}

@@ -14,8 +14,8 @@ import (
 	"railyard/wire"
 )
 
-// noise is a transport that periodically flips a bit in the data that arrives at one address.
-type noise struct {
+// corruptingKind is a transport that periodically flips a bit in the data that arrives at one address.
+type corruptingKind struct {
 	rail.Kind
 	at    string // the local address whose incoming data is corrupted
 	every int64  // the number of bytes between two flips
@@ -23,42 +23,44 @@ type noise struct {
 	flips atomic.Int64
 }
 
-func (k *noise) Listen(ctx context.Context, b rail.Binding) (rail.Listener, error) {
+func (k *corruptingKind) Listen(ctx context.Context, b rail.Binding) (rail.Listener, error) {
 	l, err := k.Kind.Listen(ctx, b)
 	if err != nil || b.Advertise+b.Address != k.at {
 		return l, err
 	}
 	k.left.Store(k.every)
-	return &noisyListener{l, k}, nil
+	return &corruptingListener{l, k}, nil
 }
 
-type noisyListener struct {
+type corruptingListener struct {
 	rail.Listener
-	k *noise
+	k *corruptingKind
 }
 
-func (l *noisyListener) Accept() (rail.Conn, error) {
+func (l *corruptingListener) Accept() (rail.Conn, error) {
 	c, err := l.Listener.Accept()
 	if err != nil {
 		return nil, err
 	}
-	return &noisyConn{c, l.k}, nil
+	return &corruptingConn{c, l.k}, nil
 }
 
-type noisyConn struct {
+type corruptingConn struct {
 	rail.Conn
-	k *noise
+	k *corruptingKind
 }
 
-func (c *noisyConn) Run(l rail.Link, lost func(error)) { c.Conn.Run(&noisyLink{l, c.k}, lost) }
+func (c *corruptingConn) Run(l rail.Link, lost func(error)) {
+	c.Conn.Run(&corruptingLink{l, c.k}, lost)
+}
 
-type noisyLink struct {
+type corruptingLink struct {
 	rail.Link
-	k *noise
+	k *corruptingKind
 }
 
 // Got flips a bit in the bytes just read, before the session sees them.
-func (l *noisyLink) Got(s *rma.Scatter, n int) error {
+func (l *corruptingLink) Got(s *rma.Scatter, n int) error {
 	if n > 0 && l.k.left.Add(-int64(n)) <= 0 && s.Acquire() {
 		l.k.left.Store(l.k.every)
 		l.k.flips.Add(1)
@@ -78,10 +80,10 @@ func withChecksums(c *Config) { c.Checksums = true }
 func TestChecksumsKeepCorruptedDataFromApplications(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
 		rnd := seeded(t)
-		var noisy *noise
+		var noisy *corruptingKind
 		bd := newBed(t, kind, bedSpec{both: func(c *Config) { c.Checksums, c.Health = true, patientHealth }, b: func(c *Config) {
 			first := c.Bindings[0]
-			noisy = &noise{Kind: c.Kinds[first.Kind], at: first.Advertise + first.Address, every: 1 << 19}
+			noisy = &corruptingKind{Kind: c.Kinds[first.Kind], at: first.Advertise + first.Address, every: 1 << 19}
 			c.Kinds = map[string]rail.Kind{first.Kind: noisy}
 		}})
 		load := startPuts(t, bd.ab, bd.b, putSpec{workers: 6, largest: 128 << 10, seed: rnd.Uint64()})

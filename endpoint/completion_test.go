@@ -21,7 +21,7 @@ func TestPutCompletesWhenVisible(t *testing.T) {
 		rnd := seeded(t)
 		bd := newBed(t, kind, bedSpec{rails: 3})
 		load := startPuts(t, bd.ab, bd.b, putSpec{workers: 6, seed: rnd.Uint64()})
-		tr := &trouble{cables: bd.cables, rnd: rnd, at: bd.a}
+		tr := &faultInjector{cables: bd.cables, rnd: rnd, at: bd.a}
 		tr.run(time.Duration(sized(2, 60)) * time.Second)
 		n := load.finish()
 		bd.nobodyDown()
@@ -67,7 +67,7 @@ func TestEachOperationCompletesOnce(t *testing.T) {
 		self := bd.a.system.Root.Spawn(actor.PropsFromProducer(func() actor.Actor { return counter }))
 		ask := func(m any) { bd.a.system.Root.RequestWithCustomSender(bd.ab.PID(), m, self) }
 
-		tr := &trouble{cables: bd.cables, rnd: seeded(t), at: bd.a}
+		tr := &faultInjector{cables: bd.cables, rnd: seeded(t), at: bd.a}
 		var work sync.WaitGroup
 		work.Go(func() { tr.run(1500 * time.Millisecond) })
 		source := make([]byte, size)

@@ -10,8 +10,8 @@ import (
 	"railyard/rail"
 )
 
-// trouble applies a seeded random sequence of faults to the cables.
-type trouble struct {
+// faultInjector applies a seeded random sequence of faults to the cables.
+type faultInjector struct {
 	cables []cable
 	rnd    *rand.Rand
 	at     *peer // the node that must lose more than least rails
@@ -21,10 +21,10 @@ type trouble struct {
 }
 
 // run injects faults for the duration, and then heals all cables. On a slow machine it continues until enough rails have failed.
-func (tr *trouble) run(d time.Duration) {
+func (tr *faultInjector) run(d time.Duration) {
 	for end := time.Now().Add(d); time.Now().Before(end) || tr.lost() <= tr.least && time.Now().Before(end.Add(patience)); {
 		w := tr.cables[tr.rnd.IntN(len(tr.cables))]
-		tr.one(w)
+		tr.injectOne(w)
 		if tr.rnd.IntN(4) > 0 { // otherwise this fault overlaps the next
 			w.Heal()
 		}
@@ -35,9 +35,9 @@ func (tr *trouble) run(d time.Duration) {
 	}
 }
 
-func (tr *trouble) lost() int { return len(tr.at.events.of(rail.RailDown)) }
+func (tr *faultInjector) lost() int { return len(tr.at.events.of(rail.RailDown)) }
 
-func (tr *trouble) one(w cable) {
+func (tr *faultInjector) injectOne(w cable) {
 	switch tr.rnd.IntN(8) {
 	case 0, 1, 2:
 		tr.resets++
@@ -67,7 +67,7 @@ func (tr *trouble) one(w cable) {
 }
 
 // sleep pauses for a random number of milliseconds, so that the seed also determines the time between faults.
-func (tr *trouble) sleep(least, most int) {
+func (tr *faultInjector) sleep(least, most int) {
 	time.Sleep(time.Duration(least+tr.rnd.IntN(most-least)) * time.Millisecond)
 }
 
@@ -78,7 +78,7 @@ func TestMessagesArriveExactlyOnceInOrder(t *testing.T) {
 		bd := newBed(t, kind, bedSpec{rails: 3})
 		there := startTalk(t, bd.a, bd.b, talkSpec{targets: 5, seed: rnd.Uint64()})
 		back := startTalk(t, bd.b, bd.a, talkSpec{targets: 5, seed: rnd.Uint64()})
-		tr := &trouble{cables: bd.cables, rnd: rnd, at: bd.a, least: sized(0, 20)}
+		tr := &faultInjector{cables: bd.cables, rnd: rnd, at: bd.a, least: sized(0, 20)}
 		tr.run(time.Duration(sized(3, 60)) * time.Second)
 		there.finish()
 		back.finish()

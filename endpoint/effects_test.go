@@ -49,18 +49,18 @@ func TestRemoteKeyRequestIsRefusedWithoutAnHCA(t *testing.T) {
 		}
 		feed(t, func(out *rma.Gather) bool { return theirs.Fill(0, out) }, mine,
 			func(out *rma.Gather, n int) error { return theirs.Wrote(0, out, n) })
-		feed(t, mine.Fill, hand{theirs}, mine.Wrote)
+		feed(t, mine.Fill, bareReader{theirs}, mine.Wrote)
 	}
 	require.Equal(t, []error{nil}, ended)
 	require.Equal(t, op.Data, region.Bytes())
 	require.Zero(t, e.Stats().Refused)
 }
 
-// hand is the reading side of a generation that has no endpoint.
-type hand struct{ g *session.Generation }
+// bareReader is the reading side of a generation that has no endpoint.
+type bareReader struct{ g *session.Generation }
 
-func (h hand) Want(in *rma.Scatter) error { return h.g.Want(0, in) }
-func (h hand) Got(in *rma.Scatter, n int) error {
+func (h bareReader) Want(in *rma.Scatter) error { return h.g.Want(0, in) }
+func (h bareReader) Got(in *rma.Scatter, n int) error {
 	_, err := h.g.Got(0, in, n)
 	return err
 }

@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 	if order := os.Getenv(idleEnv); order != "" {
 		idleClient(order)
 	}
-	leaks.Main(tidy{m})
+	leaks.Main(fdLeakChecker{m})
 }
 
 // host is a Host that records what it receives.

@@ -33,7 +33,7 @@ func TestFailoverPublishesEachEventOnceInOrder(t *testing.T) {
 		bd.heal()
 		bd.allUp()
 		pass(10 * time.Second)
-		work.well()
+		work.requireSuccess()
 
 		since := func(p *peer, kind rail.EventKind, since time.Time) (list []rail.Event) {
 			for _, e := range p.events.of(kind) {

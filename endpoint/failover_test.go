@@ -20,7 +20,7 @@ import (
 func TestRailFailureIsOnlyAnEvent(t *testing.T) {
 	allKinds(t, func(t *testing.T, kind string) {
 		rnd := seeded(t)
-		bd := newBed(t, kind, bedSpec{rails: 3, both: hasty(t)})
+		bd := newBed(t, kind, bedSpec{rails: 3, both: withoutBackoff(t)})
 		there := startTalk(t, bd.a, bd.b, talkSpec{targets: 3, seed: rnd.Uint64()})
 		back := startTalk(t, bd.b, bd.a, talkSpec{targets: 3, seed: rnd.Uint64()})
 		load := startPuts(t, bd.ab, bd.b, putSpec{workers: 3, seed: rnd.Uint64()})
@@ -44,12 +44,12 @@ func TestRailFailureIsOnlyAnEvent(t *testing.T) {
 			require.Empty(t, p.undelivered())
 		}
 		// A reset that comes before the rail has adopted its new connection is not reported as a failure.
-		bd.deathsAreTold(resets * 9 / 10)
+		bd.requireFailureEvents(resets * 9 / 10)
 	})
 }
 
-// hasty makes rails redial at once however often they have failed, so that a test can break them more often.
-func hasty(t testing.TB) func(*Config) {
+// withoutBackoff makes rails redial at once however often they have failed, so that a test can break them more often.
+func withoutBackoff(t testing.TB) func(*Config) {
 	return func(c *Config) {
 		var err error
 		c.Policy, err = supervision.Default(supervision.DefaultConfig{Base: time.Millisecond, Max: 10 * time.Millisecond,
@@ -58,8 +58,8 @@ func hasty(t testing.TB) func(*Config) {
 	}
 }
 
-// deathsAreTold checks that a's events name the NIC, generation and cause of each rail failure, and that each rail came back.
-func (bd *bed) deathsAreTold(least int) {
+// requireFailureEvents checks that a's events name the NIC, generation and cause of each rail failure, and that each rail came back.
+func (bd *bed) requireFailureEvents(least int) {
 	t := bd.t
 	downs := bd.a.events.of(rail.RailDown)
 	require.GreaterOrEqual(t, len(downs), least)
@@ -98,7 +98,7 @@ const (
 func TestStalledRailCausesNoLateWrite(t *testing.T) {
 	allStreams(t, func(t *testing.T, kind string) {
 		bd := newBed(t, kind, bedSpec{both: func(c *Config) {
-			hasty(t)(c)
+			withoutBackoff(t)(c)
 			c.Session = session.Config{MinChunk: lateChunk, MaxChunk: lateChunk}
 		}})
 		region := bd.b.register(t, latePuts*lateSize, rma.RemoteWrite)
@@ -169,7 +169,7 @@ func (bd *bed) unchanged(region *rma.Region, word uint64) {
 	b := make([]byte, region.Len())
 	require.True(bd.t, region.Read(0, b))
 	for i := range latePuts {
-		at := foreign(b[i*lateSize:(i+1)*lateSize], word+uint64(i)<<32)
+		at := firstMismatch(b[i*lateSize:(i+1)*lateSize], word+uint64(i)<<32)
 		require.Equal(bd.t, -1, at, "a late write in slot %d", i)
 	}
 }

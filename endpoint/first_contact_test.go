@@ -13,13 +13,13 @@ import (
 	"railyard/rail/railtest"
 )
 
-// oneWay is a transport that allows only a limited number of outgoing dials, like a firewall that blocks one direction.
-type oneWay struct {
+// dialLimiter is a transport that allows only a limited number of outgoing dials, like a firewall that blocks one direction.
+type dialLimiter struct {
 	rail.Kind
 	left atomic.Int64
 }
 
-func (k *oneWay) Dial(ctx context.Context, local, remote string) (rail.Conn, error) {
+func (k *dialLimiter) Dial(ctx context.Context, local, remote string) (rail.Conn, error) {
 	if k.left.Add(-1) < 0 {
 		return nil, errors.New("nothing gets out")
 	}
@@ -43,7 +43,7 @@ func TestSimultaneousOpenSucceedsIfOnlyOneNodeCanDial(t *testing.T) {
 						cfg.Links = noLinks
 						kinds := make(map[string]rail.Kind)
 						for name, kind := range cfg.Kinds {
-							k := &oneWay{Kind: kind}
+							k := &dialLimiter{Kind: kind}
 							k.left.Store(calls)
 							kinds[name] = k
 						}
@@ -52,8 +52,8 @@ func TestSimultaneousOpenSucceedsIfOnlyOneNodeCanDial(t *testing.T) {
 				}
 				a, b := start(g.near, c.near), start(g.far, c.far)
 				require.Less(t, a.Address(), b.Address())
-				require.NoError(t, a.Route(b.Address()).TrySend(letter(0)))
-				require.NoError(t, b.Route(a.Address()).TrySend(letter(0)))
+				require.NoError(t, a.Route(b.Address()).TrySend(numberedMessage(0)))
+				require.NoError(t, b.Route(a.Address()).TrySend(numberedMessage(0)))
 				pass(3 * time.Second)
 				require.EqualValues(t, 1, a.arrived("t"))
 				require.EqualValues(t, 1, b.arrived("t"))

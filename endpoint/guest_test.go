@@ -37,11 +37,11 @@ func init() {
 // by netlink, because starting a program would take longer than a failover.
 type guestCable struct {
 	t    testing.TB
-	ends [2]cardEnd // indexed by the sending end: forth, then back
+	ends [2]nicEnd // indexed by the sending end: forth, then back
 }
 
-// cardEnd is a NIC with its routes and neighbor entries, which the kernel forgets when the NIC goes down.
-type cardEnd struct {
+// nicEnd is a NIC with its routes and neighbor entries, which the kernel forgets when the NIC goes down.
+type nicEnd struct {
 	link   netlink.Link
 	routes []netlink.Route
 	peers  []netlink.Neigh
@@ -73,7 +73,7 @@ func newGuestCable(t testing.TB, n int) *guestCable {
 }
 
 // toward returns the ends that send in a direction.
-func (c *guestCable) toward(d way) []cardEnd {
+func (c *guestCable) toward(d way) []nicEnd {
 	switch d {
 	case forth:
 		return c.ends[:1]
@@ -160,7 +160,7 @@ func (c *guestCable) Held() uint64 {
 func TestGuestNoLateWrite(t *testing.T) {
 	const latency, packet = 2 * time.Second, 4096
 	bd := newBed(t, rail.KindVerbs, bedSpec{both: func(c *Config) {
-		hasty(t)(c)
+		withoutBackoff(t)(c)
 		c.Session = session.Config{MinChunk: lateChunk, MaxChunk: lateChunk}
 	}})
 	region := bd.b.register(t, latePuts*lateSize, rma.RemoteWrite)

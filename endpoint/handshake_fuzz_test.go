@@ -39,8 +39,8 @@ const (
 // untouchedRail is a rail number that only the fuzzed hellos use.
 const untouchedRail = 41
 
-// stranger is the dialer's end of one fuzzed handshake.
-type stranger struct {
+// scriptedClient is the dialer's end of one fuzzed handshake.
+type scriptedClient struct {
 	conn  rail.Conn
 	m     *Manager
 	peer  *Endpoint // the tested node's endpoint to a legitimate peer
@@ -77,7 +77,7 @@ func FuzzHandshake(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	challenge := &wire.Challenge{Version: 1, Nonce: make([]byte, 32), Node: m.address, Incarnation: m.incarnation[:]}
-	whole := frame(f, wire.KindHello, forged(secret, m, challenge))
+	whole := frame(f, wire.KindHello, signedHello(secret, m, challenge))
 	for _, n := range []int{1, wire.HeaderSize - 1, wire.HeaderSize, wire.HeaderSize + 20, 255} { // truncated valid frames
 		f.Add(append([]byte{sayRaw, byte(n)}, whole[:n]...))
 	}
@@ -91,7 +91,7 @@ func FuzzHandshake(f *testing.F) {
 	strangers := 0
 	f.Fuzz(func(t *testing.T, script []byte) {
 		strangers++
-		s := &stranger{m: m, peer: friend, old: old, key: secret, node: fmt.Sprintf("stranger-%d:1", strangers)}
+		s := &scriptedClient{m: m, peer: friend, old: old, key: secret, node: fmt.Sprintf("stranger-%d:1", strangers)}
 		before := stateOf(m, s.peer)
 		end := make(chan error, 1)
 		s.conn = dialed(t, network)
@@ -163,8 +163,8 @@ func challengeOf(t testing.TB, m *Manager, network *railtest.Network, ears rail.
 	return c
 }
 
-// forged returns the first hello of an unknown node, signed with the key derived from secret.
-func forged(secret []byte, m *Manager, c *wire.Challenge) *wire.Hello {
+// signedHello returns the first hello of an unknown node, signed with the key derived from secret.
+func signedHello(secret []byte, m *Manager, c *wire.Challenge) *wire.Hello {
 	h := &wire.Hello{Version: wire.Version, Node: "stranger:1", Incarnation: bytes.Repeat([]byte{7}, 16), Challenge: c.GetNonce(),
 		Nonce: bytes.Repeat([]byte{8}, wire.NonceSize), Target: m.address, TargetIncarnation: m.incarnation[:],
 		Session: bytes.Repeat([]byte{9}, wire.SessionSize), Epoch: 1, First: true, Rail: untouchedRail, Generation: 1,
@@ -180,7 +180,7 @@ func frame(t testing.TB, k wire.Kind, m proto.Message) []byte {
 }
 
 // play runs the script until a read or write fails, which means that the acceptor has closed the connection.
-func (s *stranger) play(t testing.TB, script []byte) {
+func (s *scriptedClient) play(t testing.TB, script []byte) {
 	s.now = &wire.Challenge{}
 	if wire.ReadHandshake(s.conn, wire.KindChallenge, s.now) != nil {
 		t.Fatal("the acceptor does not speak first")
@@ -197,7 +197,7 @@ func (s *stranger) play(t testing.TB, script []byte) {
 			continue
 		}
 		var b []byte
-		b, script = s.say(t, step, script)
+		b, script = s.encodeStep(t, step, script)
 		if len(b) == 0 {
 			continue
 		}
@@ -212,8 +212,8 @@ func (s *stranger) play(t testing.TB, script []byte) {
 	}
 }
 
-// say returns the bytes to send for a step, and the rest of the script.
-func (s *stranger) say(t testing.TB, step byte, script []byte) (b, rest []byte) {
+// encodeStep returns the bytes to send for a step, and the rest of the script.
+func (s *scriptedClient) encodeStep(t testing.TB, step byte, script []byte) (b, rest []byte) {
 	s.frames++
 	next := func() byte {
 		if len(script) == 0 {
@@ -272,8 +272,8 @@ func (s *stranger) say(t testing.TB, step byte, script []byte) (b, rest []byte) 
 }
 
 // helloWith returns this client's hello for a challenge, signed with secret.
-func (s *stranger) helloWith(secret []byte, c *wire.Challenge) *wire.Hello {
-	h := forged(secret, s.m, c)
+func (s *scriptedClient) helloWith(secret []byte, c *wire.Challenge) *wire.Hello {
+	h := signedHello(secret, s.m, c)
 	h.Node = s.node
 	copy(h.Session, s.node)
 	h.Mac = session.HelloProof(session.Key(secret, nil, h.GetSession()), c, h)

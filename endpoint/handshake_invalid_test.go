@@ -46,8 +46,8 @@ func call(t testing.TB, bd *bed) rail.Conn {
 	return conn
 }
 
-// hungUp waits until the peer closes the connection, and returns how many bytes it sent before that.
-func hungUp(t testing.TB, conn rail.Conn) int {
+// awaitClose waits until the peer closes the connection, and returns how many bytes it sent before that.
+func awaitClose(t testing.TB, conn rail.Conn) int {
 	t.Helper()
 	total := 0
 	b := make([]byte, 4<<10)
@@ -67,8 +67,8 @@ func isTimeout(err error) bool {
 	return errors.As(err, &t) && t.Timeout()
 }
 
-// challenged reads the acceptor's challenge.
-func challenged(t testing.TB, conn rail.Conn) *wire.Challenge {
+// readChallenge reads the acceptor's challenge.
+func readChallenge(t testing.TB, conn rail.Conn) *wire.Challenge {
 	t.Helper()
 	c := &wire.Challenge{}
 	require.NoError(t, wire.ReadHandshake(conn, wire.KindChallenge, c))
@@ -113,9 +113,9 @@ func TestGarbageOnAListenerClosesOnlyThatConnection(t *testing.T) {
 		} {
 			before := len(closedLines(logs))
 			conn := call(t, bd)
-			challenged(t, conn)
+			readChallenge(t, conn)
 			_, _ = conn.Write(c.bytes) // the node may close the connection before the write has finished
-			require.Zero(t, hungUp(t, conn), "%s is answered", c.name)
+			require.Zero(t, awaitClose(t, conn), "%s is answered", c.name)
 			eventually(t, c.name+" makes one line", func() (bool, any) { return len(closedLines(logs)) == before+1, closedLines(logs) })
 		}
 		tk.finish()
@@ -236,7 +236,7 @@ func say(t testing.TB, conn rail.Conn, k wire.Kind, h *wire.Hello) {
 func (c *caller) join(t testing.TB, change func(*wire.Hello)) (rail.Conn, *wire.Answer) {
 	t.Helper()
 	conn := call(t, c.bd)
-	ch := challenged(t, conn)
+	ch := readChallenge(t, conn)
 	h := c.hello(ch)
 	change(h)
 	h.Mac = session.HelloProof(c.key, ch, h)
@@ -283,10 +283,10 @@ func TestModifiedHelloGetsNoReply(t *testing.T) {
 		}
 		for name, forge := range forgeries {
 			conn := call(t, bd)
-			h := c.hello(challenged(t, conn))
+			h := c.hello(readChallenge(t, conn))
 			forge(h)
 			say(t, conn, wire.KindHello, h)
-			require.Zero(t, hungUp(t, conn), "a hello with another %s is answered", name)
+			require.Zero(t, awaitClose(t, conn), "a hello with another %s is answered", name)
 		}
 		require.Len(t, bd.b.all(), 1)
 		// The unmodified hello is accepted.
@@ -311,7 +311,7 @@ func TestStaleGenerationIsRefused(t *testing.T) {
 		for _, g := range []uint64{1, 5} {
 			conn, answer := c.join(t, generation(g, false))
 			require.Equal(t, wire.RefusalCode_STALE_GENERATION, answer.GetCode(), "generation %d", g)
-			require.Zero(t, hungUp(t, conn))
+			require.Zero(t, awaitClose(t, conn))
 		}
 		_, answer = c.join(t, generation(7, false))
 		require.Equal(t, wire.RefusalCode_OK, answer.GetCode())
@@ -384,7 +384,7 @@ func TestGarbageAfterTheHandshakeEndsOneGeneration(t *testing.T) {
 			require.NoError(t, answers(conn, 1), name)
 			_, err := conn.Write(b)
 			require.NoError(t, err, name)
-			hungUp(t, conn)
+			awaitClose(t, conn)
 			seq++
 			require.NoError(t, answers(steady, seq), "the other rail, after %s", name)
 		}
@@ -404,7 +404,7 @@ func TestUnknownFeaturesAreIgnoredAndUnknownVersionsRefused(t *testing.T) {
 	_, answer := c.join(t, func(h *wire.Hello) { h.Version = wire.Version + 1 })
 	require.Equal(t, wire.RefusalCode_VERSION, answer.GetCode())
 	require.Contains(t, answer.GetReason(), "uses wire version 2")
-	says(t, "b's", logs, "uses wire version 2")
+	awaitLogLine(t, "b's", logs, "uses wire version 2")
 	_, answer = c.join(t, func(h *wire.Hello) {
 		h.Features = 1 << 40
 		h.ProtoReflect().SetUnknown([]byte{0xf8, 0x3f, 1}) // field 1023, a varint

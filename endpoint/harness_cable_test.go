@@ -92,20 +92,20 @@ func (k *tap) Dial(ctx context.Context, local, remote string) (rail.Conn, error)
 	}
 	t := &tapped{Conn: c, tap: k, local: local}
 	if card, ok := c.(rail.OneSided); ok {
-		return &tappedCard{tapped: t, card: card}, nil
+		return &tappedHCA{tapped: t, card: card}, nil
 	}
 	return t, nil
 }
 
-// tappedCard is tapped for a connection with an HCA.
-type tappedCard struct {
+// tappedHCA is tapped for a connection with an HCA.
+type tappedHCA struct {
 	*tapped
 	card rail.OneSided
 }
 
-func (c *tappedCard) Expose(r *rma.Region) (rail.Exposed, error) { return c.card.Expose(r) }
+func (c *tappedHCA) Expose(r *rma.Region) (rail.Exposed, error) { return c.card.Expose(r) }
 
-func (c *tappedCard) Spend() error { return c.card.Spend() }
+func (c *tappedHCA) Spend() error { return c.card.Spend() }
 
 type tapped struct {
 	rail.Conn

@@ -73,7 +73,7 @@ func (w *witness) take(e *Endpoint, d *session.Delivery) {
 	}
 	w.mu.Lock()
 	if err != nil {
-		w.note(err)
+		w.recordViolation(err)
 	}
 	if w.withhold {
 		w.withheld += d.Cost
@@ -84,18 +84,18 @@ func (w *witness) take(e *Endpoint, d *session.Delivery) {
 	e.Consumed(d.Cost)
 }
 
-// note records a violation. The caller holds mu.
-func (w *witness) note(err error) {
+// recordViolation records a violation. The caller holds mu.
+func (w *witness) recordViolation(err error) {
 	if len(w.wrong) < 10 {
 		w.wrong = append(w.wrong, err.Error())
 	}
 }
 
-// accuse records a violation that a load has found.
-func (w *witness) accuse(err error) {
+// reportViolation records a violation that a load has found.
+func (w *witness) reportViolation(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.note(err)
+	w.recordViolation(err)
 }
 
 func (w *witness) faults() []string {
@@ -162,7 +162,7 @@ func (w *witness) Undelivered(_ *Endpoint, m *Outgoing, err error) {
 	if m.Type.S == numberedType {
 		seq, wrong := unstamp(m.Target.S, m.Payload)
 		if wrong != nil {
-			w.note(fmt.Errorf("a message came back changed: %w", wrong))
+			w.recordViolation(fmt.Errorf("a message came back changed: %w", wrong))
 		}
 		l.seq = seq
 	}
@@ -222,7 +222,7 @@ func unstamp(target string, b []byte) (uint64, error) {
 	if n != uint64(len(b)) {
 		return seq, fmt.Errorf("message %d of %s has %d bytes, and had %d", seq, target, len(b), n)
 	}
-	if at := foreign(b[leastStamp:], hash(target)^seq*0x9e3779b97f4a7c15); at >= 0 {
+	if at := firstMismatch(b[leastStamp:], hash(target)^seq*0x9e3779b97f4a7c15); at >= 0 {
 		return seq, fmt.Errorf("message %d of %s has a foreign byte at %d of %d", seq, target, at+leastStamp, len(b))
 	}
 	return seq, nil
@@ -247,8 +247,8 @@ func fill(b []byte, word uint64) {
 	}
 }
 
-// foreign returns the offset of the first byte that differs from fill's pattern, or -1.
-func foreign(b []byte, word uint64) int {
+// firstMismatch returns the offset of the first byte that differs from fill's pattern, or -1.
+func firstMismatch(b []byte, word uint64) int {
 	i := 0
 	for ; i+8 <= len(b); i += 8 {
 		if binary.LittleEndian.Uint64(b[i:]) != word+uint64(i) {
@@ -322,7 +322,7 @@ func (tk *talk) send(i int, rnd *rand.Rand) {
 		done()
 		if err != nil {
 			if !errors.Is(err, rma.ErrShutdown) {
-				tk.from.accuse(fmt.Errorf("message %d to %s was not taken: %w", seq, target, err))
+				tk.from.reportViolation(fmt.Errorf("message %d to %s was not taken: %w", seq, target, err))
 			}
 			return
 		}

@@ -103,7 +103,7 @@ func (w *putWorker) run() {
 		default:
 		}
 		if err := w.once(); err != nil {
-			w.p.to.accuse(fmt.Errorf("put %d of worker %d: %w", w.round, w.id, err))
+			w.p.to.reportViolation(fmt.Errorf("put %d of worker %d: %w", w.round, w.id, err))
 			return
 		}
 		if w.p.pause > 0 {
@@ -130,7 +130,7 @@ func (w *putWorker) once() error {
 		return errors.New("completed before the notification")
 	}
 	// The notification came before the completion, so notify has already overwritten the bytes.
-	if at := foreign(w.region.Bytes()[:len(data)], ^word); at >= 0 {
+	if at := firstMismatch(w.region.Bytes()[:len(data)], ^word); at >= 0 {
 		return fmt.Errorf("byte %d of %d was written after the notification", at, len(data))
 	}
 	w.p.done.Add(1)
@@ -147,7 +147,7 @@ func (p *puts) notify(id uint64) error {
 	word := w.word.Load()
 	b := w.region.Bytes()[:n]
 	p.notified.Add(1)
-	if at := foreign(b, word); at >= 0 {
+	if at := firstMismatch(b, word); at >= 0 {
 		return fmt.Errorf("worker %d was notified when byte %d of %d was not there", id, at, n)
 	}
 	fill(b, ^word)

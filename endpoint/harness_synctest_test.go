@@ -123,16 +123,16 @@ func (c *chores) outcomes() []error {
 	return list
 }
 
-// well requires that every operation has succeeded.
-func (c *chores) well() {
+// requireSuccess requires that every operation has succeeded.
+func (c *chores) requireSuccess() {
 	c.t.Helper()
 	for i, err := range c.outcomes() {
 		require.NoError(c.t, err, "operation %d", i)
 	}
 }
 
-// failed requires that at least one operation has failed, and that every failure matches reason.
-func (c *chores) failed(reason error) {
+// requireFailure requires that at least one operation has failed, and that every failure matches reason.
+func (c *chores) requireFailure(reason error) {
 	c.t.Helper()
 	n := 0
 	for i, err := range c.outcomes() {
@@ -144,8 +144,8 @@ func (c *chores) failed(reason error) {
 	require.NotZero(c.t, n, "everything went well")
 }
 
-// leaves shuts a node down and returns how long that took. It fails the test if that exceeds limit plus the time for a goodbye.
-func (p *peer) leaves(t testing.TB, limit time.Duration) (time.Duration, error) {
+// timeShutdown shuts a node down and returns how long that took. It fails the test if that exceeds limit plus the time for a goodbye.
+func (p *peer) timeShutdown(t testing.TB, limit time.Duration) (time.Duration, error) {
 	t.Helper()
 	ctx, done := context.WithTimeout(context.Background(), limit)
 	defer done()
@@ -156,8 +156,8 @@ func (p *peer) leaves(t testing.TB, limit time.Duration) (time.Duration, error) 
 	return took, err
 }
 
-// lives checks a node's rail events: a generation goes down at most once, and only after it was up.
-func (p *peer) lives(t testing.TB) {
+// requirePairedRailEvents checks a node's rail events: a generation goes down at most once, and only after it was up.
+func (p *peer) requirePairedRailEvents(t testing.TB) {
 	t.Helper()
 	ups, downs := make(map[string]int), make(map[string]int)
 	name := func(ev rail.Event) string {

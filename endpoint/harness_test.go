@@ -390,11 +390,11 @@ func (l *eventLog) of(kind rail.EventKind) []rail.Event {
 	return list
 }
 
-// tidy runs the tests and fails if they leak file descriptors. It counts once for the whole run, because tests run in parallel.
-type tidy struct{ *testing.M }
+// fdLeakChecker runs the tests and fails if they leak file descriptors. It counts once for the whole run, because tests run in parallel.
+type fdLeakChecker struct{ *testing.M }
 
 // Run implements goleak.TestingM.
-func (m tidy) Run() int {
+func (m fdLeakChecker) Run() int {
 	_ = flag.Set("test.parallel", together) // -parallel overrides it
 	before := openFiles()
 	code := m.M.Run()

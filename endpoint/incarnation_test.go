@@ -14,29 +14,29 @@ import (
 
 // This file tests peers that restart, and frames of their earlier processes that are still in flight.
 
-// life is one incarnation of a scripted dialer, with its own session.
-type life struct {
+// incarnation is one incarnation of a scripted dialer, with its own session.
+type incarnation struct {
 	c                    *caller
 	session, incarnation []byte
 	key                  []byte
 }
 
-func (c *caller) life(n byte) *life {
-	l := &life{c: c, session: bytes.Repeat([]byte{n}, wire.SessionSize), incarnation: bytes.Repeat([]byte{n}, wire.NodeIDSize)}
+func (c *caller) newIncarnation(n byte) *incarnation {
+	l := &incarnation{c: c, session: bytes.Repeat([]byte{n}, wire.SessionSize), incarnation: bytes.Repeat([]byte{n}, wire.NodeIDSize)}
 	l.key = session.Key(c.secret, nil, l.session)
 	return l
 }
 
 // join runs a whole handshake with a first hello, and returns the answer's code.
-func (l *life) join(t testing.TB, g uint64) wire.RefusalCode {
+func (l *incarnation) join(t testing.TB, g uint64) wire.RefusalCode {
 	t.Helper()
 	l.c.key = l.key
 	_, a := l.c.join(t, func(h *wire.Hello) { h.Session, h.Incarnation, h.Generation = l.session, l.incarnation, g })
 	return a.GetCode()
 }
 
-// ask sends a first hello in reply to a challenge, and returns the answer's code.
-func (l *life) ask(t testing.TB, conn rail.Conn, ch *wire.Challenge) wire.RefusalCode {
+// sendFirstHello sends a first hello in reply to a challenge, and returns the answer's code.
+func (l *incarnation) sendFirstHello(t testing.TB, conn rail.Conn, ch *wire.Challenge) wire.RefusalCode {
 	t.Helper()
 	h := l.c.hello(ch)
 	h.Session, h.Incarnation = l.session, l.incarnation
@@ -53,13 +53,13 @@ func TestRestartedPeerReplacesItsSilentSession(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
 		bd := secretBed(t, kind)
 		c := newCaller(bd)
-		require.Equal(t, wire.RefusalCode_OK, c.life(10).join(t, 1))
+		require.Equal(t, wire.RefusalCode_OK, c.newIncarnation(10).join(t, 1))
 		var old *Endpoint
 		eventually(t, "the session is up", func() (bool, any) {
 			old = bd.b.peer(c.node)
 			return old != nil && len(old.Rails()) == 1 && old.Rails()[0].State == rail.Up, nil
 		})
-		next := c.life(11)
+		next := c.newIncarnation(11)
 		require.Equal(t, wire.RefusalCode_OLD_SESSION_ALIVE, next.join(t, 1))
 		require.NoError(t, old.Err())
 		eventually(t, "the new life is taken", func() (bool, any) {
@@ -76,19 +76,19 @@ func TestLateHelloFromDeadProcessEndsNoSession(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
 		bd := secretBed(t, kind)
 		c := newCaller(bd)
-		before, after := c.life(10), c.life(11)
+		before, after := c.newIncarnation(10), c.newIncarnation(11)
 		late := call(t, bd)
-		old := challenged(t, late)
+		old := readChallenge(t, late)
 		fresh := call(t, bd)
-		require.Equal(t, wire.RefusalCode_OK, after.ask(t, fresh, challenged(t, fresh)))
+		require.Equal(t, wire.RefusalCode_OK, after.sendFirstHello(t, fresh, readChallenge(t, fresh)))
 		e := bd.b.peer(c.node)
-		require.Equal(t, wire.RefusalCode_BUSY, before.ask(t, late, old))
+		require.Equal(t, wire.RefusalCode_BUSY, before.sendFirstHello(t, late, old))
 		require.NoError(t, e.Err())
 		require.Same(t, e, bd.b.peer(c.node))
 		require.Equal(t, wire.RefusalCode_OK, after.join(t, 3), "it goes on")
 		// An incarnation that is challenged from now on must be a later one, so it is accepted.
 		eventually(t, "the third life is taken", func() (bool, any) {
-			return c.life(12).join(t, 1) == wire.RefusalCode_OK, e.Rails()
+			return c.newIncarnation(12).join(t, 1) == wire.RefusalCode_OK, e.Rails()
 		})
 		require.ErrorIs(t, e.Err(), rma.ErrPeerRestarted)
 	})
@@ -99,11 +99,11 @@ func TestAnEndedSessionIsNotOpenedAgain(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
 		bd := secretBed(t, kind)
 		c := newCaller(bd)
-		l := c.life(10)
+		l := c.newIncarnation(10)
 		require.Equal(t, wire.RefusalCode_OK, l.join(t, 1))
 		bd.b.peer(c.node).end(rma.ErrEndpointDown)
 		require.Equal(t, wire.RefusalCode_UNKNOWN_SESSION, l.join(t, 3))
 		require.Nil(t, bd.b.peer(c.node))
-		require.Equal(t, wire.RefusalCode_OK, c.life(11).join(t, 1))
+		require.Equal(t, wire.RefusalCode_OK, c.newIncarnation(11).join(t, 1))
 	})
 }

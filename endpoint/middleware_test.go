@@ -167,7 +167,7 @@ func TestMiddlewarePanicsAtSmallOperations(t *testing.T) {
 		for _, at := range []string{"*rail.Put", "*rail.Get", "*rail.Serve"} {
 			b := &bomb{at: at, every: 10, times: 3}
 			bd := newBed(t, kind, bedSpec{both: func(cfg *Config) {
-				hasty(t)(cfg)
+				withoutBackoff(t)(cfg)
 				cfg.TransportProps = spy(b.see)
 			}})
 			putAndGet(t, bd, 8, 40)

@@ -76,16 +76,16 @@ func (h *fakeHost) watch(ctx context.Context, report func(rail.LinkState)) error
 // away is Config.DeviceAway in these tests.
 const away = 10 * time.Second
 
-// plugged is two nodes on fake hosts, connected by an in-memory network that poses as "tcp".
-type plugged struct {
+// hotplugBed is two nodes on fake hosts, connected by an in-memory network that poses as "tcp".
+type hotplugBed struct {
 	*bed
 	hosts   [2]*fakeHost
 	network *railtest.Network
 }
 
-// newPlugged starts and connects two nodes with the given NICs, inside a synctest bubble. change may edit their settings.
-func newPlugged(t *testing.T, change func(*Config), a, b []string) *plugged {
-	p := &plugged{network: railtest.NewNetwork(), hosts: [2]*fakeHost{newFakeHost(a...), newFakeHost(b...)}}
+// newHotplugBed starts and connects two nodes with the given NICs, inside a synctest bubble. change may edit their settings.
+func newHotplugBed(t *testing.T, change func(*Config), a, b []string) *hotplugBed {
+	p := &hotplugBed{network: railtest.NewNetwork(), hosts: [2]*fakeHost{newFakeHost(a...), newFakeHost(b...)}}
 	g := &ground{kinds: map[string]rail.Kind{rail.KindTCP: p.network.Kind()}}
 	start := func(h *fakeHost) *peer {
 		return launch(t, g, nil, func(c *Config) {
@@ -101,9 +101,9 @@ func newPlugged(t *testing.T, change func(*Config), a, b []string) *plugged {
 }
 
 // pairs describes each of an endpoint's rails as "local>remote", followed by its state unless it is up.
-func (p *plugged) pairs(e *Endpoint) (list []string) {
+func (p *hotplugBed) pairs(e *Endpoint) (list []string) {
 	for _, r := range e.Rails() {
-		text := bare(r.Local) + ">" + bare(r.Remote)
+		text := withoutPort(r.Local) + ">" + withoutPort(r.Remote)
 		if r.State != rail.Up && r.State != rail.Probation {
 			text += " " + r.State.String()
 		}
@@ -113,8 +113,8 @@ func (p *plugged) pairs(e *Endpoint) (list []string) {
 	return list
 }
 
-// bare returns an address without its port.
-func bare(address string) string {
+// withoutPort returns an address without its port.
+func withoutPort(address string) string {
 	ap, err := netip.ParseAddrPort(address)
 	if err != nil {
 		return address
@@ -122,8 +122,8 @@ func bare(address string) string {
 	return ap.Addr().String()
 }
 
-// become waits until both ends have exactly these rails, all of them up. They are written from a's point of view.
-func (p *plugged) become(want ...string) {
+// awaitRails waits until both ends have exactly these rails, all of them up. They are written from a's point of view.
+func (p *hotplugBed) awaitRails(want ...string) {
 	p.t.Helper()
 	slices.Sort(want)
 	var back []string
@@ -141,34 +141,34 @@ func (p *plugged) become(want ...string) {
 // NICs come and go at both ends under load. Each has a rail while it exists, and no data is lost.
 func TestRailsFollowNICsThatComeAndGo(t *testing.T) {
 	virtually(t, func(t *testing.T) {
-		p := newPlugged(t, nil, []string{"eth0 10.0.0.1/24"}, []string{"eth0 10.0.0.2/24"})
-		p.become("10.0.0.1>10.0.0.2")
+		p := newHotplugBed(t, nil, []string{"eth0 10.0.0.1/24"}, []string{"eth0 10.0.0.2/24"})
+		p.awaitRails("10.0.0.1>10.0.0.2")
 		there := startTalk(t, p.a, p.b, talkSpec{targets: 2, pause: 30 * time.Millisecond, large: 40 << 10, seed: 1})
 		back := startTalk(t, p.b, p.a, talkSpec{targets: 2, pause: 30 * time.Millisecond, large: 40 << 10, seed: 2})
 		load := startPuts(t, p.ab, p.b, putSpec{workers: 2, pause: 20 * time.Millisecond, largest: 100 << 10, seed: 3})
 
 		p.hosts[1].plug("eth0 10.0.0.2/24", "eth1 10.0.1.2/24") // the accepting end has to announce its new NIC
-		p.become("10.0.0.1>10.0.0.2", "10.0.0.1>10.0.1.2")
+		p.awaitRails("10.0.0.1>10.0.0.2", "10.0.0.1>10.0.1.2")
 		p.hosts[0].plug("eth0 10.0.0.1/24", "eth1 10.0.1.1/24") // the pair within one subnet replaces the pair across subnets
-		p.become("10.0.0.1>10.0.0.2", "10.0.1.1>10.0.1.2")
+		p.awaitRails("10.0.0.1>10.0.0.2", "10.0.1.1>10.0.1.2")
 
 		p.hosts[1].plug("eth0 10.0.0.2/24", "eth1") // a short absence
 		pass(away / 2)
 		require.Empty(t, p.b.events.of(rail.DeviceGone))
 		p.hosts[1].plug("eth0 10.0.0.2/24", "eth1 10.0.1.2/24")
 		pass(away)
-		p.become("10.0.0.1>10.0.0.2", "10.0.1.1>10.0.1.2")
+		p.awaitRails("10.0.0.1>10.0.0.2", "10.0.1.1>10.0.1.2")
 
 		p.hosts[1].plug("eth0 10.0.0.2/24", "eth1") // a permanent one, so a's second NIC pairs with b's remaining one
 		pass(away + time.Second)
-		p.become("10.0.0.1>10.0.0.2", "10.0.1.1>10.0.0.2")
+		p.awaitRails("10.0.0.1>10.0.0.2", "10.0.1.1>10.0.0.2")
 		p.hosts[0].plug("eth0 10.0.0.1/24")
 		pass(away + time.Second)
-		p.become("10.0.0.1>10.0.0.2")
+		p.awaitRails("10.0.0.1>10.0.0.2")
 		p.hosts[0].plug("eth0 10.0.5.1/24") // the new address gets a rail before the old one is removed
-		p.become("10.0.0.1>10.0.0.2", "10.0.5.1>10.0.0.2")
+		p.awaitRails("10.0.0.1>10.0.0.2", "10.0.5.1>10.0.0.2")
 		pass(away + time.Second)
-		p.become("10.0.5.1>10.0.0.2")
+		p.awaitRails("10.0.5.1>10.0.0.2")
 
 		there.finish()
 		back.finish()
@@ -188,8 +188,8 @@ func TestRailsFollowNICsThatComeAndGo(t *testing.T) {
 // A NIC's problem appears once in the events and in its rail's Reason, in the same words as in `railyard info`.
 func TestNICProblemsAreReportedOnce(t *testing.T) {
 	virtually(t, func(t *testing.T) {
-		p := newPlugged(t, func(c *Config) { c.OutageLimit = time.Hour }, []string{"eth0 10.0.0.1/24", "docker0"}, []string{"eth0 10.0.0.2/24"})
-		p.become("10.0.0.1>10.0.0.2")
+		p := newHotplugBed(t, func(c *Config) { c.OutageLimit = time.Hour }, []string{"eth0 10.0.0.1/24", "docker0"}, []string{"eth0 10.0.0.2/24"})
+		p.awaitRails("10.0.0.1>10.0.0.2")
 		synctest.Wait() // the events are recorded by another goroutine
 		ignored := p.a.events.of(rail.DeviceIgnored)
 		require.Len(t, ignored, 1)
@@ -212,7 +212,7 @@ func TestNICProblemsAreReportedOnce(t *testing.T) {
 		require.Empty(t, p.ab.Rails(), "no record is left")
 		p.network.Wire("10.0.0.1", "10.0.0.2").Heal()
 		p.hosts[0].plug("eth0 10.0.0.1/24")
-		p.become("10.0.0.1>10.0.0.2")
+		p.awaitRails("10.0.0.1>10.0.0.2")
 		synctest.Wait()
 		require.Len(t, p.a.events.of(rail.DeviceJoined), 1)
 	})
@@ -222,11 +222,11 @@ func TestNICProblemsAreReportedOnce(t *testing.T) {
 func TestNamedNICIsAwaitedAndExplicitAddressIsKept(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		named := func(c *Config) { c.Bindings = []rail.Binding{rail.Card("eth0", 7400), rail.Card("eth1", 7400)} }
-		p := newPlugged(t, named, []string{"eth0 10.0.0.1/24"}, []string{"eth0 10.0.0.2/24", "eth1 10.0.1.2/24", "eth2 10.0.2.2/24"})
-		p.become("10.0.0.1>10.0.0.2", "10.0.0.1>10.0.1.2")
+		p := newHotplugBed(t, named, []string{"eth0 10.0.0.1/24"}, []string{"eth0 10.0.0.2/24", "eth1 10.0.1.2/24", "eth2 10.0.2.2/24"})
+		p.awaitRails("10.0.0.1>10.0.0.2", "10.0.0.1>10.0.1.2")
 		require.Equal(t, "10.0.0.1:7400", p.a.Address())
 		p.hosts[0].plug("eth0 10.0.0.1/24", "eth1 10.0.1.1/24", "eth2 10.0.2.1/24")
-		p.become("10.0.0.1>10.0.0.2", "10.0.1.1>10.0.1.2")
+		p.awaitRails("10.0.0.1>10.0.0.2", "10.0.1.1>10.0.1.2")
 
 		_, err := Start(Config{System: p.a.system, Host: p.a.witness, Kinds: p.a.cfg.Kinds, Look: newFakeHost().look,
 			Bindings: []rail.Binding{rail.Card("eth9", 0)}})
@@ -240,10 +240,10 @@ func TestNamedNICIsAwaitedAndExplicitAddressIsKept(t *testing.T) {
 				c.Bindings[0] = rail.TCP("10.0.0.2:1")
 			}
 		}
-		p := newPlugged(t, fixed, []string{"eth0 10.0.0.1/24"}, []string{"eth0 10.0.0.2/24"})
+		p := newHotplugBed(t, fixed, []string{"eth0 10.0.0.1/24"}, []string{"eth0 10.0.0.2/24"})
 		p.hosts[0].plug()
 		pass(10 * away)
-		p.become("10.0.0.1>10.0.0.2")
+		p.awaitRails("10.0.0.1>10.0.0.2")
 		require.Empty(t, p.a.events.of(rail.DeviceGone))
 		require.Len(t, p.a.events.of(rail.DeviceWarning), 1)
 		p.hosts[0].plug("eth0 10.0.0.1/24")
@@ -255,7 +255,7 @@ func TestNamedNICIsAwaitedAndExplicitAddressIsKept(t *testing.T) {
 // Each end has two NICs in one subnet, on separate cables. Neither the subnets nor the order show which pairs work, so probes must.
 func TestProbesFindTheCabledPairsInOneSubnet(t *testing.T) {
 	virtually(t, func(t *testing.T) {
-		p := newPlugged(t, nil, []string{"eth0 10.9.0.1/24"}, []string{"eth0 10.9.0.2/24", "eth1 10.0.0.3/24", "eth2 10.0.0.4/24"})
+		p := newHotplugBed(t, nil, []string{"eth0 10.9.0.1/24"}, []string{"eth0 10.9.0.2/24", "eth1 10.0.0.3/24", "eth2 10.0.0.4/24"})
 		straight := [][2]string{{"10.0.0.1", "10.0.0.3"}, {"10.0.0.2", "10.0.0.4"}}
 		crossed := [][2]string{{"10.0.0.1", "10.0.0.4"}, {"10.0.0.2", "10.0.0.3"}}
 		cut := func(cables [][2]string) {
@@ -265,14 +265,14 @@ func TestProbesFindTheCabledPairsInOneSubnet(t *testing.T) {
 		}
 		cut(straight)
 		p.hosts[0].plug("eth0 10.9.0.1/24", "eth1 10.0.0.1/24", "eth2 10.0.0.2/24")
-		p.become("10.9.0.1>10.9.0.2", "10.0.0.1>10.0.0.4", "10.0.0.2>10.0.0.3")
+		p.awaitRails("10.9.0.1>10.9.0.2", "10.0.0.1>10.0.0.4", "10.0.0.2>10.0.0.3")
 		// The cables are swapped.
 		for _, c := range straight {
 			p.network.Wire(c[0], c[1]).Heal()
 		}
 		cut(crossed)
 		pass(3 * time.Second)
-		p.become("10.9.0.1>10.9.0.2", "10.0.0.1>10.0.0.3", "10.0.0.2>10.0.0.4")
+		p.awaitRails("10.9.0.1>10.9.0.2", "10.0.0.1>10.0.0.3", "10.0.0.2>10.0.0.4")
 		p.nobodyDown()
 	})
 }
@@ -280,12 +280,12 @@ func TestProbesFindTheCabledPairsInOneSubnet(t *testing.T) {
 // The NICs are connected only through routers, and not every pair works. Probes correct the pairing that their order suggests.
 func TestProbesFindTheRoutedPairsThatWork(t *testing.T) {
 	virtually(t, func(t *testing.T) {
-		p := newPlugged(t, nil, []string{"eth0 10.9.0.1/24"}, []string{"eth0 10.9.0.2/24", "eth1 10.3.0.1/24", "eth2 10.4.0.1/24"})
+		p := newHotplugBed(t, nil, []string{"eth0 10.9.0.1/24"}, []string{"eth0 10.9.0.2/24", "eth1 10.3.0.1/24", "eth2 10.4.0.1/24"})
 		p.network.Wire("10.1.0.1", "10.3.0.1").Cut()
 		p.network.Wire("10.2.0.1", "10.4.0.1").Cut()
 		p.hosts[0].plug("eth0 10.9.0.1/24", "eth1 10.1.0.1/24", "eth2 10.2.0.1/24")
 		pass(3 * time.Second)
-		p.become("10.9.0.1>10.9.0.2", "10.1.0.1>10.4.0.1", "10.2.0.1>10.3.0.1")
+		p.awaitRails("10.9.0.1>10.9.0.2", "10.1.0.1>10.4.0.1", "10.2.0.1>10.3.0.1")
 		p.nobodyDown()
 	})
 }
@@ -294,7 +294,7 @@ func TestProbesFindTheRoutedPairsThatWork(t *testing.T) {
 func TestFloodOfNICUpdatesCausesBoundedDials(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		dials := &countedKind{}
-		p := newPlugged(t, func(c *Config) {
+		p := newHotplugBed(t, func(c *Config) {
 			c.DisableFeatures = []string{"paths"} // NICs are then announced as a plain list
 			dials.Kind = c.Kinds[rail.KindTCP]
 			c.Kinds = map[string]rail.Kind{rail.KindTCP: dials}

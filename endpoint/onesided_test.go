@@ -31,11 +31,11 @@ func TestHCAsWritePutsDirectly(t *testing.T) {
 	bd.nobodyDown()
 }
 
-// hasCome reports whether a put has reached an offset of its target. It deliberately reads memory that is being written, since a wrong
+// hasLanded reports whether a put has reached an offset of its target. It deliberately reads memory that is being written, since a wrong
 // answer only shifts the moment of the abort.
 //
 //go:norace
-func hasCome(memory, data []byte, at int) bool {
+func hasLanded(memory, data []byte, at int) bool {
 	return *(*uint64)(unsafe.Pointer(&memory[at])) == *(*uint64)(unsafe.Pointer(&data[at]))
 }
 
@@ -52,7 +52,7 @@ func TestAbortedRDMAWriteSparesReusedMemory(t *testing.T) {
 		require.NoError(t, err)
 		fill(data, hash(fmt.Sprint("round", round)))
 		op := bd.startVaried(round, rma.PutOp, region.Key(), data)
-		for at := size / 8 * (round % 8); at > 0 && !hasCome(memory, data, at) && !op.Finished(); { // abort at a different point in each round
+		for at := size / 8 * (round % 8); at > 0 && !hasLanded(memory, data, at) && !op.Finished(); { // abort at a different point in each round
 			time.Sleep(20 * time.Microsecond)
 		}
 		if round%2 == 0 {
@@ -110,7 +110,7 @@ func TestAbortedGetSparesReusedMemory(t *testing.T) {
 		require.True(t, bytes.Equal(data, into), "a get that completed has other bytes")
 		copy(into, other)
 		op := bd.startVaried(round, rma.GetOp, region.Key(), into)
-		for at := size / 8 * (round % 8); at > 0 && !hasCome(into, data, at) && !op.Finished(); { // abort at a different point in each round
+		for at := size / 8 * (round % 8); at > 0 && !hasLanded(into, data, at) && !op.Finished(); { // abort at a different point in each round
 			time.Sleep(20 * time.Microsecond)
 		}
 		if round%2 == 0 {

@@ -39,16 +39,16 @@ func TestOutageOfAllRailsIsWaitedOut(t *testing.T) {
 	})
 }
 
-// crowd is a mix of open operations and messages to a peer that will never answer again.
-type crowd struct {
+// pendingWork is a mix of open operations and messages to a peer that will never answer again.
+type pendingWork struct {
 	bd   *bed
 	ops  []*rma.Op
 	sent uint64
 }
 
 // openWork cuts all rails, with some operations and messages in flight and others started afterwards.
-func openWork(bd *bed) *crowd {
-	c := &crowd{bd: bd}
+func openWork(bd *bed) *pendingWork {
+	c := &pendingWork{bd: bd}
 	start := func() {
 		for i := range 20 {
 			write, read := bd.b.register(bd.t, 1<<20, rma.RemoteWrite), bd.b.register(bd.t, 1<<20, rma.RemoteRead)
@@ -66,7 +66,7 @@ func openWork(bd *bed) *crowd {
 	return c
 }
 
-func (c *crowd) send(size int) {
+func (c *pendingWork) send(size int) {
 	payload := make([]byte, size)
 	stamp("crowd", c.sent, payload)
 	err := c.bd.a.Route(c.bd.b.Address()).TrySend(&Outgoing{Target: NewRef("crowd"), Type: NewRef(numberedType), Payload: payload})
@@ -74,8 +74,8 @@ func (c *crowd) send(size int) {
 	c.sent++
 }
 
-// ends waits until the endpoint has ended, once and with the cause, and until all the open work has failed.
-func (c *crowd) ends(cause error) {
+// requireAllFailed waits until the endpoint has ended, once and with the cause, and until all the open work has failed.
+func (c *pendingWork) requireAllFailed(cause error) {
 	t, a := c.bd.t, c.bd.a
 	ctx, done := context.WithTimeout(context.Background(), patience)
 	defer done()
@@ -97,7 +97,7 @@ func (c *crowd) ends(cause error) {
 	}
 	require.ErrorIs(t, c.bd.ab.Err(), cause)
 	eventually(t, "every message has arrived or come back", func() (bool, any) {
-		return c.accounted() == "", c.accounted()
+		return c.unaccounted() == "", c.unaccounted()
 	})
 	causes := a.downCauses()
 	require.Len(t, causes, 1)
@@ -111,8 +111,8 @@ func (c *crowd) ends(cause error) {
 	}
 }
 
-// accounted describes a message that neither arrived nor was reported, or was reported twice. It returns "" if there is none.
-func (c *crowd) accounted() string {
+// unaccounted describes a message that neither arrived nor was reported, or was reported twice. It returns "" if there is none.
+func (c *pendingWork) unaccounted() string {
 	times := make(map[uint64]int)
 	for _, l := range c.bd.a.undelivered() {
 		times[l.seq]++
@@ -155,7 +155,7 @@ func TestUnreachablePeerFailsAllOpenWorkOnce(t *testing.T) {
 	allKinds(t, func(t *testing.T, kind string) {
 		bd := newBed(t, kind, bedSpec{a: func(c *Config) { c.OutageLimit = 5 * time.Second }})
 		work := openWork(bd)
-		within(t, patience/2, "the outage is noticed", func() { work.ends(rma.ErrEndpointDown) })
+		within(t, patience/2, "the outage is noticed", func() { work.requireAllFailed(rma.ErrEndpointDown) })
 		// New work is refused, or finds no route.
 		require.ErrorIs(t, bd.ab.StartPut(rma.Key{}, 0, nil).Err(), rma.ErrEndpointDown)
 		_, err := bd.a.Connect(context.Background(), bd.b.Address())
@@ -206,7 +206,7 @@ func TestPeerRestartBeginsANewSession(t *testing.T) {
 		before.leave(t, time.Millisecond) // its goodbye is lost
 		next := bd.startB()
 		bd.heal()
-		work.ends(rma.ErrPeerRestarted)
+		work.requireAllFailed(rma.ErrPeerRestarted)
 		bd.b = next
 		bd.connect()
 		require.NotEqual(t, before.Incarnation(), next.Incarnation())
@@ -269,7 +269,7 @@ func connectBoth(t *testing.T, kind string) {
 				stamp("first", i, payload)
 				err := from.Route(to.Address()).TrySend(&Outgoing{Target: NewRef("first"), Type: NewRef(numberedType), Payload: payload})
 				if err != nil {
-					from.accuse(err)
+					from.reportViolation(err)
 				}
 			}
 			ctx, done := context.WithTimeout(context.Background(), patience)

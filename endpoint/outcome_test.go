@@ -18,7 +18,7 @@ func TestSessionEndSeparatesUnknownFromUnsent(t *testing.T) {
 		cause error
 	}{
 		"outage limit":  {func(bd *bed) { pass(2 * bd.a.cfg.OutageLimit) }, rma.ErrEndpointDown},
-		"shutdown":      {func(bd *bed) { _, _ = bd.a.leaves(bd.t, time.Second) }, rma.ErrShutdown},
+		"shutdown":      {func(bd *bed) { _, _ = bd.a.timeShutdown(bd.t, time.Second) }, rma.ErrShutdown},
 		"actor stopped": {func(bd *bed) { bd.a.system.Root.Stop(bd.ab.PID()) }, rma.ErrEndpointDown},
 		"panic":         {func(bd *bed) { bd.ab.locked(func(time.Duration) { panic("injected") }) }, rma.ErrEndpointDown},
 	}

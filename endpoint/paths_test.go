@@ -56,9 +56,9 @@ func putsWithin(t *testing.T, limit time.Duration, e *Endpoint, to *peer) {
 func TestCrossedFailureIsSurvived(t *testing.T) {
 	for _, disabled := range [][]string{nil, {"negotiation"}} {
 		virtually(t, func(t *testing.T) {
-			p := newPlugged(t, func(c *Config) { c.DisableFeatures = disabled },
+			p := newHotplugBed(t, func(c *Config) { c.DisableFeatures = disabled },
 				[]string{"eth0 10.1.0.1/24", "eth1 10.1.1.1/24"}, []string{"eth0 10.2.0.1/24", "eth1 10.2.1.1/24"})
-			p.become("10.1.0.1>10.2.0.1", "10.1.1.1>10.2.1.1")
+			p.awaitRails("10.1.0.1>10.2.0.1", "10.1.1.1>10.2.1.1")
 			wires := [][2]string{{"10.1.0.1", "10.2.0.1"}, {"10.1.0.1", "10.2.1.1"}, {"10.1.1.1", "10.2.1.1"}}
 			for _, w := range wires {
 				p.network.Wire(w[0], w[1]).Cut()
@@ -68,7 +68,7 @@ func TestCrossedFailureIsSurvived(t *testing.T) {
 			for _, w := range wires {
 				p.network.Wire(w[0], w[1]).Heal()
 			}
-			p.become("10.1.0.1>10.2.0.1", "10.1.1.1>10.2.1.1")
+			p.awaitRails("10.1.0.1>10.2.0.1", "10.1.1.1>10.2.1.1")
 			require.Equal(t, 2, p.back().IndependentPaths())
 			p.nobodyDown()
 		})
@@ -77,12 +77,12 @@ func TestCrossedFailureIsSurvived(t *testing.T) {
 
 func TestAcceptorAnnouncesItsNewAddress(t *testing.T) {
 	virtually(t, func(t *testing.T) {
-		p := newPlugged(t, nil, []string{"eth0 10.0.0.1/24"}, []string{"eth0 10.0.0.2/24"})
-		p.become("10.0.0.1>10.0.0.2")
+		p := newHotplugBed(t, nil, []string{"eth0 10.0.0.1/24"}, []string{"eth0 10.0.0.2/24"})
+		p.awaitRails("10.0.0.1>10.0.0.2")
 		p.network.Wire("10.0.0.1", "10.0.0.2").Cut()
 		p.hosts[1].plug("eth0 10.0.0.3/24")
 		putsWithin(t, 2*time.Second, p.ab, p.b)
-		p.become("10.0.0.1>10.0.0.3")
+		p.awaitRails("10.0.0.1>10.0.0.3")
 		p.nobodyDown()
 	})
 }
@@ -90,12 +90,12 @@ func TestAcceptorAnnouncesItsNewAddress(t *testing.T) {
 func TestAcceptorReportsSilence(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		opener := true
-		p := newPlugged(t, func(c *Config) {
+		p := newHotplugBed(t, func(c *Config) {
 			if opener { // it would not notice in time
 				c.Health, opener = patientHealth, false
 			}
 		}, []string{"eth0 10.1.0.1/24", "eth1 10.1.1.1/24"}, []string{"eth0 10.2.0.1/24", "eth1 10.2.1.1/24"})
-		p.become("10.1.0.1>10.2.0.1", "10.1.1.1>10.2.1.1")
+		p.awaitRails("10.1.0.1>10.2.0.1", "10.1.1.1>10.2.1.1")
 		p.network.Wire("10.1.0.1", "10.2.0.1").Stall(bothWays)
 		p.network.Wire("10.1.1.1", "10.2.1.1").Stall(bothWays)
 		putsWithin(t, 3*time.Second, p.back(), p.a)
@@ -107,9 +107,9 @@ func TestPlaneLabelsDecidePairs(t *testing.T) {
 		label := func(x, y string) func(*Config) {
 			return func(c *Config) { c.Bindings[0].Plane, c.Bindings[1].Plane = x, y }
 		}
-		p := &plugged{bed: &bed{t: t, a: f.node("10.0.0.1 10.0.1.1", label("x", "y")), b: f.node("10.0.0.2 10.0.1.2", label("y", "x"))}}
+		p := &hotplugBed{bed: &bed{t: t, a: f.node("10.0.0.1 10.0.1.1", label("x", "y")), b: f.node("10.0.0.2 10.0.1.2", label("y", "x"))}}
 		p.ab = connectTo(t, p.a, p.b.Address())
-		p.become("10.0.0.1>10.0.1.2", "10.0.1.1>10.0.0.2")
+		p.awaitRails("10.0.0.1>10.0.1.2", "10.0.1.1>10.0.0.2")
 	})
 }
 
@@ -219,12 +219,12 @@ func TestNodeStartsWithAnAddressThatCannotBeBound(t *testing.T) {
 		kind := &lateKind{Kind: f.Kind(), address: "10.0.0.2:1"}
 		b := f.node("10.0.0.2 10.0.1.2", func(c *Config) { c.Kinds[rail.KindTCP], c.Logger = kind, zap.New(core) })
 		require.Equal(t, kind.address, b.Address(), "it keeps its name")
-		p := &plugged{bed: &bed{t: t, a: f.node("10.0.0.1 10.0.1.1"), b: b}}
+		p := &hotplugBed{bed: &bed{t: t, a: f.node("10.0.0.1 10.0.1.1"), b: b}}
 		p.ab = connectTo(t, p.a, "10.0.1.2:1")
 		pass(time.Minute)
 		require.Equal(t, 1, logs.FilterField(zap.String("local", kind.address)).Len())
 		kind.allowed.Store(true)
-		p.become("10.0.0.1>10.0.0.2", "10.0.1.1>10.0.1.2")
+		p.awaitRails("10.0.0.1>10.0.0.2", "10.0.1.1>10.0.1.2")
 
 		twin := b.cfg
 		twin.Bindings = []rail.Binding{rail.TCP(kind.address), rail.TCP("10.0.2.2:1")}

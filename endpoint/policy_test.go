@@ -16,8 +16,8 @@ import (
 	"railyard/supervision"
 )
 
-// ruling is one decision of a supervision policy.
-type ruling struct {
+// decision is one decision of a supervision policy.
+type decision struct {
 	at time.Time
 	h  supervision.History
 	f  supervision.Failure
@@ -26,37 +26,37 @@ type ruling struct {
 	next int
 }
 
-// court records a policy's decisions, and when the rails dial.
-type court struct {
+// policyRecorder records a policy's decisions, and when the rails dial.
+type policyRecorder struct {
 	supervision.Policy
 	rail.Kind
 	mu      sync.Mutex
-	rulings map[string][]ruling
+	rulings map[string][]decision
 	dials   map[string][]time.Time
 }
 
-// preside returns an option that gives a node the default policy, and records its decisions and dials.
-func (c *court) preside(t testing.TB) func(*Config) {
+// install returns an option that gives a node the default policy, and records its decisions and dials.
+func (c *policyRecorder) install(t testing.TB) func(*Config) {
 	return func(cfg *Config) {
 		var err error
 		c.Policy, err = supervision.Default(supervision.DefaultConfig{}, rand.NewPCG(3, 4))
 		require.NoError(t, err)
 		c.Kind = cfg.Kinds[railtest.KindPipe]
-		c.rulings, c.dials = make(map[string][]ruling), make(map[string][]time.Time)
+		c.rulings, c.dials = make(map[string][]decision), make(map[string][]time.Time)
 		cfg.Policy, cfg.Kinds = c, map[string]rail.Kind{railtest.KindPipe: c}
 		cfg.OutageLimit = time.Hour
 	}
 }
 
-func (c *court) Decide(h supervision.History, f supervision.Failure, now time.Duration) supervision.Directive {
+func (c *policyRecorder) Decide(h supervision.History, f supervision.Failure, now time.Duration) supervision.Directive {
 	d := c.Policy.Decide(h, f, now)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.rulings[f.Local] = append(c.rulings[f.Local], ruling{time.Now(), h, f, d, len(c.dials[f.Local])})
+	c.rulings[f.Local] = append(c.rulings[f.Local], decision{time.Now(), h, f, d, len(c.dials[f.Local])})
 	return d
 }
 
-func (c *court) Dial(ctx context.Context, local, remote string) (rail.Conn, error) {
+func (c *policyRecorder) Dial(ctx context.Context, local, remote string) (rail.Conn, error) {
 	c.mu.Lock()
 	c.dials[local] = append(c.dials[local], time.Now())
 	c.mu.Unlock()
@@ -64,15 +64,15 @@ func (c *court) Dial(ctx context.Context, local, remote string) (rail.Conn, erro
 }
 
 // clear discards the records.
-func (c *court) clear() {
+func (c *policyRecorder) clear() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	clear(c.rulings)
 	clear(c.dials)
 }
 
-// obeyed checks that each dial came exactly when the preceding decision said, and returns the longest delay.
-func (c *court) obeyed(t testing.TB, local string) time.Duration {
+// requireDialsFollowed checks that each dial came exactly when the preceding decision said, and returns the longest delay.
+func (c *policyRecorder) requireDialsFollowed(t testing.TB, local string) time.Duration {
 	t.Helper()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -95,13 +95,13 @@ func (c *court) obeyed(t testing.TB, local string) time.Duration {
 // while another rail reaches the peer, and five seconds otherwise.
 func TestRedialsFollowThePolicysBackoff(t *testing.T) {
 	virtually(t, func(t *testing.T) {
-		c := &court{}
-		bd := virtualBed(t, bedSpec{a: c.preside(t), b: func(cfg *Config) { cfg.OutageLimit = time.Hour }})
+		c := &policyRecorder{}
+		bd := virtualBed(t, bedSpec{a: c.install(t), b: func(cfg *Config) { cfg.OutageLimit = time.Hour }})
 		pass(time.Minute)
 		c.clear()
 		bd.cables[1].Cut()
 		pass(5 * time.Minute)
-		longest := c.obeyed(t, "a1:1")
+		longest := c.requireDialsFollowed(t, "a1:1")
 		require.LessOrEqual(t, longest, 500*time.Millisecond)
 		require.Greater(t, longest, 450*time.Millisecond, "the whole of the half second is used")
 		require.Zero(t, c.rulings["a1:1"][0].d.Delay, "after a healthy spell the first try is at once")
@@ -118,7 +118,7 @@ func TestRedialsFollowThePolicysBackoff(t *testing.T) {
 		pass(time.Second)
 		c.clear()
 		pass(10 * time.Minute)
-		longest = c.obeyed(t, "a1:1")
+		longest = c.requireDialsFollowed(t, "a1:1")
 		require.LessOrEqual(t, longest, 5*time.Second)
 		require.Greater(t, longest, 4500*time.Millisecond)
 
@@ -127,7 +127,7 @@ func TestRedialsFollowThePolicysBackoff(t *testing.T) {
 		bd.allUp()
 		require.Less(t, time.Since(healed), 6100*time.Millisecond, "the first after five seconds at most, the other one a second later")
 		bd.nobodyDown()
-		bd.a.lives(t)
+		bd.a.requirePairedRailEvents(t)
 	})
 }
 
@@ -156,13 +156,13 @@ func TestFlappingRailGetsLongerProbation(t *testing.T) {
 			pass(5 * time.Second) // a shorter uptime would lengthen the probation further
 		}
 		bd.nobodyDown()
-		bd.a.lives(t)
-		bd.b.lives(t)
+		bd.a.requirePairedRailEvents(t)
+		bd.b.requirePairedRailEvents(t)
 	})
 }
 
-// decided returns an option for a policy that always takes the same action.
-func decided(a supervision.Action) func(*Config) {
+// withFixedPolicy returns an option for a policy that always takes the same action.
+func withFixedPolicy(a supervision.Action) func(*Config) {
 	return func(c *Config) {
 		c.Policy = supervision.PolicyFunc(func(supervision.History, supervision.Failure, time.Duration) supervision.Directive {
 			return supervision.Directive{Action: a}
@@ -173,7 +173,7 @@ func decided(a supervision.Action) func(*Config) {
 // When the policy escalates, the endpoint sends a goodbye on the remaining rails, so the peer's endpoint ends at once too.
 func TestEscalationEndsThePeersEndpointToo(t *testing.T) {
 	virtually(t, func(t *testing.T) {
-		bd := virtualBed(t, bedSpec{a: decided(supervision.Escalate)})
+		bd := virtualBed(t, bedSpec{a: withFixedPolicy(supervision.Escalate)})
 		ab, ba := bd.ab, bd.back()
 		mine, theirs := newChores(t, bd.a), newChores(t, bd.b)
 		for _, c := range bd.cables {
@@ -188,13 +188,13 @@ func TestEscalationEndsThePeersEndpointToo(t *testing.T) {
 			require.ErrorIs(t, e.Err(), rma.ErrEndpointDown)
 		}
 		require.ErrorIs(t, ba.Err(), supervision.ErrGoodbye)
-		mine.failed(rma.ErrEndpointDown)
-		theirs.failed(rma.ErrEndpointDown)
+		mine.requireFailure(rma.ErrEndpointDown)
+		theirs.requireFailure(rma.ErrEndpointDown)
 		require.Len(t, bd.a.downCauses(), 1)
 		require.Len(t, bd.b.downCauses(), 1)
 		bd.heal()
 		bd.connect()
-		bd.works()
+		bd.requireRailsWork()
 	})
 }
 
@@ -202,14 +202,14 @@ func TestEscalationEndsThePeersEndpointToo(t *testing.T) {
 // peer waits for its outage limit.
 func TestEndpointEndsWhenThePolicyStopsItsLastRail(t *testing.T) {
 	virtually(t, func(t *testing.T) {
-		bd := virtualBed(t, bedSpec{a: decided(supervision.Stop)})
+		bd := virtualBed(t, bedSpec{a: withFixedPolicy(supervision.Stop)})
 		ab, ba := bd.ab, bd.back()
 		work := newChores(t, bd.a)
 		work.add(ab, bd.b, 4)
 		bd.cables[1].Reset()
 		work.add(ab, bd.b, 4)
 		pass(time.Second)
-		work.well()
+		work.requireSuccess()
 		require.Len(t, bd.a.events.of(rail.RailGaveUp), 1)
 		last := newChores(t, bd.a)
 		for _, c := range bd.cables {
@@ -219,7 +219,7 @@ func TestEndpointEndsWhenThePolicyStopsItsLastRail(t *testing.T) {
 		bd.cables[0].Reset()
 		pass(time.Second)
 		require.ErrorIs(t, ab.Err(), rma.ErrEndpointDown)
-		last.failed(rma.ErrEndpointDown)
+		last.requireFailure(rma.ErrEndpointDown)
 		require.False(t, ba.hasEnded())
 		pass(patience)
 		require.True(t, ba.hasEnded(), "%v", fmt.Sprint(ba.Rails()))
@@ -229,18 +229,18 @@ func TestEndpointEndsWhenThePolicyStopsItsLastRail(t *testing.T) {
 // After a Reroute decision, the rail stays down until its link comes up. Its work moves to other rails, and the endpoint survives.
 func TestReroutedRailStaysDown(t *testing.T) {
 	virtually(t, func(t *testing.T) {
-		bd := virtualBed(t, bedSpec{a: decided(supervision.Reroute)})
+		bd := virtualBed(t, bedSpec{a: withFixedPolicy(supervision.Reroute)})
 		work := newChores(t, bd.a)
 		work.add(bd.ab, bd.b, 4)
 		bd.cables[1].Reset()
 		work.add(bd.ab, bd.b, 4)
 		pass(10 * time.Minute)
-		work.well()
+		work.requireSuccess()
 		require.Equal(t, rail.Down, bd.ab.Rails()[1].State)
 		require.Empty(t, bd.a.events.of(rail.RailGaveUp))
 		bd.ab.root.Send(bd.ab.rails.actorOf(1), &rail.LinkHint{Up: true})
 		bd.allUp()
 		bd.nobodyDown()
-		bd.a.lives(t)
+		bd.a.requirePairedRailEvents(t)
 	})
 }

@@ -11,8 +11,8 @@ import (
 	"railyard/rail/railtest"
 )
 
-// greet sends one message to an address.
-func greet(t *testing.T, r *Route) {
+// sendOne sends one message to an address.
+func sendOne(t *testing.T, r *Route) {
 	require.NoError(t, r.TrySend(&Outgoing{Target: NewRef("x"), Type: NewRef("t"), Payload: []byte("hello")}))
 }
 
@@ -29,11 +29,11 @@ func TestRoutesAreBounded(t *testing.T) {
 		a := bd.a
 		a.lobby.open(a.Manager, 16)
 		live := a.Route(bd.b.Address())
-		greet(t, live)
+		sendOne(t, live)
 		var dead []*Route
 		for i := range 100 {
 			dead = append(dead, a.Route(fmt.Sprintf("nobody%d:1", i)))
-			greet(t, dead[i])
+			sendOne(t, dead[i])
 			pass(2 * time.Second) // long enough for the attempt to fail
 		}
 		require.Len(t, a.undelivered(), 100)
@@ -52,10 +52,10 @@ func TestRoutesThatAreResolvingStay(t *testing.T) {
 		a, _, _ := virtualNodes(t, 0)
 		a.lobby.open(a.Manager, 4)
 		for i := range 20 {
-			greet(t, a.Route(fmt.Sprintf("nobody%d:1", i)))
+			sendOne(t, a.Route(fmt.Sprintf("nobody%d:1", i)))
 		}
 		require.Equal(t, 20, cachedRoutes(a.Manager))
-		_, err := a.leaves(t, time.Second)
+		_, err := a.timeShutdown(t, time.Second)
 		require.NoError(t, err)
 		require.Len(t, a.undelivered(), 20)
 	})
@@ -96,8 +96,8 @@ func TestADroppedRouteIsUsedAgain(t *testing.T) {
 	}
 }
 
-// letter returns a numbered message to one target.
-func letter(seq uint64) *Outgoing {
+// numberedMessage returns a numbered message to one target.
+func numberedMessage(seq uint64) *Outgoing {
 	p := make([]byte, leastStamp)
 	stamp("t", seq, p)
 	return &Outgoing{Target: NewRef("t"), Type: NewRef(numberedType), Payload: p}
@@ -117,7 +117,7 @@ func TestOrderAcrossAddresses(t *testing.T) {
 					connectTo(t, a, b.Address())
 				}
 				for i := range 100 {
-					require.NoError(t, a.Route(b.Listening()[1-i%2].Address).TrySend(letter(uint64(i))))
+					require.NoError(t, a.Route(b.Listening()[1-i%2].Address).TrySend(numberedMessage(uint64(i))))
 					pass(time.Duration(i%3) * time.Millisecond)
 				}
 				pass(time.Second)
@@ -134,12 +134,12 @@ func TestASilentAddressDelaysOthersBriefly(t *testing.T) {
 		e := connectTo(t, a, b.Address())
 		silent := a.Route("192.0.2.1:1")
 		var held outbound.Message
-		letter(0).convert(&held)
+		numberedMessage(0).convert(&held)
 		_, err := a.lobby.lock().Send(a.now(), silent.state, &held) // no resolver starts, as if its dial hung
 		a.lobby.unlock()
 		require.NoError(t, err)
 		began := time.Now()
-		require.NoError(t, a.Route(b.Address()).TrySend(letter(0)))
+		require.NoError(t, a.Route(b.Address()).TrySend(numberedMessage(0)))
 		require.NoError(t, e.Flush(t.Context()))
 		require.EqualValues(t, 1, b.arrived("t"))
 		require.InDelta(t, 250*time.Millisecond, time.Since(began), float64(50*time.Millisecond))
@@ -154,7 +154,7 @@ type resender struct {
 }
 
 func (r *resender) Undelivered(to *Endpoint, m *Outgoing, err error) {
-	if r.came++; r.again(letter(0)) != nil { // the node is shutting down
+	if r.came++; r.again(numberedMessage(0)) != nil { // the node is shutting down
 		r.Host.Undelivered(to, m, err)
 	}
 }
@@ -170,7 +170,7 @@ func TestResentMessageStartsANewSearch(t *testing.T) {
 			host.Host, c.Host = c.Host, host
 		})
 		host.again = func(m *Outgoing) error { return a.Route(g.far[0].Address).TrySend(m) }
-		require.NoError(t, host.again(letter(0)))
+		require.NoError(t, host.again(numberedMessage(0)))
 		pass(3500 * time.Millisecond)
 		require.Equal(t, 3, host.came, "once for each second of looking")
 		b := launch(t, g, g.far, quiet)

@@ -134,7 +134,7 @@ func (h *ambushHost) Deliver(from *Endpoint, batch []session.Delivery) {
 	h.a.see("Delivered", from)
 }
 
-func (a *ambush) lay(c *Config) {
+func (a *ambush) install(c *Config) {
 	c.Kinds = map[string]rail.Kind{railtest.KindPipe: &ambushKind{Kind: c.Kinds[railtest.KindPipe], a: a}}
 	c.Host = &ambushHost{Host: c.Host, a: a}
 }
@@ -188,7 +188,7 @@ func TestSessionPanicInAnyCallEndsOnlyThatSession(t *testing.T) {
 					virtually(t, func(t *testing.T) {
 						bd := virtualBed(t, bedSpec{})
 						told := how != "spoiled" || end != "dialer"
-						bugEnds(t, bd, end == "dialer", told, func(e *Endpoint, c *chores) {
+						requirePanicContained(t, bd, end == "dialer", told, func(e *Endpoint, c *chores) {
 							spoil(e)
 							do(bd, e, c)
 						})
@@ -208,13 +208,13 @@ func TestSessionPanicDuringIOEndsOnlyThatSession(t *testing.T) {
 				t.Run(fmt.Sprint(how, " ", end, " ", call), func(t *testing.T) {
 					virtually(t, func(t *testing.T) {
 						a := &ambush{at: call, how: spoil}
-						spec := bedSpec{b: a.lay}
+						spec := bedSpec{b: a.install}
 						if end == "dialer" {
-							spec = bedSpec{a: a.lay}
+							spec = bedSpec{a: a.install}
 						}
 						bd := virtualBed(t, spec)
 						told := how != "spoiled" || end != "dialer"
-						bugEnds(t, bd, end == "dialer", told, func(*Endpoint, *chores) {
+						requirePanicContained(t, bd, end == "dialer", told, func(*Endpoint, *chores) {
 							a.armed.Store(true)
 							for _, e := range []*Endpoint{bd.ab, bd.back()} { // the endpoint that has already panicked refuses it
 								_ = e.TrySend(&Outgoing{Target: NewRef("x"), Type: NewRef("t"), Payload: []byte("bug")})
@@ -229,9 +229,9 @@ func TestSessionPanicDuringIOEndsOnlyThatSession(t *testing.T) {
 	}
 }
 
-// bugEnds starts work in both directions, injects a panic, and checks the consequences. told is false if no goodbye can be sent, because
-// the rest of an unfinished frame is unknown. A peer that does not dial then finds out only from the next session.
-func bugEnds(t *testing.T, bd *bed, dialer, told bool, bug func(e *Endpoint, c *chores)) {
+// requirePanicContained starts work in both directions, injects a panic, and checks the consequences. told is false if no goodbye can be
+// sent, because the rest of an unfinished frame is unknown. A peer that does not dial then finds out only from the next session.
+func requirePanicContained(t *testing.T, bd *bed, dialer, told bool, bug func(e *Endpoint, c *chores)) {
 	t.Helper()
 	ab, ba := bd.ab, bd.back()
 	for _, c := range bd.cables {
@@ -282,7 +282,7 @@ func bugEnds(t *testing.T, bd *bed, dialer, told bool, bug func(e *Endpoint, c *
 	if now := broken.Stats(); now.MessagesSent < before.MessagesSent {
 		require.Zero(t, now, "counters went back")
 	}
-	bd.nextEpoch(t, ab)
+	bd.requireNewSessionWorks(t, ab)
 	require.Len(t, node.downCauses(), 1, "the new epoch lives")
 }
 

@@ -31,7 +31,7 @@ func virtualNodes(t *testing.T, delay time.Duration) (a, b *peer, ground *ground
 func TestShutdownOfANodeThatNeverHadAPeer(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		a, _, _ := virtualNodes(t, 0)
-		took, err := a.leaves(t, time.Minute)
+		took, err := a.timeShutdown(t, time.Minute)
 		require.NoError(t, err)
 		require.Less(t, took, time.Second)
 		_, err = a.Connect(context.Background(), "b0:1")
@@ -58,7 +58,7 @@ func TestShutdownBeforeTheFirstDialSucceeds(t *testing.T) {
 					require.NoError(t, a.Route(address).TrySend(&Outgoing{Target: NewRef("x"), Type: NewRef("t"), Payload: make([]byte, i)}))
 				}
 				pass(700 * time.Millisecond)
-				took, err := a.leaves(t, time.Minute)
+				took, err := a.timeShutdown(t, time.Minute)
 				require.NoError(t, err)
 				require.Less(t, took, 5*time.Second)
 				require.Len(t, a.undelivered(), 5)
@@ -104,7 +104,7 @@ func leaveAt(t *testing.T, who string, at time.Duration) {
 	start := time.Now()
 	for _, p := range leaving {
 		go func() {
-			_, err := p.leaves(t, 10*time.Second)
+			_, err := p.timeShutdown(t, 10*time.Second)
 			ends <- err
 		}()
 	}
@@ -148,7 +148,7 @@ func TestDialerLearnsOfAShutdownDuringItsHandshake(t *testing.T) {
 			pass(at)
 			met := b.server.Stats().Started >= 2 // the first connection only identifies the node, and the second is a rail's
 			start := time.Now()
-			_, err := b.leaves(t, 10*time.Second)
+			_, err := b.timeShutdown(t, 10*time.Second)
 			require.NoError(t, err)
 			if !met {
 				done() // there is no node left to connect to
@@ -200,13 +200,13 @@ func TestShutdownFinishesOpenWork(t *testing.T) {
 				theirs.add(bd.back(), bd.a, 5)
 				pass(20 * time.Millisecond)
 				trouble(bd)
-				_, err := bd.a.leaves(t, 30*time.Second)
+				_, err := bd.a.timeShutdown(t, 30*time.Second)
 				require.NoError(t, err)
-				mine.well()
+				mine.requireSuccess()
 				require.Eventually(t, func() bool { return bd.b.peer(bd.a.Address()) == nil }, time.Minute, time.Millisecond)
 				theirs.outcomes()
-				bd.a.lives(t)
-				bd.b.lives(t)
+				bd.a.requirePairedRailEvents(t)
+				bd.b.requirePairedRailEvents(t)
 			})
 		})
 	}
@@ -231,11 +231,11 @@ func TestShutdownGivesUpOnASilentPeer(t *testing.T) {
 						fault(cable)
 					}
 					open.add(bd.ab, bd.b, 5)
-					took, err := bd.a.leaves(t, c.limit)
+					took, err := bd.a.timeShutdown(t, c.limit)
 					require.Error(t, err, "ended: %v", bd.a.downCauses())
 					// The wait starts only when both ends have detected the silence, which can take each the ceiling plus one heartbeat.
 					require.LessOrEqual(t, took, c.most+4*time.Second)
-					open.failed(rma.ErrShutdown)
+					open.requireFailure(rma.ErrShutdown)
 				})
 			})
 		}
@@ -254,7 +254,7 @@ func TestShutdownOfAnIdleNodeIgnoresASilentPeer(t *testing.T) {
 						fault(c)
 					}
 					pass(since)
-					took, _ := bd.a.leaves(t, 8*time.Second)
+					took, _ := bd.a.timeShutdown(t, 8*time.Second)
 					require.LessOrEqual(t, took, 3*time.Second)
 				})
 			})
@@ -274,19 +274,19 @@ func TestConcurrentShutdownsShareOneResult(t *testing.T) {
 		start := time.Now()
 		first := make(chan error, 1)
 		go func() {
-			_, err := bd.a.leaves(t, 20*time.Second)
+			_, err := bd.a.timeShutdown(t, 20*time.Second)
 			first <- err
 		}()
 		pass(time.Millisecond)
-		took, err := bd.a.leaves(t, time.Second)
+		took, err := bd.a.timeShutdown(t, time.Second)
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		require.Equal(t, time.Second, took)
 		err = <-first
 		require.Error(t, err)
 		require.Greater(t, time.Since(start), 2*time.Second)
-		_, again := bd.a.leaves(t, time.Second)
+		_, again := bd.a.timeShutdown(t, time.Second)
 		require.Equal(t, err, again, "all callers get the one outcome")
-		open.failed(rma.ErrShutdown)
+		open.requireFailure(rma.ErrShutdown)
 	})
 }
 
@@ -305,11 +305,11 @@ func TestShutdownWhilePeerShutsDown(t *testing.T) {
 				start := time.Now()
 				ends := make(chan error, 2)
 				go func() {
-					_, err := bd.a.leaves(t, 20*time.Second)
+					_, err := bd.a.timeShutdown(t, 20*time.Second)
 					ends <- err
 				}()
 				time.Sleep(later)
-				_, err := bd.b.leaves(t, 20*time.Second)
+				_, err := bd.b.timeShutdown(t, 20*time.Second)
 				require.NoError(t, err)
 				require.NoError(t, <-ends)
 				require.Less(t, time.Since(start), 5*time.Second)
@@ -346,7 +346,7 @@ func TestShutdownWaitsForOperationsInTheActorsMailbox(t *testing.T) {
 		second := bd.ab.StartPut(region.Key(), 1, []byte{2}, rma.Fence())
 		left := make(chan error)
 		go func() {
-			_, err := bd.a.leaves(t, time.Minute)
+			_, err := bd.a.timeShutdown(t, time.Minute)
 			left <- err
 		}()
 		pass(time.Second)

@@ -83,7 +83,7 @@ func TestPanicInRailOrTransportActorCostsOneConnection(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			bothKinds(t, func(t *testing.T, kind string) {
 				b := &bomb{at: c.bomb.at, every: c.bomb.every, times: c.bomb.times}
-				bd := newBed(t, kind, bedSpec{both: hasty(t), a: func(cfg *Config) {
+				bd := newBed(t, kind, bedSpec{both: withoutBackoff(t), a: func(cfg *Config) {
 					if c.rail {
 						cfg.RailProps = spy(b.see)
 					} else {
@@ -136,7 +136,7 @@ func panicUnderLoad(t *testing.T, bd *bed, b *bomb) {
 // Each failure of a transport is one event of its supervisor, with the failure as its reason.
 func TestEachTransportFailureIsOneSupervisorEvent(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
-		bd := newBed(t, kind, bedSpec{both: hasty(t)})
+		bd := newBed(t, kind, bedSpec{both: withoutBackoff(t)})
 		for i := range 10 {
 			k := i % len(bd.cables)
 			before := bd.generations()[k]
@@ -193,7 +193,7 @@ func TestCustomPolicyDecidesWhatHappensToARail(t *testing.T) {
 			bd := bedOf(t, supervision.Stop)
 			bd.cables[1].Reset()
 			eventually(t, "the rail is given up", func() (bool, any) { return len(bd.a.events.of(rail.RailGaveUp)) == 1, nil })
-			bd.works()
+			bd.requireRailsWork()
 			require.Empty(t, bd.a.events.of(rail.RailRejoined))
 			require.NotEqual(t, rail.Up, bd.ab.Rails()[1].State)
 			bd.cables[0].Reset()
@@ -204,7 +204,7 @@ func TestCustomPolicyDecidesWhatHappensToARail(t *testing.T) {
 			bd := bedOf(t, supervision.Reroute)
 			bd.cables[1].Reset()
 			eventually(t, "the rail is down", func() (bool, any) { return len(bd.a.events.of(rail.RailDown)) == 1, nil })
-			bd.works()
+			bd.requireRailsWork()
 			require.Empty(t, bd.a.events.of(rail.RailRejoined))
 			require.Empty(t, bd.a.events.of(rail.RailGaveUp))
 			if kind == rail.KindTCP { // the rail waits for its NIC's link to come up
@@ -224,8 +224,8 @@ func TestCustomPolicyDecidesWhatHappensToARail(t *testing.T) {
 	})
 }
 
-// works exercises the remaining rails. A flush uses every rail that is believed to be up.
-func (bd *bed) works() {
+// requireRailsWork exercises the remaining rails. A flush uses every rail that is believed to be up.
+func (bd *bed) requireRailsWork() {
 	bd.t.Helper()
 	region := bd.b.register(bd.t, 4<<20, rma.RemoteWrite)
 	ctx, done := context.WithTimeout(context.Background(), patience)

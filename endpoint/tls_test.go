@@ -40,8 +40,8 @@ func nodeTLS(t testing.TB, a *certs.Authority, names ...string) *tls.Config {
 	return cfg
 }
 
-// expired returns a configuration whose certificate expired yesterday.
-func expired(t testing.TB, a *certs.Authority) *tls.Config {
+// expiredTLS returns a configuration whose certificate expired yesterday.
+func expiredTLS(t testing.TB, a *certs.Authority) *tls.Config {
 	cfg := nodeTLS(t, a, "127.0.0.1")
 	leaf, err := a.Issue(certs.Request{Names: []string{"127.0.0.1"}, For: -time.Hour})
 	require.NoError(t, err)
@@ -49,21 +49,21 @@ func expired(t testing.TB, a *certs.Authority) *tls.Config {
 	return cfg
 }
 
-// nameless returns a configuration that has a server certificate, but presents none as a client.
-func nameless(t testing.TB, a *certs.Authority) *tls.Config {
+// serverOnlyTLS returns a configuration that has a server certificate, but presents none as a client.
+func serverOnlyTLS(t testing.TB, a *certs.Authority) *tls.Config {
 	cfg := nodeTLS(t, a, "127.0.0.1")
 	cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &tls.Certificate{}, nil }
 	return cfg
 }
 
-// says waits for a log line of at least warning level that has the words in its text or error.
-func says(t testing.TB, whose string, logs *observer.ObservedLogs, words string) {
+// awaitLogLine waits for a log line of at least warning level that has the words in its text or error.
+func awaitLogLine(t testing.TB, whose string, logs *observer.ObservedLogs, words string) {
 	t.Helper()
-	eventually(t, whose+" log says "+words, func() (bool, any) { return said(logs, words) })
+	eventually(t, whose+" log says "+words, func() (bool, any) { return hasLogLine(logs, words) })
 }
 
-// said reports whether there is such a line. It also returns the lines, for a failure message.
-func said(logs *observer.ObservedLogs, words string) (bool, any) {
+// hasLogLine reports whether there is such a line. It also returns the lines, for a failure message.
+func hasLogLine(logs *observer.ObservedLogs, words string) (bool, any) {
 	var seen []string
 	for _, l := range logs.All() {
 		line := l.Message
@@ -87,9 +87,9 @@ type refusal struct {
 	logs     *observer.ObservedLogs
 }
 
-// refuses repeats short connection attempts until both sides have reported the refusal. One attempt may not be enough, because the
+// requireReported repeats short connection attempts until both sides have reported the refusal. One attempt may not be enough, because the
 // machine may be busy, or a reset may overtake the TLS alert.
-func (r refusal) refuses(t testing.TB, from *peer, address string) {
+func (r refusal) requireReported(t testing.TB, from *peer, address string) {
 	t.Helper()
 	heard := false
 	eventually(t, fmt.Sprintf("Connect says %q, and the peer's log %q", r.fails, r.refusing), func() (bool, any) {
@@ -98,7 +98,7 @@ func (r refusal) refuses(t testing.TB, from *peer, address string) {
 		_, err := from.Connect(ctx, address)
 		require.ErrorIs(t, err, rma.ErrNoRoute)
 		heard = heard || strings.Contains(err.Error(), r.fails)
-		logged, lines := said(r.logs, r.refusing)
+		logged, lines := hasLogLine(r.logs, r.refusing)
 		return heard && logged, []any{err, lines}
 	})
 }
@@ -119,10 +119,10 @@ func TestTLSAcceptorRefusesBadCertificates(t *testing.T) {
 			cfg.ClientCAs = cfg.RootCAs
 			return cfg
 		}, "remote error: tls", "certificate signed by unknown authority"},
-		{"an expired certificate", func(t testing.TB) *tls.Config { return expired(t, good) }, "remote error: tls", "expired"},
+		{"an expired certificate", func(t testing.TB) *tls.Config { return expiredTLS(t, good) }, "remote error: tls", "expired"},
 		{"a certificate for another name", func(t testing.TB) *tls.Config { return nodeTLS(t, good, "elsewhere.example") },
 			"the certificate is not valid for node", "the certificate is not valid for node"},
-		{"no certificate", func(t testing.TB) *tls.Config { return nameless(t, good) }, "remote error: tls", "didn't provide a certificate"},
+		{"no certificate", func(t testing.TB) *tls.Config { return serverOnlyTLS(t, good) }, "remote error: tls", "didn't provide a certificate"},
 		{"no TLS", func(testing.TB) *tls.Config { return nil }, "plaintext rail to a node that requires TLS",
 			"plaintext rail to a node that requires TLS"},
 	} {
@@ -138,8 +138,8 @@ func TestTLSAcceptorRefusesBadCertificates(t *testing.T) {
 			newcomer := launch(t, g, []rail.Binding{rail.TCP("127.0.0.1:0")}, observeA, func(cfg *Config) {
 				cfg.TLS, cfg.RequireTLS = c.a(t), false
 			})
-			refusal{c.fails, c.refusing, seenB}.refuses(t, newcomer, b.Address())
-			says(t, "the newcomer's", seenA, c.fails)
+			refusal{c.fails, c.refusing, seenB}.requireReported(t, newcomer, b.Address())
+			awaitLogLine(t, "the newcomer's", seenA, c.fails)
 			require.Nil(t, b.peer(newcomer.Address()), "the newcomer has an endpoint")
 			require.NotZero(t, b.server.Stats().Offenses, "it counts against its host")
 			require.NoError(t, steady.Err())
@@ -160,7 +160,7 @@ func TestTLSDialerRefusesBadCertificates(t *testing.T) {
 	}{
 		"a certificate of another authority": {func(t testing.TB) *tls.Config { return nodeTLS(t, authority(t), "127.0.0.1") },
 			"certificate signed by unknown authority", "remote error: tls"},
-		"an expired certificate":         {func(t testing.TB) *tls.Config { return expired(t, good) }, "expired", "remote error: tls"},
+		"an expired certificate":         {func(t testing.TB) *tls.Config { return expiredTLS(t, good) }, "expired", "remote error: tls"},
 		"a certificate for another name": {func(t testing.TB) *tls.Config { return nodeTLS(t, good, "10.1.2.3") }, "127.0.0.1", "remote error: tls"},
 		"no TLS":                         {func(testing.TB) *tls.Config { return nil }, "the peer offers no TLS", "the peer requires TLS"},
 	} {
@@ -171,8 +171,8 @@ func TestTLSDialerRefusesBadCertificates(t *testing.T) {
 			seenB, observeB := observed()
 			seenA, observeA := observed()
 			b := launch(t, g, g.far, observeB, func(cfg *Config) { cfg.TLS, cfg.RequireTLS = c.b(t), false })
-			refusal{c.fails, c.refusing, seenB}.refuses(t, launch(t, g, g.near, observeA), b.Address())
-			says(t, "the dialer's", seenA, c.fails)
+			refusal{c.fails, c.refusing, seenB}.requireReported(t, launch(t, g, g.near, observeA), b.Address())
+			awaitLogLine(t, "the dialer's", seenA, c.fails)
 			require.Empty(t, b.all())
 		})
 	}
@@ -210,12 +210,12 @@ func TestTLSDowngradeIsRefused(t *testing.T) {
 	require.True(t, connectTo(t, a, b.Address()).hs.Encrypted(), "who requires TLS starts it whatever the greeting says")
 	c := &caller{bd: &bed{t: t, kind: rail.KindTCP, b: b}, node: "127.0.0.1:9", session: bytes.Repeat([]byte{7}, wire.SessionSize)}
 	conn := call(t, c.bd)
-	h := c.hello(challenged(t, conn))
+	h := c.hello(readChallenge(t, conn))
 	say(t, conn, wire.KindHello, h)
 	answer := &wire.Answer{}
 	require.NoError(t, wire.ReadHandshake(conn, wire.KindAnswer, answer))
 	require.Equal(t, wire.RefusalCode_INSECURE, answer.GetCode())
-	says(t, "b's", seen, "plaintext rail to a node that requires TLS")
+	awaitLogLine(t, "b's", seen, "plaintext rail to a node that requires TLS")
 }
 
 // The same relay also fails between two nodes for which TLS is optional, because the hello still shows the dialer's offer. Both ends log
@@ -243,8 +243,8 @@ func TestTLSDowngradeIsLoggedAtBothEnds(t *testing.T) {
 			_, err := a.Connect(context.Background(), b.Address())
 			require.ErrorIs(t, err, rma.ErrNoRoute)
 			require.ErrorContains(t, err, c.words)
-			says(t, "a's", seenA, c.words)
-			says(t, "b's", seenB, c.words)
+			awaitLogLine(t, "a's", seenA, c.words)
+			awaitLogLine(t, "b's", seenB, c.words)
 			require.Nil(t, b.peer(a.Address()), "a has an endpoint")
 			require.True(t, steady.hs.Encrypted())
 			region := b.register(t, 8, rma.RemoteWrite)
@@ -325,15 +325,15 @@ func TestTLSReplayedJoinIsRefused(t *testing.T) {
 
 	again, _ := open()
 	say(t, again, wire.KindHello, hello)
-	require.Zero(t, hungUp(t, again))
-	says(t, "b's", seen, "does not echo the challenge")
+	require.Zero(t, awaitClose(t, again))
+	awaitLogLine(t, "b's", seen, "does not echo the challenge")
 
 	fresh, other := open() // use this connection's nonce, but the other connection's key
 	hello.Challenge = other.Challenge.GetNonce()
 	hello.Mac = session.HelloProof(greeted.ProofKey(key), other.Challenge, hello)
 	say(t, fresh, wire.KindHello, hello)
-	require.Zero(t, hungUp(t, fresh))
-	says(t, "b's", seen, "failed authentication")
+	require.Zero(t, awaitClose(t, fresh))
+	awaitLogLine(t, "b's", seen, "failed authentication")
 	region := b.register(t, 8, rma.RemoteWrite)
 	require.NoError(t, steady.Put(t.Context(), region.Key(), 0, []byte("lives on")))
 }

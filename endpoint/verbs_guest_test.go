@@ -112,7 +112,7 @@ func TestGuestLocalMemoryIsRevokedInFlight(t *testing.T) {
 		awaitZeroCopy(t, bd, kind, remote.Key(), local.Bytes()[:size/2], local.Bytes()[size/2:])
 		fill(local.Bytes(), 1)
 		op := start(remote.Key(), 0, local.Bytes())
-		eventually(t, "it has begun", func() (bool, any) { return hasCome(local.Bytes(), remote.Bytes(), 8), nil })
+		eventually(t, "it has begun", func() (bool, any) { return hasLanded(local.Bytes(), remote.Bytes(), 8), nil })
 		require.NoError(t, local.Revoke())
 		require.NoError(t, op.Wait(t.Context()))
 		require.True(t, bytes.Equal(local.Bytes(), remote.Bytes()))

@@ -37,67 +37,67 @@ func recorded(t testing.TB, name string) []byte {
 	return b
 }
 
-// as decodes a recorded handshake frame.
-func as[M proto.Message](t testing.TB, name string, k wire.Kind, m M) M {
+// decodeRecorded decodes a recorded handshake frame.
+func decodeRecorded[M proto.Message](t testing.TB, name string, k wire.Kind, m M) M {
 	t.Helper()
 	require.NoError(t, wire.ReadHandshake(strings.NewReader(string(recorded(t, name))), k, m))
 	return m
 }
 
-// elder computes the proofs of version 1.
-type elder struct{ key []byte }
+// v1Signer computes the proofs of version 1.
+type v1Signer struct{ key []byte }
 
-func newElder(secret, session []byte) elder {
-	return elder{elderMAC(secret, append([]byte("railyard session key 1"), elderField(session)...))}
+func newV1Signer(secret, session []byte) v1Signer {
+	return v1Signer{v1MAC(secret, append([]byte("railyard session key 1"), v1Field(session)...))}
 }
 
-func elderMAC(key, b []byte) []byte {
+func v1MAC(key, b []byte) []byte {
 	m := hmac.New(sha256.New, key)
 	m.Write(b)
 	return m.Sum(nil)
 }
 
-func elderField(b []byte) []byte { return append(elderNumber(uint64(len(b))), b...) }
+func v1Field(b []byte) []byte { return append(v1Number(uint64(len(b))), b...) }
 
-func elderNumber(n uint64) []byte { return binary.LittleEndian.AppendUint64(nil, n) }
+func v1Number(n uint64) []byte { return binary.LittleEndian.AppendUint64(nil, n) }
 
 // proof returns the proof for a role. It covers the fields that all frames share, and then the frame's own.
-func (e elder) proof(role string, c *wire.Challenge, h *wire.Hello, own ...[]byte) []byte {
+func (e v1Signer) proof(role string, c *wire.Challenge, h *wire.Hello, own ...[]byte) []byte {
 	var all []byte
 	for _, f := range [][]byte{[]byte(role), c.GetNonce(), h.GetNonce(), []byte(h.GetNode()), h.GetIncarnation(),
 		[]byte(h.GetTarget()), h.GetTargetIncarnation(), h.GetSession()} {
-		all = append(all, elderField(f)...)
+		all = append(all, v1Field(f)...)
 	}
 	first := uint64(0)
 	if h.GetFirst() {
 		first = 1
 	}
 	for _, n := range []uint64{h.GetEpoch(), first, uint64(h.GetRail()), h.GetGeneration()} {
-		all = append(all, elderNumber(n)...)
+		all = append(all, v1Number(n)...)
 	}
 	for _, b := range own {
 		all = append(all, b...)
 	}
-	return elderMAC(e.key, all)
+	return v1MAC(e.key, all)
 }
 
 // noneFenced is the encoding of an empty list of fenced generations, which is all that these tests need.
-var noneFenced = elderNumber(0)
+var noneFenced = v1Number(0)
 
-func (e elder) hello(c *wire.Challenge, h *wire.Hello) []byte {
-	return e.proof("hello", c, h, elderNumber(h.GetWindow()), elderNumber(h.GetMaxMessage()), noneFenced)
+func (e v1Signer) hello(c *wire.Challenge, h *wire.Hello) []byte {
+	return e.proof("hello", c, h, v1Number(h.GetWindow()), v1Number(h.GetMaxMessage()), noneFenced)
 }
 
-func (e elder) answer(c *wire.Challenge, h *wire.Hello, a *wire.Answer) []byte {
-	own := [][]byte{elderNumber(uint64(a.GetCode())), elderField([]byte(a.GetNode())), elderField(a.GetIncarnation()),
-		elderNumber(a.GetWindow()), elderNumber(a.GetMaxMessage()), noneFenced, elderNumber(a.GetSerial()), elderField([]byte(a.GetDevice()))}
+func (e v1Signer) answer(c *wire.Challenge, h *wire.Hello, a *wire.Answer) []byte {
+	own := [][]byte{v1Number(uint64(a.GetCode())), v1Field([]byte(a.GetNode())), v1Field(a.GetIncarnation()),
+		v1Number(a.GetWindow()), v1Number(a.GetMaxMessage()), noneFenced, v1Number(a.GetSerial()), v1Field([]byte(a.GetDevice()))}
 	for _, d := range a.GetDevices() {
-		own = append(own, elderField([]byte(d.GetKind())), elderField([]byte(d.GetAddress())))
+		own = append(own, v1Field([]byte(d.GetKind())), v1Field([]byte(d.GetAddress())))
 	}
 	return e.proof("answer", c, h, own...)
 }
 
-func (e elder) confirm(c *wire.Challenge, h *wire.Hello) []byte {
+func (e v1Signer) confirm(c *wire.Challenge, h *wire.Hello) []byte {
 	return e.proof("confirm", c, h, noneFenced)
 }
 
@@ -110,18 +110,18 @@ func TestVersion1FramesDecodeAndEncodeUnchanged(t *testing.T) {
 		"challenge": {wire.KindChallenge, &wire.Challenge{}}, "hello": {wire.KindHello, &wire.Hello{}},
 		"answer": {wire.KindAnswer, &wire.Answer{}}, "confirm": {wire.KindConfirm, &wire.Confirm{}},
 	} {
-		as(t, name, x.kind, x.m)
+		decodeRecorded(t, name, x.kind, x.m)
 		require.Empty(t, x.m.ProtoReflect().GetUnknown(), name)
 		b, err := wire.AppendHandshake(nil, x.kind, x.m)
 		require.NoError(t, err)
 		require.Equal(t, recorded(t, name), b, name)
 	}
-	c, h := as(t, "challenge", wire.KindChallenge, &wire.Challenge{}), as(t, "hello", wire.KindHello, &wire.Hello{})
-	e := newElder(callerSecret, h.GetSession())
+	c, h := decodeRecorded(t, "challenge", wire.KindChallenge, &wire.Challenge{}), decodeRecorded(t, "hello", wire.KindHello, &wire.Hello{})
+	e := newV1Signer(callerSecret, h.GetSession())
 	require.Equal(t, e.hello(c, h), h.GetMac(), "the recorded proofs are those of this file")
-	a := as(t, "answer", wire.KindAnswer, &wire.Answer{})
+	a := decodeRecorded(t, "answer", wire.KindAnswer, &wire.Answer{})
 	require.Equal(t, e.answer(c, h, a), a.GetMac())
-	require.Equal(t, e.confirm(c, h), as(t, "confirm", wire.KindConfirm, &wire.Confirm{}).GetMac())
+	require.Equal(t, e.confirm(c, h), decodeRecorded(t, "confirm", wire.KindConfirm, &wire.Confirm{}).GetMac())
 	require.Equal(t, e.hello(c, h), session.HelloProof(e.key, c, h), "the proofs of today are the same")
 	require.Equal(t, e.answer(c, h, a), session.AnswerProof(e.key, c, h, a))
 }
@@ -131,10 +131,10 @@ func TestADialerOfVersion1IsServed(t *testing.T) {
 	bothKinds(t, func(t *testing.T, kind string) {
 		bd := secretBed(t, kind)
 		conn := call(t, bd)
-		c := challenged(t, conn)
-		h := as(t, "hello", wire.KindHello, &wire.Hello{})
+		c := readChallenge(t, conn)
+		h := decodeRecorded(t, "hello", wire.KindHello, &wire.Hello{})
 		h.Challenge, h.Target, h.TargetIncarnation = c.GetNonce(), c.GetNode(), c.GetIncarnation()
-		e := newElder(callerSecret, h.GetSession())
+		e := newV1Signer(callerSecret, h.GetSession())
 		h.Mac = e.hello(c, h)
 		say(t, conn, wire.KindHello, h)
 		a := &wire.Answer{}
@@ -146,12 +146,12 @@ func TestADialerOfVersion1IsServed(t *testing.T) {
 		_, err = conn.Write(append(confirm, recorded(t, "batch")...))
 		require.NoError(t, err)
 		eventually(t, "its message arrives", func() (bool, any) { return bd.b.arrived("elder") == 1, bd.b.faults() })
-		heardAck(t, conn)
+		awaitAck(t, conn)
 	})
 }
 
-// heardAck reads frames until one acknowledges something. All of them must exist in version 1.
-func heardAck(t *testing.T, conn rail.Conn) {
+// awaitAck reads frames until one acknowledges something. All of them must exist in version 1.
+func awaitAck(t *testing.T, conn rail.Conn) {
 	t.Helper()
 	for {
 		head := make([]byte, wire.HeaderSize)
@@ -188,7 +188,7 @@ func TestAnAcceptorOfVersion1IsDialed(t *testing.T) {
 	require.NoError(t, err)
 	a := launch(t, g, g.near, func(c *Config) { c.Secret, c.OutageLimit = callerSecret, 5*time.Second })
 	a.drain = 100 * time.Millisecond
-	says := elderWords{as(t, "challenge", wire.KindChallenge, &wire.Challenge{}), as(t, "answer", wire.KindAnswer, &wire.Answer{})}
+	says := v1Acceptor{decodeRecorded(t, "challenge", wire.KindChallenge, &wire.Challenge{}), decodeRecorded(t, "answer", wire.KindAnswer, &wire.Answer{})}
 	served := make(chan error, 1)
 	go func() { served <- says.accept(ears) }()
 	ctx, done := context.WithTimeout(context.Background(), patience)
@@ -200,14 +200,14 @@ func TestAnAcceptorOfVersion1IsDialed(t *testing.T) {
 	require.NoError(t, ears.Close())
 }
 
-// elderWords are the frames that an acceptor of version 1 sends.
-type elderWords struct {
+// v1Acceptor are the frames that an acceptor of version 1 sends.
+type v1Acceptor struct {
 	challenge *wire.Challenge
 	answer    *wire.Answer
 }
 
 // accept serves connections that only read the challenge, then completes one handshake and reads a message.
-func (w *elderWords) accept(ears rail.Listener) error {
+func (w *v1Acceptor) accept(ears rail.Listener) error {
 	w.challenge.Node = ears.Addr()
 	for {
 		conn, err := ears.Accept()
@@ -234,8 +234,8 @@ func (w *elderWords) accept(ears rail.Listener) error {
 	}
 }
 
-func (w *elderWords) serve(conn rail.Conn, h *wire.Hello) error {
-	c, a, e := w.challenge, w.answer, newElder(callerSecret, h.GetSession())
+func (w *v1Acceptor) serve(conn rail.Conn, h *wire.Hello) error {
+	c, a, e := w.challenge, w.answer, newV1Signer(callerSecret, h.GetSession())
 	if !bytes.Equal(e.hello(c, h), h.GetMac()) {
 		return errors.New("the hello proves nothing to version 1")
 	}

@@ -13,14 +13,14 @@ import (
 	"railyard/rma"
 )
 
-// deaf is a Host that blocks the connection's reader in its first delivery, until it is released.
-type deaf struct {
+// blockingHost is a Host that blocks the connection's reader in its first delivery, until it is released.
+type blockingHost struct {
 	Host
 	once       sync.Once
 	busy, free chan struct{}
 }
 
-func (h *deaf) Deliver(from *Endpoint, batch []session.Delivery) {
+func (h *blockingHost) Deliver(from *Endpoint, batch []session.Delivery) {
 	h.once.Do(func() {
 		close(h.busy)
 		<-h.free
@@ -30,7 +30,7 @@ func (h *deaf) Deliver(from *Endpoint, batch []session.Delivery) {
 
 // Wait returns when its context ends, even if the peer does not answer.
 func TestWaitEndsWithItsContext(t *testing.T) {
-	far := &deaf{busy: make(chan struct{}), free: make(chan struct{})}
+	far := &blockingHost{busy: make(chan struct{}), free: make(chan struct{})}
 	near, there := startNode(t, 1), startNode(t, 1, func(cfg *Config) { far.Host, cfg.Host = cfg.Host, far })
 	e := connect(t, near, there)
 	region, err := there.Regions().Register(make([]byte, 1<<12), rma.RemoteWrite)
