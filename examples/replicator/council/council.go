@@ -227,7 +227,7 @@ func (c *Council) Propose(command replica.Command) error {
 	return nil
 }
 
-// Close gives the seat up.
+// Close stops this Raft instance.
 func (c *Council) Close() error {
 	c.changing.Lock()
 	defer c.changing.Unlock()

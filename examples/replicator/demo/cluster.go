@@ -206,7 +206,7 @@ func (c *cluster) remove() {
 	}
 }
 
-// ask gives the status of the node that is primary, if one answers.
+// ask returns the status of the node that is primary, if one answers.
 func (c *cluster) ask(ctx context.Context) (*machine, node.Status, bool) {
 	for _, m := range c.machines {
 		if m.process == nil {

@@ -94,7 +94,8 @@ func (t *trial) whileFrozen(ctx context.Context, m *machine) (err error) {
 	defer func() { err = errors.Join(err, system("fsfreeze", "--unfreeze", m.dir)) }()
 	_, err = t.cluster.until(ctx, "service without "+m.name, func(s node.Status) bool {
 		own, err := node.Ask(ctx, m.dir)
-		return err == nil && own.SteppedAside && s.Primary != m.address && !s.Roster.Has(m.address) && slices.Contains(s.Degraded, m.address)
+		dropped := s.Primary != m.address && !s.Roster.Has(m.address) && slices.Contains(s.Degraded, m.address)
+		return err == nil && own.SteppedAside && dropped
 	})
 	select { // a client that had to wait for the thaw would miss the limit
 	case <-time.After(2 * failoverTime):

@@ -48,7 +48,7 @@ func (o *operation) retryRead(damage *store.CorruptError, set *replica.Settings)
 // device is the volume as an nbd.Device.
 type device struct{ m *Member }
 
-// Device gives the volume as clients see it, where this member is the primary. Elsewhere every operation ends with nbd.ErrGone.
+// Device returns the volume as clients see it, where this member is the primary. Elsewhere every operation ends with nbd.ErrGone.
 func (m *Member) Device() nbd.Device { return device{m} }
 
 // begin gives an operation its number.

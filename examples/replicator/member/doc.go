@@ -3,8 +3,8 @@
 //
 //	member.go     start and end; the actor whose turns own the replica.Member
 //	effects.go    what the replica.Member asks for: messages, puts, staging memory, proposals
-//	mail.go       what members' shells say to each other; outbox.go sends it, petitions.go has commands of theirs agreed on
-//	links.go      who can be spoken to; puts under way
+//	mail.go       what members' shells say to each other; outbox.go sends it, proposals.go has commands of theirs agreed on
+//	links.go      who can be spoken to; puts in flight
 //	sources.go    the memory of writes, which serves again
 //	disk.go       what is asked of the store, in order, in a goroutine of its own
 //	device.go     clients' operations

@@ -56,7 +56,7 @@ func (m *Member) carryOut(effect replica.Effect) {
 	}
 }
 
-// landed gives what a stream has brought, where it lies.
+// landed returns what a stream has brought, where it lies.
 func (m *Member) landed(from replica.Stream, at, length int64) []byte {
 	if s := m.staged[from]; s != nil {
 		return s.memory[at : at+length]
@@ -101,7 +101,7 @@ func (m *Member) put(p replica.Put) {
 // propose brings a command to whoever leads the council.
 func (m *Member) propose(c replica.Command) {
 	if m.cfg.Council.Leads() {
-		m.petitions.add(petition{m.cfg.Settings.Self, c})
+		m.proposals.add(proposal{m.cfg.Settings.Self, c})
 		return
 	}
 	m.postJSON(m.cfg.Council.Leader(), kindCommand, c)

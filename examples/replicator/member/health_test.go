@@ -73,13 +73,13 @@ func faultyVolume(t *testing.T) (c *cluster, p *host) {
 func (h *host) fail(operation string, err error) (repair func()) {
 	ctx, repair := context.WithCancel(h.t.Context())
 	h.faulty.fault.Store(new(func(what string) error {
-		if what != operation || ctx.Err() != nil {
-			return nil
-		}
-		if err == nil {
+		if what == operation && err == nil {
 			<-ctx.Done()
 		}
-		return err
+		if what == operation && ctx.Err() == nil {
+			return err
+		}
+		return nil
 	}))
 	return repair
 }

@@ -74,7 +74,7 @@ func (m *Member) openControl(l letter) (err error) {
 	case kindCommand:
 		var c replica.Command
 		if err = json.Unmarshal(l.content, &c); err == nil && m.cfg.Council.Leads() { // otherwise its sender tries the next leader
-			m.petitions.add(petition{l.from, c})
+			m.proposals.add(proposal{l.from, c})
 		}
 	case kindAsk:
 		if !m.scout && !m.health.aside {
@@ -134,7 +134,7 @@ func (m *Member) sealed(kind byte, content []byte) *wrapperspb.BytesValue {
 	return wrapperspb.Bytes(append(b, content...))
 }
 
-// post sends a letter to a member that can be reached. To others it is lost, as one that was under way would be.
+// post sends a letter to a member that can be reached. To others it is lost, as one that was in flight would be.
 func (m *Member) post(to replica.Name, kind byte, content []byte) {
 	l := m.links()[to]
 	if l == nil || l.endpoint == nil || l.endpoint.Err() != nil {

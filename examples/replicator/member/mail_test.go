@@ -68,10 +68,10 @@ func TestOutboxIsBounded(t *testing.T) {
 	assert.Empty(t, o.waiting)
 }
 
-// TestPetitions: while the council is at work, each member has two petitions in line at most, the newest ones; none of them is lost.
-func TestPetitions(t *testing.T) {
+// TestProposals: while the council is at work, each member has two proposals in line at most, the newest ones; none of them is lost.
+func TestProposals(t *testing.T) {
 	asked, answer := make(chan replica.Command), make(chan struct{})
-	p := newPetitions(func(c replica.Command) {
+	p := newProposals(func(c replica.Command) {
 		asked <- c
 		<-answer
 	})
@@ -91,12 +91,12 @@ func TestPetitions(t *testing.T) {
 			return replica.Command{}
 		}
 	}
-	p.add(petition{"x", replica.Command{Version: 1}})
+	p.add(proposal{"x", replica.Command{Version: 1}})
 	require.EqualValues(t, 1, next().Version)
 	for version := range uint64(1000) {
-		p.add(petition{"x", replica.Command{Version: version}})
-		p.add(petition{"y", replica.Command{Version: version}})
-		p.add(petition{"x", replica.Command{Version: version, Primary: "y"}})
+		p.add(proposal{"x", replica.Command{Version: version}})
+		p.add(proposal{"y", replica.Command{Version: version}})
+		p.add(proposal{"x", replica.Command{Version: version, Primary: "y"}})
 	}
 	assert.Len(t, p.waiting, 3)
 	for range 3 {

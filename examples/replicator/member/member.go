@@ -69,7 +69,7 @@ type Member struct {
 
 	disk       *disk
 	operations operations
-	petitions  *petitions
+	proposals  *proposals
 	beat       notice
 	roster     notice
 	done       notice                     // the store has made something durable, or, at LevelB, carried it out
@@ -148,7 +148,7 @@ func launch(cfg Config, state stored, scout bool) (*Member, error) {
 	m.operations.waiting = make(map[uint64]*operation)
 	m.stand.changed = make(chan struct{})
 	m.monitor.heard = make(map[replica.Name]time.Duration)
-	m.petitions = newPetitions(m.agree)
+	m.proposals = newProposals(m.agree)
 	m.disk, m.reservations = newDisk(m, state), make(chan uint64, 1)
 	props := actor.PropsFromFunc(m.receive, actor.WithMailbox(func() actor.Mailbox { return new(turns) }))
 	m.pid = cfg.System.NewLocalPID(Mailbox) // the first turn is taken before SpawnNamed returns
@@ -161,7 +161,7 @@ func launch(cfg Config, state stored, scout bool) (*Member, error) {
 	m.work.Go(m.watch)
 	m.work.Go(m.gather)
 	m.work.Go(m.disk.run)
-	m.work.Go(func() { m.petitions.run(m.ctx) })
+	m.work.Go(func() { m.proposals.run(m.ctx) })
 	return m, nil
 }
 
@@ -333,7 +333,7 @@ func (m *Member) tellSelf() {
 	}
 }
 
-// Status tells how things stand. After Close it is the zero Status.
+// Status returns the current status. After Close it is the zero Status.
 func (m *Member) Status() replica.Status {
 	answer := make(chan replica.Status, 1)
 	m.tell(answer)
@@ -393,7 +393,7 @@ type Stand struct {
 	Leads   bool // this member is, or is about to be
 }
 
-// Stand gives it, and a channel that is closed when it has changed.
+// Stand returns it, and a channel that is closed when it has changed.
 func (m *Member) Stand() (Stand, <-chan struct{}) {
 	m.stand.mu.Lock()
 	defer m.stand.mu.Unlock()

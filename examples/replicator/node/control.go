@@ -75,7 +75,7 @@ func (n *Node) scrub(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// Status tells how things stand.
+// Status returns the current status.
 func (n *Node) Status() Status {
 	roster := n.council.Roster()
 	s := Status{Node: n.node.Address(), Volume: n.cfg.Volume, Size: n.store.Size(), Level: n.cfg.Level, Status: n.member.Status(),

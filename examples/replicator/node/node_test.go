@@ -96,7 +96,9 @@ func (x *trio) primary(inSync int) int {
 				return false
 			}
 			s := n.Status()
-			behind := slices.ContainsFunc(s.Peers, func(p replica.PeerStatus) bool { return p.InSync && (p.Behind > 0 || p.Filling) })
+			behind := slices.ContainsFunc(s.Peers, func(p replica.PeerStatus) bool {
+				return s.Roster.Has(p.Name) && (!p.InSync || !p.Running || p.Behind > 0 || p.Filling)
+			})
 			return s.Open && len(s.Roster.InSync) == inSync && !behind
 		})
 		return at >= 0

@@ -141,7 +141,7 @@ func (m *Member) item(from Name, item Item) {
 	m.acknowledge()
 }
 
-// breakOff gives up a stream that makes no sense. Its memory stays until the next one is opened: puts may be under way.
+// breakOff gives up a stream that makes no sense. Its memory stays until the next one is opened: puts may be in flight.
 func (m *Member) breakOff() {
 	m.in.early = nil
 	m.send(m.in.id.Peer, Broken{m.in.id.Epoch, m.in.id.Number})

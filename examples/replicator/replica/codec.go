@@ -320,7 +320,7 @@ func visitRevision1(c *coder, kind byte, m Message) (byte, Message) {
 	return visit(c, 0, kinds[kind])
 }
 
-// made gives a message that was read. One that is written is there already.
+// made returns a message that was read. One that is written is there already.
 func made[M Message](c *coder, m M) Message {
 	if c.reading {
 		return m
@@ -332,7 +332,7 @@ func made[M Message](c *coder, m M) Message {
 var kinds = [...]Message{nil, Ask{}, Stand{}, Refused{}, Open{}, Welcome{}, Item{}, Dirt{}, Ack{}, Differs{}, Broken{}, Ping{}, Pong{},
 	Hello{}, Release{}, Fetched{}, DirtPart{}, Hold{}, Held{}}
 
-// Encode gives the bytes of a message.
+// Encode returns the bytes of a message.
 func Encode(m Message) []byte {
 	c := &coder{bytes: make([]byte, 1, 64)}
 	c.bytes[0], _ = visit(c, 0, m)

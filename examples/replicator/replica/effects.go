@@ -22,7 +22,7 @@ type Put struct {
 }
 
 // Spent has the data of a client's write that the Member needs no more: they are in the own store, and no Put that comes later has them.
-// Their memory may serve another write once the puts that are under way have ended.
+// Their memory may serve another write once the puts that are in flight have ended.
 type Spent struct{ Data []byte }
 
 // Cancel takes back all puts of a stream. Nothing waits for it.

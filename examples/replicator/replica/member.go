@@ -220,7 +220,7 @@ func (m *Member) save() uint64 {
 	return t
 }
 
-// whole tells whether the image is, on the disk too.
+// whole reports whether the image is, on the disk too.
 func (m *Member) whole() bool { return m.state.Whole && m.synced >= m.wholeAt }
 
 // append puts a record at the end of the log, and the epoch that it begins into the state before.

@@ -84,9 +84,22 @@ func (p *primary) plan(q Reconfigure) (Change, error) {
 	}
 	c.Members, c.Joining, c.InSync = without(c.Members, q.Remove), without(c.Joining, q.Remove), without(c.InSync, q.Remove)
 	if memory, _ := p.quorumOf(c.InSync, majority(c.Members), nil); memory == 0 {
+		if p.m.reachable(c.Members) >= majority(c.Members) {
+			return c, ErrBusy // they are catching up
+		}
 		return c, fmt.Errorf("no majority of %s is running and in sync: bring the others back first", joinNames(c.Members))
 	}
 	return c, nil
+}
+
+// reachable counts this member and the admitted ones with working disks in a set.
+func (m *Member) reachable(set []Name) (n int) {
+	for _, name := range set {
+		if c := m.contact(name); name == m.set.Self || slices.Contains(m.up, name) && c.hello.DiskFault == "" {
+			n++
+		}
+	}
+	return n
 }
 
 func (p *primary) reconfigure(q Reconfigure) {

@@ -79,7 +79,7 @@ type Item struct {
 // record Since, but for those that are dirty in the sender's index.
 type FillMark struct{ Since, Below, At uint64 }
 
-// Stale tells whether an extent that last changed in a record has to be copied.
+// Stale reports whether an extent that last changed in a record has to be copied.
 func (f FillMark) Stale(extent, record uint64) bool {
 	if extent < f.Below {
 		return record > f.At

@@ -15,7 +15,7 @@ const (
 	running
 )
 
-// maxItems bounds the items under way to a member.
+// maxItems bounds the items in flight to a member.
 const maxItems = maxAhead / 2
 
 // peer is a member as the primary sees it, and the stream to it. The stream is a cursor in the log, with copies of extents in between.
@@ -253,7 +253,7 @@ func (x *peer) pump() {
 	}
 }
 
-// fetch gives the record at the cursor, from memory or from the log; not ok: it is not there yet.
+// fetch returns the record at the cursor, from memory or from the log; not ok: it is not there yet.
 func (x *peer) fetch() (Record, bool) {
 	if rec, ok := x.p.record(x.cursor); ok {
 		return rec, true

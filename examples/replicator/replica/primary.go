@@ -187,7 +187,7 @@ func (p *primary) drain() {
 	}
 }
 
-// copying tells whether an extent that is being read for a copy would change.
+// copying reports whether an extent that is being read for a copy would change.
 func (p *primary) copying(w Write) bool {
 	e, h := p.m.set.Extent, Header{Offset: w.Offset, Length: w.Length}
 	if p.round != nil && h.overlaps(p.round.extent*e, e) {
@@ -219,7 +219,7 @@ func (p *primary) record(sequence uint64) (Record, bool) {
 	return p.recent[sequence-p.recent[0].Header.Sequence], true
 }
 
-// after gives the newest records behind one of them.
+// after returns the newest records behind one of them.
 func (p *primary) after(sequence uint64) []Record {
 	if len(p.recent) == 0 || sequence < p.recent[0].Header.Sequence {
 		return p.recent
@@ -392,7 +392,7 @@ func (p *primary) quorumOf(set []Name, q int, but *peer) (memory, disk uint64) {
 	return appended[len(appended)-q], durable[len(durable)-q]
 }
 
-// reached gives what can be acknowledged as written and as flushed. Only what the own image has can be: reads come from there.
+// reached returns what can be acknowledged as written and as flushed. Only what the own image has can be: reads come from there.
 func (p *primary) reached(but *peer) (commit, hard uint64) {
 	memory, disk := p.quorum(but)
 	switch p.m.set.Level {
@@ -406,7 +406,7 @@ func (p *primary) reached(but *peer) (commit, hard uint64) {
 	return disk, disk
 }
 
-// leaseHeld tells whether a quorum of those that count has promised no later epoch until now.
+// leaseHeld reports whether a quorum of those that count has promised no later epoch until now.
 func (p *primary) leaseHeld() bool {
 	t := p.transition
 	return p.grants(p.m.roster.InSync) >= p.m.roster.Quorum() && (t == nil || p.grants(t.InSync) >= majority(t.Members))

@@ -38,10 +38,10 @@ func majority(members []Name) int { return len(members)/2 + 1 }
 // All returns the members and the joining nodes.
 func (r *Roster) All() []Name { return slices.Concat(r.Members, r.Joining) }
 
-// Has tells whether a member is in sync.
+// Has reports whether a member is in sync.
 func (r *Roster) Has(n Name) bool { return slices.Contains(r.InSync, n) }
 
-// Newer tells whether r has come after o.
+// Newer reports whether r has come after o.
 func (r *Roster) Newer(o *Roster) bool {
 	return r.Epoch > o.Epoch || r.Epoch == o.Epoch && r.Version > o.Version
 }
@@ -82,7 +82,7 @@ func Found(members []Name) (Roster, error) {
 	return Roster{Members: all, InSync: slices.Clone(all)}, nil
 }
 
-// Apply gives the roster after a command, or says why it is refused. It changes nothing in r.
+// Apply returns the roster after a command, or says why it is refused. It changes nothing in r.
 func (r *Roster) Apply(c Command) (Roster, error) {
 	if c.Identity != nil && r.Identity.ID == 0 { // Version stays, as it does at version 1 members
 		next := *r

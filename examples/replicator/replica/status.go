@@ -45,7 +45,7 @@ type PeerStatus struct {
 	Refusal      Wait `json:",omitzero"` // why it is not admitted
 }
 
-// Status tells how things stand.
+// Status returns the current status.
 func (m *Member) Status() Status {
 	s := Status{Epoch: m.roster.Epoch, Primary: m.roster.Primary, Whole: m.whole(), Last: m.last, Damaged: len(m.damage),
 		Writer: m.state.Writer, VolumeID: m.state.Identity.String(), Generation: len(m.state.Identity.Forks), Waiting: m.waiting(),

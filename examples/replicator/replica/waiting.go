@@ -124,7 +124,7 @@ func (m *Member) waitingForDisks() (list []Wait) {
 	case m.disk.aside:
 		list = append(list, Wait{WaitDisk, "this member has given up its roles, because its disk has failed: " + m.disk.fault, remedy})
 	case m.disk.fault != "":
-		list = append(list, Wait{WaitDisk, "this member's disk has failed, and too few others are healthy to take over: " + m.disk.fault, remedy})
+		list = append(list, Wait{WaitDisk, "this member's disk has failed, and too few others are healthy: " + m.disk.fault, remedy})
 	}
 	for _, h := range m.Admitted() {
 		if h.DiskFault != "" {

@@ -226,8 +226,11 @@ func (w *world) growWithoutRoom() {
 		w.violate("space stays reserved for a grow that was given up")
 	}
 	before := w.extents
-	w.any().afflict(full, forever)
-	w.any().afflict(full, forever)
+	for range 2 {
+		n := w.any()
+		n.afflict(full, forever)
+		n.afflict(slow, w.now+diskTimeout) // its refusal comes after the others' consent
+	}
 	w.command(replica.Reconfigure{Size: (before + 1) * extent})
 	w.pause(time.Second)
 	for _, n := range w.listed() {

@@ -87,7 +87,7 @@ func (w *world) standing() string {
 	return b.String()
 }
 
-// settle lets what is under way arrive, and compares the images.
+// settle lets what is in flight arrive, and compares the images.
 func (w *world) settle(when string) {
 	w.run(w.now+time.Second, nil)
 	if !w.run(w.now+settled, w.healthy) {

@@ -188,7 +188,7 @@ func (n *node) crash(power bool) {
 		}
 	}
 	for _, f := range n.flights {
-		f.over = true // what is under way may land all the same
+		f.over = true // what is in flight may land all the same
 	}
 	n.flights, n.asked = nil, nil
 	n.store.crash(w, power)
@@ -390,7 +390,7 @@ func (n *node) changed(g change) {
 	}
 }
 
-// spent has memory of a write used for something else, but for puts that are under way.
+// spent has memory of a write used for something else, but for puts that are in flight.
 func (n *node) spent(data []byte) {
 	for _, f := range n.flights {
 		if len(f.put.Data) > 0 && len(data) > 0 && &f.put.Data[0] == &data[0] {

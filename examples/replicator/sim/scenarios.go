@@ -87,6 +87,7 @@ func (w *world) discardedTrim(p, a, b *node) {
 // lastGoodCopy: a sector rots at p while b is away. The damage reaches a by a resync, and a then resyncs b, which has the only good copy.
 func (w *world) lastGoodCopy(p, a, b *node) {
 	b.crash(false)
+	w.serves(time.Second) // so that b cannot catch up from the log of a
 	p.rot(0, 0)
 	a.empty()
 	a.start()

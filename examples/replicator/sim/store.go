@@ -35,7 +35,7 @@ func (c *content) newest(e uint64) (p replica.Position) {
 	return p
 }
 
-// has tells whether a record is in the image, and in the log or before it.
+// has reports whether a record is in the image, and in the log or before it.
 func (c *content) has(p replica.Position) bool {
 	var epoch uint64
 	for _, era := range c.state.History {

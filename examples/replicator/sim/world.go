@@ -108,7 +108,7 @@ func (w *world) run(end time.Duration, done func() bool) bool {
 
 func (w *world) chance(p float64) bool { return w.rnd.Float64() < p }
 
-// upTo gives a time from 0 to d, mostly short.
+// upTo returns a time from 0 to d, mostly short.
 func (w *world) upTo(d time.Duration) time.Duration {
 	f := w.rnd.Float64()
 	return time.Duration(f * f * float64(d))

@@ -175,7 +175,7 @@ func blocksOf(offset int64, n int) int {
 	return int((offset%Block + int64(n) + Block - 1) / Block)
 }
 
-// Sums gives the crc32c (Castagnoli) of each part of data that lies in one block of the image, where they go to offset.
+// Sums returns the crc32c (Castagnoli) of each part of data that lies in one block of the image, where they go to offset.
 func Sums(data []byte, offset int64) []uint32 {
 	list := make([]uint32, 0, blocksOf(offset, len(data)))
 	for len(data) > 0 {

@@ -47,7 +47,7 @@ func (s *super) matches(cfg *Config) error {
 	return nil
 }
 
-// encode gives whole sectors. The first super of a store has no state, and so is one sector, which is written or not.
+// encode returns whole sectors. The first super of a store has no state, and so is one sector, which is written or not.
 func (s *super) encode() []byte {
 	b := make([]byte, (superHead+len(s.state)+sector-1)&^(sector-1))
 	le.PutUint32(b, magicSuper)
@@ -100,7 +100,7 @@ func decodeSuper(b []byte) (s super, none bool, err error) {
 	return s, false, checkVersion("log", s.version)
 }
 
-// readSuper gives the newest super; none where the log is new.
+// readSuper returns the newest super; none where the log is new.
 func readSuper(log File) (best super, none bool, err error) {
 	found, empty := false, 0
 	for place := range int64(2) {

@@ -7,7 +7,7 @@ import (
 
 // This file appends changes to the log.
 
-// wait gives the channel that is closed with the next piece of news.
+// wait returns the channel that is closed with the next piece of news.
 func wait(news *chan struct{}) chan struct{} {
 	if *news == nil {
 		*news = make(chan struct{})

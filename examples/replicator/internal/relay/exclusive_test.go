@@ -18,13 +18,14 @@ func (r *rig) announce(t *testing.T) {
 
 func TestSecondWriter(t *testing.T) {
 	const step = 300 * time.Millisecond
+	writeAgain := func(t *testing.T, _ *rig, s *Session) { require.NoError(t, <-write(t, s, "a")) }
 	for name, c := range map[string]struct {
 		listed    bool
 		meanwhile func(*testing.T, *rig, *Session)
 		refused   bool
 		within    time.Duration
 	}{
-		"is refused at the holder's next write": {true, func(t *testing.T, _ *rig, s *Session) { <-write(t, s, "a") }, true, 2 * step},
+		"is refused at the holder's next write": {true, writeAgain, true, 2 * step},
 		"is refused beside an idle holder":      {true, func(t *testing.T, r *rig, _ *Session) { r.announce(t) }, true, idleTime + 2*step},
 		"is refused beside an older node":       {false, func(*testing.T, *rig, *Session) {}, true, streamTime + 2*step},
 		"succeeds a holder on a silent node":    {true, func(*testing.T, *rig, *Session) {}, false, 3*time.Second + 2*step},

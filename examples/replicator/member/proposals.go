@@ -8,35 +8,34 @@ import (
 	"railyard/examples/replicator/replica"
 )
 
-// petition is a command that a member wants to have agreed on.
-type petition struct {
+// proposal is a command that a member wants to have agreed on.
+type proposal struct {
 	from    replica.Name
 	command replica.Command
 }
 
-// replaces tells whether an older petition has no use any more: it is of the same member, about the same thing. Commands say on which
-// roster they build, so that the older one would be refused, or has been overtaken by what its member knows.
-func (p petition) replaces(o petition) bool {
+// replaces reports whether an older proposal is obsolete, because the same member has made a newer one on the same subject.
+func (p proposal) replaces(o proposal) bool {
 	return p.from == o.from && (p.command.Primary == "") == (o.command.Primary == "")
 }
 
-// petitions brings commands to the council, one at a time, in a goroutine of its own: agreeing takes a while.
+// proposals submits commands to Raft one at a time, from its own goroutine, because that blocks.
 //
 // Invariant: two wait for each member at most: one about the primary, one about the in-sync set.
-type petitions struct {
+type proposals struct {
 	agree func(replica.Command)
 	some  chan struct{} // there are some; room for one notice
 
 	mu      sync.Mutex
-	waiting []petition // Owner: mu
+	waiting []proposal // Owner: mu
 }
 
-func newPetitions(agree func(replica.Command)) *petitions {
-	return &petitions{agree: agree, some: make(chan struct{}, 1)}
+func newProposals(agree func(replica.Command)) *proposals {
+	return &proposals{agree: agree, some: make(chan struct{}, 1)}
 }
 
-// add puts a petition in line, in the place of one that it replaces.
-func (p *petitions) add(next petition) {
+// add puts a proposal in line, in the place of one that it replaces.
+func (p *proposals) add(next proposal) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if at := slices.IndexFunc(p.waiting, next.replaces); at >= 0 {
@@ -47,11 +46,11 @@ func (p *petitions) add(next petition) {
 	notify(p.some)
 }
 
-func (p *petitions) first() (petition, bool) {
+func (p *proposals) first() (proposal, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.waiting) == 0 {
-		return petition{}, false
+		return proposal{}, false
 	}
 	first := p.waiting[0]
 	p.waiting = p.waiting[1:]
@@ -59,7 +58,7 @@ func (p *petitions) first() (petition, bool) {
 }
 
 // run works until ctx ends.
-func (p *petitions) run(ctx context.Context) {
+func (p *proposals) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		if next, ok := p.first(); ok {
 			p.agree(next.command)
