@@ -177,4 +177,3 @@ func (d *Drain) Check(now time.Duration, peer *Snapshot, drains Drains) (done bo
 
 // Deadline returns when Check must be called again at the latest, or 0.
 func (d *Drain) Deadline() time.Duration { return time.Duration(d.giveUpAt) }
-

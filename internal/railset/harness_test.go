@@ -77,8 +77,8 @@ func newEnd(t *testing.T, opener bool, features feature.Set, local []paths.Addre
 func newOpener(t *testing.T, features feature.Set, local, remote []paths.Address) *end {
 	e := newEnd(t, true, features, local)
 	e.open(remote)
-	for connected := 0; connected < len(e.set.rails.list); connected++ {
-		e.connect(e.set.rails.list[connected].ID)
+	for id := range e.set.IDs() {
+		e.connect(id)
 	}
 	e.actions = nil
 	return e

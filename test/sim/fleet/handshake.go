@@ -179,7 +179,8 @@ func (h *handshake) answer(dialer wire.NodeID, fenced []wire.Retired) {
 	if h.incarnation == h.e.peer.incarnation {
 		e = h.findEndpoint(dialer)
 	}
-	if e == nil || e.closing || !h.message.GetFirst() && e.currentRails().Exclusion(h.path()) != nil || !e.displace(h.rail.id, h.generation) {
+	admitted := e != nil && !e.closing && (h.message.GetFirst() || e.currentRails().Exclusion(h.path()) == nil)
+	if !admitted || !e.displace(h.rail.id, h.generation) {
 		far.send(func() { h.fail(errRefused) })
 		return
 	}
