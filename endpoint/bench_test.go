@@ -158,6 +158,7 @@ func move(b *testing.B, from, to end, out *rma.Gather) {
 
 func benchLink(e *Endpoint) *link {
 	l := &link{e: e}
-	l.g = e.s.Lane(0).Attach(e.m.now(), 3, &carrier{e: e, generation: 3, conn: idleConn{}, link: l})
+	l.generation, l.conn = 3, idleConn{}
+	l.g = e.s.Lane(0).Attach(e.m.now(), 3, l)
 	return l
 }

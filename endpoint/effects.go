@@ -32,14 +32,14 @@ func (e *Endpoint) do(f *session.Effect) {
 	switch f.Kind {
 	case session.Nothing:
 	case session.Wake:
-		f.Gen.User.(*carrier).wake(f.Inline)
+		linkOf(f.Gen).wake(f.Inline)
 	case session.Completed:
 		f.Op.User.(*operation).complete(f.Err)
 	case session.Offered:
 		e.offer(f)
 	case session.Withdrawn:
-		c := f.Gen.User.(*carrier)
-		e.root.Send(c.transport, &rail.Cancel{Op: f.Op, Lane: c.rail, Generation: c.generation, Manifest: e.manifest(f.Op)})
+		l := linkOf(f.Gen)
+		e.root.Send(l.transport, &rail.Cancel{Op: f.Op, Lane: l.rail, Generation: l.generation, Manifest: e.manifest(f.Op)})
 	case session.Killed:
 		e.kill(f)
 	case session.Quiet:
@@ -66,15 +66,15 @@ func (e *Endpoint) do(f *session.Effect) {
 
 // offer sends operations to a lane's transport.
 func (e *Endpoint) offer(f *session.Effect) {
-	c := f.Gen.User.(*carrier)
-	m := &rail.Put{Op: f.Op, Lane: c.rail, Generation: c.generation, Manifest: e.manifest(f.Op), Inline: f.Inline}
+	l := linkOf(f.Gen)
+	m := &rail.Put{Op: f.Op, Lane: l.rail, Generation: l.generation, Manifest: e.manifest(f.Op), Inline: f.Inline}
 	switch f.Op.Kind {
 	case session.Serve:
-		e.root.Send(c.transport, (*rail.Serve)(m))
+		e.root.Send(l.transport, (*rail.Serve)(m))
 	case session.Get:
-		e.root.Send(c.transport, (*rail.Get)(m))
+		e.root.Send(l.transport, (*rail.Get)(m))
 	default:
-		e.root.Send(c.transport, m)
+		e.root.Send(l.transport, m)
 	}
 }
 
@@ -96,24 +96,24 @@ var ErrNoCard = errors.New("endpoint: transport does not support memory registra
 // mapWanted registers a region for the peer's card, in a goroutine: that takes the card a while.
 func (e *Endpoint) mapWanted(f *session.Effect) {
 	gen, region := f.Gen, f.Region
-	c := gen.User.(*carrier)
-	card, ok := c.conn.(rail.OneSided)
+	l := linkOf(gen)
+	card, ok := l.conn.(rail.OneSided)
 	if !ok {
 		e.mapped(gen, session.Registration{Region: region, Err: ErrNoCard})
 		return
 	}
 	e.m.track(func() {
-		for e.mapped(gen, c.link.expose(card, region)) { // the key was another region's, and may still be written by
+		for e.mapped(gen, l.expose(card, region)) { // the key was another region's, and may still be written by
 		}
 	})
 }
 
 // mapped answers a question for a remote key. True: the registration is taken back, its key is spent, and another is wanted.
 func (e *Endpoint) mapped(gen *session.Generation, r session.Registration) (again bool) {
-	c := gen.User.(*carrier)
+	l := linkOf(gen)
 	if r.Err != nil && !errors.Is(r.Err, rma.ErrRevoked) {
 		e.log.Warn("cannot register a region with the HCA; falling back to copying",
-			zap.Uint16("rail", uint16(c.rail)), zap.Uint64("generation", uint64(c.generation)), zap.Error(r.Err))
+			zap.Uint16("rail", uint16(l.rail)), zap.Uint64("generation", uint64(l.generation)), zap.Error(r.Err))
 	}
 	e.locked(func(now time.Duration) {
 		if !e.life.panicked() {
@@ -126,25 +126,25 @@ func (e *Endpoint) mapped(gen *session.Generation, r session.Registration) (agai
 		return false
 	}
 	r.Mapping.Release()
-	if err := c.conn.(rail.OneSided).Spend(); err != nil {
+	if err := l.conn.(rail.OneSided).Spend(); err != nil {
 		e.log.Debug("cannot retire a remote key", zap.Error(err)) // the session tries a bounded number of times
 	}
 	return true
 }
 
 func (e *Endpoint) settled(f *session.Effect) {
-	c := f.Gen.User.(*carrier)
-	if e.rails.snapshot().Planned(c.rail, c.generation) {
+	l := linkOf(f.Gen)
+	if e.rails.snapshot().Planned(l.rail, l.generation) {
 		return
 	}
-	local, remote, _ := e.railEnds(c.rail)
+	local, remote, _ := e.railEnds(l.rail)
 	var gap time.Duration
 	var lost, rerouted uint64
 	e.inspect(func() {
 		gap, lost, rerouted = e.m.now()-e.stalledSince(f.Gen), f.Gen.LostBytes(), f.Gen.ReroutedBytes()
 	})
-	e.m.cfg.Events.Publish(rail.Event{Kind: rail.RailRetired, Peer: e.address, Rail: c.rail, Local: local, Remote: remote,
-		Generation: c.generation, Cause: f.Err, InFlight: lost, Rerouted: rerouted, Gap: max(gap, 0)})
+	e.m.cfg.Events.Publish(rail.Event{Kind: rail.RailRetired, Peer: e.address, Rail: l.rail, Local: local, Remote: remote,
+		Generation: l.generation, Cause: f.Err, InFlight: lost, Rerouted: rerouted, Gap: max(gap, 0)})
 }
 
 // stalledSince returns since when the work of a lost generation has waited. The silence of an idle rail, which may last for
@@ -176,18 +176,18 @@ func (e *Endpoint) undelivered(f *session.Effect) {
 
 // kill closes the connection of a generation that the session has fenced, and has its rail apply the supervision policy.
 func (e *Endpoint) kill(f *session.Effect) {
-	c := f.Gen.User.(*carrier)
-	c.conn.Kill()
+	l := linkOf(f.Gen)
+	l.conn.Kill()
 	var ended bool
 	var lost uint64
 	e.inspect(func() { ended, lost = e.life.ended(), f.Gen.LostBytes() })
-	e.tellRails(railset.LaneFailed{Rail: c.rail, Cause: f.Err}) // first, so that the status has a reason when RailDown is published
+	e.tellRails(railset.LaneFailed{Rail: l.rail, Cause: f.Err}) // first, so that the status has a reason when RailDown is published
 	if ended {
 		return
 	}
-	if _, present := e.rails.snapshot().Rail(c.rail); present {
-		if pid := e.rails.actorOf(c.rail); pid != nil {
-			e.root.Send(pid, &rail.Retire{Generation: c.generation, Cause: f.Err, InFlight: lost})
+	if _, present := e.rails.snapshot().Rail(l.rail); present {
+		if pid := e.rails.actorOf(l.rail); pid != nil {
+			e.root.Send(pid, &rail.Retire{Generation: l.generation, Cause: f.Err, InFlight: lost})
 		}
 	}
 	e.root.Send(e.pid, &railsChanged{})
@@ -202,8 +202,8 @@ func (e *Endpoint) probationEnded(f *session.Effect) {
 
 // laneUp announces the endpoint when its first rail for data is up.
 func (e *Endpoint) laneUp(f *session.Effect) {
-	c := f.Gen.User.(*carrier)
-	r, _ := e.rails.snapshot().Rail(c.rail)
+	l := linkOf(f.Gen)
+	r, _ := e.rails.snapshot().Rail(l.rail)
 	e.mu.Lock()
 	ended := e.life.ended()
 	first := !ended && r.MayCarry() && e.signals.markUp()
@@ -213,10 +213,10 @@ func (e *Endpoint) laneUp(f *session.Effect) {
 	}
 	if first {
 		e.log.Info("endpoint up", zap.String("local", r.Local), zap.String("remote", r.Remote))
-		e.m.cfg.Events.Publish(rail.Event{Kind: rail.EndpointUp, Peer: e.address, Rail: c.rail, Local: r.Local, Remote: r.Remote,
-			Generation: c.generation})
+		e.m.cfg.Events.Publish(rail.Event{Kind: rail.EndpointUp, Peer: e.address, Rail: l.rail, Local: r.Local, Remote: r.Remote,
+			Generation: l.generation})
 		e.attempt("reporting EndpointUp", func() { e.m.cfg.Host.EndpointUp(e) })
 	}
-	e.tellRails(railset.LaneUp{Rail: c.rail})
+	e.tellRails(railset.LaneUp{Rail: l.rail})
 	e.root.Send(e.pid, &railsChanged{})
 }

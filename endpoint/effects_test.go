@@ -29,7 +29,8 @@ func TestRemoteKeyRequestIsRefusedWithoutAnHCA(t *testing.T) {
 	require.NoError(t, err)
 	region := node.register(t, 1<<20, rma.RemoteWrite)
 	mine := &link{e: e}
-	mine.g = e.s.Lane(0).AttachUnder(0, 3, &carrier{e: e, generation: 3, conn: idleConn{}, link: mine}, session.Terms{OneSided: true})
+	mine.generation, mine.conn = 3, idleConn{}
+	mine.g = e.s.Lane(0).AttachUnder(0, 3, mine, session.Terms{OneSided: true})
 
 	s, err := session.New(session.Config{Opener: true}, rma.NewTable(nil, 0))
 	require.NoError(t, err)

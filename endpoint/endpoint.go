@@ -14,7 +14,6 @@ import (
 	"railyard/internal/outbound"
 	"railyard/rail"
 	"railyard/supervision"
-	"railyard/wire"
 )
 
 // Endpoint is one session with one peer. It survives rail failures, and ends when either node shuts down or restarts, or all rails
@@ -43,9 +42,8 @@ type Endpoint struct {
 	spare     [][]session.Effect // empty slices for effects, at most maxSpares
 	laneWatch laneWatch
 	life      lifecycle
-	lastWork  time.Duration           // when the application last sent a message or started an operation
-	pending   map[pendingKey]*link    // connections between their handshake and their transport actor
-	carriers  map[pendingKey]*carrier // connections that may still have I/O in progress
+	lastWork  time.Duration // when the application last sent a message or started an operation
+	links     linkTable
 
 	hs         handshake.State
 	ops        operationTable
@@ -55,18 +53,6 @@ type Endpoint struct {
 	signals    signals
 
 	outboxSignals outboxSignals
-}
-
-// carrier leads from a generation, whose User field holds it, to its connection and transport actor.
-type carrier struct {
-	e          *Endpoint
-	rail       wire.RailID
-	generation wire.Generation
-	transport  *actor.PID
-	conn       rail.Conn
-	link       *link
-	// lost is set once the connection has ended. Owner: Endpoint.mu.
-	lost bool
 }
 
 func newEndpoint(m *Manager, address string, opener bool) (*Endpoint, error) {
@@ -86,7 +72,7 @@ func newEndpoint(m *Manager, address string, opener bool) (*Endpoint, error) {
 	e := &Endpoint{
 		m: m, address: address, s: s, policy: policy, root: m.cfg.System.Root,
 		log: m.cfg.Logger.With(zap.String("peer", address)), rails: newPublishedRails(), lastWork: -idleAfter,
-		pending: make(map[pendingKey]*link), carriers: make(map[pendingKey]*carrier),
+		links:   newLinkTable(),
 		ops:     newOperationTable(),
 		signals: newSignals(),
 	}

@@ -169,13 +169,13 @@ func (e handshakeEndpoint) ConfirmReceived(report []byte) { e.confirmReceived(re
 func (e handshakeEndpoint) ProbeReceived(report []byte) { e.probeReceived(report) }
 
 func (e handshakeEndpoint) AddLink(id wire.RailID, g wire.Generation, checksums bool) rail.Link {
-	l := &link{e: e.Endpoint, sums: checksums}
-	e.inspect(func() { e.pending[pendingKey{id, g}] = l })
+	l := &link{e: e.Endpoint, linkID: linkID{id, g}, sums: checksums}
+	e.inspect(func() { e.links.addPending(l) })
 	return l
 }
 
 func (e handshakeEndpoint) DropLink(id wire.RailID, g wire.Generation) {
-	e.inspect(func() { e.dropPending(id, g) })
+	e.inspect(func() { e.links.dropPending(linkID{id, g}) })
 }
 
 func (e handshakeEndpoint) AcceptRail(conn rail.Conn, h *wire.Hello, link rail.Link, serial uint64) error {
@@ -191,21 +191,4 @@ func (e handshakeEndpoint) AcceptRail(conn rail.Conn, h *wire.Hello, link rail.L
 func (e handshakeEndpoint) incomingPath(conn rail.Conn, h *wire.Hello) paths.Path {
 	local, pinned := e.m.nics.Arrival(conn.LocalAddr())
 	return paths.Path{Pair: paths.Pair{Local: local, Remote: h.GetLocal()}, PinLocal: pinned, PinRemote: h.GetPinned()}
-}
-
-// pendingKey names a generation that is joined and not yet attached.
-type pendingKey struct {
-	rail       wire.RailID
-	generation wire.Generation
-}
-
-// pendingLink takes the link that a handshake has made. Called with the lock held.
-func (e *Endpoint) pendingLink(id wire.RailID, g wire.Generation) *link {
-	l := e.pending[pendingKey{id, g}]
-	e.dropPending(id, g)
-	return l
-}
-
-func (e *Endpoint) dropPending(id wire.RailID, g wire.Generation) {
-	delete(e.pending, pendingKey{id, g})
 }

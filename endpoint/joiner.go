@@ -55,7 +55,7 @@ func (j joiner) Beat(id wire.RailID, g wire.Generation) {
 	var counter rail.LossCounter
 	j.with(id, g, func(now time.Duration, gen *session.Generation) {
 		if j.e.s.Beat(now, gen); gen.Vitals().Busy {
-			counter, _ = gen.User.(*carrier).conn.(rail.LossCounter)
+			counter, _ = linkOf(gen).conn.(rail.LossCounter)
 		}
 	})
 	if counter == nil {
@@ -70,15 +70,15 @@ func (j joiner) Beat(id wire.RailID, g wire.Generation) {
 func (j joiner) Attach(id wire.RailID, g wire.Generation, t *actor.PID, conn rail.Conn) {
 	e := j.e
 	e.locked(func(now time.Duration) {
-		l := e.pendingLink(id, g)
-		if l == nil {
+		l := e.links.dropPending(linkID{id, g})
+		if l == nil { // the connection was lost before it could be attached
 			return
 		}
-		c := &carrier{e: e, rail: id, generation: g, transport: t, conn: conn, link: l}
+		l.transport, l.conn = t, conn
 		_, oneSided := conn.(rail.OneSided)
-		terms := session.Terms{Checksums: l.sums, OneSided: oneSided, Unlocked: true, ReportProbation: true}
-		if l.g = e.s.Lane(id).AttachUnder(now, g, c, terms); l.g != nil {
-			e.carriers[pendingKey{id, g}] = c
+		l.g = e.s.Lane(id).AttachUnder(now, g, l, session.Terms{Checksums: l.sums, OneSided: oneSided, Unlocked: true})
+		if l.g != nil {
+			e.links.addAttached(l)
 		}
 	})
 }
@@ -113,10 +113,7 @@ func (j joiner) Lost(id wire.RailID, g wire.Generation, cause error) {
 	var gen *session.Generation
 	open := false
 	e.locked(func(now time.Duration) {
-		e.dropPending(id, g)
-		if c := e.carriers[pendingKey{id, g}]; c != nil {
-			c.lost = true
-		}
+		e.links.markLost(linkID{id, g})
 		if gen = e.find(id, g); gen != nil {
 			e.s.Lost(now, gen, cause)
 			open = !gen.IsQuiet()
@@ -131,7 +128,7 @@ func (j joiner) Lost(id wire.RailID, g wire.Generation, cause error) {
 // would have ended it never comes, and its operations would wait forever. With RDMA it is needed in any case, to learn when the HCA has
 // stopped.
 func (e *Endpoint) breakOff(gen *session.Generation, cause error) {
-	conn := gen.User.(*carrier).conn
+	conn := linkOf(gen).conn
 	if hca, ok := conn.(slowHCA); ok {
 		hca.Halt()
 		e.locked(func(now time.Duration) {

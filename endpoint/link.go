@@ -5,6 +5,7 @@ import (
 	"runtime/debug"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
 	"railyard/endpoint/session"
@@ -19,7 +20,12 @@ import (
 // Owner: the connection, from Run on; g is set by Attach, before it.
 type link struct {
 	e *Endpoint
-	g *session.Generation
+	linkID
+
+	// These are set by Attach, before the connection runs.
+	g         *session.Generation
+	conn      rail.Conn
+	transport *actor.PID
 
 	paused  bool // the parser waits for work. Owner: the reader
 	exposer exposer
@@ -27,6 +33,8 @@ type link struct {
 	queue   writeQueue
 
 	// Owner of the rest: Endpoint.mu.
+	// lost is set once the connection has ended.
+	lost bool
 	// torn: the stream may stand inside a frame.
 	torn bool
 	last panicGoodbye
@@ -39,6 +47,8 @@ type link struct {
 }
 
 var _ rail.Placer = (*link)(nil)
+
+func linkOf(g *session.Generation) *link { return g.User.(*link) }
 
 // Wrote implements rail.Link.
 func (l *link) Wrote(out *rma.Gather, n int) error {

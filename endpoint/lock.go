@@ -117,8 +117,7 @@ func (e *Endpoint) collect() (fx []session.Effect, lanesChanged bool, over error
 				f.Kind = session.Nothing
 			}
 		case session.Quiet:
-			c := f.Gen.User.(*carrier)
-			delete(e.carriers, pendingKey{c.rail, c.generation})
+			e.links.removeAttached(linkOf(f.Gen))
 		default: // no bookkeeping
 		}
 	}

@@ -56,8 +56,8 @@ func (e *Endpoint) hasTaken() bool {
 
 // failedSession is a session that has panicked, with the connections that were attached to it.
 type failedSession struct {
-	s        *session.Session
-	carriers []*carrier
+	s     *session.Session
+	links []*link
 	// cause is the error for its open work. endCause is the endpoint's, which differs if that was already ending for another reason.
 	cause, endCause error
 }
@@ -79,12 +79,8 @@ func (e *Endpoint) handlePanic(bug any) {
 
 // replaceSession replaces the failed session with an empty, closed one. It is called with the lock held.
 func (e *Endpoint) replaceSession(bug any) *failedSession {
-	failed := &failedSession{s: e.s}
+	failed := &failedSession{s: e.s, links: e.links.allAttached()}
 	failed.cause = fmt.Errorf("internal panic in the session with %s (%v): %w", e.address, bug, rma.ErrEndpointDown)
-	for _, c := range e.carriers {
-		failed.carriers = append(failed.carriers, c)
-	}
-	slices.SortFunc(failed.carriers, func(a, b *carrier) int { return int(a.rail) - int(b.rail) })
 	e.life.unwind(failed.cause)
 	e.outbox.Stop(failed.cause)
 	e.attempt("reading the counters of a failed session", func() { e.crash.saveStats(failed.s) })
@@ -106,11 +102,11 @@ func (e *Endpoint) replaceSession(bug any) *failedSession {
 // application reuse its memory, which an open connection could still access.
 func (e *Endpoint) cleanUpAfterPanic(failed *failedSession) {
 	e.sayGoodbyeAfterPanic(failed)
-	for _, c := range failed.carriers {
-		e.attempt("aborting a connection", c.conn.Kill)
+	for _, l := range failed.links {
+		e.attempt("aborting a connection", l.conn.Kill)
 	}
-	for _, c := range failed.carriers {
-		e.attempt("closing a connection", c.conn.Close)
+	for _, l := range failed.links {
+		e.attempt("closing a connection", l.conn.Close)
 	}
 	e.mu.Lock()
 	effects, held, complete := e.salvage(failed)
@@ -119,7 +115,7 @@ func (e *Endpoint) cleanUpAfterPanic(failed *failedSession) {
 	e.mu.Lock()
 	left := e.ops.takeOpen()
 	e.life.unwound()
-	clear(e.carriers)
+	e.links.removeAllAttached()
 	e.mu.Unlock()
 	// The session could not complete these: a transport was still using them, or its records are damaged.
 	unknown := rma.Unknown(failed.cause)
@@ -145,11 +141,11 @@ func (e *Endpoint) reportUnlistedLoss(cause error) {
 // sayGoodbyeAfterPanic wakes each connection's writer, which then sends a goodbye (see panic_goodbye.go), and waits for the peer to hang
 // up.
 func (e *Endpoint) sayGoodbyeAfterPanic(failed *failedSession) {
-	for _, c := range failed.carriers {
-		e.attempt("waking a connection", func() { c.wake(false) })
+	for _, l := range failed.links {
+		e.attempt("waking a connection", func() { l.wake(false) })
 	}
 	e.awaitHangUp(func() bool {
-		return !slices.ContainsFunc(failed.carriers, func(c *carrier) bool { return !c.lost && !c.link.last.failed })
+		return !slices.ContainsFunc(failed.links, func(l *link) bool { return !l.lost && !l.last.failed })
 	})
 }
 

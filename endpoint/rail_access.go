@@ -41,9 +41,7 @@ func (e *Endpoint) acceptRail(id wire.RailID, path paths.Path, serial uint64, m 
 
 // discard closes an accepted connection that no rail takes.
 func (e *Endpoint) discard(a railset.Accepted) {
-	e.mu.Lock()
-	e.dropPending(a.Rail, a.Message.Generation)
-	e.mu.Unlock()
+	e.inspect(func() { e.links.dropPending(linkID{a.Rail, a.Message.Generation}) })
 	a.Message.Conn.Kill()
 	e.m.track(a.Message.Conn.Close)
 }

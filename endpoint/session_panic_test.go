@@ -27,8 +27,8 @@ var sabotages = map[string]sabotage{
 	"spoiled": func(e *Endpoint) {
 		e.mu.Lock()
 		defer e.mu.Unlock()
-		for _, c := range e.carriers {
-			*c.link.g = session.Generation{}
+		for _, l := range e.links.allAttached() {
+			*l.g = session.Generation{}
 		}
 	},
 	// The session is missing altogether.

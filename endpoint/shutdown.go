@@ -117,7 +117,7 @@ func (e *Endpoint) depart(cause error, afterwards func()) {
 // sayGoodbye sends a goodbye on every rail, including any whose handshake has just finished, and waits for the peer to close them.
 func (e *Endpoint) sayGoodbye() {
 	e.locked(func(now time.Duration) { e.s.SayGoodbye(now) })
-	e.awaitHangUp(func() bool { return e.s.Silent() && len(e.pending) == 0 })
+	e.awaitHangUp(func() bool { return e.s.Silent() && !e.links.anyPending() })
 }
 
 // awaitHangUp waits for at most goodbyeTimeout until hungUp holds. A timeout is no error: the goodbye is a courtesy, and a peer that

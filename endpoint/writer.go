@@ -115,14 +115,14 @@ func (l *link) EnqueueCancel(op any) bool {
 }
 
 // wake starts a write, unless one is already due. With inline, the write happens in the calling goroutine.
-func (c *carrier) wake(inline bool) {
-	inline = inline && c.link.token.running.Load()
+func (l *link) wake(inline bool) {
+	inline = inline && l.token.running.Load()
 	switch {
-	case !c.link.token.acquire(inline):
+	case !l.token.acquire(inline):
 	case inline:
-		c.conn.WriteNow()
+		l.conn.WriteNow()
 	default:
-		c.conn.Kick()
+		l.conn.Kick()
 	}
 }
 
@@ -157,7 +157,7 @@ func (l *link) Fill(out *rma.Gather) bool {
 			}
 		case planForWriter:
 			t.turn.Store(turnGather)
-			l.g.User.(*carrier).conn.Kick()
+			l.conn.Kick()
 			return false
 		case planReady, planGoodbye:
 			if out.Seal(); (result == planGoodbye || l.g.Capture()) && out.Probe() {
