@@ -141,9 +141,9 @@ func TestTamperingWithTheChecksumOfferFailsTheHandshake(t *testing.T) {
 
 // The goodbye that follows a session's panic has valid checksums, so the peer accepts it.
 func TestGoodbyeAfterPanicCarriesChecksums(t *testing.T) {
-	l := &link{sums: true}
+	l := &link{checksums: true}
 	var out rma.Gather
-	require.True(t, l.last.fill(l, &out))
+	require.True(t, l.goodbye.fill(l, &out))
 	require.Len(t, out.Bufs, 1)
 	_, err := wire.CheckHead(out.Bufs[0])
 	require.NoError(t, err)

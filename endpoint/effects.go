@@ -24,11 +24,11 @@ func (e *Endpoint) carryOut(fx []session.Effect) {
 		}
 	}()
 	for ; i < len(fx); i++ {
-		e.do(&fx[i])
+		e.carryOutEffect(&fx[i])
 	}
 }
 
-func (e *Endpoint) do(f *session.Effect) {
+func (e *Endpoint) carryOutEffect(f *session.Effect) {
 	switch f.Kind {
 	case session.Nothing:
 	case session.Wake:
@@ -46,7 +46,7 @@ func (e *Endpoint) do(f *session.Effect) {
 		e.signalQuiet()
 		e.unregisterIfQuiet()
 	case session.Settled:
-		e.settled(f)
+		e.publishRetired(f)
 	case session.LaneUp:
 		e.laneUp(f)
 	case session.ProbationEnded:
@@ -56,9 +56,9 @@ func (e *Endpoint) do(f *session.Effect) {
 	case session.PeerLeft:
 		e.root.Send(e.pid, &peerLeft{})
 	case session.Undelivered:
-		e.undelivered(f)
+		e.reportUndelivered(f)
 	case session.MapWanted:
-		e.mapWanted(f)
+		e.registerRegion(f)
 	case session.Unmap:
 		f.Mapping.Release()
 	}
@@ -93,23 +93,23 @@ func (e *Endpoint) manifest(op *session.Op) *rail.Manifest {
 // ErrNoCard means that a connection has no HCA to register a region with. The peer then sends the data in frames.
 var ErrNoCard = errors.New("endpoint: transport does not support memory registration")
 
-// mapWanted registers a region for the peer's card, in a goroutine: that takes the card a while.
-func (e *Endpoint) mapWanted(f *session.Effect) {
+// registerRegion registers a region for the peer's card, in a goroutine: that takes the card a while.
+func (e *Endpoint) registerRegion(f *session.Effect) {
 	gen, region := f.Gen, f.Region
 	l := linkOf(gen)
 	card, ok := l.conn.(rail.OneSided)
 	if !ok {
-		e.mapped(gen, session.Registration{Region: region, Err: ErrNoCard})
+		e.finishRegistration(gen, session.Registration{Region: region, Err: ErrNoCard})
 		return
 	}
 	e.m.track(func() {
-		for e.mapped(gen, l.expose(card, region)) { // the key was another region's, and may still be written by
+		for e.finishRegistration(gen, l.expose(card, region)) { // the key was another region's, and may still be written by
 		}
 	})
 }
 
-// mapped answers a question for a remote key. True: the registration is taken back, its key is spent, and another is wanted.
-func (e *Endpoint) mapped(gen *session.Generation, r session.Registration) (again bool) {
+// finishRegistration answers a question for a remote key. True: the registration is taken back, its key is spent, and another is wanted.
+func (e *Endpoint) finishRegistration(gen *session.Generation, r session.Registration) (again bool) {
 	l := linkOf(gen)
 	if r.Err != nil && !errors.Is(r.Err, rma.ErrRevoked) {
 		e.log.Warn("cannot register a region with the HCA; falling back to copying",
@@ -132,7 +132,7 @@ func (e *Endpoint) mapped(gen *session.Generation, r session.Registration) (agai
 	return true
 }
 
-func (e *Endpoint) settled(f *session.Effect) {
+func (e *Endpoint) publishRetired(f *session.Effect) {
 	l := linkOf(f.Gen)
 	if e.rails.snapshot().Planned(l.rail, l.generation) {
 		return
@@ -160,8 +160,8 @@ func (e *Endpoint) stalledSince(g *session.Generation) time.Duration {
 	return v.Heard
 }
 
-// undelivered gives a message back that nobody will send again.
-func (e *Endpoint) undelivered(f *session.Effect) {
+// reportUndelivered gives a message back that nobody will send again.
+func (e *Endpoint) reportUndelivered(f *session.Effect) {
 	m := f.Message
 	if m.Target.S == outbound.ReportTarget || m.Target.S == devicesTarget {
 		return // who was to hear it has lost its session as well

@@ -169,7 +169,7 @@ func (e handshakeEndpoint) ConfirmReceived(report []byte) { e.confirmReceived(re
 func (e handshakeEndpoint) ProbeReceived(report []byte) { e.probeReceived(report) }
 
 func (e handshakeEndpoint) AddLink(id wire.RailID, g wire.Generation, checksums bool) rail.Link {
-	l := &link{e: e.Endpoint, linkID: linkID{id, g}, sums: checksums}
+	l := &link{e: e.Endpoint, linkID: linkID{id, g}, checksums: checksums}
 	e.inspect(func() { e.links.addPending(l) })
 	return l
 }

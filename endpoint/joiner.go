@@ -38,7 +38,7 @@ func (j joiner) Join(ctx context.Context, id wire.RailID, g wire.Generation, con
 func (j joiner) Vitals(id wire.RailID, g wire.Generation) (rail.Vitals, bool) {
 	j.e.mu.Lock()
 	defer j.e.unlock()
-	gen := j.e.find(id, g)
+	gen := j.e.findGeneration(id, g)
 	if gen == nil || (gen.Fenced() && gen.IsQuiet() && j.e.life.ended()) {
 		return rail.Vitals{}, false
 	}
@@ -53,7 +53,7 @@ func (j joiner) Vitals(id wire.RailID, g wire.Generation) (rail.Vitals, bool) {
 // Beat implements rail.Joiner. On a busy connection it also passes the kernel's packet loss counters to the scheduler.
 func (j joiner) Beat(id wire.RailID, g wire.Generation) {
 	var counter rail.LossCounter
-	j.with(id, g, func(now time.Duration, gen *session.Generation) {
+	j.withGeneration(id, g, func(now time.Duration, gen *session.Generation) {
 		if j.e.s.Beat(now, gen); gen.Vitals().Busy {
 			counter, _ = linkOf(gen).conn.(rail.LossCounter)
 		}
@@ -62,7 +62,7 @@ func (j joiner) Beat(id wire.RailID, g wire.Generation) {
 		return
 	}
 	if sent, lost, ok := counter.Packets(); ok { // a system call, so not under the lock
-		j.with(id, g, func(now time.Duration, gen *session.Generation) { gen.Transmitted(now, sent, lost) })
+		j.withGeneration(id, g, func(now time.Duration, gen *session.Generation) { gen.Transmitted(now, sent, lost) })
 	}
 }
 
@@ -76,7 +76,7 @@ func (j joiner) Attach(id wire.RailID, g wire.Generation, t *actor.PID, conn rai
 		}
 		l.transport, l.conn = t, conn
 		_, oneSided := conn.(rail.OneSided)
-		l.g = e.s.Lane(id).AttachUnder(now, g, l, session.Terms{Checksums: l.sums, OneSided: oneSided, Unlocked: true})
+		l.g = e.s.Lane(id).AttachUnder(now, g, l, session.Terms{Checksums: l.checksums, OneSided: oneSided, Unlocked: true})
 		if l.g != nil {
 			e.links.addAttached(l)
 		}
@@ -88,7 +88,7 @@ func (j joiner) Attach(id wire.RailID, g wire.Generation, t *actor.PID, conn rai
 func (j joiner) Suspect(id wire.RailID, g wire.Generation, cause error) {
 	e := j.e
 	found := false
-	j.with(id, g, func(now time.Duration, gen *session.Generation) {
+	j.withGeneration(id, g, func(now time.Duration, gen *session.Generation) {
 		e.s.Suspect(now, gen, cause)
 		found = true
 	})
@@ -100,7 +100,7 @@ func (j joiner) Suspect(id wire.RailID, g wire.Generation, cause error) {
 
 // Trust implements rail.Joiner.
 func (j joiner) Trust(id wire.RailID, g wire.Generation) {
-	j.with(id, g, func(now time.Duration, gen *session.Generation) { j.e.s.Trust(now, gen) })
+	j.withGeneration(id, g, func(now time.Duration, gen *session.Generation) { j.e.s.Trust(now, gen) })
 }
 
 // Lost implements rail.Joiner.
@@ -114,7 +114,7 @@ func (j joiner) Lost(id wire.RailID, g wire.Generation, cause error) {
 	open := false
 	e.locked(func(now time.Duration) {
 		e.links.markLost(linkID{id, g})
-		if gen = e.find(id, g); gen != nil {
+		if gen = e.findGeneration(id, g); gen != nil {
 			e.s.Lost(now, gen, cause)
 			open = !gen.IsQuiet()
 		}
@@ -150,19 +150,24 @@ func (e *Endpoint) breakOff(gen *session.Generation, cause error) {
 
 // Offer implements rail.Joiner.
 func (j joiner) Offer(id wire.RailID, g wire.Generation, op any) {
-	j.with(id, g, func(now time.Duration, gen *session.Generation) { j.e.s.Accept(now, gen, op.(*session.Op)) })
+	j.withGeneration(id, g, func(now time.Duration, gen *session.Generation) { j.e.s.Accept(now, gen, op.(*session.Op)) })
 }
 
 // Withdraw implements rail.Joiner.
 func (j joiner) Withdraw(id wire.RailID, g wire.Generation, op any) {
-	j.with(id, g, func(now time.Duration, gen *session.Generation) { j.e.s.Withdraw(now, gen, op.(*session.Op)) })
+	j.withGeneration(id, g, func(now time.Duration, gen *session.Generation) { j.e.s.Withdraw(now, gen, op.(*session.Op)) })
 }
 
 // with calls f under the lock, unless the session has already forgotten the generation.
-func (j joiner) with(id wire.RailID, g wire.Generation, f func(now time.Duration, gen *session.Generation)) {
+func (j joiner) withGeneration(id wire.RailID, g wire.Generation, f func(now time.Duration, gen *session.Generation)) {
 	j.e.locked(func(now time.Duration) {
-		if gen := j.e.find(id, g); gen != nil {
+		if gen := j.e.findGeneration(id, g); gen != nil {
 			f(now, gen)
 		}
 	})
+}
+
+// findGeneration gives an unsettled generation of a rail; nil: it is over. Called with the lock held.
+func (e *Endpoint) findGeneration(id wire.RailID, g wire.Generation) *session.Generation {
+	return e.s.Lane(id).Find(g)
 }

@@ -2,17 +2,13 @@ package endpoint
 
 import (
 	"runtime"
-	"runtime/debug"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"go.uber.org/zap"
 
 	"railyard/endpoint/session"
-	"railyard/internal/outbound"
 	"railyard/rail"
 	"railyard/rma"
-	"railyard/wire"
 )
 
 // link is one generation as its connection sees it: the session's two halves behind the endpoint's lock.
@@ -35,15 +31,15 @@ type link struct {
 	// Owner of the rest: Endpoint.mu.
 	// lost is set once the connection has ended.
 	lost bool
-	// torn: the stream may stand inside a frame.
-	torn bool
-	last panicGoodbye
+	// midFrame: the stream may stand inside a frame.
+	midFrame bool
+	goodbye  panicGoodbye
 	// landing: behind the messages that have just come a larger payload follows.
 	landing bool
 	// answered is how many small gets the latest read has completed.
 	answered int
 	// sums: the handshake has agreed on checksums.
-	sums bool
+	checksums bool
 }
 
 var _ rail.Placer = (*link)(nil)
@@ -57,7 +53,7 @@ func (l *link) Wrote(out *rma.Gather, n int) error {
 	if !ok && size > n && size == out.Size() { // else the session has taken note
 		l.e.mu.Lock()
 		defer l.e.mu.Unlock()
-		l.last.keepUnwritten(out, n)
+		l.goodbye.keepUnwritten(out, n)
 	}
 	return err
 }
@@ -67,7 +63,7 @@ func (l *link) wrote(out *rma.Gather, n int) (ok bool, err error) {
 	l.e.mu.Lock()
 	defer l.e.release()
 	if n > 0 { // else the stream stands where it stood
-		l.torn = n < out.Size()
+		l.midFrame = n < out.Size()
 	}
 	if l.e.life.panicked() {
 		return false, nil
@@ -78,16 +74,16 @@ func (l *link) wrote(out *rma.Gather, n int) (ok bool, err error) {
 
 // Placed implements rail.Placer.
 func (l *link) Placed(k int) error {
-	return l.told(func(now time.Duration) error { return l.g.Placed(now, k) })
+	return l.reportRDMAWrites(func(now time.Duration) error { return l.g.Placed(now, k) })
 }
 
 // PlaceFailed implements rail.Placer.
 func (l *link) PlaceFailed(k int, failed error) error {
-	return l.told(func(now time.Duration) error { return l.g.PlaceFailed(now, k, failed) })
+	return l.reportRDMAWrites(func(now time.Duration) error { return l.g.PlaceFailed(now, k, failed) })
 }
 
 // told tells the session of places.
-func (l *link) told(tell func(now time.Duration) error) error {
+func (l *link) reportRDMAWrites(tell func(now time.Duration) error) error {
 	err := errBroken // a panic leaves it so
 	l.e.locked(func(now time.Duration) {
 		if err = nil; !l.e.life.panicked() {
@@ -181,56 +177,4 @@ func (l *link) delivered() ([]session.Delivery, error) {
 		return nil, nil
 	}
 	return l.g.Delivered(l.e.m.now())
-}
-
-// deliver hands over what has come together: to the host, but for what the peer's endpoint says to ours.
-func (e *Endpoint) deliver(batch []session.Delivery) {
-	from := 0
-	for i := range batch {
-		if hear := e.own(&batch[i]); hear != nil {
-			e.deliverSafely(batch[from:i], e.host)
-			e.deliverSafely(batch[i:i+1], hear)
-			from = i + 1
-		}
-	}
-	e.deliverSafely(batch[from:], e.host)
-}
-
-func (e *Endpoint) host(batch []session.Delivery) { e.m.cfg.Host.Deliver(e, batch) }
-
-// own tells who takes a message that is for the endpoint itself; nil: it is the host's.
-func (e *Endpoint) own(d *session.Delivery) func(batch []session.Delivery) {
-	if !d.System {
-		return nil
-	}
-	switch d.Target.String() {
-	case outbound.ReportTarget:
-		return func(batch []session.Delivery) { e.creditReported(batch[0].Payload) }
-	case devicesTarget:
-		return func(batch []session.Delivery) { e.receiveRailUpdate(batch[0].Payload) }
-	default:
-		return nil
-	}
-}
-
-// deliverSafely has somebody take messages. The host contains what a message may bring about (rule 4); should it panic itself, they are
-// lost.
-func (e *Endpoint) deliverSafely(batch []session.Delivery, to func(batch []session.Delivery)) {
-	if len(batch) == 0 {
-		return
-	}
-	defer func() {
-		if value := recover(); value != nil {
-			e.log.Error("panic in a dispatcher or the host during delivery",
-				zap.Stringer("first target", batch[0].Target), zap.Any("panic", value), zap.ByteString("stack", debug.Stack()))
-			e.m.cfg.Events.Publish(rail.Event{Kind: rail.MessageRefused, Peer: e.address,
-				Cause: &rail.PanicError{Value: value}})
-		}
-	}()
-	to(batch)
-}
-
-// find gives an unsettled generation of a rail; nil: it is over. Called with the lock held.
-func (e *Endpoint) find(id wire.RailID, g wire.Generation) *session.Generation {
-	return e.s.Lane(id).Find(g)
 }

@@ -145,7 +145,7 @@ func (e *Endpoint) sayGoodbyeAfterPanic(failed *failedSession) {
 		e.attempt("waking a connection", func() { l.wake(false) })
 	}
 	e.awaitHangUp(func() bool {
-		return !slices.ContainsFunc(failed.links, func(l *link) bool { return !l.lost && !l.last.failed })
+		return !slices.ContainsFunc(failed.links, func(l *link) bool { return !l.lost && !l.goodbye.failed })
 	})
 }
 
@@ -169,7 +169,7 @@ func (e *Endpoint) carryOutAwaited(fx []session.Effect) {
 	for i := range fx {
 		switch f := &fx[i]; f.Kind {
 		case session.Completed, session.Undelivered, session.Unmap:
-			e.attempt("running a session effect", func() { e.do(f) })
+			e.attempt("running a session effect", func() { e.carryOutEffect(f) })
 		default: // the others concern connections, which are being closed
 		}
 	}

@@ -54,7 +54,7 @@ func (f *panicGoodbye) keepUnwritten(out *rma.Gather, n int) {
 // fill fills out with the unwritten bytes, followed by the goodbye. It returns false if there is nothing more to write.
 func (f *panicGoodbye) fill(l *link, out *rma.Gather) bool {
 	out.Reset()
-	if l.torn && len(f.left) == 0 && !f.said { // the write was cut short before the panic, so only the session has the rest
+	if l.midFrame && len(f.left) == 0 && !f.said { // the write was cut short before the panic, so only the session has the rest
 		err := safely(func() error {
 			l.g.Rest(func(b []byte, region *rma.Region) { f.left = append(f.left, leftover{b, region}) })
 			return nil
@@ -75,7 +75,7 @@ func (f *panicGoodbye) fill(l *link, out *rma.Gather) bool {
 	if !f.said {
 		f.said = true
 		bye := (&wire.Goodbye{}).Append(nil)
-		if l.sums {
+		if l.checksums {
 			bye = wire.InsertSums(bye, 0)
 		}
 		out.Add(bye)

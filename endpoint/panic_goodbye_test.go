@@ -29,15 +29,15 @@ func TestGoodbyeAfterPanicFollowsTheUnfinishedFrame(t *testing.T) {
 		for _, step := range []int{1, 9, 1000} {
 			var out rma.Gather
 			plan(&out)
-			l := &link{torn: true}
+			l := &link{midFrame: true}
 			got := append([]byte(nil), bytes.Join(out.Bufs, nil)[:first]...)
-			l.last.keepUnwritten(&out, first)
-			for l.last.fill(l, &out) {
+			l.goodbye.keepUnwritten(&out, first)
+			for l.goodbye.fill(l, &out) {
 				all := bytes.Join(out.Bufs, nil)
 				n := min(step, len(all))
 				got = append(got, all[:n]...)
-				if l.torn = n < len(all); l.torn {
-					l.last.keepUnwritten(&out, n)
+				if l.midFrame = n < len(all); l.midFrame {
+					l.goodbye.keepUnwritten(&out, n)
 				}
 			}
 			require.Equal(t, want, got, "first %d, then %d", first, step)
@@ -48,10 +48,10 @@ func TestGoodbyeAfterPanicFollowsTheUnfinishedFrame(t *testing.T) {
 // If the rest of the unfinished frame is unknown, no goodbye is sent, because the peer would read it as part of that frame.
 func TestNoGoodbyeAfterPanicIfTheFrameCannotBeFinished(t *testing.T) {
 	var out rma.Gather
-	l := &link{torn: true} // it has no generation that could supply the rest
-	require.False(t, l.last.fill(l, &out))
-	require.True(t, l.last.failed)
-	require.False(t, l.last.fill(l, &out))
+	l := &link{midFrame: true} // it has no generation that could supply the rest
+	require.False(t, l.goodbye.fill(l, &out))
+	require.True(t, l.goodbye.failed)
+	require.False(t, l.goodbye.fill(l, &out))
 }
 
 // A Placed frame without its RDMA write would make the peer deliver a put's notification before its bytes.

@@ -176,7 +176,7 @@ func (l *link) plan(out *rma.Gather, turn uint32, first bool) planResult {
 	e.mu.Lock()
 	defer e.release()
 	if e.life.panicked() {
-		if l.last.fill(l, out) {
+		if l.goodbye.fill(l, out) {
 			return planGoodbye
 		}
 		return planEmpty
