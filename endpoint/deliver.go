@@ -10,13 +10,13 @@ import (
 	"railyard/rail"
 )
 
-// deliver hands over what has come together: to the host, but for what the peer's endpoint says to ours.
+// deliver passes received messages to the host in order, except those that the peer addresses to the endpoint itself.
 func (e *Endpoint) deliver(batch []session.Delivery) {
 	from := 0
 	for i := range batch {
-		if hear := e.internalReceiver(&batch[i]); hear != nil {
+		if receive := e.internalReceiver(&batch[i]); receive != nil {
 			e.deliverSafely(batch[from:i], e.deliverToHost)
-			e.deliverSafely(batch[i:i+1], hear)
+			e.deliverSafely(batch[i:i+1], receive)
 			from = i + 1
 		}
 	}
@@ -25,7 +25,7 @@ func (e *Endpoint) deliver(batch []session.Delivery) {
 
 func (e *Endpoint) deliverToHost(batch []session.Delivery) { e.m.cfg.Host.Deliver(e, batch) }
 
-// internalReceiver tells who takes a message that is for the endpoint itself; nil: it is the host's.
+// internalReceiver returns the handler of a message to the endpoint itself, or nil if the message is for the host.
 func (e *Endpoint) internalReceiver(d *session.Delivery) func(batch []session.Delivery) {
 	if !d.System {
 		return nil
@@ -40,8 +40,8 @@ func (e *Endpoint) internalReceiver(d *session.Delivery) func(batch []session.De
 	}
 }
 
-// deliverSafely has somebody take messages. The host contains what a message may bring about (rule 4); should it panic itself, they are
-// lost.
+// deliverSafely passes messages to a handler. The host contains panics that a single message causes (rule 4). If the handler panics all
+// the same, the rest of the batch is lost and reported, but the session goes on.
 func (e *Endpoint) deliverSafely(batch []session.Delivery, to func(batch []session.Delivery)) {
 	if len(batch) == 0 {
 		return

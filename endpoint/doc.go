@@ -9,10 +9,21 @@
 //
 // [Manager], [Config], [Host], [Route] and the deprecated methods of Endpoint serve package actors.
 //
+// # Structure
+//
+// The package is a shell around state machines, and adds what they lack: a lock, timers, goroutines and actors.
+//
+//   - The session (package session) and the outbox (internal/outbound) run under the endpoint's lock, in the goroutine of whoever sends,
+//     reads or writes. See lock.go, effects.go, link.go and writer.go.
+//   - The rail set (internal/railset) belongs to the endpoint actor. Other goroutines send it events and read its snapshots. See actor.go,
+//     messages.go and rails.go.
+//   - The [Manager] holds a node's endpoints. Its handshakes, searches for peers and NIC tracking are in endpoint/internal.
+//
 // # Invariants
 //
-//   - Every call into the session holds the endpoint's lock, and its effects run after the lock is released. The lock is never
-//     held during a socket call, a delivery or a send to an actor.
+//   - The session is called with the endpoint's lock held, and its effects run after the lock is released. The exceptions are
+//     Generation.Work and Generation.Capture, which only copy and checksum. The lock is never held during a socket call, a delivery or a
+//     send to an actor.
 //   - The effects of one call run in order, and those of different calls in any order. A late effect is harmless.
 //   - A panic under the lock releases it and ends the session, but not the node.
 //   - An Endpoint ends once. Then every operation has completed, Host.EndpointDown has been called, and its actors stop.

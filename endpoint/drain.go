@@ -92,7 +92,8 @@ func (m *Manager) findNICs(text string) (names []string, err error) {
 			names = append(names, railset.NICName(a))
 		}
 	}
-	if m.drains.load().Has(text) || slices.ContainsFunc(m.cfg.Bindings, func(b rail.Binding) bool { return b.Follows() && b.Name == text }) {
+	named := slices.ContainsFunc(m.cfg.Bindings, func(b rail.Binding) bool { return b.Follows() && b.Name == text })
+	if named || m.drains.load().Has(text) {
 		names = append(names, text) // it may be absent
 	}
 	if len(names) == 0 {

@@ -13,7 +13,7 @@ import (
 	"railyard/rma"
 )
 
-// carryOut does what the session asks for. No lock is held. A panic is a bug, and ends the epoch.
+// carryOut performs the session's effects in order, without the lock. A panic in one is handled like a panic in the session.
 func (e *Endpoint) carryOut(fx []session.Effect) {
 	i := 0
 	defer func() {
@@ -93,22 +93,23 @@ func (e *Endpoint) manifest(op *session.Op) *rail.Manifest {
 // ErrNoCard means that a connection has no HCA to register a region with. The peer then sends the data in frames.
 var ErrNoCard = errors.New("endpoint: transport does not support memory registration")
 
-// registerRegion registers a region for the peer's card, in a goroutine: that takes the card a while.
+// registerRegion registers a region with the HCA, so that the peer can write to it. That is slow, so it runs in a goroutine.
 func (e *Endpoint) registerRegion(f *session.Effect) {
 	gen, region := f.Gen, f.Region
 	l := linkOf(gen)
-	card, ok := l.conn.(rail.OneSided)
+	hca, ok := l.conn.(rail.OneSided)
 	if !ok {
 		e.finishRegistration(gen, session.Registration{Region: region, Err: ErrNoCard})
 		return
 	}
 	e.m.track(func() {
-		for e.finishRegistration(gen, l.expose(card, region)) { // the key was another region's, and may still be written by
+		for e.finishRegistration(gen, l.expose(hca, region)) { // repeats if the HCA has reused a key that the peer may still write with
 		}
 	})
 }
 
-// finishRegistration answers a question for a remote key. True: the registration is taken back, its key is spent, and another is wanted.
+// finishRegistration passes the result of a registration to the session. It returns true if the session has rejected the remote key. The
+// registration is then released and its key retired, and the caller must register again.
 func (e *Endpoint) finishRegistration(gen *session.Generation, r session.Registration) (again bool) {
 	l := linkOf(gen)
 	if r.Err != nil && !errors.Is(r.Err, rma.ErrRevoked) {
@@ -118,7 +119,7 @@ func (e *Endpoint) finishRegistration(gen *session.Generation, r session.Registr
 	e.locked(func(now time.Duration) {
 		if !e.life.panicked() {
 			again = gen.Mapped(now, r)
-		} else if r.Mapping != nil { // nobody will ask for its release
+		} else if r.Mapping != nil { // the failed session will never ask for its release
 			e.m.track(r.Mapping.Release)
 		}
 	})
@@ -132,6 +133,7 @@ func (e *Endpoint) finishRegistration(gen *session.Generation, r session.Registr
 	return true
 }
 
+// publishRetired reports a completed failover, unless the loss of the connection was planned.
 func (e *Endpoint) publishRetired(f *session.Effect) {
 	l := linkOf(f.Gen)
 	if e.rails.snapshot().Planned(l.rail, l.generation) {
@@ -148,7 +150,7 @@ func (e *Endpoint) publishRetired(f *session.Effect) {
 }
 
 // stalledSince returns since when the work of a lost generation has waited. The silence of an idle rail, which may last for
-// Health.ProcessBeat, is no part of that. Called with the lock held.
+// Health.ProcessBeat, is no part of that. It is called with the lock held.
 func (e *Endpoint) stalledSince(g *session.Generation) time.Duration {
 	v := g.Vitals()
 	switch {
@@ -160,11 +162,11 @@ func (e *Endpoint) stalledSince(g *session.Generation) time.Duration {
 	return v.Heard
 }
 
-// reportUndelivered gives a message back that nobody will send again.
+// reportUndelivered returns a message to the host that the session will not send again.
 func (e *Endpoint) reportUndelivered(f *session.Effect) {
 	m := f.Message
 	if m.Target.S == outbound.ReportTarget || m.Target.S == devicesTarget {
-		return // who was to hear it has lost its session as well
+		return // it was for the peer's endpoint, which ends with this session
 	}
 	out := &Outgoing{Target: NewRef(m.Target.S), Type: NewRef(m.Type.S), System: m.System,
 		Headers: m.Headers, Payload: m.Payload, Address: e.address}

@@ -14,8 +14,7 @@ import (
 	"railyard/wire"
 )
 
-// joiner implements rail.Joiner, the interface through which a rail's actors reach the session. It is a separate type so that these
-// methods stay out of the endpoint's exported API.
+// joiner is the endpoint as its rail and transport actors see it. It is a separate type, to keep these methods out of Endpoint's API.
 type joiner struct{ e *Endpoint }
 
 var _ rail.Joiner = joiner{}
@@ -83,8 +82,7 @@ func (j joiner) Attach(id wire.RailID, g wire.Generation, t *actor.PID, conn rai
 	})
 }
 
-// Suspect implements rail.Joiner. If no other rail is usable, the endpoint actor then dials replacements while the silent connections
-// stay open (rule 6).
+// Suspect implements rail.Joiner. If no other rail is usable, the rail set then dials beside the silent ones (rule 6).
 func (j joiner) Suspect(id wire.RailID, g wire.Generation, cause error) {
 	e := j.e
 	found := false
@@ -124,9 +122,8 @@ func (j joiner) Lost(id wire.RailID, g wire.Generation, cause error) {
 	}
 }
 
-// breakOff ends the I/O that the session still counts as in progress on a lost connection. After a panic in the transport, the call that
-// would have ended it never comes, and its operations would wait forever. With RDMA it is needed in any case, to learn when the HCA has
-// stopped.
+// breakOff ends the I/O that a lost connection has left in progress, so that a faulty transport cannot keep operations waiting forever.
+// With RDMA it is always needed, because only stopping the HCA ends its access to memory.
 func (e *Endpoint) breakOff(gen *session.Generation, cause error) {
 	conn := linkOf(gen).conn
 	if hca, ok := conn.(slowHCA); ok {
@@ -158,7 +155,7 @@ func (j joiner) Withdraw(id wire.RailID, g wire.Generation, op any) {
 	j.withGeneration(id, g, func(now time.Duration, gen *session.Generation) { j.e.s.Withdraw(now, gen, op.(*session.Op)) })
 }
 
-// with calls f under the lock, unless the session has already forgotten the generation.
+// withGeneration calls f under the lock, unless the generation is already settled.
 func (j joiner) withGeneration(id wire.RailID, g wire.Generation, f func(now time.Duration, gen *session.Generation)) {
 	j.e.locked(func(now time.Duration) {
 		if gen := j.e.findGeneration(id, g); gen != nil {
@@ -167,7 +164,7 @@ func (j joiner) withGeneration(id wire.RailID, g wire.Generation, f func(now tim
 	})
 }
 
-// findGeneration gives an unsettled generation of a rail; nil: it is over. Called with the lock held.
+// findGeneration returns a generation of a rail, or nil if it is settled or unknown. It is called with the lock held.
 func (e *Endpoint) findGeneration(id wire.RailID, g wire.Generation) *session.Generation {
 	return e.s.Lane(id).Find(g)
 }

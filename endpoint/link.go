@@ -11,9 +11,10 @@ import (
 	"railyard/rma"
 )
 
-// link is one generation as its connection sees it: the session's two halves behind the endpoint's lock.
+// link joins one connection to its generation in the session. The connection's reader and writer call it, and it calls the session under
+// the endpoint's lock. The generation's User field points back to it.
 //
-// Owner: the connection, from Run on; g is set by Attach, before it.
+// After a panic in the session, the link no longer calls the session. It discards what it reads, and writes only a goodbye.
 type link struct {
 	e *Endpoint
 	linkID
@@ -23,7 +24,7 @@ type link struct {
 	conn      rail.Conn
 	transport *actor.PID
 
-	paused  bool // the parser waits for work. Owner: the reader
+	paused  bool // the parser waits for the reader to call work. Owner: the reader
 	exposer exposer
 	token   writeToken
 	queue   writeQueue
@@ -31,14 +32,14 @@ type link struct {
 	// Owner of the rest: Endpoint.mu.
 	// lost is set once the connection has ended.
 	lost bool
-	// midFrame: the stream may stand inside a frame.
+	// midFrame is set if the last write was partial, so that the stream may be in the middle of a frame.
 	midFrame bool
 	goodbye  panicGoodbye
-	// landing: behind the messages that have just come a larger payload follows.
+	// landing is set if a large payload follows the messages of the latest read.
 	landing bool
 	// answered is how many small gets the latest read has completed.
 	answered int
-	// sums: the handshake has agreed on checksums.
+	// checksums is set if the handshake agreed on frame checksums.
 	checksums bool
 }
 
@@ -50,7 +51,7 @@ func linkOf(g *session.Generation) *link { return g.User.(*link) }
 func (l *link) Wrote(out *rma.Gather, n int) error {
 	size := out.Size()
 	ok, err := l.wrote(out, n)
-	if !ok && size > n && size == out.Size() { // else the session has taken note
+	if !ok && size > n && size == out.Size() { // the session has not seen this write, so the goodbye must finish its frames
 		l.e.mu.Lock()
 		defer l.e.mu.Unlock()
 		l.goodbye.keepUnwritten(out, n)
@@ -58,11 +59,11 @@ func (l *link) Wrote(out *rma.Gather, n int) error {
 	return err
 }
 
-// wrote tells the session; false: it has had a bug.
+// wrote reports a write to the session. ok is false if the session has panicked, now or earlier.
 func (l *link) wrote(out *rma.Gather, n int) (ok bool, err error) {
 	l.e.mu.Lock()
 	defer l.e.release()
-	if n > 0 { // else the stream stands where it stood
+	if n > 0 { // a write of nothing leaves the stream where it was
 		l.midFrame = n < out.Size()
 	}
 	if l.e.life.panicked() {
@@ -82,12 +83,14 @@ func (l *link) PlaceFailed(k int, failed error) error {
 	return l.reportRDMAWrites(func(now time.Duration) error { return l.g.PlaceFailed(now, k, failed) })
 }
 
-// told tells the session of places.
-func (l *link) reportRDMAWrites(tell func(now time.Duration) error) error {
-	err := errBroken // a panic leaves it so
+// reportRDMAWrites passes the completion or failure of RDMA writes to the session.
+func (l *link) reportRDMAWrites(report func(now time.Duration) error) error {
+	err := errBroken // the result if the session panics
 	l.e.locked(func(now time.Duration) {
-		if err = nil; !l.e.life.panicked() {
-			err = tell(now)
+		if l.e.life.panicked() {
+			err = nil
+		} else {
+			err = report(now)
 		}
 	})
 	return err
@@ -99,14 +102,14 @@ func (l *link) Want(in *rma.Scatter) error {
 		return session.ErrFenced
 	}
 	ok, err := l.want(in)
-	if !ok { // what still comes is nobody's; to leave it unread might cost the peer our goodbye
+	if !ok { // keep reading and discard: closing with unread data sends a reset, which could overtake our goodbye
 		*in = rma.Scatter{First: make([]byte, 4<<10)}
 		return nil
 	}
 	return err
 }
 
-// want asks the session; false: it has had a bug.
+// want asks the session where to read to. ok is false if the session has panicked, now or earlier.
 func (l *link) want(in *rma.Scatter) (ok bool, err error) {
 	l.e.mu.Lock()
 	defer l.e.unlock()
@@ -117,8 +120,8 @@ func (l *link) want(in *rma.Scatter) (ok bool, err error) {
 	return true, err
 }
 
-// Got implements rail.Link. What has come is delivered here, in the reader's goroutine, with the bracket open and
-// the lock released.
+// Got implements rail.Link. It delivers the received messages in the reader's goroutine, without the lock. The read counts as in progress
+// until they are delivered, so a failover cannot resend them meanwhile.
 func (l *link) Got(in *rma.Scatter, n int) error {
 	in.Tally(n)
 	batch, err := l.got(in, n)
@@ -160,7 +163,7 @@ func (l *link) resume(bug any) ([]session.Delivery, error) {
 	l.e.mu.Lock()
 	defer l.e.release()
 	if bug != nil {
-		panic(bug) // release ends the epoch, as for any other bug in the session
+		panic(bug) // release handles it like any other panic in the session
 	}
 	if l.e.life.panicked() {
 		return nil, nil

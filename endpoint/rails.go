@@ -172,7 +172,8 @@ func (d *railDriver) stopRail(ctx actor.Context, a railset.StopRail) {
 	e := d.e
 	e.log.Info("rail removed",
 		zap.Uint16("rail", uint16(a.Rail)), zap.String("local", a.Local), zap.String("remote", a.Remote), zap.Error(a.Cause))
-	e.m.cfg.Events.Publish(rail.Event{Kind: rail.RailEnded, Peer: e.address, Rail: a.Rail, Local: a.Local, Remote: a.Remote, Cause: a.Cause})
+	e.m.cfg.Events.Publish(rail.Event{Kind: rail.RailEnded, Peer: e.address, Rail: a.Rail, Local: a.Local, Remote: a.Remote,
+		Cause: a.Cause})
 	pid := e.rails.takeActor(a.Rail)
 	d.stopping[pid.GetId()] = a.Rail
 	ctx.Stop(pid)
