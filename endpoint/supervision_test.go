@@ -77,8 +77,8 @@ func TestPanicInRailOrTransportActorCostsOneConnection(t *testing.T) {
 	}{
 		{name: "transport, at a put", bomb: &bomb{at: "*rail.Put", every: 20, times: 5}},
 		{name: "transport, at a cancel", bomb: &bomb{at: "*rail.Cancel", every: 3, times: 3}},
-		{name: "rail, at a tick", bomb: &bomb{at: "*rail.tick", every: 7, times: 3}, rail: true},
-		{name: "rail, at news of its transport", bomb: &bomb{at: "*rail.carrying", every: 2, times: 2}, rail: true},
+		{name: "rail, at a tick", bomb: &bomb{at: "*rail.healthCheckDue", every: 7, times: 3}, rail: true},
+		{name: "rail, at news of its transport", bomb: &bomb{at: "*rail.transportAttached", every: 2, times: 2}, rail: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			bothKinds(t, func(t *testing.T, kind string) {
