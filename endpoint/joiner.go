@@ -75,7 +75,8 @@ func (j joiner) Attach(id wire.RailID, g wire.Generation, t *actor.PID, conn rai
 		}
 		l.transport, l.conn = t, conn
 		_, oneSided := conn.(rail.OneSided)
-		l.g = e.s.Lane(id).AttachUnder(now, g, l, session.Terms{Checksums: l.checksums, OneSided: oneSided, Unlocked: true})
+		terms := session.Terms{Checksums: l.checksums, OneSided: oneSided, Unlocked: true, ReportProbation: true}
+		l.g = e.s.Lane(id).AttachUnder(now, g, l, terms)
 		if l.g != nil {
 			e.links.addAttached(l)
 		}

@@ -58,6 +58,7 @@ func TestFailureOvertakingAttachReportsUpAndDown(t *testing.T) {
 		require.Len(t, fx.broke(), 1)
 		assert.True(t, fx.broke()[0].Carried)
 		fx.sleep(time.Second)
+		fx.endProbation()
 		assert.Equal(t, []string{"RailRejoined", "RailUp"}, fx.published())
 		assert.Equal(t, []string{"Joined", "Broke", "Joined"}, fx.parentMessages())
 		require.Len(t, fx.supervised(), 1)
