@@ -139,7 +139,7 @@ func TestRevokeWhilePutsAreUnderWay(t *testing.T) {
 	require.NoError(t, e.Err())
 }
 
-// P3: what was canceled has either completed or is never written again.
+// Guarantee 3: what was canceled has either completed or is never written again.
 func TestCancel(t *testing.T) {
 	_, _, region, e := pair(t, 2)
 	ctx := testContext(t)

@@ -110,7 +110,9 @@ func TestAlertsAskForWhatThereIs(t *testing.T) {
 		for _, r := range g.Rules {
 			require.False(t, alerts[r.Alert], r.Alert)
 			alerts[r.Alert] = true
-			require.NotEmpty(t, every(r.Expr), r.Alert)
+			if g.Name != "replicator" { // TestAlertsUseExistingMetrics of its package node checks those
+				require.NotEmpty(t, every(r.Expr), r.Alert)
+			}
 			require.Subset(t, known, every(r.Expr), r.Alert)
 			require.Contains(t, []string{"info", "warning", "critical"}, r.Labels["severity"], r.Alert)
 			require.NotEmpty(t, r.Annotations["summary"], r.Alert)
