@@ -14,7 +14,7 @@ import (
 	"railyard/rma"
 )
 
-// Many puts are under way at a time: each StartPut gives an operation to wait for, or to take back. An endpoint comes from a node.
+// Many puts are in flight at a time. Each StartPut returns an operation that can be awaited or canceled.
 func Example() {
 	ctx, done := context.WithTimeout(context.Background(), 20*time.Second)
 	defer done()

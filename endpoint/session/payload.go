@@ -340,7 +340,7 @@ func (r *payloadReader) advance(sc *rma.Scatter, n int) error {
 	return err
 }
 
-// complete counts the current chunk, whose whole payload has been stored or discarded, and tells whoever waits for it.
+// complete counts the current chunk, whose payload has been stored or discarded, and advances its put, get or message.
 func (r *payloadReader) complete() error {
 	g, s := r.g, r.g.s
 	l := r.current
