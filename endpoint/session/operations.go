@@ -101,10 +101,11 @@ func (t *operations) activate(o *Op) {
 }
 
 // leaveWave records that n messages or operations of a wave are over, and activates the operations that waited for them. A closed session
-// activates nothing, or a flush would report success for work that has failed.
+// activates nothing, or a flush would report success for work that has failed. Nor does one that is about to close.
+// That follows an unreadable message, and loses the acknowledged messages behind it.
 func (t *operations) leaveWave(wave uint64, n int) {
 	s := t.s
-	if !s.waves.leave(wave, n) || s.closed != nil {
+	if !s.waves.leave(wave, n) || s.closed != nil || s.large.unreadable {
 		return
 	}
 	for t.waiting.len() > 0 && s.waves.reached((*t.waiting.front()).wave) {
