@@ -241,11 +241,6 @@ func TestNetlinkReportsAllNICsUntilCanceled(t *testing.T) {
 			cancel()
 		}
 	})
-	if err != nil {
-		// A host without netlink: then the error says so, and nothing was reported.
-		require.Empty(t, seen)
-		require.ErrorContains(t, err, "netlink")
-		return
-	}
+	require.NoError(t, err, "it must work without privileges")
 	assert.True(t, seen["lo"], "%v", seen)
 }

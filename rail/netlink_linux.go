@@ -13,6 +13,9 @@ import (
 // updateBuffer is the length of each queue of netlink updates. The kernel buffers more, and reports an error if it drops any.
 const updateBuffer = 64
 
+// listAttempts is how often the NICs are listed if changes keep interrupting the kernel's dump.
+const listAttempts = 10
+
 // errNetlinkEnded is the cause if a subscription closes without an error.
 var errNetlinkEnded = errors.New("rail: netlink subscription closed")
 
@@ -23,7 +26,7 @@ func hostLinks(ctx context.Context, report func(LinkState)) error {
 	defer end()
 	defer context.AfterFunc(ctx, end)()
 	links, addresses := make(chan netlink.LinkUpdate, updateBuffer), make(chan netlink.AddrUpdate, updateBuffer)
-	err := netlink.LinkSubscribeWithOptions(links, w.done, netlink.LinkSubscribeOptions{ListExisting: true, ErrorCallback: w.failed})
+	err := netlink.LinkSubscribeWithOptions(links, w.done, netlink.LinkSubscribeOptions{ErrorCallback: w.failed})
 	if err != nil {
 		return fmt.Errorf("rail: subscribing to netlink link updates: %w", err)
 	}
@@ -40,6 +43,9 @@ func hostLinks(ctx context.Context, report func(LinkState)) error {
 		for range addresses {
 		}
 	}()
+	if err := w.reportExisting(); err != nil {
+		return err
+	}
 	for w.next(links, addresses) {
 	}
 	if ctx.Err() != nil {
@@ -51,7 +57,7 @@ func hostLinks(ctx context.Context, report func(LinkState)) error {
 // linkWatch is one subscription.
 type linkWatch struct {
 	report func(LinkState)
-	links  map[int]LinkState // by interface index; used only by next
+	links  map[int]LinkState // by interface index; used only by update
 	done   chan struct{}
 
 	mu   sync.Mutex
@@ -74,26 +80,45 @@ func (w *linkWatch) cause() error {
 	return w.last
 }
 
+// reportExisting reports every NIC. It runs after subscribing, so that no change is missed. The library's ListExisting option cannot
+// do this: it addresses its request to the subscribed multicast group, which needs CAP_NET_ADMIN.
+func (w *linkWatch) reportExisting() error {
+	list, err := netlink.LinkList()
+	for attempt := 1; attempt < listAttempts && errors.Is(err, netlink.ErrDumpInterrupted); attempt++ {
+		list, err = netlink.LinkList()
+	}
+	if err != nil && !errors.Is(err, netlink.ErrDumpInterrupted) { // a NIC missing from a partial list is reported by its next update
+		return fmt.Errorf("rail: listing NICs: %w", err)
+	}
+	for _, link := range list {
+		w.update(link.Attrs(), false)
+	}
+	return nil
+}
+
+// update records and reports the state of one NIC.
+func (w *linkWatch) update(link *netlink.LinkAttrs, gone bool) {
+	const running = unix.IFF_UP | unix.IFF_RUNNING
+	state := LinkState{Device: link.Name, Up: !gone && link.RawFlags&running == running, Gone: gone}
+	old, known := w.links[link.Index]
+	w.links[link.Index] = state
+	if gone {
+		delete(w.links, link.Index)
+	}
+	if known && old.Device != state.Device { // renamed
+		w.report(LinkState{Device: old.Device, Gone: true})
+	}
+	w.report(state)
+}
+
 // next waits for one update and reports it. It returns false when a subscription has ended.
 func (w *linkWatch) next(links <-chan netlink.LinkUpdate, addresses <-chan netlink.AddrUpdate) bool {
-	const running = unix.IFF_UP | unix.IFF_RUNNING
 	select {
 	case u, ok := <-links:
 		if !ok {
 			return false
 		}
-		gone := u.Header.Type == unix.RTM_DELLINK
-		state := LinkState{Device: u.Attrs().Name, Up: !gone && u.IfInfomsg.Flags&running == running, Gone: gone}
-		index := int(u.Index)
-		old, known := w.links[index]
-		w.links[index] = state
-		if gone {
-			delete(w.links, index)
-		}
-		if known && old.Device != state.Device { // renamed
-			w.report(LinkState{Device: old.Device, Gone: true})
-		}
-		w.report(state)
+		w.update(u.Attrs(), u.Header.Type == unix.RTM_DELLINK)
 	case u, ok := <-addresses:
 		if !ok {
 			return false
