@@ -18,6 +18,7 @@ import (
 	"railyard/actors/internal/stream"
 	"railyard/admin"
 	"railyard/endpoint"
+	"railyard/internal/loglimit"
 	"railyard/internal/protoactor"
 	"railyard/rail"
 	"railyard/rma"
@@ -84,6 +85,7 @@ type Node struct {
 	workMu    sync.Mutex // orders track against the end of Shutdown
 	stopping  bool
 	ending    ending
+	stopLog   func() // writes the last summaries of suppressed lines
 }
 
 // starting lets one Start at a time look whether a system is free.
@@ -104,6 +106,8 @@ func Start(system *actor.ActorSystem, cfg Config) (*Node, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = newSystemLogger(system.Logger())
 	}
+	var stopLog func()
+	cfg.Logger, stopLog = loglimit.Wrap(cfg.Logger)
 	cfg, err := cfg.withDefaults()
 	if err != nil {
 		return nil, err
@@ -114,6 +118,7 @@ func Start(system *actor.ActorSystem, cfg Config) (*Node, error) {
 		return nil, ErrSystemInUse
 	}
 	n := newNode(system, cfg)
+	n.stopLog = stopLog
 	if err := n.open(); err != nil {
 		n.cancel()
 		return nil, err

@@ -124,6 +124,7 @@ func (n *Node) shutdown(ctx context.Context) error {
 		err = errors.Join(err, n.page.Close())
 	}
 	n.events.Close()
+	n.stopLog()
 	n.log.Info("node stopped", zap.String("address", n.address), zap.Error(err))
 	if err == nil && len(spawned.ids) > 0 { // they may still use memory from Alloc
 		go func() {

@@ -54,6 +54,7 @@ func (e *Endpoint) carryOutEffect(f *session.Effect) {
 	case session.Room:
 		e.creditCame()
 	case session.PeerLeft:
+		e.signals.markGoodbye()
 		e.root.Send(e.pid, &peerLeft{})
 	case session.Undelivered:
 		e.reportUndelivered(f)

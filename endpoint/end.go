@@ -1,12 +1,14 @@
 package endpoint
 
 import (
+	"errors"
 	"fmt"
 
 	"go.uber.org/zap"
 
 	"railyard/rail"
 	"railyard/rma"
+	"railyard/supervision"
 )
 
 // end ends the endpoint; every way of ending leads here. After a panic in the session it does nothing, until the cleanup calls it.
@@ -40,11 +42,21 @@ func (e *Endpoint) announceEnd(held map[string]int, cause error) {
 	e.signals.markDown()
 	e.signalQuiet()
 	e.unregisterIfQuiet()
-	e.log.Info("endpoint down", zap.Error(cause))
+	e.logEnd(cause)
 	e.reportHeld(held, cause)
 	e.m.cfg.Events.Publish(rail.Event{Kind: rail.EndpointDown, Peer: e.address, Cause: cause})
 	e.attempt("reporting EndpointDown", func() { e.m.cfg.Host.EndpointDown(e, cause) })
 	e.root.Send(e.pid, &finish{})
+}
+
+// logEnd warns of a working session that neither end has closed on purpose. If the session never worked, its route has warned.
+func (e *Endpoint) logEnd(cause error) {
+	orderly := errors.Is(cause, supervision.ErrGoodbye) || errors.Is(cause, rma.ErrShutdown)
+	if orderly || !e.signals.wasUp() {
+		e.log.Info("endpoint down", zap.Error(cause))
+		return
+	}
+	e.log.Warn("session with a peer lost", zap.Error(cause))
 }
 
 // reportHeld reports the messages that arrived and were never delivered.

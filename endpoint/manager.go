@@ -14,10 +14,10 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
-	"railyard/endpoint/internal/admission"
 	"railyard/endpoint/internal/handshake"
 	"railyard/endpoint/internal/locate"
 	"railyard/endpoint/internal/nics"
+	"railyard/internal/loglimit"
 	"railyard/internal/outbound"
 	"railyard/internal/paths"
 	"railyard/rma"
@@ -36,7 +36,7 @@ type Manager struct {
 	incarnation wire.NodeID
 	start       time.Time
 	log         *zap.Logger
-	logLimit    admission.LogLimit
+	stopLog     func() // writes the last summaries of suppressed lines
 	regions     *rma.Table
 
 	nics       *nics.Tracker
@@ -70,10 +70,13 @@ func Start(cfg Config) (*Manager, error) {
 	if err != nil {
 		return nil, err
 	}
+	var stopLog func()
+	cfg.Logger, stopLog = loglimit.Wrap(cfg.Logger)
 	m := &Manager{
 		cfg: cfg, start: wholeSecond(time.Now()), log: cfg.Logger, regions: rma.NewTable(crand.Reader, cfg.MaxRegions),
 		probeSlots: make(chan struct{}, maxProbes), peers: newPeerTable(cfg.MaxPeers, max(2*cfg.HandshakeTimeout, cfg.OutageLimit)),
 		overflow: outbound.NewBudget(cfg.MaxOverflow), goroutines: goroutineGroup{log: cfg.Logger}, stopped: make(chan struct{}),
+		stopLog: stopLog,
 	}
 	_, _ = crand.Read(m.incarnation[:]) // it never returns an error
 	if err := m.openBook(); err != nil {
@@ -139,17 +142,8 @@ func (m *Manager) source() rand.Source { return rand.NewPCG(rand.Uint64(), rand.
 // track runs f in a goroutine that Shutdown waits for.
 func (m *Manager) track(f func()) { m.goroutines.start(f) }
 
-// caution logs a warning with a rate limit. It is for warnings that other hosts can provoke, so that they cannot flood the log.
-func (m *Manager) caution(text string, fields ...zap.Field) {
-	suppressed, ok := m.logLimit.Allow(m.now())
-	if !ok {
-		return
-	}
-	if suppressed > 0 {
-		fields = append(fields, zap.Uint64("lines left out", suppressed))
-	}
-	m.log.Warn(text, fields...)
-}
+// caution logs a warning. Like every line, it is rate-limited by the logger.
+func (m *Manager) caution(text string, fields ...zap.Field) { m.log.Warn(text, fields...) }
 
 // spawnTimeout bounds the wait for the node actor, which never blocks and so answers at once unless it has stopped.
 const spawnTimeout = 5 * time.Second
@@ -199,6 +193,7 @@ func (m *Manager) create(ctx context.Context, address string, opener bool, init 
 func (m *Manager) Shutdown(ctx context.Context) error {
 	if m.lobby.closed.CompareAndSwap(false, true) {
 		m.stopErr = m.shutdown(ctx)
+		m.stopLog()
 		close(m.stopped)
 		return m.stopErr
 	}

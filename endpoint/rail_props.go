@@ -2,11 +2,13 @@ package endpoint
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
+	"go.uber.org/zap"
 
 	"railyard/internal/railset"
 	"railyard/rail"
@@ -54,20 +56,23 @@ func (k railDialer) Dial(ctx context.Context, _, _ string) (rail.Conn, error) {
 	return k.e.m.locator.Dial(ctx, r.Dial)
 }
 
-// railPublisher publishes the events of one rail actor, except those about a planned loss.
+// railPublisher publishes the events of one rail actor, except those about a planned loss or the end of the session, and warns of failures.
 type railPublisher struct {
 	e *Endpoint
 	// lossHidden is set if the latest RailDown was not published. The rail's return is then a plain RailUp.
 	lossHidden atomic.Bool
+	// warned is set from a warning until the rail has passed probation, so that a flapping rail causes one warning.
+	warned atomic.Bool
 }
 
 func (p *railPublisher) publish(event rail.Event) {
 	hide := false
 	switch rails := p.e.rails.snapshot(); event.Kind {
 	case rail.RailSuspect, rail.RailTrusted, rail.RailNeverUp:
-		hide = rails.Planned(event.Rail, event.Generation)
+		hide = rails.Planned(event.Rail, event.Generation) || p.e.signals.sawGoodbye()
 	case rail.RailDown:
-		hide = rails.Planned(event.Rail, event.Generation)
+		stoppedWithSession := errors.Is(event.Cause, rail.ErrStopped) && p.e.Err() != nil
+		hide = rails.Planned(event.Rail, event.Generation) || p.e.signals.sawGoodbye() || stoppedWithSession
 		p.lossHidden.Store(hide)
 	case rail.RailRejoined:
 		if p.lossHidden.Load() {
@@ -76,7 +81,19 @@ func (p *railPublisher) publish(event rail.Event) {
 	default:
 	}
 	if !hide {
+		p.warn(event)
 		p.e.m.cfg.Events.Publish(event)
+	}
+}
+
+// warn logs the first failure of a healthy rail. A rail that this node has stopped has not failed.
+func (p *railPublisher) warn(event rail.Event) {
+	switch {
+	case event.Kind == rail.RailUp:
+		p.warned.Store(false)
+	case event.Kind == rail.RailDown && !errors.Is(event.Cause, rail.ErrStopped) && !p.warned.Swap(true):
+		p.e.log.Warn("rail failed", zap.Uint16("rail", uint16(event.Rail)), zap.String("local", event.Local),
+			zap.String("remote", event.Remote), zap.Error(event.Cause))
 	}
 }
 

@@ -116,6 +116,7 @@ func (e *Endpoint) depart(cause error, afterwards func()) {
 
 // sayGoodbye sends a goodbye on every rail, including any whose handshake has just finished, and waits for the peer to close them.
 func (e *Endpoint) sayGoodbye() {
+	e.signals.markGoodbye()
 	e.locked(func(now time.Duration) { e.s.SayGoodbye(now) })
 	e.awaitHangUp(func() bool { return e.s.Silent() && !e.links.anyPending() })
 }

@@ -3,6 +3,7 @@ package endpoint
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 
 	"railyard/rma"
 )
@@ -14,6 +15,7 @@ type signals struct {
 	up      chan struct{} // closed when the first rail is up
 	down    chan struct{} // closed when the endpoint has ended
 	quieted chan struct{} // closed and replaced whenever a connection's last I/O has ended
+	goodbye atomic.Bool   // set before either end closes its rails on purpose
 }
 
 func newSignals() signals {
@@ -38,6 +40,11 @@ func (s *signals) markUp() bool {
 	close(s.up)
 	return true
 }
+
+func (s *signals) markGoodbye() { s.goodbye.Store(true) }
+
+// sawGoodbye reports whether this node or the peer has said goodbye. A connection that closes afterwards has not failed.
+func (s *signals) sawGoodbye() bool { return s.goodbye.Load() }
 
 func (s *signals) markDown() { close(s.down) }
 

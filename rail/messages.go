@@ -227,7 +227,7 @@ type (
 
 // Rail to transport.
 type (
-	// fail makes the transport panic with failure, if it still runs that attempt.
+	// fail makes the transport report failure to its rail, if it still runs that attempt.
 	fail struct {
 		late
 		attempt *attempt

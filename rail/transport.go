@@ -6,11 +6,13 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"railyard/internal/protoactor"
 	"railyard/wire"
 )
 
 // transport is the actor that holds one generation's connection. It dials, or is given an accepted connection. It attaches that to the
-// session, queues the operations that it is sent, and panics when the connection fails.
+// session, queues the operations that it is sent, and fails with its connection. It does not panic for that,
+// because protoactor logs every panic, and a dead path fails on every redial.
 //
 // Owner: its rail, which supplies a new attempt in child for each restart.
 //
@@ -55,7 +57,7 @@ func (t *transport) Receive(ctx actor.Context) {
 		t.onBroken(ctx, m)
 	case *fail:
 		if m.attempt == t.attempt {
-			t.fail(m.failure)
+			protoactor.Fail(ctx, m.failure)
 		}
 	case *actor.Stopping, *actor.Restarting:
 		if t.attempt != nil {
@@ -142,8 +144,5 @@ func (t *transport) onBroken(ctx actor.Context, m *broken) {
 	}
 	f := t.attempt.failure(m.cause)
 	t.attempt.end(f)
-	t.fail(f)
+	protoactor.Fail(ctx, f)
 }
-
-// fail passes the failure to the rail. In protoactor, a panic is the only way to invoke the supervisor.
-func (t *transport) fail(f error) { panic(f) }

@@ -48,7 +48,7 @@ var (
 	ErrRefused = errors.New("supervision: peer refused the rail permanently")
 )
 
-// Failure describes a lost connection or a failed attempt to connect. A transport reports it by panicking with a *Failure.
+// Failure describes a lost connection or a failed attempt to connect. A transport gives its supervisor a *Failure as the reason.
 type Failure struct {
 	// Rail is the rail's name; Local and Remote are the two devices' addresses.
 	Rail, Local, Remote string

@@ -70,7 +70,8 @@ var library = map[string]wall{
 }
 
 // foundations are internal packages that every part of the library may import.
-var foundations = []string{"internal/escape", "internal/iova", "internal/mem", "internal/feature", "internal/protoactor", "internal/paths", "internal/sched", "internal/nic"}
+var foundations = []string{"internal/loglimit",
+	"internal/escape", "internal/iova", "internal/mem", "internal/feature", "internal/protoactor", "internal/paths", "internal/sched", "internal/nic"}
 
 // testModules is what tests, and the suite that tests transports, use besides.
 var testModules = []string{"github.com/stretchr/testify", "go.uber.org/goleak", "pgregory.net/rapid"}
@@ -87,6 +88,8 @@ var programs = map[string]wall{
 	// Queues and credit of outgoing messages, and the part of an endpoint that only package actors uses.
 	"internal/outbound": {own: []string{"endpoint/session", "internal/feature", "rma", "wire"}},
 	"internal/hostapi":  {own: []string{"internal/feature", "internal/outbound"}},
+	// The rate limit of every node's log.
+	"internal/loglimit": {modules: []string{zap}},
 	// The handshake's negotiation.
 	"internal/feature": {own: []string{"wire"}},
 	// The path manager, and what it needs from the kernel.
