@@ -129,6 +129,9 @@ type Config struct {
 	// JSONTypes registers Go types that are sent as JSON. Each name, which must match on both nodes, maps to a sample value such
 	// as &Order{}.
 	JSONTypes map[string]any
+	// Errors registers sentinel errors, so that errors.Is finds them in the [ReplyError] of a remote actor. Each name must match on both
+	// nodes.
+	Errors map[string]error
 	// RDMA holds discovery and the limit on pinned memory for verbs rails.
 	RDMA RDMAConfig
 
@@ -160,7 +163,7 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Logger == nil {
 		c.Logger = zap.NewNop()
 	}
-	if err := errors.Join(c.checkKinds(), c.checkSerializers()); err != nil {
+	if err := errors.Join(c.checkKinds(), c.checkSerializers(), c.checkErrors()); err != nil {
 		return c, err
 	}
 	if c.Advertise != "" {

@@ -218,7 +218,12 @@ func (n *Node) refuse(from *endpoint.Endpoint, d *session.Delivery, cause error)
 		Cause: fmt.Errorf("message for %q: %w", d.Target.String(), cause)})
 	n.log.Debug("message refused", zap.String("peer", from.Address()),
 		zap.Stringer("target", d.Target), zap.Error(cause))
-	n.deadLetter(n.system.NewLocalPID(d.Target.String()), u, n.senderOfDelivery(d), cause)
+	sender := n.senderOfDelivery(d)
+	if n.isForeignCall(sender) { // a DeadLetterResponse would not tell it the cause
+		n.failForeignCall(sender, failureRefused, cause)
+		sender = nil
+	}
+	n.deadLetter(n.system.NewLocalPID(d.Target.String()), u, sender, cause)
 	n.refuseWatch(d)
 	n.tellRefused(from, d, cause)
 }
@@ -242,6 +247,9 @@ func (n *Node) senderPID(name string) *actor.PID {
 	}
 	address, id, _ := strings.Cut(name, "/")
 	if n.isLocal(address) { // not cached: the PID would keep its actor in memory
+		if isCall(id) {
+			return n.futures.callPID(id)
+		}
 		return actor.NewPID(address, n.names.local(id))
 	}
 	pid := actor.NewPID(address, id)

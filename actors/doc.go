@@ -14,6 +14,11 @@
 // Everything here is for applications, except the methods by which [Node] serves package endpoint and protoactor, such as Deliver,
 // Marshal, Undelivered, EndpointUp, EndpointDown and ExtensionID.
 //
+// # Calls
+//
+// [Node.Ask] and [Ask] send a request and wait for the reply until a context ends; [Node.AskAsync] is the form for Receive. The actor
+// answers with Respond, with a message or an error, and finds its caller's deadline in [Deadline] or [Context].
+//
 // # Backpressure
 //
 // A message occupies the receiving node's flow-control window until its actor has processed it, and one actor cannot take the

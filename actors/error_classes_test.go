@@ -267,6 +267,12 @@ var documentedErrors = map[string]documented{
 	"actors.ErrBadPayload":  {err: actors.ErrBadPayload, provoke: func(s *scene) error { return s.undelivered(s.sink, &differsAtB{"x"}) }},
 	"actors.ErrNotAllowed":  {err: actors.ErrNotAllowed, provoke: func(s *scene) error { return s.spawn("forbidden", "idle") }},
 	"actors.ErrReserved":    {err: actors.ErrReserved, provoke: func(s *scene) error { return s.undelivered(s.b.PID("railyard-$1"), marked) }},
+	"actors.ErrBadReply": {err: actors.ErrBadReply, provoke: func(s *scene) error {
+		return errorOf(actors.Ask[int](s.t.Context(), s.a.Node, serving(s.b, func(ctx actor.Context, b []byte) {
+			ctx.Respond(b)
+			time.AfterFunc(time.Second, func() { s.runs.Add(1) })
+		}), marked))
+	}},
 	"actors.ErrUnknownKind": {err: actors.ErrUnknownKind, provoke: func(s *scene) error { return s.spawn("", "x") }},
 	"actors.ErrSpawnFailed": {err: actors.ErrSpawnFailed, provoke: func(s *scene) error { return s.spawn("", "broken") }},
 	"actors.ErrTooManySpawned": {err: actors.ErrTooManySpawned, provoke: func(s *scene) error {
@@ -355,7 +361,7 @@ func TestEachErrorBehavesAsItsDocumentedClass(t *testing.T) {
 			}
 			before, after, runs, err := observe(t, d.provoke)
 			require.ErrorIs(t, err, d.err)
-			require.Equal(t, name == "rma.ErrOutcomeUnknown", errors.Is(err, rma.ErrOutcomeUnknown), err)
+			require.Equal(t, name == "rma.ErrOutcomeUnknown" || name == "actors.ErrBadReply", errors.Is(err, rma.ErrOutcomeUnknown), err)
 			switch class {
 			case "unknown":
 				require.Greater(t, after, before, "nothing happened after the error")

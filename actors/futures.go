@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -32,12 +33,15 @@ type ownFuture interface {
 // minSweep is the table size below which entries that have expired are not searched for.
 const minSweep = 1024
 
-// futures holds this node's futures that wait for a peer's reply, so that they fail as soon as their session ends.
+// futures holds this node's calls, and its futures that wait for a peer's reply, so that they fail as soon as their session ends.
 //
 // Invariant: it holds at most twice as many entries as there are waiting futures, or minSweep.
 type futures struct {
 	node *Node
-	mu   sync.Mutex
+	// lastCall numbers the calls. It starts at a random value, so that a reply to an earlier incarnation of the node finds none.
+	lastCall atomic.Uint64
+
+	mu sync.Mutex
 	// A future that has timed out stays until the next sweep.
 	waiting map[string]*request
 	sweepAt int
@@ -46,6 +50,7 @@ type futures struct {
 // request is the message whose reply a future waits for. Owner: futures.mu.
 type request struct {
 	receipt endpoint.Receipt
+	call    *call // nil for a future
 	// forwarded means that the peer has passed the request on, so the reply does not depend on that peer's session.
 	forwarded bool
 	// failing keeps a reply out while the future is being failed. Protoactor's futures are not safe against two results at once.
@@ -63,6 +68,13 @@ func (f *futures) expect(id string) *endpoint.Receipt {
 	r := new(request)
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if isCall(id) {
+		before := f.waiting[id]
+		if before == nil { // the call has ended
+			return &r.receipt
+		}
+		r.call = before.call
+	}
 	f.waiting[id] = r
 	if len(f.waiting) >= f.sweepAt {
 		f.sweep()
@@ -72,7 +84,10 @@ func (f *futures) expect(id string) *endpoint.Receipt {
 
 // sweep drops the futures that have completed.
 func (f *futures) sweep() {
-	for id := range f.waiting {
+	for id, r := range f.waiting {
+		if r.call != nil {
+			continue
+		}
 		if _, alive := f.node.system.ProcessRegistry.GetLocal(id); !alive {
 			delete(f.waiting, id)
 		}
@@ -103,7 +118,7 @@ func (f *futures) markForwarded(id string, by *endpoint.Endpoint) {
 // fail calls complete with the future, if that still waits and its request matches. It never blocks: a future that is piped to a
 // mailbox is completed in a goroutine. It reports whether complete is called.
 func (f *futures) fail(id string, match func(*request) bool, complete func(future actor.Process)) bool {
-	future, alive := f.node.system.ProcessRegistry.GetLocal(id)
+	future, alive := f.process(id)
 	f.mu.Lock()
 	r := f.waiting[id]
 	waits := alive && r != nil && !r.failing && match(r)
@@ -172,7 +187,7 @@ func (f *futures) close() {
 // context returns a context that ends with the future, so that its request waits for credit no longer than its timeout.
 func (f *futures) context(parent context.Context, id string) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(parent)
-	if future, alive := f.node.system.ProcessRegistry.GetLocal(id); alive {
+	if future, alive := f.process(id); alive {
 		protoactor.AfterFuture(future, cancel)
 	} else {
 		cancel()

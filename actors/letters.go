@@ -63,6 +63,12 @@ func (n *Node) undelivered(target *actor.PID, l letter, cause error) {
 		n.spawns.park(l.sender.GetId())
 		return
 	}
+	if f, ok := l.message.(*callFailure); ok {
+		if f.kind != failureAnswered { // the node's own notice
+			return
+		}
+		l.message = f.err
+	}
 	report := &MessageUndelivered{Target: target, Sender: l.sender, Message: l.message, Cause: cause}
 	n.system.EventStream.Publish(report)
 	switch {

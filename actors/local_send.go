@@ -3,6 +3,7 @@ package actors
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"sync"
 	"time"
 
@@ -36,8 +37,8 @@ func (b *boundedSends) try(p *actor.ActorProcess, box protoactor.Mailbox, post f
 	return true
 }
 
-// sendLocal is Send for a PID of this node.
-func (n *Node) sendLocal(ctx context.Context, pid *actor.PID, message any) error {
+// sendLocal is Send for a PID of this node. Unless wait is set, a full mailbox is an error at once.
+func (n *Node) sendLocal(ctx context.Context, pid *actor.PID, message any, wait bool) error {
 	post := func() { n.system.Root.Send(pid, message) }
 	var box protoactor.Mailbox
 	process, _ := n.system.ProcessRegistry.GetLocal(pid.Id)
@@ -50,6 +51,13 @@ func (n *Node) sendLocal(ctx context.Context, pid *actor.PID, message any) error
 		return nil
 	}
 	for pause := boundedPause / 64; !n.bounded.try(p, box, post); pause = min(2*pause, boundedPause) {
+		if !wait {
+			if box.Full() {
+				return fmt.Errorf("the mailbox of %s is full: %w", pid.Id, rma.ErrWindowFull)
+			}
+			runtime.Gosched() // another sender is in the middle of posting
+			continue
+		}
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net/netip"
 	"sync"
 	"sync/atomic"
@@ -39,7 +40,7 @@ var ErrProtoactor = errors.New("actors: unsupported protoactor-go version (use t
 // Node connects an actor system to the network. Create it with [Start], and release it with [Node.Shutdown]. It is safe for
 // concurrent use.
 //
-//   - Messages: [Node.Address], [Node.Send], [Node.Spawn], [Node.SpawnNamed], [Node.AddPeer]
+//   - Messages: [Node.Address], [Node.Send], [Node.Ask], [Node.AskAsync], [Node.Spawn], [Node.SpawnNamed], [Node.AddPeer]
 //   - Puts and gets: [Node.Connect], [Node.Register], [Node.Alloc], [Node.Free]
 //   - Streams: [Node.Listen], [Node.Dial]
 //   - Operations: [Node.Events], [Node.Snapshot], [Node.Flow], [Node.Drain], [Node.Shutdown]
@@ -127,6 +128,7 @@ func Start(system *actor.ActorSystem, cfg Config) (*Node, error) {
 		return nil, errors.Join(err, n.abandon())
 	}
 	system.Extensions.Register(n)
+	system.EventStream.Subscribe(n.futures.rescueReply)
 	n.log.Info("node started", zap.String("address", n.address), zap.String("name", cfg.Name))
 	return n, nil
 }
@@ -141,6 +143,7 @@ func newNode(system *actor.ActorSystem, cfg Config) *Node {
 	n.watches = watches{node: n, byName: make(map[watchName][]*watch), sweepAt: minSweep}
 	n.watched = watched{node: n, by: make(map[string]map[watchedPair]*endpoint.Endpoint)}
 	n.futures = futures{node: n, waiting: make(map[string]*request), sweepAt: minSweep}
+	n.futures.lastCall.Store(rand.Uint64())
 	n.spawns = spawnCalls{node: n, calls: make(map[string]*spawnCall)}
 	n.deprecatedHost = host{n}
 	n.inlets = flow.NewTable(&flow.Node{
@@ -291,7 +294,7 @@ func (n *Node) Send(ctx context.Context, pid *actor.PID, message any) error {
 		return ErrNoTarget
 	}
 	if n.isLocal(pid.Address) {
-		return n.sendLocal(ctx, pid, message)
+		return n.sendLocal(ctx, pid, message, true)
 	}
 	return n.peer(pid.Address).process(pid.Id).sendWithin(ctx, letterOf(message))
 }

@@ -67,8 +67,14 @@ func (p *posting) post() {
 	}
 }
 
-// answer completes a future directly, and reports whether that was possible without blocking.
+// answer completes a call or a future directly, and reports whether that was possible without blocking.
 func (p *posting) answer(id string, messages []any) bool {
+	if isCall(id) {
+		for _, m := range messages {
+			p.node.futures.answerCall(id, m)
+		}
+		return true
+	}
 	system := p.node.system
 	id = p.node.names.local(id)
 	future := actor.Process(system.DeadLetter)

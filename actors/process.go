@@ -62,7 +62,15 @@ func (p *process) SendUserMessage(pid *actor.PID, message any) {
 		err = p.send(o)
 	}
 	if err != nil {
-		p.peer.node.undelivered(pid, letterOf(message), err)
+		p.notSent(pid, letterOf(message), err)
+	}
+}
+
+// notSent reports a plain Send that has failed. A call that waits for the message fails too, instead of waiting for its deadline.
+func (p *process) notSent(pid *actor.PID, l letter, cause error) {
+	p.peer.node.undelivered(pid, l, cause)
+	if isCall(p.id) {
+		p.peer.node.failForeignCall(pid, failureBadReply, cause)
 	}
 }
 
@@ -216,8 +224,21 @@ func (o *outgoing) free() {
 	outgoings.Put(o)
 }
 
+func (o *outgoing) setHeaders(headers []byte) error {
+	if len(headers) > wire.MaxHeaders {
+		return fmt.Errorf("headers of %d bytes exceed the limit of %d: %w", len(headers), wire.MaxHeaders, rma.ErrTooLarge)
+	}
+	o.headers, o.Headers = headers, headers
+	return nil
+}
+
 // prepare writes the message, in this goroutine.
 func (p *process) prepare(o *outgoing, l letter) error {
+	if isCall(p.id) {
+		if err, ok := l.message.(error); ok {
+			l = p.peer.node.replyLetter(l, err)
+		}
+	}
 	s, err := p.peer.node.codec.Choose(l.message, l.header, l.system)
 	if err != nil {
 		return err
@@ -231,12 +252,9 @@ func (p *process) prepare(o *outgoing, l letter) error {
 		return err
 	}
 	if l.header != nil && l.header.Length() > 0 {
-		headers := codec.AppendHeaders(o.headers[:0], l.header)
-		if len(headers) > wire.MaxHeaders {
-			return fmt.Errorf("headers of %d bytes exceed the limit of %d: %w",
-				len(headers), wire.MaxHeaders, rma.ErrTooLarge)
+		if err := o.setHeaders(codec.AppendHeaders(o.headers[:0], l.header)); err != nil {
+			return err
 		}
-		o.headers, o.Headers = headers, headers
 	}
 	o.System = l.system
 	o.Target, o.Sender = &p.target, p.senderOf(l.sender)

@@ -99,9 +99,9 @@ var (
 var ErrUnknownSerializer = codec.ErrUnknownSerializer
 
 func newCodec(c *Config) *codec.Codec {
-	custom := make([]codec.Serializer, len(c.Serializers))
-	for i, s := range c.Serializers {
-		custom[i] = s
+	custom := []codec.Serializer{failureSerializer(c.Errors)}
+	for _, s := range c.Serializers {
+		custom = append(custom, s)
 	}
 	return codec.New(custom, c.JSONTypes)
 }

@@ -64,6 +64,7 @@ var library = map[string]wall{
 	"actors": {own: []string{"admin", "snapshot", "endpoint", "endpoint/session", "rail", "rma", "wire", "supervision", "rail/tcp", "rail/verbs"},
 		modules: []string{protoactor, protobuf, zap, xsys}},
 	"actors/actorstest":    {own: []string{"actors", "rail", "rail/railtest"}, modules: []string{protoactor}},
+	"actors/grain":         {own: []string{"actors", "rma"}, modules: []string{protoactor}},
 	"actors/tracing":       {modules: []string{protoactor, otel}},
 	"discovery":            {own: []string{"endpoint"}, modules: []string{zap}},
 	"discovery/memberlist": {modules: []string{memberlist, zap}},

@@ -3,6 +3,8 @@ package codec
 import (
 	"fmt"
 	"slices"
+	"strconv"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -14,6 +16,12 @@ func AppendHeaders(b []byte, headers actor.ReadonlyMessageHeader) []byte {
 	keys := headers.Keys()
 	slices.Sort(keys)
 	for _, k := range keys {
+		if k == deadlineHeader {
+			if deadline, ok := Deadline(headers); ok {
+				b = AppendDeadline(b, deadline)
+				continue
+			}
+		}
 		b = protowire.AppendString(b, k)
 		b = protowire.AppendString(b, headers.Get(k))
 	}
@@ -35,8 +43,16 @@ func ParseHeaders(b []byte) (map[string]string, error) {
 		if m < 0 {
 			return nil, fmt.Errorf("%w: truncated value of %q", ErrBadHeaders, k)
 		}
-		headers[k] = v
 		b = b[n+m:]
+		if k != timeoutHeader {
+			headers[k] = v
+			continue
+		}
+		timeout, err := strconv.ParseInt(v, 10, 64)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %s is not a number", ErrBadHeaders, k)
+		}
+		setTimeout(headers, time.Duration(timeout))
 	}
 	return headers, nil
 }

@@ -1,0 +1,192 @@
+package actors
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"google.golang.org/protobuf/proto"
+
+	"railyard/rma"
+)
+
+// ErrBadReply means that the actor answered a call, but the reply could not be sent or decoded, or has the wrong type. An error that wraps
+// it also wraps rma.ErrOutcomeUnknown.
+var ErrBadReply = errors.New("actors: unusable reply")
+
+func badReply(reason string) error { return rma.Unknown(fmt.Errorf("%w: %s", ErrBadReply, reason)) }
+
+// ReplyError is the error of a call that the actor answered with an error, as in ctx.Respond(err).
+//
+// A local actor's error arrives as it is, and so does one that is a protobuf message or is in [Config.JSONTypes]. Any other arrives as the
+// first 4 KiB of its text. It still matches the sentinels that both nodes have in [Config.Errors], and always rma.ErrOutcomeUnknown,
+// context.Canceled and context.DeadlineExceeded.
+type ReplyError struct {
+	// Err is the actor's error.
+	Err error
+}
+
+// Error returns the text of the actor's error.
+func (e *ReplyError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the actor's error.
+func (e *ReplyError) Unwrap() error { return e.Err }
+
+// resultOf interprets the message that a call has received.
+func resultOf(message any) (any, error) {
+	switch m := message.(type) {
+	case *actor.DeadLetterResponse:
+		return nil, actor.ErrDeadLetter
+	case *Undecoded:
+		return nil, badReply(m.Cause.Error())
+	case *callFailure:
+		return nil, m.result()
+	case error:
+		return nil, &ReplyError{m}
+	}
+	return message, nil
+}
+
+// failureKind says why a call has no regular reply. The values are part of the wire format.
+type failureKind string
+
+const (
+	failureAnswered failureKind = "error"   // the actor answered with an error
+	failureRefused  failureKind = "refused" // the actor's node rejected the request
+	failureBadReply failureKind = "reply"   // the actor's reply could not be sent
+)
+
+// callFailure is sent to a call instead of a reply. It needs no wire feature, because only a node that knows it makes calls.
+type callFailure struct {
+	kind failureKind
+	peer string // the address of the node that sends it
+	err  error
+}
+
+func (f *callFailure) result() error {
+	switch f.kind {
+	case failureAnswered:
+		return &ReplyError{f.err}
+	case failureRefused:
+		refusal := &RefusedError{Peer: f.peer, Reason: f.err.Error()}
+		if i := slices.IndexFunc(refusals, func(kind error) bool { return errors.Is(f.err, kind) }); i >= 0 {
+			refusal.kind = refusals[i]
+		}
+		return fmt.Errorf("%w: %w", actor.ErrDeadLetter, refusal)
+	}
+	return badReply(f.err.Error())
+}
+
+// replyLetter wraps an error that answers a remote call, unless the error is a message in its own right.
+func (n *Node) replyLetter(l letter, err error) letter {
+	if _, ok := err.(proto.Message); ok {
+		return l
+	}
+	if s, _ := n.codec.Choose(err, nil, false); s != nil && s.Name() == SerializerJSON {
+		return l
+	}
+	return letter{message: &callFailure{failureAnswered, n.address, err}}
+}
+
+// failForeignCall tells another node's call why it gets no reply. If this is lost too, the call ends with its session or its context.
+func (n *Node) failForeignCall(call *actor.PID, kind failureKind, cause error) {
+	_ = n.peer(call.Address).process(call.Id).sendOrQueue(letter{message: &callFailure{kind, n.address, cause}})
+}
+
+// maxErrorText bounds the text of an error on the wire, in bytes.
+const maxErrorText = 4 << 10
+
+// The sentinels that cross the wire without registration. An actor's own unknown outcome is its caller's too.
+var (
+	replySentinels = map[string]error{
+		"unknown": rma.ErrOutcomeUnknown, "canceled": context.Canceled, "deadline": context.DeadlineExceeded,
+	}
+	refusalSentinels = map[string]error{
+		"type": ErrUnknownType, "payload": ErrBadPayload, "headers": ErrBadHeaders, "reserved": ErrReserved, "denied": ErrNotAllowed,
+	}
+)
+
+// failureSerializer is the Serializer of callFailure. It holds Config.Errors.
+type failureSerializer map[string]error
+
+// wireFailure is a callFailure as JSON. Builtin and Registered name the sentinels that the error matches.
+type wireFailure struct {
+	Peer       string   `json:"peer"`
+	Text       string   `json:"text"`
+	Builtin    []string `json:"builtin,omitempty"`
+	Registered []string `json:"registered,omitempty"`
+}
+
+// Name has a dot, which the name of an application's serializer cannot have.
+func (failureSerializer) Name() string { return "railyard.call" }
+
+func (failureSerializer) TypeName(message any) string {
+	if f, ok := message.(*callFailure); ok {
+		return string(f.kind)
+	}
+	return ""
+}
+
+func (k failureKind) sentinels() map[string]error {
+	if k == failureRefused {
+		return refusalSentinels
+	}
+	return replySentinels
+}
+
+func (s failureSerializer) Encode(message any) ([]byte, error) {
+	f := message.(*callFailure)
+	text := f.err.Error()
+	matching := func(sentinels map[string]error) (names []string) {
+		for name, sentinel := range sentinels {
+			if errors.Is(f.err, sentinel) {
+				names = append(names, name)
+			}
+		}
+		return names
+	}
+	return json.Marshal(wireFailure{Peer: f.peer, Text: strings.ToValidUTF8(text[:min(len(text), maxErrorText)], ""),
+		Builtin: matching(f.kind.sentinels()), Registered: matching(s)})
+}
+
+func (s failureSerializer) Decode(typeName string, payload []byte) (any, error) {
+	var w wireFailure
+	if err := json.Unmarshal(payload, &w); err != nil {
+		return nil, fmt.Errorf("call failure: %w", err)
+	}
+	kind, err := failureKind(typeName), &remoteError{text: w.Text}
+	err.match(w.Builtin, kind.sentinels())
+	err.match(w.Registered, s)
+	return &callFailure{kind, w.Peer, err}, nil
+}
+
+// remoteError is what remains of an error that has crossed the wire.
+type remoteError struct {
+	text      string
+	sentinels []error
+}
+
+func (e *remoteError) Error() string   { return e.text }
+func (e *remoteError) Unwrap() []error { return e.sentinels }
+
+// match adds the named sentinels that this node knows.
+func (e *remoteError) match(names []string, known map[string]error) {
+	for name, sentinel := range known {
+		if slices.Contains(names, name) {
+			e.sentinels = append(e.sentinels, sentinel)
+		}
+	}
+}
+
+func (c *Config) checkErrors() error {
+	for name, sentinel := range c.Errors {
+		if name == "" || sentinel == nil {
+			return refused("Errors", fmt.Sprintf("%q: %v", name, sentinel), "each entry needs a name and an error")
+		}
+	}
+	return nil
+}

@@ -1,0 +1,97 @@
+// Package grain calls the virtual actors of protoactor's cluster with a context, typed replies and the errors of [actors.Node.Ask]. All of
+// it is for applications. It is apart from package actors so that only users of the cluster link it.
+//
+//	total, err := grain.Ask[*Total](ctx, node, c, "alice", "cart", &Add{Item: 7})
+package grain
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/asynkron/protoactor-go/cluster"
+
+	"railyard/actors"
+	"railyard/actors/internal/connect"
+	"railyard/rma"
+)
+
+const (
+	// The pause between two attempts doubles from firstPause to lastPause.
+	firstPause = 5 * time.Millisecond
+	lastPause  = 500 * time.Millisecond
+	// firstConnect bounds the first wait for a member, after which the cluster may have moved the grain. It doubles each time it is used up.
+	firstConnect = time.Second
+)
+
+// Ask is [actors.Ask] for the grain with that identity and kind, in the cluster c that runs on the node n. It activates the grain if needed.
+//
+// While the grain is moving or its member is unreachable, Ask looks it up again, until ctx ends or, if that has no deadline, for the
+// cluster's RequestTimeoutTime. It then returns the last error. Unlike the cluster's Request, it never repeats a request that may
+// have run.
+func Ask[R any](ctx context.Context, n *actors.Node, c *cluster.Cluster, identity, kind string, message any) (R, error) {
+	_, limited := ctx.Deadline()
+	began, patience := time.Now(), firstConnect
+	for pause := firstPause; ; pause = min(2*pause, lastPause) {
+		var reply R
+		pid, err := locate(ctx, c, identity, kind)
+		if err == nil {
+			if reply, err = actors.Ask[R](connect.WithLimit(ctx, patience), n, pid, message); err == nil {
+				return reply, nil
+			}
+		}
+		var answered *actors.ReplyError
+		if pid != nil && !errors.As(err, &answered) {
+			c.PidCache.RemoveByValue(identity, kind, pid)
+		}
+		if !mayRetry(err) {
+			return reply, fmt.Errorf("grain %q of kind %q: %w", identity, kind, err)
+		}
+		if errors.Is(err, context.DeadlineExceeded) {
+			patience *= 2
+		}
+		select {
+		case <-ctx.Done():
+			return reply, fmt.Errorf("grain %q of kind %q: %w: %w", identity, kind, ctx.Err(), err)
+		case <-time.After(pause):
+		}
+		if !limited && time.Since(began) >= c.Config.RequestTimeoutTime {
+			return reply, fmt.Errorf("grain %q of kind %q: %w", identity, kind, err)
+		}
+	}
+}
+
+// mayRetry reports whether the request was not processed, for a reason that a new lookup may cure.
+func mayRetry(err error) bool {
+	var answered *actors.ReplyError
+	var refused *actors.RefusedError
+	if errors.Is(err, rma.ErrOutcomeUnknown) || errors.Is(err, rma.ErrShutdown) || errors.As(err, &answered) || errors.As(err, &refused) {
+		return false
+	}
+	return errors.Is(err, actor.ErrDeadLetter) || errors.Is(err, rma.ErrNoRoute) || errors.Is(err, rma.ErrEndpointDown) ||
+		errors.Is(err, rma.ErrPeerRestarted)
+}
+
+// locate returns the grain's PID.
+func locate(ctx context.Context, c *cluster.Cluster, identity, kind string) (*actor.PID, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	if pid, ok := c.PidCache.Get(identity, kind); ok {
+		return pid, nil
+	}
+	found := make(chan *actor.PID, 1)
+	go func() { found <- c.Get(identity, kind) }() // it takes no context, and ends with a timeout of its own
+	select {
+	case pid := <-found:
+		if pid == nil {
+			return nil, fmt.Errorf("no member has activated it: %w", actor.ErrDeadLetter)
+		}
+		c.PidCache.Set(identity, kind, pid)
+		return pid, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
