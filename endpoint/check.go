@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
@@ -22,7 +21,7 @@ type PathReport struct {
 	Pairs []PairReport `json:"pairs"`
 	// IndependentPaths counts the working pairs that share no NIC. A pair works if it passes full-size packets.
 	IndependentPaths int `json:"independent_paths"`
-	// Redundant reports whether some pair still works after the loss of any one NIC.
+	// Redundant reports whether some pair is known to work after the loss of any one physical NIC.
 	Redundant bool       `json:"redundant"`
 	Local     HostReport `json:"local"`
 	Remote    HostReport `json:"remote"`
@@ -30,9 +29,14 @@ type PathReport struct {
 
 // HostReport is the part of a PathReport about one host.
 type HostReport struct {
+	// NICs are physical ones: bridges, bonds, VLANs and tunnels are followed down to their ports, here and in PairEnd.
 	NICs []string `json:"nics"`
 	// Critical are the NICs that every working pair depends on.
 	Critical []string `json:"critical"`
+	// Unknown are the virtual interfaces that working pairs use and that cannot be followed, such as WireGuard. They may use any NIC.
+	Unknown []string `json:"unknown"`
+	// Assumed means that the host lacks the feature "ports", so that each of its interfaces is taken to be a physical NIC.
+	Assumed bool `json:"assumed,omitempty"`
 	// Fixes are shell commands that make more paths independent. GATEWAY in one stands for the NIC's router, if no route names it.
 	Fixes []string `json:"fixes"`
 }
@@ -98,6 +102,7 @@ func (e *Endpoint) CheckPaths(ctx context.Context) (PathReport, error) {
 	}
 	e.awaitRails(railset.Resurvey{})
 	report.conclude(e.rails.snapshot().Topology(), tried)
+	report.Remote.Assumed = !e.Has(feature.Ports)
 	return report, nil
 }
 
@@ -133,29 +138,25 @@ func padding(t *paths.Topology) int {
 // conclude fills in which NICs the pairs use, and what follows from that.
 func (r *PathReport) conclude(t *paths.Topology, tried []paths.Path) {
 	var working []paths.Path
-	r.Local.Critical, r.Remote.Critical = []string{}, []string{}
 	for i, p := range tried {
 		local, remote := t.Uses(p)
 		r.Pairs[i].Local = PairEnd{p.Local, local.Egress, local.Ingress, p.PinLocal}
 		r.Pairs[i].Remote = PairEnd{p.Remote, remote.Egress, remote.Ingress, p.PinRemote}
-		if !r.Pairs[i].FullSize {
-			continue
+		if r.Pairs[i].FullSize {
+			working = append(working, p)
 		}
-		if working = append(working, p); len(working) == 1 {
-			r.Local.Critical, r.Remote.Critical = local.NICs(), remote.NICs()
-		}
-		r.Local.Critical, r.Remote.Critical = intersect(r.Local.Critical, local.NICs()), intersect(r.Remote.Critical, remote.NICs())
 	}
-	r.IndependentPaths = t.Independent(working)
-	r.Redundant = len(working) > 0 && len(r.Local.Critical)+len(r.Remote.Critical) == 0
-	r.Local.NICs, r.Remote.NICs = append([]string{}, t.Local.NICs()...), append([]string{}, t.Remote.NICs()...)
+	local, remote := t.Risks(working)
+	r.IndependentPaths, r.Redundant = t.Independent(working), local.Survived && remote.Survived
 	var fixes paths.Fixes
-	if r.IndependentPaths < min(len(r.Local.NICs), len(r.Remote.NICs)) {
+	if r.IndependentPaths < min(len(t.Local.NICs()), len(t.Remote.NICs())) {
 		fixes = t.Fixes(working)
 	}
-	r.Local.Fixes, r.Remote.Fixes = append([]string{}, fixes.Local...), append([]string{}, fixes.Remote...)
+	r.Local, r.Remote = hostReport(&t.Local, local, fixes.Local), hostReport(&t.Remote, remote, fixes.Remote)
 }
 
-func intersect(a, b []string) []string {
-	return slices.DeleteFunc(a, func(s string) bool { return !slices.Contains(b, s) })
+// hostReport returns no nil list, so that JSON has none that is null.
+func hostReport(h *paths.Host, risk paths.Risk, fixes []string) HostReport {
+	list := func(from []string) []string { return append([]string{}, from...) }
+	return HostReport{NICs: list(h.NICs()), Critical: list(risk.Critical), Unknown: list(risk.Unknown), Fixes: list(fixes)}
 }

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"railyard/endpoint/internal/handshake"
+	"railyard/internal/nic"
+	"railyard/internal/paths"
 	"railyard/internal/railset"
 	"railyard/rail"
 	"railyard/rma"
@@ -19,7 +21,7 @@ import (
 
 // NIC is one local address and the state of its NIC.
 type NIC struct {
-	// Name is the network interface, or the address if that is unknown. Address is empty while a drained NIC is absent.
+	// Name is the network interface, or the address if that is unknown. Address is empty for a drained NIC that has none.
 	Name, Address string
 	Role          rail.Role
 	Drained       bool
@@ -93,13 +95,43 @@ func (m *Manager) findNICs(text string) (names []string, err error) {
 		}
 	}
 	named := slices.ContainsFunc(m.cfg.Bindings, func(b rail.Binding) bool { return b.Follows() && b.Name == text })
-	if named || m.drains.load().Has(text) {
+	if named || m.drains.load().Has(text) || len(names) == 0 && m.usesInterface(text) || isParent(here.Addresses, text) {
 		names = append(names, text) // it may be absent
 	}
 	if len(names) == 0 {
 		return nil, fmt.Errorf("%w: %q is none of %q", rail.ErrUnknownNIC, text, slices.Compact(slices.Sorted(slices.Values(known))))
 	}
 	return slices.Compact(slices.Sorted(slices.Values(names))), nil
+}
+
+func isParent(addresses []paths.Address, name string) bool {
+	return name != "" && slices.ContainsFunc(addresses, func(a paths.Address) bool { return a.Parent == name })
+}
+
+// usesInterface reports whether an interface lies under one of the node's addresses, or has a route to one of its peers.
+func (m *Manager) usesInterface(name string) bool {
+	hosts := []paths.Host{{Addresses: m.nics.Addresses()}}
+	if m.surveysKernel() {
+		hosts[0].Links = nic.Links(&hosts[0])
+	}
+	for _, e := range m.Endpoints() {
+		hosts = append(hosts, e.rails.snapshot().Topology().Local)
+	}
+	return slices.ContainsFunc(hosts, func(h paths.Host) bool { return len(h.Above(name)) > 0 || slices.Contains(h.Interfaces(), name) })
+}
+
+// stackedOn explains why a drain affects other interfaces than the named ones. It is empty if it affects none.
+func stackedOn(h *paths.Host, names []string) (text string) {
+	for _, name := range names {
+		for _, upper := range h.Above(name) {
+			if link := h.Links[upper]; len(link.Unknown) > 0 {
+				text += fmt.Sprintf("; it is unknown whether %q runs over %q", upper, name)
+			} else if !link.Routed {
+				text += fmt.Sprintf("; %q runs over %q", upper, name)
+			}
+		}
+	}
+	return text
 }
 
 // DrainNIC implements actors.Node.Drain and ForceDrain.
@@ -132,8 +164,8 @@ func (m *Manager) drain(ctx context.Context, names []string, force bool) error {
 	d := railset.NewDrain(names, force)
 	added, err := m.drains.add(names, force, func(drained railset.Drains) error {
 		for _, e := range m.Endpoints() {
-			if d.Isolates(e.currentRails(), drained) {
-				return fmt.Errorf("%w to %s", rail.ErrLastPath, e.address)
+			if rails := e.currentRails(); d.Isolates(rails, drained) {
+				return fmt.Errorf("%w to %s%s", rail.ErrLastPath, e.address, stackedOn(&rails.Topology().Local, names))
 			}
 		}
 		return nil

@@ -181,7 +181,7 @@ func (d *railDriver) stopRail(ctx actor.Context, a railset.StopRail) {
 
 // survey runs a survey. One that looks up routes makes system calls, which an actor's turn must not wait for.
 func (d *railDriver) survey(ctx actor.Context, a railset.Survey) {
-	if m := d.e.m; m.nics.HasRoutes() {
+	if d.e.m.surveysKernel() {
 		d.inBackground(ctx, railset.Surveyed{}, func() railset.Event { return d.e.survey(a) })
 	} else {
 		d.followUps = append(d.followUps, d.e.survey(a))

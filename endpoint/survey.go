@@ -5,15 +5,17 @@ import (
 
 	"go.uber.org/zap"
 
+	"railyard/internal/nic"
 	"railyard/internal/paths"
 	"railyard/internal/railset"
 	"railyard/wire"
 )
 
-// survey looks up this host's half of the topology. It makes system calls if the node has routes.
+// survey looks up this host's half of the topology. It makes system calls if surveysKernel says so.
 func (e *Endpoint) survey(request railset.Survey) railset.Surveyed {
 	m, here := e.m, e.m.nics.Snapshot()
-	t := request.Topology(m.drains.load().Mark(here.Addresses), m.book.Given)
+	drained := m.drains.load()
+	t := request.Topology(drained.Mark(here.Addresses), m.book.Given)
 	if !e.hasEnded() { // otherwise a newer endpoint may know the peer better
 		m.book.Learn(e.address, request.Advertised.Addresses, t.SameHost)
 	}
@@ -27,7 +29,16 @@ func (e *Endpoint) survey(request railset.Survey) railset.Surveyed {
 			t.Local.Addresses[i].PinnedPort = m.nics.PinnedPort(a, slices.ContainsFunc(t.Remote.Addresses, pinnable))
 		}
 	}
+	if m.surveysKernel() {
+		t.Local.SetLinks(nic.Links(&t.Local))
+	}
+	t.Local.MarkDrained(drained, request.Links)
 	return railset.Surveyed{Topology: t, NICs: &wire.Devices{Serial: here.Serial, Devices: here.Devices}}
+}
+
+// surveysKernel reports whether the node has an address on one of this host's network interfaces.
+func (m *Manager) surveysKernel() bool {
+	return slices.ContainsFunc(m.nics.Addresses(), func(a paths.Address) bool { return a.NIC != "" && m.nics.OverIP(a.Kind) })
 }
 
 // The rail sets of the two ends exchange path reports, lists and drain confirmations as system messages, so that each arrives once

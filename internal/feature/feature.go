@@ -20,6 +20,8 @@ const (
 	Paths Set = 1 << 9
 	// Roles means that both ends honor the roles, drains and connection counts in path reports. It depends on Paths.
 	Roles Set = 1 << 48
+	// Ports means that path reports name the physical NICs under each interface, and the drained interfaces. It depends on Paths.
+	Ports Set = 1 << 13
 	// TargetCredit means that the receiver returns credit marks, which extend per-actor flow control to every name and to notifications.
 	TargetCredit Set = 1 << 16
 	// RingReturn lets the writer of an idle stream return the reader's ring.
@@ -43,6 +45,7 @@ var known = []struct {
 	{Negotiation, "negotiation"},
 	{Paths, "paths"},
 	{Roles, "roles"},
+	{Ports, "ports"},
 	{TargetCredit, "target-credit"},
 	{RingReturn, "ring-return"},
 	{Faults, "faults"},
@@ -90,7 +93,7 @@ func Without(names []string) (Set, error) {
 		return 0, nil
 	}
 	if !set.Has(Paths) {
-		set &^= Roles
+		set &^= Roles | Ports
 	}
 	return set, nil
 }

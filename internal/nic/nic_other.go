@@ -17,6 +17,9 @@ func Describe(*paths.Address) {}
 // Routes returns no routes.
 func Routes(_, _ []paths.Address) (map[paths.Pair]paths.Route, error) { return nil, nil }
 
+// Links returns no links, so that each interface counts as a physical NIC.
+func Links(*paths.Host) map[string]paths.Link { return nil }
+
 // Watch reports nothing, and returns when ctx ends.
 func Watch(ctx context.Context, _ func()) error {
 	<-ctx.Done()

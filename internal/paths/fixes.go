@@ -10,11 +10,16 @@ import (
 // Fixes are shell commands for each host that would let more paths be independent.
 type Fixes struct{ Local, Remote []string }
 
-// Fixes returns the commands that make each preferred path keep to its own NICs, given the paths that work.
+// Fixes returns the commands that make each preferred path keep to its own NICs, given the paths that work. A pair that
+// is not intended to connect gets none, unless it has a route and either works or is the only hope for redundancy.
 func (t *Topology) Fixes(working []Path) (f Fixes) {
-	preferred := choose(t.dataCandidates(nil))
+	all := t.dataCandidates(nil)
+	preferred := choose(all)
+	local, remote := t.Risks(working)
 	for _, c := range preferred.all[:preferred.paired] {
-		if c.away() || c.down() {
+		works := slices.ContainsFunc(working, func(w Path) bool { return w.Pair == c.Pair })
+		plausible := !c.unroutable() && (works || !local.Survived || !remote.Survived)
+		if c.away() || c.down() || !c.intended(true, all) && !plausible {
 			continue
 		}
 		p := Path{Pair: c.Pair}
@@ -45,7 +50,8 @@ const flushARP = "ip neigh flush to "
 
 // fluxes reports whether traffic for this end arrives, or may come to arrive, on another NIC.
 func (s side) fluxes(peer side) bool {
-	return len(s.rivals(s.Address)) > 0 || !slices.Equal(s.ingress(peer), []string{s.link()})
+	elsewhere := !slices.Equal(s.ports(s.ingress(peer)), s.linkOf(s.Interface()).Ports)
+	return !s.Links[s.NIC].Routed && (elsewhere || len(s.rivals(s.Address)) > 0)
 }
 
 func (s side) fixes(peer side) (list []string) {

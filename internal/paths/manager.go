@@ -62,8 +62,8 @@ type Manager struct {
 // record is the history of one path.
 type record struct {
 	// up is the state of its rail in the last plan. A rail that is not up counts as working until graceEnd.
-	up       bool
-	graceEnd time.Duration
+	up, everUp bool
+	graceEnd   time.Duration
 	// result is that of the last probe, which ended at probed. It has been the same since since.
 	result        Result
 	probed, since time.Duration
@@ -119,6 +119,7 @@ func (r *round) observe() {
 			rec.graceEnd, lost = r.now+lossGrace, true
 		}
 		rec.up, outage, records[c.Path] = c.up(), outage && !c.up(), rec
+		rec.everUp = rec.everUp || rec.up
 	}
 	r.records, r.everUp = records, r.everUp || !outage
 	if lost || outage != r.outage {
@@ -175,7 +176,8 @@ func (r *round) usable(c *candidate) bool {
 }
 
 // waiting returns the paths that are not known to work and get a rail all the same, because an address depends on them. Such a rail
-// shows the fault to the user, and notices the repair.
+// shows the fault to the user, and notices the repair. A pair that is not intended to connect is no fault, unless it has worked or
+// nothing else does.
 func (r *round) waiting() (list []*candidate) {
 	working := filter(r.working.all, func(c *candidate) bool { return !c.lastResort })
 	covered, paired := slotsOf(working), slotsOf(r.working.all[:r.working.paired])
@@ -188,7 +190,9 @@ func (r *round) waiting() (list []*candidate) {
 			continue
 		}
 		twin := slices.ContainsFunc(working, func(w *candidate) bool { return w.Pair == c.Pair })
-		if !twin && (covered.lacks(c) || paired.load(c) == 0) || c.preferred && !c.routed() {
+		alone := paired.load(c) == 0
+		expected := c.intended(alone, r.all) || c.rail != nil && r.records[c.Path].everUp || len(working)+len(list) == 0
+		if !twin && (covered.lacks(c) || alone) && expected || c.preferred && !c.routed() {
 			list = append(list, c)
 			covered.add(c)
 			paired.add(c)

@@ -36,22 +36,6 @@ func (t *Topology) Policy(p Path) Policy {
 	}
 }
 
-// DependsOn reports whether the local end of a path sends or receives on the NIC of an address that matches.
-func (t *Topology) DependsOn(p Path, matches func(Address) bool) bool {
-	l, r := t.sides(p)
-	return l.dependsOn(r, matches)
-}
-
-func (s side) dependsOn(peer side, matches func(Address) bool) bool {
-	if own := matches(s.Address); own || s.Down || s.Away { // the detour around a dead NIC is no dependency
-		return own
-	}
-	others := s.links(func(a Address) bool { return matches(a) && a.link() != s.link() })
-	return slices.ContainsFunc(others, func(nic string) bool {
-		return slices.Contains(s.egress(), nic) || slices.Contains(s.ingress(peer), nic)
-	})
-}
-
 func (s side) forbidden() bool { return !s.pinned && s.route.Forbidden }
 
 func (s side) role() Role {
@@ -118,8 +102,8 @@ func (t *Topology) Forbid(confined bool) {
 
 // Restricts reports whether the host has a setting that its peer must know before it uses a rail.
 func (h *Host) Restricts(peer []Address) bool {
-	return slices.ContainsFunc(h.Addresses, func(a Address) bool {
-		return a.Role != Active || a.Drained || a.Connections > 1 ||
+	return h.HasDrains() || slices.ContainsFunc(h.Addresses, func(a Address) bool {
+		return a.Role != Active || a.Connections > 1 ||
 			slices.ContainsFunc(peer, func(to Address) bool { return h.Routes[Pair{a.Bound, to.Address}].Forbidden })
 	})
 }
@@ -129,6 +113,10 @@ func (h *Host) Unrestrict() {
 	for i := range h.Addresses {
 		a := &h.Addresses[i]
 		a.Role, a.Drained, a.Connections = Active, false, 0
+	}
+	for name, link := range h.Links {
+		link.Drained = false
+		h.Links[name] = link
 	}
 }
 

@@ -131,7 +131,7 @@ func (r *round) improvement() func(*candidate) bool {
 	return func(c *candidate) bool {
 		have, twin := cost[c.Pair]
 		switch {
-		case full || c.rail != nil || c.away() || c.down() || c.lastResort:
+		case full || c.rail != nil || c.away() || c.down() || c.lastResort || c.unroutable():
 			return false
 		case c.preferred:
 			return true

@@ -3,6 +3,7 @@ package paths
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"net/netip"
 	"slices"
@@ -20,6 +21,7 @@ const (
 	MaxRoutes          = 512
 	maxReportBytes     = 40 << 10
 	maxReportAddresses = 256
+	maxLinkPorts       = 64
 )
 
 var errReport = errors.New("malformed path report")
@@ -33,7 +35,7 @@ type Survey struct {
 
 // Encode returns the report for a peer with the given addresses. Routes that do not fit are left out, and so count as unknown.
 func (s *Survey) Encode(peer []Address) ([]byte, error) {
-	m := &Report{Serial: s.Serial}
+	m := &Report{Serial: s.Serial, Links: encodeLinks(s.Links)}
 	for i, a := range s.Addresses {
 		subnet, _ := a.Subnet.MarshalText() // it cannot fail
 		m.Addresses = append(m.Addresses, &ReportAddress{
@@ -99,7 +101,47 @@ func Decode(b []byte) (*Survey, error) {
 			NextHop: r.NextHop, PinnedNextHop: r.PinnedNextHop, Forbidden: r.Forbidden,
 		}
 	}
+	var err error
+	if s.Links, err = decodeLinks(m.Links); err != nil {
+		return nil, err
+	}
 	return s, nil
+}
+
+func encodeLinks(links map[string]Link) (list []*ReportLink) {
+	for _, name := range slices.Sorted(maps.Keys(links)) {
+		l := links[name]
+		if len(l.Ports) > maxLinkPorts {
+			l.Ports, l.Needed, l.Unknown = []string{name}, []string{name}, []string{name}
+		}
+		list = append(list, &ReportLink{Name: printable(name), Ports: allPrintable(l.Ports), Needed: allPrintable(l.Needed),
+			Unknown: allPrintable(l.Unknown), Routed: l.Routed, Drained: l.Drained})
+	}
+	return list
+}
+
+func decodeLinks(list []*ReportLink) (links map[string]Link, err error) {
+	if len(list) > MaxRoutes {
+		return nil, fmt.Errorf("%w: %d links", errReport, len(list))
+	}
+	for _, l := range list {
+		if len(l.Ports) == 0 || max(len(l.Ports), len(l.Needed), len(l.Unknown)) > maxLinkPorts {
+			return nil, fmt.Errorf("%w: a link with no ports, or more than %d", errReport, maxLinkPorts)
+		}
+		if links == nil {
+			links = make(map[string]Link)
+		}
+		links[printable(l.Name)] = Link{Ports: allPrintable(l.Ports), Needed: allPrintable(l.Needed), Unknown: allPrintable(l.Unknown),
+			Routed: l.Routed, Drained: l.Drained}
+	}
+	return links, nil
+}
+
+func allPrintable(names []string) (list []string) {
+	for _, name := range names {
+		list = append(list, printable(name))
+	}
+	return list
 }
 
 // printable makes a NIC's name valid UTF-8 without control characters. Linux allows nearly any byte in one.

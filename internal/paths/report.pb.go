@@ -30,6 +30,7 @@ type Report struct {
 	Addresses     []*ReportAddress       `protobuf:"bytes,2,rep,name=addresses,proto3" json:"addresses,omitempty"`       // at most 256
 	Destinations  []string               `protobuf:"bytes,3,rep,name=destinations,proto3" json:"destinations,omitempty"` // addresses of the receiver
 	Routes        []*ReportRoute         `protobuf:"bytes,4,rep,name=routes,proto3" json:"routes,omitempty"`             // at most 512
+	Links         []*ReportLink          `protobuf:"bytes,60,rep,name=links,proto3" json:"links,omitempty"`              // at most 512; needs the feature "ports"
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -92,6 +93,98 @@ func (x *Report) GetRoutes() []*ReportRoute {
 	return nil
 }
 
+func (x *Report) GetLinks() []*ReportLink {
+	if x != nil {
+		return x.Links
+	}
+	return nil
+}
+
+// ReportLink is a Link on the wire.
+type ReportLink struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Ports         []string               `protobuf:"bytes,2,rep,name=ports,proto3" json:"ports,omitempty"` // 1 to 64
+	Needed        []string               `protobuf:"bytes,3,rep,name=needed,proto3" json:"needed,omitempty"`
+	Unknown       []string               `protobuf:"bytes,4,rep,name=unknown,proto3" json:"unknown,omitempty"`
+	Routed        bool                   `protobuf:"varint,5,opt,name=routed,proto3" json:"routed,omitempty"`
+	Drained       bool                   `protobuf:"varint,6,opt,name=drained,proto3" json:"drained,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportLink) Reset() {
+	*x = ReportLink{}
+	mi := &file_internal_paths_report_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportLink) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportLink) ProtoMessage() {}
+
+func (x *ReportLink) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_paths_report_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportLink.ProtoReflect.Descriptor instead.
+func (*ReportLink) Descriptor() ([]byte, []int) {
+	return file_internal_paths_report_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ReportLink) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ReportLink) GetPorts() []string {
+	if x != nil {
+		return x.Ports
+	}
+	return nil
+}
+
+func (x *ReportLink) GetNeeded() []string {
+	if x != nil {
+		return x.Needed
+	}
+	return nil
+}
+
+func (x *ReportLink) GetUnknown() []string {
+	if x != nil {
+		return x.Unknown
+	}
+	return nil
+}
+
+func (x *ReportLink) GetRouted() bool {
+	if x != nil {
+		return x.Routed
+	}
+	return false
+}
+
+func (x *ReportLink) GetDrained() bool {
+	if x != nil {
+		return x.Drained
+	}
+	return false
+}
+
 // ReportAddress is an Address on the wire.
 type ReportAddress struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -118,7 +211,7 @@ type ReportAddress struct {
 
 func (x *ReportAddress) Reset() {
 	*x = ReportAddress{}
-	mi := &file_internal_paths_report_proto_msgTypes[1]
+	mi := &file_internal_paths_report_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -130,7 +223,7 @@ func (x *ReportAddress) String() string {
 func (*ReportAddress) ProtoMessage() {}
 
 func (x *ReportAddress) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_paths_report_proto_msgTypes[1]
+	mi := &file_internal_paths_report_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -143,7 +236,7 @@ func (x *ReportAddress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportAddress.ProtoReflect.Descriptor instead.
 func (*ReportAddress) Descriptor() ([]byte, []int) {
-	return file_internal_paths_report_proto_rawDescGZIP(), []int{1}
+	return file_internal_paths_report_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *ReportAddress) GetKind() string {
@@ -284,7 +377,7 @@ type ReportRoute struct {
 
 func (x *ReportRoute) Reset() {
 	*x = ReportRoute{}
-	mi := &file_internal_paths_report_proto_msgTypes[2]
+	mi := &file_internal_paths_report_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -296,7 +389,7 @@ func (x *ReportRoute) String() string {
 func (*ReportRoute) ProtoMessage() {}
 
 func (x *ReportRoute) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_paths_report_proto_msgTypes[2]
+	mi := &file_internal_paths_report_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -309,7 +402,7 @@ func (x *ReportRoute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportRoute.ProtoReflect.Descriptor instead.
 func (*ReportRoute) Descriptor() ([]byte, []int) {
-	return file_internal_paths_report_proto_rawDescGZIP(), []int{2}
+	return file_internal_paths_report_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ReportRoute) GetFrom() uint32 {
@@ -386,12 +479,21 @@ var File_internal_paths_report_proto protoreflect.FileDescriptor
 
 const file_internal_paths_report_proto_rawDesc = "" +
 	"\n" +
-	"\x1binternal/paths/report.proto\x12\x0erailyard.paths\"\xb6\x01\n" +
+	"\x1binternal/paths/report.proto\x12\x0erailyard.paths\"\xe8\x01\n" +
 	"\x06Report\x12\x16\n" +
 	"\x06serial\x18\x01 \x01(\x04R\x06serial\x12;\n" +
 	"\taddresses\x18\x02 \x03(\v2\x1d.railyard.paths.ReportAddressR\taddresses\x12\"\n" +
 	"\fdestinations\x18\x03 \x03(\tR\fdestinations\x123\n" +
-	"\x06routes\x18\x04 \x03(\v2\x1b.railyard.paths.ReportRouteR\x06routes\"\xac\x03\n" +
+	"\x06routes\x18\x04 \x03(\v2\x1b.railyard.paths.ReportRouteR\x06routes\x120\n" +
+	"\x05links\x18< \x03(\v2\x1a.railyard.paths.ReportLinkR\x05links\"\x9a\x01\n" +
+	"\n" +
+	"ReportLink\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05ports\x18\x02 \x03(\tR\x05ports\x12\x16\n" +
+	"\x06needed\x18\x03 \x03(\tR\x06needed\x12\x18\n" +
+	"\aunknown\x18\x04 \x03(\tR\aunknown\x12\x16\n" +
+	"\x06routed\x18\x05 \x01(\bR\x06routed\x12\x18\n" +
+	"\adrained\x18\x06 \x01(\bR\adrained\"\xac\x03\n" +
 	"\rReportAddress\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x14\n" +
@@ -437,20 +539,22 @@ func file_internal_paths_report_proto_rawDescGZIP() []byte {
 	return file_internal_paths_report_proto_rawDescData
 }
 
-var file_internal_paths_report_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
+var file_internal_paths_report_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
 var file_internal_paths_report_proto_goTypes = []any{
 	(*Report)(nil),        // 0: railyard.paths.Report
-	(*ReportAddress)(nil), // 1: railyard.paths.ReportAddress
-	(*ReportRoute)(nil),   // 2: railyard.paths.ReportRoute
+	(*ReportLink)(nil),    // 1: railyard.paths.ReportLink
+	(*ReportAddress)(nil), // 2: railyard.paths.ReportAddress
+	(*ReportRoute)(nil),   // 3: railyard.paths.ReportRoute
 }
 var file_internal_paths_report_proto_depIdxs = []int32{
-	1, // 0: railyard.paths.Report.addresses:type_name -> railyard.paths.ReportAddress
-	2, // 1: railyard.paths.Report.routes:type_name -> railyard.paths.ReportRoute
-	2, // [2:2] is the sub-list for method output_type
-	2, // [2:2] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	2, // 0: railyard.paths.Report.addresses:type_name -> railyard.paths.ReportAddress
+	3, // 1: railyard.paths.Report.routes:type_name -> railyard.paths.ReportRoute
+	1, // 2: railyard.paths.Report.links:type_name -> railyard.paths.ReportLink
+	3, // [3:3] is the sub-list for method output_type
+	3, // [3:3] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_internal_paths_report_proto_init() }
@@ -464,7 +568,7 @@ func file_internal_paths_report_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_internal_paths_report_proto_rawDesc), len(file_internal_paths_report_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   3,
+			NumMessages:   4,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -11,7 +11,7 @@ import (
 type Address struct {
 	// Address is what peers dial. Bound is what the node's own sockets bind to; it differs behind NAT.
 	Kind, Address, Bound string
-	// NIC is the interface that has the address, and Parent the one under it if it is a VLAN or macvlan.
+	// NIC is the interface that has the address, and Parent the lowest one under it that all its traffic passes, if there is one.
 	NIC, Parent, MAC string
 	Plane            string
 	Subnet           netip.Prefix
@@ -66,6 +66,8 @@ type Path struct {
 type Host struct {
 	Addresses []Address
 	Routes    map[Pair]Route
+	// Links has the interfaces that are not physical NICs, or that are drained.
+	Links map[string]Link
 }
 
 // Topology is what is known about both ends.
@@ -78,7 +80,7 @@ type Topology struct {
 // Equivalent reports whether two topologies differ in nothing but their ARP caches.
 func (t *Topology) Equivalent(u *Topology) bool {
 	same := func(a, b Host) bool {
-		return slices.Equal(a.Addresses, b.Addresses) && maps.EqualFunc(a.Routes, b.Routes, func(p, q Route) bool {
+		return slices.Equal(a.Addresses, b.Addresses) && a.SameLinks(&b) && maps.EqualFunc(a.Routes, b.Routes, func(p, q Route) bool {
 			p.NextHop, p.PinnedNextHop = q.NextHop, q.PinnedNextHop
 			return p == q
 		})

@@ -82,8 +82,7 @@ func (v *vacated) receive(serial uint64) { v.received = max(v.received, serial) 
 
 // owesConfirmation reports whether the peer's report in force has a drain that this end has not confirmed.
 func (s *state) owesConfirmation() bool {
-	return s.reports.applied > s.vacated.sent && s.view.has(feature.Roles) &&
-		slices.ContainsFunc(s.reports.topology.Remote.Addresses, isDrained)
+	return s.reports.applied > s.vacated.sent && s.view.has(feature.Roles) && s.reports.topology.Remote.HasDrains()
 }
 
 func isDrained(a paths.Address) bool { return a.Drained }
@@ -119,7 +118,7 @@ func (s *state) drainProgress(matches, unavailable func(paths.Address) bool) (do
 
 // draining reports whether a drain of this node is still in progress with this peer.
 func (s *state) draining() bool {
-	if t := s.reports.topology; t == nil || !slices.ContainsFunc(t.Local.Addresses, isDrained) {
+	if t := s.reports.topology; t == nil || !t.Local.HasDrains() {
 		return false
 	}
 	done, _ := s.drainProgress(isDrained, isDrained)

@@ -41,7 +41,7 @@ func (p *reports) install(t *paths.Topology, applied uint64, namesNICs bool) {
 		if !p.restricted && !slices.ContainsFunc(t.Local.Addresses, func(a paths.Address) bool { return a.NIC != "" }) {
 			p.implied, p.sent = 1, 1
 		}
-	case !slices.Equal(old.Addresses, t.Local.Addresses) || !maps.Equal(old.Routes, t.Local.Routes):
+	case !slices.Equal(old.Addresses, t.Local.Addresses) || !maps.Equal(old.Routes, t.Local.Routes) || !old.SameLinks(&t.Local):
 		p.ours = &paths.Survey{Host: t.Local, Serial: old.Serial + 1}
 	}
 }

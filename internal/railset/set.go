@@ -116,7 +116,8 @@ func (e LinkChanged) apply(s *Set) {
 			}
 		}
 	}
-	if !e.Up && s.reports.routesMatter() { // the kernel may have moved the NIC's connections to a forbidden one
+	// The kernel may have moved the NIC's connections to a forbidden one, or a bond or bridge may use other ports now.
+	if !e.Up && s.reports.routesMatter() || len(s.Topology().Local.Above(e.Device)) > 0 {
 		s.resurvey()
 	}
 }

@@ -20,6 +20,7 @@ type state struct {
 	inventory inventory
 	opening   opening
 	vacated   vacated
+	cutOff    cutOff
 	planned   plannedLosses
 	// lastFailure explains an outage to the user. A planned loss does not replace a real failure.
 	lastFailure error

@@ -40,7 +40,7 @@ func (s *state) policyOf(p paths.Path) paths.Policy {
 	if s.reports.topology == nil {
 		return paths.Policy{}
 	}
-	return s.reports.topology.Policy(s.advertisedPath(p))
+	return s.cutOff.apply(s.reports.topology.Policy(s.advertisedPath(p)))
 }
 
 // MayCarry reports whether the policy of a rail allows any data on it.
@@ -124,6 +124,7 @@ func (s *Set) steer() {
 	if slices.ContainsFunc(s.rails.list, func(r *Rail) bool { return s.isUp(r) && s.wantedUse(r) == session.Active }) {
 		s.opening.end()
 	}
+	s.endCutOff()
 	for _, r := range s.rails.list {
 		s.finishRedial(r)
 		if use := s.wantedUse(r); use != s.view.lane(r.ID).use {

@@ -67,7 +67,7 @@ func (s *Set) resurvey() {
 	}
 	if s.surveys.request(serial) {
 		s.emit(Survey{
-			Advertised: advertised, Pin: !s.view.opener && s.view.has(feature.Paths),
+			Advertised: advertised, Pin: !s.view.opener && s.view.has(feature.Paths), Links: s.view.has(feature.Ports),
 			peer: s.cfg.Peer, opener: s.view.opener, sameHost: s.surveys.sameHost, entry: s.surveys.entry,
 		})
 	}
@@ -87,6 +87,7 @@ func (e Surveyed) apply(s *Set) {
 	if t := e.Topology; t != nil {
 		s.reports.install(t, s.surveys.report, s.cfg.NamesNICs)
 		s.inventory.surveyed(e.NICs)
+		s.updateCutOff()
 		for _, r := range s.rails.list {
 			r.setPolicy(s.policyOf(r.Path))
 			if s.view.opener {

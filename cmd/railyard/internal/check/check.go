@@ -61,3 +61,21 @@ func Run(ctx context.Context, o Options) (endpoint.PathReport, error) {
 
 // ErrNotRedundant is the outcome of a check that found a single point of failure.
 var ErrNotRedundant = errors.New("no redundancy: one failed NIC can cut the hosts off")
+
+// ErrUndecided is the outcome of a check whose paths are redundant only if virtual interfaces run over different NICs.
+var ErrUndecided = errors.New("redundancy is unknown: a virtual interface cannot be followed to its NIC")
+
+// Verdict returns nil if the report shows that the loss of any one NIC is survived.
+func Verdict(r endpoint.PathReport) error {
+	switch {
+	case r.Redundant:
+		return nil
+	case undecided(r):
+		return ErrUndecided
+	}
+	return ErrNotRedundant
+}
+
+func undecided(r endpoint.PathReport) bool {
+	return !r.Redundant && len(r.Local.Critical)+len(r.Remote.Critical) == 0 && len(r.Local.Unknown)+len(r.Remote.Unknown) > 0
+}

@@ -31,10 +31,13 @@ func Text(r endpoint.PathReport) string {
 	notes = append(notes, fmt.Sprintf("Independent paths to %s: %d.", r.Peer, r.IndependentPaths))
 	if r.Redundant {
 		notes = append(notes, "The loss of any one NIC is survived.")
+	} else if undecided(r) {
+		notes = append(notes, "It is unknown whether the loss of one NIC is survived.")
 	}
 	notes = slices.Concat(notes, advice("this host", r.Local), advice("the peer", r.Remote))
-	if !r.Redundant && len(r.Local.Fixes)+len(r.Remote.Fixes) == 0 && min(len(r.Local.NICs), len(r.Remote.NICs)) > 1 {
-		notes = append(notes, "No host setting explains this: check the cables, switches and firewalls of the pairs that fail.")
+	unexplained := !r.Redundant && !undecided(r) && len(r.Local.Fixes)+len(r.Remote.Fixes) == 0
+	if unexplained && min(len(r.Local.NICs), len(r.Remote.NICs)) > 1 {
+		notes = append(notes, "If the pairs that fail should connect, check their routes, cables, switches and firewalls.")
 	}
 	for _, line := range notes {
 		b.WriteString("\n" + plain(line))
@@ -56,6 +59,12 @@ func end(e endpoint.PairEnd) string {
 func advice(host string, h endpoint.HostReport) (lines []string) {
 	for _, nic := range h.Critical {
 		lines = append(lines, fmt.Sprintf("Every working path depends on %s of %s.", nic, host))
+	}
+	for _, nic := range h.Unknown {
+		lines = append(lines, fmt.Sprintf("It is unknown which NIC lies under %s of %s, so it does not count as independent.", nic, host))
+	}
+	if h.Assumed {
+		lines = append(lines, fmt.Sprintf("It is unknown whether the interfaces of %s are physical NICs: upgrade it to find out.", host))
 	}
 	if len(h.NICs) < 2 {
 		lines = append(lines, fmt.Sprintf("Give %s a rail on a second NIC.", host))

@@ -90,8 +90,8 @@ func (f *checkFlags) run(cmd *cobra.Command, address string, s streams, do works
 	default:
 		_, err = io.WriteString(s.out, check.Text(report))
 	}
-	if err == nil && !report.Redundant {
-		return check.ErrNotRedundant
+	if err != nil {
+		return err
 	}
-	return err
+	return check.Verdict(report)
 }

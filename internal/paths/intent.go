@@ -1,0 +1,27 @@
+package paths
+
+import "slices"
+
+// intended reports whether the hosts' settings say that a pair should connect, so that it is a fault if it does not. Other pairs, such as
+// the two cables that lead to a third host in a ring, get a rail only once a probe has passed.
+//
+// alone says that neither address has another partner. all are the candidates that c is one of.
+func (c *candidate) intended(alone bool, all []*candidate) bool {
+	switch {
+	case !c.routed() || !c.ends[1].ip.IsValid() || c.labeled || c.lastResort:
+		return true
+	case c.near: // a NIC that is disabled has lost its routes
+		return c.cost() == 0 || alone && c.down()
+	case c.cost() > 0:
+		return false
+	case c.ends[0].Kind != "tcp": // no routes are known, but a shared subnet elsewhere suggests separate fabrics
+		return !slices.ContainsFunc(all, func(other *candidate) bool { return other.near && other.ends[0].Kind == c.ends[0].Kind })
+	}
+	// A default route leads everywhere, so it does not show that a surplus NIC is connected to this peer.
+	return alone || c.down() || c.ends[0].route == Route{}
+}
+
+// unroutable reports whether an end has no route to the other, pinned or not.
+func (c *candidate) unroutable() bool {
+	return slices.ContainsFunc(c.ends[:], func(e end) bool { return e.stray && e.route.Unreachable })
+}
