@@ -3,6 +3,7 @@
 //
 // Applications use:
 //
+//   - [Ref], a reference to memory on any node, for actors.Node.Put and Get;
 //   - [Region], from actors.Node.Register, with its [Key] and [Rights];
 //   - [Op], the handle of an operation that was started on an endpoint;
 //   - the options [Notify], [Fence] and [Unhurried];
@@ -16,7 +17,7 @@
 //
 //   - After [Region.Revoke] returns nil, no remote operation touches the region's memory.
 //   - An operation completes exactly once, and its local buffer is then free.
-//   - A key's token never appears in formatted output.
+//   - A key's token never appears in the output of package fmt.
 //
 // The package starts no goroutine, reads no clock, and holds no lock while it calls out.
 package rma

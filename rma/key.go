@@ -11,9 +11,10 @@ import (
 	"railyard/wire"
 )
 
-// Key grants its holder access to a remote region. It is a secret: send it in a message with [Key.MarshalBinary].
+// Key grants its holder access to a remote region. It is a secret. It travels in a JSON message as it is, and in any other with
+// [Key.MarshalBinary]. A [Ref] also names the node.
 //
-// Package fmt prints only a fingerprint, unless the key is in an unexported struct field, where fmt bypasses its methods.
+// Packages fmt and slog print only a fingerprint, unless the key is in an unexported struct field, where fmt bypasses its methods.
 type Key struct {
 	region uint64
 	length uint64

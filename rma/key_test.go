@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -160,9 +159,6 @@ func TestNoFormatShowsTheToken(t *testing.T) {
 		}
 	}
 	mustNotLeak(t, errors.Join(fmt.Errorf("with %v", key)).Error())
-	encoded, err := json.Marshal(map[string]any{"key": key})
-	require.NoError(t, err)
-	mustNotLeak(t, string(encoded))
 	_, err = rma.NewKey(rma.KeyConfig{Token: key.Token()}).MarshalBinary()
 	mustNotLeak(t, err.Error())
 }
