@@ -256,6 +256,16 @@ var documentedErrors = map[string]documented{
 		require.NoError(s.t, errors.Join(err, errorOf(s.a.Register(buf, rma.RemoteRead))))
 		return s.a.Free(buf)
 	}},
+	"actors.ErrReleased": {err: actors.ErrReleased, provoke: func(s *scene) error {
+		buf := lease(s.t, newPool(s.t, s.a, 1), 1)
+		require.NoError(s.t, buf.Release())
+		return buf.Seal()
+	}},
+	"actors.ErrPoolClosed": {err: actors.ErrPoolClosed, provoke: func(s *scene) error {
+		pool := newPool(s.t, s.a, 1)
+		pool.Close()
+		return errorOf(pool.Lease(s.t.Context(), 1, rma.RemoteRead))
+	}},
 	"actors.ErrNotAllocated": {err: actors.ErrNotAllocated, provoke: func(s *scene) error { return s.a.Free(marked) }},
 	"actors.ErrNilMessage":   {err: actors.ErrNilMessage, provoke: func(s *scene) error { return s.a.Send(s.t.Context(), s.sink, nil) }},
 	"actors.ErrNoTarget":     {err: actors.ErrNoTarget, provoke: func(s *scene) error { return s.a.Send(s.t.Context(), nil, marked) }},

@@ -80,13 +80,13 @@ func (h host) Marshal(pid rma.PID, message any) (*endpoint.Outgoing, error) {
 	if address := pid.GetAddress(); address != "" && n.isLocal(address) {
 		return nil, fmt.Errorf("notify %s, a local actor: %w", pid.GetId(), endpoint.ErrWrongNode)
 	}
-	o := new(outgoing)
-	if err := n.peer(pid.GetAddress()).process(pid.GetId()).prepare(o, letterOf(message)); err != nil {
+	o, l, target := new(outgoing), letterOf(message), n.peer(pid.GetAddress()).process(pid.GetId())
+	if err := target.prepare(o, l); err != nil {
 		return nil, fmt.Errorf("notify %s/%s: %w", pid.GetAddress(), pid.GetId(), err)
 	}
 	if n.memory.contains(o.Payload) { // the put keeps it, however small it is
 		o.Payload = append([]byte(nil), o.Payload...)
 	}
-	o.Sender = nil
+	o.Receipt = target.trackRequest(l)
 	return &o.Outgoing, nil
 }

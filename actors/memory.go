@@ -33,7 +33,7 @@ func (a *arena) find(b []byte) (i int, found bool) {
 	return i, i < len(a.live) && start < mem.Of(a.live[i].pages).End
 }
 
-// contains reports whether b is memory from Alloc.
+// contains reports whether b is memory from Alloc or a Pool.
 func (a *arena) contains(b []byte) bool {
 	a.mu.RLock()
 	defer a.mu.RUnlock()
@@ -43,6 +43,19 @@ func (a *arena) contains(b []byte) bool {
 
 // alloc maps size bytes of zeros.
 func (a *arena) alloc(size int, regions *rma.Table) ([]byte, error) {
+	local, err := a.mapPages(size, regions, false)
+	if err != nil {
+		return nil, err
+	}
+	return local.Bytes(), nil
+}
+
+// allocPool maps the memory of a Pool.
+func (a *arena) allocPool(size int, regions *rma.Table) (*rma.Region, error) {
+	return a.mapPages(size, regions, true)
+}
+
+func (a *arena) mapPages(size int, regions *rma.Table, pooled bool) (*rma.Region, error) {
 	page := unix.Getpagesize()
 	if size <= 0 || size > math.MaxInt-page {
 		return nil, fmt.Errorf("%w: size %d is not positive", ErrAlloc, size)
@@ -59,10 +72,10 @@ func (a *arena) alloc(size int, regions *rma.Table) ([]byte, error) {
 			ErrAlloc, size, err)
 	}
 	inLargePages(pages)
-	buf := pages[:size:size]
-	i, _ := a.find(buf)
-	a.live = slices.Insert(a.live, i, allocation{pages, regions.Local(buf)})
-	return buf, nil
+	local := regions.Local(pages[:size:size])
+	i, _ := a.find(pages)
+	a.live = slices.Insert(a.live, i, allocation{pages, local, pooled})
+	return local, nil
 }
 
 // messageMemory gives n bytes of the Go heap for a large message, which hold anything: to clear them takes half as long as to receive them.
@@ -86,9 +99,11 @@ func (a *arena) close(free bool) error {
 		return nil
 	}
 	var errs []error
-	for _, each := range a.live {
-		errs = append(errs, each.free())
-	}
-	a.live = nil
+	a.live = slices.DeleteFunc(a.live, func(each allocation) bool {
+		if !each.pooled {
+			errs = append(errs, each.free())
+		}
+		return !each.pooled
+	})
 	return errors.Join(errs...)
 }

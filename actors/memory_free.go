@@ -24,6 +24,8 @@ type allocation struct {
 	pages []byte
 	// local lets RDMA rails access the memory in place.
 	local *rma.Region
+	// pooled memory belongs to a Pool, which frees it after its last buffer, even if that is after Shutdown.
+	pooled bool
 }
 
 func (a allocation) free() error {
@@ -40,7 +42,7 @@ func (a allocation) free() error {
 // that was requested by message and is still queued. Remote messages and notifications hold copies of such memory, so they do not keep
 // it in use. A message to a local actor is not copied, and Free does not know of it. Other errors: ErrNotAllocated.
 func (n *Node) Free(buf []byte) error {
-	a, err := n.memory.take(buf[:cap(buf)], n.manager().InUse)
+	a, err := n.memory.take(buf[:cap(buf)], n.inUse)
 	if err != nil {
 		return fmt.Errorf("free %d bytes: %w", cap(buf), err)
 	}
@@ -53,7 +55,7 @@ func (a *arena) take(buf []byte, inUse func([]byte) bool) (allocation, error) {
 	defer a.mu.Unlock()
 	i, ok := a.find(buf)
 	switch {
-	case !ok || mem.Of(buf) != mem.Of(a.live[i].local.Bytes()):
+	case !ok || a.live[i].pooled || mem.Of(buf) != mem.Of(a.live[i].local.Bytes()):
 		return allocation{}, ErrNotAllocated
 	case inUse(buf):
 		return allocation{}, ErrInUse
@@ -61,4 +63,14 @@ func (a *arena) take(buf []byte, inUse func([]byte) bool) (allocation, error) {
 	found := a.live[i]
 	a.live = slices.Delete(a.live, i, i+1)
 	return found, nil
+}
+
+// freePool unmaps memory from allocPool.
+func (a *arena) freePool(memory *rma.Region) error {
+	a.mu.Lock()
+	i, _ := a.find(memory.Bytes())
+	found := a.live[i]
+	a.live = slices.Delete(a.live, i, i+1)
+	a.mu.Unlock()
+	return found.free()
 }

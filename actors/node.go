@@ -41,7 +41,8 @@ var ErrProtoactor = errors.New("actors: unsupported protoactor-go version (use t
 // concurrent use.
 //
 //   - Messages: [Node.Address], [Node.Send], [Node.Ask], [Node.AskAsync], [Node.Spawn], [Node.SpawnNamed], [Node.AddPeer]
-//   - Puts and gets: [Node.Connect], [Node.Register], [Node.Alloc], [Node.Free]
+//   - Puts and gets: [Node.NewPool], [Node.Put], [Node.Get], [Node.PutV], [Node.GetV]
+//   - The same with your own memory and connections: [Node.Register], [Node.Ref], [Node.Alloc], [Node.Free], [Node.Connect]
 //   - Streams: [Node.Listen], [Node.Dial]
 //   - Operations: [Node.Events], [Node.Snapshot], [Node.Flow], [Node.Drain], [Node.Shutdown]
 //
@@ -77,6 +78,9 @@ type Node struct {
 	futures futures
 	spawns  spawnCalls
 	bounded boundedSends
+
+	transfers transfers
+
 	// activator spawns for peers; spawning counts their requests that wait for it.
 	activator *actor.PID
 	spawning  atomic.Int64

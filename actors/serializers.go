@@ -27,7 +27,7 @@ type Serializer interface {
 const (
 	// SerializerProtobuf is the default for protobuf messages.
 	SerializerProtobuf = codec.SerializerProtobuf
-	// SerializerRaw sends a []byte as it is. Large slices are not copied, so do not modify one after sending it.
+	// SerializerRaw sends a []byte or an rma.Ref as it is. Large slices are not copied, so do not modify one after sending it.
 	SerializerRaw = codec.SerializerRaw
 	// SerializerJSON encodes protobuf messages, the types in [Config.JSONTypes], and protoactor's *remote.JsonMessage (JSONMessage
 	// in later versions). A type that the receiver does not know arrives as the latter.

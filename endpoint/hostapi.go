@@ -9,6 +9,7 @@ import (
 	"railyard/internal/feature"
 	"railyard/internal/hostapi"
 	"railyard/internal/outbound"
+	"railyard/wire"
 )
 
 // hostView implements hostapi.Endpoint.
@@ -22,6 +23,12 @@ func (h hostView) Has(f feature.Set) bool {
 	h.e.mu.Lock()
 	defer h.e.mu.Unlock()
 	return h.e.s.Has(f)
+}
+
+func (h hostView) PeerIncarnation() wire.NodeID {
+	h.e.mu.Lock()
+	defer h.e.mu.Unlock()
+	return h.e.hs.PeerIncarnation()
 }
 
 func (h hostView) Send(m *outbound.Message) (caughtUp <-chan struct{}, err error) {

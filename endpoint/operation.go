@@ -9,6 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/endpoint/session"
+	"railyard/internal/outbound"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -88,6 +89,7 @@ func (e *Endpoint) newOperation(c *rma.OpConfig) (*operation, error) {
 	if m.Sender != nil {
 		n.Sender = &session.Name{S: m.Sender.S}
 	}
+	(*outbound.Receipt)(m.Receipt).Sign(e.outbox)
 	o.s = &session.Op{Notify: n}
 	return o, nil
 }
@@ -184,6 +186,11 @@ func (e *Endpoint) beginLocked(prepared *operation, c *rma.OpConfig) (o *operati
 	idle = e.noteActivity(now)
 	e.s.Start(now, o.s)
 	return o, idle, nil
+}
+
+// Ref returns a reference to the peer's region of key, for peers that hand out plain keys. It is nil if the key is not valid.
+func (e *Endpoint) Ref(key rma.Key) rma.Ref {
+	return rma.RefFields{Node: e.address, Incarnation: hostView{e}.PeerIncarnation(), Key: key, Len: key.Len()}.Ref()
 }
 
 // StartPut starts writing data at offset in the region of key. Data belongs to the endpoint until

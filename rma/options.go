@@ -21,7 +21,7 @@ type Options struct {
 }
 
 // Notify delivers message to an actor on the target node once the whole put is visible there. Nothing is delivered if the put is
-// canceled or refused. Gets ignore it.
+// canceled or refused. Gets ignore it. If message is an *actor.MessageEnvelope with a Sender, the actor can respond to that.
 func Notify(pid PID, message any) Option {
 	return func(o *Options) { o.NotifyPID, o.NotifyMessage = pid, message }
 }

@@ -16,6 +16,8 @@ type Region struct {
 	key   Key
 	table *Table
 	lease lease
+	// parent is set by Sub. Such a region is not in the index, so that Covering finds the parent.
+	parent *Region
 
 	// mapsMu guards maps: the registrations with cards that are in force. Nothing is called while it is held.
 	mapsMu sync.Mutex

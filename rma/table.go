@@ -82,18 +82,23 @@ func newTable(entropy io.Reader, limit, memory int) *Table {
 //
 // Errors: ErrEmptyRegion, ErrNoRights, ErrTooManyRegions, ErrEntropy, ErrShutdown.
 func (t *Table) Register(buf []byte, rights Rights) (*Region, error) {
-	if len(buf) == 0 {
+	return t.register(&Region{buf: buf, table: t}, rights)
+}
+
+func (t *Table) register(r *Region, rights Rights) (*Region, error) {
+	if len(r.buf) == 0 {
 		return nil, ErrEmptyRegion
 	}
 	if !rights.valid() {
 		return nil, fmt.Errorf("rights are %s: %w", rights, ErrNoRights)
 	}
-	r := &Region{buf: buf, table: t}
 	r.lease.init()
 	if err := t.admit(r, rights); err != nil {
 		return nil, err
 	}
-	t.index.add(r)
+	if r.parent == nil {
+		t.index.add(r)
+	}
 	s := t.shard(r.key.region)
 	s.mu.Lock()
 	s.regions[r.key.region] = r

@@ -3,12 +3,15 @@ package hostapi
 import (
 	"railyard/internal/feature"
 	"railyard/internal/outbound"
+	"railyard/wire"
 )
 
 // Endpoint is an *endpoint.Endpoint as its node sees it. It is safe for concurrent use.
 type Endpoint interface {
 	// Has reports whether both nodes have the features.
 	Has(feature.Set) bool
+	// PeerIncarnation identifies the peer's process.
+	PeerIncarnation() wire.NodeID
 	// Send sends in this session without waiting; it fails once the endpoint has ended. If a Patient message was sent while the rails are
 	// behind, caughtUp is closed when they no longer are. The sender should wait for that, for at most outbound.MaxPause.
 	Send(*outbound.Message) (caughtUp <-chan struct{}, err error)

@@ -69,7 +69,8 @@ type Receipt struct{ by atomic.Pointer[Outbox] }
 // Outbox returns nil until an outbox has accepted the message.
 func (r *Receipt) Outbox() *Outbox { return r.by.Load() }
 
-func (r *Receipt) sign(o *Outbox) {
+// Sign records the outbox, unless the receipt is nil or has one.
+func (r *Receipt) Sign(o *Outbox) {
 	if r != nil {
 		r.by.CompareAndSwap(nil, o)
 	}

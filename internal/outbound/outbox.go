@@ -126,7 +126,7 @@ func (o *Outbox) transmit(now time.Duration, m *Message, ticket session.Ticket) 
 	if err := o.s.Send(now, &msg); err != nil {
 		return err
 	}
-	m.Receipt.sign(o)
+	m.Receipt.Sign(o)
 	if !m.System {
 		o.credit.charge(now, o.s, &m.Target, m.Cost())
 		if o.Waiting() {
@@ -180,7 +180,7 @@ func (o *Outbox) Adopt(now time.Duration, a *Accepted) error {
 }
 
 func (o *Outbox) pushAccepted(now time.Duration, a *Accepted, ticket session.Ticket) {
-	a.Receipt.sign(o)
+	a.Receipt.Sign(o)
 	o.push(now, &entry{target: a.Target, cost: a.Cost(), accepted: a, ticket: ticket})
 }
 

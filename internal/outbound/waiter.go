@@ -99,7 +99,7 @@ func (o *Outbox) moveToBudget(w *Waiter) error {
 	if err != nil {
 		return err
 	}
-	a.Receipt.sign(o)
+	a.Receipt.Sign(o)
 	o.queueOf(w).overflowing = true
 	o.unwatch(w)
 	w.message, w.entry.waiter, w.entry.accepted, w.entry.ticket = Message{}, nil, a, o.s.TakeTicket()

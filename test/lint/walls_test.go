@@ -61,7 +61,7 @@ var library = map[string]wall{
 	"snapshot": {own: []string{"rail", "wire"}},
 	"metrics":  {own: []string{"rail", "snapshot", "wire"}, modules: []string{prometheus}},
 	"admin":    {own: []string{"metrics", "rail", "snapshot"}, modules: []string{prometheus}},
-	"actors": {own: []string{"admin", "snapshot", "endpoint", "endpoint/session", "rail", "rma", "wire", "supervision", "rail/tcp", "rail/verbs"},
+	"actors": {own: []string{"internal/hostapi", "admin", "snapshot", "endpoint", "endpoint/session", "rail", "rma", "wire", "supervision", "rail/tcp", "rail/verbs"},
 		modules: []string{protoactor, protobuf, zap, xsys}},
 	"actors/actorstest":    {own: []string{"actors", "rail", "rail/railtest"}, modules: []string{protoactor}},
 	"actors/grain":         {own: []string{"actors", "rma"}, modules: []string{protoactor}},
@@ -88,7 +88,7 @@ var programs = map[string]wall{
 		modules: []string{protoactor, protobuf}},
 	// Queues and credit of outgoing messages, and the part of an endpoint that only package actors uses.
 	"internal/outbound": {own: []string{"endpoint/session", "internal/feature", "rma", "wire"}},
-	"internal/hostapi":  {own: []string{"internal/feature", "internal/outbound"}},
+	"internal/hostapi":  {own: []string{"internal/feature", "internal/outbound", "wire"}},
 	// The rate limit of every node's log.
 	"internal/loglimit": {modules: []string{zap}},
 	// The handshake's negotiation.

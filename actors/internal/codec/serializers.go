@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"railyard/internal/protoactor"
+	"railyard/rma"
 )
 
 // Serializer is actors.Serializer.
@@ -35,24 +36,38 @@ const nameEnd = ":"
 // rawBytes is SerializerRaw.
 type rawBytes struct{}
 
-const rawType = "bytes"
+const (
+	rawType = "bytes"
+	refType = "ref"
+)
 
 func (rawBytes) Name() string { return SerializerRaw }
 
 func (rawBytes) TypeName(message any) string {
-	if _, ok := message.([]byte); ok {
+	switch message.(type) {
+	case []byte:
 		return rawType
+	case rma.Ref:
+		return refType
 	}
 	return ""
 }
 
-func (rawBytes) Encode(message any) ([]byte, error) { return message.([]byte), nil }
+func (rawBytes) Encode(message any) ([]byte, error) {
+	if ref, ok := message.(rma.Ref); ok {
+		return ref, nil
+	}
+	return message.([]byte), nil
+}
 
 func (rawBytes) Decode(typeName string, payload []byte) (any, error) {
-	if typeName != rawType {
-		return nil, ErrUnknownType
+	switch typeName {
+	case rawType:
+		return payload, nil
+	case refType:
+		return rma.Ref(payload), nil
 	}
-	return payload, nil
+	return nil, ErrUnknownType
 }
 
 // jsonText is SerializerJSON.

@@ -1,0 +1,183 @@
+package actors
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"railyard/endpoint"
+	"railyard/internal/hostapi"
+	"railyard/internal/mem"
+	"railyard/rma"
+)
+
+// Ref returns a reference to a region of this node. A [Buffer] has its own.
+func (n *Node) Ref(region *rma.Region) rma.Ref {
+	return rma.RefFields{Node: n.address, Incarnation: n.manager().Incarnation(), Key: region.Key(), Len: region.Len()}.Ref()
+}
+
+// Put writes data at offset in the range of ref, and waits until every byte is visible there. The memory may be on any node, this one
+// included; Put connects if it has to. Options, cancellation and errors are those of [endpoint.Endpoint.Put], and also:
+//
+//   - rma.ErrPeerRestarted, once another process has the address of the Ref's node;
+//   - rma.ErrBounds, if the data exceeds the Ref's range, and rma.ErrMalformed, if ref is not a Ref;
+//   - the errors of [Node.Connect].
+func (n *Node) Put(ctx context.Context, ref rma.Ref, offset uint64, data []byte, opts ...rma.Option) error {
+	return n.transfer(ctx, ref, &refOp{kind: rma.PutOp, pieces: []rma.Piece{{Offset: offset, Data: data}}, opts: opts})
+}
+
+// Get reads into dst from offset in the range of ref, under the rules of [Node.Put]. Nothing is written to dst after it returns.
+func (n *Node) Get(ctx context.Context, ref rma.Ref, offset uint64, dst []byte, opts ...rma.Option) error {
+	return n.transfer(ctx, ref, &refOp{kind: rma.GetOp, pieces: []rma.Piece{{Offset: offset, Data: dst}}, opts: opts})
+}
+
+// PutV writes several pieces as one operation, like [Node.Put]. Their offsets count from the start of the Ref's range, and the rules of
+// [endpoint.Endpoint.StartPutV] apply.
+func (n *Node) PutV(ctx context.Context, ref rma.Ref, pieces []rma.Piece, opts ...rma.Option) error {
+	return n.transfer(ctx, ref, &refOp{kind: rma.PutOp, pieces: pieces, opts: opts})
+}
+
+// GetV fills several pieces as one operation, like [Node.Get] and [Node.PutV].
+func (n *Node) GetV(ctx context.Context, ref rma.Ref, pieces []rma.Piece, opts ...rma.Option) error {
+	return n.transfer(ctx, ref, &refOp{kind: rma.GetOp, pieces: pieces, opts: opts})
+}
+
+// refOp is one put or get on a Ref.
+type refOp struct {
+	kind   rma.OpKind
+	pieces []rma.Piece
+	opts   []rma.Option
+	target rma.RefFields
+}
+
+func (t *refOp) failure(err error) error { return &rma.OpError{Op: t.kind.String(), Err: err} }
+
+// canceled returns the error for a context that has ended, in the form that an endpoint gives it.
+func (t *refOp) canceled(ctx context.Context) error {
+	return fmt.Errorf("%w: %w", t.failure(rma.ErrCanceled), ctx.Err())
+}
+
+// aim decodes the Ref, checks the pieces against its range, and makes their offsets count from the start of the region.
+func (t *refOp) aim(ref rma.Ref) (err error) {
+	if t.target, err = ref.Fields(); err != nil {
+		return err
+	}
+	if t.pieces, err = rma.SortPieces(t.kind, rma.NewKey(rma.KeyConfig{Len: t.target.Len}), t.pieces); err != nil {
+		return err
+	}
+	if len(t.pieces) == 0 { // an empty operation still checks the key, and notifies
+		t.pieces = []rma.Piece{{}}
+	}
+	for i := range t.pieces {
+		t.pieces[i].Offset += t.target.Offset
+	}
+	return nil
+}
+
+func (n *Node) transfer(ctx context.Context, ref rma.Ref, t *refOp) error {
+	if err := t.aim(ref); err != nil {
+		return t.failure(err)
+	}
+	if ctx.Err() != nil {
+		return t.canceled(ctx)
+	}
+	if t.target.Incarnation == n.manager().Incarnation() {
+		defer n.transfers.track(t)()
+		return n.transferLocally(ctx, t)
+	}
+	e := n.peer(t.target.Node).route.Endpoint()
+	if e == nil || hostapi.Of(e).PeerIncarnation() != t.target.Incarnation {
+		defer n.transfers.track(t)()
+		var err error
+		if e, err = n.connectToIncarnation(ctx, &t.target); err != nil {
+			return t.failure(err)
+		}
+	}
+	return t.runOn(ctx, e)
+}
+
+func (t *refOp) runOn(ctx context.Context, e *endpoint.Endpoint) error {
+	key, first := t.target.Key, t.pieces[0]
+	switch put := t.kind == rma.PutOp; {
+	case len(t.pieces) > 1 && put:
+		return e.PutV(ctx, key, t.pieces, t.opts...)
+	case len(t.pieces) > 1:
+		return e.GetV(ctx, key, t.pieces, t.opts...)
+	case put:
+		return e.Put(ctx, key, first.Offset, first.Data, t.opts...)
+	default:
+		return e.Get(ctx, key, first.Offset, first.Data, t.opts...)
+	}
+}
+
+// connectToIncarnation returns the endpoint for the process that made a Ref.
+func (n *Node) connectToIncarnation(ctx context.Context, ref *rma.RefFields) (*endpoint.Endpoint, error) {
+	restarted := fmt.Errorf("the Ref is from an earlier process at %q: %w", ref.Node, rma.ErrPeerRestarted)
+	if n.isLocal(ref.Node) {
+		return nil, restarted
+	}
+	for {
+		e, err := n.Connect(ctx, ref.Node)
+		switch {
+		case errors.Is(err, endpoint.ErrOwnAddress):
+			return nil, restarted
+		case err != nil:
+			return nil, err
+		case hostapi.Of(e).PeerIncarnation() == ref.Incarnation:
+			return e, nil
+		}
+		// Either the Ref or the session is stale: a third node may have passed on a Ref from the peer's successor. A get without a token
+		// finds out, since only a live peer refuses it.
+		err = e.Get(ctx, rma.NewKey(rma.KeyConfig{Region: ref.Key.Region()}), 0, make([]byte, 1))
+		switch {
+		case errors.Is(err, rma.ErrUnknownRegion):
+			return nil, restarted
+		case ctx.Err() != nil:
+			return nil, fmt.Errorf("%w: %w", rma.ErrCanceled, ctx.Err())
+		case e.Err() == nil:
+			return nil, err
+		}
+		select {
+		case <-e.Done():
+		case <-ctx.Done():
+			return nil, fmt.Errorf("%w: %w", rma.ErrCanceled, ctx.Err())
+		}
+	}
+}
+
+// transfers holds the operations that no endpoint knows of: local ones, and those that wait for a connection. Their buffers are in use too.
+type transfers struct {
+	mu   sync.Mutex
+	open map[*refOp]struct{}
+}
+
+// track adds a transfer until done is called.
+func (s *transfers) track(t *refOp) (done func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.open == nil {
+		s.open = make(map[*refOp]struct{})
+	}
+	s.open[t] = struct{}{}
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.open, t)
+	}
+}
+
+func (s *transfers) uses(buf []byte) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for t := range s.open {
+		if slices.ContainsFunc(t.pieces, func(p rma.Piece) bool { return mem.Of(p.Data).Overlaps(mem.Of(buf)) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// inUse reports whether a region from Register, or an operation that has not completed, shares a byte with buf.
+func (n *Node) inUse(buf []byte) bool { return n.transfers.uses(buf) || n.manager().InUse(buf) }
