@@ -20,6 +20,7 @@ type Exposed struct {
 	Address uint64
 	Key     uint32
 	// FreshAddress promises that no other registration ever had, or will have, a part of this address range (see ibv_reg_mr_iova).
+	// Subregions of one parent may share addresses, if the connection never gives two of them the same key.
 	// Drivers recycle keys, so without it a connection exposes each byte of memory only once; later regions there use the stream.
 	FreshAddress bool
 }

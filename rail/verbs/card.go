@@ -26,6 +26,7 @@ type Card struct {
 	pollCQ, arm, postSend, postReceive uintptr
 	allocWindow, freeWindow            uintptr
 	windows                            bool // the device announces type 2B memory windows
+	softRoCE                           bool
 
 	total *atomic.Uint64 // the pinned bytes of all cards of a Kind; may be nil
 
@@ -61,6 +62,7 @@ func Open(port Port, limit uint64) (*Card, error) {
 	c.postSend, c.postReceive = word(c.context, contextPostSend), word(c.context, contextPostRecv)
 	c.allocWindow, c.freeWindow = word(c.context, contextAllocWindow), word(c.context, contextFreeWindow)
 	c.windows = device.flags&deviceWindowsType2B != 0 && c.allocWindow != 0
+	c.softRoCE = device.vendor == softRoCEVendor
 	return c, nil
 }
 

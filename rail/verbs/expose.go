@@ -23,6 +23,7 @@ var errExposeClosed = fmt.Errorf("verbs: a region cannot be registered: %w", Err
 // exposures holds the regions that one connection's peer may access, or soon may.
 type exposures struct {
 	jobs sync.WaitGroup
+	keys subregionKeys
 
 	mu      sync.Mutex
 	regions map[*rma.Region]*exposure
@@ -69,7 +70,7 @@ func (c *Conn) TryExpose(region *rma.Region) (exposed rail.Exposed, ready bool, 
 	}
 }
 
-// Spend implements rail.OneSided. No key needs to be spent, because addresses are never reused.
+// Spend implements rail.OneSided. No key needs to be spent, because no pair of key and address is reused.
 func (c *Conn) Spend() error {
 	if !c.usable() {
 		return fmt.Errorf("verbs: cannot retire a remote key: %w", ErrClosed)
@@ -91,11 +92,16 @@ func (c *Conn) exposure(region *rma.Region) *exposure {
 	if x.closed || !c.usable() {
 		return failedExposure(errExposeClosed)
 	}
+	if isSubregion(region) {
+		if err := c.refuseSubregion(region); err != nil {
+			return failedExposure(err)
+		}
+	}
 	if c.domain.shared && region.Len() > maxWindow { // checked first, because the private domain has to pin the region anew
 		c.reconnectPrivately(region, errWindowSize)
 		return failedExposure(fmt.Errorf("%w: %w", errNotYet, errWindowSize))
 	}
-	r := c.domain.registration(region, true)
+	r := c.domain.registration(region.Parent(), true)
 	if r.done() && r.err != nil {
 		return failedExposure(r.err)
 	}
@@ -146,7 +152,7 @@ func (c *Conn) expose(region *rma.Region, r *registration, e *exposure) (err err
 		}, nil
 	})
 	if err == nil {
-		e.Exposed = rail.Exposed{Mapping: handle, Address: r.memory.Address(), Key: key, FreshAddress: true}
+		e.Exposed = rail.Exposed{Mapping: handle, Address: r.memory.addressOf(region.Bytes()), Key: key, FreshAddress: true}
 	}
 	return err
 }
@@ -158,7 +164,7 @@ func (c *Conn) openWindow(region *rma.Region, m *Memory) (key uint32, mapping *r
 	}
 	defer c.domain.calls.release()
 	mapping, err = region.Map(func([]byte) (func(), error) {
-		w, err := c.domain.card.newWindow()
+		w, err := c.newWindowFor(region)
 		if err == nil {
 			if err = c.out.bind(w, m, region); err != nil {
 				err = errors.Join(err, w.close())
@@ -168,16 +174,35 @@ func (c *Conn) openWindow(region *rma.Region, m *Memory) (key uint32, mapping *r
 			c.kind.counters.failures.Add(1)
 		}
 		key = w.key
-		return func() {
-			if err := w.close(); err != nil {
-				c.fail(true, err)
-			}
-		}, err
+		return func() { c.closeWindow(w, region) }, err
 	})
-	if errors.Is(err, errors.ErrUnsupported) {
+	switch {
+	case errors.Is(err, errors.ErrUnsupported):
 		c.reconnectPrivately(region, err)
+	case errors.Is(err, errKeysUsed):
+		c.fail(false, err)
 	}
 	return key, mapping, err
+}
+
+func (c *Conn) newWindowFor(region *rma.Region) (window, error) {
+	if isSubregion(region) {
+		return c.exposures.keys.newWindow(c.domain.card)
+	}
+	return c.domain.card.newWindow()
+}
+
+// closeWindow ends the peer's access to a region. If the device refuses, the queue pair is stopped. Revoke waits for that only in the
+// case of a subregion, since any other region is deregistered next.
+func (c *Conn) closeWindow(w window, region *rma.Region) {
+	err := w.close()
+	if err == nil {
+		return
+	}
+	c.fail(true, err)
+	if isSubregion(region) && c.out.stop().wait() != nil {
+		region.ReleaseFailed(err)
+	}
 }
 
 // reconnectPrivately ends a connection that cannot open a window on a region. Its successor needs none.
@@ -210,6 +235,7 @@ func (x *exposures) close() {
 			e.window.Release()
 		}
 	}
+	x.keys.close()
 }
 
 // inPlace returns the registration through which our HCA can access b, or nil if b has to be copied. It makes no control call.

@@ -194,8 +194,9 @@ type portAttr struct {
 }
 
 type deviceAttr struct {
-	_         [14]uint64
-	_         uint32
+	_         [12]uint64
+	vendor    uint32
+	_         [4]uint32
 	flags     uint32
 	_         [3]uint64
 	answers   int32 // reads of one queue pair's peer at once

@@ -115,6 +115,11 @@ func (m *Memory) Key() uint32 { return m.remote }
 // Address is the memory's, as the card and the peer name it.
 func (m *Memory) Address() uint64 { return m.address }
 
+// addressOf returns the HCA's address of a part of the memory.
+func (m *Memory) addressOf(part []byte) uint64 {
+	return m.address + uint64(mem.Of(part).Start-mem.Of(m.buf).Start)
+}
+
 // Release deregisters the memory. Once it has returned nil no peer's byte lands in it; requests in flight break their queue pairs.
 // After an error the memory stays pinned. Every call returns the first one's result.
 func (m *Memory) Release() error {

@@ -146,7 +146,7 @@ func (o *outbound) bind(w window, m *Memory, region *rma.Region) error {
 	if o.binds == maxBinds {
 		return ErrQueueFull
 	}
-	if err := o.queue.bind(w, m, remoteAccess(region)); err != nil {
+	if err := o.queue.bind(w, m, region.Bytes(), remoteAccess(region)); err != nil {
 		return err
 	}
 	o.binds++

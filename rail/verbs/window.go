@@ -43,9 +43,9 @@ func (c *Card) newWindow() (window, error) {
 
 func (w window) close() error { return control("ibv_dealloc_mw", w.card.freeWindow, w.handle) }
 
-// bind posts a request that opens the window on all of m.
-func (q *Queue) bind(w window, m *Memory, access Access) error {
+// bind posts a request that opens the window on a part of m.
+func (q *Queue) bind(w window, m *Memory, part []byte, access Access) error {
 	q.send = sendRequest{op: opBindWindow, flags: sendSignaled,
-		bind: bindRequest{window: w.handle, key: w.key, memory: m.handle, address: m.address, length: uint64(len(m.buf)), access: access}}
+		bind: bindRequest{window: w.handle, key: w.key, memory: m.handle, address: m.addressOf(part), length: uint64(len(part)), access: access}}
 	return q.postSend("ibv_post_send (bind)")
 }
