@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -15,6 +16,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/stretchr/testify/require"
 
+	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/rma"
 )
@@ -56,12 +58,14 @@ type program struct {
 	endpoints map[[2]int]connection // the last used, by the numbers of both nodes
 	down      *fault                // at most one node is down at a time
 	broken    atomic.Bool           // a cut or partition lasts
-	jobs      atomic.Int64          // that clients have yet to finish
+	leases    leaseBook
+	jobs      atomic.Int64 // that clients have yet to finish
 }
 
 func run(t *testing.T, seed uint64) {
 	p := &program{ledger: ledger{t: t, last: map[string]*record{}, attempts: map[string]*attempt{}},
 		rng: rand.New(rand.NewPCG(seed, 28)), endpoints: map[[2]int]connection{}}
+	p.leases.pools = map[*life]*actors.Pool{}
 	t.Cleanup(func() { time.Sleep(2 * time.Hour) }) // the remaining futures time out
 	p.cluster = actorstest.New(t, nodes, actorstest.Configure(p.configure), actorstest.Setup(p.setup),
 		actorstest.Links(pick(p, 0, 200*time.Microsecond, 2*time.Millisecond), pick(p, 0, 20<<20)))
@@ -72,6 +76,7 @@ func run(t *testing.T, seed uint64) {
 		}
 	}
 	usual := []func(){p.burst, p.burst, p.burst, p.burst, p.spawn, p.watch, p.stop, p.cut, p.requestRMA, p.blockingRMA, p.hurriedSpawn}
+	usual = append(usual, p.leaseBuffer, p.leaseBuffer)
 	rare := []func(){p.batch, p.flood, p.compete}
 	if seed%3 > 0 { // the other programs may lose nothing
 		rare = append(rare, p.partition, p.end, p.end, p.gatewayLeaves)
@@ -112,7 +117,7 @@ func (p *program) unfinished() string {
 			}
 		}
 	}
-	return p.open()
+	return cmp.Or(p.openLease(), p.open())
 }
 
 func pick[T any](p *program, from ...T) T { return from[p.rng.IntN(len(from))] }
@@ -342,6 +347,7 @@ func (p *program) partition() {
 	for range 3 {
 		p.burstFrom(l)
 	}
+	p.leaseBufferAt(pick(p, l, p.running(l.Index)))
 	p.requestRMAFrom(l)
 	go p.spawnFrom(l, pick(p, p.shortDeadline(), 2*outageLimit))()
 	time.Sleep(time.Duration(p.rng.IntN(8000)) * time.Microsecond)
@@ -355,6 +361,7 @@ func (p *program) end() {
 	r := p.message(l, l.clients[1].Id, &target{node: p.running(l.Index).Index, id: "slow"}, 8)
 	p.do(l, l.clients[1], func(ctx actor.Context) { ctx.Request(r.pid(), p.add(r)) })
 	time.Sleep(pick(p, 0, 50*time.Millisecond))
+	p.leaseBufferAt(pick(p, l, p.running(l.Index)))
 	p.requestRMAFrom(pick(p, l, p.running(l.Index)))
 	last := p.message(l, "last", p.elsewhere(l.Index), 8)
 	last.lastWords = p.rng.IntN(2) == 0
