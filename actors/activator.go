@@ -55,7 +55,7 @@ func (n *Node) activate(from *endpoint.Endpoint, d *session.Delivery, message an
 	}
 	if n.spawning.Add(1) > limit {
 		n.spawning.Add(-1)
-		n.system.Root.Send(sender, noActor(statusTooMany))
+		n.system.Root.Send(sender, n.explainSpawnRefusal(from.Address(), spawnQueueFull))
 		return nil
 	}
 	n.system.Root.Send(n.activator, &spawnRequest{request, sender, from.Address()})
@@ -176,7 +176,11 @@ func (a *activator) respond(ctx actor.Context, r *spawnRequest, response *remote
 	if r.peer != "" {
 		a.node.spawning.Add(-1)
 	}
-	if r.sender != nil {
+	switch {
+	case r.sender == nil:
+	case response.GetStatusCode() == statusTooMany:
+		ctx.Send(r.sender, a.node.explainSpawnRefusal(r.peer, spawnLimitReached))
+	default:
 		ctx.Send(r.sender, response)
 	}
 }

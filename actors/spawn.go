@@ -7,6 +7,8 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/remote"
+
+	"railyard/rma"
 )
 
 // Errors of remote spawning. Test for them with errors.Is.
@@ -17,7 +19,8 @@ var (
 	ErrNameTaken = errors.New("actors: actor name already in use")
 	// ErrNotAllowed means that the peer's [Config.Allow] or [Config.Authorize] rejected a message or spawn.
 	ErrNotAllowed = errors.New("actors: access denied by the receiver's Config.Allow or Config.Authorize")
-	// ErrTooManySpawned means that the peer has reached its [Config.MaxSpawned].
+	// ErrTooManySpawned means that the peer has reached its [Config.MaxSpawned]. Other temporary refusals match it too, and say in their
+	// text what they are: 4,096 requests are waiting at the peer, or it is shutting down.
 	ErrTooManySpawned = errors.New("actors: too many remotely spawned actors (raise the peer's Config.MaxSpawned)")
 	// ErrSpawnFailed means that spawning failed at the peer.
 	ErrSpawnFailed = errors.New("actors: remote spawn failed (see the peer's log)")
@@ -49,7 +52,7 @@ func (n *Node) Spawn(ctx context.Context, address, kind string) (*actor.PID, err
 func (n *Node) SpawnNamed(ctx context.Context, address, name, kind string) (*actor.PID, error) {
 	pid, err := n.spawnAt(ctx, address, &remote.ActorPidRequest{Name: name, Kind: kind})
 	if err != nil {
-		return pid, fmt.Errorf("spawning %q of kind %q at %s: %w", name, kind, address, err)
+		return pid, fmt.Errorf("spawning %.64q of kind %q at %s: %w", name, kind, address, err)
 	}
 	return pid, nil
 }
@@ -57,6 +60,10 @@ func (n *Node) SpawnNamed(ctx context.Context, address, name, kind string) (*act
 func (n *Node) spawnAt(ctx context.Context, address string, request *remote.ActorPidRequest) (*actor.PID, error) {
 	if request.Kind == cancelKind {
 		return nil, ErrUnknownKind
+	}
+	if len(request.Name) > maxSpawnedName {
+		return nil, alsoMatches{fmt.Errorf("the name has %d bytes; the limit is %d: %w", len(request.Name), maxSpawnedName, rma.ErrTooLarge),
+			ErrSpawnFailed}
 	}
 	if n.isLocal(address) {
 		return n.spawns.run(ctx, n.activator, request)
@@ -69,7 +76,8 @@ func (n *Node) spawnAt(ctx context.Context, address string, request *remote.Acto
 }
 
 // spawnedPID reads the activator's answer.
-func spawnedPID(answer any) (*actor.PID, error) {
+func spawnedPID(message any) (*actor.PID, error) {
+	header, answer, _ := actor.UnwrapEnvelope(message)
 	if _, dead := answer.(*actor.DeadLetterResponse); dead {
 		return nil, fmt.Errorf("%w: %w", ErrSpawnFailed, actor.ErrDeadLetter)
 	}
@@ -90,7 +98,7 @@ func spawnedPID(answer any) (*actor.PID, error) {
 	case statusNotAllowed:
 		return nil, ErrNotAllowed
 	case statusTooMany:
-		return nil, ErrTooManySpawned
+		return nil, spawnRefusal(header)
 	default:
 		return nil, fmt.Errorf("status %d: %w", response.GetStatusCode(), ErrSpawnFailed)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/remote"
+	"go.uber.org/zap"
 
 	"railyard/rma"
 	"railyard/supervision"
@@ -103,7 +104,10 @@ func (c *spawnCall) fail(err error) {
 	if errors.Is(err, rma.ErrOutcomeUnknown) && !errors.Is(err, rma.ErrPeerRestarted) {
 		t.calls[c.self.Id], c.abandoned = c, t.abandoned.PushBack(c)
 		if t.abandoned.Len() > maxAbandoned {
-			t.forget(t.abandoned.Front().Value.(*spawnCall))
+			oldest := t.abandoned.Front().Value.(*spawnCall)
+			t.forget(oldest)
+			t.node.log.Warn("too many failed spawns to undo; the actor of the oldest may keep running",
+				zap.String("peer", oldest.activator.Address), zap.Int("limit", maxAbandoned))
 		}
 		cancel = worthRedialing(err)
 		c.parked = !cancel
@@ -140,7 +144,6 @@ func isSpawnCancel(message any) bool {
 
 // SendUserMessage implements actor.Process. It receives the reply to the request, and then the one to the cancel.
 func (c *spawnCall) SendUserMessage(_ *actor.PID, message any) {
-	message = actor.UnwrapEnvelopeMessage(message)
 	pid, err := spawnedPID(message)
 	t := c.calls
 	t.mu.Lock()
@@ -151,7 +154,7 @@ func (c *spawnCall) SendUserMessage(_ *actor.PID, message any) {
 		c.late = pid
 	}
 	t.mu.Unlock()
-	response, _ := message.(*remote.ActorPidResponse)
+	response, _ := actor.UnwrapEnvelopeMessage(message).(*remote.ActorPidResponse)
 	switch {
 	case first:
 		c.result <- spawnResult{pid, err}

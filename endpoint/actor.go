@@ -103,7 +103,7 @@ func (a *endpointActor) receiveLifecycle(ctx actor.Context) {
 	case *peerRestarted:
 		e.end(fmt.Errorf("node %s: %w", e.address, rma.ErrPeerRestarted))
 	case *sessionLost:
-		a.sessionLost(m.id)
+		a.sessionLost(m)
 	case *rail.Escalated:
 		f := m.Failure
 		e.depart(fmt.Errorf("the supervision policy closed the endpoint to %s: %w", e.address, join(rma.ErrEndpointDown, &f)), nil)
@@ -123,12 +123,12 @@ func (a *endpointActor) started(ctx actor.Context) {
 }
 
 // sessionLost ends the endpoint, unless it has since given up that session for one that the peer opened.
-func (a *endpointActor) sessionLost(id []byte) {
+func (a *endpointActor) sessionLost(m *sessionLost) {
 	e := a.e
 	e.mu.Lock()
-	ours := handshake.SessionID(id) == e.hs.ID()
+	ours := handshake.SessionID(m.id) == e.hs.ID()
 	e.mu.Unlock()
 	if ours {
-		e.end(fmt.Errorf("node %s has ended the session: %w", e.address, rma.ErrEndpointDown))
+		e.end(m.cause)
 	}
 }

@@ -136,7 +136,9 @@ func (e handshakeEndpoint) Notify(event handshake.Event) {
 	case handshake.PeerShuttingDown:
 		e.root.Send(e.pid, &peerLeaves{})
 	case handshake.SessionLost:
-		e.root.Send(e.pid, &sessionLost{id: event.Session})
+		e.root.Send(e.pid, &sessionLost{id: event.Session, cause: fmt.Errorf("node %s has ended the session: %w", e.address, rma.ErrEndpointDown)})
+	case handshake.PeerFull:
+		e.root.Send(e.pid, &sessionLost{id: event.Session, cause: join(event.Cause, rma.ErrLimit, rma.ErrNoRoute)})
 	case handshake.ReplacedByPeer:
 		e.end(fmt.Errorf("node %s opened a new session: %w", e.address, rma.ErrEndpointDown))
 	case handshake.ReplacedByRestart:

@@ -94,7 +94,11 @@ func (r *Route) enqueue(m *outbound.Message) (direct *Endpoint, changed <-chan s
 }
 
 // retryPause separates a resolver's searches. Some fail at once, and a host may answer each undelivered message with a new one.
-const retryPause = 16 * time.Millisecond
+// After a refusal at MaxPeers it is limitPause, since each attempt costs the full node a handshake.
+const (
+	retryPause = 16 * time.Millisecond
+	limitPause = 250 * time.Millisecond
+)
 
 // resolve works off the backlog: each message goes to an endpoint, or is reported as undelivered.
 func (r *Route) resolve() {
@@ -112,7 +116,11 @@ func (r *Route) resolve() {
 			r.m.leftLobby(a, err)
 		}
 		wait = func() {
-			if !errors.Is(err, ErrOwnAddress) { // the host delivers such messages locally, so they are not to be delayed
+			switch {
+			case errors.Is(err, ErrOwnAddress): // the host delivers such messages locally, so they are not to be delayed
+			case errors.Is(err, rma.ErrLimit):
+				time.Sleep(limitPause)
+			default:
 				time.Sleep(retryPause)
 			}
 		}

@@ -3,6 +3,7 @@ package endpoint
 import (
 	"context"
 	crand "crypto/rand"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -152,6 +153,9 @@ const spawnTimeout = 5 * time.Second
 // handshake.ErrPeerExists if there is one already, perhaps just made by another goroutine.
 func (m *Manager) create(ctx context.Context, address string, opener bool, init func(e *Endpoint)) (*Endpoint, error) {
 	release, err := m.peers.reserve(ctx, address)
+	if errors.Is(err, rma.ErrLimit) {
+		m.log.Warn("peer refused: Config.MaxPeers is reached", zap.String("peer", address), zap.Int("MaxPeers", m.cfg.MaxPeers))
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -64,10 +64,11 @@ type (
 	peerLeaves struct{ disposable }
 	// peerRestarted means that another process answers at the peer's address, and that the former one is silent.
 	peerRestarted struct{ disposable }
-	// sessionLost means that the peer no longer knows the session with this id.
+	// sessionLost means that the peer no longer knows the session with this id, or has refused to open it.
 	sessionLost struct {
 		disposable
-		id []byte
+		id    []byte
+		cause error
 	}
 	// finish means that the endpoint has ended. The actor stops once no ticket is outstanding.
 	finish struct{ disposable }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"railyard/endpoint/session"
@@ -169,8 +170,10 @@ func (in *incoming) findOrOpenSession(ctx context.Context) (Endpoint, wire.Refus
 				return e, wire.RefusalCode_OK, ""
 			case errors.Is(err, rma.ErrShutdown):
 				return nil, wire.RefusalCode_SHUTTING_DOWN, "shutting down"
-			case !errors.Is(err, ErrPeerExists):
-				return nil, wire.RefusalCode_LIMIT, err.Error()
+			case errors.Is(err, rma.ErrLimit):
+				return nil, wire.RefusalCode_LIMIT, strings.TrimSuffix(err.Error(), ": "+rma.ErrLimit.Error())
+			case !errors.Is(err, ErrPeerExists): // not LIMIT, at which the dialer gives up
+				return nil, wire.RefusalCode_BUSY, err.Error()
 			}
 		case session.Replaces: // the next round finds no endpoint, and opens one
 			if snapshot(existing).peerIncarnation == incarnation {

@@ -218,7 +218,7 @@ func (o *outgoing) handleAnswer(a *wire.Answer) (*wire.Confirm, error) {
 	authentic := session.SameProof(a.GetMac(), session.AnswerProof(key, c, h, a))
 	if a.GetCode() != wire.RefusalCode_OK {
 		if authentic {
-			notifyRefusal(o.e, h, a.GetCode())
+			o.node.notifyRefusal(o.e, h, a)
 		}
 		return nil, o.refused(a.GetCode(), a.GetReason())
 	}
@@ -246,8 +246,12 @@ func (o *outgoing) handleAnswer(a *wire.Answer) (*wire.Confirm, error) {
 }
 
 // notifyRefusal reports the refusals that concern the whole session. The refusal must be authentic, since these may end it.
-func notifyRefusal(e Endpoint, h *wire.Hello, code wire.RefusalCode) {
-	switch code {
+func (n *Node) notifyRefusal(e Endpoint, h *wire.Hello, a *wire.Answer) {
+	switch a.GetCode() {
+	case wire.RefusalCode_LIMIT:
+		if h.GetFirst() { // to a later Hello it concerns only the rail
+			e.Notify(Event{Kind: PeerFull, Session: h.GetSession(), Cause: n.RefusedError(e.Address(), a.GetCode(), a.GetReason())})
+		}
 	case wire.RefusalCode_UNKNOWN_SESSION:
 		e.Notify(Event{Kind: SessionLost, Session: h.GetSession()})
 	case wire.RefusalCode_SHUTTING_DOWN:

@@ -88,8 +88,10 @@ type Rails interface {
 // Event is something that a handshake has found out about a session.
 type Event struct {
 	Kind EventKind
-	// Session is the ID of the session that the peer has lost, for SessionLost. The endpoint may have adopted another since.
+	// Session is the ID of the session that the peer has lost or refused. The endpoint may have adopted another since.
 	Session []byte
+	// Cause is the peer's refusal, for PeerFull.
+	Cause error
 }
 
 // EventKind says what an Event means for the endpoint.
@@ -112,6 +114,8 @@ const (
 	ReplacementRefused
 	// Yielded means that both nodes opened a session at once and the peer's has won. This end must stop dialing.
 	Yielded
+	// PeerFull means that the peer has refused the session because it has reached its MaxPeers.
+	PeerFull
 )
 
 // Directory finds and creates a node's endpoints.

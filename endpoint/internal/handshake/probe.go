@@ -54,7 +54,7 @@ func (n *Node) Probe(e Endpoint, conn rail.Conn, report []byte, padding int) (rt
 	case !session.SameProof(answer.GetMac(), session.AnswerProof(key, c, h, answer)):
 		err = n.refused(peer, wire.RefusalCode_UNAUTHENTIC, "its answer to a probe has no valid proof")
 	case answer.GetCode() != wire.RefusalCode_OK:
-		notifyRefusal(e, h, answer.GetCode())
+		n.notifyRefusal(e, h, answer)
 		err = n.refused(peer, answer.GetCode(), answer.GetReason())
 	}
 	return rtt, err
