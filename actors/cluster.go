@@ -9,6 +9,11 @@ import (
 	"github.com/asynkron/protoactor-go/remote"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
+
+	"railyard/endpoint"
+	"railyard/internal/hostapi"
+	"railyard/internal/outbound"
+	"railyard/internal/protoactor"
 )
 
 // ErrNotOverGRPC is the error of every connection attempt through the gRPC remote that [ClusterRemote] configures.
@@ -22,11 +27,22 @@ var ErrNotOverGRPC = errors.New("actors: protoactor's gRPC remote is disabled on
 //
 // The cluster still starts a gRPC remote, which listens on loopback and refuses all connections. Do not change the host, port or
 // credentials of the result. Shut down the cluster before the node.
+//
+// From this call on, the node ends its session with each member that the cluster removes.
 func ClusterRemote(n *Node) *remote.Config {
+	subscription := n.system.EventStream.Subscribe(n.dismissRemovedMembers)
+	context.AfterFunc(n.ctx, func() { n.system.EventStream.Unsubscribe(subscription) })
 	return remote.Configure("127.0.0.1", 0,
 		remote.WithAdvertisedHost(n.Address()),
 		remote.WithServerOptions(grpc.Creds(nobody{})),
 		remote.WithDialOptions(grpc.WithTransportCredentials(nobody{})))
+}
+
+// dismissRemovedMembers spares watches and requests the wait for Config.OutageLimit. It runs under the cluster's lock, and does not block.
+func (n *Node) dismissRemovedMembers(event any) {
+	for _, address := range protoactor.RemovedMembers(event) {
+		hostapi.Dismiss(n.manager(), address, func(e outbound.Owner) bool { return n.futures.waitOn(e.(*endpoint.Endpoint)) })
+	}
 }
 
 // nobody are credentials that no connection has.

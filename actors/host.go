@@ -44,6 +44,9 @@ func (h host) Deliver(from *endpoint.Endpoint, batch []session.Delivery) { h.nod
 // Undelivered implements endpoint.Host.
 func (h host) Undelivered(to *endpoint.Endpoint, m *endpoint.Outgoing, err error) {
 	h.node.returned(to, m, err)
+	if to == nil { // its route is evicted if it has found no node
+		h.node.sweepSoon()
+	}
 }
 
 // EndpointUp implements endpoint.Host.
@@ -65,6 +68,7 @@ func (h host) EndpointDown(e *endpoint.Endpoint, cause error) {
 	n.inlets.Down(e)
 	n.streams.Down(e, cause)
 	n.books.close(e)
+	n.sweepSoon()
 	n.system.EventStream.Publish(&remote.EndpointTerminatedEvent{Address: e.Address()})
 }
 

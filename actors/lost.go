@@ -10,10 +10,10 @@ import (
 	"railyard/supervision"
 )
 
-// A lost peer is reported for lostFor, so that alerts outlive its endpoint.
+// A lost peer is reported for lostFor, so that alerts outlive its endpoint. Each is a metric series, so only the latest maxLost are kept.
 const (
 	lostFor = time.Hour
-	maxLost = 4096
+	maxLost = 512
 )
 
 // lostPeers holds when each peer was lost, by address.
@@ -27,9 +27,13 @@ func (l *lostPeers) note(peer string, cause error) {
 	l.expire()
 	delete(*l, peer)
 	orderly := errors.Is(cause, supervision.ErrGoodbye) || errors.Is(cause, rma.ErrShutdown) || errors.Is(cause, rma.ErrPeerRestarted)
-	if !orderly && len(*l) < maxLost {
-		(*l)[peer] = time.Now()
+	if orderly {
+		return
 	}
+	if len(*l) >= maxLost {
+		delete(*l, slices.MinFunc(slices.Collect(maps.Keys(*l)), func(a, b string) int { return (*l)[a].Compare((*l)[b]) }))
+	}
+	(*l)[peer] = time.Now()
 }
 
 func (l *lostPeers) expire() {

@@ -64,20 +64,21 @@ type Node struct {
 	network atomic.Pointer[endpoint.Manager]
 	started chan struct{}
 
-	peers   sync.Map      // *peer by address
-	swept   atomic.Uint64 // of endpoint.Manager.RoutesDropped: up to where they are not in peers any more
-	names   names
-	senders *cache.Cache[string, *actor.PID]
-	page    *admin.Server // nil: none
-	books   books
-	inlets  *flow.Table
-	ended   chan struct{} // closed when the network side has ended
-	streams *stream.Table
-	watches watches
-	watched watched
-	futures futures
-	spawns  spawnCalls
-	bounded boundedSends
+	peers    sync.Map      // *peer by address
+	swept    atomic.Uint64 // of endpoint.Manager.RoutesDropped: up to where they are not in peers any more
+	sweepDue atomic.Bool   // see sweepSoon
+	names    names
+	senders  *cache.Cache[string, *actor.PID]
+	page     *admin.Server // nil: none
+	books    books
+	inlets   *flow.Table
+	ended    chan struct{} // closed when the network side has ended
+	streams  *stream.Table
+	watches  watches
+	watched  watched
+	futures  futures
+	spawns   spawnCalls
+	bounded  boundedSends
 
 	transfers transfers
 
@@ -271,7 +272,8 @@ func (n *Node) Events() *rail.Events { return n.events }
 // Connect returns the endpoint for a peer, and waits until one rail to it is up. The address may be any of the peer's, or a
 // comma-separated list whose entries are raced. Sending to a remote PID connects implicitly.
 //
-// Errors wrap [rma.ErrNoRoute], [rma.ErrShutdown], [rma.ErrPeerRestarted] or the context's error.
+// Errors wrap [rma.ErrNoRoute], [rma.ErrShutdown], [rma.ErrPeerRestarted] or the context's error. If either node has reached its
+// [Config.MaxPeers], the error comes at once and wraps [rma.ErrLimit].
 func (n *Node) Connect(ctx context.Context, address string) (*endpoint.Endpoint, error) {
 	if n.isLocal(address) {
 		return nil, fmt.Errorf("connecting to %q, which is this node itself: %w", address, rma.ErrNoRoute)

@@ -40,20 +40,10 @@ func (n *Node) peer(address string) *peer {
 		messages:  cache.New[protoreflect.MessageDescriptor, *sentType](maxPeerTypes),
 		types:     cache.New[string, *endpoint.Ref](maxPeerTypes),
 	})
-	if dropped := n.manager().RoutesDropped(); !known && n.swept.Swap(dropped) != dropped {
+	if swept := n.swept.Load(); !known && n.manager().RoutesDropped()-swept >= maxUnswept {
 		n.sweep()
 	}
 	return p.(*peer)
-}
-
-// sweep forgets the peers whose routes the manager has forgotten.
-func (n *Node) sweep() {
-	n.peers.Range(func(address, p any) bool {
-		if p.(*peer).route.Dropped() {
-			n.peers.CompareAndDelete(address, p)
-		}
-		return true
-	})
 }
 
 // process gives the Process of a remote actor. PIDs keep it for ever, so it depends on nothing that

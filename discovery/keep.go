@@ -145,12 +145,12 @@ func (k *Keeper) round(ctx context.Context) {
 	work.Wait()
 }
 
-// forget drops what is found no more; its endpoint ends by itself.
+// forget drops the endpoints that have ended, and those of addresses that are no longer found. It does not end them.
 func (k *Keeper) forget(found []string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	for address := range k.peers {
-		if !slices.Contains(found, address) {
+	for address, e := range k.peers {
+		if e.Err() != nil || !slices.Contains(found, address) {
 			delete(k.peers, address)
 		}
 	}

@@ -39,6 +39,7 @@ func (e *Endpoint) close(cause error) (held map[string]int, ok bool) {
 // the host treats the requests that remain as possibly run.
 func (e *Endpoint) announceEnd(held map[string]int, cause error) {
 	e.abandonOutbox(fmt.Errorf("peer %s: %w", e.address, cause))
+	e.m.forget(e)
 	e.signals.markDown()
 	e.signalQuiet()
 	e.unregisterIfQuiet()

@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/internal/rmaport"
+	"railyard/internal/protoactor"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -55,6 +56,7 @@ func (n *nodeActor) Receive(ctx actor.Context) {
 			e.port.Close(cmp.Or(e.Err(), rma.ErrEndpointDown))
 		}
 		delete(n.endpoints, m.Who.GetId())
+		protoactor.Unbind(m.Who) // protoactor's set of children keeps removed PIDs in its spare capacity
 	case *revive:
 		if n.endpoints[m.child.GetId()] != nil { // restarting a stopped actor would run it without a registered PID
 			n.sup.RestartChildren(m.child)

@@ -12,8 +12,8 @@ import (
 	"railyard/rma"
 )
 
-// MaxRoutes limits the cached routes to addresses that are neither connected nor being dialed. PIDs of an evicted route keep
-// working.
+// MaxRoutes limits the cached routes to addresses that are neither connected nor being dialed. A route is also evicted when its
+// session ends. PIDs of an evicted route keep working.
 const MaxRoutes = 16 << 10
 
 // Route carries the messages to one address. Endpoints come and go behind it, and the first message connects. It stays usable for the
@@ -72,7 +72,7 @@ func (r *Route) Endpoint() *Endpoint {
 	return nil
 }
 
-// live returns the endpoint that this very route is linked to, or nil.
+// live returns the endpoint that the route is linked to, or nil. It takes no lock, and may miss that of an evicted route.
 func (r *Route) live() *Endpoint { return endpointOf(r.state.Outbox()) }
 
 // Buffer returns n uninitialized bytes for the payload of a large message (Outgoing.Lent).

@@ -22,7 +22,7 @@ func cachedRoutes(m *Manager) int {
 	return l.Routes()
 }
 
-// Routes to unreachable addresses are evicted, oldest first. Those that are connected or still connecting stay.
+// Routes to unreachable addresses are evicted. Those that are connected or still connecting stay.
 func TestRoutesAreBounded(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		bd := virtualBed(t, bedSpec{both: func(c *Config) { c.OutageLimit = time.Second }})
@@ -37,10 +37,10 @@ func TestRoutesAreBounded(t *testing.T) {
 			pass(2 * time.Second) // long enough for the attempt to fail
 		}
 		require.Len(t, a.undelivered(), 100)
-		require.LessOrEqual(t, cachedRoutes(a.Manager), 16+1)
+		require.Equal(t, 1, cachedRoutes(a.Manager))
 		require.False(t, live.Dropped())
 		require.True(t, dead[0].Dropped())
-		require.False(t, dead[99].Dropped())
+		require.True(t, dead[99].Dropped())
 		require.EqualValues(t, 101-cachedRoutes(a.Manager), a.RoutesDropped())
 		bd.nobodyDown()
 	})

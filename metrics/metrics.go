@@ -57,7 +57,11 @@ type moments struct {
 	// themselves, and either may be first.
 	settled   time.Time
 	settledOf wire.Generation
+	latest    time.Time // of any event
 }
+
+// longestStage is when a rail without events is forgotten. Its last event may have come after its endpoint's EndpointDown.
+const longestStage = 5 * time.Minute
 
 // Watch keeps metrics of a node's events until Close, or until the node ends. The error wraps ErrRegister.
 func Watch(events *rail.Events, registry prometheus.Registerer) (*Watcher, error) {
@@ -129,8 +133,8 @@ func (w *Watcher) take(e rail.Event) {
 		clear(w.rails)
 	}
 	if e.Kind == rail.EndpointDown {
-		for name := range w.rails {
-			if name.peer == e.Peer {
+		for name, m := range w.rails {
+			if name.peer == e.Peer || e.At.Sub(m.latest) > longestStage {
 				delete(w.rails, name)
 			}
 		}
@@ -140,6 +144,7 @@ func (w *Watcher) take(e rail.Event) {
 	if m == nil {
 		return
 	}
+	m.latest = e.At
 	switch e.Kind {
 	case rail.RailSuspect:
 		m.suspected = e.At

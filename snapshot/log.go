@@ -141,6 +141,11 @@ func (l *Log) begin(name railName, e Event) {
 		f.GapMs, f.Rerouted = &r.GapMs, r.Rerouted
 	}
 	if len(l.failovers) == keptFailovers {
+		for _, old := range l.failovers[:keptFailovers/4] { // one that began after its peer's EndpointDown is never closed
+			if name := (railName{old.Peer, wire.RailID(old.Rail)}); l.open[name] == old {
+				delete(l.open, name)
+			}
+		}
 		l.failovers = l.failovers[:copy(l.failovers, l.failovers[keptFailovers/4:])]
 	}
 	l.failovers = append(l.failovers, f)

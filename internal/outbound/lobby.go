@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"railyard/rma"
+	"railyard/wire"
 )
 
 // LobbyConfig is what a Lobby is made of.
@@ -99,7 +100,9 @@ func (l *Lobby) Send(now time.Duration, r *Route, m *Message) (Placement, error)
 
 // accept copies a message for the route's backlog. An empty backlog takes a message of any size.
 func (l *Lobby) accept(r *Route, m *Message) (*Accepted, error) {
-	switch waiting := r.backlog.bytes; {
+	switch waiting, name := r.backlog.bytes, max(len(m.Target.S), len(m.Sender.S), len(m.Type.S)); {
+	case name > wire.MaxName: // the session would refuse it, but only once there is one
+		return nil, fmt.Errorf("a name of %d bytes in a message; the limit is %d: %w", name, wire.MaxName, rma.ErrTooLarge)
 	case l.closed:
 		return nil, fmt.Errorf("message to %s: %w", r.address, rma.ErrShutdown)
 	case waiting == 0 || waiting+m.Cost() <= l.cfg.Window/2:
@@ -210,7 +213,8 @@ func (l *Lobby) GiveUpUnlinked() (taken []*Accepted) {
 	return taken
 }
 
-// Resolved reports whether the route's backlog is empty. If so, its resolver must end, and the next message starts a new one.
+// Resolved reports whether the route's backlog is empty. If so, its resolver must end, and the next message starts a new one. A route
+// that leads nowhere is then evicted.
 func (l *Lobby) Resolved(now time.Duration, r *Route) bool {
 	if len(r.backlog.messages) > 0 {
 		return false
@@ -218,6 +222,8 @@ func (l *Lobby) Resolved(now time.Duration, r *Route) bool {
 	r.resolving, r.usedAt = false, now
 	if r.self { // a name of this node may later move to another
 		r.node, r.self = "", false
+	} else {
+		l.table.remove(r)
 	}
 	return true
 }

@@ -14,6 +14,8 @@ type Route struct {
 	address string
 	grace   time.Duration
 	to      atomic.Pointer[Outbox]
+	// successor is the route that has taken this one's place after an eviction. PIDs keep evicted routes, and need the fast path too.
+	successor atomic.Pointer[Route]
 
 	backlog   backlog
 	index     int           // in Lobby.backlogged, while there is a backlog
@@ -30,7 +32,7 @@ func (r *Route) Owner() Owner { return r.owner }
 
 // Direct returns the outbox that messages can go to without passing the lobby, or nil if the caller must use [Lobby.Send].
 func (r *Route) Direct() *Outbox {
-	o := r.to.Load()
+	o := r.linked()
 	if o == nil || o.stopped.Load() || o.link.clearAt.Load() != r.lobby.version.Load() {
 		return nil
 	}
@@ -39,15 +41,25 @@ func (r *Route) Direct() *Outbox {
 
 // Outbox returns the outbox that the route leads to, or nil if there is none or it has stopped.
 func (r *Route) Outbox() *Outbox {
-	o := r.to.Load()
-	if o != nil && o.stopped.Load() {
-		r.to.CompareAndSwap(o, nil) // lets the garbage collector have the session
-		return nil
+	if o := r.linked(); o != nil && !o.stopped.Load() {
+		return o
 	}
-	return o
+	return nil
 }
 
-// routeTable caches routes by address. It is bounded, because peers can make a node reply to any number of addresses.
+// linked returns the outbox of the route or of its successor, even if it has stopped.
+func (r *Route) linked() *Outbox {
+	if o := r.to.Load(); o != nil {
+		return o
+	}
+	if next := r.successor.Load(); next != nil {
+		return next.to.Load()
+	}
+	return nil
+}
+
+// routeTable caches routes by address. A route is evicted when its session ends or its resolver gives up. The table is also bounded,
+// because a route may never get either.
 //
 // Invariant: byAddress and all hold the same routes, among them every one that has a resolver. An address therefore never has two backlogs,
 // which could overtake each other.
@@ -60,6 +72,7 @@ type routeTable struct {
 func (t *routeTable) insert(r *Route) {
 	t.byAddress[r.address], t.all = r, append(t.all, r)
 	r.evicted = false
+	r.successor.Store(nil)
 }
 
 // restore returns the route in use for r's address. If r was evicted and has no successor, it is inserted again.
@@ -68,6 +81,7 @@ func (t *routeTable) restore(r *Route) *Route {
 		return r
 	}
 	if successor := t.byAddress[r.address]; successor != nil {
+		r.successor.Store(successor)
 		return successor
 	}
 	t.insert(r)
@@ -78,17 +92,42 @@ func (t *routeTable) restore(r *Route) *Route {
 func (t *routeTable) evict(n int) {
 	var idle []*Route
 	for _, r := range t.all {
-		if !r.resolving && r.Outbox() == nil {
+		if r.idle() {
 			idle = append(idle, r)
 		}
 	}
 	slices.SortStableFunc(idle, func(a, b *Route) int { return cmp.Compare(a.usedAt, b.usedAt) })
-	for _, r := range idle[:min(n, len(idle))] {
-		r.evicted = true
-		delete(t.byAddress, r.address)
-		t.evictions++
+	t.remove(idle[:min(n, len(idle))]...)
+}
+
+// idle reports whether the route is in the table, and has neither an outbox nor a resolver.
+func (r *Route) idle() bool { return !r.evicted && !r.resolving && r.Outbox() == nil }
+
+// remove evicts those of the routes that are idle.
+func (t *routeTable) remove(routes ...*Route) {
+	before := t.evictions
+	for _, r := range routes {
+		if r.idle() {
+			r.evicted = true
+			r.to.Store(nil)
+			delete(t.byAddress, r.address)
+			t.evictions++
+		}
 	}
-	t.all = slices.DeleteFunc(t.all, func(r *Route) bool { return r.evicted })
+	if t.evictions != before {
+		t.all = slices.DeleteFunc(t.all, func(r *Route) bool { return r.evicted })
+	}
+}
+
+// Unlink forgets an outbox that has stopped, and evicts the routes that led to it. No route then keeps its session in memory.
+func (l *Lobby) Unlink(o *Outbox) {
+	var routes []*Route
+	for _, r := range l.table.all {
+		if r.to.CompareAndSwap(o, nil) {
+			routes = append(routes, r)
+		}
+	}
+	l.table.remove(routes...)
 }
 
 // Find returns the cached route to an address, or nil.

@@ -34,6 +34,19 @@ func (b *Book) Put(name string, addresses []string) {
 	}
 }
 
+// Take removes a node, and returns its name and addresses, or nil.
+func (b *Book) Take(name string) []string {
+	e := b.byName[name]
+	if e == nil {
+		return nil
+	}
+	b.remove(e)
+	return e.Value.([]string)
+}
+
+// Len returns the number of nodes.
+func (b *Book) Len() int { return b.order.Len() }
+
 func (b *Book) remove(e *list.Element) {
 	if e == nil {
 		return

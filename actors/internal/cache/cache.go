@@ -54,6 +54,28 @@ func (c *Cache[K, V]) Put(k K, v V) V {
 	return kept.(V)
 }
 
+// Clear forgets everything.
+func (c *Cache[K, V]) Clear() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.old.Store(new(generation))
+	c.young.Store(new(generation))
+}
+
+// DeleteFunc forgets the keys for which del reports true.
+func (c *Cache[K, V]) DeleteFunc(del func(K) bool) {
+	for _, g := range []*generation{c.old.Load(), c.young.Load()} {
+		for k := range g.values.Range {
+			if !del(k.(K)) {
+				continue
+			}
+			if _, deleted := g.values.LoadAndDelete(k); deleted {
+				g.size.Add(-1)
+			}
+		}
+	}
+}
+
 // age makes the full generation the old one.
 func (c *Cache[K, V]) age(full *generation) {
 	c.mu.Lock()

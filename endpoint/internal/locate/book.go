@@ -17,12 +17,18 @@ type Book struct {
 	mu sync.Mutex
 	// The application gives addresses, and peers advertise theirs. The two are kept apart so that a peer cannot evict the former.
 	given, learned paths.Book
+	// departed has the lists of peers whose sessions have ended, so that short-lived peers cannot evict those of connected ones.
+	departed paths.Book
 }
 
-// NewBook returns a Book that keeps the latest maxGiven lists from the application and the latest maxLearned from peers.
+// minDeparted is how many departed peers a Book remembers. If more were ever connected at once it remembers that many, since a partition
+// may end all their sessions.
+const minDeparted = 1000
+
+// NewBook returns a Book that keeps the latest maxGiven lists from the application and the latest maxLearned from connected peers.
 func NewBook(maxGiven, maxLearned int) *Book {
 	b := new(Book)
-	b.given.Limit, b.learned.Limit = maxGiven, maxLearned
+	b.given.Limit, b.learned.Limit, b.departed.Limit = maxGiven, maxLearned, minDeparted
 	return b
 }
 
@@ -55,14 +61,28 @@ func (b *Book) Learn(node string, addresses []paths.Address, sameHost bool) {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.departed.Take(node)
 	b.learned.Put(node, slices.Concat(present, missing))
+}
+
+// Retire records that a node's session has ended. Its list stays until later departures displace it.
+func (b *Book) Retire(node string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.departed.Limit = max(b.departed.Limit, b.learned.Len())
+	if list := b.learned.Take(node); list != nil {
+		b.departed.Put(node, list)
+	}
 }
 
 // Learned returns the advertised list that contains address, or nil. It begins with the address in the node's PIDs.
 func (b *Book) Learned(address string) []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.learned.Get(address)
+	if list := b.learned.Get(address); list != nil {
+		return list
+	}
+	return b.departed.Get(address)
 }
 
 // NodeAt returns the node that last advertised the address, or "".

@@ -176,6 +176,7 @@ func (e *endpoint) end(cause error) {
 	for e.carryOut() {
 	}
 	e.ended = true
+	e.n.lobby.Unlink(e.outbox)
 	for _, a := range e.outbox.Abandon() {
 		w.reported(a.Payload, cause)
 	}

@@ -1,0 +1,66 @@
+package actors
+
+import (
+	"strings"
+	"time"
+
+	"railyard/endpoint"
+)
+
+const (
+	// sweepDelay lets one sweep serve many peers that leave together, and follow the last deliveries of their sessions.
+	sweepDelay = 100 * time.Millisecond
+	// maxUnswept is how many evicted routes make a new peer sweep at once.
+	maxUnswept = 1024
+)
+
+// sweepSoon schedules a sweep, unless one is due already.
+func (n *Node) sweepSoon() {
+	if n.sweepDue.Load() || !n.sweepDue.CompareAndSwap(false, true) {
+		return
+	}
+	time.AfterFunc(sweepDelay, func() {
+		n.sweepDue.Store(false)
+		n.sweep()
+		n.futures.dropCompleted()
+	})
+}
+
+// sweep drops what is cached for the addresses whose routes the manager has evicted. A PID that the application still holds keeps only
+// its own process.
+func (n *Node) sweep() {
+	n.swept.Store(n.manager().RoutesDropped())
+	for address, value := range n.peers.Range {
+		if p := value.(*peer); p.route.Dropped() && n.peers.CompareAndDelete(address, p) {
+			p.processes.Clear()
+			p.senders.Clear()
+		}
+	}
+	n.senders.DeleteFunc(func(name string) bool {
+		address, _, _ := strings.Cut(name, "/")
+		_, known := n.peers.Load(address)
+		return !known
+	})
+}
+
+// dropCompleted removes the futures that have timed out. Their receipts would keep ended sessions in memory.
+func (f *futures) dropCompleted() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.sweep()
+}
+
+// waitOn reports whether some future waits for a reply through the endpoint.
+func (f *futures) waitOn(e *endpoint.Endpoint) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for id, r := range f.waiting {
+		if !r.waitsOn(e) {
+			continue
+		}
+		if _, alive := f.node.system.ProcessRegistry.GetLocal(id); alive {
+			return true
+		}
+	}
+	return false
+}

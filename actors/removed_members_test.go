@@ -1,0 +1,108 @@
+package actors_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/asynkron/protoactor-go/cluster"
+	"github.com/stretchr/testify/require"
+
+	"railyard/actors"
+	"railyard/actors/actorstest"
+	"railyard/rma"
+)
+
+// member returns a node as a cluster provider lists it.
+func member(n *actorstest.Node, id string) []*cluster.Member {
+	host, port, _ := n.System.GetHostPort()
+	return []*cluster.Member{{Id: id, Host: host, Port: int32(port)}}
+}
+
+// removal returns a function that publishes what node 0's cluster does when it drops node 1.
+func removal(c *actorstest.Cluster) func() {
+	actors.ClusterRemote(c.Node(0).Node)
+	return func() { c.Node(0).System.EventStream.Publish(&cluster.ClusterTopology{Left: member(c.Node(1), "old")}) }
+}
+
+func watching(n *actorstest.Node, who *actor.PID) <-chan struct{} {
+	told := make(chan struct{})
+	n.System.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
+		switch ctx.Message().(type) {
+		case *actor.Started:
+			ctx.Watch(who)
+		case *actor.Terminated:
+			close(told)
+		}
+	}))
+	return told
+}
+
+func longOutage(c *actors.Config) { c.OutageLimit = time.Minute }
+
+func TestRemovingADeadMemberEndsItsSession(t *testing.T) {
+	for name, detection := range map[string]time.Duration{"known to be silent": 10 * time.Second, "not yet noticed": 0} {
+		t.Run(name, func(t *testing.T) {
+			onCluster(t, 2, longOutage, func(t *testing.T, c *actorstest.Cluster) {
+				remove, grain := removal(c), serving(c.Node(1), func(actor.Context, []byte) {})
+				told, request := watching(c.Node(0), grain), c.Node(0).System.Root.RequestFuture(grain, []byte{1}, time.Hour)
+				time.Sleep(5 * time.Second)
+				c.Partition(1)
+				time.Sleep(detection)
+				began := time.Now()
+				remove()
+				<-told
+				require.ErrorIs(t, request.Wait(), rma.ErrOutcomeUnknown)
+				require.ErrorContains(t, request.Wait(), "removed")
+				require.LessOrEqual(t, time.Since(began), max(0, time.Second-detection))
+				time.Sleep(time.Second)
+				require.Equal(t, []string{grain.Address}, c.Node(0).Snapshot().LostPeers)
+			})
+		})
+	}
+}
+
+func TestRemovingAMemberEndsTheWaitForAConnection(t *testing.T) {
+	onNodes(t, 2, longOutage, func(t *testing.T, c *actorstest.Cluster) {
+		remove := removal(c)
+		c.Partition(1)
+		told := watching(c.Node(0), c.Node(1).PID("grain"))
+		time.Sleep(time.Second)
+		began := time.Now()
+		remove()
+		<-told
+		require.Zero(t, time.Since(began))
+	})
+}
+
+func TestALeavingMemberAnswersItsRequestsAndIsNotLost(t *testing.T) {
+	onCluster(t, 2, longOutage, func(t *testing.T, c *actorstest.Cluster) {
+		remove, grain := removal(c), serving(c.Node(1), func(ctx actor.Context, b []byte) {
+			time.Sleep(300 * time.Millisecond)
+			ctx.Respond(b)
+		})
+		told, request := watching(c.Node(0), grain), c.Node(0).System.Root.RequestFuture(grain, []byte{1}, time.Hour)
+		time.Sleep(100 * time.Millisecond)
+		began := time.Now()
+		remove()
+		require.NoError(t, request.Wait())
+		<-told
+		require.Less(t, time.Since(began), time.Second)
+		time.Sleep(time.Second)
+		for i := range 2 {
+			require.Empty(t, c.Node(i).Snapshot().Endpoints)
+			require.Empty(t, c.Node(i).Snapshot().LostPeers)
+		}
+	})
+}
+
+func TestASuccessorAtARemovedMembersAddressKeepsItsSession(t *testing.T) {
+	onCluster(t, 2, longOutage, func(t *testing.T, c *actorstest.Cluster) {
+		actors.ClusterRemote(c.Node(0).Node)
+		e, err := c.Node(0).Connect(t.Context(), c.Node(1).Address())
+		require.NoError(t, err)
+		c.Node(0).System.EventStream.Publish(&cluster.ClusterTopology{Left: member(c.Node(1), "old"), Members: member(c.Node(1), "new")})
+		time.Sleep(5 * time.Second)
+		require.NoError(t, e.Err())
+	})
+}

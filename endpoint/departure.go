@@ -1,0 +1,90 @@
+package endpoint
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"railyard/internal/hostapi"
+	"railyard/internal/outbound"
+	"railyard/rma"
+	"railyard/supervision"
+)
+
+// This file handles peers that leave: it drops what the node knows of them, and ends the session of a removed cluster member.
+
+// forget removes an endpoint that has ended from the routes, and lets its peer's addresses age out of the book.
+func (m *Manager) forget(e *Endpoint) {
+	m.lobby.lock().Unlink(e.outbox)
+	m.lobby.unlock()
+	if m.peer(e.address) == nil { // otherwise the next session has begun
+		m.book.Retire(e.address)
+	}
+}
+
+func init() {
+	hostapi.Dismiss = func(m outbound.Owner, address string, busy func(outbound.Owner) bool) {
+		m.(*Manager).dismiss(address, busy)
+	}
+}
+
+// dismiss implements hostapi.Dismiss.
+func (m *Manager) dismiss(address string, busy func(outbound.Owner) bool) {
+	e := m.peer(address)
+	var unsent []*outbound.Accepted
+	l := m.lobby.lock()
+	switch r := l.Find(address); {
+	case r == nil:
+	case r.Outbox() != nil:
+		e = endpointOf(r.Outbox())
+	case e == nil:
+		unsent = l.GiveUp(r, math.MaxUint64)
+	}
+	m.lobby.unlock()
+	m.track(func() {
+		for _, a := range unsent {
+			m.leftLobby(a, fmt.Errorf("the cluster has removed the member %s: %w", address, rma.ErrNoRoute))
+		}
+		if e != nil {
+			e.dismiss(busy)
+		}
+	})
+}
+
+const (
+	// dismissGrace bounds the wait for a removed member. One that is shutting down may still be answering requests.
+	dismissGrace = time.Second
+	dismissPoll  = 5 * time.Millisecond
+)
+
+// dismiss ends the session with a removed member: at once if it is silent, or else with a goodbye when no work is open.
+func (e *Endpoint) dismiss(busy func(outbound.Owner) bool) {
+	asked, alive := e.m.now(), false
+	e.probeRails()
+	for !e.silent() && e.m.now() < asked+dismissGrace {
+		open := false
+		e.inspect(func() {
+			open = e.s.Open()
+			alive = alive || !e.life.panicked() &&
+				slices.ContainsFunc(e.links.allAttached(), func(l *link) bool { return l.g.Vitals().Heard >= asked })
+		})
+		if alive && !open && !busy(e) {
+			break
+		}
+		if !e.sleepUntil(e.m.now() + dismissPoll) {
+			return
+		}
+	}
+	cause := fmt.Errorf("the cluster has removed the member %s: %w", e.address, e.unreachable())
+	if alive {
+		e.depart(orderlyEnd{cause}, nil)
+	} else {
+		e.end(cause)
+	}
+}
+
+// orderlyEnd marks a cause as no failure, like a peer's goodbye, so that the peer is not reported as lost.
+type orderlyEnd struct{ error }
+
+func (o orderlyEnd) Unwrap() []error { return []error{o.error, supervision.ErrGoodbye} }
