@@ -11,6 +11,10 @@
 //	watches    10,000 watches of actors of a peer, which is killed. Each is notified once, within 2 s.
 //	churn      A million actors are spawned, asked once and stopped. Both heaps end within 20 MiB of their size after 100,000.
 //	restarts   A peer is killed and restarted 1,000 times. Each restart is noticed, and memory does not grow.
+//	departures 10,000 peers send messages, puts and streams, chosen by -seed, and then shut down or are killed. Heap, goroutines,
+//	           descriptors and metric series end within 10 % of where they stood after the first 1,000.
+//	mesh       50 nodes in one process, which has a quarter of a core, all connect to each other at once. No session ends, and there
+//	           are never half as many goroutines again as in the finished mesh.
 //
 // It exits with 1 if a limit is missed, and with 2 for wrong usage. It needs Linux, and the times need an idle machine.
 //

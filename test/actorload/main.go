@@ -28,11 +28,16 @@ type counts struct {
 	watchers, actors int // each watches each
 	restarts         int
 	shortLived       int
+	visitors         int
+	meshNodes        int
+	seed             uint64
 }
 
 var (
-	usual = counts{messages: 16384, rounds: 20, calls: 500, watchers: 100, actors: 100, restarts: 1000, shortLived: 1_000_000}
-	small = counts{messages: 256, rounds: 2, calls: 50, watchers: 10, actors: 10, restarts: 4, shortLived: 2000}
+	usual = counts{messages: 16384, rounds: 20, calls: 500, watchers: 100, actors: 100, restarts: 1000, shortLived: 1_000_000,
+		visitors: 10_000, meshNodes: 50}
+	small = counts{messages: 256, rounds: 2, calls: 50, watchers: 10, actors: 10, restarts: 4, shortLived: 2000,
+		visitors: 200, meshNodes: 10}
 )
 
 // trial is one measurement. It returns rows of the table.
@@ -47,10 +52,12 @@ var trials = []trial{
 	{"watches", func(ctx context.Context, c counts) ([]row, error) { return rows(watches(ctx, c)) }},
 	{"churn", func(ctx context.Context, c counts) ([]row, error) { return rows(churn(ctx, c)) }},
 	{"restarts", func(ctx context.Context, c counts) ([]row, error) { return rows(restarts(ctx, c)) }},
+	{"departures", func(ctx context.Context, c counts) ([]row, error) { return rows(departures(ctx, c)) }},
+	{"mesh", func(ctx context.Context, c counts) ([]row, error) { return rows(mesh(ctx, c)) }},
 }
 
 // trialTime bounds each trial.
-const trialTime = 10 * time.Minute
+const trialTime = 30 * time.Minute
 
 func main() {
 	nodeproc.Serve(startNode)
@@ -73,8 +80,9 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	flags.SetOutput(io.Discard)
 	wanted := flags.String("run", "", "")
 	little := flags.Bool("small", false, "")
+	seed := flags.Uint64("seed", 1, "")
 	if err := flags.Parse(args); err != nil || flags.NArg() > 0 {
-		return fmt.Errorf("%w: %q; the flags are -run NAME,… and -small", errUsage, args)
+		return fmt.Errorf("%w: %q; the flags are -run NAME,…, -small and -seed N", errUsage, args)
 	}
 	chosen, err := choose(*wanted)
 	if err != nil {
@@ -84,6 +92,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	if *little {
 		c = small
 	}
+	c.seed = *seed
 	missed := 0
 	for _, t := range chosen {
 		began := time.Now()

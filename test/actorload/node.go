@@ -28,8 +28,11 @@ const (
 	heapCommand     nodeproc.Command[nodeproc.None, uint64] = "heap"
 )
 
-// nodeConfig holds the arguments of start.
-type nodeConfig struct{ Address, Folder string }
+// nodeConfig holds the arguments of start. A Bare child starts no node until a command asks for some.
+type nodeConfig struct {
+	Address, Folder string
+	Bare            bool
+}
 
 type traffic struct {
 	Address     string
@@ -52,6 +55,11 @@ type worker struct {
 
 // startNode runs in the child.
 func startNode(s *nodeproc.Server, c nodeConfig) (string, error) {
+	if c.Bare {
+		visitCommand.Handle(s, visit)
+		meshCommand.Handle(s, formMesh)
+		return "", nil
+	}
 	h, err := start(c.Address, c.Folder)
 	if err != nil {
 		return "", err

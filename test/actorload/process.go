@@ -72,7 +72,7 @@ type process struct{ *nodeproc.Process }
 func spawn(address, folder string) (*process, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	p, err := nodeproc.Start(ctx, nodeConfig{address, folder}, nodeproc.Options{})
+	p, err := nodeproc.Start(ctx, nodeConfig{Address: address, Folder: folder}, nodeproc.Options{})
 	return &process{p}, err
 }
 
