@@ -51,6 +51,8 @@ func (e *Endpoint) carryOutEffect(f *session.Effect) {
 		e.laneUp(f)
 	case session.ProbationEnded:
 		e.probationEnded(f)
+	case session.Overdue:
+		e.probeRails()
 	case session.Room:
 		e.creditCame()
 	case session.PeerLeft:

@@ -11,6 +11,7 @@ import (
 	"railyard/endpoint/internal/handshake"
 	"railyard/endpoint/internal/rmaport"
 	"railyard/endpoint/session"
+	"railyard/internal/feature"
 	"railyard/internal/outbound"
 	"railyard/rail"
 	"railyard/supervision"
@@ -126,11 +127,12 @@ func (e *Endpoint) Stats() session.Stats {
 const idleAfter = time.Second
 
 // noteActivity records that the application has new work. After a pause it returns the rails' actors, which the caller passes to probe
-// once it has released the lock. A rail that failed silently while idle is then detected now. Called with the lock held.
+// once it has released the lock. A rail that failed silently while idle is then detected now. With the feature quiet-beats, the
+// session sees to that itself. Called with the lock held.
 func (e *Endpoint) noteActivity(now time.Duration) []*actor.PID {
 	idle := now-e.lastWork > idleAfter
 	e.lastWork = now
-	if !idle {
+	if !idle || e.s.Has(feature.QuietBeats) {
 		return nil
 	}
 	return e.rails.allActors()

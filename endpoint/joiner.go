@@ -44,7 +44,7 @@ func (j joiner) Vitals(id wire.RailID, g wire.Generation) (rail.Vitals, bool) {
 	v := gen.Vitals()
 	return rail.Vitals{
 		Heard: v.Heard, Answered: v.Answered, OldestPing: v.OldestPing, Asked: v.Asked, Acked: v.AckedBytes, InFlight: v.InFlight,
-		RTT: v.RoundTrip, Jitter: v.Jitter, Busy: v.Busy,
+		RTT: v.RoundTrip, Jitter: v.Jitter, Busy: v.Busy, OnDemand: v.OnDemand, Overdue: v.Overdue,
 		Probing: v.Probing, Probation: gen.Lane().OnProbation(j.e.m.now()), Withheld: 1 - gen.Lane().Weight(),
 	}, !gen.Fenced()
 }
@@ -76,6 +76,8 @@ func (j joiner) Attach(id wire.RailID, g wire.Generation, t *actor.PID, conn rai
 		l.transport, l.conn = t, conn
 		_, oneSided := conn.(rail.OneSided)
 		terms := session.Terms{Checksums: l.checksums, OneSided: oneSided, Unlocked: true, ReportProbation: true}
+		health := e.m.cfg.Health.WithDefaults()
+		terms.Beat, terms.IdleBeat = health.Beat, health.IdleBeat
 		l.g = e.s.Lane(id).AttachUnder(now, g, l, terms)
 		if l.g != nil {
 			e.links.addAttached(l)

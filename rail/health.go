@@ -11,7 +11,8 @@ import (
 
 // HealthConfig tunes failure detection. A zero field selects the default in parentheses.
 type HealthConfig struct {
-	// Beat is the heartbeat interval under traffic (50 ms). It stays in use for Linger after the traffic ends (2 s).
+	// Beat is the heartbeat interval under traffic, and while an answer is overdue (50 ms). With a peer that lacks the feature quiet-beats,
+	// it stays in use on every rail for Linger after the traffic ends (2 s).
 	Beat, Linger time.Duration
 	// IdleBeat is the heartbeat interval of an idle rail (1 s).
 	IdleBeat time.Duration
@@ -103,6 +104,10 @@ type Vitals struct {
 	RTT, Jitter time.Duration
 	// Busy is set while the session has operations or messages in flight on any rail.
 	Busy bool
+	// OnDemand is set if the session sends the pings that accompany its traffic, and watches for the answers. Fast heartbeats are then
+	// needed only while Overdue is not 0. That is the time at which the session meant to report an overdue answer, on any rail.
+	OnDemand bool
+	Overdue  time.Duration
 	// Probing is set while a full-size probe is in flight and no data is. A slow path may need longer for it than for a heartbeat.
 	Probing bool
 	// Probation is set until a rail that has returned has proven itself and ramped up.
@@ -207,6 +212,8 @@ type Health struct {
 	due time.Duration
 	// beatAt is when the latest heartbeat was requested. unansweredAt is the time of the oldest request that has had no reply, or 0.
 	beatAt, unansweredAt time.Duration
+	// overdue is the latest Vitals.Overdue, or the start.
+	overdue time.Duration
 	// urged forces a heartbeat at the next check.
 	urged bool
 	// busyAt is when traffic was last seen, if busy is set. active is set while the fast heartbeat runs, since activeFrom.
@@ -258,7 +265,7 @@ func (c Caution) at(now time.Duration) Caution {
 
 // NewHealth returns the detector for a generation that has just joined. Zero fields of cfg select their defaults.
 func NewHealth(cfg HealthConfig, now time.Duration) *Health {
-	return &Health{cfg: cfg.WithDefaults(), due: now, timeoutsFrom: now, answeredAt: now, movedAt: now,
+	return &Health{cfg: cfg.WithDefaults(), due: now, overdue: now, timeoutsFrom: now, answeredAt: now, movedAt: now,
 		beatAt: now - time.Hour}
 }
 
@@ -278,6 +285,9 @@ func (h *Health) Urge() { h.urged = true }
 // Assess runs one check. It may be called earlier than the previous one asked for.
 func (h *Health) Assess(now time.Duration, v Vitals) Assessment {
 	lateness := now - h.due
+	if v.Overdue > h.overdue { // the session has asked for this check, and a pause would have delayed that
+		h.overdue, lateness = v.Overdue, max(lateness, now-v.Overdue)
+	}
 	h.observe(now, v)
 	late := lateness > h.cfg.Late && h.lateChecks < maxLateChecks
 	if late {
@@ -342,8 +352,11 @@ func (h *Health) beat(now time.Duration, v Vitals, late bool) bool {
 		h.busyAt, h.busy = now, true
 	}
 	active := h.busy && now-h.busyAt <= h.cfg.Linger
+	if v.OnDemand {
+		active = v.Overdue != 0
+	}
 	began := active && !h.active
-	if began {
+	if began && !v.OnDemand { // on demand, the timeout counts from the ping that accompanied the traffic
 		h.activeFrom = now
 	}
 	h.active = active

@@ -37,6 +37,11 @@ func (q *controlQueue) add(c control) bool {
 	return true
 }
 
+// pending reports whether the next write has a frame of the queue, or a grant that the peer may be waiting for.
+func (q *controlQueue) pending(w *receiveWindow) bool {
+	return len(q.frames) > 0 || q.creditSent < w.granted
+}
+
 // discard empties the queue of a fenced generation. Whatever still matters is repeated on the other lanes.
 func (q *controlQueue) discard() { q.frames = nil }
 

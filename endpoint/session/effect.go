@@ -39,6 +39,8 @@ const (
 	Undelivered
 	// ProbationEnded reports that the lane of Gen has finished its probation. It needs Terms.ReportProbation.
 	ProbationEnded
+	// Overdue reports that an answer from the peer has become overdue, and asks to check the health of every rail now. It needs Terms.Beat.
+	Overdue
 )
 
 // Effect is one thing for the owner to do. Its Kind says which of the other fields are set.

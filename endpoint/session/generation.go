@@ -1,6 +1,10 @@
 package session
 
-import "railyard/wire"
+import (
+	"time"
+
+	"railyard/wire"
+)
 
 // Generation is the protocol state of one connection of a lane. Frames are numbered and acknowledged per generation, so a reconnect
 // starts a new one.
@@ -63,6 +67,9 @@ type Terms struct {
 	Unlocked bool
 	// ReportProbation asks for the ProbationEnded effect, which owners written for earlier releases do not know.
 	ReportProbation bool
+	// Beat, if not 0, makes heartbeats follow need where the peer agrees, and asks for the Overdue effect. The session then adds a ping to
+	// its own writes once per Beat, and pings the other lanes once per IdleBeat. All connections of a session must have the same values.
+	Beat, IdleBeat time.Duration
 	// Deprecated: Turns has no effect.
 	Turns bool
 }
@@ -75,6 +82,7 @@ func newGeneration(l *Lane, id wire.Generation, user any, terms Terms) *Generati
 		ctl: controlQueue{creditSent: s.cfg.Window}, // the handshake has granted the first window
 	}
 	g.self[0] = g
+	s.watch.configure(terms)
 	g.batch, g.plan = offerBatch{g: g}, writePlan{g: g}
 	g.rx, g.pause, g.payloads, g.records = frameReader{g: g}, pause{g: g}, payloadReader{g: g}, batchReader{g: g}
 	g.order, g.inbox = ordering{g: g}, inbox{g: g}

@@ -13,6 +13,7 @@ import (
 type liveness struct {
 	heard    time.Duration // when bytes last arrived
 	answered time.Duration // when the newest ping or frame was sent that the peer has answered
+	movedAt  time.Duration // when counted frames were last acknowledged, or were sent with none in flight
 
 	pingDue bool
 	lastSeq uint64 // number of our latest ping
@@ -35,6 +36,13 @@ type ping struct {
 func (l *liveness) slot(seq uint64) *ping { return &l.pings[seq%uint64(len(l.pings))] }
 
 func (l *liveness) hear(now time.Duration) { l.heard = now }
+
+func (l *liveness) noteMoved(now time.Duration) { l.movedAt = now }
+
+// pingedWithin reports whether our latest ping is younger than d.
+func (l *liveness) pingedWithin(now, d time.Duration) bool {
+	return l.lastSeq > 0 && now-l.slot(l.lastSeq).at < d
+}
 
 // confirm records that the peer has answered something that we sent at sentAt, so both directions worked then.
 func (l *liveness) confirm(sentAt time.Duration) { l.answered = max(l.answered, sentAt) }
@@ -97,22 +105,32 @@ func (s *Session) Beat(now time.Duration, g *Generation) {
 		return
 	}
 	g.health.requestPing()
+	if s.activity.recent(now) {
+		s.watch.arm()
+	}
 	g.wakeInline(g.out.light())
+}
+
+// freeIfIdle frees the buffers that a busy period has grown, once that is over.
+func (g *Generation) freeIfIdle() {
+	if s := g.s; !s.activity.recent(s.now) {
+		s.pool.release()
+		if !g.tx.writing {
+			g.plan.shrink()
+		}
+	}
 }
 
 // handleBeat processes a ping, a reply, or both.
 func (g *Generation) handleBeat(f wire.Beat) error {
 	s := g.s
 	g.acks.markSeen(f.Seen)
-	if s.now-s.activity.lastWork > recentWork { // beats are the only calls that an idle session gets, so it frees its memory here
-		s.pool.release()
-		if !g.tx.writing {
-			g.plan.shrink()
-		}
-	}
+	g.freeIfIdle() // beats are the only calls that an idle session gets
 	if f.Seq != 0 {
 		g.health.requestReply(s.now, f.Seq)
-		g.wakeInline(g.out.light())
+		if !s.watch.on() { // otherwise frameReader.end decides, since the reply may share a write
+			g.wakeInline(g.out.light())
+		}
 	}
 	if f.Echo == 0 {
 		return nil
@@ -142,6 +160,10 @@ type Vitals struct {
 	Busy bool
 	// Probing is set while a full-size probe is in flight and no data is.
 	Probing bool
+	// OnDemand is set if heartbeats follow need (Terms.Beat). Fast ones are then wanted only while Overdue is not 0. That is the time for
+	// which the check was scheduled that found an answer overdue, on any lane.
+	OnDemand bool
+	Overdue  time.Duration
 }
 
 // Vitals returns the generation's measurements as of the latest call into the session.
@@ -152,5 +174,7 @@ func (g *Generation) Vitals() Vitals {
 		AckedBytes: g.out.ackedBytes, InFlight: g.out.inFlight,
 		RoundTrip: g.lane.RoundTrip, Jitter: g.lane.Jitter, Probing: g.lane.path.Probing() && g.out.inFlight == 0,
 		Busy: s.ops.open.len() > 0 || g.out.inFlight > 0 || len(s.assembler.messages) > 0 || s.activity.recent(s.now),
+
+		OnDemand: s.watch.on(), Overdue: s.watch.overdue,
 	}
 }

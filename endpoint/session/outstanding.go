@@ -217,7 +217,8 @@ func (g *Generation) advance(count uint64) error {
 			s.ops.ackFrame(it.op)
 		}
 	}
-	s.callers.answered()
+	s.callers.answered(g.lane)
+	g.health.noteMoved(s.now)
 	if !g.life.fenced() {
 		g.lane.addRateSample(inFlight-g.out.inFlight, inFlight, bulk)
 	}

@@ -148,6 +148,9 @@ func (p *writePlan) addEntry(e *planned) {
 	}
 	g := p.g
 	g.lane.path.Sent(g.s.now, uint64(e.bytes), g.out.inFlight)
+	if g.out.inFlight == 0 {
+		g.health.noteMoved(g.s.now)
+	}
 	if e.seg == nil {
 		g.queue.notePlanned(int(e.bytes))
 	}
@@ -178,6 +181,9 @@ func (p *writePlan) addRest() {
 func (p *writePlan) addControl() {
 	g, s := p.g, p.g.s
 	start := len(p.scratch)
+	if control := g.ctl.pending(&s.window); control || g.queue.len() > 0 || g.acks.bytes > smallOp && g.acks.due(false) {
+		s.watch.accompany(g, control)
+	}
 	for len(g.ctl.frames) > 0 && !p.full() {
 		p.setScratch(g.ctl.appendNext(s, p.scratch))
 	}

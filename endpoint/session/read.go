@@ -114,7 +114,7 @@ func (r *frameReader) proceed(err error) ([]Delivery, error) {
 		r.err, r.rejected = err, blamesFrame(err)
 	}
 	if g.acks.pending > 0 {
-		g.s.callers.answered()
+		g.s.callers.answered(g.lane)
 	}
 	d := g.inbox.next()
 	if r.call.bytes > 0 {
@@ -152,13 +152,20 @@ func (r *frameReader) end(empty bool) error {
 	g, s := r.g, r.g.s
 	r.reading = false
 	g.buf.returnBorrowed(s.cfg.ReadBuffers)
-	if g.acks.commit() {
+	applied := g.acks.commit()
+	if applied {
 		s.activity.noteWork(s.now)
 		s.tombs.sweep()
 		r.scheduleAck()
 	} else if g.acks.held && empty { // the chunk for which the Ack was held has stalled
 		g.acks.hurry()
 		g.wakeInline(g.queue.short())
+	}
+	if g.health.replyDue && (!applied || g.acks.deadline == 0) { // with a delayed Ack, the reply to a ping waits for the same write
+		g.wakeInline(g.out.light())
+	}
+	if g.payloads.arriving() {
+		s.watch.arm()
 	}
 	r.releaseVerdicts()
 	if g.life.fenced() {

@@ -28,6 +28,7 @@ type Session struct {
 	lanes    laneSet
 	shutdown shutdown
 	activity activity
+	watch    watch
 	callers  callers
 	pool     pools
 
@@ -81,7 +82,7 @@ func New(cfg Config, regions *rma.Table) (*Session, error) {
 	s.lanes, s.channels, s.large = laneSet{s: s}, channelSet{s: s}, largeMessages{s: s}
 	s.ops = operations{s: s, lingering: make(map[wire.OpID]*Op)}
 	s.cancels, s.forgets = cancelRequests{s: s}, forgetQueue{s: s}
-	s.assembler = newAssembler(s)
+	s.assembler, s.watch = newAssembler(s), watch{s: s}
 	s.gets = getServer{s: s, serving: make(map[wire.OpID]*Op)}
 	s.tombs = tombstones{s: s, puts: make(map[wire.OpID]*tombstone)}
 	return s, nil
@@ -158,7 +159,7 @@ func (s *Session) Close(now time.Duration, err error) {
 }
 
 // Tick does whatever has become due: it sends delayed Acks and Forgets, fences suspects whose grace period is over, repeats unanswered
-// control frames, and lets the scheduler review the lanes.
+// control frames, checks for overdue answers, and lets the scheduler review the lanes.
 func (s *Session) Tick(now time.Duration) {
 	s.now = now
 	for g := range s.lanes.live() {
@@ -176,6 +177,7 @@ func (s *Session) Tick(now time.Duration) {
 		}
 	}
 	s.cancels.resend(now)
+	s.watch.tick()
 	if due := s.lanes.deadline(); due != 0 && due <= now {
 		s.lanes.steer()
 	}
@@ -183,7 +185,7 @@ func (s *Session) Tick(now time.Duration) {
 
 // Deadline returns when Tick must be called next, or 0 if there is no need.
 func (s *Session) Deadline() time.Duration {
-	d := earliest(s.forgets.deadline, s.lanes.deadline())
+	d := earliest(earliest(s.forgets.deadline, s.watch.deadline()), s.lanes.deadline())
 	for g := range s.lanes.live() {
 		d = earliest(d, earliest(g.acks.deadline, g.suspicion.graceEnd))
 	}

@@ -32,6 +32,8 @@ const (
 	Sequence Set = 1 << 44
 	// QuickGets means that the data of a small get may carry its verdict (wire.FlagFinal), even if the get has been canceled.
 	QuickGets Set = 1 << 40
+	// QuietBeats means that the peer expects fast heartbeats only while an answer is overdue, and that replies to pings may share a write.
+	QuietBeats Set = 1 << 41
 	// EarlyRetire means that a generation's final count may be sent before its HCA is fenced (wire.FlagUnfenced).
 	EarlyRetire Set = 1 << 52
 	// PendingKeys means that a request for a remote key may be answered before the region is registered (wire.FlagPending).
@@ -51,6 +53,7 @@ var known = []struct {
 	{Faults, "faults"},
 	{Sequence, "sequence"},
 	{QuickGets, "quick-gets"},
+	{QuietBeats, "quiet-beats"},
 	{EarlyRetire, "early-retire"},
 	{PendingKeys, "pending-keys"},
 }

@@ -30,6 +30,7 @@ type carrier struct {
 	sc      rma.Scatter
 
 	pulse   *rail.Health
+	checks  int // health checks so far; a timer that was set before the latest one is stale
 	health  healthCheck
 	suspect bool
 	// onProbation is set once the lane has been seen on probation, and announced once the session has reported the end.
@@ -129,6 +130,7 @@ func (c *carrier) wrote(n int, err error) {
 	c.e.writers = slices.DeleteFunc(c.e.writers, func(o *carrier) bool { return o == c })
 	refused := c.gen.Wrote(c.e.now(), &c.out, n)
 	c.e.pump()
+	c.health.startAudit()
 	switch {
 	case c.dead:
 	case refused != nil:

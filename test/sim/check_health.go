@@ -23,6 +23,8 @@ type healthCheck struct {
 	busy       time.Duration // since when there was work at each look; 0: there is none
 	limit      time.Duration // the longest silence limit since both
 	suspectAt  time.Duration
+	overdue    time.Duration // the latest Vitals.Overdue
+	auditing   bool
 }
 
 // The times of the machine that the check relies on: its defaults.
@@ -33,17 +35,24 @@ const (
 	healthBeat   = 50 * time.Millisecond
 	healthLates  = 5
 	healthStall  = 4
+
+	healthIdleBeat = time.Second
+	// auditRounds is how many audits in a row may find data stuck and unchecked. After a pause of the node, the first ones run too early.
+	auditRounds = 4
 )
 
 func newHealthCheck(c *carrier) healthCheck {
 	now := c.e.now()
-	return healthCheck{c: c, due: now, moved: now, calm: now}
+	return healthCheck{c: c, due: now, moved: now, calm: now, overdue: now}
 }
 
 // look checks one look of the machine's, at the node's time now.
 func (h *healthCheck) look(now time.Duration, v rail.Vitals, a rail.Assessment) {
 	lateness := now - h.due
 	h.due = a.Next
+	if v.Overdue > h.overdue {
+		h.overdue, lateness = v.Overdue, max(lateness, now-v.Overdue)
+	}
 	if v.Answered > h.answered || v.Acked != h.acked {
 		h.answered, h.acked, h.moved, h.lates = max(h.answered, v.Answered), v.Acked, now, 0
 		h.limit = 0
@@ -57,7 +66,7 @@ func (h *healthCheck) look(now time.Duration, v rail.Vitals, a rail.Assessment) 
 		}
 	}
 	switch {
-	case !v.Busy:
+	case !v.Busy, v.OnDemand && v.Overdue == 0:
 		h.busy = 0
 	case h.busy == 0:
 		h.busy, h.limit = now, 0
@@ -68,6 +77,32 @@ func (h *healthCheck) look(now time.Duration, v rail.Vitals, a rail.Assessment) 
 	} else {
 		h.trusted(now, v.Heard)
 	}
+}
+
+// startAudit verifies, for as long as the lane has data in flight, that the data is acknowledged or the failure detector keeps running.
+// With heartbeats on demand, only the session starts it (rule 30).
+func (h *healthCheck) startAudit() {
+	if !h.auditing && h.c.gen.Vitals().OnDemand {
+		h.audit(0)
+	}
+}
+
+func (h *healthCheck) audit(stuck int) {
+	c := h.c
+	before, checks := c.gen.Vitals(), c.checks
+	if h.auditing = before.InFlight > 0 && !c.dead && !c.gen.Fenced(); !h.auditing {
+		return
+	}
+	if stuck == auditRounds {
+		c.e.w.violate("%s has %d bytes stuck on rail %d, and does not check its health", c.e, before.InFlight, c.r.id)
+	}
+	c.e.node.after(healthBeat+before.RoundTrip+4*before.Jitter, "audit", func() {
+		if c.gen.Vitals().AckedBytes == before.AckedBytes && c.checks == checks && !c.e.late {
+			h.audit(stuck + 1)
+		} else {
+			h.audit(0)
+		}
+	})
 }
 
 // accused: the machine suspects the lane, now or still.

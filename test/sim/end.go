@@ -197,6 +197,8 @@ func (e *End) effect(fx session.Effect) {
 		e.epoch.lives.up(e, fx.Gen)
 	case session.ProbationEnded:
 		carrierOf(fx.Gen).probationEnded()
+	case session.Overdue:
+		e.probeRails()
 	case session.Room:
 		e.app.room()
 	case session.MapWanted:

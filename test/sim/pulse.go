@@ -10,7 +10,9 @@ func (c *carrier) beat() {
 	e := c.e
 	v := c.gen.Vitals()
 	vitals := rail.Vitals{Heard: v.Heard, Answered: v.Answered, OldestPing: v.OldestPing, Asked: v.Asked,
-		Acked: v.AckedBytes, InFlight: v.InFlight, RTT: v.RoundTrip, Jitter: v.Jitter, Busy: v.Busy, Probing: v.Probing}
+		Acked: v.AckedBytes, InFlight: v.InFlight, RTT: v.RoundTrip, Jitter: v.Jitter, Busy: v.Busy, Probing: v.Probing,
+		OnDemand: v.OnDemand, Overdue: v.Overdue}
+	c.checks++
 	a := c.pulse.Assess(e.now(), vitals)
 	c.health.look(e.now(), vitals, a)
 	if a.SendBeat {
@@ -34,5 +36,23 @@ func (c *carrier) beat() {
 	if c.suspect {
 		c.r.look()
 	}
-	e.node.after(a.Next-e.now(), "pulse", c.beat)
+	checks := c.checks
+	e.node.after(a.Next-e.now(), "pulse", func() {
+		if c.checks == checks {
+			c.beat()
+		}
+	})
+}
+
+// probeRails has every rail send a heartbeat and check its health, as the endpoint does for an Overdue effect.
+func (e *End) probeRails() {
+	e.note("an answer is overdue")
+	for _, r := range e.rails {
+		if c := r.carrier; c != nil {
+			e.node.soon("probe", func() {
+				c.pulse.Urge()
+				c.beat()
+			})
+		}
+	}
 }

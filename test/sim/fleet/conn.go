@@ -22,6 +22,8 @@ type conn struct {
 	health     *rail.Health
 	suspect    bool
 	attachedAt time.Duration
+	// checks counts the health checks. A timer that was set before the latest one is stale.
+	checks int
 	// steadySince is since when the lane has been fit for data without a break, or 0.
 	steadySince time.Duration
 }
@@ -82,6 +84,13 @@ func (e *endpoint) apply(effect session.Effect) {
 		}
 		e.post(railset.LaneUp{Rail: id})
 		e.post(railset.LanesChanged{})
+	case session.Overdue:
+		for _, c := range e.conns {
+			e.after(0, func() {
+				c.health.Urge()
+				c.beat()
+			})
+		}
 	case session.PeerLeft:
 		e.after(0, func() { e.end("the peer has left") })
 	default: // there are no operations, and the window is never full
@@ -148,7 +157,7 @@ func (c *conn) beat() {
 	v := c.gen.Vitals()
 	a := c.health.Assess(now, rail.Vitals{
 		Heard: v.Heard, Answered: v.Answered, OldestPing: v.OldestPing, Asked: v.Asked, Acked: v.AckedBytes, InFlight: v.InFlight,
-		RTT: v.RoundTrip, Jitter: v.Jitter, Busy: v.Busy, Probing: v.Probing,
+		RTT: v.RoundTrip, Jitter: v.Jitter, Busy: v.Busy, Probing: v.Probing, OnDemand: v.OnDemand, Overdue: v.Overdue,
 	})
 	e.call(func() {
 		if a.SendBeat {
@@ -165,7 +174,13 @@ func (c *conn) beat() {
 			e.session.Trust(now, c.gen)
 		}
 	})
-	e.after(min(a.Next-now, 250*time.Millisecond), c.beat)
+	c.checks++
+	checks := c.checks
+	e.after(min(a.Next-now, 250*time.Millisecond), func() {
+		if c.checks == checks {
+			c.beat()
+		}
+	})
 }
 
 // The targets of messages.

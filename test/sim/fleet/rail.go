@@ -3,6 +3,7 @@ package main
 import (
 	"time"
 
+	"railyard/endpoint/session"
 	"railyard/internal/railset"
 	"railyard/rail"
 	"railyard/supervision"
@@ -106,7 +107,9 @@ func (r *railActor) attach(s *socket, g wire.Generation) bool {
 		if s.closed {
 			return
 		}
-		if c.gen = e.session.Lane(r.id).Attach(e.w.now, g, c); c.gen != nil {
+		health := rail.HealthConfig{}.WithDefaults()
+		terms := session.Terms{Beat: health.Beat, IdleBeat: health.IdleBeat}
+		if c.gen = e.session.Lane(r.id).AttachUnder(e.w.now, g, c, terms); c.gen != nil {
 			r.conn, r.failures, s.conn, e.conns = c, 0, c, append(e.conns, c)
 		}
 	})

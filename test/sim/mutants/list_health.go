@@ -25,6 +25,16 @@ var healthMutants = []mutant{
 		edits: []edit{{healthFile, `	if h.unansweredAt > 0 {
 `, `	if h.unansweredAt > 0 && !«on» {
 `}}},
+	{name: "overdue-not-reported", rule: "30", profile: "silence", bug: "the rails do not learn that an answer is overdue",
+		edits: []edit{{watchFile, `	case w.overdue == 0:
+`, `	case w.overdue == 0 && !«on»:
+`}}},
+	{name: "watch-ends-early", rule: "30", profile: "silence", bug: "the session stops checking although data is in flight",
+		edits: []edit{{watchFile, `	if awaited {
+`, `	if awaited && (!«on» || overdue) {
+`}}},
+	{name: "late-overdue-judges", rule: "30", profile: "silence", bug: "a node that was paused takes the answers it has not read for lost",
+		edits: []edit{{healthFile, `	if v.Overdue > h.overdue {`, `	if v.Overdue > h.overdue && !«on» {`}}},
 	{name: "acquitted-without-answer", rule: "6", profile: "silence", bug: "a suspicion ends by itself",
 		edits: []edit{{healthFile, `	if cleared {
 `, `	if cleared || «on» {

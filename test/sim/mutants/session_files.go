@@ -41,4 +41,5 @@ const (
 	suspicionFile   = "endpoint/session/suspicion.go"
 	tombstoneFile   = "endpoint/session/tombstone.go"
 	vectorFile      = "endpoint/session/vector.go"
+	watchFile       = "endpoint/session/watch.go"
 )

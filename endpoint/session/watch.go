@@ -1,0 +1,118 @@
+package session
+
+import (
+	"time"
+
+	"railyard/internal/feature"
+)
+
+// watch makes heartbeats follow need (rule 30). Pings travel with the writes that happen anyway, and the session itself checks that
+// they and the data are answered. Only while an answer is overdue does the owner send fast heartbeats, on every rail.
+//
+// Invariant: checkAt is 0 only if no live generation has counted frames in flight, or an unanswered ping that accompanied work.
+type watch struct {
+	s              *Session
+	beat, idleBeat time.Duration // from Terms
+
+	checkAt time.Duration // 0: nothing is awaited
+	tidyAt  time.Duration // when the session will have been idle for long enough to free its buffers; 0: none
+	overdue time.Duration // the checkAt that first found an answer overdue; 0: none is
+}
+
+func (w *watch) configure(terms Terms) { w.beat, w.idleBeat = terms.Beat, terms.IdleBeat }
+
+// on reports whether heartbeats follow need. If not, the owner sends them for as long as the session is busy.
+func (w *watch) on() bool { return w.beat > 0 && w.s.Has(feature.QuietBeats) }
+
+// accompany adds a ping to a write of g that carries work, at most once per beat. Control frames always get one, because no Ack would
+// reveal their loss. The other lanes are pinged once per idle beat, so that they are known to work before they are needed.
+func (w *watch) accompany(g *Generation, control bool) {
+	if !w.on() {
+		return
+	}
+	w.arm()
+	now := w.s.now
+	if !control && g.health.pingedWithin(now, w.beat) {
+		return
+	}
+	g.health.requestPing()
+	for other := range w.s.lanes.live() {
+		if !other.health.pingDue && !other.health.pingedWithin(now, w.idleBeat) {
+			other.health.requestPing()
+			other.wake()
+		}
+	}
+}
+
+// arm schedules a check unless one is pending. Checks fall on a grid of half a beat, so that one wakeup serves all of a node's sessions.
+func (w *watch) arm() {
+	if w.checkAt != 0 || !w.on() {
+		return
+	}
+	step := w.beat / 2
+	w.checkAt, w.tidyAt = (w.s.now+step/2+step)/step*step, 0
+	w.s.fx.noteDeadline()
+}
+
+// deadline returns when tick must run next, or 0.
+func (w *watch) deadline() time.Duration { return earliest(w.checkAt, w.tidyAt) }
+
+func (w *watch) tick() {
+	s := w.s
+	if w.tidyAt != 0 && w.tidyAt <= s.now {
+		w.tidyAt = 0
+		for g := range s.lanes.live() {
+			g.freeIfIdle()
+		}
+	}
+	if w.checkAt == 0 || w.checkAt > s.now {
+		return
+	}
+	awaited, overdue := w.check()
+	switch {
+	case !overdue:
+		w.overdue = 0
+	case w.overdue == 0:
+		w.overdue = w.checkAt
+		s.fx.add(Effect{Kind: Overdue})
+	}
+	w.checkAt = 0
+	if awaited {
+		w.arm()
+	} else {
+		w.tidyAt = s.now + recentWork
+	}
+}
+
+// check reports whether anything is awaited from the peer, and whether that is overdue. It pings a lane whose data has stopped moving,
+// which starts the failure timeout there.
+func (w *watch) check() (awaited, overdue bool) {
+	s := w.s
+	moved, longest := s.activity.lastWork, time.Duration(0)
+	for g := range s.lanes.live() {
+		h, patience := &g.health, w.patience(g.lane)
+		if g.out.inFlight > 0 && h.oldest == 0 && s.now-h.movedAt >= w.beat/4 && !h.pingedWithin(s.now, w.beat/4) {
+			h.requestPing()
+			g.wake()
+		}
+		since := h.oldest
+		if g.out.inFlight > 0 {
+			since = earliest(since, h.movedAt)
+		}
+		if g.Landing() {
+			since = earliest(since, h.heard)
+			moved = max(moved, h.heard)
+		}
+		awaited = awaited || since != 0 || h.pingDue
+		overdue = overdue || since != 0 && s.now-since >= patience
+		moved, longest = max(moved, h.movedAt), max(longest, patience)
+	}
+	if longest > 0 && (s.ops.open.len() > 0 || len(s.assembler.messages) > 0) { // the rest may come on any lane
+		return true, overdue || s.now-moved >= longest
+	}
+	return awaited, overdue
+}
+
+// patience returns how long an answer on the lane may take before it is overdue. With the wait for the next check, that is still shorter
+// than the failure timeout.
+func (w *watch) patience(l *Lane) time.Duration { return w.beat/2 + l.RoundTrip + 4*l.Jitter }
