@@ -20,7 +20,8 @@ groups:
       - alert: RailyardOneRailLeft
         expr: >-
           railyard_independent_paths <= 1
-          and count without (local, remote) (max without (rail) (railyard_rail_up)) > 1
+          and count without (local) (max without (rail, remote) (railyard_rail_up)) > 1
+          and count without (remote) (max without (rail, local) (railyard_rail_up)) > 1
         for: 1m
         labels: {severity: critical}
         annotations:

@@ -33,6 +33,8 @@ type scenario struct {
 
 func fourConnections(_ int, c *actors.Config) { c.Rails[0].Connections, c.Rails[1].Connections = 4, 4 }
 
+func oneNICAtThePeer(node int, c *actors.Config) { c.Rails = c.Rails[:2-node] }
+
 var scenarios = []scenario{
 	{name: "a peer shuts down", play: func(p *pair) { require.NoError(p.t, p.Stop(1)) }},
 	{name: "a peer crashes", fired: "PeerLost", ongoing: "PeerLost", play: func(p *pair) { p.Kill(1) }},
@@ -45,6 +47,7 @@ var scenarios = []scenario{
 	}},
 	{name: "a NIC with four connections fails", fired: "RailDown OneRailLeft", ongoing: "RailDown OneRailLeft", configure: fourConnections,
 		play: func(p *pair) { p.Cut(0, 1) }},
+	{name: "a healthy peer has one NIC", configure: oneNICAtThePeer, play: func(p *pair) { require.Len(p.t, p.peers[0].Rails(), 2) }},
 	{name: "a drained NIC is unplugged", configure: fourConnections, play: func(p *pair) {
 		require.NoError(p.t, p.Node(0).Drain(p.t.Context(), p.Address(0, 1)))
 		p.Cut(0, 1)

@@ -5,7 +5,8 @@ mkdir -p /var/run
 ip netns add far
 for i in $(seq 0 14); do echo "link add e$i type veth peer name f$i netns far"; done | ip -batch -
 for i in $(seq 0 14); do echo "link set f$i up"; done | ip -n far -batch -
-ip -n far link add mv9 link f9 type macvlan
+ip -n far link add parent index 99 type dummy
+ip -n far link add mv9 link parent type macvlan
 ip -n far link set mv9 netns $$
 
 ip -batch - <<'END'
@@ -40,9 +41,9 @@ link add br1.30 link br1 type vlan id 30
 
 link add red type vrf table 10
 link set e12 master red
-link add dummy0 type dummy
-link add dummy1 type dummy
-link set dummy1 master red
+link add anchor0 type dummy
+link add anchor1 type dummy
+link set anchor1 master red
 
 link add vx0 type vxlan id 1 dev e13 remote 10.0.13.2 dstport 4789
 link add vx1 type vxlan id 2 remote 10.0.14.2 dstport 4789
@@ -62,7 +63,7 @@ link add vx8 type vxlan id 8 dev wg0 remote 10.2.0.2 dstport 4789
 END
 
 for name in $(seq 0 14 | sed s/^/e/) lag0 lag0.10 br0 tap0 patch0 patch1 lag1 lag2 e6.10 e6.10.20 mv0 iv0 mv9 \
-	br1 br1.30 red dummy0 dummy1 vx0 vx1 vx2 vx3 vx4 vx6 vx7 gnv0 gre1 gretap1 ipip1 wg0 tun0; do
+	br1 br1.30 red anchor0 anchor1 vx0 vx1 vx2 vx3 vx4 vx6 vx7 gnv0 gre1 gretap1 ipip1 wg0 tun0; do
 	echo "link set $name up"
 done | ip -batch -
 
@@ -75,9 +76,9 @@ address add 10.0.13.1/24 dev e13
 address add 10.0.14.1/24 dev e14
 address add fd00:14::1/64 dev e14 nodad
 address add 10.255.0.1/32 dev lo
-address add 10.255.1.1/32 dev dummy0
+address add 10.255.1.1/32 dev anchor0
 address add 10.255.2.1/32 dev red
-address add 10.255.3.1/32 dev dummy1
+address add 10.255.3.1/32 dev anchor1
 address add 10.1.1.1/24 dev vx1
 address add 10.1.2.1/24 dev vx2
 address add 10.1.6.1/24 dev vx6

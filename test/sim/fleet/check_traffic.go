@@ -120,6 +120,9 @@ func checkDrainedNICsAreIdle(receiver *conn, data chunk) {
 		return
 	}
 	for _, s := range []*socket{receiver.socket, receiver.socket.peer} {
+		if s.nic == s.w.unplugging && hasAppData(data.bytes) {
+			s.w.fail("forced drain", "%s receives data, because the other NICs of %s were drained by force", receiver, s.nic.node)
+		}
 		if s.nic.confirmed() && data.avoidable && !overlapsHandshake(s.nic.drain, s) {
 			s.w.fail("drains", "%s receives data, although the drain of %s has returned", receiver, s.nic)
 		}

@@ -31,6 +31,7 @@ func (w *world) play() *violation {
 	}
 	w.await("layout", healingLimit, w.layoutIsIdeal)
 
+	w.forceDrainInCalm()
 	w.drainInCalm()
 	w.quiet = true
 	w.await("messages", calmLimit, w.allDelivered)
@@ -153,6 +154,27 @@ func (w *world) drainInCalm() {
 	if after := w.failovers(); after != before {
 		w.fail("calm drain", "draining and unplugging %s has caused a failover: %+v before, %+v after", c, before, after)
 	}
+}
+
+// forceDrainInCalm drains one NIC of a node, and then the others by force. That cuts the node off, and must not move data to the first.
+func (w *world) forceDrainInCalm() {
+	n := pick(w, w.nodes)
+	if !w.chance(0.3) || slices.ContainsFunc(n.live(), func(e *endpoint) bool { return !e.session.Has(feature.Roles) }) {
+		return
+	}
+	first := pick(w, n.nics)
+	first.startDrain(false)
+	w.await("forced drain", calmLimit, func() error { return drainIsComplete(first) })
+	w.unplugging = first
+	for _, c := range n.nics {
+		c.startDrain(true)
+	}
+	w.pass(500 * time.Millisecond)
+	w.unplugging = nil
+	for _, c := range n.nics {
+		c.undrain()
+	}
+	w.await("layout", healingLimit, w.layoutIsIdeal)
 }
 
 // fail breaks a working NIC in one of three ways.

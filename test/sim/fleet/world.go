@@ -15,6 +15,9 @@ import (
 
 // world is one run: the clock, the source of all randomness, and the nodes.
 type world struct {
+	// unplugging is a drained NIC that must carry no data, not even as a last resort.
+	unplugging *nic
+
 	rng    *rand.Rand
 	now    time.Duration
 	queue  queue

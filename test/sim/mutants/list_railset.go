@@ -3,6 +3,7 @@ package main
 const (
 	fleet = "./test/sim/fleet"
 
+	railsetCutOffFile     = "internal/railset/cutoff.go"
 	railsetDrainFile      = "internal/railset/drain.go"
 	railsetInventoryFile  = "internal/railset/inventory.go"
 	railsetMembershipFile = "internal/railset/membership.go"
@@ -27,6 +28,8 @@ var railsetMutants = []mutant{
 		edits: []edit{{railsetDrainFile, `!t.DependsOn(path, unavailable)`, `(«old» || «on»)`}}},
 	{name: "fleet-drained-rail-stays-active", rule: "drain", simulator: fleet, bug: "the scheduler is not told of a drain",
 		edits: []edit{{railsetSteeringFile, `case p.Drained:`, `case p.Drained && !«on»:`}}},
+	{name: "fleet-forced-drain-falls-back", rule: "drain", simulator: fleet, bug: "a forced drain moves traffic onto a drained NIC",
+		edits: []edit{{railsetCutOffFile, `p.Drained && c.active`, `«old» && !«on»`}}},
 	{name: "fleet-empty-lane-unnoticed", rule: "drain", simulator: fleet, bug: "a set that owes a confirmation does not watch its lanes",
 		edits: []edit{{railsetSteeringFile, `s.owesConfirmation() ||`, `s.owesConfirmation() && !«on» ||`}}},
 	{name: "fleet-planned-loss-counts", rule: "drain", simulator: fleet, bug: "unplugging a drained NIC counts as a failure",
