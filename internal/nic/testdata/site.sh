@@ -48,11 +48,11 @@ link set anchor1 master red
 link add vx0 type vxlan id 1 dev e13 remote 10.0.13.2 dstport 4789
 link add vx1 type vxlan id 2 remote 10.0.14.2 dstport 4789
 link add vx2 type vxlan id 3 local 10.255.0.1 dstport 4789
-link add vx3 type vxlan id 4 dev e12 remote 10.0.12.2 dstport 4789
+link add vx3 type vxlan id 4 dev e12 remote 10.0.12.2 dstport 4791
 link add vx4 type vxlan id 5 local 10.0.13.1 remote 10.0.14.2 dstport 4789
 link add vx5 type vxlan external dstport 4790
 link add vx6 type vxlan id 6 remote 10.1.6.2 dstport 4789
-link add vx7 type vxlan id 7 remote fd00:14::2 dstport 4789
+link add vx7 type vxlan id 7 remote fd00:14::2 dstport 4792
 link add gnv0 type geneve id 1 remote 10.0.13.2
 link add gre1 type gre local 10.255.0.1 remote 10.255.0.2
 link add gretap1 type gretap remote 10.0.0.2
