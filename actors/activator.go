@@ -42,10 +42,17 @@ func (n *Node) activate(from *endpoint.Endpoint, d *session.Delivery, message an
 	if sender == nil {
 		return fmt.Errorf("spawn request without a sender: %w", ErrBadMessage)
 	}
+	r := &spawnRequest{ActorPidRequest: request, sender: sender, peer: from.Address()}
+	if takeLink(request) {
+		r.link = from
+	}
 	limit := int64(2 * maxSpawning) // a cancel needs no permission, and has a place even if requests have filled the queue
 	if !isSpawnCancel(request) {
 		limit = maxSpawning
 		err := n.authorize(Access{Peer: from.Address(), Target: request.GetName(), Message: d.Type.S, Kind: request.GetKind()})
+		if err == nil && r.link != nil {
+			err = n.authorizeLink(from, request)
+		}
 		if err != nil {
 			n.system.Root.Send(sender, noActor(statusNotAllowed))
 			n.events.Publish(rail.Event{Kind: rail.MessageRefused, Peer: from.Address(),
@@ -58,7 +65,7 @@ func (n *Node) activate(from *endpoint.Endpoint, d *session.Delivery, message an
 		n.system.Root.Send(sender, n.explainSpawnRefusal(from.Address(), spawnQueueFull))
 		return nil
 	}
-	n.system.Root.Send(n.activator, &spawnRequest{request, sender, from.Address()})
+	n.system.Root.Send(n.activator, r)
 	return nil
 }
 
@@ -70,7 +77,8 @@ func noActor(status int32) *remote.ActorPidResponse {
 type spawnRequest struct {
 	*remote.ActorPidRequest
 	sender *actor.PID
-	peer   string // empty for this node
+	peer   string             // empty for this node
+	link   *endpoint.Endpoint // if set, the actor stops when this session ends
 }
 
 // spawnOrigin names a request, and the cancel that may follow it.
@@ -92,20 +100,22 @@ type activator struct {
 	node    *Node
 	living  map[string]*spawnedChild      // by id, until their Terminated arrives
 	owed    map[spawnOrigin]*spawnedChild // those that a cancel would stop
-	later   []*spawnRequest               // wait for a Terminated
-	ended   bool                          // nothing more is spawned
-	stopped *sync.Map                     // see endSpawned
+	linked  linkedChildren
+	later   []*spawnRequest // wait for a Terminated
+	ended   bool            // nothing more is spawned
+	stopped *sync.Map       // see endSpawned
 }
 
 type spawnedChild struct {
 	pid      *actor.PID
 	origin   spawnOrigin
-	canceled bool // it is stopping
+	link     *endpoint.Endpoint // see spawnRequest
+	canceled bool               // it is stopping
 }
 
 func (n *Node) startActivator() (*actor.PID, error) {
 	props := actor.PropsFromProducer(func() actor.Actor {
-		return &activator{node: n, living: map[string]*spawnedChild{}, owed: map[spawnOrigin]*spawnedChild{}}
+		return &activator{node: n, living: map[string]*spawnedChild{}, owed: map[spawnOrigin]*spawnedChild{}, linked: linkedChildren{}}
 	})
 	pid, err := n.system.Root.SpawnNamed(props, activatorID)
 	if err != nil {
@@ -127,9 +137,14 @@ func (a *activator) Receive(ctx actor.Context) {
 		a.node.spawning.Add(2 * maxSpawning) // peers are refused before they come here
 		a.serveLater(ctx)
 		a.endIfAlone(ctx)
+	case *sessionEnded:
+		for child := range a.linked[m.with] {
+			a.stop(child)
+		}
 	case *actor.Terminated:
 		if child := a.living[m.Who.Id]; child != nil {
 			a.release(child)
+			a.linked.remove(child)
 		}
 		if delete(a.living, m.Who.Id); a.ended {
 			a.stopped.Store(m.Who.Id, nil)
@@ -148,7 +163,7 @@ func (a *activator) endIfAlone(ctx actor.Context) {
 // serve answers a request, or defers it until the former actor of that name has terminated.
 func (a *activator) serve(ctx actor.Context, r *spawnRequest) {
 	if isSpawnCancel(r.ActorPidRequest) {
-		a.cancel(ctx, r.origin())
+		a.cancel(r.origin())
 		a.respond(ctx, r, noActor(statusCanceled))
 		return
 	}
@@ -186,7 +201,7 @@ func (a *activator) respond(ctx actor.Context, r *spawnRequest, response *remote
 }
 
 // cancel undoes a request whose caller has given up.
-func (a *activator) cancel(ctx actor.Context, origin spawnOrigin) {
+func (a *activator) cancel(origin spawnOrigin) {
 	if i := slices.IndexFunc(a.later, func(r *spawnRequest) bool { return r.origin() == origin }); i >= 0 {
 		a.later = slices.Delete(a.later, i, i+1)
 		if origin.peer != "" {
@@ -194,10 +209,16 @@ func (a *activator) cancel(ctx actor.Context, origin spawnOrigin) {
 		}
 	}
 	if child := a.owed[origin]; child != nil {
-		a.release(child)
-		child.canceled = true
-		ctx.Stop(child.pid)
+		a.stop(child)
 	}
+}
+
+// stop tells a child to stop. It does not wait, as a router's Stop would.
+func (a *activator) stop(child *spawnedChild) {
+	a.release(child)
+	a.linked.remove(child)
+	child.canceled, child.link = true, nil
+	a.node.inlets.PostSystem(child.pid.Id, &actor.Stop{})
 }
 
 // release keeps a cancel from stopping the child.
@@ -221,6 +242,8 @@ func (a *activator) spawn(ctx actor.Context, request *spawnRequest) *remote.Acto
 		return noActor(statusTooMany)
 	case len(name) > maxSpawnedName:
 		return noActor(statusFailed)
+	case request.link != nil && request.link.Err() != nil: // its sessionEnded may have come already
+		return noActor(statusFailed)
 	case name == "":
 		name = protoactor.NextID(ctx.ActorSystem())
 	}
@@ -228,8 +251,9 @@ func (a *activator) spawn(ctx actor.Context, request *spawnRequest) *remote.Acto
 	var own *remote.ActivatorError
 	switch {
 	case err == nil:
-		child := &spawnedChild{pid: pid, origin: request.origin()}
+		child := &spawnedChild{pid: pid, origin: request.origin(), link: request.link}
 		a.living[pid.Id], a.owed[child.origin] = child, child
+		a.linked.add(child)
 		return &remote.ActorPidResponse{Pid: a.node.outward(pid)}
 	case errors.Is(err, actor.ErrNameExists):
 		return a.taken(pid)

@@ -34,6 +34,12 @@
 // cannot decode or does not allow also raises a rail.MessageRefused event, and a MessageUndelivered at the sender. It never
 // affects the rail or other messages. A watch yields at most one Terminated, at the latest when the session ends.
 //
+// # Goroutines
+//
+// Once an actor with an unbounded mailbox and protoactor's default dispatcher has received a remote message, it runs on goroutines that
+// the node keeps alive. There are as many as needed, so an actor that blocks holds up no other. A handler must not leave its goroutine
+// locked to a thread. Any other dispatcher is used as it is.
+//
 // # Callbacks
 //
 // Serializers, [Config.Authorize], the root context's sender middleware, and subscribers to refused messages run in a connection's

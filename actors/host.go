@@ -65,6 +65,7 @@ func (h host) EndpointDown(e *endpoint.Endpoint, cause error) {
 	n.spawns.down(e.Address(), cause)
 	n.futures.down(e, cause)
 	n.watched.down(e)
+	n.endLinks(e)
 	n.inlets.Down(e)
 	n.streams.Down(e, cause)
 	n.books.close(e)

@@ -17,6 +17,7 @@ import (
 	"railyard/actors/internal/codec"
 	"railyard/actors/internal/flow"
 	"railyard/actors/internal/stream"
+	"railyard/actors/internal/workers"
 	"railyard/admin"
 	"railyard/endpoint"
 	"railyard/internal/loglimit"
@@ -40,7 +41,8 @@ var ErrProtoactor = errors.New("actors: unsupported protoactor-go version (use t
 // Node connects an actor system to the network. Create it with [Start], and release it with [Node.Shutdown]. It is safe for
 // concurrent use.
 //
-//   - Messages: [Node.Address], [Node.Send], [Node.Ask], [Node.AskAsync], [Node.Spawn], [Node.SpawnNamed], [Node.AddPeer]
+//   - Messages: [Node.Address], [Node.Send], [Node.Ask], [Node.AskAsync], [Node.AddPeer]
+//   - Remote actors: [Node.Spawn], [Node.SpawnNamed], [Node.SpawnLinked]
 //   - Puts and gets: [Node.NewPool], [Node.Put], [Node.Get], [Node.PutV], [Node.GetV]
 //   - The same with your own memory and connections: [Node.Register], [Node.Ref], [Node.Alloc], [Node.Free], [Node.Connect]
 //   - Streams: [Node.Listen], [Node.Dial]
@@ -72,6 +74,7 @@ type Node struct {
 	page     *admin.Server // nil: none
 	books    books
 	inlets   *flow.Table
+	workers  *workers.Pool
 	ended    chan struct{} // closed when the network side has ended
 	streams  *stream.Table
 	watches  watches
@@ -151,8 +154,10 @@ func newNode(system *actor.ActorSystem, cfg Config) *Node {
 	n.futures.lastCall.Store(rand.Uint64())
 	n.spawns = spawnCalls{node: n, calls: make(map[string]*spawnCall)}
 	n.deprecatedHost = host{n}
+	n.workers = workers.NewPool()
 	n.inlets = flow.NewTable(&flow.Node{
 		System: system, LocalID: n.names.local, IsLocal: n.isLocal, Ask: n.ask, Blame: n.blame, Go: n.track, Ended: n.ended,
+		Workers: n.workers,
 	})
 	n.ending.done = make(chan struct{})
 	n.guard = newGuard(&n.cfg)

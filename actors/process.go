@@ -54,7 +54,6 @@ func newProcess(p *peer, id string) *process {
 // SendUserMessage implements actor.Process. While the peer's window is full it waits, for Config.SendWait at most, and no longer
 // than a request's timeout.
 func (p *process) SendUserMessage(pid *actor.PID, message any) {
-	growStack(false)
 	o := takeOutgoing()
 	defer o.free()
 	err := p.preparePlain(o, message)
@@ -125,8 +124,6 @@ func (p *process) preparePlain(o *outgoing, message any) error {
 }
 
 // send passes a plain Send to the route.
-//
-// The functions from here down to the socket keep their frames within sendDepth: they leave errors and rare cases to others.
 func (p *process) send(o *outgoing) error {
 	err := p.peer.route.TrySend(&o.Outgoing)
 	if err != nil && !o.Overflow && errors.Is(err, rma.ErrWindowFull) {

@@ -120,6 +120,7 @@ func (n *Node) shutdown(ctx context.Context) error {
 	n.workMu.Unlock()
 	close(n.ended)
 	n.work.Wait()
+	n.workers.Close()
 	if n.page != nil {
 		err = errors.Join(err, n.page.Close())
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/remote"
@@ -58,7 +59,7 @@ func (n *Node) SpawnNamed(ctx context.Context, address, name, kind string) (*act
 }
 
 func (n *Node) spawnAt(ctx context.Context, address string, request *remote.ActorPidRequest) (*actor.PID, error) {
-	if request.Kind == cancelKind {
+	if request.Kind == cancelKind || strings.HasPrefix(request.Kind, linkedPrefix) {
 		return nil, ErrUnknownKind
 	}
 	if len(request.Name) > maxSpawnedName {

@@ -26,6 +26,8 @@ const (
 	TargetCredit Set = 1 << 16
 	// RingReturn lets the writer of an idle stream return the reader's ring.
 	RingReturn Set = 1 << 32
+	// Links means that the peer stops a linked actor when the session that spawned it ends.
+	Links Set = 1 << 33
 	// Faults means that the peer understands wire.CodeFault.
 	Faults Set = 1 << 24
 	// Sequence means that batches are numbered and the receiver restores their order, so one actor's messages can use several rails.
@@ -51,6 +53,7 @@ var known = []struct {
 	{TargetCredit, "target-credit"},
 	{RingReturn, "ring-return"},
 	{Faults, "faults"},
+	{Links, "links"},
 	{Sequence, "sequence"},
 	{QuickGets, "quick-gets"},
 	{QuietBeats, "quiet-beats"},

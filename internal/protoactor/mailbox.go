@@ -51,15 +51,12 @@ func MailboxOf(p *actor.ActorProcess) Mailbox {
 	case stock.bounded.is:
 		m.bounded, m.Dropping = *stock.bounded.ring.of(queue.UnsafePointer()), *stock.bounded.dropping.of(queue.UnsafePointer())
 	}
-	m.Detached = len(*stock.middlewares.of(box)) == 0 && Concurrent(*stock.dispatcher.of(box))
+	dispatcher := dispatcherMethods(box)
+	concurrent := dispatcher == defaultMethods || dispatcher == runnerMethods
+	m.Detached = len(*stock.middlewares.of(box)) == 0 && concurrent
 	m.Prompt = m.Detached && m.bounded == nil
 	return m
 }
-
-var defaultDispatcher = reflect.TypeOf(actor.NewDefaultDispatcher(1))
-
-// Concurrent reports whether the dispatcher is known to run actors in goroutines of their own.
-func Concurrent(d actor.Dispatcher) bool { return reflect.TypeOf(d) == defaultDispatcher }
 
 // Unprocessed returns an upper bound of the user messages that are not processed. If the mailbox does not show whether it runs, the
 // message in Receive counts as processed.

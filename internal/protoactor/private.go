@@ -11,7 +11,8 @@ import (
 
 // Flow control needs to know when a message has been processed, and whether posting one can block. Protoactor exports neither, so this
 // package reads private fields (see docs/decisions/0013-credit-returns-when-processed.md). It accesses them as protoactor does:
-// atomically, under their lock, or because they never change. Only FailFuture, AfterFuture, BoundPID and Mailbox.Rewrite write.
+// atomically, under their lock, or because they never change. Only FailFuture, AfterFuture, BoundPID, Mailbox.Rewrite and
+// Mailbox.PostAndMove write.
 
 // inside says where these things are; found once, by name and type.
 var inside, errInside = lookInside()

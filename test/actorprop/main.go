@@ -24,7 +24,7 @@ var mutants = []mutant{
 	{"router-survives-stop", "actors/internal/flow/recipient.go", "case stop:", "case stop && false:"},
 	{"cycle-unbroken", "endpoint/route.go", "cyclePolicy{limit, awaited}", "cyclePolicy{}"},
 	{"queue-jumped", "internal/outbound/admission.go", "o.queues.byTarget[target.S] != nil", "false"},
-	{"reader-blocks", "internal/protoactor/mailbox.go", " && Concurrent(*stock.dispatcher.of(box))", ""},
+	{"reader-blocks", "internal/protoactor/mailbox.go", "== 0 && concurrent", "== 0 && (concurrent || true)"},
 	{"router-escapes", "actors/internal/flow/recipient.go", "n += routee.unprocessed()", "_ = routee"},
 	{"notify-escapes", "internal/outbound/notification.go", "o.obstacle(&n.entry.target, n.entry.cost) != nil", "false"},
 	{"drop-leaks-credit", "actors/internal/flow/relay.go", "if action == relayDrop {", "if action == relayDrop {\nl.Posted(-1)"},

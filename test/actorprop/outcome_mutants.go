@@ -6,7 +6,7 @@ var outcomeMutants = []mutant{
 		"protoactor.FailFuture(future, rma.Unknown(cause))", "protoactor.FailFuture(future, actor.ErrDeadLetter)"},
 	{"forward-unannounced", "actors/process.go", "n.notifyRequester(l.sender, forwardedType)", ""},
 	{"timeout-ignored", "actors/process.go", `if o.future != "" {`, "if false {"},
-	{"spawn-not-undone", "actors/activator.go", "ctx.Stop(child.pid)", ""},
+	{"spawn-not-undone", "actors/activator.go", "child != nil {\n\t\ta.stop(child)", "child != nil {"},
 	{"stopped-get-goes-on", "endpoint/internal/rmaport/requester.go", "r.table.remove(r)\n\trun(due)", "r.table.remove(r)"},
 	{"stale-done", "endpoint/internal/rmaport/requester.go", "r.mailbox.Rewrite(orphan)", ""},
 	{"no-done-after-end", "endpoint/internal/rmaport/port.go", "p.table.refuse(sender, id, c.Kind, cause)", "_ = cause"},

@@ -7,6 +7,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/actors/internal/workers"
 	"railyard/internal/protoactor"
 )
 
@@ -17,6 +18,9 @@ import (
 type Inbox struct {
 	invoker    actor.MessageInvoker
 	dispatcher actor.Dispatcher
+	task       func() // run, bound once
+	// workers, if set, replaces protoactor's default dispatcher.
+	workers atomic.Pointer[workers.Queue]
 
 	concurrent atomic.Bool  // the dispatcher runs the actor in a goroutine of its own
 	urgent     atomic.Bool  // there are system messages
@@ -43,12 +47,18 @@ const maxKept = 4096
 
 // RegisterHandlers implements actor.Mailbox.
 func (b *Inbox) RegisterHandlers(invoker actor.MessageInvoker, dispatcher actor.Dispatcher) {
-	b.invoker, b.dispatcher = invoker, dispatcher
+	b.invoker, b.dispatcher, b.task = invoker, dispatcher, b.run
 	b.concurrent.Store(protoactor.Concurrent(dispatcher))
 }
 
 // Start implements actor.Mailbox. It schedules the processing of the queued messages.
-func (b *Inbox) Start() { b.dispatcher.Schedule(b.run) }
+func (b *Inbox) Start() {
+	if q := b.workers.Load(); q != nil {
+		q.Go(b.task)
+	} else {
+		b.dispatcher.Schedule(b.task)
+	}
+}
 
 // UserMessageCount implements actor.Mailbox. It counts the message in hand, and up to a sixteenth of those taken out with it that have been
 // processed.

@@ -47,6 +47,9 @@ func newRecipient(n *Node, id string, p actor.Process) *Recipient {
 	r.box = protoactor.MailboxOf(r.actor)
 	own, _ := r.box.Box.(*Inbox)
 	r.prompt = r.box.Prompt || own != nil && own.concurrent.Load()
+	if own != nil && r.prompt && own.workers.Load() == nil {
+		own.workers.Store(n.Workers.Queue())
+	}
 	return r
 }
 
@@ -141,10 +144,12 @@ func (r *Recipient) Send(id string, message any) {
 	switch system := r.node.System; {
 	case r.id == deadLetterID || r.gone():
 		system.DeadLetter.SendUserMessage(system.NewLocalPID(id), message)
-	case r.actor != nil && protoactor.SendsPlainly(system.Root):
-		r.box.Box.PostUserMessage(message)
-	default:
+	case r.actor == nil || !protoactor.SendsPlainly(system.Root):
 		system.Root.Send(system.NewLocalPID(r.id), message)
+	case r.box.Movable():
+		r.box.PostAndMove(message, r.node.Workers.Queue())
+	default:
+		r.box.Box.PostUserMessage(message)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/actors/internal/workers"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
 	"railyard/internal/protoactor"
@@ -27,6 +28,8 @@ type Node struct {
 	// Go starts a goroutine, which must return once Ended is closed.
 	Go    func(func()) bool
 	Ended <-chan struct{}
+	// Workers runs the actors that get remote messages, unless they have a dispatcher of their own.
+	Workers *workers.Pool
 }
 
 // NewTable returns an empty table.

@@ -1,0 +1,61 @@
+package protoactor
+
+import (
+	"reflect"
+	"sync/atomic"
+	"unsafe"
+
+	"github.com/asynkron/protoactor-go/actor"
+)
+
+var defaultDispatcher = reflect.TypeOf(actor.NewDefaultDispatcher(1))
+
+// Concurrent reports whether the dispatcher is protoactor's default, which runs actors in goroutines of their own.
+func Concurrent(d actor.Dispatcher) bool { return reflect.TypeOf(d) == defaultDispatcher }
+
+// Runner runs each task concurrently with its caller and with all other tasks, as the go statement does.
+type Runner interface{ Go(task func()) }
+
+// runnerDispatcher is protoactor's default dispatcher with another source of goroutines.
+type runnerDispatcher struct {
+	Runner
+	throughput int
+}
+
+func (d *runnerDispatcher) Schedule(task func()) { d.Go(task) }
+func (d *runnerDispatcher) Throughput() int      { return d.throughput }
+
+// words is the representation of a value of an interface type with methods.
+type words struct{ methods, data unsafe.Pointer }
+
+func wordsOf[Interface any](v *Interface) *words { return (*words)(unsafe.Pointer(v)) }
+
+func methodsOf(d actor.Dispatcher) unsafe.Pointer { return wordsOf(&d).methods }
+
+var defaultMethods, runnerMethods = methodsOf(actor.NewDefaultDispatcher(1)), methodsOf(new(runnerDispatcher))
+
+// dispatcherMethods identifies the type of the dispatcher of protoactor's own mailbox. PostAndMove may be changing it.
+func dispatcherMethods(box unsafe.Pointer) unsafe.Pointer {
+	return atomic.LoadPointer(&wordsOf(stock.dispatcher.of(box)).methods)
+}
+
+// Movable reports whether this is protoactor's unbounded mailbox, and still has the default dispatcher.
+func (m Mailbox) Movable() bool {
+	return m.Prompt && m.status != nil && dispatcherMethods(reflect.ValueOf(m.Box).UnsafePointer()) == defaultMethods
+}
+
+// PostAndMove posts a user message to a Movable mailbox. If that is idle, it runs on r from now on.
+//
+// Protoactor reads the dispatcher only after it has set the mailbox's status, so whoever sets the status may replace the dispatcher.
+// Messages that others post meanwhile do not schedule the mailbox; the one posted here does.
+func (m Mailbox) PostAndMove(message any, r Runner) {
+	if atomic.CompareAndSwapInt32(m.status, 0, 1) {
+		if current := stock.dispatcher.of(reflect.ValueOf(m.Box).UnsafePointer()); Concurrent(*current) {
+			next := actor.Dispatcher(&runnerDispatcher{r, (*current).Throughput()})
+			atomic.StorePointer(&wordsOf(current).data, wordsOf(&next).data)
+			atomic.StorePointer(&wordsOf(current).methods, wordsOf(&next).methods)
+		}
+		atomic.StoreInt32(m.status, 0)
+	}
+	m.Box.PostUserMessage(message)
+}
