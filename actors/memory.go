@@ -24,6 +24,8 @@ type arena struct {
 	mu     sync.RWMutex
 	live   []allocation // by descending address, the order in which the kernel usually maps them
 	closed bool
+	// While kept is set, close unmaps nothing; due records that it would have.
+	kept, due bool
 }
 
 // find returns the index of the allocation in which b starts, or else the index at which that would be. Called with the lock held.
@@ -95,7 +97,7 @@ func (a *arena) close(free bool) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.closed = true
-	if !free {
+	if a.due = free; !free || a.kept {
 		return nil
 	}
 	var errs []error

@@ -50,9 +50,6 @@ func Configure(change func(node int, cfg *actors.Config)) Option {
 // Setup runs at each start of a node, before peers can connect to it. Spawn the actors here that must be back after a restart.
 func Setup(setup func(*Node)) Option { return func(o *options) { o.setup = append(o.setup, setup) } }
 
-// settleTime outlasts the goroutines that stopped actors leave behind. Synctest fails a test that ends before them.
-const settleTime = 20 * time.Millisecond
-
 // New starts n nodes. Their warnings go to the test's output.
 func New(t testing.TB, n int, opts ...Option) *Cluster {
 	t.Helper()
@@ -69,11 +66,11 @@ func New(t testing.TB, n int, opts ...Option) *Cluster {
 		var all sync.WaitGroup
 		for _, node := range c.nodes {
 			if node != nil {
-				all.Go(node.kill)
+				all.Go(node.cleanUp)
 			}
 		}
 		all.Wait()
-		time.Sleep(settleTime)
+		settle()
 	})
 	c.Heal()
 	for i := range n {
@@ -134,11 +131,21 @@ func (c *Cluster) Heal() {
 	}
 }
 
-// Stop shuts a node down in order, within a minute, and then stops its actors. It returns the result of Shutdown.
+// Stop shuts a node down in order, stops its actors, and only then unmaps its memory from Alloc. It returns the result of Shutdown, or an
+// error if actors are still running after a minute.
 func (c *Cluster) Stop(node int) error { return c.Node(node).stop(time.Minute) }
 
-// Kill ends a node as if its process had died: its connections are reset, its addresses refuse, and peers get no goodbye.
-func (c *Cluster) Kill(node int) { c.Node(node).kill() }
+// Kill ends a node as if its process had died: its connections are reset, its addresses refuse, and peers get no goodbye. Its actors handle
+// no further message, not even Stopping or Stopped.
+//
+// Go cannot end a goroutine, so a handler that is running finishes, and the node's memory stays mapped. Goroutines that a killed actor
+// started must end with the test's context.
+func (c *Cluster) Kill(node int) {
+	c.t.Helper()
+	if err := c.Node(node).kill(); err != nil {
+		c.t.Error(err)
+	}
+}
 
 // Restart starts a new incarnation of a node, with a new actor system, at the same addresses. A running one is killed first.
 func (c *Cluster) Restart(node int) *Node {

@@ -1,16 +1,15 @@
 package actorstest
 
 import (
-	"context"
 	"io"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors"
-	"railyard/internal/protoactor"
 	"railyard/rail"
 )
 
@@ -21,8 +20,8 @@ type Node struct {
 	// Index is the node's number in the cluster.
 	Index int
 
-	host *host
-	once sync.Once
+	host  *host
+	ended atomic.Bool // by Stop or Kill
 }
 
 // PID returns a new PID for an actor of this node. Use one for each sending system: a PID caches the process that it first resolved to.
@@ -30,11 +29,11 @@ func (n *Node) PID(id string) *actor.PID { return actor.NewPID(n.Address(), id) 
 
 func (c *Cluster) start(i int) *Node {
 	c.t.Helper()
-	logger := slog.New(slog.NewTextHandler(c.log, &slog.HandlerOptions{Level: slog.LevelWarn})).With("node", i)
+	warnings := slog.NewTextHandler(c.log, &slog.HandlerOptions{Level: slog.LevelWarn}).WithAttrs([]slog.Attr{slog.Int("node", i)})
 	n := &Node{Index: i, host: &host{Kind: c.network.Kind(), ready: make(chan struct{})}}
 	defer close(n.host.ready)
 	n.System = actors.NewSystem(actor.WithDeadLetterThrottleInterval(time.Millisecond),
-		actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return logger }))
+		actor.WithLoggerFactory(func(system *actor.ActorSystem) *slog.Logger { return slog.New(noSocket{warnings, system, c.t.Error}) }))
 	cfg := actors.Config{Transports: []rail.Kind{n.host}, Secret: []byte("the secret of a test cluster")}
 	for r := range c.rails {
 		cfg.Rails = append(cfg.Rails, rail.Binding{Kind: n.host.Name(), Address: c.Address(i, r)})
@@ -53,24 +52,6 @@ func (c *Cluster) start(i int) *Node {
 		setup(n)
 	}
 	return n
-}
-
-func (n *Node) stop(limit time.Duration) error {
-	ctx, done := context.WithTimeout(context.Background(), limit)
-	defer done()
-	err := n.Shutdown(ctx)
-	n.once.Do(func() {
-		protoactor.StopActors(n.System)
-		if !n.System.IsStopped() {
-			n.System.Shutdown()
-		}
-	})
-	return err
-}
-
-func (n *Node) kill() {
-	n.host.crash()
-	_ = n.stop(0) // it reports that work was cut short, which is the point
 }
 
 // testLog writes to the test's output until the test ends.

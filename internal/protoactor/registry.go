@@ -76,20 +76,5 @@ func generated(id string, last uint64) bool {
 	return at >= 0 && n > 0
 }
 
-// StopActors tells every actor of the system to stop. It does not wait.
-func StopActors(system *actor.ActorSystem) {
-	var ids []string
-	for _, table := range system.ProcessRegistry.LocalPIDs.LocalPIDs {
-		table.IterCb(func(id string, p any) {
-			if _, ok := p.(*actor.ActorProcess); ok {
-				ids = append(ids, id)
-			}
-		})
-	}
-	for _, id := range ids {
-		system.Root.Stop(system.NewLocalPID(id))
-	}
-}
-
 // NoHost is the address of the PIDs that a system made before it had one.
 const NoHost = "nonhost"

@@ -1,0 +1,82 @@
+package actorstest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"railyard/actors/internal/kit"
+	"railyard/internal/protoactor"
+)
+
+// runsNetwork reports whether the id is that of one of the actors behind a node's NICs, endpoints and rails. Shutdown needs them.
+func runsNetwork(id string) bool {
+	return strings.HasPrefix(id, "railyard-$") || strings.HasPrefix(id, "railyard-devices-$")
+}
+
+// stop shuts the node down, stops its actors, and then unmaps its memory. It waits for that until limit.
+func (n *Node) stop(limit time.Duration) error {
+	ctx, done := context.WithTimeout(context.Background(), limit)
+	defer done()
+	if n.ended.Swap(true) {
+		return n.Shutdown(ctx)
+	}
+	unmap, stopped := kit.KeepMemory(n.System), make(chan error, 1)
+	defer n.stopSystem()
+	err := n.Shutdown(ctx)
+	protoactor.StopActors(n.System, func() { stopped <- unmap() })
+	select {
+	case errUnmap := <-stopped:
+		return errors.Join(err, errUnmap)
+	case <-ctx.Done():
+		return errors.Join(err, fmt.Errorf("actorstest: actors of node %d are still running: %w", n.Index, ctx.Err()))
+	}
+}
+
+// kill ends the node without running any of its actors again. Its memory stays mapped, for the handlers that are running. The error
+// names the actors that could not be silenced.
+func (n *Node) kill() (err error) {
+	if n.ended.Swap(true) {
+		n.host.crash()
+		return nil
+	}
+	for id, p := range protoactor.Actors(n.System) {
+		if !runsNetwork(id) && !protoactor.Freeze(p) {
+			err = errors.Join(err, fmt.Errorf("actorstest: cannot kill actor %q: its mailbox has no field of type actor.MessageInvoker", id))
+		}
+	}
+	n.host.crash()
+	kit.KeepMemory(n.System)
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	_ = n.Shutdown(ctx) // it reports that work was cut short, which is the point
+	n.stopSystem()
+	return err
+}
+
+// cleanUp ends the node at the end of the test. Unlike kill, it lets the actors release what they own.
+func (n *Node) cleanUp() {
+	n.host.crash()
+	_ = n.stop(0) // as in kill
+}
+
+func (n *Node) stopSystem() {
+	if !n.System.IsStopped() { // protoactor's cluster stops it too
+		n.System.Shutdown()
+	}
+}
+
+// loaded is a real time, because packages are initialized outside synctest.
+var loaded = time.Now()
+
+// settle outlasts the goroutines that stopped actors leave behind. Synctest fails a test that ends before them, and protoactor's cluster
+// has some that sleep for a minute.
+func settle() {
+	if virtual := time.Now().Year() < loaded.Year(); virtual { // synctest's clock starts in 2000
+		time.Sleep(2 * time.Minute)
+	} else {
+		time.Sleep(20 * time.Millisecond)
+	}
+}

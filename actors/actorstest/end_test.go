@@ -1,0 +1,124 @@
+package actorstest_test
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/asynkron/protoactor-go/router"
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
+
+	"railyard/actors"
+	"railyard/actors/actorstest"
+)
+
+// wrapped is an application's mailbox around another.
+type wrapped struct{ actor.Mailbox }
+
+func TestKillRunsNothingMore(t *testing.T) {
+	for name, option := range map[string]actor.PropsOption{
+		"default":  actor.WithMailbox(actor.Unbounded()),
+		"bounded":  actor.WithMailbox(actor.Bounded(16)),
+		"batching": actor.WithMailbox(actors.Mailbox()),
+		"wrapped":  actor.WithMailbox(func() actor.Mailbox { return wrapped{actor.UnboundedPriority()()} }),
+	} {
+		t.Run(name, func(t *testing.T) {
+			var killed atomic.Bool
+			var late atomic.Int64
+			synctest.Test(t, func(t *testing.T) { killBusyNode(t, option, &killed, &late) })
+			require.Zero(t, late.Load(), "handlers that began after Kill")
+		})
+	}
+}
+
+// killBusyNode kills a node whose actors are in a handler that will panic, and have messages, a continuation, a timeout and a watch pending.
+func killBusyNode(t *testing.T, option actor.PropsOption, killed *atomic.Bool, late *atomic.Int64) {
+	count := func() {
+		if killed.Load() {
+			late.Add(1)
+		}
+	}
+	var c *actorstest.Cluster
+	receive := func(ctx actor.Context) {
+		count()
+		if _, ok := ctx.Message().([]byte); ok {
+			ctx.Watch(c.Node(0).PID("echo"))
+			ctx.SetReceiveTimeout(time.Second)
+			ctx.ReenterAfter(actor.NewFuture(ctx.ActorSystem(), time.Millisecond), func(any, error) { count() })
+			ctx.Spawn(actor.PropsFromFunc(func(actor.Context) { count() }))
+			time.Sleep(2 * time.Second)
+			panic("after the kill")
+		}
+	}
+	props := actor.PropsFromFunc(receive, option)
+	c = actorstest.New(t, 2, actorstest.Setup(spawnEcho), actorstest.Configure(func(_ int, c *actors.Config) {
+		c.Kinds = map[string]*actor.Props{"kind": props}
+	}))
+	root := c.Node(1).System.Root
+	spawned, err := c.Node(0).Spawn(t.Context(), c.Node(1).Address(), "kind")
+	require.NoError(t, err)
+	for _, pid := range []*actor.PID{spawned, root.Spawn(props), root.Spawn(router.NewBroadcastPool(2, actor.WithFunc(receive), option))} {
+		for range 3 {
+			require.NoError(t, c.Node(0).Send(t.Context(), c.Node(1).PID(pid.Id), []byte{1}))
+		}
+	}
+	time.Sleep(time.Second)
+	killed.Store(true)
+	c.Kill(1)
+	root.Send(c.Node(1).PID(spawned.Id), []byte{1})
+	time.Sleep(time.Minute)
+	_ = c.Stop(1)
+}
+
+func TestKilledNodeKeepsItsMemoryForRunningHandlers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := actorstest.New(t, 1)
+		memory, err := c.Node(0).Alloc(1)
+		require.NoError(t, err)
+		c.Kill(0)
+		synctest.Wait()
+		require.NoError(t, unix.Madvise(memory, unix.MADV_NORMAL))
+	})
+}
+
+func TestStopEndsActorsBeforeItFreesTheirMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := actorstest.New(t, 1)
+		n := c.Node(0)
+		memory, err := n.Alloc(1)
+		require.NoError(t, err)
+		var saved atomic.Bool
+		saver := actor.PropsFromFunc(func(ctx actor.Context) {
+			if _, ok := ctx.Message().(*actor.Stopped); ok {
+				time.Sleep(time.Second)
+				memory[0]++
+				saved.Store(true)
+			}
+		})
+		n.System.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
+			if _, ok := ctx.Message().(*actor.Stopping); ok {
+				n.System.Root.Spawn(saver)
+			}
+		}))
+		require.NoError(t, c.Stop(0))
+		require.True(t, saved.Load())
+		require.ErrorIs(t, n.Free(memory), actors.ErrNotAllocated)
+	})
+}
+
+func TestStopReportsActorsThatDoNotEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := actorstest.New(t, 1)
+		memory, err := c.Node(0).Alloc(1)
+		require.NoError(t, err)
+		c.Node(0).System.Root.Spawn(actor.PropsFromFunc(func(actor.Context) {
+			<-t.Context().Done()
+			memory[0]++
+		}))
+		require.ErrorIs(t, c.Stop(0), context.DeadlineExceeded)
+	})
+}
