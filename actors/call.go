@@ -29,7 +29,11 @@ import (
 //     [rma.ErrWindowFull] and the errors of [Node.Send].
 //
 // If the actor fails or stops without an answer, the call waits until ctx ends. Give ctx a deadline; the actor sees it in [Deadline].
-func (n *Node) Ask(ctx context.Context, to *actor.PID, message any) (any, error) {
+func (n *Node) Ask(ctx context.Context, to *actor.PID, message any) (reply any, err error) {
+	message, end := n.traceCall(ctx, to, message)
+	if end != nil {
+		defer func() { end(err) }()
+	}
 	c := &call{done: make(chan struct{})}
 	if err := n.startCall(ctx, c, to, message); err != nil {
 		return nil, callError(to, err)
@@ -72,10 +76,20 @@ func (n *Node) AskAsync(ctx context.Context, to *actor.PID, message any, self *a
 		return fmt.Errorf("the actor that gets the answer must be local: %w", ErrNoTarget)
 	}
 	id := n.names.local(self.Id)
+	message, end := n.traceCall(ctx, to, message)
 	c := new(call)
-	c.then = func() { n.inlets.PostUser(id, &Answer{Tag: tag, Reply: c.reply, Err: callError(to, c.err)}) }
-	if err := n.startCall(ctx, c, to, message); err != nil {
-		return callError(to, err)
+	c.then = func() {
+		err := callError(to, c.err)
+		if end != nil {
+			go end(err) // it may block, and this may be a connection's reader
+		}
+		n.inlets.PostUser(id, &Answer{Tag: tag, Reply: c.reply, Err: err})
+	}
+	if err := callError(to, n.startCall(ctx, c, to, message)); err != nil {
+		if end != nil {
+			end(err)
+		}
+		return err
 	}
 	c.endWith(ctx)
 	return nil

@@ -142,6 +142,8 @@ type Config struct {
 	// Admin, if set, is the IP:port of the dashboard and Prometheus metrics (package admin). A non-loopback address requires an
 	// AdminToken of at least 16 characters, which every client must then present.
 	Admin, AdminToken string
+	// Tracer, if set, observes each call, and each put or get on a Ref. Package tracing has one that makes OpenTelemetry spans.
+	Tracer Tracer
 	// Logger gets the framework's log. Nil: warnings and errors go to the actor system's logger. zap.NewNop() silences them.
 	Logger *zap.Logger
 	// LogLevel, if set, is the level of Logger. The admin server shows and changes it at /log.

@@ -25,23 +25,23 @@ func (n *Node) Ref(region *rma.Region) rma.Ref {
 //   - rma.ErrBounds, if the data exceeds the Ref's range, and rma.ErrMalformed, if ref is not a Ref;
 //   - the errors of [Node.Connect].
 func (n *Node) Put(ctx context.Context, ref rma.Ref, offset uint64, data []byte, opts ...rma.Option) error {
-	return n.transfer(ctx, ref, &refOp{kind: rma.PutOp, pieces: []rma.Piece{{Offset: offset, Data: data}}, opts: opts})
+	return n.tracedTransfer(ctx, ref, &refOp{kind: rma.PutOp, pieces: []rma.Piece{{Offset: offset, Data: data}}, opts: opts})
 }
 
 // Get reads into dst from offset in the range of ref, under the rules of [Node.Put]. Nothing is written to dst after it returns.
 func (n *Node) Get(ctx context.Context, ref rma.Ref, offset uint64, dst []byte, opts ...rma.Option) error {
-	return n.transfer(ctx, ref, &refOp{kind: rma.GetOp, pieces: []rma.Piece{{Offset: offset, Data: dst}}, opts: opts})
+	return n.tracedTransfer(ctx, ref, &refOp{kind: rma.GetOp, pieces: []rma.Piece{{Offset: offset, Data: dst}}, opts: opts})
 }
 
 // PutV writes several pieces as one operation, like [Node.Put]. Their offsets count from the start of the Ref's range, and the rules of
 // [endpoint.Endpoint.StartPutV] apply.
 func (n *Node) PutV(ctx context.Context, ref rma.Ref, pieces []rma.Piece, opts ...rma.Option) error {
-	return n.transfer(ctx, ref, &refOp{kind: rma.PutOp, pieces: pieces, opts: opts})
+	return n.tracedTransfer(ctx, ref, &refOp{kind: rma.PutOp, pieces: pieces, opts: opts})
 }
 
 // GetV fills several pieces as one operation, like [Node.Get] and [Node.PutV].
 func (n *Node) GetV(ctx context.Context, ref rma.Ref, pieces []rma.Piece, opts ...rma.Option) error {
-	return n.transfer(ctx, ref, &refOp{kind: rma.GetOp, pieces: pieces, opts: opts})
+	return n.tracedTransfer(ctx, ref, &refOp{kind: rma.GetOp, pieces: pieces, opts: opts})
 }
 
 // refOp is one put or get on a Ref.

@@ -66,7 +66,7 @@ var library = map[string]wall{
 		modules: []string{protoactor, protobuf, zap, xsys}},
 	"actors/actorstest":    {own: []string{"actors", "rail", "rail/railtest"}, modules: []string{protoactor}},
 	"actors/grain":         {own: []string{"actors", "rma"}, modules: []string{protoactor}},
-	"actors/tracing":       {modules: []string{protoactor, otel}},
+	"actors/tracing":       {own: []string{"actors", "rma"}, modules: []string{protoactor, otel}},
 	"discovery":            {own: []string{"endpoint"}, modules: []string{zap}},
 	"discovery/memberlist": {modules: []string{memberlist, zap}},
 }
