@@ -305,11 +305,13 @@ func TestATokenIsAskedFor(t *testing.T) {
 	assert.NotContains(t, cookie, token)
 	pass := func(r *http.Request) { r.Header.Set("Cookie", strings.SplitN(cookie, ";", 2)[0]) }
 	assert.Equal(t, http.StatusOK, get(pass))
-	for range 3 * maxGuesses {
+	for i := range 30 {
 		form("nonsense")
+		assert.Equal(t, http.StatusUnauthorized, get(bearer(strings.Repeat("x", i))))
 	}
 	code, _ = form(token)
-	assert.Equal(t, http.StatusTooManyRequests, code, "who guesses has to wait")
+	assert.Equal(t, http.StatusSeeOther, code, "wrong tokens lock nobody out")
+	assert.Equal(t, http.StatusOK, get(bearer(token)))
 	assert.Equal(t, http.StatusOK, get(pass), "who is in stays in")
 }
 

@@ -9,8 +9,6 @@ import (
 	"net/http"
 	"net/netip"
 	"strings"
-	"sync"
-	"time"
 )
 
 const (
@@ -18,21 +16,14 @@ const (
 	// policy lets the page use what comes from here, and nothing else; nobody may put it into a frame.
 	policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; " +
 		"form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
-	// Wrong tokens: so many at once, and one more each second.
-	maxGuesses = 10
-	guessEvery = time.Second
 )
 
-// guard is who may look.
+// guard authorizes requests. It does not throttle wrong tokens: a throttle stops guessing only if it refuses the right token too, and then
+// any client can lock the operator out. The token's length is the defense.
 type guard struct {
 	token []byte // hashed; nil: none
 	pass  string // the cookie of who has shown it
 	cross *http.CrossOriginProtection
-
-	mu sync.Mutex
-	// Owner: mu.
-	guesses int
-	since   time.Time
 }
 
 func newGuard(token string) *guard {
@@ -61,6 +52,7 @@ func (g *guard) wrap(next http.Handler) http.Handler {
 			http.Error(w, "invalid Host header: use 127.0.0.1 or localhost",
 				http.StatusMisdirectedRequest)
 		case g.token == nil, g.known(r):
+			markAuthorized(r.Context())
 			next.ServeHTTP(w, r)
 		case r.Method == http.MethodPost && r.URL.Path == "/login":
 			g.cross.Handler(http.HandlerFunc(g.login)).ServeHTTP(w, r)
@@ -85,49 +77,29 @@ func local(host string) bool {
 	return err == nil && ip.IsLoopback()
 }
 
-// known tells whether the request shows the token, or the cookie that it earned. A wrong bearer counts as a guess.
+// known tells whether the request shows the token, or the cookie that it earned.
 func (g *guard) known(r *http.Request) bool {
 	if c, err := r.Cookie(cookieName); err == nil && subtle.ConstantTimeCompare([]byte(c.Value), []byte(g.pass)) == 1 {
 		return true
 	}
 	token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	return ok && g.mayGuess() && g.right(token)
+	return ok && g.right(token)
 }
 
 func (g *guard) right(token string) bool {
 	sum := sha256.Sum256([]byte(token))
-	if subtle.ConstantTimeCompare(sum[:], g.token) == 1 {
-		return true
-	}
-	g.mu.Lock()
-	g.guesses++
-	g.mu.Unlock()
-	return false
-}
-
-// mayGuess bounds wrong tokens; right ones do not count.
-func (g *guard) mayGuess() bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	now := time.Now()
-	if n := int(now.Sub(g.since) / guessEvery); n > 0 {
-		g.guesses, g.since = max(0, g.guesses-n), now
-	}
-	return g.guesses < maxGuesses
+	return subtle.ConstantTimeCompare(sum[:], g.token) == 1
 }
 
 // login takes the token from the page's form.
 func (g *guard) login(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxCommand)
-	switch {
-	case !g.mayGuess():
-		http.Error(w, "too many invalid tokens: retry in a few seconds", http.StatusTooManyRequests)
-	case !g.right(r.PostFormValue("token")):
+	if !g.right(r.PostFormValue("token")) {
 		g.ask(w, r)
-	default:
-		http.SetCookie(w, &http.Cookie{Name: cookieName, Value: g.pass, Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode})
-		http.Redirect(w, r, "/", http.StatusSeeOther)
+		return
 	}
+	http.SetCookie(w, &http.Cookie{Name: cookieName, Value: g.pass, Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode})
+	http.Redirect(w, r, "/", http.StatusSeeOther)
 }
 
 // ask says that a token is wanted, to people with a form.

@@ -145,7 +145,7 @@ func Start(cfg Config) (*Server, error) {
 		Handler:     s.handler(promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: 2})),
 		BaseContext: func(net.Listener) context.Context { return ctx }, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second,
 		WriteTimeout: 3 * writeLimit, IdleTimeout: time.Minute, MaxHeaderBytes: maxHeader, ErrorLog: discarded,
-		ConnState: s.silent.note,
+		ConnState: s.silent.note, ConnContext: withConn,
 	}
 	s.running.Go(func() { _ = s.server.Serve(s.listener) }) // it ends with Close, and has nothing else to say
 	return s, nil
@@ -223,50 +223,4 @@ func (s *silent) end() {
 	for c := range s.conns {
 		_ = c.Close()
 	}
-}
-
-// limitedListener lets maxConnections live at a time; more wait in the kernel's queue.
-type limitedListener struct {
-	net.Listener
-	slots chan struct{}
-	over  chan struct{}
-	once  sync.Once
-}
-
-func limited(l net.Listener) net.Listener {
-	return &limitedListener{Listener: l, slots: make(chan struct{}, maxConnections), over: make(chan struct{})}
-}
-
-// Accept implements net.Listener.
-func (l *limitedListener) Accept() (net.Conn, error) {
-	select {
-	case l.slots <- struct{}{}:
-	case <-l.over:
-		return nil, net.ErrClosed
-	}
-	c, err := l.Listener.Accept()
-	if err != nil {
-		<-l.slots
-		return nil, err
-	}
-	return &limitedConn{Conn: c, listener: l}, nil
-}
-
-// Close implements net.Listener.
-func (l *limitedListener) Close() error {
-	l.once.Do(func() { close(l.over) })
-	return l.Listener.Close()
-}
-
-type limitedConn struct {
-	net.Conn
-	listener *limitedListener
-	once     sync.Once
-}
-
-// Close implements net.Conn.
-func (c *limitedConn) Close() error {
-	err := c.Conn.Close()
-	c.once.Do(func() { <-c.listener.slots })
-	return err
 }
