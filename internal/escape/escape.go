@@ -3,6 +3,8 @@ package escape
 
 import (
 	"fmt"
+	"strconv"
+	"strings"
 	"unicode"
 	"unicode/utf8"
 )
@@ -24,4 +26,19 @@ func JSON(text []byte) []byte {
 		}
 	}
 	return out
+}
+
+// Text returns text with each unprintable character and invalid byte written as in a Go string literal.
+func Text(text string) string {
+	var b strings.Builder
+	for text != "" {
+		r, size := utf8.DecodeRuneInString(text)
+		if unicode.IsPrint(r) && r != utf8.RuneError {
+			b.WriteString(text[:size])
+		} else {
+			b.WriteString(strings.Trim(strconv.Quote(text[:size]), `"`))
+		}
+		text = text[size:]
+	}
+	return b.String()
 }

@@ -1,25 +1,20 @@
 package cli
 
 import (
-	"errors"
 	"io"
 	"net"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"railyard/actors"
 	"railyard/cmd/railyard/internal/check"
 	"railyard/cmd/railyard/internal/perf"
-	"railyard/internal/textfile"
 )
 
 type checkFlags struct {
-	rails      []string
-	secretFile string
-	tls        actors.TLSPaths
-	json       bool
+	rails       []string
+	credentials credentialFlags
+	json        bool
 }
 
 func checkCommand(s streams, do works) *cobra.Command {
@@ -41,10 +36,7 @@ func checkCommand(s streams, do works) *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.StringArrayVar(&f.rails, "rail", nil, "`NIC` of this host, by name or address; once for each rail (default: every usable NIC)")
-	flags.StringVar(&f.secretFile, "secret-file", "", "`FILE` with the cluster's pre-shared key")
-	flags.StringVar(&f.tls.Certificate, "tls-cert", "", "`FILE` with this host's certificate")
-	flags.StringVar(&f.tls.Key, "tls-key", "", "`FILE` with its private key")
-	flags.StringVar(&f.tls.Authorities, "tls-ca", "", "`FILE` with the CA certificates")
+	f.credentials.add(cmd)
 	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
 	return cmd
 }
@@ -59,18 +51,7 @@ func (f *checkFlags) options(address string) (o check.Options, err error) {
 	if o.Rails, err = perf.Bindings(f.rails); err != nil {
 		return o, err
 	}
-	if f.secretFile != "" {
-		b, err := os.ReadFile(f.secretFile)
-		if err != nil {
-			return o, err
-		}
-		if o.Secret = []byte(strings.TrimSpace(textfile.Decode(b))); len(o.Secret) == 0 {
-			return o, errors.New("--secret-file names an empty file")
-		}
-	}
-	if f.tls != (actors.TLSPaths{}) {
-		o.TLS, err = actors.TLSFiles(f.tls)
-	}
+	o.Secret, o.TLS, err = f.credentials.load()
 	return o, err
 }
 

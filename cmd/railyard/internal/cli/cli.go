@@ -93,7 +93,6 @@ func rootCommand(s streams, do works) *cobra.Command {
 			"local and one remote NIC; a node uses all its rails to a peer at once.\n\n" +
 			"Exit status: 0 on success, 1 if the command or a check failed, 2 for invalid usage.",
 		Args:              group,
-		RunE:              func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 		SilenceErrors:     true,
 		SilenceUsage:      true,
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
@@ -103,6 +102,7 @@ func rootCommand(s streams, do works) *cobra.Command {
 			"  railyard perf put-bw --rails 2    # benchmark two rails over loopback\n" +
 			"  railyard top 127.0.0.1:7480       # monitor a running node",
 	}
+	addVersionFlag(root)
 	root.SetIn(s.in)
 	root.SetOut(s.out)
 	root.SetErr(s.err)

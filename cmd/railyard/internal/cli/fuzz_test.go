@@ -56,7 +56,7 @@ func idle(t *testing.T, begun *int) works {
 			return perf.Result{}, nil
 		},
 		serve:    func(context.Context, perf.ServeOptions) error { *begun++; return nil },
-		perfHalf: func(context.Context, int, io.Reader, io.Writer) error { *begun++; return nil },
+		perfHalf: func(context.Context, perf.SecondOptions, io.Reader, io.Writer) error { *begun++; return nil },
 	}
 }
 

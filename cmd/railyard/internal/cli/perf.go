@@ -27,6 +27,7 @@ type perfFlags struct {
 	local                   []string
 	time                    time.Duration
 	verify, json, checksums bool
+	credentials             credentialFlags
 }
 
 func perfCommand(s streams, do works) *cobra.Command {
@@ -63,6 +64,7 @@ func perfCommand(s streams, do works) *cobra.Command {
 	flags.StringArrayVar(&f.local, "rail", nil,
 		"local NIC by `ADDRESS` or name, or DEVICE/PORT for RDMA; requires --to;\n"+
 			"repeat for each rail (default: every usable NIC)"+fabricHelp)
+	f.credentials.add(cmd)
 	cmd.AddCommand(perfServeCommand(s, do), perfSecondCommand(s, do), rdmaCheckCommand(s, do))
 	return cmd
 }
@@ -81,7 +83,7 @@ func oneTest(names []string) cobra.PositionalArgs {
 func (f *perfFlags) options(cmd *cobra.Command, test string, s streams) (perf.Options, error) {
 	o := perf.Options{
 		Test: test, Rails: f.rails, To: f.to, Local: f.local, Time: f.time, Window: f.window, Senders: f.senders,
-		Verify: f.verify, Checksums: f.checksums, Second: []string{"perf", serveSecond}, Err: s.err,
+		Verify: f.verify, Checksums: f.checksums, Second: append([]string{"perf", serveSecond}, f.credentials.args()...), Err: s.err,
 	}
 	switch f.transport {
 	case "tcp":
@@ -97,6 +99,9 @@ func (f *perfFlags) options(cmd *cobra.Command, test string, s streams) (perf.Op
 		return o, usagef("--rails applies only to loopback; with --to, select local NICs with --rail")
 	}
 	var err error
+	if o.Secret, o.TLS, err = f.credentials.load(); err != nil {
+		return o, usageError{err}
+	}
 	if f.size != "" {
 		if o.Size, err = units.Size(f.size); err != nil {
 			return o, usagef("--size: %w", err)
@@ -140,6 +145,7 @@ func perfServeCommand(s streams, do works) *cobra.Command {
 	var local []string
 	var timeline, page string
 	var log logs.Flags
+	var credentials credentialFlags
 	cmd := &cobra.Command{
 		Use:   "serve",
 		Short: "Serve as the target of tests from other hosts, until Ctrl-C",
@@ -165,7 +171,11 @@ func perfServeCommand(s streams, do works) *cobra.Command {
 				return usagef("%s: %w", cmd.CommandPath(), err)
 			}
 			ready := func(address string) { fmt.Fprintf(s.out, "serving at %s; end with Ctrl-C\n", address) }
-			return do.serve(cmd.Context(), perf.ServeOptions{Rails: rails, Timeline: timeline, Admin: page, Log: lines, Ready: ready})
+			o := perf.ServeOptions{Rails: rails, Timeline: timeline, Admin: page, Log: lines, Ready: ready}
+			if o.Secret, o.TLS, err = credentials.load(); err != nil {
+				return usagef("%s: %w", cmd.CommandPath(), err)
+			}
+			return do.serve(cmd.Context(), o)
 		},
 	}
 	flags := cmd.Flags()
@@ -175,18 +185,24 @@ func perfServeCommand(s streams, do works) *cobra.Command {
 	flags.StringVar(&timeline, "timeline", "",
 		"write a line to `FILE` every 10 ms: unix_ns, total bytes received, and bytes per rail")
 	flags.StringVar(&page, "admin", "", "loopback `ADDRESS` for the dashboard and /metrics, such as 127.0.0.1:7480")
+	credentials.add(cmd)
 	log.Add(cmd)
 	return cmd
 }
 
 func perfSecondCommand(s streams, do works) *cobra.Command {
-	var rails int
+	var o perf.SecondOptions
+	var credentials credentialFlags
 	cmd := &cobra.Command{
 		Use: serveSecond, Hidden: true, Args: nothing,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return do.perfHalf(cmd.Context(), rails, s.in, s.out)
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			if o.Secret, o.TLS, err = credentials.load(); err != nil {
+				return err
+			}
+			return do.perfHalf(cmd.Context(), o, s.in, s.out)
 		},
 	}
-	cmd.Flags().IntVar(&rails, "rails", 1, "loopback rails")
+	cmd.Flags().IntVar(&o.Rails, "rails", 1, "loopback rails")
+	credentials.add(cmd)
 	return cmd
 }

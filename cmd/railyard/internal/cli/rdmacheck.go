@@ -13,6 +13,7 @@ import (
 func rdmaCheckCommand(s streams, do works) *cobra.Command {
 	var o rdmacheck.Options
 	var local []string
+	var credentials credentialFlags
 	cmd := &cobra.Command{
 		Use:   "rdma-check",
 		Short: "Check cancel, revoke and bandwidth on RDMA devices",
@@ -31,6 +32,9 @@ func rdmaCheckCommand(s streams, do works) *cobra.Command {
 			case o.Time <= 0 || o.Time > rdmacheck.MaxTime:
 				return usagef("%s: --time must be above 0 and at most %v", cmd.CommandPath(), rdmacheck.MaxTime)
 			}
+			if o.Secret, _, err = credentials.load(); err != nil {
+				return usagef("%s: %w", cmd.CommandPath(), err)
+			}
 			if err = do.rdmaCheck(cmd.Context(), o, s.out); cmd.Context().Err() != nil {
 				return errInterrupted
 			}
@@ -42,6 +46,7 @@ func rdmaCheckCommand(s streams, do works) *cobra.Command {
 	flags.StringArrayVar(&local, "rail", nil, "local `DEVICE/PORT`, once for each rail"+fabricHelp)
 	flags.IntVar(&o.Rounds, "rounds", 1000, "rounds of the cancel and revoke checks")
 	flags.DurationVar(&o.Time, "time", 3*time.Second, "duration of each bandwidth measurement")
+	credentials.addSecret(cmd)
 	return cmd
 }
 

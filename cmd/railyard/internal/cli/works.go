@@ -26,7 +26,7 @@ type works struct {
 	measure    func(context.Context, perf.Options) (perf.Result, error)
 	serve      func(context.Context, perf.ServeOptions) error
 	rdmaCheck  func(context.Context, rdmacheck.Options, io.Writer) error
-	perfHalf   func(ctx context.Context, rails int, in io.Reader, out io.Writer) error
+	perfHalf   func(ctx context.Context, o perf.SecondOptions, in io.Reader, out io.Writer) error
 }
 
 func realWorks() works {

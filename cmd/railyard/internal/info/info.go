@@ -8,7 +8,9 @@ import (
 	"net"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
+	"railyard/internal/escape"
 	"railyard/rail"
 )
 
@@ -137,12 +139,13 @@ func (r Report) Text(width int) string {
 	return b.String()
 }
 
-// align pads columns with blanks; the last one stays as it is.
+// align escapes the cells in place, and pads columns with blanks; the last one stays as it is.
 func align(rows [][]string) []string {
 	widths := make([]int, len(rows[0]))
 	for _, row := range rows {
 		for i, cell := range row {
-			widths[i] = max(widths[i], len(cell))
+			row[i] = escape.Text(cell)
+			widths[i] = max(widths[i], len(row[i]))
 		}
 	}
 	lines := make([]string, 0, len(rows))
@@ -169,11 +172,16 @@ func wrapWith(b *strings.Builder, text, indent string, width int) {
 		line = ""
 	}
 	for _, word := range strings.Fields(text) {
+		word = escape.Text(word)
 		if line != "" && len(line)+1+len(word) > room {
 			flush()
 		}
 		for len(word) > room {
-			line, word = word[:room], word[room:]
+			end := room
+			for !utf8.RuneStart(word[end]) { // half a character may be a control byte
+				end--
+			}
+			line, word = word[:end], word[end:]
 			flush()
 		}
 		line = strings.TrimPrefix(line+" "+word, " ")

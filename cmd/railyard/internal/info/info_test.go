@@ -155,3 +155,13 @@ func TestLimitsThatAreTooLowComeWithAHint(t *testing.T) {
 		assert.LessOrEqual(t, len(line), 80, "%q", line)
 	}
 }
+
+func TestNICNamesAreEscaped(t *testing.T) {
+	const name = "e\x1b[2J\u202e\x9b"
+	r := New([]rail.Device{{Name: name, Up: true, Why: "a port of " + name + " x" + strings.Repeat("\u011b", 100)}},
+		RDMA{Ports: []verbs.Port{{Device: "mlx5_0", Port: 1, Netdev: name}}})
+	text := r.Text(80)
+	assert.Equal(t, 3, strings.Count(text, `e\x1b[2J\u202e\x9b`), text)
+	assert.Equal(t, text, strings.ToValidUTF8(text, "?"))
+	assert.NotContains(t, text, "\x1b")
+}

@@ -1,6 +1,7 @@
 package perf
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -25,6 +26,9 @@ type Options struct {
 	Verify  bool
 	// Checksums has every frame carry them: targets always offer that.
 	Checksums bool
+	// Secret and TLS are as in actors.Config. With TLS, plaintext rails are refused.
+	Secret []byte
+	TLS    *tls.Config
 
 	Second []string // the arguments that make this program call ServeSecond
 	Err    io.Writer

@@ -57,7 +57,8 @@ func Run(ctx context.Context, o Options) (r Result, err error) {
 	defer runtime.KeepAlive(make([]byte, liveHeap))
 	system := quietSystem()
 	defer system.Shutdown()
-	node, err := actors.Start(system, actors.Config{Name: "perf initiator", Rails: bindings, Checksums: o.Checksums})
+	node, err := actors.Start(system, actors.Config{Name: "perf initiator", Rails: bindings, Checksums: o.Checksums,
+		Secret: o.Secret, TLS: o.TLS, RequireTLS: o.TLS != nil})
 	if err != nil {
 		return r, fmt.Errorf("starting the local node: %w", err)
 	}

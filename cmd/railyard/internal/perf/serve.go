@@ -3,6 +3,7 @@ package perf
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -23,6 +24,9 @@ type ServeOptions struct {
 	Timeline string         // file to write running totals to; empty: none
 	Admin    string         // address of the node's page; empty: none
 	Log      logs.Log       // zero: nothing is logged
+	// Secret and TLS are as in actors.Config. With TLS, plaintext rails are refused.
+	Secret []byte
+	TLS    *tls.Config
 	// Ready is called with the node's address once it serves.
 	Ready func(address string)
 }
@@ -43,7 +47,7 @@ func Serve(ctx context.Context, o ServeOptions) (err error) {
 	system := quietSystem()
 	defer system.Shutdown()
 	node, err := actors.Start(system, actors.Config{Name: "perf target", Rails: o.Rails, Checksums: true,
-		Admin: o.Admin, Logger: o.Log.Logger, LogLevel: o.Log.Level})
+		Admin: o.Admin, Logger: o.Log.Logger, LogLevel: o.Log.Level, Secret: o.Secret, TLS: o.TLS, RequireTLS: o.TLS != nil})
 	if err != nil {
 		return fmt.Errorf("starting the target node: %w", err)
 	}
@@ -80,13 +84,20 @@ type hello struct {
 	Error   string `json:"error,omitempty"`
 }
 
+// SecondOptions configure the second process.
+type SecondOptions struct {
+	Rails  int
+	Secret []byte
+	TLS    *tls.Config
+}
+
 // ServeSecond is the second process: a target on loopback until its input ends.
-func ServeSecond(ctx context.Context, rails int, in io.Reader, out io.Writer) error {
+func ServeSecond(ctx context.Context, o SecondOptions, in io.Reader, out io.Writer) error {
 	child.Ignore()
 	in, ctx = child.Orphaned(ctx, in)
 	go func() { _, _ = io.Copy(io.Discard, in) }() // its end is what counts
 	say := json.NewEncoder(out)
-	err := Serve(ctx, ServeOptions{Rails: loopback(rails), Ready: func(address string) {
+	err := Serve(ctx, ServeOptions{Rails: loopback(o.Rails), Secret: o.Secret, TLS: o.TLS, Ready: func(address string) {
 		_ = say.Encode(hello{Address: address}) // a parent that is gone ends the input too
 	}})
 	if err != nil {

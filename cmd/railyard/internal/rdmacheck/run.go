@@ -32,6 +32,7 @@ var ErrFailed = errors.New("the RDMA check failed")
 type Options struct {
 	To     string // where `railyard perf serve` listens
 	Rails  []rail.Binding
+	Secret []byte
 	Rounds int           // of the cancel and revoke checks
 	Time   time.Duration // of each bandwidth measurement
 }
@@ -44,7 +45,7 @@ func Run(ctx context.Context, o Options, out io.Writer) (err error) {
 	restart := supervision.PolicyFunc(func(supervision.History, supervision.Failure, time.Duration) supervision.Directive {
 		return supervision.Directive{Action: supervision.Restart}
 	})
-	node, err := actors.Start(system, actors.Config{Name: "rdma-check", Rails: o.Rails, Policy: restart})
+	node, err := actors.Start(system, actors.Config{Name: "rdma-check", Rails: o.Rails, Secret: o.Secret, Policy: restart})
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,58 @@
+package cli
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"railyard/cmd/railyard/internal/perf"
+	"railyard/internal/certs"
+)
+
+func TestPerfWithSecretAndTLS(t *testing.T) {
+	authority, err := certs.New("a test")
+	require.NoError(t, err)
+	leaf, err := authority.Issue(certs.Request{Names: []string{"127.0.0.1"}})
+	require.NoError(t, err)
+	var flags []string
+	for flag, text := range map[string][]byte{
+		"secret-file": []byte("a key\n"), "tls-cert": leaf.CertPEM, "tls-key": leaf.Key, "tls-ca": authority.PEM(),
+	} {
+		path := filepath.Join(t.TempDir(), flag)
+		require.NoError(t, os.WriteFile(path, text, 0o600))
+		flags = append(flags, "--"+flag, path)
+	}
+	measure := append([]string{"perf", "put-lat", "--time", "20ms"}, flags...)
+	code, _, complaint := tool(t.Context(), measure...)
+	require.Equal(t, codeWell, code, complaint)
+
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	do := realWorks()
+	do.serve = func(ctx context.Context, o perf.ServeOptions) error {
+		require.Equal(t, "a key", string(o.Secret))
+		require.NotNil(t, o.TLS)
+		o.Ready = func(address string) {
+			defer stop()
+			code, _, complaint = tool(ctx, append(measure, "--to", address, "--rail", "127.0.0.1")...)
+		}
+		return perf.Serve(ctx, o)
+	}
+	serve := append([]string{"perf", "serve", "--rail", "127.0.0.1:0"}, flags...)
+	require.Equal(t, codeWell, runWith(ctx, serve, streams{out: t.Output(), err: t.Output()}, do))
+	require.Equal(t, codeWell, code, complaint)
+
+	code, _, complaint = tool(t.Context(), "perf", "serve", "--tls-cert", "node.pem")
+	require.Equal(t, codeUsage, code)
+	require.Contains(t, complaint, "--tls-key")
+}
+
+func TestVersionFlagMatchesTheCommand(t *testing.T) {
+	_, want, _ := tool(t.Context(), "version")
+	code, got, _ := tool(t.Context(), "--version")
+	require.Equal(t, codeWell, code)
+	require.Equal(t, want, got)
+}
