@@ -20,6 +20,8 @@ var ErrExited = errors.New("the node process has exited")
 type Options struct {
 	// Within runs the function that creates the process, for example on a thread in another network namespace.
 	Within func(create func() error) error
+	// Unprivileged makes the child of a root process run as an ordinary user, as nodes do in production.
+	Unprivileged bool
 	// Stderr receives the child's log and panics. The default is the parent's standard error.
 	Stderr io.Writer
 	// Listeners receive the child's events. An event without a listener is dropped.
@@ -50,8 +52,12 @@ func Start[Config any](ctx context.Context, config Config, o Options) (*Process,
 	if o.Within == nil {
 		o.Within = func(create func() error) error { return create() }
 	}
+	args := []string{childArgument}
+	if o.Unprivileged {
+		args = append(args, unprivilegedArgument)
+	}
 	err := o.Within(func() (err error) {
-		p.child, err = child.Start([]string{childArgument}, o.Stderr)
+		p.child, err = child.Start(args, o.Stderr)
 		return err
 	})
 	if err != nil {

@@ -7,8 +7,9 @@ import (
 )
 
 const (
-	// childArgument is the only argument of a child.
-	childArgument = "nodeproc-child"
+	// childArgument is the first argument of a child. unprivilegedArgument may follow.
+	childArgument        = "nodeproc-child"
+	unprivilegedArgument = "unprivileged"
 	// startCommand is the first request. It carries the child's configuration, and returns its node's address.
 	startCommand = "start"
 )

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"slices"
 	"sync"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -27,13 +28,20 @@ type Server struct {
 // Serve returns at once, unless Start created this process. In that case it passes the parent's configuration to start, which starts the
 // node, registers its commands and returns its address. Serve then runs commands until the input ends, and exits.
 func Serve[Config any](start func(*Server, Config) (address string, err error)) {
-	if len(os.Args) != 2 || os.Args[1] != childArgument {
+	if len(os.Args) < 2 || os.Args[1] != childArgument {
 		return
 	}
 	child.Ignore() // the parent gets Ctrl-C too, and stops its children in order
 	s := &Server{handlers: make(map[string]func(json.RawMessage) (json.RawMessage, error)), out: json.NewEncoder(os.Stdout)}
 	os.Stdout = os.Stderr // a stray print must not corrupt the protocol
-	Command[Config, string](startCommand).Handle(s, func(c Config) (string, error) { return start(s, c) })
+	Command[Config, string](startCommand).Handle(s, func(c Config) (string, error) {
+		if slices.Contains(os.Args, unprivilegedArgument) {
+			if err := dropPrivileges(); err != nil {
+				return "", err
+			}
+		}
+		return start(s, c)
+	})
 	if err := s.serve(os.Stdin); err != nil {
 		fmt.Fprintln(os.Stderr, "nodeproc:", err)
 		os.Exit(1)

@@ -40,7 +40,8 @@ func (s *site) close() {
 }
 
 func (s *site) start(side lab.Side, rails ...string) {
-	s.nodes[side] = must(nodeproc.Start(context.Background(), rails, nodeproc.Options{Within: s.Within(side)}))
+	options := nodeproc.Options{Within: s.Within(side), Unprivileged: side == lab.B}
+	s.nodes[side] = must(nodeproc.Start(context.Background(), rails, options))
 }
 
 // connect makes first contact at one of B's NICs, and waits for so many rails.
