@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/actors/internal/cache"
+	"railyard/actors/internal/certificates"
 	"railyard/actors/internal/codec"
 	"railyard/actors/internal/flow"
 	"railyard/actors/internal/stream"
@@ -59,6 +60,8 @@ type Node struct {
 	codec  *codec.Codec
 	memory arena
 	guard  *guard
+
+	certificates *certificates.Monitor
 
 	// address and local are fixed before started is closed; manager is nil until then.
 	address string
@@ -132,6 +135,7 @@ func Start(system *actor.ActorSystem, cfg Config) (*Node, error) {
 		n.cancel()
 		return nil, err
 	}
+	n.monitorCertificates()
 	if err := n.show(); err != nil {
 		return nil, errors.Join(err, n.abandon())
 	}
@@ -160,6 +164,7 @@ func newNode(system *actor.ActorSystem, cfg Config) *Node {
 		Workers: n.workers,
 	})
 	n.ending.done = make(chan struct{})
+	n.certificates = certificates.NewMonitor(cfg.TLS.Clone(), n.log)
 	n.guard = newGuard(&n.cfg)
 	n.books = books{began: time.Now(), live: make(map[*endpoint.Endpoint]struct{})}
 	n.ctx, n.cancel = context.WithCancel(context.Background())

@@ -88,8 +88,9 @@ var programs = map[string]wall{
 		"endpoint", "endpoint/session", "rma", "wire", "internal/feature", "internal/protoactor"},
 		modules: []string{protoactor, protobuf}},
 	// Queues and credit of outgoing messages, and the part of an endpoint that only package actors uses.
-	"internal/outbound": {own: []string{"endpoint/session", "internal/feature", "rma", "wire"}},
-	"internal/hostapi":  {own: []string{"internal/feature", "internal/outbound", "wire"}},
+	"internal/outbound":            {own: []string{"endpoint/session", "internal/feature", "rma", "wire"}},
+	"internal/hostapi":             {own: []string{"internal/feature", "internal/outbound", "wire"}},
+	"actors/internal/certificates": {own: []string{"internal/textfile", "snapshot"}, modules: []string{zap}},
 	// The rate limit of every node's log.
 	"internal/loglimit": {modules: []string{zap}},
 	// The handshake's negotiation.
