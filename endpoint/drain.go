@@ -66,10 +66,8 @@ func (d *drains) remove(names []string) (removed []string) {
 // NICs returns the addresses that the node listens at, and the drained NICs that have none.
 func (m *Manager) NICs() (list []NIC) {
 	set := m.drains.load()
-	for _, a := range set.Mark(m.nics.Snapshot().Addresses) {
-		if !a.DialOnly {
-			list = append(list, NIC{Name: railset.NICName(a), Address: a.Bound, Role: rail.Role(a.Role), Drained: a.Drained})
-		}
+	for _, a := range set.Mark(m.nics.Snapshot().ByNIC()) {
+		list = append(list, NIC{Name: railset.NICName(a), Address: a.Bound, Role: rail.Role(a.Role), Drained: a.Drained})
 	}
 	for _, name := range slices.Sorted(maps.Keys(set)) {
 		if !slices.ContainsFunc(list, func(n NIC) bool { return n.Name == name }) {
@@ -86,15 +84,18 @@ func (m *Manager) findNICs(text string) (names []string, err error) {
 	}
 	here := m.nics.Snapshot()
 	var known []string
-	for i, b := range here.Bindings {
-		a := here.Addresses[i]
+	for _, a := range here.ByNIC() {
+		b := here.Bindings[here.Index(a.Bound)]
+		if a.Shared { // its binding names only the first of its NICs
+			b.Name = ""
+		}
 		known = append(known, railset.NICName(a))
 		aliases := []string{a.NIC, a.Parent, a.Bound, a.Address, handshake.HostOf(a.Bound), b.Name, b.Device, b.String()}
 		if text != "" && slices.Contains(aliases, text) {
 			names = append(names, railset.NICName(a))
 		}
 	}
-	named := slices.ContainsFunc(m.cfg.Bindings, func(b rail.Binding) bool { return b.Follows() && b.Name == text })
+	named := slices.ContainsFunc(m.cfg.Bindings, func(b rail.Binding) bool { return b.Follows() && !b.Group() && b.Name == text })
 	if named || m.drains.load().Has(text) || len(names) == 0 && m.usesInterface(text) || isParent(here.Addresses, text) {
 		names = append(names, text) // it may be absent
 	}

@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/internal/handshake"
+	"railyard/endpoint/internal/nics"
 	"railyard/endpoint/internal/rmaport"
 	"railyard/endpoint/session"
 	"railyard/internal/feature"
@@ -28,6 +29,7 @@ type Endpoint struct {
 	port    *rmaport.Port // what applications know as its PID
 	root    *actor.RootContext
 	rails   *publishedRails
+	nics    *nics.View // used by one survey at a time
 
 	// consumed is the credit that actors have freed. The next holder of the lock passes it to the session.
 	consumed atomic.Uint64
@@ -73,6 +75,7 @@ func newEndpoint(m *Manager, address string, opener bool) (*Endpoint, error) {
 	e := &Endpoint{
 		m: m, address: address, s: s, policy: policy, root: m.cfg.System.Root,
 		log: m.cfg.Logger.With(zap.String("peer", address)), rails: newPublishedRails(), lastWork: -idleAfter,
+		nics:    m.nics.NewView(),
 		links:   newLinkTable(),
 		ops:     newOperationTable(),
 		signals: newSignals(),

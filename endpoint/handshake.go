@@ -64,7 +64,8 @@ func (m *Manager) openHandshakes() {
 		},
 	}
 	m.server = handshake.NewServer(m.local, handshake.ServerConfig{
-		Directory: directory{m}, MaxPending: cfg.MaxPending, Timeout: cfg.HandshakeTimeout, Go: m.track, Log: m.log, Warn: m.caution,
+		Directory: directory{m}, Adopt: m.nics.Adopt,
+		MaxPending: cfg.MaxPending, Timeout: cfg.HandshakeTimeout, Go: m.track, Log: m.log, Warn: m.caution,
 	})
 }
 

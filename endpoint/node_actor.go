@@ -50,7 +50,7 @@ func (n *nodeActor) Receive(ctx actor.Context) {
 		n.endpoints[m.e.pid.GetId()] = m.e
 		ctx.Respond(&spawned{})
 	case *rail.CardsChanged:
-		n.m.nics.Rescan()
+		n.m.nics.Notify(m)
 	case *actor.Terminated:
 		if e := n.endpoints[m.Who.GetId()]; e != nil {
 			e.port.Close(cmp.Or(e.Err(), rma.ErrEndpointDown))

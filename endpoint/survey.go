@@ -15,14 +15,14 @@ import (
 func (e *Endpoint) survey(request railset.Survey) railset.Surveyed {
 	m, here := e.m, e.m.nics.Snapshot()
 	drained := m.drains.load()
-	t := request.Topology(drained.Mark(here.Addresses), m.book.Given)
+	t := request.Topology(here.Addresses, m.book.Given)
 	if !e.hasEnded() { // otherwise a newer endpoint may know the peer better
 		m.book.Learn(e.address, request.Advertised.Addresses, t.SameHost)
 	}
-	t.Local.Routes = m.nics.Routes(t)
+	e.nics.Survey(t)
+	t.Local.Addresses = drained.Mark(t.Local.Addresses)
 	if request.Pin && t.Local.Routes != nil {
-		t.Local.Addresses = slices.Clone(t.Local.Addresses)
-		for i, a := range here.Addresses {
+		for i, a := range t.Local.Addresses {
 			pinnable := func(to paths.Address) bool {
 				return t.Local.Routes[paths.Pair{Local: a.Bound, Remote: to.Address}].Pinnable
 			}

@@ -23,12 +23,12 @@ var ErrBinding = errors.New("rail: invalid binding")
 type Binding struct {
 	// Kind is the transport's name: "tcp", "verbs", or that of a custom [Kind].
 	Kind string
-	// Address is the local address to listen on and dial from. For TCP it is "ip:port", where port 0 is ephemeral, or ":port" if
-	// Name selects the NIC. For verbs see [WiredAt]. A custom transport defines its own format.
+	// Address is the local address to listen on and dial from. For TCP it is "ip:port", where port 0 is ephemeral, "subnet:port", or
+	// ":port" if Name selects the NIC. For verbs see [WiredAt]. A custom transport defines its own format.
 	Address string
 	// Advertise, if set, is the address that peers dial instead of Address, such as that of a NAT or TCP proxy.
 	Advertise string
-	// Name is the NIC's interface name, if known.
+	// Name is the NIC's interface name, if known, or a pattern such as "eth*".
 	Name string
 	// Device and Port select the RDMA port of a verbs binding, such as "mlx5_0" and 1.
 	Device string
@@ -41,6 +41,8 @@ type Binding struct {
 	Role Role
 	// Connections is the number of connections on each pair of NICs; see [WithConnections]. 0 means 1.
 	Connections int
+	// Exclude lists what a wildcard, subnet or pattern leaves out, joined by "+"; see [Excluding].
+	Exclude string
 }
 
 // BindingOption is an option of [TCP], [Card] and [Verbs].
@@ -52,8 +54,8 @@ func Advertised(address string) BindingOption {
 }
 
 // TCP returns a binding for a local address such as "10.0.0.1:7400" or "[fd00::1]:7400". A zero or missing port is ephemeral.
-// "localhost" is 127.0.0.1, and ":7400" is every usable NIC (see [Binding.Wildcard]). The address is validated when the node
-// starts.
+// "localhost" is 127.0.0.1, ":7400" is every address (see [Binding.Wildcard]), and "10.0.0.0/16:7400" is every NIC with an address
+// in that subnet. The address is validated when the node starts.
 func TCP(address string, opts ...BindingOption) Binding {
 	b := Binding{Kind: KindTCP, Address: withPort(address)}
 	for _, opt := range opts {
@@ -62,8 +64,9 @@ func TCP(address string, opts ...BindingOption) Binding {
 	return b
 }
 
-// Card returns a TCP binding for the first address of the named NIC, such as "eth1". Port 0 is ephemeral. If the NIC is missing or
-// has no address, its rails start when it gets one.
+// Card returns a TCP binding for the first address of the named NIC, such as "eth1". A pattern such as "eth*" selects every NIC that
+// matches. Port 0 is ephemeral. A NIC without an address uses the host's, such as one on "lo", wherever the kernel routes that over it.
+// If the NIC is missing, its rails start when it appears.
 func Card(name string, port uint16, opts ...BindingOption) Binding {
 	b := Binding{Kind: KindTCP, Name: name, Address: ":" + strconv.Itoa(int(port))}
 	for _, opt := range opts {
@@ -118,7 +121,7 @@ func (b Binding) String() string {
 // Validate returns an error that wraps [ErrBinding] if a field is invalid. kinds lists the custom transports, whose address format
 // is not checked.
 func (b Binding) Validate(kinds ...string) error {
-	if err := errors.Join(b.Fabric.validate(b.Kind), validatePlane(b.Plane), b.validateUse()); err != nil {
+	if err := errors.Join(b.Fabric.validate(b.Kind), validatePlane(b.Plane), b.validateUse(), b.validateExclude()); err != nil {
 		return err
 	}
 	switch {
@@ -138,11 +141,11 @@ func (b Binding) Validate(kinds ...string) error {
 }
 
 func (b Binding) validateTCP() error {
+	if b.Group() {
+		return b.validateGroup()
+	}
 	if b.Follows() {
 		return b.validateNamedNIC()
-	}
-	if b.Wildcard() {
-		return b.validateWildcard()
 	}
 	ap, err := netip.ParseAddrPort(b.Address)
 	if err != nil {

@@ -10,6 +10,8 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
+
+	"railyard/internal/nic"
 )
 
 // resubscribeDelay is how long the devices actor waits after its source has failed.
@@ -59,7 +61,20 @@ type (
 // CardsChanged means that the host's NICs or addresses may have changed, and should be listed again.
 //
 // Plumbing: applications do not need it.
-type CardsChanged struct{ late }
+type CardsChanged struct {
+	late
+	inventory *nic.Inventory // nil with a custom LinkSource
+}
+
+// Look lists the host's NICs and addresses as they are now, without their drivers, speeds and RDMA devices. It normally makes no system
+// call.
+func (c *CardsChanged) Look() (Host, error) {
+	if c.inventory == nil {
+		return Look()
+	}
+	list, err := c.inventory.List()
+	return hostOf(list, func(*interfaceInfo) {}), err
+}
 
 // LinkChanged tells subscribers that a NIC's carrier changed. Addresses are its last known ones. Short flaps may be missed.
 //
@@ -76,6 +91,7 @@ type (
 		owner     *devicesActor
 		state     LinkState
 		addresses []netip.Addr
+		inventory *nic.Inventory // nil with a custom LinkSource
 	}
 	sourceEnded struct {
 		owner *devicesActor
@@ -91,9 +107,6 @@ type (
 func DevicesProps(cfg DevicesConfig) (*actor.Props, error) {
 	if cfg.Track == nil {
 		return nil, fmt.Errorf("%w: DevicesConfig.Track is required", ErrConfig)
-	}
-	if cfg.Source == nil {
-		cfg.Source = hostLinks
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = zap.NewNop()
@@ -178,16 +191,32 @@ func (d *devicesActor) unsubscribe(pid *actor.PID) {
 func (d *devicesActor) subscribe(ctx actor.Context) {
 	sourceCtx, cancel := context.WithCancel(context.Background())
 	d.cancel = cancel
-	root, self, source := ctx.ActorSystem().Root, ctx.Self(), d.cfg.Source
+	root, self := ctx.ActorSystem().Root, ctx.Self()
 	d.cfg.Track(func() {
-		err := source(sourceCtx, func(s LinkState) {
-			if sourceCtx.Err() == nil {
-				root.Send(self, &linkReported{owner: d, state: s, addresses: addressesOf(s.Device)})
+		err := followLinks(sourceCtx, d.cfg.Source, func(m *linkReported) {
+			if m.owner = d; sourceCtx.Err() == nil {
+				root.Send(self, m)
 			}
 		})
 		if sourceCtx.Err() == nil {
 			root.Send(self, &sourceEnded{owner: d, err: err})
 		}
+	})
+}
+
+// followLinks runs a source, or follows the kernel if it is nil.
+func followLinks(ctx context.Context, source LinkSource, report func(*linkReported)) error {
+	if source != nil {
+		return source(ctx, func(s LinkState) { report(&linkReported{state: s, addresses: addressesOf(s.Device)}) })
+	}
+	const running = net.FlagUp | net.FlagRunning
+	inventory := new(nic.Inventory)
+	return inventory.Follow(ctx, func(i nic.Interface, gone bool) {
+		m := &linkReported{state: LinkState{Device: i.Name, Up: !gone && i.Flags&running == running, Gone: gone}, inventory: inventory}
+		for _, a := range i.Addresses {
+			m.addresses = append(m.addresses, a.Prefix.Addr())
+		}
+		report(m)
 	})
 }
 
@@ -203,8 +232,10 @@ func (d *devicesActor) onLinkReported(ctx actor.Context, m *linkReported) {
 	if m.state.Gone {
 		delete(d.state.links, m.state.Device)
 	}
-	if f := d.state.nicWatcher; f != nil && (!known || m.state.Gone || old.up != record.up || !slices.Equal(old.current, record.current)) {
-		ctx.Send(f, &CardsChanged{})
+	// An inventory reports nothing but changes, some of which a LinkState does not show.
+	changed := m.inventory != nil || !known || m.state.Gone || old.up != record.up || !slices.Equal(old.current, record.current)
+	if f := d.state.nicWatcher; f != nil && changed {
+		ctx.Send(f, &CardsChanged{inventory: m.inventory})
 	}
 	if !known || old.up == record.up {
 		return
@@ -220,8 +251,7 @@ func (d *devicesActor) onLinkReported(ctx actor.Context, m *linkReported) {
 	}
 }
 
-// onSourceEnded subscribes again later if the source has worked before. A netlink subscription ends when the kernel has had to drop
-// updates.
+// onSourceEnded subscribes again later if the source has worked before.
 func (d *devicesActor) onSourceEnded(ctx actor.Context, err error) {
 	d.cancel()
 	if !d.state.worked {

@@ -2,17 +2,18 @@ package rail
 
 import (
 	"cmp"
-	"fmt"
 	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/Mellanox/rdmamap"
-	"github.com/vishvananda/netlink"
+
+	"railyard/internal/nic"
 )
 
 // sysfsNet is where the kernel describes its network interfaces.
@@ -25,7 +26,7 @@ type Device struct {
 	Kind string
 	// Driver is the kernel module of hardware.
 	Driver string
-	// Addresses are the routable addresses, in order of preference.
+	// Addresses are the routable addresses, those that the host is most likely to keep first.
 	Addresses []netip.Prefix
 	// Up reports whether the NIC is enabled and has a carrier.
 	Up bool
@@ -36,6 +37,8 @@ type Device struct {
 	// Usable reports whether a node without explicit bindings uses the NIC. Why explains an exclusion or a problem.
 	Usable bool
 	Why    string
+	// Portless marks an interface that only holds addresses, whose traffic other NICs carry: loopback, a dummy or an empty bridge.
+	Portless bool
 }
 
 // Binding returns a TCP binding for the NIC's first address, or false if the NIC is not usable. Port 0 is ephemeral.
@@ -55,88 +58,81 @@ type interfaceInfo struct {
 	addresses                  []netip.Prefix
 	speed                      uint64
 	rdma                       string
+	// hasPorts is set for a bridge that has any port, and hasUplink if one of them leads to other hosts.
+	hasPorts, hasUplink bool
 }
 
 // Discover lists this host's NICs, usable ones first, then by name. It needs no privileges, and omits attributes that it cannot
 // read.
 func Discover() ([]Device, error) {
-	interfaces, err := net.Interfaces()
-	if err != nil {
-		return nil, fmt.Errorf("rail: cannot list NICs (name them in Config.Rails): %w", err)
+	host, err := Look()
+	return host.Cards, err
+}
+
+// hostOf describes a list of interfaces. It does no I/O, but complete may, to add attributes.
+func hostOf(list []nic.Interface, complete func(*interfaceInfo)) Host {
+	infos := make(map[int]*interfaceInfo, len(list))
+	for _, i := range list {
+		infos[i.Index] = &interfaceInfo{name: i.Name, kind: i.Kind, flags: i.Flags, addresses: routable(i.Addresses)}
 	}
-	links := queryNetlink()
-	devices := make([]Device, 0, len(interfaces))
-	for _, ifi := range interfaces {
-		c := readInterface(sysfsNet, ifi, links[ifi.Name].kind)
-		if c.master == "" {
-			c.master = links[ifi.Name].master
+	for _, i := range list {
+		if master := infos[i.Master]; master != nil {
+			infos[i.Index].master = master.name
+			master.hasPorts, master.hasUplink = true, master.hasUplink || isUplink(i, master.name)
 		}
-		devices = append(devices, c.device())
 	}
-	slices.SortFunc(devices, func(a, b Device) int {
-		if a.Usable != b.Usable {
-			if a.Usable {
-				return -1
-			}
-			return 1
-		}
-		return cmp.Compare(a.Name, b.Name)
+	host := Host{Addresses: localAddresses(list)}
+	for _, i := range list {
+		complete(infos[i.Index])
+		host.Cards = append(host.Cards, infos[i.Index].device())
+	}
+	slices.SortFunc(host.Cards, func(a, b Device) int { return cmp.Or(trueLast(!a.Usable, !b.Usable), cmp.Compare(a.Name, b.Name)) })
+	return host
+}
+
+func trueLast(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return 1
+	}
+	return -1
+}
+
+// The names that container runtimes and hypervisors give to their own bridges, and to the host's end of a guest's veth pair.
+var (
+	guestBridge = regexp.MustCompile(`^(docker|br-[0-9a-f]{12}$|cni|cbr|podman|virbr|lx[cd]br|incusbr|fwbr|kube-bridge|weave)`)
+	guestPort   = regexp.MustCompile(`^(veth[0-9a-zA-Z]{5}|fwpr|fwln|qv[bo]|v[be]-)`)
+)
+
+// isUplink reports whether the port of a bridge leads to other hosts. The kernel does not say which end of a veth pair is the guest's,
+// so there the names decide.
+func isUplink(port nic.Interface, bridge string) bool {
+	if port.Kind == "veth" {
+		return !guestBridge.MatchString(bridge) && !guestPort.MatchString(port.Name)
+	}
+	return slices.Contains(usableKinds, port.Kind)
+}
+
+// readHardware adds what sysfs knows about the interface, and leaves unreadable attributes empty. Usability does not depend on
+// them, because sysfs shows the network namespace that mounted it, which may not be ours.
+func (c *interfaceInfo) readHardware(sysfs string) {
+	dir := filepath.Join(sysfs, c.name)
+	c.driver, c.speed, c.rdma = linkBase(filepath.Join(dir, "device", "driver")), readSpeed(filepath.Join(dir, "speed")), rdmaOf(c.name)
+}
+
+// routable returns the addresses that another host could dial, IPv4 first. Within a family the stable ones come first, because the first
+// may name the node. Failover tools such as keepalived and kube-vip add their addresses without a subnet.
+func routable(addresses []nic.Address) (kept []netip.Prefix) {
+	addresses = slices.DeleteFunc(slices.Clone(addresses), func(a nic.Address) bool { return !a.Prefix.Addr().IsGlobalUnicast() })
+	slices.SortStableFunc(addresses, func(a, b nic.Address) int {
+		return cmp.Or(trueLast(a.Prefix.Addr().Is6(), b.Prefix.Addr().Is6()), trueLast(a.Transient, b.Transient),
+			trueLast(a.Prefix.IsSingleIP(), b.Prefix.IsSingleIP()))
 	})
-	return devices, nil
-}
-
-// netlinkInfo is an interface's link type, and the bond or bridge that it belongs to.
-type netlinkInfo struct{ kind, master string }
-
-// queryNetlink returns netlink's view of each interface, or nothing if netlink is unavailable. It is preferred to sysfs, which shows the
-// network namespace that mounted it, and not necessarily ours.
-func queryNetlink() map[string]netlinkInfo {
-	links, _ := netlink.LinkList() // a list that was interrupted by a change is still better than none
-	names := make(map[int]string, len(links))
-	for _, link := range links {
-		names[link.Attrs().Index] = link.Attrs().Name
-	}
-	list := make(map[string]netlinkInfo, len(links))
-	for _, link := range links {
-		list[link.Attrs().Name] = netlinkInfo{kind: link.Type(), master: names[link.Attrs().MasterIndex]}
-	}
-	return list
-}
-
-// readInterface collects the attributes of one interface, and leaves unreadable ones empty.
-func readInterface(sysfs string, ifi net.Interface, kind string) interfaceInfo {
-	dir := filepath.Join(sysfs, ifi.Name)
-	c := interfaceInfo{
-		name: ifi.Name, kind: kind, flags: ifi.Flags,
-		driver: linkBase(filepath.Join(dir, "device", "driver")),
-		master: linkBase(filepath.Join(dir, "master")),
-		speed:  readSpeed(filepath.Join(dir, "speed")),
-		rdma:   rdmaOf(ifi.Name),
-	}
-	if c.kind == "" {
-		c.kind = sysfsKind(dir)
-	}
-	if addresses, err := ifi.Addrs(); err == nil {
-		c.addresses = routable(addresses)
-	}
-	return c
-}
-
-// routable returns the addresses that another host could dial, IPv4 first.
-func routable(addresses []net.Addr) []netip.Prefix {
-	var kept []netip.Prefix
 	for _, a := range addresses {
-		p, err := netip.ParsePrefix(a.String())
-		if err != nil {
-			continue
-		}
-		if ip := p.Addr(); ip.IsGlobalUnicast() && !ip.IsLinkLocalUnicast() {
-			kept = append(kept, p)
-		}
+		kept = append(kept, a.Prefix)
 	}
-	slices.SortStableFunc(kept, func(a, b netip.Prefix) int {
-		return cmp.Compare(a.Addr().BitLen(), b.Addr().BitLen())
-	})
 	return kept
 }
 
@@ -161,18 +157,6 @@ func readSpeed(path string) uint64 {
 	return uint64(megabits) * 1_000_000
 }
 
-// sysfsKind recognizes hardware and the most common virtual link types without netlink.
-func sysfsKind(dir string) string {
-	for entry, kind := range map[string]string{
-		"device": "device", "bridge": "bridge", "bonding": "bond", "tun_flags": "tuntap",
-	} {
-		if _, err := os.Stat(filepath.Join(dir, entry)); err == nil {
-			return kind
-		}
-	}
-	return ""
-}
-
 // rdmaOf returns the name of a NIC's RDMA device, or "". The library can panic on hardware that it does not expect, which is treated as
 // having none.
 func rdmaOf(name string) (device string) {
@@ -192,7 +176,10 @@ func rdmaOf(name string) (device string) {
 // other NIC.
 var usableKinds = []string{"device", "veth", "bond", "vlan", "macvlan", "ipvlan", "ipoib", "vf", "netvsc"}
 
-const whyLoopback = "loopback: reaches only this host"
+const (
+	kindBridge  = "bridge"
+	whyLoopback = "loopback: reaches only this host"
+)
 
 // device converts the attributes, and decides whether the NIC is usable.
 func (c interfaceInfo) device() Device {
@@ -200,6 +187,7 @@ func (c interfaceInfo) device() Device {
 		Name: c.name, Kind: c.kind, Driver: c.driver, Addresses: c.addresses, Speed: c.speed, RDMA: c.rdma,
 		Up: c.flags&net.FlagUp != 0 && c.flags&net.FlagRunning != 0,
 	}
+	d.Portless = c.flags&net.FlagLoopback != 0 || c.kind == "dummy" || c.kind == kindBridge && !c.hasPorts && !guestBridge.MatchString(c.name)
 	d.Usable, d.Why = c.usability()
 	return d
 }
@@ -210,9 +198,9 @@ func (c interfaceInfo) usability() (usable bool, why string) {
 		return false, whyLoopback
 	case c.master != "":
 		return false, "part of " + c.master + ", which is used instead if it is usable"
-	case c.kind == "bridge":
-		return false, "a bridge for containers or virtual machines"
-	case !slices.Contains(usableKinds, c.kind):
+	case c.kind == kindBridge && !c.hasUplink:
+		return false, "a bridge without a port that leads to other hosts; name it as a rail to use it"
+	case c.kind != kindBridge && !slices.Contains(usableKinds, c.kind):
 		return false, "a virtual device (" + orUnknown(c.kind) + "); bind a rail to its address to use it"
 	case c.flags&net.FlagUp == 0:
 		return false, "administratively down: ip link set " + c.name + " up"

@@ -3,6 +3,7 @@ package rail
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/netip"
 	"os"
@@ -20,6 +21,8 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 	"go.uber.org/zap/zaptest/observer"
+
+	"railyard/internal/nic"
 )
 
 func TestNICUsability(t *testing.T) {
@@ -66,29 +69,47 @@ func TestReadInterfaceFromSysfs(t *testing.T) {
 	dir := filepath.Join(sysfs, "card0")
 	require.NoError(t, os.MkdirAll(filepath.Join(dir, "device"), 0o755))
 	require.NoError(t, os.Symlink("../../drivers/mlx5_core", filepath.Join(dir, "device", "driver")))
-	require.NoError(t, os.Symlink("../bond7", filepath.Join(dir, "master")))
 	speed := filepath.Join(dir, "speed")
 	require.NoError(t, os.WriteFile(speed, []byte("100000\n"), 0o644))
-	c := readInterface(sysfs, net.Interface{Name: "card0"}, "")
-	assert.Equal(t, interfaceInfo{name: "card0", kind: "device", driver: "mlx5_core", master: "bond7", speed: 100_000_000_000}, c)
+	c := interfaceInfo{name: "card0"}
+	c.readHardware(sysfs)
+	assert.Equal(t, interfaceInfo{name: "card0", driver: "mlx5_core", speed: 100_000_000_000}, c)
 	for _, unknown := range []string{"-1\n", "", "fast", "99999999999999"} {
 		require.NoError(t, os.WriteFile(speed, []byte(unknown), 0o644))
 		assert.Zero(t, readSpeed(speed), unknown)
 	}
-	assert.Equal(t, interfaceInfo{name: "gone"}, readInterface(sysfs, net.Interface{Name: "gone"}, ""))
-	assert.Equal(t, "veth", readInterface(sysfs, net.Interface{Name: "gone"}, "veth").kind)
+	gone := interfaceInfo{name: "gone"}
+	gone.readHardware(sysfs)
+	assert.Equal(t, interfaceInfo{name: "gone"}, gone)
 }
 
-func TestRoutableAddressesListIPv4First(t *testing.T) {
-	var list []net.Addr
-	for _, s := range []string{"fd00::1/64", "fe80::1/64", "10.1.2.3/24", "169.254.0.1/16", "127.0.0.1/8", "224.0.0.1/4"} {
-		ip, n, err := net.ParseCIDR(s)
-		require.NoError(t, err)
-		list = append(list, &net.IPNet{IP: ip, Mask: n.Mask})
+func TestRoutableAddressesListIPv4AndStableOnesFirst(t *testing.T) {
+	var list []nic.Address
+	for _, s := range strings.Fields("~fd00::7/64 fd00::1/64 fe80::1/64 10.1.2.100/32 ~10.1.9.9/24 10.1.2.3/24 169.254.0.1/16 127.0.0.1/8") {
+		text, transient := strings.CutPrefix(s, "~")
+		list = append(list, nic.Address{Prefix: netip.MustParsePrefix(text), Transient: transient})
 	}
-	list = append(list, &net.UnixAddr{Name: "odd"})
-	assert.Equal(t, []netip.Prefix{netip.MustParsePrefix("10.1.2.3/24"), netip.MustParsePrefix("fd00::1/64")},
-		routable(list))
+	assert.Equal(t, "[10.1.2.3/24 10.1.2.100/32 10.1.9.9/24 fd00::1/64 fd00::7/64]", fmt.Sprint(routable(list)))
+}
+
+func TestBridgeIsUsableIfAPortLeadsToOtherHosts(t *testing.T) {
+	address := []nic.Address{{Prefix: netip.MustParsePrefix("10.0.0.1/24")}}
+	for _, c := range []struct {
+		bridge, port, kind string
+		usable, portless   bool
+	}{
+		{"vmbr0", "eno1", "device", true, false}, {"vmbr0", "bond0", "bond", true, false}, {"br0", "eth0", "veth", true, false},
+		{"virbr1", "eno1.7", "vlan", true, false}, {"vmbr1", "tap100i0", "tuntap", false, false}, {"vmbr1", "veth100i0", "veth", false, false},
+		{"docker0", "c1", "veth", false, false}, {"br0", "vx0", "vxlan", false, false},
+		{"docker0", "", "", false, false}, {"loop0", "", "", false, true},
+	} {
+		list := []nic.Interface{{Index: 1, Name: c.bridge, Kind: "bridge", Flags: net.FlagUp | net.FlagRunning, Addresses: address}}
+		if c.port != "" {
+			list = append(list, nic.Interface{Index: 2, Name: c.port, Kind: c.kind, Master: 1})
+		}
+		d := hostOf(list, func(*interfaceInfo) {}).device(c.bridge)
+		assert.Equal(t, [2]bool{c.usable, c.portless}, [2]bool{d.Usable, d.Portless}, "%+v", c)
+	}
 }
 
 func TestDiscoverListsLocalNICs(t *testing.T) {
@@ -235,9 +256,9 @@ func TestNetlinkReportsAllNICsUntilCanceled(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	seen := make(map[string]bool)
-	err := hostLinks(ctx, func(s LinkState) {
-		seen[s.Device] = s.Up
-		if s.Device == "lo" {
+	err := followLinks(ctx, nil, func(m *linkReported) {
+		seen[m.state.Device] = m.state.Up
+		if m.state.Device == "lo" {
 			cancel()
 		}
 	})

@@ -167,7 +167,7 @@ func TestClassify(t *testing.T) {
 func TestErrorMessagesAreDistinct(t *testing.T) {
 	seen := map[string]error{}
 	for _, err := range []error{
-		ErrNotNeeded, ErrSuperseded, ErrStopped, errRestarted, errRetired, errNotDialed, errStillDialing, errNetlinkEnded,
+		ErrNotNeeded, ErrSuperseded, ErrStopped, errRestarted, errRetired, errNotDialed, errStillDialing,
 		ErrBinding, ErrConfig, ErrHealth, &SilenceError{Symptom: NoAnswer}, &SilenceError{Symptom: NoRoom},
 		&SilenceError{Symptom: NoProgress}, &SilenceError{Symptom: NoCarrier},
 	} {

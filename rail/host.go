@@ -3,9 +3,10 @@ package rail
 import (
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"slices"
+
+	"railyard/internal/nic"
 )
 
 // Host is a snapshot of this host's NICs and addresses.
@@ -18,8 +19,11 @@ type Host struct {
 
 // Look lists this host's NICs and addresses.
 func Look() (Host, error) {
-	cards, err := Discover()
-	return Host{Cards: cards, Addresses: LocalAddresses()}, err
+	list, err := nic.List()
+	if err != nil {
+		return Host{}, fmt.Errorf("rail: cannot list NICs (name their addresses in Config.Rails): %w", err)
+	}
+	return hostOf(list, func(c *interfaceInfo) { c.readHardware(sysfsNet) }), nil
 }
 
 // The reasons that Host.Lacks gives.
@@ -31,21 +35,21 @@ var (
 	errNotAllowed      = errors.New("cannot carry a rail")
 )
 
-// Choose resolves bindings to addresses, in order. A NIC name becomes its first address, if it has one, and no bindings mean every
-// usable NIC.
+// Choose resolves bindings to addresses, in order. A NIC name becomes its first address, if it has one, and a group the first
+// address of each of its NICs. No bindings mean every usable NIC.
 func Choose(named []Binding, host Host) []Binding {
 	var chosen []Binding
 	if len(named) == 0 {
-		for _, d := range host.Cards {
+		for _, d := range host.bridgesLast() {
 			if b, ok := d.Binding(0); ok {
 				chosen = append(chosen, b)
 			}
 		}
 		return chosen
 	}
-	for _, b := range named {
-		if b.Wildcard() {
-			chosen = append(chosen, b.expand(named, host)...)
+	for i, b := range named {
+		if b.Group() {
+			chosen = append(chosen, b.expand(narrowerThan(named, i), host)...)
 			continue
 		}
 		if !b.Follows() {
@@ -53,9 +57,7 @@ func Choose(named []Binding, host Host) []Binding {
 			continue
 		}
 		if d := host.device(b.Name); d != nil && len(d.Addresses) > 0 {
-			port := b.Address[len(":"):]
-			b.Address = net.JoinHostPort(d.Addresses[0].Addr().String(), port)
-			chosen = append(chosen, b)
+			chosen = append(chosen, b.At(b.Name, d.Addresses[0].Addr()))
 		}
 	}
 	return chosen

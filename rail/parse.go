@@ -11,12 +11,13 @@ import (
 // ParseBinding parses and validates a rail as the tools accept it:
 //
 //	10.0.0.1:7400  [fd00::1]:7400  localhost:0   an address
-//	:7400  0.0.0.0:7400                          every usable NIC
-//	eth1  eth1:7400                              a NIC by name
+//	:7400  0.0.0.0:7400                          every address, and a rail on every usable NIC
+//	10.0.0.0/16:7400  [fd00::/48]:7400           every NIC in a subnet
+//	eth1  eth1:7400  eth*:7400                   NICs by name or pattern
 //	mlx5_0/1  mlx5_0/1:7400                      an RDMA port
 //
-// Settings follow after commas: role=active|standby|contact-only, connections=N, plane=LABEL, and those of [CutFabric]. The error wraps
-// ErrBinding.
+// Settings follow after commas: role=active|standby|contact-only, connections=N, plane=LABEL, exclude=PATTERN+SUBNET+..., and those of
+// [CutFabric]. The error wraps ErrBinding.
 func ParseBinding(text string) (Binding, error) {
 	parts := strings.Split(text, ",")
 	rest, seen := []string{parts[0]}, make(map[string]bool)
@@ -42,7 +43,7 @@ func ParseBinding(text string) (Binding, error) {
 	if err != nil {
 		return Binding{}, err
 	}
-	b.Plane, b.Role, b.Connections, b.Fabric = settings.Plane, settings.Role, settings.Connections, fabric
+	b.Plane, b.Role, b.Connections, b.Exclude, b.Fabric = settings.Plane, settings.Role, settings.Connections, settings.Exclude, fabric
 	return b, b.Validate()
 }
 
@@ -52,6 +53,10 @@ func (b *Binding) set(name, value string) (known bool, err error) {
 	case "plane":
 		if b.Plane = value; value == "" {
 			err = refuse(name, value, "give one label, as in plane=a")
+		}
+	case "exclude":
+		if b.Exclude = value; value == "" {
+			err = refuseExclude(value)
 		}
 	case "role":
 		err = b.Role.UnmarshalText([]byte(value))
@@ -69,11 +74,15 @@ func (b *Binding) set(name, value string) (known bool, err error) {
 const maxNICName = 15
 
 func parseDevice(text string) (Binding, error) {
+	b := TCP(text)
+	if b.Group() {
+		return b, nil
+	}
 	if device, rest, rdma := strings.Cut(text, "/"); rdma {
 		port, tcp, wired := strings.Cut(rest, ":")
 		n, err := strconv.ParseUint(port, 10, 8)
 		if _, notIP := netip.ParseAddr(device); err != nil || notIP == nil {
-			return Binding{}, refuse("the rail", text, "an RDMA port is DEVICE/PORT, and an IP address takes no prefix length")
+			return Binding{}, refuse("the rail", text, "an RDMA port is DEVICE/PORT, and a subnet is written as in 10.0.0.0/16:7400")
 		}
 		if !wired {
 			return Verbs(device, int(n)), nil
@@ -84,9 +93,9 @@ func parseDevice(text string) (Binding, error) {
 		}
 		return Verbs(device, int(n), WiredAt(uint16(at))), nil
 	}
-	b := TCP(text)
 	name, port, hasPort := strings.Cut(b.Address, ":")
-	if initial, _ := utf8.DecodeRuneInString(name); !unicode.IsLetter(initial) || len(name) > maxNICName {
+	initial, _ := utf8.DecodeRuneInString(name)
+	if pattern := isPattern(name) && initial != '['; !pattern && (!unicode.IsLetter(initial) || len(name) > maxNICName) {
 		return b, nil
 	}
 	if b = Card(name, 0); hasPort {

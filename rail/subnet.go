@@ -3,11 +3,11 @@ package rail
 import (
 	"cmp"
 	"fmt"
-	"net"
 	"net/netip"
 	"slices"
 	"strings"
 
+	"railyard/internal/nic"
 	"railyard/internal/paths"
 )
 
@@ -21,20 +21,14 @@ type LocalAddress struct {
 
 // LocalAddresses lists the addresses of all NICs, omitting those that it cannot read.
 func LocalAddresses() []LocalAddress {
-	nics, err := net.Interfaces()
-	if err != nil {
-		return nil
-	}
-	var list []LocalAddress
-	for _, nic := range nics {
-		addresses, err := nic.Addrs()
-		if err != nil {
-			continue
-		}
-		for _, a := range addresses {
-			if p, err := netip.ParsePrefix(a.String()); err == nil {
-				list = append(list, LocalAddress{Card: nic.Name, Prefix: p})
-			}
+	list, _ := nic.List() // it is empty after an error
+	return localAddresses(list)
+}
+
+func localAddresses(interfaces []nic.Interface) (list []LocalAddress) {
+	for _, i := range interfaces {
+		for _, a := range i.Addresses {
+			list = append(list, LocalAddress{Card: i.Name, Prefix: a.Prefix})
 		}
 	}
 	return list
@@ -53,9 +47,10 @@ func (e *SharedSubnetError) Error() string {
 		"on one; give each a subnet of its own, or run: %s", strings.Join(e.Cards, ", "), e.Subnet, paths.ARPFix)
 }
 
-// SharedSubnets returns, in order, the subnets in which the bindings use more than one NIC.
+// SharedSubnets returns, in order, the subnets in which the bindings use more than one NIC. One address on several NICs, as in a mesh, does
+// not count: no ARP setting would tell them apart.
 func SharedSubnets(host []LocalAddress, bindings []Binding) []*SharedSubnetError {
-	nics := make(map[netip.Prefix][]string)
+	nics, ips := make(map[netip.Prefix][]string), make(map[netip.Prefix][]netip.Addr)
 	for _, b := range bindings {
 		ap, err := netip.ParseAddrPort(b.Address)
 		if b.Kind != KindTCP || err != nil {
@@ -67,12 +62,12 @@ func SharedSubnets(host []LocalAddress, bindings []Binding) []*SharedSubnetError
 			if ip != ap.Addr().Unmap().WithZone("") || ip.IsLinkLocalUnicast() || slices.Contains(nics[subnet], a.Card) {
 				continue // all NICs share the link-local subnet, but such an address names its NIC
 			}
-			nics[subnet] = append(nics[subnet], a.Card)
+			nics[subnet], ips[subnet] = append(nics[subnet], a.Card), append(ips[subnet], ip)
 		}
 	}
 	var list []*SharedSubnetError
 	for subnet, names := range nics {
-		if len(names) > 1 {
+		if len(slices.Compact(ips[subnet])) > 1 {
 			slices.Sort(names)
 			list = append(list, &SharedSubnetError{Subnet: subnet, Cards: names})
 		}

@@ -26,6 +26,7 @@ func TestSharedSubnets(t *testing.T) {
 	require.Empty(t, SharedSubnets(host, bindings("10.0.0.1:1", "10.0.1.1:1", "fd00::1")))
 	require.Empty(t, SharedSubnets(host, bindings("fe80::1%eth0", "fe80::2%eth1")))
 	require.Empty(t, SharedSubnets(host, bindings("10.0.0.1:1", "10.0.0.1:2")), "one card twice is no trap")
+	require.Empty(t, SharedSubnets(hostWith("eth0", "10.0.0.1/24", "eth1", "10.0.0.1/24"), bindings("10.0.0.1:1")), "a mesh")
 	found := SharedSubnets(host, bindings("10.0.0.2:1", "10.0.0.1:1", "10.0.1.1:1", "fd00::1", "fd00::2"))
 	require.Len(t, found, 2)
 	require.Equal(t, []string{"eth0", "eth1"}, found[0].Cards)

@@ -5,6 +5,7 @@ package nic
 import (
 	"context"
 	"errors"
+	"net/netip"
 
 	"railyard/internal/paths"
 )
@@ -20,8 +21,14 @@ func Routes(_, _ []paths.Address) (map[paths.Pair]paths.Route, error) { return n
 // Links returns no links, so that each interface counts as a physical NIC.
 func Links(*paths.Host) map[string]paths.Link { return nil }
 
+// Exits returns none.
+func Exits(netip.Addr, []paths.Address, []string) []Exit { return nil }
+
+// Index returns 0.
+func Index(string) int { return 0 }
+
 // Watch reports nothing, and returns when ctx ends.
-func Watch(ctx context.Context, _ func()) error {
+func Watch(ctx context.Context, _ func(netip.Addr)) error {
 	<-ctx.Done()
 	return nil
 }

@@ -1,6 +1,7 @@
 package nic
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -37,7 +38,7 @@ func Routes(local, remote []paths.Address) (map[paths.Pair]paths.Route, error) {
 			if r.Kind != l.Kind || !to.IsGlobalUnicast() || to.Is4() != from.Is4() || len(routes) >= paths.MaxRoutes {
 				continue
 			}
-			if route := k.route(link.Attrs().Index, from, to); route != (paths.Route{}) {
+			if route := k.routeOf(l, link.Attrs().Index, to); route != (paths.Route{}) {
 				routes[paths.Pair{Local: l.Bound, Remote: r.Address}] = route
 			}
 		}
@@ -59,45 +60,86 @@ func (k kernel) name(index int) string {
 	return k.names[index]
 }
 
-// route describes the route between two addresses, of which the first is on the NIC with index own.
-func (k kernel) route(own int, from, to netip.Addr) (r paths.Route) {
-	// Without FIBMatch a lookup by NIC never fails: the kernel assumes that the destination is on the link.
-	query := netlink.RouteGetOptions{SrcAddr: from.AsSlice(), FIBMatch: true}
-	plain, err := k.RouteGetWithOptions(to.AsSlice(), &query)
-	if err != nil || len(plain) == 0 || plain[0].Type == unix.RTN_LOCAL {
+// routeOf describes the route from a local address, whose NIC has the index own.
+func (k kernel) routeOf(a paths.Address, own int, to netip.Addr) paths.Route {
+	from := paths.IP(a.Bound)
+	if a.Tied {
+		hop, _ := k.hopOn(own, from, to)
+		if hop == nil {
+			return paths.Route{Unreachable: true}
+		}
+		return paths.Route{Egress: a.NIC}
+	}
+	plain, err := k.lookup(from, to, 0)
+	if err != nil || plain.Type == unix.RTN_LOCAL {
 		return paths.Route{Unreachable: errors.Is(err, unix.ENETUNREACH) || errors.Is(err, unix.EHOSTUNREACH)}
 	}
-	hops := hopsOf(&plain[0])
-	r.Multipath = slices.ContainsFunc(hops, func(h *netlink.NexthopInfo) bool { return h.LinkIndex != hops[0].LinkIndex })
+	hops := hopsOf(plain)
+	r := paths.Route{Multipath: spreads(hops)}
 	if !r.Multipath {
 		r.Egress, r.NextHop = k.name(hops[0].LinkIndex), neighbor(hops[0], to)
-		if hops[0].LinkIndex == own {
-			r.PinnedNextHop = r.NextHop
-			return r
+	}
+	switch {
+	case !r.Multipath && hops[0].LinkIndex == own:
+		r.PinnedNextHop = r.NextHop
+	case a.Shared: // it is pinned only as a Tied address
+		var names []string
+		for _, hop := range hops {
+			names = append(names, k.name(hop.LinkIndex))
 		}
-	}
-	if query.OifIndex = own; to.Is6() {
-		query.SrcAddr = nil // with a source, IPv6 takes the NIC as a mere preference
-	}
-	pinned, err := k.RouteGetWithOptions(to.AsSlice(), &query)
-	if err != nil || len(pinned) == 0 {
-		return r
-	}
-	for _, h := range hopsOf(&pinned[0]) {
-		if h.LinkIndex == own {
-			gateway, _ := netip.AddrFromSlice(h.Gw)
-			r.Gateway, r.PinnedNextHop = gateway.Unmap(), neighbor(h, to)
-			r.Pinnable = canPin() && prefixLength(&pinned[0]) >= prefixLength(&plain[0])
+		if r.Multipath {
+			r.Hops = paths.JoinHops(names)
+		}
+	default:
+		if hop, bits := k.hopOn(own, from, to); hop != nil {
+			gateway, _ := netip.AddrFromSlice(hop.Gw)
+			r.Gateway, r.PinnedNextHop = gateway.Unmap(), neighbor(hop, to)
+			r.Pinnable = canPin() && bits >= prefixLength(plain)
 		}
 	}
 	return r
+}
+
+// lookup returns the route of a socket that is bound to the NIC with that index, or of an ordinary one if it is 0.
+func (k kernel) lookup(from, to netip.Addr, index int) (*netlink.Route, error) {
+	// Without FIBMatch a lookup by NIC never fails: the kernel assumes that the destination is on the link.
+	query := netlink.RouteGetOptions{SrcAddr: from.AsSlice(), OifIndex: index, FIBMatch: true}
+	if index != 0 && to.Is6() {
+		query.SrcAddr = nil // with a source, IPv6 takes the NIC as a mere preference
+	}
+	found, err := k.RouteGetWithOptions(to.AsSlice(), &query)
+	if err != nil || len(found) == 0 {
+		return nil, cmp.Or(err, errNoReply)
+	}
+	return &found[0], nil
+}
+
+var errNoReply = errors.New("the kernel returned no route")
+
+// hopOn returns the next hop of a socket that is bound to a NIC, or nil, and the length of its route's prefix.
+func (k kernel) hopOn(index int, from, to netip.Addr) (hop *netlink.NexthopInfo, bits int) {
+	route, err := k.lookup(from, to, index)
+	if err != nil {
+		return nil, 0
+	}
+	for _, h := range hopsOf(route) {
+		if h.LinkIndex == index {
+			hop = h
+		}
+	}
+	return hop, prefixLength(route)
 }
 
 func hopsOf(r *netlink.Route) []*netlink.NexthopInfo {
 	if len(r.MultiPath) > 0 {
 		return r.MultiPath
 	}
-	return []*netlink.NexthopInfo{{LinkIndex: r.LinkIndex, Gw: r.Gw}}
+	return []*netlink.NexthopInfo{{LinkIndex: r.LinkIndex, Gw: r.Gw, Via: r.Via}}
+}
+
+// spreads reports whether next hops are on more than one NIC.
+func spreads(hops []*netlink.NexthopInfo) bool {
+	return slices.ContainsFunc(hops, func(h *netlink.NexthopInfo) bool { return h.LinkIndex != hops[0].LinkIndex })
 }
 
 func prefixLength(r *netlink.Route) (bits int) {
@@ -110,7 +152,7 @@ func prefixLength(r *netlink.Route) (bits int) {
 // neighbor returns the MAC address in the ARP cache for a destination on the link, or "". It asks for one entry, since the whole table
 // grows with the number of peers.
 func neighbor(hop *netlink.NexthopInfo, to netip.Addr) string {
-	if hop.Gw != nil || !to.Is4() {
+	if hop.Gw != nil || hop.Via != nil || !to.Is4() {
 		return ""
 	}
 	req := nl.NewNetlinkRequest(unix.RTM_GETNEIGH, 0)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"syscall"
 
 	"github.com/vishvananda/netlink"
@@ -11,8 +12,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Watch calls changed whenever a route or a routing rule changes, or a neighbor's MAC address does. It returns nil when ctx ends.
-func Watch(ctx context.Context, changed func()) error {
+// Watch calls changed whenever a route or a routing rule changes, or a neighbor's MAC address does. only is valid if the change concerns
+// just that destination. Watch returns nil when ctx ends.
+func Watch(ctx context.Context, changed func(only netip.Addr)) error {
 	s, err := nl.Subscribe(unix.NETLINK_ROUTE, unix.RTNLGRP_IPV4_ROUTE, unix.RTNLGRP_IPV6_ROUTE, unix.RTNLGRP_IPV4_RULE,
 		unix.RTNLGRP_IPV6_RULE, unix.RTNLGRP_NEIGH)
 	if err != nil {
@@ -31,13 +33,13 @@ func Watch(ctx context.Context, changed func()) error {
 		case ctx.Err() != nil:
 			return nil
 		case errors.Is(err, unix.ENOBUFS): // updates were dropped
-			changed()
+			changed(netip.Addr{})
 		case err != nil:
 			return fmt.Errorf("reading route changes: %w", err)
 		}
 		for _, m := range messages {
-			if known.matters(m) {
-				changed()
+			if only, matters := known.effect(m); matters {
+				changed(only)
 			}
 		}
 	}
@@ -53,15 +55,41 @@ type neighborKey struct {
 
 const maxNeighbors = 1 << 16
 
-func (known neighbors) matters(m syscall.NetlinkMessage) bool {
+// effect reports whether a message may change a lookup, and the destination if it concerns only one.
+func (known neighbors) effect(m syscall.NetlinkMessage) (only netip.Addr, matters bool) {
 	switch m.Header.Type {
 	case unix.RTM_NEWNEIGH:
 		n, err := netlink.NeighDeserialize(m.Data)
-		return err == nil && known.moved(n)
+		if err != nil {
+			return only, false
+		}
+		only, _ = netip.AddrFromSlice(n.IP)
+		return only.Unmap(), known.moved(n)
 	case unix.RTM_DELNEIGH, unix.RTM_GETNEIGH:
-		return false
+		return only, false
+	case unix.RTM_NEWROUTE, unix.RTM_DELROUTE:
+		to := destinationOf(m)
+		if to.IsSingleIP() {
+			only = to.Addr()
+		}
+		// Every new interface gets a link-local and a multicast route.
+		return only, !to.Addr().IsLinkLocalUnicast() && (!to.Addr().IsMulticast() || to.Addr().Is4())
 	}
-	return true
+	return only, true
+}
+
+// destinationOf returns the prefix of a route message. It is invalid for a default route.
+func destinationOf(m syscall.NetlinkMessage) netip.Prefix {
+	if len(m.Data) < unix.SizeofRtMsg {
+		return netip.Prefix{}
+	}
+	attributes, _ := nl.ParseRouteAttr(m.Data[unix.SizeofRtMsg:]) // a malformed message counts as a change of everything
+	for _, a := range attributes {
+		if ip, ok := netip.AddrFromSlice(a.Value); ok && a.Attr.Type == unix.RTA_DST {
+			return netip.PrefixFrom(ip, int(nl.DeserializeRtMsg(m.Data).Dst_len))
+		}
+	}
+	return netip.Prefix{}
 }
 
 func (known neighbors) moved(n *netlink.Neigh) bool {

@@ -170,10 +170,11 @@ func (c *candidate) affinity() int {
 	if c.near {
 		return 0
 	}
-	return commonBits(c.ends[0].ip, c.ends[1].ip) / 8
+	return CommonBits(c.ends[0].ip, c.ends[1].ip) / 8
 }
 
-func commonBits(a, b netip.Addr) (n int) {
+// CommonBits returns the number of leading bits that two addresses share.
+func CommonBits(a, b netip.Addr) (n int) {
 	x, y := a.AsSlice(), b.AsSlice()
 	for i := range min(len(x), len(y)) {
 		n += bits.LeadingZeros8(x[i] ^ y[i])
@@ -191,7 +192,7 @@ func (t *Topology) Candidates() []Path {
 		if c := compareClass(a, b); c != 0 || a.routed() {
 			return c
 		}
-		return cmp.Compare(commonBits(b.ends[0].ip, b.ends[1].ip)/8, commonBits(a.ends[0].ip, a.ends[1].ip)/8)
+		return cmp.Compare(CommonBits(b.ends[0].ip, b.ends[1].ip)/8, CommonBits(a.ends[0].ip, a.ends[1].ip)/8)
 	})
 	var list []Path
 	for _, c := range all {

@@ -58,7 +58,7 @@ func (h *Host) Interfaces() (list []string) {
 		list = append(list, a.NIC)
 	}
 	for _, r := range h.Routes {
-		list = append(list, r.Egress)
+		list = append(list, r.Exits()...)
 	}
 	return slices.DeleteFunc(sorted(list), func(name string) bool { return name == "" })
 }
@@ -123,7 +123,8 @@ func (h *Host) markRoutedOverDrained() {
 		a := &h.Addresses[i]
 		for pair, r := range h.Routes {
 			_, named := h.roleOf(r.Egress)
-			if pair.Local == a.Bound && (!named && h.Links[r.Egress].Drained || r.Multipath && h.Links[a.NIC].Drained) {
+			if pair.Local == a.Bound && (!named && h.Links[r.Egress].Drained || r.Multipath && h.Links[a.NIC].Drained ||
+				r.Hops != "" && slices.ContainsFunc(r.Exits(), func(hop string) bool { return h.Links[hop].Drained })) {
 				a.Drained = true
 			}
 		}

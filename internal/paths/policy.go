@@ -55,17 +55,17 @@ func (h *Host) roleOf(nic string) (role Role, named bool) {
 	return role, named
 }
 
-// UnnamedEgress returns the NIC that the local end of a path sends on, if none of this node's addresses is on it.
+// UnnamedEgress returns the NIC that the local end of a path sends on, if it neither has nor may carry one of this node's addresses.
 func (t *Topology) UnnamedEgress(p Path) string {
-	nic := t.Local.Routes[p.Pair].Egress
-	if _, named := t.Local.roleOf(nic); named || p.PinLocal {
+	route := t.Local.Routes[p.Pair]
+	if _, named := t.Local.roleOf(route.Egress); named || route.Allowed || p.PinLocal {
 		return ""
 	}
-	return nic
+	return route.Egress
 }
 
 // Confinable reports whether this host's data can be kept to its own NICs: one of them has a route to the peer, or all are down and may
-// have one later. Otherwise the addresses are evidently meant to be routed over other interfaces, as those of a dummy interface are.
+// have one later. Otherwise the addresses are evidently meant to be routed over other interfaces, such as a tunnel.
 func (t *Topology) Confinable() bool {
 	allDown := true
 	for _, l := range t.Local.Addresses {
@@ -83,7 +83,8 @@ func (t *Topology) Confinable() bool {
 	return allDown
 }
 
-// Forbid marks the local routes over contact-only NICs and, if confined, over NICs that have none of this node's addresses.
+// Forbid marks the local routes over contact-only NICs and, if confined, over NICs that neither have nor may carry one of this
+// node's addresses.
 func (t *Topology) Forbid(confined bool) {
 	for _, l := range t.Local.Addresses {
 		found := false
@@ -92,7 +93,8 @@ func (t *Topology) Forbid(confined bool) {
 			route := t.Local.Routes[pair]
 			role, named := t.Local.roleOf(route.Egress)
 			hostName := r.Secondary && !IP(r.Address).IsValid() // it is listed last, and may resolve to any of the others
-			if role == ContactOnly || confined && !named && route.Egress != "" || found && hostName {
+			unnamed := !named && route.Egress != "" && !route.Allowed
+			if route.Forbidden || role == ContactOnly || confined && unnamed || found && hostName {
 				route.Forbidden, found = true, true
 				t.Local.Routes[pair] = route
 			}

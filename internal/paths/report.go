@@ -53,7 +53,7 @@ func (s *Survey) Encode(peer []Address) ([]byte, error) {
 			m.Routes = append(m.Routes, &ReportRoute{
 				From: uint32(i), To: uint32(slices.Index(m.Destinations, p.Address)), Egress: printable(r.Egress), Multipath: r.Multipath,
 				Unreachable: r.Unreachable, Pinnable: r.Pinnable, Gateway: r.Gateway.AsSlice(), NextHop: r.NextHop,
-				PinnedNextHop: r.PinnedNextHop, Forbidden: r.Forbidden,
+				PinnedNextHop: r.PinnedNextHop, Forbidden: r.Forbidden, Hops: printable(r.Hops),
 			})
 		}
 	}
@@ -98,7 +98,7 @@ func Decode(b []byte) (*Survey, error) {
 		gateway, _ := netip.AddrFromSlice(r.Gateway)
 		s.Routes[Pair{s.Addresses[r.From].Bound, m.Destinations[r.To]}] = Route{
 			Egress: printable(r.Egress), Multipath: r.Multipath, Unreachable: r.Unreachable, Pinnable: r.Pinnable, Gateway: gateway,
-			NextHop: r.NextHop, PinnedNextHop: r.PinnedNextHop, Forbidden: r.Forbidden,
+			NextHop: r.NextHop, PinnedNextHop: r.PinnedNextHop, Forbidden: r.Forbidden, Hops: hopsOf(r),
 		}
 	}
 	var err error
@@ -142,6 +142,16 @@ func allPrintable(names []string) (list []string) {
 		list = append(list, printable(name))
 	}
 	return list
+}
+
+// maxHops bounds the next hops of a reported route. More count as unknown.
+const maxHops = 64
+
+func hopsOf(r *ReportRoute) string {
+	if !r.Multipath || r.Egress != "" || strings.Count(r.Hops, hopSeparator) >= maxHops {
+		return ""
+	}
+	return printable(r.Hops)
 }
 
 // printable makes a NIC's name valid UTF-8 without control characters. Linux allows nearly any byte in one.

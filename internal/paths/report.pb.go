@@ -371,6 +371,7 @@ type ReportRoute struct {
 	NextHop       string                 `protobuf:"bytes,8,opt,name=next_hop,json=nextHop,proto3" json:"next_hop,omitempty"`
 	PinnedNextHop string                 `protobuf:"bytes,9,opt,name=pinned_next_hop,json=pinnedNextHop,proto3" json:"pinned_next_hop,omitempty"`
 	Forbidden     bool                   `protobuf:"varint,10,opt,name=forbidden,proto3" json:"forbidden,omitempty"`
+	Hops          string                 `protobuf:"bytes,55,opt,name=hops,proto3" json:"hops,omitempty"` // the NICs of a multipath route, joined by "/"; without it, any NIC may be one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -475,6 +476,13 @@ func (x *ReportRoute) GetForbidden() bool {
 	return false
 }
 
+func (x *ReportRoute) GetHops() string {
+	if x != nil {
+		return x.Hops
+	}
+	return ""
+}
+
 var File_internal_paths_report_proto protoreflect.FileDescriptor
 
 const file_internal_paths_report_proto_rawDesc = "" +
@@ -513,7 +521,7 @@ const file_internal_paths_report_proto_rawDesc = "" +
 	"\tdial_only\x18\x0e \x01(\bR\bdialOnly\x12\x12\n" +
 	"\x04role\x18\x0f \x01(\rR\x04role\x12 \n" +
 	"\vconnections\x18\x10 \x01(\rR\vconnections\x12\x18\n" +
-	"\adrained\x18\x11 \x01(\bR\adrained\"\xa0\x02\n" +
+	"\adrained\x18\x11 \x01(\bR\adrained\"\xb4\x02\n" +
 	"\vReportRoute\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\rR\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\rR\x02to\x12\x16\n" +
@@ -525,7 +533,8 @@ const file_internal_paths_report_proto_rawDesc = "" +
 	"\bnext_hop\x18\b \x01(\tR\anextHop\x12&\n" +
 	"\x0fpinned_next_hop\x18\t \x01(\tR\rpinnedNextHop\x12\x1c\n" +
 	"\tforbidden\x18\n" +
-	" \x01(\bR\tforbiddenB\x19Z\x17railyard/internal/pathsb\x06proto3"
+	" \x01(\bR\tforbidden\x12\x12\n" +
+	"\x04hops\x187 \x01(\tR\x04hopsB\x19Z\x17railyard/internal/pathsb\x06proto3"
 
 var (
 	file_internal_paths_report_proto_rawDescOnce sync.Once

@@ -1,10 +1,12 @@
 package paths
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 )
 
 // Address is one address of a node. Only Kind and Address are known of a peer that sends no path report.
@@ -30,6 +32,9 @@ type Address struct {
 	Connections int
 	// Drained means that the NIC is out of service, and Forced that it is not even a last resort. Forced is not reported to peers.
 	Drained, Forced bool
+	// Shared means that NIC, if it is a real one, is only one of several that may carry the address. Tied means that the address's
+	// sockets are always bound to NIC. Neither is reported to peers.
+	Shared, Tied bool
 }
 
 // Route is a kernel's route from one of its addresses to one of the peer's. The zero value is unknown, and assumed to use the
@@ -40,12 +45,29 @@ type Route struct {
 	Multipath, Unreachable bool
 	// Pinnable means that the address's own NIC has an equally specific route, which a socket bound to that NIC would use.
 	Pinnable bool
-	// Forbidden means that Egress must carry no data.
-	Forbidden bool
+	// Forbidden means that Egress must carry no data. Allowed means that it may although it has none of the node's addresses, and is not
+	// reported to peers.
+	Forbidden, Allowed bool
+	// Hops has the NICs of a Multipath route if they are known; see JoinHops.
+	Hops string
 	// Gateway is the next hop on the address's own NIC, if there is one.
 	Gateway netip.Addr
 	// NextHop and PinnedNextHop are the MAC addresses that an ordinary and a pinned socket send to, if the peer is on the link.
 	NextHop, PinnedNextHop string
+}
+
+// hopSeparator cannot be part of an interface's name.
+const hopSeparator = "/"
+
+// JoinHops returns the value of Route.Hops, which is a string so that routes can be compared.
+func JoinHops(nics []string) string { return strings.Join(sorted(nics), hopSeparator) }
+
+// Exits returns the NICs that an ordinary socket is known to send on.
+func (r Route) Exits() []string {
+	if names := cmp.Or(r.Egress, r.Hops); names != "" {
+		return strings.Split(names, hopSeparator)
+	}
+	return nil
 }
 
 // strays reports whether an ordinary socket fails to send on the given NIC.
@@ -107,13 +129,21 @@ type Dial struct{ Kind, From, NIC, To string }
 func (t *Topology) Dial(p Path) Dial {
 	l, r := t.ends(p.Pair)
 	d := Dial{Kind: l.Kind, From: p.Local, To: Zoned(p.Local, p.Remote)}
-	if p.PinLocal {
+	if p.PinLocal || l.Tied {
 		d.NIC = l.NIC
 	}
 	if p.PinRemote {
 		d.To = netip.AddrPortFrom(IP(d.To), r.PinnedPort).String()
 	}
 	return d
+}
+
+// FollowsCarrier reports whether a path loses its carrier with a local NIC that has the given addresses.
+func (t *Topology) FollowsCarrier(p Pair, nic string, addresses []netip.Addr) bool {
+	if l, _ := t.ends(p); l.Shared {
+		return l.NIC == nic && !t.Local.Routes[p].Multipath
+	}
+	return IP(p.Local).IsValid() && slices.Contains(addresses, IP(p.Local))
 }
 
 // IP returns the IP address in "ip:port". It is invalid for a host name or a transport's own notation.

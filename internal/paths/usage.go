@@ -84,6 +84,8 @@ func (h *Host) interfacesOf(keep func(Address) bool) (list []string) {
 // egress returns the interfaces that this end may send on.
 func (s side) egress() []string {
 	switch {
+	case !s.pinned && s.route.Hops != "":
+		return s.route.Exits()
 	case !s.pinned && s.route.Multipath:
 		return sorted(append(s.dataInterfaces(), s.Interface()))
 	case s.pinned || s.route.Egress == "":

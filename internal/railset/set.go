@@ -3,7 +3,6 @@ package railset
 import (
 	"time"
 
-	"railyard/internal/paths"
 	"railyard/rail"
 )
 
@@ -109,14 +108,10 @@ func (s *Set) informRails() {
 
 func (e LinkChanged) apply(s *Set) {
 	for _, r := range s.rails.list {
-		for _, address := range e.Addresses {
-			if address.IsValid() && address == paths.IP(r.Local).Unmap() {
-				s.emit(Tell{r.ID, &rail.LinkHint{Up: e.Up}})
-				break
-			}
+		if s.Topology().FollowsCarrier(s.advertisedPath(r.Path).Pair, e.Device, e.Addresses) {
+			s.emit(Tell{r.ID, &rail.LinkHint{Up: e.Up}})
 		}
 	}
-	// The kernel may have moved the NIC's connections to a forbidden one, or a bond or bridge may use other ports now.
 	if !e.Up && s.reports.routesMatter() || len(s.Topology().Local.Above(e.Device)) > 0 {
 		s.resurvey()
 	}

@@ -119,9 +119,7 @@ func dialError(local, remote string, err error) error {
 
 // Listen takes connections at b.Address ("ip:port"; port 0: the system chooses). The error names the address.
 func (k *Kind) Listen(ctx context.Context, b rail.Binding) (rail.Listener, error) {
-	lc := net.ListenConfig{Control: withPin(ctx, withClass(k.control, b.Fabric.Class())), KeepAlive: -1}
-	lc.SetMultipathTCP(false)
-	l, err := lc.Listen(ctx, "tcp", b.Address)
+	l, err := listen(ctx, b.Address, withPin(ctx, withClass(k.control, b.Fabric.Class())))
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return nil, fmt.Errorf("tcp: %s is in use by another listener; free it or choose another port: %w",

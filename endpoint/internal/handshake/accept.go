@@ -61,6 +61,10 @@ func (s *Server) Accept(ctx context.Context, conn rail.Conn, device string) (err
 	if code, reason := in.validate(); code != wire.RefusalCode_OK {
 		return in.refuse(code, reason)
 	}
+	if device == "" && s.cfg.Adopt != nil {
+		in.device = conn.LocalAddr()
+		s.cfg.Adopt(in.device)
+	}
 	if in.isProbe() {
 		return in.answerProbe()
 	}

@@ -17,9 +17,11 @@ import (
 	"railyard/rail"
 )
 
-// ServerConfig is what a Server needs besides its Node. All fields are required.
+// ServerConfig is what a Server needs besides its Node. All fields but Adopt are required.
 type ServerConfig struct {
 	Directory Directory
+	// Adopt gets the local address of each authenticated connection to a wildcard listener, before it is answered. It may block.
+	Adopt func(local string)
 	// MaxPending bounds the number of unfinished handshakes, and Timeout the duration of each.
 	MaxPending int
 	Timeout    time.Duration
@@ -70,7 +72,8 @@ func (s *Server) Stats() Stats {
 // acceptRetry is the pause after a failed accept, such as for lack of file descriptors.
 const acceptRetry = 50 * time.Millisecond
 
-// Serve runs a handshake on each connection that arrives, until the listener is closed. device is its advertised address.
+// Serve runs a handshake on each connection that arrives, until the listener is closed. device is its advertised address,
+// or "" for a wildcard listener.
 func (s *Server) Serve(ctx context.Context, l rail.Listener, device string) {
 	for {
 		conn, err := l.Accept()

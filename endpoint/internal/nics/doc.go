@@ -12,6 +12,7 @@
 //
 // The package knows nothing of peers or handshakes. It hands listeners to Config.Serve and reports changes to Config.Changed.
 //
-// Start reading at tracker.go. presence.go has the pure decision of what to open and close, and pinned.go the extra listeners that are
-// bound to one NIC.
+// Start reading at tracker.go. selection.go decides which addresses are wanted, and presence.go what to open and close. view.go finds the
+// NIC of an address that several may carry, pinned.go has the listeners that are bound to one NIC, and wildcard.go the one for all
+// other addresses.
 package nics

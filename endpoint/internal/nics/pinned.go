@@ -1,7 +1,6 @@
 package nics
 
 import (
-	"net/netip"
 	"slices"
 
 	"go.uber.org/zap"
@@ -17,14 +16,68 @@ import (
 type pinnedListener struct {
 	rail.Listener
 	nic, mac string
+	index    int // of the NIC; only for device.tied
 }
 
-// unpin closes the pinned listener, if there is one. The caller holds Tracker.mu.
+// unpin closes the listeners that are bound to a NIC. The caller holds Tracker.mu.
 func (d *device) unpin() {
+	for name := range d.tied {
+		d.untie(name)
+	}
 	if d.pinned != nil {
 		_ = d.pinned.Close() // the listener is given up whether or not this fails
 		d.pinned = nil
 	}
+}
+
+// untie closes the listener for one carrier, if there is one. The caller holds Tracker.mu.
+func (d *device) untie(name string) {
+	if l := d.tied[name]; l != nil {
+		_ = l.Close() // the listener is given up whether or not this fails
+		delete(d.tied, name)
+	}
+}
+
+// carrierListener returns the address of a listener that serves a shared address on a.NIC alone, or "" if there can be none.
+func (t *Tracker) carrierListener(a paths.Address) string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	i := slices.IndexFunc(t.devices, func(d *device) bool { return d.bound.Address == a.Bound })
+	if i < 0 || t.closed {
+		return ""
+	}
+	d := t.devices[i]
+	if l := d.tied[a.NIC]; l != nil && l.index == nic.Index(a.NIC) {
+		return l.Addr()
+	}
+	d.untie(a.NIC) // the NIC has been removed, or created anew
+	index := nic.Index(a.NIC)
+	if index == 0 {
+		return ""
+	}
+	l := t.listenOn(d, a)
+	if l == nil {
+		return ""
+	}
+	if l.index = index; d.tied == nil {
+		d.tied = make(map[string]*pinnedListener)
+	}
+	d.tied[a.NIC] = l
+	t.serve(l, l.Addr())
+	return l.Addr()
+}
+
+// listenOn opens a listener at the device's IP address that is bound to a.NIC, or returns nil.
+func (t *Tracker) listenOn(d *device, a paths.Address) *pinnedListener {
+	b := d.bound
+	b.Address = withPort(a.Bound, 0)
+	l, err := t.cfg.Kinds[b.Kind].Listen(nic.WithPin(t.ctx, a.NIC), b)
+	if err != nil {
+		t.cfg.Warn("replies cannot be bound to their NIC", zap.String("nic", a.NIC), zap.Error(err))
+		return nil
+	}
+	t.cfg.Log.Info("listening on an extra port, bound to its NIC", zap.String("nic", a.NIC), zap.String("address", l.Addr()))
+	return &pinnedListener{Listener: l, nic: a.NIC, mac: a.MAC}
 }
 
 // PinnedPort returns the port of a device's pinned listener, or 0 if it has none. If needed is set, it first tries to open one.
@@ -32,7 +85,7 @@ func (t *Tracker) PinnedPort(a paths.Address, needed bool) uint16 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	i := slices.IndexFunc(t.devices, func(d *device) bool { return d.bound.Address == a.Bound })
-	if i < 0 || t.closed {
+	if i < 0 || t.closed || a.Shared {
 		return 0
 	}
 	d := t.devices[i]
@@ -43,19 +96,12 @@ func (t *Tracker) PinnedPort(a paths.Address, needed bool) uint16 {
 		if !needed || a.Address != a.Bound { // a proxy in front of the device forwards only the advertised port
 			return 0
 		}
-		b := d.bound
-		b.Address = netip.AddrPortFrom(paths.IP(a.Bound), 0).String()
-		l, err := t.cfg.Kinds[b.Kind].Listen(nic.WithPin(t.ctx, a.NIC), b)
-		if err != nil {
-			t.cfg.Warn("replies cannot be bound to their NIC", zap.String("nic", a.NIC), zap.Error(err))
+		if d.pinned = t.listenOn(d, a); d.pinned == nil {
 			return 0
 		}
-		d.pinned = &pinnedListener{l, a.NIC, a.MAC}
-		t.cfg.Log.Info("listening on an extra port, bound to its NIC", zap.String("nic", a.NIC), zap.String("address", l.Addr()))
-		t.serve(l, a.Address)
+		t.serve(d.pinned, a.Address)
 	}
-	at, _ := netip.ParseAddrPort(d.pinned.Addr())
-	return at.Port()
+	return portOf(d.pinned.Addr())
 }
 
 // Arrival maps the local address of an accepted connection to its device's bound address, and reports whether it arrived at the

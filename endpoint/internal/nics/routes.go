@@ -1,7 +1,9 @@
 package nics
 
 import (
+	"net/netip"
 	"slices"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
@@ -34,19 +36,6 @@ func (t *Tracker) routesMatter(local []paths.Address) bool {
 		slices.ContainsFunc(local, func(a paths.Address) bool { return a.Kind == rail.KindTCP && a.NIC != "" })
 }
 
-// Routes asks the kernel for the route from each local address of the topology to each remote one. It returns nil if routes do not
-// matter or cannot be read.
-func (t *Tracker) Routes(topology *paths.Topology) map[paths.Pair]paths.Route {
-	if !t.routesMatter(topology.Local.Addresses) {
-		return nil
-	}
-	routes, err := nic.Routes(topology.Local.Addresses, topology.Remote.Addresses)
-	if err != nil {
-		t.cfg.Warn("routes are unknown, so rails may share a NIC unnoticed", zap.Error(err))
-	}
-	return routes
-}
-
 // watchRoutes subscribes to route changes as soon as the node has a device for which they matter.
 func (t *Tracker) watchRoutes() {
 	if !t.HasRoutes() || !t.watchingRoutes.CompareAndSwap(false, true) {
@@ -54,8 +43,8 @@ func (t *Tracker) watchRoutes() {
 	}
 	t.cfg.Go(func() {
 		defer t.watchingRoutes.Store(false)
-		err := nic.Watch(t.ctx, func() {
-			if t.routesChanged.CompareAndSwap(false, true) {
+		err := nic.Watch(t.ctx, func(only netip.Addr) {
+			if (!only.IsValid() || t.destinations.has(only)) && t.routesChanged.CompareAndSwap(false, true) {
 				time.AfterFunc(RouteSettle, t.Rescan)
 			}
 		})
@@ -63,4 +52,41 @@ func (t *Tracker) watchRoutes() {
 			t.cfg.Warn("route changes are not followed", zap.Error(err))
 		}
 	})
+}
+
+// maxDestinations bounds the addresses in destinations.
+const maxDestinations = 1 << 16
+
+// destinations are the addresses whose routes have been looked up. The route to any other single address, such as that of a new
+// container, concerns no endpoint. It is safe for concurrent use.
+type destinations struct {
+	mu  sync.Mutex
+	set map[netip.Addr]bool
+}
+
+func (d *destinations) add(list []paths.Address) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.set == nil {
+		d.set = make(map[netip.Addr]bool)
+	}
+	for _, a := range list {
+		if len(d.set) < maxDestinations {
+			d.set[paths.IP(a.Address).WithZone("")] = true
+		}
+	}
+}
+
+// has errs on the side of true once the set is full.
+func (d *destinations) has(ip netip.Addr) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.set[ip] || len(d.set) >= maxDestinations
+}
+
+// clear empties the set. The caller then has every endpoint repeat its lookups.
+func (d *destinations) clear() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.set = nil
 }

@@ -1,6 +1,7 @@
 package nics
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"slices"
@@ -20,12 +21,20 @@ const (
 	retryDelay = time.Second
 )
 
+// Notify is Rescan for a report of the devices actor.
+func (t *Tracker) Notify(notice *rail.CardsChanged) {
+	t.notice.Store(notice)
+	t.Rescan()
+}
+
 // Rescan schedules a scan of the host, because its NICs may have changed. It does not block.
 func (t *Tracker) Rescan() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
 	case t.closed:
+		release(t.waiters)
+		t.waiters = nil
 	case t.scanning:
 		t.dirty = true
 	default:
@@ -42,16 +51,23 @@ func (t *Tracker) scanLoop() {
 		case <-t.ctx.Done():
 		}
 		t.mu.Lock()
-		t.dirty = false
-		closed := t.closed
+		closed, waiters := t.closed, t.waiters
+		t.dirty, t.waiters = false, nil
 		t.mu.Unlock()
 		if !closed {
 			t.scan()
 		}
+		release(waiters)
 		t.mu.Lock()
-		again = t.dirty && !t.closed
+		again = t.dirty && !t.closed || len(t.waiters) > 0
 		t.scanning = again
 		t.mu.Unlock()
+	}
+}
+
+func release(waiters []chan struct{}) {
+	for _, c := range waiters {
+		close(c)
 	}
 }
 
@@ -63,16 +79,18 @@ func (t *Tracker) scan() {
 		t.scheduleScan(retryDelay)
 		return
 	}
+	s := selectAddresses(t.cfg.Bindings, host, t.name)
+	t.addAdopted(s)
 	states := make([]*presence, len(t.devices))
 	for i, d := range t.devices {
-		states[i] = &d.presence
+		states[i], d.want = &d.presence, cmp.Or(s.find(d.requested), d.want)
 	}
-	diff := compare(t.cfg.Now(), t.cfg.RemoveAfter, states, hostView{wanted: rail.Choose(t.cfg.Bindings, host), lacks: host.Lacks})
+	diff := compare(t.cfg.Now(), t.cfg.RemoveAfter, states, hostView{wanted: s.bindings(), lacks: host.Lacks})
 	events, returned := t.apply(diff)
 	devicesChanged, next := len(diff.expired) > 0, diff.nextExpiry
 	var unbound []rail.Event
 	for _, b := range diff.open {
-		d, err := t.add(host, b)
+		d, err := t.add(host, s.find(b))
 		if err != nil {
 			next, unbound = retryDelay, append(unbound, unboundWarning(b, err))
 			continue
@@ -84,10 +102,11 @@ func (t *Tracker) scan() {
 	if devicesChanged {
 		serial++
 	}
-	t.publish(host, serial, unbound)
+	t.publish(s, serial, unbound)
 	t.watchRoutes()
 	t.announceChanges(before, events)
-	if t.routesChanged.Swap(false) || !slices.Equal(t.Snapshot().Addresses, before.Addresses) {
+	if t.routesChanged.Swap(false) || !t.Snapshot().equivalent(before) {
+		t.destinations.clear()
 		t.cfg.Changed(returned)
 	}
 	t.scheduleScan(next)
@@ -100,7 +119,9 @@ func (t *Tracker) apply(diff changes) (events []rail.Event, returned []string) {
 	for _, i := range diff.lost {
 		d := t.devices[i]
 		d.unpin() // the NIC may come back with another interface index
-		events = append(events, rail.Event{Kind: rail.DeviceWarning, Local: d.bound.Address, Cause: d.missing})
+		if !d.want.optional() {
+			events = append(events, rail.Event{Kind: rail.DeviceWarning, Local: d.bound.Address, Cause: d.missing})
+		}
 	}
 	for _, i := range diff.returned {
 		returned = append(returned, t.devices[i].bound.Address)
@@ -121,8 +142,8 @@ func (t *Tracker) apply(diff changes) (events []rail.Event, returned []string) {
 }
 
 // add opens and serves a new device.
-func (t *Tracker) add(host rail.Host, b rail.Binding) (*device, error) {
-	d, err := t.listen(host, b, t.isExplicit(b))
+func (t *Tracker) add(host rail.Host, w *want) (*device, error) {
+	d, err := t.listen(host, w)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,8 @@
 package nics
 
 import (
+	"cmp"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -28,7 +30,9 @@ type Snapshot struct {
 	// Addresses are the devices as the path manager sees them, followed by the addresses that are only dialed from.
 	Addresses []paths.Address
 
-	hostPrefixes  []netip.Prefix // all addresses of the host, including those that the node does not use
+	selection     *selection
+	wants         []*want         // by device
+	carrierUp     map[string]bool // of the NICs that may carry a shared address
 	sharedSubnets []*rail.SharedSubnetError
 	ignored       []*rail.IgnoredError
 	unbound       []rail.Event // a warning for each wanted binding that has no listener yet
@@ -39,10 +43,41 @@ func (s *Snapshot) Index(address string) int {
 	return slices.IndexFunc(s.Bindings, func(b rail.Binding) bool { return b.Address == address })
 }
 
+// wantAt returns why the node has the device that is bound to address, or nil.
+func (s *Snapshot) wantAt(address string) *want {
+	if i := s.Index(address); i >= 0 {
+		return s.wants[i]
+	}
+	return nil
+}
+
+// ByNIC returns the address of each device, once for each NIC that has it or that is named to carry it.
+func (s *Snapshot) ByNIC() (list []paths.Address) {
+	for i, w := range s.wants {
+		a := s.Addresses[i]
+		if _, isCarrier := w.carrier(a.NIC); !isCarrier || !w.homeless {
+			list = append(list, a)
+		}
+		for _, c := range w.carriers {
+			if w.homeless {
+				a.NIC, a.Parent, a.Role = c.Name, "", paths.Role(c.Role)
+				list = append(list, a)
+			}
+		}
+	}
+	return list
+}
+
+// equivalent reports whether the peers' rails need not be reconsidered.
+func (s *Snapshot) equivalent(other *Snapshot) bool {
+	return slices.Equal(s.Addresses, other.Addresses) && maps.Equal(s.carrierUp, other.carrierUp) &&
+		slices.EqualFunc(s.wants, other.wants, func(a, b *want) bool { return slices.Equal(a.carriers, b.carriers) && a.anyNIC == b.anyNIC })
+}
+
 // IsLocal reports whether address belongs to this host, though not necessarily to this node.
 func (s *Snapshot) IsLocal(address string) bool {
 	ip := paths.IP(address).WithZone("")
-	return ip.IsLoopback() || slices.ContainsFunc(s.hostPrefixes, func(p netip.Prefix) bool { return p.Addr().Unmap() == ip })
+	return ip.IsLoopback() || len(s.selection.holders[ip]) > 0
 }
 
 // Warnings returns an event for each current problem with a local NIC. Their Peer field is empty.
@@ -54,7 +89,7 @@ func (s *Snapshot) Warnings() (list []rail.Event) {
 		list = append(list, rail.Event{Kind: rail.DeviceIgnored, Local: ignored.Card, Cause: ignored})
 	}
 	for i, why := range s.Missing {
-		if why != nil {
+		if why != nil && !s.wants[i].optional() {
 			list = append(list, rail.Event{Kind: rail.DeviceWarning, Local: s.Bindings[i].Address, Cause: why})
 		}
 	}
@@ -62,63 +97,68 @@ func (s *Snapshot) Warnings() (list []rail.Event) {
 }
 
 // publish replaces the current snapshot.
-func (t *Tracker) publish(host rail.Host, serial uint64, unbound []rail.Event) {
-	s := &Snapshot{Serial: serial, Addresses: t.pathAddresses(host), unbound: append(unbound, t.absentNICs(host)...)}
+func (t *Tracker) publish(chosen *selection, serial uint64, unbound []rail.Event) {
+	s := &Snapshot{Serial: serial, Addresses: t.pathAddresses(chosen), selection: chosen, carrierUp: make(map[string]bool),
+		unbound: slices.Concat(t.catchAllFailure, unbound)}
 	for _, d := range t.devices {
 		s.Bindings, s.Devices, s.Missing = append(s.Bindings, d.bound), append(s.Devices, d.advertised), append(s.Missing, d.missing)
+		s.wants = append(s.wants, d.want)
+		for _, c := range d.want.carriers {
+			s.carrierUp[c.Name] = chosen.cards[c.Name] != nil && chosen.cards[c.Name].Up
+		}
 	}
-	for _, a := range host.Addresses {
-		s.hostPrefixes = append(s.hostPrefixes, a.Prefix)
+	for _, b := range chosen.absent() {
+		if !slices.ContainsFunc(t.devices, func(d *device) bool { return b.Covers(d.requested.Name, paths.IP(d.requested.Address)) }) {
+			s.unbound = append(s.unbound, unboundWarning(b, errNICAbsent))
+		}
 	}
-	s.sharedSubnets = sharedSubnets(host, s)
+	s.sharedSubnets = sharedSubnets(chosen.host, s)
 	if t.usesAllNICs() {
-		s.ignored = host.Ignored()
+		hostAddress := slices.ContainsFunc(chosen.wants, func(w *want) bool { return w.anyNIC })
+		s.ignored = slices.DeleteFunc(chosen.host.Ignored(), func(e *rail.IgnoredError) bool {
+			return hostAddress && chosen.unnumbered(e.Card) || slices.ContainsFunc(chosen.wants, func(w *want) bool { return w.Name == e.Card })
+		})
 	}
 	t.current.Store(s)
 }
 
-// absentNICs returns a warning for each NIC that the configuration names but that has no address to listen on.
-func (t *Tracker) absentNICs(host rail.Host) (list []rail.Event) {
-	for _, b := range t.cfg.Bindings {
-		inUse := slices.ContainsFunc(t.devices, func(d *device) bool { return d.requested.Name == b.Name })
-		if b.Follows() && !inUse && len(rail.Choose([]rail.Binding{b}, host)) == 0 {
-			list = append(list, unboundWarning(b, errNICAbsent))
-		}
-	}
-	return list
-}
-
 // pathAddresses builds Snapshot.Addresses.
-func (t *Tracker) pathAddresses(host rail.Host) (list []paths.Address) {
+func (t *Tracker) pathAddresses(s *selection) (list []paths.Address) {
 	wildcard := slices.ContainsFunc(t.cfg.Bindings, rail.Binding.Wildcard)
 	for _, d := range t.devices {
 		a := paths.Address{Kind: d.bound.Kind, Address: d.advertised.GetAddress(), Bound: d.bound.Address,
-			Plane: d.bound.Plane, Away: d.missing != nil, Role: paths.Role(d.bound.Role), Connections: d.bound.Connections}
+			Plane: d.want.Plane, Away: d.missing != nil, Role: paths.Role(d.want.Role), Connections: d.want.Connections}
 		ip := paths.IP(a.Bound)
-		d.findNIC(host, ip)
+		d.findNIC(s, ip)
 		a.NIC, a.Subnet = d.lastSeenOn.Card, d.lastSeenOn.Prefix
 		if a.NIC != "" && t.OverIP(a.Kind) {
 			nic.Describe(&a)
 		}
+		if d.want.homeless { // until a View knows better
+			a.Shared, a.Subnet, a.WeakARP = true, netip.Prefix{}, false
+		}
 		// A wildcard listens on everything. Loopback, and a NIC's IPv6 address beside its IPv4 one, add no redundancy.
-		a.Secondary = wildcard && !d.explicit && (ip.IsLoopback() || ip.Is6() && t.listensOnIPv4(d.requested.Name))
+		redundant := wildcard && d.want.implied && (ip.IsLoopback() || ip.Is6() && t.listensOnIPv4(d.requested.Name))
+		if a.Secondary = d.want.spare || redundant; redundant && !ip.IsLoopback() {
+			a.Role = paths.Role(s.settingsFor(d.want.Binding, d.lastSeenOn).Role)
+		}
 		list = append(list, a)
 	}
 	for i, d := range t.devices {
-		if !d.explicit && d.missing == nil {
-			list = appendIPv6Source(list, list[i], host)
+		if !d.explicit && d.missing == nil && !d.want.optional() {
+			list = appendIPv6Source(list, list[i], s)
 		}
 	}
 	return list
 }
 
 // findNIC records which NIC has the device's address. While none has, the previous answer stands.
-func (d *device) findNIC(host rail.Host, ip netip.Addr) {
-	i := slices.IndexFunc(host.Addresses, func(l rail.LocalAddress) bool {
-		return !ip.IsLoopback() && l.Prefix.Addr().Unmap() == ip.WithZone("") && (ip.Zone() == "" || ip.Zone() == l.Card)
-	})
-	if i >= 0 {
-		d.lastSeenOn = host.Addresses[i]
+func (d *device) findNIC(s *selection, ip netip.Addr) {
+	name, found := cmp.Or(ip.Zone(), d.want.Name), false
+	for _, h := range s.holders[ip.WithZone("")] {
+		if !ip.IsLoopback() && (h.Card == name || !found && ip.Zone() == "") {
+			d.lastSeenOn, found = h, true
+		}
 	}
 }
 
@@ -129,9 +169,11 @@ func (t *Tracker) listensOnIPv4(name string) bool {
 }
 
 // appendIPv6Source adds a dial-only IPv6 address for a NIC that listens on IPv4 only, so that it can reach peers that have only IPv6.
-func appendIPv6Source(list []paths.Address, a paths.Address, host rail.Host) []paths.Address {
+func appendIPv6Source(list []paths.Address, a paths.Address, s *selection) []paths.Address {
+	host := s.host
 	i := slices.IndexFunc(host.Addresses, func(l rail.LocalAddress) bool {
-		return l.Card == a.NIC && l.Prefix.Addr().Is6() && l.Prefix.Addr().IsGlobalUnicast()
+		return l.Card == a.NIC && l.Prefix.Addr().Is6() && l.Prefix.Addr().IsGlobalUnicast() &&
+			!slices.ContainsFunc(s.named, func(b rail.Binding) bool { return b.Excludes(l.Card, l.Prefix.Addr()) })
 	})
 	if i < 0 || slices.ContainsFunc(list, func(b paths.Address) bool { return b.NIC == a.NIC && !b.Away && paths.IP(b.Bound).Is6() }) {
 		return list

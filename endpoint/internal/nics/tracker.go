@@ -1,6 +1,7 @@
 package nics
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/internal/errs"
+	"railyard/internal/paths"
 	"railyard/rail"
 	"railyard/wire"
 )
@@ -29,7 +31,8 @@ type Config struct {
 	// RemoveAfter is how long a device may be missing before its listener is closed.
 	RemoveAfter time.Duration
 
-	// Serve accepts connections until the listener is closed. It is called through Go, with the device's advertised address.
+	// Serve accepts connections until the listener is closed. It is called through Go, with the device's advertised address, or
+	// with "" if that is each connection's local address.
 	Serve func(l rail.Listener, advertised string)
 	// Changed is called after the devices or the kernel's routes have changed. returned lists the bound addresses of the devices that
 	// were missing and are back.
@@ -54,6 +57,15 @@ type Tracker struct {
 	watchingRoutes atomic.Bool
 	// routesChanged is set from a route change until Config.Changed has been called for it.
 	routesChanged atomic.Bool
+	destinations  destinations
+	// notice is the latest report of a change, which knows the host's NICs without asking the kernel.
+	notice atomic.Pointer[rail.CardsChanged]
+
+	// Open sets these fields. name is the binding whose address names the node, unless that is explicit, and namePort its port.
+	catchAll        *catchAll
+	catchAllFailure []rail.Event
+	name            []rail.Binding
+	namePort        uint16
 
 	mu sync.Mutex // guards the fields below
 	// devices is modified only by the one running scan, which may therefore read it without the lock.
@@ -62,16 +74,22 @@ type Tracker struct {
 	scanning bool        // a goroutine runs scanLoop
 	dirty    bool        // the host has changed since the current scan began
 	closed   bool
+	// adopted are the addresses that peers have reached through the catch-all. waiters are closed after the next scan.
+	adopted []netip.Addr
+	waiters []chan struct{}
 }
 
 // device is a local address with an open listener.
 type device struct {
 	presence
+	want       *want        // as of the latest scan that wanted the device
 	bound      rail.Binding // the requested binding, with the listener's actual address
 	advertised *wire.Device
 	listener   rail.Listener
 	lastSeenOn rail.LocalAddress
-	pinned     *pinnedListener // guarded by Tracker.mu
+	// These are guarded by Tracker.mu. tied has a listener for each NIC that carries a shared address by itself.
+	pinned *pinnedListener
+	tied   map[string]*pinnedListener
 }
 
 // fallbackAddress is used on a host without any usable NIC, where all peers must be local.
@@ -85,37 +103,48 @@ func Open(ctx context.Context, cfg Config) (*Tracker, error) {
 	if err != nil {
 		return nil, err
 	}
-	wanted := rail.Choose(cfg.Bindings, host)
-	fallback := t.usesAllNICs() && len(wanted) == 0
-	if fallback {
-		wanted = []rail.Binding{rail.TCP(fallbackAddress)}
+	s := selectAddresses(cfg.Bindings, host, nil)
+	if t.usesAllNICs() && len(s.wants) == 0 {
+		s.wants = []*want{{Binding: rail.TCP(fallbackAddress), explicit: true}}
 	}
-	var failures []error
-	var unbound []rail.Event
-	for i, b := range wanted {
-		d, err := t.listen(host, b, fallback || t.isExplicit(b))
-		if err == nil {
-			t.devices = append(t.devices, d)
-			continue
-		}
-		failures = append(failures, fmt.Errorf("rail %d (%s): %w", i, b, err))
-		if i == 0 && errors.Is(err, syscall.EADDRINUSE) { // another process owns the address that this node's PIDs would have
-			return nil, failures[0]
-		}
-		unbound = append(unbound, unboundWarning(b, err))
+	t.catchAllFailure = t.openCatchAll()
+	unbound, err := t.listenAtFirst(s)
+	if err != nil {
+		t.Close()
+		return nil, err
 	}
-	switch {
-	case len(t.devices) > 0:
-	case len(failures) > 0:
-		return nil, errs.Join(failures...)
-	default:
-		return nil, fmt.Errorf("none of the named NICs exists with an address: %v", cfg.Bindings)
+	if first := t.devices[0]; !first.explicit {
+		t.name, t.namePort = []rail.Binding{first.requested}, portOf(first.bound.Address)
 	}
-	t.publish(host, 1, unbound)
+	t.publish(s, 1, unbound)
 	for _, w := range t.Snapshot().Warnings() {
 		t.log(w)
 	}
 	return t, nil
+}
+
+// listenAtFirst opens the node's first devices, and returns a warning for each that has to wait.
+func (t *Tracker) listenAtFirst(s *selection) (unbound []rail.Event, err error) {
+	var failures []error
+	for i, w := range s.wants {
+		d, err := t.listen(s.host, w)
+		if err == nil {
+			t.devices = append(t.devices, d)
+			continue
+		}
+		failures = append(failures, fmt.Errorf("rail %d (%s): %w", i, w.Binding, err))
+		if i == 0 && errors.Is(err, syscall.EADDRINUSE) { // another process owns the address that this node's PIDs would have
+			return nil, failures[0]
+		}
+		unbound = append(unbound, unboundWarning(w.Binding, err))
+	}
+	switch {
+	case len(t.devices) > 0:
+		return unbound, nil
+	case len(failures) > 0:
+		return nil, errs.Join(failures...)
+	}
+	return nil, fmt.Errorf("none of the named NICs exists with an address: %v", t.cfg.Bindings)
 }
 
 // Start serves the listeners and begins to follow changes. It is separate from Open because the node needs its own address before it
@@ -123,6 +152,9 @@ func Open(ctx context.Context, cfg Config) (*Tracker, error) {
 func (t *Tracker) Start() {
 	for _, d := range t.devices {
 		t.serve(d.listener, d.advertised.GetAddress())
+	}
+	if t.catchAll != nil {
+		t.serve(t.catchAll, "")
 	}
 	t.watchRoutes()
 }
@@ -144,6 +176,9 @@ func (t *Tracker) Close() {
 	}
 	for _, d := range t.devices {
 		d.close()
+	}
+	if t.catchAll != nil {
+		_ = t.catchAll.Close() // the listener is given up whether or not this fails
 	}
 }
 
@@ -175,31 +210,31 @@ func (t *Tracker) usesAllNICs() bool { return len(t.cfg.Bindings) == 0 }
 
 // followsNICs reports whether any binding stands for whatever addresses a NIC has, rather than for one fixed address.
 func (t *Tracker) followsNICs() bool {
-	return t.usesAllNICs() || slices.ContainsFunc(t.cfg.Bindings, func(b rail.Binding) bool { return b.Follows() || b.Wildcard() })
+	return t.usesAllNICs() || slices.ContainsFunc(t.cfg.Bindings, func(b rail.Binding) bool { return b.Follows() || b.Group() })
 }
 
-// isExplicit reports whether the configuration names this very address, and not just its NIC.
-func (t *Tracker) isExplicit(b rail.Binding) bool {
-	return slices.ContainsFunc(t.cfg.Bindings, func(named rail.Binding) bool { return sameBinding(named, b) })
-}
-
-// listHost lists the host's NICs. If all bindings are fixed addresses, the cheaper list of addresses is enough.
+// listHost lists the host's NICs. Fixed addresses can be bound without that list.
 func (t *Tracker) listHost() (rail.Host, error) {
-	switch {
-	case t.cfg.Look != nil:
+	if t.cfg.Look != nil {
 		return t.cfg.Look()
-	case t.followsNICs():
-		return rail.Look()
 	}
-	return rail.Host{Addresses: rail.LocalAddresses()}, nil
+	host, err := cmp.Or(t.notice.Load(), &rail.CardsChanged{}).Look()
+	if !t.followsNICs() {
+		return host, nil
+	}
+	return host, err
 }
 
-func (t *Tracker) listen(host rail.Host, b rail.Binding, explicit bool) (*device, error) {
-	l, err := t.cfg.Kinds[b.Kind].Listen(t.ctx, b)
+func (t *Tracker) listen(host rail.Host, w *want) (*device, error) {
+	ctx, b := t.catchAll.share(t.ctx, w)
+	if len(t.name) > 0 && sameBinding(t.name[0], w.Binding) && portOf(b.Address) == 0 { // the node's name has returned
+		b.Address = withPort(b.Address, t.namePort)
+	}
+	l, err := t.cfg.Kinds[b.Kind].Listen(ctx, b)
 	if err != nil {
 		return nil, err
 	}
-	d := &device{presence: presence{requested: b, explicit: explicit}, bound: b, listener: l}
+	d := &device{presence: presence{requested: w.Binding, explicit: w.explicit}, want: w, bound: b, listener: l}
 	d.everListed = d.whyUnlisted(host.Lacks) == nil
 	d.bound.Address = l.Addr()
 	d.advertised = &wire.Device{Kind: b.Kind, Address: b.Advertise, Name: b.Device}
@@ -207,6 +242,10 @@ func (t *Tracker) listen(host rail.Host, b rail.Binding, explicit bool) (*device
 		d.advertised.Address = d.bound.Address
 	}
 	return d, nil
+}
+
+func withPort(address string, port uint16) string {
+	return netip.AddrPortFrom(paths.IP(address), port).String()
 }
 
 func (t *Tracker) serve(l rail.Listener, advertised string) {
@@ -219,7 +258,7 @@ func (d *device) close() {
 	d.unpin()
 }
 
-var errNICAbsent = errors.New("this host has no NIC of that name with an address")
+var errNICAbsent = errors.New("this host has no such NIC with an address")
 
 func unboundWarning(b rail.Binding, why error) rail.Event {
 	return rail.Event{Kind: rail.DeviceWarning, Local: b.String(),
