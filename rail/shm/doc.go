@@ -1,0 +1,18 @@
+// Package shm carries rails through shared memory, between nodes on one Linux host and in one network namespace. It is opt-in:
+//
+//	local, err := shm.Binding()
+//	// ...
+//	node, err := actors.Start(system, actors.Config{
+//		Rails:      []rail.Binding{rail.TCP(":7400"), local},
+//		Transports: []rail.Kind{shm.New()},
+//	})
+//
+// Peers find the rail by themselves, and those on other hosts ignore it. Every guarantee holds on it, and its traffic fails over to the
+// other rails. It speeds up bulk transfers, not round trips. It is not encrypted, so a node with RequireTLS cannot use it.
+//
+// # Design
+//
+// The handshake uses an abstract Unix socket. Each end then creates a ring in a memfd, seals it, and passes it to the other, which can map
+// it only for reading. So neither process can write to the other's memory: the receiver copies from the ring into its own regions, and
+// validates the peer's counters first. The socket remains, to wake an end that sleeps, and to show at once that the peer has exited.
+package shm
