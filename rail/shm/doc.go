@@ -7,8 +7,10 @@
 //		Transports: []rail.Kind{shm.New()},
 //	})
 //
-// Peers find the rail by themselves, and those on other hosts ignore it. Every guarantee holds on it, and its traffic fails over to the
-// other rails. It speeds up bulk transfers, not round trips. It is not encrypted, so a node with RequireTLS cannot use it.
+// Peers find the rail by themselves, and those on other hosts ignore it. Every guarantee holds on it. The other rails to that peer
+// stand by while it is up. It speeds up bulk transfers, not round trips.
+//
+// It is not encrypted, so a node with RequireTLS cannot use it.
 //
 // # Design
 //

@@ -5,6 +5,8 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"log/slog"
 	mathrand "math/rand/v2"
@@ -126,6 +128,37 @@ func TestGarbageInTheRingCostsOnlyTheConnection(t *testing.T) {
 			require.NoError(t, e.Err())
 		})
 	}
+}
+
+func TestTCPStandsByUntilSharedMemoryFails(t *testing.T) {
+	noRedial := func(c *actors.Config) {
+		c.Health = rail.HealthConfig{Floor: patience, Ceiling: patience}
+		c.Policy = supervision.PolicyFunc(func(supervision.History, supervision.Failure, time.Duration) supervision.Directive {
+			return supervision.Directive{Action: supervision.Restart, Delay: time.Hour}
+		})
+	}
+	kind := new(recording)
+	a, b := startNode(t, kind, noRedial), startNode(t, New(), noRedial)
+	region, err := b.Register(make([]byte, 8<<20), rma.RemoteWrite)
+	require.NoError(t, err)
+	e, data := connectShared(t, a, b.Address()), make([]byte, region.Len())
+	overTCP := func() uint64 {
+		before := e.Stats().BytesOut - sharedRail(e).BytesOut
+		require.NoError(t, e.Put(t.Context(), region.Key(), 0, data))
+		return e.Stats().BytesOut - sharedRail(e).BytesOut - before
+	}
+	require.Less(t, overTCP(), region.Len()/20)
+	require.True(t, kind.damage(func(r *ring) { r.written.Store(1 << 60) }))
+	require.GreaterOrEqual(t, overTCP(), region.Len())
+}
+
+func TestRequireTLSRefusesSharedMemory(t *testing.T) {
+	local, err := Binding()
+	require.NoError(t, err)
+	_, err = actors.Start(actors.NewSystem(), actors.Config{Rails: []rail.Binding{rail.TCP("127.0.0.1:0"), local},
+		Transports: []rail.Kind{New()}, RequireTLS: true, TLS: &tls.Config{Certificates: make([]tls.Certificate, 1), RootCAs: x509.NewCertPool()}})
+	require.ErrorIs(t, err, actors.ErrConfig)
+	require.ErrorContains(t, err, Name)
 }
 
 func TestPeerCannotWriteOrResizeARing(t *testing.T) {

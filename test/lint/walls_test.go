@@ -45,6 +45,7 @@ var library = map[string]wall{
 	"rail":             {own: []string{"wire", "rma", "supervision"}, modules: []string{protoactor, rdmamap, netlink, xsys, zap}},
 	"rail/tcp":         {own: []string{"rail", "rma", "wire"}, modules: []string{xsys}},
 	"rail/verbs":       {own: []string{"rail", "rma", "wire"}, modules: []string{xsys, purego}},
+	"rail/shm":         {own: []string{"rail", "rma"}, modules: []string{xsys}},
 	"rail/faultproxy":  {modules: []string{xsys}},
 	"rail/railtest":    {own: []string{"internal/rkeys", "rail", "rma", "wire"}, modules: testModules},
 
@@ -255,11 +256,11 @@ var dialing = []string{"Dial", "DialTimeout", "DialTCP", "DialUDP", "DialUnix", 
 func sockets(files []*source) []finding {
 	var found []finding
 	for _, s := range production(files) {
-		if _, ok := library[s.dir()]; !ok || s.in("rail/tcp", "rail/verbs", "rail/faultproxy", "admin") {
+		if _, ok := library[s.dir()]; !ok || s.in("rail/tcp", "rail/verbs", "rail/shm", "rail/faultproxy", "admin") {
 			continue
 		}
 		for _, use := range uses(s, "net", dialing...) {
-			found = append(found, finding{s.at(use.Pos()), "only rail/tcp and rail/verbs make socket calls; this is net." + use.Sel.Name})
+			found = append(found, finding{s.at(use.Pos()), "only transports make socket calls; this is net." + use.Sel.Name})
 		}
 	}
 	return found
