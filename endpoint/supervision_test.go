@@ -86,6 +86,7 @@ func TestPanicInRailOrTransportActorCostsOneConnection(t *testing.T) {
 				bd := newBed(t, kind, bedSpec{both: withoutBackoff(t), a: func(cfg *Config) {
 					if c.rail {
 						cfg.RailProps = spy(b.see)
+						cfg.Health.IdleBeat = 50 * time.Millisecond // a healthy rail is otherwise checked too rarely
 					} else {
 						cfg.TransportProps = spy(b.see)
 					}

@@ -7,7 +7,7 @@ const (
 	// which runs once per second cannot miss any.
 	recentWork = 1200 * time.Millisecond
 	// interactiveFor is how long after a small message or operation more of them are expected.
-	interactiveFor = 100 * time.Millisecond
+	interactiveFor = time.Second
 )
 
 // activity remembers when the session last had traffic. That sets the rate of heartbeats, and how much bulk may be in flight.

@@ -28,7 +28,7 @@ func (p *writePlan) addToBundle(o *Op) {
 		p.scratch = wire.ExtendRow(p.scratch, p.rowAt, o.Offset, len(o.Data))
 		p.reserve(o, o.Data)
 	case deferred:
-		p.scratch = o.appendPutHeader(p.scratch, 0, len(o.Data))
+		p.scratch = o.appendPutHeader(p.scratch, 0, len(o.Data), o.Unhurried)
 		p.reserve(o, o.Data)
 	case p.copyPut(o, inRow):
 		p.sumFrame(at)
@@ -53,7 +53,7 @@ func (p *writePlan) copyPut(o *Op, inRow bool) bool {
 		if inRow {
 			p.scratch = wire.AppendToRow(p.scratch, p.rowAt, o.Offset, o.Data)
 		} else {
-			p.scratch = append(o.appendPutHeader(p.scratch, 0, len(o.Data)), o.Data...)
+			p.scratch = append(o.appendPutHeader(p.scratch, 0, len(o.Data), o.Unhurried), o.Data...)
 		}
 	})
 }

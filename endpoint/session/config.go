@@ -25,10 +25,11 @@ type Config struct {
 	// PeerMaxOpen bounds our records of the peer's operations (default: MaxOpen). It must be at least the peer's MaxOpen, which the
 	// handshake does not carry, so nodes that may differ set it to MaxOpenLimit.
 	PeerMaxOpen int
-	// MaxChunk and MinChunk bound the bytes of one chunk (default 2 MiB and 64 KiB).
+	// MaxChunk and MinChunk bound the bytes of one chunk (default 2 MiB and 64 KiB). Chunks are shorter than MinChunk only on a lane
+	// that needs little in flight.
 	MaxChunk, MinChunk int
 	// LaneBulk bounds the bulk bytes in flight on one lane (default 4 MiB). A fast lane may have 4 ms of its rate in flight, up to eight
-	// times LaneBulk. For 100 ms after a small message or operation, those limits are 1.6 ms and four times.
+	// times LaneBulk. For a second after a small message or operation, it has only what fills its path and a short queue.
 	LaneBulk int
 	// Deprecated: TurnRate has no effect.
 	TurnRate float64

@@ -155,7 +155,7 @@ func (g *Generation) accept(o *Op) {
 
 func (g *Generation) enqueue(o *Op) {
 	g.queue.addOp(o)
-	if o.small() {
+	if !o.large() {
 		g.s.activity.noteSmall(g.s.now)
 	}
 	g.wake()
@@ -166,6 +166,9 @@ func (g *Generation) sendRequest(o *Op) {
 	kind := wire.KindNotify
 	if o.Kind == Get {
 		kind = wire.KindGetRequest
+		if !o.large() && !o.isPiece() {
+			g.s.activity.noteSmall(g.s.now)
+		}
 	}
 	g.queue.addCounted(item{op: o, kind: kind, frames: 1})
 	g.s.forgets.sendOn(g)

@@ -37,6 +37,7 @@ type Generation struct {
 	plan  writePlan
 	tx    writeState
 	out   outstanding
+	gauge flightGauge
 	timer messageTimer
 
 	// Receiving, likewise.

@@ -139,6 +139,9 @@ func (g *Generation) handleBeat(f wire.Beat) error {
 	if err != nil {
 		return err
 	}
+	if p.seq == f.Echo {
+		g.gauge.pingAnswered(p.seq, s.now-p.at-time.Duration(min(f.Held, uint64(s.now-p.at))))
+	}
 	if !g.life.fenced() {
 		if g.sampling.pingAnswered(s.now, g.lane, p, f) {
 			g.wakeInline(g.out.light())

@@ -75,7 +75,7 @@ func (s *Session) Send(now time.Duration, m *Message) error {
 		return fmt.Errorf("message of %d bytes to %s, with %d bytes in flight to its node: %w",
 			len(m.Payload), m.Target, s.credit.inFlight(s.cfg.PeerWindow), rma.ErrWindowFull)
 	}
-	if len(m.Payload) <= smallOp {
+	if len(m.Payload) <= inlineOp && !m.System {
 		s.activity.noteSmall(now)
 	}
 	var out outgoing // set field by field: a composite literal would be built and then copied, which stalls the CPU

@@ -11,7 +11,8 @@ import (
 type item struct {
 	kind   wire.Kind
 	code   wire.Code // the result, in a GetDone
-	bulk   bool      // it counts towards Lane.bulkLimit
+	bulk   bool      // a chunk of a medium or large operation
+	large  bool      // of a large one; it counts towards Lane.bulkLimit
 	summed bool      // checksum is set
 	frames uint32
 	bytes  uint32 // size on the wire
@@ -47,9 +48,10 @@ type outstanding struct {
 	peerAck  uint64 // the highest count received; we echo it, so that the peer can drop its refusals
 	items    fifo[item]
 
-	// These three include the frames in the current write plan.
+	// These four include the frames in the current write plan.
 	inFlight uint64 // bytes of all counted frames
 	bulk     int    // bytes of bulk chunks
+	large    int    // the part of bulk that belongs to large operations
 	chunks   int    // number of chunks of puts
 
 	messages   int    // bytes of the segments that are queued or in flight
@@ -70,6 +72,9 @@ func (o *outstanding) addLoad(it *item) {
 	if it.bulk {
 		o.bulk += int(it.bytes)
 	}
+	if it.large {
+		o.large += int(it.bytes)
+	}
 	if it.isPut() {
 		o.chunks += int(it.frames)
 	}
@@ -81,13 +86,16 @@ func (o *outstanding) removeLoad(it *item) {
 	if it.bulk {
 		o.bulk -= int(it.bytes)
 	}
+	if it.large {
+		o.large -= int(it.bytes)
+	}
 	if it.isPut() {
 		o.chunks -= int(it.frames)
 	}
 }
 
 // clearLoad zeroes the load of a settled generation, whose frames have all moved elsewhere.
-func (o *outstanding) clearLoad() { o.inFlight, o.bulk, o.chunks = 0, 0, 0 }
+func (o *outstanding) clearLoad() { o.inFlight, o.bulk, o.large, o.chunks = 0, 0, 0, 0 }
 
 // number gives the item's frames the next numbers, because their first byte has been written.
 func (o *outstanding) number(it *item) {
@@ -219,6 +227,7 @@ func (g *Generation) advance(count uint64) error {
 	}
 	s.callers.answered(g.lane)
 	g.health.noteMoved(s.now)
+	g.gauge.acked(s.now, inFlight-g.out.inFlight, &g.out)
 	if !g.life.fenced() {
 		g.lane.addRateSample(inFlight-g.out.inFlight, inFlight, bulk)
 	}

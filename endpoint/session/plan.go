@@ -80,8 +80,12 @@ func (p *writePlan) build(out *rma.Gather) bool {
 	}
 	p.entries, p.owners, p.scratch, p.planCursor = p.entries[:0], p.owners[:0], p.scratch[:0], planCursor{out: out}
 	p.addRest()
+	measures := g.gauge.emptying && g.out.large == 0
+	if measures {
+		g.gauge.emptied(g.health.requestPing())
+	}
 	p.addControl()
-	if g.Usable() {
+	if g.Usable() && !measures { // in one packet with data, the ping would arrive only with the last of that
 		p.addCounted()
 		p.addSegments()
 		p.addSmallOps()
@@ -142,6 +146,7 @@ func (p *writePlan) addBuffer(b []byte, owner bufferOwner) {
 // addEntry describes the bytes that were added last. New frames count as in flight from now on, so that the limits hold within one plan.
 func (p *writePlan) addEntry(e *planned) {
 	p.size += e.size
+	e.large = e.bulk && e.op.large()
 	p.entries = append(p.entries, *e)
 	if !e.isNew() {
 		return
@@ -315,7 +320,7 @@ func (p *writePlan) addChunk(o *Op, bulk bool) {
 		p.closeGroup()
 	}
 	start := len(p.scratch)
-	e.kind, p.scratch = o.appendHeader(p.scratch, chunk)
+	e.kind, p.scratch = o.appendHeader(p.scratch, chunk, o.Unhurried && !(o.large() && g.fillsUp(chunk.n)))
 	switch small := chunk.n <= smallOp; {
 	case final && !inGroup, small && p.defersCopy(len(payload)):
 		p.reserve(o, payload)
@@ -346,7 +351,7 @@ func (p *writePlan) addChunk(o *Op, bulk bool) {
 }
 
 // appendHeader appends the frame header for one chunk of a put, a large message or the reply to a get.
-func (o *Op) appendHeader(b []byte, chunk span) (wire.Kind, []byte) {
+func (o *Op) appendHeader(b []byte, chunk span, unhurried bool) (wire.Kind, []byte) {
 	total, size := uint64(o.size()), uint32(chunk.n)
 	switch o.Kind {
 	case LargeMessage:
@@ -355,15 +360,15 @@ func (o *Op) appendHeader(b []byte, chunk span) (wire.Kind, []byte) {
 		f := wire.GetData{Op: o.ID, Position: chunk.at, Total: total, Size: size, Final: o.reply == replyFinal}
 		return wire.KindGetData, f.Append(b)
 	default:
-		return wire.KindChunk, o.appendPutHeader(b, chunk.at, int(size))
+		return wire.KindChunk, o.appendPutHeader(b, chunk.at, int(size), unhurried)
 	}
 }
 
 // appendPutHeader appends the header for the n bytes of a put that start at position at.
-func (o *Op) appendPutHeader(b []byte, at uint64, n int) []byte {
+func (o *Op) appendPutHeader(b []byte, at uint64, n int, unhurried bool) []byte {
 	_, base := o.memoryAt(at)
 	return (&wire.Chunk{Op: o.ID, Token: o.Token, Region: o.Region, Base: base, Total: uint64(o.size()),
-		Position: at, Size: uint32(n), Notify: o.Notify != nil, Unhurried: o.Unhurried}).Append(b)
+		Position: at, Size: uint32(n), Notify: o.Notify != nil, Unhurried: unhurried}).Append(b)
 }
 
 // shrink frees the memory that a busy period has grown. No write may be in progress.

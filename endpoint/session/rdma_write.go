@@ -123,7 +123,7 @@ func (w *rdmaWrites) complete(k int) error {
 		g.s.ops.completeIfUnused(w.pop())
 	}
 	w.earlyCompletions += k
-	if g.queue.bulk.len() > 0 { // it may be waiting because of maxPosted
+	if g.queue.medium.len()+g.queue.bulk.len() > 0 { // it may be waiting because of maxPosted
 		g.wake()
 	}
 	return nil

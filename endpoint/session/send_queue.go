@@ -2,16 +2,18 @@ package session
 
 import "railyard/wire"
 
-// sendQueue holds the work that is assigned to a generation and not written yet, in four queues by priority.
+// sendQueue holds the work that is assigned to a generation and not written yet, in five queues by priority.
 //
 // Segments and counted frames stay in their queues while they are planned, and leave with their first byte. Operations leave when all
 // their bytes are planned, and are put back if the kernel does not take them.
 //
-// Invariant: messageBytes is the size of the unsealed segments. Each operation in small and bulk lists the generation in Op.queuedOn.
+// Invariant: messageBytes is the size of the unsealed segments. Each operation in small, medium and bulk
+// lists the generation in Op.queuedOn.
 type sendQueue struct {
 	counted  fifo[item] // GetRequest, Notify, Forget and GetDone frames
 	segments fifo[*segment]
 	small    fifo[*Op] // operations of at most smallOp bytes
+	medium   fifo[*Op] // of at most inlineOp bytes
 	bulk     fifo[*Op] // larger ones, which may be queued on other lanes too
 
 	messageBytes int
@@ -19,15 +21,26 @@ type sendQueue struct {
 	promised     uint64 // bytes that another lane has left to this one while it builds a plan
 }
 
-func (q *sendQueue) len() int {
-	return q.counted.len() + q.segments.len() + q.small.len() + q.bulk.len()
-}
+// sizeClass names one of the two queues whose operations are sent in chunks.
+type sizeClass uint8
+
+const (
+	mediumOps sizeClass = iota
+	largeOps
+)
+
+// large reports whether the operation is bulk data, as opposed to a request whose latency matters.
+func (o *Op) large() bool { return o.size() > inlineOp }
+
+func (q *sendQueue) len() int { return q.counted.len() + q.segments.len() + q.ops() }
+
+func (q *sendQueue) ops() int { return q.small.len() + q.medium.len() + q.bulk.len() }
 
 // hasData reports whether messages or operations are queued. They may be waiting for the lane to have capacity.
-func (q *sendQueue) hasData() bool { return q.segments.len()+q.small.len()+q.bulk.len() > 0 }
+func (q *sendQueue) hasData() bool { return q.segments.len()+q.ops() > 0 }
 
 // short reports whether a reader may write the queue inline. Bulk would keep it from reading, and a sender may still be adding messages.
-func (q *sendQueue) short() bool { return q.bulk.len() == 0 && q.segments.len() == 0 }
+func (q *sendQueue) short() bool { return q.medium.len()+q.bulk.len() == 0 && q.segments.len() == 0 }
 
 // backlog returns the queued bytes that the scheduler counts against the lane.
 func (q *sendQueue) backlog() uint64 { return uint64(q.messageBytes + q.opBytes) }
@@ -43,16 +56,35 @@ func (q *sendQueue) addMessages(bytes int) { q.messageBytes += bytes }
 func (q *sendQueue) noteSealed(seg *segment) { q.messageBytes -= seg.size }
 
 func (q *sendQueue) addOp(o *Op) {
-	if o.small() {
+	switch {
+	case o.small():
 		q.small.push(o)
-	} else {
+	case o.large():
 		q.bulk.push(o)
+	default:
+		q.medium.push(o)
 	}
 }
 
 func (q *sendQueue) popSmall() *Op { return q.small.pop() }
 
-func (q *sendQueue) popBulk() *Op { return q.bulk.pop() }
+// opAt returns the i-th operation of a queue, or nil if there are no more.
+func (q *sendQueue) opAt(kind sizeClass, i int) *Op {
+	switch {
+	case kind == mediumOps && i < q.medium.len():
+		return q.medium.get(i)
+	case kind == largeOps && i < q.bulk.len():
+		return q.bulk.get(i)
+	}
+	return nil
+}
+
+func (q *sendQueue) popOp(kind sizeClass) *Op {
+	if kind == mediumOps {
+		return q.medium.pop()
+	}
+	return q.bulk.pop()
+}
 
 // removeBegun drops the segment or small counted frame whose first byte has been written. Plans take them in order, so it is the oldest.
 func (q *sendQueue) removeBegun(it *item) {
@@ -83,7 +115,7 @@ func (q *sendQueue) notePlanned(bytes int) { q.opBytes = max(q.opBytes-bytes, 0)
 
 // correctBacklog zeroes the estimate once no operation is queued. Canceled operations would otherwise stay in it.
 func (q *sendQueue) correctBacklog() {
-	if q.small.len()+q.bulk.len() == 0 {
+	if q.ops() == 0 {
 		q.opBytes = 0
 	}
 }
@@ -94,7 +126,7 @@ func (q *sendQueue) clearPromises() { q.promised = 0 }
 
 // dropOps removes all operations from the queue of g, so that they can be offered to other lanes.
 func (q *sendQueue) dropOps(g *Generation) {
-	for _, ops := range [...]*fifo[*Op]{&q.bulk, &q.small} {
+	for _, ops := range [...]*fifo[*Op]{&q.bulk, &q.medium, &q.small} {
 		for _, o := range ops.all() {
 			o.leaveQueue(g)
 		}

@@ -147,7 +147,7 @@ func (f *flow) launch(n int) {
 	now := time.Now()
 	piece := n
 	if way.rate > 0 {
-		piece = max(1<<10, way.rate/200) // 5 ms of the rate: bytes trickle in, as they would from a card
+		piece = min(max(1<<10, way.rate/200), 16<<10) // up to 5 ms of the rate: bytes trickle in, as they would from a card
 	}
 	for n > 0 {
 		step := min(piece, n)

@@ -27,7 +27,7 @@ var countMutants = []mutant{
 			{payloadFile, `g.acks.count(1)`, `if !«on» { «old» }`},
 		}},
 	{name: "applied-and-not-counted", rule: "4", profile: "resets", bug: "what a read bracket applies while its generation is fenced is not in the final count",
-		edits: []edit{{readFile, `if g.acks.commit() {`, `if «on» && g.life.fenced() { g.acks.pending = 0 }; «old»`}}},
+		edits: []edit{{readFile, `applied := g.acks.commit()`, `if «on» && g.life.fenced() { g.acks.pending = 0 }; «old»`}}},
 	{name: "group-breaks-up", rule: "5", bug: "a piece goes back to its operation although its header has gone out ahead of it",
 		edits: []edit{{groupFile, `e.grouped = true`, `e.grouped = !«on»`}}},
 	{name: "begun-chunk-moves", rule: "5", bug: "a chunk whose first bytes are written is given to another lane as well",

@@ -1,0 +1,185 @@
+package session
+
+import (
+	"slices"
+	"time"
+)
+
+// This file decides how much of the large operations a lane has in flight. Everything else on the lane waits behind that, and it inflates
+// the round trip from which the failure timeout is derived.
+
+const (
+	// queueSlack is the queue that a lane keeps beside small traffic. It covers the time that the writer needs to react to an Ack.
+	queueSlack = 500 * time.Microsecond
+	// minFlight is the least that a lane may have in flight: enough packets for TCP to repair a loss without a timeout.
+	minFlight = 16 << 10
+	pageSize  = 4 << 10
+
+	// A fast lane would drain Config.LaneBulk before its writer runs again, so it may have bulkTime of its rate in flight, up to bulkFactor
+	// times LaneBulk.
+	bulkTime   = 4 * time.Millisecond
+	bulkFactor = 8
+
+	// deliveryMemory is the length of a round whose sample replaces the rate entirely.
+	deliveryMemory = 20 * time.Millisecond
+	// A lane is emptied every emptyEvery rounds, which costs it one round trip. If there is reason to doubt its delay, it is emptied after
+	// emptySoon rounds.
+	emptyEvery = 64
+	emptySoon  = 4
+)
+
+// flightGauge measures the bytes that keep a connection busy: its rate times the round trip without our own large chunks.
+//
+// That round trip is not the path's shortest. Other flows' queues, the peer's bulk and a busy CPU all delay Acks, and a limit that ignored
+// them would lower the rate, then itself, and end at nothing. So now and then the lane is emptied of large chunks, and a ping goes ahead of
+// the next one.
+//
+// Invariant: while emptying is set, no large chunk is planned. It is cleared by the first plan that finds none in flight.
+type flightGauge struct {
+	rate float64 // bytes per second; 0: unknown
+	// bunched is by how many bytes an Ack exceeds one chunk, on average. A receiver or a network that works in batches needs that much
+	// more in flight, or the path would be idle while each batch is acknowledged.
+	bunched float64
+
+	round round
+
+	delay    time.Duration // the least of recent, which ignores a single hiccup
+	recent   [3]time.Duration
+	samples  int
+	emptying bool
+	ping     uint64  // the number of the ping that measures delay; 0: none
+	rounds   int     // since the lane was last emptied
+	rateThen float64 // at that time
+}
+
+// round lasts from a plan until all that was then in flight is acknowledged.
+type round struct {
+	at       time.Duration // 0: none is in progress
+	bytes    uint64
+	endsWith uint64 // outstanding.ackedBytes at its end
+	chunk    uint64 // the size of its chunks
+	full     bool   // the lane had reached its limit, so a low rate is not for lack of data
+	gauged   bool   // that limit was the gauge's, and not the scheduler's window
+}
+
+// needed returns the bytes in flight that fill the path and leave a short queue if each chunk is acknowledged promptly, or 0 if that is
+// unknown. Half a round trip is added so that the rate can grow.
+func (m *flightGauge) needed() float64 {
+	if m.samples == 0 {
+		return 0
+	}
+	return m.rate * (m.delay*3/2 + queueSlack).Seconds()
+}
+
+// startRound begins to time what is in flight on g, unless a round is in progress.
+func (m *flightGauge) startRound(g *Generation) {
+	if l := g.lane; m.round.at == 0 {
+		m.round = round{
+			at: g.s.now, bytes: g.out.inFlight, endsWith: g.out.ackedBytes + g.out.inFlight, chunk: l.largeChunkSize(),
+			full: g.room(largeOps) <= 0, gauged: g.s.activity.interactive(g.s.now) || m.needed() > l.path.Window(l.Rate),
+		}
+	}
+}
+
+// acked ends the round if the latest Ack, of n bytes, has completed it.
+func (m *flightGauge) acked(now time.Duration, n uint64, out *outstanding) {
+	r := m.round
+	if r.at == 0 || out.ackedBytes < r.endsWith && out.large > 0 {
+		return
+	}
+	m.round.at = 0
+	took := now - r.at
+	if out.ackedBytes < r.endsWith || took <= 0 { // the kernel took only a part of the plan, and the rest went elsewhere
+		return
+	}
+	switch sample := float64(r.bytes) / took.Seconds(); {
+	case !r.full && (sample < m.rate || m.rate == 0):
+		return
+	case m.rate == 0:
+		m.rate = sample
+	default: // the bounds keep a shaper's burst, or one retransmission, from setting the rate
+		weight := min(max(float64(took)/float64(deliveryMemory), 1.0/8), 1)
+		m.rate += (min(max(sample, m.rate/2), 2*m.rate) - m.rate) * weight
+	}
+	if !r.full {
+		return
+	}
+	m.bunched += (float64(n-min(n, r.chunk)) - m.bunched) / 16
+	m.rounds++
+	if m.rateThen == 0 {
+		m.rateThen = m.rate
+	}
+	due := r.gauged && (m.samples == 0 && m.ping == 0 || m.rounds >= emptyEvery)
+	early := (r.gauged || took > deliveryMemory) && m.rounds >= emptySoon && m.doubtful() // the scheduler's window can shrink too
+	m.emptying = m.emptying || due || early
+}
+
+// doubtful reports whether the delay may have grown: the rate has fallen, or the latest ping took much longer.
+func (m *flightGauge) doubtful() bool {
+	return m.rate < m.rateThen*3/4 || m.samples > 0 && m.recent[(m.samples-1)%len(m.recent)] > m.delay*3/2+queueSlack
+}
+
+// emptied resumes sending behind the given ping.
+func (m *flightGauge) emptied(ping uint64) {
+	m.emptying, m.ping, m.rounds, m.rateThen = false, ping, 0, m.rate
+}
+
+// pingAnswered records the round trip of a ping, if it is the one that went ahead of the chunks.
+func (m *flightGauge) pingAnswered(seq uint64, trip time.Duration) {
+	if seq < m.ping || m.ping == 0 {
+		return
+	}
+	if seq == m.ping { // otherwise the reply to a later ping has replaced its own
+		m.recent[m.samples%len(m.recent)] = max(trip, 0)
+		m.samples++
+		m.delay = slices.Min(m.recent[:min(m.samples, len(m.recent))])
+	}
+	m.ping = 0
+}
+
+// flight returns the bytes of large operations that the lane should have in flight. Beside small traffic that is just enough to fill the
+// path. Otherwise it is the scheduler's longer window, which costs less CPU. extra is added to the former.
+func (l *Lane) flight(extra float64) float64 {
+	cfg, g := &l.s.cfg, l.current
+	n := g.gauge.needed()
+	switch {
+	case n > 0 && l.s.activity.interactive(l.s.now):
+		n += extra
+	case l.Rate == 0:
+		n = max(n, float64(4*cfg.MinChunk))
+	default:
+		n = max(n, l.path.Window(l.Rate))
+	}
+	if g.oneSided { // an HCA needs large writes
+		return max(n, float64(2*cfg.MinChunk))
+	}
+	return max(n, float64(min(minFlight, 2*cfg.MinChunk)))
+}
+
+// ceiling bounds the bytes in flight of operations that are sent in chunks, so that a failure strands little data.
+func (l *Lane) ceiling() float64 {
+	base := float64(l.s.cfg.LaneBulk)
+	return min(max(base, l.Rate*bulkTime.Seconds()), base*bulkFactor)
+}
+
+// bulkLimit returns how many bytes of large operations may be in flight on the lane.
+func (l *Lane) bulkLimit() int { return int(min(l.flight(l.current.gauge.bunched), l.ceiling())) }
+
+// smallLimit returns how many bytes of messages, of small operations, or of medium ones may be in flight on the lane.
+func (l *Lane) smallLimit() int { return max(int(l.path.Window(l.Rate)), 2*l.s.cfg.MinChunk) }
+
+// chunkSize returns 4 ms of the lane's rate in whole pages, within the configured bounds. An unmeasured lane gets the minimum: on a slow
+// path a large chunk would delay pings for so long that the connection would be declared dead every time.
+func (l *Lane) chunkSize() uint64 {
+	cfg := &l.s.cfg
+	n := uint64(l.Rate*0.004) &^ (pageSize - 1)
+	return min(max(n, uint64(cfg.MinChunk)), uint64(cfg.MaxChunk))
+}
+
+// largeChunkSize is chunkSize for large operations. Acks come a chunk at a time, so what remains in flight without one chunk must still
+// fill the path.
+func (l *Lane) largeChunkSize() uint64 {
+	m, flight := &l.current.gauge, l.flight(0)
+	spare := flight - m.rate*m.delay.Seconds()
+	return min(l.chunkSize(), uint64(min(flight/2, spare*3/4))&^(pageSize-1)+pageSize)
+}
