@@ -135,6 +135,7 @@ func (p *program) configure(_ int, c *actors.Config) {
 	c.MaxMessage, c.Window, c.OutageLimit, c.SendWait = maxMessage, window, outageLimit, 20*time.Second
 	c.Serializers, c.Kinds, c.EndOnRefusal = []actors.Serializer{notes{}}, map[string]*actor.Props{}, p.rng.IntN(4) == 0
 	c.CancelWait, c.Kinds["tracked"] = cancelWait, actor.PropsFromFunc(p.tracked)
+	c.Errors, c.Kinds["linked"] = map[string]error{"oracle": errOracle}, actor.PropsFromFunc(p.linkedChild)
 	for _, kind := range kindNames {
 		c.Kinds[kind] = kinds[kind](p.worker(func() {}))
 	}
@@ -154,6 +155,7 @@ func (p *program) setup(n *actorstest.Node) {
 		_, err := n.System.Root.SpawnNamed(props, name)
 		require.NoError(p.t, err)
 	}
+	p.setupCalls(l)
 	for range 2 {
 		l.clients = append(l.clients, n.System.Root.Spawn(named["quick"]))
 	}

@@ -8,4 +8,5 @@
 //
 // Owner: each seed has its own cluster. program_test.go generates, cast_test.go has the actors, and ledger_test.go checks.
 // rma_test.go and deadline_test.go add the steps and checks for puts and gets, and for calls that fail early.
+// call_test.go and link_test.go add those for Ask and SpawnLinked.
 package main

@@ -64,6 +64,8 @@ type ledger struct {
 
 	transfers []*transfer
 	attempts  map[string]*attempt // by the last part of the actor's id
+	calls     []*call
+	children  map[string]*linked // by id
 }
 
 // watch is one watcher's interest in one target.
@@ -258,5 +260,5 @@ func (l *ledger) open() string {
 			return fmt.Sprintf("node %d was not told that %d/%s has stopped", w.from.Index, w.to.node, w.to.id)
 		}
 	}
-	return cmp.Or(l.openTransfer(), l.openAttempt())
+	return cmp.Or(l.openTransfer(), l.openAttempt(), l.openCall(), l.openLink())
 }

@@ -47,7 +47,7 @@ func TestPrograms(t *testing.T) {
 	t.Logf("%d seeds", seed-*first)
 }
 
-// program is one seed's run. Only the test's goroutine uses rng, lives, targets, endpoints and down.
+// program is one seed's run. Only the test's goroutine uses rng, lives, targets, parents, endpoints and down.
 type program struct {
 	ledger
 	rng       *rand.Rand
@@ -55,6 +55,7 @@ type program struct {
 	systems   sync.Map // *life by actor system
 	lives     [nodes]*life
 	targets   []*target
+	parents   []*parent
 	endpoints map[[2]int]connection // the last used, by the numbers of both nodes
 	down      *fault                // at most one node is down at a time
 	broken    atomic.Bool           // a cut or partition lasts
@@ -63,7 +64,7 @@ type program struct {
 }
 
 func run(t *testing.T, seed uint64) {
-	p := &program{ledger: ledger{t: t, last: map[string]*record{}, attempts: map[string]*attempt{}},
+	p := &program{ledger: ledger{t: t, last: map[string]*record{}, attempts: map[string]*attempt{}, children: map[string]*linked{}},
 		rng: rand.New(rand.NewPCG(seed, 28)), endpoints: map[[2]int]connection{}}
 	p.leases.pools = map[*life]*actors.Pool{}
 	t.Cleanup(func() { time.Sleep(2 * time.Hour) }) // the remaining futures time out
@@ -77,9 +78,10 @@ func run(t *testing.T, seed uint64) {
 	}
 	usual := []func(){p.burst, p.burst, p.burst, p.burst, p.spawn, p.watch, p.stop, p.cut, p.requestRMA, p.blockingRMA, p.hurriedSpawn}
 	usual = append(usual, p.leaseBuffer, p.leaseBuffer)
+	usual = append(usual, p.callOracles, p.callOracles, p.spawnParent, p.disturbFamily)
 	rare := []func(){p.batch, p.flood, p.compete}
 	if seed%3 > 0 { // the other programs may lose nothing
-		rare = append(rare, p.partition, p.end, p.end, p.gatewayLeaves)
+		rare = append(rare, p.partition, p.end, p.end, p.gatewayLeaves, p.callAcrossRestart)
 	}
 	for range steps {
 		pick(p, pick(p, usual, usual, usual, usual, usual, rare)...)()
@@ -349,6 +351,8 @@ func (p *program) partition() {
 	}
 	p.leaseBufferAt(pick(p, l, p.running(l.Index)))
 	p.requestRMAFrom(l)
+	p.callOracles()
+	p.spawnParent()
 	go p.spawnFrom(l, pick(p, p.shortDeadline(), 2*outageLimit))()
 	time.Sleep(time.Duration(p.rng.IntN(8000)) * time.Microsecond)
 	p.breakFor(pick(p, time.Second, outageLimit+time.Second), &fault{node: l.Index, hard: true}, func() { p.cluster.Partition(l.Index) })
@@ -363,6 +367,7 @@ func (p *program) end() {
 	time.Sleep(pick(p, 0, 50*time.Millisecond))
 	p.leaseBufferAt(pick(p, l, p.running(l.Index)))
 	p.requestRMAFrom(pick(p, l, p.running(l.Index)))
+	p.callOracles()
 	last := p.message(l, "last", p.elsewhere(l.Index), 8)
 	last.lastWords = p.rng.IntN(2) == 0
 	_ = p.send(*last, time.Second) // send records a refusal

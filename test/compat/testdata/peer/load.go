@@ -88,6 +88,7 @@ func (l *load) serve() {
 			}
 		}), name))
 	}
+	must(l.root.SpawnNamed(actor.PropsFromFunc(answer), "answer"))
 	listener := must(l.node.Listen("echo"))
 	go func() {
 		conn := must(listener.Accept())
