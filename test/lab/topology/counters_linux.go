@@ -4,77 +4,136 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"railyard/rail"
 )
 
-// busyBytes is more than heartbeats, probes and the acknowledgements of a burst add up to.
-const busyBytes = 100 << 10
+const (
+	// busyBytes is more than heartbeats, probes and the acknowledgements of a burst add up to.
+	busyBytes = 100 << 10
+	burstTime = 200 * time.Millisecond
+)
 
-// checkCounters waits until what the nodes report agrees with the byte counters. Rails may be moving, so it takes several samples.
-func (r *run) checkCounters() (err error) {
-	r.tally.counted++
-	for end := time.Now().Add(patience); time.Now().Before(end); {
-		if flows, err := r.watch(300 * time.Millisecond); !flows {
-			r.tally.counted--
-			return err
-		}
-		if err = r.compareCounters(); err == nil {
-			return nil
-		}
-		r.trace.printf("not yet: %v", err)
+// burst puts data in both directions of a pair, one after the other.
+func (r *run) burst(p *pair, size int, d time.Duration) (err error) {
+	for end := range 2 {
+		node, peer := r.node(p, end)
+		err = errors.Join(err, tell(node, burstCommand, burst{peer, size, d}))
 	}
 	return err
 }
 
+// count returns the bytes that each physical NIC sends and receives while f runs.
+func (s *site) count(f func() error) (map[*nic][2]uint64, error) {
+	moved := make(map[*nic][2]uint64)
+	read := func() error {
+		for _, n := range s.all() {
+			link, err := n.host.Netlink().LinkByIndex(n.link.Attrs().Index)
+			if err != nil {
+				return err
+			}
+			moved[n] = [2]uint64{link.Attrs().Statistics.TxBytes - moved[n][0], link.Attrs().Statistics.RxBytes - moved[n][1]}
+		}
+		return nil
+	}
+	return moved, errors.Join(read(), f(), read())
+}
+
+// checkCounters waits until what two nodes report agrees with the byte counters. Rails may be moving, so it takes several samples.
+func (r *run) checkCounters(p *pair) error {
+	return r.eventually(nil, func() error {
+		if cut, err := r.watch([]*pair{p}, 0); len(cut) > 0 {
+			return err
+		}
+		err := r.compareCounters(p)
+		if err == nil {
+			r.tally.counted++
+		}
+		return err
+	})
+}
+
 // compareCounters sends a burst each way. Independent paths need as many NICs at each host that both send and receive it.
-func (r *run) compareCounters() error {
-	before, err := r.counters()
-	if err != nil {
+func (r *run) compareCounters(p *pair) error {
+	moved, err := r.count(func() error { return r.burst(p, largePut, burstTime) })
+	a, errA := r.status(p, 0)
+	b, errB := r.status(p, 1)
+	if err := errors.Join(err, errA, errB); err != nil {
 		return err
 	}
-	a, errA := r.nodes[0].ask(burstCommand)
-	b, errB := r.nodes[1].ask(burstCommand)
-	after, err := r.counters()
-	if err := errors.Join(errA, errB, err); err != nil {
-		return err
-	}
-	var busy [2][2]int // by host and direction
-	text := ""
-	for _, n := range r.all() {
-		text += fmt.Sprintf(" %v %d/%d", n, (after[n][0]-before[n][0])>>10, (after[n][1]-before[n][1])>>10)
-		for way := range 2 {
-			if after[n][way]-before[n][way] > busyBytes {
-				busy[n.host][way]++
+	var busy [2][2]int // by end and direction
+	text, managementBusy := "", false
+	for end, h := range p.ends {
+		for _, n := range h.nic {
+			text += fmt.Sprintf(" %v %d/%d", n, moved[n][0]>>10, moved[n][1]>>10)
+			for way := range 2 {
+				if moved[n][way] > busyBytes {
+					busy[end][way]++
+					managementBusy = managementBusy || n.plane == managementPlane
+				}
 			}
 		}
 	}
+	r.trace.printf("%v: independent %d and %d, %d rails; KiB sent/received:%s", p, a.Independent, b.Independent, len(a.Rails), text)
 	counted := min(busy[0][0], busy[0][1], busy[1][0], busy[1][1])
-	r.trace.printf("independent %d and %d, %d of %d rails up; KiB sent/received:%s", a.Independent, b.Independent, a.Up, a.Rails, text)
-	if a.Independent == b.Independent && a.Independent > 0 && a.Independent < counted && r.crossedARP() {
+	switch {
+	case managementBusy && r.management != active && (r.management != standby || hasWorking(a, rail.Active)):
+		return fmt.Errorf("%v: data crosses the management network, which is %s", p, r.management)
+	case r.management == standby && !managementBusy && r.managementWorks(p):
+		counted++
+	}
+	// Rails that receive on one NIC and send on another can keep all busy without being independent.
+	if a.Independent == b.Independent && a.Independent > 0 && a.Independent < counted && (r.layout == loopback || r.crossedARP(p)) {
 		return nil
 	}
 	if a.Independent != counted || b.Independent != counted {
-		return fmt.Errorf("the nodes report %d and %d independent paths, and the counters show %d", a.Independent, b.Independent, counted)
+		return fmt.Errorf("%v: the nodes report %d and %d independent paths, and the counters show %d", p, a.Independent, b.Independent, counted)
 	}
-	paths, rails := min(r.nics[0], r.nics[1]), max(r.nics[0], r.nics[1])
-	if r.separable() && len(r.faulty()) == 0 && (counted != paths || a.Rails > rails || b.Rails > rails) {
-		return fmt.Errorf("%d paths on %d and %d rails, where the network allows %d on %d", counted, a.Rails, b.Rails, paths, rails)
+	if r.separable(p.hosts) && len(r.faulty()) == 0 {
+		return errors.Join(r.unsettled(p, a), r.unsettled(p, b), r.checkRailCount(p, a), r.checkRailCount(p, b))
 	}
 	return nil
 }
 
-// crossedARP reports whether two NICs of one host both receive for addresses that are not theirs. Rails then come in on one NIC and
-// leave on another, so that all are busy without being independent, and the counters give only an upper bound.
-func (s *site) crossedARP() bool {
-	for h, host := range s.hosts {
-		entries, _ := host.Netlink().NeighList(0, unix.AF_INET) // without them the strict comparison applies
-		wrong := make(map[*nic]bool)
+func hasWorking(s status, role rail.Role) bool {
+	return slices.ContainsFunc(s.Rails, func(st rail.Status) bool { return st.Role == role && st.State == rail.Up })
+}
+
+func (r *run) managementWorks(p *pair) bool {
+	return p.ends[0].inPlane(managementPlane).fault == healthy && p.ends[1].inPlane(managementPlane).fault == healthy
+}
+
+// checkRailCount checks that no stand-in outlives the repair: a pair needs at most one path for each address or NIC of its larger host.
+func (r *run) checkRailCount(p *pair, s status) error {
+	limit, paths := 0, make(map[[2]string]bool)
+	for _, h := range p.ends {
+		limit = max(limit, len(r.dataIPs(h)), len(h.nic))
+	}
+	if r.floating || r.management != noManagement || r.tunnel != noTunnel { // an address may have several partners that it can reach
+		limit++
+	}
+	for _, st := range s.Rails {
+		paths[[2]string{st.Local, st.Remote}] = true
+	}
+	if len(paths) > limit {
+		return fmt.Errorf("%v has rails on %d pairs of addresses, where %d are enough", p, len(paths), limit)
+	}
+	return nil
+}
+
+// crossedARP reports whether two NICs of one host both receive for addresses that are not theirs.
+func (s *site) crossedARP(p *pair) bool {
+	for end, h := range p.ends {
+		entries, _ := h.Netlink().NeighList(0, unix.AF_INET) // without them the strict comparison applies
+		wrong, peer := make(map[*nic]bool), p.ends[1-end]
 		for _, e := range entries {
-			for _, n := range s.nic[1-h] {
-				for _, owner := range s.nic[1-h] {
-					if owner != n && e.IP.Equal(s.ip(owner).AsSlice()) && bytes.Equal(e.HardwareAddr, n.link.Attrs().HardwareAddr) {
+			for _, n := range peer.nic {
+				for _, owner := range peer.nic {
+					if owner != n && e.IP.Equal(s.ip(owner).AsSlice()) && bytes.Equal(e.HardwareAddr, n.upper.Attrs().HardwareAddr) {
 						wrong[n] = true
 					}
 				}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -15,14 +17,19 @@ import (
 func main() {
 	nodeproc.Serve(startNode)
 	from, seeds := flag.Uint64("from", 1, "first seed"), flag.Uint64("seeds", 10, "number of seeds")
-	parallel, verbose := flag.Int("parallel", 5, "seeds that run at once"), flag.Bool("v", false, "print the trace of every seed")
+	parallel, verbose := flag.Int("parallel", 20, "seeds that run at once"), flag.Bool("v", false, "print the trace of every seed")
+	only := flag.String("only", "", "run only these seeds, separated by commas")
 	flag.Parse()
+	list, err := seedList(*from, *seeds, *only)
+	if err != nil {
+		log.Fatal(err)
+	}
 	if err := lab.Enter(); err != nil {
 		log.Fatal(err)
 	}
 	var total tally
 	failed := 0
-	playAll(*from, *seeds, *parallel, func(r *run, err error) {
+	playAll(list, *parallel, func(r *run, err error) {
 		total.add(r.tally)
 		if err != nil || *verbose {
 			fmt.Print(r.trace.String())
@@ -34,15 +41,34 @@ func main() {
 			fmt.Printf("ok %v: longest stall %v\n", r.spec, r.tally.worst.Round(time.Millisecond))
 		}
 	})
-	fmt.Printf("%d seeds, %d failed; %d events, %d left no path; %d counter checks; longest stall with a path %v\n",
-		*seeds, failed, total.events, total.partitions, total.counted, total.worst.Round(time.Millisecond))
+	fmt.Printf("%d seeds, %d failed\n%v\n", len(list), failed, total)
 	if failed > 0 {
 		os.Exit(1)
 	}
 }
 
+func seedList(from, count uint64, only string) (list []uint64, err error) {
+	if only == "" {
+		for i := range count {
+			list = append(list, from+i)
+		}
+		return list, nil
+	}
+	for text := range strings.SplitSeq(only, ",") {
+		seed, err := strconv.ParseUint(text, 10, 64)
+		if err != nil {
+			return nil, fmt.Errorf("-only: %w", err)
+		}
+		list = append(list, seed)
+	}
+	return list, nil
+}
+
+// startGap spreads the starts of the first seeds, which take more CPU than the rest of a run.
+const startGap = 400 * time.Millisecond
+
 // playAll runs seeds side by side, and calls done for one at a time.
-func playAll(from, count uint64, parallel int, done func(*run, error)) {
+func playAll(list []uint64, parallel int, done func(*run, error)) {
 	var group sync.WaitGroup
 	var mu sync.Mutex
 	seeds := make(chan uint64)
@@ -50,25 +76,39 @@ func playAll(from, count uint64, parallel int, done func(*run, error)) {
 		group.Go(func() {
 			for seed := range seeds {
 				r := newRun(generate(seed))
-				err := r.play(r.faults)
+				err := r.play(r.script)
 				mu.Lock()
 				done(r, err)
 				mu.Unlock()
 			}
 		})
 	}
-	for i := range count {
-		seeds <- from + i
+	for _, seed := range list {
+		seeds <- seed
+		time.Sleep(startGap)
 	}
 	close(seeds)
 	group.Wait()
 }
 
+// tally counts what the runs have exercised.
 type tally struct {
-	events, partitions, counted int
-	worst                       time.Duration
+	events, partitions, counted      int
+	unplugged, drained, refused      int
+	survived, critical, quiet, moves int
+	worst                            time.Duration
 }
 
 func (t *tally) add(u tally) {
-	*t = tally{t.events + u.events, t.partitions + u.partitions, t.counted + u.counted, max(t.worst, u.worst)}
+	*t = tally{t.events + u.events, t.partitions + u.partitions, t.counted + u.counted,
+		t.unplugged + u.unplugged, t.drained + u.drained, t.refused + u.refused,
+		t.survived + u.survived, t.critical + u.critical, t.quiet + u.quiet, t.moves + u.moves, max(t.worst, u.worst)}
+}
+
+func (t tally) String() string {
+	return fmt.Sprintf("%d healthy sessions raised no alert; %d counter checks; %d floating addresses moved\n"+
+		"%d NICs unplugged, %d of them drained and %d refused; check was right that %d sessions survive and that %d do not\n"+
+		"%d random events, %d left no path; longest stall with a path %v",
+		t.quiet, t.counted, t.moves, t.unplugged, t.drained, t.refused, t.survived, t.critical,
+		t.events, t.partitions, t.worst.Round(time.Millisecond))
 }

@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"log"
 	"os"
+	"runtime"
+	"sync"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -21,48 +24,78 @@ import (
 	"railyard/test/internal/nodeproc"
 )
 
-// This file runs in the node's process.
+// This file runs in the node's process. A node is idle between commands, so that a seed costs little CPU while it waits.
 
-// The commands of a node. All but load first wait for a session with the peer.
+// The commands about a peer take its name, and first wait for a session with it.
 const (
-	loadCommand   nodeproc.Command[nodeproc.None, status] = "load" // starts the verified load
-	statusCommand nodeproc.Command[nodeproc.None, status] = "status"
-	burstCommand  nodeproc.Command[nodeproc.None, status] = "burst" // puts at full speed for burstTime
-	checkCommand  nodeproc.Command[nodeproc.None, status] = "check" // fills in status.Check
+	roundCommand  nodeproc.Command[string, nodeproc.None]       = "round" // sends a message, puts random bytes and reads them back
+	statusCommand nodeproc.Command[string, status]              = "status"
+	burstCommand  nodeproc.Command[burst, nodeproc.None]        = "burst"
+	checkCommand  nodeproc.Command[string, endpoint.PathReport] = "check"
+)
+
+// The other commands.
+const (
+	listeningCommand nodeproc.Command[nodeproc.None, []string] = "listening"
+	meetCommand      nodeproc.Command[[]string, nodeproc.None] = "meet"    // takes a peer's name and further addresses
+	whoCommand       nodeproc.Command[string, string]          = "who"     // returns the name of the node at an address, if it answers soon
+	drainCommand     nodeproc.Command[string, drainResult]     = "drain"   // takes a NIC
+	undrainCommand   nodeproc.Command[string, nodeproc.None]   = "undrain" // takes a NIC
 )
 
 // The events of a node.
 const (
-	verifiedEvent nodeproc.Event[time.Time] = "verified" // with the start of the round that the load has verified
-	traceEvent    nodeproc.Event[string]    = "trace"
-	endedEvent    nodeproc.Event[string]    = "ended" // the endpoint has ended
-	faultEvent    nodeproc.Event[string]    = "fault" // a guarantee was broken
+	traceEvent   nodeproc.Event[string] = "trace"
+	troubleEvent nodeproc.Event[string] = "trouble" // a rail has failed or never connected
+	endedEvent   nodeproc.Event[string] = "ended"   // the endpoint to this peer has ended
+	faultEvent   nodeproc.Event[string] = "fault"   // a guarantee was broken
 )
 
 type nodeConfig struct {
 	Rails   []string
 	Address string
-	// Peer is the address in the peer's PIDs, and Others are further addresses that the node is given for it.
-	Peer   string
-	Others []string
 }
 
 type status struct {
-	Independent, Up, Rails int
-	Check                  endpoint.PathReport
+	Independent int
+	Rails       []rail.Status
 }
 
+// burst puts at full speed for some time, and at least once.
+type burst struct {
+	Peer string
+	Size int
+	For  time.Duration
+}
+
+type drainResult string
+
 const (
-	smallPut, burstPut = 3000, 1 << 20
-	burstTime          = 400 * time.Millisecond
+	drained  drainResult = "drained"
+	lastPath drainResult = "refused"
+	notUsed  drainResult = "not used"
 )
 
+const smallPut, largePut = 3000, 1 << 20
+
 type node struct {
-	nodeConfig
 	*actors.Node
 	root   *actor.RootContext
 	parent *nodeproc.Server
+
+	mu    sync.Mutex
+	peers map[string]*peer
 }
+
+// peer is what a node keeps of a session.
+type peer struct {
+	e   *endpoint.Endpoint
+	key rma.Key
+	// number is that of the latest message. Its upper bits tell the sessions apart. Only one round runs at a time.
+	number uint64
+}
+
+const seriesShift = 20
 
 func must[T any](value T, err error) T {
 	if err != nil {
@@ -72,39 +105,68 @@ func must[T any](value T, err error) T {
 }
 
 func startNode(parent *nodeproc.Server, config nodeConfig) (string, error) {
+	runtime.GOMAXPROCS(1) // idle threads would spin
 	system := actor.NewActorSystem(nodeproc.Quiet())
-	n := &node{nodeConfig: config, root: system.Root, parent: parent}
-	cfg := actors.Config{Advertise: n.nodeConfig.Address, Secret: []byte("the secret of the topology lab"), NoPolling: true,
-		Peers: [][]string{append([]string{n.Peer}, n.Others...)}}
-	for _, text := range n.Rails {
-		cfg.Rails = append(cfg.Rails, must(rail.ParseBinding(text)))
+	n := &node{root: system.Root, parent: parent, peers: make(map[string]*peer)}
+	cfg := actors.Config{Advertise: config.Address, Secret: []byte("the secret of the topology lab"), NoPolling: true}
+	for _, text := range config.Rails {
+		b, err := rail.ParseBinding(text)
+		if err != nil {
+			return "", err
+		}
+		cfg.Rails = append(cfg.Rails, b)
 	}
 	if os.Getenv("RAILYARD_LOG") != "" {
 		encoder := zapcore.NewConsoleEncoder(zapcore.EncoderConfig{MessageKey: "m"})
 		cfg.Logger = zap.New(zapcore.NewCore(encoder, zapcore.AddSync(n), zap.DebugLevel))
 	}
-	n.Node = must(actors.Start(system, cfg))
-	events := n.Events().Subscribe(context.Background())
-	go func() {
-		for e := range events {
-			traceEvent.Send(parent, e.String())
-			if e.Kind == rail.EndpointDown {
-				endedEvent.Send(parent, e.String())
-			}
-		}
-	}()
+	var err error
+	if n.Node, err = actors.Start(system, cfg); err != nil {
+		return "", err
+	}
+	go n.forward(n.Events().Subscribe(context.Background()))
 	n.serve()
-	loadCommand.Handle(parent, func(nodeproc.None) (status, error) {
-		go n.load()
-		return status{}, nil
+	n.handleCommands()
+	return n.Address(), nil
+}
+
+func (n *node) forward(events <-chan rail.Event) {
+	for e := range events {
+		traceEvent.Send(n.parent, e.String())
+		switch e.Kind {
+		case rail.EndpointDown:
+			endedEvent.Send(n.parent, e.Peer)
+		case rail.RailDown, rail.RailNeverUp:
+			troubleEvent.Send(n.parent, e.String())
+		default:
+		}
+	}
+}
+
+func (n *node) handleCommands() {
+	none := nodeproc.None{}
+	roundCommand.Handle(n.parent, n.round)
+	burstCommand.Handle(n.parent, n.burst)
+	drainCommand.Handle(n.parent, n.drain)
+	undrainCommand.Handle(n.parent, func(nic string) (nodeproc.None, error) { return none, n.Undrain(nic) })
+	meetCommand.Handle(n.parent, func(addresses []string) (nodeproc.None, error) { return none, n.AddPeer(addresses...) })
+	statusCommand.Handle(n.parent, func(name string) (status, error) {
+		e := n.connect(name).e
+		return status{e.IndependentPaths(), e.Rails()}, nil
 	})
-	statusCommand.Handle(parent, func(nodeproc.None) (status, error) {
-		e, _ := n.connect()
-		return statusOf(e), nil
+	checkCommand.Handle(n.parent, func(name string) (endpoint.PathReport, error) {
+		return n.connect(name).e.CheckPaths(context.Background())
 	})
-	burstCommand.Handle(parent, n.burst)
-	checkCommand.Handle(parent, n.check)
-	return n.Node.Address(), nil
+	listeningCommand.Handle(n.parent, func(nodeproc.None) (list []string, _ error) {
+		for _, nic := range n.Snapshot().NICs {
+			list = append(list, nic.Address)
+		}
+		return list, nil
+	})
+	whoCommand.Handle(n.parent, func(address string) (string, error) {
+		answer, _ := n.ask(address, wrapperspb.String("")).(*wrapperspb.StringValue)
+		return answer.GetValue(), nil
+	})
 }
 
 // Write puts a line of the log into the trace.
@@ -113,14 +175,19 @@ func (n *node) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// serve hands out the key of a region, and checks that the messages of each series arrive once and in order.
+// serve gives each peer a region, tells the node's name, and checks that the messages of each series arrive once and in order.
 func (n *node) serve() {
-	key := must(must(n.Register(make([]byte, smallPut+burstPut), rma.RemoteRead|rma.RemoteWrite)).Key().MarshalBinary())
-	last := make(map[uint64]uint64)
+	keys, last := make(map[string][]byte), make(map[uint64]uint64)
 	must(n.root.SpawnNamed(actor.PropsFromFunc(func(c actor.Context) {
 		switch m := c.Message().(type) {
 		case *wrapperspb.BoolValue:
-			c.Respond(wrapperspb.Bytes(key))
+			from := c.Sender().GetAddress()
+			if keys[from] == nil {
+				keys[from] = must(must(n.Register(make([]byte, smallPut+largePut), rma.RemoteRead|rma.RemoteWrite)).Key().MarshalBinary())
+			}
+			c.Respond(wrapperspb.Bytes(keys[from]))
+		case *wrapperspb.StringValue:
+			c.Respond(wrapperspb.String(n.Address()))
 		case *wrapperspb.UInt64Value:
 			if before, known := last[m.Value>>seriesShift]; known && m.Value != before+1 {
 				faultEvent.Send(n.parent, fmt.Sprintf("message %x came after %x", m.Value, before))
@@ -130,75 +197,82 @@ func (n *node) serve() {
 	}), "target"))
 }
 
-const seriesShift = 20
+// ask returns the answer of the node at an address, or nil.
+func (n *node) ask(address string, question any) any {
+	answer, _ := n.root.RequestFuture(actor.NewPID(address, "target"), question, 300*time.Millisecond).Result()
+	return answer
+}
 
-func (n *node) burst(nodeproc.None) (status, error) {
-	e, key := n.connect()
-	data := make([]byte, burstPut)
-	for end := time.Now().Add(burstTime); time.Now().Before(end); {
-		if err := e.Put(context.Background(), key, smallPut, data); err != nil {
-			faultEvent.Send(n.parent, "a put of a burst failed: "+err.Error()) // the caller retries errors, but not faults
-			return status{}, err
+// connect returns the live session with a peer, and waits for one if necessary.
+func (n *node) connect(name string) *peer {
+	for ; ; time.Sleep(50 * time.Millisecond) {
+		n.mu.Lock()
+		p := n.peers[name]
+		n.mu.Unlock()
+		if p != nil && p.e.Err() == nil {
+			return p
 		}
-	}
-	return statusOf(e), nil
-}
-
-func (n *node) check(nodeproc.None) (status, error) {
-	e, _ := n.connect()
-	report, err := e.CheckPaths(context.Background())
-	s := statusOf(e)
-	s.Check = report
-	return s, err
-}
-
-func statusOf(e *endpoint.Endpoint) status {
-	s := status{Independent: e.IndependentPaths()}
-	for _, r := range e.Rails() {
-		if s.Rails++; r.State == rail.Up || r.State == rail.Probation {
-			s.Up++
-		}
-	}
-	return s
-}
-
-func (n *node) connect() (*endpoint.Endpoint, rma.Key) {
-	for ; ; time.Sleep(20 * time.Millisecond) {
-		e, err := n.Connect(context.Background(), n.Peer)
+		e, err := n.Connect(context.Background(), name)
 		if err != nil {
 			traceEvent.Send(n.parent, "Connect: "+err.Error())
 			continue
 		}
-		answer, _ := n.root.RequestFuture(actor.NewPID(n.Peer, "target"), wrapperspb.Bool(true), 300*time.Millisecond).Result()
-		if b, ok := answer.(*wrapperspb.BytesValue); ok {
-			var key rma.Key
-			must(0, key.UnmarshalBinary(b.Value))
-			return e, key
+		if b, ok := n.ask(name, wrapperspb.Bool(true)).(*wrapperspb.BytesValue); ok {
+			p := &peer{e: e, number: uint64(time.Now().UnixNano()) << seriesShift}
+			must(0, p.key.UnmarshalBinary(b.Value))
+			n.mu.Lock()
+			n.peers[name] = p
+			n.mu.Unlock()
+			return p
 		}
 	}
 }
 
-// load sends a numbered message, puts random bytes and reads them back, ten times a second.
-func (n *node) load() {
+// round returns once a round has succeeded, in this session or a later one.
+func (n *node) round(name string) (none nodeproc.None, _ error) {
 	ctx, sent, back := context.Background(), make([]byte, smallPut), make([]byte, smallPut)
 	for {
-		e, key := n.connect()
-		for number := uint64(time.Now().UnixMicro()) << seriesShift; e.Err() == nil; number++ {
-			began := time.Now()
-			n.root.Send(actor.NewPID(n.Peer, "target"), wrapperspb.UInt64(number))
-			must(rand.Read(sent))
-			err := e.Put(ctx, key, 0, sent)
-			if err == nil {
-				err = e.Get(ctx, key, 0, back)
-			}
-			switch {
-			case err == nil && bytes.Equal(sent, back):
-				verifiedEvent.Send(n.parent, began)
-				time.Sleep(100 * time.Millisecond)
-			case err == nil || e.Err() == nil:
-				faultEvent.Send(n.parent, fmt.Sprint("a put was not read back on a live endpoint: ", err))
-				return
-			}
+		p := n.connect(name)
+		p.number++
+		n.root.Send(actor.NewPID(name, "target"), wrapperspb.UInt64(p.number))
+		must(rand.Read(sent))
+		err := p.e.Put(ctx, p.key, 0, sent)
+		if err == nil {
+			err = p.e.Get(ctx, p.key, 0, back)
 		}
+		if err == nil && bytes.Equal(sent, back) {
+			return none, nil
+		}
+		if err == nil || p.e.Err() == nil {
+			faultEvent.Send(n.parent, fmt.Sprint("a put was not read back on a live endpoint: ", err))
+			return none, errors.New("the round has failed")
+		}
+	}
+}
+
+var zeros [largePut]byte
+
+func (n *node) burst(b burst) (none nodeproc.None, err error) {
+	p := n.connect(b.Peer)
+	for end := time.Now().Add(b.For); ; {
+		if err := p.e.Put(context.Background(), p.key, smallPut, zeros[:b.Size]); err != nil {
+			faultEvent.Send(n.parent, "a put of a burst failed: "+err.Error()) // the caller retries errors, but not faults
+			return none, err
+		}
+		if time.Now().After(end) {
+			return none, nil
+		}
+	}
+}
+
+func (n *node) drain(nic string) (drainResult, error) {
+	switch err := n.Drain(context.Background(), nic); {
+	case errors.Is(err, rail.ErrLastPath):
+		traceEvent.Send(n.parent, err.Error())
+		return lastPath, nil
+	case errors.Is(err, rail.ErrUnknownNIC):
+		return notUsed, nil
+	default:
+		return drained, err
 	}
 }

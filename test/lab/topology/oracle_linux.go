@@ -14,9 +14,9 @@ const (
 	oracleWait = 150 * time.Millisecond
 )
 
-// listenForOracle accepts the oracle's connections at host 1 until the listener is closed.
-func (s *site) listenForOracle() (l net.Listener, err error) {
-	err = s.hosts[1].Do(func() error {
+// listenForOracle answers the oracle's connections with the host's letter, until the listener is closed.
+func listenForOracle(h *host) (l net.Listener, err error) {
+	err = h.Do(func() error {
 		l, err = net.Listen("tcp", fmt.Sprintf(":%d", oraclePort))
 		return err
 	})
@@ -25,47 +25,77 @@ func (s *site) listenForOracle() (l net.Listener, err error) {
 	}
 	go func() {
 		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
-			_, _ = c.Write([]byte{1}) // a failure is the oracle's answer
+			_, _ = c.Write([]byte(h.String())) // a failure is the oracle's answer
 			c.Close()
 		}
 	}()
 	return l, nil
 }
 
-func sockaddr(ip netip.Addr, port int) (family int, at unix.Sockaddr) {
-	if ip.Is4() {
-		return unix.AF_INET, &unix.SockaddrInet4{Addr: ip.As4(), Port: port}
+func sockaddr(at netip.AddrPort) (family int, _ unix.Sockaddr) {
+	if at.Addr().Is4() {
+		return unix.AF_INET, &unix.SockaddrInet4{Addr: at.Addr().As4(), Port: int(at.Port())}
 	}
-	return unix.AF_INET6, &unix.SockaddrInet6{Addr: ip.As16(), Port: port}
+	return unix.AF_INET6, &unix.SockaddrInet6{Addr: at.Addr().As16(), Port: int(at.Port())}
 }
 
-// oracle returns the pairs between which a plain TCP connection delivers a byte. It uses system calls, because all sockets must be
-// created on the namespace's one thread.
-func (s *site) oracle() (pairs [][2]*nic, err error) {
-	err = s.hosts[0].Do(func() error {
-		open := make(map[int][2]*nic)
-		for _, a := range s.nic[0] {
-			for _, b := range s.nic[1] {
-				family, from := sockaddr(s.ip(a), 0)
-				_, to := sockaddr(s.ip(b), oraclePort)
-				fd, err := unix.Socket(family, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
-				if err != nil {
-					return err
-				}
-				defer unix.Close(fd)
-				if unix.Bind(fd, from) == nil {
-					_ = unix.Connect(fd, to) // the read tells
-					open[fd] = [2]*nic{a, b}
-				}
-			}
+// dial is a plain TCP connection. If from is not set, the kernel chooses it.
+type dial struct {
+	from netip.Addr
+	to   netip.AddrPort
+}
+
+// answers makes connections from a host, and returns the first byte of each that delivers one in time. It uses system calls, because all
+// sockets must be created on the namespace's one thread.
+func answers(h *host, dials []dial) (map[dial]byte, error) {
+	open := make(map[int]dial)
+	defer func() {
+		for fd := range open {
+			unix.Close(fd)
 		}
-		time.Sleep(oracleWait)
-		for fd, pair := range open {
-			if n, _ := unix.Read(fd, make([]byte, 1)); n == 1 {
-				pairs = append(pairs, pair)
+	}()
+	err := h.Do(func() error {
+		for _, d := range dials {
+			family, to := sockaddr(d.to)
+			fd, err := unix.Socket(family, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
+			if err != nil {
+				return err
+			}
+			open[fd] = d
+			if _, from := sockaddr(netip.AddrPortFrom(d.from, 0)); !d.from.IsValid() || unix.Bind(fd, from) == nil {
+				_ = unix.Connect(fd, to) // the read tells
 			}
 		}
 		return nil
 	})
+	time.Sleep(oracleWait)
+	got := make(map[dial]byte)
+	for fd, d := range open {
+		var b [1]byte
+		if n, _ := unix.Read(fd, b[:]); n == 1 {
+			got[d] = b[0]
+		}
+	}
+	return got, err
+}
+
+// oracle returns the pairs of addresses that two nodes may use for data, and between which plain TCP works.
+func (s *site) oracle(a, b *host) (pairs []dial, err error) {
+	var dials []dial
+	for _, from := range s.dataIPs(a) {
+		for _, to := range s.dataIPs(b) {
+			if s.mayPair(a, b, from, to) {
+				dials = append(dials, dial{from, netip.AddrPortFrom(to, oraclePort)})
+			}
+		}
+	}
+	got, err := answers(a, dials)
+	for _, d := range dials {
+		if got[d] != 0 {
+			pairs = append(pairs, d)
+		}
+	}
 	return pairs, err
 }
+
+func (d dial) String() string { return fmt.Sprint(d.from, ">", d.to.Addr()) }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"railyard/test/internal/nodeproc"
-	"railyard/test/lab"
 )
 
 // trace is the log of one run.
@@ -34,30 +33,38 @@ func (t *trace) String() string {
 // process is a node's process, with what its events have reported.
 type process struct {
 	*nodeproc.Process
-	name rune
+	host *host
 
 	mu sync.Mutex
-	// verified is when the last verified round began.
-	verified time.Time
-	// mayEnd counts the restarts of the peer that no endpoint has ended for.
-	mayEnd int
-	fault  error
+	// mayEnd counts, for each peer, the restarts that no endpoint has ended for.
+	mayEnd map[string]int
+	// trouble lists the rails that have failed or never connected.
+	trouble []string
+	fault   error
 }
 
-func (p *process) start(ns *lab.Namespace, cfg nodeConfig, t *trace) (err error) {
+func startProcess(h *host, cfg nodeConfig, t *trace) (p *process, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	p.Process, err = nodeproc.Start(ctx, cfg, nodeproc.Options{Within: ns.Do, Stderr: p, Listeners: []nodeproc.Listener{
-		traceEvent.Listen(func(text string) { t.printf("  %c: %s", p.name, text) }),
-		verifiedEvent.Listen(p.setVerified), endedEvent.Listen(p.endpointEnded), faultEvent.Listen(p.fail),
+	p = &process{host: h, mayEnd: make(map[string]int)}
+	p.Process, err = nodeproc.Start(ctx, cfg, nodeproc.Options{Within: h.Do, Stderr: p, Listeners: []nodeproc.Listener{
+		traceEvent.Listen(func(text string) { t.printf("  %v: %s", h, text) }),
+		troubleEvent.Listen(p.addTrouble), endedEvent.Listen(p.endpointEnded), faultEvent.Listen(p.fail),
 	}})
-	return err
+	return p, err
 }
 
-func (p *process) kill() {
-	if p != nil && p.Process != nil {
+// kill ends the process, and returns the faults that it has reported.
+func (p *process) kill() error {
+	if p == nil {
+		return nil
+	}
+	if p.Process != nil {
 		p.Kill()
 	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.fault
 }
 
 // Write receives the standard error. Any output there is a crash or a report of the race detector.
@@ -69,43 +76,52 @@ func (p *process) Write(b []byte) (int, error) {
 func (p *process) fail(text string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.fault = errors.Join(p.fault, fmt.Errorf("node %c: %s", p.name, text))
+	p.fault = errors.Join(p.fault, fmt.Errorf("node %v: %s", p.host, text))
 }
 
-func (p *process) setVerified(began time.Time) {
+func (p *process) addTrouble(event string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.verified = began
+	p.trouble = append(p.trouble, fmt.Sprintf("node %v: %s", p.host, event))
 }
 
-func (p *process) endpointEnded(event string) {
+// takeTrouble returns the trouble since the previous call.
+func (p *process) takeTrouble() (list []string) {
 	p.mu.Lock()
-	p.mayEnd--
-	unexpected := p.mayEnd < 0
+	defer p.mu.Unlock()
+	list, p.trouble = p.trouble, nil
+	return list
+}
+
+func (p *process) endpointEnded(peer string) {
+	p.mu.Lock()
+	p.mayEnd[peer]--
+	unexpected := p.mayEnd[peer] < 0
 	p.mu.Unlock()
 	if unexpected {
-		p.fail("the endpoint of a live peer ended: " + event)
+		p.fail("the endpoint of a live peer ended: " + peer)
 	}
 }
 
-func (p *process) state() (verified time.Time, fault error) {
+func (p *process) expectEnd(peer string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.verified, p.fault
+	p.mayEnd[peer]++
 }
 
-func (p *process) expectEnd() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.mayEnd++
-}
-
-func (p *process) ask(c nodeproc.Command[nodeproc.None, status]) (status, error) {
+// ask runs a command that must not take long.
+func ask[In, Out any](p *process, c nodeproc.Command[In, Out], argument In) (Out, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	s, err := c.Call(ctx, p.Process, nodeproc.None{})
+	result, err := c.Call(ctx, p.Process, argument)
 	if err != nil {
-		err = fmt.Errorf("node %c: %w", p.name, err)
+		err = fmt.Errorf("node %v: %w", p.host, err)
 	}
-	return s, err
+	return result, err
+}
+
+// tell runs a command that has no result.
+func tell[In any](p *process, c nodeproc.Command[In, nodeproc.None], argument In) error {
+	_, err := ask(p, c, argument)
+	return err
 }

@@ -4,119 +4,159 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net/netip"
 	"slices"
 	"time"
+
+	"railyard/test/internal/nodeproc"
 )
 
-// promise is how soon traffic must flow once the oracle connects.
-var promise = 3 * time.Second
+// patience bounds what has no promised time.
+const patience = 20 * time.Second
 
-const (
-	nodePort = 7400
-	// A network counts as partitioned if the oracle does not connect within noPath.
-	noPath = 2 * time.Second
-	// patience bounds what has no promised time.
-	patience = 20 * time.Second
-	events   = 8
-)
-
-// run is two nodes on a site.
+// run is the nodes on a site.
 type run struct {
 	site
 	random *rand.Rand
 	trace  trace
 	tally  tally
-	nodes  [2]*process
+	nodes  []*process
 	// names are the nodes' addresses in PIDs. They outlast renumbering.
-	names [2]string
+	names []string
+	pairs []*pair
 }
 
+// pair is two hosts that have a session. The first has opened it, unless one of them has been restarted.
+type pair struct {
+	sessionSpec
+	ends  [2]*host
+	loads [2]load
+}
+
+func (p *pair) String() string { return fmt.Sprint(p.ends[0], "-", p.ends[1]) }
+
 func newRun(s spec) *run {
-	return &run{site: site{spec: s}, random: rand.New(rand.NewPCG(s.seed, 1)), trace: trace{began: time.Now()}}
+	return &run{site: site{spec: s}, random: rand.New(rand.NewPCG(s.seed, 1)), trace: trace{began: time.Now()},
+		nodes: make([]*process, len(s.hosts)), names: make([]string, len(s.hosts))}
+}
+
+// script is what a seed does.
+func (r *run) script() error {
+	for _, step := range []func() error{r.checkListeners, r.checkHealthy, r.unplugEach, r.faults, r.moveAddress} {
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // play builds the site, connects the nodes, and runs a script.
 func (r *run) play(script func() error) (err error) {
 	defer func() {
+		r.trace.printf("end")
 		for _, p := range r.nodes {
-			if p.kill(); p != nil {
-				err = errors.Join(err, p.fault)
+			for _, name := range r.names {
+				if p != nil {
+					p.expectEnd(name)
+				}
 			}
+		}
+		for _, p := range r.nodes {
+			err = errors.Join(err, p.kill())
 		}
 		err = errors.Join(err, r.close())
 	}()
 	if err := r.build(r.random); err != nil {
 		return err
 	}
-	l, err := r.listenForOracle()
-	if err != nil {
-		return err
-	}
-	defer l.Close()
-	for _, n := range r.all() {
-		r.trace.printf("%v is %v in plane %d", n, r.ip(n), n.plane)
-		routed := n.plane == 0 // the NIC with the preferred route works under any settings
-		if r.layout == oneSubnet {
-			routed = n == r.nic[n.host][0]
+	for _, h := range r.host {
+		l, err := listenForOracle(h)
+		if err != nil {
+			return err
 		}
-		if routed || r.separable() && n.plane < min(r.nics[0], r.nics[1]) && r.rules[1] && r.random.IntN(2) == 0 {
-			r.names[n.host] = r.at(n)
+		defer l.Close()
+		for _, n := range h.nic {
+			r.trace.printf("%v is %v in plane %d", n, r.ip(n), n.plane)
+		}
+		if h.naming != unnamed {
+			r.names[h.index] = at(r.nameOf(r.random, h))
+		}
+		if err := r.start(h); err != nil {
+			return err
 		}
 	}
-	// At first each node knows one address of the other, so that it has to learn the rest.
-	if err := errors.Join(r.start(1, nil), r.start(0, nil)); err != nil {
-		return err
-	}
-	if _, err := r.nodes[0].ask(statusCommand); err != nil {
-		return err
-	}
-	if err := errors.Join(r.load(0), r.load(1)); err != nil {
-		return err
+	for _, s := range r.sessions {
+		p := &pair{sessionSpec: s, ends: [2]*host{r.host[s.hosts[0]], r.host[s.hosts[1]]}}
+		r.pairs = append(r.pairs, p)
+		if err := r.open(p); err != nil {
+			return err
+		}
 	}
 	return script()
 }
 
-func (r *run) at(n *nic) string { return netip.AddrPortFrom(r.ip(n), nodePort).String() }
-
-func (r *run) start(h int, known []*nic) error {
-	cfg := nodeConfig{Address: r.names[h], Peer: r.names[1-h]}
-	for _, n := range known {
-		cfg.Others = append(cfg.Others, r.at(n))
+func (r *run) start(h *host) (err error) {
+	cfg := nodeConfig{Address: r.names[h.index], Rails: r.rails(r.random, h)}
+	r.trace.printf("%v starts as %q with %v", h, cfg.Address, cfg.Rails)
+	if r.nodes[h.index], err = startProcess(h, cfg, &r.trace); err != nil {
+		return fmt.Errorf("starting node %v: %w", h, err)
 	}
-	for _, i := range r.random.Perm(r.nics[h]) {
-		switch n := r.nic[h][i]; r.naming[h] {
-		case byAddress:
-			cfg.Rails = append(cfg.Rails, r.at(n))
-		case wildcard:
-			cfg.Rails = []string{fmt.Sprintf(":%d", nodePort)}
-		default:
-			cfg.Rails = append(cfg.Rails, fmt.Sprintf("%s:%d", n.link.Attrs().Name, nodePort))
-		}
-	}
-	r.nodes[h] = &process{name: rune('a' + h)}
-	return r.nodes[h].start(r.hosts[h], cfg, &r.trace)
+	r.names[h.index] = r.nodes[h.index].Address
+	return nil
 }
 
-func (r *run) load(h int) (err error) {
-	if r.sends[h] {
-		_, err = r.nodes[h].ask(loadCommand)
+// open connects a pair. Where that is enough, the opener knows only the peer's name, so that it has to learn the other addresses.
+func (r *run) open(p *pair) error {
+	from, to := p.ends[0], p.ends[1]
+	if to.naming == unnamed || r.layout == ring {
+		if err := r.introduce(from, to); err != nil {
+			return err
+		}
 	}
+	_, err := r.status(p, 0)
 	return err
 }
 
-// restart kills a node and starts it again. It remembers nothing, so it is given the peer's addresses.
-func (r *run) restart(h int) error {
-	r.trace.printf("restart %c", 'a'+h)
-	r.nodes[1-h].expectEnd()
-	r.nodes[h].kill()
-	if err := r.nodes[h].fault; err != nil {
+// introduce gives a node the present addresses of a peer.
+func (r *run) introduce(h, peer *host) (err error) {
+	var addresses []string
+	for _, ip := range r.dataIPs(peer) {
+		addresses = append(addresses, at(ip))
+	}
+	if peer.naming == unnamed {
+		addresses, err = ask(r.nodes[peer.index], listeningCommand, nodeproc.None{})
+	}
+	return errors.Join(err, tell(r.nodes[h.index], meetCommand, append([]string{r.names[peer.index]}, addresses...)))
+}
+
+// node returns the process at one end of a pair, and the name of its peer.
+func (r *run) node(p *pair, end int) (*process, string) {
+	return r.nodes[p.hosts[end]], r.names[p.hosts[1-end]]
+}
+
+func (r *run) status(p *pair, end int) (status, error) {
+	node, peer := r.node(p, end)
+	return ask(node, statusCommand, peer)
+}
+
+func (r *run) pairsOf(h *host) []*pair {
+	return slices.DeleteFunc(slices.Clone(r.pairs), func(p *pair) bool { return !slices.Contains(p.ends[:], h) })
+}
+
+// restart kills a node and starts it again. It remembers nothing, so it is given its peers' addresses.
+func (r *run) restart(h *host) error {
+	r.trace.printf("restart %v", h)
+	for _, p := range r.nodes {
+		p.expectEnd(r.names[h.index])
+	}
+	if err := errors.Join(r.nodes[h.index].kill(), r.start(h)); err != nil {
 		return err
 	}
-	if err := r.start(h, r.nic[1-h]); err != nil {
-		return err
+	for _, p := range r.pairsOf(h) {
+		if err := r.introduce(h, p.ends[1-slices.Index(p.ends[:], h)]); err != nil {
+			return err
+		}
 	}
-	return r.load(h)
+	return nil
 }
 
 func (r *run) change(n *nic, to fault) error {
@@ -124,107 +164,16 @@ func (r *run) change(n *nic, to fault) error {
 	return r.set(n, to)
 }
 
-func (r *run) faulty() []*nic {
-	return slices.DeleteFunc(r.all(), func(n *nic) bool { return n.fault == healthy })
-}
-
-func (r *run) healAll() (err error) {
-	for _, n := range r.faulty() {
-		err = errors.Join(err, r.change(n, healthy))
-	}
-	return err
-}
-
-// faults is the script of a seed.
-func (r *run) faults() error {
-	if err := r.checkCounters(); err != nil {
-		return err
-	}
-	// partitioned counts the events since traffic last flowed; untold is set if an address changed in that time.
-	partitioned, untold := 0, false
-	for i := range events {
-		var err error
-		n := pick(r.random, r.all()...)
-		switch dice := r.random.IntN(10); {
-		case partitioned >= 4 || i == events-1:
-			err = r.healAll()
-		case dice < 2 && !untold: // a node that nobody was told about and that calls nobody cannot be found
-			err = r.restart(n.host)
-		case dice < 4 && partitioned == 0 && r.naming[n.host] != byAddress && n.fault != disabled:
-			err, untold = r.renumber(n), true
-			r.trace.printf("%v is now %v", n, r.ip(n))
-		case n.fault != healthy || partitioned > 0 && dice < 8 && len(r.faulty()) > 0:
-			err = r.change(pick(r.random, r.faulty()...), healthy)
-		case r.naming[n.host] == wildcard: // it would not even listen on a disabled NIC
-			err = r.change(n, pick(r.random, unplugged, dark, deaf))
-		default:
-			err = r.change(n, pick(r.random, unplugged, unplugged, dark, deaf, disabled))
-		}
-		if err != nil {
+// eventually repeats a check until it passes, and returns its last error if it does not. The pairs have a load meanwhile.
+func (r *run) eventually(pairs []*pair, check func() error) (err error) {
+	for end, pause := time.Now().Add(patience), roundGap; ; pause = min(2*pause, time.Second) {
+		if err = check(); err == nil || time.Now().After(end) {
 			return err
 		}
-		r.tally.events++
-		flows, err := r.watch(time.Duration(400+r.random.IntN(900)) * time.Millisecond)
-		if err == nil && flows && (i == events/2 || i == events-1) {
-			err = r.checkCounters()
-		}
-		if err != nil {
+		r.trace.printf("not yet: %v", err)
+		time.Sleep(pause)
+		if _, err := r.watch(pairs, 0); err != nil {
 			return err
-		}
-		if flows {
-			partitioned, untold = 0, false
-		} else {
-			partitioned++
-			r.tally.partitions++
-		}
-	}
-	return nil
-}
-
-// watch checks the promise for at least the given time. It reports whether traffic flows; if not, there is no path.
-func (r *run) watch(hold time.Duration) (bool, error) {
-	for end := time.Now().Add(hold); ; {
-		if flows, err := r.awaitTraffic(); !flows || time.Now().After(end) {
-			return flows, err
-		}
-	}
-}
-
-// awaitTraffic waits until each load has verified a new round. It consults the oracle while they stall.
-func (r *run) awaitTraffic() (bool, error) {
-	began := time.Now()
-	var since time.Time // since when there is a path
-	var pairs [][2]*nic
-	for asked := began; ; {
-		flows := true
-		for h, p := range r.nodes {
-			verified, _ := p.state()
-			flows = flows && (!r.sends[h] || verified.After(began))
-		}
-		switch {
-		case !since.IsZero() && time.Since(since) > promise:
-			now, err := r.oracle()
-			return false, errors.Join(err, fmt.Errorf("no traffic %v after plain TCP connected %v (now: %v)", promise, pairs, now))
-		case flows:
-			if !since.IsZero() {
-				r.tally.worst = max(r.tally.worst, time.Since(since))
-			}
-			return true, nil
-		case !since.IsZero() || time.Since(began) < 250*time.Millisecond:
-			time.Sleep(25 * time.Millisecond)
-		case time.Since(began) > noPath:
-			r.trace.printf("no path")
-			return false, nil
-		default:
-			var err error
-			if pairs, err = r.oracle(); err != nil {
-				return false, err
-			}
-			if len(pairs) > 0 {
-				since = asked
-				r.trace.printf("plain TCP connects %v", pairs)
-			}
-			asked = time.Now()
 		}
 	}
 }

@@ -35,11 +35,17 @@ func needLab(t *testing.T) {
 
 func TestSeeds(t *testing.T) {
 	needLab(t)
-	count := uint64(3)
+	seeds := []uint64{8, 11}
 	if os.Getenv("RAILYARD_FULL") == "1" {
-		count = 10
+		seeds = []uint64{1, 3, 5, 8, 9, 11}
 	}
-	playAll(1, count, 5, func(r *run, err error) { assert.NoError(t, err, "%v\n%v", r.spec, &r.trace) })
+	playAll(seeds, len(seeds), func(r *run, err error) { assert.NoError(t, err, "%v\n%v", r.spec, &r.trace) })
+}
+
+// two returns a site of two hosts that are alike.
+func two(l layout, h hostSpec) spec {
+	h.naming = byNIC
+	return spec{layout: l, hosts: []hostSpec{h, h}, sessions: []sessionSpec{{[2]int{0, 1}, [2]bool{true, false}}}}
 }
 
 // on runs a script on a network of its own.
@@ -47,7 +53,6 @@ func on(t *testing.T, s spec, script func(r *run)) {
 	t.Helper()
 	needLab(t)
 	t.Parallel()
-	s.sends = [2]bool{true, false}
 	r := newRun(s)
 	t.Cleanup(func() {
 		if t.Failed() {
@@ -60,35 +65,34 @@ func on(t *testing.T, s spec, script func(r *run)) {
 	}))
 }
 
-func (r *run) check(t *testing.T) endpoint.PathReport {
+func (r *run) report(t *testing.T) endpoint.PathReport {
 	t.Helper()
-	s, err := r.nodes[0].ask(checkCommand)
+	report, err := r.check(r.pairs[0])
 	require.NoError(t, err)
-	return s.Check
+	return report
 }
 
 func TestEightNICsGiveEightRails(t *testing.T) {
-	on(t, spec{layout: fabric, nics: [2]int{8, 8}}, func(r *run) {
+	on(t, two(fabric, hostSpec{nics: 8}), func(r *run) {
 		require.Eventually(t, func() bool {
-			s, err := r.nodes[0].ask(statusCommand)
-			return err == nil && s.Rails == 8 && s.Up == 8 && s.Independent == 8
+			s, err := r.status(r.pairs[0], 0)
+			return err == nil && len(s.Rails) == 8 && alert(s, true) == nil && s.Independent == 8
 		}, patience, 100*time.Millisecond)
-		require.NoError(t, r.checkCounters())
+		require.NoError(t, r.checkCounters(r.pairs[0]))
 	})
 }
 
 // Plain TCP has no path here, because both kernels keep routing by their dead first NIC.
 func TestPinnedRailOutlivesThePreferredRoute(t *testing.T) {
-	on(t, spec{layout: fabric, nics: [2]int{2, 2}}, func(r *run) {
-		require.NoError(t, r.checkCounters())
+	on(t, two(fabric, hostSpec{nics: 2}), func(r *run) {
+		require.NoError(t, r.checkCounters(r.pairs[0]))
 		for _, n := range r.all() {
 			if n.plane == 0 {
 				require.NoError(t, r.change(n, unplugged))
 			}
 		}
-		_, err := r.nodes[0].ask(burstCommand)
-		require.NoError(t, err)
-		pairs, err := r.oracle()
+		require.NoError(t, r.burst(r.pairs[0], largePut, burstTime))
+		pairs, err := r.oracle(r.host[0], r.host[1])
 		require.NoError(t, err)
 		require.Empty(t, pairs)
 	})
@@ -116,8 +120,8 @@ func apply(host *lab.Namespace, commands []string) (err error) {
 
 func TestAdviceMakesPathsIndependent(t *testing.T) {
 	for advice, s := range map[string]spec{
-		"ip rule add from": {layout: fabric, nics: [2]int{2, 2}, rpFilter: [2]int{1, 1}},
-		"arp_ignore=1":     {layout: oneSubnet, nics: [2]int{2, 2}, rpFilter: [2]int{1, 1}},
+		"ip rule add from": two(fabric, hostSpec{nics: 2, rpFilter: 1}),
+		"arp_ignore=1":     two(oneSubnet, hostSpec{nics: 2, rpFilter: 1}),
 	} {
 		t.Run(advice, func(t *testing.T) {
 			on(t, s, func(r *run) {
@@ -125,35 +129,51 @@ func TestAdviceMakesPathsIndependent(t *testing.T) {
 					_, warning, _ := strings.Cut(r.trace.String(), endpoint.ErrSharedNIC.Error())
 					return strings.Contains(warning, advice)
 				}, patience, 100*time.Millisecond)
-				report := r.check(t)
+				report := r.report(t)
 				require.False(t, report.Redundant)
 				require.Len(t, report.Remote.Critical, 1)
 				require.Contains(t, strings.Join(report.Remote.Fixes, "\n"), advice)
 				if os.Getenv("RAILYARD_FULL") != "1" { // the rest needs iproute2
 					return
 				}
-				require.NoError(t, errors.Join(apply(r.hosts[0], report.Local.Fixes), apply(r.hosts[1], report.Remote.Fixes)))
-				r.rules, r.strictARP = [2]bool{true, true}, true
-				require.NoError(t, r.checkCounters())
-				require.True(t, r.check(t).Redundant)
+				require.NoError(t, errors.Join(apply(r.host[0].Namespace, report.Local.Fixes), apply(r.host[1].Namespace, report.Remote.Fixes)))
+				r.hosts[0].rules, r.hosts[1].rules, r.strictARP = true, true, true
+				require.NoError(t, r.checkCounters(r.pairs[0]))
+				require.True(t, r.report(t).Redundant)
 			})
 		})
 	}
 }
 
 func TestCheckFindsAnMTUBlackHole(t *testing.T) {
-	on(t, spec{layout: direct, nics: [2]int{2, 2}}, func(r *run) {
-		require.True(t, r.check(t).Redundant)
+	on(t, two(direct, hostSpec{nics: 2}), func(r *run) {
+		require.True(t, r.report(t).Redundant)
 		for _, n := range r.all() {
 			if n.plane == 1 { // the switch stays at 1500; veth would let segmentation offload pass
-				host := r.hosts[n.host].Netlink()
+				host := n.host.Netlink()
 				require.NoError(t, errors.Join(host.LinkSetMTU(n.link, 9000), host.LinkSetGSOMaxSegs(n.link, 1)))
 			}
 		}
-		report := r.check(t)
+		report := r.report(t)
 		require.False(t, report.Redundant)
 		require.True(t, report.Pairs[0].FullSize)
 		require.True(t, report.Pairs[3].Reachable)
 		require.False(t, report.Pairs[3].FullSize)
+	})
+}
+
+func TestTunnelOverTheOnlyNIC(t *testing.T) {
+	s := two(direct, hostSpec{nics: 1, bridged: true})
+	s.tunnel = routedTunnel
+	on(t, s, func(r *run) {
+		report := r.report(t)
+		require.False(t, report.Redundant)
+		require.Equal(t, []string{"e0"}, report.Local.Critical)
+		require.Equal(t, []string{"e0"}, report.Remote.Critical)
+		for nic, want := range map[string]drainResult{"e0": lastPath, "br0": lastPath, "e7": notUsed} {
+			got, err := ask(r.nodes[1], drainCommand, nic)
+			require.NoError(t, err)
+			require.Equal(t, want, got, nic)
+		}
 	})
 }

@@ -1,0 +1,183 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"railyard/endpoint"
+)
+
+// This file holds check and drain to their word, by unplugging each physical NIC in turn.
+
+const (
+	// drainedBurst is sent each way after a drain, and must leave less than idleBytes on the NIC.
+	drainedBurst, idleBytes = 160 << 10, 30 << 10
+	// unpluggedFor is long enough for both ends to notice.
+	unpluggedFor = 400 * time.Millisecond
+)
+
+// forecast is what check says about the loss of one NIC.
+type forecast int
+
+const (
+	undecided forecast = iota
+	survives
+	isCutOff
+)
+
+func (r *run) check(p *pair) (endpoint.PathReport, error) {
+	node, peer := r.node(p, 0)
+	report, err := ask(node, checkCommand, peer)
+	r.trace.printf("check %v: %d paths, redundant=%t, here %+v, there %+v", p, report.IndependentPaths, report.Redundant,
+		report.Local, report.Remote)
+	return report, err
+}
+
+// forecasts runs check for all pairs, and returns what it says about each of their NICs.
+func (r *run) forecasts() (map[*pair]map[*nic]forecast, error) {
+	reports, errs := make([]endpoint.PathReport, len(r.pairs)), make([]error, len(r.pairs))
+	var group sync.WaitGroup
+	for i, p := range r.pairs {
+		group.Go(func() { reports[i], errs[i] = r.check(p) })
+	}
+	group.Wait()
+	all := make(map[*pair]map[*nic]forecast)
+	for i, p := range r.pairs {
+		all[p] = make(map[*nic]forecast)
+		report := reports[i]
+		for end, h := range []endpoint.HostReport{report.Local, report.Remote} {
+			for _, n := range p.ends[end].nic {
+				if all[p][n] = survives; slices.Contains(h.Critical, n.name()) {
+					all[p][n] = isCutOff
+				}
+			}
+			if len(h.Unknown) > 0 {
+				errs[i] = errors.Join(errs[i], fmt.Errorf("%v: check cannot follow %v", p, h.Unknown))
+			}
+		}
+		if r.separable(p.hosts) && len(report.Local.Fixes)+len(report.Remote.Fixes) > 0 {
+			errs[i] = errors.Join(errs[i], fmt.Errorf("%v: check prescribes changes to a healthy site", p))
+		}
+		if want := r.possiblePaths(p.hosts); r.separable(p.hosts) && want != 0 && report.Redundant != (want > 1) {
+			errs[i] = errors.Join(errs[i], fmt.Errorf("%v: check says redundant=%t of %d paths", p, report.Redundant, want))
+		}
+	}
+	return all, errors.Join(errs...)
+}
+
+func (r *run) unplugEach() error {
+	forecasts, err := r.forecasts()
+	if err != nil {
+		return err
+	}
+	all := r.all()
+	for _, i := range r.random.Perm(len(all)) {
+		n, expect := all[i], make(map[*pair]forecast)
+		for p := range forecasts {
+			expect[p] = forecasts[p][n]
+		}
+		if err := r.unplug(n, expect); err != nil {
+			return fmt.Errorf("unplugging %v: %w", n, err)
+		}
+		if r.weakARP() { // the ARP caches have changed, and with them what the pairs depend on
+			clear(forecasts)
+		}
+	}
+	return nil
+}
+
+// unplug drains a NIC if the node agrees, pulls its cable in any case, and restores everything.
+func (r *run) unplug(n *nic, expect map[*pair]forecast) error {
+	node, pairs := r.nodes[n.host.index], r.pairsOf(n.host)
+	result, err := ask(node, drainCommand, n.name())
+	r.trace.printf("drain %v: %s", n, result)
+	if err == nil && result != lastPath {
+		err = r.checkIdle(n, pairs)
+	}
+	if err != nil {
+		return err
+	}
+	r.takeTrouble()
+	if err := r.change(n, unplugged); err != nil {
+		return err
+	}
+	cut, err := r.watch(pairs, unpluggedFor)
+	if err != nil {
+		return err
+	}
+	cut = slices.DeleteFunc(cut, func(p *pair) bool { return expect[p] != isCutOff && r.flows(p, time.Now(), promise-noPath) })
+	if err := errors.Join(r.judgeCheck(pairs, cut, expect), r.judgeDrain(result, pairs, cut), r.change(n, healthy)); err != nil {
+		return err
+	}
+	r.tally.unplugged++
+	if result == drained {
+		if err := tell(node, undrainCommand, n.name()); err != nil {
+			return err
+		}
+	}
+	if _, err := r.watch(pairs, 0); err != nil {
+		return err
+	}
+	return r.settle(pairs)
+}
+
+// checkIdle checks that a burst in each direction avoids a NIC.
+func (r *run) checkIdle(n *nic, pairs []*pair) error {
+	moved, err := r.count(func() (err error) {
+		for _, p := range pairs {
+			err = errors.Join(err, r.burst(p, drainedBurst, 0))
+		}
+		return err
+	})
+	if err == nil && max(moved[n][0], moved[n][1]) > idleBytes {
+		return fmt.Errorf("it is said to be idle, and has sent and received %v bytes", moved[n])
+	}
+	return err
+}
+
+func (r *run) takeTrouble() (list []string) {
+	for _, p := range r.nodes {
+		list = append(list, p.takeTrouble()...)
+	}
+	return list
+}
+
+// certain reports whether a NIC that a pair depends on is also one that it cannot do without. Elsewhere the network may find another
+// way, by ARP or by withdrawing a route.
+func (r *run) certain(p *pair) bool { return r.separable(p.hosts) && r.layout != loopback }
+
+func (r *run) judgeCheck(pairs, cut []*pair, expect map[*pair]forecast) error {
+	for _, p := range pairs {
+		switch isCut := slices.Contains(cut, p); {
+		case expect[p] == survives && isCut:
+			return fmt.Errorf("check said that %v survives", p)
+		case expect[p] == survives:
+			r.tally.survived++
+		case expect[p] == isCutOff && isCut:
+			r.tally.critical++
+		case expect[p] == isCutOff && r.certain(p):
+			return fmt.Errorf("check said that %v depends on it", p)
+		}
+	}
+	return nil
+}
+
+func (r *run) judgeDrain(result drainResult, pairs, cut []*pair) error {
+	certain := !slices.ContainsFunc(pairs, func(p *pair) bool { return !r.certain(p) })
+	switch trouble := r.takeTrouble(); {
+	case result == lastPath && len(cut) == 0 && certain:
+		return errors.New("the drain was refused, although every peer has another path")
+	case result == lastPath:
+		r.tally.refused++
+	case len(cut) > 0:
+		return fmt.Errorf("it was %s, and %v lost the last path", result, cut)
+	case len(trouble) > 0 && certain:
+		return fmt.Errorf("it was %s, and caused a failover: %v", result, trouble)
+	case result == drained:
+		r.tally.drained++
+	}
+	return nil
+}
