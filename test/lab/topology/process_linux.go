@@ -21,7 +21,7 @@ type trace struct {
 func (t *trace) printf(format string, args ...any) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	fmt.Fprintf(&t.text, "%7.3f %s\n", time.Since(t.began).Seconds(), fmt.Sprintf(format, args...))
+	fmt.Fprintf(&t.text, "%7.3f %s\n", time.Since(t.began).Seconds(), strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", "; "))
 }
 
 func (t *trace) String() string {

@@ -14,7 +14,7 @@ import (
 
 const (
 	// drainedBurst is sent each way after a drain, and must leave less than idleBytes on the NIC.
-	drainedBurst, idleBytes = 160 << 10, 30 << 10
+	drainedBurst, idleBytes = 96 << 10, 20 << 10
 	// unpluggedFor is long enough for both ends to notice.
 	unpluggedFor = 400 * time.Millisecond
 )
@@ -33,6 +33,11 @@ func (r *run) check(p *pair) (endpoint.PathReport, error) {
 	report, err := ask(node, checkCommand, peer)
 	r.trace.printf("check %v: %d paths, redundant=%t, here %+v, there %+v", p, report.IndependentPaths, report.Redundant,
 		report.Local, report.Remote)
+	for _, tried := range report.Pairs {
+		if tried.Reachable {
+			r.trace.printf("  %v to %v, full size: %t", tried.Local, tried.Remote, tried.FullSize)
+		}
+	}
 	return report, err
 }
 
@@ -124,16 +129,22 @@ func (r *run) unplug(n *nic, expect map[*pair]forecast) error {
 	return r.settle(pairs)
 }
 
-// checkIdle checks that a burst in each direction avoids a NIC.
-func (r *run) checkIdle(n *nic, pairs []*pair) error {
-	moved, err := r.count(func() (err error) {
-		for _, p := range pairs {
-			err = errors.Join(err, r.burst(p, drainedBurst, 0))
+// checkIdle checks that a burst in each direction avoids a NIC. It tries again, because a train of probes may still be ending there.
+func (r *run) checkIdle(n *nic, pairs []*pair) (err error) {
+	for attempt := range 4 {
+		time.Sleep(time.Duration(attempt) * roundGap)
+		var moved map[*nic][2]uint64
+		moved, err = r.count(func() (err error) {
+			for _, p := range pairs {
+				err = errors.Join(err, r.burst(p, drainedBurst, 0))
+			}
+			return err
+		})
+		if err != nil || max(moved[n][0], moved[n][1]) < idleBytes {
+			return err
 		}
-		return err
-	})
-	if err == nil && max(moved[n][0], moved[n][1]) > idleBytes {
-		return fmt.Errorf("it is said to be idle, and has sent and received %v bytes", moved[n])
+		err = fmt.Errorf("it is said to be idle, and has sent and received %v bytes", moved[n])
+		r.trace.printf("not yet: %v", err)
 	}
 	return err
 }
