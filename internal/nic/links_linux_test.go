@@ -92,7 +92,9 @@ type answer struct {
 	Errno   syscall.Errno `json:",omitempty"`
 }
 
-func key(kind, flags uint16, payload []byte) string { return fmt.Sprintf("%d %x %x", kind, flags, payload) }
+func key(kind, flags uint16, payload []byte) string {
+	return fmt.Sprintf("%d %x %x", kind, flags, payload)
+}
 
 func (r *recording) replay(t *testing.T, name string) exchange {
 	return func(kind, flags uint16, payload []byte) ([][]byte, error) {

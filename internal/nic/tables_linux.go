@@ -58,7 +58,8 @@ const skipStats = 1 << 3
 func (k *tables) getLinks(flags uint16, index int, filter ...nl.NetlinkRequestData) (list []netlink.Link, err error) {
 	header := nl.NewIfInfomsg(unix.AF_UNSPEC)
 	header.Index = int32(index)
-	replies, err := k.request(unix.RTM_GETLINK, flags, append([]nl.NetlinkRequestData{header, number(unix.IFLA_EXT_MASK, skipStats)}, filter...)...)
+	parts := append([]nl.NetlinkRequestData{header, number(unix.IFLA_EXT_MASK, skipStats)}, filter...)
+	replies, err := k.request(unix.RTM_GETLINK, flags, parts...)
 	if err != nil {
 		return nil, err
 	}

@@ -7,7 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func stacked(ports ...string) Link { return Link{Ports: ports, Needed: ports, Lower: ports, Base: ports[0]} }
+func stacked(ports ...string) Link {
+	return Link{Ports: ports, Needed: ports, Lower: ports, Base: ports[0]}
+}
 
 func opaque(name string) Link {
 	return Link{Ports: []string{name}, Needed: []string{name}, Unknown: []string{name}, Base: name}

@@ -91,7 +91,8 @@ func (r *run) compareCounters(p *pair) error {
 		return nil
 	}
 	if a.Independent != counted || b.Independent != counted {
-		return fmt.Errorf("%v: the nodes report %d and %d independent paths, and the counters show %d", p, a.Independent, b.Independent, counted)
+		return fmt.Errorf("%v: the nodes report %d and %d independent paths, and the counters show %d",
+			p, a.Independent, b.Independent, counted)
 	}
 	if r.separable(p.hosts) && len(r.faulty()) == 0 {
 		return errors.Join(r.unsettled(p, a), r.unsettled(p, b), r.checkRailCount(p, a), r.checkRailCount(p, b))

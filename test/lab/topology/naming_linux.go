@@ -96,8 +96,9 @@ func (s *site) dataRails(r *rand.Rand, h *host) (list []string) {
 		return []string{at(s.loopbackIP(h))}
 	}
 	for _, i := range r.Perm(h.nics) {
-		n, text := h.nic[i], ""
-		if text = onPort(n.upper.Attrs().Name); h.naming == byAddress {
+		n := h.nic[i]
+		text := onPort(n.upper.Attrs().Name)
+		if h.naming == byAddress {
 			text = at(s.ip(n))
 		}
 		if h.labels {

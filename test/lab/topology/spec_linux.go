@@ -117,7 +117,7 @@ func generate(seed uint64) spec {
 	}
 	for h := 1; h < count; h++ {
 		ends := [2]int{0, h}
-		if s.layout == ring && !s.neighbors(0, h) && !(s.managementCarries() && oneIn(r, 2)) {
+		if s.layout == ring && !s.neighbors(0, h) && (!s.managementCarries() || !oneIn(r, 2)) {
 			ends[0] = h - 1
 		}
 		if oneIn(r, 2) {

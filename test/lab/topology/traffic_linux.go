@@ -115,7 +115,8 @@ func (r *run) awaitTraffic(p *pair) (stall time.Duration, flows bool, err error)
 			return time.Since(asked), true, nil
 		}
 		now, err := r.oracle(p.ends[0], p.ends[1])
-		return 0, false, errors.Join(err, fmt.Errorf("%v: no traffic %v after plain TCP connected %v (now: %v)", p, promise, connected, now))
+		late := fmt.Errorf("%v: no traffic %v after plain TCP connected %v (now: %v)", p, promise, connected, now)
+		return 0, false, errors.Join(err, late)
 	}
 	return 0, true, nil
 }
