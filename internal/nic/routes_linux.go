@@ -76,20 +76,19 @@ func (k kernel) routeOf(a paths.Address, own int, to netip.Addr) paths.Route {
 	}
 	hops := hopsOf(plain)
 	r := paths.Route{Multipath: spreads(hops)}
-	if !r.Multipath {
+	if r.Multipath {
+		var names []string
+		for _, hop := range hops {
+			names = append(names, k.name(hop.LinkIndex))
+		}
+		r.Hops = paths.JoinHops(names)
+	} else {
 		r.Egress, r.NextHop = k.name(hops[0].LinkIndex), neighbor(hops[0], to)
 	}
 	switch {
 	case !r.Multipath && hops[0].LinkIndex == own:
 		r.PinnedNextHop = r.NextHop
 	case a.Shared: // it is pinned only as a Tied address
-		var names []string
-		for _, hop := range hops {
-			names = append(names, k.name(hop.LinkIndex))
-		}
-		if r.Multipath {
-			r.Hops = paths.JoinHops(names)
-		}
 	default:
 		if hop, bits := k.hopOn(own, from, to); hop != nil {
 			gateway, _ := netip.AddrFromSlice(hop.Gw)
