@@ -6,15 +6,15 @@ import "context"
 // direction; unplugging it then causes no failover event and no alert. If all other paths to a peer fail later, a drained NIC that still
 // works is used as a last resort.
 //
-// nic is an interface name, an RDMA device or port, or the address of a rail with or without its port. The error wraps
-// rail.ErrUnknownNIC, or rail.ErrLastPath if a peer has no other working path; nothing has changed then. If ctx ends while Drain waits,
-// the drain goes on.
+// nic is an interface name, an RDMA device or port, or the address of a rail with or without its port. The drain covers the bridges,
+// bonds, VLANs and tunnels that run over it, or may. The error wraps rail.ErrUnknownNIC, or rail.ErrLastPath if a peer has no other
+// working path; nothing has changed then. If ctx ends while Drain waits, the drain goes on.
 func (n *Node) Drain(ctx context.Context, nic string) error {
 	return n.manager().DrainNIC(ctx, nic, false)
 }
 
 // ForceDrain is Drain, except that the NIC is not used even as a last resort. A peer that has no other path is cut off as if the cable
-// were pulled: its work waits for up to Config.OutageLimit.
+// were pulled: its work waits for up to Config.OutageLimit, and does not move to a NIC that was drained before.
 func (n *Node) ForceDrain(ctx context.Context, nic string) error {
 	return n.manager().DrainNIC(ctx, nic, true)
 }
