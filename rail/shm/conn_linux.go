@@ -96,7 +96,7 @@ func (c *conn) Run(link rail.Link, lost func(error)) {
 	_ = c.socket.SetDeadline(time.Time{}) // if the socket is closed, the reader finds out
 	c.link = link
 	if err := c.sendRing(); err != nil {
-		c.fail(err)
+		_ = c.fail(err) // the reader reports it
 	}
 	c.running.Store(true)
 	go func() {

@@ -80,7 +80,8 @@ func openRing(fd int) (*ring, error) {
 	}
 	var file unix.Stat_t
 	var system unix.Statfs_t
-	if unix.Fstat(fd, &file) != nil || unix.Fstatfs(fd, &system) != nil || system.Type != unix.TMPFS_MAGIC || file.Size != headerSize+ringSize {
+	err = errors.Join(unix.Fstat(fd, &file), unix.Fstatfs(fd, &system))
+	if err != nil || system.Type != unix.TMPFS_MAGIC || file.Size != headerSize+ringSize {
 		return nil, fmt.Errorf("%w: it is not %d bytes of ordinary memory", errBadRing, headerSize+ringSize)
 	}
 	return mapRing(fd, unix.PROT_READ)

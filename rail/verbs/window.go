@@ -46,6 +46,7 @@ func (w window) close() error { return control("ibv_dealloc_mw", w.card.freeWind
 // bind posts a request that opens the window on a part of m.
 func (q *Queue) bind(w window, m *Memory, part []byte, access Access) error {
 	q.send = sendRequest{op: opBindWindow, flags: sendSignaled,
-		bind: bindRequest{window: w.handle, key: w.key, memory: m.handle, address: m.addressOf(part), length: uint64(len(part)), access: access}}
+		bind: bindRequest{window: w.handle, key: w.key, memory: m.handle,
+			address: m.addressOf(part), length: uint64(len(part)), access: access}}
 	return q.postSend("ibv_post_send (bind)")
 }
