@@ -26,6 +26,11 @@ var ordered = []string{"wire", "rma", "endpoint/session", "supervision", "intern
 // anyOrder are the functions that may walk a map, each with the reason why the order cannot show.
 var anyOrder = map[string]string{
 	"internal/paths.Manager.Forget":             "it resets every record alike",
+	"internal/paths.Host.Interfaces":            "it sorts its result",
+	"internal/paths.Host.Above":                 "it sorts its result",
+	"internal/paths.Host.HasDrains":             "it reports whether any link is drained",
+	"internal/paths.Host.markRoutedOverDrained": "it only sets a flag, if any route calls for it",
+	"internal/paths.Host.Unrestrict":            "it clears the same flag of each link",
 	"endpoint/session.tombstones.sweep":         "it only deletes, and whether a tombstone goes does not depend on the others",
 	"endpoint/session.Session.Sizes":            "it only sums up lengths, for tests",
 	"endpoint/session.Session.Held":             "it counts into a map again",
