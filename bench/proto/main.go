@@ -52,7 +52,7 @@ func serve(s cell.Setup) (cell.Reach, error) {
 		}
 	}
 	switch s.Spec.Load {
-	case cell.Ask, cell.Spray, cell.One:
+	case cell.Ask, cell.Call, cell.Spray, cell.One:
 		err = app.Spawn(s, system)
 	case cell.Ping:
 		spawn("echo", func(ctx actor.Context) {
@@ -96,6 +96,8 @@ func drive(s cell.Setup) (func() error, error) {
 	switch s.Spec.Load {
 	case cell.Ask, cell.Spray, cell.One:
 		return app.Send(s, system)
+	case cell.Call:
+		return app.ActorCalls(s, app.ByFuture(system))
 	case cell.Ping:
 		p := &pinger.Pinger{Tally: s.Tally, Counter: s.Tally.Counter(s.Spec.Size),
 			To: actor.NewPID(s.Peer.Address, "echo"), Message: message}

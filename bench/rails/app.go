@@ -26,6 +26,10 @@ func (h host) serveCallers(s cell.Setup) (cell.Reach, error) {
 			go app.Drain(s, l)
 		}
 		return reach, err
+	case cell.Request:
+		return h.serveRequests(s)
+	case cell.Call:
+		return reach, h.serveCalls(s)
 	default:
 		return reach, app.Spawn(s, h.system)
 	}
@@ -33,20 +37,29 @@ func (h host) serveCallers(s cell.Setup) (cell.Reach, error) {
 
 func (d *driver) callers() (func() error, error) {
 	s, ctx := d.setup, context.Background()
+	next, err := d.clients()
+	if err != nil {
+		return nil, err
+	}
 	switch s.Spec.Load {
 	case cell.Put, cell.Get:
 		if err := d.key.UnmarshalBinary(s.Peer.Key); err != nil {
 			return nil, err
 		}
-		call := d.peer.Put
-		if s.Spec.Load == cell.Get {
-			call = d.peer.Get
-		}
 		return app.Accesses(s, func() app.Access {
+			peer := next().peer
+			call := peer.Put
+			if s.Spec.Load == cell.Get {
+				call = peer.Get
+			}
 			return func(offset uint64, data []byte) error { return call(ctx, d.key, offset, data) }
 		})
 	case cell.Copy:
 		return app.Copy(s, func() (net.Conn, error) { return d.host.node.Dial(ctx, s.Peer.Address, service) })
+	case cell.Request:
+		return d.requests(next)
+	case cell.Call:
+		return d.calls()
 	default:
 		return app.Send(s, d.host.system)
 	}

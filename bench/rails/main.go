@@ -33,8 +33,8 @@ type host struct {
 
 func start(s cell.Setup, system *actor.ActorSystem, rails int) (host, error) {
 	config := actors.Config{Secret: []byte("bench"), NoPolling: s.Spec.Parked}
-	for range rails {
-		config.Rails = append(config.Rails, rail.TCP("127.0.0.1:0"))
+	for i := range rails {
+		config.Rails = append(config.Rails, rail.TCP(s.NIC(i)+":0"))
 	}
 	config.Checksums = s.Spec.Checksums
 	if s.Spec.TLS {

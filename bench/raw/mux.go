@@ -35,11 +35,14 @@ func serveCallers(s cell.Setup) (cell.Reach, error) {
 	if err != nil {
 		return cell.Reach{}, err
 	}
-	if s.Spec.Load == cell.Copy {
+	switch s.Spec.Load {
+	case cell.Copy:
 		go app.Drain(s, l)
-	} else {
+	case cell.Request:
+		go app.Echo(s, l)
+	default:
 		memory := cell.Touched(s.Spec.Region())
-		go func() { s.Tally.Fail(respond(l, memory, s.Spec.Load == cell.Get)) }()
+		go app.Serve(s, l, func(conn net.Conn) error { return respond(conn, memory, s.Spec.Load == cell.Get) })
 	}
 	return cell.Reach{Address: l.Addr().String()}, nil
 }
@@ -49,14 +52,23 @@ func driveCallers(s cell.Setup) (func() error, error) {
 	if s.Spec.Load == cell.Copy {
 		return app.Copy(s, connect)
 	}
-	conn, err := connect()
-	if err != nil {
-		return nil, err
+	if s.Spec.Load == cell.Request {
+		return app.Requests(s, func() (app.Step, error) { return app.TCPRequest(s, s.Peer.Address) })
 	}
-	m := &mux{conn: conn, gets: s.Spec.Load == cell.Get, queued: make(chan *request, muxDepth), pending: make(chan *request, muxDepth)}
-	go func() { s.Tally.Fail(m.write()) }()
-	go m.read()
+	clients, turn := make([]*mux, max(s.Spec.Clients, 1)), 0
+	for i := range clients {
+		conn, err := connect()
+		if err != nil {
+			return nil, err
+		}
+		m := &mux{conn: conn, gets: s.Spec.Load == cell.Get, queued: make(chan *request, muxDepth), pending: make(chan *request, muxDepth)}
+		go func() { s.Tally.Fail(m.write()) }()
+		go m.read()
+		clients[i] = m
+	}
 	return app.Accesses(s, func() app.Access {
+		turn++
+		m := clients[turn%len(clients)]
 		r := &request{done: make(chan error, 1)}
 		return func(offset uint64, data []byte) error {
 			r.offset, r.data = offset, data
@@ -94,8 +106,7 @@ func (m *mux) read() {
 	}
 }
 
-func respond(l net.Listener, memory []byte, gets bool) error {
-	conn, err := l.Accept()
+func respond(conn net.Conn, memory []byte, gets bool) (err error) {
 	in, out := bufio.NewReaderSize(conn, muxBuffer), bufio.NewWriterSize(conn, muxBuffer)
 	var header [8]byte
 	for err == nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -14,7 +15,7 @@ import (
 	"railyard/bench/internal/cell"
 )
 
-var contenders = []string{raw, ours, proto, hollywood, grpc, nats}
+var contenders = []string{raw, ours, proto, hollywood, grpc, nats, rpc}
 
 // TestContenders runs each contender's program with each of its loads for a moment.
 func TestContenders(t *testing.T) {
@@ -23,8 +24,11 @@ func TestContenders(t *testing.T) {
 	papers, err := cell.NewPapers()
 	require.NoError(t, err)
 	run := func(name string, s cell.Spec) (cell.Result, error) {
-		return cell.Run(t.Context(), cell.Cell{Program: filepath.Join(folder, name), Spec: s, Time: 200 * time.Millisecond,
-			Papers: papers, Stderr: os.Stderr})
+		c := cell.Cell{Program: filepath.Join(folder, name), Spec: s, Time: 200 * time.Millisecond, Papers: papers, Stderr: os.Stderr}
+		if s.Mbit > 0 {
+			return bars.RunOverLinks(t.Context(), c)
+		}
+		return cell.Run(t.Context(), c)
 	}
 	tls := bars.With(put4M, func(s *cell.Spec) { s.TLS = true })
 	busy := bars.With(ping64, func(s *cell.Spec) { s.Beside = put4M.Size })
@@ -38,6 +42,15 @@ func TestContenders(t *testing.T) {
 	for _, l := range applicationLoads {
 		loads[ours], loads[l.against] = append(loads[ours], l.spec(8)), append(loads[l.against], l.spec(8))
 	}
+	loads[rpc] = nil
+	for _, r := range serverRows() {
+		for _, s := range []bars.Side{r.Ours, r.Bars[0].Against, r.Bars[len(r.Bars)-1].Against} {
+			s.Spec.Clients = min(s.Spec.Clients, 3)
+			if r.Skipped == "" && !slices.Contains(loads[s.Contender], s.Spec) {
+				loads[s.Contender] = append(loads[s.Contender], s.Spec)
+			}
+		}
+	}
 	for _, name := range contenders {
 		for _, s := range loads[name] {
 			t.Run(name+" "+s.String(), func(t *testing.T) {
@@ -48,7 +61,8 @@ func TestContenders(t *testing.T) {
 				assert.Positive(t, r.MBps)
 				assert.InEpsilon(t, r.MBps*1e6, r.OpsPerS*float64(s.Size), 1e-6)
 				assert.Positive(t, r.CPUPerGB)
-				assert.Equal(t, s.Load == cell.Ping || s.Window == 1, r.P50 > 0, "times are taken where one is under way at a time")
+				assert.Equal(t, s.Load == cell.Ping || s.Load == cell.Request || s.Window == 1, r.P50 > 0, "which loads are timed")
+				assert.Positive(t, r.PerCPU)
 				assert.Equal(t, s.Beside > 0, r.Beside > 0)
 			})
 		}

@@ -16,6 +16,7 @@ const (
 	hollywood = "hollywood"
 	grpc      = "grpc"
 	nats      = "nats"
+	rpc       = "rpc"
 )
 
 // Loads that several rows use.
@@ -42,7 +43,7 @@ type applicationLoad struct {
 }
 
 var applicationLoads = []applicationLoad{
-	{"ask", cell.Ask, 200, proto, 64, 1.3, 2.5},
+	{"ask", cell.Ask, 200, proto, 64, 1.3, 1.7},
 	{"spray", cell.Spray, 200, proto, 8, 1.3, 2.5},
 	{"one", cell.One, 200, proto, 8, 2.1, 4},
 	{"put4k", cell.Put, 4 << 10, raw, 64, 1.15, 2},
@@ -65,7 +66,8 @@ func (l applicationLoad) row(part string, bar bars.Bar) bars.Row {
 }
 
 func rows() []bars.Row {
-	return slices.Concat(applicationRows(), part("transport", transportRows()), part("perf", perfRows()), part("figures", figureRows()))
+	return slices.Concat(applicationRows(), part("server", serverRows()), part("transport", transportRows()),
+		part("perf", perfRows()), part("figures", figureRows()))
 }
 
 func applicationRows() (list []bars.Row) {

@@ -104,7 +104,8 @@ var programs = map[string]wall{
 	// The release command, in the module of development tools.
 	"tools": {modules: []string{"golang.org/x/mod"}},
 	// What Railyard is compared with. It is a module of its own, so nobody else gets these modules.
-	"bench": {own: []string{"actors", "endpoint", "rail", "rma", "internal/certs", "internal/child", "internal/hist", "internal/ports"},
+	"bench": {own: []string{"actors", "endpoint", "rail", "rma", "internal/certs", "internal/child", "internal/hist", "internal/ports",
+		"test/lab"},
 		modules: []string{protoactor, protobuf, xsys, "github.com/anthdm/hollywood", "google.golang.org/grpc", "github.com/nats-io"}},
 	// An example shows what an application does: it has no business in the protocol. Its story finds ports for all who play in it.
 	"examples": {own: []string{"rail/faultproxy", "actors", "endpoint", "rail", "rma", "supervision", "internal/ports"}, modules: []string{protoactor, protobuf, zap}},
@@ -220,6 +221,7 @@ func testWalls(files []*source) []finding {
 		for _, imp := range s.file.Imports {
 			name := importPath(imp)
 			switch {
+			case name == module+"/test/lab" && s.in("bench"): // some of its loads run on the lab's links
 			case below(name, module+"/test") && !s.in("test"):
 				found = append(found, finding{s.at(imp.Pos()), "nothing imports test/"})
 			case below(name, module+"/cmd") && !s.in("cmd"), below(name, module+"/examples") && !s.in("examples"):

@@ -29,7 +29,7 @@ func NewSystem() *actor.ActorSystem {
 func name(i int) string { return "a" + strconv.Itoa(i) }
 
 // Spawn starts the server's actors. They echo strings and count bytes.
-func Spawn(s cell.Setup, system *actor.ActorSystem) error {
+func Spawn(s cell.Setup, system *actor.ActorSystem, options ...actor.PropsOption) error {
 	var props [64]*actor.Props
 	for i := range props {
 		counter := s.Tally.Counter(0)
@@ -40,7 +40,7 @@ func Spawn(s cell.Setup, system *actor.ActorSystem) error {
 			case *wrapperspb.BytesValue:
 				counter.Add(int64(len(m.Value)))
 			}
-		})
+		}, options...)
 	}
 	for i := range population {
 		if _, err := system.Root.SpawnNamed(props[i%len(props)], name(i)); err != nil {
@@ -48,6 +48,15 @@ func Spawn(s cell.Setup, system *actor.ActorSystem) error {
 		}
 	}
 	return nil
+}
+
+// everyone returns the PIDs of the server's actors.
+func everyone(s cell.Setup) []*actor.PID {
+	pids := make([]*actor.PID, population)
+	for i := range pids {
+		pids[i] = actor.NewPID(s.Peer.Address, name(i))
+	}
+	return pids
 }
 
 // Send drives the loads Ask, Spray and One.
@@ -61,10 +70,7 @@ func Send(s cell.Setup, system *actor.ActorSystem) (func() error, error) {
 			}, nil
 		})
 	}
-	pids := make([]*actor.PID, population)
-	for i := range pids {
-		pids[i] = actor.NewPID(s.Peer.Address, name(i))
-	}
+	pids := everyone(s)
 	burst, spray := min(maxBurst, inFlight/s.Spec.Callers), s.Spec.Load == cell.Spray
 	return Callers(s, func() (Step, error) {
 		message, to := wrapperspb.Bytes(make([]byte, s.Spec.Size)), pids[rand.IntN(population)]

@@ -70,19 +70,12 @@ func Copy(s cell.Setup, dial func() (net.Conn, error)) (func() error, error) {
 
 // Drain reads and counts every stream that the listener accepts.
 func Drain(s cell.Setup, l net.Listener) {
-	for {
-		conn, err := l.Accept()
-		if err != nil {
-			s.Tally.Fail(err)
-			return
-		}
+	Serve(s, l, func(conn net.Conn) error {
 		data, counter := make([]byte, s.Spec.Size), s.Tally.Counter(0)
-		go func() {
-			s.Tally.Fail(repeat(func() error {
-				n, err := conn.Read(data)
-				counter.Add(int64(n))
-				return err
-			}))
-		}()
-	}
+		return repeat(func() error {
+			n, err := conn.Read(data)
+			counter.Add(int64(n))
+			return err
+		})
+	})
 }

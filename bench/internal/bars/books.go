@@ -54,6 +54,8 @@ func (r Row) everybody() []Side { return append(r.sides(), r.Others...) }
 const (
 	idleTime   = 30 * time.Second
 	amidActors = 10 * time.Second
+	// pacedTimes is how much longer callers that pause are measured, since they make few requests.
+	pacedTimes = 3
 )
 
 // Round measures each side once. Every other round goes backwards, so that what drifts meets all alike. A side that has failed
@@ -73,6 +75,8 @@ func (b *Books) Round(ctx context.Context, sides []Side, d time.Duration) error 
 			long = max(d, idleTime)
 		case s.Spec.Targets > 0:
 			long = max(d, amidActors)
+		case s.Spec.Pause > 0:
+			long = pacedTimes * d
 		}
 		r, err := run(ctx, s.Contender, cell.Cell{
 			Program: filepath.Join(b.Programs, s.Contender), Spec: s.Spec, Time: long,
@@ -126,9 +130,11 @@ func run(ctx context.Context, contender string, c cell.Cell) (cell.Result, error
 		return cell.RunUCX(ctx, c)
 	case UCXErrors:
 		return cell.RunUCX(ctx, c, "-e")
-	default:
-		return cell.Run(ctx, c)
 	}
+	if c.Spec.Mbit > 0 {
+		return RunOverLinks(ctx, c)
+	}
+	return cell.Run(ctx, c)
 }
 
 // booksFor gives a row new books, or those of an earlier one that needs the same.

@@ -27,6 +27,7 @@ var (
 	P99       = Metric{func(r cell.Result) float64 { return r.P99 }, micros}
 	CPU       = Metric{func(r cell.Result) float64 { return r.CPUPerGB }, seconds}
 	Beside    = Metric{func(r cell.Result) float64 { return r.Beside }, Megabytes}
+	PerCPU    = Metric{func(r cell.Result) float64 { return r.PerCPU }, func(v float64) string { return fmt.Sprintf("%.0f per CPU s", v) }}
 )
 
 // Bar is what a ratio must reach.

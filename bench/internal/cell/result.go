@@ -14,8 +14,9 @@ type Result struct {
 	P50      float64 `json:"p50_us,omitempty"`
 	P99      float64 `json:"p99_us,omitempty"`
 	P999     float64 `json:"p999_us,omitempty"`
-	CPUPerGB float64 `json:"cpu_s_per_GB,omitempty"` // of both ends together, for 10^9 bytes
-	Beside   float64 `json:"beside_MBps,omitempty"`  // of the puts beside
+	CPUPerGB float64 `json:"cpu_s_per_GB,omitempty"`  // of both ends together, for 10^9 bytes
+	Beside   float64 `json:"beside_MBps,omitempty"`   // of the puts beside
+	PerCPU   float64 `json:"ops_per_cpu_s,omitempty"` // operations for a CPU second of both ends together
 	// Of idle rails.
 	Cores  float64 `json:"cores,omitempty"`        // CPU seconds of both ends together, in a second
 	Weight float64 `json:"bytes_a_rail,omitempty"` // memory, at the end that needs more
@@ -42,6 +43,9 @@ func between(s Spec, before, after [2]Mark) (r Result, err error) {
 	// CPU time is between the marks themselves, so it is compared with what the same time has moved.
 	cpu := after[0].CPU - before[0].CPU + after[1].CPU - before[1].CPU
 	r.CPUPerGB = cpu / (r.MBps * 1e6 * float64(b.Now-a.Now) / 1e9) * 1e9
+	if cpu > 0 {
+		r.PerCPU = 1e9 / r.CPUPerGB / float64(s.Size)
+	}
 	for i := range before {
 		if moved := after[i].Beside - before[i].Beside; moved > 0 {
 			r.Beside = float64(moved) / (float64(after[i].Now-before[i].Now) / 1e9) / 1e6

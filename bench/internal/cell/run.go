@@ -32,26 +32,35 @@ type Cell struct {
 	// Profiles is a folder for profiles of both sides: CPU, allocations, and what was waited for. They cost time, so the numbers
 	// are then no measure. Empty: none.
 	Profiles string
+	// Server and Driver are where the two processes run.
+	Server, Driver Host
+}
+
+// Host is a network namespace. The zero value is this process's own.
+type Host struct {
+	NICs []string // IP addresses
+	// Within runs the function that creates a process.
+	Within func(create func() error) error
 }
 
 // Run runs one cell. When it returns, both processes have ended. ctx ends it early.
 // It takes c.Time, and longer where nothing ends in it.
 func Run(ctx context.Context, c Cell) (r Result, err error) {
-	server, err := c.start(doServe)
+	server, err := c.start(doServe, c.Server)
 	if err != nil {
 		return r, err
 	}
 	defer server.end()
-	reach, err := server.ready(ctx, order{Do: doServe, Setup: c.setup(Reach{})})
+	reach, err := server.ready(ctx, order{Do: doServe, Setup: c.setup(Reach{}, c.Server)})
 	if err != nil {
 		return r, err
 	}
-	driver, err := c.start(doDrive)
+	driver, err := c.start(doDrive, c.Driver)
 	if err != nil {
 		return r, err
 	}
 	defer driver.end()
-	if _, err := driver.ready(ctx, order{Do: doDrive, Setup: c.setup(reach)}); err != nil {
+	if _, err := driver.ready(ctx, order{Do: doDrive, Setup: c.setup(reach, c.Driver)}); err != nil {
 		return r, err
 	}
 	both := [2]*talk{driver, server}
@@ -81,7 +90,9 @@ func Run(ctx context.Context, c Cell) (r Result, err error) {
 	}
 }
 
-func (c Cell) setup(peer Reach) Setup { return Setup{Spec: c.Spec, Peer: peer, Papers: c.Papers} }
+func (c Cell) setup(peer Reach, on Host) Setup {
+	return Setup{Spec: c.Spec, Peer: peer, Papers: c.Papers, NICs: on.NICs}
+}
 
 // talk is a running program.
 type talk struct {
@@ -90,13 +101,19 @@ type talk struct {
 	heard   chan answer // closed when it says no more
 }
 
-func (c Cell) start(side string) (*talk, error) {
+func (c Cell) start(side string, on Host) (*talk, error) {
 	env := append(c.profiling(side), sameGC...)
 	if c.Spec.Procs > 0 {
 		env = append(env, "GOMAXPROCS="+strconv.Itoa(c.Spec.Procs))
 	}
-	p, err := child.Program{Path: c.Program, Env: env, Stderr: c.Stderr}.Start()
-	if err != nil {
+	if on.Within == nil {
+		on.Within = func(create func() error) error { return create() }
+	}
+	var p *child.Process
+	if err := on.Within(func() (err error) {
+		p, err = child.Program{Path: c.Program, Env: env, Stderr: c.Stderr}.Start()
+		return err
+	}); err != nil {
 		return nil, fmt.Errorf("%s: %w", c.Program, err)
 	}
 	t := &talk{process: p, say: json.NewEncoder(p.In), heard: make(chan answer)}
@@ -184,9 +201,10 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// warmUp is how long a load runs before it is measured. It takes longer to reach each of 10,000 actors, or to fill many streams.
+// warmUp is how long a load runs before it is measured. It takes longer to reach each of 10,000 actors, or to fill many
+// streams or connections.
 func (c Cell) warmUp() time.Duration {
-	if c.Spec.Load == Ask || c.Spec.Load == Spray || c.Spec.Load == Copy {
+	if c.Spec.Load == Ask || c.Spec.Load == Spray || c.Spec.Load == Copy || c.Spec.Load == Call || c.Spec.Clients > 0 {
 		return min(2*c.Time, 3*warmest)
 	}
 	return min(c.Time/2, warmest)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"railyard/internal/certs"
 )
@@ -25,6 +26,10 @@ const (
 	Messages Load = "messages"
 	// Ask has each caller wait for the reply of a random actor.
 	Ask Load = "ask"
+	// Call is Ask by the contender's quickest call that takes a context.
+	Call Load = "call"
+	// Request has each caller pause, and then time one request.
+	Request Load = "request"
 	// Spray sends each message to a random actor.
 	Spray Load = "spray"
 	// One has each caller send to one actor.
@@ -51,6 +56,15 @@ type Spec struct {
 	// InPlace has every put overwrite the same bytes, as in ucx_perftest.
 	InPlace bool `json:"in_place,omitempty"`
 
+	// Clients is over how many nodes, or connections, the callers are spread. 0 means one.
+	Clients int `json:"clients,omitempty"`
+	// Pause is the mean time between a caller's requests.
+	Pause time.Duration `json:"pause,omitempty"`
+	// OwnTCP gives each caller of Request a plain TCP connection, while the puts beside them stay on the rails.
+	OwnTCP bool `json:"own_tcp,omitempty"`
+	// Mbit, if not 0, puts each rail on a link of that rate between two network namespaces.
+	Mbit int `json:"mbit,omitempty"`
+
 	// What there is besides, and not used while the load runs.
 	Crowd   int `json:"crowd,omitempty"`   // nodes in the server's process, each connected by two rails
 	Regions int `json:"regions,omitempty"` // regions that the server has registered
@@ -76,6 +90,9 @@ func (s Spec) AckEach() int { return max(1, s.Window/8) }
 
 // String is short and for people.
 func (s Spec) String() string {
+	if s.OwnTCP {
+		return "requests on their own TCP connections"
+	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s %s", s.Load, Bytes(s.Size))
 	targets := ", %d PIDs used"
@@ -86,7 +103,8 @@ func (s Spec) String() string {
 		n      int
 		format string
 	}{{s.Window, ", window %d"}, {s.Senders, ", %d senders"}, {s.Rails, ", rails %d"}, {s.Procs, ", GOMAXPROCS %d"},
-		{s.Callers, ", %d callers"}, {s.Crowd, ", %d nodes idle"}, {s.Regions, ", %d regions"}, {s.Targets, targets}} {
+		{s.Callers, ", %d callers"}, {s.Crowd, ", %d nodes idle"}, {s.Regions, ", %d regions"}, {s.Targets, targets},
+		{s.Clients, ", %d clients"}, {s.Mbit, ", %d Mbit"}} {
 		if part.n > 0 {
 			fmt.Fprintf(&b, part.format, part.n)
 		}
@@ -126,6 +144,7 @@ func Bytes(n int64) string {
 type Reach struct {
 	Address string   `json:"address"`
 	Key     []byte   `json:"key,omitempty"`   // of the server's memory
+	Plain   string   `json:"plain,omitempty"` // its listener for Spec.OwnTCP
 	Crowd   []string `json:"crowd,omitempty"` // addresses of its idle nodes
 }
 
@@ -167,6 +186,16 @@ type Setup struct {
 	Spec   Spec    `json:"spec"`
 	Peer   Reach   `json:"peer"` // of the driver
 	Papers *Papers `json:"papers,omitempty"`
+	// NICs are the IP addresses of this side's rails. Without any, it uses loopback.
+	NICs []string `json:"nics,omitempty"`
 
 	Tally *Tally `json:"-"`
+}
+
+// NIC returns the IP address for the i-th rail.
+func (s Setup) NIC(i int) string {
+	if len(s.NICs) == 0 {
+		return "127.0.0.1"
+	}
+	return s.NICs[i]
 }
