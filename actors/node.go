@@ -65,7 +65,7 @@ type Node struct {
 
 	// address and local are fixed before started is closed; manager is nil until then.
 	address string
-	local   map[string]struct{} // every address that means this node
+	local   map[string]bool // the addresses that mean this node; true for those that do so only while the host has them
 	network atomic.Pointer[endpoint.Manager]
 	started chan struct{}
 
@@ -148,7 +148,7 @@ func Start(system *actor.ActorSystem, cfg Config) (*Node, error) {
 func newNode(system *actor.ActorSystem, cfg Config) *Node {
 	n := &Node{
 		system: system, cfg: cfg, log: cfg.Logger, events: rail.NewEvents(), codec: newCodec(&cfg),
-		started: make(chan struct{}), ended: make(chan struct{}), local: make(map[string]struct{}),
+		started: make(chan struct{}), ended: make(chan struct{}), local: make(map[string]bool),
 		names: newNames(system), senders: cache.New[string, *actor.PID](maxSenders),
 	}
 	n.streams = stream.NewTable(n, stream.Config{Window: cfg.StreamWindow, MaxStreams: cfg.MaxStreams, DialWait: cfg.SendWait, Go: n.track})
@@ -202,12 +202,12 @@ func (n *Node) open() error {
 	}
 	n.address = m.Address()
 	for _, name := range []string{"", protoactor.NoHost, n.address} {
-		n.local[name] = struct{}{}
+		n.local[name] = false
 	}
 	for _, b := range m.Listening() {
-		n.local[b.Address] = struct{}{}
+		n.local[b.Address] = b.Address != n.address
 		if b.Advertise != "" {
-			n.local[b.Advertise] = struct{}{}
+			n.local[b.Advertise] = b.Advertise != n.address
 		}
 	}
 	if registry.Address != n.address {
@@ -261,7 +261,10 @@ func (n *Node) resolve(pid *actor.PID) (actor.Process, bool) {
 
 // isLocal tells whether a PID's address means this node.
 func (n *Node) isLocal(address string) bool {
-	_, ok := n.local[address]
+	movable, ok := n.local[address]
+	if m := n.network.Load(); movable && m != nil {
+		return m.Owns(address)
+	}
 	return ok
 }
 

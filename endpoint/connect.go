@@ -61,8 +61,9 @@ func (r *Route) connectBacklog() (e *Endpoint, attempt uint64, err error) {
 // connector connects a route, retrying until it succeeds or its context ends.
 type connector struct {
 	*Route
-	resolver bool   // it runs for the route's backlog, not for a caller of Connect
-	attempt  uint64 // identifies the latest attempt; see Route.beginAttempt
+	resolver bool     // it runs for the route's backlog, not for a caller of Connect
+	attempt  uint64   // identifies the latest attempt; see Route.beginAttempt
+	seen     sighting // of the latest attempt
 	backoff  locate.Backoff
 	found    atomic.Pointer[Endpoint] // the endpoint whose first rail is awaited, for the warning
 }
@@ -75,7 +76,7 @@ const (
 
 var errNoAnswer = errors.New("no answer so far")
 
-// run returns the route's endpoint once a rail is up. It starts over if the peer restarts before that.
+// run returns the route's endpoint once a rail is up. It starts over if the peer restarts, or loses the address, before that.
 func (c *connector) run(ctx context.Context) (*Endpoint, error) {
 	if e := c.Endpoint(); e != nil {
 		return e, nil
@@ -89,8 +90,10 @@ func (c *connector) run(ctx context.Context) (*Endpoint, error) {
 		}
 		c.found.Store(e)
 		if err = e.waitUp(ctx); err == nil {
-			c.link(e)
-			return e, nil
+			if c.link(e, c.seen) {
+				return e, nil
+			}
+			continue
 		}
 		if ctx.Err() != nil || !errors.Is(err, rma.ErrPeerRestarted) {
 			return nil, err
@@ -128,6 +131,7 @@ func (c *connector) try(ctx context.Context) (e *Endpoint, final bool, err error
 	m := c.m
 	var known string
 	c.attempt, known = c.beginAttempt()
+	c.seen = sighting{asked: m.now()}
 	if c.address == m.address || known == m.address {
 		return nil, true, fmt.Errorf("%s: %w", c.address, ErrOwnAddress)
 	}
@@ -135,6 +139,7 @@ func (c *connector) try(ctx context.Context) (e *Endpoint, final bool, err error
 		return e, true, nil
 	}
 	found, err := m.identify(ctx, c.address)
+	c.seen.contact = found
 	if err == nil && (found.Node != m.address || found.Incarnation == m.incarnation) {
 		c.identified(found.Node)
 	} else if c.resolver {
@@ -147,7 +152,8 @@ func (c *connector) try(ctx context.Context) (e *Endpoint, final bool, err error
 		e, err = m.ensurePeer(ctx, found)
 		return e, true, err
 	}
-	if e = m.peer(known); e != nil { // the address is dead, but the node that last had it is connected at another one
+	// The address is dead, but the node that last had it may be connected at another one.
+	if e = m.peer(known); e != nil && !e.hasLost(c.address) {
 		return e, true, nil
 	}
 	if m.cfg.EndOnRefusal && errors.Is(err, locate.ErrAllRefused) {

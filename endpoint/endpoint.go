@@ -30,6 +30,7 @@ type Endpoint struct {
 	root    *actor.RootContext
 	rails   *publishedRails
 	nics    *nics.View // used by one survey at a time
+	aliases aliasTable
 
 	// consumed is the credit that actors have freed. The next holder of the lock passes it to the session.
 	consumed atomic.Uint64

@@ -107,7 +107,11 @@ func (r *Route) resolve() {
 		e, attempt, err := r.connectBacklog()
 		if err == nil {
 			changed, deadline := r.m.handOver(e)
-			wait = func() { r.m.awaitOthers(e, changed, deadline) }
+			wait = func() {
+				if r.live() == e { // otherwise the peer has lost the address, perhaps before changed could tell
+					r.m.awaitOthers(e, changed, deadline)
+				}
+			}
 			continue
 		}
 		unsent := r.m.lobby.lock().GiveUp(r.state, attempt)
@@ -210,14 +214,6 @@ func (r *Route) attemptFailed(attempt uint64) {
 	l := r.m.lobby.lock()
 	defer r.m.lobby.unlock()
 	l.AttemptFailed(r.state, attempt)
-}
-
-// link makes the route lead to an endpoint that is up.
-func (r *Route) link(e *Endpoint) {
-	l := r.m.lobby.lock()
-	defer r.m.lobby.unlock()
-	r.warned.Store(false)
-	hurry(l.Link(r.m.now(), r.state, e.outbox))
 }
 
 // hurry ends the pause of the routes' resolvers between two attempts.

@@ -53,10 +53,9 @@ func (g *notificationGate) Done() bool { return g.e.outbox.PutEnded(&g.n) }
 func (e *Endpoint) checkAddress(address string) {
 	ctx, done := context.WithTimeout(e.m.ctx, e.m.cfg.HandshakeTimeout)
 	defer done()
+	asked := e.m.now()
 	c, err := e.m.identify(ctx, address)
-	if err == nil && c.Node == e.address {
-		e.m.Route(address).link(e)
-	} else {
+	if err != nil || c.Node != e.address || !e.m.Route(address).link(e, sighting{c, asked}) {
 		err = fmt.Errorf("notify at %s, put to %s: %w", address, e.address, join(ErrWrongNode, err))
 	}
 	e.withOutbox(func(now time.Duration) { e.outbox.AddressChecked(now, address, err) })

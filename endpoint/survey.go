@@ -17,7 +17,7 @@ func (e *Endpoint) survey(request railset.Survey) railset.Surveyed {
 	drained := m.drains.load()
 	t := request.Topology(here.Addresses, m.book.Given)
 	if !e.hasEnded() { // otherwise a newer endpoint may know the peer better
-		m.book.Learn(e.address, request.Advertised.Addresses, t.SameHost)
+		e.learnAddresses(request.Advertised.Addresses, t.SameHost)
 	}
 	e.nics.Survey(t)
 	t.Local.Addresses = drained.Mark(t.Local.Addresses)

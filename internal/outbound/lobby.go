@@ -193,6 +193,18 @@ func (l *Lobby) Link(now time.Duration, r *Route, o *Outbox) (hurry []*Route) {
 	return hurry
 }
 
+// Release makes the lobby forget that an address leads to an outbox's node, which no longer has it. The next message starts a resolver.
+func (l *Lobby) Release(address string, o *Outbox) {
+	r := l.Find(address)
+	if r == nil || r.node != o.address {
+		return
+	}
+	l.invalidate()
+	r.node, r.failed = "", 0
+	r.to.CompareAndSwap(o, nil)
+	l.table.remove(r)
+}
+
 // GiveUp removes the messages that were in the route's backlog when a failed attempt began, for the caller to report. Later ones deserve an
 // attempt of their own.
 func (l *Lobby) GiveUp(r *Route, attempt uint64) []*Accepted {

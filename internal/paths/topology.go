@@ -152,6 +152,20 @@ func IP(address string) netip.Addr {
 	return ap.Addr().Unmap()
 }
 
+// PortOf returns the port in "ip:port", or 0.
+func PortOf(address string) uint16 {
+	ap, _ := netip.ParseAddrPort(address)
+	return ap.Port()
+}
+
+// Canonical returns "ip:port" as a node advertises it, or "" for a host name or a transport's own notation.
+func Canonical(address string) string {
+	if ip := IP(address); ip.IsValid() {
+		return netip.AddrPortFrom(ip, PortOf(address)).String()
+	}
+	return ""
+}
+
 // Routed reports whether address is an IP address other than loopback. Only such sources are worth trying against other destinations.
 func Routed(address string) bool {
 	ip := IP(address)

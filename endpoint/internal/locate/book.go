@@ -47,8 +47,8 @@ func (b *Book) Given(address string) []string {
 }
 
 // Learn replaces the list of addresses that a node advertises. Those that this node cannot dial are left out, and those whose NIC is
-// missing go last.
-func (b *Book) Learn(node string, addresses []paths.Address, sameHost bool) {
+// missing go last and no longer lead to the node. It returns the addresses that the node had in its previous list, and has lost.
+func (b *Book) Learn(node string, addresses []paths.Address, sameHost bool) (lost []string) {
 	var present, missing []string
 	for _, a := range addresses {
 		switch {
@@ -61,8 +61,10 @@ func (b *Book) Learn(node string, addresses []paths.Address, sameHost bool) {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.departed.Take(node)
-	b.learned.Put(node, slices.Concat(present, missing))
+	departed, _ := b.departed.Take(node)
+	before, _ := b.learned.Take(node)
+	b.learned.Put(node, present, missing...)
+	return slices.DeleteFunc(slices.Concat(departed, before), func(a string) bool { return a == node || slices.Contains(present, a) })
 }
 
 // Retire records that a node's session has ended. Its list stays until later departures displace it.
@@ -70,8 +72,8 @@ func (b *Book) Retire(node string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.departed.Limit = max(b.departed.Limit, b.learned.Len())
-	if list := b.learned.Take(node); list != nil {
-		b.departed.Put(node, list)
+	if list, former := b.learned.Take(node); list != nil {
+		b.departed.Put(node, list, former...)
 	}
 }
 

@@ -84,6 +84,11 @@ func (l *Locator) Dial(ctx context.Context, d paths.Dial) (rail.Conn, error) {
 	return won[0], nil
 }
 
+// Resolve returns those IP addresses of "host:port" that this node could dial.
+func (l *Locator) Resolve(ctx context.Context, address string) ([]string, error) {
+	return resolve(ctx, address, l.Local.Addresses())
+}
+
 // resolve returns the IP addresses of "host:port", limited to the IP families that the sources have.
 func resolve(ctx context.Context, address string, sources []paths.Address) (list []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)

@@ -20,7 +20,7 @@ type Local interface {
 	Addresses() []paths.Address
 	// OverIP reports whether a transport's addresses are IP addresses or host names.
 	OverIP(kind string) bool
-	// Routes returns the kernel's route for each pair of the topology's addresses, or nil.
+	// Routes returns the kernel's route for each pair of the topology's addresses, or nil. It may correct the NICs of the local ones.
 	Routes(*paths.Topology) map[paths.Pair]paths.Route
 }
 

@@ -148,6 +148,10 @@ func TestBookLearnsOnlyDialableAddressesAndPutsMissingOnesLast(t *testing.T) {
 	require.Equal(t, peerA, b.NodeAt(peerB))
 	require.Empty(t, b.NodeAt("127.0.0.1:1"))
 	require.Nil(t, b.Given(peerB))
+	require.Empty(t, b.NodeAt("10.0.2.2:1"), "it may have moved to another node")
+	b.Retire(peerA)
+	require.Empty(t, b.NodeAt("10.0.2.2:1"))
+	require.Equal(t, []string{peerB}, b.Learn(peerA, []paths.Address{{Address: peerB, Away: true}}, false))
 }
 
 func TestCheckAddressesRejectsMalformedLists(t *testing.T) {

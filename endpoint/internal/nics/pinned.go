@@ -101,7 +101,7 @@ func (t *Tracker) PinnedPort(a paths.Address, needed bool) uint16 {
 		}
 		t.serve(d.pinned, a.Address)
 	}
-	return portOf(d.pinned.Addr())
+	return paths.PortOf(d.pinned.Addr())
 }
 
 // Arrival maps the local address of an accepted connection to its device's bound address, and reports whether it arrived at the

@@ -81,11 +81,6 @@ func (w *want) ip() netip.Addr { return paths.IP(w.Address) }
 // optional reports whether the loss of the address deserves no warning.
 func (w *want) optional() bool { return w.spare || w.tentative }
 
-func portOf(address string) uint16 {
-	at, _ := netip.ParseAddrPort(address) // a transport's own notation has no port
-	return at.Port()
-}
-
 func (s *selection) bindings() (list []rail.Binding) {
 	for _, w := range s.wants {
 		list = append(list, w.Binding)
@@ -131,7 +126,7 @@ func (s *selection) unnumbered(nic string) bool {
 // add wants an address. If it is already wanted for another NIC, that listener serves both.
 func (s *selection) add(b rail.Binding) *want {
 	w := &want{Binding: b, explicit: slices.ContainsFunc(s.named, func(n rail.Binding) bool { return n == b })}
-	ip, port := w.ip(), portOf(b.Address)
+	ip, port := w.ip(), paths.PortOf(b.Address)
 	_, selected := s.selector(b.Name, ip)
 	w.implied = !w.explicit && !selected
 	if holders := s.holders[ip]; b.Kind == rail.KindTCP && !ip.IsLoopback() && len(holders) > 0 {
@@ -144,7 +139,7 @@ func (s *selection) add(b rail.Binding) *want {
 		}
 	}
 	for _, old := range s.wants {
-		samePort := port == portOf(old.Address)
+		samePort := port == paths.PortOf(old.Address)
 		if ip.IsValid() && old.ip() == ip && !(old.explicit && w.explicit) && (samePort && port != 0 || w.homeless && port == 0) {
 			old.explicit, old.implied = old.explicit || w.explicit, old.implied && w.implied
 			for _, c := range w.carriers {

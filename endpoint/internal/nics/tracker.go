@@ -114,7 +114,7 @@ func Open(ctx context.Context, cfg Config) (*Tracker, error) {
 		return nil, err
 	}
 	if first := t.devices[0]; !first.explicit {
-		t.name, t.namePort = []rail.Binding{first.requested}, portOf(first.bound.Address)
+		t.name, t.namePort = []rail.Binding{first.requested}, paths.PortOf(first.bound.Address)
 	}
 	t.publish(s, 1, unbound)
 	for _, w := range t.Snapshot().Warnings() {
@@ -227,7 +227,7 @@ func (t *Tracker) listHost() (rail.Host, error) {
 
 func (t *Tracker) listen(host rail.Host, w *want) (*device, error) {
 	ctx, b := t.catchAll.share(t.ctx, w)
-	if len(t.name) > 0 && sameBinding(t.name[0], w.Binding) && portOf(b.Address) == 0 { // the node's name has returned
+	if len(t.name) > 0 && sameBinding(t.name[0], w.Binding) && paths.PortOf(b.Address) == 0 { // the node's name has returned
 		b.Address = withPort(b.Address, t.namePort)
 	}
 	l, err := t.cfg.Kinds[b.Kind].Listen(ctx, b)

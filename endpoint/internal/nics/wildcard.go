@@ -66,13 +66,13 @@ func (c *catchAll) excludes(local string) bool {
 
 // share returns how a device listens beside the catch-all. If the wildcard's port is ephemeral, the devices that it implies take it too.
 func (c *catchAll) share(ctx context.Context, w *want) (context.Context, rail.Binding) {
-	b, port := w.Binding, portOf(w.Address)
+	b, port := w.Binding, paths.PortOf(w.Address)
 	switch {
 	case c == nil || b.Kind != rail.KindTCP:
 	case w.implied && port == 0:
-		b.Address = withPort(b.Address, portOf(c.binding.Address))
+		b.Address = withPort(b.Address, paths.PortOf(c.binding.Address))
 		fallthrough
-	case port == portOf(c.binding.Address):
+	case port == paths.PortOf(c.binding.Address):
 		ctx = nic.WithSharing(ctx, nic.Guest)
 	}
 	return ctx, b
@@ -82,7 +82,7 @@ func (c *catchAll) share(ctx context.Context, w *want) (context.Context, rail.Bi
 // The peer then learns which NIC and role the address has, and when the host loses it. For any other address Adopt does nothing.
 func (t *Tracker) Adopt(local string) {
 	s, ip := t.Snapshot(), paths.IP(local)
-	if t.catchAll == nil || portOf(local) != portOf(t.catchAll.binding.Address) || !ip.IsGlobalUnicast() || s.Index(local) >= 0 {
+	if t.catchAll == nil || paths.PortOf(local) != paths.PortOf(t.catchAll.binding.Address) || !ip.IsGlobalUnicast() || s.Index(local) >= 0 {
 		return
 	}
 	t.mu.Lock()

@@ -158,7 +158,7 @@ func perfServeCommand(s streams, do works) *cobra.Command {
 			if timeline != "" && len(rails) == 0 {
 				return usagef("%s: --timeline requires --rail", cmd.CommandPath())
 			}
-			if timeline != "" && slices.ContainsFunc(rails, func(b rail.Binding) bool { return b.Follows() || b.Wildcard() }) {
+			if timeline != "" && slices.ContainsFunc(rails, func(b rail.Binding) bool { return b.Follows() || b.Group() }) {
 				return usagef("%s: --timeline needs each --rail as IP:PORT", cmd.CommandPath())
 			}
 			if page != "" {

@@ -151,7 +151,7 @@ func Bindings(addresses []string) ([]rail.Binding, error) {
 // mayExist is false for a binding that names a NIC which this host does not have.
 func mayExist(b rail.Binding) bool {
 	_, err := net.InterfaceByName(b.Name)
-	return !b.Follows() || err == nil
+	return !b.Follows() || b.Group() || err == nil
 }
 
 // transport names what carries rails: a kind, or mixed.

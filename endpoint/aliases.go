@@ -1,0 +1,179 @@
+package endpoint
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"railyard/endpoint/internal/locate"
+	"railyard/internal/feature"
+	"railyard/internal/paths"
+)
+
+// An alias is an address that leads to a peer and is not the peer's own name. It lasts while the peer has it. Once the peer reports
+// that it has lost the address, or a host name no longer resolves to the peer, the route is released and its next message finds the
+// new owner. The session is not affected, and delivers what it has already accepted.
+
+const (
+	// nameCheckInterval is how often a host name that is an alias is resolved again.
+	nameCheckInterval = 30 * time.Second
+	// maxLosses bounds the losses that are remembered for the sake of connections in progress.
+	maxLosses = 2 * paths.MaxAddresses
+)
+
+// aliasTable holds the aliases of one peer. It is safe for concurrent use. Its lock may be taken while the lobby's is held.
+type aliasTable struct {
+	mu sync.Mutex
+	// at maps each alias to the address at which the peer has it. For a host name that is one of its IP addresses, or "" if unknown.
+	at map[string]string
+	// lostAt is when the peer last reported the loss of an address.
+	lostAt    map[string]time.Duration
+	hostNames bool // some alias has been a host name
+}
+
+// add records an alias that was looked up at the time asked. It returns false if the peer has lost the address since.
+func (t *aliasTable) add(alias, at string, asked time.Duration) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if lost, ever := t.lostAt[at]; ever && lost > asked {
+		return false
+	}
+	if t.at == nil {
+		t.at = make(map[string]string)
+	}
+	t.at[alias] = at
+	return true
+}
+
+// lose records that the peer no longer has some addresses, and removes and returns the aliases that depend on them.
+func (t *aliasTable) lose(now time.Duration, addresses []string) (ended []string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.lostAt == nil || len(t.lostAt) > maxLosses {
+		t.lostAt = make(map[string]time.Duration)
+	}
+	for _, a := range addresses {
+		t.lostAt[a] = now
+	}
+	for alias, at := range t.at {
+		if slices.Contains(addresses, at) {
+			delete(t.at, alias)
+			ended = append(ended, alias)
+		}
+	}
+	return ended
+}
+
+func (t *aliasTable) everLost(address string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	_, lost := t.lostAt[address]
+	return lost
+}
+
+func (t *aliasTable) remove(alias string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.at, alias)
+}
+
+func (t *aliasTable) all() map[string]string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return maps.Clone(t.at)
+}
+
+// firstHostName reports true on its first call only.
+func (t *aliasTable) firstHostName() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	first := !t.hostNames
+	t.hostNames = true
+	return first
+}
+
+// sighting is how a node was found at an address. contact is zero if it was not asked, or did not answer.
+type sighting struct {
+	contact locate.Contact
+	asked   time.Duration
+}
+
+// link makes the route lead to an endpoint that is up. It returns false if the peer has lost the address since it was seen there.
+func (r *Route) link(e *Endpoint, seen sighting) bool {
+	m, at := r.m, paths.Canonical(r.address)
+	hostName := at == "" && m.nics.OverIP(seen.contact.Dial.Kind)
+	if hostName && seen.contact.Address == r.address {
+		at = seen.contact.Dial.To
+	}
+	l := m.lobby.lock()
+	isAlias := r.address != e.address && r.live() != e
+	if isAlias && !e.aliases.add(r.address, at, seen.asked) {
+		l.Release(r.address, e.outbox)
+		m.lobby.unlock()
+		return false
+	}
+	r.warned.Store(false)
+	hurry(l.Link(m.now(), r.state, e.outbox))
+	m.lobby.unlock()
+	if isAlias && hostName && e.aliases.firstHostName() {
+		m.track(e.checkHostNames)
+	}
+	if isAlias && seen.contact.Dial.To == at && e.servesUnlisted(at) {
+		// The probe makes the peer list the address, and so report its loss. If it fails, the alias lasts as long as the session.
+		m.track(func() { _, _ = e.sendProbe(m.ctx, seen.contact.Dial, nil, 0) })
+	}
+	return true
+}
+
+// hasLost reports whether the peer had an address, and has reported that it no longer does.
+func (e *Endpoint) hasLost(address string) bool {
+	address = paths.Canonical(address)
+	return e.aliases.everLost(address) && e.m.book.NodeAt(address) != e.address
+}
+
+// servesUnlisted reports whether an address at which the peer has answered may be that of its wildcard listener.
+func (e *Endpoint) servesUnlisted(address string) bool {
+	listed := e.m.book.Learned(e.address)
+	return paths.Routed(address) && e.Has(feature.Paths) && !slices.Contains(listed, address) &&
+		slices.ContainsFunc(listed, func(a string) bool { return paths.PortOf(a) == paths.PortOf(address) })
+}
+
+// learnAddresses records the addresses that the peer advertises, and ends the aliases for those that it has lost.
+func (e *Endpoint) learnAddresses(advertised []paths.Address, sameHost bool) {
+	if here := e.m.nics.Snapshot(); !sameHost { // an address that both hosts have, such as that of a container bridge, leads back here
+		advertised = slices.DeleteFunc(slices.Clone(advertised), func(a paths.Address) bool { return a.Secondary && here.IsLocal(a.Address) })
+	}
+	lost := e.m.book.Learn(e.address, advertised, sameHost)
+	if len(lost) == 0 {
+		return
+	}
+	for _, alias := range e.aliases.lose(e.m.now(), lost) {
+		e.m.track(func() { e.releaseAlias(alias) }) // the caller may run in an actor's turn, which must not wait for the lobby
+	}
+}
+
+func (e *Endpoint) releaseAlias(alias string) {
+	e.log.Info("the peer no longer has an address, which will be looked up again", zap.String("address", alias))
+	e.m.lobby.lock().Release(alias, e.outbox)
+	e.m.lobby.unlock()
+}
+
+// checkHostNames runs until the endpoint ends. It ends the aliases that are host names, and that now resolve only to other addresses than
+// the peer's. A failed lookup ends none.
+func (e *Endpoint) checkHostNames() {
+	for e.sleepUntil(e.m.now() + nameCheckInterval) {
+		for alias, at := range e.aliases.all() {
+			if paths.IP(alias).IsValid() {
+				continue
+			}
+			resolved, err := e.m.locator.Resolve(e.m.ctx, alias)
+			if err == nil && !slices.ContainsFunc(resolved, func(a string) bool { return a == at || e.m.book.NodeAt(a) == e.address }) {
+				e.aliases.remove(alias)
+				e.releaseAlias(alias)
+			}
+		}
+	}
+}

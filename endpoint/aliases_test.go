@@ -1,0 +1,89 @@
+package endpoint
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"railyard/rail"
+	"railyard/rail/railtest"
+)
+
+const floating = "10.0.0.100:7400"
+
+// floatingSite is a client and two nodes, either of which serves the floating address while its host has it.
+type floatingSite struct {
+	client *peer
+	nodes  [2]*peer
+	hosts  [2]*fakeHost
+}
+
+var floatingOwn = [2]string{"eth0 10.0.0.2/24", "eth0 10.0.0.3/24"}
+
+func newFloatingSite(t *testing.T, disabled ...string) *floatingSite {
+	s := &floatingSite{hosts: [2]*fakeHost{newFakeHost(floatingOwn[0], "eth1 10.0.0.100/32"), newFakeHost(floatingOwn[1])}}
+	g := &ground{kinds: map[string]rail.Kind{rail.KindTCP: railtest.NewNetwork().Kind()}}
+	start := func(h *fakeHost, bindings ...rail.Binding) *peer {
+		return launch(t, g, bindings, func(c *Config) {
+			c.Look, c.Links, c.DeviceAway, c.DisableFeatures = h.look, h.watch, time.Second, disabled
+		})
+	}
+	s.client = start(newFakeHost("eth0 10.0.0.1/24"), rail.Card("eth0", 7400))
+	for i, h := range s.hosts {
+		s.nodes[i] = start(h, rail.Card("eth0", 7400), rail.Card("eth1", 7400))
+	}
+	return s
+}
+
+// Between the two owners no one has the address. Messages then wait for the new owner, and do not go to the former one.
+func TestAliasEndsWhenThePeerLosesTheAddress(t *testing.T) {
+	for _, disabled := range [][]string{nil, {"paths"}} {
+		virtually(t, func(t *testing.T) {
+			s := newFloatingSite(t, disabled...)
+			send := func(address string, seq uint64) {
+				require.NoError(t, s.client.Route(address).TrySend(numberedMessage(seq)))
+				pass(3 * time.Second)
+			}
+			send(floating, 0)
+			first := s.client.Route(floating).Endpoint()
+			require.Equal(t, s.nodes[0].Address(), first.Address())
+
+			s.hosts[0].plug(floatingOwn[0])
+			pass(2 * time.Second)
+			send(floating, 0)
+			require.EqualValues(t, 1, s.nodes[0].arrived("t"))
+			s.hosts[1].plug(floatingOwn[1], "eth1 10.0.0.100/32")
+			pass(3 * time.Second)
+			require.EqualValues(t, 1, s.nodes[1].arrived("t"))
+
+			send(s.nodes[0].Address(), 1)
+			require.EqualValues(t, 2, s.nodes[0].arrived("t"))
+			require.NoError(t, first.Err(), "the session with the former owner goes on")
+			require.Empty(t, s.client.undelivered())
+		})
+	}
+}
+
+func TestNodeNameStaysWithItsNodeWithoutTheAddress(t *testing.T) {
+	virtually(t, func(t *testing.T) {
+		s := newFloatingSite(t)
+		name := s.nodes[0].Address()
+		e := connectTo(t, s.client, name)
+		pass(time.Second)
+		s.hosts[0].plug("eth1 10.0.0.100/32")
+		pass(5 * time.Second)
+		require.Same(t, e, s.client.Route(name).Endpoint())
+		require.NoError(t, s.client.Route(name).TrySend(numberedMessage(0)))
+		pass(time.Second)
+		require.EqualValues(t, 1, s.nodes[0].arrived("t"))
+	})
+}
+
+func TestLossDuringALookupOutdatesItsAnswer(t *testing.T) {
+	var aliases aliasTable
+	require.True(t, aliases.add("db:1", floating, 1))
+	require.Equal(t, []string{"db:1"}, aliases.lose(5, []string{floating}))
+	require.False(t, aliases.add(floating, floating, 4))
+	require.True(t, aliases.add(floating, floating, 6), "the peer has answered there again")
+}
