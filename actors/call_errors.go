@@ -77,8 +77,9 @@ func (f *callFailure) result() error {
 			refusal.kind = refusals[i]
 		}
 		return fmt.Errorf("%w: %w", actor.ErrDeadLetter, refusal)
+	default:
+		return badReply(f.err.Error())
 	}
-	return badReply(f.err.Error())
 }
 
 // replyLetter wraps an error that answers a remote call, unless the error is a message in its own right.

@@ -19,16 +19,21 @@ func TestCacheIsBoundedAndKeepsWhatIsUsed(t *testing.T) {
 		require.Equal(t, -1, v)
 	}
 	held := 0
-	for i := range 100 * limit {
-		if _, ok := c.young.Load().values.Load(strconv.Itoa(i)); ok {
-			held++
-		}
-		if _, ok := c.old.Load().values.Load(strconv.Itoa(i)); ok {
-			held++
-		}
-	}
+	c.DeleteFunc(func(string) bool { held++; return false })
 	require.LessOrEqual(t, held, 2*limit)
 	require.Equal(t, -1, c.Put("used", 7), "the first value stays")
+}
+
+func TestDeleteFuncKeepsTheOtherKeys(t *testing.T) {
+	c := New[int, int](64)
+	for i := range 80 { // in both generations
+		c.Put(i, i)
+	}
+	c.DeleteFunc(func(k int) bool { return k%2 == 0 })
+	for i := range 80 {
+		_, ok := c.Get(i)
+		require.Equal(t, i%2 == 1, ok, i)
+	}
 }
 
 func TestCacheUnderManyGoroutines(t *testing.T) {
