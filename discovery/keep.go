@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint"
+	"railyard/internal/loglimit"
 )
 
 // Defaults of Config.
@@ -48,6 +49,8 @@ type Keeper struct {
 	cfg    Config
 	cancel context.CancelFunc
 	done   chan struct{}
+	// failing is set from a failure of the Finder until its next success. Owner: run
+	failing bool
 
 	mu    sync.Mutex
 	peers map[string]*endpoint.Endpoint // by the address that was found. Owner: mu
@@ -74,8 +77,14 @@ func Keep(cfg Config) (*Keeper, error) {
 		cfg.Logger = zap.NewNop()
 	}
 	ctx, cancel := context.WithCancel(context.Background())
+	var stopLog func()
+	cfg.Logger, stopLog = loglimit.Wrap(cfg.Logger)
 	k := &Keeper{cfg: cfg, cancel: cancel, done: make(chan struct{}), peers: make(map[string]*endpoint.Endpoint)}
-	go k.run(ctx)
+	go func() {
+		defer close(k.done)
+		defer stopLog()
+		k.run(ctx)
+	}()
 	return k, nil
 }
 
@@ -100,7 +109,6 @@ func (k *Keeper) Peers() []string {
 }
 
 func (k *Keeper) run(ctx context.Context) {
-	defer close(k.done)
 	var changed <-chan struct{}
 	if c, ok := k.cfg.Finder.(Changing); ok {
 		changed = c.Changed()
@@ -121,10 +129,10 @@ func (k *Keeper) run(ctx context.Context) {
 // round asks once, and connects to whoever was found.
 func (k *Keeper) round(ctx context.Context) {
 	found, err := k.cfg.Finder.Find(ctx)
-	if err != nil {
-		if ctx.Err() == nil {
-			k.cfg.Logger.Warn("peer discovery failed", zap.Error(err))
-		}
+	if err != nil && !k.failing && ctx.Err() == nil {
+		k.cfg.Logger.Warn("peer discovery failed", zap.Error(err))
+	}
+	if k.failing = err != nil; k.failing {
 		return
 	}
 	slices.Sort(found)

@@ -101,3 +101,16 @@ func TestNodeLimitsItsLog(t *testing.T) {
 		require.Equal(t, 1, logs.FilterMessage(loglimit.Summary).FilterField(zap.Int("count", clients-loglimit.Warnings)).Len())
 	})
 }
+
+// A node that shuts down right after Connect interrupts the handshakes of its other rails.
+func TestShutdownDuringHandshakesCausesNoWarning(t *testing.T) {
+	g := newGround(t, rail.KindTCP, 4)
+	logs, observe := observed()
+	server := launch(t, g, g.far, observe)
+	for range 20 {
+		client := launch(t, g, g.near, observe)
+		connectTo(t, client, server.Address())
+		client.leave(t, patience)
+	}
+	require.Empty(t, logs.FilterLevelExact(zap.WarnLevel).All())
+}

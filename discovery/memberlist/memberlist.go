@@ -6,8 +6,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
-	"log"
 	"net"
 	"strconv"
 	"time"
@@ -34,7 +32,7 @@ type Config struct {
 	AcceptSecret []byte
 	// Change, if set, adjusts memberlist's default LAN configuration.
 	Change func(*hashicorp.Config)
-	// Logger, if set, receives memberlist's log.
+	// Logger, if set, receives memberlist's log, at level info and with a rate limit.
 	Logger *zap.Logger
 }
 
@@ -46,6 +44,7 @@ type Finder struct {
 	roster  roster
 	leaving <-chan struct{}
 	leave   context.CancelFunc
+	stopLog func()
 }
 
 // Join makes a member. It retries absent seeds, and for 24 hours members that failed, so that partitions merge again.
@@ -74,10 +73,7 @@ func Join(cfg Config) (*Finder, error) {
 	c.Name = cfg.Node
 	c.BindAddr, c.BindPort, c.AdvertisePort = ip.IP.String(), int(port), int(port)
 	c.Delegate, c.Events = says{cfg.Node, &f.roster}, f
-	c.Logger = log.New(io.Discard, "", 0)
-	if cfg.Logger != nil {
-		c.Logger = zap.NewStdLog(cfg.Logger)
-	}
+	c.Logger, f.stopLog = newLog(cfg.Logger)
 	if len(cfg.Secret) > 0 {
 		key := sha256.Sum256(cfg.Secret)
 		c.SecretKey = key[:]
@@ -129,6 +125,7 @@ func (f *Finder) Changed() <-chan struct{} { return f.changed }
 
 // Leave announces this member's departure, waiting up to the timeout, and shuts it down.
 func (f *Finder) Leave(within time.Duration) error {
+	defer f.stopLog()
 	f.leave()
 	for _, m := range f.roster.members() { // one that misses this merely calls the address again
 		_ = f.list.SendToAddress(hashicorp.Address{Addr: m.gossip}, []byte(f.Bound()))

@@ -3,9 +3,11 @@ package handshake
 import (
 	"errors"
 	"io"
+	"net"
 	"syscall"
 
 	"railyard/endpoint/internal/errs"
+	"railyard/rma"
 	"railyard/wire"
 )
 
@@ -65,4 +67,14 @@ func markNoHello(err error) error {
 		return errs.Join(errNoHello, err)
 	}
 	return err
+}
+
+// wasInterrupted reports whether a handshake failed only because its connection or session ended, as they do when either node shuts down.
+func wasInterrupted(err error) bool {
+	for _, end := range []error{io.EOF, syscall.ECONNRESET, syscall.EPIPE, net.ErrClosed, rma.ErrEndpointDown, rma.ErrPeerRestarted} {
+		if errors.Is(err, end) {
+			return !errors.Is(err, wire.ErrMalformed)
+		}
+	}
+	return false
 }

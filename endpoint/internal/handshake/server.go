@@ -224,6 +224,8 @@ func (s *Server) logFailure(conn rail.Conn, err error) {
 	case s.stopped.Load():
 	case errors.Is(err, errNoHello):
 		s.cfg.Log.Debug("client disconnected before its hello", from)
+	case wasInterrupted(err):
+		s.cfg.Log.Debug("handshake interrupted", from, zap.Error(err))
 	case errors.As(err, &refused) && !Incompatible(err):
 		s.cfg.Log.Debug("rail refused", from, zap.Error(err))
 	default:
