@@ -113,6 +113,7 @@ func (n *Node) Snapshot() snapshot.Node {
 	for _, nic := range m.NICs() {
 		s.NICs = append(s.NICs, snapshot.NIC(nic))
 	}
+	s.TLS = n.certificates.Status()
 	s.LostPeers = n.books.lostPeers()
 	return s
 }

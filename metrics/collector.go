@@ -54,7 +54,7 @@ var (
 )
 
 var described = []*prometheus.Desc{buildInfo, startTime, messages, total, ended, putTime, getTime, sendTime, regions, regionsLimit,
-	rdmaRegistrations, rdmaPinned, rdmaFailures, rdmaPayload,
+	rdmaRegistrations, rdmaPinned, rdmaFailures, rdmaPayload, certificateExpiry, certificateStatus, certificateReload,
 	endpoints, rails, window, windowUsed, windowFull, open, independent, peerUp, nicDrained,
 	railUp, railBytes, railInFlight, railTrip, railRate, railWeight, railLost}
 
@@ -120,6 +120,7 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	s.gauge(regions, float64(n.Regions.Live))
 	s.gauge(regionsLimit, float64(n.Regions.Limit))
 	s.rdma(n.RDMA)
+	s.tls(n.TLS)
 	s.gauge(endpoints, float64(len(n.Endpoints)))
 	s.peers(&n)
 	s.nics(n.NICs)

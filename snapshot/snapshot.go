@@ -26,6 +26,7 @@ type Node struct {
 	Totals    Totals     `json:"totals"`
 	Regions   Regions    `json:"regions"`
 	RDMA      RDMA       `json:"rdma,omitzero"`
+	TLS       TLS        `json:"tls,omitzero"`
 	Endpoints []Endpoint `json:"endpoints"`
 
 	// Events and Failovers are the most recent ones, oldest first. [Log.Fill] sets them.

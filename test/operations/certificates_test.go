@@ -1,0 +1,69 @@
+package operations
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
+	"railyard/actors"
+	"railyard/actors/actorstest"
+	"railyard/internal/certs"
+)
+
+// certificateLife is long enough for a certificate to start as valid, although package certs backdates it by an hour.
+const certificateLife = 30 * time.Minute
+
+// withTLSFiles gives node 0 a certificate that expires after certificateLife.
+func withTLSFiles(t *testing.T) (actors.TLSPaths, actorstest.Option) {
+	dir := t.TempDir()
+	paths := actors.TLSPaths{Certificate: filepath.Join(dir, "node.pem"), Key: filepath.Join(dir, "node.key"),
+		Authorities: filepath.Join(dir, "ca.pem")}
+	issue(t, paths)
+	config, err := actors.TLSFiles(paths)
+	require.NoError(t, err)
+	return paths, on(0, func(c *actors.Config) { c.TLS = config })
+}
+
+func issue(t *testing.T, paths actors.TLSPaths) {
+	authority, err := certs.New("a test")
+	require.NoError(t, err)
+	leaf, err := authority.Issue(certs.Request{For: certificateLife})
+	require.NoError(t, err)
+	for name, text := range map[string][]byte{paths.Certificate: leaf.CertPEM, paths.Key: leaf.Key, paths.Authorities: authority.PEM()} {
+		require.NoError(t, os.WriteFile(name, text, 0o600))
+		require.NoError(t, os.Chtimes(name, time.Now(), time.Now())) // the fake clock, which differs between calls
+	}
+}
+
+func TestCertificatesAreVisible(t *testing.T) {
+	virtual(t, "", func(t *testing.T) {
+		x, export := newExporter(t)
+		paths, files := withTLSFiles(t)
+		core, logs := observer.New(zap.WarnLevel)
+		expiry := float64(time.Now().Add(certificateLife).Unix())
+		p := newPair(t, export, files, on(0, func(c *actors.Config) { c.Logger = zap.New(core) }))
+		after := func(d time.Duration, warning string, want map[string]float64) {
+			t.Helper()
+			time.Sleep(d)
+			x.equal(t, want)
+			lines := logs.FilterMessageSnippet("TLS").FilterMessageSnippet(warning).Len()
+			require.Equal(t, min(len(warning), 1), lines, "%v", logs.All())
+			logs.TakeAll()
+		}
+		const status, failed = `certificate_status status=`, "certificate_reload_failed"
+		after(time.Minute, "", map[string]float64{"certificate_expiry_timestamp_seconds node": expiry, status + `"valid"`: 2, failed: 0})
+		after(certificateLife/2, "expires soon", map[string]float64{status + `"expiring",use="node"`: 1, status + `"valid"`: 1})
+		after(certificateLife/2, "has expired", map[string]float64{status + `"invalid",use="node"`: 1})
+
+		require.NoError(t, os.WriteFile(paths.Key, nil, 0o600))
+		after(time.Minute, "cannot reload", map[string]float64{failed: 1})
+		require.Contains(t, p.Node(0).Snapshot().TLS.ReloadError, paths.Key)
+		issue(t, paths)
+		after(time.Minute, "", map[string]float64{status + `"valid"`: 2, failed: 0})
+	})
+}
