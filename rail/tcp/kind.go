@@ -29,7 +29,8 @@ type Config struct {
 	Logger *zap.Logger
 	// Congestion names the congestion control of every socket. Empty: cubic where the system's default is a
 	// bbr, which is slower than cubic between fast hosts unless a fair queue paces it, else the system's
-	// default. KeepSystem: always the system's default.
+	// default. KeepSystem: always the system's default. Without CAP_NET_ADMIN, only the algorithms in
+	// net.ipv4.tcp_allowed_congestion_control can be chosen; otherwise the default stays.
 	Congestion string
 	// NotSent bounds the bytes that a socket takes but has not sent yet (TCP_NOTSENT_LOWAT): only what is
 	// not in the socket can move to another rail without a retire. 0: DefaultNotSent. Negative: no bound but
@@ -178,7 +179,11 @@ func (k *Kind) control(_, _ string, raw syscall.RawConn) error {
 		if name := k.congestionFor(int(fd)); name != "" {
 			if err := setCongestion(int(fd), name); err != nil {
 				k.once.Do(func() {
-					k.log.Warn("cannot set congestion control; using the kernel's default",
+					level := zap.WarnLevel
+					if k.cfg.Congestion == "" { // only a preference, which the kernel may deny to an ordinary user
+						level = zap.InfoLevel
+					}
+					k.log.Log(level, "cannot set congestion control; using the kernel's default",
 						zap.String("congestion", name), zap.Error(err))
 				})
 			}

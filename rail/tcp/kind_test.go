@@ -41,10 +41,13 @@ func dialed(t *testing.T, k *Kind) (near, far *Conn) {
 func TestCongestion(t *testing.T) {
 	system, _ := dialed(t, New(Config{Congestion: KeepSystem}))
 	want := congestionOf(t, system)
-	if want == "bbr" {
+	_, mayChooseCubic := ask(system, func(fd uintptr) (int, error) { return 0, setCongestion(int(fd), "cubic") })
+	if want == "bbr" && mayChooseCubic {
 		want = "cubic"
 	}
-	near, far := dialed(t, New(Config{}))
+	core, warnings := observer.New(zap.WarnLevel)
+	near, far := dialed(t, New(Config{Logger: zap.New(core)}))
+	assert.Empty(t, warnings.All(), "the default needs no privileges")
 	assert.Equal(t, want, congestionOf(t, near))
 	assert.Equal(t, want, congestionOf(t, far), "accepted sockets inherit it")
 	near, far = dialed(t, New(Config{Congestion: "reno"}))
