@@ -1,20 +1,21 @@
-// Minimal starts two nodes with two rails each, and sends one request from one to the other.
+// Minimal starts two nodes with two rails each. One calls an actor on the other, and puts a greeting into its memory.
 package main
 
 import (
 	"context"
 	"fmt"
 	"log"
-	"time"
+	"log/slog"
 
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors"
 	"railyard/rail"
+	"railyard/rma"
 )
 
 func start() (*actor.RootContext, *actors.Node) {
-	system := actor.NewActorSystem()
+	system := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.Default() }))
 	node, err := actors.Start(system, actors.Config{
 		Rails:  []rail.Binding{rail.TCP("127.0.0.1:0"), rail.TCP("127.0.0.1:0")}, // one per NIC
 		Secret: []byte("the same on every node"),
@@ -24,20 +25,26 @@ func start() (*actor.RootContext, *actors.Node) {
 }
 
 func main() {
-	server, serverNode := start()
-	client, clientNode := start()
-	_, err := server.SpawnNamed(actor.PropsFromFunc(func(ctx actor.Context) {
-		if name, ok := ctx.Message().([]byte); ok {
-			ctx.Respond(fmt.Appendf(nil, "Hello, %s!", name))
+	slog.SetLogLoggerLevel(slog.LevelWarn)
+	root, server := start()
+	_, client := start()
+	region, err := server.Register(make([]byte, 13), rma.RemoteWrite)
+	check(err)
+	_, err = root.SpawnNamed(actor.PropsFromFunc(func(c actor.Context) {
+		if _, ok := c.Message().([]byte); ok {
+			c.Respond(server.Ref(region)) // a reference to memory travels like any other value
 		}
-	}), "greeter")
+	}), "board")
 	check(err)
 
-	reply, err := client.RequestFuture(actor.NewPID(serverNode.Address(), "greeter"), []byte("world"), 5*time.Second).Result()
+	ctx := context.Background()
+	ref, err := actors.Ask[rma.Ref](ctx, client, actor.NewPID(server.Address(), "board"), []byte("where?"))
 	check(err)
-	fmt.Printf("%s\n", reply)
-	check(clientNode.Shutdown(context.Background()))
-	check(serverNode.Shutdown(context.Background()))
+	check(client.Put(ctx, ref, 0, []byte("Hello, world!"))) // straight into the server's memory, over any rail that works
+	check(region.Revoke())                                  // from here on, no put can land
+	fmt.Printf("%s\n", region.Bytes())
+	check(client.Shutdown(ctx))
+	check(server.Shutdown(ctx))
 }
 
 func check(err error) {

@@ -5,18 +5,23 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
-	"log"
+	"os"
+	"os/signal"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/actors"
 	"railyard/rail"
 	"railyard/rma"
 )
 
 func client() {
 	ctx := context.Background()
-	root, node := start(rail.TCP("127.0.0.1:0"), rail.TCP("127.0.0.1:0"))
+	interrupted, release := signal.NotifyContext(ctx, os.Interrupt)
+	defer release()
+	_, node := start(rail.TCP("127.0.0.1:0"), rail.TCP("127.0.0.1:0"))
+	defer stop(node)
 	events := node.Events().Subscribe(ctx)
 	go func() {
 		for e := range events {
@@ -24,22 +29,18 @@ func client() {
 		}
 	}()
 
-	ask := func(request string) []byte {
-		reply, err := root.RequestFuture(actor.NewPID(serverAddress, "store"), []byte(request), 30*time.Second).Result()
-		check(err)
-		return reply.([]byte)
-	}
-	var key rma.Key
-	check(key.UnmarshalBinary(ask("key")))
-	peer, err := node.Connect(ctx, serverAddress)
+	store := actor.NewPID(serverAddress, "store")
+	ref, err := actors.Ask[rma.Ref](interrupted, node, store, []byte("ref"))
 	check(err)
 
-	data := make([]byte, key.Len())
-	for range time.Tick(500 * time.Millisecond) {
+	data := make([]byte, ref.Len())
+	for ; interrupted.Err() == nil; time.Sleep(500 * time.Millisecond) {
 		rand.Read(data)
-		check(peer.Put(ctx, key, 0, data))
-		if [32]byte(ask("hash")) != sha256.Sum256(data) {
-			log.Fatal("corrupted")
+		check(node.Put(ctx, ref, 0, data))
+		hash, err := actors.Ask[[]byte](ctx, node, store, []byte("hash"))
+		check(err)
+		if [32]byte(hash) != sha256.Sum256(data) {
+			panic("corrupted")
 		}
 		fmt.Println("4 MiB verified")
 	}

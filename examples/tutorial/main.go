@@ -5,8 +5,10 @@
 package main
 
 import (
+	"context"
 	"log"
 	"os"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -32,6 +34,15 @@ func start(rails ...rail.Binding) (*actor.RootContext, *actors.Node) {
 	node, err := actors.Start(system, actors.Config{Rails: rails, Secret: []byte("change me")})
 	check(err)
 	return system.Root, node
+}
+
+// stop says goodbye to the node's peers. An error means only that one of them did not confirm everything, for example after a crash.
+func stop(node *actors.Node) {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	if err := node.Shutdown(ctx); err != nil {
+		log.Print(err)
+	}
 }
 
 func check(err error) {

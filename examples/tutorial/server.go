@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"crypto/sha256"
 	"fmt"
 
@@ -19,12 +18,10 @@ func server() {
 
 	region, err := node.Register(make([]byte, 4<<20), rma.RemoteWrite)
 	check(err)
-	key, err := region.Key().MarshalBinary()
-	check(err)
 	_, err = root.SpawnNamed(actor.PropsFromFunc(func(ctx actor.Context) {
 		switch request, _ := ctx.Message().([]byte); string(request) {
-		case "key":
-			ctx.Respond(key)
+		case "ref":
+			ctx.Respond(node.Ref(region))
 		case "hash":
 			hash := sha256.Sum256(region.Bytes())
 			ctx.Respond(hash[:])
@@ -37,7 +34,7 @@ func server() {
 	prompt("repair it")
 	cable.Heal()
 	prompt("exit")
-	check(node.Shutdown(context.Background()))
+	stop(node)
 }
 
 func prompt(action string) {

@@ -84,6 +84,14 @@ func TestInstallAndFollowTheTutorial(t *testing.T) {
 		client.expect(strings.TrimSpace(line))
 	}
 	require.Contains(t, prompt, "exit", "the rail was cut and repaired")
+
+	client.interrupt()
+	killed := r.terminal(sh[2])
+	killed.expect("verified")
+	require.NoError(t, killed.os.Kill())
+	_, err := fmt.Fprintln(server.in)
+	require.NoError(t, err)
+	require.NoError(t, server.wait(), "the server outlives clients that are interrupted or killed")
 }
 
 // patch applies a diff whose hunks are separated by "@@" lines.
@@ -130,4 +138,26 @@ func TestInstallAndRunTheOtherPrograms(t *testing.T) {
 	r = newReader(t, "docs/testing-apps.md")
 	r.save(r.blocks("go")...)
 	require.Contains(t, r.sh(install+"go test -vet=off -v"), "--- PASS: Test")
+}
+
+// Each program of the guide is followed by its output.
+func TestInstallAndRunTheGuide(t *testing.T) {
+	r := newReader(t, "docs/guide.md")
+	sources, outputs := r.blocks("go"), r.blocks("text")
+	require.Len(t, outputs, len(sources)-1, "the first source is setup.go")
+	r.save(sources...)
+	require.Equal(t, strings.TrimSpace(outputs[0]), r.sh("exec 2>log\n"+r.blocks("sh")[0]))
+	for i, source := range sources[2:] {
+		name := strings.Fields(source)[1]
+		out := r.sh("go run setup.go " + name + " 2>log || cat log")
+		require.Equal(t, strings.TrimSpace(outputs[i+1]), out, name)
+	}
+}
+
+func TestInstallAndRunTheCache(t *testing.T) {
+	u := &user{t: t, dir: t.TempDir()}
+	out := u.sh(fmt.Sprintf(`cp %[1]q/examples/cache/*.go .; rm *_test.go
+		go mod init cache; go mod edit -require railyard@v0.0.0 -replace railyard=%[1]q; go mod tidy; go run .`, current.dir))
+	t.Log(out)
+	require.Regexp(t, `(?s)cutting the second rail.*killing the member.*passed: `, out)
 }

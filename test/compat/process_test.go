@@ -20,6 +20,8 @@ type process struct {
 	out *bufio.Scanner
 	// interrupt stops the process with SIGINT, and returns its standard error.
 	interrupt func() string
+	os        *os.Process
+	wait      func() error
 }
 
 func start(t *testing.T, dir string, args ...string) *process {
@@ -44,7 +46,7 @@ func start(t *testing.T, dir string, args ...string) *process {
 		require.NoError(t, cmd.Process.Signal(os.Interrupt))
 		require.NoError(t, wait())
 		return log.String()
-	}}
+	}, cmd.Process, wait}
 }
 
 func (p *process) ask(line string) string {

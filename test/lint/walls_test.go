@@ -108,7 +108,8 @@ var programs = map[string]wall{
 		"test/lab"},
 		modules: []string{protoactor, protobuf, xsys, "github.com/anthdm/hollywood", "google.golang.org/grpc", "github.com/nats-io"}},
 	// An example shows what an application does: it has no business in the protocol. Its story finds ports for all who play in it.
-	"examples": {own: []string{"rail/faultproxy", "actors", "endpoint", "rail", "rma", "supervision", "internal/ports"}, modules: []string{protoactor, protobuf, zap}},
+	"examples":       {own: []string{"rail/faultproxy", "actors", "endpoint", "rail", "rma", "supervision", "internal/ports"}, modules: []string{protoactor, protobuf, zap}},
+	"examples/cache": {own: []string{"actors", "actors/grain", "rail", "rail/faultproxy", "rma"}, modules: []string{protoactor}},
 	"examples/replicator": {own: []string{"rail/faultproxy", "actors", "admin", "endpoint", "rail", "rma", "supervision", "internal/ports", "internal/textfile", "snapshot"},
 		modules: []string{protoactor, protobuf, zap, cobra, pflag, yaml, prometheus, humanize}},
 	"examples/replicator/council": {own: []string{"actors"}, modules: []string{raft, raftBolt}},
