@@ -33,6 +33,13 @@ groups:
         annotations:
           summary: "the path from {{ $labels.local }} of {{ $labels.instance }} to {{ $labels.peer }} failed more than five times in 15 minutes"
           what_to_do: "Take the NIC out of service with railyard drain, and check its cable and port."
+      - alert: RailyardRailDegraded
+        expr: min without (rail) (railyard_rail_degraded and ignoring (reason) max_over_time(railyard_rail_up[1m]) == 1) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "the path from {{ $labels.local }} of {{ $labels.instance }} to {{ $labels.peer }} is {{ $labels.reason }}, and traffic avoids it"
+          what_to_do: "railyard top has the figures. Check cable, port, link speed and congestion. If it is meant to be slow, make it a standby."
       - alert: RailyardSlowFailover
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(railyard_failover_gap_seconds_bucket[15m]))) > 0.5
         labels: {severity: warning}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -50,6 +51,10 @@ type PairReport struct {
 	// FullSize reports whether packets of the connection's maximum size pass in both directions.
 	FullSize bool   `json:"full_size"`
 	Error    string `json:"error,omitempty"`
+	// PacketsSent and PacketsLost are a sample of the loss from this host to the peer. It is taken on the pairs that are rails, if their
+	// transport is a rail.LossCounter.
+	PacketsSent int `json:"packets_sent"`
+	PacketsLost int `json:"packets_lost"`
 }
 
 // PairEnd is one end of a pair.
@@ -91,6 +96,12 @@ func (e *Endpoint) CheckPaths(ctx context.Context) (PathReport, error) {
 			defer func() { <-slots }()
 			tried[i], report.Pairs[i] = e.checkPair(ctx, t, variants)
 		})
+	}
+	group.Wait()
+	for i, p := range tried { // only now, because the other pairs' probes would compete for these NICs
+		if report.Pairs[i].FullSize && slices.ContainsFunc(rails.PathsUp(), func(up paths.Path) bool { return up.Pair == p.Pair }) {
+			group.Go(func() { e.checkLoss(ctx, t.Dial(p), &report.Pairs[i]) })
+		}
 	}
 	group.Wait()
 	select {

@@ -166,7 +166,7 @@ func (m *Manager) drain(ctx context.Context, names []string, force bool) error {
 	added, err := m.drains.add(names, force, func(drained railset.Drains) error {
 		for _, e := range m.Endpoints() {
 			if rails := e.currentRails(); d.Isolates(rails, drained) {
-				return fmt.Errorf("%w to %s%s", rail.ErrLastPath, e.address, stackedOn(&rails.Topology().Local, names))
+				return fmt.Errorf("%w to %s%s%s", rail.ErrLastPath, e.address, stackedOn(&rails.Topology().Local, names), rails.DegradedRails())
 			}
 		}
 		return nil
@@ -232,7 +232,7 @@ func (e *Endpoint) awaitDrain(ctx context.Context, d *railset.Drain, changed <-c
 		rails := e.rails.lastCommitted()
 		switch done, err := d.Check(e.m.now(), rails.Snapshot, e.m.drains.load()); {
 		case errors.Is(err, rail.ErrLastPath):
-			return fmt.Errorf("%w to %s", err, e.address)
+			return fmt.Errorf("%w to %s%s", err, e.address, rails.DegradedRails())
 		case done || err != nil:
 			return err
 		}

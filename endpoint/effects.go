@@ -53,6 +53,10 @@ func (e *Endpoint) carryOutEffect(f *session.Effect) {
 		e.probationEnded(f)
 	case session.Overdue:
 		e.probeRails()
+	case session.LossWanted:
+		e.sampleLoss(f.Gen)
+	case session.DegradedChanged:
+		e.publishDegraded(f)
 	case session.Room:
 		e.creditCame()
 	case session.PeerLeft:

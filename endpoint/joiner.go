@@ -49,20 +49,9 @@ func (j joiner) Vitals(id wire.RailID, g wire.Generation) (rail.Vitals, bool) {
 	}, !gen.Fenced()
 }
 
-// Beat implements rail.Joiner. On a busy connection it also passes the kernel's packet loss counters to the scheduler.
+// Beat implements rail.Joiner.
 func (j joiner) Beat(id wire.RailID, g wire.Generation) {
-	var counter rail.LossCounter
-	j.withGeneration(id, g, func(now time.Duration, gen *session.Generation) {
-		if j.e.s.Beat(now, gen); gen.Vitals().Busy {
-			counter, _ = linkOf(gen).conn.(rail.LossCounter)
-		}
-	})
-	if counter == nil {
-		return
-	}
-	if sent, lost, ok := counter.Packets(); ok { // a system call, so not under the lock
-		j.withGeneration(id, g, func(now time.Duration, gen *session.Generation) { gen.Transmitted(now, sent, lost) })
-	}
+	j.withGeneration(id, g, func(now time.Duration, gen *session.Generation) { j.e.s.Beat(now, gen) })
 }
 
 // Attach implements rail.Joiner. It turns the link that the handshake has registered into a generation of the session.
@@ -78,6 +67,7 @@ func (j joiner) Attach(id wire.RailID, g wire.Generation, t *actor.PID, conn rai
 		terms := session.Terms{Checksums: l.checksums, OneSided: oneSided, Unlocked: true, ReportProbation: true}
 		health := e.m.cfg.Health.WithDefaults()
 		terms.Beat, terms.IdleBeat = health.Beat, health.IdleBeat
+		e.s.ReportQuality()
 		l.g = e.s.Lane(id).AttachUnder(now, g, l, terms)
 		if l.g != nil {
 			e.links.addAttached(l)

@@ -50,13 +50,15 @@ var (
 	railTrip     = describe("railyard_rail_round_trip_seconds", "Smoothed round-trip time, in seconds.", ofRail...)
 	railRate     = describe("railyard_rail_rate_bytes_per_second", "Estimated capacity of the rail, in bytes per second.", ofRail...)
 	railWeight   = describe("railyard_rail_weight", "Fraction of its normal traffic share that the rail receives, from 0 to 1.", ofRail...)
+	railLoss     = describe("railyard_rail_loss_ratio", "Recent fraction of the packets sent on the rail that were lost.", ofRail...)
+	railDegraded = describe("railyard_rail_degraded", "Whether traffic avoids the rail for that reason.", append(ofRail[:4:4], "reason")...)
 	railLost     = describe("railyard_rail_restarts_total", "Connections lost on the rail.", ofRail...)
 )
 
 var described = []*prometheus.Desc{buildInfo, startTime, messages, total, ended, putTime, getTime, sendTime, regions, regionsLimit,
 	rdmaRegistrations, rdmaPinned, rdmaFailures, rdmaPayload, certificateExpiry, certificateStatus, certificateReload,
 	endpoints, rails, window, windowUsed, windowFull, open, independent, peerUp, nicDrained,
-	railUp, railBytes, railInFlight, railTrip, railRate, railWeight, railLost}
+	railUp, railBytes, railInFlight, railTrip, railRate, railWeight, railLoss, railDegraded, railLost}
 
 func describe(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc(name, help, labels, nil)
@@ -175,6 +177,10 @@ func (s scrape) endpoint(e *snapshot.Endpoint, states map[rail.State]int) {
 		s.gauge(railTrip, float64(r.RoundTrip)/1e6, of...)
 		s.gauge(railRate, r.Rate, of...)
 		s.gauge(railWeight, r.Weight, of...)
+		s.gauge(railLoss, r.Loss, of...)
+		for _, reason := range [...]rail.Degradation{rail.Lossy, rail.Slow} {
+			s.flag(railDegraded, r.Degraded == reason && !r.OutOfService, append(of[:4:4], string(reason))...)
+		}
 		s.counter(railLost, r.Restarts, of...)
 	}
 }

@@ -58,6 +58,10 @@ const (
 	DeviceUndrained
 	// RailRedialed means that a connection stayed much slower than others on the same NICs, and is replaced by one from another port.
 	RailRedialed
+	// RailDegraded means that the rail works, but is so much slower or lossier than another that traffic avoids it. Cause says which.
+	RailDegraded
+	// RailRecovered means that the rail is no longer degraded.
+	RailRecovered
 )
 
 var eventNames = [...]string{
@@ -67,6 +71,7 @@ var eventNames = [...]string{
 	MessageRefused: "MessageRefused", DeviceLink: "DeviceLink", DeviceWarning: "DeviceWarning",
 	DeviceIgnored: "DeviceIgnored", DeviceJoined: "DeviceJoined", DeviceGone: "DeviceGone", RailEnded: "RailEnded",
 	DeviceDrained: "DeviceDrained", DeviceUndrained: "DeviceUndrained", RailRedialed: "RailRedialed",
+	RailDegraded: "RailDegraded", RailRecovered: "RailRecovered",
 }
 
 // String returns the constant's name.

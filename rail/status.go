@@ -54,6 +54,16 @@ func (s *State) UnmarshalText(text []byte) error {
 	return fmt.Errorf("rail: unknown state %q", text)
 }
 
+// Degradation is the reason why traffic avoids a rail that works. It is empty for a sound rail.
+type Degradation string
+
+const (
+	// Lossy means that the rail loses so many packets that another delivers far sooner.
+	Lossy Degradation = "lossy"
+	// Slow means that the rail delivers a small fraction of another's rate.
+	Slow Degradation = "slow"
+)
+
 // Status is a snapshot of one rail.
 type Status struct {
 	// Local and Remote are the rail's two ends. Reason explains a state other than Up.
@@ -86,4 +96,10 @@ type Status struct {
 	Drained bool
 	// OutOfService reports whether the rail is not expected to be up: it is drained, or its role keeps it disconnected.
 	OutOfService bool
+
+	// Loss is the recent fraction of this node's packets that the rail has lost. It is 0 if the transport is no LossCounter.
+	Loss float64
+	// Degraded is set while the rail is far worse than another, and DegradedReason then gives the figures.
+	Degraded       Degradation
+	DegradedReason string
 }

@@ -163,6 +163,10 @@ type Rail struct {
 	Role         rail.Role `json:"role,omitempty"`
 	Drained      bool      `json:"drained,omitempty"`
 	OutOfService bool      `json:"out_of_service,omitempty"`
+	// Loss, Degraded and DegradedReason are too. They are absent in the state of a node of v0.2.0 or older.
+	Loss           float64          `json:"loss,omitempty"`
+	Degraded       rail.Degradation `json:"degraded,omitempty"`
+	DegradedReason string           `json:"degraded_reason,omitempty"`
 }
 
 // OfRail converts a rail's status.
@@ -172,6 +176,7 @@ func OfRail(s rail.Status) Rail {
 		Generation: s.Generation, Restarts: s.Restarts, Weight: s.Weight, InFlight: s.BytesInFlight, Rate: s.Rate,
 		RoundTrip: s.RoundTrip.Microseconds(), Since: s.Since.Milliseconds(), BytesOut: s.BytesOut, BytesIn: s.BytesIn,
 		Role: s.Role, Drained: s.Drained, OutOfService: s.OutOfService,
+		Loss: s.Loss, Degraded: s.Degraded, DegradedReason: s.DegradedReason,
 	}
 }
 

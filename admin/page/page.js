@@ -31,19 +31,22 @@ const named = address => model.node.endpoints.find(e => e.peer === address)?.nam
 
 // colorOf are events in the color of the state that they lead to.
 const colorOf = {RailUp: 'up', RailTrusted: 'up', EndpointUp: 'up', RailRejoined: 'probation', RailSuspect: 'suspect', RailDown: 'down',
-  RailGaveUp: 'down', RailNeverUp: 'down', EndpointDown: 'down', MessageRefused: 'down'};
+  RailDegraded: 'suspect', RailRecovered: 'up', RailGaveUp: 'down', RailNeverUp: 'down', EndpointDown: 'down', MessageRefused: 'down'};
 
-const condition = r => [r.state, r.role, r.drained && 'drained'].filter(Boolean).join(', ');
+const condition = r => [r.state, r.role, r.degraded, r.drained && 'drained'].filter(Boolean).join(', ');
+const trouble = r => r.reason ?? r.degraded_reason;
+const tint = r => r.out_of_service ? '' : r.degraded && r.state === 'up' ? 'suspect' : r.state;
 
 const tables = {
   rails: new Table($('rails'), 'Rails shown in the diagram', [
     {name: 'Peer', cell: r => r.endpoint.name}, {name: 'Rail', number: true, cell: r => String(r.rail)},
-    {name: 'State', draw: (td, r) => stateCell(td, condition(r), r.reason, r.out_of_service ? '' : r.state)}, {name: 'Out', number: true, cell: r => rate(model.rail(r.endpoint.peer, r.rail).out)},
+    {name: 'State', draw: (td, r) => stateCell(td, condition(r), trouble(r), tint(r))}, {name: 'Out', number: true, cell: r => rate(model.rail(r.endpoint.peer, r.rail).out)},
     {name: 'In', number: true, cell: r => rate(model.rail(r.endpoint.peer, r.rail).in)},
     {name: 'RTT', number: true, cell: r => micros(r.round_trip_us)}, {name: 'In flight', number: true, cell: r => bytes(r.in_flight_bytes)},
+    {name: 'Loss', number: true, cell: r => (100 * (r.loss ?? 0)).toFixed(1) + ' %'},
     {name: 'Capacity', number: true, cell: r => r.rate_bytes_per_s ? rate(r.rate_bytes_per_s) : '–'}, {name: 'Weight', number: true, cell: r => Math.round(100 * r.weight) + ' %'},
     {name: 'Gen.', number: true, cell: r => count(r.generation)}, {name: 'Failures', number: true, cell: r => count(r.restarts)},
-    {name: 'In state', number: true, cell: r => span(r.since_ms)}, {name: 'NICs', draw: (td, r) => detailCell(td, `${r.local} → ${r.remote}`, why(r.reason ?? ''))},
+    {name: 'In state', number: true, cell: r => span(r.since_ms)}, {name: 'NICs', draw: (td, r) => detailCell(td, `${r.local} → ${r.remote}`, r.reason ? why(r.reason) : r.degraded_reason ?? '')},
   ]),
   peers: new Table($('peers'), 'Peers shown in the diagram', [
     {name: 'Peer', cell: e => e.name}, {name: 'Address', cell: e => e.peer},

@@ -133,10 +133,10 @@ export class Picture {
     b.endpoint = e;
     b.rail = r;
     const total = now.out + now.in, able = works(r), flows = mayMove && total > 1000 && able;
-    const figure = r.drained ? 'drained' : able ? rate(total) : r.state, beside = able ? micros(r.round_trip_us) : 'for ' + span(r.since_ms);
+    const figure = r.drained ? 'drained' : able ? rate(total) : r.state, beside = able ? r.degraded ?? micros(r.round_trip_us) : 'for ' + span(r.since_ms);
     const text = at.narrow ? `${r.rail} · ${figure}` : `rail ${r.rail} · ${figure} · ${beside}`;
     const more = !able && r.reason ? why(r.reason)
-      : `generation ${r.generation} · weight ${Math.round(100 * r.weight)} % · ${bytes(r.in_flight_bytes)} in flight`;
+      : r.degraded_reason ?? `generation ${r.generation} · weight ${Math.round(100 * r.weight)} % · ${bytes(r.in_flight_bytes)} in flight`;
     set(b.g, {class: `rail ${r.state}${flows ? ' moving' : ''}`, 'data-rail': r.rail, 'data-state': r.state,
       'aria-label': `${text}, ${able ? r.state + ', ' : ''}to ${e.name}, ${more}. ${this.describe(e, r)}`});
     set(b.hit, {x: at.x1 + 2, y: at.y - at.row / 2 + 1, width: at.x2 - at.x1 - 4, height: at.row - 2});

@@ -156,4 +156,5 @@ func (l *Lane) addRateSample(acked, inFlight uint64, bulk int) {
 	if rate := l.path.Rate(); rate != before {
 		l.Rate = rate
 	}
+	l.current.sampling.askForLoss(l.s.now, l, false)
 }

@@ -19,6 +19,9 @@ type sampling struct {
 	// The transport's packet counters, and liveness.answered, at the previous loss sample.
 	sent, lost uint32
 	answered   time.Duration
+	// The time, and Lane.BytesOut, at the latest LossWanted effect.
+	askedAt    time.Duration
+	askedBytes uint64
 }
 
 func (m *sampling) startProbe(ping uint64) { m.probe = ping }
@@ -41,18 +44,36 @@ func (m *sampling) pingAnswered(now time.Duration, l *Lane, p ping, f wire.Beat)
 		l.path.Pinged(now-p.at-held, load)
 	}
 	if m.probe == 0 || f.Echo < m.probe {
+		m.askForLoss(now, l, false)
 		return false
 	}
 	m.probe = 0
 	l.path.ProbeAnswered(now, held)
 	l.Rate = l.path.Rate()
+	m.askForLoss(now, l, !l.path.ProbeDue() || l.Quality().Proving)
 	return l.path.ProbeDue()
+}
+
+// The loss counters of a connection are read every lossEvery while it sends lossBytes in that time, and otherwise every idleLossEvery.
+const (
+	lossEvery     = 50 * time.Millisecond
+	lossBytes     = 8 << 10
+	idleLossEvery = time.Second
+)
+
+// askForLoss has the owner read the loss counters, if that is due. It is called when the peer has answered.
+func (m *sampling) askForLoss(now time.Duration, l *Lane, urgent bool) {
+	age := now - m.askedAt
+	if (urgent || age >= idleLossEvery || age >= lossEvery && l.BytesOut-m.askedBytes >= lossBytes) && l.s.lanes.reportQuality {
+		m.askedAt, m.askedBytes = now, l.BytesOut
+		l.s.fx.add(Effect{Kind: LossWanted, Gen: l.current})
+	}
 }
 
 // sampleLoss reports the packets sent and lost since the previous sample. It waits for a new answer from the peer, because
 // retransmissions into a dead link say nothing about the loss rate of a working one.
 func (m *sampling) sampleLoss(now time.Duration, path *sched.Path, sent, lost uint32, answered time.Duration) {
-	if answered == m.answered {
+	if answered == m.answered || int32(sent-m.sent) < 0 { // of two samples that were read at once, the older may come second
 		return
 	}
 	newlyLost := uint32(max(int32(lost-m.lost), 0)) // the total falls when a retransmission turns out to be spurious
@@ -64,5 +85,7 @@ func (m *sampling) sampleLoss(now time.Duration, path *sched.Path, sent, lost ui
 func (g *Generation) Transmitted(now time.Duration, sent, lost uint32) {
 	if g.Usable() {
 		g.sampling.sampleLoss(now, g.lane.path, sent, lost, g.health.answered)
+		g.s.now = now
+		g.s.lanes.steer()
 	}
 }

@@ -23,6 +23,11 @@ const (
 // ErrMTU is part of the cause of a rail's failure if its connections repeatedly pass the handshake but no full-size probe.
 var ErrMTU = errors.New("small packets pass but large ones do not: check the MTU along the path")
 
+// ReportQuality asks for the effects LossWanted and DegradedChanged, which owners written for earlier releases do not know.
+func (s *Session) ReportQuality() { s.lanes.startReporting() }
+
+func (t *laneSet) startReporting() { t.reportQuality = true }
+
 // SetUse sets the lane's role, which outlives its generations. Queued work moves accordingly.
 func (l *Lane) SetUse(now time.Duration, u Use) {
 	l.s.now, l.path.Use = now, sched.Use(u)
@@ -40,6 +45,9 @@ func (l *Lane) Weight() float64 { return l.path.Weight() }
 
 // Saturated reports whether Rate is the lane's capacity, as opposed to a lower bound.
 func (l *Lane) Saturated() bool { return l.path.Saturated() }
+
+// Quality returns the lane's packet loss, and whether it is degraded.
+func (l *Lane) Quality() sched.Quality { return l.path.Quality() }
 
 // OnProbation reports whether the lane has failed, and has not yet returned and finished its ramp.
 func (l *Lane) OnProbation(now time.Duration) bool { return l.path.OnProbation(now) }
@@ -129,6 +137,22 @@ func (t *laneSet) takesMessages(p *sched.Path) bool {
 // deadline returns when the scheduler needs its next review, or 0.
 func (t *laneSet) deadline() time.Duration { return t.sched.Deadline() }
 
+// waiting estimates the bytes of messages and large operations that no lane has taken yet.
+func (t *laneSet) waiting() (n uint64) {
+	for _, c := range t.s.channels.list {
+		n += uint64(c.unassigned)
+	}
+	if g := t.home(); g != nil { // a large operation is queued on every lane that carries data
+		const enough = 64
+		for i := range min(g.queue.bulk.len(), enough) {
+			if o := g.queue.bulk.get(i); len(o.queuedOn) > 1 || o.outboundSize() > t.s.cfg.MinChunk {
+				n += o.unsentBytes()
+			}
+		}
+	}
+	return n
+}
+
 // steer reviews the lanes, and moves waiting work to those that now carry data.
 func (t *laneSet) steer() {
 	if t.review() {
@@ -144,7 +168,7 @@ func (t *laneSet) review() bool {
 		l.path.Up = l.Up() && s.closed == nil
 	}
 	deadline := t.sched.Deadline()
-	changed := t.sched.Review(s.now)
+	changed := t.sched.Review(s.now, t.waiting())
 	if t.sched.Deadline() != deadline {
 		s.fx.noteDeadline()
 	}
@@ -161,6 +185,17 @@ func (t *laneSet) review() bool {
 		if l.path.ProbationEnded(s.now) && l.current.reportProbation {
 			s.fx.add(Effect{Kind: ProbationEnded, Gen: l.current})
 		}
+		if l.path.DegradedChanged() && t.reportQuality {
+			l.reportDegraded()
+		}
 	}
 	return changed && s.closed == nil
+}
+
+func (l *Lane) reportDegraded() {
+	f := Effect{Kind: DegradedChanged, Gen: l.current}
+	if q := l.Quality(); q.Degraded {
+		f.Err = errors.New(q.Shortfall.String())
+	}
+	l.s.fx.add(f)
 }

@@ -3,6 +3,7 @@ package railset
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -97,23 +98,30 @@ func (s *Set) confirmDrain() {
 }
 
 // drainProgress returns how far the drain of the local addresses that match has come with this peer. last means that only they reach
-// the peer. Rails on the addresses that are unavailable count as no alternative, whatever the topology says so far.
-func (s *state) drainProgress(matches, unavailable func(paths.Address) bool) (done, last bool) {
+// the peer. Rails on the addresses that are unavailable count as no alternative, whatever the topology says so far. With strict, neither
+// does a degraded rail, and the drain is not done until an alternative has proven that it is not.
+func (s *state) drainProgress(matches, unavailable func(paths.Address) bool, strict bool) (done, last bool) {
 	t := s.reports.topology
 	if t == nil {
 		return true, false
 	}
-	connected, vacant, elsewhere := false, true, false
+	connected, vacant, heard, elsewhere, proven := false, true, false, false, false
 	for _, r := range s.rails.list {
 		switch lane, path := s.view.lane(r.ID), s.advertisedPath(r.Path); {
 		case !t.DependsOn(path, matches):
-			elsewhere = elsewhere || lane.up && !lane.probation && useOf(r.policy) < session.Draining && !t.DependsOn(path, unavailable)
+			heard = heard || lane.up && lane.carries
+			if lane.up && !lane.probation && useOf(r.policy) < session.Draining && !t.DependsOn(path, unavailable) && (!strict || !lane.degraded) {
+				elsewhere, proven = true, proven || !strict || !lane.proving
+			}
 		case lane.connected && r.policy.Carries():
 			connected, vacant = true, vacant && r.policy.Drained && lane.vacant
 		}
 	}
 	confirmed := s.view.has(feature.Roles) && s.vacated.received >= s.reports.ours.Serial
-	return !connected || vacant && confirmed && elsewhere, connected && !elsewhere
+	if !connected { // a handshake may be about to connect the NIC, so a peer that can learn of the drain must do so first
+		return confirmed || !heard || !s.view.has(feature.Roles) || !t.Local.HasDrains(), false
+	}
+	return vacant && confirmed && proven, !elsewhere
 }
 
 // draining reports whether a drain of this node is still in progress with this peer.
@@ -121,8 +129,19 @@ func (s *state) draining() bool {
 	if t := s.reports.topology; t == nil || !t.Local.HasDrains() {
 		return false
 	}
-	done, _ := s.drainProgress(isDrained, isDrained)
-	return !done
+	done, _ := s.drainProgress(isDrained, isDrained, false)
+	return !done || slices.ContainsFunc(s.view.lanes, func(l lane) bool { return l.up && l.proving })
+}
+
+// DegradedRails describes the rails that work but are degraded, to explain why a drain is refused. It is empty if there are none.
+func (s *state) DegradedRails() (text string) {
+	var listed []paths.Path
+	for _, r := range s.rails.list {
+		if lane := s.view.lane(r.ID); lane.degraded && !r.policy.Drained && !slices.Contains(listed, r.Path) {
+			listed, text = append(listed, r.Path), text+fmt.Sprintf("; rail %d from %s is degraded: %v", r.ID, r.Local, lane.shortfall)
+		}
+	}
+	return text
 }
 
 // Drain follows a request to drain some NICs with one peer. The caller asks Isolates for every peer, adds the NICs to the node's Drains,
@@ -146,11 +165,11 @@ var ErrUndrained = errors.New("it was undrained meanwhile")
 func (d *Drain) progress(peer *Snapshot, drains Drains) (done, last bool) {
 	done, last = peer.drainProgress(
 		func(a paths.Address) bool { return slices.Contains(d.names, NICName(a)) },
-		func(a paths.Address) bool { return drains.Has(NICName(a)) })
+		func(a paths.Address) bool { return drains.Has(NICName(a)) }, !d.force)
 	return done, last && !d.force
 }
 
-// Isolates reports whether the drain must be refused, because it is not forced and would take the last working path to a peer.
+// Isolates reports whether the drain must be refused, because it is not forced and would take the last sound path to a peer.
 func (d *Drain) Isolates(peer *Snapshot, drains Drains) bool {
 	_, last := d.progress(peer, drains)
 	return last

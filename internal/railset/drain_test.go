@@ -2,6 +2,7 @@ package railset
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -34,8 +35,8 @@ func TestPeersDrainIsConfirmedWhenTheLastAcknowledgementArrives(t *testing.T) {
 	require.False(t, e.set.Watching())
 }
 
-func TestDrainNeedsAnEmptyRailAndTheLatestReportConfirmed(t *testing.T) {
-	for _, confirmedFirst := range []bool{false, true} {
+func TestDrainNeedsAnEmptyRailAProvenOtherAndTheLatestReportConfirmed(t *testing.T) {
+	for last := range 3 {
 		e := newOpener(t, feature.All(), nics(1, 2), nics(2, 2))
 		id, written := e.sendData()
 		d := e.drain(fmt.Sprint("eth", id), false)
@@ -43,10 +44,9 @@ func TestDrainNeedsAnEmptyRailAndTheLatestReportConfirmed(t *testing.T) {
 		steps := []func(){
 			func() { e.acknowledge(id, written); e.step(LanesChanged{}) },
 			func() { e.receive(&wire.Devices{Vacated: 2}) },
+			func() { e.answerProbes(1 - id) },
 		}
-		if confirmedFirst {
-			steps[0], steps[1] = steps[1], steps[0]
-		}
+		steps[last], steps[2] = steps[2], steps[last]
 		for _, step := range steps {
 			requireDone(t, false, e, d)
 			require.True(t, e.set.Watching())
@@ -56,6 +56,27 @@ func TestDrainNeedsAnEmptyRailAndTheLatestReportConfirmed(t *testing.T) {
 		require.False(t, e.set.Watching())
 		require.True(t, e.sess.Lane(id).Up(), "it stays connected, as a last resort")
 	}
+}
+
+// answerProbes lets a rail deliver the probes that a drain asks of it.
+func (e *end) answerProbes(id wire.RailID) {
+	for near, far := e.sess.Lane(id).Current(), e.far.Lane(id).Current(); near.Lane().Quality().Proving; {
+		e.now += time.Millisecond
+		for chunk := range slices.Chunk(e.write(near), 1<<10) {
+			e.read(far, chunk)
+		}
+		e.read(near, e.write(far))
+	}
+	e.step(LanesChanged{})
+}
+
+func TestDrainOfAnUnconnectedNICWaitsUntilThePeerKnows(t *testing.T) {
+	e := newOpener(t, feature.All(), nics(1, 2), nics(2, 2))
+	e.cut(1)
+	d := e.drain("eth1", false)
+	requireDone(t, false, e, d)
+	e.receive(&wire.Devices{Vacated: 2})
+	requireDone(t, true, e, d)
 }
 
 func TestLastPathIsDrainedOnlyByForce(t *testing.T) {

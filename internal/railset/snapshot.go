@@ -121,6 +121,12 @@ func (s *state) Status(now time.Duration, sess *session.Session) (list []rail.St
 		if l.Up() {
 			st.Reason, st.Weight = "", l.Weight()
 		}
+		q := l.Quality()
+		if st.Loss = q.Loss; q.Degraded {
+			if st.Degraded, st.DegradedReason = rail.Slow, q.Shortfall.String(); q.Shortfall.Lossy {
+				st.Degraded = rail.Lossy
+			}
+		}
 		if g := l.Current(); g != nil {
 			st.Generation, st.BytesInFlight, st.Checksums = uint64(g.ID), g.BytesInFlight(), g.Checksums()
 		}

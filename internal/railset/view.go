@@ -5,6 +5,7 @@ import (
 
 	"railyard/endpoint/session"
 	"railyard/internal/feature"
+	"railyard/internal/sched"
 	"railyard/wire"
 )
 
@@ -28,6 +29,7 @@ type lane struct {
 	saturated bool
 	rate      float64
 	bytesOut  uint64
+	shortfall sched.Shortfall // why it is degraded
 }
 
 // laneState is the part of a lane that a rail in transition may wait for.
@@ -42,10 +44,14 @@ type laneState struct {
 	// vacant says that the lane is being taken out of use, carries no data and has nothing in flight. Other lanes are never vacant, so
 	// that their traffic does not keep waking a set that watches.
 	vacant bool
+	// degraded says that another lane is far better, and proving that a drain has begun and the lane is still being measured.
+	degraded, proving bool
 }
 
 func stateOf(now time.Duration, l *session.Lane) laneState {
 	st := laneState{up: l.Up(), probation: l.OnProbation(now), use: l.Use(), carries: l.Carries()}
+	q := l.Quality()
+	st.degraded, st.proving = q.Doubtful, q.Proving
 	st.vacant = st.use >= session.Draining && !st.carries && l.Idle()
 	if g := l.Current(); g != nil {
 		st.generation, st.connected, st.suspect = g.ID, !g.Fenced(), g.Suspect()
@@ -60,7 +66,9 @@ func (s *state) Observe(now time.Duration, sess *session.Session, closing bool) 
 	}
 	for _, r := range s.rails.list {
 		l := sess.Lane(r.ID)
-		*v.at(r.ID) = lane{laneState: stateOf(now, l), saturated: l.Saturated(), rate: l.Rate, bytesOut: l.BytesOut}
+		*v.at(r.ID) = lane{
+			laneState: stateOf(now, l), saturated: l.Saturated(), rate: l.Rate, bytesOut: l.BytesOut, shortfall: l.Quality().Shortfall,
+		}
 	}
 	return v
 }

@@ -1,12 +1,19 @@
 // Package sched decides which rails carry a session's traffic. It is pure: measurements and the time come in, decisions go out.
 //
-// It decides in two steps. [Scheduler.Review] runs at each heartbeat and selects the carriers: the paths of the preferred role that
-// are not far slower or lossier than the rest, or on probation. Each message batch, operation or chunk then goes to the carrier that
-// would deliver it first ([Path.Finish]), except that small traffic stays on one home path until a queue builds there.
+// Every decision compares the same thing: when each path would deliver the traffic in question, given its rate, round-trip time and
+// packet loss (delivery.go).
+//
+//   - The lead is the path that would serve the session's present load best on its own (lead.go).
+//   - Each message batch, operation or chunk goes to the carrier that would deliver it first ([Path.Finish]). A path that is more likely
+//     to stall than the lead must be ahead by the length of such a stall. Small traffic stays on one home path until a queue builds there.
+//   - A path is degraded if another would deliver many chunks before it delivers one (degraded.go). It is then set aside, unless the load
+//     is so large that it still helps. A standby stands in for degraded active paths, and a drain does not rely on one.
+//
+// [Scheduler.Review] applies these judgments, roles and probation, and starts the probes that measure idle paths.
 //
 // Owner: the session, under its lock.
 //
-// Invariant: if any path is up and not Unused, there is a carrier, and the home path is one.
+// Invariant: if any path is up and not Unused, there is a carrier, and the lead and the home path are carriers.
 //
-// Start reading at scheduler.go, then pick.go.
+// Start reading at scheduler.go, then delivery.go and pick.go.
 package sched

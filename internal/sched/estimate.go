@@ -1,7 +1,6 @@
 package sched
 
 import (
-	"math"
 	"slices"
 	"time"
 )
@@ -11,6 +10,8 @@ const (
 	rateLife = 3 * time.Second
 	// rateMemory is the length of a sample that replaces the estimate entirely.
 	rateMemory = 300 * time.Millisecond
+	// The rate of a lossy path is averaged over stallsAveraged times the length of a stall, or each stall would seem to be its end.
+	stallsAveraged = 8
 	// lightLoad is the most traffic, in bytes, beside which a ping measures the path rather than a queue.
 	lightLoad = 16 << 10
 )
@@ -20,7 +21,9 @@ type rateEstimate struct {
 	value float64
 	// limit is set if value is the path's capacity. Otherwise no queue was seen, and value is a lower bound.
 	limit bool
-	at    time.Duration
+	// probed is set if value comes from probes, which do not show what loss costs.
+	probed bool
+	at     time.Duration
 
 	// The sample being collected.
 	since, busy time.Duration
@@ -28,25 +31,31 @@ type rateEstimate struct {
 	area        float64 // bytes in flight × seconds
 }
 
-// add reports whether it completed a sample. unqueued is the longest that a byte stays in flight on a path without a queue.
-func (r *rateEstimate) add(now time.Duration, n, inFlight uint64, unqueued time.Duration) bool {
+// add records n acknowledged bytes, and reports whether the sample is complete.
+func (r *rateEstimate) add(now time.Duration, n, inFlight uint64) bool {
 	elapsed := now - r.since
 	r.since, r.busy, r.bytes = now, r.busy+elapsed, r.bytes+n
 	r.area += float64(inFlight) * elapsed.Seconds()
-	if r.bytes < 32<<10 || r.busy < 10*time.Millisecond && (r.bytes < 1<<20 || r.busy < 200*time.Microsecond) {
-		return false
-	}
-	sample := float64(r.bytes) / r.busy.Seconds()
-	queued := r.area/r.busy.Seconds() >= lightLoad && r.area/float64(r.bytes) > unqueued.Seconds() // Little's law
+	return r.bytes >= 32<<10 && (r.busy >= 10*time.Millisecond || r.bytes >= 1<<20 && r.busy >= 200*time.Microsecond)
+}
+
+// sampleRate applies a complete sample. unqueued is the longest that a byte stays in flight on a path without a queue.
+func (p *Path) sampleRate(now, unqueued time.Duration) {
+	r := &p.rate
+	busy := r.busy.Seconds()
+	sample := float64(r.bytes) / busy
+	queued := r.area/busy >= lightLoad && r.area/float64(r.bytes) > unqueued.Seconds() // Little's law
 	switch {
 	case queued && r.limit:
-		r.value += (sample - r.value) * min(max(float64(r.busy)/float64(rateMemory), 0.3), 1)
-		r.at = now
+		weight := min(max(busy/rateMemory.Seconds(), 0.3), busy/max(stallsAveraged*p.stall(), busy))
+		r.value = p.goodput(0)
+		r.value, r.probed, r.at = r.value+(sample-r.value)*weight, false, now
 	case queued, sample > r.value:
-		r.value, r.limit, r.at = sample, queued || r.limit && sample < 2*r.value, now
+		r.value, r.limit, r.probed, r.at = sample, queued || r.limit && sample < 2*r.value, false, now
+	case sample > r.value/2:
+		r.at = now
 	}
 	r.busy, r.bytes, r.area = 0, 0, 0
-	return true
 }
 
 // rttEstimate is the round-trip time without queues: any ping can lower it, and only several under light load can raise it.
@@ -67,49 +76,4 @@ func (p *Path) Pinged(rtt time.Duration, load uint64) {
 	r.recent[r.count%len(r.recent)], r.load = rtt, min(load, lightLoad)
 	r.count++
 	r.value = slices.Min(r.recent[:min(r.count, len(r.recent))])
-}
-
-const (
-	// A path is lossy from a loss ratio of lossHigh until it falls below lossLow, over about lossMemory packets.
-	lossHigh   = 0.005
-	lossLow    = 0.0015
-	lossMemory = 300
-	maxExcuse  = 32 * time.Second
-)
-
-// lossEstimate tracks retransmissions. Loss that stops with our own load was congestion, and is excused for a while.
-type lossEstimate struct {
-	sent, lost float64
-	events     int // samples with loss since the ratio was last low
-	lossy      bool
-	confirmed  bool   // probes were lost too
-	acked      uint64 // Path.acked at the last sample
-	excuse     time.Duration
-	excusedAt  time.Duration
-}
-
-func (l *lossEstimate) ratio() float64 { return l.lost / max(l.sent, 1) }
-
-// Transmitted records how many packets the transport has sent, and how many it has lost, since the last call.
-func (p *Path) Transmitted(now time.Duration, sent, lost uint64) {
-	l := &p.loss
-	keep := math.Pow(1-1.0/lossMemory, float64(sent))
-	l.sent, l.lost = l.sent*keep+float64(sent), l.lost*keep+float64(lost)
-	if lost > 0 {
-		l.events++
-		l.confirmed = l.confirmed || p.acked-l.acked+p.backlog() < lightLoad
-	}
-	l.acked = p.acked
-	switch {
-	case l.ratio() < lossLow:
-		if l.lossy && !l.confirmed {
-			if now-l.excusedAt > 2*maxExcuse {
-				l.excuse = 0
-			}
-			l.excuse, l.excusedAt = min(max(2*l.excuse, time.Second), maxExcuse), now
-		}
-		l.events, l.lossy, l.confirmed = 0, false, false
-	case l.ratio() >= lossHigh && l.events >= 2 && now >= l.excusedAt+l.excuse:
-		l.lossy = true
-	}
 }

@@ -28,12 +28,21 @@ type Path struct {
 	trial   probation
 	probe   prober
 	acked   uint64 // bytes of application data, in total
+	busy    bool   // some of them are in flight
+	// delivered counts acked and the padding of answered probes. A drain relies on the path once it has reached provenAt.
+	delivered, provenAt uint64
 
 	// Results of the last Review.
-	carries bool
-	weight  float64
-	perByte float64 // seconds
-	delay   float64 // seconds that its RTT costs, relative to the nearest carrier
+	degraded  judgment
+	shortfall Shortfall
+	announced bool // the latest Quality.Degraded that DegradedChanged has reported
+	draining  bool
+	rival     bool // it is up, and its role lets it carry data now
+	carries   bool
+	weight    float64
+	perByte   float64 // seconds
+	delay     float64 // seconds that its latency and risk cost, relative to the nearest carrier
+	risk      float64 // seconds by which its stalls exceed those of the lead
 	// allowance is how many more bytes a path that is ramping up may take.
 	allowance float64
 }
@@ -53,6 +62,7 @@ func (p *Path) Saturated() bool { return p.rate.limit }
 // Reset forgets all measurements and failures.
 func (p *Path) Reset() {
 	p.rate, p.rtt, p.loss, p.probe = rateEstimate{}, rttEstimate{}, lossEstimate{}, prober{}
+	p.degraded, p.delivered, p.provenAt = judgment{}, 0, p.provenAt-min(p.provenAt, p.delivered)
 	p.trial = probation{open: p.trial.open} // this ends a probation, which still has to be announced
 }
 
@@ -60,6 +70,7 @@ func (p *Path) Reset() {
 func (p *Path) Sent(now time.Duration, n, inFlight uint64) {
 	if inFlight == 0 {
 		p.rate.since = now
+		p.setBusy(now, true)
 	}
 	if !p.s.ramping {
 		return
@@ -77,11 +88,25 @@ func (p *Path) Sent(now time.Duration, n, inFlight uint64) {
 
 // Acked records an acknowledgement of n of inFlight bytes, which the peer may have delayed by up to ackDelay.
 func (p *Path) Acked(now time.Duration, n, inFlight uint64, ackDelay time.Duration) {
-	p.acked += n
-	p.s.traffic += n
-	if p.rate.add(now, n, inFlight, (p.rtt.value+ackDelay)*3/2) {
-		p.s.price()
+	p.acked, p.delivered = p.acked+n, p.delivered+n
+	p.s.traffic, p.s.sent = p.s.traffic+n, p.s.sent+n
+	if n == inFlight {
+		p.setBusy(now, false)
 	}
+	if p.rate.add(now, n, inFlight) {
+		p.sampleRate(now, (p.rtt.value+ackDelay)*3/2)
+		p.s.priceBytes()
+	}
+}
+
+func (p *Path) setBusy(now time.Duration, busy bool) {
+	switch {
+	case busy && !p.busy:
+		p.s.demand.pathBusy(now)
+	case !busy && p.busy:
+		p.s.demand.pathIdle(now)
+	}
+	p.busy = busy
 }
 
 // Received records n bytes of the peer's application data.

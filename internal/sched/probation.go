@@ -80,7 +80,7 @@ func (p *Path) Joined(now time.Duration) {
 		t.flaps, t.wait = min(t.flaps, 1), 0
 	}
 	t.joinedAt, t.unproven, t.passed = now, t.flaps > 0, 0
-	p.probe = prober{traffic: p.s.traffic, acked: p.acked}
+	p.probe = prober{traffic: p.s.traffic, sent: p.s.sent, acked: p.acked}
 	p.rate.busy, p.rate.bytes, p.rate.area = 0, 0, 0
 	p.allowance = 0
 }
@@ -106,5 +106,6 @@ func (p *Path) Failed(now time.Duration) (blackHole bool) {
 	t.flaps, t.failedAt = t.flaps+1, now
 	t.unproven, t.open = true, true
 	p.probe = prober{}
+	p.setBusy(now, false)
 	return t.blackHole()
 }

@@ -18,11 +18,15 @@ const (
 	// proofTime is how long a proven path waits for the rest of its train.
 	proofTime = 100 * time.Millisecond
 
-	// An idle path is probed at most every refreshEvery, with at most 1/refreshPart of the session's traffic and of its own rate.
+	// An idle path is probed at most every refreshEvery, with at most 1/refreshPart of what this end sends and of its own rate. The
+	// pause doubles, up to maxCalm times, with each train that finds neither a limit nor loss.
 	// One that is set aside is probed every retryEvery, however light that traffic is.
 	refreshEvery = time.Second
 	refreshPart  = 8
+	maxCalm      = 5
 	retryEvery   = 5 * time.Second
+	// standbyEvery is how often a standby is probed while the active paths are slow or lossy, and a degraded path while there is no traffic.
+	standbyEvery = time.Minute
 )
 
 // prober measures a path that application data does not.
@@ -30,6 +34,7 @@ type prober struct {
 	running bool
 	waiting bool // for an answer
 	urgent  bool // the path has just lost its traffic, perhaps to a wrong estimate
+	calm    int  // trains in a row that have found nothing
 	round   int
 	sentAt  time.Duration
 	base    time.Duration    // the quickest plain round
@@ -37,8 +42,8 @@ type prober struct {
 	crossed uint64           // bytes of the peer's data during the train
 
 	// At the start of the last train, or of the last period with enough data.
-	at             time.Duration
-	traffic, acked uint64
+	at                   time.Duration
+	traffic, sent, acked uint64
 }
 
 // refresh starts a train if one is due.
@@ -47,31 +52,47 @@ func (p *Path) refresh(now time.Duration) {
 	if r.running {
 		return
 	}
-	if !p.trial.unproven && !r.urgent && now-r.at >= refreshEvery && p.acked-r.acked > (s.traffic-r.traffic)/uint64(8*len(s.paths)) {
-		r.at, r.traffic, r.acked = now, s.traffic, p.acked
+	if !p.trial.unproven && !r.urgent && now-r.at >= refreshEvery && p.acked-r.acked > (s.sent-r.sent)/uint64(8*len(s.paths)) {
+		r.at, r.traffic, r.sent, r.acked = now, s.traffic, s.sent, p.acked
 	}
 	if p.needsTrain(now) {
-		*r = prober{running: true, at: now, traffic: s.traffic, acked: p.acked}
+		*r = prober{running: true, at: now, calm: r.calm, traffic: s.traffic, sent: s.sent, acked: p.acked}
 	}
 }
 
 func (p *Path) needsTrain(now time.Duration) bool {
 	r, s := &p.probe, p.s
-	traffic := s.traffic - r.traffic
 	switch {
 	case p.trial.unproven:
 		return now >= p.trial.probeAt()
-	case s.rivals < 2 || p.Use != s.home.Use || traffic == 0 || p.backlog() >= ProbeSize/8:
+	case p.Use >= Draining || p.backlog() >= ProbeSize/8:
 		return false
-	case r.urgent, !p.carries && (now-r.at >= retryEvery || p.loss.lossy && !p.loss.confirmed):
+	case p.proving(), p.degraded.holds && now-r.at >= standbyEvery:
+		return true
+	case s.traffic == r.traffic:
+		return false
+	case !p.rival:
+		return p.Use == Standby && s.wantsStandby(now, p)
+	case s.rivals < 2:
+		return false
+	case r.urgent, !p.carries && now-r.at >= retryEvery:
 		return true
 	default:
-		budget, pause := refreshPart*max(r.round, proofs)*ProbeSize, refreshEvery
+		budget, pause := refreshPart*max(r.round, proofs)*ProbeSize, refreshEvery<<r.calm
 		if p.rate.limit {
 			pause = max(pause, time.Duration(min(float64(budget)/p.rate.value, retryEvery.Seconds())*float64(time.Second)))
 		}
-		return now-r.at >= pause && traffic >= uint64(budget*(s.rivals-1))
+		return now-r.at >= pause && s.sent-r.sent >= uint64(budget*(s.rivals-1))
 	}
+}
+
+// wantsStandby reports whether an idle standby must be measured, because it might take over. It may be metered, so it is probed rarely
+// unless its last result says that it would.
+func (s *Scheduler) wantsStandby(now time.Duration, p *Path) bool {
+	lead, age := s.lead, now-p.probe.at
+	slow := lead.rate.limit && lead.known()*standbyFactor < probeLimit
+	promising := s.takeover.suspected() || lead.known()*standbyFactor < p.known() || lead.stall() > timeout/2+2*p.stall() && age >= retryEvery
+	return (slow || lead.lossy()) && (p.probe.at == 0 || age >= standbyEvery || promising && age >= refreshEvery)
 }
 
 // ProbeDue reports whether the path has a probe to send.
@@ -104,7 +125,7 @@ func (p *Path) ProbeAnswered(now, held time.Duration) {
 		return
 	}
 	r.recent[r.round%len(r.recent)] = took
-	t.passed, t.stuck = t.passed+1, 0
+	t.passed, t.stuck, p.delivered = t.passed+1, 0, p.delivered+ProbeSize
 	if r.round < plainRounds+proofs {
 		return
 	}
@@ -127,7 +148,7 @@ func (p *Path) concludeTrain(now time.Duration) bool {
 	took := r.recent
 	slices.Sort(took[:])
 	limit := took[0]-base > noise
-	if r.round < plainRounds+trainRounds && (!limit || p.loss.lossy) {
+	if r.round < plainRounds+trainRounds && (!limit || p.loss.lost > 0 || p.s.lead != nil && p.s.lead.lossy()) { // loss shows only in many packets
 		return false
 	}
 	sample := ProbeSize / noise.Seconds()
@@ -138,7 +159,10 @@ func (p *Path) concludeTrain(now time.Duration) bool {
 		return false
 	}
 	if rate.limit = limit; limit || sample >= rate.value {
-		rate.value, rate.at = sample, now
+		rate.value, rate.probed = sample, true
+	}
+	if rate.at, r.calm = now, min(r.calm+1, maxCalm); limit || p.loss.lost > 0 {
+		r.calm = 0
 	}
 	return true
 }

@@ -46,13 +46,13 @@ func newNetwork(n int) *network {
 func (w *network) join(l *link) {
 	l.Up = true
 	l.Joined(w.now)
-	w.Review(w.now)
+	w.Review(w.now, 0)
 }
 
 func (w *network) fail(l *link) (blackHole bool) {
 	blackHole = l.Failed(w.now)
 	l.Up, l.queue, l.answerAt = false, 0, 0
-	w.Review(w.now)
+	w.Review(w.now, 0)
 	return blackHole
 }
 
@@ -86,7 +86,7 @@ func (w *network) run(d time.Duration, window uint64) {
 			}
 		}
 		if w.now%(10*ms) == 0 {
-			w.Review(w.now)
+			w.Review(w.now, 0)
 		}
 		for ; queued+size <= window; queued += size {
 			l := w.links[w.Pick(size).ID]
@@ -235,7 +235,7 @@ func TestRolesTakeOverInTurnAndHandBack(t *testing.T) {
 	for i, l := range w.links {
 		l.Use = Use(i)
 	}
-	w.Review(w.now)
+	w.Review(w.now, 0)
 	for _, l := range w.links[:Unused] {
 		assert.Equal(t, []*Path{l.Path}, w.carriers)
 		w.fail(l)

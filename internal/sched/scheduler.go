@@ -5,27 +5,20 @@ import (
 	"time"
 )
 
-const (
-	// slowFactor is how much slower than another a path must be to add more delay than throughput.
-	slowFactor = 16
-	// RTTs within rttNoise are equal. Each second beyond rttSlack costs farPenalty more, since TCP needs several round trips to
-	// open its window or to repair a loss.
-	rttNoise   = 200 * time.Microsecond
-	rttSlack   = 5 * time.Millisecond
-	farPenalty = 4
-	// dwell is the least time between two voluntary moves of the home path.
-	dwell = 500 * time.Millisecond
-	// assumedRate, in bytes per second, applies until some path has shown its capacity.
-	assumedRate = 1e9
-)
+// dwell is the least time between two voluntary moves of the home path.
+const dwell = 500 * time.Millisecond
 
 // Scheduler holds the paths of one session. The zero value has none.
 type Scheduler struct {
 	paths    []*Path
 	carriers []*Path
-	rivals   int // paths that are up and have the carriers' role
+	rivals   int // paths with Path.rival
+	lead     *Path
+	demand   demand
+	takeover judgment
 	ramping  bool
 	traffic  uint64 // bytes of application data in both directions
+	sent     uint64 // and ours alone
 	next     time.Duration
 
 	home      *Path
@@ -51,17 +44,26 @@ func (s *Scheduler) Follow(p *Path) { s.peerHome = p }
 // Deadline returns when Review must be called at the latest, or 0.
 func (s *Scheduler) Deadline() time.Duration { return s.next }
 
-// Review selects the carriers and the home path, and starts probes. It reports whether the set of carriers has changed.
-func (s *Scheduler) Review(now time.Duration) (changed bool) {
+// Review selects the carriers and the home path, and starts probes. waiting is the bytes of application data that no path has taken yet.
+// It reports whether the set of carriers has changed.
+func (s *Scheduler) Review(now time.Duration, waiting uint64) (changed bool) {
+	for _, p := range s.paths {
+		if p.Up {
+			waiting += p.backlog()
+		}
+	}
+	s.demand.sample(now, waiting)
+	s.noteDrains()
+	s.judge(now)
+	s.judgeTakeover(now)
 	s.selectRole(now)
-	s.setAside(func(p, q *Path) bool {
-		return p.rate.limit && p.rate.value < min(q.rate.value/slowFactor, probeLimit/2) && now-q.rate.at <= rateLife &&
-			q.rtt.value <= p.rtt.value+rttSlack
-	})
-	s.setAside(func(p, q *Path) bool { return p.trial.weight(now) == 0 && q.trial.weight(now) > 0 && !q.loss.lossy })
-	s.setAside(func(p, q *Path) bool { return p.loss.lossy && (!q.loss.lossy || 4*q.loss.ratio() < p.loss.ratio()) })
+	s.awaitProbation(now)
+	s.priceBytes()
+	if s.chooseLead(); s.lead != nil {
+		s.priceDelays()
+		s.setAside()
+	}
 	changed = s.weigh(now)
-	s.price()
 	s.chooseHome(now)
 	s.next, s.run = 0, 0
 	for _, p := range s.paths {
@@ -92,7 +94,7 @@ func (p *Path) rank(now time.Duration) int {
 	return level*int(Unused) + int(p.Use)
 }
 
-// selectRole makes carriers of the best-ranked paths, and of all proven paths with the same role.
+// selectRole makes carriers of the best-ranked paths, and of all proven paths with the same role or that stand in for it.
 func (s *Scheduler) selectRole(now time.Duration) {
 	var best *Path
 	for _, p := range s.paths {
@@ -102,21 +104,20 @@ func (s *Scheduler) selectRole(now time.Duration) {
 	}
 	s.carriers, s.rivals = s.carriers[:0], 0
 	for _, p := range s.paths {
-		if best == nil || !p.Up || p.Use != best.Use {
+		if p.rival = false; best == nil || !p.Up || p.Use != best.Use && !p.standsIn() {
 			continue
 		}
-		if s.rivals++; !p.trial.unproven || p.rank(now) == best.rank(now) {
+		if p.rival, s.rivals = true, s.rivals+1; !p.trial.unproven || p.rank(now) == best.rank(now) {
 			s.carriers = append(s.carriers, p)
 		}
 	}
 }
 
-// setAside removes each carrier that is worse than one that remains.
-func (s *Scheduler) setAside(worse func(p, q *Path) bool) {
-	for i, p := range slices.Backward(s.carriers) {
-		if slices.ContainsFunc(s.carriers, func(q *Path) bool { return q != p && worse(p, q) }) {
-			s.carriers = slices.Delete(s.carriers, i, i+1)
-		}
+// awaitProbation removes the carriers whose ramp has not begun, if a sound one remains.
+func (s *Scheduler) awaitProbation(now time.Duration) {
+	waits := func(p *Path) bool { return p.trial.weight(now) == 0 }
+	if slices.ContainsFunc(s.carriers, func(p *Path) bool { return !waits(p) && !p.degraded.holds }) {
+		s.carriers = slices.DeleteFunc(s.carriers, waits)
 	}
 }
 
@@ -138,27 +139,6 @@ func (s *Scheduler) weigh(now time.Duration) (changed bool) {
 		}
 	}
 	return changed
-}
-
-// price derives the terms of Finish. A path whose capacity is unknown is taken to be as fast as the fastest, so it gets measured.
-func (s *Scheduler) price() {
-	fastest, known, nearest := 0.0, false, time.Duration(0)
-	for _, p := range s.carriers {
-		fastest, known = max(fastest, p.rate.value), known || p.rate.limit
-		if rtt := p.rtt.value; rtt != 0 && (nearest == 0 || rtt < nearest) {
-			nearest = rtt
-		}
-	}
-	if !known {
-		fastest = max(fastest, assumedRate)
-	}
-	for _, p := range s.carriers {
-		if p.perByte = 1 / max(fastest, probeLimit); p.rate.limit {
-			p.perByte = 1 / max(p.rate.value, 1)
-		}
-		extra := p.rtt.value - nearest
-		p.delay = (max(extra-rttNoise, 0) + farPenalty*max(extra-rttSlack, 0)).Seconds()
-	}
 }
 
 func (s *Scheduler) chooseHome(now time.Duration) {
@@ -184,11 +164,10 @@ func (s *Scheduler) chooseHome(now time.Duration) {
 
 // quickerThan reports whether p would clearly answer q's requests sooner than q does.
 func (p *Path) quickerThan(q *Path) bool {
-	const request = 1 << 10
 	margin := rttNoise
 	if q.rtt.count < len(q.rtt.recent) {
 		margin = rttSlack
 	}
-	here := (p.rtt.value*3/2 + margin).Seconds() + float64(request+2*q.rtt.load)*p.perByte
-	return p.rtt.count > 0 && here < q.rtt.value.Seconds()+request*q.perByte
+	here := p.latency()*3/2 + p.risk + margin.Seconds() + float64(request+2*q.rtt.load)*p.perByte
+	return p.rtt.count > 0 && here < q.expected(request)+q.risk
 }

@@ -35,6 +35,8 @@ func fourConnections(_ int, c *actors.Config) { c.Rails[0].Connections, c.Rails[
 
 func oneNICAtThePeer(node int, c *actors.Config) { c.Rails = c.Rails[:2-node] }
 
+var _, loseTenPercent = losing(10)
+
 var scenarios = []scenario{
 	{name: "a peer shuts down", play: func(p *pair) { require.NoError(p.t, p.Stop(1)) }},
 	{name: "a peer crashes", fired: "PeerLost", ongoing: "PeerLost", play: func(p *pair) { p.Kill(1) }},
@@ -63,6 +65,10 @@ var scenarios = []scenario{
 			p.Heal()
 			time.Sleep(settle)
 		}
+	}},
+	{name: "a rail loses packets", fired: "RailDegraded", ongoing: "RailDegraded", configure: loseTenPercent, play: func(p *pair) {
+		defer p.load()()
+		time.Sleep(3 * time.Second)
 	}},
 	{name: "the first failover is slow", fired: "SlowFailover", ongoing: "SlowFailover", play: func(p *pair) {
 		defer p.load()()

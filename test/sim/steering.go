@@ -100,6 +100,9 @@ func (r *railEnd) barred() bool {
 		if o == r || !preferred || !o.usable() || o.carrier.gen.Lane().OnProbation(e.now()) {
 			return false
 		}
+		if o.carrier.gen.Lane().Quality().Degraded && st.use < session.Draining && !unproven { // a standby may stand in for it
+			return false
+		}
 		due := e.s.Deadline() // a late Tick may not have ended that probation yet
 		return due == 0 || due > e.now()
 	})

@@ -23,6 +23,8 @@ func main() {
 	window := flag.Duration("time", 4*time.Second, "how long each cell is measured")
 	parallel := flag.Int("parallel", 6, "cells that run at once")
 	verbose := flag.Bool("v", false, "print the sender's rails and events for passing cells too")
+	seeds := flag.Uint64("seeds", 0, "run that many generated scenarios instead of the cells")
+	from := flag.Uint64("from", 1, "the first of the seeds")
 	flag.Parse()
 	pattern, err := regexp.Compile(*only)
 	if err != nil {
@@ -34,6 +36,11 @@ func main() {
 	}
 	if err := lab.Enter(); err != nil {
 		log.Fatal(err)
+	}
+	if *seeds > 0 {
+		missed := runSeeds(*from, *seeds, *window)
+		fmt.Printf("%d seeds, %d missed\n", *seeds, missed)
+		os.Exit(min(missed, 1))
 	}
 	results, missed := runAll(chosen, settings{rate: *mbit * 1e6, window: *window}, *parallel), 0
 	for _, c := range chosen {

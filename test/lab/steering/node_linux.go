@@ -24,12 +24,16 @@ import (
 const (
 	port     = 7400
 	patience = time.Minute
+	// The number of a message has its sender above this bit.
+	senderShift = 56
 )
 
 // nodeConfig is what a node's process starts with. Without a load, the node is the server.
 type nodeConfig struct {
 	Rails int
 	Load  string
+	// Sender tells the clients on one host apart.
+	Sender int
 }
 
 // measureCommand runs the client's load.
@@ -46,6 +50,7 @@ type result struct {
 	PerSecond float64
 	P99       time.Duration
 	Trace     []string
+	Latencies []time.Duration
 }
 
 func check(err error) {
@@ -65,7 +70,7 @@ func startNode(s *nodeproc.Server, config nodeConfig) (string, error) {
 	cfg := actors.Config{Secret: []byte("the same on both nodes of the lab"), NoPolling: true} // polling would starve other cells
 	var server []string
 	for i := range config.Rails {
-		cfg.Rails = append(cfg.Rails, rail.Card(fmt.Sprint("rail", i), port))
+		cfg.Rails = append(cfg.Rails, rail.Card(fmt.Sprint("rail", i), port+uint16(config.Sender)))
 		server = append(server, fmt.Sprintf("%s:%d", lab.CardAddress(lab.B, i), port))
 	}
 	node := must(actors.Start(system, cfg))
@@ -74,7 +79,7 @@ func startNode(s *nodeproc.Server, config nodeConfig) (string, error) {
 		return node.Address(), nil
 	}
 	check(node.AddPeer(server...))
-	c := &client{root: system.Root, node: node, sink: actor.NewPID(server[0], "sink")}
+	c := &client{root: system.Root, node: node, sink: actor.NewPID(server[0], "sink"), sent: uint64(config.Sender) << senderShift}
 	c.peer = must(node.Connect(context.Background(), server[0]))
 	l := loads[slices.IndexFunc(loads, func(l load) bool { return l.name == config.Load })]
 	operation := l.prepare(c)
@@ -85,27 +90,34 @@ func startNode(s *nodeproc.Server, config nodeConfig) (string, error) {
 // serve answers requests with its region's key, checks the order of messages, and confirms each block of a stream.
 func serve(system *actor.ActorSystem, node *actors.Node) {
 	key := must(must(node.Register(make([]byte, 4<<20), rma.RemoteWrite)).Key().MarshalBinary())
-	next := uint64(0)
+	var received [256]uint64
 	must(system.Root.SpawnNamed(actor.PropsFromFunc(func(c actor.Context) {
 		m, ok := c.Message().(*wrapperspb.BytesValue)
 		if !ok {
 			return
 		}
-		if number := binary.LittleEndian.Uint64(m.GetValue()); number != next {
+		number := binary.LittleEndian.Uint64(m.GetValue())
+		sender := number >> senderShift
+		if next := sender<<senderShift + received[sender]; number != next {
 			log.Fatalf("message %d arrived in place of %d", number, next)
 		}
-		if next++; c.Sender() != nil {
+		if received[sender]++; c.Sender() != nil {
 			c.Respond(wrapperspb.Bytes(key))
 		}
 	}), "sink"))
 	listener := must(node.Listen("sink"))
 	go func() {
-		conn, block := must(listener.Accept()), make([]byte, streamBlock)
 		for {
-			must(io.ReadFull(conn, block))
-			must(conn.Write(block[:1]))
+			go confirmBlocks(must(listener.Accept()))
 		}
 	}()
+}
+
+func confirmBlocks(conn io.ReadWriter) {
+	for block := make([]byte, streamBlock); ; {
+		must(io.ReadFull(conn, block))
+		must(conn.Write(block[:1]))
+	}
 }
 
 // measure runs the load. Every operation that ends after j.Skip counts, even if it began before.
@@ -141,7 +153,7 @@ func (c *client) measure(l load, operation func(worker int), j job) result {
 	}
 	workers.Wait()
 	slices.Sort(latencies)
-	r.P99, r.Trace = latencies[len(latencies)*99/100], trace
+	r.P99, r.Trace, r.Latencies = latencies[len(latencies)*99/100], trace, latencies
 	return r
 }
 

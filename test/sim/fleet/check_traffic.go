@@ -123,16 +123,10 @@ func checkDrainedNICsAreIdle(receiver *conn, data chunk) {
 		if s.nic == s.w.unplugging && hasAppData(data.bytes) {
 			s.w.fail("forced drain", "%s receives data, because the other NICs of %s were drained by force", receiver, s.nic.node)
 		}
-		if s.nic.confirmed() && data.avoidable && !overlapsHandshake(s.nic.drain, s) {
+		if s.nic.confirmed() && data.avoidable {
 			s.w.fail("drains", "%s receives data, although the drain of %s has returned", receiver, s.nic)
 		}
 	}
-}
-
-// overlapsHandshake reports whether a socket's handshake was in progress during a drain. A drain does not wait for handshakes, so the
-// peer may use such a connection until the path report arrives (docs/networks.md).
-func overlapsHandshake(d *drain, s *socket) bool {
-	return s.dialedAt <= d.returnedAt && (s.conn == nil || s.conn.attachedAt >= d.beganAt)
 }
 
 // checkOtherPathRemains: an unforced drain begins only if every peer with which the NIC carries data has a working rail on another NIC.

@@ -15,7 +15,7 @@ import (
 func Text(r endpoint.PathReport) string {
 	var b strings.Builder
 	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "LOCAL\tEGRESS\tPEER\tEGRESS\tRTT\tFULL SIZE")
+	fmt.Fprintln(table, "LOCAL\tEGRESS\tPEER\tEGRESS\tRTT\tFULL SIZE\tLOSS")
 	var notes []string
 	for _, p := range r.Pairs {
 		rtt, full := "unreachable", "-"
@@ -25,7 +25,15 @@ func Text(r endpoint.PathReport) string {
 		if p.Reachable && !p.FullSize {
 			full, notes = "NO", append(notes, fmt.Sprintf("%s to %s: %s.", p.Local.Address, p.Remote.Address, p.Error))
 		}
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", end(p.Local), end(p.Remote), rtt, full)
+		loss := "-"
+		if p.PacketsSent > 0 {
+			loss = fmt.Sprintf("%.1f%%", 100*float64(p.PacketsLost)/float64(p.PacketsSent))
+		}
+		if p.PacketsLost > 1 && 100*p.PacketsLost >= p.PacketsSent { // one lost packet may be chance
+			notes = append(notes, fmt.Sprintf("%s to %s lost %d of %d packets: check its cables and ports, and look for congestion.",
+				p.Local.Address, p.Remote.Address, p.PacketsLost, p.PacketsSent))
+		}
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", end(p.Local), end(p.Remote), rtt, full, loss)
 	}
 	table.Flush()
 	notes = append(notes, fmt.Sprintf("Independent paths to %s: %d.", r.Peer, r.IndependentPaths))

@@ -1,6 +1,7 @@
 package top
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -46,15 +47,16 @@ var columns = []column{
 	{"IN", 9, false, 0, func(l *railLine) string { return rate(l.in) }},
 	{"RTT", 7, false, 0, func(l *railLine) string { return span(time.Duration(l.RoundTrip) * time.Microsecond) }},
 	{"UNACKED", 8, false, 0, func(l *railLine) string { return size(float64(l.InFlight)) }},
+	{"LOSS", 4, false, 80, func(l *railLine) string { return percent(l.Loss) }},
 	{"CAPACITY", 9, false, 110, func(l *railLine) string { return rate(l.Rate) }},
 	{"WEIGHT", 6, false, 110, func(l *railLine) string { return fmt.Sprintf("%.0f%%", 100*l.Weight) }},
 	{"FAILS", 5, false, 80, func(l *railLine) string { return fmt.Sprint(l.Restarts) }},
 	{"GEN", 5, false, 110, func(l *railLine) string { return fmt.Sprint(l.Generation) }},
 	{"SINCE", 7, false, 120, func(l *railLine) string { return span(time.Duration(l.Since) * time.Millisecond) }},
-	{"TREND", trendLength, true, 150, func(l *railLine) string { return trend(l.trend) }},
-	{"LOCAL", 21, true, 180, func(l *railLine) string { return l.Local }},
-	{"REMOTE", 21, true, 130, func(l *railLine) string { return l.Remote }},
-	{"CAUSE", 0, true, 200, func(l *railLine) string { return l.Reason }},
+	{"TREND", trendLength, true, 155, func(l *railLine) string { return trend(l.trend) }},
+	{"LOCAL", 21, true, 185, func(l *railLine) string { return l.Local }},
+	{"REMOTE", 21, true, 135, func(l *railLine) string { return l.Remote }},
+	{"CAUSE", 0, true, 200, func(l *railLine) string { return cmp.Or(l.Reason, l.DegradedReason) }},
 }
 
 // Lines draws a frame: exactly Height lines, none of them wider than the screen.
@@ -133,7 +135,7 @@ func (d *drawing) table(f *Frame, reserved int) {
 	for _, c := range d.columns() {
 		names.WriteString(pad(c.name, c.width, c.left) + " ")
 	}
-	d.styled(head, pad(names.String(), d.Width, true))
+	d.styled(head, pad(strings.TrimRight(names.String(), " "), d.Width, true))
 	rows := f.rails[min(max(d.Scroll, 0), len(f.rails)):]
 	hidden := 0
 	if d.Height > 0 {
@@ -171,6 +173,9 @@ func (d *drawing) row(l *railLine) {
 	case rail.Connecting:
 		style = dim
 	case rail.Up:
+		if l.Degraded != "" {
+			style = yellow
+		}
 	}
 	var b strings.Builder
 	for _, c := range d.columns() {
@@ -180,7 +185,7 @@ func (d *drawing) row(l *railLine) {
 		}
 		b.WriteString(text + " ")
 	}
-	d.styled(style, b.String())
+	d.styled(style, strings.TrimRight(b.String(), " "))
 }
 
 // below are the failovers and the events: a third of the screen, or the newest ten of each.
@@ -276,10 +281,20 @@ func (l *railLine) condition() string {
 	switch {
 	case l.Drained:
 		return "drained"
+	case l.Degraded != "" && l.State == rail.Up:
+		return string(l.Degraded)
 	case l.Role == rail.Standby && (l.State == rail.Up || l.OutOfService):
 		return "standby"
 	case l.OutOfService:
 		return "contact"
 	}
 	return l.State.String()
+}
+
+// percent renders a loss ratio in at most four columns.
+func percent(ratio float64) string {
+	if ratio < 0.0005 || ratio >= 0.0995 {
+		return fmt.Sprintf("%.0f%%", 100*ratio)
+	}
+	return fmt.Sprintf("%.1f%%", 100*ratio)
 }

@@ -51,6 +51,9 @@ func twoLooks() (before, after *snapshot.Node) {
 				if p == 0 && i == 1 {
 					r.State, r.Reason, r.Weight, r.InFlight, r.Restarts, r.Since = rail.Down, "no answer for 120 ms", 0, 0, 2, 900
 				}
+				if p == 1 && i == 2 {
+					r.Weight, r.Loss, r.Degraded, r.DegradedReason = 0, 0.061, rail.Lossy, "it loses 6.1 % of its packets"
+				}
 				e.Rails = append(e.Rails, r)
 			}
 			n.Endpoints = append(n.Endpoints, e)

@@ -1,0 +1,178 @@
+package sched
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// A path is degraded if another delivers degradedFactor chunks before it delivers one. Leaving it out for being slow thus costs at
+	// most a sixteenth of the throughput.
+	degradedFactor = 16
+	// standbyFactor is how many times the rate of all active paths a standby must offer, if those are not degraded.
+	standbyFactor = 4
+	// A chunk is chunkTime of the better path's rate, and at least minChunk bytes.
+	chunkTime = 0.01
+	minChunk  = 64 << 10
+	// patience is how long a judgment must differ before it changes. A hiccup of either host is shorter.
+	patience = time.Second
+	// proofBytes is what a path must deliver before a drain relies on it: enough packets to reveal a few percent of loss.
+	proofBytes = 16 * ProbeSize
+)
+
+// judgment is a condition with hysteresis.
+type judgment struct {
+	holds bool
+	since time.Duration // when the evidence began to differ; 0: it agrees
+}
+
+func (j *judgment) update(now time.Duration, evidence bool) {
+	switch {
+	case evidence == j.holds:
+		j.since = 0
+	case j.since == 0:
+		j.since = max(now, 1)
+	case now-j.since >= patience:
+		*j = judgment{holds: evidence}
+	}
+}
+
+// suspected reports whether the condition holds, or is about to.
+func (j *judgment) suspected() bool { return j.holds || j.since != 0 }
+
+// margin halves the factors by which a path must lose while the judgment holds.
+func (j *judgment) margin() float64 {
+	if j.holds {
+		return 0.5
+	}
+	return 1
+}
+
+// rates returns what p and q deliver, with every doubt in favor of p. A rate that probes cannot measure is no evidence against it,
+// because nothing would show its recovery. Old evidence upholds a judgment, but does not begin one.
+func rates(now time.Duration, p, q *Path, j *judgment) (ours, theirs float64) {
+	capacity, slow := probeLimit, p.rate.limit && p.rate.value < probeLimit/2
+	if slow {
+		capacity = p.rate.value
+	}
+	theirs = q.goodput(capacity)
+	if !j.holds && now-q.rate.at > rateLife {
+		theirs = min(theirs, q.lossyRate(capacity))
+	}
+	if slow {
+		return p.goodput(capacity), theirs
+	}
+	return max(p.goodput(capacity), p.lossyRate(theirs)), theirs
+}
+
+// outclasses reports whether q would deliver many chunks before p delivers one, stalls included, and is not slower in the long run.
+func outclasses(now time.Duration, q, p *Path, j *judgment) (Shortfall, bool) {
+	ours, theirs := rates(now, p, q, j)
+	chunk, farther := max(theirs*chunkTime, minChunk), max(q.rtt.value-p.rtt.value, 0).Seconds()
+	one, many := chunk/ours+p.stall(), j.margin()*degradedFactor*chunk/theirs+q.stall()+farther
+	why := Shortfall{Better: q.ID, Rate: ours, BetterRate: theirs, Loss: p.loss.ratio(), Lossy: p.stall() > timeout/4}
+	return why, many < one && theirs*tolerance >= ours*j.margin()
+}
+
+// credible reports whether the path is a standard for others: it works, and has shown what it delivers. A drained one is trusted without
+// that, as it gets no chance.
+func (p *Path) credible() bool {
+	return p.Up && !p.trial.unproven && (p.Use == Draining || p.Use < Draining && p.delivered >= proofs*ProbeSize)
+}
+
+// judge decides which paths are degraded. One that is down keeps its judgment.
+func (s *Scheduler) judge(now time.Duration) {
+	var fastest, safest *Path // if neither outclasses a path, another hardly does, and a review stays linear in the number of paths
+	standards := 0
+	for _, q := range s.paths {
+		if !q.credible() {
+			continue
+		}
+		if standards++; fastest == nil || q.known() > fastest.known() {
+			fastest = q
+		}
+		if safest == nil || minChunk*degradedFactor/q.known()+q.stall() < minChunk*degradedFactor/safest.known()+safest.stall() {
+			safest = q
+		}
+	}
+	for _, p := range s.paths {
+		if !p.Up || p.Use == Unused {
+			continue
+		}
+		if standards == 0 || standards == 1 && fastest == p { // the failure of the better path is no recovery of this one
+			was := &p.shortfall
+			p.degraded.update(now, p.degraded.holds && (was.Lossy && p.lossy() || !was.Lossy && p.known() < 2*was.Rate))
+			continue
+		}
+		outclassed := false
+		for _, q := range [...]*Path{fastest, safest} {
+			if why, yes := outclasses(now, q, p, &p.degraded); yes && q != p {
+				p.shortfall, outclassed = why, true
+			}
+		}
+		p.degraded.update(now, outclassed)
+	}
+}
+
+// known returns the rate that the path is expected to deliver, without the benefit of any other path's.
+func (p *Path) known() float64 { return p.goodput(probeLimit) }
+
+// setAside removes the degraded carriers that would need longer for one chunk than the lead for the whole load.
+func (s *Scheduler) setAside() {
+	load := s.lead.delay + s.demand.size()*s.lead.perByte
+	s.carriers = slices.DeleteFunc(s.carriers, func(p *Path) bool {
+		chunk := p.delay + minChunk*p.perByte
+		if !p.carries {
+			chunk *= 2 // a load near the limit must not move it in and out
+		}
+		return p != s.lead && p.degraded.holds && chunk > load
+	})
+}
+
+// judgeTakeover decides whether standby paths carry data beside the active ones.
+func (s *Scheduler) judgeTakeover(now time.Duration) {
+	works := func(p *Path) bool { return p.Up && p.Use == Active && !p.trial.unproven }
+	if !slices.ContainsFunc(s.paths, works) {
+		return
+	}
+	s.takeover.update(now, slices.ContainsFunc(s.paths, func(q *Path) bool {
+		if q.Use != Standby || !q.credible() {
+			return false
+		}
+		share, outclassed := 0.0, true
+		for _, p := range s.paths {
+			if works(p) {
+				why, yes := outclasses(now, q, p, &s.takeover)
+				share, outclassed = share+why.Rate/why.BetterRate, outclassed && yes
+				if !p.degraded.suspected() && !s.takeover.holds {
+					p.shortfall = why
+				}
+			}
+		}
+		return outclassed || share*standbyFactor*s.takeover.margin() < 1
+	}))
+}
+
+// standsIn reports whether the path is a standby that has taken over from active paths that work, but deliver too little.
+func (p *Path) standsIn() bool {
+	return p.Use == Standby && p.s.takeover.holds && p.Up && !p.trial.unproven
+}
+
+// noteDrains makes the other paths prove themselves when a drain begins. They may have been idle for days.
+func (s *Scheduler) noteDrains() {
+	began, some := false, false
+	for _, p := range s.paths {
+		draining := p.Use == Draining
+		began, some, p.draining = began || draining && !p.draining, some || draining, draining
+	}
+	for _, p := range s.paths {
+		if !some || p.Use >= Draining {
+			p.provenAt = 0
+		} else if began {
+			p.provenAt = p.delivered + proofBytes
+		}
+	}
+}
+
+// proving reports whether a drain has begun, and the path has not yet delivered enough since then to be judged.
+func (p *Path) proving() bool { return p.delivered < p.provenAt }

@@ -1,0 +1,77 @@
+package sched
+
+import (
+	"math"
+	"time"
+)
+
+const (
+	// request is the size in bytes of typical small traffic.
+	request = 1 << 10
+	// demandMemory is how long the load takes to fade.
+	demandMemory = time.Second
+	// tolerance is how much slower than the quickest path the lead may be, in return for shorter stalls.
+	tolerance = 1.15
+	// inertia is the advantage of the present lead.
+	inertia = 1.08
+)
+
+// demand describes the session's recent load. Its sums decay.
+type demand struct {
+	peak float64 // bytes that were waiting or in flight at one time
+	at   time.Duration
+
+	busyPaths int
+	idleSince time.Duration
+	// A burst begins when data is sent while none is in flight.
+	bursts, idle, elapsed float64
+}
+
+func (d *demand) pathBusy(now time.Duration) {
+	if d.busyPaths++; d.busyPaths == 1 {
+		d.bursts++
+		d.idle += (now - max(d.idleSince, d.at)).Seconds()
+	}
+}
+
+func (d *demand) pathIdle(now time.Duration) { d.busyPaths, d.idleSince = d.busyPaths-1, now }
+
+func (d *demand) sample(now time.Duration, bytes uint64) {
+	elapsed := (now - d.at).Seconds()
+	if d.busyPaths == 0 {
+		d.idle += (now - max(d.idleSince, d.at)).Seconds()
+	}
+	keep := math.Exp(-elapsed / demandMemory.Seconds())
+	d.peak, d.at = max(d.peak*keep, float64(bytes)), now
+	d.bursts, d.idle, d.elapsed = d.bursts*keep, d.idle*keep, (d.elapsed+elapsed)*keep
+}
+
+func (d *demand) size() float64 { return max(d.peak, request) }
+
+// slack returns the seconds that a burst may take without costing throughput: the time until the next one, if the application pauses.
+func (d *demand) slack() float64 {
+	if d.idle <= d.elapsed/8 {
+		return 0
+	}
+	return d.elapsed / max(d.bursts, 1e-3)
+}
+
+// chooseLead picks, among the carriers that keep up with the load about as well as any, the one whose slowest transfers end first.
+// Throughput comes first: a lossy path leads if the clean ones are much slower, and its stalls then count against nothing.
+func (s *Scheduler) chooseLead() {
+	n, quickest := s.demand.size(), math.Inf(1)
+	for _, p := range s.carriers {
+		quickest = min(quickest, p.expected(n))
+	}
+	old, limit, least := s.lead, max(quickest*tolerance, s.demand.slack()), math.Inf(1)
+	s.lead = nil
+	for _, p := range s.carriers {
+		mean, worst := p.expected(n), p.expected(n)+p.stall()
+		if p == old {
+			mean, worst = mean/inertia, worst/inertia
+		}
+		if mean <= limit && worst < least {
+			s.lead, least = p, worst
+		}
+	}
+}

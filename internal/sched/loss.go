@@ -1,0 +1,70 @@
+package sched
+
+import (
+	"math"
+	"time"
+)
+
+const (
+	// The loss ratio covers about the last lossPackets packets or lossCount losses, whichever is less, but at least lossTime.
+	lossPackets = 3000
+	lossCount   = 12
+	lossTime    = time.Second
+	// A fault has begun if the last latestPackets have surprise times the losses that the history explains, and surprise more.
+	latestPackets = 300
+	surprise      = 4
+	// healedAfter is how many expected losses must fail to occur for the past to be forgotten. Chance does that once in 400 times.
+	healedAfter = 6
+)
+
+// packets counts packets with a fading memory.
+type packets struct{ sent, lost float64 }
+
+func (c *packets) add(fade, sent, lost float64) {
+	keep := math.Exp(-fade)
+	c.sent, c.lost = c.sent*keep+sent, c.lost*keep+lost
+}
+
+// lossEstimate tracks the transport's retransmissions. A low ratio shows only in many packets, but a fault or a repair must show soon.
+// So the long history is dropped when the latest packets contradict it.
+type lossEstimate struct {
+	packets
+	latest  packets
+	samples int     // with loss
+	clean   float64 // packets since the latest loss
+	// fade is how far the time that has passed allows the history to fade.
+	fade float64
+	at   time.Duration
+}
+
+// ratio ignores a single burst, such as the one that ends TCP's slow start.
+func (l *lossEstimate) ratio() float64 {
+	if l.samples < 2 {
+		return 0
+	}
+	return min(l.lost/max(l.sent, 1), 1)
+}
+
+func (l *lossEstimate) add(now time.Duration, sent, lost float64) {
+	allowed := min(l.fade+float64(now-l.at)/float64(lossTime), 1)
+	fade := min(sent/lossPackets+lost/lossCount, allowed)
+	l.fade, l.at = allowed-fade, now
+	l.packets.add(fade, sent, lost)
+	l.latest.add(sent/latestPackets, sent, lost)
+	if lost > 0 {
+		l.samples, l.clean = l.samples+1, 0
+		if before := (l.lost - l.latest.lost) / max(l.sent-l.latest.sent, 1); l.latest.sent < lossPackets/2 &&
+			l.latest.lost > surprise*(1+before*l.latest.sent) {
+			l.packets = l.latest
+		}
+		return
+	}
+	if l.clean += sent; l.clean*l.lost > healedAfter*l.sent || l.clean > healedAfter*lossPackets {
+		l.packets, l.latest, l.samples = packets{sent: min(l.sent, l.clean)}, packets{sent: l.latest.sent}, 0
+	}
+}
+
+// Transmitted records how many packets the transport has sent, and how many it has lost, since the last call.
+func (p *Path) Transmitted(now time.Duration, sent, lost uint64) {
+	p.loss.add(now, float64(sent), float64(lost))
+}

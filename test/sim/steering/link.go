@@ -1,0 +1,79 @@
+package main
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"railyard/test/internal/steergen"
+)
+
+// link is one direction of a plane: a drop-tail queue, a wire with a delay, and random loss.
+type link struct {
+	*steergen.Rail
+	clock  *clock
+	random *rand.Rand
+	freeAt time.Duration // when the queue is empty
+	wire   fifo[packet]
+}
+
+// packet is an ACK, which may come with a segment.
+type packet struct {
+	to       *socket // nil for cross traffic
+	at       time.Duration
+	received int64
+	latest   uint32
+	data     segment
+	number   uint32 // of the transmission of data; 0: none
+}
+
+func (l *link) send(p packet) {
+	now, size := l.clock.now, p.data.to-p.data.from+headers
+	if (l.freeAt-now).Seconds()*l.Rate+float64(size) > float64(l.Queue) {
+		return
+	}
+	l.freeAt = max(l.freeAt, now) + seconds(float64(size)/l.Rate)
+	if p.to != nil && l.random.Float64() >= l.Loss {
+		// Without jitter, flows lock into phase with a drop-tail queue, and one of them takes all the drops.
+		l.freeAt += seconds((l.random.Float64() - 0.5) * float64(size) / l.Rate / 10)
+		p.at = l.freeAt + l.Delay
+		l.wire.push(p)
+	}
+}
+
+// plane is the network behind one rail of every sender. A test may change its Rail while it runs.
+type plane struct {
+	steergen.Rail
+	forward, back link
+}
+
+func newPlane(c *clock, random *rand.Rand, r steergen.Rail) *plane {
+	p := &plane{Rail: r}
+	p.forward = link{Rail: &p.Rail, clock: c, random: random}
+	p.back = p.forward
+	c.links = append(c.links, &p.forward, &p.back)
+	for range r.Flows {
+		from, _ := p.connect()
+		from.write(1 << 50)
+	}
+	if r.Cross > 0 {
+		p.sendCrossTraffic()
+	}
+	return p
+}
+
+// connect returns the sender's and the receiver's end of a new connection.
+func (p *plane) connect() (near, far *socket) {
+	near, far = newSocket(&p.forward), newSocket(&p.back)
+	near.peer, far.peer = far, near
+	return near, far
+}
+
+// sendCrossTraffic sends pairs of full packets at random intervals.
+func (p *plane) sendCrossTraffic() {
+	const size = mss + headers
+	l := &p.forward
+	for range 2 {
+		l.send(packet{data: segment{0, mss}})
+	}
+	l.clock.after(seconds(l.random.ExpFloat64()*2*size/(p.Cross*p.Rate)), p.sendCrossTraffic)
+}

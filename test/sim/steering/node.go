@@ -1,0 +1,185 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"time"
+
+	"railyard/endpoint/session"
+	"railyard/internal/feature"
+	"railyard/rail"
+	"railyard/rma"
+	"railyard/wire"
+)
+
+const (
+	// wakeup is how long a goroutine takes to run.
+	wakeup = 10 * time.Microsecond
+	// redialAfter stands for a rail's backoff.
+	redialAfter = 100 * time.Millisecond
+)
+
+var errRedialed = errors.New("the rail has a new connection")
+
+func check(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+// end is one end of a session, with the part of an endpoint that carries out its effects.
+type end struct {
+	*session.Session
+	clock *clock
+	tick  timer
+	conns []*conn // the latest of each rail
+	// deliver receives the peer's messages.
+	deliver func(payload []byte)
+}
+
+func newEnd(c *clock, opener bool, rails int, regions *rma.Table) *end {
+	s, err := session.New(session.Config{Opener: opener}, regions)
+	check(err)
+	s.ReportQuality()
+	s.SetProtocol(feature.Protocol{Version: wire.Version, Features: feature.Sequence | feature.QuietBeats})
+	e := &end{Session: s, clock: c, conns: make([]*conn, rails)}
+	e.tick = timer{clock: c, fire: func() {
+		e.Tick(c.now)
+		e.carryOut()
+	}}
+	return e
+}
+
+func (e *end) send(payload []byte) {
+	check(e.Send(e.clock.now, &session.Message{Target: e.Intern("sink"), Type: e.Intern("bytes"), Payload: payload}))
+}
+
+// carryOut must follow every call into the session.
+func (e *end) carryOut() {
+	for e.HasEffects() {
+		for _, f := range e.Effects(nil) {
+			switch f.Kind {
+			case session.Offered:
+				e.Accept(e.clock.now, f.Gen, f.Op)
+			case session.Wake:
+				e.clock.after(wakeup, f.Gen.User.(*conn).write)
+			case session.Completed:
+				check(f.Err)
+				e.clock.after(wakeup, f.Op.User.(func()))
+			case session.Killed:
+				f.Gen.User.(*conn).redial()
+			case session.LossWanted:
+				s := f.Gen.User.(*conn).socket
+				f.Gen.Transmitted(e.clock.now, s.sent, s.retransmitted)
+			case session.Overdue:
+				for _, c := range e.conns {
+					c.health.Urge()
+					c.nextCheck.set(e.clock.now + wakeup)
+				}
+			default:
+			}
+		}
+	}
+	e.tick.set(e.Deadline())
+}
+
+// conn is the transport and the failure detector of one generation.
+type conn struct {
+	end       *end
+	gen       *session.Generation
+	socket    *socket
+	peer      *conn
+	health    *rail.Health
+	suspect   bool
+	nextCheck timer
+	redial    func()
+
+	stream  bytes.Buffer // written, and not yet read by the peer
+	read    int64
+	gather  rma.Gather
+	scatter rma.Scatter
+}
+
+// dial connects one rail of a session, now and after each failure.
+func dial(ends [2]*end, id wire.RailID, p *plane) {
+	clock, generation := ends[0].clock, ends[0].Lane(id).NextGeneration()
+	health := rail.HealthConfig{}.WithDefaults()
+	near, far := p.connect()
+	conns := [2]*conn{{socket: near}, {socket: far}}
+	redial := func() {
+		if !near.closed {
+			near.closed, far.closed = true, true
+			clock.after(redialAfter+6*p.Delay, func() { dial(ends, id, p) })
+		}
+	}
+	for i, c := range conns {
+		c.end, c.peer, c.redial, c.health = ends[i], conns[1-i], redial, rail.NewHealth(health, clock.now)
+		c.socket.readable, c.nextCheck, c.end.conns[id] = c.receive, timer{clock: clock, fire: c.checkHealth}, c
+		lane := c.end.Lane(id)
+		lane.FenceOlder(clock.now, generation, errRedialed)
+		c.gen = lane.AttachUnder(clock.now, generation, c, session.Terms{Beat: health.Beat, IdleBeat: health.IdleBeat})
+		c.end.carryOut()
+		c.nextCheck.set(clock.now + wakeup)
+	}
+}
+
+func (c *conn) write() {
+	now := c.end.clock.now
+	c.gen.Dispatch()
+	c.end.carryOut()
+	for c.gen.Fill(now, &c.gather) {
+		for _, b := range c.gather.Bufs {
+			c.stream.Write(b)
+		}
+		if !c.socket.closed {
+			c.socket.write(int64(c.gather.Size()))
+		}
+		check(c.gen.Wrote(now, &c.gather, c.gather.Size()))
+		c.end.carryOut()
+	}
+	c.end.carryOut()
+}
+
+func (c *conn) receive() {
+	e, now := c.end, c.end.clock.now
+	for c.read < c.socket.received && !c.gen.Fenced() {
+		check(c.gen.Want(now, &c.scatter))
+		n := c.scatter.Spread(c.peer.stream.Bytes()[:c.socket.received-c.read])
+		c.peer.stream.Next(n)
+		c.read += int64(n)
+		list, err := c.gen.Got(now, &c.scatter, n)
+		for ; len(list) > 0; list, err = c.gen.Delivered(now) {
+			for _, d := range list {
+				e.deliver(d.Payload)
+				e.Consumed(now, d.Cost)
+			}
+		}
+		if !c.gen.Fenced() {
+			check(err)
+		}
+	}
+	e.carryOut()
+}
+
+func (c *conn) checkHealth() {
+	if c.gen.Fenced() {
+		return
+	}
+	e, now, v := c.end, c.end.clock.now, c.gen.Vitals()
+	a := c.health.Assess(now, rail.Vitals{
+		Heard: v.Heard, Answered: v.Answered, OldestPing: v.OldestPing, Asked: v.Asked, Acked: v.AckedBytes, InFlight: v.InFlight,
+		RTT: v.RoundTrip, Jitter: v.Jitter, Busy: v.Busy, Probing: v.Probing, OnDemand: v.OnDemand, Overdue: v.Overdue,
+	})
+	if a.SendBeat {
+		e.Beat(now, c.gen)
+	}
+	if suspect := a.Verdict == rail.Unhealthy; suspect != c.suspect {
+		if c.suspect = suspect; suspect {
+			e.Suspect(now, c.gen, a.Cause)
+		} else {
+			e.Trust(now, c.gen)
+		}
+	}
+	e.carryOut()
+	c.nextCheck.set(a.Next)
+}

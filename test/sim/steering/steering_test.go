@@ -1,0 +1,161 @@
+package main
+
+import (
+	"flag"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"railyard/endpoint/session"
+	"railyard/internal/raced"
+	"railyard/test/internal/steergen"
+)
+
+const (
+	mbit   = 1e6 / 8
+	window = 5 * time.Second
+)
+
+var testSeeds = flag.Uint64("seeds", 6, "how many generated scenarios TestGeneratedScenarios runs")
+
+func lan(mbits, loss float64) steergen.Rail {
+	return steergen.Rail{Rate: mbits * mbit, Queue: 128 << 10, Delay: 50 * time.Microsecond, Loss: loss}
+}
+
+func scenario(t *testing.T, load string, senders int, rails ...steergen.Rail) steergen.Scenario {
+	if raced.On {
+		t.Skip("a world has one goroutine, and the detector makes it twenty times slower")
+	}
+	return steergen.Scenario{Seed: 1, Load: load, Senders: senders, Rails: rails}
+}
+
+// mbits measures the rate of a world with the load "bulk".
+func (w *world) mbits() float64 {
+	return w.measure(window, nil).PerSecond * float64(loads["bulk"].size) / mbit
+}
+
+// share returns the part of the first sender's bytes that a rail carries during the next two seconds.
+func (w *world) share(id int) float64 {
+	own, all := w.lane(id).BytesOut, w.senders[0].ends[0].Stats().BytesOut
+	w.run(2*time.Second, nil)
+	return float64(w.lane(id).BytesOut-own) / float64(w.senders[0].ends[0].Stats().BytesOut-all)
+}
+
+// withStandby returns a world under load in which rail 1 is a standby.
+func withStandby(s steergen.Scenario) *world {
+	w := newWorld(s)
+	for _, e := range w.senders[0].ends {
+		e.Lane(1).SetUse(w.now, session.Standby)
+	}
+	w.run(2*time.Second, nil)
+	return w
+}
+
+func TestGeneratedScenarios(t *testing.T) {
+	for seed := range *testSeeds {
+		s := steergen.New(seed + 1)
+		scenario(t, s.Load, s.Senders)
+		got, alone := compare(s, 2*window, false)
+		best := alone[steergen.Best(alone)]
+		assert.True(t, got.Meets(best), "%s\n%v", got.Compare(best), s)
+	}
+}
+
+// The kernel's figures are those of "railyard perf put-bw" over one veth pair at 50 Mbit/s (Linux 7.3, CUBIC).
+func TestTheModelSuffersFromLossLikeTheKernel(t *testing.T) {
+	for loss, kernel := range map[float64]float64{0.01: 47, 0.04: 27, 0.1: 4.9} {
+		w := newWorld(scenario(t, "bulk", 1, lan(50, loss)))
+		ratio := w.mbits() / kernel
+		assert.True(t, ratio > 0.8 && ratio < 2.5, "at a loss of %v the model delivers %.2f times as much", loss, ratio)
+	}
+}
+
+func TestALossyFastRailIsUsedBesideACleanSlowOne(t *testing.T) {
+	for _, load := range []string{"bulk", "put4k", "messages"} {
+		s := scenario(t, load, 1, lan(30, 0.01), lan(3, 0))
+		assert.Greater(t, play(s, window, false).PerSecond, 0.9*play(s.Alone(0), window, false).PerSecond, load)
+	}
+}
+
+func TestCongestionDrivesNoSenderOffTheFastPlane(t *testing.T) {
+	fast, slow := lan(30, 0), lan(3, 0)
+	fast.Queue, slow.Queue = 32<<10, 1<<20
+	slowest := func(s steergen.Scenario) float64 {
+		w := newWorld(s)
+		w.run(settle, nil)
+		w.measure(window, nil)
+		var done []float64
+		for _, n := range w.senders {
+			done = append(done, n.done)
+		}
+		return slices.Min(done)
+	}
+	s := scenario(t, "bulk", 4, fast, slow)
+	assert.Greater(t, slowest(s), 0.7*slowest(s.Alone(0)))
+}
+
+func TestADegradedRailIsSetAsideUntilItHeals(t *testing.T) {
+	for lossy, bad := range map[bool]steergen.Rail{true: lan(40, 0.06), false: lan(1, 0)} {
+		w := newWorld(scenario(t, "put4k", 1, lan(40, 0), bad))
+		w.run(settle, nil)
+		q := w.lane(1).Quality()
+		require.True(t, q.Degraded, "%v", bad)
+		assert.Equal(t, lossy, q.Shortfall.Lossy)
+		assert.InDelta(t, bad.Loss, q.Loss, 0.03)
+		assert.Zero(t, w.lane(1).Weight())
+		assert.False(t, w.lane(0).Quality().Degraded)
+		w.planes[1].Rail = lan(40, 0)
+		w.run(8*time.Second, nil)
+		assert.False(t, w.lane(1).Quality().Degraded)
+		assert.InDelta(t, 0.5, w.share(1), 0.1)
+	}
+}
+
+func TestADegradedRailHelpsWithALoadThatTheOtherCannotDeliverSooner(t *testing.T) {
+	loads["deep"] = load{workers: 4, size: 4 << 20}
+	defer delete(loads, "deep")
+	w := newWorld(scenario(t, "deep", 1, lan(40, 0), lan(40, 0.04)))
+	w.run(settle, nil)
+	assert.True(t, w.lane(1).Quality().Degraded)
+	assert.Greater(t, w.share(1), 0.2)
+}
+
+func TestAStandbyTakesOverFromARailThatDeliversLittleAndHandsBack(t *testing.T) {
+	for _, bad := range []steergen.Rail{lan(30, 0.1), lan(3, 0)} {
+		w := withStandby(scenario(t, "bulk", 1, lan(30, 0), lan(30, 0)))
+		assert.Less(t, w.share(1), 0.01)
+		w.planes[0].Rail = bad
+		w.run(settle, nil)
+		assert.Greater(t, w.mbits(), 25.0, "%v", bad)
+		assert.True(t, w.lane(0).Quality().Degraded, "%v", bad)
+		w.planes[0].Rail = lan(30, 0)
+		w.run(10*time.Second, nil)
+		assert.Less(t, w.share(1), 0.01, "%v", bad)
+		assert.False(t, w.lane(0).Quality().Degraded, "%v", bad)
+	}
+}
+
+func TestAStandbyStaysIdleBesideARailThatDeliversMostOfWhatItWould(t *testing.T) {
+	for _, rails := range [][]steergen.Rail{{lan(30, 0.01), lan(30, 0)}, {lan(15, 0), lan(30, 0)}, {lan(30, 0.04), lan(3, 0)}} {
+		w := withStandby(scenario(t, "bulk", 1, rails...))
+		w.run(settle, nil)
+		assert.False(t, w.lane(1).Carries(), "%v", rails)
+		assert.Less(t, w.share(1), 0.05, "%v", rails)
+	}
+}
+
+func TestADrainHasAnIdleRailMeasured(t *testing.T) {
+	for _, loss := range []float64{0, 0.06} {
+		w := withStandby(scenario(t, "requests", 1, lan(40, 0), lan(40, loss)))
+		w.lane(0).SetUse(w.now, session.Draining)
+		w.senders[0].ends[0].carryOut()
+		require.True(t, w.lane(1).Quality().Proving)
+		for end := w.now + settle; w.lane(1).Quality().Proving; w.runFor(time.Millisecond) {
+			require.Less(t, w.now, end)
+		}
+		assert.Equal(t, loss > 0, w.lane(1).Quality().Doubtful)
+	}
+}
