@@ -26,7 +26,7 @@ import (
 //     session ended, or [ErrBadReply].
 //   - A [*ReplyError]: the actor answered with an error.
 //   - Any other: the request was not processed and never will be. Examples are actor.ErrDeadLetter, [rma.ErrNoRoute],
-//     [rma.ErrWindowFull] and the errors of [Node.Send].
+//     [rma.ErrWindowFull] and the errors of [Node.Send]. For a request that was forwarded, this is about the last actor.
 //
 // If the actor fails or stops without an answer, the call waits until ctx ends. Give ctx a deadline; the actor sees it in [Deadline].
 func (n *Node) Ask(ctx context.Context, to *actor.PID, message any) (reply any, err error) {
