@@ -67,6 +67,25 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses more than 90 % of MaxRegions"
           what_to_do: "Revoke what is not used any more, or raise MaxRegions."
+      - alert: RailyardCertificateExpiring
+        expr: railyard_certificate_status{status="expiring"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "the {{ $labels.use }} certificate of {{ $labels.instance }} expires soon"
+          what_to_do: "Renew it. The node's log and /api/state have its subject and dates."
+      - alert: RailyardCertificateInvalid
+        expr: railyard_certificate_status{status="invalid"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "the {{ $labels.use }} certificate of {{ $labels.instance }} has expired or is not yet valid"
+          what_to_do: "Renew it, or correct the clock. Until then, a rail that fails cannot reconnect."
+      - alert: RailyardCertificateReloadFailed
+        expr: railyard_certificate_reload_failed == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot load its changed TLS files"
+          what_to_do: "The node's log names the file. The node uses the previous ones, and would not start again."
       - alert: RailyardEventsMissed
         expr: increase(railyard_events_missed_total[15m]) > 0
         labels: {severity: info}

@@ -29,6 +29,7 @@ type scenario struct {
 	name, fired, ongoing string
 	configure            func(int, *actors.Config)
 	play                 func(*pair)
+	tls                  bool // node 0 has TLS files
 }
 
 func fourConnections(_ int, c *actors.Config) { c.Rails[0].Connections, c.Rails[1].Connections = 4, 4 }
@@ -91,6 +92,10 @@ var scenarios = []scenario{
 		play: func(p *pair) { p.overload(6 * time.Minute) }},
 	{name: "regions leak", fired: "RegionsRunOut", ongoing: "RegionsRunOut", configure: func(_ int, c *actors.Config) { c.MaxRegions = 1 },
 		play: func(p *pair) { p.region(0) }},
+	{name: "a certificate expires", fired: "CertificateExpiring CertificateInvalid", ongoing: "CertificateInvalid",
+		tls: true, play: func(*pair) { time.Sleep(certificateLife) }},
+	{name: "a renewal goes wrong", fired: "CertificateReloadFailed", ongoing: "CertificateReloadFailed",
+		tls: true, play: func(p *pair) { require.NoError(p.t, os.WriteFile(p.tlsPaths.Key, nil, 0o600)) }},
 	{name: "events overflow", fired: "EventsMissed", ongoing: "EventsMissed", play: func(p *pair) {
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // so that the watcher cannot keep up
 		for range 2 {
@@ -109,7 +114,14 @@ func (s scenario) record(t *testing.T) (scrapes []map[string]float64) {
 	if s.configure != nil {
 		opts = append(opts, actorstest.Configure(s.configure))
 	}
+	var paths actors.TLSPaths
+	if s.tls {
+		var option actorstest.Option
+		paths, option = withTLSFiles(t)
+		opts = append(opts, option)
+	}
 	p, over := newPair(t, opts...), make(chan struct{})
+	p.tlsPaths = paths
 	go func() {
 		defer close(over)
 		time.Sleep(2*scrapeInterval + 900*time.Millisecond)

@@ -29,6 +29,8 @@ type pair struct {
 	peers [2]*endpoint.Endpoint
 	// rounds counts each node's completed rounds of load.
 	rounds [2]atomic.Int64
+	// tlsPaths are the files of node 0, if it has TLS.
+	tlsPaths actors.TLSPaths
 
 	mu     sync.Mutex
 	events []rail.Event
