@@ -298,6 +298,9 @@ func (w walker) tunnel(l netlink.Link, t traffic) paths.Link {
 	if ends.device != 0 {
 		outer.on, _ = w.byIndex(ends.device) // lower reports the error
 		parts = append(parts, w.lower(ends.device, outer))
+		if ends.local.Is6() { // with a source address, IPv6 takes the device as a mere preference
+			parts = append(parts, w.routed(outer, ends.device)...)
+		}
 	} else if parts = w.routed(outer, 0); len(parts) == 0 {
 		return unknown(name)
 	}

@@ -134,3 +134,13 @@ func TestARoutedPairThatNeverWorkedIsAFault(t *testing.T) {
 	w.works = func(p Path) bool { return p.Pair == w.pair(0, 0) }
 	require.Equal(t, "0-0 1*-1*!", w.run(time.Minute).String())
 }
+
+func TestATunnelReceivesWhereItsUnderlayDoes(t *testing.T) {
+	top := between("10.0.0.1/24 10.0.1.1/24 10.9.0.1/24", "10.0.0.2/24 10.0.1.2/24 10.9.0.2/24")
+	top.Local.SetLinks(map[string]Link{"e2": stacked("e0")})
+	for answered, want := range [][]string{{"e0"}, {"e0", "e1"}} {
+		top.Remote.Routes[Path{Pair: top.pair(0, 0)}.reversed().Pair] = Route{Egress: "e0", NextHop: top.Local.Addresses[answered].MAC}
+		local, _ := top.Uses(Path{Pair: top.pair(2, 2)})
+		require.Equal(t, want, local.Ingress)
+	}
+}

@@ -94,9 +94,29 @@ func (s side) egress() []string {
 	return []string{s.route.Egress}
 }
 
-// ingress is not always the address's own interface: by default Linux answers ARP for all its addresses on every NIC. An address on an
-// interface such as lo is taken to receive where it sends.
+// ingress returns the interfaces that this end may receive on. A tunnel also receives wherever the addresses under it do.
 func (s side) ingress(sender side) []string {
+	list := s.arrival(sender)
+	link, stacked := s.Links[s.NIC]
+	if !stacked || link.Routed || slices.Contains(link.Ports, s.NIC) {
+		return list
+	}
+	for _, a := range s.Addresses {
+		if a.NIC == s.NIC || !slices.ContainsFunc(s.ports([]string{a.NIC}), func(p string) bool { return slices.Contains(link.Ports, p) }) {
+			continue
+		}
+		for _, from := range sender.Addresses {
+			if r := sender.Routes[Pair{from.Bound, a.Address}]; r.NextHop != "" && r.Egress == from.NIC {
+				list = append(list, side{Host: s.Host, Address: a}.arrival(side{route: r})...)
+			}
+		}
+	}
+	return sorted(list)
+}
+
+// arrival is not always the address's own interface: by default Linux answers ARP for all its addresses on every NIC. An address on an
+// interface such as lo is taken to receive where it sends.
+func (s side) arrival(sender side) []string {
 	hop := sender.route.NextHop
 	if sender.pinned {
 		hop = sender.route.PinnedNextHop

@@ -17,7 +17,7 @@ import (
 func main() {
 	nodeproc.Serve(startNode)
 	from, seeds := flag.Uint64("from", 1, "first seed"), flag.Uint64("seeds", 10, "number of seeds")
-	parallel, verbose := flag.Int("parallel", 20, "seeds that run at once"), flag.Bool("v", false, "print the trace of every seed")
+	parallel, verbose := flag.Int("parallel", 10, "seeds that run at once"), flag.Bool("v", false, "print the trace of every seed")
 	only := flag.String("only", "", "run only these seeds, separated by commas")
 	flag.Parse()
 	list, err := seedList(*from, *seeds, *only)

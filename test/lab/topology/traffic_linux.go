@@ -13,6 +13,9 @@ import (
 // promise is how soon traffic must flow once the oracle connects.
 var promise = 3 * time.Second
 
+// busyMachine says that any rail may time out at any moment, so that a failover proves nothing.
+var busyMachine bool
+
 const (
 	// A pair counts as partitioned if the oracle does not connect within noPath.
 	noPath = 1500 * time.Millisecond

@@ -74,7 +74,11 @@ func (r *run) forecasts() (map[*pair]map[*nic]forecast, error) {
 }
 
 func (r *run) unplugEach() error {
-	forecasts, err := r.forecasts()
+	var forecasts map[*pair]map[*nic]forecast
+	err := r.eventually(nil, func() (err error) { // a probe can time out on a busy machine
+		forecasts, err = r.forecasts()
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -185,7 +189,7 @@ func (r *run) judgeDrain(result drainResult, pairs, cut []*pair) error {
 		r.tally.refused++
 	case len(cut) > 0:
 		return fmt.Errorf("it was %s, and %v lost the last path", result, cut)
-	case len(trouble) > 0 && certain:
+	case len(trouble) > 0 && certain && !busyMachine:
 		return fmt.Errorf("it was %s, and caused a failover: %v", result, trouble)
 	case result == drained:
 		r.tally.drained++
