@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"railyard/endpoint/internal/dialgate"
 	"railyard/endpoint/internal/locate"
 	"railyard/internal/railset"
 	"railyard/rma"
@@ -21,13 +22,13 @@ var ErrOwnAddress = fmt.Errorf("the address leads back to this node: %w", rma.Er
 // Connect returns the endpoint to the node at address, which may be any of that node's. It waits until a rail is up and the endpoint has
 // taken over the messages that were sent to that address earlier, so that a Flush covers them.
 func (m *Manager) Connect(ctx context.Context, address string) (*Endpoint, error) {
-	ctx, done := context.WithTimeout(ctx, m.cfg.OutageLimit)
-	defer done()
 	r := m.Route(address)
 	e, err := (&connector{Route: r}).run(ctx)
 	if err != nil {
 		return nil, err
 	}
+	ctx, done := context.WithTimeout(ctx, m.cfg.OutageLimit)
+	defer done()
 	r.awaitHandOver(ctx, e)
 	return e, nil
 }
@@ -49,21 +50,20 @@ func (m *Manager) ConnectAny(ctx context.Context, addresses ...string) (*Endpoin
 // connectBacklog connects on behalf of the messages that wait on the route. If it fails, attempt identifies its last attempt, so that
 // the caller can give up on only those messages that were sent before it.
 func (r *Route) connectBacklog() (e *Endpoint, attempt uint64, err error) {
-	ctx, done := context.WithTimeout(r.m.ctx, r.m.cfg.OutageLimit)
-	defer done()
 	c := &connector{Route: r, resolver: true}
-	if e, err = c.run(ctx); err != nil {
+	if e, err = c.run(r.m.ctx); err != nil {
 		c.warn(err)
 	}
 	return e, c.attempt, err
 }
 
-// connector connects a route, retrying until it succeeds or its context ends.
+// connector connects a route, retrying until it succeeds, its context ends, or Config.OutageLimit has passed since its first attempt.
 type connector struct {
 	*Route
 	resolver bool     // it runs for the route's backlog, not for a caller of Connect
 	attempt  uint64   // identifies the latest attempt; see Route.beginAttempt
 	seen     sighting // of the latest attempt
+	leave    func()   // ends the turn at the gate that the next attempt already has, or nil
 	backoff  locate.Backoff
 	found    atomic.Pointer[Endpoint] // the endpoint whose first rail is awaited, for the warning
 }
@@ -81,6 +81,13 @@ func (c *connector) run(ctx context.Context) (*Endpoint, error) {
 	if e := c.Endpoint(); e != nil {
 		return e, nil
 	}
+	if err := c.awaitTurn(ctx, dialgate.Urgent); err != nil {
+		c.attempt, _ = c.beginAttempt()
+		return nil, fmt.Errorf("connecting to %s: %w", c.address, join(rma.ErrNoRoute, err))
+	}
+	defer c.endTurn()
+	ctx, done := context.WithTimeout(ctx, c.m.cfg.OutageLimit)
+	defer done()
 	defer time.AfterFunc(warnAfter, func() { c.warn(c.cause(nil)) }).Stop()
 	defer time.AfterFunc(warnSilent, func() { c.warn(c.cause(errNoAnswer)) }).Stop()
 	for {
@@ -101,6 +108,23 @@ func (c *connector) run(ctx context.Context) (*Endpoint, error) {
 	}
 }
 
+// awaitTurn waits until the gate admits an attempt, or the peer has connected by itself. It does nothing if the connector has its turn.
+func (c *connector) awaitTurn(ctx context.Context, class dialgate.Class) (err error) {
+	if c.leave == nil {
+		c.leave, err = c.m.gate.Enter(ctx, dialgate.Request{Class: class, Peer: c.address, Heard: time.Now(), Moot: func() bool {
+			return c.address == c.m.address || c.m.peer(c.address) != nil
+		}})
+	}
+	return err
+}
+
+func (c *connector) endTurn() {
+	if c.leave != nil {
+		c.leave()
+		c.leave = nil
+	}
+}
+
 // find returns an endpoint to the node at the address, whose first rail may not be up yet.
 func (c *connector) find(ctx context.Context) (e *Endpoint, err error) {
 	m := c.m
@@ -109,6 +133,10 @@ func (c *connector) find(ctx context.Context) (e *Endpoint, err error) {
 		hurry = c.retry
 	}
 	finished := c.backoff.Retry(ctx, hurry, func() (final bool, _ error) {
+		if err = c.awaitTurn(ctx, dialgate.Retry); err != nil {
+			return false, err
+		}
+		defer c.endTurn()
 		lastAttempt := m.lobby.closed.Load() // Shutdown allows one attempt that starts after it has begun
 		e, final, err = c.try(ctx)
 		switch {
@@ -140,6 +168,7 @@ func (c *connector) try(ctx context.Context) (e *Endpoint, final bool, err error
 	}
 	found, err := m.identify(ctx, c.address)
 	c.seen.contact = found
+	c.endTurn()
 	if err == nil && (found.Node != m.address || found.Incarnation == m.incarnation) {
 		c.identified(found.Node)
 	} else if c.resolver {

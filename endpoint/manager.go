@@ -15,6 +15,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"railyard/endpoint/internal/dialgate"
 	"railyard/endpoint/internal/handshake"
 	"railyard/endpoint/internal/locate"
 	"railyard/endpoint/internal/nics"
@@ -40,16 +41,16 @@ type Manager struct {
 	stopLog     func() // writes the last summaries of suppressed lines
 	regions     *rma.Table
 
-	nics       *nics.Tracker
-	drains     drains
-	book       *locate.Book
-	locator    *locate.Locator
-	probeSlots chan struct{} // a semaphore
-	local      *handshake.Node
-	server     *handshake.Server
-	peers      *peerTable
-	lobby      lobby
-	overflow   *outbound.Budget
+	nics     *nics.Tracker
+	drains   drains
+	book     *locate.Book
+	locator  *locate.Locator
+	gate     *dialgate.Gate
+	local    *handshake.Node
+	server   *handshake.Server
+	peers    *peerTable
+	lobby    lobby
+	overflow *outbound.Budget
 
 	node       *actor.PID // the parent of the endpoint actors
 	watcher    *actor.PID // the actor that reports link changes
@@ -75,10 +76,11 @@ func Start(cfg Config) (*Manager, error) {
 	cfg.Logger, stopLog = loglimit.Wrap(cfg.Logger)
 	m := &Manager{
 		cfg: cfg, start: wholeSecond(time.Now()), log: cfg.Logger, regions: rma.NewTable(crand.Reader, cfg.MaxRegions),
-		probeSlots: make(chan struct{}, maxProbes), peers: newPeerTable(cfg.MaxPeers, max(2*cfg.HandshakeTimeout, cfg.OutageLimit)),
+		peers:    newPeerTable(cfg.MaxPeers, max(2*cfg.HandshakeTimeout, cfg.OutageLimit)),
 		overflow: outbound.NewBudget(cfg.MaxOverflow), goroutines: goroutineGroup{log: cfg.Logger}, stopped: make(chan struct{}),
 		stopLog: stopLog,
 	}
+	m.gate = dialgate.New(m.track)
 	_, _ = crand.Read(m.incarnation[:]) // it never returns an error
 	if err := m.openBook(); err != nil {
 		return nil, err
@@ -185,6 +187,7 @@ func (m *Manager) create(ctx context.Context, address string, opener bool, init 
 		e.end(rma.ErrShutdown)
 		return nil, e.Err()
 	}
+	m.gate.Review(address)
 	return e, nil
 }
 

@@ -30,8 +30,10 @@ func (e *Endpoint) silent() (silent bool) {
 // may not know its new addresses, or that its packets do not arrive, and a restarted opener may never dial again.
 func (e *Endpoint) searchOpener() {
 	for asked := e.m.now() - searchInterval/2; e.sleepUntil(asked+searchInterval) && e.silent(); {
-		e.withProbeSlot(func() {
-			asked = e.m.now()
+		e.inTurn(func() {
+			if asked = e.m.now(); !e.silent() { // the turn may have been long in coming
+				return
+			}
 			c, err := e.m.locator.FindNode(e.m.ctx, e.address, e.address)
 			if err != nil || !e.recognize(c, asked) {
 				return
@@ -46,11 +48,18 @@ func (e *Endpoint) searchOpener() {
 // relocate runs at an opener whose first handshake fails, so that it has no list of paths yet. It returns a way to the peer other than
 // the one tried, or else nil after a pause.
 func (e *Endpoint) relocate(remote string, tried paths.Dial) *locate.Contact {
-	if c, err := e.m.locator.FindNode(e.m.ctx, e.address, remote); err == nil && c.Node == e.address && c.Dial != tried {
+	if c, err := e.findPeer(remote); err == nil && c.Node == e.address && c.Dial != tried {
 		return &c
 	}
 	e.sleepUntil(e.m.now() + searchInterval)
 	return nil
+}
+
+// findPeer looks for the peer at all its addresses, and at alias.
+func (e *Endpoint) findPeer(alias string) (c locate.Contact, err error) {
+	err = rma.ErrEndpointDown
+	e.inTurn(func() { c, err = e.m.locator.FindNode(e.m.ctx, e.address, alias) })
+	return c, err
 }
 
 // watchForExit implements Config.EndOnRefusal: while the peer is silent, it ends the endpoint if all its addresses refuse connections.
@@ -65,7 +74,7 @@ func (e *Endpoint) watchForExit() {
 				e.watchForExit() // it may have fallen silent again while the flag was still set
 				return
 			}
-			if _, err := e.m.locator.FindNode(e.m.ctx, e.address, e.address); errors.Is(err, locate.ErrAllRefused) && e.silent() {
+			if _, err := e.findPeer(e.address); errors.Is(err, locate.ErrAllRefused) && e.silent() {
 				e.end(fmt.Errorf("every address of %s refuses connections (Config.EndOnRefusal): %w",
 					e.address, join(rma.ErrEndpointDown, err)))
 			}

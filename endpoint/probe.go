@@ -16,23 +16,10 @@ import (
 
 // This file opens the short-lived connections to a peer that do not become rails.
 
-// maxProbes bounds the probes and searches that a node runs at once, over all peers.
-const maxProbes = 512
-
-// withProbeSlot calls f once fewer than maxProbes are running, unless the endpoint ends first.
-func (e *Endpoint) withProbeSlot(f func()) {
-	select {
-	case e.m.probeSlots <- struct{}{}:
-		defer func() { <-e.m.probeSlots }()
-		f()
-	case <-e.Done():
-	}
-}
-
 // probePath finds out whether the peer answers on a path. It only reads the greeting.
 func (e *Endpoint) probePath(d paths.Dial) paths.Result {
 	result := paths.Failed
-	e.withProbeSlot(func() {
+	e.inTurn(func() {
 		asked := e.m.now()
 		c, err := e.m.locator.Ask(e.m.ctx, d, e.address)
 		e.log.Debug("path probed", zap.String("local", d.From), zap.String("pinned", d.NIC), zap.String("remote", d.To), zap.Error(err))

@@ -27,7 +27,7 @@ func (e *Endpoint) railProps(r railset.StartRail) *actor.Props {
 		RailProps: e.m.cfg.RailProps, TransportProps: e.m.cfg.TransportProps,
 	}
 	if kind := e.m.cfg.Kinds[r.Kind]; kind != nil {
-		cfg.Kind, cfg.Dials = railDialer{kind, e, r.Rail}, true
+		cfg.Kind, cfg.Dials = &railDialer{Kind: kind, e: e, id: r.Rail}, true
 	}
 	props, err := rail.Props(cfg)
 	if err != nil { // Start has validated the configuration
@@ -41,10 +41,24 @@ type railDialer struct {
 	rail.Kind
 	e  *Endpoint
 	id wire.RailID
+	// failing is set from a failed attempt until one succeeds.
+	failing atomic.Bool
+}
+
+// Admit waits for the rail's turn among the node's attempts. The rail calls done with the result of its dial and handshake.
+func (k *railDialer) Admit(ctx context.Context) (done func(error), err error) {
+	leave, err := k.e.enterGate(ctx, !k.failing.Load())
+	if err != nil {
+		return nil, err
+	}
+	return func(result error) {
+		k.failing.Store(result != nil)
+		leave()
+	}, nil
 }
 
 // Dial implements rail.Kind.
-func (k railDialer) Dial(ctx context.Context, _, _ string) (rail.Conn, error) {
+func (k *railDialer) Dial(ctx context.Context, _, _ string) (rail.Conn, error) {
 	rails := k.e.currentRails()
 	r, ok := rails.Rail(k.id)
 	if !ok || r.Dial.Kind == "" { // the rail was removed, or its number now belongs to a session that the peer opened

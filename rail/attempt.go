@@ -64,6 +64,12 @@ func (a *attempt) failure(err error) *supervision.Failure {
 	return &f
 }
 
+// gatedKind is a Kind that bounds concurrent attempts. The wait in Admit does not count against the attempt's timeouts.
+type gatedKind interface {
+	// Admit fails only if ctx ends. Otherwise the caller passes the attempt's result to done.
+	Admit(ctx context.Context) (done func(error), err error)
+}
+
 // dial connects and runs the handshake. It blocks until then, until a timeout, or until the attempt ends.
 func (a *attempt) dial() (link Link, err error) {
 	defer func() {
@@ -71,6 +77,13 @@ func (a *attempt) dial() (link Link, err error) {
 			link, err = nil, &PanicError{Value: value, Stack: debug.Stack()}
 		}
 	}()
+	if gate, ok := a.cfg.Kind.(gatedKind); ok {
+		finish, refused := gate.Admit(a.ctx)
+		if refused != nil {
+			return nil, ErrStopped
+		}
+		defer func() { finish(err) }()
+	}
 	ctx, done := context.WithTimeout(a.ctx, a.cfg.DialTimeout)
 	defer done()
 	conn, err := a.cfg.Kind.Dial(ctx, a.cfg.Local, a.cfg.Remote)

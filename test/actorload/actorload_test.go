@@ -57,6 +57,25 @@ func TestSmall(t *testing.T) {
 	require.Zero(t, r.more)
 }
 
+func TestDeparturesLeaveNothingBehind(t *testing.T) {
+	ctx, done := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer done()
+	d, err := departures(ctx, small)
+	require.NoError(t, err)
+	require.Positive(t, d.killed)
+	require.Less(t, d.killed, d.peers)
+	require.Positive(t, d.late.series)
+	require.Zero(t, show(t.Output(), d.rows()))
+}
+
+// The limit on goroutines says nothing about so small a mesh.
+func TestAMeshFormsOnASlowCPU(t *testing.T) {
+	m, err := mesh(t.Context(), small)
+	require.NoError(t, err)
+	require.True(t, m.complete(), "%+v", m)
+	require.Zero(t, m.SessionsEnded)
+}
+
 func TestTable(t *testing.T) {
 	var out bytes.Buffer
 	missed := show(&out, []row{

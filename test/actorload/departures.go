@@ -20,10 +20,10 @@ import (
 	"railyard/test/internal/nodeproc"
 )
 
-// departuresResult has what this process held after a tenth of the peers had left, and after all had.
+// departuresResult has what this process held after the first peers had left, and after all had.
 type departuresResult struct {
-	peers, killed int
-	early, late   footprint
+	peers, first, killed int
+	early, late          footprint
 }
 
 // footprint is what a node holds while no peer is connected. series leaves out lost, the series of lost peers.
@@ -44,7 +44,7 @@ func (d *departuresResult) rows() []row {
 	number := func(n uint64) string { return fmt.Sprint(n) }
 	kib := func(n uint64) string { return fmt.Sprint(n>>10, " KiB") }
 	flat := func(what string, early, late uint64, text func(uint64) string) row {
-		return below(fmt.Sprintf("%s: %s after %d peers; at the end", what, text(early), d.peers/10), late, early+early/10+1, text)
+		return below(fmt.Sprintf("%s: %s after %d peers; at the end", what, text(early), d.first), late, early+early/10+1, text)
 	}
 	return []row{
 		figure("peers that came and left, and those of them that were killed", fmt.Sprint(d.peers, ", ", d.killed)),
@@ -68,11 +68,11 @@ func departures(ctx context.Context, c counts) (d *departuresResult, err error) 
 		return nil, err
 	}
 	(&cluster{host: server}).warmUp()
-	d = &departuresResult{peers: c.visitors}
+	d = &departuresResult{peers: c.visitors, first: c.firstVisitors}
 	for _, stage := range []struct {
 		until  int
 		result *footprint
-	}{{d.peers / 10, &d.early}, {d.peers, &d.late}} {
+	}{{d.first, &d.early}, {d.peers, &d.late}} {
 		for ; v.First < stage.until; v.First += v.Count {
 			v.Count = min(visitorsAtOnce, stage.until-v.First)
 			killed, err := visitAndKill(ctx, v)

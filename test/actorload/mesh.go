@@ -72,16 +72,17 @@ func mesh(ctx context.Context, c counts) (*meshResult, error) {
 	return &m, errors.Join(err, errCPU, <-throttled)
 }
 
-// throttle pauses the child for three quarters of the time, until ctx ends.
+// throttle pauses the child for three times the CPU time that it uses, until ctx ends.
 func throttle(ctx context.Context, p *nodeproc.Process) error {
-	for ctx.Err() == nil {
-		began := time.Now()
+	for used := time.Duration(0); ctx.Err() == nil; {
+		began, before := time.Now(), used
 		time.Sleep(meshPeriod / 4)
-		if err := p.Pause(); err != nil {
-			return err
+		err := p.Pause()
+		if err == nil {
+			used, err = nodeproc.CPUTime(p.PID())
 		}
-		time.Sleep(3 * time.Since(began))
-		if err := p.Resume(); err != nil {
+		time.Sleep(4*(used-before) - time.Since(began))
+		if err = errors.Join(err, p.Resume()); err != nil {
 			return err
 		}
 	}
@@ -107,15 +108,17 @@ func formMesh(n int) (meshResult, error) {
 	m := meshResult{Nodes: n}
 	for look, steady := began, false; !steady && m.Took < meshTime; time.Sleep(10 * time.Millisecond) {
 		m.Goroutines = runtime.NumGoroutine()
-		if m.Peak = max(m.Peak, m.Goroutines); time.Since(look) < time.Second {
+		if m.Peak = max(m.Peak, m.Goroutines); time.Since(look) < meshSteady {
 			continue
 		}
-		complete := m.complete()
-		m.Answered, m.RailsUp, look = int(answered.Load()), railsUp(nodes), time.Now()
-		if !complete || !m.complete() {
+		wasComplete := m.complete()
+		if !wasComplete {
 			m.Took = time.Since(began)
 		}
-		steady = time.Since(began) >= m.Took+meshSteady
+		if m.Answered = int(answered.Load()); m.Answered == n*(n-1) || m.Took >= meshTime { // snapshots cost much of the CPU time
+			m.RailsUp = railsUp(nodes)
+		}
+		look, steady = time.Now(), wasComplete && m.complete()
 	}
 	m.SessionsEnded, m.RailsFailed = int(ended.Load()), int(failed.Load())
 	return m, nil

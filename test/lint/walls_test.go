@@ -56,6 +56,7 @@ var library = map[string]wall{
 	"endpoint/internal/handshake": {own: []string{"endpoint/internal/admission", "endpoint/internal/errs", "endpoint/session", "rail", "rma", "wire"},
 		modules: []string{protobuf, zap}},
 	"endpoint/internal/admission": {own: []string{"rail"}, modules: []string{"golang.org/x/time"}},
+	"endpoint/internal/dialgate":  {},
 	"endpoint": {own: []string{"internal/hostapi", "internal/outbound", "internal/railset",
 		"endpoint/session", "rail", "rma", "wire", "supervision"},
 		modules: []string{protoactor, zap}},

@@ -1,0 +1,59 @@
+package endpoint
+
+import (
+	"context"
+	"time"
+
+	"railyard/endpoint/internal/dialgate"
+)
+
+// This file ranks an endpoint's outgoing attempts for the node's dialgate.Gate. connect.go does so for addresses without an endpoint.
+
+// freshSilence is for how long a silent peer's attempts stay urgent. It covers one round of dials and probes.
+const freshSilence = 2 * time.Second
+
+// enterGate waits until an attempt for this peer may start. first says that it is a rail's first since it was made or last worked.
+func (e *Endpoint) enterGate(ctx context.Context, first bool) (leave func(), err error) {
+	var silent, opener bool
+	var since time.Duration
+	e.inspect(func() { silent, since, opener = e.s.Silent(), e.s.SilentSince(), e.hs.Opener() })
+	r := dialgate.Request{Class: dialgate.Retry, Peer: e.address, Heard: time.Now()}
+	wasHeard := silent && since != 0
+	if wasHeard {
+		r.Heard = e.m.start.Add(since)
+	}
+	opening := opener && silent && !wasHeard // the peer has just answered a search, and OutageLimit is running
+	switch {
+	case first || opening || wasHeard && e.m.now()-since < freshSilence:
+		r.Class = dialgate.Urgent
+	case !silent:
+		r.Class = dialgate.Spare
+	}
+	return e.m.gate.Enter(ctx, r)
+}
+
+// inTurn calls f, a probe or a search, when the gate admits it. It does nothing if the endpoint ends first.
+func (e *Endpoint) inTurn(f func()) {
+	leave, err := e.enterGate(untilEnd{context.Background(), e}, false)
+	if err == nil {
+		defer leave()
+		f()
+	}
+}
+
+// untilEnd is a context that ends with an endpoint.
+type untilEnd struct {
+	context.Context
+	e *Endpoint
+}
+
+func (c untilEnd) Done() <-chan struct{} { return c.e.Done() }
+
+func (c untilEnd) Err() error {
+	select {
+	case <-c.Done():
+		return context.Canceled
+	default:
+		return nil
+	}
+}
