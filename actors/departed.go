@@ -50,7 +50,7 @@ func (f *futures) dropCompleted() {
 	f.sweep()
 }
 
-// waitOn reports whether some future waits for a reply through the endpoint.
+// waitOn reports whether some future or call waits for a reply through the endpoint.
 func (f *futures) waitOn(e *endpoint.Endpoint) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -58,7 +58,7 @@ func (f *futures) waitOn(e *endpoint.Endpoint) bool {
 		if !r.waitsOn(e) {
 			continue
 		}
-		if _, alive := f.node.system.ProcessRegistry.GetLocal(id); alive {
+		if _, alive := f.node.system.ProcessRegistry.GetLocal(id); alive || r.call != nil {
 			return true
 		}
 	}

@@ -63,8 +63,8 @@ func (n *Node) spawnAt(ctx context.Context, address string, request *remote.Acto
 		return nil, ErrUnknownKind
 	}
 	if len(request.Name) > maxSpawnedName {
-		return nil, alsoMatches{fmt.Errorf("the name has %d bytes; the limit is %d: %w", len(request.Name), maxSpawnedName, rma.ErrTooLarge),
-			ErrSpawnFailed}
+		err := fmt.Errorf("the name has %d bytes; the limit is %d: %w", len(request.Name), maxSpawnedName, rma.ErrTooLarge)
+		return nil, alsoMatches{err, ErrSpawnFailed}
 	}
 	if n.isLocal(address) {
 		return n.spawns.run(ctx, n.activator, request)
