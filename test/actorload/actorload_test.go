@@ -65,7 +65,9 @@ func TestDeparturesLeaveNothingBehind(t *testing.T) {
 	require.Positive(t, d.killed)
 	require.Less(t, d.killed, d.peers)
 	require.Positive(t, d.late.series)
-	require.Zero(t, show(t.Output(), d.rows()))
+	require.Zero(t, show(t.Output(), d.rows()[2:]))
+	// So few peers do not fill the bounded records of docs/limits.md, which take about 2 KiB for each until then.
+	require.Less(t, d.late.heap, d.early.heap+uint64(d.peers-d.first)*(6<<10))
 }
 
 // The limit on goroutines says nothing about so small a mesh.

@@ -14,7 +14,7 @@
 //	departures 10,000 peers send messages, puts and streams, chosen by -seed, and then shut down or are killed. Heap, goroutines,
 //	           descriptors and metric series end within 10 % of where they stood after the first 1,000.
 //	mesh       50 nodes in one process, which has a quarter of a core, all connect to each other at once. No session ends, and there
-//	           are never half as many goroutines again as in the finished mesh.
+//	           are never 1.5 times as many goroutines as in the finished mesh.
 //
 // It exits with 1 if a limit is missed, and with 2 for wrong usage. It needs Linux, and the times need an idle machine.
 //

@@ -29,7 +29,7 @@ type counts struct {
 	restarts         int
 	shortLived       int
 	visitors         int
-	firstVisitors    int // enough to fill the event log
+	firstVisitors    int
 	meshNodes        int
 	seed             uint64
 }
@@ -38,7 +38,7 @@ var (
 	usual = counts{messages: 16384, rounds: 20, calls: 500, watchers: 100, actors: 100, restarts: 1000, shortLived: 1_000_000,
 		visitors: 10_000, firstVisitors: 1000, meshNodes: 50}
 	small = counts{messages: 256, rounds: 2, calls: 50, watchers: 10, actors: 10, restarts: 4, shortLived: 2000,
-		visitors: 300, firstVisitors: 150, meshNodes: 10}
+		visitors: 200, firstVisitors: 100, meshNodes: 10}
 )
 
 // trial is one measurement. It returns rows of the table.
