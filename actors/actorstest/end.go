@@ -44,7 +44,7 @@ func (n *Node) kill() (err error) {
 	}
 	for id, p := range protoactor.Actors(n.System) {
 		if !runsNetwork(id) && !protoactor.Freeze(p) {
-			err = errors.Join(err, fmt.Errorf("actorstest: cannot kill actor %q: its mailbox has no field of type actor.MessageInvoker", id))
+			err = errors.Join(err, fmt.Errorf("actorstest: cannot kill actor %q: its mailbox has no actor.MessageInvoker field", id))
 		}
 	}
 	n.host.crash()

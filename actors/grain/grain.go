@@ -22,11 +22,11 @@ const (
 	// The pause between two attempts doubles from firstPause to lastPause.
 	firstPause = 5 * time.Millisecond
 	lastPause  = 500 * time.Millisecond
-	// firstConnect bounds the first wait for a member, after which the cluster may have moved the grain. It doubles each time it is used up.
+	// firstConnect bounds the first wait for a member, after which the cluster may have moved the grain. It doubles after each timeout.
 	firstConnect = time.Second
 )
 
-// Ask is [actors.Ask] for the grain with that identity and kind, in the cluster c that runs on the node n. It activates the grain if needed.
+// Ask is [actors.Ask] for the grain with that identity and kind, in the cluster c on the node n. It activates the grain if needed.
 //
 // While the grain is moving or its member is unreachable, Ask looks it up again, until ctx ends or, if that has no deadline, for the
 // cluster's RequestTimeoutTime. It then returns the last error. Unlike the cluster's Request, it never repeats a request that may

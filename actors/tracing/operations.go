@@ -17,8 +17,8 @@ import (
 // Operations returns a value for actors.Config.Tracer. It makes a client span for each call, put and get whose context has a span, and
 // passes that on to the called or notified actor.
 //
-// A span is named "put", "get", or "call" with the request's type. It has the attributes railyard.node, and railyard.actor or railyard.bytes.
-// That of a failed operation has the error, and railyard.outcome: "unknown", "answered" for an actor's error, or "failed".
+// A span is named "put", "get", or "call" with the request's type. It has the attributes railyard.node, and railyard.actor or
+// railyard.bytes. That of a failed operation has the error, and railyard.outcome: "unknown", "answered" for an actor's error, or "failed".
 func (t Tracing) Operations(tracer trace.Tracer) actors.Tracer {
 	return func(ctx context.Context, op actors.Operation) (map[string]string, func(error)) {
 		if !trace.SpanContextFromContext(ctx).IsValid() {
