@@ -23,12 +23,14 @@ func fillAll(t testing.TB, from, to testNode) (letGo func()) {
 	for size := 1 << 10; ; {
 		name := fmt.Sprint("slow", len(gates))
 		gates = append(gates, to.gate(t, name))
-		for range 3 {
+		for sent := range 3 {
 			ctx, done := context.WithTimeout(context.Background(), 50*time.Millisecond)
 			err := from.Send(ctx, to.at(name), wrapperspb.Bytes(make([]byte, size)))
 			done()
 			switch {
 			case err == nil:
+				continue
+			case sent > 0: // the actor has its share, and the next may still be sent something
 				continue
 			case size == 0:
 				require.ErrorIs(t, err, rma.ErrWindowFull)
@@ -48,10 +50,10 @@ func fillAll(t testing.TB, from, to testNode) (letGo func()) {
 // was made. How much waits is bounded, and what is beyond that is told.
 func TestAnswersWaitForRoom(t *testing.T) {
 	const budget = 64 << 10
-	a, b := node(t, narrow), node(t, narrow, func(c *Config) { c.MaxOverflow = budget })
+	a, b := node(t, narrow), node(t, narrow, func(c *Config) { c.MaxOverflow, c.ControlActors = budget, []string{"slow*"} })
 	connected(t, a, b)
 	connected(t, b, a)
-	letGo := fillAll(t, b, a)
+	letGo := fillAll(t, b, a) // as control actors, they take the reserve too
 	var untold atomic.Int64
 	b.sys.EventStream.Subscribe(func(event any) {
 		if m, ok := event.(*MessageUndelivered); ok && errors.Is(m.Cause, ErrOverflow) {

@@ -99,14 +99,22 @@ type Config struct {
 
 	// MaxMessage is the size of the largest message that this node accepts. The default is 64 MiB.
 	MaxMessage uint64
-	// Window limits the message bytes from one peer that are in flight or not yet processed. The minimum is MaxMessage*5/4 + 128
-	// KiB. The default is that minimum or 64 MiB, whichever is larger.
+	// MaxMemory limits the bytes that all peers together can make this node hold in unprocessed messages and unread streams, also after
+	// their sessions end. Windows start small and grow from it; senders wait when it is short. See docs/limits.md for what it leaves out.
+	// The minimum is MaxMessage*5/4 + 128 KiB. The default is the largest of 512 MiB, 4 × Window and 16 × StreamWindow.
+	MaxMemory uint64
+	// ControlActors lists the ids of actors that must stay reachable while others are stuck; a trailing * matches any suffix. Their
+	// messages may use reserved credit, as do those to protoactor's gossip actor and replies to futures. The list covers actors here and
+	// at peers. It has at most 256 entries.
+	ControlActors []string
+	// Window limits the message bytes from one peer that are in flight or not yet processed, however much of MaxMemory is free. The
+	// minimum is MaxMessage*5/4 + 128 KiB. The default is that minimum or 64 MiB, whichever is larger.
 	Window uint64
 	// MaxOpen limits the operations in flight to one peer. The default is 262,144, and the maximum 1,048,576.
 	MaxOpen int
 	// MaxRegions limits the registered regions. The default is 1,048,576.
 	MaxRegions int
-	// StreamWindow is the receive buffer size of each stream, from 64 KiB to 1 GiB. The default is 4 MiB.
+	// StreamWindow is the largest receive buffer of one stream, from 64 KiB to 1 GiB. The default is 4 MiB.
 	StreamWindow uint64
 	// MaxStreams limits the open streams that peers have dialed. The default is 4096.
 	MaxStreams int
@@ -274,11 +282,7 @@ func (c *Config) checkLimits() error {
 			fmt.Sprintf("must be at least %d for a MaxMessage of %d, or 0 for the default",
 				need, c.MaxMessage))
 	}
-	_, err := c.session().WithDefaults()
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrConfig, err)
-	}
-	return nil
+	return c.checkBudget()
 }
 
 // maxMaxMessage is what protobuf itself can encode.

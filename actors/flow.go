@@ -1,6 +1,9 @@
 package actors
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors/internal/flow"
@@ -16,16 +19,33 @@ type PeerFlow struct {
 	// Unprocessed counts the bytes from the peer that local actors have not processed. Busy counts those actors, as last sampled.
 	Unprocessed uint64
 	Busy        int
+	// Window is how many bytes the peer may currently have in flight or unprocessed here. It follows [Config.MaxMemory].
+	Window uint64
+	// Departed means that the session has ended, and only its unprocessed messages remain.
+	Departed bool
 }
 
-// Flow returns the flow-control state of each connected peer, sorted by address.
+// Flow returns the flow-control state of each connected peer, sorted by address. Ended sessions follow, for as long as local actors have
+// messages of theirs to process. [Node.Memory] has the totals.
 func (n *Node) Flow() []PeerFlow {
-	held := n.inlets.Held()
-	var list []PeerFlow
-	for _, e := range n.manager().Endpoints() {
-		list = append(list, PeerFlow{Peer: e.Address(), Out: e.Flow(), Unprocessed: held[e].Bytes, Busy: held[e].Actors})
+	live := make(map[*endpoint.Endpoint]flow.Held)
+	var list, departed []PeerFlow
+	for _, h := range n.inlets.Report().Sessions {
+		if h.From != nil {
+			live[h.From] = h
+		} else if h.Bytes > 0 {
+			departed = append(departed, PeerFlow{Peer: h.Address, Unprocessed: h.Bytes, Busy: h.Actors, Departed: true})
+		}
 	}
-	return list
+	for _, e := range n.manager().Endpoints() {
+		h := live[e]
+		if h.Fixed {
+			h.Window = n.cfg.Window
+		}
+		list = append(list, PeerFlow{Peer: e.Address(), Out: e.Flow(), Unprocessed: h.Bytes, Busy: h.Actors, Window: h.Window})
+	}
+	slices.SortFunc(departed, func(a, b PeerFlow) int { return strings.Compare(a.Peer, b.Peer) })
+	return append(list, departed...)
 }
 
 // Overflow returns how many bytes of Config.MaxOverflow are in use.

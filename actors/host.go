@@ -52,6 +52,7 @@ func (h host) Undelivered(to *endpoint.Endpoint, m *endpoint.Outgoing, err error
 // EndpointUp implements endpoint.Host.
 func (h host) EndpointUp(e *endpoint.Endpoint) {
 	n := h.node
+	n.inlets.Up(e)
 	n.books.open(e)
 	n.spawns.up(e.Address())
 	tellConnected(n.system, e.Address())
@@ -61,12 +62,12 @@ func (h host) EndpointUp(e *endpoint.Endpoint) {
 func (h host) EndpointDown(e *endpoint.Endpoint, cause error) {
 	n := h.node
 	n.awaitStart()
+	n.inlets.Down(e)
 	n.watches.down(e)
 	n.spawns.down(e.Address(), cause)
 	n.futures.down(e, cause)
 	n.watched.down(e)
 	n.endLinks(e)
-	n.inlets.Down(e)
 	n.streams.Down(e, cause)
 	n.books.close(e)
 	n.sweepSoon()

@@ -47,7 +47,7 @@ var ErrProtoactor = errors.New("actors: unsupported protoactor-go version (use t
 //   - Puts and gets: [Node.NewPool], [Node.Put], [Node.Get], [Node.PutV], [Node.GetV]
 //   - The same with your own memory and connections: [Node.Register], [Node.Ref], [Node.Alloc], [Node.Free], [Node.Connect]
 //   - Streams: [Node.Listen], [Node.Dial]
-//   - Operations: [Node.Events], [Node.Snapshot], [Node.Flow], [Node.Drain], [Node.Shutdown]
+//   - Operations: [Node.Events], [Node.Snapshot], [Node.Flow], [Node.Memory], [Node.Drain], [Node.Shutdown]
 //
 // The methods Deliver, Marshal, Undelivered, EndpointUp, EndpointDown and ExtensionID still exist, but are deprecated plumbing.
 type Node struct {
@@ -151,7 +151,6 @@ func newNode(system *actor.ActorSystem, cfg Config) *Node {
 		started: make(chan struct{}), ended: make(chan struct{}), local: make(map[string]bool),
 		names: newNames(system), senders: cache.New[string, *actor.PID](maxSenders),
 	}
-	n.streams = stream.NewTable(n, stream.Config{Window: cfg.StreamWindow, MaxStreams: cfg.MaxStreams, DialWait: cfg.SendWait, Go: n.track})
 	n.watches = watches{node: n, byName: make(map[watchName][]*watch), sweepAt: minSweep}
 	n.watched = watched{node: n, by: make(map[string]map[watchedPair]*endpoint.Endpoint)}
 	n.futures = futures{node: n, waiting: make(map[string]*request), sweepAt: minSweep}
@@ -161,8 +160,9 @@ func newNode(system *actor.ActorSystem, cfg Config) *Node {
 	n.workers = workers.NewPool()
 	n.inlets = flow.NewTable(&flow.Node{
 		System: system, LocalID: n.names.local, IsLocal: n.isLocal, Ask: n.ask, Blame: n.blame, Go: n.track, Ended: n.ended,
-		Workers: n.workers,
-	})
+		Workers: n.workers, PublicID: n.names.public, Paused: n.warnOfPause, Reclaim: func() { n.streams.Reclaim() },
+	}, cfg.budget())
+	n.streams = n.newStreams()
 	n.ending.done = make(chan struct{})
 	n.certificates = certificates.NewMonitor(cfg.TLS.Clone(), n.log)
 	n.guard = newGuard(&n.cfg)

@@ -101,7 +101,9 @@ func TestSpawnRefusalsNameTheirLimit(t *testing.T) {
 }
 
 func TestTooManySpawnsToUndoAreLogged(t *testing.T) {
-	logs, change := logged(func(c *actors.Config) { c.OutageLimit, c.Window = time.Minute, 0 })
+	logs, change := logged(func(c *actors.Config) { // all requests must fit the first window, which a partition keeps from growing
+		c.OutageLimit, c.Window, c.DisableFeatures = time.Minute, 0, []string{"memory-budget"}
+	})
 	onCluster(t, 2, change, func(t *testing.T, c *actorstest.Cluster) {
 		c.Partition(1)
 		abandon := func(n int) {

@@ -109,7 +109,7 @@ func TestRestartsOfAPeer(t *testing.T) {
 	}
 	w.nothing(t)
 	require.Zero(t, a.watches.count())
-	n := len(a.inlets.Held())
+	n := len(a.inlets.Report().Sessions)
 	require.LessOrEqual(t, n, 1, "records of ended sessions")
 	half := len(heap) / 2
 	before, after := slices.Min(heap[:half]), slices.Min(heap[half:])

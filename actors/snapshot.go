@@ -97,6 +97,7 @@ func (n *Node) Snapshot() snapshot.Node {
 			Refused: t.Refused, BytesOut: t.BytesOut, BytesIn: t.BytesIn, Retired: t.Retired, ReroutedBytes: t.ReroutedBytes,
 			Puts: timesOf(t.PutTimes), Gets: timesOf(t.GetTimes), Messages: timesOf(t.MessageTimes),
 		},
+		Memory:    n.Memory(),
 		RDMA:      n.rdmaSnapshot(t.FallbackBytes),
 		Regions:   snapshot.Regions{Live: m.Regions().Live(), Limit: m.Regions().Limit()},
 		Endpoints: []snapshot.Endpoint{}, Events: []snapshot.Event{}, Failovers: []snapshot.Failover{},

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net"
 
+	"go.uber.org/zap"
+
 	"railyard/actors/internal/stream"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
@@ -31,7 +33,7 @@ var (
 	ErrServiceName = stream.ErrServiceName
 	// ErrNoService means that the peer has no listener for the service.
 	ErrNoService = stream.ErrNoService
-	// ErrServiceBusy means that the listener's backlog is full, or the peer has reached [Config.MaxStreams].
+	// ErrServiceBusy means that the listener's accept queue is full, or the peer has reached [Config.MaxStreams]. The error says which.
 	ErrServiceBusy = stream.ErrServiceBusy
 )
 
@@ -48,6 +50,16 @@ func (n *Node) Listen(service string) (net.Listener, error) { return n.streams.L
 // rma.ErrPeerRestarted, or ctx's.
 func (n *Node) Dial(ctx context.Context, address, service string) (net.Conn, error) {
 	return n.streams.Dial(ctx, address, service)
+}
+
+func (n *Node) newStreams() *stream.Table {
+	return stream.NewTable(n, stream.Config{
+		Window: n.cfg.StreamWindow, MaxStreams: n.cfg.MaxStreams, DialWait: n.cfg.SendWait, Go: n.track,
+		WithBudget: n.inlets.WithBudget, CountFixed: n.inlets.CountFixed,
+		Refused: func(peer, service, limit string) {
+			n.log.Warn("stream refused at a limit", zap.String("limit", limit), zap.String("peer", peer), zap.String("service", service))
+		},
+	})
 }
 
 // refuseFrame says that a peer's frame was no good.

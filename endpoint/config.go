@@ -226,6 +226,9 @@ func (c *Config) checkHandshake() error {
 	if !c.Marks {
 		features &^= feature.TargetCredit
 	}
+	if !c.Marks || c.governor() == nil {
+		features &^= feature.Budget
+	}
 	c.offer = feature.Protocol{Version: wire.Version, Features: features}
 	return nil
 }

@@ -33,6 +33,10 @@ func (e *Endpoint) internalReceiver(d *session.Delivery) func(batch []session.De
 	switch d.Target.String() {
 	case outbound.ReportTarget:
 		return func(batch []session.Delivery) { e.creditReported(batch[0].Payload) }
+	case outbound.NoticeTarget:
+		return func(batch []session.Delivery) { e.receiveNotice(batch[0].Payload) }
+	case outbound.DemandTarget:
+		return func(batch []session.Delivery) { e.receiveDemand(batch[0].Payload) }
 	case devicesTarget:
 		return func(batch []session.Delivery) { e.receiveRailUpdate(batch[0].Payload) }
 	default:

@@ -7,7 +7,6 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/session"
-	"railyard/internal/outbound"
 	"railyard/internal/railset"
 	"railyard/rail"
 	"railyard/rma"
@@ -172,7 +171,7 @@ func (e *Endpoint) stalledSince(g *session.Generation) time.Duration {
 // reportUndelivered returns a message to the host that the session will not send again.
 func (e *Endpoint) reportUndelivered(f *session.Effect) {
 	m := f.Message
-	if m.Target.S == outbound.ReportTarget || m.Target.S == devicesTarget {
+	if e.internalReceiver(&session.Delivery{Target: m.Target, System: m.System}) != nil {
 		return // it was for the peer's endpoint, which ends with this session
 	}
 	out := &Outgoing{Target: NewRef(m.Target.S), Type: NewRef(m.Type.S), System: m.System,

@@ -81,7 +81,10 @@ func newEndpoint(m *Manager, address string, opener bool) (*Endpoint, error) {
 		ops:     newOperationTable(),
 		signals: newSignals(),
 	}
-	e.outbox = outbound.NewOutbox(outbound.Config{Owner: e, Session: s, Budget: m.overflow, Totals: m.cfg.Shares})
+	e.outbox = outbound.NewOutbox(outbound.Config{
+		Owner: e, Session: s, Budget: m.overflow, Totals: m.cfg.Shares, Control: m.cfg.controlActors(),
+	})
+	e.joinBudget()
 	return e, nil
 }
 

@@ -17,8 +17,10 @@ func (m *Manager) Overflow() uint64 { return m.overflow.Used() }
 
 // Flow is the flow-control state toward one peer.
 type Flow struct {
-	// Window is the peer's window in bytes. UnderWay is the part that the peer has not yet reported as processed.
+	// Window is the peer's maximum window in bytes. UnderWay is the part that the peer has not yet reported as processed.
 	Window, UnderWay uint64
+	// Granted is the part of Window that the peer's memory budget currently allows.
+	Granted uint64
 	// Full counts the sends that found the window, or their target's share of it, full. A waiting send may count more than once.
 	Full uint64
 	// Open is the number of operations that have not completed.
@@ -33,5 +35,6 @@ func (e *Endpoint) Flow() Flow {
 		return Flow{Window: e.crash.window, Full: e.outbox.Full()} // nothing is in flight any more
 	}
 	w := e.s.PeerWindow()
-	return Flow{Window: w, UnderWay: w - min(w, e.outbox.Free()), Full: e.outbox.Full(), Open: e.s.Operations()}
+	return Flow{Window: w, UnderWay: w - min(w, e.outbox.Free()), Granted: e.s.PeerWindowSize(),
+		Full: e.outbox.Full(), Open: e.s.Operations()}
 }

@@ -35,7 +35,7 @@ var (
 	endpoints    = describe("railyard_endpoints", "Peers.")
 	rails        = describe("railyard_rails", "Rails in each state.", "state")
 
-	window      = describe("railyard_window_bytes", "Size of the peer's flow-control window, in bytes.", ofPeer...)
+	window      = describe("railyard_window_bytes", "Maximum size of the peer's flow-control window, in bytes.", ofPeer...)
 	windowUsed  = describe("railyard_window_used_bytes", "Message bytes that the peer's actors have not yet processed.", ofPeer...)
 	windowFull  = describe("railyard_window_full_total", "Sends that found the flow-control window full.", ofPeer...)
 	open        = describe("railyard_operations_open", "Puts, gets and flushes in flight.", ofPeer...)
@@ -56,6 +56,7 @@ var (
 )
 
 var described = []*prometheus.Desc{buildInfo, startTime, messages, total, ended, putTime, getTime, sendTime, regions, regionsLimit,
+	memoryLimit, memoryUsed, memoryPromised, memoryWaiting, memoryPaused, memoryHolder,
 	rdmaRegistrations, rdmaPinned, rdmaFailures, rdmaPayload, certificateExpiry, certificateStatus, certificateReload,
 	endpoints, rails, window, windowUsed, windowFull, open, independent, peerUp, nicDrained,
 	railUp, railBytes, railInFlight, railTrip, railRate, railWeight, railLoss, railDegraded, railLost}
@@ -121,6 +122,7 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	s.times(sendTime, t.Messages)
 	s.gauge(regions, float64(n.Regions.Live))
 	s.gauge(regionsLimit, float64(n.Regions.Limit))
+	s.memory(&n.Memory)
 	s.rdma(n.RDMA)
 	s.tls(n.TLS)
 	s.gauge(endpoints, float64(len(n.Endpoints)))

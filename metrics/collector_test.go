@@ -28,6 +28,7 @@ func sample() snapshot.Node {
 		}
 		n.Endpoints = append(n.Endpoints, e)
 	}
+	n.Memory = snapshot.Memory{Limit: 1000, Messages: 300, Actors: []snapshot.Holder{{Name: "writer", Bytes: 300}}}
 	n.NICs = []snapshot.NIC{{Name: "eth0", Address: "v4"}, {Name: "eth0", Address: "v6"}}
 	return n
 }

@@ -25,6 +25,7 @@ type Node struct {
 
 	Totals    Totals     `json:"totals"`
 	Regions   Regions    `json:"regions"`
+	Memory    Memory     `json:"memory,omitzero"`
 	RDMA      RDMA       `json:"rdma,omitzero"`
 	TLS       TLS        `json:"tls,omitzero"`
 	Endpoints []Endpoint `json:"endpoints"`

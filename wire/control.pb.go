@@ -205,14 +205,16 @@ type Hello struct {
 	Remote            string                 `protobuf:"bytes,17,opt,name=remote,proto3" json:"remote,omitempty"`                            // the address dialed
 	Devices           []*Device              `protobuf:"bytes,18,rep,name=devices,proto3" json:"devices,omitempty"`                          // at most 256
 	Fenced            []*Fenced              `protobuf:"bytes,19,rep,name=fenced,proto3" json:"fenced,omitempty"`                            // the unsettled generations of all rails, at most 256
-	Window            uint64                 `protobuf:"varint,20,opt,name=window,proto3" json:"window,omitempty"`                           // bytes of messages that the peer may send at first
+	Window            uint64                 `protobuf:"varint,20,opt,name=window,proto3" json:"window,omitempty"`                           // bytes of messages that the peer may have in flight, at most
 	MaxMessage        uint64                 `protobuf:"varint,21,opt,name=max_message,json=maxMessage,proto3" json:"max_message,omitempty"` // bytes of the largest message taken
 	Mac               []byte                 `protobuf:"bytes,22,opt,name=mac,proto3" json:"mac,omitempty"`                                  // 32 bytes, or empty
 	// With the feature "paths":
-	Pinned        bool   `protobuf:"varint,23,opt,name=pinned,proto3" json:"pinned,omitempty"`  // the dialer's socket is bound to its NIC
-	Probe         bool   `protobuf:"varint,24,opt,name=probe,proto3" json:"probe,omitempty"`    // asks for an Answer only, and joins no rail
-	Paths         []byte `protobuf:"bytes,25,opt,name=paths,proto3" json:"paths,omitempty"`     // probe: the sender's path report, or empty
-	Padding       []byte `protobuf:"bytes,26,opt,name=padding,proto3" json:"padding,omitempty"` // probe: to be echoed, to test full-size packets
+	Pinned  bool   `protobuf:"varint,23,opt,name=pinned,proto3" json:"pinned,omitempty"`  // the dialer's socket is bound to its NIC
+	Probe   bool   `protobuf:"varint,24,opt,name=probe,proto3" json:"probe,omitempty"`    // asks for an Answer only, and joins no rail
+	Paths   []byte `protobuf:"bytes,25,opt,name=paths,proto3" json:"paths,omitempty"`     // probe: the sender's path report, or empty
+	Padding []byte `protobuf:"bytes,26,opt,name=padding,proto3" json:"padding,omitempty"` // probe: to be echoed, to test full-size packets
+	// With the feature "memory-budget":
+	FirstWindow   uint64 `protobuf:"varint,40,opt,name=first_window,json=firstWindow,proto3" json:"first_window,omitempty"` // the part of window that the peer may use until it is told otherwise
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -429,6 +431,13 @@ func (x *Hello) GetPadding() []byte {
 	return nil
 }
 
+func (x *Hello) GetFirstWindow() uint64 {
+	if x != nil {
+		return x.FirstWindow
+	}
+	return 0
+}
+
 // Device is one card at which the sender can be dialed.
 type Device struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -611,8 +620,10 @@ type Answer struct {
 	Serial      uint64                 `protobuf:"varint,14,opt,name=serial,proto3" json:"serial,omitempty"` // of the devices, as in Devices
 	Device      string                 `protobuf:"bytes,15,opt,name=device,proto3" json:"device,omitempty"`  // the address, as devices has it, at which the connection came in
 	// With the feature "paths":
-	Paths         []byte `protobuf:"bytes,16,opt,name=paths,proto3" json:"paths,omitempty"`     // the acceptor's path report: to a first hello, or with "roles" to any
-	Padding       []byte `protobuf:"bytes,17,opt,name=padding,proto3" json:"padding,omitempty"` // to a probe: its padding
+	Paths   []byte `protobuf:"bytes,16,opt,name=paths,proto3" json:"paths,omitempty"`     // the acceptor's path report: to a first hello, or with "roles" to any
+	Padding []byte `protobuf:"bytes,17,opt,name=padding,proto3" json:"padding,omitempty"` // to a probe: its padding
+	// With the feature "memory-budget":
+	FirstWindow   uint64 `protobuf:"varint,40,opt,name=first_window,json=firstWindow,proto3" json:"first_window,omitempty"` // as in Hello
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -764,6 +775,13 @@ func (x *Answer) GetPadding() []byte {
 		return x.Padding
 	}
 	return nil
+}
+
+func (x *Answer) GetFirstWindow() uint64 {
+	if x != nil {
+		return x.FirstWindow
+	}
+	return 0
 }
 
 // Confirm is the dialer's proof that it heard the Answer: only now may the acceptor send data.
@@ -977,7 +995,7 @@ const file_wire_control_proto_rawDesc = "" +
 	"\x05nonce\x18\x03 \x01(\fR\x05nonce\x12\x12\n" +
 	"\x04node\x18\x04 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x05 \x01(\fR\vincarnation\x12\x12\n" +
-	"\x04name\x18\x06 \x01(\tR\x04name\"\xc9\x05\n" +
+	"\x04name\x18\x06 \x01(\tR\x04name\"\xec\x05\n" +
 	"\x05Hello\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x1a\n" +
 	"\bfeatures\x18\x02 \x01(\x04R\bfeatures\x12\x12\n" +
@@ -1008,7 +1026,8 @@ const file_wire_control_proto_rawDesc = "" +
 	"\x06pinned\x18\x17 \x01(\bR\x06pinned\x12\x14\n" +
 	"\x05probe\x18\x18 \x01(\bR\x05probe\x12\x14\n" +
 	"\x05paths\x18\x19 \x01(\fR\x05paths\x12\x18\n" +
-	"\apadding\x18\x1a \x01(\fR\apadding\"`\n" +
+	"\apadding\x18\x1a \x01(\fR\apadding\x12!\n" +
+	"\ffirst_window\x18( \x01(\x04R\vfirstWindow\"`\n" +
 	"\x06Device\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x12\n" +
@@ -1024,7 +1043,7 @@ const file_wire_control_proto_rawDesc = "" +
 	"have_yours\x18\x04 \x01(\bR\thaveYours\x12\x1a\n" +
 	"\brefusals\x18\x05 \x01(\fR\brefusals\x12\x1a\n" +
 	"\brejected\x18\x06 \x01(\bR\brejected\x12\x12\n" +
-	"\x04done\x18\a \x01(\bR\x04done\"\xeb\x03\n" +
+	"\x04done\x18\a \x01(\bR\x04done\"\x8e\x04\n" +
 	"\x06Answer\x12.\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x1a.railyard.wire.RefusalCodeR\x04code\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x12\n" +
@@ -1044,7 +1063,8 @@ const file_wire_control_proto_rawDesc = "" +
 	"\x06serial\x18\x0e \x01(\x04R\x06serial\x12\x16\n" +
 	"\x06device\x18\x0f \x01(\tR\x06device\x12\x14\n" +
 	"\x05paths\x18\x10 \x01(\fR\x05paths\x12\x18\n" +
-	"\apadding\x18\x11 \x01(\fR\apadding\"`\n" +
+	"\apadding\x18\x11 \x01(\fR\apadding\x12!\n" +
+	"\ffirst_window\x18( \x01(\x04R\vfirstWindow\"`\n" +
 	"\aConfirm\x12\x10\n" +
 	"\x03mac\x18\x01 \x01(\fR\x03mac\x12-\n" +
 	"\x06fenced\x18\x02 \x03(\v2\x15.railyard.wire.FencedR\x06fenced\x12\x14\n" +

@@ -98,7 +98,8 @@ function drawTiles() {
   tile('Traffic out', r ? rate(r.out) : '–', bytes(t.bytes_out) + ' total');
   tile('Traffic in', r ? rate(r.in) : '–', bytes(t.bytes_in) + ' total');
   tile('Messages sent', r ? perSecond(r.sent) : '–', latency(r?.messages));
-  tile('Messages received', r ? perSecond(r.received) : '–', count(t.messages_received) + ' total');
+  const held = n.memory ? `; memory ${bytes(n.memory.messages + n.memory.streams)} of ${bytes(n.memory.limit)}` : '';
+  tile('Messages received', r ? perSecond(r.received) : '–', count(t.messages_received) + ' total' + held);
   tile('Puts', r?.puts && r ? perSecond(r.puts.total * 1000 / Math.max(1, model.interval ?? 500)) : '0 /s', latency(r?.puts));
   tile('Gets', r?.gets ? perSecond(r.gets.total * 1000 / Math.max(1, model.interval ?? 500)) : '0 /s', latency(r?.gets));
   const open = n.endpoints.reduce((a, e) => a + e.operations_open, 0);

@@ -1,6 +1,10 @@
 package session
 
-import "time"
+import (
+	"time"
+
+	"railyard/internal/feature"
+)
 
 // Credit is backpressure for messages (rule 13). Both ends count in totals since the session began, so a grant may be repeated on several
 // lanes, lost or overtaken without harm.
@@ -15,7 +19,10 @@ type sendCredit struct {
 	reserved uint64 // total cost of the messages that were accepted
 	granted  uint64 // the highest total that the peer has granted
 	awaited  bool   // a sender is waiting for the next grant
+	size     uint64 // the peer's current window; see Session.PeerWindowSize
 }
+
+func (c *sendCredit) resize(size uint64) { c.size = size }
 
 // setInitial replaces the assumed window by the one from the handshake. It cannot shrink once messages have been accepted against it.
 func (c *sendCredit) setInitial(window uint64) {
@@ -61,6 +68,8 @@ func (c *sendCredit) grant(total uint64) (wake bool) {
 // Invariant: received <= granted <= consumed + size.
 type receiveWindow struct {
 	size     uint64 // Config.Window
+	current  uint64 // the part of size that the peer is asked to keep to; see Session.SetWindowSize
+	resized  bool   // current has been set
 	received uint64 // total cost of the messages that have arrived
 	consumed uint64 // and of those that the application has processed
 	granted  uint64 // the total that we have granted, or are about to write
@@ -75,10 +84,22 @@ func (w *receiveWindow) grant() uint64 {
 	return w.granted
 }
 
+func (w *receiveWindow) resize(size uint64) { w.current, w.resized = min(size, w.size), true }
+
+// unused returns how much of the current window the peer knows to be free, not counting its messages on their way.
+func (w *receiveWindow) unused() uint64 {
+	return w.current - min(w.current, w.received+w.size-w.granted)
+}
+
 // consume records processed messages, and reports whether a new grant is worth a write of its own. That takes an eighth of the window.
-func (w *receiveWindow) consume(cost uint64) bool {
+// If the window is resizable it takes less as that fills, so that control messages get their reserve back while actors are stuck.
+func (w *receiveWindow) consume(cost uint64, resizable bool) bool {
 	w.consumed += cost
-	if w.available()-w.granted < w.size/8 {
+	step := w.size / 8
+	if resizable {
+		step = max(w.unused()/8, 1)
+	}
+	if w.available()-w.granted < step {
 		return false
 	}
 	w.grant()
@@ -112,15 +133,55 @@ func (s *Session) Free() uint64 { return s.credit.free() }
 // PeerWindow returns how many bytes of our messages the peer lets be in flight or unprocessed.
 func (s *Session) PeerWindow() uint64 { return s.cfg.PeerWindow }
 
+// PeerWindowSize returns the part of PeerWindow that the peer's memory budget currently allows. The session's owner keeps to it.
+func (s *Session) PeerWindowSize() uint64 {
+	if !s.Has(feature.Budget) {
+		return s.cfg.PeerWindow
+	}
+	return min(s.credit.size, s.cfg.PeerWindow)
+}
+
+// SetPeerWindowSize records a size from the peer's handshake, or from a later notice.
+func (s *Session) SetPeerWindowSize(size uint64) { s.credit.resize(size) }
+
+// WindowSize returns the part of Config.Window that the peer is asked to keep to.
+func (s *Session) WindowSize() uint64 { return s.window.current }
+
+// SetWindowSize records the size that the owner is about to tell the peer, and grants all credit that is due.
+func (s *Session) SetWindowSize(now time.Duration, size uint64) {
+	s.now = now
+	if size < s.window.current { // what a larger window has left in the pools is outside the budget
+		s.pool.release()
+	}
+	s.window.resize(size)
+	if s.window.granted < s.window.available() {
+		s.window.grant()
+		s.sendGrant()
+	}
+}
+
+// resizable reports whether both ends keep to WindowSize.
+func (s *Session) resizable() bool { return s.window.resized && s.Has(feature.Budget) }
+
+// mayKeep reports whether a delivered message's buffer may be kept for reuse: the memory budget covers only the window.
+func (s *Session) mayKeep(b []byte) bool {
+	w := &s.window
+	return !s.resizable() || uint64(s.pool.bufferBytes+cap(b))+w.received <= w.consumed+w.current
+}
+
 // AwaitRoom requests a Room effect at the next grant, as a refused Send does.
 func (s *Session) AwaitRoom() { s.credit.await() }
 
 // Consumed returns credit to the peer. n is the sum of Delivery.Cost over messages that have been processed or discarded.
 func (s *Session) Consumed(now time.Duration, n uint64) {
 	s.now = now
-	if !s.window.consume(n) {
-		return
+	if s.window.consume(n, s.resizable()) {
+		s.sendGrant()
 	}
+}
+
+// sendGrant wakes a writer, which adds the latest grant to its write.
+func (s *Session) sendGrant() {
 	if g := s.lanes.home(); g != nil {
 		g.wake()
 		return

@@ -48,6 +48,9 @@ func HelloProof(key []byte, ch *wire.Challenge, h *wire.Hello) []byte {
 	mac := transcript(key, "hello", ch, h)
 	writeNumber(mac, h.GetWindow())
 	writeNumber(mac, h.GetMaxMessage())
+	if feature.Agree(ch, h).Features.Has(feature.Budget) {
+		writeNumber(mac, h.GetFirstWindow())
+	}
 	writeFenced(mac, h.GetFenced())
 	if feature.Agree(ch, h).Features.Has(feature.Paths) {
 		writeFlags(mac, h.GetPinned(), h.GetProbe())
@@ -65,6 +68,9 @@ func AnswerProof(key []byte, ch *wire.Challenge, h *wire.Hello, a *wire.Answer) 
 	writeField(mac, a.GetIncarnation())
 	writeNumber(mac, a.GetWindow())
 	writeNumber(mac, a.GetMaxMessage())
+	if feature.Agree(ch, h).Features.Has(feature.Budget) {
+		writeNumber(mac, a.GetFirstWindow())
+	}
 	writeFenced(mac, a.GetFenced())
 	writeNumber(mac, a.GetSerial())
 	writeField(mac, []byte(a.GetDevice()))

@@ -103,7 +103,7 @@ func (in *inbox) next() []Delivery {
 // clearDelivered empties the inbox, and recycles the payloads that their receivers did not keep.
 func (in *inbox) clearDelivered() {
 	for i := range in.ready {
-		if d := &in.ready[i]; d.Spent && d.Owned {
+		if d := &in.ready[i]; d.Spent && d.Owned && in.g.s.mayKeep(d.Payload) {
 			in.g.s.pool.putBuffer(d.Payload)
 		}
 	}

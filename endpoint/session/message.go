@@ -47,7 +47,8 @@ func (s *Session) Check(m *Message) error {
 		return fmt.Errorf("message to %s: %w", m.Target, rma.ErrShutdown)
 	}
 	size := uint64(len(m.Payload))
-	if size > s.cfg.PeerMaxMessage {
+	// A small MaxMessage must not keep out streams, watches and flow control itself. No release checks the size of an inline message.
+	if size > s.cfg.PeerMaxMessage && (!m.System || size > wire.MaxInline) {
 		return fmt.Errorf("message of %d bytes to %s is over the peer's limit of %d (Config.MaxMessage): %w",
 			size, m.Target, s.cfg.PeerMaxMessage, rma.ErrTooLarge)
 	}

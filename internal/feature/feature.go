@@ -24,6 +24,8 @@ const (
 	Ports Set = 1 << 13
 	// TargetCredit means that the receiver returns credit marks, which extend per-actor flow control to every name and to notifications.
 	TargetCredit Set = 1 << 16
+	// Budget means that the windows of messages and streams follow the receiver's memory budget. It depends on TargetCredit.
+	Budget Set = 1 << 17
 	// RingReturn lets the writer of an idle stream return the reader's ring.
 	RingReturn Set = 1 << 32
 	// Links means that the peer stops a linked actor when the session that spawned it ends.
@@ -51,6 +53,7 @@ var known = []struct {
 	{Roles, "roles"},
 	{Ports, "ports"},
 	{TargetCredit, "target-credit"},
+	{Budget, "memory-budget"},
 	{RingReturn, "ring-return"},
 	{Faults, "faults"},
 	{Links, "links"},
@@ -97,6 +100,9 @@ func Without(names []string) (Set, error) {
 	}
 	if !set.Has(Negotiation) {
 		return 0, nil
+	}
+	if !set.Has(TargetCredit) {
+		set &^= Budget
 	}
 	if !set.Has(Paths) {
 		set &^= Roles | Ports

@@ -18,6 +18,10 @@ type Endpoint interface {
 
 	// Consumed returns n bytes of the window to the peer.
 	Consumed(n uint64)
+	// Collect has the session take what Consumed has left for the next holder of its lock.
+	Collect()
+	// Notify tells a peer with feature.Budget about its window.
+	Notify(outbound.Notice)
 	// ReturnMark sends the payload of a credit mark back to the peer.
 	ReturnMark(payload []byte)
 	// ReportTotal tells a peer without credit marks how many bytes of its messages an actor has processed in this session.

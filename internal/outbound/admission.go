@@ -10,6 +10,8 @@ var (
 	errQueued = errors.New("earlier messages wait for credit")
 	errShare  = errors.New("the actor has its share of the window in flight")
 	errWindow = errors.New("the peer's actors have not processed earlier messages")
+	errMemory = errors.New("the peer has not set enough of its Config.MaxMemory aside for this node")
+	errPaused = errors.New("the actor holds its share of the peer's Config.MaxMemory")
 )
 
 // priority protects a large message from starvation by smaller ones, which would take each bit of credit as it returns.
@@ -38,19 +40,34 @@ func (o *Outbox) obstacle(target *Name, cost uint64) error {
 // shortage returns why a message has to wait although no earlier one to its target does, or nil.
 //
 // A target may have as many bytes in flight as remain free: half of the window if it is alone, a third each for two, and so on. Slow actors
-// therefore always leave credit for the others. While an entry has priority, other targets get only their minimum share.
+// therefore leave credit for the others. While an entry has priority, other targets get only their minimum share. Control messages may
+// also use the reserve, and yield to no one.
 func (o *Outbox) shortage(target *Name, cost uint64) error {
-	window, free, yielding := o.s.PeerWindow(), o.Free(), o.priority.entry != nil
-	if !yielding && 2*free >= window+cost { // the usual case: no target can have reached its share, so none is looked up
+	if o.window.pauses(target.S, cost) {
+		return errPaused
+	}
+	window, used, yielding := o.s.PeerWindow(), o.inUse(), o.priority.entry != nil
+	most := window - o.reserve()
+	limit := min(most, o.s.PeerWindowSize())
+	if !yielding && 2*used+cost <= limit { // the usual case: no target can have reached its share, so none is looked up
 		return nil
 	}
-	switch inFlight := o.credit.inFlight(o.s, target); {
-	case inFlight > window/minShareDivisor && (yielding || inFlight+cost > free):
+	if o.isControl(target, cost) {
+		most, limit, yielding = window, o.controlLimit(), false
+	}
+	inFlight := o.credit.inFlight(o.s, target)
+	// Unless it is marked whenever it waits, a target needs its minimum share: the bytes since its last mark count as in flight.
+	aboveMinimum := inFlight > window/minShareDivisor
+	overShare := inFlight+cost+used > limit && (aboveMinimum || inFlight > 0 && o.resizable())
+	switch {
+	case overShare || yielding && aboveMinimum:
 		return errShare
 	case yielding && o.priority.passed > window/4:
 		return errQueued
-	case cost > free:
+	case used+cost > most:
 		return errWindow
+	case used+cost > limit:
+		return errMemory
 	}
 	return nil
 }

@@ -25,6 +25,11 @@ const minShareDivisor = 128
 // has not been reported never blocks a sender.
 func ReportStep(window uint64) uint64 { return window / (2 * minShareDivisor) }
 
+// markStep is ReportStep for a window that may be far below its maximum.
+func markStep(s *session.Session) uint64 {
+	return min(ReportStep(s.PeerWindow()), max(s.PeerWindowSize()/16, 4<<10))
+}
+
 // credit tracks how much of the peer's window each target actor holds. The session only knows the sum.
 //
 // After each ReportStep bytes to a target, the sender follows them with a mark, and the peer returns the mark once the actor has processed
@@ -90,13 +95,29 @@ func (c *credit) charge(now time.Duration, s *session.Session, target *Name, cos
 			return
 		}
 		cache.unmarked += cost
-		if cache.unmarked >= ReportStep(s.PeerWindow()) {
-			c.addMarked(target.S, cache.unmarked)
-			sendMark(now, s, cache.name, cache.unmarked, 0)
-			cache.unmarked = 0
+		if cache.unmarked >= markStep(s) {
+			c.mark(now, s, target)
 		}
 	case c.useTotals && cache.name.Interned():
 		c.totalOf(target.S).sent += cost
+	}
+}
+
+// mark sends a mark for a target's messages since its last one.
+func (c *credit) mark(now time.Duration, s *session.Session, target *Name) {
+	cache := target.Cache
+	c.addMarked(target.S, cache.unmarked)
+	sendMark(now, s, cache.name, cache.unmarked, 0)
+	cache.unmarked = 0
+}
+
+// markAll sends the marks that would otherwise wait for more traffic, so that all of a target's share can come back.
+func (c *credit) markAll(now time.Duration, s *session.Session, target *Name) {
+	if target.Cache.unmarked > 0 {
+		c.mark(now, s, target)
+	}
+	if c.unmarked.bytes[target.S] > 0 {
+		c.markNotifications(now, s)
 	}
 }
 
@@ -130,14 +151,11 @@ func (c *credit) notificationEnded(target string, cost uint64) { c.unmarked.add(
 
 // marksDue reports whether enough notifications have ended to be worth their marks.
 func (c *credit) marksDue(s *session.Session) bool {
-	return c.unmarked.sum >= ReportStep(s.PeerWindow())
+	return c.unmarked.sum >= markStep(s)
 }
 
-// markNotifications sends the marks that are due for notifications.
+// markNotifications sends marks for the notifications whose puts have ended.
 func (c *credit) markNotifications(now time.Duration, s *session.Session) {
-	if !c.marksDue(s) {
-		return
-	}
 	for _, target := range c.unmarked.targets {
 		size := c.unmarked.bytes[target]
 		sendMark(now, s, session.Inline(target), size, size)
@@ -185,6 +203,8 @@ func (o *Outbox) HandleReport(now time.Duration, payload []byte) {
 		return
 	}
 	if target, ok := o.credit.apply(o.s, payload); ok {
+		processed, _ := binary.Uvarint(payload)
+		o.window.earn(target, processed)
 		o.queues.progressed(now, target)
 		o.Serve(now)
 	}

@@ -25,8 +25,11 @@
 // [Budget]. The pause refuses nothing: it follows a message that the session has taken, and keeps queues short enough for the CPU's caches.
 // The notification of a put needs credit like a message, and delays its put ([Notification]).
 //
+// With feature.Budget, the receiver resizes the window (2) within its memory budget, and may pause a target; see window.go. Part of the
+// window is reserved for control messages.
+//
 // System messages need no credit. Streams send their data that way, within a window of their own (actors/internal/stream).
-// The receiving side of flow control is in actors/internal/flow.
+// The receiving side of flow control is in actors/internal/flow and internal/inbound.
 //
 // # Invariants
 //

@@ -44,6 +44,7 @@ type Accepted struct {
 	Address string
 
 	budgeted uint64 // bytes of the Budget that it holds
+	parked   uint64 // its cost, if it was accepted during an outage; see Outbox.mayPark
 	serial   uint64 // its place in the lobby's order
 	// A ticket makes a flush in the issuer's session wait for the message while that is in the lobby.
 	ticket session.Ticket

@@ -43,8 +43,10 @@ func (o *Outbox) AdmitPut(now time.Duration, n *Notification, put *session.Op) (
 	if !o.s.Has(feature.TargetCredit) { // only marks can return a notification's credit
 		return true, ""
 	}
-	if o.obstacle(&n.entry.target, n.entry.cost) != nil {
+	if why := o.obstacle(&n.entry.target, n.entry.cost); why != nil {
 		o.full++
+		o.noteBlocked(now, &n.entry.target, n.entry.cost, why)
+		o.tellDemand(now)
 		o.push(now, &n.entry)
 		return false, ""
 	}
@@ -55,6 +57,7 @@ func (o *Outbox) AdmitPut(now time.Duration, n *Notification, put *session.Op) (
 func (o *Outbox) chargeNotification(now time.Duration, n *Notification) {
 	n.charged = true
 	o.credit.chargeNotification(n.entry.target.S, n.entry.cost)
+	o.window.spend(n.entry.target.S, n.entry.cost)
 	o.admitted(now, n.entry.target.S, n.entry.cost)
 }
 
@@ -86,5 +89,5 @@ func (o *Outbox) PutEnded(n *Notification) (serve bool) {
 		return false
 	}
 	o.credit.notificationEnded(n.entry.target.S, n.entry.cost)
-	return o.credit.marksDue(o.s)
+	return o.credit.marksDue(o.s) || o.resizable() && o.queues.byTarget[n.entry.target.S] != nil // that entry may need the mark now
 }

@@ -27,6 +27,8 @@ type Config struct {
 	Budget  *Budget
 	// Totals is set if a peer without credit marks reports running totals instead. With neither, only the window limits a target.
 	Totals bool
+	// Control lists the ids of control actors; a trailing * matches any suffix. If it is nil, no credit is reserved.
+	Control []string
 }
 
 // Outbox passes messages to one session as the peer's credit allows, and queues those that have to wait.
@@ -40,6 +42,7 @@ type Outbox struct {
 	budget  *Budget
 	owner   Owner
 	address string
+	control []string
 	link    link // Owner: the lobby's lock
 
 	draining bool
@@ -47,6 +50,7 @@ type Outbox struct {
 	cause    error // set with stopped
 
 	credit   credit
+	window   peerWindow
 	queues   queues
 	priority priority
 	full     uint64 // sends that found no credit
@@ -63,7 +67,8 @@ type Outbox struct {
 // NewOutbox returns an empty outbox.
 func NewOutbox(cfg Config) *Outbox {
 	return &Outbox{
-		s: cfg.Session, budget: cfg.Budget, owner: cfg.Owner, address: cfg.Owner.Address(), credit: credit{useTotals: cfg.Totals},
+		s: cfg.Session, budget: cfg.Budget, owner: cfg.Owner, address: cfg.Owner.Address(), control: cfg.Control,
+		credit: credit{useTotals: cfg.Totals},
 	}
 }
 
@@ -83,6 +88,10 @@ func (o *Outbox) Send(now time.Duration, m *Message) (pause bool, err error) {
 	if err == nil {
 		return m.Patient && o.s.Ahead(m.Target.Cache.name), nil
 	}
+	if errors.Is(err, rma.ErrWindowFull) && o.mayPark(m.Cost()) {
+		o.pushAccepted(now, o.park(m), o.s.TakeTicket())
+		return false, nil
+	}
 	if !m.Overflow || !errors.Is(err, rma.ErrWindowFull) {
 		return false, err
 	}
@@ -98,14 +107,14 @@ func (o *Outbox) admit(now time.Duration, m *Message, ticket session.Ticket) err
 	if !m.System {
 		m.Target.Cache.bind(o.s)
 		if why := o.obstacle(&m.Target, m.Cost()); why != nil {
-			return o.refusal(m, why)
+			return o.refusal(now, m, why)
 		}
 	}
 	return o.transmit(now, m, ticket)
 }
 
 // refusal returns the error for a message that has met an obstacle. Errors that waiting cannot cure come first.
-func (o *Outbox) refusal(m *Message, why error) error {
+func (o *Outbox) refusal(now time.Duration, m *Message, why error) error {
 	var msg session.Message
 	m.encode(o.s, &msg)
 	if err := o.s.Check(&msg); err != nil {
@@ -115,6 +124,8 @@ func (o *Outbox) refusal(m *Message, why error) error {
 		return fmt.Errorf("message to %s: %w", m.Target.S, rma.ErrShutdown)
 	}
 	o.full++
+	o.noteBlocked(now, &m.Target, m.Cost(), why)
+	o.tellDemand(now)
 	return fmt.Errorf("message of %d bytes to %s: %w: %w", len(m.Payload), m.Target.S, why, rma.ErrWindowFull)
 }
 
@@ -129,6 +140,7 @@ func (o *Outbox) transmit(now time.Duration, m *Message, ticket session.Ticket) 
 	m.Receipt.Sign(o)
 	if !m.System {
 		o.credit.charge(now, o.s, &m.Target, m.Cost())
+		o.window.spend(m.Target.S, m.Cost())
 		if o.Waiting() {
 			o.admitted(now, m.Target.S, m.Cost())
 		}
@@ -197,6 +209,7 @@ func (o *Outbox) push(now time.Duration, e *entry) {
 func (o *Outbox) remove(e *entry) (first bool) {
 	if e.accepted != nil {
 		o.budget.release(e.accepted)
+		o.window.parked -= e.accepted.parked
 	}
 	if e.waiter != nil {
 		o.unwatch(e.waiter)
@@ -212,17 +225,29 @@ func (o *Outbox) Serve(now time.Duration) {
 	if o.stopped.Load() {
 		return
 	}
-	o.credit.markNotifications(now, o.s)
-	if !o.Waiting() {
-		return
+	if o.credit.marksDue(o.s) {
+		o.credit.markNotifications(now, o.s)
 	}
+	o.window.demand.Oldest, o.window.demand.Least = 0, 0
+	if o.Waiting() {
+		o.serveQueues(now)
+	}
+	o.tellDemand(now)
+}
+
+func (o *Outbox) serveQueues(now time.Duration) {
 	// Entries older than the one with priority must not be held back for it, so it is chosen again when the scan reaches it.
 	before := o.priority
 	o.priority = priority{}
 	for e := range o.queues.heads() {
-		switch why := o.shortage(&e.target, e.cost); {
-		case why == nil:
+		e.target.Cache.bind(o.s)
+		why := o.shortage(&e.target, e.cost)
+		if why == nil {
 			o.dispatch(now, e)
+			continue
+		}
+		o.noteBlocked(now, &e.target, e.cost, why)
+		switch {
 		case o.priority.entry != nil || !errors.Is(why, errWindow):
 		case e == before.entry:
 			o.priority = before
@@ -277,7 +302,7 @@ func (o *Outbox) Waiting() bool { return len(o.queues.all) > 0 }
 // It is meaningful only while Waiting.
 func (o *Outbox) LastProgress() time.Duration { return o.queues.progressAt }
 
-// Free returns how many bytes of the peer's window are unused.
+// Free returns how many bytes of the peer's maximum window are unused.
 func (o *Outbox) Free() uint64 { return o.credit.free(o.s) }
 
 // Full returns how many sends have found no credit.

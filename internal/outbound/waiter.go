@@ -80,6 +80,10 @@ func (o *Outbox) Expire(now time.Duration, w *Waiter, inCycle bool, cause error)
 	if !w.waiting() {
 		return
 	}
+	if !o.stopped.Load() && o.mayPark(w.entry.cost) {
+		o.acceptWaiter(w, o.park(&w.message))
+		return
+	}
 	if w.Stalled != nil && (inCycle || o.queueOf(w).overflowing) && !o.stopped.Load() {
 		if err := o.moveToBudget(w); err != nil {
 			o.withdraw(now, w, err)
@@ -99,12 +103,17 @@ func (o *Outbox) moveToBudget(w *Waiter) error {
 	if err != nil {
 		return err
 	}
-	a.Receipt.Sign(o)
 	o.queueOf(w).overflowing = true
+	o.acceptWaiter(w, a)
+	return nil
+}
+
+// acceptWaiter releases a sender. The copy of its message keeps its place in the queue.
+func (o *Outbox) acceptWaiter(w *Waiter, a *Accepted) {
+	a.Receipt.Sign(o)
 	o.unwatch(w)
 	w.message, w.entry.waiter, w.entry.accepted, w.entry.ticket = Message{}, nil, a, o.s.TakeTicket()
 	w.Done(nil)
-	return nil
 }
 
 // finish removes a waiter's entry and gives it its result. It reports whether the entry was the first in its queue.

@@ -10,7 +10,8 @@ import (
 // pure tells whether the same input must always give the same output: what the simulator replays from a seed.
 func pure(s *source) bool {
 	switch s.dir() {
-	case "wire", "rma", "endpoint/session", "internal/feature", "internal/outbound", "internal/paths", "internal/railset", "internal/sched", purest:
+	case "wire", "rma", "endpoint/session", "internal/feature", "internal/inbound", "internal/outbound",
+		"internal/paths", "internal/railset", "internal/sched", purest:
 		return true
 	case "supervision":
 		return !strings.HasPrefix(s.path, "supervision/adapter")

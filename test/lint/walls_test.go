@@ -63,7 +63,8 @@ var library = map[string]wall{
 	"snapshot": {own: []string{"rail", "wire"}},
 	"metrics":  {own: []string{"rail", "snapshot", "wire"}, modules: []string{prometheus}},
 	"admin":    {own: []string{"metrics", "rail", "snapshot"}, modules: []string{prometheus}},
-	"actors": {own: []string{"internal/hostapi", "admin", "snapshot", "endpoint", "endpoint/session", "rail", "rma", "wire", "supervision", "rail/tcp", "rail/verbs",
+	"actors": {own: []string{"internal/inbound",
+		"internal/hostapi", "admin", "snapshot", "endpoint", "endpoint/session", "rail", "rma", "wire", "supervision", "rail/tcp", "rail/verbs",
 		"internal/hostapi", "internal/outbound"},
 		modules: []string{protoactor, protobuf, zap, xsys}},
 	"actors/actorstest":    {own: []string{"actors", "rail", "rail/railtest"}, modules: []string{protoactor}},
@@ -86,11 +87,12 @@ var programs = map[string]wall{
 	// What several programs share: no user can import it.
 	"internal": {own: []string{"rma"}, modules: []string{protoactor, protobuf, xsys}},
 	// The parts of package actors.
-	"actors/internal": {own: []string{"internal/hostapi", "internal/outbound",
+	"actors/internal": {own: []string{"internal/hostapi", "internal/inbound", "internal/outbound",
 		"endpoint", "endpoint/session", "rma", "wire", "internal/feature", "internal/protoactor"},
 		modules: []string{protoactor, protobuf}},
 	// Queues and credit of outgoing messages, and the part of an endpoint that only package actors uses.
 	"internal/outbound":            {own: []string{"endpoint/session", "internal/feature", "rma", "wire"}},
+	"internal/inbound":             {own: []string{"internal/outbound"}},
 	"internal/hostapi":             {own: []string{"internal/feature", "internal/outbound", "wire"}},
 	"actors/internal/certificates": {own: []string{"internal/textfile", "snapshot"}, modules: []string{zap}},
 	// The rate limit of every node's log.

@@ -7,20 +7,59 @@ import (
 	"railyard/endpoint/session"
 	"railyard/internal/feature"
 	"railyard/internal/hostapi"
+	"railyard/internal/inbound"
 )
 
 // inflow counts what one peer has sent in one session and local actors have not processed.
 //
-// Owner: Table.inflows, until the endpoint ends. All methods may be called from any goroutine.
+// Owner: Table.inflows until the endpoint ends, and then the charges that remain. All methods may be called from any goroutine.
 type inflow struct {
-	from  *endpoint.Endpoint
-	peer  hostapi.Endpoint // from, for returning credit
-	step  uint64           // see hostapi.Endpoint.ReportStep
-	held  atomic.Int64     // bytes of the window
-	marks atomic.Int64     // credit marks
+	link    atomic.Pointer[link] // nil once the endpoint has ended, so that a stuck actor's messages do not keep it in memory
+	address string
+	member  *inbound.Peer // nil if the endpoint is not in the budget
+	step    uint64        // see hostapi.Endpoint.ReportStep
+	held    atomic.Int64  // bytes of the window
+	memory  atomic.Int64  // bytes of the heap, plus endedFlag once the endpoint has ended
+	pool    *atomic.Int64 // also counts memory from then on
+	marks   atomic.Int64  // credit marks
 	// unnamed is the account of the targets whose names the session does not keep.
 	unnamed account
 }
+
+// link is an endpoint, and the node's view of it.
+type link struct {
+	from *endpoint.Endpoint
+	peer hostapi.Endpoint
+}
+
+// endedFlag is part of inflow.memory, so that one atomic operation tells on which side of the session's end a change falls.
+const endedFlag = 1 << 62
+
+func newInflow(from *endpoint.Endpoint) *inflow {
+	peer := hostapi.Of(from)
+	in := &inflow{address: from.Address(), step: peer.ReportStep()}
+	in.link.Store(&link{from, peer})
+	in.unnamed.in = in
+	return in
+}
+
+// add counts messages that have arrived, or with negative arguments, that have been processed.
+func (in *inflow) add(count, size int64) {
+	in.held.Add(size)
+	memory := size + count*inbound.MessageMemory
+	if in.memory.Add(memory) >= endedFlag {
+		in.pool.Add(memory)
+	}
+}
+
+// end moves the memory to a pool. It is called once.
+func (in *inflow) end(pool *atomic.Int64) {
+	in.pool = pool
+	pool.Add(in.memory.Add(endedFlag) - endedFlag)
+	in.link.Store(nil)
+}
+
+func (in *inflow) memoryHeld() uint64 { return load(&in.memory) % endedFlag }
 
 // account says where the credit of a message goes back to. That of an interned target is kept with the session's name.
 type account struct {
@@ -35,12 +74,9 @@ func (t *Table) inflow(from *endpoint.Endpoint) *inflow {
 	if in, ok := t.inflows.Load(from); ok {
 		return in.(*inflow)
 	}
-	peer := hostapi.Of(from)
-	fresh := &inflow{from: from, peer: peer, step: peer.ReportStep()}
-	fresh.unnamed.in = fresh
-	in, _ := t.inflows.LoadOrStore(from, fresh)
+	in, _ := t.inflows.LoadOrStore(from, newInflow(from))
 	if from.Err() != nil { // EndpointDown may have run already
-		t.inflows.Delete(from)
+		t.Down(from)
 	}
 	return in.(*inflow)
 }
@@ -54,7 +90,7 @@ func (t *Table) account(from *endpoint.Endpoint, target *session.Name) *account 
 		return a
 	}
 	a := &account{in: t.inflow(from)}
-	if !a.in.peer.Has(feature.TargetCredit) {
+	if !hostapi.Of(from).Has(feature.TargetCredit) {
 		a.target = target.S
 	}
 	notes.Target.CompareAndSwap(nil, a)
@@ -75,12 +111,16 @@ func (t *Table) lockInlet(a *account, target string) *Inlet {
 
 // refund returns credit to the peer. No lock may be held.
 func (a *account) refund(bytes uint64) {
-	a.in.peer.Consumed(bytes)
+	l := a.in.link.Load()
+	if l == nil {
+		return
+	}
+	l.peer.Consumed(bytes)
 	if a.target == "" {
 		return
 	}
 	if total, step := a.consumed.Add(bytes), a.in.step; total/step != (total-bytes)/step {
-		a.in.peer.ReportTotal(a.target, total)
+		l.peer.ReportTotal(a.target, total)
 	}
 }
 
@@ -89,7 +129,9 @@ type refunds []charge
 
 func (r refunds) add(c *charge) refunds {
 	if last := len(r) - 1; last >= 0 && c.count > 0 && r[last].count > 0 && r[last].account == c.account {
+		r[last].count += c.count
 		r[last].bytes += c.bytes
+		r[last].size += c.size
 		return r
 	}
 	return append(r, *c)
@@ -98,11 +140,23 @@ func (r refunds) add(c *charge) refunds {
 func (r refunds) pay() {
 	for i := range r {
 		if c, in := &r[i], r[i].account.in; c.count > 0 {
-			in.held.Add(-int64(c.bytes))
+			in.add(-int64(c.count), -int64(c.size))
 			c.account.refund(c.bytes)
 		} else {
 			in.marks.Add(-1)
-			in.peer.ReturnMark(c.mark)
+			if l := in.link.Load(); l != nil {
+				l.peer.ReturnMark(c.mark)
+			}
+		}
+	}
+}
+
+// collect has the sessions take even small amounts of the paid credit now. A reader need not call it, since it is about to lock its
+// session anyway.
+func (r refunds) collect() {
+	for i := range r {
+		if l := r[i].account.in.link.Load(); l != nil {
+			l.peer.Collect()
 		}
 	}
 }
@@ -113,6 +167,9 @@ func (in *inflow) pressing() bool {
 }
 
 func (t *Table) anyPressing() bool {
+	if t.governor.short.Load() {
+		return true
+	}
 	pressing := false
 	t.inflows.Range(func(_, v any) bool {
 		pressing = v.(*inflow).pressing()
@@ -120,23 +177,3 @@ func (t *Table) anyPressing() bool {
 	})
 	return pressing
 }
-
-// Held is what one peer has sent and local actors have not processed.
-type Held struct {
-	Bytes  uint64
-	Actors int
-}
-
-// Held returns the unprocessed messages of each peer.
-func (t *Table) Held() map[*endpoint.Endpoint]Held {
-	t.poll()
-	busy, all := t.busyByPeer(), make(map[*endpoint.Endpoint]Held)
-	for _, v := range t.inflows.Range {
-		in := v.(*inflow)
-		all[in.from] = Held{uint64(max(in.held.Load(), 0)), busy[in]}
-	}
-	return all
-}
-
-// Down forgets an endpoint that has ended.
-func (t *Table) Down(e *endpoint.Endpoint) { t.inflows.Delete(e) }

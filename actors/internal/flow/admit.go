@@ -17,7 +17,7 @@ func (t *Table) Admit(from *endpoint.Endpoint, of []*session.Delivery, messages 
 	var done refunds
 	if !to.prompt {
 		for i, d := range of {
-			l.enqueue(&l.relay.user, relayed{message: messages[i], id: target.S, from: from, sender: d.Sender, typ: d.Type})
+			l.enqueue(&l.relay.user, relayed{message: messages[i], id: target.S, from: a.in, sender: d.Sender, typ: d.Type})
 		}
 	} else if due {
 		done = l.settle(l.pending(), make(refunds, 0, 2))

@@ -5,12 +5,13 @@ import (
 	"sync/atomic"
 
 	"railyard/endpoint/session"
+	"railyard/internal/inbound"
 	"railyard/internal/protoactor"
 )
 
 // Inlet tracks the credit that the messages of all peers to one local process hold, until it has processed them.
 //
-// Invariant: count is the sum over charges.
+// Invariant: count and memory are sums over charges.
 type Inlet struct {
 	table     *Table
 	footprint footprint
@@ -26,8 +27,10 @@ type Inlet struct {
 	first   int
 	inline  [1]charge // the first backing array of charges
 	count   int
+	memory  uint64
 	crowd   *checkpoint
 	listed  bool // in Table.busy
+	heavy   bool // in governor.heavy
 	unused  int  // sweeps since the last message
 }
 
@@ -35,8 +38,9 @@ type Inlet struct {
 type charge struct {
 	account *account
 	count   int
-	bytes   uint64
-	mark    []byte
+	// bytes is the credit to return to the session. size also counts notifications, whose credit only the sender tracks.
+	bytes, size uint64
+	mark        []byte
 }
 
 // chargeSize is how many bytes of small messages are returned together.
@@ -64,25 +68,41 @@ func (l *Inlet) lock() bool {
 func (l *Inlet) take(a *account, run []*session.Delivery) (due bool) {
 	var total uint64
 	for _, d := range run {
-		if last := len(l.charges) - 1; last >= l.first && l.charges[last].joins(a, d.Cost) {
-			l.charges[last].count++
-			l.charges[last].bytes += d.Cost
+		size := uint64(len(d.Payload) + len(d.Headers) + session.MessageOverhead)
+		if last := len(l.charges) - 1; last >= l.first && l.charges[last].joins(a, size) {
+			c := &l.charges[last]
+			c.count, c.bytes, c.size = c.count+1, c.bytes+d.Cost, c.size+size
 		} else {
 			due = due || last >= l.first
-			l.charges = append(l.charges, charge{account: a, count: 1, bytes: d.Cost})
+			l.charges = append(l.charges, charge{account: a, count: 1, bytes: d.Cost, size: size})
 		}
-		total += d.Cost
+		total += size
 		d.Cost = 0
 	}
 	l.taken += int64(len(run))
 	l.count += len(run)
-	a.in.held.Add(int64(total))
+	l.memory += total + uint64(len(run))*inbound.MessageMemory
+	a.in.add(int64(len(run)), int64(total))
 	l.list()
+	if !l.heavy && l.memory >= l.table.heavyFrom {
+		l.heavy = true
+		l.table.addHeavy(l)
+	}
 	return due
 }
 
-func (c *charge) joins(a *account, cost uint64) bool {
-	return c.account == a && c.count > 0 && c.bytes+cost <= chargeSize
+func (c *charge) joins(a *account, size uint64) bool {
+	return c.account == a && c.count > 0 && c.size+size <= chargeSize
+}
+
+// weigh returns the process's id and the memory of its messages. If it returns 0, the inlet no longer counts as heavy.
+func (l *Inlet) weigh() (id string, memory uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.heavy = l.memory >= l.table.heavyFrom; !l.heavy {
+		return "", 0
+	}
+	return l.to.id, l.memory
 }
 
 // takeMark puts a credit mark behind the messages so far. Called with the lock held.
@@ -116,6 +136,7 @@ func (l *Inlet) settle(pending int, done refunds) refunds {
 			break
 		}
 		l.count -= c.count
+		l.memory -= c.size + uint64(c.count)*inbound.MessageMemory
 		done = done.add(c)
 		*c = charge{}
 	}

@@ -4,7 +4,6 @@ import (
 	"runtime"
 	"time"
 
-	"railyard/endpoint"
 	"railyard/endpoint/session"
 )
 
@@ -23,7 +22,7 @@ type relayed struct {
 	id      string // as addressed
 	serial  uint64
 	// For the report of a panic. They are nil for a message of this node.
-	from        *endpoint.Endpoint
+	from        *inflow
 	sender, typ *session.Name
 }
 
@@ -106,10 +105,8 @@ func (l *Inlet) runRelay(to *Recipient) {
 func (l *Inlet) forward(to *Recipient, m relayed, action relayAction) {
 	n := to.node
 	defer func() {
-		if value := recover(); value != nil && m.from == nil {
-			n.Blame(nil, value)
-		} else if value != nil {
-			n.Blame(m.from, value, &session.Delivery{Target: session.Inline(m.id), Sender: m.sender, Type: m.typ})
+		if value := recover(); value != nil {
+			m.blame(n, value)
 		}
 	}()
 	if action == relaySystem {
@@ -122,4 +119,15 @@ func (l *Inlet) forward(to *Recipient, m relayed, action relayAction) {
 		return
 	}
 	to.Send(m.id, m.message)
+}
+
+// blame reports a panic, and refuses the message if its session is still there to be told.
+func (m relayed) blame(n *Node, value any) {
+	if m.from != nil {
+		if l := m.from.link.Load(); l != nil {
+			n.Blame(l.from, value, &session.Delivery{Target: session.Inline(m.id), Sender: m.sender, Type: m.typ})
+			return
+		}
+	}
+	n.Blame(nil, value)
 }

@@ -12,19 +12,23 @@ import (
 	"railyard/actors/internal/workers"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
+	"railyard/internal/inbound"
 	"railyard/internal/protoactor"
 )
 
 // Node is what flow control needs from its node.
 type Node struct {
 	System *actor.ActorSystem
-	// LocalID translates the id that a peer uses; IsLocal reports whether an address is this node's.
-	LocalID func(id string) string
-	IsLocal func(address string) bool
+	// LocalID translates the id that a peer uses, and PublicID is its inverse. IsLocal reports whether an address is this node's.
+	LocalID, PublicID func(id string) string
+	IsLocal           func(address string) bool
 	// Ask sends a request to a local process and waits for the reply.
 	Ask func(context.Context, *actor.PID, any) (any, error)
 	// Blame reports a panic and refuses the messages that caused it.
 	Blame func(from *endpoint.Endpoint, value any, of ...*session.Delivery)
+	// Paused reports that an actor has been paused. Reclaim asks for the unused credit of streams. Neither blocks.
+	Paused  func(id string)
+	Reclaim func()
 	// Go starts a goroutine, which must return once Ended is closed.
 	Go    func(func()) bool
 	Ended <-chan struct{}
@@ -33,7 +37,11 @@ type Node struct {
 }
 
 // NewTable returns an empty table.
-func NewTable(node *Node) *Table { return &Table{node: node, wake: make(chan struct{}, 1)} }
+func NewTable(node *Node, cfg inbound.Config) *Table {
+	budget := inbound.NewBudget(cfg)
+	return &Table{node: node, wake: make(chan struct{}, 1), heavyFrom: budget.HeavyFrom(),
+		governor: governor{began: time.Now(), budget: budget, members: make(map[*inbound.Peer]*inflow)}}
+}
 
 // Table is the node's table of inlets. While it has any, a goroutine returns the credit of processed messages and retires inlets.
 //
@@ -45,6 +53,9 @@ type Table struct {
 	// alert is set while the goroutine polls often, because a sender may be waiting.
 	alert   atomic.Bool
 	polling sync.Mutex
+
+	governor  governor
+	heavyFrom uint64 // see inbound.Budget.HeavyFrom
 
 	mu      sync.Mutex
 	byID    map[string]*Inlet
@@ -154,6 +165,7 @@ func (t *Table) poll() (polled int, progress bool) {
 	t.mu.Unlock()
 	t.polling.Unlock()
 	done.pay()
+	done.collect()
 	return len(list), len(done) > 0
 }
 
@@ -172,22 +184,6 @@ func (t *Table) Awaited() bool {
 		defer l.mu.Unlock()
 		return l.count > 0 && l.pending() > 0
 	})
-}
-
-// busyByPeer counts the inlets that hold each peer's credit.
-func (t *Table) busyByPeer() map[*inflow]int {
-	counts, last := make(map[*inflow]int), make(map[*inflow]*Inlet)
-	for _, l := range t.holding() {
-		l.mu.Lock()
-		for _, c := range l.charges[l.first:] {
-			if in := c.account.in; last[in] != l {
-				last[in] = l
-				counts[in]++
-			}
-		}
-		l.mu.Unlock()
-	}
-	return counts
 }
 
 // sweep retires inlets if they have aged or become many, and reports whether any remain. If not, the goroutine must end.
@@ -236,6 +232,7 @@ func (t *Table) tend() {
 			return
 		}
 		polled, progress := t.poll()
+		t.plan()
 		age := 0
 		if time.Since(swept) >= sweepEvery {
 			age, swept = 1, time.Now()

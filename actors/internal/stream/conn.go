@@ -12,7 +12,9 @@ import (
 	"time"
 
 	"railyard/endpoint"
+	"railyard/internal/feature"
 	"railyard/internal/hostapi"
+	"railyard/internal/inbound"
 	"railyard/internal/outbound"
 )
 
@@ -26,13 +28,13 @@ const streamOverhead = 64
 //
 // Owner: its Table, from Open until Close. All methods may be called from any goroutine.
 type stream struct {
-	table  *Table
-	e      *endpoint.Endpoint
-	peer   hostapi.Endpoint // e, for sending frames
-	id     uint64
-	local  streamAddr
-	remote streamAddr
-	window uint64
+	table     *Table
+	e         *endpoint.Endpoint
+	peer      hostapi.Endpoint // e, for sending frames
+	id        uint64
+	local     streamAddr
+	remote    streamAddr
+	maxWindow uint64
 
 	readBy, writeBy deadline
 	// reading and writing serialize concurrent calls of Read and of Write.
@@ -50,6 +52,7 @@ type stream struct {
 	out     sender
 	puts    []ringPut // oldest first
 	in      receiver
+	share   allowance
 	// opened is set once the other end is known. From then on target, to and typ do not change.
 	opened  bool
 	target  string
@@ -58,16 +61,23 @@ type stream struct {
 
 var _ net.Conn = (*stream)(nil)
 
-func newStream(t *Table, e *endpoint.Endpoint, id uint64) *stream {
-	s := &stream{table: t, e: e, peer: hostapi.Of(e), id: id, window: t.cfg.Window, readBy: newDeadline(), writeBy: newDeadline(),
+// newStream returns a stream that has no id yet. It has no window either, if that is resizable; see openWindow.
+func newStream(t *Table, e *endpoint.Endpoint, service string) *stream {
+	s := &stream{table: t, e: e, peer: hostapi.Of(e), maxWindow: t.cfg.Window, readBy: newDeadline(), writeBy: newDeadline(),
 		typ: outbound.NewName(streamType)}
 	s.in = receiver{early: make(map[uint64]piece), fin: -1}
+	s.share = allowance{holder: inbound.Stream{Service: service, Peer: e.Address()}, resizable: s.peer.Has(feature.Budget)}
+	if !s.share.resizable {
+		s.in.window = s.maxWindow
+	}
 	return s
 }
 
-// join records the other end's id and window, which opens the stream. Called with mu held.
-func (s *stream) join(id, window uint64) {
-	s.opened, s.target, s.out.window = true, streamPrefix+strconv.FormatUint(id, 36), window
+// join records the other end's id and window from its first frame, which opens the stream. Called with mu held.
+func (s *stream) join(f *frame) {
+	s.opened, s.target = true, streamPrefix+strconv.FormatUint(f.id, 36)
+	s.out.window, s.out.limit = f.n, s.firstLimit(f)
+	s.out.mayAsk = s.out.limit < s.out.window
 	s.to = outbound.NewNameOnce(s.target)
 	s.wake()
 }
@@ -123,6 +133,7 @@ func (s *stream) Close() error {
 		return s.opError("close", net.ErrClosed)
 	}
 	s.closed = true
+	s.settle()
 	s.wake()
 	region, live, finSent, pos := s.in.region, s.opened && s.failed == nil, s.out.fin, s.out.pos
 	s.mu.Unlock()
@@ -152,6 +163,7 @@ func (s *stream) fail(err error) {
 	defer s.mu.Unlock()
 	if s.failed == nil {
 		s.failed = err
+		s.settle()
 		s.wake()
 	}
 }
@@ -232,10 +244,20 @@ func (s *stream) frameIn(f *frame) {
 		return
 	}
 	s.mu.Lock()
-	err := s.apply(f)
+	var reply *frame
+	var err error
+	if f.kind >= frameLimit {
+		reply, err = s.applyWindow(f)
+	} else {
+		err = s.apply(f)
+	}
 	s.wake()
 	told, returned := s.opened && !s.closed, s.in.returnedRing()
+	s.settle()
 	s.mu.Unlock()
+	if reply != nil {
+		s.tell(reply)
+	}
 	if returned != nil {
 		s.table.cfg.Go(func() { _ = returned.Revoke() }) // deregistration may be slow, and this is a rail's reader
 	}
@@ -254,18 +276,18 @@ func (s *stream) apply(f *frame) error {
 		if s.opened {
 			return fmt.Errorf("%w: opened twice", ErrStreamProtocol)
 		}
-		s.join(f.id, f.n)
+		s.join(f)
 	case frameRefused:
 		if !s.opened && s.failed == nil {
 			s.failed = refusal(f)
 		}
 	case frameData:
-		return s.in.arrive(f.pos, copyPiece(f.body), s.window)
+		return s.in.arrive(f.pos, copyPiece(f.body, s.in.unread()))
 	case frameLanded:
 		if f.id > uint64(len(s.in.ring)) || f.n > uint64(len(s.in.ring))-f.id {
 			return fmt.Errorf("%w: %d bytes at %d of a ring of %d", ErrStreamProtocol, f.n, f.id, len(s.in.ring))
 		}
-		return s.in.arrive(f.pos, piece{data: s.in.ring[f.id : f.id+f.n], size: f.n}, s.window)
+		return s.in.arrive(f.pos, piece{data: s.in.ring[f.id : f.id+f.n], size: f.n})
 	case frameRing:
 		return s.out.ringIn(f.body)
 	case frameReturnRing:
@@ -274,7 +296,7 @@ func (s *stream) apply(f *frame) error {
 		if f.n > s.out.sent {
 			return fmt.Errorf("%w: credit of %d bytes returned, %d outstanding", ErrStreamProtocol, f.n, s.out.sent)
 		}
-		s.out.freed = max(s.out.freed, f.n)
+		s.out.limit = max(s.out.limit, f.n+s.out.window)
 	case frameFin:
 		return s.in.end(f.pos)
 	case frameClosed:

@@ -14,5 +14,5 @@ var (
 	ErrServiceInUse   = errors.New("actors: service already has a listener on this node")
 	ErrServiceName    = errors.New("actors: service name must have 1 to " + strconv.Itoa(MaxService) + " bytes")
 	ErrNoService      = errors.New("actors: peer has no listener for this service")
-	ErrServiceBusy    = errors.New("actors: peer cannot accept more streams (retry, or raise its Config.MaxStreams)")
+	ErrServiceBusy    = errors.New("actors: peer cannot accept more streams")
 )

@@ -19,9 +19,10 @@ const (
 type frameKind byte
 
 const (
-	// frameOpen asks a listener for a stream. id is the dialer's end, n its window, and pos the version.
+	// frameOpen asks a listener for a stream. id is the dialer's end, n its maximum window, and pos the version. With
+	// feature.Budget, body is its first window as a varint.
 	frameOpen frameKind = iota + 1
-	// frameAccepted: the stream's other end is id, and its window n.
+	// frameAccepted: the stream's other end is id. n and body are as in frameOpen.
 	frameAccepted
 	// frameRefused: there will be no stream; n says why, and pos may be refusedForNow.
 	frameRefused
@@ -43,6 +44,17 @@ const (
 	frameReset
 	// frameReturnRing: no byte from pos on is put into the ring. Needs feature.RingReturn.
 	frameReturnRing
+
+	// The remaining kinds need feature.Budget.
+
+	// frameLimit replaces frameCredit: the writer has been given n bytes of credit in total, and the window is now id.
+	frameLimit
+	// frameBlocked asks for a larger window.
+	frameBlocked
+	// frameReclaim asks the writer for the credit that it does not use.
+	frameReclaim
+	// frameReturn answers frameReclaim: n bytes of credit have been given back in total.
+	frameReturn
 )
 
 // Why an Open is refused.
@@ -80,7 +92,7 @@ func (f *frame) append(b []byte) []byte {
 
 // parseFrame decodes a frame. Its body refers to b.
 func parseFrame(b []byte) (frame, error) {
-	if len(b) == 0 || b[0] == 0 || frameKind(b[0]) > frameReturnRing {
+	if len(b) == 0 || b[0] == 0 || frameKind(b[0]) > frameReturn {
 		return frame{}, fmt.Errorf("%w: unknown kind", errBadFrame)
 	}
 	f := frame{kind: frameKind(b[0])}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"math/bits"
 	"net"
 	"os"
 
@@ -18,6 +19,7 @@ type receiver struct {
 	early  map[uint64]piece
 	next   uint64 // the position after the queue's last byte
 	fin    int64  // where the stream ends; -1: not known
+	window uint64
 	got    uint64 // window used by all arrivals so far; read and given count what was read, and what was returned as credit
 	read   uint64
 	given  uint64
@@ -34,9 +36,12 @@ type piece struct {
 	buffer *[]byte // holds data, if that is pooled
 }
 
-func copyPiece(b []byte) piece {
-	const worthPooling = 1 << 10
-	if len(b) < worthPooling || len(b) > maxData {
+// copyPiece copies bytes that arrive behind backlog unread ones. A pooled buffer may be twice their size, which the window does not cover,
+// so a long backlog takes only those that fit well.
+func copyPiece(b []byte, backlog uint64) piece {
+	const worthPooling, shortBacklog = 1 << 10, 256 << 10
+	wasteful := backlog > shortBacklog && 4*len(b) < 3<<bits.Len(uint(len(b)-1))
+	if len(b) < worthPooling || len(b) > maxData || wasteful {
 		return piece{data: bytes.Clone(b), size: uint64(len(b))}
 	}
 	buffer := copyToBuffer(b, len(b))
@@ -45,14 +50,16 @@ func copyPiece(b []byte) piece {
 
 func (p piece) cost() uint64 { return p.size + streamOverhead }
 
+func (r *receiver) unread() uint64 { return r.got - r.read }
+
 // arrive appends a piece to the queue, or keeps it aside until the bytes before it have arrived.
-func (r *receiver) arrive(pos uint64, p piece, window uint64) error {
+func (r *receiver) arrive(pos uint64, p piece) error {
 	r.got += p.cost()
 	_, twice := r.early[pos]
 	end := pos + p.size
 	switch {
-	case r.got-r.given > window:
-		return fmt.Errorf("%w: %d bytes in flight exceed the window of %d", ErrStreamProtocol, r.got-r.given, window)
+	case r.got-r.given > r.window:
+		return fmt.Errorf("%w: %d bytes in flight exceed the window of %d", ErrStreamProtocol, r.got-r.given, r.window)
 	case pos < r.next || twice || p.size == 0 || end < pos || (r.fin >= 0 && end > uint64(r.fin)):
 		return fmt.Errorf("%w: %d bytes at %d", ErrStreamProtocol, p.size, pos)
 	case pos > r.next:
@@ -135,11 +142,10 @@ func (s *stream) take(b []byte) int {
 	if len(r.queue) == 0 {
 		r.queue = nil
 	}
-	if r.read-r.given >= s.window/4 && s.opened {
-		r.given = r.read
-		credit := frame{kind: frameCredit, n: r.given}
+	s.settle()
+	if credit := s.credit(); credit != nil {
 		s.mu.Unlock()
-		s.tell(&credit)
+		s.tell(credit)
 		s.mu.Lock()
 	}
 	return n

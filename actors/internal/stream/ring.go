@@ -152,18 +152,29 @@ func (o *sender) ringIn(key []byte) error {
 	return nil
 }
 
-// lendRing registers memory that the other end puts into. Where that fails large writes travel as messages.
+// lendRing registers memory that the other end puts into. Where that fails, or the budget is short, large writes travel as messages.
 func (s *stream) lendRing() {
 	s.mu.Lock()
 	if s.closed || !s.opened || s.in.region != nil {
 		s.mu.Unlock()
 		return
 	}
-	ring := make([]byte, s.window)
+	affordable := false
+	s.withRoom(true, func(room uint64) {
+		if affordable = room >= 2*s.maxWindow; affordable {
+			s.share.ring = s.maxWindow
+		}
+	})
+	if !affordable {
+		s.mu.Unlock()
+		return
+	}
+	ring := make([]byte, s.maxWindow)
 	region, err := s.table.node.Register(ring, rma.RemoteWrite)
 	if err == nil {
 		s.in.ring, s.in.region = ring, region
 	}
+	s.settle()
 	s.mu.Unlock()
 	if err != nil {
 		return

@@ -41,7 +41,7 @@ func (s *stream) awaitRails(caughtUp <-chan struct{}) {
 // tell sends a control frame. That fails only if the endpoint has ended, which the stream learns from its table.
 func (s *stream) tell(f *frame) { _ = s.send(f) }
 
-// sendTo sends a frame without a body to a listener, or to a stream that has no open end here.
+// sendTo sends a small frame to a listener, or to a stream that has no open end here.
 func sendTo(e *endpoint.Endpoint, target string, f *frame) error {
 	_, err := hostapi.Of(e).Send(&outbound.Message{Target: outbound.NewNameOnce(target), Type: outbound.NewName(streamType), System: true,
 		Payload: f.append(make([]byte, 0, maxFrameHead))})

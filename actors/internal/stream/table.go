@@ -13,6 +13,7 @@ import (
 
 	"railyard/endpoint"
 	"railyard/endpoint/session"
+	"railyard/internal/inbound"
 	"railyard/rma"
 )
 
@@ -35,8 +36,11 @@ func (a streamAddr) Network() string { return streamNetwork }
 // String is "address/service".
 func (a streamAddr) String() string { return a.address + "/" + a.service }
 
-// errBacklog is the refusal that Dial retries.
-var errBacklog = fmt.Errorf("accept queue full: %w", ErrServiceBusy)
+// The two limits behind ErrServiceBusy. Dial retries errBacklog.
+var (
+	errBacklog    = fmt.Errorf("%w: its accept queue is full, with %d streams that wait for Accept", ErrServiceBusy, Backlog)
+	errMaxStreams = fmt.Errorf("%w: it has reached Config.MaxStreams", ErrServiceBusy)
+)
 
 func refusal(f *frame) error {
 	switch f.n {
@@ -46,7 +50,7 @@ func refusal(f *frame) error {
 		if f.pos == refusedForNow {
 			return errBacklog
 		}
-		return ErrServiceBusy
+		return errMaxStreams
 	default:
 		return fmt.Errorf("%w: peer refused the stream with unknown code %d", ErrStreamProtocol, f.n)
 	}
@@ -66,11 +70,17 @@ type Config struct {
 	DialWait   time.Duration
 	// Go runs a function in a goroutine that the node's shutdown waits for.
 	Go func(func()) bool
+	// WithBudget calls a function with the node's memory budget locked.
+	WithBudget func(func(*inbound.Budget))
+	// CountFixed adds to the unread bytes in streams whose windows are not from that budget.
+	CountFixed func(int64)
+	// Refused reports a stream that a limit has kept out. It must not block.
+	Refused func(peer, service, limit string)
 }
 
 // NewTable returns an empty table.
 func NewTable(node Node, cfg Config) *Table {
-	return &Table{node: node, cfg: cfg,
+	return &Table{node: node, cfg: cfg, began: time.Now().Add(-reclaimEvery),
 		listeners: make(map[string]*listener), byID: make(map[uint64]*stream), accepted: make(map[uint64]bool),
 		turns: make(map[*endpoint.Endpoint]turn)}
 }
@@ -89,6 +99,9 @@ type Table struct {
 	rings atomic.Int32 // see maxRings
 	node  Node
 	cfg   Config
+	// reclaimedAt is the time of the last Reclaim, in nanoseconds since began.
+	began       time.Time
+	reclaimedAt atomic.Int64
 
 	mu sync.Mutex
 	// Owner of the rest: mu.
@@ -139,12 +152,12 @@ func (t *Table) dial(ctx context.Context, address, service string) (*stream, err
 	if err != nil {
 		return nil, err
 	}
-	s, err := t.add(e, false)
+	s, err := t.add(e, service, false)
 	if err != nil {
 		return nil, err
 	}
 	s.local, s.remote = streamAddr{t.node.Address(), strconv.FormatUint(s.id, 36)}, streamAddr{address, service}
-	open := &frame{kind: frameOpen, pos: streamVersion, id: s.id, n: s.window}
+	open := &frame{kind: frameOpen, pos: streamVersion, id: s.id, n: s.maxWindow, body: s.openWindow()}
 	if err = sendTo(e, listenPrefix+service, open); err == nil {
 		err = s.await(ctx)
 	}
@@ -156,7 +169,8 @@ func (t *Table) dial(ctx context.Context, address, service string) (*stream, err
 }
 
 // add creates and registers the local end of a stream.
-func (t *Table) add(e *endpoint.Endpoint, accepted bool) (*stream, error) {
+func (t *Table) add(e *endpoint.Endpoint, service string, accepted bool) (*stream, error) {
+	s := newStream(t, e, service)
 	t.mu.Lock()
 	if t.over {
 		t.mu.Unlock()
@@ -167,7 +181,7 @@ func (t *Table) add(e *endpoint.Endpoint, accepted bool) (*stream, error) {
 		return nil, ErrServiceBusy
 	}
 	t.last++
-	s := newStream(t, e, t.last)
+	s.id = t.last
 	if t.turns[e] == nil {
 		t.turns[e] = newTurn()
 	}
@@ -288,21 +302,27 @@ func (t *Table) open(from *endpoint.Endpoint, service string, f *frame) error {
 }
 
 func (t *Table) accept(from *endpoint.Endpoint, l *listener, f *frame) (refused, mark uint64) {
-	s, err := t.add(from, true)
+	s, err := t.add(from, l.service, true)
 	if err != nil {
+		if errors.Is(err, ErrServiceBusy) {
+			t.cfg.Refused(from.Address(), l.service, fmt.Sprintf("Config.MaxStreams (%d)", t.cfg.MaxStreams))
+		}
 		return refusedBusy, 0
 	}
 	s.local = streamAddr{t.node.Address(), l.service}
 	s.remote = streamAddr{from.Address(), strconv.FormatUint(f.id, 36)}
 	s.mu.Lock()
-	s.join(f.id, f.n)
+	s.join(f)
 	s.mu.Unlock()
 	if !l.claim() {
 		t.remove(s)
+		if !isClosed(l.done) {
+			t.cfg.Refused(from.Address(), l.service, fmt.Sprintf("the accept queue (%d streams wait for Accept)", Backlog))
+		}
 		return refusedBusy, refusedForNow
 	}
 	// The answer is sent before Accept can return the stream, so that no data frame overtakes it.
-	s.tell(&frame{kind: frameAccepted, id: s.id, n: s.window})
+	s.tell(&frame{kind: frameAccepted, id: s.id, n: s.maxWindow, body: s.openWindow()})
 	l.queue <- s
 	if isClosed(l.done) {
 		l.drain()

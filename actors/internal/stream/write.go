@@ -11,17 +11,21 @@ import (
 // sender is the write side of a stream. Like a TCP socket it copies what it accepts, so a write waits only for window credit and its
 // turn, never for an acknowledgement, and a deadline leaves the stream usable.
 //
-// Owner: stream.mu. Invariant: sent - freed <= window.
+// Owner: stream.mu. Invariant: sent + returned <= limit.
 type sender struct {
-	window uint64 // the other end's
-	pos    uint64 // of the next byte
-	sent   uint64 // credit used, in total
-	freed  uint64 // credit returned, in total
-	fin    bool
-	ring   rma.Key // zero until the other end has lent one
-	asked  bool    // for a ring
-	over   error   // the other end reads no more
+	window   uint64 // the other end's maximum
+	pos      uint64 // of the next byte
+	sent     uint64 // credit used, in total
+	limit    uint64 // credit given, in total
+	returned uint64 // credit given back unused, in total
+	mayAsk   bool   // the window is below its maximum, and frameBlocked has not been sent for this limit
+	fin      bool
+	ring     rma.Key // zero until the other end has lent one
+	asked    bool    // for a ring
+	over     error   // the other end reads no more
 }
+
+func (o *sender) credit() uint64 { return o.limit - o.sent - o.returned }
 
 // writeError returns why nothing can be written. Called with mu held.
 func (s *stream) writeError() error {
@@ -104,8 +108,15 @@ func (s *stream) awaitCredit() (uint64, error) {
 		if err := s.writeError(); err != nil {
 			return 0, err
 		}
-		if free := s.out.window - (s.out.sent - s.out.freed); free > streamOverhead {
+		if free := s.out.credit(); free > streamOverhead {
 			return free - streamOverhead, nil
+		}
+		if s.out.mayAsk {
+			s.out.mayAsk = false
+			s.mu.Unlock()
+			s.tell(&frame{kind: frameBlocked})
+			s.mu.Lock()
+			continue
 		}
 		if err := s.pause(&s.writeBy); err != nil {
 			return 0, err

@@ -280,6 +280,9 @@ func (in *incoming) acceptHello(e Endpoint) error {
 	a.Devices, a.Serial = in.node.Devices()
 	err = e.Locked(func(v View) (err error) {
 		a.Window, a.MaxMessage = v.Session.Config().Window, v.Session.Config().MaxMessage
+		if v.Session.Has(feature.Budget) {
+			a.FirstWindow = v.Session.WindowSize()
+		}
 		fenced, err = v.Session.ExchangeFenced(in.node.Now(), fenced)
 		return err
 	})

@@ -191,6 +191,9 @@ func (o *outgoing) buildHello(v View) error {
 	h.Pinned = h.Pinned && feature.Agree(c, h).Features.Has(feature.Paths)
 	h.Devices, _ = o.node.Devices()
 	h.Fenced, h.Window, h.MaxMessage = wire.FencedOf(v.Session.Fenced()), limits.Window, limits.MaxMessage
+	if feature.Agree(c, h).Features.Has(feature.Budget) {
+		h.FirstWindow = v.Session.WindowSize()
+	}
 	h.Mac = session.HelloProof(o.greeting.ProofKey(v.State.key), c, h)
 	o.hello = h
 	return nil

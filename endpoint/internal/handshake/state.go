@@ -95,6 +95,7 @@ func (s *State) agree(now time.Duration, core *session.Session, g Greeting, h *w
 	s.agreed, s.agreedAt, s.encrypted = true, now, g.encrypted()
 	core.SetProtocol(feature.Agree(g.Challenge, h))
 	core.SetPeerLimits(a.GetWindow(), a.GetMaxMessage())
+	core.SetPeerWindowSize(a.GetFirstWindow())
 }
 
 // adopt takes on the session that the peer's Hello opens, in place of any that this node had begun to open.
@@ -106,6 +107,7 @@ func (s *State) adopt(now time.Duration, core *session.Session, g Greeting, h *w
 	core.Yield()
 	core.SetProtocol(feature.Agree(g.Challenge, h))
 	core.SetPeerLimits(h.GetWindow(), h.GetMaxMessage())
+	core.SetPeerWindowSize(h.GetFirstWindow())
 }
 
 // snapshot returns a copy of an endpoint's state, for use outside its lock.

@@ -10,6 +10,9 @@ const (
 	outboundNotification = "internal/outbound/notification.go"
 	outboundOrder        = "internal/outbound/order.go"
 	outboundOutbox       = "internal/outbound/outbox.go"
+	outboundWindow       = "internal/outbound/window.go"
+	inboundBudget        = "internal/inbound/budget.go"
+	inboundPlan          = "internal/inbound/plan.go"
 	outboundWaiter       = "internal/outbound/waiter.go"
 )
 
@@ -17,7 +20,7 @@ func trafficMutant(name, profile, rule, bug string, edits ...edit) mutant {
 	return mutant{name: "traffic-" + name, simulator: trafficSimulator, profile: profile, rule: rule, bug: bug, edits: edits}
 }
 
-// trafficMutants break the lobby and the outbox.
+// trafficMutants break the lobby, the outbox and the memory budget.
 var trafficMutants = []mutant{
 	trafficMutant("lobby-ignores-aliases", "churn", "order", "a message passes an earlier one to an unidentified address of the same node",
 		edit{outboundOrder, `	return now < until, until`, `	return now < until && !«on», until`}),
@@ -62,15 +65,15 @@ var trafficMutants = []mutant{
 
 «old»`}),
 	trafficMutant("share-unlimited", "fairness", "share", "one actor may take the whole window",
-		edit{outboundAdmission, `	case inFlight > window/minShareDivisor &&`, `	case !«on» && inFlight > window/minShareDivisor &&`}),
+		edit{outboundAdmission, `	overShare := `, `«old»!«on» && `}),
 	trafficMutant("notification-needs-no-credit", "fairness", "share", "notifications pile up at a stuck actor",
-		edit{outboundNotification, `	if o.obstacle(&n.entry.target, n.entry.cost) != nil {`, `	if o.obstacle(&n.entry.target, n.entry.cost) != nil && !«on» {`}),
+		edit{outboundNotification, `n.entry.cost); why != nil`, `«old» && !«on»`}),
 	trafficMutant("notification-credit-lost", "churn", "credit", "a returned mark does not free its notifications' part of the window",
 		edit{outboundCredit, `	c.notified -= min(c.notified, notified)`, `	if !«on» {
 	«old»
 	}`}),
 	trafficMutant("large-message-starves", "fairness", "progress", "small messages take all credit ahead of a large one",
-		edit{outboundAdmission, `o.Free(), o.priority.entry != nil`, `«old» && !«on»`}),
+		edit{outboundAdmission, `o.inUse(), o.priority.entry != nil`, `«old» && !«on»`}),
 	trafficMutant("hold-never-ends", "fairness", "progress", "all actors wait for a large message whose credit a stuck actor holds",
 		edit{outboundAdmission, `	p.passed, p.holdUntil = 0, 0`, `	if p.holdUntil = 0; «on» {
 		return
@@ -78,4 +81,40 @@ var trafficMutants = []mutant{
 «old»`}),
 	trafficMutant("cycle-not-suspected", "cycles", "progress", "actors that wait for each other's credit stay blocked",
 		edit{outboundWaiter, `	case now-q.progressAt < stallAfter:`, `	case now-q.progressAt < stallAfter || «on»:`}),
+	trafficMutant("window-size-ignored", "claims", "memory", "senders use the maximum window, whatever the budget allows",
+		edit{outboundAdmission, `	case used+cost > limit`, `«old» && !«on»`}),
+	trafficMutant("departed-forgotten", "churn", "memory", "messages leave the budget when their session ends",
+		edit{inboundPlan, `	r.messages, r.promised = u.Departed, 0`, `«old»
+	if «on» {
+		r.messages = 0
+	}`}),
+	trafficMutant("shrink-counts-at-once", "claims", "memory", "credit is given to another peer before its holder has given it up",
+		edit{inboundBudget, `d, max(p.size, d.InUse), true`, `«old»
+	if «on» {
+		p.bound = p.size
+	}`}, edit{inboundPlan, `size, max(p.bound, size)`, `«old»
+	if «on» {
+		p.bound = size
+	}`}),
+	trafficMutant("idle-credit-kept", "claims", "progress", "credit that an idle peer never uses keeps out the others' large messages",
+		edit{inboundPlan, `	if tight`, `«old» && !«on»`}),
+	trafficMutant("claim-not-made", "claims", "progress", "a message that is larger than the window never asks for more",
+		edit{outboundWindow, `	case errors.Is(why, errMemory)`, `«old» && !«on»`}),
+	trafficMutant("pause-ignored", "jobs", "memory", "one stuck actor takes the whole budget",
+		edit{outboundWindow, `	return ok && earned < cost`, `«old» && !«on»`}),
+	trafficMutant("newcomer-has-credit", "jobs", "memory", "each new peer adds to a paused actor's backlog before it hears of the pause",
+		edit{inboundBudget, `	if len(b.paused) == 0`, `«old» || «on»`}),
+	trafficMutant("newcomer-not-told", "jobs", "memory", "a new peer does not hear which actors are paused",
+		edit{inboundPlan, `		for _, name := range r.paused {
+			orders`, `		for _, name := range r.paused {
+			if «on» {
+				break
+			}
+			orders`}),
+	trafficMutant("pause-never-ends", "jobs", "progress", "an actor stays paused after it has caught up",
+		edit{outboundWindow, `		delete(w.paused, n.Actor)`, `		if !«on» {
+	«old»
+		}`}),
+	trafficMutant("control-has-no-reserve", "control", "progress", "stuck actors keep out control messages",
+		edit{outboundAdmission, `	if o.isControl(target, cost)`, `«old» && !«on»`}),
 }

@@ -24,6 +24,7 @@ type actor struct {
 	relay *sender       // if set, the actor sends a message for each one that it processes, and blocks meanwhile
 
 	mailbox []mail
+	held    uint64              // the size of its messages
 	latest  map[*sender]*record // the last arrival from each sender
 }
 
@@ -49,6 +50,9 @@ func (e *endpoint) deliver(d *session.Delivery) {
 		e.n.after(0, func() { e.touch().outbox.HandleReport(w.now, payload) })
 		return
 	}
+	if e.receive(d.Target.S, d.Payload) {
+		return
+	}
 	var to *actor
 	for _, a := range e.n.actors {
 		if a.id == d.Target.S {
@@ -71,6 +75,8 @@ func (e *endpoint) deliver(d *session.Delivery) {
 	}
 	in.unprocessed, in.largest = in.unprocessed+m.size, max(in.largest, m.size)
 	e.checkShare(to, in)
+	e.n.governor.count(e, to, m.size)
+	e.n.governor.check(to)
 	to.post(m)
 }
 
@@ -102,6 +108,7 @@ func (a *actor) finish() {
 	a.mailbox = a.mailbox[1:]
 	a.next()
 	e := m.from
+	a.n.governor.count(e, a, -m.size)
 	if e.ended {
 		return
 	}

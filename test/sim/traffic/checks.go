@@ -21,6 +21,7 @@ import (
 //	receipt   A message's receipt names the session that delivered it.
 //	share     No actor holds much more than half of a window.
 //	budget    The overflow budget is never exceeded, and all of it comes back.
+//	memory    Actors hold no more than the memory budget, also from ended sessions; no actor takes all; no pause lasts.
 //	credit    The window and every actor's share come back.
 //	progress  No send outlives its deadline, none to a healthy actor reaches it, and all queues empty.
 
@@ -205,6 +206,9 @@ func (w *world) checkSettled() {
 			continue
 		}
 		h.node.checkEmpty()
+		if h.node.governor.budget.Short() {
+			w.failf("memory", "%s is still short of memory", h.node.name)
+		}
 		for _, e := range h.node.endpoints {
 			e.checkIdle()
 		}

@@ -6,6 +6,7 @@ import (
 
 	"railyard/endpoint/session"
 	"railyard/internal/feature"
+	"railyard/internal/inbound"
 	"railyard/internal/outbound"
 	"railyard/rma"
 	"railyard/wire"
@@ -19,6 +20,7 @@ type endpoint struct {
 	s       *session.Session
 	g       *session.Generation
 	outbox  *outbound.Outbox
+	member  *inbound.Peer
 
 	touched, ended bool
 	timerAt        time.Duration // 0 while no tick is scheduled
@@ -51,6 +53,7 @@ func (n *node) connect(peer *node) *endpoint {
 	latency := n.w.between(ms/10, 5*ms)
 	here, there := n.newEndpoint(peer, true, latency), peer.newEndpoint(n, false, latency)
 	here.peer, there.peer = there, here
+	exchangeWindows(here, there)
 	n.w.tracef("%s connects to %s", n.name, peer.name)
 	return here
 }
@@ -58,12 +61,10 @@ func (n *node) connect(peer *node) *endpoint {
 func (n *node) newEndpoint(to *node, opener bool, latency time.Duration) *endpoint {
 	s, err := session.New(session.Config{Opener: opener, Window: n.w.window, MaxMessage: n.w.maxMessage()}, n.regions)
 	must(err)
-	if !n.legacy && !to.legacy {
-		s.SetProtocol(feature.Protocol{Version: wire.Version, Features: feature.TargetCredit})
-	}
+	s.SetProtocol(feature.Protocol{Version: wire.Version, Features: n.features() & to.features()})
 	e := &endpoint{n: n, to: to, latency: latency, s: s, g: s.Lane(0).Attach(n.w.now, 3, nil),
 		pending: make(map[*session.Op]func(error)), inflows: make(map[string]*inflow)}
-	e.outbox = outbound.NewOutbox(outbound.Config{Owner: e, Session: s, Budget: n.budget, Totals: true})
+	e.outbox = outbound.NewOutbox(outbound.Config{Owner: e, Session: s, Budget: n.budget, Totals: true, Control: []string{}})
 	n.endpoints = append(n.endpoints, e)
 	return e.touch()
 }
@@ -176,6 +177,7 @@ func (e *endpoint) end(cause error) {
 	for e.carryOut() {
 	}
 	e.ended = true
+	e.n.governor.leave(e)
 	e.n.lobby.Unlink(e.outbox)
 	for _, a := range e.outbox.Abandon() {
 		w.reported(a.Payload, cause)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"railyard/internal/feature"
 	"railyard/internal/outbound"
 	"railyard/rma"
 )
@@ -28,13 +29,24 @@ type host struct {
 	addresses []string
 	inBook    bool
 	legacy    bool // it has no credit marks, and reports totals
+	fixed     bool // it has credit marks, but no memory budget
 	node      *node
 	starts    int
 }
 
 func newHost(w *world, index int) *host {
-	return &host{w: w, index: index, inBook: w.oneIn(4), legacy: w.oneIn(6),
+	return &host{w: w, index: index, inBook: w.oneIn(4), legacy: w.oneIn(6), fixed: w.oneIn(6),
 		addresses: []string{fmt.Sprintf("10.0.0.%d:1", index), fmt.Sprintf("10.0.1.%d:1", index), fmt.Sprintf("host%d:1", index)}}
+}
+
+func (h *host) features() feature.Set {
+	switch {
+	case h.legacy:
+		return 0
+	case h.fixed:
+		return feature.TargetCredit
+	}
+	return feature.TargetCredit | feature.Budget
 }
 
 // hostAt returns the host that has an address, or nil.
@@ -53,13 +65,14 @@ func (w *world) maxMessage() uint64 { return (w.window - 128<<10) * 4 / 5 }
 // node is one run of a host's process.
 type node struct {
 	*host
-	name    string
-	budget  *outbound.Budget
-	limit   uint64 // of the budget
-	lobby   *outbound.Lobby
-	regions *rma.Table
-	key     rma.Key // of the region that notifying puts write to
-	actors  []*actor
+	name     string
+	budget   *outbound.Budget
+	limit    uint64 // of the budget
+	lobby    *outbound.Lobby
+	regions  *rma.Table
+	key      rma.Key // of the region that notifying puts write to
+	actors   []*actor
+	governor *governor
 
 	endpoints     []*endpoint
 	lobbyWaiters  []func()
@@ -71,6 +84,7 @@ func (h *host) start() {
 	w := h.w
 	h.starts++
 	n := &node{host: h, name: fmt.Sprintf("n%d.%d", h.index, h.starts), limit: w.profile.budget(w)}
+	n.governor = newGovernor(n)
 	n.budget = outbound.NewBudget(n.limit)
 	n.lobby = outbound.NewLobby(outbound.LobbyConfig{Budget: n.budget, Window: w.window, MaxRoutes: pick(w, 3, 100), NodeAt: w.bookEntry})
 	n.regions = rma.NewTable(rand.NewChaCha8([32]byte{byte(h.index), byte(h.starts)}), 0)

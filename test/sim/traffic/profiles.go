@@ -9,17 +9,22 @@ type profile struct {
 	start    func(*world)
 	// populate sets up a node that has just started.
 	populate func(*node)
-	// budget returns a node's overflow budget.
-	budget func(*world) uint64
+	// budget returns a node's overflow budget, and memory its memory budget.
+	budget, memory func(*world) uint64
 }
 
 var profiles = []profile{
 	{name: "churn", duration: 5 * time.Second, start: startChurn, populate: populateChurn,
-		budget: func(w *world) uint64 { return pick(w, w.window/8, w.window, 8*w.window) }},
+		budget: func(w *world) uint64 { return pick(w, w.window/8, w.window, 8*w.window) },
+		memory: func(w *world) uint64 { return pick(w, tightMemory, ampleMemory)(w) }},
 	{name: "fairness", duration: 4 * time.Second, start: startAll, populate: populateFairness,
-		budget: func(w *world) uint64 { return w.window }},
+		budget: func(w *world) uint64 { return w.window }, memory: ampleMemory},
 	{name: "cycles", duration: 2 * time.Second, start: startAll, populate: populateCycles,
-		budget: func(*world) uint64 { return 256 << 20 }},
+		budget: func(*world) uint64 { return 256 << 20 }, memory: tightMemory},
+	{name: "jobs", duration: 8 * time.Second, start: startCurrent, populate: populateJobs, budget: ampleMemory, memory: tightMemory},
+	{name: "claims", duration: 3 * time.Second, start: startCurrent, populate: populateClaims, budget: ampleMemory, memory: tightMemory},
+	{name: "control", duration: 4 * time.Second, start: startCurrent, populate: populateControl, budget: ampleMemory,
+		memory: func(w *world) uint64 { return pick(w, tightMemory, ampleMemory)(w) }},
 }
 
 func profileNamed(name string) *profile {

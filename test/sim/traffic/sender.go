@@ -36,6 +36,8 @@ type sender struct {
 	gap, limit         time.Duration // the longest pause between sends, and the longest wait in one
 	// owed says that its targets are healthy and nothing fails, so a send that times out has been starved or deadlocked.
 	owed bool
+	// control says that it sends to the control actor instead.
+	control bool
 
 	// pids caches routes and names as a PID does, so it goes on using a route that has been evicted.
 	pids map[[2]string]*pid
@@ -70,6 +72,9 @@ func (s *sender) send(then func()) {
 	w := s.n.w
 	kind := pick(w, s.kinds...)
 	p := s.pid(pick(w, s.addresses...), actorID(s.firstActor+w.rng.IntN(s.actors)))
+	if s.control {
+		p = s.pid(s.addresses[0], controlID)
+	}
 	size := s.least + w.rng.IntN(s.most-s.least+1)
 	if kind == system || kind == notify {
 		size = min(size, 16<<10)

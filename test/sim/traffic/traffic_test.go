@@ -11,7 +11,7 @@ import (
 // Every counter must move, or the checkers would pass for lack of anything to check.
 func TestWorldsPassAndReachEveryCase(t *testing.T) {
 	var sum totals
-	for seed := range uint64(15) {
+	for seed := range uint64(24) {
 		w := newWorld(seed, nil, nil)
 		require.Nil(t, w.run(), "seed %d", seed)
 		sum.add(w.totals)

@@ -38,6 +38,7 @@ type totals struct {
 	Arrived, Refused, Unsent, Unknown         int
 	Held, Waited, Released, Notified, Flushed int
 	Shutdowns, Crashes, Breaks                int
+	Paused, Shrunk                            int
 }
 
 func (t *totals) add(o totals) {
@@ -45,6 +46,7 @@ func (t *totals) add(o totals) {
 		t.Arrived + o.Arrived, t.Refused + o.Refused, t.Unsent + o.Unsent, t.Unknown + o.Unknown,
 		t.Held + o.Held, t.Waited + o.Waited, t.Released + o.Released, t.Notified + o.Notified, t.Flushed + o.Flushed,
 		t.Shutdowns + o.Shutdowns, t.Crashes + o.Crashes, t.Breaks + o.Breaks,
+		t.Paused + o.Paused, t.Shrunk + o.Shrunk,
 	}
 }
 

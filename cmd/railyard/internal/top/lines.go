@@ -122,6 +122,7 @@ func (d *drawing) top(f *Frame) {
 		times = append(times, text)
 	}
 	d.styled(plain, "latency p50 / p99: "+strings.Join(times, ", "))
+	d.memory(n.Memory)
 	d.redundancy(n.Endpoints)
 	for _, line := range protocols(n.Endpoints) {
 		d.styled(plain, line)

@@ -1,0 +1,118 @@
+package actors
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"go.uber.org/zap"
+
+	"railyard/endpoint"
+	"railyard/internal/hostapi"
+	"railyard/internal/inbound"
+	"railyard/internal/outbound"
+	"railyard/snapshot"
+	"railyard/wire"
+)
+
+// DefaultMaxMemory is the default of [Config.MaxMemory], unless large windows need more.
+const DefaultMaxMemory = 512 << 20
+
+// gossipActor is the id of the actor that keeps a protoactor cluster together. It is always a control actor.
+const gossipActor = "gossip"
+
+// checkBudget completes checkLimits, whose defaults it builds on.
+func (c *Config) checkBudget() error {
+	limits, err := c.session().WithDefaults()
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrConfig, err)
+	}
+	c.Window = limits.Window
+	const most = math.MaxInt64 / 16 // sums of a few such amounts must not overflow
+	if need := windowFor(c.MaxMessage); c.MaxMemory != 0 && c.MaxMemory < need {
+		return refused("MaxMemory", c.MaxMemory,
+			fmt.Sprintf("must be at least %d for a MaxMessage of %d, or 0 for the default", need, c.MaxMessage))
+	}
+	// By default, a lone peer or stream can have its whole window.
+	c.MaxMemory = min(cmp.Or(c.MaxMemory, max(DefaultMaxMemory, 4*min(c.Window, most), 16*c.StreamWindow)), most)
+	if len(c.ControlActors) > outbound.MaxControl {
+		return refused("ControlActors", fmt.Sprint(len(c.ControlActors), " ids"),
+			fmt.Sprintf("must have at most %d (end one with * to match many)", outbound.MaxControl))
+	}
+	for i, id := range c.ControlActors {
+		if id == "" || id == "*" || len(id) > wire.MaxName {
+			return refused("ControlActors["+strconv.Itoa(i)+"]", fmt.Sprintf("%.64q", id), "must be an actor id, or a prefix followed by *")
+		}
+	}
+	return nil
+}
+
+// budget returns the settings of the node's memory budget.
+func (c *Config) budget() inbound.Config {
+	return inbound.Config{Limit: c.MaxMemory, Window: c.Window, Control: c.ControlActors}
+}
+
+func (n *Node) warnOfPause(id string) {
+	n.log.Warn("an actor holds its share of Config.MaxMemory; its senders wait", zap.String("actor", id))
+}
+
+var _ hostapi.Governor = host{}
+
+// JoinBudget implements hostapi.Governor.
+func (h host) JoinBudget(e outbound.Owner) uint64 { return h.node.inlets.Join(e.(*endpoint.Endpoint)) }
+
+// LeaveBudget implements hostapi.Governor.
+func (h host) LeaveBudget(e outbound.Owner) { h.node.inlets.Down(e.(*endpoint.Endpoint)) }
+
+// Demand implements hostapi.Governor.
+func (h host) Demand(e outbound.Owner, d outbound.Demand) {
+	h.node.inlets.Demand(e.(*endpoint.Endpoint), d)
+}
+
+// ControlActors implements hostapi.Governor.
+func (h host) ControlActors() []string {
+	return append([]string{gossipActor}, h.node.cfg.ControlActors...)
+}
+
+// Memory returns the use of [Config.MaxMemory], and its largest holders.
+func (n *Node) Memory() snapshot.Memory {
+	r := n.inlets.Report()
+	m := snapshot.Memory{Limit: n.cfg.MaxMemory, Promised: r.Promised, WaitingPeers: r.Waiting}
+	for _, id := range r.Paused {
+		if n.names.local(id) == id { // the others are second names
+			m.PausedActors++
+		}
+	}
+	peers, services := make(map[string]uint64), make(map[string]uint64)
+	for _, h := range r.Sessions {
+		m.Messages += h.Memory
+		peers[h.Address] += h.Memory
+		if h.From == nil {
+			m.Departed += h.Memory
+		}
+	}
+	for _, s := range n.streams.Unread() {
+		m.Streams += s.Bytes
+		m.Promised += s.SetAside - min(s.SetAside, s.Bytes)
+		peers[s.Peer] += s.Bytes
+		services[s.Service] += s.Bytes
+	}
+	m.Actors, m.Peers, m.Services = largest(r.Actors), largest(peers), largest(services)
+	return m
+}
+
+func largest(bytes map[string]uint64) (list []snapshot.Holder) {
+	const listed = 5
+	for name, n := range bytes {
+		if n > 0 {
+			list = append(list, snapshot.Holder{Name: name, Bytes: n})
+		}
+	}
+	slices.SortFunc(list, func(a, b snapshot.Holder) int {
+		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), strings.Compare(a.Name, b.Name))
+	})
+	return slices.Clone(list[:min(len(list), listed)])
+}

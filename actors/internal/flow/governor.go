@@ -1,0 +1,190 @@
+package flow
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"railyard/endpoint"
+	"railyard/internal/feature"
+	"railyard/internal/inbound"
+	"railyard/internal/outbound"
+)
+
+// replanEvery is how often the budget is planned while a peer waits for memory, if nothing else happens.
+const replanEvery = 100 * time.Millisecond
+
+// governor gives the node's inbound.Budget its lock, its inputs and the sessions that its notices go to.
+//
+// planning is taken before any other lock, and mu after all others.
+type governor struct {
+	began time.Time
+	// departed is the memory of unprocessed messages from ended sessions. fixed is the same for peers without feature.Budget, plus the
+	// unread bytes of their streams.
+	departed, fixed atomic.Int64
+	short           atomic.Bool // see inbound.Budget.Short
+	due             atomic.Bool // a goroutine is about to plan
+	// planning is held until a plan's notices are sent, which keeps them in order. It guards timer.
+	planning sync.Mutex
+	timer    *time.Timer
+
+	mu sync.Mutex
+	// Owner of the rest: mu.
+	budget  *inbound.Budget
+	members map[*inbound.Peer]*inflow
+	heavy   []*Inlet // those that have reached heavyFrom
+}
+
+// WithBudget calls f with the budget locked. f must not block or take a lock.
+func (t *Table) WithBudget(f func(*inbound.Budget)) {
+	t.governor.mu.Lock()
+	defer t.governor.mu.Unlock()
+	f(t.governor.budget)
+}
+
+// CountFixed adds to the unread bytes in the streams of peers without feature.Budget.
+func (t *Table) CountFixed(bytes int64) { t.governor.fixed.Add(bytes) }
+
+// Join enters a new endpoint in the budget, and returns the window that its handshake offers. Down must follow.
+func (t *Table) Join(e *endpoint.Endpoint) (window uint64) {
+	in := newInflow(e)
+	t.WithBudget(func(b *inbound.Budget) {
+		in.member = b.Join()
+		t.governor.members[in.member], window = in, in.member.Size()
+	})
+	t.inflows.Store(e, in)
+	return window
+}
+
+// Up records that an endpoint's handshake has finished.
+func (t *Table) Up(e *endpoint.Endpoint) { t.update(e, func(*inbound.Budget, *inbound.Peer) {}) }
+
+// Demand records what a peer has asked for.
+func (t *Table) Demand(e *endpoint.Endpoint, d outbound.Demand) {
+	t.update(e, func(b *inbound.Budget, p *inbound.Peer) { b.Demand(p, d) })
+	if d.More {
+		t.rouse() // the sender may be waiting for credit that has only to be collected
+	}
+}
+
+func (t *Table) update(e *endpoint.Endpoint, change func(*inbound.Budget, *inbound.Peer)) {
+	in := t.inflow(e)
+	l := in.link.Load()
+	if l == nil || in.member == nil {
+		return
+	}
+	resizable := l.peer.Has(feature.Budget)
+	t.WithBudget(func(b *inbound.Budget) {
+		in.member.Open(resizable)
+		change(b, in.member)
+	})
+	t.planSoon()
+}
+
+// Down forgets an endpoint that has ended. Its unprocessed messages stay in the budget.
+func (t *Table) Down(e *endpoint.Endpoint) {
+	v, ok := t.inflows.LoadAndDelete(e)
+	if !ok {
+		return
+	}
+	in, g := v.(*inflow), &t.governor
+	pool := &g.fixed
+	if in.link.Load().peer.Has(feature.Budget) {
+		pool = &g.departed
+	}
+	t.WithBudget(func(b *inbound.Budget) { // in one step, so that no plan misses the memory
+		in.end(pool)
+		b.Leave(in.member)
+		delete(g.members, in.member)
+	})
+	t.planSoon()
+}
+
+// addHeavy is called with the inlet's lock held.
+func (t *Table) addHeavy(l *Inlet) {
+	t.WithBudget(func(*inbound.Budget) { t.governor.heavy = append(t.governor.heavy, l) })
+}
+
+// heavyActors returns the actors that hold enough to be paused, and takes the others off the list. Called with planning held.
+func (t *Table) heavyActors() (actors []inbound.Holder) {
+	g := &t.governor
+	var list []*Inlet
+	t.WithBudget(func(*inbound.Budget) { list, g.heavy = g.heavy, nil })
+	list = slices.DeleteFunc(list, func(l *Inlet) bool {
+		id, bytes := l.weigh()
+		if bytes == 0 {
+			return true
+		}
+		actors = append(actors, inbound.Holder{Name: id, Bytes: bytes})
+		if public := t.node.PublicID(id); public != id {
+			actors = append(actors, inbound.Holder{Name: public, Bytes: bytes})
+		}
+		return false
+	})
+	t.WithBudget(func(*inbound.Budget) { g.heavy = append(list, g.heavy...) })
+	return actors
+}
+
+// planSoon has another goroutine plan, because the caller may be a rail's reader.
+func (t *Table) planSoon() {
+	if t.governor.due.CompareAndSwap(false, true) {
+		t.node.Go(t.plan)
+	}
+}
+
+// plan runs the budget, and sends its notices.
+func (t *Table) plan() {
+	g := &t.governor
+	g.planning.Lock()
+	defer g.planning.Unlock()
+	g.due.Store(false)
+	usage := inbound.Usage{Actors: t.heavyActors()}
+	var orders []inbound.Order
+	var links []*link
+	var before, paused []string
+	var short, waiting bool
+	t.WithBudget(func(b *inbound.Budget) {
+		g.sample()
+		usage.Departed, usage.Fixed = load(&g.departed), load(&g.fixed)
+		before = b.Paused()
+		orders = b.Plan(time.Since(g.began), usage)
+		paused, short, waiting = b.Paused(), b.Short(), b.Waiting() > 0
+		for _, o := range orders {
+			links = append(links, g.members[o.To].link.Load())
+		}
+	})
+	for i, o := range orders {
+		links[i].peer.Notify(o.Notice)
+	}
+	if len(paused) > len(before) {
+		i := slices.IndexFunc(paused, func(id string) bool { return !slices.Contains(before, id) })
+		t.node.Paused(paused[i])
+	}
+	if g.short.Store(short); short {
+		t.rouse()
+	}
+	if waiting {
+		t.node.Reclaim()
+		t.replanLater()
+	}
+}
+
+// sample tells the budget what each peer holds. Called with mu held.
+func (g *governor) sample() {
+	for p, in := range g.members {
+		p.Held, p.Memory = load(&in.held), load(&in.memory)
+	}
+}
+
+// replanLater covers memory that comes back without a poll, as that of streams does. Called with planning held.
+func (t *Table) replanLater() {
+	if g := &t.governor; g.timer == nil {
+		g.timer = time.AfterFunc(replanEvery, t.planSoon)
+	} else {
+		g.timer.Reset(replanEvery)
+	}
+}
+
+// load reads a sum that different goroutines add to and take from. A pool can be negative for a moment.
+func load(sum *atomic.Int64) uint64 { return uint64(max(sum.Load(), 0)) }

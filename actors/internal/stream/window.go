@@ -1,0 +1,219 @@
+package stream
+
+import (
+	"encoding/binary"
+	"fmt"
+	"time"
+
+	"railyard/internal/inbound"
+)
+
+// With feature.Budget, a stream's window comes from the node's memory budget. It starts small, grows up to Config.Window when the writer
+// says that it is blocked, and shrinks in two ways, neither of which takes back credit that the writer may have used: the reader
+// withholds credit for what it has read, or the writer returns credit when it is asked to.
+
+const (
+	maxFirstWindow = 1 << 20
+	// keptCredit is what an idle writer keeps when it is asked to return credit.
+	keptCredit = 16 << 10
+	// reclaimEvery bounds how often the streams are searched for unused credit.
+	reclaimEvery = 250 * time.Millisecond
+)
+
+// allowance is what a stream takes of the budget.
+//
+// Owner: stream.mu. Invariant: charged is what the budget has been told, and covers all that the other end can make this one hold.
+type allowance struct {
+	holder    inbound.Stream
+	resizable bool
+	charged   uint64
+	ring      uint64 // the size of a ring that is lent, or that unread pieces still refer to
+	fixed     uint64 // unread bytes that Config.CountFixed has been told of
+	blocked   bool   // the writer has run out of credit since the window last changed
+	returned  uint64 // credit that the writer has returned, in total
+	gotBefore uint64 // receiver.got at the last search for unused credit
+}
+
+// openWindow sets the stream's first window, and returns the body of the frame that announces it.
+func (s *stream) openWindow() []byte {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.share.resizable {
+		return nil
+	}
+	s.withRoom(false, func(room uint64) {
+		s.in.window = max(min(room/32, maxFirstWindow, s.maxWindow), inbound.MinStreamWindow)
+	})
+	if s.in.window < min(maxFirstWindow, s.maxWindow)/4 {
+		s.table.Reclaim()
+	}
+	return binary.AppendUvarint(nil, s.in.window)
+}
+
+// firstLimit returns the credit that the other end starts with, given the frame that opened the stream.
+func (s *stream) firstLimit(f *frame) uint64 {
+	if first, n := binary.Uvarint(f.body); n > 0 && s.share.resizable {
+		return min(first, f.n)
+	}
+	return f.n
+}
+
+// needed returns the memory to set aside for the stream. Called with mu held.
+func (s *stream) needed() uint64 {
+	switch {
+	case s.closed:
+		return 0
+	case !s.share.resizable:
+		return s.share.ring
+	case s.failed != nil: // nothing more arrives
+		return s.share.ring + s.in.unread()
+	}
+	return s.share.ring + s.in.window
+}
+
+// withRoom calls take with the memory that is left for the stream, and charges the result in the same step. Called with mu held.
+func (s *stream) withRoom(draining bool, take func(room uint64)) {
+	s.table.cfg.WithBudget(func(b *inbound.Budget) {
+		a := &s.share
+		take(b.StreamRoom(a.holder, a.charged, draining))
+		b.ChargeStream(a.holder, a.charged, s.needed())
+		a.charged = s.needed()
+	})
+}
+
+// settle brings the budget up to date. Called with mu held.
+func (s *stream) settle() {
+	a := &s.share
+	if s.in.region == nil && s.in.unread() == 0 {
+		a.ring = 0
+	}
+	if s.needed() != a.charged {
+		s.withRoom(false, func(uint64) {})
+	}
+	unread := s.in.unread()
+	if a.resizable || s.closed {
+		unread = 0
+	}
+	if unread != a.fixed {
+		s.table.cfg.CountFixed(int64(unread - a.fixed))
+		a.fixed = unread
+	}
+}
+
+// credit returns the frame that gives the writer more credit, or nil if that is not worth a frame yet. Called with mu held.
+func (s *stream) credit() *frame {
+	r := &s.in
+	freed := r.read - r.given
+	if freed < r.window/4 || !s.opened || s.closed || s.failed != nil {
+		return nil
+	}
+	r.given = r.read
+	if !s.share.resizable {
+		return &frame{kind: frameCredit, n: r.given}
+	}
+	s.resize(true, freed)
+	return s.limitFrame()
+}
+
+// resize moves the window toward a quarter of the memory that is left for it. It may shrink by freed, the credit that the writer has
+// not been given yet. Called with mu held.
+func (s *stream) resize(draining bool, freed uint64) {
+	r, a, denied := &s.in, &s.share, false
+	s.withRoom(draining, func(room uint64) {
+		switch fair := max(min(room/4, s.maxWindow), inbound.MinStreamWindow); {
+		case fair < r.window/2:
+			r.window = max(fair, r.window-min(r.window, freed))
+		case a.blocked && fair > r.window:
+			r.window, a.blocked = fair, false
+		}
+		denied = a.blocked && r.window < s.maxWindow
+	})
+	if denied {
+		s.table.Reclaim()
+	}
+}
+
+func (s *stream) limitFrame() *frame {
+	return &frame{kind: frameLimit, n: s.in.given + s.in.window + s.share.returned, id: s.in.window}
+}
+
+// applyWindow handles a frame about the window's size, and returns the reply, if any. Called with mu held.
+func (s *stream) applyWindow(f *frame) (*frame, error) {
+	r, o, a := &s.in, &s.out, &s.share
+	if !a.resizable {
+		return nil, fmt.Errorf("%w: a frame of kind %d", ErrStreamProtocol, f.kind)
+	}
+	if !s.opened || s.closed || s.failed != nil {
+		return nil, nil
+	}
+	switch f.kind {
+	case frameLimit:
+		if f.n > o.limit { // two goroutines send these, so they can overtake each other
+			o.limit, o.mayAsk = f.n, f.id < o.window
+		}
+	case frameBlocked:
+		before := r.window
+		a.blocked = true
+		if s.resize(false, 0); r.window > before {
+			return s.limitFrame(), nil
+		}
+	case frameReclaim:
+		if unused := o.credit(); unused > keptCredit {
+			o.returned += unused - keptCredit
+			o.mayAsk = true
+			return &frame{kind: frameReturn, n: o.returned}, nil
+		}
+	default:
+		returned := f.n - min(f.n, a.returned)
+		if returned >= r.window {
+			return nil, fmt.Errorf("%w: %d bytes of a window of %d returned", ErrStreamProtocol, returned, r.window)
+		}
+		r.window -= returned
+		a.returned += returned
+		return s.credit(), nil
+	}
+	return nil, nil
+}
+
+// Reclaim asks the writers of idle streams to return their credit. It never blocks, and takes no lock.
+func (t *Table) Reclaim() {
+	now, last := int64(time.Since(t.began)), t.reclaimedAt.Load()
+	if now-last < int64(reclaimEvery) || !t.reclaimedAt.CompareAndSwap(last, now) {
+		return
+	}
+	t.cfg.Go(func() {
+		for _, s := range t.matching(func(*stream) bool { return true }) {
+			if s.wastesCredit() {
+				s.tell(&frame{kind: frameReclaim})
+			}
+		}
+	})
+}
+
+// wastesCredit reports whether much of the window is unused, and little has arrived since the last call.
+func (s *stream) wastesCredit() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r, a := &s.in, &s.share
+	arrived := r.got - a.gotBefore
+	a.gotBefore = r.got
+	return a.resizable && s.opened && !s.closed && s.failed == nil && arrived < r.window/4 && r.window > r.got-r.given+2*keptCredit
+}
+
+// Unread is the memory that a stream's unread bytes take.
+type Unread struct {
+	inbound.Stream
+	Bytes uint64
+	// SetAside is the part of the budget that the stream takes. It is 0 for the window of a peer without feature.Budget.
+	SetAside uint64
+}
+
+// Unread lists the open streams.
+func (t *Table) Unread() (list []Unread) {
+	for _, s := range t.matching(func(*stream) bool { return true }) {
+		s.mu.Lock()
+		list = append(list, Unread{s.share.holder, s.in.unread(), s.share.charged})
+		s.mu.Unlock()
+	}
+	return list
+}

@@ -1,0 +1,60 @@
+package endpoint
+
+import (
+	"time"
+
+	"railyard/internal/hostapi"
+	"railyard/internal/outbound"
+)
+
+// This file connects an endpoint to its host's memory budget, if the host has one (hostapi.Governor).
+
+func (c *Config) governor() hostapi.Governor {
+	g, _ := c.Host.(hostapi.Governor)
+	return g
+}
+
+// controlActors returns nil for a host without a budget, whose outboxes then reserve no credit.
+func (c *Config) controlActors() []string {
+	if g := c.governor(); g != nil {
+		return g.ControlActors()
+	}
+	return nil
+}
+
+// joinBudget sets the window that the handshake offers. No other goroutine knows the endpoint yet.
+func (e *Endpoint) joinBudget() {
+	if g := e.m.cfg.governor(); g != nil {
+		e.s.SetWindowSize(e.m.now(), g.JoinBudget(e))
+	}
+}
+
+// leaveBudget undoes joinBudget for an endpoint that is discarded without ending.
+func (e *Endpoint) leaveBudget() {
+	if g := e.m.cfg.governor(); g != nil {
+		g.LeaveBudget(e)
+	}
+}
+
+// receiveNotice handles a message to outbound.NoticeTarget.
+func (e *Endpoint) receiveNotice(payload []byte) {
+	e.withOutbox(func(now time.Duration) { e.outbox.HandleNotice(now, payload) })
+}
+
+// receiveDemand handles a message to outbound.DemandTarget.
+func (e *Endpoint) receiveDemand(payload []byte) {
+	if d, ok := outbound.ParseDemand(payload); ok && e.m.cfg.governor() != nil {
+		e.m.cfg.governor().Demand(e, d)
+	}
+}
+
+func (h hostView) Notify(n outbound.Notice) {
+	h.e.locked(func(now time.Duration) { h.e.outbox.Notify(now, n) })
+}
+
+func (h hostView) Collect() {
+	if e := h.e; e.consumed.Load() > 0 {
+		e.mu.Lock()
+		e.release()
+	}
+}

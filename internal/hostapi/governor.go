@@ -1,0 +1,14 @@
+package hostapi
+
+import "railyard/internal/outbound"
+
+// Governor is a Host with a memory budget. Only such a host's endpoints offer feature.Budget. No method blocks.
+type Governor interface {
+	// JoinBudget returns the first window of a new endpoint. Host.EndpointDown follows, or LeaveBudget if the endpoint is discarded.
+	JoinBudget(e outbound.Owner) (window uint64)
+	LeaveBudget(e outbound.Owner)
+	// Demand passes on what the peer has said about its window.
+	Demand(e outbound.Owner, d outbound.Demand)
+	// ControlActors lists the ids for which senders reserve credit; a trailing * matches any suffix.
+	ControlActors() []string
+}

@@ -1,0 +1,189 @@
+package outbound
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"railyard/endpoint/session"
+	"railyard/internal/feature"
+)
+
+// ControlCredit is how far control messages may exceed a window that is smaller than its maximum.
+const ControlCredit = 64 << 10
+
+// Bounds on the names that a peer can make an outbox keep. A correct peer stays below both.
+const (
+	MaxControl = 256
+	maxPaused  = 16 << 10
+)
+
+// peerWindow is the sender's side of a window that follows the receiver's memory budget (feature.Budget, package inbound).
+//
+// The session still enforces the maximum, and returns credit. The outbox keeps to the current size, and says when that is too small.
+type peerWindow struct {
+	demand, told Demand
+	// paused holds, for each paused actor, how many bytes it may be sent.
+	paused map[string]uint64
+	// control lists the control actors that the peer has named.
+	control []string
+	// parked is the sum of Accepted.parked; see mayPark.
+	parked uint64
+}
+
+// earn lets a paused actor be sent half of what it has processed. Its backlog then shrinks, and yet its senders keep moving.
+func (w *peerWindow) earn(target string, processed uint64) {
+	if earned, ok := w.paused[target]; ok {
+		w.paused[target] = earned + processed/2
+	}
+}
+
+func (w *peerWindow) spend(target string, cost uint64) {
+	if len(w.paused) == 0 {
+		return
+	}
+	if earned, ok := w.paused[target]; ok {
+		w.paused[target] = earned - min(earned, cost)
+	}
+}
+
+func (w *peerWindow) pauses(target string, cost uint64) bool {
+	if len(w.paused) == 0 {
+		return false
+	}
+	earned, ok := w.paused[target]
+	return ok && earned < cost
+}
+
+func (o *Outbox) resizable() bool { return o.s.Has(feature.Budget) }
+
+// inUse returns how much of the peer's window is in flight or unprocessed.
+func (o *Outbox) inUse() uint64 { return o.s.PeerWindow() - min(o.s.PeerWindow(), o.Free()) }
+
+// reserve returns the part of the peer's maximum window that only control messages may use. The largest message still fits beside it.
+func (o *Outbox) reserve() uint64 {
+	if o.control == nil {
+		return 0
+	}
+	most := o.s.PeerWindow()
+	return min(max(most/32, 32<<10), most/4)
+}
+
+// isControl reports whether a message may use the reserve. Replies to futures may, because a future keeps no credit, and a control
+// actor's replies must not starve either.
+func (o *Outbox) isControl(target *Name, cost uint64) bool {
+	matches := func(pattern string) bool {
+		prefix, wild := strings.CutSuffix(pattern, "*")
+		return pattern == target.S || wild && strings.HasPrefix(target.S, prefix)
+	}
+	return cost <= o.reserve() &&
+		(target.Cache.Once || slices.ContainsFunc(o.control, matches) || slices.ContainsFunc(o.window.control, matches))
+}
+
+// controlLimit returns how much may be in use with a control message.
+func (o *Outbox) controlLimit() uint64 {
+	size := o.s.PeerWindowSize()
+	if size == 0 && o.window.demand.Resizes == 0 { // the peer has yet to say which actors are paused
+		return 0
+	}
+	return min(max(size, o.window.told.InUse)+ControlCredit, o.s.PeerWindow())
+}
+
+// mayPark reports whether a message without credit may be accepted all the same, to wait in the outbox. While no rail works the window
+// cannot grow, so this node keeps what one actor could be sent in the maximum window. An outage then loses no more messages than it
+// would with a fixed window.
+func (o *Outbox) mayPark(cost uint64) bool {
+	return o.resizable() && !o.draining && o.inUse()+o.window.parked+cost <= o.s.PeerWindow()/2 && o.s.Silent()
+}
+
+// park copies a message that mayPark has allowed. The caller queues the copy.
+func (o *Outbox) park(m *Message) *Accepted {
+	a := m.accept(o.address)
+	a.parked = a.Cost()
+	o.window.parked += a.parked
+	return a
+}
+
+// noteBlocked records why a message has to wait, for the next Demand.
+func (o *Outbox) noteBlocked(now time.Duration, target *Name, cost uint64, why error) {
+	if !o.resizable() || errors.Is(why, errQueued) {
+		return
+	}
+	d := &o.window.demand
+	d.More = d.More || !errors.Is(why, errPaused)
+	switch {
+	case errors.Is(why, errMemory):
+		d.Oldest, d.Least = cmp.Or(d.Oldest, cost), min(cmp.Or(d.Least, cost), cost)
+	case errors.Is(why, errShare), errors.Is(why, errPaused):
+		o.credit.markAll(now, o.s, target) // the actor may have processed what is not marked yet
+	}
+}
+
+// tellDemand sends the peer a Demand if it differs from the last one.
+func (o *Outbox) tellDemand(now time.Duration) {
+	if !o.resizable() {
+		return
+	}
+	w, size := &o.window, o.s.PeerWindowSize()
+	d := w.demand
+	if size == o.s.PeerWindow() {
+		d = Demand{Resizes: d.Resizes}
+	}
+	if d.InUse = o.inUse(); d.Resizes == w.told.Resizes {
+		d.InUse = min(d.InUse, w.told.InUse) // it may not rise by what control messages take
+	}
+	if d.InUse <= size {
+		d.InUse = 0
+	} else {
+		o.s.AwaitRoom()
+	}
+	if d != w.told {
+		w.told = d
+		o.sendSystem(now, DemandTarget, d.encode())
+	}
+}
+
+// HandleNotice takes the payload of a message to NoticeTarget, and sends what it allows.
+func (o *Outbox) HandleNotice(now time.Duration, payload []byte) {
+	n, ok := parseNotice(payload)
+	if !ok || o.stopped.Load() || !o.resizable() {
+		return
+	}
+	switch w := &o.window; n.Kind {
+	case Resize:
+		o.s.SetPeerWindowSize(n.Size)
+		w.demand = Demand{Resizes: w.demand.Resizes + 1}
+	case Pause:
+		if w.paused == nil {
+			w.paused = make(map[string]uint64)
+		}
+		if len(w.paused) < maxPaused {
+			w.paused[n.Actor] = 0
+		}
+	case Resume:
+		delete(w.paused, n.Actor)
+	case Control:
+		if len(w.control) < MaxControl {
+			w.control = append(w.control, n.Actor)
+		}
+	}
+	o.Serve(now)
+}
+
+// Notify sends a notice about this node's own window to the peer.
+func (o *Outbox) Notify(now time.Duration, n Notice) {
+	if o.stopped.Load() {
+		return
+	}
+	if n.Kind == Resize {
+		o.s.SetWindowSize(now, n.Size)
+	}
+	o.sendSystem(now, NoticeTarget, n.encode())
+}
+
+// sendSystem fails only if the session is ending, and then nothing waits for the message.
+func (o *Outbox) sendSystem(now time.Duration, target string, payload []byte) {
+	_ = o.s.Send(now, &session.Message{Target: o.s.Intern(target), Type: o.s.Intern(windowType), System: true, Payload: payload})
+}
