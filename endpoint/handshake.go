@@ -65,7 +65,7 @@ func (m *Manager) openHandshakes() {
 	}
 	m.server = handshake.NewServer(m.local, handshake.ServerConfig{
 		Directory: directory{m}, Adopt: m.nics.Adopt,
-		MaxPending: cfg.MaxPending, Timeout: cfg.HandshakeTimeout, Go: m.track, Log: m.log, Warn: m.caution,
+		MaxPending: cfg.MaxPending, Timeout: cfg.HandshakeTimeout, Go: m.track, Log: m.log,
 	})
 }
 
@@ -86,7 +86,7 @@ func (m *Manager) warnIfUnprotected() {
 // warnIfIncompatible logs a failure to connect that is due to the two nodes' settings, and would otherwise look like an outage.
 func (m *Manager) warnIfIncompatible(peer string, err error) {
 	if handshake.Incompatible(err) {
-		m.caution("cannot connect: incompatible peer settings", zap.String("peer", peer), zap.Error(err))
+		m.log.Warn("cannot connect: incompatible peer settings", zap.String("peer", peer), zap.Error(err))
 	}
 }
 

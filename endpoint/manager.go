@@ -145,9 +145,6 @@ func (m *Manager) source() rand.Source { return rand.NewPCG(rand.Uint64(), rand.
 // track runs f in a goroutine that Shutdown waits for.
 func (m *Manager) track(f func()) { m.goroutines.start(f) }
 
-// caution logs a warning. Like every line, it is rate-limited by the logger.
-func (m *Manager) caution(text string, fields ...zap.Field) { m.log.Warn(text, fields...) }
-
 // spawnTimeout bounds the wait for the node actor, which never blocks and so answers at once unless it has stopped.
 const spawnTimeout = 5 * time.Second
 

@@ -21,7 +21,7 @@ func (m *Manager) openNICs() (err error) {
 	m.nics, err = nics.Open(m.ctx, nics.Config{
 		Bindings: m.cfg.Bindings, Kinds: m.cfg.Kinds, Look: m.cfg.Look, RemoveAfter: m.cfg.DeviceAway,
 		Serve: func(l rail.Listener, device string) { m.server.Serve(m.ctx, l, device) }, Changed: m.notifyNICChange,
-		Go: m.track, Now: m.now, Events: m.cfg.Events, Log: m.log, Warn: m.caution,
+		Go: m.track, Now: m.now, Events: m.cfg.Events, Log: m.log,
 	})
 	if err != nil {
 		return fmt.Errorf("%w: Rails: %w", ErrConfig, err)

@@ -77,7 +77,7 @@ func (e *Endpoint) probeReport() []byte { return e.reportOrNil(e.rails.snapshot(
 // reportOrNil logs why a report could not be encoded. The connection works without one.
 func (e *Endpoint) reportOrNil(report []byte, err error) []byte {
 	if err != nil {
-		e.m.caution("the peer gets no path report", zap.String("peer", e.address), zap.Error(err))
+		e.m.log.Warn("the peer gets no path report", zap.String("peer", e.address), zap.Error(err))
 	}
 	return report
 }

@@ -100,14 +100,18 @@ func (p *railPublisher) publish(event rail.Event) {
 	}
 }
 
-// warn logs the first failure of a healthy rail. A rail that this node has stopped has not failed.
+// warn logs a rail that does not connect, and the first failure of a healthy one. A rail that this node has stopped has not failed.
 func (p *railPublisher) warn(event rail.Event) {
+	fields := []zap.Field{
+		zap.Uint16("rail", uint16(event.Rail)), zap.String("local", event.Local), zap.String("remote", event.Remote), zap.Error(event.Cause),
+	}
 	switch {
 	case event.Kind == rail.RailUp:
 		p.warned.Store(false)
 	case event.Kind == rail.RailDown && !errors.Is(event.Cause, rail.ErrStopped) && !p.warned.Swap(true):
-		p.e.log.Warn("rail failed", zap.Uint16("rail", uint16(event.Rail)), zap.String("local", event.Local),
-			zap.String("remote", event.Remote), zap.Error(event.Cause))
+		p.e.log.Warn("rail failed", fields...)
+	case event.Kind == rail.RailNeverUp:
+		p.e.log.Warn("rail has never connected; still retrying", fields...)
 	}
 }
 

@@ -159,7 +159,7 @@ func (d *railDriver) carryOut(ctx actor.Context, action railset.Action) {
 	case railset.Warn:
 		e.warnOfPaths(a)
 	case railset.LogError:
-		e.m.caution(a.Summary, zap.String("peer", e.address), zap.Error(a.Err))
+		e.m.log.Warn(a.Summary, zap.String("peer", e.address), zap.Error(a.Err))
 	case railset.AnnounceRedial:
 		e.log.Info("redialing a slow connection", zap.Uint16("rail", uint16(a.Event.Rail)), zap.String("local", a.Event.Local))
 		e.m.cfg.Events.Publish(a.Event)
@@ -212,6 +212,6 @@ func (e *Endpoint) warnOfPaths(w railset.Warn) {
 	if w.At != (paths.Pair{}) {
 		fields = append(fields, zap.String("local", w.At.Local), zap.String("remote", w.At.Remote))
 	}
-	e.m.caution(w.Summary, fields...)
+	e.m.log.Warn(w.Summary, fields...)
 	e.m.cfg.Events.Publish(rail.Event{Kind: rail.DeviceWarning, Peer: e.address, Local: w.At.Local, Remote: w.At.Remote, Cause: w.Cause})
 }

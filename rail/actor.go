@@ -278,7 +278,7 @@ func (r *railActor) notifyParent(message any) {
 	}
 }
 
-// reportNeverUp warns, once, that the rail has not connected yet. Dialing continues.
+// reportNeverUp publishes, once, that the rail has not connected yet. Dialing continues.
 func (r *railActor) reportNeverUp() {
 	if r.persistent.everUp || r.persistent.neverUpReported {
 		return
@@ -291,7 +291,6 @@ func (r *railActor) reportNeverUp() {
 			cause = errStillDialing
 		}
 	}
-	r.log.Warn("rail has never connected; still retrying", zap.Error(cause))
 	r.publish(Event{Kind: RailNeverUp, Cause: cause, Class: Classify(cause)})
 }
 

@@ -131,7 +131,7 @@ func startNode(t *testing.T, kind rail.Kind, address, secret string) *testNode {
 	}
 	var group sync.WaitGroup
 	n.server = NewServer(n.Node, ServerConfig{Directory: n, MaxPending: testMaxPending, Timeout: testTimeout,
-		Go: group.Go, Log: zap.NewNop(), Warn: func(string, ...zap.Field) {}})
+		Go: group.Go, Log: zap.NewNop()})
 	var err error
 	n.listener, err = kind.Listen(t.Context(), rail.Binding{Kind: railtest.KindPipe, Address: address})
 	require.NoError(t, err)

@@ -28,8 +28,6 @@ type ServerConfig struct {
 	// Go starts a goroutine that the node's shutdown waits for.
 	Go  func(func())
 	Log *zap.Logger
-	// Warn logs a warning with a rate limit. It is used for those that any client can provoke.
-	Warn func(text string, fields ...zap.Field)
 }
 
 // Server accepts connections for a node, and limits what unauthenticated clients can cost it. It is safe for concurrent use.
@@ -229,6 +227,6 @@ func (s *Server) logFailure(conn rail.Conn, err error) {
 	case errors.As(err, &refused) && !Incompatible(err):
 		s.cfg.Log.Debug("rail refused", from, zap.Error(err))
 	default:
-		s.cfg.Warn("connection closed: invalid handshake", from, zap.String("at", conn.LocalAddr()), zap.Error(err))
+		s.cfg.Log.Warn("connection closed: invalid handshake", from, zap.String("at", conn.LocalAddr()), zap.Error(err))
 	}
 }

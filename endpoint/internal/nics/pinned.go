@@ -73,7 +73,7 @@ func (t *Tracker) listenOn(d *device, a paths.Address) *pinnedListener {
 	b.Address = withPort(a.Bound, 0)
 	l, err := t.cfg.Kinds[b.Kind].Listen(nic.WithPin(t.ctx, a.NIC), b)
 	if err != nil {
-		t.cfg.Warn("replies cannot be bound to their NIC", zap.String("nic", a.NIC), zap.Error(err))
+		t.cfg.Log.Warn("replies cannot be bound to their NIC", zap.String("nic", a.NIC), zap.Error(err))
 		return nil
 	}
 	t.cfg.Log.Info("listening on an extra port, bound to its NIC", zap.String("nic", a.NIC), zap.String("address", l.Addr()))

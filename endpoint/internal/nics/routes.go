@@ -49,7 +49,7 @@ func (t *Tracker) watchRoutes() {
 			}
 		})
 		if err != nil {
-			t.cfg.Warn("route changes are not followed", zap.Error(err))
+			t.cfg.Log.Warn("route changes are not followed", zap.Error(err))
 		}
 	})
 }

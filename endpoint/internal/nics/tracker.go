@@ -44,8 +44,6 @@ type Config struct {
 	Now    func() time.Duration
 	Events *rail.Events
 	Log    *zap.Logger
-	// Warn logs a warning with a rate limit. It is used for those that a peer can provoke.
-	Warn func(text string, fields ...zap.Field)
 }
 
 // Tracker keeps a listener on each of the node's devices. Its methods are safe for concurrent use.

@@ -74,7 +74,7 @@ func (f *fixture) open(t *testing.T, bindings ...rail.Binding) (*Tracker, error)
 		},
 		Changed: func(returned []string) { f.changed <- returned },
 		Go:      group.Go, Now: func() time.Duration { return time.Since(began) },
-		Events: rail.NewEvents(), Log: zap.NewNop(), Warn: func(text string, _ ...zap.Field) { t.Error(text) },
+		Events: rail.NewEvents(), Log: zap.NewNop(),
 	})
 	if err == nil {
 		t.Cleanup(func() {

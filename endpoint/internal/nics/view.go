@@ -59,7 +59,7 @@ func (v *View) Survey(topology *paths.Topology) {
 	}
 	var err error
 	if local.Routes, err = nic.Routes(local.Addresses, topology.Remote.Addresses); err != nil {
-		v.t.cfg.Warn("routes are unknown, so rails may share a NIC unnoticed", zap.Error(err))
+		v.t.cfg.Log.Warn("routes are unknown, so rails may share a NIC unnoticed", zap.Error(err))
 	}
 	for i, w := range wants {
 		for _, to := range topology.Remote.Addresses {
