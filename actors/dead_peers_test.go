@@ -70,6 +70,18 @@ func TestDeadPeersDelayNeitherAConnectionNorARedial(t *testing.T) {
 		c.Heal()
 		require.Less(t, roundTrip(1), 200*time.Millisecond, "a peer whose connections were all reset")
 
+		require.NoError(t, c.Stop(2))
+		found := make(chan error)
+		go func() {
+			_, err := a.Connect(t.Context(), c.Address(2, 0))
+			found <- err
+		}()
+		time.Sleep(5 * time.Second)
+		restarted := time.Now()
+		c.Restart(2)
+		require.NoError(t, <-found)
+		require.Less(t, time.Since(restarted), 1100*time.Millisecond, "a peer that has refused connections for a while")
+
 		for range dead {
 			require.Error(t, <-undelivered)
 		}

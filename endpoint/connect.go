@@ -132,13 +132,16 @@ func (c *connector) find(ctx context.Context) (e *Endpoint, err error) {
 	if c.resolver {
 		hurry = c.retry
 	}
+	class := dialgate.Urgent
 	finished := c.backoff.Retry(ctx, hurry, func() (final bool, _ error) {
-		if err = c.awaitTurn(ctx, dialgate.Retry); err != nil {
+		if err = c.awaitTurn(ctx, class); err != nil {
 			return false, err
 		}
 		defer c.endTurn()
 		lastAttempt := m.lobby.closed.Load() // Shutdown allows one attempt that starts after it has begun
+		began := time.Now()
 		e, final, err = c.try(ctx)
+		class = dialgate.AfterFailure(time.Since(began))
 		switch {
 		case final:
 		case lastAttempt || m.closing.Load():

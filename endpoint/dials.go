@@ -12,19 +12,19 @@ import (
 // freshSilence is for how long a silent peer's attempts stay urgent. It covers one round of dials and probes.
 const freshSilence = 2 * time.Second
 
-// enterGate waits until an attempt for this peer may start. first says that it is a rail's first since it was made or last worked.
-func (e *Endpoint) enterGate(ctx context.Context, first bool) (leave func(), err error) {
+// enterGate waits until an attempt for this peer may start. Its class is at least as good as the one given.
+func (e *Endpoint) enterGate(ctx context.Context, class dialgate.Class) (leave func(), err error) {
 	var silent, opener bool
 	var since time.Duration
 	e.inspect(func() { silent, since, opener = e.s.Silent(), e.s.SilentSince(), e.hs.Opener() })
-	r := dialgate.Request{Class: dialgate.Retry, Peer: e.address, Heard: time.Now()}
+	r := dialgate.Request{Class: class, Peer: e.address, Heard: time.Now()}
 	wasHeard := silent && since != 0
 	if wasHeard {
 		r.Heard = e.m.start.Add(since)
 	}
 	opening := opener && silent && !wasHeard // the peer has just answered a search, and OutageLimit is running
 	switch {
-	case first || opening || wasHeard && e.m.now()-since < freshSilence:
+	case class == dialgate.Urgent || opening || wasHeard && e.m.now()-since < freshSilence:
 		r.Class = dialgate.Urgent
 	case !silent:
 		r.Class = dialgate.Spare
@@ -34,7 +34,7 @@ func (e *Endpoint) enterGate(ctx context.Context, first bool) (leave func(), err
 
 // inTurn calls f, a probe or a search, when the gate admits it. It does nothing if the endpoint ends first.
 func (e *Endpoint) inTurn(f func()) {
-	leave, err := e.enterGate(untilEnd{context.Background(), e}, false)
+	leave, err := e.enterGate(untilEnd{context.Background(), e}, dialgate.Retry)
 	if err == nil {
 		defer leave()
 		f()

@@ -137,7 +137,8 @@ func (e handshakeEndpoint) Notify(event handshake.Event) {
 	case handshake.PeerShuttingDown:
 		e.root.Send(e.pid, &peerLeaves{})
 	case handshake.SessionLost:
-		e.root.Send(e.pid, &sessionLost{id: event.Session, cause: fmt.Errorf("node %s has ended the session: %w", e.address, rma.ErrEndpointDown)})
+		cause := fmt.Errorf("node %s has ended the session: %w", e.address, rma.ErrEndpointDown)
+		e.root.Send(e.pid, &sessionLost{id: event.Session, cause: cause})
 	case handshake.PeerFull:
 		e.root.Send(e.pid, &sessionLost{id: event.Session, cause: join(event.Cause, rma.ErrLimit, rma.ErrNoRoute)})
 	case handshake.ReplacedByPeer:

@@ -10,6 +10,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"railyard/endpoint/internal/dialgate"
 	"railyard/internal/railset"
 	"railyard/rail"
 	"railyard/supervision"
@@ -41,18 +42,23 @@ type railDialer struct {
 	rail.Kind
 	e  *Endpoint
 	id wire.RailID
-	// failing is set from a failed attempt until one succeeds.
-	failing atomic.Bool
+	// class is the dialgate.Class of the next attempt. It is Urgent, the zero value, unless the latest one has failed.
+	class atomic.Uint32
 }
 
 // Admit waits for the rail's turn among the node's attempts. The rail calls done with the result of its dial and handshake.
 func (k *railDialer) Admit(ctx context.Context) (done func(error), err error) {
-	leave, err := k.e.enterGate(ctx, !k.failing.Load())
+	leave, err := k.e.enterGate(ctx, dialgate.Class(k.class.Load()))
 	if err != nil {
 		return nil, err
 	}
+	began := time.Now()
 	return func(result error) {
-		k.failing.Store(result != nil)
+		class := dialgate.Urgent
+		if result != nil {
+			class = dialgate.AfterFailure(time.Since(began))
+		}
+		k.class.Store(uint32(class))
 		leave()
 	}, nil
 }

@@ -15,12 +15,24 @@ const (
 	// Urgent is the first attempt for an address or a rail, or any attempt for a peer that has only just fallen silent. The peer that was
 	// heard last goes first, so peers that died earlier do not delay it.
 	Urgent Class = iota
-	// Spare is a probe or a repeated dial for a peer that another rail reaches.
+	// Spare is a probe or a repeated dial for a peer that another rail reaches, or whose host refuses connections.
 	Spare
 	// Retry is a repeated attempt for a peer that does not answer.
 	Retry
 	classes
 )
+
+// quickFailure separates refusals from timeouts.
+const quickFailure = 500 * time.Millisecond
+
+// AfterFailure returns the class of an attempt whose predecessor has failed after the given time. Refusals hardly occupy a pool, so a peer
+// that is restarting need not queue behind those that time out.
+func AfterFailure(took time.Duration) Class {
+	if took < quickFailure {
+		return Spare
+	}
+	return Retry
+}
 
 // limits are the sizes of the pools.
 var limits = [classes]int{Urgent: 448, Spare: 64, Retry: 128}
