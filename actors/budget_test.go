@@ -217,6 +217,25 @@ func TestOlderPeersAreBoundedByTheirWindows(t *testing.T) {
 	})
 }
 
+func TestOlderPeersThatComeAndGoAreBounded(t *testing.T) {
+	onBudget(t, 1, withoutBudget, func(t *testing.T, c *actorstest.Cluster, server *actorstest.Node) {
+		writer, open := gated(t, server, new(atomic.Int64))
+		var err error
+		for err == nil {
+			require.Positive(t, saturate(c.Node(1), copyOf(writer)))
+			require.Less(t, server.Memory().Used(), uint64(smallBudget+smallWindow))
+			require.NoError(t, c.Stop(1))
+			_, err = c.Restart(1).Connect(t.Context(), server.Address())
+		}
+		require.ErrorIs(t, err, rma.ErrLimit)
+		require.ErrorContains(t, err, "MaxMemory")
+		require.NotContains(t, err.Error(), "MaxPeers")
+		open()
+		time.Sleep(10 * time.Second)
+		dial(t, c.Node(1), server)
+	})
+}
+
 // A window cannot grow during an outage, so the sender keeps what does not fit.
 func TestASmallWindowOutlastsAnOutage(t *testing.T) {
 	const count = 800

@@ -3,6 +3,8 @@ package endpoint
 import (
 	"time"
 
+	"go.uber.org/zap"
+
 	"railyard/internal/hostapi"
 	"railyard/internal/outbound"
 )
@@ -20,6 +22,15 @@ func (c *Config) controlActors() []string {
 		return g.ControlActors()
 	}
 	return nil
+}
+
+// refuseFixed implements handshake.Node.RefuseFixed.
+func (m *Manager) refuseFixed(peer string) string {
+	if g := m.cfg.governor(); g == nil || g.AdmitsFixed() {
+		return ""
+	}
+	m.log.Warn("older peer refused: unprocessed messages of departed ones exceed Config.MaxMemory", zap.String("peer", peer))
+	return "unprocessed messages of older peers that have left exceed Config.MaxMemory"
 }
 
 // joinBudget sets the window that the handshake offers. No other goroutine knows the endpoint yet.

@@ -59,6 +59,7 @@ func (m *Manager) openHandshakes() {
 			local := m.nics.Snapshot()
 			return local.Devices, local.Serial
 		},
+		RefuseFixed: m.refuseFixed,
 		RefusedError: func(peer string, code wire.RefusalCode, reason string) error {
 			return &RefusedError{Peer: peer, Code: code, Reason: reason}
 		},

@@ -171,6 +171,7 @@ func (m *Manager) create(ctx context.Context, address string, opener bool, init 
 	init(e)
 	// The actor must exist before the endpoint is in the table, because any goroutine that finds it there may send to it.
 	if _, err := m.cfg.System.Root.RequestFuture(m.node, &spawnEndpoint{e: e}, spawnTimeout).Result(); err != nil {
+		e.leaveBudget()
 		cause := rma.ErrEndpointDown
 		if m.closing.Load() { // the node actor has stopped
 			cause = rma.ErrShutdown

@@ -7,6 +7,8 @@ type Governor interface {
 	// JoinBudget returns the first window of a new endpoint. Host.EndpointDown follows, or LeaveBudget if the endpoint is discarded.
 	JoinBudget(e outbound.Owner) (window uint64)
 	LeaveBudget(e outbound.Owner)
+	// AdmitsFixed reports whether a peer without feature.Budget may open a session.
+	AdmitsFixed() bool
 	// Demand passes on what the peer has said about its window.
 	Demand(e outbound.Owner, d outbound.Demand)
 	// ControlActors lists the ids for which senders reserve credit; a trailing * matches any suffix.

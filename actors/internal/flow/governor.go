@@ -20,11 +20,12 @@ const replanEvery = 100 * time.Millisecond
 // planning is taken before any other lock, and mu after all others.
 type governor struct {
 	began time.Time
-	// departed is the memory of unprocessed messages from ended sessions. fixed is the same for peers without feature.Budget, plus the
-	// unread bytes of their streams.
-	departed, fixed atomic.Int64
-	short           atomic.Bool // see inbound.Budget.Short
-	due             atomic.Bool // a goroutine is about to plan
+	// departed is the memory of unprocessed messages from ended sessions. fixed is the same for peers without feature.Budget, and
+	// fixedStreams the unread bytes of such peers' streams.
+	departed, fixed, fixedStreams atomic.Int64
+
+	short atomic.Bool // see inbound.Budget.Short
+	due   atomic.Bool // a goroutine is about to plan
 	// planning is held until a plan's notices are sent, which keeps them in order. It guards timer.
 	planning sync.Mutex
 	timer    *time.Timer
@@ -44,7 +45,10 @@ func (t *Table) WithBudget(f func(*inbound.Budget)) {
 }
 
 // CountFixed adds to the unread bytes in the streams of peers without feature.Budget.
-func (t *Table) CountFixed(bytes int64) { t.governor.fixed.Add(bytes) }
+func (t *Table) CountFixed(bytes int64) { t.governor.fixedStreams.Add(bytes) }
+
+// DepartedFixed returns the memory of unprocessed messages from ended sessions that lacked feature.Budget.
+func (t *Table) DepartedFixed() uint64 { return load(&t.governor.fixed) }
 
 // Join enters a new endpoint in the budget, and returns the window that its handshake offers. Down must follow.
 func (t *Table) Join(e *endpoint.Endpoint) (window uint64) {
@@ -146,7 +150,7 @@ func (t *Table) plan() {
 	var short, waiting bool
 	t.WithBudget(func(b *inbound.Budget) {
 		g.sample()
-		usage.Departed, usage.Fixed = load(&g.departed), load(&g.fixed)
+		usage.Departed, usage.Fixed = load(&g.departed), load(&g.fixed)+load(&g.fixedStreams)
 		before = b.Paused()
 		orders = b.Plan(time.Since(g.began), usage)
 		paused, short, waiting = b.Paused(), b.Short(), b.Waiting() > 0

@@ -150,6 +150,14 @@ func (in *incoming) validate() (wire.RefusalCode, string) {
 	return wire.RefusalCode_OK, ""
 }
 
+// memoryRefusal returns why the node has no memory for the dialer's window, or "". Only a fixed window can be too large.
+func (in *incoming) memoryRefusal() string {
+	if in.node.RefuseFixed == nil || feature.Agree(in.greeting.Challenge, in.hello).Features.Has(feature.Budget) {
+		return ""
+	}
+	return in.node.RefuseFixed(in.hello.GetNode())
+}
+
 // maxOpenAttempts bounds how often a first Hello may lose the race to create its peer's endpoint.
 const maxOpenAttempts = 8
 
@@ -169,6 +177,9 @@ func (in *incoming) findOrOpenSession(ctx context.Context) (Endpoint, wire.Refus
 			}
 			return named, wire.RefusalCode_OK, ""
 		case session.Opens:
+			if reason := in.memoryRefusal(); reason != "" {
+				return nil, wire.RefusalCode_LIMIT, reason
+			}
 			switch e, err := in.dir.Create(ctx, peer, in.adopt); {
 			case err == nil:
 				return e, wire.RefusalCode_OK, ""

@@ -39,6 +39,8 @@ type Node struct {
 	Devices func() (list []*wire.Device, serial uint64)
 	// RefusedError builds the error that applications see for a refusal. Its type belongs to package endpoint.
 	RefusedError func(peer string, code wire.RefusalCode, reason string) error
+	// RefuseFixed returns why a peer without feature.Budget cannot open a session now, or "". It may be nil.
+	RefuseFixed func(peer string) string
 }
 
 // Endpoint is the owner of one session, as a handshake sees it.
