@@ -1,0 +1,69 @@
+# A protoactor cluster over rails, with the Kubernetes provider. Put your own image below; docs/cluster.md shows its start-up code.
+#
+#   kubectl create secret generic shop --from-literal=secret="$(openssl rand -hex 32)"
+#   kubectl apply -f kubernetes.yaml
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: shop
+---
+# A member reads and labels its own pod, and watches the others. RBAC cannot limit patch to a pod's own name, so give the cluster a
+# namespace of its own.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: shop
+rules:
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [get, watch, patch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: shop
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: shop
+subjects:
+  - kind: ServiceAccount
+    name: shop
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: shop
+spec:
+  replicas: 3
+  selector:
+    matchLabels: {app: shop}
+  template:
+    metadata:
+      labels: {app: shop}
+    spec:
+      serviceAccountName: shop
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65534
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        # Add no readiness probe, to this container or another: a member that is unready once is never admitted again.
+        - name: shop
+          image: example.com/shop:1
+          ports:
+            - {name: rails, containerPort: 7400}
+          env:
+            - name: POD_IP
+              valueFrom:
+                fieldRef: {fieldPath: status.podIP}
+            - name: POD_NAMESPACE
+              valueFrom:
+                fieldRef: {fieldPath: metadata.namespace}
+            - name: RAILYARD_SECRET
+              valueFrom:
+                secretKeyRef: {name: shop, key: secret}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}

@@ -1,0 +1,10 @@
+// Package kubernetes tests protoactor's Kubernetes provider over rails, with docs/deploy/kubernetes.yaml and a real API server.
+//
+//	go test -C test/kubernetes -tags kubernetes -v .
+//
+// It needs kube-apiserver and etcd on PATH (conda-forge has kubernetes-server and etcd), and Linux user namespaces. Both servers listen
+// on loopback. The test stands in for the controllers and the kubelet: it creates the Deployment's pods, runs a process for each with
+// the pod's host name, environment and service account, and reports their status.
+//
+// The build tag keeps client-go out of the checks that cover every module.
+package kubernetes
