@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"time"
 
 	"railyard/rail"
 )
@@ -48,12 +49,36 @@ func (r *run) checkHealthy() error {
 	if err := r.settle(r.pairs); err != nil {
 		return err
 	}
+	if err := r.checkCounters(pick(r.random, r.pairs...)); err != nil {
+		return err
+	}
 	for _, p := range r.pairs {
-		if r.separable(p.hosts) {
-			r.tally.quiet++
+		if !r.separable(p.hosts) {
+			continue
+		}
+		if err := errors.Join(r.checkNotDegraded(p, 0), r.checkNotDegraded(p, 1)); err != nil {
+			return err
+		}
+		r.tally.quiet++
+	}
+	return nil
+}
+
+// checkNotDegraded evaluates RailyardRailDegraded, which fires after a minute, under a light load.
+func (r *run) checkNotDegraded(p *pair, end int) error {
+	for began := time.Now(); ; time.Sleep(time.Second) {
+		s, err := r.status(p, end)
+		i := slices.IndexFunc(s.Rails, func(st rail.Status) bool { return st.DegradedReason != "" })
+		if err != nil || i < 0 {
+			return err
+		}
+		if time.Since(began) > time.Minute {
+			return fmt.Errorf("%v: alert RailyardRailDegraded at %v: rail %d: %s", p, p.ends[end], s.Rails[i].ID, s.Rails[i].DegradedReason)
+		}
+		if _, err := r.watch([]*pair{p}, 0); err != nil {
+			return err
 		}
 	}
-	return r.checkCounters(pick(r.random, r.pairs...))
 }
 
 // settle waits until pairs on a healthy network are as they should be, and no rail is in transition.

@@ -9,6 +9,7 @@ import (
 	"log"
 	"os"
 	"runtime"
+	"strings"
 	"sync"
 	"time"
 
@@ -73,6 +74,7 @@ type drainResult string
 const (
 	drained  drainResult = "drained"
 	lastPath drainResult = "refused"
+	degraded drainResult = "refused for a degraded rail"
 	notUsed  drainResult = "not used"
 )
 
@@ -269,6 +271,9 @@ func (n *node) drain(nic string) (drainResult, error) {
 	switch err := n.Drain(context.Background(), nic); {
 	case errors.Is(err, rail.ErrLastPath):
 		traceEvent.Send(n.parent, err.Error())
+		if strings.Contains(err.Error(), " is degraded") {
+			return degraded, nil
+		}
 		return lastPath, nil
 	case errors.Is(err, rail.ErrUnknownNIC):
 		return notUsed, nil

@@ -128,8 +128,9 @@ func generate(seed uint64) spec {
 	return s
 }
 
+// generateHost gives the hosts of a larger site fewer NICs, since the cost of a seed grows with the pairs of them.
 func (s spec) generateHost(r *rand.Rand, h, count int) hostSpec {
-	host := hostSpec{nics: pick(r, 1, 2, 2, 2, 3, 4), rpFilter: r.IntN(3), siblings: oneIn(r, 8),
+	host := hostSpec{nics: min(pick(r, 1, 2, 2, 2, 3, 4), 7-count), rpFilter: r.IntN(3), siblings: oneIn(r, 8),
 		rules: !s.cabled() && s.layout != loopback && oneIn(r, 2), bridged: !s.meshed() && oneIn(r, 4)}
 	namings := []naming{byNIC, byNIC, byAddress, byAddress, wildcard, wildcard, bySubnet, byPattern}
 	switch {

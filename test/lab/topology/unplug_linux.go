@@ -101,8 +101,7 @@ func (r *run) unplugEach() error {
 // unplug drains a NIC if the node agrees, pulls its cable in any case, and restores everything.
 func (r *run) unplug(n *nic, expect map[*pair]forecast) error {
 	node, pairs := r.nodes[n.host.index], r.pairsOf(n.host)
-	result, err := ask(node, drainCommand, n.name())
-	r.trace.printf("drain %v: %s", n, result)
+	result, err := r.drain(n, pairs)
 	if err == nil && result != lastPath {
 		err = r.checkIdle(n, pairs)
 	}
@@ -131,6 +130,24 @@ func (r *run) unplug(n *nic, expect map[*pair]forecast) error {
 		return err
 	}
 	return r.settle(pairs)
+}
+
+// drain drains a NIC. A node that was starved of CPU may take a sound rail for degraded, so it gets traffic with which to measure again.
+func (r *run) drain(n *nic, pairs []*pair) (result drainResult, err error) {
+	for attempt := range 6 {
+		time.Sleep(time.Duration(attempt) * time.Second)
+		result, err = ask(r.nodes[n.host.index], drainCommand, n.name())
+		if r.trace.printf("drain %v: %s", n, result); result != degraded {
+			return result, err
+		}
+		r.tally.remeasured++
+		for _, p := range pairs {
+			if err := r.burst(p, largePut, 0); err != nil {
+				return "", err
+			}
+		}
+	}
+	return lastPath, nil
 }
 
 // checkIdle checks that a burst in each direction avoids a NIC. It tries again, because a train of probes may still be ending there.
