@@ -48,6 +48,18 @@ func (l *largeMessages) send(m *outgoing, lent bool) {
 	s.ops.offer(o)
 }
 
+// advance moves a target's incomplete large messages into an older wave, which a message with a ticket is about to join. The peer holds
+// that message behind them, so a flush that waits for it must wait for them too.
+func (l *largeMessages) advance(target *Name, wave uint64) {
+	for _, o := range l.sending {
+		if o.wave > wave && o.message().placeholder.target.S == target.S {
+			l.s.waves.rejoin(wave)
+			l.s.waves.leave(o.wave, 1) // no later wave becomes the oldest while the ticket's is open
+			o.wave = wave
+		}
+	}
+}
+
 func (l *largeMessages) noteUnreadable() { l.unreadable = true }
 
 // blocks reports whether an incomplete large message makes the peer hold back messages to the target.

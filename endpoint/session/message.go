@@ -84,6 +84,8 @@ func (s *Session) Send(now time.Duration, m *Message) error {
 	out.headers, out.payload, out.wave = m.Headers, m.Payload, m.Ticket.wave
 	if !m.Ticket.valid {
 		out.wave = s.waves.join()
+	} else {
+		s.large.advance(m.Target, out.wave)
 	}
 	s.callers.arrived(now)
 	if len(m.Payload) > wire.MaxInline {
