@@ -114,6 +114,19 @@ type Vitals struct {
 	Probation bool
 	// Withheld is the part of a full share of the traffic that the rail does not get, from 0 to 1.
 	Withheld float64
+	// Siblings is set while every connection between this rail's two NICs awaits the reply to a ping.
+	Siblings Siblings
+}
+
+// Siblings are the pooled measurements of the connections between two NICs.
+//
+// Plumbing: applications do not need it.
+type Siblings struct {
+	Count int
+	// SilentSince is since when each has had a ping pending, and none has received a byte.
+	SilentSince time.Duration
+	// RTT is the least of their smoothed round trips, and Bound the least with four times the jitter added. MinRTT is the lowest sample.
+	RTT, Bound, MinRTT time.Duration
 }
 
 // Verdict is the failure detector's opinion of one generation.
@@ -193,6 +206,7 @@ const maxLateChecks = 5
 //
 //   - its oldest pending ping exceeds the timeout, and nothing was acknowledged in that time. While other bytes arrive, the reply
 //     may be queued behind them, and gets up to Stall timeouts;
+//   - it has siblings, and all of them have been silent for their common timeout, which is shorter (siblingsLimit);
 //   - a heartbeat requested two timeouts ago has no reply, even if it was never sent (one timeout is for a chunk ahead of it);
 //   - no data in flight was acknowledged for Stall timeouts. A chunk's transfer, its processing and the wait for the writer may
 //     each take a round trip; or
@@ -312,6 +326,9 @@ func (h *Health) Assess(now time.Duration, v Vitals) Assessment {
 		h.rechecked = true
 		next = min(next, now+h.cfg.Glance)
 	default:
+		if v.Siblings.Count > 1 && symptom == NoAnswer {
+			limit = min(limit, h.siblingsLimit(v))
+		}
 		h.cause = &SilenceError{Symptom: symptom, For: now - h.silentSince(v, symptom), Limit: limit}
 		h.suspectedAt = now
 		// Heartbeats stay fast while the lane is suspect, so that a recovery is noticed soon.
@@ -418,6 +435,13 @@ func (h *Health) limit(v Vitals, active bool) time.Duration {
 	return min(max(4*(v.RTT+4*v.Jitter)+beat, floor), ceiling)
 }
 
+// siblingsLimit returns the timeout for a silence of all connections between two NICs. Each queues behind the others, and any one may wait
+// for a retransmission, so their own timeouts are long. But a working path answers on one of them within two round trips.
+func (h *Health) siblingsLimit(v Vitals) time.Duration {
+	v.RTT, v.Jitter = max(v.Siblings.Bound/time.Duration(v.Siblings.Count), v.Siblings.RTT/2, v.Siblings.MinRTT), 0
+	return h.limit(v, true)
+}
+
 // deadline returns when, and for which symptom, the lane becomes suspect unless a reply arrives. The symptom is 0 if no reply is pending.
 func (h *Health) deadline(v Vitals, limit time.Duration) (time.Duration, Symptom) {
 	var at time.Duration
@@ -435,6 +459,9 @@ func (h *Health) deadline(v Vitals, limit time.Duration) (time.Duration, Symptom
 		} else {
 			soonest(since+limit, NoAnswer)
 		}
+	}
+	if v.Siblings.Count > 1 && h.active {
+		soonest(max(v.Siblings.SilentSince, h.timeoutsFrom, h.activeFrom)+h.siblingsLimit(v), NoAnswer)
 	}
 	if h.unansweredAt > 0 {
 		soonest(h.extendWhileReceiving(v, max(h.silentSince(v, NoRoom), h.activeFrom), limit)+2*limit, NoRoom)
