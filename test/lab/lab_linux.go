@@ -38,6 +38,14 @@ type Options struct {
 	Delay time.Duration
 	// MTU of the cards (1500).
 	MTU int
+	// Port is a switch port in the middle of each wire, so it needs a Delay (none).
+	Port Port
+}
+
+// Port is a bottleneck that senders notice only by delay and loss. Rates, in contrast, make a host hold back its own sockets.
+type Port struct {
+	Rate  int64 // bits a second
+	Queue int   // bytes; a packet that does not fit is dropped
 }
 
 func (o Options) rate(i int) int64 {
@@ -62,6 +70,9 @@ func (o Options) filled() (Options, error) {
 	}
 	if o.Delay < 0 || o.MTU < 1280 || o.MTU > 65535 {
 		return o, fmt.Errorf("%w: a delay of %v and an MTU of %d; from 0 and from 1280 to 65535 are", ErrOptions, o.Delay, o.MTU)
+	}
+	if o.Port != (Port{}) && (o.Delay == 0 || o.Port.Rate <= 0 || o.Port.Queue < o.MTU) {
+		return o, fmt.Errorf("%w: a port needs a delay, a rate and a queue of at least one packet", ErrOptions)
 	}
 	return o, nil
 }
@@ -112,7 +123,7 @@ func New(o Options) (_ *Lab, err error) {
 // lay makes rail i.
 func (l *Lab) lay(i int) error {
 	if l.options.Delay > 0 {
-		w, err := newWire(l.hosts, cardName(i), l.options.Delay)
+		w, err := newWire(l.hosts, cardName(i), l.options.Delay, l.options.Port)
 		if err != nil {
 			return err
 		}

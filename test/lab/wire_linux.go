@@ -17,6 +17,7 @@ import (
 // Owner: the Lab. Its goroutines end when its devices are closed.
 type wire struct {
 	delay   atomic.Int64 // nanoseconds, one way
+	port    Port
 	ends    [2]*os.File
 	carried sync.WaitGroup
 }
@@ -35,12 +36,12 @@ type packet struct {
 	n     int
 }
 
-func newWire(hosts [2]*host, name string, delay time.Duration) (*wire, error) {
-	w := &wire{}
+func newWire(hosts [2]*host, name string, delay time.Duration, port Port) (*wire, error) {
+	w := &wire{port: port}
 	w.delay.Store(int64(delay))
 	for s, h := range hosts {
 		err := h.do(func() (err error) {
-			w.ends[s], err = openTun(name)
+			w.ends[s], err = openTun(name, port == Port{}) // a port queues and drops single packets
 			return err
 		})
 		if err != nil {
@@ -53,7 +54,7 @@ func newWire(hosts [2]*host, name string, delay time.Duration) (*wire, error) {
 	return w, nil
 }
 
-func openTun(name string) (*os.File, error) {
+func openTun(name string, superPackets bool) (*os.File, error) {
 	fd, err := unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)
 	if err != nil {
 		return nil, fmt.Errorf("lab: a rail with a delay needs tun devices: %w", err)
@@ -63,13 +64,23 @@ func openTun(name string) (*os.File, error) {
 		request.SetUint16(unix.IFF_TUN | unix.IFF_NO_PI | unix.IFF_VNET_HDR)
 		err = unix.IoctlIfreq(fd, unix.TUNSETIFF, request)
 	}
-	if err == nil {
+	if err == nil && superPackets {
 		err = unix.IoctlSetInt(fd, unix.TUNSETOFFLOAD, offloadCsum|offloadTSO4)
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("lab: no tun device %s: %w", name, err), unix.Close(fd))
 	}
 	return os.NewFile(uintptr(fd), "/dev/net/tun"), nil
+}
+
+// enqueue returns when a packet of n bytes has left a port that is busy until the given time, and whether its queue has room.
+func (p Port) enqueue(now, busy time.Time, n int) (leaves time.Time, fits bool) {
+	if p.Rate == 0 {
+		return now, true
+	}
+	takes := func(bytes int) time.Duration { return time.Duration(int64(bytes) * 8 * int64(time.Second) / p.Rate) }
+	wait := max(busy.Sub(now), 0) + takes(n)
+	return now.Add(wait), wait <= takes(p.Queue)
 }
 
 // carry moves packets in one direction until the devices are closed.
@@ -80,6 +91,7 @@ func (w *wire) carry(from, to *os.File) {
 	}
 	w.carried.Go(func() {
 		defer close(way)
+		var busy time.Time
 		for p := range free {
 			n, err := from.Read(p.bytes[:])
 			if err != nil {
@@ -90,7 +102,12 @@ func (w *wire) carry(from, to *os.File) {
 				free <- p
 				continue
 			}
-			p.n, p.due = n, time.Now().Add(time.Duration(w.delay.Load()))
+			leaves, fits := w.port.enqueue(time.Now(), busy, n)
+			if !fits {
+				free <- p
+				continue
+			}
+			busy, p.n, p.due = leaves, n, leaves.Add(time.Duration(w.delay.Load()))
 			way <- p
 		}
 	})
