@@ -10,8 +10,14 @@ type alarm struct {
 	at    time.Duration // when the timer fires, or 0 if it is not set
 }
 
-// covers reports whether the timer fires no later than the deadline. An early tick is harmless, and cheaper than moving the timer.
-func (a *alarm) covers(deadline time.Duration) bool { return a.at != 0 && a.at <= deadline }
+// earlyTick is by how much the timer may precede the deadline. Under steady traffic one early tick is cheaper than moving the timer for each
+// request. A node with many peers would otherwise pay one for nearly every request.
+const earlyTick = 5 * time.Millisecond
+
+// covers reports whether the timer fires at the deadline, or shortly before.
+func (a *alarm) covers(deadline time.Duration) bool {
+	return a.at != 0 && a.at <= deadline && deadline-a.at <= earlyTick
+}
 
 func (a *alarm) set(now, deadline time.Duration, e *Endpoint) {
 	a.at = deadline

@@ -93,6 +93,21 @@ func TestFailoverAfterAPause(t *testing.T) {
 	}
 }
 
+// The round trips of a busy period must not set the timeout for a request long after it.
+func TestTimeoutRecoversDuringAPause(t *testing.T) {
+	virtually(t, func(t *testing.T) {
+		bd := virtualBed(t, bedSpec{})
+		bd.measureRails()
+		bd.shape(1<<20, 40*time.Millisecond)
+		require.NoError(t, bd.ab.Put(t.Context(), bd.b.register(t, 2<<20, rma.RemoteWrite).Key(), 0, make([]byte, 2<<20)))
+		bd.shape(0, 100*time.Microsecond)
+		pass(300 * time.Millisecond)
+		for _, r := range bd.ab.Rails() {
+			assert.Less(t, r.RoundTrip, 15*time.Millisecond)
+		}
+	})
+}
+
 // The initiator of a get has nothing in flight while it waits for the data. It must still notice at once that the peer has fallen silent.
 func TestSilenceIsNoticedWhileAGetIsOpen(t *testing.T) {
 	virtually(t, func(t *testing.T) {

@@ -25,6 +25,7 @@ type ackState struct {
 	held     bool          // an urgent Ack waits for the chunk that is arriving, to cover that too
 	seenDue  bool          // the peer's Ack had refusals, and ours must confirm them
 	deadline time.Duration // when a delayed Ack becomes urgent; 0: none
+	sentAt   time.Duration // of our latest Ack
 }
 
 const (
@@ -119,6 +120,13 @@ func (a *ackState) next() (f wire.Ack, bytes int) {
 	bytes = a.bytes
 	a.held, a.deadline, a.bytes, a.seenDue = false, 0, 0, false
 	return f, bytes
+}
+
+// sending records that an Ack is written now. It reports whether that makes a timer needless which the next request would not reuse.
+func (a *ackState) sending(now, delay time.Duration) (timerFreed bool) {
+	timerFreed = a.deadline != 0 && now-a.sentAt > delay
+	a.sentAt = now
+	return timerFreed
 }
 
 // markSeen drops the refusals up to count, which the peer has confirmed.

@@ -9,24 +9,23 @@ import "time"
 const (
 	// loneStreak is how many requests in a row must each wait for the peer before their caller counts as alone again.
 	loneStreak = 4
-	// lonePause is the gap after which a request counts as alone, whatever came before it. Two round trips are added to it: they include
-	// the run queues of both nodes, so on a loaded node callers that merely waited for a CPU are not mistaken for a lone one.
+	// lonePause is the gap before a request that suggests a lone caller. It takes two such gaps in a row: on a loaded node, the first of
+	// several callers follows one too, because all of them have waited for the peer and then for a CPU.
 	lonePause = 500 * time.Microsecond
 )
 
 // callers detects whether the application's requests (messages and operations) overlap.
 type callers struct {
-	last    time.Duration // when the latest request or its answer arrived
-	waiting bool          // nothing has come from the peer since the latest request
-	trip    time.Duration // the smoothed round trip of the lane that answered last
+	last    time.Duration // when the latest request arrived
+	waiting bool          // nothing has come from the peer since
 	overlap int           // counts down from loneStreak after an overlap
 }
 
 // arrived records a request. It overlaps the previous one if the peer has not responded in between.
 func (c *callers) arrived(now time.Duration) {
 	switch {
-	case now-c.last > lonePause+2*c.trip:
-		c.overlap = 0
+	case now-c.last > lonePause:
+		c.overlap = min(max(c.overlap-1, 0), 1)
 	case c.waiting:
 		c.overlap = loneStreak
 	case c.overlap > 0:
@@ -35,12 +34,25 @@ func (c *callers) arrived(now time.Duration) {
 	c.last, c.waiting = now, true
 }
 
-// answered records an Ack or a counted frame from the peer, on the given lane.
-func (c *callers) answered(l *Lane) {
-	if c.waiting {
-		c.last, c.waiting, c.trip = l.s.now, false, l.RoundTrip
-	}
+// answered records an Ack or a counted frame from the peer.
+func (c *callers) answered() { c.waiting = false }
+
+// loneCaller reports whether the caller of the latest request should write it on this generation itself. Another open operation
+// means another caller, however far apart their requests have drifted. Sharing writes brings them together again.
+func (g *Generation) loneCaller() bool {
+	return g.s.callers.overlap == 0 && g.s.ops.open.len() <= 1 && g.out.light()
 }
 
-// loneCaller reports whether the caller of the latest request should write it on this generation itself.
-func (g *Generation) loneCaller() bool { return g.s.callers.overlap == 0 && g.out.light() }
+// pickForOp is pick for an operation. A medium one joins a short write that is being collected, unless that lane is much slower than the
+// home lane. To the scheduler a loaded node looks like a slow path, and it would spread a few pages over as many system calls.
+func (t *laneSet) pickForOp(n int) *Generation {
+	if home := t.home(); home != nil && n > smallOp && n <= inlineOp {
+		for g := range t.live() {
+			if len(g.batch.ops) > 0 && g.queue.opBytes <= inlineOp && g.takesData() && g.lane.Weight() == 1 && 2*g.lane.Rate >= home.lane.Rate {
+				g.queue.expectOp(n)
+				return g
+			}
+		}
+	}
+	return t.pick(n)
+}

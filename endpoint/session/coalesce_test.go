@@ -49,10 +49,15 @@ func TestOverlappingRequestsShareOneWrite(t *testing.T) {
 				answer()
 				require.Equal(t, i == loneStreak-1, request())
 			}
-			request()
+			for range 3 { // callers on a loaded node
+				request()
+				answer()
+				p.now += 100 * lonePause
+				require.False(t, request())
+			}
 			answer()
 			p.now += 2 * lonePause
-			require.True(t, request())
+			require.True(t, request(), "after a second pause")
 		})
 	}
 }

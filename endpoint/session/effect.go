@@ -111,7 +111,7 @@ func (s *Session) Effects(reuse []Effect) []Effect { return s.fx.take(reuse) }
 // HasEffects reports whether Effects would return any.
 func (s *Session) HasEffects() bool { return len(s.fx.list) > 0 }
 
-// DeadlineMoved reports whether Deadline may have become earlier since the previous call.
+// DeadlineMoved reports whether Deadline may have become earlier, or much later, since the previous call.
 func (s *Session) DeadlineMoved() bool { return s.fx.takeDeadlineMoved() }
 
 // Content reports whether the owner has nothing to do: there are no effects, and the deadline has not moved.

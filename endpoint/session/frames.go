@@ -1,6 +1,7 @@
 package session
 
 import (
+	"bytes"
 	"fmt"
 
 	"railyard/wire"
@@ -183,6 +184,7 @@ func (r *frameReader) handleControl(h wire.Header, head, body []byte) error {
 		}
 		if f.Granted == 0 {
 			g.sampling.notePadding(s.now)
+			r.skipPadding(head)
 		}
 		if s.credit.grant(f.Granted) {
 			s.fx.add(Effect{Kind: Room})
@@ -217,6 +219,14 @@ func (r *frameReader) handleControl(h wire.Header, head, body []byte) error {
 		return s.lanes.handleGoodbye(f)
 	default:
 		return protocolError("unexpected %v frame", h.Kind)
+	}
+}
+
+// skipPadding drops the buffered copies of a frame of padding, of which a probe has over a hundred.
+func (r *frameReader) skipPadding(head []byte) {
+	g := r.g
+	for !g.sums && bytes.HasPrefix(g.buf.unparsed(), head) {
+		g.buf.consume(len(head))
 	}
 }
 

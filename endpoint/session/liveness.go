@@ -140,7 +140,9 @@ func (g *Generation) handleBeat(f wire.Beat) error {
 		return err
 	}
 	if p.seq == f.Echo {
-		g.gauge.pingAnswered(p.seq, s.now-p.at-time.Duration(min(f.Held, uint64(s.now-p.at))))
+		trip := s.now - p.at - time.Duration(min(f.Held, uint64(s.now-p.at)))
+		g.gauge.pingAnswered(p.seq, trip)
+		s.watch.pingAnswered(g, p, trip)
 	}
 	if !g.life.fenced() {
 		if g.sampling.pingAnswered(s.now, g.lane, p, f) {

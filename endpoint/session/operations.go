@@ -119,7 +119,7 @@ func (t *operations) offer(o *Op) {
 		return
 	}
 	if n := o.outboundSize(); n <= t.s.cfg.MinChunk {
-		if g := t.s.lanes.pick(n); g != nil {
+		if g := t.s.lanes.pickForOp(n); g != nil {
 			g.offer(o)
 		}
 		return

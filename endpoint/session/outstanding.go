@@ -225,7 +225,7 @@ func (g *Generation) advance(count uint64) error {
 			s.ops.ackFrame(it.op)
 		}
 	}
-	s.callers.answered(g.lane)
+	s.callers.answered()
 	g.health.noteMoved(s.now)
 	g.gauge.acked(s.now, inFlight-g.out.inFlight, &g.out)
 	if !g.life.fenced() {

@@ -203,6 +203,9 @@ func (p *writePlan) addControl() {
 	}
 	shared := len(p.scratch) > start || g.queue.len() > 0
 	if g.acks.due(shared) {
+		if g.acks.sending(s.now, s.cfg.AckDelay) {
+			s.fx.noteDeadline()
+		}
 		f, received := g.acks.next()
 		f.Seen, f.Behind = g.out.peerAck, s.reorder.behind()
 		g.lane.path.Received(uint64(received))

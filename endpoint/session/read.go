@@ -114,7 +114,7 @@ func (r *frameReader) proceed(err error) ([]Delivery, error) {
 		r.err, r.rejected = err, blamesFrame(err)
 	}
 	if g.acks.pending > 0 {
-		g.s.callers.answered(g.lane)
+		g.s.callers.answered()
 	}
 	d := g.inbox.next()
 	if r.call.bytes > 0 {

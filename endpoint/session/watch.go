@@ -91,7 +91,11 @@ func (w *watch) check() (awaited, overdue bool) {
 	moved, longest := s.activity.lastWork, time.Duration(0)
 	for g := range s.lanes.live() {
 		h, patience := &g.health, w.patience(g.lane)
-		if g.out.inFlight > 0 && h.oldest == 0 && s.now-h.movedAt >= w.beat/4 && !h.pingedWithin(s.now, w.beat/4) {
+		usual := min(max(2*g.lane.RoundTrip, w.beat/4), w.beat/2)
+		stuck := g.out.inFlight > 0 && s.now-h.movedAt >= usual && !h.pingedWithin(s.now, usual)
+		inflated := w.inflated(g)
+		paused := s.now-h.movedAt >= staleBeats*w.beat && !h.pingedWithin(s.now, staleBeats*w.beat)
+		if h.oldest == 0 && (stuck || inflated && paused) {
 			h.requestPing()
 			g.wake()
 		}
@@ -103,7 +107,7 @@ func (w *watch) check() (awaited, overdue bool) {
 			since = earliest(since, h.heard)
 			moved = max(moved, h.heard)
 		}
-		awaited = awaited || since != 0 || h.pingDue
+		awaited = awaited || since != 0 || h.pingDue || inflated
 		overdue = overdue || since != 0 && s.now-since >= patience
 		moved, longest = max(moved, h.movedAt), max(longest, patience)
 	}
@@ -111,6 +115,26 @@ func (w *watch) check() (awaited, overdue bool) {
 		return true, overdue || s.now-moved >= longest
 	}
 	return awaited, overdue
+}
+
+// staleBeats is after how many beats without a ping the smoothed round trip no longer describes the lane.
+const staleBeats = 2
+
+// inflated reports whether the lane's latest traffic has left it with a longer failure timeout than its path needs. One more ping then
+// follows, or a queue or a hiccup that is long gone would delay the failover of the next request. More would burden a node whose round
+// trips are long because it is overloaded.
+func (w *watch) inflated(g *Generation) bool {
+	l, h := g.lane, &g.health
+	pingedSince := h.movedAt == 0 || h.slot(h.lastSeq).at >= h.movedAt+staleBeats*w.beat
+	return !pingedSince && l.RoundTrip+4*l.Jitter > max(w.beat/3, 3*l.MinRoundTrip)
+}
+
+// pingAnswered restarts the smoothing from the round trip of p, if p followed a pause and that shortens the failure timeout.
+func (w *watch) pingAnswered(g *Generation, p ping, trip time.Duration) {
+	l, previous := g.lane, g.health.slot(p.seq-1)
+	if w.on() && p.at-previous.at >= staleBeats*w.beat && trip > 0 && 3*trip < l.RoundTrip+4*l.Jitter {
+		l.RoundTrip, l.Jitter = trip, trip/2
+	}
 }
 
 // patience returns how long an answer on the lane may take before it is overdue. With the wait for the next check, that is still shorter

@@ -75,6 +75,8 @@ func (p *Path) needsTrain(now time.Duration) bool {
 		return p.Use == Standby && s.wantsStandby(now, p)
 	case s.rivals < 2:
 		return false
+	case r.urgent && p.carries: // only the home path has moved, which a quiet session does for every hiccup
+		return s.sent-r.sent >= proofs*ProbeSize || now-r.at >= standbyEvery
 	case r.urgent, !p.carries && now-r.at >= retryEvery:
 		return true
 	default:
