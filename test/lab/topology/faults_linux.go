@@ -98,7 +98,8 @@ func (r *run) followFloating() error {
 		return err
 	}
 	want, who := r.names[got[d]-'a'], ""
-	for end := time.Now().Add(promise); time.Now().Before(end); time.Sleep(roundGap) {
+	starved := r.starvationOf(r.pairs...)
+	for began := time.Now(); time.Since(began) < promise+min(starved.total(), patience); time.Sleep(roundGap) {
 		if who, err = ask(r.nodes[0], whoCommand, at(r.floatingIP())); err != nil || who == want {
 			return err
 		}

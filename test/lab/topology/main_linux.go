@@ -96,7 +96,7 @@ type tally struct {
 	events, partitions, counted      int
 	unplugged, drained, refused      int
 	survived, critical, quiet, moves int
-	remeasured                       int
+	remeasured, excused              int
 	worst                            time.Duration
 }
 
@@ -104,14 +104,14 @@ func (t *tally) add(u tally) {
 	*t = tally{t.events + u.events, t.partitions + u.partitions, t.counted + u.counted,
 		t.unplugged + u.unplugged, t.drained + u.drained, t.refused + u.refused,
 		t.survived + u.survived, t.critical + u.critical, t.quiet + u.quiet, t.moves + u.moves,
-		t.remeasured + u.remeasured, max(t.worst, u.worst)}
+		t.remeasured + u.remeasured, t.excused + u.excused, max(t.worst, u.worst)}
 }
 
 func (t tally) String() string {
 	return fmt.Sprintf("%d healthy sessions raised no alert; %d counter checks; %d floating addresses moved\n"+
 		"%d NICs unplugged, %d of them drained and %d refused; check was right that %d sessions survive and that %d do not\n"+
-		"%d drains were repeated because a rail counted as degraded\n"+
+		"%d drains were repeated because a rail counted as degraded; %d stalls and failovers were excused by waits for a CPU\n"+
 		"%d random events, %d left no path; longest stall with a path %v",
 		t.quiet, t.counted, t.moves, t.unplugged, t.drained, t.refused, t.survived, t.critical,
-		t.remeasured, t.events, t.partitions, t.worst.Round(time.Millisecond))
+		t.remeasured, t.excused, t.events, t.partitions, t.worst.Round(time.Millisecond))
 }

@@ -22,7 +22,7 @@ var rootless error
 func TestMain(m *testing.M) {
 	nodeproc.Serve(startNode)
 	rootless = lab.Enter()
-	promise, busyMachine = patience, true // tests share the machine; the program checks the real limit
+	promise = patience // tests share the machine; the program checks the real limit
 	m.Run()
 }
 

@@ -13,9 +13,6 @@ import (
 // promise is how soon traffic must flow once the oracle connects.
 var promise = 3 * time.Second
 
-// busyMachine says that any rail may time out at any moment, so that a failover proves nothing.
-var busyMachine bool
-
 const (
 	// A pair counts as partitioned if the oracle does not connect within noPath.
 	noPath = 1500 * time.Millisecond
@@ -82,6 +79,9 @@ func (r *run) watch(pairs []*pair, hold time.Duration) (cut []*pair, err error) 
 			for {
 				stall, flows, problem := r.awaitTraffic(p)
 				mu.Lock()
+				if stall > promise {
+					r.tally.excused++
+				}
 				if r.tally.worst, err = max(r.tally.worst, stall), errors.Join(err, problem); !flows {
 					cut = append(cut, p)
 				}
@@ -105,7 +105,7 @@ func (r *run) awaitTraffic(p *pair) (stall time.Duration, flows bool, err error)
 			r.trace.printf("%v has no path", p)
 			return 0, false, nil
 		}
-		asked := time.Now()
+		asked, starved := time.Now(), r.starvationOf(p)
 		connected, err := r.oracle(p.ends[0], p.ends[1])
 		switch {
 		case err != nil:
@@ -114,7 +114,7 @@ func (r *run) awaitTraffic(p *pair) (stall time.Duration, flows bool, err error)
 			continue
 		}
 		r.trace.printf("plain TCP connects %v", connected)
-		if r.flows(p, began, promise-time.Since(asked)) {
+		if r.flowsInTime(p, began, asked.Add(promise), starved) {
 			return time.Since(asked), true, nil
 		}
 		now, err := r.oracle(p.ends[0], p.ends[1])

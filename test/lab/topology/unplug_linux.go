@@ -17,6 +17,8 @@ const (
 	drainedBurst, idleBytes = 96 << 10, 20 << 10
 	// unpluggedFor is long enough for both ends to notice.
 	unpluggedFor = 400 * time.Millisecond
+	// shortestTimeout is that of a heartbeat. If the nodes have waited longer for a CPU, any rail may have failed.
+	shortestTimeout = 120 * time.Millisecond
 )
 
 // forecast is what check says about the loss of one NIC.
@@ -109,6 +111,7 @@ func (r *run) unplug(n *nic, expect map[*pair]forecast) error {
 		return err
 	}
 	r.takeTrouble()
+	starved := r.starvationOf(r.pairs...)
 	if err := r.change(n, unplugged); err != nil {
 		return err
 	}
@@ -116,8 +119,11 @@ func (r *run) unplug(n *nic, expect map[*pair]forecast) error {
 	if err != nil {
 		return err
 	}
-	cut = slices.DeleteFunc(cut, func(p *pair) bool { return expect[p] != isCutOff && r.flows(p, time.Now(), promise-noPath) })
-	if err := errors.Join(r.judgeCheck(pairs, cut, expect), r.judgeDrain(result, pairs, cut), r.change(n, healthy)); err != nil {
+	cut = slices.DeleteFunc(cut, func(p *pair) bool { // a pinned rail may work where plain TCP does not
+		return expect[p] != isCutOff && r.flowsInTime(p, time.Now(), time.Now().Add(promise-noPath), starved)
+	})
+	err = errors.Join(r.judgeCheck(pairs, cut, expect), r.judgeDrain(result, pairs, cut, starved.total()), r.change(n, healthy))
+	if err != nil {
 		return err
 	}
 	r.tally.unplugged++
@@ -197,7 +203,7 @@ func (r *run) judgeCheck(pairs, cut []*pair, expect map[*pair]forecast) error {
 	return nil
 }
 
-func (r *run) judgeDrain(result drainResult, pairs, cut []*pair) error {
+func (r *run) judgeDrain(result drainResult, pairs, cut []*pair, starved time.Duration) error {
 	certain := !slices.ContainsFunc(pairs, func(p *pair) bool { return !r.certain(p) })
 	switch trouble := r.takeTrouble(); {
 	case result == lastPath && len(cut) == 0 && certain:
@@ -206,7 +212,9 @@ func (r *run) judgeDrain(result drainResult, pairs, cut []*pair) error {
 		r.tally.refused++
 	case len(cut) > 0:
 		return fmt.Errorf("it was %s, and %v lost the last path", result, cut)
-	case len(trouble) > 0 && certain && !busyMachine:
+	case len(trouble) > 0 && certain && starved > shortestTimeout:
+		r.tally.excused++
+	case len(trouble) > 0 && certain:
 		return fmt.Errorf("it was %s, and caused a failover: %v", result, trouble)
 	case result == drained:
 		r.tally.drained++
