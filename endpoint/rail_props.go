@@ -109,7 +109,8 @@ func (p *railPublisher) publish(event rail.Event) {
 // warn logs a rail that does not connect, and the first failure of a healthy one. A rail that this node has stopped has not failed.
 func (p *railPublisher) warn(event rail.Event) {
 	fields := []zap.Field{
-		zap.Uint16("rail", uint16(event.Rail)), zap.String("local", event.Local), zap.String("remote", event.Remote), zap.Error(event.Cause),
+		zap.Uint16("rail", uint16(event.Rail)), zap.String("local", event.Local), zap.String("remote", event.Remote),
+		zap.Error(event.Cause),
 	}
 	switch {
 	case event.Kind == rail.RailUp:

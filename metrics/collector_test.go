@@ -29,6 +29,7 @@ func sample() snapshot.Node {
 		n.Endpoints = append(n.Endpoints, e)
 	}
 	n.Memory = snapshot.Memory{Limit: 1000, Messages: 300, Actors: []snapshot.Holder{{Name: "writer", Bytes: 300}}}
+	n.TLS.Certificates = []snapshot.Certificate{{Use: "node", NotAfter: time.Unix(1e9, 0), Status: snapshot.CertificateValid}}
 	n.NICs = []snapshot.NIC{{Name: "eth0", Address: "v4"}, {Name: "eth0", Address: "v6"}}
 	return n
 }

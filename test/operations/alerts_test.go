@@ -95,7 +95,7 @@ var scenarios = []scenario{
 	{name: "a certificate expires", fired: "CertificateExpiring CertificateInvalid", ongoing: "CertificateInvalid",
 		tls: true, play: func(*pair) { time.Sleep(certificateLife) }},
 	{name: "a renewal goes wrong", fired: "CertificateReloadFailed", ongoing: "CertificateReloadFailed",
-		tls: true, play: func(p *pair) { require.NoError(p.t, os.WriteFile(p.tlsPaths.Key, nil, 0o600)) }},
+		tls: true, play: (*pair).emptyKeyFile},
 	{name: "events overflow", fired: "EventsMissed", ongoing: "EventsMissed", play: func(p *pair) {
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // so that the watcher cannot keep up
 		for range 2 {

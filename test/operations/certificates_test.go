@@ -40,6 +40,8 @@ func issue(t *testing.T, paths actors.TLSPaths) {
 	}
 }
 
+func (p *pair) emptyKeyFile() { require.NoError(p.t, os.WriteFile(p.tlsPaths.Key, nil, 0o600)) }
+
 func TestCertificatesAreVisible(t *testing.T) {
 	virtual(t, "", func(t *testing.T) {
 		x, export := newExporter(t)
@@ -47,6 +49,7 @@ func TestCertificatesAreVisible(t *testing.T) {
 		core, logs := observer.New(zap.WarnLevel)
 		expiry := float64(time.Now().Add(certificateLife).Unix())
 		p := newPair(t, export, files, on(0, func(c *actors.Config) { c.Logger = zap.New(core) }))
+		p.tlsPaths = paths
 		after := func(d time.Duration, warning string, want map[string]float64) {
 			t.Helper()
 			time.Sleep(d)
@@ -60,7 +63,7 @@ func TestCertificatesAreVisible(t *testing.T) {
 		after(certificateLife/2, "expires soon", map[string]float64{status + `"expiring",use="node"`: 1, status + `"valid"`: 1})
 		after(certificateLife/2, "has expired", map[string]float64{status + `"invalid",use="node"`: 1})
 
-		require.NoError(t, os.WriteFile(paths.Key, nil, 0o600))
+		p.emptyKeyFile()
 		after(time.Minute, "cannot reload", map[string]float64{failed: 1})
 		require.Contains(t, p.Node(0).Snapshot().TLS.ReloadError, paths.Key)
 		issue(t, paths)
