@@ -106,7 +106,7 @@ func (t *laneSet) pick(n int) *Generation {
 // Numbered segments may take any lane. If the peer cannot reorder them, or is too slow to, the channel keeps to one lane. Without numbers
 // it must also drain before it moves, so the chosen lane is remembered until then.
 func (t *laneSet) pickForSegment(c *channel, seg *segment, peerLags bool) *Generation {
-	f := sched.Flow{Next: uint64(seg.size), Waiting: uint64(c.unassigned), InFlight: uint64(c.assigned)}
+	f := sched.Flow{Next: uint64(seg.size), Waiting: c.horizon(), InFlight: uint64(c.assigned)}
 	if c.assigned > 0 {
 		f.On = c.gen.lane.path
 	}
@@ -128,6 +128,9 @@ func (t *laneSet) pickForSegment(c *channel, seg *segment, peerLags bool) *Gener
 	return t.generationOf(p)
 }
 
+// horizon returns the waiting bytes that other lanes can deliver while one segment is late. Beyond maxEarly the channel would stall.
+func (c *channel) horizon() uint64 { return min(uint64(c.unassigned), maxEarly/2) }
+
 // takesMessages reports whether the path has capacity for another segment.
 func (t *laneSet) takesMessages(p *sched.Path) bool {
 	l := t.byID[p.ID]
@@ -140,7 +143,7 @@ func (t *laneSet) deadline() time.Duration { return t.sched.Deadline() }
 // waiting estimates the bytes of messages and large operations that no lane has taken yet.
 func (t *laneSet) waiting() (n uint64) {
 	for _, c := range t.s.channels.list {
-		n += uint64(c.unassigned)
+		n += c.horizon()
 	}
 	if g := t.home(); g != nil { // a large operation is queued on every lane that carries data
 		const enough = 64

@@ -51,16 +51,13 @@ func (j *judgment) margin() float64 {
 // rates returns what p and q deliver, with every doubt in favor of p. A rate that probes cannot measure is no evidence against it,
 // because nothing would show its recovery. Old evidence upholds a judgment, but does not begin one.
 func rates(now time.Duration, p, q *Path, j *judgment) (ours, theirs float64) {
-	capacity, slow := probeLimit, p.rate.limit && p.rate.value < probeLimit/2
-	if slow {
-		capacity = p.rate.value
-	}
-	theirs = q.goodput(capacity)
+	capacity, shown := min(p.evidence.ceiling(), probeLimit), q.evidence.shown
 	if !j.holds && now-q.rate.at > rateLife {
-		theirs = min(theirs, q.lossyRate(capacity))
+		shown = 0
 	}
-	if slow {
-		return p.goodput(capacity), theirs
+	theirs = min(q.goodput(capacity), max(shown, capacity))
+	if capacity < probeLimit/2 && p.rate.limit {
+		return max(p.goodput(capacity), p.lossyRate(capacity)), theirs
 	}
 	return max(p.goodput(capacity), p.lossyRate(theirs)), theirs
 }
@@ -117,7 +114,8 @@ func (s *Scheduler) judge(now time.Duration) {
 // known returns the rate that the path is expected to deliver, without the benefit of any other path's.
 func (p *Path) known() float64 { return p.goodput(probeLimit) }
 
-// setAside removes the degraded carriers that would need longer for one chunk than the lead for the whole load.
+// setAside removes the degraded carriers that would need longer for one chunk than the lead for the whole load, or that
+// would add next to nothing to its rate.
 func (s *Scheduler) setAside() {
 	load := s.lead.delay + s.demand.size()*s.lead.perByte
 	s.carriers = slices.DeleteFunc(s.carriers, func(p *Path) bool {
@@ -125,7 +123,7 @@ func (s *Scheduler) setAside() {
 		if !p.carries {
 			chunk *= 2 // a load near the limit must not move it in and out
 		}
-		return p != s.lead && p.degraded.holds && chunk > load
+		return p != s.lead && p.degraded.holds && (chunk > load || p.perByte > degradedFactor/2*s.lead.perByte)
 	})
 }
 

@@ -12,6 +12,8 @@ const (
 	packetSize = 1448
 	// timeout is TCP's shortest retransmission timeout.
 	timeout = 0.2
+	// revealTime is how long it takes until the ping for an overdue answer reveals a lost packet.
+	revealTime = 0.03
 	// stallingLoss is the loss ratio at which one transfer in a hundred meets that timeout.
 	stallingLoss = 0.02
 )
@@ -41,10 +43,10 @@ func (p *Path) goodput(assumed float64) float64 {
 	}
 }
 
-// latency returns the mean time for a small request. Its last packet or the answer may be lost, with nothing behind it to reveal that.
+// latency returns the mean time for a small request. Its last packet or the answer may be lost, with no data behind it to reveal that.
 func (p *Path) latency() float64 {
 	rtt := p.rtt.value.Seconds()
-	return rtt + p.loss.ratio()*(timeout/2+3*rtt)
+	return rtt + p.loss.ratio()*(2*revealTime+3*rtt)
 }
 
 // stall returns how much longer than usual the slowest transfer in a hundred takes.

@@ -44,7 +44,9 @@ func (p *Path) sampleRate(now, unqueued time.Duration) {
 	r := &p.rate
 	busy := r.busy.Seconds()
 	sample := float64(r.bytes) / busy
-	queued := r.area/busy >= lightLoad && r.area/float64(r.bytes) > unqueued.Seconds() // Little's law
+	delayed := r.area/float64(r.bytes) > unqueued.Seconds() // Little's law
+	queued := delayed && r.area/busy >= lightLoad
+	p.evidence.addData(now, r.busy, r.bytes, delayed)
 	switch {
 	case queued && r.limit:
 		weight := min(max(busy/rateMemory.Seconds(), 0.3), busy/max(stallsAveraged*p.stall(), busy))

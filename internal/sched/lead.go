@@ -23,13 +23,14 @@ type demand struct {
 
 	busyPaths int
 	idleSince time.Duration
-	// A burst begins when data is sent while none is in flight.
-	bursts, idle, elapsed float64
+	// sends counts batches and chunks. idle is the part of elapsed, in seconds, with none of them in flight.
+	sends, idle, elapsed float64
 }
+
+func (d *demand) countSend() { d.sends++ }
 
 func (d *demand) pathBusy(now time.Duration) {
 	if d.busyPaths++; d.busyPaths == 1 {
-		d.bursts++
 		d.idle += (now - max(d.idleSince, d.at)).Seconds()
 	}
 }
@@ -43,17 +44,17 @@ func (d *demand) sample(now time.Duration, bytes uint64) {
 	}
 	keep := math.Exp(-elapsed / demandMemory.Seconds())
 	d.peak, d.at = max(d.peak*keep, float64(bytes)), now
-	d.bursts, d.idle, d.elapsed = d.bursts*keep, d.idle*keep, (d.elapsed+elapsed)*keep
+	d.sends, d.idle, d.elapsed = d.sends*keep, d.idle*keep, (d.elapsed+elapsed)*keep
 }
 
 func (d *demand) size() float64 { return max(d.peak, request) }
 
-// slack returns the seconds that a burst may take without costing throughput: the time until the next one, if the application pauses.
+// slack returns the seconds that a request may take without costing throughput: the time until the next one, if the application pauses.
 func (d *demand) slack() float64 {
 	if d.idle <= d.elapsed/8 {
 		return 0
 	}
-	return d.elapsed / max(d.bursts, 1e-3)
+	return d.elapsed / max(d.sends, 1e-3)
 }
 
 // chooseLead picks, among the carriers that keep up with the load about as well as any, the one whose slowest transfers end first.

@@ -20,15 +20,16 @@ type Path struct {
 	Use Use
 	Up  bool
 
-	s       *Scheduler
-	backlog func() uint64
-	rate    rateEstimate
-	rtt     rttEstimate
-	loss    lossEstimate
-	trial   probation
-	probe   prober
-	acked   uint64 // bytes of application data, in total
-	busy    bool   // some of them are in flight
+	s        *Scheduler
+	backlog  func() uint64
+	rate     rateEstimate
+	evidence evidence
+	rtt      rttEstimate
+	loss     lossEstimate
+	trial    probation
+	probe    prober
+	acked    uint64 // bytes of application data, in total
+	busy     bool   // some of them are in flight
 	// delivered counts acked and the padding of answered probes. A drain relies on the path once it has reached provenAt.
 	delivered, provenAt uint64
 
@@ -62,12 +63,13 @@ func (p *Path) Saturated() bool { return p.rate.limit }
 // Reset forgets all measurements and failures.
 func (p *Path) Reset() {
 	p.rate, p.rtt, p.loss, p.probe = rateEstimate{}, rttEstimate{}, lossEstimate{}, prober{}
-	p.degraded, p.delivered, p.provenAt = judgment{}, 0, p.provenAt-min(p.provenAt, p.delivered)
+	p.evidence, p.degraded, p.delivered, p.provenAt = evidence{}, judgment{}, 0, p.provenAt-min(p.provenAt, p.delivered)
 	p.trial = probation{open: p.trial.open} // this ends a probation, which still has to be announced
 }
 
 // Sent records n bytes of application data that join inFlight others.
 func (p *Path) Sent(now time.Duration, n, inFlight uint64) {
+	p.s.demand.countSend()
 	if inFlight == 0 {
 		p.rate.since = now
 		p.setBusy(now, true)

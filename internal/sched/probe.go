@@ -15,15 +15,19 @@ const (
 	// resolution is the shortest transmission time that a probe can tell from noise; probeLimit is the rate that corresponds to it.
 	resolution = 300 * time.Microsecond
 	probeLimit = ProbeSize * float64(time.Second) / float64(resolution)
+	// lossTrainTime ends a train that goes on only to count losses. On a slow path it would hold up the traffic of other sessions.
+	lossTrainTime = 250 * time.Millisecond
 	// proofTime is how long a proven path waits for the rest of its train.
 	proofTime = 100 * time.Millisecond
 
 	// An idle path is probed at most every refreshEvery, with at most 1/refreshPart of what this end sends and of its own rate. The
-	// pause doubles, up to maxCalm times, with each train that finds neither a limit nor loss.
+	// pause doubles, up to maxCalm times, with each train that finds nothing new, and up to limitedCalm times if the path has a
+	// limit that may yet be lifted.
 	// One that is set aside is probed every retryEvery, however light that traffic is.
 	refreshEvery = time.Second
 	refreshPart  = 8
 	maxCalm      = 5
+	limitedCalm  = 3
 	retryEvery   = 5 * time.Second
 	// standbyEvery is how often a standby is probed while the active paths are slow or lossy, and a degraded path while there is no traffic.
 	standbyEvery = time.Minute
@@ -76,9 +80,12 @@ func (p *Path) needsTrain(now time.Duration) bool {
 	case s.rivals < 2:
 		return false
 	case r.urgent && p.carries: // only the home path has moved, which a quiet session does for every hiccup
-		return s.sent-r.sent >= proofs*ProbeSize || now-r.at >= standbyEvery
+		return s.sent-r.sent >= proofs*ProbeSize && now-r.at >= refreshEvery || now-r.at >= standbyEvery
 	case r.urgent, !p.carries && now-r.at >= retryEvery:
 		return true
+	case p.acked == r.acked && p.rate.limit && p.rate.value*degradedFactor/2 < s.lead.evidence.shown &&
+		p.evidence.ceiling() > 2*p.rate.value:
+		return now-r.at >= refreshEvery/4 // it seems far slower than the lead, and a judgment needs more measurements
 	default:
 		budget, pause := refreshPart*max(r.round, proofs)*ProbeSize, refreshEvery<<r.calm
 		if p.rate.limit {
@@ -150,21 +157,31 @@ func (p *Path) concludeTrain(now time.Duration) bool {
 	took := r.recent
 	slices.Sort(took[:])
 	limit := took[0]-base > noise
-	if r.round < plainRounds+trainRounds && (!limit || p.loss.lost > 0 || p.s.lead != nil && p.s.lead.lossy()) { // loss shows only in many packets
+	countsLoss := (p.loss.lost > 0 || p.s.lead != nil && p.s.lead.lossy()) && now-r.at < lossTrainTime // it shows only in many packets
+	if r.round < plainRounds+trainRounds && (!limit || countsLoss) {
 		return false
 	}
 	sample := ProbeSize / noise.Seconds()
-	if limit { // the median, as the first of them may have used the rest of a shaper's burst
+	switch {
+	case limit && p.lossy(): // the others may have waited for a retransmission, which goodput allows for
+		sample = ProbeSize / (took[0] - base).Seconds()
+	case limit: // the median, as the first of them may have used the rest of a shaper's burst
 		sample = ProbeSize / (took[1] - base).Seconds()
 	}
-	if rate.limit && sample > rate.value*3/2 && r.round < 2*trainRounds { // data suffers if an improvement is not real
+	if rate.limit && sample > rate.value*3/2 && r.round < 2*trainRounds && now-r.at < 2*lossTrainTime { // data suffers if an improvement is not real
 		return false
 	}
-	if rate.limit = limit; limit || sample >= rate.value {
-		rate.value, rate.probed = sample, true
-	}
-	if rate.at, r.calm = now, min(r.calm+1, maxCalm); limit || p.loss.lost > 0 {
+	switch {
+	case p.lossy() || limit && (sample > rate.value*3/2 || sample < rate.value*2/3):
 		r.calm = 0
+	case limit:
+		r.calm = min(r.calm+1, limitedCalm)
+	default:
+		r.calm = min(r.calm+1, maxCalm)
+	}
+	p.evidence.addTrain(now-r.at, r.round-plainRounds, sample, limit)
+	if rate.limit, rate.at = limit, now; limit || sample >= rate.value {
+		rate.value, rate.probed = sample, true
 	}
 	return true
 }

@@ -161,7 +161,7 @@ func TestALossyPathBeatsAMuchSlowerOne(t *testing.T) {
 	w.links[0].lossEvery, w.links[1].speed = 50, fast/40
 	w.run(3*time.Second, 256<<10)
 	w.run(5*time.Second, 256<<10)
-	assert.Zero(t, w.links[1].data)
+	assert.Greater(t, float64(w.links[0].data), 0.95*5*fast)
 }
 
 func TestLightTrafficMovesOnlyForAClearGain(t *testing.T) {

@@ -102,7 +102,7 @@ var programs = map[string]wall{
 	// The path manager, and what it needs from the kernel.
 	"internal/sched":   {},
 	"internal/paths":   {modules: []string{protobuf}},
-	"internal/railset": {own: []string{"endpoint/session", "internal/feature", "internal/paths", "rail", "supervision", "wire"}},
+	"internal/railset": {own: []string{"endpoint/session", "internal/feature", "internal/paths", "internal/sched", "rail", "supervision", "wire"}},
 	"internal/nic":     {own: []string{"internal/paths"}, modules: []string{netlink, xsys}},
 	// The release command, in the module of development tools.
 	"tools": {modules: []string{"golang.org/x/mod"}},

@@ -57,7 +57,7 @@ func (n *Node) post(ctx context.Context, route string, form url.Values) error {
 	case http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusOK:
 		return ErrNoDrain
 	case http.StatusConflict:
-		return fmt.Errorf("%s; --force cuts that peer off", text)
+		return fmt.Errorf("%s; --force drains it anyway, even if that cuts the peer off", text)
 	default:
 		return fmt.Errorf("%s (%s)", text, answer.Status)
 	}
