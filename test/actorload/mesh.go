@@ -126,10 +126,12 @@ func formMesh(n int) (meshResult, error) {
 
 func countFailures(events <-chan rail.Event, ended, failed *atomic.Int64) {
 	for e := range events {
-		if e.Kind == rail.EndpointDown {
+		switch e.Kind {
+		case rail.EndpointDown:
 			ended.Add(1)
-		} else if e.Kind == rail.RailDown {
+		case rail.RailDown:
 			failed.Add(1)
+		default:
 		}
 	}
 }
