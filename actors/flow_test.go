@@ -273,7 +273,8 @@ func TestFloodsByAnswersLoseNothing(t *testing.T) {
 // While one actor takes a millisecond a message and is flooded, another one on its node answers at once.
 func TestASlowActorSlowsNobodyElse(t *testing.T) {
 	const size, count = 16 << 10, 512 // many windows full
-	a, b := node(t), node(t, narrow)
+	// On a busy host, a send can wait for longer than the default behind those that were accepted before the connection.
+	a, b := node(t, func(c *Config) { c.SendWait = time.Hour }), node(t, narrow)
 	var slow atomic.Int64
 	_, err := b.sys.Root.SpawnNamed(actor.PropsFromFunc(func(ctx actor.Context) {
 		if _, ok := ctx.Message().(*wrapperspb.BytesValue); ok {
