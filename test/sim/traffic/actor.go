@@ -76,7 +76,7 @@ func (e *endpoint) deliver(d *session.Delivery) {
 	in.unprocessed, in.largest = in.unprocessed+m.size, max(in.largest, m.size)
 	e.checkShare(to, in)
 	e.n.governor.count(e, to, m.size)
-	e.n.governor.check(to)
+	e.n.governor.check(e, to)
 	to.post(m)
 }
 

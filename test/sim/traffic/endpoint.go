@@ -32,6 +32,8 @@ type endpoint struct {
 	pending map[*session.Op]func(error)
 	// inflows accounts for the peer's messages, by local actor.
 	inflows map[string]*inflow
+	// alwaysPaused lists the local actors that have been paused since the session began.
+	alwaysPaused []string
 }
 
 // Address implements outbound.Owner.

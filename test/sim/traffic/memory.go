@@ -34,6 +34,9 @@ func exchangeWindows(a, b *endpoint) {
 		e.s.SetWindowSize(e.n.w.now, e.member.Size())
 		e.peer.s.SetPeerWindowSize(e.member.Size())
 		e.member.Open(e.s.Has(feature.Budget))
+		if !e.member.Fixed() {
+			e.alwaysPaused = slices.Clone(e.n.governor.budget.Paused())
+		}
 		e.n.governor.planSoon()
 	}
 }
@@ -114,11 +117,17 @@ func (g *governor) plan() {
 		}
 		e.touch().outbox.Notify(n.w.now, o.Notice)
 	}
+	for _, e := range n.endpoints {
+		e.alwaysPaused = slices.DeleteFunc(e.alwaysPaused, func(id string) bool { return !slices.Contains(g.budget.Paused(), id) })
+	}
 }
 
 // check runs when a message has arrived. Only the control actor's messages may exceed the budget, by their reserve.
-func (g *governor) check(a *actor) {
+func (g *governor) check(e *endpoint, a *actor) {
 	n, held := g.n, g.held.live+g.held.departed
+	if slices.Contains(e.alwaysPaused, a.id) {
+		n.w.failf("memory", "%s has sent to %s/%s, which has been paused since their session began", e.to.name, n.name, a.id)
+	}
 	if last := n.actors[len(n.actors)-1]; last.id == controlID {
 		held -= min(held, last.held)
 	}
