@@ -48,7 +48,8 @@ func (g *Generation) loneCaller() bool {
 func (t *laneSet) pickForOp(n int) *Generation {
 	if home := t.home(); home != nil && n > smallOp && n <= inlineOp {
 		for g := range t.live() {
-			if len(g.batch.ops) > 0 && g.queue.opBytes <= inlineOp && g.takesData() && g.lane.Weight() == 1 && 2*g.lane.Rate >= home.lane.Rate {
+			collecting := len(g.batch.ops) > 0 && g.queue.opBytes <= inlineOp
+			if collecting && g.takesData() && g.lane.Weight() == 1 && 2*g.lane.Rate >= home.lane.Rate {
 				g.queue.expectOp(n)
 				return g
 			}

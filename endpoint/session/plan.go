@@ -323,7 +323,7 @@ func (p *writePlan) addChunk(o *Op, bulk bool) {
 		p.closeGroup()
 	}
 	start := len(p.scratch)
-	e.kind, p.scratch = o.appendHeader(p.scratch, chunk, o.Unhurried && !(o.large() && g.fillsUp(chunk.n)))
+	e.kind, p.scratch = o.appendHeader(p.scratch, chunk, o.Unhurried && (!o.large() || !g.fillsUp(chunk.n)))
 	switch small := chunk.n <= smallOp; {
 	case final && !inGroup, small && p.defersCopy(len(payload)):
 		p.reserve(o, payload)
