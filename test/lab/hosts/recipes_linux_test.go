@@ -1,0 +1,100 @@
+package hosts
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"railyard/test/lab/trial"
+)
+
+// recipe is the cabling that a section of docs/networks.md describes in words, and the NICs of host 1 that its test traffic must use.
+type recipe struct {
+	hosts    int
+	wire     func(h []*host)
+	carriers []string
+}
+
+var recipes = map[string]recipe{
+	"A hypervisor with bridges": {2, func(h []*host) {
+		plug("eth0", h...)
+		plug("eth1", h...)
+		for _, one := range h {
+			one.sh("ip link add docker0 up type bridge; ip address add 172.17.0.1/16 dev docker0")
+		}
+	}, []string{"eth0", "eth1"}},
+	"A three-node mesh": {3, func(h []*host) {
+		for i := range h {
+			cable(h[i], "eth0", h[(i+1)%3], "eth1")
+		}
+		plug("eth2", h...)
+	}, []string{"eth1"}},
+	"A routed host with its address on lo": {2, func(h []*host) {
+		for _, nic := range []string{"eth0", "eth1"} {
+			router := newHost(h[0].t)
+			require.NoError(router.t, router.Sysctl("ipv4/ip_forward", "1"))
+			for i := range h {
+				port := fmt.Sprint("p", i)
+				cable(h[i], nic, router, port)
+				router.up("fe80::1/64", port)
+				router.sh("ip route add 10.255.0.%d dev %s", i+1, port)
+			}
+		}
+		plug("eth2", h...)
+	}, []string{"eth0", "eth1"}},
+}
+
+// scriptsUnder returns the shell scripts of a section.
+func scriptsUnder(t *testing.T, heading string) (list []string) {
+	page, err := os.ReadFile("../../../docs/networks.md")
+	require.NoError(t, err)
+	_, section, found := strings.Cut(strings.ReplaceAll(string(page), "`lo`\n", "lo\n"), "\n### "+heading+"\n")
+	require.True(t, found, heading)
+	section, _, _ = strings.Cut(section, "\n##")
+	for _, match := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1) {
+		list = append(list, match[1])
+	}
+	return list
+}
+
+// Each recipe has a script for every host, which ends by serving, and one for host 1, which checks the paths and sends data.
+func TestRecipesWorkAsWritten(t *testing.T) {
+	if rootless != nil {
+		t.Skip(rootless)
+	}
+	tool, err := trial.Build(t.Context(), t.TempDir())
+	require.NoError(t, err)
+	prelude := func(n int) string { return fmt.Sprintf("PATH=%q:$PATH N=%d\n", filepath.Dir(tool.Path), n) }
+	for heading, r := range recipes {
+		t.Run(heading, func(t *testing.T) {
+			scripts := scriptsUnder(t, heading)
+			require.Len(t, scripts, 2)
+			hosts, logs := make([]*host, r.hosts), make([]*output, r.hosts)
+			for i := range hosts {
+				hosts[i] = newHost(t)
+			}
+			r.wire(hosts)
+			for i, h := range hosts {
+				server, log := h.startScript(prelude(i+1) + scripts[0])
+				logs[i] = log
+				h.await("the node", func() bool {
+					select {
+					case <-server.Ended():
+						t.Fatalf("host %d: %s", i+1, log)
+					default:
+					}
+					return strings.Contains(log.String(), "serving at")
+				})
+			}
+			require.ElementsMatch(t, r.carriers, hosts[0].carriers(func() { hosts[0].sh("%s", prelude(1)+scripts[1]) }))
+			for _, log := range logs {
+				require.NotRegexp(t, "local NIC changed|independent paths|not named|in no rail", log.String())
+			}
+		})
+	}
+}
