@@ -1,6 +1,8 @@
 package endpoint
 
 import (
+	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -121,10 +123,6 @@ func (r *Route) link(e *Endpoint, seen sighting) bool {
 	if isAlias && hostName && e.aliases.firstHostName() {
 		m.track(e.checkHostNames)
 	}
-	if isAlias && seen.contact.Dial.To == at && e.servesUnlisted(at) {
-		// The probe makes the peer list the address, and so report its loss. If it fails, the alias lasts as long as the session.
-		m.track(func() { _, _ = e.sendProbe(m.ctx, seen.contact.Dial, nil, 0) })
-	}
 	return true
 }
 
@@ -134,11 +132,18 @@ func (e *Endpoint) hasLost(address string) bool {
 	return e.aliases.everLost(address) && e.m.book.NodeAt(address) != e.address
 }
 
-// servesUnlisted reports whether an address at which the peer has answered may be that of its wildcard listener.
-func (e *Endpoint) servesUnlisted(address string) bool {
-	listed := e.m.book.Learned(e.address)
-	return paths.Routed(address) && e.Has(feature.Paths) && !slices.Contains(listed, address) &&
-		slices.ContainsFunc(listed, func(a string) bool { return paths.PortOf(a) == paths.PortOf(address) })
+// announceAlias makes the peer list an address at which it has just answered, so that it will also report its loss. A wildcard listener
+// lists an address only after an authenticated connection to it. announceAlias returns false if the address has stopped answering.
+func (e *Endpoint) announceAlias(ctx context.Context, c locate.Contact) bool {
+	at := c.Dial.To
+	samePort := func(a string) bool { return paths.PortOf(a) == paths.PortOf(at) }
+	if !paths.Routed(at) || e.m.book.NodeAt(at) == e.address || !e.Has(feature.Paths) ||
+		!slices.ContainsFunc(e.m.book.Learned(e.address), samePort) {
+		return true
+	}
+	_, err := e.sendProbe(ctx, c.Dial, nil, 0)
+	var refused *RefusedError // by another node behind the same load balancer
+	return err == nil || errors.As(err, &refused)
 }
 
 // learnAddresses records the addresses that the peer advertises, and ends the aliases for those that it has lost.

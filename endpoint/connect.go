@@ -60,12 +60,13 @@ func (r *Route) connectBacklog() (e *Endpoint, attempt uint64, err error) {
 // connector connects a route, retrying until it succeeds, its context ends, or Config.OutageLimit has passed since its first attempt.
 type connector struct {
 	*Route
-	resolver bool     // it runs for the route's backlog, not for a caller of Connect
-	attempt  uint64   // identifies the latest attempt; see Route.beginAttempt
-	seen     sighting // of the latest attempt
-	leave    func()   // ends the turn at the gate that the next attempt already has, or nil
-	backoff  locate.Backoff
-	found    atomic.Pointer[Endpoint] // the endpoint whose first rail is awaited, for the warning
+	resolver    bool     // it runs for the route's backlog, not for a caller of Connect
+	attempt     uint64   // identifies the latest attempt; see Route.beginAttempt
+	seen        sighting // of the latest attempt
+	leave       func()   // ends the turn at the gate that the next attempt already has, or nil
+	lookedAgain bool     // see confirm
+	backoff     locate.Backoff
+	found       atomic.Pointer[Endpoint] // the endpoint whose first rail is awaited, for the warning
 }
 
 // A connector logs a warning after warnAfter if an attempt has failed by then, and otherwise after warnSilent.
@@ -97,7 +98,7 @@ func (c *connector) run(ctx context.Context) (*Endpoint, error) {
 		}
 		c.found.Store(e)
 		if err = e.waitUp(ctx); err == nil {
-			if c.link(e, c.seen) {
+			if c.confirm(ctx, e) && c.link(e, c.seen) {
 				return e, nil
 			}
 			continue
@@ -123,6 +124,16 @@ func (c *connector) endTurn() {
 		c.leave()
 		c.leave = nil
 	}
+}
+
+// confirm reports whether the route may be linked to the node that was found. An address that falls silent at this very moment may be
+// moving, so it is looked up again, but only once.
+func (c *connector) confirm(ctx context.Context, e *Endpoint) bool {
+	if c.address == e.address || e.announceAlias(ctx, c.seen.contact) || c.lookedAgain || ctx.Err() != nil {
+		return true
+	}
+	c.lookedAgain = true
+	return false
 }
 
 // find returns an endpoint to the node at the address, whose first rail may not be up yet.

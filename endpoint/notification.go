@@ -55,6 +55,9 @@ func (e *Endpoint) checkAddress(address string) {
 	defer done()
 	asked := e.m.now()
 	c, err := e.m.identify(ctx, address)
+	if err == nil && c.Node == e.address {
+		e.announceAlias(ctx, c) // the put is for this node whatever becomes of the address
+	}
 	if err != nil || c.Node != e.address || !e.m.Route(address).link(e, sighting{c, asked}) {
 		err = fmt.Errorf("notify at %s, put to %s: %w", address, e.address, join(ErrWrongNode, err))
 	}

@@ -2,6 +2,7 @@ package handshake
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -61,9 +62,8 @@ func (s *Server) Accept(ctx context.Context, conn rail.Conn, device string) (err
 	if code, reason := in.validate(); code != wire.RefusalCode_OK {
 		return in.refuse(code, reason)
 	}
-	if device == "" && s.cfg.Adopt != nil {
-		in.device = conn.LocalAddr()
-		s.cfg.Adopt(in.device)
+	if in.device = cmp.Or(device, conn.LocalAddr()); s.cfg.Adopt != nil {
+		s.cfg.Adopt(conn.LocalAddr())
 	}
 	if in.isProbe() {
 		return in.answerProbe()

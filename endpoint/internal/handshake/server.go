@@ -20,7 +20,7 @@ import (
 // ServerConfig is what a Server needs besides its Node. All fields but Adopt are required.
 type ServerConfig struct {
 	Directory Directory
-	// Adopt gets the local address of each authenticated connection to a wildcard listener, before it is answered. It may block.
+	// Adopt gets the local address of each authenticated connection, before it is answered. It may block.
 	Adopt func(local string)
 	// MaxPending bounds the number of unfinished handshakes, and Timeout the duration of each.
 	MaxPending int

@@ -47,7 +47,7 @@ func (b *Book) Given(address string) []string {
 }
 
 // Learn replaces the list of addresses that a node advertises. Those that this node cannot dial are left out, and those whose NIC is
-// missing go last and no longer lead to the node. It returns the addresses that the node had in its previous list, and has lost.
+// missing go last and no longer lead to the node. It returns the addresses that the node has lost since its previous list.
 func (b *Book) Learn(node string, addresses []paths.Address, sameHost bool) (lost []string) {
 	var present, missing []string
 	for _, a := range addresses {
@@ -61,10 +61,14 @@ func (b *Book) Learn(node string, addresses []paths.Address, sameHost bool) (los
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	departed, _ := b.departed.Take(node)
-	before, _ := b.learned.Take(node)
+	had, lacked := b.learned.Take(node)
+	if had == nil {
+		had, lacked = b.departed.Take(node)
+	}
 	b.learned.Put(node, present, missing...)
-	return slices.DeleteFunc(slices.Concat(departed, before), func(a string) bool { return a == node || slices.Contains(present, a) })
+	// An address may have come and gone between the two lists.
+	newlyMissing := slices.DeleteFunc(missing, func(a string) bool { return slices.Contains(lacked, a) || slices.Contains(had, a) })
+	return slices.DeleteFunc(slices.Concat(had, newlyMissing), func(a string) bool { return a == node || slices.Contains(present, a) })
 }
 
 // Retire records that a node's session has ended. Its list stays until later departures displace it.

@@ -78,15 +78,17 @@ func (c *catchAll) share(ctx context.Context, w *want) (context.Context, rail.Bi
 	return ctx, b
 }
 
-// Adopt makes a device of an address at which the catch-all has accepted an authenticated peer, and returns once the snapshot has it.
-// The peer then learns which NIC and role the address has, and when the host loses it. For any other address Adopt does nothing.
+// Adopt is told the local address of each authenticated connection. It makes a device of one that only the catch-all serves, and returns
+// once the snapshot shows the address as present. The peer then learns which NIC and role it has, and when the host loses it.
 func (t *Tracker) Adopt(local string) {
 	s, ip := t.Snapshot(), paths.IP(local)
-	if t.catchAll == nil || paths.PortOf(local) != paths.PortOf(t.catchAll.binding.Address) || !ip.IsGlobalUnicast() || s.Index(local) >= 0 {
+	i := s.Index(local)
+	viaCatchAll := t.catchAll != nil && paths.PortOf(local) == paths.PortOf(t.catchAll.binding.Address) && ip.IsGlobalUnicast()
+	if i >= 0 && s.Missing[i] == nil || i < 0 && !viaCatchAll {
 		return
 	}
 	t.mu.Lock()
-	if !slices.Contains(t.adopted, ip) {
+	if viaCatchAll && !slices.Contains(t.adopted, ip) {
 		if len(t.adopted) >= maxAdopted {
 			t.mu.Unlock()
 			return
