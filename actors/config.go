@@ -41,8 +41,8 @@ var ErrConfig = errors.New("actors: invalid configuration")
 // Config configures a node. A zero field selects its default, and [Start] rejects invalid values. Do not modify it after Start.
 type Config struct {
 	// Rails has one binding per local NIC: [rail.TCP] for an address, [rail.Card] for a NIC name, [rail.Verbs] for an RDMA port.
-	// The default is every usable NIC at an ephemeral port, or loopback if there is none. rail.TCP(":7400") is every usable NIC at
-	// a fixed port.
+	// The default is every usable NIC at an ephemeral port, or loopback if there is none. rail.TCP(":7400") is every address at a
+	// fixed port, and a subnet or a pattern selects several NICs.
 	//
 	// The node starts if at least one rail can be bound, and adds the others when it can. A NIC that is missing for a minute loses
 	// its rails until it returns; an explicit address is retried forever.

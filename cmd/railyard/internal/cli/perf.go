@@ -180,7 +180,7 @@ func perfServeCommand(s streams, do works) *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.StringArrayVar(&local, "rail", nil,
-		"listen `ADDRESS`: IP:PORT, NIC:PORT, :PORT for all NICs, or DEVICE/PORT:TCP for RDMA;\n"+
+		"listen `ADDRESS`: IP:PORT, NIC:PORT, SUBNET:PORT, :PORT for all, or DEVICE/PORT:TCP for RDMA;\n"+
 			"repeat for each rail (default: every usable NIC)"+fabricHelp)
 	flags.StringVar(&timeline, "timeline", "",
 		"write a line to `FILE` every 10 ms: unix_ns, total bytes received, and bytes per rail")
