@@ -58,12 +58,11 @@ func (e *evidence) addData(now, busy time.Duration, bytes uint64, delayed bool) 
 	}
 }
 
-// addTrain records a train of probes that has measured sample. A shaper lets each pass quickly, so it shows no more than its own pace.
-func (e *evidence) addTrain(took time.Duration, probes int, sample float64, limit bool) {
-	pace := float64(probes*ProbeSize) / max(took, 1).Seconds()
-	e.shown = max(e.shown, min(pace, sample))
+// addTrain records a train of probes that has kept up the rate shown, and has measured sample.
+func (e *evidence) addTrain(shown, sample float64, limit bool) {
 	if !limit {
 		sample = 0
 	}
+	e.shown = max(e.shown, shown)
 	e.addLimit(sample)
 }

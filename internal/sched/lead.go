@@ -1,6 +1,7 @@
 package sched
 
 import (
+	"cmp"
 	"math"
 	"time"
 )
@@ -60,14 +61,23 @@ func (d *demand) slack() float64 {
 // chooseLead picks, among the carriers that keep up with the load about as well as any, the one whose slowest transfers end first.
 // Throughput comes first: a lossy path leads if the clean ones are much slower, and its stalls then count against nothing.
 func (s *Scheduler) chooseLead() {
-	n, quickest := s.demand.size(), math.Inf(1)
+	// A path of unknown capacity is not taken to be faster than those that are known. Leading, it would get a window that it cannot carry.
+	assumed := 0.0
 	for _, p := range s.carriers {
-		quickest = min(quickest, p.expected(n))
+		if p.rate.limit {
+			assumed = max(assumed, p.goodput(0))
+		}
+	}
+	expected := func(p *Path) float64 { return p.latency() + s.demand.size()/p.goodput(cmp.Or(assumed, assumedRate)) }
+	quickest := math.Inf(1)
+	for _, p := range s.carriers {
+		quickest = min(quickest, expected(p))
 	}
 	old, limit, least := s.lead, max(quickest*tolerance, s.demand.slack()), math.Inf(1)
 	s.lead = nil
 	for _, p := range s.carriers {
-		mean, worst := p.expected(n), p.expected(n)+p.stall()
+		mean := expected(p)
+		worst := mean + p.stall()
 		if p == old {
 			mean, worst = mean/inertia, worst/inertia
 		}

@@ -171,17 +171,28 @@ func (p *Path) concludeTrain(now time.Duration) bool {
 	if rate.limit && sample > rate.value*3/2 && r.round < 2*trainRounds && now-r.at < 2*lossTrainTime { // data suffers if an improvement is not real
 		return false
 	}
+	p.applyTrain(now, sample, limit)
+	return true
+}
+
+// applyTrain records the rate that a train has measured. limit says that it is the path's capacity.
+func (p *Path) applyTrain(now time.Duration, sample float64, limit bool) {
+	r, rate := &p.probe, &p.rate
+	// A shaper lets probes pass quickly that come more slowly than its rate, as they do on a long path.
+	pace := float64((r.round-plainRounds)*ProbeSize) / max(now-r.at, 1).Seconds()
+	if step := rate.value * 3 / 2; rate.limit && sample > step && pace < step {
+		sample, limit = step, true
+	}
+	p.evidence.addTrain(min(pace, sample), sample, limit)
 	switch {
-	case p.lossy() || limit && (sample > rate.value*3/2 || sample < rate.value*2/3):
+	case p.lossy() || limit && (sample >= rate.value*3/2 || sample < rate.value*2/3):
 		r.calm = 0
 	case limit:
 		r.calm = min(r.calm+1, limitedCalm)
 	default:
 		r.calm = min(r.calm+1, maxCalm)
 	}
-	p.evidence.addTrain(now-r.at, r.round-plainRounds, sample, limit)
 	if rate.limit, rate.at = limit, now; limit || sample >= rate.value {
 		rate.value, rate.probed = sample, true
 	}
-	return true
 }

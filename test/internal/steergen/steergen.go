@@ -15,6 +15,8 @@ type Rail struct {
 	// Rate is in bytes per second, and Queue is the bytes that can wait at the bottleneck.
 	Rate  float64
 	Queue int
+	// Burst is how many bytes a shaper lets pass at once after a pause. The generator leaves it 0.
+	Burst int
 	// Delay is one way. Loss is the probability that a packet is dropped, in either direction.
 	Delay time.Duration
 	Loss  float64

@@ -31,11 +31,11 @@ func (l *link) send(p packet) {
 	if (l.freeAt-now).Seconds()*l.Rate+float64(size) > float64(l.Queue) {
 		return
 	}
-	l.freeAt = max(l.freeAt, now) + seconds(float64(size)/l.Rate)
+	l.freeAt = max(l.freeAt, now-seconds(float64(l.Burst)/l.Rate)) + seconds(float64(size)/l.Rate)
 	if p.to != nil && l.random.Float64() >= l.Loss {
 		// Without jitter, flows lock into phase with a drop-tail queue, and one of them takes all the drops.
 		l.freeAt += seconds((l.random.Float64() - 0.5) * float64(size) / l.Rate / 10)
-		p.at = l.freeAt + l.Delay
+		p.at = max(l.freeAt, now) + l.Delay
 		l.wire.push(p)
 	}
 }

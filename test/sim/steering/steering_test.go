@@ -80,6 +80,20 @@ func TestALossyFastRailIsUsedBesideACleanSlowOne(t *testing.T) {
 	}
 }
 
+// The probes of a long path never exhaust its shaper, so they make it seem fast.
+func TestADistantShapedRailDoesNotStallAFloodOfMessages(t *testing.T) {
+	loads["flood"] = load{workers: 64, messages: 16, size: 8 << 10}
+	defer delete(loads, "flood")
+	far := steergen.Rail{Rate: 2.5 * mbit, Queue: 40 << 10, Burst: 32 << 10, Delay: 20 * time.Millisecond}
+	w := newWorld(scenario(t, "flood", 1, lan(100, 0), far))
+	w.run(3*time.Second, nil)
+	for range 12 {
+		before := w.lane(0).BytesOut
+		w.run(time.Second, nil)
+		assert.Greater(t, float64(w.lane(0).BytesOut-before), 85*mbit, "%v", w)
+	}
+}
+
 func TestCongestionDrivesNoSenderOffTheFastPlane(t *testing.T) {
 	fast, slow := lan(30, 0), lan(3, 0)
 	fast.Queue, slow.Queue = 32<<10, 1<<20
