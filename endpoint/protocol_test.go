@@ -17,10 +17,11 @@ import (
 
 func TestBothEndsAgreeOnSharedFeatures(t *testing.T) {
 	current, first := func(*Config) {}, func(c *Config) { c.DisableFeatures = []string{"negotiation"} }
+	const needHost = feature.TargetCredit | feature.Budget
 	for name, c := range map[string]struct {
 		dialer, acceptor func(*Config)
 		want             feature.Set
-	}{"both new": {current, current, feature.All() &^ feature.TargetCredit}, "old dialer": {first, current, 0}, "old acceptor": {current, first, 0}} {
+	}{"both new": {current, current, feature.All() &^ needHost}, "old dialer": {first, current, 0}, "old acceptor": {current, first, 0}} {
 		t.Run(name, func(t *testing.T) {
 			g := newGround(t, railtest.KindPipe, 1)
 			a, b := launch(t, g, g.near, c.dialer), launch(t, g, g.far, c.acceptor)
@@ -40,6 +41,19 @@ func offers(dialer, acceptor feature.Protocol) (*wire.Challenge, *wire.Hello) {
 	acceptor.Challenge(c)
 	dialer.Hello(c, h)
 	return c, h
+}
+
+// An older peer does not know the field, so only a session with the feature may cover it.
+func TestProofsCoverTheFirstWindow(t *testing.T) {
+	for features, covered := range map[feature.Set]bool{feature.All(): true, feature.All() &^ feature.Budget: false} {
+		offer := feature.Protocol{Version: wire.Version, Features: features}
+		c, h := offers(offer, offer)
+		key, a := []byte("key"), new(wire.Answer)
+		hello, answer := session.HelloProof(key, c, h), session.AnswerProof(key, c, h, a)
+		h.FirstWindow, a.FirstWindow = 1, 1
+		require.Equal(t, !covered, session.SameProof(hello, session.HelloProof(key, c, h)))
+		require.Equal(t, !covered, session.SameProof(answer, session.AnswerProof(key, c, h, a)))
+	}
 }
 
 func TestLaterReleaseNegotiatesDownToThisOne(t *testing.T) {

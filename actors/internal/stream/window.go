@@ -58,6 +58,9 @@ func (s *stream) firstLimit(f *frame) uint64 {
 	return f.n
 }
 
+// live reports whether bytes may still arrive. Called with mu held.
+func (s *stream) live() bool { return s.opened && !s.closed && s.failed == nil }
+
 // needed returns the memory to set aside for the stream. Called with mu held.
 func (s *stream) needed() uint64 {
 	switch {
@@ -104,7 +107,7 @@ func (s *stream) settle() {
 func (s *stream) credit() *frame {
 	r := &s.in
 	freed := r.read - r.given
-	if freed < r.window/4 || !s.opened || s.closed || s.failed != nil {
+	if freed < r.window/4 || !s.live() {
 		return nil
 	}
 	r.given = r.read
@@ -143,7 +146,7 @@ func (s *stream) applyWindow(f *frame) (*frame, error) {
 	if !a.resizable {
 		return nil, fmt.Errorf("%w: a frame of kind %d", ErrStreamProtocol, f.kind)
 	}
-	if !s.opened || s.closed || s.failed != nil {
+	if !s.live() {
 		return nil, nil
 	}
 	switch f.kind {
@@ -197,7 +200,7 @@ func (s *stream) wastesCredit() bool {
 	r, a := &s.in, &s.share
 	arrived := r.got - a.gotBefore
 	a.gotBefore = r.got
-	return a.resizable && s.opened && !s.closed && s.failed == nil && arrived < r.window/4 && r.window > r.got-r.given+2*keptCredit
+	return a.resizable && s.live() && arrived < r.window/4 && r.window > r.got-r.given+2*keptCredit
 }
 
 // Unread is the memory that a stream's unread bytes take.

@@ -24,7 +24,8 @@ type governor struct {
 
 func newGovernor(n *node) *governor {
 	limit := n.w.profile.memory(n.w)
-	return &governor{n: n, limit: limit, budget: inbound.NewBudget(inbound.Config{Limit: limit, Window: n.w.window, Control: []string{controlID}})}
+	budget := inbound.NewBudget(inbound.Config{Limit: limit, Window: n.w.window, Control: []string{controlID}})
+	return &governor{n: n, limit: limit, budget: budget}
 }
 
 // exchangeWindows stands for the handshake between two new endpoints.
