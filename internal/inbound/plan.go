@@ -123,7 +123,7 @@ func (r *round) ceiling(p *Peer) uint64 { return (p.Held + r.spare()) / 8 * 7 }
 // serveClaims grows windows for the messages that do not fit them, oldest claim first.
 //
 // A claim is served once no more than half of the rest is promised. Later ones wait behind it, unless it cannot fit before actors return
-// memory. Small messages never wait, so that a healthy actor stays within everyone's reach.
+// memory. Small messages pass both that queue and their peer's ceiling, so that a healthy actor stays within everyone's reach.
 func (r *round) serveClaims() {
 	var claimants []*Peer
 	for _, p := range r.peers {
@@ -135,7 +135,7 @@ func (r *round) serveClaims() {
 	r.waiting = 0
 	small, queued := r.free()/16/uint64(len(r.peers)+3), false
 	for _, p := range claimants {
-		possible := func(cost uint64) bool { return p.Held+cost <= r.ceiling(p) }
+		possible := func(cost uint64) bool { return p.Held+cost <= r.ceiling(p) || cost <= r.spare()/64 }
 		fits := func(cost uint64) bool {
 			return cost <= min(small, r.free()) || !queued && possible(cost) && r.promised <= r.beside(cost)/2
 		}
