@@ -15,6 +15,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/internal/raced"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -27,6 +28,12 @@ func logged(change func(*actors.Config)) (*observer.ObservedLogs, func(*actors.C
 	return logs, func(c *actors.Config) {
 		c.Logger = zap.New(core)
 		change(c)
+	}
+}
+
+func skipUnderRaceDetector(t *testing.T) {
+	if raced.On {
+		t.Skip("it only checks a number, and the detector makes that slow")
 	}
 }
 
@@ -101,6 +108,7 @@ func TestSpawnRefusalsNameTheirLimit(t *testing.T) {
 }
 
 func TestTooManySpawnsToUndoAreLogged(t *testing.T) {
+	skipUnderRaceDetector(t)
 	logs, change := logged(func(c *actors.Config) { // all requests must fit the first window, which a partition keeps from growing
 		c.OutageLimit, c.Window, c.DisableFeatures = time.Minute, 0, []string{"memory-budget"}
 	})
@@ -188,6 +196,7 @@ func bytePieces(n int) []rma.Piece {
 }
 
 func TestSizeLimitsNameThemselves(t *testing.T) {
+	skipUnderRaceDetector(t)
 	for name, l := range sizeLimits {
 		t.Run(name, func(t *testing.T) {
 			onNodes(t, 2, nil, func(t *testing.T, c *actorstest.Cluster) {
@@ -201,6 +210,7 @@ func TestSizeLimitsNameThemselves(t *testing.T) {
 }
 
 func TestAPeerGetsAtMost64Rails(t *testing.T) {
+	skipUnderRaceDetector(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := actorstest.New(t, 2, actorstest.Rails(65))
 		e, err := c.Node(0).Connect(t.Context(), c.Node(1).Address())
