@@ -47,10 +47,11 @@ func startProcess(h *host, cfg nodeConfig, t *trace) (p *process, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	p = &process{host: h, mayEnd: make(map[string]int)}
-	p.Process, err = nodeproc.Start(ctx, cfg, nodeproc.Options{Within: h.Do, Stderr: p, Unprivileged: h.index > 0, Listeners: []nodeproc.Listener{
+	listeners := []nodeproc.Listener{
 		traceEvent.Listen(func(text string) { t.printf("  %v: %s", h, text) }),
 		troubleEvent.Listen(p.addTrouble), endedEvent.Listen(p.endpointEnded), faultEvent.Listen(p.fail),
-	}})
+	}
+	p.Process, err = nodeproc.Start(ctx, cfg, nodeproc.Options{Within: h.Do, Stderr: p, Unprivileged: h.index > 0, Listeners: listeners})
 	return p, err
 }
 

@@ -37,7 +37,7 @@ func TestSeeds(t *testing.T) {
 	needLab(t)
 	seeds := []uint64{8, 11}
 	if os.Getenv("RAILYARD_FULL") == "1" {
-		seeds = []uint64{3, 5, 8, 9, 11}
+		seeds = []uint64{2, 5, 8, 9, 11}
 	}
 	playAll(seeds, len(seeds), func(r *run, err error) { assert.NoError(t, err, "%v\n%v", r.spec, &r.trace) })
 }
@@ -136,7 +136,8 @@ func TestAdviceMakesPathsIndependent(t *testing.T) {
 				if os.Getenv("RAILYARD_FULL") != "1" { // the rest needs iproute2
 					return
 				}
-				require.NoError(t, errors.Join(apply(r.host[0].Namespace, report.Local.Fixes), apply(r.host[1].Namespace, report.Remote.Fixes)))
+				require.NoError(t, apply(r.host[0].Namespace, report.Local.Fixes))
+				require.NoError(t, apply(r.host[1].Namespace, report.Remote.Fixes))
 				r.hosts[0].rules, r.hosts[1].rules, r.strictARP = true, true, true
 				require.NoError(t, r.checkCounters(r.pairs[0]))
 				require.True(t, r.report(t).Redundant)
