@@ -8,7 +8,7 @@ import "context"
 //
 // nic is an interface name, an RDMA device or port, or the address of a rail with or without its port. The drain covers the bridges,
 // bonds, VLANs and tunnels that run over it, or may. The error wraps rail.ErrUnknownNIC, or rail.ErrLastPath if a peer has no other
-// working path; nothing has changed then. If ctx ends while Drain waits, the drain goes on.
+// working path that is not degraded; the NIC is then in service as before. If ctx ends while Drain waits, the drain goes on.
 func (n *Node) Drain(ctx context.Context, nic string) error {
 	return n.manager().DrainNIC(ctx, nic, false)
 }

@@ -14,7 +14,7 @@ type Role uint8
 const (
 	// Active is the default.
 	Active Role = iota
-	// Standby stays connected, and carries data only while no active rail to the peer works.
+	// Standby stays connected, and carries data only while the active rails to the peer are down, or deliver far less than it would.
 	Standby
 	// ContactOnly lets nodes find each other, and never carries data.
 	ContactOnly

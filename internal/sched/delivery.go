@@ -6,7 +6,7 @@ import (
 )
 
 // This file predicts when a path delivers. Times are in seconds, and rates in bytes per second. The effects of loss are those of Linux's
-// TCP, measured with 1 to 10 % of random loss (docs/decisions/0021-rails-are-compared-by-delivery-time.md).
+// TCP, measured with 1 to 10 % of random loss (docs/decisions/0025-rails-are-compared-by-delivery-time.md).
 
 const (
 	packetSize = 1448
