@@ -31,10 +31,18 @@ type host struct {
 	node   *actors.Node
 }
 
+// shareMemory adds a shared-memory rail. local.go replaces it.
+var shareMemory = func(*actors.Config) error { return cell.ErrNoLoad }
+
 func start(s cell.Setup, system *actor.ActorSystem, rails int) (host, error) {
 	config := actors.Config{Secret: []byte("bench"), NoPolling: s.Spec.Parked}
 	for i := range rails {
 		config.Rails = append(config.Rails, rail.TCP(s.NIC(i)+":0"))
+	}
+	if s.Spec.Local {
+		if err := shareMemory(&config); err != nil {
+			return host{}, err
+		}
 	}
 	config.Checksums = s.Spec.Checksums
 	if s.Spec.TLS {
@@ -121,7 +129,11 @@ func drive(s cell.Setup) (func() error, error) {
 	if err != nil {
 		return nil, err
 	}
-	peer, err := h.connect(s.Peer.Address, s.Spec.Rails)
+	rails := s.Spec.Rails
+	if s.Spec.Local {
+		rails++
+	}
+	peer, err := h.connect(s.Peer.Address, rails)
 	if err != nil {
 		return nil, err
 	}

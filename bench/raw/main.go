@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -40,9 +41,7 @@ func serve(s cell.Setup) (cell.Reach, error) {
 	default:
 		return cell.Reach{}, cell.ErrNoLoad
 	}
-	config := net.ListenConfig{Control: better}
-	config.SetMultipathTCP(false)
-	l, err := config.Listen(context.Background(), "tcp", "127.0.0.1:0")
+	l, err := listen(s)
 	if err != nil {
 		return cell.Reach{}, fmt.Errorf("a port on loopback: %w", err)
 	}
@@ -59,6 +58,15 @@ func serve(s cell.Setup) (cell.Reach, error) {
 		}()
 	}
 	return cell.Reach{Address: l.Addr().String()}, nil
+}
+
+func listen(s cell.Setup) (net.Listener, error) {
+	if s.Spec.Local {
+		return net.Listen("unix", "@railyard-bench-"+rand.Text())
+	}
+	config := net.ListenConfig{Control: better}
+	config.SetMultipathTCP(false)
+	return config.Listen(context.Background(), "tcp", "127.0.0.1:0")
 }
 
 func drive(s cell.Setup) (func() error, error) {
@@ -93,6 +101,9 @@ func drive(s cell.Setup) (func() error, error) {
 }
 
 func dial(s cell.Setup) (net.Conn, error) {
+	if s.Spec.Local {
+		return net.Dial("unix", s.Peer.Address)
+	}
 	dialer := net.Dialer{Control: better, Timeout: 10 * time.Second}
 	conn, err := dialer.Dial("tcp", s.Peer.Address)
 	if err != nil {

@@ -18,6 +18,7 @@ var (
 
 func serverRows() []bars.Row {
 	ownTCP := bars.With(behind, func(s *cell.Spec) { s.OwnTCP = true })
+	local := bars.With(put4M, func(s *cell.Spec) { s.Local = true })
 	return []bars.Row{
 		needsLinks(row("behind1g, p99", behind, bars.P99, bars.AtMost(1.25, ours, ownTCP).Aiming(0.67))),
 		needsLinks(row("beside1g", behind, bars.Beside, bars.AtLeast(0.95, ours, ownTCP).Aiming(1))),
@@ -25,6 +26,7 @@ func serverRows() []bars.Row {
 		row("fanin4k x64", fanIn4K, bars.Rate, bars.AtLeast(0.6, raw, fanIn4K).Aiming(1)),
 		row("fanin1m x32", fanIn1M, bars.Bandwidth, bars.Figure(raw, fanIn1M)),
 		row("call x64", call, bars.Rate, bars.AtLeast(2, proto, call).Aiming(3), bars.AtLeast(1.4, rpc, call).Aiming(2)),
+		row("local4m", local, bars.Bandwidth, bars.AtLeast(1.9, raw, local).Aiming(3)),
 	}
 }
 

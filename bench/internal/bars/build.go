@@ -47,6 +47,7 @@ mkdir -p "$tree"
 git archive "$commit" | tar -xC "$tree"
 rm -rf "$tree/bench/rails" "$tree/bench/internal"
 cp -R bench/rails bench/internal "$tree/bench"
+[ -d "$tree/rail/shm" ] || rm "$tree/bench/rails/local.go"
 go build -C "$tree/bench" -buildvcs=false -ldflags=-w -o "$1" ./rails`
 )
 

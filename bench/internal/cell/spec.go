@@ -62,6 +62,8 @@ type Spec struct {
 	Pause time.Duration `json:"pause,omitempty"`
 	// OwnTCP gives each caller of Request a plain TCP connection, while the puts beside them stay on the rails.
 	OwnTCP bool `json:"own_tcp,omitempty"`
+	// Local uses a contender's transport for one host: shared memory beside the rails, or a Unix socket.
+	Local bool `json:"local,omitempty"`
 	// Mbit, if not 0, puts each rail on a link of that rate between two network namespaces.
 	Mbit int `json:"mbit,omitempty"`
 
@@ -111,6 +113,9 @@ func (s Spec) String() string {
 	}
 	if s.TLS {
 		b.WriteString(", TLS")
+	}
+	if s.Local {
+		b.WriteString(", one host")
 	}
 	if s.InPlace {
 		b.WriteString(", in place")
