@@ -228,6 +228,12 @@ type Unpaired struct {
 	Why error
 }
 
+// SharedMemory is the kind of package rail/shm's addresses. They belong to no NIC.
+const SharedMemory = "shm"
+
+// optional reports whether it is normal for an address to have no partner.
+func (a *Address) optional() bool { return a.Secondary || a.Kind == SharedMemory }
+
 func (t *Topology) unpaired(all []*candidate) (list []Unpaired) {
 	locals, remotes := t.allEnds()
 	if len(locals) == 0 || len(remotes) == 0 {
@@ -235,12 +241,12 @@ func (t *Topology) unpaired(all []*candidate) (list []Unpaired) {
 	}
 	fits := slotsOf(all)
 	for _, l := range locals {
-		if why := t.fit(l.Address, remotes[0].Address); why != nil && !l.Secondary && fits[l.slot] == 0 {
+		if why := t.fit(l.Address, remotes[0].Address); why != nil && !l.optional() && fits[l.slot] == 0 {
 			list = append(list, Unpaired{Pair{Local: l.Bound}, why})
 		}
 	}
 	for _, r := range remotes {
-		if why := t.fit(locals[0].Address, r.Address); why != nil && !r.Secondary && fits[r.slot] == 0 {
+		if why := t.fit(locals[0].Address, r.Address); why != nil && !r.optional() && fits[r.slot] == 0 {
 			list = append(list, Unpaired{Pair{Remote: r.Address.Address}, why})
 		}
 	}

@@ -69,7 +69,7 @@ func (h *Host) ports(interfaces []string) (list []string) {
 func (h *Host) NICs() []string { return h.ports(h.dataInterfaces()) }
 
 func (h *Host) dataInterfaces() []string {
-	return h.interfacesOf(func(a Address) bool { return !a.Secondary && a.Role != ContactOnly })
+	return h.interfacesOf(func(a Address) bool { return !a.optional() && a.Role != ContactOnly })
 }
 
 func (h *Host) interfacesOf(keep func(Address) bool) (list []string) {

@@ -18,6 +18,8 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/stretchr/testify/require"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 	"golang.org/x/sys/unix"
 
 	"railyard/actors"
@@ -195,12 +197,15 @@ func TestRingThatCouldFaultIsRefused(t *testing.T) {
 
 func TestNodesOnOtherHostsDoNotPairTheirRails(t *testing.T) {
 	kind := new(recording)
-	a := startNode(t, kind, nil)
+	core, warnings := observer.New(zap.WarnLevel)
+	a := startNode(t, kind, func(c *actors.Config) { c.Logger = zap.New(core) })
 	b := startNode(t, New(), func(c *actors.Config) { c.Rails[1].Plane = "shm-another-host" })
 	e, err := a.Connect(t.Context(), b.Address())
 	require.NoError(t, err)
-	_, err = e.CheckPaths(t.Context())
+	report, err := e.CheckPaths(t.Context())
 	require.NoError(t, err)
+	require.Len(t, report.Local.NICs, 1)
+	require.Empty(t, warnings.All())
 	require.Len(t, e.Rails(), 1)
 	kind.mu.Lock()
 	defer kind.mu.Unlock()
