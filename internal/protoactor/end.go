@@ -62,7 +62,7 @@ func (*lastTerminated) Stop(*actor.PID)                 {}
 // handler that is running goes on. Freeze reports false if it does not find where the mailbox keeps its actor.
 func Freeze(p *actor.ActorProcess) bool {
 	const wrappers = 4 // how deep a custom mailbox may nest another
-	return freezeIn(reflect.ValueOf(MailboxOf(p).Box), wrappers)
+	return freezeIn(reflect.ValueOf(boxOf(p)), wrappers)
 }
 
 var invokerType, mailboxType = reflect.TypeFor[actor.MessageInvoker](), reflect.TypeFor[actor.Mailbox]()

@@ -29,9 +29,13 @@ type ownMailbox interface {
 	Rewrite(change func(message any) any)
 }
 
+func boxOf(p *actor.ActorProcess) actor.Mailbox {
+	return *(*actor.Mailbox)(unsafe.Add(unsafe.Pointer(p), inside.mailbox))
+}
+
 // MailboxOf returns the mailbox of an actor.
 func MailboxOf(p *actor.ActorProcess) Mailbox {
-	m := Mailbox{Box: *(*actor.Mailbox)(unsafe.Add(unsafe.Pointer(p), inside.mailbox))}
+	m := Mailbox{Box: boxOf(p)}
 	if _, m.Prompt = m.Box.(interface{ NonBlocking() }); m.Prompt { // a custom mailbox that guarantees it
 		return m
 	}
