@@ -178,9 +178,9 @@ func (p *Path) concludeTrain(now time.Duration) bool {
 // applyTrain records the rate that a train has measured. limit says that it is the path's capacity.
 func (p *Path) applyTrain(now time.Duration, sample float64, limit bool) {
 	r, rate := &p.probe, &p.rate
-	// A shaper lets probes pass quickly that come more slowly than its rate, as they do on a long path.
+	// A shaper lets probes pass quickly that come more slowly than its rate, as they do on a long path, or that fit its burst.
 	pace := float64((r.round-plainRounds)*ProbeSize) / max(now-r.at, 1).Seconds()
-	if step := rate.value * 3 / 2; rate.limit && sample > step && pace < step {
+	if step := rate.value * 3 / 2; rate.limit && sample > step && (pace < step || r.round < 2*trainRounds) {
 		sample, limit = step, true
 	}
 	p.evidence.addTrain(min(pace, sample), sample, limit)
