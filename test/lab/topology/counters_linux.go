@@ -16,6 +16,7 @@ const (
 	// busyBytes is more than heartbeats, probes and the acknowledgements of a burst add up to.
 	busyBytes = 100 << 10
 	burstTime = 200 * time.Millisecond
+	maxBursts = 4
 )
 
 // burst puts data in both directions of a pair, one after the other.
@@ -44,12 +45,15 @@ func (s *site) count(f func() error) (map[*nic][2]uint64, error) {
 }
 
 // checkCounters waits until what two nodes report agrees with the byte counters. Rails may be moving, so it takes several samples.
+// Later ones are longer, since a short burst may not spread over many rails.
 func (r *run) checkCounters(p *pair) error {
+	bursts := 0
 	return r.eventually(nil, func() error {
 		if cut, err := r.watch([]*pair{p}, 0); len(cut) > 0 {
 			return err
 		}
-		err := r.compareCounters(p)
+		bursts = min(bursts+1, maxBursts)
+		err := r.compareCounters(p, bursts)
 		if err == nil {
 			r.tally.counted++
 		}
@@ -57,9 +61,14 @@ func (r *run) checkCounters(p *pair) error {
 	})
 }
 
-// compareCounters sends a burst each way. Independent paths need as many NICs at each host that both send and receive it.
-func (r *run) compareCounters(p *pair) error {
-	moved, err := r.count(func() error { return r.burst(p, largePut, burstTime) })
+// compareCounters sends bursts each way. Independent paths need as many NICs at each host that both send and receive them.
+func (r *run) compareCounters(p *pair, bursts int) error {
+	moved, err := r.count(func() (err error) {
+		for range bursts {
+			err = errors.Join(err, r.burst(p, largePut, burstTime))
+		}
+		return err
+	})
 	a, errA := r.status(p, 0)
 	b, errB := r.status(p, 1)
 	if err := errors.Join(err, errA, errB); err != nil {
