@@ -66,12 +66,15 @@ func (p *poller) worth() bool {
 
 // look looks until something is there (true), or the time is over, or enough says so. Where others are to be served it does not begin.
 func (p *poller) look(fd uintptr, enough func() bool) bool {
+	procs := runtime.GOMAXPROCS(0)
+	if int(expecting.Load()) > 2*procs { // with so many readers, yielding would not change the answer below
+		return false
+	}
 	runtime.Gosched() // whom the last bytes have woken goes first
 	start := time.Now()
 	if p.woken.IsZero() {
 		p.woken = start
 	}
-	procs := runtime.GOMAXPROCS(0)
 	if int(expecting.Load()) > procs || procs == 1 && start.Sub(p.woken) > breath {
 		return false
 	}
