@@ -149,7 +149,8 @@ func (e *Endpoint) announceAlias(ctx context.Context, c locate.Contact) bool {
 // learnAddresses records the addresses that the peer advertises, and ends the aliases for those that it has lost.
 func (e *Endpoint) learnAddresses(advertised []paths.Address, sameHost bool) {
 	if here := e.m.nics.Snapshot(); !sameHost { // an address that both hosts have, such as that of a container bridge, leads back here
-		advertised = slices.DeleteFunc(slices.Clone(advertised), func(a paths.Address) bool { return a.Secondary && here.IsLocal(a.Address) })
+		ours := func(a paths.Address) bool { return a.Secondary && here.IsLocal(a.Address) }
+		advertised = slices.DeleteFunc(slices.Clone(advertised), ours)
 	}
 	lost := e.m.book.Learn(e.address, advertised, sameHost)
 	if len(lost) == 0 {

@@ -187,7 +187,8 @@ func (c interfaceInfo) device() Device {
 		Name: c.name, Kind: c.kind, Driver: c.driver, Addresses: c.addresses, Speed: c.speed, RDMA: c.rdma,
 		Up: c.flags&net.FlagUp != 0 && c.flags&net.FlagRunning != 0,
 	}
-	d.Portless = c.flags&net.FlagLoopback != 0 || c.kind == "dummy" || c.kind == kindBridge && !c.hasPorts && !guestBridge.MatchString(c.name)
+	d.Portless = c.flags&net.FlagLoopback != 0 || c.kind == "dummy" ||
+		c.kind == kindBridge && !c.hasPorts && !guestBridge.MatchString(c.name)
 	d.Usable, d.Why = c.usability()
 	return d
 }

@@ -33,7 +33,8 @@ func Exits(from netip.Addr, remote []paths.Address, alternatives []string) (list
 		}
 		hops := hopsOf(plain)
 		for _, hop := range hops {
-			list = append(list, Exit{NIC: k.name(hop.LinkIndex), Preferred: true, Sole: !spreads(hops), Direct: direct(hop, to), Spare: r.Secondary})
+			list = append(list, Exit{NIC: k.name(hop.LinkIndex), Preferred: true, Sole: !spreads(hops),
+				Direct: direct(hop, to), Spare: r.Secondary})
 		}
 		for _, index := range others {
 			if slices.ContainsFunc(hops, func(hop *netlink.NexthopInfo) bool { return hop.LinkIndex == index }) {

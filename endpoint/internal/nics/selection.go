@@ -88,7 +88,11 @@ func (s *selection) bindings() (list []rail.Binding) {
 	return list
 }
 
+// find returns what is wanted at a binding's address. Several rails with ephemeral ports may differ only in their settings.
 func (s *selection) find(b rail.Binding) *want {
+	if i := slices.IndexFunc(s.wants, func(w *want) bool { return w.Binding == b }); i >= 0 {
+		return s.wants[i]
+	}
 	if i := slices.IndexFunc(s.wants, func(w *want) bool { return sameBinding(w.Binding, b) }); i >= 0 {
 		return s.wants[i]
 	}
@@ -140,7 +144,8 @@ func (s *selection) add(b rail.Binding) *want {
 	}
 	for _, old := range s.wants {
 		samePort := port == paths.PortOf(old.Address)
-		if ip.IsValid() && old.ip() == ip && !(old.explicit && w.explicit) && (samePort && port != 0 || w.homeless && port == 0) {
+		sameAddress := ip.IsValid() && old.ip() == ip && old.Kind == b.Kind
+		if sameAddress && (!old.explicit || !w.explicit) && (samePort && port != 0 || w.homeless && port == 0) {
 			old.explicit, old.implied = old.explicit || w.explicit, old.implied && w.implied
 			for _, c := range w.carriers {
 				old.addCarrier(c, selected && !w.explicit)
@@ -294,7 +299,8 @@ func (s *selection) absent() (list []rail.Binding) {
 		carries := func(w *want) bool {
 			return w.homeless && slices.ContainsFunc(w.carriers, func(c rail.Binding) bool { return b.Covers(c.Name, netip.Addr{}) })
 		}
-		forbids := b.Role == rail.ContactOnly && slices.ContainsFunc(s.host.Cards, func(d rail.Device) bool { return b.Covers(d.Name, netip.Addr{}) })
+		forbids := b.Role == rail.ContactOnly &&
+			slices.ContainsFunc(s.host.Cards, func(d rail.Device) bool { return b.Covers(d.Name, netip.Addr{}) })
 		if !forbids && !slices.ContainsFunc(s.wants, carries) && len(rail.Choose([]rail.Binding{b}, s.host)) == 0 {
 			list = append(list, b)
 		}

@@ -30,6 +30,16 @@ func TestNodeNameIsServedWhileTheHostHasIt(t *testing.T) {
 	})
 }
 
+func TestRailsOnOneAddressKeepTheirSettingsAfterAScan(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tracker := newFixture("eth0 10.0.0.1/24").start(t, rail.TCP("10.0.0.1:0"), rail.TCP("10.0.0.1:0", rail.WithRole(rail.Standby)))
+		tracker.Rescan()
+		advance(2 * scanDelay)
+		require.EqualValues(t, rail.Active, tracker.Addresses()[0].Role)
+		require.EqualValues(t, rail.Standby, tracker.Addresses()[1].Role)
+	})
+}
+
 // Service addresses and container bridges must cost no listener, and must not be advertised to peers.
 func TestWildcardWantsFewAddressesOfAKubernetesNode(t *testing.T) {
 	var host rail.Host

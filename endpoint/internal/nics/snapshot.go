@@ -71,7 +71,9 @@ func (s *Snapshot) ByNIC() (list []paths.Address) {
 // equivalent reports whether the peers' rails need not be reconsidered.
 func (s *Snapshot) equivalent(other *Snapshot) bool {
 	return slices.Equal(s.Addresses, other.Addresses) && maps.Equal(s.carrierUp, other.carrierUp) &&
-		slices.EqualFunc(s.wants, other.wants, func(a, b *want) bool { return slices.Equal(a.carriers, b.carriers) && a.anyNIC == b.anyNIC })
+		slices.EqualFunc(s.wants, other.wants, func(a, b *want) bool {
+			return slices.Equal(a.carriers, b.carriers) && a.anyNIC == b.anyNIC
+		})
 }
 
 // IsLocal reports whether address belongs to this host, though not necessarily to this node.
@@ -116,7 +118,8 @@ func (t *Tracker) publish(chosen *selection, serial uint64, unbound []rail.Event
 	if t.usesAllNICs() {
 		hostAddress := slices.ContainsFunc(chosen.wants, func(w *want) bool { return w.anyNIC })
 		s.ignored = slices.DeleteFunc(chosen.host.Ignored(), func(e *rail.IgnoredError) bool {
-			return hostAddress && chosen.unnumbered(e.Card) || slices.ContainsFunc(chosen.wants, func(w *want) bool { return w.Name == e.Card })
+			return hostAddress && chosen.unnumbered(e.Card) ||
+				slices.ContainsFunc(chosen.wants, func(w *want) bool { return w.Name == e.Card })
 		})
 	}
 	t.current.Store(s)

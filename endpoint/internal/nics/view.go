@@ -158,7 +158,8 @@ type placement struct {
 func placeAddress(w *want, s *selection, exits []nic.Exit) (p placement) {
 	unpreferred := false
 	for _, e := range exits {
-		if c, named := w.carrier(e.NIC); s.barred(e.NIC) || !named && !(w.anyNIC && s.unnumbered(e.NIC)) || c.Role == rail.ContactOnly {
+		c, named := w.carrier(e.NIC)
+		if eligible := named || w.anyNIC && s.unnumbered(e.NIC); !eligible || s.barred(e.NIC) || c.Role == rail.ContactOnly {
 			continue
 		}
 		p.needed = true
