@@ -2,7 +2,6 @@ package compat
 
 import (
 	"testing"
-
 )
 
 // Each new call to an older peer works, or returns rma.ErrUnsupported. The caller exits with the reason if one does not.
