@@ -26,7 +26,7 @@ var mutants = []mutant{
 	{"queue-jumped", "internal/outbound/admission.go", "o.queues.byTarget[target.S] != nil", "false"},
 	{"reader-blocks", "internal/protoactor/mailbox.go", "== 0 && concurrent", "== 0 && (concurrent || true)"},
 	{"router-escapes", "actors/internal/flow/recipient.go", "n += routee.unprocessed()", "_ = routee"},
-	{"notify-escapes", "internal/outbound/notification.go", "o.obstacle(&n.entry.target, n.entry.cost) != nil", "false"},
+	{"notify-escapes", "internal/outbound/notification.go", "n.entry.cost); why != nil", "n.entry.cost); why != nil && false"},
 	{"drop-leaks-credit", "actors/internal/flow/relay.go", "if action == relayDrop {", "if action == relayDrop {\nl.Posted(-1)"},
 }
 
