@@ -120,7 +120,8 @@ func (r *run) unplug(n *nic, expect map[*pair]forecast) error {
 		return err
 	}
 	cut = slices.DeleteFunc(cut, func(p *pair) bool { // a pinned rail may work where plain TCP does not
-		return expect[p] != isCutOff && r.flowsInTime(p, time.Now(), time.Now().Add(promise-noPath), starved)
+		promised := expect[p] == survives || result != lastPath // waiting for any other pair could outlast its session
+		return promised && r.flowsInTime(p, time.Now(), time.Now().Add(promise-noPath), starved)
 	})
 	err = errors.Join(r.judgeCheck(pairs, cut, expect), r.judgeDrain(result, pairs, cut, starved.total()), r.change(n, healthy))
 	if err != nil {
