@@ -66,7 +66,7 @@ func TestDrainThroughTheAdminPage(t *testing.T) {
 	try(codeWell, "can be unplugged", "drain", second, "--force")
 	require.Zero(t, peer.IndependentPaths())
 	try(codeWell, "back in service", "drain", first, "--undo")
-	require.Equal(t, 1, peer.IndependentPaths())
+	require.Eventually(t, func() bool { return peer.IndependentPaths() == 1 }, time.Minute, time.Millisecond) // it may reconnect
 
 	old := httptest.NewServer(http.NotFoundHandler())
 	defer old.Close()

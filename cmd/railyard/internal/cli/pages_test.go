@@ -53,7 +53,7 @@ func TestPrintedCommandsAreUnderstood(t *testing.T) {
 		require.NoError(t, err)
 		for _, line := range printed(string(text)) {
 			count++
-			words := strings.Fields(strings.ReplaceAll(line, "ADDRESS", "127.0.0.1:1"))
+			words := strings.Fields(strings.NewReplacer("ADDRESS", "127.0.0.1:1", "'", "", "$N", "1").Replace(line))
 			switch {
 			case len(words) == 1: // a mention rather than a command
 				words = append(words, "--help")
