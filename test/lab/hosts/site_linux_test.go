@@ -157,8 +157,8 @@ func (h *host) sent() map[string]uint64 {
 	return counts
 }
 
-// bulk is well above what heartbeats and probes put on a NIC during a transfer.
-const bulk = 200 << 10
+// bulk is above what heartbeats and probes put on a NIC during a transfer. A standby beside a slow rail gets 500 KiB of probes.
+const bulk = 700 << 10
 
 // carriers returns the physical NICs, which are named ethN, that send bulk data while f runs.
 func (h *host) carriers(f func()) (list []string) {
@@ -174,7 +174,7 @@ func (h *host) carriers(f func()) (list []string) {
 
 // carriersTo returns the NICs that carry a large request.
 func (h *host) carriersTo(address string) []string {
-	return h.carriers(func() { h.ask(address, 10*bulk) })
+	return h.carriers(func() { h.ask(address, 5*bulk) })
 }
 
 // greeted reports whether a plain TCP connection gets a node's greeting.
