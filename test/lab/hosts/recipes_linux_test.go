@@ -91,7 +91,8 @@ func TestRecipesWorkAsWritten(t *testing.T) {
 					return strings.Contains(log.String(), "serving at")
 				})
 			}
-			require.ElementsMatch(t, r.carriers, hosts[0].carriers(func() { hosts[0].sh("%s", prelude(1)+scripts[1]) }))
+			const aboveCheck = 3 * bulk // check measures every NIC, a standby too
+			require.ElementsMatch(t, r.carriers, hosts[0].carriers(aboveCheck, func() { hosts[0].sh("%s", prelude(1)+scripts[1]) }))
 			for _, log := range logs {
 				require.NotRegexp(t, "local NIC changed|independent paths|not named|in no rail", log.String())
 			}

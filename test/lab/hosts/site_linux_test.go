@@ -160,12 +160,12 @@ func (h *host) sent() map[string]uint64 {
 // bulk is above what heartbeats and probes put on a NIC during a transfer. A standby beside a slow rail gets 500 KiB of probes.
 const bulk = 700 << 10
 
-// carriers returns the physical NICs, which are named ethN, that send bulk data while f runs.
-func (h *host) carriers(f func()) (list []string) {
+// carriers returns the physical NICs, which are named ethN, that send more than some bytes while f runs.
+func (h *host) carriers(some uint64, f func()) (list []string) {
 	before := h.sent()
 	f()
 	for name, n := range h.sent() {
-		if strings.HasPrefix(name, "eth") && n-before[name] > bulk {
+		if strings.HasPrefix(name, "eth") && n-before[name] > some {
 			list = append(list, name)
 		}
 	}
@@ -174,7 +174,7 @@ func (h *host) carriers(f func()) (list []string) {
 
 // carriersTo returns the NICs that carry a large request.
 func (h *host) carriersTo(address string) []string {
-	return h.carriers(func() { h.ask(address, 5*bulk) })
+	return h.carriers(bulk, func() { h.ask(address, 5*bulk) })
 }
 
 // greeted reports whether a plain TCP connection gets a node's greeting.
