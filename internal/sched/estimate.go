@@ -53,7 +53,9 @@ func (p *Path) sampleRate(now, unqueued time.Duration) {
 		r.value = p.goodput(0)
 		r.value, r.probed, r.at = r.value+(sample-r.value)*weight, false, now
 	case queued, sample > r.value:
-		r.value, r.limit, r.probed, r.at = sample, queued || r.limit && sample < 2*r.value, false, now
+		// A slow path that delivers a burst, and still late, has not lost its limit. If it has, probes will show that.
+		stays := r.limit && (sample < 2*r.value || delayed && sample < probeLimit/2)
+		r.value, r.limit, r.probed, r.at = sample, queued || stays, false, now
 	case sample > r.value/2:
 		r.at = now
 	}
