@@ -45,7 +45,7 @@ func Watch(ctx context.Context, changed func(only netip.Addr)) error {
 	}
 }
 
-// neighbors holds the last MAC address of each ARP entry, up to maxNeighbors.
+// neighbors holds the last MAC address of each ARP entry, and the IPv6 routers that have failed, up to maxNeighbors.
 type neighbors map[neighborKey]string
 
 type neighborKey struct {
@@ -58,14 +58,17 @@ const maxNeighbors = 1 << 16
 // effect reports whether a message may change a lookup, and the destination if it concerns only one.
 func (known neighbors) effect(m syscall.NetlinkMessage) (only netip.Addr, matters bool) {
 	switch m.Header.Type {
-	case unix.RTM_NEWNEIGH:
+	case unix.RTM_NEWNEIGH, unix.RTM_DELNEIGH:
 		n, err := netlink.NeighDeserialize(m.Data)
 		if err != nil {
 			return only, false
 		}
+		if deleted := m.Header.Type == unix.RTM_DELNEIGH; deleted || n.Family == unix.AF_INET6 {
+			return only, known.routerChanged(n, deleted)
+		}
 		only, _ = netip.AddrFromSlice(n.IP)
 		return only.Unmap(), known.moved(n)
-	case unix.RTM_DELNEIGH, unix.RTM_GETNEIGH:
+	case unix.RTM_GETNEIGH:
 		return only, false
 	case unix.RTM_NEWROUTE, unix.RTM_DELROUTE:
 		to := destinationOf(m)
@@ -90,6 +93,21 @@ func destinationOf(m syscall.NetlinkMessage) netip.Prefix {
 		}
 	}
 	return netip.Prefix{}
+}
+
+// routerChanged reports whether a possible IPv6 router has failed, or no longer has. IPv6 passes over the routes of a failed router, and
+// returns to them, without announcing a route change.
+func (known neighbors) routerChanged(n *netlink.Neigh, deleted bool) bool {
+	if n.Family != unix.AF_INET6 {
+		return false
+	}
+	key := neighborKey{n.LinkIndex, string(n.IP)}
+	_, before := known[key]
+	failed := !deleted && n.State&netlink.NUD_FAILED != 0 && (before || n.IP.IsLinkLocalUnicast() || n.Flags&netlink.NTF_ROUTER != 0)
+	if delete(known, key); failed && len(known) < maxNeighbors {
+		known[key] = ""
+	}
+	return failed != before
 }
 
 func (known neighbors) moved(n *netlink.Neigh) bool {
