@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
 )
 
 // ErrNotRoot: this process may not make namespaces, and the kernel lets nobody have his own.
@@ -50,6 +51,9 @@ func Enter() error {
 
 // able finds out whether root may do here what root usually may.
 func able() error {
+	if err := unix.Access("/dev/net/tun", unix.R_OK|unix.W_OK); errors.Is(err, os.ErrPermission) {
+		return fmt.Errorf("%w (no access to /dev/net/tun: %w)", ErrNotRoot, err)
+	}
 	h, err := newHost()
 	if err != nil {
 		return fmt.Errorf("%w (%w)", ErrNotRoot, err)

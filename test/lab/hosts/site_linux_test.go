@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"net"
+	"os/exec"
 	"strings"
 	"sync"
 	"testing"
@@ -24,9 +25,15 @@ type host struct {
 	node *nodeproc.Process
 }
 
+// systemPath has ip and the other system tools, which an ordinary user's PATH may lack.
+const systemPath = "/usr/sbin:/sbin:/usr/bin:/bin"
+
 func newHost(t *testing.T) *host {
 	if rootless != nil {
 		t.Skip(rootless)
+	}
+	if exec.Command("/bin/bash", "-c", "PATH=$PATH:"+systemPath+"; type ip").Run() != nil {
+		t.Skip("ip of iproute2 is missing")
 	}
 	n, err := lab.NewNamespace()
 	require.NoError(t, err)
@@ -77,6 +84,7 @@ func (o *output) String() string {
 
 func (h *host) startScript(script string) (*lab.Process, *output) {
 	out := new(output)
+	script = "PATH=$PATH:" + systemPath + "\n" + script
 	p, err := h.Start(lab.Command{Path: "/bin/bash", Args: []string{"-euc", script}, Stdout: out, Stderr: out})
 	require.NoError(h.t, err)
 	return p, out
