@@ -10,8 +10,8 @@ type alarm struct {
 	at    time.Duration // when the timer fires, or 0 if it is not set
 }
 
-// earlyTick is by how much the timer may precede the deadline. Under steady traffic one early tick is cheaper than moving the timer for each
-// request. A node with many peers would otherwise pay one for nearly every request.
+// earlyTick is by how much the timer may precede the deadline. Under steady traffic one early tick is cheaper than moving the timer for
+// each request. A node with many peers would otherwise pay one for nearly every request.
 const earlyTick = 5 * time.Millisecond
 
 // covers reports whether the timer fires at the deadline, or shortly before.

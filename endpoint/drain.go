@@ -166,7 +166,8 @@ func (m *Manager) drain(ctx context.Context, names []string, force bool) error {
 	added, err := m.drains.add(names, force, func(drained railset.Drains) error {
 		for _, e := range m.Endpoints() {
 			if rails := e.currentRails(); d.Isolates(rails, drained) {
-				return fmt.Errorf("%w to %s%s%s", rail.ErrLastPath, e.address, stackedOn(&rails.Topology().Local, names), rails.DegradedRails())
+				return fmt.Errorf("%w to %s%s%s", rail.ErrLastPath, e.address,
+					stackedOn(&rails.Topology().Local, names), rails.DegradedRails())
 			}
 		}
 		return nil

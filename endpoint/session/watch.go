@@ -50,7 +50,7 @@ func (w *watch) arm() {
 		return
 	}
 	step := w.beat / 2
-	w.checkAt, w.tidyAt = (w.s.now+step/2+step)/step*step, 0
+	w.checkAt, w.tidyAt = (w.s.now + step/2 + step).Truncate(step), 0
 	w.s.fx.noteDeadline()
 }
 

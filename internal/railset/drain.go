@@ -110,7 +110,8 @@ func (s *state) drainProgress(matches, unavailable func(paths.Address) bool, str
 		switch lane, path := s.view.lane(r.ID), s.advertisedPath(r.Path); {
 		case !t.DependsOn(path, matches):
 			heard = heard || lane.up && lane.carries
-			if lane.up && !lane.probation && useOf(r.policy) < session.Draining && !t.DependsOn(path, unavailable) && (!strict || !lane.degraded) {
+			if lane.up && !lane.probation && useOf(r.policy) < session.Draining && !t.DependsOn(path, unavailable) &&
+				(!strict || !lane.degraded) {
 				elsewhere, proven = true, proven || !strict || !lane.proving
 			}
 		case lane.connected && r.policy.Carries():

@@ -29,7 +29,8 @@ const (
 	maxCalm      = 5
 	limitedCalm  = 3
 	retryEvery   = 5 * time.Second
-	// standbyEvery is how often a standby is probed while the active paths are slow or lossy, and a degraded path while there is no traffic.
+	// standbyEvery is how often a standby is probed while the active paths are slow or lossy, and a degraded path while there is no
+	// traffic.
 	standbyEvery = time.Minute
 )
 
@@ -100,7 +101,8 @@ func (p *Path) needsTrain(now time.Duration) bool {
 func (s *Scheduler) wantsStandby(now time.Duration, p *Path) bool {
 	lead, age := s.lead, now-p.probe.at
 	slow := lead.rate.limit && lead.known()*standbyFactor < probeLimit
-	promising := s.takeover.suspected() || lead.known()*standbyFactor < p.known() || lead.stall() > timeout/2+2*p.stall() && age >= retryEvery
+	promising := s.takeover.suspected() || lead.known()*standbyFactor < p.known() ||
+		lead.stall() > timeout/2+2*p.stall() && age >= retryEvery
 	return (slow || lead.lossy()) && (p.probe.at == 0 || age >= standbyEvery || promising && age >= refreshEvery)
 }
 
@@ -168,7 +170,8 @@ func (p *Path) concludeTrain(now time.Duration) bool {
 	case limit: // the median, as the first of them may have used the rest of a shaper's burst
 		sample = ProbeSize / (took[1] - base).Seconds()
 	}
-	if rate.limit && sample > rate.value*3/2 && r.round < 2*trainRounds && now-r.at < 2*lossTrainTime { // data suffers if an improvement is not real
+	// Data suffers if an improvement is not real.
+	if rate.limit && sample > rate.value*3/2 && r.round < 2*trainRounds && now-r.at < 2*lossTrainTime {
 		return false
 	}
 	p.applyTrain(now, sample, limit)

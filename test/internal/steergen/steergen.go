@@ -106,5 +106,6 @@ func (r Result) Meets(best Result) bool {
 
 // Compare describes a result beside that of the best rail alone.
 func (r Result) Compare(best Result) string {
-	return fmt.Sprintf("throughput %.2fx  p99 %6.1f ms (alone %.1f)", r.PerSecond/best.PerSecond, r.P99.Seconds()*1e3, best.P99.Seconds()*1e3)
+	return fmt.Sprintf("throughput %.2fx  p99 %6.1f ms (alone %.1f)",
+		r.PerSecond/best.PerSecond, r.P99.Seconds()*1e3, best.P99.Seconds()*1e3)
 }
