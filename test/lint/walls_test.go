@@ -107,7 +107,7 @@ var programs = map[string]wall{
 	// The release command, in the module of development tools.
 	"tools": {modules: []string{"golang.org/x/mod"}},
 	// What Railyard is compared with. It is a module of its own, so nobody else gets these modules.
-	"bench": {own: []string{"actors", "endpoint", "rail", "rma", "internal/certs", "internal/child", "internal/hist", "internal/ports",
+	"bench": {own: []string{"actors", "endpoint", "rail", "rail/shm", "rma", "internal/certs", "internal/child", "internal/hist", "internal/ports",
 		"test/lab"},
 		modules: []string{protoactor, protobuf, xsys, "github.com/anthdm/hollywood", "google.golang.org/grpc", "github.com/nats-io"}},
 	// An example shows what an application does: it has no business in the protocol. Its story finds ports for all who play in it.
