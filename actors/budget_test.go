@@ -9,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -18,6 +17,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/internal/bubble"
 	"railyard/rma"
 )
 
@@ -28,7 +28,7 @@ func withoutBudget(c *actors.Config) { c.DisableFeatures = []string{"memory-budg
 // onBudget runs a test in virtual time. Node 0 is the server; the others are its peers, to which change applies.
 func onBudget(t *testing.T, peers int, change func(*actors.Config), test func(*testing.T, *actorstest.Cluster, *actorstest.Node)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := actorstest.New(t, 1+peers, actorstest.Rails(1), actorstest.Links(100*time.Microsecond, 0),
 			actorstest.Configure(func(i int, c *actors.Config) {
 				c.Window, c.MaxMessage, c.MaxMemory, c.StreamWindow = smallWindow, 700<<10, smallBudget, 256<<10
@@ -239,7 +239,7 @@ func TestOlderPeersThatComeAndGoAreBounded(t *testing.T) {
 // A window cannot grow during an outage, so the sender keeps what does not fit.
 func TestASmallWindowOutlastsAnOutage(t *testing.T) {
 	const count = 800
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := actorstest.New(t, 2)
 		a, b := c.Node(0), c.Node(1)
 		dial(t, a, b)
@@ -471,7 +471,7 @@ func TestALonePeerLosesNoThroughput(t *testing.T) {
 	for name, load := range loads {
 		var took [2]time.Duration
 		for i, change := range []func(*actors.Config){withoutBudget, func(*actors.Config) {}} {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				c := actorstest.New(t, 2, actorstest.Links(rtt/2, 125e6), actorstest.Configure(func(_ int, c *actors.Config) { change(c) }))
 				dial(t, c.Node(0), c.Node(1))
 				time.Sleep(time.Second)

@@ -16,6 +16,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/internal/bubble"
 	"railyard/rma"
 )
 
@@ -24,7 +25,7 @@ const smallWindow = 1 << 20
 // twoNodes runs a test in virtual time, on two connected nodes with small windows.
 func twoNodes(t *testing.T, change func(*actors.Config), test func(t *testing.T, a, b *actorstest.Node)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := actorstest.New(t, 2, actorstest.Configure(func(_ int, c *actors.Config) {
 			if c.Window, c.MaxMessage = smallWindow, 700<<10; change != nil {
 				change(c)

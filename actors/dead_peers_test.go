@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -14,6 +13,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/internal/bubble"
 	"railyard/rail"
 )
 
@@ -44,7 +44,7 @@ func (k *blackHoles) Dial(ctx context.Context, local, remote string) (rail.Conn,
 
 func TestDeadPeersDelayNeitherAConnectionNorARedial(t *testing.T) {
 	const dead = 1500
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		network := new(blackHoles)
 		c := actorstest.New(t, 3, actorstest.Configure(func(i int, c *actors.Config) {
 			if i == 0 {

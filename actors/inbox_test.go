@@ -9,6 +9,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"railyard/internal/bubble"
 )
 
 // mailboxes are those that actors may have here: what an application sees of them is the same.
@@ -16,7 +18,7 @@ var mailboxes = map[string]actor.MailboxProducer{"protoactor's": actor.Unbounded
 
 func eachMailbox(t *testing.T, test func(t *testing.T, box actor.MailboxProducer)) {
 	for name, box := range mailboxes {
-		t.Run(name, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { test(t, box) }) })
+		t.Run(name, func(t *testing.T) { bubble.Test(t, func(t *testing.T) { test(t, box) }) })
 	}
 }
 
@@ -140,7 +142,7 @@ func (i *invocations) EscalateFailure(any, any)  {}
 
 // What is processed late is told soon enough for the window: a sixteenth of what was taken out together stays untold at most.
 func TestMailboxTellsWhatIsProcessed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const messages = 1000
 		proceed, heard := make(chan struct{}), 0
 		mailbox := Mailbox()()

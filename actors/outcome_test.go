@@ -14,6 +14,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/internal/bubble"
 	"railyard/internal/protoactor"
 	"railyard/rma"
 )
@@ -26,7 +27,7 @@ const (
 // onNodes runs a test in virtual time, on n nodes with slow links.
 func onNodes(t *testing.T, n int, change func(*actors.Config), test func(t *testing.T, c *actorstest.Cluster)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		test(t, actorstest.New(t, n, actorstest.Links(linkDelay, 10<<20), actorstest.Configure(func(_ int, c *actors.Config) {
 			if c.Window, c.MaxMessage, c.OutageLimit = smallWindow, 700<<10, shortOutage; change != nil {
 				change(c)

@@ -15,6 +15,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/internal/bubble"
 	"railyard/internal/raced"
 	"railyard/rail"
 	"railyard/rma"
@@ -211,7 +212,7 @@ func TestSizeLimitsNameThemselves(t *testing.T) {
 
 func TestAPeerGetsAtMost64Rails(t *testing.T) {
 	skipUnderRaceDetector(t)
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := actorstest.New(t, 2, actorstest.Rails(65))
 		e, err := c.Node(0).Connect(t.Context(), c.Node(1).Address())
 		require.NoError(t, err)

@@ -13,6 +13,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/internal/bubble"
 	"railyard/rma"
 )
 
@@ -82,7 +83,7 @@ func TestShutdownFromAnyCaller(t *testing.T) {
 
 func TestEndOnRefusal(t *testing.T) {
 	for dialer := range 2 {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			c := actorstest.New(t, 2, actorstest.Configure(func(_ int, c *actors.Config) { c.EndOnRefusal = true }))
 			_, err := c.Node(dialer).Connect(t.Context(), c.Address(1-dialer, 0))
 			require.NoError(t, err)
@@ -112,7 +113,7 @@ func TestEndOnRefusal(t *testing.T) {
 }
 
 func TestMaxMessageIsTheReceiversBeforeConnecting(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := actorstest.New(t, 4, actorstest.Configure(func(i int, c *actors.Config) { c.MaxMessage = 1 << (18 + i) }))
 		a := c.Node(0)
 		require.ErrorIs(t, sendWithin(time.Second, a, serving(c.Node(1), respond), 1<<20), rma.ErrTooLarge)

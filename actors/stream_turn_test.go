@@ -15,6 +15,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/internal/bubble"
 )
 
 // busyStreams keeps streams between two nodes full, over rails of 10 MB/s.
@@ -27,7 +28,7 @@ type busyStreams struct {
 }
 
 func withBusyStreams(t *testing.T, window uint64, test func(*testing.T, *busyStreams)) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := actorstest.New(t, 2, actorstest.Links(time.Millisecond, 10e6),
 			actorstest.Configure(func(_ int, cfg *actors.Config) { cfg.StreamWindow = window }))
 		l, err := c.Node(1).Listen("busy")

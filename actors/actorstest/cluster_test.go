@@ -2,13 +2,13 @@ package actorstest_test
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/internal/bubble"
 	"railyard/rma"
 	"railyard/supervision"
 )
@@ -17,14 +17,14 @@ func ping(c *actorstest.Cluster, from, to int) error {
 	return c.Node(from).System.Root.RequestFuture(c.Node(to).PID("echo"), []byte("ping"), 20*time.Second).Wait()
 }
 
-func TestExample(t *testing.T) { synctest.Test(t, requestSurvivesPartition) }
+func TestExample(t *testing.T) { bubble.Test(t, requestSurvivesPartition) }
 
 func TestRealTime(t *testing.T) {
 	require.NoError(t, ping(actorstest.New(t, 2, actorstest.Setup(spawnEcho)), 0, 1))
 }
 
 func TestCutPartitionAndHeal(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := actorstest.New(t, 3, actorstest.Setup(spawnEcho), actorstest.Rails(3), actorstest.Links(5*time.Millisecond, 0))
 		for rail := range 3 {
 			require.NoError(t, ping(c, 0, 1), "%d rails are cut", rail)
@@ -46,7 +46,7 @@ func TestCutPartitionAndHeal(t *testing.T) {
 }
 
 func TestStopKillAndRestart(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := actorstest.New(t, 2, actorstest.Setup(spawnEcho))
 		ends := func(how func()) (time.Duration, error) {
 			require.NoError(t, ping(c, 0, 1))

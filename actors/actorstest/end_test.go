@@ -14,6 +14,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/internal/bubble"
 )
 
 // wrapped is an application's mailbox around another.
@@ -29,7 +30,7 @@ func TestKillRunsNothingMore(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var killed atomic.Bool
 			var late atomic.Int64
-			synctest.Test(t, func(t *testing.T) { killBusyNode(t, option, &killed, &late) })
+			bubble.Test(t, func(t *testing.T) { killBusyNode(t, option, &killed, &late) })
 			require.Zero(t, late.Load(), "handlers that began after Kill")
 		})
 	}
@@ -75,7 +76,7 @@ func killBusyNode(t *testing.T, option actor.PropsOption, killed *atomic.Bool, l
 }
 
 func TestKilledNodeKeepsItsMemoryForRunningHandlers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := actorstest.New(t, 1)
 		memory, err := c.Node(0).Alloc(1)
 		require.NoError(t, err)
@@ -86,7 +87,7 @@ func TestKilledNodeKeepsItsMemoryForRunningHandlers(t *testing.T) {
 }
 
 func TestStopEndsActorsBeforeItFreesTheirMemory(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := actorstest.New(t, 1)
 		n := c.Node(0)
 		memory, err := n.Alloc(1)
@@ -111,7 +112,7 @@ func TestStopEndsActorsBeforeItFreesTheirMemory(t *testing.T) {
 }
 
 func TestStopReportsActorsThatDoNotEnd(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := actorstest.New(t, 1)
 		memory, err := c.Node(0).Alloc(1)
 		require.NoError(t, err)

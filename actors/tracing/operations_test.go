@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -17,6 +16,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/actors/tracing"
+	"railyard/internal/bubble"
 	"railyard/rma"
 )
 
@@ -52,7 +52,7 @@ func answerAsTold(ctx actor.Context) {
 
 func TestCallsPutsAndGetsHaveSpans(t *testing.T) {
 	for target, where := range []string{"local", "remote"} {
-		t.Run(where, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { traceOperations(t, target) }) })
+		t.Run(where, func(t *testing.T) { bubble.Test(t, func(t *testing.T) { traceOperations(t, target) }) })
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/internal/bubble"
 	"railyard/rma"
 )
 
@@ -41,7 +42,7 @@ func TestPrograms(t *testing.T) {
 	for ; seed < *first+*seeds || time.Since(began) < *duration; seed++ {
 		// Real time: a goroutine that spins keeps virtual time from passing.
 		hung := time.AfterFunc(2*time.Minute, func() { panic(fmt.Sprintf("VIOLATION: seed %d does not end", seed)) })
-		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) { synctest.Test(t, func(t *testing.T) { run(t, seed) }) })
+		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) { bubble.Test(t, func(t *testing.T) { run(t, seed) }) })
 		hung.Stop()
 	}
 	t.Logf("%d seeds", seed-*first)

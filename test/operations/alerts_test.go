@@ -12,13 +12,13 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/internal/bubble"
 	"railyard/rail"
 )
 
@@ -178,7 +178,7 @@ func TestAlerts(t *testing.T) {
 		tested = append(tested, strings.Fields(s.fired)...)
 		t.Run(s.name, func(t *testing.T) {
 			var scrapes []map[string]float64
-			synctest.Test(t, func(t *testing.T) { scrapes = s.record(t) })
+			bubble.Test(t, func(t *testing.T) { scrapes = s.record(t) })
 			file := filepath.Join(t.TempDir(), "test.yml")
 			require.NoError(t, os.WriteFile(file, []byte(s.unitTest(rules, scrapes)), 0o600))
 			out, err := exec.CommandContext(t.Context(), "promtool", "test", "rules", file).CombinedOutput()

@@ -18,6 +18,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/endpoint"
+	"railyard/internal/bubble"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -44,7 +45,7 @@ const (
 )
 
 func virtual(t *testing.T, name string, test func(*testing.T)) {
-	t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
+	t.Run(name, func(t *testing.T) { bubble.Test(t, test) })
 }
 
 // on changes the settings of one node.
