@@ -36,7 +36,7 @@ func (p *program) hurriedRequest(r record) {
 
 // attempt is the history of one spawn with a short deadline. Owner: ledger.mu.
 type attempt struct {
-	from           *life
+	from, at       *life // at is where the actor has started
 	returned       bool
 	err            error
 	started, alive bool
@@ -48,7 +48,8 @@ func (p *program) tracked(ctx actor.Context) {
 	if _, stopped := ctx.Message().(*actor.Stopped); started || stopped {
 		p.locked(func() {
 			a := p.attempts[path.Base(ctx.Self().Id)]
-			a.started, a.alive = true, started
+			at, _ := p.systems.Load(ctx.ActorSystem())
+			a.started, a.alive, a.at = true, started, at.(*life)
 		})
 	}
 }
@@ -75,7 +76,7 @@ func (l *ledger) openAttempt() string {
 			return fmt.Sprintf("the spawn of %s has not returned", name)
 		case a.err != nil && a.started && !errors.Is(a.err, rma.ErrOutcomeUnknown):
 			return fmt.Sprintf("%s was reported as not spawned, and ran: %v", name, a.err)
-		case a.err != nil && a.alive && a.from.ended.IsZero():
+		case a.err != nil && a.alive && a.from.ended.IsZero() && a.at.ended.IsZero(): // a killed node runs no Stopped handler
 			return fmt.Sprintf("%s outlives its failed spawn: %v", name, a.err)
 		}
 	}
