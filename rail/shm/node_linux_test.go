@@ -8,6 +8,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"io"
 	"log/slog"
 	mathrand "math/rand/v2"
 	"os"
@@ -212,12 +213,11 @@ func TestNodesOnOtherHostsDoNotPairTheirRails(t *testing.T) {
 	require.Empty(t, kind.conns)
 }
 
-const writerTarget = "RAILYARD_SHM_TEST_REF"
+const asWriter = "RAILYARD_SHM_TEST_WRITER"
 
-// writeForever is the child process of TestKilledPeer.
-func writeForever(t *testing.T, hex string) {
-	var ref []byte
-	_, err := fmt.Sscanf(hex, "%x", &ref)
+// writeForever is the child process of TestKilledPeer. Its input is a Ref.
+func writeForever(t *testing.T) {
+	ref, err := io.ReadAll(os.Stdin)
 	require.NoError(t, err)
 	fields, err := rma.Ref(ref).Fields()
 	require.NoError(t, err)
@@ -239,15 +239,16 @@ func ringsMapped(t *testing.T) int {
 }
 
 func TestKilledPeer(t *testing.T) {
-	if ref := os.Getenv(writerTarget); ref != "" {
-		writeForever(t, ref)
+	if os.Getenv(asWriter) != "" {
+		writeForever(t)
 		return
 	}
 	node := startNode(t, New(), func(c *actors.Config) { c.OutageLimit = 2 * time.Second })
 	region, err := node.Register(make([]byte, 8<<20), rma.RemoteWrite)
 	require.NoError(t, err)
 	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestKilledPeer$")
-	child.Env = append(os.Environ(), fmt.Sprintf("%s=%x", writerTarget, []byte(node.Ref(region))))
+	// A write, unlike an argument, shows the race detector that the child learns the address only after Start.
+	child.Env, child.Stdin = append(os.Environ(), asWriter+"=1"), bytes.NewReader(node.Ref(region))
 	out, err := child.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, child.Start())
