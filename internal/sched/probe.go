@@ -128,7 +128,10 @@ func (p *Path) ProbeAnswered(now, held time.Duration) {
 		return
 	}
 	took := max(now-r.sentAt-held, 1)
-	r.waiting = false
+	if r.waiting = false; p.Use >= Draining && !t.unproven { // its NIC may be about to be unplugged
+		r.running = false
+		return
+	}
 	if r.round++; r.round <= plainRounds {
 		if r.base == 0 || took < r.base {
 			r.base = took
