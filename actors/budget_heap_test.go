@@ -4,6 +4,10 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"math"
+	"runtime"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -22,7 +26,23 @@ var manyPeers = flag.Bool("many-peers", false, "run TestTheHeapStaysWithinTheBud
 // costPerPeer is what docs/limits.md allows a connected peer beyond Config.MaxMemory.
 const costPerPeer = 512 << 10
 
-// The peers are in this process too. Their side of each session counts against the server, which makes the test stricter.
+// sendersHeap estimates the live bytes that the floods have allocated: what the peers hold to send, or keep for reuse. It is as of the
+// collection before the last.
+func sendersHeap() (bytes int64) {
+	n, _ := runtime.MemProfile(nil, false)
+	records := make([]runtime.MemProfileRecord, 2*n)
+	n, _ = runtime.MemProfile(records, false)
+	for _, r := range records[:n] {
+		if !slices.ContainsFunc(r.Stack(), func(pc uintptr) bool { return strings.Contains(runtime.FuncForPC(pc).Name(), "actors.flood") }) {
+			continue
+		}
+		size := float64(r.InUseBytes()) / float64(r.InUseObjects())
+		bytes += int64(float64(r.InUseBytes()) / -math.Expm1(-size/float64(runtime.MemProfileRate))) // the chance of being sampled
+	}
+	return bytes
+}
+
+// The peers are in this process too. Apart from sendersHeap, their side of each session counts against the server.
 func TestTheHeapStaysWithinTheBudget(t *testing.T) {
 	count, sizes, change := 16, []int{8, 1 << 10, 17 << 10, 300 << 10}, func(c *Config) { c.MaxMemory, c.MaxMessage = 16<<20, 1<<20 }
 	if *manyPeers {
@@ -68,7 +88,11 @@ func TestTheHeapStaysWithinTheBudget(t *testing.T) {
 	}
 	floods.Wait()
 
+	runtime.GC()
 	m, grown := server.Memory(), int64(heapInUse())-before
+	senders := sendersHeap()
+	grown -= senders
+	t.Logf("the senders hold %d MiB", senders>>20)
 	t.Logf("%d peers, each answered %d times: the heap grew by %d MiB; MaxMemory is %d MiB, of which messages take %d and streams %d",
 		count, rounds, grown>>20, m.Limit>>20, m.Messages>>20, m.Streams>>20)
 	assert.Greater(t, m.Used(), m.Limit/2, "the load is too light to show anything")
