@@ -257,3 +257,13 @@ func TestAFlowThatMustDrainMovesOnlyForAClearGain(t *testing.T) {
 	assert.Same(t, on.Path, w.Move(Flow{On: on.Path, InFlight: 200 << 10}), "alone on its path")
 	assert.Same(t, other.Path, w.Move(Flow{On: on.Path, InFlight: 100 << 10}), "sharing it")
 }
+
+func TestAPathThatADrainWaitsForAsksForAReview(t *testing.T) {
+	w := newNetwork(2)
+	w.run(time.Second, 256<<10)
+	drained, other := w.links[0], w.links[1]
+	drained.Use, other.queue = Draining, ProbeSize
+	w.Review(w.now, 0)
+	assert.True(t, other.Quality().Proving)
+	assert.Greater(t, w.Deadline(), w.now, "its train has to start once that data is delivered, even if nothing else is sent")
+}

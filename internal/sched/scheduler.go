@@ -71,11 +71,19 @@ func (s *Scheduler) Review(now time.Duration, waiting uint64) (changed bool) {
 			continue
 		}
 		p.refresh(now)
-		if t := p.trial.next(now); t != 0 && (s.next == 0 || t < s.next) {
-			s.next = t
+		s.reviewBy(p.trial.next(now))
+		if p.proving() { // data in flight may have put its train off, and an idle session has no other reason for a Review
+			s.reviewBy(now + proofTime)
 		}
 	}
 	return changed
+}
+
+// reviewBy asks for a Review at a time, unless that is 0 or an earlier one is due.
+func (s *Scheduler) reviewBy(at time.Duration) {
+	if at != 0 && (s.next == 0 || at < s.next) {
+		s.next = at
+	}
 }
 
 // rank orders paths by how much they can be relied on, then by role. Lower is better.
