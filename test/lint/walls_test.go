@@ -130,6 +130,7 @@ var beyond = map[[2]string]string{
 	{"supervision", protoactor}:                          "the adapter alone; see adapterOnly",
 	{"cmd/railyard/internal/sabotage", module + "/wire"}: "it forges frames, so that the demo's checks are seen to fail",
 	{"internal/leaks", "go.uber.org/goleak"}:             "only tests import it",
+	{"internal/bubble", "railyard/internal/raced"}:       "only tests import it",
 	{"internal/textfile", "golang.org/x/text"}:           "it decodes UTF-16",
 	{"bench/raw", xxh3}:                                  "the plain program sums with the hash that our checksums use",
 }
@@ -173,7 +174,7 @@ func wallFor(s *source) (wall, bool) {
 
 func allowed(s *source, w wall, name string) bool {
 	if name == "testing" || strings.HasPrefix(name, "testing/") {
-		return s.dir() == "rail/railtest" || s.dir() == "actors/actorstest"
+		return s.dir() == "rail/railtest" || s.dir() == "actors/actorstest" || s.dir() == "internal/bubble"
 	}
 	if isStandard(name) {
 		return true
