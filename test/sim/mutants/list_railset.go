@@ -22,6 +22,8 @@ var railsetMutants = []mutant{
 		edits: []edit{{railsetDrainFile, `s.vacated.received >= s.reports.ours.Serial`, `(«old» || «on» && s.vacated.received > 0)`}}},
 	{name: "fleet-drain-ignores-own-data", rule: "drain", simulator: fleet, bug: "a drain returns while the draining node's data is in flight",
 		edits: []edit{{railsetDrainFile, `r.policy.Drained && lane.vacant`, `(«old» || «on»)`}}},
+	{name: "fleet-drain-ignores-handshakes", rule: "drain", simulator: fleet, bug: "the drain of an unconnected NIC does not wait for the peer",
+		edits: []edit{{railsetDrainFile, `confirmed || !heard`, `«old» || «on»`}}},
 	{name: "fleet-last-path-drained", rule: "drain", simulator: fleet, bug: "the last path to a peer is drained without force",
 		edits: []edit{{railsetDrainFile, `last && !d.force`, `«old» && !«on»`}}},
 	{name: "fleet-drains-rely-on-each-other", rule: "drain", simulator: fleet, bug: "of two drains at once, each counts on the other's NIC",
