@@ -99,7 +99,8 @@ func checkRoles(c *conn) (avoidable bool) {
 		// Without the feature, it is the far end that keeps this one off a rail, once it trusts another.
 		trusted := other.steady() && (e.session.Has(feature.Roles) || other.socket.peer.conn.steady())
 		if trusted && (other.socket.nic != c.socket.nic || other.socket.peer.nic != c.socket.peer.nic) {
-			avoidable, activeWorks = true, activeWorks || other.role() == paths.Active
+			// A standby may take over from a rail that losses have degraded. test/sim/steering checks that judgment.
+			avoidable, activeWorks = true, activeWorks || other.role() == paths.Active && !other.gen.Lane().Quality().Doubtful
 		}
 	}
 	opening := !e.roles.activeWasUp && e.w.now-e.agreedAt < 500*time.Millisecond
