@@ -853,8 +853,11 @@ type Devices struct {
 	Rails   []uint32               `protobuf:"varint,3,rep,packed,name=rails,proto3" json:"rails,omitempty"` // of the opener: the numbers of all its rails; at most 256
 	Paths   []byte                 `protobuf:"bytes,4,opt,name=paths,proto3" json:"paths,omitempty"`         // with the feature "paths": a path report of either end, and no other field
 	// With the feature "roles", each in a message of its own:
-	Vacated       uint64  `protobuf:"varint,5,opt,name=vacated,proto3" json:"vacated,omitempty"` // serial of a path report: the sender has nothing in flight on the NICs that it lists as drained
-	Redial        *Redial `protobuf:"bytes,6,opt,name=redial,proto3" json:"redial,omitempty"`
+	Vacated uint64  `protobuf:"varint,5,opt,name=vacated,proto3" json:"vacated,omitempty"` // serial of a path report: the sender has nothing in flight on the NICs that it lists as drained
+	Redial  *Redial `protobuf:"bytes,6,opt,name=redial,proto3" json:"redial,omitempty"`
+	// With vacated, of the rails that remain, in the direction in which the sender sends. It repeats the message when these change.
+	Proving       bool `protobuf:"varint,7,opt,name=proving,proto3" json:"proving,omitempty"`   // none is known to be sound yet
+	Degraded      bool `protobuf:"varint,8,opt,name=degraded,proto3" json:"degraded,omitempty"` // all are degraded
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -929,6 +932,20 @@ func (x *Devices) GetRedial() *Redial {
 		return x.Redial
 	}
 	return nil
+}
+
+func (x *Devices) GetProving() bool {
+	if x != nil {
+		return x.Proving
+	}
+	return false
+}
+
+func (x *Devices) GetDegraded() bool {
+	if x != nil {
+		return x.Degraded
+	}
+	return false
 }
 
 // Redial says that the sender has emptied a connection. The receiver does the same, and closes it.
@@ -1068,14 +1085,16 @@ const file_wire_control_proto_rawDesc = "" +
 	"\aConfirm\x12\x10\n" +
 	"\x03mac\x18\x01 \x01(\fR\x03mac\x12-\n" +
 	"\x06fenced\x18\x02 \x03(\v2\x15.railyard.wire.FencedR\x06fenced\x12\x14\n" +
-	"\x05paths\x18\x03 \x01(\fR\x05paths\"\xc7\x01\n" +
+	"\x05paths\x18\x03 \x01(\fR\x05paths\"\xfd\x01\n" +
 	"\aDevices\x12\x16\n" +
 	"\x06serial\x18\x01 \x01(\x04R\x06serial\x12/\n" +
 	"\adevices\x18\x02 \x03(\v2\x15.railyard.wire.DeviceR\adevices\x12\x14\n" +
 	"\x05rails\x18\x03 \x03(\rR\x05rails\x12\x14\n" +
 	"\x05paths\x18\x04 \x01(\fR\x05paths\x12\x18\n" +
 	"\avacated\x18\x05 \x01(\x04R\avacated\x12-\n" +
-	"\x06redial\x18\x06 \x01(\v2\x15.railyard.wire.RedialR\x06redial\"<\n" +
+	"\x06redial\x18\x06 \x01(\v2\x15.railyard.wire.RedialR\x06redial\x12\x18\n" +
+	"\aproving\x18\a \x01(\bR\aproving\x12\x1a\n" +
+	"\bdegraded\x18\b \x01(\bR\bdegraded\"<\n" +
 	"\x06Redial\x12\x12\n" +
 	"\x04rail\x18\x01 \x01(\rR\x04rail\x12\x1e\n" +
 	"\n" +

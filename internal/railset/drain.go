@@ -22,7 +22,9 @@ import (
 //	sends a path report with serial n           ───▶   stops sending on those rails
 //	                                                   waits until nothing is in flight there
 //	waits until nothing is in flight there      ◀───   sends Vacated: n
+//	waits until the other rails are proven      ◀───   repeats it when its verdict on the other rails changes
 //
+// Each end sees only the loss in the direction in which it sends, so both judge the rails that remain.
 // A peer without the feature "roles" cannot confirm, so the rails are disconnected instead (steering.go).
 
 // Drains maps the name of each drained NIC of a node to whether its drain was forced. It is replaced, never changed.
@@ -74,16 +76,52 @@ func (d Drains) Mark(addresses []paths.Address) []paths.Address {
 	return list
 }
 
-// vacated holds the serials of the latest path reports whose drains each end has confirmed.
-type vacated struct{ sent, received uint64 }
+// confirmation says that the drains in the path report with a serial are in force, and how the remaining rails deliver.
+type confirmation struct {
+	serial uint64
+	verdict
+}
 
-func (v *vacated) send(serial uint64) { v.sent = serial }
+// verdict is one end's judgment of the rails that a drain leaves. The zero value has no objection, and is all that v0.2.0 sends.
+type verdict struct{ proving, degraded bool }
 
-func (v *vacated) receive(serial uint64) { v.received = max(v.received, serial) }
+// vacated holds the latest confirmation of each end.
+type vacated struct{ sent, received confirmation }
 
-// owesConfirmation reports whether the peer's report in force has a drain that this end has not confirmed.
+func (v *vacated) receive(m *wire.Devices) {
+	if m.GetVacated() >= v.received.serial {
+		v.received = confirmation{m.GetVacated(), verdict{proving: m.GetProving(), degraded: m.GetDegraded()}}
+	}
+}
+
+// owesConfirmation reports whether the peer's report in force has a drain that this end has not confirmed without an objection.
 func (s *state) owesConfirmation() bool {
-	return s.reports.applied > s.vacated.sent && s.view.has(feature.Roles) && s.reports.topology.Remote.HasDrains()
+	settled := s.vacated.sent.serial >= s.reports.applied && s.vacated.sent.verdict == verdict{}
+	return !settled && s.view.has(feature.Roles) && s.reports.topology.Remote.HasDrains()
+}
+
+// judgeRemaining returns this end's verdict. If no rail remains it has no objection, since the peer sees that for itself.
+func (s *state) judgeRemaining() (v verdict) {
+	for _, r := range s.rails.list {
+		switch lane := s.view.lane(r.ID); {
+		case !lane.up || useOf(r.policy) >= session.Draining:
+		case lane.degraded:
+			v.degraded = !v.proving
+		case lane.proving:
+			v = verdict{proving: true}
+		default:
+			return verdict{}
+		}
+	}
+	return v
+}
+
+// peersVerdict returns the peer's verdict on this node's present drains, and whether it has confirmed them.
+func (s *state) peersVerdict() (v verdict, confirmed bool) {
+	if confirmed = s.view.has(feature.Roles) && s.vacated.received.serial >= s.reports.ours.Serial; confirmed {
+		v = s.vacated.received.verdict
+	}
+	return v, confirmed
 }
 
 func isDrained(a paths.Address) bool { return a.Drained }
@@ -91,15 +129,18 @@ func isDrained(a paths.Address) bool { return a.Drained }
 // confirmDrain confirms the peer's drains once all drained rails are vacant.
 func (s *Set) confirmDrain() {
 	busy := func(r *Rail) bool { return r.policy.Drained && !s.view.lane(r.ID).vacant }
-	if s.owesConfirmation() && !slices.ContainsFunc(s.rails.list, busy) {
-		s.vacated.send(s.reports.applied)
-		s.emit(Send{&wire.Devices{Vacated: s.reports.applied}})
+	if !s.owesConfirmation() || slices.ContainsFunc(s.rails.list, busy) {
+		return
+	}
+	if c := (confirmation{s.reports.applied, s.judgeRemaining()}); c != s.vacated.sent {
+		s.vacated.sent = c
+		s.emit(Send{&wire.Devices{Vacated: c.serial, Proving: c.proving, Degraded: c.degraded}})
 	}
 }
 
 // drainProgress returns how far the drain of the local addresses that match has come with this peer. last means that only they reach
 // the peer. Rails on the addresses that are unavailable count as no alternative, whatever the topology says so far. With strict, neither
-// does a degraded rail, and the drain is not done until an alternative has proven that it is not.
+// does a degraded rail, and the drain is not done until an alternative has proven in both directions that it is not.
 func (s *state) drainProgress(matches, unavailable func(paths.Address) bool, strict bool) (done, last bool) {
 	t := s.reports.topology
 	if t == nil {
@@ -118,9 +159,12 @@ func (s *state) drainProgress(matches, unavailable func(paths.Address) bool, str
 			connected, vacant = true, vacant && r.policy.Drained && lane.vacant
 		}
 	}
-	confirmed := s.view.has(feature.Roles) && s.vacated.received >= s.reports.ours.Serial
+	inbound, confirmed := s.peersVerdict()
 	if !connected { // a handshake may be about to connect the NIC, so a peer that can learn of the drain must do so first
 		return confirmed || !heard || !s.view.has(feature.Roles) || !t.Local.HasDrains(), false
+	}
+	if strict && inbound != (verdict{}) {
+		proven, elsewhere = false, elsewhere && !inbound.degraded
 	}
 	return vacant && confirmed && proven, !elsewhere
 }
@@ -141,6 +185,12 @@ func (s *state) DegradedRails() (text string) {
 		if lane := s.view.lane(r.ID); lane.degraded && !r.policy.Drained && !slices.Contains(listed, r.Path) {
 			listed, text = append(listed, r.Path), text+fmt.Sprintf("; rail %d from %s is degraded: %v", r.ID, r.Local, lane.shortfall)
 		}
+	}
+	if s.reports.ours == nil {
+		return text
+	}
+	if inbound, _ := s.peersVerdict(); inbound.degraded {
+		text += "; the other rails are degraded in the direction from the peer, whose status has the reason"
 	}
 	return text
 }

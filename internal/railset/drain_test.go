@@ -31,8 +31,32 @@ func TestPeersDrainIsConfirmedWhenTheLastAcknowledgementArrives(t *testing.T) {
 	e.acknowledge(id, written)
 	require.True(t, e.set.Outdated(e.now, e.sess))
 	e.step(LanesChanged{})
-	require.EqualValues(t, 2, sent(e, isConfirmation)[0].GetVacated())
+	first := sent(e, isConfirmation)[0]
+	require.EqualValues(t, 2, first.GetVacated())
+	require.True(t, first.GetProving())
+
+	e.answerProbes(1 - id)
+	second := sent(e, isConfirmation)[0]
+	require.EqualValues(t, 2, second.GetVacated())
+	require.False(t, second.GetProving() || second.GetDegraded())
 	require.False(t, e.set.Watching())
+}
+
+func TestDrainHeedsThePeersVerdictUnlessForced(t *testing.T) {
+	e := newOpener(t, feature.All(), nics(1, 2), nics(2, 2))
+	d := e.drain("eth0", false)
+	e.answerProbes(1)
+	e.receive(&wire.Devices{Vacated: 2, Proving: true})
+	requireDone(t, false, e, d)
+	require.Zero(t, d.Deadline())
+
+	e.receive(&wire.Devices{Vacated: 2, Degraded: true})
+	requireDone(t, true, e, NewDrain([]string{"eth0"}, true))
+	requireDone(t, false, e, d)
+	e.pass(lastPathPatience)
+	_, err := e.check(d)
+	require.ErrorIs(t, err, rail.ErrLastPath)
+	require.Contains(t, e.set.DegradedRails(), "from the peer")
 }
 
 func TestDrainNeedsAnEmptyRailAProvenOtherAndTheLatestReportConfirmed(t *testing.T) {

@@ -150,7 +150,7 @@ func (s *Set) sendPaths(report []byte) { s.emit(Send{&wire.Devices{Paths: report
 func (e MessageReceived) apply(s *Set) {
 	switch m := e.Message; {
 	case m.GetVacated() != 0:
-		s.vacated.receive(m.GetVacated())
+		s.vacated.receive(m)
 	case m.GetRedial() != nil:
 		s.receiveRedial(m.GetRedial())
 	case len(m.GetPaths()) > 0:

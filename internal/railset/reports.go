@@ -60,6 +60,9 @@ func (p *reports) receive(theirs *paths.Survey) (fresh, moved bool) {
 
 func (p *reports) markSent(serial uint64) { p.sent = max(p.sent, serial) }
 
+// ReportInForce returns the serial of the peer's report from which the topology was built, or 0.
+func (s *state) ReportInForce() uint64 { return s.reports.applied }
+
 // behind reports whether the topology lacks the peer's latest report.
 func (p *reports) behind() bool { return p.theirs != nil && p.applied < p.theirs.Serial }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"railyard/endpoint/session"
 	"railyard/internal/feature"
 	"railyard/internal/paths"
 	"railyard/rail"
@@ -26,6 +27,25 @@ func checkNumberIsFree(e *endpoint, id wire.RailID) {
 func checkDeadlineMoved(e *endpoint) {
 	if at := e.set.Deadline(); at != 0 && at <= e.w.now {
 		e.w.fail("deadlines", "%s still has the deadline %s after a tick", e, at)
+	}
+}
+
+// checkReportsAdvance: a step never replaces the peer's path report by an older one.
+func checkReportsAdvance(e *endpoint) {
+	if now, before := e.set.ReportInForce(), e.published.ReportInForce(); now < before {
+		e.w.fail("reports", "%s has gone back from the peer's report %d to %d", e, before, now)
+	}
+}
+
+// checkPeerIsReady: when a drain returns on a calm network, the peer knows of it. If the NIC works, the peer has also measured another rail.
+func checkPeerIsReady(e *endpoint, drained *nic) {
+	peer := e.other()
+	if !slices.ContainsFunc(peer.published.Topology().Remote.Addresses, func(a paths.Address) bool { return a.Drained }) {
+		e.w.fail("drains", "the drain of %s has returned, and %s does not know of it", drained, peer)
+	}
+	proven := func(c *conn) bool { return c.gen.Lane().Use() < session.Draining && !c.gen.Lane().Quality().Proving }
+	if drained.state == working && !slices.ContainsFunc(peer.conns, proven) {
+		e.w.fail("drains", "the drain of %s has returned while %s still measures the other rails", drained, peer)
 	}
 }
 

@@ -137,6 +137,7 @@ func (e *endpoint) serve() {
 		next := e.mailbox[0]
 		e.mailbox, e.watched = e.mailbox[1:], nil
 		actions := e.set.Step(e.w.now, e.set.Observe(e.w.now, e.session, e.closing), next.event)
+		checkReportsAdvance(e)
 		e.published = e.set.Snapshot()
 		if _, tick := next.event.(railset.Tick); tick {
 			checkDeadlineMoved(e)

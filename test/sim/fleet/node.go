@@ -246,6 +246,9 @@ func (e *endpoint) checkDrains() {
 			e.w.after(at-e.w.now, e.checkDrains)
 		}
 		if done {
+			if d.nic == e.w.drainedInCalm {
+				checkPeerIsReady(e, d.nic)
+			}
 			if d.waiting--; d.waiting == 0 {
 				d.returnedAt = e.w.now
 				e.w.note("drain is complete", d.nic)

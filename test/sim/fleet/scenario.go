@@ -145,7 +145,13 @@ func (w *world) drainInCalm() {
 	if slices.ContainsFunc(n.live(), func(e *endpoint) bool { return !e.session.Has(feature.Roles) }) {
 		return // that peer's rails are disconnected instead, which it sees as a failure
 	}
-	c, before := pick(w, n.nics), w.failovers()
+	c := pick(w, n.nics)
+	if w.chance(0.25) { // the operator drains it because it has failed
+		c.setState(noCarrier)
+		w.pass(2 * time.Second)
+	}
+	before := w.failovers()
+	w.drainedInCalm = c
 	c.startDrain(false)
 	w.await("calm drain", calmLimit, func() error { return drainIsComplete(c) })
 	w.pass(300 * time.Millisecond)

@@ -17,6 +17,8 @@ import (
 type world struct {
 	// unplugging is a drained NIC that must carry no data, not even as a last resort.
 	unplugging *nic
+	// drainedInCalm is the NIC that is drained while nothing else is wrong.
+	drainedInCalm *nic
 
 	rng    *rand.Rand
 	now    time.Duration
