@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"railyard/endpoint/internal/handshake"
-	"railyard/internal/nic"
 	"railyard/internal/paths"
 	"railyard/internal/railset"
 	"railyard/rail"
@@ -113,7 +112,7 @@ func isParent(addresses []paths.Address, name string) bool {
 func (m *Manager) usesInterface(name string) bool {
 	hosts := []paths.Host{{Addresses: m.nics.Addresses()}}
 	if m.surveysKernel() {
-		hosts[0].Links = nic.Links(&hosts[0])
+		hosts[0].Links = m.nics.Links(&hosts[0])
 	}
 	for _, e := range m.Endpoints() {
 		hosts = append(hosts, e.rails.snapshot().Topology().Local)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -101,7 +102,8 @@ func Start(cfg Config) (*Manager, error) {
 		m.address = m.nics.DefaultAddress()
 	}
 	m.openHandshakes()
-	m.locator = &locate.Locator{Local: m.nics, Kinds: cfg.Kinds, Book: m.book, Greet: m.local.Identify}
+	m.locator = &locate.Locator{Local: m.nics, Kinds: cfg.Kinds, Book: m.book, Greet: m.local.Identify,
+		LookUp: net.DefaultResolver.LookupNetIP}
 	m.serveNICs()
 	m.warnIfUnprotected()
 	return m, nil

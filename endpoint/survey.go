@@ -5,7 +5,6 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/internal/nic"
 	"railyard/internal/paths"
 	"railyard/internal/railset"
 	"railyard/wire"
@@ -30,7 +29,7 @@ func (e *Endpoint) survey(request railset.Survey) railset.Surveyed {
 		}
 	}
 	if m.surveysKernel() {
-		t.Local.SetLinks(nic.Links(&t.Local))
+		t.Local.SetLinks(m.nics.Links(&t.Local))
 	}
 	t.Local.MarkDrained(drained, request.Links)
 	return railset.Surveyed{Topology: t, NICs: &wire.Devices{Serial: here.Serial, Devices: here.Devices}}

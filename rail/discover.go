@@ -6,7 +6,6 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -100,19 +99,13 @@ func trueLast(a, b bool) int {
 	return -1
 }
 
-// The names that container runtimes and hypervisors give to their own bridges, and to the host's end of a guest's veth pair.
-var (
-	guestBridge = regexp.MustCompile(`^(docker|br-[0-9a-f]{12}$|cni|cbr|podman|virbr|lx[cd]br|incusbr|fwbr|kube-bridge|weave)`)
-	guestPort   = regexp.MustCompile(`^(veth[0-9a-zA-Z]{5}|fwpr|fwln|qv[bo]|v[be]-)`)
-)
-
 // isUplink reports whether the port of a bridge leads to other hosts. The kernel does not say which end of a veth pair is the guest's,
 // so there the names decide.
 func isUplink(port nic.Interface, bridge string) bool {
 	if port.Kind == "veth" {
-		return !guestBridge.MatchString(bridge) && !guestPort.MatchString(port.Name)
+		return !nic.IsGuestBridge(bridge) && !nic.IsGuestPort(port.Name)
 	}
-	return slices.Contains(usableKinds, port.Kind)
+	return slices.Contains(usableKinds, port.Kind) || slices.Contains([]string{"team", "dsa", "macsec"}, port.Kind)
 }
 
 // readHardware adds what sysfs knows about the interface, and leaves unreadable attributes empty. Usability does not depend on
@@ -188,7 +181,7 @@ func (c interfaceInfo) device() Device {
 		Up: c.flags&net.FlagUp != 0 && c.flags&net.FlagRunning != 0,
 	}
 	d.Portless = c.flags&net.FlagLoopback != 0 || c.kind == "dummy" ||
-		c.kind == kindBridge && !c.hasPorts && !guestBridge.MatchString(c.name)
+		c.kind == kindBridge && !c.hasPorts && !nic.IsGuestBridge(c.name)
 	d.Usable, d.Why = c.usability()
 	return d
 }

@@ -100,7 +100,7 @@ func TestBridgeIsUsableIfAPortLeadsToOtherHosts(t *testing.T) {
 	}{
 		{"vmbr0", "eno1", "device", true, false}, {"vmbr0", "bond0", "bond", true, false}, {"br0", "eth0", "veth", true, false},
 		{"virbr1", "eno1.7", "vlan", true, false}, {"vmbr1", "tap100i0", "tuntap", false, false}, {"vmbr1", "veth100i0", "veth", false, false},
-		{"docker0", "c1", "veth", false, false}, {"br0", "vx0", "vxlan", false, false},
+		{"docker0", "c1", "veth", false, false}, {"br0", "vx0", "vxlan", false, false}, {"br0", "team0", "team", true, false},
 		{"docker0", "", "", false, false}, {"loop0", "", "", false, true},
 	} {
 		list := []nic.Interface{{Index: 1, Name: c.bridge, Kind: "bridge", Flags: net.FlagUp | net.FlagRunning, Addresses: address}}

@@ -55,7 +55,7 @@ func (b Binding) Covers(nic string, ip netip.Addr) bool {
 func isPattern(name string) bool { return strings.ContainsAny(name, "*?[") }
 
 func matches(pattern, name string) bool {
-	ok, _ := path.Match(pattern, name) // Validate rejects malformed patterns
+	ok, _ := path.Match(strings.ReplaceAll(pattern, "[!", "[^"), name) // Validate rejects malformed patterns
 	return ok
 }
 

@@ -57,6 +57,18 @@ func Index(name string) int {
 	return link.Attrs().Index
 }
 
+// HasRoute reports whether the main table has a route over an interface, other than the link-local one. It may read the whole table.
+func HasRoute(name string) (found bool) {
+	index := Index(name)
+	// A table that cannot be read counts as empty.
+	_ = netlink.RouteListFilteredIter(netlink.FAMILY_ALL, &netlink.Route{}, 0, func(r netlink.Route) bool {
+		found = r.Type == unix.RTN_UNICAST && (r.Dst == nil || !r.Dst.IP.IsLinkLocalUnicast()) &&
+			slices.ContainsFunc(hopsOf(&r), func(hop *netlink.NexthopInfo) bool { return index != 0 && hop.LinkIndex == index })
+		return !found
+	})
+	return found
+}
+
 // direct reports whether a next hop is the destination itself. Routing daemons name it as the gateway of an unnumbered link.
 func direct(hop *netlink.NexthopInfo, to netip.Addr) bool {
 	gateway, _ := netip.AddrFromSlice(hop.Gw)

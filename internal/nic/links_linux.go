@@ -21,19 +21,20 @@ const (
 )
 
 // Links follows each interface of a host down to its physical NICs, on the way to the peers in h.Routes. Interfaces that are physical
-// themselves, or absent, are left out. If the kernel cannot be asked, all are unknown.
-func Links(h *paths.Host) map[string]paths.Link {
+// themselves, or absent, are left out. If the kernel cannot be asked, all are unknown. dependsOn is told each address whose route is about
+// to be read, such as the far end of a tunnel.
+func Links(h *paths.Host, dependsOn func(netip.Addr)) map[string]paths.Link {
 	names := h.Interfaces()
 	if len(names) == 0 {
 		return nil
 	}
 	ask, done := dialKernel()
 	defer done()
-	return linksOf(ask, h, names)
+	return linksOf(walker{newTables(ask), dependsOn}, h, names)
 }
 
-func linksOf(ask exchange, h *paths.Host, names []string) map[string]paths.Link {
-	w, links := walker{newTables(ask)}, make(map[string]paths.Link)
+func linksOf(w walker, h *paths.Host, names []string) map[string]paths.Link {
+	links := make(map[string]paths.Link)
 	for _, name := range names {
 		switch top, err := w.byName(name); {
 		case errors.Is(err, unix.ENODEV):
@@ -73,7 +74,10 @@ type traffic struct {
 	depth      int
 }
 
-type walker struct{ *tables }
+type walker struct {
+	*tables
+	dependsOn func(netip.Addr)
+}
 
 func unknown(name string) paths.Link {
 	link := paths.Port(name)
@@ -155,6 +159,7 @@ func (w walker) addressHolder(l netlink.Link, t traffic) paths.Link {
 func (w walker) routed(t traffic, device int) (parts []paths.Link) {
 	var seen []int
 	for _, f := range t.flows {
+		w.dependsOn(f.to)
 		for _, hop := range w.route(f, device).hops {
 			if slices.Contains(seen, hop.index) {
 				continue

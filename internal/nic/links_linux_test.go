@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"os/exec"
 	"strings"
@@ -157,11 +158,13 @@ func TestLinks(t *testing.T) {
 			h.Addresses[0].Bound = net.JoinHostPort(from, "1")
 			h.Routes = map[paths.Pair]paths.Route{{Local: h.Addresses[0].Bound, Remote: net.JoinHostPort(to, "1")}: {}}
 		}
-		assert.Equal(t, c.want, format(linksOf(source(t, c.name), h, h.Interfaces())[c.nic]), "%s on Linux %s", c.name, r.Kernel)
+		assert.Equal(t, c.want, format(linksOf(walkerOver(source(t, c.name)), h, h.Interfaces())[c.nic]), "%s on Linux %s", c.name, r.Kernel)
 	}
 }
 
 func TestLinksAreUnknownWithoutNetlink(t *testing.T) {
 	refuse := func(uint16, uint16, []byte) ([][]byte, error) { return nil, unix.EMFILE }
-	require.Equal(t, []string{"e0"}, linksOf(refuse, &paths.Host{}, []string{"e0"})["e0"].Unknown)
+	require.Equal(t, []string{"e0"}, linksOf(walkerOver(refuse), &paths.Host{}, []string{"e0"})["e0"].Unknown)
 }
+
+func walkerOver(ask exchange) walker { return walker{newTables(ask), func(netip.Addr) {}} }

@@ -19,10 +19,13 @@ func Describe(*paths.Address) {}
 func Routes(_, _ []paths.Address) (map[paths.Pair]paths.Route, error) { return nil, nil }
 
 // Links returns no links, so that each interface counts as a physical NIC.
-func Links(*paths.Host) map[string]paths.Link { return nil }
+func Links(*paths.Host, func(netip.Addr)) map[string]paths.Link { return nil }
 
 // Exits returns none.
 func Exits(netip.Addr, []paths.Address, []string) []Exit { return nil }
+
+// HasRoute reports false.
+func HasRoute(string) bool { return false }
 
 // Index returns 0.
 func Index(string) int { return 0 }

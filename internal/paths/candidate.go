@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"net/netip"
 	"slices"
+	"strings"
 )
 
 // end is one side of a candidate.
@@ -228,11 +229,14 @@ type Unpaired struct {
 	Why error
 }
 
-// SharedMemory is the kind of package rail/shm's addresses. They belong to no NIC.
-const SharedMemory = "shm"
+// IsSharedMemory reports whether an address is one of package rail/shm. Those belong to no NIC, and reach only each other.
+func IsSharedMemory(address string) bool {
+	id, found := strings.CutPrefix(address, "shm:")
+	return found && strings.Trim(id, "0123456789") != "" // digits are the port of a host that is named shm
+}
 
 // optional reports whether it is normal for an address to have no partner.
-func (a *Address) optional() bool { return a.Secondary || a.Kind == SharedMemory }
+func (a *Address) optional() bool { return a.Secondary || IsSharedMemory(a.Address) }
 
 func (t *Topology) unpaired(all []*candidate) (list []Unpaired) {
 	locals, remotes := t.allEnds()

@@ -55,13 +55,17 @@ func (h *Host) roleOf(nic string) (role Role, named bool) {
 	return role, named
 }
 
-// UnnamedEgress returns the NIC that the local end of a path sends on, if it neither has nor may carry one of this node's addresses.
-func (t *Topology) UnnamedEgress(p Path) string {
+// UnnamedEgress returns the NICs that the local end of a path may send on and that have none of this node's addresses, unless all of
+// them may carry its own.
+func (t *Topology) UnnamedEgress(p Path) []string {
 	route := t.Local.Routes[p.Pair]
-	if _, named := t.Local.roleOf(route.Egress); named || route.Allowed || p.PinLocal {
-		return ""
+	if route.Allowed || p.PinLocal {
+		return nil
 	}
-	return route.Egress
+	return slices.DeleteFunc(route.Exits(), func(nic string) bool {
+		_, named := t.Local.roleOf(nic)
+		return named
+	})
 }
 
 // Confinable reports whether this host's data can be kept to its own NICs: one of them has a route to the peer, or all are down and may

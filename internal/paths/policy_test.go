@@ -29,7 +29,7 @@ func TestUnnamedNICGetsNoRail(t *testing.T) {
 	top := between("10.0.0.1/24", "10.0.0.2/24 192.168.0.2/24")
 	top.Local.Routes[top.pair(0, 0)], top.Local.Routes[top.pair(0, 1)] = Route{Egress: "mgmt"}, Route{Egress: "mgmt"}
 	require.False(t, top.Confinable(), "no named NIC has a route")
-	require.Equal(t, "mgmt", top.UnnamedEgress(Path{Pair: top.pair(0, 0)}))
+	require.Equal(t, []string{"mgmt"}, top.UnnamedEgress(Path{Pair: top.pair(0, 0)}))
 	top.Local.Addresses[0].Down = true
 	require.True(t, top.Confinable())
 	top.Local.Addresses[0].Down, top.Local.Routes[top.pair(0, 0)] = false, Route{Egress: "e0"}

@@ -106,7 +106,7 @@ func (s *Set) wantedUse(r *Rail) session.Use {
 		return session.Unused
 	case s.redialing(r):
 		return max(use, session.Draining)
-	case use == session.Active && r.kind != paths.SharedMemory && slices.ContainsFunc(s.rails.list, s.sharesMemory):
+	case use == session.Active && !paths.IsSharedMemory(r.Remote) && slices.ContainsFunc(s.rails.list, s.sharesMemory):
 		return session.Standby
 	}
 	return use
@@ -115,7 +115,7 @@ func (s *Set) wantedUse(r *Rail) session.Use {
 // sharesMemory reports whether a rail is a shared-memory rail in service. Other rails to the same peer add no capacity to it: they run on
 // the same CPUs, and need more of their time for each byte. The scheduler cannot see that, since it measures each rail by itself.
 func (s *Set) sharesMemory(r *Rail) bool {
-	return r.kind == paths.SharedMemory && s.isUp(r) && useOf(r.policy) == session.Active
+	return paths.IsSharedMemory(r.Remote) && s.isUp(r) && useOf(r.policy) == session.Active
 }
 
 func (s *Set) setUse(r *Rail, use session.Use) {

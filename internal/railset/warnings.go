@@ -54,13 +54,20 @@ func (s *Set) scheduleWarnings() {
 	}
 }
 
-// warnOfUnnamedNICs warns if data leaves by a NIC that the configuration does not name. That happens only if no named NIC has a route.
+// warnOfUnnamedNICs warns if data leaves by a NIC that the configuration does not name. That happens if no named NIC has a route,
+// or with ECMP.
 func (s *Set) warnOfUnnamedNICs() {
 	for _, p := range s.pathsOf(s.inService) {
-		if nic := s.Topology().UnnamedEgress(p); nic != "" && s.cfg.NamesNICs {
+		switch nics := s.Topology().UnnamedEgress(p); {
+		case len(nics) == 0 || !s.cfg.NamesNICs:
+		case s.Topology().Local.Routes[p.Pair].Multipath:
+			s.warn("data leaves by a NIC that is not named", p.Pair,
+				fmt.Errorf("the kernel spreads the data to %s over %q, not all of which are active in Config.Rails; "+
+					"give the others' next hops a route with a higher metric", s.cfg.Peer, nics))
+		default:
 			s.warn("data leaves by a NIC that is not named", p.Pair,
 				fmt.Errorf("no NIC in Config.Rails has the route to %s, so data leaves by %q; name it as contact-only to forbid that",
-					s.cfg.Peer, nic))
+					s.cfg.Peer, nics[0]))
 		}
 	}
 }

@@ -46,13 +46,13 @@ func (b *Book) Given(address string) []string {
 	return b.given.Get(address)
 }
 
-// Learn replaces the list of addresses that a node advertises. Those that this node cannot dial are left out, and those whose NIC is
+// Learn replaces the list of addresses that a node advertises. Those that are no use for finding it are left out, and those whose NIC is
 // missing go last and no longer lead to the node. It returns the addresses that the node has lost since its previous list.
 func (b *Book) Learn(node string, addresses []paths.Address, sameHost bool) (lost []string) {
 	var present, missing []string
 	for _, a := range addresses {
 		switch {
-		case a.DialOnly || a.Address == "" || paths.IP(a.Address).IsLoopback() && !sameHost:
+		case a.DialOnly || a.Address == "" || paths.IsSharedMemory(a.Address) || paths.IP(a.Address).IsLoopback() && !sameHost:
 		case a.Away:
 			missing = append(missing, a.Address)
 		default:

@@ -68,7 +68,7 @@ func (l *Locator) Dial(ctx context.Context, d paths.Dial) (rail.Conn, error) {
 	if paths.IP(d.To).IsValid() || !l.Local.OverIP(d.Kind) {
 		return kind.Dial(ctx, d.From, d.To)
 	}
-	list, err := resolve(ctx, d.To, []paths.Address{{Bound: d.From}})
+	list, err := l.resolve(ctx, d.To, []paths.Address{{Bound: d.From}})
 	if err != nil {
 		return nil, err
 	}
@@ -86,11 +86,11 @@ func (l *Locator) Dial(ctx context.Context, d paths.Dial) (rail.Conn, error) {
 
 // Resolve returns those IP addresses of "host:port" that this node could dial.
 func (l *Locator) Resolve(ctx context.Context, address string) ([]string, error) {
-	return resolve(ctx, address, l.Local.Addresses())
+	return l.resolve(ctx, address, l.Local.Addresses())
 }
 
 // resolve returns the IP addresses of "host:port", limited to the IP families that the sources have.
-func resolve(ctx context.Context, address string, sources []paths.Address) (list []string, err error) {
+func (l *Locator) resolve(ctx context.Context, address string, sources []paths.Address) (list []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
 	host, service, err := net.SplitHostPort(address)
@@ -104,7 +104,7 @@ func resolve(ctx context.Context, address string, sources []paths.Address) (list
 	if host == "" { // this host, as in net.Dial
 		host = "localhost"
 	}
-	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	ips, err := l.LookUp(ctx, "ip", host)
 	if err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"syscall"
 
@@ -32,6 +33,8 @@ type Locator struct {
 	Book  *Book
 	// Greet reads the greeting on a new connection. With TLS, the certificate must be valid for the host of peer.
 	Greet func(conn rail.Conn, peer string) (*wire.Challenge, error)
+	// LookUp resolves a host name, as [net.Resolver.LookupNetIP] does.
+	LookUp func(ctx context.Context, network, host string) ([]netip.Addr, error)
 }
 
 // Contact is a node that answered, and how it was reached. Only TLS authenticates it; otherwise the first handshake does.
@@ -54,7 +57,7 @@ func (l *Locator) Find(ctx context.Context, address string) (Contact, error) {
 
 // FindNode looks for one particular node, at every address that is known for it or for alias, by which it was reached before.
 func (l *Locator) FindNode(ctx context.Context, node, alias string) (Contact, error) {
-	onlyLoopback := !slices.ContainsFunc(l.Local.Addresses(), func(a paths.Address) bool { return !paths.IP(a.Bound).IsLoopback() })
+	onlyLoopback := !slices.ContainsFunc(l.localFor(node), func(a paths.Address) bool { return !paths.IP(a.Bound).IsLoopback() })
 	var list []target
 	for _, t := range slices.Concat(l.targets(alias), l.targets(node)) {
 		if !onlyLoopback || paths.IP(t.address).IsLoopback() { // a node on loopback can reach nothing else
@@ -107,11 +110,11 @@ func (l *Locator) raceTargets(ctx context.Context, peer string, targets []target
 
 // tryTarget tries one target. A host name is expanded to its IP addresses and whatever the Book has learned about those.
 func (l *Locator) tryTarget(ctx context.Context, peer string, t target) (Contact, error) {
-	local := l.Local.Addresses()
+	local := l.localFor(t.address)
 	if paths.IP(t.address).IsValid() || slices.ContainsFunc(local, func(a paths.Address) bool { return !l.Local.OverIP(a.Kind) }) {
 		return l.raceSources(ctx, peer, t)
 	}
-	resolved, err := resolve(ctx, t.address, local)
+	resolved, err := l.resolve(ctx, t.address, local)
 	if err != nil {
 		return Contact{}, err
 	}
@@ -126,6 +129,13 @@ func (l *Locator) tryTarget(ctx context.Context, peer string, t target) (Contact
 		c.Address = t.address
 	}
 	return c, err
+}
+
+// localFor leaves out shared memory for a network address, and the reverse. Its refusal would be taken for that of the address.
+func (l *Locator) localFor(address string) []paths.Address {
+	return slices.DeleteFunc(slices.Clone(l.Local.Addresses()), func(a paths.Address) bool {
+		return paths.IsSharedMemory(a.Address) != paths.IsSharedMemory(address)
+	})
 }
 
 // raceSources tries one remote address from each local address.
@@ -163,13 +173,13 @@ func (l *Locator) isExpected(ctx context.Context, t target, c Contact) bool {
 	if !l.Local.OverIP(c.Dial.Kind) {
 		return false
 	}
-	resolved, _ := resolve(ctx, t.node, []paths.Address{{Bound: c.Node}}) // a name that does not resolve matches nothing
+	resolved, _ := l.resolve(ctx, t.node, []paths.Address{{Bound: c.Node}}) // a name that does not resolve matches nothing
 	return slices.Contains(resolved, c.Node)
 }
 
 // sources returns a dial to address from each suitable local address, best first.
 func (l *Locator) sources(address string) (list []paths.Dial) {
-	t := &paths.Topology{Local: paths.Host{Addresses: l.Local.Addresses()}, SameHost: true}
+	t := &paths.Topology{Local: paths.Host{Addresses: l.localFor(address)}, SameHost: true}
 	for _, a := range t.Local.Addresses {
 		if to := (paths.Address{Kind: a.Kind, Address: address}); !slices.Contains(t.Remote.Addresses, to) {
 			t.Remote.Addresses = append(t.Remote.Addresses, to)

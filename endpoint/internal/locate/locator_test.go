@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -57,7 +58,7 @@ func (*fakeNetwork) OverIP(string) bool                                { return 
 func (*fakeNetwork) Routes(*paths.Topology) map[paths.Pair]paths.Route { return nil }
 
 func (n *fakeNetwork) locator() *Locator {
-	return &Locator{Local: n, Kinds: map[string]rail.Kind{rail.KindTCP: n}, Book: NewBook(8, 8),
+	return &Locator{Local: n, Kinds: map[string]rail.Kind{rail.KindTCP: n}, Book: NewBook(8, 8), LookUp: net.DefaultResolver.LookupNetIP,
 		Greet: func(conn rail.Conn, _ string) (*wire.Challenge, error) {
 			return &wire.Challenge{Node: conn.(fakeConn).node, Incarnation: make([]byte, len(wire.NodeID{}))}, nil
 		}}
@@ -122,6 +123,19 @@ func TestErrAllRefusedNeedsARefusalFromEveryAddress(t *testing.T) {
 		_, err = l.Find(t.Context(), peerA)
 		require.ErrorIs(t, err, syscall.ECONNREFUSED)
 		require.NotErrorIs(t, err, ErrAllRefused)
+	})
+}
+
+func TestSharedMemoryIsNoWayToANetworkAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const ownRing, peersRing = "shm:abc", "shm:def"
+		n := &fakeNetwork{local: []string{localA, ownRing}, dead: map[string]bool{localA: true}}
+		l := n.locator()
+		l.Book.Learn(peerA, []paths.Address{{Address: peerA}, {Address: peersRing}}, false)
+		require.Equal(t, []string{peerA}, l.Book.Learned(peerA))
+		_, err := l.Find(t.Context(), peerA)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.NotErrorIs(t, err, ErrAllRefused, "a partition is no sign that the peer has exited")
 	})
 }
 

@@ -36,6 +36,9 @@ func (t *Tracker) routesMatter(local []paths.Address) bool {
 		slices.ContainsFunc(local, func(a paths.Address) bool { return a.Kind == rail.KindTCP && a.NIC != "" })
 }
 
+// Links is nic.Links. Config.Changed is called when a route changes that the result depends on.
+func (t *Tracker) Links(h *paths.Host) map[string]paths.Link { return nic.Links(h, t.destinations.add) }
+
 // watchRoutes subscribes to route changes as soon as the node has a device for which they matter.
 func (t *Tracker) watchRoutes() {
 	if !t.HasRoutes() || !t.watchingRoutes.CompareAndSwap(false, true) {
@@ -64,16 +67,14 @@ type destinations struct {
 	set map[netip.Addr]bool
 }
 
-func (d *destinations) add(list []paths.Address) {
+func (d *destinations) add(ip netip.Addr) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.set == nil {
 		d.set = make(map[netip.Addr]bool)
 	}
-	for _, a := range list {
-		if len(d.set) < maxDestinations {
-			d.set[paths.IP(a.Address).WithZone("")] = true
-		}
+	if len(d.set) < maxDestinations {
+		d.set[ip.WithZone("")] = true
 	}
 }
 

@@ -79,7 +79,7 @@ func (t *Tracker) scan() {
 		t.scheduleScan(retryDelay)
 		return
 	}
-	s := selectAddresses(t.cfg.Bindings, host, t.name)
+	s := selectAddresses(t.cfg.Bindings, host, t.name, t.Snapshot().selection.numbered)
 	t.addAdopted(s)
 	states := make([]*presence, len(t.devices))
 	for i, d := range t.devices {

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"railyard/internal/nic"
 	"railyard/internal/paths"
 	"railyard/rail"
 )
@@ -46,14 +47,19 @@ type selection struct {
 	// holders are the interfaces that have each address.
 	holders map[netip.Addr][]rail.LocalAddress
 	cards   map[string]*rail.Device
+	// numbered has the NICs that have an address, or have had one since the node started.
+	numbered map[string]bool
 }
 
 // selectAddresses applies the configured bindings to a host. The addresses in kept are also wanted, for as long as the host has them.
-func selectAddresses(named []rail.Binding, host rail.Host, kept []rail.Binding) *selection {
+// numbered is that of the previous selection.
+func selectAddresses(named []rail.Binding, host rail.Host, kept []rail.Binding, numbered map[string]bool) *selection {
 	s := &selection{named: named, host: host, cards: make(map[string]*rail.Device, len(host.Cards)),
-		holders: make(map[netip.Addr][]rail.LocalAddress, len(host.Addresses))}
+		holders: make(map[netip.Addr][]rail.LocalAddress, len(host.Addresses)), numbered: make(map[string]bool)}
 	for i, d := range host.Cards {
-		s.cards[d.Name] = &host.Cards[i]
+		if s.cards[d.Name] = &host.Cards[i]; len(d.Addresses) > 0 || numbered[d.Name] {
+			s.numbered[d.Name] = true
+		}
 	}
 	for _, a := range host.Addresses {
 		ip := a.Prefix.Addr().Unmap()
@@ -190,7 +196,8 @@ func (s *selection) addSpares() {
 		add(a, i > 0)
 	}
 	for _, d := range s.host.Cards {
-		tunnel := !d.Usable && !d.Portless && d.Kind != "bridge" && d.Up && len(s.named) > 0
+		lastResort := !hasMain && !nic.IsGuestBridge(d.Name) // a bridge over a tunnel may be a host's only way out
+		tunnel := !d.Usable && !d.Portless && (d.Kind != "bridge" || lastResort) && d.Up && len(s.named) > 0
 		for i, p := range d.Addresses {
 			// Without a wildcard, a NIC that has IPv4 only dials from IPv6; see appendIPv6Source.
 			if inFamily := len(s.named) > 0 || p.Addr().Is4() == d.Addresses[0].Addr().Is4(); d.Usable && inFamily && !p.IsSingleIP() {
@@ -210,11 +217,23 @@ func (s *selection) has(nic string, ip netip.Addr) bool {
 // and other settings apply, so that a second address cannot put data on a NIC that is to carry none.
 func (s *selection) settingsFor(wildcard rail.Binding, a rail.LocalAddress) rail.Binding {
 	b := wildcard.At(a.Card, a.Prefix.Addr())
-	if i := slices.IndexFunc(s.wants, func(w *want) bool { return !w.spare && s.has(a.Card, w.ip()) }); i >= 0 && !s.portless(a.Card) {
-		main := s.wants[i]
+	if main := s.mainOf(a.Card); main != nil && !s.portless(a.Card) {
 		b.Role, b.Plane, b.Connections, b.Fabric = main.Role, main.Plane, main.Connections, main.Fabric
 	}
 	return b
+}
+
+// mainOf returns the wanted address that comes first on a NIC, or nil. The order of the wants is that of the bindings, and would let a
+// wildcard's IPv6 address precede an IPv4 one that is named later.
+func (s *selection) mainOf(nic string) *want {
+	if d := s.cards[nic]; d != nil {
+		for _, p := range d.Addresses {
+			if i := slices.IndexFunc(s.wants, func(w *want) bool { return !w.spare && w.ip() == p.Addr() }); i >= 0 {
+				return s.wants[i]
+			}
+		}
+	}
+	return nil
 }
 
 // hostAddresses returns the addresses that belong to the host as a whole, those on lo first.
@@ -243,7 +262,7 @@ func (s *selection) lendAddresses() {
 		}
 		for _, w := range s.lenders(b) {
 			w.addCarrier(b.At(d.Name, w.ip()), true)
-			if w.homeless && b.Role == rail.Active && !w.implied {
+			if w.homeless && b.Role == rail.Active && !w.implied && !s.numbered[d.Name] { // a NIC that has lost its own says nothing
 				w.anyNIC = false // the configuration lists the NICs for this address
 			}
 		}
@@ -290,14 +309,17 @@ func (s *selection) barred(nic string) bool {
 	}) && !slices.ContainsFunc(s.wants, func(w *want) bool { return s.has(nic, w.ip()) })
 }
 
-// absent returns the bindings that select NICs by name, pattern or subnet, and that have no effect on this host yet.
-func (s *selection) absent() (list []rail.Binding) {
+// absent returns the bindings that select NICs by name, pattern or subnet, and that have no effect on this host yet. A NIC that
+// borrows another's address has an effect if it has a route. Without one it is probably waiting for DHCP.
+func (s *selection) absent(hasRoute func(nic string) bool) (list []rail.Binding) {
 	for _, b := range s.named {
 		if b.Wildcard() || !b.Follows() && !b.Group() {
 			continue
 		}
 		carries := func(w *want) bool {
-			return w.homeless && slices.ContainsFunc(w.carriers, func(c rail.Binding) bool { return b.Covers(c.Name, netip.Addr{}) })
+			return slices.ContainsFunc(w.carriers, func(c rail.Binding) bool {
+				return b.Covers(c.Name, netip.Addr{}) && (w.homeless || hasRoute(c.Name))
+			})
 		}
 		forbids := b.Role == rail.ContactOnly &&
 			slices.ContainsFunc(s.host.Cards, func(d rail.Device) bool { return b.Covers(d.Name, netip.Addr{}) })

@@ -60,7 +60,7 @@ func TestWildcardWantsFewAddressesOfAKubernetesNode(t *testing.T) {
 	add(rail.Device{Name: "kube-ipvs0", Kind: "dummy", Portless: true}, services...)
 	add(rail.Device{Name: "wg0", Kind: "wireguard"}, "10.8.0.2/24")
 	var main, spare []string
-	for _, w := range selectAddresses([]rail.Binding{rail.TCP(":7")}, host, nil).wants {
+	for _, w := range selectAddresses([]rail.Binding{rail.TCP(":7")}, host, nil, nil).wants {
 		if w.spare {
 			spare = append(spare, w.Address)
 		} else {

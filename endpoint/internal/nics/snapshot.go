@@ -109,7 +109,7 @@ func (t *Tracker) publish(chosen *selection, serial uint64, unbound []rail.Event
 			s.carrierUp[c.Name] = chosen.cards[c.Name] != nil && chosen.cards[c.Name].Up
 		}
 	}
-	for _, b := range chosen.absent() {
+	for _, b := range chosen.absent(func(name string) bool { return t.usesKernelRoutes(rail.KindTCP) && nic.HasRoute(name) }) {
 		if !slices.ContainsFunc(t.devices, func(d *device) bool { return b.Covers(d.requested.Name, paths.IP(d.requested.Address)) }) {
 			s.unbound = append(s.unbound, unboundWarning(b, errNICAbsent))
 		}
@@ -141,7 +141,7 @@ func (t *Tracker) pathAddresses(s *selection) (list []paths.Address) {
 			a.Shared, a.Subnet, a.WeakARP = true, netip.Prefix{}, false
 		}
 		// A wildcard listens on everything. Loopback, and a NIC's IPv6 address beside its IPv4 one, add no redundancy.
-		redundant := wildcard && d.want.implied && (ip.IsLoopback() || ip.Is6() && t.listensOnIPv4(d.requested.Name))
+		redundant := wildcard && d.want.implied && (ip.IsLoopback() || ip.Is6() && t.listensOnIPv4(s, d.requested.Name))
 		if a.Secondary = d.want.spare || redundant; redundant && !ip.IsLoopback() {
 			a.Role = paths.Role(s.settingsFor(d.want.Binding, d.lastSeenOn).Role)
 		}
@@ -165,9 +165,10 @@ func (d *device) findNIC(s *selection, ip netip.Addr) {
 	}
 }
 
-func (t *Tracker) listensOnIPv4(name string) bool {
+func (t *Tracker) listensOnIPv4(s *selection, name string) bool {
 	return slices.ContainsFunc(t.devices, func(d *device) bool {
-		return d.missing == nil && d.requested.Name == name && paths.IP(d.bound.Address).Is4()
+		ip := paths.IP(d.bound.Address)
+		return d.missing == nil && ip.Is4() && s.has(name, ip)
 	})
 }
 

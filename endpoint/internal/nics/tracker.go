@@ -101,7 +101,7 @@ func Open(ctx context.Context, cfg Config) (*Tracker, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := selectAddresses(cfg.Bindings, host, nil)
+	s := selectAddresses(cfg.Bindings, host, nil, nil)
 	if t.usesAllNICs() && len(s.wants) == 0 {
 		s.wants = []*want{{Binding: rail.TCP(fallbackAddress), explicit: true}}
 	}

@@ -46,7 +46,9 @@ func (v *View) Survey(topology *paths.Topology) {
 	if !v.t.routesMatter(local.Addresses) {
 		return
 	}
-	v.t.destinations.add(topology.Remote.Addresses)
+	for _, a := range topology.Remote.Addresses {
+		v.t.destinations.add(paths.IP(a.Address))
+	}
 	local.Addresses = slices.Clone(local.Addresses)
 	wants := make([]*want, len(local.Addresses))
 	for i := range wants {
@@ -66,7 +68,7 @@ func (v *View) Survey(topology *paths.Topology) {
 			pair := paths.Pair{Local: local.Addresses[i].Bound, Remote: to.Address}
 			if r, known := local.Routes[pair]; known {
 				r.Forbidden = slices.ContainsFunc(r.Exits(), s.barred)
-				r.Allowed = w != nil && w.allows(r.Egress, local.Addresses[i].Role)
+				r.Allowed = w != nil && !slices.ContainsFunc(r.Exits(), func(exit string) bool { return !w.allows(exit, local.Addresses[i].Role) })
 				local.Routes[pair] = r
 			}
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/rail"
 	"railyard/test/internal/nodeproc"
 )
 
@@ -123,6 +124,113 @@ func TestRolesApplyToNICsWithoutAnAddress(t *testing.T) {
 			require.Equal(t, []string{"eth1"}, a.carriersTo("10.9.0.2:7400"))
 		})
 	}
+}
+
+func TestNICWithARouteAndABorrowedAddressRaisesNoWarning(t *testing.T) {
+	t.Parallel()
+	a, b := newHost(t), newHost(t)
+	cable(a, "eth0", b, "eth0")
+	cable(a, "eth1", b, "eth1")
+	cable(a, "eth2", b, "eth2")
+	for i, h := range []*host{a, b} {
+		h.up(numbered("10.9.N.1/24", i+1), "eth0")
+		h.up("", "eth1", "eth2")
+		h.sh("%s", numbered("ip route add 10.9.N.1 dev eth1", 2-i))
+		h.start("eth0:7400 eth1:7400 eth2:7400")
+	}
+	require.Equal(t, []string{"eth1"}, a.carriersTo(b.node.Address))
+	require.Len(t, a.state().Trouble, 1)
+	require.Contains(t, a.state().Trouble[0], "eth2", "it has neither an address nor a route")
+}
+
+func TestNICThatLosesItsAddressLeavesTheRailOnLoAlone(t *testing.T) {
+	t.Parallel()
+	a, b := twoCables(t, true, "ip route add 10.9.0.N dev eth0")
+	for i, h := range []*host{a, b} {
+		h.up(numbered("192.168.2.N/24", i+1), "eth1")
+		h.start(numbered("10.9.0.N:7400 eth1:7400", i+1))
+	}
+	a.ask(b.node.Address, 0)
+	a.awaitRails(2)
+	a.sh("ip link set eth1 down; ip address flush dev eth1")
+	a.await("the loss of the address", func() bool { return strings.Contains(fmt.Sprint(a.state().Trouble), "DeviceWarning") })
+	for range 3 {
+		require.Equal(t, []string{"eth0"}, a.carriersTo(b.node.Address))
+	}
+}
+
+func TestIPv6AddressHasTheRoleOfItsNIC(t *testing.T) {
+	for _, management := range []string{"192.168.2.0/24:7400,role=standby", "192.168.2.N:7400,role=contact-only"} {
+		t.Run(management, func(t *testing.T) {
+			t.Parallel()
+			a, b := newHost(t), newHost(t)
+			cable(a, "eth0", b, "eth0")
+			cable(a, "eth1", b, "eth1")
+			for i, h := range []*host{a, b} {
+				h.up(numbered("10.0.0.N/24", i+1), "eth0")
+				h.up(numbered("192.168.2.N/24", i+1), "eth1")
+				h.up(numbered("fd00::N/64", i+1), "eth1")
+				h.start(":7400 " + numbered(management, i+1))
+			}
+			for range 3 {
+				require.Equal(t, []string{"eth0"}, a.carriersTo("10.0.0.2:7400"))
+			}
+		})
+	}
+}
+
+// overTunnel gives two hosts a VXLAN between their addresses on lo. Its route is on eth0, and eth1 is idle.
+func overTunnel(t *testing.T) (a, b *host) {
+	a, b = twoCables(t, true, "ip route add 10.9.0.N dev eth0")
+	for i, h := range []*host{a, b} {
+		h.sh("ip link add vx0 up type vxlan id 7 dstport 4789 local %s remote %s", sharedAt(i+1), sharedAt(2-i))
+	}
+	return a, b
+}
+
+func TestWildcardUsesABridgeOverATunnelIfItHasNothingElse(t *testing.T) {
+	t.Parallel()
+	a, b := overTunnel(t)
+	for i, h := range []*host{a, b} {
+		h.sh("ip link add br0 up type bridge; ip link set vx0 master br0")
+		h.up(numbered("10.7.0.N/24", i+1), "br0")
+		h.start(":7400,exclude=10.9.0.0/24")
+	}
+	require.Equal(t, "10.7.0.2:7400", a.ask("10.7.0.2:7400", 0))
+}
+
+func TestTunnelFollowsItsHostRoute(t *testing.T) {
+	t.Parallel()
+	a, b := overTunnel(t)
+	for i, h := range []*host{a, b} {
+		h.up(numbered("10.7.0.N/24", i+1), "vx0")
+		h.start("vx0:7400")
+	}
+	a.ask(b.node.Address, 0)
+	drain := func() error {
+		_, err := drainCommand.Call(t.Context(), a.node, "eth0")
+		return err
+	}
+	require.ErrorContains(t, drain(), rail.ErrLastPath.Error())
+	a.sh("ip route replace 10.9.0.2 dev eth1")
+	a.await("the drain to be refused for another reason", func() bool { return strings.Contains(fmt.Sprint(drain()), rail.ErrUnknownNIC.Error()) })
+}
+
+func TestStandbyAmongEqualCostNextHopsIsReported(t *testing.T) {
+	t.Parallel()
+	hosts := []*host{newHost(t), newHost(t)}
+	recipes["A routed host with its address on lo"].wire(hosts)
+	for i, h := range hosts {
+		h.up(numbered("10.255.0.N/32", i+1), "lo")
+		h.up("", "eth0", "eth1")
+		h.sh("ip route add 10.255.0.0/24 nexthop via inet6 fe80::1 dev eth0 nexthop via inet6 fe80::1 dev eth1")
+	}
+	a, b := hosts[0], hosts[1]
+	a.start("eth0:7400 eth1:7400,role=standby")
+	b.start("eth0:7400 eth1:7400")
+	a.ask(b.node.Address, 0)
+	a.await("a warning", func() bool { return strings.Contains(fmt.Sprint(a.state().Trouble), "the kernel spreads the data") })
+	require.Empty(t, b.state().Trouble)
 }
 
 func TestWildcardAnswersAtEveryAddress(t *testing.T) {
