@@ -148,11 +148,17 @@ func (e *Endpoint) announceAlias(ctx context.Context, c locate.Contact) bool {
 
 // learnAddresses records the addresses that the peer advertises, and ends the aliases for those that it has lost.
 func (e *Endpoint) learnAddresses(advertised []paths.Address, sameHost bool) {
-	if here := e.m.nics.Snapshot(); !sameHost { // an address that both hosts have, such as that of a container bridge, leads back here
-		ours := func(a paths.Address) bool { return a.Secondary && here.IsLocal(a.Address) }
-		advertised = slices.DeleteFunc(slices.Clone(advertised), ours)
-	}
-	lost := e.m.book.Learn(e.address, advertised, sameHost)
+	// An address that this host has too leads back here. It may be that of a container bridge, or have just moved here from the peer.
+	var lost []string
+	here := e.m.nics.Snapshot()
+	advertised = slices.DeleteFunc(slices.Clone(advertised), func(a paths.Address) bool {
+		ours := !sameHost && a.Secondary && here.IsLocal(a.Address)
+		if ours {
+			lost = append(lost, a.Address)
+		}
+		return ours
+	})
+	lost = append(lost, e.m.book.Learn(e.address, advertised, sameHost)...)
 	if len(lost) == 0 {
 		return
 	}

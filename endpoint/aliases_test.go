@@ -1,11 +1,16 @@
 package endpoint
 
 import (
+	"context"
+	"errors"
+	"net/netip"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/paths"
 	"railyard/rail"
 	"railyard/rail/railtest"
 )
@@ -63,6 +68,52 @@ func TestAliasEndsWhenThePeerLosesTheAddress(t *testing.T) {
 			require.Empty(t, s.client.undelivered())
 		})
 	}
+}
+
+// The peer's list may arrive only after the address has moved here, or while this node has not yet noticed that it left here.
+func TestAliasEndsWhenTheAddressMovesToThisHost(t *testing.T) {
+	virtually(t, func(t *testing.T) {
+		s := newFloatingSite(t)
+		e := connectTo(t, s.nodes[0], s.nodes[1].Address())
+		pass(time.Second)
+		require.True(t, e.aliases.add(floating, floating, e.m.now()))
+		e.learnAddresses([]paths.Address{{Address: e.address}, {Address: floating, Secondary: true, Away: true}}, false)
+		require.Empty(t, e.aliases.all())
+	})
+}
+
+// ipKind is a transport whose addresses count as IP addresses, so that host names are resolved for it.
+type ipKind struct{ rail.Kind }
+
+func (ipKind) PinsToNIC() bool { return true }
+
+func TestHostNameFollowsItsRecord(t *testing.T) {
+	virtually(t, func(t *testing.T) {
+		g := &ground{kinds: map[string]rail.Kind{"ip": ipKind{railtest.NewNetwork().Kind()}}}
+		start := func(address string) *peer {
+			return launch(t, g, []rail.Binding{{Kind: "ip", Address: address}}, func(c *Config) { c.Links = noLinks })
+		}
+		s := floatingSite{client: start("10.0.0.1:7400"), nodes: [2]*peer{start("10.0.0.2:7400"), start("10.0.0.3:7400")}}
+		var record atomic.Pointer[peer]
+		s.client.locator.LookUp = func(context.Context, string, string) ([]netip.Addr, error) {
+			if node := record.Load(); node != nil {
+				return []netip.Addr{paths.IP(node.Address())}, nil
+			}
+			return nil, errors.New("the name server does not answer")
+		}
+		sendAfter := func(node *peer, seq uint64) {
+			record.Store(node)
+			pass(nameCheckInterval + time.Second)
+			require.NoError(t, s.client.Route("db:7400").TrySend(numberedMessage(seq)))
+			pass(time.Second)
+		}
+		sendAfter(s.nodes[0], 0)
+		sendAfter(nil, 1)
+		require.EqualValues(t, 2, s.nodes[0].arrived("t"), "a failed lookup changes nothing")
+		sendAfter(s.nodes[1], 0)
+		require.EqualValues(t, 1, s.nodes[1].arrived("t"))
+		require.EqualValues(t, 2, s.nodes[0].arrived("t"))
+	})
 }
 
 func TestNodeNameStaysWithItsNodeWithoutTheAddress(t *testing.T) {
