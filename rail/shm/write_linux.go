@@ -62,11 +62,18 @@ func (c *conn) WriteNow() {
 
 // space returns how many bytes are free in the ring. An invalid counter ends the connection.
 func (c *conn) space() int {
-	var read uint64 // loaded first, so that it cannot be ahead of written
-	if peer := c.peer.Load(); peer != nil {
-		read = peer.read.Load()
+	var read uint64
+	written := c.own.written.Load()
+	for { // the caller may not have the token, and the two counters must be those of one moment
+		if peer := c.peer.Load(); peer != nil {
+			read = peer.read.Load()
+		}
+		before := written
+		if written = c.own.written.Load(); written == before {
+			break
+		}
 	}
-	n, err := unread(c.own.written.Load(), read)
+	n, err := unread(written, read)
 	if err != nil {
 		_ = c.fail(err)
 		return 0
