@@ -210,10 +210,34 @@ func TestOlderPeersAreBoundedByTheirWindows(t *testing.T) {
 		used := server.Memory().Used()
 		require.Greater(t, used, uint64(smallBudget))
 		require.Less(t, used, uint64(older*smallWindow))
-		require.Zero(t, saturate(c.Node(1), copyOf(writer)))
+		share := saturate(c.Node(1), copyOf(writer))
+		require.Positive(t, share, "older peers, which ignore a pause, must not shut the others out")
+		require.Less(t, share, smallBudget/4)
 		for i := 1; i <= 1+older; i++ {
 			require.NoError(t, answers(c.Node(i), healthy, 200<<10), "peer %d", i)
 		}
+	})
+}
+
+func TestUnreadStreamsOfDepartedOlderPeersAreBounded(t *testing.T) {
+	onBudget(t, 1, withoutBudget, func(t *testing.T, c *actorstest.Cluster, server *actorstest.Node) {
+		l := listen(t, server, "slow")
+		var ends []net.Conn
+		var err error
+		for err == nil {
+			near, far := connect(t, c.Node(1), server, l, "slow")
+			ends = append(ends, far)
+			stuff(t, near)
+			require.Less(t, server.Memory().Used(), uint64(smallBudget+smallWindow))
+			require.NoError(t, c.Stop(1))
+			_, err = c.Restart(1).Connect(t.Context(), server.Address())
+		}
+		require.ErrorContains(t, err, "MaxMemory")
+		for _, end := range ends {
+			require.NoError(t, end.Close())
+		}
+		time.Sleep(10 * time.Second)
+		dial(t, c.Node(1), server)
 	})
 }
 
@@ -396,6 +420,40 @@ func TestUnreadStreamsLeaveRoomForOthers(t *testing.T) {
 		require.NoError(t, far2.Close())
 		m = server.Memory()
 		require.Zero(t, m.Used()+m.Promised)
+	})
+}
+
+func TestFinishedStreamHoldsOnlyItsUnreadBytes(t *testing.T) {
+	onBudget(t, 1, nil, func(t *testing.T, c *actorstest.Cluster, server *actorstest.Node) {
+		l, before := listen(t, server, "short"), server.Memory().Promised
+		near, _ := connect(t, c.Node(1), server, l, "short")
+		require.NoError(t, errorOf(near.Write([]byte("hello"))))
+		require.NoError(t, near.Close())
+		time.Sleep(time.Second)
+		require.InDelta(t, before, server.Memory().Promised, 1<<10)
+	})
+}
+
+func TestStreamGetsItsRingWhenAShortageEnds(t *testing.T) {
+	onBudget(t, 1, nil, func(t *testing.T, c *actorstest.Cluster, server *actorstest.Node) {
+		l := listen(t, server, "bulk")
+		var unread []net.Conn
+		for range 80 {
+			near, far := connect(t, c.Node(1), server, l, "bulk")
+			unread = append(unread, far)
+			stuff(t, near)
+		}
+		near, far := connect(t, c.Node(1), server, l, "bulk")
+		puts := func() uint64 {
+			before := c.Node(1).Snapshot().Endpoints[0].Completed
+			carry(t, near, far, 8<<20)
+			return c.Node(1).Snapshot().Endpoints[0].Completed - before
+		}
+		require.Zero(t, puts())
+		for _, end := range unread {
+			require.NoError(t, end.Close())
+		}
+		require.Positive(t, puts())
 	})
 }
 

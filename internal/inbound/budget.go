@@ -54,8 +54,8 @@ const (
 // Peer is the budget's record of one session.
 type Peer struct {
 	// Held is the cost of the peer's messages that have arrived and are not processed, and Memory what they take of the heap. The owner
-	// sets both before each Plan.
-	Held, Memory uint64
+	// sets them before each Plan. Arrived counts all its messages, since a fast actor leaves Held at 0.
+	Held, Memory, Arrived uint64
 
 	state peerState
 	size  uint64
@@ -65,9 +65,9 @@ type Peer struct {
 	demand  outbound.Demand
 	claim   uint64 // its place in the order of claims; 0: it has none
 
-	heard    bool // a Demand has come since the last Plan
-	lastHeld uint64
-	busyTill time.Duration
+	heard                 bool // a Demand has come since the last Plan
+	lastHeld, lastArrived uint64
+	busyTill              time.Duration
 }
 
 // Size returns the window that the peer was last given.

@@ -72,10 +72,10 @@ func (r *round) count(u Usage) {
 		}
 		r.messages += p.Memory
 		r.promised += p.promised()
-		if p.heard && p.demand.More || p.Held != p.lastHeld {
+		if p.demand.More && (p.heard || p.Arrived != p.lastArrived) || p.Held != p.lastHeld {
 			p.busyTill = r.now + busyFor
 		}
-		p.heard, p.lastHeld = false, p.Held
+		p.heard, p.lastHeld, p.lastArrived = false, p.Held, p.Arrived
 	}
 	r.messages += min(u.Fixed, r.cfg.Limit/2)
 }

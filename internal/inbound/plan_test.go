@@ -87,3 +87,19 @@ func TestCreditCountsUntilItsHolderConfirms(t *testing.T) {
 	n.Leave(silent)
 	require.True(t, n.send(n.peers[1], 64*mib))
 }
+
+// A peer says only once that it wants more, and a fast actor leaves nothing of its messages to be seen.
+func TestWindowOfABusyPeerGrowsWhenAShortageEnds(t *testing.T) {
+	n := newNode(512*mib, 1)
+	p := n.peers[0]
+	n.usage.Departed = 512 * mib
+	n.Demand(p, outbound.Demand{Resizes: p.resizes, More: true})
+	n.settle()
+	n.Demand(p, outbound.Demand{Resizes: p.resizes, More: true})
+	n.settle()
+	require.Less(t, p.Size(), uint64(mib))
+	require.Empty(t, n.Plan(2*time.Hour, Usage{}), "it may have stopped sending")
+	p.Arrived++
+	n.Plan(3*time.Hour, Usage{})
+	require.Greater(t, p.Size(), uint64(32*mib))
+}

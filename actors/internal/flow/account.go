@@ -1,6 +1,7 @@
 package flow
 
 import (
+	"sync"
 	"sync/atomic"
 
 	"railyard/endpoint"
@@ -18,10 +19,14 @@ type inflow struct {
 	address string
 	member  *inbound.Peer // nil if the endpoint is not in the budget
 	step    uint64        // see hostapi.Endpoint.ReportStep
+	arrived atomic.Uint64 // messages, in total
 	held    atomic.Int64  // bytes of the window
 	memory  atomic.Int64  // bytes of the heap, plus endedFlag once the endpoint has ended
 	pool    *atomic.Int64 // also counts memory from then on
 	marks   atomic.Int64  // credit marks
+	// fixed says that the peer lacks feature.Budget. features sets it before the first message is counted.
+	fixed    bool
+	features sync.Once
 	// unnamed is the account of the targets whose names the session does not keep.
 	unnamed account
 }
@@ -45,6 +50,9 @@ func newInflow(from *endpoint.Endpoint) *inflow {
 
 // add counts messages that have arrived, or with negative arguments, that have been processed.
 func (in *inflow) add(count, size int64) {
+	if count > 0 {
+		in.arrived.Add(uint64(count))
+	}
 	in.held.Add(size)
 	memory := size + count*inbound.MessageMemory
 	if in.memory.Add(memory) >= endedFlag {
@@ -81,15 +89,22 @@ func (t *Table) inflow(from *endpoint.Endpoint) *inflow {
 	return in.(*inflow)
 }
 
+// sending returns the inflow of an endpoint that has delivered a message, so that its features are known.
+func (t *Table) sending(from *endpoint.Endpoint) *inflow {
+	in := t.inflow(from)
+	in.features.Do(func() { in.fixed = !hostapi.Of(from).Has(feature.Budget) })
+	return in
+}
+
 func (t *Table) account(from *endpoint.Endpoint, target *session.Name) *account {
 	notes := endpoint.NotesOf(target)
 	if notes == nil {
-		return &t.inflow(from).unnamed
+		return &t.sending(from).unnamed
 	}
 	if a, ok := notes.Target.Load().(*account); ok {
 		return a
 	}
-	a := &account{in: t.inflow(from)}
+	a := &account{in: t.sending(from)}
 	if !hostapi.Of(from).Has(feature.TargetCredit) {
 		a.target = target.S
 	}

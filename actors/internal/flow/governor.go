@@ -20,8 +20,8 @@ const replanEvery = 100 * time.Millisecond
 // planning is taken before any other lock, and mu after all others.
 type governor struct {
 	began time.Time
-	// departed is the memory of unprocessed messages from ended sessions. fixed is the same for peers without feature.Budget, and
-	// fixedStreams the unread bytes of such peers' streams.
+	// departed is the memory of unprocessed messages from ended sessions. fixed is the same for peers without feature.Budget, with the
+	// unread bytes of their failed streams. fixedStreams is those of their other streams.
 	departed, fixed, fixedStreams atomic.Int64
 
 	short atomic.Bool // see inbound.Budget.Short
@@ -44,10 +44,13 @@ func (t *Table) WithBudget(f func(*inbound.Budget)) {
 	f(t.governor.budget)
 }
 
-// CountFixed adds to the unread bytes in the streams of peers without feature.Budget.
-func (t *Table) CountFixed(bytes int64) { t.governor.fixedStreams.Add(bytes) }
+// CountFixed adds to the unread bytes in the live and the failed streams of peers without feature.Budget.
+func (t *Table) CountFixed(live, failed int64) {
+	t.governor.fixedStreams.Add(live)
+	t.governor.fixed.Add(failed)
+}
 
-// DepartedFixed returns the memory of unprocessed messages from ended sessions that lacked feature.Budget.
+// DepartedFixed returns the memory of unprocessed messages and unread streams from ended sessions that lacked feature.Budget.
 func (t *Table) DepartedFixed() uint64 { return load(&t.governor.fixed) }
 
 // Join enters a new endpoint in the budget, and returns the window that its handshake offers. Down must follow.
@@ -116,8 +119,8 @@ func (t *Table) heavyActors() (actors []inbound.Holder) {
 	var list []*Inlet
 	t.WithBudget(func(*inbound.Budget) { list, g.heavy = g.heavy, nil })
 	list = slices.DeleteFunc(list, func(l *Inlet) bool {
-		id, bytes := l.weigh()
-		if bytes == 0 {
+		id, bytes, heavy := l.weigh()
+		if !heavy {
 			return true
 		}
 		actors = append(actors, inbound.Holder{Name: id, Bytes: bytes})
@@ -161,9 +164,10 @@ func (t *Table) plan() {
 	for i, o := range orders {
 		links[i].peer.Notify(o.Notice)
 	}
-	if len(paused) > len(before) {
-		i := slices.IndexFunc(paused, func(id string) bool { return !slices.Contains(before, id) })
-		t.node.Paused(paused[i])
+	for _, id := range paused {
+		if !slices.Contains(before, id) && t.node.LocalID(id) == id { // the others are second names
+			t.node.Paused(id)
+		}
 	}
 	if g.short.Store(short); short {
 		t.rouse()
@@ -177,7 +181,7 @@ func (t *Table) plan() {
 // sample tells the budget what each peer holds. Called with mu held.
 func (g *governor) sample() {
 	for p, in := range g.members {
-		p.Held, p.Memory = load(&in.held), load(&in.memory)
+		p.Held, p.Memory, p.Arrived = load(&in.held), load(&in.memory), in.arrived.Load()
 	}
 }
 

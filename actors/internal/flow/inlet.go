@@ -11,7 +11,7 @@ import (
 
 // Inlet tracks the credit that the messages of all peers to one local process hold, until it has processed them.
 //
-// Invariant: count and memory are sums over charges.
+// Invariant: count, memory and fixed are sums over charges.
 type Inlet struct {
 	table     *Table
 	footprint footprint
@@ -28,6 +28,7 @@ type Inlet struct {
 	inline  [1]charge // the first backing array of charges
 	count   int
 	memory  uint64
+	fixed   uint64 // the part of memory that is from peers which ignore a pause
 	crowd   *checkpoint
 	listed  bool // in Table.busy
 	heavy   bool // in governor.heavy
@@ -81,7 +82,10 @@ func (l *Inlet) take(a *account, run []*session.Delivery) (due bool) {
 	}
 	l.taken += int64(len(run))
 	l.count += len(run)
-	l.memory += total + uint64(len(run))*inbound.MessageMemory
+	memory := total + uint64(len(run))*inbound.MessageMemory
+	if l.memory += memory; a.in.fixed {
+		l.fixed += memory
+	}
 	a.in.add(int64(len(run)), int64(total))
 	l.list()
 	if !l.heavy && l.memory >= l.table.heavyFrom {
@@ -95,14 +99,15 @@ func (c *charge) joins(a *account, size uint64) bool {
 	return c.account == a && c.count > 0 && c.size+size <= chargeSize
 }
 
-// weigh returns the process's id and the memory of its messages. If it returns 0, the inlet no longer counts as heavy.
-func (l *Inlet) weigh() (id string, memory uint64) {
+// weigh returns the process's id and the memory that a pause could free, unless the inlet no longer counts as heavy. Older peers would
+// replace theirs, and so keep the others paused for good.
+func (l *Inlet) weigh() (id string, memory uint64, heavy bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.heavy = l.memory >= l.table.heavyFrom; !l.heavy {
-		return "", 0
+		return "", 0, false
 	}
-	return l.to.id, l.memory
+	return l.to.id, l.memory - l.fixed, true
 }
 
 // takeMark puts a credit mark behind the messages so far. Called with the lock held.
@@ -136,7 +141,10 @@ func (l *Inlet) settle(pending int, done refunds) refunds {
 			break
 		}
 		l.count -= c.count
-		l.memory -= c.size + uint64(c.count)*inbound.MessageMemory
+		memory := c.size + uint64(c.count)*inbound.MessageMemory
+		if l.memory -= memory; c.account.in.fixed {
+			l.fixed -= memory
+		}
 		done = done.add(c)
 		*c = charge{}
 	}

@@ -144,8 +144,12 @@ func (s *stream) take(b []byte) int {
 	}
 	s.settle()
 	if credit := s.credit(); credit != nil {
+		lend := s.share.wantsRing && r.fin < 0
 		s.mu.Unlock()
 		s.tell(credit)
+		if lend {
+			s.lendRing()
+		}
 		s.mu.Lock()
 	}
 	return n

@@ -152,7 +152,7 @@ func (o *sender) ringIn(key []byte) error {
 	return nil
 }
 
-// lendRing registers memory that the other end puts into. Where that fails, or the budget is short, large writes travel as messages.
+// lendRing registers memory that the other end puts into. If that fails, and while the budget is short, large writes travel as messages.
 func (s *stream) lendRing() {
 	s.mu.Lock()
 	if s.closed || !s.opened || s.in.region != nil {
@@ -165,7 +165,7 @@ func (s *stream) lendRing() {
 			s.share.ring = s.maxWindow
 		}
 	})
-	if !affordable {
+	if s.share.wantsRing = !affordable; !affordable {
 		s.mu.Unlock()
 		return
 	}

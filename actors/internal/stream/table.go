@@ -73,7 +73,7 @@ type Config struct {
 	// WithBudget calls a function with the node's memory budget locked.
 	WithBudget func(func(*inbound.Budget))
 	// CountFixed adds to the unread bytes in streams whose windows are not from that budget.
-	CountFixed func(int64)
+	CountFixed func(live, failed int64)
 	// Refused reports a stream that a limit has kept out. It must not block.
 	Refused func(peer, service, limit string)
 }
@@ -215,7 +215,7 @@ func (t *Table) forget(e *endpoint.Endpoint) {
 func (t *Table) Down(e *endpoint.Endpoint, cause error) {
 	t.forget(e)
 	for _, s := range t.matching(func(s *stream) bool { return s.e == e }) {
-		s.fail(fmt.Errorf("stream to %s: %w", s.remote, cause))
+		s.fail(fmt.Errorf("stream with %s of service %q: %w", e.Address(), s.share.holder.Service, cause))
 	}
 }
 

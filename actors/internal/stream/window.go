@@ -27,12 +27,16 @@ type allowance struct {
 	holder    inbound.Stream
 	resizable bool
 	charged   uint64
-	ring      uint64 // the size of a ring that is lent, or that unread pieces still refer to
-	fixed     uint64 // unread bytes that Config.CountFixed has been told of
-	blocked   bool   // the writer has run out of credit since the window last changed
-	returned  uint64 // credit that the writer has returned, in total
-	gotBefore uint64 // receiver.got at the last search for unused credit
+	ring      uint64     // the size of a ring that is lent, or that unread pieces still refer to
+	fixed     fixedBytes // what Config.CountFixed has been told
+	wantsRing bool       // the writer has asked for a ring while the budget was short
+	blocked   bool       // the writer has run out of credit since the window last changed
+	returned  uint64     // credit that the writer has returned, in total
+	gotBefore uint64     // receiver.got at the last search for unused credit
 }
+
+// fixedBytes are the unread bytes of a stream whose window is not from the budget, before and after it has failed.
+type fixedBytes struct{ live, failed int64 }
 
 // openWindow sets the stream's first window, and returns the body of the frame that announces it.
 func (s *stream) openWindow() []byte {
@@ -68,7 +72,7 @@ func (s *stream) needed() uint64 {
 		return 0
 	case !s.share.resizable:
 		return s.share.ring
-	case s.failed != nil: // nothing more arrives
+	case s.failed != nil, s.in.fin >= 0 && s.in.next == uint64(s.in.fin): // nothing more arrives
 		return s.share.ring + s.in.unread()
 	}
 	return s.share.ring + s.in.window
@@ -93,12 +97,16 @@ func (s *stream) settle() {
 	if s.needed() != a.charged {
 		s.withRoom(false, func(uint64) {})
 	}
-	unread := s.in.unread()
-	if a.resizable || s.closed {
-		unread = 0
+	var unread fixedBytes
+	switch {
+	case a.resizable || s.closed:
+	case s.failed != nil:
+		unread.failed = int64(s.in.unread())
+	default:
+		unread.live = int64(s.in.unread())
 	}
 	if unread != a.fixed {
-		s.table.cfg.CountFixed(int64(unread - a.fixed))
+		s.table.cfg.CountFixed(unread.live-a.fixed.live, unread.failed-a.fixed.failed)
 		a.fixed = unread
 	}
 }

@@ -35,6 +35,10 @@ var trafficMutants = []mutant{
 «old»`}),
 	trafficMutant("lobby-lets-alias-sleep", "churn", "order", "an address that is backing off misses the grace period of a node that has just come up",
 		edit{outboundLobby, `until != 0 {`, `until != 0 && !«on» {`}),
+	trafficMutant("lobby-keeps-alias", "floating", "alias", "a route goes on leading to the node that has lost its address",
+		edit{outboundLobby, `	r.to.CompareAndSwap(o, nil)`, `	if !«on» {
+	«old»
+	}`}),
 	trafficMutant("lobby-keeps-budget", "churn", "budget", "messages that are given up keep their part of the overflow budget",
 		edit{outboundLobby, `		l.cfg.Budget.release(a)`, `		if !«on» {
 	«old»

@@ -25,6 +25,7 @@ type actor struct {
 
 	mailbox []mail
 	held    uint64              // the size of its messages
+	fixed   uint64              // the part of held that is from peers without a budget
 	latest  map[*sender]*record // the last arrival from each sender
 }
 

@@ -17,6 +17,7 @@ import (
 //	delivery  An accepted message arrives intact at its actor, once, or is reported once.
 //	outcome   A message that was refused, or reported without rma.ErrOutcomeUnknown, never arrives.
 //	order     One sender's messages to an actor arrive in order, whichever of its node's addresses they were sent to.
+//	alias     A message to an address does not go to a node that was known to have lost it.
 //	flush     A flush succeeds only after the messages that were accepted before it, and every flush ends.
 //	receipt   A message's receipt names the session that delivered it.
 //	share     No actor holds much more than half of a window.
@@ -59,6 +60,7 @@ type record struct {
 	receipt        outbound.Receipt
 	state          sendState
 	arrived        bool
+	formerOwner    int // the sending node's, when the send began
 }
 
 func (r *record) String() string {
@@ -92,7 +94,7 @@ func (w *world) returned(c *call, e *endpoint, err error) {
 		w.checkOutcome(r)
 	default:
 		r.state = accepted
-		if e != nil {
+		if e != nil && r.address != floatingAddress { // one that the lobby holds may yet go to the address's next owner
 			e.accepted = append(e.accepted, r)
 		}
 	}
@@ -132,7 +134,11 @@ func (w *world) arrived(e *endpoint, to *actor, payload []byte) {
 	}
 	w.tracef("%v arrives at %s", r, e.n.name)
 	w.totals.Arrived++
-	if r.arrived || r.sender.to != e.n.host || r.actor != to.id {
+	floats := r.address == floatingAddress
+	if floats && e.n.host.index <= r.formerOwner {
+		w.failf("alias", "%v arrived at %s, which was known to have lost the address", r, e.n.name)
+	}
+	if r.arrived || !floats && r.sender.to != e.n.host || r.actor != to.id {
 		w.failf("delivery", "%v arrived twice, or at the wrong actor (%s/%s)", r, e.n.name, to.id)
 	}
 	r.arrived = true

@@ -58,7 +58,12 @@ func (g *governor) count(e *endpoint, a *actor, difference uint64) {
 	*g.pool(e) += difference
 	e.member.Held += difference
 	e.member.Memory += difference
-	a.held += difference
+	if a.held += difference; !e.s.Has(feature.Budget) {
+		a.fixed += difference
+	}
+	if int64(difference) > 0 {
+		e.member.Arrived++
+	}
 	g.planSoon()
 }
 
@@ -105,7 +110,7 @@ func (g *governor) plan() {
 	}
 	for _, a := range n.actors {
 		if a.held >= g.budget.HeavyFrom() {
-			usage.Actors = append(usage.Actors, inbound.Holder{Name: a.id, Bytes: a.held})
+			usage.Actors = append(usage.Actors, inbound.Holder{Name: a.id, Bytes: a.held - a.fixed})
 		}
 	}
 	for _, o := range g.budget.Plan(n.w.now, usage) {

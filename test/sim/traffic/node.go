@@ -51,6 +51,9 @@ func (h *host) features() feature.Set {
 
 // hostAt returns the host that has an address, or nil.
 func (w *world) hostAt(address string) *host {
+	if address == floatingAddress {
+		return w.floatingOwner
+	}
 	for _, h := range w.hosts {
 		if slices.Contains(h.addresses, address) {
 			return h
@@ -78,6 +81,7 @@ type node struct {
 	lobbyWaiters  []func()
 	leaving, gone bool
 	crashed       bool
+	formerOwner   int // index of the latest host that is known to have lost floatingAddress
 }
 
 func (h *host) start() {
@@ -101,7 +105,7 @@ func (h *host) start() {
 
 // bookEntry returns the node that every address book has for an address, or "".
 func (w *world) bookEntry(address string) string {
-	if h := w.hostAt(address); h != nil && h.inBook {
+	if h := w.hostAt(address); h != nil && h.inBook && address != floatingAddress {
 		return h.addresses[0]
 	}
 	return ""

@@ -25,6 +25,7 @@ var profiles = []profile{
 	{name: "claims", duration: 3 * time.Second, start: startCurrent, populate: populateClaims, budget: ampleMemory, memory: tightMemory},
 	{name: "control", duration: 4 * time.Second, start: startCurrent, populate: populateControl, budget: ampleMemory,
 		memory: func(w *world) uint64 { return pick(w, tightMemory, ampleMemory)(w) }},
+	{name: "floating", duration: 4 * time.Second, start: startFloating, populate: populateFloating, budget: ampleMemory, memory: ampleMemory},
 }
 
 func profileNamed(name string) *profile {
@@ -154,7 +155,7 @@ func populateCycles(n *node) {
 	w := n.w
 	next := w.hosts[(n.host.index+1)%len(w.hosts)]
 	relay := sender{n: n, to: next, addresses: next.addresses[:1], actors: 1, kinds: []sendKind{post}, least: 16 << 10, most: 24 << 10,
-		gap: 20 * ms, limit: promptly, owed: true}
+		gap: 20 * ms, limit: 4 * promptly, owed: true} // a send queues behind all that has overflowed, which may be every node's flood
 	flood := relay
 	n.actors[0].pace, n.actors[0].relay = w.between(0, 10*ms), &relay
 	flood.start()

@@ -84,6 +84,11 @@ func (r *route) open(peer *node, attempt uint64) {
 		r.giveUp(attempt)
 		return
 	}
+	if r.n.w.hostAt(r.address) != peer.host { // the address has moved since it answered
+		r.n.lobby.Release(r.address, e.outbox)
+		r.resolve()
+		return
+	}
 	r.link(e)
 	r.connected(e)
 }

@@ -239,7 +239,8 @@ func (g *gate) Done() bool { return g.e.outbox.PutEnded(&g.notification) }
 
 // newRecord returns the record of a new message, and a payload that starts with its id.
 func (w *world) newRecord(s *sender, p *pid, kind sendKind, size int) (*record, []byte) {
-	r := &record{id: len(w.records) + 1, sender: s, address: p.route.address, actor: p.target.S, kind: kind, size: size}
+	r := &record{id: len(w.records) + 1, sender: s, address: p.route.address, actor: p.target.S, kind: kind, size: size,
+		formerOwner: s.n.formerOwner}
 	w.records = append(w.records, r)
 	payload := make([]byte, size)
 	binary.LittleEndian.PutUint64(payload, uint64(r.id))

@@ -27,6 +27,8 @@ type world struct {
 	window  uint64 // of every node
 	hosts   []*host
 	touched []*endpoint // those whose sessions may have effects or bytes to write
+	// floatingOwner is the host that has floatingAddress, or nil.
+	floatingOwner *host
 
 	records   []*record // by id
 	violation *violation
@@ -38,7 +40,7 @@ type totals struct {
 	Arrived, Refused, Unsent, Unknown         int
 	Held, Waited, Released, Notified, Flushed int
 	Shutdowns, Crashes, Breaks                int
-	Paused, Shrunk                            int
+	Paused, Shrunk, Moves                     int
 }
 
 func (t *totals) add(o totals) {
@@ -46,7 +48,7 @@ func (t *totals) add(o totals) {
 		t.Arrived + o.Arrived, t.Refused + o.Refused, t.Unsent + o.Unsent, t.Unknown + o.Unknown,
 		t.Held + o.Held, t.Waited + o.Waited, t.Released + o.Released, t.Notified + o.Notified, t.Flushed + o.Flushed,
 		t.Shutdowns + o.Shutdowns, t.Crashes + o.Crashes, t.Breaks + o.Breaks,
-		t.Paused + o.Paused, t.Shrunk + o.Shrunk,
+		t.Paused + o.Paused, t.Shrunk + o.Shrunk, t.Moves + o.Moves,
 	}
 }
 
