@@ -47,7 +47,8 @@ func (b *Buffer) register(rights rma.Rights) (*rma.Region, error) {
 // Len returns the size in bytes.
 func (b *Buffer) Len() int { return b.size }
 
-// Ref returns a reference to put into a message. Once the buffer has ended, operations on it fail with rma.ErrRevoked.
+// Ref returns a reference to put into a message. Once the buffer has ended, operations on it fail with rma.ErrRevoked, or with
+// rma.ErrUnknownRegion once the node has forgotten its key.
 func (b *Buffer) Ref() rma.Ref {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -134,6 +135,13 @@ func (b *Buffer) Release() error {
 	b.mu.Unlock()
 	lifetime.cancel()
 	return b.revoke()
+}
+
+// endsWith reports whether the buffer has not ended, and Keep has not replaced the lifetime.
+func (b *Buffer) endsWith(l *lifetime) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.lifetime == l && b.cause == nil
 }
 
 // expire ends the buffer, unless Keep has replaced the lifetime. It does not wait for a device.

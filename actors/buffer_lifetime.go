@@ -23,7 +23,9 @@ type leaseTerms struct {
 }
 
 // OwnedBy ends a buffer with an actor, local or remote: when that stops, does not exist, or its session ends. A local owner's buffers also
-// end when its supervisor restarts it, before it receives Restarting. A remote owner must be one that this node may watch.
+// end when its supervisor restarts it, before it receives Restarting. That needs an actor.SupervisorEvent, which an all-for-one strategy does
+// not publish for the siblings of the failed actor: those must release their buffers on Restarting. A remote owner must be one that this
+// node may watch.
 //
 // The sender of a call or a future's request is not an actor, and is refused: give such a buffer a time limit.
 func OwnedBy(owner *actor.PID) LeaseOption {
@@ -61,6 +63,8 @@ type lifetime struct {
 	timer       *time.Timer
 	owner, self *actor.PID
 	canceled    bool
+	// local is the owner if that is a local actor. It is set before the watch begins, and then needs no lock.
+	local *actor.ActorProcess
 }
 
 var _ actor.Process = (*lifetime)(nil)
@@ -104,6 +108,8 @@ func (l *lifetime) start(t leaseTerms) {
 	if n.isLocal(l.owner.Address) {
 		l.owner = n.system.NewLocalPID(n.names.local(l.owner.Id))
 		l.buffer.pool.owners.add(l.owner.Id, l)
+		process, _ := n.system.ProcessRegistry.GetLocal(l.owner.Id)
+		l.local, _ = process.(*actor.ActorProcess)
 	}
 	// With a future's id it takes no place in the name tables of either node.
 	l.self, _ = n.system.ProcessRegistry.Add(l, "future"+protoactor.NextID(n.system))
@@ -146,8 +152,27 @@ func (l *lifetime) cancel() {
 
 // SendSystemMessage implements actor.Process.
 func (l *lifetime) SendSystemMessage(_ *actor.PID, message any) {
-	if m, ok := message.(*actor.Terminated); ok {
-		l.buffer.expire(l, fmt.Sprintf("its owner %q has ended (%s)", m.Who.GetId(), m.Why))
+	m, ok := message.(*actor.Terminated)
+	if !ok {
+		return
+	}
+	if l.local != nil {
+		if process, _ := l.buffer.pool.node.system.ProcessRegistry.GetLocal(l.owner.Id); process == actor.Process(l.local) {
+			time.AfterFunc(stoppingPoll, l.watchAgain)
+			return
+		}
+	}
+	l.buffer.expire(l, fmt.Sprintf("its owner %q has ended (%s)", m.Who.GetId(), m.Why))
+}
+
+// stoppingPoll is how often an owner that is stopping is watched again.
+const stoppingPoll = 50 * time.Millisecond
+
+// watchAgain is for an owner that waits for its children to stop. Protoactor answers a Watch at once then, although the actor still handles
+// messages and may use the buffer. The answer comes from its mailbox, so never during its last handler.
+func (l *lifetime) watchAgain() {
+	if l.buffer.endsWith(l) {
+		l.local.SendSystemMessage(l.owner, &actor.Watch{Watcher: l.self})
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 )
 
 // Ask sends a request to a local or remote actor, and waits until that answers with Respond, or ctx ends. The request is sent at most
-// once. Use an actor.MessageEnvelope to add headers. Inside Receive, use [Node.AskAsync].
+// once. Use an actor.MessageEnvelope to add headers. Inside Receive, use [Node.AskAsync]. Respond(nil) is a success without a reply.
 //
 // Test its error in this order:
 //
@@ -29,6 +29,8 @@ import (
 //     [rma.ErrWindowFull] and the errors of [Node.Send]. For a request that was forwarded, this is about the last actor.
 //
 // If the actor fails or stops without an answer, the call waits until ctx ends. Give ctx a deadline; the actor sees it in [Deadline].
+//
+// A local router with a full bounded mailbox behind it, or a custom mailbox that blocks, holds up both forms as it would a Send.
 func (n *Node) Ask(ctx context.Context, to *actor.PID, message any) (reply any, err error) {
 	message, end := n.traceCall(ctx, to, message)
 	if end != nil {

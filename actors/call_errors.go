@@ -11,6 +11,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"google.golang.org/protobuf/proto"
 
+	"railyard/actors/internal/codec"
 	"railyard/rma"
 )
 
@@ -22,9 +23,9 @@ func badReply(reason string) error { return rma.Unknown(fmt.Errorf("%w: %s", Err
 
 // ReplyError is the error of a call that the actor answered with an error, as in ctx.Respond(err).
 //
-// A local actor's error arrives as it is, and so does one that is a protobuf message or is in [Config.JSONTypes]. Any other arrives as the
-// first 4 KiB of its text. It still matches the sentinels that both nodes have in [Config.Errors], and always rma.ErrOutcomeUnknown,
-// context.Canceled and context.DeadlineExceeded.
+// A local actor's error arrives as it is, and so does one that is a protobuf message or is in both nodes' [Config.JSONTypes]. Any other
+// arrives as the first 4 KiB of its text. It still matches the sentinels that both nodes have in [Config.Errors], and always
+// rma.ErrOutcomeUnknown, context.Canceled and context.DeadlineExceeded.
 type ReplyError struct {
 	// Err is the actor's error.
 	Err error
@@ -58,6 +59,7 @@ const (
 	failureAnswered failureKind = "error"   // the actor answered with an error
 	failureRefused  failureKind = "refused" // the actor's node rejected the request
 	failureBadReply failureKind = "reply"   // the actor's reply could not be sent
+	failureNone     failureKind = "nil"     // the actor answered with nil, as Respond(err) does after a success
 )
 
 // callFailure is sent to a call instead of a reply. It needs no wire feature, because only a node that knows it makes calls.
@@ -69,6 +71,8 @@ type callFailure struct {
 
 func (f *callFailure) result() error {
 	switch f.kind {
+	case failureNone:
+		return nil
 	case failureAnswered:
 		return &ReplyError{f.err}
 	case failureRefused:
@@ -82,15 +86,17 @@ func (f *callFailure) result() error {
 	}
 }
 
-// replyLetter wraps an error that answers a remote call, unless the error is a message in its own right.
-func (n *Node) replyLetter(l letter, err error) letter {
-	if _, ok := err.(proto.Message); ok {
-		return l
+// replyLetter wraps an error, or a nil one, that answers a remote call. A protobuf message needs no wrapper: a caller that does not know
+// its type cannot take it for a regular reply, as it would JSON.
+func (n *Node) replyLetter(l letter) letter {
+	switch m := l.message.(type) {
+	case proto.Message:
+	case nil:
+		return letter{message: &callFailure{failureNone, n.address, ErrNilMessage}}
+	case error:
+		return letter{message: &callFailure{failureAnswered, n.address, m}}
 	}
-	if s, _ := n.codec.Choose(err, nil, false); s != nil && s.Name() == SerializerJSON {
-		return l
-	}
-	return letter{message: &callFailure{failureAnswered, n.address, err}}
+	return l
 }
 
 // failForeignCall tells another node's call why it gets no reply. If this is lost too, the call ends with its session or its context.
@@ -111,15 +117,21 @@ var (
 	}
 )
 
-// failureSerializer is the Serializer of callFailure. It holds Config.Errors.
-type failureSerializer map[string]error
+// failureSerializer is the Serializer of callFailure.
+type failureSerializer struct {
+	sentinels map[string]error // Config.Errors
+	json      codec.JSONTypes
+}
 
-// wireFailure is a callFailure as JSON. Builtin and Registered name the sentinels that the error matches.
+// wireFailure is a callFailure as JSON. Builtin and Registered name the sentinels that the error matches. Type and Value are set if
+// the error is in Config.JSONTypes.
 type wireFailure struct {
-	Peer       string   `json:"peer"`
-	Text       string   `json:"text"`
-	Builtin    []string `json:"builtin,omitempty"`
-	Registered []string `json:"registered,omitempty"`
+	Peer       string          `json:"peer"`
+	Text       string          `json:"text"`
+	Builtin    []string        `json:"builtin,omitempty"`
+	Registered []string        `json:"registered,omitempty"`
+	Type       string          `json:"type,omitempty"`
+	Value      json.RawMessage `json:"value,omitempty"`
 }
 
 // Name has a dot, which the name of an application's serializer cannot have.
@@ -150,8 +162,15 @@ func (s failureSerializer) Encode(message any) ([]byte, error) {
 		}
 		return names
 	}
-	return json.Marshal(wireFailure{Peer: f.peer, Text: strings.ToValidUTF8(text[:min(len(text), maxErrorText)], ""),
-		Builtin: matching(f.kind.sentinels()), Registered: matching(s)})
+	w := wireFailure{Peer: f.peer, Text: strings.ToValidUTF8(text[:min(len(text), maxErrorText)], ""),
+		Builtin: matching(f.kind.sentinels()), Registered: matching(s.sentinels), Type: s.json.NameOf(f.err)}
+	if w.Type != "" {
+		var err error
+		if w.Value, err = json.Marshal(f.err); err != nil {
+			return nil, fmt.Errorf("encoding an error of type %q: %w", w.Type, err)
+		}
+	}
+	return json.Marshal(w)
 }
 
 func (s failureSerializer) Decode(typeName string, payload []byte) (any, error) {
@@ -161,7 +180,14 @@ func (s failureSerializer) Decode(typeName string, payload []byte) (any, error) 
 	}
 	kind, err := failureKind(typeName), &remoteError{text: w.Text}
 	err.match(w.Builtin, kind.sentinels())
-	err.match(w.Registered, s)
+	err.match(w.Registered, s.sentinels)
+	value, _ := s.json.Value(w.Type, w.Value) // an error that this node does not know, or cannot decode, is still its text
+	if typed, ok := value.(error); ok {
+		if !slices.ContainsFunc(err.sentinels, func(sentinel error) bool { return !errors.Is(typed, sentinel) }) {
+			return &callFailure{kind, w.Peer, typed}, nil
+		}
+		err.sentinels = append(err.sentinels, typed) // JSON has lost what it wraps
+	}
 	return &callFailure{kind, w.Peer, err}, nil
 }
 

@@ -146,13 +146,48 @@ func TestActorAnswersWithAnError(t *testing.T) {
 	})
 }
 
+func TestNilErrorIsASuccess(t *testing.T) {
+	onEachCall(t, nil, func(t *testing.T, ask asker, at *actorstest.Node) {
+		reply, err := ask(t.Context(), serving(at, func(ctx actor.Context, _ []byte) { ctx.Respond(error(nil)) }), marked)
+		require.NoError(t, err)
+		require.Nil(t, reply)
+	})
+}
+
+// wrappingError keeps its cause where JSON does not see it.
+type wrappingError struct {
+	Key   string
+	cause error
+}
+
+func (e *wrappingError) Error() string { return "key " + e.Key }
+func (e *wrappingError) Unwrap() error { return e.cause }
+
+func TestJSONErrorKeepsItsOutcomeWhetherOrNotTheCallerKnowsItsType(t *testing.T) {
+	started := 0
+	onCluster(t, 3, func(c *actors.Config) {
+		if started++; started > 1 {
+			c.JSONTypes = map[string]any{"wrapping": &wrappingError{}}
+		}
+	}, func(t *testing.T, c *actorstest.Cluster) {
+		failing := serving(c.Node(2), func(ctx actor.Context, _ []byte) { ctx.Respond(&wrappingError{"7", rma.ErrOutcomeUnknown}) })
+		for caller, knows := range []bool{false, true} {
+			_, err := c.Node(caller).Ask(t.Context(), copyOf(failing), marked)
+			require.ErrorContains(t, err, "key 7")
+			require.ErrorIs(t, err, rma.ErrOutcomeUnknown)
+			var typed *wrappingError
+			require.Equal(t, knows, errors.As(err, &typed))
+		}
+	})
+}
+
 func TestCallFailsAtOnceWhenItsReplyIsUnusable(t *testing.T) {
 	onCluster(t, 2, func(c *actors.Config) {
 		if strings.HasPrefix(c.Rails[0].Address, "node1") {
 			c.Serializers = []actors.Serializer{unknownToB{}}
 		}
 	}, func(t *testing.T, c *actorstest.Cluster) {
-		for _, reply := range []any{1, nil, make([]byte, 1<<20), unknownToB{}, []byte("not a string")} {
+		for _, reply := range []any{1, make([]byte, 1<<20), unknownToB{}, []byte("not a string")} {
 			to := serving(c.Node(1), func(ctx actor.Context, _ []byte) { ctx.Respond(reply) })
 			_, err := actors.Ask[string](within(t, time.Second), c.Node(0).Node, to, marked)
 			require.ErrorIs(t, err, actors.ErrBadReply, "%T", reply)

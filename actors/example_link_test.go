@@ -2,6 +2,7 @@ package actors_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -20,15 +21,13 @@ func ExampleNode_SpawnLinked() {
 
 	supervisor := system.Root.Spawn(actor.PropsFromFunc(func(c actor.Context) {
 		switch c.Message().(type) {
-		case *actor.Stopping: // the worker's Terminated follows
-			candidates = nil
 		case *actor.Started, *actor.Terminated:
-			if len(candidates) == 0 {
-				return
-			}
 			ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 			defer cancel()
 			worker, err := node.SpawnLinked(ctx, c, candidates[0], "worker")
+			if errors.Is(err, actors.ErrNoTarget) { // this actor is stopping or restarting
+				return
+			}
 			check(err)
 			candidates = append(candidates[1:], candidates[0])
 			workers <- worker

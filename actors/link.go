@@ -27,15 +27,20 @@ const linkedPrefix = reservedPrefix + "linked:"
 //   - The child stops when its node's session with this node ends.
 //   - The parent gets one actor.Terminated when the child stops, or with the reason AddressTerminated when the session ends. It can then
 //     spawn a new child, on any node. Each node notices an outage by its own OutageLimit, so the two children may overlap.
-//     A parent that is stopping or restarting gets Terminated too, and must not replace the child then.
+//     A parent that is stopping or restarting gets Terminated too. SpawnLinked returns [ErrNoTarget] then, because a new child would keep
+//     the parent from ending.
 //
 // A child that panics is restarted on its own node, like any spawned actor. To leave the decision to the parent, it stops itself instead.
+// The parent's strategy does not restart a remote child, and the child's Context.Parent is not its linked parent: send it a PID to answer.
 //
 // Besides the errors of Spawn, it returns [rma.ErrUnsupported] for a peer of v0.2.0 or earlier, and [ErrNotAllowed] if the peer would not
 // let this node watch and stop the child.
 func (n *Node) SpawnLinked(ctx context.Context, parent actor.Context, address, kind string) (*actor.PID, error) {
 	// Protoactor makes a child of whatever PID the spawn function returns.
-	spawn := func(*actor.ActorSystem, string, *actor.Props, actor.SpawnerContext) (*actor.PID, error) {
+	spawn := func(_ *actor.ActorSystem, _ string, _ *actor.Props, spawner actor.SpawnerContext) (*actor.PID, error) {
+		if protoactor.Ending(spawner) {
+			return nil, fmt.Errorf("the parent is stopping or restarting: %w", ErrNoTarget)
+		}
 		child, err := n.spawnLinkedAt(ctx, address, kind)
 		if err != nil {
 			return nil, err

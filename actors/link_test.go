@@ -181,3 +181,47 @@ func TestLinkNeedsNoPermissionOnTheParentsNode(t *testing.T) {
 		require.Zero(t, f.alive.Load())
 	})
 }
+
+// stopSlowly makes the parent wait for a child on a node that it cannot reach. It still handles messages meanwhile.
+func (f *family) stopSlowly(t *testing.T, c *actorstest.Cluster) {
+	t.Helper()
+	require.NoError(t, errorOf(f.spawn(c.Node(1).Address(), "child")))
+	c.Partition(1)
+	process, _ := f.node.System.ProcessRegistry.GetLocal(f.parent.Id)
+	process.SendSystemMessage(f.parent, &actor.Stop{})
+	time.Sleep(time.Second)
+}
+
+func TestStoppingParentGetsNoNewChild(t *testing.T) {
+	onFamily(t, nil, func(t *testing.T, c *actorstest.Cluster, f *family) {
+		f.stopSlowly(t, c)
+		require.ErrorIs(t, errorOf(f.spawn(c.Node(2).Address(), "child")), actors.ErrNoTarget)
+	})
+}
+
+func TestParentThatReplacesItsChildrenSurvivesAPanic(t *testing.T) {
+	onFamily(t, nil, func(t *testing.T, c *actorstest.Cluster, f *family) {
+		parent := f.node.System.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
+			switch m := ctx.Message().(type) {
+			case *actor.Started, *actor.Terminated:
+				_, _ = f.node.SpawnLinked(t.Context(), ctx, c.Node(1).Address(), "child") // alive counts the successes
+			case []byte:
+				ctx.Respond(m[:1])
+			}
+		}))
+		f.node.System.Root.Send(parent, []byte(nil))
+		require.NoError(t, answers(f.node, parent, 1))
+		require.EqualValues(t, 1, f.alive.Load())
+	})
+}
+
+func TestBufferLastsWhileItsStoppingOwnerRuns(t *testing.T) {
+	onFamily(t, nil, func(t *testing.T, c *actorstest.Cluster, f *family) {
+		f.stopSlowly(t, c)
+		buf := lease(t, newPool(t, c.Node(0), 1<<20), 1, actors.OwnedBy(f.parent))
+		time.Sleep(time.Second)
+		require.NoError(t, buf.Err())
+		<-buf.Done()
+		require.Len(t, f.ended, 1, "the owner has had its last message")
+	})
+}

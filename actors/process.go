@@ -232,9 +232,7 @@ func (o *outgoing) setHeaders(headers []byte) error {
 // prepare writes the message, in this goroutine.
 func (p *process) prepare(o *outgoing, l letter) error {
 	if isCall(p.id) {
-		if err, ok := l.message.(error); ok {
-			l = p.peer.node.replyLetter(l, err)
-		}
+		l = p.peer.node.replyLetter(l)
 	}
 	s, err := p.peer.node.codec.Choose(l.message, l.header, l.system)
 	if err != nil {

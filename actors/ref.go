@@ -92,6 +92,9 @@ func (n *Node) transfer(ctx context.Context, ref rma.Ref, t *refOp) error {
 		defer n.transfers.track(t)()
 		var err error
 		if e, err = n.connectToIncarnation(ctx, &t.target); err != nil {
+			if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
+				err = fmt.Errorf("%w: %w", rma.ErrCanceled, err)
+			}
 			return t.failure(err)
 		}
 	}

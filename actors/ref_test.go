@@ -166,6 +166,7 @@ func TestFreeRefusesMemoryOfAPutThatWaitsToConnect(t *testing.T) {
 		require.ErrorIs(t, c.Node(0).Free(source), actors.ErrInUse)
 		err = <-result
 		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.ErrorIs(t, err, rma.ErrCanceled)
 		require.NotErrorIs(t, err, rma.ErrOutcomeUnknown)
 		require.NoError(t, c.Node(0).Free(source))
 	})

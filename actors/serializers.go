@@ -99,7 +99,7 @@ var (
 var ErrUnknownSerializer = codec.ErrUnknownSerializer
 
 func newCodec(c *Config) *codec.Codec {
-	custom := []codec.Serializer{failureSerializer(c.Errors)}
+	custom := []codec.Serializer{failureSerializer{c.Errors, codec.NewJSONTypes(c.JSONTypes)}}
 	for _, s := range c.Serializers {
 		custom = append(custom, s)
 	}

@@ -138,8 +138,8 @@ func (c *Cluster) Stop(node int) error { return c.Node(node).stop(time.Minute) }
 // Kill ends a node as if its process had died: its connections are reset, its addresses refuse, and peers get no goodbye. Its actors handle
 // no further message, not even Stopping or Stopped.
 //
-// Go cannot end a goroutine, so a handler that is running finishes, and the node's memory stays mapped. Goroutines that a killed actor
-// started must end with the test's context.
+// Go cannot end a goroutine, so a handler that is running finishes, any actor that it spawns meanwhile runs, and the node's memory stays
+// mapped. Goroutines that a killed actor started must end with the test's context.
 func (c *Cluster) Kill(node int) {
 	c.t.Helper()
 	if err := c.Node(node).kill(); err != nil {

@@ -54,3 +54,14 @@ func BoundPID(system *actor.ActorSystem, id string, p actor.Process) *actor.PID 
 	*(**actor.Process)(unsafe.Add(unsafe.Pointer(pid), inside.process)) = &p
 	return pid
 }
+
+// Ending reports whether the actor is stopping or restarting. Call it inside Receive. It reports false for a context that middleware has
+// replaced.
+func Ending(c actor.SpawnerContext) bool {
+	v := reflect.Indirect(reflect.ValueOf(c))
+	if v.Kind() != reflect.Struct || v.Type().PkgPath() != actorPackage {
+		return false
+	}
+	state := v.FieldByName("state")
+	return state.CanInt() && state.Int() != 0
+}

@@ -70,14 +70,35 @@ func (rawBytes) Decode(typeName string, payload []byte) (any, error) {
 	return nil, ErrUnknownType
 }
 
-// jsonText is SerializerJSON.
-type jsonText struct {
+// JSONTypes are the Go types that an application has named.
+type JSONTypes struct {
 	types map[string]reflect.Type
 	names map[reflect.Type]string
 }
 
-func newJSON(samples map[string]any) *jsonText {
-	j := &jsonText{types: make(map[string]reflect.Type), names: make(map[reflect.Type]string)}
+// NameOf returns the name of a message's type, or "".
+func (j JSONTypes) NameOf(message any) string { return j.names[reflect.TypeOf(message)] }
+
+// Value decodes a message of a named type. It returns nil with any error.
+func (j JSONTypes) Value(name string, payload []byte) (any, error) {
+	if j.types[name] == nil {
+		return nil, ErrUnknownType
+	}
+	message, err := decodeJSON(j.types[name], payload)
+	if err != nil {
+		return nil, err
+	}
+	return message, nil
+}
+
+// jsonText is SerializerJSON.
+type jsonText struct{ JSONTypes }
+
+func newJSON(samples map[string]any) *jsonText { return &jsonText{NewJSONTypes(samples)} }
+
+// NewJSONTypes takes a sample of each type, by name.
+func NewJSONTypes(samples map[string]any) JSONTypes {
+	j := JSONTypes{types: make(map[string]reflect.Type), names: make(map[reflect.Type]string)}
 	for name, sample := range samples {
 		t := reflect.TypeOf(sample)
 		j.types[name], j.names[t] = t, name
