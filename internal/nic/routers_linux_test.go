@@ -22,3 +22,16 @@ func TestAnIPv6RouterMattersWhenItFailsAndReturns(t *testing.T) {
 	require.True(t, changed("fe80::1", netlink.NUD_FAILED, true))
 	require.False(t, changed("fd00::2", netlink.NUD_FAILED, false), "an ordinary host")
 }
+
+func TestAnARPEntryMattersWhenItMovesOrReturns(t *testing.T) {
+	known := make(neighbors)
+	moved := func(mac ...byte) bool {
+		return known.moved(&netlink.Neigh{Family: unix.AF_INET, IP: net.IPv4(10, 0, 0, 2), HardwareAddr: mac})
+	}
+	require.False(t, moved())
+	require.False(t, moved(1), "a new neighbor")
+	require.False(t, moved(1))
+	require.True(t, moved(2))
+	require.False(t, moved())
+	require.True(t, moved(2))
+}

@@ -63,8 +63,12 @@ func (known neighbors) effect(m syscall.NetlinkMessage) (only netip.Addr, matter
 		if err != nil {
 			return only, false
 		}
-		if deleted := m.Header.Type == unix.RTM_DELNEIGH; deleted || n.Family == unix.AF_INET6 {
+		deleted := m.Header.Type == unix.RTM_DELNEIGH
+		if n.Family == unix.AF_INET6 {
 			return only, known.routerChanged(n, deleted)
+		}
+		if deleted {
+			n.HardwareAddr = nil
 		}
 		only, _ = netip.AddrFromSlice(n.IP)
 		return only.Unmap(), known.moved(n)
@@ -98,9 +102,6 @@ func destinationOf(m syscall.NetlinkMessage) netip.Prefix {
 // routerChanged reports whether a possible IPv6 router has failed, or no longer has. IPv6 passes over the routes of a failed router, and
 // returns to them, without announcing a route change.
 func (known neighbors) routerChanged(n *netlink.Neigh, deleted bool) bool {
-	if n.Family != unix.AF_INET6 {
-		return false
-	}
 	key := neighborKey{n.LinkIndex, string(n.IP)}
 	_, before := known[key]
 	failed := !deleted && n.State&netlink.NUD_FAILED != 0 && (before || n.IP.IsLinkLocalUnicast() || n.Flags&netlink.NTF_ROUTER != 0)
@@ -110,15 +111,17 @@ func (known neighbors) routerChanged(n *netlink.Neigh, deleted bool) bool {
 	return failed != before
 }
 
+// moved reports whether an ARP entry has another MAC address, or has one again. A lookup while it had none, as after a lost carrier, could
+// not tell on which of the peer's NICs its packets arrive.
 func (known neighbors) moved(n *netlink.Neigh) bool {
-	if n.Family != unix.AF_INET || len(n.HardwareAddr) == 0 {
+	key, mac := neighborKey{n.LinkIndex, string(n.IP)}, string(n.HardwareAddr)
+	old, before := known[key]
+	if n.Family != unix.AF_INET || !before && mac == "" {
 		return false
 	}
 	if len(known) >= maxNeighbors {
 		clear(known)
 	}
-	key := neighborKey{n.LinkIndex, string(n.IP)}
-	old := known[key]
-	known[key] = string(n.HardwareAddr)
-	return old != "" && old != known[key]
+	known[key] = mac
+	return before && mac != "" && mac != old
 }

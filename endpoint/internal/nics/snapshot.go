@@ -168,7 +168,7 @@ func (d *device) findNIC(s *selection, ip netip.Addr) {
 func (t *Tracker) listensOnIPv4(s *selection, name string) bool {
 	return slices.ContainsFunc(t.devices, func(d *device) bool {
 		ip := paths.IP(d.bound.Address)
-		return d.missing == nil && ip.Is4() && s.has(name, ip)
+		return d.missing == nil && ip.Is4() && !ip.IsLoopback() && s.has(name, ip)
 	})
 }
 

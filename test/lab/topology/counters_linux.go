@@ -100,6 +100,9 @@ func (r *run) compareCounters(p *pair, bursts int) error {
 		return nil
 	}
 	if a.Independent != counted || b.Independent != counted {
+		for _, st := range a.Rails {
+			r.trace.printf("  rail %d from %s to %s is %v, and has sent %d bytes", st.ID, st.Local, st.Remote, st.State, st.BytesOut)
+		}
 		return fmt.Errorf("%v: the nodes report %d and %d independent paths, and the counters show %d",
 			p, a.Independent, b.Independent, counted)
 	}

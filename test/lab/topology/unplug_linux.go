@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -110,7 +111,7 @@ func (r *run) unplug(n *nic, expect map[*pair]forecast) error {
 	if err != nil {
 		return err
 	}
-	r.takeTrouble()
+	r.takeTrouble(n.host)
 	starved := r.starvationOf(r.pairs...)
 	if err := r.change(n, unplugged); err != nil {
 		return err
@@ -123,7 +124,7 @@ func (r *run) unplug(n *nic, expect map[*pair]forecast) error {
 		promised := expect[p] == survives || result != lastPath // waiting for any other pair could outlast its session
 		return promised && r.flowsInTime(p, time.Now(), time.Now().Add(promise-noPath), starved)
 	})
-	err = errors.Join(r.judgeCheck(pairs, cut, expect), r.judgeDrain(result, pairs, cut, starved.total()), r.change(n, healthy))
+	err = errors.Join(r.judgeCheck(pairs, cut, expect), r.judgeDrain(n, result, pairs, cut, starved.total()), r.change(n, healthy))
 	if err != nil {
 		return err
 	}
@@ -177,9 +178,12 @@ func (r *run) checkIdle(n *nic, pairs []*pair) (err error) {
 	return err
 }
 
-func (r *run) takeTrouble() (list []string) {
+// takeTrouble returns the trouble in the sessions of a host since the previous call. Those between other hosts do not use its NICs.
+func (r *run) takeTrouble(h *host) (list []string) {
 	for _, p := range r.nodes {
-		list = append(list, p.takeTrouble()...)
+		list = append(list, slices.DeleteFunc(p.takeTrouble(), func(event string) bool {
+			return p.host != h && !strings.Contains(event, " peer="+r.names[h.index]+" ")
+		})...)
 	}
 	return list
 }
@@ -204,9 +208,9 @@ func (r *run) judgeCheck(pairs, cut []*pair, expect map[*pair]forecast) error {
 	return nil
 }
 
-func (r *run) judgeDrain(result drainResult, pairs, cut []*pair, starved time.Duration) error {
+func (r *run) judgeDrain(n *nic, result drainResult, pairs, cut []*pair, starved time.Duration) error {
 	certain := !slices.ContainsFunc(pairs, func(p *pair) bool { return !r.certain(p) })
-	switch trouble := r.takeTrouble(); {
+	switch trouble := r.takeTrouble(n.host); {
 	case result == lastPath && len(cut) == 0 && certain:
 		return errors.New("the drain was refused, although every peer has another path")
 	case result == lastPath:
