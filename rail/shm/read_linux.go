@@ -16,6 +16,8 @@ type reader struct {
 	position uint64 // in the peer's stream
 	stalls   uint64 // the peer's count when it was last woken
 	wakeUps  [64]byte
+	poll     poller
+	run      int // bytes since it last polled or slept
 }
 
 // readLoop passes the peer's bytes to the link until the connection ends, and returns why.
@@ -42,11 +44,14 @@ func (c *conn) readLoop() error {
 			}
 		case closed != nil: // only now, because a goodbye may have been in the ring
 			return fmt.Errorf("shm: connection closed by %s: %w", c.RemoteAddr(), closed)
+		case c.in.run >= step: // in a bulk transfer more is on its way
+			c.in.run = 0
+			c.in.poll.await(func() bool { return peer.written.Load() != c.in.position })
 		case !announced: // look once more afterwards: the peer may have written just before it could see this
 			announced = true
 			c.own.sleeps.Add(1)
 		default:
-			announced = false
+			announced, c.in.run = false, 0
 			_, closed = c.socket.Read(c.in.wakeUps[:])
 		}
 	}
@@ -61,7 +66,7 @@ func (c *conn) land(peer *ring, n int) error {
 	if in.plan = (rma.Scatter{}); err != nil {
 		return err
 	}
-	in.position += uint64(taken)
+	in.position, in.run = in.position+uint64(taken), in.run+taken
 	c.own.read.Store(in.position)
 	// written is loaded again after stalls: the one wake-up for a stall must not come while the ring is full.
 	if stalls := peer.stalls.Load(); stalls != in.stalls && peer.written.Load()-in.position <= ringSize/2 {

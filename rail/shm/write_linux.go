@@ -19,6 +19,7 @@ type writer struct {
 	// stalled means that the token waits for space. Whoever clears it has the token.
 	stalled atomic.Bool
 
+	poll     poller
 	plan     rma.Gather
 	position uint64 // in this end's stream
 	sleeps   uint64 // the peer's count when it was last woken
@@ -38,19 +39,25 @@ func (c *conn) writeLoop() {
 		case <-c.stop:
 			return
 		case <-c.out.kick:
-			c.WriteNow()
+			c.write(true)
 		}
 	}
 }
 
 // WriteNow implements rail.Conn.
-func (c *conn) WriteNow() {
+func (c *conn) WriteNow() { c.write(false) }
+
+// write empties the link into the ring. Only the writer goroutine may poll for space, since any other caller has work of its own.
+func (c *conn) write(mayPoll bool) {
 	if !c.running.Load() || !c.enter() {
 		return
 	}
 	defer c.inside.RUnlock()
 	defer c.contain()
 	for !c.ended.Load() {
+		if mayPoll && c.space() == 0 {
+			c.out.poll.await(func() bool { return c.space() >= step })
+		}
 		if c.space() == 0 && c.stall() || !c.link.Fill(&c.out.plan) {
 			return
 		}
