@@ -61,6 +61,26 @@ func (t *probation) next(now time.Duration) time.Duration {
 	}
 }
 
+// shortenProbation ends the wait and the ramp of a proven path that would deliver the present load clearly sooner than all carriers
+// together, even if it failed again meanwhile. A lossy path fails whenever TCP waits for its retransmission timeout.
+func (s *Scheduler) shortenProbation(now time.Duration) {
+	for _, p := range s.paths {
+		if !p.Up || p.trial.unproven || !p.OnProbation(now) {
+			continue
+		}
+		others := 0.0
+		for _, q := range s.carriers {
+			if q != p && q.Up {
+				others += q.known()
+			}
+		}
+		load, rate := s.demand.size(), min(p.evidence.shown, 2*p.known()) // a failure halves the estimate
+		if others > 0 && rate > 0 && (timeout+load/rate)*3/2 < load/others {
+			p.trial.rampAt = max(now-rampTime, 1)
+		}
+	}
+}
+
 // OnProbation reports whether the path has failed, and has not yet returned and finished its ramp.
 func (p *Path) OnProbation(now time.Duration) bool { return p.trial.weight(now) < 1 }
 

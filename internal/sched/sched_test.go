@@ -215,6 +215,21 @@ func TestAFlappingPathIsUsedOnlyAsTheLast(t *testing.T) {
 	assert.Same(t, flapping.Path, w.Home(), "even before its probes")
 }
 
+func TestAFarFasterPathSkipsItsProbationUnderADeepLoad(t *testing.T) {
+	for load, skips := range map[uint64]bool{1 << 20: true, 16 << 10: false} {
+		w := newNetwork(2)
+		flapping := w.links[0]
+		w.links[1].speed = fast / 8
+		w.run(3*time.Second, load)
+		for range 4 {
+			w.fail(flapping)
+			w.join(flapping)
+			w.run(time.Second, load)
+		}
+		assert.Equal(t, skips, flapping.data > 0, "a load of %d bytes", load)
+	}
+}
+
 func TestTwoLostProofsMeanABlackHole(t *testing.T) {
 	w := newNetwork(2)
 	l := w.links[0]

@@ -56,6 +56,7 @@ func (s *Scheduler) Review(now time.Duration, waiting uint64) (changed bool) {
 	s.noteDrains()
 	s.judge(now)
 	s.judgeTakeover(now)
+	s.shortenProbation(now)
 	s.selectRole(now)
 	s.awaitProbation(now)
 	s.priceBytes()
