@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
@@ -38,12 +39,12 @@ func (n *Node) deliver(from *endpoint.Endpoint, batch []session.Delivery) {
 	n.awaitStart()
 	p := posting{node: n, from: from}
 	defer p.start()
-	woken := 0
+	woken, yields := 0, true
 	for group := range slices.Chunk(batch, flow.Group) {
-		if woken >= flow.Group { // let those actors run while their state is in the cache
+		if woken >= yieldAfter && yields {
 			woken = 0
 			p.start()
-			runtime.Gosched()
+			yields = yieldBriefly()
 		}
 		if len(group) > 1 {
 			woken += flow.Prefetch(group) - 1
@@ -53,6 +54,17 @@ func (n *Node) deliver(from *endpoint.Endpoint, batch []session.Delivery) {
 		}
 	}
 	p.post()
+}
+
+// yieldAfter is how many actors and callers a reader wakes before it lets them run. Their state is then still in its cache, and their
+// answers are on the way while it delivers the rest.
+const yieldAfter = flow.Group * 3 / 4
+
+// yieldBriefly yields, and reports whether that was brief. Behind goroutines that compute, each yield costs all their time slices.
+func yieldBriefly() bool {
+	began := time.Now()
+	runtime.Gosched()
+	return time.Since(began) < time.Millisecond
 }
 
 // unpack has messages posted to their actors, and gives how many it is through with: all, or those up to one that brought about a panic,

@@ -10,7 +10,7 @@ import (
 )
 
 // Group is how many messages Prefetch takes.
-const Group = 64
+const Group = 8
 
 // footprint holds the addresses that delivering to a process touches. They keep nothing alive.
 type footprint [3 + protoactor.FootprintSize]uintptr
