@@ -23,9 +23,9 @@ type leaseTerms struct {
 }
 
 // OwnedBy ends a buffer with an actor, local or remote: when that stops, does not exist, or its session ends. A local owner's buffers also
-// end when its supervisor restarts it, before it receives Restarting. That needs an actor.SupervisorEvent, which an all-for-one strategy does
-// not publish for the siblings of the failed actor: those must release their buffers on Restarting. A remote owner must be one that this
-// node may watch.
+// end when its supervisor restarts it, before it receives Restarting. That needs an actor.SupervisorEvent, which an all-for-one strategy
+// does not publish for the siblings of the failed actor: those must release their buffers on Restarting. A remote owner must be one that
+// this node may watch.
 //
 // The sender of a call or a future's request is not an actor, and is refused: give such a buffer a time limit.
 func OwnedBy(owner *actor.PID) LeaseOption {

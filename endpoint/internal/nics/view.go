@@ -68,7 +68,8 @@ func (v *View) Survey(topology *paths.Topology) {
 			pair := paths.Pair{Local: local.Addresses[i].Bound, Remote: to.Address}
 			if r, known := local.Routes[pair]; known {
 				r.Forbidden = slices.ContainsFunc(r.Exits(), s.barred)
-				r.Allowed = w != nil && !slices.ContainsFunc(r.Exits(), func(exit string) bool { return !w.allows(exit, local.Addresses[i].Role) })
+				foreign := func(exit string) bool { return !w.allows(exit, local.Addresses[i].Role) }
+				r.Allowed = w != nil && !slices.ContainsFunc(r.Exits(), foreign)
 				local.Routes[pair] = r
 			}
 		}

@@ -213,7 +213,7 @@ func TestTunnelFollowsItsHostRoute(t *testing.T) {
 	}
 	require.ErrorContains(t, drain(), rail.ErrLastPath.Error())
 	a.sh("ip route replace 10.9.0.2 dev eth1")
-	a.await("the drain to be refused for another reason", func() bool { return strings.Contains(fmt.Sprint(drain()), rail.ErrUnknownNIC.Error()) })
+	a.await("eth0 to be unused", func() bool { return strings.Contains(fmt.Sprint(drain()), rail.ErrUnknownNIC.Error()) })
 }
 
 func TestStandbyAmongEqualCostNextHopsIsReported(t *testing.T) {

@@ -37,7 +37,7 @@ func checkReportsAdvance(e *endpoint) {
 	}
 }
 
-// checkPeerIsReady: when a drain returns on a calm network, the peer knows of it. If the NIC works, the peer has also measured another rail.
+// checkPeerIsReady: when a drain returns on a calm network, the peer knows of it. If the NIC works, it has also measured another rail.
 func checkPeerIsReady(e *endpoint, drained *nic) {
 	peer := e.other()
 	if !slices.ContainsFunc(peer.published.Topology().Remote.Addresses, func(a paths.Address) bool { return a.Drained }) {

@@ -25,7 +25,8 @@ var profiles = []profile{
 	{name: "claims", duration: 3 * time.Second, start: startCurrent, populate: populateClaims, budget: ampleMemory, memory: tightMemory},
 	{name: "control", duration: 4 * time.Second, start: startCurrent, populate: populateControl, budget: ampleMemory,
 		memory: func(w *world) uint64 { return pick(w, tightMemory, ampleMemory)(w) }},
-	{name: "floating", duration: 4 * time.Second, start: startFloating, populate: populateFloating, budget: ampleMemory, memory: ampleMemory},
+	{name: "floating", duration: 4 * time.Second, start: startFloating, populate: populateFloating,
+		budget: ampleMemory, memory: ampleMemory},
 }
 
 func profileNamed(name string) *profile {
