@@ -21,9 +21,12 @@ func TestFailoverPublishesEachEventOnceInOrder(t *testing.T) {
 		require.NoError(t, err)
 		defer w.Close()
 		work := newChores(t, bd.a)
-		for _, c := range bd.cables {
-			c.Slow(forth, 1<<20) // only one direction: with slow acks too, all data in flight at the cut might already have arrived
+		slowDown := func() {
+			for _, c := range bd.cables {
+				c.Slow(forth, 1<<20) // only one direction: with slow acks too, all data in flight at the cut might already have arrived
+			}
 		}
+		slowDown()
 		work.add(bd.ab, bd.b, 12)
 		pass(300 * time.Millisecond)
 		cut := time.Now()
@@ -31,6 +34,7 @@ func TestFailoverPublishesEachEventOnceInOrder(t *testing.T) {
 		pass(10 * time.Second)
 		healed := time.Now()
 		bd.heal()
+		slowDown() // a rail that returned far faster than the other would skip its ramp
 		bd.allUp()
 		pass(10 * time.Second)
 		work.requireSuccess()
