@@ -62,6 +62,7 @@ func (c *conn) readLoop() error {
 // changes the ring meanwhile can do no more than send other bytes.
 func (c *conn) land(peer *ring, n int) error {
 	in := &c.in
+	raceAcquire()
 	taken, err := rail.Land(c.link, &in.plan, peer.at(in.position, n))
 	if in.plan = (rma.Scatter{}); err != nil {
 		return err

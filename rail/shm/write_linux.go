@@ -144,6 +144,7 @@ func (c *conn) copyPlan() (n int) {
 // publish shows the peer what has been copied, and wakes it if it sleeps.
 func (c *conn) publish() {
 	out := &c.out
+	raceRelease()
 	if c.own.written.Swap(out.position) == out.position {
 		return
 	}
