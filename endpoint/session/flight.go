@@ -11,6 +11,9 @@ import (
 const (
 	// queueSlack is the queue that a lane keeps beside small traffic. It covers the time that the writer needs to react to an Ack.
 	queueSlack = 500 * time.Microsecond
+	// maxSideQueue is the longest queue that a lane other than the lead competes in. Behind a longer one, every open operation would wait
+	// for a chunk there while the lead is idle.
+	maxSideQueue = 50 * time.Millisecond
 	// minFlight is the least that a lane may have in flight: enough packets for TCP to repair a loss without a timeout.
 	minFlight = 16 << 10
 	pageSize  = 4 << 10
@@ -142,6 +145,9 @@ func (m *flightGauge) pingAnswered(seq uint64, trip time.Duration) {
 func (l *Lane) flight(extra float64) float64 {
 	cfg, g := &l.s.cfg, l.current
 	n := g.gauge.needed()
+	if !l.path.Leads() {
+		n = min(n, g.gauge.rate*(2*l.MinRoundTrip+maxSideQueue).Seconds())
+	}
 	switch {
 	case n > 0 && l.s.activity.interactive(l.s.now):
 		n += extra
@@ -180,6 +186,6 @@ func (l *Lane) chunkSize() uint64 {
 // fill the path.
 func (l *Lane) largeChunkSize() uint64 {
 	m, flight := &l.current.gauge, l.flight(0)
-	spare := flight - m.rate*m.delay.Seconds()
+	spare := max(flight-m.rate*m.delay.Seconds(), 0)
 	return min(l.chunkSize(), uint64(min(flight/2, spare*3/4))&^(pageSize-1)+pageSize)
 }

@@ -51,6 +51,9 @@ type Path struct {
 // Carries reports whether the path takes application data.
 func (p *Path) Carries() bool { return p.carries }
 
+// Leads reports whether the path is the one that would serve the present load best on its own.
+func (p *Path) Leads() bool { return p.s.lead == p }
+
 // Weight returns the part of a full share that the path gets, from 0 to 1.
 func (p *Path) Weight() float64 { return p.weight }
 

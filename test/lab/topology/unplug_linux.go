@@ -145,7 +145,14 @@ func (r *run) drain(n *nic, pairs []*pair) (result drainResult, err error) {
 	for attempt := range 6 {
 		time.Sleep(time.Duration(attempt) * time.Second)
 		result, err = ask(r.nodes[n.host.index], drainCommand, n.name())
-		if r.trace.printf("drain %v: %s", n, result); result != degraded {
+		r.trace.printf("drain %v: %s", n, result)
+		if result == lastPath && len(r.takeTrouble(n.host)) > 0 { // a rail has failed since the last repair, and may not be back yet
+			if err := r.settle(pairs); err != nil {
+				return "", err
+			}
+			continue
+		}
+		if result != degraded {
 			return result, err
 		}
 		r.tally.remeasured++
