@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -103,7 +104,9 @@ func Start(cfg Config) (*Manager, error) {
 	}
 	m.openHandshakes()
 	m.locator = &locate.Locator{Local: m.nics, Kinds: cfg.Kinds, Book: m.book, Greet: m.local.Identify,
-		LookUp: net.DefaultResolver.LookupNetIP}
+		LookUp: func(ctx context.Context, network, host string) ([]netip.Addr, error) { // a program may replace the resolver later
+			return net.DefaultResolver.LookupNetIP(ctx, network, host)
+		}}
 	m.serveNICs()
 	m.warnIfUnprotected()
 	return m, nil

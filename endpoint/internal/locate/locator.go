@@ -131,7 +131,7 @@ func (l *Locator) tryTarget(ctx context.Context, peer string, t target) (Contact
 	return c, err
 }
 
-// localFor leaves out shared memory for a network address, and the reverse. Its refusal would be taken for that of the address.
+// localFor returns the local addresses that can dial an address. Shared memory refuses any network address, as if the peer had exited.
 func (l *Locator) localFor(address string) []paths.Address {
 	return slices.DeleteFunc(slices.Clone(l.Local.Addresses()), func(a paths.Address) bool {
 		return paths.IsSharedMemory(a.Address) != paths.IsSharedMemory(address)

@@ -262,7 +262,7 @@ func (s *selection) lendAddresses() {
 		}
 		for _, w := range s.lenders(b) {
 			w.addCarrier(b.At(d.Name, w.ip()), true)
-			if w.homeless && b.Role == rail.Active && !w.implied && !s.numbered[d.Name] { // a NIC that has lost its own says nothing
+			if w.homeless && b.Role == rail.Active && !w.implied && !s.numbered[d.Name] { // not a NIC that has lost its address
 				w.anyNIC = false // the configuration lists the NICs for this address
 			}
 		}
