@@ -117,19 +117,22 @@ func TestPrimaryWithAFailedDiskStepsAsideAndRejoins(t *testing.T) {
 
 func TestBadSectorIsRepaired(t *testing.T) {
 	c, p := faultyVolume(t)
-	var failures atomic.Int32
+	repaired := func() bool { return p.logs.FilterMessageSnippet("were repaired").Len() > 0 }
+	c.until("the write to the image", func() bool { // until then memory covers for the sector, and nothing needs a repair
+		image, err := os.ReadFile(filepath.Join(p.dir, "image"))
+		require.NoError(t, err)
+		return image[0] == 1
+	})
 	p.faulty.fault.Store(new(func(what string) error {
-		if what == "read" && p.logs.FilterMessageSnippet("were repaired").Len() == 0 {
-			failures.Add(1)
+		if what == "read" && !repaired() {
 			return syscall.EIO
 		}
 		return nil
 	}))
-	c.until("a read of the image", func() bool { // the block is served from memory until it is in the image
+	c.until("the repair", func() bool {
 		c.reads(0, 1)
-		return failures.Load() > 0
+		return repaired()
 	})
-	c.until("the repair", func() bool { return p.logs.FilterMessageSnippet("were repaired").Len() > 0 })
 	p.holds(0, 1)
 }
 
