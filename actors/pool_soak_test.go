@@ -7,6 +7,7 @@ import (
 	"flag"
 	"math/rand/v2"
 	"os"
+	"reflect"
 	"runtime"
 	"testing"
 	"time"
@@ -38,10 +39,12 @@ func measureLeaseUsage(t *testing.T, n *actorstest.Node) leaseUsage {
 func TestManyLeasesLeaveUsageFlat(t *testing.T) {
 	onNodes(t, 1, nil, func(t *testing.T, c *actorstest.Cluster) {
 		n, random := c.Node(0), rand.New(rand.NewPCG(1, 1))
-		pool, held := newPool(t, n, 128<<20), make([]*actors.Buffer, 2000)
+		const limit = 128 << 20
+		pool, held := newPool(t, n, limit), make([]*actors.Buffer, 2000)
 		owner := serving(n, func(actor.Context, []byte) {})
 		options := []actors.LeaseOption{nil, nil, actors.OwnedBy(owner), actors.ExpiresAfter(time.Hour)}
 		var early leaseUsage
+		low, high := ^uintptr(0), uintptr(0) // of the addresses of all buffers
 		for i := range *leaseCount {
 			size, slot := 1+random.IntN(16<<10), &held[random.IntN(len(held))]
 			if i%1000 == 0 {
@@ -52,18 +55,21 @@ func TestManyLeasesLeaveUsageFlat(t *testing.T) {
 				require.NoError(t, (*slot).Release())
 			}
 			*slot = lease(t, pool, size, options[i%len(options)])
+			start := reflect.ValueOf((*slot).Bytes()).Pointer()
+			low, high = min(low, start), max(high, start+uintptr(size))
 			if i == rma.RevokedMemory+2*len(held) { // the node now remembers as many revoked keys as it ever will
 				early = measureLeaseUsage(t, n)
 			}
 		}
 		late := measureLeaseUsage(t, n)
 		t.Logf("after %d leases: %+v; after %d: %+v", rma.RevokedMemory+2*len(held), early, *leaseCount, late)
-		require.LessOrEqual(t, late.mappings, early.mappings+20, "the runtime maps a little for new threads and its heap")
+		require.LessOrEqual(t, int(high-low), limit, "all buffers lie in one mapping")
+		require.Less(t, late.mappings, early.mappings+200, "the count includes what the runtime and the race detector map for themselves")
 		require.Equal(t, len(held), late.regions)
 		require.Less(t, late.heapKiB, early.heapKiB+early.heapKiB/10+2<<10)
 		for _, buf := range held {
 			require.NoError(t, buf.Release())
 		}
-		require.NoError(t, lease(t, pool, 128<<20).Release(), "all memory is in one piece again")
+		require.NoError(t, lease(t, pool, limit).Release(), "all memory is in one piece again")
 	})
 }
