@@ -11,6 +11,7 @@ const (
 	// rateMemory is the length of a sample that replaces the estimate entirely.
 	rateMemory = 300 * time.Millisecond
 	// The rate of a lossy path is averaged over stallsAveraged times the length of a stall, or each stall would seem to be its end.
+	// A new estimate may come from a shaper's burst, so it starts with the weight of one stall.
 	stallsAveraged = 8
 	// lightLoad is the most traffic, in bytes, beside which a ping measures the path rather than a queue.
 	lightLoad = 16 << 10
@@ -24,6 +25,8 @@ type rateEstimate struct {
 	// probed is set if value comes from probes, which do not show what loss costs.
 	probed bool
 	at     time.Duration
+	// averaged is how many seconds of data have been averaged into value since it was last replaced.
+	averaged float64
 
 	// The sample being collected.
 	since, busy time.Duration
@@ -48,14 +51,16 @@ func (p *Path) sampleRate(now, unqueued time.Duration) {
 	queued := delayed && r.area/busy >= lightLoad
 	p.evidence.addData(now, r.busy, r.bytes, delayed)
 	switch {
-	case queued && r.limit:
-		weight := min(max(busy/rateMemory.Seconds(), 0.3), busy/max(stallsAveraged*p.stall(), busy))
+	case r.limit && (queued || p.lossy() && sample > r.value): // each stall refills a shaper, so a burst proves nothing
+		r.averaged += busy
+		memory := max(min(stallsAveraged*p.stall(), p.stall()+r.averaged), busy)
+		weight := min(max(busy/rateMemory.Seconds(), 0.3), busy/memory)
 		r.value = p.goodput(0)
 		r.value, r.probed, r.at = r.value+(sample-r.value)*weight, false, now
 	case queued, sample > r.value:
 		// A slow path that delivers a burst, and still late, has not lost its limit. If it has, probes will show that.
 		stays := r.limit && (sample < 2*r.value || delayed && sample < probeLimit/2)
-		r.value, r.limit, r.probed, r.at = sample, queued || stays, false, now
+		r.value, r.limit, r.probed, r.at, r.averaged = sample, queued || stays, false, now, 0
 	case sample > r.value/2:
 		r.at = now
 	}
@@ -80,4 +85,10 @@ func (p *Path) Pinged(rtt time.Duration, load uint64) {
 	r.recent[r.count%len(r.recent)], r.load = rtt, min(load, lightLoad)
 	r.count++
 	r.value = slices.Min(r.recent[:min(r.count, len(r.recent))])
+}
+
+// behindPeer reports whether the round-trip time may be mostly a queue of the peer's data. Pings cannot tell: the path may have been
+// busy since it came up, and a shaper that has passed a burst holds an answer back with no data ahead of it.
+func (p *Path) behindPeer() bool {
+	return p.inbound/demandMemory.Seconds()*p.rtt.value.Seconds() > lightLoad/4
 }

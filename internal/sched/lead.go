@@ -3,6 +3,7 @@ package sched
 import (
 	"cmp"
 	"math"
+	"slices"
 	"time"
 )
 
@@ -38,14 +39,16 @@ func (d *demand) pathBusy(now time.Duration) {
 
 func (d *demand) pathIdle(now time.Duration) { d.busyPaths, d.idleSince = d.busyPaths-1, now }
 
-func (d *demand) sample(now time.Duration, bytes uint64) {
+// sample records the bytes that are waiting or in flight. It returns the factor by which the sums have decayed.
+func (d *demand) sample(now time.Duration, bytes uint64) (keep float64) {
 	elapsed := (now - d.at).Seconds()
 	if d.busyPaths == 0 {
 		d.idle += (now - max(d.idleSince, d.at)).Seconds()
 	}
-	keep := math.Exp(-elapsed / demandMemory.Seconds())
+	keep = math.Exp(-elapsed / demandMemory.Seconds())
 	d.peak, d.at = max(d.peak*keep, float64(bytes)), now
 	d.sends, d.idle, d.elapsed = d.sends*keep, d.idle*keep, (d.elapsed+elapsed)*keep
+	return keep
 }
 
 func (d *demand) size() float64 { return max(d.peak, request) }
@@ -60,7 +63,7 @@ func (d *demand) slack() float64 {
 
 // chooseLead picks, among the carriers that keep up with the load about as well as any, the one whose slowest transfers end first.
 // Throughput comes first: a lossy path leads if the clean ones are much slower, and its stalls then count against nothing.
-func (s *Scheduler) chooseLead() {
+func (s *Scheduler) chooseLead(now time.Duration) {
 	// A path of unknown capacity is not taken to be faster than those that are known. Leading, it would get a window that it cannot carry.
 	assumed := 0.0
 	for _, p := range s.carriers {
@@ -78,11 +81,40 @@ func (s *Scheduler) chooseLead() {
 	for _, p := range s.carriers {
 		mean := expected(p)
 		worst := mean + p.stall()
+		if p.behindPeer() { // our replies do not pass through that queue, so it must not drive them onto a lossy path
+			mean -= p.rtt.value.Seconds()
+		}
 		if p == old {
 			mean, worst = mean/inertia, worst/inertia
 		}
 		if mean <= limit && worst < least {
 			s.lead, least = p, worst
 		}
+	}
+	if s.lead == old || !slices.Contains(s.carriers, old) || s.demand.size() < minChunk { // rates do not decide for a light load
+		s.regret.add(now, 0)
+		return
+	}
+	// Rates are noisy, and one stall undoes much of a gain. So the lead stays until keeping it has cost as much as that stall would.
+	if s.regret.add(now, expected(old)/(tolerance*expected(s.lead))-1); s.regret.seconds < s.lead.stall()-old.stall() {
+		s.lead = old
+	} else {
+		s.regret.seconds = 0
+	}
+}
+
+// regret is the time that the load has recently lost because the lead has not changed.
+type regret struct {
+	seconds float64
+	at      time.Duration
+}
+
+// add records how much faster another lead would have been since the last call, as a fraction. Without a gain the regret fades.
+func (r *regret) add(now time.Duration, gain float64) {
+	elapsed := (now - r.at).Seconds()
+	if r.at = now; gain > 0 {
+		r.seconds += gain * elapsed
+	} else {
+		r.seconds *= math.Exp(-elapsed / demandMemory.Seconds())
 	}
 }

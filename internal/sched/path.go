@@ -30,6 +30,8 @@ type Path struct {
 	probe    prober
 	acked    uint64 // bytes of application data, in total
 	busy     bool   // some of them are in flight
+	// inbound is the bytes of the peer's application data. It decays like the demand.
+	inbound float64
 	// delivered counts acked and the padding of answered probes. A drain relies on the path once it has reached provenAt.
 	delivered, provenAt uint64
 
@@ -118,4 +120,5 @@ func (p *Path) setBusy(now time.Duration, busy bool) {
 func (p *Path) Received(n uint64) {
 	p.s.traffic += n
 	p.probe.crossed += n
+	p.inbound += float64(n)
 }

@@ -168,7 +168,8 @@ func (p *Path) concludeTrain(now time.Duration) bool {
 	}
 	sample := ProbeSize / noise.Seconds()
 	switch {
-	case limit && p.lossy(): // the others may have waited for a retransmission, which goodput allows for
+	case limit && p.lossy() && (p.loss.ratio()*ProbeSize/packetSize > 0.25 || (took[1]-took[0]).Seconds() > revealTime/2):
+		// The others have probably waited for a retransmission, which goodput allows for.
 		sample = ProbeSize / (took[0] - base).Seconds()
 	case limit: // the median, as the first of them may have used the rest of a shaper's burst
 		sample = ProbeSize / (took[1] - base).Seconds()
@@ -188,6 +189,8 @@ func (p *Path) applyTrain(now time.Duration, sample float64, limit bool) {
 	pace := float64((r.round-plainRounds)*ProbeSize) / max(now-r.at, 1).Seconds()
 	if step := rate.value * 3 / 2; rate.limit && sample > step && (pace < step || r.round < 2*trainRounds) {
 		sample, limit = step, true
+	} else if rate.limit && p.lossy() && sample > max(step, pace*3/2) { // each stall refills the shaper
+		sample, limit = max(step, pace*3/2), true
 	}
 	p.evidence.addTrain(min(pace, sample), sample, limit)
 	switch {
@@ -199,6 +202,6 @@ func (p *Path) applyTrain(now time.Duration, sample float64, limit bool) {
 		r.calm = min(r.calm+1, maxCalm)
 	}
 	if rate.limit, rate.at = limit, now; limit || sample >= rate.value {
-		rate.value, rate.probed = sample, true
+		rate.value, rate.probed, rate.averaged = sample, true, 0
 	}
 }

@@ -14,6 +14,7 @@ type Scheduler struct {
 	carriers []*Path
 	rivals   int // paths with Path.rival
 	lead     *Path
+	regret   regret
 	demand   demand
 	takeover judgment
 	ramping  bool
@@ -52,7 +53,10 @@ func (s *Scheduler) Review(now time.Duration, waiting uint64) (changed bool) {
 			waiting += p.backlog()
 		}
 	}
-	s.demand.sample(now, waiting)
+	keep := s.demand.sample(now, waiting)
+	for _, p := range s.paths {
+		p.inbound *= keep
+	}
 	s.noteDrains()
 	s.judge(now)
 	s.judgeTakeover(now)
@@ -60,7 +64,7 @@ func (s *Scheduler) Review(now time.Duration, waiting uint64) (changed bool) {
 	s.selectRole(now)
 	s.awaitProbation(now)
 	s.priceBytes()
-	if s.chooseLead(); s.lead != nil {
+	if s.chooseLead(now); s.lead != nil {
 		s.priceDelays()
 		s.setAside()
 	}

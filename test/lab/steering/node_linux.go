@@ -170,7 +170,8 @@ func (c *client) trace(began time.Time, j job) (lines []string) {
 			line = fmt.Sprintf(" rail %d: %v", e.Rail, e.Cause)
 		case <-tick:
 			for _, r := range c.peer.Rails() {
-				line += fmt.Sprintf(" | %s %s weight %.1f, %.2f MB/s, %d kB", r.Local, r.State, r.Weight, r.Rate/1e6, r.BytesOut/1000)
+				line += fmt.Sprintf(" | %s %s weight %.1f, %.2f MB/s, %.1f %% lost, %d kB",
+					r.Local, r.State, r.Weight, r.Rate/1e6, 100*r.Loss, r.BytesOut/1000)
 			}
 		}
 		lines = append(lines, fmt.Sprintf("%.1f s%s", time.Since(began).Seconds(), line))
