@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"time"
 
+	"railyard/endpoint/internal/handshake"
 	"railyard/endpoint/internal/locate"
 	"railyard/internal/paths"
+	"railyard/internal/railset"
 	"railyard/rma"
 )
 
@@ -46,13 +48,15 @@ func (e *Endpoint) searchOpener() {
 }
 
 // relocate runs at an opener whose first handshake fails, so that it has no list of paths yet. It returns a way to the peer other than
-// the one tried, or else nil after a pause.
-func (e *Endpoint) relocate(remote string, tried paths.Dial) *locate.Contact {
-	if c, err := e.findPeer(remote); err == nil && c.Node == e.address && c.Dial != tried {
-		return &c
+// the one tried, or else reports after a pause whether that one is worth trying again soon.
+func (e *Endpoint) relocate(remote string, tried paths.Dial) railset.Searched {
+	c, err := e.findPeer(remote)
+	found := err == nil && c.Node == e.address
+	if found && c.Dial != tried {
+		return railset.Searched{Found: &railset.Located{Address: c.Address, Dial: c.Dial}}
 	}
 	e.sleepUntil(e.m.now() + searchInterval)
-	return nil
+	return railset.Searched{Answers: found && !handshake.Incompatible(e.railFailure())}
 }
 
 // findPeer looks for the peer at all its addresses, and at alias.

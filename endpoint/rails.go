@@ -138,17 +138,12 @@ func (d *railDriver) carryOut(ctx actor.Context, action railset.Action) {
 			return railset.Probed{Path: a.Path, Result: e.probePath(a.Dial)}
 		})
 	case railset.FindOpener:
-		d.search(ctx, func() *railset.Located {
+		d.search(ctx, func() railset.Searched {
 			e.searchOpener()
-			return nil
+			return railset.Searched{}
 		})
 	case railset.Relocate:
-		d.search(ctx, func() *railset.Located {
-			if c := e.relocate(a.Remote, a.Tried); c != nil {
-				return &railset.Located{Address: c.Address, Dial: c.Dial}
-			}
-			return nil
-		})
+		d.search(ctx, func() railset.Searched { return e.relocate(a.Remote, a.Tried) })
 	case railset.WatchForExit:
 		e.watchForExit()
 	case railset.OutageExpired:
@@ -188,11 +183,12 @@ func (d *railDriver) survey(ctx actor.Context, a railset.Survey) {
 	}
 }
 
-func (d *railDriver) search(ctx actor.Context, find func() *railset.Located) {
+func (d *railDriver) search(ctx actor.Context, find func() railset.Searched) {
 	m := d.e.m
 	d.inBackground(ctx, railset.Searched{Final: true}, func() railset.Event {
-		found := find()
-		return railset.Searched{Found: found, Final: m.closing.Load()}
+		result := find()
+		result.Final = m.closing.Load()
+		return result
 	})
 }
 

@@ -25,7 +25,7 @@ type History struct {
 	Recent []Lapse
 	// Flaps counts the connections in Recent that were lost within [RecentSpan].
 	Flaps int
-	// Reachable reports whether another rail to the peer is up.
+	// Reachable reports whether another rail to the peer is up or, before the first handshake, whether the peer answers on this path.
 	Reachable bool
 }
 

@@ -97,5 +97,7 @@ type (
 	Searched struct {
 		Found *Located
 		Final bool
+		// Answers says that the peer answers on the first rail's own path, and may accept a later handshake.
+		Answers bool
 	}
 )

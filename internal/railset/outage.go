@@ -1,10 +1,12 @@
 package railset
 
 import (
+	"errors"
 	"time"
 
 	"railyard/endpoint/session"
 	"railyard/internal/paths"
+	"railyard/supervision"
 )
 
 // outage limits the time for which no rail is heard, and tracks the search for the peer meanwhile.
@@ -13,6 +15,7 @@ type outage struct {
 	notBefore time.Duration
 	due       alarm
 	searching bool
+	answers   bool // Searched.Answers of the latest search
 }
 
 // check reports whether the silence has lasted for limit, and otherwise sets the alarm. A check that comes long after the alarm shows that
@@ -32,7 +35,7 @@ func (o *outage) check(now time.Duration, view *View, limit time.Duration) (expi
 
 func (o *outage) beginSearch() { o.searching = true }
 
-func (o *outage) endSearch() { o.searching = false }
+func (o *outage) endSearch(answers bool) { o.searching, o.answers = false, answers }
 
 func (s *Set) checkOutage() {
 	if s.outage.check(s.now, &s.view, s.cfg.OutageLimit) {
@@ -58,8 +61,19 @@ func (s *Set) search() {
 	}
 }
 
+// answersFirstRail reports whether a search has reached the peer on the path of the first handshake. That handshake will then probably
+// succeed soon: the path has been repaired, or the peer is about to notice that our predecessor's session is dead.
+func (s *Set) answersFirstRail() bool {
+	var failure *supervision.Failure
+	return s.outage.answers && !s.view.handshaken() && errors.As(s.lastFailure, &failure) && failure.Class != supervision.Bug
+}
+
 func (e Searched) apply(s *Set) {
-	s.outage.endSearch()
+	answered := s.outage.answers
+	s.outage.endSearch(e.Answers)
+	if answered != e.Answers {
+		s.informRails()
+	}
 	if e.Found != nil && s.view.opener && s.view.open && !s.view.handshaken() {
 		s.lastFailure = nil
 		for _, r := range s.rails.list {

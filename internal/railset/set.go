@@ -90,8 +90,8 @@ func (s *Set) reconcile() {
 	s.checkOutage()
 }
 
-// informRails tells each rail whether the peer is reachable on another one, which shortens its backoff. If no rail is usable, the
-// opener dials beside the silent ones (docs/protocol.md, rule 6).
+// informRails tells each rail whether the peer is known to be reachable, which shortens its backoff. If no rail is usable, the opener
+// dials beside the silent ones (docs/protocol.md, rule 6).
 func (s *Set) informRails() {
 	usable := s.rails.count(s.isUp)
 	for _, r := range s.rails.list {
@@ -99,7 +99,7 @@ func (s *Set) informRails() {
 		if lane.up {
 			others--
 		}
-		s.emit(Tell{r.ID, &rail.Reachable{Yes: others > 0}})
+		s.emit(Tell{r.ID, &rail.Reachable{Yes: others > 0 || s.answersFirstRail()}})
 		if r.mayDialBeside(s.now, lane.suspect && usable == 0 && s.view.opener) {
 			s.emit(Tell{r.ID, &rail.DialBeside{}})
 		}
