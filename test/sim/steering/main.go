@@ -10,13 +10,17 @@ import (
 	"railyard/test/internal/steergen"
 )
 
-// settle is how long the load runs before it is measured.
-const settle = 5 * time.Second
+const (
+	// settle is how long the load runs before it is measured.
+	settle = 5 * time.Second
+	// seedWindow is for how long a generated scenario is measured. In much less time, one retransmission timeout sets a slow load's p99.
+	seedWindow = 20 * time.Second
+)
 
 func main() {
 	from := flag.Uint64("from", 1, "the first seed")
 	seeds := flag.Uint64("seeds", 100, "how many seeds to run")
-	window := flag.Duration("time", 20*time.Second, "for how much virtual time each run is measured")
+	window := flag.Duration("time", seedWindow, "for how much virtual time each run is measured")
 	verbose := flag.Bool("v", false, "print every scenario, and the first sender's rails each second")
 	flag.Parse()
 	if *seeds == 0 || *window <= 0 || flag.NArg() > 0 {

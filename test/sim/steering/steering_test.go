@@ -58,7 +58,7 @@ func TestGeneratedScenarios(t *testing.T) {
 	for seed := range *testSeeds {
 		s := steergen.New(seed + 1)
 		scenario(t, s.Load, s.Senders)
-		got, alone := compare(s, 2*window, false)
+		got, alone := compare(s, seedWindow, false)
 		best := alone[steergen.Best(alone)]
 		assert.True(t, got.Meets(best), "%s\n%v", got.Compare(best), s)
 	}
