@@ -135,6 +135,21 @@ func TestIdlePeersGiveTheirCreditBack(t *testing.T) {
 	})
 }
 
+func TestAStuckActorIsNamedInOneWarning(t *testing.T) {
+	logs, configure := logged(func(c *actors.Config) { c.Window, c.MaxMessage, c.MaxMemory = smallWindow, 700<<10, smallBudget })
+	onNodes(t, 9, configure, func(t *testing.T, c *actorstest.Cluster) {
+		stuck, open := gated(t, c.Node(0), new(atomic.Int64))
+		defer open()
+		for peer := 1; peer < 9; peer++ {
+			for sendWithin(time.Second, c.Node(peer), copyOf(stuck), 32<<10) == nil {
+			}
+		}
+		warnings := logs.FilterMessageSnippet("holds its share of Config.MaxMemory").All()
+		require.Len(t, warnings, 1)
+		assert.Equal(t, stuck.Id, warnings[0].ContextMap()["actor"])
+	})
+}
+
 // A pause slows the senders of a slow actor down. It does not stop them for as long as the backlog takes to shrink.
 func TestAPausedActorThatWorksLosesNoMessage(t *testing.T) {
 	const peers, each = 8, 150
