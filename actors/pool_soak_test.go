@@ -17,6 +17,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/internal/raced"
 	"railyard/rma"
 )
 
@@ -64,7 +65,11 @@ func TestManyLeasesLeaveUsageFlat(t *testing.T) {
 		late := measureLeaseUsage(t, n)
 		t.Logf("after %d leases: %+v; after %d: %+v", rma.RevokedMemory+2*len(held), early, *leaseCount, late)
 		require.LessOrEqual(t, int(high-low), limit, "all buffers lie in one mapping")
-		require.Less(t, late.mappings, early.mappings+200, "the count includes what the runtime and the race detector map for themselves")
+		allowance := 20
+		if raced.On { // the detector maps memory of its own
+			allowance = 200
+		}
+		require.LessOrEqual(t, late.mappings, early.mappings+allowance, "the runtime maps a little for new threads and its heap")
 		require.Equal(t, len(held), late.regions)
 		require.Less(t, late.heapKiB, early.heapKiB+early.heapKiB/10+2<<10)
 		for _, buf := range held {
