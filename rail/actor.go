@@ -28,7 +28,7 @@ type persistentState struct {
 	everUp   bool
 	downAt   time.Duration
 	restarts uint64
-	// reachable is set while another rail reaches the peer.
+	// reachable is set while the peer is known to be reachable.
 	reachable bool
 	// caution passes the memory of false alarms from one generation's failure detector to the next.
 	caution Caution

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// maxRedialDelay caps the backoff while another rail reaches the peer.
+	// maxRedialDelay caps the backoff while the peer is known to be reachable.
 	maxRedialDelay = time.Second
 	// staleDialAge is the age from which a dial is restarted when the NIC's link comes up. Its SYN was probably lost, and the kernel would
 	// wait a second to repeat it.
@@ -278,7 +278,7 @@ func (r *railActor) restartDial(c *transportChild) {
 	r.system.Root.Send(c.pid, &dialRestarted{attempt: a})
 }
 
-// setReachable records whether another rail reaches the peer. If so, it shortens a long backoff.
+// setReachable records whether the peer is known to be reachable. If so, it shortens a long backoff.
 func (r *railActor) setReachable(yes bool) {
 	r.persistent.reachable = yes
 	c := r.current

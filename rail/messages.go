@@ -94,7 +94,7 @@ type (
 	//
 	// Plumbing: applications do not need it.
 	PeerHearsNothing struct{ late }
-	// Reachable reports whether another rail reaches the peer, which shortens backoff.
+	// Reachable reports whether the peer is known to be reachable, which shortens backoff.
 	//
 	// Plumbing: applications do not need it.
 	Reachable struct {

@@ -17,7 +17,7 @@ type StrategyConfig struct {
 	Record *Record
 	// Known, if set, supplies the rail, addresses and generation of a child that panicked with something other than a *Failure.
 	Known func(child *actor.PID) Failure
-	// Reachable, if set, reports whether another rail to the peer is up.
+	// Reachable, if set, supplies [History.Reachable].
 	Reachable func() bool
 	// Judge executes the directive in the supervisor's goroutine. The child stays suspended until it is restarted or stopped. The
 	// default is [Perform].

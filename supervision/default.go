@@ -14,7 +14,7 @@ type DefaultConfig struct {
 	Base time.Duration
 	// Max caps the backoff. The default is 5 s.
 	Max time.Duration
-	// ReachableMax caps the backoff while another rail reaches the peer, so that a repaired path returns quickly. The default is
+	// ReachableMax caps the backoff while [History.Reachable] is set, so that a repaired path returns quickly. The default is
 	// 500 ms, or Max if that is less.
 	ReachableMax time.Duration
 	// BugLimit is how many [Bug] failures are tolerated within [RecentSpan]. The default is 10, and it must be below [MaxRecent].
