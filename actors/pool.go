@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/actors/internal/extent"
+	"railyard/internal/hostapi"
 	"railyard/rma"
 )
 
@@ -216,9 +217,11 @@ const (
 	maxRecyclePause = 100 * time.Millisecond
 )
 
-// putWhenUnused recycles a buffer once no put or get of this node has it as its source or destination.
+// putWhenUnused recycles a buffer once no put or get of this node has it as its source or destination. A get whose requester has
+// ended too is canceled: nobody can read its data, and a dead peer would keep the memory from the pool for the whole outage.
 func (p *Pool) putWhenUnused(b *Buffer, pause time.Duration) {
 	if p.node.inUse(b.memory()) {
+		hostapi.CancelOrphanedGets(p.node.manager(), b.memory())
 		time.AfterFunc(pause, func() { p.putWhenUnused(b, min(2*pause, maxRecyclePause)) })
 		return
 	}

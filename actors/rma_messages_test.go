@@ -83,38 +83,6 @@ func TestPendingIDIsRefused(t *testing.T) {
 	})
 }
 
-func TestOperationsEndWithTheirRequester(t *testing.T) {
-	for _, requester := range []string{"actor", "future"} {
-		t.Run(requester, func(t *testing.T) {
-			onCluster(t, 2, nil, func(t *testing.T, c *actorstest.Cluster) {
-				e, source := exposed(t, c, slowSize)
-				_, target := exposed(t, c, slowSize)
-				root, dst := c.Node(0).System.Root, make([]byte, slowSize)
-				for id, request := range []any{
-					&rma.Get{ID: 0, Key: source.Key(), Dst: dst}, &rma.Put{ID: 1, Key: target.Key(), Data: make([]byte, slowSize)},
-				} {
-					if requester == "future" {
-						require.ErrorIs(t, root.RequestFuture(e.PID(), request, 100*time.Millisecond).Wait(), actor.ErrTimeout)
-					} else {
-						client, _ := received[*rma.Done](c.Node(0))
-						root.RequestWithCustomSender(e.PID(), request, client)
-						time.Sleep(100 * time.Millisecond)
-						require.NoError(t, root.StopFuture(client).Wait())
-					}
-					synctest.Wait()
-					written := bytes.Count(dst, []byte{1})
-					time.Sleep(time.Minute)
-					require.NoError(t, e.Flush(t.Context()))
-					require.Equal(t, written, bytes.Count(dst, []byte{1}), "request %d", id)
-				}
-				require.NoError(t, target.Revoke())
-				require.Contains(t, dst, byte(0), "the get went on")
-				require.Contains(t, target.Bytes(), byte(1), "the put went on")
-			})
-		})
-	}
-}
-
 // The first incarnation fails with some results in its mailbox and one operation in flight. The second uses the same IDs.
 func TestRestartedActorSeesOneDoneForEachID(t *testing.T) {
 	for name, mailbox := range map[string]actor.MailboxProducer{
@@ -154,9 +122,7 @@ func TestRestartedActorSeesOneDoneForEachID(t *testing.T) {
 				require.Len(t, seen, requests)
 				require.Len(t, orphaned, requests-1, "all but the one that the first incarnation saw")
 				for range requests - 1 {
-					if o := <-orphaned; o.ID == requests-1 {
-						require.ErrorIs(t, o.Err, rma.ErrCanceled)
-					}
+					require.NoError(t, (<-orphaned).Err)
 				}
 			})
 		})

@@ -21,6 +21,7 @@ import (
 	"railyard/endpoint/internal/handshake"
 	"railyard/endpoint/internal/locate"
 	"railyard/endpoint/internal/nics"
+	"railyard/endpoint/internal/rmaport"
 	"railyard/internal/loglimit"
 	"railyard/internal/outbound"
 	"railyard/internal/paths"
@@ -53,6 +54,7 @@ type Manager struct {
 	peers    *peerTable
 	lobby    lobby
 	overflow *outbound.Budget
+	ports    func() *rmaport.Table
 
 	node       *actor.PID // the parent of the endpoint actors
 	watcher    *actor.PID // the actor that reports link changes

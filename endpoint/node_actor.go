@@ -17,8 +17,6 @@ import (
 // nodeActor is the parent and supervisor of a node's endpoint actors.
 type nodeActor struct {
 	m *Manager
-	// ports returns the same table after a restart of this actor.
-	ports func() *rmaport.Table
 	// endpoints maps each child's ID to its endpoint, until the child has stopped. The endpoint may have ended before that.
 	endpoints map[string]*Endpoint
 	sup       actor.Supervisor
@@ -31,8 +29,8 @@ func (m *Manager) spawnActors() error {
 		return err
 	}
 	m.watcher = m.cfg.System.Root.SpawnPrefix(devices, "railyard-devices-")
-	ports := sync.OnceValue(func() *rmaport.Table { return rmaport.NewTable(m.cfg.System, m.node, m.log) })
-	props := actor.PropsFromProducer(func() actor.Actor { return &nodeActor{m: m, ports: ports, endpoints: make(map[string]*Endpoint)} })
+	m.ports = sync.OnceValue(func() *rmaport.Table { return rmaport.NewTable(m.cfg.System, m.node, m.log) })
+	props := actor.PropsFromProducer(func() actor.Actor { return &nodeActor{m: m, endpoints: make(map[string]*Endpoint)} })
 	m.node = m.cfg.System.Root.SpawnPrefix(props, "railyard-")
 	return nil
 }
@@ -46,7 +44,7 @@ func (n *nodeActor) Receive(ctx actor.Context) {
 			// A rail actor that panics loses its connection and is restarted, without a limit on the number of restarts.
 			actor.WithSupervisor(actor.NewRestartingStrategy()))
 		m.e.pid = ctx.SpawnPrefix(props, "endpoint-")
-		m.e.port = n.ports().Open(m.e.pid, m.e.startRequested)
+		m.e.port = n.m.ports().Open(m.e.pid, m.e.startRequested)
 		n.endpoints[m.e.pid.GetId()] = m.e
 		ctx.Respond(&spawned{})
 	case *rail.CardsChanged:

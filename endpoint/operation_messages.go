@@ -8,6 +8,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/endpoint/session"
+	"railyard/internal/hostapi"
+	"railyard/internal/outbound"
 	"railyard/rma"
 )
 
@@ -17,6 +19,10 @@ import (
 // PID returns the process that accepts [rma.Put], [rma.Get], [rma.Cancel], [rma.Flush] and their vectored forms. It answers them even
 // after the endpoint has ended. Its watchers get Terminated then.
 func (e *Endpoint) PID() *actor.PID { return e.port.PID() }
+
+func init() {
+	hostapi.CancelOrphanedGets = func(m outbound.Owner, buf []byte) { m.(*Manager).ports().CancelOrphanedGets(buf) }
+}
 
 // startRequested starts an operation that was requested by message. It is an rmaport.StartFunc.
 func (e *Endpoint) startRequested(c *rma.OpConfig, done func(error)) (cancel func()) {

@@ -9,8 +9,8 @@ import (
 // process. Each Put, Get and Flush gets exactly one Done with its ID, which must be unique among the sender's pending operations
 // (ErrDuplicateID). That also holds after the endpoint has ended.
 //
-// An operation ends with its sender. It is canceled if the actor stops or is restarted, or if the sender is a future that times out.
-// The Done for a stopped actor is a dead letter, and a restarted one gets Orphaned instead.
+// An operation runs to its end even if the actor stops or is restarted, or the sender is a future that times out. The Done for a stopped
+// actor is a dead letter, and a restarted one gets Orphaned instead. Only a get into a pool's buffer that has ended too is canceled.
 type (
 	// Put writes Data at Offset in the region of Key. Do not modify Data before Done.
 	Put struct {
@@ -29,6 +29,7 @@ type (
 		Options []Option
 	}
 	// Cancel cancels the sender's operation with that ID, if it is still pending. The only reply is the operation's Done.
+	// It also reaches an operation from before a restart, until the ID is used again.
 	Cancel struct{ ID uint64 }
 	// Flush completes when all earlier operations and messages to the peer have completed.
 	Flush struct{ ID uint64 }
@@ -37,8 +38,8 @@ type (
 		ID  uint64
 		Err error
 	}
-	// Orphaned replaces the Done of an operation that the actor requested before it was restarted. The operation's buffer is free.
-	// The new incarnation may use the same ID at once, and never mistakes this result for its own.
+	// Orphaned replaces the Done of an operation that the actor requested before it was restarted. Err is the operation's result, and
+	// its buffer is free. The new incarnation may use the same ID at once, and never mistakes this result for its own.
 	Orphaned struct {
 		ID  uint64
 		Err error

@@ -7,7 +7,8 @@ var outcomeMutants = []mutant{
 	{"forward-unannounced", "actors/process.go", "n.notifyRequester(l.sender, forwardedType)", ""},
 	{"timeout-ignored", "actors/process.go", `if o.future != "" {`, "if false {"},
 	{"spawn-not-undone", "actors/activator.go", "child != nil {\n\t\ta.stop(child)", "child != nil {"},
-	{"stopped-get-goes-on", "endpoint/internal/rmaport/requester.go", "r.table.remove(r)\n\trun(due)", "r.table.remove(r)"},
+	{"orphan-canceled", "endpoint/internal/rmaport/requester.go", "\tr.pending--\n",
+		"\tr.pending--\n\tif r.stopped {\n\t\tresult = &rma.Done{ID: req.id, Err: rma.ErrCanceled}\n\t}\n"},
 	{"stale-done", "endpoint/internal/rmaport/requester.go", "r.mailbox.Rewrite(orphan)", ""},
 	{"no-done-after-end", "endpoint/internal/rmaport/port.go", "p.table.refuse(sender, id, c.Kind, cause)", "_ = cause"},
 }

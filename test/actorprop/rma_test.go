@@ -22,8 +22,8 @@ type transfer struct {
 	src, dst []byte
 
 	// Owner of the rest: ledger.mu.
-	canceled bool // its requester has canceled it, or has failed
-	ownerEnd bool // its requester has stopped, so no result has to arrive
+	canceled bool // its requester has canceled it
+	ownerEnd bool // its requester has stopped, and protoactor drops a result that was in the mailbox then
 	results  int
 	err      error
 	final    []byte // dst at the time of a result after which it must not change
@@ -157,34 +157,28 @@ func (p *program) requestRMAFrom(from *life) {
 	}
 	p.locked(func() {
 		for _, x := range batches[0] {
-			x.canceled, x.ownerEnd = fate != "", fate == "stop"
+			x.canceled, x.ownerEnd = fate == "cancel", fate == "stop"
 		}
 	})
-	root := from.System.Root
+	root, ended := from.System.Root, e.Err() != nil
 	pid := root.Spawn(pick(p, kinds["default"], kinds["batching"])(p.requester(e, batches)))
 	time.Sleep(pick(p, 0, 300*time.Microsecond, 3*time.Millisecond))
 	switch fate {
 	case "cancel":
 		root.Send(pid, &rma.Cancel{ID: uint64(p.rng.IntN(len(batches[0])))})
 	case "stop":
+		from.System.EventStream.Subscribe(func(event any) {
+			if letter, ok := event.(*actor.DeadLetterEvent); ok && pid.Equal(letter.PID) {
+				if m, ok := letter.Message.(*rma.Done); ok {
+					p.completed(batches[0][m.ID], m.Err, ended)
+				}
+			}
+		})
 		require.NoError(p.t, root.StopFuture(pid).Wait())
-		p.getsEnded(batches[0])
 	case "restart":
 		root.Send(pid, crash{})
 		time.Sleep(4 * time.Millisecond) // the second batch starts on the endpoint as the program knows it
 	}
-}
-
-// getsEnded records the destinations of a stopped actor's gets, which must not change any more.
-func (p *program) getsEnded(batch []*transfer) {
-	time.Sleep(time.Nanosecond) // a read that is in progress ends
-	p.locked(func() {
-		for _, x := range batch {
-			if x.kind == rma.GetOp {
-				x.final = bytes.Clone(x.dst)
-			}
-		}
-	})
 }
 
 // blockingRMA makes a put, get or flush with a short deadline. Only a put may wait beyond it, for the cancel's confirmation.

@@ -73,7 +73,7 @@ func (p *Port) SendUserMessage(pid *actor.PID, message any) {
 	start, owner, cause := p.start, p.actor, p.cause
 	p.mu.Unlock()
 	if id, ok := cancelOf(body); ok {
-		p.table.cancel(sender, key{p, id})
+		p.table.cancel(sender, p, id)
 		return
 	}
 	id, c, ok := operationOf(body)
@@ -87,7 +87,7 @@ func (p *Port) SendUserMessage(pid *actor.PID, message any) {
 	case start == nil:
 		p.table.refuse(sender, id, c.Kind, cause)
 	default:
-		p.table.begin(sender, key{p, id}, &c, start)
+		p.table.begin(sender, p, id, &c, start)
 	}
 }
 

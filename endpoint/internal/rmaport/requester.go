@@ -10,20 +10,6 @@ import (
 	"railyard/rma"
 )
 
-// key names a request among those of its requester.
-type key struct {
-	port *Port
-	id   uint64
-}
-
-// request is one operation that has not completed. Owner: its requester's mu.
-type request struct {
-	key
-	cancel   func() // nil until the operation has started
-	canceled bool
-	orphaned bool // the incarnation that made it has failed
-}
-
 // requester is a process that has requested operations. As an actor.Process it is the watcher of that process.
 //
 // Invariant: results is empty unless relaying is set, and then one goroutine is posting them in order.
@@ -37,14 +23,15 @@ type requester struct {
 
 	mu sync.Mutex
 	// Owner of the rest: mu.
-	pending  map[key]*request
+	restarts int
+	pending  int   // requests without a result
 	results  []any // at most one for each request that the application has made
 	relaying bool
 	stopped  bool
 }
 
 func newRequester(t *Table, pid *actor.PID, process actor.Process) *requester {
-	r := &requester{table: t, name: t.nameOf(pid), pid: pid, process: process, pending: make(map[key]*request)}
+	r := &requester{table: t, name: t.nameOf(pid), pid: pid, process: process}
 	if r.actor, _ = process.(*actor.ActorProcess); r.actor != nil {
 		r.mailbox = protoactor.MailboxOf(r.actor)
 	}
@@ -71,97 +58,53 @@ func (r *requester) SendUserMessage(*actor.PID, any) {}
 // Stop implements actor.Process.
 func (r *requester) Stop(*actor.PID) {}
 
-func (r *requester) add(req *request) error {
+// add makes a request the present incarnation's.
+func (r *requester) add(req *request) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.pending[req.key] != nil {
-		return rma.ErrDuplicateID
-	}
-	r.pending[req.key], req.canceled = req, r.stopped
-	return nil
+	req.from, req.restarts = r, r.restarts
+	r.pending++
 }
 
-// started records how to cancel a request, and does so if that was asked for while it was starting.
-func (r *requester) started(req *request, cancel func()) {
+// awaits reports whether the incarnation that made the request is still running.
+func (r *requester) awaits(req *request) bool {
 	r.mu.Lock()
-	req.cancel = cancel
-	canceled := req.canceled
-	r.mu.Unlock()
-	if canceled {
-		cancel()
-	}
+	defer r.mu.Unlock()
+	return !r.stopped && r.restarts == req.restarts
 }
 
-// markCanceled appends the request's cancel function, if it is due, to a list that the caller runs after unlocking.
-func (req *request) markCanceled(due []func()) []func() {
-	if !req.canceled && req.cancel != nil {
-		due = append(due, req.cancel)
-	}
-	req.canceled = true
-	return due
-}
-
-func run(due []func()) {
-	for _, cancel := range due {
-		cancel()
-	}
-}
-
-func (r *requester) cancel(k key) {
-	var due []func()
-	r.mu.Lock()
-	if req := r.pending[k]; req != nil {
-		due = req.markCanceled(due)
-	}
-	r.mu.Unlock()
-	run(due)
-}
-
-// stop cancels the operations of a process that has ended.
+// stop records that the process has ended. Its operations go on, and their results become dead letters.
 func (r *requester) stop() {
-	var due []func()
 	r.mu.Lock()
 	r.stopped = true
-	for _, req := range r.pending {
-		due = req.markCanceled(due)
-	}
 	r.mu.Unlock()
 	r.table.remove(r)
-	run(due)
 }
 
-// restart cancels the operations of an incarnation that has failed, and frees their IDs. The mailbox survives a restart, so the results
-// that it already holds are orphaned too.
+// restart records that an incarnation has failed. Its operations go on, and their results become rma.Orphaned. The mailbox survives a
+// restart, so that also applies to the results that it already holds.
 func (r *requester) restart() {
-	var due []func()
 	r.mu.Lock()
-	for _, req := range r.pending {
-		req.orphaned = true
-		due = req.markCanceled(due)
-	}
-	clear(r.pending)
+	r.restarts++
 	for i, result := range r.results {
 		r.results[i] = orphan(result)
 	}
 	r.mu.Unlock()
 	r.mailbox.Rewrite(orphan)
-	run(due)
 }
 
 func (r *requester) removable() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.stopped || r.actor == nil && len(r.pending) == 0 && !r.relaying
+	return r.stopped || r.actor == nil && r.pending == 0 && !r.relaying
 }
 
 // finish delivers a request's result. It runs in the node's own goroutines, so it never waits for the requester.
 func (r *requester) finish(req *request, err error) {
 	var result any = &rma.Done{ID: req.id, Err: err}
 	r.mu.Lock()
-	if r.pending[req.key] == req {
-		delete(r.pending, req.key)
-	}
-	if req.orphaned {
+	r.pending--
+	if req.restarts != r.restarts {
 		result = orphan(result)
 	}
 	stopped, future := r.stopped, r.actor == nil && protoactor.IsPlainFuture(r.process)

@@ -1,7 +1,6 @@
 package rmaport
 
 import (
-	"fmt"
 	"strings"
 	"sync"
 
@@ -12,9 +11,10 @@ import (
 	"railyard/rma"
 )
 
-// Table holds the processes that have requested operations from any endpoint of a node.
+// Table holds the operations that are requested from any endpoint of a node, and their requesters.
 //
-// An actor's entry is removed when it stops, a future's when it completes, and any other's when it has nothing pending.
+// A request is removed when it completes. An actor is removed when it stops, a future when it completes, and any other requester when it
+// has nothing pending.
 type Table struct {
 	system *actor.ActorSystem
 	log    *zap.Logger
@@ -22,6 +22,8 @@ type Table struct {
 
 	mu         sync.Mutex
 	requesters map[name]*requester
+	byID       map[key]*request      // an orphan stays until its ID is used again
+	gets       map[*request]struct{} // also those whose ID was used again
 }
 
 // name identifies a PID. The address is empty for a local one, which may have been made before the node had its address.
@@ -30,7 +32,8 @@ type name struct{ address, id string }
 // NewTable returns the table for the endpoints whose actors are children of parent. It follows the system's events for as long as the
 // system lives, since requests are answered after the node has shut down too.
 func NewTable(system *actor.ActorSystem, parent *actor.PID, log *zap.Logger) *Table {
-	t := &Table{system: system, log: log, prefix: parent.Id + "/", requesters: make(map[name]*requester)}
+	t := &Table{system: system, log: log, prefix: parent.Id + "/", requesters: make(map[name]*requester),
+		byID: make(map[key]*request), gets: make(map[*request]struct{})}
 	system.EventStream.Subscribe(t.handleEvent)
 	return t
 }
@@ -67,51 +70,28 @@ func (t *Table) find(pid *actor.PID) *requester {
 	return t.requesters[t.nameOf(pid)]
 }
 
-// admit records a request, and returns its requester. With an error the request must not be started.
-func (t *Table) admit(sender *actor.PID, req *request) (*requester, error) {
+// admit records a request. With an error it must not be started.
+func (t *Table) admit(sender *actor.PID, req *request) error {
 	process, alive := t.system.ProcessRegistry.Get(sender)
-	if !alive {
-		r := newRequester(t, sender, process)
-		r.stopped = true
-		return r, fmt.Errorf("the sender has stopped: %w", rma.ErrCanceled)
-	}
 	t.mu.Lock()
-	r := t.requesters[t.nameOf(sender)]
+	r := t.requesters[req.sender]
 	mailbox, _ := process.(*actor.ActorProcess)
-	isNew := r == nil || r.actor != mailbox // an actor's name is free before its watchers learn that it has stopped
-	if isNew {
+	isNew := alive && (r == nil || r.actor != mailbox) // an actor's name is free before its watchers learn that it has stopped
+	switch {
+	case !alive: // as in a handler of Stopped
+		r = newRequester(t, sender, process)
+		r.stopped = true
+	case isNew:
 		r = newRequester(t, sender, process)
 		t.requesters[r.name] = r
 	}
-	err := r.add(req)
+	r.add(req)
+	err := t.insert(req)
 	t.mu.Unlock()
 	if isNew {
 		r.follow()
 	}
-	return r, err
-}
-
-func (t *Table) begin(sender *actor.PID, k key, c *rma.OpConfig, start StartFunc) {
-	req := &request{key: k}
-	r, err := t.admit(sender, req)
-	if err != nil {
-		r.finish(req, &rma.OpError{Op: c.Kind.String(), Err: err})
-		return
-	}
-	r.started(req, start(c, func(err error) { r.finish(req, err) }))
-}
-
-// refuse answers a request to an endpoint that has ended.
-func (t *Table) refuse(sender *actor.PID, id uint64, kind rma.OpKind, cause error) {
-	req := &request{key: key{id: id}}
-	r, _ := t.admit(sender, req) // cause says more than any error of admit
-	r.finish(req, &rma.OpError{Op: kind.String(), Err: cause})
-}
-
-func (t *Table) cancel(sender *actor.PID, k key) {
-	if r := t.find(sender); r != nil {
-		r.cancel(k)
-	}
+	return err
 }
 
 // remove drops the requester's entry if it has stopped, or if its end cannot be observed and it has nothing pending.

@@ -1,0 +1,127 @@
+package rmaport
+
+import (
+	"slices"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"railyard/internal/mem"
+	"railyard/rma"
+)
+
+// key is how an rma.Cancel names a request.
+type key struct {
+	sender name
+	port   *Port
+	id     uint64
+}
+
+// request is one operation that has not completed. It is an orphan once the incarnation that made it has stopped or failed.
+type request struct {
+	key
+	from     *requester
+	restarts int        // of from, when it made the request
+	dst      []mem.Span // of a get
+
+	// Owner of the rest: Table.mu.
+	cancel   func() // nil until the operation has started
+	canceled bool
+}
+
+// destinationOf returns the local memory that an operation writes.
+func destinationOf(c *rma.OpConfig) []mem.Span {
+	if c.Kind != rma.GetOp {
+		return nil
+	}
+	dst := append(make([]mem.Span, 0, 1+len(c.Pieces)), mem.Of(c.Data))
+	for _, p := range c.Pieces {
+		dst = append(dst, mem.Of(p.Data))
+	}
+	return dst
+}
+
+func (t *Table) begin(sender *actor.PID, p *Port, id uint64, c *rma.OpConfig, start StartFunc) {
+	req := &request{key: key{t.nameOf(sender), p, id}, dst: destinationOf(c)}
+	if err := t.admit(sender, req); err != nil {
+		t.finish(req, &rma.OpError{Op: c.Kind.String(), Err: err})
+		return
+	}
+	cancel := start(c, func(err error) { t.finish(req, err) })
+	t.mu.Lock()
+	req.cancel = cancel
+	canceled := req.canceled // while it was starting
+	t.mu.Unlock()
+	if canceled {
+		cancel()
+	}
+}
+
+// refuse answers a request to an endpoint that has ended.
+func (t *Table) refuse(sender *actor.PID, id uint64, kind rma.OpKind, cause error) {
+	req := &request{key: key{sender: t.nameOf(sender), id: id}}
+	_ = t.admit(sender, req) // cause says more than its error
+	t.finish(req, &rma.OpError{Op: kind.String(), Err: cause})
+}
+
+// insert gives a request its ID, which it may take over from an orphan. Called with the lock held.
+func (t *Table) insert(req *request) error {
+	if other := t.byID[req.key]; other != nil && other.from == req.from && other.from.awaits(other) {
+		return rma.ErrDuplicateID
+	}
+	t.byID[req.key] = req
+	if req.dst != nil {
+		t.gets[req] = struct{}{}
+	}
+	return nil
+}
+
+func (t *Table) finish(req *request, err error) {
+	t.mu.Lock()
+	if t.byID[req.key] == req {
+		delete(t.byID, req.key)
+	}
+	delete(t.gets, req)
+	t.mu.Unlock()
+	req.from.finish(req, err)
+}
+
+func (t *Table) cancel(sender *actor.PID, p *Port, id uint64) {
+	if sender == nil {
+		return
+	}
+	var due []func()
+	t.mu.Lock()
+	if req := t.byID[key{t.nameOf(sender), p, id}]; req != nil {
+		due = req.markCanceled(due)
+	}
+	t.mu.Unlock()
+	run(due)
+}
+
+// CancelOrphanedGets cancels the orphans that write to buf. It does not wait for them.
+func (t *Table) CancelOrphanedGets(buf []byte) {
+	var due []func()
+	t.mu.Lock()
+	for req := range t.gets {
+		if slices.ContainsFunc(req.dst, mem.Of(buf).Overlaps) && !req.from.awaits(req) {
+			due = req.markCanceled(due)
+		}
+	}
+	t.mu.Unlock()
+	run(due)
+}
+
+// markCanceled appends the request's cancel function, if it is due, to a list that the caller runs after unlocking.
+func (req *request) markCanceled(due []func()) []func() {
+	if !req.canceled && req.cancel != nil {
+		due = append(due, req.cancel)
+	}
+	req.canceled = true
+	return due
+}
+
+func run(due []func()) {
+	for _, cancel := range due {
+		cancel()
+	}
+}
