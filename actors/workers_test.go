@@ -5,10 +5,12 @@ import (
 	"runtime"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
@@ -53,6 +55,33 @@ func TestBlockedActorsHoldUpNoOther(t *testing.T) {
 					c.Node(0).System.Root.Send(to, []byte{1})
 				}
 				require.NoError(t, errorOf(c.Node(0).Ask(within(t, 10*linkDelay), quick, []byte{1})))
+			})
+		})
+	}
+}
+
+// A handler that changes its thread, as setns does, leaves it locked so that Go discards it.
+func TestLockedThreadRunsNoOtherActor(t *testing.T) {
+	for name, mailbox := range unboundedMailboxes {
+		t.Run(name, func(t *testing.T) {
+			onCluster(t, 2, nil, func(t *testing.T, c *actorstest.Cluster) {
+				locked := map[int]bool{}
+				for i := range 20 {
+					var thread int
+					to := serving(c.Node(1), func(ctx actor.Context, m []byte) {
+						if i%2 == 0 {
+							runtime.LockOSThread()
+						}
+						thread = unix.Gettid()
+						if ctx.Respond(m); i%4 == 0 {
+							panic("the thread's change has failed")
+						}
+					}, actor.WithMailbox(mailbox))
+					require.NoError(t, errorOf(c.Node(0).Ask(t.Context(), to, marked)))
+					synctest.Wait()
+					require.False(t, locked[thread], "actor %d", i)
+					locked[thread] = i%2 == 0
+				}
 			})
 		})
 	}

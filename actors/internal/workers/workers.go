@@ -54,6 +54,8 @@ func (p *Pool) Close() {
 //
 // Invariant: while tasks wait, one goroutine that runs none has been woken to take the next. So a task that blocks, or computes for
 // long, holds up no other. While tasks are short, one goroutine runs many of them before that spare one is scheduled.
+//
+// A goroutine that a task leaves locked to its thread runs no other task.
 type Queue struct {
 	mu     sync.Mutex
 	tasks  []func() // from next on
@@ -99,6 +101,9 @@ func (q *Queue) work() {
 			task := q.take()
 			q.unlock()
 			task()
+			if lockedToThread() { // the task may have changed the thread, as setns does, and Go discards it with the goroutine
+				return
+			}
 			q.mu.Lock()
 		}
 		if q.closed || len(q.idle) == maxIdle {

@@ -26,6 +26,10 @@ func TestBlockedTasksHoldUpNoOther(t *testing.T) {
 					<-gate
 				case 1:
 					runtime.Goexit()
+				case 2:
+					if i < 160 { // each costs a thread
+						runtime.LockOSThread()
+					}
 				}
 			})
 		}
