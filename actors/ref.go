@@ -24,6 +24,9 @@ func (n *Node) Ref(region *rma.Region) rma.Ref {
 //   - rma.ErrPeerRestarted, once another process has the address of the Ref's node;
 //   - rma.ErrBounds, if the data exceeds the Ref's range, and rma.ErrMalformed, if ref is not a Ref;
 //   - the errors of [Node.Connect].
+//
+// On this node, source and destination may overlap. As with copy, the result is that of reading everything before writing anything.
+// That does not hold between two mappings of one file. Pieces of a vector that trade places go through a temporary buffer.
 func (n *Node) Put(ctx context.Context, ref rma.Ref, offset uint64, data []byte, opts ...rma.Option) error {
 	return n.tracedTransfer(ctx, ref, &refOp{kind: rma.PutOp, pieces: []rma.Piece{{Offset: offset, Data: data}}, opts: opts})
 }

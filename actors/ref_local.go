@@ -2,16 +2,15 @@ package actors
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/actors/internal/localcopy"
 	"railyard/endpoint"
 	"railyard/rma"
 )
-
-// localChunk is how much a local put or get copies under one lease. Between chunks it notices a cancel, and lets Revoke return.
-const localChunk = 256 << 10
 
 // transferLocally runs an operation on this node's own memory, with the checks and results of a remote one.
 func (n *Node) transferLocally(ctx context.Context, t *refOp) error {
@@ -32,8 +31,13 @@ func (n *Node) transferLocally(ctx context.Context, t *refOp) error {
 	if region == nil {
 		return t.failure(rma.CodeError(code))
 	}
-	if err := t.copyLocally(ctx, region); err != nil || notified == nil {
-		return err
+	switch err := localcopy.Run(ctx, t.kind, region, t.pieces); {
+	case errors.Is(err, rma.ErrCanceled):
+		return t.canceled(ctx)
+	case err != nil:
+		return t.failure(err)
+	case notified == nil:
+		return nil
 	}
 	if n.sendLocal(ctx, notified, options.NotifyMessage, true) != nil { // the mailbox stayed full until ctx ended
 		return t.canceled(ctx)
@@ -55,25 +59,4 @@ func (n *Node) notifiedLocally(kind rma.OpKind, options *rma.Options) (*actor.PI
 	default:
 		return n.system.NewLocalPID(n.names.local(pid.GetId())), nil
 	}
-}
-
-func (t *refOp) copyLocally(ctx context.Context, region *rma.Region) error {
-	access := region.Read
-	if t.kind == rma.PutOp {
-		access = region.Write
-	}
-	for _, p := range t.pieces {
-		for at := 0; at < len(p.Data); at += localChunk {
-			switch {
-			case ctx.Err() != nil:
-				return t.canceled(ctx)
-			case access(p.Offset+uint64(at), p.Data[at:min(at+localChunk, len(p.Data))]):
-			case region.Revoked():
-				return t.failure(rma.ErrRevoked)
-			default:
-				return t.failure(rma.ErrFault)
-			}
-		}
-	}
-	return nil
 }

@@ -3,6 +3,8 @@ package actors_test
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -53,6 +55,38 @@ func TestOperationsStayInsideTheRef(t *testing.T) {
 		require.ErrorIs(t, caller.Put(ctx, nil, 0, got), rma.ErrMalformed)
 		require.NoError(t, region.Revoke())
 		require.Equal(t, "...ab.cd.z..", string(region.Bytes()))
+	})
+}
+
+func TestLocalOperationsMayOverlap(t *testing.T) {
+	onNodes(t, 1, nil, func(t *testing.T, c *actorstest.Cluster) {
+		const size = 1 << 20
+		n := c.Node(0)
+		buf := lease(t, newPool(t, n, 2*size), 2*size)
+		memory := buf.Bytes()
+		inner, err := n.Register(memory[100:], readWrite)
+		require.NoError(t, err)
+		for start, ref := range map[int]rma.Ref{0: buf.Ref(), 100: n.Ref(inner)} {
+			for _, at := range []int{0, 199, 201, size / 2} {
+				local, target := memory[at:][:size], memory[200:][:size]
+				_, _ = rand.Read(memory)
+				want := bytes.Clone(local)
+				require.NoError(t, n.Put(t.Context(), ref, uint64(200-start), local))
+				require.True(t, bytes.Equal(want, target), "put from %d", at)
+
+				_, _ = rand.Read(memory)
+				want = bytes.Clone(target)
+				require.NoError(t, n.Get(t.Context(), ref, uint64(200-start), local))
+				require.True(t, bytes.Equal(want, local), "get to %d", at)
+			}
+		}
+		swap := []rma.Piece{{Data: memory[size:]}, {Offset: size, Data: memory[:size]}}
+		want := slices.Concat(memory[size:], memory[:size])
+		require.NoError(t, n.PutV(t.Context(), buf.Ref(), swap))
+		require.True(t, bytes.Equal(want, memory))
+		want = slices.Concat(memory[size:], memory[:size])
+		require.NoError(t, n.GetV(t.Context(), buf.Ref(), swap))
+		require.True(t, bytes.Equal(want, memory))
 	})
 }
 

@@ -94,6 +94,7 @@ var programs = map[string]wall{
 	"internal/outbound":            {own: []string{"endpoint/session", "internal/feature", "rma", "wire"}},
 	"internal/inbound":             {own: []string{"internal/outbound"}},
 	"internal/hostapi":             {own: []string{"internal/feature", "internal/outbound", "wire"}},
+	"actors/internal/localcopy":    {own: []string{"internal/mem", "rma"}},
 	"actors/internal/certificates": {own: []string{"internal/textfile", "snapshot"}, modules: []string{zap}},
 	// The rate limit of every node's log.
 	"internal/loglimit": {modules: []string{zap}},
