@@ -14,14 +14,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The fixture of v0.2.0 has two sets of data directories. The volume was created with 8 MiB on nodes 1 to 3 and grown to 16 MiB; then node 4
-// replaced node 3. The set "clean" was stopped with SIGINT. The set "killed" is the same volume after more flushed writes and kill -9, with
-// the images as of their last sync, so those writes are only in the logs. The addresses are part of the data.
-const (
-	releasedData = "testdata/replicator-v0.2.0.tar.xz"
-	releasedNet  = "127.77.31."
-	kib, mib     = 1 << 10, 1 << 20
-)
+const kib, mib = 1 << 10, 1 << 20
+
+// releasedData has two sets of data directories that a release wrote. The volume was created with 8 MiB on nodes 1 to 3 and grown; then
+// node 4 replaced node 3. The set "clean" was stopped with SIGINT. The set "killed" is the same volume after more flushed writes and
+// kill -9, with the images as of their last sync, so those writes are only in the logs. The addresses are part of the data.
+type releasedData struct {
+	release, net, volumeID string
+	size                   int // after it was grown
+}
 
 var releasedNodes = []string{"1", "2", "4"}
 
@@ -33,48 +34,57 @@ type fill struct {
 
 func TestReplicatorOpensDataOfV020(t *testing.T) {
 	t.Parallel()
-	want := make([]byte, 16*mib)
+	releasedData{"v0.2.0", "127.77.31.", "35689b5ad1699659", 16 * mib}.check(t)
+}
+
+// The test is not parallel, because its addresses are also those of the fixture version2.
+func TestReplicatorOpensDataOfV030(t *testing.T) {
+	releasedData{"v0.3.0", "127.77.32.", "a0c56323dcb29269", 24 * mib}.check(t)
+}
+
+func (d releasedData) check(t *testing.T) {
+	want := make([]byte, d.size)
 	for _, set := range []struct {
 		name   string
 		writes []fill // since the previous set
 	}{
 		{"clean", []fill{{0xa1, 0, mib}, {0xb2, mib + 512, 7680}, {0xc3, 8128 * kib, 64 * kib}, {0, 128 * kib, 64 * kib}, {0, 260 * kib, 4 * kib},
-			{0xd4, 12 * mib, 256 * kib}, {0xe5, 16*mib - 512, 512}, {0xf6, 512 * kib, 4 * kib}}},
-		{"killed", []fill{{0x17, 64 * kib, 8 * kib}, {0x28, 14 * mib, 128 * kib}, {0x39, 1573376, 1024}, {0, 12 * mib, 64 * kib}}},
+			{0xd4, d.size - 4*mib, 256 * kib}, {0xe5, d.size - 512, 512}, {0xf6, 512 * kib, 4 * kib}}},
+		{"killed", []fill{{0x17, 64 * kib, 8 * kib}, {0x28, 14 * mib, 128 * kib}, {0x39, 1573376, 1024}, {0, d.size - 4*mib, 64 * kib}}},
 	} {
 		for _, w := range set.writes {
 			copy(want[w.offset:], bytes.Repeat([]byte{w.value}, w.length))
 		}
-		t.Run(set.name, func(t *testing.T) { serveReleasedData(t, set.name, want) })
+		t.Run(set.name, func(t *testing.T) { d.serve(t, set.name, want) })
 	}
 }
 
-func serveReleasedData(t *testing.T, set string, want []byte) {
+func (d releasedData) serve(t *testing.T, set string, want []byte) {
 	binary, dir := current.build(t, "./examples/replicator"), t.TempDir()
-	run(t, ".", "tar", "--no-same-owner", "--strip-components=1", "-xJf", releasedData, "-C", dir, set)
+	run(t, ".", "tar", "--no-same-owner", "--strip-components=1", "-xJf", "testdata/replicator-"+d.release+".tar.xz", "-C", dir, set)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "secret"), []byte("only for this test's nodes"), 0o600))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "want"), want, 0o600))
 	var processes []*process
 	for _, n := range releasedNodes {
 		// Each node keeps the flags that it was first started with, although its size and peers have changed since.
 		line := fmt.Sprintf("serve --data d%[2]s --volume disk1 --size %[3]s --log-size 8M --secret-file secret "+
-			"--rail %[1]s%[2]s:7400 --rail %[1]s1%[2]s:7400 --nbd %[1]s%[2]s:10809", releasedNet, n, map[bool]string{false: "8M", true: "16M"}[n == "4"])
+			"--rail %[1]s%[2]s:7400 --rail %[1]s1%[2]s:7400 --nbd %[1]s%[2]s:10809", d.net, n, map[bool]string{false: "8M", true: fmt.Sprint(d.size/mib, "M")}[n == "4"])
 		for _, other := range []string{"1", "2", "3"} {
 			if other != n {
-				line += " --peer " + releasedNet + other + ":7400"
+				line += " --peer " + d.net + other + ":7400"
 			}
 		}
 		processes = append(processes, start(t, dir, append([]string{binary}, strings.Fields(line)...)...))
 	}
 	primary := awaitInSync(t, binary, dir)
-	assert.Equal(t, "35689b5ad1699659", primary.VolumeID)
-	assert.Equal(t, []string{releasedNet + "1:7400", releasedNet + "2:7400", releasedNet + "4:7400"}, primary.Roster.Members)
+	assert.Equal(t, d.volumeID, primary.VolumeID)
+	assert.Equal(t, []string{d.net + "1:7400", d.net + "2:7400", d.net + "4:7400"}, primary.Roster.Members)
 	for _, n := range releasedNodes {
-		qemuIO(t, releasedNet+n, "read 0 512") // waits until this node serves
-		run(t, dir, "qemu-img", "compare", "-f", "raw", "-F", "raw", "want", "nbd://"+releasedNet+n+"/disk1")
+		qemuIO(t, d.net+n, "read 0 512") // waits until this node serves
+		run(t, dir, "qemu-img", "compare", "-f", "raw", "-F", "raw", "want", "nbd://"+d.net+n+"/disk1")
 		assert.Empty(t, run(t, dir, "sh", "-c", `"$0" scrub --data "$1" 2>/dev/null`, binary, "d"+n), "damaged blocks of node %s", n)
 	}
-	qemuIO(t, releasedNet+"4", "write -P 0x4a 15M 4k", "flush", "read -P 0x4a 15M 4k", "write -z 15M 4k", "flush")
+	qemuIO(t, d.net+"4", "write -P 0x4a 15M 4k", "flush", "read -P 0x4a 15M 4k", "write -z 15M 4k", "flush")
 	awaitInSync(t, binary, dir)
 	for i, n := range releasedNodes {
 		assert.NotContains(t, processes[i].interrupt(), "may have lost data", "node %s does not trust its copy", n)

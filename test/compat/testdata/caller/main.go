@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -59,16 +60,27 @@ func main() {
 	expect("forwarded, with its deadline", echoed(node.Ask(ctx, answer, []byte("forward"))), errWorker)
 	expect("unknown actor", echoed(node.Ask(ctx, actor.NewPID(peer, "nobody"), []byte("echo"))), actor.ErrDeadLetter)
 	expect("refused", echoed(node.Ask(ctx, actor.NewPID(peer, "railyard-$1"), []byte("echo"))), actor.ErrDeadLetter)
-	short, cancelShort := context.WithTimeout(ctx, 200*time.Millisecond)
-	defer cancelShort()
-	expect("an error that the peer cannot send", echoed(node.Ask(short, answer, []byte("error"))), rma.ErrOutcomeUnknown)
+	link, err := node.Connect(ctx, peer)
+	expect("Connect", err, nil)
+	linkErr := rma.ErrUnsupported
+	if _, features := link.Protocol(); slices.Contains(features, "links") { // v0.3.0 or later
+		linkErr = actors.ErrUnknownKind
+		_, err = node.Ask(ctx, answer, []byte("error"))
+		if reply, ok := errors.AsType[*actors.ReplyError](err); !ok || reply.Err.Error() != "as requested" {
+			log.Fatalf("an error as the reply: got %v", err)
+		}
+	} else {
+		short, cancelShort := context.WithTimeout(ctx, 200*time.Millisecond)
+		defer cancelShort()
+		expect("an error that the peer cannot send", echoed(node.Ask(short, answer, []byte("error"))), rma.ErrOutcomeUnknown)
+	}
 
 	done := make(chan error)
 	system.Root.Spawn(actor.PropsFromFunc(func(c actor.Context) {
 		switch m := c.Message().(type) {
 		case *actor.Started:
 			_, err := node.SpawnLinked(ctx, c, peer, "answer")
-			expect("SpawnLinked", err, rma.ErrUnsupported)
+			expect("SpawnLinked", err, linkErr)
 			expect("AskAsync", node.AskAsync(ctx, answer, []byte("echo"), c.Self(), nil), nil)
 		case *actors.Answer:
 			done <- echoed(m.Reply, m.Err)
