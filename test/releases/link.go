@@ -1,0 +1,151 @@
+package main
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+const (
+	self = "test/releases"
+	// tree is the name of the working tree among the releases.
+	tree = "tree"
+	// oldest is the release whose API the programs use.
+	oldest = "v0.2.0"
+)
+
+// release is a line of the table in docs/compatibility.md.
+type release struct{ name, commit string }
+
+// module returns the module path under which the release is linked beside the others.
+func (r release) module() string { return "railyard" + r.commit }
+
+var (
+	releaseLine = regexp.MustCompile(`(?m)^\| (v\d+\.\d+\.\d+) \| ([0-9a-f]{7,40}) \|$`)
+	// ownImport matches the start of an import of the library, but not of this test's packages, which all releases share.
+	ownImport = regexp.MustCompile(`(?m)^((?:import|\t) ?(?:\w+ )?"railyard)(/(?:[^t]|t[^e]))`)
+)
+
+// listReleases returns the releases from the oldest on.
+func listReleases(root string) (list []release, _ error) {
+	page, err := os.ReadFile(filepath.Join(root, "docs/compatibility.md"))
+	for _, line := range releaseLine.FindAllStringSubmatch(string(page), -1) {
+		if line[1] == oldest || list != nil {
+			list = append(list, release{line[1], line[2]})
+		}
+	}
+	if err == nil && list == nil {
+		err = errors.New("docs/compatibility.md does not list " + oldest)
+	}
+	return list, err
+}
+
+func (r release) renameImports(source []byte) []byte {
+	return ownImport.ReplaceAll(source, []byte("${1}"+r.commit+"$2"))
+}
+
+// export returns a directory with the release under its own module path. It is kept, because Go's build cache is keyed by the path.
+func (r release) export(root, cache string) (string, error) {
+	dir := filepath.Join(cache, r.module())
+	if _, err := os.Stat(dir); err == nil {
+		return dir, nil
+	}
+	fresh, err := os.MkdirTemp(cache, "export")
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(fresh)
+	const script = `set -o pipefail; git archive "$0" | tar -xC "$1"; go mod edit -module "$2" "$1/go.mod"`
+	if _, err = command(root, "bash", "-ec", script, r.commit, fresh, r.module()); err != nil {
+		return "", fmt.Errorf("cannot export %s; a shallow clone needs git fetch --unshallow: %w", r.name, err)
+	}
+	err = eachGoFile(fresh, func(path string, source []byte) error { return os.WriteFile(path, r.renameImports(source), 0o644) })
+	if err != nil {
+		return "", err
+	}
+	if err = os.Rename(fresh, dir); errors.Is(err, fs.ErrExist) { // a concurrent run was faster
+		err = nil
+	}
+	return dir, err
+}
+
+// link builds one program that holds the tree and every release, from a module that it writes into scratch.
+func link(root, cache, scratch string, releases []release) (binary string, _ error) {
+	edit := []string{"go", "mod", "edit", "-module=railyard/" + self + "/linked", "-require=railyard@v0.0.0", "-replace=railyard=" + root}
+	imports := fmt.Sprintf("%q\n%q\n", "railyard/"+self+"/internal/world", "railyard/"+self+"/internal/adapter")
+	starters := fmt.Sprintf("%q: adapter.Start,\n", tree)
+	for _, r := range releases {
+		dir, err := r.export(root, cache)
+		if err != nil {
+			return "", err
+		}
+		adapter := filepath.Join(scratch, r.module())
+		if err = os.Mkdir(adapter, 0o755); err != nil {
+			return "", err
+		}
+		err = eachGoFile(filepath.Join(root, self, "internal/adapter"), func(path string, source []byte) error {
+			return os.WriteFile(filepath.Join(adapter, filepath.Base(path)), r.renameImports(source), 0o644)
+		})
+		if err != nil {
+			return "", err
+		}
+		edit = append(edit, "-require="+r.module()+"@v0.0.0", "-replace="+r.module()+"="+dir)
+		imports += fmt.Sprintf("%s %q\n", r.module(), "railyard/"+self+"/linked/"+r.module())
+		starters += fmt.Sprintf("%q: %s.Start,\n", r.name, r.module())
+	}
+	source := fmt.Sprintf("package main\nimport (\n%s)\nfunc main() { world.Main(map[string]world.Starter{\n%s}) }\n", imports, starters)
+	if err := os.WriteFile(filepath.Join(scratch, "main.go"), []byte(source), 0o644); err != nil {
+		return "", err
+	}
+	// Each release registers the same protobuf names. None looks its own types up by name.
+	const flags = "-ldflags=-w -X google.golang.org/protobuf/reflect/protoregistry.conflictPolicy=ignore"
+	for _, args := range [][]string{{"cp", root + "/go.mod", root + "/go.sum", "."}, edit, {"go", "build", "-buildvcs=false", flags, "."}} {
+		if _, err := command(scratch, args...); err != nil {
+			return "", err
+		}
+	}
+	return filepath.Join(scratch, "linked"), nil
+}
+
+// harnessHash identifies the code that a result depends on, besides its program and its release.
+func harnessHash(root string) ([]byte, error) {
+	h := sha256.New()
+	err := eachGoFile(filepath.Join(root, self, "internal"), func(path string, source []byte) error {
+		if filepath.Base(path) != "generate.go" && !strings.HasSuffix(path, "_test.go") {
+			h.Write(source)
+		}
+		return nil
+	})
+	return h.Sum(nil), err
+}
+
+func eachGoFile(dir string, f func(path string, source []byte) error) error {
+	return filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || filepath.Ext(path) != ".go" {
+			return err
+		}
+		source, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		return f(path, source)
+	})
+}
+
+// command returns the trimmed output of a command.
+func command(dir string, args ...string) (string, error) {
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Dir = dir
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		return "", fmt.Errorf("%s: %w\n%s", strings.Join(args, " "), err, out)
+	}
+	return string(bytes.TrimSpace(out)), nil
+}
