@@ -96,6 +96,61 @@ func TestALeavingMemberAnswersItsRequestsAndIsNotLost(t *testing.T) {
 	})
 }
 
+// Each transfer takes several seconds. A member that leaves its cluster and then shuts its node down still has them in flight.
+func TestTransfersWithALeavingMemberFinish(t *testing.T) {
+	const size = 4 * slowSize
+	for name, from := range map[string]int{"from it": 1, "to it": 0} {
+		for kind, transfer := range map[string]func(t *testing.T, from, to *actorstest.Node){
+			"put": func(t *testing.T, from, to *actorstest.Node) {
+				_, ref := referred(t, to, size, readWrite)
+				require.NoError(t, from.Put(t.Context(), ref, 0, make([]byte, size)))
+			},
+			"get": func(t *testing.T, from, to *actorstest.Node) {
+				_, ref := referred(t, from, size, readWrite)
+				require.NoError(t, to.Get(t.Context(), ref, 0, make([]byte, size)))
+			},
+			"messages": func(t *testing.T, from, to *actorstest.Node) {
+				const count = 1024
+				sink, got := received[[]byte](to)
+				lost := causes(from)
+				for range count {
+					require.NoError(t, from.Send(t.Context(), to.PID(sink.Id), make([]byte, size/count)))
+				}
+				for range count {
+					select {
+					case <-got:
+					case err := <-lost:
+						require.NoError(t, err)
+					}
+				}
+			},
+		} {
+			t.Run(kind+" "+name, func(t *testing.T) {
+				onCluster(t, 2, longOutage, func(t *testing.T, c *actorstest.Cluster) {
+					told := watching(c.Node(0), serving(c.Node(1), respond))
+					time.AfterFunc(100*time.Millisecond, removal(c))
+					transfer(t, c.Node(from), c.Node(1-from))
+					finished := time.Now()
+					<-told
+					require.Less(t, time.Since(finished), time.Second)
+				})
+			})
+		}
+	}
+}
+
+func TestARemovedMemberCannotKeepItsSessionByTransferring(t *testing.T) {
+	const limit = 3 * time.Second
+	onCluster(t, 2, func(c *actors.Config) { c.OutageLimit = limit }, func(t *testing.T, c *actorstest.Cluster) {
+		e, region := exposed(t, c, slowSize)
+		began, data := time.Now(), make([]byte, slowSize)
+		removal(c)()
+		for e.Put(t.Context(), region.Key(), 0, data) == nil {
+			require.Less(t, time.Since(began), limit+time.Second)
+		}
+	})
+}
+
 func TestASuccessorAtARemovedMembersAddressKeepsItsSession(t *testing.T) {
 	onCluster(t, 2, longOutage, func(t *testing.T, c *actorstest.Cluster) {
 		actors.ClusterRemote(c.Node(0).Node)

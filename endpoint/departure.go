@@ -56,20 +56,30 @@ const (
 	// dismissGrace bounds the wait for a removed member. One that is shutting down may still be answering requests.
 	dismissGrace = time.Second
 	dismissPoll  = 5 * time.Millisecond
+	// A transfer is in progress while the rails move transferStep bytes every transferPause. That is more than heartbeats and gossip
+	// take, and the pause outlasts a retransmission.
+	transferStep  = 64 << 10
+	transferPause = 250 * time.Millisecond
 )
 
-// dismiss ends the session with a removed member: at once if it is silent, or else with a goodbye when no work is open.
+// dismiss ends the session with a removed member: at once if it is silent, or else with a goodbye when no work is open. A transfer in
+// either direction extends the wait, up to OutageLimit. Only the traffic shows what the member itself has left to send.
 func (e *Endpoint) dismiss(busy func(outbound.Owner) bool) {
 	asked, alive := e.m.now(), false
+	moved, movedAt := e.bytesMoved(), asked
 	e.probeRails()
-	for !e.silent() && e.m.now() < asked+dismissGrace {
-		open := false
+	for !e.silent() {
+		now, open := e.m.now(), false
 		e.inspect(func() {
 			open = e.s.Open()
 			alive = alive || !e.life.panicked() &&
 				slices.ContainsFunc(e.links.allAttached(), func(l *link) bool { return l.g.Vitals().Heard >= asked })
 		})
-		if alive && !open && !busy(e) {
+		if total := e.bytesMoved(); total >= moved+transferStep {
+			moved, movedAt = total, now
+		}
+		transferring := now < min(movedAt+transferPause, asked+e.m.cfg.OutageLimit)
+		if !transferring && (now >= asked+dismissGrace || alive && !open && !busy(e)) {
 			break
 		}
 		if !e.sleepUntil(e.m.now() + dismissPoll) {
@@ -77,11 +87,20 @@ func (e *Endpoint) dismiss(busy func(outbound.Owner) bool) {
 		}
 	}
 	cause := fmt.Errorf("the cluster has removed the member %s: %w", e.address, e.unreachable())
-	if alive {
+	if alive && !e.silent() {
 		e.depart(orderlyEnd{cause}, nil)
 	} else {
 		e.end(cause)
 	}
+}
+
+// bytesMoved returns how many bytes the session has sent and received.
+func (e *Endpoint) bytesMoved() (n uint64) {
+	e.inspect(func() {
+		s := e.s.Stats()
+		n = s.BytesIn + s.BytesOut
+	})
+	return n
 }
 
 // orderlyEnd marks a cause as no failure, like a peer's goodbye, so that the peer is not reported as lost.
