@@ -286,7 +286,7 @@ func (n *Node) Events() *rail.Events { return n.events }
 // comma-separated list whose entries are raced. Sending to a remote PID connects implicitly.
 //
 // Errors wrap [rma.ErrNoRoute], [rma.ErrShutdown], [rma.ErrPeerRestarted] or the context's error. If either node has reached its
-// [Config.MaxPeers], the error comes at once and wraps [rma.ErrLimit].
+// [Config.MaxPeers], the error comes at once and wraps [rma.ErrLimit]. Messages wait for a full peer for [Config.OutageLimit].
 func (n *Node) Connect(ctx context.Context, address string) (*endpoint.Endpoint, error) {
 	if n.isLocal(address) {
 		return nil, fmt.Errorf("connecting to %q, which is this node itself: %w", address, rma.ErrNoRoute)

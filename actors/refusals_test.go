@@ -2,6 +2,7 @@ package actors_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -38,7 +39,7 @@ func skipUnderRaceDetector(t *testing.T) {
 	}
 }
 
-func TestMaxPeersRefusesAtOnceAndAtBothEnds(t *testing.T) {
+func TestMaxPeersIsNamedAtBothEnds(t *testing.T) {
 	logs, change := logged(func(c *actors.Config) { c.MaxPeers, c.OutageLimit = 1, time.Minute })
 	onNodes(t, 3, change, func(t *testing.T, c *actorstest.Cluster) {
 		full, late := c.Node(0), c.Node(2)
@@ -47,17 +48,59 @@ func TestMaxPeersRefusesAtOnceAndAtBothEnds(t *testing.T) {
 		sink, undelivered, began := serving(full, respond), causes(late), time.Now()
 		_, dialed := full.Connect(t.Context(), late.Address())
 		_, refused := late.Connect(t.Context(), full.Address())
+		require.Less(t, time.Since(began), time.Second)
 		late.System.Root.Send(sink, []byte{1})
 		for _, err := range []error{dialed, refused, <-undelivered} {
 			require.ErrorIs(t, err, rma.ErrLimit)
 			require.ErrorContains(t, err, "MaxPeers")
 		}
-		require.Less(t, time.Since(began), time.Second)
+		require.InDelta(t, time.Minute, time.Since(began), float64(2*time.Second), "a message waits for OutageLimit")
 		require.NotZero(t, logs.FilterMessageSnippet("MaxPeers").FilterField(zap.String("peer", late.Address())).Len())
 		require.NoError(t, first.Err())
 
 		require.NoError(t, c.Stop(1))
 		require.NoError(t, late.System.Root.RequestFuture(sink, []byte{1}, time.Minute).Wait())
+	})
+}
+
+// More jobs than the server admits at a time each send their results, wait for its answer, and exit.
+func TestMessagesWaitForRoomAtAFullPeer(t *testing.T) {
+	const jobs = 4
+	onNodes(t, 1+jobs, func(c *actors.Config) { c.MaxPeers, c.OutageLimit = 1, time.Minute }, func(t *testing.T, c *actorstest.Cluster) {
+		sink, got := received[[]byte](c.Node(0))
+		slow := serving(c.Node(0), func(ctx actor.Context, b []byte) {
+			time.Sleep(2 * time.Second)
+			ctx.Respond(b)
+		})
+		results := make(chan error, jobs)
+		for i := 1; i <= jobs; i++ {
+			go func() {
+				job := c.Node(i)
+				job.System.Root.Send(c.Node(0).PID(sink.Id), []byte{1})
+				err := job.System.Root.RequestFuture(actor.NewPID(slow.Address, slow.Id), []byte{1}, time.Minute).Wait()
+				results <- errors.Join(err, job.Shutdown(t.Context()))
+			}()
+		}
+		for range jobs {
+			require.NoError(t, <-results)
+		}
+		require.Len(t, got, jobs)
+	})
+}
+
+func TestShutdownWaitsBrieflyForAFullPeer(t *testing.T) {
+	onNodes(t, 4, func(c *actors.Config) { c.MaxPeers, c.OutageLimit = 1, time.Minute }, func(t *testing.T, c *actorstest.Cluster) {
+		require.NoError(t, errorOf(c.Node(1).Connect(t.Context(), c.Node(0).Address())))
+		sink, got := received[[]byte](c.Node(0))
+		undelivered := causes(c.Node(2))
+		c.Node(2).System.Root.Send(c.Node(0).PID(sink.Id), []byte{2})
+		require.NoError(t, c.Node(2).Shutdown(within(t, 10*time.Second)))
+		require.ErrorIs(t, <-undelivered, rma.ErrShutdown)
+
+		time.AfterFunc(time.Second, func() { _ = c.Node(1).Shutdown(t.Context()) })
+		c.Node(3).System.Root.Send(c.Node(0).PID(sink.Id), []byte{3})
+		require.NoError(t, c.Node(3).Shutdown(within(t, 10*time.Second)))
+		require.Equal(t, []byte{3}, <-got)
 	})
 }
 

@@ -91,6 +91,40 @@ func (c *connector) run(ctx context.Context) (*Endpoint, error) {
 	defer done()
 	defer time.AfterFunc(warnAfter, func() { c.warn(c.cause(nil)) }).Stop()
 	defer time.AfterFunc(warnSilent, func() { c.warn(c.cause(errNoAnswer)) }).Stop()
+	if c.resolver {
+		return c.connectWhenAdmitted(ctx)
+	}
+	return c.connect(ctx)
+}
+
+// maxLimitPause bounds the pause between attempts at a peer that has reached its MaxPeers. The first is limitPause.
+const maxLimitPause = 2 * time.Second
+
+// connectWhenAdmitted repeats connect while the peer is at its MaxPeers. A caller of Connect can decide for itself whether to retry, but
+// messages that have been accepted would be lost.
+func (c *connector) connectWhenAdmitted(ctx context.Context) (*Endpoint, error) {
+	var refusal error
+	for pause := limitPause; ; pause = min(2*pause, maxLimitPause) {
+		e, err := c.connect(ctx)
+		switch {
+		case err != nil && ctx.Err() != nil:
+			return nil, cmp.Or(refusal, err)
+		case !errors.Is(err, rma.ErrLimit) || !errors.Is(err, rma.ErrNoRoute): // this node's own limit is no ErrNoRoute
+			return e, err
+		}
+		refusal = err
+		c.warn(refusal)
+		select {
+		case <-time.After(pause):
+		case <-c.retry:
+		case <-ctx.Done():
+			return nil, refusal
+		}
+	}
+}
+
+// connect finds the node, and waits for its first rail.
+func (c *connector) connect(ctx context.Context) (*Endpoint, error) {
 	for {
 		e, err := c.find(ctx)
 		if err != nil {
