@@ -16,7 +16,7 @@ type TLSPaths struct {
 	Certificate, Key string
 	// Authorities holds the CA certificates that verify peers.
 	Authorities string
-	// Logger, if set, gets the warning about a failed reload instead of the node's logger. The previous files then stay in use.
+	// Logger, if set, gets the warnings about skipped blocks and failed reloads instead of the node's logger.
 	Logger *zap.Logger
 }
 
@@ -24,7 +24,8 @@ type TLSPaths struct {
 var ErrTLSFiles = errors.New("actors: invalid TLS files")
 
 // TLSFiles returns a value for [Config.TLS] that reloads the files when they change. New connections see a change within a second;
-// established ones are not affected. A file with a damaged or unsupported PEM block is refused as a whole. Errors wrap [ErrTLSFiles].
+// established ones are not affected. A damaged or unsupported PEM block is skipped with a warning, but a reload that finds new damage
+// keeps the previous files. Errors wrap [ErrTLSFiles].
 func TLSFiles(paths TLSPaths) (*tls.Config, error) {
 	cfg, err := certificates.Load(certificates.Paths(paths))
 	if err != nil {

@@ -23,7 +23,7 @@ func newLeaf(t *testing.T, life time.Duration) (*certs.Authority, *certs.Leaf) {
 	return authority, leaf
 }
 
-func TestNoPartOfAPEMFileIsSkipped(t *testing.T) {
+func TestNoPartOfAPEMFileIsSkippedSilently(t *testing.T) {
 	_, leaf := newLeaf(t, 0)
 	one := string(leaf.CertPEM)
 	lines := strings.SplitAfter(one, "\n")
@@ -36,8 +36,8 @@ func TestNoPartOfAPEMFileIsSkipped(t *testing.T) {
 		"with a key":          one + string(leaf.Key) + one,
 		"without a last line": one + strings.TrimSpace(one),
 	} {
-		f, err := parsePEM(text)
-		require.NoError(t, err, name)
+		f := parsePEM(text)
+		require.Empty(t, f.skipped, name)
 		require.Len(t, f.certificates, 2, name)
 	}
 	for name, text := range map[string]string{
@@ -49,12 +49,12 @@ func TestNoPartOfAPEMFileIsSkipped(t *testing.T) {
 		"another type":          strings.ReplaceAll(one, "CERTIFICATE", "TRUSTED CERTIFICATE"),
 		"UTF-16":                strings.Join(strings.Split(one, ""), "\x00"),
 	} {
-		_, err := parsePEM(one + text + one)
-		require.ErrorContains(t, err, "line ", name)
+		f := parsePEM(one + text + "\n" + one)
+		require.ErrorContains(t, newDamage(nil, f.skipped), "line ", name)
+		require.GreaterOrEqual(t, len(f.certificates), 2, name)
 	}
 	for n := 1; n < len(one)-1; n++ {
-		_, err := parsePEM(one + one[:n])
-		require.Error(t, err, "cut off after %d bytes", n)
+		require.Error(t, newDamage(nil, parsePEM(one+one[:n]).skipped), "cut off after %d bytes", n)
 	}
 }
 

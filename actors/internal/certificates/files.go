@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -58,8 +60,9 @@ type files struct {
 }
 
 type content struct {
-	pair  *tls.Certificate
-	roots *x509.CertPool
+	pair    *tls.Certificate
+	roots   *x509.CertPool
+	skipped []skipped
 	// failure is why the files on disk are not the ones in use, or empty.
 	failure string
 }
@@ -102,47 +105,91 @@ func (f *files) reload() error {
 	if stamps == f.stamps {
 		return nil
 	}
-	pair, err := readPair(f.paths.Certificate, f.paths.Key)
+	next, err := read(f.paths)
 	if err != nil {
 		return err
 	}
-	authorities, err := readCertificates(f.paths.Authorities)
-	if err != nil {
-		return err
+	if f.content.pair != nil { // the files may be half written, and the previous ones work
+		if err := newDamage(f.content.skipped, next.skipped); err != nil {
+			return err
+		}
 	}
-	f.content, f.stamps = content{pair: pair, roots: poolOf(authorities)}, stamps
+	if f.paths.Logger != nil {
+		logSkipped(f.paths.Logger, f.content.skipped, next.skipped)
+	}
+	f.content, f.stamps = next, stamps
 	return nil
 }
 
-func readCertificates(path string) ([]*x509.Certificate, error) {
-	file, err := readPEM(path)
-	if err == nil && len(file.certificates) == 0 {
-		err = fmt.Errorf("no PEM certificate in %s", path)
+// newDamage describes the first damaged part that the files did not have before, or returns nil.
+func newDamage(before, now []skipped) error {
+	for _, s := range now {
+		if s.damage != (skipped{}).damage && !slices.ContainsFunc(before, func(b skipped) bool { return b.damage == s.damage }) {
+			return errors.New(s.reason)
+		}
 	}
-	return file.certificates, err
+	return nil
 }
 
-func readPair(certificatePath, keyPath string) (*tls.Certificate, error) {
-	chain, err := readCertificates(certificatePath)
-	if err != nil {
-		return nil, err
+// logSkipped warns of the skipped parts, unless they are the same as before.
+func logSkipped(log *zap.Logger, before, now []skipped) {
+	if len(now) > 0 && !slices.Equal(before, now) {
+		log.Warn("parts of the TLS files are not used", zap.String("parts", describe(now)))
 	}
-	file, err := readPEM(keyPath)
-	if err != nil {
-		return nil, err
+}
+
+// describe gives the reasons of the first few parts. A binary file may have thousands.
+func describe(parts []skipped) string {
+	const most = 8
+	var reasons []string
+	for _, s := range parts[:min(len(parts), most)] {
+		reasons = append(reasons, s.reason)
 	}
-	if len(file.keys) != 1 {
-		return nil, fmt.Errorf("%s has %d PEM private keys instead of one", keyPath, len(file.keys))
+	if len(parts) > most {
+		reasons = append(reasons, fmt.Sprintf("and %d more", len(parts)-most))
 	}
+	return strings.Join(reasons, "; ")
+}
+
+// read returns the usable content of the files. If that is not enough, the error also names what was skipped.
+func read(paths Paths) (c content, err error) {
+	parsed := make(map[string]pemFile)
+	for _, path := range []string{paths.Certificate, paths.Key, paths.Authorities} {
+		if _, done := parsed[path]; done {
+			continue
+		}
+		if parsed[path], err = readPEM(path); err != nil {
+			return c, err
+		}
+		c.skipped = append(c.skipped, parsed[path].skipped...)
+	}
+	chain, key, authorities := parsed[paths.Certificate].certificates, parsed[paths.Key].key, parsed[paths.Authorities].certificates
+	switch {
+	case len(chain) == 0:
+		err = fmt.Errorf("no PEM certificate in %s", paths.Certificate)
+	case key == nil:
+		err = fmt.Errorf("no PEM private key in %s", paths.Key)
+	case len(authorities) == 0:
+		err = fmt.Errorf("no PEM certificate in %s", paths.Authorities)
+	default:
+		c.roots = poolOf(authorities)
+		if c.pair, err = pairOf(chain, key); err != nil {
+			err = fmt.Errorf("%s with %s: %w", paths.Certificate, paths.Key, err)
+		}
+	}
+	if err != nil && len(c.skipped) > 0 {
+		err = fmt.Errorf("%w (%s)", err, describe(c.skipped))
+	}
+	return c, err
+}
+
+func pairOf(chain []*x509.Certificate, key *pem.Block) (*tls.Certificate, error) {
 	var text []byte
 	for _, c := range chain {
 		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})...)
 	}
-	pair, err := tls.X509KeyPair(text, pem.EncodeToMemory(file.keys[0]))
-	if err != nil {
-		return nil, fmt.Errorf("%s with %s: %w", certificatePath, keyPath, err)
-	}
-	return &pair, nil
+	pair, err := tls.X509KeyPair(text, pem.EncodeToMemory(key))
+	return &pair, err
 }
 
 func poolOf(list []*x509.Certificate) *x509.CertPool {
@@ -156,7 +203,9 @@ func poolOf(list []*x509.Certificate) *x509.CertPool {
 func (f *files) clientCertificate(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 	now := f.current()
 	if inspection, ok := inspections.Load(request); ok {
-		*inspection.(*source) = source{roots: now.roots, failure: now.failure, files: true, logsFailures: f.paths.Logger != nil}
+		*inspection.(*source) = source{
+			roots: now.roots, failure: now.failure, skipped: now.skipped, files: true, logsFailures: f.paths.Logger != nil,
+		}
 	}
 	return now.pair, nil
 }

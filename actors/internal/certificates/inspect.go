@@ -14,9 +14,10 @@ type source struct {
 	pairs []*tls.Certificate
 	roots *x509.CertPool // nil if unknown
 	// files is set if the configuration comes from Load. failure is then why the latest reload failed, and logsFailures whether
-	// Paths.Logger has been told.
+	// Paths.Logger has been told of that and of the skipped parts.
 	files, logsFailures bool
 	failure             string
+	skipped             []skipped
 }
 
 // inspections maps each *tls.CertificateRequestInfo that inspect is passing to a callback to the *source that Load's callback fills in.

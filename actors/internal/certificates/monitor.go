@@ -108,6 +108,9 @@ func (m *Monitor) refresh(now time.Time) {
 			}
 		}
 	}
+	if !s.logsFailures {
+		logSkipped(m.log, m.source.skipped, s.skipped)
+	}
 	m.source = s
 }
 
