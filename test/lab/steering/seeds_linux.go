@@ -104,7 +104,7 @@ func impair(l *lab.Lab, i int, r steergen.Rail) error {
 		if err != nil {
 			return err
 		}
-		const burst = 8 << 10
+		burst := uint32(max(r.Burst, 8<<10))
 		root := netlink.QdiscAttrs{LinkIndex: nic.Attrs().Index, Handle: netlink.MakeHandle(1, 0), Parent: netlink.HANDLE_ROOT}
 		tbf := &netlink.Tbf{QdiscAttrs: root, Rate: uint64(r.Rate), Buffer: netlink.Xmittime(uint64(r.Rate), burst), Limit: uint32(r.Queue)}
 		return errors.Join(netlink.LinkSetGSOMaxSegs(nic, 1), netlink.QdiscReplace(tbf))

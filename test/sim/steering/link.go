@@ -14,6 +14,7 @@ type link struct {
 	random *rand.Rand
 	freeAt time.Duration // when the queue is empty
 	wire   fifo[packet]
+	lastAt time.Duration // when the latest packet arrives; a shorter delay must not let the next one overtake it
 }
 
 // packet is an ACK, which may come with a segment.
@@ -35,7 +36,8 @@ func (l *link) send(p packet) {
 	if p.to != nil && l.random.Float64() >= l.Loss {
 		// Without jitter, flows lock into phase with a drop-tail queue, and one of them takes all the drops.
 		l.freeAt += seconds((l.random.Float64() - 0.5) * float64(size) / l.Rate / 10)
-		p.at = max(l.freeAt, now) + l.Delay
+		p.at = max(max(l.freeAt, now)+l.Delay, l.lastAt)
+		l.lastAt = p.at
 		l.wire.push(p)
 	}
 }

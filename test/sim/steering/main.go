@@ -1,64 +1,59 @@
 package main
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"log"
 	"os"
+	"slices"
 	"time"
 
+	"railyard/test/internal/earlier"
 	"railyard/test/internal/steergen"
-)
-
-const (
-	// settle is how long the load runs before it is measured.
-	settle = 5 * time.Second
-	// seedWindow is for how long a generated scenario is measured. In much less time, one retransmission timeout sets a slow load's p99.
-	seedWindow = 20 * time.Second
 )
 
 func main() {
 	from := flag.Uint64("from", 1, "the first seed")
 	seeds := flag.Uint64("seeds", 100, "how many seeds to run")
-	window := flag.Duration("time", seedWindow, "for how much virtual time each run is measured")
+	load := flag.String("load", "", "run this load on every network, instead of the seed's own")
+	window := flag.Duration("time", seedWindow, "for how much virtual time each phase is measured")
 	verbose := flag.Bool("v", false, "print every scenario, and the first sender's rails each second")
-	flag.Parse()
-	if *seeds == 0 || *window <= 0 || flag.NArg() > 0 {
-		log.Fatal("-seeds and -time must be positive, and there are no other arguments")
+	earlier.ParseFlags("test/sim/steering")
+	if _, known := loads[*load]; *seeds == 0 || *window <= 0 || flag.NArg() > 0 || *load != "" && !known {
+		log.Fatal("-seeds and -time must be positive, -load must name a load such as bulk, and there are no other arguments")
 	}
 	missed := 0
+	var ofSum []float64
 	for seed := *from; seed < *from+*seeds; seed++ {
 		s := steergen.New(seed)
-		got, alone := compare(s, *window, *verbose)
-		best, word := alone[steergen.Best(alone)], "ok"
-		if !got.Meets(best) {
-			missed, word = missed+1, "MISS"
-		}
-		fmt.Printf("%-4s seed %-4d %d x %-9s %s\n", word, seed, s.Senders, s.Load, got.Compare(best))
-		if *verbose || !got.Meets(best) {
-			for i, r := range s.Rails {
-				fmt.Printf("\trail %d: %v; alone %.1f/s, p99 %v\n", i, r, alone[i].PerSecond, alone[i].P99.Round(time.Millisecond))
+		s.Load = cmp.Or(*load, s.Load)
+		phases := judge(s, *window, *verbose)
+		for n, p := range phases {
+			if report(n, p, *verbose); p.sum > 0 {
+				ofSum = append(ofSum, p.ofSum())
 			}
 		}
+		if slices.ContainsFunc(phases, func(p phase) bool { return !p.meets() }) {
+			missed++
+		}
+	}
+	if slices.Sort(ofSum); len(ofSum) > 0 {
+		fmt.Printf("bulk reaches a median of %.2f of the sum, and at least %.2f\n", ofSum[len(ofSum)/2], ofSum[0])
 	}
 	fmt.Printf("%d seeds, %d missed\n", *seeds, missed)
 	os.Exit(min(missed, 1))
 }
 
-// compare runs a scenario with all its rails, and with each alone.
-func compare(s steergen.Scenario, window time.Duration, verbose bool) (got steergen.Result, alone []steergen.Result) {
-	for i := range s.Rails {
-		alone = append(alone, play(s.Alone(i), window, false))
+func report(n int, p phase, verbose bool) {
+	s, word := p.network, "ok"
+	if !p.meets() {
+		word = "MISS"
 	}
-	return play(s, window, verbose), alone
-}
-
-func play(s steergen.Scenario, window time.Duration, verbose bool) steergen.Result {
-	w := newWorld(s)
-	var trace func()
-	if verbose {
-		trace = func() { fmt.Println(w) }
+	fmt.Printf("%-4s seed %-4d phase %d  %d x %-9s %v\n", word, s.Seed, n, s.Senders, s.Load, p)
+	if verbose || !p.meets() {
+		for i, r := range s.Rails {
+			fmt.Printf("\trail %d: %v; alone %.1f/s, p99 %v\n", i, r, p.alone[i].PerSecond, p.alone[i].P99.Round(time.Millisecond))
+		}
 	}
-	w.run(settle, trace)
-	return w.measure(window, trace)
 }

@@ -58,9 +58,9 @@ func TestGeneratedScenarios(t *testing.T) {
 	for seed := range *testSeeds {
 		s := steergen.New(seed + 1)
 		scenario(t, s.Load, s.Senders)
-		got, alone := compare(s, seedWindow, false)
-		best := alone[steergen.Best(alone)]
-		assert.True(t, got.Meets(best), "%s\n%v", got.Compare(best), s)
+		for _, p := range judge(s, seedWindow, false) {
+			assert.True(t, p.meets(), "%v\n%v", p, s)
+		}
 	}
 }
 
@@ -76,7 +76,7 @@ func TestTheModelSuffersFromLossLikeTheKernel(t *testing.T) {
 func TestALossyFastRailIsUsedBesideACleanSlowOne(t *testing.T) {
 	for _, load := range []string{"bulk", "put4k", "messages"} {
 		s := scenario(t, load, 1, lan(30, 0.01), lan(3, 0))
-		assert.Greater(t, play(s, window, false).PerSecond, 0.9*play(s.Alone(0), window, false).PerSecond, load)
+		assert.Greater(t, play(s, window, false)[0].PerSecond, 0.9*play(s.Alone(0), window, false)[0].PerSecond, load)
 	}
 }
 

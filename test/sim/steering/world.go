@@ -49,20 +49,26 @@ type sender struct {
 	began   []time.Duration
 	stopped bool
 
-	done      float64 // operations within the measurement, including parts of those that cross its bounds
-	latencies []time.Duration
+	// done counts the operations within the measurement, including parts of those that cross its bounds. early covers its first half.
+	done, early float64
+	latencies   []time.Duration
 }
 
-func newWorld(s steergen.Scenario) *world {
+// newNetwork returns a world without senders, and its source of randomness.
+func newNetwork(s steergen.Scenario) (*world, *rand.ChaCha8) {
 	w := &world{clock: clock{now: time.Second}}
 	var seed [32]byte
 	binary.LittleEndian.PutUint64(seed[:], s.Seed)
 	source := rand.NewChaCha8(seed)
-	random := rand.New(source)
 	for _, r := range s.Rails {
-		w.planes = append(w.planes, newPlane(&w.clock, random, r))
+		w.planes = append(w.planes, newPlane(&w.clock, rand.New(source), r))
 	}
-	l := loads[s.Load]
+	return w, source
+}
+
+func newWorld(s steergen.Scenario) *world {
+	w, source := newNetwork(s)
+	l, random := loads[s.Load], rand.New(source)
 	for range s.Senders {
 		regions := rma.NewTable(source, 0)
 		region, err := regions.Register(make([]byte, l.size), rma.RemoteWrite)
@@ -122,16 +128,23 @@ func (n *sender) finish(worker int) {
 	next := max(w.now, began+n.load.pace)
 	if inside := min(next, w.until) - max(began, w.from); inside > 0 {
 		n.done += float64(inside) / float64(next-began)
+		n.early += float64(max(min(next, (w.from+w.until)/2)-max(began, w.from), 0)) / float64(next-began)
 		n.latencies = append(n.latencies, w.now-began)
 	}
 	w.after(next-w.now, func() { n.begin(worker) })
 }
 
+// result is a measurement. early is the bytes per second that puts have delivered in its first half.
+type result struct {
+	steergen.Result
+	early float64
+}
+
 // measure runs the world for d, and then until the operations that began meanwhile have ended. trace, if not nil, is called each second.
-func (w *world) measure(d time.Duration, trace func()) (r steergen.Result) {
+func (w *world) measure(d time.Duration, trace func()) (r result) {
 	w.from, w.until = w.now, w.now+d
 	for _, n := range w.senders {
-		n.done, n.latencies = 0, nil
+		n.done, n.early, n.latencies = 0, 0, nil
 	}
 	w.run(d, trace)
 	var all []time.Duration
@@ -142,6 +155,7 @@ func (w *world) measure(d time.Duration, trace func()) (r steergen.Result) {
 			}
 		}
 		r.PerSecond += n.done / d.Seconds()
+		r.early += n.early * float64(n.load.size) / (d / 2).Seconds()
 		all = append(all, n.latencies...)
 	}
 	slices.Sort(all)

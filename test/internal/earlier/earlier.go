@@ -1,0 +1,82 @@
+// Package earlier lets a test program run against the library of an earlier commit, so that one seed can be compared across releases.
+// The program must compile there, and is run from inside the repository.
+package earlier
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+)
+
+// ParseFlags is flag.Parse with one more flag, -release. If that is given, ParseFlags builds the program in the directory dir of this
+// tree with that commit's library, runs it with the other flags, and exits with its status.
+func ParseFlags(dir string) {
+	commit := flag.String("release", "", "run against the library at this commit, such as 9d27733")
+	if flag.Parse(); *commit == "" {
+		return
+	}
+	var args []string
+	flag.Visit(func(f *flag.Flag) {
+		if f.Name != "release" {
+			args = append(args, fmt.Sprintf("-%s=%s", f.Name, f.Value))
+		}
+	})
+	status, err := run(*commit, dir, append(args, flag.Args()...))
+	if err != nil {
+		log.Fatalf("-release %s: %v", *commit, err)
+	}
+	os.Exit(status)
+}
+
+func run(commit, dir string, args []string) (status int, err error) {
+	top, err := exec.Command("git", "rev-parse", "--show-toplevel").Output()
+	if err != nil {
+		return 0, fmt.Errorf("finding the repository: %w", err)
+	}
+	scratch, err := os.MkdirTemp("", "railyard-release")
+	if err != nil {
+		return 0, err
+	}
+	defer os.RemoveAll(scratch)
+	program := filepath.Join(scratch, "program")
+	if err := build(strings.TrimSpace(string(top)), commit, dir, program); err != nil {
+		return 0, err
+	}
+	cmd := exec.Command(program, args...)
+	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+	var exit *exec.ExitError
+	if err = cmd.Run(); errors.As(err, &exit) {
+		return exit.ExitCode(), nil
+	}
+	return 0, err
+}
+
+// build unpacks the commit beside the program, and replaces its directory test with the present one.
+func build(top, commit, dir, program string) error {
+	tree := filepath.Dir(program)
+	archive := filepath.Join(tree, "commit.tar")
+	if err := command(top, "git", "archive", "--output", archive, "--end-of-options", commit, ":(exclude)test"); err != nil {
+		return err
+	}
+	if err := command(tree, "tar", "-xf", archive); err != nil {
+		return err
+	}
+	if err := os.CopyFS(filepath.Join(tree, "test"), os.DirFS(filepath.Join(top, "test"))); err != nil {
+		return err
+	}
+	return command(tree, "go", "build", "-trimpath", "-o", program, "./"+dir)
+}
+
+func command(dir, name string, args ...string) error {
+	cmd := exec.Command(name, args...)
+	cmd.Dir = dir
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s %s: %w\n%s", name, args[0], err, out)
+	}
+	return nil
+}
