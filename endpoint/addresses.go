@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"railyard/endpoint/internal/locate"
-	"railyard/internal/paths"
 	"railyard/rail"
 )
 
@@ -43,9 +42,8 @@ func (m *Manager) PeerAddresses(address string) []string {
 	return slices.Clone(m.book.Learned(address))
 }
 
-// Owns reports whether address is currently one of this node's.
+// Owns reports whether address is currently one of this node's. It returns false if only a connection can tell, as for an address on a
+// dummy interface that a wildcard covers.
 func (m *Manager) Owns(address string) bool {
-	return address == m.address || slices.ContainsFunc(m.nics.Addresses(), func(a paths.Address) bool {
-		return !a.DialOnly && !a.Away && (a.Address == address || a.Bound == address)
-	})
+	return address == m.address || m.nics.Snapshot().Owns(address)
 }

@@ -16,8 +16,8 @@ import (
 )
 
 // An alias is an address that leads to a peer and is not the peer's own name. It lasts while the peer has it. Once the peer reports
-// that it has lost the address, or a host name no longer resolves to the peer, the route is released and its next message finds the
-// new owner. The session is not affected, and delivers what it has already accepted.
+// that it has lost the address, another node answers there while the peer is silent, or a host name no longer resolves to the peer, the
+// route is released and its next message finds the new owner. The session is not affected, and delivers what it has already accepted.
 
 const (
 	// nameCheckInterval is how often a host name that is an alias is resolved again.
@@ -34,6 +34,7 @@ type aliasTable struct {
 	// lostAt is when the peer last reported the loss of an address.
 	lostAt    map[string]time.Duration
 	hostNames bool // some alias has been a host name
+	watched   bool // a goroutine runs watchAliases
 }
 
 // add records an alias that was looked up at the time asked. It returns false if the peer has lost the address since.
@@ -97,6 +98,21 @@ func (t *aliasTable) firstHostName() bool {
 	return first
 }
 
+// beginWatch reports whether there are aliases and no goroutine watches them. The caller must then do so, until endWatch.
+func (t *aliasTable) beginWatch() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	begins := len(t.at) > 0 && !t.watched
+	t.watched = t.watched || begins
+	return begins
+}
+
+func (t *aliasTable) endWatch() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.watched = false
+}
+
 // sighting is how a node was found at an address. contact is zero if it was not asked, or did not answer.
 type sighting struct {
 	contact locate.Contact
@@ -109,6 +125,9 @@ func (r *Route) link(e *Endpoint, seen sighting) bool {
 	hostName := at == "" && m.nics.OverIP(seen.contact.Dial.Kind)
 	if hostName && seen.contact.Address == r.address {
 		at = seen.contact.Dial.To
+	}
+	if t := e.rails.snapshot().Topology(); t != nil && !t.SameHost && m.nics.Snapshot().IsLocal(at) {
+		at = "" // this host forwards the address, so it does not matter whether the peer has it
 	}
 	l := m.lobby.lock()
 	isAlias := r.address != e.address && r.live() != e
@@ -152,7 +171,7 @@ func (e *Endpoint) learnAddresses(advertised []paths.Address, sameHost bool) {
 	var lost []string
 	here := e.m.nics.Snapshot()
 	advertised = slices.DeleteFunc(slices.Clone(advertised), func(a paths.Address) bool {
-		ours := !sameHost && a.Secondary && here.IsLocal(a.Address)
+		ours := !sameHost && (a.Secondary || paths.Routed(a.Address)) && here.IsLocal(a.Address)
 		if ours {
 			lost = append(lost, a.Address)
 		}
@@ -171,6 +190,36 @@ func (e *Endpoint) releaseAlias(alias string) {
 	e.log.Info("the peer no longer has an address, which will be looked up again", zap.String("address", alias))
 	e.m.lobby.lock().Release(alias, e.outbox)
 	e.m.lobby.unlock()
+}
+
+// watchAliases ends the aliases at which another node answers, for as long as the peer is silent. A peer that has died reports no loss.
+func (e *Endpoint) watchAliases() {
+	if !e.silent() || !e.aliases.beginWatch() {
+		return
+	}
+	e.m.track(func() {
+		for e.sleepUntil(e.m.now() + searchInterval) {
+			aliases := e.aliases.all()
+			if len(aliases) == 0 || !e.silent() {
+				e.aliases.endWatch()
+				e.watchAliases() // it may have fallen silent again while the flag was still set
+				return
+			}
+			var checks sync.WaitGroup
+			for alias := range aliases {
+				checks.Go(func() { e.inTurn(func() { e.checkOwner(alias) }) })
+			}
+			checks.Wait()
+		}
+	})
+}
+
+// checkOwner ends an alias if another node answers there, and the peer is still silent. The session goes on: the peer may only be cut off.
+func (e *Endpoint) checkOwner(alias string) {
+	if c, err := e.m.locator.At(e.m.ctx, alias); err == nil && c.Node != e.address && e.silent() {
+		e.aliases.remove(alias)
+		e.releaseAlias(alias)
+	}
 }
 
 // checkHostNames runs until the endpoint ends. It ends the aliases that are host names, and that now resolve only to other addresses than

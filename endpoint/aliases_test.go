@@ -22,13 +22,15 @@ type floatingSite struct {
 	client *peer
 	nodes  [2]*peer
 	hosts  [2]*fakeHost
+	net    *railtest.Network
 }
 
 var floatingOwn = [2]string{"eth0 10.0.0.2/24", "eth0 10.0.0.3/24"}
 
 func newFloatingSite(t *testing.T, disabled ...string) *floatingSite {
 	s := &floatingSite{hosts: [2]*fakeHost{newFakeHost(floatingOwn[0], "eth1 10.0.0.100/32"), newFakeHost(floatingOwn[1])}}
-	g := &ground{kinds: map[string]rail.Kind{rail.KindTCP: railtest.NewNetwork().Kind()}}
+	s.net = railtest.NewNetwork()
+	g := &ground{kinds: map[string]rail.Kind{rail.KindTCP: s.net.Kind()}}
 	start := func(h *fakeHost, bindings ...rail.Binding) *peer {
 		return launch(t, g, bindings, func(c *Config) {
 			c.Look, c.Links, c.DeviceAway, c.DisableFeatures = h.look, h.watch, time.Second, disabled
@@ -68,6 +70,40 @@ func TestAliasEndsWhenThePeerLosesTheAddress(t *testing.T) {
 			require.Empty(t, s.client.undelivered())
 		})
 	}
+}
+
+// The owner is only cut off, and cannot report that it has lost the address.
+func TestAliasEndsWhenAnotherNodeAnswersForASilentPeer(t *testing.T) {
+	virtually(t, func(t *testing.T) {
+		s := newFloatingSite(t)
+		send := func() {
+			require.NoError(t, s.client.Route(floating).TrySend(numberedMessage(0)))
+			pass(2 * time.Second)
+		}
+		send()
+		first := s.client.Route(floating).Endpoint()
+		main, shared := s.net.Wire("10.0.0.1", "10.0.0.2"), s.net.Wire("10.0.0.1", "10.0.0.100")
+		main.Cut()
+		shared.Cut()
+		pass(3 * time.Second)
+		require.Same(t, first, s.client.Route(floating).Endpoint(), "no other node has the address yet")
+
+		s.hosts[0].plug(floatingOwn[0])
+		pass(2 * time.Second)
+		s.hosts[1].plug(floatingOwn[1], "eth1 10.0.0.100/32")
+		pass(2 * time.Second)
+		shared.Heal()
+		pass(2 * time.Second)
+		send()
+		require.EqualValues(t, 1, s.nodes[1].arrived("t"))
+
+		main.Heal()
+		pass(3 * time.Second)
+		require.NoError(t, s.client.Route(s.nodes[0].Address()).TrySend(numberedMessage(1)))
+		pass(time.Second)
+		require.EqualValues(t, 2, s.nodes[0].arrived("t"))
+		require.NoError(t, first.Err(), "the session with the former owner goes on")
+	})
 }
 
 // The peer's list may arrive only after the address has moved here, or while this node has not yet noticed that it left here.

@@ -121,12 +121,12 @@ func (e *Endpoint) CheckPaths(ctx context.Context) (PathReport, error) {
 func (e *Endpoint) checkPair(ctx context.Context, t *paths.Topology, variants []paths.Path) (paths.Path, PairReport) {
 	var r PairReport
 	for _, p := range variants {
-		rtt, err := e.sendProbe(ctx, t.Dial(p), nil, 0)
+		echo, err := e.sendProbe(ctx, t.Dial(p), nil, 0)
 		if err != nil {
 			r.Error = err.Error()
 			continue
 		}
-		r = PairReport{Reachable: true, RTT: rtt, FullSize: true}
+		r = PairReport{Reachable: true, RTT: echo.RTT, FullSize: true}
 		if _, err := e.sendProbe(ctx, t.Dial(p), nil, padding(t)); err != nil {
 			r.FullSize = false
 			r.Error = "small packets pass and full-size ones do not: give all NICs and switch ports on the path the same MTU"

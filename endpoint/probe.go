@@ -10,27 +10,33 @@ import (
 
 	"railyard/endpoint/internal/handshake"
 	"railyard/endpoint/internal/locate"
+	"railyard/internal/feature"
 	"railyard/internal/paths"
+	"railyard/internal/railset"
 	"railyard/rail"
 )
 
 // This file opens the short-lived connections to a peer that do not become rails.
 
-// probePath finds out whether the peer answers on a path. It only reads the greeting.
-func (e *Endpoint) probePath(d paths.Dial) paths.Result {
-	result := paths.Failed
+// probePath finds out whether the peer answers on a path. It only reads the greeting, unless it is to identify the address.
+func (e *Endpoint) probePath(p railset.Probe) railset.Probed {
+	d, probed := p.Dial, railset.Probed{Path: p.Path, Result: paths.Failed}
 	e.inTurn(func() {
 		asked := e.m.now()
 		c, err := e.m.locator.Ask(e.m.ctx, d, e.address)
 		e.log.Debug("path probed", zap.String("local", d.From), zap.String("pinned", d.NIC), zap.String("remote", d.To), zap.Error(err))
 		switch {
 		case errors.Is(err, syscall.ECONNREFUSED):
-			result = paths.Refused
+			probed.Result = paths.Refused
 		case err == nil && e.recognize(c, asked):
-			result = paths.Reached
+			probed.Result = paths.Reached
+		}
+		if probed.Result == paths.Reached && p.Identify && e.Has(feature.Paths) {
+			echo, err := e.sendProbe(e.m.ctx, d, nil, 0)
+			probed.Identified, probed.Behind = err == nil, echo.Device
 		}
 	})
-	return result
+	return probed
 }
 
 // recognize reports whether a contact, dialed at the time asked, is the session's peer. It ends the endpoint if the peer has restarted.
@@ -38,11 +44,11 @@ func (e *Endpoint) recognize(c locate.Contact, asked time.Duration) bool {
 	return handshake.Recognize(handshakeEndpoint{e}, c.Node, c.Incarnation, asked)
 }
 
-// sendProbe sends an authenticated probe on a path, and returns the time until its answer. See handshake.Node.Probe.
-func (e *Endpoint) sendProbe(ctx context.Context, d paths.Dial, report []byte, padding int) (rtt time.Duration, err error) {
+// sendProbe sends an authenticated probe on a path. See handshake.Node.Probe.
+func (e *Endpoint) sendProbe(ctx context.Context, d paths.Dial, report []byte, padding int) (echo handshake.Echo, err error) {
 	err = e.m.locator.WithConn(ctx, d, func(conn rail.Conn) (err error) {
-		rtt, err = e.m.local.Probe(handshakeEndpoint{e}, conn, report, padding)
+		echo, err = e.m.local.Probe(handshakeEndpoint{e}, conn, report, padding)
 		return err
 	})
-	return rtt, err
+	return echo, err
 }

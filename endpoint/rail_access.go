@@ -49,7 +49,7 @@ func (e *Endpoint) discard(a railset.Accepted) {
 // helloReceived records what a hello from the address from says about the opener, and returns the path report for the answer.
 // nicSerial is the serial of the NIC list in that answer. It may block for route lookups.
 func (e *Endpoint) helloReceived(h *wire.Hello, from string, nicSerial uint64) (report []byte) {
-	e.awaitRails(railset.HelloReceived{Hello: h, SameHost: e.m.nics.Snapshot().IsLocal(from), NICSerial: nicSerial})
+	e.awaitRails(railset.HelloReceived{Hello: h, From: from, SameHost: e.m.nics.Snapshot().IsLocal(from), NICSerial: nicSerial})
 	return e.reportOrNil(e.rails.snapshot().HandshakeReport(h.GetFirst()))
 }
 
@@ -57,7 +57,7 @@ func (e *Endpoint) helloReceived(h *wire.Hello, from string, nicSerial uint64) (
 // It is called once the session has its protocol, and may block for route lookups.
 func (e *Endpoint) answerReceived(h *wire.Hello, a *wire.Answer) (report []byte) {
 	r, _ := e.rails.snapshot().Rail(wire.RailID(h.GetRail()))
-	e.awaitRails(railset.AnswerReceived{Hello: h, Answer: a, SameHost: e.m.nics.Snapshot().IsLocal(r.Dial.To)})
+	e.awaitRails(railset.AnswerReceived{Hello: h, Answer: a, SameHost: e.m.nics.Snapshot().ReachedOwnHost(r.Dial.To, a.GetDevice())})
 	return e.reportOrNil(e.rails.snapshot().HandshakeReport(false))
 }
 

@@ -134,9 +134,7 @@ func (d *railDriver) carryOut(ctx actor.Context, action railset.Action) {
 	case railset.Survey:
 		d.survey(ctx, a)
 	case railset.Probe:
-		d.inBackground(ctx, railset.Probed{Path: a.Path, Result: paths.Failed}, func() railset.Event {
-			return railset.Probed{Path: a.Path, Result: e.probePath(a.Dial)}
-		})
+		d.inBackground(ctx, railset.Probed{Path: a.Path, Result: paths.Failed}, func() railset.Event { return e.probePath(a) })
 	case railset.FindOpener:
 		d.search(ctx, func() railset.Searched {
 			e.searchOpener()
@@ -146,6 +144,7 @@ func (d *railDriver) carryOut(ctx actor.Context, action railset.Action) {
 		d.search(ctx, func() railset.Searched { return e.relocate(a.Remote, a.Tried) })
 	case railset.WatchForExit:
 		e.watchForExit()
+		e.watchAliases()
 	case railset.OutageExpired:
 		e.end(fmt.Errorf("%s was unreachable on all rails for %s (Config.OutageLimit): %w",
 			e.address, e.m.cfg.OutageLimit, join(e.unreachable(), a.LastFailure)))

@@ -14,7 +14,7 @@ import (
 func (e *Endpoint) survey(request railset.Survey) railset.Surveyed {
 	m, here := e.m, e.m.nics.Snapshot()
 	drained := m.drains.load()
-	t := request.Topology(here.Addresses, m.book.Given)
+	t := request.Topology(here.Addresses, m.book.Given, here.IsLocal)
 	if !e.hasEnded() { // otherwise a newer endpoint may know the peer better
 		e.learnAddresses(request.Advertised.Addresses, t.SameHost)
 	}

@@ -38,7 +38,11 @@ func Routes(local, remote []paths.Address) (map[paths.Pair]paths.Route, error) {
 			if r.Kind != l.Kind || !to.IsGlobalUnicast() || to.Is4() != from.Is4() || len(routes) >= paths.MaxRoutes {
 				continue
 			}
-			if route := k.routeOf(l, link.Attrs().Index, to); route != (paths.Route{}) {
+			route := k.routeOf(l, link.Attrs().Index, to)
+			if r.Source.IsValid() && r.Source.Is4() == from.Is4() && route.Strays(l.NIC) {
+				route = k.routeOf(l, link.Attrs().Index, r.Source)
+			}
+			if route != (paths.Route{}) {
 				routes[paths.Pair{Local: l.Bound, Remote: r.Address}] = route
 			}
 		}

@@ -104,7 +104,7 @@ func (t *Topology) dataCandidates(rails []Rail) []*candidate {
 }
 
 func newCandidate(p Path, l, r end) *candidate {
-	l.stray, r.stray = !p.PinLocal && l.route.strays(l.NIC), !p.PinRemote && r.route.strays(r.NIC)
+	l.stray, r.stray = !p.PinLocal && l.route.Strays(l.NIC), !p.PinRemote && r.route.Strays(r.NIC)
 	return &candidate{
 		Path: p, ends: [2]end{l, r}, lastResort: l.spare || r.spare, labeled: l.Plane != "" && l.Plane == r.Plane,
 		near: l.Subnet.Contains(r.ip.WithZone("")) || l.ip.IsLoopback() && r.ip.IsLoopback(),

@@ -65,7 +65,7 @@ func (s side) fixes(peer side) (list []string) {
 	if s.Subnet.Contains(to) && peer.fluxes(s) {
 		list = append(list, flushARP+s.Subnet.Masked().String())
 	}
-	if s.pinned || !s.route.strays(s.NIC) {
+	if s.pinned || !s.route.Strays(s.NIC) {
 		return list
 	}
 	command, nic := "ip", shellWord(s.NIC)

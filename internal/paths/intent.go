@@ -21,7 +21,6 @@ func (c *candidate) intended(alone bool, all []*candidate) bool {
 	return alone || c.down() || c.ends[0].route == Route{}
 }
 
-// unroutable reports whether an end has no route to the other, pinned or not.
-func (c *candidate) unroutable() bool {
-	return slices.ContainsFunc(c.ends[:], func(e end) bool { return e.stray && e.route.Unreachable })
-}
+// unroutable reports whether this host has no route to the peer's address, pinned or not, so that a dial would fail at once. The peer's
+// route says nothing: a NAT or proxy may give the connection another source address.
+func (c *candidate) unroutable() bool { return c.ends[0].stray && c.ends[0].route.Unreachable }

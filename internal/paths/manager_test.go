@@ -168,6 +168,16 @@ func TestPreferredPaths(t *testing.T) {
 	}
 }
 
+func TestAPairIsTriedAlthoughThePeerHasNoRouteBack(t *testing.T) {
+	behindNAT := between("192.168.0.2/24 192.168.1.2/24", "10.0.0.2/24 10.0.1.2/24").route(func(_, to int) Route {
+		return Route{Egress: fmt.Sprint("e", to)}
+	})
+	for pair := range behindNAT.Remote.Routes {
+		behindNAT.Remote.Routes[pair] = Route{Unreachable: true}
+	}
+	require.Equal(t, "0-0 1-1", newWorld(behindNAT).run(time.Second).String())
+}
+
 func TestAddressesThatFitNothing(t *testing.T) {
 	for want, a := range map[error]Address{
 		errOtherKind: {Kind: "verbs", Address: "10.0.1.2:1"}, errNoAddress: {Kind: "tcp"}, errOtherFamily: {Kind: "tcp", Address: "[fd00::2]:1"},

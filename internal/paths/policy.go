@@ -99,7 +99,8 @@ func (t *Topology) Forbid(confined bool) {
 			hostName := r.Secondary && !IP(r.Address).IsValid() // it is listed last, and may resolve to any of the others
 			unnamed := !named && route.Egress != "" && !route.Allowed
 			if route.Forbidden || role == ContactOnly || confined && unnamed || found && hostName {
-				route.Forbidden, found = true, true
+				// Behind a NAT the route is known only from the first handshake, which waits for the next survey before it allows data.
+				route.Forbidden, found = !r.Translated || r.Source.IsValid(), true
 				t.Local.Routes[pair] = route
 			}
 		}

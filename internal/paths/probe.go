@@ -128,11 +128,14 @@ func (r *round) improvement() func(*candidate) bool {
 		return c.rail == nil && r.usable(c) && !slices.Contains(r.working.all, c)
 	})
 	ideal := slotsOf(filter(r.working.all, func(c *candidate) bool { return c.preferred }))
+	lacking := slices.ContainsFunc(r.preferred.all, func(c *candidate) bool { return !r.usable(c) })
 	return func(c *candidate) bool {
 		have, twin := cost[c.Pair]
 		switch {
-		case full || c.rail != nil || c.away() || c.down() || c.lastResort || c.unroutable():
+		case full || c.rail != nil || c.away() || c.down() || c.unroutable():
 			return false
+		case c.lastResort:
+			return lacking && c.ends[1].Unlisted && !c.ends[0].stray && !c.ends[0].spare
 		case c.preferred:
 			return true
 		case c.ends[0].stray:

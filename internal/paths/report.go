@@ -45,7 +45,7 @@ func (s *Survey) Encode(peer []Address) ([]byte, error) {
 			Role: uint32(a.Role), Connections: uint32(a.Connections), Drained: a.Drained,
 		})
 		for _, p := range peer {
-			r, known := s.Routes[Pair{a.Bound, p.Address}]
+			r, known := s.routeInUse(a, p.Address, peer)
 			if !known {
 				continue
 			}
@@ -64,6 +64,17 @@ func (s *Survey) Encode(peer []Address) ([]byte, error) {
 		m.Routes = m.Routes[:len(m.Routes)/2]
 	}
 	return proto.Marshal(m)
+}
+
+// routeInUse returns the route that connections to one of the peer's addresses take. The peer does not know of the proxies that lead to it.
+func (s *Survey) routeInUse(from Address, to string, peer []Address) (Route, bool) {
+	r, known := s.Routes[Pair{from.Bound, to}]
+	for _, p := range peer {
+		if viaProxy, ok := s.Routes[Pair{from.Bound, p.Address}]; ok && p.Behind == to && to != "" && r.Strays(from.NIC) {
+			r = viaProxy
+		}
+	}
+	return r, known
 }
 
 // Decode parses a peer's report.

@@ -35,6 +35,18 @@ type Address struct {
 	// Shared means that NIC, if it is a real one, is only one of several that may carry the address. Tied means that the address's
 	// sockets are always bound to NIC. Neither is reported to peers.
 	Shared, Tied bool
+
+	// The remaining fields are what this node has found out about an address of its peer.
+
+	// Unlisted means that the application has given the address, and the peer does not list it. It may be that of a proxy or a forwarded
+	// port, and a probe will show which of the peer's addresses is behind it.
+	Unlisted bool
+	// Behind is that address, once it is known.
+	Behind string
+	// Translated means that some connection of the peer has come through a NAT or proxy, so that the route to this address need not be
+	// the one that replies take. Source is then where connections from this address come from, if there has been one.
+	Translated bool
+	Source     netip.Addr
 }
 
 // Route is a kernel's route from one of its addresses to one of the peer's. The zero value is unknown, and assumed to use the
@@ -70,8 +82,8 @@ func (r Route) Exits() []string {
 	return nil
 }
 
-// strays reports whether an ordinary socket fails to send on the given NIC.
-func (r Route) strays(nic string) bool {
+// Strays reports whether an ordinary socket fails to send on the given NIC.
+func (r Route) Strays(nic string) bool {
 	return r.Unreachable || r.Multipath || r.Egress != "" && r.Egress != nic
 }
 

@@ -94,11 +94,13 @@ type (
 		peer             string
 		opener, sameHost bool
 		entry            entry
+		translations     paths.Translations
 	}
-	// Probe finds out whether the peer answers on a path. Probed must follow.
+	// Probe finds out whether the peer answers on a path and, with Identify, at which of its addresses. Probed must follow.
 	Probe struct {
-		Path paths.Path
-		Dial paths.Dial
+		Path     paths.Path
+		Dial     paths.Dial
+		Identify bool
 	}
 	// FindOpener sends Snapshot.ProbeReport to a silent opener until it is heard again. Searched must follow.
 	FindOpener struct{}
@@ -107,7 +109,7 @@ type (
 		Remote string
 		Tried  paths.Dial
 	}
-	// WatchForExit says that no rail is heard, so the peer's process may have exited. It is repeated while that lasts.
+	// WatchForExit says that no rail is heard, so the peer may have exited, and its addresses moved. It is repeated while that lasts.
 	WatchForExit struct{}
 )
 

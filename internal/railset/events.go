@@ -43,9 +43,11 @@ type (
 	}
 	// Yielded says that both nodes opened a session at once, and that the peer's has won.
 	Yielded struct{}
-	// HelloReceived carries the opener's authentic hello. NICSerial is the serial of the NIC list in the answer.
+	// HelloReceived carries the opener's authentic hello. From is the connection's source address, and NICSerial the serial of the
+	// NIC list in the answer.
 	HelloReceived struct {
 		Hello     *wire.Hello
+		From      string
 		SameHost  bool
 		NICSerial uint64
 	}
@@ -88,10 +90,12 @@ type (
 		// NICs is the node's list of NICs, for a peer that reads no path reports.
 		NICs *wire.Devices
 	}
-	// Probed completes Probe.
+	// Probed completes Probe. Identified says that the peer has named the address that answered, Behind. Older peers leave that empty.
 	Probed struct {
-		Path   paths.Path
-		Result paths.Result
+		Path       paths.Path
+		Result     paths.Result
+		Identified bool
+		Behind     string
 	}
 	// Searched completes FindOpener and Relocate. Found is set if the first rail should move. Final prevents another search.
 	Searched struct {

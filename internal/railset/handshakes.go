@@ -14,6 +14,12 @@ func (e HelloReceived) apply(s *Set) {
 	s.inventory.helloReceived(e.Hello.GetDevices(), e.NICSerial)
 	if e.Hello.GetFirst() {
 		s.reports.markSent(1) // the answer carries it; later reports are also sent as messages, in case the answer is lost
+	}
+	var advertised []string
+	for _, d := range e.Hello.GetDevices() {
+		advertised = append(advertised, d.GetAddress())
+	}
+	if s.surveys.translations.NoteSource(e.Hello.GetLocal(), e.From, advertised) || e.Hello.GetFirst() {
 		s.resurvey()
 	}
 }

@@ -73,7 +73,8 @@ func (s *Set) plan() {
 		s.warn("no path for data", paths.Pair{}, errNoDataPath)
 	}
 	for _, p := range plan.Probe {
-		s.emit(Probe{p, t.Dial(p)})
+		unlisted := func(a paths.Address) bool { return a.Address == p.Remote && a.Unlisted }
+		s.emit(Probe{p, t.Dial(p), slices.ContainsFunc(t.Remote.Addresses, unlisted)})
 	}
 	for _, u := range plan.Unpaired {
 		s.warn("NIC is used in no rail", u.Pair, fmt.Errorf("not usable for a rail to %s: %w", s.cfg.Peer, u.Why))
@@ -152,6 +153,10 @@ func (s *Set) retirePath(p paths.Path) {
 
 func (e Probed) apply(s *Set) {
 	s.planner.probed(s.now, e.Path, e.Result)
+	if e.Identified {
+		s.surveys.translations.NoteProxy(e.Path.Remote, e.Behind)
+		s.resurvey()
+	}
 	for _, r := range s.rails.list {
 		if r.Path == e.Path && e.Result == paths.Reached && s.view.unheard() { // it need not wait for its backoff
 			s.emit(Tell{r.ID, &rail.DialBeside{}})

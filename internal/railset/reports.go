@@ -33,6 +33,7 @@ func (p *reports) install(t *paths.Topology, applied uint64, namesNICs bool) {
 		p.confined = p.confined || namesNICs && t.Confinable()
 		t.Forbid(p.confined)
 	}
+	before := p.topology
 	p.topology, p.applied = t, applied
 	p.restricted = p.restricted || t.Local.Restricts(t.Remote.Addresses)
 	switch old := p.ours; {
@@ -41,9 +42,20 @@ func (p *reports) install(t *paths.Topology, applied uint64, namesNICs bool) {
 		if !p.restricted && !slices.ContainsFunc(t.Local.Addresses, func(a paths.Address) bool { return a.NIC != "" }) {
 			p.implied, p.sent = 1, 1
 		}
-	case !slices.Equal(old.Addresses, t.Local.Addresses) || !maps.Equal(old.Routes, t.Local.Routes) || !old.SameLinks(&t.Local):
+	case !slices.Equal(old.Addresses, t.Local.Addresses) || !maps.Equal(old.Routes, t.Local.Routes) || !old.SameLinks(&t.Local) ||
+		proxies(t) != proxies(before):
 		p.ours = &paths.Survey{Host: t.Local, Serial: old.Serial + 1}
 	}
+}
+
+// proxies counts the identified proxies of the peer. A report has their routes in place of others.
+func proxies(t *paths.Topology) (n int) {
+	for _, a := range t.Remote.Addresses {
+		if a.Behind != "" {
+			n++
+		}
+	}
+	return n
 }
 
 // receive stores the peer's report, unless a newer one has overtaken it. It returns whether the report is new, and whether it lists other

@@ -18,8 +18,9 @@ type surveys struct {
 	// report is the serial of the peer's report that the running survey uses.
 	report uint64
 
-	sameHost bool
-	entry    entry
+	sameHost     bool
+	entry        entry
+	translations paths.Translations
 }
 
 // entry is how the opener first reached the peer.
@@ -69,6 +70,7 @@ func (s *Set) resurvey() {
 		s.emit(Survey{
 			Advertised: advertised, Pin: !s.view.opener && s.view.has(feature.Paths), Links: s.view.has(feature.Ports),
 			peer: s.cfg.Peer, opener: s.view.opener, sameHost: s.surveys.sameHost, entry: s.surveys.entry,
+			translations: s.surveys.translations,
 		})
 	}
 }
@@ -102,34 +104,58 @@ func (e Surveyed) apply(s *Set) {
 }
 
 // Topology returns the topology without the local routes. local are the node's addresses, with their drains marked. aliases returns the
-// other addresses that the node knows for the peer at an address.
-func (v Survey) Topology(local []paths.Address, aliases func(address string) []string) *paths.Topology {
+// other addresses that the node knows for the peer at an address, and isLocal reports whether this host has an address.
+func (v Survey) Topology(local []paths.Address, aliases func(address string) []string, isLocal func(address string) bool) *paths.Topology {
 	t := &paths.Topology{Local: paths.Host{Addresses: local}, Remote: v.Advertised, SameHost: v.sameHost}
+	t.Remote.Addresses = slices.Clone(t.Remote.Addresses)
+	for i := range t.Remote.Addresses {
+		a := &t.Remote.Addresses[i]
+		// An address that both hosts have leads back here, like that of each host's link to its own service processor.
+		a.Secondary = a.Secondary || !v.sameHost && paths.Routed(a.Address) && isLocal(a.Address)
+		v.translations.Mark(a)
+	}
 	if v.opener {
-		t.Remote.Addresses = v.dialable(slices.Concat(aliases(v.peer), aliases(v.entry.address)))
+		t.Remote.Addresses = v.dialable(t.Remote.Addresses, slices.Concat(aliases(v.peer), aliases(v.entry.address)))
 	}
 	return t
 }
 
-// dialable returns the addresses that the opener may dial. Those that the peer does not advertise are a last resort, except that a
-// proxy takes the place of the address behind it.
-func (v Survey) dialable(others []string) []paths.Address {
-	list := slices.DeleteFunc(slices.Clone(v.Advertised.Addresses), func(a paths.Address) bool { return a.DialOnly })
+// dialable returns the addresses that the opener may dial. The proxy through which it has reached the peer takes the place of the address
+// behind it, and other proxies stand in for theirs. Any other address that the peer does not list is a last resort.
+func (v Survey) dialable(listed []paths.Address, given []string) []paths.Address {
+	list := slices.DeleteFunc(listed, func(a paths.Address) bool { return a.DialOnly })
 	index := func(address string) int {
 		return slices.IndexFunc(list, func(a paths.Address) bool { return a.Address == address })
 	}
 	first := v.entry
+	for _, address := range given {
+		behind, identified := v.translations.Behind(address)
+		switch i := index(behind); {
+		case index(address) >= 0 || address == first.address:
+		case i >= 0 && identified:
+			list = append(list, proxyFor(list[i], address))
+		default:
+			list = append(list, paths.Address{Kind: first.kind, Address: address, Secondary: true, Unlisted: !identified})
+		}
+	}
+	others := []string{first.address, v.peer}
 	if i := index(first.behind); i >= 0 && index(first.address) < 0 {
-		list[i].Address, list[i].Bound, list[i].PinnedPort, list[i].Secondary = first.address, "", 0, false
-		others = append(others, first.behind)
+		list[i] = proxyFor(list[i], first.address)
+		list[i].Secondary, others = false, []string{first.behind, v.peer}
 	}
 	if i := index(first.address); i >= 0 {
 		list[i].Kind = first.kind // the handshake has proved that this transport works
 	}
-	for _, address := range append(others, first.address, v.peer) {
+	for _, address := range others {
 		if index(address) < 0 {
 			list = append(list, paths.Address{Kind: first.kind, Address: address, Secondary: true})
 		}
 	}
 	return list
+}
+
+// proxyFor returns a proxy as a further address on the NIC of a, which is behind it. It forwards no other port.
+func proxyFor(a paths.Address, proxy string) paths.Address {
+	a.Behind, a.Address, a.Bound, a.PinnedPort, a.Secondary = a.Address, proxy, "", 0, true
+	return a
 }

@@ -28,13 +28,21 @@ func Recognize(e Endpoint, node string, incarnation wire.NodeID, asked time.Dura
 	return who == session.Meant
 }
 
-// Probe sends a probe on a new connection, and returns the time until the Answer. Either end of a session may send one. It delivers an
-// optional path report, and the peer echoes its padding, which shows whether large packets pass in both directions.
-func (n *Node) Probe(e Endpoint, conn rail.Conn, report []byte, padding int) (rtt time.Duration, err error) {
+// Echo is the result of a probe.
+type Echo struct {
+	// RTT is the time until the Answer.
+	RTT time.Duration
+	// Device is the peer's address at which the probe arrived. Releases up to v0.3.0 leave it empty.
+	Device string
+}
+
+// Probe sends a probe on a new connection. Either end of a session may send one. It delivers an optional path report, and the peer
+// echoes its padding, which shows whether large packets pass in both directions.
+func (n *Node) Probe(e Endpoint, conn rail.Conn, report []byte, padding int) (echo Echo, err error) {
 	peer := e.Address()
 	greeting, err := n.ReadGreeting(conn, peer, snapshot(e).encrypted)
 	if err != nil {
-		return 0, err
+		return echo, err
 	}
 	c, state := greeting.Challenge, snapshot(e)
 	h := n.newHello(conn, peer, c)
@@ -42,13 +50,13 @@ func (n *Node) Probe(e Endpoint, conn rail.Conn, report []byte, padding int) (rt
 	h.Probe, h.Paths, h.Padding = true, report, make([]byte, padding)
 	// Without the feature the proof would not cover Probe, and the Hello could pass for a rail's.
 	if !bytes.Equal(c.GetIncarnation(), h.TargetIncarnation) || !feature.Agree(c, h).Features.Has(feature.Paths) {
-		return 0, fmt.Errorf("another process (%q) answers at %s", c.GetNode(), conn.RemoteAddr())
+		return echo, fmt.Errorf("another process (%q) answers at %s", c.GetNode(), conn.RemoteAddr())
 	}
 	key := greeting.ProofKey(state.key)
 	h.Mac = session.HelloProof(key, c, h)
 	sent := n.Now()
 	answer, err := exchange(conn, peer, h)
-	rtt = n.Now() - sent
+	echo = Echo{n.Now() - sent, answer.GetDevice()}
 	switch {
 	case err != nil:
 	case !session.SameProof(answer.GetMac(), session.AnswerProof(key, c, h, answer)):
@@ -57,7 +65,7 @@ func (n *Node) Probe(e Endpoint, conn rail.Conn, report []byte, padding int) (rt
 		n.notifyRefusal(e, h, answer)
 		err = n.refused(peer, answer.GetCode(), answer.GetReason())
 	}
-	return rtt, err
+	return echo, err
 }
 
 func (in *incoming) isProbe() bool { return in.hello.GetProbe() && in.features().Has(feature.Paths) }
@@ -85,7 +93,7 @@ func (in *incoming) answerProbe() error {
 		return in.refuse(wire.RefusalCode_BUSY, "the session's first handshake is not complete")
 	}
 	e.ProbeReceived(h.GetPaths())
-	if err := in.sendAnswer(&wire.Answer{Session: h.GetSession(), Padding: h.GetPadding()}); err != nil {
+	if err := in.sendAnswer(&wire.Answer{Session: h.GetSession(), Padding: h.GetPadding(), Device: in.device}); err != nil {
 		return err
 	}
 	linger(in.conn)

@@ -55,6 +55,11 @@ func (l *Locator) Find(ctx context.Context, address string) (Contact, error) {
 	return l.raceTargets(ctx, address, l.targets(address))
 }
 
+// At returns the node that answers at address itself.
+func (l *Locator) At(ctx context.Context, address string) (Contact, error) {
+	return l.tryTarget(ctx, address, target{address: address})
+}
+
 // FindNode looks for one particular node, at every address that is known for it or for alias, by which it was reached before.
 func (l *Locator) FindNode(ctx context.Context, node, alias string) (Contact, error) {
 	onlyLoopback := !slices.ContainsFunc(l.localFor(node), func(a paths.Address) bool { return !paths.IP(a.Bound).IsLoopback() })

@@ -26,6 +26,8 @@ type want struct {
 	explicit, implied bool
 	// spare addresses need no rail of their own. tentative ones need one only where a NIC without an address leads to the peer.
 	spare, tentative bool
+	// incidental means that only a wildcard, subnet or pattern covers the address, and that it is no NIC's main one.
+	incidental bool
 	sharing
 }
 
@@ -137,10 +139,11 @@ func (s *selection) unnumbered(nic string) bool {
 func (s *selection) add(b rail.Binding) *want {
 	w := &want{Binding: b, explicit: slices.ContainsFunc(s.named, func(n rail.Binding) bool { return n == b })}
 	ip, port := w.ip(), paths.PortOf(b.Address)
-	_, selected := s.selector(b.Name, ip)
+	selector, selected := s.selector(b.Name, ip)
 	w.implied = !w.explicit && !selected
 	if holders := s.holders[ip]; b.Kind == rail.KindTCP && !ip.IsLoopback() && len(holders) > 0 {
 		w.anyNIC = slices.ContainsFunc(holders, func(h rail.LocalAddress) bool { return s.portless(h.Card) })
+		w.incidental = w.anyNIC && !w.explicit && (!selected || selector.Group())
 		w.homeless = w.anyNIC || slices.ContainsFunc(holders, func(h rail.LocalAddress) bool { return h.Card != holders[0].Card })
 		for _, h := range holders {
 			if w.homeless && !s.portless(h.Card) && (w.explicit || h.Card == b.Name) {
@@ -153,6 +156,7 @@ func (s *selection) add(b rail.Binding) *want {
 		sameAddress := ip.IsValid() && old.ip() == ip && old.Kind == b.Kind
 		if sameAddress && (!old.explicit || !w.explicit) && (samePort && port != 0 || w.homeless && port == 0) {
 			old.explicit, old.implied = old.explicit || w.explicit, old.implied && w.implied
+			old.incidental = old.incidental && w.incidental
 			for _, c := range w.carriers {
 				old.addCarrier(c, selected && !w.explicit)
 			}

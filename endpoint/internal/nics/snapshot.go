@@ -82,6 +82,23 @@ func (s *Snapshot) IsLocal(address string) bool {
 	return ip.IsLoopback() || len(s.selection.holders[ip]) > 0
 }
 
+// ReachedOwnHost reports whether a connection to dialed, which arrived at a peer's address arrived, has stayed on this host. The kernel
+// may forward connections to a local address elsewhere, as it does for a Kubernetes service.
+func (s *Snapshot) ReachedOwnHost(dialed, arrived string) bool {
+	return s.IsLocal(dialed) && (!paths.Routed(dialed) || !paths.Routed(arrived) || s.IsLocal(arrived))
+}
+
+// Owns reports whether a connection to address is sure to reach this node. It is not for an address that the node has merely found on
+// the host, and that is no NIC's main one: it may be a service's, which every host has and forwards to the service's backends.
+func (s *Snapshot) Owns(address string) bool {
+	for i, w := range s.wants {
+		if a := &s.Addresses[i]; !a.Away && (a.Address == address || a.Bound == address) {
+			return !w.incidental
+		}
+	}
+	return false
+}
+
 // Warnings returns an event for each current problem with a local NIC. Their Peer field is empty.
 func (s *Snapshot) Warnings() (list []rail.Event) {
 	for _, shared := range s.sharedSubnets {

@@ -47,7 +47,9 @@ func (v *View) Survey(topology *paths.Topology) {
 		return
 	}
 	for _, a := range topology.Remote.Addresses {
-		v.t.destinations.add(paths.IP(a.Address))
+		if v.t.destinations.add(paths.IP(a.Address)); a.Source.IsValid() {
+			v.t.destinations.add(a.Source)
+		}
 	}
 	local.Addresses = slices.Clone(local.Addresses)
 	wants := make([]*want, len(local.Addresses))

@@ -83,8 +83,8 @@ func (s *site) configure(n *nic) (err error) {
 	}
 	route := netlink.Route{LinkIndex: n.upper.Attrs().Index, Dst: ipNet(s.beside(n, 0, 0).Masked()), Gw: s.address(n, 1).IP,
 		Priority: 100 + n.plane}
-	if s.layout == planes {
-		route.Dst = ipNet(s.beside(n, 0, 2).Masked())
+	if s.layout == planes && n.plane != managementPlane {
+		route.Dst = ipNet(s.prefix(n.plane, 0, 0, 2).Masked())
 	}
 	switch {
 	case n.plane == managementPlane && s.gateway:

@@ -2,8 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
-	"net/netip"
 	"slices"
 	"time"
 )
@@ -23,6 +21,9 @@ func (r *run) healAll() (err error) {
 
 // faults cuts, heals, renumbers and restarts at random. Most events hit one pair, so that its faults overlap.
 func (r *run) faults() error {
+	if r.translation != untranslated { // after a restart, only one end could connect
+		return nil
+	}
 	focus := pick(r.random, r.pairs...)
 	// partitioned counts the events since all traffic last flowed; untold is set if an address changed in that time.
 	partitioned, untold := 0, false
@@ -76,33 +77,4 @@ func (r *run) faultsOf(n *nic) []fault {
 		return []fault{unplugged, dark, deaf}
 	}
 	return []fault{unplugged, unplugged, dark, deaf, disabled}
-}
-
-// moveAddress checks that a client's requests to the floating address reach the host that plain TCP reaches there.
-func (r *run) moveAddress() error {
-	if !r.floating {
-		return nil
-	}
-	if err := r.followFloating(); err != nil {
-		return err
-	}
-	r.trace.printf("the floating address moves")
-	r.tally.moves++
-	return errors.Join(r.moveFloating(r.host[1], r.host[2]), r.followFloating())
-}
-
-func (r *run) followFloating() error {
-	d := dial{to: netip.AddrPortFrom(r.floatingIP(), oraclePort)}
-	got, err := answers(r.host[0], []dial{d})
-	if err != nil || got[d] == 0 { // strict reverse path filters can keep a client out
-		return err
-	}
-	want, who := r.names[got[d]-'a'], ""
-	starved := r.starvationOf(r.pairs...)
-	for began := time.Now(); time.Since(began) < promise+min(starved.total(), patience); time.Sleep(roundGap) {
-		if who, err = ask(r.nodes[0], whoCommand, at(r.floatingIP())); err != nil || who == want {
-			return err
-		}
-	}
-	return fmt.Errorf("plain TCP reaches %q at the floating address, and requests reach %q", want, who)
 }

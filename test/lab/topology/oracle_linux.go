@@ -1,12 +1,16 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"railyard/test/lab"
 )
 
 const (
@@ -37,6 +41,25 @@ func sockaddr(at netip.AddrPort) (family int, _ unix.Sockaddr) {
 		return unix.AF_INET, &unix.SockaddrInet4{Addr: at.Addr().As4(), Port: int(at.Port())}
 	}
 	return unix.AF_INET6, &unix.SockaddrInet6{Addr: at.Addr().As16(), Port: int(at.Port())}
+}
+
+// connectIn begins a connection from a namespace, without holding up its thread. The first read or write reports a failure.
+func connectIn(ns *lab.Namespace, at netip.AddrPort) (c net.Conn, err error) {
+	err = ns.Do(func() error {
+		family, to := sockaddr(at)
+		fd, err := unix.Socket(family, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
+		if err != nil {
+			return err
+		}
+		file := os.NewFile(uintptr(fd), "proxy")
+		defer file.Close()
+		if err := unix.Connect(fd, to); err != nil && !errors.Is(err, unix.EINPROGRESS) {
+			return err
+		}
+		c, err = net.FileConn(file)
+		return err
+	})
+	return c, err
 }
 
 // dial is a plain TCP connection. If from is not set, the kernel chooses it.
@@ -85,7 +108,7 @@ func (s *site) oracle(a, b *host) (pairs []dial, err error) {
 	for _, from := range s.dataIPs(a) {
 		for _, to := range s.dataIPs(b) {
 			if s.mayPair(a, b, from, to) {
-				dials = append(dials, dial{from, netip.AddrPortFrom(to, oraclePort)})
+				dials = append(dials, dial{from, s.public(b, to, oraclePort)})
 			}
 		}
 	}

@@ -41,7 +41,7 @@ func newRun(s spec) *run {
 
 // script is what a seed does.
 func (r *run) script() error {
-	for _, step := range []func() error{r.checkListeners, r.checkHealthy, r.unplugEach, r.faults, r.moveAddress} {
+	for _, step := range []func() error{r.checkListeners, r.checkHealthy, r.unplugEach, r.faults, r.checkService, r.moveAddress} {
 		if err := step(); err != nil {
 			return err
 		}
@@ -78,7 +78,7 @@ func (r *run) play(script func() error) (err error) {
 			r.trace.printf("%v is %v in plane %d", n, r.ip(n), n.plane)
 		}
 		if h.naming != unnamed {
-			r.names[h.index] = at(r.nameOf(r.random, h))
+			r.names[h.index] = r.public(h, r.nameOf(r.random, h), nodePort).String()
 		}
 		if err := r.start(h); err != nil {
 			return err
@@ -107,7 +107,7 @@ func (r *run) start(h *host) (err error) {
 // open connects a pair. Where that is enough, the opener knows only the peer's name, so that it has to learn the other addresses.
 func (r *run) open(p *pair) error {
 	from, to := p.ends[0], p.ends[1]
-	if to.naming == unnamed || r.layout == ring {
+	if to.naming == unnamed || r.layout == ring || r.private(to.index) {
 		if err := r.introduce(from, to); err != nil {
 			return err
 		}
@@ -120,7 +120,7 @@ func (r *run) open(p *pair) error {
 func (r *run) introduce(h, peer *host) (err error) {
 	var addresses []string
 	for _, ip := range r.dataIPs(peer) {
-		addresses = append(addresses, at(ip))
+		addresses = append(addresses, r.public(peer, ip, nodePort).String())
 	}
 	if peer.naming == unnamed {
 		addresses, err = ask(r.nodes[peer.index], listeningCommand, nodeproc.None{})

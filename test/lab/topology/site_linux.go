@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"sync"
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
@@ -22,6 +23,8 @@ type site struct {
 	middle []*lab.Namespace
 	// renumbered counts the addresses that were handed out after the start.
 	renumbered int
+	proxies    []net.Listener
+	accepting sync.WaitGroup // the proxies
 }
 
 type host struct {
@@ -70,6 +73,10 @@ func (s *site) all() (list []*nic) {
 }
 
 func (s *site) close() (err error) {
+	for _, l := range s.proxies {
+		err = errors.Join(err, l.Close())
+	}
+	s.accepting.Wait()
 	for _, h := range s.host {
 		err = errors.Join(err, h.Close())
 	}
@@ -120,7 +127,7 @@ func (s *site) build(r *rand.Rand) error {
 		}
 		h := &host{hostSpec: spec, Namespace: ns, index: i, floats: s.floating && i == 1}
 		s.host = append(s.host, h)
-		if err := errors.Join(s.setSysctls(ns, h.rpFilter, s.strictARP, false), s.buildHost(r, h)); err != nil {
+		if err := errors.Join(s.setSysctls(ns, h.rpFilter, s.strictARP, false), s.buildHost(r, h), s.addCommonAddresses(h)); err != nil {
 			return fmt.Errorf("building host %v: %w", h, err)
 		}
 	}
@@ -129,7 +136,7 @@ func (s *site) build(r *rand.Rand) error {
 			return fmt.Errorf("adding the tunnel of host %v: %w", h, err)
 		}
 	}
-	return nil
+	return s.addTranslation()
 }
 
 // buildHost plugs a host in. Names, numbers and route metrics are shuffled, so that none of them reveals the cabling.
@@ -141,7 +148,9 @@ func (s *site) buildHost(r *rand.Rand, h *host) error {
 		case direct, oneSwitch:
 			n.subnet = plane
 		case planes:
-			n.net, n.subnet = plane, h.index
+			if n.net, n.subnet = plane, h.index; s.private(h.index) {
+				n.net += privateNet
+			}
 		case fabric, ecmp, loopback, defaults:
 			n.net, n.subnet = h.index, numbers[i]
 		case ring, mesh, meshOnLo:

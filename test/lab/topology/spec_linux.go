@@ -72,6 +72,9 @@ type spec struct {
 	tunnel  tunnel
 	// floating is an address that host 1 has at first, and that moves to host 2.
 	floating bool
+	// service and processors give every host the same address; see serviceIP and processorLink.
+	service, processors bool
+	translation         translation
 }
 
 type hostSpec struct {
@@ -125,6 +128,10 @@ func generate(seed uint64) spec {
 		}
 		s.sessions = append(s.sessions, sessionSpec{ends, pick(r, [2]bool{true, false}, [2]bool{false, true}, [2]bool{true, true})})
 	}
+	if seed%7 == 0 || seed%7 == 3 {
+		s.translate(r)
+	}
+	s.service, s.processors = !s.ipv6 && s.translation == untranslated && oneIn(r, 3), !s.ipv6 && oneIn(r, 3)
 	return s
 }
 
@@ -155,6 +162,7 @@ func (s spec) generateHost(r *rand.Rand, h, count int) hostSpec {
 func (s spec) String() string {
 	words := []string{fmt.Sprint("seed ", s.seed), string(s.layout)}
 	words = append(words, flagged(map[string]bool{"ipv6": s.ipv6, "strict-arp": s.strictARP, "gateway": s.gateway, "floating": s.floating,
+		"service": s.service, "processors": s.processors, string(s.translation): s.translation != untranslated,
 		"management=" + string(s.management): s.management != noManagement, "tunnel=" + string(s.tunnel): s.tunnel != noTunnel})...)
 	for i, h := range s.hosts {
 		traits := flagged(map[string]bool{"rules": h.rules, "bridged": h.bridged, "secondary": h.secondary, "labels": h.labels,

@@ -37,7 +37,7 @@ func TestSeeds(t *testing.T) {
 	needLab(t)
 	seeds := []uint64{8, 11}
 	if os.Getenv("RAILYARD_FULL") == "1" {
-		seeds = []uint64{2, 5, 8, 9, 11}
+		seeds = []uint64{2, 3, 5, 8, 9, 11, 31}
 	}
 	playAll(seeds, len(seeds), func(r *run, err error) { assert.NoError(t, err, "%v\n%v", r.spec, &r.trace) })
 }
