@@ -47,7 +47,7 @@ type Request struct {
 
 // Why a request has no success; compare with errors.Is.
 var (
-	// ErrLost: the connection has ended, and nobody knows what became of the request.
+	// ErrLost: the connection has ended or its server is shutting down, and nobody knows what became of the request.
 	ErrLost = errors.New("client: NBD connection closed")
 	// ErrRefused: the server answers with an error.
 	ErrRefused = errors.New("client: NBD request failed")

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"net"
+	"syscall"
 	"testing"
 	"time"
 
@@ -71,4 +72,19 @@ func TestGivenUp(t *testing.T) {
 	ctx, end := context.WithCancel(t.Context())
 	time.AfterFunc(10*time.Millisecond, end)
 	require.ErrorIs(t, c.Do(ctx, Request{Command: Flush}), ErrLost)
+}
+
+// leaving answers as a server does that shuts down.
+type leaving struct{ *nbd.Memory }
+
+func (leaving) Flush(context.Context) error { return syscall.ESHUTDOWN }
+
+func TestShutdownIsNoRefusal(t *testing.T) {
+	address, _ := serve(t, leaving{nbd.NewMemory(1 << 20)})
+	c, err := Dial(t.Context(), address, "v")
+	require.NoError(t, err)
+	defer c.Close()
+	err = c.Do(t.Context(), Request{Command: Flush})
+	require.ErrorIs(t, err, ErrLost)
+	require.NotErrorIs(t, err, ErrRefused)
 }

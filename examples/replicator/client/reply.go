@@ -18,12 +18,18 @@ const (
 	chunkStatus = 5
 	chunkError  = 1 << 15
 
+	errorShutdown = 108
+
 	stateZero    = 2
 	longestChunk = 8<<20 + 4 // of those without data: the protocol's limit for block status
 )
 
-// refusal wraps ErrRefused and the error number, which NBD shares with Linux.
+// refusal wraps ErrRefused and the error number, which NBD shares with Linux. A server that shuts down has not refused the request, which
+// can be repeated on a new connection.
 func refusal(code uint32) error {
+	if code == errorShutdown {
+		return fmt.Errorf("%w: the server is shutting down", ErrLost)
+	}
 	return fmt.Errorf("%w: error %d: %w", ErrRefused, code, syscall.Errno(code))
 }
 

@@ -2,10 +2,14 @@ package nbd
 
 import (
 	"context"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"path/filepath"
+	"slices"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -132,9 +136,9 @@ func TestDeathCancels(t *testing.T) {
 	assert.False(t, d.hasEnded(last.write.Conn))
 }
 
-// TestDisconnectWaits: what a client has asked for before it takes its leave is done, and answered.
+// TestDisconnectWaits: what a client has asked for before it takes its leave is done and answered, however long that takes.
 func TestDisconnectWaits(t *testing.T) {
-	d, _, address := serveHolding(t, Config{}, Export{})
+	d, _, address := serveHolding(t, Config{Grace: time.Nanosecond}, Export{})
 	c := connected(t, address, false)
 	c.request(request{command: cmdWrite, cookie: 1, length: 10}, fill(10, 1))
 	x := d.next(t)
@@ -147,25 +151,93 @@ func TestDisconnectWaits(t *testing.T) {
 	assert.True(t, d.hasEnded(x.write.Conn))
 }
 
-// TestStop: requests in flight are finished, nothing more is read, and a client that goes on is disconnected.
+// TestDisconnectWithoutWaiting: the requests before NBD_CMD_DISC are carried out even if nobody takes the answers.
+func TestDisconnectWithoutWaiting(t *testing.T) {
+	d, _, address := serveHolding(t, Config{Requests: 2}, Export{})
+	c := connected(t, address, false)
+	for i := range uint64(10) {
+		c.request(request{command: cmdWrite, cookie: i, offset: 10 * i, length: 10}, fill(10, 1))
+	}
+	c.request(request{command: cmdDisconnect})
+	require.NoError(t, c.conn.Close())
+	for range 10 {
+		x := d.next(t)
+		require.NoError(t, x.ctx.Err())
+		x.goOn <- nil
+	}
+}
+
+// TestStopLeavesAStructuredReplyUnfinished, so that QEMU repeats the request on its next connection.
+func TestStopLeavesAStructuredReplyUnfinished(t *testing.T) {
+	d := holding()
+	s, address, stop := startServer(t, Config{Exports: []Export{{Device: d}}})
+	c := connected(t, address, true)
+	c.request(request{command: cmdWrite, cookie: 1, length: 10}, fill(10, 1))
+	x := d.next(t)
+	defer stopping(t, s, stop)()
+	c.request(request{command: cmdFlush, cookie: 2})
+	assert.Equal(t, pack(magicStructured, uint16(0), chunkError, uint64(2), uint32(6+len(whyStopping)), uint32(codeShutdown)), c.bytes(24))
+	c.bytes(2 + len(whyStopping))
+	x.goOn <- nil
+	assert.Equal(t, answer{cookie: 1}, c.reply(0))
+	c.hungUp()
+}
+
+// stopping begins to stop a server, and returns once its connections know. The result waits for the end.
+func stopping(t *testing.T, s *Server, stop func()) (wait func()) {
+	var done sync.WaitGroup
+	done.Go(stop)
+	require.Eventually(t, func() bool {
+		h := s.hubs[0]
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		return !slices.ContainsFunc(slices.Collect(maps.Values(h.conns)), func(c *conn) bool { return !c.stopping.Load() })
+	}, patience, time.Millisecond)
+	return done.Wait
+}
+
+// TestSessionsWithoutAnExport are told why.
+func TestSessionsWithoutAnExport(t *testing.T) {
+	for _, want := range []optReply{repErrUnknown, repErrShutdown} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			if want == repErrShutdown {
+				cancel()
+			}
+			s, err := New(twoExports())
+			require.NoError(t, err)
+			near, far := net.Pipe()
+			go s.ServeConn(ctx, far, Session{Unavailable: "not now"})
+			c := &client{t: t, conn: near}
+			c.bytes(18)
+			c.send(uint32(3))
+			for range 2 {
+				c.option(optGo, wantInfo("disk"))
+				kind, _ := c.optionReply(optGo)
+				assert.Equal(t, want, kind)
+			}
+			c.hungUp()
+		})
+	}
+}
+
+// TestStop: requests in flight are finished, later ones get the shutdown error, and then the client is disconnected.
 func TestStop(t *testing.T) {
 	d := holding()
-	_, address, stop := startServer(t, Config{Exports: []Export{{Device: d}}})
+	s, address, stop := startServer(t, Config{Exports: []Export{{Device: d}}})
 	c := connected(t, address, false)
 	shaking := greeted(t, address)
 	c.request(request{command: cmdWrite, cookie: 1, length: 10}, fill(10, 1))
 	x := d.next(t)
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		stop()
-	}()
+	wait := stopping(t, s, stop)
 	shaking.hungUp()
+	assert.Equal(t, codeShutdown, c.write(100, fill(10, 2)).result)
 	require.NoError(t, x.ctx.Err())
 	x.goOn <- nil
 	assert.Equal(t, answer{cookie: 1}, c.reply(0))
 	c.hungUp()
-	<-ended
+	wait()
 	_, err := net.Dial("unix", address)
 	require.Error(t, err)
 }
@@ -179,6 +251,7 @@ func TestStopIsNotPatientForEver(t *testing.T) {
 	x := d.next(t)
 	stop()
 	require.ErrorIs(t, context.Cause(x.ctx), errGrace)
+	assert.Equal(t, answer{cookie: 1, result: codeShutdown}, c.reply(0))
 	c.hungUp()
 }
 

@@ -36,7 +36,7 @@ type Config struct {
 	Bytes       int           // of their payloads; at least MaxPayload; 0: twice MaxPayload
 	Connections int           // at a time, also such as still shake hands; 0: 64
 	Handshake   time.Duration // how long it may take; 0: 10 s
-	Grace       time.Duration // what requests in flight have when the client disconnects or the server stops; 0: 10 s
+	Grace       time.Duration // what requests in flight have when the server stops; 0: 10 s
 
 	Log *zap.Logger // nil: none
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"railyard/examples/replicator/spare"
@@ -16,7 +17,14 @@ import (
 var (
 	errDisconnected = errors.New("nbd: the client has disconnected")
 	errStopping     = errors.New("nbd: server shutting down")
-	errGrace        = errors.New("nbd: requests in flight took longer than Grace after the end of the connection")
+	errGrace        = errors.New("nbd: requests in flight took longer than Grace after the server began to stop")
+)
+
+const (
+	// farewell is how long a stopping server keeps an idle connection, so that the client's next option or request is told why.
+	farewell = time.Second
+	// portablePayload is the size of a write that the protocol asks every server not to take for an attack.
+	portablePayload = 32 << 20
 )
 
 // conn is one connection.
@@ -36,8 +44,11 @@ type conn struct {
 	jobs       chan job       // for workers that have nothing to do; closed when nothing more is read
 	life       context.Context
 	end        context.CancelCauseFunc
+	closed     chan struct{}
 	generation uint64
 	session    Session
+	excess     bool        // it is beyond Config.Connections, and gets no export
+	stopping   atomic.Bool // options and requests are refused from now on
 
 	// What the handshake has found out.
 	hub                          *hub
@@ -45,10 +56,7 @@ type conn struct {
 	size                         int64 // bytes
 	secure, structured, noZeroes bool
 
-	mu       sync.Mutex
-	net      net.Conn    // Owner: mu, and read by the reader without; raw, or TLS over it
-	stopping bool        // Owner: mu; nothing more is read
-	patience *time.Timer // Owner: mu; ends what is in flight
+	net net.Conn // raw, or TLS over it; only the handshake changes it
 
 	wrote bool // Owner: hub.mu
 }
@@ -56,7 +64,7 @@ type conn struct {
 func newConn(s *Server, nc net.Conn) *conn {
 	c := &conn{
 		server: s, cfg: &s.cfg, raw: nc, net: nc, in: bufio.NewReaderSize(quick(nc), readAhead),
-		budget: newBudget(s.cfg.Requests, s.cfg.Bytes), jobs: make(chan job),
+		budget: newBudget(s.cfg.Requests, s.cfg.Bytes), jobs: make(chan job), closed: make(chan struct{}),
 	}
 	c.life, c.end = context.WithCancelCause(context.Background())
 	c.out.reset(quick(nc))
@@ -71,35 +79,35 @@ func (c *conn) device(h *hub) Device {
 	return h.export.Device
 }
 
-// deadline bounds reading and writing, unless the connection is to stop, which has a deadline of its own.
+// deadline bounds reading and writing.
 func (c *conn) deadline(t time.Time) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.stopping {
-		return errStopping
-	}
 	if err := c.raw.SetDeadline(t); err != nil {
 		return fmt.Errorf("nbd: setting a deadline: %w", err)
 	}
 	return nil
 }
 
-// stop has the reader end, and gives what is in flight the time of Grace. The reader may be waiting for that, too.
+// stop refuses what the client sends from now on, and gives the requests in flight the time of Grace. It returns when it has ended the
+// connection, or something else has.
 func (c *conn) stop() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.stopping {
-		return
+	c.stopping.Store(true)
+	grace := time.After(c.cfg.Grace)
+	for {
+		select {
+		case <-c.closed:
+			return
+		case <-time.After(farewell):
+			if c.life.Err() != nil { // the client does not take its answers, or the device does not let go
+				c.kill(errGrace)
+				return
+			}
+		case <-grace:
+			c.end(errGrace)
+		}
+		if c.budget.inFlight() == 0 {
+			_ = c.raw.SetReadDeadline(time.Unix(1, 0)) // an error means that it has ended
+		}
 	}
-	c.stopping = true
-	c.patience = time.AfterFunc(c.cfg.Grace, func() { c.kill(errGrace) })
-	_ = c.raw.SetReadDeadline(time.Unix(1, 0)) // an error means that it has ended
-}
-
-func (c *conn) stopped() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.stopping
 }
 
 // kill ends the connection at once. The first cause stays.
@@ -110,14 +118,9 @@ func (c *conn) kill(cause error) {
 
 // close ends it in good order, if there is still something to end.
 func (c *conn) close() {
+	defer close(c.closed)
 	c.end(errDisconnected)
-	c.mu.Lock()
-	inner := c.net
-	if c.patience != nil {
-		c.patience.Stop()
-	}
-	c.mu.Unlock()
-	_ = inner.Close()
+	_ = c.net.Close()
 	_ = c.raw.Close()
 }
 
@@ -127,9 +130,8 @@ func (c *conn) transmit() error {
 	close(c.jobs)
 	switch {
 	case errors.Is(err, errDisconnected):
-		c.stop()
 		err = nil
-	case c.stopped():
+	case c.stopping.Load():
 		err = errStopping
 	default:
 		c.kill(err)
@@ -154,6 +156,9 @@ func (c *conn) read() error {
 		if result, why := c.check(q); result != codeOK {
 			if err := c.decline(q, result, why); err != nil {
 				return err
+			}
+			if result == codeShutdown && c.structured {
+				return errStopping // the client waits for the end of the connection; see answerError
 			}
 			continue
 		}
@@ -214,19 +219,38 @@ func (c *conn) readPayload(q request) (*[]byte, error) {
 // worth that.
 func (c *conn) decline(q request, result code, why string) error {
 	if q.command == cmdWrite {
-		if int64(q.length) > 2*int64(c.cfg.MaxPayload) {
+		if int64(q.length) > max(2*int64(c.cfg.MaxPayload), portablePayload) {
 			return fmt.Errorf("nbd: a write of %d bytes: %s", q.length, why)
 		}
 		if _, err := io.CopyN(io.Discard, c.in, int64(q.length)); err != nil {
 			return fmt.Errorf("nbd: the payload of a write that was declined ended early: %w", err)
 		}
 	}
-	return c.answerError(q, result, why)
+	c.answerError(q, result, why)
+	return nil
 }
 
-func (c *conn) answerError(q request, result code, why string) error {
+// answerError answers a request that has failed.
+//
+// QEMU hands a completed NBD_ESHUTDOWN to its guest as an I/O error, but repeats a request whose connection ends first. A structured reply
+// with that error is therefore left unfinished, and the connection is closed once the other requests have been answered.
+func (c *conn) answerError(q request, result code, why string) {
 	if c.structured {
-		return c.out.failed(q.cookie, result, why)
+		c.answered(c.out.failed(q.cookie, result, why, result != codeShutdown || !c.stopping.Load()))
+		return
 	}
-	return c.out.simple(q.cookie, result, nil)
+	c.answered(c.out.simple(q.cookie, result, nil))
+}
+
+// answered takes the result of sending an answer. If the client has gone, what it sent before is still read: that may end with
+// NBD_CMD_DISC, which obliges the server to carry out all requests.
+func (c *conn) answered(err error) {
+	if err == nil {
+		return
+	}
+	if half, ok := c.raw.(interface{ CloseRead() error }); ok {
+		_ = half.CloseRead() // an error means that the reader is going to see the end anyway
+		return
+	}
+	c.kill(err)
 }

@@ -24,5 +24,7 @@
 //
 // Invariant: what a stranger sends ends the stranger's connection at worst.
 //
+// Session.Fenced leaves both rules about writes, as far as they concern different connections, to the device.
+//
 // Start reading at device.go, then server.go, conn.go and hub.go.
 package nbd

@@ -93,7 +93,7 @@ func (c *tape) SetReadDeadline(time.Time) error { return nil }
 // play gives all that a server answers to these bytes.
 func play(s *Server, sent []byte) []byte {
 	c := &tape{Reader: *bytes.NewReader(sent)}
-	s.serve(context.Background(), c, Session{})
+	s.ServeConn(context.Background(), c, Session{})
 	return c.got.Bytes()
 }
 

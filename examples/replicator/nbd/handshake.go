@@ -2,7 +2,6 @@ package nbd
 
 import (
 	"bufio"
-	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -20,7 +19,7 @@ var (
 )
 
 // negotiate leads the handshake. It has succeeded once the client has an export.
-func (c *conn) negotiate(ctx context.Context) error {
+func (c *conn) negotiate() error {
 	if err := c.deadline(time.Now().Add(c.cfg.Handshake)); err != nil {
 		return err
 	}
@@ -35,8 +34,8 @@ func (c *conn) negotiate(ctx context.Context) error {
 		return fmt.Errorf("nbd: reading client flags: %w", err)
 	}
 	answer := order.Uint32(flags[:])
-	if answer&^clientFlags != 0 || answer&uint32(flagFixedNewstyle) == 0 {
-		return fmt.Errorf("nbd: unsupported client flags %#x (fixed newstyle is required)", answer)
+	if answer&^clientFlags != 0 {
+		return fmt.Errorf("nbd: unsupported client flags %#x", answer)
 	}
 	c.noZeroes = answer&uint32(flagNoZeroes) != 0
 	for range maxOptions {
@@ -44,7 +43,10 @@ func (c *conn) negotiate(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := c.consider(ctx, opt, data); err != nil {
+		if answer&uint32(flagFixedNewstyle) == 0 && opt != optExportName {
+			return fmt.Errorf("nbd: option %d needs fixed newstyle", opt)
+		}
+		if err := c.consider(opt, data); err != nil {
 			return err
 		}
 		if c.hub != nil {
@@ -83,7 +85,7 @@ func (c *conn) readOption() (option, []byte, error) {
 }
 
 // consider answers one option.
-func (c *conn) consider(ctx context.Context, opt option, data []byte) error {
+func (c *conn) consider(opt option, data []byte) error {
 	big := len(data) > 0 && &data[0] == &tooBig[0]
 	switch {
 	case opt == optAbort:
@@ -91,12 +93,14 @@ func (c *conn) consider(ctx context.Context, opt option, data []byte) error {
 		return errAborted
 	case opt == optExportName:
 		return c.byName(data, big)
+	case c.cfg.RequireTLS && !c.secure && opt != optStartTLS:
+		return c.refuse(opt, repErrTLSRequired, "start TLS first")
+	case c.stopping.Load() && (c.secure || !c.cfg.RequireTLS): // a server that requires TLS must accept STARTTLS
+		return c.refuse(opt, repErrShutdown, whyStopping)
+	case opt == optStartTLS:
+		return c.startTLS(data)
 	case big:
 		return c.refuse(opt, repErrTooBig, "option too large")
-	case opt == optStartTLS:
-		return c.startTLS(ctx, data)
-	case c.cfg.RequireTLS && !c.secure:
-		return c.refuse(opt, repErrTLSRequired, "start TLS first")
 	}
 	switch opt {
 	case optList:
@@ -117,7 +121,7 @@ func (c *conn) consider(ctx context.Context, opt option, data []byte) error {
 }
 
 // startTLS makes the connection a TLS one. Whatever was agreed on before is forgotten.
-func (c *conn) startTLS(ctx context.Context, data []byte) error {
+func (c *conn) startTLS(data []byte) error {
 	switch {
 	case len(data) != 0:
 		return c.refuse(optStartTLS, repErrInvalid, "STARTTLS takes no data")
@@ -132,9 +136,7 @@ func (c *conn) startTLS(ctx context.Context, data []byte) error {
 		return err
 	}
 	inner := tls.Server(c.net, c.cfg.TLS)
-	ctx, done := context.WithTimeout(ctx, c.cfg.Handshake)
-	defer done()
-	if err := inner.HandshakeContext(ctx); err != nil {
+	if err := inner.HandshakeContext(c.life); err != nil { // the deadline of the whole handshake applies
 		return fmt.Errorf("nbd: TLS handshake: %w", err)
 	}
 	c.wrap(inner)
@@ -144,8 +146,6 @@ func (c *conn) startTLS(ctx context.Context, data []byte) error {
 
 // wrap reads and writes through another layer from here on.
 func (c *conn) wrap(inner *tls.Conn) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	c.net = inner
 	c.in = bufio.NewReaderSize(inner, readAhead)
 	c.out.reset(inner)
@@ -168,10 +168,23 @@ func (c *conn) refuse(opt option, reply optReply, why string) error {
 	return c.option(opt, reply, []byte(why))
 }
 
+// unavailable returns the error for a client that may have no export now. The text is empty if it may.
+func (c *conn) unavailable() (optReply, string) {
+	switch {
+	case c.stopping.Load():
+		return repErrShutdown, whyStopping
+	case c.excess:
+		return repErrPolicy, fmt.Sprintf("this server takes at most %d connections", c.cfg.Connections)
+	}
+	return repErrUnknown, c.session.Unavailable
+}
+
 // byName is the old way to an export, which has no reply for errors.
 func (c *conn) byName(name []byte, big bool) error {
 	h := c.server.find(string(name))
-	switch {
+	switch _, why := c.unavailable(); {
+	case why != "":
+		return fmt.Errorf("nbd: no export for the client: %s", why)
 	case c.cfg.RequireTLS && !c.secure:
 		return errors.New("nbd: client requested an export without the required TLS")
 	case big || h == nil:
@@ -210,6 +223,9 @@ func (c *conn) info(opt option, data []byte) error {
 	name, wants, ok := parseInfo(data)
 	if !ok {
 		return c.refuse(opt, repErrInvalid, "inconsistent option lengths")
+	}
+	if reply, why := c.unavailable(); why != "" {
+		return c.refuse(opt, reply, why)
 	}
 	h := c.server.find(name)
 	if h == nil {

@@ -88,7 +88,7 @@ func TestExportName(t *testing.T) {
 	}
 }
 
-// TestOldClient wants its zeroes.
+// TestOldClient knows no fixed newstyle, and wants its zeroes.
 func TestOldClient(t *testing.T) {
 	_, address := serving(t, twoExports())
 	conn, err := net.Dial("unix", address)
@@ -97,7 +97,7 @@ func TestOldClient(t *testing.T) {
 	require.NoError(t, conn.SetDeadline(time.Now().Add(patience)))
 	c := &client{t: t, conn: conn}
 	c.bytes(18)
-	c.send(uint32(1))
+	c.send(uint32(0))
 	c.option(optExportName, nil)
 	assert.Equal(t, make([]byte, 124), c.bytes(134)[10:])
 	assert.Equal(t, make([]byte, 10), c.read(0, 10))
@@ -153,10 +153,10 @@ func TestRefused(t *testing.T) {
 func TestHungUp(t *testing.T) {
 	_, address := serving(t, Config{Exports: twoExports().Exports, Handshake: time.Minute})
 	for name, sent := range map[string][]byte{
-		"a flag that was not offered": pack(uint32(7)),
-		"not fixed newstyle":          pack(uint32(2)),
-		"no magic":                    pack(uint32(3), uint64(1), uint32(optList), uint32(0)),
-		"a gigabyte of option":        pack(uint32(3), magicOption, uint32(optList), uint32(1<<30)),
+		"a flag that was not offered":      pack(uint32(7)),
+		"an option without fixed newstyle": pack(uint32(2), magicOption, uint32(optList), uint32(0)),
+		"no magic":                         pack(uint32(3), uint64(1), uint32(optList), uint32(0)),
+		"a gigabyte of option":             pack(uint32(3), magicOption, uint32(optList), uint32(1<<30)),
 		"too many options": pack(uint32(3), []byte(strings.Repeat(string(pack(magicOption, uint32(optAbort)+1000, uint32(0))),
 			maxOptions)), magicOption, uint32(optGo), uint32(10), wantInfo("disk")),
 	} {
@@ -181,17 +181,10 @@ func TestHungUp(t *testing.T) {
 func TestHandshakeTakesTooLong(t *testing.T) {
 	cfg := twoExports()
 	cfg.Handshake, cfg.Connections = 50*time.Millisecond, 1
-	_, address := serving(t, cfg)
+	s, address := serving(t, cfg)
 	c := greeted(t, address)
 	c.hungUp()
-	require.Eventually(t, func() bool { // the place is free a moment later
-		conn, err := net.Dial("unix", address)
-		require.NoError(t, err)
-		defer conn.Close()
-		_ = conn.SetDeadline(time.Now().Add(patience))
-		n, _ := conn.Read(make([]byte, 18))
-		return n == 18
-	}, patience, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return s.open.Load() == 0 }, patience, 10*time.Millisecond)
 }
 
 func TestConnectionsAreLimited(t *testing.T) {
@@ -199,6 +192,13 @@ func TestConnectionsAreLimited(t *testing.T) {
 	cfg.Connections = 2
 	s, address := serving(t, cfg)
 	first, second := connected(t, address, false), connected(t, address, false)
+	for range maxExcess {
+		c := greeted(t, address)
+		c.option(optGo, wantInfo("disk"))
+		kind, why := c.optionReply(optGo)
+		assert.Equal(t, repErrPolicy, kind)
+		assert.Contains(t, string(why), "at most 2 connections")
+	}
 	conn, err := net.Dial("unix", address)
 	require.NoError(t, err)
 	defer conn.Close()
@@ -239,8 +239,11 @@ func TestTLS(t *testing.T) {
 		kind, _ := c.optionReply(o)
 		assert.Equal(t, repErrTLSRequired, kind, "option %d", o)
 	}
+	c.option(optGo, make([]byte, maxOption+1))
+	kind, _ := c.optionReply(optGo)
+	assert.Equal(t, repErrTLSRequired, kind, "even if the option is too large")
 	c.option(optStartTLS, []byte("x"))
-	kind, _ := c.optionReply(optStartTLS)
+	kind, _ = c.optionReply(optStartTLS)
 	assert.Equal(t, repErrInvalid, kind)
 	c.startTLS(trusting)
 	c.option(optStartTLS, nil)

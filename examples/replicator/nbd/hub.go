@@ -14,7 +14,8 @@ var errFenced = errors.New("nbd: a newer connection has written to this export")
 //
 // Owner: the server. Nothing is called while mu is held.
 //
-// Invariant: of two spans that overlap, the one that was entered first has been left before enter returns for the other.
+// Invariant: of two spans that overlap, the one that was entered first has been left before enter returns for the other, unless they
+// belong to different connections and a device decides between those (Session.Fenced).
 type hub struct {
 	export Export
 
@@ -26,6 +27,7 @@ type hub struct {
 
 // span is a range that a write has, or waits for.
 type span struct {
+	owner    *conn
 	from, to int64
 	left     chan struct{} // Owner: hub.mu; made by the first that waits for it, closed when it is left
 }
@@ -52,7 +54,7 @@ func (h *hub) enter(ctx context.Context, c *conn, from, to int64) (*span, error)
 	for _, o := range older {
 		o.kill(errFenced)
 	}
-	s := &span{from: from, to: to}
+	s := &span{owner: c, from: from, to: to}
 	for _, left := range h.line(s) {
 		select {
 		case <-left:
@@ -75,6 +77,10 @@ func (h *hub) claim(c *conn) ([]*conn, error) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if c.session.Fenced {
+		c.wrote = true
+		return nil, nil
+	}
 	if c.generation < h.writer {
 		return nil, errFenced
 	}
@@ -93,7 +99,7 @@ func (h *hub) claim(c *conn) ([]*conn, error) {
 }
 
 func (h *hub) allowed(c *conn) error {
-	if h.export.MultiConn {
+	if h.export.MultiConn || c.session.Fenced {
 		return nil
 	}
 	h.mu.Lock()
@@ -109,7 +115,7 @@ func (h *hub) line(s *span) (wait []chan struct{}) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, o := range h.spans {
-		if o.from < s.to && s.from < o.to {
+		if o.from < s.to && s.from < o.to && (o.owner == s.owner || !o.owner.session.Fenced && !s.owner.session.Fenced) {
 			if o.left == nil {
 				o.left = make(chan struct{})
 			}

@@ -49,11 +49,14 @@ func (r *replies) data(cookie, offset uint64, data []byte) error {
 	})
 }
 
-// failed sends an error with words as a structured reply.
-func (r *replies) failed(cookie uint64, result code, why string) error {
+// failed sends an error with words as a chunk of a structured reply, which is its last if done is set.
+func (r *replies) failed(cookie uint64, result code, why string, done bool) error {
 	why = strings.ToValidUTF8(why[:min(len(why), longestWhy)], "?")
 	return r.send([]byte(why), func(head []byte) []byte {
 		head = chunk(head, chunkError, cookie, 6+len(why))
+		if !done {
+			order.PutUint16(head[4:], 0)
+		}
 		head = order.AppendUint32(head, uint32(result))
 		return order.AppendUint16(head, uint16(len(why)))
 	})

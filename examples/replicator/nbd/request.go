@@ -37,8 +37,13 @@ func (q request) room() int {
 
 func (q request) fua() bool { return q.flags&flagFUA != 0 }
 
+const whyStopping = "the server is shutting down"
+
 // check says what is wrong with a request, if something is.
 func (c *conn) check(q request) (code, string) {
+	if c.stopping.Load() {
+		return codeShutdown, whyStopping
+	}
 	e := &c.hub.export
 	allowed := flagFUA // it may be on any request, and means something for some
 	writes := false
@@ -110,24 +115,21 @@ func (c *conn) perform(q request, payload *[]byte) {
 	}()
 	err := c.carryOut(q, payload, &kept)
 	switch {
+	case c.stopping.Load() && (errors.Is(err, ErrGone) || err != nil && c.life.Err() != nil):
+		c.answerError(q, codeShutdown, whyStopping)
 	case errors.Is(err, ErrGone), errors.Is(err, errFenced):
 		c.kill(err) // not answered: whether it has happened is not known here
-		return
-	case c.life.Err() != nil:
-		return // nobody is there to be answered
+	case c.life.Err() != nil && !c.stopping.Load(): // nobody is there to be answered
 	case err != nil:
-		err = c.answerError(q, codeOf(err), err.Error())
+		c.answerError(q, codeOf(err), err.Error())
 	case q.command == cmdBlockStatus:
-		err = c.out.send(*payload, func(head []byte) []byte { return chunk(head, chunkStatus, q.cookie, len(*payload)) })
+		c.answered(c.out.send(*payload, func(head []byte) []byte { return chunk(head, chunkStatus, q.cookie, len(*payload)) }))
 	case q.command == cmdRead && c.structured:
-		err = c.out.data(q.cookie, q.offset, *payload)
+		c.answered(c.out.data(q.cookie, q.offset, *payload))
 	case q.command == cmdRead:
-		err = c.out.simple(q.cookie, codeOK, *payload)
+		c.answered(c.out.simple(q.cookie, codeOK, *payload))
 	default:
-		err = c.out.simple(q.cookie, codeOK, nil)
-	}
-	if err != nil {
-		c.kill(err)
+		c.answered(c.out.simple(q.cookie, codeOK, nil))
 	}
 }
 

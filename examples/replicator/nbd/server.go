@@ -17,6 +17,7 @@ type Server struct {
 	hubs        []*hub // as in cfg.Exports
 	generations atomic.Uint64
 	open        atomic.Int64 // connections, of all listeners
+	excess      atomic.Int64 // further ones, which are being told that there are too many
 }
 
 // New checks a configuration. It starts nothing.
@@ -32,12 +33,15 @@ func New(cfg Config) (*Server, error) {
 	return s, nil
 }
 
+// maxExcess bounds the connections that are told that there are too many. More than that is taken for a denial of service.
+const maxExcess = 64
+
 // acceptPause is how long a listener that fails, for want of descriptors perhaps, is left alone.
 const acceptPause = 100 * time.Millisecond
 
-// Serve accepts connections until ctx ends, and then gives requests in flight the time of Config.Grace. It returns nil where ctx ended,
-// and otherwise what was wrong with the listener; either way the listener is closed, and every connection from it has ended. It may be
-// called for several listeners at a time.
+// Serve accepts connections until ctx ends. It then gives requests in flight the time of Config.Grace, and answers new ones with the
+// protocol's shutdown errors. It returns nil where ctx ended, and otherwise what was wrong with the listener; either way the listener is
+// closed, and every connection from it has ended. It may be called for several listeners at a time.
 func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	var conns sync.WaitGroup
 	defer conns.Wait()
@@ -61,11 +65,8 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 			_ = listener.Close()
 			return fmt.Errorf("nbd: the listener at %s failed: %w", listener.Addr(), err)
 		}
-		if s.admit(nc) {
-			conns.Go(func() {
-				defer s.open.Add(-1)
-				s.serve(inner, nc, Session{})
-			})
+		if c := s.admit(nc, Session{}); c != nil {
+			conns.Go(func() { s.serve(inner, c) })
 		}
 	}
 }
@@ -75,36 +76,64 @@ type Session struct {
 	Device Device // replaces the export's device, unless nil
 	// Generation replaces the server's own numbering (see Write.Conn), unless 0. Set it for all connections of a server or for none.
 	Generation uint64
+	// Fenced says that Device decides which connection may write. The server then neither ends older connections for this one, nor makes
+	// its writes and theirs wait for each other.
+	Fenced bool
+	// Unavailable, unless empty, is why the client is refused any export.
+	Unavailable string
 }
 
 // ServeConn serves one connection as Serve would, and returns after closing it.
 func (s *Server) ServeConn(ctx context.Context, nc net.Conn, session Session) {
-	if s.admit(nc) {
-		defer s.open.Add(-1)
-		s.serve(ctx, nc, session)
+	if c := s.admit(nc, session); c != nil {
+		s.serve(ctx, c)
 	}
 }
 
-// admit counts a connection, or closes it if there are too many.
-func (s *Server) admit(nc net.Conn) bool {
-	if s.open.Add(1) <= int64(s.cfg.Connections) {
+// admit counts a connection, which must then be served. It closes the connection and returns nil if there are far too many.
+func (s *Server) admit(nc net.Conn, session Session) *conn {
+	excess := !take(&s.open, s.cfg.Connections)
+	if excess {
+		s.cfg.Log.Debug("too many connections", zap.Stringer("remote", nc.RemoteAddr()), zap.Int("limit", s.cfg.Connections))
+	}
+	if excess && !take(&s.excess, maxExcess) {
+		_ = nc.Close()
+		return nil
+	}
+	c := newConn(s, nc)
+	c.session, c.excess = session, excess
+	return c
+}
+
+// take increments a count unless it has reached its limit, and reports whether it did.
+func take(count *atomic.Int64, limit int) bool {
+	if count.Add(1) <= int64(limit) {
 		return true
 	}
-	s.open.Add(-1)
-	_ = nc.Close()
-	s.cfg.Log.Debug("too many connections", zap.Stringer("remote", nc.RemoteAddr()), zap.Int("limit", s.cfg.Connections))
+	count.Add(-1)
 	return false
 }
 
 // serve is the life of a connection.
-func (s *Server) serve(ctx context.Context, nc net.Conn, session Session) {
-	c := newConn(s, nc)
-	c.session = session
-	defer c.close()
-	// From here on c stops reading as soon as ctx ends.
-	defer context.AfterFunc(ctx, c.stop)()
-	log := s.cfg.Log.With(zap.Stringer("remote", nc.RemoteAddr()))
-	err := c.negotiate(ctx)
+func (s *Server) serve(ctx context.Context, c *conn) {
+	if c.excess {
+		defer s.excess.Add(-1)
+	} else {
+		defer s.open.Add(-1)
+	}
+	c.stopping.Store(ctx.Err() != nil)
+	stopped := make(chan struct{})
+	unwatch := context.AfterFunc(ctx, func() {
+		c.stop()
+		close(stopped)
+	})
+	defer func() {
+		if c.close(); !unwatch() {
+			<-stopped
+		}
+	}()
+	log := s.cfg.Log.With(zap.Stringer("remote", c.raw.RemoteAddr()))
+	err := c.negotiate()
 	if c.hub == nil {
 		log.Debug("client handshake failed", zap.Error(err))
 		return

@@ -49,6 +49,7 @@ const (
 	repErrInvalid        optReply = 1<<31 + 3
 	repErrTLSRequired    optReply = 1<<31 + 5
 	repErrUnknown        optReply = 1<<31 + 6
+	repErrShutdown       optReply = 1<<31 + 7
 	repErrBlockSizeReqd  optReply = 1<<31 + 8
 	repErrTooBig         optReply = 1<<31 + 9
 	infoExport           uint16   = 0
