@@ -191,6 +191,7 @@ func put(f File, data []byte, from, to int64) error {
 
 // read fills p from offset on. The error for a block that cannot be read, or fails its checksum, wraps a *CorruptError.
 func (m *image) read(p []byte, offset int64) error {
+	defer m.watch.EndRequest(m.watch.BeginRequest())
 	return split(offset, int64(len(p)), func(e, from, to int64) error {
 		s := m.stripe(e)
 		s.RLock()
@@ -224,9 +225,9 @@ func (m *image) readVerified(e int64, b []byte, from int64) error {
 // readBlocks reads whole blocks of one extent, pending pieces included. It returns the bitmap of the blocks that are not what was written,
 // and of those among them that the disk failed to read, with its error. The stripe's lock is held.
 func (m *image) readBlocks(e int64, b []byte, from int64) (bad, unreadable uint16, cause error) {
-	op := m.watch.Begin()
+	op := m.watch.BeginRead()
 	unreadable, cause = readEachBlock(m.file, b, from)
-	m.watch.End(op)
+	m.watch.EndRead(op)
 	if cause != nil {
 		m.watch.ReadFailed(cause)
 	}

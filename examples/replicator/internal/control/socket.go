@@ -68,6 +68,11 @@ func Do(ctx context.Context, data, method, path string, body io.Reader) (*http.R
 	if err != nil {
 		return nil, err
 	}
-	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return Dial(ctx, data, Socket) }
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+		if method == http.MethodGet {
+			return dialEither(ctx, data)
+		}
+		return Dial(ctx, data, Socket)
+	}
 	return (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(q)
 }

@@ -19,16 +19,49 @@ const (
 	readCost  = 250 * time.Millisecond
 	readLimit = 16 * readCost
 
+	// A disk reads too slowly if it is busy for longer than Timeout beyond an allowance of Timeout/readShare for each read. Concurrent
+	// reads share the time, so a deep queue alone does not count. It is also too slow if a whole request takes requestFactor times Timeout.
+	readShare     = 20
+	requestFactor = 3
+
 	free = -1
 )
 
 // Watch is safe for concurrent use. A nil Watch records nothing, and does not retry.
 type Watch struct {
+	Timeout time.Duration // the disk's deadline; with 0, reads are never too slow
+
 	mu       sync.Mutex
-	now      time.Duration   // advanced by Poll only, so that the time for which the process was stopped is not blamed on the disk
-	began    []time.Duration // by Op, or free
-	err      error           // since the last Poll
+	now      time.Duration // advanced by Poll only, so that the time for which the process was stopped is not blamed on the disk
+	began    starts
+	err      error // since the last Poll
 	readDebt time.Duration
+
+	reads    int // in flight
+	requests starts
+	overtime time.Duration // spent on reads beyond their allowance
+}
+
+// starts has the time at which each Op began, or free.
+type starts []time.Duration
+
+func (s *starts) add(now time.Duration) Op {
+	at := slices.Index(*s, free)
+	if at < 0 {
+		at, *s = len(*s), append(*s, free)
+	}
+	(*s)[at] = now
+	return Op(at)
+}
+
+// oldest returns the age of the oldest Op, or 0.
+func (s *starts) oldest(now time.Duration) (age time.Duration) {
+	for _, began := range *s {
+		if began != free {
+			age = max(age, now-began)
+		}
+	}
+	return age
 }
 
 // Op identifies an operation in flight.
@@ -41,12 +74,7 @@ func (w *Watch) Begin() Op {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	at := slices.Index(w.began, free)
-	if at < 0 {
-		at, w.began = len(w.began), append(w.began, free)
-	}
-	w.began[at] = w.now
-	return Op(at)
+	return w.began.add(w.now)
 }
 
 // End records that an operation has returned.
@@ -57,6 +85,58 @@ func (w *Watch) End(op Op) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.began[op] = free
+}
+
+// BeginRead is Begin for one read of at most an extent. EndRead ends it.
+func (w *Watch) BeginRead() Op {
+	if w == nil {
+		return 0
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.reads++
+	return w.began.add(w.now)
+}
+
+// EndRead records that a read has returned.
+func (w *Watch) EndRead(op Op) {
+	if w == nil {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.reads--
+	w.began[op], w.overtime = free, max(0, w.overtime-w.Timeout/readShare)
+}
+
+// BeginRequest records the start of a client's request, which may take many reads. EndRequest ends it.
+func (w *Watch) BeginRequest() Op {
+	if w == nil {
+		return 0
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.requests.add(w.now)
+}
+
+// EndRequest records that a request has ended.
+func (w *Watch) EndRequest(op Op) {
+	if w == nil {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.requests[op] = free
+}
+
+// SlowReads reports whether reads are too slow, as of the latest Poll.
+func (w *Watch) SlowReads() bool {
+	if w == nil || w.Timeout == 0 {
+		return false
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.overtime > w.Timeout || w.requests.oldest(w.now) > requestFactor*w.Timeout
 }
 
 // Failed records an error that keeps the node from storing data.
@@ -107,10 +187,12 @@ func (w *Watch) Poll(elapsed time.Duration) (delay time.Duration, err error) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, began := range w.began {
-		if began != free {
-			delay = max(delay, w.now-began) // before the clock moves: an operation may have begun just now
-		}
+	delay = w.began.oldest(w.now) // before the clock moves: an operation may have begun just now
+	switch {
+	case w.reads > 0:
+		w.overtime = min(w.overtime+elapsed, 2*w.Timeout)
+	case w.overtime > w.Timeout: // it has been reported, and the disk gets a new chance
+		w.overtime = 0
 	}
 	w.now += elapsed
 	w.readDebt = max(0, w.readDebt-elapsed)

@@ -44,3 +44,45 @@ func TestOnlyARunOfReadErrorsCounts(t *testing.T) {
 	_, err = w.Poll(0)
 	require.NoError(t, err)
 }
+
+func TestSlowReads(t *testing.T) {
+	const poll = 50 * time.Millisecond
+	for name, c := range map[string]struct {
+		latency, pause  time.Duration
+		depth, requests int // reads at a time; requests that share 100 rounds of reads
+		slow            bool
+	}{
+		"one after the other": {latency: 2 * time.Second, depth: 1, requests: 100, slow: true},
+		"now and then":        {latency: time.Second, pause: 10 * time.Second, depth: 1, requests: 100, slow: true},
+		"many long requests":  {latency: time.Second, depth: 64, requests: 5, slow: true},
+		"a deep queue":        {latency: time.Second, depth: 64, requests: 100},
+		"a busy disk":         {latency: 200 * time.Millisecond, depth: 1, requests: 5},
+	} {
+		w, slow := Watch{Timeout: 5 * time.Second}, false
+		pass := func(d time.Duration) {
+			for range d / poll {
+				_, err := w.Poll(poll)
+				require.NoError(t, err)
+				slow = slow || w.SlowReads()
+			}
+		}
+		for range c.requests {
+			request := w.BeginRequest()
+			for range 100 / c.requests {
+				var ops []Op
+				for range c.depth {
+					ops = append(ops, w.BeginRead())
+				}
+				pass(c.latency)
+				for _, op := range ops {
+					w.EndRead(op)
+				}
+			}
+			w.EndRequest(request)
+			pass(c.pause)
+		}
+		assert.Equal(t, c.slow, slow, name)
+		pass(poll)
+		assert.False(t, w.SlowReads(), "%s: the verdict outlasts the reads", name)
+	}
+}
