@@ -76,7 +76,8 @@ func growCommand() *cobra.Command {
 func evictCommand() *cobra.Command {
 	return newOperation(&cobra.Command{
 		Use: "evict CLIENT", Short: "Make a client's writes fail, so that another one can write", Args: cobra.ExactArgs(1),
-		Long: "CLIENT is an ID from `replicator status`. The connection stays open for reading, so that the client does not reconnect.",
+		Long: "CLIENT is an ID from `replicator status`. The connection stays open for reading, so that the client does not reconnect.\n" +
+			"The command succeeds once no write of that connection can land, even if its node is out of reach.",
 	}, 30*time.Second, func(ctx context.Context, o *operation, args []string) (control.Result, error) {
 		return o.request(ctx, control.Request{Kind: control.Evict, Client: strings.TrimSpace(args[0])})
 	})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"railyard/examples/replicator/internal/clients"
 	"railyard/examples/replicator/node"
 	"railyard/examples/replicator/replica"
 )
@@ -96,6 +97,9 @@ func show(w io.Writer, s, before *node.Status) {
 		if len(m.Rails) == 0 {
 			line("    out of reach")
 		}
+	}
+	if id := clients.ID(s.Writer); s.Exclusive && uint32(s.Writer) != 0 { // its node may be out of reach, and the list lacks it then
+		line("  last writer: client %s", id)
 	}
 	for _, c := range s.Clients {
 		line("  client %s: %s at %s since %s, %s", c.ID, c.Address, c.Node, c.Since.Local().Format(time.DateTime), access(c))

@@ -115,7 +115,7 @@ var programs = map[string]wall{
 	"examples":       {own: []string{"rail/faultproxy", "actors", "endpoint", "rail", "rma", "supervision", "internal/ports"}, modules: []string{protoactor, protobuf, zap}},
 	"examples/cache": {own: []string{"actors", "actors/grain", "rail", "rail/faultproxy", "rma"}, modules: []string{protoactor}},
 	"examples/replicator": {own: []string{"rail/faultproxy", "actors", "admin", "endpoint", "rail", "rma", "supervision", "internal/ports", "internal/textfile", "snapshot"},
-		modules: []string{protoactor, protobuf, zap, cobra, pflag, yaml, prometheus, humanize}},
+		modules: []string{protoactor, protobuf, zap, cobra, pflag, yaml, prometheus, humanize, xsys}},
 	"examples/replicator/council": {own: []string{"actors"}, modules: []string{raft, raftBolt}},
 }
 

@@ -24,11 +24,12 @@ var (
 // request asks a member for a report, and to begin at most one thing.
 type request struct {
 	ID          uint64
-	Epoch       uint64 // that the next four are meant for
+	Epoch       uint64 // that the next five are meant for
 	Handover    *replica.Handover
 	Reconfigure *replica.Reconfigure
 	Verify      bool
 	StopVerify  bool   `json:",omitempty"`
+	Evict       uint64 `json:",omitempty"` // a connection's token
 	Room        uint64 // the size that the store should be able to grow to
 }
 
@@ -43,6 +44,8 @@ func (q *request) input() replica.Input {
 		return replica.Verify{}
 	case q.StopVerify:
 		return replica.Verify{Stop: true}
+	case q.Evict != 0:
+		return replica.Evict{Token: q.Evict}
 	}
 	return nil
 }

@@ -57,6 +57,25 @@ func (m *Member) Resign(ctx context.Context) error {
 	return errors.Join(err, m.cfg.Council.Resign(ctx))
 }
 
+// Evict revokes the right of a connection to write, and returns once none of its writes can land. That does not bind members of older
+// releases, should one be or become the primary. It returns those.
+func (m *Member) Evict(ctx context.Context, token uint64) (older []replica.Name, err error) {
+	j := &job{m: m}
+	err = j.watch(ctx, func(r *report) (bool, error) {
+		s := &r.Status
+		if older = m.Status().Older; slices.Contains(older, s.Primary) {
+			return true, nil
+		}
+		if slices.Contains(s.Revoked, token) {
+			older = slices.Compact(slices.Sorted(slices.Values(slices.Concat(older, s.Older))))
+			return s.RevokedStored, nil
+		}
+		j.show(Progress{Step: "evicting"})
+		return false, j.prompt(ctx, r, request{Evict: token})
+	})
+	return older, err
+}
+
 // Add makes the node at address n a member, once it runs and has been resynced. That goes on if ctx ends; Remove calls it off.
 func (m *Member) Add(ctx context.Context, n replica.Name, progress func(Progress)) error {
 	return (&job{m: m, progress: progress}).add(ctx, replica.Reconfigure{Add: n})

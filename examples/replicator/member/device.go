@@ -187,8 +187,10 @@ func (m *Member) View(ctx context.Context, offset, length int64, look func() err
 	return err
 }
 
-// Write replicates w, setting its Op and Sums. The member takes over w.Data, unless a write of at most 1 MiB without Durable fails.
+// Write replicates w, setting its Op, Sums and Exclusive.
+// The member takes over w.Data, unless a write of at most 1 MiB without Durable fails.
 func (m *Member) Write(ctx context.Context, w replica.Write) error {
+	w.Exclusive = m.cfg.Clients != nil && m.cfg.Clients.Exclusive()
 	return device{m}.write(ctx, w, w.Data)
 }
 

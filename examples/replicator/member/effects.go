@@ -51,6 +51,10 @@ func (m *Member) carryOut(effect replica.Effect) {
 		m.operations.read(m, e)
 	case replica.Answer:
 		m.operations.answer(e)
+	case replica.Probe:
+		if verdict, ok := m.cfg.Clients.Probe(e); ok {
+			m.own = append(m.own, replica.Probed{Round: e.Round, Verdict: verdict})
+		}
 	case replica.Propose:
 		m.propose(e.Command)
 	}

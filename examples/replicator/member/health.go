@@ -30,7 +30,7 @@ func (m *Member) reportDisk() {
 	if r.Delay = delay; err != nil {
 		r.Err = err.Error()
 	}
-	m.health.polled = now
+	r.SlowReads, m.health.polled = m.cfg.Watch.SlowReads(), now
 	m.step(r)
 }
 

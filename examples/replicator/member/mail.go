@@ -100,11 +100,12 @@ func (m *Member) openControl(l letter) (err error) {
 	return err
 }
 
-// announceClients sends this node's connections to the others, if that is due.
-func (m *Member) announceClients() {
+// announceClients bars this node's revoked connections, and sends the list of all to the others if that is due.
+func (m *Member) announceClients(revoked []uint64) {
 	if m.cfg.Clients == nil {
 		return
 	}
+	m.cfg.Clients.Bar(revoked)
 	list, err := m.cfg.Clients.Outgoing()
 	if err != nil {
 		m.cfg.Log.Error("cannot encode the list of clients", zap.Error(err))

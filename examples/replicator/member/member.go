@@ -47,7 +47,7 @@ type Config struct {
 	// Watch is the one of the store and the council. With it and Settings.DiskTimeout, a member whose disk fails steps aside until the disk
 	// works again, and Failed is called only for internal errors.
 	Watch *diskwatch.Watch
-	// Clients, if set, is kept in step with those of the other members.
+	// Clients, if set, is kept in step with those of the other members. Without it no write is exclusive.
 	Clients *clients.Table
 }
 
@@ -262,7 +262,7 @@ func (m *Member) noticed(n *notice) {
 		s := m.status()
 		m.followDisk(&s)
 		m.monitorPrimary()
-		m.announceClients()
+		m.announceClients(s.Revoked)
 		m.tendLinks()
 		m.expireCalls()
 		if !m.scout {

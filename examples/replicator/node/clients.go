@@ -2,19 +2,13 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net"
-	"runtime"
-	"syscall"
+	"slices"
 	"time"
 
 	"railyard/examples/replicator/internal/clients"
 	"railyard/examples/replicator/member"
 )
-
-// clientTimeout is how long a TCP client's host may be silent under Config.Exclusive before it loses its connection.
-const clientTimeout = 10 * time.Second
 
 // Client is an NBD connection to any node of the volume.
 type Client struct {
@@ -26,46 +20,26 @@ type Client struct {
 	Barred  bool // its writes fail, because it was evicted or another client was writing
 }
 
-func (n *Node) listClients() (list []Client) {
+func (n *Node) listClients(revoked []uint64) (list []Client) {
 	for _, c := range n.clients.List() {
-		list = append(list, Client{c.ID(), c.Node, c.Address, c.Since, c.Wrote, c.Barred})
+		barred := c.Barred && !c.Silent || slices.Contains(revoked, c.Token)
+		list = append(list, Client{clients.ID(c.Token), c.Node, c.Address, c.Since, c.Wrote, barred})
 	}
 	return list
 }
 
 func (n *Node) evict(ctx context.Context, id string) error {
-	err := n.clients.Evict(ctx, id)
-	if errors.Is(err, clients.ErrUnknown) {
+	s := n.member.Status()
+	token, err := n.clients.Find(id, slices.Concat(s.Revoked, []uint64{s.Writer})...)
+	if err != nil {
 		return fmt.Errorf("%w: %w", member.ErrRefused, err)
 	}
-	return err
-}
-
-func clientAddress(c net.Conn) string {
-	if a := c.LocalAddr(); a != nil && a.Network() == "unix" {
-		return "unix:" + a.String() // the client's end has no name
-	}
-	return fmt.Sprint(c.RemoteAddr())
-}
-
-// detectDeadClient has the kernel end a TCP connection soon after the client's host has died, so that another client may write.
-func detectDeadClient(c net.Conn) error {
-	tcp, ok := c.(*net.TCPConn)
-	if !ok {
-		return nil
-	}
-	keepAlive := net.KeepAliveConfig{Enable: true, Idle: time.Second, Interval: time.Second, Count: int(clientTimeout / time.Second)}
-	if err := tcp.SetKeepAliveConfig(keepAlive); err != nil || runtime.GOOS != "linux" {
+	older, err := n.member.Evict(ctx, token)
+	if err != nil || len(older) == 0 {
 		return err
 	}
-	raw, err := tcp.SyscallConn()
-	if err != nil {
-		return err
+	if err := n.clients.BarAtNode(ctx, token); err != nil {
+		return fmt.Errorf("the members %v run an older release, so the eviction needs the client's own node: %w", older, err)
 	}
-	const userTimeout = 18 // TCP_USER_TIMEOUT; no keepalive probes are sent while a reply is unacknowledged
-	var setErr error
-	err = raw.Control(func(fd uintptr) {
-		setErr = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, userTimeout, int(clientTimeout.Milliseconds()))
-	})
-	return errors.Join(err, setErr)
+	return nil
 }

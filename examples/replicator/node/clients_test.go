@@ -23,6 +23,9 @@ func TestExclusiveWriter(t *testing.T) {
 	}
 	first := x.connect(a)
 	require.NoError(t, write(first, 1))
+	twin := x.connect(a)
+	require.ErrorIs(t, write(twin, 2), syscall.EPERM, "at the holder's own node")
+	twin.Close()
 	require.ErrorIs(t, write(x.connect(p), 2), syscall.EPERM)
 	x.close(p)
 	require.ErrorIs(t, write(x.connect(b), 3), syscall.EPERM, "after a change of primary")
@@ -49,6 +52,32 @@ func TestExclusiveWriter(t *testing.T) {
 	require.NoError(t, write(second, 6))
 	second.Close()
 	require.NoError(t, write(x.connect(a), 7), "the writer has left")
+}
+
+// TestEvictedClientStaysConnected: were it disconnected, it would reconnect and overwrite the repair.
+func TestEvictedClientStaysConnected(t *testing.T) {
+	for name, option := range map[string]func(*Config){"default": func(*Config) {}, "multi-conn": func(c *Config) { c.MultiConn = true }} {
+		t.Run(name, func(t *testing.T) {
+			x := newTrio(t, option)
+			p := x.primary(3)
+			a, b := (p+1)%3, (p+2)%3
+			write := client.Request{Command: client.Write, Data: random(1, 4096)}
+			evicted := x.connect(a)
+			require.NoError(t, evicted.Do(t.Context(), write))
+			id := x.nodes[a].Status().Clients[0].ID
+			require.Equal(t, control.OK, x.nodes[a].operate(t.Context(), control.Request{Kind: control.Evict, Client: id}, nil).Outcome)
+			revoked := x.nodes[p].Status().Revoked
+			require.Len(t, revoked, 1)
+			for _, i := range []int{p, b} {
+				x.close(i)
+				x.start(i, false)
+				assert.Equal(t, revoked, x.nodes[x.primary(3)].Status().Revoked)
+			}
+			x.ask(a, client.Request{Command: client.Write, Data: random(2, 4096)})
+			require.ErrorIs(t, evicted.Do(t.Context(), write), syscall.EPERM)
+			x.has(b, 0, random(2, 4096))
+		})
+	}
 }
 
 func (x *trio) metrics(i int) string {

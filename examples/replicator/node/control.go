@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"time"
 
@@ -49,11 +50,26 @@ func (n *Node) listenControl() error {
 		return err
 	}
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /status", func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(n.Status()) })
+	status := func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(n.Status()) }
+	mux.HandleFunc("GET /status", status)
 	mux.HandleFunc("POST /verify", func(http.ResponseWriter, *http.Request) { n.startVerify() })
 	mux.HandleFunc("POST "+control.Path, n.serveOperation)
 	n.work.Go(n.verifyInBackground)
 	mux.HandleFunc("POST /scrub", n.scrub)
+	n.serveControl(l, mux)
+	spares, err := control.ListenSpare(n.ctx, n.cfg.Data)
+	if err != nil {
+		n.log.Warn("`replicator status` will not work if the data directory's file system fails", zap.Error(err))
+	}
+	mux = http.NewServeMux()
+	mux.HandleFunc("GET /status", status)
+	for _, l := range spares {
+		n.serveControl(l, mux)
+	}
+	return nil
+}
+
+func (n *Node) serveControl(l net.Listener, mux *http.ServeMux) {
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: answerTime}
 	n.work.Go(func() {
 		defer context.AfterFunc(n.ctx, func() { _ = server.Close() })()
@@ -61,7 +77,6 @@ func (n *Node) listenControl() error {
 			n.log.Error("the control socket has failed", zap.Error(err))
 		}
 	})
-	return nil
 }
 
 // scrub reads the data of the image, and answers with the damaged blocks, one offset a line.
@@ -79,7 +94,8 @@ func (n *Node) scrub(w http.ResponseWriter, r *http.Request) {
 func (n *Node) Status() Status {
 	roster := n.council.Roster()
 	s := Status{Node: n.node.Address(), Volume: n.cfg.Volume, Size: n.store.Size(), Level: n.cfg.Level, Status: n.member.Status(),
-		Leader: n.council.Leader(), Roster: roster, Clients: n.listClients(), Exclusive: n.clients.Exclusive()}
+		Leader: n.council.Leader(), Roster: roster, Exclusive: n.clients.Exclusive()}
+	s.Clients = n.listClients(s.Revoked)
 	for _, name := range roster.All() {
 		if string(name) == s.Node {
 			continue

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
@@ -20,11 +21,15 @@ import (
 const (
 	answerTime  = 2 * time.Second
 	acceptPause = 100 * time.Millisecond
-	maxClients  = 256 // per listener, including those that wait for a primary; more stay in the kernel's backlog
+	stopGrace   = 2 * time.Second // for the requests in flight when the node stops
+	maxClients  = 256             // per listener, including those that wait for a primary; more stay in the kernel's backlog
 )
 
-// front accepts NBD clients, and serves each from a relay session. Owner: the node, whose ctx ends it.
+// front accepts NBD clients, and serves each from a relay session. Owner: the node, which must drain it.
 type front struct {
+	ctx    context.Context // ends before the node's, so that the member can finish the requests in flight
+	stop   context.CancelFunc
+	work   sync.WaitGroup
 	n      *Node
 	relay  *relay.Relay
 	server *nbd.Server
@@ -32,11 +37,14 @@ type front struct {
 
 func (n *Node) openFront(secure *tls.Config) (err error) {
 	f := &front{n: n}
+	f.ctx, f.stop = context.WithCancel(n.ctx)
+	n.front = f
 	exports := []nbd.Export{{Name: n.cfg.Volume, Device: n.member.Device(), Description: "a replicated volume", MultiConn: n.cfg.MultiConn}}
-	if f.server, err = nbd.New(nbd.Config{Log: n.log, TLS: secure, RequireTLS: n.cfg.RequireTLS, Exports: exports}); err != nil {
+	f.server, err = nbd.New(nbd.Config{Log: n.log, TLS: secure, RequireTLS: n.cfg.RequireTLS, Exports: exports, Grace: stopGrace})
+	if err != nil {
 		return err
 	}
-	imports, err := nbd.New(nbd.Config{Log: n.log, Exports: exports})
+	imports, err := nbd.New(nbd.Config{Log: n.log, Exports: exports, Grace: stopGrace})
 	if err != nil {
 		return err
 	}
@@ -47,42 +55,56 @@ func (n *Node) openFront(secure *tls.Config) (err error) {
 	if err != nil {
 		return err
 	}
-	n.accept(l, func(c net.Conn) { f.relay.Serve(n.ctx, c) })
+	n.accept(n.ctx, &n.work, l, func(c net.Conn) { f.relay.Serve(n.ctx, c) })
 	if l, err = n.node.Listen(proxyService); err != nil {
 		return err
 	}
-	n.accept(l, f.serveProxied)
+	n.accept(f.ctx, &f.work, l, f.serveProxied)
 	if l, err = control.Listen(n.ctx, n.cfg.Data, control.DataSocket); err != nil {
 		return err
 	}
-	n.accept(l, func(c net.Conn) { f.serve(imports, c) })
+	n.accept(f.ctx, &f.work, l, func(c net.Conn) { f.serve(imports, c) })
 	for _, address := range n.cfg.NBD {
 		if l, err = nbd.Listen(n.ctx, address); err != nil {
 			return err
 		}
-		n.accept(l, func(c net.Conn) { f.serve(f.server, c) })
+		n.accept(f.ctx, &f.work, l, func(c net.Conn) { f.serve(f.server, c) })
 	}
 	return nil
 }
 
-// accept handles a listener's connections in the background until the node ends. It outlasts errors such as a lack of descriptors.
-func (n *Node) accept(l net.Listener, handle func(net.Conn)) {
+// drain stops taking clients, and waits until those that are connected have their answers, for stopGrace at most.
+func (f *front) drain() {
+	f.stop()
+	done := make(chan struct{})
+	f.n.work.Go(func() {
+		f.work.Wait()
+		close(done)
+	})
+	select {
+	case <-done:
+	case <-time.After(stopGrace):
+	}
+}
+
+// accept handles a listener's connections in the background until ctx ends. It outlasts errors such as a lack of descriptors.
+func (n *Node) accept(ctx context.Context, work *sync.WaitGroup, l net.Listener, handle func(net.Conn)) {
 	slots := make(chan struct{}, maxClients)
-	n.work.Go(func() {
-		<-n.ctx.Done()
+	work.Go(func() {
+		<-ctx.Done()
 		_ = l.Close()
 	})
-	n.work.Go(func() {
+	work.Go(func() {
 		for failing := false; ; {
 			c, err := l.Accept()
 			switch {
 			case err == nil:
 				slots <- struct{}{}
-				n.work.Go(func() {
+				work.Go(func() {
 					handle(c)
 					<-slots
 				})
-			case n.ctx.Err() != nil:
+			case ctx.Err() != nil:
 				return
 			case !failing:
 				n.log.Warn("cannot accept connections; retrying", zap.Stringer("address", l.Addr()), zap.Error(err))
@@ -97,32 +119,38 @@ func (n *Node) accept(l net.Listener, handle func(net.Conn)) {
 // serve handles a client until it disconnects.
 func (f *front) serve(server *nbd.Server, c net.Conn) {
 	defer c.Close()
-	ctx, cancel := context.WithCancel(f.n.ctx)
+	ctx, cancel := context.WithCancel(f.ctx)
 	defer cancel()
-	f.n.work.Go(func() {
-		f.awaitRemoval(ctx)
+	h := &host{conn: c}
+	f.work.Go(func() {
+		f.watch(ctx, h)
 		cancel()
 	})
-	if f.n.clients.Exclusive() {
-		if err := detectDeadClient(c); err != nil {
-			f.n.log.Warn("cannot shorten the keepalive of a client's connection", zap.Error(err))
-		}
-	}
-	session, err := f.relay.Open(ctx, clientAddress(c), f.n.cfg.MultiConn)
+	session, err := f.relay.Open(ctx, h.describe(), f.n.cfg.MultiConn)
 	switch {
 	case err == nil:
 		defer session.Close()
 		server.ServeConn(ctx, c, session.NBD())
 	case errors.Is(err, relay.ErrOldPrimary):
 		f.proxy(c)
-	case f.n.ctx.Err() == nil:
-		f.n.log.Warn("disconnected a new client because no primary is serving; see `replicator status`", zap.Error(err))
+	default:
+		const why = "no primary is serving; see `replicator status`"
+		if ctx.Err() == nil {
+			f.n.log.Warn("refusing a new client because "+why, zap.Error(err))
+		}
+		server.ServeConn(ctx, c, nbd.Session{Unavailable: why})
 	}
 }
 
-// awaitRemoval returns when ctx ends or this node is no longer a member. Its clients would wait for a primary forever.
-func (f *front) awaitRemoval(ctx context.Context) {
+// watch returns when ctx ends, or when this node is no longer a member and its clients would wait for a primary forever. Under
+// --exclusive it checks the client's host meanwhile.
+func (f *front) watch(ctx context.Context, h *host) {
 	for {
+		if f.n.clients.Exclusive() {
+			if err := h.check(); err != nil && !errors.Is(err, net.ErrClosed) {
+				f.n.log.Warn("cannot shorten the keepalive of a client's connection", zap.Error(err))
+			}
+		}
 		select {
 		case <-ctx.Done():
 			return

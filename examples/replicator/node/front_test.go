@@ -85,6 +85,27 @@ func TestWritesBeforeADisconnectAreAnswered(t *testing.T) {
 	x.has(p, 0, data)
 }
 
+func TestStoppingNodeAnswersWithTheShutdownError(t *testing.T) {
+	x := newTrio(t)
+	p := x.primary(3)
+	a := (p + 1) % 3
+	conn := x.dial(a)
+	_, err := conn.Write([]byte("\x00\x00\x00\x03IHAVEOPT\x00\x00\x00\x01\x00\x00\x00\x01v"))
+	require.NoError(t, err)
+	_, err = io.ReadFull(conn, make([]byte, 18+10))
+	require.NoError(t, err)
+	x.close(p)
+	x.close((p + 2) % 3)
+	_, err = conn.Write(append([]byte("\x25\x60\x95\x13\x00\x00\x00\x03"), make([]byte, 20)...)) // a flush, which waits for a primary
+	require.NoError(t, err)
+	require.Eventually(t, func() bool { return x.nodes[a].front.server.Clients()[0].InFlight == 1 }, limit, beat)
+	x.close(a)
+	reply, err := io.ReadAll(conn)
+	require.NoError(t, err)
+	require.Len(t, reply, 16)
+	require.EqualValues(t, 108, binary.BigEndian.Uint32(reply[4:]))
+}
+
 // exhausted is a listener that starts out of descriptors.
 type exhausted struct {
 	net.Listener
@@ -104,7 +125,7 @@ func TestAcceptOutlastsALackOfDescriptors(t *testing.T) {
 	n := &Node{log: zap.NewNop()}
 	n.ctx, n.end = context.WithCancel(t.Context())
 	defer n.Close()
-	n.accept(&exhausted{l, 3}, func(c net.Conn) { _ = c.Close() })
+	n.accept(n.ctx, &n.work, &exhausted{l, 3}, func(c net.Conn) { _ = c.Close() })
 	conn, err := net.Dial("tcp", l.Addr().String())
 	require.NoError(t, err)
 	defer conn.Close()

@@ -50,6 +50,7 @@ type Node struct {
 	store   *store.Store
 	council *council.Council
 	member  *member.Member
+	front   *front
 	page    *admin.Server // nil: none
 	failed  chan error
 	verify  chan struct{} // holds one request for a verification in the background
@@ -68,8 +69,8 @@ func Start(cfg Config) (n *Node, err error) {
 		cfg.Logger = zap.NewNop()
 	}
 	cfg.DiskTimeout = cmp.Or(cfg.DiskTimeout, DefaultDiskTimeout)
-	n = &Node{cfg: cfg, log: cfg.Logger, failed: make(chan error, 1), verify: make(chan struct{}, 1), watch: new(diskwatch.Watch),
-		clients: clients.New(string(p.members[0]), cfg.Exclusive, cfg.Logger)}
+	n = &Node{cfg: cfg, log: cfg.Logger, failed: make(chan error, 1), verify: make(chan struct{}, 1),
+		watch: &diskwatch.Watch{Timeout: cfg.DiskTimeout}, clients: clients.New(string(p.members[0]), cfg.Exclusive, time.Now, cfg.Logger)}
 	n.ctx, n.end = context.WithCancel(context.Background())
 	if err := n.start(p); err != nil {
 		return nil, errors.Join(err, n.Close())
@@ -147,6 +148,9 @@ func (n *Node) Failed() <-chan error { return n.failed }
 
 // Close ends the node: its clients, its member, and all the rest.
 func (n *Node) Close() error {
+	if n.front != nil {
+		n.front.drain()
+	}
 	n.end()
 	var list []error
 	if n.page != nil {

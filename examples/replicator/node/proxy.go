@@ -28,7 +28,7 @@ var errNotPrimary = errors.New("that node is not the primary")
 func (f *front) serveProxied(c net.Conn) {
 	defer c.Close()
 	answer := refused
-	if stand, _ := f.n.member.Stand(); stand.Leads && f.n.ctx.Err() == nil {
+	if stand, _ := f.n.member.Stand(); stand.Leads && f.ctx.Err() == nil {
 		answer = taken
 	}
 	_ = c.SetWriteDeadline(time.Now().Add(answerTime))
@@ -58,7 +58,7 @@ func (f *front) dialProxy(ctx context.Context, primary replica.Name) (net.Conn, 
 // proxy forwards a client to an old primary until that closes the stream or is replaced. The caller closes c.
 func (f *front) proxy(c net.Conn) {
 	stand, changed := f.n.member.Stand()
-	primary, err := f.dialProxy(f.n.ctx, stand.Primary)
+	primary, err := f.dialProxy(f.ctx, stand.Primary)
 	if err != nil {
 		return
 	}
@@ -66,18 +66,18 @@ func (f *front) proxy(c net.Conn) {
 	forward := func(to io.Writer, from io.Reader) {
 		_, _ = io.CopyBuffer(struct{ io.Writer }{to}, struct{ io.Reader }{from}, make([]byte, proxyBuffer))
 	}
-	f.n.work.Go(func() {
+	f.work.Go(func() {
 		forward(primary, c)
 		_ = primary.(interface{ CloseWrite() error }).CloseWrite() // replies are still due after the client's half-close
 	})
 	done := make(chan struct{})
-	f.n.work.Go(func() {
+	f.work.Go(func() {
 		forward(c, primary)
 		close(done)
 	})
 	select {
 	case <-done:
 	case <-changed:
-	case <-f.n.ctx.Done():
+	case <-f.ctx.Done():
 	}
 }

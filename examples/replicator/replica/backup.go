@@ -173,6 +173,9 @@ func (m *Member) take(item Item) bool {
 	case EndItem:
 		m.state.Whole, m.state.Intact, m.state.Lost = true, false, ""
 		m.wholeAt = m.save()
+	case RevokedItem:
+		m.state.Revoked = item.Revoked
+		m.save()
 	case GrowItem:
 		if item.Extent > math.MaxInt64/m.set.Extent {
 			return false

@@ -211,6 +211,8 @@ func (m *Item) fields(c *coder) {
 	case CheckItem:
 		c.u64(&m.Extent)
 		number(c, &m.Sum)
+	case RevokedItem:
+		list(c, &m.Revoked, c.u64)
 	case EndItem, ListItem:
 	default:
 		c.failed = true

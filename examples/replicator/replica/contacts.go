@@ -50,18 +50,24 @@ func (m *Member) modern(n Name) bool {
 	return c != nil && c.hello != nil && c.hello.Format > 1
 }
 
+// revocations is the revision that replicates State.Revoked.
+const revocations = 2
+
 // revision returns the Hello.Revision of this member. An owner that sets no DiskTimeout may not know the effects of revision 1.
 func (m *Member) revision() int {
 	if m.legacy() || m.set.DiskTimeout == 0 {
 		return 0
 	}
-	return 1
+	return revocations
+}
+
+// speaks reports whether both this member and n speak a revision.
+func (m *Member) speaks(n Name, revision int) bool {
+	return m.modern(n) && min(m.revision(), m.contact(n).hello.Revision) >= revision
 }
 
 // revised reports whether both this member and n speak revision 1.
-func (m *Member) revised(n Name) bool {
-	return m.modern(n) && min(m.revision(), m.contact(n).hello.Revision) >= 1
-}
+func (m *Member) revised(n Name) bool { return m.speaks(n, 1) }
 
 // legacyPeer returns an admitted peer that speaks version 1, or "".
 func (m *Member) legacyPeer() Name {
@@ -141,6 +147,9 @@ func (m *Member) greeted(c *contact, h Hello) {
 		}
 	}
 	c.hello = &h
+	if m.older = without(m.older, c.name); h.Revision < revocations {
+		m.older = with(m.older, c.name)
+	}
 	m.review()
 }
 

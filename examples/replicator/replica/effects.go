@@ -1,5 +1,7 @@
 package replica
 
+import "time"
+
 // Effect is what a Member wants to be done: one of the types below. They are carried out in their order.
 //
 // Those with a Ticket are for the store. Carried and Synced answer them, both for all tickets up to
@@ -123,7 +125,8 @@ type ReadExtent struct {
 // ReadImage asks for what a client wants to read, at any time from now on; the shell keeps it. ReadDone answers.
 type ReadImage struct{ Op, Offset, Length uint64 }
 
-// Answer ends a client's operation. Err is nil, ErrNotPrimary, ErrDeposed, ErrCanceled, ErrDamaged, ErrFenced or ErrRange.
+// Answer ends a client's operation. Err is nil, ErrNotPrimary, ErrDeposed, ErrCanceled, ErrDamaged, ErrRange, or for a write
+// ErrFenced, ErrOccupied or ErrRevoked.
 type Answer struct {
 	Op  uint64
 	Err error
@@ -176,6 +179,14 @@ type ListData struct {
 // Reserved answers.
 type Reserve struct{ Size uint64 }
 
+// Probe asks whether the connection with a token is alive. It is repeated at each Tick while an exclusive write waits. Probed answers.
+type Probe struct {
+	Round, Token uint64
+	Members      []Name        // the other nodes that may have the connection
+	Steady       time.Duration // for how long this member has been in contact with a majority; an earlier silence may be its own fault
+}
+
+func (Probe) effect()      {}
 func (ListData) effect()   {}
 func (Reserve) effect()    {}
 func (Admit) effect()      {}

@@ -14,6 +14,10 @@ const (
 	slowFactor   = 3    // a primary's disk is slow if it takes this many times as long as a majority of the other disks
 	maxSlowdowns = 6    // doublings of the time for which it must be slow
 	forgetSlow   = 1000 // in units of Settings.DiskTimeout: without a slowdown for this long, the doubling starts over
+
+	// Only a primary reads, so a disk looks well as soon as its member has stepped aside. It counts as delayed for this many times
+	// Settings.DiskTimeout: if all disks are that slow, the next primary stays and finishes the reads.
+	slowReadsHold = 4
 )
 
 // diskHealth is what a member knows of its own disk.
@@ -40,6 +44,9 @@ func (m *Member) diskReported(r DiskReport) {
 	if r.Err != "" {
 		d.lastError, d.errorUntil = r.Err, m.now+limit/2
 	}
+	if r.SlowReads && r.Delay <= limit {
+		d.lastError, d.errorUntil, d.delayedUntil = "its reads are too slow", m.now+limit/2, m.now+slowReadsHold*limit
+	}
 	switch {
 	case m.now < d.errorUntil:
 		d.fault = d.lastError
@@ -52,7 +59,7 @@ func (m *Member) diskReported(r DiskReport) {
 		d.faultSince = m.now
 	}
 	if r.Err != "" || r.Delay > limit/2 {
-		d.delayedUntil = m.now + limit
+		d.delayedUntil = max(d.delayedUntil, m.now+limit)
 	}
 	d.delayed = m.now < d.delayedUntil
 	if d.fault != before.fault || d.delayed != before.delayed {

@@ -85,6 +85,28 @@ type Write struct {
 	Epoch  uint64 // if not 0, only the primary of this epoch accepts the write
 	Writer uint64 // token of the connection: 1<<63 | epoch<<32 | n, with n >= 1; 0: never fenced
 	Shared bool   // the connection may write beside newer ones
+
+	// Exclusive refuses the write while another connection that has written is alive. The owner must then answer Probe.
+	Exclusive bool
+}
+
+// Evict revokes a connection's right to write. It is complete when the primary's Status lists the token, with RevokedStored.
+type Evict struct{ Token uint64 }
+
+// Verdict is what has become of the connection that holds the right to write.
+type Verdict uint8
+
+// The verdicts.
+const (
+	HolderAlive  Verdict = iota + 1 // its client has answered since the round began
+	HolderClosed                    // it will send no more writes
+	HolderSilent                    // its client's host, or a node that may have it, does not answer
+)
+
+// Probed answers Probe once there is a verdict.
+type Probed struct {
+	Round   uint64
+	Verdict Verdict
 }
 
 // Read is a client's read.
@@ -118,6 +140,8 @@ type Reconfigure struct {
 type DiskReport struct {
 	Delay time.Duration // age of the oldest operation in flight
 	Err   string        // the latest failure since the previous report
+
+	SlowReads bool // reads meet the deadline one by one, but are too slow to serve clients
 }
 
 // Reserved answers Reserve. Err is empty if the space is allocated.
@@ -139,6 +163,8 @@ type Merged struct {
 }
 
 func (DiskReport) input()  {}
+func (Evict) input()       {}
+func (Probed) input()      {}
 func (Reserved) input()    {}
 func (Handover) input()    {}
 func (Reconfigure) input() {}

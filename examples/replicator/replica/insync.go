@@ -36,6 +36,9 @@ func (p *primary) drop(x *peer) {
 	if n < p.m.roster.Quorum() || commit < p.commit || hard < p.hard {
 		return
 	}
+	if len(p.m.state.Revoked) > 0 && !p.revocationsStored(x) { // unlike a write, an eviction must not be lost at LevelA
+		return
+	}
 	x.dropped, x.droppedVersion = true, p.m.roster.Version
 	p.proposed = 0
 }

@@ -79,6 +79,8 @@ type State struct {
 	Lost     string // why the copy is not trusted, until it is whole again
 	Rebuilt  uint64 // before this record, the store does not know when each extent changed
 	Intact   bool   // not Whole, but the image has every write up to Floor, so the member can take over
+
+	Revoked []uint64 `json:",omitempty"` // tokens of the connections that must not write, oldest revocation first
 }
 
 // mark is a ticket and what it stands for.
@@ -110,6 +112,7 @@ type Member struct {
 
 	contacts []*contact
 	up       []Name        // connected and admitted
+	older    []Name        // ran a release without revocations when they were last heard
 	deferred Stream        // sender and epoch of an Ask that has to wait
 	leased   time.Duration // no promise before: an older primary may count on it
 	in       *inflow

@@ -56,6 +56,10 @@ const (
 	// Revision 1.
 
 	ListItem // asks for a Dirt with the extents that may hold data
+
+	// Revision 2.
+
+	RevokedItem // replaces State.Revoked
 )
 
 // Item is one step of a stream. Those with data arrive as the notification of their put. They are taken in the order of their numbers.
@@ -73,6 +77,7 @@ type Item struct {
 	History               History  // BeginItem
 	Round                 uint64   // FetchItem
 	Copy                  *Copy    // PartialItem
+	Revoked               []uint64 // RevokedItem
 }
 
 // FillMark tells what of an image that is being filled is good: extents below Below as of record At, the others as of

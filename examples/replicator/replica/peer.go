@@ -48,6 +48,7 @@ type peer struct {
 	wasWhole       bool   // when the stream began
 	confirmed      uint64 // version of the roster from which on it may be resynced
 	size           uint64 // of its image, as of the end of the stream
+	hasRevoked     bool   // the stream has carried the current State.Revoked
 	audit          audit
 
 	filler
@@ -134,7 +135,7 @@ func (x *peer) welcome(w Welcome) {
 	m := x.p.m
 	x.key, x.ring = w.Key, ring{size: w.Size}
 	x.items, x.taken, x.appended, x.durable, x.whole = 0, 0, 0, 0, false
-	x.moved, x.wasWhole, x.size = m.now, w.Whole, m.set.Size
+	x.moved, x.wasWhole, x.size, x.hasRevoked = m.now, w.Whole, m.set.Size, false
 	if m.modern(x.name) {
 		x.size = m.contact(x.name).hello.Size
 	}
@@ -228,6 +229,7 @@ func (x *peer) stalled() bool { return x.p.m.now-x.moved > x.p.m.set.Stall }
 func (x *peer) pump() {
 	for x.stage == running && x.items-x.taken < maxItems {
 		x.sendSize()
+		x.sendRevoked()
 		x.askForCopy()
 		if x.copyDue() {
 			if !x.sendCopy() {

@@ -25,6 +25,10 @@ func (p *primary) step(in Input) {
 		} else {
 			p.verify()
 		}
+	case Evict:
+		p.evict(in.Token)
+	case Probed:
+		p.probed(in)
 	case Handover:
 		p.beginHandover(in.To)
 	case Reconfigure:
@@ -142,6 +146,10 @@ func (p *primary) tick() {
 		}
 		peer.tick()
 	}
+	if late || p.phase != open || !p.leaseHeld() {
+		p.arbiter.steady = p.m.now
+	}
+	p.probe()
 	p.consider()
 	p.grow()
 	p.settle()
@@ -174,8 +182,7 @@ func (p *primary) drain() {
 	for len(p.queue) > 0 && p.phase == open && !p.handover.paused && p.unacked <= p.m.set.Pending && !p.copying(p.queue[0]) {
 		w := p.queue[0]
 		p.queue = slices.Delete(p.queue, 0, 1)
-		if p.m.fenced(w) {
-			p.m.emit(Answer{w.Op, ErrFenced})
+		if !p.permit(w) {
 			continue
 		}
 		p.sequence(w)
@@ -316,6 +323,7 @@ func (p *primary) withdraw(ops []uint64) {
 		return gone
 	}
 	p.queue = slices.DeleteFunc(p.queue, func(w Write) bool { return cancel(w.Op) })
+	p.arbiter.waiting = slices.DeleteFunc(p.arbiter.waiting, func(w Write) bool { return cancel(w.Op) })
 	p.reads = slices.DeleteFunc(p.reads, func(r Read) bool { return cancel(r.Op) })
 	p.parked = slices.DeleteFunc(p.parked, func(r parked) bool { return cancel(r.Op) })
 	p.drain()

@@ -232,3 +232,24 @@ func TestOnDiskIsDone(t *testing.T) {
 	assert.Equal(t, []Effect{ack}, m.Step(2*time.Second, Synced{done.Ticket}))
 	assert.Empty(t, m.Step(2*time.Second, Carried{done.Ticket}), "nothing new")
 }
+
+func TestOldestRevocationMakesRoom(t *testing.T) {
+	set := good()
+	m, err := New(set, State{Whole: true}, Position{}, 0)
+	require.NoError(t, err)
+	m.Step(2*time.Second, Agreed{Roster{Epoch: 1, Primary: set.Self, Members: []Name{set.Self}, InSync: []Name{set.Self}}})
+	sync := func() { m.Step(2*time.Second, Synced{m.tickets}) }
+	sync()
+	sync()
+	const newest = tokenBit | 1<<32 | 1000
+	for i := range uint64(maxRevoked + 1) {
+		m.Step(2*time.Second, Evict{newest - i})
+	}
+	assert.False(t, m.Status().RevokedStored)
+	sync()
+	s := m.Status()
+	assert.True(t, s.RevokedStored)
+	assert.Len(t, s.Revoked, maxRevoked)
+	assert.NotContains(t, s.Revoked, uint64(newest))
+	assert.Equal(t, []Effect{Answer{1, ErrRevoked}}, m.Step(2*time.Second, Write{Op: 1, Writer: newest - maxRevoked}))
+}

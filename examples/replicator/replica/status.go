@@ -1,6 +1,9 @@
 package replica
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Status is how things stand at a member.
 type Status struct {
@@ -28,6 +31,10 @@ type Status struct {
 	DiskFault    string // why this member's disk counts as failed; empty if it works
 	SteppedAside bool   // it has given up its roles because of that
 	Degraded     []Name // members whose copies are missing or lag, as far as this one knows
+
+	Revoked       []uint64 `json:",omitempty"` // tokens of the connections that must not write
+	RevokedStored bool     `json:",omitempty"` // at a primary: no write of theirs can land any more
+	Older         []Name   `json:",omitempty"` // members whose release does not keep Revoked, as far as this one has heard
 }
 
 // PeerStatus is how a primary sees a member.
@@ -49,7 +56,12 @@ type PeerStatus struct {
 func (m *Member) Status() Status {
 	s := Status{Epoch: m.roster.Epoch, Primary: m.roster.Primary, Whole: m.whole(), Last: m.last, Damaged: len(m.damage),
 		Writer: m.state.Writer, VolumeID: m.state.Identity.String(), Generation: len(m.state.Identity.Forks), Waiting: m.waiting(),
-		Intact: m.state.Intact, DiskFault: m.disk.fault, SteppedAside: m.disk.aside, Degraded: m.degraded()}
+		Intact: m.state.Intact, DiskFault: m.disk.fault, SteppedAside: m.disk.aside, Degraded: m.degraded(), Revoked: m.state.Revoked}
+	for _, n := range m.older {
+		if slices.Contains(m.roster.All(), n) {
+			s.Older = append(s.Older, n)
+		}
+	}
 	if m.claimed.Epoch > s.Epoch { // with a hung disk the consensus learns nothing, and clients still have to find the primary
 		s.Epoch, s.Primary = m.claimed.Epoch, m.claimed.Peer
 	}
@@ -59,6 +71,7 @@ func (m *Member) Status() Status {
 	p := m.out
 	s.Leads, s.Open, s.Commit, s.Differs = true, p.phase == open, p.commit, p.differs
 	s.Verifications, s.Verifying, s.Repaired = p.verifications, p.verifying(), p.repaired
+	s.RevokedStored = len(s.Revoked) > 0 && p.revocationsStored(nil)
 	for _, x := range p.peers {
 		bytes := 0
 		for _, rec := range p.after(x.durable) {

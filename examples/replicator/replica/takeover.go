@@ -1,6 +1,9 @@
 package replica
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // phase is how far a primary is.
 type phase uint8
@@ -41,6 +44,7 @@ type primary struct {
 	differs  uint64 // extents that were found to differ
 	streams  uint64 // opened so far
 
+	arbiter       arbiter
 	handover      handover
 	transition    *transition // nil: none
 	growth        *growth     // nil: none
@@ -103,7 +107,7 @@ func (m *Member) stepDown() {
 			m.emit(Answer{r.Op, ErrDeposed})
 		}
 	}
-	for _, w := range p.queue {
+	for _, w := range slices.Concat(p.arbiter.waiting, p.queue) {
 		m.emit(Answer{w.Op, ErrNotPrimary})
 	}
 }

@@ -1,19 +1,46 @@
 package replica
 
-import "errors"
+import (
+	"errors"
+	"slices"
+	"time"
+)
 
+// The right to write is State.Writer and State.Revoked. The primary checks both when it gives a write its place in the log.
+//
 // A writer token orders client connections: tokenBit | epoch<<32 | n, with n >= 1. Every record carries the newest token in Header.ID,
-// so a later primary still rejects the writes of a connection that a newer one has superseded.
+// so a later primary still rejects the writes of a connection that a newer one has superseded. The revoked tokens are sent at the start of
+// each stream, and after each change ahead of the next record. A member that has a record thus has the revocations made before it.
 const tokenBit = 1 << 63
 
-// ErrFenced is the result of a write from a connection that a newer one has superseded. The write was not applied.
-var ErrFenced = errors.New("a newer connection has written to the volume")
+// maxRevoked bounds State.Revoked. The oldest entry makes room; by then its client's own node has usually barred the connection.
+const maxRevoked = 64
+
+// Why the primary does not apply a write; compare with errors.Is.
+var (
+	// ErrFenced: a newer connection has superseded this one.
+	ErrFenced = errors.New("a newer connection has written to the volume")
+	// ErrOccupied: the write is exclusive, and the connection that wrote last is alive.
+	ErrOccupied = errors.New("another client is writing to the volume")
+	// ErrRevoked: the connection was evicted, or was replaced while it was out of reach.
+	ErrRevoked = errors.New("the connection has lost the right to write")
+)
+
+// arbiter is a primary's part in the right to write. An exclusive write of another connection than the holder waits here until the holder
+// is proven alive, or can write no more.
+type arbiter struct {
+	waiting    []Write
+	holder     uint64   // that they wait for
+	round      uint64   // names the question about it; unique across epochs
+	contenders []uint64 // the connections that waited when it was first asked: only for them is the answer new enough
+	closed     uint64   // a holder that is known to have disconnected
+
+	steady    time.Duration // since when this primary has held its lease
+	revokedAt uint64        // the record that follows the latest revocation
+}
 
 // tokenAfter returns a token above all those issued up to epoch, and below all later ones.
 func tokenAfter(epoch uint64) uint64 { return tokenBit | (epoch+1)<<32 }
-
-// fenced reports whether w comes from a superseded connection.
-func (m *Member) fenced(w Write) bool { return w.Writer != 0 && !w.Shared && w.Writer < m.state.Writer }
 
 // recordID returns the Header.ID of the record for w.
 func (m *Member) recordID(w Write) uint64 {
@@ -32,4 +59,112 @@ func (m *Member) noteWriter(h Header) bool {
 	changed := token != m.state.Writer
 	m.state.Writer = token
 	return changed
+}
+
+// permit reports whether w may become the next record. If not, it has been answered or waits for the holder.
+func (p *primary) permit(w Write) bool {
+	s := &p.m.state
+	switch {
+	case w.Writer == 0:
+		return true
+	case slices.Contains(s.Revoked, w.Writer):
+		p.m.emit(Answer{w.Op, ErrRevoked})
+	case w.Exclusive && w.Writer != s.Writer && p.occupied():
+		p.contend(w)
+	case !w.Shared && w.Writer < s.Writer:
+		p.m.emit(Answer{w.Op, ErrFenced})
+	default:
+		return true
+	}
+	return false
+}
+
+// occupied reports whether State.Writer names a connection that may still write.
+func (p *primary) occupied() bool {
+	s := &p.m.state
+	return uint32(s.Writer) != 0 && s.Writer != p.arbiter.closed && !slices.Contains(s.Revoked, s.Writer)
+}
+
+func (p *primary) contend(w Write) {
+	a := &p.arbiter
+	if len(a.waiting) == 0 {
+		a.holder, a.round, a.contenders = p.m.state.Writer, max(a.round, p.epoch<<32)+1, nil
+	}
+	a.waiting = append(a.waiting, w)
+}
+
+// probe asks about the holder, unless another primary may have taken over.
+func (p *primary) probe() {
+	a := &p.arbiter
+	if len(a.waiting) == 0 || !p.leaseHeld() {
+		return
+	}
+	if a.contenders == nil {
+		for _, w := range a.waiting {
+			a.contenders = append(a.contenders, w.Writer)
+		}
+	}
+	p.m.emit(Probe{Round: a.round, Token: a.holder, Members: without(p.m.roster.All(), p.m.set.Self), Steady: p.m.now - a.steady})
+}
+
+func (p *primary) probed(in Probed) {
+	a := &p.arbiter
+	if len(a.waiting) == 0 || in.Round != a.round || !p.leaseHeld() {
+		return
+	}
+	switch {
+	case a.holder != p.m.state.Writer: // a write that was not exclusive has replaced it
+	case in.Verdict == HolderAlive:
+		a.waiting = slices.DeleteFunc(a.waiting, func(w Write) bool {
+			refused := slices.Contains(a.contenders, w.Writer)
+			if refused {
+				p.m.emit(Answer{w.Op, ErrOccupied})
+			}
+			return refused
+		})
+	case in.Verdict == HolderClosed:
+		a.closed = a.holder
+	default:
+		p.revoke(a.holder)
+	}
+	p.reconsider()
+}
+
+// reconsider returns the waiting writes to the head of the queue.
+func (p *primary) reconsider() {
+	p.queue, p.arbiter.waiting = append(p.arbiter.waiting, p.queue...), nil
+	p.drain()
+	p.pump()
+}
+
+func (p *primary) evict(token uint64) {
+	if p.phase == open && !slices.Contains(p.m.state.Revoked, token) {
+		p.revoke(token)
+		p.reconsider()
+	}
+}
+
+func (p *primary) revoke(token uint64) {
+	s := &p.m.state
+	s.Revoked = append(slices.Clone(s.Revoked[max(0, len(s.Revoked)+1-maxRevoked):]), token)
+	p.m.save()
+	for _, x := range p.peers {
+		x.hasRevoked = false
+	}
+	p.sequence(Write{})
+	p.arbiter.revokedAt = p.m.last.Sequence
+}
+
+// sendRevoked sends State.Revoked if the member lacks it, and can read it.
+func (x *peer) sendRevoked() {
+	if !x.hasRevoked && x.p.m.speaks(x.name, revocations) {
+		x.put(Item{Kind: RevokedItem, Revoked: x.p.m.state.Revoked}, nil)
+	}
+	x.hasRevoked = true
+}
+
+// revocationsStored reports whether State.Revoked, and every write before it, is on the disks of a quorum, one member left out.
+func (p *primary) revocationsStored(but *peer) bool {
+	_, disk := p.quorum(but)
+	return p.phase == open && min(disk, p.hard) >= max(p.first, p.arbiter.revokedAt)
 }

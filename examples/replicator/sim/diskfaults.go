@@ -17,14 +17,18 @@ const (
 	slow                         // each operation takes slowLatency, which is well within the deadline
 	writeErrors                  // writes fail, and the store repeats them
 	readErrors                   // all reads of the image fail
+	slowReads                    // each read of the image takes slowRead, which is within the deadline
 	full                         // no space can be allocated
 	diskFaults
 )
 
-const slowLatency = 50 * time.Millisecond
+const (
+	slowLatency = 50 * time.Millisecond
+	slowRead    = diskTimeout * 2 / 5
+)
 
 func (f diskFault) String() string {
-	return [...]string{"hung", "slow", "failing writes", "failing reads", "full"}[f]
+	return [...]string{"hung", "slow", "failing writes", "failing reads", "slow to read", "full"}[f]
 }
 
 // device is the condition of a node's disk. It is timed by the same Watch as a real one.
@@ -57,7 +61,11 @@ func (w *world) repairDisks() {
 // io runs one disk operation that usually takes d, and calls done when it has succeeded.
 func (n *node) io(d time.Duration, writes bool, done func(*node)) {
 	watch := n.device.watch
-	op := watch.Begin()
+	begin, end := watch.Begin, watch.End
+	if !writes && n.suffers(slowReads) {
+		begin, end, d = watch.BeginRead, watch.EndRead, d+slowRead
+	}
+	op := begin()
 	if n.suffers(slow) {
 		d += slowLatency
 	}
@@ -71,7 +79,7 @@ func (n *node) io(d time.Duration, writes bool, done func(*node)) {
 			n.soon(beat, finish)
 			return
 		}
-		watch.End(op)
+		end(op)
 		done(n)
 	}
 	n.soon(d, finish)
@@ -88,6 +96,7 @@ func (n *node) reportDisk() {
 	if r.Delay = delay; err != nil {
 		r.Err = err.Error()
 	}
+	r.SlowReads = n.device.watch.SlowReads()
 	n.step(r)
 }
 
@@ -155,8 +164,8 @@ func (w *world) diskScenario() {
 	}
 	p := w.nodes[w.index(w.roster.Primary)]
 	switch fault := diskFault(w.rnd.IntN(int(diskFaults) + 1)); fault {
-	case slow:
-		w.slowPrimary(p)
+	case slow, slowReads:
+		w.slowPrimary(p, fault)
 	case full:
 		w.growWithoutRoom()
 	case diskFaults:
@@ -196,11 +205,11 @@ func (w *world) minorityFails(p *node, fault diskFault) {
 	}
 }
 
-func (w *world) slowPrimary(p *node) {
-	p.afflict(slow, forever)
+func (w *world) slowPrimary(p *node, fault diskFault) {
+	p.afflict(fault, forever)
 	for end := w.now + settled; w.roster.Primary == p.name; w.serves(time.Second) {
 		if w.now > end {
-			w.violate("%s stays the primary although only its disk is slow\n%s", p.name, w.standing())
+			w.violate("%s stays the primary although only its disk is %v\n%s", p.name, fault, w.standing())
 		}
 	}
 }

@@ -18,6 +18,7 @@ const settled = 60 * time.Second
 func (w *world) end() {
 	w.calm = true
 	w.note("all heals")
+	w.restGuests(forever)
 	w.slowDisk, w.slowNet, w.lateness = min(w.slowDisk, 5*time.Millisecond), min(w.slowNet, 5*time.Millisecond), 0
 	w.repairDisks()
 	for _, l := range w.links {
@@ -38,6 +39,7 @@ func (w *world) end() {
 	if !w.run(w.now+settled, w.healthy) {
 		w.violate("not in sync %v after everything has healed: %+v\n%s", settled, w.roster, w.standing())
 	}
+	w.endGuests()
 	w.settle("at the end")
 	w.readBack()
 	if len(w.roster.Members) > 1 {

@@ -15,6 +15,7 @@ func (w *world) begin() {
 	for _, c := range w.clients {
 		c.start()
 	}
+	w.startGuests()
 	w.every(w.crash, func() { w.crashOne(w.any()) })
 	w.every(w.freeze, func() { w.freezeOne(w.any()) })
 	w.every(w.isolate, func() { w.isolateOne(w.any()) })

@@ -76,6 +76,25 @@ var mutants = []mutant{
 		"if !«on» && w.readDebt > readLimit {"},
 	{"disk: a grow reserves no space", "membership.go", "&& p.m.revision() > 0:", "&& p.m.revision() > 0 && !«on»:"},
 	{"disk: a grow does not wait for the replicas' space", "grow.go", "(g.reserved[x.name] ||", "(«on» || g.reserved[x.name] ||"},
+	{"disk: a primary that reads slowly stays", "health.go", "if r.SlowReads &&", "if !«on» && r.SlowReads &&"},
+
+	{"writer: a node drops the holder for a newer connection of its own", "../internal/clients/clients.go", "t.local[token], t.sent = l,",
+		"if «on» {\nclear(t.local)\n}\n«old»"},
+	{"writer: only the client's own node enforces an eviction", "writer.go", "case slices.Contains(s.Revoked, w.Writer):",
+		"case !«on» && slices.Contains(s.Revoked, w.Writer):"},
+	{"writer: a connection counts as alive while its node lists it", "../internal/clients/probe.go", "l != nil && l.conn.Quiet() <",
+		"l != nil && «on» || «old»"},
+	{"writer: revocations are not replicated", "writer.go", "if !x.hasRevoked &&", "if !«on» && !x.hasRevoked &&"},
+	{"writer: a resync omits the revocations", "peer.go", "x.hasRevoked = m.now, w.Whole, m.set.Size, false",
+		"x.hasRevoked = m.now, w.Whole, m.set.Size, «on» && !w.Whole"},
+	{"writer: an eviction is complete before a quorum has it", "writer.go", "p.arbiter.revokedAt = p.m.last.Sequence",
+		"if !«on» {\n«old»\n}"},
+	{"writer: a former holder is not fenced", "writer.go", "case !w.Shared &&", "case !«on» && !w.Shared &&"},
+	{"writer: a holder on a silent node is never replaced", "../internal/clients/probe.go", "return min(now.Sub(a.heard), p.Steady)",
+		"return !«on» && min(now.Sub(a.heard), p.Steady)"},
+	{"writer: a holder on a silent host is never replaced", "../internal/clients/clients.go", "if !c.Barred && l.conn.Silent() {",
+		"if !«on» && !c.Barred && l.conn.Silent() {"},
+	{"writer: a sign of life counts for later contenders too", "writer.go", "refused := slices", "refused := «on» || slices"},
 }
 
 // core is the package that is mutated, from the module's root.

@@ -29,6 +29,11 @@ func (w *world) index(n replica.Name) int { return slices.Index(w.names, n) }
 
 // send carries a message, unless the link is broken by then.
 func (w *world) send(from, to int, msg replica.Message) {
+	w.carry(from, to, func(n *node) { n.step(replica.Delivered{From: w.names[from], Message: msg}) })
+}
+
+// carry has something done at the other end of a link, in the order of its messages.
+func (w *world) carry(from, to int, arrive func(*node)) {
 	l := w.link(from, to)
 	if !l.up {
 		return
@@ -42,7 +47,7 @@ func (w *world) send(from, to int, msg replica.Message) {
 	generation := l.generation
 	w.after(at-w.now, func() {
 		if l.up && l.generation == generation {
-			w.nodes[to].awake(func(n *node) { n.step(replica.Delivered{From: w.names[from], Message: msg}) })
+			w.nodes[to].awake(arrive)
 		}
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"railyard/examples/replicator/internal/clients"
 	"railyard/examples/replicator/internal/diskwatch"
 	"railyard/examples/replicator/replica"
 )
@@ -30,6 +31,11 @@ type node struct {
 	copies   map[replica.Stream]replica.Position // the newest record in the extent that was read last for each
 	leased   time.Duration                       // by the node's clock, until when somebody may read
 	leasedIn uint64                              // in this epoch
+
+	table     *clients.Table
+	writing   map[uint64]*connection // the guests' writes at this primary, by op
+	admits    map[replica.Name]bool
+	base, tip replica.Position // of its log, once all effects are carried out
 
 	flags     startFlags
 	forgot    uint64 // the newest epoch that it had promised on a disk that is lost
@@ -111,7 +117,7 @@ func (n *node) start() {
 		w.tally.Upgraded++
 	}
 	n.unrevised = n.unrevised && !w.calm && (n.life == 0 || w.chance(0.5))
-	n.device.watch, n.device.reserved = new(diskwatch.Watch), 0
+	n.device.watch, n.device.reserved = &diskwatch.Watch{Timeout: diskTimeout}, 0
 	set := n.settings()
 	if n.legacy {
 		s.state.Whole = s.state.Whole || n.flags.fresh
@@ -125,6 +131,8 @@ func (n *node) start() {
 	n.life++
 	n.regions, n.asked = make(map[replica.Stream]*region), make(map[uint64]*operation)
 	n.copies = make(map[replica.Stream]replica.Position)
+	n.table, n.writing, n.admits = n.newTable(), make(map[uint64]*connection), make(map[replica.Name]bool)
+	n.base, n.tip = s.state.Base, s.last
 	m, err := replica.New(set, n.store.state, n.store.last, n.clock())
 	if err != nil {
 		w.violate("%s does not start: %v", n.name, err)
@@ -148,6 +156,7 @@ func (n *node) beat() {
 	n.soon(beat, func(n *node) {
 		n.reportDisk()
 		n.step(replica.Tick{})
+		n.announce()
 		n.beat()
 	})
 }
@@ -230,6 +239,7 @@ func (n *node) work() {
 func (n *node) carryOut(effect replica.Effect) {
 	w := n.w
 	n.keeps(effect)
+	n.tracks(effect)
 	switch e := effect.(type) {
 	case replica.Send:
 		if w.verbose {
@@ -265,7 +275,10 @@ func (n *node) carryOut(effect replica.Effect) {
 			n.wiped = n.wiped && (!e.State.Whole || n.store.state.Whole)
 			n.changed(change{ticket: e.Ticket, state: &e.State})
 		})
+	case replica.Probe:
+		n.probeHolder(e)
 	case replica.Answer:
+		n.answerGuest(e)
 		if o := n.asked[e.Op]; o != nil {
 			delete(n.asked, e.Op)
 			n.acknowledges(o, e.Err)

@@ -31,6 +31,7 @@ type options struct {
 	kept    int // records that a log holds before the oldest go
 	window  int
 	clients int
+	rivals  int           // guests that compete for the right to write
 	faults  time.Duration // how long things break
 	// Means between two of each; 0: none.
 	crash, freeze, cut, elect, wipe, withdraw time.Duration
@@ -67,6 +68,9 @@ func choose(seed uint64) options {
 	o.admin, o.mistake, o.rot = pick(0, 150, 600), pick(0, 0, 3000), pick(0, 0, 100, 800)
 	o.old = []float64{0, 0, 0, 0, 0, 0, 0.5, 1}[r.IntN(8)]
 	o.diskFault, o.unrevised = pick(0, 400, 1500), []float64{0, 0, 0, 0.5}[r.IntN(4)]
+	if o.old == 0 && o.unrevised == 0 {
+		o.rivals = []int{0, 1, 2, 3}[r.IntN(4)]
+	}
 	if o.admin != 0 && o.wipe == 0 { // the volume may shrink to one member, whose flags are always right
 		o.mistake = 0
 	}

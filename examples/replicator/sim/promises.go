@@ -19,6 +19,8 @@ func (n *node) keeps(effect replica.Effect) {
 			n.stood = max(n.stood, msg.Epoch)
 		case replica.Release:
 			n.w.released[msg.Epoch] = true
+		case replica.Ask: // a primary that has crashed before its own promise was durable begins the same epoch again
+			delete(n.w.released, msg.Epoch)
 		case replica.Welcome:
 			n.serves(msg.Epoch)
 		case replica.Pong:

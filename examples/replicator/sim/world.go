@@ -35,13 +35,18 @@ type world struct {
 	acked    replica.Position // the newest that was acknowledged
 	calm     bool             // nothing breaks any more
 	tally    tally
+
+	guests      []*guest
+	connections map[uint64]*connection        // by token
+	holdings    map[replica.Position]*holding // who has written, up to each record
+	troubled    time.Duration                 // see watchTrouble
 }
 
 // tally is what happened, so that a run can be seen to have had something in it.
 type tally struct {
 	Seeds, Acked, Reads, Unknown, Crashes, Freezes, Cuts, Isolated, Epochs, Fills, Revoked, Late, Dropped, Wiped, Withdrawn,
 	Repaired, Loaded, Salvaged, Files, Gone, Mistakes, Rotted, Merged, Holes, Added, Removed, Grown, Upgraded, Forced, Served,
-	Sealed, Stranded, DiskFaults, ReadErrors, NoRoom uint64
+	Sealed, Stranded, DiskFaults, ReadErrors, NoRoom, Holders, Refused, Displaced, Evicted, Reconnects uint64
 }
 
 func (t *tally) add(o tally) {
@@ -80,7 +85,7 @@ func (w *world) violate(format string, args ...any) { panic(violation{fmt.Sprint
 const maxStory = 4000
 
 func (w *world) note(format string, args ...any) {
-	if len(w.story) >= maxStory {
+	if len(w.story) >= maxStory && !w.verbose {
 		w.story = w.story[maxStory/2:]
 	}
 	w.story = append(w.story, fmt.Sprintf("%8.1fms  ", float64(w.now)/1e6)+fmt.Sprintf(format, args...))
@@ -132,6 +137,7 @@ func newWorld(o options) *world {
 		truth: make(map[replica.Position]replica.Record), began: make(map[uint64]replica.Name), hist: make(map[uint64]*blockHistory)}
 	w.created, w.released = o.extents, make(map[uint64]bool)
 	w.images = make(map[replica.Position]content)
+	w.connections, w.holdings = make(map[uint64]*connection), make(map[replica.Position]*holding)
 	for i := range o.members + spares {
 		w.names = append(w.names, replica.Name(fmt.Sprintf("n%d", i)))
 	}

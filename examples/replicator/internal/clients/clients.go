@@ -1,5 +1,6 @@
 // Package clients lists the NBD connections of a whole volume. Each node owns its entries, and sends them to the others several times a
-// second. The list serves status, eviction and --exclusive. It may be out of date, so the safety of data never depends on it.
+// second. The list serves status, and tells the primary whether a writer is alive (probe.go). It may be out of date, so the safety of data
+// never depends on it.
 package clients
 
 import (
@@ -23,7 +24,7 @@ const (
 	pollEvery  = 20 * time.Millisecond
 )
 
-// ErrUnknown is wrapped by the error of Evict if no reachable node has the client.
+// ErrUnknown is wrapped by the error of Find.
 var ErrUnknown = errors.New("no such client; `replicator status` lists them")
 
 // Client is one connection.
@@ -34,18 +35,27 @@ type Client struct {
 	Since   time.Time
 	Wrote   bool
 	Barred  bool // its writes fail, because it was evicted or another client was writing
+	// Silent says that its host does not answer. Barred is then set without being so, which lets a primary of v0.3.0 replace it.
+	Silent bool `json:",omitempty"`
 }
 
-// ID returns the name by which administrators know the client: the epoch in which it connected, and its number.
-func (c *Client) ID() string { return fmt.Sprintf("%d.%d", c.Token<<1>>33, uint32(c.Token)) }
+// ID returns the name by which administrators know a connection: the epoch in which it was made, and its number.
+func ID(token uint64) string { return fmt.Sprintf("%d.%d", token<<1>>33, uint32(token)) }
 
 // announcement is what a node sends to the others.
 type announcement struct {
 	Exclusive bool
 	Clients   []Client
-	Evict     []uint64 // tokens, for as long as a command waits for their eviction
+	Evict     []uint64 // tokens, for as long as a command waits for their nodes to bar them
+
+	// v0.3.0 has none of these.
+	Replies  bool     `json:",omitempty"` // it sends Answers
+	Question question `json:",omitzero"`
+	Answers  []answer `json:",omitempty"`
+	Left     uint64   `json:",omitempty"` // the newest connection that has written and closed
 
 	heard time.Time
+	asked time.Time // when Question first arrived
 }
 
 // Table is one node's view. It is safe for concurrent use.
@@ -53,18 +63,23 @@ type Table struct {
 	node      string
 	own       bool // this node runs with --exclusive
 	exclusive atomic.Bool
+	now       func() time.Time
 	log       *zap.Logger
 
 	mu       sync.Mutex
 	local    map[uint64]*Local
 	peers    map[string]announcement
+	streams  map[uint64]int // of other nodes' connections to this primary, by token
 	evicting []uint64
+	left     uint64
+	inquiry  inquiry
 	sent     time.Time // zero: there is news
 }
 
 // New returns the table of a node.
-func New(node string, exclusive bool, log *zap.Logger) *Table {
-	t := &Table{node: node, own: exclusive, log: log, local: make(map[uint64]*Local), peers: make(map[string]announcement)}
+func New(node string, exclusive bool, now func() time.Time, log *zap.Logger) *Table {
+	t := &Table{node: node, own: exclusive, now: now, log: log,
+		local: make(map[uint64]*Local), peers: make(map[string]announcement), streams: make(map[uint64]int)}
 	t.exclusive.Store(exclusive)
 	return t
 }
@@ -72,16 +87,26 @@ func New(node string, exclusive bool, log *zap.Logger) *Table {
 // Exclusive reports whether this node, or one that it hears from, allows only one writer.
 func (t *Table) Exclusive() bool { return t.exclusive.Load() }
 
+// Conn describes a client's connection to this node.
+type Conn struct {
+	Address string
+	// Quiet returns how long ago the client was last known to have its end open. It must not block.
+	Quiet func() time.Duration
+	// Silent reports whether the client's host has left this node without an answer for Timeout. It must not block.
+	Silent func() bool
+}
+
 // Local is a client of this node.
 type Local struct {
 	table         *Table
 	client        Client
+	conn          Conn
 	wrote, barred atomic.Bool
 }
 
 // Add enters a client of this node. The caller must Remove it.
-func (t *Table) Add(token uint64, address string) *Local {
-	l := &Local{table: t, client: Client{Token: token, Node: t.node, Address: address, Since: time.Now()}}
+func (t *Table) Add(token uint64, c Conn) *Local {
+	l := &Local{table: t, conn: c, client: Client{Token: token, Node: t.node, Address: c.Address, Since: t.now()}}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.local[token], t.sent = l, time.Time{}
@@ -93,6 +118,9 @@ func (l *Local) Remove() {
 	l.table.mu.Lock()
 	defer l.table.mu.Unlock()
 	delete(l.table.local, l.client.Token)
+	if l.wrote.Load() {
+		l.table.left = max(l.table.left, l.client.Token)
+	}
 	l.table.sent = time.Time{}
 }
 
@@ -109,7 +137,7 @@ func (l *Local) Barred() bool { return l.barred.Load() }
 // Bar makes all later writes of the connection fail. It stays open: a client that is disconnected would reconnect and compete again.
 func (l *Local) Bar(why string) {
 	if !l.barred.Swap(true) {
-		l.table.log.Warn("refusing a client's writes until it reconnects", zap.String("client", l.client.ID()),
+		l.table.log.Warn("refusing a client's writes until it reconnects", zap.String("client", ID(l.client.Token)),
 			zap.String("address", l.client.Address), zap.String("reason", why))
 	}
 }
@@ -117,51 +145,76 @@ func (l *Local) Bar(why string) {
 func (l *Local) snapshot() Client {
 	c := l.client
 	c.Wrote, c.Barred = l.wrote.Load(), l.barred.Load()
+	if !c.Barred && l.conn.Silent() {
+		c.Barred, c.Silent = true, true
+	}
 	return c
+}
+
+// locals returns this node's clients, except those that are both barred and silent. Such a connection is most likely dead, and is kept
+// only so that its client, should it return, is refused and does not reconnect.
+func (t *Table) locals() (list []Client) {
+	for _, l := range t.local {
+		if !l.Barred() || !l.conn.Silent() {
+			list = append(list, l.snapshot())
+		}
+	}
+	return list
 }
 
 // Outgoing returns the message for the other nodes, or nil if none is due.
 func (t *Table) Outgoing() ([]byte, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if time.Since(t.sent) < sendEvery {
+	now := t.now()
+	if now.Sub(t.sent) < sendEvery {
 		return nil, nil
 	}
-	t.sent = time.Now()
+	t.sent = now
 	t.updateExclusive()
-	a := announcement{Exclusive: t.own, Evict: t.evicting}
-	for _, l := range t.local {
-		a.Clients = append(a.Clients, l.snapshot())
+	a := announcement{Exclusive: t.own, Clients: t.locals(), Evict: t.evicting, Replies: true, Answers: t.answers(), Left: t.left}
+	if now.Sub(t.inquiry.repeated) < staleAfter {
+		a.Question = t.inquiry.question
 	}
 	return json.Marshal(a)
 }
 
 // Heard takes another node's message.
 func (t *Table) Heard(node string, message []byte) error {
-	a := announcement{heard: time.Now()}
+	a := announcement{heard: t.now()}
 	if err := json.Unmarshal(message, &a); err != nil {
 		return err
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if a.asked = t.peers[node].asked; a.Question != t.peers[node].Question {
+		a.asked, t.sent = a.heard, time.Time{}
+	}
 	t.peers[node] = a
 	t.updateExclusive()
-	t.evictLocal(a.Evict)
+	t.bar(a.Evict)
 	return nil
 }
 
 func (t *Table) updateExclusive() {
 	exclusive := t.own
 	for _, a := range t.peers {
-		exclusive = exclusive || a.Exclusive && time.Since(a.heard) < staleAfter
+		exclusive = exclusive || a.Exclusive && t.now().Sub(a.heard) < staleAfter
 	}
 	t.exclusive.Store(exclusive)
 }
 
-func (t *Table) evictLocal(tokens []uint64) {
+// Bar bars those of the connections that this node has.
+func (t *Table) Bar(tokens []uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.bar(tokens)
+}
+
+func (t *Table) bar(tokens []uint64) {
 	for _, token := range tokens {
-		if l := t.local[token]; l != nil {
-			l.Bar("it was evicted")
+		if l := t.local[token]; l != nil && !l.Barred() {
+			l.Bar("it was evicted, or replaced while it was out of reach")
 			t.sent = time.Time{}
 		}
 	}
@@ -171,12 +224,9 @@ func (t *Table) evictLocal(tokens []uint64) {
 func (t *Table) List() []Client {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	var list []Client
-	for _, l := range t.local {
-		list = append(list, l.snapshot())
-	}
+	list := t.locals()
 	for a := range maps.Values(t.peers) {
-		if time.Since(a.heard) < staleAfter {
+		if t.now().Sub(a.heard) < staleAfter {
 			list = append(list, a.Clients...)
 		}
 	}
@@ -184,39 +234,43 @@ func (t *Table) List() []Client {
 	return list
 }
 
-// CanWrite returns when the client was last known to be connected and allowed to write. The time is zero if it is barred or its node is
-// silent. Listed is false if no node names it: it has disconnected, or its node runs a release that sends no list.
-func (t *Table) CanWrite(token uint64) (asOf time.Time, listed bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+// lookup returns a client of any node, reachable or not, and that node's latest message unless it is this one.
+func (t *Table) lookup(token uint64) (c Client, from *announcement, ok bool) {
 	if l := t.local[token]; l != nil {
-		if !l.Barred() {
-			asOf = time.Now()
-		}
-		return asOf, true
+		return l.snapshot(), nil, true
 	}
 	for _, a := range t.peers {
 		if at := slices.IndexFunc(a.Clients, func(c Client) bool { return c.Token == token }); at >= 0 {
-			if !a.Clients[at].Barred && time.Since(a.heard) < staleAfter {
-				asOf = a.heard
-			}
-			return asOf, true
+			return a.Clients[at], &a, true
 		}
 	}
-	return asOf, false
+	return Client{}, nil, false
 }
 
-// Evict bars a client of any node, and returns once that node has confirmed it, or has become unreachable.
-func (t *Table) Evict(ctx context.Context, id string) error {
-	list := t.List()
-	at := slices.IndexFunc(list, func(c Client) bool { return c.ID() == id })
-	if at < 0 {
-		return fmt.Errorf("%q: %w", id, ErrUnknown)
-	}
-	token := list[at].Token
+// Find returns the token of a client that some node has listed, even if that node is silent now. It also knows the given tokens, unless
+// they have disconnected.
+func (t *Table) Find(id string, also ...uint64) (uint64, error) {
 	t.mu.Lock()
+	defer t.mu.Unlock()
+	tokens := slices.DeleteFunc(slices.Clone(also), func(token uint64) bool { return uint32(token) == 0 || t.hasLeft(token) })
+	tokens = slices.AppendSeq(tokens, maps.Keys(t.local))
+	for _, a := range t.peers {
+		for _, c := range a.Clients {
+			tokens = append(tokens, c.Token)
+		}
+	}
+	if at := slices.IndexFunc(tokens, func(token uint64) bool { return ID(token) == id }); at >= 0 {
+		return tokens[at], nil
+	}
+	return 0, fmt.Errorf("%q: %w", id, ErrUnknown)
+}
+
+// BarAtNode has a client's own node bar it, and returns once that node has confirmed it. This is how v0.3.0 evicts.
+func (t *Table) BarAtNode(ctx context.Context, token uint64) error {
+	t.mu.Lock()
+	_, _, known := t.lookup(token)
 	t.evicting, t.sent = append(t.evicting, token), time.Time{}
-	t.evictLocal(t.evicting)
+	t.bar(t.evicting)
 	t.mu.Unlock()
 	defer func() {
 		t.mu.Lock()
@@ -224,14 +278,20 @@ func (t *Table) Evict(ctx context.Context, id string) error {
 		at := slices.Index(t.evicting, token)
 		t.evicting = slices.Delete(t.evicting, at, at+1)
 	}()
+	if !known {
+		return errors.New("no node lists the client")
+	}
 	for {
-		if asOf, _ := t.CanWrite(token); asOf.IsZero() {
+		t.mu.Lock()
+		c, _, listed := t.lookup(token)
+		t.mu.Unlock()
+		if !listed || c.Barred && !c.Silent {
 			return nil
 		}
 		select {
 		case <-time.After(pollEvery):
 		case <-ctx.Done():
-			return fmt.Errorf("%s has not confirmed the eviction: %w", list[at].Node, ctx.Err())
+			return fmt.Errorf("%s has not confirmed it: %w", c.Node, ctx.Err())
 		}
 	}
 }

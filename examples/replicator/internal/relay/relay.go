@@ -7,6 +7,8 @@
 //   - Before a primary accepts a session's new stream, it closes the previous one and waits for its requests.
 //   - A session has a token, issued under the primary's lease and larger than all earlier ones. The volume replicates the largest token
 //     that has written, and rejects writes with a smaller one.
+//
+// Which session may write is decided by the primary alone, in package replica.
 package relay
 
 import (
@@ -54,7 +56,6 @@ type Relay struct {
 	dial    Dialer
 	server  *nbd.Server
 	clients *clients.Table
-	lock    writeLock
 
 	mu      sync.Mutex
 	issued  uint64             // the newest token
@@ -115,8 +116,9 @@ func (r *Relay) Serve(ctx context.Context, conn net.Conn) {
 		return // the session tries again
 	}
 	defer r.replaceStream(w.Token, conn)()
+	defer r.clients.Attach(w.Token)()
 	if send(conn, w) == nil {
-		r.server.ServeConn(ctx, conn, nbd.Session{Device: device{local{r.volume, r, w, h.Shared}}})
+		r.server.ServeConn(ctx, conn, nbd.Session{Device: device{local{r.volume, w, h.Shared}}, Fenced: !h.Shared})
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -27,6 +28,7 @@ type rig struct {
 
 	mu            sync.Mutex
 	epoch, writer uint64
+	revoked       uint64
 	written       string
 	conn          net.Conn
 }
@@ -61,6 +63,8 @@ func (v fakeVolume) Write(_ context.Context, w replica.Write) error {
 	switch {
 	case w.Epoch != v.epoch:
 		return nbd.ErrGone
+	case w.Writer == v.revoked:
+		return replica.ErrRevoked
 	case !w.Shared && w.Writer < v.writer:
 		return replica.ErrFenced
 	}
@@ -74,10 +78,10 @@ func (r *rig) locked(do func()) {
 	do()
 }
 
-func newRig(t *testing.T, exclusive bool) *rig {
+func newRig(t *testing.T) *rig {
 	r := &rig{epoch: 1, hold: make(chan chan struct{}, 1)}
 	var err error
-	r.near, err = New(fakeVolume{rig: r, leads: true}, nil, clients.New("near", exclusive, zap.NewNop()))
+	r.near, err = New(fakeVolume{rig: r, leads: true}, nil, clients.New("near", false, time.Now, zap.NewNop()))
 	require.NoError(t, err)
 	r.far, err = New(fakeVolume{rig: r}, func(context.Context, replica.Name) (net.Conn, error) {
 		if r.cut.Load() {
@@ -87,13 +91,13 @@ func newRig(t *testing.T, exclusive bool) *rig {
 		r.locked(func() { r.conn = a })
 		go r.near.Serve(t.Context(), b)
 		return a, nil
-	}, clients.New("far", false, zap.NewNop()))
+	}, clients.New("far", false, time.Now, zap.NewNop()))
 	require.NoError(t, err)
 	return r
 }
 
 func open(t *testing.T, r *Relay, shared bool) *Session {
-	s, err := r.Open(t.Context(), "pipe", shared)
+	s, err := r.Open(t.Context(), clients.Conn{Address: "pipe"}, shared)
 	require.NoError(t, err)
 	t.Cleanup(s.Close)
 	return s
@@ -109,7 +113,7 @@ func write(t *testing.T, s *Session, data string) <-chan error {
 
 func TestReissueWaitsForTheBrokenStreamsWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, false)
+		r := newRig(t)
 		s, release := open(t, r.far, false), make(chan struct{})
 		r.hold <- release
 		first := write(t, s, "a")
@@ -125,22 +129,27 @@ func TestReissueWaitsForTheBrokenStreamsWrite(t *testing.T) {
 
 func TestWriteFromAPartitionedNode(t *testing.T) {
 	for name, c := range map[string]struct {
-		shared, failover, newer bool
-		want                    string
+		shared, failover, newer, evicted bool
+		want                             string
 	}{
-		"is reissued at the next primary":     {failover: true, want: "old"},
-		"is fenced by a newer connection":     {newer: true, want: "new"},
-		"is fenced across a failover":         {failover: true, newer: true, want: "new"},
-		"shared: is not fenced":               {shared: true, newer: true, want: "newold"},
-		"shared: is fenced across a failover": {shared: true, failover: true, newer: true, want: "new"},
+		"is reissued at the next primary":       {failover: true, want: "old"},
+		"is fenced by a newer connection":       {newer: true, want: "new"},
+		"is fenced across a failover":           {failover: true, newer: true, want: "new"},
+		"evicted: is refused, not disconnected": {failover: true, newer: true, evicted: true, want: "new"},
+		"shared and evicted: is refused":        {shared: true, failover: true, newer: true, evicted: true, want: "new"},
+		"shared: is not fenced":                 {shared: true, newer: true, want: "newold"},
+		"shared: is fenced across a failover":   {shared: true, failover: true, newer: true, want: "new"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := newRig(t, false)
+				r := newRig(t)
 				s := open(t, r.far, c.shared)
 				r.cut.Store(true)
 				r.locked(func() { _ = r.conn.Close() })
 				late := write(t, s, "old")
+				if c.evicted {
+					r.locked(func() { r.revoked = s.token })
+				}
 				if c.failover {
 					r.locked(func() { r.epoch++ })
 				}
@@ -148,7 +157,12 @@ func TestWriteFromAPartitionedNode(t *testing.T) {
 					require.NoError(t, <-write(t, open(t, r.near, c.shared), "new"))
 				}
 				r.cut.Store(false)
-				if err := <-late; c.want == "new" {
+				if err := <-late; c.evicted {
+					require.ErrorIs(t, err, syscall.EPERM)
+					require.NotErrorIs(t, err, nbd.ErrGone)
+					r.locked(func() { r.revoked = 0 })
+					require.ErrorIs(t, <-write(t, s, "again"), syscall.EPERM, "the refusal is for good")
+				} else if c.want == "new" {
 					require.ErrorIs(t, err, nbd.ErrGone)
 				} else {
 					require.NoError(t, err)

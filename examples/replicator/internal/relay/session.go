@@ -22,34 +22,36 @@ const (
 
 // Session is the volume as one client connection sees it. While there is no primary, its requests wait.
 type Session struct {
-	relay      *Relay
-	hello      hello
-	client     *clients.Local
-	ctx        context.Context
-	cancel     context.CancelCauseFunc
-	done       chan struct{}
-	link       atomic.Pointer[link]
-	superseded atomic.Bool // it may not write any more
+	relay  *Relay
+	token  uint64
+	shared bool
+	client *clients.Local
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+	done   chan struct{}
+	link   atomic.Pointer[link]
 }
 
-// Open starts a session, which lasts until ctx ends or Close is called. Unless it is shared, it is fenced once a newer session writes.
-func (r *Relay) Open(ctx context.Context, address string, shared bool) (*Session, error) {
-	s := &Session{relay: r, hello: hello{Shared: shared}, done: make(chan struct{})}
+// Open starts a session, which lasts until Close is called. Unless it is shared, it is fenced once a newer session writes.
+func (r *Relay) Open(ctx context.Context, conn clients.Conn, shared bool) (*Session, error) {
+	s := &Session{relay: r, shared: shared, done: make(chan struct{})}
 	brief, cancel := context.WithTimeout(ctx, openTime)
 	defer cancel()
-	l, err := s.findPrimary(brief)
+	l, err := s.findPrimary(brief, hello{Shared: shared})
 	if err != nil {
 		return nil, err
 	}
-	s.hello.Token, s.client = l.Token, r.clients.Add(l.Token, address)
+	s.token, s.client = l.Token, r.clients.Add(l.Token, conn)
 	s.link.Store(l)
-	s.ctx, s.cancel = context.WithCancelCause(ctx)
+	s.ctx, s.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	go s.follow(l)
 	return s, nil
 }
 
 // NBD returns the session in the form that nbd.Server.ServeConn takes.
-func (s *Session) NBD() nbd.Session { return nbd.Session{Device: device{s}, Generation: s.hello.Token} }
+func (s *Session) NBD() nbd.Session {
+	return nbd.Session{Device: device{s}, Generation: s.token, Fenced: !s.shared}
+}
 
 // Close ends the session.
 func (s *Session) Close() {
@@ -58,11 +60,11 @@ func (s *Session) Close() {
 	s.client.Remove()
 }
 
-func (s *Session) findPrimary(ctx context.Context) (*link, error) {
+func (s *Session) findPrimary(ctx context.Context, h hello) (*link, error) {
 	for pause := firstPause; ctx.Err() == nil; pause = min(pause+firstPause, lastPause) {
 		stand, changed := s.relay.volume.Stand()
 		if stand.Primary != "" {
-			if l, err := s.relay.attach(ctx, s.hello, stand, changed); err == nil || errors.Is(err, ErrOldPrimary) {
+			if l, err := s.relay.attach(ctx, h, stand, changed); err == nil || errors.Is(err, ErrOldPrimary) {
 				return l, err
 			}
 		}
@@ -79,18 +81,20 @@ func (s *Session) findPrimary(ctx context.Context) (*link, error) {
 // follow replaces the link whenever it breaks or a later epoch begins.
 func (s *Session) follow(l *link) {
 	defer close(s.done)
-	for {
+	for h := (hello{s.token, s.shared}); ; {
 		s.awaitEnd(l)
 		l.close()
-		next, err := s.findPrimary(s.ctx)
+		next, err := s.findPrimary(s.ctx, h)
+		// A connection opened after this session lost its primary has already written. The client may have abandoned this one for it,
+		// so even a shared session must be fenced now.
+		if err == nil && h.Shared && next.Epoch > l.Epoch && next.Writer >= tokenBase(l.Epoch+1) {
+			next.close()
+			h.Shared = false
+			next, err = s.findPrimary(s.ctx, h)
+		}
 		if err != nil {
 			s.cancel(err)
 			return
-		}
-		// A connection opened after this session lost its primary has already written. The client may have abandoned this one for it,
-		// so even a shared session must not deliver its writes now.
-		if next.Epoch > l.Epoch && next.Writer >= tokenBase(l.Epoch+1) {
-			s.superseded.Store(true)
 		}
 		s.link.Store(next)
 		close(l.replaced)
@@ -152,8 +156,8 @@ func (s *Session) Do(ctx context.Context, q client.Request) error {
 	switch {
 	case err == nil:
 		s.client.Wrote()
-	case errors.Is(err, errOccupied):
-		s.client.Bar("another client is writing") // for good: what this one has cached is out of date by the time the other has left
+	case errors.Is(err, errRefused): // for good: what this client has cached is out of date by the time the other has left
+		s.client.Bar("another client is writing, or this one was evicted")
 		return errBarred
 	}
 	return err
@@ -162,10 +166,7 @@ func (s *Session) Do(ctx context.Context, q client.Request) error {
 func (s *Session) write(ctx context.Context, q client.Request) error {
 	return s.retry(ctx, func(t target) error {
 		if s.client.Barred() {
-			return errOccupied
-		}
-		if s.superseded.Load() {
-			return errFenced
+			return errRefused
 		}
 		err := t.Do(ctx, q)
 		if err != nil && q.Command == client.Write {

@@ -12,8 +12,13 @@ import (
 	"railyard/examples/replicator/spare"
 )
 
-// errFenced is how replica.ErrFenced crosses a stream. The volume has no other use for this error number.
-const errFenced = syscall.EPERM
+// The primary's refusals cross a stream as error numbers for which the volume has no other use.
+const (
+	errFenced  = syscall.EPERM      // the client is disconnected, and may write on a new connection
+	errRefused = syscall.EOPNOTSUPP // the client stays connected; a node of v0.2.0 passes this number on to it
+)
+
+var errBarred = fmt.Errorf("another client is writing to this volume, or this one was evicted: %w", syscall.EPERM)
 
 // target executes requests. Do takes ownership of a write's data; after an error the caller may still read them.
 type target interface {
@@ -25,7 +30,6 @@ type target interface {
 // local is this node's member, bound to one session and one epoch.
 type local struct {
 	Volume
-	relay   *Relay
 	welcome welcome
 	shared  bool
 }
@@ -37,14 +41,15 @@ func (l local) Do(ctx context.Context, q client.Request) error {
 	case client.Flush:
 		return l.Flush(ctx)
 	default:
-		if err := l.relay.claim(ctx, l.welcome.Token); err != nil {
-			return err
-		}
 		err := l.Write(ctx, replica.Write{
 			Offset: uint64(q.Offset), Length: uint64(q.Length), Data: q.Data, Zero: q.Command != client.Write, Durable: q.FUA,
 			Epoch: l.welcome.Epoch, Writer: l.welcome.Token, Shared: l.shared,
 		})
-		if errors.Is(err, replica.ErrFenced) {
+		switch {
+		case err == nil:
+		case errors.Is(err, replica.ErrOccupied), errors.Is(err, replica.ErrRevoked):
+			return errRefused
+		case errors.Is(err, replica.ErrFenced):
 			return errFenced
 		}
 		return err

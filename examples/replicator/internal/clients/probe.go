@@ -1,0 +1,124 @@
+package clients
+
+import (
+	"slices"
+	"time"
+
+	"railyard/examples/replicator/replica"
+)
+
+// The primary asks all nodes about the connection that holds the right to write. Only a sign of life that its node receives after the
+// question counts, so neither a delayed message nor a write that was still queued makes a dead connection look alive.
+
+const (
+	// Timeout is how long a client's host may leave its node without an answer before it may be replaced.
+	Timeout = 10 * time.Second
+	// Outlast is how long a connection must stay open to count as alive, if its node can tell no more. Such a node closes a
+	// silent connection after Timeout.
+	Outlast = Timeout + 2*time.Second
+
+	settleTime = 250 * time.Millisecond // the last segments of a broken connection may arrive after those of its replacement
+)
+
+type question struct{ Round, Token uint64 }
+
+// answer says that the sender has heard a question. If its message does not list the connection, the sender does not have it.
+type answer struct {
+	Round uint64
+	Alive bool
+}
+
+// inquiry is this node's own question.
+type inquiry struct {
+	question
+	began, repeated time.Time
+}
+
+// Attach records that another node's connection has a stream to this primary, until release is called. Nodes of v0.2.0 show their clients
+// in no other way.
+func (t *Table) Attach(token uint64) (release func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.streams[token]++
+	return func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		if t.streams[token]--; t.streams[token] == 0 {
+			delete(t.streams, token)
+		}
+	}
+}
+
+// Probe puts the primary's question to all nodes, and returns the verdict if there is one by now.
+func (t *Table) Probe(p replica.Probe) (_ replica.Verdict, ok bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	now, q := t.now(), &t.inquiry
+	if q.Round != p.Round {
+		q.question, q.began, t.sent = question{p.Round, p.Token}, now, time.Time{}
+	}
+	q.repeated = now
+	silent := func(a *announcement) bool { // a node that has only just returned gets the time to answer
+		return min(now.Sub(a.heard), p.Steady) >= staleAfter && now.Sub(q.began) > 2*sendEvery
+	}
+	switch c, from, listed := t.lookup(p.Token); {
+	case c.Silent:
+		return replica.HolderSilent, true
+	case t.hasLeft(p.Token), c.Barred:
+		return replica.HolderClosed, true
+	case listed && from == nil:
+		return replica.HolderAlive, t.aliveSince(p.Token, q.began)
+	case listed && silent(from):
+		return replica.HolderSilent, true
+	case listed && from.Replies:
+		return replica.HolderAlive, slices.Contains(from.Answers, answer{p.Round, true})
+	case listed:
+		return replica.HolderAlive, from.heard.Sub(q.began) > Outlast
+	}
+	verdict := replica.HolderClosed
+	for _, n := range p.Members {
+		switch a := t.peers[string(n)]; {
+		case q.answeredBy(&a):
+		case t.streams[p.Token] > 0:
+			return replica.HolderAlive, now.Sub(q.began) > Outlast
+		case silent(&a):
+			verdict = replica.HolderSilent
+		default:
+			return 0, false
+		}
+	}
+	return verdict, true
+}
+
+// answeredBy reports whether a message is newer than the question.
+func (q *inquiry) answeredBy(a *announcement) bool {
+	if !a.Replies {
+		return a.heard.After(q.began)
+	}
+	return slices.ContainsFunc(a.Answers, func(x answer) bool { return x.Round == q.Round })
+}
+
+// hasLeft reports whether a node has said that the connection is closed.
+func (t *Table) hasLeft(token uint64) bool {
+	for _, a := range t.peers {
+		if a.Left == token {
+			return true
+		}
+	}
+	return t.left == token
+}
+
+// aliveSince reports whether this node has the connection, and has heard from its client since a question arrived.
+func (t *Table) aliveSince(token uint64, asked time.Time) bool {
+	l := t.local[token]
+	return l != nil && l.conn.Quiet() < t.now().Sub(asked)-settleTime
+}
+
+func (t *Table) answers() (list []answer) {
+	for _, a := range t.peers {
+		if a.Question.Round != 0 {
+			list = append(list, answer{a.Question.Round, t.aliveSince(a.Question.Token, a.asked)})
+		}
+	}
+	return list
+}

@@ -1,0 +1,36 @@
+package member
+
+import (
+	"archive/zip"
+	"hash/fnv"
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/store"
+)
+
+// The fixture is the store of a replica of "disk1" after kill -9. Client 1.1 wrote and was evicted, and then client 1.2 wrote 0x22.
+func TestStoredEvictionOpens(t *testing.T) {
+	archive, err := zip.OpenReader("testdata/evicted.zip")
+	require.NoError(t, err)
+	defer archive.Close()
+	dir, name := t.TempDir(), fnv.New64a()
+	require.NoError(t, os.CopyFS(dir, archive))
+	_, _ = name.Write([]byte("disk1"))
+	st, err := store.Open(store.Config{Disk: store.Dir(dir), Volume: name.Sum64(), Size: 64 << 10, Log: 8 << 20})
+	require.NoError(t, err)
+	defer st.Close()
+
+	s, err := loadState(&Config{Store: st, Settings: replica.Settings{Self: "127.77.33.3:7400"}})
+	require.NoError(t, err)
+	const epoch1 = 1<<63 | 1<<32
+	assert.Equal(t, []uint64{epoch1 | 1}, s.Revoked)
+	assert.Equal(t, uint64(epoch1|2), s.Writer)
+	first := make([]byte, 1)
+	require.NoError(t, st.Read(first, 0))
+	assert.Equal(t, []byte{0x22}, first)
+}

@@ -1,0 +1,113 @@
+package main
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"railyard/examples/replicator/replica"
+)
+
+// This file checks the right to write. It judges by the logs and by what the guests really did, not by what the members believe.
+
+// holding is a run of one connection's writes in a log.
+type holding struct {
+	conn   *connection
+	before *holding
+}
+
+// tracks follows the end of the node's log, and checks each guest's write that the node orders as primary.
+func (n *node) tracks(effect replica.Effect) {
+	w := n.w
+	switch e := effect.(type) {
+	case replica.Admit:
+		n.admits[e.Peer] = e.Admitted
+	case replica.Save:
+		if s := &e.State; s.Base != n.base {
+			if n.base, n.tip = s.Base, s.Base; s.Whole { // it takes over in mid-resync
+				w.holdings[s.Base] = w.holdings[s.Floor]
+			}
+		}
+	case replica.Append:
+		at, h := replica.Position{Epoch: e.Record.Header.Epoch, Sequence: e.Record.Header.Sequence}, w.holdings[n.tip]
+		if n.tip = at; e.From != (replica.Stream{}) {
+			return
+		}
+		if op := e.Record.Sums; len(op) > 0 && n.writing[uint64(op[0])] != nil {
+			h = w.ordered(n.writing[uint64(op[0])], at, h)
+		}
+		w.holdings[at] = h
+	}
+}
+
+// ordered checks a write of c that follows h in a log, and returns the holding that it belongs to.
+func (w *world) ordered(c *connection, at replica.Position, h *holding) *holding {
+	if c.evictedIn != 0 && at.Epoch >= c.evictedIn {
+		w.violate("client %s writes %v after it was evicted", c, at)
+	}
+	if c.newest.Before(at) {
+		c.newest = at
+	}
+	if h != nil && h.conn == c {
+		return h
+	}
+	for former := h; former != nil; former = former.before {
+		if former.conn == c {
+			w.violate("client %s writes %v after its successor %s", c, at, h.conn)
+		}
+	}
+	if h != nil && h.conn.closed == forever && !h.conn.released && !h.conn.excluded && h.conn.at.life == h.conn.life {
+		if w.tally.Displaced++; h.conn.opened > w.troubled {
+			w.violate("client %s writes %v, although %s is alive and its node within reach", c, at, h.conn)
+		}
+	}
+	w.tally.Holders++
+	w.note("client %s holds the right to write from %v", c, at)
+	return &holding{c, h}
+}
+
+// answersFairly checks a primary's refusal.
+func (n *node) answersFairly(c *connection, err error) {
+	w := n.w
+	switch {
+	case errors.Is(err, replica.ErrOccupied):
+		w.tally.Refused++
+		c.excluded = true
+		if holder := w.connections[n.member.Status().Writer]; holder == nil || holder.closed < c.contended {
+			w.violate("client %s is refused because of %s, which was dead before", c, holder)
+		}
+	case errors.Is(err, replica.ErrRevoked) && !c.excluded && c.opened > w.troubled:
+		w.violate("client %s has lost the right to write for no reason", c)
+	case errors.Is(err, replica.ErrFenced) && c.evictedIn != 0 && n.tip.Epoch >= c.evictedIn:
+		w.violate("client %s is disconnected after it was evicted, and would write on a new connection", c)
+	}
+}
+
+// evicted checks an eviction that a primary reports as complete.
+func (w *world) evicted(c *connection, s *replica.Status) {
+	w.tally.Evicted++
+	w.note("client %s is evicted in epoch %d", c, s.Epoch)
+	if (replica.Position{Epoch: s.Epoch, Sequence: s.Commit}).Before(c.newest) {
+		w.violate("client %s is evicted while its write %v has yet to land", c, c.newest)
+	}
+	if c.evictedIn == 0 {
+		c.evictedIn = s.Epoch
+	}
+}
+
+// watchTrouble keeps track of when some node was last out of another's reach. Only then may a live holder be replaced.
+func (w *world) watchTrouble() {
+	listed := w.listed()
+	unreachable := func(n *node) bool {
+		return n.member == nil || n.thaw > w.now || slices.ContainsFunc(listed, func(o *node) bool {
+			return o != n && (!w.link(n.index, o.index).up || !n.admits[o.name])
+		})
+	}
+	removed := func(g *guest) bool { return g.conn != nil && !slices.Contains(listed, g.conn.at) }
+	if slices.ContainsFunc(listed, unreachable) || slices.ContainsFunc(w.guests, removed) {
+		w.troubled = w.now + 100*time.Millisecond
+	}
+	if len(w.guests) > 0 {
+		w.after(beat, w.watchTrouble)
+	}
+}
