@@ -19,6 +19,18 @@ func (f *fifo[T]) len() int { return len(f.s) - f.head }
 
 func (f *fifo[T]) push(v T) { f.s = append(f.s, v) }
 
+// pushFront undoes pop.
+func (f *fifo[T]) pushFront(v T) {
+	if f.head == 0 { // leave space for more, but not so much that drop removes it
+		f.head = len(f.s)/4 + 1
+		f.s = slices.Grow(f.s, f.head)[:len(f.s)+f.head]
+		copy(f.s[f.head:], f.s)
+		clear(f.s[:f.head])
+	}
+	f.head--
+	f.s[f.head] = v
+}
+
 func (f *fifo[T]) front() *T { return &f.s[f.head] }
 
 // get returns the i-th element from the front.

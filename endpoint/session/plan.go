@@ -87,9 +87,15 @@ func (p *writePlan) build(out *rma.Gather) bool {
 	p.addControl()
 	if g.Usable() && !measures { // in one packet with data, the ping would arrive only with the last of that
 		p.addCounted()
-		p.addSegments()
+		opsFirst := g.queue.opsFirst()
+		if !opsFirst {
+			p.addSegments()
+		}
 		p.addSmallOps()
 		p.addBulk()
+		if opsFirst {
+			p.addSegments()
+		}
 	}
 	g.queue.correctBacklog()
 	if len(p.entries) == 0 && len(g.ctl.frames) > 0 { // addBulk has queued a key request, and no further write would follow to carry it

@@ -145,8 +145,21 @@ func (p *writePlan) finish(begun int) {
 	for i := len(p.entries) - 1; i >= begun; i-- { // backwards, because an operation resends the chunk that was returned last first
 		p.undo(&p.entries[i])
 	}
+	p.g.queue.noteWrite(payloadBytes(p.entries[:begun]))
 	clear(p.entries)
 	p.entries = p.entries[:0]
+}
+
+// payloadBytes returns the bytes that some entries have of batches, and of operations.
+func payloadBytes(entries []planned) (messages, ops int) {
+	for i := range entries {
+		if e := &entries[i]; e.seg != nil {
+			messages += e.size
+		} else if e.isNew() {
+			ops += e.size
+		}
+	}
+	return messages, ops
 }
 
 // undo takes back an entry of which nothing was written. Segments and small counted frames have not left their queues.
@@ -179,7 +192,7 @@ func (p *writePlan) returnChunk(o *Op, chunk span) {
 	case g.life.fenced(): // settle offers it to the other lanes
 	case g.takesData():
 		o.enterQueue(g)
-		g.queue.addOp(o)
+		g.queue.returnOp(o)
 	default:
 		g.s.ops.reoffer(o)
 	}

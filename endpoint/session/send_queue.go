@@ -18,6 +18,7 @@ type sendQueue struct {
 
 	messageBytes int
 	opBytes      int    // an estimate of the bytes of operations that only this lane will send
+	messageLead  int    // how many more bytes of messages than of operations were written since operations began to wait
 	promised     uint64 // bytes that another lane has left to this one while it builds a plan
 }
 
@@ -55,14 +56,30 @@ func (q *sendQueue) addMessages(bytes int) { q.messageBytes += bytes }
 // noteSealed takes a segment out of the backlog. From now on its bytes count as in flight.
 func (q *sendQueue) noteSealed(seg *segment) { q.messageBytes -= seg.size }
 
-func (q *sendQueue) addOp(o *Op) {
+func (q *sendQueue) queueFor(o *Op) *fifo[*Op] {
 	switch {
 	case o.small():
-		q.small.push(o)
+		return &q.small
 	case o.large():
-		q.bulk.push(o)
+		return &q.bulk
 	default:
-		q.medium.push(o)
+		return &q.medium
+	}
+}
+
+func (q *sendQueue) addOp(o *Op) { q.queueFor(o).push(o) }
+
+// returnOp puts an operation back at the front. At the back, a large message would hold up all later ones to its target.
+func (q *sendQueue) returnOp(o *Op) { q.queueFor(o).pushFront(o) }
+
+// opsFirst reports whether the next write starts with operations. Otherwise messages go first.
+func (q *sendQueue) opsFirst() bool { return q.messageLead > inlineOp }
+
+// noteWrite accounts for the bytes that one write has begun, so that messages and operations share a full connection evenly.
+func (q *sendQueue) noteWrite(messages, ops int) {
+	q.messageLead = min(max(q.messageLead+messages-ops, -maxWritePlan), maxWritePlan)
+	if q.ops() == 0 {
+		q.messageLead = 0
 	}
 }
 
