@@ -126,7 +126,7 @@ func (m model) ideal(f *program.Flow) ideal {
 	}
 	id.round = 2*peer.Delay + program.Transfer(f.Burst*(f.Size+f.Reply), rate)
 	if !id.backlog {
-		id.round += time.Duration(f.Burst*f.Rounds) * service
+		id.round += time.Duration(f.Burst) * service
 	}
 	id.healthy = !blocked(t) && (f.Flood || id.round < program.Patience/8)
 	if f.Flood {

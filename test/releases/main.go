@@ -87,7 +87,7 @@ func compare(o options) error {
 			failed = append(failed, seed)
 		}
 	}
-	fmt.Printf("%s against %v: %d of %d seeds clean; %d of %d flows judged; %d runs had a finding that did not recur; %d runs took %v of CPU\n",
+	fmt.Printf("%s against %v: %d of %d seeds clean; %d of %d flows judged; %d findings did not recur; %d runs took %v of CPU\n",
 		o.subject, c.earlier, o.seeds-uint64(len(failed)), o.seeds, c.judged, c.flows, c.passing, c.runner.runs, c.cpu.Round(time.Second))
 	if len(failed) > 0 {
 		return errors.New(fmt.Sprint("failed seeds: ", failed))
@@ -200,7 +200,7 @@ func (c *comparison) report(p *program.Program, partner string, found []finding)
 func printOutcomes(p *program.Program, results []baseline) {
 	for i := range p.Flows {
 		f := &p.Flows[i]
-		fmt.Printf("  flow %d: ideal %+v, old nodes: %t to %t\n", i, model{p}.ideal(f), p.Nodes[f.From].Old, p.Nodes[p.Targets[f.To].Node].Old)
+		fmt.Printf("  flow %d: ideal %+v, old: %t to %t\n", i, model{p}.ideal(f), p.Nodes[f.From].Old, p.Nodes[p.Targets[f.To].Node].Old)
 		for _, r := range results {
 			fmt.Printf("    %-18s %+v\n", r.name, r.Flows[i])
 		}

@@ -22,8 +22,7 @@ const runLimit = 20 * time.Minute
 type runner struct {
 	releases []release
 	binary   string
-	cache    string
-	harness  []byte
+	results  string // the directory of cached results
 
 	runs int
 	cpu  time.Duration
@@ -38,17 +37,20 @@ func newRunner(scratch string) (*runner, error) {
 	if r.releases, err = listReleases(root); err != nil {
 		return nil, err
 	}
-	if r.cache, err = os.UserCacheDir(); err != nil {
+	cache, err := os.UserCacheDir()
+	if err != nil {
 		return nil, err
 	}
-	r.cache = filepath.Join(r.cache, "railyard/comparison")
-	if err = os.MkdirAll(filepath.Join(r.cache, "results"), 0o755); err != nil {
+	harness, err := harnessHash(root)
+	if err != nil {
 		return nil, err
 	}
-	if r.harness, err = harnessHash(root); err != nil {
+	cache = filepath.Join(cache, "railyard/comparison")
+	r.results = filepath.Join(cache, fmt.Sprintf("results-%.8x", harness))
+	if err = os.MkdirAll(r.results, 0o755); err != nil {
 		return nil, err
 	}
-	r.binary, err = link(root, r.cache, scratch, r.releases)
+	r.binary, err = link(root, cache, scratch, r.releases)
 	return r, err
 }
 
@@ -58,7 +60,7 @@ func (r *runner) run(o world.Order, attempt int) (result world.Result, _ error) 
 	if err != nil {
 		return result, err
 	}
-	file := filepath.Join(r.cache, "results", fmt.Sprintf("%x-%d", sha256.Sum256(slices.Concat(r.harness, input)), attempt))
+	file := filepath.Join(r.results, fmt.Sprintf("%x-%d", sha256.Sum256(input), attempt))
 	cacheable := !slices.Contains(o.Releases[:], tree) && !o.Trace
 	if stored, err := os.ReadFile(file); cacheable && err == nil && json.Unmarshal(stored, &result) == nil {
 		return result, nil
@@ -67,7 +69,7 @@ func (r *runner) run(o world.Order, attempt int) (result world.Result, _ error) 
 	defer cancel()
 	cmd := exec.CommandContext(ctx, r.binary)
 	// One processor makes runs more alike, and cheaper.
-	cmd.Env, cmd.Stdin, cmd.Stderr = append(os.Environ(), "GOMAXPROCS=1", "GOGC=200"), bytes.NewReader(input), os.Stderr
+	cmd.Env, cmd.Stdin, cmd.Stderr = append(os.Environ(), "GOMAXPROCS=1", "GOGC=150"), bytes.NewReader(input), os.Stderr
 	output, err := cmd.Output()
 	if err == nil {
 		err = json.Unmarshal(output, &result)

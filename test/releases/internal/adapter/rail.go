@@ -60,7 +60,10 @@ func (c *conn) Run(link rail.Link, lost func(error)) {
 			case <-c.Killed():
 				return
 			}
-			for c.write() && c.AwaitRoom() == nil { //nolint:revive // the condition does the work
+			for c.write() {
+				if c.AwaitRoom() != nil {
+					return
+				}
 			}
 		}
 	})

@@ -63,7 +63,7 @@ type shape struct {
 func (g *generator) plan() (groups []shape, peers int) {
 	floods := pick(g, 0, 1, 1, 1, 2, 2, 3)
 	for i := range floods + pick(g, 1, 2, 2, 3) {
-		s := shape{peers: g.between(1, 6), flood: i < floods, outbound: g.chance(20)}
+		s := shape{peers: g.between(1, 6), flood: i < floods, outbound: g.chance(25)}
 		switch {
 		case s.flood && s.outbound:
 			s.peers = pick(g, s.peers, g.between(7, 32))
@@ -121,14 +121,21 @@ func (g *generator) group(s shape) {
 	}
 	if f.To = joined; joined < 0 && !outbound {
 		f.To = g.addTarget(t)
-		g.shared = append(g.shared, f.To)
 		if flood && t.Behavior != Fast { // a busy actor attracts others
-			g.shared = append(g.shared, f.To, f.To)
+			g.shared = append(g.shared, f.To, f.To, f.To)
+		} else if t.Delay == 0 { // a client's session does not
+			g.shared = append(g.shared, f.To)
 		}
 	}
 	first, begin, span := len(g.Nodes), g.moment(1000*ms, 3000*ms), pick(g, 0, 500*ms, 2000*ms)
 	if !flood {
 		begin, span = g.moment(1000*ms, 6000*ms), pick(g, 0, 500*ms, 3000*ms)
+		if f.Rounds >= 5 && g.chance(50) { // steady clients
+			begin, span, f.Rounds = g.moment(200*ms, 1500*ms), 500*ms, int(8500*ms/f.Gap)
+			if f.Op == Request || f.Op == Put {
+				f.Rounds = int(8500 * ms / (f.Gap + t.Delay + 2*peer.Delay))
+			}
+		}
 	}
 	g.fate(&peer, &f, begin, outbound)
 	f.Group, f.Connected = g.groups, g.chance(50) || outbound && peer.Fails()
@@ -160,8 +167,8 @@ func (g *generator) second(first, n int) {
 
 // light returns a flow with a fixed amount of work: small messages at a pace, a large one, or a batch.
 func (g *generator) light(n int) Flow {
-	f := Flow{Op: pick(g, Post, Post, Send, Try, Async, Request, Request, Request, Stream, Put), Reply: 16, Burst: 1, Rounds: g.between(1, 2),
-		Gap: g.moment(200*ms, 500*ms)}
+	f := Flow{Op: pick(g, Post, Post, Post, Send, Try, Async, Request, Request, Request, Request, Stream, Put),
+		Reply: 16, Burst: 1, Rounds: g.between(1, 2), Gap: g.moment(200*ms, 500*ms)}
 	large := min(g.MaxMessage()/4, g.byteBudget()/n/f.Rounds)
 	switch g.between(1, 6) {
 	case 1, 2:
@@ -195,9 +202,7 @@ func (g *generator) target(f *Flow, n int, outbound bool) (t Target, joined int)
 	message := f.Op != Stream && f.Op != Put
 	if message && f.Op != Request && !outbound && len(g.shared) > 0 && g.chance(50) {
 		joined = pick(g, g.shared...)
-		if t = g.Targets[joined]; !f.Flood || t.Behavior != Slow || t.Rate > 0 {
-			return t, joined
-		}
+		return g.Targets[joined], joined
 	}
 	t = Target{Behavior: Fast, Actors: 1}
 	switch {
@@ -273,7 +278,7 @@ func (g *generator) fit(f *Flow, t *Target, peer *Node, n int) {
 func (g *generator) fate(peer *Node, f *Flow, begin time.Duration, outbound bool) {
 	switch roll := g.rng.IntN(100); {
 	case roll < 12 || outbound && roll < 45:
-		peer.Fate, peer.At = pick(g, Crashes, Crashes, Freezes, Freezes, Pauses), begin+g.moment(0, 2000*ms)
+		peer.Fate, peer.At = pick(g, Crashes, Crashes, Crashes, Freezes, Freezes, Pauses), begin+g.moment(0, 2000*ms)
 		if outbound && g.chance(50) {
 			peer.At = begin - 100*ms
 		}

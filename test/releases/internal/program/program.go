@@ -167,12 +167,12 @@ func (p *Program) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "seed %d: %d peers, %d rails, MaxMemory %s, Window %s, MaxMessage %s", p.Seed, len(p.Nodes)-1, p.Rails,
 		Size(p.MaxMemory()), Size(p.Window()), Size(p.MaxMessage()))
-	for first, last := 0, 0; first < len(p.Flows); first = last + 1 {
-		f := &p.Flows[first]
-		for last = first; last+1 < len(p.Flows) && p.Flows[last+1].Group == f.Group; {
-			last++
+	first := 0
+	for last := range p.Flows {
+		f, l, peer := &p.Flows[first], &p.Flows[last], p.Peer(&p.Flows[first])
+		if last+1 < len(p.Flows) && p.Flows[last+1].Group == f.Group {
+			continue
 		}
-		l, peer := &p.Flows[last], p.Peer(f)
 		fmt.Fprintf(&b, "\n  flows %d-%d from nodes %d-%d, starting %v-%v: ", first, last, f.From, l.From, f.Start, l.Start)
 		if f.Flood {
 			b.WriteString("flood of up to ")
@@ -185,6 +185,7 @@ func (p *Program) String() string {
 		if peer.Fails() {
 			fmt.Fprintf(&b, " at %v", peer.At)
 		}
+		first = last + 1
 	}
 	return b.String()
 }
