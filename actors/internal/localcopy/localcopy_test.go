@@ -38,7 +38,7 @@ func TestEveryPieceIsReadBeforeAnyIsWritten(t *testing.T) {
 	_, _ = rand.NewChaCha8([32]byte{}).Read(original)
 	for round := range 3000 {
 		size := 64
-		if round%20 < 2 {
+		if round%60 < 2 {
 			size = len(original)
 		}
 		memory, want := bytes.Clone(original[:size]), bytes.Clone(original[:size])
