@@ -6,57 +6,57 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
-	"time"
+	"slices"
+	"strconv"
+	"sync/atomic"
 
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors/internal/codec"
 	"railyard/actors/internal/connect"
+	"railyard/actors/internal/request"
 	"railyard/endpoint"
+	"railyard/internal/local"
 	"railyard/internal/protoactor"
-	"railyard/rma"
 )
 
 // Ask sends a request to a local or remote actor, and waits until that answers with Respond, or ctx ends. The request is sent at most
-// once. Use an actor.MessageEnvelope to add headers. Inside Receive, use [Node.AskAsync]. Respond(nil) is a success without a reply.
+// once. Use an actor.MessageEnvelope to add headers. Inside Receive, wrap it in [Await]. Respond(nil) is a success without a reply.
 //
 // Test its error in this order:
 //
-//   - [rma.ErrOutcomeUnknown]: the actor may have run, or may still. The error also wraps the cause: ctx's error, the reason why the
-//     session ended, or [ErrBadReply].
+//   - [rma.ErrOutcomeUnknown]: an actor may have run it, or may still. That is so if ctx or the session has ended, the handler has
+//     panicked, the reply is unusable ([ErrBadReply]), or an actor has forwarded the request and it was then lost.
 //   - A [*ReplyError]: the actor answered with an error.
-//   - Any other: the request was not processed and never will be. Examples are actor.ErrDeadLetter, [rma.ErrNoRoute],
-//     [rma.ErrWindowFull] and the errors of [Node.Send]. For a request that was forwarded, this is about the last actor.
+//   - Any other: no actor ran it, and none will. Examples are actor.ErrDeadLetter, also for a request that was still queued when its actor
+//     stopped, [rma.ErrNoRoute], [rma.ErrWindowFull] and the errors of [Node.Send].
 //
-// If the actor fails or stops without an answer, the call waits until ctx ends. Give ctx a deadline; the actor sees it in [Deadline].
+// A request that a router sends to several actors ends with the first reply, or when all have failed. If a handler returns without an
+// answer, the call waits until ctx ends. Give ctx a deadline; the actor sees it in [Deadline].
 //
-// A local router with a full bounded mailbox behind it, or a custom mailbox that blocks, holds up both forms as it would a Send.
+// A local actor with a custom mailbox or dispatcher that blocks holds up the call, as it would a Send.
 func (n *Node) Ask(ctx context.Context, to *actor.PID, message any) (reply any, err error) {
 	message, end := n.traceCall(ctx, to, message)
 	if end != nil {
 		defer func() { end(err) }()
 	}
-	c := &call{done: make(chan struct{})}
-	if err := n.startCall(ctx, c, to, message); err != nil {
-		return nil, callError(to, err)
-	}
-	select {
-	case <-c.done:
-	case <-ctx.Done():
-		c.fail(rma.Unknown(ctx.Err()))
-		<-c.done
-	}
-	return c.reply, callError(to, c.err)
+	reply, err = n.requests.ask(ctx, to, message)
+	return reply, callError(to, err)
 }
 
-// Ask is [Node.Ask] for a reply of type R. A reply of another type is [ErrBadReply].
+// Ask is [Node.Ask] for a reply of type R. A reply of another type is [ErrBadReply]. Respond(nil) yields the zero value if R can be nil, or
+// is an empty struct.
 func Ask[R any](ctx context.Context, n *Node, to *actor.PID, message any) (R, error) {
 	reply, err := n.Ask(ctx, to, message)
 	typed, ok := reply.(R)
-	if err == nil && !ok {
-		err = callError(to, badReply(fmt.Sprintf("got %T, want %v", reply, reflect.TypeFor[R]())))
+	if want := reflect.TypeFor[R](); err == nil && !ok && (reply != nil || !holdsNil(want)) {
+		err = callError(to, badReply(fmt.Sprintf("got %T, want %v", reply, want)))
 	}
 	return typed, err
+}
+
+func holdsNil(t reflect.Type) bool {
+	return t.Size() == 0 || slices.Contains([]reflect.Kind{reflect.Interface, reflect.Pointer, reflect.Slice, reflect.Map}, t.Kind())
 }
 
 // Answer is the result of [Node.AskAsync].
@@ -68,9 +68,10 @@ type Answer struct {
 	Err   error
 }
 
-// AskAsync is [Node.Ask] for use inside Receive: it never waits. If it returns nil, the local actor self gets exactly one [*Answer] with
-// the tag. Otherwise the request was not sent, and there is no Answer. Where Ask would wait for a slow target, it returns
-// [rma.ErrWindowFull].
+// AskAsync is a lower-level form of [Await] with [Node.Ask]. It needs no goroutine, keeps the order of an actor's requests, and never waits.
+// If it returns nil, the local actor self gets one [*Answer] with the tag. If self stops or restarts before it has received that, the
+// Answer is a dead letter. After an error the request was not sent, and there is no Answer. Where Ask would wait for a slow target, the
+// error is [rma.ErrWindowFull]; for a router's routee it comes in the Answer.
 //
 // ctx bounds the whole call, so it must outlive Receive.
 func (n *Node) AskAsync(ctx context.Context, to *actor.PID, message any, self *actor.PID, tag any) error {
@@ -78,16 +79,22 @@ func (n *Node) AskAsync(ctx context.Context, to *actor.PID, message any, self *a
 		return fmt.Errorf("the actor that gets the answer must be local: %w", ErrNoTarget)
 	}
 	id := n.names.local(self.Id)
+	process, _ := n.system.ProcessRegistry.GetLocal(id)
+	asker := local.Follow(process).Current()
 	message, end := n.traceCall(ctx, to, message)
 	c := new(call)
 	c.then = func() {
-		err := callError(to, c.err)
+		answer := &Answer{Tag: tag, Reply: c.reply, Err: callError(to, c.err)}
 		if end != nil {
-			go end(err) // it may block, and this may be a connection's reader
+			go end(answer.Err) // it may block, and this may be a connection's reader
 		}
-		n.inlets.PostUser(id, &Answer{Tag: tag, Reply: c.reply, Err: err})
+		if asker != nil {
+			asker.Post(answer, nil)
+		} else {
+			n.inlets.PostUser(id, answer)
+		}
 	}
-	if err := callError(to, n.startCall(ctx, c, to, message)); err != nil {
+	if err := callError(to, n.requests.start(ctx, c, to, message)); err != nil {
 		if end != nil {
 			end(err)
 		}
@@ -97,21 +104,6 @@ func (n *Node) AskAsync(ctx context.Context, to *actor.PID, message any, self *a
 	return nil
 }
 
-// Deadline returns the time, on this node's clock, at which the caller of the current message stops waiting. It reports false unless the
-// message came from a call with a deadline. Forward keeps it.
-//
-// Clocks need not agree, because the remaining time is sent. The result is therefore late by the time that the request was in transit.
-func Deadline(c actor.Context) (time.Time, bool) { return codec.Deadline(c.MessageHeader()) }
-
-// Context returns a context that ends at the [Deadline] of the current message, if it has one. Use it for the calls, puts and gets that
-// serve the request.
-func Context(c actor.Context) (context.Context, context.CancelFunc) {
-	if deadline, ok := Deadline(c); ok {
-		return context.WithDeadline(context.Background(), deadline)
-	}
-	return context.WithCancel(context.Background())
-}
-
 func callError(to *actor.PID, err error) error {
 	if err == nil {
 		return nil
@@ -119,9 +111,43 @@ func callError(to *actor.PID, err error) error {
 	return fmt.Errorf("calling %s/%s: %w", to.GetAddress(), to.GetId(), err)
 }
 
-// startCall sends a call's request. After an error, nothing was sent and the call never finishes.
-func (n *Node) startCall(ctx context.Context, c *call, to *actor.PID, message any) error {
-	l := letterOf(message)
+// call is one request of Ask or AskAsync. It is in the node's table of requests, and not in the process registry. Its id is never used
+// again, so a late or second reply cannot reach another call.
+type call struct {
+	request.Request
+	system  *actor.ActorSystem
+	sender  endpoint.Ref
+	carrier carrier
+	// ctx is the caller's, and sending is set while the caller's goroutine posts the request to a local process.
+	ctx     context.Context
+	sending atomic.Bool
+
+	reply any
+	err   error
+	// Once the result is set, done is closed or then is called. The other one is nil.
+	done    chan struct{}
+	then    func()
+	unwatch atomic.Pointer[func() bool] // stops watching ctx
+}
+
+// ask makes a call, and waits for its result.
+func (q *requests) ask(ctx context.Context, to *actor.PID, message any) (any, error) {
+	c := &call{done: make(chan struct{})}
+	if err := q.start(ctx, c, to, message); err != nil {
+		return nil, err
+	}
+	select {
+	case <-c.done:
+	case <-ctx.Done():
+		c.Abandon(ctx.Err())
+		<-c.done
+	}
+	return c.reply, c.err
+}
+
+// start sends a call's request. After an error, nothing was sent and the call never finishes.
+func (q *requests) start(ctx context.Context, c *call, to *actor.PID, message any) error {
+	n, l := q.node, letterOf(message)
 	switch {
 	case to.GetId() == "":
 		return ErrNoTarget
@@ -130,23 +156,28 @@ func (n *Node) startCall(ctx context.Context, c *call, to *actor.PID, message an
 	case ctx.Err() != nil:
 		return ctx.Err()
 	}
-	n.futures.open(c)
+	var buf [96]byte
+	name := append(append(append(buf[:0], n.address...), '/'), callPrefix...)
+	c.system, c.ctx, c.sender = n.system, ctx, *endpoint.NewRefOnce(string(strconv.AppendUint(name, q.lastCall.Add(1), 32)))
+	id := c.sender.S[len(n.address)+1:]
+	c.Init(request.Call, c)
+	q.table.Add(id, &c.Request)
 	err := endpoint.ErrOwnAddress
 	if !n.isLocal(to.Address) {
-		err = n.peer(to.Address).process(to.Id).sendCall(ctx, c, l)
+		err = c.sendRemote(n.peer(to.Address).process(to.Id), l)
 	}
 	if err != nil && errors.Is(err, endpoint.ErrOwnAddress) {
-		err = n.sendLocalCall(ctx, c, to.Id, l)
+		err = c.sendLocal(protoactor.BoundPID(n.system, id, c), to.Id, l)
 	}
-	if err != nil {
-		n.futures.take(c.id)
+	if err != nil && !c.Close() { // the end of the session has come first, and the call has that result
+		return nil
 	}
 	return err
 }
 
-// sendCall sends a request to a remote actor. A caller that can wait connects first: a request that waited for the connection in the
+// sendRemote sends the request to a remote actor. A caller that can wait connects first: a request that waited for the connection in the
 // route's backlog could not be taken back, and its outcome would be unknown.
-func (p *process) sendCall(ctx context.Context, c *call, l letter) error {
+func (c *call) sendRemote(p *process, l letter) error {
 	o := takeOutgoing()
 	defer o.free()
 	l.sender = nil
@@ -155,35 +186,100 @@ func (p *process) sendCall(ctx context.Context, c *call, l letter) error {
 	}
 	route, waits := p.peer.route, c.then == nil
 	if waits && route.Endpoint() == nil {
-		connecting, done := connect.Context(ctx)
+		connecting, done := connect.Context(c.ctx)
 		defer done()
 		if _, err := p.peer.node.Connect(connecting, p.peer.address); err != nil {
 			return err
 		}
 	}
-	if deadline, ok := ctx.Deadline(); ok {
+	if deadline, ok := c.ctx.Deadline(); ok {
 		if err := o.setHeaders(codec.AppendDeadline(o.headers[:len(o.Headers)], deadline)); err != nil {
 			return err
 		}
 	}
-	o.Sender, o.Receipt = &c.sender, &c.first.receipt
+	o.Sender, o.Receipt = &c.sender, &c.carrier.Receipt
+	c.Sent(&c.carrier)
 	if waits {
-		return route.Send(ctx, &o.Outgoing)
+		return route.Send(c.ctx, &o.Outgoing)
 	}
 	return route.TrySend(&o.Outgoing)
 }
 
-func (n *Node) sendLocalCall(ctx context.Context, c *call, id string, l letter) error {
-	request := &actor.MessageEnvelope{Message: l.message, Sender: protoactor.BoundPID(n.system, c.id, c)}
-	deadline, limited := ctx.Deadline()
+func (c *call) sendLocal(self *actor.PID, id string, l letter) error {
+	message := &actor.MessageEnvelope{Message: l.message, Sender: self}
+	deadline, limited := c.ctx.Deadline()
 	if headers := l.header != nil && l.header.Length() > 0; headers || limited {
-		request.Header = make(map[string]string)
+		message.Header = make(map[string]string)
 		if headers {
-			maps.Copy(request.Header, l.header.ToMap())
+			maps.Copy(message.Header, l.header.ToMap())
 		}
 		if limited {
-			codec.SetDeadline(request.Header, deadline)
+			codec.SetDeadline(message.Header, deadline)
 		}
 	}
-	return n.sendLocal(ctx, n.system.NewLocalPID(id), request, c.then == nil)
+	c.sending.Store(true)
+	defer c.sending.Store(false)
+	return local.Send(c.ctx, c.then == nil, c.system, c.system.NewLocalPID(id), message)
 }
+
+// Caller implements local.Request.
+func (c *call) Caller() (context.Context, bool) {
+	if !c.sending.Load() {
+		return nil, false
+	}
+	return c.ctx, c.then == nil
+}
+
+// receive passes a message to the call, and reports whether that was open. from is nil if the message is from this node.
+func (c *call) receive(from *endpoint.Endpoint, message any) bool {
+	reply, dropped, err := resultOf(actor.UnwrapEnvelopeMessage(message))
+	if !dropped {
+		return c.Reply(reply, err)
+	}
+	open := !c.Ended()
+	if from != nil {
+		c.DropAt(from, err)
+	} else {
+		c.Drop(err)
+	}
+	return open
+}
+
+// Finish implements request.Waiter.
+func (c *call) Finish(reply any, err error) {
+	c.reply, c.err = reply, err
+	if c.then == nil {
+		close(c.done)
+		return
+	}
+	if unwatch := c.unwatch.Load(); unwatch != nil {
+		(*unwatch)()
+	}
+	c.then()
+}
+
+// endWith abandons a call whose request has been sent when ctx ends.
+func (c *call) endWith(ctx context.Context) {
+	if ctx.Done() == nil {
+		return
+	}
+	unwatch := context.AfterFunc(ctx, func() { c.Abandon(ctx.Err()) })
+	if c.unwatch.Store(&unwatch); c.Ended() {
+		unwatch()
+	}
+}
+
+// SendUserMessage implements actor.Process.
+func (c *call) SendUserMessage(pid *actor.PID, message any) {
+	if !c.receive(nil, message) {
+		c.system.DeadLetter.SendUserMessage(pid, message)
+	}
+}
+
+// SendSystemMessage implements actor.Process. A call is no actor, so an actor that watches it gets Terminated at once, on any node.
+func (c *call) SendSystemMessage(pid *actor.PID, message any) {
+	c.system.DeadLetter.SendSystemMessage(pid, message)
+}
+
+// Stop implements actor.Process.
+func (*call) Stop(*actor.PID) {}

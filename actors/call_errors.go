@@ -37,19 +37,19 @@ func (e *ReplyError) Error() string { return e.Err.Error() }
 // Unwrap returns the actor's error.
 func (e *ReplyError) Unwrap() error { return e.Err }
 
-// resultOf interprets the message that a call has received.
-func resultOf(message any) (any, error) {
+// resultOf interprets the message that a call has received. dropped means that it is no answer, but the failure of one copy of the request.
+func resultOf(message any) (reply any, dropped bool, err error) {
 	switch m := message.(type) {
 	case *actor.DeadLetterResponse:
-		return nil, actor.ErrDeadLetter
+		return nil, true, actor.ErrDeadLetter
 	case *Undecoded:
-		return nil, badReply(m.Cause.Error())
+		return nil, false, badReply(m.Cause.Error())
 	case *callFailure:
-		return nil, m.result()
+		return nil, m.kind == failureRefused || m.kind == failureUnknown, m.result()
 	case error:
-		return nil, &ReplyError{m}
+		return nil, false, &ReplyError{m}
 	}
-	return message, nil
+	return message, false, nil
 }
 
 // failureKind says why a call has no regular reply. The values are part of the wire format.
@@ -59,6 +59,7 @@ const (
 	failureAnswered failureKind = "error"   // the actor answered with an error
 	failureRefused  failureKind = "refused" // the actor's node rejected the request
 	failureBadReply failureKind = "reply"   // the actor's reply could not be sent
+	failureUnknown  failureKind = "unknown" // an actor may have run it, and no reply will come; v0.3.0 takes it for failureBadReply
 	failureNone     failureKind = "nil"     // the actor answered with nil, as Respond(err) does after a success
 )
 
@@ -75,6 +76,8 @@ func (f *callFailure) result() error {
 		return nil
 	case failureAnswered:
 		return &ReplyError{f.err}
+	case failureUnknown:
+		return rma.Unknown(f.err)
 	case failureRefused:
 		refusal := &RefusedError{Peer: f.peer, Reason: f.err.Error()}
 		if i := slices.IndexFunc(refusals, func(kind error) bool { return errors.Is(f.err, kind) }); i >= 0 {
@@ -99,9 +102,9 @@ func (n *Node) replyLetter(l letter) letter {
 	return l
 }
 
-// failForeignCall tells another node's call why it gets no reply. If this is lost too, the call ends with its session or its context.
-func (n *Node) failForeignCall(call *actor.PID, kind failureKind, cause error) {
-	_ = n.peer(call.Address).process(call.Id).sendOrQueue(letter{message: &callFailure{kind, n.address, cause}})
+// failCall tells the call that p stands for why it gets no reply. If this is lost too, the call ends with its session or its context.
+func (p *process) failCall(kind failureKind, cause error) {
+	_ = p.sendOrQueue(letter{message: &callFailure{kind, p.peer.node.address, cause}})
 }
 
 // maxErrorText bounds the text of an error on the wire, in bytes.

@@ -14,6 +14,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"railyard/actors/internal/pool"
 	"railyard/actors/internal/stream"
 	"railyard/admin"
 	"railyard/endpoint/session"
@@ -293,7 +294,7 @@ const maxMaxMessage = 1<<31 - 1
 func windowFor(message uint64) uint64 { return message + message/4 + 128<<10 }
 
 func (c *Config) session() session.Config {
-	return session.Config{Window: c.Window, MaxMessage: c.MaxMessage, MaxOpen: c.MaxOpen, Memory: messageMemory}
+	return session.Config{Window: c.Window, MaxMessage: c.MaxMessage, MaxOpen: c.MaxOpen, Memory: pool.MessageMemory}
 }
 
 // checkRails names the binding's field where one is wrong.

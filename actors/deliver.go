@@ -14,14 +14,16 @@ import (
 
 	"railyard/actors/internal/codec"
 	"railyard/actors/internal/flow"
+	"railyard/actors/internal/spawn"
 	"railyard/actors/internal/stream"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
+	"railyard/internal/peerclock"
 	"railyard/rail"
 )
 
 // ErrBadMessage means that a message from a peer lacks a required field.
-var ErrBadMessage = errors.New("actors: message lacks a target, type or subject PID")
+var ErrBadMessage = codec.ErrBadMessage
 
 // ErrReserved means that a peer addressed one of Railyard's own actors.
 var ErrReserved = errors.New("actors: target name is reserved for internal use")
@@ -136,8 +138,8 @@ func (n *Node) receive(from *endpoint.Endpoint, d *session.Delivery, plain bool)
 	if !plain && (strings.HasPrefix(d.Target.S, reservedPrefix) || d.Target.S == supervisorID) {
 		return nil, n.deliverReserved(from, d)
 	}
-	spawn := !plain && (d.Target.S == activatorName || d.Target.S == activatorID)
-	if n.guard != nil && !spawn {
+	spawning := !plain && (d.Target.S == spawn.ActivatorName || d.Target.S == spawn.ActivatorID)
+	if n.guard != nil && !spawning {
 		if err := n.authorize(Access{Peer: from.Address(), Target: n.names.local(d.Target.S), Message: d.Type.S}); err != nil {
 			return nil, err
 		}
@@ -146,20 +148,20 @@ func (n *Node) receive(from *endpoint.Endpoint, d *session.Delivery, plain bool)
 	if err != nil {
 		return nil, err
 	}
-	if spawn {
+	if spawning {
 		return nil, n.activate(from, d, message)
 	}
 	if m, ok := message.(actor.SystemMessage); ok {
 		return nil, n.deliverSystem(from, d.Target.S, m)
 	}
-	headers, err := codec.ParseHeaders(d.Headers)
+	headers, err := codec.ParseHeaders(d.Headers, func(sent peerclock.Time) time.Duration { return n.requests.waited(from, sent) })
 	if err != nil {
 		return nil, err
 	}
 	if d.Sender == nil && headers == nil {
 		return message, nil
 	}
-	return &actor.MessageEnvelope{Header: headers, Message: message, Sender: n.senderOfDelivery(d)}, nil
+	return &actor.MessageEnvelope{Header: headers, Message: message, Sender: n.requests.arrived(from, n.senderOfDelivery(d))}, nil
 }
 
 // deliverReserved takes what the framework's own ends say to each other.
@@ -171,7 +173,7 @@ func (n *Node) deliverReserved(from *endpoint.Endpoint, d *session.Delivery) err
 		}
 		return nil
 	case d.Target.S == noticeTarget:
-		if n.receiveForwardNotice(from, d) {
+		if n.requests.receiveNotice(from, d) || n.requests.receiveClock(from, d) {
 			return nil
 		}
 		if err := n.refusedThere(from, d.Payload); err != nil {
@@ -199,21 +201,25 @@ func (n *Node) deliverSystem(from *endpoint.Endpoint, id string, message actor.S
 		if m.Who == nil {
 			return fmt.Errorf("terminated message without a PID: %w", ErrBadMessage)
 		}
-		n.watches.terminated(from, target, m)
+		n.watches.Terminated(from, target, m)
 		return nil
 	case *actor.Watch:
 		if m.Watcher == nil {
 			return fmt.Errorf("watch without a watcher: %w", ErrBadMessage)
 		}
 		if alive {
-			n.watched.add(from, target, m.Watcher)
-			defer n.watched.check(from)
+			n.watched.Add(from, target, m.Watcher)
+			defer func() {
+				if from.Err() != nil {
+					n.watched.Down(from)
+				}
+			}()
 		}
 	case *actor.Unwatch:
 		if m.Watcher == nil {
 			return fmt.Errorf("unwatch without a watcher: %w", ErrBadMessage)
 		}
-		n.watched.remove(watchedPair{target, m.Watcher.Address, m.Watcher.Id})
+		n.watched.Remove(target, m.Watcher)
 		if !alive {
 			return nil
 		}
@@ -231,11 +237,16 @@ func (n *Node) refuse(from *endpoint.Endpoint, d *session.Delivery, cause error)
 	n.log.Debug("message refused", zap.String("peer", from.Address()),
 		zap.Stringer("target", d.Target), zap.Error(cause))
 	sender := n.senderOfDelivery(d)
-	if n.isForeignCall(sender) { // a DeadLetterResponse would not tell it the cause
-		n.failForeignCall(sender, failureRefused, cause)
-		sender = nil
+	switch target := n.system.NewLocalPID(d.Target.String()); {
+	case !isFuture(sender.GetId()):
+		n.deadLetter(target, u, sender)
+	case isCall(sender.Id) && n.requests.isForeign(sender): // a DeadLetterResponse would not tell it the cause
+		n.deadLetter(target, u, nil)
+		n.peer(sender.Address).process(sender.Id).failCall(failureRefused, cause)
+	default:
+		n.deadLetter(target, u, mute(sender, false))
+		n.requests.undelivered(sender, nil, cause)
 	}
-	n.deadLetter(n.system.NewLocalPID(d.Target.String()), u, sender, cause)
 	n.refuseWatch(d)
 	n.tellRefused(from, d, cause)
 }
@@ -260,7 +271,7 @@ func (n *Node) senderPID(name string) *actor.PID {
 	address, id, _ := strings.Cut(name, "/")
 	if n.isLocal(address) { // not cached: the PID would keep its actor in memory
 		if isCall(id) {
-			return n.futures.callPID(id)
+			return n.requests.callPID(id)
 		}
 		return actor.NewPID(address, n.names.local(id))
 	}

@@ -3,8 +3,6 @@ package actors
 import (
 	"strings"
 	"time"
-
-	"railyard/endpoint"
 )
 
 const (
@@ -22,7 +20,7 @@ func (n *Node) sweepSoon() {
 	time.AfterFunc(sweepDelay, func() {
 		n.sweepDue.Store(false)
 		n.sweep()
-		n.futures.dropCompleted()
+		n.requests.table.Sweep()
 	})
 }
 
@@ -41,26 +39,4 @@ func (n *Node) sweep() {
 		_, known := n.peers.Load(address)
 		return !known
 	})
-}
-
-// dropCompleted removes the futures that have timed out. Their receipts would keep ended sessions in memory.
-func (f *futures) dropCompleted() {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.sweep()
-}
-
-// waitOn reports whether some future or call waits for a reply through the endpoint.
-func (f *futures) waitOn(e *endpoint.Endpoint) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for id, r := range f.waiting {
-		if !r.waitsOn(e) {
-			continue
-		}
-		if _, alive := f.node.system.ProcessRegistry.GetLocal(id); alive || r.call != nil {
-			return true
-		}
-	}
-	return false
 }

@@ -1,4 +1,4 @@
-// Package actors connects protoactor-go actor systems over all NICs between their hosts. Each pair of NICs is a rail.
+// Package actors connects protoactor-go actor systems over all NICs between their hosts. Each pair of NICs has one or more rails.
 //
 //	system := actor.NewActorSystem()
 //	node, err := actors.Start(system, actors.Config{
@@ -6,18 +6,21 @@
 //		Secret: secret,
 //	})
 //
-// After [Start], Send, Request, futures, Watch, Stop and Poison work with remote PIDs. Within a session, messages between two
-// actors arrive exactly once and in order, even if rails fail. For bulk data, one node calls [Node.Register] and sends the
-// region's key, and its peer calls Put or Get on the endpoint from [Node.Connect]. [Node.Listen] and [Node.Dial] provide byte
-// streams.
+// After [Start], protoactor's Send, Request, futures, Watch, Stop and Poison work with remote PIDs. Within a session, messages between two
+// actors arrive exactly once and in order, even if rails fail.
+//
+// # Tasks
+//
+//   - Call an actor: [Ask]. It answers with Respond, with a message or an error, and finds its caller's deadline in [Context].
+//   - Move bulk data: lease a [Buffer] from a [Pool], and send its Ref. The peer calls [Node.Put] or [Node.Get].
+//   - Start a remote actor: [Node.Spawn], or [Node.SpawnLinked] for a child.
+//   - Do any of these inside an actor, without blocking it: [Await]. [NodeOf] returns the actor's node.
+//   - Stream bytes: [Node.Listen] and [Node.Dial].
+//
+// [Node.AskAsync], futures, [Node.Register], and the keys and RMA messages of an endpoint from [Node.Connect] are lower-level forms.
 //
 // Everything here is for applications, except the methods by which [Node] serves package endpoint and protoactor, such as Deliver,
 // Marshal, Undelivered, EndpointUp, EndpointDown and ExtensionID.
-//
-// # Calls
-//
-// [Node.Ask] and [Ask] send a request and wait for the reply until a context ends; [Node.AskAsync] is the form for Receive. The actor
-// answers with Respond, with a message or an error, and finds its caller's deadline in [Deadline] or [Context].
 //
 // # Backpressure
 //
@@ -28,7 +31,8 @@
 // # Undelivered messages
 //
 // If a message cannot be sent, or is unacknowledged when the session ends, the sender's EventStream gets a [MessageUndelivered]
-// with the cause, and then a DeadLetterEvent. The sender gets a DeadLetterResponse, so futures fail at once.
+// with the cause, and then a DeadLetterEvent. If it never left, its sender gets a DeadLetterResponse. Otherwise it may have
+// run: a call or future then fails with rma.ErrOutcomeUnknown, and an actor gets the MessageUndelivered.
 //
 // A message for an unknown actor is a dead letter at the receiver, with a DeadLetterResponse to the sender. One that the receiver
 // cannot decode or does not allow also raises a rail.MessageRefused event, and a MessageUndelivered at the sender. It never

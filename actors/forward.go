@@ -1,49 +1,195 @@
 package actors
 
 import (
+	"context"
+	"errors"
 	"fmt"
 
 	"github.com/asynkron/protoactor-go/actor"
+	"google.golang.org/protobuf/encoding/protowire"
 
+	"railyard/actors/internal/request"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
+	"railyard/internal/hostapi"
+	"railyard/internal/protoactor"
 	"railyard/rma"
 )
 
-// A node that forwards another node's request keeps the requesting future informed, by notices to noticeTarget that name the future as
-// their sender. They have no payload, so releases that know only refusal notices drop them.
+// A node that has another node's request keeps that node informed, by notices to noticeTarget that name the request as their sender.
+// A release that does not know a notice takes it for a malformed refusal, and drops it.
 const (
-	// forwardedType means that the reply may come from another node, even after the forwarder's session has ended.
+	// forwardedType announces a copy at another node. Up to v0.3.0 it has no payload, and implies releasedType.
 	forwardedType = "railyard.Forwarded"
-	// forwardUnknownType means that the forwarder's session with the next node ended before that confirmed the request.
-	forwardUnknownType = "railyard.ForwardUnknown"
+	// releasedType means that the node has no copy any more.
+	releasedType = "railyard.Released"
+	// unknownType means that a copy may have run, and will get no reply.
+	unknownType = "railyard.ForwardUnknown"
+	// hopLostType means that the forwarder's session with the next node has ended. It concerns all requests of that hop.
+	hopLostType = "railyard.HopLost"
+	// awaitedType only opens a session with a node that has a copy, so that the caller notices the loss of that node.
+	awaitedType = "railyard.Awaited"
 )
 
-// isForeignFuture reports whether the PID, which may be nil, is a future of another node.
-func (n *Node) isForeignFuture(pid *actor.PID) bool {
-	return pid != nil && isFuture(pid.Id) && !n.isLocal(pid.Address)
+// detail is the payload of such a notice. text is an address or, for unknownType, the cause.
+type detail struct {
+	number            uint64 // a hop's ID, or a clock reading
+	text, incarnation string
 }
 
-// notifyRequester sends a notice about a forwarded request. If it is lost, the future fails with its session or times out.
-func (n *Node) notifyRequester(future *actor.PID, typeName string) {
-	p := n.peer(future.Address)
+// notARefusal begins each detail. As the length of a refusal's first field, it is invalid.
+const notARefusal = 1 << 40
+
+func (d detail) encode() []byte {
+	b := protowire.AppendVarint(protowire.AppendVarint(nil, notARefusal), d.number)
+	return protowire.AppendString(protowire.AppendString(b, d.text), d.incarnation)
+}
+
+func parseDetail(b []byte) (d detail) {
+	if !parseFields(b, new(uint64), &d.number, &d.text, &d.incarnation) {
+		return detail{}
+	}
+	return d
+}
+
+// notify sends a notice about the request with that id at this peer. If it is lost, the request ends with its session or its context.
+func (p *peer) notify(id, typeName string, d detail) {
 	_ = p.route.TrySend(&endpoint.Outgoing{
-		System: true, Target: endpoint.NewRefOnce(noticeTarget), Type: p.typeName(typeName), Sender: p.sender(future.Address, future.Id),
+		System: true, Target: endpoint.NewRefOnce(noticeTarget), Type: p.typeName(typeName), Sender: p.sender(p.address, id), Payload: d.encode(),
 	})
 }
 
-// receiveForwardNotice applies a notice, and reports whether the message was one.
-func (n *Node) receiveForwardNotice(from *endpoint.Endpoint, d *session.Delivery) bool {
-	if d.Type.S != forwardedType && d.Type.S != forwardUnknownType {
-		return false
+// foreignRequest is another node's request while it is on this one. The request's sender PID is bound to it.
+type foreignRequest struct {
+	process
+	request.Request
+}
+
+func newForeignRequest(p *peer, id string, forwarded bool) *foreignRequest {
+	f := &foreignRequest{process: process{peer: p, id: id, target: *endpoint.NewRefOnce(id)}}
+	role := request.ForeignFuture
+	if isCall(id) {
+		role = request.ForeignCall
 	}
-	switch future := n.senderOfDelivery(d); {
-	case !n.isOurFuture(future):
-	case d.Type.S == forwardedType:
-		n.futures.markForwarded(future.Id, from)
+	if f.Init(role, f); forwarded {
+		f.Arrived()
+	}
+	return f
+}
+
+// SendUserMessage implements actor.Process.
+func (f *foreignRequest) SendUserMessage(pid *actor.PID, message any) {
+	if _, dead := actor.UnwrapEnvelopeMessage(message).(*actor.DeadLetterResponse); dead && !f.Ended() {
+		f.Drop(actor.ErrDeadLetter)
+		return
+	}
+	f.Close()
+	f.process.SendUserMessage(pid, message)
+}
+
+// Caller implements local.Request.
+func (*foreignRequest) Caller() (context.Context, bool) { return nil, false }
+
+// Finish implements request.Waiter.
+func (f *foreignRequest) Finish(_ any, err error) {
+	if err == nil {
+		f.peer.notify(f.id, releasedType, detail{})
+	} else {
+		f.reportFailure(err)
+	}
+}
+
+// reportFailure tells the call or future that p stands for that a copy of its request gets no reply. It never waits.
+func (p *process) reportFailure(cause error) {
+	switch {
+	case !errors.Is(cause, rma.ErrOutcomeUnknown):
+		l := letter{message: &actor.DeadLetterResponse{}}
+		if err := p.sendOrQueue(l); err != nil {
+			p.peer.node.undelivered(nil, actor.NewPID(p.peer.address, p.id), l, err)
+		}
+	case isCall(p.id):
+		p.failCall(failureUnknown, cause)
+	case errors.Is(cause, request.ErrPanicked):
+		p.peer.notify(p.id, unknownType, detail{text: request.ErrPanicked.Error()})
 	default:
-		n.futures.failUnknown(future.Id, anyRequest,
-			fmt.Errorf("%s lost the node to which it forwarded the request: %w", from.Address(), rma.ErrEndpointDown))
+		p.peer.notify(p.id, unknownType, detail{})
+	}
+}
+
+// forwarding announces a copy of another node's request before it leaves: the next actor may reply, and this node leave, at any time
+// afterwards. It returns the message's receipt.
+func (q *requests) forwarding(sender *actor.PID, to *peer) *endpoint.Receipt {
+	caller := q.node.peer(sender.Address)
+	hop, carrier := q.hops.Use(sender.Address, to.address, new(carrier))
+	caller.notify(sender.Id, forwardedType, detail{number: hop.ID, text: hop.Address})
+	if f, ok := protoactor.Bound(sender).(*foreignRequest); ok {
+		f.Leave()
+	} else { // an actor has copied the PID
+		caller.notify(sender.Id, releasedType, detail{})
+	}
+	return &carrier.Receipt
+}
+
+// reportLostHops tells the callers whose requests were forwarded in a session that has ended. If this node is leaving, they take over.
+func (q *requests) reportLostHops(e *endpoint.Endpoint) {
+	for _, lost := range q.hops.SessionEnded(e) {
+		if q.node.ctx.Err() == nil {
+			q.node.peer(lost.Caller).notify(futurePrefix, hopLostType, detail{lost.ID, e.Address(), incarnationOf(e)})
+		}
+	}
+}
+
+func incarnationOf(e *endpoint.Endpoint) string {
+	id := hostapi.Of(e).PeerIncarnation()
+	return string(id[:])
+}
+
+// follow is a request.Adopt for a copy whose forwarder has left. If the node at address cannot be reached, the notice comes back as
+// undelivered.
+func (q *requests) follow(id, address string) request.Carrier {
+	n, c := q.node, new(carrier)
+	p := n.peer(address)
+	if n.ctx.Err() == nil { // otherwise close ends the request
+		_ = p.route.TrySend(&endpoint.Outgoing{
+			System: true, Target: endpoint.NewRefOnce(noticeTarget), Type: p.typeName(awaitedType), Sender: p.sender(n.address, id), Receipt: &c.Receipt,
+		})
+	}
+	return c
+}
+
+// liveSession is a request.Carrier for a session that exists.
+type liveSession struct{ *endpoint.Endpoint }
+
+func (s liveSession) Session() request.Session { return s.Endpoint }
+
+// receiveNotice applies a notice about a request, and reports whether the message was one.
+func (q *requests) receiveNotice(from *endpoint.Endpoint, d *session.Delivery) bool {
+	r, about := q.own(q.node.senderOfDelivery(d)), parseDetail(d.Payload)
+	switch kind := d.Type.S; {
+	case kind == hopLostType:
+		q.table.HopLost(from, request.Hop{ID: about.number, Address: about.text}, func(string, string) request.Carrier {
+			// The reply does not need the forwarder, so a node that this one still reaches is not lost.
+			if e := q.node.peer(about.text).route.Endpoint(); e != nil && e.Err() == nil && incarnationOf(e) == about.incarnation {
+				return liveSession{e}
+			}
+			return nil
+		})
+	case kind != forwardedType && kind != releasedType && kind != unknownType:
+		return kind == awaitedType
+	case r == nil:
+	case kind == forwardedType:
+		if q.node.isLocal(about.text) {
+			about.text = ""
+		}
+		if r.Forwarded(from, request.Hop{ID: about.number, Address: about.text}); len(d.Payload) == 0 {
+			r.DropAt(from, nil)
+		}
+	case kind == releasedType:
+		r.DropAt(from, nil)
+	case about.text == request.ErrPanicked.Error():
+		r.DropAt(from, rma.Unknown(request.ErrPanicked))
+	default:
+		r.DropAt(from, rma.Unknown(fmt.Errorf("%s lost the node to which it forwarded the request: %w", from.Address(), rma.ErrEndpointDown)))
 	}
 	return true
 }

@@ -35,7 +35,7 @@ type deprecatedHost interface {
 
 var extensionID = extensions.NextExtensionID()
 
-// ExtensionID implements extensions.Extension, which marks an actor system as having a node.
+// ExtensionID implements extensions.Extension, which leads from an actor system to its node. A bare host marks a system without one.
 func (host) ExtensionID() extensions.ExtensionID { return extensionID }
 
 // Deliver implements endpoint.Host.
@@ -45,6 +45,7 @@ func (h host) Deliver(from *endpoint.Endpoint, batch []session.Delivery) { h.nod
 func (h host) Undelivered(to *endpoint.Endpoint, m *endpoint.Outgoing, err error) {
 	h.node.returned(to, m, err)
 	if to == nil { // its route is evicted if it has found no node
+		h.node.requests.hops.Unreachable(m.Address)
 		h.node.sweepSoon()
 	}
 }
@@ -54,7 +55,7 @@ func (h host) EndpointUp(e *endpoint.Endpoint) {
 	n := h.node
 	n.inlets.Up(e)
 	n.books.open(e)
-	n.spawns.up(e.Address())
+	n.spawns.Up(e.Address())
 	tellConnected(n.system, e.Address())
 }
 
@@ -63,11 +64,11 @@ func (h host) EndpointDown(e *endpoint.Endpoint, cause error) {
 	n := h.node
 	n.awaitStart()
 	n.inlets.Down(e)
-	n.watches.down(e)
-	n.spawns.down(e.Address(), cause)
-	n.futures.down(e, cause)
-	n.watched.down(e)
-	n.endLinks(e)
+	n.watches.Down(e)
+	n.spawns.Down(e.Address(), cause)
+	n.requests.sessionEnded(e, cause)
+	n.watched.Down(e)
+	n.activator.EndLinks(e)
 	n.streams.Down(e, cause)
 	n.books.close(e)
 	n.sweepSoon()
@@ -90,9 +91,9 @@ func (h host) Marshal(pid rma.PID, message any) (*endpoint.Outgoing, error) {
 	if err := target.prepare(o, l); err != nil {
 		return nil, fmt.Errorf("notify %s/%s: %w", pid.GetAddress(), pid.GetId(), err)
 	}
-	if n.memory.contains(o.Payload) { // the put keeps it, however small it is
+	if n.memory.Contains(o.Payload) { // the put keeps it, however small it is
 		o.Payload = append([]byte(nil), o.Payload...)
 	}
-	o.Receipt = target.trackRequest(l)
+	o.Receipt = n.requests.sending(l.sender, target.peer)
 	return &o.Outgoing, nil
 }

@@ -3,12 +3,15 @@ package actors
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors/internal/codec"
+	"railyard/actors/internal/spawn"
 	"railyard/actors/internal/stream"
 	"railyard/endpoint"
+	"railyard/internal/peerclock"
 	"railyard/internal/protoactor"
 	"railyard/rma"
 	"railyard/wire"
@@ -57,10 +60,11 @@ func (u *Undecoded) String() string {
 	return fmt.Sprintf("undecoded message(type %q, %d bytes): %v", u.Type, u.Size, u.Cause)
 }
 
-// undelivered reports a message that will not be sent, or not again, to the EventStream and to its sender.
-func (n *Node) undelivered(target *actor.PID, l letter, cause error) {
-	if isSpawnCancel(l.message) {
-		n.spawns.park(l.sender.GetId())
+// undelivered reports a message that will not be sent, or not again, to the EventStream and to its sender. to is nil unless a session had
+// accepted it.
+func (n *Node) undelivered(to *endpoint.Endpoint, target *actor.PID, l letter, cause error) {
+	if spawn.IsCancel(l.message) {
+		n.spawns.Park(l.sender.GetId())
 		return
 	}
 	if f, ok := l.message.(*callFailure); ok {
@@ -71,70 +75,56 @@ func (n *Node) undelivered(target *actor.PID, l letter, cause error) {
 	}
 	report := &MessageUndelivered{Target: target, Sender: l.sender, Message: l.message, Cause: cause}
 	n.system.EventStream.Publish(report)
-	switch {
+	switch unknown := errors.Is(cause, rma.ErrOutcomeUnknown); {
 	case l.system:
 		n.system.DeadLetter.SendSystemMessage(target, l.message)
-	case errors.Is(cause, rma.ErrOutcomeUnknown):
-		n.tellUnknown(report)
-		n.deadLetter(target, l.message, nil, cause)
-	default:
-		n.deadLetter(target, l.message, l.sender, cause)
-	}
-}
-
-// tellUnknown tells the sender of a request that it may have run. A DeadLetterResponse would invite a retry.
-func (n *Node) tellUnknown(report *MessageUndelivered) {
-	switch sender := report.Sender; {
-	case n.isOurFuture(sender):
-		n.futures.failUnknown(sender.Id, notForwarded, report.Cause)
-	case n.isForeignFuture(sender):
-		n.notifyRequester(sender, forwardUnknownType)
-	case sender != nil && n.isLocal(sender.Address):
-		n.inlets.PostUser(sender.Id, report)
-	}
-}
-
-// deadLetter publishes a dead letter. Protoactor answers its sender, which may be nil, in the calling goroutine. A local sender that
-// could block that goroutine is therefore left out of the event, and answered apart.
-func (n *Node) deadLetter(target *actor.PID, message any, sender *actor.PID, cause error) {
-	publish := func(sender *actor.PID) {
-		n.system.DeadLetter.SendUserMessage(target, &actor.MessageEnvelope{Message: message, Sender: sender})
-	}
-	if sender == nil || !n.isLocal(sender.Address) {
-		publish(sender)
-		return
-	}
-	if isFuture(sender.Id) {
-		told := n.futures.fail(sender.Id, anyRequest, func(future actor.Process) {
-			if own, ok := future.(ownFuture); ok {
-				publish(nil)
-				own.fail(cause)
-			} else {
-				publish(sender)
-			}
-		})
-		if !told { // it has its one result
-			publish(nil)
+	case isFuture(l.sender.GetId()):
+		n.deadLetter(target, l.message, mute(l.sender, unknown))
+		n.requests.undelivered(l.sender, to, cause)
+	case unknown: // a DeadLetterResponse would invite a retry
+		if l.sender != nil && n.isLocal(l.sender.Address) {
+			n.inlets.PostUser(l.sender.Id, report)
 		}
-		return
+		n.deadLetter(target, l.message, nil)
+	default:
+		n.deadLetter(target, l.message, l.sender)
 	}
-	if p, alive := n.system.ProcessRegistry.GetLocal(sender.Id); alive && !protoactor.Prompt(p) {
-		n.inlets.PostUser(sender.Id, &actor.DeadLetterResponse{Target: target})
-		sender = nil
+}
+
+// mute returns what a dead letter names as the sender of a request that is told in another way: a PID that discards protoactor's
+// DeadLetterResponse, or nil if the request may have run.
+func mute(sender *actor.PID, unknown bool) *actor.PID {
+	if unknown {
+		return nil
 	}
-	publish(sender)
+	return protoactor.Bind(actor.NewPID(sender.Address, sender.Id), protoactor.Func(func(any) {}))
+}
+
+// deadLetter publishes a dead letter. Protoactor answers its sender, which may be nil, in the calling goroutine. A local actor that could
+// block that goroutine is therefore left out of the event, and answered apart.
+func (n *Node) deadLetter(target *actor.PID, message any, sender *actor.PID) {
+	if sender != nil && !isFuture(sender.Id) && n.isLocal(sender.Address) {
+		if p, alive := n.system.ProcessRegistry.GetLocal(sender.Id); alive && !protoactor.Prompt(p) {
+			n.inlets.PostUser(sender.Id, &actor.DeadLetterResponse{Target: target})
+			sender = nil
+		}
+	}
+	n.system.DeadLetter.SendUserMessage(target, &actor.MessageEnvelope{Message: message, Sender: sender})
 }
 
 // returned handles a message that an endpoint, or the wait for one, has given up.
 func (n *Node) returned(to *endpoint.Endpoint, m *endpoint.Outgoing, err error) {
 	n.awaitStart()
+	if m.Type.S == awaitedType && to == nil {
+		n.requests.undelivered(n.senderOf(m), nil, rma.Unknown(err))
+	}
 	if stream.IsTarget(m.Target.S) || m.Target.S == noticeTarget {
 		return // both ends learn that the endpoint has ended; what was refused is a dead letter here already
 	}
 	target := actor.NewPID(m.Address, m.Target.S)
 	message, errDecode := n.codec.Decode(m.Type.S, m.Payload, len(m.Payload) > wire.MaxInline)
 	if errDecode != nil {
-		n.undelivered(target, letter{
+		n.undelivered(to, target, letter{
 			message: &Undecoded{Type: m.Type.S, Size: len(m.Payload), Cause: errDecode}, sender: n.senderOf(m),
 		}, err)
 		return
@@ -145,26 +135,24 @@ func (n *Node) returned(to *endpoint.Endpoint, m *endpoint.Outgoing, err error) 
 	}
 	switch message := message.(type) {
 	case *actor.Watch:
-		n.watches.failed(watchName{message.Watcher.GetId(), target.Id}, to, m.Receipt)
+		n.watches.Failed(message.Watcher.GetId(), target.Id, to, m.Receipt)
 	case *actor.Unwatch:
 		// There is nothing left to unwatch.
 	default:
-		n.undelivered(target, letter{system: m.System, message: message, sender: n.senderOf(m)}, err)
+		n.undelivered(to, target, letter{system: m.System, message: message, sender: n.senderOf(m)}, err)
 	}
 }
 
 // loopBack delivers a message whose address has turned out to be another name of this node.
 func (n *Node) loopBack(m *endpoint.Outgoing, message any) {
 	if !m.System {
-		headers, _ := codec.ParseHeaders(m.Headers) // this node wrote them
+		waited := func(sent peerclock.Time) time.Duration { return time.Duration(peerclock.Now() - sent) }
+		headers, _ := codec.ParseHeaders(m.Headers, waited) // this node wrote them
 		n.inlets.PostUser(n.names.local(m.Target.S), &actor.MessageEnvelope{Header: headers, Message: message, Sender: n.senderOf(m)})
 		return
 	}
-	if request, ok := message.(*actor.Watch); ok {
-		name := watchName{request.Watcher.GetId(), m.Target.S}
-		for _, w := range n.watches.named(name, func(w *watch) bool { return &w.sent == m.Receipt }) {
-			n.watches.take(w)
-		}
+	if w, ok := message.(*actor.Watch); ok {
+		n.watches.Forget(w.Watcher.GetId(), m.Target.S, m.Receipt)
 	}
 	n.inlets.PostSystem(m.Target.S, message)
 }

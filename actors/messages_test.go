@@ -77,7 +77,7 @@ func TestFuturesAndForward(t *testing.T) {
 			require.Equal(t, s, textOf(t, res))
 		}
 	}
-	require.Zero(t, a.futures.count(), "answered futures are forgotten")
+	require.Zero(t, a.requests.table.Len(), "answered futures are forgotten")
 }
 
 func TestHeadersTravel(t *testing.T) {
@@ -282,7 +282,7 @@ func TestPoisonAndStop(t *testing.T) {
 		}
 		_, alive := b.sys.ProcessRegistry.GetLocal(name)
 		require.False(t, alive)
-		require.Zero(t, a.watches.size)
+		require.Zero(t, a.watches.Len())
 	}
 }
 
@@ -352,7 +352,7 @@ func TestAPIDOutlivesWhatTheNodeRemembers(t *testing.T) {
 
 	watcher := actor.NewPID(a.Address(), "watcher")
 	remembered.SendSystemMessage(pid, &actor.Watch{Watcher: watcher})
-	require.Equal(t, 1, a.watches.size)
+	require.Equal(t, 1, a.watches.Len())
 	a.peer(b.Address()).process("inbox").SendSystemMessage(pid, &actor.Unwatch{Watcher: watcher})
-	require.Zero(t, a.watches.size)
+	require.Zero(t, a.watches.Len())
 }

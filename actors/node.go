@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net/netip"
 	"sync"
 	"sync/atomic"
@@ -17,10 +16,14 @@ import (
 	"railyard/actors/internal/certificates"
 	"railyard/actors/internal/codec"
 	"railyard/actors/internal/flow"
+	"railyard/actors/internal/pool"
+	"railyard/actors/internal/spawn"
 	"railyard/actors/internal/stream"
+	"railyard/actors/internal/watch"
 	"railyard/actors/internal/workers"
 	"railyard/admin"
 	"railyard/endpoint"
+	"railyard/internal/local"
 	"railyard/internal/loglimit"
 	"railyard/internal/protoactor"
 	"railyard/rail"
@@ -36,16 +39,16 @@ var ErrNoTarget = errors.New("actors: target PID is nil or has no id")
 // ErrOverflow is the cause of a dead letter that found neither credit nor space within Config.MaxOverflow. It wraps rma.ErrWindowFull.
 var ErrOverflow = endpoint.ErrOverflow
 
-// ErrProtoactor means that this version of protoactor-go lacks the private fields that flow control reads.
+// ErrProtoactor means that this version of protoactor-go lacks a private field that Railyard uses.
 var ErrProtoactor = errors.New("actors: unsupported protoactor-go version (use the one in Railyard's go.mod)")
 
 // Node connects an actor system to the network. Create it with [Start], and release it with [Node.Shutdown]. It is safe for
 // concurrent use.
 //
-//   - Messages: [Node.Address], [Node.Send], [Node.Ask], [Node.AskAsync], [Node.AddPeer]
+//   - Messages: [Node.Address], [Node.Send], [Node.Ask], [Node.AddPeer]
 //   - Remote actors: [Node.Spawn], [Node.SpawnNamed], [Node.SpawnLinked]
 //   - Puts and gets: [Node.NewPool], [Node.Put], [Node.Get], [Node.PutV], [Node.GetV]
-//   - The same with your own memory and connections: [Node.Register], [Node.Ref], [Node.Alloc], [Node.Free], [Node.Connect]
+//   - Lower-level: [Node.AskAsync], [Node.Register], [Node.Ref], [Node.Alloc], [Node.Free], [Node.Connect]
 //   - Streams: [Node.Listen], [Node.Dial]
 //   - Operations: [Node.Events], [Node.Snapshot], [Node.Flow], [Node.Memory], [Node.Drain], [Node.Shutdown]
 //
@@ -58,7 +61,7 @@ type Node struct {
 	log    *zap.Logger
 	events *rail.Events
 	codec  *codec.Codec
-	memory arena
+	memory pool.Arena
 	guard  *guard
 
 	certificates *certificates.Monitor
@@ -69,35 +72,32 @@ type Node struct {
 	network atomic.Pointer[endpoint.Manager]
 	started chan struct{}
 
-	peers    sync.Map      // *peer by address
-	swept    atomic.Uint64 // of endpoint.Manager.RoutesDropped: up to where they are not in peers any more
-	sweepDue atomic.Bool   // see sweepSoon
-	names    names
-	senders  *cache.Cache[string, *actor.PID]
-	page     *admin.Server // nil: none
-	books    books
-	inlets   *flow.Table
-	workers  *workers.Pool
-	ended    chan struct{} // closed when the network side has ended
-	streams  *stream.Table
-	watches  watches
-	watched  watched
-	futures  futures
-	spawns   spawnCalls
-	bounded  boundedSends
+	peers     sync.Map      // *peer by address
+	swept     atomic.Uint64 // of endpoint.Manager.RoutesDropped: up to where they are not in peers any more
+	sweepDue  atomic.Bool   // see sweepSoon
+	names     names
+	senders   *cache.Cache[string, *actor.PID]
+	page      *admin.Server // nil: none
+	books     books
+	inlets    *flow.Table
+	workers   *workers.Pool
+	ended     chan struct{} // closed when the network side has ended
+	streams   *stream.Table
+	watches   *watch.Outgoing
+	watched   *watch.Incoming
+	requests  *requests
+	spawns    *spawn.Calls
+	activator *spawn.Service
 
 	transfers transfers
 
-	// activator spawns for peers; spawning counts their requests that wait for it.
-	activator *actor.PID
-	spawning  atomic.Int64
-	ctx       context.Context // ends when Shutdown turns to the network
-	cancel    context.CancelFunc
-	work      sync.WaitGroup
-	workMu    sync.Mutex // orders track against the end of Shutdown
-	stopping  bool
-	ending    ending
-	stopLog   func() // writes the last summaries of suppressed lines
+	ctx      context.Context // ends when Shutdown turns to the network
+	cancel   context.CancelFunc
+	work     sync.WaitGroup
+	workMu   sync.Mutex // orders track against the end of Shutdown
+	stopping bool
+	ending   ending
+	stopLog  func() // writes the last summaries of suppressed lines
 }
 
 // starting lets one Start at a time look whether a system is free.
@@ -126,21 +126,24 @@ func Start(system *actor.ActorSystem, cfg Config) (*Node, error) {
 	}
 	starting.Lock()
 	defer starting.Unlock()
-	if system.Extensions.Get(extensionID) != nil {
+	if _, used := system.Extensions.Get(extensionID).(*Node); used {
 		return nil, ErrSystemInUse
 	}
 	n := newNode(system, cfg)
 	n.stopLog = stopLog
+	system.Extensions.Register(n) // first: a peer may spawn an actor that calls NodeOf before Start returns
 	if err := n.open(); err != nil {
+		system.Extensions.Register(host{})
 		n.cancel()
 		return nil, err
 	}
 	n.monitorCertificates()
 	if err := n.show(); err != nil {
-		return nil, errors.Join(err, n.abandon())
+		err = errors.Join(err, n.abandon())
+		system.Extensions.Register(host{})
+		return nil, err
 	}
-	system.Extensions.Register(n)
-	system.EventStream.Subscribe(n.futures.rescueReply)
+	system.EventStream.Subscribe(n.requests.rescueReply)
 	n.log.Info("node started", zap.String("address", n.address), zap.String("name", cfg.Name))
 	return n, nil
 }
@@ -151,18 +154,16 @@ func newNode(system *actor.ActorSystem, cfg Config) *Node {
 		started: make(chan struct{}), ended: make(chan struct{}), local: make(map[string]bool),
 		names: newNames(system), senders: cache.New[string, *actor.PID](maxSenders),
 	}
-	n.watches = watches{node: n, byName: make(map[watchName][]*watch), sweepAt: minSweep}
-	n.watched = watched{node: n, by: make(map[string]map[watchedPair]*endpoint.Endpoint)}
-	n.futures = futures{node: n, waiting: make(map[string]*request), sweepAt: minSweep}
-	n.futures.lastCall.Store(rand.Uint64())
-	n.spawns = spawnCalls{node: n, calls: make(map[string]*spawnCall)}
+	n.requests = newRequests(n)
 	n.deprecatedHost = host{n}
 	n.workers = workers.NewPool()
 	n.inlets = flow.NewTable(&flow.Node{
-		System: system, LocalID: n.names.local, IsLocal: n.isLocal, Ask: n.ask, Blame: n.blame, Go: n.track, Ended: n.ended,
+		System: system, LocalID: n.names.local, IsLocal: n.isLocal, Ask: n.requests.ask, Blame: n.blame, Go: n.track, Ended: n.ended,
 		Workers: n.workers, PublicID: n.names.public, Paused: n.warnOfPause, Reclaim: func() { n.streams.Reclaim() },
 	}, cfg.budget())
 	n.streams = n.newStreams()
+	watching := n.forWatch()
+	n.watches, n.watched, n.spawns = watch.NewOutgoing(watching), watch.NewIncoming(watching), spawn.NewCalls(n.forSpawn())
 	n.ending.done = make(chan struct{})
 	n.certificates = certificates.NewMonitor(cfg.TLS.Clone(), n.log)
 	n.guard = newGuard(&n.cfg)
@@ -183,8 +184,8 @@ func (n *Node) open() error {
 	if err != nil {
 		return err
 	}
-	if n.activator, err = n.startActivator(); err != nil {
-		return err
+	if n.activator, err = spawn.Start(n.forSpawn()); err != nil {
+		return fmt.Errorf("%w: the actor name %q is reserved (%w): rename your actor", ErrConfig, spawn.ActivatorID, err)
 	}
 	m, err := endpoint.Start(endpoint.Config{
 		System: n.system, Host: host{n}, Kinds: kinds, Bindings: n.bindings(), Name: n.cfg.Name, Advertise: n.cfg.Advertise,
@@ -196,7 +197,7 @@ func (n *Node) open() error {
 		Logger: n.log, Events: n.events, RailProps: n.cfg.RailProps, TransportProps: n.cfg.TransportProps, Shares: true,
 	})
 	if err != nil {
-		err = errors.Join(fmt.Errorf("%w: %w", ErrConfig, err), n.system.Root.StopFuture(n.activator).Wait())
+		err = errors.Join(fmt.Errorf("%w: %w", ErrConfig, err), n.system.Root.StopFuture(n.activator.PID).Wait())
 		registry.Address = before // last: PIDs with that address find nobody after it
 		return err
 	}
@@ -313,7 +314,7 @@ func (n *Node) Send(ctx context.Context, pid *actor.PID, message any) error {
 		return ErrNoTarget
 	}
 	if n.isLocal(pid.Address) {
-		return n.sendLocal(ctx, pid, message, true)
+		return local.Send(ctx, true, n.system, pid, message)
 	}
 	return n.peer(pid.Address).process(pid.Id).sendWithin(ctx, letterOf(message))
 }
@@ -330,7 +331,7 @@ func (n *Node) Register(buf []byte, rights rma.Rights) (*rma.Region, error) {
 // rails pin this memory at first use and access it zero-copy.
 //
 // [Node.Free] and [Node.Shutdown] unmap it; a later access crashes the process. Errors wrap [ErrAlloc].
-func (n *Node) Alloc(size int) ([]byte, error) { return n.memory.alloc(size, n.manager().Regions()) }
+func (n *Node) Alloc(size int) ([]byte, error) { return n.memory.Alloc(size, n.manager().Regions()) }
 
 // track runs f in a goroutine that Shutdown waits for; false: the node has ended.
 func (n *Node) track(f func()) bool {

@@ -165,10 +165,9 @@ func TestAlloc(t *testing.T) {
 		_, err := n.Alloc(size)
 		require.ErrorIs(t, err, ErrAlloc, "%d", size)
 	}
-	mapped := n.memory.live
-	require.Len(t, mapped, 3)
+	require.Equal(t, 3, n.memory.Len())
 	require.NoError(t, n.Shutdown(testContext(t)))
-	require.Empty(t, n.memory.live)
+	require.Zero(t, n.memory.Len())
 	_, err = n.Alloc(1)
 	require.ErrorIs(t, err, ErrAlloc)
 	require.ErrorIs(t, err, rma.ErrShutdown)

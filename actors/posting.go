@@ -58,6 +58,7 @@ func (p *posting) post() {
 	}
 	defer l.Posted(len(of))
 	if box := to.Inbox(); box != nil && protoactor.SendsPlainly(n.system.Root) {
+		to.Expect(messages)
 		p.postTo(box, messages)
 		return
 	}
@@ -71,16 +72,16 @@ func (p *posting) post() {
 func (p *posting) answer(id string, messages []any) bool {
 	if isCall(id) {
 		for _, m := range messages {
-			p.node.futures.answerCall(id, m)
+			p.node.requests.answer(p.from, id, m)
 		}
 		return true
 	}
 	system := p.node.system
 	id = p.node.names.local(id)
 	future := actor.Process(system.DeadLetter)
-	if p.node.futures.answered(id) {
+	if p.node.requests.admitReply(id) {
 		future, _ = system.ProcessRegistry.GetLocal(id)
-		if _, own := future.(ownFuture); len(messages) > 1 || !own && !protoactor.IsPlainFuture(future) {
+		if _, own := future.(failer); len(messages) > 1 || !own && !protoactor.IsPlainFuture(future) {
 			return false
 		}
 		if !protoactor.SendsPlainly(system.Root) {

@@ -56,20 +56,28 @@ func newProcess(p *peer, id string) *process {
 func (p *process) SendUserMessage(pid *actor.PID, message any) {
 	o := takeOutgoing()
 	defer o.free()
-	err := p.preparePlain(o, message)
+	l := letterOf(message)
+	if _, dead := l.message.(*actor.DeadLetterResponse); dead && isCall(p.id) { // only an actor can have copied the call's PID
+		p.reportFailure(rma.Unknown(errors.New("the request was passed on, and then found no actor")))
+		return
+	}
+	err := p.preparePlain(o, l)
 	if err == nil {
-		err = p.send(o)
+		err = p.send(o, l.sender)
 	}
 	if err != nil {
-		p.notSent(pid, letterOf(message), err)
+		p.notSent(pid, l, err)
 	}
 }
 
+// Remote implements local.Remote.
+func (*process) Remote() {}
+
 // notSent reports a plain Send that has failed. A call that waits for the message fails too, instead of waiting for its deadline.
 func (p *process) notSent(pid *actor.PID, l letter, cause error) {
-	p.peer.node.undelivered(pid, l, cause)
+	p.peer.node.undelivered(nil, pid, l, cause)
 	if isCall(p.id) {
-		p.peer.node.failForeignCall(pid, failureBadReply, cause)
+		p.failCall(failureBadReply, cause)
 	}
 }
 
@@ -78,11 +86,15 @@ func (p *process) SendSystemMessage(pid *actor.PID, message any) {
 	n := p.peer.node
 	switch m := message.(type) {
 	case *actor.Watch:
-		n.watches.watch(p, pid, m.Watcher)
+		if m.Watcher != nil && n.isLocal(m.Watcher.Address) {
+			n.watches.Watch(pid, m.Watcher)
+		} else if m.Watcher != nil {
+			p.sendSystem(pid, m)
+		}
 	case *actor.Unwatch:
-		n.watches.unwatch(p, m.Watcher)
+		n.watches.Unwatch(pid, m.Watcher)
 	case *actor.Terminated:
-		n.watched.remove(watchedPair{m.Who.GetId(), p.peer.address, p.id})
+		n.watched.Remove(m.Who.GetId(), actor.NewPID(p.peer.address, p.id))
 		p.sendSystem(pid, &actor.Terminated{Who: n.outward(m.Who), Why: m.Why})
 		if id := n.names.public(m.Who.GetId()); id != m.Who.GetId() { // the peer ignores the id that it does not watch
 			p.sendSystem(pid, &actor.Terminated{Who: actor.NewPID(n.address, id), Why: m.Why})
@@ -98,7 +110,7 @@ func (p *process) Stop(pid *actor.PID) { p.SendSystemMessage(pid, &actor.Stop{})
 func (p *process) sendSystem(pid *actor.PID, message any) {
 	l := letter{system: true, message: message}
 	if err := p.trySystem(l, nil); err != nil {
-		p.peer.node.undelivered(pid, l, err)
+		p.peer.node.undelivered(nil, pid, l, err)
 	}
 }
 
@@ -113,21 +125,17 @@ func (p *process) trySystem(l letter, receipt *endpoint.Receipt) error {
 }
 
 // preparePlain is prepare for a plain Send: see Config.SendWait and Config.MaxOverflow.
-func (p *process) preparePlain(o *outgoing, message any) error {
-	l := letterOf(message)
-	o.Receipt, o.Overflow = p.trackRequest(l), mustNotWait(l)
-	if o.Receipt != nil {
-		o.future = l.sender.Id
-	}
+func (p *process) preparePlain(o *outgoing, l letter) error {
+	o.Receipt, o.Overflow = p.peer.node.requests.sending(l.sender, p.peer), mustNotWait(l)
 	o.Patient = !o.Overflow && o.Receipt == nil // a pause for pacing would not end with the future
 	return p.prepare(o, l)
 }
 
 // send passes a plain Send to the route.
-func (p *process) send(o *outgoing) error {
+func (p *process) send(o *outgoing, sender *actor.PID) error {
 	err := p.peer.route.TrySend(&o.Outgoing)
 	if err != nil && !o.Overflow && errors.Is(err, rma.ErrWindowFull) {
-		err = p.sendWithCredit(o)
+		err = p.sendWithCredit(o, sender, err)
 	}
 	if err == nil && p.givenUp.Load() != 0 {
 		p.givenUp.Store(0)
@@ -135,14 +143,13 @@ func (p *process) send(o *outgoing) error {
 	return err
 }
 
-// sendWithCredit waits for credit, and sends.
-func (p *process) sendWithCredit(o *outgoing) error {
+// sendWithCredit waits for credit, and sends. It returns full if the sender may not wait.
+func (p *process) sendWithCredit(o *outgoing, sender *actor.PID, full error) error {
 	n := p.peer.node
-	ctx := n.ctx
-	if o.future != "" {
-		var done context.CancelFunc
-		ctx, done = n.futures.context(ctx, o.future)
-		defer done()
+	ctx, done, wait := n.requests.waitContext(sender)
+	defer done()
+	if !wait {
+		return full
 	}
 	err := p.peer.route.Post(ctx, &o.Outgoing, p.patience(n.cfg.SendWait), n.inlets.Awaited)
 	if errors.Is(err, rma.ErrWindowFull) && ctx.Err() == nil {
@@ -166,7 +173,7 @@ func (p *process) sendWithin(ctx context.Context, l letter) error {
 	if err := p.prepare(o, l); err != nil {
 		return err
 	}
-	o.Receipt, o.Patient = p.trackRequest(l), true
+	o.Receipt, o.Patient = p.peer.node.requests.sending(l.sender, p.peer), true
 	return p.peer.route.Send(ctx, &o.Outgoing)
 }
 
@@ -190,24 +197,10 @@ func mustNotWait(l letter) bool {
 	return false
 }
 
-// trackRequest returns the receipt for a request from a local future, or nil for any other message. If the request is forwarded for
-// another node's future, it notifies that node first: the next actor may reply, and this node leave, at any time after the send.
-func (p *process) trackRequest(l letter) *endpoint.Receipt {
-	switch n := p.peer.node; {
-	case l.sender == nil || !isFuture(l.sender.Id):
-	case n.isLocal(l.sender.Address):
-		return n.futures.expect(l.sender.Id)
-	default:
-		n.notifyRequester(l.sender, forwardedType)
-	}
-	return nil
-}
-
 // outgoing is a message with the memory that it is written in.
 type outgoing struct {
 	endpoint.Outgoing
 	payload, headers []byte
-	future           string // the id of the local future that sends it, if any
 }
 
 var outgoings = sync.Pool{New: func() any { return new(outgoing) }}
@@ -217,7 +210,7 @@ func takeOutgoing() *outgoing { return outgoings.Get().(*outgoing) }
 // free gives the memory back. The endpoint keeps none of it: what is larger is in memory of its
 // own.
 func (o *outgoing) free() {
-	o.Outgoing, o.future = endpoint.Outgoing{}, ""
+	o.Outgoing = endpoint.Outgoing{}
 	outgoings.Put(o)
 }
 
@@ -311,7 +304,7 @@ func (p *process) writeWith(o *outgoing, s codec.Serializer, message any) error 
 	if len(payload) > maxMaxMessage {
 		return tooLarge(message, len(payload))
 	}
-	if len(payload) > wire.MaxInline && p.peer.node.memory.contains(payload) {
+	if len(payload) > wire.MaxInline && p.peer.node.memory.Contains(payload) {
 		payload, o.Lent = append(p.peer.route.Buffer(len(payload))[:0], payload...), true
 	}
 	o.Payload, o.Type = payload, p.peer.typeName(name)

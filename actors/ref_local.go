@@ -9,6 +9,7 @@ import (
 
 	"railyard/actors/internal/localcopy"
 	"railyard/endpoint"
+	"railyard/internal/local"
 	"railyard/rma"
 )
 
@@ -39,7 +40,7 @@ func (n *Node) transferLocally(ctx context.Context, t *refOp) error {
 	case notified == nil:
 		return nil
 	}
-	if n.sendLocal(ctx, notified, options.NotifyMessage, true) != nil { // the mailbox stayed full until ctx ended
+	if local.Send(ctx, true, n.system, notified, options.NotifyMessage) != nil { // the mailbox stayed full until ctx ended
 		return t.canceled(ctx)
 	}
 	return nil

@@ -57,7 +57,15 @@ func (r *notice) append(b []byte) []byte {
 }
 
 func parseNotice(b []byte) (r notice, err error) {
-	for _, field := range []any{&r.target, &r.typeName, &r.size, &r.kind, &r.reason} {
+	if !parseFields(b, &r.target, &r.typeName, &r.size, &r.kind, &r.reason) {
+		return notice{}, errBadNotice
+	}
+	return r, nil
+}
+
+// parseFields reads strings and varints into *string and *uint64 fields, and reports whether all were there.
+func parseFields(b []byte, fields ...any) bool {
+	for _, field := range fields {
 		n := 0
 		switch field := field.(type) {
 		case *string:
@@ -66,11 +74,11 @@ func parseNotice(b []byte) (r notice, err error) {
 			*field, n = protowire.ConsumeVarint(b)
 		}
 		if n < 0 {
-			return notice{}, errBadNotice
+			return false
 		}
 		b = b[n:]
 	}
-	return r, nil
+	return true
 }
 
 // tellRefused lets the peer's node know. It waits for nothing.
@@ -103,7 +111,7 @@ func (n *Node) refusedThere(from *endpoint.Endpoint, payload []byte) error {
 	if i := r.kind - 1; i < uint64(len(refusals)) {
 		cause.kind = refusals[i]
 	}
-	n.undelivered(actor.NewPID(from.Address(), r.target),
+	n.undelivered(nil, actor.NewPID(from.Address(), r.target),
 		letter{message: &Undecoded{Type: r.typeName, Size: int(min(r.size, maxMaxMessage)), Cause: cause}}, cause)
 	return nil
 }

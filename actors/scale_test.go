@@ -52,7 +52,7 @@ func TestThousandsOfWatches(t *testing.T) {
 	for range watchers {
 		next(t, ready, "a watcher that watches")
 	}
-	require.Equal(t, watchers*childActors, a.watches.count())
+	require.Equal(t, watchers*childActors, a.watches.Len())
 	_, err := a.sys.Root.RequestFuture(actor.NewPID(c.address, "echo"), text("all have come"), patience).Result()
 	require.NoError(t, err)
 	e, err := a.Connect(testContext(t), c.address)
@@ -67,7 +67,7 @@ func TestThousandsOfWatches(t *testing.T) {
 	took := time.Since(known)
 	t.Logf("%d watches told within %v", watchers*childActors, took)
 	require.Less(t, took, 2*time.Second)
-	require.Zero(t, a.watches.count())
+	require.Zero(t, a.watches.Len())
 	mu.Lock()
 	defer mu.Unlock()
 	require.Len(t, told, watchers*childActors)
@@ -108,7 +108,7 @@ func TestRestartsOfAPeer(t *testing.T) {
 		heap, goroutines = append(heap, heapInUse()), append(goroutines, runtime.NumGoroutine())
 	}
 	w.nothing(t)
-	require.Zero(t, a.watches.count())
+	require.Zero(t, a.watches.Len())
 	n := len(a.inlets.Report().Sessions)
 	require.LessOrEqual(t, n, 1, "records of ended sessions")
 	half := len(heap) / 2

@@ -104,16 +104,16 @@ func (n *Node) shutdown(ctx context.Context) error {
 	early, done := context.WithTimeout(ctx, part(ctx, 2, n.cfg.OutageLimit))
 	spawned.wait(early, spawnedStall)
 	done()
-	n.spawns.close()
+	n.spawns.Close()
 	n.cancel()
 	n.streams.Shutdown()
 	err := n.manager().Shutdown(ctx)
-	n.futures.close()
+	n.requests.close()
 	if spawned.wait(ctx, 0); !spawned.onlyCallers() {
 		err = errors.Join(err, fmt.Errorf("remotely spawned actors are still running: %w", ctx.Err()))
-		n.system.Root.Stop(n.activator)
+		n.system.Root.Stop(n.activator.PID)
 	} else if len(spawned.ids) == 0 {
-		err = errors.Join(err, n.stopActivator(ctx))
+		err = errors.Join(err, n.activator.Wait(ctx))
 	}
 	n.workMu.Lock()
 	n.stopping = true
@@ -129,13 +129,13 @@ func (n *Node) shutdown(ctx context.Context) error {
 	n.log.Info("node stopped", zap.String("address", n.address), zap.Error(err))
 	if err == nil && len(spawned.ids) > 0 { // they may still use memory from Alloc
 		go func() {
-			if err := n.memory.close(n.stopActivator(context.Background()) == nil); err != nil {
+			if err := n.memory.Close(n.activator.Wait(context.Background()) == nil); err != nil {
 				n.log.Warn("memory from Alloc was not unmapped", zap.Error(err))
 			}
 		}()
 		return nil
 	}
-	return errors.Join(err, n.memory.close(err == nil))
+	return errors.Join(err, n.memory.Close(err == nil))
 }
 
 // part returns one nth of the time that ctx leaves, and at most limit.
@@ -166,8 +166,7 @@ type poisoned struct {
 // poisonSpawned ends spawning for peers, and has the spawned actors stop behind the messages that they have.
 func (n *Node) poisonSpawned(ctx context.Context) *poisoned {
 	s := &poisoned{node: n, moved: time.Now(), callerStall: part(ctx, 4, callerStall)}
-	answer, _ := n.ask(ctx, n.activator, &endSpawned{stopped: &s.stopped}) // if ctx has ended, stopActivator reports that
-	s.ids, _ = answer.([]string)
+	s.ids = n.activator.End(ctx, &s.stopped) // if ctx has ended, a later step reports that
 	for _, id := range s.ids {
 		n.inlets.PostUser(id, &actor.PoisonPill{})
 	}

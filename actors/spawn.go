@@ -4,38 +4,33 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/remote"
 
+	"railyard/actors/internal/codec"
+	"railyard/actors/internal/spawn"
+	"railyard/endpoint"
+	"railyard/endpoint/session"
+	"railyard/internal/feature"
+	"railyard/internal/hostapi"
+	"railyard/rail"
 	"railyard/rma"
 )
 
 // Errors of remote spawning. Test for them with errors.Is.
 var (
 	// ErrUnknownKind means that the kind is not in the peer's [Config.Kinds].
-	ErrUnknownKind = errors.New("actors: unknown actor kind (add it to the peer's Config.Kinds)")
+	ErrUnknownKind = spawn.ErrUnknownKind
 	// ErrNameTaken means that the peer already has an actor of that name. Its PID is returned with the error.
-	ErrNameTaken = errors.New("actors: actor name already in use")
+	ErrNameTaken = spawn.ErrNameTaken
 	// ErrNotAllowed means that the peer's [Config.Allow] or [Config.Authorize] rejected a message or spawn.
-	ErrNotAllowed = errors.New("actors: access denied by the receiver's Config.Allow or Config.Authorize")
+	ErrNotAllowed = codec.ErrNotAllowed
 	// ErrTooManySpawned means that the peer has reached its [Config.MaxSpawned]. Other temporary refusals match it too, and say in their
 	// text what they are: 4,096 requests are waiting at the peer, or it is shutting down.
-	ErrTooManySpawned = errors.New("actors: too many remotely spawned actors (raise the peer's Config.MaxSpawned)")
+	ErrTooManySpawned = spawn.ErrTooManySpawned
 	// ErrSpawnFailed means that spawning failed at the peer.
-	ErrSpawnFailed = errors.New("actors: remote spawn failed (see the peer's log)")
-)
-
-// activatorName is how peers address whoever spawns; that of protoactor's own remote has it too.
-const activatorName = "activator"
-
-// Answers beyond remote.ResponseStatusCode's.
-const (
-	statusNotAllowed = int32(remote.ResponseStatusCodeMAX) + 100 + iota
-	statusTooMany
-	statusFailed
-	statusCanceled // answers a request for cancelKind
+	ErrSpawnFailed = spawn.ErrSpawnFailed
 )
 
 // Spawn starts an actor with a generated name on the node at address. The kind must be in that node's [Config.Kinds].
@@ -51,56 +46,86 @@ func (n *Node) Spawn(ctx context.Context, address, kind string) (*actor.PID, err
 // If it is in use, SpawnNamed returns the existing PID and [ErrNameTaken]. An actor that was handed out that way is not stopped when
 // the call that started it fails.
 func (n *Node) SpawnNamed(ctx context.Context, address, name, kind string) (*actor.PID, error) {
-	pid, err := n.spawnAt(ctx, address, &remote.ActorPidRequest{Name: name, Kind: kind})
+	var pid *actor.PID
+	err := spawn.Check(name, kind)
+	if err == nil {
+		pid, err = n.spawnAt(ctx, address, &remote.ActorPidRequest{Name: name, Kind: kind}, false)
+	}
 	if err != nil {
 		return pid, fmt.Errorf("spawning %.64q of kind %q at %s: %w", name, kind, address, err)
 	}
 	return pid, nil
 }
 
-func (n *Node) spawnAt(ctx context.Context, address string, request *remote.ActorPidRequest) (*actor.PID, error) {
-	if request.Kind == cancelKind || strings.HasPrefix(request.Kind, linkedPrefix) {
-		return nil, ErrUnknownKind
+// SpawnLinked is like [Node.Spawn], but the new actor is a child of the calling actor. Call it inside Receive, which it blocks until the
+// child exists or ctx ends, or with the context of an [Await].
+//
+//   - The child stops when its parent stops or restarts. As with local children, the parent waits for that: if the child's node is
+//     unreachable, for up to Config.OutageLimit.
+//   - The child stops when its node's session with this node ends.
+//   - The parent gets one actor.Terminated when the child stops, or with the reason AddressTerminated when the session ends. It can then
+//     spawn a new child, on any node. Each node notices an outage by its own OutageLimit, so the two children may overlap.
+//     A parent that is stopping or restarting gets Terminated too. SpawnLinked returns [ErrNoTarget] then, because a new child would keep
+//     the parent from ending.
+//
+// A child that panics is restarted on its own node, like any spawned actor. To leave the decision to the parent, it stops itself instead.
+// The parent's strategy does not restart a remote child, and the child's Context.Parent is not its linked parent: send it a PID to answer.
+//
+// Besides the errors of Spawn, it returns [rma.ErrUnsupported] for a peer of v0.2.0 or earlier, and [ErrNotAllowed] if the peer would not
+// let this node watch and stop the child.
+func (n *Node) SpawnLinked(ctx context.Context, parent actor.Context, address, kind string) (child *actor.PID, err error) {
+	if parent == nil || parent.ActorSystem() != n.system {
+		return nil, fmt.Errorf("the parent must be an actor of this node: %w", ErrNoTarget)
 	}
-	if len(request.Name) > maxSpawnedName {
-		err := fmt.Errorf("the name has %d bytes; the limit is %d: %w", len(request.Name), maxSpawnedName, rma.ErrTooLarge)
-		return nil, alsoMatches{err, ErrSpawnFailed}
+	if _, alive := n.system.ProcessRegistry.GetLocal(parent.Self().Id); !alive {
+		return nil, fmt.Errorf("the parent has stopped: %w", ErrNoTarget)
 	}
-	if n.isLocal(address) {
-		return n.spawns.run(ctx, n.activator, request)
+	start := func() (*actor.PID, error) { return n.spawnAt(ctx, address, &remote.ActorPidRequest{Kind: kind}, true) }
+	if t := taskOf(ctx, parent); t != nil {
+		child, err = t.spawnChild(start)
+	} else {
+		child, err = n.spawns.Adopt(parent, start)
+	}
+	if errors.Is(err, spawn.ErrParentEnding) {
+		err = fmt.Errorf("%w: %w", err, ErrNoTarget)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("spawning a linked actor of kind %q at %s: %w", kind, address, err)
+	}
+	return child, nil
+}
+
+func (n *Node) spawnAt(ctx context.Context, address string, r *remote.ActorPidRequest, linked bool) (*actor.PID, error) {
+	if n.isLocal(address) { // there is no session to link to
+		if err := spawn.Check(r.Name, r.Kind); err != nil {
+			return nil, err
+		}
+		return n.spawns.Run(ctx, n.activator.PID, r)
 	}
 	e, err := n.Connect(ctx, address)
 	if err != nil {
 		return nil, err
 	}
-	return n.spawns.run(ctx, actor.NewPID(e.Address(), activatorName), request)
+	if linked {
+		if !hostapi.Of(e).Has(feature.Links) {
+			return nil, fmt.Errorf("the peer lacks the feature %q: %w", feature.Links, rma.ErrUnsupported)
+		}
+		r.Kind = spawn.LinkedPrefix + r.Kind
+	}
+	return n.spawns.Run(ctx, actor.NewPID(e.Address(), spawn.ActivatorName), r)
 }
 
-// spawnedPID reads the activator's answer.
-func spawnedPID(message any) (*actor.PID, error) {
-	header, answer, _ := actor.UnwrapEnvelope(message)
-	if _, dead := answer.(*actor.DeadLetterResponse); dead {
-		return nil, fmt.Errorf("%w: %w", ErrSpawnFailed, actor.ErrDeadLetter)
+// activate handles a peer's message to the activator.
+func (n *Node) activate(from *endpoint.Endpoint, d *session.Delivery, message any) error {
+	r, ok := message.(*remote.ActorPidRequest)
+	switch {
+	case !ok:
+		return fmt.Errorf("%T to the activator: %w", message, ErrReserved)
+	case d.Sender == nil:
+		return fmt.Errorf("spawn request without a sender: %w", ErrBadMessage)
 	}
-	response, ok := answer.(*remote.ActorPidResponse)
-	if !ok {
-		return nil, fmt.Errorf("unexpected response %T: %w", answer, ErrBadMessage)
+	if denied := n.activator.Receive(from, r, d.Type.S, n.senderOfDelivery(d)); denied != nil {
+		n.events.Publish(rail.Event{Kind: rail.MessageRefused, Peer: from.Address(), Cause: fmt.Errorf("spawn of kind %q: %w", r.GetKind(), denied)})
 	}
-	switch response.GetStatusCode() {
-	case remote.ResponseStatusCodeOK.ToInt32():
-		if response.GetPid() == nil {
-			return nil, fmt.Errorf("response has no PID: %w", ErrBadMessage)
-		}
-		return response.GetPid(), nil
-	case remote.ResponseStatusCodePROCESSNAMEALREADYEXIST.ToInt32():
-		return response.GetPid(), ErrNameTaken
-	case remote.ResponseStatusCodeERROR.ToInt32():
-		return nil, ErrUnknownKind
-	case statusNotAllowed:
-		return nil, ErrNotAllowed
-	case statusTooMany:
-		return nil, spawnRefusal(header)
-	default:
-		return nil, fmt.Errorf("status %d: %w", response.GetStatusCode(), ErrSpawnFailed)
-	}
+	return nil
 }

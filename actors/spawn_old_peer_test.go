@@ -8,6 +8,7 @@ import (
 	"github.com/asynkron/protoactor-go/remote"
 	"github.com/stretchr/testify/require"
 
+	"railyard/actors/internal/spawn"
 	"railyard/rma"
 )
 
@@ -19,17 +20,17 @@ func TestFailedSpawnIsUndoneAtAPeerThatCannotCancel(t *testing.T) {
 		ctx, cancel := context.WithCancel(testContext(t))
 		failed := make(chan error)
 		go func() {
-			_, err := a.spawns.run(ctx, b.at(oldActivator.Id), &remote.ActorPidRequest{Name: name, Kind: "echo"})
+			_, err := a.spawns.Run(ctx, b.at(oldActivator.Id), &remote.ActorPidRequest{Name: name, Kind: "echo"})
 			failed <- err
 		}()
 		caller := next(t, requests, "the request").sender
 		cancel()
 		require.ErrorIs(t, <-failed, rma.ErrOutcomeUnknown)
-		require.True(t, isSpawnCancel(next(t, requests, "the cancel").message))
+		require.True(t, spawn.IsCancel(next(t, requests, "the cancel").message))
 
 		b.echo(t, "child")
 		b.sys.Root.Send(caller, &remote.ActorPidResponse{Pid: b.at("child")})
-		b.sys.Root.Send(caller, noActor(remote.ResponseStatusCodeERROR.ToInt32()))
+		b.sys.Root.Send(caller, &remote.ActorPidResponse{StatusCode: remote.ResponseStatusCodeERROR.ToInt32()})
 		eventually(t, func() bool {
 			_, waits := a.sys.ProcessRegistry.GetLocal(caller.Id)
 			_, lives := b.sys.ProcessRegistry.GetLocal("child")
@@ -46,5 +47,7 @@ func TestFailedSpawnIsUndoneAtAPeerThatCannotCancel(t *testing.T) {
 // Older releases take every notice for a refusal, and drop one that does not parse.
 func TestForwardNoticeIsNoValidRefusal(t *testing.T) {
 	_, err := parseNotice(nil)
+	require.ErrorIs(t, err, errBadNotice)
+	_, err = parseNotice(detail{1, "node:1", "incarnation"}.encode())
 	require.ErrorIs(t, err, errBadNotice)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"railyard/actors/internal/spawn"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -109,15 +111,11 @@ func TestSpawnWhileTheNodeIsEnding(t *testing.T) {
 	require.NoError(t, err)
 	b.sys.Root.Stop(first)
 	next(t, stopped, "its end")
-	answers := make(chan any, 1)
-	b.sys.Root.RequestWithCustomSender(b.activator, &remote.ActorPidRequest{Name: "me", Kind: "slow"},
-		b.sys.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
-			if m, ok := ctx.Message().(*remote.ActorPidResponse); ok {
-				answers <- m
-			}
-		})))
-	b.sys.Root.Send(b.activator, &endSpawned{})
-	_, err = spawnedPID(next(t, answers, "the answer, while the first actor is still ending"))
+	second := b.sys.Root.RequestFuture(b.activator.PID, &remote.ActorPidRequest{Name: "me", Kind: "slow"}, patience)
+	b.activator.End(ctx, new(sync.Map))
+	answer, err := second.Result()
+	require.NoError(t, err, "the answer, while the first actor is still ending")
+	_, err = spawn.Result(answer)
 	require.ErrorIs(t, err, ErrTooManySpawned)
 	close(goOn)
 }
@@ -179,7 +177,7 @@ func TestWhatIsNotSpawned(t *testing.T) {
 	require.ErrorIs(t, err, ErrTooManySpawned)
 
 	// Nothing else reaches the activator.
-	for _, name := range []string{"activator", activatorID} {
+	for _, name := range []string{"activator", spawn.ActivatorID} {
 		a.sys.Root.Stop(b.at(name))
 		a.sys.Root.Poison(b.at(name))
 		_, err = a.sys.Root.RequestFuture(b.at(name), text("x"), patience).Result()
@@ -225,7 +223,7 @@ func TestShutdownEndsWhatWasSpawned(t *testing.T) {
 	require.NoError(t, b.Shutdown(ctx))
 	require.Len(t, processed, count)
 	next(t, stopped, "the end of what was spawned")
-	_, there := b.sys.ProcessRegistry.GetLocal(activatorID)
+	_, there := b.sys.ProcessRegistry.GetLocal(spawn.ActivatorID)
 	require.False(t, there)
 }
 
@@ -274,7 +272,7 @@ func TestPeersReachWhatIsAllowed(t *testing.T) {
 	require.NoError(t, err)
 	back := newWatcher(b)
 	back.order(t, a.at("echo"), false)
-	settled(t, "the watch has come", func() bool { return a.watched.count() == 1 })
+	settled(t, "the watch has come", func() bool { return a.watched.Len() == 1 })
 	require.NoError(t, a.sys.Root.StopFuture(a.at("echo")).Wait())
 	back.once(t, a.at("echo"), actor.TerminatedReason_Stopped)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"railyard/actors/internal/watch"
 	"railyard/internal/protoactor"
 	"railyard/rma"
 )
@@ -91,10 +92,10 @@ func TestTerminatedWhenTheActorStops(t *testing.T) {
 		w.order(t, who, false)
 		w.order(t, who, false) // twice makes no second Terminated
 		later.order(t, who, false)
-		eventually(t, func() bool { return b.watched.count() == 2 }, "all three Watch have come")
+		eventually(t, func() bool { return b.watched.Len() == 2 }, "all three Watch have come")
 		b.sys.Root.Stop(watched)
 		w.once(t, who, actor.TerminatedReason_Stopped)
-		eventually(t, func() bool { return a.watches.count() == 0 && b.watched.count() == 0 }, "the tables are empty")
+		eventually(t, func() bool { return a.watches.Len() == 0 && b.watched.Len() == 0 }, "the tables are empty")
 		w.nothing(t)
 	}
 }
@@ -104,7 +105,7 @@ func TestTerminatedForActorsThatAreNotThere(t *testing.T) {
 	w := newWatcher(a)
 	w.order(t, b.at("nobody"), false)
 	w.once(t, b.at("nobody"), actor.TerminatedReason_NotFound)
-	require.Zero(t, b.watched.count())
+	require.Zero(t, b.watched.Len())
 }
 
 // Actors of two peers may have one name, and one watcher.
@@ -114,12 +115,12 @@ func TestOneNameAtTwoPeers(t *testing.T) {
 	for _, n := range []testNode{b, c} {
 		n.inbox(t, "watched")
 		w.order(t, n.at("watched"), false)
-		eventually(t, func() bool { return n.watched.count() == 1 }, "Watch has come")
+		eventually(t, func() bool { return n.watched.Len() == 1 }, "Watch has come")
 	}
-	require.Equal(t, 2, a.watches.count())
+	require.Equal(t, 2, a.watches.Len())
 	c.sys.Root.Stop(c.at("watched"))
 	w.once(t, c.at("watched"), actor.TerminatedReason_Stopped)
-	require.Equal(t, 1, a.watches.count())
+	require.Equal(t, 1, a.watches.Len())
 	b.sys.Root.Stop(b.at("watched"))
 	w.once(t, b.at("watched"), actor.TerminatedReason_Stopped)
 	w.nothing(t)
@@ -131,10 +132,10 @@ func TestUnwatch(t *testing.T) {
 	w, still := newWatcher(a), newWatcher(a)
 	w.order(t, b.at("watched"), false)
 	still.order(t, b.at("watched"), false)
-	eventually(t, func() bool { return b.watched.count() == 2 }, "both Watch have come")
+	eventually(t, func() bool { return b.watched.Len() == 2 }, "both Watch have come")
 	w.order(t, b.at("watched"), true)
-	eventually(t, func() bool { return b.watched.count() == 1 }, "Unwatch has come")
-	require.Equal(t, 1, a.watches.count())
+	eventually(t, func() bool { return b.watched.Len() == 1 }, "Unwatch has come")
+	require.Equal(t, 1, a.watches.Len())
 	b.sys.Root.Stop(watched)
 	still.once(t, b.at("watched"), actor.TerminatedReason_Stopped)
 	w.nothing(t)
@@ -148,7 +149,7 @@ func TestTerminatedWhenTheNodeShutsDown(t *testing.T) {
 	w := newWatcher(a)
 	w.order(t, b.at("one"), false)
 	w.order(t, b.at("two"), false)
-	eventually(t, func() bool { return b.watched.count() == 2 }, "both Watch have come")
+	eventually(t, func() bool { return b.watched.Len() == 2 }, "both Watch have come")
 	require.NoError(t, b.Shutdown(testContext(t)))
 	who := []string{}
 	for range 2 {
@@ -158,7 +159,7 @@ func TestTerminatedWhenTheNodeShutsDown(t *testing.T) {
 	}
 	assert.ElementsMatch(t, []string{"one", "two"}, who)
 	w.nothing(t)
-	require.Zero(t, a.watches.count())
+	require.Zero(t, a.watches.Len())
 }
 
 // A peer that is killed says no goodbye: silence has to tell. Watchers and futures learn of it
@@ -186,8 +187,8 @@ func TestTheEndOfAPeerThatIsKilled(t *testing.T) {
 	}
 	require.ErrorIs(t, e.Err(), rma.ErrEndpointDown)
 	w.nothing(t)
-	require.Zero(t, a.watches.count())
-	require.Zero(t, a.futures.count())
+	require.Zero(t, a.watches.Len())
+	require.Zero(t, a.requests.table.Len())
 }
 
 // A request that comes back because its endpoint has ended, and the end itself, answer a future once between them.
@@ -202,10 +203,10 @@ func TestAFutureIsAnsweredOnce(t *testing.T) {
 		require.True(t, ok)
 		a.sys.Root.RequestWithCustomSender(b.at("x"), text("x"), future)
 		if endsFirst {
-			a.futures.down(e, rma.ErrEndpointDown)
+			a.requests.sessionEnded(e, rma.ErrEndpointDown)
 		}
-		a.undelivered(b.at("x"), letter{message: text("x"), sender: future}, rma.ErrOutcomeUnknown)
-		a.futures.down(e, rma.ErrEndpointDown)
+		a.undelivered(e, b.at("x"), letter{message: text("x"), sender: future}, rma.ErrOutcomeUnknown)
+		a.requests.sessionEnded(e, rma.ErrEndpointDown)
 		require.EqualValues(t, 1, answers.Load())
 	}
 }
@@ -213,7 +214,7 @@ func TestAFutureIsAnsweredOnce(t *testing.T) {
 // counting stands for a future.
 type counting struct{ atomic.Int64 }
 
-func (c *counting) fail(error) { c.Add(1) }
+func (c *counting) Fail(error) { c.Add(1) }
 
 func (c *counting) SendUserMessage(*actor.PID, any)   { c.Add(1) }
 func (c *counting) SendSystemMessage(*actor.PID, any) {}
@@ -243,10 +244,10 @@ func TestWatchersOfAPeerThatIsGone(t *testing.T) {
 	require.NoError(t, err)
 	w := newWatcher(a)
 	w.order(t, b.at("watched"), false)
-	eventually(t, func() bool { return b.watched.count() == 1 }, "Watch has come")
+	eventually(t, func() bool { return b.watched.Len() == 1 }, "Watch has come")
 	require.NoError(t, a.Shutdown(testContext(t)))
 	require.Equal(t, a.at(w.pid.Id).String(), next(t, unwatched, "Unwatch").String())
-	require.Zero(t, b.watched.count())
+	require.Zero(t, b.watched.Len())
 }
 
 // spying tells whom Unwatch messages are about.
@@ -265,7 +266,7 @@ func (s spying) PostSystemMessage(m any) {
 // Watchers and futures that have ended are swept out of the tables, so that these stay in
 // proportion.
 func TestTablesAreSwept(t *testing.T) {
-	const many = 4 * minSweep
+	const many = 4 * watch.MinSweep
 	a, b := node(t), node(t)
 	b.inbox(t, "watched")
 	who := b.at("watched")
@@ -276,36 +277,7 @@ func TestTablesAreSwept(t *testing.T) {
 		w.order(t, who, false)
 		require.NoError(t, a.sys.Root.StopFuture(w.pid).Wait())
 	}
-	require.LessOrEqual(t, a.watches.count(), 2*minSweep)
-	eventually(t, func() bool { return b.watched.count() <= 2*minSweep }, "the peer is told")
-	require.LessOrEqual(t, a.futures.count(), 2*minSweep)
-}
-
-func (f *futures) count() int {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return len(f.waiting)
-}
-
-func (t *watches) count() int {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	n := 0
-	for _, list := range t.byName {
-		n += len(list)
-	}
-	if n != t.size {
-		return -1
-	}
-	return n
-}
-
-func (t *watched) count() int {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	n := 0
-	for _, pairs := range t.by {
-		n += len(pairs)
-	}
-	return n
+	require.LessOrEqual(t, a.watches.Len(), 2*watch.MinSweep)
+	eventually(t, func() bool { return b.watched.Len() <= 2*watch.MinSweep }, "the peer is told")
+	require.LessOrEqual(t, a.requests.table.Len(), 2*watch.MinSweep)
 }

@@ -14,6 +14,7 @@ import (
 	"railyard/endpoint/session"
 	"railyard/internal/feature"
 	"railyard/internal/outbound"
+	"railyard/internal/peerclock"
 	"railyard/rail"
 	"railyard/supervision"
 )
@@ -50,6 +51,7 @@ type Endpoint struct {
 	links     linkTable
 
 	hs         handshake.State
+	peerClock  atomic.Pointer[peerclock.Offset] // a cache of that in hs, which needs no lock
 	ops        operationTable
 	alarm      alarm
 	crash      crashRecord

@@ -9,6 +9,7 @@ import (
 	"railyard/internal/feature"
 	"railyard/internal/hostapi"
 	"railyard/internal/outbound"
+	"railyard/internal/peerclock"
 	"railyard/wire"
 )
 
@@ -29,6 +30,15 @@ func (h hostView) PeerIncarnation() wire.NodeID {
 	h.e.mu.Lock()
 	defer h.e.mu.Unlock()
 	return h.e.hs.PeerIncarnation()
+}
+
+func (h hostView) PeerClock() *peerclock.Offset {
+	o := h.e.peerClock.Load()
+	if o == nil {
+		h.e.inspect(func() { o = h.e.hs.PeerClock() })
+		h.e.peerClock.Store(o)
+	}
+	return o
 }
 
 func (h hostView) Send(m *outbound.Message) (caughtUp <-chan struct{}, err error) {

@@ -215,6 +215,7 @@ type Hello struct {
 	Padding []byte `protobuf:"bytes,26,opt,name=padding,proto3" json:"padding,omitempty"` // probe: to be echoed, to test full-size packets
 	// With the feature "memory-budget":
 	FirstWindow   uint64 `protobuf:"varint,40,opt,name=first_window,json=firstWindow,proto3" json:"first_window,omitempty"` // the part of window that the peer may use until it is told otherwise
+	Clock         int64  `protobuf:"varint,49,opt,name=clock,proto3" json:"clock,omitempty"`                                // the monotonic clock of the sender, in nanoseconds; 0 up to v0.3.0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -438,6 +439,13 @@ func (x *Hello) GetFirstWindow() uint64 {
 	return 0
 }
 
+func (x *Hello) GetClock() int64 {
+	if x != nil {
+		return x.Clock
+	}
+	return 0
+}
+
 // Device is one card at which the sender can be dialed.
 type Device struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -624,6 +632,7 @@ type Answer struct {
 	Padding []byte `protobuf:"bytes,17,opt,name=padding,proto3" json:"padding,omitempty"` // to a probe: its padding
 	// With the feature "memory-budget":
 	FirstWindow   uint64 `protobuf:"varint,40,opt,name=first_window,json=firstWindow,proto3" json:"first_window,omitempty"` // as in Hello
+	Clock         int64  `protobuf:"varint,49,opt,name=clock,proto3" json:"clock,omitempty"`                                // as in Hello
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -780,6 +789,13 @@ func (x *Answer) GetPadding() []byte {
 func (x *Answer) GetFirstWindow() uint64 {
 	if x != nil {
 		return x.FirstWindow
+	}
+	return 0
+}
+
+func (x *Answer) GetClock() int64 {
+	if x != nil {
+		return x.Clock
 	}
 	return 0
 }
@@ -1012,7 +1028,7 @@ const file_wire_control_proto_rawDesc = "" +
 	"\x05nonce\x18\x03 \x01(\fR\x05nonce\x12\x12\n" +
 	"\x04node\x18\x04 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x05 \x01(\fR\vincarnation\x12\x12\n" +
-	"\x04name\x18\x06 \x01(\tR\x04name\"\xec\x05\n" +
+	"\x04name\x18\x06 \x01(\tR\x04name\"\x82\x06\n" +
 	"\x05Hello\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x1a\n" +
 	"\bfeatures\x18\x02 \x01(\x04R\bfeatures\x12\x12\n" +
@@ -1044,7 +1060,8 @@ const file_wire_control_proto_rawDesc = "" +
 	"\x05probe\x18\x18 \x01(\bR\x05probe\x12\x14\n" +
 	"\x05paths\x18\x19 \x01(\fR\x05paths\x12\x18\n" +
 	"\apadding\x18\x1a \x01(\fR\apadding\x12!\n" +
-	"\ffirst_window\x18( \x01(\x04R\vfirstWindow\"`\n" +
+	"\ffirst_window\x18( \x01(\x04R\vfirstWindow\x12\x14\n" +
+	"\x05clock\x181 \x01(\x03R\x05clock\"`\n" +
 	"\x06Device\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x12\n" +
@@ -1060,7 +1077,7 @@ const file_wire_control_proto_rawDesc = "" +
 	"have_yours\x18\x04 \x01(\bR\thaveYours\x12\x1a\n" +
 	"\brefusals\x18\x05 \x01(\fR\brefusals\x12\x1a\n" +
 	"\brejected\x18\x06 \x01(\bR\brejected\x12\x12\n" +
-	"\x04done\x18\a \x01(\bR\x04done\"\x8e\x04\n" +
+	"\x04done\x18\a \x01(\bR\x04done\"\xa4\x04\n" +
 	"\x06Answer\x12.\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x1a.railyard.wire.RefusalCodeR\x04code\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x12\n" +
@@ -1081,7 +1098,8 @@ const file_wire_control_proto_rawDesc = "" +
 	"\x06device\x18\x0f \x01(\tR\x06device\x12\x14\n" +
 	"\x05paths\x18\x10 \x01(\fR\x05paths\x12\x18\n" +
 	"\apadding\x18\x11 \x01(\fR\apadding\x12!\n" +
-	"\ffirst_window\x18( \x01(\x04R\vfirstWindow\"`\n" +
+	"\ffirst_window\x18( \x01(\x04R\vfirstWindow\x12\x14\n" +
+	"\x05clock\x181 \x01(\x03R\x05clock\"`\n" +
 	"\aConfirm\x12\x10\n" +
 	"\x03mac\x18\x01 \x01(\fR\x03mac\x12-\n" +
 	"\x06fenced\x18\x02 \x03(\v2\x15.railyard.wire.FencedR\x06fenced\x12\x14\n" +

@@ -4,10 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"strings"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
+
 	"railyard/actors/internal/kit"
+	"railyard/internal/local"
 	"railyard/internal/protoactor"
 )
 
@@ -43,7 +47,7 @@ func (n *Node) kill() (err error) {
 		return nil
 	}
 	for id, p := range protoactor.Actors(n.System) {
-		if !runsNetwork(id) && !protoactor.Freeze(p) {
+		if !runsNetwork(id) && !freeze(p) {
 			err = errors.Join(err, fmt.Errorf("actorstest: cannot kill actor %q: its mailbox has no actor.MessageInvoker field", id))
 		}
 	}
@@ -54,6 +58,18 @@ func (n *Node) kill() (err error) {
 	_ = n.Shutdown(ctx) // it reports that work was cut short, which is the point
 	n.stopSystem()
 	return err
+}
+
+// freeze silences an actor, and reports whether that is possible. One that is being spawned needs a moment.
+func freeze(p *actor.ActorProcess) bool {
+	for range 1000 {
+		if life := local.Follow(p); life != nil {
+			life.Freeze()
+			return true
+		}
+		runtime.Gosched()
+	}
+	return false
 }
 
 // cleanUp ends the node at the end of the test. Unlike kill, it lets the actors release what they own.

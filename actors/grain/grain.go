@@ -30,7 +30,7 @@ const (
 //
 // While the grain is moving or its member is unreachable, Ask looks it up again, until ctx ends or, if that has no deadline, for the
 // cluster's RequestTimeoutTime. It then returns the last error. Unlike the cluster's Request, it never repeats a request that may
-// have run. A request that the grain forwards counts as run only if it reaches the next actor.
+// have run, which includes one that the grain has forwarded. One that was still queued when the grain moved goes to the new activation.
 func Ask[R any](ctx context.Context, n *actors.Node, c *cluster.Cluster, identity, kind string, message any) (R, error) {
 	_, limited := ctx.Deadline()
 	began, patience := time.Now(), firstConnect

@@ -3,6 +3,7 @@ package hostapi
 import (
 	"railyard/internal/feature"
 	"railyard/internal/outbound"
+	"railyard/internal/peerclock"
 	"railyard/wire"
 )
 
@@ -12,6 +13,8 @@ type Endpoint interface {
 	Has(feature.Set) bool
 	// PeerIncarnation identifies the peer's process.
 	PeerIncarnation() wire.NodeID
+	// PeerClock returns the offset of the peer's clock. It is not nil once the peer has delivered a message.
+	PeerClock() *peerclock.Offset
 	// Send sends in this session without waiting; it fails once the endpoint has ended. If a Patient message was sent while the rails are
 	// behind, caughtUp is closed when they no longer are. The sender should wait for that, for at most outbound.MaxPause.
 	Send(*outbound.Message) (caughtUp <-chan struct{}, err error)

@@ -1,10 +1,9 @@
 // Package protoactor holds everything that depends on the version of protoactor-go or on its private fields. The rest of the library
 // uses only names that all supported versions share; docs/compatibility.md lists those versions.
 //
-// Names and fields are looked up once, at start-up. Call [Check] before anything else.
+// Call [Check] before anything else. Every private field is looked up by a finder, so Check covers them all.
+//
+// Six functions write private fields, each because protoactor has no public way to do its job: [Intercept], [Tap.InterceptSends], [Bind],
+// [Unbind], [FailFuture] and [Mailbox.PostAndMove]. The others read them as protoactor does: atomically, under their lock, or because they
+// never change.
 package protoactor
-
-import "errors"
-
-// Check returns an error if the protoactor-go in this build lacks something that this package uses.
-func Check() error { return errors.Join(errInside, errLayout, errNextID, errJSON) }

@@ -23,10 +23,7 @@ func (m Mailbox) Footprint() [FootprintSize]uintptr {
 	content := *u.content.of(m.unbounded)
 	slots := uintptr(unsafe.Pointer(unsafe.SliceData(*u.slots.of(content))))
 	u.lock.of(m.unbounded).Unlock()
-	var context uintptr
-	if v := reflect.ValueOf(*stock.invoker.of(box)); v.Kind() == reflect.Pointer {
-		context = v.Pointer()
-	}
+	context := uintptr(wordsOf(stock.invoker.of(box)).data)
 	system := *stock.system.of(box)
 	return [FootprintSize]uintptr{
 		uintptr(box), uintptr(box) + CacheLine, stock.queueOf(m.Box).Pointer(), uintptr(m.unbounded), uintptr(content),

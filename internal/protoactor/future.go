@@ -2,8 +2,8 @@ package protoactor
 
 import (
 	"reflect"
+	"slices"
 	"sync"
-	"sync/atomic"
 	"unsafe"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -11,40 +11,32 @@ import (
 
 // futureLayout describes the process behind protoactor's futures. The lock of cond guards the other fields.
 type futureLayout struct {
-	is          reflect.Type
-	cond        field[*sync.Cond]
-	pid         field[*actor.PID]
-	done        field[bool]
-	err         field[error]
-	pipes       field[[]*actor.PID]
-	completions field[[]func(any, error)]
+	is     reflect.Type
+	broken bool
+	cond   field[*sync.Cond]
+	pid    field[*actor.PID]
+	done   field[bool]
+	err    field[error]
+	pipes  field[[]*actor.PID]
 }
 
-// knownFuture is learned from the first future seen, since making one takes an actor system.
-var knownFuture atomic.Pointer[futureLayout]
+func findFuture(is reflect.Type, f *finder) futureLayout {
+	l := futureLayout{is: is}
+	embedded := reflect.PointerTo(is.Elem().Field(0).Type)
+	l.cond.find(embedded, "cond", f)
+	l.pid.find(embedded, "pid", f)
+	l.done.find(embedded, "done", f)
+	l.err.find(embedded, "err", f)
+	l.pipes.find(embedded, "pipes", f)
+	return l
+}
 
 // asFuture returns the layout and address of a future, or nil for any other process.
 func asFuture(p actor.Process) (*futureLayout, unsafe.Pointer) {
-	l := knownFuture.Load()
-	if l == nil && isType(p, actorPackage, "futureProcess") {
-		l = &futureLayout{is: reflect.TypeOf(p)}
-		var err error
-		embedded := reflect.PointerTo(l.is.Elem().Field(0).Type)
-		l.cond.find(embedded, "cond", &err)
-		l.pid.find(embedded, "pid", &err)
-		l.done.find(embedded, "done", &err)
-		l.err.find(embedded, "err", &err)
-		l.pipes.find(embedded, "pipes", &err)
-		l.completions.find(embedded, "completions", &err)
-		if err != nil {
-			return nil, nil
-		}
-		knownFuture.Store(l)
+	if l := &probed().future; reflect.TypeOf(p) == l.is && !l.broken {
+		return l, reflect.ValueOf(p).UnsafePointer()
 	}
-	if l == nil || reflect.TypeOf(p) != l.is {
-		return nil, nil
-	}
-	return l, reflect.ValueOf(p).UnsafePointer()
+	return nil, nil
 }
 
 // IsPlainFuture reports whether the process is a future that is not piped to other PIDs, so that completing it cannot block.
@@ -58,7 +50,10 @@ func IsPlainFuture(p actor.Process) bool {
 		return false
 	}
 	defer lock.Unlock()
-	return len(*l.pipes.of(f)) == 0
+	return !slices.ContainsFunc(*l.pipes.of(f), func(pipe *actor.PID) bool {
+		_, ours := Bound(pipe).(Func)
+		return !ours
+	})
 }
 
 // FailFuture completes a future with err, unless it is complete. Protoactor's API offers only its own two errors, and its cluster
@@ -80,17 +75,10 @@ func FailFuture(p actor.Process, err error) {
 // AfterFuture arranges for after to be called once a future has completed or timed out, and reports whether the process is a future.
 // after runs under the future's lock, or at once if the future is complete, so it must neither block nor use the future.
 func AfterFuture(p actor.Process, after func()) bool {
-	l, f := asFuture(p)
-	if l == nil {
-		return false
+	// Not a goroutine that calls Wait: a future wakes only one of its waiters.
+	future, ok := p.(interface{ PipeTo(...*actor.PID) })
+	if ok {
+		future.PipeTo(Bind(actor.NewPID(NoHost, "railyard-after"), Func(func(any) { after() })))
 	}
-	lock := (*l.cond.of(f)).L
-	lock.Lock()
-	defer lock.Unlock()
-	if *l.done.of(f) {
-		after()
-	} else {
-		*l.completions.of(f) = append(*l.completions.of(f), func(any, error) { after() })
-	}
-	return true
+	return ok
 }

@@ -26,11 +26,12 @@ type Mailbox struct {
 // ownMailbox is the mailbox of actors.Mailbox.
 type ownMailbox interface {
 	RunsConcurrently() bool
-	Rewrite(change func(message any) any)
+	Invoker() *actor.MessageInvoker
+	Idle() bool
 }
 
 func boxOf(p *actor.ActorProcess) actor.Mailbox {
-	return *(*actor.Mailbox)(unsafe.Add(unsafe.Pointer(p), inside.mailbox))
+	return *inside.mailbox.of(unsafe.Pointer(p))
 }
 
 // MailboxOf returns the mailbox of an actor.
@@ -74,6 +75,14 @@ func (m Mailbox) Unprocessed() int {
 		n++
 	}
 	return n
+}
+
+// Idle reports whether the mailbox is known not to be running.
+func (m Mailbox) Idle() bool {
+	if own, ok := m.Box.(ownMailbox); ok {
+		return own.Idle()
+	}
+	return m.status != nil && atomic.LoadInt32(m.status) == 0
 }
 
 func (m Mailbox) queued() int {
@@ -122,31 +131,5 @@ func (p Position) Since(earlier Position) int64 {
 		return n + p.Size
 	default:
 		return n
-	}
-}
-
-// Rewrite replaces each queued user message by the result of change. The mailbox must be suspended, as it is between its actor's failure
-// and restart. It does nothing unless the mailbox is actor.Unbounded, actor.Bounded or actors.Mailbox.
-func (m Mailbox) Rewrite(change func(message any) any) {
-	own, isOwn := m.Box.(ownMailbox)
-	switch u, b := &stock.unbounded, &stock.bounded; {
-	case isOwn:
-		own.Rewrite(change)
-	case m.unbounded != nil:
-		u.lock.of(m.unbounded).Lock()
-		defer u.lock.of(m.unbounded).Unlock()
-		slots := *u.slots.of(*u.content.of(m.unbounded))
-		for i, message := range slots {
-			if message != nil {
-				slots[i] = change(message)
-			}
-		}
-	case m.bounded != nil && !m.Dropping: // the senders to a dropping mailbox also remove messages
-		slots, end := *b.slots.of(m.bounded), atomic.LoadUint64(b.in.of(m.bounded))
-		for n := atomic.LoadUint64(b.out.of(m.bounded)); n < end; n++ {
-			if slot := &slots[n%uint64(len(slots))]; atomic.LoadUint64(&slot.position) == n+1 {
-				slot.data = change(slot.data)
-			}
-		}
 	}
 }

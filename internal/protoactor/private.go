@@ -1,54 +1,81 @@
 package protoactor
 
 import (
-	"fmt"
 	"reflect"
 	"sync/atomic"
 	"unsafe"
 
 	"github.com/asynkron/protoactor-go/actor"
+	"github.com/asynkron/protoactor-go/remote"
 )
 
-// Flow control needs to know when a message has been processed, and whether posting one can block. Protoactor exports neither, so this
-// package reads private fields (see docs/decisions/0013-credit-returns-when-processed.md). It accesses them as protoactor does:
-// atomically, under their lock, or because they never change. Only FailFuture, AfterFuture, BoundPID, Mailbox.Rewrite and
-// Mailbox.PostAndMove write.
+// insideLayout describes the private fields of protoactor's exported types.
+type insideLayout struct {
+	mailbox    field[actor.Mailbox]
+	dead       field[int32]
+	sender     field[actor.SenderFunc]
+	process    field[*actor.Process]
+	server     field[unsafe.Pointer]
+	serverType reflect.Type
+}
 
-// inside says where these things are; found once, by name and type.
-var inside, errInside = lookInside()
+var inside = findInside(new(finder))
 
-// offsets are where the fields are, in bytes from the beginning of what they are in.
-type offsets struct{ mailbox, dead, sender, process uintptr }
-
-// lookInside finds the fields. An error says that protoactor has changed.
-func lookInside() (o offsets, err error) {
-	process, root := reflect.TypeFor[actor.ActorProcess](), reflect.TypeFor[actor.RootContext]()
-	for _, f := range []struct {
-		in   reflect.Type
-		name string
-		of   reflect.Type
-		at   *uintptr
-	}{
-		{process, "mailbox", reflect.TypeFor[actor.Mailbox](), &o.mailbox},
-		{process, "dead", reflect.TypeFor[int32](), &o.dead},
-		{root, "senderMiddleware", reflect.TypeFor[actor.SenderFunc](), &o.sender},
-		{reflect.TypeFor[actor.PID](), "p", reflect.TypeFor[*actor.Process](), &o.process},
-	} {
-		field, ok := f.in.FieldByName(f.name)
-		if !ok || field.Type != f.of {
-			return offsets{}, fmt.Errorf("%s has no field %s of type %s", f.in, f.name, f.of)
-		}
-		*f.at = field.Offset
-	}
-	return o, nil
+func findInside(f *finder) (l insideLayout) {
+	l.mailbox.find(reflect.TypeFor[*actor.ActorProcess](), "mailbox", f)
+	l.dead.find(reflect.TypeFor[*actor.ActorProcess](), "dead", f)
+	l.sender.find(reflect.TypeFor[*actor.RootContext](), "senderMiddleware", f)
+	l.process.find(reflect.TypeFor[*actor.PID](), "p", f)
+	l.serverType = l.server.find(reflect.TypeFor[*remote.Remote](), "s", f)
+	return l
 }
 
 // SendsPlainly reports whether no middleware sees what the root sends.
 func SendsPlainly(root *actor.RootContext) bool {
-	return *(*actor.SenderFunc)(unsafe.Add(unsafe.Pointer(root), inside.sender)) == nil
+	return *inside.sender.of(unsafe.Pointer(root)) == nil
 }
 
 // Stopping reports whether the process takes no messages, or soon will not.
 func Stopping(p *actor.ActorProcess) bool {
-	return atomic.LoadInt32((*int32)(unsafe.Add(unsafe.Pointer(p), inside.dead))) != 0
+	return atomic.LoadInt32(inside.dead.of(unsafe.Pointer(p))) != 0
 }
+
+func cacheOf(pid *actor.PID) *unsafe.Pointer {
+	return (*unsafe.Pointer)(unsafe.Pointer(inside.process.of(unsafe.Pointer(pid))))
+}
+
+// Bind makes a new PID lead to p for good, whether or not p is in the registry, and returns it. A copy of it is resolved by its id.
+func Bind(pid *actor.PID, p actor.Process) *actor.PID {
+	*cacheOf(pid) = unsafe.Pointer(&p)
+	return pid
+}
+
+// BoundPID returns a local PID that is bound to p.
+func BoundPID(system *actor.ActorSystem, id string, p actor.Process) *actor.PID {
+	return Bind(system.NewLocalPID(id), p)
+}
+
+// Bound returns the process that a PID is bound to or has cached, or nil. The PID may be nil.
+func Bound(pid *actor.PID) actor.Process {
+	if pid != nil {
+		if p := (*actor.Process)(atomic.LoadPointer(cacheOf(pid))); p != nil {
+			return *p
+		}
+	}
+	return nil
+}
+
+// Unbind clears the process that a PID has cached, so that the PID of a stopped actor does not keep that actor in memory.
+func Unbind(pid *actor.PID) { atomic.StorePointer(cacheOf(pid), nil) }
+
+// Func is a process that calls a function with each user or system message, in the sender's goroutine. The function must not block.
+type Func func(message any)
+
+// SendUserMessage implements actor.Process.
+func (f Func) SendUserMessage(_ *actor.PID, message any) { f(message) }
+
+// SendSystemMessage implements actor.Process.
+func (f Func) SendSystemMessage(_ *actor.PID, message any) { f(message) }
+
+// Stop implements actor.Process.
+func (Func) Stop(*actor.PID) {}

@@ -3,7 +3,6 @@ package protoactor
 import (
 	"reflect"
 	"strings"
-	"unsafe"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"google.golang.org/protobuf/reflect/protoregistry"
@@ -48,20 +47,14 @@ func Prompt(p actor.Process) bool {
 	return IsPlainFuture(p)
 }
 
-// BoundPID returns a local PID that leads to p for good, whether or not p is in the registry. A copy of it is resolved by its id.
-func BoundPID(system *actor.ActorSystem, id string, p actor.Process) *actor.PID {
-	pid := system.NewLocalPID(id)
-	*(**actor.Process)(unsafe.Add(unsafe.Pointer(pid), inside.process)) = &p
-	return pid
+// RouterActor returns the actor in whose name the router with that id sends to its routees.
+func RouterActor(system *actor.ActorSystem, id string) actor.Process {
+	p, _ := system.ProcessRegistry.GetLocal(id + "/router")
+	return p
 }
 
-// Ending reports whether the actor is stopping or restarting. Call it inside Receive. It reports false for a context that middleware has
-// replaced.
-func Ending(c actor.SpawnerContext) bool {
-	v := reflect.Indirect(reflect.ValueOf(c))
-	if v.Kind() != reflect.Struct || v.Type().PkgPath() != actorPackage {
-		return false
-	}
-	state := v.FieldByName("state")
-	return state.CanInt() && state.Int() != 0
+// ManagesRouter reports whether a router passes the message to its own actor, and not to routees.
+func ManagesRouter(message any) bool {
+	_, manages := message.(interface{ ManagementMessage() })
+	return manages
 }

@@ -2,15 +2,23 @@ package main
 
 // outcomeMutants undo the rules on what a failure says about its request, spawn or operation.
 var outcomeMutants = []mutant{
-	{"unknown-is-dead-letter", "actors/futures.go",
-		"protoactor.FailFuture(future, rma.Unknown(cause))", "protoactor.FailFuture(future, actor.ErrDeadLetter)"},
-	{"forward-unannounced", "actors/process.go", "n.notifyRequester(l.sender, forwardedType)", ""},
-	{"timeout-ignored", "actors/process.go", `if o.future != "" {`, "if false {"},
-	{"spawn-not-undone", "actors/activator.go", "child != nil {\n\t\ta.stop(child)", "child != nil {"},
-	{"orphan-canceled", "endpoint/internal/rmaport/requester.go", "\tr.pending--\n",
-		"\tr.pending--\n\tif r.stopped {\n\t\tresult = &rma.Done{ID: req.id, Err: rma.ErrCanceled}\n\t}\n"},
-	{"stale-done", "endpoint/internal/rmaport/requester.go", "r.mailbox.Rewrite(orphan)", ""},
+	{"unknown-is-dead-letter", "actors/requests.go", "protoactor.FailFuture(p, err)", "protoactor.FailFuture(p, actor.ErrDeadLetter)"},
+	{"forward-unannounced", "actors/forward.go", "caller.notify(sender.Id, forwardedType, detail{number: hop.ID, text: hop.Address})", "_ = hop"},
+	{"timeout-ignored", "actors/requests.go", "protoactor.AfterFuture(p, done)", "_ = p"},
+	{"spawn-not-undone", "actors/internal/spawn/activator.go", "child != nil {\n\t\ta.stop(child)", "child != nil {"},
+	{"orphan-canceled", "endpoint/internal/rmaport/request.go", "t.deliver(&req.from,",
+		"if !t.awaits(&req.from) {\nerr = rma.ErrCanceled\n}\nt.deliver(&req.from,"},
+	{"stale-done", "internal/local/life.go", "case !ok || !r.to.Ended():", "case !ok || r.replace != nil || !r.to.Ended():"},
 	{"no-done-after-end", "endpoint/internal/rmaport/port.go", "p.table.refuse(sender, id, c.Kind, cause)", "_ = cause"},
+	{"queue-discarded", "internal/local/life.go", "discard it silently\n\t\tl.deadLetter(message)", "discard it silently"},
+	{"suspended-queue-kept", "internal/local/life.go", "l.process.SendSystemMessage(nil, &actor.ResumeMailbox{})", ""},
+	{"panic-unreported", "internal/local/life.go", "request.Panicked()", ""},
+	{"restart-unseen", "internal/local/life.go", "Restarted() { l.endIncarnation() }", "Restarted() {}"},
+	{"local-forward-unseen", "internal/local/life.go", "l.InterceptSends(l)", ""},
+	{"forward-did-not-run", "actors/internal/request/request.go", "r.cause == nil || !r.ran ||", "true ||"},
+	{"hop-loss-unreported", "actors/requests.go", "q.reportLostHops(e)", ""},
+	{"wait-extends-deadline", "actors/internal/codec/headers.go", "-maxTimeout)-delay)", "-maxTimeout)-0*delay)"},
+	{"router-ignores-caller", "actors/call.go", "c.sending.Store(true)", ""},
 }
 
 func init() { mutants = append(mutants, outcomeMutants...) }

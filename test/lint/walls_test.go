@@ -75,7 +75,7 @@ var library = map[string]wall{
 }
 
 // foundations are internal packages that every part of the library may import.
-var foundations = []string{"internal/loglimit",
+var foundations = []string{"internal/loglimit", "internal/local", "internal/peerclock",
 	"internal/escape", "internal/iova", "internal/mem", "internal/feature", "internal/protoactor", "internal/paths", "internal/sched", "internal/nic"}
 
 // testModules is what tests, and the suite that tests transports, use besides.
@@ -88,12 +88,15 @@ var programs = map[string]wall{
 	"internal": {own: []string{"rma"}, modules: []string{protoactor, protobuf, xsys}},
 	// The parts of package actors.
 	"actors/internal": {own: []string{"internal/hostapi", "internal/inbound", "internal/outbound",
-		"endpoint", "endpoint/session", "rma", "wire", "internal/feature", "internal/protoactor"},
-		modules: []string{protoactor, protobuf}},
+		"endpoint", "endpoint/session", "rma", "wire", "supervision",
+		"internal/feature", "internal/local", "internal/mem", "internal/peerclock", "internal/protoactor"},
+		modules: []string{protoactor, protobuf, xsys, zap}},
+	// The adapter to local actors.
+	"internal/local": {own: []string{"internal/protoactor", "rma"}, modules: []string{protoactor}},
 	// Queues and credit of outgoing messages, and the part of an endpoint that only package actors uses.
 	"internal/outbound":            {own: []string{"endpoint/session", "internal/feature", "rma", "wire"}},
 	"internal/inbound":             {own: []string{"internal/outbound"}},
-	"internal/hostapi":             {own: []string{"internal/feature", "internal/outbound", "wire"}},
+	"internal/hostapi":             {own: []string{"internal/peerclock", "internal/feature", "internal/outbound", "wire"}},
 	"actors/internal/localcopy":    {own: []string{"internal/mem", "rma"}},
 	"actors/internal/certificates": {own: []string{"internal/textfile", "snapshot"}, modules: []string{zap}},
 	// The rate limit of every node's log.

@@ -3,12 +3,16 @@ package codec
 import (
 	"maps"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 	"pgregory.net/rapid"
+
+	"railyard/internal/peerclock"
 )
 
 // header lets tests make protoactor's headers.
@@ -22,14 +26,14 @@ func TestHeadersRoundTrip(t *testing.T) {
 		m := rapid.MapOf(rapid.String(), rapid.String()).Draw(t, "headers")
 		b := AppendHeaders(nil, header(m))
 		require.Equal(t, b, AppendHeaders(nil, header(maps.Clone(m))), "the bytes depend on the map's order")
-		got, err := ParseHeaders(b)
+		got, err := ParseHeaders(b, noWait)
 		require.NoError(t, err)
 		require.Len(t, got, len(m))
 		for k, v := range m {
 			require.Equal(t, v, got[k])
 		}
 		if len(b) > 0 {
-			_, err = ParseHeaders(b[:rapid.IntRange(1, len(b)).Draw(t, "cut")-1])
+			_, err = ParseHeaders(b[:rapid.IntRange(1, len(b)).Draw(t, "cut")-1], noWait)
 			_ = err // any answer but a panic
 		}
 	})
@@ -37,7 +41,7 @@ func TestHeadersRoundTrip(t *testing.T) {
 
 func TestBadHeadersAreRefused(t *testing.T) {
 	for _, b := range [][]byte{{5}, {1, 'k'}, {1, 'k', 9, 'v'}, {0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff}} {
-		_, err := ParseHeaders(b)
+		_, err := ParseHeaders(b, noWait)
 		require.ErrorIs(t, err, ErrBadHeaders, "%v", b)
 	}
 }
@@ -64,12 +68,27 @@ func TestCodec(t *testing.T) {
 func FuzzParseHeaders(f *testing.F) {
 	f.Add(AppendHeaders(nil, header(map[string]string{"a": "b", "": ""})))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		m, err := ParseHeaders(b)
+		m, err := ParseHeaders(b, noWait)
 		if err != nil || len(m) == 0 {
 			return
 		}
-		again, err := ParseHeaders(AppendHeaders(nil, header(m)))
+		again, err := ParseHeaders(AppendHeaders(nil, header(m)), noWait)
 		require.NoError(t, err)
 		require.Equal(t, m, again)
+	})
+}
+
+func noWait(peerclock.Time) time.Duration { return 0 }
+
+func TestDeadlineLosesTheTimeThatItsMessageHasWaited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		want := time.Now().Add(time.Second)
+		b := AppendDeadline(nil, want)
+		time.Sleep(time.Minute)
+		headers, err := ParseHeaders(b, func(sent peerclock.Time) time.Duration { return time.Duration(peerclock.Now() - sent) })
+		require.NoError(t, err)
+		got, _ := Deadline(header(headers))
+		require.Zero(t, got.Sub(want))
+		require.Len(t, headers, 1)
 	})
 }

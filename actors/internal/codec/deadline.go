@@ -6,10 +6,13 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"railyard/internal/peerclock"
 )
 
 // A call's deadline is a header. In memory it is a time on this node's clock, in Unix nanoseconds. On the wire it is the nanoseconds that
-// remain, because the clocks of two nodes may differ. An older release sees the second form, and forwards it unchanged.
+// remain, because the clocks of two nodes may differ. An entry with the same key and a plus sign precedes that: the sender's clock when it
+// wrote both, from which the receiver learns how long the message has waited since. Earlier releases keep only the last entry of a key.
 const (
 	deadlineHeader = "railyard-deadline"
 	timeoutHeader  = "railyard-timeout"
@@ -36,11 +39,12 @@ func SetDeadline(headers map[string]string, deadline time.Time) {
 }
 
 func setTimeout(headers map[string]string, timeout time.Duration) {
-	headers[deadlineHeader] = strconv.FormatInt(time.Now().Add(min(max(timeout, 0), maxTimeout)).UnixNano(), 10)
+	headers[deadlineHeader] = strconv.FormatInt(time.Now().Add(min(max(timeout, -maxTimeout), maxTimeout)).UnixNano(), 10)
 }
 
 // AppendDeadline appends a deadline to encoded headers. It replaces one that they have.
 func AppendDeadline(b []byte, deadline time.Time) []byte {
-	var digits [20]byte
+	var digits [21]byte
+	b = protowire.AppendBytes(protowire.AppendString(b, timeoutHeader), strconv.AppendInt(append(digits[:0], '+'), int64(peerclock.Now()), 10))
 	return protowire.AppendBytes(protowire.AppendString(b, timeoutHeader), strconv.AppendInt(digits[:0], int64(time.Until(deadline)), 10))
 }

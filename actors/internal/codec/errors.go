@@ -11,3 +11,9 @@ var (
 	ErrNilMessage        = errors.New("actors: message is nil")
 	ErrUnknownSerializer = errors.New("actors: unknown serializer (add it to Config.Serializers)")
 )
+
+// The errors of a peer's message that is well encoded, and is refused all the same.
+var (
+	ErrBadMessage = errors.New("actors: message lacks a target, type or subject PID")
+	ErrNotAllowed = errors.New("actors: access denied by the receiver's Config.Allow or Config.Authorize")
+)

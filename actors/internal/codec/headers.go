@@ -8,6 +8,8 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"railyard/internal/peerclock"
 )
 
 // AppendHeaders writes headers behind b, sorted by key: each is a key and a value, with their
@@ -28,12 +30,14 @@ func AppendHeaders(b []byte, headers actor.ReadonlyMessageHeader) []byte {
 	return b
 }
 
-// ParseHeaders reads what AppendHeaders wrote; nil where there are none.
-func ParseHeaders(b []byte) (map[string]string, error) {
+// ParseHeaders reads what AppendHeaders wrote, and returns nil if there are none. waited returns how long ago the sender's clock had a
+// given reading.
+func ParseHeaders(b []byte, waited func(sent peerclock.Time) time.Duration) (map[string]string, error) {
 	if len(b) == 0 {
 		return nil, nil
 	}
 	headers := make(map[string]string)
+	var delay time.Duration
 	for len(b) > 0 {
 		k, n := protowire.ConsumeString(b)
 		if n < 0 {
@@ -52,7 +56,12 @@ func ParseHeaders(b []byte) (map[string]string, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%w: %s is not a number", ErrBadHeaders, k)
 		}
-		setTimeout(headers, time.Duration(timeout))
+		if v[0] == '+' {
+			delay = min(waited(peerclock.Time(timeout)), maxTimeout)
+		} else {
+			setTimeout(headers, max(time.Duration(timeout), -maxTimeout)-delay)
+			delay = 0
+		}
 	}
 	return headers, nil
 }

@@ -84,11 +84,15 @@ func (b *Inbox) PostSystemMessage(message any) {
 // RunsConcurrently reports whether the dispatcher runs the actor in a goroutine of its own, so that posting never blocks.
 func (b *Inbox) RunsConcurrently() bool { return b.concurrent.Load() }
 
-// rewrite is the system message behind Rewrite. Only the goroutine that runs the mailbox may touch the messages it has taken out.
-type rewrite func(message any) any
+// Invoker returns the field that holds the actor, so that package protoactor can attach hooks.
+func (b *Inbox) Invoker() *actor.MessageInvoker { return &b.invoker }
 
-// Rewrite replaces each queued user message by the result of change, before any later system message is processed.
-func (b *Inbox) Rewrite(change func(message any) any) { b.PostSystemMessage(rewrite(change)) }
+// Idle reports whether no goroutine is processing messages.
+func (b *Inbox) Idle() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.idle
+}
 
 // PostUserMessage implements actor.Mailbox.
 func (b *Inbox) PostUserMessage(message any) {
@@ -177,15 +181,7 @@ func (b *Inbox) nextSystem() any {
 }
 
 func (b *Inbox) obey(message any) {
-	switch m := message.(type) {
-	case rewrite:
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		for _, queued := range [][]any{b.taken[b.next:], b.user} {
-			for i := range queued {
-				queued[i] = m(queued[i])
-			}
-		}
+	switch message.(type) {
 	case *actor.SuspendMailbox:
 		b.suspended = true
 	case *actor.ResumeMailbox:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/internal/local"
 	"railyard/internal/protoactor"
 )
 
@@ -141,6 +142,7 @@ func (t *routees) collect(r *Recipient, seen map[string]bool) bool {
 
 // Send posts a user message that was addressed to id, as a local sender would.
 func (r *Recipient) Send(id string, message any) {
+	defer local.Hand(r.node.System, r.id, r.process, message).Done()
 	switch system := r.node.System; {
 	case r.id == deadLetterID || r.gone():
 		system.DeadLetter.SendUserMessage(system.NewLocalPID(id), message)
@@ -150,6 +152,13 @@ func (r *Recipient) Send(id string, message any) {
 		r.box.PostAndMove(message, r.node.Workers.Queue())
 	default:
 		r.box.Box.PostUserMessage(message)
+	}
+}
+
+// Expect precedes posting messages to the recipient's Inbox.
+func (r *Recipient) Expect(messages []any) {
+	for _, m := range messages {
+		local.Hand(r.node.System, r.id, r.process, m).Done()
 	}
 }
 

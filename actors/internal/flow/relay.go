@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
+	"railyard/internal/local"
 )
 
 // relay queues the messages for a recipient that can block whoever posts to it, so that a rail's reader never waits. The messages keep
@@ -27,11 +28,7 @@ type relayed struct {
 }
 
 // A relay that finds the mailbox full yields relaySpins times, and then sleeps for growing periods.
-const (
-	relaySpins = 16
-	relayStep  = 20 * time.Microsecond
-	relaySleep = 10 * time.Millisecond
-)
+const relaySpins = 16
 
 // enqueue appends a message to one of the relay's queues. Called with the lock held.
 func (l *Inlet) enqueue(queue *[]relayed, m relayed) {
@@ -91,7 +88,7 @@ func (l *Inlet) runRelay(to *Recipient) {
 			if waits++; waits <= relaySpins {
 				runtime.Gosched()
 			} else {
-				time.Sleep(min(relayStep<<min(waits-relaySpins, 16), relaySleep))
+				time.Sleep(local.Pause(waits - relaySpins))
 			}
 		case relayUser:
 			waits = 0

@@ -12,6 +12,7 @@ import (
 	"railyard/endpoint/session"
 	"railyard/internal/feature"
 	"railyard/internal/paths"
+	"railyard/internal/peerclock"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/wire"
@@ -301,6 +302,7 @@ func (in *incoming) acceptHello(e Endpoint) error {
 		return err
 	}
 	a.Fenced, a.Paths = wire.FencedOf(fenced), e.HelloReceived(h, in.conn.RemoteAddr(), a.Serial)
+	a.Clock = int64(peerclock.Now())
 	return in.sendAnswer(a)
 }
 

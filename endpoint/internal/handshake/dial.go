@@ -9,6 +9,7 @@ import (
 	"railyard/endpoint/internal/errs"
 	"railyard/endpoint/session"
 	"railyard/internal/feature"
+	"railyard/internal/peerclock"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/wire"
@@ -194,6 +195,7 @@ func (o *outgoing) buildHello(v View) error {
 	if feature.Agree(c, h).Features.Has(feature.Budget) {
 		h.FirstWindow = v.Session.WindowSize()
 	}
+	h.Clock = int64(peerclock.Now())
 	h.Mac = session.HelloProof(o.greeting.ProofKey(v.State.key), c, h)
 	o.hello = h
 	return nil

@@ -5,6 +5,7 @@ import (
 
 	"railyard/endpoint/session"
 	"railyard/internal/feature"
+	"railyard/internal/peerclock"
 	"railyard/wire"
 )
 
@@ -35,6 +36,7 @@ type State struct {
 
 	peerIncarnation wire.NodeID
 	peerName        string
+	peerClock       *peerclock.Offset // set once the state is agreed
 }
 
 // Open begins a new session, with this node as its opener. peer is the process that is expected to answer.
@@ -70,6 +72,19 @@ func (s *State) PeerIncarnation() wire.NodeID { return s.peerIncarnation }
 // PeerName returns the peer's display name, which may be empty.
 func (s *State) PeerName() string { return s.peerName }
 
+// PeerClock returns the offset of the peer's clock, or nil until the state is agreed.
+func (s *State) PeerClock() *peerclock.Offset { return s.peerClock }
+
+// offsetFrom starts with the peer's reading in a handshake, which precedes all its messages. No proof covers it: it only affects the
+// deadlines that actors see, and is measured again if it shortens them.
+func offsetFrom(reading int64) *peerclock.Offset {
+	o := new(peerclock.Offset)
+	if reading > 0 {
+		o.Delay(peerclock.Time(reading), peerclock.Now())
+	}
+	return o
+}
+
 // expect records which process has answered a dial. Until the session is agreed, a restarted peer is as good as the original.
 func (s *State) expect(incarnation wire.NodeID, name string) {
 	if !s.agreed {
@@ -96,13 +111,14 @@ func (s *State) agree(now time.Duration, core *session.Session, g Greeting, h *w
 	core.SetProtocol(feature.Agree(g.Challenge, h))
 	core.SetPeerLimits(a.GetWindow(), a.GetMaxMessage())
 	core.SetPeerWindowSize(a.GetFirstWindow())
+	s.peerClock = offsetFrom(a.GetClock())
 }
 
 // adopt takes on the session that the peer's Hello opens, in place of any that this node had begun to open.
 func (s *State) adopt(now time.Duration, core *session.Session, g Greeting, h *wire.Hello, key []byte) {
 	*s = State{
 		id: SessionID(h.GetSession()), key: key, agreed: true, agreedAt: now, encrypted: g.encrypted(),
-		peerIncarnation: wire.NodeID(h.GetIncarnation()), peerName: h.GetName(),
+		peerIncarnation: wire.NodeID(h.GetIncarnation()), peerName: h.GetName(), peerClock: offsetFrom(h.GetClock()),
 	}
 	core.Yield()
 	core.SetProtocol(feature.Agree(g.Challenge, h))

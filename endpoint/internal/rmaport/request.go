@@ -19,9 +19,8 @@ type key struct {
 // request is one operation that has not completed. It is an orphan once the incarnation that made it has stopped or failed.
 type request struct {
 	key
-	from     *requester
-	restarts int        // of from, when it made the request
-	dst      []mem.Span // of a get
+	from requester
+	dst  []mem.Span // of a get
 
 	// Owner of the rest: Table.mu.
 	cancel   func() // nil until the operation has started
@@ -65,7 +64,7 @@ func (t *Table) refuse(sender *actor.PID, id uint64, kind rma.OpKind, cause erro
 
 // insert gives a request its ID, which it may take over from an orphan. Called with the lock held.
 func (t *Table) insert(req *request) error {
-	if other := t.byID[req.key]; other != nil && other.from == req.from && other.from.awaits(other) {
+	if other := t.byID[req.key]; other != nil && other.from.incarnation == req.from.incarnation && t.awaits(&other.from) {
 		return rma.ErrDuplicateID
 	}
 	t.byID[req.key] = req
@@ -81,8 +80,13 @@ func (t *Table) finish(req *request, err error) {
 		delete(t.byID, req.key)
 	}
 	delete(t.gets, req)
+	if shared := req.from.shared; shared != nil {
+		if shared.pending--; shared.pending == 0 {
+			delete(t.outboxes, req.sender)
+		}
+	}
 	t.mu.Unlock()
-	req.from.finish(req, err)
+	t.deliver(&req.from, &rma.Done{ID: req.id, Err: err})
 }
 
 func (t *Table) cancel(sender *actor.PID, p *Port, id uint64) {
@@ -103,7 +107,7 @@ func (t *Table) CancelOrphanedGets(buf []byte) {
 	var due []func()
 	t.mu.Lock()
 	for req := range t.gets {
-		if slices.ContainsFunc(req.dst, mem.Of(buf).Overlaps) && !req.from.awaits(req) {
+		if slices.ContainsFunc(req.dst, mem.Of(buf).Overlaps) && !t.awaits(&req.from) {
 			due = req.markCanceled(due)
 		}
 	}

@@ -7,23 +7,21 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"railyard/internal/local"
 	"railyard/internal/protoactor"
 	"railyard/rma"
 )
 
-// Table holds the operations that are requested from any endpoint of a node, and their requesters.
-//
-// A request is removed when it completes. An actor is removed when it stops, a future when it completes, and any other requester when it
-// has nothing pending.
+// Table holds the operations that are requested from any endpoint of a node. A request is removed when it completes.
 type Table struct {
 	system *actor.ActorSystem
 	log    *zap.Logger
 	prefix string // of the ids of the node's ports
 
-	mu         sync.Mutex
-	requesters map[name]*requester
-	byID       map[key]*request      // an orphan stays until its ID is used again
-	gets       map[*request]struct{} // also those whose ID was used again
+	mu       sync.Mutex
+	outboxes map[name]*sharedOutbox
+	byID     map[key]*request      // an orphan stays until its ID is used again
+	gets     map[*request]struct{} // also those whose ID was used again
 }
 
 // name identifies a PID. The address is empty for a local one, which may have been made before the node had its address.
@@ -32,25 +30,20 @@ type name struct{ address, id string }
 // NewTable returns the table for the endpoints whose actors are children of parent. It follows the system's events for as long as the
 // system lives, since requests are answered after the node has shut down too.
 func NewTable(system *actor.ActorSystem, parent *actor.PID, log *zap.Logger) *Table {
-	t := &Table{system: system, log: log, prefix: parent.Id + "/", requesters: make(map[name]*requester),
+	t := &Table{system: system, log: log, prefix: parent.Id + "/", outboxes: make(map[name]*sharedOutbox),
 		byID: make(map[key]*request), gets: make(map[*request]struct{})}
 	system.EventStream.Subscribe(t.handleEvent)
 	return t
 }
 
+// handleEvent answers a request to a copy of a closed port's PID, which no longer leads to the port.
 func (t *Table) handleEvent(event any) {
-	switch e := event.(type) {
-	case *actor.SupervisorEvent: // published while the failed actor's mailbox is suspended, before the restart
-		if r := t.find(e.Child); r != nil && e.Directive == actor.RestartDirective {
-			r.restart()
-		}
-	case *actor.DeadLetterEvent: // a copy of a closed port's PID no longer leads to the port
-		if e.Sender == nil || !strings.HasPrefix(e.PID.GetId(), t.prefix) || !strings.HasSuffix(e.PID.GetId(), idSuffix) {
-			return
-		}
-		if id, c, ok := operationOf(e.Message); ok {
-			t.refuse(e.Sender, id, c.Kind, rma.ErrEndpointDown)
-		}
+	e, ok := event.(*actor.DeadLetterEvent)
+	if !ok || e.Sender == nil || !strings.HasPrefix(e.PID.GetId(), t.prefix) || !strings.HasSuffix(e.PID.GetId(), idSuffix) {
+		return
+	}
+	if id, c, ok := operationOf(e.Message); ok {
+		t.refuse(e.Sender, id, c.Kind, rma.ErrEndpointDown)
 	}
 }
 
@@ -61,44 +54,18 @@ func (t *Table) nameOf(pid *actor.PID) name {
 	return name{pid.Address, pid.Id}
 }
 
-func (t *Table) find(pid *actor.PID) *requester {
-	if pid == nil {
-		return nil
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.requesters[t.nameOf(pid)]
-}
-
 // admit records a request. With an error it must not be started.
 func (t *Table) admit(sender *actor.PID, req *request) error {
-	process, alive := t.system.ProcessRegistry.Get(sender)
-	t.mu.Lock()
-	r := t.requesters[req.sender]
-	mailbox, _ := process.(*actor.ActorProcess)
-	isNew := alive && (r == nil || r.actor != mailbox) // an actor's name is free before its watchers learn that it has stopped
-	switch {
-	case !alive: // as in a handler of Stopped
-		r = newRequester(t, sender, process)
-		r.stopped = true
-	case isNew:
-		r = newRequester(t, sender, process)
-		t.requesters[r.name] = r
-	}
-	r.add(req)
-	err := t.insert(req)
-	t.mu.Unlock()
-	if isNew {
-		r.follow()
-	}
-	return err
-}
-
-// remove drops the requester's entry if it has stopped, or if its end cannot be observed and it has nothing pending.
-func (t *Table) remove(r *requester) {
+	process, alive := t.system.ProcessRegistry.Get(sender) // a handler of Stopped is not in the registry any more
+	req.from = requester{pid: sender, process: process, incarnation: local.Follow(process).Current()}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.requesters[r.name] == r && r.removable() {
-		delete(t.requesters, r.name)
+	if alive && req.from.incarnation == nil {
+		if t.outboxes[req.sender] == nil {
+			t.outboxes[req.sender] = new(sharedOutbox)
+		}
+		req.from.shared = t.outboxes[req.sender]
+		req.from.shared.pending++
 	}
+	return t.insert(req)
 }

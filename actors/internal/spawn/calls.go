@@ -1,30 +1,54 @@
-package actors
+// Package spawn starts actors on other nodes. Calls is the side that asks, and undoes a spawn whose caller has given up. Service is the
+// side that spawns. link.go ties a spawned actor to a remote parent.
+//
+// Owner: a node owns one Calls and one Service.
+package spawn
 
 import (
 	"container/list"
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/remote"
 	"go.uber.org/zap"
 
+	"railyard/internal/protoactor"
 	"railyard/rma"
 	"railyard/supervision"
 )
 
-// cancelKind in a spawn request asks the activator to undo the request that the same future sent before. As a spawn request it cannot
+// Node is what spawning needs from its node. Only Send blocks.
+type Node struct {
+	System     *actor.ActorSystem
+	Log        *zap.Logger
+	Kinds      map[string]*actor.Props
+	MaxSpawned int
+	// Outward returns a local PID as peers know it.
+	Outward      func(*actor.PID) *actor.PID
+	ShuttingDown func() bool
+	Authorize    func(peer, target, message, kind string) error
+	// Send waits for credit, and Queue does not.
+	Send  func(ctx context.Context, to *actor.PID, message any) error
+	Queue func(to *actor.PID, message any, sender *actor.PID) error
+	// Post and PostTo deliver a system message to a local process.
+	Post   func(id string, message any)
+	PostTo func(p actor.Process, id string, message any)
+}
+
+// CancelKind in a spawn request asks the activator to undo the request that the same future sent before. As a spawn request it cannot
 // overtake that one, and a release that does not know it merely answers that there is no such kind.
-const cancelKind = reservedPrefix + "cancel"
+const CancelKind = "railyard-$cancel"
 
 // maxAbandoned bounds the failed spawns that a node still tries to undo. Beyond it the oldest is forgotten.
 const maxAbandoned = 4096
 
-// spawnCalls holds this node's spawn requests until it is known that the caller has the actor's PID, or that there is no actor.
+// Calls holds this node's spawn requests until it is known that the caller has the actor's PID, or that there is no actor.
 // A call that fails with an unknown outcome is abandoned: it is canceled at the peer, in this session or a later one.
-type spawnCalls struct {
+type Calls struct {
 	node *Node
 
 	mu sync.Mutex
@@ -33,9 +57,9 @@ type spawnCalls struct {
 	abandoned list.List             // of *spawnCall, oldest first
 }
 
-// spawnCall is the future of one spawn request.
+// spawnCall is the future of one spawn request. The table of requests calls Fail if it gets no reply.
 type spawnCall struct {
-	calls     *spawnCalls
+	calls     *Calls
 	self      *actor.PID
 	activator *actor.PID
 	named     bool
@@ -53,27 +77,39 @@ type spawnResult struct {
 	err error
 }
 
-var _ ownFuture = (*spawnCall)(nil)
+// NewCalls returns an empty table.
+func NewCalls(n *Node) *Calls { return &Calls{node: n, calls: make(map[string]*spawnCall)} }
 
-// run sends a spawn request, and waits for its result until ctx ends.
-func (t *spawnCalls) run(ctx context.Context, activator *actor.PID, request *remote.ActorPidRequest) (*actor.PID, error) {
+// Check returns an error for a name or kind that an application must not ask for.
+func Check(name, kind string) error {
+	if kind == CancelKind || strings.HasPrefix(kind, LinkedPrefix) {
+		return ErrUnknownKind
+	}
+	if len(name) > MaxName {
+		return alsoMatches{fmt.Errorf("the name has %d bytes; the limit is %d: %w", len(name), MaxName, rma.ErrTooLarge), ErrSpawnFailed}
+	}
+	return nil
+}
+
+// Run sends a spawn request, and waits for its result until ctx ends.
+func (t *Calls) Run(ctx context.Context, activator *actor.PID, request *remote.ActorPidRequest) (*actor.PID, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
 	c := &spawnCall{calls: t, activator: activator, named: request.Name != "", result: make(chan spawnResult, 1)}
-	c.self = t.node.addFuture(c)
+	c.self, _ = t.node.System.ProcessRegistry.Add(c, "future"+protoactor.NextID(t.node.System))
 	if err := t.node.Send(ctx, activator, &actor.MessageEnvelope{Message: request, Sender: c.self}); err != nil {
-		t.node.system.ProcessRegistry.Remove(c.self)
+		t.node.System.ProcessRegistry.Remove(c.self)
 		return nil, err
 	}
 	t.track(c)
-	defer context.AfterFunc(ctx, func() { c.fail(rma.Unknown(ctx.Err())) })()
+	defer context.AfterFunc(ctx, func() { c.Fail(rma.Unknown(ctx.Err())) })()
 	result := <-c.result
 	return result.pid, result.err
 }
 
 // track enters a call whose request has been accepted, unless it has its result already.
-func (t *spawnCalls) track(c *spawnCall) {
+func (t *Calls) track(c *spawnCall) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !c.returned {
@@ -82,17 +118,17 @@ func (t *spawnCalls) track(c *spawnCall) {
 }
 
 // forget drops a call. Called with the lock held.
-func (t *spawnCalls) forget(c *spawnCall) {
+func (t *Calls) forget(c *spawnCall) {
 	if c.abandoned != nil {
 		t.abandoned.Remove(c.abandoned)
 		c.abandoned = nil
 	}
 	delete(t.calls, c.self.Id)
-	t.node.system.ProcessRegistry.Remove(c.self)
+	t.node.System.ProcessRegistry.Remove(c.self)
 }
 
-// fail gives the caller an error, unless it has a result. If the actor may exist, the cancel is queued first, so that it precedes a retry.
-func (c *spawnCall) fail(err error) {
+// Fail gives the caller an error, unless it has a result. If the actor may exist, the cancel is queued first, so that it precedes a retry.
+func (c *spawnCall) Fail(err error) {
 	t := c.calls
 	t.mu.Lock()
 	if c.returned {
@@ -106,7 +142,7 @@ func (c *spawnCall) fail(err error) {
 		if t.abandoned.Len() > maxAbandoned {
 			oldest := t.abandoned.Front().Value.(*spawnCall)
 			t.forget(oldest)
-			t.node.log.Warn("too many failed spawns to undo; the actor of the oldest may keep running",
+			t.node.Log.Warn("too many failed spawns to undo; the actor of the oldest may keep running",
 				zap.String("peer", oldest.activator.Address), zap.Int("limit", maxAbandoned))
 		}
 		cancel = worthRedialing(err)
@@ -128,23 +164,20 @@ func worthRedialing(cause error) bool {
 
 // sendCancel queues the cancel without waiting for credit.
 func (c *spawnCall) sendCancel() {
-	n, l := c.calls.node, letter{message: &remote.ActorPidRequest{Kind: cancelKind}, sender: c.self}
-	if n.isLocal(c.activator.Address) {
-		n.system.Root.RequestWithCustomSender(c.activator, l.message, l.sender)
-	} else if n.peer(c.activator.Address).process(c.activator.Id).sendOrQueue(l) != nil {
-		c.calls.park(c.self.Id)
+	if c.calls.node.Queue(c.activator, &remote.ActorPidRequest{Kind: CancelKind}, c.self) != nil {
+		c.calls.Park(c.self.Id)
 	}
 }
 
-// isSpawnCancel reports whether a message is the node's own cancel of a spawn, of which the application knows nothing.
-func isSpawnCancel(message any) bool {
+// IsCancel reports whether a message is the node's own cancel of a spawn, of which the application knows nothing.
+func IsCancel(message any) bool {
 	request, ok := message.(*remote.ActorPidRequest)
-	return ok && request.GetKind() == cancelKind
+	return ok && request.GetKind() == CancelKind
 }
 
 // SendUserMessage implements actor.Process. It receives the reply to the request, and then the one to the cancel.
 func (c *spawnCall) SendUserMessage(_ *actor.PID, message any) {
-	pid, err := spawnedPID(message)
+	pid, err := Result(message)
 	t := c.calls
 	t.mu.Lock()
 	first, late := !c.returned, c.late
@@ -160,7 +193,7 @@ func (c *spawnCall) SendUserMessage(_ *actor.PID, message any) {
 		c.result <- spawnResult{pid, err}
 	case late != nil && response.GetStatusCode() != statusCanceled && !c.named:
 		// The peer cannot cancel. No one else has a generated name, whereas another caller may have adopted a named actor.
-		t.node.system.Root.Stop(late)
+		t.node.System.Root.Stop(late)
 	}
 }
 
@@ -170,8 +203,8 @@ func (*spawnCall) SendSystemMessage(*actor.PID, any) {}
 // Stop implements actor.Process.
 func (*spawnCall) Stop(*actor.PID) {}
 
-// park records that a call's cancel did not arrive.
-func (t *spawnCalls) park(id string) {
+// Park records that a call's cancel did not arrive.
+func (t *Calls) Park(id string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if c := t.calls[id]; c != nil {
@@ -180,7 +213,7 @@ func (t *spawnCalls) park(id string) {
 }
 
 // resend sends the cancels of a peer's abandoned calls again, those for which due reports true. due runs with the lock held.
-func (t *spawnCalls) resend(address string, due func(*spawnCall) bool) {
+func (t *Calls) resend(address string, due func(*spawnCall) bool) {
 	var calls []*spawnCall
 	t.mu.Lock()
 	for at := t.abandoned.Front(); at != nil; {
@@ -196,13 +229,13 @@ func (t *spawnCalls) resend(address string, due func(*spawnCall) bool) {
 	}
 }
 
-// up sends the cancels that wait for a session with the peer.
-func (t *spawnCalls) up(address string) {
+// Up sends the cancels that wait for a session with the peer.
+func (t *Calls) Up(address string) {
 	t.resend(address, func(c *spawnCall) bool { return c.parked })
 }
 
-// down handles the cancels that a session has ended without answering.
-func (t *spawnCalls) down(address string, cause error) {
+// Down handles the cancels that a session has ended without answering.
+func (t *Calls) Down(address string, cause error) {
 	t.resend(address, func(c *spawnCall) bool {
 		if c.parked = true; errors.Is(cause, rma.ErrPeerRestarted) || errors.Is(cause, rma.ErrShutdown) {
 			t.forget(c)
@@ -212,8 +245,8 @@ func (t *spawnCalls) down(address string, cause error) {
 	})
 }
 
-// close fails the calls that still wait, while the node can still send their cancels.
-func (t *spawnCalls) close() {
+// Close fails the calls that still wait, while the node can still send their cancels.
+func (t *Calls) Close() {
 	var waiting []*spawnCall
 	t.mu.Lock()
 	for _, c := range t.calls {
@@ -221,6 +254,6 @@ func (t *spawnCalls) close() {
 	}
 	t.mu.Unlock()
 	for _, c := range waiting {
-		c.fail(fmt.Errorf("no reply yet: %w", rma.Unknown(rma.ErrShutdown)))
+		c.Fail(fmt.Errorf("no reply yet: %w", rma.Unknown(rma.ErrShutdown)))
 	}
 }

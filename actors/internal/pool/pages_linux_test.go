@@ -1,4 +1,4 @@
-package actors
+package pool
 
 import (
 	"bufio"
@@ -18,14 +18,14 @@ import (
 func TestMemoryInLargePages(t *testing.T) {
 	_, none := os.Stat("/sys/kernel/mm/transparent_hugepage") // a kernel without them is not to be asked twice
 	t.Setenv("GODEBUG", "disablethp=1,disablethp=0")
-	var a arena
+	var a Arena
 	for size, large := range map[int]bool{4096: false, 8 << 20: true} {
-		mem, err := a.alloc(size, rma.NewTable(nil, 0))
+		mem, err := a.Alloc(size, rma.NewTable(nil, 0))
 		require.NoError(t, err)
 		assert.Equal(t, large && none == nil, advised(t, mem), "%d bytes", size)
 	}
-	require.NoError(t, a.close(true))
-	mem := messageMemory(100 << 10)
+	require.NoError(t, a.Close(true))
+	mem := MessageMemory(100 << 10)
 	assert.Len(t, mem, 100<<10)
 	assert.Equal(t, none == nil, advised(t, mem), "memory of messages")
 }
@@ -51,10 +51,10 @@ func advised(t *testing.T, mem []byte) bool {
 
 func TestDisableTHPIsRespected(t *testing.T) {
 	t.Setenv("GODEBUG", "gctrace=0,disablethp=1")
-	var a arena
-	mem, err := a.alloc(4*largePage, rma.NewTable(nil, 0))
+	var a Arena
+	mem, err := a.Alloc(4*largePage, rma.NewTable(nil, 0))
 	require.NoError(t, err)
 	aroundInLargePages(mem[largePage : 2*largePage]) // other tests may have marked the heap
 	assert.False(t, advised(t, mem[largePage:]))
-	require.NoError(t, a.close(true))
+	require.NoError(t, a.Close(true))
 }

@@ -1,4 +1,4 @@
-package actors
+package pool
 
 import (
 	"os"
@@ -11,16 +11,15 @@ import (
 // largePage is the usual size of a large page in bytes.
 const largePage = 2 << 20
 
-// inLargePages asks for large pages: bulk data goes through much memory at once, and with small pages the processor spends a good part of
-// the time on finding them. Where the system has none to give, the memory is as good without. Smaller pieces would only waste them.
+// inLargePages asks for huge pages, which spare bulk transfers many TLB misses. A refusal is harmless. Less than one would waste memory.
 func inLargePages(mem []byte) {
 	if len(mem) >= largePage && hugePagesAllowed() {
 		_ = unix.Madvise(mem, unix.MADV_HUGEPAGE)
 	}
 }
 
-// aroundInLargePages is inLargePages for memory of the Go heap, with what lies beside it in the same large pages. The heap comes in pieces
-// of 64 MiB that begin at multiples of that, so nobody else's memory does.
+// aroundInLargePages is inLargePages for memory of the Go heap, rounded outward to huge pages. The heap consists of aligned arenas of
+// 64 MiB, so that never reaches beyond it.
 func aroundInLargePages(mem []byte) {
 	if !hugePagesAllowed() {
 		return

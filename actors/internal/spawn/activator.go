@@ -1,4 +1,4 @@
-package actors
+package spawn
 
 import (
 	"context"
@@ -7,73 +7,80 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/remote"
 	"go.uber.org/zap"
 
 	"railyard/endpoint"
-	"railyard/endpoint/session"
+	"railyard/internal/local"
 	"railyard/internal/protoactor"
-	"railyard/rail"
 )
 
-// activatorID is the activator's id. It is another one, since protoactor's cluster starts a remote beside this node, which
-// takes the name.
-const activatorID = "railyard-activator"
+const (
+	// ActivatorName is how peers address the actor that spawns, as with protoactor's own remote.
+	ActivatorName = "activator"
+	// ActivatorID is that actor's id. It differs, because protoactor's cluster starts a remote beside the node, which takes the name.
+	ActivatorID = "railyard-activator"
+)
 
-// spawnedPrefix begins the last part of the ids of actors that were spawned for others, as protoactor's do.
+// spawnedPrefix begins the last part of a spawned actor's id, as with protoactor's own remote.
 const spawnedPrefix = "Remote$"
 
-// maxSpawning bounds the requests of peers that wait in the activator's mailbox, and maxSpawnedName their names, so that
+// maxSpawning bounds the requests of peers that wait in the activator's mailbox, and MaxName their names, so that
 // the whole id fits into a message.
 const (
-	maxSpawning    = 4096
-	maxSpawnedName = 512
+	maxSpawning = 4096
+	MaxName     = 512
 )
 
-// activate takes what a peer sends to the activator; only requests for actors are for it.
-func (n *Node) activate(from *endpoint.Endpoint, d *session.Delivery, message any) error {
-	request, ok := message.(*remote.ActorPidRequest)
-	if !ok {
-		return fmt.Errorf("%T to the activator: %w", message, ErrReserved)
-	}
-	sender := n.senderOfDelivery(d)
-	if sender == nil {
-		return fmt.Errorf("spawn request without a sender: %w", ErrBadMessage)
-	}
-	r := &spawnRequest{ActorPidRequest: request, sender: sender, peer: from.Address()}
+// Service is a node's activator, as the node sees it.
+type Service struct {
+	node    *Node
+	PID     *actor.PID
+	waiting atomic.Int64 // the requests of peers that have no answer yet
+}
+
+// Start spawns the activator.
+func Start(n *Node) (s *Service, err error) {
+	s = &Service{node: n}
+	s.PID, err = n.System.Root.SpawnNamed(actor.PropsFromProducer(func() actor.Actor {
+		return &activator{Service: s, living: map[string]*spawnedChild{}, owed: map[spawnOrigin]*spawnedChild{}, linked: linkedChildren{}}
+	}), ActivatorID)
+	return s, err
+}
+
+// Receive takes a peer's request, and never blocks. If the peer lacks permission, it responds accordingly and returns the reason.
+func (s *Service) Receive(from *endpoint.Endpoint, request *remote.ActorPidRequest, typeName string, sender *actor.PID) (denied error) {
+	n, r := s.node, &spawnRequest{ActorPidRequest: request, sender: sender, peer: from.Address()}
 	if takeLink(request) {
 		r.link = from
 	}
 	limit := int64(2 * maxSpawning) // a cancel needs no permission, and has a place even if requests have filled the queue
-	if !isSpawnCancel(request) {
+	if !IsCancel(request) {
 		limit = maxSpawning
-		err := n.authorize(Access{Peer: from.Address(), Target: request.GetName(), Message: d.Type.S, Kind: request.GetKind()})
-		if err == nil && r.link != nil {
-			err = n.authorizeLink(from, request)
-		}
-		if err != nil {
-			n.system.Root.Send(sender, noActor(statusNotAllowed))
-			n.events.Publish(rail.Event{Kind: rail.MessageRefused, Peer: from.Address(),
-				Cause: fmt.Errorf("spawn of kind %q: %w", request.GetKind(), err)})
-			return nil
+		if denied = n.Authorize(r.peer, request.GetName(), typeName, request.GetKind()); denied == nil && r.link != nil {
+			denied = n.authorizeLink(r.peer, request)
 		}
 	}
-	if n.spawning.Add(1) > limit {
-		n.spawning.Add(-1)
-		n.system.Root.Send(sender, n.explainSpawnRefusal(from.Address(), spawnQueueFull))
-		return nil
+	switch {
+	case denied != nil:
+		n.System.Root.Send(sender, noActor(statusNotAllowed))
+	case s.waiting.Add(1) > limit:
+		s.waiting.Add(-1)
+		n.System.Root.Send(sender, n.explainRefusal(r.peer, spawnQueueFull))
+	default:
+		n.System.Root.Send(s.PID, r)
 	}
-	n.system.Root.Send(n.activator, r)
-	return nil
+	return denied
 }
 
 func noActor(status int32) *remote.ActorPidResponse {
 	return &remote.ActorPidResponse{StatusCode: status}
 }
 
-// spawnRequest is a request with its origin. Those of peers are counted in Node.spawning until they are answered.
+// spawnRequest is a request with its origin. Those of peers are counted in Service.waiting until they are answered.
 type spawnRequest struct {
 	*remote.ActorPidRequest
 	sender *actor.PID
@@ -86,9 +93,28 @@ type spawnOrigin struct{ peer, sender string }
 
 func (r *spawnRequest) origin() spawnOrigin { return spawnOrigin{r.peer, r.sender.GetId()} }
 
-// endSpawned ends spawning, and is answered with the ids of the living children. The activator adds each to stopped when it ends, and
-// stops after the last.
-type endSpawned struct{ stopped *sync.Map }
+// endSpawned is the message behind End.
+type endSpawned struct {
+	stopped *sync.Map
+	living  chan []string
+}
+
+// End ends spawning, and returns the ids of the living children, or nil if ctx ends first. The activator adds each to stopped when it has
+// ended, and stops after the last.
+func (s *Service) End(ctx context.Context, stopped *sync.Map) []string {
+	m := &endSpawned{stopped, make(chan []string, 1)}
+	activator, alive := s.node.System.ProcessRegistry.GetLocal(ActivatorID)
+	if !alive {
+		return nil
+	}
+	activator.SendUserMessage(s.PID, m)
+	select {
+	case ids := <-m.living:
+		return ids
+	case <-ctx.Done():
+		return nil
+	}
+}
 
 // activator spawns actors for peers. They are its children.
 //
@@ -97,7 +123,7 @@ type endSpawned struct{ stopped *sync.Map }
 // A child's id is free before its Terminated arrives here, and a new child with that id would be forgotten with the old one. So a
 // request for such a name waits for the Terminated.
 type activator struct {
-	node    *Node
+	*Service
 	living  map[string]*spawnedChild      // by id, until their Terminated arrives
 	owed    map[spawnOrigin]*spawnedChild // those that a cancel would stop
 	linked  linkedChildren
@@ -113,17 +139,6 @@ type spawnedChild struct {
 	canceled bool               // it is stopping
 }
 
-func (n *Node) startActivator() (*actor.PID, error) {
-	props := actor.PropsFromProducer(func() actor.Actor {
-		return &activator{node: n, living: map[string]*spawnedChild{}, owed: map[spawnOrigin]*spawnedChild{}, linked: linkedChildren{}}
-	})
-	pid, err := n.system.Root.SpawnNamed(props, activatorID)
-	if err != nil {
-		return nil, fmt.Errorf("%w: the actor name %q is reserved (%w): rename your actor", ErrConfig, activatorID, err)
-	}
-	return pid, nil
-}
-
 // Receive implements actor.Actor.
 func (a *activator) Receive(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
@@ -133,8 +148,8 @@ func (a *activator) Receive(ctx actor.Context) {
 		a.serve(ctx, &spawnRequest{ActorPidRequest: m, sender: ctx.Sender()})
 	case *endSpawned:
 		a.stopped, a.ended = m.stopped, true
-		ctx.Respond(slices.Collect(maps.Keys(a.living)))
-		a.node.spawning.Add(2 * maxSpawning) // peers are refused before they come here
+		m.living <- slices.Collect(maps.Keys(a.living))
+		a.waiting.Add(2 * maxSpawning) // peers are refused before they come here
 		a.serveLater(ctx)
 		a.endIfAlone(ctx)
 	case *sessionEnded:
@@ -162,7 +177,7 @@ func (a *activator) endIfAlone(ctx actor.Context) {
 
 // serve answers a request, or defers it until the former actor of that name has terminated.
 func (a *activator) serve(ctx actor.Context, r *spawnRequest) {
-	if isSpawnCancel(r.ActorPidRequest) {
+	if IsCancel(r.ActorPidRequest) {
 		a.cancel(r.origin())
 		a.respond(ctx, r, noActor(statusCanceled))
 		return
@@ -189,12 +204,12 @@ func (a *activator) serveLater(ctx actor.Context) {
 
 func (a *activator) respond(ctx actor.Context, r *spawnRequest, response *remote.ActorPidResponse) {
 	if r.peer != "" {
-		a.node.spawning.Add(-1)
+		a.waiting.Add(-1)
 	}
 	switch {
 	case r.sender == nil:
 	case response.GetStatusCode() == statusTooMany:
-		ctx.Send(r.sender, a.node.explainSpawnRefusal(r.peer, spawnLimitReached))
+		ctx.Send(r.sender, a.node.explainRefusal(r.peer, spawnLimitReached))
 	default:
 		ctx.Send(r.sender, response)
 	}
@@ -205,7 +220,7 @@ func (a *activator) cancel(origin spawnOrigin) {
 	if i := slices.IndexFunc(a.later, func(r *spawnRequest) bool { return r.origin() == origin }); i >= 0 {
 		a.later = slices.Delete(a.later, i, i+1)
 		if origin.peer != "" {
-			a.node.spawning.Add(-1)
+			a.waiting.Add(-1)
 		}
 	}
 	if child := a.owed[origin]; child != nil {
@@ -218,7 +233,7 @@ func (a *activator) stop(child *spawnedChild) {
 	a.release(child)
 	a.linked.remove(child)
 	child.canceled, child.link = true, nil
-	a.node.inlets.PostSystem(child.pid.Id, &actor.Stop{})
+	a.node.Post(child.pid.Id, &actor.Stop{})
 }
 
 // release keeps a cancel from stopping the child.
@@ -229,18 +244,18 @@ func (a *activator) release(child *spawnedChild) {
 }
 
 func (a *activator) taken(pid *actor.PID) *remote.ActorPidResponse {
-	return &remote.ActorPidResponse{Pid: a.node.outward(pid), StatusCode: remote.ResponseStatusCodePROCESSNAMEALREADYEXIST.ToInt32()}
+	return &remote.ActorPidResponse{Pid: a.node.Outward(pid), StatusCode: remote.ResponseStatusCodePROCESSNAMEALREADYEXIST.ToInt32()}
 }
 
 func (a *activator) spawn(ctx actor.Context, request *spawnRequest) *remote.ActorPidResponse {
-	props, known := a.node.cfg.Kinds[request.GetKind()]
+	props, known := a.node.Kinds[request.GetKind()]
 	name := request.GetName()
 	switch {
 	case !known:
 		return noActor(remote.ResponseStatusCodeERROR.ToInt32())
-	case a.ended, len(a.living) >= a.node.cfg.MaxSpawned:
+	case a.ended, len(a.living) >= a.node.MaxSpawned:
 		return noActor(statusTooMany)
-	case len(name) > maxSpawnedName:
+	case len(name) > MaxName:
 		return noActor(statusFailed)
 	case request.link != nil && request.link.Err() != nil: // its sessionEnded may have come already
 		return noActor(statusFailed)
@@ -254,39 +269,40 @@ func (a *activator) spawn(ctx actor.Context, request *spawnRequest) *remote.Acto
 		child := &spawnedChild{pid: pid, origin: request.origin(), link: request.link}
 		a.living[pid.Id], a.owed[child.origin] = child, child
 		a.linked.add(child)
-		return &remote.ActorPidResponse{Pid: a.node.outward(pid)}
+		return &remote.ActorPidResponse{Pid: a.node.Outward(pid)}
 	case errors.Is(err, actor.ErrNameExists):
 		return a.taken(pid)
 	case errors.As(err, &own):
 		return noActor(own.Code)
 	default:
-		a.node.log.Error("remote spawn failed", zap.String("kind", request.GetKind()), zap.Error(err))
+		a.node.Log.Error("remote spawn failed", zap.String("kind", request.GetKind()), zap.Error(err))
 		return noActor(statusFailed)
 	}
 }
 
-// trySpawn keeps a panic, of a kind's own way to spawn or about its props, from ending the actors that were spawned before.
+// trySpawn recovers a panic in a kind's spawn function or producer, which would otherwise stop the activator's other children.
 func trySpawn(ctx actor.Context, props *actor.Props, name string) (pid *actor.PID, err error) {
 	defer func() {
 		if value := recover(); value != nil {
-			err = &rail.PanicError{Value: value}
+			err = fmt.Errorf("panic: %v", value)
 		}
 	}()
 	return ctx.SpawnNamed(props, name)
 }
 
-// stopActivator waits for the activator to stop, which it does after its last child. If ctx ends first, it stops them all.
-func (n *Node) stopActivator(ctx context.Context) error {
-	process, ok := n.system.ProcessRegistry.GetLocal(activatorID)
-	if !ok {
+// Wait waits for the activator to stop, which it does after its last child. If ctx ends first, it stops them all.
+func (s *Service) Wait(ctx context.Context) error {
+	process, _ := s.node.System.ProcessRegistry.GetLocal(ActivatorID)
+	running, stopped := local.Follow(process).Current(), make(chan struct{})
+	if running == nil {
 		return nil
 	}
-	_, err := n.await(ctx, func(self *actor.PID) {
-		process.SendSystemMessage(n.activator, &actor.Watch{Watcher: self})
-	})
-	if err == nil {
+	defer running.AfterEnd(func() { close(stopped) })()
+	select {
+	case <-stopped:
 		return nil
+	case <-ctx.Done():
+		s.node.System.Root.Stop(s.PID)
+		return fmt.Errorf("remotely spawned actors are still running: %w", ctx.Err())
 	}
-	n.system.Root.Stop(n.activator)
-	return fmt.Errorf("remotely spawned actors are still running: %w", err)
 }

@@ -1,6 +1,6 @@
 //go:build !linux
 
-package actors
+package pool
 
 // inLargePages and aroundInLargePages do nothing: the system chooses by itself.
 func inLargePages([]byte)       {}

@@ -1,0 +1,172 @@
+package actors_test
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"railyard/actors"
+	"railyard/actors/actorstest"
+	"railyard/internal/protoactor"
+	"railyard/rma"
+)
+
+// A spawned actor finds its node, serves two calls at once, and answers each to its own sender.
+func TestAwaitContinuesWithTheRequestThatStartedIt(t *testing.T) {
+	var backend atomic.Pointer[actor.PID]
+	front := actor.PropsFromFunc(func(c actor.Context) {
+		if m, ok := c.Message().([]byte); ok {
+			actors.Await(c, func(ctx context.Context) ([]byte, error) {
+				_, limited := ctx.Deadline()
+				assert.True(t, limited)
+				time.Sleep(time.Duration(m[0]) * time.Second)
+				return actors.Ask[[]byte](ctx, actors.NodeOf(c), backend.Load(), m)
+			}, func(reply []byte, err error) {
+				assert.NoError(t, err)
+				assert.Equal(t, m, c.Message())
+				c.Respond(reply)
+			})
+		}
+	})
+	onCluster(t, 2, func(c *actors.Config) { c.Kinds = map[string]*actor.Props{"front": front} }, func(t *testing.T, c *actorstest.Cluster) {
+		backend.Store(serving(c.Node(0), respond))
+		to, err := c.Node(0).Spawn(t.Context(), c.Node(1).Address(), "front")
+		require.NoError(t, err)
+		replies := make(chan any)
+		for _, seconds := range []byte{9, 1} {
+			go func() {
+				reply, _ := c.Node(0).Ask(within(t, time.Minute), to, []byte{seconds})
+				assert.Equal(t, []byte{seconds}, reply)
+				replies <- reply
+			}()
+			time.Sleep(time.Millisecond)
+		}
+		require.Equal(t, []any{[]byte{1}, []byte{9}}, []any{<-replies, <-replies})
+	})
+}
+
+func TestCallEndsWithTheAwaitThatServesIt(t *testing.T) {
+	for _, how := range []string{"stop", "restart", "work panics", "then panics"} {
+		t.Run(how, func(t *testing.T) {
+			onEachCall(t, nil, func(t *testing.T, ask asker, at *actorstest.Node) {
+				var continued, canceled atomic.Bool
+				to := serving(at, func(c actor.Context, b []byte) {
+					if len(b) == 0 {
+						panic("restart")
+					}
+					actors.Await(c, func(ctx context.Context) (int, error) {
+						switch how {
+						case "work panics":
+							panic(how)
+						case "stop", "restart":
+							<-ctx.Done()
+							canceled.Store(true)
+						}
+						return 0, nil
+					}, func(int, error) {
+						continued.Store(true)
+						panic(how)
+					})
+					if how == "stop" {
+						c.Stop(c.Self())
+					} else if how == "restart" {
+						c.Send(c.Self(), []byte{})
+					}
+				})
+				began := time.Now()
+				require.ErrorIs(t, errorOf(ask(within(t, time.Hour), to, marked)), rma.ErrOutcomeUnknown)
+				require.Less(t, time.Since(began), time.Second)
+				time.Sleep(time.Second)
+				require.Equal(t, how == "then panics", continued.Load())
+				require.Equal(t, how == "stop" || how == "restart", canceled.Load())
+			})
+		})
+	}
+}
+
+func TestChildThatAwaitSpawnsEndsWithItsParent(t *testing.T) {
+	for _, adopted := range []bool{true, false} {
+		var alive atomic.Int64
+		child := actor.PropsFromFunc(func(c actor.Context) {
+			switch c.Message().(type) {
+			case *actor.Started:
+				alive.Add(1)
+			case *actor.Stopped:
+				alive.Add(-1)
+			}
+		})
+		onCluster(t, 2, func(c *actors.Config) { c.Kinds = map[string]*actor.Props{"child": child} }, func(t *testing.T, c *actorstest.Cluster) {
+			a := c.Node(0)
+			parent := serving(a, func(self actor.Context, _ []byte) {
+				actors.Await(self, func(ctx context.Context) (*actor.PID, error) {
+					pid, err := a.SpawnLinked(ctx, self, c.Node(1).Address(), "child")
+					if !adopted {
+						<-ctx.Done()
+					}
+					return pid, err
+				}, func(pid *actor.PID, err error) {
+					assert.NoError(t, err)
+					assert.Equal(t, []*actor.PID{pid}, self.Children())
+				})
+			})
+			a.System.Root.Send(parent, marked)
+			time.Sleep(time.Second)
+			require.EqualValues(t, 1, alive.Load())
+			a.System.Root.Stop(parent)
+			time.Sleep(time.Second)
+			require.Zero(t, alive.Load())
+		})
+	}
+}
+
+func TestPutOfAnEndedBufferFails(t *testing.T) {
+	onCluster(t, 2, nil, func(t *testing.T, c *actorstest.Cluster) {
+		memory := make([]byte, 2)
+		region, err := c.Node(1).Register(memory, rma.RemoteRead|rma.RemoteWrite)
+		require.NoError(t, err)
+		pool, err := c.Node(0).NewPool(actors.PoolConfig{Limit: 1})
+		require.NoError(t, err)
+		b, err := pool.Lease(t.Context(), 1, rma.RemoteRead, actors.ExpiresAfter(time.Minute))
+		require.NoError(t, err)
+		ref := c.Node(1).Ref(region)
+		require.NoError(t, c.Node(1).Put(t.Context(), ref, 0, []byte{7}))
+		require.NoError(t, b.GetFrom(t.Context(), ref, 0))
+		require.NoError(t, b.PutTo(t.Context(), ref, 1))
+		time.Sleep(time.Hour)
+		require.ErrorIs(t, b.PutTo(t.Context(), ref, 0), actors.ErrReleased)
+		require.ErrorIs(t, b.GetFrom(t.Context(), ref, 0), actors.ErrReleased)
+		require.NoError(t, region.Revoke())
+		require.Equal(t, []byte{7, 7}, memory)
+	})
+}
+
+func TestRequestOfARemoteFutureEndsWithItsActor(t *testing.T) {
+	onCluster(t, 2, nil, func(t *testing.T, c *actorstest.Cluster) {
+		to := serving(c.Node(1), func(ctx actor.Context, _ []byte) {
+			time.Sleep(time.Second)
+			ctx.Stop(ctx.Self())
+			panic("as requested")
+		})
+		root, began := c.Node(0).System.Root, time.Now()
+		running, queued := root.RequestFuture(to, marked, time.Hour), root.RequestFuture(to, marked, time.Hour)
+		require.ErrorIs(t, running.Wait(), rma.ErrOutcomeUnknown)
+		require.ErrorIs(t, queued.Wait(), actor.ErrDeadLetter)
+		require.Less(t, time.Since(began), 2*time.Second)
+	})
+}
+
+func TestStartChecksEveryPrivateFieldOfProtoactor(t *testing.T) {
+	require.Contains(t, protoactor.Fields(), "actor.actorContext.state")
+	system := actors.NewSystem()
+	for _, field := range protoactor.Fields() {
+		undo := protoactor.SimulateRename(field)
+		_, err := actors.Start(system, actors.Config{})
+		undo()
+		require.ErrorIs(t, err, actors.ErrProtoactor, field)
+	}
+}

@@ -1,0 +1,63 @@
+package actors
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"railyard/actors/internal/codec"
+	"railyard/endpoint"
+	"railyard/endpoint/session"
+	"railyard/internal/hostapi"
+	"railyard/internal/peerclock"
+)
+
+// Deadline returns the time, on this node's clock, at which the caller of the current message stops waiting. It reports false unless the
+// message came from a call with a deadline. Forward keeps it.
+//
+// Clocks need not agree, because each node measures the offset of its peers' clocks. The result is late only by the network's latency, and
+// by 0.01 % of the time since that measurement. If either node runs v0.3.0, it is late by the whole time that the request was on its way.
+func Deadline(c actor.Context) (time.Time, bool) { return codec.Deadline(c.MessageHeader()) }
+
+// Context returns a context that ends at the [Deadline] of the current message, if it has one. Use it for the calls, puts and gets that
+// serve the request.
+func Context(c actor.Context) (context.Context, context.CancelFunc) {
+	if deadline, ok := Deadline(c); ok {
+		return context.WithDeadline(context.Background(), deadline)
+	}
+	return context.WithCancel(context.Background())
+}
+
+// The notices by which a node measures a peer's clock again. Their payloads are the asker's reading, and then also the peer's.
+const (
+	clockQueryType   = "railyard.ClockQuery"
+	clockReadingType = "railyard.ClockReading"
+)
+
+// waited returns how long a message has waited that the peer stamped at sent.
+func (q *requests) waited(from *endpoint.Endpoint, sent peerclock.Time) time.Duration {
+	now := peerclock.Now()
+	delay, check := hostapi.Of(from).PeerClock().Delay(sent, now)
+	if check {
+		q.node.peer(from.Address()).notify(futurePrefix, clockQueryType, detail{number: uint64(now)})
+	}
+	return delay
+}
+
+// receiveClock handles a notice about clocks, and reports whether the message was one.
+func (q *requests) receiveClock(from *endpoint.Endpoint, d *session.Delivery) bool {
+	about, now := parseDetail(d.Payload), peerclock.Now()
+	switch d.Type.S {
+	case clockQueryType:
+		q.node.peer(from.Address()).notify(futurePrefix, clockReadingType, detail{number: about.number, text: strconv.FormatInt(int64(now), 10)})
+	case clockReadingType:
+		if reading, err := strconv.ParseInt(about.text, 10, 64); err == nil {
+			hostapi.Of(from).PeerClock().Measured(peerclock.Time(about.number), peerclock.Time(reading), now)
+		}
+	default:
+		return false
+	}
+	return true
+}

@@ -1,0 +1,171 @@
+package pool
+
+import (
+	"fmt"
+	"sync"
+
+	"go.uber.org/zap"
+
+	"railyard/actors/internal/extent"
+	"railyard/rma"
+)
+
+// Buffer is memory on lease from a Pool.
+type Buffer struct {
+	pool   *Pool
+	extent extent.Extent
+	size   int
+	done   chan struct{}
+
+	// revoking is held while a key is revoked or replaced, which may wait for an RDMA device. It is taken before mu.
+	revoking sync.Mutex
+	failed   error // from a Revoke: a device may still access the memory, so it is never recycled. Owner: revoking
+
+	mu sync.Mutex
+	// Owner of the rest: mu. Changing region also takes revoking.
+	region   *rma.Region
+	lifetime *lifetime // nil: until Release
+	cause    error     // why it has ended, or nil
+	users    int       // calls of Use in progress
+	revoked  bool      // it has ended, and no peer can access it; the last user recycles it
+	shared   bool      // the application has seen the memory, and may have passed it to an operation
+}
+
+func (b *Buffer) memory() []byte {
+	memory, _ := b.pool.memory.Slice(uint64(b.extent.Start*pageSize), uint64(b.size))
+	return memory
+}
+
+func (b *Buffer) register(rights rma.Rights) (*rma.Region, error) {
+	return b.pool.memory.Sub(uint64(b.extent.Start*pageSize), uint64(b.size), rights)
+}
+
+// Len returns the size in bytes.
+func (b *Buffer) Len() int { return b.size }
+
+// Region returns the region that has the buffer's current key.
+func (b *Buffer) Region() *rma.Region {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.region
+}
+
+// Bytes returns the memory, or why the buffer has ended.
+func (b *Buffer) Bytes() ([]byte, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.cause != nil {
+		return nil, b.cause
+	}
+	b.shared = true
+	return b.memory(), nil
+}
+
+// Use calls f with the memory, which is not recycled meanwhile.
+func (b *Buffer) Use(f func(memory []byte) error) error {
+	b.mu.Lock()
+	if b.cause != nil {
+		defer b.mu.Unlock()
+		return b.cause
+	}
+	b.users, b.shared = b.users+1, true
+	b.mu.Unlock()
+	defer b.recycleAfter(func() { b.users-- })
+	return f(b.memory())
+}
+
+// Seal replaces the key by a read-only one. After an error the buffer has ended.
+func (b *Buffer) Seal() error {
+	err := b.replaceKey()
+	if err != nil {
+		_ = b.Release() // its only error is that of the Revoke above
+	}
+	return err
+}
+
+func (b *Buffer) replaceKey() error {
+	b.revoking.Lock()
+	defer b.revoking.Unlock()
+	if err := b.Err(); err != nil || b.region.Key().Rights() == rma.RemoteRead {
+		return err
+	}
+	if b.failed = b.region.Revoke(); b.failed != nil {
+		return b.failed
+	}
+	sealed, err := b.register(rma.RemoteRead)
+	if err != nil {
+		return fmt.Errorf("sealing a buffer: %w", err)
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.region = sealed
+	return b.cause
+}
+
+// Release revokes the key, and then recycles the memory.
+func (b *Buffer) Release() error {
+	b.mu.Lock()
+	lifetime := b.lifetime
+	if b.lifetime = nil; b.cause == nil {
+		b.cause = ErrReleased
+	}
+	b.mu.Unlock()
+	lifetime.cancel()
+	return b.revoke()
+}
+
+// expire ends the buffer, unless SetTerms has replaced the lifetime. It does not wait for a device.
+func (b *Buffer) expire(l *lifetime, reason string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.lifetime != l || b.cause != nil {
+		return
+	}
+	b.cause = fmt.Errorf("%w: %s", ErrReleased, reason)
+	go func() {
+		if err := b.Release(); err != nil {
+			b.pool.node.Log.Error("a buffer cannot be recycled", zap.Error(err))
+		}
+	}()
+}
+
+// revoke revokes the key of a buffer that has ended.
+func (b *Buffer) revoke() error {
+	b.revoking.Lock()
+	defer b.revoking.Unlock()
+	select {
+	case <-b.done:
+		return b.failed
+	default:
+	}
+	defer close(b.done)
+	if b.failed = b.region.Revoke(); b.failed == nil {
+		b.recycleAfter(func() { b.revoked = true })
+	}
+	return b.failed
+}
+
+// recycleAfter makes a change under the lock, and recycles the memory if neither a peer nor a call of Use can access it any more. That
+// holds after exactly one change, because Use does not begin on a buffer that has ended.
+func (b *Buffer) recycleAfter(change func()) {
+	b.mu.Lock()
+	change()
+	free, shared := b.revoked && b.users == 0, b.shared
+	b.mu.Unlock()
+	switch {
+	case free && shared:
+		b.pool.putWhenUnused(b, minRecyclePause)
+	case free:
+		b.pool.put(b.extent)
+	}
+}
+
+// Done returns a channel that is closed when the buffer has ended and its key is revoked.
+func (b *Buffer) Done() <-chan struct{} { return b.done }
+
+// Err returns why the buffer has ended, or nil.
+func (b *Buffer) Err() error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.cause
+}

@@ -1,0 +1,142 @@
+package request
+
+import (
+	"fmt"
+	"slices"
+
+	"railyard/rma"
+)
+
+// Session is this node's session with another. Values are compared.
+type Session interface{ Address() string }
+
+// Carrier tracks a message that this node has sent.
+type Carrier interface {
+	// Session returns the session that has accepted the message, or nil if none has yet.
+	Session() Session
+}
+
+// Hop is where a forwarding node has sent a copy.
+type Hop struct {
+	// ID stands for the forwarder's session with the next node, and Address is that node's. Releases up to v0.3.0 send neither.
+	ID      uint64
+	Address string
+}
+
+// leg is a copy at another node. Either carrier's session leads there, or reporter's node has forwarded it and reports its loss.
+type leg struct {
+	carrier  Carrier
+	reporter Session
+	Hop
+}
+
+func (l *leg) on(s Session) bool { return l.carrier != nil && l.carrier.Session() == s }
+
+func (r *Request) addLeg(l leg) {
+	if r.legs == nil {
+		r.legs = r.inline[:0]
+	}
+	r.legs = append(r.legs, l)
+}
+
+// takeLeg removes the first leg that matches, and reports whether there was one.
+func (r *Request) takeLeg(match func(*leg) bool) bool {
+	for i := range r.legs {
+		if match(&r.legs[i]) {
+			r.legs = slices.Delete(r.legs, i, i+1)
+			return true
+		}
+	}
+	return false
+}
+
+// hasLeft reports whether the node at address has dropped a copy ahead of its announcement, and forgets that.
+func (r *Request) hasLeft(address string) bool {
+	i := slices.Index(r.left, address)
+	if i >= 0 {
+		r.left = slices.Delete(r.left, i, i+1)
+	}
+	return i >= 0
+}
+
+// Sent records that this node's own request is about to leave for another node.
+func (r *Request) Sent(c Carrier) { r.update(func() { r.addLeg(leg{carrier: c}) }) }
+
+// Leave records that a copy of another node's request has left for a third node, and that its caller has been told.
+func (r *Request) Leave() { r.update(func() { r.ran, r.copies = true, r.copies-1 }) }
+
+// Arrived records that a copy has come from a node that is not its caller's, so that an actor may have run it.
+func (r *Request) Arrived() {
+	r.update(func() {
+		if r.ran = true; r.role == Future { // this node does not follow a future's copies until they leave again
+			r.kept++
+		}
+	})
+}
+
+// DropAt records that the node of a session has no copy any more, or never got it. The cause is nil if it has only passed its copy on.
+// A node that this one did not send to has got its copy from an actor, which has therefore run.
+func (r *Request) DropAt(s Session, cause error) {
+	r.update(func() {
+		if !r.takeLeg(func(l *leg) bool { return l.on(s) }) {
+			r.ran = true
+			if !r.takeLeg(func(l *leg) bool { return l.Address == s.Address() }) && len(r.left) < maxLeft {
+				r.left = append(r.left, s.Address())
+			}
+		}
+		r.drop(cause)
+	})
+}
+
+// maxLeft bounds Request.left.
+const maxLeft = 64
+
+// Forwarded records that the node of a session has sent a new copy to another node. Without an address, nothing reports its loss.
+func (r *Request) Forwarded(by Session, to Hop) {
+	r.update(func() {
+		if r.ran, r.copies = true, r.copies+1; to.Address != "" && !r.hasLeft(to.Address) {
+			r.addLeg(leg{reporter: by, Hop: to})
+		}
+	})
+}
+
+// Adopt returns a carrier by which this node itself follows the node at address, or nil if the copy there is lost. It is called with the
+// request's lock held.
+type Adopt func(id, address string) Carrier
+
+// replaceLegs has each matching leg adopted, or else dropped.
+func (r *Request) replaceLegs(match func(*leg) bool, adopt Adopt, cause error) {
+	r.update(func() {
+		for i := len(r.legs) - 1; i >= 0; i-- {
+			l := &r.legs[i]
+			if !match(l) {
+				continue
+			}
+			if l.reporter != nil {
+				if l.carrier, l.reporter = adopt(r.id, l.Address), nil; l.carrier != nil {
+					continue
+				}
+			}
+			r.legs = slices.Delete(r.legs, i, i+1)
+			r.drop(rma.Unknown(cause))
+		}
+	})
+}
+
+// sessionEnded drops the copies at a session's node. Those that the node has forwarded remain, and are adopted.
+func (r *Request) sessionEnded(s Session, cause error, adopt Adopt) {
+	r.replaceLegs(func(l *leg) bool { return l.on(s) || l.reporter == s }, adopt, fmt.Errorf("no reply from %s: %w", s.Address(), cause))
+}
+
+// hopLost drops the copies that a node has forwarded in a session which has ended, unless they are adopted.
+func (r *Request) hopLost(by Session, lost Hop, adopt Adopt) {
+	r.replaceLegs(func(l *leg) bool { return l.reporter == by && l.ID == lost.ID && !r.hasLeft(lost.Address) }, adopt,
+		fmt.Errorf("%s lost %s, to which it forwarded the request: %w", by.Address(), lost.Address, rma.ErrEndpointDown))
+}
+
+// has reports whether the request is open, and has a leg that matches.
+func (r *Request) has(match func(*leg) bool) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return !r.ended && slices.ContainsFunc(r.legs, func(l leg) bool { return match(&l) })
+}

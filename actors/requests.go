@@ -1,0 +1,230 @@
+package actors
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"sync/atomic"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"railyard/actors/internal/request"
+	"railyard/endpoint"
+	"railyard/internal/protoactor"
+	"railyard/rma"
+)
+
+const (
+	// futurePrefix begins the ids that protoactor gives to futures, and to nothing else.
+	futurePrefix = "future$"
+	// callPrefix begins the id that a call's request names as its sender. To a peer of any release it is a future's id, so that peer
+	// replies, forwards and authorizes as it does for futures. Protoactor never generates the dot.
+	callPrefix = futurePrefix + "."
+)
+
+func isFuture(id string) bool { return strings.HasPrefix(id, futurePrefix) }
+func isCall(id string) bool   { return strings.HasPrefix(id, callPrefix) }
+
+// requests translates messages, notices and the ends of sessions into the events of package request, which decides every outcome.
+type requests struct {
+	node  *Node
+	table request.Table
+	hops  request.Hops[*carrier]
+	// lastCall numbers the calls. It starts at a random value, so that a reply to an earlier incarnation of the node finds none.
+	lastCall atomic.Uint64
+}
+
+func newRequests(n *Node) *requests {
+	q := &requests{node: n}
+	q.lastCall.Store(rand.Uint64())
+	q.table.Waits = func(id string) bool {
+		_, waits := n.system.ProcessRegistry.GetLocal(id)
+		return waits
+	}
+	return q
+}
+
+// carrier is a receipt as a request.Carrier.
+type carrier struct{ endpoint.Receipt }
+
+func (c *carrier) Session() request.Session {
+	if e := c.Endpoint(); e != nil {
+		return e
+	}
+	return nil
+}
+
+// own returns the request of a call or future of this node, or nil. The PID may be nil.
+func (q *requests) own(sender *actor.PID) *request.Request {
+	if c, ok := protoactor.Bound(sender).(*call); ok {
+		return &c.Request
+	}
+	if !isFuture(sender.GetId()) || !q.node.isLocal(sender.Address) {
+		return nil
+	}
+	return q.table.Get(sender.Id)
+}
+
+// isForeign reports whether the PID, which may be nil, is a call or future of another node.
+func (q *requests) isForeign(pid *actor.PID) bool {
+	return isFuture(pid.GetId()) && !q.node.isLocal(pid.Address)
+}
+
+// call returns the open call with that id, or nil.
+func (q *requests) call(id string) *call {
+	if r := q.table.Get(id); r != nil {
+		c, _ := r.Waiter().(*call)
+		return c
+	}
+	return nil
+}
+
+// callPID returns a PID that leads to a call of this node.
+func (q *requests) callPID(id string) *actor.PID {
+	if c := q.call(id); c != nil {
+		return protoactor.BoundPID(q.node.system, id, c)
+	}
+	return protoactor.BoundPID(q.node.system, id, q.node.system.DeadLetter)
+}
+
+// sending records that a message with this sender is about to go to another node, and returns its receipt. That is nil unless the message
+// is a request.
+func (q *requests) sending(sender *actor.PID, to *peer) *endpoint.Receipt {
+	switch {
+	case !isFuture(sender.GetId()):
+		return nil
+	case q.isForeign(sender):
+		return q.forwarding(sender, to)
+	}
+	r, c := q.own(sender), new(carrier)
+	if !isCall(sender.Id) {
+		f := &future{node: q.node, id: sender.Id}
+		f.Init(request.Future, f)
+		if r = q.table.Add(f.id, &f.Request); r != &f.Request {
+			r.Pass()
+		}
+	}
+	if r != nil { // otherwise the call has ended
+		r.Sent(c)
+	}
+	return &c.Receipt
+}
+
+// arrived prepares the sender of a message that a peer has sent, so that a request learns what happens to it here.
+func (q *requests) arrived(from *endpoint.Endpoint, sender *actor.PID) *actor.PID {
+	if q.isForeign(sender) {
+		return protoactor.Bind(sender, newForeignRequest(q.node.peer(sender.Address), sender.Id, from.Address() != sender.Address))
+	}
+	if r := q.own(sender); r != nil {
+		r.Arrived()
+	}
+	return sender
+}
+
+// undelivered tells the sender of a request that it did not, or may not have, reached its target. to is nil if no session took it.
+func (q *requests) undelivered(sender *actor.PID, to *endpoint.Endpoint, cause error) {
+	switch r := q.own(sender); {
+	case r != nil && to != nil:
+		r.DropAt(to, cause)
+	case r != nil:
+		r.Drop(cause)
+	case q.isForeign(sender): // this node has forwarded it
+		if isCall(sender.Id) {
+			cause = rma.Unknown(cause)
+		}
+		q.node.peer(sender.Address).process(sender.Id).reportFailure(cause)
+	}
+}
+
+// answer passes a message from a peer to a call. A reply that no call waits for is a dead letter.
+func (q *requests) answer(from *endpoint.Endpoint, id string, message any) {
+	if c := q.call(id); c == nil || !c.receive(from, message) {
+		q.node.system.DeadLetter.SendUserMessage(q.node.system.NewLocalPID(id), message)
+	}
+}
+
+// admitReply reports whether a future may get a peer's reply. Protoactor's futures are not safe against two results at once, so one that
+// has failed stays in the table until it is complete.
+func (q *requests) admitReply(id string) bool {
+	r := q.table.Get(id)
+	return r == nil || r.Close()
+}
+
+// rescueReply subscribes to the actor system's events. Protoactor looks for a copy of a call's PID in the process registry, so a local
+// reply to such a copy arrives as a dead letter. So does a remote reply that this node cannot decode.
+func (q *requests) rescueReply(event any) {
+	dead, ok := event.(*actor.DeadLetterEvent)
+	if !ok || !isCall(dead.PID.GetId()) || !q.node.isLocal(dead.PID.Address) {
+		return
+	}
+	if _, system := dead.Message.(actor.SystemMessage); !system {
+		if c := q.call(dead.PID.Id); c != nil {
+			c.receive(nil, dead.Message)
+		}
+	}
+}
+
+// sessionEnded handles the requests that the peer had, and those that this node has forwarded to it.
+func (q *requests) sessionEnded(e *endpoint.Endpoint, cause error) {
+	q.table.SessionEnded(e, cause, q.follow)
+	q.reportLostHops(e)
+}
+
+// close ends the requests that outlive every session of the node: those that were forwarded.
+func (q *requests) close() {
+	q.table.Close(fmt.Errorf("no reply to a forwarded request: %w", rma.ErrShutdown))
+}
+
+// future is the request of one of protoactor's futures, or of another process with a future's id.
+type future struct {
+	request.Request
+	node *Node
+	id   string
+}
+
+// failer is a process with a future's id that takes errors as they are. None of its methods blocks.
+type failer interface{ Fail(err error) }
+
+// Finish implements request.Waiter. A reply goes to the future directly, so there is always an error. An unknown outcome is not
+// actor.ErrDeadLetter, after which protoactor's cluster would send the request again.
+func (f *future) Finish(_ any, err error) {
+	p, waits := f.node.system.ProcessRegistry.GetLocal(f.id)
+	if own, ok := p.(failer); ok {
+		own.Fail(err)
+		return
+	}
+	fail := func() { protoactor.FailFuture(p, err) }
+	if !errors.Is(err, rma.ErrOutcomeUnknown) {
+		fail = func() { p.SendUserMessage(f.node.system.NewLocalPID(f.id), &actor.DeadLetterResponse{}) }
+	}
+	switch {
+	case !waits:
+	case protoactor.IsPlainFuture(p):
+		fail()
+	default: // it is piped to a mailbox, which may block
+		go fail()
+	}
+}
+
+// waitContext returns the context within which a request with this sender waits for credit, and whether it may wait at all. That ends with
+// a future's timeout, or with the context of a call that a router is sending in the caller's goroutine.
+func (q *requests) waitContext(sender *actor.PID) (ctx context.Context, done context.CancelFunc, wait bool) {
+	n := q.node
+	if c, ok := protoactor.Bound(sender).(*call); ok {
+		if ctx, wait := c.Caller(); ctx != nil {
+			return ctx, func() {}, wait
+		}
+	}
+	if !isFuture(sender.GetId()) || isCall(sender.Id) || !n.isLocal(sender.Address) {
+		return n.ctx, func() {}, true
+	}
+	ctx, done = context.WithCancel(n.ctx)
+	if p, waits := n.system.ProcessRegistry.GetLocal(sender.Id); waits {
+		protoactor.AfterFuture(p, done)
+	} else {
+		done()
+	}
+	return ctx, done, true
+}

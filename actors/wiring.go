@@ -1,0 +1,55 @@
+package actors
+
+import (
+	"github.com/asynkron/protoactor-go/actor"
+
+	"railyard/actors/internal/kit"
+	"railyard/actors/internal/pool"
+	"railyard/actors/internal/spawn"
+	"railyard/actors/internal/watch"
+	"railyard/endpoint"
+	"railyard/internal/hostapi"
+)
+
+// This file gives the packages under internal what they need from the node.
+
+func (n *Node) forWatch() *watch.Node {
+	return &watch.Node{
+		System: n.system, IsLocal: n.isLocal, Outward: n.outward, Post: n.inlets.PostSystem, PostTo: n.inlets.PostSystemTo,
+		Endpoint: func(address string) *endpoint.Endpoint { return n.peer(address).route.Endpoint() },
+		Send: func(to *actor.PID, message any, receipt *endpoint.Receipt) error {
+			return n.peer(to.Address).process(to.Id).trySystem(letter{system: true, message: message}, receipt)
+		},
+	}
+}
+
+func (n *Node) forSpawn() *spawn.Node {
+	return &spawn.Node{
+		System: n.system, Log: n.log, Kinds: n.cfg.Kinds, MaxSpawned: n.cfg.MaxSpawned, Outward: n.outward,
+		ShuttingDown: n.ending.begun.Load, Send: n.Send, Post: n.inlets.PostSystem, PostTo: n.inlets.PostSystemTo,
+		Authorize: func(peer, target, message, kind string) error {
+			return n.authorize(Access{peer, target, message, kind})
+		},
+		Queue: func(to *actor.PID, message any, sender *actor.PID) error {
+			if n.isLocal(to.Address) {
+				n.system.Root.RequestWithCustomSender(to, message, sender)
+				return nil
+			}
+			return n.peer(to.Address).process(to.Id).sendOrQueue(letter{message: message, sender: sender})
+		},
+	}
+}
+
+func (n *Node) forPool() *pool.Node {
+	return &pool.Node{
+		System: n.system, Log: n.log, Arena: &n.memory, Regions: n.manager().Regions(), Running: n.ctx,
+		IsLocal: n.isLocal, LocalID: n.names.local, PostTo: n.inlets.PostSystemTo, Watching: n.watches.Has, InUse: n.inUse,
+		CancelOrphanedGets: func(memory []byte) { hostapi.CancelOrphanedGets(n.manager(), memory) },
+	}
+}
+
+func init() {
+	kit.KeepMemory = func(system *actor.ActorSystem) func() error {
+		return system.Extensions.Get(extensionID).(*Node).memory.Keep()
+	}
+}

@@ -1,0 +1,252 @@
+package local
+
+import (
+	"reflect"
+	"sync"
+	"sync/atomic"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"railyard/internal/protoactor"
+)
+
+// Life follows one actor, across its restarts, until it stops. It implements protoactor.Hooks.
+type Life struct {
+	protoactor.Tap
+	process *actor.ActorProcess
+	running Request // the request that the current handler serves, or nil. Owner: the actor's goroutine
+
+	stopped, frozen atomic.Bool
+	router          atomic.Bool  // it is a router's actor
+	posting         atomic.Bool  // see PostWithin
+	expected        atomic.Int32 // the length of results
+
+	outbox Outbox
+
+	mu sync.Mutex
+	// Owner of the rest: mu.
+	current *Incarnation // nil until someone asks for it
+	results map[any]result
+}
+
+// result describes a message in the mailbox that is meant for one incarnation.
+type result struct {
+	to      *Incarnation
+	replace func(message any) any
+}
+
+// Follow returns the Life of an actor. It returns nil for any other process, and for an actor that protoactor.Intercept cannot reach.
+// It never blocks, and never runs the actor in the calling goroutine.
+func Follow(process actor.Process) *Life {
+	p, ok := process.(*actor.ActorProcess)
+	if !ok {
+		return nil
+	}
+	hooks, created := protoactor.Intercept(p, func() protoactor.Hooks { return &Life{process: p} })
+	l, _ := hooks.(*Life)
+	// The actor may have stopped, or be stopping, without its hooks. They notice that with the next system message.
+	if created && (!protoactor.MailboxOf(p).Idle() || protoactor.Stopping(p)) {
+		l.postSystem(&actor.Unwatch{Watcher: new(actor.PID)})
+	}
+	return l
+}
+
+func (l *Life) postSystem(message any) {
+	if protoactor.MailboxOf(l.process).Detached {
+		l.process.SendSystemMessage(nil, message)
+		return
+	}
+	go func() {
+		defer contain(l.Context.ActorSystem(), l.Context.Self())
+		l.process.SendSystemMessage(nil, message)
+	}()
+}
+
+// Freeze keeps the actor from handling any further message, lifecycle messages and continuations included, as if its process had crashed.
+// A handler that is running goes on.
+func (l *Life) Freeze() { l.frozen.Store(true) }
+
+// InvokeUserMessage implements actor.MessageInvoker.
+func (l *Life) InvokeUserMessage(message any) {
+	if l.frozen.Load() {
+		return
+	}
+	if l.expected.Load() > 0 {
+		if message = l.claim(message); message == nil {
+			return
+		}
+	}
+	request := requestOf(message)
+	if request != nil {
+		l.checkStopped() // it may have stopped before it had hooks
+	}
+	switch stopped := l.stopped.Load(); {
+	case request == nil && !stopped:
+		l.Invoker.InvokeUserMessage(message)
+	case request == nil:
+	case stopped: // protoactor would discard it silently
+		l.deadLetter(message)
+	default:
+		l.serve(request, func() { l.Invoker.InvokeUserMessage(message) })
+	}
+}
+
+// serve runs a handler that has a copy of the request. If that panics, the mailbox calls EscalateFailure.
+func (l *Life) serve(request Request, handler func()) {
+	l.InterceptSends(l)
+	mark := request.Begin()
+	l.running = request
+	handler()
+	l.running = nil
+	request.Return(mark)
+}
+
+// InvokeSystemMessage implements actor.MessageInvoker.
+func (l *Life) InvokeSystemMessage(message any) {
+	if !l.frozen.Load() {
+		l.Invoker.InvokeSystemMessage(message)
+		l.checkStopped()
+	}
+}
+
+// EscalateFailure implements actor.MessageInvoker.
+func (l *Life) EscalateFailure(reason, message any) {
+	if l.frozen.Load() {
+		return
+	}
+	if request := l.running; request != nil {
+		l.running = nil
+		request.Panicked()
+	}
+	l.Invoker.EscalateFailure(reason, message)
+	l.checkStopped()
+}
+
+// checkStopped ends the life once the actor has left the registry, which it does just before its Stopped handler.
+func (l *Life) checkStopped() {
+	if !Gone(l.Context.ActorSystem(), l.Context.Self().Id, l.process) || l.stopped.Swap(true) {
+		return
+	}
+	l.endIncarnation()
+	// The mailbox of an actor that has failed is suspended, and would keep its requests forever.
+	l.process.SendSystemMessage(nil, &actor.ResumeMailbox{})
+}
+
+// Gone reports whether an actor has stopped.
+func Gone(system *actor.ActorSystem, id string, p *actor.ActorProcess) bool {
+	if !protoactor.Stopping(p) {
+		return false
+	}
+	registered, _ := system.ProcessRegistry.GetLocal(id)
+	return registered != actor.Process(p)
+}
+
+// Restarted implements protoactor.Hooks.
+func (l *Life) Restarted() { l.endIncarnation() }
+
+func (l *Life) deadLetter(message any) {
+	l.Context.ActorSystem().DeadLetter.SendUserMessage(l.Context.Self(), message)
+}
+
+// Incarnation is the time between an actor's start or restart and its next restart or stop. It includes the handlers of Restarting,
+// Stopping and Stopped.
+type Incarnation struct {
+	life  *Life
+	ended atomic.Bool
+	after map[*func()]struct{} // Owner: life.mu
+}
+
+// Current returns the incarnation that is running, or an ended one if the actor has stopped. It returns nil for a nil Life.
+func (l *Life) Current() *Incarnation {
+	if l == nil {
+		return nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.current == nil {
+		l.current = &Incarnation{life: l}
+		l.current.ended.Store(l.stopped.Load())
+	}
+	return l.current
+}
+
+func (l *Life) endIncarnation() {
+	var after map[*func()]struct{}
+	l.mu.Lock()
+	if i := l.current; i != nil {
+		i.ended.Store(true)
+		after, i.after, l.current = i.after, nil, nil
+	}
+	l.mu.Unlock()
+	for f := range after {
+		(*f)()
+	}
+}
+
+// Ended reports whether the incarnation has run its last handler.
+func (i *Incarnation) Ended() bool { return i.ended.Load() }
+
+// Stopped reports whether the actor has stopped, so that the incarnation has no successor.
+func (i *Incarnation) Stopped() bool { return i.life.stopped.Load() }
+
+// AfterEnd calls f when the incarnation ends, or at once if it has, unless cancel is called before. f runs before any handler of the next
+// incarnation, and must not block.
+func (i *Incarnation) AfterEnd(f func()) (cancel func()) {
+	mu := &i.life.mu
+	mu.Lock()
+	if i.Ended() {
+		mu.Unlock()
+		f()
+		return func() {}
+	}
+	defer mu.Unlock()
+	if i.after == nil {
+		i.after = make(map[*func()]struct{})
+	}
+	i.after[&f] = struct{}{}
+	return func() {
+		mu.Lock()
+		defer mu.Unlock()
+		delete(i.after, &f)
+	}
+}
+
+// Post sends the incarnation a result, which must be a new pointer, without blocking. If the actor restarts before it takes the result,
+// it gets replace(message) instead. If replace is nil or the actor stops, the result is a dead letter.
+func (i *Incarnation) Post(message any, replace func(message any) any) {
+	l := i.life
+	if l.stopped.Load() {
+		l.deadLetter(message)
+		return
+	}
+	l.mu.Lock()
+	if l.results == nil {
+		l.results = make(map[any]result)
+	}
+	l.results[message] = result{i, replace}
+	l.expected.Add(1)
+	l.mu.Unlock()
+	l.outbox.Post(l.Context.ActorSystem(), l.Context.Self(), l.process, message)
+}
+
+// claim returns what the actor gets for a message from its mailbox, or nil.
+func (l *Life) claim(message any) any {
+	if reflect.ValueOf(message).Kind() != reflect.Pointer { // it may not be hashable
+		return message
+	}
+	l.mu.Lock()
+	r, ok := l.results[message]
+	if ok {
+		delete(l.results, message)
+		l.expected.Add(-1)
+	}
+	l.mu.Unlock()
+	switch {
+	case !ok || !r.to.Ended():
+		return message
+	case r.replace != nil && !l.stopped.Load():
+		return r.replace(message)
+	}
+	l.deadLetter(message)
+	return nil
+}
