@@ -396,6 +396,7 @@ func (n *node) changed(g change) {
 	n.store.change(g, n.w.kept)
 	if completes || g.record != nil && n.store.state.Whole {
 		n.sameBytes()
+		n.keepsEvictions()
 	}
 	n.syncs()
 	if n.w.level == replica.LevelB || n.w.seed%2 == 0 { // else, as members do, only what is on the disk is told

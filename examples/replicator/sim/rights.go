@@ -92,6 +92,22 @@ func (w *world) evicted(c *connection, s *replica.Status) {
 	}
 	if c.evictedIn == 0 {
 		c.evictedIn = s.Epoch
+		w.evictions = append(w.evictions, eviction{c, replica.Position{Epoch: s.Epoch, Sequence: s.Commit}})
+	}
+}
+
+// eviction is one that was complete at a record.
+type eviction struct {
+	conn *connection
+	at   replica.Position
+}
+
+// keepsEvictions checks that a whole copy, which may become the primary, knows of the evictions before its newest record.
+func (n *node) keepsEvictions() {
+	for _, e := range n.w.evictions {
+		if s := n.store; !s.last.Before(e.at) && !slices.Contains(s.state.Revoked, e.conn.token) {
+			n.w.violate("%s is whole at %v, and does not know that client %s was evicted by %v", n.name, s.last, e.conn, e.at)
+		}
 	}
 }
 

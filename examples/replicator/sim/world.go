@@ -39,7 +39,8 @@ type world struct {
 	guests      []*guest
 	connections map[uint64]*connection        // by token
 	holdings    map[replica.Position]*holding // who has written, up to each record
-	troubled    time.Duration                 // see watchTrouble
+	evictions   []eviction
+	troubled    time.Duration // see watchTrouble
 }
 
 // tally is what happened, so that a run can be seen to have had something in it.
