@@ -72,9 +72,10 @@ func TestCallEndsWithTheAwaitThatServesIt(t *testing.T) {
 						continued.Store(true)
 						panic(how)
 					})
-					if how == "stop" {
+					switch how {
+					case "stop":
 						c.Stop(c.Self())
-					} else if how == "restart" {
+					case "restart":
 						c.Send(c.Self(), []byte{})
 					}
 				})

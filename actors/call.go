@@ -68,7 +68,7 @@ type Answer struct {
 	Err   error
 }
 
-// AskAsync is a lower-level form of [Await] with [Node.Ask]. It needs no goroutine, keeps the order of an actor's requests, and never waits.
+// AskAsync is a lower-level form of [Await] with [Node.Ask]. It needs no goroutine, keeps requests in order, and never waits.
 // If it returns nil, the local actor self gets one [*Answer] with the tag. If self stops or restarts before it has received that, the
 // Answer is a dead letter. After an error the request was not sent, and there is no Answer. Where Ask would wait for a slow target, the
 // error is [rma.ErrWindowFull]; for a router's routee it comes in the Answer.
@@ -118,7 +118,7 @@ type call struct {
 	system  *actor.ActorSystem
 	sender  endpoint.Ref
 	carrier carrier
-	// ctx is the caller's, and sending is set while the caller's goroutine posts the request to a local process.
+	// ctx is the caller's, and sending is set while a local router sends the request in the caller's goroutine.
 	ctx     context.Context
 	sending atomic.Bool
 
@@ -217,8 +217,10 @@ func (c *call) sendLocal(self *actor.PID, id string, l letter) error {
 			codec.SetDeadline(message.Header, deadline)
 		}
 	}
-	c.sending.Store(true)
-	defer c.sending.Store(false)
+	if p, _ := c.system.ProcessRegistry.GetLocal(id); protoactor.IsRouter(p) {
+		c.sending.Store(true)
+		defer c.sending.Store(false)
+	}
 	return local.Send(c.ctx, c.then == nil, c.system, c.system.NewLocalPID(id), message)
 }
 

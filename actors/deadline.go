@@ -51,7 +51,8 @@ func (q *requests) receiveClock(from *endpoint.Endpoint, d *session.Delivery) bo
 	about, now := parseDetail(d.Payload), peerclock.Now()
 	switch d.Type.S {
 	case clockQueryType:
-		q.node.peer(from.Address()).notify(futurePrefix, clockReadingType, detail{number: about.number, text: strconv.FormatInt(int64(now), 10)})
+		about.text = strconv.FormatInt(int64(now), 10)
+		q.node.peer(from.Address()).notify(futurePrefix, clockReadingType, about)
 	case clockReadingType:
 		if reading, err := strconv.ParseInt(about.text, 10, 64); err == nil {
 			hostapi.Of(from).PeerClock().Measured(peerclock.Time(about.number), peerclock.Time(reading), now)

@@ -54,8 +54,12 @@ func parseDetail(b []byte) (d detail) {
 
 // notify sends a notice about the request with that id at this peer. If it is lost, the request ends with its session or its context.
 func (p *peer) notify(id, typeName string, d detail) {
+	p.sendNotice(typeName, p.sender(p.address, id), d.encode(), nil)
+}
+
+func (p *peer) sendNotice(typeName string, about *endpoint.Ref, payload []byte, receipt *endpoint.Receipt) {
 	_ = p.route.TrySend(&endpoint.Outgoing{
-		System: true, Target: endpoint.NewRefOnce(noticeTarget), Type: p.typeName(typeName), Sender: p.sender(p.address, id), Payload: d.encode(),
+		System: true, Target: endpoint.NewRefOnce(noticeTarget), Type: p.typeName(typeName), Sender: about, Payload: payload, Receipt: receipt,
 	})
 }
 
@@ -150,9 +154,7 @@ func (q *requests) follow(id, address string) request.Carrier {
 	n, c := q.node, new(carrier)
 	p := n.peer(address)
 	if n.ctx.Err() == nil { // otherwise close ends the request
-		_ = p.route.TrySend(&endpoint.Outgoing{
-			System: true, Target: endpoint.NewRefOnce(noticeTarget), Type: p.typeName(awaitedType), Sender: p.sender(n.address, id), Receipt: &c.Receipt,
-		})
+		p.sendNotice(awaitedType, p.sender(n.address, id), nil, &c.Receipt)
 	}
 	return c
 }
@@ -189,7 +191,8 @@ func (q *requests) receiveNotice(from *endpoint.Endpoint, d *session.Delivery) b
 	case about.text == request.ErrPanicked.Error():
 		r.DropAt(from, rma.Unknown(request.ErrPanicked))
 	default:
-		r.DropAt(from, rma.Unknown(fmt.Errorf("%s lost the node to which it forwarded the request: %w", from.Address(), rma.ErrEndpointDown)))
+		lost := fmt.Errorf("%s lost the node to which it forwarded the request: %w", from.Address(), rma.ErrEndpointDown)
+		r.DropAt(from, rma.Unknown(lost))
 	}
 	return true
 }

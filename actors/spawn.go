@@ -125,7 +125,8 @@ func (n *Node) activate(from *endpoint.Endpoint, d *session.Delivery, message an
 		return fmt.Errorf("spawn request without a sender: %w", ErrBadMessage)
 	}
 	if denied := n.activator.Receive(from, r, d.Type.S, n.senderOfDelivery(d)); denied != nil {
-		n.events.Publish(rail.Event{Kind: rail.MessageRefused, Peer: from.Address(), Cause: fmt.Errorf("spawn of kind %q: %w", r.GetKind(), denied)})
+		cause := fmt.Errorf("spawn of kind %q: %w", r.GetKind(), denied)
+		n.events.Publish(rail.Event{Kind: rail.MessageRefused, Peer: from.Address(), Cause: cause})
 	}
 	return nil
 }

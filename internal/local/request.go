@@ -18,8 +18,8 @@ type Request interface {
 	Routed(mark int32)
 	Pass()
 	Drop(cause error)
-	// Caller returns the caller's context while the caller's own goroutine is sending the request, and otherwise nil. wait reports whether
-	// that goroutine may block.
+	// Caller returns the caller's context while a router sends the request in the caller's goroutine, and otherwise nil. wait reports
+	// whether that goroutine may block.
 	Caller() (ctx context.Context, wait bool)
 }
 

@@ -52,7 +52,8 @@ func (f *finder) findAll() {
 func (f *finder) field(t reflect.Type, name string, fits func(reflect.Type) bool) reflect.StructField {
 	if t != nil && t.Kind() == reflect.Pointer && t.Elem().Kind() == reflect.Struct {
 		full := t.Elem().String() + "." + name
-		if found, ok := t.Elem().FieldByName(name); ok && len(found.Index) == 1 && fits(found.Type) && (f.renamed == nil || *f.renamed != full) {
+		found, ok := t.Elem().FieldByName(name)
+		if ok && len(found.Index) == 1 && fits(found.Type) && (f.renamed == nil || *f.renamed != full) {
 			f.found = append(f.found, full)
 			return found
 		}

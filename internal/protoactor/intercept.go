@@ -63,7 +63,7 @@ type Hooks interface {
 	Sending(c actor.SenderContext, to *actor.PID, message *actor.MessageEnvelope)
 
 	actor.Dispatcher
-	tap() *Tap
+	Base() *Tap
 }
 
 // Tap is the connection of Hooks to their actor. The actor owns it, so nothing has to be removed when that stops.
@@ -79,7 +79,8 @@ type Tap struct {
 	sends  atomic.Bool
 }
 
-func (t *Tap) tap() *Tap { return t }
+// Base implements Hooks.
+func (t *Tap) Base() *Tap { return t }
 
 // Schedule implements actor.Dispatcher. It is never called.
 func (*Tap) Schedule(func()) {}
@@ -116,7 +117,7 @@ func Intercept(p *actor.ActorProcess, create func() Hooks) (h Hooks, created boo
 		return nil, false
 	}
 	h = create()
-	t := h.tap()
+	t := h.Base()
 	t.Invoker = *invoker
 	t.Context = t.Invoker.(actor.Context)
 	t.props = **l.props.of(w.data)
@@ -138,7 +139,7 @@ var fence atomic.Int32
 //go:norace
 func restarter(h Hooks, produce actor.ProducerWithActorSystem) actor.ProducerWithActorSystem {
 	return func(system *actor.ActorSystem) actor.Actor {
-		h.tap().ready.Load()
+		h.Base().ready.Load()
 		h.Restarted()
 		return produce(system)
 	}

@@ -8,6 +8,6 @@
 //
 // Owner: each seed has its own cluster. program_test.go generates, cast_test.go has the actors, and ledger_test.go checks.
 // rma_test.go and deadline_test.go add the steps and checks for puts and gets, and for calls that fail early.
-// call_test.go and link_test.go add those for Ask and SpawnLinked. outcome_test.go is a second test, of how and when calls end at actors that
-// stop, panic, restart, forward and route.
+// call_test.go and link_test.go add those for Ask and SpawnLinked. outcome_test.go is a second test, of how and when calls end at actors
+// that stop, panic, restart, forward and route.
 package main

@@ -17,7 +17,8 @@ type mutant struct{ name, file, text, replacement string }
 
 var mutants = []mutant{
 	{"ids-repeat", "internal/protoactor/registry.go", "rand.Uint64N(1<<59)", "rand.Uint64N(1)"},
-	{"epoch-fails-next", "actors/internal/request/remote.go", "l.carrier.Session() == s }", "(l.carrier.Session() == s || l.carrier.Session() == nil) }"},
+	{"epoch-fails-next", "actors/internal/request/remote.go", "l.carrier.Session() == s }",
+		"(l.carrier.Session() == s || l.carrier.Session() == nil) }"},
 	{"aliases-unordered", "internal/outbound/lobby.go", "!l.holds(now, o, m.Target.S)", "len(r.backlog.messages) == 0"},
 	{"shutdown-drops", "endpoint/lobby.go", "limit := lastAttempt", "limit := 0 * lastAttempt"},
 	{"held-unreported", "endpoint/session/outcome.go", "report(&m, true)", "_ = m"},

@@ -3,7 +3,8 @@ package main
 // outcomeMutants undo the rules on what a failure says about its request, spawn or operation.
 var outcomeMutants = []mutant{
 	{"unknown-is-dead-letter", "actors/requests.go", "protoactor.FailFuture(p, err)", "protoactor.FailFuture(p, actor.ErrDeadLetter)"},
-	{"forward-unannounced", "actors/forward.go", "caller.notify(sender.Id, forwardedType, detail{number: hop.ID, text: hop.Address})", "_ = hop"},
+	{"forward-unannounced", "actors/forward.go",
+		"caller.notify(sender.Id, forwardedType, detail{number: hop.ID, text: hop.Address})", "_ = hop"},
 	{"timeout-ignored", "actors/requests.go", "protoactor.AfterFuture(p, done)", "_ = p"},
 	{"spawn-not-undone", "actors/internal/spawn/activator.go", "child != nil {\n\t\ta.stop(child)", "child != nil {"},
 	{"orphan-canceled", "endpoint/internal/rmaport/request.go", "t.deliver(&req.from,",

@@ -45,6 +45,7 @@ func setTimeout(headers map[string]string, timeout time.Duration) {
 // AppendDeadline appends a deadline to encoded headers. It replaces one that they have.
 func AppendDeadline(b []byte, deadline time.Time) []byte {
 	var digits [21]byte
-	b = protowire.AppendBytes(protowire.AppendString(b, timeoutHeader), strconv.AppendInt(append(digits[:0], '+'), int64(peerclock.Now()), 10))
+	stamp := strconv.AppendInt(append(digits[:0], '+'), int64(peerclock.Now()), 10)
+	b = protowire.AppendBytes(protowire.AppendString(b, timeoutHeader), stamp)
 	return protowire.AppendBytes(protowire.AppendString(b, timeoutHeader), strconv.AppendInt(digits[:0], int64(time.Until(deadline)), 10))
 }

@@ -1,5 +1,5 @@
-// Package pool manages a node's memory outside the Go heap: the Arena that maps it, and the pools that lease buffers from it. Package actors
-// documents the exported behaviour.
+// Package pool manages a node's memory outside the Go heap: the Arena that maps it, and the pools that lease buffers from it.
+// Package actors documents the exported behavior.
 //
 // Owner: a node owns one Arena. A Pool lives until it is closed and its last buffer has ended.
 package pool
