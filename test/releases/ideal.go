@@ -18,8 +18,10 @@ type ideal struct {
 	healthy bool
 	// backlog says that other messages queue at the target. The flow is then timed up to its arrival at the target's node.
 	backlog bool
-	// lossless says that a healthy flow never has to wait for longer than its call does.
+	// lossless is false for a flood of plain sends to a slow actor, which may outlast SendWait.
 	lossless bool
+	// slack is the delay that the flow may suffer once.
+	slack time.Duration
 	// bytes is the fair share of a flood, up to program.Horizon.
 	bytes int
 	// round is how long one round takes, at a fair share of everything that it uses.
@@ -111,7 +113,10 @@ func (m model) ideal(f *program.Flow) ideal {
 	onLink := m.flows(func(r *program.Flow) bool { return m.Peer(r) == peer })
 	atNode := m.flows(func(r *program.Flow) bool { return m.receiver(r) == to && (r == f || r.Flood && !m.piles(r)) })
 	flooded := slices.ContainsFunc(atTarget, func(r *program.Flow) bool { return r.Flood })
-	id := ideal{backlog: blocked(t) || m.piles(f) && (flooded || len(atTarget) > t.Actors), lossless: true}
+	id := ideal{backlog: blocked(t) || m.piles(f) && (flooded || len(atTarget) > t.Actors), lossless: true, slack: grace}
+	if peer.Fate == program.Pauses {
+		id.slack += program.Pause
+	}
 
 	// Windows bound the bytes in flight. One actor may have half of a peer's, and all peers a quarter of the memory budget.
 	trip := 2*peer.Delay + program.Transfer(f.Size, float64(peer.Rate))
@@ -133,7 +138,7 @@ func (m model) ideal(f *program.Flow) ideal {
 		if f.Op == program.Request || f.Op == program.Put {
 			rate = float64(f.Burst*f.Size) / id.round.Seconds()
 		}
-		id.bytes = min(f.Bytes(), int(rate*(program.Horizon-f.Start-grace-handshake*peer.Delay-id.round).Seconds()))
+		id.bytes = min(f.Bytes(), int(rate*(program.Horizon-f.Start-id.slack-handshake*peer.Delay-id.round).Seconds()))
 		id.lossless = !m.piles(f) || f.Op != program.Post && t.Behavior != program.Forwards
 	}
 	id.excuse = m.exception(f)

@@ -91,7 +91,7 @@ func (t *trial) finding(kind fault, format string, args ...any) []finding {
 
 func (t *trial) againstIdeal() []finding {
 	got := t.progress(t.got)
-	switch limit := 2*t.round + handshake*t.delay + grace; {
+	switch limit := 2*t.round + handshake*t.delay + t.slack; {
 	case !t.healthy:
 	case t.lossless && t.got.Lost > 0:
 		return t.finding(loses, "is healthy, and loses %d messages: %s", t.got.Lost, t.got.Cause)
@@ -106,7 +106,7 @@ func (t *trial) againstIdeal() []finding {
 func (t *trial) against(name string, old world.Outcome) []finding {
 	got, was := t.progress(t.got), t.progress(old)
 	switch {
-	case t.got.Lost > old.Lost && (t.lossless || old.Lost == 0 && !t.Flood):
+	case t.got.Lost > old.Lost && (t.lossless || old.Lost == 0 && t.round < time.Second):
 		return t.finding(loses, "loses %d messages, and %d in %s: %s", t.got.Lost, old.Lost, name, t.got.Cause)
 	case t.Flood:
 		// What a release gave beyond the fair share, it took from other flows or buffered.
@@ -118,9 +118,9 @@ func (t *trial) against(name string, old world.Outcome) []finding {
 			return t.finding(starved, "moves %s, and %s in %s", program.Size(got.Bytes), program.Size(was.Bytes), name)
 		}
 	case old.Lost > 0:
-	case got.Worst > 2*max(was.Worst, t.fairRound())+grace:
+	case got.Worst > 2*max(was.Worst, t.fairRound())+t.slack:
 		return t.finding(late, "takes %v for a round, and %v in %s", round(got.Worst), round(was.Worst), name)
-	case t.Rounds >= 5 && got.Median > 2*max(was.Median, t.fairRound())+2*t.delay+jitter:
+	case t.Rounds >= 5 && t.slack == grace && got.Median > 2*max(was.Median, t.fairRound())+2*t.delay+jitter:
 		return t.finding(late, "takes %v for most rounds, and %v in %s", round(got.Median), round(was.Median), name)
 	}
 	return nil

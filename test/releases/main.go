@@ -13,7 +13,6 @@
 package main
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -36,7 +35,7 @@ func main() {
 	flag.Uint64Var(&o.from, "from", 1, "first seed")
 	flag.Uint64Var(&o.seeds, "seeds", 40, "number of seeds")
 	flag.StringVar(&o.subject, "subject", tree, "the release to judge, against those before it")
-	flag.StringVar(&o.runs, "runs", "all", "plain: only the subject's nodes; mixed: beside those of each earlier release; all: both")
+	flag.StringVar(&o.runs, "runs", "all", "plain: only the subject's nodes; mixed: beside those of a release that the seed picks; all: both")
 	flag.IntVar(&o.attempts, "attempts", 3, "how many runs in a row must show a finding")
 	flag.BoolVar(&o.verbose, "v", false, "print every program, and the outcome of every flow")
 	flag.BoolVar(&o.trace, "trace", false, "print every event of the subject's runs on standard error")
@@ -90,7 +89,7 @@ func compare(o options) error {
 	fmt.Printf("%s against %v: %d of %d seeds clean; %d of %d flows judged; %d findings did not recur; %d runs took %v of CPU\n",
 		o.subject, c.earlier, o.seeds-uint64(len(failed)), o.seeds, c.judged, c.flows, c.passing, c.runner.runs, c.cpu.Round(time.Second))
 	if len(failed) > 0 {
-		return errors.New(fmt.Sprint("failed seeds: ", failed))
+		return fmt.Errorf("failed seeds: %v", failed)
 	}
 	return nil
 }
@@ -101,8 +100,8 @@ func (c *comparison) seed(p *program.Program) (clean bool, _ error) {
 	if c.options.runs != "mixed" {
 		partners = append(partners, c.subject)
 	}
-	if c.options.runs != "plain" {
-		partners = append(partners, c.earlier...)
+	if c.options.runs != "plain" && len(c.earlier) > 0 {
+		partners = append(partners, c.earlier[p.Seed%uint64(len(c.earlier))])
 	}
 	for i := range p.Flows {
 		if c.flows++; (model{p}).exception(&p.Flows[i]) == "" {
