@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"railyard/internal/protoactor"
 	"railyard/rma"
 )
 
@@ -46,8 +45,8 @@ func fillAll(t testing.TB, from, to testNode) (letGo func()) {
 	}
 }
 
-// Who asks somebody that is not there learns it as soon as there is room for the answer, though nobody could wait for that where the answer
-// was made. How much waits is bounded, and what is beyond that is told.
+// An actor whose request reaches no target is answered once there is credit, although the goroutine that answers cannot wait. The answers
+// that are queued are bounded, and further ones are reported.
 func TestAnswersWaitForRoom(t *testing.T) {
 	const budget = 64 << 10
 	a, b := node(t, narrow), node(t, narrow, func(c *Config) { c.MaxOverflow, c.ControlActors = budget, []string{"slow*"} })
@@ -60,12 +59,18 @@ func TestAnswersWaitForRoom(t *testing.T) {
 			untold.Add(1)
 		}
 	})
-	ask := func() protoactor.Future {
-		return a.sys.Root.RequestFuture(b.at("nobody"), wrapperspb.Bool(true), patience)
+	var asked, answered atomic.Int64
+	asker := a.sys.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
+		if _, ok := ctx.Message().(*actor.DeadLetterResponse); ok {
+			answered.Add(1)
+		}
+	}))
+	ask := func() {
+		asked.Add(1)
+		a.sys.Root.RequestWithCustomSender(b.at("nobody"), wrapperspb.Bool(true), asker)
 	}
-	var last protoactor.Future
 	settled(t, "an answer waits", func() bool {
-		last = ask()
+		ask()
 		return b.Overflow() > 0
 	})
 	for i := 0; untold.Load() == 0; i++ {
@@ -73,8 +78,8 @@ func TestAnswersWaitForRoom(t *testing.T) {
 		require.Less(t, i, 10_000, "nothing bounds them")
 	}
 	require.InDelta(t, budget-512, b.Overflow(), 512)
+	require.ErrorIs(t, a.sys.Root.RequestFuture(b.at("nobody"), wrapperspb.Bool(true), patience).Wait(), actor.ErrDeadLetter,
+		"an answer to a future needs no credit")
 	letGo()
-	require.ErrorIs(t, last.Wait(), actor.ErrDeadLetter)
-	settled(t, "all are sent", func() bool { return b.Overflow() == 0 })
-	require.ErrorIs(t, ask().Wait(), actor.ErrDeadLetter)
+	settled(t, "each is answered or reported", func() bool { return b.Overflow() == 0 && answered.Load()+untold.Load() == asked.Load() })
 }

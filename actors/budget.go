@@ -61,6 +61,9 @@ func (n *Node) warnOfPause(id string) {
 
 var _ hostapi.Governor = host{}
 
+// MaxMemory implements hostapi.Governor.
+func (h host) MaxMemory() uint64 { return h.node.cfg.MaxMemory }
+
 // JoinBudget implements hostapi.Governor.
 func (h host) JoinBudget(e outbound.Owner) uint64 { return h.node.inlets.Join(e.(*endpoint.Endpoint)) }
 

@@ -139,7 +139,8 @@ func (n *Node) returned(to *endpoint.Endpoint, m *endpoint.Outgoing, err error) 
 	case *actor.Unwatch:
 		// There is nothing left to unwatch.
 	default:
-		n.undelivered(to, target, letter{system: m.System, message: message, sender: n.senderOf(m)}, err)
+		system := m.System && !isFuture(target.Id) // a reply may travel as a system message
+		n.undelivered(to, target, letter{system: system, message: message, sender: n.senderOf(m)}, err)
 	}
 }
 

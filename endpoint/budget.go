@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"math"
 	"time"
 
 	"go.uber.org/zap"
@@ -22,6 +23,18 @@ func (c *Config) controlActors() []string {
 		return g.ControlActors()
 	}
 	return nil
+}
+
+// defaultMaxMemory stands in for the budget of a host that has none.
+const defaultMaxMemory = 512 << 20
+
+// maxBacklog returns the node's bound on parked messages, and on unacknowledged ones. A lone peer can always fill its window.
+func (c *Config) maxBacklog() uint64 {
+	memory := uint64(defaultMaxMemory)
+	if g := c.governor(); g != nil {
+		memory = g.MaxMemory()
+	}
+	return max(memory/8*3, 2*min(c.Session.Window, math.MaxUint64/2))
 }
 
 // refuseFixed implements handshake.Node.RefuseFixed.
@@ -61,6 +74,11 @@ func (e *Endpoint) receiveDemand(payload []byte) {
 
 func (h hostView) Notify(n outbound.Notice) {
 	h.e.locked(func(now time.Duration) { h.e.outbox.Notify(now, n) })
+}
+
+func (h hostView) Silent() (silent bool) {
+	h.e.inspect(func() { silent = h.e.endCause() != nil || h.e.s.Silent() })
+	return silent
 }
 
 func (h hostView) Collect() {

@@ -139,6 +139,7 @@ func (r *Route) Post(ctx context.Context, m *Outgoing, limit time.Duration, awai
 func (r *Route) send(ctx context.Context, m *Outgoing, p cyclePolicy) error {
 	var msg outbound.Message
 	m.convert(&msg)
+	msg.Blocking = p.awaited == nil && ctx.Err() == nil
 	for {
 		e, changed, err := r.try(ctx, &msg)
 		if err == nil || !errors.Is(err, rma.ErrWindowFull) {

@@ -127,9 +127,7 @@ func (e *Endpoint) sendLocked(m *outbound.Message) (idle []*actor.PID, caughtUp 
 	if pause {
 		caughtUp = e.outboxSignals.pause()
 	}
-	if e.outbox.Waiting() {
-		e.outboxSignals.schedule(e)
-	}
+	e.outboxSignals.schedule(e)
 	return idle, caughtUp, err
 }
 

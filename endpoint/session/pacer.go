@@ -34,6 +34,15 @@ func (p *pacer) resume(unwritten int) bool {
 	return true
 }
 
+// Unacknowledged returns the bytes of the messages that the session keeps because the peer has not acknowledged them.
+func (s *Session) Unacknowledged() uint64 {
+	sum := s.pacer.largeBytes
+	for _, c := range s.channels.list {
+		sum += uint64(c.unassigned + c.assigned)
+	}
+	return sum
+}
+
 // Ahead reports whether a caller that has just sent to target should pause. If so, a Room effect follows when the backlog has shrunk.
 func (s *Session) Ahead(target *Name) bool {
 	unwritten := 0

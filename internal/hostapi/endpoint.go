@@ -15,6 +15,8 @@ type Endpoint interface {
 	PeerIncarnation() wire.NodeID
 	// PeerClock returns the offset of the peer's clock. It is not nil once the peer has delivered a message.
 	PeerClock() *peerclock.Offset
+	// Silent reports whether no rail hears the peer.
+	Silent() bool
 	// Send sends in this session without waiting; it fails once the endpoint has ended. If a Patient message was sent while the rails are
 	// behind, caughtUp is closed when they no longer are. The sender should wait for that, for at most outbound.MaxPause.
 	Send(*outbound.Message) (caughtUp <-chan struct{}, err error)

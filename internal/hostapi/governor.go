@@ -4,6 +4,8 @@ import "railyard/internal/outbound"
 
 // Governor is a Host with a memory budget. Only such a host's endpoints offer feature.Budget. No method blocks.
 type Governor interface {
+	// MaxMemory returns the size of the budget.
+	MaxMemory() uint64
 	// JoinBudget returns the first window of a new endpoint. Host.EndpointDown follows, or LeaveBudget if the endpoint is discarded.
 	JoinBudget(e outbound.Owner) (window uint64)
 	LeaveBudget(e outbound.Owner)

@@ -7,11 +7,12 @@ import (
 
 // Reasons why a message has to wait.
 var (
-	errQueued = errors.New("earlier messages wait for credit")
-	errShare  = errors.New("the actor has its share of the window in flight")
-	errWindow = errors.New("the peer's actors have not processed earlier messages")
-	errMemory = errors.New("the peer has not set enough of its Config.MaxMemory aside for this node")
-	errPaused = errors.New("the actor holds its share of the peer's Config.MaxMemory")
+	errQueued  = errors.New("earlier messages wait for credit")
+	errShare   = errors.New("the actor has its share of the window in flight")
+	errWindow  = errors.New("the peer's actors have not processed earlier messages")
+	errMemory  = errors.New("the peer has not set enough of its Config.MaxMemory aside for this node")
+	errPaused  = errors.New("the actor holds its share of the peer's Config.MaxMemory")
+	errUnacked = errors.New("messages that the peer has not acknowledged hold their share of this node's Config.MaxMemory")
 )
 
 // priority protects a large message from starvation by smaller ones, which would take each bit of credit as it returns.
@@ -38,29 +39,37 @@ func (o *Outbox) obstacle(target *Name, cost uint64) error {
 }
 
 // shortage returns why a message has to wait although no earlier one to its target does, or nil.
+func (o *Outbox) shortage(target *Name, cost uint64) error {
+	if o.keepsTooMuch(target, cost) {
+		return errUnacked
+	}
+	why := o.creditShortage(target, cost)
+	if why != nil && target.Cache.Once && o.credit.mayBorrow(o.s, cost) {
+		return nil
+	}
+	return why
+}
+
+// creditShortage returns which of the peer's limits a message would exceed, or nil.
 //
 // A target may have as many bytes in flight as remain free: half of the window if it is alone, a third each for two, and so on. Slow actors
 // therefore leave credit for the others. While an entry has priority, other targets get only their minimum share. Control messages may
 // also use the reserve, and yield to no one.
-func (o *Outbox) shortage(target *Name, cost uint64) error {
-	if o.window.pauses(target.S, cost) {
+func (o *Outbox) creditShortage(target *Name, cost uint64) error {
+	if o.pauses(target, cost) {
 		return errPaused
 	}
 	window, used, yielding := o.s.PeerWindow(), o.inUse(), o.priority.entry != nil
-	most := window - o.reserve()
-	limit := min(most, o.s.PeerWindowSize())
-	if !yielding && 2*used+cost <= limit { // the usual case: no target can have reached its share, so none is looked up
+	most, limit := window-o.reserve(), o.s.PeerWindowSize()+o.credit.borrowed
+	if !yielding && 2*used+cost <= min(most, limit) { // the usual case: no target can have reached its share, so none is looked up
 		return nil
 	}
 	if o.isControl(target, cost) {
 		most, limit, yielding = window, o.controlLimit(), false
 	}
 	inFlight := o.credit.inFlight(o.s, target)
-	// Unless it is marked whenever it waits, a target needs its minimum share: the bytes since its last mark count as in flight.
-	aboveMinimum := inFlight > window/minShareDivisor
-	overShare := inFlight+cost+used > limit && (aboveMinimum || inFlight > 0 && o.resizable())
 	switch {
-	case overShare || yielding && aboveMinimum:
+	case overShare(inFlight, cost, used, min(limit, window), window) || yielding && inFlight > window/minShareDivisor:
 		return errShare
 	case yielding && o.priority.passed > window/4:
 		return errQueued
@@ -70,6 +79,36 @@ func (o *Outbox) shortage(target *Name, cost uint64) error {
 		return errMemory
 	}
 	return nil
+}
+
+// overShare reports whether a message would take its target beyond its share of a window's current size. In the maximum window a target
+// has a minimum share, because the bytes since its last mark count as in flight.
+func overShare(inFlight, cost, used, size, window uint64) bool {
+	return inFlight+cost+used > size && (inFlight > window/minShareDivisor || inFlight > 0 && size < window)
+}
+
+// park accepts a message that would have credit if neither node had a memory budget, and otherwise returns nil. The budgets thus decide
+// where a message waits, and not whether it is taken, until this node's own is used up. The caller queues the result.
+func (o *Outbox) park(m *Message) *Accepted {
+	if o.control == nil || o.draining || o.stopped.Load() {
+		return nil
+	}
+	window, cost := o.s.PeerWindow(), m.Cost()
+	used, inFlight, most := o.inUse()+o.queues.parked, o.credit.inFlight(o.s, &m.Target), window
+	if q := o.queues.byTarget[m.Target.S]; q != nil {
+		inFlight += q.parked
+	}
+	if m.Patient { // a flood would keep the reserve's worth parked, and so take the slow path for every message
+		most -= o.reserve()
+	}
+	if used+cost > most || overShare(inFlight, cost, used, window, window) {
+		return nil
+	}
+	a := o.budget.park(m, o.address, o.queues.memory, o.parking.permits(o.queues.memory, cost+entryOverhead))
+	if a != nil {
+		o.parking.spend(a.parked)
+	}
+	return a
 }
 
 // admitted records that a message or notification was sent while others may be waiting.

@@ -42,6 +42,9 @@ type credit struct {
 	notified uint64
 	// unmarked holds the notifications whose puts have ended and that have no mark yet.
 	unmarked tally
+	// loans holds the cost of each reply that was sent without credit, until its mark returns. borrowed is their sum, and part of notified.
+	loans    map[string]uint64
+	borrowed uint64
 
 	useTotals bool
 	totals    map[string]*total
@@ -163,6 +166,26 @@ func (c *credit) markNotifications(now time.Duration, s *session.Session) {
 	c.unmarked = tally{}
 }
 
+// maxBorrowed is how many bytes of replies may be in flight without credit before the next has to wait for them.
+const maxBorrowed = 1 << 20
+
+// mayBorrow reports whether a reply to a future may be sent without credit, as a system message. The peer has asked for it, and whatever
+// holds its credit may be waiting for it. It takes no place in a mailbox, so only the peer's bound on incomplete messages applies.
+func (c *credit) mayBorrow(s *session.Session, cost uint64) bool {
+	return s.Has(feature.TargetCredit) && c.borrowed < maxBorrowed && s.Unacknowledged()+cost <= s.PeerWindow()
+}
+
+// borrow records a reply that mayBorrow has allowed, and that the session has taken.
+func (c *credit) borrow(now time.Duration, s *session.Session, target string, cost uint64) {
+	if c.loans == nil {
+		c.loans = make(map[string]uint64)
+	}
+	c.loans[target] += cost
+	c.borrowed += cost
+	c.chargeNotification(target, cost)
+	sendMark(now, s, session.Inline(target), cost, cost)
+}
+
 // sendMark sends a mark for size bytes, of which notified were notifications. The payload is those two varints and the target's name.
 func sendMark(now time.Duration, s *session.Session, target *session.Name, size, notified uint64) {
 	payload := append(binary.AppendUvarint(binary.AppendUvarint(nil, size), notified), target.S...)
@@ -189,6 +212,12 @@ func (c *credit) apply(s *session.Session, report []byte) (target string, ok boo
 	}
 	target = string(report[n:])
 	c.notified -= min(c.notified, notified)
+	if loan := c.loans[target]; loan > notified {
+		c.loans[target], c.borrowed = loan-notified, c.borrowed-notified
+	} else if loan > 0 {
+		c.borrowed -= loan
+		delete(c.loans, target)
+	}
 	if c.marked[target] > size {
 		c.marked[target] -= size
 	} else {

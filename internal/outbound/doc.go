@@ -21,12 +21,15 @@
 //	  ▼
 //	peer's mailboxes ── grants return (2); credit marks, or totals from older peers, return (3)
 //
-// A message that meets limit 1, 2 or 3 fails with rma.ErrWindowFull, waits with its sender ([Waiter]), or is copied and charged to the
-// [Budget]. The pause refuses nothing: it follows a message that the session has taken, and keeps queues short enough for the CPU's caches.
+// A message that meets limit 1, 2 or 3 fails with rma.ErrWindowFull, waits with its sender ([Waiter]), or is charged to the overflow budget.
+// The pause refuses nothing: it follows a message that the session has taken, and keeps queues short enough for the CPU's caches.
 // The notification of a put needs credit like a message, and delays its put ([Notification]).
 //
-// With feature.Budget, the receiver resizes the window (2) within its memory budget, and may pause a target; see window.go. Part of the
-// window is reserved for control messages.
+// Two memory budgets can hold a message back within those limits. With feature.Budget, the receiver resizes the window (2) and may pause a
+// target (window.go). The sender's own [Budget] bounds what its sessions keep (unacked.go). Such a message is parked in the outbox, unless
+// its sender would rather wait, or the Budget is used up.
+//
+// Part of the window is reserved for control messages, and a reply to a future may borrow credit (credit.go).
 //
 // System messages need no credit. Streams send their data that way, within a window of their own (actors/internal/stream).
 // The receiving side of flow control is in actors/internal/flow and internal/inbound.

@@ -48,7 +48,8 @@ type backlog struct {
 	messages []*Accepted
 	targets  []string          // the keys of oldest
 	oldest   map[string]uint64 // by target, the serial of its first message
-	bytes    uint64
+	bytes    uint64            // their cost
+	parked   uint64            // the sum of Accepted.parked
 }
 
 func (b *backlog) add(a *Accepted) {
@@ -60,6 +61,7 @@ func (b *backlog) add(a *Accepted) {
 	}
 	b.messages = append(b.messages, a)
 	b.bytes += a.Cost()
+	b.parked += a.parked
 }
 
 // Placement says where a message goes, and what the caller has to do for it.
@@ -106,12 +108,14 @@ func (l *Lobby) accept(r *Route, m *Message) (*Accepted, error) {
 	case l.closed:
 		return nil, fmt.Errorf("message to %s: %w", r.address, rma.ErrShutdown)
 	case waiting == 0 || waiting+m.Cost() <= l.cfg.Window/2:
-		return m.accept(r.address), nil
-	case m.System || m.Overflow:
-		return l.cfg.Budget.accept(m, r.address)
-	default:
-		return nil, fmt.Errorf("%d bytes of messages are already waiting for a connection to %s: %w", waiting, r.address, rma.ErrWindowFull)
+		if a := l.cfg.Budget.park(m, r.address, r.backlog.parked, waiting == 0); a != nil {
+			return a, nil
+		}
 	}
+	if m.System || m.Overflow {
+		return l.cfg.Budget.overflow(m, r.address)
+	}
+	return nil, fmt.Errorf("%d bytes of messages are already waiting for a connection to %s: %w", r.backlog.bytes, r.address, rma.ErrWindowFull)
 }
 
 // take removes the matching messages from a route's backlog and returns them.

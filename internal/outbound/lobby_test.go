@@ -20,7 +20,7 @@ type testLobby struct {
 
 func newTestLobby(t *testing.T, budget uint64) *testLobby {
 	l := &testLobby{t: t, now: time.Second, book: map[string]string{}}
-	l.Lobby = NewLobby(LobbyConfig{Budget: NewBudget(budget), Window: window, MaxRoutes: 8, NodeAt: func(a string) string { return l.book[a] }})
+	l.Lobby = NewLobby(LobbyConfig{Budget: NewBudget(budget, 8*window), Window: window, MaxRoutes: 8, NodeAt: func(a string) string { return l.book[a] }})
 	return l
 }
 

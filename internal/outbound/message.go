@@ -9,6 +9,7 @@ import (
 )
 
 // Message is a message to a remote actor. It belongs to its sender, who may reuse it as soon as the call that was given it has a result.
+// The exception is a Payload above wire.MaxInline.
 type Message struct {
 	// Sender is zero if the message has none.
 	Target, Sender, Type Name
@@ -17,8 +18,10 @@ type Message struct {
 	System bool
 	// Lent means that Payload is one of the session's large buffers, which the sender gives up.
 	Lent bool
-	// Overflow means that the sender cannot wait: without credit, the message is charged to the Budget.
+	// Overflow means that the sender cannot wait: without credit, the message is charged to the overflow budget.
 	Overflow bool
+	// Blocking means that the sender would rather wait than have the message parked, because it can still take it back then.
+	Blocking bool
 	// Patient means that the sender is willing to pause while the rails are behind.
 	Patient bool
 	// Receipt may be nil.
@@ -43,9 +46,10 @@ type Accepted struct {
 	// Address is where the message was sent.
 	Address string
 
-	budgeted uint64 // bytes of the Budget that it holds
-	parked   uint64 // its cost, if it was accepted during an outage; see Outbox.mayPark
-	serial   uint64 // its place in the lobby's order
+	overflow uint64   // bytes of the overflow budget that it holds
+	shared   *payload // if it is parked, what holds its Payload
+	parked   uint64   // if it is parked, the bytes that it has added to the Budget
+	serial   uint64   // its place in the lobby's order
 	// A ticket makes a flush in the issuer's session wait for the message while that is in the lobby.
 	ticket session.Ticket
 	issuer *Outbox
@@ -54,14 +58,19 @@ type Accepted struct {
 // Issuer returns the outbox whose flushes still wait for a message that has left the lobby, or nil. See [Outbox.DropTicket].
 func (a *Accepted) Issuer() *Outbox { return a.issuer }
 
-// accept copies the message, so that it outlives its sender's call.
-func (m *Message) accept(address string) *Accepted {
+// accept copies the message, so that it outlives its sender's call. The payload must do so already.
+func (m *Message) accept(address string, payload []byte) *Accepted {
 	a := &Accepted{Message: *m, Address: address}
-	a.Headers = bytes.Clone(m.Headers)
-	if !m.Lent || len(m.Payload) <= wire.MaxInline {
-		a.Payload = bytes.Clone(m.Payload)
-	}
+	a.Headers, a.Payload = bytes.Clone(m.Headers), payload
 	return a
+}
+
+// keepPayload returns a payload that outlives the sender's call. As with a session, the sender gives up a large one.
+func (m *Message) keepPayload() []byte {
+	if len(m.Payload) > wire.MaxInline {
+		return m.Payload
+	}
+	return bytes.Clone(m.Payload)
 }
 
 // Receipt records which outbox, and so which session, first accepted a message. Any goroutine may read it.

@@ -16,7 +16,8 @@ type NoticeKind uint8
 const (
 	// Resize sets the window to Size. The sender confirms it with a Demand.
 	Resize NoticeKind = iota + 1
-	// Pause means that Actor holds its share of the node's memory. Until Resume, it is sent half as much as it processes.
+	// Pause means that Actor holds its share of the node's memory. Until Resume, a sender that has more than Size in flight to it sends
+	// half as much as it processes. v0.3.0 sends a Size of 0, and reads every Size as 0.
 	Pause
 	// Resume ends a Pause.
 	Resume

@@ -53,6 +53,8 @@ type Outbox struct {
 	window   peerWindow
 	queues   queues
 	priority priority
+	unacked  unacked
+	parking  turnover
 	full     uint64 // sends that found no credit
 
 	// refused holds accepted messages that the session rejected because it is ending. Abandon returns them.
@@ -68,7 +70,7 @@ type Outbox struct {
 func NewOutbox(cfg Config) *Outbox {
 	return &Outbox{
 		s: cfg.Session, budget: cfg.Budget, owner: cfg.Owner, address: cfg.Owner.Address(), control: cfg.Control,
-		credit: credit{useTotals: cfg.Totals},
+		credit: credit{useTotals: cfg.Totals}, unacked: unacked{pool: &cfg.Budget.unacked},
 	}
 }
 
@@ -79,7 +81,8 @@ func (o *Outbox) Owner() Owner { return o.owner }
 const MaxPause = 10 * time.Millisecond
 
 // Send passes a message to the session if it has credit. Without credit it returns an error that wraps rma.ErrWindowFull, unless the
-// message is marked Overflow and fits the budget. pause asks the sender to wait for the session's next Room effect, or MaxPause.
+// message can be parked, or is marked Overflow and fits that budget. pause asks the sender to wait for the session's next Room effect, or
+// MaxPause.
 func (o *Outbox) Send(now time.Duration, m *Message) (pause bool, err error) {
 	if o.stopped.Load() {
 		return false, ErrStopped
@@ -88,18 +91,21 @@ func (o *Outbox) Send(now time.Duration, m *Message) (pause bool, err error) {
 	if err == nil {
 		return m.Patient && o.s.Ahead(m.Target.Cache.name), nil
 	}
-	if errors.Is(err, rma.ErrWindowFull) && o.mayPark(m.Cost()) {
-		o.pushAccepted(now, o.park(m), o.s.TakeTicket())
-		return false, nil
-	}
-	if !m.Overflow || !errors.Is(err, rma.ErrWindowFull) {
+	if !errors.Is(err, rma.ErrWindowFull) {
 		return false, err
 	}
-	a, err := o.budget.accept(m, o.address)
-	if err == nil {
-		o.pushAccepted(now, a, o.s.TakeTicket())
+	var a *Accepted
+	if !m.Blocking || o.s.Silent() { // a window cannot grow during an outage
+		a = o.park(m)
 	}
-	return false, err
+	if a == nil && m.Overflow {
+		a, err = o.budget.overflow(m, o.address)
+	}
+	if a == nil {
+		return false, err
+	}
+	o.pushAccepted(now, a, o.s.TakeTicket())
+	return false, nil
 }
 
 // admit passes a message to the session. If the message has to wait, the error wraps rma.ErrWindowFull.
@@ -133,17 +139,26 @@ func (o *Outbox) refusal(now time.Duration, m *Message, why error) error {
 func (o *Outbox) transmit(now time.Duration, m *Message, ticket session.Ticket) error {
 	var msg session.Message // filled in place, because a composite literal would be built and then copied
 	m.encode(o.s, &msg)
-	msg.Ticket = ticket
+	cost := m.Cost()
+	borrows := !m.System && m.Target.Cache.Once && o.creditShortage(&m.Target, cost) != nil
+	msg.Ticket, msg.System = ticket, m.System || borrows
 	if err := o.s.Send(now, &msg); err != nil {
 		return err
 	}
 	m.Receipt.Sign(o)
-	if !m.System {
-		o.credit.charge(now, o.s, &m.Target, m.Cost())
-		o.window.spend(m.Target.S, m.Cost())
-		if o.Waiting() {
-			o.admitted(now, m.Target.S, m.Cost())
-		}
+	if m.System {
+		return nil
+	}
+	if borrows {
+		o.credit.borrow(now, o.s, m.Target.S, cost)
+	}
+	o.credit.charge(now, o.s, &m.Target, cost)
+	o.window.spend(m.Target.S, cost)
+	if o.unacked.due(cost) {
+		o.unacked.measure(now, o.unacknowledged())
+	}
+	if o.Waiting() {
+		o.admitted(now, m.Target.S, cost)
 	}
 	return nil
 }
@@ -207,9 +222,9 @@ func (o *Outbox) push(now time.Duration, e *entry) {
 
 // remove takes an entry out of its queue, and reports whether it was the first there.
 func (o *Outbox) remove(e *entry) (first bool) {
+	first = o.queues.remove(e)
 	if e.accepted != nil {
 		o.budget.release(e.accepted)
-		o.window.parked -= e.accepted.parked
 	}
 	if e.waiter != nil {
 		o.unwatch(e.waiter)
@@ -217,7 +232,7 @@ func (o *Outbox) remove(e *entry) (first bool) {
 	if o.priority.entry == e {
 		o.priority = priority{}
 	}
-	return o.queues.remove(e)
+	return first
 }
 
 // Serve passes every queued entry that has credit to the session, oldest first. The caller calls it on each Room effect.
@@ -229,8 +244,10 @@ func (o *Outbox) Serve(now time.Duration) {
 		o.credit.markNotifications(now, o.s)
 	}
 	o.window.demand.Oldest, o.window.demand.Least = 0, 0
+	o.unacked.measure(now, o.unacknowledged())
 	if o.Waiting() {
 		o.serveQueues(now)
+		o.parkWaiters()
 	}
 	o.tellDemand(now)
 }
@@ -278,15 +295,27 @@ func (o *Outbox) dispatch(now time.Duration, e *entry) {
 
 // Deadline returns when to call Tick, or 0 if there is no need.
 func (o *Outbox) Deadline() time.Duration {
-	at := o.priority.holdUntil
-	if o.watched.Len() > 0 && (at == 0 || o.reviewAt < at) {
-		return o.reviewAt
+	at := earlier(o.priority.holdUntil, o.unacked.measureAt)
+	if o.watched.Len() > 0 {
+		return earlier(at, o.reviewAt)
 	}
 	return at
 }
 
+// earlier returns the earlier of two deadlines, where 0 means none.
+func earlier(a, b time.Duration) time.Duration {
+	if a == 0 || b != 0 && b < a {
+		return b
+	}
+	return a
+}
+
 // Tick does what is due. An early call is harmless.
 func (o *Outbox) Tick(now time.Duration) {
+	if at := o.unacked.measureAt; at != 0 && now >= at {
+		o.unacked.measureAt = 0
+		o.Serve(now)
+	}
 	if until := o.priority.holdUntil; until != 0 && now >= until {
 		o.reviewHold(now)
 	}
@@ -338,6 +367,7 @@ func (o *Outbox) Abandon() (undelivered []*Accepted) {
 		undelivered = append(undelivered, e.accepted)
 	}
 	o.refused = nil
+	o.unacked.release()
 	for _, e := range o.queues.entries() {
 		if e.waiter != nil {
 			o.finish(e.waiter, ErrStopped)

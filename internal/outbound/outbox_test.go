@@ -67,10 +67,16 @@ func (o *testOutbox) processed(target string, n uint64) {
 	o.HandleReport(o.now, append(binary.AppendUvarint(binary.AppendUvarint(nil, n), 0), target...))
 }
 
+// deadline is Deadline without the measurements, which never end in a session that has no rails.
+func (o *testOutbox) deadline() time.Duration {
+	o.unacked.measureAt = 0
+	return o.Deadline()
+}
+
 // tick advances the time to the outbox's deadline.
 func (o *testOutbox) tick() {
-	require.NotZero(o.t, o.Deadline())
-	o.now = o.Deadline()
+	require.NotZero(o.t, o.deadline())
+	o.now = o.deadline()
 	o.Tick(o.now)
 }
 
@@ -101,7 +107,7 @@ func (w *testWaiter) requireFailed(t *testing.T, with ...error) {
 }
 
 func TestEachTargetGetsHalfOfWhatIsLeft(t *testing.T) {
-	o := newTestOutbox(t, "peer", NewBudget(0))
+	o := newTestOutbox(t, "peer", NewBudget(0, 8*window))
 	require.Equal(t, []int{32, 16, 8}, []int{o.fill("a"), o.fill("b"), o.fill("c")})
 	require.EqualValues(t, 3, o.Full())
 	o.processed("a", 32*part)
@@ -114,7 +120,7 @@ func TestEachTargetGetsHalfOfWhatIsLeft(t *testing.T) {
 }
 
 func TestTotalsLimitATargetOfAPeerWithoutMarks(t *testing.T) {
-	o := newTestOutbox(t, "peer", NewBudget(0))
+	o := newTestOutbox(t, "peer", NewBudget(0, 8*window))
 	o.s.SetProtocol(feature.Protocol{})
 	m := message("a", 2*part) // large enough to be interned at once
 	for o.send(m) == nil {
@@ -127,7 +133,7 @@ func TestTotalsLimitATargetOfAPeerWithoutMarks(t *testing.T) {
 }
 
 func TestBadReportsCreateNoCredit(t *testing.T) {
-	o := newTestOutbox(t, "peer", NewBudget(0))
+	o := newTestOutbox(t, "peer", NewBudget(0, 8*window))
 	o.fill("a")
 	huge := binary.AppendUvarint(nil, 1<<63)
 	for _, report := range [][]byte{nil, {0x80}, {1}, {1, 0x80}, append(append(huge, huge...), "stranger"...)} {
@@ -138,7 +144,7 @@ func TestBadReportsCreateNoCredit(t *testing.T) {
 }
 
 func TestATargetIsServedInOrder(t *testing.T) {
-	o := newTestOutbox(t, "peer", NewBudget(0))
+	o := newTestOutbox(t, "peer", NewBudget(0, 8*window))
 	o.fill("a")
 	large, small := o.wait(message("a", 8*part), false), o.wait(message("a", 100), false)
 	o.processed("a", part)
@@ -155,7 +161,7 @@ func TestATargetIsServedInOrder(t *testing.T) {
 }
 
 func TestSmallMessagesYieldToALargeOneWhileCreditReturns(t *testing.T) {
-	o := newTestOutbox(t, "peer", NewBudget(0))
+	o := newTestOutbox(t, "peer", NewBudget(0, 8*window))
 	o.fill("slow")
 	large := o.wait(message("large", 40*part), false)
 	passQuarter := func(prefix string) {
@@ -170,7 +176,7 @@ func TestSmallMessagesYieldToALargeOneWhileCreditReturns(t *testing.T) {
 	o.tick() // the last of them has returned its credit since the hold began
 	require.ErrorIs(t, o.send(message("next", 100)), errQueued)
 	o.tick()
-	require.Zero(t, o.Deadline(), "no credit came back, so the slow actor may be stuck for good")
+	require.Zero(t, o.deadline(), "no credit came back, so the slow actor may be stuck for good")
 	passQuarter("second")
 
 	require.Empty(t, large.results)
@@ -180,7 +186,7 @@ func TestSmallMessagesYieldToALargeOneWhileCreditReturns(t *testing.T) {
 }
 
 func TestAStalledSenderIsReleasedIntoTheBudget(t *testing.T) {
-	budget := NewBudget(2 * (part + entryOverhead))
+	budget := NewBudget(2*(part+entryOverhead), 8*window)
 	o := newTestOutbox(t, "peer", budget)
 	o.fill("a")
 	m := message("a", part)
@@ -206,12 +212,12 @@ func TestAStalledSenderIsReleasedIntoTheBudget(t *testing.T) {
 
 	o.processed("a", 32*part)
 	require.Zero(t, budget.Used())
-	require.Zero(t, o.Deadline())
+	require.Zero(t, o.deadline())
 	require.EqualValues(t, 2*part, o.InFlight(NewName("a")))
 }
 
 func TestShutdownKeepsWhatWasAccepted(t *testing.T) {
-	budget := NewBudget(window)
+	budget := NewBudget(window, 8*window)
 	o := newTestOutbox(t, "peer", budget)
 	o.fill("a")
 	o.fill("b")
@@ -241,13 +247,13 @@ func TestShutdownKeepsWhatWasAccepted(t *testing.T) {
 }
 
 func TestAMessageThatCanNeverFitDoesNotWait(t *testing.T) {
-	o := newTestOutbox(t, "peer", NewBudget(0))
+	o := newTestOutbox(t, "peer", NewBudget(0, 8*window))
 	o.fill("a")
 	o.wait(message("a", maxMessage+part), false).requireFailed(t, rma.ErrTooLarge)
 }
 
 func TestNotificationsTakeAndReturnCredit(t *testing.T) {
-	o := newTestOutbox(t, "peer", NewBudget(0))
+	o := newTestOutbox(t, "peer", NewBudget(0, 8*window))
 	admit := func(unverified string) (n *Notification, begin bool, check string) {
 		n = new(Notification)
 		n.Init("a", window/4, unverified)
@@ -278,7 +284,7 @@ func TestNotificationsTakeAndReturnCredit(t *testing.T) {
 }
 
 func TestASendWithCreditDoesNotAllocate(t *testing.T) {
-	o := newTestOutbox(t, "peer", NewBudget(0))
+	o := newTestOutbox(t, "peer", NewBudget(0, 8*window))
 	target, typ, payload := NewName("a"), NewName("t"), make([]byte, 8)
 	require.Zero(t, testing.AllocsPerRun(1000, func() { // the average rounds the session's batches and the marks away
 		if _, err := o.Send(o.now, &Message{Target: target, Type: typ, Payload: payload}); err != nil {

@@ -29,6 +29,7 @@ type queue struct {
 	entries    list.List
 	index      int           // in queues.all
 	progressAt time.Duration // when the target last processed something or was sent something
+	parked     uint64        // the cost of its parked entries
 	// overflowing is set once a waiting sender was released into the budget. Later ones follow without asking the caller again.
 	overflowing bool
 }
@@ -43,6 +44,17 @@ type queues struct {
 	all        []*queue
 	serial     uint64
 	progressAt time.Duration // the latest progress of any target
+	// parked is the cost of all parked entries, and memory what they have added to the Budget.
+	parked, memory uint64
+}
+
+// countParked adds a queued entry's accepted message to the sums, if it is parked. A sign of -1 takes it out.
+func (qs *queues) countParked(e *entry, sign int) {
+	if a := e.accepted; a != nil && a.parked > 0 {
+		qs.byTarget[e.target.S].parked += uint64(sign) * e.cost
+		qs.parked += uint64(sign) * e.cost
+		qs.memory += uint64(sign) * a.parked
+	}
 }
 
 // push appends an entry to its target's queue, and reports whether it is the first there.
@@ -58,6 +70,7 @@ func (qs *queues) push(now time.Duration, e *entry) (first bool) {
 	}
 	qs.serial++
 	e.serial, e.place = qs.serial, q.entries.PushBack(e)
+	qs.countParked(e, 1)
 	return q.entries.Len() == 1
 }
 
@@ -65,6 +78,7 @@ func (qs *queues) push(now time.Duration, e *entry) (first bool) {
 func (qs *queues) remove(e *entry) (first bool) {
 	q := qs.byTarget[e.target.S]
 	first = q.entries.Front() == e.place
+	qs.countParked(e, -1)
 	q.entries.Remove(e.place)
 	e.place = nil
 	if q.entries.Len() == 0 {

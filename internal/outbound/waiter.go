@@ -15,7 +15,7 @@ import (
 //
 // Actors that wait for each other's credit would deadlock, since a blocked actor processes nothing. No node can see such a cycle, so the
 // outbox goes by its symptoms: the target has stalled, and some peer waits for an actor of this node. The sender is then released, and its
-// message keeps its place in the queue at the expense of the Budget.
+// message keeps its place in the queue at the expense of the overflow budget.
 type Waiter struct {
 	// Done is called once, with the result of the send.
 	Done func(error)
@@ -36,6 +36,8 @@ const (
 	stallAfter = 250 * time.Millisecond
 	// reviewEvery is how often they are asked again, because a peer may start waiting for this node at any time.
 	reviewEvery = stallAfter / 4
+	// growsWithin is how long a peer that has memory may take to enlarge its window.
+	growsWithin = time.Second
 )
 
 // Wait sends a message now if it has credit, and otherwise queues it. Its memory must stay unchanged until w.Done is called.
@@ -74,14 +76,13 @@ func (o *Outbox) Release(now time.Duration, w *Waiter) {
 	}
 }
 
-// Expire ends a wait whose time is up, unless it has ended. If the sender may be part of a cycle, its message moves to the budget as with
+// Expire ends a wait whose time is up, unless it has ended. The message may be parked, or move to the overflow budget as with
 // Release. Otherwise the send fails with an error that wraps rma.ErrWindowFull and cause.
 func (o *Outbox) Expire(now time.Duration, w *Waiter, inCycle bool, cause error) {
 	if !w.waiting() {
 		return
 	}
-	if !o.stopped.Load() && o.mayPark(w.entry.cost) {
-		o.acceptWaiter(w, o.park(&w.message))
+	if o.mayParkExpired(now, w) && o.parkWaiter(w) {
 		return
 	}
 	if w.Stalled != nil && (inCycle || o.queueOf(w).overflowing) && !o.stopped.Load() {
@@ -93,13 +94,40 @@ func (o *Outbox) Expire(now time.Duration, w *Waiter, inCycle bool, cause error)
 	o.withdraw(now, w, fmt.Errorf("%w: %w", w.refusal, cause))
 }
 
+// mayParkExpired reports whether a sender whose time is up has only been too brief for the window to grow. If the peer has had its time
+// and is holding the target back, a Blocking sender learns that. So does a caller, who no longer wants its request to run.
+func (o *Outbox) mayParkExpired(now time.Duration, w *Waiter) bool {
+	m := &w.message
+	return !m.Blocking || m.Receipt == nil && (o.s.Silent() || !o.pauses(&m.Target, m.Cost()) && now-o.queueOf(w).progressAt < growsWithin)
+}
+
+// parkWaiters releases the senders that wait only because earlier parked messages had filled the maximum window.
+func (o *Outbox) parkWaiters() {
+	for at := o.watched.Front(); at != nil && o.queues.parked > 0; {
+		w := at.Value.(*Waiter)
+		at = at.Next()
+		if previous := w.entry.place.Prev(); previous == nil || previous.Value.(*entry).waiter == nil { // first come, first served
+			o.parkWaiter(w)
+		}
+	}
+}
+
+// parkWaiter reports whether it could park a waiter's message.
+func (o *Outbox) parkWaiter(w *Waiter) bool {
+	a := o.park(&w.message)
+	if a != nil {
+		o.acceptWaiter(w, a)
+	}
+	return a != nil
+}
+
 func (w *Waiter) waiting() bool { return w.entry.place != nil && w.entry.waiter != nil }
 
 func (o *Outbox) queueOf(w *Waiter) *queue { return o.queues.byTarget[w.entry.target.S] }
 
 // moveToBudget turns a waiter's entry into an accepted message.
 func (o *Outbox) moveToBudget(w *Waiter) error {
-	a, err := o.budget.accept(&w.message, o.address)
+	a, err := o.budget.overflow(&w.message, o.address)
 	if err != nil {
 		return err
 	}
@@ -113,6 +141,7 @@ func (o *Outbox) acceptWaiter(w *Waiter, a *Accepted) {
 	a.Receipt.Sign(o)
 	o.unwatch(w)
 	w.message, w.entry.waiter, w.entry.accepted, w.entry.ticket = Message{}, nil, a, o.s.TakeTicket()
+	o.queues.countParked(&w.entry, 1)
 	w.Done(nil)
 }
 

@@ -25,18 +25,18 @@ const (
 // The session still enforces the maximum, and returns credit. The outbox keeps to the current size, and says when that is too small.
 type peerWindow struct {
 	demand, told Demand
-	// paused holds, for each paused actor, how many bytes it may be sent.
-	paused map[string]uint64
+	paused       map[string]*pause
 	// control lists the control actors that the peer has named.
 	control []string
-	// parked is the sum of Accepted.parked; see mayPark.
-	parked uint64
 }
 
-// earn lets a paused actor be sent half of what it has processed. Its backlog then shrinks, and yet its senders keep moving.
+// pause is what a paused actor may still be sent: as much as keeps its backlog within the allowance, or half of what it has processed.
+// A large backlog then shrinks, and yet its sender keeps moving.
+type pause struct{ allowance, earned uint64 }
+
 func (w *peerWindow) earn(target string, processed uint64) {
-	if earned, ok := w.paused[target]; ok {
-		w.paused[target] = earned + processed/2
+	if p := w.paused[target]; p != nil {
+		p.earned += processed / 2
 	}
 }
 
@@ -44,17 +44,24 @@ func (w *peerWindow) spend(target string, cost uint64) {
 	if len(w.paused) == 0 {
 		return
 	}
-	if earned, ok := w.paused[target]; ok {
-		w.paused[target] = earned - min(earned, cost)
+	if p := w.paused[target]; p != nil {
+		p.earned -= min(p.earned, cost)
 	}
 }
 
-func (w *peerWindow) pauses(target string, cost uint64) bool {
-	if len(w.paused) == 0 {
+// pauses reports whether a pause holds a message back.
+func (o *Outbox) pauses(target *Name, cost uint64) bool {
+	if len(o.window.paused) == 0 {
 		return false
 	}
-	earned, ok := w.paused[target]
-	return ok && earned < cost
+	p := o.window.paused[target.S]
+	if p == nil || cost <= p.earned {
+		return false
+	}
+	if inFlight := o.credit.inFlight(o.s, target); inFlight > 0 {
+		return inFlight+cost > p.allowance
+	}
+	return cost/4 > p.allowance // the allowance is sized for all peers at once, and a sender without a backlog is rarely one of many
 }
 
 func (o *Outbox) resizable() bool { return o.s.Has(feature.Budget) }
@@ -71,8 +78,7 @@ func (o *Outbox) reserve() uint64 {
 	return min(max(most/32, 32<<10), most/4)
 }
 
-// isControl reports whether a message may use the reserve. Replies to futures may, because a future keeps no credit, and a control
-// actor's replies must not starve either.
+// isControl reports whether a message may use the reserve. Replies to futures may, which saves small ones the mark of a loan.
 func (o *Outbox) isControl(target *Name, cost uint64) bool {
 	matches := func(pattern string) bool {
 		prefix, wild := strings.CutSuffix(pattern, "*")
@@ -88,27 +94,12 @@ func (o *Outbox) controlLimit() uint64 {
 	if size == 0 && o.window.demand.Resizes == 0 { // the peer has yet to say which actors are paused
 		return 0
 	}
-	return min(max(size, o.window.told.InUse)+ControlCredit, o.s.PeerWindow())
-}
-
-// mayPark reports whether a message without credit may be accepted all the same, to wait in the outbox. While no rail works the window
-// cannot grow, so this node keeps what one actor could be sent in the maximum window. An outage then loses no more messages than it
-// would with a fixed window.
-func (o *Outbox) mayPark(cost uint64) bool {
-	return o.resizable() && !o.draining && o.inUse()+o.window.parked+cost <= o.s.PeerWindow()/2 && o.s.Silent()
-}
-
-// park copies a message that mayPark has allowed. The caller queues the copy.
-func (o *Outbox) park(m *Message) *Accepted {
-	a := m.accept(o.address)
-	a.parked = a.Cost()
-	o.window.parked += a.parked
-	return a
+	return min(max(size, o.window.told.InUse)+ControlCredit+o.credit.borrowed, o.s.PeerWindow())
 }
 
 // noteBlocked records why a message has to wait, for the next Demand.
 func (o *Outbox) noteBlocked(now time.Duration, target *Name, cost uint64, why error) {
-	if !o.resizable() || errors.Is(why, errQueued) {
+	if !o.resizable() || errors.Is(why, errQueued) || errors.Is(why, errUnacked) {
 		return
 	}
 	d := &o.window.demand
@@ -131,7 +122,7 @@ func (o *Outbox) tellDemand(now time.Duration) {
 	if size == o.s.PeerWindow() {
 		d = Demand{Resizes: d.Resizes}
 	}
-	if d.InUse = o.inUse(); d.Resizes == w.told.Resizes {
+	if d.InUse = o.inUse() - min(o.inUse(), o.credit.borrowed); d.Resizes == w.told.Resizes {
 		d.InUse = min(d.InUse, w.told.InUse) // it may not rise by what control messages take
 	}
 	if d.InUse <= size {
@@ -157,10 +148,12 @@ func (o *Outbox) HandleNotice(now time.Duration, payload []byte) {
 		w.demand = Demand{Resizes: w.demand.Resizes + 1}
 	case Pause:
 		if w.paused == nil {
-			w.paused = make(map[string]uint64)
+			w.paused = make(map[string]*pause)
 		}
-		if len(w.paused) < maxPaused {
-			w.paused[n.Actor] = 0
+		if p := w.paused[n.Actor]; p != nil {
+			p.allowance = n.Size
+		} else if len(w.paused) < maxPaused {
+			w.paused[n.Actor] = &pause{allowance: n.Size}
 		}
 	case Resume:
 		delete(w.paused, n.Actor)

@@ -89,7 +89,7 @@ func (h *host) start() {
 	h.starts++
 	n := &node{host: h, name: fmt.Sprintf("n%d.%d", h.index, h.starts), limit: w.profile.budget(w)}
 	n.governor = newGovernor(n)
-	n.budget = outbound.NewBudget(n.limit)
+	n.budget = outbound.NewBudget(n.limit, 2*w.window)
 	n.lobby = outbound.NewLobby(outbound.LobbyConfig{Budget: n.budget, Window: w.window, MaxRoutes: pick(w, 3, 100), NodeAt: w.bookEntry})
 	n.regions = rma.NewTable(rand.NewChaCha8([32]byte{byte(h.index), byte(h.starts)}), 0)
 	region, err := n.regions.Register(make([]byte, 64), rma.RemoteWrite)
