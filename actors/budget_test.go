@@ -75,7 +75,7 @@ func TestEndedSessionsStayInTheBudget(t *testing.T) {
 			require.NoError(t, c.Stop(1))
 			c.Restart(1)
 		}
-		require.Zero(t, last, "a new peer may add nothing to a paused actor")
+		require.LessOrEqual(t, last, smallBudget/128, "a new peer may add little to a paused actor")
 		require.Less(t, sent, smallBudget/2)
 
 		m := server.Memory()
@@ -86,12 +86,12 @@ func TestEndedSessionsStayInTheBudget(t *testing.T) {
 		assert.Equal(t, c.Address(1, 0), m.Peers[0].Name)
 		assert.True(t, server.Flow()[0].Departed)
 		dial(t, c.Node(1), server)
-		assert.ErrorContains(t, sendWithin(time.Second, c.Node(1), copyOf(writer), 1), "MaxMemory")
+		assert.ErrorContains(t, sendWithin(time.Second, c.Node(1), copyOf(writer), 256<<10), "MaxMemory")
 
 		open()
-		require.NoError(t, sendWithin(time.Second, c.Node(1), copyOf(writer), 1))
+		require.NoError(t, sendWithin(time.Second, c.Node(1), copyOf(writer), 256<<10))
 		time.Sleep(time.Second)
-		assert.EqualValues(t, sent+1, processed.Load())
+		assert.EqualValues(t, sent+256<<10, processed.Load())
 		assert.Zero(t, server.Memory().Used())
 		assert.Len(t, server.Flow(), 1)
 	})

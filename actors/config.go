@@ -101,7 +101,8 @@ type Config struct {
 	// MaxMessage is the size of the largest message that this node accepts. The default is 64 MiB.
 	MaxMessage uint64
 	// MaxMemory limits the bytes that all peers together can make this node hold in unprocessed messages and unread streams, also after
-	// their sessions end. Windows start small and grow from it; senders wait when it is short. See docs/limits.md for what it leaves out.
+	// their sessions end. Windows start small and grow from it; senders wait when it is short. It also scales what the node keeps of
+	// the messages that it sends. See docs/limits.md for what it leaves out.
 	// The minimum is MaxMessage*5/4 + 128 KiB. The default is the largest of 512 MiB, 4 × Window and 16 × StreamWindow.
 	MaxMemory uint64
 	// ControlActors lists the ids of actors that must stay reachable while others are stuck; a trailing * matches any suffix. Their

@@ -7,8 +7,8 @@ import (
 	"railyard/internal/outbound"
 )
 
-// MessageMemory approximates what a queued message takes of the heap beyond its cost in the window: envelope, sender and mailbox slot.
-const MessageMemory = 192
+// period is how long a peer may take to use or return credit that others need, and the time over which its traffic is measured.
+const period = time.Second
 
 // maxIdleWindow is the largest window that a peer gets without asking.
 const maxIdleWindow = 1 << 20
@@ -23,88 +23,31 @@ type Config struct {
 
 // Budget is one node's memory budget.
 type Budget struct {
-	cfg    Config
-	peers  []*Peer // in order of arrival
-	claims uint64  // numbers claims in order of arrival
-	// paused lists the paused actors in a reproducible order.
-	paused []string
+	cfg     Config
+	peers   []*Peer // in order of arrival
+	claims  uint64  // numbers claims in order of arrival
+	streams streams
+	pauses  []outbound.Notice // the Pause that was last sent for each paused actor
 
-	// messages and promised are as of the last Plan, plus the windows of peers that have joined since.
-	messages, promised uint64
-	streams            streams
-	waiting            int // peers whose claim the last Plan left open
+	// The rest is as of the last Plan, except that promised includes the windows of peers that have joined since.
+	now, periodEnd time.Duration
+	// held, promised and overdue are the parts in the package's diagram. overdue leaves out silent peers.
+	held, promised, overdue uint64
+	waiting                 int  // peers whose claim is open
+	reclaiming              bool // a peer waits for credit that others have
 }
 
 // NewBudget returns a budget of which nothing is used.
 func NewBudget(cfg Config) *Budget { return &Budget{cfg: cfg} }
 
-// peerState is how far a session has come.
-//
-//	joined ─▶ opening ─▶ open
-//	   └────▶ fixed
-type peerState uint8
-
-const (
-	joined  peerState = iota // the handshake has not finished
-	opening                  // the next Plan sends the first notices
-	open
-	fixed // the peer lacks feature.Budget
-)
-
-// Peer is the budget's record of one session.
-type Peer struct {
-	// Held is the cost of the peer's messages that have arrived and are not processed, and Memory what they take of the heap. The owner
-	// sets them before each Plan. Arrived counts all its messages, since a fast actor leaves Held at 0.
-	Held, Memory, Arrived uint64
-
-	state peerState
-	size  uint64
-	// bound is the most that the peer can have in use: size, or more until it has confirmed a smaller size and caught up with it.
-	bound   uint64
-	resizes uint64
-	demand  outbound.Demand
-	claim   uint64 // its place in the order of claims; 0: it has none
-
-	heard                 bool // a Demand has come since the last Plan
-	lastHeld, lastArrived uint64
-	busyTill              time.Duration
-}
-
-// Size returns the window that the peer was last given.
-func (p *Peer) Size() uint64 { return p.size }
-
-// Fixed reports whether the peer's window is outside the budget's control.
-func (p *Peer) Fixed() bool { return p.state == fixed }
-
-// Open records that the handshake has finished, and whether the session has feature.Budget. Only the first call counts.
-func (p *Peer) Open(resizable bool) {
-	switch {
-	case p.state != joined:
-	case resizable:
-		p.state = opening
-	default:
-		p.state, p.size, p.bound = fixed, 0, 0
-	}
-}
-
-// settled reports whether the peer may be resized: it has confirmed the last Resize.
-func (p *Peer) settled() bool { return p.state == open && p.demand.Resizes == p.resizes }
-
-// promised returns how much more the peer can send.
-func (p *Peer) promised() uint64 { return less(p.bound, p.Held) }
-
-// less returns a - b, or 0 if b is larger.
-func less(a, b uint64) uint64 { return a - min(a, b) }
-
 // Join adds a session. Its handshake offers the peer's Size.
 func (b *Budget) Join() *Peer {
 	p := new(Peer)
 	b.peers = append(b.peers, p)
-	if len(b.paused) == 0 { // otherwise each new peer could add to a paused actor's backlog before it hears of the pause
-		p.size = min(b.idleShare(b.spare()), b.free()/8)
+	if len(b.pauses) == 0 { // otherwise each new peer could add to a paused actor's backlog before it learns of the pause
+		b.resize(p, b.firstWindow())
+		p.resized = false
 	}
-	p.bound = p.size
-	b.promised += p.size
 	return p
 }
 
@@ -120,7 +63,7 @@ func (b *Budget) Demand(p *Peer, d outbound.Demand) {
 	}
 	most := b.cfg.Window
 	d.InUse, d.Oldest, d.Least = min(d.InUse, most), min(d.Oldest, most), min(d.Least, most)
-	p.demand, p.bound, p.heard = d, max(p.size, d.InUse), true
+	p.demand, p.bound = d, max(p.size, d.InUse)
 	switch {
 	case d.Oldest == 0:
 		p.claim = 0
@@ -130,34 +73,134 @@ func (b *Budget) Demand(p *Peer, d outbound.Demand) {
 	}
 }
 
+// Usage is the memory in use that Peer records do not show.
+type Usage struct {
+	// Departed is that of unprocessed messages from sessions that have ended.
+	Departed uint64
+	// Fixed is the same for peers without feature.Budget, plus the unread bytes of their streams.
+	Fixed uint64
+	// Actors lists those that hold at least HeavyFrom, under each name that peers may use.
+	Actors []Holder
+}
+
+// Order is a notice to send to a peer.
+type Order struct {
+	To *Peer
+	outbound.Notice
+}
+
+// Plan decides which windows change and which actors pause or resume. The owner must send the orders in sequence, and before those of
+// the next Plan.
+func (b *Budget) Plan(now time.Duration, u Usage) []Order {
+	b.count(now, u)
+	orders := b.pause(b.greet(), u.Actors)
+	b.share(b.serveClaims())
+	for _, p := range b.peers {
+		if p.resized {
+			p.resized, p.claim, p.demand = false, 0, outbound.Demand{Resizes: p.demand.Resizes}
+			p.resizes++
+			orders = append(orders, Order{p, outbound.Notice{Kind: outbound.Resize, Size: p.size}})
+		}
+	}
+	return orders
+}
+
+// count sums up what is held, promised and overdue.
+func (b *Budget) count(now time.Duration, u Usage) {
+	newPeriod := now >= b.periodEnd
+	if b.now = now; newPeriod {
+		b.periodEnd = now + period
+	}
+	b.held, b.promised, b.overdue = u.Departed, 0, 0
+	for _, p := range b.peers {
+		if newPeriod {
+			p.arrivedBefore = [2]uint64{p.arrivedBefore[1], p.Arrived}
+		}
+		if p.state == fixed {
+			u.Fixed += p.Memory
+			continue
+		}
+		b.held += p.Memory
+		if !b.isOverdue(p) {
+			b.promised += p.credit()
+		} else if !p.Silent {
+			b.overdue += p.credit()
+		}
+	}
+	b.held += min(u.Fixed, b.cfg.Limit/2)
+}
+
+// greet tells new peers what the others know already.
+func (b *Budget) greet() (orders []Order) {
+	for _, p := range b.peers {
+		if p.state != opening {
+			continue
+		}
+		p.state = open
+		for _, name := range b.cfg.Control {
+			orders = append(orders, Order{p, outbound.Notice{Kind: outbound.Control, Actor: name}})
+		}
+		for _, pause := range b.pauses {
+			orders = append(orders, Order{p, pause})
+		}
+		if p.size == 0 { // it sends nothing, not even control messages, before its first Resize
+			b.resize(p, b.firstWindow())
+		}
+	}
+	return orders
+}
+
+// resize changes a peer's window. The peer gets one Resize for all that a Plan decides.
+func (b *Budget) resize(p *Peer, size uint64) {
+	before := p.credit()
+	p.size, p.bound, p.resized = size, max(p.bound, size), true
+	b.promised += p.credit() - before
+}
+
+func (b *Budget) isOverdue(p *Peer) bool { return p.dueAt != 0 && b.now >= p.dueAt }
+
+// spare returns the memory that nothing holds.
 func (b *Budget) spare() uint64 {
-	return less(b.cfg.Limit, b.messages+min(b.streams.total, b.cfg.Limit/2))
+	return less(b.cfg.Limit, b.held+min(b.streams.total, b.cfg.Limit/2))
 }
 
-func (b *Budget) free() uint64 { return less(b.spare(), b.promised) }
+// room returns the memory that credit may be granted from. That is all of spare, until overdue credit approaches the limit: peers on a
+// congested network would otherwise be granted another budget each second.
+func (b *Budget) room() uint64 { return min(b.spare(), less(b.spare()+b.cfg.Limit, b.overdue)/2) }
 
-// idleShare returns the credit of a peer that has not asked for more. All of those together get a sixteenth of what is spare.
-func (b *Budget) idleShare(spare uint64) uint64 {
-	return min(maxIdleWindow, b.cfg.Window, spare/16/uint64(max(len(b.peers), 1)))
+func (b *Budget) free() uint64 { return less(b.room(), b.promised) }
+
+// idleShare returns the credit of a peer that sends little. All of those together get a sixteenth of room.
+func (b *Budget) idleShare(room uint64) uint64 {
+	return min(maxIdleWindow, b.cfg.Window, room/16/uint64(max(len(b.peers), 1)))
 }
+
+func (b *Budget) firstWindow() uint64 { return min(b.idleShare(b.room()), b.free()/8) }
 
 // Short reports whether a peer is waiting for memory, or for a paused actor. The owner should then call Plan whenever memory is freed.
-func (b *Budget) Short() bool { return b.waiting > 0 || len(b.paused) > 0 }
+func (b *Budget) Short() bool { return b.waiting > 0 || len(b.pauses) > 0 }
 
 // Waiting returns how many peers have a message that waits for memory.
 func (b *Budget) Waiting() int { return b.waiting }
 
-// Paused returns the paused actors. The caller must not change the result.
-func (b *Budget) Paused() []string { return b.paused }
+// Reclaiming reports whether a peer waits for credit that others have. The owner must then call Plan again soon even if nothing happens,
+// since that credit may become overdue.
+func (b *Budget) Reclaiming() bool { return b.reclaiming }
 
-// Promised returns the credit for messages that peers have and have not used.
+// Debtors returns the peers that have been asked to return credit, and have not.
+func (b *Budget) Debtors() (debtors []*Peer) {
+	for _, p := range b.peers {
+		if p.dueAt != 0 {
+			debtors = append(debtors, p)
+		}
+	}
+	return debtors
+}
+
+// Promised returns the credit for messages that peers have and have not used, whether it is overdue or not.
 func (b *Budget) Promised() (sum uint64) {
 	for _, p := range b.peers {
-		sum += p.promised()
+		sum += p.credit()
 	}
 	return sum
 }
-
-// HeavyFrom returns how much an actor must hold to be listed in Usage.Actors. One that holds less is never paused, which bounds the
-// number of paused actors.
-func (b *Budget) HeavyFrom() uint64 { return b.cfg.Limit / 4096 }

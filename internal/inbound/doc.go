@@ -6,24 +6,24 @@
 //
 // # The budget
 //
-//	├────────── held ──────────┼──────────── spare ─────────────┤
-//	 in mailboxes, also from    ├── promised ──┼───── free ─────┤
-//	 ended sessions; streams'    credit that peers have
-//	 windows                     and have not used
+//	├────────── held ──────────┼──────────── spare ─────────────┤ ─ ─ overdue ─ ─ ┤
+//	 in mailboxes, also from    ├── promised ──┼───── free ─────┤  credit that a peer has
+//	 ended sessions; streams'    credit that peers have            neither used nor returned
+//	 windows                     and have not used                 within a second
 //
-// Every threshold is a fraction of what is spare. A lone peer therefore gets a large window, and whoever holds memory leaves some for
-// the others, however many there are.
+// Every threshold is a fraction of what is spare, so only held bytes block a sender for longer than that second.
 //
-//   - A window starts small. It grows to a fair share when its sender says that it is too small, and by the size of a message that
-//     would not fit otherwise (a claim). Claims are served oldest first.
-//   - When too much is promised, windows with unused credit shrink. That credit counts until the sender has confirmed the new size.
-//   - An actor that holds too much is paused at all peers, including those that connect later.
+//   - claims.go: a message that does not fit its window is granted its size, oldest first.
+//   - shares.go: each peer has a share of credit that follows its traffic. A window grows to it when its sender is blocked, and shrinks
+//     to it when another needs the memory.
+//   - pause.go: an actor that holds too much is paused for the peers that have a backlog at it.
 //
 // # Invariants
 //
-//   - No window grows beyond what is free, so what peers can send never exceeds the limit.
+//   - No window grows beyond what is free. What peers can send therefore exceeds the limit only by their overdue credit.
+//   - Overdue credit of peers that respond never takes the total beyond twice the limit.
 //   - A peer has at most one unconfirmed Resize.
-//   - A peer hears of every paused actor before it gets credit, if one was paused when its session began.
+//   - A peer is notified of every paused actor before it gets credit, if one was paused when its session began.
 //
 // Peers without feature.Budget have fixed windows. What they hold counts for at most half of the limit, so they cannot starve the others.
 package inbound

@@ -19,7 +19,7 @@ type inflow struct {
 	address string
 	member  *inbound.Peer // nil if the endpoint is not in the budget
 	step    uint64        // see hostapi.Endpoint.ReportStep
-	arrived atomic.Uint64 // messages, in total
+	arrived atomic.Uint64 // bytes of the window, in total
 	held    atomic.Int64  // bytes of the window
 	memory  atomic.Int64  // bytes of the heap, plus endedFlag once the endpoint has ended
 	pool    *atomic.Int64 // also counts memory from then on
@@ -49,12 +49,8 @@ func newInflow(from *endpoint.Endpoint) *inflow {
 }
 
 // add counts messages that have arrived, or with negative arguments, that have been processed.
-func (in *inflow) add(count, size int64) {
-	if count > 0 {
-		in.arrived.Add(uint64(count))
-	}
+func (in *inflow) add(size, memory int64) {
 	in.held.Add(size)
-	memory := size + count*inbound.MessageMemory
 	if in.memory.Add(memory) >= endedFlag {
 		in.pool.Add(memory)
 	}
@@ -144,9 +140,7 @@ type refunds []charge
 
 func (r refunds) add(c *charge) refunds {
 	if last := len(r) - 1; last >= 0 && c.count > 0 && r[last].count > 0 && r[last].account == c.account {
-		r[last].count += c.count
-		r[last].bytes += c.bytes
-		r[last].size += c.size
+		r[last].absorb(c)
 		return r
 	}
 	return append(r, *c)
@@ -155,7 +149,7 @@ func (r refunds) add(c *charge) refunds {
 func (r refunds) pay() {
 	for i := range r {
 		if c, in := &r[i], r[i].account.in; c.count > 0 {
-			in.add(-int64(c.count), -int64(c.size))
+			in.add(-int64(c.size), -int64(c.memory))
 			c.account.refund(c.bytes)
 		} else {
 			in.marks.Add(-1)

@@ -20,7 +20,7 @@ func (t *Table) Admit(from *endpoint.Endpoint, of []*session.Delivery, messages 
 			l.enqueue(&l.relay.user, relayed{message: messages[i], id: target.S, from: a.in, sender: d.Sender, typ: d.Type})
 		}
 	} else if due {
-		done = l.settle(l.pending(), make(refunds, 0, 2))
+		done = l.recent.settle(l.pending(), make(refunds, 0, 2))
 	}
 	l.mu.Unlock()
 	done.pay()
@@ -45,7 +45,9 @@ func (t *Table) Refund(from *endpoint.Endpoint, d *session.Delivery) {
 		return
 	}
 	if d.Target != nil {
-		t.account(from, d.Target).refund(d.Cost)
+		a := t.account(from, d.Target)
+		a.in.arrived.Add(d.Cost)
+		a.refund(d.Cost)
 		return
 	}
 	hostapi.Of(from).Consumed(d.Cost)

@@ -150,13 +150,14 @@ func (t *Table) plan() {
 	var orders []inbound.Order
 	var links []*link
 	var before, paused []string
-	var short, waiting bool
+	var short, waiting, reclaiming bool
+	t.noteSilence()
 	t.WithBudget(func(b *inbound.Budget) {
 		g.sample()
 		usage.Departed, usage.Fixed = load(&g.departed), load(&g.fixed)+load(&g.fixedStreams)
 		before = b.Paused()
 		orders = b.Plan(time.Since(g.began), usage)
-		paused, short, waiting = b.Paused(), b.Short(), b.Waiting() > 0
+		paused, short, waiting, reclaiming = b.Paused(), b.Short(), b.Waiting() > 0, b.Reclaiming()
 		for _, o := range orders {
 			links = append(links, g.members[o.To].link.Load())
 		}
@@ -174,7 +175,23 @@ func (t *Table) plan() {
 	}
 	if waiting {
 		t.node.Reclaim()
+	}
+	if reclaiming {
 		t.replanLater()
+	}
+}
+
+// noteSilence tells the budget which of its debtors cannot be heard. That takes their endpoints' locks, so mu is released meanwhile.
+func (t *Table) noteSilence() {
+	links := make(map[*inbound.Peer]*link)
+	t.WithBudget(func(b *inbound.Budget) {
+		for _, p := range b.Debtors() {
+			links[p] = t.governor.members[p].link.Load()
+		}
+	})
+	for p, l := range links {
+		silent := l.peer.Silent()
+		t.WithBudget(func(*inbound.Budget) { p.Silent = silent })
 	}
 }
 
@@ -185,7 +202,7 @@ func (g *governor) sample() {
 	}
 }
 
-// replanLater covers memory that comes back without a poll, as that of streams does. Called with planning held.
+// replanLater covers memory that comes back without a poll: that of streams, and credit that becomes overdue. Called with planning held.
 func (t *Table) replanLater() {
 	if g := &t.governor; g.timer == nil {
 		g.timer = time.AfterFunc(replanEvery, t.planSoon)

@@ -5,13 +5,10 @@ import (
 	"sync/atomic"
 
 	"railyard/endpoint/session"
-	"railyard/internal/inbound"
 	"railyard/internal/protoactor"
 )
 
 // Inlet tracks the credit that the messages of all peers to one local process hold, until it has processed them.
-//
-// Invariant: count, memory and fixed are sums over charges.
 type Inlet struct {
 	table     *Table
 	footprint footprint
@@ -23,29 +20,14 @@ type Inlet struct {
 	to      *Recipient // nil once the inlet is retired, so that stale references do not pin the actor
 	relay   *relay     // nil for a prompt recipient
 	taken   int64
-	charges []charge // from first on, oldest first
-	first   int
-	inline  [1]charge // the first backing array of charges
-	count   int
-	memory  uint64
-	fixed   uint64 // the part of memory that is from peers which ignore a pause
+	recent  charges
+	inline  [1]charge // the first backing array of recent
+	lagging *lagging  // nil unless the recipient is a router
 	crowd   *checkpoint
 	listed  bool // in Table.busy
 	heavy   bool // in governor.heavy
 	unused  int  // sweeps since the last message
 }
-
-// charge is the credit of consecutive messages from one peer, or a credit mark that follows them.
-type charge struct {
-	account *account
-	count   int
-	// bytes is the credit to return to the session. size also counts notifications, whose credit only the sender tracks.
-	bytes, size uint64
-	mark        []byte
-}
-
-// chargeSize is how many bytes of small messages are returned together.
-const chargeSize = 4 << 10
 
 // checkpoint shows progress in a mailbox that local senders keep long: once ahead more messages have left it, the first placed remote
 // ones are processed.
@@ -67,36 +49,31 @@ func (l *Inlet) lock() bool {
 
 // take charges messages to the inlet, and reports whether it is time to settle. posted must follow. Called with the lock held.
 func (l *Inlet) take(a *account, run []*session.Delivery) (due bool) {
-	var total uint64
+	var total charge
 	for _, d := range run {
 		size := uint64(len(d.Payload) + len(d.Headers) + session.MessageOverhead)
-		if last := len(l.charges) - 1; last >= l.first && l.charges[last].joins(a, size) {
-			c := &l.charges[last]
-			c.count, c.bytes, c.size = c.count+1, c.bytes+d.Cost, c.size+size
-		} else {
-			due = due || last >= l.first
-			l.charges = append(l.charges, charge{account: a, count: 1, bytes: d.Cost, size: size})
-		}
-		total += size
+		c := charge{account: a, count: 1, bytes: d.Cost, size: size, memory: heapSize(d)}
+		due = l.recent.push(&c) || due
+		total.size, total.memory = total.size+c.size, total.memory+c.memory
 		d.Cost = 0
 	}
 	l.taken += int64(len(run))
-	l.count += len(run)
-	memory := total + uint64(len(run))*inbound.MessageMemory
-	if l.memory += memory; a.in.fixed {
-		l.fixed += memory
-	}
-	a.in.add(int64(len(run)), int64(total))
+	a.in.arrived.Add(total.size)
+	a.in.add(int64(total.size), int64(total.memory))
 	l.list()
-	if !l.heavy && l.memory >= l.table.heavyFrom {
+	if !l.heavy && l.recent.memory >= l.table.heavyFrom {
 		l.heavy = true
 		l.table.addHeavy(l)
 	}
 	return due
 }
 
-func (c *charge) joins(a *account, size uint64) bool {
-	return c.account == a && c.count > 0 && c.size+size <= chargeSize
+// queues returns the inlet's charges. Called with the lock held.
+func (l *Inlet) queues() []*charges {
+	if l.lagging != nil {
+		return []*charges{&l.lagging.charges, &l.recent}
+	}
+	return []*charges{&l.recent}
 }
 
 // weigh returns the process's id and the memory that a pause could free, unless the inlet no longer counts as heavy. Older peers would
@@ -104,15 +81,19 @@ func (c *charge) joins(a *account, size uint64) bool {
 func (l *Inlet) weigh() (id string, memory uint64, heavy bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.heavy = l.memory >= l.table.heavyFrom; !l.heavy {
+	var fixed uint64
+	for _, q := range l.queues() {
+		memory, fixed = memory+q.memory, fixed+q.fixed
+	}
+	if l.heavy = memory >= l.table.heavyFrom; !l.heavy {
 		return "", 0, false
 	}
-	return l.to.id, l.memory - l.fixed, true
+	return l.to.id, memory - fixed, true
 }
 
 // takeMark puts a credit mark behind the messages so far. Called with the lock held.
 func (l *Inlet) takeMark(a *account, mark []byte) {
-	l.charges = append(l.charges, charge{account: a, mark: mark})
+	l.recent.push(&charge{account: a, mark: mark})
 	a.in.marks.Add(1)
 	l.list()
 }
@@ -133,34 +114,15 @@ func (l *Inlet) pending() int {
 	return n + l.to.unprocessed()
 }
 
-// settle moves all charges but those of the last pending messages to done. Called with the lock held.
-func (l *Inlet) settle(pending int, done refunds) refunds {
-	for ; l.first < len(l.charges); l.first++ {
-		c := &l.charges[l.first]
-		if c.count > 0 && l.count-c.count < pending {
-			break
-		}
-		l.count -= c.count
-		memory := c.size + uint64(c.count)*inbound.MessageMemory
-		if l.memory -= memory; c.account.in.fixed {
-			l.fixed -= memory
-		}
-		done = done.add(c)
-		*c = charge{}
-	}
-	switch {
-	case l.first == len(l.charges):
-		l.charges, l.first = l.charges[:0], 0
-	case l.first >= 1024 && 2*l.first >= len(l.charges):
-		l.charges, l.first = l.charges[:copy(l.charges, l.charges[l.first:])], 0
-	}
-	return done
-}
-
 // poll settles what has been processed, and reports whether charges remain.
 func (l *Inlet) poll(done refunds) (_ refunds, busy bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if g := l.lagging; g != nil {
+		done = l.settleRouter(done)
+		l.listed = len(l.recent.all())+len(g.all()) > 0
+		return done, l.listed
+	}
 	pending := l.pending()
 	switch c := l.crowd; {
 	case c != nil:
@@ -168,11 +130,11 @@ func (l *Inlet) poll(done refunds) (_ refunds, busy bool) {
 		if c.ahead, c.at = c.ahead-at.Since(c.at), at; c.ahead <= 0 {
 			pending, l.crowd = min(pending, int(l.taken-c.placed)), nil
 		}
-	case pending > 1 && pending >= l.count:
+	case pending > 1 && pending >= l.recent.count:
 		l.crowd = &checkpoint{placed: l.placed.Load(), ahead: int64(l.to.unprocessed()) + 1, at: l.to.position()}
 	}
-	done = l.settle(pending, done)
-	if l.listed = len(l.charges) > 0; !l.listed {
+	done = l.recent.settle(pending, done)
+	if l.listed = len(l.recent.all()) > 0; !l.listed {
 		l.crowd = nil
 	}
 	return done, l.listed
@@ -189,6 +151,6 @@ func (l *Inlet) retire(age int) bool {
 	if l.listed || l.relay != nil && l.relay.running || l.unused < unusedSweeps && !l.to.gone() {
 		return false
 	}
-	l.to, l.relay, l.charges, l.inline[0] = nil, nil, nil, charge{}
+	l.to, l.relay, l.lagging, l.recent, l.inline[0] = nil, nil, nil, charges{}, charge{}
 	return true
 }

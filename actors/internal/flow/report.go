@@ -40,13 +40,15 @@ func (t *Table) Report() Report {
 	last := make(map[*inflow]*Inlet)
 	for _, l := range t.holding() {
 		l.mu.Lock()
-		if l.memory > 0 {
-			r.Actors[l.to.id] += l.memory
-		}
-		for _, c := range l.charges[l.first:] {
-			if in := c.account.in; last[in] != l {
-				last[in] = l
-				busy[in]++
+		for _, q := range l.queues() {
+			if q.memory > 0 {
+				r.Actors[l.to.id] += q.memory
+			}
+			for _, c := range q.all() {
+				if in := c.account.in; last[in] != l {
+					last[in] = l
+					busy[in]++
+				}
 			}
 		}
 		l.mu.Unlock()

@@ -98,7 +98,10 @@ func (t *Table) lock(id string) *Inlet {
 			continue
 		}
 		l := &Inlet{table: t, to: newRecipient(t.node, id, p)}
-		l.footprint, l.charges = footprintOf(l.to), l.inline[:0]
+		l.footprint, l.recent.list = footprintOf(l.to), l.inline[:0]
+		if l.to.router {
+			l.lagging = new(lagging)
+		}
 		if !l.to.prompt {
 			l.relay = new(relay)
 		}
@@ -182,7 +185,7 @@ func (t *Table) Awaited() bool {
 	return slices.ContainsFunc(t.holding(), func(l *Inlet) bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		return l.count > 0 && l.pending() > 0
+		return slices.ContainsFunc(l.queues(), func(q *charges) bool { return q.count > 0 }) && l.pending() > 0
 	})
 }
 

@@ -244,6 +244,7 @@ func (s *stream) frameIn(f *frame) {
 		return
 	}
 	s.mu.Lock()
+	s.share.overdue = false
 	var reply *frame
 	var err error
 	if f.kind >= frameLimit {

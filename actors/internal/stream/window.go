@@ -22,7 +22,8 @@ const (
 
 // allowance is what a stream takes of the budget.
 //
-// Owner: stream.mu. Invariant: charged is what the budget has been told, and covers all that the other end can make this one hold.
+// Owner: stream.mu. Invariant: charged is what the budget has been told, and unless overdue is set, covers all that the other end can
+// make this one hold.
 type allowance struct {
 	holder    inbound.Stream
 	resizable bool
@@ -33,6 +34,7 @@ type allowance struct {
 	blocked   bool       // the writer has run out of credit since the window last changed
 	returned  uint64     // credit that the writer has returned, in total
 	gotBefore uint64     // receiver.got at the last search for unused credit
+	overdue   bool       // the writer's node is silent, so its credit is not charged until a frame arrives
 }
 
 // fixedBytes are the unread bytes of a stream whose window is not from the budget, before and after it has failed.
@@ -72,6 +74,8 @@ func (s *stream) needed() uint64 {
 		return 0
 	case !s.share.resizable:
 		return s.share.ring
+	case s.share.overdue:
+		return s.in.unread()
 	case s.failed != nil, s.in.fin >= 0 && s.in.next == uint64(s.in.fin): // nothing more arrives
 		return s.share.ring + s.in.unread()
 	}
@@ -196,9 +200,18 @@ func (t *Table) Reclaim() {
 		for _, s := range t.matching(func(*stream) bool { return true }) {
 			if s.wastesCredit() {
 				s.tell(&frame{kind: frameReclaim})
+				s.writeOff(s.peer.Silent())
 			}
 		}
 	})
+}
+
+// writeOff stops charging the credit of a writer that cannot return it, so that dead peers do not keep other streams small.
+func (s *stream) writeOff(silent bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.share.overdue = silent
+	s.settle()
 }
 
 // wastesCredit reports whether much of the window is unused, and little has arrived since the last call.

@@ -1,0 +1,52 @@
+package inbound
+
+import (
+	"cmp"
+	"slices"
+)
+
+// serveClaims grows windows for the messages that do not fit them, oldest claim first. It returns the room that is left for shares beside
+// the first claim that has to wait.
+//
+// A claim is served once no more than half of the remaining room is promised. Later ones wait behind it, unless it cannot fit before
+// actors return memory. Small messages pass that queue, so that a healthy actor stays within every peer's reach.
+func (b *Budget) serveClaims() (room uint64) {
+	var claimants []*Peer
+	for _, p := range b.peers {
+		if p.settled() && p.claim != 0 {
+			claimants = append(claimants, p)
+		}
+	}
+	slices.SortFunc(claimants, func(x, y *Peer) int { return cmp.Compare(x.claim, y.claim) })
+	room, queued := b.room(), false
+	b.waiting = 0
+	for _, p := range claimants {
+		fits := func(cost uint64) bool {
+			return cost <= min(b.free(), room)/64 || !queued && b.possible(p, cost) && b.promised <= b.beside(cost)/2
+		}
+		oldest, least := p.demand.Oldest, p.demand.Least
+		if fits(oldest) {
+			b.resize(p, min(p.bound+oldest, b.cfg.Window))
+			continue
+		}
+		if fits(least) {
+			b.resize(p, min(p.bound+least, b.cfg.Window))
+		}
+		b.waiting++
+		if !queued && !b.isOverdue(p) {
+			room, queued = min(room, b.beside(oldest)), b.possible(p, oldest)
+		}
+	}
+	b.reclaiming = b.waiting > 0
+	return room
+}
+
+// possible reports whether a claim can be served once other peers have returned credit. A peer leaves the others an eighth of what is not
+// theirs yet.
+func (b *Budget) possible(p *Peer, cost uint64) bool {
+	return !b.isOverdue(p) && p.Held+cost <= (p.Held+b.room())/8*7
+}
+
+// beside returns the room that is left if a message of that cost is to fit too. It never falls below an eighth, because the missing memory
+// may be held by an actor that never returns it.
+func (b *Budget) beside(cost uint64) uint64 { return max(less(b.room(), cost), b.room()/8) }

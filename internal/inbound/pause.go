@@ -1,0 +1,67 @@
+package inbound
+
+import "railyard/internal/outbound"
+
+// Holder is an actor, and the memory that it holds.
+type Holder struct {
+	Name  string
+	Bytes uint64
+}
+
+// HeavyFrom returns how much an actor must hold to be listed in Usage.Actors. One that holds less is never paused, which bounds the
+// number of paused actors.
+func (b *Budget) HeavyFrom() uint64 { return b.cfg.Limit / 4096 }
+
+// Paused returns the names of the paused actors.
+func (b *Budget) Paused() (names []string) {
+	for _, pause := range b.pauses {
+		names = append(names, pause.Actor)
+	}
+	return names
+}
+
+// pause updates the list of paused actors. One actor alone is paused at a quarter of the budget.
+func (b *Budget) pause(orders []Order, actors []Holder) []Order {
+	if len(actors) == 0 && len(b.pauses) == 0 {
+		return orders
+	}
+	threshold := max(b.spare()/3, b.HeavyFrom())
+	was, is := make(map[string]outbound.Notice, len(b.pauses)), make(map[string]bool)
+	for _, pause := range b.pauses {
+		was[pause.Actor] = pause
+	}
+	var pauses []outbound.Notice
+	for _, a := range actors {
+		pause, paused := was[a.Name]
+		if is[a.Name] || a.Bytes <= threshold && (!paused || a.Bytes <= threshold/8*7) {
+			continue
+		}
+		if allowance := b.allowance(a); !paused || allowance < pause.Size/2 || allowance/2 > pause.Size {
+			pause = outbound.Notice{Kind: outbound.Pause, Actor: a.Name, Size: allowance}
+			orders = b.broadcast(orders, pause)
+		}
+		is[a.Name], pauses = true, append(pauses, pause)
+	}
+	for _, pause := range b.pauses {
+		if !is[pause.Actor] {
+			orders = b.broadcast(orders, outbound.Notice{Kind: outbound.Resume, Actor: pause.Actor})
+		}
+	}
+	b.pauses = pauses
+	return orders
+}
+
+// allowance returns the backlog at a paused actor up to which a peer is not affected. It falls to 0 as the actor comes to hold as much as
+// is spare, so that peers which come and go cannot fill the budget. It is sized for at least 16 peers, since more may follow.
+func (b *Budget) allowance(a Holder) uint64 {
+	return less(b.spare(), a.Bytes) / 4 / uint64(max(len(b.peers), 16))
+}
+
+func (b *Budget) broadcast(orders []Order, n outbound.Notice) []Order {
+	for _, p := range b.peers {
+		if p.state == open {
+			orders = append(orders, Order{p, n})
+		}
+	}
+	return orders
+}

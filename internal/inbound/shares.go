@@ -1,0 +1,88 @@
+package inbound
+
+import (
+	"math"
+	"slices"
+)
+
+// growth is the credit that a blocked peer is offered for each byte that it has sent recently, or is about to.
+const growth = 4
+
+// share divides a third of room among the peers, max-min fair by their appetites. Blocked peers grow to their shares while at most half of
+// room is promised. Only when that is not enough do windows shrink, so a peer keeps its window through pauses while memory is plentiful.
+func (b *Budget) share(room uint64) {
+	pool, idle := room/3, b.idleShare(room)
+	appetites := b.appetites(pool)
+	level := waterLevel(appetites, pool)
+	shareOf := func(i int) uint64 { return max(min(appetites[i], level), idle) }
+
+	for i, p := range b.peers {
+		want := min(p.Held+shareOf(i), b.cfg.Window)
+		switch {
+		case !p.settled() || !p.demand.More || !b.mayGrow(p):
+		case want <= max(p.size, p.Held) || want < p.size+shareOf(i)/4 && want < b.cfg.Window: // not worth a round trip
+		case b.promised+less(want, max(p.bound, p.Held)) > room/2:
+			b.reclaiming = true
+		default:
+			b.resize(p, want)
+			p.growingUntil = b.now + period
+		}
+	}
+
+	tight := b.reclaiming || b.Promised() > room/2
+	for i, p := range b.peers {
+		most := shareOf(i) + shareOf(i)/2
+		if !tight || p.credit() <= most {
+			p.dueAt = 0
+			continue
+		}
+		if p.dueAt == 0 {
+			p.dueAt = b.now + period
+		}
+		if p.settled() && !p.resized && less(p.size, p.Held) > most {
+			b.resize(p, p.Held+shareOf(i))
+		}
+	}
+}
+
+// mayGrow reports whether a peer may have a larger share. The last eighth of the budget is for those who hold little of it.
+func (b *Budget) mayGrow(p *Peer) bool {
+	return !b.isOverdue(p) && (b.spare() > b.cfg.Limit/8 || p.Held <= b.spare()/8)
+}
+
+// appetites returns how much credit each peer could use. One that is not blocked needs no more than it has, or has recently used. The
+// blocked ones also divide half of the pool, which takes a lone sender to its whole window in one step.
+func (b *Budget) appetites(pool uint64) []uint64 {
+	appetites := make([]uint64, len(b.peers))
+	var streaming []int
+	for i, p := range b.peers {
+		switch {
+		case p.demand.More && b.mayGrow(p):
+			appetites[i] = growth * (p.recent() + p.demand.Oldest)
+			if p.demand.Oldest <= p.credit()/2+p.recent() { // a single large message is no sign that more will follow
+				streaming = append(streaming, i)
+			}
+		case b.now < p.growingUntil:
+			appetites[i] = p.credit()
+		default:
+			appetites[i] = min(p.credit(), 2*p.recent())
+		}
+	}
+	for _, i := range streaming {
+		appetites[i] += pool / 2 / uint64(len(streaming))
+	}
+	return appetites
+}
+
+// waterLevel returns the highest level at which the appetites, each cut off there, add up to no more than pool.
+func waterLevel(appetites []uint64, pool uint64) uint64 {
+	sorted := slices.DeleteFunc(slices.Clone(appetites), func(a uint64) bool { return a == 0 })
+	slices.Sort(sorted)
+	for i, appetite := range sorted {
+		if level := pool / uint64(len(sorted)-i); appetite > level {
+			return level
+		}
+		pool -= appetite
+	}
+	return math.MaxUint64
+}
