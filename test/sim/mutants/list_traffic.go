@@ -12,7 +12,8 @@ const (
 	outboundOutbox       = "internal/outbound/outbox.go"
 	outboundWindow       = "internal/outbound/window.go"
 	inboundBudget        = "internal/inbound/budget.go"
-	inboundPlan          = "internal/inbound/plan.go"
+	inboundPause         = "internal/inbound/pause.go"
+	inboundShares        = "internal/inbound/shares.go"
 	outboundWaiter       = "internal/outbound/waiter.go"
 )
 
@@ -48,7 +49,7 @@ var trafficMutants = []mutant{
 	«old»
 		}`}),
 	trafficMutant("accepted-not-copied", "churn", "delivery", "a queued message shares its sender's buffer",
-		edit{outboundMessage, `	if !m.Lent || len(m.Payload) <= wire.MaxInline {`, `	if (!m.Lent || len(m.Payload) <= wire.MaxInline) && !«on» {`}),
+		edit{outboundMessage, `	if len(m.Payload) > wire.MaxInline`, `«old» || «on»`}),
 	trafficMutant("outbox-queue-jumped", "churn", "order", "a small message passes a larger one that waits for the same actor",
 		edit{outboundAdmission, `	if o.Waiting() && o.queues`, `	if !«on» && o.Waiting() && o.queues`}),
 	trafficMutant("outbox-drops-accepted", "churn", "delivery", "queued messages are not reported when their session ends",
@@ -69,7 +70,7 @@ var trafficMutants = []mutant{
 
 «old»`}),
 	trafficMutant("share-unlimited", "fairness", "share", "one actor may take the whole window",
-		edit{outboundAdmission, `	overShare := `, `«old»!«on» && `}),
+		edit{outboundAdmission, `	return inFlight+cost+used > size`, `«old» && !«on»`}),
 	trafficMutant("notification-needs-no-credit", "fairness", "share", "notifications pile up at a stuck actor",
 		edit{outboundNotification, `n.entry.cost); why != nil`, `«old» && !«on»`}),
 	trafficMutant("notification-credit-lost", "churn", "credit", "a returned mark does not free its notifications' part of the window",
@@ -88,29 +89,44 @@ var trafficMutants = []mutant{
 	trafficMutant("window-size-ignored", "claims", "memory", "senders use the maximum window, whatever the budget allows",
 		edit{outboundAdmission, `	case used+cost > limit`, `«old» && !«on»`}),
 	trafficMutant("departed-forgotten", "churn", "memory", "messages leave the budget when their session ends",
-		edit{inboundPlan, `	r.messages, r.promised = u.Departed, 0`, `«old»
+		edit{inboundBudget, `	b.held, b.promised, b.overdue = u.Departed, 0, 0`, `«old»
 	if «on» {
-		r.messages = 0
+		b.held = 0
 	}`}),
 	trafficMutant("shrink-counts-at-once", "claims", "memory", "credit is given to another peer before its holder has given it up",
-		edit{inboundBudget, `d, max(p.size, d.InUse), true`, `«old»
+		edit{inboundBudget, `d, max(p.size, d.InUse)`, `«old»
 	if «on» {
 		p.bound = p.size
-	}`}, edit{inboundPlan, `size, max(p.bound, size)`, `«old»
+	}`}, edit{inboundBudget, `size, max(p.bound, size), true`, `«old»
 	if «on» {
 		p.bound = size
 	}`}),
 	trafficMutant("idle-credit-kept", "claims", "progress", "credit that an idle peer never uses keeps out the others' large messages",
-		edit{inboundPlan, `	if tight`, `«old» && !«on»`}),
+		edit{inboundShares, `		if !tight`, `«old» || «on»`}),
+	trafficMutant("credit-never-overdue", "frozen", "progress", "credit of a frozen peer keeps out the others' large messages",
+		edit{inboundBudget, `p.dueAt != 0 && b.now >= p.dueAt`, `«old» && !«on»`}),
+	trafficMutant("pause-stops-light-senders", "light", "progress", "a pause also holds back a sender without a backlog",
+		edit{inboundPause, `func (b *Budget) allowance(a Holder) uint64 {`, `«old»
+	if «on» {
+		return 0
+	}`}),
+	trafficMutant("small-window-refuses", "light", "progress", "a send that cannot wait fails because its window has yet to grow",
+		edit{outboundAdmission, `	if o.control == nil || o.draining`, `«old» || «on»`}),
+	trafficMutant("reply-needs-credit", "control", "progress", "stuck actors keep out a reply",
+		edit{outboundCredit, `c.borrowed < maxBorrowed`, `«old» && !«on»`}),
+	trafficMutant("reply-loan-kept", "control", "progress", "a reply without credit is never written off, so the next has to wait",
+		edit{outboundCredit, `	sendMark(now, s, session.Inline(target), cost, cost)`, `	if !«on» {
+	«old»
+	}`}),
 	trafficMutant("claim-not-made", "claims", "progress", "a message that is larger than the window never asks for more",
 		edit{outboundWindow, `	case errors.Is(why, errMemory)`, `«old» && !«on»`}),
 	trafficMutant("pause-ignored", "jobs", "memory", "one stuck actor takes the whole budget",
-		edit{outboundWindow, `	return ok && earned < cost`, `«old» && !«on»`}),
+		edit{outboundWindow, `	if p == nil || cost <= p.earned`, `«old» || «on»`}),
 	trafficMutant("newcomer-has-credit", "jobs", "memory", "each new peer adds to a paused actor's backlog before it hears of the pause",
-		edit{inboundBudget, `	if len(b.paused) == 0`, `«old» || «on»`}),
+		edit{inboundBudget, `	if len(b.pauses) == 0`, `«old» || «on»`}),
 	trafficMutant("newcomer-not-told", "jobs", "memory", "a new peer does not hear which actors are paused",
-		edit{inboundPlan, `		for _, name := range r.paused {
-			orders`, `		for _, name := range r.paused {
+		edit{inboundBudget, `		for _, pause := range b.pauses {
+			orders`, `		for _, pause := range b.pauses {
 			if «on» {
 				break
 			}

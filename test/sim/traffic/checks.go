@@ -21,7 +21,7 @@ import (
 //	flush     A flush succeeds only after the messages that were accepted before it, and every flush ends.
 //	receipt   A message's receipt names the session that delivered it.
 //	share     No actor holds much more than half of a window.
-//	budget    The overflow budget is never exceeded, and all of it comes back.
+//	budget    The overflow budget is never exceeded, and all that a sender's budgets hold comes back.
 //	memory    Actors hold no more than the memory budget, also from ended sessions; no actor takes all; no pause lasts.
 //	credit    The window and every actor's share come back.
 //	progress  No send outlives its deadline, none to a healthy actor reaches it, and all queues empty.
@@ -175,7 +175,7 @@ func (r *record) open() bool { return r.state == accepted && !r.arrived }
 // checkShare allows for one message that was admitted at the edge of the share, and for the bytes that senders have not marked yet.
 // Totals cover neither notifications nor a name's first messages, so they give no such bound.
 func (e *endpoint) checkShare(to *actor, in *inflow) {
-	if w := e.n.w; e.s.Has(feature.TargetCredit) && in.unprocessed > in.largest+w.window/2+w.window/16 {
+	if w := e.n.w; e.s.Has(feature.TargetCredit) && to.id != futureID && in.unprocessed > in.largest+w.window/2+w.window/16 {
 		w.failf("share", "%s/%s holds %d bytes of a window of %d", e.n.name, to.id, in.unprocessed, w.window)
 	}
 }
@@ -193,6 +193,9 @@ func (n *node) checkEmpty() {
 	}
 	if used := n.budget.Used(); used != 0 {
 		n.w.failf("budget", "%d bytes of the budget of %s have not come back", used, n.name)
+	}
+	if parked, unacked := n.budget.Backlog(); parked+unacked != 0 {
+		n.w.failf("budget", "%s still counts %d parked bytes, and %d unacknowledged ones", n.name, parked, unacked)
 	}
 }
 

@@ -24,6 +24,7 @@ type endpoint struct {
 
 	touched, ended bool
 	timerAt        time.Duration // 0 while no tick is scheduled
+	frozenUntil    time.Duration // what is written before then arrives only afterwards
 	onEnd          []func()
 
 	// accepted lists the messages that a flush begun now must wait for.
@@ -134,8 +135,17 @@ func (e *endpoint) write() bool {
 		bytes = slices.Concat(out.Bufs...)
 	}
 	must(e.g.Wrote(e.n.w.now, &out, len(bytes)))
-	e.n.w.after(e.latency, func() { e.peer.read(bytes) })
+	e.n.w.after(max(e.frozenUntil-e.n.w.now, 0)+e.latency, func() { e.peer.read(bytes) })
 	return true
+}
+
+// freeze holds the session's traffic in both directions.
+func (e *endpoint) freeze(d time.Duration) {
+	w := e.n.w
+	w.tracef("%s freezes", e.n.name)
+	w.totals.Freezes++
+	e.frozenUntil, e.peer.frozenUntil = w.now+d, w.now+d
+	e.to.governor.excused += w.window
 }
 
 func (e *endpoint) read(bytes []byte) {

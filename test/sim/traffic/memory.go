@@ -2,7 +2,6 @@ package main
 
 import (
 	"slices"
-	"time"
 
 	"railyard/internal/feature"
 	"railyard/internal/inbound"
@@ -12,14 +11,20 @@ import (
 // controlID is the control actor of every node that has one.
 const controlID = "control"
 
+// futureID is an actor that stands for all futures of its node.
+const futureID = "future"
+
 // governor runs a node's memory budget; compare actors/internal/flow. A message takes exactly its cost here.
 type governor struct {
 	n      *node
 	limit  uint64
 	budget *inbound.Budget
-	due    bool
+	// due and replanDue say that a plan is scheduled: soon, or to find overdue credit.
+	due, replanDue bool
 	// held is what the actors have not processed, by the kind of session that it came from.
 	held struct{ live, departed, fixed uint64 }
+	// excused is the sum of the windows of peers that have been frozen, by which the budget may be exceeded.
+	excused uint64
 }
 
 func newGovernor(n *node) *governor {
@@ -62,7 +67,7 @@ func (g *governor) count(e *endpoint, a *actor, difference uint64) {
 		a.fixed += difference
 	}
 	if int64(difference) > 0 {
-		e.member.Arrived++
+		e.member.Arrived += difference
 	}
 	g.planSoon()
 }
@@ -107,6 +112,7 @@ func (g *governor) plan() {
 		if e.member.Fixed() { // the budget counts those itself
 			usage.Fixed -= e.member.Held
 		}
+		e.member.Silent = e.frozenUntil > n.w.now
 	}
 	for _, a := range n.actors {
 		if a.held >= g.budget.HeavyFrom() {
@@ -123,21 +129,27 @@ func (g *governor) plan() {
 		}
 		e.touch().outbox.Notify(n.w.now, o.Notice)
 	}
+	if g.budget.Reclaiming() && !g.replanDue {
+		g.replanDue = true
+		n.after(100*ms, func() { g.replanDue = false; g.planSoon() })
+	}
 	for _, e := range n.endpoints {
 		e.alwaysPaused = slices.DeleteFunc(e.alwaysPaused, func(id string) bool { return !slices.Contains(g.budget.Paused(), id) })
 	}
 }
 
-// check runs when a message has arrived. Only the control actor's messages may exceed the budget, by their reserve.
+// check runs when a message has arrived. Only control messages, replies and the credit of frozen peers may exceed the budget.
 func (g *governor) check(e *endpoint, a *actor) {
 	n, held := g.n, g.held.live+g.held.departed
-	if slices.Contains(e.alwaysPaused, a.id) {
-		n.w.failf("memory", "%s has sent to %s/%s, which has been paused since their session began", e.to.name, n.name, a.id)
+	if in := e.inflows[a.id]; in.unprocessed > g.limit/16 && slices.Contains(e.alwaysPaused, a.id) {
+		n.w.failf("memory", "%s has %d bytes at %s/%s, which has been paused since their session began", e.to.name, in.unprocessed, n.name, a.id)
 	}
-	if last := n.actors[len(n.actors)-1]; last.id == controlID {
-		held -= min(held, last.held)
+	for _, other := range n.actors {
+		if other.id == controlID || other.id == futureID {
+			held -= min(held, other.held)
+		}
 	}
-	if held > g.limit {
+	if held > g.limit+g.excused {
 		n.w.failf("memory", "the actors of %s hold %d bytes of a budget of %d", n.name, held, g.limit)
 	}
 	if n.w.profile.name == "jobs" && a.held > g.limit/2 {
@@ -148,83 +160,3 @@ func (g *governor) check(e *endpoint, a *actor) {
 func ampleMemory(w *world) uint64 { return 32 * w.window }
 
 func tightMemory(w *world) uint64 { return pick(w, w.window, 2*w.window) }
-
-// sink returns the host that the others send to in the profiles below.
-func (w *world) sink() *host { return w.hosts[len(w.hosts)-1] }
-
-// startCurrent starts all nodes with every feature.
-func startCurrent(w *world) {
-	for _, h := range w.hosts {
-		h.legacy, h.fixed = false, false
-	}
-	startAll(w)
-}
-
-// toSink returns a sender that blocks, and that is owed its turn.
-func (n *node) toSink(actor, least, most int, gap time.Duration) *sender {
-	sink := n.w.sink()
-	return &sender{n: n, to: sink, addresses: sink.addresses[:1], firstActor: actor, actors: 1, kinds: []sendKind{block},
-		least: least, most: most, gap: gap, limit: promptly, owed: true}
-}
-
-// populateJobs has short-lived nodes flood a stuck actor, while the first node talks to a healthy one.
-func populateJobs(n *node) {
-	w := n.w
-	const healthy, stuck = 0, 1
-	switch {
-	case n.host == w.sink():
-		n.actors[stuck].stuck = true
-	case n.host.index == 0:
-		n.toSink(healthy, 8, 8<<10, 50*ms).start()
-	default:
-		flood := n.toSink(stuck, 1<<10, 8<<10, ms)
-		flood.owed, flood.limit = false, 50*ms
-		flood.start()
-		n.after(w.between(300*ms, 600*ms), func() {
-			if !w.calm {
-				n.crash()
-			}
-		})
-	}
-}
-
-// populateClaims has all nodes send the largest messages to one that has memory for one or two. Some then fall idle with their credit.
-func populateClaims(n *node) {
-	w := n.w
-	for _, a := range n.actors {
-		a.pace = w.between(0, 10*ms)
-	}
-	if n.host == w.sink() {
-		return
-	}
-	largest := int(w.maxMessage())
-	large := n.toSink(n.host.index, largest/2, largest, 200*ms)
-	if w.oneIn(3) {
-		large.send(func() {})
-	} else {
-		large.start()
-	}
-	n.toSink(n.host.index+1, 8, 4<<10, 20*ms).start()
-}
-
-// populateControl fills the last node's windows through many stuck actors. Its control actor must stay within reach.
-func populateControl(n *node) {
-	w := n.w
-	const crowd = 60
-	if n.host == w.sink() {
-		for i := len(n.actors); i < crowd; i++ {
-			n.actors = append(n.actors, &actor{n: n, id: actorID(i), latest: make(map[*sender]*record)})
-		}
-		for _, a := range n.actors {
-			a.stuck = true
-		}
-		n.actors = append(n.actors, &actor{n: n, id: controlID, pace: w.between(0, 5*ms), latest: make(map[*sender]*record)})
-		return
-	}
-	flood := n.toSink(0, 1<<10, 24<<10, 5*ms)
-	flood.actors, flood.kinds, flood.owed = crowd, []sendKind{try}, false
-	flood.start()
-	control := n.toSink(0, 8<<10, 12<<10, 100*ms)
-	control.control = true
-	w.after(700*ms, control.start)
-}

@@ -25,6 +25,9 @@ var profiles = []profile{
 	{name: "claims", duration: 3 * time.Second, start: startCurrent, populate: populateClaims, budget: ampleMemory, memory: tightMemory},
 	{name: "control", duration: 4 * time.Second, start: startCurrent, populate: populateControl, budget: ampleMemory,
 		memory: func(w *world) uint64 { return pick(w, tightMemory, ampleMemory)(w) }},
+	{name: "frozen", duration: 5 * time.Second, start: startCurrent, populate: populateFrozen, budget: ampleMemory, memory: tightMemory},
+	{name: "light", duration: 4 * time.Second, start: startCurrent, populate: populateLight, budget: ampleMemory,
+		memory: func(w *world) uint64 { return 2 * w.window }},
 	{name: "floating", duration: 4 * time.Second, start: startFloating, populate: populateFloating,
 		budget: ampleMemory, memory: ampleMemory},
 }

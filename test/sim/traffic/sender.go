@@ -36,8 +36,8 @@ type sender struct {
 	gap, limit         time.Duration // the longest pause between sends, and the longest wait in one
 	// owed says that its targets are healthy and nothing fails, so a send that times out has been starved or deadlocked.
 	owed bool
-	// control says that it sends to the control actor instead.
-	control bool
+	// only is set if it sends to the control actor or the future instead.
+	only string
 
 	// pids caches routes and names as a PID does, so it goes on using a route that has been evicted.
 	pids map[[2]string]*pid
@@ -63,6 +63,7 @@ func (s *sender) pid(address, actor string) *pid {
 	key := [2]string{address, actor}
 	if s.pids[key] == nil {
 		s.pids[key] = &pid{s.n.route(address), outbound.NewName(actor), outbound.NewName(messageType)}
+		s.pids[key].target.Cache.Once = actor == futureID
 	}
 	return s.pids[key]
 }
@@ -72,8 +73,8 @@ func (s *sender) send(then func()) {
 	w := s.n.w
 	kind := pick(w, s.kinds...)
 	p := s.pid(pick(w, s.addresses...), actorID(s.firstActor+w.rng.IntN(s.actors)))
-	if s.control {
-		p = s.pid(s.addresses[0], controlID)
+	if s.only != "" {
+		p = s.pid(s.addresses[0], s.only)
 	}
 	size := s.least + w.rng.IntN(s.most-s.least+1)
 	if kind == system || kind == notify {
@@ -87,7 +88,8 @@ func (s *sender) send(then func()) {
 	default:
 		r, payload := w.newRecord(s, p, kind, size)
 		c := &call{sender: s, record: r, route: p.route, then: then, deadline: w.now + s.limit, message: outbound.Message{
-			Target: p.target, Type: p.typ, Payload: payload, System: kind == system, Overflow: kind == overflow, Receipt: &r.receipt}}
+			Target: p.target, Type: p.typ, Payload: payload, System: kind == system, Overflow: kind == overflow,
+			Blocking: kind == block, Receipt: &r.receipt}}
 		c.try()
 		return
 	}

@@ -1,0 +1,129 @@
+package main
+
+import "time"
+
+// sink returns the host that the others send to in the profiles below.
+func (w *world) sink() *host { return w.hosts[len(w.hosts)-1] }
+
+// startCurrent starts all nodes with every feature.
+func startCurrent(w *world) {
+	for _, h := range w.hosts {
+		h.legacy, h.fixed = false, false
+	}
+	startAll(w)
+}
+
+// toSink returns a sender that blocks, and that is owed its turn.
+func (n *node) toSink(actor, least, most int, gap time.Duration) *sender {
+	sink := n.w.sink()
+	return &sender{n: n, to: sink, addresses: sink.addresses[:1], firstActor: actor, actors: 1, kinds: []sendKind{block},
+		least: least, most: most, gap: gap, limit: promptly, owed: true}
+}
+
+// populateJobs has short-lived nodes flood a stuck actor, while the first node talks to a healthy one.
+func populateJobs(n *node) {
+	w := n.w
+	const healthy, stuck = 0, 1
+	switch {
+	case n.host == w.sink():
+		n.actors[stuck].stuck = true
+	case n.host.index == 0:
+		n.toSink(healthy, 8, 8<<10, 50*ms).start()
+	default:
+		flood := n.toSink(stuck, 1<<10, 8<<10, ms)
+		flood.owed, flood.limit = false, 50*ms
+		flood.start()
+		n.after(w.between(300*ms, 600*ms), func() {
+			if !w.calm {
+				n.crash()
+			}
+		})
+	}
+}
+
+// populateClaims has all nodes send the largest messages to one that has memory for one or two. Some then fall idle with their credit.
+func populateClaims(n *node) {
+	w := n.w
+	for _, a := range n.actors {
+		a.pace = w.between(0, 10*ms)
+	}
+	if n.host == w.sink() {
+		return
+	}
+	largest := int(w.maxMessage())
+	large := n.toSink(n.host.index, largest/2, largest, 200*ms)
+	if w.oneIn(3) {
+		large.send(func() {})
+	} else {
+		large.start()
+	}
+	n.toSink(n.host.index+1, 8, 4<<10, 20*ms).start()
+}
+
+// populateControl fills the last node's windows through many stuck actors. Its control actor must stay within reach, and so must
+// its futures, for replies of any size.
+func populateControl(n *node) {
+	w := n.w
+	const crowd = 60
+	if n.host == w.sink() {
+		for i := len(n.actors); i < crowd; i++ {
+			n.actors = append(n.actors, &actor{n: n, id: actorID(i), latest: make(map[*sender]*record)})
+		}
+		for _, a := range n.actors {
+			a.stuck = true
+		}
+		n.actors = append(n.actors, &actor{n: n, id: controlID, pace: w.between(0, 5*ms), latest: make(map[*sender]*record)},
+			&actor{n: n, id: futureID, latest: make(map[*sender]*record)})
+		return
+	}
+	flood := n.toSink(0, 1<<10, 24<<10, 5*ms)
+	flood.actors, flood.kinds, flood.owed = crowd, []sendKind{try}, false
+	flood.start()
+	control := n.toSink(0, 8<<10, 12<<10, 100*ms)
+	replies := n.toSink(0, 8, int(w.maxMessage()), 400*ms)
+	control.only, replies.only = controlID, futureID
+	w.after(700*ms, control.start)
+	w.after(700*ms, replies.start)
+}
+
+// populateFrozen has nodes win a large window and freeze with it. The first node's large messages must not wait for them to thaw.
+func populateFrozen(n *node) {
+	w := n.w
+	largest := int(w.maxMessage())
+	switch {
+	case n.host == w.sink():
+	case n.host.index == 0:
+		w.after(time.Second, n.toSink(0, largest/2, largest, 300*ms).start)
+	default:
+		burst := n.toSink(n.host.index, largest/2, largest, 50*ms)
+		burst.owed = false
+		burst.start()
+		n.after(w.between(200*ms, 900*ms), func() {
+			if e := n.endpointTo(w.sink()); e != nil {
+				e.freeze(5 * time.Second)
+			}
+		})
+	}
+}
+
+// populateLight has nodes flood a slow actor until it is paused. The first node's small messages to it must not wait, and its sends to a
+// healthy actor must be taken although they cannot wait.
+func populateLight(n *node) {
+	w := n.w
+	const slow, healthy = 0, 1
+	switch {
+	case n.host == w.sink():
+		n.actors[slow].pace = 200 * ms
+	case n.host.index == 0:
+		light := n.toSink(slow, 8, 32, time.Second)
+		light.limit = 100 * ms
+		impatient := n.toSink(healthy, int(w.window/16), int(w.window/8), 0)
+		impatient.kinds = []sendKind{try}
+		light.start()
+		w.after(w.between(time.Second, 3*time.Second), func() { impatient.send(func() { impatient.send(func() {}) }) })
+	default:
+		flood := n.toSink(slow, 4<<10, 8<<10, ms)
+		flood.owed = false
+		flood.start()
+	}
+}
