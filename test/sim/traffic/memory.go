@@ -124,6 +124,7 @@ func (g *governor) plan() {
 		n.w.tracef("%s tells %s %+v", n.name, e.to.name, o.Notice)
 		if o.Kind == outbound.Pause {
 			n.w.totals.Paused++
+			e.allowance = max(e.allowance, o.Size)
 		} else if o.Kind == outbound.Resize && o.Size < e.s.WindowSize() {
 			n.w.totals.Shrunk++
 		}
@@ -141,7 +142,7 @@ func (g *governor) plan() {
 // check runs when a message has arrived. Only control messages, replies and the credit of frozen peers may exceed the budget.
 func (g *governor) check(e *endpoint, a *actor) {
 	n, held := g.n, g.held.live+g.held.departed
-	if in := e.inflows[a.id]; in.unprocessed > g.limit/16 && slices.Contains(e.alwaysPaused, a.id) {
+	if in := e.inflows[a.id]; in.unprocessed/4 > e.allowance && slices.Contains(e.alwaysPaused, a.id) {
 		n.w.failf("memory", "%s has %d bytes at %s/%s, which has been paused since their session began", e.to.name, in.unprocessed, n.name, a.id)
 	}
 	for _, other := range n.actors {
