@@ -28,13 +28,13 @@ func (c *Config) controlActors() []string {
 // defaultMaxMemory stands in for the budget of a host that has none.
 const defaultMaxMemory = 512 << 20
 
-// maxBacklog returns the node's bound on parked messages, and on unacknowledged ones. A lone peer can always fill its window.
-func (c *Config) maxBacklog() uint64 {
+// maxUnacknowledged returns the node's bound on the messages that its sessions keep. A lone actor's share of a window always fits.
+func (c *Config) maxUnacknowledged() uint64 {
 	memory := uint64(defaultMaxMemory)
 	if g := c.governor(); g != nil {
 		memory = g.MaxMemory()
 	}
-	return max(memory/8*3, 2*min(c.Session.Window, math.MaxUint64/2))
+	return max(memory/4, 2*min(c.Session.Window, math.MaxUint64/8))
 }
 
 // refuseFixed implements handshake.Node.RefuseFixed.

@@ -12,9 +12,9 @@ const growth = 4
 // room is promised. Only when that is not enough do windows shrink, so a peer keeps its window through pauses while memory is plentiful.
 func (b *Budget) share(room uint64) {
 	pool, idle := room/3, b.idleShare(room)
-	appetites := b.appetites(pool)
+	appetites := b.appetites(pool, idle)
 	level := waterLevel(appetites, pool)
-	shareOf := func(i int) uint64 { return max(min(appetites[i], level), idle) }
+	shareOf := func(i int) uint64 { return min(appetites[i], level) }
 
 	for i, p := range b.peers {
 		want := min(p.Held+shareOf(i), b.cfg.Window)
@@ -31,7 +31,7 @@ func (b *Budget) share(room uint64) {
 
 	tight := b.reclaiming || b.Promised() > room/2
 	for i, p := range b.peers {
-		most := shareOf(i) + shareOf(i)/2
+		most := shareOf(i) + shareOf(i)/2 // so once all have complied, at most half of room is promised
 		if !tight || p.credit() <= most {
 			p.dueAt = 0
 			continue
@@ -50,9 +50,9 @@ func (b *Budget) mayGrow(p *Peer) bool {
 	return !b.isOverdue(p) && (b.spare() > b.cfg.Limit/8 || p.Held <= b.spare()/8)
 }
 
-// appetites returns how much credit each peer could use. One that is not blocked needs no more than it has, or has recently used. The
-// blocked ones also divide half of the pool, which takes a lone sender to its whole window in one step.
-func (b *Budget) appetites(pool uint64) []uint64 {
+// appetites returns how much credit each peer could use, and at least idle. One that is not blocked needs no more than it has, or has
+// recently used. The blocked ones also divide half of the pool, which takes a lone sender to its whole window in one step.
+func (b *Budget) appetites(pool, idle uint64) []uint64 {
 	appetites := make([]uint64, len(b.peers))
 	var streaming []int
 	for i, p := range b.peers {
@@ -67,6 +67,7 @@ func (b *Budget) appetites(pool uint64) []uint64 {
 		default:
 			appetites[i] = min(p.credit(), 2*p.recent())
 		}
+		appetites[i] = max(appetites[i], idle)
 	}
 	for _, i := range streaming {
 		appetites[i] += pool / 2 / uint64(len(streaming))
@@ -76,7 +77,7 @@ func (b *Budget) appetites(pool uint64) []uint64 {
 
 // waterLevel returns the highest level at which the appetites, each cut off there, add up to no more than pool.
 func waterLevel(appetites []uint64, pool uint64) uint64 {
-	sorted := slices.DeleteFunc(slices.Clone(appetites), func(a uint64) bool { return a == 0 })
+	sorted := slices.Clone(appetites)
 	slices.Sort(sorted)
 	for i, appetite := range sorted {
 		if level := pool / uint64(len(sorted)-i); appetite > level {

@@ -72,10 +72,11 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// NewBudget returns a budget with those limits, in bytes. backlog applies to parked and to unacknowledged messages separately.
-func NewBudget(overflow, backlog uint64) *Budget {
+// NewBudget returns a budget with those limits, in bytes. Parked messages may take twice as much as unacknowledged ones, because a
+// sender that cannot wait has nowhere else to put them.
+func NewBudget(overflow, unacked uint64) *Budget {
 	b := new(Budget)
-	b.overflowed.limit, b.parked.limit, b.unacked.limit = overflow, backlog, backlog
+	b.overflowed.limit, b.parked.limit, b.unacked.limit = overflow, 2*unacked, unacked
 	return b
 }
 

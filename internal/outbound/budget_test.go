@@ -83,7 +83,7 @@ func TestAPauseSparesASenderWithinItsAllowance(t *testing.T) {
 
 func TestParkedMessagesAreBoundedOverAllPeers(t *testing.T) {
 	const limit, peers = 2 * window, 50
-	budget := NewBudget(0, limit)
+	budget := NewBudget(0, limit/2)
 	for i := range peers {
 		o, taken := newBudgetedOutbox(t, budget, 0), 0
 		for ; ; taken++ {
