@@ -2,8 +2,10 @@ package actors_test
 
 import (
 	"context"
+	"runtime"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -170,4 +172,34 @@ func TestStartChecksEveryPrivateFieldOfProtoactor(t *testing.T) {
 		undo()
 		require.ErrorIs(t, err, actors.ErrProtoactor, field)
 	}
+}
+
+// Hooks are attached while the actor and its timer send. Under the race detector, that must not look like the application's race.
+func TestFirstCallToABusyActorLosesNoMessage(t *testing.T) {
+	onNodes(t, 1, nil, func(t *testing.T, c *actorstest.Cluster) {
+		const each = 200
+		a := c.Node(0)
+		for range 20 {
+			sink, got := received[int](a)
+			send := func(c actor.Context) {
+				for i := range each {
+					c.Send(sink, i)
+					runtime.Gosched()
+				}
+			}
+			to := a.System.Root.Spawn(actor.PropsFromFunc(func(c actor.Context) {
+				switch c.Message().(type) {
+				case *actor.Started:
+					go send(c)
+					send(c)
+				case []byte:
+					c.Respond(nil)
+				}
+			}))
+			runtime.Gosched()
+			require.NoError(t, errorOf(a.Ask(t.Context(), to, marked)))
+			synctest.Wait()
+			require.Len(t, got, 2*each)
+		}
+	})
 }

@@ -42,7 +42,7 @@ func Follow(process actor.Process) *Life {
 	if !ok {
 		return nil
 	}
-	hooks, created := protoactor.Intercept(p, func() protoactor.Hooks { return &Life{process: p} })
+	hooks, created := protoactor.Intercept(p, newLife)
 	l, _ := hooks.(*Life)
 	// The actor may have stopped, or be stopping, without its hooks. They notice that with the next system message.
 	if created && (!protoactor.MailboxOf(p).Idle() || protoactor.Stopping(p)) {
@@ -50,6 +50,11 @@ func Follow(process actor.Process) *Life {
 	}
 	return l
 }
+
+// newLife is hidden from the race detector, as protoactor.Intercept requires.
+//
+//go:norace
+func newLife(p *actor.ActorProcess) protoactor.Hooks { return &Life{process: p} }
 
 func (l *Life) postSystem(message any) {
 	if protoactor.MailboxOf(l.process).Detached {

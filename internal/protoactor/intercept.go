@@ -92,12 +92,12 @@ func (*Tap) Throughput() int { return 0 }
 var attaching sync.Mutex
 
 // Intercept returns the actor's hooks. If it has none, it attaches the result of create, and reports that. They see every message that the
-// mailbox takes afterwards.
+// mailbox takes afterwards. create must be marked go:norace too, since it allocates the Tap.
 //
 // It returns nil if the actor is still being spawned, or if its mailbox does not keep the actor in a field of type actor.MessageInvoker.
 //
 //go:norace
-func Intercept(p *actor.ActorProcess, create func() Hooks) (h Hooks, created bool) {
+func Intercept(p *actor.ActorProcess, create func(*actor.ActorProcess) Hooks) (h Hooks, created bool) {
 	invoker := invokerOf(boxOf(p))
 	if invoker == nil {
 		return nil, false
@@ -116,7 +116,7 @@ func Intercept(p *actor.ActorProcess, create func() Hooks) (h Hooks, created boo
 	if w.methods != l.methods || w.data == nil {
 		return nil, false
 	}
-	h = create()
+	h = create(p)
 	t := h.Base()
 	t.Invoker = *invoker
 	t.Context = t.Invoker.(actor.Context)
