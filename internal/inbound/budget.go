@@ -170,6 +170,18 @@ func (b *Budget) room() uint64 { return min(b.spare(), less(b.spare()+b.cfg.Limi
 
 func (b *Budget) free() uint64 { return less(b.room(), b.promised) }
 
+// The end of the budget is for peers that hold little. Others get no larger share in the last eighth. Their claims, which are for actors
+// that have nothing of theirs, stop only at the last sixteenth.
+const (
+	shareReserve = 8
+	claimReserve = 16
+)
+
+// hasItsPart reports whether no more than the reserve is spare, and the peer holds much compared with that.
+func (b *Budget) hasItsPart(p *Peer, reserve uint64) bool {
+	return b.spare() <= b.cfg.Limit/reserve && p.Held > b.spare()/8
+}
+
 // idleShare returns the credit of a peer that sends little. All of those together get a sixteenth of room.
 func (b *Budget) idleShare(room uint64) uint64 {
 	return min(maxIdleWindow, b.cfg.Window, room/16/uint64(max(len(b.peers), 1)))

@@ -192,6 +192,20 @@ func TestTheLastEighthIsForThoseWhoHoldLittle(t *testing.T) {
 	require.Greater(t, n.stream(light), uint64(8*mib))
 }
 
+// Each message goes to another stuck actor, so each is a claim.
+func TestClaimsOfHeavyPeersLeaveAReserve(t *testing.T) {
+	n := newNode(64*mib, 40)
+	for sent := true; sent; {
+		sent = false
+		for _, p := range n.peers[:10] {
+			sent = n.send(p, 32<<10) || sent
+		}
+	}
+	require.Greater(t, n.spare(), uint64(3*mib))
+	require.True(t, n.send(n.peers[0], 1<<10))
+	require.True(t, n.send(n.peers[39], mib))
+}
+
 func TestAllowanceFallsAsAPausedActorFills(t *testing.T) {
 	n := newNode(512*mib, 1)
 	allowanceAt := func(bytes uint64) (uint64, bool) {

@@ -22,7 +22,7 @@ func (b *Budget) serveClaims() (room uint64) {
 	b.waiting = 0
 	for _, p := range claimants {
 		fits := func(cost uint64) bool {
-			return cost <= min(b.free(), room)/64 || !queued && b.possible(p, cost) && b.promised <= b.beside(cost)/2
+			return cost <= b.small(p, room) || !queued && b.possible(p, cost) && b.promised <= b.beside(cost)/2
 		}
 		oldest, least := p.demand.Oldest, p.demand.Least
 		if fits(oldest) {
@@ -33,7 +33,7 @@ func (b *Budget) serveClaims() (room uint64) {
 			b.resize(p, min(p.bound+least, b.cfg.Window))
 		}
 		b.waiting++
-		if !queued && !b.isOverdue(p) {
+		if !queued && b.mayClaim(p) {
 			room, queued = min(room, b.beside(oldest)), b.possible(p, oldest)
 		}
 	}
@@ -41,10 +41,22 @@ func (b *Budget) serveClaims() (room uint64) {
 	return room
 }
 
+// small returns the cost up to which a peer's claims pass the others.
+func (b *Budget) small(p *Peer, room uint64) uint64 {
+	cost := min(b.free(), room) / 64
+	if b.hasItsPart(p, claimReserve) {
+		return min(cost, b.idleShare(room))
+	}
+	return cost
+}
+
+// mayClaim reports whether a peer may be granted more than small messages.
+func (b *Budget) mayClaim(p *Peer) bool { return !b.isOverdue(p) && !b.hasItsPart(p, claimReserve) }
+
 // possible reports whether a claim can be served once other peers have returned credit. A peer leaves the others an eighth of what is not
 // theirs yet.
 func (b *Budget) possible(p *Peer, cost uint64) bool {
-	return !b.isOverdue(p) && p.Held+cost <= (p.Held+b.room())/8*7
+	return b.mayClaim(p) && p.Held+cost <= (p.Held+b.room())/8*7
 }
 
 // beside returns the room that is left if a message of that cost is to fit too. It never falls below an eighth, because the missing memory

@@ -51,10 +51,15 @@ func (b *Budget) pause(orders []Order, actors []Holder) []Order {
 	return orders
 }
 
-// allowance returns the backlog at a paused actor up to which a peer is not affected. It falls to 0 as the actor comes to hold as much as
-// is spare, so that peers which come and go cannot fill the budget. It is sized for at least 16 peers, since more may follow.
+// leastAllowance keeps a paused actor within reach of small messages while others fill the budget.
+const leastAllowance = 4 << 10
+
+// allowance returns the backlog at a paused actor up to which a peer is not affected. It falls as the actor comes to hold as much as is
+// spare, and is 0 at half of the budget, so that peers which come and go cannot fill that. It is sized for at least 16 peers, since more
+// may follow.
 func (b *Budget) allowance(a Holder) uint64 {
-	return less(b.spare(), a.Bytes) / 4 / uint64(max(len(b.peers), 16))
+	margin, peers := less(b.cfg.Limit/2, a.Bytes), uint64(max(len(b.peers), 16))
+	return max(less(b.spare(), a.Bytes)/4/peers, min(leastAllowance, margin/4/peers))
 }
 
 func (b *Budget) broadcast(orders []Order, n outbound.Notice) []Order {

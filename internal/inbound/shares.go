@@ -45,10 +45,8 @@ func (b *Budget) share(room uint64) {
 	}
 }
 
-// mayGrow reports whether a peer may have a larger share. The last eighth of the budget is for those who hold little of it.
-func (b *Budget) mayGrow(p *Peer) bool {
-	return !b.isOverdue(p) && (b.spare() > b.cfg.Limit/8 || p.Held <= b.spare()/8)
-}
+// mayGrow reports whether a peer may have a larger share.
+func (b *Budget) mayGrow(p *Peer) bool { return !b.isOverdue(p) && !b.hasItsPart(p, shareReserve) }
 
 // appetites returns how much credit each peer could use, and at least idle. One that is not blocked needs no more than it has, or has
 // recently used. The blocked ones also divide half of the pool, which takes a lone sender to its whole window in one step.
