@@ -81,8 +81,8 @@ func Start(cfg Config) (*Manager, error) {
 	m := &Manager{
 		cfg: cfg, start: wholeSecond(time.Now()), log: cfg.Logger, regions: rma.NewTable(crand.Reader, cfg.MaxRegions),
 		peers:    newPeerTable(cfg.MaxPeers, max(2*cfg.HandshakeTimeout, cfg.OutageLimit)),
-		overflow: outbound.NewBudget(cfg.MaxOverflow, cfg.maxUnacknowledged()), goroutines: goroutineGroup{log: cfg.Logger}, stopped: make(chan struct{}),
-		stopLog: stopLog,
+		overflow: outbound.NewBudget(cfg.MaxOverflow, cfg.maxUnacknowledged()), goroutines: goroutineGroup{log: cfg.Logger},
+		stopped: make(chan struct{}), stopLog: stopLog,
 	}
 	m.gate = dialgate.New(m.track)
 	_, _ = crand.Read(m.incarnation[:]) // it never returns an error

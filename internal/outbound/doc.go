@@ -21,7 +21,7 @@
 //	  ▼
 //	peer's mailboxes ── grants return (2); credit marks, or totals from older peers, return (3)
 //
-// A message that meets limit 1, 2 or 3 fails with rma.ErrWindowFull, waits with its sender ([Waiter]), or is charged to the overflow budget.
+// A message that meets limit 1, 2 or 3 fails with rma.ErrWindowFull, waits with its sender ([Waiter]), or goes to the overflow budget.
 // The pause refuses nothing: it follows a message that the session has taken, and keeps queues short enough for the CPU's caches.
 // The notification of a put needs credit like a message, and delays its put ([Notification]).
 //

@@ -115,7 +115,8 @@ func (l *Lobby) accept(r *Route, m *Message) (*Accepted, error) {
 	if m.System || m.Overflow {
 		return l.cfg.Budget.overflow(m, r.address)
 	}
-	return nil, fmt.Errorf("%d bytes of messages are already waiting for a connection to %s: %w", r.backlog.bytes, r.address, rma.ErrWindowFull)
+	return nil, fmt.Errorf("%d bytes of messages are already waiting for a connection to %s: %w",
+		r.backlog.bytes, r.address, rma.ErrWindowFull)
 }
 
 // take removes the matching messages from a route's backlog and returns them.

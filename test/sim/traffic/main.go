@@ -25,7 +25,7 @@ import (
 func main() {
 	from := flag.Uint64("from", 1, "first seed")
 	seeds := flag.Uint64("seeds", 300, "number of seeds")
-	name := flag.String("profile", "", "churn, fairness, cycles, jobs, claims, control, frozen, light or floating (default: chosen by the seed)")
+	name := flag.String("profile", "", "churn, fairness, cycles, jobs, claims, control, frozen, light or floating (default: by the seed)")
 	trace := flag.Bool("trace", false, "print every event")
 	flag.Parse()
 	if *name != "" && profileNamed(*name) == nil || flag.NArg() > 0 {

@@ -143,7 +143,8 @@ func (g *governor) plan() {
 func (g *governor) check(e *endpoint, a *actor) {
 	n, held := g.n, g.held.live+g.held.departed
 	if in := e.inflows[a.id]; in.unprocessed/4 > e.allowance && slices.Contains(e.alwaysPaused, a.id) {
-		n.w.failf("memory", "%s has %d bytes at %s/%s, which has been paused since their session began", e.to.name, in.unprocessed, n.name, a.id)
+		n.w.failf("memory", "%s has %d bytes at %s/%s, which has been paused since their session began",
+			e.to.name, in.unprocessed, n.name, a.id)
 	}
 	for _, other := range n.actors {
 		if other.id == controlID || other.id == futureID {
