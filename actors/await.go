@@ -89,7 +89,7 @@ func startTask(c actor.Context, work func(context.Context), then func()) {
 			if future, _ := registry.GetLocal(signal.PID().Id); t.isOrphan() {
 				registry.Remove(signal.PID())
 			} else {
-				future.Stop(signal.PID())
+				future.SendUserMessage(signal.PID(), nil)
 			}
 		}()
 		work(context.WithValue(ctx, taskKey{}, t))

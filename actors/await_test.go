@@ -11,6 +11,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
@@ -128,7 +130,8 @@ func TestChildThatAwaitSpawnsEndsWithItsParent(t *testing.T) {
 }
 
 func TestPutOfAnEndedBufferFails(t *testing.T) {
-	onCluster(t, 2, nil, func(t *testing.T, c *actorstest.Cluster) {
+	core, logs := observer.New(zap.WarnLevel)
+	onCluster(t, 2, func(c *actors.Config) { c.Logger = zap.New(core) }, func(t *testing.T, c *actorstest.Cluster) {
 		memory := make([]byte, 2)
 		region, err := c.Node(1).Register(memory, rma.RemoteRead|rma.RemoteWrite)
 		require.NoError(t, err)
@@ -143,6 +146,8 @@ func TestPutOfAnEndedBufferFails(t *testing.T) {
 		time.Sleep(time.Hour)
 		require.ErrorIs(t, b.PutTo(t.Context(), ref, 0), actors.ErrReleased)
 		require.ErrorIs(t, b.GetFrom(t.Context(), ref, 0), actors.ErrReleased)
+		require.Nil(t, b.Bytes())
+		require.Equal(t, 1, logs.FilterMessageSnippet("Buffer.Bytes returns nil").Len())
 		require.NoError(t, region.Revoke())
 		require.Equal(t, []byte{7, 7}, memory)
 	})
@@ -160,6 +165,34 @@ func TestRequestOfARemoteFutureEndsWithItsActor(t *testing.T) {
 		require.ErrorIs(t, running.Wait(), rma.ErrOutcomeUnknown)
 		require.ErrorIs(t, queued.Wait(), actor.ErrDeadLetter)
 		require.Less(t, time.Since(began), 2*time.Second)
+	})
+}
+
+func TestWaitForTheFirstConnectionDoesNotExtendADeadline(t *testing.T) {
+	onNodes(t, 2, nil, func(t *testing.T, c *actorstest.Cluster) {
+		to := serving(c.Node(1), func(ctx actor.Context, _ []byte) {
+			deadline, _ := actors.Deadline(ctx)
+			ctx.Respond([]byte(deadline.Format(time.RFC3339Nano)))
+		})
+		c.Partition(1)
+		time.AfterFunc(shortOutage/2, c.Heal)
+		want := time.Now().Add(time.Minute)
+		reply, err := asyncAsker(c.Node(0))(within(t, time.Minute), to, marked)
+		require.NoError(t, err)
+		seen, err := time.Parse(time.RFC3339Nano, string(reply.([]byte)))
+		require.NoError(t, err)
+		require.WithinRange(t, seen, want, want.Add(2*linkDelay))
+	})
+}
+
+// The reply does not need the gateway, so a call goes on while its own node still reaches the worker.
+func TestForwardedCallOutlivesAnOutageOfTheGateway(t *testing.T) {
+	onCluster(t, 3, nil, func(t *testing.T, c *actorstest.Cluster) {
+		worker := serving(c.Node(2), func(ctx actor.Context, b []byte) { time.Sleep(10 * shortOutage); ctx.Respond(b) })
+		gateway := serving(c.Node(1), func(ctx actor.Context, _ []byte) { ctx.Forward(worker) })
+		time.AfterFunc(time.Second, func() { c.Partition(1) })
+		time.AfterFunc(3*shortOutage, c.Heal)
+		require.NoError(t, errorOf(c.Node(0).Ask(within(t, time.Hour), gateway, marked)))
 	})
 }
 
