@@ -92,9 +92,14 @@ func (x *trial) name() string {
 	return fmt.Sprint("actor", x.names)
 }
 
+// within returns a context that is canceled after two minutes at most, so that a call which would wait for its hour is reported sooner.
 func (x *trial) within(d time.Duration) context.Context {
 	ctx, done := context.WithTimeout(context.Background(), d)
-	x.t.Cleanup(done)
+	limit := time.AfterFunc(2*time.Minute, done)
+	x.t.Cleanup(func() {
+		limit.Stop()
+		done()
+	})
 	return ctx
 }
 
