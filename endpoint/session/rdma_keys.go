@@ -2,6 +2,7 @@ package session
 
 import (
 	"slices"
+	"time"
 
 	"railyard/wire"
 )
@@ -11,6 +12,8 @@ const (
 	maxKeyRequests = 64
 	// maxRemoteKeys bounds the cache of a generation's remote keys.
 	maxRemoteKeys = 4 << 10
+	// A key that the peer could not provide is requested again after a pause, which doubles with each failure.
+	minKeyRetry, maxKeyRetry = time.Second, time.Minute
 )
 
 // remoteKeys caches the RDMA keys of the peer's regions. A key is valid on one generation only, and is obtained by presenting the
@@ -41,6 +44,13 @@ type remoteKey struct {
 	code            wire.Code
 	key             uint32
 	address, length uint64
+
+	retryPause, retryAt time.Duration // while it is unavailable
+}
+
+// unavailable reports whether the peer could not register the region. Its reader can still copy into it.
+func (key *remoteKey) unavailable() bool {
+	return key.code == wire.CodeLimit || key.code == wire.CodeInternal
 }
 
 func newRemoteKeys(g *Generation) remoteKeys {
@@ -62,6 +72,10 @@ func (k *remoteKeys) lookup(o *Op) *remoteKey {
 		}
 		return key
 	case key.answered:
+		if key.unavailable() && k.g.s.now >= key.retryAt && len(k.requests) < maxKeyRequests/2 {
+			key.pending = true // so that puts are copied meanwhile, instead of waiting
+			k.request(key)
+		}
 		return key
 	}
 	return nil
@@ -103,6 +117,10 @@ func (k *remoteKeys) handleReply(f wire.Mapped) error {
 	} else {
 		key.answered, key.pending = true, f.Pending
 		key.code, key.key, key.address, key.length = f.Code, f.Key, f.Address, f.Length
+		if key.unavailable() && !key.pending {
+			key.retryPause = min(max(2*key.retryPause, minKeyRetry), maxKeyRetry)
+			key.retryAt = k.g.s.now + key.retryPause
+		}
 	}
 	k.g.wake()
 	return nil

@@ -104,6 +104,15 @@ func TestPutFallsBackToStreamIfRegistrationFails(t *testing.T) {
 	require.False(t, fx.Gen.Mapped(h.now, Registration{Region: fx.Region, Err: errors.New("full")}))
 	require.NoError(t, h.outcome(o))
 	require.Empty(t, h.posted[h.gens[0][0]])
+
+	h.wanted = nil
+	require.NoError(t, h.outcome(h.put(100<<10, nil)))
+	require.Empty(t, h.wanted, "the failure is remembered")
+	h.now += minKeyRetry
+	require.NoError(t, h.outcome(h.put(100<<10, nil)), "a put does not wait for the second attempt")
+	require.False(t, h.register())
+	h.put(100<<10, nil)
+	require.NotEmpty(t, h.posted[h.gens[0][0]])
 }
 
 func TestSmallPutsNeedNoRemoteKey(t *testing.T) {
