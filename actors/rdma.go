@@ -67,5 +67,6 @@ func withDiscovered(named, found []rail.Binding) []rail.Binding {
 func (n *Node) rdmaSnapshot(fallbackBytes uint64) snapshot.RDMA {
 	s := n.manager().Kind(rail.KindVerbs).(*verbs.Kind).Stats()
 	return snapshot.RDMA{Registrations: s.Registrations, PinnedBytes: s.PinnedBytes, RegistrationFailures: s.RegistrationFailures,
-		ZeroCopyBytes: s.ZeroCopyBytes, CopiedBytes: s.CopiedBytes, FallbackBytes: fallbackBytes}
+		ZeroCopyBytes: s.ZeroCopyBytes, CopiedBytes: s.CopiedBytes, FallbackBytes: fallbackBytes,
+		Copied: snapshot.CopyReasons(s.Copied), KeysRefused: snapshot.CopyReasons(s.KeysRefused)}
 }

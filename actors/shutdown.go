@@ -17,7 +17,9 @@ import (
 
 	"railyard/actors/internal/flow"
 	"railyard/endpoint"
+	"railyard/internal/cleanup"
 	"railyard/internal/protoactor"
+	"railyard/rail"
 	"railyard/rma"
 )
 
@@ -50,7 +52,8 @@ func (e *ending) wait(ctx context.Context) error {
 //     arrive is a MessageUndelivered.
 //  3. Peers are told, watches and futures end, regions are revoked, and sockets, goroutines and mappings are released.
 //
-// The actor system keeps running, without a network. After an error, memory from Alloc stays mapped.
+// The actor system keeps running, without a network. After an error, memory from Alloc stays mapped. If an RDMA device hangs
+// beyond ctx, the error says what stays registered with it, and wraps rma.ErrStillMapped if that is application memory.
 //
 // Any goroutine may call Shutdown. A spawned actor that calls it stops afterwards. An event subscriber that runs in one of the node's own
 // goroutines cannot wait for them: its call returns once peers are told, or with rma.ErrShutdown if it is not the first.
@@ -135,7 +138,7 @@ func (n *Node) shutdown(ctx context.Context) error {
 		}()
 		return nil
 	}
-	return errors.Join(err, n.memory.Close(err == nil))
+	return errors.Join(err, cleanup.Run(ctx, n.manager().Kind(rail.KindVerbs), func() error { return n.memory.Close(err == nil) }))
 }
 
 // part returns one nth of the time that ctx leaves, and at most limit.

@@ -22,9 +22,11 @@ import (
 	"railyard/endpoint/internal/locate"
 	"railyard/endpoint/internal/nics"
 	"railyard/endpoint/internal/rmaport"
+	"railyard/internal/cleanup"
 	"railyard/internal/loglimit"
 	"railyard/internal/outbound"
 	"railyard/internal/paths"
+	"railyard/rail"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -197,7 +199,8 @@ func (m *Manager) create(ctx context.Context, address string, opener bool, init 
 }
 
 // Shutdown finishes the work that was accepted, says goodbye to every peer, and leaves no goroutine, socket or region behind. It returns
-// at most half a second after ctx ends. Work that is still open by then completes with rma.ErrShutdown, and the error says so.
+// within a second after ctx ends. Work that is still open by then completes with rma.ErrShutdown, and the error says so. It also says
+// what stays registered with an RDMA device that has not responded, and then wraps rma.ErrStillMapped if that is application memory.
 //
 // It waits for an unresponsive peer for a quarter of ctx's time, but for at least Config.Health.Ceiling and at most Config.OutageLimit.
 //
@@ -234,8 +237,11 @@ func (m *Manager) shutdown(ctx context.Context) error {
 	// These waits time out after ten seconds, but the actors never block and stop at once.
 	_ = m.cfg.System.Root.StopFuture(m.node).Wait()
 	_ = m.cfg.System.Root.StopFuture(m.watcher).Wait()
-	m.goroutines.wait()
-	return join(join(failures...), m.regions.Close())
+	return join(join(failures...), cleanup.Run(ctx, m.Kind(rail.KindVerbs), func() (err error) {
+		m.track(func() { err = m.regions.Close() }) // concurrently, so that a hung device leaves no key valid
+		m.goroutines.wait()
+		return err
+	}))
 }
 
 // stopAccepting closes the listeners, and gives the handshakes that have begun a moment to finish. No endpoint is added afterwards.

@@ -57,7 +57,8 @@ var (
 
 var described = []*prometheus.Desc{buildInfo, startTime, messages, total, ended, putTime, getTime, sendTime, regions, regionsLimit,
 	memoryLimit, memoryUsed, memoryPromised, memoryWaiting, memoryPaused, memoryHolder,
-	rdmaRegistrations, rdmaPinned, rdmaFailures, rdmaPayload, certificateExpiry, certificateStatus, certificateReload,
+	rdmaRegistrations, rdmaPinned, rdmaFailures, rdmaPayload, rdmaCopied, rdmaKeysRefused,
+	certificateExpiry, certificateStatus, certificateReload,
 	endpoints, rails, window, windowUsed, windowFull, open, independent, peerUp, nicDrained,
 	railUp, railBytes, railInFlight, railTrip, railRate, railWeight, railLoss, railDegraded, railLost}
 

@@ -30,6 +30,7 @@ func sample() snapshot.Node {
 	}
 	n.Memory = snapshot.Memory{Limit: 1000, Messages: 300, Actors: []snapshot.Holder{{Name: "writer", Bytes: 300}}}
 	n.TLS.Certificates = []snapshot.Certificate{{Use: "node", NotAfter: time.Unix(1e9, 0), Status: snapshot.CertificateValid}}
+	n.RDMA.Copied.NoWindow, n.RDMA.KeysRefused.Unsupported = 4096, 3
 	n.NICs = []snapshot.NIC{{Name: "eth0", Address: "v4"}, {Name: "eth0", Address: "v6"}}
 	return n
 }
@@ -52,6 +53,8 @@ func TestANodeAsMetrics(t *testing.T) {
 	assert.InDelta(t, 0, get("railyard_rail_up", "1"), 0)
 	assert.InDelta(t, 0.0015, get("railyard_rail_round_trip_seconds", ""), 1e-12)
 	assert.InDelta(t, 1, get("railyard_independent_paths", "a:1"), 0)
+	assert.InDelta(t, 4096, get("railyard_rdma_copied_bytes_total", "no_window"), 0)
+	assert.InDelta(t, 3, get("railyard_rdma_keys_refused_total", "unsupported"), 0)
 	puts := gathered(t, registry, "railyard_put_seconds", "")[0].GetHistogram()
 	assert.EqualValues(t, 4, puts.GetSampleCount())
 	assert.InDelta(t, 0.003, puts.GetSampleSum(), 1e-12)

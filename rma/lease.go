@@ -65,8 +65,13 @@ func (l *lease) drain() {
 // close closes the lease and waits for the users that are in. Any number of callers, each of whom
 // waits.
 func (l *lease) close() {
+	l.refuse()
+	<-l.drained
+}
+
+// refuse closes the lease without waiting.
+func (l *lease) refuse() {
 	if l.state.Or(leaseClosed) == 0 {
 		l.drain()
 	}
-	<-l.drained
 }

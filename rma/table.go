@@ -165,10 +165,15 @@ func (t *Table) Close() (err error) {
 	t.mu.Lock()
 	t.ended = true
 	t.mu.Unlock()
+	var all []*Region
 	for i := range t.shards {
-		for _, r := range t.shards[i].all() {
-			err = errors.Join(err, r.Revoke())
-		}
+		all = append(all, t.shards[i].all()...)
+	}
+	for _, r := range all {
+		r.lease.refuse() // first, because one region's Revoke may wait for a hung device
+	}
+	for _, r := range all {
+		err = errors.Join(err, r.Revoke())
 	}
 	return err
 }

@@ -16,19 +16,21 @@ import (
 
 // Card is an open RDMA port with a protection domain of its own.
 type Card struct {
-	port    Port
-	lib     *library
-	context uintptr
-	domain  uintptr
-	// initiates and answers are how many reads a queue pair can have under way, its own and its peer's.
+	port      Port
+	fabric    rail.Fabric // for NewQueue
+	pkeyIndex uint16
+	lib       *library
+	context   uintptr
+	domain    uintptr
+	// initiates and answers are how many RDMA reads a queue pair can have in flight, as requester and as responder.
 	initiates, answers uint8
 
 	pollCQ, arm, postSend, postReceive uintptr
 	allocWindow, freeWindow            uintptr
 	windows                            bool // the device announces type 2B memory windows
-	softRoCE                           bool
+	quirks                             quirks
 
-	total *atomic.Uint64 // the pinned bytes of all cards of a Kind; may be nil
+	total *atomic.Uint64 // the pinned bytes of all of a Kind's devices; may be nil
 
 	mu      sync.Mutex
 	limit   uint64
@@ -36,8 +38,7 @@ type Card struct {
 	orphans *Memory // linked by Memory.next
 }
 
-// Open opens a port that Usable has nothing against. limit bounds the bytes that may be registered at once; 0: no bound
-// of ours. The error wraps one of this package's.
+// Open opens a usable port. limit bounds the bytes that may be registered at once, unless it is 0. The error wraps one of this package's.
 func Open(port Port, limit uint64) (*Card, error) {
 	if err := port.Usable(); err != nil {
 		return nil, err
@@ -62,14 +63,27 @@ func Open(port Port, limit uint64) (*Card, error) {
 	c.postSend, c.postReceive = word(c.context, contextPostSend), word(c.context, contextPostRecv)
 	c.allocWindow, c.freeWindow = word(c.context, contextAllocWindow), word(c.context, contextFreeWindow)
 	c.windows = device.flags&deviceWindowsType2B != 0 && c.allocWindow != 0
-	c.softRoCE = device.vendor == softRoCEVendor
+	c.quirks = quirksOf(port.Device, device.vendor)
 	return c, nil
 }
 
-// atOnce is how many reads are asked for at once, or answered, where a device says that it takes n.
+// OpenBinding opens the port that a binding selects, without a limit. Its queue pairs use the binding's fabric settings.
+func OpenBinding(b rail.Binding) (*Card, error) {
+	p, _, err := pathOf(b)
+	if err != nil {
+		return nil, err
+	}
+	c, err := Open(p.port, 0)
+	if err == nil {
+		c.fabric, c.pkeyIndex = p.fabric, p.pkeyIndex
+	}
+	return c, err
+}
+
+// atOnce returns how many RDMA reads to keep in flight on a device that supports n.
 func atOnce(n int32) uint8 { return uint8(min(max(n, 0), fetches)) }
 
-// openByName opens the device of a name, if the library has a driver for it.
+// openByName opens a device, if the library has a provider for it.
 func (l *library) openByName(name string) (uintptr, error) {
 	n := new(int32)
 	list, err := pointer("ibv_get_device_list", l.deviceList, uintptr(unsafe.Pointer(n)))
@@ -87,7 +101,7 @@ func (l *library) openByName(name string) (uintptr, error) {
 	return 0, fmt.Errorf("%s: %w", name, ErrNoProvider)
 }
 
-// Close gives the card back. Its queues are destroyed and its memory released before.
+// Close closes the device. The caller has destroyed its queues and released its memory.
 func (c *Card) Close() error {
 	var errs []error
 	if c.domain != 0 {
@@ -104,14 +118,14 @@ func (c *Card) Close() error {
 	return errors.Join(errs...)
 }
 
-// Pinned gives the bytes that are registered now.
+// Pinned returns the bytes that are registered now.
 func (c *Card) Pinned() uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.pinned
 }
 
-// reserve counts bytes (or, as a complement, gives them back) and tells whether they fit.
+// reserve adds to the pinned bytes, and reports whether they fit the limit. A negated size subtracts.
 func (c *Card) reserve(size uint64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -125,8 +139,7 @@ func (c *Card) reserve(size uint64) bool {
 	return false
 }
 
-// orphan keeps memory whose deregistration returned EIO until Close. The kernel answers so once it has detached a failed device from
-// the process, and then destroys the registrations itself.
+// orphan keeps memory whose deregistration returned EIO until Close, when no queue pair is left that could access it.
 func (c *Card) orphan(m *Memory) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -135,15 +148,11 @@ func (c *Card) orphan(m *Memory) {
 
 // probe reports why a binding cannot carry a rail, by creating a queue pair on it.
 func probe(b rail.Binding) error {
-	p, _, err := pathOf(b)
+	card, err := OpenBinding(b)
 	if err != nil {
 		return err
 	}
-	card, err := Open(p.port, 0)
-	if err != nil {
-		return err
-	}
-	q, err := card.newQueue(p, 1, 0)
+	q, err := card.NewQueue(1, 0)
 	if err == nil {
 		err = q.Destroy()
 	}

@@ -15,54 +15,60 @@ import (
 	"railyard/rma"
 )
 
-// errRunning is the answer to the handshake's calls after Run.
+// errRunning is returned by Read, Write and SetDeadline after Run.
 var errRunning = errors.New("verbs: handshake I/O after Run")
 
-// The lives of a connection, in the only order that they can take.
+// The states of a connection, in the order in which it passes through them.
 const (
 	handshake uint32 = iota
 	running
-	// over: the link is called no more.
+	// over means that no further call of the link begins.
 	over
 )
 
-// Conn is one generation's queue pair, and the TCP connection by which it was wired up: see rail.Conn and rail.OneSided.
+// Conn is one generation's queue pair, and the TCP connection that set it up. It implements rail.OneSided.
 //
-// Its goroutines are carry (the only one that calls lost and reads), the writer, the watcher of the TCP connection, and those that wait
-// for the device: to expose a region, to stop the queue pair, and after Kill to tear it down.
+// Its goroutines are the reader (carry), which alone polls and calls lost, the writer, the watcher of the TCP connection, and those that
+// wait for the device: to stop the queue pair, and after Kill to tear it down.
 type Conn struct {
 	kind   *Kind
 	path   path
 	ctl    *net.TCPConn
 	dialed bool
-	heard  []byte // of the acceptor's greeting. Owner: the reader of the handshake, then carry
+	heard  []byte // the part of the acceptor's greeting that has arrived. Owner: the reader of the handshake, then carry
 
-	// state goes upwards only; it is read before each call of the link.
+	// state only increases. It is checked before each call of the link.
 	state atomic.Uint32
 	kick  chan struct{} // capacity 1: there is one token, so there is one kick
 	stop  chan struct{} // closed when state becomes over
 
 	link    rail.Link   // set once by Run, before state is running
-	placer  rail.Placer // the link, where it is one
+	placer  rail.Placer // the link, if it implements this
 	direct  rail.Direct // likewise
 	lost    func(error)
 	session sessionDone
 
-	domain    *domain // set by carry, before it is wired up
-	in        inbound // Owner: carry
+	domain    *domain   // set by carry during setup
+	bindsFrom time.Time // likewise; subregions are copied until then
+	in        inbound   // Owner: carry
 	out       outbound
 	exposures exposures
-	peerReads atomic.Bool // it is wired up, and the peer accepts offers
+	peerReads atomic.Bool // the peer accepts offers; set before out.wired
 
-	// reading is held by carry from the end of the wire-up on, which is whenever it may call the link.
+	postsMayWait  atomic.Bool // see quirks.pollBlocksPosts
+	noCompletions atomic.Bool // the device has reported that the queue pair cannot complete its requests
+	bindFailure   sync.Once
+
+	// reading is held by carry while it may call the link. It is not held while polling, which may wait for the firmware.
 	reading sync.Mutex
-	// writing is held while a goroutine fills and posts. It guards plan.
+	// writing is held while a goroutine fills and posts. It guards plan and copied.
 	writing sync.Mutex
 	plan    rma.Gather
+	copied  []copiedAnswer
 
 	mu     sync.Mutex
 	killed bool
-	cause  error         // the first failure that carry did not find itself; it reports it
+	cause  error         // the first failure that another goroutine has found, for carry to report
 	caused chan struct{} // closed when there is one
 
 	works  sync.WaitGroup // carry, the writer and the watcher
@@ -78,14 +84,14 @@ type sessionLink interface {
 
 var _ rail.OneSided = (*Conn)(nil)
 
-// carry makes a connection of a fresh TCP connection.
+// carry wraps a new TCP connection.
 func (k *Kind) carry(ctl *net.TCPConn, p path, dialed bool) rail.Conn {
 	c := &Conn{kind: k, path: p, ctl: ctl, dialed: dialed, kick: make(chan struct{}, 1), stop: make(chan struct{}),
 		caused: make(chan struct{}), fenced: make(chan struct{}), gone: make(chan struct{})}
 	return c
 }
 
-// Read reads in the handshake's life. It takes nothing from the socket beyond p.
+// Read reads during the handshake. It does not read ahead.
 func (c *Conn) Read(p []byte) (int, error) {
 	if c.state.Load() == running {
 		return 0, errRunning
@@ -96,7 +102,7 @@ func (c *Conn) Read(p []byte) (int, error) {
 	return c.ctl.Read(p)
 }
 
-// hearGreeting takes what the acceptor says first.
+// hearGreeting reads and checks the acceptor's greeting.
 func (c *Conn) hearGreeting() (err error) {
 	if !c.dialed {
 		return nil
@@ -116,7 +122,7 @@ func (c *Conn) hearGreeting() (err error) {
 	return err
 }
 
-// Write writes in the handshake's life.
+// Write writes during the handshake.
 func (c *Conn) Write(p []byte) (int, error) {
 	if c.state.Load() == running {
 		return 0, errRunning
@@ -124,7 +130,7 @@ func (c *Conn) Write(p []byte) (int, error) {
 	return c.ctl.Write(p)
 }
 
-// SetDeadline bounds the handshake's reads and writes; Run lifts it.
+// SetDeadline bounds the handshake's reads and writes. Run clears it.
 func (c *Conn) SetDeadline(t time.Time) error {
 	if c.state.Load() == running {
 		return errRunning
@@ -132,14 +138,14 @@ func (c *Conn) SetDeadline(t time.Time) error {
 	return c.ctl.SetDeadline(t)
 }
 
-// LocalAddr is this end's address of the wire-up, "ip:port".
+// LocalAddr returns the local address of the TCP connection, "ip:port".
 func (c *Conn) LocalAddr() string { return c.ctl.LocalAddr().String() }
 
-// RemoteAddr is the peer's address of the wire-up, "ip:port".
+// RemoteAddr returns the remote address of the TCP connection, "ip:port".
 func (c *Conn) RemoteAddr() string { return c.ctl.RemoteAddr().String() }
 
-// Run wires the queue pair up and then pumps, in goroutines; or nothing if the connection has been killed already. What is written
-// before the peer has run as well waits in the connection, as far as there is room.
+// Run starts the goroutines that connect the queue pair and move data, unless the connection has been killed. Writes are buffered, up
+// to the send credit, until the peer has called Run too.
 func (c *Conn) Run(link rail.Link, lost func(error)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -161,7 +167,7 @@ func (c *Conn) Run(link rail.Link, lost func(error)) {
 	go c.writeLoop()
 }
 
-// Kick wakes the writer goroutine, which goes on with the token.
+// Kick passes the write token to the writer goroutine.
 func (c *Conn) Kick() {
 	select {
 	case c.kick <- struct{}{}:
@@ -169,17 +175,18 @@ func (c *Conn) Kick() {
 	}
 }
 
-// Unacked is not known: a send that is complete has arrived, and says nothing of its bytes before.
+// Unacked reports false, because an HCA shows no progress of a send before it completes.
 func (c *Conn) Unacked() (int, bool) { return 0, false }
 
-// finish forbids every further call of the link. Only mu's holder calls it.
+// finish prevents further calls of the link. Called with mu held.
 func (c *Conn) finish() {
 	if c.state.Swap(over) != over {
 		close(c.stop)
 	}
 }
 
-// fail records a failure for carry to report, and wakes it: at once (now), or when it has applied what had arrived. It does not wait.
+// fail records a failure for carry to report, which it does at once if now is set, and otherwise after it has applied what has arrived.
+// It does not wait.
 func (c *Conn) fail(now bool, err error) {
 	c.mu.Lock()
 	if c.cause == nil {
@@ -194,12 +201,12 @@ func (c *Conn) fail(now bool, err error) {
 	if now {
 		c.out.interrupt()
 	}
-	_ = c.ctl.SetReadDeadline(time.Unix(1, 0)) // carry may wait for the peer's wire-up
+	_ = c.ctl.SetReadDeadline(time.Unix(1, 0)) // carry may be waiting for the peer's part of the setup
 }
 
-// verdict ends the pump and gives what lost is told: nil where the connection was killed, a failure found elsewhere if there
-// was one (it came first, and carry only noticed its effect), else carry's own.
-func (c *Conn) verdict(err error) error {
+// result ends the connection, and returns the error for lost. That is nil if it was killed. A failure that another goroutine has found
+// takes precedence over err, which is then only its effect.
+func (c *Conn) result(err error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.finish()

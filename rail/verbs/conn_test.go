@@ -159,7 +159,9 @@ func TestTheReserveIsLeftForCredits(t *testing.T) {
 	o.granted += reserve
 	assert.True(t, o.due())
 	assert.False(t, o.due(), "once")
-	for range o.sent {
+	require.Len(t, o.held, int(o.sent))
+	for _, p := range o.held {
+		o.flying = append(o.flying, p.flight)
 		_, err := o.landed()
 		require.NoError(t, err)
 	}

@@ -22,7 +22,7 @@ const maxScatterToCQE = 64
 // it immediately.
 func (c *Conn) readDirect() error {
 	in := &c.in
-	if c.direct == nil || in.ended() {
+	if in.waits[0].reason = copyUnregistered; c.direct == nil || in.ended() {
 		return nil
 	}
 	if err := c.link.Want(&in.plan); err != nil {
@@ -38,11 +38,13 @@ func (c *Conn) readDirect() error {
 			break
 		}
 		n := min(len(dst), a.left)
-		if n <= maxScatterToCQE {
+		if a.reason = copySmall; n <= maxScatterToCQE {
 			break
 		}
-		m := c.inPlace(dst[:n], accessLocalWrite)
-		in.direct.likely = in.direct.likely || m != nil
+		var m *Memory
+		if m, a.reason = c.inPlace(dst[:n], accessLocalWrite); m != nil {
+			in.direct.likely, a.reason = true, copyReadAhead
+		}
 		if m == nil || int(a.asked.length) < a.left { // a part of it is on its way into slots already
 			break
 		}
@@ -63,7 +65,7 @@ func (c *Conn) readDirect() error {
 	return nil
 }
 
-// readDirectDone takes the completion of a direct read. The last one closes the bracket.
+// readDirectDone processes the completion of a direct read. The last one closes the bracket.
 func (c *Conn) readDirectDone() error {
 	d := &c.in.direct
 	if d.pending--; d.pending > 0 || c.state.Load() != running {

@@ -13,8 +13,9 @@
 // Queue (outbound.mu), and one polls it (Conn.carry). Memory may be registered and released from any.
 //
 // Invariants:
-//   - Any call but posting and polling may wait a minute for the firmware. Such control calls run only in a connection's own goroutines,
-//     in background jobs and in Revoke, and never under a lock that Kill or WriteNow takes (teardown.go).
+//   - Control calls may wait a minute for the firmware. They run only in a connection's own goroutines, in background jobs and in Revoke,
+//     and never under a lock that Kill or WriteNow takes. On some devices so may posting to a failed queue pair, which is therefore never
+//     done, and polling it, which holds no such lock.
 //   - Every posted request has exactly one completion, or none if its Queue is destroyed first. After Conn.Fence the HCA accesses no
 //     memory for that queue pair. A queue pair that had an error is never used again.
 //   - After Memory.Release returns nil, no byte lands in the memory by its key.
@@ -22,5 +23,6 @@
 //   - A send is posted only if the peer has a receive for it (outbound.go).
 //
 // For the lower layer read ports.go, card.go and queue.go. For the transport read kind.go, conn.go and wireup.go, then outbound.go,
-// write.go and read.go. Regions are in domain.go, registry.go and expose.go, and gets in offer.go, fetch.go and direct.go.
+// write.go and read.go. Regions are in domain.go, registry.go, expose.go and window.go, and gets in offer.go, fetch.go and direct.go.
+// teardown.go says what proves that a queue pair has stopped, and quirks.go where drivers differ.
 package verbs

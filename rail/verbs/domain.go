@@ -4,19 +4,23 @@ package verbs
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"railyard/rma"
 )
 
 const (
 	// domainLinger is how long a domain keeps its registrations for the reconnect of a rail. It is limited because a driver that cannot
 	// detach processes does not let its device be removed while it is open.
 	domainLinger = 30 * time.Second
-	// maxControlCalls bounds the registrations, and separately the connection setups, that are inside the driver for one port. Each
-	// occupies a thread for as long as the device hangs.
+	// maxControlCalls bounds the registrations, and separately the window allocations and connection setups, that are inside the driver
+	// for one port. Each occupies a thread for as long as the device hangs.
 	maxControlCalls = 8
 	// maxBacklog bounds a domain's background jobs. Memory that finds the backlog full is copied.
 	maxBacklog = 1024
@@ -25,28 +29,34 @@ const (
 // domain is a device context and protection domain, with the connections that use it.
 //
 // A shared domain serves all connections of a port. Its registrations grant no remote access: a peer reaches a region through a type 2
-// memory window, which is valid on one queue pair only. A device without such windows gets a private domain for each session.
+// memory window, which is valid on one queue pair only. A device without such windows gets a private domain for each session, and so
+// does a session that cannot use them for its regions (isolation.go).
 // Either way a peer cannot reach a region whose key it has not presented.
 type domain struct {
 	kind     *Kind
 	name     domainName
 	card     *Card
 	shared   bool
+	windows  bool // it can use memory windows, as every shared domain does
 	events   *events
 	watching sync.WaitGroup
 	users    int // connections, holds and background jobs. Owner: domains.mu
 	registry registry
+	stock    windowStock
+	mapped   atomic.Uint64 // bytes of application memory that are registered, or being registered or deregistered
 
 	calls   semaphore // control calls of background jobs
 	backlog atomic.Int32
 
 	withdrawn     chan struct{} // closed once no new connection can get the domain
 	withdrawnOnce sync.Once
+	failed        chan struct{} // closed when the driver reports that the device has failed
+	failedOnce    sync.Once
 
 	mu    sync.Mutex
 	conns map[*Conn]handles
 	holds map[sessionDone]chan struct{} // closing the value ends the session's hold
-	dead  error                         // the device has failed
+	dead  error                         // why its connections were aborted
 }
 
 // sessionDone identifies a session, and is closed when that ends. It is nil for a link that names no session.
@@ -76,13 +86,13 @@ func (s semaphore) acquire(cancel <-chan struct{}) bool {
 
 func (s semaphore) release() { <-s }
 
-// domains holds the domains of a Kind that new connections may use.
+// domains holds the domains of a Kind.
 type domains struct {
-	mu   sync.Mutex
-	open map[domainName]*domain
-	// private lists the ports on which a window could not be bound.
-	private map[domainName]bool
-	setups  map[string]semaphore // by port
+	mu       sync.Mutex
+	open     map[domainName]*domain // those that new connections may use
+	live     map[*domain]struct{}   // those whose device is not closed yet
+	isolated map[domainName]isolation
+	setups   map[string]semaphore // by port
 }
 
 // setupsOf returns the semaphore for connection setups on a port.
@@ -98,11 +108,18 @@ func (all *domains) setupsOf(port Port) semaphore {
 	return all.setups[port.String()]
 }
 
-// acquireDomain returns the domain for a new connection, which must release it.
-func (k *Kind) acquireDomain(port Port, strictOrdering bool, session sessionDone) (*domain, error) {
+// acquireDomain returns the domain for a new connection, which must release it. An isolated session never gets the shared one.
+func (k *Kind) acquireDomain(port Port, private domainName, isolated bool) (*domain, error) {
 	all := &k.common().domains
-	shared, private := domainName{port.String(), strictOrdering, nil}, domainName{port.String(), strictOrdering, session}
-	if d := all.acquire(private, shared); d != nil {
+	shared := domainName{private.port, private.strictOrdering, nil}
+	var names []domainName
+	if private.session != nil {
+		names = append(names, private)
+	}
+	if !isolated {
+		names = append(names, shared)
+	}
+	if d := all.acquire(names...); d != nil {
 		return d, nil
 	}
 	card, err := Open(port, k.cfg.MaxPinned) // without the lock: a hung device must not hold up the others
@@ -111,14 +128,15 @@ func (k *Kind) acquireDomain(port Port, strictOrdering bool, session sessionDone
 	}
 	card.total = &k.counters.pinned
 	d := &domain{kind: k, name: private, card: card, users: 1, calls: make(semaphore, maxControlCalls), withdrawn: make(chan struct{}),
-		conns: make(map[*Conn]handles), holds: make(map[sessionDone]chan struct{})}
+		failed: make(chan struct{}), conns: make(map[*Conn]handles), holds: make(map[sessionDone]chan struct{})}
 	if d.events, err = card.events(); err != nil {
 		return nil, errors.Join(err, card.Close())
 	}
-	if !k.cfg.PrivateDomains && k.cfg.MaxPinned == 0 && !all.isPrivate(shared) && card.probeWindows() {
+	if d.windows = !k.cfg.PrivateDomains && k.cfg.MaxPinned == 0 && card.probeWindows(); d.windows && !isolated {
 		d.name, d.shared = shared, true
 	}
-	if !d.shared && (session == nil || k.cfg.MaxPinned != 0) { // MaxPinned is a limit for one connection
+	all.setLive(d, true)
+	if !d.shared && (private.session == nil || k.cfg.MaxPinned != 0) { // MaxPinned is a limit for one connection
 		d.withdraw()
 	} else if first := all.publish(d); first != d {
 		d.release()
@@ -141,10 +159,46 @@ func (all *domains) acquire(names ...domainName) *domain {
 	return nil
 }
 
-func (all *domains) isPrivate(name domainName) bool {
+func (all *domains) setLive(d *domain, live bool) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	return all.private[name]
+	if !live {
+		delete(all.live, d)
+		return
+	}
+	if all.live == nil {
+		all.live = make(map[*domain]struct{})
+	}
+	all.live[d] = struct{}{}
+}
+
+// unreleased describes what the devices still hold. See Kind.Unreleased.
+func (all *domains) unreleased() error {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	mapped, total := make(map[string]uint64), uint64(0)
+	for port, setups := range all.setups {
+		if len(setups) > 0 {
+			mapped[port] = 0
+		}
+	}
+	for d := range all.live {
+		n := d.mapped.Load()
+		mapped[d.name.port] += n
+		total += n
+	}
+	var each []string
+	for _, port := range slices.Sorted(maps.Keys(mapped)) {
+		each = append(each, fmt.Sprintf("%d bytes on %s", mapped[port], port))
+	}
+	if len(each) == 0 {
+		return errors.New("verbs: no application memory stays registered")
+	}
+	err := fmt.Errorf("verbs: RDMA ports are not closed yet; application memory that stays registered: %s", strings.Join(each, ", "))
+	if total > 0 {
+		return fmt.Errorf("%w: %w", err, rma.ErrStillMapped)
+	}
+	return err
 }
 
 // publish offers a new domain to later connections. If another one was published meanwhile, it acquires and returns that.
@@ -171,19 +225,6 @@ func (d *domain) withdraw() {
 		delete(all.open, d.name)
 	}
 	d.withdrawnOnce.Do(func() { close(d.withdrawn) })
-}
-
-// stopSharing gives the port's later connections private domains.
-func (d *domain) stopSharing() {
-	d.withdraw()
-	all := &d.kind.common().domains
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	delete(all.open, d.name)
-	if all.private == nil {
-		all.private = make(map[domainName]bool)
-	}
-	all.private[d.name] = true
 }
 
 // background runs a job that makes control calls, and keeps the domain open for it. It reports false if the backlog is full. The
@@ -259,7 +300,9 @@ func (d *domain) release() {
 	d.events.close()
 	d.watching.Wait()
 	d.registry.releaseAll()
+	d.stock.free()
 	_ = d.card.Close() // the kernel reclaims the rest with the process
+	all.setLive(d, false)
 }
 
 // join subscribes a connection to the device's events.
@@ -285,6 +328,7 @@ func (d *domain) watch() {
 // dispatch ends the connections that an event concerns.
 func (d *domain) dispatch(event *EventError, handle uintptr) {
 	if event.Event == eventCardFatal {
+		d.failedOnce.Do(func() { close(d.failed) })
 		d.abort(event)
 		return
 	}
@@ -293,6 +337,9 @@ func (d *domain) dispatch(event *EventError, handle uintptr) {
 	d.mu.Unlock()
 	for c, own := range conns {
 		if event.Event == eventPortDown || own.qp == handle || own.cq == handle {
+			if event.Event == eventQueueFull || event.Event == eventQueueFatal {
+				c.noCompletions.Store(true)
+			}
 			c.fail(false, event)
 		}
 	}

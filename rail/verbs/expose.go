@@ -14,60 +14,56 @@ import (
 	"railyard/rma"
 )
 
-// exposeWait is how long TryExpose waits. A healthy device exposes tens of megabytes in that time, so that even the first put to an
+// exposeWait is how long TryExpose waits. A healthy device registers tens of megabytes in that time, so that even the first put to an
 // ordinary region is an RDMA write.
 const exposeWait = 25 * time.Millisecond
 
 var errExposeClosed = fmt.Errorf("verbs: a region cannot be registered: %w", ErrClosed)
 
-// exposures holds the regions that one connection's peer may access, or soon may.
+// exposures holds the regions that one connection's peer may access.
 type exposures struct {
-	jobs sync.WaitGroup
-	keys subregionKeys
-
-	mu      sync.Mutex
+	mu      sync.Mutex // taken before outbound.mu, and never held during a control call
 	regions map[*rma.Region]*exposure
+	keys    subregionKeys
 	closed  bool
 }
 
-// exposure is the result of giving the peer access to a region. Its other fields are valid once ready is closed.
+// exposure is the peer's access to one region.
 type exposure struct {
-	ready chan struct{}
 	rail.Exposed
-	window *rma.Mapping // nil in a private domain
-	err    error
-}
-
-func failedExposure(err error) *exposure {
-	e := &exposure{ready: make(chan struct{}), err: err}
-	close(e.ready)
-	return e
+	window *rma.Mapping // nil if the registration itself grants the access
+	err    error        // the region was revoked while it was being exposed
 }
 
 // Expose implements rail.OneSided. Once the connection has ended, releasing the mapping does not wait for the device: Fence is the barrier.
-func (c *Conn) Expose(region *rma.Region) (rail.Exposed, error) {
-	e := c.exposure(region)
-	select {
-	case <-e.ready:
-		return e.Exposed, e.err
-	case <-c.stop:
-		return rail.Exposed{}, errExposeClosed
-	}
-}
+func (c *Conn) Expose(region *rma.Region) (rail.Exposed, error) { return c.expose(region, nil) }
 
 // TryExpose is like Expose, but waits for the device only briefly. If ready is false the work goes on in the background, and a later
 // call returns its result.
 func (c *Conn) TryExpose(region *rma.Region) (exposed rail.Exposed, ready bool, err error) {
-	e := c.exposure(region)
-	select {
-	case <-e.ready:
-		if errors.Is(e.err, errNotYet) {
-			return exposed, false, nil
-		}
-		return e.Exposed, true, e.err
-	case <-time.After(exposeWait):
+	if exposed, err = c.expose(region, time.After(exposeWait)); errors.Is(err, errNotYet) {
 		return exposed, false, nil
 	}
+	return exposed, true, err
+}
+
+// expose waits for the registration and window that a region needs, until timeout.
+func (c *Conn) expose(region *rma.Region, timeout <-chan time.Time) (rail.Exposed, error) {
+	exposed, retry, err := c.exposeNow(region)
+	for retry != nil {
+		select {
+		case <-retry:
+			exposed, retry, err = c.exposeNow(region)
+		case <-c.stop:
+			retry, err = nil, errExposeClosed
+		case <-timeout:
+			retry = nil
+		}
+	}
+	if err != nil && !errors.Is(err, ErrClosed) && !errors.Is(err, rma.ErrRevoked) {
+		c.kind.counters.refused.add(reasonOf(err), 1)
+	}
+	return exposed, err
 }
 
 // Spend implements rail.OneSided. No key needs to be spent, because no pair of key and address is reused.
@@ -81,134 +77,134 @@ func (c *Conn) Spend() error {
 // usable reports whether the queue pair is connected and the connection has not ended.
 func (c *Conn) usable() bool { return c.out.wired.Load() && c.state.Load() == running }
 
-// exposure returns a region's exposure, and starts it in the background if there is none. It makes no control call.
-func (c *Conn) exposure(region *rma.Region) *exposure {
+// exposeNow gives the peer access to a region, from the next request that is posted. It makes no control call. If a background job has to
+// finish first, the error wraps errNotYet, and retry is closed when it has.
+func (c *Conn) exposeNow(region *rma.Region) (_ rail.Exposed, retry <-chan struct{}, err error) {
 	x := &c.exposures
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if e := x.regions[region]; e != nil && c.state.Load() != over {
-		return e
-	}
-	if x.closed || !c.usable() {
-		return failedExposure(errExposeClosed)
-	}
-	if isSubregion(region) {
-		if err := c.refuseSubregion(region); err != nil {
-			return failedExposure(err)
+	e := x.regions[region]
+	if e == nil || c.state.Load() == over {
+		if e, retry, err = c.newExposure(region); err != nil {
+			return rail.Exposed{}, retry, err
 		}
 	}
-	if c.domain.shared && region.Len() > maxWindow { // checked first, because the private domain has to pin the region anew
-		c.reconnectPrivately(region, errWindowSize)
-		return failedExposure(fmt.Errorf("%w: %w", errNotYet, errWindowSize))
-	}
-	r := c.domain.registration(region.Parent(), true)
-	if r.done() && r.err != nil {
-		return failedExposure(r.err)
-	}
-	e := &exposure{ready: make(chan struct{})}
-	x.jobs.Add(1)
-	started := c.domain.background(func() {
-		defer x.jobs.Done()
-		defer close(e.ready)
-		if e.err = c.expose(region, r, e); e.err != nil {
-			x.remove(region, e)
-		}
-	})
-	if !started {
-		x.jobs.Done()
-		return failedExposure(errNotYet)
-	}
-	if x.regions == nil {
-		x.regions = make(map[*rma.Region]*exposure)
-	}
-	x.regions[region] = e
-	return e
+	return e.Exposed, nil, e.err
 }
 
-// expose waits for the registration and fills in e.
-func (c *Conn) expose(region *rma.Region, r *registration, e *exposure) (err error) {
-	select {
-	case <-r.ready:
-	case <-c.stop:
-		return errExposeClosed
+// newExposure is called with exposures.mu held.
+func (c *Conn) newExposure(region *rma.Region) (e *exposure, retry <-chan struct{}, err error) {
+	x, d := &c.exposures, c.domain
+	switch {
+	case x.closed || !c.usable():
+		err = errExposeClosed
+	case isSubregion(region):
+		err = c.refuseSubregion(region)
+	case d.shared && region.Len() > maxWindow: // checked first, because the private domain has to pin the region anew
+		err = c.reconnectPrivately(region, errWindowSize)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	byWindow := d.shared || isSubregion(region)
+	r := d.registration(registryKey{region.Parent(), !byWindow}, true)
+	if !r.done() {
+		if byWindow {
+			d.prepareWindows()
+		}
+		return nil, r.ready, errNotYet
 	}
 	if r.err != nil {
-		return r.err
+		return nil, nil, r.err
 	}
-	key, grant := r.memory.Key(), r.mapping
-	if c.domain.shared {
-		if key, e.window, err = c.openWindow(region, r.memory); err != nil {
-			return err
+	e = &exposure{Exposed: rail.Exposed{Address: r.memory.addressOf(region.Bytes()), Key: r.memory.Key(), FreshAddress: true}}
+	grant := r.mapping
+	if byWindow {
+		if retry, err = c.openWindow(e, region, r.memory); err != nil {
+			return nil, retry, err
 		}
 		grant = e.window
 	}
 	// The caller gets a mapping of its own, so that the end of a connection neither waits for the device nor unpins the region.
-	handle, err := region.Map(func([]byte) (func(), error) {
+	e.Mapping, e.err = region.Map(func([]byte) (func(), error) {
 		return func() {
 			if c.state.Load() == running || region.Revoked() {
 				grant.Release()
-				c.exposures.remove(region, e)
+				x.remove(region, e)
 			}
 		}, nil
 	})
-	if err == nil {
-		e.Exposed = rail.Exposed{Mapping: handle, Address: r.memory.addressOf(region.Bytes()), Key: key, FreshAddress: true}
+	if e.err == nil || byWindow { // a window is listed until it is closed, so that the connection outlives it
+		if x.regions == nil {
+			x.regions = make(map[*rma.Region]*exposure)
+		}
+		x.regions[region] = e
 	}
-	return err
+	return e, nil, nil
 }
 
-// openWindow binds a window to the whole region. The send that tells the peer its key is queued behind the bind.
-func (c *Conn) openWindow(region *rma.Region, m *Memory) (key uint32, mapping *rma.Mapping, err error) {
-	if !c.domain.calls.acquire(c.stop) {
-		return 0, nil, errExposeClosed
-	}
-	defer c.domain.calls.release()
-	mapping, err = region.Map(func([]byte) (func(), error) {
-		w, err := c.newWindowFor(region)
-		if err == nil {
-			if err = c.out.bind(w, m, region); err != nil {
-				err = errors.Join(err, w.close())
-			}
+// openWindow binds a window to the whole region, and records it in e.
+func (c *Conn) openWindow(e *exposure, region *rma.Region, m *Memory) (retry <-chan struct{}, err error) {
+	e.window, err = region.Map(func([]byte) (_ func(), err error) {
+		var w *window
+		if w, retry, err = c.spareWindow(region); err != nil {
+			return nil, err
 		}
-		if err != nil {
-			c.kind.counters.failures.Add(1)
+		if err = c.out.bind(w, m, region); err != nil && c.out.withdrawBind(w) {
+			c.domain.returnWindow(w)
+			return nil, err
+		} else if err != nil {
+			c.failPost(err)
 		}
-		key = w.key
-		return func() { c.closeWindow(w, region) }, err
+		e.Key = w.key
+		return func() {
+			c.closeWindow(w)
+			c.exposures.remove(region, e)
+		}, nil
 	})
 	switch {
-	case errors.Is(err, errors.ErrUnsupported):
-		c.reconnectPrivately(region, err)
-	case errors.Is(err, errKeysUsed):
-		c.fail(false, err)
+	case err == nil, errors.Is(err, errNotYet), errors.Is(err, rma.ErrRevoked):
+	case errors.Is(err, ErrQueueFull):
+		err = errNoWindow
+	case errors.Is(err, errBind), errors.Is(err, errKeysUsed):
+		c.failPost(err)
+		err = fmt.Errorf("%w: %w", errNoWindow, err)
+	case !isSubregion(region): // the device allocates no windows
+		err = c.reconnectPrivately(region, err)
 	}
-	return key, mapping, err
+	return retry, err
 }
 
-func (c *Conn) newWindowFor(region *rma.Region) (window, error) {
-	if isSubregion(region) {
-		return c.exposures.keys.newWindow(c.domain.card)
+// spareWindow returns a window with a key for the region. See domain.takeWindow.
+func (c *Conn) spareWindow(region *rma.Region) (w *window, retry <-chan struct{}, err error) {
+	for keys := &c.exposures.keys; !keys.exhausted(); {
+		if w, retry, err = c.domain.takeWindow(); err != nil {
+			return nil, retry, err
+		}
+		if w.key = w.nextKey(); !isSubregion(region) || keys.assign(w) {
+			return w, nil, nil
+		}
 	}
-	return c.domain.card.newWindow()
+	return nil, nil, errKeysUsed
 }
 
-// closeWindow ends the peer's access to a region. If the device refuses, the queue pair is stopped. Revoke waits for that only in the
-// case of a subregion, since any other region is deregistered next.
-func (c *Conn) closeWindow(w window, region *rma.Region) {
-	err := w.close()
-	if err == nil {
-		return
-	}
-	c.fail(true, err)
-	if isSubregion(region) && c.out.stop().wait() != nil {
-		region.ReleaseFailed(err)
-	}
-}
-
-// reconnectPrivately ends a connection that cannot open a window on a region. Its successor needs none.
-func (c *Conn) reconnectPrivately(region *rma.Region, cause error) {
-	c.domain.stopSharing()
+// reconnectPrivately ends a connection that cannot open a window on a region, because its successor needs none. It returns the error
+// with which the region is copied meanwhile.
+func (c *Conn) reconnectPrivately(region *rma.Region, cause error) error {
+	c.kind.common().domains.isolate(c.domain.privateName(c.session), false)
 	c.fail(false, fmt.Errorf("verbs: reconnecting with a private protection domain for a region of %d bytes: %w", region.Len(), cause))
+	return fmt.Errorf("%w: %w", errNoWindow, cause)
+}
+
+// failPost ends the connection because of a request. If that was a bind, the successor avoids windows as far as it can.
+func (c *Conn) failPost(err error) {
+	if errors.Is(err, errBind) {
+		c.bindFailure.Do(func() {
+			c.kind.counters.failures.Add(1)
+			c.kind.common().domains.isolate(c.domain.privateName(c.session), true)
+		})
+	}
+	c.fail(false, err)
 }
 
 func (x *exposures) remove(region *rma.Region, e *exposure) {
@@ -219,36 +215,49 @@ func (x *exposures) remove(region *rma.Region, e *exposure) {
 	}
 }
 
-// close closes all windows. The connection has ended.
-func (x *exposures) close() {
+// park keeps a window that could not be freed, for another attempt when the connection ends.
+func (x *exposures) park(w *window) {
 	x.mu.Lock()
-	x.closed = true
-	x.mu.Unlock()
-	x.jobs.Wait()
-	x.mu.Lock()
-	all := slices.Collect(maps.Values(x.regions))
-	x.regions = nil
-	x.mu.Unlock()
-	for _, e := range all {
-		e.Mapping.Release()
-		if e.window != nil {
-			e.window.Release()
-		}
-	}
-	x.keys.close()
+	defer x.mu.Unlock()
+	x.keys.parked = append(x.keys.parked, w)
 }
 
-// inPlace returns the registration through which our HCA can access b, or nil if b has to be copied. It makes no control call.
-func (c *Conn) inPlace(b []byte, access Access) *Memory {
-	if c.direct == nil || len(b) == 0 || !c.usable() {
-		return nil
+// close closes all windows, and reports whether it could free them. The queue pair has stopped.
+func (x *exposures) close() bool {
+	x.mu.Lock()
+	all := slices.Collect(maps.Values(x.regions))
+	x.regions, x.closed = nil, true
+	x.mu.Unlock()
+	for _, e := range all {
+		for _, m := range []*rma.Mapping{e.Mapping, e.window} {
+			if m != nil {
+				m.Release()
+			}
+		}
+	}
+	return x.keys.close()
+}
+
+// inPlace returns the registration through which our HCA can access b, or nil and why b has to be copied. It makes no control call.
+func (c *Conn) inPlace(b []byte, access Access) (*Memory, copyReason) {
+	if c.direct == nil || len(b) == 0 {
+		return nil, copyUnregistered
 	}
 	region := c.direct.Covering(b)
 	if region == nil {
-		return nil
+		return nil, copyUnregistered
 	}
-	if r := c.domain.registration(region, false); r.done() && r.err == nil && r.memory.access&access == access {
-		return r.memory
+	if !c.usable() {
+		return nil, copyRegistering
 	}
-	return nil
+	switch r := c.domain.registration(registryKey{region, false}, false); {
+	case !r.done():
+		return nil, copyRegistering
+	case r.err != nil:
+		return nil, reasonOf(r.err)
+	case r.memory.access&access != access:
+		return nil, copyRegistrationFailed
+	default:
+		return r.memory, 0
+	}
 }

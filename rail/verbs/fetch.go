@@ -9,13 +9,13 @@ import (
 	"railyard/rail"
 )
 
-// This file: the reader's half of offers. The stream of the peer goes on in its memory, from where our card reads it into slots of
-// our own; from there it lands like all that comes. A destination that is registered is read into directly (direct.go).
+// This file is the reader's side of offers. An offer continues the stream in the peer's memory. Our HCA reads that into slots, from
+// which it is delivered like received data. A registered destination is read into directly (direct.go).
 
-// fetches is into how many slots the peer's memory is read, so how many reads are under way at once.
+// fetches is the number of slots for RDMA reads, and so the limit on such reads in flight.
 const fetches = 16
 
-// isOffer marks a send, in the number that it begins with: its last offerSize bytes say where the stream goes on.
+// isOffer is a flag in the header of a send, whose last offerSize bytes then say where the stream continues.
 const (
 	isOffer   = 1 << 63
 	offerSize = 16
@@ -35,18 +35,19 @@ func (o offer) put(b []byte) {
 	le.PutUint32(b[12:], o.length)
 }
 
-// arrival is one send of the peer's that is not worked off.
+// arrival is one of the peer's sends that is not fully processed.
 type arrival struct {
 	slot    int
 	bytes   []byte // of the stream, in the slot
-	landed  bool   // they have, and the receive is posted again
+	landed  bool   // they are delivered, and the receive is posted again
 	aimed   bool   // the link has been asked where the offer goes
 	granted uint64
-	asked   offer // what of its offer is still to be asked for
-	left    int   // bytes of the offer that have not landed
+	asked   offer      // the part of its offer for which no read is posted yet
+	left    int        // bytes of the offer that are not delivered
+	reason  copyReason // why they go through slots, once it is aimed
 }
 
-// arrived takes a send apart.
+// arrived parses a send.
 func (in *inbound) arrived(slot, n int) (a arrival, err error) {
 	b := in.buf[slot*slotSize:][:n]
 	if n < headerSize {
@@ -69,7 +70,7 @@ func (in *inbound) arrived(slot, n int) (a arrival, err error) {
 	return a, nil
 }
 
-// advance asks for what is offered, and lets the stream go on as far as its bytes are here.
+// advance posts reads for offers, and delivers the stream as far as it has arrived.
 func (c *Conn) advance() error {
 	in := &c.in
 	for len(in.waits) > 0 && in.direct.pending == 0 && c.state.Load() == running {
@@ -97,7 +98,7 @@ func (c *Conn) advance() error {
 	return nil
 }
 
-// land gives the link bytes of the stream.
+// land delivers bytes of the stream to the link.
 func (c *Conn) land(b []byte) error {
 	for len(b) > 0 && c.state.Load() == running {
 		landed, err := rail.Land(c.link, &c.in.plan, b)
@@ -109,7 +110,7 @@ func (c *Conn) land(b []byte) error {
 	return nil
 }
 
-// renew posts the receive again that an arrival has taken, unless nothing more is to come.
+// renew posts an arrival's receive again, unless the connection is ending.
 func (c *Conn) renew(a *arrival) error {
 	if c.in.ended() || c.state.Load() != running {
 		return nil
@@ -121,7 +122,7 @@ func (c *Conn) renew(a *arrival) error {
 	return err
 }
 
-// fetch posts reads of what is offered, in the order of the stream.
+// fetch posts reads of offers into slots, in the order of the stream.
 func (c *Conn) fetch() error {
 	in := &c.in
 	for i := range in.waits {
@@ -139,12 +140,11 @@ func (c *Conn) fetch() error {
 	return nil
 }
 
-// fetched takes a read that is complete. It is the stream's next piece: reads complete in their order, and all that was before it
-// has landed.
+// fetched delivers a completed read. It is the next piece of the stream, because reads complete in order.
 func (c *Conn) fetched(f flight) error {
 	in := &c.in
 	in.read++
-	c.kind.counters.copied.Add(uint64(f.read))
+	c.kind.counters.copied.add(in.waits[0].reason, f.read)
 	if err := c.land(c.out.buf[c.out.at(f.slot):][:f.read]); err != nil {
 		return err
 	}

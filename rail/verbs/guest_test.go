@@ -298,10 +298,13 @@ func TestGuestNothingLandsAfterABarrier(t *testing.T) {
 	}{
 		{"the queue pair was destroyed", func() error { return b.queue.Destroy() }},
 		{"the queue pair was flushed", func() error {
-			if err := b.queue.Fail(); err != nil || b.queue.flush(b.mem, patience) {
+			if err := errors.Join(b.queue.PostReceive(0, b.mem, 0, 1), b.queue.Fail()); err != nil {
 				return err
 			}
-			return errors.New("its requests did not complete")
+			if _, complete := b.queue.flush(b.mem, patience); !complete {
+				return errors.New("its requests did not complete")
+			}
+			return nil
 		}},
 		{"the memory was released", func() error { return b.mem.Release() }},
 	} {

@@ -29,7 +29,7 @@ type Config struct {
 	PrivateDomains bool
 }
 
-// Kind makes connections over RDMA ports. It is safe from any goroutine.
+// Kind makes connections over RDMA ports. It is safe for concurrent use.
 type Kind struct {
 	cfg      Config
 	counters counters
@@ -52,15 +52,26 @@ func (k *Kind) common() *state {
 
 var _ rail.Kind = (*Kind)(nil)
 
-// New returns a kind with the configuration; it has no resources of its own, and needs neither library nor card to be made.
+// New returns a Kind. It holds no resources of its own, and needs neither the library nor an HCA until it is used.
 func New(cfg Config) *Kind { return &Kind{cfg: cfg} }
 
 // Name is rail.KindVerbs.
 func (k *Kind) Name() string { return rail.KindVerbs }
 
-// Listen takes connections at a binding's RDMA port: at the address of that port, and the TCP port of b.Address (":0" or empty:
-// the system chooses). A b.Address with an IP address names the RDMA port by it. Errors wrap one of this package's where the port
-// cannot be used, and name the address where it cannot be listened at.
+// Unreleased is for a shutdown that has run out of time. It returns nil if the Kind has never been used. Otherwise the error lists the
+// ports that are still open, and wraps rma.ErrStillMapped if application memory is registered with any.
+//
+// Plumbing: applications do not need it.
+func (k *Kind) Unreleased() error {
+	if s := k.state.Load(); s != nil {
+		return s.domains.unreleased()
+	}
+	return nil
+}
+
+// Listen accepts connections at the IP address of a binding's RDMA port, on the TCP port of b.Address. If that is ":0" or empty, the
+// kernel chooses. Without a device, the IP address in b.Address selects the RDMA port. The error wraps one of this package's if the port
+// is unusable.
 func (k *Kind) Listen(ctx context.Context, b rail.Binding) (rail.Listener, error) {
 	if err := Available(); err != nil {
 		return nil, err
@@ -82,7 +93,7 @@ func (k *Kind) Listen(ctx context.Context, b rail.Binding) (rail.Listener, error
 	return &listener{kind: k, l: l, path: p}, nil
 }
 
-// pathOf returns the path that a binding selects, and where to listen for its wire-up.
+// pathOf returns the path that a binding selects, and the address at which to listen for connection setup.
 func pathOf(b rail.Binding) (path, string, error) {
 	if b.Device == "" {
 		p, err := pathAt(sysfs, b.Address, b.Fabric)
@@ -111,7 +122,7 @@ func (k *Kind) pathFrom(local string) (path, error) {
 	return pathAt(sysfs, local, rail.Fabric{})
 }
 
-// Address is where a port listens for its wire-up: that of its GID, and on InfiniBand that of its network card (IPoIB).
+// Address returns the IP address for connection setup: that of the port's GID, or on InfiniBand that of its IPoIB interface.
 func (p Port) Address() (netip.Addr, error) {
 	if !p.Ethernet {
 		return ipoib(p)
@@ -126,10 +137,10 @@ func (p Port) Address() (netip.Addr, error) {
 	return ip, nil
 }
 
-// ipoib gives the first address of an InfiniBand port's network card.
+// ipoib returns the first address of an InfiniBand port's IPoIB interface.
 func ipoib(p Port) (netip.Addr, error) {
 	dir := filepath.Join(sysfs, p.Device, "device", "net")
-	names, _ := os.ReadDir(dir) // none where there is no such card
+	names, _ := os.ReadDir(dir) // empty if there is no such interface
 	for _, name := range names {
 		if read(dir, name.Name(), "dev_port") != strconv.Itoa(p.Port-1) {
 			continue
@@ -148,8 +159,8 @@ func ipoib(p Port) (netip.Addr, error) {
 	return netip.Addr{}, fmt.Errorf("%s: %w", p, ErrNoIPoIB)
 }
 
-// Dial connects the RDMA port that has local's address ("ip" or "ip:port", the latter not used) to the one whose wire-up listens
-// at remote. The error says which of the two addresses it could not use.
+// Dial connects the RDMA port with the IP address of local ("ip" or "ip:port") to the listener at remote. The error names the address
+// that it could not use.
 func (k *Kind) Dial(ctx context.Context, local, remote string) (rail.Conn, error) {
 	if err := Available(); err != nil {
 		return nil, fmt.Errorf("verbs: cannot reach %s: %w", remote, err)
@@ -178,14 +189,13 @@ type listener struct {
 	path path
 }
 
-// Accept gives the next connection, or an error: net.ErrClosed after Close; any other may pass, so the caller waits a
-// little and asks again.
+// Accept returns the next connection. The error is net.ErrClosed after Close. Any other may be temporary, so the caller retries.
 func (l *listener) Accept() (rail.Conn, error) {
 	c, err := l.l.Accept()
 	if err != nil {
 		return nil, fmt.Errorf("verbs: accept at %s: %w", l.Addr(), err)
 	}
-	if _, err := c.Write([]byte(greeting)); err != nil { // a fresh socket has room for it
+	if _, err := c.Write([]byte(greeting)); err != nil { // it fits into a new socket's buffer
 		_ = c.Close()
 		return nil, fmt.Errorf("verbs: client disconnected from %s: %w", l.Addr(), err)
 	}
@@ -199,5 +209,5 @@ func (l *listener) Close() error {
 	return l.l.Close()
 }
 
-// greeting is what an acceptor says before the handshake: no other kind of rail begins so.
+// greeting is what an acceptor sends before the handshake. No other transport begins with it.
 const greeting = "verbs/1\n"

@@ -12,10 +12,10 @@ import (
 	"github.com/ebitengine/purego"
 )
 
-// libraryName is the library's binary interface that layout.go describes.
+// libraryName names the version of the binary interface that layout.go describes.
 const libraryName = "libibverbs.so.1"
 
-// library holds the addresses of the functions that are called by name. What is called often goes through the card's
+// library holds the addresses of the functions that are called by name. The data path goes through the device context's
 // own table (layout.go).
 type library struct {
 	deviceList, freeDeviceList, deviceName, openDevice, closeDevice uintptr
@@ -28,7 +28,7 @@ type library struct {
 	createQP, modifyQP, destroyQP                                   uintptr
 }
 
-// open opens the library once; what it gave is what everybody gets.
+// open loads the library once, and returns the same result to every caller.
 var open = sync.OnceValues(func() (*library, error) { return openLibrary(libraryName) })
 
 func openLibrary(name string) (*library, error) {
@@ -60,7 +60,7 @@ func openLibrary(name string) (*library, error) {
 	return l, nil
 }
 
-// Available is nil where the library can be opened, and else says what is missing: ErrNoLibrary. Devices are Look's business.
+// Available returns nil if the library can be loaded, and otherwise an error that wraps ErrNoLibrary. It does not check for devices.
 func Available() error {
 	_, err := open()
 	return err
@@ -107,7 +107,7 @@ func control(what string, f uintptr, args ...uintptr) error {
 	return callResult(what, r)
 }
 
-// dataPath makes a call that never waits for the device, and returns 0 or an error number.
+// dataPath makes a call that returns 0 or an error number. It waits for the device only if the queue pair has failed: see beginPost.
 //
 //go:uintptrescapes
 func dataPath(what string, f uintptr, args ...uintptr) error {
@@ -122,7 +122,7 @@ func callResult(what string, r uintptr) error {
 	return nil
 }
 
-// CallError is a refusal of the library's. It unwraps to the system's error number.
+// CallError is a failed call of the library. It unwraps to the error number.
 type CallError struct {
 	Call  string
 	Errno syscall.Errno
@@ -132,7 +132,7 @@ func (e *CallError) Error() string { return "verbs: " + e.Call + ": " + e.Errno.
 
 func (e *CallError) Unwrap() error { return e.Errno }
 
-// word32 and word read what the library owns. The detour keeps vet from taking its memory for Go's.
+// word32 and word read memory that the library owns. The indirection keeps vet from mistaking it for Go memory.
 func word32(p, offset uintptr) uint32 {
 	p += offset
 	return **(**uint32)(unsafe.Pointer(&p))

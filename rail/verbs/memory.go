@@ -14,7 +14,7 @@ import (
 	"railyard/internal/mem"
 )
 
-// Access is what a peer may do with registered memory, besides what the card does on its owner's behalf.
+// Access is the set of rights that a peer has to registered memory.
 type Access uint32
 
 // Rights of a peer.
@@ -23,7 +23,7 @@ const (
 	RemoteRead  Access = accessRemoteRead
 )
 
-// Memory is registered, so pinned: the card reads and writes it by itself.
+// Memory is pinned memory that is registered with an HCA.
 type Memory struct {
 	card    *Card
 	buf     []byte
@@ -35,7 +35,7 @@ type Memory struct {
 	pinner  runtime.Pinner
 	once    sync.Once
 	err     error
-	next    *Memory // among the card's orphans
+	next    *Memory // in Card.orphans
 }
 
 var (
@@ -109,10 +109,10 @@ func (c *Card) register(m *Memory) (_ *Memory, err error) {
 // virtual reports whether the HCA and the CPU use the same address for the memory.
 func (m *Memory) virtual() bool { return m.address == uint64(mem.Of(m.buf).Start) }
 
-// Key is what a peer writes and reads the memory by, Address where it begins.
+// Key returns the remote key with which a peer accesses the memory.
 func (m *Memory) Key() uint32 { return m.remote }
 
-// Address is the memory's, as the card and the peer name it.
+// Address returns the address of the memory's first byte, as the HCA and the peer see it.
 func (m *Memory) Address() uint64 { return m.address }
 
 // addressOf returns the HCA's address of a part of the memory.
@@ -124,7 +124,9 @@ func (m *Memory) addressOf(part []byte) uint64 {
 // After an error the memory stays pinned. Every call returns the first one's result.
 func (m *Memory) Release() error {
 	m.once.Do(func() {
-		m.err = control("ibv_dereg_mr", m.card.lib.deregister, m.handle)
+		if m.err = m.deregister(); m.err == nil && m.card.quirks.hidesDeregErrors {
+			m.err = m.card.checkFirmware()
+		}
 		switch {
 		case m.err == nil:
 			m.unpin()
@@ -134,6 +136,8 @@ func (m *Memory) Release() error {
 	})
 	return m.err
 }
+
+func (m *Memory) deregister() error { return control("ibv_dereg_mr", m.card.lib.deregister, m.handle) }
 
 func (m *Memory) unpin() {
 	m.pinner.Unpin()

@@ -3,63 +3,88 @@
 package verbs
 
 import (
+	"errors"
+
 	"railyard/internal/mem"
 	"railyard/rma"
 )
 
-// This file: the owner's half of offers. An answer to a get names memory of a region; once the region is exposed, the peer's HCA reads
-// that memory by itself, and nothing is copied here. A read that comes after a revoke names an address that no longer exists.
+// This file is the owner's side of offers. The answer to a get is memory of a region. If the region can be exposed, the owner sends its
+// address and key instead, and the peer's HCA reads it. A read after a revoke names a key or address that no longer exists.
 
-// leastOffer is the smallest buffer that is offered, in bytes. Less is sent sooner than asked for.
+// leastOffer is the smallest buffer that is offered, in bytes. Sending less is faster than the extra round trip.
 const leastOffer = 16 << 10
 
-// offered is a buffer of a plan that the peer reads by itself, and where in the plan it begins.
+// offered is a buffer of a plan that the peer reads by itself, and its position in the plan.
 type offered struct {
 	offer
 	at int
 }
 
-// offers finds what of the plan need not be sent.
-func (c *Conn) offers() (list []offered) {
+// copiedAnswer is a buffer of a plan that answers a get, but has to be sent.
+type copiedAnswer struct {
+	at, length int
+	reason     copyReason
+}
+
+// offers divides the plan's answers into those that the peer can read and those that are sent. The latter are valid until the next call.
+func (c *Conn) offers() (list []offered, copied []copiedAnswer) {
 	at, buf := 0, 0
+	c.copied = c.copied[:0]
 	for _, pin := range c.plan.Pins {
 		for ; buf < pin.Index; buf++ {
 			at += len(c.plan.Bufs[buf])
 		}
-		if o, ok := c.offerOf(pin.Region, c.plan.Bufs[buf]); ok {
+		if o, reason := c.offerOf(pin.Region, c.plan.Bufs[buf]); o.length > 0 {
 			list = append(list, offered{o, at})
+		} else {
+			c.copied = append(c.copied, copiedAnswer{at, len(c.plan.Bufs[buf]), reason})
 		}
 	}
-	return list
+	return list, c.copied
 }
 
-// offerOf returns the offer for b, if that lies in the region and the peer can read it now.
-func (c *Conn) offerOf(region *rma.Region, b []byte) (offer, bool) {
+// offerOf returns the offer for b, or an empty one and the reason if the peer cannot read b now.
+func (c *Conn) offerOf(region *rma.Region, b []byte) (offer, copyReason) {
 	whole, part := mem.Of(region.Bytes()), mem.Of(b)
-	if len(b) < leastOffer || !whole.Contains(part) || !c.peerReads.Load() || remoteAccess(region)&RemoteRead == 0 {
-		return offer{}, false
+	switch {
+	case len(b) < leastOffer:
+		return offer{}, copySmall
+	case !whole.Contains(part) || remoteAccess(region)&RemoteRead == 0: // zeros in place of a revoked region
+		return offer{}, copyUnregistered
+	case c.out.wired.Load() && !c.peerReads.Load():
+		return offer{}, copyUnsupported
 	}
-	e := c.exposure(region)
-	if !isClosed(e.ready) || e.err != nil {
-		return offer{}, false
+	e, _, err := c.exposeNow(region)
+	if err != nil {
+		return offer{}, reasonOf(err)
 	}
-	return offer{address: e.Address + uint64(part.Start-whole.Start), key: e.Key, length: uint32(len(b))}, true
+	return offer{address: e.Address + uint64(part.Start-whole.Start), key: e.Key, length: uint32(len(b))}, 0
 }
 
-// countAnswers counts the answers to gets among the first n bytes of the plan, of which inPlace bytes were offered.
-func (c *Conn) countAnswers(n, inPlace int) {
-	at, buf, total := 0, 0, 0
-	for _, pin := range c.plan.Pins {
-		for ; buf < pin.Index; buf++ {
-			at += len(c.plan.Bufs[buf])
-		}
-		total += min(max(n-at, 0), len(c.plan.Bufs[buf]))
+// reasonOf classifies the error with which a region was not registered or exposed.
+func reasonOf(err error) copyReason {
+	switch {
+	case errors.Is(err, errNoWindow):
+		return copyNoWindow
+	case errors.Is(err, errNotYet), errors.Is(err, ErrClosed):
+		return copyRegistering
+	case errors.Is(err, errors.ErrUnsupported):
+		return copyUnsupported
+	case errors.Is(err, rma.ErrRevoked):
+		return copyUnregistered
+	}
+	return copyRegistrationFailed
+}
+
+// countAnswers counts the answers to gets that were copied into the first n bytes of the plan.
+func (c *Conn) countAnswers(copied []copiedAnswer, n int) {
+	for _, a := range copied {
+		c.kind.counters.copied.add(a.reason, min(max(n-a.at, 0), a.length))
 	}
 	for i := range c.plan.Sums {
-		total += len(c.plan.Sums[i].Source)
-	}
-	if total > 0 {
-		c.kind.counters.inPlace.Add(uint64(inPlace))
-		c.kind.counters.copied.Add(uint64(total - inPlace))
+		if size := len(c.plan.Sums[i].Source); size > 0 {
+			c.kind.counters.copied.add(copyChecksums, size)
+		}
 	}
 }

@@ -20,8 +20,7 @@ func readableRegion(t *testing.T, c *Conn, size int) *rma.Region {
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = r.Revoke() }) // some tests have
 	c.peerReads.Store(true)
-	e := &exposure{ready: make(chan struct{}), Exposed: rail.Exposed{Address: 1 << 50, Key: 77}}
-	close(e.ready)
+	e := &exposure{Exposed: rail.Exposed{Address: 1 << 50, Key: 77}}
 	c.exposures.regions = map[*rma.Region]*exposure{r: e}
 	return r
 }

@@ -6,27 +6,26 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
-
-	"railyard/rma"
 )
 
-// What both ends of a queue pair have to agree on; the wire-up compares it.
+// Both ends of a queue pair must agree on these. Connection setup compares them.
 const (
 	slotSize   = 32 << 10 // bytes of the largest send, and of one write
-	headerSize = 8        // of a send: how many receives its sender has posted in all, and the mark isOffer
+	headerSize = 8        // of a send: how many receives its sender has posted in total, and the flag isOffer
 	receives   = 32       // posted at each end
-	reserve    = 2        // of the peer's receives, for sends that only tell of ours
+	reserve    = 2        // of the peer's receives, for sends that carry only credit
 )
 
-// slots are the pieces of registered memory that sends and writes go from. The largest place takes half of them.
+// slots is the number of bounce buffers for sends and writes. The largest place takes half of them.
 const slots = 64
 
 const (
 	// noSlot is the slot of a direct read or a bind. A direct write holds a slot without using it, which bounds those in flight.
 	noSlot = -1
-	// maxBinds bounds the binds in flight. It exceeds the keys that a peer may ask for at once plus the offers of one plan.
+	// maxBinds bounds the binds that wait or are in flight. Memory that finds no place among them is copied.
 	maxBinds   = 256
 	queueDepth = slots + reserve + fetches + maxDirectReads + maxBinds
 )
@@ -34,38 +33,39 @@ const (
 // flight is a request that is posted and not complete.
 type flight struct {
 	slot int
-	// ends: a place is complete with it. part: it is of a place.
+	// part is set for a write that belongs to a place, and ends for the last of them.
 	ends, part bool
-	read       int         // bytes of a read; 0: it is none
-	binds      *rma.Region // the region of a bind
+	read       int     // the length of a read, or 0
+	window     *window // of a bind
 }
 
-// outbound posts: what the writer gives it, and what tells the peer of receives.
+// outbound posts a connection's requests, and returns receive credit to the peer.
 //
 // Invariant: requests complete in the order in which they are posted; flying holds exactly those, oldest first.
 //
 // Invariant: sent never exceeds granted, so the peer has a receive for each send.
 type outbound struct {
-	// buf has the slots, behind them those that carry reads into, and then reserve headers. A slot belongs to the writer from take
-	// to post.
-	buf []byte
+	// buf holds the slots, then the buffers for the reader's RDMA reads, then the headers of credit-only sends. A slot belongs to the
+	// writer from take to post.
+	buf     []byte
+	stopper stopper
 
 	mu sync.Mutex
 	// Owner of the rest: mu.
-	queue    *Queue
-	memory   *Memory
-	wired    atomic.Bool // may be read without mu
-	stopping *stopCall   // nil until stop is called
-	binds    int         // in flight
-	held     []posting   // before it was wired up
-	free     []int       // slots
-	spare    []int       // places for headers alone
-	flying   []flight
-	sent     uint64 // sends, also those held
-	granted  uint64 // receives that the peer has posted in all
-	posted   uint64 // receives that we have posted in all
-	told     uint64 // and how many the peer has been told of
-	need     int    // slots that the writer waits for; 0: it does not wait
+	queue   *Queue
+	memory  *Memory
+	wired   atomic.Bool // may be read without mu
+	binds   int         // in flight
+	waiting []*window   // whose binds wait for the send queue to be idle
+	held    []posting   // until the queue pair is connected, and no bind waits
+	free    []int       // slots
+	spare   []int       // buffers for credit-only sends
+	flying  []flight
+	sent    uint64 // sends, including held ones
+	granted uint64 // receives that the peer has posted in total
+	posted  uint64 // receives that we have posted in total
+	told    uint64 // the value of posted that was last sent to the peer
+	need    int    // slots that the writer waits for; 0: it does not wait
 }
 
 func (o *outbound) init() {
@@ -81,7 +81,7 @@ func (o *outbound) init() {
 	o.granted, o.told = receives, receives
 }
 
-// at gives where a slot begins.
+// at returns the offset of a slot in buf.
 func (o *outbound) at(slot int) int {
 	if header := slot - slots - fetches; header >= 0 {
 		return (slots+fetches)*slotSize + header*headerSize
@@ -89,7 +89,7 @@ func (o *outbound) at(slot int) int {
 	return slot * slotSize
 }
 
-// room gives how many slots may be taken now; 0 where the peer has no receive for a send.
+// room returns how many slots may be taken now. That is 0 without credit for a send.
 func (o *outbound) room() int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -103,7 +103,7 @@ func (o *outbound) roomLocked() int {
 	return len(o.free)
 }
 
-// await notes that the writer waits for so many slots. False: they are there.
+// await records that the writer waits for n slots. It reports false if they are available already.
 func (o *outbound) await(n int) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -114,7 +114,7 @@ func (o *outbound) await(n int) bool {
 	return true
 }
 
-// due tells, once, that what the writer waits for is there. Called with mu held.
+// due reports, once, that the slots for which the writer waits are available. Called with mu held.
 func (o *outbound) due() bool {
 	if o.need == 0 || o.roomLocked() < o.need {
 		return false
@@ -123,7 +123,7 @@ func (o *outbound) due() bool {
 	return true
 }
 
-// take gives a slot, which room has promised.
+// take returns a free slot. The caller has checked room.
 func (o *outbound) take() int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -139,31 +139,16 @@ func (o *outbound) untake(slots ...int) {
 	o.free = append(o.free, slots...)
 }
 
-// bind posts the bind of a window. The queue pair is wired up.
-func (o *outbound) bind(w window, m *Memory, region *rma.Region) error {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.binds == maxBinds {
-		return ErrQueueFull
-	}
-	if err := o.queue.bind(w, m, region.Bytes(), remoteAccess(region)); err != nil {
-		return err
-	}
-	o.binds++
-	o.flying = append(o.flying, flight{slot: noSlot, binds: region})
-	return nil
-}
-
-// posting is a request on its way to the card.
+// posting is a request that is not posted yet.
 type posting struct {
 	flight
-	n     int     // bytes, from the slot's first on
+	n     int     // bytes, from the start of the slot
 	to    Request // of a write or read
 	write bool
-	offer bool // it ends with one
+	offer bool // the send ends with an offer
 }
 
-// write posts a part of a place that is in the slot, or in to.Memory; last says that the place ends with it.
+// write posts a part of a place, from the slot or from to.Memory. last marks the final part.
 func (o *outbound) write(slot, n int, to Request, last bool) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -177,7 +162,7 @@ func (o *outbound) read(slot, n int, from Request) error {
 	return o.post(posting{flight: flight{slot: slot, read: n}, n: n, to: from})
 }
 
-// send posts a send of the slot's first n bytes, header included; offers says that the last of them are an offer.
+// send posts a send of the slot's first n bytes, including the header. offers means that they end with an offer.
 func (o *outbound) send(slot, n int, offers bool) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -189,17 +174,56 @@ func (o *outbound) sendLocked(slot, n int, offers bool) error {
 	return o.post(posting{flight: flight{slot: slot}, n: n, offer: offers})
 }
 
-// post posts, or keeps what is to be posted until the queue pair is wired up. Called with mu held.
+// post posts a request, or holds it. Called with mu held.
 func (o *outbound) post(p posting) error {
-	o.flying = append(o.flying, p.flight)
-	if !o.wired.Load() {
+	if !o.wired.Load() || len(o.held)+len(o.waiting) > 0 {
 		o.held = append(o.held, p)
 		return nil
 	}
 	return o.launch(p)
 }
 
+// postHeld posts the waiting binds and then the held requests, if the send queue allows that. Called with mu held.
+func (o *outbound) postHeld() error {
+	if done, err := o.postBinds(); !done {
+		return err
+	}
+	defer func() { o.held = slices.Delete(o.held, 0, len(o.held)) }()
+	for _, p := range o.held {
+		if err := o.launch(p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// beginPost reports whether the queue pair still takes requests, in which case endPost must follow. Called with mu held.
+//
+// Posting to a queue pair that has failed, or is being stopped, makes hns and irdma wait for the firmware (hns_roce_u_v2_post_send and
+// irdma_issue_flush in rdma-core). Such a request could only be flushed, so it is dropped instead.
+func (o *outbound) beginPost() bool {
+	if turn := o.queue.turn; turn != nil && !turn.acquire(o.stopper.begun) {
+		return false
+	}
+	if o.queue.failed.Load() || isClosed(o.stopper.begun) {
+		o.endPost()
+		return false
+	}
+	return true
+}
+
+func (o *outbound) endPost() {
+	if o.queue.turn != nil {
+		o.queue.turn.release()
+	}
+}
+
 func (o *outbound) launch(p posting) error {
+	if !o.beginPost() {
+		return nil
+	}
+	defer o.endPost()
+	o.flying = append(o.flying, p.flight)
 	if p.to.Memory == nil {
 		p.to.Memory, p.to.Offset, p.to.Length = o.memory, o.at(p.slot), p.n
 	}
@@ -213,7 +237,7 @@ func (o *outbound) launch(p posting) error {
 	return o.queue.Send(p.to)
 }
 
-// head writes what a send begins with.
+// head writes the header of a send.
 func (o *outbound) head(p posting) {
 	tell := o.posted
 	if p.offer {
@@ -223,22 +247,15 @@ func (o *outbound) head(p posting) {
 	o.told = o.posted
 }
 
-// ready: the queue pair is wired up on both ends.
+// ready is called when both queue pairs are connected.
 func (o *outbound) ready() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.wired.Store(true)
-	held := o.held
-	o.held = nil
-	for _, p := range held {
-		if err := o.launch(p); err != nil {
-			return err
-		}
-	}
-	return nil
+	return o.postHeld()
 }
 
-// landed takes the oldest request off the list: it is complete, or has failed.
+// landed removes and returns the oldest request, which has completed or failed.
 func (o *outbound) landed() (flight, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -248,9 +265,10 @@ func (o *outbound) landed() (flight, error) {
 	f := o.flying[0]
 	o.flying = o.flying[1:]
 	switch {
-	case f.binds != nil:
+	case f.window != nil:
 		o.binds--
-	case f.read > 0: // carry knows which it uses
+		f.window.bindCompleted()
+	case f.read > 0: // the reader manages those buffers
 	case f.slot < slots:
 		o.free = append(o.free, f.slot)
 	default:
@@ -259,12 +277,16 @@ func (o *outbound) landed() (flight, error) {
 	return f, nil
 }
 
-// renew posts a receive again, and then uses what the send that it took has granted: in this order a send that is
-// granted by it tells of its receive. It says whether the writer may go on.
+// renew posts a receive again, and then applies the credit that arrived in it. In that order, a send that uses the credit also returns
+// credit for this receive. It reports whether the writer can continue.
 func (o *outbound) renew(memory *Memory, slot int, granted uint64) (kick bool, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if err := o.queue.PostReceive(uint64(slot), memory, slot*slotSize, slotSize); err != nil {
+	if !o.beginPost() {
+		return false, nil
+	}
+	err = o.queue.PostReceive(uint64(slot), memory, slot*slotSize, slotSize)
+	if o.endPost(); err != nil {
 		return false, err
 	}
 	o.posted++
@@ -275,7 +297,7 @@ func (o *outbound) renew(memory *Memory, slot int, granted uint64) (kick bool, e
 	return o.due(), o.tell()
 }
 
-// tell tells the peer of our receives where half of them are not known there and nothing else is sent. Called with mu held.
+// tell posts a credit-only send if the peer lacks the credit for half of our receives. Called with mu held.
 func (o *outbound) tell() error {
 	if o.posted-o.told < receives/2 || o.sent >= o.granted || len(o.spare) == 0 {
 		return nil
@@ -285,14 +307,17 @@ func (o *outbound) tell() error {
 	return o.sendLocked(slot, headerSize, false)
 }
 
-// settle looks what completions have made possible.
+// settle posts what has waited for completions. It reports whether the writer can continue.
 func (o *outbound) settle() (kick bool, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if err := o.postHeld(); err != nil {
+		return false, err
+	}
 	return o.due(), o.tell()
 }
 
-// idle tells whether nothing is posted that has not completed.
+// idle reports whether every posted request has completed.
 func (o *outbound) idle() bool {
 	sends, received := o.queue.Open()
 	return sends == 0 && received == 0

@@ -15,12 +15,12 @@ import (
 	"github.com/ebitengine/purego"
 )
 
-// How a queue pair treats a peer that does not answer. Never 7 retries: some providers take it for "for ever".
+// How a queue pair treats a peer that does not respond. A retry count must not be 7, which means no limit to some providers.
 const (
 	ackTimeout  = 14 // 4.096 µs × 2^14: 67 ms a try
 	ackRetries  = 3
 	rnrRetries  = 6
-	rnrTimer    = 12 // the peer comes back after 0.64 ms where no receive was posted
+	rnrTimer    = 12 // the peer retries after 0.64 ms if no receive was posted
 	hopLimit    = 64
 	packetMask  = 1<<24 - 1
 	batch       = 32
@@ -28,18 +28,17 @@ const (
 	maxRequests = 1 << 14
 )
 
-// received marks the identity of a receive, because a failed completion need not say what it was of. The caller's own
-// is shifted by one bit.
+// received marks the ID of a receive, because a failed completion has no valid opcode. The caller's ID is shifted by one bit.
 const received = 1
 
-// Remote is what two ends tell each other to connect their queue pairs.
+// Remote holds the parameters that two ends exchange to connect their queue pairs.
 type Remote struct {
 	Queue  uint32 // its number, 24 bits
 	Packet uint32 // the first packet's number, 24 bits
 	LID    uint16
 	GID    GID
 	MTU    uint32 // the library's number for it: 1 is 256 bytes, 5 is 4096
-	// Initiates and Answers are how many reads its card can have under way, its own and the peer's. 0: it does not say.
+	// Initiates and Answers are how many RDMA reads its HCA can have in flight, as requester and as responder. 0: unknown.
 	Initiates, Answers uint8
 	// Global is set by an InfiniBand port that needs a global route header (GRH).
 	Global bool
@@ -55,14 +54,17 @@ type Queue struct {
 	qp      uintptr
 	packet  uint32
 	depth   int
-	inline  int // bytes of a send that the processor hands over itself
-	// sends and receives are posted and not complete: who posts counts up, who polls counts down.
+	inline  int // the largest send that the CPU copies into the work request
+	// sends and receives count the requests that are posted and not complete.
 	sends, receives atomic.Int32
 	interrupted     atomic.Bool
-	file            *os.File // a duplicate of the channel's descriptor, in the runtime's poller
+	failed          atomic.Bool // Poll has returned an error completion
+	receiveFailed   bool        // and one of a receive. Owner: the goroutine that polls
+	turn            semaphore   // held by Poll, if that can block posts; otherwise nil
+	file            *os.File    // a duplicate of the channel's descriptor, in the runtime's poller
 	raw             syscall.RawConn
 
-	// What each call hands to C, made once: a fresh one would escape to the heap each time.
+	// The arguments of calls into C are reused, because new ones would escape to the heap.
 	list    sge
 	send    sendRequest
 	receive receiveRequest
@@ -71,20 +73,20 @@ type Queue struct {
 	done    [batch]completion
 }
 
-// Completion is the end of one posted request.
+// Completion is the result of one posted request.
 type Completion struct {
 	ID uint64
 	// Err is nil or a *StatusError. A failed write may have landed wholly, in part or not at all.
 	Err error
-	// Received: a receive's, with Length bytes; else a send's, write's or read's.
+	// Received is set for a receive, which has Length bytes.
 	Received bool
 	Length   int
 }
 
-// NewQueue makes a queue pair with room for depth sends and as many receives (1 to 16384). packet is the number of its first
-// packet, which should be hard to guess; 24 bits of it count.
+// NewQueue creates a queue pair for depth sends and as many receives (1 to 16384). The low 24 bits of packet are its first packet
+// sequence number, which should be hard to guess.
 func (c *Card) NewQueue(depth int, packet uint32) (*Queue, error) {
-	return c.newQueue(path{port: c.port}, depth, packet)
+	return c.newQueue(path{port: c.port, fabric: c.fabric, pkeyIndex: c.pkeyIndex}, depth, packet)
 }
 
 func (c *Card) newQueue(p path, depth int, packet uint32) (*Queue, error) {
@@ -92,13 +94,16 @@ func (c *Card) newQueue(p path, depth int, packet uint32) (*Queue, error) {
 		return nil, fmt.Errorf("verbs: queue depth is %d: must be 1 to %d", depth, maxRequests)
 	}
 	q := &Queue{card: c, path: p, depth: depth, packet: packet & packetMask}
+	if c.quirks.pollBlocksPosts {
+		q.turn = make(semaphore, 1)
+	}
 	if err := q.build(2 * depth); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", c.port, err), q.Destroy())
 	}
 	return q, nil
 }
 
-// build makes it, with room for so many completions.
+// build creates the queue pair, and a completion queue of the given size.
 func (q *Queue) build(completions int) (err error) {
 	c, lib := q.card, q.card.lib
 	if err := control("ibv_query_port", lib.queryPort, c.context, uintptr(c.port.Port), uintptr(unsafe.Pointer(&q.port))); err != nil {
@@ -129,7 +134,7 @@ func (q *Queue) create() (err error) {
 		init := &queueInit{sendCQ: q.cq, receiveCQ: q.cq, maxSend: uint32(q.depth), maxReceive: uint32(q.depth),
 			maxSendSGE: 1, maxRecvSGE: 1, kind: qpTypeRC, signalAll: 1, maxInline: inline}
 		if q.qp, err = pointer("ibv_create_qp", q.card.lib.createQP, q.card.domain, uintptr(unsafe.Pointer(init))); err == nil {
-			q.inline = int(init.maxInline) // what it has, which may be more
+			q.inline = int(init.maxInline) // the actual size, which may be larger
 			return nil
 		}
 	}
@@ -143,7 +148,7 @@ func (q *Queue) modify(to string, attr *queueAttr, mask uintptr) error {
 	return control("ibv_modify_qp to "+to, q.card.lib.modifyQP, q.qp, uintptr(unsafe.Pointer(attr)), mask)
 }
 
-// Local is what the peer needs to Connect.
+// Local returns what the peer needs for Connect.
 func (q *Queue) Local() Remote {
 	return Remote{Queue: word32(q.qp, queueNumber), Packet: q.packet, LID: q.path.port.LID, GID: q.path.port.GID, MTU: q.port.activeMTU,
 		Initiates: q.card.initiates, Answers: q.card.answers, Global: !q.path.port.Ethernet && q.global()}
@@ -165,13 +170,12 @@ func (q *Queue) addressOf(peer Remote) address {
 	return to
 }
 
-// Reads is how many reads may be under way at once between two ends: ours, and the peer's. 0: it does not read.
+// Reads returns how many RDMA reads each end may have in flight. 0 means that it issues none.
 func (r Remote) Reads(peer Remote) (ours, theirs uint8) {
 	return min(r.Initiates, peer.Answers), min(r.Answers, peer.Initiates)
 }
 
-// Connect makes the queue pair ready. Receives are posted before, and nothing is sent to it until the peer knows
-// that it is ready.
+// Connect makes the queue pair ready to send. Post receives first. The peer must not send before it knows that this has returned.
 func (q *Queue) Connect(peer Remote) error {
 	if q.qp == 0 {
 		return ErrClosed
@@ -187,7 +191,7 @@ func (q *Queue) Connect(peer Remote) error {
 		retries: ackRetries, rnrRetries: rnrRetries}, attrState|attrSendPSN|attrReads|attrTimeout|attrRetries|attrRNRRetries)
 }
 
-// PostReceive gives the card memory for one of the peer's sends. Of id 63 bits count.
+// PostReceive posts a buffer for one of the peer's sends. The low 63 bits of id are kept.
 func (q *Queue) PostReceive(id uint64, m *Memory, offset, length int) error {
 	if q.qp == 0 {
 		return ErrClosed
@@ -208,9 +212,9 @@ func (q *Queue) PostReceive(id uint64, m *Memory, offset, length int) error {
 	return err
 }
 
-// Request is a part of registered memory, and for Write and Read where it goes to or comes from.
+// Request names a part of registered memory, and for Write and Read the peer's memory too.
 type Request struct {
-	ID      uint64 // 63 bits of it count
+	ID      uint64 // the low 63 bits are kept
 	Memory  *Memory
 	Offset  int
 	Length  int
@@ -218,10 +222,10 @@ type Request struct {
 	Key     uint32
 }
 
-// Send sends bytes into the peer's next posted receive. The memory is the card's until the request completes.
+// Send sends bytes into the peer's next posted receive. The HCA may read the memory until the request completes.
 func (q *Queue) Send(r Request) error { return q.post("ibv_post_send (send)", opSend, r) }
 
-// Write writes into the peer's memory. Its completion means that the peer's card has it, not that its processor sees it.
+// Write writes into the peer's memory. Its completion means that the peer's HCA has the data, not that its CPU sees it.
 func (q *Queue) Write(r Request) error { return q.post("ibv_post_send (write)", opWrite, r) }
 
 // Read reads the peer's memory.
@@ -255,10 +259,14 @@ func (q *Queue) postSend(what string) error {
 	return err
 }
 
-// Poll takes completions that are there, as many as fit, without waiting.
+// Poll returns the available completions, as many as fit, without waiting for more.
 func (q *Queue) Poll(to []Completion) (int, error) {
 	if q.cq == 0 {
 		return 0, ErrClosed
+	}
+	if q.turn != nil {
+		q.turn.acquire(nil)
+		defer q.turn.release()
 	}
 	r, _, _ := purego.SyscallN(q.card.pollCQ, q.cq, uintptr(min(len(to), batch)), uintptr(unsafe.Pointer(&q.done[0])))
 	n := int(int32(r))
@@ -270,6 +278,8 @@ func (q *Queue) Poll(to []Completion) (int, error) {
 		to[i] = Completion{ID: w.id >> 1, Received: w.id&received != 0, Length: int(w.length)}
 		if w.status != 0 {
 			to[i].Err = &StatusError{Status: Status(w.status), Vendor: w.vendor}
+			q.failed.Store(true)
+			q.receiveFailed = q.receiveFailed || to[i].Received
 		}
 		if to[i].Received {
 			q.receives.Add(-1)
@@ -280,8 +290,8 @@ func (q *Queue) Poll(to []Completion) (int, error) {
 	return n, nil
 }
 
-// Wait is Poll that waits until something completes: it polls briefly, arms the completion queue, polls once more and sleeps in the
-// runtime's poller, until limit has gone by (os.ErrDeadlineExceeded) or the queue is destroyed (os.ErrClosed).
+// Wait is like Poll, but waits for a completion. It polls briefly, arms the completion queue, polls again, and sleeps in the runtime's
+// poller. It returns os.ErrDeadlineExceeded after limit, and os.ErrClosed if the queue is destroyed.
 func (q *Queue) Wait(to []Completion, limit time.Duration) (int, error) {
 	if q.file == nil {
 		return 0, ErrClosed
@@ -305,7 +315,7 @@ func (q *Queue) Wait(to []Completion, limit time.Duration) (int, error) {
 		if err := dataPath("ibv_req_notify_cq", q.card.arm, q.cq, 0); err != nil {
 			return 0, err
 		}
-		if n, err := q.Poll(to); n > 0 || err != nil { // it came before the arming
+		if n, err := q.Poll(to); n > 0 || err != nil { // it arrived before the queue was armed
 			return n, err
 		}
 		if err := q.raw.Read(func(uintptr) bool { return q.takeEvent() }); err != nil {
@@ -320,7 +330,7 @@ func (q *Queue) interrupt() {
 	_ = q.file.SetReadDeadline(time.Unix(1, 0)) // fails only once the file is closed
 }
 
-// takeEvent takes one event off the channel; false: there is none.
+// takeEvent consumes one event of the completion channel, and reports whether there was one.
 func (q *Queue) takeEvent() bool {
 	lib := q.card.lib
 	r, _, _ := purego.SyscallN(lib.getEvent, q.channel, uintptr(unsafe.Pointer(&q.event[0])), uintptr(unsafe.Pointer(&q.event[1])))
@@ -331,7 +341,7 @@ func (q *Queue) takeEvent() bool {
 	return true
 }
 
-// Fail moves the queue pair to the error state: everything posted completes, most of it as flushed.
+// Fail moves the queue pair to the error state, in which all posted requests complete, most of them as flushed.
 func (q *Queue) Fail() error {
 	if q.qp == 0 {
 		return ErrClosed
@@ -339,16 +349,16 @@ func (q *Queue) Fail() error {
 	return q.modify("ERR", &queueAttr{state: stateError}, attrState)
 }
 
-// Open gives how many sends, writes and reads, and how many receives are posted and have not completed.
+// Open returns how many sends, writes and reads, and how many receives are posted and have not completed.
 func (q *Queue) Open() (sends, receives int) { return int(q.sends.Load()), int(q.receives.Load()) }
 
-// Destroy ends the queue pair: when it has returned the card applies nothing of it and reads no source. Nothing
-// else of the queue's may be in progress. Where it fails it may be called again; else calls after the first do nothing.
+// Destroy frees the queue pair. No other method may be in progress. It may be called repeatedly, and continues after an earlier failure.
+// Drivers report success even if the firmware has failed, so to be sure that the HCA has stopped, call Fail and poll the flushed requests.
 func (q *Queue) Destroy() error {
 	lib := q.card.lib
 	var errs []error
 	end := func(what string, f uintptr, handle *uintptr) {
-		if *handle == 0 || errs != nil { // what it is made of is ended after it
+		if *handle == 0 || errs != nil { // each object depends on the later ones
 			return
 		}
 		if err := control(what, f, *handle); err != nil {

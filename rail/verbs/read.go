@@ -4,6 +4,7 @@ package verbs
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"runtime/debug"
 	"time"
@@ -12,14 +13,14 @@ import (
 	"railyard/rma"
 )
 
-// Bounds of the pump's patience.
+// The reader's timeouts.
 const (
-	idleLook  = time.Second     // how often an idle pump looks whether it is over
-	drainTime = 2 * time.Second // for what was posted to complete, once the queue pair is in the error state
-	whyTime   = 100 * time.Millisecond
+	idleLook  = time.Second            // how often an idle reader checks whether the connection has ended
+	drainTime = 2 * time.Second        // for posted requests to complete, once the queue pair is in the error state
+	whyTime   = 100 * time.Millisecond // for the event that explains a flush
 )
 
-// inbound is the read half.
+// inbound is the reader's state.
 //
 // Owner: carry, and after it tearDown.
 type inbound struct {
@@ -27,25 +28,25 @@ type inbound struct {
 	memory *Memory
 	plan   rma.Scatter
 	done   [batch]Completion
-	failed error // the first error completion, or what the link said
+	failed error // the first error completion, or error of a post
 	placed int   // places of this batch that are complete
 
-	waits       []arrival // what came and is not worked off, oldest first
-	most        int       // reads under way at once; 0: the peer offers nothing
-	reads, read int       // posted in all, and complete
+	waits       []arrival // received and not yet processed, oldest first
+	most        int       // the limit on reads in flight; 0: the peer sends no offers
+	reads, read int       // posted and completed in total
 	direct      directRead
 }
 
 func (in *inbound) release() {
 	if in.memory != nil {
-		_ = in.memory.Release() // the queue pair is destroyed: nobody uses it
+		_ = in.memory.Release() // on failure it stays pinned
 	}
 }
 
 // run is the goroutine that reads and polls.
 func (c *Conn) run() {
 	defer c.works.Done()
-	err := c.verdict(c.carry())
+	err := c.result(c.carry())
 	if err == nil {
 		return
 	}
@@ -53,7 +54,7 @@ func (c *Conn) run() {
 	c.lost(err)
 }
 
-// carry wires up and pumps until the connection ends. nil: it was told to.
+// carry connects the queue pair, and processes completions until the connection ends. It returns nil if another goroutine has ended it.
 func (c *Conn) carry() (err error) {
 	defer func() {
 		if v := recover(); v != nil {
@@ -64,15 +65,10 @@ func (c *Conn) carry() (err error) {
 	if err != nil {
 		return err
 	}
-	c.reading.Lock()
-	defer c.reading.Unlock()
-	if c.state.Load() != running { // Fence may have returned already, so nothing must be posted
-		return nil
-	}
-	if err := c.out.ready(); err != nil {
+	c.peerReads.Store(peerReads)
+	if err := c.beginPosting(); err != nil || c.state.Load() != running {
 		return err
 	}
-	c.peerReads.Store(peerReads)
 	c.works.Add(1)
 	go c.watch()
 	for c.state.Load() == running {
@@ -98,14 +94,23 @@ func (c *Conn) carry() (err error) {
 	return nil
 }
 
-// drain applies what had arrived before the queue pair failed: it waits until everything posted is accounted for (rule 20).
+func (c *Conn) beginPosting() error {
+	c.reading.Lock()
+	defer c.reading.Unlock()
+	if c.state.Load() != running { // Fence may have returned already, so nothing must be posted
+		return nil
+	}
+	return c.out.ready()
+}
+
+// drain applies what had arrived before the queue pair failed. It waits until every posted request has completed (rule 20).
 func (c *Conn) drain() error {
 	var why <-chan time.Time
 	if s := (*StatusError)(nil); errors.As(c.in.failed, &s) && s.Status == Flushed {
 		why = time.After(whyTime)
 		c.out.stop() // it is flushing already
 	} else {
-		c.fail(false, c.in.failed)
+		c.failPost(c.in.failed)
 	}
 	for limit := time.Now().Add(drainTime); c.state.Load() == running && !c.out.idle() && time.Now().Before(limit); {
 		n, err := c.out.queue.Wait(c.in.done[:], time.Until(limit))
@@ -116,7 +121,7 @@ func (c *Conn) drain() error {
 			break
 		}
 	}
-	if why != nil { // the system or the card ended the queue pair, and tells the cause a moment later
+	if why != nil { // the kernel or the HCA has stopped the queue pair, and reports the cause a moment later
 		select {
 		case <-c.caused:
 		case <-c.stop:
@@ -126,8 +131,10 @@ func (c *Conn) drain() error {
 	return c.in.failed
 }
 
-// completed takes a batch of completions. An error ends the connection at once.
+// completed processes a batch of completions. An error ends the connection at once.
 func (c *Conn) completed(batch []Completion) error {
+	c.reading.Lock()
+	defer c.reading.Unlock()
 	in := &c.in
 	in.placed = 0
 	for i := range batch {
@@ -164,10 +171,10 @@ func (in *inbound) note(err error) {
 	}
 }
 
-// ended tells whether something has failed already: what fails after it, failed of it.
+// ended reports whether a request has failed. Later failures are only its consequences.
 func (in *inbound) ended() bool { return in.failed != nil }
 
-// tellPlaced tells the link of places that are complete.
+// tellPlaced reports completed places to the link.
 func (c *Conn) tellPlaced() error {
 	k := c.in.placed
 	c.in.placed = 0
@@ -177,7 +184,7 @@ func (c *Conn) tellPlaced() error {
 	return c.placer.Placed(k)
 }
 
-// sent takes the completion of the oldest request.
+// sent processes the completion of the oldest request.
 func (c *Conn) sent(failed error) error {
 	f, err := c.out.landed()
 	if err != nil {
@@ -198,11 +205,10 @@ func (c *Conn) sent(failed error) error {
 	if c.in.ended() {
 		return nil
 	}
-	c.in.note(failed)
-	if s := (*StatusError)(nil); f.binds != nil && !f.binds.Revoked() && errors.As(failed, &s) && s.Status == bindFailed {
-		c.kind.counters.failures.Add(1)
-		c.domain.stopSharing()
+	if s := (*StatusError)(nil); f.window != nil && errors.As(failed, &s) && s.Status == bindFailed {
+		failed = fmt.Errorf("%w: %w", errBind, failed)
 	}
+	c.in.note(failed)
 	if !f.part || c.placer == nil || c.state.Load() != running {
 		return nil
 	}
@@ -211,7 +217,7 @@ func (c *Conn) sent(failed error) error {
 	return c.placer.PlaceFailed(k, failed)
 }
 
-// received takes a send of the peer's that a receive has taken.
+// received processes one of the peer's sends.
 func (c *Conn) received(slot, n int) error {
 	a, err := c.in.arrived(slot, n)
 	if err != nil {

@@ -45,8 +45,7 @@ func (r *registration) done() bool { return isClosed(r.ready) }
 
 // registration returns a region's registration, and starts it in the background if there is none. forPeer says that the peer is to
 // access the region. It makes no control call: the data path calls it, in goroutines that other rails need.
-func (d *domain) registration(region *rma.Region, forPeer bool) *registration {
-	key := registryKey{region, forPeer && !d.shared}
+func (d *domain) registration(key registryKey, forPeer bool) *registration {
 	r, created := d.registry.entry(key)
 	if r.done() && r.err != nil && r.mapping != nil && (time.Since(r.at) > registrationRetry || forPeer && !r.forPeer) {
 		r.mapping.Release()
@@ -123,9 +122,11 @@ func (d *domain) register(key registryKey, r *registration, forPeer bool) {
 func (d *domain) pin(key registryKey, forPeer bool) (m *Memory, err error) {
 	counters, size := &d.kind.counters, key.region.Len()
 	total := counters.application.Add(size)
+	d.mapped.Add(size)
 	defer func() {
 		if err != nil {
 			counters.application.Add(-size)
+			d.mapped.Add(-size)
 		}
 	}()
 	if limit := d.kind.cfg.MaxPinnedTotal; limit != 0 && total > limit {
@@ -137,8 +138,9 @@ func (d *domain) pin(key registryKey, forPeer bool) (m *Memory, err error) {
 	var access Access
 	if key.remote {
 		access = remoteAccess(key.region)
-	} else if d.shared {
-		access = accessBindWindow
+	}
+	if d.windows {
+		access |= accessBindWindow
 	}
 	if !d.name.strictOrdering {
 		// Safe: data counts as visible only after a later completion on the same queue pair, which relaxed writes never trail.
@@ -157,7 +159,9 @@ func (d *domain) unpin(region *rma.Region, m *Memory) {
 	d.kind.counters.registrations.Add(-1)
 	if err := m.Release(); err != nil && !d.stopAll(err) {
 		region.ReleaseFailed(err)
+		return
 	}
+	d.mapped.Add(-region.Len())
 }
 
 func remoteAccess(r *rma.Region) (access Access) {

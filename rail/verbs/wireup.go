@@ -12,19 +12,19 @@ import (
 	"time"
 )
 
-// wireUpTime bounds the wire-up, from Run on: the peer may come to it later.
+// wireUpTime bounds connection setup from the call of Run. The peer may begin later.
 const wireUpTime = 10 * time.Second
 
-// recordSize is that of what each end tells of its queue pair.
+// recordSize is the size of the queue pair parameters that each end sends.
 const recordSize = 64
 
-// isReady is the last byte of a wire-up: the sender's queue pair takes what comes.
+// isReady is the last byte of connection setup. It means that the sender's queue pair is ready to receive.
 const isReady = 'R'
 
 // needsGRH is a flag in the record's byte for Remote.Initiates. A peer that does not know it merely allows more reads than we issue.
 const needsGRH = 0x80
 
-// record is the wire-up's only message, in little endian.
+// record encodes the queue pair parameters, in little endian.
 func record(r Remote) []byte {
 	b := make([]byte, recordSize)
 	le := binary.LittleEndian
@@ -32,7 +32,7 @@ func record(r Remote) []byte {
 	le.PutUint32(b[8:], r.Queue)
 	le.PutUint32(b[12:], r.Packet)
 	le.PutUint16(b[16:], r.LID)
-	b[18], b[19] = r.Initiates, r.Answers // 0 from ends that know nothing of offers, which do not look there
+	b[18], b[19] = r.Initiates, r.Answers // a peer without offers sends 0, and ignores them
 	if r.Global && r.Initiates > 0 {
 		b[18] |= needsGRH
 	}
@@ -43,7 +43,7 @@ func record(r Remote) []byte {
 	return b
 }
 
-// parseRecord is its inverse. Ends that do not agree on receives and sizes do not go together.
+// parseRecord decodes them. Both ends must have the same number and size of receives.
 func parseRecord(b []byte) (r Remote, err error) {
 	le := binary.LittleEndian
 	mine := record(r)
@@ -63,7 +63,7 @@ func (c *Conn) wireUp() (peerReads bool, err error) {
 	if err := c.ctl.SetDeadline(time.Now().Add(wireUpTime)); err != nil {
 		return false, err
 	}
-	if c.state.Load() == over { // a deadline that fail has set is not to be undone
+	if c.state.Load() == over { // the line above may have replaced the deadline that fail has set
 		return false, os.ErrClosed
 	}
 	if err := c.hearGreeting(); err != nil {
@@ -121,20 +121,22 @@ func (c *Conn) openCard() error {
 	if err != nil {
 		return err
 	}
-	if c.domain, err = c.kind.acquireDomain(p.port, p.fabric.StrictOrdering, c.session); err != nil {
+	private := domainName{p.port.String(), p.fabric.StrictOrdering, c.session}
+	history, isolated := c.kind.common().domains.isolationOf(private)
+	if c.domain, err = c.kind.acquireDomain(p.port, private, isolated); err != nil {
 		return err
 	}
 	card := c.domain.card
+	c.bindsFrom = history.bindsFrom
+	c.postsMayWait.Store(card.quirks.pollBlocksPosts)
 	var seed [4]byte
-	_, _ = rand.Read(seed[:]) // it does not fail: the program would end
+	_, _ = rand.Read(seed[:]) // it never returns an error
 	queue, err := card.newQueue(p, queueDepth, binary.LittleEndian.Uint32(seed[:]))
 	if err != nil {
 		c.domain.withdraw() // the next attempt opens the device again
 		return err
 	}
-	c.out.mu.Lock()
-	c.out.queue, c.out.posted = queue, receives
-	c.out.mu.Unlock()
+	c.out.attach(queue)
 	if c.out.memory, err = card.registerBuffer(c.out.buf); err != nil { // no other goroutine reads it before ready
 		return err
 	}
@@ -150,7 +152,7 @@ func (c *Conn) openCard() error {
 	return c.domain.join(c, queue)
 }
 
-// watch reads the TCP connection after the wire-up: its end is the peer's.
+// watch reads the TCP connection after setup, to learn when the peer closes it.
 func (c *Conn) watch() {
 	defer c.works.Done()
 	var b [1]byte

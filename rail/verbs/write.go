@@ -13,7 +13,7 @@ import (
 	"railyard/rma"
 )
 
-// errNothingFilled is a bug in the link: it said that there was something to write and named no byte of it.
+// errNothingFilled is a bug in the link: Fill returned true with an empty plan.
 var errNothingFilled = errors.New("verbs: link returned an empty write")
 
 // writeLoop is the writer goroutine.
@@ -24,14 +24,21 @@ func (c *Conn) writeLoop() {
 		case <-c.stop:
 			return
 		case <-c.kick:
-			c.WriteNow()
+			c.write()
 		}
 	}
 }
 
-// WriteNow writes in the caller's goroutine; see rail.Conn. Once the connection has failed it does nothing, and the token stays
-// with the caller: the generation is over.
+// WriteNow implements rail.Conn. Once the connection has failed it does nothing, and the token stays with the caller.
 func (c *Conn) WriteNow() {
+	if c.postsMayWait.Load() { // the caller may be another rail's reader
+		c.Kick()
+		return
+	}
+	c.write()
+}
+
+func (c *Conn) write() {
 	c.writing.Lock()
 	defer c.writing.Unlock()
 	defer c.recoverWrite()
@@ -42,7 +49,8 @@ func (c *Conn) WriteNow() {
 	}
 }
 
-// writeOnce is the rest of a bracket that Fill has opened. False: there is no room, and carry will kick; or it is over.
+// writeOnce posts the plan and calls Wrote. It reports false if the connection has failed, or lacks slots or credit; the reader then
+// wakes the writer.
 func (c *Conn) writeOnce() bool {
 	size := c.plan.Size()
 	n, need, failed := c.writePlan()
@@ -64,15 +72,19 @@ func (c *Conn) writeOnce() bool {
 	return false
 }
 
-// writePlan posts as much of the plan as there is room for: n bytes of it, with their places. need is how many slots the next
+// writePlan posts the first n bytes of the plan with their places, as far as slots and credit allow. need is how many slots the next
 // send waits for. It stops before memory that faults.
 func (c *Conn) writePlan() (n, need int, err error) {
 	c.plan.Acquire()
-	w := planWriter{c: c, src: source{bufs: c.plan.Bufs}, places: c.plan.Places, offers: c.offers()}
+	offers, copied := c.offers()
+	w := planWriter{c: c, src: source{bufs: c.plan.Bufs}, places: c.plan.Places, offers: offers}
 	for w.n < c.plan.Size() && need == 0 && err == nil {
 		need, err = w.next()
 	}
-	c.countAnswers(w.n, w.offered)
+	c.countAnswers(copied, w.n)
+	if w.offered > 0 {
+		c.kind.counters.inPlace.Add(uint64(w.offered))
+	}
 	c.kind.counters.stream.Add(uint64(w.n - w.offered))
 	if errors.Is(err, rma.ErrFault) {
 		c.plan.FindFaults(w.n, slotSize)
@@ -129,11 +141,12 @@ func (w *planWriter) next() (need int, err error) {
 	return need, cmp.Or(out.send(slot, headerSize+size, offers), err)
 }
 
-// postPlaces posts the places before end, and returns end, or the position of the first one that failed or found no room.
+// postPlaces posts the places before end, and returns end, or the position of the first one that failed or lacks slots.
 func (w *planWriter) postPlaces(end, room int) (reached, need int, err error) {
 	for ; len(w.places) > 0 && w.places[0].At < end; w.places = w.places[1:] {
 		p := &w.places[0]
-		m, slots := w.c.inPlace(p.Source, 0), 1
+		m, reason := w.c.inPlace(p.Source, 0)
+		slots := 1
 		if m == nil {
 			slots = (len(p.Source) + slotSize - 1) / slotSize
 		}
@@ -144,7 +157,7 @@ func (w *planWriter) postPlaces(end, room int) (reached, need int, err error) {
 			w.c.kind.counters.inPlace.Add(uint64(len(p.Source)))
 			err = w.c.out.write(w.c.out.take(), len(p.Source), m.request(p.Source, p.Address, p.Key), true)
 		} else {
-			err = w.c.copyPlace(p)
+			err = w.c.copyPlace(p, reason)
 		}
 		if err != nil {
 			return p.At, 0, err
@@ -154,7 +167,7 @@ func (w *planWriter) postPlaces(end, room int) (reached, need int, err error) {
 }
 
 // copyPlace posts a place through slots. It posts nothing if the source faults.
-func (c *Conn) copyPlace(p *rma.Place) error {
+func (c *Conn) copyPlace(p *rma.Place, reason copyReason) error {
 	taken := make([]int, 0, slots)
 	for part := range slices.Chunk(p.Source, slotSize) {
 		slot := c.out.take()
@@ -163,7 +176,7 @@ func (c *Conn) copyPlace(p *rma.Place) error {
 			return rma.ErrFault
 		}
 	}
-	c.kind.counters.copied.Add(uint64(len(p.Source)))
+	c.kind.counters.copied.add(reason, len(p.Source))
 	for i, slot := range taken {
 		at := i * slotSize
 		to := Request{Address: p.Address + uint64(at), Key: p.Key}
@@ -174,13 +187,13 @@ func (c *Conn) copyPlace(p *rma.Place) error {
 	return nil
 }
 
-// source hands out a plan's bytes in order, and leaves the plan as it is.
+// source reads a plan's bytes in order, without changing the plan.
 type source struct {
 	bufs [][]byte
 	at   int // in the first of them
 }
 
-// copy fills dst; the plan has so many bytes left.
+// copy fills dst. The plan has enough bytes left.
 func (s *source) copy(dst []byte) {
 	for len(dst) > 0 {
 		n := copy(dst, s.bufs[0][s.at:])
@@ -191,13 +204,13 @@ func (s *source) copy(dst []byte) {
 	}
 }
 
-// skip leaves the next buffer out, of which nothing has been handed out.
+// skip skips the next buffer, none of which has been read.
 func (s *source) skip() { s.bufs = s.bufs[1:] }
 
 // recoverWrite turns a panic of the link into the end of the connection. It must be deferred directly.
 func (c *Conn) recoverWrite() {
 	if v := recover(); v != nil {
-		c.plan.Release() // a lease that nobody gives back would hold up Revoke for ever
+		c.plan.Release() // a leaked lease would block Revoke forever
 		c.fail(true, &rail.PanicError{Value: v, Stack: debug.Stack()})
 	}
 }

@@ -69,7 +69,7 @@ func TestAPlaceGoesBeforeItsFrame(t *testing.T) {
 	_, writes, order := c.sends()
 	assert.Equal(t, []int{10, slotSize, 5}, writes)
 	assert.Equal(t, "wwws", order)
-	assert.Equal(t, []bool{true, false, true, false}, []bool{c.out.flying[0].ends, c.out.flying[1].ends, c.out.flying[2].ends, c.out.flying[3].ends})
+	assert.Equal(t, []bool{true, false, true, false}, []bool{c.out.held[0].ends, c.out.held[1].ends, c.out.held[2].ends, c.out.held[3].ends})
 	second := c.out.held[2]
 	assert.EqualValues(t, 8192+slotSize, second.to.Address)
 	assert.EqualValues(t, 2, second.to.Key)
@@ -89,7 +89,8 @@ func TestAPlaceWaitsForRoom(t *testing.T) {
 	assert.Len(t, stream, 64)
 	assert.Len(t, writes, slots/2)
 	assert.True(t, c.out.await(need))
-	for range slots/2 + 1 {
+	for _, p := range c.out.held {
+		c.out.flying = append(c.out.flying, p.flight)
 		_, err := c.out.landed()
 		require.NoError(t, err)
 	}

@@ -106,13 +106,16 @@ func TestUnsupportedWindowSwitchesToPrivateDomains(t *testing.T) {
 
 func TestMemoryThatCannotBePinnedIsCopiedAndCounted(t *testing.T) {
 	p := connect(t, steady, 1)
-	device(1).refuse(t, "reg_mr", syscall.ENOMEM)
+	allow := device(1).refuse(t, "reg_mr", syscall.ENOMEM)
 	key := p.b.register(t, make([]byte, mib), readWrite).Key()
 	eventually(t, "a put counts as a fallback", func() bool {
 		p.roundTrip(key, filled(mib, 1), make([]byte, mib))
 		return p.Stats().FallbackBytes > 0
 	})
 	require.Positive(t, p.b.Snapshot().RDMA.RegistrationFailures)
+	allow()
+	p.awaitWrites(key, make([]byte, mib), 1)
+	require.Zero(t, p.restarts())
 }
 
 // Root in a user namespace has CAP_IPC_LOCK, but the kernel holds it to RLIMIT_MEMLOCK. So it must leave half of that for connections.

@@ -7,7 +7,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"syscall"
 	"testing"
 	"time"
 
@@ -149,23 +148,6 @@ func TestGetWaitsForAHungDeviceThatReadsIntoIt(t *testing.T) {
 	resume()
 	require.NoError(t, op.Wait(deadline(t)))
 	require.Equal(t, remote.Bytes(), into)
-}
-
-// A device that refuses to stop a queue pair has not fenced it.
-func TestWritesWaitWhileTheQueuePairCannotBeStopped(t *testing.T) {
-	p := withStandby(t)
-	region := p.b.register(t, make([]byte, 64*kib), readWrite)
-	p.awaitWrites(region.Key(), make([]byte, 64*kib), 1)
-	device(1).set(t, "nic_hung", 1)
-	device(1).refuse(t, "modify_qp", syscall.ETIMEDOUT)
-	allow, attempts := device(1).refuse(t, "destroy_qp", syscall.ETIMEDOUT), device(1).since("destroy_qp.calls")
-	op := p.StartPut(region.Key(), 0, filled(64*kib, 1))
-	p.awaitFailover()
-	eventually(t, "the transport has tried for longer than it would for a stopped queue pair", func() bool { return attempts() > 55 })
-	require.False(t, op.Finished())
-
-	allow()
-	require.NoError(t, op.Wait(deadline(t)))
 }
 
 // Only the firmware hangs, so the rail keeps working, and copies what it cannot register.

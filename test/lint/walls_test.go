@@ -75,7 +75,7 @@ var library = map[string]wall{
 }
 
 // foundations are internal packages that every part of the library may import.
-var foundations = []string{"internal/loglimit", "internal/local", "internal/peerclock",
+var foundations = []string{"internal/loglimit", "internal/cleanup", "internal/local", "internal/peerclock",
 	"internal/escape", "internal/iova", "internal/mem", "internal/feature", "internal/protoactor", "internal/paths", "internal/sched", "internal/nic"}
 
 // testModules is what tests, and the suite that tests transports, use besides.

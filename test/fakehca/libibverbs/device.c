@@ -61,13 +61,26 @@ int firmware(struct device *d, enum call call)
 			break;
 		}
 	}
-	int error = d->removed && !destroys(call) ? EIO : d->calls[call].error;
+	int error = d->firmware_errno ? d->firmware_errno : d->calls[call].error;
+	if ((d->removed || (d->internal_error && call != CALL_modify_qp)) && !destroys(call))
+		error = EIO;
 	unlock();
 	return error;
 }
 
+// skipped reports whether the driver answers commands without asking the device.
+bool skipped(struct device *d)
+{
+	lock();
+	bool result = d->internal_error && !d->removed;
+	unlock();
+	return result;
+}
+
 void raise_event(struct ibv_context *c, enum ibv_event_type type, struct ibv_qp *qp)
 {
+	if (!c) // of an orphaned queue pair
+		return;
 	struct ibv_async_event event = {.element.qp = qp, .event_type = type};
 	require(write(((struct context *)c)->event_fd, &event, sizeof event) == sizeof event, "cannot raise an event");
 }
@@ -156,13 +169,14 @@ struct ibv_context *ibv_open_device(struct ibv_device *device)
 int ibv_close_device(struct ibv_context *context)
 {
 	struct context *c = (struct context *)context;
-	firmware(c->device, CALL_close_device);
+	bool failed = firmware(c->device, CALL_close_device) || skipped(c->device);
 	lock();
 	struct context **link = &c->device->contexts;
 	while (*link != c)
 		link = &(*link)->next;
 	*link = c->next;
 	c->device->objects--;
+	free_keys_of(context, failed);
 	for (int i = 0; i < MAX_QPS; i++) {
 		if (qps[i] && qps[i]->ibv.context == context) { // the kernel destroys what the process could not
 			qps[i] = NULL;

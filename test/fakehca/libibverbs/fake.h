@@ -1,6 +1,7 @@
 // A stand-in for libibverbs.so.1 with eight devices, whose queue pairs are all in one process.
 //
-// It reproduces what real drivers do and Soft-RoCE does not. The mechanisms are those of mlx5; all latencies are settings.
+// It reproduces what real drivers do and Soft-RoCE does not. The mechanisms are those of mlx5 unless a setting names
+// another driver. All latencies are settings.
 //
 //   device.c    devices, their settings, and control calls as firmware commands that are slow, hang or fail
 //   memory.c    registrations and windows, whose keys are recycled
@@ -27,14 +28,20 @@ enum {
 	MAX_SCATTER = 64,
 };
 
-// The control calls. Each has the settings NAME.delay_us and NAME.errno, and the counter NAME.calls.
+// The control calls, and the command of flush_commands. Each has the settings NAME.delay_us and NAME.errno, and the counter NAME.calls.
 #define CALLS(X) \
 	X(open_device) X(close_device) X(query_device) X(query_port) X(alloc_pd) X(dealloc_pd) X(reg_mr) X(dereg_mr) \
-	X(alloc_mw) X(dealloc_mw) X(create_cq) X(destroy_cq) X(create_qp) X(modify_qp) X(destroy_qp)
+	X(alloc_mw) X(dealloc_mw) X(create_cq) X(destroy_cq) X(create_qp) X(modify_qp) X(destroy_qp) X(flush)
 
 // The other settings and counters of a device, which tests reach by name through fake_set and fake_get.
 #define VALUES(X) \
 	X(firmware_hung)   /* control calls wait */ \
+	X(firmware_errno)  /* all commands fail with it, and change nothing */ \
+	X(internal_error)  /* commands that stop or destroy something return 0 and change nothing (mlx5_internal_err_ret_value) */ \
+	X(hides_errors)    /* ibv_dereg_mr and ibv_dealloc_mw return 0 if their command fails (hns_roce_mr_free, mlx4_ib_dealloc_mw) */ \
+	X(flush_commands)  /* posting to a failed queue pair, and polling its error, run a command that blocks posts (hns, irdma) */ \
+	X(keeps_writing)   /* a defect that no driver is known to have: a stopped queue pair flushes its requests, but accepts writes */ \
+	X(keeps_windows)   /* another such defect: a window stays open after it is freed */ \
 	X(nic_hung)        /* no packet is processed, and the data that was on its way to memory lands afterwards */ \
 	X(unplugged)       /* packets are lost */ \
 	X(removed)         /* a fatal event is raised, requests never complete, and calls that destroy nothing fail with EIO */ \
@@ -57,6 +64,8 @@ enum call { CALLS(CALL_ENUM) CALL_COUNT };
 struct key {
 	uint32_t value; // the index, above a tag of 8 bits
 	bool live;
+	bool stuck;    // a command to free it has failed
+	bool orphaned; // and its context has been closed
 	struct ibv_pd *pd;
 	uint64_t address, length; // as the device sees them
 	unsigned access;
@@ -125,6 +134,8 @@ struct qp {
 	unsigned receive_head, receive_tail;
 	long next_packet_at;
 	struct stale *stale;
+	int flushing;  // commands in progress that block posts
+	bool orphaned; // ibv_destroy_qp has returned 0 although its commands failed, so the device still runs it
 };
 
 extern pthread_mutex_t fabric_lock;
@@ -146,12 +157,14 @@ static inline void *fail(int error)
 long now_us(void);
 void require(bool condition, const char *misuse);
 int firmware(struct device *d, enum call call);
+bool skipped(struct device *d);
 void raise_event(struct ibv_context *c, enum ibv_event_type type, struct ibv_qp *qp);
 
 // memory.c
 struct ibv_mw *alloc_mw(struct ibv_pd *pd, enum ibv_mw_type type);
 int dealloc_mw(struct ibv_mw *mw);
 enum ibv_wc_status bind_window(struct qp *qp, struct request *r);
+void free_keys_of(struct ibv_context *c, bool failed);
 bool has_bound_window(struct qp *qp);
 char *translate(struct qp *qp, uint32_t key, uint64_t address, uint64_t length, unsigned access);
 

@@ -29,6 +29,39 @@ static void free_key(struct device *d, struct free_keys *recycled, uint32_t key)
 	d->objects--;
 }
 
+// free_keys_of frees what a process has left behind, as the kernel does when a device is closed. If its commands fail, the keys stay valid.
+void free_keys_of(struct ibv_context *c, bool failed)
+{
+	struct device *d = device_of(c);
+	for (uint32_t i = 1; i <= d->keys_used; i++) {
+		struct key *k = &d->keys[i];
+		if (!k->live || k->orphaned || k->pd->context != c)
+			continue;
+		if (failed) {
+			k->orphaned = k->stuck = true;
+			d->objects--;
+		} else {
+			free_key(d, k->memory ? &d->free_mrs : &d->free_mws, k->value);
+		}
+	}
+}
+
+// destroy_key runs the command that frees a key, and returns what the driver reports.
+static int destroy_key(struct device *d, enum call call, struct free_keys *recycled, uint32_t key)
+{
+	int error = firmware(d, call);
+	bool stuck = error || skipped(d) || (call == CALL_dealloc_mw && d->keeps_windows);
+	lock();
+	if (stuck)
+		entry(d, key)->stuck = true;
+	else
+		free_key(d, recycled, key);
+	if (d->hides_errors)
+		error = 0;
+	unlock();
+	return error;
+}
+
 struct ibv_pd *ibv_alloc_pd(struct ibv_context *c)
 {
 	int error = firmware(device_of(c), CALL_alloc_pd);
@@ -77,14 +110,10 @@ struct ibv_mr *ibv_reg_mr(struct ibv_pd *pd, void *memory, size_t length, int ac
 int ibv_dereg_mr(struct ibv_mr *mr)
 {
 	struct device *d = device_of(mr->context);
-	int error = firmware(d, CALL_dereg_mr);
-	if (error)
-		return error;
-	lock();
-	free_key(d, &d->free_mrs, mr->lkey);
-	unlock();
-	free(mr);
-	return 0;
+	int error = destroy_key(d, CALL_dereg_mr, &d->free_mrs, mr->lkey);
+	if (!error)
+		free(mr);
+	return error;
 }
 
 struct ibv_mw *alloc_mw(struct ibv_pd *pd, enum ibv_mw_type type)
@@ -101,17 +130,11 @@ struct ibv_mw *alloc_mw(struct ibv_pd *pd, enum ibv_mw_type type)
 	return mw;
 }
 
+// The memory is never freed, so that a bind of a freed window fails instead of crashing.
 int dealloc_mw(struct ibv_mw *mw)
 {
 	struct device *d = device_of(mw->context);
-	int error = firmware(d, CALL_dealloc_mw);
-	if (error)
-		return error;
-	lock();
-	free_key(d, &d->free_mws, mw->rkey);
-	unlock();
-	free(mw);
-	return 0;
+	return destroy_key(d, CALL_dealloc_mw, &d->free_mws, mw->rkey);
 }
 
 enum ibv_wc_status bind_window(struct qp *qp, struct request *r)
@@ -133,7 +156,7 @@ enum ibv_wc_status bind_window(struct qp *qp, struct request *r)
 bool has_bound_window(struct qp *qp)
 {
 	for (uint32_t i = 1; i <= qp->device->keys_used; i++)
-		if (qp->device->keys[i].live && qp->device->keys[i].qp == qp->ibv.qp_num)
+		if (qp->device->keys[i].live && !qp->device->keys[i].stuck && qp->device->keys[i].qp == qp->ibv.qp_num)
 			return true;
 	return false;
 }

@@ -7,6 +7,7 @@ struct completion {
 	struct ibv_wc wc;
 	// mlx5 returns a short read inside its completion. Polling copies it to the request's address as if that were a virtual one.
 	void *scatter_to;
+	struct qp *qp;
 	char data[MAX_SCATTER];
 };
 
@@ -74,6 +75,37 @@ int req_notify_cq(struct ibv_cq *cq, int solicited_only)
 	return 0;
 }
 
+// flush_by_command is the modification that hns and irdma make inside a post or poll. It is called with the lock held.
+static void flush_by_command(struct qp *qp)
+{
+	qp->flushing++;
+	unlock();
+	firmware(qp->device, CALL_flush);
+	lock();
+	qp->flushing--;
+}
+
+// lock_for_post takes the lock once no command blocks posts. hns holds the spinlocks of both work queues during such a command.
+static void lock_for_post(struct qp *qp)
+{
+	lock();
+	while (qp->flushing) {
+		unlock();
+		usleep(1000);
+		lock();
+	}
+}
+
+// flush_posted completes a request that was posted to a queue pair in the error state.
+static void flush_posted(struct qp *qp)
+{
+	if (qp->ibv.state != IBV_QPS_ERR)
+		return;
+	enter_error_state(qp);
+	if (qp->device->flush_commands)
+		flush_by_command(qp);
+}
+
 int poll_cq(struct ibv_cq *queue, int most, struct ibv_wc *wc)
 {
 	struct cq *cq = (struct cq *)queue;
@@ -84,6 +116,8 @@ int poll_cq(struct ibv_cq *queue, int most, struct ibv_wc *wc)
 		if (c->scatter_to)
 			memcpy(c->scatter_to, c->data, c->wc.byte_len);
 		wc[count++] = c->wc;
+		if (c->wc.status != IBV_WC_SUCCESS && c->wc.status != IBV_WC_WR_FLUSH_ERR && c->qp->device->flush_commands)
+			flush_by_command(c->qp);
 	}
 	unlock();
 	return count;
@@ -92,8 +126,9 @@ int poll_cq(struct ibv_cq *queue, int most, struct ibv_wc *wc)
 static void complete(struct qp *qp, struct completion c)
 {
 	struct cq *cq = (struct cq *)qp->ibv.send_cq;
-	if (qp->device->removed)
+	if (qp->device->removed || qp->orphaned)
 		return;
+	c.qp = qp;
 	require(cq->tail - cq->head < (unsigned)cq->ibv.cqe, "completion queue overrun");
 	cq->ring[cq->tail++ % (2 * MAX_DEPTH)] = c;
 	if (cq->armed)
@@ -164,8 +199,15 @@ struct ibv_qp *ibv_create_qp(struct ibv_pd *pd, struct ibv_qp_init_attr *attr)
 int ibv_modify_qp(struct ibv_qp *queue, struct ibv_qp_attr *attr, int mask)
 {
 	struct qp *qp = (struct qp *)queue;
+	lock();
+	bool blocks = qp->device->flush_commands && attr->qp_state == IBV_QPS_ERR;
+	qp->flushing += blocks;
+	unlock();
 	int error = firmware(qp->device, CALL_modify_qp);
-	if (error)
+	lock();
+	qp->flushing -= blocks;
+	unlock();
+	if (error || skipped(qp->device))
 		return error;
 	lock();
 	if (mask & IBV_QP_DEST_QPN)
@@ -180,18 +222,23 @@ int ibv_modify_qp(struct ibv_qp *queue, struct ibv_qp_attr *attr, int mask)
 	return error;
 }
 
+// It never fails: mlx5_ib_destroy_qp only logs the errors of its commands.
 int ibv_destroy_qp(struct ibv_qp *queue)
 {
 	struct qp *qp = (struct qp *)queue;
-	int error = firmware(qp->device, CALL_destroy_qp);
-	if (error)
-		return error;
+	bool failed = firmware(qp->device, CALL_destroy_qp) || skipped(qp->device);
 	lock();
+	qp->device->objects--;
+	if (failed) {
+		qp->orphaned = true;
+		queue->context = NULL;
+		unlock();
+		return 0;
+	}
 	require(!has_bound_window(qp), "a queue pair is destroyed before its windows, which Soft-RoCE does not survive");
 	queue->state = IBV_QPS_ERR;
 	land_stale_data(qp);
 	qps[queue->qp_num % MAX_QPS] = NULL;
-	qp->device->objects--;
 	unlock();
 	free(qp);
 	return 0;
@@ -215,12 +262,11 @@ int post_send(struct ibv_qp *queue, struct ibv_send_wr *wr, struct ibv_send_wr *
 		require(r.sge.length <= MAX_INLINE, "too much inline data");
 		memcpy(r.data, (void *)r.sge.addr, r.sge.length);
 	}
-	lock();
+	lock_for_post(qp);
 	require(queue->state >= IBV_QPS_RTS, "a request is posted before the queue pair is connected");
 	require(qp->send_tail - qp->send_head < qp->depth, "send queue overrun");
 	qp->sends[qp->send_tail++ % MAX_DEPTH] = r;
-	if (queue->state == IBV_QPS_ERR)
-		enter_error_state(qp);
+	flush_posted(qp);
 	pthread_cond_signal(&work_posted);
 	unlock();
 	return 0;
@@ -229,13 +275,12 @@ int post_send(struct ibv_qp *queue, struct ibv_send_wr *wr, struct ibv_send_wr *
 int post_recv(struct ibv_qp *queue, struct ibv_recv_wr *wr, struct ibv_recv_wr **bad)
 {
 	struct qp *qp = (struct qp *)queue;
-	lock();
+	lock_for_post(qp);
 	require(qp->receive_tail - qp->receive_head < qp->depth, "receive queue overrun");
 	unsigned slot = qp->receive_tail++ % MAX_DEPTH;
 	qp->receives[slot].id = wr->wr_id;
 	qp->receives[slot].sge = *wr->sg_list;
-	if (queue->state == IBV_QPS_ERR)
-		enter_error_state(qp);
+	flush_posted(qp);
 	unlock();
 	return 0;
 }

@@ -16,7 +16,10 @@ pthread_cond_t work_posted = PTHREAD_COND_INITIALIZER;
 static struct qp *peer_of(struct qp *qp)
 {
 	struct qp *peer = qps[qp->peer % MAX_QPS];
-	if (!peer || peer->ibv.qp_num != qp->peer || peer->ibv.state < IBV_QPS_RTR || peer->ibv.state == IBV_QPS_ERR)
+	if (!peer || peer->ibv.qp_num != qp->peer || peer->ibv.state < IBV_QPS_RTR)
+		return NULL;
+	bool writes = qp->sends[qp->send_head % MAX_DEPTH].wr.opcode == IBV_WR_RDMA_WRITE;
+	if (peer->ibv.state == IBV_QPS_ERR && !(writes && peer->device->keeps_writing))
 		return NULL;
 	return qp->device->unplugged || peer->device->unplugged ? NULL : peer;
 }
@@ -97,6 +100,8 @@ static int step_send(struct qp *qp, struct qp *peer, struct request *r)
 	struct ibv_sge *buffer = &peer->receives[peer->receive_head % MAX_DEPTH].sge;
 	char *from = local_memory(qp, r, r->sge.length);
 	char *to = translate(peer, buffer->lkey, buffer->addr, r->sge.length, IBV_ACCESS_LOCAL_WRITE);
+	if ((!from && qp->orphaned) || (!to && peer->orphaned))
+		return IBV_WC_REM_OP_ERR;
 	require(from && to && r->sge.length <= buffer->length, "a send or its receive names invalid memory");
 	memcpy(to, from, r->sge.length);
 	complete_receive(peer, IBV_WC_SUCCESS, r->sge.length);
