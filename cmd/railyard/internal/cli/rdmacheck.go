@@ -16,7 +16,7 @@ func rdmaCheckCommand(s streams, do works) *cobra.Command {
 	var credentials credentialFlags
 	cmd := &cobra.Command{
 		Use:   "rdma-check",
-		Short: "Check cancel, revoke and bandwidth on RDMA devices",
+		Short: "Check cancel, revoke, pools and bandwidth on RDMA devices",
 		Long: "Run `railyard perf serve --rail DEVICE/PORT:TCP` on one host and this command on the other.\n" +
 			"It prints one line per check, and exits with 1 if any fails.",
 		Args: nothing,
@@ -44,7 +44,7 @@ func rdmaCheckCommand(s streams, do works) *cobra.Command {
 	flags := cmd.Flags()
 	flags.StringVar(&o.To, "to", "", "`ADDRESS` that railyard perf serve printed")
 	flags.StringArrayVar(&local, "rail", nil, "local `DEVICE/PORT`, once for each rail"+fabricHelp)
-	flags.IntVar(&o.Rounds, "rounds", 1000, "rounds of the cancel and revoke checks")
+	flags.IntVar(&o.Rounds, "rounds", 1000, "rounds of the pool, cancel, revoke and release checks")
 	flags.DurationVar(&o.Time, "time", 3*time.Second, "duration of each bandwidth measurement")
 	credentials.addSecret(cmd)
 	return cmd

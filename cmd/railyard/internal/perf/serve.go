@@ -55,7 +55,7 @@ func Serve(ctx context.Context, o ServeOptions) (err error) {
 	if err := s.spawn(); err != nil {
 		return errors.Join(err, shutdown(node))
 	}
-	stopChecks, err := rdmacheck.Serve(node)
+	stopChecks, err := rdmacheck.Serve(node, o.Rails)
 	if err != nil {
 		return errors.Join(err, shutdown(node))
 	}

@@ -32,12 +32,29 @@ type checker struct {
 	control      net.Conn
 	key          rma.Key
 	source, sink []byte
+	// pooledFallback is what the checks of pools have added to the node's FallbackBytes, as they do on a device without windows.
+	pooledFallback uint64
 }
 
-func (c *checker) ask(request, value byte, reply []byte) error {
+// exchange sends a request with an optional argument, and decodes the reply. Both have a fixed size.
+func (c *checker) exchange(request byte, argument, reply any) (err error) {
+	message, encoded := []byte{request, 0}, make([]byte, binary.Size(reply))
+	if argument != nil {
+		message, err = binary.Append(message, binary.BigEndian, argument)
+	}
+	if err == nil {
+		err = c.ask(message, encoded)
+	}
+	if err == nil {
+		_, err = binary.Decode(encoded, binary.BigEndian, reply)
+	}
+	return err
+}
+
+func (c *checker) ask(request, reply []byte) error {
 	err := c.control.SetDeadline(time.Now().Add(roundWait))
 	if err == nil {
-		_, err = c.control.Write([]byte{request, value})
+		_, err = c.control.Write(request)
 	}
 	if err == nil {
 		_, err = io.ReadFull(c.control, reply)
@@ -50,7 +67,7 @@ func (c *checker) ask(request, value byte, reply []byte) error {
 
 func (c *checker) renew() error {
 	var reply [rma.KeySize]byte
-	if err := c.ask(requestRenew, 0, reply[:]); err != nil {
+	if err := c.ask([]byte{requestRenew, 0}, reply[:]); err != nil {
 		return err
 	}
 	return c.key.UnmarshalBinary(reply[:])
@@ -59,7 +76,7 @@ func (c *checker) renew() error {
 // reuse has the target overwrite the upper half of its region, and returns how many bytes there had the value.
 func (c *checker) reuse(value byte) (int, error) {
 	var reply [4]byte
-	err := c.ask(requestReuse, value, reply[:])
+	err := c.ask([]byte{requestReuse, value}, reply[:])
 	return int(binary.BigEndian.Uint32(reply[:])), err
 }
 
@@ -188,7 +205,7 @@ func (c *checker) cancel(ctx context.Context) (bool, error) {
 	return errors.Is(op.Err(), rma.ErrCanceled), errors.Join(err, c.untouched())
 }
 
-// revoke has the target revoke its region and register the memory again, which makes the driver recycle keys. In half of the rounds a
+// revoke has the target end its region or buffer and expose the memory again, which makes the driver recycle keys. In half of the rounds a
 // put and a get are in flight. In the others the rails keep the old remote key, and use it once the new registration exists.
 func (c *checker) revoke(ctx context.Context) (stopped bool, err error) {
 	old := c.key
@@ -225,6 +242,7 @@ func (c *checker) revoke(ctx context.Context) (stopped bool, err error) {
 // oneSided fails if the other checks did not exercise the HCAs' access to application memory.
 func (c *checker) oneSided(context.Context) (string, error) {
 	s := c.node.Snapshot().RDMA
+	s.FallbackBytes -= c.pooledFallback
 	text := fmt.Sprintf("%d bytes without a copy, %d through the stream for want of a registration, %d failed registrations here",
 		s.ZeroCopyBytes, s.FallbackBytes, s.RegistrationFailures)
 	if s.ZeroCopyBytes == 0 || s.FallbackBytes > 0 || s.RegistrationFailures > 0 {

@@ -25,6 +25,9 @@ const (
 	roundWait   = 30 * time.Second
 )
 
+// patient keeps a busy host from causing a failover, which the pool check would blame on the device.
+var patient = rail.HealthConfig{Floor: 5 * time.Second, Ceiling: 5 * time.Second}
+
 // ErrFailed means that the report has a failed line.
 var ErrFailed = errors.New("the RDMA check failed")
 
@@ -33,7 +36,7 @@ type Options struct {
 	To     string // where `railyard perf serve` listens
 	Rails  []rail.Binding
 	Secret []byte
-	Rounds int           // of the cancel and revoke checks
+	Rounds int           // of the pool, cancel, revoke and release checks
 	Time   time.Duration // of each bandwidth measurement
 }
 
@@ -45,7 +48,8 @@ func Run(ctx context.Context, o Options, out io.Writer) (err error) {
 	restart := supervision.PolicyFunc(func(supervision.History, supervision.Failure, time.Duration) supervision.Directive {
 		return supervision.Directive{Action: supervision.Restart}
 	})
-	node, err := actors.Start(system, actors.Config{Name: "rdma-check", Rails: o.Rails, Secret: o.Secret, Policy: restart})
+	node, err := actors.Start(system, actors.Config{Name: "rdma-check", Rails: o.Rails, Secret: o.Secret, Policy: restart,
+		Health: patient})
 	if err != nil {
 		return err
 	}
@@ -81,6 +85,25 @@ func (c *checker) connect(ctx context.Context) (err error) {
 	return c.renew()
 }
 
+// pooled returns a check that runs against the target's pool, on a stream of its own.
+func (c *checker) pooled(check func(*checker, context.Context) (string, error)) func(context.Context) (string, error) {
+	return func(ctx context.Context) (_ string, err error) {
+		dialing, cancel := context.WithTimeout(ctx, roundWait)
+		defer cancel()
+		own := *c
+		if own.control, err = c.node.Dial(dialing, c.peer.Address(), pooledService); err != nil {
+			return "", err
+		}
+		defer func() { _ = own.control.Close() }()
+		before := c.node.Snapshot().RDMA.FallbackBytes
+		defer func() { c.pooledFallback += c.node.Snapshot().RDMA.FallbackBytes - before }()
+		if err := own.renew(); err != nil {
+			return "", err
+		}
+		return check(&own, ctx)
+	}
+}
+
 func (c *checker) report(ctx context.Context, out io.Writer) (result error) {
 	for _, check := range []struct {
 		name string
@@ -90,8 +113,11 @@ func (c *checker) report(ctx context.Context, out io.Writer) (result error) {
 		{"data", c.data},
 		{"put bandwidth", func(ctx context.Context) (string, error) { return c.bandwidth(ctx, c.peer.StartPut) }},
 		{"get bandwidth", func(ctx context.Context) (string, error) { return c.bandwidth(ctx, c.peer.StartGet) }},
+		{"pool", c.pooled((*checker).pool)},
 		{"cancel", func(ctx context.Context) (string, error) { return c.repeat(ctx, c.cancel) }},
 		{"revoke", func(ctx context.Context) (string, error) { return c.repeat(ctx, c.revoke) }},
+		{"release", c.pooled(func(c *checker, ctx context.Context) (string, error) { return c.repeat(ctx, c.revoke) })},
+		{"stop", c.pooled((*checker).stop)},
 		{"one-sided", c.oneSided},
 	} {
 		verdict := "ok"
@@ -99,7 +125,9 @@ func (c *checker) report(ctx context.Context, out io.Writer) (result error) {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if err != nil {
+		if errors.Is(err, actors.ErrNoService) {
+			verdict, text = "skip", "the target runs an older release"
+		} else if err != nil {
 			verdict, text, result = "FAIL", err.Error(), ErrFailed
 		}
 		if _, err := fmt.Fprintf(out, "%-4s  %-13s  %s\n", verdict, check.name, text); err != nil {

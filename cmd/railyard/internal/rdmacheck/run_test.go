@@ -15,10 +15,10 @@ import (
 
 var loopback = []rail.Binding{rail.TCP("127.0.0.1:0")}
 
-func serving(t *testing.T) *actors.Node {
-	node, err := actors.Start(actor.NewActorSystem(), actors.Config{Rails: loopback})
+func serving(t *testing.T, rails ...rail.Binding) *actors.Node {
+	node, err := actors.Start(actor.NewActorSystem(), actors.Config{Rails: rails, Health: patient})
 	require.NoError(t, err)
-	stop, err := Serve(node)
+	stop, err := Serve(node, rails)
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		stop()
@@ -29,15 +29,34 @@ func serving(t *testing.T) *actors.Node {
 
 func TestTCPKeepsTheGuaranteesButDoesNotPassForRDMA(t *testing.T) {
 	var out strings.Builder
-	err := Run(t.Context(), Options{To: serving(t).Address(), Rails: loopback, Rounds: 5, Time: time.Millisecond}, &out)
+	err := Run(t.Context(), Options{To: serving(t, loopback...).Address(), Rails: loopback, Rounds: 5, Time: time.Millisecond}, &out)
 	require.ErrorIs(t, err, ErrFailed)
-	for _, line := range []string{"FAIL  rails", "ok    data", "ok    put", "ok    get", "ok    cancel", "ok    revoke", "FAIL  one-sided"} {
+	for _, line := range []string{"FAIL  rails", "ok    data", "ok    put", "ok    get", "ok    cancel", "ok    revoke", "FAIL  one-sided",
+		"FAIL  pool", "ok    release", "FAIL  stop"} {
+		require.Contains(t, out.String(), line)
+	}
+}
+
+func TestTargetWithoutThePoolServiceIsSkippedInPart(t *testing.T) {
+	node, err := actors.Start(actor.NewActorSystem(), actors.Config{Rails: loopback})
+	require.NoError(t, err)
+	defer func() { require.NoError(t, node.Shutdown(context.Background())) }()
+	l, err := node.Listen(service)
+	require.NoError(t, err)
+	go func() {
+		if conn, err := l.Accept(); err == nil {
+			_ = (&target{node: node}).answer(conn, false) // it ends with the stream
+		}
+	}()
+	var out strings.Builder
+	require.ErrorIs(t, Run(t.Context(), Options{To: node.Address(), Rails: loopback, Rounds: 1, Time: time.Millisecond}, &out), ErrFailed)
+	for _, line := range []string{"ok    revoke", "skip  pool", "skip  release", "skip  stop"} {
 		require.Contains(t, out.String(), line)
 	}
 }
 
 func TestALateByteIsSeen(t *testing.T) {
-	c := &checker{Options: Options{To: serving(t).Address()}, node: serving(t)}
+	c := &checker{Options: Options{To: serving(t, loopback...).Address()}, node: serving(t, loopback...)}
 	require.NoError(t, c.connect(t.Context()))
 	defer c.control.Close()
 	require.NoError(t, c.untouched())

@@ -8,13 +8,19 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"sync"
 	"time"
 
 	"railyard/actors"
+	"railyard/rail"
 	"railyard/rma"
 )
 
-const service = "rdma-check"
+// The target's memory is a region on the first service, and a buffer from a pool on the second, which older releases lack.
+const (
+	service       = "rdma-check"
+	pooledService = "rdma-check-pool"
+)
 
 // The target's region has two halves. Operations that must not land aim at the upper one.
 const half = 1 << 20
@@ -28,46 +34,65 @@ const (
 
 // A request is two bytes: one of these, and its argument.
 const (
-	requestRenew = iota // revoke, overwrite, register the same memory again, and return the key
-	requestReuse        // count the argument in the upper half, and overwrite that
+	requestRenew  = iota // revoke, overwrite, register the same memory again, and return the key
+	requestReuse         // count the argument in the upper half, and overwrite that
+	requestCopies        // return why the target has copied payload
+
+	// These concern a bare queue pair, and return a queueReply. An openRequest follows the first.
+	requestOpenQueue
+	requestStopQueue
+	requestCloseQueue
 )
 
 // idleLimit is how long the target waits for a request. It exceeds the two bandwidth measurements.
 const idleLimit = 3 * MaxTime
 
-// Serve answers checks, one at a time, until stop is called.
-func Serve(node *actors.Node) (stop func(), err error) {
-	l, err := node.Listen(service)
-	if err != nil {
-		return nil, fmt.Errorf("listen for RDMA checks: %w", err)
-	}
+// Serve answers checks, one at a time, until stop is called. rails are the node's bindings.
+func Serve(node *actors.Node, rails []rail.Binding) (stop func(), err error) {
 	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
-			release := context.AfterFunc(ctx, func() { _ = conn.Close() })
-			_ = answer(node, conn) // the initiator reports the closed stream
-			release()
-			_ = conn.Close()
-		}
-	}()
-	return func() {
-		_ = l.Close()
+	var serving sync.WaitGroup
+	stop = func() {
 		cancel()
-		<-done
-	}, nil
+		serving.Wait()
+	}
+	for _, name := range []string{service, pooledService} {
+		l, err := node.Listen(name)
+		if err != nil {
+			stop()
+			return nil, fmt.Errorf("listen for RDMA checks: %w", err)
+		}
+		context.AfterFunc(ctx, func() { _ = l.Close() })
+		serving.Go(func() {
+			for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+				release := context.AfterFunc(ctx, func() { _ = conn.Close() })
+				t := target{node: node, rails: rails}
+				_ = t.answer(conn, name == pooledService) // the initiator reports the closed stream
+				release()
+				_ = conn.Close()
+			}
+		})
+	}
+	return stop, nil
 }
 
 type target struct {
 	node   *actors.Node
+	rails  []rail.Binding
+	pool   *actors.Pool // nil: the memory is registered as a region
 	memory []byte
-	region *rma.Region
+	revoke func() error // ends the current key
+	queue  *bareQueue
 }
 
-func answer(node *actors.Node, conn net.Conn) (err error) {
-	t := target{node: node, memory: make([]byte, 2*half)}
-	defer func() { err = errors.Join(err, t.revoke()) }()
+func (t *target) answer(conn net.Conn, pooled bool) (err error) {
+	if pooled { // the pool has room for one buffer, so each gets the memory of the last
+		if t.pool, err = t.node.NewPool(actors.PoolConfig{Limit: 2 * half, NoClear: true}); err != nil {
+			return err
+		}
+		defer t.pool.Close()
+	}
+	t.memory, t.revoke = make([]byte, 2*half), func() error { return nil }
+	defer func() { err = errors.Join(err, t.revoke(), t.closeQueue()) }()
 	for {
 		var request [2]byte
 		if err := conn.SetDeadline(time.Now().Add(idleLimit)); err != nil {
@@ -76,7 +101,7 @@ func answer(node *actors.Node, conn net.Conn) (err error) {
 		if _, err := io.ReadFull(conn, request[:]); err != nil {
 			return err
 		}
-		reply, err := t.handle(request[0], request[1])
+		reply, err := t.handle(request[0], request[1], conn)
 		if err != nil {
 			return err
 		}
@@ -86,30 +111,57 @@ func answer(node *actors.Node, conn net.Conn) (err error) {
 	}
 }
 
-func (t *target) handle(request, value byte) (reply []byte, err error) {
+func (t *target) handle(request, value byte, rest io.Reader) (reply []byte, err error) {
+	var open openRequest
 	switch request {
 	case requestRenew:
-		if err := t.revoke(); err != nil {
+		key, err := t.renew()
+		if err != nil {
 			return nil, err
 		}
-		fill(t.memory, reused)
-		if t.region, err = t.node.Register(t.memory, rma.RemoteRead|rma.RemoteWrite); err != nil {
-			return nil, err
-		}
-		return t.region.Key().MarshalBinary()
+		return key.MarshalBinary()
 	case requestReuse:
 		n := bytes.Count(t.memory[half:], []byte{value})
 		fill(t.memory[half:], reused)
 		return binary.BigEndian.AppendUint32(nil, uint32(n)), nil
+	case requestCopies:
+		return binary.Append(nil, binary.BigEndian, t.node.Snapshot().RDMA.Copied)
+	case requestOpenQueue:
+		if err := binary.Read(rest, binary.BigEndian, &open); err != nil {
+			return nil, err
+		}
+		fallthrough
+	case requestStopQueue, requestCloseQueue:
+		return binary.Append(nil, binary.BigEndian, t.handleQueue(request, open))
 	}
 	return nil, fmt.Errorf("unknown RDMA check request %d", request)
 }
 
-func (t *target) revoke() error {
-	if t.region == nil {
-		return nil
+// renew ends the current key, overwrites the memory, and returns a new key for it.
+func (t *target) renew() (rma.Key, error) {
+	const rights = rma.RemoteRead | rma.RemoteWrite
+	if err := t.revoke(); err != nil {
+		return rma.Key{}, err
 	}
-	return t.region.Revoke()
+	if t.pool == nil {
+		fill(t.memory, reused)
+		region, err := t.node.Register(t.memory, rights)
+		if err != nil {
+			return rma.Key{}, err
+		}
+		t.revoke = region.Revoke
+		return region.Key(), nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), roundWait)
+	defer cancel()
+	buf, err := t.pool.Lease(ctx, 2*half, rights)
+	if err != nil {
+		return rma.Key{}, err
+	}
+	t.memory, t.revoke = buf.Bytes(), buf.Release
+	fill(t.memory, reused)
+	fields, err := buf.Ref().Fields()
+	return fields.Key, err
 }
 
 func fill(b []byte, value byte) {

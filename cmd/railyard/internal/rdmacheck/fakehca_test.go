@@ -1,0 +1,47 @@
+//go:build fakehca
+
+package rdmacheck
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/ebitengine/purego"
+	"github.com/stretchr/testify/require"
+
+	"railyard/rail"
+)
+
+// test/fakehca/run starts this test. The settings are those of its libibverbs/fake.h, for the target's device.
+func TestOnTheStandIn(t *testing.T) {
+	lib, err := purego.Dlopen("libibverbs.so.1", purego.RTLD_NOW)
+	require.NoError(t, err)
+	var set func(device int32, name string, value int64)
+	purego.RegisterLibFunc(&set, lib, "fake_set")
+	for name, c := range map[string]struct {
+		setting string
+		value   int64
+		lines   []string
+		result  error
+	}{
+		"sound device":      {"keeps_writing", 0, []string{"without a copy\nok    cancel", "ok    release", "ok    stop"}, nil},
+		"no windows":        {"alloc_mw.errno", int64(syscall.EOPNOTSUPP), []string{"ok    pool", "no safe memory windows"}, nil},
+		"goes on writing":   {"keeps_writing", 1, []string{"FAIL  stop", "late bytes landed after the queue pair had stopped"}, ErrFailed},
+		"windows stay open": {"keeps_windows", 1, []string{"FAIL  release", "late bytes landed in reused memory"}, ErrFailed},
+	} {
+		t.Run(name, func(t *testing.T) {
+			set(1, c.setting, c.value)
+			defer set(1, c.setting, 0)
+			var out strings.Builder
+			err := Run(t.Context(), Options{To: serving(t, rail.Verbs("fake1", 1)).Address(), Rails: []rail.Binding{rail.Verbs("fake0", 1)},
+				Rounds: 6, Time: time.Millisecond}, &out)
+			t.Log(out.String())
+			require.ErrorIs(t, err, c.result)
+			for _, line := range c.lines {
+				require.Contains(t, out.String(), line)
+			}
+		})
+	}
+}
