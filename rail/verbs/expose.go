@@ -94,10 +94,11 @@ func (c *Conn) exposeNow(region *rma.Region) (_ rail.Exposed, retry <-chan struc
 
 // newExposure is called with exposures.mu held.
 func (c *Conn) newExposure(region *rma.Region) (e *exposure, retry <-chan struct{}, err error) {
+	if c.exposures.closed || !c.usable() { // the domain may not be set yet
+		return nil, nil, errExposeClosed
+	}
 	x, d := &c.exposures, c.domain
 	switch {
-	case x.closed || !c.usable():
-		err = errExposeClosed
 	case isSubregion(region):
 		err = c.refuseSubregion(region)
 	case d.shared && region.Len() > maxWindow: // checked first, because the private domain has to pin the region anew
