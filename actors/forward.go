@@ -59,7 +59,8 @@ func (p *peer) notify(id, typeName string, d detail) {
 
 func (p *peer) sendNotice(typeName string, about *endpoint.Ref, payload []byte, receipt *endpoint.Receipt) {
 	_ = p.route.TrySend(&endpoint.Outgoing{
-		System: true, Target: endpoint.NewRefOnce(noticeTarget), Type: p.typeName(typeName), Sender: about, Payload: payload, Receipt: receipt,
+		System: true, Target: endpoint.NewRefOnce(noticeTarget), Type: p.typeName(typeName), Sender: about,
+		Payload: payload, Receipt: receipt,
 	})
 }
 
