@@ -167,7 +167,10 @@ func (r *round) usable(c *candidate) bool {
 	case rec == nil:
 		return false
 	case c.rail != nil:
-		return c.up() || c.rail.State != Abandoned && c.routed() && r.before(rec.graceEnd)
+		// A first attempt ends by its own timeouts. One that is merely slow, as on a starved host, must not set off probes of all other
+		// pairs, which would slow it further.
+		dialing := c.rail.State == Dialing && !r.outage
+		return c.up() || c.rail.State != Abandoned && c.routed() && (dialing || r.before(rec.graceEnd))
 	case rec.result != Reached || c.away():
 		return false
 	}

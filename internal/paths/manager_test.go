@@ -178,6 +178,21 @@ func TestAPairIsTriedAlthoughThePeerHasNoRouteBack(t *testing.T) {
 	require.Equal(t, "0-0 1-1", newWorld(behindNAT).run(time.Second).String())
 }
 
+func TestASlowFirstDialSetsOffNoProbes(t *testing.T) {
+	topology := between("10.1.0.1/24 10.1.1.1/24 10.1.2.1/24", "10.2.0.1/24 10.2.1.1/24 10.2.2.1/24")
+	var rails []Rail
+	for i, state := range []State{Up, Dialing, Dialing} {
+		rails = append(rails, Rail{Path{Pair: topology.pair(i, i)}, state})
+	}
+	var m Manager
+	for now := time.Second; now < 5*time.Second; now += 100 * time.Millisecond {
+		plan := m.Plan(now, topology, rails)
+		require.Empty(t, slices.Concat(plan.Probe, plan.Start, plan.Stop))
+	}
+	rails[1].State = Down
+	require.NotEmpty(t, m.Plan(5*time.Second, topology, rails).Probe)
+}
+
 func TestAddressesThatFitNothing(t *testing.T) {
 	for want, a := range map[error]Address{
 		errOtherKind: {Kind: "verbs", Address: "10.0.1.2:1"}, errNoAddress: {Kind: "tcp"}, errOtherFamily: {Kind: "tcp", Address: "[fd00::2]:1"},

@@ -3,6 +3,7 @@ package railset
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -76,7 +77,8 @@ func (s *Set) warnOfUnnamedNICs() {
 func (s *Set) warnOfSharedNICs() {
 	t := s.Topology()
 	have, possible := t.Independent(s.PathsUp()), min(len(t.Local.NICs()), len(t.Remote.NICs()))
-	if have == 0 || have >= possible || t.SameHost {
+	dialing := slices.ContainsFunc(s.rails.list, func(r *Rail) bool { return s.view.opener && s.pathState(r) == paths.Dialing })
+	if have == 0 || have >= possible || t.SameHost || dialing { // the end of that dial has the paths assessed again
 		return
 	}
 	fixes := t.Fixes(s.pathsOf(func(r *Rail) bool { return r.history.everUp })) // a cut cable is no fault of the settings
