@@ -114,17 +114,22 @@ func (s *Scheduler) judge(now time.Duration) {
 // known returns the rate that the path is expected to deliver, without the benefit of any other path's.
 func (p *Path) known() float64 { return p.goodput(probeLimit) }
 
-// setAside removes the degraded carriers that would need longer for one chunk than the lead for the whole load, or that
-// would add next to nothing to its rate.
+// setAside removes the degraded carriers that would need longer for a sample of data than the lead for the whole load. Any other keeps
+// taking chunks, however few, and so shows a repair at once.
 func (s *Scheduler) setAside() {
 	load := s.lead.delay + s.demand.size()*s.lead.perByte
 	s.carriers = slices.DeleteFunc(s.carriers, func(p *Path) bool {
-		chunk := p.delay + minChunk*p.perByte
+		sample := p.delay + sampleBytes*p.perByte
 		if !p.carries {
-			chunk *= 2 // a load near the limit must not move it in and out
+			sample *= 1.5 // a load near the limit must not move it in and out
 		}
-		return p != s.lead && p.degraded.holds && (chunk > load || p.perByte > degradedFactor/2*s.lead.perByte)
+		return p != s.lead && p.degraded.holds && sample > load
 	})
+}
+
+// chunksOnly reports whether a degraded carrier adds too little to be trusted with messages, of which a late one holds up all others.
+func (p *Path) chunksOnly() bool {
+	return p.degraded.holds && p.perByte > degradedFactor/2*p.s.lead.perByte
 }
 
 // judgeTakeover decides whether standby paths carry data beside the active ones.

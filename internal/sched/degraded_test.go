@@ -50,3 +50,14 @@ func TestTheFailureOfTheBetterPathIsNoRecovery(t *testing.T) {
 	w.run(3*time.Second, 256<<10)
 	assert.True(t, lossy.DegradedChanged())
 }
+
+func TestTheOnsetOfLossShowsAfterALongCleanHistory(t *testing.T) {
+	var l lossEstimate
+	for i := range time.Duration(1000) {
+		l.add(i*ms, 100, 0)
+	}
+	for i := range time.Duration(6) {
+		l.add(time.Second+i*50*ms, 50, 5)
+	}
+	assert.Greater(t, l.ratio(), stallingLoss/2)
+}

@@ -62,11 +62,8 @@ func (p *Path) expected(n float64) float64 { return p.latency() + n*p.perByte }
 func (p *Path) lossy() bool { return p.stall() > timeout/10 }
 
 const (
-	// Latencies within rttNoise are equal. Each second of RTT beyond the lead's and rttSlack costs farPenalty more, since TCP needs
-	// several round trips to open its window or to repair a loss.
-	rttNoise   = 200 * time.Microsecond
-	rttSlack   = 5 * time.Millisecond
-	farPenalty = 4
+	// Latencies within rttNoise are equal.
+	rttNoise = 200 * time.Microsecond
 	// assumedRate applies until some path has shown its capacity.
 	assumedRate = 1e9
 )
@@ -97,8 +94,5 @@ func (s *Scheduler) priceDelays() {
 	for _, p := range s.carriers {
 		p.risk = max(p.stall()-2*s.lead.stall(), 0)
 		p.delay = max(p.latency()-nearest-rttNoise.Seconds(), 0) + p.risk
-		if s.lead.rtt.count > 0 {
-			p.delay += farPenalty * max(p.rtt.value-s.lead.rtt.value-rttSlack, 0).Seconds()
-		}
 	}
 }

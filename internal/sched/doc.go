@@ -6,6 +6,7 @@
 //   - The lead is the path that would serve the session's present load best on its own (lead.go).
 //   - Each message batch, operation or chunk goes to the carrier that would deliver it first ([Path.Finish]). A path that is more likely
 //     to stall than the lead must be ahead by the length of such a stall. Small traffic stays on one home path until a queue builds there.
+//   - Data measures a path. Probes only guess at the rate of an idle one, and a bounded share of data then tests the guess.
 //   - A path is degraded if another would deliver many chunks before it delivers one (degraded.go). It is then set aside, unless the load
 //     is so large that it still helps. A standby stands in for degraded active paths, and a drain does not rely on one.
 //

@@ -15,6 +15,8 @@ const (
 	stallsAveraged = 8
 	// lightLoad is the most traffic, in bytes, beside which a ping measures the path rather than a queue.
 	lightLoad = 16 << 10
+	// sampleBytes is the least data that measures a rate.
+	sampleBytes = 32 << 10
 )
 
 // rateEstimate measures bytes acknowledged per second of time with bytes in flight.
@@ -22,8 +24,10 @@ type rateEstimate struct {
 	value float64
 	// limit is set if value is the path's capacity. Otherwise no queue was seen, and value is a lower bound.
 	limit bool
-	// probed is set if value comes from probes, which do not show what loss costs.
+	// probed is set if value comes from probes, which show neither what loss costs nor a shaper that refills between two of them.
 	probed bool
+	// latest is the latest sample of data, or 0.
+	latest float64
 	at     time.Duration
 	// averaged is how many seconds of data have been averaged into value since it was last replaced.
 	averaged float64
@@ -39,7 +43,7 @@ func (r *rateEstimate) add(now time.Duration, n, inFlight uint64) bool {
 	elapsed := now - r.since
 	r.since, r.busy, r.bytes = now, r.busy+elapsed, r.bytes+n
 	r.area += float64(inFlight) * elapsed.Seconds()
-	return r.bytes >= 32<<10 && (r.busy >= 10*time.Millisecond || r.bytes >= 1<<20 && r.busy >= 200*time.Microsecond)
+	return r.bytes >= sampleBytes && (r.busy >= 10*time.Millisecond || r.bytes >= 1<<20 && r.busy >= 200*time.Microsecond)
 }
 
 // sampleRate applies a complete sample. unqueued is the longest that a byte stays in flight on a path without a queue.
@@ -51,20 +55,19 @@ func (p *Path) sampleRate(now, unqueued time.Duration) {
 	queued := delayed && r.area/busy >= lightLoad
 	p.evidence.addData(now, r.busy, r.bytes, delayed)
 	switch {
-	case r.limit && (queued || p.lossy() && sample > r.value): // each stall refills a shaper, so a burst proves nothing
+	// Each stall of a lossy path refills a shaper, so a burst proves nothing there.
+	case r.limit && (queued && !r.probed || p.lossy() && (queued || sample > r.value)):
 		r.averaged += busy
 		memory := max(min(stallsAveraged*p.stall(), p.stall()+r.averaged), busy)
 		weight := min(max(busy/rateMemory.Seconds(), 0.3), busy/memory)
 		r.value = p.goodput(0)
 		r.value, r.probed, r.at = r.value+(sample-r.value)*weight, false, now
 	case queued, sample > r.value:
-		// A slow path that delivers a burst, and still late, has not lost its limit. If it has, probes will show that.
-		stays := r.limit && (sample < 2*r.value || delayed && sample < probeLimit/2)
-		r.value, r.limit, r.probed, r.at, r.averaged = sample, queued || stays, false, now, 0
+		r.value, r.limit, r.probed, r.at, r.averaged = sample, queued || r.limit && sample < 2*r.value, false, now, 0
 	case sample > r.value/2:
 		r.at = now
 	}
-	r.busy, r.bytes, r.area = 0, 0, 0
+	r.latest, r.busy, r.bytes, r.area = sample, 0, 0, 0
 }
 
 // rttEstimate is the round-trip time without queues: any ping can lower it, and only several under light load can raise it.

@@ -14,8 +14,6 @@ const (
 	demandMemory = time.Second
 	// tolerance is how much slower than the quickest path the lead may be, in return for shorter stalls.
 	tolerance = 1.15
-	// inertia is the advantage of the present lead.
-	inertia = 1.08
 )
 
 // demand describes the session's recent load. Its sums decay.
@@ -83,9 +81,6 @@ func (s *Scheduler) chooseLead(now time.Duration) {
 		worst := mean + p.stall()
 		if p.behindPeer() { // our replies do not pass through that queue, so it must not drive them onto a lossy path
 			mean -= p.rtt.value.Seconds()
-		}
-		if p == old {
-			mean, worst = mean/inertia, worst/inertia
 		}
 		if mean <= limit && worst < least {
 			s.lead, least = p, worst

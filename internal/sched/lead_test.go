@@ -54,3 +54,15 @@ func TestThePeersQueueDoesNotDriveRepliesOntoALossyPath(t *testing.T) {
 		assert.Equal(t, staysClean, w.Home() == clean.Path, "%d bytes every 10 ms", inbound)
 	}
 }
+
+func TestRequestsWithPausesPreferACleanPathToANearerLossyOne(t *testing.T) {
+	w := newNetwork(2)
+	lossy, clean := w.links[0], w.links[1]
+	lossy.lossEvery, clean.roundTrip = 50, 3*ms
+	w.run(time.Second, deepLoad)
+	for range 500 {
+		w.run(ms/10, 4<<10)
+		w.run(20*ms, 0)
+	}
+	assert.Same(t, clean.Path, w.Home())
+}

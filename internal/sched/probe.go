@@ -20,26 +20,23 @@ const (
 	// proofTime is how long a proven path waits for the rest of its train.
 	proofTime = 100 * time.Millisecond
 
-	// An idle path is probed at most every refreshEvery, with at most 1/refreshPart of what this end sends and of its own rate. The
-	// pause doubles, up to maxCalm times, with each train that finds nothing new, and up to limitedCalm times if the path has a
-	// limit that may yet be lifted.
-	// One that is set aside is probed every retryEvery, however light that traffic is.
+	// An idle path is probed at most every refreshEvery, with at most 1/refreshPart of what this end sends and of its own rate. The pause
+	// doubles, up to maxCalm times, with each train that finds it as good as the lead. One that is set aside is probed every retryEvery,
+	// however light that traffic is.
 	refreshEvery = time.Second
 	refreshPart  = 8
 	maxCalm      = 5
-	limitedCalm  = 3
-	retryEvery   = 5 * time.Second
+	retryEvery   = 4 * time.Second
 	// standbyEvery is how often a standby is probed while the active paths are slow or lossy, and a degraded path while there is no
 	// traffic.
 	standbyEvery = time.Minute
 )
 
-// prober measures a path that application data does not.
+// prober measures a path that application data does not. Its rate is only a guess, which data then tests (see Path.Finish).
 type prober struct {
 	running bool
 	waiting bool // for an answer
-	urgent  bool // the path has just lost its traffic, perhaps to a wrong estimate
-	calm    int  // trains in a row that have found nothing
+	calm    int  // trains in a row that have found nothing wrong
 	round   int
 	sentAt  time.Duration
 	base    time.Duration    // the quickest plain round
@@ -57,7 +54,7 @@ func (p *Path) refresh(now time.Duration) {
 	if r.running {
 		return
 	}
-	if !p.trial.unproven && !r.urgent && now-r.at >= refreshEvery && p.acked-r.acked > (s.sent-r.sent)/uint64(8*len(s.paths)) {
+	if !p.trial.unproven && now-r.at >= refreshEvery && p.acked-r.acked > (s.sent-r.sent)/uint64(refreshPart*len(s.paths)) {
 		r.at, r.traffic, r.sent, r.acked = now, s.traffic, s.sent, p.acked
 	}
 	if p.needsTrain(now) {
@@ -66,43 +63,44 @@ func (p *Path) refresh(now time.Duration) {
 }
 
 func (p *Path) needsTrain(now time.Duration) bool {
-	r, s := &p.probe, p.s
-	switch {
+	switch age := now - p.probe.at; {
 	case p.trial.unproven:
 		return now >= p.trial.probeAt()
 	case p.Use >= Draining || p.backlog() >= ProbeSize/8:
 		return false
-	case p.proving(), p.degraded.holds && now-r.at >= standbyEvery:
+	case p.proving(), p.degraded.holds && age >= standbyEvery:
 		return true
-	case s.traffic == r.traffic:
+	case p.s.traffic == p.probe.traffic:
 		return false
 	case !p.rival:
-		return p.Use == Standby && s.wantsStandby(now, p)
-	case s.rivals < 2:
-		return false
-	case r.urgent && p.carries: // only the home path has moved, which a quiet session does for every hiccup
-		return s.sent-r.sent >= proofs*ProbeSize && now-r.at >= refreshEvery || now-r.at >= standbyEvery
-	case r.urgent, !p.carries && now-r.at >= retryEvery:
-		return true
-	case p.acked == r.acked && p.rate.limit && p.rate.value*degradedFactor/2 < s.lead.evidence.shown &&
-		p.evidence.ceiling() > 2*p.rate.value:
-		return now-r.at >= refreshEvery/4 // it seems far slower than the lead, and a judgment needs more measurements
+		return p.Use == Standby && p.s.wantsStandby(now, p)
 	default:
-		budget, pause := refreshPart*max(r.round, proofs)*ProbeSize, refreshEvery<<r.calm
-		if p.rate.limit {
-			pause = max(pause, time.Duration(min(float64(budget)/p.rate.value, retryEvery.Seconds())*float64(time.Second)))
-		}
-		return now-r.at >= pause && s.sent-r.sent >= uint64(budget*(s.rivals-1))
+		return p.s.rivals > 1 && p.stale(age)
 	}
 }
 
-// wantsStandby reports whether an idle standby must be measured, because it might take over. It may be metered, so it is probed rarely
-// unless its last result says that it would.
+// stale reports whether an idle path that may carry data is due for a train, age after the last.
+func (p *Path) stale(age time.Duration) bool {
+	r, s := &p.probe, p.s
+	budget, pause := refreshPart*max(r.round, proofs)*ProbeSize, refreshEvery<<r.calm
+	if p.rate.limit {
+		if p.rate.value*degradedFactor/2 < s.lead.evidence.shown && p.evidence.ceiling() > 2*p.rate.value {
+			return age >= refreshEvery/4 // it seems far slower than the lead, and a judgment needs more measurements
+		}
+		pause = max(pause, time.Duration(min(float64(budget)/p.rate.value, retryEvery.Seconds())*float64(time.Second)))
+	}
+	return age >= pause && s.sent-r.sent >= uint64(budget*(s.rivals-1)) || !p.carries && age >= retryEvery
+}
+
+// wantsStandby reports whether an idle standby must be measured, because it might take over from all carriers together. It may be
+// metered, so it is probed rarely unless its last result says that it would.
 func (s *Scheduler) wantsStandby(now time.Duration, p *Path) bool {
-	lead, age := s.lead, now-p.probe.at
-	slow := lead.rate.limit && lead.known()*standbyFactor < probeLimit
-	promising := s.takeover.suspected() || lead.known()*standbyFactor < p.known() ||
-		lead.stall() > timeout/2+2*p.stall() && age >= retryEvery
+	lead, age, all := s.lead, now-p.probe.at, 0.0
+	for _, q := range s.carriers {
+		all += q.known()
+	}
+	slow := lead.rate.limit && all*standbyFactor < probeLimit
+	promising := s.takeover.suspected() || all*standbyFactor < p.known() || lead.stall() > timeout/2+2*p.stall() && age >= retryEvery
 	return (slow || lead.lossy()) && (p.probe.at == 0 || age >= standbyEvery || promising && age >= refreshEvery)
 }
 
@@ -162,46 +160,26 @@ func (p *Path) concludeTrain(now time.Duration) bool {
 	took := r.recent
 	slices.Sort(took[:])
 	limit := took[0]-base > noise
-	countsLoss := (p.loss.lost > 0 || p.s.lead != nil && p.s.lead.lossy()) && now-r.at < lossTrainTime // it shows only in many packets
-	if r.round < plainRounds+trainRounds && (!limit || countsLoss) {
-		return false
-	}
 	sample := ProbeSize / noise.Seconds()
 	switch {
-	case limit && p.lossy() && (p.loss.ratio()*ProbeSize/packetSize > 0.25 || (took[1]-took[0]).Seconds() > revealTime/2):
-		// The others have probably waited for a retransmission, which goodput allows for.
+	case limit && p.lossy(): // the others have probably waited for a retransmission, which goodput allows for
 		sample = ProbeSize / (took[0] - base).Seconds()
 	case limit: // the median, as the first of them may have used the rest of a shaper's burst
 		sample = ProbeSize / (took[1] - base).Seconds()
 	}
-	// Data suffers if an improvement is not real.
-	if rate.limit && sample > rate.value*3/2 && r.round < 2*trainRounds && now-r.at < 2*lossTrainTime {
+	// An improvement must outlast a shaper's burst, and loss shows only in many packets.
+	improves := !limit || rate.limit && sample > rate.value*3/2
+	countsLoss := (p.loss.lost > 0 || p.s.lead != nil && p.s.lead.lossy()) && now-r.at < lossTrainTime
+	if r.round < plainRounds+trainRounds && (improves || countsLoss) {
 		return false
 	}
-	p.applyTrain(now, sample, limit)
-	return true
-}
-
-// applyTrain records the rate that a train has measured. limit says that it is the path's capacity.
-func (p *Path) applyTrain(now time.Duration, sample float64, limit bool) {
-	r, rate := &p.probe, &p.rate
-	// A shaper lets probes pass quickly that come more slowly than its rate, as they do on a long path, or that fit its burst.
 	pace := float64((r.round-plainRounds)*ProbeSize) / max(now-r.at, 1).Seconds()
-	if step := rate.value * 3 / 2; rate.limit && sample > step && (pace < step || r.round < 2*trainRounds) {
-		sample, limit = step, true
-	} else if rate.limit && p.lossy() && sample > max(step, pace*3/2) { // each stall refills the shaper
-		sample, limit = max(step, pace*3/2), true
-	}
 	p.evidence.addTrain(min(pace, sample), sample, limit)
-	switch {
-	case p.lossy() || limit && (sample >= rate.value*3/2 || sample < rate.value*2/3):
-		r.calm = 0
-	case limit:
-		r.calm = min(r.calm+1, limitedCalm)
-	default:
-		r.calm = min(r.calm+1, maxCalm)
-	}
 	if rate.limit, rate.at = limit, now; limit || sample >= rate.value {
 		rate.value, rate.probed, rate.averaged = sample, true, 0
 	}
+	if r.calm = min(r.calm+1, maxCalm); p.lossy() || limit && p.s.lead != nil && 2*sample < p.s.lead.rate.value {
+		r.calm = 0
+	}
+	return true
 }

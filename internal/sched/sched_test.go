@@ -264,6 +264,18 @@ func TestRolesTakeOverInTurnAndHandBack(t *testing.T) {
 	assert.Equal(t, []*Path{w.links[Active].Path}, w.carriers)
 }
 
+// Each of many connections is slow, and more so on a starved host. Together they are not.
+func TestAStandbyIsNotProbedBesideManyConnectionsThatAreFastTogether(t *testing.T) {
+	w := newNetwork(17)
+	standby := w.links[16]
+	standby.Use = Standby
+	for _, l := range w.links[:16] {
+		l.speed = fast / 10
+	}
+	w.run(3*time.Second, 2<<20)
+	assert.Zero(t, standby.probes)
+}
+
 func TestAFlowThatMustDrainMovesOnlyForAClearGain(t *testing.T) {
 	w := newNetwork(2)
 	w.run(time.Second, 256<<10)

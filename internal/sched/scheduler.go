@@ -5,8 +5,12 @@ import (
 	"time"
 )
 
-// dwell is the least time between two voluntary moves of the home path.
-const dwell = 500 * time.Millisecond
+const (
+	// dwell is the least time between two voluntary moves of the home path.
+	dwell = 500 * time.Millisecond
+	// rttSlack takes the place of rttNoise while the home path has had only a few pings.
+	rttSlack = 5 * time.Millisecond
+)
 
 // Scheduler holds the paths of one session. The zero value has none.
 type Scheduler struct {
@@ -143,9 +147,7 @@ func (s *Scheduler) weigh(now time.Duration) (changed bool) {
 	s.ramping = false
 	for _, p := range s.paths {
 		carries := slices.Contains(s.carriers, p)
-		if carries != p.carries {
-			changed, p.probe.urgent = true, !carries && p.Up
-		}
+		changed = changed || carries != p.carries
 		if p.carries, p.weight = carries, 0; carries {
 			p.weight = max(p.trial.weight(now), rampStart) / most
 			s.ramping = s.ramping || p.weight < 1
@@ -171,7 +173,7 @@ func (s *Scheduler) chooseHome(now time.Duration) {
 		}
 	}
 	if old != nil && old.carries && s.home != old {
-		s.stayUntil, old.probe.urgent = now+dwell, s.home.quickerThan(old)
+		s.stayUntil = now + dwell
 	}
 }
 

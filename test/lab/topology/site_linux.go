@@ -24,7 +24,7 @@ type site struct {
 	// renumbered counts the addresses that were handed out after the start.
 	renumbered int
 	proxies    []net.Listener
-	accepting sync.WaitGroup // the proxies
+	accepting  sync.WaitGroup // the proxies
 }
 
 type host struct {

@@ -94,6 +94,16 @@ func TestADistantShapedRailDoesNotStallAFloodOfMessages(t *testing.T) {
 	}
 }
 
+// The bucket refills while the rail is idle, so its first 128 KiB always pass at once.
+func TestASlowRailWithADeepBucketDoesNotStallAStream(t *testing.T) {
+	slow := lan(1, 0)
+	slow.Burst = 128 << 10
+	s := scenario(t, "stream", 1, lan(40, 0), slow)
+	got, alone := play(s, 2*window, false)[0], play(s.Alone(0), window, false)[0]
+	assert.Greater(t, got.PerSecond, 0.98*alone.PerSecond)
+	assert.Less(t, got.P99, alone.P99*5/4)
+}
+
 func TestCongestionDrivesNoSenderOffTheFastPlane(t *testing.T) {
 	fast, slow := lan(30, 0), lan(3, 0)
 	fast.Queue, slow.Queue = 32<<10, 1<<20
@@ -126,6 +136,29 @@ func TestADegradedRailIsSetAsideUntilItHeals(t *testing.T) {
 		assert.False(t, w.lane(1).Quality().Degraded)
 		assert.InDelta(t, 0.5, w.share(1), 0.1)
 	}
+}
+
+func TestARepairedRailIsBackWithinSeconds(t *testing.T) {
+	for _, c := range []struct {
+		load  string
+		delay time.Duration
+	}{{"bulk", 5 * time.Millisecond}, {"bulk", 25 * time.Millisecond}, {"put4k", 2 * time.Millisecond}, {"messages", 5 * time.Millisecond}} {
+		sound := steergen.Rail{Rate: 30 * mbit, Queue: 128 << 10, Burst: 32 << 10, Delay: c.delay}
+		w := newWorld(scenario(t, c.load, 1, sound, sound))
+		w.run(2*time.Second, nil)
+		w.planes[1].Rate = 0.6 * mbit
+		w.run(6*time.Second, nil)
+		w.planes[1].Rail = sound
+		w.run(settle, nil)
+		assert.Greater(t, w.share(1), 0.3, "%v", c)
+	}
+}
+
+func TestADistantFastRailIsUsedBesideANearSlowOne(t *testing.T) {
+	far := lan(40, 0)
+	far.Delay = 20 * time.Millisecond
+	s := scenario(t, "put4k", 1, lan(6, 0), far)
+	assert.Greater(t, play(s, window, false)[0].PerSecond, 0.9*play(s.Alone(1), window, false)[0].PerSecond)
 }
 
 func TestADegradedRailHelpsWithALoadThatTheOtherCannotDeliverSooner(t *testing.T) {
