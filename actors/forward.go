@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
+	"sync/atomic"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -68,6 +70,7 @@ func (p *peer) sendNotice(typeName string, about *endpoint.Ref, payload []byte, 
 type foreignRequest struct {
 	process
 	request.Request
+	announced atomic.Bool // the caller has been sent a forwardedType
 }
 
 func newForeignRequest(p *peer, id string, forwarded bool) *foreignRequest {
@@ -97,9 +100,12 @@ func (*foreignRequest) Caller() (context.Context, bool) { return nil, false }
 
 // Finish implements request.Waiter.
 func (f *foreignRequest) Finish(_ any, err error) {
-	if err == nil {
+	switch {
+	case err == nil:
 		f.peer.notify(f.id, releasedType, detail{})
-	} else {
+	case f.announced.Load() && errors.Is(err, rma.ErrOutcomeUnknown): // a message could overtake the announcement, and end the call
+		f.peer.notify(f.id, unknownType, detail{text: strings.TrimPrefix(err.Error(), rma.ErrOutcomeUnknown.Error()+": ")})
+	default:
 		f.reportFailure(err)
 	}
 }
@@ -128,6 +134,7 @@ func (q *requests) forwarding(sender *actor.PID, to *peer) *endpoint.Receipt {
 	hop, carrier := q.hops.Use(sender.Address, to.address, new(carrier))
 	caller.notify(sender.Id, forwardedType, detail{number: hop.ID, text: hop.Address})
 	if f, ok := protoactor.Bound(sender).(*foreignRequest); ok {
+		f.announced.Store(true)
 		f.Leave()
 	} else { // an actor has copied the PID
 		caller.notify(sender.Id, releasedType, detail{})
@@ -189,8 +196,8 @@ func (q *requests) receiveNotice(from *endpoint.Endpoint, d *session.Delivery) b
 		}
 	case kind == releasedType:
 		r.DropAt(from, nil)
-	case about.text == request.ErrPanicked.Error():
-		r.DropAt(from, rma.Unknown(request.ErrPanicked))
+	case about.text != "":
+		r.DropAt(from, rma.Unknown(fmt.Errorf("at %s: %.512q", from.Address(), about.text)))
 	default:
 		lost := fmt.Errorf("%s lost the node to which it forwarded the request: %w", from.Address(), rma.ErrEndpointDown)
 		r.DropAt(from, rma.Unknown(lost))

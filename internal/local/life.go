@@ -82,7 +82,7 @@ func (l *Life) InvokeUserMessage(message any) {
 		}
 	}
 	request := requestOf(message)
-	if request != nil {
+	if request != nil && protoactor.Stopping(l.process) {
 		l.checkStopped() // it may have stopped before it had hooks
 	}
 	switch stopped := l.stopped.Load(); {

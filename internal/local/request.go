@@ -36,6 +36,9 @@ func requestOf(message any) Request {
 
 // Handover is a message on its way to a process.
 type Handover struct {
+	// Followed means that the process is an actor that has a Life, so that no later message to it needs Hand.
+	Followed bool
+
 	routed Request
 	mark   int32
 }
@@ -44,8 +47,11 @@ type Handover struct {
 // afterwards.
 func Hand(system *actor.ActorSystem, id string, p actor.Process, message any) Handover {
 	request := requestOf(message)
-	if request == nil || Follow(p) != nil || p == actor.Process(system.DeadLetter) {
+	if request == nil || p == actor.Process(system.DeadLetter) {
 		return Handover{}
+	}
+	if Follow(p) != nil {
+		return Handover{Followed: true}
 	}
 	if _, remote := p.(Remote); remote {
 		return Handover{}
@@ -59,7 +65,7 @@ func Hand(system *actor.ActorSystem, id string, p actor.Process, message any) Ha
 			if _, poison := inner.(*actor.PoisonPill); !poison {
 				l.router.Store(true)
 				l.InterceptSends(l)
-				return Handover{request, request.Route()}
+				return Handover{routed: request, mark: request.Route()}
 			}
 		}
 	}

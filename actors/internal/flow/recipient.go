@@ -25,6 +25,7 @@ type Recipient struct {
 	box     protoactor.Mailbox
 	// prompt means that a rail's reader may post to it. Any other recipient gets its messages from a relay.
 	prompt, router bool
+	followed       atomic.Bool // see hand
 	routees        atomic.Pointer[routees]
 }
 
@@ -142,7 +143,7 @@ func (t *routees) collect(r *Recipient, seen map[string]bool) bool {
 
 // Send posts a user message that was addressed to id, as a local sender would.
 func (r *Recipient) Send(id string, message any) {
-	defer local.Hand(r.node.System, r.id, r.process, message).Done()
+	defer r.hand(message).Done()
 	switch system := r.node.System; {
 	case r.id == deadLetterID || r.gone():
 		system.DeadLetter.SendUserMessage(system.NewLocalPID(id), message)
@@ -155,10 +156,20 @@ func (r *Recipient) Send(id string, message any) {
 	}
 }
 
+// hand is local.Hand. That has nothing more to do once the actor is followed, and would cost a rail's reader several cache misses.
+func (r *Recipient) hand(message any) (h local.Handover) {
+	if !r.followed.Load() {
+		if h = local.Hand(r.node.System, r.id, r.process, message); h.Followed {
+			r.followed.Store(true)
+		}
+	}
+	return h
+}
+
 // Expect precedes posting messages to the recipient's Inbox.
 func (r *Recipient) Expect(messages []any) {
 	for _, m := range messages {
-		local.Hand(r.node.System, r.id, r.process, m).Done()
+		r.hand(m).Done()
 	}
 }
 
