@@ -60,11 +60,10 @@ func judge(p *program.Program, got world.Result, baselines []baseline) (found []
 		}
 		found = append(found, list...)
 	}
-	for _, b := range baselines {
-		if got.Heap > b.Heap+max(b.Heap, p.MaxMemory())/2 {
-			return append(found, finding{wholeRun, bloated,
-				fmt.Sprintf("the nodes hold %s, and %s in %s", program.Size(got.Heap), program.Size(b.Heap), b.name)})
-		}
+	// Only the oldest release counts: v0.3.0 may hold less because it has refused messages.
+	if len(baselines) > 0 && got.Heap > baselines[0].Heap+max(baselines[0].Heap, p.MaxMemory())/2 {
+		found = append(found, finding{wholeRun, bloated,
+			fmt.Sprintf("the nodes hold %s, and %s in %s", program.Size(got.Heap), program.Size(baselines[0].Heap), baselines[0].name)})
 	}
 	return found
 }
@@ -141,7 +140,9 @@ func round(d time.Duration) time.Duration { return d.Round(time.Millisecond) }
 func judgeMixed(p *program.Program, got world.Result, baselines []baseline) []finding {
 	last := len(baselines) - 1
 	known := judge(p, baselines[last].Result, baselines[:last])
-	return slices.DeleteFunc(judge(p, got, baselines[last:]), func(f finding) bool {
+	old := baselines[last]
+	old.Heap = max(old.Heap, baselines[0].Heap)
+	return slices.DeleteFunc(judge(p, got, []baseline{old}), func(f finding) bool {
 		if f.flow == wholeRun {
 			return false
 		}
