@@ -13,6 +13,10 @@ const (
 	memoryHeld exception = "the memory is held"
 	// It adds to the backlog of a stuck actor, so backpressure is meant for it. MaxMemory starts that earlier than v0.2.0 did.
 	causesBacklog exception = "it causes the backlog"
+	// Its node shuts down while it waits for an actor that holds its share of MaxMemory. v0.2.0 took such messages without a bound.
+	leavesBacklog exception = "it leaves a backlog behind"
+	// In a mixed run, it floods a slow actor beside nodes of v0.2.0, which ignore pauses (judgeMixed).
+	olderRivals exception = "older senders crowd it out"
 	// A release gave it more than its fair share, at the cost of other flows or of memory. Only so much of that counts (trial.against).
 	beyondShare exception = "it had more than its share"
 )
@@ -27,6 +31,8 @@ func (m model) exception(f *program.Flow) exception {
 		return peerFails
 	case ofPeer > m.Window()/2 && peerHolders > 2:
 		return memoryHeld
+	case m.Peer(f).Fate == program.ShutsDown && atTarget > m.MaxMemory()/4 && f.Bytes() > m.MaxMemory()/1024:
+		return leavesBacklog
 	case f.Size*f.Burst <= small && !f.Flood || f.Op == program.Put:
 		return ""
 	case blocked(t) && (f.Flood || atTarget > m.MaxMemory()/8):
@@ -35,4 +41,10 @@ func (m model) exception(f *program.Flow) exception {
 		return memoryHeld
 	}
 	return ""
+}
+
+// hasOlderRivals reports whether a flood to a new node's slow actor competes with floods from old nodes.
+func (m model) hasOlderRivals(f *program.Flow) bool {
+	rivals := m.flows(func(r *program.Flow) bool { return r.To == f.To && r.Flood && m.Nodes[r.From].Old })
+	return f.Flood && m.piles(f) && !m.Nodes[m.receiver(f)].Old && !m.Nodes[f.From].Old && len(rivals) > 0
 }

@@ -147,6 +147,9 @@ func judgeMixed(p *program.Program, got world.Result, baselines []baseline) []fi
 			return false
 		}
 		flow := &p.Flows[f.flow]
+		if old.name == oldest && (model{p}).hasOlderRivals(flow) {
+			return true
+		}
 		return (p.Nodes[0].Old || p.Peer(flow).Old) &&
 			slices.ContainsFunc(known, func(k finding) bool { return k.flow != wholeRun && p.Flows[k.flow].Group == flow.Group })
 	})

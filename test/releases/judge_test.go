@@ -90,7 +90,7 @@ func TestAnOldNodesFaultExcusesOnlyItsFlows(t *testing.T) {
 func TestTheManualListsTheExceptions(t *testing.T) {
 	page, err := os.ReadFile("../../docs/compatibility.md")
 	require.NoError(t, err)
-	for _, e := range []exception{peerFails, causesBacklog, memoryHeld, beyondShare} {
+	for _, e := range []exception{peerFails, causesBacklog, memoryHeld, leavesBacklog, olderRivals, beyondShare} {
 		assert.Contains(t, string(page), "\n| "+string(e)+" | ")
 	}
 }
