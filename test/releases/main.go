@@ -35,7 +35,7 @@ func main() {
 	flag.Uint64Var(&o.from, "from", 1, "first seed")
 	flag.Uint64Var(&o.seeds, "seeds", 40, "number of seeds")
 	flag.StringVar(&o.subject, "subject", tree, "the release to judge, against those before it")
-	flag.StringVar(&o.runs, "runs", "all", "plain: only the subject's nodes; mixed: beside those of a release that the seed picks; all: both")
+	flag.StringVar(&o.runs, "runs", "all", "plain: only the subject's nodes; mixed: beside a release that the seed picks; all: both")
 	flag.IntVar(&o.attempts, "attempts", 3, "how many runs in a row must show a finding")
 	flag.BoolVar(&o.verbose, "v", false, "print every program, and the outcome of every flow")
 	flag.BoolVar(&o.trace, "trace", false, "print every event of the subject's runs on standard error")
