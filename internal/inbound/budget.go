@@ -25,7 +25,7 @@ type Config struct {
 type Budget struct {
 	cfg     Config
 	peers   []*Peer // in order of arrival
-	claims  uint64  // numbers claims in order of arrival
+	served  uint64  // what each claimant would have been granted so far, had all been served side by side
 	streams streams
 	pauses  []outbound.Notice // the Pause that was last sent for each paused actor
 
@@ -68,8 +68,7 @@ func (b *Budget) Demand(p *Peer, d outbound.Demand) {
 	case d.Oldest == 0:
 		p.claim = 0
 	case p.claim == 0:
-		b.claims++
-		p.claim = b.claims
+		p.claim = b.served + d.Oldest
 	}
 }
 

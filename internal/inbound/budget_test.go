@@ -37,7 +37,10 @@ func newNode(limit uint64, peers int) *node {
 
 // settle plans until no window changes.
 func (n *node) settle() {
-	for orders := n.Plan(n.clock, n.usage); len(orders) > 0; orders = n.Plan(n.clock, n.usage) {
+	for rounds, orders := 0, n.Plan(n.clock, n.usage); len(orders) > 0; orders = n.Plan(n.clock, n.usage) {
+		if rounds++; rounds > 1000 {
+			panic("the windows oscillate")
+		}
 		for _, o := range orders {
 			switch p := o.To; {
 			case o.Kind == outbound.Pause:
@@ -143,6 +146,30 @@ func TestBlockedPeersGetEqualShares(t *testing.T) {
 	for _, p := range n.peers {
 		require.InDelta(t, fair, p.Size(), fair/2)
 	}
+}
+
+func TestCreditThatOthersDoNotAskForGoesToABlockedPeer(t *testing.T) {
+	n := newNode(512*mib, 20)
+	for _, p := range n.peers[1:] {
+		n.send(p, 2*mib)
+		p.Held, p.Memory, p.Arrived = 0, 0, 100*mib
+	}
+	n.stream(n.peers[0])
+	require.Greater(t, n.stream(n.peers[0]), uint64(40*mib))
+}
+
+func TestASmallerClaimGoesFirstButNotForever(t *testing.T) {
+	n := newNode(128*mib, 3)
+	holder, large, small := n.peers[0], n.peers[1], n.peers[2]
+	n.absent[holder] = true
+	n.send(holder, 50*mib)
+	require.False(t, n.send(large, 64*mib))
+	passed := 0
+	for ; n.send(small, 4*mib); passed++ {
+		small.Held, small.Memory, small.size, small.bound = 0, 0, 0, 0
+		require.Less(t, passed, 40)
+	}
+	require.Positive(t, passed)
 }
 
 func TestCreditThatIsNotReturnedCountsForASecond(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// serveClaims grows windows for the messages that do not fit them, oldest claim first. It returns the room that is left for shares beside
-// the first claim that has to wait.
+// serveClaims grows windows for the messages that do not fit them. As in fair queueing, a smaller claim goes before a larger one unless
+// that has waited long enough. It returns the room that is left for shares beside the first claim that has to wait.
 //
 // A claim is served once no more than half of the remaining room is promised. Later ones wait behind it, unless it cannot fit before
 // actors return memory. Small messages pass that queue, so that a healthy actor stays within every peer's reach.
@@ -17,7 +17,7 @@ func (b *Budget) serveClaims() (room uint64) {
 			claimants = append(claimants, p)
 		}
 	}
-	slices.SortFunc(claimants, func(x, y *Peer) int { return cmp.Compare(x.claim, y.claim) })
+	slices.SortStableFunc(claimants, func(x, y *Peer) int { return cmp.Compare(x.claim, y.claim) })
 	room, queued := b.room(), false
 	b.waiting = 0
 	for _, p := range claimants {
@@ -27,6 +27,7 @@ func (b *Budget) serveClaims() (room uint64) {
 		oldest, least := p.demand.Oldest, p.demand.Least
 		if fits(oldest) {
 			b.resize(p, min(p.bound+oldest, b.cfg.Window))
+			b.served += oldest / uint64(len(claimants))
 			continue
 		}
 		if fits(least) {

@@ -13,7 +13,7 @@
 //
 // Every threshold is a fraction of what is spare, so only held bytes block a sender for longer than that second.
 //
-//   - claims.go: a message that does not fit its window is granted its size, oldest first.
+//   - claims.go: a message that does not fit its window is granted its size, in turn.
 //   - shares.go: each peer has a share of credit that follows its traffic. A window grows to it when its sender is blocked, and shrinks
 //     to it when another needs the memory.
 //   - pause.go: an actor that holds too much is paused for the peers that have a backlog at it.

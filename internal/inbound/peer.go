@@ -34,7 +34,7 @@ type Peer struct {
 	resizes uint64
 	resized bool // size has changed in the current Plan
 	demand  outbound.Demand
-	claim   uint64 // its place in the order of claims; 0: it has none
+	claim   uint64 // the value of Budget.served at which its claim is due; 0: it has none
 
 	arrivedBefore [2]uint64     // Arrived at the start of the previous period and of this one
 	growingUntil  time.Duration // until then it counts as using its credit, which would otherwise be taken back too early

@@ -8,28 +8,29 @@ import (
 // growth is the credit that a blocked peer is offered for each byte that it has sent recently, or is about to.
 const growth = 4
 
-// share divides a third of room among the peers, max-min fair by their appetites. Blocked peers grow to their shares while at most half of
-// room is promised. Only when that is not enough do windows shrink, so a peer keeps its window through pauses while memory is plentiful.
+// share divides a third of room among the peers, max-min fair by their appetites. Blocked peers grow to their shares, or beyond if credit is
+// left over, while at most half of room is promised. Only when that is not enough do windows shrink, so a peer keeps its window through
+// pauses while memory is plentiful.
 func (b *Budget) share(room uint64) {
 	pool, idle := room/3, b.idleShare(room)
 	appetites := b.appetites(pool, idle)
 	level := waterLevel(appetites, pool)
 	shareOf := func(i int) uint64 { return min(appetites[i], level) }
 
+	var blocked []int
 	for i, p := range b.peers {
-		want := min(p.Held+shareOf(i), b.cfg.Window)
-		switch {
-		case !p.settled() || !p.demand.More || !b.mayGrow(p):
-		case want <= max(p.size, p.Held) || want < p.size+shareOf(i)/4 && want < b.cfg.Window: // not worth a round trip
-		case b.promised+less(want, max(p.bound, p.Held)) > room/2:
-			b.reclaiming = true
-		default:
-			b.resize(p, want)
-			p.growingUntil = b.now + period
+		if p.settled() && p.demand.More && b.mayGrow(p) {
+			blocked = append(blocked, i)
+			b.reclaiming = !b.grow(p, shareOf(i), room) || b.reclaiming
 		}
 	}
-
-	tight := b.reclaiming || b.Promised() > room/2
+	promised := b.Promised()
+	tight := b.reclaiming || promised > room/2
+	if !tight {
+		for _, i := range blocked {
+			b.grow(b.peers[i], min(appetites[i], b.peers[i].credit()+(room/2-promised)/2/uint64(len(blocked))), room)
+		}
+	}
 	for i, p := range b.peers {
 		most := shareOf(i) + shareOf(i)/2 // so once all have complied, at most half of room is promised
 		if !tight || p.credit() <= most {
@@ -43,6 +44,19 @@ func (b *Budget) share(room uint64) {
 			b.resize(p, p.Held+shareOf(i))
 		}
 	}
+}
+
+// grow raises a peer's credit, unless the gain is not worth a round trip. It returns false if too much of room is promised.
+func (b *Budget) grow(p *Peer, credit, room uint64) bool {
+	switch want := min(p.Held+credit, b.cfg.Window); {
+	case want <= max(p.size, p.Held) || want < p.size+credit/4 && want < b.cfg.Window:
+	case b.promised+less(want, max(p.bound, p.Held)) > room/2:
+		return false
+	default:
+		b.resize(p, want)
+		p.growingUntil = b.now + period
+	}
+	return true
 }
 
 // mayGrow reports whether a peer may have a larger share.
