@@ -126,7 +126,7 @@ func (b *Budget) count(now time.Duration, u Usage) {
 			b.overdue += p.credit()
 		}
 	}
-	b.held += min(u.Fixed, b.cfg.Limit/2)
+	b.held += min(u.Fixed, b.spare()/2)
 }
 
 // greet tells new peers what the others know already.

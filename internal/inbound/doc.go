@@ -25,5 +25,5 @@
 //   - A peer has at most one unconfirmed Resize.
 //   - A peer is notified of every paused actor before it gets credit, if one was paused when its session began.
 //
-// Peers without feature.Budget have fixed windows. What they hold counts for at most half of the limit, so they cannot starve the others.
+// Peers without feature.Budget have fixed windows. What they hold takes at most half of what is spare, so they cannot starve the others.
 package inbound

@@ -52,7 +52,7 @@ func (b *Budget) pause(orders []Order, actors []Holder) []Order {
 }
 
 // leastAllowance keeps a paused actor within reach of small messages while others fill the budget.
-const leastAllowance = 4 << 10
+const leastAllowance = 16 << 10
 
 // allowance returns the backlog at a paused actor up to which a peer is not affected. It falls as the actor comes to hold as much as is
 // spare, and is 0 at half of the budget, so that peers which come and go cannot fill that. It is sized for at least 16 peers, since more
