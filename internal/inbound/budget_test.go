@@ -134,7 +134,7 @@ func TestLightPeersLeaveABulkSenderItsWindow(t *testing.T) {
 	}
 }
 
-func TestBlockedPeersGetEqualShares(t *testing.T) {
+func TestEachBlockedPeerGetsItsShare(t *testing.T) {
 	n := newNode(512*mib, 20)
 	for range 8 {
 		for _, p := range n.peers {
@@ -144,7 +144,7 @@ func TestBlockedPeersGetEqualShares(t *testing.T) {
 	}
 	const fair = 512 * mib / 3 / 20
 	for _, p := range n.peers {
-		require.InDelta(t, fair, p.Size(), fair/2)
+		require.GreaterOrEqual(t, p.Size(), uint64(fair/4*3))
 	}
 }
 

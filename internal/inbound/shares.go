@@ -46,16 +46,19 @@ func (b *Budget) share(room uint64) {
 	}
 }
 
-// grow raises a peer's credit, unless the gain is not worth a round trip. It returns false if too much of room is promised.
+// grow raises a peer's credit, unless the gain is not worth a round trip. It returns false if too much of room is promised. The peer then
+// gets no more than a small claim would.
 func (b *Budget) grow(p *Peer, credit, room uint64) bool {
-	switch want := min(p.Held+credit, b.cfg.Window); {
-	case want <= max(p.size, p.Held) || want < p.size+credit/4 && want < b.cfg.Window:
-	case b.promised+less(want, max(p.bound, p.Held)) > room/2:
-		return false
-	default:
-		b.resize(p, want)
-		p.growingUntil = b.now + period
+	want := min(p.Held+credit, b.cfg.Window)
+	if want <= max(p.size, p.Held) || want < p.size+credit/4 && want < b.cfg.Window {
+		return true
 	}
+	if small := b.small(p, room); credit > small && b.promised+less(want, max(p.bound, p.Held)) > room/2 {
+		b.grow(p, small, room)
+		return false
+	}
+	b.resize(p, want)
+	p.growingUntil = b.now + period
 	return true
 }
 
