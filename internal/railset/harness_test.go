@@ -125,7 +125,8 @@ func (e *end) step(event Event) {
 }
 
 func (e *end) survey(request Survey) Surveyed {
-	return Surveyed{Topology: request.Topology(e.drains.Mark(e.local), func(string) []string { return nil }, func(string) bool { return false })}
+	t := request.Topology(e.drains.Mark(e.local), func(string) []string { return nil }, func(string) bool { return false })
+	return Surveyed{Topology: t}
 }
 
 // pass lets time go by, with a tick at each deadline.

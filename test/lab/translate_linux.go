@@ -30,9 +30,10 @@ func (n *Namespace) ForwardOwn(from, to netip.AddrPort) error {
 		return err
 	}
 	const redirected = 1 << 5 // IPS_DST_NAT
+	mask := binary.NativeEndian.AppendUint32(nil, redirected)
 	return n.translate("post", nftables.ChainHookPostrouting, rule{
 		&expr.Ct{Register: 1, Key: expr.CtKeySTATUS},
-		&expr.Bitwise{SourceRegister: 1, DestRegister: 1, Len: 4, Mask: binary.NativeEndian.AppendUint32(nil, redirected), Xor: make([]byte, 4)},
+		&expr.Bitwise{SourceRegister: 1, DestRegister: 1, Len: 4, Mask: mask, Xor: make([]byte, 4)},
 		&expr.Cmp{Op: expr.CmpOpNeq, Register: 1, Data: make([]byte, 4)},
 		&expr.Masq{},
 	})

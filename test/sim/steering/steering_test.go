@@ -142,7 +142,10 @@ func TestARepairedRailIsBackWithinSeconds(t *testing.T) {
 	for _, c := range []struct {
 		load  string
 		delay time.Duration
-	}{{"bulk", 5 * time.Millisecond}, {"bulk", 25 * time.Millisecond}, {"put4k", 2 * time.Millisecond}, {"messages", 5 * time.Millisecond}} {
+	}{
+		{"bulk", 5 * time.Millisecond}, {"bulk", 25 * time.Millisecond},
+		{"put4k", 2 * time.Millisecond}, {"messages", 5 * time.Millisecond},
+	} {
 		sound := steergen.Rail{Rate: 30 * mbit, Queue: 128 << 10, Burst: 32 << 10, Delay: c.delay}
 		w := newWorld(scenario(t, c.load, 1, sound, sound))
 		w.run(2*time.Second, nil)
