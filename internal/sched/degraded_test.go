@@ -53,11 +53,11 @@ func TestTheFailureOfTheBetterPathIsNoRecovery(t *testing.T) {
 
 func TestTheOnsetOfLossShowsAfterALongCleanHistory(t *testing.T) {
 	var l lossEstimate
-	for i := range time.Duration(1000) {
-		l.add(i*ms, 100, 0)
+	for i := range 1000 {
+		l.add(time.Duration(i)*ms, 100, 0)
 	}
-	for i := range time.Duration(6) {
-		l.add(time.Second+i*50*ms, 50, 5)
+	for i := range 6 {
+		l.add(time.Second+time.Duration(50*i)*ms, 50, 5)
 	}
 	assert.Greater(t, l.ratio(), stallingLoss/2)
 }
