@@ -62,7 +62,10 @@ func (e *Endpoint) leaveBudget() {
 
 // receiveNotice handles a message to outbound.NoticeTarget.
 func (e *Endpoint) receiveNotice(payload []byte) {
-	e.withOutbox(func(now time.Duration) { e.outbox.HandleNotice(now, payload) })
+	e.withOutbox(func(now time.Duration) {
+		e.outboxSignals.resume()
+		e.outbox.HandleNotice(now, payload)
+	})
 }
 
 // receiveDemand handles a message to outbound.DemandTarget.

@@ -231,11 +231,19 @@ func (o *Outbox) HandleReport(now time.Duration, payload []byte) {
 	if o.stopped.Load() {
 		return
 	}
-	if target, ok := o.credit.apply(o.s, payload); ok {
-		processed, _ := binary.Uvarint(payload)
-		o.window.earn(target, processed)
-		o.queues.progressed(now, target)
+	notified := o.credit.notified
+	target, ok := o.credit.apply(o.s, payload)
+	if !ok {
+		return
+	}
+	processed, _ := binary.Uvarint(payload)
+	o.window.earn(target, processed)
+	o.queues.progressed(now, target)
+	// A report frees only its target's share. With thousands of queues, a scan of all for each report would take quadratic time.
+	if o.credit.notified != notified || o.priority.entry != nil {
 		o.Serve(now)
+	} else {
+		o.serveTarget(now, target)
 	}
 }
 

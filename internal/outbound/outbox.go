@@ -105,7 +105,16 @@ func (o *Outbox) Send(now time.Duration, m *Message) (pause bool, err error) {
 		return false, err
 	}
 	o.pushAccepted(now, a, o.s.TakeTicket())
-	return false, nil
+	return m.Patient && o.awaitsGrowth(now), nil
+}
+
+// maxParkedAhead is how far a Patient sender may run ahead of a window that is about to grow. As with the session's backlog, more would
+// only take it out of the CPU's caches.
+const maxParkedAhead = 1 << 20
+
+// awaitsGrowth reports whether much is parked for a window that the peer has only just been asked to enlarge.
+func (o *Outbox) awaitsGrowth(now time.Duration) bool {
+	return o.queues.parked > maxParkedAhead && o.window.told.More && now-o.queues.since < growsWithin && !o.s.Silent()
 }
 
 // admit passes a message to the session. If the message has to wait, the error wraps rma.ErrWindowFull.
@@ -273,6 +282,21 @@ func (o *Outbox) serveQueues(now time.Duration) {
 		}
 	}
 	o.s.AwaitRoom()
+}
+
+// serveTarget is Serve for one target's queue, while no entry has priority.
+func (o *Outbox) serveTarget(now time.Duration, target string) {
+	for q := o.queues.byTarget[target]; q != nil; q = o.queues.byTarget[target] {
+		e := q.head()
+		e.target.Cache.bind(o.s)
+		if why := o.shortage(&e.target, e.cost); why != nil {
+			o.noteBlocked(now, &e.target, e.cost, why)
+			o.parkWaiters()
+			break
+		}
+		o.dispatch(now, e)
+	}
+	o.tellDemand(now)
 }
 
 // dispatch passes the first entry of a queue to the session.

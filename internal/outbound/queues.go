@@ -44,6 +44,7 @@ type queues struct {
 	all        []*queue
 	serial     uint64
 	progressAt time.Duration // the latest progress of any target
+	since      time.Duration // when the first entry was queued, after there were none
 	// parked is the cost of all parked entries, and memory what they have added to the Budget.
 	parked, memory uint64
 }
@@ -60,7 +61,7 @@ func (qs *queues) countParked(e *entry, sign int) {
 // push appends an entry to its target's queue, and reports whether it is the first there.
 func (qs *queues) push(now time.Duration, e *entry) (first bool) {
 	if len(qs.all) == 0 { // a new map, because an emptied one keeps its memory
-		qs.byTarget, qs.all, qs.progressAt = make(map[string]*queue), nil, now
+		qs.byTarget, qs.all, qs.progressAt, qs.since = make(map[string]*queue), nil, now, now
 	}
 	q := qs.byTarget[e.target.S]
 	if q == nil {
