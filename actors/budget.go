@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -74,8 +75,8 @@ func (h host) LeaveBudget(e outbound.Owner) { h.node.inlets.Down(e.(*endpoint.En
 func (h host) AdmitsFixed() bool { return h.node.inlets.DepartedFixed() <= h.node.cfg.MaxMemory }
 
 // Demand implements hostapi.Governor.
-func (h host) Demand(e outbound.Owner, d outbound.Demand) {
-	h.node.inlets.Demand(e.(*endpoint.Endpoint), d)
+func (h host) Demand(e outbound.Owner, d outbound.Demand, roundTrip time.Duration) {
+	h.node.inlets.Demand(e.(*endpoint.Endpoint), d, roundTrip)
 }
 
 // ControlActors implements hostapi.Governor.

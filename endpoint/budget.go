@@ -71,8 +71,23 @@ func (e *Endpoint) receiveNotice(payload []byte) {
 // receiveDemand handles a message to outbound.DemandTarget.
 func (e *Endpoint) receiveDemand(payload []byte) {
 	if d, ok := outbound.ParseDemand(payload); ok && e.m.cfg.governor() != nil {
-		e.m.cfg.governor().Demand(e, d)
+		e.m.cfg.governor().Demand(e, d, e.baseRoundTrip())
 	}
+}
+
+// baseRoundTrip returns the unloaded round trip of the longest rail, or 0 if none has been measured.
+func (e *Endpoint) baseRoundTrip() (longest time.Duration) {
+	e.inspect(func() {
+		if e.endCause() != nil {
+			return
+		}
+		for _, r := range e.rails.snapshot().Status(e.m.now(), e.s) {
+			if r.RoundTrip > 0 { // so its lane exists
+				longest = max(longest, e.s.Lane(r.ID).MinRoundTrip)
+			}
+		}
+	})
+	return longest
 }
 
 func (h hostView) Notify(n outbound.Notice) {

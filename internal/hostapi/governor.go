@@ -1,6 +1,10 @@
 package hostapi
 
-import "railyard/internal/outbound"
+import (
+	"time"
+
+	"railyard/internal/outbound"
+)
 
 // Governor is a Host with a memory budget. Only such a host's endpoints offer feature.Budget. No method blocks.
 type Governor interface {
@@ -11,8 +15,8 @@ type Governor interface {
 	LeaveBudget(e outbound.Owner)
 	// AdmitsFixed reports whether a peer without feature.Budget may open a session.
 	AdmitsFixed() bool
-	// Demand passes on what the peer has said about its window.
-	Demand(e outbound.Owner, d outbound.Demand)
+	// Demand passes on what the peer has said about its window. roundTrip is that of the unloaded path, or 0.
+	Demand(e outbound.Owner, d outbound.Demand, roundTrip time.Duration)
 	// ControlActors lists the ids for which senders reserve credit; a trailing * matches any suffix.
 	ControlActors() []string
 }

@@ -158,6 +158,21 @@ func TestCreditThatOthersDoNotAskForGoesToABlockedPeer(t *testing.T) {
 	require.Greater(t, n.stream(n.peers[0]), uint64(40*mib))
 }
 
+func TestPeersOnSlowLinksLeaveADistantOneItsWindow(t *testing.T) {
+	n := newNode(512*mib, 13)
+	distant := n.peers[0]
+	distant.RoundTrip = 200 * time.Millisecond
+	for range 20 {
+		for _, p := range n.peers[1:] {
+			p.Arrived += 2 * mib // whatever its window
+			n.ask(p, outbound.Demand{More: true})
+		}
+		n.stream(distant)
+		n.wait(distant.RoundTrip)
+	}
+	require.Greater(t, distant.Size(), uint64(40*mib))
+}
+
 func TestASmallerClaimGoesFirstButNotForever(t *testing.T) {
 	n := newNode(128*mib, 3)
 	holder, large, small := n.peers[0], n.peers[1], n.peers[2]

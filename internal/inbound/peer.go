@@ -26,6 +26,8 @@ type Peer struct {
 	Held, Memory, Arrived uint64
 	// Silent means that no rail hears the peer. The owner need only set it for those that Budget.Debtors lists.
 	Silent bool
+	// RoundTrip is that of the unloaded path, or 0 if it is not known.
+	RoundTrip time.Duration
 
 	state peerState
 	size  uint64
@@ -66,6 +68,11 @@ func (p *Peer) credit() uint64 { return less(p.bound, p.Held) }
 
 // recent returns the cost of what has arrived in the last one to two periods.
 func (p *Peer) recent() uint64 { return p.Arrived - p.arrivedBefore[0] }
+
+// needed returns the window that sustains the peer's recent rate: one actor may use half of it. More would only queue at the sender.
+func (p *Peer) needed() uint64 {
+	return uint64(2 * float64(p.recent()) * float64(max(p.RoundTrip, leastRoundTrip)) / float64(period))
+}
 
 // less returns a - b, or 0 if b is larger.
 func less(a, b uint64) uint64 { return a - min(a, b) }

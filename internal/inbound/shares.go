@@ -3,10 +3,15 @@ package inbound
 import (
 	"math"
 	"slices"
+	"time"
 )
 
-// growth is the credit that a blocked peer is offered for each byte that it has sent recently, or is about to.
-const growth = 4
+const (
+	// growth is the credit that a blocked peer is offered for each byte that it keeps in flight, or is about to send.
+	growth = 4
+	// leastRoundTrip allows for the time that messages spend in mailboxes, and that their credit waits for a poll.
+	leastRoundTrip = 50 * time.Millisecond
+)
 
 // share divides a third of room among the peers, max-min fair by their appetites. Blocked peers grow to their shares, or beyond if credit is
 // left over, while at most half of room is promised. Only when that is not enough do windows shrink, so a peer keeps its window through
@@ -28,7 +33,8 @@ func (b *Budget) share(room uint64) {
 	tight := b.reclaiming || promised > room/2
 	if !tight {
 		for _, i := range blocked {
-			b.grow(b.peers[i], min(appetites[i], b.peers[i].credit()+(room/2-promised)/2/uint64(len(blocked))), room)
+			p, leftOver := b.peers[i], (room/2-promised)/2/uint64(len(blocked))
+			b.grow(p, min(appetites[i]+growth*p.recent(), p.credit()+leftOver), room)
 		}
 	}
 	for i, p := range b.peers {
@@ -65,27 +71,27 @@ func (b *Budget) grow(p *Peer, credit, room uint64) bool {
 // mayGrow reports whether a peer may have a larger share.
 func (b *Budget) mayGrow(p *Peer) bool { return !b.isOverdue(p) && !b.hasItsPart(p, shareReserve) }
 
-// appetites returns how much credit each peer could use, and at least idle. One that is not blocked needs no more than it has, or has
-// recently used. The blocked ones also divide half of the pool, which takes a lone sender to its whole window in one step.
+// appetites returns how much credit each peer could use, and at least idle. One that is not blocked needs no more than it has, or than its
+// rate takes. The blocked ones divide at least half of the pool, which takes a lone sender to its whole window in one step.
 func (b *Budget) appetites(pool, idle uint64) []uint64 {
 	appetites := make([]uint64, len(b.peers))
 	var streaming []int
 	for i, p := range b.peers {
 		switch {
 		case p.demand.More && b.mayGrow(p):
-			appetites[i] = growth * (p.recent() + p.demand.Oldest)
+			appetites[i] = growth * (p.needed() + p.demand.Oldest)
 			if p.demand.Oldest <= p.credit()/2+p.recent() { // a single large message is no sign that more will follow
 				streaming = append(streaming, i)
 			}
 		case b.now < p.growingUntil:
 			appetites[i] = p.credit()
 		default:
-			appetites[i] = min(p.credit(), 2*p.recent())
+			appetites[i] = min(p.credit(), 2*p.needed())
 		}
 		appetites[i] = max(appetites[i], idle)
 	}
 	for _, i := range streaming {
-		appetites[i] += pool / 2 / uint64(len(streaming))
+		appetites[i] = max(appetites[i], pool/2/uint64(len(streaming)))
 	}
 	return appetites
 }

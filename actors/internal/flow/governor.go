@@ -68,8 +68,11 @@ func (t *Table) Join(e *endpoint.Endpoint) (window uint64) {
 func (t *Table) Up(e *endpoint.Endpoint) { t.update(e, func(*inbound.Budget, *inbound.Peer) {}) }
 
 // Demand records what a peer has asked for.
-func (t *Table) Demand(e *endpoint.Endpoint, d outbound.Demand) {
-	t.update(e, func(b *inbound.Budget, p *inbound.Peer) { b.Demand(p, d) })
+func (t *Table) Demand(e *endpoint.Endpoint, d outbound.Demand, roundTrip time.Duration) {
+	t.update(e, func(b *inbound.Budget, p *inbound.Peer) {
+		p.RoundTrip = roundTrip
+		b.Demand(p, d)
+	})
 	if d.More {
 		t.rouse() // the sender may be waiting for credit that has only to be collected
 	}
