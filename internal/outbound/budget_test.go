@@ -81,6 +81,17 @@ func TestAPauseSparesASenderWithinItsAllowance(t *testing.T) {
 	require.NoError(t, o.send(blocking(message("a", part))))
 }
 
+func TestAMessageThatHasWaitedThroughAPauseIsSparedByTheNext(t *testing.T) {
+	o := newBudgetedOutbox(t, NewBudget(0, 8*window), 0)
+	o.notice(Notice{Kind: Pause, Actor: "a"})
+	first, second := o.wait(blocking(message("a", part)), false), o.wait(blocking(message("a", part)), false)
+	o.notice(Notice{Kind: Resume, Actor: "a"})
+	o.notice(Notice{Kind: Pause, Actor: "a"})
+	o.notice(Notice{Kind: Resize, Size: window})
+	require.Equal(t, succeeded, first.results)
+	require.Empty(t, second.results)
+}
+
 func TestParkedMessagesAreBoundedOverAllPeers(t *testing.T) {
 	const limit, peers = 2 * window, 50
 	budget := NewBudget(0, limit/2)

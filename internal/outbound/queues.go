@@ -30,6 +30,9 @@ type queue struct {
 	index      int           // in queues.all
 	progressAt time.Duration // when the target last processed something or was sent something
 	parked     uint64        // the cost of its parked entries
+	// resumed is set while the first entry has waited through a pause. The next pause spares it: nearer peers could otherwise always refill
+	// the actor before this one has its window.
+	resumed bool
 	// overflowing is set once a waiting sender was released into the budget. Later ones follow without asking the caller again.
 	overflowing bool
 }
@@ -79,6 +82,7 @@ func (qs *queues) push(now time.Duration, e *entry) (first bool) {
 func (qs *queues) remove(e *entry) (first bool) {
 	q := qs.byTarget[e.target.S]
 	first = q.entries.Front() == e.place
+	q.resumed = q.resumed && !first
 	qs.countParked(e, -1)
 	q.entries.Remove(e.place)
 	e.place = nil

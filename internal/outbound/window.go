@@ -58,6 +58,9 @@ func (o *Outbox) pauses(target *Name, cost uint64) bool {
 	if p == nil || cost <= p.earned {
 		return false
 	}
+	if q := o.queues.byTarget[target.S]; q != nil && q.resumed {
+		return false
+	}
 	if inFlight := o.credit.inFlight(o.s, target); inFlight > 0 {
 		return inFlight+cost > p.allowance
 	}
@@ -157,6 +160,9 @@ func (o *Outbox) HandleNotice(now time.Duration, payload []byte) {
 		}
 	case Resume:
 		delete(w.paused, n.Actor)
+		if q := o.queues.byTarget[n.Actor]; q != nil {
+			q.resumed = true
+		}
 	case Control:
 		if len(w.control) < MaxControl {
 			w.control = append(w.control, n.Actor)
