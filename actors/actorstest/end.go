@@ -63,8 +63,7 @@ func (n *Node) kill() (err error) {
 // freeze silences an actor, and reports whether that is possible. One that is being spawned needs a moment.
 func freeze(p *actor.ActorProcess) bool {
 	for range 1000 {
-		if life := local.Follow(p); life != nil {
-			life.Freeze()
+		if local.Freeze(p) {
 			return true
 		}
 		runtime.Gosched()

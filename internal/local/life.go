@@ -67,9 +67,17 @@ func (l *Life) postSystem(message any) {
 	}()
 }
 
-// Freeze keeps the actor from handling any further message, lifecycle messages and continuations included, as if its process had crashed.
-// A handler that is running goes on.
-func (l *Life) Freeze() { l.frozen.Store(true) }
+// Freeze keeps an actor from handling any further message, lifecycle messages and continuations included, as if its process had crashed.
+// A handler that is running goes on. It reports false for an actor that protoactor.Intercept cannot reach. Unlike Follow, it does not
+// read the mailbox, which another goroutine may still be setting up.
+func Freeze(p *actor.ActorProcess) bool {
+	hooks, _ := protoactor.Intercept(p, newLife)
+	l, ok := hooks.(*Life)
+	if ok {
+		l.frozen.Store(true)
+	}
+	return ok
+}
 
 // InvokeUserMessage implements actor.MessageInvoker.
 func (l *Life) InvokeUserMessage(message any) {
