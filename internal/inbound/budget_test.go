@@ -173,6 +173,20 @@ func TestPeersOnSlowLinksLeaveADistantOneItsWindow(t *testing.T) {
 	require.Greater(t, distant.Size(), uint64(40*mib))
 }
 
+func TestCreditAllowsForTheMemoryOfTinyMessages(t *testing.T) {
+	n := newNode(16*mib, 4)
+	for range 20 {
+		for _, p := range n.peers {
+			cost := less(p.Size(), p.Held)
+			hold(p, cost)
+			p.Memory += 3 * cost
+			n.stream(p)
+		}
+		n.settle()
+	}
+	require.Greater(t, n.spare(), uint64(mib/2))
+}
+
 func TestASmallerClaimGoesFirstButNotForever(t *testing.T) {
 	n := newNode(128*mib, 3)
 	holder, large, small := n.peers[0], n.peers[1], n.peers[2]

@@ -42,13 +42,16 @@ func (b *Budget) serveClaims() (room uint64) {
 	return room
 }
 
+// leastSmall is the cost of a short request, which passes from any peer and beside any claim while memory lasts.
+const leastSmall = 4 << 10
+
 // small returns the cost up to which a peer's claims pass the others.
 func (b *Budget) small(p *Peer, room uint64) uint64 {
 	cost := min(b.free(), room) / 64
 	if b.hasItsPart(p, claimReserve) {
-		return min(cost, b.idleShare(room))
+		cost = min(cost, b.idleShare(room))
 	}
-	return cost
+	return max(cost, min(leastSmall, b.free()/32))
 }
 
 // mayClaim reports whether a peer may be granted more than small messages.

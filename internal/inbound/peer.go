@@ -63,8 +63,23 @@ func (p *Peer) Open(resizable bool) {
 // settled reports whether the peer may be resized: it has confirmed the last Resize.
 func (p *Peer) settled() bool { return p.state == open && p.demand.Resizes == p.resizes }
 
-// credit returns how much more the peer can send.
-func (p *Peer) credit() uint64 { return less(p.bound, p.Held) }
+// inflation returns the memory that the peer's messages take for each byte of their cost: four for the smallest. A few such messages say
+// little about the next ones.
+func (p *Peer) inflation() float64 {
+	const prior = 16 << 10
+	return max(float64(p.Memory+prior)/float64(p.Held+prior), 1)
+}
+
+// creditIn returns the memory that the unused part of a window of that size may come to take.
+func (p *Peer) creditIn(size uint64) uint64 {
+	return uint64(float64(less(size, p.Held)) * p.inflation())
+}
+
+// credit returns the memory for what the peer can still send.
+func (p *Peer) credit() uint64 { return p.creditIn(p.bound) }
+
+// windowFor returns the window that leaves the peer that much credit.
+func (p *Peer) windowFor(credit uint64) uint64 { return p.Held + uint64(float64(credit)/p.inflation()) }
 
 // recent returns the cost of what has arrived in the last one to two periods.
 func (p *Peer) recent() uint64 { return p.Arrived - p.arrivedBefore[0] }

@@ -46,8 +46,8 @@ func (b *Budget) share(room uint64) {
 		if p.dueAt == 0 {
 			p.dueAt = b.now + period
 		}
-		if p.settled() && !p.resized && less(p.size, p.Held) > most {
-			b.resize(p, p.Held+shareOf(i))
+		if p.settled() && !p.resized && p.creditIn(p.size) > most {
+			b.resize(p, p.windowFor(shareOf(i)))
 		}
 	}
 }
@@ -55,11 +55,11 @@ func (b *Budget) share(room uint64) {
 // grow raises a peer's credit, unless the gain is not worth a round trip. It returns false if too much of room is promised. The peer then
 // gets no more than a small claim would.
 func (b *Budget) grow(p *Peer, credit, room uint64) bool {
-	want := min(p.Held+credit, b.cfg.Window)
-	if want <= max(p.size, p.Held) || want < p.size+credit/4 && want < b.cfg.Window {
+	want := min(p.windowFor(credit), b.cfg.Window)
+	if want <= max(p.size, p.Held) || want < p.size+(want-p.Held)/4 && want < b.cfg.Window {
 		return true
 	}
-	if small := b.small(p, room); credit > small && b.promised+less(want, max(p.bound, p.Held)) > room/2 {
+	if small := b.small(p, room); credit > small && b.promised+less(p.creditIn(want), p.credit()) > room/2 {
 		b.grow(p, small, room)
 		return false
 	}
