@@ -13,8 +13,8 @@ const (
 	leastRoundTrip = 50 * time.Millisecond
 )
 
-// share divides a third of room among the peers, max-min fair by their appetites. Blocked peers grow to their shares, or beyond if credit is
-// left over, while at most half of room is promised. Only when that is not enough do windows shrink, so a peer keeps its window through
+// share divides a third of room among the peers, max-min fair by their appetites. Blocked peers grow to their shares, or beyond if credit
+// is left over, while at most half of room is promised. Only when that is not enough do windows shrink, so a peer keeps its window through
 // pauses while memory is plentiful.
 func (b *Budget) share(room uint64) {
 	pool, idle := room/3, b.idleShare(room)
