@@ -59,7 +59,7 @@ const leastAllowance = 16 << 10
 // may follow.
 func (b *Budget) allowance(a Holder) uint64 {
 	margin, peers := less(b.cfg.Limit/2, a.Bytes), uint64(max(len(b.peers), 16))
-	return max(less(b.spare(), a.Bytes)/4/peers, min(leastAllowance, margin/4/peers))
+	return max(less(b.spare(), a.Bytes)/4/peers, min(leastAllowance, min(margin, b.spare())/4/peers))
 }
 
 func (b *Budget) broadcast(orders []Order, n outbound.Notice) []Order {

@@ -36,12 +36,13 @@ func adjust(sums map[string]uint64, key string, difference uint64) {
 // fraction of that.
 //
 // All streams may take half of the budget, and those of one service or one peer three eighths. A stream whose reader is not keeping up
-// sees limits that are lower by an eighth, so that unread streams leave room for the others.
+// sees limits that are lower by an eighth, so that unread streams leave room for the others. None grows into the reserve for claims.
 func (b *Budget) StreamRoom(s Stream, own uint64, draining bool) uint64 {
 	t, eighth := &b.streams, b.cfg.Limit/8
 	all := 3 * eighth
 	if draining {
 		all += eighth
 	}
-	return min(less(all+own, t.total), less(all-eighth+own, max(t.byService[s.Service], t.byPeer[s.Peer])), b.free()/2+own)
+	return min(less(all+own, t.total), less(all-eighth+own, max(t.byService[s.Service], t.byPeer[s.Peer])),
+		less(b.free(), b.cfg.Limit/claimReserve)/2+own)
 }
