@@ -1,68 +1,106 @@
 package main
 
 import (
-	"container/heap"
+	"math"
 	"time"
 )
 
 // clock runs events in the order of their virtual time.
 type clock struct {
 	now    time.Duration
-	events eventQueue
 	serial uint64
-	// links keep their packets themselves, already in order. That halves the cost of a run.
-	links []*link
+	// Most events are wakeups and packets, which are in order already. Keeping them out of the heap more than halves the cost of a run.
+	events  eventHeap
+	wakeups fifo[event]
+	links   []*link
 }
 
+// event calls run, or else expires timer.
 type event struct {
 	at     time.Duration
 	serial uint64
 	run    func()
+	timer  *timer
 }
 
-type eventQueue []*event
-
-func (q eventQueue) Len() int      { return len(q) }
-func (q eventQueue) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
-func (q *eventQueue) Push(e any)   { *q = append(*q, e.(*event)) }
-
-func (q eventQueue) Less(i, j int) bool {
-	return q[i].at < q[j].at || q[i].at == q[j].at && q[i].serial < q[j].serial
+func (e *event) before(other *event) bool {
+	return e.at < other.at || e.at == other.at && e.serial < other.serial
 }
 
-func (q *eventQueue) Pop() any {
-	last := (*q)[len(*q)-1]
-	*q = (*q)[:len(*q)-1]
-	return last
+// eventHeap is a binary heap. With container/heap, each event would cost an allocation.
+type eventHeap []event
+
+func (h *eventHeap) push(e event) {
+	*h = append(*h, e)
+	q, i := *h, len(*h)-1
+	for ; i > 0 && e.before(&q[(i-1)/2]); i = (i - 1) / 2 {
+		q[i] = q[(i-1)/2]
+	}
+	q[i] = e
 }
 
-func (c *clock) after(d time.Duration, run func()) {
+func (h *eventHeap) pop() event {
+	q, n, i := *h, len(*h)-1, 0
+	first, last := q[0], q[n]
+	for child := 1; child < n; child = 2*i + 1 {
+		if child+1 < n && q[child+1].before(&q[child]) {
+			child++
+		}
+		if last.before(&q[child]) {
+			break
+		}
+		q[i], i = q[child], child
+	}
+	q[i], *h = last, q[:n]
+	return first
+}
+
+func (c *clock) after(d time.Duration, run func()) { c.schedule(d, event{run: run}) }
+
+func (c *clock) schedule(d time.Duration, e event) {
 	c.serial++
-	heap.Push(&c.events, &event{c.now + max(d, 0), c.serial, run})
+	if e.at, e.serial = c.now+max(d, 0), c.serial; d == wakeup {
+		c.wakeups.push(e)
+	} else {
+		c.events.push(e)
+	}
 }
 
 func (c *clock) runFor(d time.Duration) {
-	end := c.now + d
+	end, none := c.now+d, event{at: math.MaxInt64}
 	for {
-		at := end
+		next, woken := &none, false
 		if len(c.events) > 0 {
-			at = min(at, c.events[0].at)
+			next = &c.events[0]
 		}
+		if w := c.wakeups.all(); len(w) > 0 && w[0].before(next) {
+			next, woken = &w[0], true
+		}
+		at := min(end, next.at)
 		var first *link
 		for _, l := range c.links {
-			if wire := l.wire.all(); len(wire) > 0 && wire[0].at < at {
-				first, at = l, wire[0].at
+			if l.nextAt < at {
+				first, at = l, l.nextAt
 			}
 		}
 		switch c.now = at; {
 		case first != nil:
-			p := first.wire.pop()
-			p.to.handle(&p)
-		case at < end:
-			heap.Pop(&c.events).(*event).run()
-		default:
+			first.deliver()
+		case at == end:
 			return
+		case woken:
+			c.wakeups.pop().happen()
+		default:
+			c.events.pop().happen()
 		}
+	}
+}
+
+func (e event) happen() {
+	if e.timer != nil {
+		e.timer.expire(e.at)
+	} else {
+		e.run()
 	}
 }
 
@@ -77,7 +115,7 @@ func (q *fifo[T]) all() []T { return q.items[q.head:] }
 func (q *fifo[T]) len() int { return len(q.items) - q.head }
 
 func (q *fifo[T]) push(item T) {
-	if q.head > q.len() {
+	if len(q.items) == cap(q.items) && q.head > q.len() {
 		q.items, q.head = q.items[:copy(q.items, q.all())], 0
 	}
 	q.items = append(q.items, item)
@@ -101,19 +139,22 @@ func (t *timer) set(due time.Duration) {
 	if due == 0 || t.queued != 0 && t.queued <= due {
 		return
 	}
-	t.queued = due
-	t.clock.after(due-t.clock.now, func() {
-		if t.queued != due {
-			return
-		}
-		t.queued = 0
-		if t.due == 0 || t.due > t.clock.now {
-			t.set(t.due)
-			return
-		}
-		t.due = 0
-		t.fire()
-	})
+	t.queued = max(due, t.clock.now)
+	t.clock.schedule(due-t.clock.now, event{timer: t})
+}
+
+// expire handles the event that was queued for a time.
+func (t *timer) expire(at time.Duration) {
+	if t.queued != at {
+		return
+	}
+	t.queued = 0
+	if t.due == 0 || t.due > at {
+		t.set(t.due)
+		return
+	}
+	t.due = 0
+	t.fire()
 }
 
 func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }

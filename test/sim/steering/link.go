@@ -1,6 +1,7 @@
 package main
 
 import (
+	"math"
 	"math/rand/v2"
 	"time"
 
@@ -14,6 +15,7 @@ type link struct {
 	random *rand.Rand
 	freeAt time.Duration // when the queue is empty
 	wire   fifo[packet]
+	nextAt time.Duration // when the first packet on the wire arrives
 	lastAt time.Duration // when the latest packet arrives; a shorter delay must not let the next one overtake it
 }
 
@@ -37,9 +39,18 @@ func (l *link) send(p packet) {
 		// Without jitter, flows lock into phase with a drop-tail queue, and one of them takes all the drops.
 		l.freeAt += seconds((l.random.Float64() - 0.5) * float64(size) / l.Rate / 10)
 		p.at = max(max(l.freeAt, now)+l.Delay, l.lastAt)
-		l.lastAt = p.at
+		l.nextAt, l.lastAt = min(l.nextAt, p.at), p.at
 		l.wire.push(p)
 	}
+}
+
+// deliver hands the first packet on the wire to its socket.
+func (l *link) deliver() {
+	p := l.wire.pop()
+	if l.nextAt = math.MaxInt64; l.wire.len() > 0 {
+		l.nextAt = l.wire.all()[0].at
+	}
+	p.to.handle(&p)
 }
 
 // plane is the network behind one rail of every sender. A test may change its Rail while it runs.
@@ -50,7 +61,7 @@ type plane struct {
 
 func newPlane(c *clock, random *rand.Rand, r steergen.Rail) *plane {
 	p := &plane{Rail: r}
-	p.forward = link{Rail: &p.Rail, clock: c, random: random}
+	p.forward = link{Rail: &p.Rail, clock: c, random: random, nextAt: math.MaxInt64}
 	p.back = p.forward
 	c.links = append(c.links, &p.forward, &p.back)
 	for range r.Flows {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"runtime/debug"
 	"slices"
 	"time"
 
@@ -23,6 +24,7 @@ func main() {
 	if _, known := loads[*load]; *seeds == 0 || *window <= 0 || flag.NArg() > 0 || *load != "" && !known {
 		log.Fatal("-seeds and -time must be positive, -load must name a load such as bulk, and there are no other arguments")
 	}
+	debug.SetGCPercent(800) // the heap is tiny
 	missed := 0
 	var ofSum []float64
 	for seed := *from; seed < *from+*seeds; seed++ {

@@ -33,6 +33,8 @@ type end struct {
 	clock *clock
 	tick  timer
 	conns []*conn // the latest of each rail
+	// effects is reused.
+	effects []session.Effect
 	// deliver receives the peer's messages.
 	deliver func(payload []byte)
 }
@@ -57,12 +59,13 @@ func (e *end) send(payload []byte) {
 // carryOut must follow every call into the session.
 func (e *end) carryOut() {
 	for e.HasEffects() {
-		for _, f := range e.Effects(nil) {
+		e.effects = e.Effects(e.effects[:0])
+		for _, f := range e.effects {
 			switch f.Kind {
 			case session.Offered:
 				e.Accept(e.clock.now, f.Gen, f.Op)
 			case session.Wake:
-				e.clock.after(wakeup, f.Gen.User.(*conn).write)
+				e.clock.after(wakeup, f.Gen.User.(*conn).wake)
 			case session.Completed:
 				check(f.Err)
 				e.clock.after(wakeup, f.Op.User.(func()))
@@ -93,6 +96,7 @@ type conn struct {
 	suspect   bool
 	nextCheck timer
 	redial    func()
+	wake      func() // write, allocated once
 
 	stream  bytes.Buffer // written, and not yet read by the peer
 	read    int64
@@ -115,6 +119,7 @@ func dial(ends [2]*end, id wire.RailID, p *plane) {
 	for i, c := range conns {
 		c.end, c.peer, c.redial, c.health = ends[i], conns[1-i], redial, rail.NewHealth(health, clock.now)
 		c.socket.readable, c.nextCheck, c.end.conns[id] = c.receive, timer{clock: clock, fire: c.checkHealth}, c
+		c.wake = c.write
 		lane := c.end.Lane(id)
 		lane.FenceOlder(clock.now, generation, errRedialed)
 		c.gen = lane.AttachUnder(clock.now, generation, c, session.Terms{Beat: health.Beat, IdleBeat: health.IdleBeat})
