@@ -3,6 +3,7 @@ package paths
 import (
 	"fmt"
 	"hash/crc32"
+	"net/netip"
 	"slices"
 	"strings"
 )
@@ -19,7 +20,7 @@ func (t *Topology) Fixes(working []Path) (f Fixes) {
 	for _, c := range preferred.all[:preferred.paired] {
 		works := slices.ContainsFunc(working, func(w Path) bool { return w.Pair == c.Pair })
 		plausible := !c.unroutable() && (works || !local.Survived || !remote.Survived)
-		if c.away() || c.down() || !c.intended(true, all) && !plausible {
+		if c.away() || !works && t.peerHas(c.ends[0].ip) || c.down() || !c.intended(true, all) && !plausible {
 			continue
 		}
 		p := Path{Pair: c.Pair}
@@ -31,6 +32,11 @@ func (t *Topology) Fixes(working []Path) (f Fixes) {
 		f.Local, f.Remote = appendNew(f.Local, l.fixes(r)), appendNew(f.Remote, r.fixes(l))
 	}
 	return f
+}
+
+// peerHas reports whether another host has a local address too. It could not answer that one, whatever the routes are.
+func (t *Topology) peerHas(ip netip.Addr) bool {
+	return !t.SameHost && slices.ContainsFunc(t.Remote.Addresses, func(a Address) bool { return IP(a.Address) == ip })
 }
 
 func appendNew(list, more []string) []string {

@@ -129,6 +129,15 @@ func TestCablesToAThirdHostAreNoFault(t *testing.T) {
 	}
 }
 
+func TestNothingIsPrescribedForAnAddressThatBothHostsHave(t *testing.T) {
+	for second, prescribes := range map[string]bool{"172.31.15.2/30": false, "172.31.16.2/30": true} {
+		top := between("10.1.0.2/24 "+second, "10.2.0.2/24 10.2.1.2/24 172.31.15.2/30")
+		top.Remote.Addresses[2].Secondary = true
+		top.route(func(int, int) Route { return Route{Egress: "e0"} })
+		require.Equal(t, prescribes, len(top.Fixes([]Path{{Pair: top.pair(0, 0)}}).Local) > 0, second)
+	}
+}
+
 func TestARoutedPairThatNeverWorkedIsAFault(t *testing.T) {
 	w := newWorld(withoutRules())
 	w.works = func(p Path) bool { return p.Pair == w.pair(0, 0) }
