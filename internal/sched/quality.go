@@ -20,15 +20,15 @@ type Quality struct {
 // Quality returns the result of the latest Review.
 func (p *Path) Quality() Quality {
 	return Quality{
-		Loss: p.loss.ratio(), Degraded: p.impaired(), Doubtful: p.degraded.suspected() || p.replaced(), Shortfall: p.shortfall,
-		Proving: p.proving(),
+		Loss: p.loss.ratio(), Degraded: p.impaired(), Doubtful: p.degraded.suspected() && p.atFault() || p.replaced(),
+		Shortfall: p.shortfall, Proving: p.proving(),
 	}
 }
 
-// impaired leaves out a standby that is merely slow, as many are meant to be.
-func (p *Path) impaired() bool {
-	return p.degraded.holds && (p.Use == Active || p.Use == Standby && p.shortfall.Lossy) || p.replaced()
-}
+func (p *Path) impaired() bool { return p.degraded.holds && p.atFault() || p.replaced() }
+
+// atFault reports whether the path's shortfall is a fault. That of a standby is none if it is merely slow, as many are meant to be.
+func (p *Path) atFault() bool { return p.Use == Active || p.Use == Standby && p.shortfall.Lossy }
 
 func (p *Path) replaced() bool {
 	return p.Use == Active && p.s.takeover.holds && slices.ContainsFunc(p.s.paths, (*Path).standsIn)

@@ -209,3 +209,15 @@ func TestADrainHasAnIdleRailMeasured(t *testing.T) {
 		assert.Equal(t, loss > 0, w.lane(1).Quality().Doubtful)
 	}
 }
+
+// A management network is meant to be slow, and the operator has chosen it as the fallback.
+func TestADrainMayLeaveOnlyASlowStandby(t *testing.T) {
+	w := withStandby(scenario(t, "bulk", 1, lan(100, 0), lan(2, 0)))
+	w.lane(0).SetUse(w.now, session.Draining)
+	w.senders[0].ends[0].carryOut()
+	for range 8 {
+		w.run(time.Second, nil)
+		assert.False(t, w.lane(1).Quality().Doubtful)
+	}
+	assert.False(t, w.lane(1).Quality().Proving)
+}
