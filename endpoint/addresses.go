@@ -41,9 +41,3 @@ func (m *Manager) checkPeer(addresses []string) error {
 func (m *Manager) PeerAddresses(address string) []string {
 	return slices.Clone(m.book.Learned(address))
 }
-
-// Owns reports whether address is currently one of this node's. It returns false if only a connection can tell, as for an address on a
-// dummy interface that a wildcard covers.
-func (m *Manager) Owns(address string) bool {
-	return address == m.address || m.nics.Snapshot().Owns(address)
-}

@@ -190,6 +190,7 @@ func (e *Endpoint) releaseAlias(alias string) {
 	e.log.Info("the peer no longer has an address, which will be looked up again", zap.String("address", alias))
 	e.m.lobby.lock().Release(alias, e.outbox)
 	e.m.lobby.unlock()
+	close(*e.m.lobby.aliasEnded.Swap(new(make(chan struct{})))) // senders that wait for credit follow the address too
 }
 
 // watchAliases ends the aliases at which another node answers, for as long as the peer is silent. A peer that has died reports no loss.
@@ -216,7 +217,7 @@ func (e *Endpoint) watchAliases() {
 
 // checkOwner ends an alias if another node answers there, and the peer is still silent. The session goes on: the peer may only be cut off.
 func (e *Endpoint) checkOwner(alias string) {
-	if c, err := e.m.locator.At(e.m.ctx, alias); err == nil && c.Node != e.address && e.silent() {
+	if c, err := e.m.locator.At(e.m.ctx, alias, alias); err == nil && c.Node != e.address && e.silent() {
 		e.aliases.remove(alias)
 		e.releaseAlias(alias)
 	}

@@ -106,6 +106,43 @@ func TestAliasEndsWhenAnotherNodeAnswersForASilentPeer(t *testing.T) {
 	})
 }
 
+func TestASendThatWaitsForCreditFollowsTheAddress(t *testing.T) {
+	virtually(t, func(t *testing.T) {
+		s := newFloatingSite(t)
+		route := s.client.Route(floating)
+		require.NoError(t, route.TrySend(numberedMessage(0)))
+		pass(2 * time.Second)
+		shared := s.net.Wire("10.0.0.1", "10.0.0.100")
+		s.net.Wire("10.0.0.1", "10.0.0.2").Cut()
+		shared.Cut()
+		large := numberedMessage(0)
+		large.Payload = make([]byte, 32<<10)
+		stamp("t", 0, large.Payload)
+		var stop atomic.Bool
+		sent := make(chan error, 1)
+		go func() {
+			var err error
+			for err == nil && !stop.Load() {
+				err = route.Send(context.Background(), large)
+			}
+			sent <- err
+		}()
+		pass(5 * time.Second)
+		stop.Store(true)
+		require.Empty(t, sent, "it waits")
+
+		s.hosts[0].plug(floatingOwn[0])
+		pass(2 * time.Second)
+		s.hosts[1].plug(floatingOwn[1], "eth1 10.0.0.100/32")
+		pass(2 * time.Second)
+		shared.Heal()
+		pass(3 * time.Second)
+		require.Len(t, sent, 1)
+		require.NoError(t, <-sent)
+		require.EqualValues(t, 1, s.nodes[1].arrived("t"))
+	})
+}
+
 // The peer's list may arrive only after the address has moved here, or while this node has not yet noticed that it left here.
 func TestAliasEndsWhenTheAddressMovesToThisHost(t *testing.T) {
 	virtually(t, func(t *testing.T) {

@@ -18,6 +18,8 @@ import (
 type lobby struct {
 	// closed is set when Shutdown begins.
 	closed atomic.Bool
+	// aliasEnded is closed and replaced when an address no longer leads to its peer.
+	aliasEnded atomic.Pointer[chan struct{}]
 
 	mu      sync.Mutex
 	state   *outbound.Lobby
@@ -25,6 +27,7 @@ type lobby struct {
 }
 
 func (l *lobby) open(m *Manager, maxRoutes int) {
+	l.aliasEnded.Store(new(make(chan struct{})))
 	l.state = outbound.NewLobby(outbound.LobbyConfig{
 		Budget: m.overflow, Window: m.cfg.Session.Window, MaxRoutes: maxRoutes, NodeAt: m.book.NodeAt,
 	})

@@ -46,17 +46,18 @@ type Manager struct {
 	stopLog     func() // writes the last summaries of suppressed lines
 	regions     *rma.Table
 
-	nics     *nics.Tracker
-	drains   drains
-	book     *locate.Book
-	locator  *locate.Locator
-	gate     *dialgate.Gate
-	local    *handshake.Node
-	server   *handshake.Server
-	peers    *peerTable
-	lobby    lobby
-	overflow *outbound.Budget
-	ports    func() *rmaport.Table
+	nics      *nics.Tracker
+	drains    drains
+	ownChecks ownChecks
+	book      *locate.Book
+	locator   *locate.Locator
+	gate      *dialgate.Gate
+	local     *handshake.Node
+	server    *handshake.Server
+	peers     *peerTable
+	lobby     lobby
+	overflow  *outbound.Budget
+	ports     func() *rmaport.Table
 
 	node       *actor.PID // the parent of the endpoint actors
 	watcher    *actor.PID // the actor that reports link changes

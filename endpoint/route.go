@@ -141,12 +141,16 @@ func (r *Route) send(ctx context.Context, m *Outgoing, p cyclePolicy) error {
 	m.convert(&msg)
 	msg.Blocking = p.awaited == nil && ctx.Err() == nil
 	for {
+		moved := *r.m.lobby.aliasEnded.Load()
 		e, changed, err := r.try(ctx, &msg)
 		if err == nil || !errors.Is(err, rma.ErrWindowFull) {
 			return err
 		}
 		if e != nil {
-			if err = e.awaitCredit(ctx, &msg, p); !errors.Is(err, outbound.ErrStopped) {
+			if r.address == e.address { // a node's name never moves
+				moved = nil
+			}
+			if err = e.awaitCredit(ctx, &msg, p, moved); !errors.Is(err, outbound.ErrStopped) {
 				return err
 			}
 			continue

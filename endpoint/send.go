@@ -148,8 +148,8 @@ type cyclePolicy struct {
 	awaited func() bool // takes the host's locks, so it is not called under the endpoint's
 }
 
-// awaitCredit sends a message, and blocks until it has credit or ctx ends.
-func (e *Endpoint) awaitCredit(ctx context.Context, m *outbound.Message, p cyclePolicy) error {
+// awaitCredit sends a message, and blocks until it has credit or ctx ends. It returns outbound.ErrStopped if moved is closed first.
+func (e *Endpoint) awaitCredit(ctx context.Context, m *outbound.Message, p cyclePolicy, moved <-chan struct{}) error {
 	result := make(chan error, 1)
 	w := &outbound.Waiter{Limit: p.limit, Done: func(err error) { result <- err }}
 	var stalled chan struct{}
@@ -169,6 +169,9 @@ func (e *Endpoint) awaitCredit(ctx context.Context, m *outbound.Message, p cycle
 		select {
 		case err := <-result:
 			return err
+		case <-moved:
+			moved = nil
+			e.withOutbox(func(now time.Duration) { e.outbox.Recall(now, w) })
 		case <-stalled:
 			if p.awaited() {
 				e.withOutbox(func(now time.Duration) { e.outbox.Release(now, w) })

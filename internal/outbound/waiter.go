@@ -94,6 +94,13 @@ func (o *Outbox) Expire(now time.Duration, w *Waiter, inCycle bool, cause error)
 	o.withdraw(now, w, fmt.Errorf("%w: %w", w.refusal, cause))
 }
 
+// Recall ends a wait with ErrStopped, unless it has ended, because the sender's address may now lead to another peer.
+func (o *Outbox) Recall(now time.Duration, w *Waiter) {
+	if w.waiting() {
+		o.withdraw(now, w, ErrStopped)
+	}
+}
+
 // mayParkExpired reports whether a sender whose time is up has only been too brief for the window to grow. If the peer has had its time
 // and is holding the target back, a Blocking sender learns that. So does a caller, who no longer wants its request to run.
 func (o *Outbox) mayParkExpired(now time.Duration, w *Waiter) bool {

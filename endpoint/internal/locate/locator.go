@@ -55,9 +55,9 @@ func (l *Locator) Find(ctx context.Context, address string) (Contact, error) {
 	return l.raceTargets(ctx, address, l.targets(address))
 }
 
-// At returns the node that answers at address itself.
-func (l *Locator) At(ctx context.Context, address string) (Contact, error) {
-	return l.tryTarget(ctx, address, target{address: address})
+// At returns the node that answers at address itself. peer is passed to Greet.
+func (l *Locator) At(ctx context.Context, address, peer string) (Contact, error) {
+	return l.tryTarget(ctx, peer, target{address: address})
 }
 
 // FindNode looks for one particular node, at every address that is known for it or for alias, by which it was reached before.

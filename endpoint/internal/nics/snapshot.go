@@ -88,15 +88,29 @@ func (s *Snapshot) ReachedOwnHost(dialed, arrived string) bool {
 	return s.IsLocal(dialed) && (!paths.Routed(dialed) || !paths.Routed(arrived) || s.IsLocal(arrived))
 }
 
-// Owns reports whether a connection to address is sure to reach this node. It is not for an address that the node has merely found on
-// the host, and that is no NIC's main one: it may be a service's, which every host has and forwards to the service's backends.
-func (s *Snapshot) Owns(address string) bool {
+// Ownership says whether a connection to an address reaches this node.
+type Ownership uint8
+
+// An address is Possibly the node's if the node has merely found it on the host, and it is no NIC's main one. It may be a service's, which
+// every host has and forwards to the service's backends.
+const (
+	Not Ownership = iota
+	Possibly
+	Certainly
+)
+
+// Ownership classifies an address.
+func (s *Snapshot) Ownership(address string) Ownership {
 	for i, w := range s.wants {
-		if a := &s.Addresses[i]; !a.Away && (a.Address == address || a.Bound == address) {
-			return !w.incidental
+		switch a := &s.Addresses[i]; {
+		case a.Away || a.Address != address && a.Bound != address:
+		case w.incidental:
+			return Possibly
+		default:
+			return Certainly
 		}
 	}
-	return false
+	return Not
 }
 
 // Warnings returns an event for each current problem with a local NIC. Their Peer field is empty.

@@ -2,6 +2,7 @@ package hosts
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -293,4 +294,37 @@ func TestRequestsFollowAFloatingAddress(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAConnectionDecidesWhetherAnAddressOnLoIsTheNodeItself(t *testing.T) {
+	t.Parallel()
+	a, b := newHost(t), newHost(t)
+	cable(a, "eth0", b, "eth0")
+	for i, h := range []*host{a, b} {
+		h.up(numbered("10.0.0.N/24", i+1), "eth0")
+		h.up("10.96.0.10/32", "lo")
+		h.start(":7400")
+	}
+	const service = "10.96.0.10:7400"
+	name, err := askCommand.Call(t.Context(), a.node, request{To: service, Native: true})
+	require.NoError(t, err)
+	require.Equal(t, a.node.Address, name)
+
+	require.NoError(t, a.ForwardOwn(netip.MustParseAddrPort(service), netip.MustParseAddrPort(b.node.Address)))
+	a.await("an answer from the backend", func() bool { return a.ask(service, 0) == b.node.Address })
+}
+
+func TestANamedNICAlsoAnswersAtItsFirstAddress(t *testing.T) {
+	t.Parallel()
+	a, b := newHost(t), newHost(t)
+	cable(a, "eth0", b, "eth0")
+	a.up("10.0.0.1/24", "eth0")
+	for _, address := range []string{"10.0.0.100/32", "10.0.0.2/24", "10.0.0.101/32"} {
+		b.up(address, "eth0")
+	}
+	a.start("eth0:7400")
+	b.start("eth0:7400")
+	require.Equal(t, "10.0.0.2:7400", a.ask("10.0.0.100:7400", 0))
+	require.False(t, b.greeted("10.0.0.101:7400"))
+	require.Empty(t, slices.Concat(a.state().Trouble, b.state().Trouble))
 }

@@ -37,6 +37,8 @@ const (
 type request struct {
 	To    string
 	Bytes int
+	// Native sends a Go value that no serializer takes.
+	Native bool
 }
 
 // state is a node's rails to all peers, and the warnings and failures that it has published.
@@ -62,7 +64,11 @@ func startNode(s *nodeproc.Server, rails []string) (string, error) {
 		return "", err
 	}
 	askCommand.Handle(s, func(r request) (string, error) {
-		reply, err := system.Root.RequestFuture(actor.NewPID(r.To, "name"), make([]byte, r.Bytes), patience).Result()
+		var message any = make([]byte, r.Bytes)
+		if r.Native {
+			message = r
+		}
+		reply, err := system.Root.RequestFuture(actor.NewPID(r.To, "name"), message, patience).Result()
 		name, _ := reply.([]byte)
 		return string(name), err
 	})
@@ -80,7 +86,8 @@ func startNode(s *nodeproc.Server, rails []string) (string, error) {
 		return now, nil
 	})
 	_, err = system.Root.SpawnNamed(actor.PropsFromFunc(func(c actor.Context) {
-		if _, ok := c.Message().([]byte); ok {
+		switch c.Message().(type) {
+		case []byte, request:
 			c.Respond([]byte(n.Address()))
 		}
 	}), "name")

@@ -119,7 +119,7 @@ func (h *host) start(rails string) {
 // ask returns the name of the node that answers a request.
 func (h *host) ask(address string, size int) string {
 	h.t.Helper()
-	name, err := askCommand.Call(h.t.Context(), h.node, request{address, size})
+	name, err := askCommand.Call(h.t.Context(), h.node, request{To: address, Bytes: size})
 	require.NoError(h.t, err)
 	return name
 }
