@@ -10,9 +10,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
-	"railyard/endpoint"
 	"railyard/internal/hostapi"
-	"railyard/internal/outbound"
 	"railyard/internal/protoactor"
 )
 
@@ -41,7 +39,7 @@ func ClusterRemote(n *Node) *remote.Config {
 // dismissRemovedMembers spares watches and requests the wait for Config.OutageLimit. It runs under the cluster's lock, and does not block.
 func (n *Node) dismissRemovedMembers(event any) {
 	for _, address := range protoactor.RemovedMembers(event) {
-		hostapi.Dismiss(n.manager(), address, func(e outbound.Owner) bool { return n.requests.table.WaitsOn(e.(*endpoint.Endpoint)) })
+		hostapi.Dismiss(n.manager(), address, n.cfg.ShutdownWait)
 	}
 }
 

@@ -30,6 +30,8 @@ const (
 	DefaultSendWait    = 5 * time.Second
 	DefaultMaxMessage  = 64 << 20
 
+	DefaultShutdownWait = 5 * time.Second
+
 	DefaultStreamWindow = 4 << 20
 	DefaultMaxStreams   = 4096
 
@@ -84,6 +86,9 @@ type Config struct {
 	// SendWait is how long a plain Send waits for credit, in turn with other senders. After that the message is a dead letter with
 	// rma.ErrWindowFull. Each further Send to that target that fails waits half as long, and at least 10 ms. 0: 5 s.
 	SendWait time.Duration
+	// ShutdownWait is how long Shutdown waits for accepted requests, and for spawned actors, while none of them finishes. It is also how
+	// long a member that the cluster has removed gets for its open requests. The default is 5 s.
+	ShutdownWait time.Duration
 	// MaxOverflow is the memory, in bytes for the whole node, that breaks wait cycles between actors. If a target makes no progress for
 	// 250 ms while actors here have remote messages to process, plain Sends to it are queued in order and return. When the budget is used
 	// up and the target has stalled for SendWait, they fail at once with ErrOverflow. 0: 256 MiB.
@@ -235,6 +240,7 @@ func (c *Config) checkDurations() error {
 		{"OutageLimit", &c.OutageLimit, DefaultOutageLimit},
 		{"CancelWait", &c.CancelWait, DefaultCancelWait},
 		{"SendWait", &c.SendWait, DefaultSendWait},
+		{"ShutdownWait", &c.ShutdownWait, DefaultShutdownWait},
 	} {
 		if *d.value < 0 {
 			return refused(d.field, *d.value, fmt.Sprintf("must be positive, or 0 for %s", d.def))

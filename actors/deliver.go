@@ -161,7 +161,12 @@ func (n *Node) receive(from *endpoint.Endpoint, d *session.Delivery, plain bool)
 	if d.Sender == nil && headers == nil {
 		return message, nil
 	}
-	return &actor.MessageEnvelope{Header: headers, Message: message, Sender: n.requests.arrived(from, n.senderOfDelivery(d))}, nil
+	envelope := &actor.MessageEnvelope{Header: headers, Message: message, Sender: n.requests.arrived(from, n.senderOfDelivery(d))}
+	if n.ending.begun.Load() && n.requests.isForeign(envelope.Sender) { // the dead letter tells the caller that it did not run
+		n.system.DeadLetter.SendUserMessage(n.system.NewLocalPID(d.Target.S), envelope)
+		return nil, nil
+	}
+	return envelope, nil
 }
 
 // deliverReserved takes what the framework's own ends say to each other.

@@ -9,6 +9,7 @@ import (
 	"railyard/actors/internal/stream"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
+	"railyard/internal/outbound"
 	"railyard/rma"
 )
 
@@ -49,6 +50,9 @@ func (h host) Undelivered(to *endpoint.Endpoint, m *endpoint.Outgoing, err error
 		h.node.sweepSoon()
 	}
 }
+
+// WaitsOn implements hostapi.Governor.
+func (h host) WaitsOn(e outbound.Owner) bool { return h.node.requests.table.WaitsOn(e) }
 
 // EndpointUp implements endpoint.Host.
 func (h host) EndpointUp(e *endpoint.Endpoint) {

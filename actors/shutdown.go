@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"reflect"
 	"runtime"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"railyard/actors/internal/flow"
 	"railyard/endpoint"
 	"railyard/internal/cleanup"
+	"railyard/internal/hostapi"
 	"railyard/internal/protoactor"
 	"railyard/rail"
 	"railyard/rma"
@@ -30,6 +32,9 @@ type ending struct {
 	done   chan struct{}
 	err    error
 }
+
+// mayBeCallers reports whether at least that many actors wait in Shutdown.
+func (e *ending) mayBeCallers(actors int) bool { return int64(actors) <= e.actors.Load() }
 
 // wait returns the result of the first Shutdown, unless ctx ends before there is one.
 func (e *ending) wait(ctx context.Context) error {
@@ -47,10 +52,16 @@ func (e *ending) wait(ctx context.Context) error {
 
 // Shutdown ends the node, in this order:
 //
-//  1. The actors that were spawned for peers process their mailboxes and stop, for up to half of ctx's time.
-//  2. Accepted messages and operations are sent. A peer that is not connected yet gets one more attempt. A message that does not
+//  1. Peers learn that the node is leaving. Their new calls, futures and spawns fail as not run. Those that were accepted are answered,
+//     and actors process the messages with a sender that have arrived.
+//  2. The actors that were spawned for peers process their mailboxes and stop.
+//  3. Accepted messages and operations are sent. A peer that is not connected yet gets one more attempt. A message that does not
 //     arrive is a MessageUndelivered.
-//  3. Peers are told, watches and futures end, regions are revoked, and sockets, goroutines and mappings are released.
+//  4. Sessions, watches and futures end, regions are revoked, and sockets, goroutines and mappings are released.
+//
+// Steps 1 and 2 each take at most half of the time that ctx leaves, and at most [Config.OutageLimit]. They end sooner if nothing finishes
+// for [Config.ShutdownWait], or for a second if the only busy actors may be the callers of Shutdown. A request that is still open after
+// that has an unknown outcome, which is no error here.
 //
 // The actor system keeps running, without a network. After an error, memory from Alloc stays mapped. If an RDMA device hangs
 // beyond ctx, the error says what stays registered with it, and wraps rma.ErrStillMapped if that is application memory.
@@ -67,7 +78,7 @@ func (n *Node) Shutdown(ctx context.Context) error {
 	first := n.ending.begun.CompareAndSwap(false, true)
 	if first {
 		go func() {
-			n.ending.err = n.shutdown(ctx)
+			n.ending.err = n.shutdown(ctx, inNode)
 			close(n.ending.done)
 		}()
 	}
@@ -102,17 +113,21 @@ func caller() (inActor, inNode bool) {
 	return inActor, inNode
 }
 
-func (n *Node) shutdown(ctx context.Context) error {
-	spawned := n.poisonSpawned(ctx)
-	early, done := context.WithTimeout(ctx, part(ctx, 2, n.cfg.OutageLimit))
-	spawned.wait(early, spawnedStall)
-	done()
+func (n *Node) shutdown(ctx context.Context, inNode bool) error {
+	spawned := &spawnedActors{node: n}
+	spawned.ids = n.activator.End(ctx, &spawned.stopped) // if ctx has ended, a later step reports that
+	n.finishRequests(ctx, inNode)
+	for _, id := range spawned.ids {
+		n.inlets.PostUser(id, &actor.PoisonPill{})
+	}
+	stopping := n.newWait(ctx, spawned.remaining)
+	stopping.run(ctx, part(ctx, 2, n.cfg.OutageLimit), n.cfg.ShutdownWait) // they may be waiting for a peer: the next step releases them
 	n.spawns.Close()
 	n.cancel()
 	n.streams.Shutdown()
 	err := n.manager().Shutdown(ctx)
 	n.requests.close()
-	if spawned.wait(ctx, 0); !spawned.onlyCallers() {
+	if stopping.run(ctx, forever, forever); !n.ending.mayBeCallers(len(spawned.ids)) {
 		err = errors.Join(err, fmt.Errorf("remotely spawned actors are still running: %w", ctx.Err()))
 		n.system.Root.Stop(n.activator.PID)
 	} else if len(spawned.ids) == 0 {
@@ -150,58 +165,73 @@ func part(ctx context.Context, n, limit time.Duration) time.Duration {
 }
 
 const (
-	// Spawned actors that make no progress for spawnedStall may be waiting for a peer: ending the network releases them.
-	spawnedStall = 5 * time.Second
 	// Go cannot tell which actor a goroutine runs. One that makes no progress for callerStall is taken for a caller of Shutdown.
 	callerStall = time.Second
+	forever     = time.Duration(math.MaxInt64)
 )
 
-// poisoned are the spawned actors that have yet to stop.
-type poisoned struct {
-	node        *Node
-	ids         []string
-	stopped     sync.Map // ids; the activator adds them, after their Stopped handlers have run
-	backlog     int
-	moved       time.Time
+// workWait is a wait of Shutdown for work that may never finish.
+type workWait struct {
+	ending *ending
+	// remaining returns the amount of work, and how many actors have it.
+	remaining   func() (work, actors int)
+	work        int
+	moved       time.Time // when work last fell
 	callerStall time.Duration
 }
 
-// poisonSpawned ends spawning for peers, and has the spawned actors stop behind the messages that they have.
-func (n *Node) poisonSpawned(ctx context.Context) *poisoned {
-	s := &poisoned{node: n, moved: time.Now(), callerStall: part(ctx, 4, callerStall)}
-	s.ids = n.activator.End(ctx, &s.stopped) // if ctx has ended, a later step reports that
-	for _, id := range s.ids {
-		n.inlets.PostUser(id, &actor.PoisonPill{})
-	}
-	return s
+func (n *Node) newWait(ctx context.Context, remaining func() (work, actors int)) *workWait {
+	return &workWait{ending: &n.ending, remaining: remaining, moved: time.Now(), callerStall: part(ctx, 4, callerStall)}
 }
 
-func (s *poisoned) onlyCallers() bool { return int64(len(s.ids)) <= s.node.ending.actors.Load() }
-
-// wait returns when all have stopped but Shutdown's callers, when none has made progress for stall (if not 0), or when ctx ends.
-func (s *poisoned) wait(ctx context.Context, stall time.Duration) {
-	for ctx.Err() == nil {
-		if s.poll(); len(s.ids) == 0 {
+// run returns when no work is left but that of Shutdown's callers, when none has finished for stall, after limit, or when ctx ends.
+func (w *workWait) run(ctx context.Context, limit, stall time.Duration) {
+	for began := time.Now(); ctx.Err() == nil && time.Since(began) < limit; {
+		work, actors := w.remaining()
+		if work < w.work {
+			w.moved = time.Now()
+		}
+		w.work = work
+		if idle := time.Since(w.moved); work == 0 || idle >= stall || idle >= w.callerStall && w.ending.mayBeCallers(max(actors, 1)) {
 			return
 		}
-		if idle := time.Since(s.moved); stall > 0 && idle >= stall || s.onlyCallers() && idle >= s.callerStall {
-			return
-		}
-		time.Sleep(flow.PollPause(len(s.ids)))
+		time.Sleep(flow.PollPause(actors))
 	}
 }
 
-func (s *poisoned) poll() {
-	backlog := 0
+// finishRequests waits for the requests that the node has accepted. Mailboxes show those that are queued or running. Only their callers
+// know of those that are in flight, or that an actor will answer later.
+func (n *Node) finishRequests(ctx context.Context, inNode bool) {
+	queued, stall := n.inlets.Requests(), n.cfg.ShutdownWait
+	w := n.newWait(ctx, func() (work, actors int) {
+		work, actors = queued()
+		for _, e := range n.manager().Endpoints() {
+			if hostapi.Of(e).AnnounceLeaving() {
+				work++
+			}
+		}
+		return work, actors
+	})
+	if inNode { // the caller may be the reader that would receive a confirmation
+		stall = min(stall, w.callerStall)
+	}
+	w.run(ctx, part(ctx, 2, n.cfg.OutageLimit), stall)
+}
+
+// spawnedActors are the actors that were spawned for peers, and have yet to stop.
+type spawnedActors struct {
+	node    *Node
+	ids     []string
+	stopped sync.Map // ids; the activator adds them, after their Stopped handlers have run
+}
+
+func (s *spawnedActors) remaining() (work, actors int) {
 	s.ids = slices.DeleteFunc(s.ids, func(id string) bool {
 		if _, stopped := s.stopped.Load(id); stopped {
 			return true
 		}
-		backlog += 1 + s.node.inlets.Pending(id)
+		work += 1 + s.node.inlets.Pending(id)
 		return false
 	})
-	if backlog < s.backlog {
-		s.moved = time.Now()
-	}
-	s.backlog = backlog
+	return work, len(s.ids)
 }

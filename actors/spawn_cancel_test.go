@@ -18,6 +18,7 @@ import (
 type census struct{ started, alive atomic.Int64 }
 
 func (s *census) offer(c *actors.Config) {
+	c.ShutdownWait = time.Nanosecond // a spawn would finish during the drain
 	c.Kinds = map[string]*actor.Props{"worker": actor.PropsFromFunc(func(ctx actor.Context) {
 		switch ctx.Message().(type) {
 		case *actor.Started:

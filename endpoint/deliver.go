@@ -37,6 +37,8 @@ func (e *Endpoint) internalReceiver(d *session.Delivery) func(batch []session.De
 		return func(batch []session.Delivery) { e.receiveNotice(batch[0].Payload) }
 	case outbound.DemandTarget:
 		return func(batch []session.Delivery) { e.receiveDemand(batch[0].Payload) }
+	case outbound.LeavingTarget:
+		return func(batch []session.Delivery) { e.receiveLeaving(batch[0].Payload) }
 	case devicesTarget:
 		return func(batch []session.Delivery) { e.receiveRailUpdate(batch[0].Payload) }
 	default:

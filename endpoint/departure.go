@@ -24,13 +24,11 @@ func (m *Manager) forget(e *Endpoint) {
 }
 
 func init() {
-	hostapi.Dismiss = func(m outbound.Owner, address string, busy func(outbound.Owner) bool) {
-		m.(*Manager).dismiss(address, busy)
-	}
+	hostapi.Dismiss = func(m outbound.Owner, address string, wait time.Duration) { m.(*Manager).dismiss(address, wait) }
 }
 
 // dismiss implements hostapi.Dismiss.
-func (m *Manager) dismiss(address string, busy func(outbound.Owner) bool) {
+func (m *Manager) dismiss(address string, wait time.Duration) {
 	e := m.peer(address)
 	var unsent []*outbound.Accepted
 	l := m.lobby.lock()
@@ -47,24 +45,24 @@ func (m *Manager) dismiss(address string, busy func(outbound.Owner) bool) {
 			m.leftLobby(a, fmt.Errorf("the cluster has removed the member %s: %w", address, rma.ErrNoRoute))
 		}
 		if e != nil {
-			e.dismiss(busy)
+			e.dismiss(wait)
 		}
 	})
 }
 
 const (
-	// dismissGrace bounds the wait for a removed member. One that is shutting down may still be answering requests.
-	dismissGrace = time.Second
-	dismissPoll  = 5 * time.Millisecond
+	// dismissGrace bounds the wait for a removed member to be heard, and to acknowledge what was sent to it.
+	dismissGrace  = time.Second
+	departurePoll = 5 * time.Millisecond
 	// A transfer is in progress while the rails move transferStep bytes every transferPause. That is more than heartbeats and gossip
 	// take, and the pause outlasts a retransmission.
 	transferStep  = 64 << 10
 	transferPause = 250 * time.Millisecond
 )
 
-// dismiss ends the session with a removed member: at once if it is silent, or else with a goodbye when no work is open. A transfer in
-// either direction extends the wait, up to OutageLimit. Only the traffic shows what the member itself has left to send.
-func (e *Endpoint) dismiss(busy func(outbound.Owner) bool) {
+// dismiss ends the session with a removed member: at once if it is silent, or else with a goodbye when no work is open. Requests in
+// either direction get up to wait, and a transfer up to OutageLimit. Only the traffic shows what the member itself has left to send.
+func (e *Endpoint) dismiss(wait time.Duration) {
 	asked, alive := e.m.now(), false
 	moved, movedAt := e.bytesMoved(), asked
 	e.probeRails()
@@ -79,10 +77,11 @@ func (e *Endpoint) dismiss(busy func(outbound.Owner) bool) {
 			moved, movedAt = total, now
 		}
 		transferring := now < min(movedAt+transferPause, asked+e.m.cfg.OutageLimit)
-		if !transferring && (now >= asked+dismissGrace || alive && !open && !busy(e)) {
+		requests := !transferring && alive && now < asked+wait && (e.m.cfg.governor().WaitsOn(e) || hostView{e}.AnnounceLeaving())
+		if !transferring && !requests && (now >= asked+dismissGrace || alive && !open) {
 			break
 		}
-		if !e.sleepUntil(e.m.now() + dismissPoll) {
+		if !e.sleepUntil(e.m.now() + departurePoll) {
 			return
 		}
 	}

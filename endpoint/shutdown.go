@@ -20,6 +20,29 @@ var (
 	errStalled      = fmt.Errorf("the peer's actors have processed nothing for Config.OutageLimit: %w", rma.ErrWindowFull)
 )
 
+// AnnounceLeaving implements hostapi.Endpoint.
+func (h hostView) AnnounceLeaving() (outstanding bool) {
+	h.e.locked(func(now time.Duration) { outstanding = h.e.outbox.AnnounceLeaving(now) })
+	return outstanding
+}
+
+// receiveLeaving handles a message to outbound.LeavingTarget. It confirms an announcement once the host expects no more replies.
+func (e *Endpoint) receiveLeaving(payload []byte) {
+	host, announced := e.m.cfg.governor(), false
+	e.withOutbox(func(now time.Duration) { announced = e.outbox.HandleLeaving(now, payload) })
+	if !announced || host == nil {
+		return
+	}
+	e.m.track(func() {
+		for host.WaitsOn(e) {
+			if !e.sleepUntil(e.m.now() + departurePoll) {
+				return
+			}
+		}
+		e.locked(e.outbox.ConfirmLeaving)
+	})
+}
+
 // leave is the endpoint's part in the node's shutdown. It finishes the accepted work, says goodbye, and ends the endpoint.
 func (e *Endpoint) leave(ctx context.Context) error {
 	err := e.finishWork(ctx)
@@ -54,7 +77,7 @@ func (e *Endpoint) finishWork(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return e.waitWhileResponsive(ctx, whenever(func() bool { return !e.s.Open() }))
+	return e.waitWhileResponsive(ctx, whenever(func() bool { return !e.s.Open() || e.outbox.OnlyAnnounced() }))
 }
 
 // outboxEmptyOrStalled is the condition that no message waits for credit, or that none has come for Config.OutageLimit.

@@ -30,6 +30,8 @@ const (
 	RingReturn Set = 1 << 32
 	// Links means that the peer stops a linked actor when the session that spawned it ends.
 	Links Set = 1 << 33
+	// Leaving means that the peer stops sending requests when told that the session is about to end, and reports when none is open.
+	Leaving Set = 1 << 34
 	// Faults means that the peer understands wire.CodeFault.
 	Faults Set = 1 << 24
 	// Sequence means that batches are numbered and the receiver restores their order, so one actor's messages can use several rails.
@@ -57,6 +59,7 @@ var known = []struct {
 	{RingReturn, "ring-return"},
 	{Faults, "faults"},
 	{Links, "links"},
+	{Leaving, "leaving"},
 	{Sequence, "sequence"},
 	{QuickGets, "quick-gets"},
 	{QuietBeats, "quiet-beats"},

@@ -6,7 +6,7 @@ import (
 	"railyard/internal/outbound"
 )
 
-// Governor is a Host with a memory budget. Only such a host's endpoints offer feature.Budget. No method blocks.
+// Governor is a Host with a memory budget. Only such a host's endpoints offer feature.Budget and feature.Leaving. No method blocks.
 type Governor interface {
 	// MaxMemory returns the size of the budget.
 	MaxMemory() uint64
@@ -17,6 +17,8 @@ type Governor interface {
 	AdmitsFixed() bool
 	// Demand passes on what the peer has said about its window. roundTrip is that of the unloaded path, or 0.
 	Demand(e outbound.Owner, d outbound.Demand, roundTrip time.Duration)
+	// WaitsOn reports whether a call or future of the host waits for the peer.
+	WaitsOn(e outbound.Owner) bool
 	// ControlActors lists the ids for which senders reserve credit; a trailing * matches any suffix.
 	ControlActors() []string
 }

@@ -46,6 +46,7 @@ type Outbox struct {
 	link    link // Owner: the lobby's lock
 
 	draining bool
+	leaving  leaving
 	stopped  atomic.Bool
 	cause    error // set with stopped
 
@@ -119,6 +120,9 @@ func (o *Outbox) awaitsGrowth(now time.Duration) bool {
 
 // admit passes a message to the session. If the message has to wait, the error wraps rma.ErrWindowFull.
 func (o *Outbox) admit(now time.Duration, m *Message, ticket session.Ticket) error {
+	if o.leaving.peer && m.isRequest() {
+		return ErrPeerLeaving
+	}
 	if !m.System {
 		m.Target.Cache.bind(o.s)
 		if why := o.obstacle(&m.Target, m.Cost()); why != nil {

@@ -70,7 +70,7 @@ func runOutcomes(t *testing.T, seed uint64) {
 	for range 8 {
 		choose(x, x.callPipeline, x.callPipeline, x.callPipeline, x.restartAsker, x.delayRequest, x.overloadRoutee)()
 	}
-	choose(x, x.loseWorker, x.loseWorker, x.joinMember)() // these leave the cluster changed
+	choose(x, x.loseWorker, x.loseWorker, x.joinMember, x.shutDownUnderLoad, x.shutDownUnderLoad)() // these leave the cluster changed
 }
 
 func (x *trial) check(ok bool, format string, args ...any) {
@@ -261,7 +261,9 @@ func (x *trial) call(from *actorstest.Node, to *actor.PID, done func()) *probe {
 			end(a.Err)
 		}
 	}))
-	require.NoError(x.t, from.AskAsync(ctx, to, request, self, nil))
+	if err := from.AskAsync(ctx, to, request, self, nil); err != nil {
+		end(err)
+	}
 	return p
 }
 

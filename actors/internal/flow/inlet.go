@@ -27,6 +27,8 @@ type Inlet struct {
 	listed  bool // in Table.busy
 	heavy   bool // in governor.heavy
 	unused  int  // sweeps since the last message
+
+	lastRequest int64 // taken, after the last message that had a sender
 }
 
 // checkpoint shows progress in a mailbox that local senders keep long: once ahead more messages have left it, the first placed remote
@@ -56,8 +58,10 @@ func (l *Inlet) take(a *account, run []*session.Delivery) (due bool) {
 		due = l.recent.push(&c) || due
 		total.size, total.memory = total.size+c.size, total.memory+c.memory
 		d.Cost = 0
+		if l.taken++; d.Sender != nil {
+			l.lastRequest = l.taken
+		}
 	}
-	l.taken += int64(len(run))
 	a.in.arrived.Add(total.size)
 	a.in.add(int64(total.size), int64(total.memory))
 	l.list()

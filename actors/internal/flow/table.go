@@ -302,4 +302,4 @@ func (t *Table) Pending(id string) int {
 }
 
 // PollPause returns how long to wait between two polls of n mailboxes.
-func PollPause(n int) time.Duration { return 2*pollEvery + time.Duration(n)*pollRest }
+func PollPause(n int) time.Duration { return pollEvery + time.Duration(n)*pollRest }

@@ -16,6 +16,7 @@ import (
 	"github.com/asynkron/protoactor-go/remote"
 	"go.uber.org/zap"
 
+	"railyard/internal/outbound"
 	"railyard/internal/protoactor"
 	"railyard/rma"
 	"railyard/supervision"
@@ -100,6 +101,9 @@ func (t *Calls) Run(ctx context.Context, activator *actor.PID, request *remote.A
 	c.self, _ = t.node.System.ProcessRegistry.Add(c, "future"+protoactor.NextID(t.node.System))
 	if err := t.node.Send(ctx, activator, &actor.MessageEnvelope{Message: request, Sender: c.self}); err != nil {
 		t.node.System.ProcessRegistry.Remove(c.self)
+		if errors.Is(err, outbound.ErrPeerLeaving) {
+			err = errShuttingDown
+		}
 		return nil, err
 	}
 	t.track(c)

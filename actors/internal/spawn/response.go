@@ -38,6 +38,8 @@ const (
 	spawnShuttingDown = "shutdown"
 )
 
+var errShuttingDown = alsoMatches{fmt.Errorf("the peer is shutting down: %w", ErrSpawnFailed), ErrTooManySpawned}
+
 // explainRefusal logs why a peer's spawn is refused, and returns the response.
 func (n *Node) explainRefusal(peer, reason string) *actor.MessageEnvelope {
 	switch {
@@ -62,7 +64,7 @@ func spawnRefusal(header actor.ReadonlyMessageHeader) error {
 		return alsoMatches{fmt.Errorf("%d concurrent spawn requests are waiting at the peer (retry, with fewer at a time): %w",
 			maxSpawning, rma.ErrLimit), ErrTooManySpawned}
 	case spawnShuttingDown:
-		return alsoMatches{fmt.Errorf("the peer is shutting down: %w", ErrSpawnFailed), ErrTooManySpawned}
+		return errShuttingDown
 	default:
 		return alsoMatches{ErrTooManySpawned, rma.ErrLimit}
 	}

@@ -1,0 +1,37 @@
+package flow
+
+// Requests takes note of the remote messages that have a sender and are not processed yet. The result counts the messages that remain up
+// to the last of those, and the processes that have them. Later arrivals do not count.
+func (t *Table) Requests() (remaining func() (messages, processes int)) {
+	last := make(map[*Inlet]int64)
+	for _, l := range t.holding() {
+		l.mu.Lock()
+		last[l] = l.lastRequest
+		l.mu.Unlock()
+	}
+	return func() (messages, processes int) {
+		t.poll()
+		for l, request := range last {
+			if n := l.remainingUpTo(request); n > 0 {
+				messages += n
+			} else {
+				delete(last, l)
+			}
+		}
+		return messages, len(last)
+	}
+}
+
+// remainingUpTo returns an upper bound of the unprocessed messages among the first n that were taken. It may be negative.
+func (l *Inlet) remainingUpTo(n int64) int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.to == nil {
+		return 0
+	}
+	charged := 0
+	for _, q := range l.queues() {
+		charged += q.count
+	}
+	return min(charged, l.pending()) - int(l.taken-n)
+}

@@ -1,0 +1,79 @@
+package outbound
+
+import (
+	"fmt"
+	"time"
+
+	"railyard/internal/feature"
+	"railyard/rma"
+)
+
+// With feature.Leaving, a node that is about to end a session announces that. Its peer then sends no new requests, and confirms once its
+// open ones have ended. Only the caller knows that: a request may still be in flight, or may have timed out long ago. Both messages go to
+// LeavingTarget.
+const (
+	LeavingTarget = "railyard-$leaving"
+
+	announcement = "\x01"
+	confirmation = "\x02"
+)
+
+// ErrPeerLeaving is the error of a request that was not sent, because its peer has announced the end of the session.
+var ErrPeerLeaving = fmt.Errorf("the peer is leaving: %w", rma.ErrEndpointDown)
+
+// leaving is the state of that exchange, in both directions. No flag is ever cleared.
+type leaving struct {
+	announced, confirmed bool   // this node's announcement
+	idleAt               uint64 // Session.Sent after it, or 0 if other work was open then
+	peer                 bool   // the peer has made its own
+}
+
+// isRequest reports whether a call or future waits for the message's reply.
+func (m *Message) isRequest() bool { return m.Receipt != nil && !m.System }
+
+// AnnounceLeaving tells the peer, unless it has been told, and reports whether its confirmation is outstanding. Nothing is expected of a
+// peer that lacks the feature or is silent.
+func (o *Outbox) AnnounceLeaving(now time.Duration) (outstanding bool) {
+	if o.stopped.Load() || !o.s.Has(feature.Leaving) || o.s.Silent() {
+		return false
+	}
+	if l := &o.leaving; !l.announced {
+		idle := !o.s.Open()
+		l.announced = true
+		if o.sendSystem(now, LeavingTarget, []byte(announcement)); idle {
+			l.idleAt = o.s.Sent()
+		}
+	}
+	return !o.leaving.confirmed
+}
+
+// OnlyAnnounced reports whether the announcement is the session's only open work. It is not worth waiting for a dead peer.
+func (o *Outbox) OnlyAnnounced() bool {
+	l := &o.leaving
+	return l.idleAt != 0 && l.idleAt == o.s.Sent() && !l.confirmed && o.s.Operations() == 0
+}
+
+// HandleLeaving takes the payload of a message to LeavingTarget. If it returns true, the caller owes a call of ConfirmLeaving. From then on
+// no request is accepted, so every open one has its receipt signed.
+func (o *Outbox) HandleLeaving(now time.Duration, payload []byte) (announced bool) {
+	l := &o.leaving
+	l.confirmed = l.confirmed || l.announced && string(payload) == confirmation
+	if string(payload) != announcement || l.peer || o.stopped.Load() {
+		return false
+	}
+	l.peer = true
+	for _, e := range o.queues.entries() {
+		if e.waiter != nil && e.waiter.message.isRequest() {
+			o.finish(e.waiter, ErrPeerLeaving)
+		}
+	}
+	o.Serve(now)
+	return true
+}
+
+// ConfirmLeaving tells the peer that it has no open request of this node.
+func (o *Outbox) ConfirmLeaving(now time.Duration) {
+	if !o.stopped.Load() {
+		o.sendSystem(now, LeavingTarget, []byte(confirmation))
+	}
+}
