@@ -61,7 +61,7 @@ func startTask(c actor.Context, work func(context.Context), then func()) {
 		local.Forsake(sender, errActorEnded)
 	}
 	process, alive := registry.GetLocal(c.Self().Id)
-	incarnation, stopFollowing := local.Follow(process).Current(), func() {}
+	incarnation, stopFollowing := local.Current(c.ActorSystem(), c.Self().Id, process), func() {}
 	if incarnation != nil {
 		stopFollowing = incarnation.AfterEnd(orphan)
 	} else if !alive { // this is a handler of Stopped

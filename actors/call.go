@@ -80,7 +80,7 @@ func (n *Node) AskAsync(ctx context.Context, to *actor.PID, message any, self *a
 	}
 	id := n.names.local(self.Id)
 	process, _ := n.system.ProcessRegistry.GetLocal(id)
-	asker := local.Follow(process).Current()
+	asker := local.Current(n.system, id, process)
 	message, end := n.traceCall(ctx, to, message)
 	c := new(call)
 	c.then = func() {

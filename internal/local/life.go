@@ -35,9 +35,9 @@ type result struct {
 	replace func(message any) any
 }
 
-// Follow returns the Life of an actor. It returns nil for any other process, and for an actor that protoactor.Intercept cannot reach.
+// follow returns the Life of an actor. It returns nil for any other process, and for an actor that protoactor.Intercept cannot reach.
 // It never blocks, and never runs the actor in the calling goroutine.
-func Follow(process actor.Process) *Life {
+func follow(process actor.Process) *Life {
 	p, ok := process.(*actor.ActorProcess)
 	if !ok {
 		return nil
@@ -68,7 +68,7 @@ func (l *Life) postSystem(message any) {
 }
 
 // Freeze keeps an actor from handling any further message, lifecycle messages and continuations included, as if its process had crashed.
-// A handler that is running goes on. It reports false for an actor that protoactor.Intercept cannot reach. Unlike Follow, it does not
+// A handler that is running goes on. It reports false for an actor that protoactor.Intercept cannot reach. Unlike follow, it does not
 // read the mailbox, which another goroutine may still be setting up.
 func Freeze(p *actor.ActorProcess) bool {
 	hooks, _ := protoactor.Intercept(p, newLife)
@@ -169,11 +169,8 @@ type Incarnation struct {
 	after map[*func()]struct{} // Owner: life.mu
 }
 
-// Current returns the incarnation that is running, or an ended one if the actor has stopped. It returns nil for a nil Life.
-func (l *Life) Current() *Incarnation {
-	if l == nil {
-		return nil
-	}
+// incarnation returns the one that is running, or an ended one if the actor has stopped.
+func (l *Life) incarnation() *Incarnation {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.current == nil {
@@ -239,6 +236,11 @@ func (i *Incarnation) Post(message any, replace func(message any) any) {
 	l.results[message] = result{i, replace}
 	l.expected.Add(1)
 	l.mu.Unlock()
+	if l.Invoker == nil { // without hooks, this is the last moment to tell
+		if message = l.claim(message); message == nil {
+			return
+		}
+	}
 	l.outbox.Post(l.Context.ActorSystem(), l.Context.Self(), l.process, message)
 }
 

@@ -65,7 +65,7 @@ func PostWithin(ctx context.Context, wait bool, id string, process actor.Process
 // tryPost calls post if a bounded mailbox has space, and reports whether it did. Only one goroutine at a time does so: two that both saw
 // the last free slot would leave one spinning in protoactor.
 func tryPost(p *actor.ActorProcess, box protoactor.Mailbox, post func()) bool {
-	if l := Follow(p); l != nil && box.Detached { // otherwise post may run the actor, which may send to itself
+	if l := follow(p); l != nil && box.Detached { // otherwise post may run the actor, which may send to itself
 		if l.posting.Swap(true) {
 			return false
 		}

@@ -50,14 +50,14 @@ func Hand(system *actor.ActorSystem, id string, p actor.Process, message any) Ha
 	if request == nil || p == actor.Process(system.DeadLetter) {
 		return Handover{}
 	}
-	if Follow(p) != nil {
+	if follow(p) != nil {
 		return Handover{Followed: true}
 	}
 	if _, remote := p.(Remote); remote {
 		return Handover{}
 	}
 	if protoactor.IsRouter(p) {
-		if l := Follow(protoactor.RouterActor(system, id)); l != nil {
+		if l := follow(protoactor.RouterActor(system, id)); l != nil {
 			inner := actor.UnwrapEnvelopeMessage(message)
 			if protoactor.ManagesRouter(inner) {
 				return Handover{}
@@ -102,7 +102,7 @@ func (l *Life) Sending(c actor.SenderContext, to *actor.PID, message *actor.Mess
 // Resume runs a continuation, in the actor's goroutine, as a handler of the request that has this sender. Both that and the
 // incarnation may be nil.
 func (i *Incarnation) Resume(sender *actor.PID, continuation func()) {
-	if request, ok := protoactor.Bound(sender).(Request); ok && i != nil {
+	if request, ok := protoactor.Bound(sender).(Request); ok && i != nil && i.life.Invoker != nil {
 		request.Pass()
 		i.life.serve(request, continuation)
 	} else {

@@ -13,8 +13,9 @@ import (
 // Protoactor accepts middleware only before an actor is spawned, and shows none of it what a stopped actor discards. This file attaches
 // hooks to an actor that is already running.
 //
-// Protoactor reads the fields involved without a lock, in any goroutine. So each change is the store of one word, and the actor works with
-// any combination of old and new words. The functions that access these words are hidden from the race detector.
+// Protoactor reads the fields involved without a lock, in any goroutine. So each change publishes one word, and the actor works with any
+// combination of old and new words. Whoever posts a message after a change, and the handler of that message, see all of it. The functions
+// that access these words are hidden from the race detector.
 
 // contextLayout describes protoactor's actor context, and the parts of it that hooks replace.
 type contextLayout struct {
@@ -70,13 +71,19 @@ type Hooks interface {
 type Tap struct {
 	// props is the actor's own copy. Its dispatcher, which protoactor reads only while spawning, leads back to the hooks.
 	props actor.Props
-	// Context and Invoker are the actor's context.
-	Context actor.Context
+	// Context and Invoker are the actor's context. Invoker is nil unless the hooks are attached.
+	Context Identity
 	Invoker actor.MessageInvoker
 
 	sender actor.SenderFunc // the actor's own middleware, or nil
 	ready  atomic.Bool      // orders the creation of the hooks before their use
 	sends  atomic.Bool
+}
+
+// Identity is the part of an actor's context that any goroutine may use.
+type Identity interface {
+	ActorSystem() *actor.ActorSystem
+	Self() *actor.PID
 }
 
 // Base implements Hooks.
@@ -119,22 +126,20 @@ func Intercept(p *actor.ActorProcess, create func(*actor.ActorProcess) Hooks) (h
 	h = create(p)
 	t := h.Base()
 	t.Invoker = *invoker
-	t.Context = t.Invoker.(actor.Context)
+	t.Context = t.Invoker.(Identity)
 	t.props = **l.props.of(w.data)
 	props := unsafe.Pointer(&t.props)
 	produce := *l.producer.of(props)
 	*l.producer.of(props) = restarter(h, produce)
 	*l.dispatcher.of(props), t.sender = h, *l.sender.of(props)
 	t.ready.Store(true)
-	fence.Add(1)
-	*l.props.of(w.data) = &t.props
-	w.methods = hookedMethods
-	fence.Add(1)
+	publish(wordOf(l.props.of(w.data)), unsafe.Pointer(*l.props.of(w.data)), props)
+	publish(&w.methods, l.methods, hookedMethods)
 	return h, true
 }
 
-// fence is changed to keep the processor from reordering the accesses before and after it.
-var fence atomic.Int32
+// wordOf returns the address of a pointer or a function value, as that of a word.
+func wordOf[T any](v *T) *unsafe.Pointer { return (*unsafe.Pointer)(unsafe.Pointer(v)) }
 
 //go:norace
 func restarter(h Hooks, produce actor.ProducerWithActorSystem) actor.ProducerWithActorSystem {
@@ -156,18 +161,18 @@ func (t *Tap) InterceptSends(h Hooks) {
 	defer attaching.Unlock()
 	l := &probed().context
 	// With middleware, a send creates the context's extras if there are none. That is not safe in the goroutine of a timer or a router.
+	// A router's actor may be creating its own just now, and those must win: they may hold a watcher.
 	if extras := l.extras.of(wordsOf(&t.Invoker).data); *extras == nil {
 		made := reflect.New(l.extrasType.Elem()).UnsafePointer()
-		*l.decorated.of(made), *l.extensions.of(made) = t.Context, ctxext.NewContextExtensions()
-		fence.Add(1)
-		*extras = made
+		*l.decorated.of(made), *l.extensions.of(made) = t.Invoker.(actor.Context), ctxext.NewContextExtensions()
+		publish(extras, nil, made)
 	}
 	send := func(c actor.SenderContext, to *actor.PID, message *actor.MessageEnvelope) {
 		t.ready.Load()
 		h.Sending(c, to, message)
 	}
-	fence.Add(1)
-	*l.sender.of(unsafe.Pointer(&t.props)) = send
+	sender := wordOf(l.sender.of(unsafe.Pointer(&t.props)))
+	publish(sender, *sender, *wordOf(&send))
 	t.sends.Store(true)
 }
 
@@ -212,6 +217,9 @@ func (c *hooked) invoker() (invoker actor.MessageInvoker) {
 func (c *hooked) InvokeSystemMessage(message any)     { c.invoker().InvokeSystemMessage(message) }
 func (c *hooked) InvokeUserMessage(message any)       { c.invoker().InvokeUserMessage(message) }
 func (c *hooked) EscalateFailure(reason, message any) { c.invoker().EscalateFailure(reason, message) }
+
+// Hookable reports whether Intercept can reach the actor, at the latest when that has been spawned.
+func Hookable(p *actor.ActorProcess) bool { return invokerOf(boxOf(p)) != nil }
 
 // invokerOf returns the field in which a mailbox keeps its actor, or nil.
 func invokerOf(box actor.Mailbox) *actor.MessageInvoker {

@@ -76,7 +76,7 @@ func (l *lifetime) follow(owner *actor.PID) (undo func()) {
 		l.buffer.expire(l, "its owner has stopped")
 		return func() {}
 	}
-	if incarnation := local.Follow(process).Current(); incarnation != nil {
+	if incarnation := local.Current(n.System, owner.Id, process); incarnation != nil {
 		return incarnation.AfterEnd(func() {
 			if incarnation.Stopped() {
 				l.buffer.expire(l, fmt.Sprintf("its owner %q has ended (%s)", owner.Id, actor.TerminatedReason_Stopped))

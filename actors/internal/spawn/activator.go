@@ -293,7 +293,7 @@ func trySpawn(ctx actor.Context, props *actor.Props, name string) (pid *actor.PI
 // Wait waits for the activator to stop, which it does after its last child. If ctx ends first, it stops them all.
 func (s *Service) Wait(ctx context.Context) error {
 	process, _ := s.node.System.ProcessRegistry.GetLocal(ActivatorID)
-	running, stopped := local.Follow(process).Current(), make(chan struct{})
+	running, stopped := local.Current(s.node.System, ActivatorID, process), make(chan struct{})
 	if running == nil {
 		return nil
 	}

@@ -57,7 +57,7 @@ func (t *Table) nameOf(pid *actor.PID) name {
 // admit records a request. With an error it must not be started.
 func (t *Table) admit(sender *actor.PID, req *request) error {
 	process, alive := t.system.ProcessRegistry.Get(sender) // a handler of Stopped is not in the registry any more
-	req.from = requester{pid: sender, process: process, incarnation: local.Follow(process).Current()}
+	req.from = requester{pid: sender, process: process, incarnation: local.Current(t.system, sender.Id, process)}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if alive && req.from.incarnation == nil {

@@ -1,0 +1,14 @@
+//go:build !race
+
+package protoactor
+
+import (
+	"sync/atomic"
+	"unsafe"
+)
+
+// publish replaces a word that protoactor reads without a lock, if it is still old. Whoever reads the new pointer also sees what it
+// points to, on any processor.
+func publish(word *unsafe.Pointer, old, next unsafe.Pointer) {
+	atomic.CompareAndSwapPointer(word, old, next)
+}

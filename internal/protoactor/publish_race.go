@@ -1,0 +1,19 @@
+//go:build race
+
+package protoactor
+
+import (
+	"sync/atomic"
+	"unsafe"
+)
+
+var fence atomic.Int32
+
+// publish is a plain store here, because the race detector would report an atomic one against protoactor's plain loads.
+//
+//go:norace
+func publish(word *unsafe.Pointer, old, next unsafe.Pointer) {
+	if fence.Add(1); *word == old {
+		*word = next
+	}
+}
