@@ -13,6 +13,7 @@ import (
 	"railyard/actors/internal/request"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
+	"railyard/internal/feature"
 	"railyard/internal/hostapi"
 	"railyard/internal/protoactor"
 	"railyard/rma"
@@ -127,6 +128,9 @@ func (p *process) reportFailure(cause error) {
 	}
 }
 
+// announcesReturns reports whether the peer names the next node in its announcements, as all releases with feature.Leaving do.
+func announcesReturns(e *endpoint.Endpoint) bool { return hostapi.Of(e).Has(feature.Leaving) }
+
 // forwarding announces a copy of another node's request before it leaves: the next actor may reply, and this node leave, at any time
 // afterwards. It returns the message's receipt.
 func (q *requests) forwarding(sender *actor.PID, to *peer) *endpoint.Receipt {
@@ -187,10 +191,9 @@ func (q *requests) receiveNotice(from *endpoint.Endpoint, d *session.Delivery) b
 	case kind != forwardedType && kind != releasedType && kind != unknownType:
 		return kind == awaitedType
 	case r == nil:
+	case kind == forwardedType && about.text != "" && q.node.isLocal(about.text):
+		r.Returning()
 	case kind == forwardedType:
-		if q.node.isLocal(about.text) {
-			about.text = ""
-		}
 		if r.Forwarded(from, request.Hop{ID: about.number, Address: about.text}); len(d.Payload) == 0 {
 			r.DropAt(from, nil)
 		}

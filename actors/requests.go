@@ -118,7 +118,9 @@ func (q *requests) arrived(from *endpoint.Endpoint, sender *actor.PID) *actor.PI
 		return protoactor.Bind(sender, newForeignRequest(q.node.peer(sender.Address), sender.Id, from.Address() != sender.Address))
 	}
 	if r := q.own(sender); r != nil {
-		r.Arrived()
+		if r.Arrived(); announcesReturns(from) {
+			r.Returned()
+		}
 	}
 	return sender
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -196,9 +195,7 @@ type stage struct {
 	id   string
 	// relayed is set if a router of another node than the caller's may send the request on to a further node.
 	relayed bool
-	// home is set if the request may be on the caller's node here or later, and returns if it may get there from another node.
-	home, returns bool
-	plan          string
+	plan    string
 }
 
 func (s stage) pid() *actor.PID { return s.node.PID(s.id) }
@@ -210,16 +207,12 @@ func (x *trial) build(caller *actorstest.Node, depth int) stage {
 	if depth == 0 {
 		kind = choose(x, "worker", "worker", "absent", "pool")
 	}
-	s.plan, s.home = fmt.Sprint(kind, "@", s.node.Index), s.node == caller
-	leadsTo := func(next stage) {
-		s.home, s.returns = s.home || next.home, s.returns || next.returns || s.node != caller && next.home
-	}
+	s.plan = fmt.Sprint(kind, "@", s.node.Index)
 	switch kind {
 	case "worker":
 		s.id = x.supervised(s.node, x.anyStrategy(), actor.PropsFromFunc(x.workerActor(), x.mailbox()))[0]
 	case "gateway":
 		next := x.build(caller, depth-1)
-		leadsTo(next)
 		s.plan += "(" + next.plan + ")"
 		forward := x.handling(func(c actor.Context, _ []byte) bool { c.Forward(next.pid()); return false })
 		s.id = x.supervised(s.node, x.anyStrategy(), actor.PropsFromFunc(forward, x.mailbox()))[0]
@@ -230,8 +223,6 @@ func (x *trial) build(caller *actorstest.Node, depth int) stage {
 		s.id = s.node.System.Root.Spawn(of(2, actor.WithFunc(choose(x, reply, fail)), x.mailbox())).Id
 	case "group":
 		a, b := x.build(caller, depth-1), x.build(caller, depth-1)
-		leadsTo(a)
-		leadsTo(b)
 		s.plan += "(" + a.plan + ", " + b.plan + ")"
 		s.relayed = a.relayed || b.relayed || s.node != caller && (a.node != s.node || b.node != s.node)
 		of := choose(x, router.NewRoundRobinGroup, router.NewRandomGroup, router.NewBroadcastGroup, router.NewBroadcastGroup)
@@ -310,9 +301,7 @@ func (x *trial) callPipeline() {
 			x.check(p.ended.Sub(settled) <= (depth+2)*x.delay, "%s, and ended %v after it was settled: %v", what, p.ended.Sub(settled), p.err)
 			x.check(class != "did not run" || p.runs == 0, "%s, and was reported as not run: %v", what, p.err)
 			x.check(class == "did not run" || p.runs > 0 || s.relayed, "%s, and was not reported as not run: %v", what, p.err)
-			// A copy that returns to its caller's node may fail there before it has been announced, and so end a broadcast as unknown.
-			x.check((class == "answered") != p.replied.IsZero() || class == "unknown" && s.returns && strings.Contains(s.plan, "group"),
-				"%s, answered: %t, and ended with: %v", what, !p.replied.IsZero(), p.err)
+			x.check((class == "answered") != p.replied.IsZero(), "%s, answered: %t, and ended with: %v", what, !p.replied.IsZero(), p.err)
 		}
 	})
 }

@@ -48,7 +48,7 @@ func newRecipient(n *Node, id string, p actor.Process) *Recipient {
 	}
 	r.box = protoactor.MailboxOf(r.actor)
 	own, _ := r.box.Box.(*Inbox)
-	r.prompt = r.box.Prompt || own != nil && own.concurrent.Load()
+	r.prompt = r.box.Prompt
 	if own != nil && r.prompt && own.workers.Load() == nil {
 		own.workers.Store(n.Workers.Queue())
 	}

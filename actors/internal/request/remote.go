@@ -100,6 +100,25 @@ func (r *Request) Forwarded(by Session, to Hop) {
 	})
 }
 
+// Returning records the announcement of a copy that another node has sent back to this one, and Returned the arrival of such a copy.
+// Either may come first, and the first counts the copy. Otherwise its failure would be taken for that of the forwarder's copy.
+func (r *Request) Returning() {
+	r.update(func() {
+		if r.ran, r.homing = true, r.homing+1; r.homing > 0 {
+			r.copies++
+		}
+	})
+}
+
+// Returned is described with Returning.
+func (r *Request) Returned() {
+	r.update(func() {
+		if r.homing--; r.homing < 0 {
+			r.copies++
+		}
+	})
+}
+
 // Adopt returns a carrier by which this node itself follows the node at address, or nil if the copy there is lost. It is called with the
 // request's lock held.
 type Adopt func(id, address string) Carrier

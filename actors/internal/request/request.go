@@ -46,6 +46,7 @@ type Request struct {
 	active int32 // copies in a handler or a router
 	kept   int32 // copies whose handlers have returned without passing them on
 	passes int32 // how often it has been passed on
+	homing int32 // copies announced as returning to this node, less those that have arrived
 	cause  error // why a copy was dropped; one with an unknown outcome takes precedence
 	legs   []leg
 	inline [1]leg
