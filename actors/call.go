@@ -16,6 +16,7 @@ import (
 	"railyard/actors/internal/connect"
 	"railyard/actors/internal/request"
 	"railyard/endpoint"
+	"railyard/internal/latency"
 	"railyard/internal/local"
 	"railyard/internal/protoactor"
 )
@@ -115,9 +116,10 @@ func callError(to *actor.PID, err error) error {
 // again, so a late or second reply cannot reach another call.
 type call struct {
 	request.Request
-	system  *actor.ActorSystem
+	node    *Node
 	sender  endpoint.Ref
 	carrier carrier
+	timing  latency.Call
 	// ctx is the caller's, and sending is set while a local router sends the request in the caller's goroutine.
 	ctx     context.Context
 	sending atomic.Bool
@@ -158,7 +160,7 @@ func (q *requests) start(ctx context.Context, c *call, to *actor.PID, message an
 	}
 	var buf [96]byte
 	name := append(append(append(buf[:0], n.address...), '/'), callPrefix...)
-	c.system, c.ctx, c.sender = n.system, ctx, *endpoint.NewRefOnce(string(strconv.AppendUint(name, q.lastCall.Add(1), 32)))
+	c.node, c.ctx, c.sender = n, ctx, *endpoint.NewRefOnce(string(strconv.AppendUint(name, q.lastCall.Add(1), 32)))
 	id := c.sender.S[len(n.address)+1:]
 	c.Init(request.Call, c)
 	q.table.Add(id, &c.Request)
@@ -167,11 +169,13 @@ func (q *requests) start(ctx context.Context, c *call, to *actor.PID, message an
 		err = c.sendRemote(n.peer(to.Address).process(to.Id), l)
 	}
 	if err != nil && errors.Is(err, endpoint.ErrOwnAddress) {
+		c.timing.Cancel()
 		err = c.sendLocal(protoactor.BoundPID(n.system, id, c), to.Id, l)
 	}
-	if err != nil && !c.Close() { // the end of the session has come first, and the call has that result
+	if err == nil || !c.Close() { // the end of the session has come first, and the call has that result
 		return nil
 	}
+	n.records.calls.Unanswered(&c.timing)
 	return err
 }
 
@@ -185,6 +189,7 @@ func (c *call) sendRemote(p *process, l letter) error {
 		return err
 	}
 	route, waits := p.peer.route, c.then == nil
+	c.timing.Begin(route, &c.carrier.Receipt, p.id)
 	if waits && route.Endpoint() == nil {
 		connecting, done := connect.Context(c.ctx)
 		defer done()
@@ -217,11 +222,11 @@ func (c *call) sendLocal(self *actor.PID, id string, l letter) error {
 			codec.SetDeadline(message.Header, deadline)
 		}
 	}
-	if p, _ := c.system.ProcessRegistry.GetLocal(id); protoactor.IsRouter(p) {
+	if p, _ := c.node.system.ProcessRegistry.GetLocal(id); protoactor.IsRouter(p) {
 		c.sending.Store(true)
 		defer c.sending.Store(false)
 	}
-	return local.Send(c.ctx, c.then == nil, c.system, c.system.NewLocalPID(id), message)
+	return local.Send(c.ctx, c.then == nil, c.node.system, c.node.system.NewLocalPID(id), message)
 }
 
 // Caller implements local.Request.
@@ -249,6 +254,7 @@ func (c *call) receive(from *endpoint.Endpoint, message any) bool {
 
 // Finish implements request.Waiter.
 func (c *call) Finish(reply any, err error) {
+	c.node.records.calls.Unanswered(&c.timing)
 	c.reply, c.err = reply, err
 	if c.then == nil {
 		close(c.done)
@@ -274,13 +280,13 @@ func (c *call) endWith(ctx context.Context) {
 // SendUserMessage implements actor.Process.
 func (c *call) SendUserMessage(pid *actor.PID, message any) {
 	if !c.receive(nil, message) {
-		c.system.DeadLetter.SendUserMessage(pid, message)
+		c.node.system.DeadLetter.SendUserMessage(pid, message)
 	}
 }
 
 // SendSystemMessage implements actor.Process. A call is no actor, so an actor that watches it gets Terminated at once, on any node.
 func (c *call) SendSystemMessage(pid *actor.PID, message any) {
-	c.system.DeadLetter.SendSystemMessage(pid, message)
+	c.node.system.DeadLetter.SendSystemMessage(pid, message)
 }
 
 // Stop implements actor.Process.

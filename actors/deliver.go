@@ -18,8 +18,10 @@ import (
 	"railyard/actors/internal/stream"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
+	"railyard/internal/latency"
 	"railyard/internal/peerclock"
 	"railyard/rail"
+	"railyard/snapshot"
 )
 
 // ErrBadMessage means that a message from a peer lacks a required field.
@@ -154,7 +156,8 @@ func (n *Node) receive(from *endpoint.Endpoint, d *session.Delivery, plain bool)
 	if m, ok := message.(actor.SystemMessage); ok {
 		return nil, n.deliverSystem(from, d.Target.S, m)
 	}
-	headers, err := codec.ParseHeaders(d.Headers, func(sent peerclock.Time) time.Duration { return n.requests.waited(from, sent) })
+	waited := func(sent peerclock.Time) time.Duration { return n.requests.waited(from, sent) }
+	headers, err := codec.ParseHeaders(latency.Unstamped(d.Headers), waited)
 	if err != nil {
 		return nil, err
 	}
@@ -242,6 +245,7 @@ func (n *Node) refuse(from *endpoint.Endpoint, d *session.Delivery, cause error)
 	n.log.Debug("message refused", zap.String("peer", from.Address()),
 		zap.Stringer("target", d.Target), zap.Error(cause))
 	sender := n.senderOfDelivery(d)
+	n.records.dropped(from.Address(), d.Target.String(), sender, snapshot.LostRefused, cause)
 	switch target := n.system.NewLocalPID(d.Target.String()); {
 	case !isFuture(sender.GetId()):
 		n.deadLetter(target, u, sender)

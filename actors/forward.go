@@ -15,6 +15,7 @@ import (
 	"railyard/endpoint/session"
 	"railyard/internal/feature"
 	"railyard/internal/hostapi"
+	"railyard/internal/peerclock"
 	"railyard/internal/protoactor"
 	"railyard/rma"
 )
@@ -82,6 +83,8 @@ func newForeignRequest(p *peer, id string, forwarded bool) *foreignRequest {
 	}
 	if f.Init(role, f); forwarded {
 		f.Arrived()
+	} else {
+		f.arrived = peerclock.Now()
 	}
 	return f
 }

@@ -75,6 +75,7 @@ func (h host) EndpointDown(e *endpoint.Endpoint, cause error) {
 	n.activator.EndLinks(e)
 	n.streams.Down(e, cause)
 	n.books.close(e)
+	n.records.calls.Down(e)
 	n.sweepSoon()
 	n.system.EventStream.Publish(&remote.EndpointTerminatedEvent{Address: e.Address()})
 }
@@ -98,6 +99,6 @@ func (h host) Marshal(pid rma.PID, message any) (*endpoint.Outgoing, error) {
 	if n.memory.Contains(o.Payload) { // the put keeps it, however small it is
 		o.Payload = append([]byte(nil), o.Payload...)
 	}
-	o.Receipt = n.requests.sending(l.sender, target.peer)
+	o.Receipt = n.requests.sending(l.sender, target)
 	return &o.Outgoing, nil
 }

@@ -73,6 +73,7 @@ func (n *Node) undelivered(to *endpoint.Endpoint, target *actor.PID, l letter, c
 		}
 		l.message = f.err
 	}
+	n.records.notSent(target, l, cause)
 	report := &MessageUndelivered{Target: target, Sender: l.sender, Message: l.message, Cause: cause}
 	n.system.EventStream.Publish(report)
 	switch unknown := errors.Is(cause, rma.ErrOutcomeUnknown); {

@@ -79,6 +79,7 @@ type Node struct {
 	senders   *cache.Cache[string, *actor.PID]
 	page      *admin.Server // nil: none
 	books     books
+	records   records
 	inlets    *flow.Table
 	workers   *workers.Pool
 	ended     chan struct{} // closed when the network side has ended
@@ -144,6 +145,7 @@ func Start(system *actor.ActorSystem, cfg Config) (*Node, error) {
 		return nil, err
 	}
 	system.EventStream.Subscribe(n.requests.rescueReply)
+	system.EventStream.Subscribe(n.records.countRestart)
 	n.log.Info("node started", zap.String("address", n.address), zap.String("name", cfg.Name))
 	return n, nil
 }
@@ -160,7 +162,9 @@ func newNode(system *actor.ActorSystem, cfg Config) *Node {
 	n.inlets = flow.NewTable(&flow.Node{
 		System: system, LocalID: n.names.local, IsLocal: n.isLocal, Ask: n.requests.ask, Blame: n.blame, Go: n.track, Ended: n.ended,
 		Workers: n.workers, PublicID: n.names.public, Paused: n.warnOfPause, Reclaim: func() { n.streams.Reclaim() },
+		Sample: n.records.backlogs.Sample, Dropped: n.records.dropped,
 	}, cfg.budget())
+	n.records.init(n)
 	n.streams = n.newStreams()
 	watching := n.forWatch()
 	n.watches, n.watched, n.spawns = watch.NewOutgoing(watching), watch.NewIncoming(watching), spawn.NewCalls(n.forSpawn())

@@ -71,15 +71,15 @@ func (p *posting) post() {
 // answer completes a call or a future directly, and reports whether that was possible without blocking.
 func (p *posting) answer(id string, messages []any) bool {
 	if isCall(id) {
-		for _, m := range messages {
-			p.node.requests.answer(p.from, id, m)
+		for i, m := range messages {
+			p.node.requests.answer(p.from, id, m, p.of[i].Headers)
 		}
 		return true
 	}
 	system := p.node.system
 	id = p.node.names.local(id)
 	future := actor.Process(system.DeadLetter)
-	if p.node.requests.admitReply(id) {
+	if p.node.requests.admitReply(id, p.of[0].Headers) {
 		future, _ = system.ProcessRegistry.GetLocal(id)
 		if _, own := future.(failer); len(messages) > 1 || !own && !protoactor.IsPlainFuture(future) {
 			return false

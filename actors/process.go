@@ -14,6 +14,8 @@ import (
 
 	"railyard/actors/internal/codec"
 	"railyard/endpoint"
+	"railyard/internal/latency"
+	"railyard/internal/peerclock"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -26,6 +28,8 @@ type process struct {
 	peer   *peer
 	id     string
 	target endpoint.Ref
+	// arrived is set if the process stands for a caller whose request came straight from its node. Replies say how long they took.
+	arrived peerclock.Time
 
 	// small counts the small messages since the last large one, up to manySmall.
 	small atomic.Uint32
@@ -126,7 +130,7 @@ func (p *process) trySystem(l letter, receipt *endpoint.Receipt) error {
 
 // preparePlain is prepare for a plain Send: see Config.SendWait and Config.MaxOverflow.
 func (p *process) preparePlain(o *outgoing, l letter) error {
-	o.Receipt, o.Overflow = p.peer.node.requests.sending(l.sender, p.peer), mustNotWait(l)
+	o.Receipt, o.Overflow = p.peer.node.requests.sending(l.sender, p), mustNotWait(l)
 	o.Patient = !o.Overflow && o.Receipt == nil // a pause for pacing would not end with the future
 	return p.prepare(o, l)
 }
@@ -173,7 +177,7 @@ func (p *process) sendWithin(ctx context.Context, l letter) error {
 	if err := p.prepare(o, l); err != nil {
 		return err
 	}
-	o.Receipt, o.Patient = p.peer.node.requests.sending(l.sender, p.peer), true
+	o.Receipt, o.Patient = p.peer.node.requests.sending(l.sender, p), true
 	return p.peer.route.Send(ctx, &o.Outgoing)
 }
 
@@ -243,6 +247,10 @@ func (p *process) prepare(o *outgoing, l letter) error {
 		if err := o.setHeaders(codec.AppendHeaders(o.headers[:0], l.header)); err != nil {
 			return err
 		}
+	}
+	if p.arrived != 0 && !l.system {
+		o.headers = latency.Stamp(o.headers[:len(o.Headers)], p.arrived)
+		o.Headers = o.headers
 	}
 	o.System = l.system
 	o.Target, o.Sender = &p.target, p.senderOf(l.sender)

@@ -12,6 +12,7 @@ import (
 
 	"railyard/actors/internal/request"
 	"railyard/endpoint"
+	"railyard/internal/latency"
 	"railyard/internal/protoactor"
 	"railyard/rma"
 )
@@ -91,20 +92,22 @@ func (q *requests) callPID(id string) *actor.PID {
 
 // sending records that a message with this sender is about to go to another node, and returns its receipt. That is nil unless the message
 // is a request.
-func (q *requests) sending(sender *actor.PID, to *peer) *endpoint.Receipt {
+func (q *requests) sending(sender *actor.PID, to *process) *endpoint.Receipt {
 	switch {
 	case !isFuture(sender.GetId()):
 		return nil
 	case q.isForeign(sender):
-		return q.forwarding(sender, to)
+		return q.forwarding(sender, to.peer)
 	}
 	r, c := q.own(sender), new(carrier)
 	if !isCall(sender.Id) {
 		f := &future{node: q.node, id: sender.Id}
 		f.Init(request.Future, f)
+		f.timing.Begin(to.peer.route, &c.Receipt, to.id)
 		if r = q.table.Add(f.id, &f.Request); r != &f.Request {
 			r.Pass()
 		}
+		q.node.records.calls.WatchFutures()
 	}
 	if r != nil { // otherwise the call has ended
 		r.Sent(c)
@@ -141,17 +144,27 @@ func (q *requests) undelivered(sender *actor.PID, to *endpoint.Endpoint, cause e
 }
 
 // answer passes a message from a peer to a call. A reply that no call waits for is a dead letter.
-func (q *requests) answer(from *endpoint.Endpoint, id string, message any) {
-	if c := q.call(id); c == nil || !c.receive(from, message) {
+func (q *requests) answer(from *endpoint.Endpoint, id string, message any, headers []byte) {
+	c := q.call(id)
+	if c != nil {
+		q.node.records.calls.Answered(&c.timing, headers)
+	}
+	if c == nil || !c.receive(from, message) {
 		q.node.system.DeadLetter.SendUserMessage(q.node.system.NewLocalPID(id), message)
 	}
 }
 
 // admitReply reports whether a future may get a peer's reply. Protoactor's futures are not safe against two results at once, so one that
 // has failed stays in the table until it is complete.
-func (q *requests) admitReply(id string) bool {
+func (q *requests) admitReply(id string, headers []byte) bool {
 	r := q.table.Get(id)
-	return r == nil || r.Close()
+	if r == nil {
+		return true
+	}
+	if f, ok := r.Waiter().(*future); ok {
+		q.node.records.calls.Answered(&f.timing, headers)
+	}
+	return r.Close()
 }
 
 // rescueReply subscribes to the actor system's events. Protoactor looks for a copy of a call's PID in the process registry, so a local
@@ -182,8 +195,9 @@ func (q *requests) close() {
 // future is the request of one of protoactor's futures, or of another process with a future's id.
 type future struct {
 	request.Request
-	node *Node
-	id   string
+	node   *Node
+	id     string
+	timing latency.Call
 }
 
 // failer is a process with a future's id that takes errors as they are. None of its methods blocks.
@@ -192,6 +206,7 @@ type failer interface{ Fail(err error) }
 // Finish implements request.Waiter. A reply goes to the future directly, so there is always an error. An unknown outcome is not
 // actor.ErrDeadLetter, after which protoactor's cluster would send the request again.
 func (f *future) Finish(_ any, err error) {
+	f.node.records.calls.Unanswered(&f.timing)
 	p, waits := f.node.system.ProcessRegistry.GetLocal(f.id)
 	if own, ok := p.(failer); ok {
 		own.Fail(err)

@@ -83,8 +83,8 @@ func timesOf(t session.Times) snapshot.Times {
 	return snapshot.Times{Buckets: t.Buckets[:], Sum: t.Sum}
 }
 
-// Snapshot returns the node's current peers, rails and counters. It briefly locks each endpoint. Events and Failovers are left
-// empty; the admin server adds them.
+// Snapshot returns the node's current peers, rails, backlogs and counters. It briefly locks each endpoint. Events, Failovers and Problems
+// are left empty; the admin server adds them.
 func (n *Node) Snapshot() snapshot.Node {
 	m := n.manager()
 	t := n.books.total()
@@ -108,8 +108,10 @@ func (n *Node) Snapshot() snapshot.Node {
 	for _, b := range m.Listening() {
 		s.Listening = append(s.Listening, b.Address)
 	}
+	total, calls := n.records.calls.Report()
+	s.Calls, s.Actors = total, n.records.actors()
 	for _, e := range m.Endpoints() {
-		s.Endpoints = append(s.Endpoints, endpointOf(e))
+		s.Endpoints = append(s.Endpoints, endpointOf(e, calls[e]))
 	}
 	for _, nic := range m.NICs() {
 		s.NICs = append(s.NICs, snapshot.NIC(nic))
@@ -119,12 +121,12 @@ func (n *Node) Snapshot() snapshot.Node {
 	return s
 }
 
-func endpointOf(e *endpoint.Endpoint) snapshot.Endpoint {
+func endpointOf(e *endpoint.Endpoint, calls snapshot.Calls) snapshot.Endpoint {
 	flow, stats := e.Flow(), e.Stats()
 	s := snapshot.Endpoint{
 		Peer: e.Address(), Name: e.Name(), Window: flow.Window, UnderWay: flow.UnderWay, Full: flow.Full, Open: flow.Open,
 		MessagesSent: stats.MessagesSent, MessagesReceived: stats.MessagesReceived, Completed: stats.PutsCompleted,
-		Rails: []snapshot.Rail{}, IndependentPaths: e.IndependentPaths(),
+		Rails: []snapshot.Rail{}, IndependentPaths: e.IndependentPaths(), Calls: calls,
 	}
 	s.WireVersion, s.Features = e.Protocol()
 	for _, r := range e.Rails() {

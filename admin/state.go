@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"railyard/internal/escape"
+	"railyard/internal/problems"
 	"railyard/snapshot"
 )
 
@@ -49,6 +50,7 @@ func (s *state) now() (text []byte, number uint64, left time.Duration) {
 func (s *Server) sample() []byte {
 	n := s.cfg.Look()
 	s.log.Fill(&n)
+	n.Problems = problems.Of(&n)
 	for _, p := range s.cfg.Panels {
 		if p.State == nil {
 			continue

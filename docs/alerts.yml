@@ -61,6 +61,41 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} waits for {{ $labels.peer }} to process its messages"
           what_to_do: "The receiver is too slow for what it is sent; messages become dead letters after SendWait."
+      - alert: RailyardMessagesLost
+        expr: increase(railyard_messages_lost_total[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} loses messages: {{ $labels.cause }}"
+          what_to_do: "The node's log and its page name the actor and the peer."
+      - alert: RailyardActorBacklog
+        expr: railyard_actor_backlog_age_seconds > 10
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "actor {{ $labels.actor }} of {{ $labels.instance }} is {{ $value | humanizeDuration }} behind"
+          what_to_do: "railyard top shows who feeds it. If it processes nothing, its handler is stuck: take a goroutine dump."
+      - alert: RailyardMemoryShort
+        expr: >-
+          sum without (use) (railyard_memory_used_bytes) > 0.8 * railyard_memory_limit_bytes
+          or railyard_memory_paused_actors > 0 or railyard_memory_waiting_peers > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is short of memory for unprocessed messages"
+          what_to_do: "railyard top names the actor, service or peer that holds it. Speed that up, or raise MaxMemory."
+      - alert: RailyardActorRestarts
+        expr: increase(railyard_actor_restarts_total[15m]) > 5
+        labels: {severity: warning}
+        annotations:
+          summary: "actors of {{ $labels.instance }} were restarted more than five times in 15 minutes"
+          what_to_do: "The node's page names the actors and their panics."
+      - alert: RailyardSlowCalls
+        expr: rate(railyard_peer_call_seconds_total[5m]) / ignoring (part) group_left () (rate(railyard_peer_calls_total[5m]) > 0) > 1
+        for: 5m
+        labels: {severity: info}
+        annotations:
+          summary: "calls from {{ $labels.instance }} to {{ $labels.peer }} average {{ $value | humanizeDuration }} in the part {{ $labels.part }}"
+          what_to_do: "For credit or target, look at the peer's backlogs. For network, look at the rails."
       - alert: RailyardRegionsRunOut
         expr: railyard_regions > 0.9 * railyard_regions_limit
         labels: {severity: warning}

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/internal/dialgate"
+	"railyard/endpoint/internal/handshake"
 	"railyard/endpoint/internal/locate"
 	"railyard/internal/railset"
 	"railyard/rma"
@@ -247,9 +248,9 @@ func (c *connector) cause(otherwise error) error {
 	return cmp.Or(c.backoff.Cause(), otherwise)
 }
 
-// warn logs why the route does not connect. It then stays quiet until the route has connected.
+// warn logs why the route does not connect, unless warnIfIncompatible has. It then stays quiet until the route has connected.
 func (r *Route) warn(cause error) {
-	if cause != nil && !errors.Is(cause, ErrOwnAddress) && r.warned.CompareAndSwap(false, true) {
+	if cause != nil && !errors.Is(cause, ErrOwnAddress) && r.warned.CompareAndSwap(false, true) && !handshake.Incompatible(cause) {
 		r.m.log.Warn("cannot connect to peer", zap.String("address", r.address), zap.Error(cause))
 	}
 }

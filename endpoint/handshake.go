@@ -85,8 +85,9 @@ func (m *Manager) warnIfUnprotected() {
 }
 
 // warnIfIncompatible logs a failure to connect that is due to the two nodes' settings, and would otherwise look like an outage.
+// It stays quiet about the retries.
 func (m *Manager) warnIfIncompatible(peer string, err error) {
-	if handshake.Incompatible(err) {
+	if handshake.Incompatible(err) && m.incompatible.First(peer, err) {
 		m.log.Warn("cannot connect: incompatible peer settings", zap.String("peer", peer), zap.Error(err))
 	}
 }

@@ -29,7 +29,9 @@ func (j joiner) NextGeneration(id wire.RailID) wire.Generation {
 // Join implements rail.Joiner.
 func (j joiner) Join(ctx context.Context, id wire.RailID, g wire.Generation, conn rail.Conn) (rail.Link, error) {
 	link, err := j.e.m.local.Dial(ctx, handshakeEndpoint{j.e}, conn, id, g)
-	j.e.m.warnIfIncompatible(j.e.address, err)
+	if j.e.m.warnIfIncompatible(j.e.address, err); err == nil {
+		j.e.m.incompatible.Succeeded(j.e.address)
+	}
 	return link, err
 }
 

@@ -46,6 +46,8 @@ type Manager struct {
 	stopLog     func() // writes the last summaries of suppressed lines
 	regions     *rma.Table
 
+	incompatible loglimit.Once // see warnIfIncompatible
+
 	nics      *nics.Tracker
 	drains    drains
 	ownChecks ownChecks

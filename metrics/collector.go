@@ -3,7 +3,7 @@ package metrics
 import (
 	"slices"
 	"strconv"
-	"strings"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -11,8 +11,8 @@ import (
 	"railyard/snapshot"
 )
 
-// Collector returns a collector for a node's rails, windows and operations. It calls look, normally actors.Node.Snapshot, on each
-// scrape. Use it together with [Watch].
+// Collector returns a collector for a node's rails, windows, actors and operations. It calls look, normally actors.Node.Snapshot, on
+// each scrape. Use it together with [Watch].
 func Collector(look func() snapshot.Node) prometheus.Collector { return &collector{look} }
 
 type collector struct{ look func() snapshot.Node }
@@ -57,6 +57,8 @@ var (
 
 var described = []*prometheus.Desc{buildInfo, startTime, messages, total, ended, putTime, getTime, sendTime, regions, regionsLimit,
 	memoryLimit, memoryUsed, memoryPromised, memoryWaiting, memoryPaused, memoryHolder,
+	backlogged, backlogAge, backlogMessages, backlogRate, backlogSender, restarts, lost,
+	callTime, peerCalls, peerUnanswered, peerCallsOpen, peerCallTime, peerCallSlowest, peerInfo,
 	rdmaRegistrations, rdmaPinned, rdmaFailures, rdmaPayload, rdmaCopied, rdmaKeysRefused,
 	certificateExpiry, certificateStatus, certificateReload,
 	endpoints, rails, window, windowUsed, windowFull, open, independent, peerUp, nicDrained,
@@ -92,6 +94,10 @@ func (s scrape) counter(d *prometheus.Desc, value uint64, labels ...string) {
 	s <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(value), labels...)
 }
 
+func (s scrape) seconds(d *prometheus.Desc, total time.Duration, labels ...string) {
+	s <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, total.Seconds(), labels...)
+}
+
 // times makes a histogram; its last bucket has no limit.
 func (s scrape) times(d *prometheus.Desc, t snapshot.Times) {
 	buckets, below := make(map[float64]uint64, len(t.Buckets)), uint64(0)
@@ -124,6 +130,8 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	s.gauge(regions, float64(n.Regions.Live))
 	s.gauge(regionsLimit, float64(n.Regions.Limit))
 	s.memory(&n.Memory)
+	s.actors(&n.Actors)
+	s.times(callTime, n.Calls.Times)
 	s.rdma(n.RDMA)
 	s.tls(n.TLS)
 	s.gauge(endpoints, float64(len(n.Endpoints)))
@@ -154,7 +162,7 @@ func (s scrape) peers(n *snapshot.Node) {
 func (s scrape) nics(list []snapshot.NIC) {
 	drained := make(map[string]bool) // a NIC may have several addresses
 	for _, nic := range list {
-		drained[strings.ToValidUTF8(nic.Name, "?")] = nic.Drained
+		drained[label(nic.Name)] = nic.Drained
 	}
 	for name, is := range drained {
 		s.flag(nicDrained, is, name)
@@ -162,6 +170,8 @@ func (s scrape) nics(list []snapshot.NIC) {
 }
 
 func (s scrape) endpoint(e *snapshot.Endpoint, states map[rail.State]int) {
+	s.gauge(peerInfo, 1, e.Peer, label(e.Name))
+	s.calls(e.Peer, &e.Calls)
 	s.gauge(window, float64(e.Window), e.Peer)
 	s.gauge(windowUsed, float64(e.UnderWay), e.Peer)
 	s.counter(windowFull, e.Full, e.Peer)

@@ -29,6 +29,9 @@ func sample() snapshot.Node {
 		n.Endpoints = append(n.Endpoints, e)
 	}
 	n.Memory = snapshot.Memory{Limit: 1000, Messages: 300, Actors: []snapshot.Holder{{Name: "writer", Bytes: 300}}}
+	n.Actors = snapshot.Actors{Lost: map[snapshot.LossCause]uint64{snapshot.LostNoCredit: 2},
+		Backlogs: []snapshot.Backlog{{Actor: "writer", Age: time.Minute, Senders: []snapshot.Sender{{Peer: "a:1", Messages: 3}}}}}
+	n.Endpoints[0].Calls.Times = times
 	n.TLS.Certificates = []snapshot.Certificate{{Use: "node", NotAfter: time.Unix(1e9, 0), Status: snapshot.CertificateValid}}
 	n.RDMA.Copied.NoWindow, n.RDMA.KeysRefused.Unsupported = 4096, 3
 	n.NICs = []snapshot.NIC{{Name: "eth0", Address: "v4"}, {Name: "eth0", Address: "v6"}}

@@ -1,10 +1,6 @@
 package metrics
 
-import (
-	"strings"
-
-	"railyard/snapshot"
-)
+import "railyard/snapshot"
 
 var (
 	memoryLimit = describe("railyard_memory_limit_bytes", "Size of the memory budget for what peers send (Config.MaxMemory), in bytes.")
@@ -29,7 +25,7 @@ func (s scrape) memory(m *snapshot.Memory) {
 		byLabel := make(map[string]uint64) // two names may have the same label
 		for _, h := range holders {
 			if h.Bytes >= m.Limit/100 { // smaller holders change all the time, and each would start a series
-				byLabel[strings.ToValidUTF8(h.Name, "?")] += h.Bytes
+				byLabel[label(h.Name)] += h.Bytes
 			}
 		}
 		for name, bytes := range byLabel {

@@ -28,11 +28,15 @@ type Node struct {
 	Memory    Memory     `json:"memory,omitzero"`
 	RDMA      RDMA       `json:"rdma,omitzero"`
 	TLS       TLS        `json:"tls,omitzero"`
+	Actors    Actors     `json:"actors,omitzero"`
+	Calls     Calls      `json:"calls,omitzero"`
 	Endpoints []Endpoint `json:"endpoints"`
 
 	// Events and Failovers are the most recent ones, oldest first. [Log.Fill] sets them.
 	Events    []Event    `json:"events"`
 	Failovers []Failover `json:"failovers"`
+	// Problems is the node's overall state, most severe first. The admin server sets it, and leaves it empty if all is well.
+	Problems []Problem `json:"problems,omitempty"`
 	// Panels holds the state of the application's dashboard panels, by name.
 	Panels map[string]json.RawMessage `json:"panels,omitempty"`
 }
@@ -138,6 +142,8 @@ type Endpoint struct {
 	Rails            []Rail `json:"rails"`
 	// IndependentPaths counts the working rails that share no NIC. It is 0 in the state of a node of v0.1.0.
 	IndependentPaths int `json:"independent_paths"`
+	// Calls is zero until this node has called the peer in this session.
+	Calls Calls `json:"calls,omitzero"`
 }
 
 // Rail is one path to a peer.

@@ -15,7 +15,8 @@ function scaled(n, unit) {
 export const bytes = n => scaled(n, 'B');
 export const rate = n => scaled(n, 'B/s');
 export const count = n => Number(n).toLocaleString('en');
-export const perSecond = n => count(Math.round(n)) + ' /s';
+export const perSecond = n => (n > 0 && n < 9.95 ? n.toFixed(1) : count(Math.round(n))) + ' /s';
+export const nanos = ns => micros(ns / 1000);
 
 // micros writes a time that is given in microseconds.
 export function micros(us) {

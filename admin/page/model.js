@@ -55,6 +55,7 @@ export class Model {
       rails, out: diff(t.bytes_out, b.bytes_out), in: diff(t.bytes_in, b.bytes_in),
       sent: diff(t.messages_sent, b.messages_sent), received: diff(t.messages_received, b.messages_received),
       operations: diff(t.operations_completed, b.operations_completed),
+      calls: diff(samples(node.calls?.times), samples(before.calls?.times)),
       puts: since('put_times'), gets: since('get_times'), messages: since('message_times'),
     };
   }
@@ -103,7 +104,14 @@ function recent(now, before) {
   if (before.buckets?.length === counts.length && counts.every((n, i) => n >= before.buckets[i])) {
     counts = counts.map((n, i) => n - before.buckets[i]);
   }
-  const total = counts.reduce((a, b) => a + b, 0);
+  return quantiles(counts);
+}
+
+const samples = times => (times?.buckets ?? []).reduce((a, b) => a + b, 0);
+
+// quantiles returns upper bounds in microseconds for the buckets of a histogram, or null if they are empty.
+export function quantiles(counts) {
+  const total = samples({buckets: counts});
   if (total === 0) return null;
   const quantile = q => {
     let seen = 0;
@@ -118,10 +126,17 @@ function recent(now, before) {
 
 export const works = r => r.state === 'up' || r.state === 'probation';
 
-// troubled orders peers: those with rails that do not work first, then by address.
-export function ordered(endpoints, find) {
+// callTime returns the latency of a call in nanoseconds, or 0 if there is none.
+export const callTime = call => call ? call.parts.credit_ns + call.parts.network_ns + call.parts.target_ns : 0;
+
+// matches returns a filter for the peers that have the text in their name or in an address.
+export function matches(find) {
   const wanted = find.trim().toLowerCase();
-  const has = e => !wanted || [e.peer, e.name, ...e.rails.flatMap(r => [r.local, r.remote])].some(s => s.toLowerCase().includes(wanted));
+  return e => !wanted || [e.peer, e.name, ...e.rails.flatMap(r => [r.local, r.remote])].some(s => s.toLowerCase().includes(wanted));
+}
+
+// ordered orders peers: those with rails that do not work first, then by address.
+export function ordered(endpoints, find) {
   const broken = e => e.rails.some(r => !works(r)) ? 0 : 1;
-  return endpoints.filter(has).sort((a, b) => broken(a) - broken(b) || (a.peer < b.peer ? -1 : 1));
+  return endpoints.filter(matches(find)).sort((a, b) => broken(a) - broken(b) || (a.peer < b.peer ? -1 : 1));
 }

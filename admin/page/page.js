@@ -6,11 +6,13 @@
 //   update(state, node)            draws its state, from the snapshot's panels
 //   railAction(endpoint, rail)     optional: what a press on a rail does, {label, run}; null: nothing
 
-import {Model, ordered, works} from '/model.js';
+import {Model, ordered, quantiles, works} from '/model.js';
 import {Picture} from '/picture.js';
 import {NICs} from '/nics.js';
+import {Actors, drawState} from '/actors.js';
+import {Peers} from '/peers.js';
 import {Chart} from '/chart.js';
-import {Table, say, stateCell, detailCell, meterCell} from '/table.js';
+import {Table, say, stateCell, detailCell} from '/table.js';
 import {bytes, rate, perSecond, count, micros, millis, span, clock, why, visible} from '/format.js';
 import names from '/panels.js';
 
@@ -28,6 +30,8 @@ let shown = [];
 
 // named gives a peer's name for its address, which is in other columns.
 const named = address => model.node.endpoints.find(e => e.peer === address)?.name ?? address;
+const actors = new Actors(named);
+const peers = new Peers();
 
 // colorOf are events in the color of the state that they lead to.
 const colorOf = {RailUp: 'up', RailTrusted: 'up', EndpointUp: 'up', RailRejoined: 'probation', RailSuspect: 'suspect', RailDown: 'down',
@@ -47,15 +51,6 @@ const tables = {
     {name: 'Capacity', number: true, cell: r => r.rate_bytes_per_s ? rate(r.rate_bytes_per_s) : '–'}, {name: 'Weight', number: true, cell: r => Math.round(100 * r.weight) + ' %'},
     {name: 'Gen.', number: true, cell: r => count(r.generation)}, {name: 'Failures', number: true, cell: r => count(r.restarts)},
     {name: 'In state', number: true, cell: r => span(r.since_ms)}, {name: 'NICs', draw: (td, r) => detailCell(td, `${r.local} → ${r.remote}`, r.reason ? why(r.reason) : r.degraded_reason ?? '')},
-  ]),
-  peers: new Table($('peers'), 'Peers shown in the diagram', [
-    {name: 'Peer', cell: e => e.name}, {name: 'Address', cell: e => e.peer},
-    {name: 'Rails up', number: true, cell: e => `${e.rails.filter(works).length} of ${e.rails.length}`},
-    {name: 'Independent paths', number: true, cell: e => count(e.independent_paths)},
-    {name: 'Window in use', draw: (td, e) => meterCell(td, e.under_way_bytes / (e.window_bytes || 1), `${bytes(e.under_way_bytes)} of ${bytes(e.window_bytes)}`)},
-    {name: 'Blocked sends', number: true, cell: e => count(e.window_full)}, {name: 'Ops open', number: true, cell: e => count(e.operations_open)},
-    {name: 'Ops done', number: true, cell: e => count(e.operations_completed)}, {name: 'Msgs out', number: true, cell: e => count(e.messages_sent)},
-    {name: 'Msgs in', number: true, cell: e => count(e.messages_received)},
   ]),
   failovers: new Table($('failovers'), 'Rail failures, newest first', [
     {name: 'Time', cell: f => clock(f.at)}, {name: 'Rail', number: true, cell: f => String(f.rail)}, {name: 'Peer', cell: f => named(f.peer)},
@@ -97,13 +92,15 @@ function drawTiles() {
   const latency = q => q ? `p50 < ${micros(q.p50)}, p99 < ${micros(q.p99)}` : 'no latency samples';
   tile('Traffic out', r ? rate(r.out) : '–', bytes(t.bytes_out) + ' total');
   tile('Traffic in', r ? rate(r.in) : '–', bytes(t.bytes_in) + ' total');
-  tile('Messages sent', r ? perSecond(r.sent) : '–', latency(r?.messages));
-  const held = n.memory ? `; memory ${bytes(n.memory.messages + n.memory.streams)} of ${bytes(n.memory.limit)}` : '';
-  tile('Messages received', r ? perSecond(r.received) : '–', count(t.messages_received) + ' total' + held);
+  tile('Messages sent', r ? perSecond(r.sent) : '–', r?.messages ? 'acknowledged: ' + latency(r.messages) : count(t.messages_sent) + ' total');
+  tile('Messages received', r ? perSecond(r.received) : '–', count(t.messages_received) + ' total');
+  tile('Calls', r ? perSecond(r.calls) : '–', latency(quantiles(n.calls?.recent_times.buckets ?? [])));
   tile('Puts', r?.puts && r ? perSecond(r.puts.total * 1000 / Math.max(1, model.interval ?? 500)) : '0 /s', latency(r?.puts));
   tile('Gets', r?.gets ? perSecond(r.gets.total * 1000 / Math.max(1, model.interval ?? 500)) : '0 /s', latency(r?.gets));
   const open = n.endpoints.reduce((a, e) => a + e.operations_open, 0);
   tile('Operations in flight', count(open), `${count(t.operations_canceled)} canceled, ${count(t.operations_refused)} refused`);
+  const m = n.memory;
+  if (m) tile('Memory', bytes(m.messages + m.streams), `of ${bytes(m.limit)}, for unprocessed messages`);
   tile('Regions', count(n.regions.live), `of ${count(n.regions.limit)}`);
 }
 
@@ -113,7 +110,8 @@ function drawHead() {
   say($('node-facts'), `${n.address}${n.version === 'unknown' ? '' : ' · version ' + n.version} · up for ${span(Date.parse(n.at) - Date.parse(n.started))}`);
   const rails = n.endpoints.flatMap(e => e.rails), well = rails.filter(works).length;
   say($('health'), `${n.endpoints.length} peer${n.endpoints.length === 1 ? '' : 's'}, ${well} of ${rails.length} rails up`);
-  document.title = `${well}/${rails.length} rails · ${n.name} · Railyard`;
+  const state = drawState(n.problems ?? []);
+  document.title = `${n.problems ? state + ' · ' : ''}${well}/${rails.length} rails · ${n.name} · Railyard`;
 }
 
 // choosePeers picks the peers that are drawn: a page of them.
@@ -158,6 +156,7 @@ function drawPanels() {
 function drawFirst() {
   choosePeers();
   drawHead();
+  actors.draw(model.node);
   drawPanels();
   drawTiles();
   picture.draw(model.node, shown, (e, r) => model.rail(e.peer, r.rail));
@@ -167,7 +166,7 @@ function drawRest() {
   drawChart();
   tables.rails.draw(shown.flatMap(e => e.rails.map(r => ({...r, endpoint: e}))), r => r.endpoint.peer + '|' + r.rail, 'No rails yet.');
   nics.draw(model.node.nics ?? []);
-  tables.peers.draw(shown, e => e.peer, 'No peers yet.');
+  peers.draw(model.node.endpoints);
   const failovers = [...model.node.failovers].reverse();
   tables.failovers.draw(failovers, f => `${f.at}|${f.peer}|${f.rail}|${f.generation}`, 'No failovers yet.');
   tables.events.draw([...model.node.events].reverse(), e => String(e.sequence), 'No events yet.');
@@ -279,5 +278,8 @@ for (const name of names) {
   });
   panels.push({name, panel});
 }
-if (panels.some(p => p.panel.railAction)) say($('picture-hint'), 'Click a cable to cut it, and again to heal it.');
+if (panels.some(p => p.panel.railAction)) {
+  say($('picture-hint'), 'Click a cable to cut it, and again to heal it.');
+  $('panels').after(document.querySelector('.pair')); // the diagram is then one of the panel's controls
+}
 open();

@@ -1,13 +1,16 @@
 // Tables whose rows are kept from one snapshot to the next: only what has changed is written.
 
+const classOf = column => column.number ? 'number' : column.wide ? 'wide' : column.id ? 'id' : '';
+
 export class Table {
   #table;
   #body;
   #rows = new Map();
   #columns;
 
-  // Columns are {name, number, wide, cell: row → text, or an element's maker}.
-  constructor(table, caption, columns) {
+  // Columns are {name, number, wide, id, cell: row → text, draw: (td, row)}. id marks a name that users choose, which may be long.
+  // With onSort, each heading is a button that calls it with the column's index.
+  constructor(table, caption, columns, onSort) {
     this.#table = table;
     this.#columns = columns;
     const title = table.createCaption();
@@ -17,8 +20,10 @@ export class Table {
     for (const c of columns) {
       const th = document.createElement('th');
       th.scope = 'col';
-      th.textContent = c.name;
-      th.className = c.number ? 'number' : c.wide ? 'wide' : '';
+      const label = onSort ? th.appendChild(document.createElement('button')) : th;
+      label.textContent = c.name;
+      if (onSort) label.onclick = () => onSort(th.cellIndex);
+      th.className = classOf(c);
       head.append(th);
     }
     this.#body = table.createTBody();
@@ -49,7 +54,7 @@ export class Table {
     const tr = document.createElement('tr');
     for (const c of this.#columns) {
       const td = tr.insertCell();
-      td.className = c.number ? 'number' : c.wide ? 'wide' : '';
+      td.className = classOf(c);
       td.dataset.name = c.name; // a phone has no room for a line of names above
     }
     return tr;
@@ -63,6 +68,10 @@ export class Table {
       td.textContent = text;
       this.#rows.set('', this.#body.firstChild);
     }
+  }
+
+  markSorted(column, ascending) {
+    for (const th of this.#table.tHead.rows[0].cells) th.ariaSort = th.cellIndex !== column ? null : ascending ? 'ascending' : 'descending';
   }
 
   // choose marks a row, and brings it into sight.

@@ -3,6 +3,7 @@ package outbound
 import (
 	"bytes"
 	"sync/atomic"
+	"time"
 
 	"railyard/endpoint/session"
 	"railyard/wire"
@@ -74,7 +75,39 @@ func (m *Message) keepPayload() []byte {
 }
 
 // Receipt records which outbox, and so which session, first accepted a message. Any goroutine may read it.
-type Receipt struct{ by atomic.Pointer[Outbox] }
+type Receipt struct {
+	by atomic.Pointer[Outbox]
+	// waited is how long the message has waited for credit. While it waits, it is the complement of the time at which that began.
+	waited atomic.Int64
+	large  atomic.Int64 // the payload's size, once a large message has left
+}
+
+// Transit reports how long the message has waited for credit, and whether it has never got any. size is 0 unless a large message has left.
+func (r *Receipt) Transit() (waited time.Duration, waiting bool, size int64) {
+	w := time.Duration(r.waited.Load())
+	return max(w, 0), w < 0, r.large.Load()
+}
+
+// queued records that the message has begun to wait for credit. The receipt may be nil.
+func (r *Receipt) queued(now time.Duration) {
+	if r != nil && r.waited.Load() >= 0 {
+		r.waited.Store(int64(^now))
+	}
+}
+
+// transmitted records that the outbox's session has taken the message. The receipt may be nil.
+func (r *Receipt) transmitted(o *Outbox, now time.Duration, size int) {
+	if r == nil {
+		return
+	}
+	r.Sign(o)
+	if w := r.waited.Load(); w < 0 {
+		r.waited.Store(max(int64(now)-^w, 0))
+	}
+	if size > wire.MaxInline {
+		r.large.Store(int64(size))
+	}
+}
 
 // Outbox returns nil until an outbox has accepted the message.
 func (r *Receipt) Outbox() *Outbox { return r.by.Load() }

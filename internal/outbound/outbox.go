@@ -158,7 +158,7 @@ func (o *Outbox) transmit(now time.Duration, m *Message, ticket session.Ticket) 
 	if err := o.s.Send(now, &msg); err != nil {
 		return err
 	}
-	m.Receipt.Sign(o)
+	m.Receipt.transmitted(o, now, len(m.Payload))
 	if m.System {
 		return nil
 	}
@@ -221,6 +221,7 @@ func (o *Outbox) Adopt(now time.Duration, a *Accepted) error {
 
 func (o *Outbox) pushAccepted(now time.Duration, a *Accepted, ticket session.Ticket) {
 	a.Receipt.Sign(o)
+	a.Receipt.queued(now)
 	o.push(now, &entry{target: a.Target, cost: a.Cost(), accepted: a, ticket: ticket})
 }
 

@@ -52,6 +52,7 @@ func (o *Outbox) Wait(now time.Duration, m *Message, w *Waiter) {
 	}
 	w.message, w.refusal, w.entry = *m, err, entry{target: m.Target, cost: m.Cost(), waiter: w}
 	o.push(now, &w.entry)
+	m.Receipt.queued(now)
 	if w.Stalled == nil {
 		return
 	}

@@ -62,8 +62,8 @@ var library = map[string]wall{
 		modules: []string{protoactor, zap}},
 	"snapshot": {own: []string{"rail", "wire"}},
 	"metrics":  {own: []string{"rail", "snapshot", "wire"}, modules: []string{prometheus}},
-	"admin":    {own: []string{"metrics", "rail", "snapshot"}, modules: []string{prometheus}},
-	"actors": {own: []string{"internal/inbound",
+	"admin":    {own: []string{"internal/problems", "metrics", "rail", "snapshot"}, modules: []string{prometheus}},
+	"actors": {own: []string{"internal/inbound", "internal/backlog", "internal/incidents", "internal/latency",
 		"internal/hostapi", "admin", "snapshot", "endpoint", "endpoint/session", "rail", "rma", "wire", "supervision", "rail/tcp", "rail/verbs",
 		"internal/hostapi", "internal/outbound"},
 		modules: []string{protoactor, protobuf, zap, xsys}},
@@ -88,7 +88,7 @@ var programs = map[string]wall{
 	"internal": {own: []string{"rma"}, modules: []string{protoactor, protobuf, xsys}},
 	// The parts of package actors.
 	"actors/internal": {own: []string{"internal/hostapi", "internal/inbound", "internal/outbound",
-		"endpoint", "endpoint/session", "rma", "wire", "supervision",
+		"endpoint", "endpoint/session", "rma", "wire", "supervision", "internal/backlog", "snapshot",
 		"internal/feature", "internal/local", "internal/mem", "internal/peerclock", "internal/protoactor"},
 		modules: []string{protoactor, protobuf, xsys, zap}},
 	// The adapter to local actors.
@@ -99,6 +99,11 @@ var programs = map[string]wall{
 	"internal/hostapi":             {own: []string{"internal/peerclock", "internal/feature", "internal/outbound", "wire"}},
 	"actors/internal/localcopy":    {own: []string{"internal/mem", "rma"}},
 	"actors/internal/certificates": {own: []string{"internal/textfile", "snapshot"}, modules: []string{zap}},
+	// What a node records for its operator.
+	"internal/backlog":   {own: []string{"snapshot"}, modules: []string{zap}},
+	"internal/incidents": {own: []string{"rma", "snapshot"}, modules: []string{zap}},
+	"internal/latency":   {own: []string{"endpoint", "internal/outbound", "internal/peerclock", "rail", "snapshot", "wire"}},
+	"internal/problems":  {own: []string{"snapshot"}},
 	// The rate limit of every node's log.
 	"internal/loglimit": {modules: []string{zap}},
 	// The handshake's negotiation.

@@ -90,6 +90,37 @@ var scenarios = []scenario{
 	}},
 	{name: "the receiver is slow", fired: "WindowFull", ongoing: "WindowFull", configure: smallWindow,
 		play: func(p *pair) { p.overload(6 * time.Minute) }},
+	{name: "a healthy node is busy", play: func(p *pair) {
+		serve(p.t, p.Node(0), "busy", 200*time.Millisecond)
+		serve(p.t, p.Node(1), "service", 190*time.Millisecond)
+		p.send(1, "busy", 2, 1000)
+		for range 2000 {
+			p.send(1, "busy", 1, 1000)
+			require.NoError(p.t, callers["call"](p.Node(0), p.Node(1).PID("service"), []byte{1}, time.Minute))
+			time.Sleep(8 * time.Millisecond)
+		}
+	}},
+	{name: "an actor is stuck", fired: "ActorBacklog", ongoing: "ActorBacklog", play: func(p *pair) {
+		serve(p.t, p.Node(0), "stuck", forever)
+		p.send(1, "stuck", 1, 1)
+	}},
+	{name: "an actor holds the memory", fired: "ActorBacklog MemoryShort",
+		configure: func(_ int, c *actors.Config) { c.MaxMessage, c.MaxMemory = 512<<10, 1<<20 }, play: func(p *pair) {
+			serve(p.t, p.Node(0), "writer", 2*time.Minute)
+			p.send(1, "writer", 1, 400<<10)
+			time.Sleep(2 * time.Minute)
+		}},
+	{name: "the peer's actor is stuck", fired: "MessagesLost", ongoing: "MessagesLost", configure: smallWindow, play: func(p *pair) {
+		serve(p.t, p.Node(1), "stuck", forever)
+		p.send(0, "stuck", 10, 60<<10)
+	}},
+	{name: "an actor keeps panicking", fired: "ActorRestarts", ongoing: "ActorRestarts", play: func(p *pair) { p.crash("parser", 7) }},
+	{name: "calls are slow", fired: "SlowCalls", ongoing: "SlowCalls", play: func(p *pair) {
+		serve(p.t, p.Node(1), "service", 2*time.Second)
+		for range 180 {
+			require.NoError(p.t, callers["call"](p.Node(0), p.Node(1).PID("service"), []byte{1}, time.Minute))
+		}
+	}},
 	{name: "regions leak", fired: "RegionsRunOut", ongoing: "RegionsRunOut", configure: func(_ int, c *actors.Config) { c.MaxRegions = 1 },
 		play: func(p *pair) { p.region(0) }},
 	{name: "a certificate expires", fired: "CertificateExpiring CertificateInvalid", ongoing: "CertificateInvalid",

@@ -1,11 +1,18 @@
 package operations
 
 import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
@@ -13,6 +20,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/certs"
+	"railyard/rail"
 )
 
 // certificateLife is long enough for a certificate to start as valid, although package certs backdates it by an hour.
@@ -69,4 +77,48 @@ func TestCertificatesAreVisible(t *testing.T) {
 		issue(t, paths)
 		after(time.Minute, "", map[string]float64{status + `"valid"`: 2, failed: 0})
 	})
+}
+
+// The nodes use TCP on loopback, because the in-memory rails have no TLS.
+func TestRejectedCertificateIsLoggedOnce(t *testing.T) {
+	trusted, err := certs.New("trusted")
+	require.NoError(t, err)
+	other, err := certs.New("other")
+	require.NoError(t, err)
+	quiet := actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) })
+	start := func(t *testing.T, issuer *certs.Authority) (*actors.Node, *observer.ObservedLogs) {
+		leaf, err := issuer.Issue(certs.Request{Names: []string{"127.0.0.1"}})
+		require.NoError(t, err)
+		pair, err := tls.X509KeyPair(leaf.CertPEM, leaf.Key)
+		require.NoError(t, err)
+		roots := x509.NewCertPool()
+		roots.AppendCertsFromPEM(trusted.PEM())
+		core, logs := observer.New(zap.WarnLevel)
+		node, err := actors.Start(actor.NewActorSystem(quiet), actors.Config{
+			Rails: []rail.Binding{rail.TCP("127.0.0.1:0")}, Logger: zap.New(core), OutageLimit: 500 * time.Millisecond,
+			TLS: &tls.Config{RootCAs: roots, ClientCAs: roots, ClientAuth: tls.RequireAndVerifyClientCert, Certificates: []tls.Certificate{pair},
+				GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }},
+		})
+		require.NoError(t, err)
+		t.Cleanup(func() { require.NoError(t, node.Shutdown(context.Background())) })
+		return node, logs
+	}
+	for name, issuers := range map[string][2]*certs.Authority{"the dialer's": {other, trusted}, "the listener's": {trusted, other}} {
+		t.Run(name, func(t *testing.T) {
+			dialer, dialerLogs := start(t, issuers[0])
+			listener, listenerLogs := start(t, issuers[1])
+			rejections := func(logs *observer.ObservedLogs) []observer.LoggedEntry {
+				return logs.Filter(func(e observer.LoggedEntry) bool { return strings.Contains(fmt.Sprint(e.ContextMap()), "certificate") }).All()
+			}
+			for attempts := 0; attempts < 2 || len(rejections(dialerLogs)) == 0 || len(rejections(listenerLogs)) == 0; attempts++ {
+				require.Less(t, attempts, 60)
+				_, err = dialer.Connect(t.Context(), listener.Address())
+				require.Error(t, err)
+			}
+			for _, logs := range []*observer.ObservedLogs{dialerLogs, listenerLogs} {
+				require.Len(t, rejections(logs), 1)
+				require.NotContains(t, fmt.Sprint(logs.All()), "no TLS")
+			}
+		})
+	}
 }

@@ -111,6 +111,7 @@ func (l *Inlet) forward(to *Recipient, m relayed, action relayAction) {
 		return
 	}
 	defer l.Posted(1)
+	m.reportLoss(to, action)
 	if action == relayDrop {
 		n.System.DeadLetter.SendUserMessage(n.System.NewLocalPID(m.id), m.message)
 		return

@@ -14,6 +14,7 @@ import (
 	"railyard/endpoint/session"
 	"railyard/internal/inbound"
 	"railyard/internal/protoactor"
+	"railyard/snapshot"
 )
 
 // Node is what flow control needs from its node.
@@ -29,6 +30,9 @@ type Node struct {
 	// Paused reports that an actor has been paused. Reclaim asks for the unused credit of streams. Neither blocks.
 	Paused  func(id string)
 	Reclaim func()
+	// Sample is called a few times a second, to look at the Backlogs. Dropped reports a peer's message that no actor gets.
+	Sample  func()
+	Dropped func(peer, target string, sender *actor.PID, cause snapshot.LossCause, err error)
 	// Go starts a goroutine, which must return once Ended is closed.
 	Go    func(func()) bool
 	Ended <-chan struct{}
@@ -239,6 +243,7 @@ func (t *Table) tend() {
 		age := 0
 		if time.Since(swept) >= sweepEvery {
 			age, swept = 1, time.Now()
+			t.node.Sample()
 		}
 		if !t.sweep(age) {
 			return

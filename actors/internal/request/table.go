@@ -84,12 +84,16 @@ func (t *Table) sweep() {
 	t.sweepAt = 2 * len(t.open)
 }
 
+// All returns the entries.
+func (t *Table) All() []*Request {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Collect(maps.Values(t.open))
+}
+
 // matching returns the open requests that have a matching leg.
 func (t *Table) matching(match func(*leg) bool) []*Request {
-	t.mu.Lock()
-	all := slices.Collect(maps.Values(t.open))
-	t.mu.Unlock()
-	return slices.DeleteFunc(all, func(r *Request) bool { return !r.has(match) || r.role == Future && !t.Waits(r.id) })
+	return slices.DeleteFunc(t.All(), func(r *Request) bool { return !r.has(match) || r.role == Future && !t.Waits(r.id) })
 }
 
 // WaitsOn reports whether the node of a session has a copy of some request.
@@ -113,10 +117,7 @@ func (t *Table) HopLost(by Session, lost Hop, adopt Adopt) {
 
 // Close abandons the requests that have been at another node, once this node has no sessions any more. Local ones go on.
 func (t *Table) Close(cause error) {
-	t.mu.Lock()
-	all := slices.Collect(maps.Values(t.open))
-	t.mu.Unlock()
-	for _, r := range all {
+	for _, r := range t.All() {
 		r.mu.Lock()
 		remote := r.legs != nil
 		r.mu.Unlock()

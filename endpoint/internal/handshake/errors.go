@@ -39,7 +39,7 @@ func (n *Node) refused(peer string, code wire.RefusalCode, reason string) error 
 // tlsError is a TLS handshake that either end has rejected.
 type tlsError struct{ err error }
 
-func (e *tlsError) Error() string { return "no TLS: " + e.err.Error() }
+func (e *tlsError) Error() string { return "TLS error: " + e.err.Error() }
 
 func (e *tlsError) Unwrap() error { return e.err }
 

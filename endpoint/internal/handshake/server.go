@@ -14,6 +14,7 @@ import (
 
 	"railyard/endpoint/internal/admission"
 	"railyard/endpoint/internal/errs"
+	"railyard/internal/loglimit"
 	"railyard/rail"
 )
 
@@ -35,6 +36,8 @@ type Server struct {
 	node    *Node
 	cfg     ServerConfig
 	stopped atomic.Bool // written under mu
+
+	incompatible loglimit.Once // the hosts whose settings or certificates have been logged
 
 	mu       sync.Mutex // guards the fields below
 	pending  admission.Pending
@@ -208,6 +211,7 @@ func (s *Server) recordOutcome(host string, err error) {
 	switch {
 	case err == nil:
 		s.failures.Prove(host)
+		s.incompatible.Succeeded(host)
 	case isOffense(err):
 		s.stats.Offenses++
 		s.failures.Fail(host, s.node.Now())
@@ -226,6 +230,8 @@ func (s *Server) logFailure(conn rail.Conn, err error) {
 		s.cfg.Log.Debug("handshake interrupted", from, zap.Error(err))
 	case errors.As(err, &refused) && !Incompatible(err):
 		s.cfg.Log.Debug("rail refused", from, zap.Error(err))
+	case Incompatible(err) && !s.incompatible.First(HostOf(conn.RemoteAddr()), err):
+		s.cfg.Log.Debug("incompatible peer has retried", from, zap.Error(err))
 	default:
 		s.cfg.Log.Warn("connection closed: invalid handshake", from, zap.String("at", conn.LocalAddr()), zap.Error(err))
 	}

@@ -63,6 +63,7 @@ var columns = []column{
 func Lines(f *Frame, s Screen) []string {
 	d := &drawing{Screen: s}
 	d.top(f)
+	d.sections(append(d.actors(f), calls(f)))
 	below := d.below(f)
 	d.table(f, len(below)+1)
 	for _, l := range below {
@@ -106,13 +107,14 @@ func (d *drawing) top(f *Frame) {
 	well, all := f.working()
 	d.styled(style, fmt.Sprintf("%s  %s  peers %d  rails up %d/%d  regions %d", n.At.Format("15:04:05"), status,
 		len(n.Endpoints), well, all, n.Regions.Live))
+	d.problems(n.Problems)
 	d.styled(plain, fmt.Sprintf("out %s  in %s  messages out %s/s in %s/s  ops %s/s  pending %d", rate(f.out), rate(f.in),
 		count(f.sent), count(f.received), count(f.operations), f.open()))
-	times := make([]string, 0, 3)
+	times := make([]string, 0, 4)
 	for _, t := range []struct {
 		name  string
 		times snapshot.Times
-	}{{"puts", f.puts}, {"gets", f.gets}, {"messages", f.messages}} {
+	}{{"puts", f.puts}, {"gets", f.gets}, {"acks", f.messages}, {"calls", n.Calls.Recent}} {
 		p50, ok := t.times.Quantile(0.5)
 		p99, _ := t.times.Quantile(0.99)
 		text := t.name + " -"
@@ -193,7 +195,10 @@ func (d *drawing) row(l *railLine) {
 func (d *drawing) below(f *Frame) []styledLine {
 	room := 10
 	if d.Height > 0 {
-		room = max(2, d.Height/6)
+		room = min(max(2, d.Height/6), (d.Height-len(d.lines)-8)/2) // actors and a few rails come first
+	}
+	if room < 1 {
+		return nil
 	}
 	list := []styledLine{{plain, ""}, {head, pad("FAILOVERS (newest first)", d.Width, true)}}
 	for i := range min(room, len(f.Node.Failovers)) {
@@ -209,14 +214,14 @@ func (d *drawing) below(f *Frame) []styledLine {
 			away, style = "ended", plain
 		}
 		list = append(list, styledLine{style, fmt.Sprintf("%s rail %d to %s: %s, %s rerouted, %s: %s",
-			o.At.Format("15:04:05"), o.Rail, o.Peer, gap, size(float64(o.Rerouted)), away, o.Cause)})
+			o.At.Format("15:04:05"), o.Rail, f.name(o.Peer), gap, size(float64(o.Rerouted)), away, o.Cause)})
 	}
 	list = append(list, styledLine{head, pad("EVENTS (newest first)", d.Width, true)})
 	for i := range min(room, len(f.Node.Events)) {
 		e := &f.Node.Events[len(f.Node.Events)-1-i]
 		text := e.At.Format("15:04:05") + " " + e.Kind
 		if e.Peer != "" {
-			text += " " + e.Peer
+			text += " " + f.name(e.Peer)
 		}
 		if e.Generation > 0 {
 			text += fmt.Sprintf(" rail %d", e.Rail)

@@ -1,0 +1,60 @@
+package flow
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"railyard/internal/backlog"
+	"railyard/snapshot"
+)
+
+// Backlogs yields each process that has unprocessed messages from other nodes.
+func (t *Table) Backlogs(yield func(backlog.Queue) bool) {
+	for _, l := range t.holding() {
+		if q := l.backlog(); q.Remote > 0 && !yield(q) {
+			return
+		}
+	}
+}
+
+func (l *Inlet) backlog() (b backlog.Queue) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.to == nil {
+		return b
+	}
+	b = backlog.Queue{Actor: l.to.id, Mailbox: l, Arrived: l.taken, Messages: l.pending()}
+	for _, q := range l.queues() {
+		b.Remote, b.Bytes = b.Remote+q.count, b.Bytes+q.memory
+	}
+	b.Remote = min(b.Remote, b.Messages) // small messages keep their charge until the last of it is processed
+	return b
+}
+
+// Senders implements backlog.Mailbox.
+func (l *Inlet) Senders() []snapshot.Sender {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	parts := make(map[*inflow]snapshot.Sender)
+	for _, q := range l.queues() {
+		for _, c := range q.all() {
+			if in := c.account.in; c.count > 0 {
+				parts[in] = snapshot.Sender{Peer: in.address, Messages: parts[in].Messages + c.count, Bytes: parts[in].Bytes + c.memory}
+			}
+		}
+	}
+	return slices.Collect(maps.Values(parts))
+}
+
+// reportLoss reports a peer's message that the relay is about to turn into a dead letter.
+func (m relayed) reportLoss(to *Recipient, action relayAction) {
+	switch {
+	case m.from == nil:
+	case action == relayDrop:
+		to.node.Dropped(m.from.address, m.id, actor.UnwrapEnvelopeSender(m.message), snapshot.LostMailboxFull, nil)
+	case to.id == deadLetterID || to.gone():
+		to.node.Dropped(m.from.address, m.id, actor.UnwrapEnvelopeSender(m.message), snapshot.LostNoActor, nil)
+	}
+}

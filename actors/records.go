@@ -1,0 +1,80 @@
+package actors
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"railyard/internal/backlog"
+	"railyard/internal/incidents"
+	"railyard/internal/latency"
+	"railyard/snapshot"
+)
+
+// records holds what a node records for its operator: backlogs, losses, restarts and the latency of calls.
+type records struct {
+	backlogs  backlog.Tracker
+	incidents *incidents.Log
+	calls     latency.Recorder
+}
+
+func (r *records) init(n *Node) {
+	r.backlogs.Queues, r.backlogs.Log = n.inlets.Backlogs, n.log
+	r.incidents = incidents.New(n.log)
+	r.calls.Ended = n.ended
+	r.calls.Requests = func(yield func(*latency.Call, bool) bool) {
+		for _, open := range n.requests.table.All() {
+			switch w := open.Waiter().(type) {
+			case *call:
+				if !yield(&w.timing, true) {
+					return
+				}
+			case *future:
+				if !yield(&w.timing, n.requests.table.Waits(w.id)) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (r *records) actors() snapshot.Actors {
+	a := r.incidents.Report()
+	a.Backlogged, a.Backlogs = r.backlogs.Report()
+	return a
+}
+
+// notSent counts a message that may not have reached another node. It leaves out the framework's own messages, requests, whose callers get
+// the error, and replies to callers that are gone.
+func (r *records) notSent(target *actor.PID, l letter, err error) {
+	if l.system || mustNotWait(l) || isFuture(l.sender.GetId()) {
+		return
+	}
+	loss := incidents.Loss{Actor: target.GetId(), Peer: target.GetAddress(), Cause: incidents.CauseOf(err)}
+	if _, refused := errors.AsType[*RefusedError](err); refused {
+		loss.Cause = snapshot.LostRefused
+	}
+	if isFuture(loss.Actor) {
+		if loss.Actor = incidents.Replies; loss.Cause == snapshot.LostUnreachable || loss.Cause == snapshot.LostSessionEnded {
+			return
+		}
+	}
+	r.incidents.Lost(loss, err)
+}
+
+// dropped counts a message from a peer that no actor gets, unless it is a reply, or a request whose caller is told instead.
+// A refused request is counted, since the notice to its sender does not say that it was one.
+func (r *records) dropped(peer, target string, sender *actor.PID, cause snapshot.LossCause, err error) {
+	if !isFuture(target) && (cause == snapshot.LostRefused || !isFuture(sender.GetId())) {
+		r.incidents.Lost(incidents.Loss{Actor: target, Peer: peer, Inbound: true, Cause: cause}, err)
+	}
+}
+
+// countRestart subscribes to the actor system's events.
+func (r *records) countRestart(event any) {
+	e, ok := event.(*actor.SupervisorEvent)
+	if ok && e.Directive == actor.RestartDirective && !strings.HasPrefix(e.Child.GetId(), reservedPrefix) {
+		r.incidents.Restarted(e.Child.GetId(), e.Reason)
+	}
+}

@@ -1,0 +1,198 @@
+// Package problems derives a node's overall state from a snapshot, so that the page, `railyard top` and scripts agree on it.
+//
+// Owner: it has no state.
+package problems
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"railyard/snapshot"
+)
+
+const (
+	// slow is the age of a backlog, and the latency of a call, from which either is a problem.
+	slow = time.Second
+	// ongoing is how long a loss or a restart stays a problem.
+	ongoing = time.Minute
+	// perKind limits the problems of one kind. The snapshot has the others.
+	perKind = 2
+	// memoryPercent is the use of the memory budget from which it is a problem.
+	memoryPercent = 80
+)
+
+// finder collects the problems of one snapshot.
+type finder struct {
+	*snapshot.Node
+	found []snapshot.Problem
+	kinds map[string]int
+}
+
+// Of returns a node's problems, the critical ones first.
+func Of(n *snapshot.Node) []snapshot.Problem {
+	f := finder{Node: n, kinds: make(map[string]int)}
+	f.backlogs()
+	f.losses()
+	f.peers()
+	f.memory()
+	f.restarts()
+	f.calls()
+	f.certificates()
+	critical := slices.DeleteFunc(slices.Clone(f.found), func(p snapshot.Problem) bool { return !p.Critical })
+	return append(critical, slices.DeleteFunc(f.found, func(p snapshot.Problem) bool { return p.Critical })...)
+}
+
+func (f *finder) add(kind string, critical bool, format string, args ...any) {
+	if f.kinds[kind]++; f.kinds[kind] <= perKind {
+		f.found = append(f.found, snapshot.Problem{Kind: kind, Critical: critical, Text: fmt.Sprintf(format, args...)})
+	}
+}
+
+func (f *finder) backlogs() {
+	for _, b := range f.Actors.Backlogs {
+		if b.Age < slow {
+			continue
+		}
+		from := ""
+		if len(b.Senders) > 0 {
+			if from = " from " + f.name(b.Senders[0].Peer); b.Peers > 1 {
+				from = fmt.Sprintf(" from %d peers, most%s", b.Peers, from)
+			}
+		}
+		f.add("backlog", false, "Actor %s is %s behind: %s (%s)%s.",
+			b.Actor, span(b.Age), plural(b.Messages, "message"), size(b.Bytes), from)
+	}
+}
+
+// causes completes the sentence about a loss.
+var causes = map[snapshot.LossCause]string{
+	snapshot.LostNoCredit:     "no credit, because it or its node is too slow",
+	snapshot.LostUnreachable:  "its node is unreachable",
+	snapshot.LostSessionEnded: "the session ended, though some may have arrived",
+	snapshot.LostInvalid:      "they cannot be encoded, or are too large",
+	snapshot.LostRefused:      "its node refused them",
+	snapshot.LostNoActor:      "it does not exist",
+	snapshot.LostMailboxFull:  "its mailbox is full",
+}
+
+func (f *finder) losses() {
+	for _, l := range f.Actors.Losses {
+		if f.At.Sub(l.Last) >= ongoing {
+			continue
+		}
+		where := "at"
+		if l.Inbound {
+			where = "from"
+		}
+		f.add("loss", true, "Lost %s for actor %s %s %s: %s.", plural(l.Count, "message"), l.Actor, where, f.name(l.Peer),
+			cmp.Or(causes[l.Cause], string(l.Cause)))
+	}
+}
+
+func (f *finder) peers() {
+	var cutOff, failed, degraded []string
+	for i := range f.Endpoints {
+		e := &f.Endpoints[i]
+		has := func(match func(*snapshot.Rail) bool) bool {
+			return slices.ContainsFunc(e.Rails, func(r snapshot.Rail) bool { return !r.OutOfService && match(&r) })
+		}
+		switch down := has(func(r *snapshot.Rail) bool { return !r.Working() && (r.Restarts > 0 || r.Since >= slow.Milliseconds()) }); {
+		case down && !has((*snapshot.Rail).Working):
+			cutOff = append(cutOff, e.Name)
+		case down:
+			failed = append(failed, e.Name)
+		case has(func(r *snapshot.Rail) bool { return r.Degraded != "" }):
+			degraded = append(degraded, e.Name)
+		}
+	}
+	f.addPeers("peer", true, "No rail works to", cutOff)
+	f.addPeers("peer", false, "Lost without a goodbye in the last hour:", f.LostPeers)
+	f.addPeers("rail", false, "Rails are down to", failed)
+	f.addPeers("rail", false, "Rails are lossy or slow to", degraded)
+}
+
+func (f *finder) addPeers(kind string, critical bool, text string, names []string) {
+	if len(names) == 1 {
+		f.add(kind, critical, "%s %s.", text, names[0])
+	} else if len(names) > 1 {
+		f.add(kind, critical, "%s %s and %s.", text, names[0], plural(len(names)-1, "other peer"))
+	}
+}
+
+func (f *finder) memory() {
+	m := &f.Memory
+	use := fmt.Sprintf("%s of %s", size(m.Used()), size(m.Limit))
+	switch {
+	case m.WaitingPeers > 0:
+		f.add("memory", false, "Memory is short (%s in use): %s must wait.", use, plural(m.WaitingPeers, "peer"))
+	case m.Limit > 0 && m.Used() >= m.Limit/100*memoryPercent:
+		f.add("memory", false, "Unprocessed messages and unread streams take %s.", use)
+	}
+	if m.PausedActors > 0 && len(m.Actors) > 0 {
+		f.add("memory", false, "Actor %s holds its share of the memory (%s), so its senders wait.",
+			m.Actors[0].Name, size(m.Actors[0].Bytes))
+	}
+}
+
+func (f *finder) restarts() {
+	for _, r := range f.Actors.Restarts {
+		if f.At.Sub(r.Last) < ongoing {
+			f.add("restart", false, "Actor %s has had %s: %.120s", r.Actor, plural(r.Count, "restart"), r.Reason)
+		}
+	}
+}
+
+func (f *finder) calls() {
+	c := f.Calls.Slowest
+	if c.Parts.Total() < slow {
+		return
+	}
+	took := "took"
+	if c.Open {
+		took = "has waited"
+	}
+	where := map[string]string{"credit": "waiting for credit", "network": "in the network", "target": "at the target"}[c.Cause]
+	f.add("call", false, "A call to actor %s at %s %s %s, mostly %s.", c.Actor, f.name(c.Peer), took, span(c.Parts.Total()), where)
+}
+
+func (f *finder) certificates() {
+	for _, c := range f.TLS.Certificates {
+		if c.Status != snapshot.CertificateValid {
+			f.add("certificate", c.Status == snapshot.CertificateInvalid, "The TLS certificate of the %s is %s.", c.Use, c.Status)
+		}
+	}
+	if f.TLS.ReloadError != "" {
+		f.add("certificate", false, "The TLS files cannot be reloaded: %s", f.TLS.ReloadError)
+	}
+}
+
+// name returns a peer's name, or its address if it is not connected.
+func (f *finder) name(address string) string {
+	if i := slices.IndexFunc(f.Endpoints, func(e snapshot.Endpoint) bool { return e.Peer == address }); i >= 0 {
+		return f.Endpoints[i].Name
+	}
+	return address
+}
+
+func plural[N int | uint64](n N, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+func span(d time.Duration) string {
+	if d < time.Minute {
+		return fmt.Sprintf("%.1f s", d.Seconds())
+	}
+	return d.Round(time.Second).String()
+}
+
+func size(bytes uint64) string {
+	if bytes < 1e6 {
+		return fmt.Sprintf("%.1f kB", float64(bytes)/1e3)
+	}
+	return fmt.Sprintf("%.1f MB", float64(bytes)/1e6)
+}

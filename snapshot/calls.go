@@ -1,0 +1,45 @@
+package snapshot
+
+import "time"
+
+// Calls describes the calls and futures that this node has sent to other nodes, as their callers saw them.
+type Calls struct {
+	// Times has the latency of every call that has ended, and Parts divides its sum.
+	Times Times     `json:"times"`
+	Parts CallParts `json:"parts"`
+	// Unanswered counts the calls that ended without an answer from the other node: they timed out, were canceled, or lost their session.
+	Unanswered uint64 `json:"unanswered"`
+	// Open is the number of calls that are waiting.
+	Open int `json:"open"`
+	// Recent is Times for the last five to ten seconds. Slowest is the slowest call of that time, or a slower one that is still open.
+	Recent  Times `json:"recent_times"`
+	Slowest Call  `json:"slowest,omitzero"`
+}
+
+// CallParts says where calls spent their time.
+type CallParts struct {
+	// Credit is the wait for flow-control credit, before the request left.
+	Credit time.Duration `json:"credit_ns"`
+	// Network is the rest: connecting, queues of the rails, and the way there and back.
+	Network time.Duration `json:"network_ns"`
+	// Target is the time from the request's arrival to its reply, in the mailbox and in the handler.
+	Target time.Duration `json:"target_ns"`
+}
+
+// Total returns the sum of the parts.
+func (p CallParts) Total() time.Duration { return p.Credit + p.Network + p.Target }
+
+// Call is one call or future.
+type Call struct {
+	// Peer and Actor are the address and id of the target.
+	Peer  string    `json:"peer"`
+	Actor string    `json:"actor"`
+	Parts CallParts `json:"parts"`
+	// Cause names the largest part: "credit", "network" or "target".
+	Cause string `json:"cause"`
+	// Open means that the call is still waiting.
+	Open bool `json:"open,omitempty"`
+	// Estimated means that the target has not reported its time: there was no reply, another node replied, or the peer runs an older
+	// release. The network's part then comes from the rails' round trip, capacity and outages.
+	Estimated bool `json:"estimated,omitempty"`
+}
