@@ -6,6 +6,8 @@
 // the keyboard and carries again, and nothing was lost or doubled. The crowd: a page of 200 peers and 1000 rails, of which it measures
 // how long the browser takes for a frame, and what the page costs a node that has as many. The door: a page that wants a token.
 //
+// The actors: the first screen of a node with 200 peers and 10,000 actors names the one that is stuck, and the peer that feeds it.
+//
 // With --page it looks at any node's page.
 //
 // Everywhere: no error on the console, no request to anybody else, nothing wider than a phone, and no serious fault that axe-core

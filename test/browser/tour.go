@@ -61,6 +61,7 @@ func (t *tourist) all() error {
 		{"it looks well with a cable cut", func() error { return t.looks("cut") }},
 		{"the cable is healed with the keyboard, and is back", t.heals},
 		{"without it they carried as much as with it", t.compares},
+		{"a slow actor is named, and a node restarts without a failed call", t.switches},
 		{"nothing was lost or doubled", t.kept},
 		{"nothing was said against the page", func() error { return t.quiet() }},
 	} {

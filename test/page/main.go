@@ -20,6 +20,7 @@ type options struct {
 	peers, rails int
 	token        string
 	real         bool
+	actors       int
 }
 
 func main() {
@@ -29,6 +30,7 @@ func main() {
 	flag.IntVar(&o.rails, "rails", 5, "rails to each")
 	flag.StringVar(&o.token, "token", "", "token that the page requires")
 	flag.BoolVar(&o.real, "real", false, "run a real node, with its peers in a second process")
+	flag.IntVar(&o.actors, "actors", 0, "with --real: actors that the peers call; one more is stuck")
 	flag.Parse()
 	do := serveSynthetic
 	if o.real {

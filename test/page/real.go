@@ -21,24 +21,28 @@ var secret = []byte("for the page's test nodes only")
 
 // peersConfig describes the second process, which runs all peers of the node at Target.
 type peersConfig struct {
-	Target       string
-	Peers, Rails int
+	Target               string
+	Peers, Rails, Actors int
 }
 
 // serveReal serves a real node's page. The peers run in another process, so that this one's CPU time is the node's alone.
 // No node is shut down, since exiting is faster than 200 orderly shutdowns.
 func serveReal(o options) error {
-	node, err := start(o.rails, actors.Config{Name: nodeName, Admin: "127.0.0.1:0", AdminToken: o.token})
+	node, system, err := start(o.rails, actors.Config{Name: nodeName, Admin: "127.0.0.1:0", AdminToken: o.token})
 	if err != nil {
+		return err
+	}
+	if err := spawnActors(system, o.actors); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), connectTimeout)
 	defer cancel()
-	peers, err := nodeproc.Start(ctx, peersConfig{node.Address(), o.peers, o.rails}, nodeproc.Options{})
+	peers, err := nodeproc.Start(ctx, peersConfig{node.Address(), o.peers, o.rails, o.actors}, nodeproc.Options{})
 	if err != nil {
 		return err
 	}
 	if err = awaitRails(ctx, node, o.peers*o.rails); err == nil {
+		callPeer(node, o.actors)
 		fmt.Println(node.AdminURL())
 		reportCPUTime(os.Stdin, os.Stdout)
 	}
@@ -70,9 +74,12 @@ func startPeers(_ *nodeproc.Server, c peersConfig) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), connectTimeout)
 	defer cancel()
 	for i := range c.Peers {
-		node, err := start(c.Rails, actors.Config{Name: fmt.Sprintf("peer-%03d", i)})
+		node, system, err := start(c.Rails, actors.Config{Name: fmt.Sprintf("peer-%03d", i)})
 		if err == nil {
 			_, err = node.Connect(ctx, c.Target)
+		}
+		if err == nil {
+			err = feed(system, c, i)
 		}
 		if err != nil {
 			return "", fmt.Errorf("peer %d: %w", i, err)
@@ -82,10 +89,12 @@ func startPeers(_ *nodeproc.Server, c peersConfig) (string, error) {
 }
 
 // start starts a node with so many rails on loopback.
-func start(rails int, config actors.Config) (*actors.Node, error) {
+func start(rails int, config actors.Config) (*actors.Node, *actor.ActorSystem, error) {
 	config.Secret, config.OutageLimit = secret, connectTimeout
 	for range rails {
 		config.Rails = append(config.Rails, rail.TCP("127.0.0.1:0"))
 	}
-	return actors.Start(actor.NewActorSystem(nodeproc.Quiet()), config)
+	system := actor.NewActorSystem(nodeproc.Quiet())
+	node, err := actors.Start(system, config)
+	return node, system, err
 }

@@ -92,6 +92,7 @@ type half struct {
 	signs   []sign
 	closing bool
 	running bool
+	guest   string // the address of a node that may come and go
 }
 
 // sign is an event of a rail or an endpoint, as records need it.
@@ -154,7 +155,7 @@ func (h *half) keep(events <-chan rail.Event) {
 			h.signs = append(h.signs[:0], h.signs[maxSigns/2:]...)
 		}
 		h.signs = append(h.signs, s)
-		closing := h.closing
+		closing := h.closing || e.Peer == h.guest
 		h.mu.Unlock()
 		if e.Kind == rail.EndpointDown && !closing {
 			h.side.Fault("the endpoint to %s went down: %s", e.Peer, s.Cause)
@@ -212,6 +213,13 @@ func (h *half) halt() {
 	if running {
 		h.side.Stop()
 	}
+}
+
+// admit says that the session with a third node may end.
+func (h *half) admit(guest string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.guest = guest
 }
 
 // expectEnd says that the other node may go from now on.

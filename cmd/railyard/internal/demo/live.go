@@ -52,9 +52,10 @@ type liveState struct {
 	Pace     livePace      `json:"pace"`
 	Counters load.Counters `json:"counters"`
 	// Lost are messages that later ones have overtaken: at rest there are no others.
-	Lost    uint64   `json:"lost"`
-	Seconds float64  `json:"seconds"`
-	Records []Record `json:"records"`
+	Lost    uint64       `json:"lost"`
+	Seconds float64      `json:"seconds"`
+	Records []Record     `json:"records"`
+	Service serviceState `json:"service"`
 }
 
 type liveCable struct {
@@ -82,11 +83,12 @@ func (r *run) direct(ctx context.Context) error {
 	r.live.begin(r)
 	page, err := admin.Start(admin.Config{
 		Address: r.options.Page, Look: r.a.node.Snapshot, Events: r.a.node.Events(), Drainer: r.a.node,
-		Panels: []admin.Panel{{Name: "demo", Script: panelScript, State: r.live.state, Act: r.act}},
+		Panels: []admin.Panel{{Name: "demo", Script: panelScript, State: r.state, Act: r.act}},
 	})
 	if err != nil {
 		return fmt.Errorf("demo dashboard: %w", err)
 	}
+	defer r.service.close()
 	defer page.Close()
 	r.printer.announce(page.URL())
 	if r.options.Browse != nil {
@@ -121,10 +123,13 @@ func (l *live) begin(r *run) {
 	}
 }
 
-// act takes a command from the page: a line of a script, or "pace MESSAGES RATE".
+// act takes a command from the page: a line of a script, "pace MESSAGES RATE", or a switch of the service.
 func (r *run) act(ctx context.Context, command string) error {
 	if words := strings.Fields(command); len(words) > 0 && words[0] == "pace" {
 		return r.setPace(ctx, words[1:])
+	}
+	if handled, err := r.service.act(command); handled {
+		return err
 	}
 	steps, err := script.Parse(command, len(r.cables))
 	if err != nil {
@@ -230,11 +235,12 @@ func (l *live) add(r Record) {
 }
 
 // state is what the page shows.
-func (l *live) state() any {
+func (r *run) state() any {
+	l := r.live
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return liveState{
 		Cables: append([]liveCable{}, l.cables...), Pace: l.pace, Counters: l.counters, Lost: l.holes,
-		Seconds: (clock.Now() - l.began).Seconds(), Records: append([]Record{}, l.records...),
+		Seconds: (clock.Now() - l.began).Seconds(), Records: append([]Record{}, l.records...), Service: r.service.state(),
 	}
 }

@@ -106,13 +106,17 @@ export default {
     parts.messages = slider('pace-messages', 'Messages', n => count(n) + ' /s', pace);
     parts.puts = slider('pace-puts', 'Puts', n => n + ' MB/s', pace);
     parts.records = make('ul', {class: 'quiet', 'aria-label': 'Cuts so far'});
+    parts.slow = make('button', {type: 'button', id: 'slow-actor', onclick: () => press(state.service.slow ? 'actor fast' : 'actor slow')}, 'Slow down an actor');
+    parts.restart = make('button', {type: 'button', id: 'restart-node', onclick: () => press('restart')}, 'Restart a node');
+    parts.service = make('p', {class: 'quiet', id: 'service'});
     root.append(
       make('div', {class: 'head'}, make('h2', {}, 'Cut any cable: these counters stay at 0'), parts.load), tiles,
       make('div', {class: 'controls'},
         make('div', {class: 'field'}, make('label', {for: 'fault'}, 'Fault type'), parts.fault,
           make('div', {class: 'cables'}, parts.all, parts.heal, parts.flap)),
         make('div', {class: 'field'}, make('span', {}, 'Cables (or click one in the diagram)'), parts.cables, parts.answer),
-        make('div', {class: 'field'}, parts.messages.root, parts.puts.root)),
+        make('div', {class: 'field'}, parts.messages.root, parts.puts.root),
+        make('div', {class: 'field'}, make('span', {}, 'Actors'), make('div', {class: 'cables'}, parts.slow, parts.restart), parts.service)),
       parts.records);
   },
 
@@ -133,6 +137,10 @@ export default {
     });
     parts.messages.show(Math.round(state.pace.messages_per_s), state.pace.max_messages_per_s);
     parts.puts.show(Math.round(state.pace.puts_bytes_per_s / 1e6), state.pace.max_puts_bytes_per_s / 1e6);
+    const s = state.service;
+    parts.slow.setAttribute('aria-pressed', String(s.slow));
+    say(parts.service, s.started ? `Calls to node c: ${count(s.answered)} answered, ${count(s.failed)} failed, ${count(s.ran_twice)} ran twice, ` +
+      `${count(s.retried)} retried. Restarts: ${count(s.restarts)}.` : 'Either button adds a node c, and calls it.');
     const records = state.records.slice(-5).reverse().map(r => `Cable ${r.rail}, ${r.cut}: detected ${after(r.detected_ms)}, ` +
       `longest stall ${millis(r.gap_ms)}, rejoined ${after(r.rejoin_ms)}`);
     if (parts.records.dataset.shown !== records.join('\n')) {

@@ -84,6 +84,7 @@ type run struct {
 	stage    *stage
 	printer  *printer
 	began    time.Duration // the load
+	service  *service      // nil: a script is played
 	live     *live         // nil: a script is played
 
 	mu sync.Mutex
@@ -140,6 +141,9 @@ func (r *run) open(ctx context.Context) error {
 	}
 	if r.a, err = newHalf(near); err != nil {
 		return err
+	}
+	if r.live != nil {
+		r.service = &service{a: r.a, secret: secret}
 	}
 	r.stage = &stage{
 		cables: r.cables, book: r.book, say: r.printer.say, cut: make([]bool, r.options.Rails),
