@@ -174,7 +174,7 @@ func (r *railActor) retire(m *Retire) {
 	r.log.Debug("ignoring retire for a closed generation", zap.Uint64("generation", uint64(m.Generation)))
 }
 
-// fail closes a child's connection at once, and makes its actor panic, so that every failure passes through the supervisor.
+// fail closes a child's connection at once, and makes its actor fail, so that every failure passes through the supervisor.
 func (r *railActor) fail(c *transportChild, cause error) {
 	a := c.attempt.Load()
 	f := a.failure(cause)
