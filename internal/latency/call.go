@@ -68,10 +68,10 @@ func (c *Call) divide(p *peer, began, now peerclock.Time, headers []byte) snapsh
 
 // causeOf names the largest part.
 func causeOf(p snapshot.CallParts) string {
-	switch most := max(p.Credit, p.Network, p.Target); {
-	case most == p.Network:
+	switch {
+	case p.Network >= max(p.Credit, p.Target):
 		return "network"
-	case most == p.Target:
+	case p.Target >= p.Credit:
 		return "target"
 	}
 	return "credit"
