@@ -52,8 +52,9 @@ func (p *Path) sampleRate(now, unqueued time.Duration) {
 	busy := r.busy.Seconds()
 	sample := float64(r.bytes) / busy
 	delayed := r.area/float64(r.bytes) > unqueued.Seconds() // Little's law
-	queued := delayed && r.area/busy >= lightLoad
 	p.evidence.addData(now, r.busy, r.bytes, delayed)
+	// A light load builds no queue, and one slow sample may be the CPU's fault. Several far slower ones are the path's.
+	queued := delayed && (r.area/busy >= lightLoad || p.evidence.ceiling()*degradedFactor/2 < r.value)
 	switch {
 	// Each stall of a lossy path refills a shaper, so a burst proves nothing there.
 	case r.limit && (queued && !r.probed || p.lossy() && (queued || sample > r.value)):

@@ -62,7 +62,8 @@ func (t *probation) next(now time.Duration) time.Duration {
 }
 
 // shortenProbation ends the wait and the ramp of a proven path that would deliver the present load clearly sooner than all carriers
-// together, even if it failed again meanwhile. A lossy path fails whenever TCP waits for its retransmission timeout.
+// together, even if it failed again meanwhile. A lossy path does not wait either: it fails whenever TCP waits for a
+// retransmission timeout, and its stalls allow for that.
 func (s *Scheduler) shortenProbation(now time.Duration) {
 	for _, p := range s.paths {
 		if !p.Up || p.trial.unproven || !p.OnProbation(now) {
@@ -75,7 +76,7 @@ func (s *Scheduler) shortenProbation(now time.Duration) {
 			}
 		}
 		load, rate := s.demand.size(), min(p.evidence.shown, 2*p.known()) // a failure halves the estimate
-		if others > 0 && rate > 0 && (timeout+load/rate)*3/2 < load/others {
+		if p.lossy() || others > 0 && rate > 0 && (timeout+load/rate)*3/2 < load/others {
 			p.trial.rampAt = max(now-rampTime, 1)
 		}
 	}

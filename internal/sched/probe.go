@@ -100,7 +100,7 @@ func (s *Scheduler) wantsStandby(now time.Duration, p *Path) bool {
 		all += q.known()
 	}
 	slow := lead.rate.limit && all*standbyFactor < probeLimit
-	promising := s.takeover.suspected() || all*standbyFactor < p.known() || lead.stall() > timeout/2+2*p.stall() && age >= retryEvery
+	promising := all*standbyFactor < p.known()
 	return (slow || lead.lossy()) && (p.probe.at == 0 || age >= standbyEvery || promising && age >= refreshEvery)
 }
 
@@ -153,7 +153,7 @@ func (p *Path) concludeTrain(now time.Duration) bool {
 	if p.acked-r.acked+p.backlog() >= ProbeSize || rate.value == 0 && p.trial.unproven && p.s.traffic == r.traffic {
 		return true // data has taken over, or there is none to schedule
 	}
-	base, noise := min(r.base, p.rtt.value), resolution+p.rtt.value/16
+	base, noise := p.rtt.value, resolution+p.rtt.value/16
 	if r.crossed > lightLoad { // the answers queue behind the peer's data
 		base, noise = r.base, resolution+r.base
 	}

@@ -157,6 +157,23 @@ func TestARepairedRailIsBackWithinSeconds(t *testing.T) {
 	}
 }
 
+// Its retransmission timeouts make the lossy rail fail again and again.
+func TestRequestsDoNotWaitForTheProbationOfALossyRail(t *testing.T) {
+	far := lan(20, 0)
+	far.Delay = 15 * time.Millisecond
+	s := scenario(t, "requests", 2, lan(40, 0.08), far)
+	assert.Greater(t, play(s, seedWindow, false)[0].PerSecond, 0.8*play(s.Alone(0), seedWindow, false)[0].PerSecond)
+}
+
+func TestLightTrafficLeavesARailThatHasBecomeSlow(t *testing.T) {
+	near, other := lan(60, 0), lan(4, 0)
+	near.Burst, other.Delay = 32<<10, 600*time.Microsecond
+	s := scenario(t, "requests", 1, near, other)
+	near.Rate = 0.6 * mbit
+	s.Changes = []steergen.Change{{Rail: 0, To: near}}
+	assert.Greater(t, play(s, window, false)[1].PerSecond, 0.8*play(s.Alone(1), window, false)[0].PerSecond)
+}
+
 func TestADistantFastRailIsUsedBesideANearSlowOne(t *testing.T) {
 	far := lan(40, 0)
 	far.Delay = 20 * time.Millisecond
