@@ -15,11 +15,11 @@ import (
 
 // This file has the loads of a server with many clients or mixed traffic.
 
-// serveRequests answers the load Request, and takes the puts that go on beside it.
+// serveRequests answers the load Request, and takes the bulk beside it.
 func (h host) serveRequests(s cell.Setup) (reach cell.Reach, err error) {
 	reach.Address = h.node.Address()
 	if s.Spec.Beside > 0 {
-		if reach.Key, err = h.lend(s.Spec); err != nil {
+		if reach.Key, err = h.serveBulk(s); err != nil {
 			return reach, err
 		}
 	}
@@ -73,11 +73,9 @@ func (d *driver) requests(next func() client) (func() error, error) {
 		return run, err
 	}
 	return func() error {
-		go func() {
-			s.Tally.Fail(d.window(s.Spec.Beside, besideWindow, work{start: d.put, counter: s.Tally.Beside()}))
-		}()
+		go func() { s.Tally.Fail(d.bulk()) }()
 		return run()
-	}, d.borrow()
+	}, nil
 }
 
 // calls drives the load Call. It looks Ask up at run time, because --baseline builds this program against releases that lack it.

@@ -43,7 +43,7 @@ func TestContenders(t *testing.T) {
 		loads[ours], loads[l.against] = append(loads[ours], l.spec(8)), append(loads[l.against], l.spec(8))
 	}
 	loads[rpc] = nil
-	for _, r := range serverRows() {
+	for _, r := range append(serverRows(), loneCallerRows()[0]) {
 		for _, s := range []bars.Side{r.Ours, r.Bars[0].Against, r.Bars[len(r.Bars)-1].Against} {
 			s.Spec.Clients = min(s.Spec.Clients, 3)
 			if r.Skipped == "" && !slices.Contains(loads[s.Contender], s.Spec) {

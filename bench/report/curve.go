@@ -2,10 +2,8 @@ package main
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"math"
-	"os"
 	"time"
 
 	"railyard/bench/internal/bars"
@@ -27,7 +25,6 @@ type curve struct{ svg string }
 func (c *curve) extra() *bars.Extra {
 	return &bars.Extra{
 		Load:       curveName,
-		Flags:      func(f *flag.FlagSet) { f.StringVar(&c.svg, "svg", "", "") },
 		Contenders: []string{ours, raw},
 		Wanted:     func() bool { return c.svg != "" },
 		Measure:    c.measure,
@@ -53,16 +50,12 @@ func long(size int64, row time.Duration) time.Duration {
 	return max(row/2, time.Duration(float64(size)*enough/slowest*float64(time.Second)))
 }
 
-// measure goes through all sizes round by round, each for half of the time that a row has, or for a few operations. The raw loop, which
-// no bar is against, is measured once.
+// measure goes through all sizes round by round, each for half of the time that a row has, or for a few operations.
 func (c *curve) measure(ctx context.Context, b *bars.Books, o bars.Options) ([]bars.Line, any, error) {
 	for round := range o.FigureRounds {
 		fmt.Fprintf(b.Log, "%s, round %d of %d\n", curveName, round+1, o.FigureRounds)
 		for size := int64(curveFrom); size <= curveTo; size *= 2 {
 			sides := []bars.Side{side(ours, curveSpec(size)), side(raw, curveSpec(size))}
-			if round > 0 {
-				sides = sides[:1]
-			}
 			if err := b.Round(ctx, sides, long(size, o.Time)); err != nil {
 				return nil, nil, err
 			}
@@ -75,11 +68,26 @@ func (c *curve) measure(ctx context.Context, b *bars.Books, o bars.Options) ([]b
 			Raw: known(b.Value(side(raw, curveSpec(size)), bars.Bandwidth)), Step: known(b.Ratio(here, before, bars.Bandwidth))})
 	}
 	if c.svg != "" {
-		if err := os.WriteFile(c.svg, []byte(draw(points)), 0o644); err != nil {
-			return nil, nil, fmt.Errorf("the curve cannot be written: %w", err)
+		if err := sizesChart(points).save(c.svg); err != nil {
+			return nil, nil, err
 		}
 	}
 	return []bars.Line{curveLine(points)}, points, nil
+}
+
+func sizesChart(points []point) chart {
+	c := chart{title: "Bandwidth of puts by their size, one rail over loopback", unit: "MB/s", label: func(i int) string {
+		if i%3 != 0 {
+			return ""
+		}
+		return cell.Bytes(points[i].Size)
+	}}
+	mine, theirs := series{name: "Railyard", color: ourColor}, series{name: "raw TCP", color: theirColor}
+	for _, p := range points {
+		c.xs, mine.values, theirs.values = append(c.xs, float64(p.Size)), append(mine.values, p.Ours), append(theirs.values, p.Raw)
+	}
+	c.series = []series{mine, theirs}
+	return c
 }
 
 // known is 0 for what is not a number.

@@ -34,10 +34,23 @@ func TestCurve(t *testing.T) {
 	assert.True(t, curveLine(points).OK)
 	points[3].Step = 0
 	assert.False(t, curveLine(points).OK, "a size that failed is a cliff")
-	svg := draw(points)
+	svg := sizesChart(points).svg()
 	assert.Equal(t, 2, strings.Count(svg, "<path d=\"M"))
 	assert.Contains(t, svg, "8 B")
 	assert.NotContains(t, svg, "NaN")
 	_, err := json.Marshal(points)
 	require.NoError(t, err)
+}
+
+func TestCallersChartNeedsItsRows(t *testing.T) {
+	var lines []bars.Line
+	for _, r := range rows() {
+		lines = append(lines, bars.Line{Load: r.Load, Values: [2]float64{2e4, 1e4}})
+	}
+	c, err := callersChart(lines)
+	require.NoError(t, err)
+	assert.Equal(t, 4, strings.Count(c.svg(), `<path d="M`))
+	assert.NotContains(t, c.svg(), "NaN")
+	_, err = callersChart(nil)
+	require.ErrorContains(t, err, "put4k x1")
 }

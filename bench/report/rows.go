@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"railyard/bench/internal/bars"
@@ -32,24 +33,53 @@ var (
 	mega      = cell.Spec{Load: cell.Messages, Size: 1 << 20, Window: 4, Senders: 8, Rails: 1}
 )
 
-// applicationLoad is a load of package app. Its floor and aim apply at the given number of callers.
+// applicationLoad is a load of package app, with a bar for each number of callers that is measured.
 type applicationLoad struct {
-	name       string
-	load       cell.Load
-	size       int64
-	against    string
-	callers    int
-	floor, aim float64
+	name    string
+	load    cell.Load
+	size    int64
+	against string
+	bars    map[int]bars.Bar
 }
 
+// What users are told about the other side.
+const (
+	remote      = "protoactor's remote"
+	multiplexer = "a hand-written multiplexer"
+	ownSocket   = "a TCP connection for each"
+	rawSocket   = "a raw socket"
+)
+
+func floor(limit, aim float64) bars.Bar { return bars.Bar{Limit: limit, Aim: aim} }
+
+var figure bars.Bar
+
 var applicationLoads = []applicationLoad{
-	{"ask", cell.Ask, 200, proto, 64, 1.3, 1.7},
-	{"spray", cell.Spray, 200, proto, 8, 1.3, 2.5},
-	{"one", cell.One, 200, proto, 8, 2.1, 4},
-	{"put4k", cell.Put, 4 << 10, raw, 64, 1.15, 2},
-	{"get4k", cell.Get, 4 << 10, raw, 64, 0.9, 2},
-	{"put8", cell.Put, 8, raw, 64, 1.4, 3},
-	{"copy", cell.Copy, 32 << 10, raw, 1, 0.85, 1.2},
+	{"ask", cell.Ask, 200, proto, map[int]bars.Bar{
+		1: figure, 8: figure,
+		64:  floor(1.3, 1.7).Headline("`RequestFuture`, 200 B, 64 callers, 10,000 actors", remote),
+		512: figure.Headline("the same with 512 callers", remote),
+	}},
+	{"spray", cell.Spray, 200, proto, map[int]bars.Bar{
+		8: floor(1.3, 2.5).Published("`Send`, 200 B, 8 senders, 10,000 actors", remote), 512: figure,
+	}},
+	{"one", cell.One, 200, proto, map[int]bars.Bar{
+		8: floor(2.1, 4).Headline("`Send`, 200 B, 8 senders, one actor each", remote), 512: figure,
+	}},
+	{"put4k", cell.Put, 4 << 10, raw, map[int]bars.Bar{
+		1: figure, 2: floor(1, 1.3), 4: floor(1, 1.3), 16: floor(1, 1.3), 64: floor(1.15, 2), 512: figure,
+		8: floor(1, 1.3).Published("`Put`, 4 KiB, 8 callers", multiplexer),
+	}},
+	{"get4k", cell.Get, 4 << 10, raw, map[int]bars.Bar{
+		1: figure, 2: floor(0.9, 1.3), 4: floor(0.9, 1.3), 16: floor(0.9, 1.3), 64: floor(0.9, 2), 512: figure,
+		8: floor(0.9, 1.3).Headline("`Get`, 4 KiB, 8 callers", multiplexer),
+	}},
+	{"put8", cell.Put, 8, raw, map[int]bars.Bar{64: floor(1.4, 3)}},
+	{"copy", cell.Copy, 32 << 10, raw, map[int]bars.Bar{
+		1:   floor(0.85, 1.2).Published("one stream of 32 KiB writes", "a TCP connection"),
+		8:   figure,
+		512: figure.Headline("512 streams of 32 KiB writes", ownSocket),
+	}},
 }
 
 func (l applicationLoad) spec(callers int) cell.Spec {
@@ -66,21 +96,34 @@ func (l applicationLoad) row(part string, bar bars.Bar) bars.Row {
 }
 
 func rows() []bars.Row {
-	return slices.Concat(applicationRows(), part("server", serverRows()), part("transport", transportRows()),
+	return slices.Concat(applicationRows(), part("application", loneCallerRows()), part("server", serverRows()), part("transport", transportRows()),
 		part("perf", perfRows()), part("figures", figureRows()))
 }
 
 func applicationRows() (list []bars.Row) {
 	for _, l := range applicationLoads {
-		for _, n := range []int{1, 8, 64, 512} {
-			if n == l.callers {
-				list = append(list, l.row("application", bars.AtLeast(l.floor, l.against, l.spec(n)).Aiming(l.aim)))
-			} else {
-				list = append(list, l.row("callers", bars.Figure(l.against, l.spec(n))))
+		for _, n := range slices.Sorted(maps.Keys(l.bars)) {
+			bar, part := l.bars[n], "application"
+			if bar.Against = side(l.against, l.spec(n)); bar.Limit == 0 {
+				part = "callers"
 			}
+			list = append(list, l.row(part, bar))
 		}
 	}
 	return list
+}
+
+func loneCallerRows() []bars.Row {
+	oneCPU := func(s *cell.Spec) { s.OneCPU = true }
+	get, lone := cell.Spec{Load: cell.Get, Size: 4 << 10, Callers: 1, Rails: 2}, cell.Spec{Load: cell.Call, Size: 200, Callers: 1, Rails: 2}
+	get, confined := bars.With(get, oneCPU), bars.With(lone, oneCPU)
+	return []bars.Row{
+		row("get4k x1, one CPU", get, bars.Rate, bars.AtLeast(0.9, raw, get).Aiming(1.1).
+			Published("`Get`, 4 KiB, one caller, both processes on one CPU", multiplexer)),
+		row("call x1, one CPU", confined, bars.Rate, bars.AtLeast(1, rpc, confined).Aiming(1.4)),
+		row("call x1", lone, bars.Each, bars.Figure(proto, lone).Headline("mean round trip of a lone `Ask`, 200 B, with `actors.Mailbox`", remote),
+			bars.Figure(rpc, lone).Published("the same", "net/rpc")),
+	}
 }
 
 // regressionRows allow for the 10 % by which two runs of one program differ.
@@ -96,13 +139,17 @@ func transportRows() []bars.Row {
 	checksums := bars.With(put4M, func(s *cell.Spec) { s.Checksums = true })
 	inPlace := bars.With(put4M, func(s *cell.Spec) { s.InPlace = true })
 	return []bars.Row{
-		row("put 4 MiB", put4M, bars.Bandwidth, bars.AtLeast(0.9, raw, put4M)),
+		row("put 4 MiB", put4M, bars.Bandwidth, bars.AtLeast(0.9, raw, put4M).Headline("`Put`, 4 MiB, 8 in flight, one rail", rawSocket)),
 		row("put 4 MiB, CPU per GB", put4M, bars.CPU, bars.Figure(raw, put4M)),
-		row("get 4 MiB", get4M, bars.Bandwidth, bars.AtLeast(0.9, raw, put4M)),
+		row("get 4 MiB", get4M, bars.Bandwidth, bars.AtLeast(0.9, raw, put4M).Aiming(1).Headline("`Get`, likewise", rawSocket)),
+		row("get 4 MiB, checksums", bars.With(get4M, func(s *cell.Spec) { s.Checksums = true }), bars.Bandwidth,
+			bars.Figure(raw, checksums).Published("the same with checksums", "a raw socket with the same checksums")),
 		row("put 4 MiB, checksums", checksums, bars.Bandwidth, bars.AtLeast(0.9, raw, checksums)),
-		needsUCX(row("put 4 MiB, UCX", inPlace, bars.Bandwidth, bars.AtLeast(4, bars.UCXErrors, inPlace), bars.Figure(bars.UCX, inPlace))),
+		needsUCX(row("put 4 MiB, UCX", inPlace, bars.Bandwidth,
+			bars.AtLeast(4, bars.UCXErrors, inPlace).Published("`Put`, 4 MiB, always to the same bytes", "UCX over TCP with error handling"),
+			bars.Figure(bars.UCX, inPlace).Published("the same", "UCX without it"))),
 		row("ping 64 B", ping64, bars.Median, bars.AtMost(0.35, proto, ping64)),
-		row("messages 1 MiB", mega, bars.Bandwidth, bars.AtLeast(3, proto, mega)),
+		row("messages 1 MiB", mega, bars.Bandwidth, bars.AtLeast(3, proto, mega).Published("`Send`, 1 MiB, 8 senders, one rail", remote)),
 	}
 }
 
@@ -129,8 +176,7 @@ func figureRows() []bars.Row {
 		return r
 	}
 	return []bars.Row{
-		row("get 4 MiB, checksums", bars.With(get4M, func(s *cell.Spec) { s.Checksums = true }), bars.Bandwidth, bars.Figure(ours, get4M)),
-		row("put 4 MiB, TLS", tls, bars.Bandwidth, bars.Figure(raw, tls)),
+		row("put 4 MiB, TLS", tls, bars.Bandwidth, bars.Figure(raw, tls).Published("`Put`, 4 MiB, over TLS", "crypto/tls")),
 		row("put 4 MiB, 2 rails", bars.With(put4M, func(s *cell.Spec) { s.Rails = 2 }), bars.Bandwidth, bars.Figure(ours, put4M)),
 		row("put 4 MiB, 4 rails", bars.With(put4M, func(s *cell.Spec) { s.Rails = 4 }), bars.Bandwidth, bars.Figure(ours, put4M)),
 		row("put 64 KiB", put64K, bars.Bandwidth, bars.Figure(raw, put64K)),

@@ -3,88 +3,88 @@ package main
 import (
 	"fmt"
 	"math"
+	"os"
 	"strings"
-
-	"railyard/bench/internal/cell"
 )
 
 // The picture's measures, in pixels.
 const (
-	width, height          = 860, 480
-	left, right, top, foot = 90, 30, 50, 60
+	width, height          = 860, 420
+	left, right, top, foot = 100, 30, 50, 40
 )
 
-// picture draws bandwidth over size; both axes are logarithmic.
-type picture struct {
-	strings.Builder
-	low, high float64 // bandwidths at the foot and at the top: powers of ten
+// chart is a plot whose axes are both logarithmic.
+type chart struct {
+	title, unit string
+	xs          []float64
+	// label returns the text under the i-th of xs, or "" for none.
+	label  func(i int) string
+	series []series
 }
 
-// draw makes an SVG of the curve.
-func draw(points []point) string {
-	p := &picture{low: math.Inf(1), high: 1}
-	for _, pt := range points {
-		for _, v := range []float64{pt.Ours, pt.Raw} {
+// series has a value for each of the chart's xs. One that is 0 was not measured, and leaves a gap.
+type series struct {
+	name, color string
+	dashed      bool
+	values      []float64
+}
+
+// The colors of Railyard and of what it is compared with.
+const ourColor, theirColor = "#0b6e4f", "#b8480d"
+
+func (c chart) save(file string) error {
+	if err := os.WriteFile(file, []byte(c.svg()), 0o644); err != nil {
+		return fmt.Errorf("cannot write the plot: %w", err)
+	}
+	return nil
+}
+
+// span returns the powers of ten at the foot and at the top.
+func (c chart) span() (low, high float64) {
+	low, high = math.Inf(1), 1
+	for _, s := range c.series {
+		for _, v := range s.values {
 			if v > 0 {
-				p.low, p.high = min(p.low, v), max(p.high, v)
+				low, high = min(low, v), max(high, v)
 			}
 		}
 	}
-	p.low = math.Pow(10, math.Floor(math.Log10(min(p.low, p.high/10))))
-	p.high = math.Pow(10, math.Ceil(math.Log10(p.high)))
-	fmt.Fprintf(p, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" `, width, height)
-	p.WriteString(`font-family="sans-serif" font-size="13">` + "\n")
-	fmt.Fprintf(p, `<rect width="%d" height="%d" fill="white"/>`+"\n", width, height)
-	fmt.Fprintf(p, `<text x="%d" y="24" font-size="16">Bandwidth of puts over their size, one rail over loopback</text>`+"\n", left)
-	p.axes(points)
-	p.stroke(points, stroke{"ours", "#0b6e4f", 0, func(pt point) float64 { return pt.Ours }})
-	p.stroke(points, stroke{"raw TCP", "#b8480d", 1, func(pt point) float64 { return pt.Raw }})
-	p.WriteString("</svg>\n")
-	return p.String()
+	return math.Pow(10, math.Floor(math.Log10(min(low, high/10)))), math.Pow(10, math.Ceil(math.Log10(high)))
 }
 
-func (p *picture) x(size int64) float64 {
-	return left + (width-left-right)*math.Log2(float64(size)/curveFrom)/math.Log2(float64(curveTo)/curveFrom)
-}
-
-func (p *picture) y(v float64) float64 {
-	return height - foot - (height-top-foot)*math.Log10(v/p.low)/math.Log10(p.high/p.low)
-}
-
-func (p *picture) axes(points []point) {
-	grid := `<line x1="%.1f" y1="%.1f" x2="%.1f" y2="%.1f" stroke="#ddd"/><text x="%.1f" y="%.1f" text-anchor="%s">%s</text>` + "\n"
-	for v := p.low; v <= p.high*1.01; v *= 10 {
-		y := p.y(v)
-		fmt.Fprintf(p, grid, float64(left), y, float64(width-right), y, float64(left-8), y+4, "end", fmt.Sprintf("%g MB/s", v))
+func (c chart) svg() string {
+	low, high := c.span()
+	x := func(i int) float64 {
+		return left + (width-left-right)*math.Log(c.xs[i]/c.xs[0])/math.Log(c.xs[len(c.xs)-1]/c.xs[0])
 	}
-	for i, pt := range points {
-		if i%3 == 0 {
-			x := p.x(pt.Size)
-			fmt.Fprintf(p, grid, x, float64(top), x, float64(height-foot), x, float64(height-foot+20), "middle", cell.Bytes(pt.Size))
+	y := func(v float64) float64 { return height - foot - (height-top-foot)*math.Log(v/low)/math.Log(high/low) }
+	var b strings.Builder
+	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" font-family="sans-serif" font-size="13">`+"\n", width, height)
+	fmt.Fprintf(&b, `<rect width="%d" height="%d" fill="white"/>`+"\n", width, height)
+	fmt.Fprintf(&b, `<text x="%d" y="24" font-size="16">%s</text>`+"\n", left, c.title)
+	const grid = `<line x1="%.1f" y1="%.1f" x2="%.1f" y2="%.1f" stroke="#ddd"/><text x="%.1f" y="%.1f" text-anchor="%s">%s</text>` + "\n"
+	for v := low; v <= high*1.01; v *= 10 {
+		fmt.Fprintf(&b, grid, float64(left), y(v), float64(width-right), y(v), float64(left-8), y(v)+4, "end", fmt.Sprintf("%g %s", v, c.unit))
+	}
+	for i := range c.xs {
+		if text := c.label(i); text != "" {
+			fmt.Fprintf(&b, grid, x(i), float64(top), x(i), float64(height-foot), x(i), float64(height-foot+20), "middle", text)
 		}
 	}
-}
-
-// stroke is one line of the picture.
-type stroke struct {
-	name, color string
-	place       int // of its name, from below
-	of          func(point) float64
-}
-
-// stroke draws a line and its name. What was not measured is a gap.
-func (p *picture) stroke(points []point, c stroke) {
-	step := "M"
-	var path strings.Builder
-	for _, pt := range points {
-		v := c.of(pt)
-		if v <= 0 {
-			step = "M"
-			continue
+	for k, s := range c.series {
+		step, path, style := "M", "", `fill="none" stroke-width="2" stroke="`+s.color+`"`
+		for i, v := range s.values {
+			if v > 0 {
+				path, step = path+fmt.Sprintf("%s%.1f %.1f", step, x(i), y(v)), "L"
+			} else {
+				step = "M"
+			}
 		}
-		fmt.Fprintf(&path, "%s%.1f %.1f", step, p.x(pt.Size), p.y(v))
-		step = "L"
+		if s.dashed {
+			style += ` stroke-dasharray="6 4"`
+		}
+		keyX, keyY := width-right-190, height-foot-20*(len(c.series)-k)
+		fmt.Fprintf(&b, `<path d="%s M%d %dh30" %s/><text x="%d" y="%d">%s</text>`+"\n", path, keyX, keyY, style, keyX+38, keyY+4, s.name)
 	}
-	fmt.Fprintf(p, `<path d="%s" fill="none" stroke="%s" stroke-width="2"/>`+"\n", path.String(), c.color)
-	fmt.Fprintf(p, `<text x="%d" y="%d" fill="%s">%s</text>`+"\n", width-right-120, height-foot-30-20*c.place, c.color, c.name)
+	return b.String() + "</svg>\n"
 }

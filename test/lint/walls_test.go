@@ -134,14 +134,16 @@ const purest = "examples/replicator/replica"
 var beyond = map[[2]string]string{
 	{"examples/replicator/sim", module + "/internal/mutation"}: "the simulators share one mutant runner",
 
-	{"rail/tcp", zap}:                                    "it logs once what a socket option refused",
-	{"actors", "google.golang.org/grpc"}:                 "ClusterRemote refuses the connections of protoactor's own remote",
-	{"supervision", protoactor}:                          "the adapter alone; see adapterOnly",
-	{"cmd/railyard/internal/sabotage", module + "/wire"}: "it forges frames, so that the demo's checks are seen to fail",
-	{"internal/leaks", "go.uber.org/goleak"}:             "only tests import it",
-	{"internal/bubble", "railyard/internal/raced"}:       "only tests import it",
-	{"internal/textfile", "golang.org/x/text"}:           "it decodes UTF-16",
-	{"bench/raw", xxh3}:                                  "the plain program sums with the hash that our checksums use",
+	{"rail/tcp", zap}:                                           "it logs once what a socket option refused",
+	{"actors", "google.golang.org/grpc"}:                        "ClusterRemote refuses the connections of protoactor's own remote",
+	{"supervision", protoactor}:                                 "the adapter alone; see adapterOnly",
+	{"cmd/railyard/internal/sabotage", module + "/wire"}:        "it forges frames, so that the demo's checks are seen to fail",
+	{"internal/leaks", "go.uber.org/goleak"}:                    "only tests import it",
+	{"internal/bubble", "railyard/internal/raced"}:              "only tests import it",
+	{"internal/textfile", "golang.org/x/text"}:                  "it decodes UTF-16",
+	{"bench/internal/bars", "github.com/aclements/go-moremath"}: "the confidence interval of a median",
+
+	{"bench/raw", xxh3}: "the plain program sums with the hash that our checksums use",
 }
 
 // wallsOf finds what a file imports over its package's wall.

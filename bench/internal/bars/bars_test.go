@@ -6,6 +6,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -21,10 +22,10 @@ var (
 	get4M = cell.Spec{Load: cell.Get, Size: 4 << 20, Window: 8, Rails: 1}
 )
 
-// testBooks have rails at 90, 200, 300 MB/s and raw at 100 in every round.
+// testBooks have rails at 190 to 210 MB/s and raw at 100 in every round.
 func testBooks() *Books {
 	b := NewBooks(Books{Log: io.Discard})
-	for _, mb := range []float64{90, 200, 300} {
+	for _, mb := range []float64{190, 200, 210, 195, 205} {
 		mine, theirs := Side{"rails", put4M}, Side{"raw", put4M}
 		b.results[mine] = append(b.results[mine], cell.Result{MBps: mb})
 		b.results[theirs] = append(b.results[theirs], cell.Result{MBps: 100})
@@ -43,13 +44,15 @@ func TestBarsFail(t *testing.T) {
 		ok   bool
 		text string
 	}{
-		"reached":        {testRow(AtLeast(2, "raw", put4M)), true, "ok"},
-		"missed":         {testRow(AtLeast(2.01, "raw", put4M)), false, "FAILS"},
-		"at most":        {testRow(AtMost(2, "raw", put4M)), true, "ok"},
-		"more":           {testRow(AtMost(1.99, "raw", put4M)), false, "FAILS"},
+		"reached":        {testRow(AtLeast(1.9, "raw", put4M)), true, "ok"},
+		"median reaches": {testRow(AtLeast(1.91, "raw", put4M)), true, "undecided"},
+		"median misses":  {testRow(AtLeast(2.1, "raw", put4M)), true, "undecided"},
+		"missed":         {testRow(AtLeast(2.11, "raw", put4M)), false, "FAILS"},
+		"at most":        {testRow(AtMost(2.1, "raw", put4M)), true, "ok"},
+		"more":           {testRow(AtMost(1.89, "raw", put4M)), false, "FAILS"},
 		"no tool":        {Row{Load: "x", Bars: []Bar{AtLeast(0.1, "raw", put4M)}, Skipped: "no tool"}, true, "skipped: no tool"},
 		"figure":         {testRow(Figure("raw", put4M)), true, "-"},
-		"ceiling":        {testRow(Bar{Against: Side{"raw", put4M}, Limit: 1, Ceiling: 1.9}), false, "FAILS"},
+		"ceiling":        {testRow(Bar{Against: Side{"raw", put4M}, Limit: 1, Ceiling: 1.8}), false, "FAILS"},
 		"never measured": {testRow(AtLeast(0, "raw", get4M)), false, "FAILS: not one round was measured"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -102,8 +105,8 @@ func TestMiddle(t *testing.T) {
 func TestRowHasItsOwnBooks(t *testing.T) {
 	b, row := testBooks(), testRow(AtLeast(3, "raw", put4M))
 	own := b.booksFor(nil, row)
-	own.results[row.Ours] = []cell.Result{{MBps: 500}}
-	own.results[Side{"raw", put4M}] = []cell.Result{{MBps: 100}}
+	own.results[row.Ours] = slices.Repeat([]cell.Result{{MBps: 500}}, 5)
+	own.results[Side{"raw", put4M}] = slices.Repeat([]cell.Result{{MBps: 100}}, 5)
 	b.rows[row.Load] = own
 	lines := b.Lines([]Row{row})
 	assert.True(t, lines[0].OK)
@@ -115,14 +118,42 @@ func TestRowHasItsOwnBooks(t *testing.T) {
 	assert.NotSame(t, own, b.booksFor([]Row{row}, other))
 }
 
-func TestRoundsAreFixed(t *testing.T) {
+// roundsTaken returns how many rounds a bar wants if they give these ratios in turn, and its verdict.
+func roundsTaken(x Bar, ratios ...float64) (int, Verdict) {
+	b, r, n := NewBooks(Books{}), testRow(x), 0
+	for ; b.wantsRound(r, n, Options{Rounds: 5, MaxRounds: 15, FigureRounds: 3}); n++ {
+		b.results[r.Ours] = append(b.results[r.Ours], cell.Result{MBps: ratios[n%len(ratios)]})
+		b.results[x.Against] = append(b.results[x.Against], cell.Result{MBps: 1})
+	}
+	return n, b.Lines([]Row{r})[0].Verdict
+}
+
+func TestRoundsAreTakenUntilTheBarIsDecided(t *testing.T) {
+	floor := AtLeast(1, "raw", put4M)
+	for name, c := range map[string]struct {
+		bar     Bar
+		ratios  []float64
+		rounds  int
+		verdict Verdict
+	}{
+		"clearly above": {floor, []float64{1.2, 1.5}, 5, Holds},
+		"clearly below": {floor, []float64{0.5, 0.9}, 5, Fails},
+		"one outlier":   {floor, []float64{0.3, 2, 2, 2, 2, 2, 2, 2}, 8, Holds},
+		"noise decides": {floor, []float64{0.9, 1.1}, 15, Undecided},
+		"no bar":        {Figure("raw", put4M), []float64{0.9, 1.1}, 3, ""},
+	} {
+		rounds, verdict := roundsTaken(c.bar, c.ratios...)
+		assert.Equal(t, c.rounds, rounds, name)
+		assert.Equal(t, c.verdict, verdict, name)
+	}
+	assert.Equal(t, Undecided, floor.judge([]float64{9, 9, 9, 9}), "four rounds cannot reach the confidence")
+}
+
+func TestAFailedSideEndsItsRow(t *testing.T) {
 	var log strings.Builder
-	floor, figure := testRow(AtLeast(1, "raw", put4M)), testRow(Figure("raw", get4M))
-	figure.Load = "figure"
 	b := NewBooks(Books{Programs: t.TempDir(), Log: &log})
-	require.NoError(t, b.measure(t.Context(), []Row{floor, figure}, Options{Rounds: 5, FigureRounds: 2}))
-	assert.Equal(t, 5, strings.Count(log.String(), "put: round"))
-	assert.Equal(t, 2, strings.Count(log.String(), "figure: round"))
+	require.NoError(t, b.measure(t.Context(), []Row{testRow(AtLeast(1, "raw", put4M))}, Options{Rounds: 5, MaxRounds: 15}))
+	assert.Equal(t, 1, strings.Count(log.String(), "put: round"))
 }
 
 func TestEachSideOnce(t *testing.T) {
@@ -135,7 +166,7 @@ func TestEachSideOnce(t *testing.T) {
 
 func TestBarAgainstNobody(t *testing.T) {
 	b := testBooks()
-	lines := b.Lines([]Row{testRow(Bar{Limit: 200, AtMost: true}), testRow(Bar{Limit: 199, AtMost: true})})
+	lines := b.Lines([]Row{testRow(Bar{Limit: 210, AtMost: true}), testRow(Bar{Limit: 189, AtMost: true})})
 	assert.True(t, lines[0].OK)
 	assert.False(t, lines[1].OK)
 	assert.InDelta(t, 200, *lines[0].Ratio, 0, "the value itself")
@@ -144,26 +175,36 @@ func TestBarAgainstNobody(t *testing.T) {
 }
 
 func TestPageIsFilled(t *testing.T) {
-	const begin, end = "<!-- x -->", "<!-- /x -->"
 	file := filepath.Join(t.TempDir(), "page.md")
-	require.NoError(t, os.WriteFile(file, []byte("before\n"+begin+"\nold\n"+end+"\nafter\n"), 0o600))
-	text := markdown(testBooks().Lines([]Row{testRow(AtLeast(2, "raw", put4M))}), currentSettings(Options{Rounds: 3, Time: time.Second}))
-	p, err := readPage(file, "x")
-	require.NoError(t, err)
-	require.NoError(t, p.fill(text))
-	b, err := os.ReadFile(file)
-	require.NoError(t, err)
-	assert.True(t, strings.HasPrefix(string(b), "before\n"+begin+"\n3 rounds of 1 s each, "))
-	assert.Contains(t, string(b), "| put | 200 MB/s | raw 100 MB/s | 2.00 (0.90-3.00); >= 2 |\n"+end+"\nafter\n")
-	assert.NotContains(t, string(b), "old")
+	bar := AtLeast(2, "raw", put4M)
+	lines := testBooks().Lines([]Row{testRow(bar), testRow(bar.Published("for users", "TCP")), testRow(bar.Headline("on top", "TCP"))})
+	list := sections("x", lines, currentSettings(Options{Rounds: 3, MaxRounds: 9, Time: time.Second}))
+	const figures = " | 200 MB/s | TCP: 100 MB/s | 2.00 (1.90-2.10) |\n"
+	const forUsers, onTop = "| for users" + figures, "| on top" + figures
+	for name, ending := range map[string]string{
+		"x":           "| put | 200 MB/s | raw 100 MB/s | 2.00 (1.90-2.10); >= 2 **undecided** | 5 |\n",
+		"x summary":   "---|\n" + forUsers + onTop,
+		"x headlines": "---|\n" + onTop,
+	} {
+		begin, end := "before\n<!-- "+name+" -->\n", "<!-- /"+name+" -->\nafter\n"
+		require.NoError(t, os.WriteFile(file, []byte(begin+"old\n"+end), 0o600))
+		require.NoError(t, fill(file, list))
+		b, err := os.ReadFile(file)
+		require.NoError(t, err)
+		assert.True(t, strings.HasPrefix(string(b), begin) && strings.HasSuffix(string(b), ending+end), "%s", b)
+		assert.NotContains(t, string(b), "old")
+	}
+	p := Program{Name: "x", Rows: []Row{testRow(Bar{})}}
+	require.ErrorContains(t, p.Run(t.Context(), []string{"--markdown", file, "--figure-rounds", "1"}, io.Discard), "at least 3 rounds")
 	require.NoError(t, os.WriteFile(file, []byte("no place"), 0o600))
-	_, err = readPage(file, "x")
-	require.ErrorContains(t, err, begin)
+	require.ErrorContains(t, fill(file, list), "<!-- x -->")
 }
 
 func TestWrongUsage(t *testing.T) {
 	p := Program{Name: "x", Rows: []Row{testRow(Bar{})}}
-	for _, args := range [][]string{{"--nothing"}, {"x"}, {"--rounds", "0"}, {"--time", "-1s"}, {"--only", "nothing"}, {"--markdown", "no page"}} {
+	for _, args := range [][]string{
+		{"--nothing"}, {"x"}, {"--rounds", "0"}, {"--max-rounds", "4"}, {"--time", "-1s"}, {"--only", "nothing"}, {"--markdown", "no page"},
+	} {
 		err := p.Run(t.Context(), args, io.Discard)
 		require.ErrorIs(t, err, ErrUsage, args)
 		assert.NotContains(t, err.Error(), "\n")

@@ -95,31 +95,29 @@ func (b *Books) Round(ctx context.Context, sides []Side, d time.Duration) error 
 	return nil
 }
 
-// measure runs a fixed number of rounds of each row. Rows with the same sides share their results.
+// measure runs rounds of all rows in turn, until none wants more. Rows with the same sides share their results.
 func (b *Books) measure(ctx context.Context, list []Row, o Options) error {
-	rounds := map[*Books]int{}
-	var distinct []Row
-	for _, r := range list {
-		if r.Skipped != "" {
-			continue
-		}
-		mine := b.booksFor(distinct, r)
-		if rounds[mine] == 0 {
-			distinct = append(distinct, r)
-		}
-		b.rows[r.Load], rounds[mine] = mine, max(rounds[mine], r.rounds(o))
+	list = slices.DeleteFunc(slices.Clone(list), func(r Row) bool { return r.Skipped != "" })
+	for i, r := range list {
+		b.rows[r.Load] = b.booksFor(list[:i], r)
 	}
-	for round := range max(o.Rounds, o.FigureRounds) {
-		for _, r := range distinct {
-			if mine := b.rows[r.Load]; round < rounds[mine] {
-				fmt.Fprintf(b.Log, "%s: round %d of %d\n", r.Load, round+1, rounds[mine])
-				if err := mine.Round(ctx, r.everybody(), o.Time); err != nil {
-					return err
-				}
+	for round := 0; ; round++ {
+		measured := map[*Books]bool{}
+		for _, r := range list {
+			mine := b.rows[r.Load]
+			if measured[mine] || !mine.wantsRound(r, round, o) {
+				continue
+			}
+			measured[mine] = true
+			fmt.Fprintf(b.Log, "%s: round %d\n", r.Load, round+1)
+			if err := mine.Round(ctx, r.everybody(), o.Time); err != nil {
+				return err
 			}
 		}
+		if len(measured) == 0 {
+			return nil
+		}
 	}
-	return nil
 }
 
 func run(ctx context.Context, contender string, c cell.Cell) (cell.Result, error) {

@@ -30,6 +30,9 @@ type Program struct {
 	Rows        []Row
 	Regressions []Row  // replace Rows with --baseline
 	Extra       *Extra // what is no row; nil: nothing
+	// Flags adds flags, and Plot draws what they ask for from the lines. Both may be nil.
+	Flags func(*flag.FlagSet)
+	Plot  func([]Line) error
 }
 
 // Extra is a measurement of another shape, beside the rows.
@@ -38,25 +41,24 @@ type Extra struct {
 	Contenders []string
 	// Wanted reports whether its own flags ask for it. Otherwise it runs only if --only names it.
 	Wanted func() bool
-	// Flags adds flags of its own.
-	Flags func(*flag.FlagSet)
 	// Measure gives a line for each of its bars, and what it has to tell besides.
 	Measure func(context.Context, *Books, Options) ([]Line, any, error)
 }
 
 // Options are what a user asked for.
 type Options struct {
-	Rounds       int
-	FigureRounds int           // of rows without a bar
-	Time         time.Duration // of one measurement
+	// A row with a bar takes Rounds, and then more until it is decided or has MaxRounds.
+	Rounds, MaxRounds int
+	FigureRounds      int           // of rows without a bar
+	Time              time.Duration // of one measurement
 
 	only     string // loads that begin so
 	part     string
 	baseline string // commit
 	programs string // directory that keeps the built contenders
 	json     bool
-	markdown string // page to fill
-	profiles string // folder for profiles of ours
+	pages    []string // to fill
+	profiles string   // folder for profiles of ours
 }
 
 // ErrUsage is wrapped by errors about the command line.
@@ -83,16 +85,21 @@ func (p Program) parse(args []string) (o Options, err error) {
 	f.SetOutput(io.Discard)
 	f.IntVar(&o.Rounds, "rounds", 5, "")
 	f.DurationVar(&o.Time, "time", time.Second, "")
-	f.IntVar(&o.FigureRounds, "figure-rounds", 1, "")
+	f.IntVar(&o.MaxRounds, "max-rounds", 0, "")
+	f.IntVar(&o.FigureRounds, "figure-rounds", leastPublished, "")
 	f.StringVar(&o.part, "part", "", "")
 	f.StringVar(&o.baseline, "baseline", "", "")
 	f.StringVar(&o.programs, "programs", "", "")
 	f.StringVar(&o.only, "only", "", "")
 	f.BoolVar(&o.json, "json", false, "")
-	f.StringVar(&o.markdown, "markdown", "", "")
+	f.Func("markdown", "", func(file string) error {
+		o.pages = append(o.pages, file)
+		_, err := filled(file, sections(p.Name, nil, settings{})) // rather than after all has been measured
+		return err
+	})
 	f.StringVar(&o.profiles, "profile", "", "")
-	if p.Extra != nil {
-		p.Extra.Flags(f)
+	if p.Flags != nil {
+		p.Flags(f)
 	}
 	switch err := f.Parse(args); {
 	case err != nil:
@@ -101,7 +108,12 @@ func (p Program) parse(args []string) (o Options, err error) {
 		return o, fmt.Errorf("%w: %q is no flag", ErrUsage, f.Arg(0))
 	case o.Rounds < 1 || o.FigureRounds < 1 || o.Time <= 0:
 		return o, fmt.Errorf("%w: --rounds, --figure-rounds and --time must be positive", ErrUsage)
+	case o.MaxRounds != 0 && o.MaxRounds < o.Rounds:
+		return o, fmt.Errorf("%w: --max-rounds is below --rounds", ErrUsage)
+	case len(o.pages) > 0 && min(o.Rounds, o.FigureRounds) < leastPublished:
+		return o, fmt.Errorf("%w: figures on a page need at least %d rounds", ErrUsage, leastPublished)
 	}
+	o.MaxRounds = cmp.Or(o.MaxRounds, 3*o.Rounds)
 	return o, nil
 }
 
@@ -139,11 +151,6 @@ func (p Program) Run(ctx context.Context, args []string, out io.Writer) (err err
 	}
 	if p, err = p.choose(o); err != nil {
 		return err
-	}
-	if o.markdown != "" { // rather than after all has been measured
-		if _, err := readPage(o.markdown, p.Name); err != nil {
-			return fmt.Errorf("%w: %w", ErrUsage, err)
-		}
 	}
 	scratch, err := os.MkdirTemp("", "railyard-bench-")
 	if err != nil {
@@ -185,7 +192,10 @@ func (p Program) Run(ctx context.Context, args []string, out io.Writer) (err err
 	if err := c.deliver(p.Name, o, out); err != nil {
 		return err
 	}
-	return c.verdict()
+	if p.Plot != nil {
+		err = p.Plot(c.Lines)
+	}
+	return errors.Join(err, c.verdict())
 }
 
 // outcome is all that there is to tell.
@@ -196,7 +206,7 @@ type outcome struct {
 }
 
 // deliver prints and writes what was asked for.
-func (c outcome) deliver(section string, o Options, out io.Writer) error {
+func (c outcome) deliver(program string, o Options, out io.Writer) error {
 	if o.json {
 		e := json.NewEncoder(out)
 		e.SetIndent("", "  ")
@@ -207,14 +217,12 @@ func (c outcome) deliver(section string, o Options, out io.Writer) error {
 		fmt.Fprintln(out, c.Settings)
 		printTable(out, c.Lines)
 	}
-	if o.markdown == "" {
-		return nil
+	for _, file := range o.pages {
+		if err := fill(file, sections(program, c.Lines, c.Settings)); err != nil {
+			return err
+		}
 	}
-	page, err := readPage(o.markdown, section)
-	if err != nil {
-		return err
-	}
-	return page.fill(markdown(c.Lines, c.Settings))
+	return nil
 }
 
 func (c outcome) verdict() error {

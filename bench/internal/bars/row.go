@@ -2,7 +2,6 @@ package bars
 
 import (
 	"fmt"
-	"slices"
 
 	"railyard/bench/internal/cell"
 )
@@ -24,6 +23,7 @@ var (
 	Bandwidth = Metric{func(r cell.Result) float64 { return r.MBps }, Megabytes}
 	Rate      = Metric{func(r cell.Result) float64 { return r.OpsPerS }, perSecond}
 	Median    = Metric{func(r cell.Result) float64 { return r.P50 }, micros}
+	Each      = Metric{func(r cell.Result) float64 { return 1e6 / r.OpsPerS }, micros} // the mean time of a lone caller's operation
 	P99       = Metric{func(r cell.Result) float64 { return r.P99 }, micros}
 	CPU       = Metric{func(r cell.Result) float64 { return r.CPUPerGB }, seconds}
 	Beside    = Metric{func(r cell.Result) float64 { return r.Beside }, Megabytes}
@@ -38,6 +38,13 @@ type Bar struct {
 	AtMost  bool    // the ratio must not be above Limit; else not below
 	Aim     float64
 	Theirs  *Metric // of Against, where that is not the row's
+	Label   Label
+}
+
+// Label describes a comparison to users. One without a Load appears only in the full table.
+type Label struct {
+	Load, Against string
+	Headline      bool
 }
 
 // Figure is a ratio that is reported without a limit.
@@ -59,12 +66,16 @@ func (b Bar) Aiming(at float64) Bar {
 	return b
 }
 
-// Holds tells whether a ratio is on the right side.
-func (b Bar) Holds(ratio float64) bool {
-	if b.AtMost {
-		return ratio <= b.Limit
-	}
-	return ratio >= b.Limit && (b.Ceiling == 0 || ratio <= b.Ceiling)
+// Published has the bar shown in the table for users, with these descriptions of the load and of the other side.
+func (b Bar) Published(load, against string) Bar {
+	b.Label = Label{Load: load, Against: against}
+	return b
+}
+
+// Headline is like Published, and has the bar shown in the short table too.
+func (b Bar) Headline(load, against string) Bar {
+	b.Label = Label{Load: load, Against: against, Headline: true}
+	return b
 }
 
 // String is as in the table: what the ratio must be.
@@ -97,13 +108,6 @@ type Row struct {
 	Skipped string
 }
 
-func (r Row) rounds(o Options) int {
-	if slices.ContainsFunc(r.Bars, func(b Bar) bool { return b.Limit > 0 }) {
-		return o.Rounds
-	}
-	return o.FigureRounds
-}
-
 // theirs is the metric of the other side.
 func (r Row) theirs(b Bar) Metric {
 	if b.Theirs != nil {
@@ -123,7 +127,13 @@ func With(s cell.Spec, change func(*cell.Spec)) cell.Spec {
 // Megabytes are 10^6 bytes a second.
 func Megabytes(v float64) string { return fmt.Sprintf("%.0f MB/s", v) }
 
-func micros(v float64) string  { return fmt.Sprintf("%.1f us", v) }
+func micros(v float64) string {
+	if v >= 1000 {
+		return fmt.Sprintf("%.1f ms", v/1000)
+	}
+	return fmt.Sprintf("%.0f µs", v)
+}
+
 func seconds(v float64) string { return fmt.Sprintf("%.2f s", v) }
 
 func perSecond(v float64) string {

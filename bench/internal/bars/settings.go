@@ -11,6 +11,7 @@ import (
 // settings are those in force, for whoever reads the numbers.
 type settings struct {
 	Rounds       int     `json:"rounds"`
+	MaxRounds    int     `json:"max_rounds"`
 	FigureRounds int     `json:"figure_rounds"`
 	TimeS        float64 `json:"time_s"` // of one measurement
 	GOGC         int     `json:"GOGC"`   // of all contenders
@@ -25,9 +26,9 @@ type settings struct {
 func currentSettings(o Options) settings {
 	return settings{
 		Rounds: o.Rounds, TimeS: o.Time.Seconds(), GOGC: 100, Go: runtime.Version(), Processors: runtime.NumCPU(), Processor: processor(),
-		FigureRounds: o.FigureRounds,
-		Kernel:       runtime.GOOS + " " + read("/proc/sys/kernel/osrelease"),
-		Congestion:   read("/proc/sys/net/ipv4/tcp_congestion_control"), Load: read("/proc/loadavg"),
+		FigureRounds: o.FigureRounds, MaxRounds: o.MaxRounds,
+		Kernel:     runtime.GOOS + " " + read("/proc/sys/kernel/osrelease"),
+		Congestion: read("/proc/sys/net/ipv4/tcp_congestion_control"), Load: read("/proc/loadavg"),
 	}
 }
 
@@ -56,7 +57,7 @@ func read(file string) string {
 
 // String is one sentence for a page.
 func (s settings) String() string {
-	return fmt.Sprintf("%d rounds of %g s each, %d for rows without a bar; %d CPUs (%s), %s, %s, GOGC=%d for all, "+
+	return fmt.Sprintf("%d to %d rounds of %g s each, %d for rows without a bar; %d CPUs (%s), %s, %s, GOGC=%d for all, "+
 		"default congestion control %s, load average at the beginning %s.",
-		s.Rounds, s.TimeS, s.FigureRounds, s.Processors, s.Processor, s.Kernel, s.Go, s.GOGC, s.Congestion, s.Load)
+		s.Rounds, s.MaxRounds, s.TimeS, s.FigureRounds, s.Processors, s.Processor, s.Kernel, s.Go, s.GOGC, s.Congestion, s.Load)
 }

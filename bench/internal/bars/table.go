@@ -1,11 +1,12 @@
 package bars
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"math"
-	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"text/tabwriter"
 )
@@ -21,10 +22,15 @@ type Line struct {
 	Rounds  []float64 `json:"rounds,omitempty"` // the ratio of each
 	Skipped string    `json:"skipped,omitempty"`
 	Bar     string    `json:"bar"`
-	OK      bool      `json:"ok"`
-	Why     string    `json:"why,omitempty"` // it is not ok, beside the ratio
+	// OK is false if the bar fails or a measurement did. Why then has the error.
+	OK      bool    `json:"ok"`
+	Why     string  `json:"why,omitempty"`
+	Verdict Verdict `json:"verdict,omitempty"`
+	// Values are the numbers in Ours and Theirs.
+	Values [2]float64 `json:"values"`
 
 	absolute bool // there is no other side, so Ratio holds the value itself
+	label    Label
 }
 
 // Lines makes the table.
@@ -36,7 +42,7 @@ func (b *Books) Lines(list []Row) []Line {
 			from = b
 		}
 		for i, x := range r.Bars {
-			l := Line{Load: r.Load, Bar: x.String()}
+			l := Line{Load: r.Load, Bar: x.String(), label: x.Label}
 			if i == 0 {
 				l.Others = from.others(r)
 			}
@@ -66,11 +72,14 @@ func (b *Books) fill(l *Line, r Row, x Bar) {
 		l.Why = strings.ReplaceAll(err.Error(), "\n", "; ")
 		return
 	}
-	l.OK = x.Holds(ratio)
-	if !math.IsNaN(ratio) && !math.IsInf(ratio, 0) {
-		l.Ratio = &ratio
-		l.Rounds, _ = b.ratios(r, x)
+	if math.IsNaN(ratio) || math.IsInf(ratio, 0) {
+		l.Why = "a side measured nothing"
+		return
 	}
+	l.Ratio, l.Values = &ratio, [2]float64{ours, theirs}
+	l.Rounds, _ = b.ratios(r, x)
+	l.Verdict = x.judge(l.Rounds)
+	l.OK = l.Verdict != Fails
 }
 
 // others writes down everybody else's values.
@@ -91,34 +100,35 @@ func show(v float64, m Metric) string {
 	return m.Format(v)
 }
 
+// ratio returns the median with its confidence interval, or with the range of all rounds if they are too few for one.
 func (l Line) ratio() string {
-	if l.Ratio == nil || l.absolute {
+	switch {
+	case l.Ratio == nil || l.absolute:
 		return "-"
+	case len(l.Rounds) < 2:
+		return fmt.Sprintf("%.2f", *l.Ratio)
 	}
-	if len(l.Rounds) > 1 {
-		return fmt.Sprintf("%.2f (%.2f-%.2f)", *l.Ratio, slices.Min(l.Rounds), slices.Max(l.Rounds))
-	}
-	return fmt.Sprintf("%.2f", *l.Ratio)
+	low, high := interval(l.Rounds)
+	return fmt.Sprintf("%.2f (%.2f-%.2f)", *l.Ratio, max(low, slices.Min(l.Rounds)), min(high, slices.Max(l.Rounds)))
 }
 
 func (l Line) verdict() string {
 	switch {
 	case l.Skipped != "":
 		return "skipped: " + l.Skipped
-	case l.OK && l.Bar == Bar{}.String():
-		return "-"
-	case l.OK:
-		return "ok"
 	case l.Why != "":
 		return "FAILS: " + l.Why
+	case !l.OK:
+		return string(Fails)
 	}
-	return "FAILS"
+	return cmp.Or(string(l.Verdict), "-")
 }
 
-var heads = []string{"load", "ours", "against", "theirs", "ratio", "bar", "ok", "others"}
+var heads = []string{"load", "ours", "against", "theirs", "ratio", "rounds", "bar", "verdict", "others"}
 
 func (l Line) columns() []string {
-	return []string{l.Load, l.Ours, l.Against, l.Theirs, l.ratio(), l.Bar, l.verdict(), strings.Join(l.Others, ", ")}
+	return []string{l.Load, l.Ours, l.Against, l.Theirs, l.ratio(), strconv.Itoa(len(l.Rounds)), l.Bar, l.verdict(),
+		strings.Join(l.Others, ", ")}
 }
 
 // printTable is for people.
@@ -129,49 +139,4 @@ func printTable(out io.Writer, lines []Line) {
 		fmt.Fprintln(w, strings.Join(l.columns(), "\t"))
 	}
 	_ = w.Flush()
-}
-
-// markdown is the same for a page.
-func markdown(lines []Line, s settings) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s\n\n| load | Railyard | against | ratio; bar |\n|---|---|---|---|\n", s)
-	for _, l := range lines {
-		against, result := strings.Join(append([]string{l.Against + " " + l.Theirs}, l.Others...), ", "), l.ratio()
-		if l.absolute {
-			against = strings.Join(l.Others, ", ")
-		}
-		if l.Bar != (Bar{}).String() {
-			result += "; " + l.Bar
-		}
-		if !l.OK || l.Skipped != "" {
-			result += " **" + l.verdict() + "**"
-		}
-		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", l.Load, l.Ours, against, result)
-	}
-	return b.String()
-}
-
-// page is a file with a section of the program's name, which lies between two comments.
-type page struct{ file, before, after string }
-
-func readPage(file, section string) (page, error) {
-	begin, end := "<!-- "+section+" -->", "<!-- /"+section+" -->"
-	old, err := os.ReadFile(file)
-	if err != nil {
-		return page{}, fmt.Errorf("the page to fill: %w", err)
-	}
-	before, rest, begins := strings.Cut(string(old), begin)
-	_, after, ends := strings.Cut(rest, end)
-	if !begins || !ends {
-		return page{}, fmt.Errorf("%s has no %s … %s to fill", file, begin, end)
-	}
-	return page{file: file, before: before + begin + "\n", after: end + after}, nil
-}
-
-// fill puts text into the section.
-func (p page) fill(text string) error {
-	if err := os.WriteFile(p.file, []byte(p.before+text+p.after), 0o644); err != nil {
-		return fmt.Errorf("filling the page: %w", err)
-	}
-	return nil
 }

@@ -109,9 +109,13 @@ func (c Cell) start(side string, on Host) (*talk, error) {
 	if on.Within == nil {
 		on.Within = func(create func() error) error { return create() }
 	}
+	program := child.Program{Path: c.Program, Env: env, Stderr: c.Stderr}
+	if c.Spec.OneCPU {
+		program.Path, program.Args = "taskset", []string{"-c", "0", c.Program}
+	}
 	var p *child.Process
 	if err := on.Within(func() (err error) {
-		p, err = child.Program{Path: c.Program, Env: env, Stderr: c.Stderr}.Start()
+		p, err = program.Start()
 		return err
 	}); err != nil {
 		return nil, fmt.Errorf("%s: %w", c.Program, err)

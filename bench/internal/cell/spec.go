@@ -1,6 +1,7 @@
 package cell
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -53,6 +54,10 @@ type Spec struct {
 	Parked    bool  `json:"parked,omitempty"`    // readers sleep at once when nothing is there
 	Beside    int64 `json:"beside,omitempty"`    // bytes of puts that go on beside pings; 0: none
 	Procs     int   `json:"procs,omitempty"`     // GOMAXPROCS of both processes; 0: all processors
+	// OneCPU confines both processes to the same CPU.
+	OneCPU bool `json:"one_cpu,omitempty"`
+	// Bulk is how the bytes of Beside travel: Copy for writes to a stream, Messages, or by default as puts.
+	Bulk Load `json:"bulk,omitempty"`
 	// InPlace has every put overwrite the same bytes, as in ucx_perftest.
 	InPlace bool `json:"in_place,omitempty"`
 
@@ -117,6 +122,9 @@ func (s Spec) String() string {
 	if s.Local {
 		b.WriteString(", one host")
 	}
+	if s.OneCPU {
+		b.WriteString(", one CPU")
+	}
 	if s.InPlace {
 		b.WriteString(", in place")
 	}
@@ -127,7 +135,7 @@ func (s Spec) String() string {
 		b.WriteString(", checksums")
 	}
 	if s.Beside > 0 {
-		fmt.Fprintf(&b, ", beside puts of %s", Bytes(s.Beside))
+		fmt.Fprintf(&b, ", beside %s %s", cmp.Or(s.Bulk, Put), Bytes(s.Beside))
 	}
 	return b.String()
 }

@@ -1,0 +1,80 @@
+package bars
+
+import (
+	"fmt"
+	"os"
+	"strings"
+)
+
+// leastPublished is the fewest rounds that a figure on a page may rest on.
+const leastPublished = 3
+
+// section is a part of a page, between <!-- name --> and <!-- /name -->.
+type section struct{ name, text string }
+
+// sections returns the program's three tables: all lines, those for users, and the headlines.
+func sections(program string, lines []Line, s settings) []section {
+	return []section{
+		{program, fullTable(lines, s)},
+		{program + " summary", s.String() + "\n\n" + labelTable(lines, false)},
+		{program + " headlines", labelTable(lines, true)},
+	}
+}
+
+func fullTable(lines []Line, s settings) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s\n\n| load | Railyard | against | ratio; bar | rounds |\n|---|---|---|---|---|\n", s)
+	for _, l := range lines {
+		against, result := strings.Join(append([]string{l.Against + " " + l.Theirs}, l.Others...), ", "), l.ratio()
+		if l.absolute {
+			against = strings.Join(l.Others, ", ")
+		}
+		if l.Bar != (Bar{}).String() {
+			result += "; " + l.Bar
+		}
+		if !l.OK || l.Skipped != "" || l.Verdict == Undecided {
+			result += " **" + l.verdict() + "**"
+		}
+		fmt.Fprintf(&b, "| %s | %s | %s | %s | %d |\n", l.Load, l.Ours, against, result, len(l.Rounds))
+	}
+	return b.String()
+}
+
+func labelTable(lines []Line, onlyHeadlines bool) string {
+	var b strings.Builder
+	b.WriteString("| load | Railyard | compared with | ratio |\n|---|---|---|---|\n")
+	for _, l := range lines {
+		if l.label.Load != "" && l.Skipped == "" && (l.label.Headline || !onlyHeadlines) {
+			fmt.Fprintf(&b, "| %s | %s | %s: %s | %s |\n", l.label.Load, l.Ours, l.label.Against, l.Theirs, l.ratio())
+		}
+	}
+	return b.String()
+}
+
+// filled returns a page in which each of the sections that it has is replaced. It must have at least one.
+func filled(file string, list []section) ([]byte, error) {
+	old, err := os.ReadFile(file)
+	if err != nil {
+		return nil, fmt.Errorf("the page to fill: %w", err)
+	}
+	page, found := string(old), false
+	for _, s := range list {
+		begin, end := "<!-- "+s.name+" -->", "<!-- /"+s.name+" -->"
+		before, rest, _ := strings.Cut(page, begin)
+		if _, after, ok := strings.Cut(rest, end); ok {
+			page, found = before+begin+"\n"+s.text+end+after, true
+		}
+	}
+	if !found {
+		return nil, fmt.Errorf("%s has no <!-- %s --> … <!-- /%[2]s --> to fill", file, list[0].name)
+	}
+	return []byte(page), nil
+}
+
+func fill(file string, list []section) error {
+	page, err := filled(file, list)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(file, page, 0o644)
+}
