@@ -76,8 +76,6 @@ func (b *Budget) Demand(p *Peer, d outbound.Demand) {
 type Usage struct {
 	// Departed is that of unprocessed messages from sessions that have ended.
 	Departed uint64
-	// Fixed is the same for peers without feature.Budget, plus the unread bytes of their streams.
-	Fixed uint64
 	// Actors lists those that hold at least HeavyFrom, under each name that peers may use.
 	Actors []Holder
 }
@@ -94,6 +92,7 @@ func (b *Budget) Plan(now time.Duration, u Usage) []Order {
 	b.count(now, u)
 	orders := b.pause(b.greet(), u.Actors)
 	b.share(b.serveClaims())
+	orders = b.inform(orders)
 	for _, p := range b.peers {
 		if p.resized {
 			p.resized, p.claim, p.demand = false, 0, outbound.Demand{Resizes: p.demand.Resizes}
@@ -116,7 +115,6 @@ func (b *Budget) count(now time.Duration, u Usage) {
 			p.arrivedBefore = [2]uint64{p.arrivedBefore[1], p.Arrived}
 		}
 		if p.state == fixed {
-			u.Fixed += p.Memory
 			continue
 		}
 		b.held += p.Memory
@@ -126,10 +124,9 @@ func (b *Budget) count(now time.Duration, u Usage) {
 			b.overdue += p.credit()
 		}
 	}
-	b.held += min(u.Fixed, b.spare()/2)
 }
 
-// greet tells new peers what the others know already.
+// greet tells new peers the control actors, and their windows if the handshake could not.
 func (b *Budget) greet() (orders []Order) {
 	for _, p := range b.peers {
 		if p.state != opening {
@@ -138,9 +135,6 @@ func (b *Budget) greet() (orders []Order) {
 		p.state = open
 		for _, name := range b.cfg.Control {
 			orders = append(orders, Order{p, outbound.Notice{Kind: outbound.Control, Actor: name}})
-		}
-		for _, pause := range b.pauses {
-			orders = append(orders, Order{p, pause})
 		}
 		if p.size == 0 { // it sends nothing, not even control messages, before its first Resize
 			b.resize(p, b.firstWindow())
@@ -169,10 +163,10 @@ func (b *Budget) room() uint64 { return min(b.spare(), less(b.spare()+b.cfg.Limi
 
 func (b *Budget) free() uint64 { return less(b.room(), b.promised) }
 
-// The end of the budget is for peers that hold little. Others get no larger share in the last eighth. Their claims, which are for actors
-// that have nothing of theirs, stop only at the last sixteenth.
+// The end of the budget is for peers that hold little. Others get no larger share in the last fifth, of which their windows may
+// cover two thirds. Their claims, which are for actors that have nothing of theirs, stop only at the last sixteenth.
 const (
-	shareReserve = 8
+	shareReserve = 5
 	claimReserve = 16
 )
 

@@ -257,13 +257,41 @@ func TestClaimsOfHeavyPeersLeaveAReserve(t *testing.T) {
 			sent = n.send(p, 32<<10) || sent
 		}
 	}
-	require.Greater(t, n.spare(), uint64(3*mib))
+	require.Greater(t, n.spare(), uint64(2*mib)) // credit that was granted before may take a part of the reserve
 	require.True(t, n.send(n.peers[0], 1<<10))
 	require.True(t, n.send(n.peers[39], mib))
 }
 
+// A sender of v0.3.0 reads every allowance as 0, and cannot keep a message that it may not send.
+func TestAPeerHearsOfAPauseOnlyOnceItsWindowMatters(t *testing.T) {
+	n := newNode(512*mib, 1)
+	n.usage = Usage{Departed: 130 * mib, Actors: []Holder{{"a", 130 * mib}}}
+	n.settle()
+	require.Equal(t, []string{"a"}, n.Paused())
+	require.Empty(t, n.pauses)
+	n.ask(n.peers[0], outbound.Demand{More: true})
+	orders := n.Plan(n.clock, n.usage)
+	require.Len(t, orders, 2)
+	require.Equal(t, []outbound.NoticeKind{outbound.Pause, outbound.Resize}, []outbound.NoticeKind{orders[0].Kind, orders[1].Kind})
+}
+
+func TestFirstWindowsShrinkLast(t *testing.T) {
+	n := newNode(32*mib, 12)
+	first, large := n.peers[3].Size(), n.stream(n.peers[4])
+	n.ask(n.peers[4], outbound.Demand{})
+	for _, p := range n.peers[5:] {
+		n.wait(2 * time.Second)
+		n.wait(2 * time.Second)
+		n.stream(p)
+		n.ask(p, outbound.Demand{})
+	}
+	require.Less(t, n.peers[4].Size(), large/2)
+	require.Equal(t, first, n.peers[3].Size())
+}
+
 func TestAllowanceFallsAsAPausedActorFills(t *testing.T) {
 	n := newNode(512*mib, 1)
+	n.stream(n.peers[0])
 	allowanceAt := func(bytes uint64) (uint64, bool) {
 		n.usage = Usage{Departed: bytes, Actors: []Holder{{"a", bytes}}}
 		n.settle()
@@ -276,7 +304,7 @@ func TestAllowanceFallsAsAPausedActorFills(t *testing.T) {
 	require.Greater(t, first, uint64(3*mib))
 	later, _ := allowanceAt(230 * mib)
 	require.Less(t, later, first/2)
-	last, paused := allowanceAt(256 * mib)
+	last, paused := allowanceAt(384 * mib)
 	require.True(t, paused && last == 0)
 	_, paused = allowanceAt(100 * mib)
 	require.False(t, paused)

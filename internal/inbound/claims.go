@@ -8,8 +8,8 @@ import (
 // serveClaims grows windows for the messages that do not fit them. As in fair queueing, a smaller claim goes before a larger one unless
 // that has waited long enough. It returns the room that is left for shares beside the first claim that has to wait.
 //
-// A claim is served once no more than half of the remaining room is promised. Later ones wait behind it, unless it cannot fit before
-// actors return memory. Small messages pass that queue, so that a healthy actor stays within every peer's reach.
+// A claim is served once what is promised would be promisable beside it. Later ones wait behind it, unless it cannot fit before actors
+// return memory. Small messages pass that queue, so that a healthy actor stays within every peer's reach.
 func (b *Budget) serveClaims() (room uint64) {
 	var claimants []*Peer
 	for _, p := range b.peers {
@@ -22,7 +22,7 @@ func (b *Budget) serveClaims() (room uint64) {
 	b.waiting = 0
 	for _, p := range claimants {
 		fits := func(cost uint64) bool {
-			return cost <= b.small(p, room) || !queued && b.possible(p, cost) && b.promised <= b.beside(cost)/2
+			return cost <= b.small(p, room) || !queued && b.possible(p, cost) && b.promised <= promisable(b.beside(cost))
 		}
 		oldest, least := p.demand.Oldest, p.demand.Least
 		if fits(oldest) {

@@ -23,7 +23,7 @@
 //   - No window grows beyond what is free. What peers can send therefore exceeds the limit only by their overdue credit.
 //   - Overdue credit of peers that respond never takes the total beyond twice the limit.
 //   - A peer has at most one unconfirmed Resize.
-//   - A peer is notified of every paused actor before it gets credit, if one was paused when its session began.
+//   - A peer is notified of every paused actor before it gets more credit than their allowances let through.
 //
-// Peers without feature.Budget have fixed windows. What they hold takes at most half of what is spare, so they cannot starve the others.
+// Peers without feature.Budget have fixed windows. What they hold is outside the budget, since only the others would yield to it.
 package inbound

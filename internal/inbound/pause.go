@@ -1,6 +1,10 @@
 package inbound
 
-import "railyard/internal/outbound"
+import (
+	"math"
+
+	"railyard/internal/outbound"
+)
 
 // Holder is an actor, and the memory that it holds.
 type Holder struct {
@@ -55,16 +59,36 @@ func (b *Budget) pause(orders []Order, actors []Holder) []Order {
 const leastAllowance = 16 << 10
 
 // allowance returns the backlog at a paused actor up to which a peer is not affected. It falls as the actor comes to hold as much as is
-// spare, and is 0 at half of the budget, so that peers which come and go cannot fill that. It is sized for at least 16 peers, since more
-// may follow.
+// spare, and is 0 at three quarters of the budget, so that peers which come and go cannot fill that. It is sized for at least 16 peers,
+// since more may follow.
 func (b *Budget) allowance(a Holder) uint64 {
-	margin, peers := less(b.cfg.Limit/2, a.Bytes), uint64(max(len(b.peers), 16))
+	margin, peers := less(b.cfg.Limit/4*3, a.Bytes), uint64(max(len(b.peers), 16))
 	return max(less(b.spare(), a.Bytes)/4/peers, min(leastAllowance, min(margin, b.spare())/4/peers))
+}
+
+// inform sends the pauses to the peers whose window could now exceed what an allowance lets through. The others are left alone: v0.3.0
+// would stop sending altogether.
+func (b *Budget) inform(orders []Order) []Order {
+	passes := uint64(math.MaxUint64)
+	for _, pause := range b.pauses {
+		passes = min(passes, outbound.FirstMessageFactor*pause.Size)
+	}
+	for _, p := range b.peers {
+		if len(b.pauses) == 0 {
+			p.informed = false
+		} else if p.state == open && !p.informed && p.bound > passes {
+			p.informed = true
+			for _, pause := range b.pauses {
+				orders = append(orders, Order{p, pause})
+			}
+		}
+	}
+	return orders
 }
 
 func (b *Budget) broadcast(orders []Order, n outbound.Notice) []Order {
 	for _, p := range b.peers {
-		if p.state == open {
+		if p.informed {
 			orders = append(orders, Order{p, n})
 		}
 	}

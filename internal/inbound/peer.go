@@ -32,11 +32,12 @@ type Peer struct {
 	state peerState
 	size  uint64
 	// bound is the most that the peer can have in use: size, or more until it has confirmed a smaller size and caught up with it.
-	bound   uint64
-	resizes uint64
-	resized bool // size has changed in the current Plan
-	demand  outbound.Demand
-	claim   uint64 // the value of Budget.served at which its claim is due; 0: it has none
+	bound    uint64
+	resizes  uint64
+	resized  bool // size has changed in the current Plan
+	informed bool // it knows the current pauses, and is sent every change
+	demand   outbound.Demand
+	claim    uint64 // the value of Budget.served at which its claim is due; 0: it has none
 
 	arrivedBefore [2]uint64     // Arrived at the start of the previous period and of this one
 	growingUntil  time.Duration // until then it counts as using its credit, which would otherwise be taken back too early

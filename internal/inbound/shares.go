@@ -13,32 +13,52 @@ const (
 	leastRoundTrip = 50 * time.Millisecond
 )
 
-// share divides a third of room among the peers, max-min fair by their appetites. Blocked peers grow to their shares, or beyond if credit
-// is left over, while at most half of room is promised. Only when that is not enough do windows shrink, so a peer keeps its window through
-// pauses while memory is plentiful.
+// promisable returns how much of room may be promised. The rest is for small messages and new peers.
+func promisable(room uint64) uint64 { return room / 3 * 2 }
+
+// share divides two thirds of what is promisable among the peers, max-min fair by their appetites. Blocked peers grow to their shares, or
+// beyond if credit is left over. Only when that is not enough do windows shrink, so a peer keeps its window through gaps in its traffic
+// while memory is plentiful.
 func (b *Budget) share(room uint64) {
-	pool, idle := room/3, b.idleShare(room)
+	pool, idle := promisable(room)/3*2, b.idleShare(room)
 	appetites := b.appetites(pool, idle)
 	level := waterLevel(appetites, pool)
-	shareOf := func(i int) uint64 { return min(appetites[i], level) }
+	shares := make([]uint64, len(b.peers))
+	for i := range shares {
+		shares[i] = min(appetites[i], level)
+		pool -= shares[i]
+	}
 
 	var blocked []int
 	for i, p := range b.peers {
 		if p.settled() && p.demand.More && b.mayGrow(p) {
 			blocked = append(blocked, i)
-			b.reclaiming = !b.grow(p, shareOf(i), room) || b.reclaiming
+			b.reclaiming = !b.grow(p, shares[i], room) || b.reclaiming
 		}
 	}
 	promised := b.Promised()
-	tight := b.reclaiming || promised > room/2
+	// Unused credit would also decide who refills a paused actor first when it resumes.
+	tight := b.reclaiming || promised > promisable(room) || len(b.pauses) > 0
 	if !tight {
 		for _, i := range blocked {
-			p, leftOver := b.peers[i], (room/2-promised)/2/uint64(len(blocked))
+			p, leftOver := b.peers[i], (promisable(room)-promised)/2/uint64(len(blocked))
 			b.grow(p, min(appetites[i]+growth*p.recent(), p.credit()+leftOver), room)
 		}
 	}
+	b.reclaim(shares, pool, tight)
+}
+
+// reclaim takes back the credit that peers have beyond their shares, if memory is tight. They keep that of a first window as far as
+// leftOver allows, since a sender of v0.3.0 that cannot wait has nothing else.
+func (b *Budget) reclaim(shares []uint64, leftOver uint64, tight bool) {
+	surplus := make([]uint64, len(b.peers))
 	for i, p := range b.peers {
-		most := shareOf(i) + shareOf(i)/2 // so once all have complied, at most half of room is promised
+		surplus[i] = less(min(p.credit(), maxIdleWindow), shares[i])
+	}
+	level := waterLevel(surplus, leftOver)
+	for i, p := range b.peers {
+		keep := shares[i] + min(surplus[i], level)
+		most := keep + keep/2 // so once all have complied, the sum is promisable
 		if !tight || p.credit() <= most {
 			p.dueAt = 0
 			continue
@@ -47,7 +67,7 @@ func (b *Budget) share(room uint64) {
 			p.dueAt = b.now + period
 		}
 		if p.settled() && !p.resized && p.creditIn(p.size) > most {
-			b.resize(p, p.windowFor(shareOf(i)))
+			b.resize(p, p.windowFor(keep))
 		}
 	}
 }
@@ -56,10 +76,10 @@ func (b *Budget) share(room uint64) {
 // gets no more than a small claim would.
 func (b *Budget) grow(p *Peer, credit, room uint64) bool {
 	want := min(p.windowFor(credit), b.cfg.Window)
-	if want <= max(p.size, p.Held) || want < p.size+(want-p.Held)/4 && want < b.cfg.Window {
+	if want <= max(p.size, p.Held+p.demand.Least) || want < p.size+(want-p.Held)/4 && want < b.cfg.Window {
 		return true
 	}
-	if small := b.small(p, room); credit > small && b.promised+less(p.creditIn(want), p.credit()) > room/2 {
+	if small := b.small(p, room); credit > small && b.promised+less(p.creditIn(want), p.credit()) > promisable(room) {
 		b.grow(p, small, room)
 		return false
 	}
@@ -78,6 +98,7 @@ func (b *Budget) appetites(pool, idle uint64) []uint64 {
 	var streaming []int
 	for i, p := range b.peers {
 		switch {
+		case b.isOverdue(p):
 		case p.demand.More && b.mayGrow(p):
 			appetites[i] = growth * (p.needed() + p.demand.Oldest)
 			if p.demand.Oldest <= p.credit()/2+p.recent() { // a single large message is no sign that more will follow

@@ -49,6 +49,10 @@ func (w *peerWindow) spend(target string, cost uint64) {
 	}
 }
 
+// FirstMessageFactor is how many times a pause's allowance a sender without a backlog may send in one message. The allowance is sized for
+// all peers at once, and such a sender is rarely one of many.
+const FirstMessageFactor = 4
+
 // pauses reports whether a pause holds a message back.
 func (o *Outbox) pauses(target *Name, cost uint64) bool {
 	if len(o.window.paused) == 0 {
@@ -64,7 +68,7 @@ func (o *Outbox) pauses(target *Name, cost uint64) bool {
 	if inFlight := o.credit.inFlight(o.s, target); inFlight > 0 {
 		return inFlight+cost > p.allowance
 	}
-	return cost/4 > p.allowance // the allowance is sized for all peers at once, and a sender without a backlog is rarely one of many
+	return cost/FirstMessageFactor > p.allowance
 }
 
 func (o *Outbox) resizable() bool { return o.s.Has(feature.Budget) }

@@ -15,7 +15,7 @@ const (
 	causesBacklog exception = "it causes the backlog"
 	// Its node shuts down while it waits for an actor that holds its share of MaxMemory. v0.2.0 took such messages without a bound.
 	leavesBacklog exception = "it leaves a backlog behind"
-	// In a mixed run, it floods a slow actor beside nodes of v0.2.0, which ignore pauses (judgeMixed).
+	// In a mixed run, it adds to the backlog of a slow actor that nodes of v0.2.0 flood, which ignore pauses (judgeMixed).
 	olderRivals exception = "older senders crowd it out"
 	// A release gave it more than its fair share, at the cost of other flows or of memory. Only so much of that counts (trial.against).
 	beyondShare exception = "it had more than its share"
@@ -33,7 +33,7 @@ func (m model) exception(f *program.Flow) exception {
 		return memoryHeld
 	case m.Peer(f).Fate == program.ShutsDown && atTarget > m.MaxMemory()/4 && f.Bytes() > m.MaxMemory()/1024:
 		return leavesBacklog
-	case f.Size*f.Burst <= small && !f.Flood || f.Op == program.Put:
+	case light(f):
 		return ""
 	case blocked(t) && (f.Flood || atTarget > m.MaxMemory()/8):
 		return causesBacklog
@@ -43,8 +43,11 @@ func (m model) exception(f *program.Flow) exception {
 	return ""
 }
 
-// hasOlderRivals reports whether a flood to a new node's slow actor competes with floods from old nodes.
+// hasOlderRivals reports whether a heavy flow to a new node's slow actor competes with floods from old nodes.
 func (m model) hasOlderRivals(f *program.Flow) bool {
 	rivals := m.flows(func(r *program.Flow) bool { return r.To == f.To && r.Flood && m.Nodes[r.From].Old })
-	return f.Flood && m.piles(f) && !m.Nodes[m.receiver(f)].Old && !m.Nodes[f.From].Old && len(rivals) > 0
+	return !light(f) && m.piles(f) && !m.Nodes[m.receiver(f)].Old && !m.Nodes[f.From].Old && len(rivals) > 0
 }
+
+// light reports whether a flow takes so little of its receiver's memory that backpressure must spare it.
+func light(f *program.Flow) bool { return f.Size*f.Burst <= small && !f.Flood || f.Op == program.Put }

@@ -53,6 +53,7 @@ func judge(p *program.Program, got world.Result, baselines []baseline) (found []
 			continue
 		}
 		list := t.againstIdeal()
+		t.timesOut = !t.lossless && slices.ContainsFunc(baselines, func(b baseline) bool { return b.Flows[i].Lost > 0 })
 		for _, b := range baselines {
 			if len(list) == 0 {
 				list = t.against(b.name, b.Flows[i])
@@ -75,6 +76,8 @@ type trial struct {
 	index int
 	delay time.Duration
 	got   world.Outcome
+	// timesOut says that the flow's plain sends outlast SendWait in some release. How many do is then a matter of timing.
+	timesOut bool
 }
 
 func (t *trial) progress(o world.Outcome) world.Progress {
@@ -105,7 +108,7 @@ func (t *trial) againstIdeal() []finding {
 func (t *trial) against(name string, old world.Outcome) []finding {
 	got, was := t.progress(t.got), t.progress(old)
 	switch {
-	case t.got.Lost > old.Lost && (t.lossless || old.Lost == 0 && t.round < time.Second):
+	case t.got.Lost > old.Lost && (t.lossless || !t.timesOut && t.round < time.Second):
 		return t.finding(loses, "loses %d messages, and %d in %s: %s", t.got.Lost, old.Lost, name, t.got.Cause)
 	case t.Flood:
 		// What a release gave beyond the fair share, it took from other flows or buffered.

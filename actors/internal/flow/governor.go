@@ -21,8 +21,8 @@ const replanEvery = 100 * time.Millisecond
 type governor struct {
 	began time.Time
 	// departed is the memory of unprocessed messages from ended sessions. fixed is the same for peers without feature.Budget, with the
-	// unread bytes of their failed streams. fixedStreams is those of their other streams.
-	departed, fixed, fixedStreams atomic.Int64
+	// unread bytes of their failed streams.
+	departed, fixed atomic.Int64
 
 	short atomic.Bool // see inbound.Budget.Short
 	due   atomic.Bool // a goroutine is about to plan
@@ -44,11 +44,8 @@ func (t *Table) WithBudget(f func(*inbound.Budget)) {
 	f(t.governor.budget)
 }
 
-// CountFixed adds to the unread bytes in the live and the failed streams of peers without feature.Budget.
-func (t *Table) CountFixed(live, failed int64) {
-	t.governor.fixedStreams.Add(live)
-	t.governor.fixed.Add(failed)
-}
+// CountFixed adds to the unread bytes in the failed streams of peers without feature.Budget.
+func (t *Table) CountFixed(bytes int64) { t.governor.fixed.Add(bytes) }
 
 // DepartedFixed returns the memory of unprocessed messages and unread streams from ended sessions that lacked feature.Budget.
 func (t *Table) DepartedFixed() uint64 { return load(&t.governor.fixed) }
@@ -157,7 +154,7 @@ func (t *Table) plan() {
 	t.noteSilence()
 	t.WithBudget(func(b *inbound.Budget) {
 		g.sample()
-		usage.Departed, usage.Fixed = load(&g.departed), load(&g.fixed)+load(&g.fixedStreams)
+		usage.Departed = load(&g.departed)
 		before = b.Paused()
 		orders = b.Plan(time.Since(g.began), usage)
 		paused, short, waiting, reclaiming = b.Paused(), b.Short(), b.Waiting() > 0, b.Reclaiming()

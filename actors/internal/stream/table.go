@@ -72,8 +72,8 @@ type Config struct {
 	Go func(func()) bool
 	// WithBudget calls a function with the node's memory budget locked.
 	WithBudget func(func(*inbound.Budget))
-	// CountFixed adds to the unread bytes in streams whose windows are not from that budget.
-	CountFixed func(live, failed int64)
+	// CountFixed adds to the unread bytes in failed streams whose windows are not from that budget.
+	CountFixed func(bytes int64)
 	// Refused reports a stream that a limit has kept out. It must not block.
 	Refused func(peer, service, limit string)
 }

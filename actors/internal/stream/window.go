@@ -28,17 +28,14 @@ type allowance struct {
 	holder    inbound.Stream
 	resizable bool
 	charged   uint64
-	ring      uint64     // the size of a ring that is lent, or that unread pieces still refer to
-	fixed     fixedBytes // what Config.CountFixed has been told
-	wantsRing bool       // the writer has asked for a ring while the budget was short
-	blocked   bool       // the writer has run out of credit since the window last changed
-	returned  uint64     // credit that the writer has returned, in total
-	gotBefore uint64     // receiver.got at the last search for unused credit
-	overdue   bool       // the writer's node is silent, so its credit is not charged until a frame arrives
+	ring      uint64 // the size of a ring that is lent, or that unread pieces still refer to
+	fixed     int64  // what Config.CountFixed has been told
+	wantsRing bool   // the writer has asked for a ring while the budget was short
+	blocked   bool   // the writer has run out of credit since the window last changed
+	returned  uint64 // credit that the writer has returned, in total
+	gotBefore uint64 // receiver.got at the last search for unused credit
+	overdue   bool   // the writer's node is silent, so its credit is not charged until a frame arrives
 }
-
-// fixedBytes are the unread bytes of a stream whose window is not from the budget, before and after it has failed.
-type fixedBytes struct{ live, failed int64 }
 
 // openWindow sets the stream's first window, and returns the body of the frame that announces it.
 func (s *stream) openWindow() []byte {
@@ -101,16 +98,12 @@ func (s *stream) settle() {
 	if s.needed() != a.charged {
 		s.withRoom(false, func(uint64) {})
 	}
-	var unread fixedBytes
-	switch {
-	case a.resizable || s.closed:
-	case s.failed != nil:
-		unread.failed = int64(s.in.unread())
-	default:
-		unread.live = int64(s.in.unread())
+	var unread int64
+	if !a.resizable && !s.closed && s.failed != nil {
+		unread = int64(s.in.unread())
 	}
 	if unread != a.fixed {
-		s.table.cfg.CountFixed(unread.live-a.fixed.live, unread.failed-a.fixed.failed)
+		s.table.cfg.CountFixed(unread - a.fixed)
 		a.fixed = unread
 	}
 }

@@ -125,12 +125,7 @@ var trafficMutants = []mutant{
 	trafficMutant("newcomer-has-credit", "jobs", "memory", "each new peer adds to a paused actor's backlog before it hears of the pause",
 		edit{inboundBudget, `	if len(b.pauses) == 0`, `«old» || «on»`}),
 	trafficMutant("newcomer-not-told", "jobs", "memory", "a new peer does not hear which actors are paused",
-		edit{inboundBudget, `		for _, pause := range b.pauses {
-			orders`, `		for _, pause := range b.pauses {
-			if «on» {
-				break
-			}
-			orders`}),
+		edit{inboundPause, `p.state == open && !p.informed`, `«old» && !«on»`}),
 	trafficMutant("pause-never-ends", "jobs", "progress", "an actor stays paused after it has caught up",
 		edit{outboundWindow, `		delete(w.paused, n.Actor)`, `		if !«on» {
 	«old»

@@ -33,9 +33,8 @@ type endpoint struct {
 	pending map[*session.Op]func(error)
 	// inflows accounts for the peer's messages, by local actor.
 	inflows map[string]*inflow
-	// alwaysPaused lists the local actors that have been paused since the session began. allowance is the largest of any pause so far.
+	// alwaysPaused lists the local actors that have been paused since the session began.
 	alwaysPaused []string
-	allowance    uint64
 }
 
 // Address implements outbound.Owner.

@@ -23,6 +23,8 @@ type governor struct {
 	due, replanDue bool
 	// held is what the actors have not processed, by the kind of session that it came from.
 	held struct{ live, departed, fixed uint64 }
+	// allowance is the largest of any pause so far.
+	allowance uint64
 	// excused is the sum of the windows of peers that have been frozen, by which the budget may be exceeded.
 	excused uint64
 }
@@ -107,11 +109,8 @@ func (g *governor) planSoon() {
 
 func (g *governor) plan() {
 	g.due = false
-	n, usage := g.n, inbound.Usage{Departed: g.held.departed, Fixed: g.held.fixed}
+	n, usage := g.n, inbound.Usage{Departed: g.held.departed}
 	for _, e := range n.endpoints {
-		if e.member.Fixed() { // the budget counts those itself
-			usage.Fixed -= e.member.Held
-		}
 		e.member.Silent = e.frozenUntil > n.w.now
 	}
 	for _, a := range n.actors {
@@ -124,7 +123,7 @@ func (g *governor) plan() {
 		n.w.tracef("%s tells %s %+v", n.name, e.to.name, o.Notice)
 		if o.Kind == outbound.Pause {
 			n.w.totals.Paused++
-			e.allowance = max(e.allowance, o.Size)
+			g.allowance = max(g.allowance, o.Size)
 		} else if o.Kind == outbound.Resize && o.Size < e.s.WindowSize() {
 			n.w.totals.Shrunk++
 		}
@@ -142,7 +141,7 @@ func (g *governor) plan() {
 // check runs when a message has arrived. Only control messages, replies and the credit of frozen peers may exceed the budget.
 func (g *governor) check(e *endpoint, a *actor) {
 	n, held := g.n, g.held.live+g.held.departed
-	if in := e.inflows[a.id]; in.unprocessed/4 > e.allowance && slices.Contains(e.alwaysPaused, a.id) {
+	if in := e.inflows[a.id]; in.unprocessed/outbound.FirstMessageFactor > g.allowance && slices.Contains(e.alwaysPaused, a.id) {
 		n.w.failf("memory", "%s has %d bytes at %s/%s, which has been paused since their session began",
 			e.to.name, in.unprocessed, n.name, a.id)
 	}
@@ -154,7 +153,7 @@ func (g *governor) check(e *endpoint, a *actor) {
 	if held > g.limit+g.excused {
 		n.w.failf("memory", "the actors of %s hold %d bytes of a budget of %d", n.name, held, g.limit)
 	}
-	if n.w.profile.name == "jobs" && a.held > g.limit/2 {
+	if n.w.profile.name == "jobs" && a.held > g.limit/4*3 {
 		n.w.failf("memory", "%s/%s holds %d bytes of a budget of %d", n.name, a.id, a.held, g.limit)
 	}
 }
