@@ -66,6 +66,9 @@ func (b *Budget) reclaim(shares []uint64, leftOver uint64, tight bool) {
 		if p.dueAt == 0 {
 			p.dueAt = b.now + period
 		}
+		if p.demand.More { // one actor has half of the window in flight, and a steeper cut would leave nothing for the others
+			keep = max(keep, p.creditIn(p.size)/8*5)
+		}
 		if p.settled() && !p.resized && p.creditIn(p.size) > most {
 			b.resize(p, p.windowFor(keep))
 		}
