@@ -121,7 +121,8 @@ func loneCallerRows() []bars.Row {
 		row("get4k x1, one CPU", get, bars.Rate, bars.AtLeast(0.9, raw, get).Aiming(1.1).
 			Published("`Get`, 4 KiB, one caller, both processes on one CPU", multiplexer)),
 		row("call x1, one CPU", confined, bars.Rate, bars.AtLeast(1, rpc, confined).Aiming(1.4)),
-		row("call x1", lone, bars.Each, bars.Figure(proto, lone).Headline("mean round trip of a lone `Ask`, 200 B, with `actors.Mailbox`", remote),
+		row("call x1", lone, bars.Each,
+			bars.Figure(proto, lone).Headline("mean round trip of a lone `Ask`, 200 B, with `actors.Mailbox`", remote),
 			bars.Figure(rpc, lone).Published("the same", "net/rpc")),
 	}
 }
@@ -139,7 +140,8 @@ func transportRows() []bars.Row {
 	checksums := bars.With(put4M, func(s *cell.Spec) { s.Checksums = true })
 	inPlace := bars.With(put4M, func(s *cell.Spec) { s.InPlace = true })
 	return []bars.Row{
-		row("put 4 MiB", put4M, bars.Bandwidth, bars.AtLeast(0.9, raw, put4M).Headline("`Put`, 4 MiB, 8 in flight, one rail", rawSocket)),
+		row("put 4 MiB", put4M, bars.Bandwidth,
+			bars.AtLeast(0.9, raw, put4M).Headline("`Put`, 4 MiB, 8 in flight, one rail", rawSocket)),
 		row("put 4 MiB, CPU per GB", put4M, bars.CPU, bars.Figure(raw, put4M)),
 		row("get 4 MiB", get4M, bars.Bandwidth, bars.AtLeast(0.9, raw, put4M).Aiming(1).Headline("`Get`, likewise", rawSocket)),
 		row("get 4 MiB, checksums", bars.With(get4M, func(s *cell.Spec) { s.Checksums = true }), bars.Bandwidth,
@@ -148,7 +150,8 @@ func transportRows() []bars.Row {
 		needsUCX(row("put 4 MiB, UCX", inPlace, bars.Bandwidth,
 			bars.AtLeast(4, bars.UCXErrors, inPlace).Published("`Put`, 4 MiB, always to the same bytes", "UCX over TCP with error handling"),
 			bars.Figure(bars.UCX, inPlace).Published("the same", "UCX without it"))),
-		row("ping 64 B", ping64, bars.Median, bars.AtMost(0.35, proto, ping64)),
+		row("ping 64 B", ping64, bars.Median,
+			bars.AtMost(0.35, proto, ping64).Published("median round trip between two actors, 64 B, one rail", remote)),
 		row("messages 1 MiB", mega, bars.Bandwidth, bars.AtLeast(3, proto, mega).Published("`Send`, 1 MiB, 8 senders, one rail", remote)),
 	}
 }

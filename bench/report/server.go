@@ -45,7 +45,8 @@ func behindRows(suffix, description string, bulk cell.Load, size int64) []bars.R
 	ownTCP := bars.With(shared, func(s *cell.Spec) { s.OwnTCP = true })
 	p99 := bars.AtMost(1.25, ours, ownTCP).Aiming(0.67)
 	if description != "" {
-		p99.Label = bars.Label{Load: "p99 of requests beside " + description + ", two links of 1 Gbit/s", Against: ownSocket, Headline: bulk == ""}
+		p99 = p99.Published("p99 of requests beside "+description+", two links of 1 Gbit/s", ownSocket)
+		p99.Label.Headline = bulk == ""
 	}
 	return []bars.Row{
 		needsLinks(row("behind1g"+suffix+", p99", shared, bars.P99, p99)),
