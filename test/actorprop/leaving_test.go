@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -27,10 +28,11 @@ func (x *trial) shutDownUnderLoad() {
 	id := at.System.Root.Spawn(actor.PropsFromFunc(choose(x, serve, later), x.mailbox())).Id
 	var calls sync.WaitGroup
 	var probes []*probe
-	var ended time.Time
+	var began, ended time.Time
 	const count = 24
 	for i, begin := 0, x.rng.IntN(count); i < count; i++ {
 		if i == begin {
+			began = time.Now()
 			calls.Go(func() {
 				require.NoError(x.t, at.Shutdown(context.Background()))
 				ended = time.Now()
@@ -47,6 +49,8 @@ func (x *trial) shutDownUnderLoad() {
 			class := classOf(p.err)
 			x.check(class == "answered" && p.runs == 1 || class == "did not run" && p.runs == 0,
 				"a call to a node that shuts down ran %d times, and ended with: %v", p.runs, p.err)
+			x.check(!errors.Is(p.err, actor.ErrDeadLetter) || p.sent.Sub(began) <= 2*x.delay,
+				"a call was sent %v after its target's node had announced its shutdown", p.sent.Sub(began))
 			settled = latest(settled, p.handled.Add(work))
 		}
 		x.check(ended.Sub(settled) <= 10*x.delay+10*time.Millisecond, "Shutdown returned %v after its last request", ended.Sub(settled))
