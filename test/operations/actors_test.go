@@ -105,6 +105,7 @@ func TestBacklogNamesItsActorAndSenders(t *testing.T) {
 			assert.Equal(t, []any{1, "slow", 2, c.Node(2).Address()}, []any{a.Backlogged, b.Actor, b.Peers, b.Senders[0].Peer})
 			assert.InEpsilon(t, 450, b.Messages, 0.05)
 			assert.InEpsilon(t, 450*3/4, b.Senders[0].Messages, 0.05)
+			assert.Equal(t, b.Messages, b.Senders[0].Messages+b.Senders[1].Messages)
 			assert.InEpsilon(t, 450e3, b.Bytes, 0.5)
 			assert.InDelta(t, 11, b.Age.Seconds(), 0.5, "message 150 was sent after 3.75 s of 15")
 			assert.InEpsilon(t, 40, b.ArrivalRate, 0.1)

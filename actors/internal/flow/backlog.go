@@ -37,9 +37,14 @@ func (l *Inlet) backlog() (b backlog.Queue) {
 func (l *Inlet) Senders() []snapshot.Sender {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	parts := make(map[*inflow]snapshot.Sender)
+	parts, processed := make(map[*inflow]snapshot.Sender), 0
+	if l.to != nil && l.lagging == nil { // small messages share a charge, which stays until the last is processed
+		processed = max(l.recent.count-l.pending(), 0)
+	}
 	for _, q := range l.queues() {
 		for _, c := range q.all() {
+			skip := min(processed, c.count)
+			processed, c.count = processed-skip, c.count-skip
 			if in := c.account.in; c.count > 0 {
 				parts[in] = snapshot.Sender{Peer: in.address, Messages: parts[in].Messages + c.count, Bytes: parts[in].Bytes + c.memory}
 			}
