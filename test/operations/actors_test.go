@@ -199,7 +199,7 @@ func TestEachLossIsNamed(t *testing.T) {
 			}))
 			deadLetters := make(chan struct{}, 100)
 			p.Node(0).System.EventStream.Subscribe(func(event any) {
-				if _, ok := event.(*actor.DeadLetterEvent); ok {
+				if e, ok := event.(*actor.DeadLetterEvent); ok && e.PID.GetId() == "ledger" {
 					deadLetters <- struct{}{}
 				}
 			})
