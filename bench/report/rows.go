@@ -96,8 +96,8 @@ func (l applicationLoad) row(part string, bar bars.Bar) bars.Row {
 }
 
 func rows() []bars.Row {
-	return slices.Concat(applicationRows(), part("application", loneCallerRows()), part("server", serverRows()), part("transport", transportRows()),
-		part("perf", perfRows()), part("figures", figureRows()))
+	return slices.Concat(applicationRows(), part("application", loneCallerRows()), part("server", serverRows()),
+		part("transport", transportRows()), part("perf", perfRows()), part("figures", figureRows()))
 }
 
 func applicationRows() (list []bars.Row) {

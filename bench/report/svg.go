@@ -59,12 +59,14 @@ func (c chart) svg() string {
 	}
 	y := func(v float64) float64 { return height - foot - (height-top-foot)*math.Log(v/low)/math.Log(high/low) }
 	var b strings.Builder
-	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" font-family="sans-serif" font-size="13">`+"\n", width, height)
+	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" `, width, height)
+	b.WriteString(`font-family="sans-serif" font-size="13">` + "\n")
 	fmt.Fprintf(&b, `<rect width="%d" height="%d" fill="white"/>`+"\n", width, height)
 	fmt.Fprintf(&b, `<text x="%d" y="24" font-size="16">%s</text>`+"\n", left, c.title)
 	const grid = `<line x1="%.1f" y1="%.1f" x2="%.1f" y2="%.1f" stroke="#ddd"/><text x="%.1f" y="%.1f" text-anchor="%s">%s</text>` + "\n"
 	for v := low; v <= high*1.01; v *= 10 {
-		fmt.Fprintf(&b, grid, float64(left), y(v), float64(width-right), y(v), float64(left-8), y(v)+4, "end", fmt.Sprintf("%g %s", v, c.unit))
+		text := fmt.Sprintf("%g %s", v, c.unit)
+		fmt.Fprintf(&b, grid, float64(left), y(v), float64(width-right), y(v), float64(left-8), y(v)+4, "end", text)
 	}
 	for i := range c.xs {
 		if text := c.label(i); text != "" {
