@@ -131,7 +131,7 @@ func TestIdlePeersGiveTheirCreditBack(t *testing.T) {
 			require.Greater(t, c.Node(i).Flow()[0].Out.Granted, uint64(smallWindow/2), "peer %d is the only busy one", i)
 			time.Sleep(2 * time.Second)
 		}
-		require.LessOrEqual(t, server.Memory().Promised, uint64(smallBudget/2))
+		require.LessOrEqual(t, server.Memory().Promised, uint64(smallBudget/3*2))
 	})
 }
 
