@@ -148,7 +148,7 @@ func transportRows() []bars.Row {
 			bars.Figure(raw, checksums).Published("the same with checksums", "a raw socket with the same checksums")),
 		row("put 4 MiB, checksums", checksums, bars.Bandwidth, bars.AtLeast(0.9, raw, checksums)),
 		needsUCX(row("put 4 MiB, UCX", inPlace, bars.Bandwidth,
-			bars.AtLeast(4, bars.UCXErrors, inPlace).Published("`Put`, 4 MiB, always to the same bytes", "UCX over TCP with error handling"),
+			bars.AtLeast(4, bars.UCXErrors, inPlace).Published("`Put`, 4 MiB, to the same bytes", "UCX over TCP with error handling"),
 			bars.Figure(bars.UCX, inPlace).Published("the same", "UCX without it"))),
 		row("ping 64 B", ping64, bars.Median,
 			bars.AtMost(0.35, proto, ping64).Published("median round trip between two actors, 64 B, one rail", remote)),
