@@ -24,6 +24,14 @@ func (b *Budget) Paused() (names []string) {
 	return names
 }
 
+// Passing returns the most that any of the pauses lets one peer send.
+func (b *Budget) Passing() (most uint64) {
+	for _, pause := range b.pauses {
+		most = max(most, outbound.FirstMessageFactor*pause.Size)
+	}
+	return most
+}
+
 // pause updates the list of paused actors. One actor alone is paused at a quarter of the budget.
 func (b *Budget) pause(orders []Order, actors []Holder) []Order {
 	if len(actors) == 0 && len(b.pauses) == 0 {

@@ -33,8 +33,9 @@ type endpoint struct {
 	pending map[*session.Op]func(error)
 	// inflows accounts for the peer's messages, by local actor.
 	inflows map[string]*inflow
-	// alwaysPaused lists the local actors that have been paused since the session began.
+	// alwaysPaused lists the local actors that have been paused since the session began. allowance is the most that passed meanwhile.
 	alwaysPaused []string
+	allowance    uint64
 }
 
 // Address implements outbound.Owner.

@@ -23,8 +23,6 @@ type governor struct {
 	due, replanDue bool
 	// held is what the actors have not processed, by the kind of session that it came from.
 	held struct{ live, departed, fixed uint64 }
-	// allowance is the largest of any pause so far.
-	allowance uint64
 	// excused is the sum of the windows of peers that have been frozen, by which the budget may be exceeded.
 	excused uint64
 }
@@ -43,7 +41,7 @@ func exchangeWindows(a, b *endpoint) {
 		e.peer.s.SetPeerWindowSize(e.member.Size())
 		e.member.Open(e.s.Has(feature.Budget))
 		if !e.member.Fixed() {
-			e.alwaysPaused = slices.Clone(e.n.governor.budget.Paused())
+			e.alwaysPaused, e.allowance = slices.Clone(e.n.governor.budget.Paused()), e.n.governor.budget.Passing()
 		}
 		e.n.governor.planSoon()
 	}
@@ -123,7 +121,6 @@ func (g *governor) plan() {
 		n.w.tracef("%s tells %s %+v", n.name, e.to.name, o.Notice)
 		if o.Kind == outbound.Pause {
 			n.w.totals.Paused++
-			g.allowance = max(g.allowance, o.Size)
 		} else if o.Kind == outbound.Resize && o.Size < e.s.WindowSize() {
 			n.w.totals.Shrunk++
 		}
@@ -134,6 +131,7 @@ func (g *governor) plan() {
 		n.after(100*ms, func() { g.replanDue = false; g.planSoon() })
 	}
 	for _, e := range n.endpoints {
+		e.allowance = max(e.allowance, g.budget.Passing())
 		e.alwaysPaused = slices.DeleteFunc(e.alwaysPaused, func(id string) bool { return !slices.Contains(g.budget.Paused(), id) })
 	}
 }
@@ -141,7 +139,7 @@ func (g *governor) plan() {
 // check runs when a message has arrived. Only control messages, replies and the credit of frozen peers may exceed the budget.
 func (g *governor) check(e *endpoint, a *actor) {
 	n, held := g.n, g.held.live+g.held.departed
-	if in := e.inflows[a.id]; in.unprocessed/outbound.FirstMessageFactor > g.allowance && slices.Contains(e.alwaysPaused, a.id) {
+	if in := e.inflows[a.id]; in.unprocessed > e.allowance && slices.Contains(e.alwaysPaused, a.id) {
 		n.w.failf("memory", "%s has %d bytes at %s/%s, which has been paused since their session began",
 			e.to.name, in.unprocessed, n.name, a.id)
 	}
