@@ -135,7 +135,7 @@ func (s Spec) String() string {
 		b.WriteString(", checksums")
 	}
 	if s.Beside > 0 {
-		fmt.Fprintf(&b, ", beside %s %s", cmp.Or(s.Bulk, Put), Bytes(s.Beside))
+		fmt.Fprintf(&b, ", beside %s of %s", cmp.Or(s.Bulk, "puts"), Bytes(s.Beside))
 	}
 	return b.String()
 }
