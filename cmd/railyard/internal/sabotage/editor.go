@@ -26,8 +26,9 @@ type editor struct {
 
 	batches uint64 // parsed so far
 
-	last []byte // double: the last numbered message, names spelled out
-	held held   // reorder: frames that wait for a second message
+	last   []byte     // double: the last numbered message, names spelled out
+	lastIn wire.Batch // the header of its batch
+	held   held       // reorder: frames that wait for a second message
 }
 
 // held are whole frames that wait, the first of which has the message to be swapped.
@@ -201,13 +202,19 @@ func (e *editor) double(b *batch) []byte {
 		r := &b.records[i]
 		switch {
 		case r.typ == e.saboteur.config.Numbered:
-			e.last = wire.AppendMessage(e.last[:0], &r.message)
-		case r.typ == e.saboteur.config.Filler && len(e.last) > 0 && !done && e.saboteur.due():
+			e.last, e.lastIn = wire.AppendMessage(e.last[:0], &r.message), b.head
+		case r.typ == e.saboteur.config.Filler && len(e.last) > 0 && follows(b.head, e.lastIn) && !done && e.saboteur.due():
 			e.saboteur.done()
 			out, done = b.replace(i, e.last), true
 		}
 	}
 	return out
+}
+
+// follows reports whether b, which came later on the connection, is also delivered later than a. Channels overtake each other, and a
+// batch that is resent comes after its successors.
+func follows(b, a wire.Batch) bool {
+	return b.Numbered == a.Numbered && b.Channel == a.Channel && b.First >= a.First
 }
 
 // reorder swaps two messages to one actor, in one frame or in two.
@@ -261,7 +268,7 @@ type record struct {
 type batch struct {
 	serial  uint64 // in the stream
 	frame   []byte
-	count   int
+	head    wire.Batch
 	records []record
 }
 
@@ -275,7 +282,7 @@ func (e *editor) parse(frame []byte) (*batch, bool) {
 		return nil, false
 	}
 	e.batches++
-	b := &batch{serial: e.batches, frame: frame, count: int(head.Count)}
+	b := &batch{serial: e.batches, frame: frame, head: head}
 	for at := wire.HeaderSize; at < len(frame); {
 		rec, n, err := wire.NextRecord(frame[at:])
 		if err != nil || n == 0 {
@@ -309,7 +316,7 @@ func (e *editor) spell(r wire.RefView) wire.Ref {
 
 // clone gives a copy that outlives the buffer that the frame was read into.
 func (b *batch) clone() *batch {
-	c := &batch{serial: b.serial, frame: slices.Clone(b.frame), count: b.count, records: slices.Clone(b.records)}
+	c := &batch{serial: b.serial, frame: slices.Clone(b.frame), head: b.head, records: slices.Clone(b.records)}
 	for i := range c.records {
 		m := &c.records[i].message
 		m.Headers, m.Payload = slices.Clone(m.Headers), slices.Clone(m.Payload)
@@ -331,6 +338,6 @@ func (b *batch) replaceTwo(i int, withI []byte, j int, withJ []byte) []byte {
 }
 
 func (b *batch) patch(frame []byte) []byte {
-	wire.PatchBatch(frame, len(frame)-wire.HeaderSize, b.count)
+	wire.PatchBatch(frame, len(frame)-wire.HeaderSize, int(b.head.Count))
 	return frame
 }

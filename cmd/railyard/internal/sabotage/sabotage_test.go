@@ -331,3 +331,21 @@ func TestParse(t *testing.T) {
 	require.ErrorContains(t, err, "drop, double, reorder, late-write")
 	assert.Equal(t, "sabotage 9", Kind(9).String())
 }
+
+// A copy that could overtake its original would make the messages before that look reordered.
+func TestDoubleCopiesOnlyWhatIsDeliveredEarlier(t *testing.T) {
+	s := &stream{}
+	numberedBatch := func(channel uint8, first uint64, records ...any) {
+		start := len(s.bytes)
+		s.batch(records...)
+		wire.NumberBatch(s.bytes[start:], channel, first, false)
+	}
+	numberedBatch(0, 20, alice, bob, numbered, filler, message(alice, numbered, "a20"))
+	numberedBatch(1, 30, message(bob, filler, "on another channel"))
+	numberedBatch(0, 10, message(alice, filler, "resent"))
+	numberedBatch(0, 21, message(alice, filler, "later"))
+	got := receive(t, pass(newRig(Double, 3).saboteur.Editor(), s.bytes, 2))
+	assert.Equal(t, []string{
+		"sink-1 load.Numbered a20", "sink-2 load.Filler on another channel", "sink-1 load.Filler resent", "sink-1 load.Numbered a20",
+	}, got.messages)
+}
