@@ -131,8 +131,8 @@ func (p *process) reportFailure(cause error) {
 	}
 }
 
-// announcesReturns reports whether the peer names the next node in its announcements, as all releases with feature.Leaving do.
-func announcesReturns(e *endpoint.Endpoint) bool { return hostapi.Of(e).Has(feature.Leaving) }
+// reportsCopies reports whether the peer names the next node in its announcements, as all releases with feature.Leaving do.
+func reportsCopies(e *endpoint.Endpoint) bool { return hostapi.Of(e).Has(feature.Leaving) }
 
 // forwarding announces a copy of another node's request before it leaves: the next actor may reply, and this node leave, at any time
 // afterwards. It returns the message's receipt.
@@ -178,6 +178,7 @@ func (q *requests) follow(id, address string) request.Carrier {
 type liveSession struct{ *endpoint.Endpoint }
 
 func (s liveSession) Session() request.Session { return s.Endpoint }
+func (s liveSession) Reports() bool            { return reportsCopies(s.Endpoint) }
 
 // receiveNotice applies a notice about a request, and reports whether the message was one.
 func (q *requests) receiveNotice(from *endpoint.Endpoint, d *session.Delivery) bool {

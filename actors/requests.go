@@ -57,6 +57,11 @@ func (c *carrier) Session() request.Session {
 	return nil
 }
 
+func (c *carrier) Reports() bool {
+	e := c.Endpoint()
+	return e != nil && reportsCopies(e)
+}
+
 // own returns the request of a call or future of this node, or nil. The PID may be nil.
 func (q *requests) own(sender *actor.PID) *request.Request {
 	if c, ok := protoactor.Bound(sender).(*call); ok {
@@ -121,7 +126,7 @@ func (q *requests) arrived(from *endpoint.Endpoint, sender *actor.PID) *actor.PI
 		return protoactor.Bind(sender, newForeignRequest(q.node.peer(sender.Address), sender.Id, from.Address() != sender.Address))
 	}
 	if r := q.own(sender); r != nil {
-		if r.Arrived(); announcesReturns(from) {
+		if r.Arrived(); reportsCopies(from) {
 			r.Returned()
 		}
 	}

@@ -14,6 +14,8 @@ type Session interface{ Address() string }
 type Carrier interface {
 	// Session returns the session that has accepted the message, or nil if none has yet.
 	Session() Session
+	// Reports reports whether there is a session, and its node says where it sends copies and when it has none left.
+	Reports() bool
 }
 
 // Hop is where a forwarding node has sent a copy.
@@ -31,6 +33,12 @@ type leg struct {
 }
 
 func (l *leg) on(s Session) bool { return l.carrier != nil && l.carrier.Session() == s }
+
+// awaitsReport reports whether a node that has got a copy from this one has more to say about it. The count of copies means nothing until
+// then, because a third node's failure can overtake the announcement of that node's copy, and of others.
+func (r *Request) awaitsReport() bool {
+	return slices.ContainsFunc(r.legs, func(l leg) bool { return l.carrier != nil && l.carrier.Reports() })
+}
 
 func (r *Request) addLeg(l leg) {
 	if r.legs == nil {

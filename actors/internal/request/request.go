@@ -64,7 +64,7 @@ func (r *Request) update(change func()) {
 		return
 	}
 	change()
-	ended := r.copies <= 0 && (r.cause != nil || r.role >= ForeignCall)
+	ended := r.copies <= 0 && (r.cause != nil || r.role >= ForeignCall) && !r.awaitsReport()
 	r.ended = ended
 	r.mu.Unlock()
 	if ended {

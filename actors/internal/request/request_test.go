@@ -17,8 +17,9 @@ type node string
 
 func (n node) Address() string  { return string(n) }
 func (n node) Session() Session { return n }
+func (n node) Reports() bool    { return n != old }
 
-const b, c = node("b"), node("c")
+const b, c, old = node("b"), node("c"), node("an old release")
 
 // run is one order of a scenario's events.
 type run struct {
@@ -55,6 +56,9 @@ var events = map[string]func(*run){
 
 	"to b":         func(r *run) { r.Sent(b) },
 	"to c":         func(r *run) { r.Sent(c) },
+	"to old":       func(r *run) { r.Sent(old) },
+	"b copies":     func(r *run) { r.Forwarded(b, Hop{3, "d"}) },
+	"absent at d":  func(r *run) { r.DropAt(node("d"), actor.ErrDeadLetter) },
 	"absent at b":  func(r *run) { r.DropAt(b, actor.ErrDeadLetter) },
 	"absent at c":  func(r *run) { r.DropAt(c, actor.ErrDeadLetter) },
 	"b forwards":   func(r *run) { r.Forwarded(b, Hop{1, "c"}) },
@@ -122,6 +126,10 @@ var scenarios = map[string]struct {
 	"returned copy of several":   {seq{"to b"}, []seq{{"b returns", "b forwards", "b releases"}, {"returned", "absent"}}, ""},
 	"session ends":               {seq{"to b"}, []seq{{"b ends"}, {"c ends"}}, "unknown"},
 	"absent behind a gateway":    {seq{"to b"}, []seq{{"b forwards", "b releases"}, {"absent at c"}}, "unknown"},
+	"gateway broadcasts":         {seq{"to b"}, []seq{{"b forwards", "b copies", "b releases"}, {"absent at c"}}, ""},
+	"gateway's copies all fail":  {seq{"to b"}, []seq{{"b forwards", "b copies", "b releases"}, {"absent at c"}, {"absent at d"}}, "unknown"},
+	"gateway keeps a copy":       {seq{"to b"}, []seq{{"b forwards"}, {"absent at c"}}, ""},
+	"old gateway":                {seq{"to old"}, []seq{{"absent at c"}}, "unknown"},
 	"gateway leaves":             {seq{"to b"}, []seq{{"b forwards", "b releases", "b loses node", "b ends"}}, ""},
 	"gateway dies in a handler":  {seq{"to b"}, []seq{{"b forwards", "b ends"}}, ""},
 	"worker is lost":             {seq{"to b"}, []seq{{"b forwards", "b releases", "b loses c"}, {"c ends"}}, "unknown"},
