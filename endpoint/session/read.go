@@ -143,8 +143,8 @@ func (r *frameReader) expectsMore(delivers bool) bool {
 	if delivers || g.timer.messagesInFlight() {
 		return r.call.bytes <= pollMessageBytes && out.inFlight <= pollMessageBytes && out.bulk == 0 && !g.payloads.arriving()
 	}
-	onlyReplies := out.chunks == 0 // our bulk is replies to gets, and the peer sends the next request as each arrives
-	return max(r.call.opSize, g.payloads.current.opSize()) <= pollOpSize && out.inFlight <= pollOpBytes && (out.bulk == 0 || onlyReplies)
+	onlyReplies := out.chunks == 0 // our large operations are replies to gets, and the peer sends the next request as each arrives
+	return max(r.call.opSize, g.payloads.current.opSize()) <= pollOpSize && out.inFlight <= pollOpBytes && (out.large == 0 || onlyReplies)
 }
 
 // end finishes the read: its frames count as applied, and whatever waited for it goes on. empty says that the socket had no bytes.

@@ -89,6 +89,30 @@ func TestReaderPollsOnlyAfterLightTraffic(t *testing.T) {
 	}
 }
 
+// Callers that wait for a few pages each do not make the rail busy.
+func TestReaderPollsForTheAckOfAPageInFlight(t *testing.T) {
+	regions := newTable()
+	region, err := regions.Register(make([]byte, 1<<20), rma.RemoteWrite)
+	require.NoError(t, err)
+	for size, soon := range map[int]bool{4 << 10: true, 32 << 10: false} {
+		p, key := newPair(t, regions), region.Key()
+		put := func() {
+			p.s[0].Start(p.now, &Op{Kind: Put, Region: key.Region(), Token: key.Token(), Data: make([]byte, size)})
+			p.carryOut(0)
+		}
+		put()
+		require.True(t, p.move(0))
+		put()
+		var plan rma.Gather
+		require.True(t, p.g[0].Fill(p.now, &plan))
+		require.NoError(t, p.g[0].Wrote(p.now, &plan, plan.Size()))
+		require.True(t, p.move(1))
+		var next rma.Scatter
+		require.NoError(t, p.g[0].Want(p.now, &next))
+		require.Equal(t, soon, next.Soon, size)
+	}
+}
+
 // An Ack frees capacity on a full lane. The reader then writes queued small puts itself, but leaves bulk to the writer.
 func TestReaderWritesOnlySmallOperationsInline(t *testing.T) {
 	regions := newTable()
