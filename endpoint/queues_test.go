@@ -118,3 +118,22 @@ func TestRailStaysFullWhenItsDelayChanges(t *testing.T) {
 		assert.Less(t, latency, 3*time.Millisecond, "the queue is short again")
 	})
 }
+
+// A stream's first bytes are messages, and its window keeps its puts below the limit of a rail whose rate is known by then.
+func TestQueuesAreShortBehindBulkThatNeverFillsARail(t *testing.T) {
+	const rate, trip = 125e6, 200 * time.Microsecond
+	virtually(t, func(t *testing.T) {
+		bd := virtualBed(t, bedSpec{})
+		bd.shape(rate, trip)
+		key, data := bd.b.register(t, 16<<10, rma.RemoteWrite).Key(), make([]byte, 16<<10)
+		for range 1000 {
+			bd.ab.StartPut(key, 0, data)
+		}
+		require.NoError(t, bd.ab.Flush(t.Context()))
+		load := startMixedLoad(t, bd, 64<<10)
+		load.measure(100 * time.Millisecond)
+		latency, got := load.measure(100 * time.Millisecond)
+		assert.Less(t, latency, trip+2*time.Millisecond)
+		assert.Greater(t, got, 1.9*rate)
+	})
+}

@@ -61,26 +61,35 @@ type round struct {
 	bytes    uint64
 	endsWith uint64 // outstanding.ackedBytes at its end
 	chunk    uint64 // the size of its chunks
-	full     bool   // the lane had reached its limit, so a low rate is not for lack of data
+	full     bool   // the lane had enough in flight, so a low rate is not for lack of data
 	gauged   bool   // that limit was the gauge's, and not the scheduler's window
 }
 
-// needed returns the bytes in flight that fill the path and leave a short queue if each chunk is acknowledged promptly, or 0 if that is
-// unknown. Half a round trip is added so that the rate can grow.
+// shortQueue returns the bytes in flight that fill a path and leave a short queue, if each chunk is acknowledged promptly. Half a round
+// trip is added so that the rate can grow.
+func shortQueue(rate float64, delay time.Duration) float64 {
+	return rate * (delay*3/2 + queueSlack).Seconds()
+}
+
+// needed returns shortQueue for this connection, or 0 if that is unknown.
 func (m *flightGauge) needed() float64 {
 	if m.samples == 0 {
 		return 0
 	}
-	return m.rate * (m.delay*3/2 + queueSlack).Seconds()
+	return shortQueue(m.rate, m.delay)
 }
 
 // startRound begins to time what is in flight on g, unless a round is in progress.
 func (m *flightGauge) startRound(g *Generation) {
-	if l := g.lane; m.round.at == 0 {
-		m.round = round{
-			at: g.s.now, bytes: g.out.inFlight, endsWith: g.out.ackedBytes + g.out.inFlight, chunk: l.largeChunkSize(),
-			full: g.room(largeOps) <= 0, gauged: g.s.activity.interactive(g.s.now) || m.needed() > l.path.Window(l.Rate),
-		}
+	if m.round.at != 0 {
+		return
+	}
+	l, interactive := g.lane, g.s.activity.interactive(g.s.now)
+	// A sender with a window of its own, such as a stream, can build a queue without ever reaching the lane's limit.
+	queues := interactive && l.Rate > 0 && float64(g.out.large) > shortQueue(max(l.Rate, m.rate), max(l.MinRoundTrip, m.delay))
+	m.round = round{
+		at: g.s.now, bytes: g.out.inFlight, endsWith: g.out.ackedBytes + g.out.inFlight, chunk: l.largeChunkSize(),
+		full: queues || g.room(largeOps) <= 0, gauged: interactive || m.needed() > l.path.Window(l.Rate),
 	}
 }
 
