@@ -2,5 +2,5 @@
 // they run, pass on or discard, and when they restart or stop. It works for any Props and any supervisor strategy, through hooks that
 // package protoactor attaches to an actor the first time that it matters. unhooked.go covers the mailboxes that hide their actor.
 //
-// Owner: an actor owns its Life. An Outbox runs a goroutine while it is not empty.
+// Owner: an actor owns its Life. A Queue runs a goroutine while it is not empty.
 package local

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"runtime"
-	"sync"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -21,8 +20,8 @@ const (
 	queuePause  = 10 * time.Millisecond
 )
 
-// Pause returns how long a queue waits for a mailbox that it has found full that many times before.
-func Pause(times int) time.Duration { return min(firstPause<<min(times, 16), queuePause) }
+// pause returns that interval, without its limit, for a mailbox that was found full that many times before.
+func pause(times int) time.Duration { return firstPause << min(times, 16) }
 
 // Send sends a message from the root context to a PID of this system, under the rules of PostWithin.
 func Send(ctx context.Context, wait bool, system *actor.ActorSystem, to *actor.PID, message any) error {
@@ -54,7 +53,7 @@ func PostWithin(ctx context.Context, wait bool, id string, process actor.Process
 			continue
 		}
 		select {
-		case <-time.After(min(Pause(times), callerPause)):
+		case <-time.After(min(pause(times), callerPause)):
 		case <-ctx.Done():
 			return fmt.Errorf("the mailbox of %s is full: %w: %w", id, rma.ErrWindowFull, ctx.Err())
 		}
@@ -80,54 +79,38 @@ func tryPost(p *actor.ActorProcess, box protoactor.Mailbox, post func()) bool {
 
 // Outbox posts messages to one process in order, and never blocks its caller. The zero value is ready for use.
 type Outbox struct {
-	mu sync.Mutex
-	// Owner of the rest: mu.
-	queue   []any // at most one for each operation that the application has started
-	running bool
+	queue Queue[any] // at most one message for each operation that the application has started
 }
 
 // Post posts a message, or queues it if the process could block. If that is an actor that stops first, the message is a dead letter.
 func (o *Outbox) Post(system *actor.ActorSystem, pid *actor.PID, p actor.Process, message any) {
-	prompt := protoactor.Prompt(p)
-	o.mu.Lock()
-	if prompt && !o.running {
-		o.mu.Unlock()
+	if protoactor.Prompt(p) && !o.queue.Busy() {
 		p.SendUserMessage(pid, message)
 		return
 	}
-	defer o.mu.Unlock()
-	if o.queue = append(o.queue, message); !o.running {
-		o.running = true
-		go o.run(system, pid, p)
-	}
+	o.queue.Add(&outboxSink{system, pid, p}, message, AsUser)
 }
 
-func (o *Outbox) run(system *actor.ActorSystem, pid *actor.PID, p actor.Process) {
-	for {
-		o.mu.Lock()
-		if o.running = len(o.queue) > 0; !o.running {
-			o.queue = nil
-			o.mu.Unlock()
-			return
-		}
-		message := o.queue[0]
-		o.queue[0], o.queue = nil, o.queue[1:]
-		o.mu.Unlock()
-		postWaiting(system, pid, p, message)
-	}
+type outboxSink struct {
+	system  *actor.ActorSystem
+	pid     *actor.PID
+	process actor.Process
 }
 
-func postWaiting(system *actor.ActorSystem, pid *actor.PID, p actor.Process, message any) {
-	defer contain(system, pid)
-	if a, ok := p.(*actor.ActorProcess); ok {
-		for box, times := protoactor.MailboxOf(a), 0; box.Full() && !Gone(system, pid.Id, a); times++ {
-			time.Sleep(Pause(times))
-		}
-		if Gone(system, pid.Id, a) {
-			p = system.DeadLetter
-		}
+// Full implements Sink.
+func (s *outboxSink) Full() (full bool, limit int) {
+	a, ok := s.process.(*actor.ActorProcess)
+	return ok && protoactor.MailboxOf(a).Full() && !Gone(s.system, s.pid.Id, a), 0
+}
+
+// Take implements Sink.
+func (s *outboxSink) Take(message any, _ Disposition) {
+	defer contain(s.system, s.pid)
+	p := s.process
+	if a, ok := p.(*actor.ActorProcess); ok && Gone(s.system, s.pid.Id, a) {
+		p = s.system.DeadLetter
 	}
-	p.SendUserMessage(pid, message)
+	p.SendUserMessage(s.pid, message)
 }
 
 // contain is deferred. It recovers a panic in a custom mailbox, which costs one message.

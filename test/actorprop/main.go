@@ -28,7 +28,7 @@ var mutants = []mutant{
 	{"reader-blocks", "internal/protoactor/mailbox.go", "== 0 && concurrent", "== 0 && (concurrent || true)"},
 	{"router-escapes", "actors/internal/flow/recipient.go", "n += routee.unprocessed()", "_ = routee"},
 	{"notify-escapes", "internal/outbound/notification.go", "n.entry.cost); why != nil", "n.entry.cost); why != nil && false"},
-	{"drop-leaks-credit", "actors/internal/flow/relay.go", "if action == relayDrop {", "if action == relayDrop {\nl.Posted(-1)"},
+	{"drop-leaks-credit", "actors/internal/flow/relay.go", "if as == local.Dropped {", "if as == local.Dropped {\nr.inlet.Posted(-1)"},
 }
 
 var violation = regexp.MustCompile(`VIOLATION: .*`)

@@ -6,6 +6,7 @@ import (
 	"railyard/endpoint"
 	"railyard/endpoint/session"
 	"railyard/internal/hostapi"
+	"railyard/internal/local"
 )
 
 // Admit charges the messages to their target's inlet. The caller posts them to a prompt recipient; for any other, the relay has them.
@@ -17,7 +18,7 @@ func (t *Table) Admit(from *endpoint.Endpoint, of []*session.Delivery, messages 
 	var done refunds
 	if !to.prompt {
 		for i, d := range of {
-			l.enqueue(&l.relay.user, relayed{message: messages[i], id: target.S, from: a.in, sender: d.Sender, typ: d.Type})
+			l.relay.add(relayed{message: messages[i], id: target.S, from: a.in, sender: d.Sender, typ: d.Type}, local.AsUser)
 		}
 	} else if due {
 		done = l.recent.settle(l.pending(), make(refunds, 0, 2))

@@ -4,8 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/asynkron/protoactor-go/actor"
-
 	"railyard/internal/backlog"
 	"railyard/snapshot"
 )
@@ -51,15 +49,4 @@ func (l *Inlet) Senders() []snapshot.Sender {
 		}
 	}
 	return slices.Collect(maps.Values(parts))
-}
-
-// reportLoss reports a peer's message that the relay is about to turn into a dead letter.
-func (m relayed) reportLoss(to *Recipient, action relayAction) {
-	switch {
-	case m.from == nil:
-	case action == relayDrop:
-		to.node.Dropped(m.from.address, m.id, actor.UnwrapEnvelopeSender(m.message), snapshot.LostMailboxFull, nil)
-	case to.id == deadLetterID || to.gone():
-		to.node.Dropped(m.from.address, m.id, actor.UnwrapEnvelopeSender(m.message), snapshot.LostNoActor, nil)
-	}
 }

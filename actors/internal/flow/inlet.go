@@ -152,7 +152,7 @@ func (l *Inlet) retire(age int) bool {
 	if l.unused += age; l.to == nil {
 		return true
 	}
-	if l.listed || l.relay != nil && l.relay.running || l.unused < unusedSweeps && !l.to.gone() {
+	if l.listed || l.relay != nil && l.relay.queue.Busy() || l.unused < unusedSweeps && !l.to.gone() {
 		return false
 	}
 	l.to, l.relay, l.lagging, l.recent, l.inline[0] = nil, nil, nil, charges{}, charge{}

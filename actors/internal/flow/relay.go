@@ -1,122 +1,66 @@
 package flow
 
 import (
-	"runtime"
-	"time"
+	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/endpoint/session"
 	"railyard/internal/local"
+	"railyard/snapshot"
 )
 
-// relay queues the messages for a recipient that can block whoever posts to it, so that a rail's reader never waits. The messages keep
-// their credit while they are here. Like a mailbox, it runs a goroutine while it is not empty.
-//
-// Owner: inlet.mu.
+// relay posts to a recipient that could block a rail's reader. The messages keep their credit while they are queued.
 type relay struct {
-	user, system []relayed
-	serial       uint64
-	running      bool
+	queue local.Queue[relayed]
+	inlet *Inlet
+	to    *Recipient
 }
 
 type relayed struct {
 	message any
 	id      string // as addressed
-	serial  uint64
-	// For the report of a panic. They are nil for a message of this node.
+	// For the report of a loss. They are nil for a message of this node.
 	from        *inflow
 	sender, typ *session.Name
 }
 
-// A relay that finds the mailbox full yields relaySpins times, and then sleeps for growing periods.
-const relaySpins = 16
+func (r *relay) add(m relayed, as local.Disposition) { r.queue.Add(r, m, as) }
 
-// enqueue appends a message to one of the relay's queues. Called with the lock held.
-func (l *Inlet) enqueue(queue *[]relayed, m relayed) {
-	l.relay.serial++
-	m.serial = l.relay.serial
-	*queue = append(*queue, m)
-	if !l.relay.running {
-		l.relay.running = true
-		go l.runRelay(l.to)
+// Full implements local.Sink. The relay drops for a dropping mailbox, because protoactor's own drop is silent and leaves it spinning.
+func (r *relay) Full() (full bool, limit int) {
+	if r.to.findRoutees(); r.to.box.Dropping {
+		limit = r.to.box.Capacity()
 	}
+	return r.to.full(), limit
 }
 
-type relayAction uint8
-
-const (
-	relayEnd relayAction = iota
-	relayWait
-	relayUser
-	relaySystem
-	relayDrop
-)
-
-func shift(queue *[]relayed) relayed {
-	m := (*queue)[0]
-	(*queue)[0] = relayed{}
-	*queue = (*queue)[1:]
-	return m
-}
-
-// nextRelayed returns the next message in order of arrival. System messages pass user messages that wait for a full mailbox.
-func (l *Inlet) nextRelayed(full, patient bool) (relayed, relayAction) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	switch q := l.relay; {
-	case len(q.system) > 0 && (len(q.user) == 0 || full || q.system[0].serial < q.user[0].serial):
-		return shift(&q.system), relaySystem
-	case len(q.user) == 0:
-		*q = relay{}
-		return relayed{}, relayEnd
-	case !full:
-		return shift(&q.user), relayUser
-	case !patient && l.to.box.Dropping && len(q.user) > l.to.box.Capacity():
-		// Protoactor's own drop is silent, and leaves the mailbox spinning.
-		return shift(&q.user), relayDrop
-	}
-	return relayed{}, relayWait
-}
-
-func (l *Inlet) runRelay(to *Recipient) {
-	for waits := 0; ; {
-		to.findRoutees()
-		m, action := l.nextRelayed(to.full(), waits < relaySpins)
-		switch action {
-		case relayEnd:
-			return
-		case relayWait:
-			if waits++; waits <= relaySpins {
-				runtime.Gosched()
-			} else {
-				time.Sleep(local.Pause(waits - relaySpins))
-			}
-		case relayUser:
-			waits = 0
-			fallthrough
-		default:
-			l.forward(to, m, action)
-		}
-	}
-}
-
-func (l *Inlet) forward(to *Recipient, m relayed, action relayAction) {
-	n := to.node
+// Take implements local.Sink.
+func (r *relay) Take(m relayed, as local.Disposition) {
+	n := r.to.node
 	defer func() {
 		if value := recover(); value != nil {
 			m.blame(n, value)
 		}
 	}()
-	if action == relaySystem {
-		to.sendSystem(m.id, m.message)
+	if as == local.AsSystem {
+		r.to.sendSystem(m.id, m.message)
 		return
 	}
-	defer l.Posted(1)
-	m.reportLoss(to, action)
-	if action == relayDrop {
+	defer r.inlet.Posted(1)
+	if as == local.Dropped {
+		m.reportLoss(n, snapshot.LostMailboxFull)
 		n.System.DeadLetter.SendUserMessage(n.System.NewLocalPID(m.id), m.message)
 		return
 	}
-	to.Send(m.id, m.message)
+	if r.to.id == deadLetterID || r.to.gone() {
+		m.reportLoss(n, snapshot.LostNoActor)
+	}
+	r.to.Send(m.id, m.message)
+}
+
+func (m relayed) reportLoss(n *Node, cause snapshot.LossCause) {
+	if m.from != nil {
+		n.Dropped(m.from.address, m.id, actor.UnwrapEnvelopeSender(m.message), cause, nil)
+	}
 }
 
 // blame reports a panic, and refuses the message if its session is still there to be told.

@@ -13,6 +13,7 @@ import (
 	"railyard/endpoint"
 	"railyard/endpoint/session"
 	"railyard/internal/inbound"
+	"railyard/internal/local"
 	"railyard/internal/protoactor"
 	"railyard/snapshot"
 )
@@ -107,7 +108,7 @@ func (t *Table) lock(id string) *Inlet {
 			l.lagging = new(lagging)
 		}
 		if !l.to.prompt {
-			l.relay = new(relay)
+			l.relay = &relay{inlet: l, to: l.to}
 		}
 		l.mu.Lock()
 		if t.replace(id, old, l) {
@@ -267,7 +268,7 @@ func (t *Table) PostSystem(id string, message any) {
 	l := t.lock(t.node.LocalID(id))
 	to := l.to
 	if !to.prompt {
-		l.enqueue(&l.relay.system, relayed{message: message, id: id})
+		l.relay.add(relayed{message: message, id: id}, local.AsSystem)
 	}
 	l.mu.Unlock()
 	if to.prompt {
@@ -291,7 +292,7 @@ func (t *Table) PostUser(id string, message any) {
 	to := l.to
 	if !to.prompt {
 		l.taken++
-		l.enqueue(&l.relay.user, relayed{message: message, id: id})
+		l.relay.add(relayed{message: message, id: id}, local.AsUser)
 	}
 	l.mu.Unlock()
 	if to.prompt {
