@@ -110,13 +110,16 @@ func (c Cell) start(side string, on Host) (*talk, error) {
 		on.Within = func(create func() error) error { return create() }
 	}
 	program := child.Program{Path: c.Program, Env: env, Stderr: c.Stderr}
-	if c.Spec.OneCPU {
-		program.Path, program.Args = "taskset", []string{"-c", "0", c.Program}
-	}
 	var p *child.Process
-	if err := on.Within(func() (err error) {
+	create := func() (err error) {
 		p, err = program.Start()
 		return err
+	}
+	if err := on.Within(func() error {
+		if c.Spec.OneCPU {
+			return onOneCPU(create)
+		}
+		return create()
 	}); err != nil {
 		return nil, fmt.Errorf("%s: %w", c.Program, err)
 	}
