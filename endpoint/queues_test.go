@@ -125,9 +125,9 @@ func TestQueuesAreShortBehindBulkThatNeverFillsARail(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		bd := virtualBed(t, bedSpec{})
 		bd.shape(rate, trip)
-		key, data := bd.b.register(t, 16<<10, rma.RemoteWrite).Key(), make([]byte, 16<<10)
-		for range 1000 {
-			bd.ab.StartPut(key, 0, data)
+		key, data := bd.b.register(t, 1000*16<<10, rma.RemoteWrite).Key(), make([]byte, 16<<10)
+		for i := range uint64(1000) {
+			bd.ab.StartPut(key, i*16<<10, data)
 		}
 		require.NoError(t, bd.ab.Flush(t.Context()))
 		load := startMixedLoad(t, bd, 64<<10)
