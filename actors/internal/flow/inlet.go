@@ -1,6 +1,7 @@
 package flow
 
 import (
+	"math/bits"
 	"sync"
 	"sync/atomic"
 
@@ -11,7 +12,7 @@ import (
 // Inlet tracks the credit that the messages of all peers to one local process hold, until it has processed them.
 type Inlet struct {
 	table     *Table
-	footprint footprint
+	footprint footprint // written under mu, and read only by package prefetch
 	// placed counts the taken messages that are in the mailbox, or never will be.
 	placed atomic.Int64
 
@@ -51,6 +52,10 @@ func (l *Inlet) lock() bool {
 
 // take charges messages to the inlet, and reports whether it is time to settle. posted must follow. Called with the lock held.
 func (l *Inlet) take(a *account, run []*session.Delivery) (due bool) {
+	// An actor's hooks and queues appear with use, so the footprint is renewed whenever the count of messages doubles.
+	if n := uint64(l.taken); n > 1 && bits.Len64(n) != bits.Len64(n+uint64(len(run))) {
+		l.footprint = footprintOf(l.to)
+	}
 	var total charge
 	for _, d := range run {
 		size := uint64(len(d.Payload) + len(d.Headers) + session.MessageOverhead)

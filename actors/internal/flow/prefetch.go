@@ -12,14 +12,26 @@ import (
 // Group is how many messages Prefetch takes.
 const Group = 8
 
-// footprint holds the addresses that delivering to a process touches. They keep nothing alive.
+// footprint holds the addresses that delivering to a process touches, up to the first zero. They keep nothing alive.
 type footprint [3 + protoactor.FootprintSize]uintptr
 
-func footprintOf(r *Recipient) footprint {
-	f := footprint{address(r), address(&r.prompt), address(r.actor)}
-	box := r.box.Footprint()
-	copy(f[3:], box[:])
+func footprintOf(r *Recipient) (f footprint) {
+	lines := append(make([]uintptr, 0, len(f)), address(r), address(&r.prompt), address(r.actor))
+	if own := r.Inbox(); own != nil {
+		lines = own.appendFootprint(lines)
+	}
+	copy(f[:], r.box.AppendFootprint(lines))
 	return f
+}
+
+func (b *Inbox) appendFootprint(lines []uintptr) []uintptr {
+	lines = append(lines, address(b), address(&b.mu), address(&b.taken), address(&b.suspended))
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.idle && cap(b.user) > 0 && cap(b.taken) > 0 {
+		lines = append(lines, address(unsafe.SliceData(b.user)), address(unsafe.SliceData(b.taken)))
+	}
+	return lines
 }
 
 func address[T any](p *T) uintptr { return uintptr(unsafe.Pointer(p)) }

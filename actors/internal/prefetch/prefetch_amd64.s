@@ -8,8 +8,11 @@ TEXT ·Lines(SB), NOSPLIT, $0-24
 next:
 	DECQ       CX
 	JS         done
-	MOVQ       (SI)(CX*8), AX
+	MOVQ       (SI), AX
+	TESTQ      AX, AX
+	JZ         done
 	PREFETCHT0 (AX)
+	ADDQ       $8, SI
 	JMP        next
 
 done:
