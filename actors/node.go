@@ -48,7 +48,7 @@ var ErrProtoactor = errors.New("actors: unsupported protoactor-go version (use t
 //   - Messages: [Node.Address], [Node.Send], [Node.Ask], [Node.AddPeer]
 //   - Remote actors: [Node.Spawn], [Node.SpawnNamed], [Node.SpawnLinked]
 //   - Puts and gets: [Node.NewPool], [Node.Put], [Node.Get], [Node.PutV], [Node.GetV]
-//   - Lower-level: [Node.AskAsync], [Node.Register], [Node.Ref], [Node.Alloc], [Node.Free], [Node.Connect]
+//   - Lower-level: [Node.AskAsync], [Node.Register], [Node.Ref], [Node.Alloc], [Node.Free], [Node.Connect], [Node.Encode], [Node.Decode]
 //   - Streams: [Node.Listen], [Node.Dial]
 //   - Operations: [Node.Events], [Node.Snapshot], [Node.Flow], [Node.Memory], [Node.Drain], [Node.Shutdown]
 //
@@ -284,6 +284,9 @@ func (n *Node) outward(pid *actor.PID) *actor.PID {
 // Address returns the address in this node's PIDs.
 func (n *Node) Address() string { return n.address }
 
+// ActorSystem returns the actor system that was passed to [Start].
+func (n *Node) ActorSystem() *actor.ActorSystem { return n.system }
+
 // Events returns the node's stream of rail, NIC and endpoint events.
 func (n *Node) Events() *rail.Events { return n.events }
 
@@ -294,7 +297,7 @@ func (n *Node) Events() *rail.Events { return n.events }
 // [Config.MaxPeers], the error comes at once and wraps [rma.ErrLimit]. Messages wait for a full peer for [Config.OutageLimit].
 func (n *Node) Connect(ctx context.Context, address string) (*endpoint.Endpoint, error) {
 	if n.isLocal(address) {
-		return nil, fmt.Errorf("connecting to %q, which is this node itself: %w", address, rma.ErrNoRoute)
+		return nil, fmt.Errorf("connecting to %q, which is this node itself: %w", address, endpoint.ErrOwnAddress)
 	}
 	if n.ctx.Err() != nil {
 		return nil, fmt.Errorf("connecting to %q: %w", address, rma.ErrShutdown)

@@ -118,6 +118,23 @@ func (c *Cluster) Partition(nodes ...int) {
 	}
 }
 
+// Separate silently stops all traffic between two nodes, until Heal. Both still reach the others.
+func (c *Cluster) Separate(a, b int) {
+	for from := range c.rails {
+		for to := range c.rails {
+			c.network.Wire(c.Address(a, from), c.Address(b, to)).BlackHole(railtest.Both)
+		}
+	}
+}
+
+// Limit sets the bytes per second that each rail of a node sends and receives, with all peers together. 0: no limit. It outlasts Heal
+// and Restart.
+func (c *Cluster) Limit(node, send, receive int) {
+	for rail := range c.rails {
+		c.network.Limit(c.Address(node, rail), send, receive)
+	}
+}
+
 // Heal ends every cut and partition.
 func (c *Cluster) Heal() {
 	for node := range len(c.nodes) {

@@ -1,6 +1,8 @@
 package actorstest_test
 
 import (
+	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -64,5 +66,37 @@ func TestStopKillAndRestart(t *testing.T) {
 		c.Restart(1)
 		took, _ := ends(func() { c.Kill(1) })
 		require.GreaterOrEqual(t, took, actors.DefaultOutageLimit)
+	})
+}
+
+func TestSeparatedNodesReachTheOthers(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := actorstest.New(t, 3, actorstest.Setup(spawnEcho))
+		c.Separate(1, 2)
+		require.NoError(t, ping(c, 0, 1))
+		require.NoError(t, ping(c, 2, 0))
+		require.Error(t, ping(c, 1, 2))
+	})
+}
+
+func TestPeersShareALimitedNIC(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		const size = 1 << 20
+		c := actorstest.New(t, 3, actorstest.Rails(1))
+		c.Limit(0, size, size/2)
+		region, err := c.Node(0).Register(make([]byte, 2*size), rma.RemoteRead|rma.RemoteWrite)
+		require.NoError(t, err)
+		seconds := func(transfer func(*actors.Node, context.Context, rma.Ref, uint64, []byte, ...rma.Option) error) float64 {
+			began, results := time.Now(), make(chan error)
+			for i := range 2 {
+				go func() {
+					results <- transfer(c.Node(i+1).Node, t.Context(), c.Node(0).Ref(region), uint64(i*size), make([]byte, size))
+				}()
+			}
+			require.NoError(t, errors.Join(<-results, <-results))
+			return time.Since(began).Seconds()
+		}
+		require.InDelta(t, 2, seconds((*actors.Node).Get), 0.2)
+		require.InDelta(t, 4, seconds((*actors.Node).Put), 0.4)
 	})
 }

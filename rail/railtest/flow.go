@@ -139,15 +139,17 @@ func (f *flow) putAfter(before func(), bufs ...[]byte) (int, error) {
 // launch sends the last n bytes on their way.
 func (f *flow) launch(n int) {
 	way := &f.cable.way[f.way]
-	if !way.stalled && way.rate == 0 && way.delay == 0 && len(f.marks) == 0 && !f.deaf {
+	out, in := &f.cable.ports[f.way].send, &f.cable.ports[1-f.way].receive
+	rate := in.limit(out.limit(way.rate))
+	if !way.stalled && rate == 0 && way.delay == 0 && len(f.marks) == 0 && !f.deaf {
 		f.arrived = f.written
 		signal(f.readable)
 		return
 	}
 	now := time.Now()
-	piece := n
-	if way.rate > 0 {
-		piece = min(max(1<<10, way.rate/200), 16<<10) // up to 5 ms of the rate: bytes trickle in, as they would from a card
+	piece, short := n, n <= packet
+	if rate > 0 {
+		piece = min(max(1<<10, rate/200), 16<<10) // up to 5 ms of the rate: bytes trickle in, as they would from a card
 	}
 	for n > 0 {
 		step := min(piece, n)
@@ -158,7 +160,7 @@ func (f *flow) launch(n int) {
 		if way.rate > 0 {
 			way.busy = way.busy.Add(time.Duration(step) * time.Second / time.Duration(way.rate))
 		}
-		f.push(mark{end: f.written - uint64(n), at: way.busy.Add(way.delay)})
+		f.push(mark{end: f.written - uint64(n), at: in.pass(step, short, now, out.pass(step, short, now, way.busy)).Add(way.delay)})
 	}
 	f.arrive()
 }

@@ -32,6 +32,7 @@ type Network struct {
 	mu        sync.Mutex
 	listeners map[string]*listener
 	cables    map[[2]string]*cable
+	ports     map[string]*port
 	lastPort  int
 }
 
@@ -47,6 +48,7 @@ func NewNetwork(opts ...Option) *Network {
 		buffer:    DefaultBuffer,
 		listeners: make(map[string]*listener),
 		cables:    make(map[[2]string]*cable),
+		ports:     make(map[string]*port),
 		lastPort:  40000,
 	}
 	for _, opt := range opts {
@@ -75,7 +77,7 @@ func (n *Network) cable(a, b string) (c *cable, flipped bool) {
 	defer n.mu.Unlock()
 	c = n.cables[ends]
 	if c == nil {
-		c = &cable{mended: make(chan struct{})}
+		c = &cable{mended: make(chan struct{}), ports: [2]*port{n.portOf(ends[0]), n.portOf(ends[1])}}
 		n.cables[ends] = c
 	}
 	return c, flipped

@@ -91,6 +91,7 @@ func (w Wire) Cut() { w.cut(syscall.ENETDOWN, syscall.EHOSTUNREACH) }
 type cable struct {
 	mu     sync.Mutex
 	way    [2]faults // from the lesser host to the greater, and back
+	ports  [2]*port  // of the lesser host and the greater
 	zombie bool
 	dials  error // what a dial gets; nil: it is let through
 	pairs  []*pair
