@@ -161,3 +161,13 @@ func TestInstallAndRunTheCache(t *testing.T) {
 	t.Log(out)
 	require.Regexp(t, `(?s)cutting the second rail.*killing the member.*passed: `, out)
 }
+
+// Package group is copied too, which shows that it needs only exported names.
+func TestInstallAndRunTheWeights(t *testing.T) {
+	u := &user{t: t, dir: t.TempDir()}
+	out := u.sh(fmt.Sprintf(`cp %[1]q/examples/weights/*.go .; mkdir group; cp %[1]q/group/*.go group; rm *_test.go group/*_test.go
+		sed -i 's|"railyard/group"|"weights/group"|' *.go
+		go mod init weights; go mod edit -require railyard@v0.0.0 -replace railyard=%[1]q; go mod tidy; go run .`, current.dir))
+	t.Log(out)
+	require.Regexp(t, `(?s)cutting the second rail.*rank 2 is back.*killing.*rank 1 is back.*passed: `, out)
+}

@@ -1,0 +1,283 @@
+package group
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"railyard/actors"
+	"railyard/rma"
+)
+
+const (
+	// maxInline is the most data that travels inside each member's offer, which saves the round trips of a get.
+	maxInline = 16 << 10
+	// pollEvery is the time between polls of a member that has not finished. Each member of the group adds a millisecond.
+	pollEvery = 40 * time.Millisecond
+	// abandonAfter is how long a broadcast waits for a silent node.
+	abandonAfter = 1500 * time.Millisecond
+)
+
+// Broadcast makes a message, which may be nil, and the memory of the refs the group's current version. Each member gets it as a
+// [*Version], and so does one that starts later, before it is live. Nodes pass the memory on while they receive it, so this one sends it
+// about once. The message, and up to 16 KiB of memory, go to each member separately.
+//
+// Concurrent broadcasts take turns. Each first copies the message and the memory, and keeps that copy until the next version. If this
+// fails, nothing changes. Whatever the result, the caller may reuse both afterwards.
+//
+// It then waits until each member has handled the version or failed, and returns nil or their [Errors]:
+//
+//   - rma.ErrOutcomeUnknown: ctx or the member has ended, or only nodes that have been silent for 1.5 s were left ([ErrSilent]).
+//     The member may have the version, and otherwise still gets it, unless a later one replaces it first.
+//   - Any other: that actor does not get it. Examples are rma.ErrLimit for a full pool, rma.ErrUnsupported for a kind without a [Store],
+//     and [ErrNotLive].
+func (g *Group) Broadcast(ctx context.Context, message any, refs ...rma.Ref) error {
+	return g.broadcast(ctx, 0, message, refs)
+}
+
+// BroadcastQuorum is like [Group.Broadcast], but returns as soon as quorum members have handled the version, or no longer can. In that
+// case the error wraps [ErrTooFew]. The others go on receiving it, until a later one replaces it.
+func (g *Group) BroadcastQuorum(ctx context.Context, quorum int, message any, refs ...rma.Ref) error {
+	if quorum < 1 {
+		return errQuorum
+	}
+	return g.broadcast(ctx, quorum, message, refs)
+}
+
+// publication is the owner's side of a version.
+type publication struct {
+	ctx    context.Context // ends with the group, or with the next version
+	cancel context.CancelFunc
+	offer  request
+	tail   []byte // follows the offer's line
+	inline []byte // the encoded offer, if it contains the data
+
+	// Owner of the rest: Group.mu.
+	plan    plan
+	pending map[*incarnation]bool // the members that the caller waits for
+	results tally
+	ready   chan struct{} // closed when the results are decided
+}
+
+// settle records a member's result, and reports whether the caller was waiting for it.
+func (p *publication) settle(in *incarnation, err error) bool {
+	if !p.pending[in] {
+		return false
+	}
+	before := p.results.decided(len(p.pending))
+	delete(p.pending, in)
+	if p.results.add(in.rank.Rank, err); !before && p.results.decided(len(p.pending)) {
+		close(p.ready)
+	}
+	return true
+}
+
+func (g *Group) broadcast(ctx context.Context, quorum int, message any, refs []rma.Ref) error {
+	select {
+	case g.broadcasting <- struct{}{}:
+		defer func() { <-g.broadcasting }()
+	case <-ctx.Done():
+		return fmt.Errorf("group: nothing was broadcast: %w", ctx.Err())
+	}
+	p := &publication{pending: make(map[*incarnation]bool), results: tally{quorum: quorum, failed: Errors{}}, ready: make(chan struct{})}
+	p.ctx, p.cancel = context.WithCancel(g.ctx)
+	size, err := g.snapshot(ctx, p, message, refs)
+	if err == nil {
+		err = g.publish(p, size)
+	}
+	if err != nil {
+		p.cancel()
+		return fmt.Errorf("group: nothing was broadcast: %w", cmp.Or(g.Err(), err))
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for members := len(p.pending); len(p.pending) > 0; {
+		cause := ctx.Err()
+		if p.results.decided(len(p.pending)) {
+			cause = context.Canceled
+		} else if len(p.pending) < members && p.allSilent() { // if none has finished, this node may be the one that is cut off
+			cause = ErrSilent
+		}
+		if cause != nil {
+			for in := range p.pending {
+				p.settle(in, rma.Unknown(cause))
+			}
+			break
+		}
+		g.mu.Unlock()
+		await(ctx, time.After(pollEvery), p.ready)
+		g.mu.Lock()
+	}
+	return p.results.verdict()
+}
+
+func (p *publication) allSilent() bool {
+	for in := range p.pending {
+		if !in.silentFor(abandonAfter) {
+			return false
+		}
+	}
+	return true
+}
+
+// silentFor reports whether a poll is unanswered, and nothing at all has come from the node for that long. On a slow link, a poll can wait
+// much longer behind the data. Called with the lock held.
+func (in *incarnation) silentFor(limit time.Duration) bool {
+	if in.session == nil || in.polled.IsZero() || time.Since(in.polled) < pollEvery {
+		return false
+	}
+	var received uint64
+	for _, rail := range in.session.Rails() {
+		received += rail.BytesIn
+	}
+	if received != in.received {
+		in.received, in.heard = received, time.Now()
+	}
+	return time.Since(in.heard) > limit+2*in.roundTrip
+}
+
+// snapshot copies the caller's message and memory, and returns the size of the latter. Members read only this copy.
+func (g *Group) snapshot(ctx context.Context, p *publication, message any, refs []rma.Ref) (size int, err error) {
+	if message != nil {
+		if p.tail, err = g.node.Encode(message); err != nil {
+			return 0, err
+		}
+	}
+	p.offer = request{Op: opOffer, MessageSize: len(p.tail)}
+	for _, ref := range refs {
+		p.offer.Sizes = append(p.offer.Sizes, ref.Len())
+	}
+	offsets, size, err := layout(p.offer.Sizes)
+	if err != nil {
+		return 0, err
+	}
+	fill := func(memory []byte) error {
+		for i, ref := range refs {
+			if err := g.node.Get(ctx, ref, 0, memory[offsets[i]:][:p.offer.Sizes[i]]); err != nil {
+				return fmt.Errorf("reading ref %d: %w", i, err)
+			}
+		}
+		return ctx.Err()
+	}
+	if size <= maxInline {
+		p.tail = append(p.tail, make([]byte, size)...)
+		return size, fill(p.tail[p.offer.MessageSize:])
+	}
+	pool, err := g.node.NewPool(actors.PoolConfig{Limit: size})
+	if err != nil {
+		return 0, err
+	}
+	defer pool.Close() // it lasts as long as its buffer
+	buffer, err := pool.Lease(ctx, size, rma.RemoteRead)
+	if err != nil {
+		return 0, err
+	}
+	p.offer.Origin = buffer.Ref()
+	context.AfterFunc(p.ctx, func() { _ = buffer.Release() }) // after a failure of an RDMA device, the memory stays mapped
+	return size, buffer.Use(fill)
+}
+
+// publish makes p the current version.
+func (g *Group) publish(p *publication, size int) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if err := g.Err(); err != nil {
+		return err
+	}
+	var members []*incarnation
+	for i, r := range g.ranks {
+		switch in := r.running; {
+		case r.State == Removed:
+		case in == nil || in.ctx.Err() != nil:
+			p.results.add(i, r.notLive())
+		case in.host == nil:
+			p.results.add(i, fmt.Errorf("kind %q at %s is not from group.Store.Kind: %w", g.cfg.Kind, r.Address, rma.ErrUnsupported))
+		default:
+			p.pending[in], members = true, append(members, in)
+		}
+	}
+	if p.offer.Version = g.current.offer.Version + 1; p.offer.Origin == nil {
+		p.inline = p.offer.encode(p.tail)
+	} else {
+		p.offer.MaxPiece = p.plan.start(size, members)
+	}
+	g.current.cancel()
+	g.current = p
+	return nil
+}
+
+// feed gives a member each current version, until it ends. It returns an error if the member cannot get its first one.
+func (g *Group) feed(in *incarnation, up func()) error {
+	for in.ctx.Err() == nil {
+		g.mu.Lock()
+		p, live := g.current, in.rank.State == Live
+		in.rank.running = in
+		var err error
+		if p.offer.Version > 0 && in.host != nil {
+			err = g.deliver(in, p)
+		}
+		switch {
+		case err == nil:
+			if p.settle(in, nil); !live {
+				up()
+				g.setState(in.rank, Live, nil)
+			}
+		case in.ctx.Err() != nil || p.ctx.Err() != nil || p.settle(in, err) && live:
+		case live:
+			g.node.ActorSystem().Logger().Warn("group member missed a broadcast", "kind", g.cfg.Kind, "rank", in.rank.Rank, "error", err)
+		default:
+			g.mu.Unlock()
+			return fmt.Errorf("getting version %d: %w", p.offer.Version, err)
+		}
+		g.mu.Unlock()
+		await(in.ctx, p.ctx.Done(), nil)
+	}
+	return nil
+}
+
+// deliver offers a version to a member's host, and waits for the result. Called with the lock held, which it releases meanwhile.
+func (g *Group) deliver(in *incarnation, p *publication) error {
+	ctx, cancel := context.WithCancel(in.ctx)
+	defer cancel()
+	defer context.AfterFunc(p.ctx, cancel)()
+	defer time.AfterFunc(pollEvery, func() { g.poll(ctx, in, p) }).Stop()
+	offer, encoded := p.offer, p.inline
+	if encoded == nil {
+		p.plan.add(in, 1) // one that is late must not hold up the others
+		offer.Source = p.plan.source(in)
+	}
+	g.mu.Unlock()
+	if encoded == nil {
+		encoded = offer.encode(p.tail)
+	}
+	_, err := call(ctx, g.node, in.host, encoded)
+	g.mu.Lock()
+	if err != nil {
+		p.plan.remove(func(other *incarnation) bool { return other == in })
+		return err
+	}
+	in.version = p.offer.Version
+	p.plan.observe(in, p.plan.size)
+	return nil
+}
+
+// poll tells a host its source, and the plan its progress, until ctx ends. The last poll outlasts ctx, so that a dead node is known to be
+// silent when the next broadcast begins.
+func (g *Group) poll(ctx context.Context, in *incarnation, p *publication) {
+	for interval := time.Duration(0); sleep(ctx, interval); {
+		g.mu.Lock()
+		if interval = pollEvery + time.Duration(len(g.ranks))*time.Millisecond; in.polled.IsZero() {
+			source := p.plan.source(in)
+			in.polled = time.Now()
+			g.mu.Unlock()
+			answer, err := call(in.ctx, g.node, in.host, request{Op: opPoll, Version: p.offer.Version, Source: source}.encode(nil))
+			if g.mu.Lock(); err == nil && ctx.Err() == nil {
+				in.roundTrip = min(in.roundTrip, time.Since(in.polled))
+				p.plan.observe(in, answer.Have)
+			}
+			in.polled = time.Time{}
+		}
+		g.mu.Unlock()
+	}
+}

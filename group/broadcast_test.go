@@ -1,0 +1,170 @@
+package group_test
+
+import (
+	"bytes"
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"railyard/actors"
+	"railyard/group"
+	"railyard/rma"
+)
+
+// With this rate on each of two rails, one get of bulk bytes takes about two seconds.
+const rate, bulk = 1 << 20, poolLimit
+
+func TestEachRefArrivesAsOnePart(t *testing.T) {
+	inWorld(t, 3, func(t *testing.T, w *world) {
+		g := w.live(0, 1, 2)
+		for i, sizes := range [][]int{{}, {1}, {3, 0, 4096}, {16 << 10}, {16<<10 + 1}, {70_001, 0, 1, 500_000}} {
+			var refs []rma.Ref
+			for _, size := range sizes {
+				refs = append(refs, must(w.data(byte(i), size+1).Slice(1, size)))
+			}
+			require.NoError(t, g.Broadcast(t.Context(), []byte{byte(i)}, refs...))
+			require.Len(t, w.versions, 3)
+			for range 3 {
+				v := <-w.versions
+				require.EqualValues(t, i+1, v.Number)
+				require.Len(t, v.Data, len(sizes))
+				for j, size := range sizes {
+					require.Len(t, v.Data[j], size)
+				}
+			}
+		}
+	})
+}
+
+func TestMembersOnOneNodeShareACopy(t *testing.T) {
+	inWorld(t, 2, func(t *testing.T, w *world) {
+		g := w.live(1, 1)
+		must(g.Add(w.Address(1, 1)))
+		require.NoError(t, g.Wait(t.Context(), 3))
+		require.NoError(t, w.broadcast(g, 1, poolLimit))
+		first := <-w.versions
+		for range 2 {
+			require.Same(t, &first.Data[0][0], &(<-w.versions).Data[0][0])
+		}
+	})
+}
+
+func TestAFullPoolFailsOnlyItsMember(t *testing.T) {
+	inWorld(t, 4, func(t *testing.T, w *world) {
+		g := w.live(1, 2, 3)
+		require.NoError(t, w.broadcast(g, 1, 10))
+		hog := must(w.pool(1).Lease(t.Context(), poolLimit, rma.RemoteRead))
+		var failed group.Errors
+		require.Less(t, timed(func() { require.ErrorAs(t, w.broadcast(g, 2, 600_000), &failed) }), 2*time.Second)
+		require.Len(t, failed, 1)
+		require.ErrorIs(t, failed[0], rma.ErrLimit)
+		require.ErrorContains(t, failed[0], "no room for 600000 bytes")
+		require.Equal(t, []byte{1, 2, 2}, w.fills(g))
+
+		require.NoError(t, hog.Release())
+		require.ErrorIs(t, w.broadcast(g, 3, poolLimit+1), rma.ErrLimit)
+		require.NoError(t, w.broadcast(g, 4, 600_000))
+	})
+}
+
+func TestKeepHoldsAnOldVersion(t *testing.T) {
+	inWorld(t, 2, func(t *testing.T, w *world) {
+		g := w.live(1)
+		require.NoError(t, w.broadcast(g, 1, 1<<20))
+		first := <-w.versions
+		release := must(first.Keep())
+		for fill := range byte(5) {
+			require.NoError(t, w.broadcast(g, 2+fill, 1<<20))
+		}
+		require.Equal(t, 1<<20, bytes.Count(first.Data[0], []byte{1}))
+		release()
+		release()
+		time.Sleep(time.Second)
+		require.Equal(t, 1<<20, w.pool(1).Stats().Used)
+		_, err := first.Keep()
+		require.ErrorIs(t, err, actors.ErrReleased)
+	})
+}
+
+func TestTheSenderReusesItsMemoryAfterACancel(t *testing.T) {
+	inWorld(t, 3, func(t *testing.T, w *world) {
+		w.limit(3, rate)
+		g, memory := w.live(1, 2), bytes.Repeat([]byte{1}, bulk)
+		ref := w.Node(0).Ref(must(w.Node(0).Register(memory, rma.RemoteRead)))
+		err := g.Broadcast(w.within(0), []byte{1}, ref)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.NotErrorIs(t, err, rma.ErrOutcomeUnknown)
+		require.ErrorIs(t, g.Broadcast(w.within(time.Second), []byte{1}, ref), rma.ErrOutcomeUnknown)
+		clear(memory)
+		require.Equal(t, []byte{0, 0}, w.fills(g))
+		time.Sleep(5 * time.Second)
+		require.Equal(t, []byte{1, 1}, w.fills(g))
+	})
+}
+
+func TestTheOthersBypassAMember(t *testing.T) {
+	for name, fault := range map[string]func(w *world, g *group.Group, node int){
+		"slow":     func(w *world, _ *group.Group, node int) { w.Limit(node, rate/10, rate/10) },
+		"stuck":    func(w *world, g *group.Group, node int) { w.tell(g, node-1, doSleep) },
+		"killed":   func(w *world, _ *group.Group, node int) { w.Kill(node) },
+		"cut off":  func(w *world, _ *group.Group, node int) { w.Partition(node) },
+		"isolated": func(w *world, _ *group.Group, node int) { w.Separate(node, 1+node%3); w.Separate(node, 1+(node+1)%3) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			for node := 1; node <= 2; node++ {
+				inWorld(t, 4, func(t *testing.T, w *world) {
+					w.limit(4, rate)
+					g := w.live(1, 2, 3)
+					fault(w, g, node)
+					began := time.Now()
+					err := w.broadcast(g, 1, bulk)
+					if name == "killed" || name == "cut off" {
+						require.ErrorIs(t, err, group.ErrSilent)
+						require.Less(t, time.Since(began), outageLimit/2)
+					} else {
+						require.NoError(t, err)
+					}
+					require.GreaterOrEqual(t, len(w.versions), 2)
+					for range len(w.versions) {
+						if v := <-w.versions; v.rank != node-1 {
+							require.Less(t, v.at.Sub(began), 6*time.Second)
+						}
+					}
+				})
+			}
+		})
+	}
+}
+
+func TestMembersThatCannotReachEachOtherFetchFromTheSender(t *testing.T) {
+	inWorld(t, 5, func(t *testing.T, w *world) {
+		for a := 1; a < 5; a++ {
+			for b := 1; b < a; b++ {
+				w.Separate(a, b)
+			}
+		}
+		g := w.live(1, 2, 3, 4)
+		require.Less(t, timed(func() { require.NoError(t, w.broadcast(g, 1, 1<<20)) }), 4*time.Second)
+	})
+}
+
+func TestTheSenderSendsTheDataAboutOnce(t *testing.T) {
+	inWorld(t, 5, func(t *testing.T, w *world) {
+		w.limit(5, rate)
+		g := w.live(1, 2, 3, 4)
+		for node := 1; node < 5; node++ {
+			w.Cut(node, 0) // the members have yet to meet, and this is the address in their PIDs
+		}
+		time.Sleep(time.Second)
+		require.NoError(t, w.broadcast(g, 1, bulk))
+		var sent uint64
+		for node := 1; node < 5; node++ {
+			for _, rail := range must(w.Node(0).Connect(t.Context(), w.Address(node, 0))).Rails() {
+				sent += rail.BytesOut
+			}
+		}
+		require.InDelta(t, 1.15*bulk, sent, 0.15*bulk)
+	})
+}

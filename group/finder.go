@@ -1,0 +1,77 @@
+package group
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"railyard/discovery"
+	"railyard/endpoint"
+)
+
+// followFinder keeps one goroutine for each address that is listed.
+func (g *Group) followFinder() {
+	var changed <-chan struct{}
+	if changing, ok := g.cfg.Finder.(discovery.Changing); ok {
+		changed = changing.Changed()
+	}
+	listed := make(map[string]context.CancelFunc)
+	for failing := false; g.ctx.Err() == nil; await(g.ctx, time.After(discovery.DefaultInterval), changed) {
+		addresses, err := g.cfg.Finder.Find(g.ctx)
+		if err != nil && !failing && g.ctx.Err() == nil {
+			g.node.ActorSystem().Logger().Warn("group discovery failed", "kind", g.cfg.Kind, "error", err)
+		}
+		if failing = err != nil; failing {
+			continue
+		}
+		unlisted := maps.Clone(listed)
+		for _, address := range addresses {
+			if delete(unlisted, address); listed[address] == nil {
+				ctx, cancel := context.WithCancel(g.ctx)
+				listed[address] = cancel
+				g.work.Go(func() { g.followAddress(ctx, address) })
+			}
+		}
+		for address, cancel := range unlisted {
+			cancel()
+			delete(listed, address)
+		}
+	}
+}
+
+// followAddress keeps a member on the node behind an address, until ctx ends. Only a session tells which node that is.
+func (g *Group) followAddress(ctx context.Context, address string) {
+	session := g.connect(ctx, address)
+	g.mu.Lock()
+	if session == nil || ctx.Err() != nil {
+		g.mu.Unlock()
+		return
+	}
+	var r *rank
+	if i := slices.IndexFunc(g.ranks, func(r *rank) bool { return r.State != Removed && r.Address == session.Address() }); i < 0 {
+		r = g.add(session.Address())
+	} else if r = g.ranks[i]; r.listings == 0 {
+		r.listings++ // the application has added it, and it stays
+	}
+	r.listings++
+	g.mu.Unlock()
+
+	<-ctx.Done()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if r.listings--; r.listings == 0 {
+		g.setState(r, Removed, nil)
+	}
+}
+
+// connect waits for a session. It returns nil if ctx ends, or the address is this node's.
+func (g *Group) connect(ctx context.Context, address string) *endpoint.Endpoint {
+	for {
+		session, err := g.node.Connect(ctx, address)
+		if err == nil || errors.Is(err, endpoint.ErrOwnAddress) || !sleep(ctx, time.Second) {
+			return session
+		}
+	}
+}

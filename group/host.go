@@ -1,0 +1,247 @@
+package group
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"railyard/actors"
+)
+
+// Joined is a member's first message after actor.Started.
+type Joined struct{ Rank int }
+
+// Version is the message in which a member gets a broadcast, complete and in order. The member has handled it when Receive returns.
+type Version struct {
+	// Number counts the group's broadcasts, from 1.
+	Number  uint64
+	Message any
+	// Data has the memory of each Ref. It must not be modified: other members and nodes read it too. It is valid until the member has
+	// handled a later version, or has stopped.
+	Data [][]byte
+
+	replica *replica
+}
+
+// Keep makes Data valid until release is called, as a goroutine that reads it needs. The error is actors.ErrReleased if it is too late.
+func (v *Version) Keep() (release func(), err error) {
+	r := v.replica
+	if r == nil { // a test has made it
+		return func() {}, nil
+	}
+	r.store.mu.Lock()
+	defer r.store.mu.Unlock()
+	if r.holders == 0 {
+		return nil, actors.ErrReleased
+	}
+	r.holders++
+	return sync.OnceFunc(r.release), nil
+}
+
+// Kind returns the props of a group's members, for actors.Config.Kinds. A member that panics is stopped, and its group decides what
+// follows. Only a group can start such a kind. Kind returns nil for nil props.
+func (s *Store) Kind(props *actor.Props) *actor.Props {
+	if props == nil {
+		return nil
+	}
+	member := props.Clone(actor.WithReceiverMiddleware(reportVersions))
+	spawn := func(system *actor.ActorSystem, id string, props *actor.Props, parent actor.SpawnerContext) (*actor.PID, error) {
+		return actor.DefaultSpawner(system, id+hostSuffix, props, parent)
+	}
+	return actor.PropsFromProducer(func() actor.Actor { return &host{store: s, props: member} },
+		actor.WithSpawnFunc(spawn), actor.WithReceiverMiddleware(passPoison))
+}
+
+// handled tells a host that its member has handled a version. memberEnded follows the last one.
+type (
+	handled     struct{ *Version }
+	memberEnded struct{}
+)
+
+func reportVersions(next actor.ReceiverFunc) actor.ReceiverFunc {
+	return func(c actor.ReceiverContext, envelope *actor.MessageEnvelope) {
+		switch m := envelope.Message.(type) {
+		case *Version:
+			next(c, envelope)
+			c.ActorSystem().Root.Send(c.Parent(), handled{m})
+			return
+		case *actor.Stopping, *actor.Stopped:
+			defer func() { // protoactor never finishes a stop that has panicked
+				if reason := recover(); reason != nil {
+					c.ActorSystem().Logger().Warn("group member panicked while stopping", "actor", c.Self().Id, "reason", reason)
+				}
+			}()
+		}
+		next(c, envelope)
+	}
+}
+
+// passPoison lets the member process its mailbox when the node shuts down.
+func passPoison(next actor.ReceiverFunc) actor.ReceiverFunc {
+	return func(c actor.ReceiverContext, envelope *actor.MessageEnvelope) {
+		_, poison := envelope.Message.(*actor.PoisonPill)
+		if h := c.Actor().(*host); poison && h.member != nil {
+			h.poisoned = true
+			c.ActorSystem().Root.Poison(h.member)
+		} else {
+			next(c, envelope)
+		}
+	}
+}
+
+// host is a member's parent. It receives and relays versions while the member is busy, and outlives it to tell the owner why it has ended.
+type host struct {
+	store    *Store
+	props    *actor.Props
+	group    string
+	member   *actor.PID // nil before it starts, and after it has ended
+	panicked string
+	poisoned bool
+	// The member has handled held, and has been sent handed. next is arriving, or waits for its turn. Each may be nil.
+	held, handed, next *offered
+}
+
+// offered is a version for which a host holds the node's copy.
+type offered struct {
+	*Version
+	caller *actor.PID
+}
+
+// drop releases the copy, and answers the offer if there is an error. It does nothing on nil.
+func (o *offered) drop(c actor.Context, err error) {
+	if o == nil {
+		return
+	}
+	if o.replica.release(); err != nil {
+		c.Send(o.caller, reply{}.encode(err))
+	}
+}
+
+// HandleFailure implements actor.SupervisorStrategy.
+func (h *host) HandleFailure(_ *actor.ActorSystem, s actor.Supervisor, child *actor.PID, _ *actor.RestartStatistics, reason, _ any) {
+	h.recordPanic(reason)
+	s.StopChildren(child)
+}
+
+func (h *host) recordPanic(reason any) {
+	if h.panicked = fmt.Sprintf("%.4096s", fmt.Sprint(reason)); h.panicked == "" {
+		h.panicked = `""`
+	}
+}
+
+// Receive implements actor.Actor.
+func (h *host) Receive(c actor.Context) {
+	switch m := c.Message().(type) {
+	case handled:
+		if h.handed != nil && h.handed.Version == m.Version { // or else an actor has passed a version on
+			h.held.drop(c, nil)
+			h.held, h.handed = h.handed, nil
+			c.Send(h.held.caller, reply{}.encode(nil))
+		}
+	case *actor.Terminated: // it may have overtaken handled
+		h.member = nil
+		c.Send(c.Self(), memberEnded{})
+	case memberEnded, *actor.Stopped: // the owner's watch ends its open offer
+		for _, o := range []*offered{h.held, h.handed, h.next} {
+			o.drop(c, nil)
+		}
+		if h.held, h.handed, h.next = nil, nil, nil; h.poisoned {
+			c.Stop(c.Self())
+		}
+	default:
+		if c.Sender() != nil {
+			h.serve(c)
+		}
+	}
+	h.handOver(c)
+}
+
+func (h *host) serve(c actor.Context) {
+	var r request
+	encoded, _ := c.Message().([]byte)
+	line, tail, _ := bytes.Cut(encoded, []byte("\n"))
+	if json.Unmarshal(line, &r) != nil {
+		r.Op = ""
+	}
+	key := replicaKey{actors.NodeOf(c), h.group, r.Version}
+	switch replica := h.store.find(key); {
+	case r.Op == opJoin && h.group == "":
+		h.join(c, r)
+		c.Respond(reply{Panic: h.panicked}.encode(nil))
+	case r.Op == opExplain:
+		c.Respond(reply{Panic: h.panicked}.encode(nil))
+	case r.Op == opOffer:
+		if err := h.accept(c, key, r, tail); err != nil {
+			c.Respond(reply{}.encode(err))
+		}
+	case r.Op != opPoll && r.Op != opWant:
+		c.Respond(errors.New("group: this kind is for group.Start, and takes no other requests"))
+	case replica == nil:
+		c.Respond(reply{}.encode(errors.New("no copy of the version")))
+	case r.Op == opPoll:
+		c.Respond(reply{Have: replica.steer(r.Source)}.encode(nil))
+	default:
+		actors.Await(c, func(ctx context.Context) (reply, error) { return replica.await(ctx, r.Have) },
+			func(progress reply, err error) { c.Respond(progress.encode(err)) })
+	}
+}
+
+func (h *host) join(c actor.Context, r request) {
+	defer func() {
+		if reason := recover(); reason != nil { // in the member's producer
+			h.recordPanic(reason)
+		}
+	}()
+	member, err := c.SpawnNamed(h.props, memberName)
+	if err != nil {
+		panic(err)
+	}
+	h.group, h.member = r.Group, member
+	c.Send(member, Joined{r.Rank})
+}
+
+// accept begins to receive a version, in place of any earlier one that the member has not been sent.
+func (h *host) accept(c actor.Context, key replicaKey, r request, tail []byte) (err error) {
+	h.next.drop(c, errors.New("a later version has replaced it"))
+	if h.next = nil; h.member == nil {
+		return nil // the owner's watch ends the offer
+	} else if r.MessageSize < 0 || r.MessageSize > len(tail) {
+		return actors.ErrBadPayload
+	}
+	o := &offered{&Version{Number: r.Version}, c.Sender()}
+	if r.MessageSize > 0 {
+		if o.Message, err = key.node.Decode(tail[:r.MessageSize]); err != nil {
+			return err
+		}
+	}
+	if o.replica, err = h.store.open(key, r, tail[r.MessageSize:]); err != nil {
+		return err
+	}
+	if h.next = o; r.Origin == nil {
+		o.Data = o.replica.parts()
+		return nil
+	}
+	actors.Await(c, func(ctx context.Context) (reply, error) { return o.replica.await(ctx, o.replica.size) }, func(_ reply, err error) {
+		if h.next == o && err != nil {
+			h.next = nil
+			o.drop(c, err)
+		} else if h.next == o {
+			o.Data = o.replica.parts()
+			h.handOver(c)
+		}
+	})
+	return nil
+}
+
+// handOver sends the member one version at a time, so that versions do not pile up in the mailbox of one that is stuck.
+func (h *host) handOver(c actor.Context) {
+	if h.member != nil && h.handed == nil && h.next != nil && h.next.Data != nil {
+		h.handed, h.next = h.next, nil
+		c.Send(h.member, h.handed.Version)
+	}
+}

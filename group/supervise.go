@@ -1,0 +1,221 @@
+package group
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"railyard/actors"
+	"railyard/endpoint"
+	"railyard/rma"
+	"railyard/supervision"
+)
+
+// firstAttempt is how soon a member that is starting can say why its node is not connected.
+const firstAttempt = 500 * time.Millisecond
+
+// rank is one member, across its restarts. Owner: Group.mu, except for Rank and Address, which never change.
+type rank struct {
+	Member
+	cancel   context.CancelFunc
+	running  *incarnation // nil while there is no actor
+	obstacle string       // why it was last slow to connect
+	listings int          // its addresses in the finder's list
+}
+
+// callable returns the member's actor if it is live, and otherwise nil.
+func (r *rank) callable() *incarnation {
+	if r.State != Live || r.running.ctx.Err() != nil {
+		return nil
+	}
+	return r.running
+}
+
+func (r *rank) status() Member {
+	m := r.Member
+	if r.State == Live {
+		m.PID, m.Version = actor.NewPID(r.running.pid.Address, r.running.pid.Id), r.running.version
+	}
+	return m
+}
+
+// notLive has only the text of the last failure, whose outcome is not that of the call.
+func (r *rank) notLive() error {
+	reason := string(r.State)
+	if r.Err != nil {
+		reason += ": " + r.Err.Error()
+	} else if r.State == Starting && r.obstacle != "" {
+		reason += ": " + r.obstacle
+	}
+	return fmt.Errorf("%w at %s (%s)", ErrNotLive, r.Address, reason)
+}
+
+// incarnation is one actor of a rank.
+type incarnation struct {
+	rank      *rank
+	ctx       context.Context    // ends with the actor or the rank
+	pid, host *actor.PID         // host is nil for a kind without a Store
+	via       string             // see hostID
+	session   *endpoint.Endpoint // nil on the owner's node
+
+	// Owner of the rest: Group.mu.
+	version   uint64
+	calls     int       // open ones
+	overdue   time.Time // until then, a call that its caller gave up counts as open
+	polled    time.Time // when the host was sent the poll that it has yet to answer, or zero
+	roundTrip time.Duration
+	received  uint64 // the bytes that had come from its node when that was last heard
+	heard     time.Time
+}
+
+func defaultPolicy() supervision.Policy {
+	standard, _ := supervision.Default(supervision.DefaultConfig{}, rand.NewPCG(rand.Uint64(), rand.Uint64())) // the zero config is valid
+	return supervision.PolicyFunc(func(h supervision.History, f supervision.Failure, now time.Duration) supervision.Directive {
+		d := standard.Decide(h, f, now)
+		if d.Action != supervision.Restart {
+			d.Action = supervision.Reroute
+		}
+		return d
+	})
+}
+
+// supervise keeps an actor running for a rank, until ctx ends or the policy gives up.
+func (g *Group) supervise(ctx context.Context, r *rank) {
+	var record supervision.Record
+	for ctx.Err() == nil {
+		in, stop, err := g.spawn(ctx, r)
+		if err == nil {
+			err = g.explain(in, g.feed(in, func() { record.Up(time.Since(g.began)) }))
+		}
+		d := g.retire(ctx, r, &record, err)
+		switch stop(); d.Action {
+		case supervision.Restart:
+			sleep(ctx, d.Delay)
+		case supervision.Reroute: // until a session begins that the failure was not part of
+			if in.session != nil && !await(ctx, in.session.Done(), nil) || g.connect(ctx, r.Address) == nil {
+				return
+			}
+		default:
+			return
+		}
+	}
+}
+
+// spawn starts an incarnation as the child of a link, an actor that also watches each PID that it is sent. stop waits until both have
+// ended, so that the rank's next actor does not overlap with this one.
+func (g *Group) spawn(ctx context.Context, r *rank) (in *incarnation, stop func(), err error) {
+	in = &incarnation{rank: r}
+	root, address, spawned, gone := g.node.ActorSystem().Root, r.Address, make(chan error, 1), make(chan struct{})
+	brief, cancelBrief := context.WithTimeout(ctx, firstAttempt)
+	defer cancelBrief()
+	if in.session, err = g.node.Connect(brief, address); errors.Is(err, context.DeadlineExceeded) {
+		g.mu.Lock()
+		r.obstacle = err.Error()
+		g.mu.Unlock()
+		in.session, err = g.node.Connect(ctx, address)
+	}
+	if errors.Is(err, endpoint.ErrOwnAddress) {
+		address = g.node.Address()
+	} else if err != nil {
+		return in, func() {}, err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	link := root.SpawnPrefix(actor.PropsFromFunc(func(c actor.Context) {
+		switch m := c.Message().(type) {
+		case *actor.Started:
+			actors.Await(c, func(ctx context.Context) (*actor.PID, error) { return g.node.SpawnLinked(ctx, c, address, g.cfg.Kind) },
+				func(child *actor.PID, err error) { in.pid = child; spawned <- err })
+		case *actor.PID:
+			c.Watch(m)
+		case *actor.Terminated:
+			cancel()
+		case *actor.Stopped:
+			close(gone)
+		}
+	}), "group-link")
+	in.ctx, stop = ctx, func() { cancel(); root.Stop(link); await(g.nodeCtx, gone, nil) }
+	select {
+	case err = <-spawned:
+	case <-ctx.Done():
+		return in, stop, ErrExited
+	}
+	if err == nil && in.session != nil {
+		err = in.session.Err() // the child may belong to a later session
+	}
+	if err != nil || !strings.HasSuffix(in.pid.Id, hostSuffix) {
+		return in, stop, err
+	}
+	in.host, in.pid = in.pid, actor.NewPID(in.pid.Address, in.pid.Id+"/"+memberName)
+	in.via = cmp.Or(strings.Join(g.node.PeerAddresses(in.host.Address), ","), in.host.Address)
+	began := time.Now()
+	if _, err := call(ctx, g.node, in.host, request{Op: opJoin, Group: g.id, Rank: r.Rank}.encode(nil)); err != nil {
+		return in, stop, g.explain(in, err)
+	}
+	in.roundTrip = min(time.Since(began), minPatience) // an outage must not pass for the path's delay
+	root.Send(link, in.pid)
+	return in, stop, nil
+}
+
+// explain returns why an incarnation has ended, or err if it has not.
+func (g *Group) explain(in *incarnation, err error) error {
+	if in.ctx.Err() == nil {
+		return err
+	}
+	if in.host != nil && (in.session == nil || in.session.Err() == nil) {
+		ctx, cancel := context.WithTimeout(g.ctx, abandonAfter)
+		defer cancel()
+		_, err := call(ctx, g.node, in.host, request{Op: opExplain}.encode(nil))
+		if class := classOf(err); class == supervision.Bug || class == supervision.Path { // a panic, or the node is shutting down
+			return err
+		}
+	}
+	if in.session != nil && in.session.Err() != nil {
+		return in.session.Err()
+	}
+	return ErrExited
+}
+
+func classOf(err error) supervision.Class {
+	var panicked *supervision.PanicError
+	switch {
+	case errors.As(err, &panicked), errors.Is(err, ErrExited), errors.Is(err, actors.ErrSpawnFailed):
+		return supervision.Bug
+	case errors.Is(err, actors.ErrUnknownKind), errors.Is(err, actors.ErrNotAllowed), errors.Is(err, rma.ErrUnsupported):
+		return supervision.Peer
+	case errors.Is(err, rma.ErrNoRoute), errors.Is(err, rma.ErrEndpointDown), errors.Is(err, rma.ErrPeerRestarted):
+		return supervision.Path
+	}
+	return supervision.Transient
+}
+
+// retire applies the policy to a failure, unless ctx has ended, and fails the broadcast that waits for the member.
+func (g *Group) retire(ctx context.Context, r *rank, record *supervision.Record, err error) supervision.Directive {
+	d, state := supervision.Directive{Action: supervision.Stop}, Failed
+	f := supervision.Failure{Rail: fmt.Sprintf("%s[%d]", g.cfg.Kind, r.Rank), Local: g.node.Address(), Remote: r.Address,
+		Class: classOf(err), Err: err, At: time.Since(g.began)}
+	if ctx.Err() == nil {
+		history := record.Failed(f, f.At)
+		history.Reachable = f.Class == supervision.Bug
+		if d = g.cfg.Policy.Decide(history, f, f.At); d.Action == supervision.Restart {
+			state = Restarting
+		}
+		if state == Failed || f.Class == supervision.Bug {
+			g.node.ActorSystem().Logger().Warn("group member failed", "member", f.Rail, "node", r.Address, "state", state, "error", err)
+		}
+	}
+	g.mu.Lock()
+	g.setState(r, state, err)
+	g.current.settle(r.running, rma.Unknown(err))
+	r.running = nil
+	g.mu.Unlock()
+	if d.Action == supervision.Escalate {
+		g.end(fmt.Errorf("%w by its policy: %s at %s: %s", ErrStopped, f.Rail, r.Address, err.Error()))
+	}
+	return d
+}

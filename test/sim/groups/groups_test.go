@@ -1,0 +1,24 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+func TestSeeds(t *testing.T) {
+	for seed := range uint64(10) {
+		runSeed(t, seed+1, func(problem string) { t.Errorf("seed %d: %s", seed+1, problem) })
+	}
+}
+
+// In virtual time the load of the machine does not matter.
+func TestSpeed(t *testing.T) {
+	l := links{32 << 20, labRate / 2, labRoundTrip}
+	one := l.oneGet(t)
+	for _, c := range speedChecks {
+		if c.name == "8" || c.name == "8-slow" || c.name == "8-killed" {
+			assert.Less(t, float64(l.broadcast(t, c, one))/float64(one), c.floor, c.name)
+		}
+	}
+}

@@ -1,0 +1,148 @@
+package main
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/stretchr/testify/require"
+	"go.uber.org/zap"
+
+	"railyard/actors"
+	"railyard/actors/actorstest"
+	"railyard/group"
+	"railyard/internal/bubble"
+	"railyard/rma"
+)
+
+// The links of the lab: two NICs of 50 Mbit/s on each host.
+const (
+	labRate      = 50_000_000 / 8
+	labRoundTrip = 400 * time.Microsecond
+)
+
+// links are the conditions of a speed check. rate is that of each NIC, in bytes per second.
+type links struct {
+	size, rate int
+	roundTrip  time.Duration
+}
+
+// speedCheck is one broadcast from node 0 to the others. The fault hits each victim after a share of the time of one get, and the time
+// counts until the last of the other members has the version.
+type speedCheck struct {
+	name    string
+	members int
+	floor   float64
+	fault   func(c *actorstest.Cluster, victim, members, rate int)
+	after   float64
+	victims []int
+}
+
+func slow(c *actorstest.Cluster, victim, _, rate int)         { c.Limit(victim, rate/10, rate/10) }
+func slowSender(c *actorstest.Cluster, victim, _, rate int)   { c.Limit(victim, rate/10, rate) }
+func slowReceiver(c *actorstest.Cluster, victim, _, rate int) { c.Limit(victim, rate, rate/10) }
+func oneRail(c *actorstest.Cluster, victim, _, _ int)         { c.Cut(victim, 1) }
+func kill(c *actorstest.Cluster, victim, _, _ int)            { c.Kill(victim) }
+func freeze(c *actorstest.Cluster, victim, _, _ int)          { c.Partition(victim) }
+
+func isolate(c *actorstest.Cluster, victim, members, _ int) {
+	for other := 1; other <= members; other++ {
+		if other != victim {
+			c.Separate(victim, other)
+		}
+	}
+}
+
+var speedChecks = []speedCheck{
+	{"1", 1, 1.1, nil, 0, nil},
+	{"2", 2, 1.5, nil, 0, nil},
+	{"2-slow-first", 2, 1.8, slow, 0, []int{1}},
+	{"2-slow-last", 2, 1.8, slow, 0, []int{2}},
+	{"2-slow-sender", 2, 1.8, slowSender, 0, []int{1}},
+	{"8", 8, 1.5, nil, 0, nil},
+	{"8-slow", 8, 1.8, slow, 0, []int{4}},
+	{"8-slow-first", 8, 1.8, slow, 0, []int{1}},
+	{"8-slow-second", 8, 1.8, slow, 0, []int{2}},
+	{"8-slow-last", 8, 1.8, slow, 0, []int{8}},
+	{"8-slow-first-halfway", 8, 1.8, slow, 0.5, []int{3}},
+	{"8-two-slow", 8, 1.8, slow, 0, []int{4, 5}},
+	{"8-two-slow-first", 8, 1.8, slow, 0, []int{1, 2}},
+	{"8-slow-receiver", 8, 1.8, slowReceiver, 0, []int{4}},
+	{"8-slow-sender", 8, 1.8, slowSender, 0, []int{4}},
+	{"8-slow-sender-first", 8, 1.8, slowSender, 0, []int{1}},
+	{"8-slow-sender-seventh", 8, 1.8, slowSender, 0, []int{7}},
+	{"8-two-slow-senders", 8, 1.8, slowSender, 0, []int{4, 8}},
+	{"8-one-rail", 8, 1.8, oneRail, 0.2, []int{4}},
+	{"8-killed", 8, 1.8, kill, 0.5, []int{4}},
+	{"8-killed-first", 8, 1.8, kill, 0.5, []int{3}},
+	{"8-frozen", 8, 1.8, freeze, 0.5, []int{4}},
+	{"8-isolated", 8, 1.8, isolate, 0, []int{4}},
+	{"100", 100, 2, nil, 0, nil},
+	{"100-slow", 100, 2, slow, 0, []int{40}},
+}
+
+// cluster returns limited nodes, and a Ref to the data on the first.
+func (l links) cluster(t *testing.T, nodes int, kinds map[string]*actor.Props) (*actorstest.Cluster, rma.Ref) {
+	c := actorstest.New(t, nodes, actorstest.Links(l.roundTrip/2, 0),
+		actorstest.Configure(func(_ int, cfg *actors.Config) { cfg.Kinds, cfg.Logger = kinds, zap.NewNop() }))
+	for i := range nodes {
+		c.Limit(i, l.rate, l.rate)
+	}
+	region, err := c.Node(0).Register(make([]byte, l.size), rma.RemoteRead)
+	require.NoError(t, err)
+	return c, c.Node(0).Ref(region)
+}
+
+// oneGet returns the time of one get of all the data, in a session that is up.
+func (l links) oneGet(t *testing.T) (took time.Duration) {
+	bubble.Test(t, func(t *testing.T) {
+		c, ref := l.cluster(t, 2, nil)
+		require.NoError(t, c.Node(1).Get(t.Context(), ref, 0, make([]byte, 1)))
+		time.Sleep(time.Second)
+		began := time.Now()
+		require.NoError(t, c.Node(1).Get(t.Context(), ref, 0, make([]byte, l.size)))
+		took = time.Since(began)
+	})
+	return took
+}
+
+func (l links) broadcast(t *testing.T, check speedCheck, one time.Duration) (took time.Duration) {
+	bubble.Test(t, func(t *testing.T) {
+		var healthy sync.WaitGroup
+		healthy.Add(check.members - len(check.victims))
+		worker := group.NewStore(actors.PoolConfig{Limit: l.size}).Kind(actor.PropsFromFunc(func(c actor.Context) {
+			if v, ok := c.Message().(*group.Version); ok && !slices.Contains(v.Message.([]byte), nodeNumber(actors.NodeOf(c))) {
+				healthy.Done()
+			}
+		}))
+		c, ref := l.cluster(t, check.members+1, map[string]*actor.Props{"worker": worker})
+		cfg, victims := group.Config{Kind: "worker"}, []byte{0}
+		for i := range check.members {
+			cfg.Addresses = append(cfg.Addresses, c.Address(i+1, 0))
+		}
+		for _, victim := range check.victims {
+			victims = append(victims, byte(victim))
+		}
+		g, err := group.Start(c.Node(0).Node, cfg)
+		require.NoError(t, err)
+		require.NoError(t, g.Wait(t.Context(), check.members))
+		time.Sleep(time.Second)
+
+		ctx, cancel := context.WithTimeout(t.Context(), 20*one+5*time.Second)
+		defer cancel()
+		began := time.Now()
+		go g.Broadcast(ctx, victims, ref) //nolint:errcheck // the members tell when they have it
+		go func() { healthy.Wait(); cancel() }()
+		time.Sleep(time.Duration(check.after * float64(one)))
+		for _, victim := range check.victims {
+			check.fault(c, victim, check.members, l.rate)
+		}
+		<-ctx.Done()
+		took = time.Since(began)
+		c.Heal()
+	})
+	return took
+}

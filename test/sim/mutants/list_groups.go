@@ -1,0 +1,14 @@
+package main
+
+func groupMutant(name, bug, file, old, changed string) mutant {
+	return mutant{name: name, rule: "groups", bug: bug, simulator: "./test/sim/groups", edits: []edit{{"group/" + file, old, changed}}}
+}
+
+var groupMutants = []mutant{
+	groupMutant("group-relay-serves-early", "a relay offers a piece that it has yet to receive", "host.go",
+		"c.Respond(progress.encode(err))", "if «on» { progress.Have += minPiece }; «old»"),
+	groupMutant("group-version-handed-early", "a member gets a version whose last piece is still on the way", "host.go",
+		"o.replica.await(ctx, o.replica.size)", "o.replica.await(ctx, o.replica.size-map[bool]int{true: 2 * minPiece}[«on»])"),
+	groupMutant("group-old-version-kept", "a member's earlier version is never released", "host.go",
+		"h.held.drop(c, nil)", "if !«on» { «old» }"),
+}
