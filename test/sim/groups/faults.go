@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"go.uber.org/zap"
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
@@ -99,7 +98,7 @@ func (w *world) start(t *testing.T) {
 	w.nodes, w.rate = 4+w.rand.IntN(2), 100_000<<w.rand.IntN(4)
 	kinds := map[string]*actor.Props{"worker": w.store.Kind(actor.PropsFromProducer(func() actor.Actor { return &member{world: w} }))}
 	w.Cluster = actorstest.New(quiet{t}, w.nodes, actorstest.Links(time.Duration(1+w.rand.IntN(3000))*time.Microsecond, 0),
-		actorstest.Configure(func(_ int, c *actors.Config) { c.Kinds, c.OutageLimit, c.Logger = kinds, outageLimit, zap.NewNop() }))
+		actorstest.Configure(func(_ int, c *actors.Config) { c.Kinds, c.OutageLimit = kinds, outageLimit }))
 	cfg := group.Config{Kind: "worker"}
 	for i := range w.nodes {
 		w.Limit(i, w.rate, w.rate)
@@ -169,8 +168,8 @@ func (w *world) fault() {
 		name string
 		run  func()
 	}{
-		{"cut", func() { w.Cut(w.rand.IntN(w.nodes), w.rand.IntN(2)) }},
-		{"partition", func() { w.Partition(w.rand.IntN(w.nodes)) }},
+		{"cut", func() { node = w.rand.IntN(w.nodes); w.Cut(node, w.rand.IntN(2)) }},
+		{"partition", func() { node = w.rand.IntN(w.nodes); w.Partition(node) }},
 		{"separation", func() { w.Separate(node, 1+node%(w.nodes-1)); w.Separate(node, other) }},
 		{"isolation", func() { isolate(w.Cluster, node, w.nodes-1, 0) }},
 		{"kill", func() { w.members.forget(w.Node(node).Node); w.Kill(node); w.dead[node] = true }},
@@ -185,8 +184,8 @@ func (w *world) fault() {
 	}
 	f := faults[w.rand.IntN(len(faults))]
 	coverage.add("fault: " + f.name)
-	trace("%s, node %d", f.name, node)
 	f.run()
+	trace("%s, node %d", f.name, node)
 }
 
 func (w *world) replace(node int) {

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"os"
 	"sync"
 	"testing"
 	"time"
@@ -15,10 +16,15 @@ import (
 	"railyard/group"
 )
 
-// quiet discards the nodes' warnings.
+// quiet discards the nodes' warnings, unless they are traced.
 type quiet struct{ testing.TB }
 
-func (quiet) Output() io.Writer { return io.Discard }
+func (quiet) Output() io.Writer {
+	if *tracing {
+		return os.Stdout
+	}
+	return io.Discard
+}
 
 func nodeNumber(n *actors.Node) byte { return nodeNumberOf(n.Address()) }
 
