@@ -227,6 +227,8 @@ func (f *flow) arm(wait time.Duration) {
 
 // lose drops what is in flight.
 func (f *flow) lose() {
+	f.cable.ports[f.way].send.drop(int(f.written - f.arrived))
+	f.cable.ports[1-f.way].receive.drop(int(f.written - f.arrived))
 	f.marks = nil
 	f.written = f.arrived
 	if f.timer != nil {

@@ -72,6 +72,16 @@ func (s *shaper) pass(bytes int, short bool, now, earliest time.Time) time.Time 
 	return latest(s.sparse, earliest)
 }
 
+// drop frees the time of bytes that will not be sent, as a kernel discards the buffer of an aborted connection. Otherwise each
+// reconnection would lengthen the queue that has made it necessary.
+func (s *shaper) drop(bytes int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.rate > 0 {
+		s.busy = s.busy.Add(-time.Duration(bytes) * time.Second / time.Duration(s.rate))
+	}
+}
+
 func latest(a, b time.Time) time.Time {
 	if a.After(b) {
 		return a

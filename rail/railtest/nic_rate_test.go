@@ -12,6 +12,8 @@ func TestAShortWritePassesTheQueueOfANIC(t *testing.T) {
 	require.Equal(t, 5*time.Second, s.pass(5000, false, now, now).Sub(now))
 	require.Equal(t, time.Second, s.pass(1000, true, now, now).Sub(now))
 	require.Equal(t, 8*time.Second, s.pass(2000, false, now, now).Sub(now))
+	s.drop(5000)
+	require.Equal(t, 5*time.Second, s.pass(2000, false, now, now).Sub(now))
 	s.setRate(2000)
 	require.Equal(t, time.Second, s.pass(2000, false, now, now).Sub(now))
 }
