@@ -14,6 +14,7 @@ type link struct {
 	clock  *clock
 	random *rand.Rand
 	freeAt time.Duration // when the queue is empty
+	rate   float64       // from which freeAt was computed
 	wire   fifo[packet]
 	nextAt time.Duration // when the first packet on the wire arrives
 	lastAt time.Duration // when the latest packet arrives; a shorter delay must not let the next one overtake it
@@ -31,6 +32,9 @@ type packet struct {
 
 func (l *link) send(p packet) {
 	now, size := l.clock.now, p.data.to-p.data.from+headers
+	if l.rate != l.Rate { // the queue keeps its bytes, and not the time that they needed at the old rate
+		l.freeAt, l.rate = min(l.freeAt, now+seconds((l.freeAt-now).Seconds()*l.rate/l.Rate)), l.Rate
+	}
 	if (l.freeAt-now).Seconds()*l.Rate+float64(size) > float64(l.Queue) {
 		return
 	}
