@@ -173,11 +173,14 @@ type Vitals struct {
 
 // Vitals returns the generation's measurements as of the latest call into the session.
 func (g *Generation) Vitals() Vitals {
-	s := g.s
+	s, trip, jitter := g.s, g.lane.RoundTrip, g.lane.Jitter
+	if g.lane.path.Overtaken() { // its own queue must not excuse it any longer, since only a failure takes the data off it
+		trip, jitter = g.lane.MinRoundTrip, 0
+	}
 	return Vitals{
 		Heard: g.health.heard, Answered: g.health.answered, OldestPing: g.health.oldest, Asked: g.health.peerAt,
 		AckedBytes: g.out.ackedBytes, InFlight: g.out.inFlight,
-		RoundTrip: g.lane.RoundTrip, Jitter: g.lane.Jitter, Probing: g.lane.path.Probing() && g.out.inFlight == 0,
+		RoundTrip: trip, Jitter: jitter, Probing: g.lane.path.Probing() && g.out.inFlight == 0,
 		Busy: s.ops.open.len() > 0 || g.out.inFlight > 0 || len(s.assembler.messages) > 0 || s.activity.recent(s.now),
 
 		OnDemand: s.watch.on(), Overdue: s.watch.overdue,

@@ -1,6 +1,7 @@
 package sched
 
 import (
+	"math"
 	"slices"
 	"time"
 )
@@ -48,23 +49,16 @@ func (j *judgment) margin() float64 {
 	return 1
 }
 
-// rates returns what p and q deliver, with every doubt in favor of p. A rate that probes cannot measure is no evidence against it,
-// because nothing would show its recovery. Old evidence upholds a judgment, but does not begin one.
-func rates(now time.Duration, p, q *Path, j *judgment) (ours, theirs float64) {
-	capacity, shown := min(p.evidence.ceiling(), probeLimit), q.evidence.shown
-	if !j.holds && now-q.rate.at > rateLife {
-		shown = 0
-	}
-	theirs = min(q.goodput(capacity), max(shown, capacity))
-	if capacity < probeLimit/2 && p.rate.limit {
-		return max(p.goodput(capacity), p.lossyRate(capacity)), theirs
-	}
-	return max(p.goodput(capacity), p.lossyRate(theirs)), theirs
-}
-
 // outclasses reports whether q would deliver many chunks before p delivers one, stalls included, and is not slower in the long run.
-func outclasses(now time.Duration, q, p *Path, j *judgment) (Shortfall, bool) {
-	ours, theirs := rates(now, p, q, j)
+// Every doubt is in favor of p. A rate that probes cannot measure is no evidence against it, because nothing would show its recovery.
+func outclasses(q, p *Path, j *judgment) (Shortfall, bool) {
+	capacity := min(p.evidence.ceiling(), probeLimit)
+	theirs := min(q.goodput(capacity), max(q.evidence.shown, capacity))
+	lossless := theirs
+	if capacity < probeLimit/2 && p.rate.limit {
+		lossless = capacity
+	}
+	ours := max(p.goodput(capacity), p.lossyRate(lossless))
 	chunk, farther := max(theirs*chunkTime, minChunk), max(q.rtt.value-p.rtt.value, 0).Seconds()
 	one, many := chunk/ours+p.stall(), j.margin()*degradedFactor*chunk/theirs+q.stall()+farther
 	why := Shortfall{Better: q.ID, Rate: ours, BetterRate: theirs, Loss: p.loss.ratio(), Lossy: p.stall() > timeout/4}
@@ -77,47 +71,49 @@ func (p *Path) credible() bool {
 	return p.Up && !p.trial.unproven && (p.Use == Draining || p.Use < Draining && p.delivered >= proofs*ProbeSize)
 }
 
-// judge decides which paths are degraded. One that is down keeps its judgment.
+// judge decides which paths are degraded, by comparing each with the best. One that is down keeps its judgment.
 func (s *Scheduler) judge(now time.Duration) {
-	var fastest, safest *Path // if neither outclasses a path, another hardly does, and a review stays linear in the number of paths
-	standards := 0
+	var best *Path
+	least := math.Inf(1)
 	for _, q := range s.paths {
-		if !q.credible() {
-			continue
-		}
-		if standards++; fastest == nil || q.known() > fastest.known() {
-			fastest = q
-		}
-		if safest == nil || minChunk*degradedFactor/q.known()+q.stall() < minChunk*degradedFactor/safest.known()+safest.stall() {
-			safest = q
+		if t := degradedFactor*minChunk/q.known() + q.stall(); q.credible() && t < least {
+			best, least = q, t
 		}
 	}
 	for _, p := range s.paths {
 		if !p.Up || p.Use == Unused {
 			continue
 		}
-		if standards == 0 || standards == 1 && fastest == p { // the failure of the better path is no recovery of this one
-			was := &p.shortfall
-			p.degraded.update(now, p.degraded.holds && (was.Lossy && p.lossy() || !was.Lossy && p.known() < 2*was.Rate))
-			continue
+		q, outclassed := best, false
+		if p.degraded.holds && (q == nil || q == p) { // the failure of the better path is no recovery of this one
+			q = p.standard
 		}
-		outclassed := false
-		for _, q := range [...]*Path{fastest, safest} {
-			if why, yes := outclasses(now, q, p, &p.degraded); yes && q != p {
-				p.shortfall, outclassed = why, true
+		if q != nil && q != p {
+			var why Shortfall
+			if why, outclassed = outclasses(q, p, &p.degraded); outclassed {
+				p.shortfall, p.standard = why, q
 			}
 		}
 		p.degraded.update(now, outclassed)
 	}
 }
 
+// stuck reports whether a carrier would have delivered p's backlog several times while p has been at it.
+func (p *Path) stuck(now time.Duration) bool {
+	age := now - p.markedAt
+	return p.acked < p.mark && age >= patience && slices.ContainsFunc(p.s.carriers, func(q *Path) bool {
+		works := q.acked >= q.mark || now-q.markedAt < age/2 // a paused host holds up all paths alike
+		return works && float64(p.backlog())*q.perByte*degradedFactor/4+q.stall() < age.Seconds()
+	})
+}
+
 // known returns the rate that the path is expected to deliver, without the benefit of any other path's.
 func (p *Path) known() float64 { return p.goodput(probeLimit) }
 
 // setAside removes the degraded carriers that would need longer for a sample of data than the lead for the whole load. Any other keeps
-// taking chunks, however few, and so shows a repair at once.
+// taking data, however few, and so shows a repair at once.
 func (s *Scheduler) setAside() {
-	load := s.lead.delay + s.demand.size()*s.lead.perByte
+	load := s.lead.delay + s.demand.peak*min(s.lead.perByte, 1/s.lead.outbound) // one retransmission on the lead must not bring them back
 	s.carriers = slices.DeleteFunc(s.carriers, func(p *Path) bool {
 		sample := p.delay + sampleBytes*p.perByte
 		if !p.carries {
@@ -125,11 +121,6 @@ func (s *Scheduler) setAside() {
 		}
 		return p != s.lead && p.degraded.holds && sample > load
 	})
-}
-
-// chunksOnly reports whether a degraded carrier adds too little to be trusted with messages, of which a late one holds up all others.
-func (p *Path) chunksOnly() bool {
-	return p.degraded.holds && p.perByte > degradedFactor/2*p.s.lead.perByte
 }
 
 // judgeTakeover decides whether standby paths carry data beside the active ones.
@@ -145,7 +136,7 @@ func (s *Scheduler) judgeTakeover(now time.Duration) {
 		share, outclassed := 0.0, true
 		for _, p := range s.paths {
 			if works(p) {
-				why, yes := outclasses(now, q, p, &s.takeover)
+				why, yes := outclasses(q, p, &s.takeover)
 				share, outclassed = share+why.Rate/why.BetterRate, outclassed && yes
 				if !p.degraded.suspected() && !s.takeover.holds {
 					p.shortfall = why

@@ -61,3 +61,50 @@ func TestTheOnsetOfLossShowsAfterALongCleanHistory(t *testing.T) {
 	}
 	assert.Greater(t, l.ratio(), stallingLoss/2)
 }
+
+func TestALowLossRatioShowsAfterALongCleanHistory(t *testing.T) {
+	var l lossEstimate
+	for i := range 3610 {
+		l.add(time.Duration(i)*time.Second, 1000, float64(i/3600*3))
+	}
+	assert.InEpsilon(t, 0.003, l.ratio(), 0.2)
+}
+
+func TestALittleLossIsNoFault(t *testing.T) {
+	for speed, lossEvery := range map[float64]uint64{100e6: 150, 0.5e6: 40} { // a slower path needs longer for a chunk than for a stall
+		w := newNetwork(2)
+		w.links[0].speed, w.links[1].speed, w.links[1].lossEvery = speed, speed, lossEvery
+		w.run(4*time.Second, 1<<20)
+		assert.False(t, w.links[1].Quality().Doubtful, "%v bytes per second", speed)
+	}
+}
+
+// Probes could not show the repair of such a path.
+func TestAPathThatIsTooFastForProbesIsNotSlow(t *testing.T) {
+	w := newNetwork(2)
+	w.links[0].speed, w.links[1].speed = 500e6, 20e6
+	w.run(2*time.Second, 4<<20)
+	assert.False(t, w.links[1].Quality().Doubtful)
+}
+
+func TestOnlyAPathThatDeliversOvertakesAnother(t *testing.T) {
+	for speed, overtakes := range map[float64]bool{fast: true, 0: false} {
+		w := newNetwork(2)
+		w.run(time.Second, 256<<10)
+		w.links[0].speed, w.links[1].speed = speed, 0
+		w.run(500*ms, 512<<10)
+		assert.False(t, w.links[1].Overtaken(), "a hiccup")
+		w.run(time.Second, 512<<10)
+		assert.False(t, w.links[0].Overtaken())
+		assert.Equal(t, overtakes, w.links[1].Overtaken(), "beside %v bytes per second", speed)
+	}
+}
+
+func TestTheEndOfLossShowsWithinAFewHundredPackets(t *testing.T) {
+	var l lossEstimate
+	for i := range 20 {
+		l.add(time.Duration(50*i)*ms, 100, 5)
+	}
+	l.add(time.Second, 200, 0)
+	assert.Zero(t, l.ratio())
+}

@@ -12,8 +12,6 @@ const (
 	packetSize = 1448
 	// timeout is TCP's shortest retransmission timeout.
 	timeout = 0.2
-	// revealTime is how long it takes until the ping for an overdue answer reveals a lost packet.
-	revealTime = 0.03
 	// stallingLoss is the loss ratio at which one transfer in a hundred meets that timeout.
 	stallingLoss = 0.02
 )
@@ -43,11 +41,8 @@ func (p *Path) goodput(assumed float64) float64 {
 	}
 }
 
-// latency returns the mean time for a small request. Its last packet or the answer may be lost, with no data behind it to reveal that.
-func (p *Path) latency() float64 {
-	rtt := p.rtt.value.Seconds()
-	return rtt + p.loss.ratio()*(2*revealTime+3*rtt)
-}
+// latency returns the mean time for a small request.
+func (p *Path) latency() float64 { return p.rtt.typical.Seconds() + p.stall()/100 }
 
 // stall returns how much longer than usual the slowest transfer in a hundred takes.
 func (p *Path) stall() float64 {
@@ -55,27 +50,17 @@ func (p *Path) stall() float64 {
 	return timeout * min(x*x, (x+1)/2)
 }
 
-// expected returns the mean time that an idle carrier needs for n bytes.
-func (p *Path) expected(n float64) float64 { return p.latency() + n*p.perByte }
-
 // lossy reports whether stalls are long enough to matter on any path.
 func (p *Path) lossy() bool { return p.stall() > timeout/10 }
 
-const (
-	// Latencies within rttNoise are equal.
-	rttNoise = 200 * time.Microsecond
-	// assumedRate applies until some path has shown its capacity.
-	assumedRate = 1e9
-)
+// Latencies within rttNoise are equal.
+const rttNoise = 200 * time.Microsecond
 
 // priceBytes sets the carriers' cost per byte. A path whose capacity is unknown is taken to be as fast as the fastest, so it gets measured.
 func (s *Scheduler) priceBytes() {
-	fastest, known := probeLimit, false
+	fastest := probeLimit
 	for _, p := range s.carriers {
-		fastest, known = max(fastest, p.rate.value), known || p.rate.limit
-	}
-	if !known {
-		fastest = max(fastest, assumedRate)
+		fastest = max(fastest, p.rate.value)
 	}
 	for _, p := range s.carriers {
 		p.perByte = 1 / p.goodput(fastest)

@@ -10,7 +10,8 @@
 //   - A path is degraded if another would deliver many chunks before it delivers one (degraded.go). It is then set aside, unless the load
 //     is so large that it still helps. A standby stands in for degraded active paths, and a drain does not rely on one.
 //
-// [Scheduler.Review] applies these judgments, roles and probation, and starts the probes that measure idle paths.
+// [Scheduler.Review] applies these judgments, roles and probation, and starts the probes that measure idle paths. Each constant needs a
+// test that fails without it, and a row in test/sim/constants.
 //
 // Owner: the session, under its lock.
 //

@@ -15,17 +15,10 @@ type evidence struct {
 	limits [3]float64
 	count  int
 
-	// The data since the last measurement of each kind.
-	since               time.Duration
-	bytes, limitedBytes uint64
-	limitedTime         time.Duration
+	// The delayed data since the last of them.
+	bytes uint64
+	busy  time.Duration
 }
-
-const (
-	// A rate is shown by shownBytes and shownTime, or more of both.
-	shownBytes = trainRounds * ProbeSize
-	shownTime  = 100 * time.Millisecond
-)
 
 // ceiling returns the most that the path may deliver, which is infinite unless all recent measurements have found a limit.
 func (e *evidence) ceiling() float64 {
@@ -41,20 +34,16 @@ func (e *evidence) addLimit(rate float64) {
 }
 
 // addData records bytes that were acknowledged within busy. delayed says that they took longer than the path's round trip.
-func (e *evidence) addData(now, busy time.Duration, bytes uint64, delayed bool) {
-	if e.bytes += bytes; e.bytes >= shownBytes && now-e.since >= shownTime {
-		e.shown = max(e.shown, float64(e.bytes)/(now-e.since).Seconds())
-		e.since, e.bytes = now, 0
-	}
+func (e *evidence) addData(busy time.Duration, bytes uint64, delayed bool) {
 	if !delayed {
 		if float64(bytes)/busy.Seconds() > e.ceiling() {
 			e.addLimit(0)
 		}
 		return
 	}
-	if e.limitedBytes, e.limitedTime = e.limitedBytes+bytes, e.limitedTime+busy; e.limitedTime >= rateMemory {
-		e.addLimit(float64(e.limitedBytes) / e.limitedTime.Seconds())
-		e.limitedBytes, e.limitedTime = 0, 0
+	if e.bytes, e.busy = e.bytes+bytes, e.busy+busy; e.busy >= trainTime {
+		e.addLimit(float64(e.bytes) / e.busy.Seconds())
+		e.bytes, e.busy = 0, 0
 	}
 }
 

@@ -66,3 +66,19 @@ func TestRequestsWithPausesPreferACleanPathToANearerLossyOne(t *testing.T) {
 	}
 	assert.Same(t, clean.Path, w.Home())
 }
+
+func TestALossyPathDoesNotLeadForASmallGain(t *testing.T) {
+	w, clean, _ := newLossyPair(t)
+	clean.speed = fast * 0.85
+	w.run(10*time.Second, 8*deepLoad)
+	assert.True(t, clean.Leads())
+}
+
+func TestLossLimitsTheRateOfADistantPath(t *testing.T) {
+	w := newNetwork(1)
+	l := w.links[0]
+	l.Pinged(50*ms, 0)
+	l.Transmitted(w.now, 100, 1)
+	l.Transmitted(w.now, 100, 1)
+	assert.InEpsilon(t, 400e3, l.known(), 0.1, "14 packets per round trip")
+}

@@ -6,10 +6,9 @@ import (
 )
 
 const (
-	// The loss ratio covers about the last lossPackets packets or lossCount losses, whichever is less, but at least lossTime.
+	// The loss ratio covers about the last lossPackets packets or lossCount losses, whichever is less, but at least memory.
 	lossPackets = 3000
 	lossCount   = 12
-	lossTime    = time.Second
 	// A fault has begun if the last latestPackets have surprise times the losses that the history explains, and surprise more.
 	latestPackets = 300
 	surprise      = 4
@@ -46,7 +45,7 @@ func (l *lossEstimate) ratio() float64 {
 }
 
 func (l *lossEstimate) add(now time.Duration, sent, lost float64) {
-	allowed := min(l.fade+float64(now-l.at)/float64(lossTime), 1)
+	allowed := min(l.fade+float64(now-l.at)/float64(memory), 1)
 	fade := min(sent/lossPackets+lost/lossCount, allowed)
 	l.fade, l.at = allowed-fade, now
 	l.packets.add(fade, sent, lost)

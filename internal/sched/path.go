@@ -29,16 +29,20 @@ type Path struct {
 	trial    probation
 	probe    prober
 	acked    uint64 // bytes of application data, in total
-	busy     bool   // some of them are in flight
-	// inbound is the bytes of the peer's application data. It decays like the demand.
-	inbound float64
+	// inbound and outbound are the recent rates of application data, in bytes per second.
+	inbound, outbound float64
+	// Since markedAt, the path has been delivering the data that ends when acked reaches mark.
+	mark     uint64
+	markedAt time.Duration
 	// delivered counts acked and the padding of answered probes. A drain relies on the path once it has reached provenAt.
 	delivered, provenAt uint64
 
 	// Results of the last Review.
 	degraded  judgment
 	shortfall Shortfall
-	announced bool // the latest Quality.Degraded that DegradedChanged has reported
+	announced bool  // the latest Quality.Degraded that DegradedChanged has reported
+	standard  *Path // the path of shortfall
+	overtaken bool
 	draining  bool
 	rival     bool // it is up, and its role lets it carry data now
 	carries   bool
@@ -56,6 +60,9 @@ func (p *Path) Carries() bool { return p.carries }
 // Leads reports whether the path is the one that would serve the present load best on its own.
 func (p *Path) Leads() bool { return p.s.lead == p }
 
+// Overtaken reports whether data has been stuck on the path for so long that it is better sent again on another.
+func (p *Path) Overtaken() bool { return p.overtaken }
+
 // Weight returns the part of a full share that the path gets, from 0 to 1.
 func (p *Path) Weight() float64 { return p.weight }
 
@@ -68,16 +75,16 @@ func (p *Path) Saturated() bool { return p.rate.limit }
 // Reset forgets all measurements and failures.
 func (p *Path) Reset() {
 	p.rate, p.rtt, p.loss, p.probe = rateEstimate{}, rttEstimate{}, lossEstimate{}, prober{}
-	p.evidence, p.degraded, p.delivered, p.provenAt = evidence{}, judgment{}, 0, p.provenAt-min(p.provenAt, p.delivered)
+	p.evidence, p.degraded, p.outbound = evidence{}, judgment{}, 0
+	p.delivered, p.provenAt = 0, p.provenAt-min(p.provenAt, p.delivered)
 	p.trial = probation{open: p.trial.open} // this ends a probation, which still has to be announced
 }
 
 // Sent records n bytes of application data that join inFlight others.
 func (p *Path) Sent(now time.Duration, n, inFlight uint64) {
-	p.s.demand.countSend()
+	p.s.demand.sends += 1 / memory.Seconds()
 	if inFlight == 0 {
-		p.rate.since = now
-		p.setBusy(now, true)
+		p.rate.since, p.mark, p.markedAt = now, p.acked+n, now
 	}
 	if !p.s.ramping {
 		return
@@ -97,28 +104,20 @@ func (p *Path) Sent(now time.Duration, n, inFlight uint64) {
 func (p *Path) Acked(now time.Duration, n, inFlight uint64, ackDelay time.Duration) {
 	p.acked, p.delivered = p.acked+n, p.delivered+n
 	p.s.traffic, p.s.sent = p.s.traffic+n, p.s.sent+n
-	if n == inFlight {
-		p.setBusy(now, false)
+	p.outbound += float64(n) / memory.Seconds()
+	if p.acked >= p.mark {
+		p.mark, p.markedAt = p.acked+inFlight-n, now
 	}
 	if p.rate.add(now, n, inFlight) {
-		p.sampleRate(now, (p.rtt.value+ackDelay)*3/2)
+		p.sampleRate((p.rtt.value + ackDelay) * 3 / 2)
+		p.measured(now)
 		p.s.priceBytes()
 	}
-}
-
-func (p *Path) setBusy(now time.Duration, busy bool) {
-	switch {
-	case busy && !p.busy:
-		p.s.demand.pathBusy(now)
-	case !busy && p.busy:
-		p.s.demand.pathIdle(now)
-	}
-	p.busy = busy
 }
 
 // Received records n bytes of the peer's application data.
 func (p *Path) Received(n uint64) {
 	p.s.traffic += n
 	p.probe.crossed += n
-	p.inbound += float64(n)
+	p.inbound += float64(n) / memory.Seconds()
 }

@@ -1,6 +1,9 @@
 package sched
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 const (
 	// spillDelay is the gain, in seconds, for which small traffic leaves its path. Operations also leave for a gain of spillBytes.
@@ -8,8 +11,6 @@ const (
 	spillBytes = 32 << 10
 	// runBytes of small operations share one decision.
 	runBytes = 2 << 10
-	// never is the delay, in seconds, of a path that has used up its share.
-	never = 3600
 )
 
 // Finish estimates the seconds until a carrier would have delivered n more bytes, apart from the delay that all have in common.
@@ -17,33 +18,24 @@ const (
 // A capacity that data has not confirmed is believed only for a bounded share of it. That share measures the path, and grows with each
 // sample.
 func (p *Path) Finish(n uint64) float64 {
+	if p.weight < 1 && p.allowance <= 0 { // it has used up its share
+		return math.Inf(1)
+	}
 	backlog, perByte := p.backlog(), p.perByte
 	if r := &p.rate; (r.probed || !r.limit) && r.latest > 0 && float64(backlog) >= max(sampleBytes, p.Window(r.latest)) {
 		perByte = max(perByte, 1/r.latest)
 	}
-	t := float64(backlog+n)*perByte + p.delay
-	if p.weight < 1 && p.allowance <= 0 {
-		t += never
-	}
-	return t
-}
-
-// finishSmall is Finish for anything but a chunk.
-func (p *Path) finishSmall(n uint64) float64 {
-	if p.chunksOnly() {
-		return never
-	}
-	return p.Finish(n)
+	return float64(backlog+n)*perByte + p.delay
 }
 
 // soonest returns the carrier that would deliver n bytes first, giving preferred a head start of margin seconds.
 func (s *Scheduler) soonest(preferred *Path, n uint64, margin float64) *Path {
-	best, least := preferred, preferred.finishSmall(n)-margin
+	best, least := preferred, preferred.Finish(n)-margin
 	for _, p := range s.carriers {
 		if p == preferred || least <= 0 {
 			continue
 		}
-		if t := p.finishSmall(n); t < least {
+		if t := p.Finish(n); t < least {
 			best, least = p, t
 		}
 	}
@@ -84,9 +76,9 @@ func (s *Scheduler) Stripe(f Flow, hasRoom func(*Path) bool) *Path {
 		return best
 	}
 	var other *Path
-	least := best.finishSmall(f.Waiting/2) - spillDelay // all that waits will be held up by this batch
+	least := best.Finish(f.Waiting/2) - spillDelay // all that waits will be held up by this batch
 	for _, p := range s.carriers {
-		if t := p.finishSmall(f.Next); t < least && hasRoom(p) {
+		if t := p.Finish(f.Next); t < least && hasRoom(p) {
 			other, least = p, t
 		}
 	}
@@ -101,9 +93,9 @@ func (s *Scheduler) Move(f Flow) *Path {
 	case f.On == nil || !f.On.carries:
 		return s.soonest(s.home, f.Waiting, spillDelay)
 	}
-	stay := f.On.finishSmall(f.Next)
+	stay := f.On.Finish(f.Next)
 	for _, p := range s.carriers {
-		if p != f.On && p.weight == 1 && p.finishSmall(f.InFlight+f.Next)*3/2+spillDelay < stay {
+		if p != f.On && p.weight == 1 && p.Finish(f.InFlight+f.Next)*3/2+spillDelay < stay {
 			return p
 		}
 	}

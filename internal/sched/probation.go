@@ -61,9 +61,8 @@ func (t *probation) next(now time.Duration) time.Duration {
 	}
 }
 
-// shortenProbation ends the wait and the ramp of a proven path that would deliver the present load clearly sooner than all carriers
-// together, even if it failed again meanwhile. A lossy path does not wait either: it fails whenever TCP waits for a
-// retransmission timeout, and its stalls allow for that.
+// shortenProbation ends the wait and the ramp of a proven path if the load is better off with it even if it fails again: its stalls
+// already allow for that, the lead is degraded, or it would still deliver the load clearly sooner than all carriers together.
 func (s *Scheduler) shortenProbation(now time.Duration) {
 	for _, p := range s.paths {
 		if !p.Up || p.trial.unproven || !p.OnProbation(now) {
@@ -75,8 +74,8 @@ func (s *Scheduler) shortenProbation(now time.Duration) {
 				others += q.known()
 			}
 		}
-		load, rate := s.demand.size(), min(p.evidence.shown, 2*p.known()) // a failure halves the estimate
-		if p.lossy() || others > 0 && rate > 0 && (timeout+load/rate)*3/2 < load/others {
+		load, rate := s.demand.peak, min(p.evidence.shown, 2*p.known()) // a failure halves the estimate
+		if p.stall() >= timeout || others > 0 && (s.lead.degraded.holds || (timeout+load/rate)*3/2 < load/others) {
 			p.trial.rampAt = max(now-rampTime, 1)
 		}
 	}
@@ -126,7 +125,6 @@ func (p *Path) Failed(now time.Duration) (blackHole bool) {
 	t.wait = min(t.wait, maxWait)
 	t.flaps, t.failedAt = t.flaps+1, now
 	t.unproven, t.open = true, true
-	p.probe = prober{}
-	p.setBusy(now, false)
+	p.probe, p.mark = prober{}, 0
 	return t.blackHole()
 }

@@ -15,10 +15,9 @@ const (
 	// resolution is the shortest transmission time that a probe can tell from noise; probeLimit is the rate that corresponds to it.
 	resolution = 300 * time.Microsecond
 	probeLimit = ProbeSize * float64(time.Second) / float64(resolution)
-	// lossTrainTime ends a train that goes on only to count losses. On a slow path it would hold up the traffic of other sessions.
-	lossTrainTime = 250 * time.Millisecond
-	// proofTime is how long a proven path waits for the rest of its train.
-	proofTime = 100 * time.Millisecond
+	// trainTime ends a train that goes on only to count losses. On a slow path it would hold up the traffic of other sessions. Data that
+	// has queued for as long counts as one train.
+	trainTime = 250 * time.Millisecond
 
 	// An idle path is probed at most every refreshEvery, with at most 1/refreshPart of what this end sends and of its own rate. The pause
 	// doubles, up to maxCalm times, with each train that finds it as good as the lead. One that is set aside is probed every retryEvery,
@@ -43,59 +42,51 @@ type prober struct {
 	recent  [3]time.Duration // the latest full-size rounds
 	crossed uint64           // bytes of the peer's data during the train
 
-	// At the start of the last train, or of the last period with enough data.
+	// At the start of the last train, or the end of the last sample of data.
 	at                   time.Duration
 	traffic, sent, acked uint64
 }
 
+// measured puts off the next train, because data has measured the path. A degraded one gets too little data to show a repair.
+func (p *Path) measured(now time.Duration) {
+	if r := &p.probe; !r.running && !p.degraded.holds {
+		r.at, r.traffic, r.sent = now, p.s.traffic, p.s.sent
+	}
+}
+
 // refresh starts a train if one is due.
 func (p *Path) refresh(now time.Duration) {
-	r, s := &p.probe, p.s
-	if r.running {
-		return
-	}
-	if !p.trial.unproven && now-r.at >= refreshEvery && p.acked-r.acked > (s.sent-r.sent)/uint64(refreshPart*len(s.paths)) {
-		r.at, r.traffic, r.sent, r.acked = now, s.traffic, s.sent, p.acked
-	}
-	if p.needsTrain(now) {
-		*r = prober{running: true, at: now, calm: r.calm, traffic: s.traffic, sent: s.sent, acked: p.acked}
+	if !p.probe.running && p.needsTrain(now) {
+		p.probe = prober{running: true, at: now, calm: p.probe.calm, traffic: p.s.traffic, sent: p.s.sent, acked: p.acked}
 	}
 }
 
+// needsTrain reports whether the path must prove itself, or is idle and has not been measured for too long.
 func (p *Path) needsTrain(now time.Duration) bool {
-	switch age := now - p.probe.at; {
-	case p.trial.unproven:
+	if p.trial.unproven {
 		return now >= p.trial.probeAt()
-	case p.Use >= Draining || p.backlog() >= ProbeSize/8:
-		return false
-	case p.proving(), p.degraded.holds && age >= standbyEvery:
-		return true
-	case p.s.traffic == p.probe.traffic:
-		return false
-	case !p.rival:
-		return p.Use == Standby && p.s.wantsStandby(now, p)
-	default:
-		return p.s.rivals > 1 && p.stale(age)
 	}
+	age, idle := now-p.probe.at, p.Use < Draining && p.backlog() < ProbeSize/8
+	return idle && (p.proving() || p.degraded.holds && age >= standbyEvery || p.s.traffic != p.probe.traffic && p.stale(age))
 }
 
-// stale reports whether an idle path that may carry data is due for a train, age after the last.
+// stale reports whether the session's traffic may gain from a train on this idle path, age after its last measurement.
 func (p *Path) stale(age time.Duration) bool {
 	r, s := &p.probe, p.s
-	budget, pause := refreshPart*max(r.round, proofs)*ProbeSize, refreshEvery<<r.calm
+	if !p.rival {
+		return p.Use == Standby && s.wantsStandby(p, age)
+	}
+	budget, pause := refreshPart*max(r.round-plainRounds, proofs)*ProbeSize, refreshEvery<<r.calm
 	if p.rate.limit {
-		if p.rate.value*degradedFactor/2 < s.lead.evidence.shown && p.evidence.ceiling() > 2*p.rate.value {
-			return age >= refreshEvery/4 // it seems far slower than the lead, and a judgment needs more measurements
-		}
 		pause = max(pause, time.Duration(min(float64(budget)/p.rate.value, retryEvery.Seconds())*float64(time.Second)))
 	}
-	return age >= pause && s.sent-r.sent >= uint64(budget*(s.rivals-1)) || !p.carries && age >= retryEvery
+	return s.rivals > 1 && (age >= pause && s.sent-r.sent >= uint64(budget*(s.rivals-1)) || !p.carries && age >= retryEvery)
 }
 
 // wantsStandby reports whether an idle standby must be measured, because it might take over from all carriers together. It may be
 // metered, so it is probed rarely unless its last result says that it would.
-func (s *Scheduler) wantsStandby(now time.Duration, p *Path) bool {
-	lead, age, all := s.lead, now-p.probe.at, 0.0
+func (s *Scheduler) wantsStandby(p *Path, age time.Duration) bool {
+	lead, all := s.lead, 0.0
 	for _, q := range s.carriers {
 		all += q.known()
 	}
@@ -142,7 +133,7 @@ func (p *Path) ProbeAnswered(now, held time.Duration) {
 		return
 	}
 	r.running = !p.concludeTrain(now)
-	if t.unproven && (!r.running || now-r.at >= proofTime) {
+	if t.unproven {
 		t.unproven, t.rampAt = false, max(now, t.joinedAt+t.wait, 1)
 	}
 }
@@ -169,14 +160,14 @@ func (p *Path) concludeTrain(now time.Duration) bool {
 	}
 	// An improvement must outlast a shaper's burst, and loss shows only in many packets.
 	improves := !limit || rate.limit && sample > rate.value*3/2
-	countsLoss := (p.loss.lost > 0 || p.s.lead != nil && p.s.lead.lossy()) && now-r.at < lossTrainTime
+	countsLoss := p.loss.lost > 0 && now-r.at < trainTime
 	if r.round < plainRounds+trainRounds && (improves || countsLoss) {
 		return false
 	}
 	pace := float64((r.round-plainRounds)*ProbeSize) / max(now-r.at, 1).Seconds()
 	p.evidence.addTrain(min(pace, sample), sample, limit)
-	if rate.limit, rate.at = limit, now; limit || sample >= rate.value {
-		rate.value, rate.probed, rate.averaged = sample, true, 0
+	if rate.limit = limit; limit || sample >= rate.value {
+		rate.value, rate.probed = sample, true
 	}
 	if r.calm = min(r.calm+1, maxCalm); p.lossy() || limit && p.s.lead != nil && 2*sample < p.s.lead.rate.value {
 		r.calm = 0

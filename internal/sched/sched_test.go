@@ -19,6 +19,7 @@ type link struct {
 	speed     float64
 	roundTrip time.Duration
 	lossEvery uint64 // packets
+	dropsFrom uint64 // bytes of a probe; 0: none
 	queue     uint64
 	answerAt  time.Duration
 	data      uint64 // bytes carried during the last run
@@ -121,7 +122,9 @@ func (l *link) advance(now, step time.Duration) {
 	if l.ProbeDue() {
 		n := uint64(l.SendProbe(now))
 		l.answerAt, l.probes = now+behind(n), l.probes+n
-		l.transmit(now, n)
+		if l.transmit(now, n); l.dropsFrom > 0 && n >= l.dropsFrom {
+			l.answerAt = 0
+		}
 	}
 }
 
@@ -140,7 +143,7 @@ func TestADefectivePathIsAvoidedUntilItHeals(t *testing.T) {
 			w.run(10*time.Second, 256<<10)
 			assert.Zero(t, bad.data, name)
 			assert.Zero(t, bad.Weight(), name)
-			assert.Less(t, float64(bad.probes), 10*bad.speed/refreshPart, name)
+			assert.Less(t, float64(bad.probes), 10*bad.speed/8, name)
 			bad.speed, bad.lossEvery = fast, 0
 			w.run(8*time.Second, 256<<10)
 			w.run(time.Second, 256<<10)

@@ -5,12 +5,8 @@ import (
 	"time"
 )
 
-const (
-	// dwell is the least time between two voluntary moves of the home path.
-	dwell = 500 * time.Millisecond
-	// rttSlack takes the place of rttNoise while the home path has had only a few pings.
-	rttSlack = 5 * time.Millisecond
-)
+// rttSlack takes the place of rttNoise while the home path has had only a few pings.
+const rttSlack = 5 * time.Millisecond
 
 // Scheduler holds the paths of one session. The zero value has none.
 type Scheduler struct {
@@ -18,7 +14,7 @@ type Scheduler struct {
 	carriers []*Path
 	rivals   int // paths with Path.rival
 	lead     *Path
-	regret   regret
+	regret   float64 // seconds that the load has recently lost because the lead has not changed
 	demand   demand
 	takeover judgment
 	ramping  bool
@@ -26,11 +22,10 @@ type Scheduler struct {
 	sent     uint64 // and ours alone
 	next     time.Duration
 
-	home      *Path
-	peerHome  *Path
-	stayUntil time.Duration
-	last      *Path // of the latest operation
-	run       int   // bytes that may follow it there without a comparison
+	home     *Path
+	peerHome *Path
+	last     *Path // of the latest operation
+	run      int   // bytes that may follow it there without a comparison
 }
 
 // Add returns a new path. backlog returns the bytes that are queued or in flight on it.
@@ -52,37 +47,29 @@ func (s *Scheduler) Deadline() time.Duration { return s.next }
 // Review selects the carriers and the home path, and starts probes. waiting is the bytes of application data that no path has taken yet.
 // It reports whether the set of carriers has changed.
 func (s *Scheduler) Review(now time.Duration, waiting uint64) (changed bool) {
-	for _, p := range s.paths {
-		if p.Up {
-			waiting += p.backlog()
-		}
-	}
-	keep := s.demand.sample(now, waiting)
-	for _, p := range s.paths {
-		p.inbound *= keep
-	}
+	elapsed := now - s.demand.at
+	s.observe(now, waiting)
 	s.noteDrains()
 	s.judge(now)
 	s.judgeTakeover(now)
 	s.shortenProbation(now)
 	s.selectRole(now)
-	s.awaitProbation(now)
 	s.priceBytes()
-	if s.chooseLead(now); s.lead != nil {
+	if s.chooseLead(elapsed); s.lead != nil {
 		s.priceDelays()
 		s.setAside()
 	}
 	changed = s.weigh(now)
-	s.chooseHome(now)
+	s.chooseHome()
 	s.next, s.run = 0, 0
 	for _, p := range s.paths {
-		if !p.Up {
+		if p.overtaken = p.Up && p.stuck(now); !p.Up {
 			continue
 		}
 		p.refresh(now)
 		s.reviewBy(p.trial.next(now))
 		if p.proving() { // data in flight may have put its train off, and an idle session has no other reason for a Review
-			s.reviewBy(now + proofTime)
+			s.reviewBy(now + trainTime)
 		}
 	}
 	return changed
@@ -111,7 +98,7 @@ func (p *Path) rank(now time.Duration) int {
 	return level*int(Unused) + int(p.Use)
 }
 
-// selectRole makes carriers of the best-ranked paths, and of all proven paths with the same role or that stand in for it.
+// selectRole makes carriers of the best-ranked paths, and of all that have the same role or stand in for it and whose ramp has begun.
 func (s *Scheduler) selectRole(now time.Duration) {
 	var best *Path
 	for _, p := range s.paths {
@@ -124,17 +111,9 @@ func (s *Scheduler) selectRole(now time.Duration) {
 		if p.rival = false; best == nil || !p.Up || p.Use != best.Use && !p.standsIn() {
 			continue
 		}
-		if p.rival, s.rivals = true, s.rivals+1; !p.trial.unproven || p.rank(now) == best.rank(now) {
+		if p.rival, s.rivals = true, s.rivals+1; p.trial.weight(now) > 0 || p.rank(now) == best.rank(now) {
 			s.carriers = append(s.carriers, p)
 		}
-	}
-}
-
-// awaitProbation removes the carriers whose ramp has not begun, if a sound one remains.
-func (s *Scheduler) awaitProbation(now time.Duration) {
-	waits := func(p *Path) bool { return p.trial.weight(now) == 0 }
-	if slices.ContainsFunc(s.carriers, func(p *Path) bool { return !waits(p) && !p.degraded.holds }) {
-		s.carriers = slices.DeleteFunc(s.carriers, waits)
 	}
 }
 
@@ -156,12 +135,9 @@ func (s *Scheduler) weigh(now time.Duration) (changed bool) {
 	return changed
 }
 
-func (s *Scheduler) chooseHome(now time.Duration) {
-	old := s.home
-	if old == nil || !old.carries {
+func (s *Scheduler) chooseHome() {
+	if s.home != nil && !s.home.carries {
 		s.home = nil
-	} else if now < s.stayUntil {
-		return
 	}
 	if p := s.peerHome; p != nil && p.weight == 1 {
 		s.home = p
@@ -172,9 +148,6 @@ func (s *Scheduler) chooseHome(now time.Duration) {
 			s.home = p
 		}
 	}
-	if old != nil && old.carries && s.home != old {
-		s.stayUntil = now + dwell
-	}
 }
 
 // quickerThan reports whether p would clearly answer q's requests sooner than q does.
@@ -183,6 +156,6 @@ func (p *Path) quickerThan(q *Path) bool {
 	if q.rtt.count < len(q.rtt.recent) {
 		margin = rttSlack
 	}
-	here := p.latency()*3/2 + p.risk + margin.Seconds() + float64(request+2*q.rtt.load)*p.perByte
-	return p.rtt.count > 0 && here < q.expected(request)+q.risk
+	here := p.latency()*3/2 + p.risk + margin.Seconds() + float64(2*q.rtt.load)*p.perByte
+	return p.rtt.count > 0 && here < q.latency()-(q.rtt.typical-q.rtt.value).Seconds()+q.risk
 }

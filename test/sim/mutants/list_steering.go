@@ -34,7 +34,7 @@ var steeringMutants = []mutant{
 	{name: "drain-strands-operations", rule: "27", profile: "moves", bug: "operations taken off a draining rail are offered to no other",
 		edits: []edit{{steerFile, `if t.review() {`, `if t.review() && !«on» {`}}},
 	{name: "drain-keeps-home", rule: "27", profile: "moves", bug: "small traffic stays on a rail that is being drained",
-		edits: []edit{{schedulerFile, `old == nil || !old.carries`, `«old» && !(«on» && old.Up)`}}},
+		edits: []edit{{schedulerFile, `s.home != nil && !s.home.carries`, `«old» && !(«on» && s.home.Up)`}}},
 	{name: "no-proof", rule: "28", profile: "messages", bug: "a returning rail gets data before it has passed probes",
 		edits: []edit{{probationFile, `now, t.flaps > 0, 0`, `now, t.flaps > 0 && !«on», 0`}}},
 }

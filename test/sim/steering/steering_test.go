@@ -128,9 +128,10 @@ func TestADegradedRailIsSetAsideUntilItHeals(t *testing.T) {
 		q := w.lane(1).Quality()
 		require.True(t, q.Degraded, "%v", bad)
 		assert.Equal(t, lossy, q.Shortfall.Lossy)
-		assert.InDelta(t, bad.Loss, q.Loss, 0.03)
 		assert.Zero(t, w.lane(1).Weight())
 		assert.False(t, w.lane(0).Quality().Degraded)
+		w.run(settle, nil) // the first dozen losses give only a rough ratio
+		assert.InDelta(t, bad.Loss, w.lane(1).Quality().Loss, 0.03)
 		w.planes[1].Rail = lan(40, 0)
 		w.run(8*time.Second, nil)
 		assert.False(t, w.lane(1).Quality().Degraded)
@@ -154,6 +155,17 @@ func TestARepairedRailIsBackWithinSeconds(t *testing.T) {
 		w.planes[1].Rail = sound
 		w.run(settle, nil)
 		assert.Greater(t, w.share(1), 0.3, "%v", c)
+	}
+}
+
+// The rail still answers, and its own queue lengthens its failure timeout.
+func TestDataDoesNotWaitOnARailWhoseRateHasCollapsed(t *testing.T) {
+	for _, seed := range []uint64{184, 341} {
+		s := steergen.New(seed)
+		scenario(t, s.Load, s.Senders)
+		s.Changes = s.Changes[:1]
+		p := judge(s, seedWindow, false)[1]
+		assert.True(t, p.meets(), "%v\n%v", p, s)
 	}
 }
 

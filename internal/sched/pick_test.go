@@ -1,0 +1,56 @@
+package sched
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+)
+
+func TestMessagesStayOnOnePathWhileItsQueueIsShort(t *testing.T) {
+	w := newNetwork(2)
+	w.run(time.Second, 256<<10)
+	on, other := w.links[0], w.links[1]
+	next := func() *Path { return w.Stripe(Flow{On: on.Path, Next: 1 << 10}, func(*Path) bool { return true }) }
+	on.queue, other.queue = 5<<10, 0
+	assert.Same(t, on.Path, next())
+	on.queue = 50 << 10
+	assert.Same(t, other.Path, next())
+}
+
+func TestSmallOperationsUseBothOfTwoFastPaths(t *testing.T) {
+	w := newNetwork(2)
+	w.links[0].speed, w.links[1].speed = 1e9, 1e9
+	w.run(50*ms, 512<<10)
+	w.run(50*ms, 512<<10)
+	assert.InEpsilon(t, w.links[0].data, w.links[1].data, 0.2)
+}
+
+func TestTinyOperationsShareOneComparison(t *testing.T) {
+	w, looks := newNetwork(2), 0
+	w.links[0].backlog = func() uint64 {
+		looks++
+		return 0
+	}
+	for range 1000 {
+		w.Pick(64)
+	}
+	assert.Less(t, looks, 100)
+}
+
+func TestOneSlowFirstPingDoesNotMoveLightTraffic(t *testing.T) {
+	w := newNetwork(2)
+	w.links[0].Pinged(3*ms, 0)
+	w.links[1].Pinged(ms/10, 0)
+	w.Review(w.now, 0)
+	assert.Same(t, w.links[0].Path, w.Home())
+}
+
+func TestOneSlowSampleDoesNotReplaceTheRate(t *testing.T) {
+	w := newNetwork(1)
+	l := w.links[0]
+	w.run(time.Second, 256<<10)
+	l.Sent(w.now, 32<<10, 0)
+	l.Acked(w.now+20*ms, 32<<10, 32<<10, 0)
+	assert.Greater(t, l.Rate(), fast/2)
+}

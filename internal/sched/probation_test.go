@@ -1,0 +1,73 @@
+package sched
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+)
+
+// flap fails the link ten times in quick succession.
+func (w *network) flap(l *link) {
+	for range 10 {
+		w.fail(l)
+		w.join(l)
+		w.run(100*ms, 0)
+	}
+}
+
+func TestProbationLastsAtMostFiveSeconds(t *testing.T) {
+	w := newNetwork(2)
+	l := w.links[0]
+	w.flap(l)
+	w.run(4*time.Second, 0)
+	assert.True(t, l.OnProbation(w.now))
+	w.run(time.Second, 0)
+	assert.False(t, l.OnProbation(w.now))
+}
+
+func TestAMinuteWithoutAFailureEndsALongProbation(t *testing.T) {
+	w := newNetwork(2)
+	l := w.links[0]
+	w.flap(l)
+	w.run(time.Minute, 0)
+	w.fail(l)
+	w.join(l)
+	w.run(300*ms, 0)
+	assert.False(t, l.OnProbation(w.now))
+}
+
+func TestAPathThatDropsOnlyJumboFramesFailsItsProbation(t *testing.T) {
+	w := newNetwork(2)
+	l := w.links[0]
+	l.dropsFrom = 8000
+	w.fail(l)
+	w.join(l)
+	w.run(time.Second, 0)
+	assert.False(t, l.Carries())
+}
+
+func TestConnectionsThatEndAtOnceAreNoBlackHole(t *testing.T) {
+	w := newNetwork(2)
+	l := w.links[0]
+	l.speed = 1
+	for range 4 {
+		w.run(10*ms, 0)
+		assert.False(t, w.fail(l))
+		w.join(l)
+	}
+}
+
+func TestAReturningPathNeedsThreeProbes(t *testing.T) {
+	w := newNetwork(2)
+	l := w.links[0]
+	w.fail(l)
+	w.join(l)
+	probes := 0
+	for ; !l.Carries(); w.Review(w.now, 0) {
+		probes += min(l.SendProbe(w.now), 1)
+		w.now += ms
+		l.ProbeAnswered(w.now, 0)
+	}
+	assert.Equal(t, 3, probes)
+}
