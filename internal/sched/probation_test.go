@@ -71,3 +71,12 @@ func TestAReturningPathNeedsThreeProbes(t *testing.T) {
 	}
 	assert.Equal(t, 3, probes)
 }
+
+func TestADrainedPathWaitsForItsProbationBesideAnother(t *testing.T) {
+	w := newNetwork(2)
+	back, other := w.links[0], w.links[1]
+	back.Use, other.Use = Draining, Draining
+	w.fail(back)
+	w.join(back)
+	assert.Equal(t, []*Path{other.Path}, w.carriers)
+}

@@ -87,13 +87,14 @@ func (p *Path) rank(now time.Duration) int {
 	level := 0
 	switch {
 	case p.trial.blackHole():
-		level = 4
-	case p.Use == Draining:
-		level = 3
+		level = 6
 	case p.trial.unproven:
 		level = 2
 	case p.trial.weight(now) == 0:
 		level = 1
+	}
+	if p.Use == Draining {
+		level += 3
 	}
 	return level*int(Unused) + int(p.Use)
 }
