@@ -91,7 +91,8 @@ func (w witness) try(root string) error {
 	if err != nil {
 		return err
 	}
-	if out, _ := w.goTest(root, "-overlay", overlay); !bytes.Contains(out, []byte("--- FAIL: "+w.test)) || bytes.Contains(out, []byte("panic: ")) {
+	out, _ := w.goTest(root, "-overlay", overlay) // its output says how it failed
+	if !bytes.Contains(out, []byte("--- FAIL: "+w.test)) || bytes.Contains(out, []byte("panic: ")) {
 		return fmt.Errorf("no assertion of %s fails:\n%s", w.test, out)
 	}
 	return nil
@@ -120,7 +121,7 @@ func (w witness) overlay(root, scratch string) (string, error) {
 }
 
 func (w witness) goTest(root string, flags ...string) ([]byte, error) {
-	cmd := exec.Command("go", slices.Concat([]string{"test", "-vet=off", "-timeout=1m", "-run=^" + w.test + "$"}, flags, []string{"./" + w.dir})...)
+	cmd := exec.Command("go", append([]string{"test", "./" + w.dir, "-vet=off", "-timeout=1m", "-run=^" + w.test + "$"}, flags...)...)
 	cmd.Dir = root
 	return cmd.CombinedOutput()
 }
