@@ -12,9 +12,8 @@ const (
 	degradedFactor = 16
 	// standbyFactor is how many times the rate of all active paths a standby must offer, if those are not degraded.
 	standbyFactor = 4
-	// A chunk is chunkTime of the better path's rate, and at least minChunk bytes.
+	// A chunk is chunkTime of the better path's rate, and at least sampleBytes.
 	chunkTime = 0.01
-	minChunk  = 64 << 10
 	// patience is how long a judgment must differ before it changes. A hiccup of either host is shorter.
 	patience = time.Second
 	// proofBytes is what a path must deliver before a drain relies on it: enough packets to reveal a few percent of loss.
@@ -59,7 +58,7 @@ func outclasses(q, p *Path, j *judgment) (Shortfall, bool) {
 		lossless = capacity
 	}
 	ours := max(p.goodput(capacity), p.lossyRate(lossless))
-	chunk, farther := max(theirs*chunkTime, minChunk), max(q.rtt.value-p.rtt.value, 0).Seconds()
+	chunk, farther := max(theirs*chunkTime, sampleBytes), max(q.rtt.value-p.rtt.value, 0).Seconds()
 	one, many := chunk/ours+p.stall(), j.margin()*degradedFactor*chunk/theirs+q.stall()+farther
 	why := Shortfall{Better: q.ID, Rate: ours, BetterRate: theirs, Loss: p.loss.ratio(), Lossy: p.stall() > timeout/4}
 	return why, many < one && theirs*tolerance >= ours*j.margin()
@@ -76,7 +75,7 @@ func (s *Scheduler) judge(now time.Duration) {
 	var best *Path
 	least := math.Inf(1)
 	for _, q := range s.paths {
-		if t := degradedFactor*minChunk/q.known() + q.stall(); q.credible() && t < least {
+		if t := degradedFactor*sampleBytes/q.known() + q.stall(); q.credible() && t < least {
 			best, least = q, t
 		}
 	}

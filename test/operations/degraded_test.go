@@ -54,7 +54,7 @@ func TestALossyRailIsReportedAndNotDrainedOnto(t *testing.T) {
 		loss, configure := losing(10)
 		p := newPair(t, export, actorstest.Configure(configure))
 		p.load()
-		time.Sleep(4 * time.Second) // it takes 2.5 to 3.1 s, depending on when the loss samples begin
+		time.Sleep(4 * time.Second) // it takes a little over a second
 		events := p.seen(rail.RailDegraded, rail.RailRecovered)
 		require.Len(t, events, 1)
 		require.Equal(t, p.Address(0, 1), events[0].Local)

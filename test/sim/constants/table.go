@@ -14,7 +14,6 @@ var table = []witness{
 	{"degradedFactor", "1", sched, "TestABurstDoesNotMakeAnotherPathSlow"},
 	{"standbyFactor", "1e9", steering, "TestAStandbyTakesOverFromARailThatDeliversLittleAndHandsBack"},
 	{"chunkTime", "0", sched, "TestALittleLossIsNoFault"},
-	{"minChunk", "1", sched, "TestALittleLossIsNoFault"},
 	{"patience", "time.Nanosecond", sched, "TestOnlyAPathThatDeliversOvertakesAnother"},
 	{"proofBytes", "0", sched, "TestAPathThatADrainWaitsForAsksForAReview"},
 	// delivery.go
