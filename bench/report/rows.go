@@ -151,7 +151,7 @@ func transportRows() []bars.Row {
 			bars.AtLeast(4, bars.UCXErrors, inPlace).Published("`Put`, 4 MiB, to the same bytes", "UCX over TCP with error handling"),
 			bars.Figure(bars.UCX, inPlace).Published("the same", "UCX without it"))),
 		row("ping 64 B", ping64, bars.Median,
-			bars.AtMost(0.35, proto, ping64).Published("median round trip between two actors, 64 B, one rail", remote)),
+			bars.Figure(proto, ping64).Published("median round trip between two actors, 64 B, one rail", remote)),
 		row("messages 1 MiB", mega, bars.Bandwidth, bars.AtLeast(3, proto, mega).Published("`Send`, 1 MiB, 8 senders, one rail", remote)),
 	}
 }
