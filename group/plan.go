@@ -157,7 +157,7 @@ func (p *plan) observe(in *incarnation, have int) {
 }
 
 // measure follows the origin's rate. The first node alone cannot show whether that is its own limit, so if much is left, another node
-// competes with it now and then, for as long as that raises the rate.
+// competes with it now and then.
 func (p *plan) measure(gained, have int, now time.Time) {
 	elapsed := now.Sub(p.sampled)
 	if p.sent += gained; elapsed < p.patience && (have < p.size || p.rate > 0) {
@@ -168,16 +168,25 @@ func (p *plan) measure(gained, have int, now time.Time) {
 	p.rate, p.sampled, p.sent = sample-rise+max(rise/2, rise/32), now, 0 // it rises fast, and falls slowly
 	var last *relay
 	for _, r := range slices.Clone(p.order) {
-		if lasted := now.Sub(r.trial); !r.trial.IsZero() && lasted >= p.patience && rise <= sample/4 {
-			if r.trial = (time.Time{}); r.lags > 0 && float64(r.have-r.base) > p.rate*lasted.Seconds()/5 {
-				p.move(r, 0) // its next slow link counts against the source
-			}
-		} else if r.lags == 0 && r.source != nil {
+		if r.trial.IsZero() && r.lags == 0 && r.source != nil {
 			last = r
+		} else if !r.trial.IsZero() && now.Sub(r.trial) >= p.patience {
+			p.endTrial(r, now)
 		}
 	}
 	if last != nil && now.After(p.nextTrial) && float64(p.size-have) > 8*p.patience.Seconds()*p.rate {
 		last.trial, p.nextTrial = now, now.Add(16*now.Sub(p.began))
+	}
+}
+
+// endTrial judges a node that has been fetching from the origin beside the first one.
+func (p *plan) endTrial(r *relay, now time.Time) {
+	first, clearly := p.order[0], int(p.rate*now.Sub(r.trial).Seconds()/4)
+	if r.trial = (time.Time{}); r.have-first.have > 2*clearly {
+		r.lags, r.moved = 0, -p.moves
+		p.move(first, first.lags+1)
+	} else if r.lags > 0 && r.have-r.base > clearly {
+		p.move(r, 0) // its next slow link counts against the source
 	}
 }
 
