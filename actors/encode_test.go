@@ -35,10 +35,18 @@ func TestAnotherNodeDecodesAnEncodedMessage(t *testing.T) {
 	require.ErrorIs(t, err, ErrUnknownType)
 }
 
-func TestANodeKnowsItsSystemAndItsOwnAddress(t *testing.T) {
+func TestANodeKnowsItsSystemItsAddressAndItsEnd(t *testing.T) {
 	system := quietSystem()
 	n := nodeIn(t, system)
 	require.Same(t, system, n.ActorSystem())
 	_, err := n.Connect(testContext(t), n.Address())
 	require.ErrorIs(t, err, endpoint.ErrOwnAddress)
+
+	select {
+	case <-n.Done():
+		t.Fatal("a running node is done")
+	default:
+	}
+	require.NoError(t, n.Shutdown(testContext(t)))
+	<-n.Done()
 }

@@ -50,7 +50,7 @@ var ErrProtoactor = errors.New("actors: unsupported protoactor-go version (use t
 //   - Puts and gets: [Node.NewPool], [Node.Put], [Node.Get], [Node.PutV], [Node.GetV]
 //   - Lower-level: [Node.AskAsync], [Node.Register], [Node.Ref], [Node.Alloc], [Node.Free], [Node.Connect], [Node.Encode], [Node.Decode]
 //   - Streams: [Node.Listen], [Node.Dial]
-//   - Operations: [Node.Events], [Node.Snapshot], [Node.Flow], [Node.Memory], [Node.Drain], [Node.Shutdown]
+//   - Operations: [Node.Events], [Node.Snapshot], [Node.Flow], [Node.Memory], [Node.Drain], [Node.Shutdown], [Node.Done]
 //
 // The methods Deliver, Marshal, Undelivered, EndpointUp, EndpointDown and ExtensionID still exist, but are deprecated plumbing.
 type Node struct {
@@ -286,6 +286,9 @@ func (n *Node) Address() string { return n.address }
 
 // ActorSystem returns the actor system that was passed to [Start].
 func (n *Node) ActorSystem() *actor.ActorSystem { return n.system }
+
+// Done returns a channel that is closed when [Node.Shutdown] has ended the node's sessions.
+func (n *Node) Done() <-chan struct{} { return n.ended }
 
 // Events returns the node's stream of rail, NIC and endpoint events.
 func (n *Node) Events() *rail.Events { return n.events }

@@ -30,8 +30,8 @@ const (
 //
 //   - rma.ErrOutcomeUnknown: ctx or the member has ended, or only nodes that have been silent for 1.5 s were left ([ErrSilent]).
 //     The member may have the version, and otherwise still gets it, unless a later one replaces it first.
-//   - Any other: that actor does not get it. Examples are rma.ErrLimit for a full pool, rma.ErrUnsupported for a kind without a [Store],
-//     and [ErrNotLive].
+//   - [ErrNotLive]: the rank has no actor. Its next one gets the current version.
+//   - Any other: that actor does not get it. A full pool is rma.ErrLimit, and a kind without a [Store] rma.ErrUnsupported.
 func (g *Group) Broadcast(ctx context.Context, message any, refs ...rma.Ref) error {
 	return g.broadcast(ctx, 0, message, refs)
 }

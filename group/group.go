@@ -78,7 +78,7 @@ type Group struct {
 	id    string
 	began time.Time
 
-	ctx, nodeCtx context.Context // nodeCtx ends with the node
+	ctx          context.Context
 	cancel       context.CancelCauseFunc
 	work         sync.WaitGroup // the goroutines of the ranks and the finder
 	done         chan struct{}
@@ -116,10 +116,12 @@ func Start(node *actors.Node, cfg Config) (*Group, error) {
 	if cfg.Owner != nil {
 		g.owner, anchor = cfg.Owner.Self(), cfg.Owner.SpawnPrefix(actor.PropsFromFunc(g.followOwner), "group")
 	}
-	nodeCtx, unfollow := followNode(node)
-	g.nodeCtx = nodeCtx
-	context.AfterFunc(nodeCtx, func() { g.end(fmt.Errorf("%w: %w", ErrStopped, rma.ErrShutdown)) })
-	context.AfterFunc(g.ctx, func() { g.end(nil); g.work.Wait(); unfollow(); close(g.done) }) // after end, no work is added
+	go func() {
+		await(g.ctx, node.Done(), nil)
+		g.end(fmt.Errorf("%w: %w", ErrStopped, rma.ErrShutdown)) // unless it has ended already; afterwards no work is added
+		g.work.Wait()
+		close(g.done)
+	}()
 	for _, address := range cfg.Addresses {
 		g.add(address)
 	}
@@ -131,18 +133,6 @@ func Start(node *actors.Node, cfg Config) (*Group, error) {
 }
 
 var errNilNode = fmt.Errorf("%w: the node is nil", ErrInvalid)
-
-// followNode returns a context that ends when a node has shut down.
-func followNode(node *actors.Node) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(context.Background())
-	go func() {
-		defer cancel()
-		for range node.Events().Subscribe(ctx) {
-			continue
-		}
-	}()
-	return ctx, cancel
-}
 
 // followOwner is the owner's child. The members are not below it, so that a missing node cannot delay the owner's restart.
 func (g *Group) followOwner(c actor.Context) {

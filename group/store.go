@@ -50,8 +50,7 @@ func (s *Store) Pool(node *actors.Node) (pool *actors.Pool, err error) {
 	}
 	if pool, err = node.NewPool(s.cfg); err == nil {
 		s.pools[node] = pool
-		running, _ := followNode(node)
-		context.AfterFunc(running, func() { s.mu.Lock(); defer s.mu.Unlock(); delete(s.pools, node) })
+		go func() { <-node.Done(); s.mu.Lock(); defer s.mu.Unlock(); delete(s.pools, node) }()
 	}
 	return pool, err
 }

@@ -139,7 +139,7 @@ func (g *Group) spawn(ctx context.Context, r *rank) (in *incarnation, stop func(
 			close(gone)
 		}
 	}), "group-link")
-	in.ctx, stop = ctx, func() { cancel(); root.Stop(link); await(g.nodeCtx, gone, nil) }
+	in.ctx, stop = ctx, func() { cancel(); root.Stop(link); await(context.Background(), gone, g.node.Done()) }
 	select {
 	case err = <-spawned:
 	case <-ctx.Done():
