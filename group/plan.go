@@ -168,9 +168,9 @@ func (p *plan) measure(gained, have int, now time.Time) {
 	p.rate, p.sampled, p.sent = sample-rise+max(rise/2, rise/32), now, 0 // it rises fast, and falls slowly
 	var last *relay
 	for _, r := range slices.Clone(p.order) {
-		if r.trial.IsZero() && r.lags == 0 && r.source != nil {
+		if lasted := now.Sub(r.trial); r.trial.IsZero() && r.lags == 0 && r.source != nil {
 			last = r
-		} else if !r.trial.IsZero() && now.Sub(r.trial) >= p.patience {
+		} else if !r.trial.IsZero() && (lasted >= p.patience && r.have-r.base >= usualWindow || lasted >= 4*p.patience) {
 			p.endTrial(r, now)
 		}
 	}
