@@ -62,7 +62,7 @@ type round struct {
 	endsWith uint64 // outstanding.ackedBytes at its end
 	chunk    uint64 // the size of its chunks
 	full     bool   // the lane had enough in flight, so a low rate is not for lack of data
-	gauged   bool   // that limit was the gauge's, and not the scheduler's window
+	gauged   bool   // the gauge limited the lane, and not the scheduler's window
 }
 
 // shortQueue returns the bytes in flight that fill a path and leave a short queue, if each chunk is acknowledged promptly. Half a round
