@@ -542,10 +542,15 @@ func TestALonePeerLosesNoThroughput(t *testing.T) {
 		}
 	}
 	for name, load := range loads {
+		rails := 2
+		if name == "messages of 16384" { // when these spill to a second rail depends on the order of goroutines
+			rails = 1
+		}
 		var took [2]time.Duration
 		for i, change := range []func(*actors.Config){withoutBudget, func(*actors.Config) {}} {
 			bubble.Test(t, func(t *testing.T) {
-				c := actorstest.New(t, 2, actorstest.Links(rtt/2, 125e6), actorstest.Configure(func(_ int, c *actors.Config) { change(c) }))
+				c := actorstest.New(t, 2, actorstest.Rails(rails), actorstest.Links(rtt/2, 125e6),
+					actorstest.Configure(func(_ int, c *actors.Config) { change(c) }))
 				dial(t, c.Node(0), c.Node(1))
 				time.Sleep(time.Second)
 				began := time.Now()
