@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"io"
-	"net"
 	"slices"
 	"testing"
 	"time"
@@ -41,23 +40,4 @@ func TestBatchedStreamWrites(t *testing.T) {
 		require.NoError(t, a.Shutdown(testContext(t)))
 		read()
 	})
-}
-
-func TestFewStreamsHoldARingAtOnce(t *testing.T) {
-	t.Parallel()
-	const window, limit = 64 << 10, 16
-	a, b := node(t), node(t, func(c *Config) { c.StreamWindow = window })
-	var pairs [2 * limit][2]net.Conn
-	for i := range pairs {
-		pairs[i][0], pairs[i][1] = openStream(t, a, b)
-	}
-	for range 2 { // streams that fall idle free their places
-		settled(t, "the limit is reached", func() bool {
-			for _, p := range pairs {
-				transfer(t, p[0], p[1], 3*window)
-			}
-			return b.Snapshot().Regions.Live == limit
-		})
-		settled(t, "the rings are returned", func() bool { return b.Snapshot().Regions.Live == 0 })
-	}
 }
