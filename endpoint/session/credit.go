@@ -142,7 +142,12 @@ func (s *Session) PeerWindowSize() uint64 {
 }
 
 // SetPeerWindowSize records a size from the peer's handshake, or from a later notice.
-func (s *Session) SetPeerWindowSize(size uint64) { s.credit.resize(size) }
+func (s *Session) SetPeerWindowSize(size uint64) {
+	if size < s.credit.size { // a smaller window has no use for all the spare segments
+		s.pool.release()
+	}
+	s.credit.resize(size)
+}
 
 // WindowSize returns the part of Config.Window that the peer is asked to keep to.
 func (s *Session) WindowSize() uint64 { return s.window.current }

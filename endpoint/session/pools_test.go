@@ -21,3 +21,13 @@ func TestLargeBuffersAreReusedUpToLimit(t *testing.T) {
 	assert.Equal(t, maxSpareBytes, b.bufferBytes)
 	assert.Len(t, b.buffers, maxSpareBytes>>20)
 }
+
+func TestSpareSegmentsAreFreedWhenThePeersWindowShrinks(t *testing.T) {
+	s := newRig(t, 0, 1).s[0]
+	s.SetPeerWindowSize(1 << 20)
+	s.pool.putSegment(s.pool.getSegment(true))
+	s.SetPeerWindowSize(2 << 20)
+	assert.NotEmpty(t, s.pool.segments)
+	s.SetPeerWindowSize(1 << 20)
+	assert.Empty(t, s.pool.segments)
+}
