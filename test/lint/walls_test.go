@@ -30,6 +30,7 @@ const (
 	bubbletea  = "charm.land/bubbletea"
 	raft       = "github.com/hashicorp/raft"
 	raftBolt   = "github.com/hashicorp/raft-boltdb"
+	bolt       = "go.etcd.io/bbolt"
 	yaml       = "go.yaml.in/yaml/v3"
 	pflag      = "github.com/spf13/pflag"
 	humanize   = "github.com/dustin/go-humanize"
@@ -126,7 +127,7 @@ var programs = map[string]wall{
 	"examples/weights": {own: []string{"actors", "group", "rail", "rail/faultproxy", "rma"}, modules: []string{protoactor}},
 	"examples/replicator": {own: []string{"rail/faultproxy", "actors", "admin", "endpoint", "rail", "rma", "supervision", "internal/ports", "internal/textfile", "snapshot"},
 		modules: []string{protoactor, protobuf, zap, cobra, pflag, yaml, prometheus, humanize, xsys}},
-	"examples/replicator/council": {own: []string{"actors"}, modules: []string{raft, raftBolt}},
+	"examples/replicator/council": {own: []string{"actors"}, modules: []string{raft, raftBolt, bolt}},
 }
 
 // purest is the replicator's protocol, which knows nothing of the world: it imports the standard library alone.

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"railyard/examples/replicator/replica"
 )
@@ -67,7 +66,7 @@ func (c *Council) takeSeat(first *replica.Roster) (*seat, error) {
 	return s, nil
 }
 
-// load opens the files and starts raft. Bolt maps its file, so a truncated one shows as a memory fault.
+// load opens the files and starts raft. Bolt maps its file, so a garbled one can show as a memory fault.
 func (s *seat) load(first *replica.Roster) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
@@ -78,7 +77,7 @@ func (s *seat) load(first *replica.Roster) (err error) {
 	}()
 	cfg := s.council.cfg
 	_ = os.Remove(filepath.Join(cfg.Dir, reserveFile)) // opening needs space too
-	db, err := raftboltdb.NewBoltStore(filepath.Join(cfg.Dir, dbFile))
+	db, err := openBolt(filepath.Join(cfg.Dir, dbFile))
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+	"go.etcd.io/bbolt"
 
 	"railyard/examples/replicator/internal/diskwatch"
 )
@@ -46,6 +47,27 @@ type storage struct {
 
 	mu       sync.Mutex // serializes writes and changes of the reserve
 	reserved bool
+}
+
+// openBolt opens or creates the database, unless its file ends before its last page. Bolt does not check that: it would take whatever
+// memory follows its mapping for the missing pages, and could end the process by allocating a size that it finds there.
+func openBolt(path string) (*raftboltdb.BoltStore, error) {
+	if file, err := os.Stat(path); err == nil && file.Size() > 0 {
+		db, err := bbolt.Open(path, 0, &bbolt.Options{ReadOnly: true}) // reads only the two meta pages
+		if err != nil {
+			return nil, err
+		}
+		err = db.View(func(tx *bbolt.Tx) error {
+			if file.Size() < tx.Size() {
+				return fmt.Errorf("it is truncated to %d of %d bytes", file.Size(), tx.Size())
+			}
+			return nil
+		})
+		if err := errors.Join(err, db.Close()); err != nil {
+			return nil, err
+		}
+	}
+	return raftboltdb.NewBoltStore(path)
 }
 
 // number returns a value of the stable store, or 0 if it has none.

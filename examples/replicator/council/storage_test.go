@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"go.etcd.io/bbolt"
 
 	"railyard/actors"
 	"railyard/examples/replicator/replica"
@@ -31,7 +32,7 @@ func alone(t *testing.T) Config {
 	return Config{Node: node, Members: []replica.Name{replica.Name(node.Address())}, Dir: t.TempDir(), Changed: func(replica.Roster) {}}
 }
 
-// Wherever council.db is cut, the member starts, and either has its whole log or abstains.
+// Wherever council.db is cut, the member starts, and either has its whole log or abstains. A cut within its pages is always noticed.
 func TestTruncatedLog(t *testing.T) {
 	cfg := alone(t)
 	c, err := Start(cfg)
@@ -42,24 +43,37 @@ func TestTruncatedLog(t *testing.T) {
 	}
 	last := c.seat.Load().raft.LastIndex()
 	require.NoError(t, c.Close())
+	used := usedBytes(t, filepath.Join(cfg.Dir, dbFile))
 	whole, err := os.ReadFile(filepath.Join(cfg.Dir, dbFile))
 	require.NoError(t, err)
 	cfg.Managed = true
-	damaged := 0
-	for size := 0; size < min(len(whole), 80<<10); size += 1024 {
+	for size := 0; size <= min(len(whole), used+4096); size += 1024 {
 		cfg.Dir = t.TempDir()
 		require.NoError(t, os.WriteFile(filepath.Join(cfg.Dir, dbFile), whole[:size], 0o600))
 		c, err := Start(cfg)
 		require.NoError(t, err, size)
 		h := c.Health()
-		assert.True(t, h.Abstains || c.seat.Load().raft.LastIndex() >= last, size)
-		if h.Damage != nil {
-			damaged++
+		if size >= used {
+			assert.NoError(t, h.Damage, size)
+			assert.GreaterOrEqual(t, c.seat.Load().raft.LastIndex(), last, size)
+		} else {
+			assert.True(t, h.Abstains, size)
+		}
+		if size > 0 && size < used {
+			assert.ErrorIs(t, h.Damage, errDamaged, size)
 			assert.FileExists(t, filepath.Join(cfg.Dir, dbFile+".damaged"))
 		}
 		require.NoError(t, c.Close())
 	}
-	assert.Positive(t, damaged)
+}
+
+// usedBytes returns where the last page of an intact database ends.
+func usedBytes(t *testing.T, path string) (n int) {
+	db, err := bbolt.Open(path, 0, &bbolt.Options{ReadOnly: true})
+	require.NoError(t, err)
+	require.NoError(t, db.View(func(tx *bbolt.Tx) error { n = int(tx.Size()); return nil }))
+	require.NoError(t, db.Close())
+	return n
 }
 
 func TestNewerFormatIsRefused(t *testing.T) {
