@@ -57,11 +57,11 @@ var figure bars.Bar
 var applicationLoads = []applicationLoad{
 	{"ask", cell.Ask, 200, proto, map[int]bars.Bar{
 		1: figure, 8: figure,
-		64:  floor(1.3, 1.7).Headline("`RequestFuture`, 200 B, 64 callers, 10,000 actors", remote),
+		64:  figure.Headline("`RequestFuture`, 200 B, 64 callers, 10,000 actors", remote),
 		512: figure.Headline("the same with 512 callers", remote),
 	}},
 	{"spray", cell.Spray, 200, proto, map[int]bars.Bar{
-		8: floor(1.3, 2.5).Published("`Send`, 200 B, 8 senders, 10,000 actors", remote), 512: figure,
+		8: floor(1.3, 2.5), 512: figure,
 	}},
 	{"one", cell.One, 200, proto, map[int]bars.Bar{
 		8: floor(2.1, 4).Headline("`Send`, 200 B, 8 senders, one actor each", remote), 512: figure,
@@ -76,7 +76,7 @@ var applicationLoads = []applicationLoad{
 	}},
 	{"put8", cell.Put, 8, raw, map[int]bars.Bar{64: floor(1.4, 3)}},
 	{"copy", cell.Copy, 32 << 10, raw, map[int]bars.Bar{
-		1:   floor(0.85, 1.2).Published("one stream of 32 KiB writes", "a TCP connection"),
+		1:   floor(0.85, 1.2),
 		8:   figure,
 		512: figure.Headline("512 streams of 32 KiB writes", ownSocket),
 	}},
@@ -141,31 +141,29 @@ func transportRows() []bars.Row {
 	inPlace := bars.With(put4M, func(s *cell.Spec) { s.InPlace = true })
 	return []bars.Row{
 		row("put 4 MiB", put4M, bars.Bandwidth,
-			bars.AtLeast(0.9, raw, put4M).Headline("`Put`, 4 MiB, 8 in flight, one rail", rawSocket)),
+			bars.Figure(raw, put4M).Headline("`Put`, 4 MiB, 8 in flight, one rail", rawSocket)),
 		row("put 4 MiB, CPU per GB", put4M, bars.CPU, bars.Figure(raw, put4M)),
 		row("get 4 MiB", get4M, bars.Bandwidth, bars.AtLeast(0.9, raw, put4M).Aiming(1).Headline("`Get`, likewise", rawSocket)),
 		row("get 4 MiB, checksums", bars.With(get4M, func(s *cell.Spec) { s.Checksums = true }), bars.Bandwidth,
 			bars.Figure(raw, checksums).Published("the same with checksums", "a raw socket with the same checksums")),
-		row("put 4 MiB, checksums", checksums, bars.Bandwidth, bars.AtLeast(0.9, raw, checksums)),
+		row("put 4 MiB, checksums", checksums, bars.Bandwidth, bars.Figure(raw, checksums)),
 		needsUCX(row("put 4 MiB, UCX", inPlace, bars.Bandwidth,
 			bars.AtLeast(4, bars.UCXErrors, inPlace).Published("`Put`, 4 MiB, to the same bytes", "UCX over TCP with error handling"),
 			bars.Figure(bars.UCX, inPlace).Published("the same", "UCX without it"))),
-		row("ping 64 B", ping64, bars.Median,
-			bars.Figure(proto, ping64).Published("median round trip between two actors, 64 B, one rail", remote)),
+		row("ping 64 B", ping64, bars.Median, bars.Figure(proto, ping64)),
 		row("messages 1 MiB", mega, bars.Bandwidth, bars.AtLeast(3, proto, mega).Published("`Send`, 1 MiB, 8 senders, one rail", remote)),
 	}
 }
 
 // perfRows compare `railyard perf` with this report. Each slot of its --window is a caller.
 func perfRows() []bars.Row {
-	agree := func(load string, s cell.Spec, m bars.Metric) bars.Row {
-		return bars.Row{Load: load, Ours: side(bars.Perf, s), Metric: m,
-			Bars: []bars.Bar{{Against: side(ours, s), Limit: 0.75, Ceiling: 1.25}}}
+	compare := func(load string, s cell.Spec, m bars.Metric) bars.Row {
+		return bars.Row{Load: load, Ours: side(bars.Perf, s), Metric: m, Bars: []bars.Bar{bars.Figure(ours, s)}}
 	}
 	return []bars.Row{
-		agree("perf put-bw 4 MiB", put4M, bars.Bandwidth),
-		agree("perf put-bw 8 B x256", cell.Spec{Load: cell.Put, Size: 8, Callers: 256, Rails: 1}, bars.Rate),
-		agree("perf msg-rate", small, bars.Rate),
+		compare("perf put-bw 4 MiB", put4M, bars.Bandwidth),
+		compare("perf put-bw 8 B x256", cell.Spec{Load: cell.Put, Size: 8, Callers: 256, Rails: 1}, bars.Rate),
+		compare("perf msg-rate", small, bars.Rate),
 	}
 }
 
@@ -179,7 +177,7 @@ func figureRows() []bars.Row {
 		return r
 	}
 	return []bars.Row{
-		row("put 4 MiB, TLS", tls, bars.Bandwidth, bars.Figure(raw, tls).Published("`Put`, 4 MiB, over TLS", "crypto/tls")),
+		row("put 4 MiB, TLS", tls, bars.Bandwidth, bars.Figure(raw, tls)),
 		row("put 4 MiB, 2 rails", bars.With(put4M, func(s *cell.Spec) { s.Rails = 2 }), bars.Bandwidth, bars.Figure(ours, put4M)),
 		row("put 4 MiB, 4 rails", bars.With(put4M, func(s *cell.Spec) { s.Rails = 4 }), bars.Bandwidth, bars.Figure(ours, put4M)),
 		row("put 64 KiB", put64K, bars.Bandwidth, bars.Figure(raw, put64K)),

@@ -22,8 +22,8 @@ func serverRows() []bars.Row {
 	return slices.Concat(
 		behindRows("", "4 MiB puts", "", 4<<20),
 		behindRows(", stream", "a stream", cell.Copy, 32<<10),
-		behindRows(", 1 MiB messages", "1 MiB messages", cell.Messages, 1<<20),
-		behindRows(", 32 KiB messages", "", cell.Messages, 32_000),
+		behindRows(", 1 MiB messages", "", cell.Messages, 1<<20),
+		behindRows(", 32 KiB messages", "a flood of 32 kB messages", cell.Messages, 32_000),
 		[]bars.Row{
 			row("chatter", chatter, bars.PerCPU, bars.AtLeast(0.3, raw, chatter).Aiming(0.7).
 				Headline("CPU efficiency of 64 peers at 5 requests a second", ownSocket)),

@@ -52,7 +52,6 @@ func TestBarsFail(t *testing.T) {
 		"more":           {testRow(AtMost(1.89, "raw", put4M)), false, "FAILS"},
 		"no tool":        {Row{Load: "x", Bars: []Bar{AtLeast(0.1, "raw", put4M)}, Skipped: "no tool"}, true, "skipped: no tool"},
 		"figure":         {testRow(Figure("raw", put4M)), true, "-"},
-		"ceiling":        {testRow(Bar{Against: Side{"raw", put4M}, Limit: 1, Ceiling: 1.8}), false, "FAILS"},
 		"never measured": {testRow(AtLeast(0, "raw", get4M)), false, "FAILS: not one round was measured"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -141,6 +140,7 @@ func TestRoundsAreTakenUntilTheBarIsDecided(t *testing.T) {
 		"one outlier":   {floor, []float64{0.3, 2, 2, 2, 2, 2, 2, 2}, 8, Holds},
 		"noise decides": {floor, []float64{0.9, 1.1}, 15, Undecided},
 		"no bar":        {Figure("raw", put4M), []float64{0.9, 1.1}, 3, ""},
+		"published":     {Figure("raw", put4M).Published("put", "raw"), []float64{0.9, 1.1}, 5, ""},
 	} {
 		rounds, verdict := roundsTaken(c.bar, c.ratios...)
 		assert.Equal(t, c.rounds, rounds, name)

@@ -34,7 +34,6 @@ var (
 type Bar struct {
 	Against Side    // nobody: the value itself is held against Limit, not a ratio
 	Limit   float64 // 0: the ratio is only reported
-	Ceiling float64 // an upper limit besides; 0: none
 	AtMost  bool    // the ratio must not be above Limit; else not below
 	Aim     float64
 	Theirs  *Metric // of Against, where that is not the row's
@@ -80,11 +79,8 @@ func (b Bar) Headline(load, against string) Bar {
 
 // String is as in the table: what the ratio must be.
 func (b Bar) String() string {
-	switch {
-	case b.Limit == 0:
+	if b.Limit == 0 {
 		return "-"
-	case b.Ceiling > 0:
-		return fmt.Sprintf("%g to %g", b.Limit, b.Ceiling)
 	}
 	text := fmt.Sprintf(">= %g", b.Limit)
 	if b.AtMost {

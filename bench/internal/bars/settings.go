@@ -57,7 +57,7 @@ func read(file string) string {
 
 // String is one sentence for a page.
 func (s settings) String() string {
-	return fmt.Sprintf("%d to %d rounds of %g s each, %d for rows without a bar; %d CPUs (%s), %s, %s, GOGC=%d for all, "+
+	return fmt.Sprintf("%d to %d rounds of %g s each, at least %d for rows without a bar; %d CPUs (%s), %s, %s, GOGC=%d for all, "+
 		"default congestion control %s, load average at the beginning %s.",
 		s.Rounds, s.MaxRounds, s.TimeS, s.FigureRounds, s.Processors, s.Processor, s.Kernel, s.Go, s.GOGC, s.Congestion, s.Load)
 }

@@ -33,8 +33,6 @@ func (b Bar) judge(ratios []float64) Verdict {
 	least, most := b.Limit, math.Inf(1)
 	if b.AtMost {
 		least, most = math.Inf(-1), b.Limit
-	} else if b.Ceiling > 0 {
-		most = b.Ceiling
 	}
 	switch low, high := interval(ratios); {
 	case low >= least && high <= most:
@@ -45,14 +43,14 @@ func (b Bar) judge(ratios []float64) Verdict {
 	return Undecided
 }
 
-// wantsRound reports whether a row needs another round after so many.
+// wantsRound reports whether a row needs another round after so many. A figure for users gets enough for an interval.
 func (b *Books) wantsRound(r Row, done int, o Options) bool {
 	for _, x := range r.Bars {
 		ratios, err := b.ratios(r, x)
 		switch {
 		case done > 0 && err != nil: // a side has failed
 		case x.Limit == 0:
-			if done < o.FigureRounds {
+			if done < o.FigureRounds || x.Label.Load != "" && done < o.Rounds {
 				return true
 			}
 		case done < o.Rounds || done < o.MaxRounds && x.judge(ratios) == Undecided:
