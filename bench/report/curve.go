@@ -72,7 +72,11 @@ func (c *curve) measure(ctx context.Context, b *bars.Books, o bars.Options) ([]b
 			return nil, nil, err
 		}
 	}
-	return []bars.Line{curveLine(points)}, points, nil
+	at, _ := cliff(points)
+	line, size := curveLine(points), points[at].Size
+	step := row(curveName, curveSpec(size), bars.Bandwidth, bars.Figure(ours, curveSpec(size/2)))
+	line.Rounds = b.Lines([]bars.Row{step})[0].Rounds
+	return []bars.Line{line}, points, nil
 }
 
 func sizesChart(points []point) chart {
