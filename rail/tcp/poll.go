@@ -9,14 +9,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A wake-up costs more than the way there and back over loopback or a fast network. So a reader whose link expects bytes soon looks
-// for them for a while before it sleeps: longer than a round trip takes where the peer has slept, or two that have once begun to
-// sleep would never see that it pays to look.
+// Waking a thread costs more than a round trip over loopback or a fast network. So a reader whose link expects bytes soon polls for them
+// before it sleeps.
 const (
+	// pollFor exceeds the round trip to a peer that has slept. Otherwise, once both readers sleep, no poll would succeed again.
 	pollFor = 100 * time.Microsecond
-	// taken: between two looks the processor was somebody else's. Others need it more.
+	// pollGain is what a successful poll saves: a sleep, and a wake-up by the other side.
+	pollGain = 40 * time.Microsecond
+	// maxSaved bounds the time that a reader wastes when polling has stopped paying.
+	maxSaved = 20 * time.Millisecond
+	// taken is a gap between two system calls which shows that another thread has had the CPU.
 	taken = 500 * time.Microsecond
-	// mostSkipped bounds how many sleeps follow each other without a look.
+	// mostSkipped bounds how many sleeps follow each other without a poll.
 	mostSkipped = 1 << 10
 	// breath is how long a reader goes on without sleep where the runtime has one processor: that asks for other sockets only when nobody
 	// runs, or after 10 ms.
@@ -27,16 +31,18 @@ const (
 // processors, one that looks would keep others from what has come for them.
 var expecting atomic.Int32
 
-// poller decides whether to look again before the reader sleeps: only while that pays. Each look in vain doubles the sleeps that pass
-// before the next; a machine that is busy makes them most at once.
+// poller decides whether a reader polls before it sleeps. It does while the time that polls have saved covers the time of those that
+// failed: failures come in runs, for example until the kernel has moved the peer to another CPU. Beyond that, each failure doubles the
+// sleeps before the next poll, and one on a busy CPU raises them to the maximum.
 //
 // Owner: the reader goroutine.
 type poller struct {
 	off     bool
-	expects bool      // counted in expecting
-	woken   time.Time // when the first look since it last slept began; zero: there was none
-	skip    int       // sleeps to go without a look
-	step    int       // what skip becomes after a look in vain
+	expects bool          // counted in expecting
+	woken   time.Time     // when the first look since it last slept began; zero: there was none
+	saved   time.Duration // by successful polls, less the time of failed ones
+	skip    int           // sleeps to go without a look
+	step    int           // what skip becomes after a look in vain
 }
 
 // expect notes whether the bytes to come are to come soon.
@@ -92,19 +98,22 @@ func (p *poller) look(fd uintptr, enough func() bool) bool {
 	return false
 }
 
-func (p *poller) paid() { p.skip, p.step = 0, 0 }
+func (p *poller) paid() { p.saved, p.skip, p.step = min(p.saved+pollGain, maxSaved), 0, 0 }
 
-// vain tells whether to give up, after a gap since the last look and all the time since the first.
+// vain reports whether the poll has failed. all is its time so far, and gap that since the previous system call.
 func (p *poller) vain(gap, all time.Duration) bool {
 	switch {
+	case all <= pollFor:
+		return false
+	case all <= p.saved:
+		p.saved -= all
+		return true
 	case gap > taken:
 		p.step = mostSkipped
-	case all > pollFor:
-		p.step = min(max(1, 2*p.step), mostSkipped)
 	default:
-		return false
+		p.step = min(max(1, 2*p.step), mostSkipped)
 	}
-	p.skip = p.step
+	p.saved, p.skip = 0, p.step
 	return true
 }
 

@@ -37,6 +37,39 @@ func TestPollingStopsWhereItDoesNotPay(t *testing.T) {
 	assert.Equal(t, mostSkipped, p.skip)
 }
 
+// sleeps returns how many of 10,000 waits a reader sleeps without polling, if the i-th poll would take fails(i) in vain, or else succeed.
+func sleeps(fails func(i int) time.Duration) (n int) {
+	var p poller
+	for i := range 10_000 {
+		switch took := fails(i); {
+		case p.skip > 0:
+			p.skip--
+			n++
+		case took == 0:
+			p.paid()
+		default:
+			p.vain(took-pollFor, took)
+		}
+	}
+	return n
+}
+
+func TestPollingGoesOnWhileItSavesTime(t *testing.T) {
+	// The last `run` of every `period` polls fail.
+	pattern := func(period, run int, took time.Duration) func(int) time.Duration {
+		return func(i int) time.Duration {
+			if i%period < period-run {
+				return 0
+			}
+			return took
+		}
+	}
+	assert.Zero(t, sleeps(pattern(200, 30, pollFor+1)), "runs of failures among many successes")
+	assert.Zero(t, sleeps(pattern(500, 1, 2*taken)), "a rare preemption")
+	assert.Greater(t, sleeps(pattern(20, 1, 6*taken)), 9500, "a busy CPU")
+	assert.Greater(t, sleeps(pattern(10_000, 9000, pollFor+1)), 8700, "the peer has become slow")
+}
+
 // pair gives the two ends of a connection, and a look by p at the near one.
 func pair(t *testing.T, p *poller, state *atomic.Uint32) (near *net.TCPConn, far net.Conn, look func() bool) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
