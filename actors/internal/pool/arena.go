@@ -93,15 +93,12 @@ func (a *Arena) mapPages(size int, regions *rma.Table, pooled bool) (*rma.Region
 }
 
 // MessageMemory returns n uninitialized bytes of the Go heap for a large message: clearing them would take half as long as receiving them.
-// They are in huge pages if possible, because the heap returns such memory to the kernel between messages, and faulting it in again page
-// by page can cost more than the rest of the delivery.
+// It asks for no huge pages: the reader would fault in each at once, which can keep requests waiting for milliseconds.
 func MessageMemory(n int) []byte {
 	var b strings.Builder // the only allocator in the standard library that does not clear
 	b.Grow(n)
 	b.WriteByte(0)
-	mem := unsafe.Slice(unsafe.StringData(b.String()), n)
-	aroundInLargePages(mem)
-	return mem
+	return unsafe.Slice(unsafe.StringData(b.String()), n)
 }
 
 // Close makes later allocations fail. If free is set, it also unmaps those from Alloc.

@@ -3,7 +3,6 @@ package pool
 import (
 	"os"
 	"strings"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -16,18 +15,6 @@ func inLargePages(mem []byte) {
 	if len(mem) >= largePage && hugePagesAllowed() {
 		_ = unix.Madvise(mem, unix.MADV_HUGEPAGE)
 	}
-}
-
-// aroundInLargePages is inLargePages for memory of the Go heap, rounded outward to huge pages. The heap consists of aligned arenas of
-// 64 MiB, so that never reaches beyond it.
-func aroundInLargePages(mem []byte) {
-	if !hugePagesAllowed() {
-		return
-	}
-	at := uintptr(unsafe.Pointer(unsafe.SliceData(mem)))
-	from := at &^ (largePage - 1)
-	to := (at + uintptr(len(mem)) + largePage - 1) &^ (largePage - 1)
-	_, _, _ = unix.Syscall(unix.SYS_MADVISE, from, to-from, unix.MADV_HUGEPAGE)
 }
 
 // hugePagesAllowed reports whether GODEBUG lacks disablethp=1. As in the runtime, the last setting wins.

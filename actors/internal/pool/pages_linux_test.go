@@ -27,7 +27,7 @@ func TestMemoryInLargePages(t *testing.T) {
 	require.NoError(t, a.Close(true))
 	mem := MessageMemory(100 << 10)
 	assert.Len(t, mem, 100<<10)
-	assert.Equal(t, none == nil, advised(t, mem), "memory of messages")
+	assert.False(t, advised(t, mem), "the Go heap is left alone")
 }
 
 // advised tells whether the mapping that holds mem is marked for large pages.
@@ -54,7 +54,6 @@ func TestDisableTHPIsRespected(t *testing.T) {
 	var a Arena
 	mem, err := a.Alloc(4*largePage, rma.NewTable(nil, 0))
 	require.NoError(t, err)
-	aroundInLargePages(mem[largePage : 2*largePage]) // other tests may have marked the heap
-	assert.False(t, advised(t, mem[largePage:]))
+	assert.False(t, advised(t, mem))
 	require.NoError(t, a.Close(true))
 }

@@ -2,6 +2,5 @@
 
 package pool
 
-// inLargePages and aroundInLargePages do nothing: the system chooses by itself.
-func inLargePages([]byte)       {}
-func aroundInLargePages([]byte) {}
+// inLargePages does nothing: the system chooses by itself.
+func inLargePages([]byte) {}
