@@ -53,7 +53,7 @@ func (s *Strategy) HandleFailure(system *actor.ActorSystem, supervisor actor.Sup
 	now := s.config.Now()
 	f := s.classify(child, reason, now)
 	h := s.config.Record.Failed(f, now)
-	h.Reachable = s.config.Reachable != nil && s.config.Reachable()
+	s.config.Record.noteReachable(&h, s.config.Reachable != nil && s.config.Reachable())
 	d := sane(s.config.Policy.Decide(h, f, now))
 	system.EventStream.Publish(&actor.SupervisorEvent{
 		Child: child, Reason: reason, Directive: d.Action.directive(),

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -175,6 +176,31 @@ func TestStrategyWithTheDefaultPolicy(t *testing.T) {
 		y.send(crash{&Failure{Class: Peer, Err: ErrRefused}})
 		require.Equal(t, []string{y.transport.Id}, y.look().ended)
 		require.Len(t, y.look().events, 3)
+	})
+}
+
+func TestBackoffStartsAgainWhenThePeerBecomesUnreachable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		policy, err := Default(DefaultConfig{}, rand.NewPCG(1, 2))
+		require.NoError(t, err)
+		var reachable atomic.Bool
+		y := newYard(t, actor.DefaultSupervisorStrategy(), StrategyConfig{Policy: policy, Reachable: reachable.Load})
+		longestDelay := func(failures int) (longest time.Duration) {
+			for range failures {
+				failedAt, lives := y.now(), len(y.look().lives)
+				y.send(crash{&Failure{Class: Path}})
+				for len(y.look().lives) == lives {
+					time.Sleep(ms)
+				}
+				longest = max(longest, y.look().lives[lives]-failedAt)
+			}
+			return longest
+		}
+		reachable.Store(true)
+		require.LessOrEqual(t, longestDelay(20), 500*ms)
+		reachable.Store(false)
+		require.LessOrEqual(t, longestDelay(3), 100*ms)
+		require.Greater(t, longestDelay(20), time.Second)
 	})
 }
 

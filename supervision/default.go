@@ -56,7 +56,7 @@ func (c DefaultConfig) filled() (DefaultConfig, error) {
 // Default returns the standard policy, which takes ownership of source for its jitter. Errors wrap [ErrConfig].
 //
 //   - [Transient] and [Path] failures restart the rail: at once if it was stable and has not failed in the last minute, otherwise
-//     with exponential backoff and full jitter.
+//     with exponential backoff and full jitter. The backoff starts again when the last other rail fails.
 //   - [Bug] failures do the same until there are more than BugLimit in a minute. Then the result is [Reroute] if another rail
 //     reaches the peer, and [Escalate] if not.
 //   - [Peer] failures yield Escalate if the peer shut down or restarted, and [Stop] otherwise.
@@ -114,13 +114,13 @@ func (p *defaultPolicy) restart(h History, f Failure) Directive {
 	if h.Healthy && h.Flaps <= 1 {
 		return Directive{Action: Restart, Reason: f.Class.String() + " failure of a stable rail"}
 	}
-	limit := p.config.Max
+	limit, failures := p.config.Max, h.Failures-h.beforeOutage
 	if h.Reachable {
-		limit = p.config.ReachableMax
+		limit, failures = p.config.ReachableMax, h.Failures
 	}
 	// The first of a row after a healthy spell, and the first flap, cost nothing; the second one
 	// Base.
-	ceiling := doubled(p.config.Base, limit, max(h.Failures, h.Flaps)-2)
+	ceiling := doubled(p.config.Base, limit, max(failures, h.Flaps)-2)
 	return Directive{Action: Restart, Delay: p.jitter(ceiling), Reason: fmt.Sprintf(
 		"%s failure, %d in a row, %d connections lost within %s", f.Class, h.Failures, h.Flaps, RecentSpan)}
 }

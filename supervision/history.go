@@ -27,6 +27,9 @@ type History struct {
 	Flaps int
 	// Reachable reports whether another rail to the peer is up or, before the first handshake, whether the peer answers on this path.
 	Reachable bool
+
+	// beforeOutage is how many of Failures there were when the peer was last known to be reachable.
+	beforeOutage int
 }
 
 // Lapse is a past failure.
@@ -56,6 +59,8 @@ type Record struct {
 	everUp   bool
 	upAt     time.Duration
 	recent   []Lapse
+
+	beforeOutage int // as in History
 }
 
 // Up records a new connection, and returns the history so far.
@@ -73,7 +78,7 @@ func (r *Record) Failed(f Failure, now time.Duration) History {
 	// The connection is measured against the history that it began with.
 	healthy := r.up && lapse.Lived >= stableAfter(r.history(r.upAt))
 	if healthy {
-		r.failures = 0
+		r.failures, r.beforeOutage = 0, 0
 	}
 	r.failures++
 	r.up = false
@@ -85,6 +90,14 @@ func (r *Record) Failed(f Failure, now time.Duration) History {
 	h := r.history(now)
 	h.Lived, h.Healthy = lapse.Lived, healthy
 	return h
+}
+
+// noteReachable adds to the history of the latest failure whether the peer is reachable.
+func (r *Record) noteReachable(h *History, reachable bool) {
+	if reachable {
+		r.beforeOutage = r.failures
+	}
+	h.Reachable, h.beforeOutage = reachable, r.beforeOutage
 }
 
 // history returns a copy, which a policy may keep.

@@ -3,6 +3,7 @@ package operations
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"sync"
 	"testing"
 	"time"
@@ -70,6 +71,23 @@ func TestStandbyTakesOverAndHandsBack(t *testing.T) {
 		require.Less(t, p.share(v.node, 0), idleShare)
 		require.Equal(t, rail.Standby, p.rails(v.node, 0)[0].Role)
 	})
+}
+
+// An opener that knows no roles keeps dialing a standby, and is refused. With so short a backoff, a dial is in progress at the cut.
+func TestStandbyTakesOverRightAfterARefusedDial(t *testing.T) {
+	for seed := range uint64(5) {
+		virtual(t, fmt.Sprint(seed), func(t *testing.T) {
+			policy, err := supervision.Default(supervision.DefaultConfig{Base: time.Millisecond, ReachableMax: time.Millisecond},
+				rand.NewPCG(seed, 0))
+			require.NoError(t, err)
+			p := newPair(t, actorstest.Rails(2), variant{1, true}.peerOption(), on(0, func(c *actors.Config) { c.Policy = policy }),
+				on(1, func(c *actors.Config) { c.Rails[0].Role = rail.Standby }))
+			p.load()
+			p.progresses()
+			p.Cut(1, 1)
+			p.progresses()
+		})
+	}
 }
 
 func TestContactOnlyNeverCarriesData(t *testing.T) {
