@@ -188,7 +188,7 @@ func TestTheEndOfAPeerThatIsKilled(t *testing.T) {
 	require.ErrorIs(t, e.Err(), rma.ErrEndpointDown)
 	w.nothing(t)
 	require.Zero(t, a.watches.Len())
-	require.Zero(t, a.requests.table.Len())
+	eventually(t, func() bool { return a.requests.table.Len() == 0 }, "a future leaves the table after it has failed")
 }
 
 // A request that comes back because its endpoint has ended, and the end itself, answer a future once between them.
