@@ -14,11 +14,33 @@ const (
 type activity struct {
 	lastWork  time.Duration // of any message or operation, in either direction
 	lastSmall time.Duration // of a small one of ours
+
+	// The latest small one that was not part of a flood, and its bucket if it was a message. A flood begins like a request, so once that
+	// bucket floods, the earlier request counts instead.
+	lastRequest, earlierRequest time.Duration
+	requester                   *bucket
 }
 
 func (a *activity) noteWork(now time.Duration) { a.lastWork = now }
 
-func (a *activity) noteSmall(now time.Duration) { a.lastSmall = now }
+// noteSmall records a small message to a target in b, or a small operation if b is nil.
+func (a *activity) noteSmall(now time.Duration, b *bucket) {
+	a.lastSmall = now
+	if b != nil && b.floods() {
+		return
+	}
+	if b != a.requester {
+		a.earlierRequest = a.latestRequest()
+	}
+	a.lastRequest, a.requester = now, b
+}
+
+func (a *activity) latestRequest() time.Duration {
+	if a.requester != nil && a.requester.floods() {
+		return a.earlierRequest
+	}
+	return a.lastRequest
+}
 
 func (a *activity) recent(now time.Duration) bool {
 	return a.lastWork > 0 && now-a.lastWork < recentWork
@@ -27,4 +49,10 @@ func (a *activity) recent(now time.Duration) bool {
 // interactive reports whether small messages or operations are being sent, whose latency suffers behind bulk.
 func (a *activity) interactive(now time.Duration) bool {
 	return a.lastSmall != 0 && now-a.lastSmall <= interactiveFor
+}
+
+// besideFlood is like interactive, but ignores floods of small messages: a flood need not keep the queues short for its own sake.
+func (a *activity) besideFlood(now time.Duration) bool {
+	at := a.latestRequest()
+	return at != 0 && now-at <= interactiveFor
 }

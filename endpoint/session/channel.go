@@ -11,7 +11,6 @@ import (
 )
 
 const (
-	bucketCount = 256
 	// maxFlight bounds the weight of all channels' messages in flight, and so what the peer may have to reorder.
 	maxFlight = 32 << 20
 	// maxEarly bounds how far a channel's acknowledged messages run ahead of one on a lane that lags.
@@ -27,17 +26,11 @@ const voidTarget = "railyard-$void"
 // Invariant: flight is the weight of the segments in all channels' flight queues.
 type channelSet struct {
 	s        *Session
-	list     []*channel // one per rail, up to wire.MaxChannels
+	list     []*channel // one per rail, and more for requests beside floods; up to wire.MaxChannels
 	buckets  [bucketCount]bucket
 	turn     int // the channel that assignAll serves first
 	flight   uint64
 	peerLags bool // the peer's latest Ack says that it is too slow to reorder
-}
-
-// bucket maps the targets that hash to it to a channel. It changes channels only when all its messages are released.
-type bucket struct {
-	channel uint8
-	end     uint64 // channel.next after its latest message
 }
 
 // channel is an ordered queue of messages, packed into segments. A segment gets a lane only when that has capacity, so a backlog is tied to
@@ -50,6 +43,7 @@ type channel struct {
 	id       uint8
 	next     uint64         // number of the next message
 	released uint64         // number of the first message that is not released
+	floodEnd uint64         // next after the latest message that was part of a flood
 	flight   fifo[*segment] // those that have been given a lane
 	rerouted fifo[*segment] // those of flight that have lost their lane
 	waiting  fifo[*segment] // those that never had one
@@ -80,25 +74,16 @@ func (t *channelSet) unwrittenFor(target *Name) int {
 
 func (t *channelSet) notePeerLag(lags bool) { t.peerLags = lags }
 
-// channelFor returns the channel for the next message to a target. An idle bucket is free to move, which spreads the
-// targets over new rails.
-func (t *channelSet) channelFor(target *Name) *channel {
-	for len(t.list) < min(max(len(t.s.lanes.byID), 1), wire.MaxChannels) {
-		t.list = append(t.list, &channel{id: uint8(len(t.list))})
-	}
-	b := &t.buckets[target.bucket]
-	if t.list[b.channel].released >= b.end {
-		b.channel = target.bucket % uint8(len(t.list))
-	}
-	c := t.list[b.channel]
-	b.end = c.next + 1
-	return c
-}
+// bucketOf returns the bucket of a target.
+func (t *channelSet) bucketOf(target *Name) *bucket { return &t.buckets[target.bucket] }
 
 // enqueue appends a message to its channel. The open segment keeps growing while it waits in a send queue, so messages share writes.
 func (t *channelSet) enqueue(m *outgoing) {
-	s := t.s
-	c := t.channelFor(m.target)
+	for len(t.list) < t.rails() {
+		t.addChannel()
+	}
+	s, b := t.s, t.bucketOf(m.target)
+	c := b.place(t, m.target.bucket)
 	seg := c.open
 	isNew := seg == nil || !seg.accepts(s.names.identity) || seg.gen != nil && !seg.gen.takesData()
 	if isNew {
@@ -108,6 +93,11 @@ func (t *channelSet) enqueue(m *outgoing) {
 	}
 	c.next++
 	size, weight := seg.add(m)
+	if b.addLoad(size); b.floods() {
+		if seg.addFlood(size); seg.floods() {
+			c.floodEnd = c.next
+		}
+	}
 	c.unwritten += size
 	s.stats.MessagesSent++
 	if g := seg.gen; g != nil {

@@ -155,8 +155,8 @@ func (g *Generation) accept(o *Op) {
 
 func (g *Generation) enqueue(o *Op) {
 	g.queue.addOp(o)
-	if !o.large() {
-		g.s.activity.noteSmall(g.s.now)
+	if !o.large() && (o.Notify == nil || !o.Notify.Stream) {
+		g.s.activity.noteSmall(g.s.now, nil)
 	}
 	g.wake()
 }
@@ -167,7 +167,7 @@ func (g *Generation) sendRequest(o *Op) {
 	if o.Kind == Get {
 		kind = wire.KindGetRequest
 		if !o.large() && !o.isPiece() {
-			g.s.activity.noteSmall(g.s.now)
+			g.s.activity.noteSmall(g.s.now, nil)
 		}
 	}
 	g.queue.addCounted(item{op: o, kind: kind, frames: 1})

@@ -3,10 +3,12 @@ package session
 import (
 	"slices"
 	"time"
+
+	"railyard/internal/feature"
 )
 
-// This file decides how much of the large operations a lane has in flight. Everything else on the lane waits behind that, and it inflates
-// the round trip from which the failure timeout is derived.
+// This file decides how much bulk data a lane has in flight: large operations, and floods of messages. Everything else on the lane waits
+// behind that, and it inflates the round trip from which the failure timeout is derived.
 
 const (
 	// queueSlack is the queue that a lane keeps beside small traffic. It covers the time that the writer needs to react to an Ack.
@@ -37,7 +39,8 @@ const (
 // them would lower the rate, then itself, and end at nothing. So now and then the lane is emptied of large chunks, and a ping goes ahead of
 // the next one.
 //
-// Invariant: while emptying is set, no large chunk is planned. It is cleared by the first plan that finds none in flight.
+// Invariant: while emptying is set, no large chunk is planned, and a flood that yields waits for its bytes in flight. It is cleared by
+// the first plan that finds none of either in flight.
 type flightGauge struct {
 	rate float64 // bytes per second; 0: unknown
 	// bunched is by how many bytes an Ack exceeds one chunk, on average. A receiver or a network that works in batches needs that much
@@ -79,24 +82,32 @@ func (m *flightGauge) needed() float64 {
 	return shortQueue(m.rate, m.delay)
 }
 
-// startRound begins to time what is in flight on g, unless a round is in progress.
-func (m *flightGauge) startRound(g *Generation) {
+// gauged returns the bytes in flight that the gauge limits: large chunks, and floods while they yield.
+func (g *Generation) gauged() int {
+	if g.out.flood > 0 && g.s.floodsYield() {
+		return g.out.large + g.out.flood
+	}
+	return g.out.large
+}
+
+// startRound begins to time what is in flight on g, unless a round is in progress. full says that the lane has reached its limit.
+func (m *flightGauge) startRound(g *Generation, full bool) {
 	if m.round.at != 0 {
 		return
 	}
 	l, interactive := g.lane, g.s.activity.interactive(g.s.now)
 	// A sender with a window of its own, such as a stream, can build a queue without ever reaching the lane's limit.
-	queues := interactive && l.Rate > 0 && float64(g.out.large) > shortQueue(max(l.Rate, m.rate), max(l.MinRoundTrip, m.delay))
+	queues := interactive && l.Rate > 0 && float64(g.gauged()) > shortQueue(max(l.Rate, m.rate), max(l.MinRoundTrip, m.delay))
 	m.round = round{
 		at: g.s.now, bytes: g.out.inFlight, endsWith: g.out.ackedBytes + g.out.inFlight, chunk: l.largeChunkSize(),
-		full: queues || g.room(largeOps) <= 0, gauged: interactive || m.needed() > l.path.Window(l.Rate),
+		full: queues || full, gauged: interactive || m.needed() > l.path.Window(l.Rate),
 	}
 }
 
 // acked ends the round if the latest Ack, of n bytes, has completed it.
-func (m *flightGauge) acked(now time.Duration, n uint64, out *outstanding) {
-	r := m.round
-	if r.at == 0 || out.ackedBytes < r.endsWith && out.large > 0 {
+func (m *flightGauge) acked(g *Generation, n uint64) {
+	r, now, out := m.round, g.s.now, &g.out
+	if r.at == 0 || out.ackedBytes < r.endsWith && g.gauged() > 0 {
 		return
 	}
 	m.round.at = 0
@@ -182,6 +193,29 @@ func (l *Lane) bulkLimit() int { return int(min(l.flight(l.current.gauge.bunched
 
 // smallLimit returns how many bytes of messages, of small operations, or of medium ones may be in flight on the lane.
 func (l *Lane) smallLimit() int { return max(int(l.path.Window(l.Rate)), 2*l.s.cfg.MinChunk) }
+
+// floodsYield reports whether floods keep to a short queue. That takes requests beside them, and a peer that acknowledges on demand and
+// keeps up with the rails. For one that does not, smaller batches would only lower its rate.
+func (s *Session) floodsYield() bool {
+	return s.activity.besideFlood(s.now) && !s.channels.peerLags && s.Has(feature.Sequence)
+}
+
+// floodLimit replaces smallLimit for a flood of messages beside requests.
+func (l *Lane) floodLimit() int { return min(l.smallLimit(), int(l.flight(l.current.gauge.bunched))) }
+
+// messageLimit returns the bytes of messages, queued or in flight, below which the lane takes the segment.
+func (l *Lane) messageLimit(seg *segment) int {
+	switch g := l.current; {
+	case !seg.floods() || !l.s.floodsYield():
+		return l.smallLimit()
+	case g.gauge.emptying && g.out.flood > 0:
+		return 0
+	}
+	return l.floodLimit()
+}
+
+// takes reports whether the lane has capacity for the segment.
+func (l *Lane) takes(seg *segment) bool { return l.current.out.messages < l.messageLimit(seg) }
 
 // chunkSize returns 4 ms of the lane's rate in whole pages, within the configured bounds. An unmeasured lane gets the minimum: on a slow
 // path a large chunk would delay pings for so long that the connection would be declared dead every time.

@@ -7,7 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/feature"
 	"railyard/rma"
+	"railyard/wire"
 )
 
 func TestOnlyTheLeadCompetesInALongQueue(t *testing.T) {
@@ -24,4 +26,23 @@ func TestOnlyTheLeadCompetesInALongQueue(t *testing.T) {
 	require.Greater(t, lead.bulkLimit(), rate*3/10)
 	require.InDelta(t, rate*maxSideQueue.Seconds(), side.bulkLimit(), 1)
 	require.EqualValues(t, pageSize, side.largeChunkSize())
+}
+
+func TestAFloodYieldsOnlyWhereThatHelps(t *testing.T) {
+	s, err := New(Config{Opener: true}, rma.NewTable(rand.NewChaCha8([32]byte{}), 1))
+	require.NoError(t, err)
+	s.SetProtocol(feature.Protocol{Version: wire.Version, Features: feature.Sequence})
+	send := func(target string, n int) {
+		for range n {
+			require.NoError(t, s.Send(time.Second, &Message{Target: s.Intern(target), Type: s.Intern("t"), Payload: make([]byte, 4<<10)}))
+		}
+	}
+	send("flood", 50)
+	require.False(t, s.floodsYield(), "its own first messages are no requests")
+	send("request", 1)
+	require.True(t, s.floodsYield())
+	send("another flood", 50)
+	require.True(t, s.floodsYield(), "the start of another flood does not hide the request")
+	s.channels.notePeerLag(true)
+	require.False(t, s.floodsYield(), "the receiver's CPU is the bottleneck")
 }

@@ -12,7 +12,10 @@ import (
 type Message struct {
 	Target, Sender, Type *Name // Sender may be nil
 	// System marks messages such as watch and stop. They need no credit, so a full window never delays them.
-	System  bool
+	System bool
+	// Stream marks a stream's data. As a System message it is a small write, whose latency matters like that of a request. As the
+	// notification of a put it says that the put is bulk data, however small.
+	Stream  bool
 	Headers []byte
 	// Payload may be reused after Send, unless it is larger than wire.MaxInline: then the session keeps it.
 	Payload []byte
@@ -76,8 +79,8 @@ func (s *Session) Send(now time.Duration, m *Message) error {
 		return fmt.Errorf("message of %d bytes to %s, with %d bytes in flight to its node: %w",
 			len(m.Payload), m.Target, s.credit.inFlight(s.cfg.PeerWindow), rma.ErrWindowFull)
 	}
-	if len(m.Payload) <= inlineOp && !m.System {
-		s.activity.noteSmall(now)
+	if len(m.Payload) <= inlineOp && (!m.System || m.Stream) {
+		s.activity.noteSmall(now, s.channels.bucketOf(m.Target))
 	}
 	var out outgoing // set field by field: a composite literal would be built and then copied, which stalls the CPU
 	out.target, out.sender, out.typ, out.system = m.Target, m.Sender, m.Type, m.System

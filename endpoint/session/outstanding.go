@@ -13,6 +13,7 @@ type item struct {
 	code   wire.Code // the result, in a GetDone
 	bulk   bool      // a chunk of a medium or large operation
 	large  bool      // of a large one; it counts towards Lane.bulkLimit
+	flood  bool      // a segment of a flood
 	summed bool      // checksum is set
 	frames uint32
 	bytes  uint32 // size on the wire
@@ -48,10 +49,11 @@ type outstanding struct {
 	peerAck  uint64 // the highest count received; we echo it, so that the peer can drop its refusals
 	items    fifo[item]
 
-	// These four include the frames in the current write plan.
+	// These five include the frames in the current write plan.
 	inFlight uint64 // bytes of all counted frames
 	bulk     int    // bytes of bulk chunks
 	large    int    // the part of bulk that belongs to large operations
+	flood    int    // bytes of the segments of floods
 	chunks   int    // number of chunks of puts
 
 	messages   int    // bytes of the segments that are queued or in flight
@@ -75,6 +77,9 @@ func (o *outstanding) addLoad(it *item) {
 	if it.large {
 		o.large += int(it.bytes)
 	}
+	if it.flood {
+		o.flood += int(it.bytes)
+	}
 	if it.isPut() {
 		o.chunks += int(it.frames)
 	}
@@ -89,13 +94,16 @@ func (o *outstanding) removeLoad(it *item) {
 	if it.large {
 		o.large -= int(it.bytes)
 	}
+	if it.flood {
+		o.flood -= int(it.bytes)
+	}
 	if it.isPut() {
 		o.chunks -= int(it.frames)
 	}
 }
 
 // clearLoad zeroes the load of a settled generation, whose frames have all moved elsewhere.
-func (o *outstanding) clearLoad() { o.inFlight, o.bulk, o.large, o.chunks = 0, 0, 0, 0 }
+func (o *outstanding) clearLoad() { o.inFlight, o.bulk, o.large, o.flood, o.chunks = 0, 0, 0, 0, 0 }
 
 // number gives the item's frames the next numbers, because their first byte has been written.
 func (o *outstanding) number(it *item) {
@@ -227,7 +235,7 @@ func (g *Generation) advance(count uint64) error {
 	}
 	s.callers.answered()
 	g.health.noteMoved(s.now)
-	g.gauge.acked(s.now, inFlight-g.out.inFlight, &g.out)
+	g.gauge.acked(g, inFlight-g.out.inFlight)
 	if !g.life.fenced() {
 		g.lane.addRateSample(inFlight-g.out.inFlight, inFlight, bulk)
 	}

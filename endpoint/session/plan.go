@@ -80,7 +80,7 @@ func (p *writePlan) build(out *rma.Gather) bool {
 	}
 	p.entries, p.owners, p.scratch, p.planCursor = p.entries[:0], p.owners[:0], p.scratch[:0], planCursor{out: out}
 	p.addRest()
-	measures := g.gauge.emptying && g.out.large == 0
+	measures := g.gauge.emptying && g.gauged() == 0
 	if measures {
 		g.gauge.emptied(g.health.requestPing())
 	}
@@ -279,15 +279,18 @@ func (it *item) appendFrame(b []byte) []byte {
 
 // addSegments plans the queued batches of messages. Each is written from its own buffer, which it keeps until it is acknowledged.
 func (p *writePlan) addSegments() {
-	g := p.g
+	g, flood := p.g, p.g.out.flood
 	for i := 0; i < g.queue.segments.len() && !p.full(); i++ {
 		seg := g.queue.segments.get(i)
 		frame := seg.frame()
 		p.sumSegment(seg)
 		p.addBuffer(frame, bufferOwner{segment: seg})
 		p.addEntry(&planned{size: len(frame), item: item{
-			kind: wire.KindBatch, frames: uint32(seg.count), bytes: uint32(len(frame)), seg: seg,
+			kind: wire.KindBatch, frames: uint32(seg.count), bytes: uint32(len(frame)), seg: seg, flood: seg.floods(),
 		}})
+	}
+	if g.out.flood > flood && g.s.floodsYield() {
+		g.gauge.startRound(g, g.out.messages >= g.lane.floodLimit())
 	}
 }
 

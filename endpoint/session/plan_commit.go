@@ -188,12 +188,12 @@ func (p *writePlan) returnChunk(o *Op, chunk span) {
 	g.s.ops.dropFrame(o)
 	o.giveBack(chunk)
 	switch {
-	case !o.hasUnsent(), slices.Contains(o.queuedOn, g):
+	case !o.hasUnsent():
 	case g.life.fenced(): // settle offers it to the other lanes
-	case g.takesData():
+	case !g.takesData(): // even if it has been offered to g, which will decline
+		g.s.ops.reoffer(o)
+	case !slices.Contains(o.queuedOn, g):
 		o.enterQueue(g)
 		g.queue.returnOp(o)
-	default:
-		g.s.ops.reoffer(o)
 	}
 }

@@ -29,6 +29,7 @@ type segment struct {
 
 	buf    []byte // space for the longest header, then the records
 	size   int    // of the records, without definitions of names
+	flood  int    // the part of size that belongs to floods
 	limit  int    // it takes messages while size is below this
 	names  int    // the most bytes that definitions of names can add
 	weight uint64 // see outgoing.weight
@@ -63,6 +64,12 @@ func (r *series) matches(m *outgoing) bool {
 func (seg *segment) accepts(table *Identity) bool {
 	return seg.size < seg.limit && seg.count < maxSegmentMessages && seg.names < wire.MaxBatchBody/2 && seg.table == table
 }
+
+// addFlood records that so many of the segment's bytes are part of a flood.
+func (seg *segment) addFlood(bytes int) { seg.flood += bytes }
+
+// floods reports whether the segment is mostly bulk data.
+func (seg *segment) floods() bool { return 2*seg.flood > seg.size }
 
 // close makes the channel put further messages into a new segment.
 func (seg *segment) close() {
@@ -127,7 +134,7 @@ func (seg *segment) frame() []byte {
 		head := wire.AppendBatchHeader(seg.buf[start:start])
 		wire.PatchBatch(head, len(seg.buf)-wire.SummedHeader, seg.count)
 		if g.s.Has(feature.Sequence) {
-			ackNow := 2*g.out.messages >= g.lane.smallLimit() // a delayed Ack would let the lane fill up
+			ackNow := 2*g.out.messages >= g.lane.messageLimit(seg) // a delayed Ack would let the lane fill up
 			wire.NumberBatch(head, seg.channel.id, seg.number, ackNow)
 		}
 	}

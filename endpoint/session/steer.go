@@ -111,8 +111,9 @@ func (t *laneSet) pickForSegment(c *channel, seg *segment, peerLags bool) *Gener
 		f.On = c.gen.lane.path
 	}
 	numbered := t.s.Has(feature.Sequence)
+	hasRoom := func(p *sched.Path) bool { return t.byID[p.ID].takes(seg) }
 	if numbered && !peerLags {
-		return t.generationOf(t.sched.Stripe(f, t.takesMessages))
+		return t.generationOf(t.sched.Stripe(f, hasRoom))
 	}
 	if c.moveTo == nil || !c.moveTo.Carries() {
 		c.moveTo = t.sched.Move(f)
@@ -122,7 +123,7 @@ func (t *laneSet) pickForSegment(c *channel, seg *segment, peerLags bool) *Gener
 		return nil
 	}
 	c.moveTo = nil
-	if !t.takesMessages(p) {
+	if !hasRoom(p) {
 		return nil
 	}
 	return t.generationOf(p)
@@ -130,12 +131,6 @@ func (t *laneSet) pickForSegment(c *channel, seg *segment, peerLags bool) *Gener
 
 // horizon returns the waiting bytes that other lanes can deliver while one segment is late. Beyond maxEarly the channel would stall.
 func (c *channel) horizon() uint64 { return min(uint64(c.unassigned), maxEarly/2) }
-
-// takesMessages reports whether the path has capacity for another segment.
-func (t *laneSet) takesMessages(p *sched.Path) bool {
-	l := t.byID[p.ID]
-	return l.current.out.messages < l.smallLimit()
-}
 
 // deadline returns when the scheduler needs its next review, or 0.
 func (t *laneSet) deadline() time.Duration { return t.sched.Deadline() }

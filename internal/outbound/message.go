@@ -17,6 +17,8 @@ type Message struct {
 	Headers, Payload     []byte
 	// System messages need no credit.
 	System bool
+	// SmallWrite marks a System message that carries a small write to a stream.
+	SmallWrite bool
 	// Lent means that Payload is one of the session's large buffers, which the sender gives up.
 	Lent bool
 	// Overflow means that the sender cannot wait: without credit, the message is charged to the overflow budget.
@@ -29,6 +31,9 @@ type Message struct {
 	Receipt *Receipt
 }
 
+// StreamType is the type of the messages and notifications that streams send.
+const StreamType = "railyard.Stream"
+
 // Cost returns how many bytes of the peer's window the message takes.
 func (m *Message) Cost() uint64 {
 	return uint64(len(m.Payload) + len(m.Headers) + session.MessageOverhead)
@@ -38,7 +43,7 @@ func (m *Message) Cost() uint64 {
 func (m *Message) encode(s *session.Session, msg *session.Message) {
 	size := len(m.Payload)
 	msg.Target, msg.Sender, msg.Type = m.Target.resolve(s, size), m.Sender.resolve(s, size), m.Type.resolve(s, size)
-	msg.System, msg.Headers, msg.Payload, msg.Lent = m.System, m.Headers, m.Payload, m.Lent
+	msg.System, msg.Stream, msg.Headers, msg.Payload, msg.Lent = m.System, m.SmallWrite, m.Headers, m.Payload, m.Lent
 }
 
 // Accepted is a copy of a message whose sender has been told that it will be sent, and that no session has taken yet.

@@ -76,6 +76,10 @@ func (p *Path) stale(age time.Duration) bool {
 	if !p.rival {
 		return p.Use == Standby && s.wantsStandby(p, age)
 	}
+	// Requests would wait for a train's retransmissions. A path that is lossy anyway needs the train to be judged.
+	if p == s.home && r.at != 0 && p.loss.lost > 0 && !p.lossy() {
+		return false
+	}
 	budget, pause := refreshPart*max(r.round-plainRounds, proofs)*ProbeSize, refreshEvery<<r.calm
 	if p.rate.limit {
 		pause = max(pause, time.Duration(min(float64(budget)/p.rate.value, retryEvery.Seconds())*float64(time.Second)))

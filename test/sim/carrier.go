@@ -120,6 +120,10 @@ func (c *carrier) write() {
 	c.faultWrite()
 	c.faultMessage()
 	c.out.Release()
+	if stall := c.faultHandover(n); stall > 0 {
+		c.e.node.after(stall, "wrote", func() { c.wrote(n, err) })
+		return
+	}
 	c.e.node.soon("wrote", func() { c.wrote(n, err) })
 }
 

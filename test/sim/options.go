@@ -51,6 +51,7 @@ type Options struct {
 	Swallow     float64 // chance that an end, once closed, answers nothing
 	Checksums   bool    // all nodes have them
 	BadMemory   float64 // chance that a socket call meets memory that faults
+	Handover    float64 // chance that roles change during a short write
 	Vectored    float64 // chance that a put or get is vectored
 }
 

@@ -85,6 +85,8 @@ var profiles = map[string]func(*Options){
 	},
 	// Messages that move between live lanes.
 	"moves": (*Options).moves,
+	// Large operations in short writes, on lanes that change roles.
+	"handovers": (*Options).handovers,
 	// Puts with notifications.
 	"notify": func(o *Options) {
 		o.lanes(2)

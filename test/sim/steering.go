@@ -14,6 +14,8 @@ type steering struct {
 	cleared bool // it has been idle since it was last allowed to take data
 	gen     *session.Generation
 	proveBy uint64 // Lane.BytesOut at which a returning generation has sent its probes
+
+	handedOver bool // see faultHandover
 }
 
 // changeRole gives one end of a rail another role. The two ends need not agree.
@@ -30,6 +32,25 @@ func (w *World) changeRole() {
 			e.node.after(w.between(time.Millisecond, 300*time.Millisecond), "undrain", func() { r.setUse(session.Active) })
 		}
 	})
+}
+
+// faultHandover sometimes keeps a transport inside a write of n bytes that was short, and returns for how long. Meanwhile its mailbox
+// waits, another rail leaves service and returns, and then its own becomes a standby. That happens once at an end, because any later
+// change of roles would offer all operations again, and so hide one that has been left without a rail.
+func (c *carrier) faultHandover(n int) time.Duration {
+	e, w := c.e, c.e.w
+	started := slices.ContainsFunc(e.rails, func(r *railEnd) bool { return r.steering.handedOver })
+	if w.opt.Handover == 0 || w.calm || started || n >= c.out.Size() || !w.chance(w.opt.Handover) || !w.fault(FaultRole) {
+		return 0
+	}
+	c.r.steering.handedOver = true
+	other, step := e.rails[w.number(0, len(e.rails)-1)], w.between(100*time.Microsecond, 2*time.Millisecond)
+	e.node.after(step, "role", func() { other.setUse(session.Standby) })
+	e.node.after(2*step, "role", func() { other.setUse(session.Active) })
+	e.node.after(3*step, "role", func() { c.r.setUse(session.Standby) })
+	stall := 3*step + w.between(time.Microsecond, 50*time.Millisecond)
+	c.mailAt = max(c.mailAt, w.now+stall)
+	return stall
 }
 
 func (r *railEnd) setUse(use session.Use) {
@@ -118,4 +139,15 @@ func (o *Options) moves() {
 	o.puts(10 << 10)
 	o.often(4*time.Millisecond, 40)
 	o.Faults.Role, o.Faults.Slow = 15*time.Millisecond, 100*time.Millisecond
+}
+
+// handovers presses on progress: large operations go out in short writes, during which lanes change roles.
+func (o *Options) handovers() {
+	o.lanes(3)
+	o.turns()
+	o.MinBuffer, o.MaxBuffer = 8<<10, 16<<10
+	o.Session.MinChunk, o.Session.MaxChunk, o.Session.LaneBulk = 8<<10, 32<<10, 256<<10
+	o.Load.Puts, o.Load.Gets, o.Load.Messages, o.Load.Large, o.Load.Cancel = 10, 3, 0, 1, 0
+	o.puts(40 << 10)
+	o.Length, o.Faults, o.Handover = 100*time.Millisecond, Faults{}, 0.1
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"railyard/endpoint"
+	"railyard/internal/outbound"
 	"railyard/wire"
 )
 
@@ -13,7 +14,7 @@ import (
 const (
 	listenPrefix = "railyard-$listen/"
 	streamPrefix = "railyard-$stream/"
-	streamType   = "railyard.Stream"
+	streamType   = outbound.StreamType
 )
 
 type frameKind byte
@@ -75,6 +76,7 @@ type frame struct {
 	kind       frameKind
 	pos, id, n uint64
 	body       []byte
+	smallWrite bool // body is not part of a large write; this is not encoded
 }
 
 var errBadFrame = errors.New("actors: malformed stream frame")

@@ -17,7 +17,8 @@ var messages = sync.Pool{New: func() any { return new(outbound.Message) }}
 func (s *stream) send(f *frame) error {
 	m := messages.Get().(*outbound.Message)
 	payload := f.append(m.Payload[:0])
-	*m = outbound.Message{Payload: payload, Target: s.to, Type: s.typ, System: true, Patient: len(f.body) >= bulkFrom}
+	*m = outbound.Message{Payload: payload, Target: s.to, Type: s.typ, System: true,
+		SmallWrite: f.smallWrite, Patient: len(f.body) >= bulkFrom}
 	caughtUp, err := s.peer.Send(m)
 	*m = outbound.Message{Payload: payload}
 	messages.Put(m)

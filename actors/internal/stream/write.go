@@ -52,7 +52,7 @@ func (s *stream) write(b []byte) (n int, err error) {
 		return 0, s.writeError()
 	}
 	for n < len(b) {
-		size, err := s.writePiece(b[n:])
+		size, err := s.writePiece(b[n:], len(b) < bulkFrom)
 		if n += size; err != nil {
 			return n, err
 		}
@@ -60,8 +60,8 @@ func (s *stream) write(b []byte) (n int, err error) {
 	return n, nil
 }
 
-// writePiece sends the first bytes of b, as a put or as a message. Called with writing held.
-func (s *stream) writePiece(b []byte) (int, error) {
+// writePiece sends the first bytes of b, as a put or as a message. small describes the whole write. Called with writing held.
+func (s *stream) writePiece(b []byte, small bool) (int, error) {
 	space, bulk := 0, len(b) >= bulkFrom
 	if bulk {
 		space = s.ringSpace()
@@ -81,7 +81,7 @@ func (s *stream) writePiece(b []byte) (int, error) {
 	}
 	if space > 0 {
 		s.put(pos, b[:n])
-	} else if err := s.send(&frame{kind: frameData, pos: pos, body: b[:n]}); err != nil {
+	} else if err := s.send(&frame{kind: frameData, pos: pos, body: b[:n], smallWrite: small}); err != nil {
 		s.abort(err)
 		return 0, err
 	}

@@ -4,6 +4,7 @@ package main
 const (
 	ackFile         = "endpoint/session/ack.go"
 	assemblyFile    = "endpoint/session/assembly.go"
+	bucketFile      = "endpoint/session/bucket.go"
 	cancelFile      = "endpoint/session/cancel.go"
 	captureFile     = "endpoint/session/capture.go"
 	channelFile     = "endpoint/session/channel.go"

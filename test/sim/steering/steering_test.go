@@ -64,6 +64,14 @@ func TestGeneratedScenarios(t *testing.T) {
 	}
 }
 
+// This seed's best rail has a short queue that other flows keep full, so a probe's burst overflows it.
+func TestProbesDoNotDelayRequestsBehindAFullQueue(t *testing.T) {
+	s := steergen.New(72)
+	for _, p := range judge(s, seedWindow, false) {
+		assert.True(t, p.meets(), "%v\n%v", p, s)
+	}
+}
+
 // The kernel's figures are those of "railyard perf put-bw" over one veth pair at 50 Mbit/s (Linux 7.3, CUBIC).
 func TestTheModelSuffersFromLossLikeTheKernel(t *testing.T) {
 	for loss, kernel := range map[float64]float64{0.01: 47, 0.04: 27, 0.1: 4.9} {
