@@ -60,8 +60,12 @@ func (d *driver) bulk() (err error) {
 			err = d.host.node.Send(ctx, to, m)
 		}
 	default:
+		start := d.put
+		if s.Spec.Bulk == cell.Get {
+			start = d.get
+		}
 		if err = d.borrow(); err == nil {
-			err = d.window(s.Spec.Beside, besideWindow, work{start: d.put, counter: s.Tally.Beside()})
+			err = d.window(s.Spec.Beside, besideWindow, work{start: start, counter: s.Tally.Beside()})
 		}
 	}
 	return err

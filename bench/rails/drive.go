@@ -31,7 +31,7 @@ func (d *driver) borrow() error {
 	}
 	s := d.setup.Spec
 	size := max(s.Size, s.Beside)
-	if s.Load == cell.Get {
+	if s.Load == cell.Get || s.Bulk == cell.Get {
 		size = s.Region()
 	}
 	var err error
@@ -88,6 +88,7 @@ func (d *driver) window(size int64, n int, w work) error {
 				d.setup.Tally.Took(time.Since(began))
 			}
 		}
+		d.setup.Tally.AwaitTurn()
 		if w.timed {
 			began = time.Now()
 		}

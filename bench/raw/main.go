@@ -162,6 +162,7 @@ func secured(conn net.Conn, p *cell.Papers, side func(net.Conn, *tls.Config) *tl
 // pour writes the same memory again and again.
 func pour(s cell.Setup, conn net.Conn, source []byte) error {
 	for {
+		s.Tally.AwaitTurn()
 		if s.Spec.Checksums {
 			xxh3.Hash(source)
 		}
@@ -198,6 +199,7 @@ func fetch(s cell.Setup, conn net.Conn, region []byte) error {
 	ask, came := make([]byte, askSize), int64(0)
 	return land(s, conn, region, func(n int) error {
 		for came += int64(n); came >= s.Spec.Size; came -= s.Spec.Size {
+			s.Tally.AwaitTurn()
 			if _, err := conn.Write(ask); err != nil {
 				return fmt.Errorf("asking: %w", err)
 			}

@@ -109,3 +109,23 @@ func children() (all []string) {
 	}
 	return all
 }
+
+// Each kind of load that takes turns is measured, and a contender that fails leaves the others' results intact.
+func TestLoadsTakeTurns(t *testing.T) {
+	const each = 100 * time.Millisecond
+	folder := t.TempDir()
+	require.NoError(t, bars.Build(t.Context(), folder, []string{raw, ours}))
+	cells := []cell.Cell{{Program: filepath.Join(folder, "missing"), Spec: put4M, Time: each}}
+	for _, name := range []string{raw, ours} {
+		for _, s := range []cell.Spec{put4M, get4M, {Load: cell.Get, Size: 4 << 10, Callers: 8, Rails: 2}} {
+			cells = append(cells, cell.Cell{Program: filepath.Join(folder, name), Spec: s, Time: each, Stderr: os.Stderr})
+		}
+	}
+	results, errs := cell.RunInTurns(t.Context(), cells)
+	require.Error(t, errs[0])
+	for i := 1; i < len(cells); i++ {
+		require.NoError(t, errs[i], cells[i].Spec)
+		assert.Positive(t, results[i].MBps)
+		assert.Positive(t, results[i].PerCPU)
+	}
+}

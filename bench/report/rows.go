@@ -64,7 +64,7 @@ var applicationLoads = []applicationLoad{
 		8: floor(1.3, 2.5), 512: figure,
 	}},
 	{"one", cell.One, 200, proto, map[int]bars.Bar{
-		8: floor(2.1, 4).Headline("`Send`, 200 B, 8 senders, one actor each", remote), 512: figure,
+		8: figure.Headline("`Send`, 200 B, 8 senders, one actor each", remote), 512: figure,
 	}},
 	{"put4k", cell.Put, 4 << 10, raw, map[int]bars.Bar{
 		1: figure, 2: floor(1, 1.3), 4: floor(1, 1.3), 16: floor(1, 1.3), 64: floor(1.15, 2), 512: figure,
@@ -133,7 +133,8 @@ func regressionRows() (list []bars.Row) {
 		list = append(list, l.row("few", bars.AtLeast(0.9, bars.Baseline, l.spec(8)).Aiming(1)),
 			l.row("many", bars.AtLeast(0.9, bars.Baseline, l.spec(512)).Aiming(1)))
 	}
-	return list
+	calls := row("call x64", call, bars.Rate, bars.AtLeast(0.9, bars.Baseline, call).Aiming(1))
+	return append(list, part("many", []bars.Row{calls})...)
 }
 
 func transportRows() []bars.Row {

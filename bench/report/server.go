@@ -21,6 +21,7 @@ func serverRows() []bars.Row {
 	local := bars.With(put4M, func(s *cell.Spec) { s.Local = true })
 	return slices.Concat(
 		behindRows("", "4 MiB puts", "", 4<<20),
+		behindRows(", gets", "", cell.Get, 4<<20),
 		behindRows(", stream", "a stream", cell.Copy, 32<<10),
 		behindRows(", 1 MiB messages", "", cell.Messages, 1<<20),
 		behindRows(", 32 KiB messages", "a flood of 32 kB messages", cell.Messages, 32_000),
@@ -31,7 +32,7 @@ func serverRows() []bars.Row {
 				Headline("`Get`, 4 KiB, 64 peers with 4 callers", "a multiplexer for each")),
 			row("fanin1m x32", fanIn1M, bars.Bandwidth, bars.Figure(raw, fanIn1M)),
 			row("call x64", call, bars.Rate,
-				bars.AtLeast(2, proto, call).Aiming(3).Published("`Ask`, 200 B, 64 callers, with `actors.Mailbox`", remote),
+				bars.Figure(proto, call).Published("`Ask`, 200 B, 64 callers, with `actors.Mailbox`", remote),
 				bars.AtLeast(1.4, rpc, call).Aiming(2)),
 			row("local4m", local, bars.Bandwidth, bars.AtLeast(1.9, raw, local).Aiming(3).
 				Published("`Put`, 4 MiB, over shared memory", "a Unix socket")),

@@ -26,7 +26,12 @@ func Callers(s cell.Setup, prepare func() (Step, error)) (func() error, error) {
 	return func() error {
 		failed := make(chan error)
 		for _, step := range steps {
-			go func() { failed <- repeat(step) }()
+			go func() {
+				failed <- repeat(func() error {
+					s.Tally.AwaitTurn()
+					return step()
+				})
+			}()
 		}
 		return <-failed
 	}, nil

@@ -234,6 +234,21 @@ func TestOnlyWhatIsAskedFor(t *testing.T) {
 	}
 }
 
+func TestVerdictsLeavesOutFigures(t *testing.T) {
+	floor, figure := AtLeast(1, "raw", put4M), Figure("nats", put4M)
+	p := Program{Rows: []Row{{Load: "figure", Bars: []Bar{figure}}, {Load: "both", Bars: []Bar{figure, floor}}}}
+	some, err := p.choose(Options{verdicts: true})
+	require.NoError(t, err)
+	assert.Equal(t, []Row{{Load: "both", Bars: []Bar{floor}}}, some.Rows)
+}
+
+func TestOnlyRatesOfOurOwnProgramsTakeTurns(t *testing.T) {
+	ask := cell.Spec{Load: cell.Ask, Size: 200, Callers: 8}
+	assert.True(t, takeTurns([]Side{{"rails", get4M}, {"raw", put4M}}))
+	assert.False(t, takeTurns([]Side{{"rails", put4M}, {UCX, put4M}}))
+	assert.False(t, takeTurns([]Side{{"rails", ask}, {"proto", ask}}))
+}
+
 func TestMissedBarsFail(t *testing.T) {
 	require.NoError(t, outcome{Lines: []Line{{OK: true}}}.verdict())
 	require.EqualError(t, outcome{Lines: []Line{{OK: true}, {}}}.verdict(), "1 of 2 bars are missed")

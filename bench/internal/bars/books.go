@@ -58,41 +58,60 @@ const (
 	pacedTimes = 3
 )
 
-// Round measures each side once. Every other round goes backwards, so that what drifts meets all alike. A side that has failed
-// is left out from then on: it would fail again, and slowly.
+// Round measures each side once: in turns if all can take them, and otherwise one after the other. Every other round goes backwards, so
+// that what drifts meets all alike. A side that has failed is left out from then on: it would fail again, and slowly.
 func (b *Books) Round(ctx context.Context, sides []Side, d time.Duration) error {
+	sides = slices.DeleteFunc(slices.Clone(sides), func(s Side) bool { return b.failed[s] != nil })
 	if len(sides) > 0 && len(b.results[sides[0]])%2 == 1 {
-		sides = slices.Clone(sides)
 		slices.Reverse(sides)
 	}
-	for _, s := range sides {
-		if b.failed[s] != nil {
-			continue
-		}
-		long := d
-		switch {
-		case s.Spec.Load == cell.Idle:
-			long = max(d, idleTime)
-		case s.Spec.Targets > 0:
-			long = max(d, amidActors)
-		case s.Spec.Pause > 0:
-			long = pacedTimes * d
-		}
-		r, err := run(ctx, s.Contender, cell.Cell{
-			Program: filepath.Join(b.Programs, s.Contender), Spec: s.Spec, Time: long,
+	cells := make([]cell.Cell, len(sides))
+	for i, s := range sides {
+		cells[i] = cell.Cell{
+			Program: filepath.Join(b.Programs, s.Contender), Spec: s.Spec, Time: measuredFor(s.Spec, d),
 			Papers: b.Papers, Stderr: b.Log, Profiles: b.Profiles,
-		})
-		if ctx.Err() != nil {
-			return fmt.Errorf("stopped: %w", context.Cause(ctx))
 		}
-		if err != nil {
-			b.failed[s] = fmt.Errorf("%s, %s: %w", s.Contender, s.Spec, err)
+	}
+	results, errs := make([]cell.Result, len(sides)), make([]error, len(sides))
+	if b.Profiles == "" && takeTurns(sides) {
+		results, errs = cell.RunInTurns(ctx, cells)
+	} else {
+		for i := 0; i < len(sides) && ctx.Err() == nil; i++ {
+			results[i], errs[i] = run(ctx, sides[i].Contender, cells[i])
+		}
+	}
+	if ctx.Err() != nil {
+		return fmt.Errorf("stopped: %w", context.Cause(ctx))
+	}
+	for i, s := range sides {
+		if errs[i] != nil {
+			b.failed[s] = fmt.Errorf("%s, %s: %w", s.Contender, s.Spec, errs[i])
 			fmt.Fprintf(b.Log, "%v\n", b.failed[s])
 			continue
 		}
-		b.results[s] = append(b.results[s], r)
+		b.results[s] = append(b.results[s], results[i])
 	}
 	return nil
+}
+
+// takeTurns reports whether there are several sides, all of which can be paused. Tools cannot.
+func takeTurns(sides []Side) bool {
+	return len(sides) > 1 && !slices.ContainsFunc(sides, func(s Side) bool {
+		return !s.Spec.TakesTurns() || slices.Contains([]string{Perf, UCX, UCXErrors}, s.Contender)
+	})
+}
+
+// measuredFor returns how long a load is measured, if others are for d.
+func measuredFor(s cell.Spec, d time.Duration) time.Duration {
+	switch {
+	case s.Load == cell.Idle:
+		return max(d, idleTime)
+	case s.Targets > 0:
+		return max(d, amidActors)
+	case s.Pause > 0:
+		return pacedTimes * d
+	}
+	return d
 }
 
 // measure runs rounds of all rows in turn, until none wants more. Rows with the same sides share their results.

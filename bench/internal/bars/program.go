@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -54,6 +55,7 @@ type Options struct {
 
 	only     string // loads that begin so
 	part     string
+	verdicts bool   // only the comparisons with a bar
 	baseline string // commit
 	programs string // directory that keeps the built contenders
 	json     bool
@@ -91,6 +93,7 @@ func (p Program) parse(args []string) (o Options, err error) {
 	f.StringVar(&o.baseline, "baseline", "", "")
 	f.StringVar(&o.programs, "programs", "", "")
 	f.StringVar(&o.only, "only", "", "")
+	f.BoolVar(&o.verdicts, "verdicts", false, "")
 	f.BoolVar(&o.json, "json", false, "")
 	f.Func("markdown", "", func(file string) error {
 		o.pages = append(o.pages, file)
@@ -110,10 +113,12 @@ func (p Program) parse(args []string) (o Options, err error) {
 		return o, fmt.Errorf("%w: --rounds, --figure-rounds and --time must be positive", ErrUsage)
 	case o.MaxRounds != 0 && o.MaxRounds < o.Rounds:
 		return o, fmt.Errorf("%w: --max-rounds is below --rounds", ErrUsage)
+	case len(o.pages) > 0 && o.verdicts:
+		return o, fmt.Errorf("%w: --verdicts leaves out rows that the pages need", ErrUsage)
 	case len(o.pages) > 0 && min(o.Rounds, o.FigureRounds) < leastPublished:
 		return o, fmt.Errorf("%w: figures on a page need at least %d rounds", ErrUsage, leastPublished)
 	}
-	o.MaxRounds = cmp.Or(o.MaxRounds, 3*o.Rounds)
+	o.MaxRounds = cmp.Or(o.MaxRounds, 6*o.Rounds)
 	return o, nil
 }
 
@@ -126,7 +131,10 @@ func (p Program) choose(o Options) (Program, error) {
 	var names []string
 	for _, r := range p.Rows {
 		names = append(names, strings.TrimSuffix(r.Load+" ("+r.Part+")", " ()"))
-		if strings.HasPrefix(r.Load, o.only) && (o.part == "" || o.part == r.Part) {
+		if o.verdicts {
+			r.Bars = slices.DeleteFunc(slices.Clone(r.Bars), func(b Bar) bool { return b.Limit == 0 })
+		}
+		if (len(r.Bars) > 0 || !o.verdicts) && strings.HasPrefix(r.Load, o.only) && (o.part == "" || o.part == r.Part) {
 			list = append(list, r)
 		}
 	}

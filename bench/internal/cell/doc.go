@@ -10,6 +10,9 @@
 // has its own heap and scheduler, and all have the same settings: GOGC=100, no memory limit, 64 MiB of live heap,
 // GOMAXPROCS as the Spec says.
 //
+// RunInTurns has several cells alternate. It pauses a load by an order to its driver, so the processes go on running and keep their
+// connections alive.
+//
 // Invariant: what one contender counts, every other counts in the same way: bytes of payload at the end where the load says it is
 // over, which is the driver for puts, gets and pings, and the server for messages and streams.
 //

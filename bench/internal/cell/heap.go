@@ -11,10 +11,13 @@ const liveHeap = 64 << 20
 // Touched returns n bytes whose pages are resident.
 func Touched(n int64) []byte { return bytes.Repeat([]byte{1}, int(n)) }
 
-// warmHeap faults in the pages that the heap will grow into, which a short measurement would otherwise pay for.
+// warmHeap faults in the pages that the heap will grow into before its next collection, which a short measurement would otherwise pay for.
 func warmHeap(s Spec) {
 	if s.Callers > 0 || s.Load == Messages {
-		runtime.KeepAlive(Touched(liveHeap))
+		runtime.GC()
+		var m runtime.MemStats
+		runtime.ReadMemStats(&m)
+		runtime.KeepAlive(Touched(int64(m.NextGC - m.HeapAlloc)))
 		runtime.GC()
 	}
 }

@@ -29,11 +29,13 @@ const (
 	doDrive = "drive"
 	doMark  = "mark"
 	doWeigh = "weigh"
+	doPause = "pause"
 )
 
 type order struct {
-	Do    string `json:"do"`
-	Setup Setup  `json:"setup"`
+	Do     string `json:"do"`
+	Setup  Setup  `json:"setup"`
+	Paused bool   `json:"paused,omitempty"`
 }
 
 // answer says one thing.
@@ -115,6 +117,8 @@ func (s *side) obey(in io.Reader) error {
 				return err
 			}
 			s.say(answer{Mark: &m})
+		case doPause:
+			s.tally.gate.set(o.Paused)
 		case doWeigh:
 			s.say(answer{Mark: &Mark{Weight: s.tally.weight()}})
 		default:

@@ -46,28 +46,12 @@ type Host struct {
 // Run runs one cell. When it returns, both processes have ended. ctx ends it early.
 // It takes c.Time, and longer where nothing ends in it.
 func Run(ctx context.Context, c Cell) (r Result, err error) {
-	server, err := c.start(doServe, c.Server)
+	both, err := c.launch(ctx)
 	if err != nil {
 		return r, err
 	}
-	defer server.end()
-	reach, err := server.ready(ctx, order{Do: doServe, Setup: c.setup(Reach{}, c.Server)})
-	if err != nil {
-		return r, err
-	}
-	driver, err := c.start(doDrive, c.Driver)
-	if err != nil {
-		return r, err
-	}
-	defer driver.end()
-	if _, err := driver.ready(ctx, order{Do: doDrive, Setup: c.setup(reach, c.Driver)}); err != nil {
-		return r, err
-	}
-	both := [2]*talk{driver, server}
-	if err := sleep(ctx, c.warmUp()); err != nil {
-		return r, err
-	}
-	before, err := ask(ctx, both, doMark)
+	defer both.end()
+	before, err := both.ask(ctx, doMark)
 	if err != nil {
 		return r, err
 	}
@@ -75,12 +59,12 @@ func Run(ctx context.Context, c Cell) (r Result, err error) {
 		if err := sleep(ctx, c.Time); err != nil {
 			return r, err
 		}
-		after, err := ask(ctx, both, doMark)
+		after, err := both.ask(ctx, doMark)
 		if err != nil {
 			return r, err
 		}
 		if c.Spec.Load == Idle {
-			weights, err := ask(ctx, both, doWeigh)
+			weights, err := both.ask(ctx, doWeigh)
 			return rest(before, after, weights), err
 		}
 		// On a machine that does something else, nothing may have ended yet.
@@ -88,6 +72,49 @@ func Run(ctx context.Context, c Cell) (r Result, err error) {
 			return r, err
 		}
 	}
+}
+
+// pair is the two processes of a cell.
+type pair struct{ driver, server *talk }
+
+// launch starts both processes, and returns when the load is warm.
+func (c Cell) launch(ctx context.Context) (_ *pair, err error) {
+	p := new(pair)
+	defer func() {
+		if err != nil {
+			p.end()
+		}
+	}()
+	if p.server, err = c.start(doServe, c.Server); err != nil {
+		return nil, err
+	}
+	reach, err := p.server.ready(ctx, order{Do: doServe, Setup: c.setup(Reach{}, c.Server)})
+	if err != nil {
+		return nil, err
+	}
+	if p.driver, err = c.start(doDrive, c.Driver); err != nil {
+		return nil, err
+	}
+	if _, err := p.driver.ready(ctx, order{Do: doDrive, Setup: c.setup(reach, c.Driver)}); err != nil {
+		return nil, err
+	}
+	return p, sleep(ctx, c.warmUp())
+}
+
+func (p *pair) end() {
+	for _, t := range [...]*talk{p.driver, p.server} {
+		if t != nil {
+			t.end()
+		}
+	}
+}
+
+// setPaused has the driver stop or resume starting operations.
+func (p *pair) setPaused(paused bool) error {
+	if err := p.driver.say.Encode(order{Do: doPause, Paused: paused}); err != nil {
+		return fmt.Errorf("the driver cannot be paused or resumed: %w", err)
+	}
+	return nil
 }
 
 func (c Cell) setup(peer Reach, on Host) Setup {
@@ -178,7 +205,8 @@ func (t *talk) ready(ctx context.Context, o order) (Reach, error) {
 }
 
 // ask has both say something at the same time.
-func ask(ctx context.Context, both [2]*talk, what string) (marks [2]Mark, err error) {
+func (p *pair) ask(ctx context.Context, what string) (marks [2]Mark, err error) {
+	both := [2]*talk{p.driver, p.server}
 	for _, t := range both {
 		if err := t.say.Encode(order{Do: what}); err != nil {
 			return marks, fmt.Errorf("a program cannot be asked for its counts: %w", err)
@@ -211,8 +239,11 @@ func sleep(ctx context.Context, d time.Duration) error {
 // warmUp is how long a load runs before it is measured. It takes longer to reach each of 10,000 actors, or to fill many
 // streams or connections.
 func (c Cell) warmUp() time.Duration {
-	if c.Spec.Load == Ask || c.Spec.Load == Spray || c.Spec.Load == Copy || c.Spec.Load == Call || c.Spec.Clients > 0 {
+	switch s := c.Spec; {
+	case s.Load == Ask, s.Load == Spray, s.Load == Copy && s.Callers > 1, s.Load == Call, s.Clients > 0:
 		return min(2*c.Time, 3*warmest)
+	case s.TakesTurns():
+		return min(c.Time/4, warmest/2)
 	}
 	return min(c.Time/2, warmest)
 }

@@ -56,7 +56,7 @@ type Spec struct {
 	Procs     int   `json:"procs,omitempty"`     // GOMAXPROCS of both processes; 0: all processors
 	// OneCPU confines both processes to the same CPU.
 	OneCPU bool `json:"one_cpu,omitempty"`
-	// Bulk is how the bytes of Beside travel: Copy for writes to a stream, Messages, or by default as puts.
+	// Bulk is how the bytes of Beside travel: Copy for writes to a stream, Messages, Get, or by default as puts.
 	Bulk Load `json:"bulk,omitempty"`
 	// InPlace has every put overwrite the same bytes, as in ucx_perftest.
 	InPlace bool `json:"in_place,omitempty"`

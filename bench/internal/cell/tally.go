@@ -20,6 +20,7 @@ const exactFrom = 64 << 10
 type Tally struct {
 	begin time.Time
 	fatal chan error
+	gate  gate
 
 	mu sync.Mutex
 	// counters is only ever added to. Owner: mu.
