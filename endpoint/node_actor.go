@@ -40,7 +40,7 @@ func (n *nodeActor) Receive(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *spawnEndpoint:
 		props := actor.PropsFromProducer(func() actor.Actor { return newEndpointActor(m.e) },
-			actor.WithDispatcher(actor.NewSynchronizedDispatcher(throughput)),
+			actor.WithDispatcher(actor.NewSynchronizedDispatcher(throughput)), protoactor.WithQuietEnd(),
 			// A rail actor that panics loses its connection and is restarted, without a limit on the number of restarts.
 			actor.WithSupervisor(actor.NewRestartingStrategy()))
 		m.e.pid = ctx.SpawnPrefix(props, "endpoint-")
@@ -54,7 +54,6 @@ func (n *nodeActor) Receive(ctx actor.Context) {
 			e.port.Close(cmp.Or(e.Err(), rma.ErrEndpointDown))
 		}
 		delete(n.endpoints, m.Who.GetId())
-		protoactor.Unbind(m.Who) // protoactor's set of children keeps removed PIDs in its spare capacity
 	case *revive:
 		if n.endpoints[m.child.GetId()] != nil { // restarting a stopped actor would run it without a registered PID
 			n.sup.RestartChildren(m.child)

@@ -8,6 +8,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"railyard/internal/protoactor"
 	"railyard/supervision"
 	"railyard/wire"
 )
@@ -116,7 +117,7 @@ func Props(cfg Config) (*actor.Props, error) {
 	persistent := &persistentState{}
 	props := actor.PropsFromProducer(
 		func() actor.Actor { return newRailActor(&cfg, persistent) },
-		actor.WithDispatcher(actor.NewSynchronizedDispatcher(throughput)),
+		actor.WithDispatcher(actor.NewSynchronizedDispatcher(throughput)), protoactor.WithQuietEnd(),
 	)
 	if cfg.RailProps != nil {
 		props = cfg.RailProps(props)

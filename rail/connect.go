@@ -7,6 +7,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"railyard/internal/protoactor"
 	"railyard/wire"
 )
 
@@ -26,7 +27,7 @@ func (r *railActor) spawn(ctx actor.Context, a *attempt, accepted Link) *transpo
 	c.attempt.Store(a)
 	props := actor.PropsFromProducer(
 		func() actor.Actor { return &transport{cfg: r.cfg, child: c} },
-		actor.WithDispatcher(actor.NewSynchronizedDispatcher(throughput)),
+		actor.WithDispatcher(actor.NewSynchronizedDispatcher(throughput)), protoactor.WithQuietEnd(),
 	)
 	if r.cfg.TransportProps != nil {
 		props = r.cfg.TransportProps(props)

@@ -124,7 +124,7 @@ func (t *transport) attach(ctx actor.Context, link Link) {
 	if !a.attach() {
 		return
 	}
-	t.cfg.Joiner.Attach(t.cfg.ID, a.generation, self, a.conn)
+	t.cfg.Joiner.Attach(t.cfg.ID, a.generation, actor.NewPID(self.Address, self.Id), a.conn) // a copy caches the process
 	if !a.run(link, func(err error) { root.Send(self, &broken{attempt: a, cause: err}) }) {
 		return
 	}

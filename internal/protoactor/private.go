@@ -65,9 +65,6 @@ func Bound(pid *actor.PID) actor.Process {
 	return nil
 }
 
-// Unbind clears the process that a PID has cached, so that the PID of a stopped actor does not keep that actor in memory.
-func Unbind(pid *actor.PID) { atomic.StorePointer(cacheOf(pid), nil) }
-
 // Func is a process that calls a function with each user or system message, in the sender's goroutine. The function must not block.
 type Func func(message any)
 
