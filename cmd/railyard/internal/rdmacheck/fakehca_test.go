@@ -20,16 +20,18 @@ func TestOnTheStandIn(t *testing.T) {
 	require.NoError(t, err)
 	var set func(device int32, name string, value int64)
 	purego.RegisterLibFunc(&set, lib, "fake_set")
+	// A window that stays open admits both a late put and a late get. The check reports whichever it sees first.
+	const lateAccess = `(late bytes landed in reused memory|a get read \d+ bytes that were written after Revoke returned)`
 	for name, c := range map[string]struct {
 		setting string
 		value   int64
-		lines   []string
+		lines   []string // regular expressions
 		result  error
 	}{
 		"sound device":      {"keeps_writing", 0, []string{"without a copy\nok    cancel", "ok    release", "ok    stop"}, nil},
 		"no windows":        {"alloc_mw.errno", int64(syscall.EOPNOTSUPP), []string{"ok    pool", "no safe memory windows"}, nil},
 		"goes on writing":   {"keeps_writing", 1, []string{"FAIL  stop", "late bytes landed after the queue pair had stopped"}, ErrFailed},
-		"windows stay open": {"keeps_windows", 1, []string{"FAIL  release", "late bytes landed in reused memory"}, ErrFailed},
+		"windows stay open": {"keeps_windows", 1, []string{"FAIL  release .*" + lateAccess}, ErrFailed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			set(1, c.setting, c.value)
@@ -40,7 +42,7 @@ func TestOnTheStandIn(t *testing.T) {
 			t.Log(out.String())
 			require.ErrorIs(t, err, c.result)
 			for _, line := range c.lines {
-				require.Contains(t, out.String(), line)
+				require.Regexp(t, line, out.String())
 			}
 		})
 	}
