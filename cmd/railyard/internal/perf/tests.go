@@ -177,14 +177,7 @@ func (b *bench) startEchoes() {
 	for range b.o.Senders {
 		p := &pinger{bench: b, tally: b.tally(), done: make(chan struct{}),
 			to: actor.NewPID(b.endpoint.Address(), echoName), message: &Echo{Padding: b.source}}
-		b.senders.Go(func() {
-			pid := b.system.Root.Spawn(actor.PropsFromProducer(func() actor.Actor { return p }))
-			select {
-			case <-p.done:
-			case <-b.over:
-				b.system.Root.Stop(pid) // it may be waiting for an answer that does not come
-			}
-		})
+		b.senders.Go(p.run)
 	}
 }
 
@@ -198,9 +191,24 @@ type pinger struct {
 	done    chan struct{}
 }
 
+// run spawns the actor, and returns once it has stopped. Until then it may read the source buffer, which the node's shutdown unmaps.
+func (p *pinger) run() {
+	root := p.bench.system.Root
+	pid := root.Spawn(actor.PropsFromProducer(func() actor.Actor { return p }))
+	select {
+	case <-p.done:
+	case <-p.bench.over:
+		root.Stop(pid) // it may be waiting for an answer that does not come
+		<-p.done
+	}
+}
+
 func (p *pinger) Receive(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
+	case *actor.Stopped:
+		close(p.done)
+		return
 	case *Echo:
 		p.bench.ended(p.tally, time.Since(p.began), nil)
 		if p.bench.o.Verify {
@@ -213,7 +221,6 @@ func (p *pinger) Receive(ctx actor.Context) {
 		return
 	}
 	if !p.bench.running() {
-		close(p.done)
 		ctx.Stop(ctx.Self())
 		return
 	}
