@@ -82,6 +82,9 @@ func run(ctx context.Context, slower int) (err error) {
 			return err
 		}
 	}
+	if err := overlap(filepath.Join(folder, "net_transport_test.go")); err != nil {
+		return err
+	}
 	for _, suite := range suites {
 		if err := test(ctx, folder, suite); err != nil {
 			return err
@@ -99,6 +102,20 @@ func slow(file string, by int) error {
 		return fmt.Errorf("raft has another shape: no times in %s: %w", filepath.Base(file), err)
 	}
 	return write(file, times.ReplaceAll(text, fmt.Appendf(nil, "%d*$0", by)))
+}
+
+// overlap removes a race from the two tests of the connection pool. They expect five concurrent calls to need three connections, but a call
+// can end before the next one starts. The patched server answers only once it has three requests.
+func overlap(file string) error {
+	const anchor = "errCh := make(chan error, 100)\n"
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return fmt.Errorf("reading raft's tests: %w", err)
+	}
+	if n := bytes.Count(text, []byte(anchor)); n != 2 {
+		return fmt.Errorf("found %d tests of the connection pool in %s, expected 2", n, filepath.Base(file))
+	}
+	return write(file, bytes.ReplaceAll(text, []byte(anchor), []byte(anchor+"\trpcCh = holdFirst(3, rpcCh)\n")))
 }
 
 func change(ctx context.Context, folder string) error {
