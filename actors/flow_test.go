@@ -231,9 +231,11 @@ func TestFloodsFromReceiveDoNotDeadlock(t *testing.T) {
 		})
 	}
 	for _, side := range []struct{ n, peer testNode }{{a, b}, {b, a}} {
-		pid, err := side.n.sys.Root.SpawnNamed(flood(side.peer.at("flood")), "flood")
+		_, err := side.n.sys.Root.SpawnNamed(flood(side.peer.at("flood")), "flood")
 		require.NoError(t, err)
-		side.n.sys.Root.Send(pid, wrapperspb.Bool(true))
+	}
+	for _, n := range []testNode{a, b} { // only now, because messages to an absent actor are not counted
+		n.sys.Root.Send(n.at("flood"), wrapperspb.Bool(true))
 	}
 	settled(t, "each message has arrived, or is a dead letter", func() bool { return got.Load()+lost.Load() == 2*rounds })
 	require.Positive(t, got.Load())

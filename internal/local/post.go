@@ -40,7 +40,7 @@ func PostWithin(ctx context.Context, wait bool, id string, process actor.Process
 	if isActor {
 		box = protoactor.MailboxOf(p)
 	}
-	if box.Capacity() == 0 || box.Dropping {
+	if (box.Capacity() == 0 || box.Dropping) && !box.Spawning() {
 		post()
 		return nil
 	}
@@ -74,6 +74,17 @@ func tryPost(p *actor.ActorProcess, box protoactor.Mailbox, post func()) bool {
 		return false
 	}
 	post()
+	return true
+}
+
+// AwaitSpawn blocks while a mailbox's actor is being spawned, and reports false if the system stops first.
+func AwaitSpawn(system *actor.ActorSystem, box protoactor.Mailbox) bool {
+	for times := 0; box.Spawning(); times++ {
+		if system.IsStopped() {
+			return false
+		}
+		time.Sleep(min(pause(times), queuePause))
+	}
 	return true
 }
 

@@ -34,9 +34,20 @@ func methodsOf(d actor.Dispatcher) unsafe.Pointer { return wordsOf(&d).methods }
 
 var defaultMethods, runnerMethods = methodsOf(actor.NewDefaultDispatcher(1)), methodsOf(new(runnerDispatcher))
 
-// dispatcherMethods identifies the type of the dispatcher of protoactor's own mailbox. PostAndMove may be changing it.
+// dispatcherMethods identifies the type of the dispatcher of protoactor's own mailbox. The spawner or PostAndMove may be setting it.
 func dispatcherMethods(box unsafe.Pointer) unsafe.Pointer {
-	return atomic.LoadPointer(&wordsOf(stock.dispatcher.of(box)).methods)
+	w := wordsOf(stock.dispatcher.of(box))
+	methods := observe(&w.methods)
+	if methods == defaultMethods && observe(&w.data) == nil { // only one of the two words is written
+		return nil
+	}
+	return methods
+}
+
+// Spawning reports whether this is protoactor's own mailbox, and has no dispatcher yet. Protoactor registers an actor's name before that.
+// Posting in between would panic, and the mailbox would never run.
+func (m Mailbox) Spawning() bool {
+	return m.status != nil && !m.Detached && dispatcherMethods(reflect.ValueOf(m.Box).UnsafePointer()) == nil
 }
 
 // Movable reports whether this is protoactor's unbounded mailbox, and still has the default dispatcher.

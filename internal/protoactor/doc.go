@@ -3,7 +3,7 @@
 //
 // Call [Check] before anything else. Every private field is looked up by a finder, so Check covers them all.
 //
-// Six functions write private fields, each because protoactor has no public way to do its job: [Intercept], [Tap.InterceptSends], [Bind],
-// [Unbind], [FailFuture] and [Mailbox.PostAndMove]. The others read them as protoactor does: atomically, under their lock, or because they
+// Five functions write private fields, each because protoactor has no public way to do its job: [Intercept], [Tap.InterceptSends], [Bind],
+// [FailFuture] and [Mailbox.PostAndMove]. The others read them as protoactor does: atomically, under their lock, or because they
 // never change.
 package protoactor

@@ -102,8 +102,8 @@ func (m Mailbox) Capacity() int {
 	return mask + 1
 }
 
-// Full reports whether posting a user message now would spin, or drop another.
-func (m Mailbox) Full() bool { return m.bounded != nil && m.queued() >= m.Capacity() }
+// Full reports whether posting a user message now would spin, drop another, or meet a mailbox that is Spawning.
+func (m Mailbox) Full() bool { return m.Spawning() || m.bounded != nil && m.queued() >= m.Capacity() }
 
 // Position is where a first-in, first-out mailbox takes its next message from: an index into a ring of Size slots.
 type Position struct{ Index, Size int64 }

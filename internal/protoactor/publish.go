@@ -12,3 +12,6 @@ import (
 func publish(word *unsafe.Pointer, old, next unsafe.Pointer) {
 	atomic.CompareAndSwapPointer(word, old, next)
 }
+
+// observe reads a word that protoactor writes without a lock.
+func observe(word *unsafe.Pointer) unsafe.Pointer { return atomic.LoadPointer(word) }

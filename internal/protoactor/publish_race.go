@@ -17,3 +17,8 @@ func publish(word *unsafe.Pointer, old, next unsafe.Pointer) {
 		*word = next
 	}
 }
+
+// observe is a plain load here, because the race detector would report an atomic one against protoactor's plain store.
+//
+//go:norace
+func observe(word *unsafe.Pointer) unsafe.Pointer { return *word }
