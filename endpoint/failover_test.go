@@ -30,9 +30,17 @@ func TestRailFailureIsOnlyAnEvent(t *testing.T) {
 			before := bd.generations()[k]
 			time.Sleep(time.Duration(rnd.IntN(30)) * time.Millisecond) // fail at a random moment
 			bd.cables[k].Reset()
+			resetAt, mayMiss := time.Now(), kind == rail.KindVerbs
 			eventually(t, fmt.Sprintf("rail %d is back after reset %d", k, i), func() (bool, any) {
 				r := bd.ab.Rails()[k]
-				return r.Generation > before && (r.State == rail.Up || r.State == rail.Probation), r
+				up := r.State == rail.Up || r.State == rail.Probation
+				// A verbs connection survives a link flap that ends before it has set up its queue pairs.
+				if mayMiss && up && r.Generation == before && time.Since(resetAt) > time.Second {
+					t.Logf("generation %d of rail %d survived reset %d", before, k, i)
+					mayMiss = false
+					bd.cables[k].Reset()
+				}
+				return up && r.Generation > before, r
 			})
 		}
 		there.finish()
@@ -61,11 +69,11 @@ func withoutBackoff(t testing.TB) func(*Config) {
 // requireFailureEvents checks that a's events name the NIC, generation and cause of each rail failure, and that each rail came back.
 func (bd *bed) requireFailureEvents(least int) {
 	t := bd.t
-	downs := bd.a.events.of(rail.RailDown)
-	require.GreaterOrEqual(t, len(downs), least)
+	var downs []rail.Event
 	eventually(t, "each death is followed by a return", func() (bool, any) {
+		downs = bd.a.events.of(rail.RailDown) // events lag behind the status
 		back := bd.a.events.of(rail.RailRejoined)
-		return len(back) == len(downs), []int{len(back), len(downs)}
+		return len(downs) >= least && len(back) == len(downs), []int{len(back), len(downs), least}
 	})
 	near, far := bd.a.Listening(), bd.b.nics.Snapshot().Devices
 	seen := make(map[string]bool)
