@@ -1,6 +1,7 @@
 package actors_test
 
 import (
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -55,4 +56,38 @@ func TestMessagesWaitForAnActorThatIsBeingSpawned(t *testing.T) {
 			})
 		}
 	}
+}
+
+// A spawn that panics leaves its name registered, with a mailbox that never runs.
+func TestTheWaitForAFailedSpawnEndsWithTheSystem(t *testing.T) {
+	senders := map[string]func(*actor.RootContext, *actor.PID){
+		"user message":   func(root *actor.RootContext, to *actor.PID) { root.Send(to, []byte("hello")) },
+		"system message": (*actor.RootContext).Stop,
+	}
+	for name, send := range senders {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { // it fails if a goroutine is left waiting
+				c := actorstest.New(t, 2)
+				props := actor.PropsFromFunc(func(actor.Context) { t.Error("the actor ran") },
+					actor.WithOnInit(func(actor.Context) { panic("bad configuration") }))
+				require.Panics(t, func() { _, _ = c.Node(1).System.Root.SpawnNamed(props, "failed") })
+				send(c.Node(0).System.Root, c.Node(1).PID("failed"))
+				time.Sleep(time.Second)
+			})
+		})
+	}
+}
+
+func TestTheTestKitStopsAnActorThatIsBeingSpawned(t *testing.T) {
+	var stopped atomic.Bool
+	synctest.Test(t, func(t *testing.T) {
+		props := actor.PropsFromFunc(func(ctx actor.Context) {
+			if _, ok := ctx.Message().(*actor.Stopped); ok {
+				stopped.Store(true)
+			}
+		}, actor.WithOnInit(func(actor.Context) { time.Sleep(time.Second + 1) }))
+		go actorstest.New(t, 1).Node(0).System.Root.Spawn(props)
+		synctest.Wait()
+	})
+	require.True(t, stopped.Load())
 }

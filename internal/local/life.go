@@ -145,10 +145,10 @@ func (l *Life) checkStopped() {
 	l.process.SendSystemMessage(nil, &actor.ResumeMailbox{})
 }
 
-// Gone reports whether an actor has stopped.
+// Gone reports whether an actor has stopped, or its system has stopped before it could start.
 func Gone(system *actor.ActorSystem, id string, p *actor.ActorProcess) bool {
 	if !protoactor.Stopping(p) {
-		return false
+		return system.IsStopped() && protoactor.MailboxOf(p).Spawning()
 	}
 	registered, _ := system.ProcessRegistry.GetLocal(id)
 	return registered != actor.Process(p)

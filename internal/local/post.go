@@ -77,15 +77,11 @@ func tryPost(p *actor.ActorProcess, box protoactor.Mailbox, post func()) bool {
 	return true
 }
 
-// AwaitSpawn blocks while a mailbox's actor is being spawned, and reports false if the system stops first.
-func AwaitSpawn(system *actor.ActorSystem, box protoactor.Mailbox) bool {
-	for times := 0; box.Spawning(); times++ {
-		if system.IsStopped() {
-			return false
-		}
+// AwaitSpawn blocks while a mailbox's actor is being spawned, unless the system stops.
+func AwaitSpawn(system *actor.ActorSystem, box protoactor.Mailbox) {
+	for times := 0; box.Spawning() && !system.IsStopped(); times++ {
 		time.Sleep(min(pause(times), queuePause))
 	}
-	return true
 }
 
 // Outbox posts messages to one process in order, and never blocks its caller. The zero value is ready for use.

@@ -1,8 +1,10 @@
 package protoactor
 
 import (
+	"maps"
 	"reflect"
 	"sync/atomic"
+	"time"
 	"unsafe"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -25,11 +27,22 @@ func Actors(system *actor.ActorSystem) map[string]*actor.ActorProcess {
 }
 
 // StopActors tells every actor of the system to stop, and returns. It calls then once all have run their Stopped handlers, including
-// those that were spawned meanwhile.
-func StopActors(system *actor.ActorSystem, then func()) {
+// those that were spawned meanwhile. It gives up on a spawn after spawnWait, since one that has panicked never ends.
+func StopActors(system *actor.ActorSystem, then func()) { stopActors(system, time.Now(), then) }
+
+const spawnWait = time.Minute
+
+func stopActors(system *actor.ActorSystem, began time.Time, then func()) {
 	actors := Actors(system)
 	if len(actors) == 0 {
 		then()
+		return
+	}
+	maps.DeleteFunc(actors, func(_ string, p *actor.ActorProcess) bool { return MailboxOf(p).Spawning() })
+	if len(actors) == 0 {
+		if time.Since(began) < spawnWait {
+			time.AfterFunc(10*time.Millisecond, func() { stopActors(system, began, then) })
+		}
 		return
 	}
 	w := &lastTerminated{then: func() { StopActors(system, then) }}

@@ -55,10 +55,10 @@ func newRecipient(n *Node, id string, p actor.Process) *Recipient {
 	return r
 }
 
-// gone reports whether the process has left the registry.
+// gone reports whether the process has left the registry, or will never start.
 func (r *Recipient) gone() bool {
-	if r.actor != nil && !protoactor.Stopping(r.actor) {
-		return false
+	if r.actor != nil {
+		return local.Gone(r.node.System, r.id, r.actor)
 	}
 	now, ok := r.node.System.ProcessRegistry.GetLocal(r.id)
 	if t := reflect.TypeOf(now); t.Kind() != reflect.Pointer { // it may not be comparable

@@ -42,9 +42,8 @@ func (r *relay) Take(m relayed, as local.Disposition) {
 		}
 	}()
 	if as == local.AsSystem {
-		if local.AwaitSpawn(n.System, r.to.box) { // a system message passes a full mailbox
-			r.to.sendSystem(m.id, m.message)
-		}
+		local.AwaitSpawn(n.System, r.to.box) // a system message passes a full mailbox
+		r.to.sendSystem(m.id, m.message)
 		return
 	}
 	defer r.inlet.Posted(1)
