@@ -1,13 +1,13 @@
+//go:build gc && !go1.28
+
 package workers
 
-import (
-	"bytes"
-	"runtime"
-)
+import _ "unsafe" // for linkname
 
-// traceShowsLock reports whether the goroutine is locked to its thread, by the only public sign: the first line of its stack trace.
-func traceShowsLock() bool {
-	trace := make([]byte, 128)
-	header, _, _ := bytes.Cut(trace[:runtime.Stack(trace, false)], []byte("\n"))
-	return bytes.Contains(header, []byte("locked to thread"))
-}
+const reusable = true
+
+// lockedToThread reports whether the goroutine is locked to its thread. The runtime offers this function to the linker without
+// promising to keep it, so the build constraint admits only versions that are known to have it.
+//
+//go:linkname lockedToThread runtime.lockedOSThread
+func lockedToThread() bool

@@ -3,33 +3,24 @@ package workers
 import (
 	"runtime"
 	"testing"
-	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 )
 
-var lockChecks = map[string]func() bool{"this version": lockedToThread, "any version": traceShowsLock}
-
-func TestLockIsSeen(t *testing.T) {
-	for name, locked := range lockChecks {
-		synctest.Test(t, func(t *testing.T) { // a bubble lengthens the trace's first line
-			require.False(t, locked(), name)
-			runtime.LockOSThread()
-			runtime.LockOSThread()
-			runtime.UnlockOSThread()
-			require.True(t, locked(), name)
-			runtime.UnlockOSThread()
-			require.False(t, locked(), name)
-		})
+// needReuse skips a test with a Go version that the build constraint in locked.go does not admit yet.
+func needReuse(t *testing.T) {
+	if !reusable {
+		t.Skip("goroutines are not reused with " + runtime.Version())
 	}
 }
 
-func BenchmarkLockCheck(b *testing.B) {
-	for name, locked := range lockChecks {
-		b.Run(name, func(b *testing.B) {
-			for b.Loop() {
-				locked()
-			}
-		})
-	}
+func TestLockIsSeen(t *testing.T) {
+	needReuse(t)
+	require.False(t, lockedToThread())
+	runtime.LockOSThread()
+	runtime.LockOSThread()
+	runtime.UnlockOSThread()
+	require.True(t, lockedToThread())
+	runtime.UnlockOSThread()
+	require.False(t, lockedToThread())
 }

@@ -67,6 +67,10 @@ type Queue struct {
 
 // Go runs the task in another goroutine. It never blocks.
 func (q *Queue) Go(task func()) {
+	if !reusable {
+		go task()
+		return
+	}
 	q.mu.Lock()
 	q.tasks = append(q.tasks, task)
 	q.unlock()

@@ -37,12 +37,15 @@ func TestBlockedTasksHoldUpNoOther(t *testing.T) {
 		require.EqualValues(t, tasks, started.Load())
 		close(gate)
 		synctest.Wait()
-		require.Len(t, q.idle, maxIdle)
+		if reusable {
+			require.Len(t, q.idle, maxIdle)
+		}
 		require.LessOrEqual(t, cap(q.tasks), maxKept)
 	})
 }
 
 func TestGoroutinesAreReusedUntilClose(t *testing.T) {
+	needReuse(t)
 	synctest.Test(t, func(t *testing.T) {
 		p := NewPool()
 		q, runs := p.Queue(), 0
