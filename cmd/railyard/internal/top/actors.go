@@ -102,10 +102,10 @@ func calls(f *Frame) section {
 	var rows []string
 	for i := range peers {
 		c, median := &peers[i].Calls, "-"
-		if p50, ok := c.Recent.Quantile(0.5); ok {
-			median = span(p50)
-		}
 		p := c.Slowest.Parts
+		if p50, ok := c.Recent.Quantile(0.5); ok {
+			median = span(min(p50, p.Total())) // a quantile is the end of its bucket
+		}
 		rows = append(rows, fmt.Sprintf(row, clip(peers[i].Name, 16), median, span(p.Total()),
 			span(p.Credit), span(p.Network), span(p.Target), c.Slowest.Cause, c.Slowest.Actor))
 	}

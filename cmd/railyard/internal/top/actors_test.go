@@ -36,3 +36,13 @@ func TestSmallScreenNamesTheSlowActorAndKeepsARail(t *testing.T) {
 		require.NotContains(t, screen, "\x1b")
 	}
 }
+
+func TestNoQuantileExceedsTheSlowestCall(t *testing.T) {
+	_, n := twoLooks()
+	n.Calls.Slowest = snapshot.Call{Actor: "quotes", Cause: "target", Parts: snapshot.CallParts{Target: 2600 * time.Millisecond}}
+	n.Calls.Recent.Buckets = append(make([]uint64, 22), 1) // up to 4.2 s
+	n.Endpoints[0].Calls = n.Calls
+	screen := strings.Join(Lines(new(Memory).Frame(n), Screen{Width: 160}), "\n")
+	require.Regexp(t, `south +2.6 s +2.6 s`, screen)
+	require.Contains(t, screen, "calls 2.6 s / 2.6 s")
+}

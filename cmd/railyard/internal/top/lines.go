@@ -117,6 +117,9 @@ func (d *drawing) top(f *Frame) {
 	}{{"puts", f.puts}, {"gets", f.gets}, {"acks", f.messages}, {"calls", n.Calls.Recent}} {
 		p50, ok := t.times.Quantile(0.5)
 		p99, _ := t.times.Quantile(0.99)
+		if slowest := n.Calls.Slowest.Parts.Total(); t.name == "calls" && slowest > 0 { // a quantile is the end of its bucket
+			p50, p99 = min(p50, slowest), min(p99, slowest)
+		}
 		text := t.name + " -"
 		if ok {
 			text = fmt.Sprintf("%s %s / %s", t.name, span(p50), span(p99))
