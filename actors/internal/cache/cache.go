@@ -5,18 +5,26 @@ import (
 	"hash/maphash"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // Cache remembers about limit values, those asked for lately first. It may forget anything at any time, so what it holds must be cheap to
 // make again. All methods may be called from any goroutine, and a hit takes no lock.
 //
-// Invariant: young and old each hold at most limit values.
+// Invariant: young and old each hold at most limit values. While either holds more than few, a timer ages them.
 type Cache[K comparable, V any] struct {
 	limit int
 	// mu is held to add an entry, or to replace a generation. A generation is nil while it is empty.
 	mu         sync.Mutex
 	young, old atomic.Pointer[generation[K, V]]
+	aging      bool // Owner: mu
 }
+
+// A cache of more than few values forgets those that are not asked for within one to two times maxAge.
+const (
+	few    = 256
+	maxAge = 2 * time.Second
+)
 
 // generation is a hash table with linear probing, whose entries are never changed or removed. Every message to one of many actors looks
 // its target up here, and a lookup touches fewer cache lines than one in sync.Map.
@@ -62,12 +70,28 @@ func (c *Cache[K, V]) put(e *entry[K, V]) V {
 	if first := g.find(e.hash, e.key); first != nil {
 		return first.value
 	}
-	if g = g.with(e); g.size >= c.limit {
+	if g = g.with(e); g.size > few && !c.aging {
+		c.aging = true
+		time.AfterFunc(maxAge, c.age)
+	}
+	if g.size >= c.limit {
 		c.old.Store(g)
 		g = nil
 	}
 	c.young.Store(g)
 	return e.value
+}
+
+// age drops the old generation, and repeats until the cache is small.
+func (c *Cache[K, V]) age() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	g := c.young.Load()
+	c.old.Store(g)
+	c.young.Store(nil)
+	if c.aging = g != nil && g.size > few; c.aging {
+		time.AfterFunc(maxAge, c.age)
+	}
 }
 
 // Clear forgets everything.

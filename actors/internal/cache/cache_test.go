@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -62,4 +64,21 @@ func BenchmarkCacheHit(b *testing.B) {
 			b.Fatal("lost")
 		}
 	}
+}
+
+func TestALargeCacheForgetsWhatIsNotUsed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := New[int, int](100 * few)
+		for i := range 10 * few {
+			c.Put(i, i)
+		}
+		for range 8 {
+			time.Sleep(maxAge / 2)
+			_, ok := c.Get(7)
+			require.True(t, ok)
+		}
+		held := 0
+		c.DeleteFunc(func(int) bool { held++; return false })
+		require.LessOrEqual(t, held, 2)
+	})
 }
