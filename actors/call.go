@@ -33,7 +33,8 @@ import (
 //     stopped, [rma.ErrNoRoute], [rma.ErrWindowFull] and the errors of [Node.Send].
 //
 // A request that a router sends to several actors ends with the first reply, or when all have failed. If a handler returns without an
-// answer, the call waits until ctx ends. Give ctx a deadline; the actor sees it in [Deadline].
+// answer, the call waits until ctx ends. Give ctx a deadline; the actor sees it in [Deadline]. A call to a node that is shutting down
+// waits for its next process, unless ctx is from [FailFast].
 //
 // A local actor with a custom mailbox or dispatcher that blocks holds up the call, as it would a Send.
 func (n *Node) Ask(ctx context.Context, to *actor.PID, message any) (reply any, err error) {
@@ -205,7 +206,7 @@ func (c *call) sendRemote(p *process, l letter) error {
 	o.Sender, o.Receipt = &c.sender, &c.carrier.Receipt
 	c.Sent(&c.carrier)
 	if waits {
-		return route.Send(c.ctx, &o.Outgoing)
+		return p.sendAcrossRestart(c.ctx, o)
 	}
 	return route.TrySend(&o.Outgoing)
 }

@@ -83,11 +83,12 @@ type Config struct {
 	OutageLimit time.Duration
 	// CancelWait is how long Put waits for the peer to confirm a cancel after its context has ended. The default is 5 s.
 	CancelWait time.Duration
-	// SendWait is how long a plain Send waits for credit, in turn with other senders. After that the message is a dead letter with
-	// rma.ErrWindowFull. Each further Send to that target that fails waits half as long, and at least 10 ms. 0: 5 s.
+	// SendWait is how long a plain Send waits for credit, in turn with other senders. If the target is stuck, or half a Window waits for
+	// it, the message is then a dead letter with rma.ErrWindowFull. Each further Send to that target that fails waits half as long, and at
+	// least 10 ms. 0: 5 s.
 	SendWait time.Duration
-	// ShutdownWait is how long Shutdown waits for accepted requests, and for spawned actors, while none of them finishes. It is also how
-	// long a member that the cluster has removed gets for its open requests. The default is 5 s.
+	// ShutdownWait is how long Shutdown waits for accepted requests, spawned actors and the targets of its messages while none makes
+	// progress. It is also how long a member that the cluster has removed gets for its open requests. The default is 5 s.
 	ShutdownWait time.Duration
 	// MaxOverflow is the memory, in bytes for the whole node, that breaks wait cycles between actors. If a target makes no progress for
 	// 250 ms while actors here have remote messages to process, plain Sends to it are queued in order and return. When the budget is used

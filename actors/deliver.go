@@ -164,8 +164,10 @@ func (n *Node) receive(from *endpoint.Endpoint, d *session.Delivery, plain bool)
 	if d.Sender == nil && headers == nil {
 		return message, nil
 	}
-	envelope := &actor.MessageEnvelope{Header: headers, Message: message, Sender: n.requests.arrived(from, n.senderOfDelivery(d))}
-	if n.ending.begun.Load() && n.requests.isForeign(envelope.Sender) { // the dead letter tells the caller that it did not run
+	envelope := &actor.MessageEnvelope{Header: headers, Message: message, Sender: n.senderOfDelivery(d)}
+	n.requests.arrived(from, envelope)
+	// The dead letter tells the caller that it did not run. That of a forwarded request could not, so such a request is served.
+	if n.ending.begun.Load() && n.requests.isForeign(envelope.Sender) && (envelope.Sender.Address == from.Address() || n.ctx.Err() != nil) {
 		n.system.DeadLetter.SendUserMessage(n.system.NewLocalPID(d.Target.S), envelope)
 		return nil, nil
 	}

@@ -104,6 +104,7 @@ func (*foreignRequest) Caller() (context.Context, bool) { return nil, false }
 
 // Finish implements request.Waiter.
 func (f *foreignRequest) Finish(_ any, err error) {
+	defer f.settled(err == nil)
 	switch {
 	case err == nil:
 		f.peer.notify(f.id, releasedType, detail{})

@@ -2,6 +2,7 @@ package actors
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/asynkron/protoactor-go/extensions"
 	"github.com/asynkron/protoactor-go/remote"
@@ -53,6 +54,12 @@ func (h host) Undelivered(to *endpoint.Endpoint, m *endpoint.Outgoing, err error
 
 // WaitsOn implements hostapi.Governor.
 func (h host) WaitsOn(e outbound.Owner) bool { return h.node.requests.table.WaitsOn(e) }
+
+// ForwardsTo implements hostapi.Governor.
+func (h host) ForwardsTo(e outbound.Owner) bool { return h.node.requests.hops.Lead(e) }
+
+// ShutdownWait implements hostapi.Governor.
+func (h host) ShutdownWait() time.Duration { return h.node.cfg.ShutdownWait }
 
 // EndpointUp implements endpoint.Host.
 func (h host) EndpointUp(e *endpoint.Endpoint) {

@@ -60,7 +60,7 @@ func TestRollingRestartUnderCalls(t *testing.T) {
 		}))
 		call := func(from, to, till int) {
 			for request := []byte(strconv.FormatInt(last.Add(1), 10)); ; to = (to + 1) % 3 {
-				_, err := c.Node(from).Ask(within(t, time.Minute), c.Node(to).PID(fmt.Sprint("till", till)), request)
+				_, err := c.Node(from).Ask(actors.FailFast(within(t, time.Minute)), c.Node(to).PID(fmt.Sprint("till", till)), request)
 				if err == nil || errors.Is(err, rma.ErrOutcomeUnknown) {
 					if answered.Add(1); err != nil {
 						t.Error(err)
@@ -109,16 +109,17 @@ func TestShutdownAnswersWhatItHasAcceptedAndRefusesTheRest(t *testing.T) {
 				go func() { took <- shutdownTime(context.Background(), t, b) }()
 				time.Sleep(200 * time.Millisecond)
 				began := time.Now()
-				_, err := a.Ask(t.Context(), never, []byte{1})
+				_, err := a.Ask(actors.FailFast(t.Context()), never, []byte{1})
 				require.Error(t, err)
 				require.NotErrorIs(t, err, rma.ErrOutcomeUnknown)
 				require.Equal(t, older, time.Since(began) > 0, "a peer that knows does not send the request")
-				require.ErrorIs(t, a.System.Root.RequestFuture(never, []byte{1}, time.Hour).Wait(), actor.ErrDeadLetter)
-				_, err = a.Spawn(t.Context(), b.Address(), "kind")
+				late := a.System.Root.RequestFuture(never, []byte{1}, time.Hour)
+				_, err = a.Spawn(actors.FailFast(t.Context()), b.Address(), "kind")
 				require.ErrorIs(t, err, actors.ErrTooManySpawned)
 				require.Less(t, <-took, 1100*time.Millisecond)
 				require.NoError(t, future.Wait())
 				require.Len(t, replies, 9)
+				require.ErrorIs(t, late.Wait(), actor.ErrDeadLetter, "no next process has come")
 			})
 		})
 	}
@@ -130,7 +131,7 @@ func TestShutdownFailsACallThatWaitsForCredit(t *testing.T) {
 		saturate(a, target)
 		time.AfterFunc(time.Second, func() { _ = c.Node(1).Shutdown(context.Background()) })
 		began := time.Now()
-		_, err := a.Ask(t.Context(), target, make([]byte, 16<<10))
+		_, err := a.Ask(actors.FailFast(t.Context()), target, make([]byte, 16<<10))
 		require.ErrorIs(t, err, rma.ErrEndpointDown)
 		require.NotErrorIs(t, err, rma.ErrOutcomeUnknown)
 		require.Less(t, time.Since(began), 1100*time.Millisecond)

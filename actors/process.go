@@ -72,6 +72,7 @@ func (p *process) SendUserMessage(pid *actor.PID, message any) {
 	if err != nil {
 		p.notSent(pid, l, err)
 	}
+	p.settled(!o.Overflow) // the framework's own replies are refusals
 }
 
 // Remote implements local.Remote.
@@ -131,7 +132,7 @@ func (p *process) trySystem(l letter, receipt *endpoint.Receipt) error {
 // preparePlain is prepare for a plain Send: see Config.SendWait and Config.MaxOverflow.
 func (p *process) preparePlain(o *outgoing, l letter) error {
 	o.Receipt, o.Overflow = p.peer.node.requests.sending(l.sender, p), mustNotWait(l)
-	o.Patient = !o.Overflow && o.Receipt == nil // a pause for pacing would not end with the future
+	o.Patient = !o.Overflow
 	return p.prepare(o, l)
 }
 
@@ -139,7 +140,7 @@ func (p *process) preparePlain(o *outgoing, l letter) error {
 func (p *process) send(o *outgoing, sender *actor.PID) error {
 	err := p.peer.route.TrySend(&o.Outgoing)
 	if err != nil && !o.Overflow && errors.Is(err, rma.ErrWindowFull) {
-		err = p.sendWithCredit(o, sender, err)
+		err = p.sendWithCredit(o, sender)
 	}
 	if err == nil && p.givenUp.Load() != 0 {
 		p.givenUp.Store(0)
@@ -147,13 +148,14 @@ func (p *process) send(o *outgoing, sender *actor.PID) error {
 	return err
 }
 
-// sendWithCredit waits for credit, and sends. It returns full if the sender may not wait.
-func (p *process) sendWithCredit(o *outgoing, sender *actor.PID, full error) error {
+// sendWithCredit waits for credit, if the sender may, and sends.
+func (p *process) sendWithCredit(o *outgoing, sender *actor.PID) error {
 	n := p.peer.node
 	ctx, done, wait := n.requests.waitContext(sender)
 	defer done()
 	if !wait {
-		return full
+		o.Patient = false
+		return p.peer.route.TrySend(&o.Outgoing)
 	}
 	err := p.peer.route.Post(ctx, &o.Outgoing, p.patience(n.cfg.SendWait), n.inlets.Awaited)
 	if errors.Is(err, rma.ErrWindowFull) && ctx.Err() == nil {
@@ -178,7 +180,8 @@ func (p *process) sendWithin(ctx context.Context, l letter) error {
 		return err
 	}
 	o.Receipt, o.Patient = p.peer.node.requests.sending(l.sender, p), true
-	return p.peer.route.Send(ctx, &o.Outgoing)
+	defer p.settled(true)
+	return p.sendAcrossRestart(ctx, o)
 }
 
 // sendOrQueue sends one of the node's own messages. Without credit it is queued within Config.MaxOverflow.

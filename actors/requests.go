@@ -7,12 +7,15 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/actors/internal/codec"
 	"railyard/actors/internal/request"
 	"railyard/endpoint"
 	"railyard/internal/latency"
+	"railyard/internal/outbound"
 	"railyard/internal/protoactor"
 	"railyard/rma"
 )
@@ -33,6 +36,8 @@ type requests struct {
 	node  *Node
 	table request.Table
 	hops  request.Hops[*carrier]
+	// forwarded are those of other nodes.
+	forwarded forwardedRequests
 	// lastCall numbers the calls. It starts at a random value, so that a reply to an earlier incarnation of the node finds none.
 	lastCall atomic.Uint64
 }
@@ -60,6 +65,11 @@ func (c *carrier) Session() request.Session {
 func (c *carrier) Reports() bool {
 	e := c.Endpoint()
 	return e != nil && reportsCopies(e)
+}
+
+func (c *carrier) Ending() bool {
+	o := (*outbound.Receipt)(&c.Receipt).Outbox()
+	return o != nil && (o.PeerLeaving() || o.Stopped())
 }
 
 // own returns the request of a call or future of this node, or nil. The PID may be nil.
@@ -121,16 +131,26 @@ func (q *requests) sending(sender *actor.PID, to *process) *endpoint.Receipt {
 }
 
 // arrived prepares the sender of a message that a peer has sent, so that a request learns what happens to it here.
-func (q *requests) arrived(from *endpoint.Endpoint, sender *actor.PID) *actor.PID {
+func (q *requests) arrived(from *endpoint.Endpoint, m *actor.MessageEnvelope) {
+	sender := m.Sender
 	if q.isForeign(sender) {
-		return protoactor.Bind(sender, newForeignRequest(q.node.peer(sender.Address), sender.Id, from.Address() != sender.Address))
+		forwarded := from.Address() != sender.Address
+		// An older forwarder goes on sending to a leaving node, and would prolong its drain to the limit.
+		if forwarded && (!q.node.ending.begun.Load() || reportsCopies(from)) {
+			deadline, limited := codec.Deadline(m.Header)
+			if !limited {
+				deadline = time.Now().Add(q.node.cfg.OutageLimit)
+			}
+			q.forwarded.add(requestID{sender.Address, sender.Id}, deadline)
+		}
+		m.Sender = protoactor.Bind(sender, newForeignRequest(q.node.peer(sender.Address), sender.Id, forwarded))
+		return
 	}
 	if r := q.own(sender); r != nil {
 		if r.Arrived(); reportsCopies(from) {
 			r.Returned()
 		}
 	}
-	return sender
 }
 
 // undelivered tells the sender of a request that it did not, or may not have, reached its target. to is nil if no session took it.

@@ -29,8 +29,10 @@ import (
 type ending struct {
 	begun  atomic.Bool
 	actors atomic.Int64 // that wait in Shutdown, and so cannot stop
-	done   chan struct{}
-	err    error
+	// answered counts the requests of other nodes that have been answered or passed on since Shutdown began.
+	answered atomic.Int64
+	done     chan struct{}
+	err      error
 }
 
 // mayBeCallers reports whether at least that many actors wait in Shutdown.
@@ -52,11 +54,11 @@ func (e *ending) wait(ctx context.Context) error {
 
 // Shutdown ends the node, in this order:
 //
-//  1. Peers learn that the node is leaving. Their new calls, futures and spawns fail as not run. Those that were accepted are answered,
-//     and actors process the messages with a sender that have arrived.
+//  1. Peers learn that the node is leaving. Their new calls, futures and spawns wait for its next process. Those that were accepted are
+//     answered, and actors process the messages with a sender that have arrived.
 //  2. The actors that were spawned for peers process their mailboxes and stop.
 //  3. Accepted messages and operations are sent. A peer that is not connected yet gets one more attempt. A message that does not
-//     arrive is a MessageUndelivered.
+//     arrive, as when its actor processes nothing for [Config.ShutdownWait], is a MessageUndelivered.
 //  4. Sessions, watches and futures end, regions are revoked, and sockets, goroutines and mappings are released.
 //
 // Steps 1 and 2 each take at most half of the time that ctx leaves, and at most [Config.OutageLimit]. They end sooner if nothing finishes
@@ -176,7 +178,8 @@ type workWait struct {
 	// remaining returns the amount of work, and how many actors have it.
 	remaining   func() (work, actors int)
 	work        int
-	moved       time.Time // when work last fell
+	answered    int64
+	moved       time.Time // when work last fell, or a request was answered
 	callerStall time.Duration
 }
 
@@ -188,10 +191,11 @@ func (n *Node) newWait(ctx context.Context, remaining func() (work, actors int))
 func (w *workWait) run(ctx context.Context, limit, stall time.Duration) {
 	for began := time.Now(); ctx.Err() == nil && time.Since(began) < limit; {
 		work, actors := w.remaining()
-		if work < w.work {
+		answered := w.ending.answered.Load()
+		if work < w.work || answered > w.answered {
 			w.moved = time.Now()
 		}
-		w.work = work
+		w.work, w.answered = work, answered
 		if idle := time.Since(w.moved); work == 0 || idle >= stall || idle >= w.callerStall && w.ending.mayBeCallers(max(actors, 1)) {
 			return
 		}
@@ -200,7 +204,7 @@ func (w *workWait) run(ctx context.Context, limit, stall time.Duration) {
 }
 
 // finishRequests waits for the requests that the node has accepted. Mailboxes show those that are queued or running. Only their callers
-// know of those that are in flight, or that an actor will answer later.
+// know of those that are in flight, or that an actor will answer later, unless they were forwarded.
 func (n *Node) finishRequests(ctx context.Context, inNode bool) {
 	queued, stall := n.inlets.Requests(), n.cfg.ShutdownWait
 	w := n.newWait(ctx, func() (work, actors int) {
@@ -210,7 +214,7 @@ func (n *Node) finishRequests(ctx context.Context, inNode bool) {
 				work++
 			}
 		}
-		return work, actors
+		return work + n.requests.forwarded.count(), actors // last, because a forwarder confirms after its requests have arrived
 	})
 	if inNode { // the caller may be the reader that would receive a confirmation
 		stall = min(stall, w.callerStall)

@@ -29,7 +29,7 @@ type lobby struct {
 func (l *lobby) open(m *Manager, maxRoutes int) {
 	l.aliasEnded.Store(new(make(chan struct{})))
 	l.state = outbound.NewLobby(outbound.LobbyConfig{
-		Budget: m.overflow, Window: m.cfg.Session.Window, MaxRoutes: maxRoutes, NodeAt: m.book.NodeAt,
+		Budget: m.overflow, Window: m.cfg.Session.Window, MaxRoutes: maxRoutes, NodeAt: m.book.NodeAt, Pace: m.cfg.governor() != nil,
 	})
 }
 

@@ -184,7 +184,11 @@ func (e *Endpoint) beginLocked(prepared *operation, c *rma.OpConfig) (o *operati
 	e.ops.opened(o.s) // first, so that the operation is completed even if the session panics
 	now := e.moment()
 	idle = e.noteActivity(now)
-	e.s.Start(now, o.s)
+	ordered := o.s.Fence || o.s.Kind == session.Flush
+	if e.s.Start(now, o.s); ordered {
+		e.outbox.Expedite(now)
+		e.outboxSignals.schedule(e)
+	}
 	return o, idle, nil
 }
 

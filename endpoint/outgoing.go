@@ -14,7 +14,7 @@ type Outgoing struct {
 	// System messages need no credit, so a full window never delays them.
 	System bool
 	// Patient lets the call pause for up to 10 ms after the message was taken, while the rails are far behind the sender. The pause ends
-	// with the call's context, if it has one.
+	// with the call's context, if it has one. A request (see Receipt) does not pause.
 	Patient bool
 	Headers []byte
 	// Payload may be reused after the call, unless it is larger than wire.MaxInline: then the endpoint owns it.

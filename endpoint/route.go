@@ -101,8 +101,8 @@ func (r *Route) TrySend(m *Outgoing) error {
 // try sends without waiting for credit. After rma.ErrWindowFull, either e is the endpoint that lacks credit, or the route's backlog is
 // full, and changed is closed when it may no longer be.
 func (r *Route) try(ctx context.Context, m *outbound.Message) (e *Endpoint, changed <-chan struct{}, err error) {
-	for {
-		if e = endpointOf(r.state.Direct()); e == nil {
+	for direct := r.state.Direct(); ; direct = nil {
+		if e = endpointOf(direct); e == nil {
 			if e, changed, err = r.enqueue(m); e == nil {
 				return nil, changed, err
 			}
@@ -111,10 +111,15 @@ func (r *Route) try(ctx context.Context, m *outbound.Message) (e *Endpoint, chan
 		if caughtUp != nil {
 			pauseUntil(ctx, caughtUp)
 		}
-		if err == nil || !errors.Is(err, outbound.ErrStopped) {
+		if err == nil || !mayRepeat(err) {
 			return e, nil, err
 		}
 	}
+}
+
+// mayRepeat reports whether an outbox has turned a message away that the lobby may take for the next session.
+func mayRepeat(err error) bool {
+	return errors.Is(err, outbound.ErrStopped) || errors.Is(err, outbound.ErrPeerLeaving)
 }
 
 // Send is like TrySend, but waits for credit, in turn with other senders. If ctx ends first, the error wraps rma.ErrWindowFull and ctx's.
@@ -139,7 +144,8 @@ func (r *Route) Post(ctx context.Context, m *Outgoing, limit time.Duration, awai
 func (r *Route) send(ctx context.Context, m *Outgoing, p cyclePolicy) error {
 	var msg outbound.Message
 	m.convert(&msg)
-	msg.Blocking = p.awaited == nil && ctx.Err() == nil
+	canWait := ctx.Err() == nil
+	msg.Blocking, msg.Patient = canWait && p.awaited == nil, canWait && m.Patient
 	for {
 		moved := *r.m.lobby.aliasEnded.Load()
 		e, changed, err := r.try(ctx, &msg)
@@ -150,15 +156,23 @@ func (r *Route) send(ctx context.Context, m *Outgoing, p cyclePolicy) error {
 			if r.address == e.address { // a node's name never moves
 				moved = nil
 			}
-			if err = e.awaitCredit(ctx, &msg, p, moved); !errors.Is(err, outbound.ErrStopped) {
+			if err = e.awaitCredit(ctx, &msg, p, moved); !mayRepeat(err) {
 				return err
 			}
 			continue
 		}
+		var again <-chan time.Time
+		if errors.Is(err, outbound.ErrConnecting) {
+			again = time.After(retryPause)
+		}
 		select {
 		case <-changed:
+		case <-again:
 		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", err, ctx.Err())
+			if msg.Overdue || !canWait || msg.Blocking && msg.Receipt != nil { // a caller no longer wants its request to run
+				return fmt.Errorf("%w: %w", err, ctx.Err())
+			}
+			msg.Overdue = true
 		}
 	}
 }

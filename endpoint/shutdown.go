@@ -17,7 +17,7 @@ const goodbyeTimeout = 500 * time.Millisecond
 // The reasons why Shutdown gives up on a peer before its context ends.
 var (
 	errUnresponsive = errors.New("the peer is not responding")
-	errStalled      = fmt.Errorf("the peer's actors have processed nothing for Config.OutageLimit: %w", rma.ErrWindowFull)
+	errStalled      = fmt.Errorf("the peer's actors have stopped processing messages: %w", rma.ErrWindowFull)
 )
 
 // AnnounceLeaving implements hostapi.Endpoint.
@@ -25,6 +25,9 @@ func (h hostView) AnnounceLeaving() (outstanding bool) {
 	h.e.locked(func(now time.Duration) { outstanding = h.e.outbox.AnnounceLeaving(now) })
 	return outstanding
 }
+
+// Leaving implements hostapi.Endpoint.
+func (h hostView) Leaving() bool { return h.e.outbox.PeerLeaving() }
 
 // receiveLeaving handles a message to outbound.LeavingTarget. It confirms an announcement once the host expects no more replies.
 func (e *Endpoint) receiveLeaving(payload []byte) {
@@ -34,6 +37,9 @@ func (e *Endpoint) receiveLeaving(payload []byte) {
 		return
 	}
 	e.m.track(func() {
+		if host.ForwardsTo(e) { // only the peer knows when those requests end, so it must have them all
+			_ = e.Flush(e.m.ctx) // it fails only with the session
+		}
 		for host.WaitsOn(e) {
 			if !e.sleepUntil(e.m.now() + departurePoll) {
 				return
@@ -80,9 +86,13 @@ func (e *Endpoint) finishWork(ctx context.Context) error {
 	return e.waitWhileResponsive(ctx, whenever(func() bool { return !e.s.Open() || e.outbox.OnlyAnnounced() }))
 }
 
-// outboxEmptyOrStalled is the condition that no message waits for credit, or that none has come for Config.OutageLimit.
+// outboxEmptyOrStalled is the condition that no message waits for credit, or that the peer's actors have stalled.
 func (e *Endpoint) outboxEmptyOrStalled(now time.Duration) (bool, time.Duration) {
-	stalledAt := e.outbox.LastProgress() + e.m.cfg.OutageLimit
+	wait := e.m.cfg.OutageLimit
+	if host := e.m.cfg.governor(); host != nil {
+		wait = host.ShutdownWait()
+	}
+	stalledAt := e.outbox.GivesUpAt(wait, e.m.cfg.OutageLimit)
 	return !e.outbox.Waiting() || now >= stalledAt, stalledAt
 }
 

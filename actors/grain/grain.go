@@ -38,7 +38,7 @@ func Ask[R any](ctx context.Context, n *actors.Node, c *cluster.Cluster, identit
 		var reply R
 		pid, err := locate(ctx, c, identity, kind)
 		if err == nil {
-			if reply, err = actors.Ask[R](connect.WithLimit(ctx, patience), n, pid, message); err == nil {
+			if reply, err = actors.Ask[R](connect.WithLimit(actors.FailFast(ctx), patience), n, pid, message); err == nil {
 				return reply, nil
 			}
 		}

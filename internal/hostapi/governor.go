@@ -19,6 +19,10 @@ type Governor interface {
 	Demand(e outbound.Owner, d outbound.Demand, roundTrip time.Duration)
 	// WaitsOn reports whether a call or future of the host waits for the peer.
 	WaitsOn(e outbound.Owner) bool
+	// ForwardsTo reports whether the host has forwarded requests of other nodes to the peer.
+	ForwardsTo(e outbound.Owner) bool
+	// ShutdownWait returns how long a shutdown waits for stuck actors.
+	ShutdownWait() time.Duration
 	// ControlActors lists the ids for which senders reserve credit; a trailing * matches any suffix.
 	ControlActors() []string
 }

@@ -56,7 +56,8 @@ func (o *Outbox) shortage(target *Name, cost uint64) error {
 // therefore leave credit for the others. While an entry has priority, other targets get only their minimum share. Control messages may
 // also use the reserve, and yield to no one.
 func (o *Outbox) creditShortage(target *Name, cost uint64) error {
-	if o.pauses(target, cost) {
+	expedited := o.expedites(target)
+	if o.pauses(target, cost, expedited) {
 		return errPaused
 	}
 	window, used, yielding := o.s.PeerWindow(), o.inUse(), o.priority.entry != nil
@@ -67,9 +68,12 @@ func (o *Outbox) creditShortage(target *Name, cost uint64) error {
 	if o.isControl(target, cost) {
 		most, limit, yielding = window, o.controlLimit(), false
 	}
-	inFlight := o.credit.inFlight(o.s, target)
+	inFlight, size := o.credit.inFlight(o.s, target), min(limit, window)
+	if expedited {
+		size = window
+	}
 	switch {
-	case overShare(inFlight, cost, used, min(limit, window), window) || yielding && inFlight > window/minShareDivisor:
+	case overShare(inFlight, cost, used, size, window) || yielding && inFlight > window/minShareDivisor:
 		return errShare
 	case yielding && o.priority.passed > window/4:
 		return errQueued
@@ -81,27 +85,42 @@ func (o *Outbox) creditShortage(target *Name, cost uint64) error {
 	return nil
 }
 
+// expedites reports whether the target's first queued message was accepted, and more than its sender waits for it: a flush or a fence,
+// or a shutdown while the target makes progress. Backpressure is too late for such a message, so it goes while the peer has memory.
+func (o *Outbox) expedites(target *Name) bool {
+	if !o.Waiting() {
+		return false
+	}
+	q := o.queues.byTarget[target.S]
+	return q != nil && q.head().accepted != nil && (q.head().serial <= o.flushed || o.draining && q.reported)
+}
+
+// Expedite follows the start of a flush or a fenced operation, which waits for the messages that have been accepted.
+func (o *Outbox) Expedite(now time.Duration) {
+	if o.Waiting() {
+		o.flushed = o.queues.serial
+		o.Serve(now)
+	}
+}
+
 // overShare reports whether a message would take its target beyond its share of a window's current size. In the maximum window a target
 // has a minimum share, because the bytes since its last mark count as in flight.
 func overShare(inFlight, cost, used, size, window uint64) bool {
 	return inFlight+cost+used > size && (inFlight > window/minShareDivisor || inFlight > 0 && size < window)
 }
 
-// park accepts a message that would have credit if neither node had a memory budget, and otherwise returns nil. The budgets thus decide
-// where a message waits, and not whether it is taken, until this node's own is used up. The caller queues the result.
-func (o *Outbox) park(m *Message) *Accepted {
-	if o.control == nil || o.draining || o.stopped.Load() {
+// park accepts a message that would have credit if neither node had a memory budget, and otherwise returns nil. It also does if the
+// target is stuck, or this node's own budget is used up. The caller queues the result.
+func (o *Outbox) park(now time.Duration, m *Message) *Accepted {
+	if o.control == nil || o.draining || o.stopped.Load() || o.stuck(now, m.Target.S) {
 		return nil
 	}
 	window, cost := o.s.PeerWindow(), m.Cost()
-	used, inFlight, most := o.inUse()+o.queues.parked, o.credit.inFlight(o.s, &m.Target), window
+	used, inFlight := o.inUse()+o.queues.parked, o.credit.inFlight(o.s, &m.Target)
 	if q := o.queues.byTarget[m.Target.S]; q != nil {
 		inFlight += q.parked
 	}
-	if m.Patient { // a flood would keep the reserve's worth parked, and so take the slow path for every message
-		most -= o.reserve()
-	}
-	if used+cost > most || overShare(inFlight, cost, used, window, window) {
+	if used+cost > window || overShare(inFlight, cost, used, window, window) {
 		return nil
 	}
 	a := o.budget.park(m, o.address, o.queues.memory, o.parking.permits(o.queues.memory, cost+entryOverhead))
@@ -109,6 +128,18 @@ func (o *Outbox) park(m *Message) *Accepted {
 		o.parking.spend(a.parked)
 	}
 	return a
+}
+
+// A target is stuck once it has processed nothing for stuckAfter, if its node says so, and otherwise after stuckUnreported.
+const (
+	stuckAfter      = 3 * time.Second
+	stuckUnreported = 30 * time.Second
+)
+
+// stuck reports whether a target is stuck. During an outage that cannot be known.
+func (o *Outbox) stuck(now time.Duration, target string) bool {
+	q, stalledAt := o.queues.byTarget[target], o.credit.queries[target]
+	return !o.s.Silent() && (stalledAt != 0 && now-stalledAt >= stuckAfter-StallReport || q != nil && now-q.progressAt >= stuckUnreported)
 }
 
 // admitted records that a message or notification was sent while others may be waiting.

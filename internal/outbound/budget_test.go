@@ -61,14 +61,45 @@ func TestABlockingSenderIsRefusedOnlyOnceThePeerHasHadItsTime(t *testing.T) {
 	expire(message("a", part), growsWithin).requireFailed(t, rma.ErrWindowFull)
 }
 
-func TestAWaitingSenderIsParkedWhenAFixedWindowWouldHaveCredit(t *testing.T) {
-	o := newBudgetedOutbox(t, NewBudget(0, 8*window), 4*part)
-	o.fill("a")
-	first, second := o.wait(message("a", 2*part), true), o.wait(message("a", 100), true)
-	o.processed("a", part)
-	require.Empty(t, second.results, "it would fit, but came later")
-	o.processed("a", part)
-	require.Equal(t, succeeded, first.results)
+func TestASenderThatCanWaitLeavesOneMessageForTheWindowToGrow(t *testing.T) {
+	o := newBudgetedOutbox(t, NewBudget(0, 8*window), 0)
+	m := message("a", part)
+	m.Patient = true
+	require.NoError(t, o.send(m))
+	require.ErrorIs(t, o.send(m), rma.ErrWindowFull)
+	o.notice(Notice{Kind: Pause, Actor: "b"})
+	o.notice(Notice{Kind: Resize, Size: window})
+	m.Target = NewName("b")
+	require.ErrorIs(t, o.send(m), errPaused)
+}
+
+func TestNothingIsParkedForAStuckActor(t *testing.T) {
+	o := newBudgetedOutbox(t, NewBudget(0, 8*window), window)
+	o.notice(Notice{Kind: Pause, Actor: "a"})
+	require.NoError(t, o.send(message("a", part)))
+	o.notice(Notice{Kind: Stall, Actor: "a"})
+	o.now += stuckAfter
+	require.ErrorIs(t, o.send(message("a", part)), rma.ErrWindowFull)
+	o.processed("a", 0)
+	o.now += stuckUnreported - 1
+	require.NoError(t, o.send(message("a", part)), "an older peer reports no stall")
+	o.now++
+	require.ErrorIs(t, o.send(message("a", part)), rma.ErrWindowFull)
+}
+
+func TestAnExpeditedMessagePassesAPauseThatHasAnAllowance(t *testing.T) {
+	for name, expedite := range map[string]func(*testOutbox){
+		"flush":    func(o *testOutbox) { o.Expedite(o.now) },
+		"shutdown": func(o *testOutbox) { o.Drain(o.now); require.True(t, o.Waiting(), "it may be stuck"); o.processed("a", 0) },
+	} {
+		o := newBudgetedOutbox(t, NewBudget(0, 8*window), window)
+		o.notice(Notice{Kind: Pause, Actor: "a"})
+		require.NoError(t, o.send(message("a", part)))
+		expedite(o)
+		require.True(t, o.Waiting(), name)
+		o.notice(Notice{Kind: Pause, Actor: "a", Size: 1})
+		require.False(t, o.Waiting(), name)
+	}
 }
 
 func TestAPauseSparesASenderWithinItsAllowance(t *testing.T) {

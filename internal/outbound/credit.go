@@ -1,6 +1,7 @@
 package outbound
 
 import (
+	"bytes"
 	"encoding/binary"
 	"time"
 
@@ -45,6 +46,8 @@ type credit struct {
 	// loans holds the cost of each reply that was sent without credit, until its mark returns. borrowed is their sum, and part of notified.
 	loans    map[string]uint64
 	borrowed uint64
+	// queries has the targets whose query has not returned. The value is when the peer reported a stall, or 0.
+	queries map[string]time.Duration
 
 	useTotals bool
 	totals    map[string]*total
@@ -123,6 +126,22 @@ func (c *credit) markAll(now time.Duration, s *session.Session, target *Name) {
 		c.markNotifications(now, s)
 	}
 }
+
+// query sends an empty mark, unless one is in flight. It returns as soon as the target has processed any message. Other marks can be behind
+// a long backlog from other nodes, and so cannot tell a slow actor from a stuck one. Up to v0.4.0 it returns like any mark.
+func (c *credit) query(now time.Duration, s *session.Session, target string) {
+	if _, open := c.queries[target]; open {
+		return
+	}
+	if len(c.queries) == 0 { // a new map, because an emptied one keeps its memory
+		c.queries = make(map[string]time.Duration)
+	}
+	c.queries[target] = 0
+	sendMark(now, s, session.Inline(target), 0, 0)
+}
+
+// ParseQuery reports whether the payload of a credit mark is a query, and returns its target.
+func ParseQuery(mark []byte) (target []byte, ok bool) { return bytes.CutPrefix(mark, []byte{0, 0}) }
 
 func (c *credit) addMarked(target string, n uint64) {
 	if c.marked == nil {
@@ -210,7 +229,9 @@ func (c *credit) apply(s *session.Session, report []byte) (target string, ok boo
 	if n <= 0 {
 		return "", false
 	}
-	target = string(report[n:])
+	if target = string(report[n:]); size == 0 {
+		delete(c.queries, target)
+	}
 	c.notified -= min(c.notified, notified)
 	if loan := c.loans[target]; loan > notified {
 		c.loans[target], c.borrowed = loan-notified, c.borrowed-notified
@@ -239,6 +260,9 @@ func (o *Outbox) HandleReport(now time.Duration, payload []byte) {
 	processed, _ := binary.Uvarint(payload)
 	o.window.earn(target, processed)
 	o.queues.progressed(now, target)
+	if q := o.queues.byTarget[target]; q != nil {
+		q.reported = true
+	}
 	// A report frees only its target's share. With thousands of queues, a scan of all for each report would take quadratic time.
 	if o.credit.notified != notified || o.priority.entry != nil {
 		o.Serve(now)

@@ -2,6 +2,7 @@ package outbound
 
 import (
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"railyard/internal/feature"
@@ -18,18 +19,28 @@ const (
 	confirmation = "\x02"
 )
 
-// ErrPeerLeaving is the error of a request that was not sent, because its peer has announced the end of the session.
+// ErrPeerLeaving is the error of a request that was not sent, because its peer has announced the end of the session. The lobby holds such a
+// request for the peer's next process, unless its sender is Blocking, and so can wait for that itself.
 var ErrPeerLeaving = fmt.Errorf("the peer is leaving: %w", rma.ErrEndpointDown)
 
 // leaving is the state of that exchange, in both directions. No flag is ever cleared.
 type leaving struct {
-	announced, confirmed bool   // this node's announcement
-	idleAt               uint64 // Session.Sent after it, or 0 if other work was open then
-	peer                 bool   // the peer has made its own
+	announced, confirmed bool        // this node's announcement
+	idleAt               uint64      // Session.Sent after it, or 0 if other work was open then
+	peer                 atomic.Bool // the peer has made its own
 }
 
 // isRequest reports whether a call or future waits for the message's reply.
 func (m *Message) isRequest() bool { return m.Receipt != nil && !m.System }
+
+// PeerLeaving reports whether the peer has announced the end of the session. It needs no lock.
+func (o *Outbox) PeerLeaving() bool { return o.leaving.peer.Load() }
+
+// defers reports whether a message is a request for the peer's next process. One whose receipt names this session is not: it was forwarded,
+// and its caller has been told that it ends with the session. It needs no lock.
+func (o *Outbox) defers(m *Message) bool {
+	return m.isRequest() && o.PeerLeaving() && m.Receipt.Outbox() != o
+}
 
 // AnnounceLeaving tells the peer, unless it has been told, and reports whether its confirmation is outstanding. Nothing is expected of a
 // peer that lacks the feature or is silent.
@@ -58,12 +69,12 @@ func (o *Outbox) OnlyAnnounced() bool {
 func (o *Outbox) HandleLeaving(now time.Duration, payload []byte) (announced bool) {
 	l := &o.leaving
 	l.confirmed = l.confirmed || l.announced && string(payload) == confirmation
-	if string(payload) != announcement || l.peer || o.stopped.Load() {
+	if string(payload) != announcement || o.PeerLeaving() || o.stopped.Load() {
 		return false
 	}
-	l.peer = true
+	l.peer.Store(true)
 	for _, e := range o.queues.entries() {
-		if e.waiter != nil && e.waiter.message.isRequest() {
+		if e.waiter != nil && o.defers(&e.waiter.message) {
 			o.finish(e.waiter, ErrPeerLeaving)
 		}
 	}

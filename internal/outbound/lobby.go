@@ -20,6 +20,8 @@ type LobbyConfig struct {
 	MaxRoutes int
 	// NodeAt returns the node that the address book has for an address, or "".
 	NodeAt func(address string) string
+	// Pace is set if Patient senders follow rma.ErrWindowFull with a wait.
+	Pace bool
 }
 
 // Lobby holds the messages that wait for a session, in one backlog for each address.
@@ -79,10 +81,16 @@ type Placement struct {
 func (l *Lobby) Send(now time.Duration, r *Route, m *Message) (Placement, error) {
 	r = l.table.restore(r)
 	o := r.Outbox()
-	if o != nil && !l.holds(now, o, m.Target.S) {
+	switch {
+	case o == nil:
+	case o.defers(m):
+		if m.Blocking {
+			return Placement{}, ErrPeerLeaving
+		}
+	case !l.holds(now, o, m.Target.S):
 		return Placement{Outbox: o}, nil
 	}
-	a, err := l.accept(r, m)
+	a, err := l.accept(now, r, m)
 	if err != nil {
 		return Placement{}, err
 	}
@@ -100,13 +108,27 @@ func (l *Lobby) Send(now time.Duration, r *Route, m *Message) (Placement, error)
 	return p, nil
 }
 
+// ErrConnecting asks a sender that can wait to try again soon, even if nothing has Changed.
+var ErrConnecting = fmt.Errorf("the connection is about to come up: %w", rma.ErrWindowFull)
+
+// maxAhead is how far such a sender may run ahead of a connection attempt that looks promising. Without a bound, a short job would
+// finish before it could learn that its target is backlogged.
+const maxAhead = 1 << 20
+
+// promising reports whether the route's first attempt is within its grace period, or a little longer if a node has answered.
+func (r *Route) promising(now time.Duration) bool {
+	return r.failed == 0 && (now < r.usedAt+r.grace || r.node != "" && now < r.usedAt+r.grace+growsWithin)
+}
+
 // accept copies a message for the route's backlog. An empty backlog takes a message of any size.
-func (l *Lobby) accept(r *Route, m *Message) (*Accepted, error) {
+func (l *Lobby) accept(now time.Duration, r *Route, m *Message) (*Accepted, error) {
 	switch waiting, name := r.backlog.bytes, max(len(m.Target.S), len(m.Sender.S), len(m.Type.S)); {
 	case name > wire.MaxName: // the session would refuse it, but only once there is one
 		return nil, fmt.Errorf("a name of %d bytes in a message; the limit is %d: %w", name, wire.MaxName, rma.ErrTooLarge)
 	case l.closed:
 		return nil, fmt.Errorf("message to %s: %w", r.address, rma.ErrShutdown)
+	case l.cfg.Pace && m.Patient && !m.Overdue && waiting > 0 && waiting+m.Cost() > maxAhead && r.promising(now):
+		return nil, ErrConnecting
 	case waiting == 0 || waiting+m.Cost() <= l.cfg.Window/2:
 		if a := l.cfg.Budget.park(m, r.address, r.backlog.parked, waiting == 0); a != nil {
 			return a, nil
@@ -257,7 +279,11 @@ func (l *Lobby) Backlogged() []*Route { return slices.Clone(l.backlogged) }
 // Serial returns the present point in the lobby's order, for Pending.
 func (l *Lobby) Serial() uint64 { return l.serial }
 
-// Pending reports whether the route's backlog still has a message that it had when Serial returned serial.
+// Pending reports whether the route's backlog still has a message that it had when Serial returned serial. Those for the next process of
+// a leaving peer do not count.
 func (l *Lobby) Pending(r *Route, serial uint64) bool {
+	if o := r.Outbox(); o != nil && o.PeerLeaving() {
+		return false
+	}
 	return len(r.backlog.messages) > 0 && r.backlog.messages[0].serial <= serial
 }

@@ -25,8 +25,10 @@ type Message struct {
 	Overflow bool
 	// Blocking means that the sender would rather wait than have the message parked, because it can still take it back then.
 	Blocking bool
-	// Patient means that the sender is willing to pause while the rails are behind.
+	// Patient means that the sender can wait: for credit, and briefly while the rails are behind.
 	Patient bool
+	// Overdue means that the sender has waited for as long as it can.
+	Overdue bool
 	// Receipt may be nil.
 	Receipt *Receipt
 }
@@ -40,9 +42,9 @@ func (m *Message) Cost() uint64 {
 }
 
 // encode fills in the session's form of the message.
-func (m *Message) encode(s *session.Session, msg *session.Message) {
+func (m *Message) encode(now time.Duration, o *Outbox, msg *session.Message) {
 	size := len(m.Payload)
-	msg.Target, msg.Sender, msg.Type = m.Target.resolve(s, size), m.Sender.resolve(s, size), m.Type.resolve(s, size)
+	msg.Target, msg.Sender, msg.Type = m.Target.resolve(now, o, size), m.Sender.resolve(now, o, size), m.Type.resolve(now, o, size)
 	msg.System, msg.Stream, msg.Headers, msg.Payload, msg.Lent = m.System, m.SmallWrite, m.Headers, m.Payload, m.Lent
 }
 

@@ -1,6 +1,11 @@
 package outbound
 
-import "railyard/endpoint/session"
+import (
+	"time"
+
+	"railyard/endpoint/session"
+	"railyard/internal/feature"
+)
 
 // Name is an actor's id, a sender or a message type, with the cache that saves looking it up for each message.
 type Name struct {
@@ -23,16 +28,20 @@ type NameCache struct {
 
 	table *session.Identity // the name table that the other fields refer to; a pointer to the session would keep that in memory
 	name  *session.Name
-	uses  int // counted up to internAfter
+	uses  int           // counted up to internAfter
+	since time.Duration // the first use
 	// unmarked is how many bytes were sent to this target since its last credit mark.
 	unmarked uint64
 }
 
 // A name is interned (sent as a number) only after internAfter uses, because the session's table is bounded and a node may send a few
-// messages each to any number of actors. Every bytesPerUse bytes of payload count as one more use.
+// messages each to any number of actors. Every bytesPerUse bytes of payload count as one more use. Both nodes keep an interned
+// name, so after the first fewNames it must also have been in use for internAge, which an actor that serves one request is not.
 const (
 	internAfter = 16
 	bytesPerUse = 1 << 10
+	fewNames    = 256
+	internAge   = time.Second
 )
 
 // bind resets the cache if it was filled for another session, or for a name table that the session has since discarded.
@@ -43,16 +52,23 @@ func (c *NameCache) bind(s *session.Session) {
 }
 
 // resolve returns the session's record of the name, for a message of size bytes. It returns nil for the zero Name.
-func (n *Name) resolve(s *session.Session, size int) *session.Name {
+func (n *Name) resolve(now time.Duration, o *Outbox, size int) *session.Name {
 	c := n.Cache
 	if c == nil {
 		return nil
 	}
-	c.bind(s)
+	c.bind(o.s)
 	if c.uses < internAfter && !c.Once {
-		c.uses += 1 + size/bytesPerUse
-		if c.uses >= internAfter {
-			c.name = s.Intern(n.S)
+		if c.uses == 0 {
+			c.since = now
+		}
+		c.uses = min(c.uses+1+size/bytesPerUse, internAfter)
+		if o.interned >= fewNames && now-c.since < internAge && o.s.Has(feature.TargetCredit) { // totals cover only interned names
+			c.uses = min(c.uses, internAfter-1)
+		}
+		if c.uses == internAfter {
+			c.name = o.s.Intern(n.S)
+			o.interned++
 		}
 	}
 	if c.name == nil {

@@ -1,6 +1,9 @@
 package outbound
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"time"
+)
 
 // With feature.Budget, a receiver sends notices and a sender answers with demands. Both are system messages to names that no actor can
 // have, so they arrive exactly once and in order.
@@ -23,7 +26,12 @@ const (
 	Resume
 	// Control names an Actor whose messages may use the reserved credit. A trailing * matches any suffix.
 	Control
+	// Stall means that Actor has processed nothing for StallReport. It holds until the sender's query returns.
+	Stall
 )
+
+// StallReport is how long a receiver holds a query before it sends a Stall.
+const StallReport = time.Second
 
 // Notice is an instruction from a receiver to a sender.
 type Notice struct {

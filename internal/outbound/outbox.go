@@ -46,6 +46,7 @@ type Outbox struct {
 	link    link // Owner: the lobby's lock
 
 	draining bool
+	drainAt  time.Duration
 	leaving  leaving
 	stopped  atomic.Bool
 	cause    error // set with stopped
@@ -57,6 +58,8 @@ type Outbox struct {
 	unacked  unacked
 	parking  turnover
 	full     uint64 // sends that found no credit
+	flushed  uint64 // the serial of the last entry that a flush has waited for
+	interned int    // how many names it has interned
 
 	// refused holds accepted messages that the session rejected because it is ending. Abandon returns them.
 	refused []*entry
@@ -90,14 +93,16 @@ func (o *Outbox) Send(now time.Duration, m *Message) (pause bool, err error) {
 	}
 	err = o.admit(now, m, session.Ticket{})
 	if err == nil {
-		return m.Patient && o.s.Ahead(m.Target.Cache.name), nil
+		return m.Patient && m.Receipt == nil && o.s.Ahead(m.Target.Cache.name), nil // a pause would not end with a future
 	}
 	if !errors.Is(err, rma.ErrWindowFull) {
 		return false, err
 	}
 	var a *Accepted
-	if !m.Blocking || o.s.Silent() { // a window cannot grow during an outage
-		a = o.park(m)
+	// A sender that can wait must feel a backlog while it sends, or it would take its work for done. It is spared only an outage, and the
+	// round trip in which the window grows for a single message.
+	if o.s.Silent() || !m.Blocking && (!m.Patient || o.queues.parked == 0 && errors.Is(err, errMemory)) {
+		a = o.park(now, m)
 	}
 	if a == nil && m.Overflow {
 		a, err = o.budget.overflow(m, o.address)
@@ -106,21 +111,12 @@ func (o *Outbox) Send(now time.Duration, m *Message) (pause bool, err error) {
 		return false, err
 	}
 	o.pushAccepted(now, a, o.s.TakeTicket())
-	return m.Patient && o.awaitsGrowth(now), nil
-}
-
-// maxParkedAhead is how far a Patient sender may run ahead of a window that is about to grow. As with the session's backlog, more would
-// only take it out of the CPU's caches.
-const maxParkedAhead = 1 << 20
-
-// awaitsGrowth reports whether much is parked for a window that the peer has only just been asked to enlarge.
-func (o *Outbox) awaitsGrowth(now time.Duration) bool {
-	return o.queues.parked > maxParkedAhead && o.window.told.More && now-o.queues.since < growsWithin && !o.s.Silent()
+	return false, nil
 }
 
 // admit passes a message to the session. If the message has to wait, the error wraps rma.ErrWindowFull.
 func (o *Outbox) admit(now time.Duration, m *Message, ticket session.Ticket) error {
-	if o.leaving.peer && m.isRequest() {
+	if o.defers(m) {
 		return ErrPeerLeaving
 	}
 	if !m.System {
@@ -135,7 +131,7 @@ func (o *Outbox) admit(now time.Duration, m *Message, ticket session.Ticket) err
 // refusal returns the error for a message that has met an obstacle. Errors that waiting cannot cure come first.
 func (o *Outbox) refusal(now time.Duration, m *Message, why error) error {
 	var msg session.Message
-	m.encode(o.s, &msg)
+	m.encode(now, o, &msg)
 	if err := o.s.Check(&msg); err != nil {
 		return err
 	}
@@ -151,7 +147,7 @@ func (o *Outbox) refusal(now time.Duration, m *Message, why error) error {
 // transmit passes a message to the session and charges its target.
 func (o *Outbox) transmit(now time.Duration, m *Message, ticket session.Ticket) error {
 	var msg session.Message // filled in place, because a composite literal would be built and then copied
-	m.encode(o.s, &msg)
+	m.encode(now, o, &msg)
 	cost := m.Cost()
 	borrows := !m.System && m.Target.Cache.Once && o.creditShortage(&m.Target, cost) != nil
 	msg.Ticket, msg.System = ticket, m.System || borrows
@@ -178,7 +174,7 @@ func (o *Outbox) transmit(now time.Duration, m *Message, ticket session.Ticket) 
 
 // TakeTicket makes later flushes wait for a message that the lobby holds although its route leads to this outbox.
 func (o *Outbox) TakeTicket(a *Accepted) {
-	if !o.stopped.Load() {
+	if !o.stopped.Load() && !o.PeerLeaving() { // otherwise the message is for the peer's next process
 		a.issuer, a.ticket = o, o.s.TakeTicket()
 	}
 }
@@ -204,6 +200,9 @@ func (o *Outbox) Adopt(now time.Duration, a *Accepted) error {
 	var ticket session.Ticket
 	if a.issuer == o {
 		ticket = a.ticket
+	}
+	if a.isRequest() { // the lobby has chosen this session, even if the peer has announced its end since
+		a.Receipt.Sign(o)
 	}
 	err := o.admit(now, &a.Message, ticket)
 	if errors.Is(err, rma.ErrWindowFull) {
@@ -261,7 +260,6 @@ func (o *Outbox) Serve(now time.Duration) {
 	o.unacked.measure(now, o.unacknowledged())
 	if o.Waiting() {
 		o.serveQueues(now)
-		o.parkWaiters()
 	}
 	o.tellDemand(now)
 }
@@ -296,7 +294,6 @@ func (o *Outbox) serveTarget(now time.Duration, target string) {
 		e.target.Cache.bind(o.s)
 		if why := o.shortage(&e.target, e.cost); why != nil {
 			o.noteBlocked(now, &e.target, e.cost, why)
-			o.parkWaiters()
 			break
 		}
 		o.dispatch(now, e)
@@ -356,9 +353,21 @@ func (o *Outbox) Tick(now time.Duration) {
 // Waiting reports whether anything is queued.
 func (o *Outbox) Waiting() bool { return len(o.queues.all) > 0 }
 
-// LastProgress returns when any target last processed something or was sent something, or else when the first entry was queued.
-// It is meaningful only while Waiting.
-func (o *Outbox) LastProgress() time.Duration { return o.queues.progressAt }
+// GivesUpAt returns when a shutdown should stop waiting for the queued messages: when no target has made progress for limit, or for wait
+// if they have all stalled and nothing else is in flight. It is meaningful only while Waiting.
+func (o *Outbox) GivesUpAt(wait, limit time.Duration) time.Duration {
+	late, gated := o.queues.progressAt+limit, 0
+	for _, q := range o.queues.all {
+		if o.credit.queries[q.head().target.S] == 0 {
+			return late
+		}
+		gated += q.notifications
+	}
+	if o.s.Silent() || o.s.Unacknowledged() > 0 || o.s.Operations() > gated {
+		return late
+	}
+	return min(late, max(o.queues.progressAt, o.drainAt)+wait)
+}
 
 // Free returns how many bytes of the peer's maximum window are unused.
 func (o *Outbox) Free() uint64 { return o.credit.free(o.s) }
@@ -369,7 +378,7 @@ func (o *Outbox) Full() uint64 { return o.full }
 // Drain begins a shutdown. Messages that were accepted are still sent. Those whose senders wait were not accepted, and fail with
 // rma.ErrShutdown, as does any later one that finds no credit.
 func (o *Outbox) Drain(now time.Duration) {
-	o.draining = true
+	o.draining, o.drainAt = true, now
 	for _, e := range o.queues.entries() {
 		if e.waiter != nil {
 			o.finish(e.waiter, fmt.Errorf("message to %s/%s: %w", o.address, e.target.S, rma.ErrShutdown))

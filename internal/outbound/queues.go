@@ -30,9 +30,13 @@ type queue struct {
 	index      int           // in queues.all
 	progressAt time.Duration // when the target last processed something or was sent something
 	parked     uint64        // the cost of its parked entries
+	// notifications counts the entries that delay a put.
+	notifications int
 	// resumed is set while the first entry has waited through a pause. The next pause spares it: nearer peers could otherwise always refill
 	// the actor before this one has its window.
 	resumed bool
+	// reported is set once the target has reported progress.
+	reported bool
 	// overflowing is set once a waiting sender was released into the budget. Later ones follow without asking the caller again.
 	overflowing bool
 }
@@ -47,13 +51,15 @@ type queues struct {
 	all        []*queue
 	serial     uint64
 	progressAt time.Duration // the latest progress of any target
-	since      time.Duration // when the first entry was queued, after there were none
 	// parked is the cost of all parked entries, and memory what they have added to the Budget.
 	parked, memory uint64
 }
 
-// countParked adds a queued entry's accepted message to the sums, if it is parked. A sign of -1 takes it out.
-func (qs *queues) countParked(e *entry, sign int) {
+// count adds a queued entry to the sums. A sign of -1 takes it out.
+func (qs *queues) count(e *entry, sign int) {
+	if e.notification != nil {
+		qs.byTarget[e.target.S].notifications += sign
+	}
 	if a := e.accepted; a != nil && a.parked > 0 {
 		qs.byTarget[e.target.S].parked += uint64(sign) * e.cost
 		qs.parked += uint64(sign) * e.cost
@@ -64,7 +70,7 @@ func (qs *queues) countParked(e *entry, sign int) {
 // push appends an entry to its target's queue, and reports whether it is the first there.
 func (qs *queues) push(now time.Duration, e *entry) (first bool) {
 	if len(qs.all) == 0 { // a new map, because an emptied one keeps its memory
-		qs.byTarget, qs.all, qs.progressAt, qs.since = make(map[string]*queue), nil, now, now
+		qs.byTarget, qs.all, qs.progressAt = make(map[string]*queue), nil, now
 	}
 	q := qs.byTarget[e.target.S]
 	if q == nil {
@@ -74,7 +80,7 @@ func (qs *queues) push(now time.Duration, e *entry) (first bool) {
 	}
 	qs.serial++
 	e.serial, e.place = qs.serial, q.entries.PushBack(e)
-	qs.countParked(e, 1)
+	qs.count(e, 1)
 	return q.entries.Len() == 1
 }
 
@@ -83,7 +89,7 @@ func (qs *queues) remove(e *entry) (first bool) {
 	q := qs.byTarget[e.target.S]
 	first = q.entries.Front() == e.place
 	q.resumed = q.resumed && !first
-	qs.countParked(e, -1)
+	qs.count(e, -1)
 	q.entries.Remove(e.place)
 	e.place = nil
 	if q.entries.Len() == 0 {

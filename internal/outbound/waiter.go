@@ -83,7 +83,7 @@ func (o *Outbox) Expire(now time.Duration, w *Waiter, inCycle bool, cause error)
 	if !w.waiting() {
 		return
 	}
-	if o.mayParkExpired(now, w) && o.parkWaiter(w) {
+	if w.message.Overdue = true; o.mayParkExpired(now, w) && o.parkWaiter(now, w) {
 		return
 	}
 	if w.Stalled != nil && (inCycle || o.queueOf(w).overflowing) && !o.stopped.Load() {
@@ -102,27 +102,16 @@ func (o *Outbox) Recall(now time.Duration, w *Waiter) {
 	}
 }
 
-// mayParkExpired reports whether a sender whose time is up has only been too brief for the window to grow. If the peer has had its time
-// and is holding the target back, a Blocking sender learns that. So does a caller, who no longer wants its request to run.
+// mayParkExpired reports whether the message of a sender whose time is up may be parked. A Blocking sender is refused instead, unless it
+// has only been too brief for the window to grow. A caller always is, since it no longer wants its request to run.
 func (o *Outbox) mayParkExpired(now time.Duration, w *Waiter) bool {
 	m := &w.message
-	return !m.Blocking || m.Receipt == nil && (o.s.Silent() || !o.pauses(&m.Target, m.Cost()) && now-o.queueOf(w).progressAt < growsWithin)
-}
-
-// parkWaiters releases the senders that wait only because earlier parked messages had filled the maximum window.
-func (o *Outbox) parkWaiters() {
-	for at := o.watched.Front(); at != nil && o.queues.parked > 0; {
-		w := at.Value.(*Waiter)
-		at = at.Next()
-		if previous := w.entry.place.Prev(); previous == nil || previous.Value.(*entry).waiter == nil { // first come, first served
-			o.parkWaiter(w)
-		}
-	}
+	return !m.Blocking || m.Receipt == nil && (o.s.Silent() || !o.pauses(&m.Target, m.Cost(), false) && now-o.queueOf(w).progressAt < growsWithin)
 }
 
 // parkWaiter reports whether it could park a waiter's message.
-func (o *Outbox) parkWaiter(w *Waiter) bool {
-	a := o.park(&w.message)
+func (o *Outbox) parkWaiter(now time.Duration, w *Waiter) bool {
+	a := o.park(now, &w.message)
 	if a != nil {
 		o.acceptWaiter(w, a)
 	}
@@ -149,7 +138,7 @@ func (o *Outbox) acceptWaiter(w *Waiter, a *Accepted) {
 	a.Receipt.Sign(o)
 	o.unwatch(w)
 	w.message, w.entry.waiter, w.entry.accepted, w.entry.ticket = Message{}, nil, a, o.s.TakeTicket()
-	o.queues.countParked(&w.entry, 1)
+	o.queues.count(&w.entry, 1)
 	w.Done(nil)
 }
 
@@ -182,6 +171,7 @@ func (o *Outbox) nextReview(now time.Duration, w *Waiter) time.Duration {
 // review acts on a waiter whose target has stalled.
 func (o *Outbox) review(now time.Duration, w *Waiter) {
 	switch q := o.queueOf(w); {
+	case o.s.Silent() && o.parkWaiter(now, w): // the outage began while it waited
 	case now-q.progressAt < stallAfter:
 	case q.overflowing:
 		o.Release(now, w)

@@ -53,13 +53,13 @@ func (w *peerWindow) spend(target string, cost uint64) {
 // all peers at once, and such a sender is rarely one of many.
 const FirstMessageFactor = 4
 
-// pauses reports whether a pause holds a message back.
-func (o *Outbox) pauses(target *Name, cost uint64) bool {
+// pauses reports whether a pause holds a message back. An expedited one passes unless the actor may hold no more at all.
+func (o *Outbox) pauses(target *Name, cost uint64, expedited bool) bool {
 	if len(o.window.paused) == 0 {
 		return false
 	}
 	p := o.window.paused[target.S]
-	if p == nil || cost <= p.earned {
+	if p == nil || cost <= p.earned || expedited && p.allowance > 0 {
 		return false
 	}
 	if q := o.queues.byTarget[target.S]; q != nil && q.resumed {
@@ -116,6 +116,7 @@ func (o *Outbox) noteBlocked(now time.Duration, target *Name, cost uint64, why e
 		d.Oldest, d.Least = cmp.Or(d.Oldest, cost), min(cmp.Or(d.Least, cost), cost)
 	case errors.Is(why, errShare), errors.Is(why, errPaused):
 		o.credit.markAll(now, o.s, target) // the actor may have processed what is not marked yet
+		o.credit.query(now, o.s, target.S)
 	}
 }
 
@@ -166,6 +167,10 @@ func (o *Outbox) HandleNotice(now time.Duration, payload []byte) {
 		delete(w.paused, n.Actor)
 		if q := o.queues.byTarget[n.Actor]; q != nil {
 			q.resumed = true
+		}
+	case Stall:
+		if _, open := o.credit.queries[n.Actor]; open {
+			o.credit.queries[n.Actor] = now
 		}
 	case Control:
 		if len(w.control) < MaxControl {

@@ -21,7 +21,7 @@ var outcomeMutants = []mutant{
 	{"wait-extends-deadline", "actors/internal/codec/headers.go", "-maxTimeout)-delay)", "-maxTimeout)-0*delay)"},
 	{"router-ignores-caller", "actors/call.go", "c.sending.Store(true)", ""},
 	{"leaving-unannounced", "actors/shutdown.go", "if hostapi.Of(e).AnnounceLeaving() {", "if hostapi.Of(e) == nil {"},
-	{"leaving-ignored", "internal/outbound/outbox.go", "o.leaving.peer && m.isRequest()", "false"},
+	{"leaving-ignored", "internal/outbound/outbox.go", "if o.defers(m) {", "if false {"},
 	{"leaving-confirmed-early", "endpoint/shutdown.go", "for host.WaitsOn(e) {", "for false {"},
 	{"leaving-unconfirmed", "endpoint/shutdown.go", "e.locked(e.outbox.ConfirmLeaving)", ""},
 }

@@ -9,6 +9,7 @@ import (
 	"railyard/internal/feature"
 	"railyard/internal/hostapi"
 	"railyard/internal/inbound"
+	"railyard/internal/outbound"
 )
 
 // inflow counts what one peer has sent in one session and local actors have not processed.
@@ -148,14 +149,18 @@ func (r refunds) add(c *charge) refunds {
 
 func (r refunds) pay() {
 	for i := range r {
-		if c, in := &r[i], r[i].account.in; c.count > 0 {
+		c, in := &r[i], r[i].account.in
+		switch l := in.link.Load(); {
+		case c.count > 0:
 			in.add(-int64(c.size), -int64(c.memory))
 			c.account.refund(c.bytes)
-		} else {
+		case l == nil:
+		case c.stall:
+			target, _ := outbound.ParseQuery(c.mark)
+			l.peer.Notify(outbound.Notice{Kind: outbound.Stall, Actor: string(target)})
+		default:
 			in.marks.Add(-1)
-			if l := in.link.Load(); l != nil {
-				l.peer.ReturnMark(c.mark)
-			}
+			l.peer.ReturnMark(c.mark)
 		}
 	}
 }

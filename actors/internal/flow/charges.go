@@ -8,6 +8,7 @@ type charge struct {
 	bytes, size uint64
 	memory      uint64 // of the heap
 	mark        []byte
+	stall       bool // the mark is a query, and its sender is told of a stall instead
 }
 
 // chargeSize is how many bytes of small messages are returned together.

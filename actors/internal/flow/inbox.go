@@ -191,10 +191,13 @@ func (b *Inbox) obey(message any) {
 	}
 }
 
+// maxUntold bounds the processed messages that are not counted yet. A slow actor with a long backlog would otherwise look stuck.
+const maxUntold = 7
+
 // tell publishes the count of processed messages. An atomic store for each message would cost too much.
 func (b *Inbox) tell() {
 	b.processed.Store(b.before + int64(b.next))
-	b.tellAt = b.next + len(b.taken)/16 + 1
+	b.tellAt = b.next + min(len(b.taken)/16, maxUntold) + 1
 }
 
 // refill takes the next batch of user messages. It returns false if there is nothing to do, and has then marked the mailbox idle.
@@ -220,6 +223,6 @@ func (b *Inbox) refill() bool {
 	}
 	b.before += int64(len(b.taken))
 	b.taken, b.user, b.next = b.user, b.taken[:0], 0
-	b.tellAt = len(b.taken)/16 + 1
+	b.tellAt = min(len(b.taken)/16, maxUntold) + 1
 	return true
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"railyard/endpoint/session"
+	"railyard/internal/outbound"
 	"railyard/internal/protoactor"
 )
 
@@ -25,6 +26,7 @@ type Inlet struct {
 	inline  [1]charge // the first backing array of recent
 	lagging *lagging  // nil unless the recipient is a router
 	crowd   *checkpoint
+	queries *queries
 	listed  bool // in Table.busy
 	heavy   bool // in governor.heavy
 	unused  int  // sweeps since the last message
@@ -102,7 +104,12 @@ func (l *Inlet) weigh() (id string, memory uint64, heavy bool) {
 
 // takeMark puts a credit mark behind the messages so far. Called with the lock held.
 func (l *Inlet) takeMark(a *account, mark []byte) {
-	l.recent.push(&charge{account: a, mark: mark})
+	c := charge{account: a, mark: mark}
+	if _, query := outbound.ParseQuery(mark); query {
+		l.takeQuery(c)
+	} else {
+		l.recent.push(&c)
+	}
 	a.in.marks.Add(1)
 	l.list()
 }
@@ -123,13 +130,22 @@ func (l *Inlet) pending() int {
 	return n + l.to.unprocessed()
 }
 
+// processed returns a lower bound of the taken messages that are processed. Called with the lock held.
+func (l *Inlet) processed() int64 {
+	charged := 0
+	for _, q := range l.queues() {
+		charged += q.count
+	}
+	return l.taken - int64(min(charged, l.pending()))
+}
+
 // poll settles what has been processed, and reports whether charges remain.
 func (l *Inlet) poll(done refunds) (_ refunds, busy bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if g := l.lagging; g != nil {
-		done = l.settleRouter(done)
-		l.listed = len(l.recent.all())+len(g.all()) > 0
+		done = l.answerQueries(l.settleRouter(done))
+		l.listed = len(l.recent.all())+len(g.all()) > 0 || l.queries != nil
 		return done, l.listed
 	}
 	pending := l.pending()
@@ -142,8 +158,8 @@ func (l *Inlet) poll(done refunds) (_ refunds, busy bool) {
 	case pending > 1 && pending >= l.recent.count:
 		l.crowd = &checkpoint{placed: l.placed.Load(), ahead: int64(l.to.unprocessed()) + 1, at: l.to.position()}
 	}
-	done = l.recent.settle(pending, done)
-	if l.listed = len(l.recent.all()) > 0; !l.listed {
+	done = l.answerQueries(l.recent.settle(pending, done))
+	if l.listed = len(l.recent.all()) > 0 || l.queries != nil; !l.listed {
 		l.crowd = nil
 	}
 	return done, l.listed

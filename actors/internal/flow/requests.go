@@ -29,9 +29,5 @@ func (l *Inlet) remainingUpTo(n int64) int {
 	if l.to == nil {
 		return 0
 	}
-	charged := 0
-	for _, q := range l.queues() {
-		charged += q.count
-	}
-	return min(charged, l.pending()) - int(l.taken-n)
+	return int(n - l.processed())
 }

@@ -18,6 +18,7 @@ type node string
 func (n node) Address() string  { return string(n) }
 func (n node) Session() Session { return n }
 func (n node) Reports() bool    { return n != old }
+func (n node) Ending() bool     { return false }
 
 const b, c, old = node("b"), node("c"), node("an old release")
 

@@ -89,7 +89,7 @@ func (s *sender) send(then func()) {
 		r, payload := w.newRecord(s, p, kind, size)
 		c := &call{sender: s, record: r, route: p.route, then: then, deadline: w.now + s.limit, message: outbound.Message{
 			Target: p.target, Type: p.typ, Payload: payload, System: kind == system, Overflow: kind == overflow,
-			Blocking: kind == block, Receipt: &r.receipt}}
+			Blocking: kind == block, Patient: kind == post, Receipt: &r.receipt}}
 		c.try()
 		return
 	}

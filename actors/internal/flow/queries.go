@@ -1,0 +1,49 @@
+package flow
+
+import (
+	"slices"
+	"time"
+
+	"railyard/internal/outbound"
+)
+
+// queryPause is how long queries are held at least. Each waiting sender asks again at once, so this bounds their rate.
+const queryPause = 50 * time.Millisecond
+
+// queries are the empty credit marks by which waiting senders ask whether a process makes progress. They return when it does.
+//
+// Owner: Inlet.mu.
+type queries struct {
+	marks     []charge
+	since     time.Time // when the first arrived
+	processed int64     // Inlet.processed at that time
+}
+
+// takeQuery holds a query. Called with the lock held.
+func (l *Inlet) takeQuery(c charge) {
+	if l.queries == nil {
+		l.queries = &queries{since: time.Now(), processed: l.processed()}
+	}
+	ended := func(c charge) bool { return c.account.in.link.Load() == nil }
+	l.queries.marks = append(slices.DeleteFunc(l.queries.marks, ended), c)
+}
+
+// answerQueries returns the queries if the process has made progress or is idle, and otherwise reports a stall to each sender once.
+// Called with the lock held.
+func (l *Inlet) answerQueries(done refunds) refunds {
+	q := l.queries
+	if q == nil || time.Since(q.since) < queryPause {
+		return done
+	}
+	answered := l.processed() > q.processed || l.processed() == l.taken
+	if answered {
+		l.queries = nil
+	}
+	for i, c := range q.marks {
+		if answered || !c.stall && time.Since(q.since) >= outbound.StallReport {
+			c.stall, q.marks[i].stall = !answered, true
+			done = append(done, c)
+		}
+	}
+	return done
+}
