@@ -47,7 +47,7 @@ func serveCommand() *cobra.Command {
 	f.StringVar(&cfg.TLSClients, "tls-clients", "", "CA file; TLS clients must present a certificate signed by it")
 	f.BoolVar(&cfg.RequireTLS, "require-tls", false, "reject NBD clients that do not use TLS")
 	f.BoolVar(&cfg.MultiConn, "multi-conn", false, "let several client connections write at the same time")
-	f.BoolVar(&cfg.Exclusive, "exclusive", false, "refuse the writes of a second client while the first one is connected")
+	f.BoolVar(&cfg.Exclusive, "exclusive", false, "keep a second client from writing while the first one is connected")
 	f.DurationVar(&cfg.DiskTimeout, "disk-timeout", node.DefaultDiskTimeout, "give up all roles while a disk operation takes longer")
 	f.Var(&cfg.FillRate, "fill-rate", "resync limit in bytes per second; 0 means none")
 	f.Var(&cfg.Log, "log-size", "size of the write-ahead log (default 64M)")

@@ -187,10 +187,12 @@ func (m *Member) View(ctx context.Context, offset, length int64, look func() err
 	return err
 }
 
-// Write replicates w, setting its Op, Sums and Exclusive.
+// Write replicates w, setting its Op, Sums, Exclusive and Patience.
 // The member takes over w.Data, unless a write of at most 1 MiB without Durable fails.
 func (m *Member) Write(ctx context.Context, w replica.Write) error {
-	w.Exclusive = m.cfg.Clients != nil && m.cfg.Clients.Exclusive()
+	if w.Exclusive = m.cfg.Clients != nil && m.cfg.Clients.Exclusive(); w.Exclusive {
+		w.Patience = m.cfg.Clients.Patience(w.Writer)
+	}
 	return device{m}.write(ctx, w, w.Data)
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -23,12 +24,24 @@ func TestExclusiveWriter(t *testing.T) {
 	}
 	first := x.connect(a)
 	require.NoError(t, write(first, 1))
+	compete := func(c *client.Client, seed uint64) error {
+		result := make(chan error, 1)
+		go func() { result <- write(c, seed) }()
+		for {
+			select {
+			case err := <-result:
+				return err
+			case <-time.After(beat):
+				require.NoError(t, write(first, 1))
+			}
+		}
+	}
 	twin := x.connect(a)
-	require.ErrorIs(t, write(twin, 2), syscall.EPERM, "at the holder's own node")
+	require.ErrorIs(t, compete(twin, 2), syscall.EPERM, "at the holder's own node")
 	twin.Close()
-	require.ErrorIs(t, write(x.connect(p), 2), syscall.EPERM)
+	require.ErrorIs(t, compete(x.connect(p), 2), syscall.EPERM)
 	x.close(p)
-	require.ErrorIs(t, write(x.connect(b), 3), syscall.EPERM, "after a change of primary")
+	require.ErrorIs(t, compete(x.connect(b), 3), syscall.EPERM, "after a change of primary")
 	x.has(b, 0, random(1, 4096))
 	require.NoError(t, write(first, 4))
 
@@ -52,6 +65,26 @@ func TestExclusiveWriter(t *testing.T) {
 	require.NoError(t, write(second, 6))
 	second.Close()
 	require.NoError(t, write(x.connect(a), 7), "the writer has left")
+}
+
+// The newcomer's wait outlasts the proof that the holder is alive, and a change of primary.
+func TestNewcomerWaitsForAnIdleHolder(t *testing.T) {
+	x := newTrio(t, func(c *Config) { c.Exclusive = true })
+	p := x.primary(3)
+	a := (p + 1) % 3
+	source, target := x.connect(a), x.connect(a)
+	require.NoError(t, source.Do(t.Context(), client.Request{Command: client.Write, Data: random(1, 4096)}))
+	result := make(chan error, 1)
+	go func() { result <- target.Do(t.Context(), client.Request{Command: client.Write, Data: random(2, 4096)}) }()
+	require.Eventually(t, func() bool {
+		list := x.nodes[p].clients.List()
+		return len(result) > 0 || len(list) == 2 && list[1].Waited > time.Second
+	}, limit, beat)
+	require.Equal(t, control.OK, x.nodes[p].operate(t.Context(), control.Request{Kind: control.Handover}, nil).Outcome)
+	x.has(p, 0, random(1, 4096))
+	source.Close()
+	require.NoError(t, <-result)
+	x.has(p, 0, random(2, 4096))
 }
 
 // TestEvictedClientStaysConnected: were it disconnected, it would reconnect and overwrite the repair.

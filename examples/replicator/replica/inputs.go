@@ -88,6 +88,8 @@ type Write struct {
 
 	// Exclusive refuses the write while another connection that has written is alive. The owner must then answer Probe.
 	Exclusive bool
+	// Patience is how long an exclusive write first waits for that connection to close, as long as that one does not write.
+	Patience time.Duration
 }
 
 // Evict revokes a connection's right to write. It is complete when the primary's Status lists the token, with RevokedStored.

@@ -323,7 +323,7 @@ func (p *primary) withdraw(ops []uint64) {
 		return gone
 	}
 	p.queue = slices.DeleteFunc(p.queue, func(w Write) bool { return cancel(w.Op) })
-	p.arbiter.waiting = slices.DeleteFunc(p.arbiter.waiting, func(w Write) bool { return cancel(w.Op) })
+	p.arbiter.waiting = slices.DeleteFunc(p.arbiter.waiting, func(c contender) bool { return cancel(c.Op) })
 	p.reads = slices.DeleteFunc(p.reads, func(r Read) bool { return cancel(r.Op) })
 	p.parked = slices.DeleteFunc(p.parked, func(r parked) bool { return cancel(r.Op) })
 	p.drain()

@@ -107,7 +107,7 @@ func (m *Member) stepDown() {
 			m.emit(Answer{r.Op, ErrDeposed})
 		}
 	}
-	for _, w := range slices.Concat(p.arbiter.waiting, p.queue) {
+	for _, w := range slices.Concat(p.arbiter.release(m.now), p.queue) {
 		m.emit(Answer{w.Op, ErrNotPrimary})
 	}
 }

@@ -26,17 +26,28 @@ var (
 	ErrRevoked = errors.New("the connection has lost the right to write")
 )
 
-// arbiter is a primary's part in the right to write. An exclusive write of another connection than the holder waits here until the holder
-// is proven alive, or can write no more.
+// arbiter is a primary's part in the right to write. An exclusive write of another connection than the holder waits here, while the primary
+// asks about the holder in one round after another. It proceeds once the holder can write no more. It is refused if the holder is alive,
+// and has either written meanwhile or outlasted the write's patience.
 type arbiter struct {
-	waiting    []Write
-	holder     uint64   // that they wait for
-	round      uint64   // names the question about it; unique across epochs
-	contenders []uint64 // the connections that waited when it was first asked: only for them is the answer new enough
-	closed     uint64   // a holder that is known to have disconnected
+	waiting []contender
+	holder  uint64   // that they wait for
+	round   uint64   // names the question about it; unique across epochs
+	asking  bool     // that question has been sent
+	closed  uint64   // a holder that is known to have disconnected
+	refused []uint64 // the latest maxRevoked connections, for their writes that were in flight
 
 	steady    time.Duration // since when this primary has held its lease
 	revokedAt uint64        // the record that follows the latest revocation
+}
+
+// contender is a write that waits for the holder.
+type contender struct {
+	Write
+	until     time.Duration // the end of its patience
+	asked     bool          // it arrived before the round's question was sent, so the answer is new enough for it
+	alive     bool          // such an answer has shown the holder to be alive
+	overtaken bool          // the holder has written since; that alone may be a late write of the same client's broken connection
 }
 
 // tokenAfter returns a token above all those issued up to epoch, and below all later ones.
@@ -69,11 +80,14 @@ func (p *primary) permit(w Write) bool {
 		return true
 	case slices.Contains(s.Revoked, w.Writer):
 		p.m.emit(Answer{w.Op, ErrRevoked})
+	case slices.Contains(p.arbiter.refused, w.Writer):
+		p.m.emit(Answer{w.Op, ErrOccupied})
 	case w.Exclusive && w.Writer != s.Writer && p.occupied():
 		p.contend(w)
 	case !w.Shared && w.Writer < s.Writer:
 		p.m.emit(Answer{w.Op, ErrFenced})
 	default:
+		p.overtake(w.Writer)
 		return true
 	}
 	return false
@@ -88,9 +102,46 @@ func (p *primary) occupied() bool {
 func (p *primary) contend(w Write) {
 	a := &p.arbiter
 	if len(a.waiting) == 0 {
-		a.holder, a.round, a.contenders = p.m.state.Writer, max(a.round, p.epoch<<32)+1, nil
+		p.beginRound()
 	}
-	a.waiting = append(a.waiting, w)
+	a.waiting = append(a.waiting, contender{Write: w, until: p.m.now + w.Patience})
+}
+
+func (p *primary) beginRound() {
+	a := &p.arbiter
+	a.holder, a.round, a.asking = p.m.state.Writer, max(a.round, p.epoch<<32)+1, false
+}
+
+// overtake records that a connection writes while others wait.
+func (p *primary) overtake(writer uint64) {
+	a := &p.arbiter
+	if len(a.waiting) == 0 || writer != a.holder {
+		return
+	}
+	for i := range a.waiting {
+		a.waiting[i].overtaken = true
+	}
+	p.refuse(func(c *contender) bool { return c.alive })
+}
+
+// refuse fails all waiting writes of each connection that has one for which lost returns true.
+func (p *primary) refuse(lost func(*contender) bool) {
+	a := &p.arbiter
+	var tokens []uint64
+	for i := range a.waiting {
+		if c := &a.waiting[i]; lost(c) && !slices.Contains(tokens, c.Writer) {
+			tokens = append(tokens, c.Writer)
+		}
+	}
+	a.waiting = slices.DeleteFunc(a.waiting, func(c contender) bool {
+		refused := slices.Contains(tokens, c.Writer)
+		if refused {
+			p.m.emit(Answer{c.Op, ErrOccupied})
+		}
+		return refused
+	})
+	a.refused = append(a.refused, tokens...)
+	a.refused = a.refused[max(0, len(a.refused)-maxRevoked):]
 }
 
 // probe asks about the holder, unless another primary may have taken over.
@@ -99,9 +150,10 @@ func (p *primary) probe() {
 	if len(a.waiting) == 0 || !p.leaseHeld() {
 		return
 	}
-	if a.contenders == nil {
-		for _, w := range a.waiting {
-			a.contenders = append(a.contenders, w.Writer)
+	if !a.asking {
+		a.asking = true
+		for i := range a.waiting {
+			a.waiting[i].asked = true
 		}
 	}
 	p.m.emit(Probe{Round: a.round, Token: a.holder, Members: without(p.m.roster.All(), p.m.set.Self), Steady: p.m.now - a.steady})
@@ -115,13 +167,12 @@ func (p *primary) probed(in Probed) {
 	switch {
 	case a.holder != p.m.state.Writer: // a write that was not exclusive has replaced it
 	case in.Verdict == HolderAlive:
-		a.waiting = slices.DeleteFunc(a.waiting, func(w Write) bool {
-			refused := slices.Contains(a.contenders, w.Writer)
-			if refused {
-				p.m.emit(Answer{w.Op, ErrOccupied})
-			}
-			return refused
-		})
+		for i := range a.waiting {
+			a.waiting[i].alive = a.waiting[i].asked
+		}
+		p.refuse(func(c *contender) bool { return c.alive && (c.overtaken || p.m.now >= c.until) })
+		p.beginRound()
+		return
 	case in.Verdict == HolderClosed:
 		a.closed = a.holder
 	default:
@@ -130,9 +181,19 @@ func (p *primary) probed(in Probed) {
 	p.reconsider()
 }
 
+// release ends the wait of all contenders, and returns their writes with the patience that they have left.
+func (a *arbiter) release(now time.Duration) (writes []Write) {
+	for _, c := range a.waiting {
+		c.Patience = c.until - now
+		writes = append(writes, c.Write)
+	}
+	a.waiting = nil
+	return writes
+}
+
 // reconsider returns the waiting writes to the head of the queue.
 func (p *primary) reconsider() {
-	p.queue, p.arbiter.waiting = append(p.arbiter.waiting, p.queue...), nil
+	p.queue = append(p.arbiter.release(p.m.now), p.queue...)
 	p.drain()
 	p.pump()
 }

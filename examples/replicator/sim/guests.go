@@ -18,6 +18,7 @@ const (
 	speedup     = 5 // the lists of clients run this much faster than in a real node, as leases and disks do
 	keepAlive   = time.Second / speedup
 	hostTimeout = clients.Timeout / speedup
+	patience    = clients.Patience / speedup
 	reissue     = 500 * time.Millisecond // after which a node sends an unanswered write again
 )
 
@@ -45,6 +46,8 @@ type connection struct {
 
 	contended time.Duration    // when it first wrote
 	newest    replica.Position // its newest record in any log
+	arrived   time.Duration    // when a write of it last reached a primary
+	lostIn    uint64           // the latest epoch in which it was refused
 	excluded  bool             // it was refused, or somebody has tried to evict it
 	evictedIn uint64           // epoch in which an eviction has succeeded
 }
@@ -193,19 +196,27 @@ func (c *connection) attempt() {
 			c.refused()
 			return
 		}
-		p, epoch := w.primaryOf(n)
-		if c.target = p; p != nil {
-			p.soon(w.landAt(), func(p *node) {
-				p.writing[op] = c
-				p.step(replica.Write{Op: op, Length: block, Data: make([]byte, block), Sums: []uint32{uint32(op)},
-					Epoch: epoch, Writer: c.token, Exclusive: true})
-			})
-		}
+		c.local.Writing()
+		c.send(op)
 		n.soon(reissue, func(*node) {
 			if c.op == op && !c.released {
 				c.attempt()
 			}
 		})
+	})
+}
+
+// send puts a write on its way from the connection's node to the primary.
+func (c *connection) send(op uint64) {
+	w := c.g.w
+	p, epoch := w.primaryOf(c.at)
+	if c.target = p; p == nil {
+		return
+	}
+	p.soon(w.landAt(), func(p *node) {
+		p.writing[op], c.arrived = c, w.now
+		p.step(replica.Write{Op: op, Length: block, Data: make([]byte, block), Sums: []uint32{uint32(op)},
+			Epoch: epoch, Writer: c.token, Exclusive: true, Patience: p.table.Patience(c.token) / speedup})
 	})
 }
 
@@ -329,9 +340,10 @@ func (w *world) endGuests() {
 		w.pause(300 * time.Millisecond)
 	}
 	lone := w.guests[0]
+	var down *node
 	if c := w.guests[len(w.guests)-1].conn; c != nil && c.at.member != nil && len(w.roster.Members) > 2 && w.chance(0.3) {
-		c.at.crash(false)
-		defer c.at.start()
+		down = c.at
+		down.crash(false)
 	}
 	for _, g := range w.guests {
 		g.disconnect(false)
@@ -340,6 +352,12 @@ func (w *world) endGuests() {
 	if !w.run(w.now+hostTimeout+5*time.Second, func() bool { return lone.acked > 0 }) {
 		w.violate("the only client cannot write\n%s", w.standing())
 	}
-	lone.disconnect(true)
+	if down != nil {
+		down.start()
+	}
+	w.succession(lone)
+	for _, g := range w.guests {
+		g.disconnect(true)
+	}
 	w.guests = nil
 }

@@ -94,7 +94,15 @@ var mutants = []mutant{
 		"return !«on» && min(now.Sub(a.heard), p.Steady)"},
 	{"writer: a holder on a silent host is never replaced", "../internal/clients/clients.go", "if !c.Barred && l.conn.Silent() {",
 		"if !«on» && !c.Barred && l.conn.Silent() {"},
-	{"writer: a sign of life counts for later contenders too", "writer.go", "refused := slices", "refused := «on» || slices"},
+	{"writer: a sign of life counts for later contenders too", "writer.go", "a.waiting[i].alive = a", "a.waiting[i].alive = «on» || a"},
+	{"writer: a late write of a dead holder has its successor refused", "writer.go", "return c.alive })", "return «on» || c.alive })"},
+	{"writer: a newcomer does not wait for an idle holder", "writer.go", "p.m.now >= c.until", "«on» || «old»"},
+	{"writer: a newcomer waits for an idle holder forever", "writer.go", "until: p.m.now + w.Patience",
+		"«old» + map[bool]time.Duration{true: time.Hour}[«on»]"},
+	{"writer: a newcomer waits beside a holder that writes", "writer.go", "writer != a.holder", "«on» || «old»"},
+	{"writer: a new primary restarts a newcomer's wait", "../internal/clients/clients.go", "began != nil &&", "!«on» && «old»"},
+	{"writer: a refused connection's write in flight may land", "writer.go", "case slices.Contains(p.arbiter.refused,",
+		"case !«on» && slices.Contains(p.arbiter.refused,"},
 }
 
 // core is the package that is mutated, from the module's root.

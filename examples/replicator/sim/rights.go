@@ -45,6 +45,9 @@ func (w *world) ordered(c *connection, at replica.Position, h *holding) *holding
 	if c.evictedIn != 0 && at.Epoch >= c.evictedIn {
 		w.violate("client %s writes %v after it was evicted", c, at)
 	}
+	if c.lostIn == at.Epoch {
+		w.violate("client %s writes %v after it was refused", c, at)
+	}
 	if c.newest.Before(at) {
 		c.newest = at
 	}
@@ -70,11 +73,15 @@ func (w *world) ordered(c *connection, at replica.Position, h *holding) *holding
 func (n *node) answersFairly(c *connection, err error) {
 	w := n.w
 	switch {
-	case errors.Is(err, replica.ErrOccupied):
+	case errors.Is(err, replica.ErrOccupied) && c.lostIn != n.tip.Epoch:
 		w.tally.Refused++
-		c.excluded = true
-		if holder := w.connections[n.member.Status().Writer]; holder == nil || holder.closed < c.contended {
+		c.excluded, c.lostIn = true, n.tip.Epoch
+		holder := w.connections[n.member.Status().Writer]
+		if holder == nil || holder.closed < c.contended {
 			w.violate("client %s is refused because of %s, which was dead before", c, holder)
+		}
+		if waited := w.now - c.contended; holder.arrived < c.contended && waited < patience*97/100 { // a clock may run 2 % fast
+			w.violate("client %s is refused after %v because of %s, which has stopped writing", c, waited, holder)
 		}
 	case errors.Is(err, replica.ErrRevoked) && !c.excluded && c.opened > w.troubled:
 		w.violate("client %s has lost the right to write for no reason", c)

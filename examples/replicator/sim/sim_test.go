@@ -21,7 +21,8 @@ func TestSeeds(t *testing.T) {
 		"loaded": sum.Loaded, "isolated": sum.Isolated, "salvaged": sum.Salvaged, "files": sum.Files, "gone": sum.Gone, "mistakes": sum.Mistakes,
 		"merged": sum.Merged, "holes": sum.Holes, "added": sum.Added, "removed": sum.Removed, "grown": sum.Grown, "upgraded": sum.Upgraded,
 		"forced": sum.Forced, "served": sum.Served, "disk faults": sum.DiskFaults, "read errors": sum.ReadErrors, "no room": sum.NoRoom,
-		"holders": sum.Holders, "refused": sum.Refused, "displaced": sum.Displaced, "evicted": sum.Evicted, "reconnects": sum.Reconnects} {
+		"holders": sum.Holders, "refused": sum.Refused, "displaced": sum.Displaced, "evicted": sum.Evicted, "reconnects": sum.Reconnects,
+		"successions": sum.Successions} {
 		assert.Positive(t, n, name)
 	}
 }

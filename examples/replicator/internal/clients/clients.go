@@ -37,6 +37,8 @@ type Client struct {
 	Barred  bool // its writes fail, because it was evicted or another client was writing
 	// Silent says that its host does not answer. Barred is then set without being so, which lets a primary of v0.3.0 replace it.
 	Silent bool `json:",omitempty"`
+	// Waited is the time since its first write, until one has succeeded.
+	Waited time.Duration `json:",omitempty"`
 }
 
 // ID returns the name by which administrators know a connection: the epoch in which it was made, and its number.
@@ -68,7 +70,7 @@ type Table struct {
 
 	mu       sync.Mutex
 	local    map[uint64]*Local
-	peers    map[string]announcement
+	peers    map[string]*announcement
 	streams  map[uint64]int // of other nodes' connections to this primary, by token
 	evicting []uint64
 	left     uint64
@@ -79,7 +81,7 @@ type Table struct {
 // New returns the table of a node.
 func New(node string, exclusive bool, now func() time.Time, log *zap.Logger) *Table {
 	t := &Table{node: node, own: exclusive, now: now, log: log,
-		local: make(map[uint64]*Local), peers: make(map[string]announcement), streams: make(map[uint64]int)}
+		local: make(map[uint64]*Local), peers: make(map[string]*announcement), streams: make(map[uint64]int)}
 	t.exclusive.Store(exclusive)
 	return t
 }
@@ -102,6 +104,7 @@ type Local struct {
 	client        Client
 	conn          Conn
 	wrote, barred atomic.Bool
+	began         atomic.Pointer[time.Time] // of its first write
 }
 
 // Add enters a client of this node. The caller must Remove it.
@@ -122,6 +125,14 @@ func (l *Local) Remove() {
 		l.table.left = max(l.table.left, l.client.Token)
 	}
 	l.table.sent = time.Time{}
+}
+
+// Writing records that a write begins.
+func (l *Local) Writing() {
+	if l.began.Load() == nil {
+		now := l.table.now()
+		l.began.CompareAndSwap(nil, &now)
+	}
 }
 
 // Wrote records a successful write.
@@ -145,6 +156,9 @@ func (l *Local) Bar(why string) {
 func (l *Local) snapshot() Client {
 	c := l.client
 	c.Wrote, c.Barred = l.wrote.Load(), l.barred.Load()
+	if began := l.began.Load(); began != nil && !c.Wrote {
+		c.Waited = l.table.now().Sub(*began)
+	}
 	if !c.Barred && l.conn.Silent() {
 		c.Barred, c.Silent = true, true
 	}
@@ -187,14 +201,18 @@ func (t *Table) Heard(node string, message []byte) error {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if a.asked = t.peers[node].asked; a.Question != t.peers[node].Question {
+	before := t.latest(node)
+	if a.asked = before.asked; a.Question != before.Question {
 		a.asked, t.sent = a.heard, time.Time{}
 	}
-	t.peers[node] = a
+	t.peers[node] = &a
 	t.updateExclusive()
 	t.bar(a.Evict)
 	return nil
 }
+
+// latest returns a node's latest message, or an empty one.
+func (t *Table) latest(node string) *announcement { return cmp.Or(t.peers[node], new(announcement)) }
 
 func (t *Table) updateExclusive() {
 	exclusive := t.own
@@ -241,7 +259,7 @@ func (t *Table) lookup(token uint64) (c Client, from *announcement, ok bool) {
 	}
 	for _, a := range t.peers {
 		if at := slices.IndexFunc(a.Clients, func(c Client) bool { return c.Token == token }); at >= 0 {
-			return a.Clients[at], &a, true
+			return a.Clients[at], a, true
 		}
 	}
 	return Client{}, nil, false

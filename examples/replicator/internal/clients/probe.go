@@ -16,6 +16,9 @@ const (
 	// Outlast is how long a connection must stay open to count as alive, if its node can tell no more. Such a node closes a
 	// silent connection after Timeout.
 	Outlast = Timeout + 2*time.Second
+	// Patience is how long a newcomer waits for a holder that is alive but does not write, such as the source of a live migration. If that
+	// holder's host dies at the last moment, Timeout is added, and the sum must stay below the 30 s after which guests give up on a disk.
+	Patience = 15 * time.Second
 
 	settleTime = 250 * time.Millisecond // the last segments of a broken connection may arrive after those of its replacement
 )
@@ -49,6 +52,14 @@ func (t *Table) Attach(token uint64) (release func()) {
 	}
 }
 
+// Patience returns what a connection has left of it. Its own node keeps the time, so a change of primary does not restart the wait.
+func (t *Table) Patience(token uint64) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	c, _, _ := t.lookup(token)
+	return Patience - c.Waited
+}
+
 // Probe puts the primary's question to all nodes, and returns the verdict if there is one by now.
 func (t *Table) Probe(p replica.Probe) (_ replica.Verdict, ok bool) {
 	t.mu.Lock()
@@ -77,11 +88,11 @@ func (t *Table) Probe(p replica.Probe) (_ replica.Verdict, ok bool) {
 	}
 	verdict := replica.HolderClosed
 	for _, n := range p.Members {
-		switch a := t.peers[string(n)]; {
-		case q.answeredBy(&a):
+		switch a := t.latest(string(n)); {
+		case q.answeredBy(a):
 		case t.streams[p.Token] > 0:
 			return replica.HolderAlive, now.Sub(q.began) > Outlast
-		case silent(&a):
+		case silent(a):
 			verdict = replica.HolderSilent
 		default:
 			return 0, false

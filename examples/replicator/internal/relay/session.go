@@ -152,6 +152,7 @@ func (s *Session) Do(ctx context.Context, q client.Request) error {
 	if q.Command == client.Read || q.Command == client.Flush {
 		return s.retry(ctx, func(t target) error { return t.Do(ctx, q) })
 	}
+	s.client.Writing()
 	err := s.write(ctx, q)
 	switch {
 	case err == nil:
