@@ -58,15 +58,18 @@ var (
 type Council struct {
 	cfg        *Config
 	configured *replica.Roster
-	damage     error
+	damage     atomic.Pointer[error] // the latest
 	gate       atomic.Pointer[func(replica.Name) bool]
 	seat       atomic.Pointer[seat]
 	suspended  atomic.Bool
-	changing   sync.Mutex // serializes Reset and Close
+	changing   sync.Mutex    // serializes changes of seat
+	abandoned  chan struct{} // a seat has found its log damaged; holds one signal
+	stop       context.CancelFunc
+	work       sync.WaitGroup
 }
 
 // Start takes the seat. Unless it is Managed, a member without a log begins with the roster of replica.Found. A damaged log is set
-// aside and fetched from the leader. The error wraps ErrStart.
+// aside and fetched from the leader, now or whenever the damage shows. The error wraps ErrStart.
 func Start(cfg Config) (c *Council, err error) {
 	configured, err := replica.Found(cfg.Members)
 	if err != nil {
@@ -78,15 +81,14 @@ func Start(cfg Config) (c *Council, err error) {
 	if cfg.Log == nil {
 		cfg.Log = io.Discard
 	}
-	c = &Council{cfg: &cfg, configured: &configured}
+	c = &Council{cfg: &cfg, configured: &configured, abandoned: make(chan struct{}, 1)}
 	first, path := &configured, filepath.Join(cfg.Dir, dbFile)
 	if cfg.Managed {
 		first = nil
 	}
 	s, err := c.takeSeat(first)
 	if errors.Is(err, errDamaged) {
-		c.damage = fmt.Errorf("%w; it is kept as %s.damaged", err, path)
-		if err = os.Rename(path, path+".damaged"); err == nil {
+		if err = c.setAside(err); err == nil {
 			s, err = c.takeSeat(nil)
 		}
 	}
@@ -94,6 +96,9 @@ func Start(cfg Config) (c *Council, err error) {
 		return nil, fmt.Errorf("%w: %s: %w", ErrStart, path, err)
 	}
 	c.seat.Store(s)
+	ctx, stop := context.WithCancel(context.Background())
+	c.stop = stop
+	c.work.Go(func() { c.replaceAbandoned(ctx) })
 	return c, nil
 }
 
@@ -149,14 +154,17 @@ func (c *Council) Configured() replica.Roster { return *c.configured }
 type Health struct {
 	Abstains  bool  // it has no complete log, and so no vote
 	Adjusting bool  // raft's voters are not those of the roster yet
-	Damage    error // why Start has set the log aside
+	Damage    error // why the log was last set aside
 	Disk      error // why the log cannot be written, or has no reserve of space
 }
 
 // Health returns the condition of this member's seat.
 func (c *Council) Health() Health {
 	s := c.seat.Load()
-	h := Health{Abstains: s.abstains.Load(), Adjusting: s.adjustment() != nil, Damage: c.damage}
+	h := Health{Abstains: s.abstains.Load(), Adjusting: s.adjustment() != nil}
+	if err := c.damage.Load(); err != nil {
+		h.Damage = *err
+	}
 	if err := s.store.trouble.Load(); err != nil {
 		h.Disk = *err
 	}
@@ -229,6 +237,8 @@ func (c *Council) Propose(command replica.Command) error {
 
 // Close stops this Raft instance.
 func (c *Council) Close() error {
+	c.stop()
+	c.work.Wait()
 	c.changing.Lock()
 	defer c.changing.Unlock()
 	return c.seat.Load().close()

@@ -2,7 +2,8 @@
 // (Node.Listen and Node.Dial), so that they outlive cards and cables as everything else does. No data of the volume goes through it.
 //
 //	layer.go    raft's StreamLayer; transport.go restricts whom it talks to
-//	storage.go  council.db: its version, damage, a full disk
+//	storage.go  council.db: its version, a failing or full disk
+//	damage.go   how a damaged one is found and replaced; pages.go checks its structure, checksums.go its contents
 //	seat.go     one run of raft: abstaining after a loss of the log
 //	voters.go   raft's configuration follows the membership; pace.go elections on slow disks
 //	machine.go  the state that is agreed on: a replica.Roster, changed by replica.Commands

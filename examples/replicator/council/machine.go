@@ -1,6 +1,7 @@
 package council
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -14,6 +15,7 @@ import (
 
 // machine is raft's state machine. Owner of calls that change it: raft, one at a time.
 type machine struct {
+	ctx        context.Context // the seat's; once it has ended, entries may be missing
 	changed    func(replica.Roster)
 	announcing sync.Mutex // keeps the calls of changed in order
 
@@ -59,6 +61,9 @@ func (m *machine) current() replica.Roster {
 
 // Apply takes a command that was agreed on; whether it fits the roster is decided here, the same everywhere.
 func (m *machine) Apply(log *raft.Log) any {
+	if m.ctx.Err() != nil {
+		return ErrNotAgreed
+	}
 	var c entry
 	if err := json.Unmarshal(log.Data, &c); err != nil {
 		return fmt.Errorf("raft: decoding a command (check the members' versions): %w", err)

@@ -23,13 +23,12 @@ const (
 	reserveEvery = 100 // rounds of upkeep
 )
 
-var errDamaged = errors.New("council.db is damaged")
-
-// seat is one run of raft on one log. Council.Reset replaces it.
+// seat is one run of raft on one log. Council.Reset replaces it, and so does damage to the log.
 type seat struct {
 	council   *Council
 	ctx       context.Context
 	end       context.CancelFunc
+	close     func() error // calls shutDown once
 	work      sync.WaitGroup
 	machine   *machine
 	store     *storage
@@ -37,6 +36,7 @@ type seat struct {
 	raft      *raft.Raft
 	started   chan struct{} // closed when raft is set
 	adjusting sync.Mutex    // serializes changes of raft's configuration
+	setAside  bool          // Owner: Council.changing; its damaged file has been renamed
 
 	// abstains is set from the loss of the log until it has been fetched again. A vote in between could elect a leader that lacks
 	// entries which were committed with this member's help.
@@ -49,12 +49,16 @@ func (c *Council) takeSeat(first *replica.Roster) (*seat, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &seat{council: c, machine: &machine{changed: c.cfg.Changed}, started: make(chan struct{})}
+	s := &seat{council: c, started: make(chan struct{})}
 	s.ctx, s.end = context.WithCancel(context.Background())
+	s.close = sync.OnceValue(s.shutDown)
+	s.machine = &machine{ctx: s.ctx, changed: c.cfg.Changed}
+	s.store = &storage{ctx: s.ctx, dir: c.cfg.Dir, watch: c.cfg.Watch, abandon: s.abandon}
 	s.transport = &transport{seat: s, incoming: make(chan raft.RPC),
 		NetworkTransport: raft.NewNetworkTransport(&layer{listener, c.cfg.Node, s.ctx}, pool, dialTime, c.cfg.Log)}
 	if err := s.load(first); err != nil {
-		if errno := syscall.Errno(0); !errors.As(err, &errno) && !errors.Is(err, ErrFormat) && !isDiskFull(err) {
+		errno := syscall.Errno(0)
+		if !errors.As(err, &errno) && !errors.Is(err, ErrFormat) && !errors.Is(err, errDamaged) && !isDiskFull(err) {
 			err = fmt.Errorf("%w: %w", errDamaged, err)
 		}
 		return nil, errors.Join(err, s.close())
@@ -66,31 +70,42 @@ func (c *Council) takeSeat(first *replica.Roster) (*seat, error) {
 	return s, nil
 }
 
-// load opens the files and starts raft. Bolt maps its file, so a garbled one can show as a memory fault.
+// abandon silences the seat at once, and has the council replace its log.
+func (s *seat) abandon() {
+	s.end()
+	select {
+	case s.council.abandoned <- struct{}{}:
+	default:
+	}
+}
+
+// load opens the files and starts raft, which panics if the log does not fit the snapshots. Bolt's read errors are memory faults.
 func (s *seat) load(first *replica.Roster) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if cause := recover(); cause != nil {
-			s.store = nil // bolt may still hold its locks, so it cannot be closed
-			err = fmt.Errorf("it is truncated or garbled (%v)", cause)
+			err = fmt.Errorf("%w: %v", errDamaged, cause)
+			s.store.damage.Store(&err)
 		}
 	}()
 	cfg := s.council.cfg
 	_ = os.Remove(filepath.Join(cfg.Dir, reserveFile)) // opening needs space too
-	db, err := openBolt(filepath.Join(cfg.Dir, dbFile))
-	if err != nil {
+	if err := s.store.open(); err != nil {
 		return err
 	}
-	s.store = &storage{BoltStore: db, ctx: s.ctx, dir: cfg.Dir, watch: cfg.Watch}
-	if err := s.store.check(); err != nil {
-		return err
-	}
-	if last, _ := db.LastIndex(); last == 0 && s.store.number(keyTerm) == 0 {
+	if last, _ := s.store.LastIndex(); last == 0 && s.store.number(keyTerm) == 0 {
 		if err := s.beginLog(first); err != nil {
 			return err
 		}
 	}
+	unsealed, err := s.store.verifyLog()
+	if err != nil {
+		return err
+	}
 	if err := s.store.setNumber(keyFormat, format); err != nil {
+		return err
+	}
+	if err := s.store.seal(unsealed); err != nil && !isDiskFull(err) { // the next start goes on with it
 		return err
 	}
 	s.store.reserve()
@@ -185,15 +200,12 @@ func (s *seat) caughtUp() bool {
 	return errors.Is(err, raft.ErrLogNotFound) || err == nil && newest.Term == s.raft.CurrentTerm() // not found: it is in a snapshot
 }
 
-func (s *seat) close() error {
+func (s *seat) shutDown() error {
 	list := []error{s.transport.Close()} // first: see storage.SetUint64
 	s.end()
 	if s.raft != nil {
 		list = append(list, s.raft.Shutdown().Error())
 	}
 	s.work.Wait()
-	if s.store != nil {
-		list = append(list, s.store.Close())
-	}
-	return errors.Join(list...)
+	return errors.Join(append(list, s.store.Close())...)
 }

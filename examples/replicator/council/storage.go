@@ -2,7 +2,7 @@ package council
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"os"
@@ -16,7 +16,6 @@ import (
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-	"go.etcd.io/bbolt"
 
 	"railyard/examples/replicator/internal/diskwatch"
 )
@@ -28,46 +27,59 @@ const (
 	reserveFile  = "reserve"
 	reserveBytes = 256 << 10 // enough for hundreds of elections
 
-	keyTerm    = "CurrentTerm" // raft's own
-	keyFormat  = "ReplicatorFormat"
-	keyAbstain = "ReplicatorAbstain"
+	keyTerm      = "CurrentTerm" // these three are raft's own
+	keyVoteTerm  = "LastVoteTerm"
+	keyCandidate = "LastVoteCand"
+	keyFormat    = "ReplicatorFormat"
+	keyAbstain   = "ReplicatorAbstain"
 )
 
 // ErrFormat is wrapped by the error of Start if council.db was written by a later release.
 var ErrFormat = errors.New("council.db has a newer format than this release reads: run the release that wrote it")
 
-// storage is raft's log and stable store. It keeps a reserve of disk space, and remembers why a write failed.
+// storage is raft's log and stable store. It verifies what it reads, keeps a reserve of disk space, and remembers why a write failed.
 type storage struct {
 	*raftboltdb.BoltStore
+	file    *os.File // the same, to be read without Bolt
 	ctx     context.Context
 	dir     string
 	watch   *diskwatch.Watch
 	running atomic.Bool // Raft has started
 	trouble atomic.Pointer[error]
 
+	abandon func() // ends ctx, and has the log replaced; called if damage shows while Raft runs
+	damage  atomic.Pointer[error]
+
 	mu       sync.Mutex // serializes writes and changes of the reserve
 	reserved bool
 }
 
-// openBolt opens or creates the database, unless its file ends before its last page. Bolt does not check that: it would take whatever
-// memory follows its mapping for the missing pages, and could end the process by allocating a size that it finds there.
-func openBolt(path string) (*raftboltdb.BoltStore, error) {
-	if file, err := os.Stat(path); err == nil && file.Size() > 0 {
-		db, err := bbolt.Open(path, 0, &bbolt.Options{ReadOnly: true}) // reads only the two meta pages
-		if err != nil {
-			return nil, err
-		}
-		err = db.View(func(tx *bbolt.Tx) error {
-			if file.Size() < tx.Size() {
-				return fmt.Errorf("it is truncated to %d of %d bytes", file.Size(), tx.Size())
-			}
-			return nil
-		})
-		if err := errors.Join(err, db.Close()); err != nil {
-			return nil, err
-		}
+// open opens or creates the database, unless it is damaged.
+func (s *storage) open() (err error) {
+	path := filepath.Join(s.dir, dbFile)
+	if s.file, err = os.OpenFile(path, os.O_RDONLY|os.O_CREATE, 0o600); err != nil {
+		return err
 	}
-	return raftboltdb.NewBoltStore(path)
+	if err := verifyFile(s.file); err != nil {
+		return err
+	}
+	s.BoltStore, err = raftboltdb.NewBoltStore(path)
+	return err
+}
+
+// Close closes what has been opened. After a panic Bolt may still hold its locks, so nothing waits for it to close a damaged file.
+func (s *storage) Close() (err error) {
+	switch {
+	case s.BoltStore == nil:
+	case s.damage.Load() != nil:
+		go s.BoltStore.Close() //nolint:errcheck // the file is given up
+	default:
+		err = s.BoltStore.Close()
+	}
+	if s.file != nil {
+		err = errors.Join(err, s.file.Close())
+	}
+	return err
 }
 
 // number returns a value of the stable store, or 0 if it has none.
@@ -76,11 +88,24 @@ func (s *storage) number(key string) uint64 {
 	return n
 }
 
-// catchFault turns a memory fault into an error once Raft runs. Bolt maps its file, so that is how a read error shows.
-func (s *storage) catchFault(access func() error) (err error) {
-	if !s.running.Load() {
-		return access() // seat.load takes a fault for a damaged file
+// guard accesses the database, unless it is known to be damaged. If it turns out to be while Raft runs, it is abandoned.
+func (s *storage) guard(access func() error) error {
+	if damage := s.damage.Load(); damage != nil {
+		return *damage
 	}
+	if !s.running.Load() {
+		return access() // seat.load takes any panic for damage
+	}
+	err := s.catchPanic(access)
+	if errors.Is(err, errDamaged) {
+		s.damage.CompareAndSwap(nil, &err)
+		s.abandon()
+	}
+	return err
+}
+
+// catchPanic turns Bolt's panics into errors. It maps its file, so a read error shows as a memory fault.
+func (s *storage) catchPanic(access func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		switch cause := recover().(type) {
@@ -89,58 +114,82 @@ func (s *storage) catchFault(access func() error) (err error) {
 			err = fmt.Errorf("reading %s: %w", dbFile, syscall.EIO)
 			s.watch.Failed(err)
 		default:
-			panic(cause)
+			err = fmt.Errorf("%w: %v", errDamaged, cause)
 		}
 	}()
 	return access()
 }
 
-// GetLog implements raft.LogStore. Raft panics if it cannot read a committed entry, so this waits for the disk.
+// readEntry reads and verifies an entry, and reports whether it has a checksum.
+func (s *storage) readEntry(index uint64, entry *raft.Log) (sealed bool, err error) {
+	err = s.guard(func() error {
+		err := s.BoltStore.GetLog(index, entry)
+		if err == nil {
+			sealed, err = unsealEntry(index, entry)
+		}
+		if err != nil && !errors.Is(err, raft.ErrLogNotFound) && s.ctx.Err() == nil {
+			return fmt.Errorf("%w: entry %d: %w", errDamaged, index, err)
+		}
+		return err
+	})
+	return sealed, err
+}
+
+// GetLog implements raft.LogStore. Raft panics if it cannot read a committed entry, so this waits for the disk. Once the seat is closing it
+// makes up an empty entry instead, which reaches neither the transport nor the machine.
 func (s *storage) GetLog(index uint64, entry *raft.Log) error {
 	for {
-		err := s.catchFault(func() error { return s.BoltStore.GetLog(index, entry) })
-		if !errors.Is(err, syscall.EIO) || s.ctx.Err() != nil {
+		switch _, err := s.readEntry(index, entry); {
+		case err != nil && s.ctx.Err() != nil:
+			*entry = raft.Log{Index: index, Type: raft.LogNoop}
+			return nil
+		case !errors.Is(err, syscall.EIO):
 			return err
 		}
 		time.Sleep(diskwatch.RetryPause)
 	}
 }
 
+// readValue reads and verifies a stable value, and reports whether it has a checksum.
+func (s *storage) readValue(key []byte) (value []byte, sealed bool, err error) {
+	err = s.guard(func() error {
+		stored, err := s.BoltStore.Get(key)
+		if err != nil {
+			return err
+		}
+		if value, sealed, err = unsealValue(key, stored); err != nil {
+			return fmt.Errorf("%w: %w", errDamaged, err)
+		}
+		return nil
+	})
+	return value, sealed, err
+}
+
 // Get implements raft.StableStore.
-func (s *storage) Get(key []byte) (value []byte, err error) {
-	err = s.catchFault(func() error { value, err = s.BoltStore.Get(key); return err })
+func (s *storage) Get(key []byte) ([]byte, error) {
+	value, _, err := s.readValue(key)
 	return value, err
 }
 
 // GetUint64 implements raft.StableStore.
-func (s *storage) GetUint64(key []byte) (n uint64, err error) {
-	err = s.catchFault(func() error { n, err = s.BoltStore.GetUint64(key); return err })
-	return n, err
+func (s *storage) GetUint64(key []byte) (uint64, error) {
+	value, err := s.Get(key)
+	if err != nil {
+		return 0, err
+	}
+	return binary.BigEndian.Uint64(value), nil
 }
 
 // FirstIndex implements raft.LogStore.
 func (s *storage) FirstIndex() (index uint64, err error) {
-	err = s.catchFault(func() error { index, err = s.BoltStore.FirstIndex(); return err })
+	err = s.guard(func() error { index, err = s.BoltStore.FirstIndex(); return err })
 	return index, err
 }
 
-// check reads the whole log, because raft panics if it meets a damaged entry later.
-func (s *storage) check() error {
-	if v := s.number(keyFormat); v > format {
-		return fmt.Errorf("%w (version %d, at most %d)", ErrFormat, v, format)
-	}
-	first, err1 := s.FirstIndex()
-	last, err2 := s.LastIndex()
-	for i := max(first, 1); i <= last; i++ {
-		var entry raft.Log
-		if err := s.GetLog(i, &entry); err != nil {
-			return fmt.Errorf("entry %d: %w", i, err)
-		}
-		if entry.Index != i || entry.Type == raft.LogCommand && !json.Valid(entry.Data) {
-			return fmt.Errorf("entry %d is garbled", i)
-		}
-	}
-	return errors.Join(err1, err2)
+// LastIndex implements raft.LogStore.
+func (s *storage) LastIndex() (index uint64, err error) {
+	err = s.guard(func() error { index, err = s.BoltStore.LastIndex(); return err })
+	return index, err
 }
 
 // reserve sets disk space aside, unless that has been done.
@@ -163,12 +212,17 @@ func (s *storage) write(transaction func() error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	defer s.watch.End(s.watch.Begin())
-	first := s.catchFault(transaction)
+	first := s.guard(func() error {
+		if err := s.reverify(); err != nil {
+			return err
+		}
+		return transaction()
+	})
 	err := first
 	if s.reserved && isDiskFull(err) {
 		s.reserved = false
 		_ = os.Remove(filepath.Join(s.dir, reserveFile))
-		err = s.catchFault(transaction)
+		err = s.guard(transaction)
 	}
 	if first != nil || s.reserved {
 		s.trouble.Store(&first)
@@ -181,7 +235,11 @@ func (s *storage) StoreLog(entry *raft.Log) error { return s.StoreLogs([]*raft.L
 
 // StoreLogs implements raft.LogStore.
 func (s *storage) StoreLogs(entries []*raft.Log) error {
-	return s.write(func() error { return s.BoltStore.StoreLogs(entries) })
+	sealed := make([]*raft.Log, len(entries))
+	for i, e := range entries {
+		sealed[i] = sealEntry(*e)
+	}
+	return s.write(func() error { return s.BoltStore.StoreLogs(sealed) })
 }
 
 // DeleteRange implements raft.LogStore.
@@ -191,7 +249,7 @@ func (s *storage) DeleteRange(from, to uint64) error {
 
 // Set implements raft.StableStore.
 func (s *storage) Set(key, value []byte) error {
-	return s.write(func() error { return s.BoltStore.Set(key, value) })
+	return s.write(func() error { return s.BoltStore.Set(key, sealValue(key, value)) })
 }
 
 // SetUint64 implements raft.StableStore. Raft panics if it cannot save its term, so this waits for the disk. It gives up only when the
@@ -204,10 +262,10 @@ func (s *storage) SetUint64(key []byte, value uint64) error {
 }
 
 func (s *storage) setNumber(key string, value uint64) error {
-	if stored, err := s.GetUint64([]byte(key)); stored == value && !errors.Is(err, syscall.EIO) {
+	if stored, err := s.GetUint64([]byte(key)); stored == value && (err == nil || errors.Is(err, raftboltdb.ErrKeyNotFound)) {
 		return nil
 	}
-	return s.write(func() error { return s.BoltStore.SetUint64([]byte(key), value) })
+	return s.Set([]byte(key), binary.BigEndian.AppendUint64(nil, value))
 }
 
 // isDiskFull goes by the text, because bolt and raft do not wrap all their errors.

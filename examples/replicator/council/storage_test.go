@@ -1,70 +1,64 @@
 package council
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/asynkron/protoactor-go/actor"
 	"github.com/hashicorp/raft"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/bbolt"
 
-	"railyard/actors"
 	"railyard/examples/replicator/replica"
-	"railyard/rail"
+	"railyard/rail/railtest"
 )
 
 // alone returns the Config of a council of one.
 func alone(t *testing.T) Config {
-	node, err := actors.Start(actor.NewActorSystem(), actors.Config{Rails: []rail.Binding{rail.TCP("127.0.0.1:0")}, Secret: []byte("council")})
-	require.NoError(t, err)
-	t.Cleanup(func() {
-		ctx, done := context.WithTimeout(context.Background(), limit)
-		defer done()
-		assert.NoError(t, node.Shutdown(ctx))
-	})
+	node := host(t, railtest.NewNetwork(), "a")
 	return Config{Node: node, Members: []replica.Name{replica.Name(node.Address())}, Dir: t.TempDir(), Changed: func(replica.Roster) {}}
 }
 
 // Wherever council.db is cut, the member starts, and either has its whole log or abstains. A cut within its pages is always noticed.
 func TestTruncatedLog(t *testing.T) {
-	cfg := alone(t)
-	c, err := Start(cfg)
-	require.NoError(t, err)
-	require.Eventually(t, c.Leads, limit, 20*time.Millisecond)
-	for epoch := range uint64(30) {
-		require.NoError(t, c.Propose(replica.Command{Epoch: epoch, Primary: cfg.Members[0]}))
-	}
-	last := c.seat.Load().raft.LastIndex()
-	require.NoError(t, c.Close())
-	used := usedBytes(t, filepath.Join(cfg.Dir, dbFile))
-	whole, err := os.ReadFile(filepath.Join(cfg.Dir, dbFile))
-	require.NoError(t, err)
-	cfg.Managed = true
-	for size := 0; size <= min(len(whole), used+4096); size += 1024 {
-		cfg.Dir = t.TempDir()
-		require.NoError(t, os.WriteFile(filepath.Join(cfg.Dir, dbFile), whole[:size], 0o600))
+	synctest.Test(t, func(t *testing.T) {
+		cfg := alone(t)
 		c, err := Start(cfg)
-		require.NoError(t, err, size)
-		h := c.Health()
-		if size >= used {
-			assert.NoError(t, h.Damage, size)
-			assert.GreaterOrEqual(t, c.seat.Load().raft.LastIndex(), last, size)
-		} else {
-			assert.True(t, h.Abstains, size)
+		require.NoError(t, err)
+		require.Eventually(t, c.Leads, limit, 20*time.Millisecond)
+		for epoch := range uint64(30) {
+			require.NoError(t, c.Propose(replica.Command{Epoch: epoch, Primary: cfg.Members[0]}))
 		}
-		if size > 0 && size < used {
-			assert.ErrorIs(t, h.Damage, errDamaged, size)
-			assert.FileExists(t, filepath.Join(cfg.Dir, dbFile+".damaged"))
-		}
+		last := c.seat.Load().raft.LastIndex()
 		require.NoError(t, c.Close())
-	}
+		used := usedBytes(t, filepath.Join(cfg.Dir, dbFile))
+		whole, err := os.ReadFile(filepath.Join(cfg.Dir, dbFile))
+		require.NoError(t, err)
+		cfg.Managed = true
+		for size := 0; size <= min(len(whole), used+4096); size += 1024 {
+			cfg.Dir = t.TempDir()
+			require.NoError(t, os.WriteFile(filepath.Join(cfg.Dir, dbFile), whole[:size], 0o600))
+			c, err := Start(cfg)
+			require.NoError(t, err, size)
+			h := c.Health()
+			if size >= used {
+				assert.NoError(t, h.Damage, size)
+				assert.GreaterOrEqual(t, c.seat.Load().raft.LastIndex(), last, size)
+			} else {
+				assert.True(t, h.Abstains, size)
+			}
+			if size > 0 && size < used {
+				assert.ErrorIs(t, h.Damage, errDamaged, size)
+				assert.FileExists(t, filepath.Join(cfg.Dir, dbFile+".damaged"))
+			}
+			require.NoError(t, c.Close())
+		}
+	})
 }
 
 // usedBytes returns where the last page of an intact database ends.
@@ -77,15 +71,17 @@ func usedBytes(t *testing.T, path string) (n int) {
 }
 
 func TestNewerFormatIsRefused(t *testing.T) {
-	cfg := alone(t)
-	c, err := Start(cfg)
-	require.NoError(t, err)
-	require.NoError(t, c.seat.Load().store.setNumber(keyFormat, format+1))
-	require.NoError(t, c.Close())
-	for range 2 { // and left in place
-		_, err = Start(cfg)
-		require.ErrorIs(t, err, ErrFormat)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		cfg := alone(t)
+		c, err := Start(cfg)
+		require.NoError(t, err)
+		require.NoError(t, c.seat.Load().store.setNumber(keyFormat, format+1))
+		require.NoError(t, c.Close())
+		for range 2 { // and left in place
+			_, err = Start(cfg)
+			require.ErrorIs(t, err, ErrFormat)
+		}
+	})
 }
 
 func TestFullDiskSpendsTheReserve(t *testing.T) {
@@ -104,22 +100,24 @@ func TestFullDiskSpendsTheReserve(t *testing.T) {
 }
 
 func TestNoVoteWithoutALog(t *testing.T) {
-	cfg := alone(t)
-	cfg.Managed = true
-	c, err := Start(cfg)
-	require.NoError(t, err)
-	defer c.Close()
-	c.Gate(func(n replica.Name) bool { return n == "peer" })
-	passes := func(request raft.WithRPCHeader) bool {
-		return c.seat.Load().transport.screen(raft.RPC{Command: request, RespChan: make(chan raft.RPCResponse, 1)})
-	}
-	peer := raft.RPCHeader{ID: []byte("peer")}
-	assert.True(t, passes(&raft.AppendEntriesRequest{RPCHeader: peer}))
-	assert.False(t, passes(&raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ID: []byte("other")}}))
-	assert.False(t, passes(&raft.RequestVoteRequest{RPCHeader: peer}))
-	first := c.Configured()
-	require.NoError(t, c.Reset(&first))
-	assert.True(t, passes(&raft.RequestVoteRequest{RPCHeader: peer}))
+	synctest.Test(t, func(t *testing.T) {
+		cfg := alone(t)
+		cfg.Managed = true
+		c, err := Start(cfg)
+		require.NoError(t, err)
+		defer c.Close()
+		c.Gate(func(n replica.Name) bool { return n == "peer" })
+		passes := func(request raft.WithRPCHeader) bool {
+			return c.seat.Load().transport.screen(raft.RPC{Command: request, RespChan: make(chan raft.RPCResponse, 1)})
+		}
+		peer := raft.RPCHeader{ID: []byte("peer")}
+		assert.True(t, passes(&raft.AppendEntriesRequest{RPCHeader: peer}))
+		assert.False(t, passes(&raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ID: []byte("other")}}))
+		assert.False(t, passes(&raft.RequestVoteRequest{RPCHeader: peer}))
+		first := c.Configured()
+		require.NoError(t, c.Reset(&first))
+		assert.True(t, passes(&raft.RequestVoteRequest{RPCHeader: peer}))
+	})
 }
 
 func TestFailedElectionsStretchTheTimeout(t *testing.T) {

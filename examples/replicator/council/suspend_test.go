@@ -18,16 +18,7 @@ import (
 )
 
 func TestLeaderWithAHungDiskIsReplacedOnceSuspended(t *testing.T) {
-	var voters []*voter
-	var members []replica.Name
-	for range 3 {
-		cfg := alone(t)
-		voters, members = append(voters, &voter{node: cfg.Node, dir: cfg.Dir}), append(members, cfg.Members[0])
-	}
-	for _, v := range voters {
-		sit(t, v, members)
-		defer func() { require.NoError(t, v.council.Close()) }()
-	}
+	voters, members := three(t)
 	at, old := leader(t, voters)
 	disk := &old.council.seat.Load().store.mu
 	disk.Lock()
@@ -48,7 +39,9 @@ func TestReadErrorInTheLogIsNoCrash(t *testing.T) {
 	db, err := raftboltdb.NewBoltStore(path)
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
-	s := &storage{BoltStore: db, ctx: ctx, watch: new(diskwatch.Watch)}
+	unreadable, err := os.Open(filepath.Dir(path))
+	require.NoError(t, err)
+	s := &storage{BoltStore: db, file: unreadable, ctx: ctx, watch: new(diskwatch.Watch)}
 	s.running.Store(true)
 	require.NoError(t, s.StoreLog(&raft.Log{Index: 1}))
 	whole, err := os.ReadFile(path)
@@ -61,7 +54,11 @@ func TestReadErrorInTheLogIsNoCrash(t *testing.T) {
 	_, err = s.watch.Poll(0)
 	require.ErrorIs(t, err, syscall.EIO)
 	cancel()
-	require.ErrorIs(t, s.GetLog(1, new(raft.Log)), syscall.EIO)
+	var entry raft.Log
+	_, err = s.readEntry(1, &entry)
+	require.ErrorIs(t, err, syscall.EIO)
+	require.NoError(t, s.GetLog(1, &entry), "Raft would panic while it shuts down")
+	require.Equal(t, raft.LogNoop, entry.Type)
 
 	require.NoError(t, os.WriteFile(path, whole, 0o600))
 	require.NoError(t, s.StoreLog(&raft.Log{Index: 2}))

@@ -88,6 +88,7 @@ type Member struct {
 	calls        map[uint64]*outgoing // Owner: turn
 	lastCall     uint64               // Owner: turn
 	waits        waitLog
+	logDamage    error       // Owner: turn; the latest damage to the Raft log that has been logged
 	reservations chan uint64 // holds the newest size for reserveSpace
 	scout        bool        // it only finds out who else is running, and changes nothing
 	recovery     string
@@ -143,6 +144,7 @@ func launch(cfg Config, state stored, scout bool) (*Member, error) {
 	m := &Member{cfg: cfg, core: core, scout: scout, began: time.Now(), staged: make(map[replica.Stream]*staged),
 		sources: make(sources), waits: make(waitLog), calls: make(map[uint64]*outgoing), lastCall: cfg.Settings.Seed}
 	m.linksByName.Store(&map[replica.Name]*link{})
+	m.logDamage = cfg.Council.Health().Damage // prepare has logged it
 	m.ctx, m.end = context.WithCancel(context.Background())
 	m.settled, m.lone = make(chan struct{}, 1), runtime.GOMAXPROCS(0) == 1
 	m.operations.waiting = make(map[uint64]*operation)

@@ -82,9 +82,7 @@ func prepare(cfg *Config) (stored, error) {
 	if cfg.Fresh && !s.Founding() {
 		cfg.Log.Warn("--new is ignored: the data directory already belongs to a volume")
 	}
-	if damage := cfg.Council.Health().Damage; damage != nil {
-		cfg.Log.Warn("the Raft log will be fetched from the other members", zap.Error(damage))
-	}
+	warnOfDamage(cfg.Log, cfg.Council.Health().Damage)
 	if err := s.save(cfg.Store); err != nil || start.Lost == "" {
 		return s, err
 	}

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -17,6 +18,10 @@ const (
 // status adds the council's reasons for waiting to those of the protocol. Owner: turn.
 func (m *Member) status() replica.Status {
 	s, health := m.core.Status(), m.cfg.Council.Health()
+	if !errors.Is(health.Damage, m.logDamage) {
+		m.logDamage = health.Damage
+		warnOfDamage(m.cfg.Log, health.Damage)
+	}
 	explained := slices.ContainsFunc(s.Waiting, func(w replica.Wait) bool {
 		return w.Code != replica.WaitPeer && w.Code != replica.WaitResync && w.Code != replica.WaitDamage && w.Code != replica.WaitDegraded
 	})
@@ -35,6 +40,13 @@ func (m *Member) status() replica.Status {
 		s.Waiting = append(s.Waiting, w)
 	}
 	return s
+}
+
+// warnOfDamage logs why the Raft log was set aside, if it was.
+func warnOfDamage(log *zap.Logger, damage error) {
+	if damage != nil {
+		log.Warn("the Raft log will be fetched from the other members", zap.Error(damage))
+	}
 }
 
 // waitLog logs the waits that last, and their end. Owner: turn.
