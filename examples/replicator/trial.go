@@ -24,6 +24,8 @@ kills      each node is killed in turn, under a client that reconnects (--count 
 late       no write of an abandoned connection overwrites newer data (--count 1000)
 beside     throughput against QEMU's quorum driver; needs nbdkit, and --data on a tmpfs (--count 5)
 upgrade    a rolling upgrade from the program given as --old
+rollback   the same, and back to that program
+migrate    a virtual machine migrates to another node and back while it writes, without and with --exclusive; needs qemu-system-x86
 replace    each member is replaced by a new node
 grow       the volume grows to twice its size
 handovers  the pause that a handover adds (--count 10)

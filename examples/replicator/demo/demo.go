@@ -25,7 +25,7 @@ type Config struct {
 	Kills   int           // of any node, one after the other, after all the rest
 	Out     io.Writer
 
-	Old      string        // the program of the earlier release, for Upgrade
+	Old      string        // the program of the earlier release, for Upgrade and Rollback
 	MaxPause time.Duration // what a handover may add to a request in Handovers; 0: no limit
 }
 

@@ -6,6 +6,7 @@
 //	cluster.go  the nodes as processes: started, stopped, killed
 //	load.go     the client, and its books
 //	trial.go    what is tried with programs of others: pauses.go, kills.go, late.go, beside.go, maintenance.go
+//	migrate.go  a virtual machine's live migration; guest.go its boot sector and QEMU
 //
 // Owner: whoever calls Run, which ends everything that it has started before it returns.
 //

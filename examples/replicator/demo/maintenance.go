@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -35,16 +37,36 @@ func (m *machine) terminate() error {
 	return err
 }
 
-// upgrade restarts each node with the new program, under a client that reconnects to the second one.
-func (t *trial) upgrade(ctx context.Context) error {
+// upgrade restarts each node with the new program.
+func (t *trial) upgrade(ctx context.Context) error { return t.roll(ctx, "upgrade", t.cfg.Program) }
+
+// rollback upgrades, and then restarts each node with the old program, which must accept what the new one has stored.
+func (t *trial) rollback(ctx context.Context) error {
+	if err := t.upgrade(ctx); err != nil {
+		return err
+	}
+	if err := t.roll(ctx, "roll back", t.cfg.Old); err != nil {
+		return err
+	}
+	for _, m := range t.cluster.machines {
+		if _, err := os.Stat(filepath.Join(m.dir, "council", "council.db.damaged")); err == nil {
+			return fmt.Errorf("%w: %s has taken its Raft log for damaged", ErrTrial, m.name)
+		}
+	}
+	return nil
+}
+
+// roll restarts each node with a program, under a client that reconnects to the second one.
+func (t *trial) roll(ctx context.Context, what, program string) error {
 	socket, client, err := t.reconnecting(ctx, t.cluster.machines[1])
 	if err != nil {
 		return err
 	}
+	defer os.Remove(socket) // the next client is ready when it exists
 	defer client.stop()
-	t.cluster.program = t.cfg.Program
+	t.cluster.program = program
 	for _, m := range t.cluster.machines {
-		_, err := t.underLoad(ctx, "upgrade "+m.name, socket, func() error {
+		_, err := t.underLoad(ctx, what+" "+m.name, socket, func() error {
 			if err := m.terminate(); err != nil {
 				return err
 			}

@@ -12,7 +12,8 @@ import (
 	"time"
 )
 
-// Trial is one thing that is tried with programs of others, which must be installed: fio, qemu-storage-daemon, qemu-img, nbdkit.
+// Trial is one thing that is tried with programs of others, which must be installed: fio, qemu-storage-daemon, qemu-img, nbdkit,
+// qemu-system-x86_64.
 type Trial string
 
 // The trials.
@@ -23,6 +24,8 @@ const (
 	Beside Trial = "beside" // how fast writes are beside a quorum of qemu-storage-daemon's
 
 	Upgrade   Trial = "upgrade"   // a rolling upgrade from Config.Old
+	Rollback  Trial = "rollback"  // the same, and back to Config.Old
+	Migrate   Trial = "migrate"   // a virtual machine migrates between two nodes while it writes
 	Replace   Trial = "replace"   // each member is replaced by a new node
 	Grow      Trial = "grow"      // the volume is doubled
 	Handovers Trial = "handovers" // the pause that a handover causes
@@ -33,7 +36,7 @@ const (
 )
 
 // Trials are all of them.
-var Trials = []Trial{Pauses, Kills, Late, Beside, Upgrade, Replace, Grow, Handovers, Failover, Freeze, Large}
+var Trials = []Trial{Pauses, Kills, Late, Beside, Upgrade, Replace, Grow, Handovers, Failover, Freeze, Large, Rollback, Migrate}
 
 // ErrTrial is wrapped where a trial has another outcome than it must.
 var ErrTrial = errors.New("trial failed")
@@ -56,14 +59,15 @@ func Try(ctx context.Context, what Trial, count int, cfg Config) (err error) {
 		Pauses: t.pauses, Kills: t.kills, Late: t.late, Beside: t.beside, Upgrade: t.preserving(t.upgrade),
 		Replace: t.preserving(t.replace), Grow: t.preserving(t.grow), Handovers: t.preserving(t.handovers),
 		Failover: t.preserving(t.failover), Freeze: t.preserving(t.freeze), Large: t.large,
+		Rollback: t.preserving(t.rollback), Migrate: t.migrations,
 	}[what]
 	if do == nil {
 		return fmt.Errorf("%w: unknown trial %q; available: %v", ErrTrial, what, Trials)
 	}
 	t.cluster = &cluster{program: cfg.Program, dir: cfg.Dir, size: cfg.Size, single: what == Beside}
-	if what == Upgrade {
+	if what == Upgrade || what == Rollback {
 		if t.cluster.program = cfg.Old; cfg.Old == "" {
-			return fmt.Errorf("%w: upgrade needs the program of the earlier release (--old)", ErrTrial)
+			return fmt.Errorf("%w: %s needs the program of the earlier release (--old)", ErrTrial, what)
 		}
 	}
 	if what == Pauses || what == Kills || what == Late {

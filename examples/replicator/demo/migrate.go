@@ -1,0 +1,129 @@
+package demo
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"time"
+
+	"railyard/examples/replicator/client"
+)
+
+// sourceCleanup is how long the source of a migration keeps its idle connection under --exclusive.
+const sourceCleanup = 2 * time.Second
+
+// migrations moves a running virtual machine between two nodes and back, first without --exclusive and then with it.
+func (t *trial) migrations(ctx context.Context) error {
+	if err := t.travel(ctx, false); err != nil {
+		return err
+	}
+	c := t.cluster
+	if err := c.stop(); err != nil {
+		return err
+	}
+	for _, m := range c.machines {
+		if err := c.start(m, "--exclusive"); err != nil {
+			return err
+		}
+	}
+	if err := c.calm(ctx); err != nil {
+		return err
+	}
+	return t.travel(ctx, true)
+}
+
+// travel boots the guest at a replica, migrates it to the primary and back, and verifies its disk.
+func (t *trial) travel(ctx context.Context, exclusive bool) error {
+	away, home, err := t.roles(ctx)
+	if err != nil {
+		return err
+	}
+	if err := request(ctx, home, client.Request{Command: client.Write, Data: guestDisk(0)}); err != nil {
+		return err
+	}
+	source, err := t.startVM(ctx, home, false)
+	if err != nil {
+		return err
+	}
+	defer func() { source.close() }()
+	if err := source.awaitRound(ctx); err != nil {
+		return err
+	}
+	total := 0
+	for n := range 2 * max(1, t.count) {
+		target, err := t.startVM(ctx, []*machine{away, home}[n%2], true)
+		if err != nil {
+			return err
+		}
+		steps, err := source.migrate(ctx, target, exclusive)
+		source.close()
+		from := source.node
+		if source = target; err != nil {
+			return err
+		}
+		total += steps
+		t.say("exclusive=%-5v %s to %s: no failed write, %d so far", exclusive, from.name, target.node.name, total)
+	}
+	if _, err := source.execute("stop", ""); err != nil { // completes the request in flight
+		return err
+	}
+	steps, err := source.steps()
+	if err != nil {
+		return err
+	}
+	total += steps
+	got := make([]byte, len(guestDisk(0)))
+	if err := request(ctx, away, client.Request{Command: client.Read, Data: got}); err != nil {
+		return err
+	}
+	if !bytes.Equal(got, guestDisk(total)) && !bytes.Equal(got, guestDisk(total+1)) { // the last write may not have been reported
+		return fmt.Errorf("%w: the volume does not hold the guest's %d writes", ErrTrial, total)
+	}
+	t.say("exclusive=%-5v %d writes verified", exclusive, total)
+	return nil
+}
+
+// migrate moves the guest to target, and waits until it has gone round its ring there. It returns the steps that it completed here.
+func (v *vm) migrate(ctx context.Context, target *vm, exclusive bool) (int, error) {
+	uri := "unix:" + target.file("incoming")
+	if _, err := target.execute("migrate-incoming", uri); err != nil {
+		return 0, err
+	}
+	if _, err := v.execute("migrate", uri); err != nil {
+		return 0, err
+	}
+	err := poll(ctx, "the migration", func() (bool, error) {
+		status, err := v.execute("query-migrate", "")
+		if status == "failed" {
+			err = fmt.Errorf("%w: the migration has failed, see %s.log", ErrTrial, qemuSystem)
+		}
+		return status == "completed", err
+	})
+	if err != nil {
+		return 0, err
+	}
+	if exclusive {
+		time.Sleep(sourceCleanup)
+		switch steps, err := target.steps(); {
+		case err != nil:
+			return 0, err
+		case steps > 1: // the target may report the source's last write
+			return 0, fmt.Errorf("%w: the target has written %d times while the source was connected", ErrTrial, steps)
+		}
+		v.close()
+	}
+	if err := target.awaitRound(ctx); err != nil {
+		return 0, err
+	}
+	return v.steps()
+}
+
+// request executes one request at a node, on a connection of its own.
+func request(ctx context.Context, at *machine, q client.Request) error {
+	c, err := client.Dial(ctx, "unix:"+at.socket(), volume)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	return c.Do(ctx, q)
+}
