@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -22,6 +23,10 @@ const kib, mib = 1 << 10, 1 << 20
 type releasedData struct {
 	release, net, volumeID string
 	size                   int // after it was grown
+
+	// Of a volume with --exclusive:
+	more   []fill              // by further clients, in both sets
+	rights map[string][]string // by set: the last writer, and the evicted clients
 }
 
 var releasedNodes = []string{"1", "2", "4"}
@@ -34,12 +39,20 @@ type fill struct {
 
 func TestReplicatorOpensDataOfV020(t *testing.T) {
 	t.Parallel()
-	releasedData{"v0.2.0", "127.77.31.", "35689b5ad1699659", 16 * mib}.check(t)
+	releasedData{release: "v0.2.0", net: "127.77.31.", volumeID: "35689b5ad1699659", size: 16 * mib}.check(t)
 }
 
 // The test is not parallel, because its addresses are also those of the fixture version2.
 func TestReplicatorOpensDataOfV030(t *testing.T) {
-	releasedData{"v0.3.0", "127.77.32.", "a0c56323dcb29269", 24 * mib}.check(t)
+	releasedData{release: "v0.3.0", net: "127.77.32.", volumeID: "a0c56323dcb29269", size: 24 * mib}.check(t)
+}
+
+// The last writer was still connected when each set was taken.
+func TestReplicatorOpensDataOfV040(t *testing.T) {
+	t.Parallel()
+	releasedData{release: "v0.4.0", net: "127.77.33.", volumeID: "c61754bd1e290b65", size: 24 * mib,
+		more:   []fill{{0x5b, 2 * mib, 8 * kib}, {0x6c, 3 * mib, 4 * kib}, {0x7d, 4 * mib, 4 * kib}},
+		rights: map[string][]string{"clean": {"1.6", "1.3", "1.4"}, "killed": {"5.2", "1.3", "1.4", "5.1"}}}.check(t)
 }
 
 func (d releasedData) check(t *testing.T) {
@@ -52,7 +65,7 @@ func (d releasedData) check(t *testing.T) {
 			{0xd4, d.size - 4*mib, 256 * kib}, {0xe5, d.size - 512, 512}, {0xf6, 512 * kib, 4 * kib}}},
 		{"killed", []fill{{0x17, 64 * kib, 8 * kib}, {0x28, 14 * mib, 128 * kib}, {0x39, 1573376, 1024}, {0, d.size - 4*mib, 64 * kib}}},
 	} {
-		for _, w := range set.writes {
+		for _, w := range slices.Concat(set.writes, d.more) {
 			copy(want[w.offset:], bytes.Repeat([]byte{w.value}, w.length))
 		}
 		t.Run(set.name, func(t *testing.T) { d.serve(t, set.name, want) })
@@ -74,12 +87,18 @@ func (d releasedData) serve(t *testing.T, set string, want []byte) {
 				line += " --peer " + d.net + other + ":7400"
 			}
 		}
+		if d.rights != nil {
+			line += " --exclusive"
+		}
 		processes = append(processes, start(t, dir, append([]string{binary}, strings.Fields(line)...)...))
 	}
 	primary := awaitInSync(t, binary, dir)
 	assert.Equal(t, d.volumeID, primary.VolumeID)
 	assert.Equal(t, []string{d.net + "1:7400", d.net + "2:7400", d.net + "4:7400"}, primary.Roster.Members)
 	for _, n := range releasedNodes {
+		if d.rights != nil {
+			assert.Equal(t, d.rights[set], rightsAt(t, binary, dir, n), "node %s", n)
+		}
 		qemuIO(t, d.net+n, "read 0 512") // waits until this node serves
 		run(t, dir, "qemu-img", "compare", "-f", "raw", "-F", "raw", "want", "nbd://"+d.net+n+"/disk1")
 		assert.Empty(t, run(t, dir, "sh", "-c", `"$0" scrub --data "$1" 2>/dev/null`, binary, "d"+n), "damaged blocks of node %s", n)
@@ -88,8 +107,22 @@ func (d releasedData) serve(t *testing.T, set string, want []byte) {
 	awaitInSync(t, binary, dir)
 	for i, n := range releasedNodes {
 		assert.NotContains(t, processes[i].interrupt(), "may have lost data", "node %s does not trust its copy", n)
+		assert.NoFileExists(t, filepath.Join(dir, "d"+n, "council/council.db.damaged"))
 		assert.True(t, readFile(t, dir, "d"+n, "image") == string(want), "the image of node %s differs", n)
 	}
+}
+
+// rightsAt returns the IDs of the last writer and of the evicted clients.
+func rightsAt(t *testing.T, binary, dir, node string) (ids []string) {
+	var s struct {
+		Writer  uint64
+		Revoked []uint64
+	}
+	require.NoError(t, json.Unmarshal([]byte(run(t, dir, binary, "status", "--data", "d"+node, "--json")), &s))
+	for _, token := range append([]uint64{s.Writer}, s.Revoked...) {
+		ids = append(ids, fmt.Sprintf("%d.%d", token<<1>>33, uint32(token)))
+	}
+	return ids
 }
 
 type volumeStatus struct {

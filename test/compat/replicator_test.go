@@ -52,7 +52,11 @@ func TestReplicatorOpensVersion2(t *testing.T) {
 func TestReplicatorRollingUpgrade(t *testing.T) {
 	const pkg = "./examples/replicator"
 	forEachRelease(t, func(t *testing.T, release *tree) {
-		t.Log(run(t, ".", current.build(t, pkg), "trial", "upgrade", "--size", "16M", "--old", release.build(t, pkg)))
+		trial := "upgrade"
+		if release == releases[len(releases)-1] {
+			trial = "rollback" // which upgrades first
+		}
+		t.Log(run(t, ".", current.build(t, pkg), "trial", trial, "--size", "16M", "--old", release.build(t, pkg)))
 	})
 }
 
