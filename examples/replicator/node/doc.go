@@ -9,6 +9,20 @@
 //	control.go    the control socket; operations.go runs its administrative commands
 //	page.go       the dashboard panel; metrics.go the Prometheus metrics
 //
+// Package nbd is the server, store an image behind a write-ahead log, replica the protocol as a pure state machine, and council the Raft
+// group that picks the primary. This is a write at level C, from a client of a replica; a client of the primary skips the stream:
+//
+//	client      its node              primary                          each replica
+//	  │ write ───▶ nbd ─▶ relay ──stream──▶ relay ─▶ member: number it
+//	  │                                        ├──── put over all rails ────▶ staging memory
+//	  │                                        ▼                                ▼
+//	  │                                  log + fdatasync                  log + fdatasync
+//	  │                                        ▼                                │
+//	  │                                  majority? ◀────────── ack ─────────────┤
+//	  │ reply ◀─── nbd ◀─ relay ◀──────────────┤                                │
+//	                                           ▼ later                          ▼ later
+//	                                     image, index                     image, index
+//
 // Owner: the caller of Start, who must call Close. Each part stops before the parts that it uses.
 //
 // Invariant: only one process uses a data directory at a time.
