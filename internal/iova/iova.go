@@ -15,7 +15,8 @@ const (
 	first = 1 << 48
 	limit = 1 << 63
 
-	minAlign = 4 << 10
+	// minAlign is the largest base page size, which arm64 hosts often use.
+	minAlign = 64 << 10
 	maxAlign = 1 << 30
 )
 

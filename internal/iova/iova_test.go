@@ -16,8 +16,8 @@ func TestRangesAreDisjointAndKeepPageOffsets(t *testing.T) {
 			start, err := s.Take(virtual, size)
 			require.NoError(t, err)
 			require.GreaterOrEqual(t, start, end)
-			for _, page := range []uint64{4 << 10, 2 << 20, 1 << 30} {
-				if page <= max(size, 4<<10) {
+			for _, page := range []uint64{4 << 10, 16 << 10, 64 << 10, 2 << 20, 512 << 20, 1 << 30} {
+				if page <= max(size, 64<<10) {
 					require.Equal(t, virtual%page, start%page)
 				}
 			}

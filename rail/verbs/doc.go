@@ -7,7 +7,7 @@
 // describe. Large answers to gets are not sent; the peer's HCA reads them (offer.go, fetch.go).
 //
 // A missing library, device, link or address each has its own error. So has a build with the tag noverbs, which stays statically
-// linked, and any platform but linux/amd64, the only one whose structure layouts are verified (layout.go).
+// linked, and any platform but Linux on amd64 and arm64, the only ones whose structure layouts are verified (layout.go).
 //
 // A Card, its Memory and its Queues belong to their creator, which closes them in the opposite order. One goroutine at a time posts to a
 // Queue (outbound.mu), and one polls it (Conn.carry). Memory may be registered and released from any.
@@ -21,6 +21,9 @@
 //   - After Memory.Release returns nil, no byte lands in the memory by its key.
 //   - Application memory is registered under an address range that is never reused, so recycled keys are harmless.
 //   - A send is posted only if the peer has a receive for it (outbound.go).
+//   - No goroutine polls memory that the HCA writes. Memory passes to the HCA by a post and back by a polled completion, and the library
+//     has the barriers for both, which arm64 needs. Between goroutines it passes under a lock. Fields of the library's own structures are
+//     read only after the call that returned them, and do not change.
 //
 // For the lower layer read ports.go, card.go and queue.go. For the transport read kind.go, conn.go and wireup.go, then outbound.go,
 // write.go and read.go. Regions are in domain.go, registry.go, expose.go and window.go, and gets in offer.go, fetch.go and direct.go.

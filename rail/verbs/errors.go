@@ -5,7 +5,7 @@ import "errors"
 // Reasons why a host or port cannot carry a verbs rail.
 var (
 	// ErrNotBuilt means that the platform is unsupported, or that the program was built with the tag noverbs.
-	ErrNotBuilt = errors.New("verbs: not in this build (requires linux/amd64, without the noverbs tag)")
+	ErrNotBuilt = errors.New("verbs: not in this build (requires Linux on amd64 or arm64, without the noverbs tag)")
 	// ErrNoLibrary means that libibverbs is not installed.
 	ErrNoLibrary = errors.New("verbs: cannot load libibverbs.so.1 (install rdma-core; on Debian, libibverbs1 and ibverbs-providers)")
 	// ErrNoDevice means that the kernel has no such RDMA device.

@@ -1,4 +1,4 @@
-//go:build linux && amd64 && !noverbs
+//go:build linux && (amd64 || arm64) && !noverbs
 
 package verbs
 
@@ -88,7 +88,8 @@ func (m sharedMapping) inMemory() bool {
 // for each page size, and mountinfo lists none of them.
 var anonymousDevices = sync.OnceValue(func() map[uint64]bool {
 	devices := make(map[uint64]bool)
-	for _, flags := range []int{0, unix.MFD_HUGETLB | unix.MFD_HUGE_2MB, unix.MFD_HUGETLB | unix.MFD_HUGE_1GB} {
+	const huge = unix.MFD_HUGETLB // arm64 has 32 and 512 MiB too, depending on its base page size
+	for _, flags := range []int{0, huge | unix.MFD_HUGE_2MB, huge | unix.MFD_HUGE_32MB, huge | unix.MFD_HUGE_512MB, huge | unix.MFD_HUGE_1GB} {
 		fd, err := unix.MemfdCreate("railyard-probe", flags|unix.MFD_CLOEXEC)
 		if err != nil {
 			continue

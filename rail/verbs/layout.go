@@ -1,8 +1,8 @@
-//go:build linux && amd64 && !noverbs
+//go:build linux && (amd64 || arm64) && !noverbs
 
 package verbs
 
-// This file: the parts of libibverbs' public structures that are used here, as its headers lay them out on amd64. A test
+// The parts of libibverbs' public structures that are used here. Its headers lay them out alike on amd64 and arm64. A test
 // compares them with testdata/layout.txt, and test/rdma/layouts compares that with the headers.
 
 // Offsets into structures that the library owns.

@@ -1,4 +1,4 @@
-//go:build linux && amd64 && !noverbs
+//go:build linux && (amd64 || arm64) && !noverbs
 
 package verbs
 
