@@ -47,7 +47,9 @@ func fillAll(t testing.TB, from, to testNode) (letGo func()) {
 
 // An actor whose request reaches no target is answered once there is credit, although the goroutine that answers cannot wait. The answers
 // that are queued are bounded, and further ones are reported.
-func TestAnswersWaitForRoom(t *testing.T) {
+func TestAnswersWaitForRoom(t *testing.T) { virtually(t, testAnswersWaitForRoom) }
+
+func testAnswersWaitForRoom(t *testing.T) {
 	const budget = 64 << 10
 	a, b := node(t, narrow), node(t, narrow, func(c *Config) { c.MaxOverflow, c.ControlActors = budget, []string{"slow*"} })
 	connected(t, a, b)

@@ -13,7 +13,9 @@ import (
 // What protoactor's users do inside an actor, with PIDs of another node.
 
 // A sender middleware's headers travel with everything that its actor sends, answers too.
-func TestSenderMiddleware(t *testing.T) {
+func TestSenderMiddleware(t *testing.T) { virtually(t, testSenderMiddleware) }
+
+func testSenderMiddleware(t *testing.T) {
 	a, b := node(t), node(t)
 	stamp := func(name string) actor.SenderMiddleware {
 		return func(next actor.SenderFunc) actor.SenderFunc {
@@ -54,7 +56,9 @@ func TestSenderMiddleware(t *testing.T) {
 }
 
 // ReenterAfter goes on inside the actor once the other node's actor has answered, or will not.
-func TestReenterAfter(t *testing.T) {
+func TestReenterAfter(t *testing.T) { virtually(t, testReenterAfter) }
+
+func testReenterAfter(t *testing.T) {
 	a, b := node(t), node(t)
 	b.echo(t, "echo")
 	type outcome struct {
@@ -86,7 +90,9 @@ func TestReenterAfter(t *testing.T) {
 }
 
 // A future has its own time, whatever becomes of the answer.
-func TestRequestFutureTimesOut(t *testing.T) {
+func TestRequestFutureTimesOut(t *testing.T) { virtually(t, testRequestFutureTimesOut) }
+
+func testRequestFutureTimesOut(t *testing.T) {
 	a, b := node(t), node(t)
 	_, err := b.sys.Root.SpawnNamed(actor.PropsFromFunc(func(actor.Context) {}), "silent")
 	require.NoError(t, err)
@@ -96,7 +102,9 @@ func TestRequestFutureTimesOut(t *testing.T) {
 }
 
 // StopFuture and PoisonFuture from inside an actor, and a future that is piped to a third one's PID.
-func TestFuturesOfAnActor(t *testing.T) {
+func TestFuturesOfAnActor(t *testing.T) { virtually(t, testFuturesOfAnActor) }
+
+func testFuturesOfAnActor(t *testing.T) {
 	a, b := node(t), node(t)
 	for i := range 2 {
 		b.echo(t, fmt.Sprint("ends", i))

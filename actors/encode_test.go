@@ -8,7 +8,9 @@ import (
 	"railyard/endpoint"
 )
 
-func TestAnotherNodeDecodesAnEncodedMessage(t *testing.T) {
+func TestAnotherNodeDecodesAnEncodedMessage(t *testing.T) { virtually(t, testAnotherNodeDecodesAnEncodedMessage) }
+
+func testAnotherNodeDecodesAnEncodedMessage(t *testing.T) {
 	register := func(c *Config) { c.JSONTypes = map[string]any{"order": &order{}} }
 	a, b := node(t, register), node(t, register)
 	pass := func(message any) any {
@@ -35,7 +37,9 @@ func TestAnotherNodeDecodesAnEncodedMessage(t *testing.T) {
 	require.ErrorIs(t, err, ErrUnknownType)
 }
 
-func TestANodeKnowsItsSystemItsAddressAndItsEnd(t *testing.T) {
+func TestANodeKnowsItsSystemItsAddressAndItsEnd(t *testing.T) { virtually(t, testANodeKnowsItsSystemItsAddressAndItsEnd) }
+
+func testANodeKnowsItsSystemItsAddressAndItsEnd(t *testing.T) {
 	system := quietSystem()
 	n := nodeIn(t, system)
 	require.Same(t, system, n.ActorSystem())

@@ -89,7 +89,7 @@ func TestRoomComesBackWhenAMessageIsProcessed(t *testing.T) {
 		"priority mailbox": {actor.WithMailbox(actor.UnboundedPriority())},
 		"other mailbox":    {actor.WithMailbox(func() actor.Mailbox { return &strangeMailbox{Mailbox: actor.Unbounded()()} })},
 	} {
-		t.Run(name, func(t *testing.T) {
+		runVirtually(t, name, func(t *testing.T) {
 			a, b := node(t), node(t, narrow)
 			connected(t, a, b)
 			g := b.gate(t, "slow", opts...)
@@ -135,7 +135,7 @@ func TestRoomComesBackWhenTheActorEnds(t *testing.T) {
 			g.letGo()
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
+		runVirtually(t, name, func(t *testing.T) {
 			a, b := node(t), node(t, narrow)
 			connected(t, a, b)
 			g := b.gate(t, "ends")
@@ -154,7 +154,7 @@ func TestRoomComesBackWhenTheActorEnds(t *testing.T) {
 			settled(t, "nothing is held", func() bool { return b.Flow()[0].Unprocessed == 0 })
 		})
 	}
-	t.Run("panic, and its supervisor stops it", func(t *testing.T) {
+	runVirtually(t, "panic, and its supervisor stops it", func(t *testing.T) {
 		a, b := node(t), node(t, narrow)
 		e := connected(t, a, b)
 		open := make(chan struct{})
@@ -175,7 +175,9 @@ func TestRoomComesBackWhenTheActorEnds(t *testing.T) {
 }
 
 // What is for nobody, for a future, or not to be read, takes no room once it has come.
-func TestNobodyKeepsNoRoom(t *testing.T) {
+func TestNobodyKeepsNoRoom(t *testing.T) { virtually(t, testNobodyKeepsNoRoom) }
+
+func testNobodyKeepsNoRoom(t *testing.T) {
 	a, b := node(t), node(t, narrow)
 	connected(t, a, b)
 	for range 200 {
@@ -186,7 +188,9 @@ func TestNobodyKeepsNoRoom(t *testing.T) {
 }
 
 // However many actors are slow, there is room for one that is not.
-func TestManySlowActors(t *testing.T) {
+func TestManySlowActors(t *testing.T) { virtually(t, testManySlowActors) }
+
+func testManySlowActors(t *testing.T) {
 	a, b := node(t), node(t, narrow)
 	connected(t, a, b)
 	total := 0
@@ -204,7 +208,9 @@ func TestManySlowActors(t *testing.T) {
 
 // Two actors that send to each other from inside Receive, more than both windows hold: each Send waits, some messages become
 // dead letters that say why, and then both go on.
-func TestFloodsFromReceiveDoNotDeadlock(t *testing.T) {
+func TestFloodsFromReceiveDoNotDeadlock(t *testing.T) { virtually(t, testFloodsFromReceiveDoNotDeadlock) }
+
+func testFloodsFromReceiveDoNotDeadlock(t *testing.T) {
 	const rounds = 100
 	small := func(c *Config) { c.MaxMessage, c.Window, c.SendWait = 64<<10, 64<<10*5/4+128<<10, 100*time.Millisecond }
 	a, b := node(t, small), node(t, small)
@@ -242,7 +248,9 @@ func TestFloodsFromReceiveDoNotDeadlock(t *testing.T) {
 }
 
 // Two actors that answer each message by another, and are given many at once, lose nothing.
-func TestFloodsByAnswersLoseNothing(t *testing.T) {
+func TestFloodsByAnswersLoseNothing(t *testing.T) { virtually(t, testFloodsByAnswersLoseNothing) }
+
+func testFloodsByAnswersLoseNothing(t *testing.T) {
 	const balls, bounces = 64, 20
 	small := func(c *Config) { c.MaxMessage, c.Window = 64<<10, 64<<10*5/4+128<<10 }
 	a, b := node(t, small), node(t, small)
@@ -273,7 +281,9 @@ func TestFloodsByAnswersLoseNothing(t *testing.T) {
 }
 
 // While one actor takes a millisecond a message and is flooded, another one on its node answers at once.
-func TestASlowActorSlowsNobodyElse(t *testing.T) {
+func TestASlowActorSlowsNobodyElse(t *testing.T) { virtually(t, testASlowActorSlowsNobodyElse) }
+
+func testASlowActorSlowsNobodyElse(t *testing.T) {
 	const size, count = 16 << 10, 512 // many windows full
 	// On a busy host, a send can wait for longer than the default behind those that were accepted before the connection.
 	a, b := node(t, func(c *Config) { c.SendWait = time.Hour }), node(t, narrow)

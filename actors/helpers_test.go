@@ -2,8 +2,11 @@ package actors
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"os"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,7 +17,9 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"railyard/internal/bubble"
 	"railyard/rail"
+	"railyard/rail/railtest"
 )
 
 // patience bounds every wait of these tests. It is no expectation of speed.
@@ -62,6 +67,43 @@ type testNode struct {
 	sys *actor.ActorSystem
 }
 
+// networks maps each test that runs in virtually to its *memoryNetwork.
+var networks sync.Map
+
+// memoryNetwork stands in for loopback.
+type memoryNetwork struct {
+	*railtest.Network
+	hosts atomic.Int32
+}
+
+// virtually runs a test in virtual time. Its nodes get an in-memory rail for each one on loopback.
+func virtually(t *testing.T, test func(*testing.T)) {
+	t.Helper()
+	bubble.Test(t, func(t *testing.T) {
+		networks.Store(t, &memoryNetwork{Network: railtest.NewNetwork()})
+		t.Cleanup(func() {
+			networks.Delete(t)
+			time.Sleep(time.Minute) // for protoactor's timers
+		})
+		test(t)
+	})
+}
+
+// runVirtually is t.Run with virtually.
+func runVirtually(t *testing.T, name string, test func(*testing.T)) {
+	t.Helper()
+	t.Run(name, func(t *testing.T) { virtually(t, test) })
+}
+
+// attach replaces the rails of a node with as many on this network.
+func (m *memoryNetwork) attach(cfg *Config) {
+	host := m.hosts.Add(1)
+	cfg.Transports = append(cfg.Transports, m.Kind())
+	for i := range cfg.Rails {
+		cfg.Rails[i].Kind, cfg.Rails[i].Address = railtest.KindPipe, fmt.Sprintf("host%d-%d:7400", host, i)
+	}
+}
+
 // node starts a node, which ends with the test.
 func node(t testing.TB, change ...func(*Config)) testNode {
 	t.Helper()
@@ -74,6 +116,9 @@ func nodeIn(t testing.TB, sys *actor.ActorSystem, change ...func(*Config)) testN
 	cfg := loopback(1)
 	for _, f := range change {
 		f(&cfg)
+	}
+	if network, ok := networks.Load(t); ok {
+		network.(*memoryNetwork).attach(&cfg)
 	}
 	n, err := Start(sys, cfg)
 	require.NoError(t, err)

@@ -167,7 +167,7 @@ func TestMailboxOfRemoteMessages(t *testing.T) {
 	const messages = 20000
 	for name, box := range mailboxes {
 		for _, watched := range []bool{false, true} {
-			t.Run(name, func(t *testing.T) {
+			runVirtually(t, name, func(t *testing.T) {
 				var seen atomic.Int64
 				system := quietSystem()
 				if watched {
@@ -208,7 +208,9 @@ func TestMailboxOfRemoteMessages(t *testing.T) {
 }
 
 // A bounded mailbox that is full holds the connection's reader up. What came before has been handed over by then: its actor may wait for that.
-func TestMailboxBeforeOneThatIsFull(t *testing.T) {
+func TestMailboxBeforeOneThatIsFull(t *testing.T) { virtually(t, testMailboxBeforeOneThatIsFull) }
+
+func testMailboxBeforeOneThatIsFull(t *testing.T) {
 	a, b := node(t), node(t)
 	opened, done := make(chan struct{}), make(chan struct{}, 1)
 	_, err := b.sys.Root.SpawnNamed(actor.PropsFromFunc(func(ctx actor.Context) {
@@ -236,7 +238,9 @@ func TestMailboxBeforeOneThatIsFull(t *testing.T) {
 }
 
 // Whoever listens to dead letters may panic: that costs the message that it was told of, and none of those that came with it.
-func TestAPanicAboutARefusalCostsOneMessage(t *testing.T) {
+func TestAPanicAboutARefusalCostsOneMessage(t *testing.T) { virtually(t, testAPanicAboutARefusalCostsOneMessage) }
+
+func testAPanicAboutARefusalCostsOneMessage(t *testing.T) {
 	a, b := node(t), node(t)
 	_, got := b.inbox(t, "inbox")
 	sub := b.sys.EventStream.Subscribe(func(e any) {

@@ -11,7 +11,9 @@ import (
 )
 
 // Peers have MaxStreams streams open to a node at most, all together; one that is closed makes room.
-func TestStreamsOfPeersAreBounded(t *testing.T) {
+func TestStreamsOfPeersAreBounded(t *testing.T) { virtually(t, testStreamsOfPeersAreBounded) }
+
+func testStreamsOfPeersAreBounded(t *testing.T) {
 	b := node(t, func(c *Config) { c.MaxStreams = 2 })
 	a, other := node(t), node(t)
 	l, err := b.Listen("few")
@@ -37,7 +39,9 @@ func TestStreamsOfPeersAreBounded(t *testing.T) {
 }
 
 // A node has MaxPeers peers at most: another one is refused, learns why, and those that are there stay.
-func TestPeersAreBounded(t *testing.T) {
+func TestPeersAreBounded(t *testing.T) { virtually(t, testPeersAreBounded) }
+
+func testPeersAreBounded(t *testing.T) {
 	b := node(t, func(c *Config) { c.MaxPeers = 1 })
 	a := node(t)
 	connected(t, a, b)

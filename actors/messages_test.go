@@ -18,7 +18,9 @@ import (
 	"railyard/rma"
 )
 
-func TestSendRequestRespond(t *testing.T) {
+func TestSendRequestRespond(t *testing.T) { virtually(t, testSendRequestRespond) }
+
+func testSendRequestRespond(t *testing.T) {
 	a, b := node(t), node(t)
 	_, got := b.inbox(t, "inbox")
 	a.sys.Root.Send(b.at("inbox"), text("one"))
@@ -41,7 +43,9 @@ func TestSendRequestRespond(t *testing.T) {
 }
 
 // What a PID says decides where a message goes, also where the same PID said something else before.
-func TestAPIDThatIsWrittenAnew(t *testing.T) {
+func TestAPIDThatIsWrittenAnew(t *testing.T) { virtually(t, testAPIDThatIsWrittenAnew) }
+
+func testAPIDThatIsWrittenAnew(t *testing.T) {
 	a, b := node(t), node(t)
 	_, here := a.inbox(t, "one")
 	_, one := b.inbox(t, "one")
@@ -60,7 +64,9 @@ func TestAPIDThatIsWrittenAnew(t *testing.T) {
 	}
 }
 
-func TestFuturesAndForward(t *testing.T) {
+func TestFuturesAndForward(t *testing.T) { virtually(t, testFuturesAndForward) }
+
+func testFuturesAndForward(t *testing.T) {
 	a, b := node(t), node(t)
 	b.echo(t, "echo")
 	_, err := b.sys.Root.SpawnNamed(actor.PropsFromFunc(func(ctx actor.Context) {
@@ -80,7 +86,9 @@ func TestFuturesAndForward(t *testing.T) {
 	require.Zero(t, a.requests.table.Len(), "answered futures are forgotten")
 }
 
-func TestHeadersTravel(t *testing.T) {
+func TestHeadersTravel(t *testing.T) { virtually(t, testHeadersTravel) }
+
+func testHeadersTravel(t *testing.T) {
 	a, b := node(t), node(t)
 	_, got := b.inbox(t, "inbox")
 	headers := map[string]string{"trace": "1234", "empty": "", "": "no key", "utf8": "schön"}
@@ -95,7 +103,9 @@ func TestHeadersTravel(t *testing.T) {
 	require.Nil(t, without.sender)
 }
 
-func TestMessagesArriveInOrder(t *testing.T) {
+func TestMessagesArriveInOrder(t *testing.T) { virtually(t, testMessagesArriveInOrder) }
+
+func testMessagesArriveInOrder(t *testing.T) {
 	const each, senders = 3000, 4
 	a, b := node(t), node(t, func(c *Config) { *c = loopback(2) })
 	_, got := b.inbox(t, "inbox")
@@ -123,7 +133,9 @@ func TestMessagesArriveInOrder(t *testing.T) {
 }
 
 // The first message connects, also to an address that is not the one in the peer's PIDs.
-func TestImplicitConnect(t *testing.T) {
+func TestImplicitConnect(t *testing.T) { virtually(t, testImplicitConnect) }
+
+func testImplicitConnect(t *testing.T) {
 	a := node(t)
 	b := node(t, func(c *Config) { *c = loopback(2) })
 	_, got := b.inbox(t, "inbox")
@@ -137,7 +149,9 @@ func TestImplicitConnect(t *testing.T) {
 	require.Equal(t, "hello", textOf(t, res))
 }
 
-func TestPIDsWithOurOwnAddressesAreLocal(t *testing.T) {
+func TestPIDsWithOurOwnAddressesAreLocal(t *testing.T) { virtually(t, testPIDsWithOurOwnAddressesAreLocal) }
+
+func testPIDsWithOurOwnAddressesAreLocal(t *testing.T) {
 	a := node(t, func(c *Config) { *c = loopback(2) })
 	_, got := a.inbox(t, "inbox")
 	for _, b := range a.manager().Listening() {
@@ -185,7 +199,9 @@ func TestActorsSpawnedBeforeStart(t *testing.T) {
 	require.Equal(t, "echo", m.Who.GetId())
 }
 
-func TestTwoNodesConnectToEachOtherAtOnce(t *testing.T) {
+func TestTwoNodesConnectToEachOtherAtOnce(t *testing.T) { virtually(t, testTwoNodesConnectToEachOtherAtOnce) }
+
+func testTwoNodesConnectToEachOtherAtOnce(t *testing.T) {
 	for round := range 5 {
 		a, b := node(t), node(t)
 		a.echo(t, "echo")
@@ -211,7 +227,9 @@ func TestTwoNodesConnectToEachOtherAtOnce(t *testing.T) {
 }
 
 // What protoactor's own remote fails at with its default settings.
-func TestManyLargeMessagesAtDefaultSettings(t *testing.T) {
+func TestManyLargeMessagesAtDefaultSettings(t *testing.T) { virtually(t, testManyLargeMessagesAtDefaultSettings) }
+
+func testManyLargeMessagesAtDefaultSettings(t *testing.T) {
 	const count, size = 32, 1 << 20
 	a, b := node(t), node(t)
 	_, got := b.inbox(t, "inbox")
@@ -225,7 +243,9 @@ func TestManyLargeMessagesAtDefaultSettings(t *testing.T) {
 	}
 }
 
-func TestAMessageOverTheLimit(t *testing.T) {
+func TestAMessageOverTheLimit(t *testing.T) { virtually(t, testAMessageOverTheLimit) }
+
+func testAMessageOverTheLimit(t *testing.T) {
 	const limit = 1 << 20
 	a := node(t)
 	b := node(t, func(c *Config) { c.MaxMessage = limit })
@@ -255,7 +275,9 @@ func TestAMessageOverTheLimit(t *testing.T) {
 	require.NoError(t, e.Err())
 }
 
-func TestPoisonAndStop(t *testing.T) {
+func TestPoisonAndStop(t *testing.T) { virtually(t, testPoisonAndStop) }
+
+func testPoisonAndStop(t *testing.T) {
 	a, b := node(t), node(t)
 	for name, end := range map[string]func(pid *actor.PID) error{
 		"stop":   func(pid *actor.PID) error { return a.sys.Root.StopFuture(pid).Wait() },
@@ -286,7 +308,9 @@ func TestPoisonAndStop(t *testing.T) {
 	}
 }
 
-func TestNodeSend(t *testing.T) {
+func TestNodeSend(t *testing.T) { virtually(t, testNodeSend) }
+
+func testNodeSend(t *testing.T) {
 	a, b := node(t), node(t)
 	_, got := b.inbox(t, "inbox")
 	ctx := testContext(t)
@@ -302,7 +326,9 @@ func TestNodeSend(t *testing.T) {
 
 // A plain Send that finds no room for SendWait becomes a dead letter that says so; Node.Send an
 // error.
-func TestAFullWindow(t *testing.T) {
+func TestAFullWindow(t *testing.T) { virtually(t, testAFullWindow) }
+
+func testAFullWindow(t *testing.T) {
 	const size = 1 << 20
 	a := node(t, func(c *Config) { c.SendWait, c.MaxMessage, c.Window = 20*time.Millisecond, size+64, 2*size })
 	// Nobody answers there: what is sent waits for a connection, in a bounded queue.
@@ -326,7 +352,9 @@ func TestAFullWindow(t *testing.T) {
 }
 
 // A node forgets addresses that lead nowhere. A PID remembers its process, which works all the same, and a watch by it ends as any other.
-func TestAPIDOutlivesWhatTheNodeRemembers(t *testing.T) {
+func TestAPIDOutlivesWhatTheNodeRemembers(t *testing.T) { virtually(t, testAPIDOutlivesWhatTheNodeRemembers) }
+
+func testAPIDOutlivesWhatTheNodeRemembers(t *testing.T) {
 	a, b := node(t), node(t)
 	_, got := b.inbox(t, "inbox")
 	pid := b.at("inbox")

@@ -38,7 +38,9 @@ func foreign(t testing.TB, pkg, name string, value []byte) proto.Message {
 	return m
 }
 
-func TestDeadLettersForUnknownNames(t *testing.T) {
+func TestDeadLettersForUnknownNames(t *testing.T) { virtually(t, testDeadLettersForUnknownNames) }
+
+func testDeadLettersForUnknownNames(t *testing.T) {
 	a, b := node(t), node(t)
 	_, got := b.inbox(t, "inbox")
 	dead := events[*actor.DeadLetterEvent](t, b.sys)
@@ -65,7 +67,7 @@ func TestWhatTheReceiverCannotRead(t *testing.T) {
 		"unknown type":   {foreign(t, "nowhere", "Unknown", []byte("x")), ErrUnknownType},
 		"broken payload": {foreign(t, "google.protobuf", "StringValue", []byte{0xff}), ErrBadPayload},
 	} {
-		t.Run(name, func(t *testing.T) {
+		runVirtually(t, name, func(t *testing.T) {
 			a, b := node(t), node(t)
 			_, got := b.inbox(t, "inbox")
 			dead := events[*actor.DeadLetterEvent](t, b.sys)
@@ -146,7 +148,9 @@ func TestWhatTheSenderCannotWrite(t *testing.T) {
 
 // Peers can stop each other's actors, as protoactor lets them, but not those that the framework
 // consists of.
-func TestPeersDoNotReachTheFramework(t *testing.T) {
+func TestPeersDoNotReachTheFramework(t *testing.T) { virtually(t, testPeersDoNotReachTheFramework) }
+
+func testPeersDoNotReachTheFramework(t *testing.T) {
 	a, b := node(t), node(t)
 	_, got := b.inbox(t, "inbox")
 	a.sys.Root.Send(b.at("inbox"), text("before"))
@@ -168,7 +172,9 @@ func TestPeersDoNotReachTheFramework(t *testing.T) {
 }
 
 // A mailbox that panics is somebody's bug; it costs the message that met it.
-func TestAPanicWhileDelivering(t *testing.T) {
+func TestAPanicWhileDelivering(t *testing.T) { virtually(t, testAPanicWhileDelivering) }
+
+func testAPanicWhileDelivering(t *testing.T) {
 	a, b := node(t), node(t)
 	_, got := b.inbox(t, "inbox")
 	facts := b.Events().Subscribe(testContext(t))
@@ -187,7 +193,9 @@ type panicking struct{ actor.Mailbox }
 
 func (panicking) PostUserMessage(any) { panic("a bug in a mailbox") }
 
-func TestWindowComesBackWhateverBecomesOfAMessage(t *testing.T) {
+func TestWindowComesBackWhateverBecomesOfAMessage(t *testing.T) { virtually(t, testWindowComesBackWhateverBecomesOfAMessage) }
+
+func testWindowComesBackWhateverBecomesOfAMessage(t *testing.T) {
 	const size = 64 << 10
 	a := node(t)
 	b := node(t, func(c *Config) { c.MaxMessage, c.Window = size, size*5/4+128<<10 })

@@ -8,7 +8,9 @@ import (
 )
 
 // The events of protoactor's remote are on the EventStream.
-func TestEndpointEvents(t *testing.T) {
+func TestEndpointEvents(t *testing.T) { virtually(t, testEndpointEvents) }
+
+func testEndpointEvents(t *testing.T) {
 	a, b := node(t), node(t)
 	up := events[*remote.EndpointConnectedEvent](t, a.sys)
 	down := events[*remote.EndpointTerminatedEvent](t, a.sys)

@@ -41,7 +41,9 @@ func randomBytes(t testing.TB, n int) []byte {
 	return b
 }
 
-func TestPutGetFlush(t *testing.T) {
+func TestPutGetFlush(t *testing.T) { virtually(t, testPutGetFlush) }
+
+func testPutGetFlush(t *testing.T) {
 	a, _, region, e := pair(t, 2)
 	ctx := testContext(t)
 	src, err := a.Alloc(regionSize)
@@ -67,7 +69,9 @@ func TestPutGetFlush(t *testing.T) {
 }
 
 // One bit of a key, or one byte of a bound, is all the difference.
-func TestBadKeys(t *testing.T) {
+func TestBadKeys(t *testing.T) { virtually(t, testBadKeys) }
+
+func testBadKeys(t *testing.T) {
 	_, b, region, e := pair(t, 1)
 	ctx := testContext(t)
 	key := region.Key()
@@ -112,7 +116,9 @@ func TestBadKeys(t *testing.T) {
 }
 
 // P4: after Revoke nothing lands, and only that region's operations notice.
-func TestRevokeWhilePutsAreUnderWay(t *testing.T) {
+func TestRevokeWhilePutsAreUnderWay(t *testing.T) { virtually(t, testRevokeWhilePutsAreUnderWay) }
+
+func testRevokeWhilePutsAreUnderWay(t *testing.T) {
 	_, b, region, e := pair(t, 2)
 	ctx := testContext(t)
 	other, err := b.Register(make([]byte, regionSize), rma.RemoteWrite)
@@ -140,7 +146,9 @@ func TestRevokeWhilePutsAreUnderWay(t *testing.T) {
 }
 
 // Guarantee 3: what was canceled has either completed or is never written again.
-func TestCancel(t *testing.T) {
+func TestCancel(t *testing.T) { virtually(t, testCancel) }
+
+func testCancel(t *testing.T) {
 	_, _, region, e := pair(t, 2)
 	ctx := testContext(t)
 	src := randomBytes(t, regionSize)
@@ -170,7 +178,9 @@ func TestCancel(t *testing.T) {
 }
 
 // Notify comes after all bytes are visible, and not at all for what was refused.
-func TestNotify(t *testing.T) {
+func TestNotify(t *testing.T) { virtually(t, testNotify) }
+
+func testNotify(t *testing.T) {
 	a, b, region, e := pair(t, 2)
 	ctx := testContext(t)
 	var wrong atomic.Int64
@@ -202,7 +212,9 @@ func TestNotify(t *testing.T) {
 }
 
 // The same from inside an actor, by messages.
-func TestOperationsFromInsideAnActor(t *testing.T) {
+func TestOperationsFromInsideAnActor(t *testing.T) { virtually(t, testOperationsFromInsideAnActor) }
+
+func testOperationsFromInsideAnActor(t *testing.T) {
 	a, _, region, e := pair(t, 1)
 	done := make(chan *rma.Done, 100)
 	type begin struct{ messages []any }

@@ -80,7 +80,9 @@ func headed(serializer string, message any) *actor.MessageEnvelope {
 	return &actor.MessageEnvelope{Header: map[string]string{SerializerHeader: serializer}, Message: message}
 }
 
-func TestMessagesGoByTheirSerializer(t *testing.T) {
+func TestMessagesGoByTheirSerializer(t *testing.T) { virtually(t, testMessagesGoByTheirSerializer) }
+
+func testMessagesGoByTheirSerializer(t *testing.T) {
 	types := map[string]any{"order": &order{}, "plain order": order{}}
 	own := func(g *gobs) func(*Config) {
 		return func(c *Config) { c.JSONTypes, c.Serializers = types, []Serializer{g} }
@@ -121,7 +123,9 @@ func TestMessagesGoByTheirSerializer(t *testing.T) {
 }
 
 // Raw bytes that are too large for a batch are neither copied when they are sent nor when they come.
-func TestRawBytesAreNotCopied(t *testing.T) {
+func TestRawBytesAreNotCopied(t *testing.T) { virtually(t, testRawBytesAreNotCopied) }
+
+func testRawBytesAreNotCopied(t *testing.T) {
 	a, b := node(t), node(t)
 	p := a.peer(b.Address()).process("x")
 	large := make([]byte, wire.MaxInline+1)
@@ -223,7 +227,9 @@ func TestWhatSerializersCannotRead(t *testing.T) {
 }
 
 // Messages of protoactor's cluster travel as what they serialize to, and are themselves again.
-func TestRootSerializable(t *testing.T) {
+func TestRootSerializable(t *testing.T) { virtually(t, testRootSerializable) }
+
+func testRootSerializable(t *testing.T) {
 	a, b := node(t), node(t)
 	_, got := b.inbox(t, "inbox")
 	a.sys.Root.Send(b.at("inbox"), &cluster.PubSubBatch{Envelopes: []proto.Message{text("one"), wrapperspb.Bool(true)}})
@@ -232,7 +238,9 @@ func TestRootSerializable(t *testing.T) {
 	require.Equal(t, "one", textOf(t, batch.Envelopes[0]))
 }
 
-func TestNotices(t *testing.T) {
+func TestNotices(t *testing.T) { virtually(t, testNotices) }
+
+func testNotices(t *testing.T) {
 	r := notice{target: "t", typeName: "n", size: 1 << 40, kind: 3, reason: "why"}
 	b := r.append(nil)
 	again, err := parseNotice(b)

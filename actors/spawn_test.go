@@ -32,7 +32,9 @@ func withKinds(kinds map[string]*actor.Props) func(*Config) {
 	return func(c *Config) { c.Kinds = kinds }
 }
 
-func TestSpawn(t *testing.T) {
+func TestSpawn(t *testing.T) { virtually(t, testSpawn) }
+
+func testSpawn(t *testing.T) {
 	a, b := node(t), node(t, withKinds(map[string]*actor.Props{"echo": echoes()}))
 	ctx := testContext(t)
 	one, err := a.Spawn(ctx, b.Address(), "echo")
@@ -70,7 +72,9 @@ func TestSpawn(t *testing.T) {
 }
 
 // A name is free before the activator knows of its actor's end. Whoever asks for it by then waits, and the node still ends its actors.
-func TestSpawnWhileTheNameIsEnding(t *testing.T) {
+func TestSpawnWhileTheNameIsEnding(t *testing.T) { virtually(t, testSpawnWhileTheNameIsEnding) }
+
+func testSpawnWhileTheNameIsEnding(t *testing.T) {
 	stopped, goOn := make(chan bool, 1), make(chan bool, 1)
 	slow := actor.PropsFromFunc(func(ctx actor.Context) {
 		if _, ok := ctx.Message().(*actor.Stopped); ok {
@@ -98,7 +102,9 @@ func TestSpawnWhileTheNameIsEnding(t *testing.T) {
 }
 
 // Whoever waits for a name when the node ends is told so, and not left waiting.
-func TestSpawnWhileTheNodeIsEnding(t *testing.T) {
+func TestSpawnWhileTheNodeIsEnding(t *testing.T) { virtually(t, testSpawnWhileTheNodeIsEnding) }
+
+func testSpawnWhileTheNodeIsEnding(t *testing.T) {
 	stopped, goOn := make(chan bool, 1), make(chan bool)
 	b := node(t, withKinds(map[string]*actor.Props{"slow": actor.PropsFromFunc(func(ctx actor.Context) {
 		if _, ok := ctx.Message().(*actor.Stopped); ok {
@@ -121,7 +127,9 @@ func TestSpawnWhileTheNodeIsEnding(t *testing.T) {
 }
 
 // protoactor's own messages do the same: programs that ask the activator themselves need no change.
-func TestSpawnByProtoactorsProtocol(t *testing.T) {
+func TestSpawnByProtoactorsProtocol(t *testing.T) { virtually(t, testSpawnByProtoactorsProtocol) }
+
+func testSpawnByProtoactorsProtocol(t *testing.T) {
 	a, b := node(t), node(t, withKinds(map[string]*actor.Props{"echo": echoes()}))
 	answer, err := a.sys.Root.RequestFuture(b.at("activator"),
 		&remote.ActorPidRequest{Name: "x", Kind: "echo"}, patience).Result()
@@ -131,7 +139,9 @@ func TestSpawnByProtoactorsProtocol(t *testing.T) {
 	require.True(t, strings.HasSuffix(response.Pid.Id, "/Remote$x"), response.Pid.Id)
 }
 
-func TestWhatIsNotSpawned(t *testing.T) {
+func TestWhatIsNotSpawned(t *testing.T) { virtually(t, testWhatIsNotSpawned) }
+
+func testWhatIsNotSpawned(t *testing.T) {
 	broken := actor.PropsFromFunc(func(actor.Context) {}, actor.WithSpawnFunc(
 		func(*actor.ActorSystem, string, *actor.Props, actor.SpawnerContext) (*actor.PID, error) {
 			return nil, errors.New("no disk")
@@ -196,7 +206,9 @@ func TestWhatIsNotSpawned(t *testing.T) {
 }
 
 // What was sent before Shutdown is processed by spawned actors too, and then they are gone.
-func TestShutdownEndsWhatWasSpawned(t *testing.T) {
+func TestShutdownEndsWhatWasSpawned(t *testing.T) { virtually(t, testShutdownEndsWhatWasSpawned) }
+
+func testShutdownEndsWhatWasSpawned(t *testing.T) {
 	const count = 200
 	processed := make(chan struct{}, count)
 	stopped := make(chan struct{}, 1)
@@ -227,7 +239,9 @@ func TestShutdownEndsWhatWasSpawned(t *testing.T) {
 	require.False(t, there)
 }
 
-func TestPeersReachWhatIsAllowed(t *testing.T) {
+func TestPeersReachWhatIsAllowed(t *testing.T) { virtually(t, testPeersReachWhatIsAllowed) }
+
+func testPeersReachWhatIsAllowed(t *testing.T) {
 	a := node(t)
 	b := node(t, func(c *Config) {
 		c.Allow = []string{"open", "orders/*"}

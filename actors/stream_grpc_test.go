@@ -13,7 +13,9 @@ import (
 )
 
 // gRPC runs over streams as it does over TCP: calls, and a stream of answers, and both ends end in order.
-func TestGRPCOverStreams(t *testing.T) {
+func TestGRPCOverStreams(t *testing.T) { virtually(t, testGRPCOverStreams) }
+
+func testGRPCOverStreams(t *testing.T) {
 	a, b := node(t), node(t)
 	l, err := b.Listen("grpc")
 	require.NoError(t, err)

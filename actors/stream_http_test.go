@@ -12,7 +12,9 @@ import (
 )
 
 // net/http runs over streams as it does over TCP.
-func TestHTTPOverStreams(t *testing.T) {
+func TestHTTPOverStreams(t *testing.T) { virtually(t, testHTTPOverStreams) }
+
+func testHTTPOverStreams(t *testing.T) {
 	a, b := node(t), node(t)
 	l, err := b.Listen("http")
 	require.NoError(t, err)

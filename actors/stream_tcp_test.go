@@ -19,7 +19,9 @@ import (
 
 // These tests hold streams to what programs expect of a TCP connection.
 
-func TestDialsBeyondTheBacklogWaitForAccept(t *testing.T) {
+func TestDialsBeyondTheBacklogWaitForAccept(t *testing.T) { virtually(t, testDialsBeyondTheBacklogWaitForAccept) }
+
+func testDialsBeyondTheBacklogWaitForAccept(t *testing.T) {
 	a, b := node(t, func(c *Config) { c.SendWait = time.Minute }), node(t)
 	l, err := b.Listen("busy")
 	require.NoError(t, err)
@@ -55,8 +57,9 @@ func transfer(t *testing.T, from, to net.Conn, size int) {
 	require.True(t, bytes.Equal(want, got))
 }
 
-func TestOnlyBusyStreamsHoldARing(t *testing.T) {
-	t.Parallel()
+func TestOnlyBusyStreamsHoldARing(t *testing.T) { virtually(t, testOnlyBusyStreamsHoldARing) }
+
+func testOnlyBusyStreamsHoldARing(t *testing.T) {
 	a, b := node(t), node(t)
 	near, far := openStream(t, a, b)
 	transfer(t, near, far, DefaultStreamWindow/2)
@@ -68,8 +71,9 @@ func TestOnlyBusyStreamsHoldARing(t *testing.T) {
 	}
 }
 
-func TestAnOldPeerKeepsItsRing(t *testing.T) {
-	t.Parallel()
+func TestAnOldPeerKeepsItsRing(t *testing.T) { virtually(t, testAnOldPeerKeepsItsRing) }
+
+func testAnOldPeerKeepsItsRing(t *testing.T) {
 	a, b := node(t), node(t, func(c *Config) { c.DisableFeatures = []string{"ring-return"} })
 	near, far := openStream(t, a, b)
 	transfer(t, near, far, 3*DefaultStreamWindow+1)
@@ -101,7 +105,9 @@ func TestAWriteThatTimesOutInAnOutageCanBeResumed(t *testing.T) {
 	transfer(t, near, far, DefaultStreamWindow)
 }
 
-func TestWrittenBytesSurviveEveryWayOfClosing(t *testing.T) {
+func TestWrittenBytesSurviveEveryWayOfClosing(t *testing.T) { virtually(t, testWrittenBytesSurviveEveryWayOfClosing) }
+
+func testWrittenBytesSurviveEveryWayOfClosing(t *testing.T) {
 	closeWrite := func(c net.Conn, _ testNode) error { return c.(interface{ CloseWrite() error }).CloseWrite() }
 	closeAll := func(c net.Conn, _ testNode) error { return c.Close() }
 	shutdown := func(_ net.Conn, n testNode) error { return n.Shutdown(testContext(t)) }
@@ -122,7 +128,9 @@ func TestWrittenBytesSurviveEveryWayOfClosing(t *testing.T) {
 	}
 }
 
-func TestCloseWriteEndsABlockedWrite(t *testing.T) {
+func TestCloseWriteEndsABlockedWrite(t *testing.T) { virtually(t, testCloseWriteEndsABlockedWrite) }
+
+func testCloseWriteEndsABlockedWrite(t *testing.T) {
 	near, far := openStream(t, node(t), node(t))
 	written := make(chan int, 1)
 	go func() {

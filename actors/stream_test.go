@@ -18,31 +18,19 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"railyard/actors/internal/stream"
+	"railyard/internal/testenv"
 	"railyard/rail"
 	"railyard/rail/railtest"
 	"railyard/rma"
 )
 
-// overEach runs a test over TCP on loopback and over pipes in memory, two rails each, side by side: both mostly wait.
+// overEach runs a test over TCP on loopback and in virtual time, with two rails each.
 func overEach(t *testing.T, f func(t *testing.T, change ...func(*Config))) {
-	t.Run("tcp", func(t *testing.T) {
-		t.Parallel()
-		f(t, func(c *Config) { c.Rails = append(c.Rails, rail.TCP("127.0.0.1:0")) })
-	})
-	t.Run("pipe", func(t *testing.T) {
-		t.Parallel()
-		network := railtest.NewNetwork()
-		hosts := 0
-		f(t, func(c *Config) {
-			hosts++
-			c.Transports = []rail.Kind{network.Kind()}
-			c.Rails = nil
-			for i := range 2 {
-				c.Rails = append(c.Rails, rail.Binding{Kind: railtest.KindPipe, Address: fmt.Sprintf("host%d-%d:0", hosts, i)})
-			}
-		})
-	})
+	t.Run("tcp", func(t *testing.T) { f(t, secondRail) })
+	runVirtually(t, "pipe", func(t *testing.T) { f(t, secondRail) })
 }
+
+func secondRail(c *Config) { c.Rails = append(c.Rails, rail.TCP("127.0.0.1:0")) }
 
 // openStream opens a stream between two nodes.
 func openStream(t testing.TB, a, b testNode) (dialed, accepted net.Conn) {
@@ -63,7 +51,8 @@ func openStream(t testing.TB, a, b testNode) (dialed, accepted net.Conn) {
 }
 
 func TestStreamsAreConns(t *testing.T) {
-	overEach(t, func(t *testing.T, change ...func(*Config)) {
+	test := func(t *testing.T, change ...func(*Config)) {
+		t.Parallel()
 		a, b := node(t, change...), node(t, change...)
 		nettest.TestConn(t, func() (c1, c2 net.Conn, stop func(), err error) {
 			c1, c2 = openStream(t, a, b)
@@ -74,7 +63,10 @@ func TestStreamsAreConns(t *testing.T) {
 		})
 		require.Zero(t, a.streams.Len())
 		require.Zero(t, b.streams.Len())
-	})
+	}
+	network := &memoryNetwork{Network: railtest.NewNetwork()} // in real time, since nettest has subtests
+	t.Run("tcp", func(t *testing.T) { test(t, secondRail) })
+	t.Run("pipe", func(t *testing.T) { test(t, secondRail, network.attach) })
 }
 
 // Bytes of writes of every size arrive in order, also where several reads and writes of different sizes meet.
@@ -82,8 +74,7 @@ func TestStreamOfAnySizes(t *testing.T) {
 	overEach(t, func(t *testing.T, change ...func(*Config)) {
 		a, b := node(t, change...), node(t, append(change, func(c *Config) { c.StreamWindow = 256 << 10 })...)
 		from, to := openStream(t, a, b)
-		seed := uint64(time.Now().UnixNano())
-		t.Logf("seed %d", seed)
+		seed := testenv.Seed(t)
 		random := rand.New(rand.NewPCG(seed, 1))
 		want := make([]byte, 8<<20)
 		for i := range want {
@@ -228,7 +219,9 @@ func TestStreamsSurviveRails(t *testing.T) {
 	require.GreaterOrEqual(t, e.Stats().Retired, uint64(3))
 }
 
-func TestListenAndDialErrors(t *testing.T) {
+func TestListenAndDialErrors(t *testing.T) { virtually(t, testListenAndDialErrors) }
+
+func testListenAndDialErrors(t *testing.T) {
 	a, b := node(t, func(c *Config) { c.SendWait = 50 * time.Millisecond }), node(t)
 	_, err := a.Dial(testContext(t), b.Address(), "nothing")
 	require.ErrorIs(t, err, ErrNoService)
@@ -285,7 +278,7 @@ func TestStreamEnds(t *testing.T) {
 		"close":    {func(t *testing.T, near net.Conn, _ testNode) { require.NoError(t, near.Close()) }, io.EOF, ErrStreamClosed},
 		"shutdown": {func(t *testing.T, _ net.Conn, a testNode) { require.NoError(t, a.Shutdown(testContext(t))) }, io.EOF, ErrStreamClosed},
 	} {
-		t.Run(name, func(t *testing.T) {
+		runVirtually(t, name, func(t *testing.T) {
 			a, b := node(t), node(t)
 			near, far := openStream(t, a, b)
 			_, err := near.Write([]byte("last words"))

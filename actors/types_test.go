@@ -17,7 +17,9 @@ import (
 )
 
 // Messages of all sizes arrive, whatever the ones before were like: small ones in a row have the next taken for small.
-func TestSizesThatChange(t *testing.T) {
+func TestSizesThatChange(t *testing.T) { virtually(t, testSizesThatChange) }
+
+func testSizesThatChange(t *testing.T) {
 	a, b := node(t), node(t)
 	_, got := b.inbox(t, "inbox")
 	for round := range 3 {
@@ -34,7 +36,9 @@ func TestSizesThatChange(t *testing.T) {
 }
 
 // One Go type may stand for several message types, and one process may get all of them.
-func TestTypesThatChange(t *testing.T) {
+func TestTypesThatChange(t *testing.T) { virtually(t, testTypesThatChange) }
+
+func testTypesThatChange(t *testing.T) {
 	a, b := node(t), node(t)
 	_, got := b.inbox(t, "inbox")
 	dynamic := dynamicpb.NewMessage(text("").ProtoReflect().Descriptor())
@@ -65,7 +69,9 @@ func (*oldBill) Reset()          {}
 func (*oldBill) String() string  { return "a bill" }
 func (*oldBill) ProtoMessage()   {}
 
-func TestOldMessagesKeepTheirTypes(t *testing.T) {
+func TestOldMessagesKeepTheirTypes(t *testing.T) { virtually(t, testOldMessagesKeepTheirTypes) }
+
+func testOldMessagesKeepTheirTypes(t *testing.T) {
 	p := node(t).peer("127.0.0.1:1").process("inbox")
 	for range 2 {
 		assert.Contains(t, p.typeOf(protoadapt.MessageV2Of(&oldOrder{})).ref.S, "oldOrder")
@@ -73,7 +79,9 @@ func TestOldMessagesKeepTheirTypes(t *testing.T) {
 	}
 }
 
-func TestFieldsThatMustBeThere(t *testing.T) {
+func TestFieldsThatMustBeThere(t *testing.T) { virtually(t, testFieldsThatMustBeThere) }
+
+func testFieldsThatMustBeThere(t *testing.T) {
 	for m, want := range map[proto.Message]bool{
 		text(""): false, &structpb.Struct{}: false, &descriptorpb.UninterpretedOption_NamePart{}: true,
 		&descriptorpb.UninterpretedOption{}: true, &descriptorpb.FileOptions{}: true,

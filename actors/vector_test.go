@@ -11,7 +11,9 @@ import (
 	"railyard/rma"
 )
 
-func TestVectoredOperationsByMessage(t *testing.T) {
+func TestVectoredOperationsByMessage(t *testing.T) { virtually(t, testVectoredOperationsByMessage) }
+
+func testVectoredOperationsByMessage(t *testing.T) {
 	a, b := node(t), node(t)
 	_, notified := b.inbox(t, "notified")
 	e, err := a.Connect(testContext(t), b.Address())

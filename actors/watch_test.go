@@ -81,7 +81,9 @@ func (w *watcher) nothing(t testing.TB) {
 	}
 }
 
-func TestTerminatedWhenTheActorStops(t *testing.T) {
+func TestTerminatedWhenTheActorStops(t *testing.T) { virtually(t, testTerminatedWhenTheActorStops) }
+
+func testTerminatedWhenTheActorStops(t *testing.T) {
 	a := node(t)
 	b := node(t, func(c *Config) { *c = loopback(2) })
 	for i, address := range []string{b.Address(), b.manager().Listening()[1].Address} {
@@ -100,7 +102,9 @@ func TestTerminatedWhenTheActorStops(t *testing.T) {
 	}
 }
 
-func TestTerminatedForActorsThatAreNotThere(t *testing.T) {
+func TestTerminatedForActorsThatAreNotThere(t *testing.T) { virtually(t, testTerminatedForActorsThatAreNotThere) }
+
+func testTerminatedForActorsThatAreNotThere(t *testing.T) {
 	a, b := node(t), node(t)
 	w := newWatcher(a)
 	w.order(t, b.at("nobody"), false)
@@ -109,7 +113,9 @@ func TestTerminatedForActorsThatAreNotThere(t *testing.T) {
 }
 
 // Actors of two peers may have one name, and one watcher.
-func TestOneNameAtTwoPeers(t *testing.T) {
+func TestOneNameAtTwoPeers(t *testing.T) { virtually(t, testOneNameAtTwoPeers) }
+
+func testOneNameAtTwoPeers(t *testing.T) {
 	a, b, c := node(t), node(t), node(t)
 	w := newWatcher(a)
 	for _, n := range []testNode{b, c} {
@@ -126,7 +132,9 @@ func TestOneNameAtTwoPeers(t *testing.T) {
 	w.nothing(t)
 }
 
-func TestUnwatch(t *testing.T) {
+func TestUnwatch(t *testing.T) { virtually(t, testUnwatch) }
+
+func testUnwatch(t *testing.T) {
 	a, b := node(t), node(t)
 	watched, _ := b.inbox(t, "watched")
 	w, still := newWatcher(a), newWatcher(a)
@@ -141,7 +149,9 @@ func TestUnwatch(t *testing.T) {
 	w.nothing(t)
 }
 
-func TestTerminatedWhenTheNodeShutsDown(t *testing.T) {
+func TestTerminatedWhenTheNodeShutsDown(t *testing.T) { virtually(t, testTerminatedWhenTheNodeShutsDown) }
+
+func testTerminatedWhenTheNodeShutsDown(t *testing.T) {
 	// A goodbye may be lost with its rail: then the outage tells.
 	a, b := node(t, func(c *Config) { c.OutageLimit = 5 * time.Second }), node(t)
 	b.inbox(t, "one")
@@ -192,7 +202,9 @@ func TestTheEndOfAPeerThatIsKilled(t *testing.T) {
 }
 
 // A request that comes back because its endpoint has ended, and the end itself, answer a future once between them.
-func TestAFutureIsAnsweredOnce(t *testing.T) {
+func TestAFutureIsAnsweredOnce(t *testing.T) { virtually(t, testAFutureIsAnsweredOnce) }
+
+func testAFutureIsAnsweredOnce(t *testing.T) {
 	a, b := node(t), node(t)
 	e, err := a.Connect(testContext(t), b.Address())
 	require.NoError(t, err)
@@ -221,7 +233,9 @@ func (c *counting) SendSystemMessage(*actor.PID, any) {}
 func (c *counting) Stop(*actor.PID)                   {}
 
 // A Watch that finds no peer is answered when that is certain.
-func TestTerminatedWhenThereIsNoPeer(t *testing.T) {
+func TestTerminatedWhenThereIsNoPeer(t *testing.T) { virtually(t, testTerminatedWhenThereIsNoPeer) }
+
+func testTerminatedWhenThereIsNoPeer(t *testing.T) {
 	a := node(t, func(c *Config) { c.OutageLimit = 300 * time.Millisecond })
 	who := actor.NewPID("127.0.0.1:1", "x")
 	w := newWatcher(a)
@@ -236,7 +250,9 @@ func TestTerminatedWhenThereIsNoPeer(t *testing.T) {
 }
 
 // Actors that are watched from a peer forget its watchers with it.
-func TestWatchersOfAPeerThatIsGone(t *testing.T) {
+func TestWatchersOfAPeerThatIsGone(t *testing.T) { virtually(t, testWatchersOfAPeerThatIsGone) }
+
+func testWatchersOfAPeerThatIsGone(t *testing.T) {
 	a, b := node(t), node(t)
 	unwatched := make(chan *actor.PID, 16)
 	_, err := b.sys.Root.SpawnNamed(actor.PropsFromFunc(func(actor.Context) {},
@@ -265,7 +281,9 @@ func (s spying) PostSystemMessage(m any) {
 
 // Watchers and futures that have ended are swept out of the tables, so that these stay in
 // proportion.
-func TestTablesAreSwept(t *testing.T) {
+func TestTablesAreSwept(t *testing.T) { virtually(t, testTablesAreSwept) }
+
+func testTablesAreSwept(t *testing.T) {
 	const many = 4 * watch.MinSweep
 	a, b := node(t), node(t)
 	b.inbox(t, "watched")

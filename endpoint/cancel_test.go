@@ -60,9 +60,9 @@ var outages = []struct {
 
 // If the peer is unreachable, Cancel releases the source buffer at its deadline and reports that the outcome is unknown.
 func TestCancelWithoutAnyRailReportsUnknownOutcome(t *testing.T) {
-	allStreams(t, func(t *testing.T, kind string) {
+	overKinds(t, func(t *testing.T, kind string) {
 		for _, outage := range outages {
-			t.Run(outage.name, func(t *testing.T) {
+			runOver(t, kind, outage.name, func(t *testing.T) {
 				bd := newBed(t, kind, bedSpec{})
 				op, region, source := startStuckPut(bd, outage.cut)
 				ctx, done := context.WithTimeout(context.Background(), 100*time.Millisecond)
@@ -97,7 +97,7 @@ func TestCancelWithoutAnyRailReportsUnknownOutcome(t *testing.T) {
 				bd.nobodyDown()
 			})
 		}
-	})
+	}, mainKinds, streamKinds)
 }
 
 // A put that no rail has started to send is canceled at once, even if all rails are down.
@@ -142,9 +142,9 @@ func TestCancelByContextReturnsWithinCancelWait(t *testing.T) {
 
 // Revoke is local. It does not wait for the peer, and data that is still in the network never lands.
 func TestRevokeWithoutAnyRailBlocksLateWrites(t *testing.T) {
-	allStreams(t, func(t *testing.T, kind string) {
+	overKinds(t, func(t *testing.T, kind string) {
 		for _, outage := range outages {
-			t.Run(outage.name, func(t *testing.T) {
+			runOver(t, kind, outage.name, func(t *testing.T) {
 				bd := newBed(t, kind, bedSpec{})
 				op, region, source := startStuckPut(bd, outage.cut)
 				within(t, soon, "Revoke is local", func() { require.NoError(t, region.Revoke()) })
@@ -161,5 +161,5 @@ func TestRevokeWithoutAnyRailBlocksLateWrites(t *testing.T) {
 				bd.nobodyDown()
 			})
 		}
-	})
+	}, mainKinds, streamKinds)
 }

@@ -82,19 +82,20 @@ func faultOnce(t *testing.T, bd *bed, d damage, role string) {
 }
 
 func TestBadMemoryFailsOneOperation(t *testing.T) {
-	allKinds(t, func(t *testing.T, kind string) {
+	overKinds(t, func(t *testing.T, kind string) {
 		for _, checksums := range []bool{false, true} {
-			t.Run(fmt.Sprint("checksums=", checksums), func(t *testing.T) {
+			runOver(t, kind, fmt.Sprint("checksums=", checksums), func(t *testing.T) {
 				bd := newBed(t, kind, bedSpec{both: func(c *Config) { c.Health, c.Checksums = patientHealth, checksums }})
 				for _, role := range []string{"put target", "get source", "get destination", "put source"} {
 					for _, d := range damages {
-						t.Run(role+"/"+d.name, func(t *testing.T) { faultOnce(t, bd, d, role) })
+						t.Log(role, d.name)
+						faultOnce(t, bd, d, role)
 					}
 				}
 				bd.nobodyDown()
 			})
 		}
-	})
+	}, mainKinds, streamKinds, cardKinds)
 }
 
 func TestAnOldPeerSeesAFaultAsAnInternalError(t *testing.T) {

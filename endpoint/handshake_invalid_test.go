@@ -166,9 +166,9 @@ func (m *Manager) pendingHandshakes() int { return m.server.Stats().Pending }
 
 // A node with a different secret, or none, gets no reply, and its Connect fails.
 func TestWrongSecretGetsNoReply(t *testing.T) {
-	bothKinds(t, func(t *testing.T, kind string) {
+	overKinds(t, func(t *testing.T, kind string) {
 		for name, secret := range map[string][]byte{"another": []byte("another secret of a node"), "none": nil} {
-			t.Run(name, func(t *testing.T) {
+			runOver(t, kind, name, func(t *testing.T) {
 				g := newGround(t, kind, 1)
 				logs, observe := observed()
 				b := launch(t, g, g.far, observe, func(c *Config) { c.Secret = []byte("the secret of all nodes") })
@@ -184,7 +184,7 @@ func TestWrongSecretGetsNoReply(t *testing.T) {
 				require.Zero(t, b.witness.upCount())
 			})
 		}
-	})
+	}, mainKinds)
 }
 
 func (w *witness) upCount() int {

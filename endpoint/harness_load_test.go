@@ -292,7 +292,7 @@ func startTalk(t testing.TB, from, to *peer, spec talkSpec) *talk {
 		spec.large = 300 << 10 / scale
 	}
 	if spec.pause == 0 {
-		spec.pause = breath
+		spec.pause = defaultPause()
 	}
 	tk := &talk{t: t, from: from, to: to, route: from.Route(to.Address()), stopping: make(chan struct{}),
 		sent: make([]atomic.Uint64, spec.targets), prefix: "from " + from.Address() + " ", pause: spec.pause, large: spec.large}

@@ -57,7 +57,7 @@ func startPuts(t testing.TB, e *Endpoint, to *peer, spec putSpec) *puts {
 		spec.largest = 3 << 19 / scale
 	}
 	if spec.pause == 0 {
-		spec.pause = breath
+		spec.pause = defaultPause()
 	}
 	p := &puts{t: t, e: e, to: to, stopping: make(chan struct{}), pause: spec.pause}
 	p.sizes = func(rnd *rand.Rand) int {

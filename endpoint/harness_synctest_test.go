@@ -34,16 +34,20 @@ func virtually(t *testing.T, test func(t *testing.T)) {
 	})
 }
 
+// inBubble reports whether the clock is synctest's, which starts in 2000.
+func inBubble() bool { return time.Now().Year() == 2000 }
+
+// defaultPause returns the pause after each step of a load. Without one, a load would stop virtual time.
+func defaultPause() time.Duration {
+	if inBubble() {
+		return 5 * time.Millisecond
+	}
+	return breath
+}
+
 // virtualBed is newBed for use inside virtually.
 func virtualBed(t *testing.T, spec bedSpec) *bed {
 	t.Helper()
-	given := spec.both
-	spec.both = func(c *Config) {
-		c.Links = noLinks
-		if given != nil {
-			given(c)
-		}
-	}
 	bd := newBed(t, railtest.KindPipe, spec)
 	synctest.Wait() // for the events and first heartbeats
 	return bd

@@ -11,7 +11,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -22,6 +21,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/internal/raced"
+	"railyard/internal/testenv"
 	"railyard/rail"
 	"railyard/rail/railtest"
 	"railyard/rail/tcp"
@@ -53,15 +53,8 @@ func fewer(times int) int {
 	return times
 }
 
-// seeded returns a random source for a test, and logs the RAILYARD_SEED that reproduces it.
-func seeded(t testing.TB) *rand.Rand {
-	seed := rand.Uint64()
-	if s, err := strconv.ParseUint(os.Getenv("RAILYARD_SEED"), 10, 64); err == nil {
-		seed = s
-	}
-	t.Logf("RAILYARD_SEED=%d", seed)
-	return rand.New(rand.NewPCG(seed, 1))
-}
+// seeded returns a random source for a test, from the seed of this run.
+func seeded(t testing.TB) *rand.Rand { return rand.New(rand.NewPCG(testenv.Seed(t), 1)) }
 
 const (
 	// kindTLS is TCP with TLS on every rail.
@@ -87,19 +80,34 @@ var (
 	grounds = map[string]func(t testing.TB, g *ground, rails int){}
 )
 
-// bothKinds runs a test over the in-memory pipe and over TCP, in parallel with other tests.
+// bothKinds runs a test over the in-memory pipe in virtual time, and over TCP, in parallel with other tests.
 func bothKinds(t *testing.T, test func(t *testing.T, kind string)) {
-	overKinds(t, test, mainKinds)
+	overKinds(t, pipesInVirtualTime(test), mainKinds)
 }
 
 // allStreams is bothKinds plus TLS. It is for tests that slow puts down, since a cable's rate limit does not apply to simulated HCAs.
 func allStreams(t *testing.T, test func(t *testing.T, kind string)) {
-	overKinds(t, test, mainKinds, streamKinds)
+	overKinds(t, pipesInVirtualTime(test), mainKinds, streamKinds)
 }
 
 // allKinds is allStreams plus simulated HCAs.
 func allKinds(t *testing.T, test func(t *testing.T, kind string)) {
-	overKinds(t, test, mainKinds, streamKinds, cardKinds)
+	overKinds(t, pipesInVirtualTime(test), mainKinds, streamKinds, cardKinds)
+}
+
+func pipesInVirtualTime(test func(t *testing.T, kind string)) func(t *testing.T, kind string) {
+	return func(t *testing.T, kind string) {
+		if kind == railtest.KindPipe {
+			virtually(t, func(t *testing.T) { test(t, kind) })
+			return
+		}
+		test(t, kind)
+	}
+}
+
+// runOver is t.Run, in virtual time if the kind is the pipe. A bubble cannot have subtests, so its caller uses overKinds itself.
+func runOver(t *testing.T, kind, name string, test func(t *testing.T)) bool {
+	return t.Run(name, func(t *testing.T) { pipesInVirtualTime(func(t *testing.T, _ string) { test(t) })(t, kind) })
 }
 
 func overKinds(t *testing.T, test func(t *testing.T, kind string), kinds ...[]string) {
@@ -268,6 +276,9 @@ func launch(t testing.TB, g *ground, bindings []rail.Binding, changes ...func(*C
 	}), actor.WithDeadLetterThrottleInterval(time.Millisecond)) // the throttle's goroutine outlives the system by this interval
 	p.cfg = Config{System: p.system, Host: p.witness, Kinds: g.kinds, Bindings: bindings, Logger: testLogger(),
 		Events: rail.NewEvents(), OutageLimit: patience, TLS: g.tls, RequireTLS: g.tls != nil}
+	if inBubble() {
+		p.cfg.Links = noLinks
+	}
 	for _, change := range changes {
 		if change != nil {
 			change(&p.cfg)

@@ -241,14 +241,14 @@ func TestPeerShutdownFinishesAcceptedWorkAndFailsTheRest(t *testing.T) {
 
 // Two nodes that connect to each other at the same time end up with one session, and lose nothing.
 func TestSimultaneousConnectsYieldOneSession(t *testing.T) {
-	allKinds(t, func(t *testing.T, kind string) {
+	overKinds(t, func(t *testing.T, kind string) {
 		for round := range fewer(50) {
-			ok := t.Run(fmt.Sprint("round", round), func(t *testing.T) { connectBoth(t, kind) })
+			ok := runOver(t, kind, fmt.Sprint("round", round), func(t *testing.T) { connectBoth(t, kind) })
 			if !ok {
 				return
 			}
 		}
-	})
+	}, mainKinds, streamKinds, cardKinds)
 }
 
 func connectBoth(t *testing.T, kind string) {

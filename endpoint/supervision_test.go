@@ -184,13 +184,13 @@ func TestCustomPolicyDecidesWhatHappensToARail(t *testing.T) {
 			})
 		}
 	}
-	bothKinds(t, func(t *testing.T, kind string) {
+	overKinds(t, func(t *testing.T, kind string) {
 		bedOf := func(t *testing.T, a supervision.Action) *bed {
 			bd := newBed(t, kind, bedSpec{both: func(c *Config) { c.Health = patientHealth }, a: always(a)})
 			bd.b.drain = 100 * time.Millisecond // a's endpoint may end, and then acknowledges nothing more
 			return bd
 		}
-		t.Run("stop", func(t *testing.T) {
+		runOver(t, kind, "stop", func(t *testing.T) {
 			bd := bedOf(t, supervision.Stop)
 			bd.cables[1].Reset()
 			eventually(t, "the rail is given up", func() (bool, any) { return len(bd.a.events.of(rail.RailGaveUp)) == 1, nil })
@@ -201,7 +201,7 @@ func TestCustomPolicyDecidesWhatHappensToARail(t *testing.T) {
 			within(t, soon, "without a rail left the endpoint ends", func() { <-bd.ab.Done() })
 			require.ErrorIs(t, bd.ab.Err(), rma.ErrEndpointDown)
 		})
-		t.Run("reroute", func(t *testing.T) {
+		runOver(t, kind, "reroute", func(t *testing.T) {
 			bd := bedOf(t, supervision.Reroute)
 			bd.cables[1].Reset()
 			eventually(t, "the rail is down", func() (bool, any) { return len(bd.a.events.of(rail.RailDown)) == 1, nil })
@@ -214,7 +214,7 @@ func TestCustomPolicyDecidesWhatHappensToARail(t *testing.T) {
 			}
 			bd.nobodyDown()
 		})
-		t.Run("escalate", func(t *testing.T) {
+		runOver(t, kind, "escalate", func(t *testing.T) {
 			bd := bedOf(t, supervision.Escalate)
 			bd.cables[1].Reset()
 			within(t, soon, "the endpoint ends", func() { <-bd.ab.Done() })
@@ -222,7 +222,7 @@ func TestCustomPolicyDecidesWhatHappensToARail(t *testing.T) {
 			var f *supervision.Failure
 			require.ErrorAs(t, bd.ab.Err(), &f)
 		})
-	})
+	}, mainKinds)
 }
 
 // requireRailsWork exercises the remaining rails. A flush uses every rail that is believed to be up.

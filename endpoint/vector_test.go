@@ -27,10 +27,10 @@ func scattered(random *rand.Rand, count, largest int) (pieces []rma.Piece, image
 }
 
 func TestVectoredPutsAndGets(t *testing.T) {
-	allKinds(t, func(t *testing.T, kind string) {
+	overKinds(t, func(t *testing.T, kind string) {
 		random := seeded(t)
 		for _, checksums := range []bool{false, true} {
-			t.Run(fmt.Sprint("checksums=", checksums), func(t *testing.T) {
+			runOver(t, kind, fmt.Sprint("checksums=", checksums), func(t *testing.T) {
 				bd := newBed(t, kind, bedSpec{both: func(c *Config) { c.Health, c.Checksums = patientHealth, checksums }})
 				many := 16384 / (scale * scale * scale)
 				for _, shape := range [][2]int{{0, 1}, {1, 100}, {3, 100}, {many, 40}, {200 / scale, 9000}, {8, 600 << 10 / scale}} {
@@ -48,7 +48,7 @@ func TestVectoredPutsAndGets(t *testing.T) {
 				}
 			})
 		}
-	})
+	}, mainKinds, streamKinds, cardKinds)
 }
 
 // startVaried starts a put or get of all of buf. Depending on the round it is vectored, and its memory is registered, so that an HCA

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"railyard/actors"
+	"railyard/internal/testenv"
 	"railyard/rail/railtest"
 	"railyard/rail/verbs"
 	"railyard/rma"
@@ -172,9 +173,7 @@ func TestCancelAndRevokeLandNoLateByte(t *testing.T) {
 				d.set(t, "jitter_us", 1000)
 				d.set(t, "packet_us", 20)
 			}
-			seed := rand.Uint64()
-			t.Log("seed", seed)
-			r := &cancelRounds{pair: connect(t, actors.Config{Policy: redial}, 2), random: rand.New(rand.NewPCG(seed, 0)),
+			r := &cancelRounds{pair: connect(t, actors.Config{Policy: redial}, 2), random: rand.New(rand.NewPCG(testenv.Seed(t), 0)),
 				memory: make([]byte, 2*roundSize)}
 			for range rounds {
 				r.round()

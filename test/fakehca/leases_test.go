@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/actors"
+	"railyard/internal/testenv"
 	"railyard/rma"
 )
 
@@ -27,6 +28,7 @@ type leaseRun struct {
 	pool   *actors.Pool
 	leases atomic.Int64
 	stop   func()
+	random *rand.Rand // of the test's goroutine
 
 	mu sync.Mutex
 	// lost holds the zeroed memory of buffers whose Release returned rma.ErrStillMapped. The pool never reuses it.
@@ -39,7 +41,7 @@ func startLeaseRun(t *testing.T, cfg actors.Config) *leaseRun {
 		d.set(t, "packet_us", 20)
 		d.set(t, "window_tags", 3)
 	}
-	r := &leaseRun{pair: connect(t, cfg, 2)}
+	r := &leaseRun{pair: connect(t, cfg, 2), random: rand.New(rand.NewPCG(testenv.Seed(t), 0))}
 	r.pool = r.b.newPool(t, 256*mib) // a failed device takes buffers out of use
 	sink, bulk := r.a.Ref(r.a.register(t, make([]byte, 2*mib), readWrite)), make([]byte, 2*mib)
 	running, cancel := context.WithCancel(context.Background())
@@ -62,19 +64,20 @@ func startLeaseRun(t *testing.T, cfg actors.Config) *leaseRun {
 	for range 4 {
 		local, err := r.a.Alloc(512 * kib)
 		require.NoError(t, err)
-		repeat(func(ctx context.Context) error { return r.useOnce(ctx, local[:16*kib+rand.N(496*kib)]) })
+		random := rand.New(rand.NewPCG(r.random.Uint64(), 0))
+		repeat(func(ctx context.Context) error { return r.useOnce(ctx, random, local[:16*kib+random.IntN(496*kib)]) })
 	}
 	return r
 }
 
 // useOnce puts to a new buffer or gets from it. A late write of an earlier lease shows as a byte of another value.
-func (r *leaseRun) useOnce(ctx context.Context, local []byte) error {
+func (r *leaseRun) useOnce(ctx context.Context, random *rand.Rand, local []byte) error {
 	buf, err := r.pool.Lease(ctx, len(local), readWrite)
 	if err != nil {
 		return err
 	}
-	value := byte(1 + rand.N(255))
-	if rand.N(2) == 0 {
+	value := byte(1 + random.IntN(255))
+	if random.IntN(2) == 0 {
 		copy(local, filled(len(local), value))
 		err = r.a.Put(ctx, buf.Ref(), 0, local)
 	} else {
@@ -122,8 +125,8 @@ func TestLeasesLoseNoRail(t *testing.T) {
 	written, read := device(1).since("written_bytes"), device(0).since("read_bytes")
 	r := startLeaseRun(t, actors.Config{Policy: redial, Health: steady.Health})
 	for range rounds {
-		resume := device(rand.N(4)).set(t, "firmware_hung", 1)
-		time.Sleep(rand.N(30 * time.Millisecond)) // the length of the pause
+		resume := device(r.random.IntN(4)).set(t, "firmware_hung", 1)
+		time.Sleep(time.Duration(r.random.IntN(30_000)) * time.Microsecond) // the length of the pause
 		resume()
 		r.awaitLeases(25)
 		require.Zero(t, r.restarts(), "a rail was lost without a device fault")
@@ -144,11 +147,11 @@ func TestLeasesLandNoLateByteWhileCommandsFail(t *testing.T) {
 	}
 	r := startLeaseRun(t, actors.Config{Policy: redial})
 	for range rounds {
-		d := device(1 + 2*rand.N(2))
+		d := device(1 + 2*r.random.IntN(2))
 		r.awaitRails(2)
 		restarts, written := r.restarts(), d.since("written_bytes")
 		eventually(t, d.name()+" is writing", func() bool { return written() > 0 })
-		repair := d.set(t, "firmware_errno", int64([]syscall.Errno{syscall.ETIMEDOUT, syscall.EIO}[rand.N(2)]))
+		repair := d.set(t, "firmware_errno", int64([]syscall.Errno{syscall.ETIMEDOUT, syscall.EIO}[r.random.IntN(2)]))
 		resume := d.set(t, "nic_hung", 1)
 		eventually(t, "the rail has failed", func() bool { return r.restarts() > restarts })
 		time.Sleep(time.Second) // the length of the fault, in which puts that must wait could complete
