@@ -8,7 +8,9 @@ import (
 	"railyard/endpoint"
 )
 
-func TestAnotherNodeDecodesAnEncodedMessage(t *testing.T) { virtually(t, testAnotherNodeDecodesAnEncodedMessage) }
+func TestAnotherNodeDecodesAnEncodedMessage(t *testing.T) {
+	virtually(t, testAnotherNodeDecodesAnEncodedMessage)
+}
 
 func testAnotherNodeDecodesAnEncodedMessage(t *testing.T) {
 	register := func(c *Config) { c.JSONTypes = map[string]any{"order": &order{}} }
@@ -37,7 +39,9 @@ func testAnotherNodeDecodesAnEncodedMessage(t *testing.T) {
 	require.ErrorIs(t, err, ErrUnknownType)
 }
 
-func TestANodeKnowsItsSystemItsAddressAndItsEnd(t *testing.T) { virtually(t, testANodeKnowsItsSystemItsAddressAndItsEnd) }
+func TestANodeKnowsItsSystemItsAddressAndItsEnd(t *testing.T) {
+	virtually(t, testANodeKnowsItsSystemItsAddressAndItsEnd)
+}
 
 func testANodeKnowsItsSystemItsAddressAndItsEnd(t *testing.T) {
 	system := quietSystem()

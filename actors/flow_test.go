@@ -208,7 +208,9 @@ func testManySlowActors(t *testing.T) {
 
 // Two actors that send to each other from inside Receive, more than both windows hold: each Send waits, some messages become
 // dead letters that say why, and then both go on.
-func TestFloodsFromReceiveDoNotDeadlock(t *testing.T) { virtually(t, testFloodsFromReceiveDoNotDeadlock) }
+func TestFloodsFromReceiveDoNotDeadlock(t *testing.T) {
+	virtually(t, testFloodsFromReceiveDoNotDeadlock)
+}
 
 func testFloodsFromReceiveDoNotDeadlock(t *testing.T) {
 	const rounds = 100

@@ -238,7 +238,9 @@ func testMailboxBeforeOneThatIsFull(t *testing.T) {
 }
 
 // Whoever listens to dead letters may panic: that costs the message that it was told of, and none of those that came with it.
-func TestAPanicAboutARefusalCostsOneMessage(t *testing.T) { virtually(t, testAPanicAboutARefusalCostsOneMessage) }
+func TestAPanicAboutARefusalCostsOneMessage(t *testing.T) {
+	virtually(t, testAPanicAboutARefusalCostsOneMessage)
+}
 
 func testAPanicAboutARefusalCostsOneMessage(t *testing.T) {
 	a, b := node(t), node(t)

@@ -149,7 +149,9 @@ func testImplicitConnect(t *testing.T) {
 	require.Equal(t, "hello", textOf(t, res))
 }
 
-func TestPIDsWithOurOwnAddressesAreLocal(t *testing.T) { virtually(t, testPIDsWithOurOwnAddressesAreLocal) }
+func TestPIDsWithOurOwnAddressesAreLocal(t *testing.T) {
+	virtually(t, testPIDsWithOurOwnAddressesAreLocal)
+}
 
 func testPIDsWithOurOwnAddressesAreLocal(t *testing.T) {
 	a := node(t, func(c *Config) { *c = loopback(2) })
@@ -199,7 +201,9 @@ func TestActorsSpawnedBeforeStart(t *testing.T) {
 	require.Equal(t, "echo", m.Who.GetId())
 }
 
-func TestTwoNodesConnectToEachOtherAtOnce(t *testing.T) { virtually(t, testTwoNodesConnectToEachOtherAtOnce) }
+func TestTwoNodesConnectToEachOtherAtOnce(t *testing.T) {
+	virtually(t, testTwoNodesConnectToEachOtherAtOnce)
+}
 
 func testTwoNodesConnectToEachOtherAtOnce(t *testing.T) {
 	for round := range 5 {
@@ -227,7 +231,9 @@ func testTwoNodesConnectToEachOtherAtOnce(t *testing.T) {
 }
 
 // What protoactor's own remote fails at with its default settings.
-func TestManyLargeMessagesAtDefaultSettings(t *testing.T) { virtually(t, testManyLargeMessagesAtDefaultSettings) }
+func TestManyLargeMessagesAtDefaultSettings(t *testing.T) {
+	virtually(t, testManyLargeMessagesAtDefaultSettings)
+}
 
 func testManyLargeMessagesAtDefaultSettings(t *testing.T) {
 	const count, size = 32, 1 << 20
@@ -352,7 +358,9 @@ func testAFullWindow(t *testing.T) {
 }
 
 // A node forgets addresses that lead nowhere. A PID remembers its process, which works all the same, and a watch by it ends as any other.
-func TestAPIDOutlivesWhatTheNodeRemembers(t *testing.T) { virtually(t, testAPIDOutlivesWhatTheNodeRemembers) }
+func TestAPIDOutlivesWhatTheNodeRemembers(t *testing.T) {
+	virtually(t, testAPIDOutlivesWhatTheNodeRemembers)
+}
 
 func testAPIDOutlivesWhatTheNodeRemembers(t *testing.T) {
 	a, b := node(t), node(t)

@@ -193,7 +193,9 @@ type panicking struct{ actor.Mailbox }
 
 func (panicking) PostUserMessage(any) { panic("a bug in a mailbox") }
 
-func TestWindowComesBackWhateverBecomesOfAMessage(t *testing.T) { virtually(t, testWindowComesBackWhateverBecomesOfAMessage) }
+func TestWindowComesBackWhateverBecomesOfAMessage(t *testing.T) {
+	virtually(t, testWindowComesBackWhateverBecomesOfAMessage)
+}
 
 func testWindowComesBackWhateverBecomesOfAMessage(t *testing.T) {
 	const size = 64 << 10

@@ -13,7 +13,9 @@ import (
 )
 
 // An activator of v0.2.0 answers a cancel as a request for an unknown kind. The caller then stops an unnamed actor itself.
-func TestFailedSpawnIsUndoneAtAPeerThatCannotCancel(t *testing.T) { virtually(t, testFailedSpawnIsUndoneAtAPeerThatCannotCancel) }
+func TestFailedSpawnIsUndoneAtAPeerThatCannotCancel(t *testing.T) {
+	virtually(t, testFailedSpawnIsUndoneAtAPeerThatCannotCancel)
+}
 
 func testFailedSpawnIsUndoneAtAPeerThatCannotCancel(t *testing.T) {
 	for name, stopped := range map[string]bool{"": true, "named": false} {

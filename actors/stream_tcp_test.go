@@ -19,7 +19,9 @@ import (
 
 // These tests hold streams to what programs expect of a TCP connection.
 
-func TestDialsBeyondTheBacklogWaitForAccept(t *testing.T) { virtually(t, testDialsBeyondTheBacklogWaitForAccept) }
+func TestDialsBeyondTheBacklogWaitForAccept(t *testing.T) {
+	virtually(t, testDialsBeyondTheBacklogWaitForAccept)
+}
 
 func testDialsBeyondTheBacklogWaitForAccept(t *testing.T) {
 	a, b := node(t, func(c *Config) { c.SendWait = time.Minute }), node(t)
@@ -105,7 +107,9 @@ func TestAWriteThatTimesOutInAnOutageCanBeResumed(t *testing.T) {
 	transfer(t, near, far, DefaultStreamWindow)
 }
 
-func TestWrittenBytesSurviveEveryWayOfClosing(t *testing.T) { virtually(t, testWrittenBytesSurviveEveryWayOfClosing) }
+func TestWrittenBytesSurviveEveryWayOfClosing(t *testing.T) {
+	virtually(t, testWrittenBytesSurviveEveryWayOfClosing)
+}
 
 func testWrittenBytesSurviveEveryWayOfClosing(t *testing.T) {
 	closeWrite := func(c net.Conn, _ testNode) error { return c.(interface{ CloseWrite() error }).CloseWrite() }

@@ -102,7 +102,9 @@ func testTerminatedWhenTheActorStops(t *testing.T) {
 	}
 }
 
-func TestTerminatedForActorsThatAreNotThere(t *testing.T) { virtually(t, testTerminatedForActorsThatAreNotThere) }
+func TestTerminatedForActorsThatAreNotThere(t *testing.T) {
+	virtually(t, testTerminatedForActorsThatAreNotThere)
+}
 
 func testTerminatedForActorsThatAreNotThere(t *testing.T) {
 	a, b := node(t), node(t)
@@ -149,7 +151,9 @@ func testUnwatch(t *testing.T) {
 	w.nothing(t)
 }
 
-func TestTerminatedWhenTheNodeShutsDown(t *testing.T) { virtually(t, testTerminatedWhenTheNodeShutsDown) }
+func TestTerminatedWhenTheNodeShutsDown(t *testing.T) {
+	virtually(t, testTerminatedWhenTheNodeShutsDown)
+}
 
 func testTerminatedWhenTheNodeShutsDown(t *testing.T) {
 	// A goodbye may be lost with its rail: then the outage tells.
