@@ -19,7 +19,7 @@ func TestRowsAreWhole(t *testing.T) {
 		seen[r.Load] = true
 		assert.NotEmpty(t, r.Bars, r.Load)
 		for _, b := range r.Bars {
-			assert.Contains(t, append([]string{bars.UCX, bars.UCXErrors}, contenders...), b.Against.Contender, r.Load)
+			assert.Contains(t, append([]string{bars.UCX, bars.UCXErrors, bars.Reference}, contenders...), b.Against.Contender, r.Load)
 		}
 	}
 }

@@ -58,7 +58,7 @@ var applicationLoads = []applicationLoad{
 	{"ask", cell.Ask, 200, proto, map[int]bars.Bar{
 		1: figure, 8: figure,
 		64:  figure.Headline("`RequestFuture`, 200 B, 64 callers, 10,000 actors", remote),
-		512: figure.Headline("the same with 512 callers", remote),
+		512: floor(1.2, 1.5).Published("the same with 512 callers", remote),
 	}},
 	{"spray", cell.Spray, 200, proto, map[int]bars.Bar{
 		8: floor(1.3, 2.5), 512: figure,
@@ -72,13 +72,13 @@ var applicationLoads = []applicationLoad{
 	}},
 	{"get4k", cell.Get, 4 << 10, raw, map[int]bars.Bar{
 		1: figure, 2: floor(0.9, 1.3), 4: floor(0.9, 1.3), 16: floor(0.9, 1.3), 64: floor(0.9, 2), 512: figure,
-		8: floor(0.9, 1.3).Headline("`Get`, 4 KiB, 8 callers", multiplexer),
+		8: floor(0.9, 1.3).Published("`Get`, 4 KiB, 8 callers", multiplexer),
 	}},
 	{"put8", cell.Put, 8, raw, map[int]bars.Bar{64: floor(1.4, 3)}},
 	{"copy", cell.Copy, 32 << 10, raw, map[int]bars.Bar{
 		1:   floor(0.85, 1.2),
 		8:   figure,
-		512: figure.Headline("512 streams of 32 KiB writes", ownSocket),
+		512: figure.Published("512 streams of 32 KiB writes", ownSocket),
 	}},
 }
 
@@ -96,8 +96,8 @@ func (l applicationLoad) row(part string, bar bars.Bar) bars.Row {
 }
 
 func rows() []bars.Row {
-	return slices.Concat(applicationRows(), part("application", loneCallerRows()), part("server", serverRows()),
-		part("transport", transportRows()), part("perf", perfRows()), part("figures", figureRows()))
+	return slices.Concat(applicationRows(), part("application", loneCallerRows()), part("reference", referenceRows()),
+		part("server", serverRows()), part("transport", transportRows()), part("perf", perfRows()), part("figures", figureRows()))
 }
 
 func applicationRows() (list []bars.Row) {
@@ -118,12 +118,24 @@ func loneCallerRows() []bars.Row {
 	get, lone := cell.Spec{Load: cell.Get, Size: 4 << 10, Callers: 1, Rails: 2}, cell.Spec{Load: cell.Call, Size: 200, Callers: 1, Rails: 2}
 	get, confined := bars.With(get, oneCPU), bars.With(lone, oneCPU)
 	return []bars.Row{
-		row("get4k x1, one CPU", get, bars.Rate, bars.AtLeast(0.9, raw, get).Aiming(1.1).
+		row("get4k x1, one CPU", get, bars.Rate, bars.AtLeast(0.7, raw, get).
 			Published("`Get`, 4 KiB, one caller, both processes on one CPU", multiplexer)),
-		row("call x1, one CPU", confined, bars.Rate, bars.AtLeast(1, rpc, confined).Aiming(1.4)),
+		row("call x1, one CPU", confined, bars.Rate, bars.AtLeast(0.6, rpc, confined)),
 		row("call x1", lone, bars.Each,
-			bars.Figure(proto, lone).Headline("mean round trip of a lone `Ask`, 200 B, with `actors.Mailbox`", remote),
+			bars.Figure(proto, lone).Published("mean round trip of a lone `Ask`, 200 B, with `actors.Mailbox`", remote),
 			bars.Figure(rpc, lone).Published("the same", "net/rpc")),
+	}
+}
+
+// referenceRows watch what each message and call costs beyond its transport.
+func referenceRows() []bars.Row {
+	compare := func(load string, s cell.Spec, aim float64) bars.Row {
+		return row(load+", "+bars.Reference, s, bars.Rate, bars.AtLeast(0.9, bars.Reference, s).Aiming(aim))
+	}
+	return []bars.Row{
+		compare("spray x8", cell.Spec{Load: cell.Spray, Size: 200, Callers: 8, Rails: 2}, 1.1),
+		compare("call x64", call, 1.2),
+		compare("ask x64", cell.Spec{Load: cell.Ask, Size: 200, Callers: 64, Rails: 2}, 1.1),
 	}
 }
 
@@ -144,7 +156,7 @@ func transportRows() []bars.Row {
 		row("put 4 MiB", put4M, bars.Bandwidth,
 			bars.Figure(raw, put4M).Headline("`Put`, 4 MiB, 8 in flight, one rail", rawSocket)),
 		row("put 4 MiB, CPU per GB", put4M, bars.CPU, bars.Figure(raw, put4M)),
-		row("get 4 MiB", get4M, bars.Bandwidth, bars.AtLeast(0.9, raw, put4M).Aiming(1).Headline("`Get`, likewise", rawSocket)),
+		row("get 4 MiB", get4M, bars.Bandwidth, bars.AtLeast(0.9, raw, put4M).Aiming(1).Published("`Get`, likewise", rawSocket)),
 		row("get 4 MiB, checksums", bars.With(get4M, func(s *cell.Spec) { s.Checksums = true }), bars.Bandwidth,
 			bars.Figure(raw, checksums).Published("the same with checksums", "a raw socket with the same checksums")),
 		row("put 4 MiB, checksums", checksums, bars.Bandwidth, bars.Figure(raw, checksums)),

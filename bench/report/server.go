@@ -29,7 +29,7 @@ func serverRows() []bars.Row {
 			row("chatter", chatter, bars.PerCPU, bars.AtLeast(0.3, raw, chatter).Aiming(0.7).
 				Headline("CPU efficiency of 64 peers at 5 requests a second", ownSocket)),
 			row("fanin4k x64", fanIn4K, bars.Rate, bars.AtLeast(0.6, raw, fanIn4K).Aiming(1).
-				Headline("`Get`, 4 KiB, 64 peers with 4 callers", "a multiplexer for each")),
+				Published("`Get`, 4 KiB, 64 peers with 4 callers", "a multiplexer for each")),
 			row("fanin1m x32", fanIn1M, bars.Bandwidth, bars.Figure(raw, fanIn1M)),
 			row("call x64", call, bars.Rate,
 				bars.Figure(proto, call).Published("`Ask`, 200 B, 64 callers, with `actors.Mailbox`", remote),

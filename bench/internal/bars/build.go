@@ -12,6 +12,8 @@ import (
 const (
 	// Baseline is the contender "rails", built against the release or commit that --baseline names.
 	Baseline = "baseline"
+	// Reference is the same, built against this release. It stays fixed, so that small losses cannot add up over releases.
+	Reference = "v0.3.0"
 	// Perf is the command `railyard perf`.
 	Perf = "perf"
 	// UCX is ucx_perftest over TCP; UCXErrors is the same with peer error handling.
@@ -71,6 +73,8 @@ func (p Program) build(ctx context.Context, dir, baseline string) error {
 			err = compile(exec.CommandContext(ctx, "bash", "-c", buildPerf, "bash", filepath.Join(dir, name)))
 		case Baseline:
 			err = compile(exec.CommandContext(ctx, "bash", "-c", buildCommit, "bash", filepath.Join(dir, name), baseline))
+		case Reference:
+			err = compile(exec.CommandContext(ctx, "bash", "-c", buildCommit, "bash", filepath.Join(dir, name), Reference))
 		default:
 			err = Build(ctx, dir, []string{name})
 		}
