@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"railyard/actors"
+	"railyard/internal/testenv"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
 	"railyard/rail"
@@ -120,6 +121,7 @@ func TestMemoryThatCannotBePinnedIsCopiedAndCounted(t *testing.T) {
 
 // Root in a user namespace has CAP_IPC_LOCK, but the kernel holds it to RLIMIT_MEMLOCK. So it must leave half of that for connections.
 func TestMemlockLimitAppliesInAUserNamespace(t *testing.T) {
+	testenv.SkipIfEmulated(t, "clone cannot create a user namespace")
 	const inChild = "FAKEHCA_USER_NAMESPACE"
 	if os.Getenv(inChild) == "" {
 		root := []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Getuid(), Size: 1}}
