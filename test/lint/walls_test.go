@@ -2,6 +2,7 @@ package lint
 
 import (
 	"go/ast"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -188,7 +189,7 @@ func wallFor(s *source) (wall, bool) {
 
 func allowed(s *source, w wall, name string) bool {
 	if name == "testing" || strings.HasPrefix(name, "testing/") {
-		return s.dir() == "rail/railtest" || s.dir() == "actors/actorstest" || s.dir() == "internal/bubble"
+		return slices.Contains([]string{"rail/railtest", "actors/actorstest", "internal/bubble", "internal/testenv"}, s.dir())
 	}
 	if isStandard(name) {
 		return true
