@@ -109,10 +109,10 @@ func overShare(inFlight, cost, used, size, window uint64) bool {
 	return inFlight+cost+used > size && (inFlight > window/minShareDivisor || inFlight > 0 && size < window)
 }
 
-// park accepts a message that would have credit if neither node had a memory budget, and otherwise returns nil. It also does if the
-// target is stuck, or this node's own budget is used up. The caller queues the result.
-func (o *Outbox) park(now time.Duration, m *Message) *Accepted {
-	if o.control == nil || o.draining || o.stopped.Load() || o.stuck(now, m.Target.S) {
+// park accepts a message that would have credit if neither node had a memory budget, and otherwise returns nil. It also does if this
+// node's own budget is used up. The caller queues the result.
+func (o *Outbox) park(m *Message) *Accepted {
+	if o.control == nil || o.draining || o.stopped.Load() {
 		return nil
 	}
 	window, cost := o.s.PeerWindow(), m.Cost()
@@ -136,7 +136,7 @@ const (
 	stuckUnreported = 30 * time.Second
 )
 
-// stuck reports whether a target is stuck. During an outage that cannot be known.
+// stuck reports whether a target is stuck, so that its messages are not worth parking. During an outage that cannot be known.
 func (o *Outbox) stuck(now time.Duration, target string) bool {
 	q, stalledAt := o.queues.byTarget[target], o.credit.queries[target]
 	return !o.s.Silent() && (stalledAt != 0 && now-stalledAt >= stuckAfter-StallReport || q != nil && now-q.progressAt >= stuckUnreported)

@@ -26,8 +26,8 @@
 // The notification of a put needs credit like a message, and delays its put ([Notification]).
 //
 // Two memory budgets can hold a message back within those limits. With feature.Budget, the receiver resizes the window (2) and may pause a
-// target (window.go). The sender's own [Budget] bounds what its sessions keep (unacked.go). Such a message is parked in the outbox, unless
-// its sender would rather wait, or the Budget is used up.
+// target (window.go). The sender's own [Budget] bounds what its sessions keep (unacked.go). A sender that can wait does. The message of
+// any other is parked in the outbox, unless its target is stuck or the Budget is used up. Decision 0022 lists all rules.
 //
 // Part of the window is reserved for control messages, and a reply to a future may borrow credit (credit.go).
 //

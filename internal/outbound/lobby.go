@@ -111,9 +111,9 @@ func (l *Lobby) Send(now time.Duration, r *Route, m *Message) (Placement, error)
 // ErrConnecting asks a sender that can wait to try again soon, even if nothing has Changed.
 var ErrConnecting = fmt.Errorf("the connection is about to come up: %w", rma.ErrWindowFull)
 
-// maxAhead is how far such a sender may run ahead of a connection attempt that looks promising. Without a bound, a short job would
-// finish before it could learn that its target is backlogged.
-const maxAhead = 1 << 20
+// aheadDivisor sets how far such a sender may run ahead of a connection attempt that looks promising: by 1/64 of the window. Without a
+// bound, a short job would finish before it could learn that its target is backlogged.
+const aheadDivisor = 64
 
 // promising reports whether the route's first attempt is within its grace period, or a little longer if a node has answered.
 func (r *Route) promising(now time.Duration) bool {
@@ -127,7 +127,7 @@ func (l *Lobby) accept(now time.Duration, r *Route, m *Message) (*Accepted, erro
 		return nil, fmt.Errorf("a name of %d bytes in a message; the limit is %d: %w", name, wire.MaxName, rma.ErrTooLarge)
 	case l.closed:
 		return nil, fmt.Errorf("message to %s: %w", r.address, rma.ErrShutdown)
-	case l.cfg.Pace && m.Patient && !m.Overdue && waiting > 0 && waiting+m.Cost() > maxAhead && r.promising(now):
+	case l.cfg.Pace && m.Patient && !m.Overdue && waiting > 0 && waiting+m.Cost() > l.cfg.Window/aheadDivisor && r.promising(now):
 		return nil, ErrConnecting
 	case waiting == 0 || waiting+m.Cost() <= l.cfg.Window/2:
 		if a := l.cfg.Budget.park(m, r.address, r.backlog.parked, waiting == 0); a != nil {

@@ -101,8 +101,8 @@ func (o *Outbox) Send(now time.Duration, m *Message) (pause bool, err error) {
 	var a *Accepted
 	// A sender that can wait must feel a backlog while it sends, or it would take its work for done. It is spared only an outage, and the
 	// round trip in which the window grows for a single message.
-	if o.s.Silent() || !m.Blocking && (!m.Patient || o.queues.parked == 0 && errors.Is(err, errMemory)) {
-		a = o.park(now, m)
+	if o.s.Silent() || !m.Blocking && (!m.Patient || o.queues.parked == 0 && errors.Is(err, errMemory)) && !o.stuck(now, m.Target.S) {
+		a = o.park(m)
 	}
 	if a == nil && m.Overflow {
 		a, err = o.budget.overflow(m, o.address)

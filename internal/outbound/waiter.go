@@ -83,7 +83,7 @@ func (o *Outbox) Expire(now time.Duration, w *Waiter, inCycle bool, cause error)
 	if !w.waiting() {
 		return
 	}
-	if w.message.Overdue = true; o.mayParkExpired(now, w) && o.parkWaiter(now, w) {
+	if w.message.Overdue = true; o.mayParkExpired(now, w) && !o.stuck(now, w.entry.target.S) && o.parkWaiter(w) {
 		return
 	}
 	if w.Stalled != nil && (inCycle || o.queueOf(w).overflowing) && !o.stopped.Load() {
@@ -110,8 +110,8 @@ func (o *Outbox) mayParkExpired(now time.Duration, w *Waiter) bool {
 }
 
 // parkWaiter reports whether it could park a waiter's message.
-func (o *Outbox) parkWaiter(now time.Duration, w *Waiter) bool {
-	a := o.park(now, &w.message)
+func (o *Outbox) parkWaiter(w *Waiter) bool {
+	a := o.park(&w.message)
 	if a != nil {
 		o.acceptWaiter(w, a)
 	}
@@ -122,11 +122,13 @@ func (w *Waiter) waiting() bool { return w.entry.place != nil && w.entry.waiter 
 
 func (o *Outbox) queueOf(w *Waiter) *queue { return o.queues.byTarget[w.entry.target.S] }
 
-// moveToBudget turns a waiter's entry into an accepted message.
-func (o *Outbox) moveToBudget(w *Waiter) error {
-	a, err := o.budget.overflow(&w.message, o.address)
-	if err != nil {
-		return err
+// moveToBudget turns a waiter's entry into an accepted message, to break a wait cycle. The overflow budget is for what exceeds the window.
+func (o *Outbox) moveToBudget(w *Waiter) (err error) {
+	a := o.park(&w.message)
+	if a == nil {
+		if a, err = o.budget.overflow(&w.message, o.address); err != nil {
+			return err
+		}
 	}
 	o.queueOf(w).overflowing = true
 	o.acceptWaiter(w, a)
@@ -171,7 +173,7 @@ func (o *Outbox) nextReview(now time.Duration, w *Waiter) time.Duration {
 // review acts on a waiter whose target has stalled.
 func (o *Outbox) review(now time.Duration, w *Waiter) {
 	switch q := o.queueOf(w); {
-	case o.s.Silent() && o.parkWaiter(now, w): // the outage began while it waited
+	case o.s.Silent() && o.parkWaiter(w): // the outage began while it waited
 	case now-q.progressAt < stallAfter:
 	case q.overflowing:
 		o.Release(now, w)

@@ -23,10 +23,11 @@ type actor struct {
 	stuck bool          // it processes nothing until the world is calm
 	relay *sender       // if set, the actor sends a message for each one that it processes, and blocks meanwhile
 
-	mailbox []mail
-	held    uint64              // the size of its messages
-	fixed   uint64              // the part of held that is from peers without a budget
-	latest  map[*sender]*record // the last arrival from each sender
+	mailbox   []mail
+	processed int
+	held      uint64              // the size of its messages
+	fixed     uint64              // the part of held that is from peers without a budget
+	latest    map[*sender]*record // the last arrival from each sender
 }
 
 // mail is a message or a credit mark in a mailbox.
@@ -60,6 +61,10 @@ func (e *endpoint) deliver(d *session.Delivery) {
 			to = a
 		}
 	}
+	if _, query := outbound.ParseQuery(d.Payload); query && d.Type.S == outbound.MarkType {
+		to.query(e, bytes.Clone(d.Payload))
+		return
+	}
 	if d.Type.S == outbound.MarkType {
 		to.post(mail{from: e, mark: bytes.Clone(d.Payload)})
 		return
@@ -79,6 +84,27 @@ func (e *endpoint) deliver(d *session.Delivery) {
 	e.n.governor.count(e, to, m.size)
 	e.n.governor.check(e, to)
 	to.post(m)
+}
+
+// query returns an empty mark once the actor has processed a message or is idle, and reports a stall meanwhile.
+func (a *actor) query(e *endpoint, mark []byte) {
+	const pause = 50 * ms
+	w, before, since := a.n.w, a.processed, a.n.w.now
+	var check func()
+	check = func() {
+		switch {
+		case e.ended:
+		case a.processed > before || len(a.mailbox) == 0:
+			e.touch().outbox.ReturnMark(w.now, mark)
+		default:
+			if w.now-since == outbound.StallReport {
+				w.totals.Stalls++
+				e.touch().outbox.Notify(w.now, outbound.Notice{Kind: outbound.Stall, Actor: a.id})
+			}
+			a.n.after(pause, check)
+		}
+	}
+	a.n.after(pause, check)
 }
 
 func (a *actor) post(m mail) {
@@ -107,7 +133,9 @@ func (a *actor) next() {
 func (a *actor) finish() {
 	m, now := a.mailbox[0], a.n.w.now
 	a.mailbox = a.mailbox[1:]
-	a.next()
+	if a.next(); m.mark == nil {
+		a.processed++
+	}
 	e := m.from
 	a.n.governor.count(e, a, -m.size)
 	if e.ended {

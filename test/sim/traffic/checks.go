@@ -21,6 +21,7 @@ import (
 //	flush     A flush succeeds only after the messages that were accepted before it, and every flush ends.
 //	receipt   A message's receipt names the session that delivered it.
 //	share     No actor holds much more than half of a window.
+//	pressure  Senders that can wait leave at most one message behind without having waited.
 //	budget    The overflow budget is never exceeded, and all that a sender's budgets hold comes back.
 //	memory    Actors hold no more than the memory budget, also from ended sessions; no actor takes all; no pause lasts.
 //	credit    The window and every actor's share come back.
@@ -178,6 +179,21 @@ func (e *endpoint) checkShare(to *actor, in *inflow) {
 	if w := e.n.w; e.s.Has(feature.TargetCredit) && to.id != futureID && in.unprocessed > in.largest+w.window/2+w.window/16 {
 		w.failf("share", "%s/%s holds %d bytes of a window of %d", e.n.name, to.id, in.unprocessed, w.window)
 	}
+}
+
+// checkPatient checks a message that was accepted at once from a sender that can wait.
+func (e *endpoint) checkPatient(r *record) {
+	parked := func(r *record) bool {
+		_, waiting, _ := r.receipt.Transit()
+		return waiting
+	}
+	if !parked(r) {
+		return
+	}
+	if e.leftBehind != nil && parked(e.leftBehind) {
+		e.n.w.failf("pressure", "%v was parked at once, as was %v", r, e.leftBehind)
+	}
+	e.leftBehind = r
 }
 
 func (n *node) checkBudget() {

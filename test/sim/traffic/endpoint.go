@@ -29,6 +29,8 @@ type endpoint struct {
 
 	// accepted lists the messages that a flush begun now must wait for.
 	accepted []*record
+	// leftBehind is the last message that was parked although its sender could have waited.
+	leftBehind *record
 	// pending holds the callback of each operation in flight.
 	pending map[*session.Op]func(error)
 	// inflows accounts for the peer's messages, by local actor.
@@ -175,7 +177,9 @@ func (e *endpoint) read(bytes []byte) {
 // start begins an operation, and calls done with its result.
 func (e *endpoint) start(op *session.Op, done func(error)) {
 	e.pending[op] = done
-	e.touch().s.Start(e.n.w.now, op)
+	if e.touch().s.Start(e.n.w.now, op); op.Kind == session.Flush {
+		e.outbox.Expedite(e.n.w.now)
+	}
 }
 
 // end closes the session. What is on the wire still reaches the peer, which notices the end afterwards.

@@ -119,7 +119,9 @@ func (c *call) place() (e *endpoint, direct bool, err error) {
 		e = p.Outbox.Owner().(*endpoint).touch()
 	}
 	if p.Held == nil {
-		_, err = e.outbox.Send(now, &c.message)
+		if _, err = e.outbox.Send(now, &c.message); err == nil && c.message.Patient && !e.s.Silent() {
+			e.checkPatient(c.record)
+		}
 		return e, true, err
 	}
 	n.w.totals.Held++

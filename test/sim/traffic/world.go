@@ -40,7 +40,7 @@ type totals struct {
 	Arrived, Refused, Unsent, Unknown         int
 	Held, Waited, Released, Notified, Flushed int
 	Shutdowns, Crashes, Breaks                int
-	Paused, Shrunk, Moves, Freezes            int
+	Paused, Stalls, Shrunk, Moves, Freezes    int
 }
 
 func (t *totals) add(o totals) {
@@ -48,7 +48,7 @@ func (t *totals) add(o totals) {
 		t.Arrived + o.Arrived, t.Refused + o.Refused, t.Unsent + o.Unsent, t.Unknown + o.Unknown,
 		t.Held + o.Held, t.Waited + o.Waited, t.Released + o.Released, t.Notified + o.Notified, t.Flushed + o.Flushed,
 		t.Shutdowns + o.Shutdowns, t.Crashes + o.Crashes, t.Breaks + o.Breaks,
-		t.Paused + o.Paused, t.Shrunk + o.Shrunk, t.Moves + o.Moves, t.Freezes + o.Freezes,
+		t.Paused + o.Paused, t.Stalls + o.Stalls, t.Shrunk + o.Shrunk, t.Moves + o.Moves, t.Freezes + o.Freezes,
 	}
 }
 
