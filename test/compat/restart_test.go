@@ -1,0 +1,67 @@
+package compat
+
+import (
+	"fmt"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// outcomes counts calls. A rejected one has crossed the announcement of a shutdown, and a failed one did not run for another reason.
+type outcomes struct{ answered, unknown, rejected, failed int }
+
+func TestRollingRestartLeavesNoOutcomeUnknown(t *testing.T) {
+	got := rollingRestart(t, current)
+	require.Zero(t, got.unknown)
+	require.Zero(t, got.failed)
+}
+
+// An older node loses calls in its own restart, so this only shows that the cluster goes on, and logs the figures.
+func TestRollingRestartBesideAnOldNode(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, release *tree) {
+		if release.name == "v0.1.0" || release.name == "v0.2.0" {
+			t.Skip("it has no calls")
+		}
+		rollingRestart(t, release)
+	})
+}
+
+// rollingRestart restarts three processes in turn while they call each other. The first is of that version.
+func rollingRestart(t *testing.T, first *tree) (sum outcomes) {
+	source := filepath.Join(current.dir, "test/compat/testdata/service/service.go")
+	binaries := []string{first.build(t, source), current.build(t, source), current.build(t, source)}
+	nodes, addresses := make([]*process, 3), []string{"127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"}
+	listen := func(i int) {
+		nodes[i] = start(t, "", binaries[i], addresses[i])
+		addresses[i] = nodes[i].ask("address")
+	}
+	beginCalls := func(i int) { nodes[i].ask(addresses[(i+1)%3] + " " + addresses[(i+2)%3]) }
+	endCalls := func(i int) {
+		var o outcomes
+		_, err := fmt.Sscan(nodes[i].ask("stop"), &o.answered, &o.unknown, &o.rejected, &o.failed)
+		require.NoError(t, err)
+		require.Positive(t, o.answered)
+		sum = outcomes{sum.answered + o.answered, sum.unknown + o.unknown, sum.rejected + o.rejected, sum.failed + o.failed}
+	}
+	for _, step := range []func(int){listen, beginCalls} {
+		for i := range nodes {
+			step(i)
+		}
+	}
+	for i := range nodes {
+		time.Sleep(500 * time.Millisecond) // lets the calls spread out
+		endCalls(i)
+		require.NoError(t, nodes[i].os.Signal(syscall.SIGTERM))
+		require.NoError(t, nodes[i].wait())
+		listen(i)
+		beginCalls(i)
+	}
+	for i := range nodes {
+		endCalls(i)
+	}
+	t.Logf("%+v", sum)
+	return sum
+}
