@@ -6,15 +6,13 @@ import "railyard/test/releases/internal/program"
 type exception string
 
 const (
-	// Its own peer crashes, or freezes for good. What arrives before that is a matter of timing.
+	// Its peer crashes, or freezes for good, within a second of its start. Only this one leaves nothing to judge.
 	peerFails exception = "its peer fails"
 	// Several slow or stuck actors can hold half of the receiver's MaxMemory, or of the sender's window. Only small messages and replies
-	// then have to get through.
+	// then have to do as well as the ideal and v0.2.0, which had no budget.
 	memoryHeld exception = "the memory is held"
 	// It adds to the backlog of a stuck actor, so backpressure is meant for it. MaxMemory starts that earlier than v0.2.0 did.
 	causesBacklog exception = "it causes the backlog"
-	// Its node shuts down while it waits for an actor that holds its share of MaxMemory. v0.2.0 took such messages without a bound.
-	leavesBacklog exception = "it leaves a backlog behind"
 	// In a mixed run, it adds to the backlog of a slow actor that nodes of v0.2.0 flood, which ignore pauses (judgeMixed).
 	olderRivals exception = "older senders crowd it out"
 	// A release gave it more than its fair share, at the cost of other flows or of memory. Only so much of that counts (trial.against).
@@ -27,12 +25,10 @@ func (m model) exception(f *program.Flow) exception {
 	ofPeer, peerHolders := m.held(func(r *program.Flow) bool { return m.receiver(r) == to && r.From == f.From && r != f })
 	atTarget, _ := m.held(func(r *program.Flow) bool { return r.To == f.To })
 	switch {
-	case m.Peer(f).Fate == program.Crashes || m.Peer(f).Fate == program.Freezes:
+	case m.JudgedUntil(f) <= f.Start:
 		return peerFails
 	case ofPeer > m.Window()/2 && peerHolders > 2:
 		return memoryHeld
-	case m.Peer(f).Fate == program.ShutsDown && atTarget > m.MaxMemory()/4 && f.Bytes() > m.MaxMemory()/1024:
-		return leavesBacklog
 	case light(f):
 		return ""
 	case blocked(t) && (f.Flood || atTarget > m.MaxMemory()/8):
@@ -50,4 +46,4 @@ func (m model) hasOlderRivals(f *program.Flow) bool {
 }
 
 // light reports whether a flow takes so little of its receiver's memory that backpressure must spare it.
-func light(f *program.Flow) bool { return f.Size*f.Burst <= small && !f.Flood || f.Op == program.Put }
+func light(f *program.Flow) bool { return f.Size*f.Burst <= small && !f.Flood || f.Op.Puts() }

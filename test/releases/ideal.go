@@ -26,6 +26,8 @@ type ideal struct {
 	bytes int
 	// round is how long one round takes, at a fair share of everything that it uses.
 	round time.Duration
+	// shutdown is how long its node's Shutdown may take if stuck actors are all that it could wait for, and otherwise 0.
+	shutdown time.Duration
 }
 
 // model computes ideals.
@@ -105,7 +107,37 @@ func share(capacity float64, f *program.Flow, rivals []*program.Flow) float64 {
 	return capacity
 }
 
+// acrossRestart is the ideal of calls to a server that restarts. None is lost, and one may wait for the drain and the next process.
+func (m model) acrossRestart(f *program.Flow, server *program.Node) ideal {
+	t := &m.Targets[f.To]
+	if t.Behavior == program.Forwards {
+		t = &m.Targets[t.Next]
+	}
+	id := ideal{healthy: true, lossless: true, round: 3*server.Delay + time.Duration(f.Burst)*t.Delay}
+	drain := id.round
+	if server.Polled {
+		drain += min(program.ShutdownWait, server.Limit/2)
+	}
+	away := drain + server.Down + handshake*server.Delay
+	if id.slack = grace + away; t.Behavior == program.Slow { // the calls that have waited arrive together
+		id.slack += (grace + away) / f.Gap * t.Delay
+	}
+	return id
+}
+
+// inFlight returns how long the link takes for what a peer's flows can have in flight.
+func (m model) inFlight(peer *program.Node) time.Duration {
+	bytes := 0
+	for _, f := range m.flows(func(f *program.Flow) bool { return m.Peer(f) == peer }) {
+		bytes += f.Bytes()
+	}
+	return program.Transfer(min(bytes, m.Window()), float64(peer.Rate))
+}
+
 func (m model) ideal(f *program.Flow) ideal {
+	if server := m.Restarting(f); server != nil {
+		return m.acrossRestart(f, server)
+	}
 	t, peer, to := &m.Targets[f.To], m.Peer(f), m.receiver(f)
 	atTarget := m.flows(func(r *program.Flow) bool {
 		return r.To == f.To && (r == f || f.Op != program.Stream && r.Op != program.Stream)
@@ -130,17 +162,30 @@ func (m model) ideal(f *program.Flow) ideal {
 		rate = min(rate, share(float64(f.Size)/service.Seconds(), f, atTarget))
 	}
 	id.round = 2*peer.Delay + program.Transfer(f.Burst*(f.Size+f.Reply), rate)
+	if f.Op == program.Flush || f.Op == program.Fence {
+		id.round += 2*peer.Delay + m.inFlight(peer)
+	}
+	if peer.Fate == program.ShutsDown && t.Behavior == program.Stuck && len(m.flows(func(r *program.Flow) bool {
+		return r.From == f.From && m.piles(r)
+	})) == 1 {
+		id.shutdown = program.ShutdownWait + m.inFlight(peer) + handshake*peer.Delay
+	}
 	if !id.backlog {
 		id.round += time.Duration(f.Burst) * service
 	}
 	id.healthy = !blocked(t) && (f.Flood || id.round < program.Patience/8)
 	if f.Flood {
-		if f.Op == program.Request || f.Op == program.Put {
+		if f.Op.Awaits() {
 			rate = float64(f.Burst*f.Size) / id.round.Seconds()
 		}
-		id.bytes = min(f.Bytes(), int(rate*(program.Horizon-f.Start-id.slack-handshake*peer.Delay-id.round).Seconds()))
+		id.bytes = min(f.Bytes(), int(rate*(min(program.Horizon, m.JudgedUntil(f))-f.Start-id.slack-handshake*peer.Delay-id.round).Seconds()))
+		if t.Behavior == program.Stuck { // its rate is 0, and so is any share of that
+			id.bytes = 0
+		}
 		id.lossless = !m.piles(f) || f.Op != program.Post && t.Behavior != program.Forwards
 	}
-	id.excuse = m.exception(f)
+	if id.excuse = m.exception(f); id.excuse != "" {
+		id.lossless = false
+	}
 	return id
 }

@@ -23,6 +23,8 @@ type fault string
 
 const (
 	loses   fault = "loses"
+	strands fault = "strands"
+	lingers fault = "lingers"
 	late    fault = "late"
 	starved fault = "starved"
 	bloated fault = "bloated"
@@ -49,13 +51,15 @@ func judge(p *program.Program, got world.Result, baselines []baseline) (found []
 	for i := range p.Flows {
 		f := &p.Flows[i]
 		t := trial{Flow: f, index: i, ideal: model{p}.ideal(f), delay: p.Peer(f).Delay, got: got.Flows[i]}
-		if t.excuse != "" {
+		if t.excuse == peerFails {
 			continue
 		}
+		t.progresses = !blocked(&p.Targets[f.To])
 		list := t.againstIdeal()
 		t.timesOut = !t.lossless && slices.ContainsFunc(baselines, func(b baseline) bool { return b.Flows[i].Lost > 0 })
+		t.timesOut = t.timesOut || t.excuse != "" && groupLoses(p, f, baselines)
 		for _, b := range baselines {
-			if len(list) == 0 {
+			if len(list) == 0 && (t.excuse == "" || b.name != oldest) {
 				list = t.against(b.name, b.Flows[i])
 			}
 		}
@@ -69,6 +73,16 @@ func judge(p *program.Program, got world.Result, baselines []baseline) (found []
 	return found
 }
 
+// groupLoses reports whether a flow's group loses messages in some release. Which of its flows meet a full budget is a matter of timing.
+func groupLoses(p *program.Program, f *program.Flow, baselines []baseline) bool {
+	for i := range p.Flows {
+		if p.Flows[i].Group == f.Group && slices.ContainsFunc(baselines, func(b baseline) bool { return b.Flows[i].Lost > 0 }) {
+			return true
+		}
+	}
+	return false
+}
+
 // trial is the judgment of one flow.
 type trial struct {
 	*program.Flow
@@ -78,6 +92,8 @@ type trial struct {
 	got   world.Outcome
 	// timesOut says that the flow's plain sends outlast SendWait in some release. How many do is then a matter of timing.
 	timesOut bool
+	// progresses says that its target is not stuck.
+	progresses bool
 }
 
 func (t *trial) progress(o world.Outcome) world.Progress {
@@ -94,7 +110,11 @@ func (t *trial) finding(kind fault, format string, args ...any) []finding {
 func (t *trial) againstIdeal() []finding {
 	got := t.progress(t.got)
 	switch limit := 2*t.round + handshake*t.delay + t.slack; {
-	case !t.healthy:
+	case t.progresses && t.got.Stranded > 0:
+		return t.finding(strands, "loses %d messages whose sends had returned: %s", t.got.Stranded, t.got.Cause)
+	case t.shutdown != 0 && t.got.Shutdown > t.shutdown+grace:
+		return t.finding(lingers, "takes %v to shut down beside a stuck actor", round(t.got.Shutdown))
+	case !t.healthy || t.excuse != "":
 	case t.lossless && t.got.Lost > 0:
 		return t.finding(loses, "is healthy, and loses %d messages: %s", t.got.Lost, t.got.Cause)
 	case t.Flood && got.Bytes+t.Size*t.Burst < t.bytes/2:
@@ -151,6 +171,9 @@ func judgeMixed(p *program.Program, got world.Result, baselines []baseline) []fi
 		}
 		flow := &p.Flows[f.flow]
 		if old.name == oldest && (model{p}).hasOlderRivals(flow) {
+			return true
+		}
+		if f.fault == loses && (model{p}).exception(flow) != "" && groupLoses(p, flow, baselines) {
 			return true
 		}
 		return (p.Nodes[0].Old || p.Peer(flow).Old) &&

@@ -71,10 +71,31 @@ func TestAnExceptionCoversOnlyItsOwnFlow(t *testing.T) {
 		p := twoFlows()
 		change(p)
 		assert.Equal(t, name, model{p}.exception(&p.Flows[0]))
-		found := judge(p, got, []baseline{{"old", perfect()}})
+		found := judge(p, got, []baseline{{oldest, perfect()}})
 		require.Len(t, found, 1, name)
 		assert.Equal(t, 1, found[0].flow, name)
 	}
+}
+
+func TestOnlyADeadPeerIsExcusedAgainstLaterReleases(t *testing.T) {
+	p, got := twoFlows(), perfect()
+	p.Targets[0].Behavior, got.Flows[0].Lost = program.Stuck, 1
+	assert.Equal(t, []fault{loses}, faults(judge(p, got, []baseline{{oldest, perfect()}, {"later", perfect()}})))
+
+	p = twoFlows()
+	p.Nodes[1].Fate, p.Nodes[1].At = program.Crashes, 2*time.Second
+	assert.Equal(t, []fault{loses}, faults(judge(p, got, nil)), "its first second is judged")
+}
+
+func TestAJobIsJudgedWhenItShutsDown(t *testing.T) {
+	p, got := twoFlows(), perfect()
+	p.Nodes[1].Fate, p.Targets[0].Behavior, p.Targets[0].Rate = program.ShutsDown, program.Slow, 64*program.KiB
+	got.Flows[0].Lost, got.Flows[0].Stranded = 1, 1
+	assert.Equal(t, []fault{strands}, faults(judge(p, got, nil)))
+	p.Targets[0].Behavior = program.Stuck
+	assert.Empty(t, judge(p, got, nil))
+	got.Flows[0].Shutdown = 30 * time.Second
+	assert.Equal(t, []fault{lingers}, faults(judge(p, got, nil)))
 }
 
 func TestAnOldNodesFaultExcusesOnlyItsFlows(t *testing.T) {
@@ -90,7 +111,7 @@ func TestAnOldNodesFaultExcusesOnlyItsFlows(t *testing.T) {
 func TestTheManualListsTheExceptions(t *testing.T) {
 	page, err := os.ReadFile("../../docs/compatibility.md")
 	require.NoError(t, err)
-	for _, e := range []exception{peerFails, causesBacklog, memoryHeld, leavesBacklog, olderRivals, beyondShare} {
+	for _, e := range []exception{peerFails, causesBacklog, memoryHeld, olderRivals, beyondShare} {
 		assert.Contains(t, string(page), "\n| "+string(e)+" | ")
 	}
 }
@@ -105,13 +126,14 @@ func TestSeedsCoverTheTraits(t *testing.T) {
 		for i := range p.Flows {
 			f := &p.Flows[i]
 			seen[f.Op], seen[p.Targets[f.To].Behavior], seen[p.Peer(f).Fate] = true, true, true
-			if flows++; (model{p}).exception(f) == "" {
+			if flows++; (model{p}).exception(f) != peerFails {
 				judged++
 			}
 		}
 	}
 	for _, trait := range []any{1, 32,
 		program.Post, program.Send, program.Try, program.Async, program.Request, program.Stream, program.Put,
+		program.Flush, program.Fence, program.Spawned, program.Call, program.Future, program.Defers, program.Restarts,
 		program.Fast, program.Slow, program.Stuck, program.Routed, program.Pooled, program.Forwards, program.Calls, program.Waits,
 		program.Stays, program.Exits, program.ShutsDown, program.Crashes, program.Freezes, program.Pauses,
 	} {
@@ -119,5 +141,5 @@ func TestSeedsCoverTheTraits(t *testing.T) {
 	}
 	assert.Equal(t, 2, fewest)
 	assert.InDelta(t, 145, most, 5)
-	assert.Greater(t, judged, flows*2/3)
+	assert.Greater(t, judged, flows*9/10)
 }

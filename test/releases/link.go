@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -118,7 +119,7 @@ func link(root, cache, scratch string, releases []release) (binary string, _ err
 func harnessHash(root string) ([]byte, error) {
 	h := sha256.New()
 	err := eachGoFile(filepath.Join(root, self, "internal"), func(path string, source []byte) error {
-		if filepath.Base(path) != "generate.go" && !strings.HasSuffix(path, "_test.go") {
+		if !slices.Contains([]string{"generate.go", "lives.go"}, filepath.Base(path)) && !strings.HasSuffix(path, "_test.go") {
 			h.Write(source)
 		}
 		return nil

@@ -104,7 +104,7 @@ func (c *comparison) seed(p *program.Program) (clean bool, _ error) {
 		partners = append(partners, c.earlier[p.Seed%uint64(len(c.earlier))])
 	}
 	for i := range p.Flows {
-		if c.flows++; (model{p}).exception(&p.Flows[i]) == "" {
+		if c.flows++; (model{p}).exception(&p.Flows[i]) != peerFails {
 			c.judged++
 		}
 	}

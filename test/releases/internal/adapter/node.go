@@ -11,10 +11,14 @@ import (
 	"railyard/actors"
 	"railyard/rail"
 	"railyard/rma"
+	"railyard/test/releases/internal/program"
 	"railyard/test/releases/internal/world"
 )
 
-type node struct{ *actors.Node }
+type node struct {
+	*actors.Node
+	root *actor.RootContext
+}
 
 // Start is a world.Starter.
 func Start(s world.Setup) (world.Node, error) {
@@ -40,7 +44,7 @@ func Start(s world.Setup) (world.Node, error) {
 		}
 	})
 	n, err := actors.Start(s.System, cfg)
-	return node{n}, err
+	return node{n, s.System.Root}, err
 }
 
 func (n node) Connect(ctx context.Context, address string) error {
@@ -56,7 +60,7 @@ func (n node) Expose(buf []byte) ([]byte, error) {
 	return region.Key().MarshalBinary()
 }
 
-func (n node) Put(ctx context.Context, address string, key, data []byte) error {
+func (n node) Put(ctx context.Context, address string, key, data []byte, op program.Op) error {
 	var k rma.Key
 	if err := k.UnmarshalBinary(key); err != nil {
 		return err
@@ -65,7 +69,26 @@ func (n node) Put(ctx context.Context, address string, key, data []byte) error {
 	if err != nil {
 		return err
 	}
-	return e.Put(ctx, k, 0, data)
+	if op == program.Fence {
+		return e.Put(ctx, k, 0, data, rma.Fence())
+	}
+	if err = e.Put(ctx, k, 0, data); err == nil && op == program.Flush {
+		err = e.Flush(ctx)
+	}
+	return err
+}
+
+func (n node) Call(to *actor.PID, message any) error {
+	later, ok := any(n.Node).(interface {
+		Ask(context.Context, *actor.PID, any) (any, error)
+	})
+	if !ok {
+		return n.root.RequestFuture(to, message, program.CallPatience).Wait()
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), program.CallPatience)
+	defer cancel()
+	_, err := later.Ask(ctx, to, message)
+	return err
 }
 
 func (n node) AskAsync(to *actor.PID, message any, self *actor.PID) error {

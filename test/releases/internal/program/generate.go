@@ -50,6 +50,7 @@ func Generate(seed uint64) *Program {
 		}
 	}
 	g.Nodes[len(g.Nodes)-1].Old = !g.Nodes[0].Old
+	g.addLives()
 	return g.Program
 }
 

@@ -3,6 +3,7 @@ package program
 
 import (
 	"fmt"
+	"math"
 	"strings"
 	"time"
 )
@@ -18,6 +19,10 @@ const (
 	Horizon = 10 * time.Second
 	// Patience is how long a request, a put or a Node.Send may take.
 	Patience = 10 * time.Second
+	// CallPatience is how long a Call may take.
+	CallPatience = 2 * Patience
+	// ShutdownWait is the setting of every node whose release has it.
+	ShutdownWait = 5 * time.Second
 )
 
 // Program is an application. Node 0 is the hub: one end of every flow is there.
@@ -56,7 +61,8 @@ const (
 	ShutsDown Fate = "shuts down"
 	Crashes   Fate = "crashes"
 	Freezes   Fate = "freezes"
-	Pauses    Fate = "pauses" // freezes for Pause
+	Pauses    Fate = "pauses"   // freezes for Pause
+	Restarts  Fate = "restarts" // shuts down, and is back at its address after Node.Down
 )
 
 // Pause is how long a node with the fate Pauses is frozen.
@@ -68,12 +74,39 @@ type Node struct {
 	Rate  int           // bytes per second, of each connection in each direction
 	Fate  Fate
 	At    time.Duration
+	// Limit is the time that it gives Shutdown, and Down the time between its two processes.
+	Limit, Down time.Duration
+	// Polled says that the hub has a request open there that is never answered.
+	Polled bool
 	// Old says that the node runs the older release in a mixed run.
 	Old bool
 }
 
 // Fails reports whether the node stops working while it is in use.
 func (n *Node) Fails() bool { return n.Fate == Crashes || n.Fate == Freezes || n.Fate == Pauses }
+
+// Dies reports whether the node stops working for good.
+func (n *Node) Dies() bool { return n.Fate == Crashes || n.Fate == Freezes }
+
+// JudgedUntil returns when a flow's measurement ends: a second before its peer dies, and otherwise never.
+func (p *Program) JudgedUntil(f *Flow) time.Duration {
+	if peer := p.Peer(f); peer.Dies() {
+		return peer.At - time.Second
+	}
+	return math.MaxInt64
+}
+
+// Restarting returns the node on a flow's path that restarts, or nil.
+func (p *Program) Restarting(f *Flow) *Node {
+	t := &p.Targets[f.To]
+	if t.Behavior == Forwards && p.Nodes[t.Node].Fate != Restarts {
+		t = &p.Targets[t.Next]
+	}
+	if n := &p.Nodes[t.Node]; n.Fate == Restarts {
+		return n
+	}
+	return nil
+}
 
 // Behavior is what a target does with a message.
 type Behavior string
@@ -85,9 +118,10 @@ const (
 	Stuck    Behavior = "stuck"      // until all flows have ended
 	Routed   Behavior = "routed"     // a round-robin pool of four whose first routee is stuck
 	Pooled   Behavior = "pooled"     // such a pool of fast routees
-	Forwards Behavior = "forwarding" // to Target.Next
+	Forwards Behavior = "forwarding" // to Target.Next, which may be on the same node
 	Calls    Behavior = "calling"    // asks Target.Next, and waits for its reply
 	Waits    Behavior = "waiting"    // until the flow Target.Until has ended
+	Defers   Behavior = "deferring"  // answers after Target.Delay, and takes the next message meanwhile
 )
 
 // Target is a group of like actors on a node. Streams to it have a reader each, with the same behavior.
@@ -117,7 +151,7 @@ func Transfer(bytes int, rate float64) time.Duration {
 // Op is the call by which a flow sends.
 type Op string
 
-// Request and Put wait for the results of a round before the next one.
+// Those for which Awaits is true wait for the results of a round before the next one.
 const (
 	Post    Op = "Send"
 	Send    Op = "Node.Send"
@@ -126,7 +160,24 @@ const (
 	Request Op = "RequestFuture"
 	Stream  Op = "stream"
 	Put     Op = "put"
+	Flush   Op = "put and Flush"
+	Fence   Op = "fenced put"
+	Spawned Op = "Request from a new actor" // which has a unique name, and stops at the reply
+	Call    Op = "Ask"                      // RequestFuture, in a release that lacks it
+	Future  Op = "RequestFuture without waiting"
 )
+
+// Puts reports whether the operation needs no actor.
+func (o Op) Puts() bool { return o == Put || o == Flush || o == Fence }
+
+// Calls reports whether the operation is a request whose sender goes on meanwhile.
+func (o Op) Calls() bool { return o == Call || o == Future }
+
+// Replied reports whether the operation ends with a reply.
+func (o Op) Replied() bool { return o == Request || o == Spawned || o.Calls() }
+
+// Awaits reports whether a round waits for its results.
+func (o Op) Awaits() bool { return o.Puts() || o.Replied() && !o.Calls() }
 
 // Spread as Flow.Actor sends to a target's actors in turn.
 const Spread = -1
@@ -178,12 +229,17 @@ func (p *Program) String() string {
 			b.WriteString("flood of up to ")
 		}
 		fmt.Fprintf(&b, "%d × %d × %s by %s", f.Rounds, f.Burst, Size(f.Size), f.Op)
-		if f.Op == Request {
+		if f.Op.Replied() {
 			fmt.Fprintf(&b, " for %s", Size(f.Reply))
 		}
 		fmt.Fprintf(&b, ", gap %v, to %s; peer: %v away, %s/s, %s", f.Gap, p.describe(f.To), peer.Delay, Size(peer.Rate), peer.Fate)
 		if peer.Fails() {
 			fmt.Fprintf(&b, " at %v", peer.At)
+		} else if peer.Fate == ShutsDown {
+			fmt.Fprintf(&b, " within %v", peer.Limit)
+		}
+		if n := p.Restarting(f); n != nil {
+			fmt.Fprintf(&b, "; restart at %v within %v, down for %v, polled: %t", n.At, n.Limit, n.Down, n.Polled)
 		}
 		first = last + 1
 	}
@@ -194,7 +250,7 @@ func (p *Program) describe(target int) string {
 	t := &p.Targets[target]
 	text := fmt.Sprintf("target %d (%d %s on node %d", target, t.Actors, t.Behavior, t.Node)
 	switch t.Behavior {
-	case Slow:
+	case Slow, Defers:
 		text += fmt.Sprintf(", %v each, %s/s", t.Delay, Size(t.Rate))
 	case Forwards, Calls:
 		text += ", next " + p.describe(t.Next)

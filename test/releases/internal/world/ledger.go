@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
+
 	"railyard/test/releases/internal/program"
 )
 
@@ -24,6 +26,10 @@ type Outcome struct {
 	// Lost counts the messages that were refused, failed or never processed. Cause is the error of the first.
 	Lost  int
 	Cause string `json:",omitempty"`
+	// Stranded counts those among them that never reached the target's node, although their send had returned without a failure.
+	Stranded int `json:",omitempty"`
+	// Shutdown is how long that of the sender's node took, if it had one.
+	Shutdown time.Duration `json:",omitempty"`
 	// Arrived measures up to the target's node, and Done up to the end of processing, or to the result of a request or put.
 	Arrived, Done Progress
 }
@@ -40,8 +46,13 @@ type Progress struct {
 type record struct {
 	id, flow, round      int
 	began, arrived, done time.Duration // began is the start of its round
+	failed               time.Duration
 	cause                error
+	accepted             bool // its send has returned, and it had not failed by then
 }
+
+// lastMeasured is the latest time that counts in a round. When targets speed up after it depends on how long shutdowns take.
+const lastMeasured = program.Horizon + program.Patience + 2*time.Second
 
 // errHorizon withdraws the message that a flood was trying to send when it ended.
 var errHorizon = errors.New("the flood has ended")
@@ -98,7 +109,7 @@ func (l *ledger) recordOf(message any) *record {
 	if n, ok := message.(*note); ok {
 		payload = n.payload
 	}
-	if payload == nil {
+	if len(payload) < 4 || payload[0] != 0 { // a long poll has no record
 		return nil
 	}
 	l.mu.Lock()
@@ -126,9 +137,15 @@ func (l *ledger) finish(r *record, err error) {
 		r.done = l.now()
 		l.tracef("flow %d message %d done", r.flow, r.id)
 	} else if r.cause == nil {
-		r.cause = err
+		r.cause, r.failed = err, l.now()
 		l.tracef("flow %d message %d failed: %v", r.flow, r.id, err)
 	}
+}
+
+func (l *ledger) returned(r *record) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	r.accepted = r.cause == nil
 }
 
 func (l *ledger) undelivered(message any, cause error) {
@@ -149,34 +166,49 @@ func (l *ledger) outcomes() []Outcome {
 	outcomes := make([]Outcome, len(l.byFlow))
 	for i, records := range l.byFlow {
 		f, o := &l.program.Flows[i], &outcomes[i]
+		until, dies := l.program.JudgedUntil(f), l.program.Peer(f).Dies()
 		for _, r := range records {
-			if r.done != 0 || errors.Is(r.cause, errHorizon) {
+			if r.done != 0 || errors.Is(r.cause, errHorizon) || dies && (r.cause == nil || r.failed > until) || l.crossedAnnouncement(r) {
 				continue
+			}
+			if r.accepted && r.arrived == 0 && !f.Op.Replied() && !f.Op.Puts() {
+				o.Stranded++
 			}
 			if o.Lost++; o.Cause == "" && r.cause != nil {
 				o.Cause = r.cause.Error()
 			}
 		}
-		if !f.Flood {
+		if !f.Flood && !dies {
 			o.Lost += f.Rounds*f.Burst - len(records)
 		}
-		o.Arrived = progress(f, records, func(r *record) time.Duration { return r.arrived })
-		o.Done = progress(f, records, func(r *record) time.Duration { return r.done })
+		o.Arrived = progress(f, records, until, func(r *record) time.Duration { return r.arrived })
+		o.Done = progress(f, records, until, func(r *record) time.Duration { return r.done })
 	}
 	return outcomes
 }
 
-func progress(f *program.Flow, records []*record, reached func(*record) time.Duration) (p Progress) {
+// crossedAnnouncement reports whether a call was on its way when its server began to shut down, and has failed as not run.
+func (l *ledger) crossedAnnouncement(r *record) bool {
+	n := l.program.Restarting(&l.program.Flows[r.flow])
+	return n != nil && errors.Is(r.cause, actor.ErrDeadLetter) && (r.began-n.At).Abs() <= n.Delay+time.Microsecond
+}
+
+// progress measures up to the time until. A round that is open by then has taken at least so long.
+func progress(f *program.Flow, records []*record, until time.Duration, reached func(*record) time.Duration) (p Progress) {
+	records = slices.DeleteFunc(slices.Clone(records), func(r *record) bool { return r.began > until })
 	if len(records) == 0 {
 		return p
 	}
 	rounds := make([]time.Duration, records[len(records)-1].round+1)
 	for _, r := range records {
 		at := reached(r)
-		if at != 0 && at <= program.Horizon {
+		if at != 0 && at <= min(until, program.Horizon) {
 			p.Bytes += f.Size
 		}
-		rounds[r.round] = max(rounds[r.round], at-r.began)
+		if at == 0 && until < lastMeasured {
+			at = until
+		}
+		rounds[r.round] = max(rounds[r.round], min(at, until, lastMeasured)-r.began)
 	}
 	slices.Sort(rounds)
 	p.Worst, p.Median = rounds[len(rounds)-1], rounds[len(rounds)/2]

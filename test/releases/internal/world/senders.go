@@ -46,8 +46,11 @@ func (w *world) send(flow int) {
 		for range f.Burst {
 			s.offer(w.add(flow, round, began))
 		}
-		s.pending.Wait()
+		if f.Op.Awaits() {
+			s.pending.Wait()
+		}
 	}
+	s.pending.Wait()
 }
 
 func (s *sender) open() (err error) {
@@ -57,7 +60,7 @@ func (s *sender) open() (err error) {
 	case program.Try, program.Async:
 		s.self = s.site.root.Spawn(actor.PropsFromFunc(func(actor.Context) {}))
 		err = s.site.Connect(ctx, s.address)
-	case program.Put:
+	case program.Put, program.Flush, program.Fence:
 		s.key, err = s.w.sites[s.w.Targets[s.To].Node].Expose(make([]byte, s.Size))
 	case program.Stream:
 		s.stream, err = s.site.Dial(ctx, s.address, name(s.To, 0))
@@ -89,17 +92,44 @@ func (s *sender) offer(r *record) {
 	case program.Request:
 		future := s.site.root.RequestFuture(to, message, program.Patience)
 		s.pending.Go(func() { w.finish(r, future.Wait()) })
+	case program.Future:
+		future := s.site.root.RequestFuture(to, message, program.CallPatience)
+		s.pending.Go(func() { w.finish(r, future.Wait()) })
+	case program.Call:
+		s.pending.Go(func() { w.finish(r, s.site.Call(to, message)) })
+	case program.Spawned:
+		s.pending.Go(func() { w.finish(r, s.requestFromNewActor(to, message)) })
 	case program.Stream:
 		_, err = s.stream.Write(payload)
-	case program.Put:
+	case program.Put, program.Flush, program.Fence:
 		s.pending.Go(func() {
 			ctx, cancel := context.WithTimeout(context.Background(), program.Patience)
 			defer cancel()
-			w.finish(r, s.site.Put(ctx, s.address, s.key, payload))
+			w.finish(r, s.site.Put(ctx, s.address, s.key, payload, s.Op))
 		})
 	}
 	if err != nil {
 		w.finish(r, err)
+	}
+	w.returned(r)
+}
+
+func (s *sender) requestFromNewActor(to *actor.PID, message any) error {
+	replied := make(chan struct{})
+	s.site.root.Spawn(actor.PropsFromFunc(func(c actor.Context) {
+		switch c.Message().(type) {
+		case *actor.Started:
+			c.Request(to, message)
+		case []byte:
+			c.Stop(c.Self())
+			close(replied)
+		}
+	}))
+	select {
+	case <-replied:
+		return nil
+	case <-time.After(program.Patience):
+		return actor.ErrTimeout
 	}
 }
 

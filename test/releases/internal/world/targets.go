@@ -16,9 +16,8 @@ import (
 func name(target, index int) string { return fmt.Sprintf("target%d-%d", target, index) }
 
 // serve starts a target's actors and its listener.
-func (w *world) serve(target int) {
+func (w *world) serve(s *site, target int) {
 	t := &w.Targets[target]
-	s := w.sites[t.Node]
 	props := actor.PropsFromFunc(func(c actor.Context) { w.receive(c, t) })
 	if t.Behavior == program.Routed || t.Behavior == program.Pooled {
 		var first atomic.Pointer[actor.PID]
@@ -54,6 +53,10 @@ func (w *world) receive(c actor.Context, t *program.Target) {
 	case program.Forwards:
 		c.Forward(next)
 		return
+	case program.Defers:
+		caller, root := c.Sender(), c.ActorSystem().Root
+		time.AfterFunc(t.Delay, func() { root.Send(caller, w.payload(r, f.Reply)) })
+		return
 	case program.Calls:
 		if err := c.RequestFuture(next, c.Message(), program.Patience).Wait(); err != nil {
 			w.finish(r, err)
@@ -64,7 +67,7 @@ func (w *world) receive(c actor.Context, t *program.Target) {
 	if c.Sender() != nil {
 		c.Respond(w.payload(r, f.Reply))
 	}
-	if first := &w.Targets[f.To]; f.Op != program.Request && (t == first || first.Behavior == program.Forwards) {
+	if first := &w.Targets[f.To]; !f.Op.Replied() && (t == first || first.Behavior == program.Forwards) {
 		w.finish(r, nil)
 	}
 }

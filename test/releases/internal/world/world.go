@@ -26,7 +26,8 @@ type Node interface {
 	AskAsync(to *actor.PID, message any, self *actor.PID) error
 	Connect(ctx context.Context, address string) error
 	Expose(buf []byte) (key []byte, err error)
-	Put(ctx context.Context, address string, key, data []byte) error
+	Put(ctx context.Context, address string, key, data []byte, op program.Op) error
+	Call(to *actor.PID, message any) error
 	Listen(service string) (net.Listener, error)
 	Dial(ctx context.Context, address, service string) (net.Conn, error)
 	Shutdown(ctx context.Context) error
@@ -58,12 +59,17 @@ type site struct {
 	host *network.Host
 	// sending counts the node's flows that have not ended.
 	sending sync.WaitGroup
+	// stopped is closed when Shutdown has returned, after so long.
+	stopped  chan struct{}
+	stopping time.Duration
 }
 
 type world struct {
 	*program.Program
 	*ledger
 	sites []*site
+	// launch starts a node's first or second process.
+	launch func(node, process int) *site
 	// ended has a channel for each flow, which is closed when it ends. released is closed when targets stop being slow or stuck.
 	ended    []chan struct{}
 	released chan struct{}
@@ -84,18 +90,21 @@ func run(p *program.Program, starters [2]Starter, trace bool) Result {
 	}
 	template := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(logs) }))
 	before := liveHeap()
-	for i, n := range p.Nodes {
+	w.launch = func(node, process int) *site {
 		start := starters[0]
-		if n.Old {
+		if p.Nodes[node].Old {
 			start = starters[1]
 		}
-		w.startNode(start, cloneSystem(template, i), links.Host(i))
+		return w.startNode(node, start, cloneSystem(template, node+process*len(p.Nodes)), links.Host(node))
+	}
+	for i := range p.Nodes {
+		w.sites = append(w.sites, w.launch(i, 0))
 	}
 	for range p.Flows {
 		w.ended = append(w.ended, make(chan struct{}))
 	}
 	for i := range p.Targets {
-		w.serve(i)
+		w.serve(w.sites[p.Targets[i].Node], i)
 	}
 	for i, f := range p.Flows {
 		w.sites[f.From].sending.Go(func() { w.send(i) })
@@ -105,20 +114,27 @@ func run(p *program.Program, starters [2]Starter, trace bool) Result {
 	}
 	time.Sleep(program.Horizon)
 	heap := liveHeap() - before
-	w.await(program.Patience+2*time.Second, w.haveArrived)
+	w.await(lastMeasured-program.Horizon, w.haveArrived)
+	w.await(40*time.Second, w.haveShutDown)
 	w.tracef("targets and links speed up")
 	close(w.released)
 	links.Unthrottle()
 	w.await(program.Patience, w.haveSettled)
-	return Result{Flows: w.outcomes(), Heap: heap}
+	result := Result{Flows: w.outcomes(), Heap: heap}
+	for i, f := range p.Flows {
+		if s := w.sites[f.From]; isClosed(s.stopped) {
+			result.Flows[i].Shutdown = s.stopping
+		}
+	}
+	return result
 }
 
-func (w *world) startNode(start Starter, system *actor.ActorSystem, host *network.Host) {
+func (w *world) startNode(node int, start Starter, system *actor.ActorSystem, host *network.Host) *site {
 	s := Setup{Program: w.Program, System: system, Host: host, Serializer: Serializer{w.ledger}, Undelivered: w.undelivered}
 	for rail := range w.Rails {
-		s.Addresses = append(s.Addresses, address(len(w.sites), rail))
+		s.Addresses = append(s.Addresses, address(node, rail))
 	}
-	w.sites = append(w.sites, &site{Node: must(start(s)), root: system.Root, host: host})
+	return &site{Node: must(start(s)), root: system.Root, host: host, stopped: make(chan struct{})}
 }
 
 // cloneSystem returns a new system with one table of processes. The 1,024 tables of actor.NewActorSystem would take most of a run's time.
@@ -141,15 +157,30 @@ func (w *world) meetFate(node int) {
 	if n.Fate == program.Stays {
 		return
 	}
-	if time.Sleep(n.At); !n.Fails() {
+	if n.Polled {
+		must(s.root.SpawnNamed(actor.PropsFromFunc(func(actor.Context) {}), "poll"))
+		w.sites[0].root.RequestFuture(actor.NewPID(address(node, 0), "poll"), []byte("anything new?"), time.Minute)
+	}
+	if n.Fails() || n.Fate == program.Restarts {
+		time.Sleep(n.At)
+	} else {
 		s.sending.Wait()
 	}
 	w.tracef("node %d %s", node, n.Fate)
 	switch n.Fate {
 	case program.ShutsDown:
-		ctx, cancel := context.WithTimeout(context.Background(), program.Patience)
-		defer cancel()
-		_ = s.Shutdown(ctx) // what it has not sent counts as lost
+		s.shutDown(n.Limit)
+		return
+	case program.Restarts:
+		s.shutDown(n.Limit)
+		s.host.Crash()
+		time.Sleep(n.Down)
+		next := w.launch(node, 1)
+		for i, t := range w.Targets {
+			if t.Node == node {
+				w.serve(next, i)
+			}
+		}
 		return
 	case program.Pauses:
 		s.host.Freeze(true)
@@ -164,11 +195,20 @@ func (w *world) meetFate(node int) {
 	_ = s.Shutdown(Expired()) // saves CPU time; its peers cannot notice
 }
 
+func (s *site) shutDown(limit time.Duration) {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	began := time.Now()
+	_ = s.Shutdown(ctx) // what it has not sent counts as lost
+	s.stopping = time.Since(began)
+	close(s.stopped)
+}
+
 // await waits until a condition holds for every flow between nodes that work, or the limit has passed.
 func (w *world) await(limit time.Duration, holds func(flow int) bool) {
 	var open []int
 	for i := range w.Flows {
-		if peer := w.Peer(&w.Flows[i]); !peer.Fails() || peer.Fate == program.Pauses {
+		if !w.Peer(&w.Flows[i]).Dies() {
 			open = append(open, i)
 		}
 	}
@@ -181,6 +221,11 @@ func (w *world) await(limit time.Duration, holds func(flow int) bool) {
 
 func (w *world) haveArrived(flow int) bool {
 	return w.Flows[flow].Flood || isClosed(w.ended[flow]) && !w.any(flow, func(r *record) bool { return r.arrived == 0 && r.cause == nil })
+}
+
+func (w *world) haveShutDown(flow int) bool {
+	from := w.Flows[flow].From
+	return w.Nodes[from].Fate != program.ShutsDown || isClosed(w.sites[from].stopped)
 }
 
 func (w *world) haveSettled(flow int) bool {
