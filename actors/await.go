@@ -2,14 +2,12 @@ package actors
 
 import (
 	"context"
-	"errors"
 	"sync"
 
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors/internal/spawn"
 	"railyard/internal/local"
-	"railyard/rma"
 )
 
 // NodeOf returns the node of the actor's system, or nil if that has none. An actor from [Config.Kinds] always has one.
@@ -30,8 +28,12 @@ func NodeOf(c actor.Context) *Node {
 // During then, c has the message and the sender that it had when Await was called. work must not use the actor's state or c, except to
 // pass it to [NodeOf] and [Node.SpawnLinked]. A panic in either function is the actor's failure.
 //
-// ctx ends at the [Deadline] of the current message, if it has one, and when the actor stops or restarts. In that case then is not
-// called, and a call that the actor was serving fails with rma.ErrOutcomeUnknown. Several Awaits run in no particular order.
+// then is a turn of the incarnation that called Await. It is not called once that has got Restarting or Stopping, and after a panic only
+// if the supervisor resumes the actor. A call that the actor was serving then fails with rma.ErrOutcomeUnknown. ctx ends with the
+// incarnation, and at the [Deadline] of the current message, if it has one. Several Awaits run in no particular order.
+//
+// A remote message counts as unprocessed until then has returned, so an actor with many open Awaits slows its senders. Messages of up to
+// 4 KiB, such as long polls, are exempt until they take an eighth of [Config.MaxMemory], and at least 16 MiB.
 func Await[T any](c actor.Context, work func(ctx context.Context) (T, error), then func(T, error)) {
 	var value T
 	var err error
@@ -50,47 +52,30 @@ type task struct {
 
 type taskKey struct{}
 
-var errActorEnded = rma.Unknown(errors.New("the actor stopped or restarted while it was serving the request"))
-
 func startTask(c actor.Context, work func(context.Context), then func()) {
-	t, registry, sender := &task{actor: c}, c.ActorSystem().ProcessRegistry, c.Sender()
+	t := &task{actor: c}
 	ctx, cancel := Context(c)
-	orphan := func() {
-		cancel()
-		t.orphan()
-		local.Forsake(sender, errActorEnded)
-	}
-	process, alive := registry.GetLocal(c.Self().Id)
-	incarnation, stopFollowing := local.Current(c.ActorSystem(), c.Self().Id, process), func() {}
-	if incarnation != nil {
-		stopFollowing = incarnation.AfterEnd(orphan)
-	} else if !alive { // this is a handler of Stopped
-		orphan()
-	}
-
 	var panicked any
-	signal := actor.NewFuture(c.ActorSystem(), -1)
-	c.ReenterAfter(signal, func(any, error) { // protoactor restores the current message
-		if t.isOrphan() {
-			return
+	release := func() {}
+	if n := NodeOf(c); n != nil {
+		release = n.inlets.Hold(c.Self().Id, c.Message())
+	}
+	turn := local.NewTurn(c, func() {
+		defer release()
+		if t.adoptChildren(); panicked != nil {
+			panic(panicked)
 		}
-		stopFollowing()
-		incarnation.Resume(sender, func() {
-			if t.adoptChildren(); panicked != nil {
-				panic(panicked)
-			}
-			then()
-		})
+		then()
+	}, func() {
+		cancel()
+		release()
+		t.orphan()
 	})
 	go func() {
 		defer func() {
 			panicked = recover()
 			cancel()
-			if future, _ := registry.GetLocal(signal.PID().Id); t.isOrphan() {
-				registry.Remove(signal.PID())
-			} else {
-				future.SendUserMessage(signal.PID(), nil)
-			}
+			turn.Request()
 		}()
 		work(context.WithValue(ctx, taskKey{}, t))
 	}()
@@ -102,12 +87,6 @@ func taskOf(ctx context.Context, c actor.Context) *task {
 		return t
 	}
 	return nil
-}
-
-func (t *task) isOrphan() bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.orphaned
 }
 
 // orphan records that the continuation will not run, and stops the children that it would have adopted.

@@ -93,7 +93,7 @@ func (n *Node) AskAsync(ctx context.Context, to *actor.PID, message any, self *a
 		if asker != nil {
 			asker.Post(answer, nil)
 		} else {
-			n.inlets.PostUser(id, answer)
+			n.inlets.PostUserTo(process, id, answer)
 		}
 	}
 	if err := callError(to, n.requests.start(ctx, c, to, message)); err != nil {
@@ -223,11 +223,12 @@ func (c *call) sendLocal(self *actor.PID, id string, l letter) error {
 			codec.SetDeadline(message.Header, deadline)
 		}
 	}
-	if p, _ := c.node.system.ProcessRegistry.GetLocal(id); protoactor.IsRouter(p) {
+	p, _ := c.node.system.ProcessRegistry.GetLocal(id)
+	if protoactor.IsRouter(p) {
 		c.sending.Store(true)
 		defer c.sending.Store(false)
 	}
-	return local.Send(c.ctx, c.then == nil, c.node.system, c.node.system.NewLocalPID(id), message)
+	return local.SendTo(c.ctx, c.then == nil, c.node.system, c.node.system.NewLocalPID(id), p, message)
 }
 
 // Caller implements local.Request.

@@ -14,19 +14,35 @@ import (
 type Life struct {
 	protoactor.Tap
 	process *actor.ActorProcess
-	running Request // the request that the current handler serves, or nil. Owner: the actor's goroutine
+	// Owner of these three: the actor's goroutine.
+	running Request // the request that the current handler serves, or nil
+	keeps   bool    // a handler has kept a request, so any later one may pass it on
+	turns   turns
 
 	stopped, frozen atomic.Bool
-	router          atomic.Bool  // it is a router's actor
 	posting         atomic.Bool  // see PostWithin
 	expected        atomic.Int32 // the length of results
 
-	outbox Outbox
+	unhooked *unhooked // nil if the hooks are attached
+	outbox   Outbox
 
 	mu sync.Mutex
 	// Owner of the rest: mu.
 	current *Incarnation // nil until someone asks for it
 	results map[any]result
+}
+
+// identity is the part of an actor's context that any goroutine may use.
+type identity interface {
+	ActorSystem() *actor.ActorSystem
+	Self() *actor.PID
+}
+
+func (l *Life) identity() identity {
+	if l.unhooked != nil {
+		return l.unhooked
+	}
+	return l.Context()
 }
 
 // result describes a message in the mailbox that is meant for one incarnation.
@@ -51,10 +67,11 @@ func follow(process actor.Process) *Life {
 	return l
 }
 
-// newLife is hidden from the race detector, as protoactor.Intercept requires.
-//
-//go:norace
-func newLife(p *actor.ActorProcess) protoactor.Hooks { return &Life{process: p} }
+func newLife(p *actor.ActorProcess) protoactor.Hooks {
+	l := new(Life)
+	l.process, l.turns.paused = p, true // the actor may have failed before it had hooks
+	return l
+}
 
 func (l *Life) postSystem(message any) {
 	if protoactor.MailboxOf(l.process).Detached {
@@ -62,14 +79,13 @@ func (l *Life) postSystem(message any) {
 		return
 	}
 	go func() {
-		defer contain(l.Context.ActorSystem(), l.Context.Self())
+		defer contain(l.identity().ActorSystem(), l.identity().Self())
 		l.process.SendSystemMessage(nil, message)
 	}()
 }
 
 // Freeze keeps an actor from handling any further message, lifecycle messages and continuations included, as if its process had crashed.
-// A handler that is running goes on. It reports false for an actor that protoactor.Intercept cannot reach. Unlike follow, it does not
-// read the mailbox, which another goroutine may still be setting up.
+// A handler that is running goes on. It reports false for an actor that protoactor.Intercept cannot reach.
 func Freeze(p *actor.ActorProcess) bool {
 	hooks, _ := protoactor.Intercept(p, newLife)
 	l, ok := hooks.(*Life)
@@ -82,6 +98,12 @@ func Freeze(p *actor.ActorProcess) bool {
 // InvokeUserMessage implements actor.MessageInvoker.
 func (l *Life) InvokeUserMessage(message any) {
 	if l.frozen.Load() {
+		return
+	}
+	if l.turns.messages++; l.turns.paused || l.turns.held != nil {
+		l.resumeTurns()
+	}
+	if _, ok := message.(wakeUp); ok {
 		return
 	}
 	if l.expected.Load() > 0 {
@@ -106,16 +128,20 @@ func (l *Life) InvokeUserMessage(message any) {
 
 // serve runs a handler that has a copy of the request. If that panics, the mailbox calls EscalateFailure.
 func (l *Life) serve(request Request, handler func()) {
-	l.InterceptSends(l)
+	l.InterceptSends(true)
 	mark := request.Begin()
 	l.running = request
 	handler()
 	l.running = nil
-	request.Return(mark)
+	l.keeps = request.Return(mark) || l.keeps
+	l.InterceptSends(l.keeps)
 }
 
 // InvokeSystemMessage implements actor.MessageInvoker.
 func (l *Life) InvokeSystemMessage(message any) {
+	if _, ok := message.(*actor.Failure); ok { // the actor's strategy may escalate it, which bypasses the hooks
+		l.turns.paused = true
+	}
 	if !l.frozen.Load() {
 		l.Invoker.InvokeSystemMessage(message)
 		l.checkStopped()
@@ -127,6 +153,7 @@ func (l *Life) EscalateFailure(reason, message any) {
 	if l.frozen.Load() {
 		return
 	}
+	l.turns.paused = true
 	if request := l.running; request != nil {
 		l.running = nil
 		request.Panicked()
@@ -137,7 +164,7 @@ func (l *Life) EscalateFailure(reason, message any) {
 
 // checkStopped ends the life once the actor has left the registry, which it does just before its Stopped handler.
 func (l *Life) checkStopped() {
-	if !Gone(l.Context.ActorSystem(), l.Context.Self().Id, l.process) || l.stopped.Swap(true) {
+	if !Gone(l.identity().ActorSystem(), l.identity().Self().Id, l.process) || l.stopped.Swap(true) {
 		return
 	}
 	l.endIncarnation()
@@ -158,7 +185,7 @@ func Gone(system *actor.ActorSystem, id string, p *actor.ActorProcess) bool {
 func (l *Life) Restarted() { l.endIncarnation() }
 
 func (l *Life) deadLetter(message any) {
-	l.Context.ActorSystem().DeadLetter.SendUserMessage(l.Context.Self(), message)
+	l.identity().ActorSystem().DeadLetter.SendUserMessage(l.identity().Self(), message)
 }
 
 // Incarnation is the time between an actor's start or restart and its next restart or stop. It includes the handlers of Restarting,
@@ -236,12 +263,12 @@ func (i *Incarnation) Post(message any, replace func(message any) any) {
 	l.results[message] = result{i, replace}
 	l.expected.Add(1)
 	l.mu.Unlock()
-	if l.Invoker == nil { // without hooks, this is the last moment to tell
+	if l.unhooked != nil { // without hooks, this is the last moment to tell
 		if message = l.claim(message); message == nil {
 			return
 		}
 	}
-	l.outbox.Post(l.Context.ActorSystem(), l.Context.Self(), l.process, message)
+	l.outbox.Post(l.identity().ActorSystem(), l.identity().Self(), l.process, message)
 }
 
 // claim returns what the actor gets for a message from its mailbox, or nil.

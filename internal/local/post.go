@@ -25,26 +25,24 @@ func pause(times int) time.Duration { return firstPause << min(times, 16) }
 
 // Send sends a message from the root context to a PID of this system, under the rules of PostWithin.
 func Send(ctx context.Context, wait bool, system *actor.ActorSystem, to *actor.PID, message any) error {
-	process, _ := system.ProcessRegistry.GetLocal(to.Id)
-	return PostWithin(ctx, wait, to.Id, process, func() {
-		defer Hand(system, to.Id, process, message).Done()
-		system.Root.Send(to, message)
-	})
+	return SendTo(ctx, wait, system, to, protoactor.Resolve(system, to), message)
 }
 
-// PostWithin calls post once the process's mailbox has space. If ctx ends first, or the mailbox is full and wait is not set, it returns an
-// error that wraps rma.ErrWindowFull.
+// SendTo is Send for a PID that has been resolved.
+func SendTo(ctx context.Context, wait bool, system *actor.ActorSystem, to *actor.PID, process actor.Process, message any) error {
+	root := system.Root
+	return PostWithin(ctx, wait, to.Id, process, func() { deliver(root, protoactor.RootMiddleware(root), to, process, message) })
+}
+
+// PostWithin calls post once the process has been spawned, and its mailbox has space. If ctx ends first, or it would have to wait and wait
+// is not set, it returns an error that wraps rma.ErrWindowFull.
 func PostWithin(ctx context.Context, wait bool, id string, process actor.Process, post func()) error {
-	var box protoactor.Mailbox
-	p, isActor := process.(*actor.ActorProcess)
-	if isActor {
-		box = protoactor.MailboxOf(p)
-	}
+	box := protoactor.MailboxOf(process)
 	if (box.Capacity() == 0 || box.Dropping) && !box.Spawning() {
 		post()
 		return nil
 	}
-	for times := 0; !tryPost(p, box, post); times++ {
+	for times := 0; !tryPost(process, box, post); times++ {
 		if !wait {
 			if box.Full() {
 				return fmt.Errorf("the mailbox of %s is full: %w", id, rma.ErrWindowFull)
@@ -63,21 +61,21 @@ func PostWithin(ctx context.Context, wait bool, id string, process actor.Process
 
 // tryPost calls post if a bounded mailbox has space, and reports whether it did. Only one goroutine at a time does so: two that both saw
 // the last free slot would leave one spinning in protoactor.
-func tryPost(p *actor.ActorProcess, box protoactor.Mailbox, post func()) bool {
+func tryPost(p actor.Process, box protoactor.Mailbox, post func()) bool {
 	if l := follow(p); l != nil && box.Detached { // otherwise post may run the actor, which may send to itself
 		if l.posting.Swap(true) {
 			return false
 		}
 		defer l.posting.Store(false)
 	}
-	if box.Full() && !protoactor.Stopping(p) {
+	if a, ok := p.(*actor.ActorProcess); box.Spawning() || ok && box.Full() && !protoactor.Stopping(a) {
 		return false
 	}
 	post()
 	return true
 }
 
-// AwaitSpawn blocks while a mailbox's actor is being spawned, unless the system stops.
+// AwaitSpawn blocks while a process is being spawned, unless the system stops.
 func AwaitSpawn(system *actor.ActorSystem, box protoactor.Mailbox) {
 	for times := 0; box.Spawning() && !system.IsStopped(); times++ {
 		time.Sleep(min(pause(times), queuePause))
@@ -115,6 +113,9 @@ func (s *outboxSink) Take(message any, _ Disposition) {
 	defer contain(s.system, s.pid)
 	p := s.process
 	if a, ok := p.(*actor.ActorProcess); ok && Gone(s.system, s.pid.Id, a) {
+		if _, own := message.(wakeUp); own {
+			return
+		}
 		p = s.system.DeadLetter
 	}
 	p.SendUserMessage(s.pid, message)

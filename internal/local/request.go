@@ -12,7 +12,7 @@ import (
 // actors/internal/request documents the events, and decides on the outcome. No method blocks.
 type Request interface {
 	Begin() (mark int32)
-	Return(mark int32)
+	Return(mark int32) (kept bool)
 	Panicked()
 	Route() (mark int32)
 	Routed(mark int32)
@@ -36,6 +36,8 @@ func requestOf(message any) Request {
 
 // Handover is a message on its way to a process.
 type Handover struct {
+	// To is the process that must get the message.
+	To actor.Process
 	// Followed means that the process is an actor that has a Life, so that no later message to it needs Hand.
 	Followed bool
 
@@ -47,73 +49,77 @@ type Handover struct {
 // afterwards.
 func Hand(system *actor.ActorSystem, id string, p actor.Process, message any) Handover {
 	request := requestOf(message)
-	if request == nil || p == actor.Process(system.DeadLetter) {
-		return Handover{}
+	if _, remote := p.(Remote); request == nil || remote || p == actor.Process(system.DeadLetter) {
+		return Handover{To: p}
 	}
 	if follow(p) != nil {
-		return Handover{Followed: true}
+		return Handover{To: p, Followed: true}
 	}
-	if _, remote := p.(Remote); remote {
-		return Handover{}
+	if protoactor.MailboxOf(p).Spawning() { // the sender could not wait for it
+		return Handover{To: system.DeadLetter}
 	}
-	if protoactor.IsRouter(p) {
-		if l := follow(protoactor.RouterActor(system, id)); l != nil {
-			inner := actor.UnwrapEnvelopeMessage(message)
-			if protoactor.ManagesRouter(inner) {
-				return Handover{}
-			}
-			if _, poison := inner.(*actor.PoisonPill); !poison {
-				l.router.Store(true)
-				l.InterceptSends(l)
-				return Handover{routed: request, mark: request.Route()}
-			}
+	if follow(p) != nil { // its spawn has just ended
+		return Handover{To: p, Followed: true}
+	}
+	if inner := actor.UnwrapEnvelopeMessage(message); protoactor.IsRouter(p) {
+		if protoactor.RouterStopping(p) {
+			return Handover{To: system.DeadLetter}
+		}
+		if protoactor.ManagesRouter(inner) {
+			return Handover{To: Hand(system, id, protoactor.RouterActor(system, id), message).To}
+		}
+		if _, poison := inner.(*actor.PoisonPill); !poison && routing.Intercept(system, id, p) {
+			return Handover{To: p, routed: request, mark: request.Route()}
 		}
 	}
 	request.Return(request.Begin()) // there is no telling what this process does, so it counts as having run the request
-	return Handover{}
+	return Handover{To: p}
 }
 
-// Done ends the handover.
+// Done ends the handover. Defer it.
 func (h Handover) Done() {
-	if h.routed != nil {
-		h.routed.Routed(h.mark)
+	if h.routed == nil {
+		return
 	}
+	if protoactor.RouterStopping(h.To) {
+		_ = recover() // a pool may have lost its routees since Hand
+	}
+	h.routed.Routed(h.mark)
 }
 
-// Sending implements protoactor.Hooks. It follows a request to the next actor. A router sends in its caller's goroutine, so it waits for a
-// full mailbox only as long as that caller would.
-func (l *Life) Sending(c actor.SenderContext, to *actor.PID, message *actor.MessageEnvelope) {
+// Sending implements protoactor.Hooks. It follows a request to the next process.
+func (l *Life) Sending(c actor.SenderContext, to *actor.PID, message *actor.MessageEnvelope) bool {
 	request := requestOf(message)
 	if request == nil || to == nil {
-		l.Send(c, to, message)
+		return false
+	}
+	request.Pass()
+	deliver(c, l.Middleware, to, protoactor.Resolve(c.ActorSystem(), to), message)
+	return true
+}
+
+func deliver(c actor.SenderContext, middleware actor.SenderFunc, to *actor.PID, next actor.Process, message any) {
+	h := Hand(c.ActorSystem(), to.Id, next, message)
+	defer h.Done()
+	protoactor.Deliver(c, middleware, to, h.To, message)
+}
+
+var routing protoactor.Routing
+
+func init() { routing = protoactor.NewRouting(route) }
+
+// route is Sending for a router. That sends in its caller's goroutine, so it waits for a full mailbox only as long as that caller would.
+func route(c actor.SenderContext, to *actor.PID, message *actor.MessageEnvelope) {
+	request := requestOf(message)
+	if request == nil || to == nil {
+		c.Send(to, protoactor.Bare(message))
 		return
 	}
 	request.Pass()
-	system := c.ActorSystem()
-	next, _ := system.ProcessRegistry.Get(to)
-	defer Hand(system, to.Id, next, message).Done()
-	if ctx, wait := request.Caller(); ctx == nil || !l.router.Load() {
-		l.Send(c, to, message)
-	} else if err := PostWithin(ctx, wait, to.Id, next, func() { l.Send(c, to, message) }); err != nil {
+	next := protoactor.Resolve(c.ActorSystem(), to)
+	if ctx, wait := request.Caller(); ctx == nil {
+		deliver(c, nil, to, next, message)
+	} else if err := PostWithin(ctx, wait, to.Id, next, func() { deliver(c, nil, to, next, message) }); err != nil {
 		request.Drop(err)
-	}
-}
-
-// Resume runs a continuation, in the actor's goroutine, as a handler of the request that has this sender. Both that and the
-// incarnation may be nil.
-func (i *Incarnation) Resume(sender *actor.PID, continuation func()) {
-	if request, ok := protoactor.Bound(sender).(Request); ok && i != nil && i.life.Invoker != nil {
-		request.Pass()
-		i.life.serve(request, continuation)
-	} else {
-		continuation()
-	}
-}
-
-// Forsake reports that an actor will not finish the request that has this sender. The sender may be nil.
-func Forsake(sender *actor.PID, cause error) {
-	if request, ok := protoactor.Bound(sender).(Request); ok {
-		request.Pass()
-		request.Drop(cause)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 // A custom mailbox may keep its actor where no hooks can be attached, as in a closure. Such an actor is followed from outside: a watch
 // reports its stop, and its supervisor's event a restart. That event precedes the Restarting handler, and a custom strategy may omit it.
+// Nothing reports a handler's panic, so a Turn may still run until the supervisor has decided.
 
 // unhookedPrefix and an actor's id name its unhooked in the process registry. The prefix alone marks a system whose events are followed.
 const unhookedPrefix = "railyard-$life/"
@@ -48,15 +49,15 @@ func Current(system *actor.ActorSystem, id string, process actor.Process) *Incar
 	}
 	if _, first := registry.Add(protoactor.Func(func(any) {}), unhookedPrefix); first {
 		system.EventStream.Subscribe(func(event any) {
-			if e, ok := event.(*actor.SupervisorEvent); ok && e.Directive == actor.RestartDirective {
+			if e, ok := event.(*actor.SupervisorEvent); ok {
 				if u := unhookedOf(system, e.Child.GetId()); u != nil {
-					u.endIncarnation()
+					u.supervised(e.Directive)
 				}
 			}
 		})
 	}
 	u := &unhooked{Life: Life{process: p}, system: system, self: system.NewLocalPID(id)}
-	u.Context = u
+	u.unhooked = u
 	registry.Remove(system.NewLocalPID(unhookedPrefix + id)) // that of an earlier actor with this id
 	registry.Add(u, unhookedPrefix+id)
 	u.watch()
@@ -67,6 +68,16 @@ func unhookedOf(system *actor.ActorSystem, id string) *unhooked {
 	p, _ := system.ProcessRegistry.GetLocal(unhookedPrefix + id)
 	u, _ := p.(*unhooked)
 	return u
+}
+
+// supervised applies a supervisor's decision about the actor.
+func (u *unhooked) supervised(directive actor.Directive) {
+	if directive == actor.RestartDirective {
+		u.endIncarnation()
+	}
+	if directive == actor.ResumeDirective {
+		u.postSystem(protoactor.Continuation(nil, u.resumeTurns))
+	}
 }
 
 func (u *unhooked) watch() {
@@ -98,8 +109,8 @@ func (*unhooked) SendUserMessage(*actor.PID, any) {}
 // Stop implements actor.Process.
 func (*unhooked) Stop(*actor.PID) {}
 
-// ActorSystem implements protoactor.Identity.
+// ActorSystem implements identity.
 func (u *unhooked) ActorSystem() *actor.ActorSystem { return u.system }
 
-// Self implements protoactor.Identity.
+// Self implements identity.
 func (u *unhooked) Self() *actor.PID { return u.self }

@@ -45,7 +45,7 @@ func (f *finder) findAll() {
 	findMailbox(f)
 	findInside(f)
 	findFuture(probed().future.is, f)
-	findContext(probed().context.is, f)
+	findContext(probed().context.is, probed().context.continuation, f)
 }
 
 // field returns a field of the struct that t points to, or the zero value if it has none of that name whose type fits.
@@ -86,25 +86,33 @@ type probes struct {
 // probed learns the types from a temporary actor system, in which nothing runs.
 var probed = sync.OnceValue(func() *probes {
 	system := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }))
-	future, _ := system.ProcessRegistry.Get(actor.NewFuture(system, -1).PID())
+	signal := actor.NewFuture(system, -1)
+	future, _ := system.ProcessRegistry.Get(signal.PID())
 	box := new(probeMailbox)
 	system.Root.Spawn(actor.PropsFromFunc(func(actor.Context) {}, actor.WithMailbox(func() actor.Mailbox { return box })))
+	if c, ok := box.invoker.(actor.Context); ok {
+		c.ReenterAfter(signal, func(any, error) {})
+		future.Stop(signal.PID())
+	}
 
 	var f finder
-	p := &probes{findFuture(reflect.TypeOf(future), &f), findContext(reflect.TypeOf(box.invoker), &f)}
+	p := &probes{findFuture(reflect.TypeOf(future), &f), findContext(reflect.TypeOf(box.invoker), reflect.TypeOf(box.last), &f)}
 	if f.err != nil { // Check reports it; nothing is recognized as a future or a context
-		return &probes{future: futureLayout{is: p.future.is, broken: true}, context: contextLayout{is: p.context.is}}
+		return &probes{futureLayout{is: p.future.is, broken: true}, contextLayout{is: p.context.is, continuation: p.context.continuation}}
 	}
 	p.context.methods = wordsOf(&box.invoker).methods
 	return p
 })
 
-// probeMailbox only records its invoker.
-type probeMailbox struct{ invoker actor.MessageInvoker }
+// probeMailbox only records its invoker and its last system message.
+type probeMailbox struct {
+	invoker actor.MessageInvoker
+	last    any
+}
 
 func (m *probeMailbox) RegisterHandlers(i actor.MessageInvoker, _ actor.Dispatcher) { m.invoker = i }
+func (m *probeMailbox) PostSystemMessage(message any)                               { m.last = message }
 
 func (*probeMailbox) PostUserMessage(any)   {}
-func (*probeMailbox) PostSystemMessage(any) {}
 func (*probeMailbox) Start()                {}
 func (*probeMailbox) UserMessageCount() int { return 0 }

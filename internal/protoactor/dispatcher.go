@@ -44,10 +44,20 @@ func dispatcherMethods(box unsafe.Pointer) unsafe.Pointer {
 	return methods
 }
 
-// Spawning reports whether this is protoactor's own mailbox, and has no dispatcher yet. Protoactor registers an actor's name before that.
-// Posting in between would panic, and the mailbox would never run.
+// Spawning reports whether the process cannot take messages yet, although protoactor has registered its name. Posting to protoactor's
+// mailbox before it has a dispatcher would panic, and the mailbox would never run.
 func (m Mailbox) Spawning() bool {
-	return m.status != nil && !m.Detached && dispatcherMethods(reflect.ValueOf(m.Box).UnsafePointer()) == nil
+	if m.Detached {
+		return false
+	}
+	if m.router != nil {
+		_, starting := senderOf(m.router)
+		return starting
+	}
+	if own, ok := m.Box.(ownMailbox); ok {
+		return observeValue(own.Invoker()) == nil
+	}
+	return m.stock != nil && dispatcherMethods(m.stock) == nil
 }
 
 // Movable reports whether this is protoactor's unbounded mailbox, and still has the default dispatcher.

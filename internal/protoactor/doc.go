@@ -1,9 +1,15 @@
 // Package protoactor holds everything that depends on the version of protoactor-go or on its private fields. The rest of the library
 // uses only names that all supported versions share; docs/compatibility.md lists those versions.
 //
-// Call [Check] before anything else. Every private field is looked up by a finder, so Check covers them all.
+// Call [Check] before anything else. It covers every private field, except those of package router.
 //
-// Five functions write private fields, each because protoactor has no public way to do its job: [Intercept], [Tap.InterceptSends], [Bind],
-// [FailFuture] and [Mailbox.PostAndMove]. The others read them as protoactor does: atomically, under their lock, or because they
-// never change.
+// These functions write private fields, each because protoactor has no public way to do its job (decision 0027):
+//
+//   - [Bind] and [Continuation], before the value is shared; [FailFuture], under the future's lock; [Mailbox.PostAndMove], while it holds
+//     the mailbox's running flag; and [Tap.InterceptSends], for an actor without middleware, in the actor's goroutine.
+//   - [Intercept], [Routing.Intercept] and, for an actor with middleware, [Tap.InterceptSends] replace words that other goroutines read
+//     without a lock. That is a data race by Go's memory model; intercept.go says why it is safe on amd64 and arm64.
+//
+// Those words, and the ones that a spawn sets after it has registered its name, are accessed through publish and observe, which are atomic
+// and hidden from the race detector. All other reads are atomic, under protoactor's lock, in the actor's goroutine, or of constant fields.
 package protoactor

@@ -36,23 +36,22 @@ func (m Mailbox) AppendFootprint(lines []uintptr) []uintptr {
 }
 
 // appendActor appends the addresses of an actor's context, and of its hooks if it has any.
-//
-//go:norace
 func appendActor(lines []uintptr, invoker *actor.MessageInvoker) []uintptr {
-	w, l := wordsOf(invoker), &probed().context
-	if w.data == nil {
+	held, l := observeValue(invoker), &probed().context
+	context := wordsOf(&held).data
+	if context == nil {
 		return lines
 	}
-	lines = append(lines, uintptr(w.data), uintptr(w.data)+CacheLine)
-	if w.methods != hookedMethods {
+	lines = append(lines, uintptr(context), uintptr(context)+CacheLine)
+	if wordsOf(&held).methods != hookedMethods {
 		return lines
 	}
-	tap := unsafe.Pointer(*l.props.of(w.data))
+	tap := observe(wordOf(l.props.of(context)))
 	for offset := uintptr(0); offset < unsafe.Sizeof(Tap{})+CacheLine; offset += CacheLine { // the hooks' own state follows the Tap
 		lines = append(lines, uintptr(tap)+offset)
 	}
-	if extras := *l.extras.of(w.data); extras != nil {
-		lines = append(lines, uintptr(unsafe.Pointer(l.decorated.of(extras))), uintptr(*wordOf(l.sender.of(tap))))
+	if extras := observe(l.extras.of(context)); extras != nil {
+		lines = append(lines, uintptr(unsafe.Pointer(l.decorated.of(extras))))
 	}
 	return lines
 }

@@ -7,52 +7,14 @@ import (
 	"unsafe"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"github.com/asynkron/protoactor-go/ctxext"
 )
 
 // Protoactor accepts middleware only before an actor is spawned, and shows none of it what a stopped actor discards. This file attaches
 // hooks to an actor that is already running.
 //
-// Protoactor reads the fields involved without a lock, in any goroutine. So each change publishes one word, and the actor works with any
-// combination of old and new words. Whoever posts a message after a change, and the handler of that message, see all of it. The functions
-// that access these words are hidden from the race detector.
-
-// contextLayout describes protoactor's actor context, and the parts of it that hooks replace.
-type contextLayout struct {
-	is      reflect.Type
-	methods unsafe.Pointer // of the context as an actor.MessageInvoker
-	state   field[int32]
-	props   field[*actor.Props]
-
-	extras     field[unsafe.Pointer]
-	extrasType reflect.Type
-	decorated  field[actor.Context]
-	extensions field[*ctxext.ContextExtensions]
-
-	producer   field[actor.ProducerWithActorSystem]
-	sender     field[actor.SenderFunc]
-	dispatcher field[actor.Dispatcher]
-}
-
-func findContext(is reflect.Type, f *finder) contextLayout {
-	l := contextLayout{is: is}
-	l.state.find(is, "state", f)
-	props := l.props.find(is, "props", f)
-	l.producer.find(props, "producer", f)
-	l.sender.find(props, "senderMiddlewareChain", f)
-	l.dispatcher.find(props, "dispatcher", f)
-	l.extrasType = l.extras.find(is, "extras", f)
-	l.decorated.find(l.extrasType, "context", f)
-	l.extensions.find(l.extrasType, "extensions", f)
-	return l
-}
-
-// Ending reports whether the actor is stopping or restarting. Call it inside Receive. It reports false for a context that middleware has
-// replaced.
-func Ending(c actor.SpawnerContext) bool {
-	l := &probed().context
-	return reflect.TypeOf(c) == l.is && atomic.LoadInt32(l.state.of(reflect.ValueOf(c).UnsafePointer())) != 0
-}
+// Protoactor reads the words that change without a lock, in any goroutine. Such a change is safe on amd64 and arm64 under two rules. It is
+// one word, and a reader needs only what it reaches through that word, never a second change. And it makes no goroutine of the
+// application read a field that it did not read before: sender middleware would make a timer's Send read the context's extras.
 
 // Hooks stands between an actor's mailbox and the actor. An implementation embeds a Tap.
 type Hooks interface {
@@ -60,136 +22,143 @@ type Hooks interface {
 	actor.MessageInvoker
 	// Restarted is called after the old incarnation's last handler, and before the new incarnation is created.
 	Restarted()
-	// Sending replaces each send by the actor, after InterceptSends. It passes the message on with Tap.Send.
-	Sending(c actor.SenderContext, to *actor.PID, message *actor.MessageEnvelope)
+	// Sending is offered the actor's sends, as Tap.InterceptSends describes, and reports whether it has sent the message.
+	Sending(c actor.SenderContext, to *actor.PID, message *actor.MessageEnvelope) bool
 
-	actor.Dispatcher
 	Base() *Tap
 }
 
 // Tap is the connection of Hooks to their actor. The actor owns it, so nothing has to be removed when that stops.
 type Tap struct {
-	// props is the actor's own copy. Its dispatcher, which protoactor reads only while spawning, leads back to the hooks.
+	// props is the actor's own copy. Its dispatcher, which protoactor reads only while spawning, is tapped.
 	props actor.Props
-	// Context and Invoker are the actor's context. Invoker is nil unless the hooks are attached.
-	Context Identity
+	ready atomic.Bool // orders the creation of the hooks before their use
+	entry actor.MessageInvoker
+	// Invoker is the actor's context. It is nil unless the hooks are attached.
 	Invoker actor.MessageInvoker
 
-	sender actor.SenderFunc // the actor's own middleware, or nil
-	ready  atomic.Bool      // orders the creation of the hooks before their use
-	sends  atomic.Bool
-}
+	context decorator
+	// One of these is set, depending on whether the actor has middleware or a decorator of its own.
+	decorate actor.ContextDecoratorFunc
+	send     actor.SenderFunc
 
-// Identity is the part of an actor's context that any goroutine may use.
-type Identity interface {
-	ActorSystem() *actor.ActorSystem
-	Self() *actor.PID
+	// Middleware is the actor's own sender middleware, or nil.
+	Middleware actor.SenderFunc
 }
 
 // Base implements Hooks.
 func (t *Tap) Base() *Tap { return t }
 
-// Schedule implements actor.Dispatcher. It is never called.
-func (*Tap) Schedule(func()) {}
+// Context returns the actor's context, without any decorator. It is nil unless the hooks are attached.
+func (t *Tap) Context() actor.Context { return t.context.wholeContext }
 
-// Throughput implements actor.Dispatcher.
-func (*Tap) Throughput() int { return 0 }
+// tapped marks the props of a Tap.
+type tapped struct{ actor.Dispatcher }
 
-// attaching is held while hooks are attached to any actor.
-var attaching sync.Mutex
+var tappedMethods = methodsOf(new(tapped))
 
 // Intercept returns the actor's hooks. If it has none, it attaches the result of create, and reports that. They see every message that the
-// mailbox takes afterwards. create must be marked go:norace too, since it allocates the Tap.
+// mailbox takes afterwards. create must leave the Tap untouched.
 //
 // It returns nil if the actor is still being spawned, or if its mailbox does not keep the actor in a field of type actor.MessageInvoker.
-//
-//go:norace
 func Intercept(p *actor.ActorProcess, create func(*actor.ActorProcess) Hooks) (h Hooks, created bool) {
 	invoker := invokerOf(boxOf(p))
 	if invoker == nil {
 		return nil, false
 	}
-	w, l := wordsOf(invoker), &probed().context
-	if w.methods == hookedMethods {
-		if h, ok := (*hooked)(w.data).invoker().(Hooks); ok {
-			return h, false
-		}
+	if c, ok := observeValue(invoker).(*hooked); ok && c.tap() != nil {
+		return c.tap().context.hooks, false
 	}
 	attaching.Lock()
 	defer attaching.Unlock()
-	if w.methods == hookedMethods {
-		return (*hooked)(w.data).invoker().(Hooks), false
+	c := observeValue(invoker)
+	if c, ok := c.(*hooked); ok {
+		return c.tap().context.hooks, false
 	}
-	if w.methods != l.methods || w.data == nil {
+	if wordsOf(&c).methods != probed().context.methods || c == nil || MailboxOf(p).Spawning() {
 		return nil, false
 	}
 	h = create(p)
-	t := h.Base()
-	t.Invoker = *invoker
-	t.Context = t.Invoker.(Identity)
-	t.props = **l.props.of(w.data)
+	attach(h, c)
+	publish(&wordsOf(invoker).methods, hookedMethods)
+	return h, true
+}
+
+// attaching is held while hooks are attached to any actor.
+var attaching sync.Mutex
+
+// attach gives an actor the props of its hooks. It is hidden from the race detector, because a timer reads them without synchronizing.
+//
+//go:norace
+func attach(h Hooks, invoker actor.MessageInvoker) {
+	t, l, c := h.Base(), &probed().context, wordsOf(&invoker).data
+	t.props, t.entry, t.Invoker, t.context = **l.props.of(c), h, invoker, decorator{invoker.(wholeContext), h}
 	props := unsafe.Pointer(&t.props)
 	produce := *l.producer.of(props)
-	*l.producer.of(props) = restarter(h, produce)
-	*l.dispatcher.of(props), t.sender = h, *l.sender.of(props)
+	*l.producer.of(props) = func(system *actor.ActorSystem) actor.Actor {
+		t.ready.Load()
+		h.Restarted()
+		return produce(system)
+	}
+	*l.dispatcher.of(props), t.Middleware = (*tapped)(nil), *l.sender.of(props)
+	if t.Middleware == nil && *l.receiver.of(props) == nil && *l.decorator.of(props) == nil {
+		t.decorate = func(actor.Context) actor.Context { return &t.context }
+	} else {
+		t.send = func(c actor.SenderContext, to *actor.PID, message *actor.MessageEnvelope) { t.sending(c, to, message) }
+	}
 	t.ready.Store(true)
-	publish(wordOf(l.props.of(w.data)), unsafe.Pointer(*l.props.of(w.data)), props)
-	publish(&w.methods, l.methods, hookedMethods)
-	return h, true
+	publish(wordOf(l.props.of(c)), props)
 }
 
 // wordOf returns the address of a pointer or a function value, as that of a word.
 func wordOf[T any](v *T) *unsafe.Pointer { return (*unsafe.Pointer)(unsafe.Pointer(v)) }
 
-//go:norace
-func restarter(h Hooks, produce actor.ProducerWithActorSystem) actor.ProducerWithActorSystem {
-	return func(system *actor.ActorSystem) actor.Actor {
-		h.Base().ready.Load()
-		h.Restarted()
-		return produce(system)
+// observeValue is observe for an interface that holds a pointer. It returns nil while only one of the two words is set.
+func observeValue[Interface any](v *Interface) (value Interface) {
+	if w := (words{observe(&wordsOf(v).methods), observe(&wordsOf(v).data)}); w.methods != nil && w.data != nil {
+		*wordsOf(&value) = w
 	}
+	return value
 }
 
-// InterceptSends has the hooks see what the actor sends from now on. Call it in the actor's goroutine, unless the actor is a router's.
+// publishValue is publish for an interface that no other goroutine can reach yet.
+func publishValue[Interface any](v *Interface, value Interface) {
+	publish(&wordsOf(v).methods, wordsOf(&value).methods)
+	publish(&wordsOf(v).data, wordsOf(&value).data)
+}
+
+// InterceptSends sets whether the hooks see what the next handlers send. Call it in the actor's goroutine.
 //
-//go:norace
-func (t *Tap) InterceptSends(h Hooks) {
-	if t.sends.Load() {
-		return
+// An actor with middleware or a decorator has had its context's extras since before its first handler, or creates them in each send. It
+// gets sender middleware, for good. Any other gets a decorated context, so the hooks miss what it sends through one that it saved earlier.
+// The decorator costs an envelope for each message that has none, which is why it can be turned off.
+func (t *Tap) InterceptSends(on bool) {
+	l, props := &probed().context, unsafe.Pointer(&t.props)
+	switch {
+	case t.decorate == nil:
+		if sender := wordOf(l.sender.of(props)); on && *sender != *wordOf(&t.send) {
+			publish(sender, *wordOf(&t.send))
+		}
+	case on:
+		*l.decorator.of(props) = t.decorate
+		if extras := *l.extras.of(wordsOf(&t.Invoker).data); extras != nil {
+			*l.decorated.of(extras) = &t.context
+		}
+	default:
+		*l.decorator.of(props) = nil
 	}
-	attaching.Lock()
-	defer attaching.Unlock()
-	l := &probed().context
-	// With middleware, a send creates the context's extras if there are none. That is not safe in the goroutine of a timer or a router.
-	// A router's actor may be creating its own just now, and those must win: they may hold a watcher.
-	if extras := l.extras.of(wordsOf(&t.Invoker).data); *extras == nil {
-		made := reflect.New(l.extrasType.Elem()).UnsafePointer()
-		*l.decorated.of(made), *l.extensions.of(made) = t.Invoker.(actor.Context), ctxext.NewContextExtensions()
-		publish(extras, nil, made)
-	}
-	send := func(c actor.SenderContext, to *actor.PID, message *actor.MessageEnvelope) {
-		t.ready.Load()
-		h.Sending(c, to, message)
-	}
-	sender := wordOf(l.sender.of(unsafe.Pointer(&t.props)))
-	publish(sender, *sender, *wordOf(&send))
-	t.sends.Store(true)
 }
 
-// Send sends a message as the actor would without hooks.
-func (t *Tap) Send(c actor.SenderContext, to *actor.PID, message *actor.MessageEnvelope) {
-	if t.sender != nil {
-		t.sender(c, to, message)
-		return
-	}
-	root := c.ActorSystem().Root
-	if !SendsPlainly(root) {
-		root = actor.NewRootContext(c.ActorSystem(), actor.EmptyMessageHeader)
-	}
-	if message.Header == nil && message.Sender == nil { // protoactor has wrapped it for the hooks
-		root.Send(to, message.Message)
-	} else {
-		root.Send(to, message)
+// sending is that sender middleware.
+func (t *Tap) sending(c actor.SenderContext, to *actor.PID, message *actor.MessageEnvelope) {
+	switch t.ready.Load(); {
+	case t.context.hooks.Sending(c, to, message):
+	case t.Middleware != nil:
+		t.Middleware(c, to, message)
+	case SendsPlainly(c.ActorSystem().Root):
+		c.ActorSystem().Root.Send(to, Bare(message))
+	default:
+		actor.NewRootContext(c.ActorSystem(), actor.EmptyMessageHeader).Send(to, Bare(message))
 	}
 }
 
@@ -201,16 +170,22 @@ var hookedMethods = func() unsafe.Pointer {
 	return wordsOf(&invoker).methods
 }()
 
-// invoker returns the hooks, or the context itself if this processor does not see them yet.
-//
-//go:norace
-func (c *hooked) invoker() (invoker actor.MessageInvoker) {
+// tap returns nil if this processor does not see the new props yet.
+func (c *hooked) tap() *Tap {
 	l := &probed().context
-	props := unsafe.Pointer(*l.props.of(unsafe.Pointer(c)))
-	if h, ok := (*l.dispatcher.of(props)).(Hooks); ok && (*Tap)(props).ready.Load() {
-		return h
+	props := observe(wordOf(l.props.of(unsafe.Pointer(c))))
+	if observe(&wordsOf(l.dispatcher.of(props)).methods) == tappedMethods && (*Tap)(props).ready.Load() {
+		return (*Tap)(props)
 	}
-	*wordsOf(&invoker) = words{l.methods, unsafe.Pointer(c)}
+	return nil
+}
+
+// invoker returns the hooks, or else the context itself.
+func (c *hooked) invoker() (invoker actor.MessageInvoker) {
+	if t := c.tap(); t != nil {
+		return t.entry
+	}
+	*wordsOf(&invoker) = words{probed().context.methods, unsafe.Pointer(c)}
 	return invoker
 }
 
@@ -219,7 +194,9 @@ func (c *hooked) InvokeUserMessage(message any)       { c.invoker().InvokeUserMe
 func (c *hooked) EscalateFailure(reason, message any) { c.invoker().EscalateFailure(reason, message) }
 
 // Hookable reports whether Intercept can reach the actor, at the latest when that has been spawned.
-func Hookable(p *actor.ActorProcess) bool { return invokerOf(boxOf(p)) != nil }
+func Hookable(p *actor.ActorProcess) bool {
+	return MailboxOf(p).Spawning() || invokerOf(boxOf(p)) != nil
+}
 
 // invokerOf returns the field in which a mailbox keeps its actor, or nil.
 func invokerOf(box actor.Mailbox) *actor.MessageInvoker {
@@ -229,9 +206,11 @@ func invokerOf(box actor.Mailbox) *actor.MessageInvoker {
 	if own, ok := box.(ownMailbox); ok {
 		return own.Invoker()
 	}
-	const wrappers = 4 // how deep a custom mailbox may nest others
 	return invokerIn(reflect.ValueOf(box), wrappers)
 }
+
+// wrappers is how deep a custom mailbox may nest others.
+const wrappers = 4
 
 var invokerType, mailboxType = reflect.TypeFor[actor.MessageInvoker](), reflect.TypeFor[actor.Mailbox]()
 
@@ -241,10 +220,10 @@ func invokerIn(v reflect.Value, depth int) (found *actor.MessageInvoker) {
 	switch {
 	case !v.IsValid() || depth < 0:
 	case v.Type() == invokerType && v.CanAddr():
-		if found = (*actor.MessageInvoker)(unsafe.Pointer(v.UnsafeAddr())); holdsContext(found) {
-			return found
+		found = (*actor.MessageInvoker)(unsafe.Pointer(v.UnsafeAddr()))
+		if held := observeValue(found); wordsOf(&held).methods != hookedMethods && wordsOf(&held).methods != probed().context.methods {
+			return invokerIn(reflect.ValueOf(held), depth)
 		}
-		return invokerIn(wrapperIn(found), depth)
 	case v.Kind() == reflect.Struct:
 		for i := range v.NumField() {
 			if inner := invokerIn(v.Field(i), depth); inner != nil && (found == nil || v.Field(i).Type().Implements(mailboxType)) {
@@ -258,12 +237,3 @@ func invokerIn(v reflect.Value, depth int) (found *actor.MessageInvoker) {
 	}
 	return found
 }
-
-//go:norace
-func holdsContext(invoker *actor.MessageInvoker) bool {
-	methods := wordsOf(invoker).methods
-	return methods == hookedMethods || methods == probed().context.methods
-}
-
-//go:norace
-func wrapperIn(invoker *actor.MessageInvoker) reflect.Value { return reflect.ValueOf(*invoker) }

@@ -11,7 +11,10 @@ import (
 
 // Mailbox is an actor's mailbox, as seen from outside.
 type Mailbox struct {
-	Box actor.Mailbox
+	Box    actor.Mailbox // nil unless the process is an actor
+	router actor.Process // nil unless it is a router
+	// stock is protoactor's own mailbox, if Box is or wraps that.
+	stock unsafe.Pointer
 	// status is nonzero while the mailbox runs. It is nil unless the mailbox is protoactor's own.
 	status *int32
 	// The ring of actor.Unbounded, or of actor.Bounded and actor.BoundedDropping.
@@ -34,22 +37,29 @@ func boxOf(p *actor.ActorProcess) actor.Mailbox {
 	return *inside.mailbox.of(unsafe.Pointer(p))
 }
 
-// MailboxOf returns the mailbox of an actor.
-func MailboxOf(p *actor.ActorProcess) Mailbox {
-	m := Mailbox{Box: boxOf(p)}
-	if _, m.Prompt = m.Box.(interface{ NonBlocking() }); m.Prompt { // a custom mailbox that guarantees it
+// MailboxOf returns the mailbox of a process. Of one that is not an actor, it shows only whether that is a router which is Spawning.
+func MailboxOf(process actor.Process) (m Mailbox) {
+	p, isActor := process.(*actor.ActorProcess)
+	if !isActor {
+		if process != nil && IsRouter(process) {
+			m.router = process
+		}
 		return m
 	}
+	m.Box = boxOf(p)
 	if own, ok := m.Box.(ownMailbox); ok {
 		m.Detached = own.RunsConcurrently()
 		m.Prompt = m.Detached
 		return m
 	}
 	if reflect.TypeOf(m.Box) != stock.box {
+		_, guarantees := m.Box.(interface{ NonBlocking() })
+		m.stock = stockIn(reflect.ValueOf(m.Box), wrappers)
+		m.Prompt = guarantees && !m.Spawning()
 		return m
 	}
 	box := reflect.ValueOf(m.Box).UnsafePointer()
-	m.status = stock.status.of(box)
+	m.stock, m.status = box, stock.status.of(box)
 	switch queue := stock.queueOf(m.Box); queue.Type() {
 	case stock.unbounded.is:
 		m.unbounded = *stock.unbounded.ring.of(queue.UnsafePointer())
@@ -61,6 +71,24 @@ func MailboxOf(p *actor.ActorProcess) Mailbox {
 	m.Detached = len(*stock.middlewares.of(box)) == 0 && concurrent
 	m.Prompt = m.Detached && m.bounded == nil
 	return m
+}
+
+// stockIn returns protoactor's own mailbox inside a custom one, or nil. It reads only the fields that hold mailboxes.
+func stockIn(v reflect.Value, depth int) (found unsafe.Pointer) {
+	switch kind := v.Kind(); {
+	case !v.IsValid() || depth < 0:
+	case v.Type() == stock.box:
+		return v.UnsafePointer()
+	case kind == reflect.Struct:
+		for i := 0; i < v.NumField() && found == nil; i++ {
+			found = stockIn(v.Field(i), depth)
+		}
+	case kind == reflect.Interface && v.Type().Implements(mailboxType):
+		return stockIn(v.Elem(), depth)
+	case kind == reflect.Pointer && v.Type().Implements(mailboxType):
+		return stockIn(v.Elem(), depth-1)
+	}
+	return found
 }
 
 // Unprocessed returns an upper bound of the user messages that are not processed. If the mailbox does not show whether it runs, the
@@ -89,6 +117,9 @@ func (m Mailbox) queued() int {
 	out := atomic.LoadUint64(stock.bounded.out.of(m.bounded))
 	return int(atomic.LoadUint64(stock.bounded.in.of(m.bounded)) - out)
 }
+
+// Backlogged reports whether this is a bounded mailbox in which user messages wait.
+func (m Mailbox) Backlogged() bool { return m.bounded != nil && m.queued() > 0 }
 
 // Capacity returns how many messages a bounded mailbox holds, or 0 for any other.
 func (m Mailbox) Capacity() int {

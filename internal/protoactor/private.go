@@ -30,10 +30,13 @@ func findInside(f *finder) (l insideLayout) {
 	return l
 }
 
-// SendsPlainly reports whether no middleware sees what the root sends.
-func SendsPlainly(root *actor.RootContext) bool {
-	return *inside.sender.of(unsafe.Pointer(root)) == nil
+// RootMiddleware returns the root's sender middleware, or nil.
+func RootMiddleware(root *actor.RootContext) actor.SenderFunc {
+	return *inside.sender.of(unsafe.Pointer(root))
 }
+
+// SendsPlainly reports whether no middleware sees what the root sends.
+func SendsPlainly(root *actor.RootContext) bool { return RootMiddleware(root) == nil }
 
 // Stopping reports whether the process takes no messages, or soon will not.
 func Stopping(p *actor.ActorProcess) bool {
@@ -44,7 +47,8 @@ func cacheOf(pid *actor.PID) *unsafe.Pointer {
 	return (*unsafe.Pointer)(unsafe.Pointer(inside.process.of(unsafe.Pointer(pid))))
 }
 
-// Bind makes a new PID lead to p for good, whether or not p is in the registry, and returns it. A copy of it is resolved by its id.
+// Bind makes a new PID lead to p, whether or not p is in the registry, and returns it. A copy of it is resolved by its id, and so is the
+// PID itself if p is an actor that has been told to stop.
 func Bind(pid *actor.PID, p actor.Process) *actor.PID {
 	*cacheOf(pid) = unsafe.Pointer(&p)
 	return pid

@@ -5,34 +5,9 @@ import (
 	"strings"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"google.golang.org/protobuf/reflect/protoregistry"
 )
 
-var (
-	actorPackage  = reflect.TypeFor[actor.PID]().PkgPath()
-	routerPackage = strings.TrimSuffix(actorPackage, "actor") + "router" // not imported: it would add a dependency for every user
-)
-
-func isType(p actor.Process, pkg, name string) bool {
-	t := reflect.TypeOf(p)
-	return t.Kind() == reflect.Pointer && t.Elem().Name() == name && t.Elem().PkgPath() == pkg
-}
-
-// IsRouter reports whether the process is a pool or a group of package router.
-func IsRouter(p actor.Process) bool { return isType(p, routerPackage, "process") }
-
-// Routees asks a router for its routees, and reports whether it answered.
-func Routees(ask func(request any) (any, error)) ([]*actor.PID, bool) {
-	request, err := protoregistry.GlobalTypes.FindMessageByName("router.GetRoutees")
-	if err != nil {
-		return nil, false
-	}
-	answer, _ := ask(request.New().Interface())
-	if list, ok := answer.(interface{ GetPIDs() []*actor.PID }); ok {
-		return list.GetPIDs(), true
-	}
-	return nil, false
-}
+var actorPackage = reflect.TypeFor[actor.PID]().PkgPath()
 
 // RunsActor reports whether a function, named as in a stack trace, is one through which protoactor calls an actor.
 func RunsActor(function string) bool {
@@ -40,21 +15,38 @@ func RunsActor(function string) bool {
 }
 
 // Prompt reports whether sending to the process neither waits nor runs the application's code.
-func Prompt(p actor.Process) bool {
-	if a, ok := p.(*actor.ActorProcess); ok {
-		return MailboxOf(a).Prompt
-	}
-	return IsPlainFuture(p)
-}
+func Prompt(p actor.Process) bool { return MailboxOf(p).Prompt || IsPlainFuture(p) }
 
-// RouterActor returns the actor in whose name the router with that id sends to its routees.
-func RouterActor(system *actor.ActorSystem, id string) actor.Process {
-	p, _ := system.ProcessRegistry.GetLocal(id + "/router")
+// Resolve returns the process that a send to the PID would reach now. A router that is stopping counts as an actor that is.
+func Resolve(system *actor.ActorSystem, pid *actor.PID) actor.Process {
+	p := Bound(pid)
+	if wrapper, ok := p.(interface{ Unwrap() actor.Process }); ok {
+		return wrapper.Unwrap()
+	}
+	if a, ok := p.(*actor.ActorProcess); p == nil || ok && Stopping(a) || !ok && IsRouter(p) && RouterStopping(p) {
+		p, _ = system.ProcessRegistry.Get(pid)
+	}
 	return p
 }
 
-// ManagesRouter reports whether a router passes the message to its own actor, and not to routees.
-func ManagesRouter(message any) bool {
-	_, manages := message.(interface{ ManagementMessage() })
-	return manages
+// Deliver sends a user message to a process that has been resolved, through sender middleware unless that is nil.
+func Deliver(c actor.SenderContext, middleware actor.SenderFunc, pid *actor.PID, p actor.Process, message any) {
+	if middleware == nil {
+		p.SendUserMessage(pid, message)
+		return
+	}
+	to := &pinned{Process: p, named: pid, pid: actor.PID{Address: pid.Address, Id: pid.Id, RequestId: pid.RequestId}}
+	middleware(c, Bind(&to.pid, to), actor.WrapEnvelope(message))
+}
+
+// pinned hides a process's type. A PID that is bound to the actor itself is resolved by name again once that is told to stop.
+type pinned struct {
+	actor.Process
+	named *actor.PID
+	pid   actor.PID
+}
+
+// SendUserMessage implements actor.Process.
+func (p *pinned) SendUserMessage(_ *actor.PID, message any) {
+	p.Process.SendUserMessage(p.named, message)
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/remote"
+	"github.com/asynkron/protoactor-go/router"
 	"github.com/stretchr/testify/require"
 )
 
@@ -35,3 +36,33 @@ func TestJSONIsProtoactorsOwnType(t *testing.T) {
 	_, _, ok = AsJSON(&actor.PID{})
 	require.False(t, ok)
 }
+
+// Check cannot cover the fields of package router.
+func TestEveryKindOfRouterIsIntercepted(t *testing.T) {
+	system := actor.NewActorSystem()
+	idle := actor.WithFunc(func(actor.Context) {})
+	routee := system.Root.Spawn(actor.PropsFromFunc(nil, idle))
+	for _, props := range []*actor.Props{
+		router.NewRoundRobinPool(1, idle), router.NewRandomPool(1, idle), router.NewBroadcastPool(1, idle), router.NewConsistentHashPool(1, idle),
+		router.NewRoundRobinGroup(routee), router.NewRandomGroup(routee), router.NewBroadcastGroup(routee), router.NewConsistentHashGroup(routee),
+	} {
+		sent, pid := 0, system.Root.Spawn(props)
+		p, routing := Resolve(system, pid), NewRouting(func(c actor.SenderContext, _ *actor.PID, _ *actor.MessageEnvelope) {
+			require.NotNil(t, routerStarted.in(c.Actor()))
+			sent++
+		})
+		require.False(t, MailboxOf(p).Spawning())
+		require.NotNil(t, routerRoutees.in(observeValue((*interface{ RouteMessage(any) })(routerState.in(p)))))
+		require.True(t, routing.Intercept(system, pid.Id, p))
+		require.True(t, routing.Intercept(system, pid.Id, p))
+		system.Root.Send(pid, hashed{})
+		require.Equal(t, 1, sent)
+		require.False(t, RouterStopping(p))
+		system.Root.Stop(pid)
+		require.True(t, RouterStopping(p))
+	}
+}
+
+type hashed struct{}
+
+func (hashed) Hash() string { return "key" }

@@ -15,7 +15,7 @@ var outcomeMutants = []mutant{
 	{"suspended-queue-kept", "internal/local/life.go", "l.process.SendSystemMessage(nil, &actor.ResumeMailbox{})", ""},
 	{"panic-unreported", "internal/local/life.go", "request.Panicked()", ""},
 	{"restart-unseen", "internal/local/life.go", "Restarted() { l.endIncarnation() }", "Restarted() {}"},
-	{"local-forward-unseen", "internal/local/life.go", "l.InterceptSends(l)", ""},
+	{"local-forward-unseen", "internal/local/life.go", "l.InterceptSends(true)", ""},
 	{"forward-did-not-run", "actors/internal/request/request.go", "r.cause == nil || !r.ran ||", "true ||"},
 	{"hop-loss-unreported", "actors/requests.go", "q.reportLostHops(e)", ""},
 	{"wait-extends-deadline", "actors/internal/codec/headers.go", "-maxTimeout)-delay)", "-maxTimeout)-0*delay)"},

@@ -14,14 +14,14 @@ func (t *Table) Admit(from *endpoint.Endpoint, of []*session.Delivery, messages 
 	target := of[0].Target
 	a := t.account(from, target)
 	l := t.lockInlet(a, target.S)
-	to, due := l.to, l.take(a, of)
+	to, due := l.to, l.take(a, of, messages)
 	var done refunds
 	if !to.prompt {
 		for i, d := range of {
 			l.relay.add(relayed{message: messages[i], id: target.S, from: a.in, sender: d.Sender, typ: d.Type}, local.AsUser)
 		}
 	} else if due {
-		done = l.recent.settle(l.pending(), make(refunds, 0, 2))
+		done = l.keepMarks(l.recent.settle(l.pending(), make(refunds, 0, 2)))
 	}
 	l.mu.Unlock()
 	done.pay()

@@ -27,11 +27,13 @@ type Inlet struct {
 	lagging *lagging  // nil unless the recipient is a router
 	crowd   *checkpoint
 	queries *queries
-	listed  bool // in Table.busy
-	heavy   bool // in governor.heavy
-	unused  int  // sweeps since the last message
+	holds   *holds // nil if there are none
+	listed  bool   // in Table.busy
+	heavy   bool   // in governor.heavy
+	unused  int    // sweeps since the last message
 
 	lastRequest int64 // taken, after the last message that had a sender
+	released    int64 // holds that were charged, in total
 }
 
 // checkpoint shows progress in a mailbox that local senders keep long: once ahead more messages have left it, the first placed remote
@@ -53,15 +55,18 @@ func (l *Inlet) lock() bool {
 }
 
 // take charges messages to the inlet, and reports whether it is time to settle. posted must follow. Called with the lock held.
-func (l *Inlet) take(a *account, run []*session.Delivery) (due bool) {
+func (l *Inlet) take(a *account, run []*session.Delivery, messages []any) (due bool) {
 	// An actor's hooks and queues appear with use, so the footprint is renewed whenever the count of messages doubles.
 	if n := uint64(l.taken); n > 1 && bits.Len64(n) != bits.Len64(n+uint64(len(run))) {
 		l.footprint = footprintOf(l.to)
 	}
 	var total charge
-	for _, d := range run {
+	for i, d := range run {
 		size := uint64(len(d.Payload) + len(d.Headers) + session.MessageOverhead)
 		c := charge{account: a, count: 1, bytes: d.Cost, size: size, memory: heapSize(d)}
+		if size > chargeSize {
+			c.key = keyOf(messages[i])
+		}
 		due = l.recent.push(&c) || due
 		total.size, total.memory = total.size+c.size, total.memory+c.memory
 		d.Cost = 0
@@ -72,11 +77,16 @@ func (l *Inlet) take(a *account, run []*session.Delivery) (due bool) {
 	a.in.arrived.Add(total.size)
 	a.in.add(int64(total.size), int64(total.memory))
 	l.list()
-	if !l.heavy && l.recent.memory >= l.table.heavyFrom {
+	l.checkHeavy(l.recent.memory)
+	return due
+}
+
+// checkHeavy shows the inlet to the governor once it has this much memory. Called with the lock held.
+func (l *Inlet) checkHeavy(memory uint64) {
+	if !l.heavy && memory >= l.table.heavyFrom {
 		l.heavy = true
 		l.table.addHeavy(l)
 	}
-	return due
 }
 
 // queues returns the inlet's charges. Called with the lock held.
@@ -92,7 +102,7 @@ func (l *Inlet) queues() []*charges {
 func (l *Inlet) weigh() (id string, memory uint64, heavy bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var fixed uint64
+	memory, fixed := l.held()
 	for _, q := range l.queues() {
 		memory, fixed = memory+q.memory, fixed+q.fixed
 	}
@@ -143,6 +153,16 @@ func (l *Inlet) processed() int64 {
 func (l *Inlet) poll(done refunds) (_ refunds, busy bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.holds == nil {
+		return l.settle(done)
+	}
+	own, _ := l.settle(nil)
+	l.listed = l.listed || l.holds.memory > 0
+	return append(done, l.keepMarks(own)...), l.listed
+}
+
+// settle is poll without regard to holds. Called with the lock held.
+func (l *Inlet) settle(done refunds) (_ refunds, busy bool) {
 	if g := l.lagging; g != nil {
 		done = l.answerQueries(l.settleRouter(done))
 		l.listed = len(l.recent.all())+len(g.all()) > 0 || l.queries != nil
@@ -173,7 +193,7 @@ func (l *Inlet) retire(age int) bool {
 	if l.unused += age; l.to == nil {
 		return true
 	}
-	if l.listed || l.relay != nil && l.relay.queue.Busy() || l.unused < unusedSweeps && !l.to.gone() {
+	if l.listed || l.holds != nil || l.relay != nil && l.relay.queue.Busy() || l.unused < unusedSweeps && !l.to.gone() {
 		return false
 	}
 	l.to, l.relay, l.lagging, l.recent, l.inline[0] = nil, nil, nil, charges{}, charge{}

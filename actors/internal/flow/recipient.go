@@ -32,6 +32,7 @@ type Recipient struct {
 // routees are the local actors behind a router, at a point in time.
 type routees struct {
 	all, bounded []*Recipient
+	ids          map[string]bool
 	at           time.Time
 }
 
@@ -41,12 +42,11 @@ const (
 )
 
 func newRecipient(n *Node, id string, p actor.Process) *Recipient {
-	r := &Recipient{node: n, id: id, process: p}
+	r := &Recipient{node: n, id: id, process: p, box: protoactor.MailboxOf(p)}
 	if r.actor, _ = p.(*actor.ActorProcess); r.actor == nil {
 		r.router = protoactor.IsRouter(p)
 		return r
 	}
-	r.box = protoactor.MailboxOf(r.actor)
 	own, _ := r.box.Box.(*Inbox)
 	r.prompt = r.box.Prompt
 	if own != nil && r.prompt && own.workers.Load() == nil {
@@ -61,10 +61,21 @@ func (r *Recipient) gone() bool {
 		return local.Gone(r.node.System, r.id, r.actor)
 	}
 	now, ok := r.node.System.ProcessRegistry.GetLocal(r.id)
-	if t := reflect.TypeOf(now); t.Kind() != reflect.Pointer { // it may not be comparable
-		return t != reflect.TypeOf(r.process)
+	return !ok || !r.is(now) || r.node.System.IsStopped() && r.box.Spawning()
+}
+
+// is reports whether p is the recipient's process.
+func (r *Recipient) is(p actor.Process) bool {
+	if t := reflect.TypeOf(p); t.Kind() != reflect.Pointer { // it may not be comparable
+		return t == reflect.TypeOf(r.process)
 	}
-	return !ok || now != r.process
+	return p == r.process
+}
+
+// serves reports whether the actor with that id gets the recipient's messages.
+func (r *Recipient) serves(id string) bool {
+	behind := r.routees.Load()
+	return r.id == id || behind != nil && behind.ids[id]
 }
 
 // unprocessed returns an upper bound of the posted messages that are not processed.
@@ -108,8 +119,8 @@ func (r *Recipient) findRoutees() {
 	if !r.router || last != nil && time.Since(last.at) < routeesFresh {
 		return
 	}
-	found := new(routees)
-	if !found.collect(r, map[string]bool{r.id: true}) && last != nil {
+	found := &routees{ids: map[string]bool{r.id: true}}
+	if !found.collect(r) && last != nil {
 		*found = *last
 	}
 	found.at = time.Now()
@@ -117,7 +128,7 @@ func (r *Recipient) findRoutees() {
 }
 
 // collect adds a router's actors, through nested routers, and reports whether the router answered.
-func (t *routees) collect(r *Recipient, seen map[string]bool) bool {
+func (t *routees) collect(r *Recipient) bool {
 	if r.gone() {
 		return false
 	}
@@ -127,13 +138,13 @@ func (t *routees) collect(r *Recipient, seen map[string]bool) bool {
 	pids, ok := protoactor.Routees(func(request any) (any, error) { return n.Ask(ctx, n.System.NewLocalPID(r.id), request) })
 	for _, pid := range pids {
 		p, alive := n.System.ProcessRegistry.GetLocal(pid.GetId())
-		if !alive || !n.IsLocal(pid.Address) || seen[pid.Id] {
+		if !alive || !n.IsLocal(pid.Address) || t.ids[pid.Id] {
 			continue
 		}
-		seen[pid.Id] = true
+		t.ids[pid.Id] = true
 		routee := newRecipient(n, pid.Id, p)
 		if routee.router {
-			t.collect(routee, seen)
+			t.collect(routee)
 		} else if t.all = append(t.all, routee); routee.box.Capacity() > 0 {
 			t.bounded = append(t.bounded, routee)
 		}
@@ -143,12 +154,16 @@ func (t *routees) collect(r *Recipient, seen map[string]bool) bool {
 
 // Send posts a user message that was addressed to id, as a local sender would.
 func (r *Recipient) Send(id string, message any) {
-	defer r.hand(message).Done()
-	switch system := r.node.System; {
-	case r.id == deadLetterID || r.gone():
+	system := r.node.System
+	if r.id == deadLetterID || r.gone() {
 		system.DeadLetter.SendUserMessage(system.NewLocalPID(id), message)
-	case r.actor == nil || !protoactor.SendsPlainly(system.Root):
-		system.Root.Send(system.NewLocalPID(r.id), message)
+		return
+	}
+	h := r.hand(message)
+	defer h.Done()
+	switch middleware := protoactor.RootMiddleware(system.Root); {
+	case middleware != nil || h.To != actor.Process(r.actor):
+		protoactor.Deliver(system.Root, middleware, system.NewLocalPID(r.id), h.To, message)
 	case r.box.Movable():
 		r.box.PostAndMove(message, r.node.Workers.Queue())
 	default:
@@ -157,11 +172,13 @@ func (r *Recipient) Send(id string, message any) {
 }
 
 // hand is local.Hand. That has nothing more to do once the actor is followed, and would cost a rail's reader several cache misses.
-func (r *Recipient) hand(message any) (h local.Handover) {
-	if !r.followed.Load() {
-		if h = local.Hand(r.node.System, r.id, r.process, message); h.Followed {
-			r.followed.Store(true)
-		}
+func (r *Recipient) hand(message any) local.Handover {
+	if r.followed.Load() {
+		return local.Handover{To: r.process}
+	}
+	h := local.Hand(r.node.System, r.id, r.process, message)
+	if h.Followed {
+		r.followed.Store(true)
 	}
 	return h
 }

@@ -40,6 +40,13 @@ func (t *Table) Report() Report {
 	last := make(map[*inflow]*Inlet)
 	for _, l := range t.holding() {
 		l.mu.Lock()
+		if held, _ := l.held(); held > 0 {
+			r.Actors[l.to.id] += held
+			for in := range l.holds.byPeer {
+				last[in] = l
+				busy[in]++
+			}
+		}
 		for _, q := range l.queues() {
 			if q.memory > 0 {
 				r.Actors[l.to.id] += q.memory

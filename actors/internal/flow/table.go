@@ -44,8 +44,10 @@ type Node struct {
 // NewTable returns an empty table.
 func NewTable(node *Node, cfg inbound.Config) *Table {
 	budget := inbound.NewBudget(cfg)
-	return &Table{node: node, wake: make(chan struct{}, 1), heavyFrom: budget.HeavyFrom(),
+	t := &Table{node: node, wake: make(chan struct{}, 1), heavyFrom: budget.HeavyFrom(),
 		governor: governor{began: time.Now(), budget: budget, members: make(map[*inbound.Peer]*inflow)}}
+	t.exempt.Store(int64(max(cfg.Limit/8, minExempt)))
+	return t
 }
 
 // Table is the node's table of inlets. While it has any, a goroutine returns the credit of processed messages and retires inlets.
@@ -60,12 +62,14 @@ type Table struct {
 	polling sync.Mutex
 
 	governor  governor
-	heavyFrom uint64 // see inbound.Budget.HeavyFrom
+	heavyFrom uint64       // see inbound.Budget.HeavyFrom
+	exempt    atomic.Int64 // the memory that small messages may still hold without a charge
 
 	mu      sync.Mutex
 	byID    map[string]*Inlet
 	all     []namedInlet // also those whose id has a new inlet
 	busy    []*Inlet     // those that may hold credit
+	routers []*Inlet     // those of all whose process is a router
 	sweepAt int
 	tended  bool
 }
@@ -117,6 +121,16 @@ func (t *Table) lock(id string) *Inlet {
 	}
 }
 
+// lockOf is lock for a process that has been looked up. If its id has passed to another since, it returns the dead letter process's inlet.
+func (t *Table) lockOf(p actor.Process, id string) *Inlet {
+	l := t.lock(id)
+	if l.to.is(p) {
+		return l
+	}
+	l.mu.Unlock()
+	return t.lock(deadLetterID)
+}
+
 // replace enters an inlet, unless another goroutine has done so for that id.
 func (t *Table) replace(id string, old, l *Inlet) bool {
 	t.mu.Lock()
@@ -127,7 +141,9 @@ func (t *Table) replace(id string, old, l *Inlet) bool {
 	if t.byID == nil {
 		t.byID, t.sweepAt = make(map[string]*Inlet), fewInlets
 	}
-	t.byID[id] = l
+	if t.byID[id] = l; l.to.router {
+		t.routers = append(t.routers, l)
+	}
 	if t.all = append(t.all, namedInlet{id, l}); len(t.all) >= t.sweepAt {
 		t.rouse()
 	}
@@ -190,7 +206,8 @@ func (t *Table) Awaited() bool {
 	return slices.ContainsFunc(t.holding(), func(l *Inlet) bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		return slices.ContainsFunc(l.queues(), func(q *charges) bool { return q.count > 0 }) && l.pending() > 0
+		held, _ := l.held()
+		return held > 0 || slices.ContainsFunc(l.queues(), func(q *charges) bool { return q.count > 0 }) && l.pending() > 0
 	})
 }
 
@@ -211,6 +228,9 @@ func (t *Table) sweep(age int) bool {
 		t.mu.Lock()
 		if t.byID[l.id] == l.Inlet {
 			delete(t.byID, l.id)
+		}
+		if i := slices.Index(t.routers, l.Inlet); i >= 0 {
+			t.routers = slices.Concat(t.routers[:i], t.routers[i+1:]) // a copy, since Hold reads it without the lock
 		}
 		t.mu.Unlock()
 	}
@@ -265,7 +285,11 @@ func (t *Table) tend() {
 
 // PostSystem delivers a system message to a local process without blocking.
 func (t *Table) PostSystem(id string, message any) {
-	l := t.lock(t.node.LocalID(id))
+	t.lock(t.node.LocalID(id)).postSystem(id, message)
+}
+
+// postSystem releases the inlet's lock.
+func (l *Inlet) postSystem(id string, message any) {
 	to := l.to
 	if !to.prompt {
 		l.relay.add(relayed{message: message, id: id}, local.AsSystem)
@@ -283,12 +307,19 @@ func (t *Table) PostSystemTo(p actor.Process, id string, message any) {
 		a.SendSystemMessage(nil, message)
 		return
 	}
-	t.PostSystem(id, message)
+	t.lockOf(p, t.node.LocalID(id)).postSystem(id, message)
 }
 
 // PostUser delivers a message of the node itself to a local process, behind the remote ones and without blocking.
-func (t *Table) PostUser(id string, message any) {
-	l := t.lock(id)
+func (t *Table) PostUser(id string, message any) { t.lock(id).postUser(id, message) }
+
+// PostUserTo is PostUser for a process that has been looked up.
+func (t *Table) PostUserTo(p actor.Process, id string, message any) {
+	t.lockOf(p, id).postUser(id, message)
+}
+
+// postUser releases the inlet's lock.
+func (l *Inlet) postUser(id string, message any) {
 	to := l.to
 	if !to.prompt {
 		l.taken++

@@ -130,14 +130,15 @@ func (r *Request) Begin() (mark int32) {
 }
 
 // Return records that a handler has returned. Unless it has passed the request on since Begin, its actor keeps the copy.
-func (r *Request) Return(mark int32) {
+func (r *Request) Return(mark int32) (kept bool) {
 	r.update(func() {
 		if r.active--; r.passes == mark {
-			r.kept++
+			r.kept, kept = r.kept+1, true
 		} else {
 			r.copies--
 		}
 	})
+	return kept
 }
 
 // Panicked records that a handler has panicked. The copies that it has passed on remain.

@@ -64,8 +64,11 @@ type linkedRouter struct {
 
 // SendSystemMessage implements actor.Process.
 func (r linkedRouter) SendSystemMessage(pid *actor.PID, message any) {
-	r.node.Post(pid.Id, message)
+	r.node.PostTo(r.Process, pid.Id, message)
 }
+
+// Unwrap lets protoactor.Resolve find the router.
+func (r linkedRouter) Unwrap() actor.Process { return r.Process }
 
 // takeLink removes LinkedPrefix from a peer's request, and reports whether it was there.
 func takeLink(request *remote.ActorPidRequest) bool {

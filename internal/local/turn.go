@@ -1,0 +1,142 @@
+package local
+
+import (
+	"errors"
+	"sync"
+	"sync/atomic"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"railyard/internal/protoactor"
+	"railyard/rma"
+)
+
+// Turn continues a handler later, in the same incarnation and with the same message.
+//
+// It travels as a system message, so it needs no slot in a bounded mailbox, and waits for no backlog or PoisonPill. But a system message
+// also passes a suspended mailbox, and could keep user messages waiting forever. A Turn that arrives at such a time is held until the
+// mailbox has taken its next user message.
+type Turn struct {
+	context        actor.Context
+	process        actor.Process
+	sender         *actor.PID
+	message        any // calls take
+	run, abandoned func()
+	over           atomic.Bool // one of the two has been called
+	chainedAt      uint64      // if another Turn has made this one, turns.messages at that time
+
+	following sync.Once
+	to        *Incarnation
+	unfollow  func()
+}
+
+// turns is what an actor's goroutine knows about its Turns.
+type turns struct {
+	messages uint64 // the user messages that the mailbox has taken
+	paused   bool   // the actor may have failed since the last of them
+	taking   bool   // a Turn is running
+	held     []*Turn
+}
+
+// wakeUp is a user message that the actor never gets. It shows that the mailbox is not suspended.
+type wakeUp struct{}
+
+var errActorEnded = rma.Unknown(errors.New("the actor stopped or restarted while it was serving the request"))
+
+// NewTurn is called in an actor's goroutine. Either run is called there, after Request, or abandoned, once the incarnation is ending.
+// abandoned must not block.
+func NewTurn(c actor.Context, run, abandoned func()) *Turn {
+	t := &Turn{context: c, sender: c.Sender(), run: run, abandoned: abandoned}
+	if _, stopped := c.Message().(*actor.Stopped); !stopped { // otherwise the name may be a successor's
+		t.process, _ = c.ActorSystem().ProcessRegistry.GetLocal(c.Self().Id)
+	}
+	if protoactor.MailboxOf(t.process).Spawning() { // this is actor.WithOnInit
+		go t.follow()
+	} else if t.following.Do(t.bind); t.to != nil {
+		if l := t.to.life; l.unhooked != nil { // no other sign may come that the actor has survived a failure
+			l.resumeTurns()
+		} else if t.context = l.Context(); l.turns.taking {
+			t.chainedAt = l.turns.messages
+		}
+	}
+	t.message = protoactor.Continuation(protoactor.Current(t.context), t.take)
+	return t
+}
+
+// follow binds the Turn to its incarnation, once the actor has one.
+func (t *Turn) follow() {
+	AwaitSpawn(t.context.ActorSystem(), protoactor.MailboxOf(t.process))
+	t.following.Do(t.bind)
+}
+
+func (t *Turn) bind() {
+	to := Current(t.context.ActorSystem(), t.context.Self().Id, t.process)
+	// Protoactor can restart an actor that has stopped, and whose name is another's.
+	if to == nil || to.life.unhooked == nil && to.life.Context().Self() != t.context.Self() {
+		t.abandon()
+		return
+	}
+	t.to, t.unfollow = to, to.AfterEnd(t.abandon)
+}
+
+// Request asks for the turn. It may block as a send to the actor does.
+func (t *Turn) Request() {
+	if t.follow(); !t.over.Load() {
+		t.process.SendSystemMessage(nil, t.message)
+	}
+}
+
+func (t *Turn) abandon() {
+	if t.over.Swap(true) {
+		return
+	}
+	t.abandoned()
+	if request, ok := protoactor.Bound(t.sender).(Request); ok {
+		request.Pass()
+		request.Drop(errActorEnded)
+	}
+}
+
+// take runs in the actor's goroutine.
+func (t *Turn) take() {
+	l := t.to.life
+	switch {
+	case t.to.Ended() || protoactor.Ending(t.context) || l.unhooked != nil && protoactor.Stopping(l.process):
+		t.abandon()
+	case l.turns.paused || t.chainedAt != 0 && t.chainedAt == l.turns.messages && protoactor.MailboxOf(l.process).Box.UserMessageCount() > 0:
+		l.hold(t)
+	case !t.over.Swap(true):
+		t.unfollow()
+		l.run(t)
+	}
+}
+
+// run runs a Turn, as a handler of the request that it continues.
+func (l *Life) run(t *Turn) {
+	returned := false
+	l.turns.taking = true
+	defer func() { l.turns.taking, l.turns.paused = false, !returned }()
+	if request, ok := protoactor.Bound(t.sender).(Request); ok && l.unhooked == nil {
+		request.Pass()
+		l.serve(request, t.run)
+	} else {
+		t.run()
+	}
+	returned = true
+}
+
+func (l *Life) hold(t *Turn) {
+	if l.turns.held == nil && l.unhooked == nil && !protoactor.MailboxOf(l.process).Backlogged() {
+		l.outbox.Post(l.Context().ActorSystem(), l.Context().Self(), l.process, wakeUp{})
+	}
+	l.turns.held = append(l.turns.held, t)
+}
+
+// resumeTurns is called when the mailbox is known not to be suspended. The held Turns follow the current handler.
+func (l *Life) resumeTurns() {
+	held := l.turns.held
+	l.turns.paused, l.turns.held = false, nil
+	for _, t := range held {
+		t.Request()
+	}
+}
