@@ -9,5 +9,8 @@
 // Owner: each seed has its own cluster. program_test.go generates, cast_test.go has the actors, and ledger_test.go checks.
 // rma_test.go and deadline_test.go add the steps and checks for puts and gets, and for calls that fail early.
 // call_test.go and link_test.go add those for Ask and SpawnLinked. outcome_test.go is a second test, of how and when calls end at actors
-// that stop, panic, restart, forward and route.
+// that stop, panic, restart, forward and route. life_test.go is a third, of what runs on each incarnation while names are reused;
+// incarnation_test.go has its actor and oracle. Run it with -race too. stress_test.go mixes the same events in real time:
+//
+//	GOMAXPROCS=16 go test -race ./test/actorprop -run Stress -stress 10m -timeout 15m
 package main
