@@ -109,6 +109,22 @@ func overShare(inFlight, cost, used, size, window uint64) bool {
 	return inFlight+cost+used > size && (inFlight > window/minShareDivisor || inFlight > 0 && size < window)
 }
 
+// mayParkAtOnce reports whether a message that has met an obstacle may be parked without a wait.
+//
+// A sender that can wait must feel a backlog while it sends, or it would take its work for done. It is spared only an outage, and the
+// round trip in which the window grows for a single message. Any other is refused once its target is stuck, unless the window may grow.
+func (o *Outbox) mayParkAtOnce(now time.Duration, m *Message, why error) bool {
+	switch q := o.queues.byTarget[m.Target.S]; {
+	case o.s.Silent():
+		return true
+	case m.Blocking || m.Patient:
+		return !m.Blocking && errors.Is(why, errMemory) && o.queues.parked == 0 && len(o.credit.marked) == 0
+	case errors.Is(why, errPaused) || q != nil && now-q.progressAt >= growsWithin:
+		return !o.stuck(now, m.Target.S)
+	}
+	return true
+}
+
 // park accepts a message that would have credit if neither node had a memory budget, and otherwise returns nil. It also does if this
 // node's own budget is used up. The caller queues the result.
 func (o *Outbox) park(m *Message) *Accepted {

@@ -87,6 +87,25 @@ func TestNothingIsParkedForAStuckActor(t *testing.T) {
 	require.ErrorIs(t, o.send(message("a", part)), rma.ErrWindowFull)
 }
 
+func TestAWaitCycleMayParkForAStuckActor(t *testing.T) {
+	o := newBudgetedOutbox(t, NewBudget(0, 8*window), window)
+	o.notice(Notice{Kind: Pause, Actor: "a"})
+	w := o.wait(message("a", part), true)
+	o.notice(Notice{Kind: Stall, Actor: "a"})
+	o.now += stuckAfter
+	o.Release(o.now, &w.Waiter)
+	require.Equal(t, succeeded, w.results)
+}
+
+func TestAnIdleTargetsAnswerDoesNotHideAWaitCycle(t *testing.T) {
+	o := newBudgetedOutbox(t, NewBudget(0, 8*window), 0)
+	w := o.wait(message("a", part), true)
+	o.now += stallAfter
+	o.processed("a", 0)
+	o.Release(o.now, &w.Waiter)
+	require.Equal(t, succeeded, w.results)
+}
+
 func TestAnExpeditedMessagePassesAPauseThatHasAnAllowance(t *testing.T) {
 	for name, expedite := range map[string]func(*testOutbox){
 		"flush":    func(o *testOutbox) { o.Expedite(o.now) },

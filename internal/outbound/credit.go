@@ -3,6 +3,7 @@ package outbound
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"time"
 
 	"railyard/endpoint/session"
@@ -259,9 +260,13 @@ func (o *Outbox) HandleReport(now time.Duration, payload []byte) {
 	}
 	processed, _ := binary.Uvarint(payload)
 	o.window.earn(target, processed)
-	o.queues.progressed(now, target)
-	if q := o.queues.byTarget[target]; q != nil {
+	q := o.queues.byTarget[target]
+	if q != nil {
 		q.reported = true
+	}
+	// An idle target answers a query too. That is no progress for a sender whose memory is held by others, perhaps in a wait cycle.
+	if processed > 0 || q != nil && !errors.Is(o.shortage(&q.head().target, q.head().cost), errMemory) {
+		o.queues.progressed(now, target)
 	}
 	// A report frees only its target's share. With thousands of queues, a scan of all for each report would take quadratic time.
 	if o.credit.notified != notified || o.priority.entry != nil {

@@ -99,9 +99,7 @@ func (o *Outbox) Send(now time.Duration, m *Message) (pause bool, err error) {
 		return false, err
 	}
 	var a *Accepted
-	// A sender that can wait must feel a backlog while it sends, or it would take its work for done. It is spared only an outage, and the
-	// round trip in which the window grows for a single message.
-	if o.s.Silent() || !m.Blocking && (!m.Patient || o.queues.parked == 0 && errors.Is(err, errMemory)) && !o.stuck(now, m.Target.S) {
+	if o.mayParkAtOnce(now, m, err) {
 		a = o.park(m)
 	}
 	if a == nil && m.Overflow {

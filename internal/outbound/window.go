@@ -114,6 +114,7 @@ func (o *Outbox) noteBlocked(now time.Duration, target *Name, cost uint64, why e
 	switch {
 	case errors.Is(why, errMemory):
 		d.Oldest, d.Least = cmp.Or(d.Oldest, cost), min(cmp.Or(d.Least, cost), cost)
+		o.credit.query(now, o.s, target.S)
 	case errors.Is(why, errShare), errors.Is(why, errPaused):
 		o.credit.markAll(now, o.s, target) // the actor may have processed what is not marked yet
 		o.credit.query(now, o.s, target.S)
