@@ -31,6 +31,24 @@ func (g *generator) addLives() {
 	for range pick(g, 0, 0, 1, 1, 2) {
 		g.service()
 	}
+	if g.chance(20) && len(g.Nodes) < 100 {
+		g.jobs()
+	}
+}
+
+// jobs adds peers that send their records to a slow collector, and shut down.
+func (g *generator) jobs() {
+	n := g.between(4, 12)
+	job := Node{Delay: pick(g, ms/10, ms, 10*ms), Rate: fastLink, Fate: ShutsDown, Limit: g.moment(5*time.Second, 15*time.Second)}
+	f := Flow{Group: g.groups, Op: pick(g, Post, Post, Send), Flood: true, Burst: 1, Size: g.magnitude(g.Window()/256, g.Window()/32),
+		Start: g.moment(1000*ms, 3000*ms), Connected: g.chance(50)}
+	f.Rounds = g.between(g.Window()/4, g.Window()) / f.Size
+	f.To = g.addTarget(Target{Behavior: Slow, Actors: 1, Rate: g.magnitude(g.MaxMemory()/100, g.MaxMemory()/25)})
+	for range n {
+		f.From = g.addNode(job)
+		g.Flows = append(g.Flows, f)
+	}
+	g.groups++
 }
 
 // life decides how a group's peers end, and whether they flush or fence beside their messages.
