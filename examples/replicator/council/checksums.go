@@ -40,10 +40,22 @@ func sealEntry(e raft.Log) *raft.Log {
 func unsealEntry(index uint64, e *raft.Log) (sealed bool, err error) {
 	sum := e.Extensions
 	e.Extensions, sealed = nil, len(sum) > 0
-	if e.Index != index || sealed && !bytes.Equal(sum, entrySum(e)) || !sealed && e.Type == raft.LogCommand && !json.Valid(e.Data) {
+	if e.Index != index || sealed && !bytes.Equal(sum, entrySum(e)) || !sealed && !plausible(e) {
 		return sealed, errors.New("it is garbled")
 	}
 	return sealed, nil
+}
+
+// plausible reports whether an entry's data fit its type. Raft panics at a type that it does not know.
+func plausible(e *raft.Log) bool {
+	switch e.Type {
+	case raft.LogCommand:
+		return json.Valid(e.Data)
+	case raft.LogNoop, raft.LogBarrier:
+		return len(e.Data) == 0
+	default:
+		return e.Type == raft.LogConfiguration && len(e.Data) > 0 // Raft decodes it as it starts
+	}
 }
 
 // sealValue returns a stable value followed by its checksum.

@@ -269,6 +269,32 @@ func TestRollBackAndUpgrade(t *testing.T) {
 	})
 }
 
+func TestWrongTypeWithoutAChecksum(t *testing.T) {
+	for kind := range 256 {
+		_, err := unsealEntry(1, &raft.Log{Index: 1, Type: raft.LogType(kind), Data: []byte("{}")})
+		assert.Equal(t, kind == int(raft.LogCommand) || kind == int(raft.LogConfiguration), err == nil, kind)
+	}
+}
+
+// BenchmarkVerifyFile measures what each write pays, with a usual log and with the longest that Raft keeps.
+func BenchmarkVerifyFile(b *testing.B) {
+	for _, length := range []uint64{100, raft.DefaultConfig().TrailingLogs + raft.DefaultConfig().SnapshotThreshold} {
+		b.Run(fmt.Sprint(length), func(b *testing.B) {
+			s := &storage{dir: b.TempDir()}
+			require.NoError(b, s.open())
+			defer s.Close()
+			var entries []*raft.Log
+			for i := range length {
+				entries = append(entries, &raft.Log{Index: i + 1, Data: make([]byte, 100)})
+			}
+			require.NoError(b, s.StoreLogs(entries))
+			for b.Loop() {
+				require.NoError(b, verifyFile(s.file))
+			}
+		})
+	}
+}
+
 // The fixture is the first format with checksums.
 func TestOpensLogWithChecksums(t *testing.T) {
 	packed, err := os.ReadFile("testdata/checksums.db.gz")
