@@ -11,8 +11,8 @@ import (
 func BenchmarkWrites(b *testing.B) {
 	for _, depth := range []int{1, 16} {
 		b.Run(fmt.Sprintf("depth=%d", depth), func(b *testing.B) {
-			_, address := serving(b, Config{Exports: []Export{{Device: NewMemory(64 << 20)}}})
-			c := connected(b, address, false)
+			dial, _ := servingSocket(b, Config{Exports: []Export{{Device: NewMemory(64 << 20)}}})
+			c := connected(b, dial, false)
 			message := append(requestBytes(request{command: cmdWrite, length: 4096}), make([]byte, 4096)...)
 			b.ReportAllocs()
 			b.SetBytes(4096)

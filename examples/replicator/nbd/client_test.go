@@ -11,10 +11,12 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
+	"google.golang.org/grpc/test/bufconn"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -31,25 +33,48 @@ type client struct {
 	flags      uint16
 }
 
-// serving starts a server at a socket, which stops with the test.
-func serving(t testing.TB, cfg Config) (s *Server, address string) {
-	t.Helper()
-	s, address, stop := startServer(t, cfg)
-	t.Cleanup(stop)
-	return s, address
+// runVirtually runs a subtest in virtual time.
+func runVirtually(t *testing.T, name string, test func(*testing.T)) {
+	t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
 }
 
-func startServer(t testing.TB, cfg Config) (s *Server, address string, stop func()) {
+// dialer connects to a server.
+type dialer func() (net.Conn, error)
+
+// serving starts a server in memory, which stops with the test.
+func serving(t testing.TB, cfg Config) (s *Server, dial dialer) {
 	t.Helper()
-	s, err := New(cfg)
-	require.NoError(t, err)
+	s, dial, stop := startServer(t, cfg)
+	t.Cleanup(stop)
+	return s, dial
+}
+
+func startServer(t testing.TB, cfg Config) (s *Server, dial dialer, stop func()) {
+	t.Helper()
+	listener := bufconn.Listen(4 << 10)
+	s, stop = serveOn(t, cfg, listener)
+	return s, listener.Dial, stop
+}
+
+// servingSocket starts a server at a socket, for tests in real time. It stops with the test at the latest.
+func servingSocket(t testing.TB, cfg Config) (dial dialer, stop func()) {
+	t.Helper()
 	path := filepath.Join(t.TempDir(), "nbd")
 	listener, err := Listen(context.Background(), "unix:"+path)
+	require.NoError(t, err)
+	_, stop = serveOn(t, cfg, listener)
+	t.Cleanup(stop)
+	return func() (net.Conn, error) { return net.Dial("unix", path) }, stop
+}
+
+func serveOn(t testing.TB, cfg Config, listener net.Listener) (s *Server, stop func()) {
+	t.Helper()
+	s, err := New(cfg)
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- s.Serve(ctx, listener) }()
-	return s, path, sync.OnceFunc(func() {
+	return s, sync.OnceFunc(func() {
 		cancel()
 		select {
 		case err := <-ended:
@@ -61,9 +86,9 @@ func startServer(t testing.TB, cfg Config) (s *Server, address string, stop func
 }
 
 // greeted is a client after the greeting.
-func greeted(t testing.TB, address string) *client {
+func greeted(t testing.TB, dial dialer) *client {
 	t.Helper()
-	conn, err := net.Dial("unix", address)
+	conn, err := dial()
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
 	require.NoError(t, conn.SetDeadline(time.Now().Add(patience)))
@@ -76,9 +101,9 @@ func greeted(t testing.TB, address string) *client {
 }
 
 // connected is a client that has chosen an export.
-func connected(t testing.TB, address string, structured bool) *client {
+func connected(t testing.TB, dial dialer, structured bool) *client {
 	t.Helper()
-	c := greeted(t, address)
+	c := greeted(t, dial)
 	if structured {
 		c.option(optStructuredReply, nil)
 		kind, _ := c.optionReply(optStructuredReply)

@@ -16,18 +16,20 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func serveHolding(t *testing.T, cfg Config, e Export) (*scripted, *Server, string) {
+func serveHolding(t *testing.T, cfg Config, e Export) (*scripted, *Server, dialer) {
 	d := holding()
 	e.Device = d
 	cfg.Exports = []Export{e}
-	s, address := serving(t, cfg)
-	return d, s, address
+	s, dial := serving(t, cfg)
+	return d, s, dial
 }
 
 // TestRequestsOverlap: many are in progress at a time, and are answered in the order in which they are done.
-func TestRequestsOverlap(t *testing.T) {
-	d, _, address := serveHolding(t, Config{}, Export{})
-	c := connected(t, address, false)
+func TestRequestsOverlap(t *testing.T) { synctest.Test(t, testRequestsOverlap) }
+
+func testRequestsOverlap(t *testing.T) {
+	d, _, dial := serveHolding(t, Config{}, Export{})
+	c := connected(t, dial, false)
 	for i := range uint64(10) {
 		c.request(request{command: cmdWrite, cookie: i, offset: 4096 * i, length: 1}, []byte{byte(i)})
 	}
@@ -43,9 +45,11 @@ func TestRequestsOverlap(t *testing.T) {
 }
 
 // TestRequestsAreLimited by number: what is too much is not even read.
-func TestRequestsAreLimited(t *testing.T) {
-	d, s, address := serveHolding(t, Config{Requests: 3}, Export{})
-	c := connected(t, address, false)
+func TestRequestsAreLimited(t *testing.T) { synctest.Test(t, testRequestsAreLimited) }
+
+func testRequestsAreLimited(t *testing.T) {
+	d, s, dial := serveHolding(t, Config{Requests: 3}, Export{})
+	c := connected(t, dial, false)
 	for i := range uint64(10) {
 		c.request(request{command: cmdWrite, cookie: i, offset: 4096 * i, length: 1}, []byte{1})
 	}
@@ -63,9 +67,11 @@ func TestRequestsAreLimited(t *testing.T) {
 }
 
 // TestBytesAreLimited: two reads of the largest size at a time, or a few small ones.
-func TestBytesAreLimited(t *testing.T) {
-	d, _, address := serveHolding(t, Config{MaxPayload: 64 << 10, Bytes: 130 << 10}, Export{})
-	c := connected(t, address, false)
+func TestBytesAreLimited(t *testing.T) { synctest.Test(t, testBytesAreLimited) }
+
+func testBytesAreLimited(t *testing.T) {
+	d, _, dial := serveHolding(t, Config{MaxPayload: 64 << 10, Bytes: 130 << 10}, Export{})
+	c := connected(t, dial, false)
 	for i := range uint64(3) {
 		c.request(request{command: cmdRead, cookie: i, length: 64 << 10})
 	}
@@ -81,9 +87,11 @@ func TestBytesAreLimited(t *testing.T) {
 }
 
 // TestOverlappingWritesTakeTurns, whichever connection they come from; others go on meanwhile.
-func TestOverlappingWritesTakeTurns(t *testing.T) {
-	d, _, address := serveHolding(t, Config{}, Export{MultiConn: true})
-	a, b := connected(t, address, false), connected(t, address, false)
+func TestOverlappingWritesTakeTurns(t *testing.T) { synctest.Test(t, testOverlappingWritesTakeTurns) }
+
+func testOverlappingWritesTakeTurns(t *testing.T) {
+	d, _, dial := serveHolding(t, Config{}, Export{MultiConn: true})
+	a, b := connected(t, dial, false), connected(t, dial, false)
 	a.request(request{command: cmdWrite, cookie: 1, offset: 100, length: 100}, fill(100, 1))
 	first := d.next(t)
 	b.request(request{command: cmdWrite, cookie: 2, offset: 199, length: 100}, fill(100, 2))
@@ -118,9 +126,11 @@ func TestOverlappingWritesTakeTurns(t *testing.T) {
 
 // TestDeathCancels: the requests of a connection that has died are told so, and the device hears of its end after they have returned.
 // What overlaps them waits until then.
-func TestDeathCancels(t *testing.T) {
-	d, _, address := serveHolding(t, Config{}, Export{MultiConn: true})
-	a, b := connected(t, address, false), connected(t, address, false)
+func TestDeathCancels(t *testing.T) { synctest.Test(t, testDeathCancels) }
+
+func testDeathCancels(t *testing.T) {
+	d, _, dial := serveHolding(t, Config{}, Export{MultiConn: true})
+	a, b := connected(t, dial, false), connected(t, dial, false)
 	a.request(request{command: cmdWrite, cookie: 1, offset: 0, length: 10}, fill(10, 1))
 	first := d.next(t)
 	a.request(request{command: cmdWrite, cookie: 2, offset: 0, length: 10}, fill(10, 2)) // waits, and never comes to anything
@@ -137,9 +147,11 @@ func TestDeathCancels(t *testing.T) {
 }
 
 // TestDisconnectWaits: what a client has asked for before it takes its leave is done and answered, however long that takes.
-func TestDisconnectWaits(t *testing.T) {
-	d, _, address := serveHolding(t, Config{Grace: time.Nanosecond}, Export{})
-	c := connected(t, address, false)
+func TestDisconnectWaits(t *testing.T) { synctest.Test(t, testDisconnectWaits) }
+
+func testDisconnectWaits(t *testing.T) {
+	d, _, dial := serveHolding(t, Config{Grace: time.Nanosecond}, Export{})
+	c := connected(t, dial, false)
 	c.request(request{command: cmdWrite, cookie: 1, length: 10}, fill(10, 1))
 	x := d.next(t)
 	c.request(request{command: cmdDisconnect})
@@ -153,8 +165,9 @@ func TestDisconnectWaits(t *testing.T) {
 
 // TestDisconnectWithoutWaiting: the requests before NBD_CMD_DISC are carried out even if nobody takes the answers.
 func TestDisconnectWithoutWaiting(t *testing.T) {
-	d, _, address := serveHolding(t, Config{Requests: 2}, Export{})
-	c := connected(t, address, false)
+	d := holding()
+	dial, _ := servingSocket(t, Config{Requests: 2, Exports: []Export{{Device: d}}}) // it needs a half-close
+	c := connected(t, dial, false)
 	for i := range uint64(10) {
 		c.request(request{command: cmdWrite, cookie: i, offset: 10 * i, length: 10}, fill(10, 1))
 	}
@@ -169,9 +182,13 @@ func TestDisconnectWithoutWaiting(t *testing.T) {
 
 // TestStopLeavesAStructuredReplyUnfinished, so that QEMU repeats the request on its next connection.
 func TestStopLeavesAStructuredReplyUnfinished(t *testing.T) {
+	synctest.Test(t, testStopLeavesAStructuredReplyUnfinished)
+}
+
+func testStopLeavesAStructuredReplyUnfinished(t *testing.T) {
 	d := holding()
-	s, address, stop := startServer(t, Config{Exports: []Export{{Device: d}}})
-	c := connected(t, address, true)
+	s, dial, stop := startServer(t, Config{Exports: []Export{{Device: d}}})
+	c := connected(t, dial, true)
 	c.request(request{command: cmdWrite, cookie: 1, length: 10}, fill(10, 1))
 	x := d.next(t)
 	defer stopping(t, s, stop)()
@@ -223,11 +240,13 @@ func TestSessionsWithoutAnExport(t *testing.T) {
 }
 
 // TestStop: requests in flight are finished, later ones get the shutdown error, and then the client is disconnected.
-func TestStop(t *testing.T) {
+func TestStop(t *testing.T) { synctest.Test(t, testStop) }
+
+func testStop(t *testing.T) {
 	d := holding()
-	s, address, stop := startServer(t, Config{Exports: []Export{{Device: d}}})
-	c := connected(t, address, false)
-	shaking := greeted(t, address)
+	s, dial, stop := startServer(t, Config{Exports: []Export{{Device: d}}})
+	c := connected(t, dial, false)
+	shaking := greeted(t, dial)
 	c.request(request{command: cmdWrite, cookie: 1, length: 10}, fill(10, 1))
 	x := d.next(t)
 	wait := stopping(t, s, stop)
@@ -238,15 +257,17 @@ func TestStop(t *testing.T) {
 	assert.Equal(t, answer{cookie: 1}, c.reply(0))
 	c.hungUp()
 	wait()
-	_, err := net.Dial("unix", address)
+	_, err := dial()
 	require.Error(t, err)
 }
 
 // TestStopIsNotPatientForEver: a device that does not answer is told after Grace.
-func TestStopIsNotPatientForEver(t *testing.T) {
+func TestStopIsNotPatientForEver(t *testing.T) { synctest.Test(t, testStopIsNotPatientForEver) }
+
+func testStopIsNotPatientForEver(t *testing.T) {
 	d := holding()
-	_, address, stop := startServer(t, Config{Grace: 20 * time.Millisecond, Exports: []Export{{Device: d}}})
-	c := connected(t, address, false)
+	_, dial, stop := startServer(t, Config{Grace: 20 * time.Millisecond, Exports: []Export{{Device: d}}})
+	c := connected(t, dial, false)
 	c.request(request{command: cmdWrite, cookie: 1, length: 10}, fill(10, 1))
 	x := d.next(t)
 	stop()
@@ -258,8 +279,8 @@ func TestStopIsNotPatientForEver(t *testing.T) {
 // TestClientThatDoesNotRead holds up nobody but itself, and is no obstacle to a stop.
 func TestClientThatDoesNotRead(t *testing.T) {
 	cfg := Config{Grace: 20 * time.Millisecond, Exports: []Export{{Device: NewMemory(testSize)}}}
-	_, address, stop := startServer(t, cfg)
-	deaf := connected(t, address, false)
+	dial, stop := servingSocket(t, cfg)
+	deaf := connected(t, dial, false)
 	go func() {
 		for range 1000 { // answers of 128 MiB
 			if _, err := deaf.conn.Write(requestBytes(request{command: cmdRead, length: 128 << 10})); err != nil {
@@ -267,7 +288,7 @@ func TestClientThatDoesNotRead(t *testing.T) {
 			}
 		}
 	}()
-	c := connected(t, address, false)
+	c := connected(t, dial, false)
 	for range 100 {
 		assert.Len(t, c.read(0, 4096), 4096)
 	}
@@ -276,14 +297,16 @@ func TestClientThatDoesNotRead(t *testing.T) {
 
 // TestLateWrites is the reason for the hub: a client gives up a connection that has stalled in the middle of a write, writes the same
 // again on another one, then writes newer data there. Whatever the first connection brings then changes nothing.
-func TestLateWrites(t *testing.T) {
+func TestLateWrites(t *testing.T) { synctest.Test(t, testLateWrites) }
+
+func testLateWrites(t *testing.T) {
 	d := NewMemory(testSize)
-	_, address := serving(t, Config{Exports: []Export{{Device: d}}})
+	_, dial := serving(t, Config{Exports: []Export{{Device: d}}})
 	random := rand.New(rand.NewPCG(1, 2))
 	for i := range 1000 {
 		old, current := byte(i%100), byte(100+i%100)
 		offset := uint64(random.IntN(testSize - 8192))
-		stalled := connected(t, address, false)
+		stalled := connected(t, dial, false)
 		if i%2 == 0 { // one that has written already, and one that has not
 			require.Equal(t, codeOK, stalled.write(offset, fill(10, old)).result)
 		}
@@ -291,7 +314,7 @@ func TestLateWrites(t *testing.T) {
 		cut := random.IntN(len(late))
 		stalled.send(late[:cut])
 
-		retry := connected(t, address, false)
+		retry := connected(t, dial, false)
 		require.Equal(t, codeOK, retry.write(offset, fill(8192, old)).result)
 		require.Equal(t, codeOK, retry.write(offset, fill(8192, current)).result)
 		_, _ = stalled.conn.Write(late[cut:]) // fails where the server has closed it already
@@ -302,14 +325,16 @@ func TestLateWrites(t *testing.T) {
 }
 
 // TestLateWriteInTheDevice: the same where the stalled write is in the device's hands, or waits before it.
-func TestLateWriteInTheDevice(t *testing.T) {
-	d, _, address := serveHolding(t, Config{}, Export{})
+func TestLateWriteInTheDevice(t *testing.T) { synctest.Test(t, testLateWriteInTheDevice) }
+
+func testLateWriteInTheDevice(t *testing.T) {
+	d, _, dial := serveHolding(t, Config{}, Export{})
 	for range 100 {
-		stalled, monitor := connected(t, address, false), connected(t, address, false)
+		stalled, monitor := connected(t, dial, false), connected(t, dial, false)
 		stalled.request(request{command: cmdWrite, cookie: 1, length: 10}, fill(10, 1))
 		first := d.next(t)
 		stalled.request(request{command: cmdWrite, cookie: 2, length: 10}, fill(10, 2))
-		retry := connected(t, address, false)
+		retry := connected(t, dial, false)
 		retry.request(request{command: cmdWrite, cookie: 3, length: 10}, fill(10, 3))
 		x := d.next(t)
 		require.EqualValues(t, 3, x.write.Cookie)

@@ -13,6 +13,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -30,9 +31,11 @@ func twoExports() Config {
 	}}
 }
 
-func TestList(t *testing.T) {
-	_, address := serving(t, twoExports())
-	c := greeted(t, address)
+func TestList(t *testing.T) { synctest.Test(t, testList) }
+
+func testList(t *testing.T) {
+	_, dial := serving(t, twoExports())
+	c := greeted(t, dial)
 	c.option(optList, nil)
 	for _, want := range []string{"\x00\x00\x00\x04diskthe first", "\x00\x00\x00\x06coarse"} {
 		kind, data := c.optionReply(optList)
@@ -44,9 +47,11 @@ func TestList(t *testing.T) {
 }
 
 // TestInfo: everything that may be asked for, and then the export is entered.
-func TestInfo(t *testing.T) {
-	_, address := serving(t, twoExports())
-	c := greeted(t, address)
+func TestInfo(t *testing.T) { synctest.Test(t, testInfo) }
+
+func testInfo(t *testing.T) {
+	_, dial := serving(t, twoExports())
+	c := greeted(t, dial)
 	c.option(optInfo, wantInfo("disk", infoName, infoDescription, infoBlockSize, 999))
 	got := make(map[uint16]string)
 	for {
@@ -71,9 +76,11 @@ func TestInfo(t *testing.T) {
 	c.disconnect()
 }
 
-func TestExportName(t *testing.T) {
-	_, address := serving(t, twoExports())
-	c := greeted(t, address)
+func TestExportName(t *testing.T) { synctest.Test(t, testExportName) }
+
+func testExportName(t *testing.T) {
+	_, dial := serving(t, twoExports())
+	c := greeted(t, dial)
 	c.option(optExportName, []byte("disk"))
 	assert.Equal(t, uint64(testSize), binary.BigEndian.Uint64(c.bytes(8)))
 	c.bytes(2)
@@ -81,7 +88,7 @@ func TestExportName(t *testing.T) {
 	c.disconnect()
 
 	for name, cause := range map[string]string{"nobody": "not there", "coarse": "its block size was not told"} {
-		c = greeted(t, address)
+		c = greeted(t, dial)
 		c.option(optExportName, []byte(name))
 		c.hungUp()
 		_ = cause
@@ -89,9 +96,11 @@ func TestExportName(t *testing.T) {
 }
 
 // TestOldClient knows no fixed newstyle, and wants its zeroes.
-func TestOldClient(t *testing.T) {
-	_, address := serving(t, twoExports())
-	conn, err := net.Dial("unix", address)
+func TestOldClient(t *testing.T) { synctest.Test(t, testOldClient) }
+
+func testOldClient(t *testing.T) {
+	_, dial := serving(t, twoExports())
+	conn, err := dial()
 	require.NoError(t, err)
 	defer conn.Close()
 	require.NoError(t, conn.SetDeadline(time.Now().Add(patience)))
@@ -103,9 +112,11 @@ func TestOldClient(t *testing.T) {
 	assert.Equal(t, make([]byte, 10), c.read(0, 10))
 }
 
-func TestAbort(t *testing.T) {
-	_, address := serving(t, twoExports())
-	c := greeted(t, address)
+func TestAbort(t *testing.T) { synctest.Test(t, testAbort) }
+
+func testAbort(t *testing.T) {
+	_, dial := serving(t, twoExports())
+	c := greeted(t, dial)
 	c.option(optAbort, nil)
 	kind, _ := c.optionReply(optAbort)
 	assert.Equal(t, repAck, kind)
@@ -114,7 +125,6 @@ func TestAbort(t *testing.T) {
 
 // TestRefused: what gets an error, after which the handshake goes on.
 func TestRefused(t *testing.T) {
-	_, address := serving(t, twoExports())
 	for name, x := range map[string]struct {
 		option option
 		data   []byte
@@ -137,8 +147,9 @@ func TestRefused(t *testing.T) {
 		"a name that is too long":         {optGo, wantInfo(strings.Repeat("x", 5000)), repErrInvalid},
 		"an option that is far too large": {optGo, fill(100_000, 'x'), repErrTooBig},
 	} {
-		t.Run(name, func(t *testing.T) {
-			c := greeted(t, address)
+		runVirtually(t, name, func(t *testing.T) {
+			_, dial := serving(t, twoExports())
+			c := greeted(t, dial)
 			c.option(x.option, x.data)
 			kind, why := c.optionReply(x.option)
 			assert.Equal(t, x.want, kind, "%#x %q", uint32(kind), why)
@@ -151,7 +162,6 @@ func TestRefused(t *testing.T) {
 
 // TestHungUp: what ends a connection during the handshake.
 func TestHungUp(t *testing.T) {
-	_, address := serving(t, Config{Exports: twoExports().Exports, Handshake: time.Minute})
 	for name, sent := range map[string][]byte{
 		"a flag that was not offered":      pack(uint32(7)),
 		"an option without fixed newstyle": pack(uint32(2), magicOption, uint32(optList), uint32(0)),
@@ -160,8 +170,9 @@ func TestHungUp(t *testing.T) {
 		"too many options": pack(uint32(3), []byte(strings.Repeat(string(pack(magicOption, uint32(optAbort)+1000, uint32(0))),
 			maxOptions)), magicOption, uint32(optGo), uint32(10), wantInfo("disk")),
 	} {
-		t.Run(name, func(t *testing.T) {
-			conn, err := net.Dial("unix", address)
+		runVirtually(t, name, func(t *testing.T) {
+			_, dial := serving(t, Config{Exports: twoExports().Exports, Handshake: time.Minute})
+			conn, err := dial()
 			require.NoError(t, err)
 			defer conn.Close()
 			require.NoError(t, conn.SetDeadline(time.Now().Add(patience)))
@@ -178,28 +189,32 @@ func TestHungUp(t *testing.T) {
 }
 
 // TestHandshakeTakesTooLong: a client that says nothing does not keep its place.
-func TestHandshakeTakesTooLong(t *testing.T) {
+func TestHandshakeTakesTooLong(t *testing.T) { synctest.Test(t, testHandshakeTakesTooLong) }
+
+func testHandshakeTakesTooLong(t *testing.T) {
 	cfg := twoExports()
 	cfg.Handshake, cfg.Connections = 50*time.Millisecond, 1
-	s, address := serving(t, cfg)
-	c := greeted(t, address)
+	s, dial := serving(t, cfg)
+	c := greeted(t, dial)
 	c.hungUp()
 	require.Eventually(t, func() bool { return s.open.Load() == 0 }, patience, 10*time.Millisecond)
 }
 
-func TestConnectionsAreLimited(t *testing.T) {
+func TestConnectionsAreLimited(t *testing.T) { synctest.Test(t, testConnectionsAreLimited) }
+
+func testConnectionsAreLimited(t *testing.T) {
 	cfg := twoExports()
 	cfg.Connections = 2
-	s, address := serving(t, cfg)
-	first, second := connected(t, address, false), connected(t, address, false)
+	s, dial := serving(t, cfg)
+	first, second := connected(t, dial, false), connected(t, dial, false)
 	for range maxExcess {
-		c := greeted(t, address)
+		c := greeted(t, dial)
 		c.option(optGo, wantInfo("disk"))
 		kind, why := c.optionReply(optGo)
 		assert.Equal(t, repErrPolicy, kind)
 		assert.Contains(t, string(why), "at most 2 connections")
 	}
-	conn, err := net.Dial("unix", address)
+	conn, err := dial()
 	require.NoError(t, err)
 	defer conn.Close()
 	(&client{t: t, conn: conn}).hungUp()
@@ -226,14 +241,16 @@ func certificate(t testing.TB, host string) (tls.Certificate, *x509.CertPool) {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, pool
 }
 
-func TestTLS(t *testing.T) {
+func TestTLS(t *testing.T) { synctest.Test(t, testTLS) }
+
+func testTLS(t *testing.T) {
 	cert, pool := certificate(t, "disks")
 	cfg := twoExports()
 	cfg.TLS, cfg.RequireTLS = &tls.Config{Certificates: []tls.Certificate{cert}}, true
-	s, address := serving(t, cfg)
+	s, dial := serving(t, cfg)
 	trusting := &tls.Config{RootCAs: pool, ServerName: "disks"}
 
-	c := greeted(t, address)
+	c := greeted(t, dial)
 	for _, o := range []option{optList, optInfo, optGo, optStructuredReply, 4711} {
 		c.option(o, wantInfo("disk"))
 		kind, _ := c.optionReply(o)
@@ -256,18 +273,20 @@ func TestTLS(t *testing.T) {
 	assert.True(t, s.Clients()[0].TLS)
 	c.disconnect()
 
-	c = greeted(t, address)
+	c = greeted(t, dial)
 	c.option(optExportName, []byte("disk"))
 	c.hungUp()
 }
 
 // TestTLSForgets: what was agreed on in the open does not count under TLS.
-func TestTLSForgets(t *testing.T) {
+func TestTLSForgets(t *testing.T) { synctest.Test(t, testTLSForgets) }
+
+func testTLSForgets(t *testing.T) {
 	cert, pool := certificate(t, "disks")
 	cfg := twoExports()
 	cfg.TLS = &tls.Config{Certificates: []tls.Certificate{cert}}
-	_, address := serving(t, cfg)
-	c := greeted(t, address)
+	_, dial := serving(t, cfg)
+	c := greeted(t, dial)
 	c.option(optStructuredReply, nil)
 	kind, _ := c.optionReply(optStructuredReply)
 	require.Equal(t, repAck, kind)
@@ -276,16 +295,18 @@ func TestTLSForgets(t *testing.T) {
 	assert.Zero(t, c.flags&exportDF)
 	assert.Len(t, c.read(0, 10), 10) // and the reply is a simple one
 
-	assert.Len(t, connected(t, address, true).read(0, 10), 10) // it is no must
+	assert.Len(t, connected(t, dial, true).read(0, 10), 10) // it is no must
 }
 
 // TestNothingBeforeTLS: bytes that came behind the wish for TLS in the open could be an attacker's.
-func TestNothingBeforeTLS(t *testing.T) {
+func TestNothingBeforeTLS(t *testing.T) { synctest.Test(t, testNothingBeforeTLS) }
+
+func testNothingBeforeTLS(t *testing.T) {
 	cert, _ := certificate(t, "disks")
 	cfg := twoExports()
 	cfg.TLS = &tls.Config{Certificates: []tls.Certificate{cert}}
-	_, address := serving(t, cfg)
-	c := greeted(t, address)
+	_, dial := serving(t, cfg)
+	c := greeted(t, dial)
 	c.send(magicOption, uint32(optStartTLS), uint32(0), magicOption, uint32(optList), uint32(0))
 	c.hungUp()
 }

@@ -8,22 +8,24 @@ import (
 	"math"
 	"syscall"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-// both runs a test with simple and with structured replies.
+// both runs a test in virtual time, with simple and with structured replies.
 func both(t *testing.T, test func(t *testing.T, structured bool)) {
 	for _, structured := range []bool{false, true} {
-		t.Run(fmt.Sprintf("structured=%v", structured), func(t *testing.T) { test(t, structured) })
+		runVirtually(t, fmt.Sprintf("structured=%v", structured), func(t *testing.T) { test(t, structured) })
 	}
 }
 
+// The server reads and writes a real socket in a way of its own, so this test has one.
 func TestReadsWhatWasWritten(t *testing.T) {
-	both(t, func(t *testing.T, structured bool) {
-		_, address := serving(t, twoExports())
-		c := connected(t, address, structured)
+	for _, structured := range []bool{false, true} {
+		dial, _ := servingSocket(t, twoExports())
+		c := connected(t, dial, structured)
 		assert.Equal(t, structured, c.flags&exportDF != 0)
 		large := make([]byte, 300_000)
 		for i := range large {
@@ -41,7 +43,7 @@ func TestReadsWhatWasWritten(t *testing.T) {
 		assert.True(t, bytes.Equal(large, c.read(1000, len(large))))
 		assert.Equal(t, make([]byte, 1000), c.read(0, 1000))
 		c.disconnect()
-	})
+	}
 }
 
 // TestRequestsRefused: each gets its error, and the stream stays in step.
@@ -50,7 +52,6 @@ func TestRequestsRefused(t *testing.T) {
 		{Name: "disk", Device: NewMemory(testSize), MinBlock: 512},
 		{Name: "ro", Device: NewMemory(testSize), ReadOnly: true},
 	}}
-	_, address := serving(t, cfg)
 	type refused map[string]struct {
 		request request
 		want    code
@@ -68,6 +69,7 @@ func TestRequestsRefused(t *testing.T) {
 		}
 	}
 	both(t, func(t *testing.T, structured bool) {
+		_, dial := serving(t, cfg)
 		list := refused{
 			"an unknown command":         {request{command: 4711, length: 512}, codeInvalid},
 			"block status":               {request{command: 7, length: 512}, codeInvalid},
@@ -97,8 +99,8 @@ func TestRequestsRefused(t *testing.T) {
 				want    code
 			}{request{command: cmdRead, flags: flagDF, length: 512}, codeInvalid}
 		}
-		check(t, connected(t, address, structured), list)
-		c := greeted(t, address)
+		check(t, connected(t, dial, structured), list)
+		c := greeted(t, dial)
 		c.enter("ro")
 		check(t, c, refused{
 			"a write":     {request{command: cmdWrite, length: 512}, codePermission},
@@ -111,14 +113,18 @@ func TestRequestsRefused(t *testing.T) {
 
 // TestGarbageEndsItsConnectionOnly, at any place of a stream.
 func TestGarbageEndsItsConnectionOnly(t *testing.T) {
-	_, address := serving(t, twoExports())
-	healthy := connected(t, address, false)
+	synctest.Test(t, testGarbageEndsItsConnectionOnly)
+}
+
+func testGarbageEndsItsConnectionOnly(t *testing.T) {
+	_, dial := serving(t, twoExports())
+	healthy := connected(t, dial, false)
 	for name, sent := range map[string][]byte{
 		"no magic":                pack(uint32(1), make([]byte, 24)),
 		"a payload of gigabytes":  requestBytes(request{command: cmdWrite, length: math.MaxUint32}),
 		"behind a proper request": append(requestBytes(request{command: cmdFlush}), make([]byte, 28)...),
 	} {
-		c := connected(t, address, false)
+		c := connected(t, dial, false)
 		c.send(sent)
 		if name == "behind a proper request" {
 			assert.LessOrEqual(t, len(c.rest()), 16, name)
@@ -133,8 +139,8 @@ func TestGarbageEndsItsConnectionOnly(t *testing.T) {
 func TestDeviceErrors(t *testing.T) {
 	both(t, func(t *testing.T, structured bool) {
 		d := &scripted{Memory: NewMemory(testSize)}
-		_, address := serving(t, Config{Exports: []Export{{Device: d}}})
-		c := connected(t, address, structured)
+		_, dial := serving(t, Config{Exports: []Export{{Device: d}}})
+		c := connected(t, dial, structured)
 		for _, x := range []struct {
 			err  error
 			want code
@@ -168,22 +174,26 @@ func TestDeviceErrors(t *testing.T) {
 }
 
 // TestLongErrors are cut, in the middle of a letter perhaps.
-func TestLongErrors(t *testing.T) {
+func TestLongErrors(t *testing.T) { synctest.Test(t, testLongErrors) }
+
+func testLongErrors(t *testing.T) {
 	d := &scripted{Memory: NewMemory(testSize)}
-	_, address := serving(t, Config{Exports: []Export{{Device: d}}})
-	c := connected(t, address, true)
+	_, dial := serving(t, Config{Exports: []Export{{Device: d}}})
+	c := connected(t, dial, true)
 	d.fail(errors.New(string(bytes.Repeat([]byte("é"), 40_000)) + "\xff"))
 	assert.Len(t, c.do(request{command: cmdFlush}).why, longestWhy)
 }
 
 // TestGone: no answer, so that the client asks again elsewhere.
-func TestGone(t *testing.T) {
+func TestGone(t *testing.T) { synctest.Test(t, testGone) }
+
+func testGone(t *testing.T) {
 	d := &scripted{Memory: NewMemory(testSize)}
-	_, address := serving(t, Config{Exports: []Export{{Device: d}}})
-	c := connected(t, address, true)
+	_, dial := serving(t, Config{Exports: []Export{{Device: d}}})
+	c := connected(t, dial, true)
 	d.fail(fmt.Errorf("deposed: %w", ErrGone))
 	c.request(request{command: cmdWrite, length: 5}, []byte("hello"))
 	c.hungUp()
 	d.fail(nil)
-	require.Equal(t, codeOK, connected(t, address, true).write(0, []byte("hello")).result)
+	require.Equal(t, codeOK, connected(t, dial, true).write(0, []byte("hello")).result)
 }
