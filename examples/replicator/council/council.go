@@ -215,8 +215,8 @@ func (c *Council) Propose(command replica.Command) error {
 	}
 	s := c.seat.Load()
 	if command.Change != nil {
-		s.adjusting.Lock()
-		defer s.adjusting.Unlock()
+		s.adjusting <- struct{}{}
+		defer func() { <-s.adjusting }()
 		if err := s.enfranchise(command); err != nil {
 			return err
 		}

@@ -35,7 +35,7 @@ type seat struct {
 	transport *transport
 	raft      *raft.Raft
 	started   chan struct{} // closed when raft is set
-	adjusting sync.Mutex    // serializes changes of raft's configuration
+	adjusting chan struct{} // a lock for changes of raft's configuration; unlike a mutex, it lets a test's virtual time advance
 	setAside  bool          // Owner: Council.changing; its damaged file has been renamed
 
 	// abstains is set from the loss of the log until it has been fetched again. A vote in between could elect a leader that lacks
@@ -49,7 +49,7 @@ func (c *Council) takeSeat(first *replica.Roster) (*seat, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &seat{council: c, started: make(chan struct{})}
+	s := &seat{council: c, started: make(chan struct{}), adjusting: make(chan struct{}, 1)}
 	s.ctx, s.end = context.WithCancel(context.Background())
 	s.close = sync.OnceValue(s.shutDown)
 	s.machine = &machine{ctx: s.ctx, changed: c.cfg.Changed}

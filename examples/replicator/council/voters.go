@@ -29,8 +29,8 @@ func (s *seat) enfranchise(command replica.Command) error {
 
 // adjust has the leader take one step towards the roster's membership.
 func (s *seat) adjust() {
-	s.adjusting.Lock()
-	defer s.adjusting.Unlock()
+	s.adjusting <- struct{}{}
+	defer func() { <-s.adjusting }()
 	// The barrier makes sure that the roster is not one from the replay of an old log.
 	if s.raft.State() == raft.Leader && s.adjustment() != nil && await(s.ctx, s.raft.Barrier(applyTime)) == nil {
 		if step := s.adjustment(); step != nil {

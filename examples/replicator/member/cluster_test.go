@@ -5,12 +5,11 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
-	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -25,24 +24,23 @@ import (
 	"railyard/examples/replicator/nbd"
 	"railyard/examples/replicator/replica"
 	"railyard/examples/replicator/store"
-	"railyard/internal/ports"
 	"railyard/rail"
+	"railyard/rail/railtest"
 )
 
 const volumeSize = 4 << 20
 
-var clusters atomic.Uint32
-
 // host is a member with its node, store and council. Member is nil while it is stopped.
 type host struct {
 	*Member
-	t      *testing.T
-	name   replica.Name
-	peers  []replica.Name
-	dir    string
-	parts  Config
-	logs   *observer.ObservedLogs
-	faulty *faultyDisk // nil: a plain directory
+	t       *testing.T
+	network *railtest.Network
+	name    replica.Name
+	peers   []replica.Name
+	dir     string
+	parts   Config
+	logs    *observer.ObservedLogs
+	faulty  *faultyDisk // nil: a plain directory
 }
 
 // cluster has three hosts that know each other, and three spare ones that know those.
@@ -56,24 +54,23 @@ func fresh(c *Config)    { c.Fresh = true }
 func restored(c *Config) { c.Restored = true }
 func forced(c *Config)   { c.ForceSurvivor = true }
 
-func newCluster(t *testing.T) *cluster {
+// virtually runs a test in virtual time, beside the others.
+func virtually(t *testing.T, test func(*testing.T)) {
 	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(limit) }) // protoactor's throttle for dead letters ends by itself
+		test(t)
+	})
+}
+
+func newCluster(t *testing.T) *cluster {
 	ctx, done := context.WithTimeout(t.Context(), 6*limit)
 	t.Cleanup(done)
-	c := &cluster{t: t, ctx: ctx}
-	free, err := ports.Free(6)
-	require.NoError(t, err)
-	own := netip.AddrFrom4([4]byte{127, 0, 29, byte(clusters.Add(1)%250 + 1)}) // a stopped host's port must not go to a parallel test
-	for i := range free {
-		free[i] = netip.AddrPortFrom(own, free[i].Port())
-	}
-	for i, address := range free {
-		h := &host{t: t, name: replica.Name(address.String()), dir: filepath.Join(t.TempDir(), "data")}
-		for j, peer := range free[:3] {
-			if i != j {
-				h.peers = append(h.peers, replica.Name(peer.String()))
-			}
-		}
+	c, network := &cluster{t: t, ctx: ctx}, railtest.NewNetwork()
+	names := []replica.Name{"a:1", "b:1", "c:1", "x:1", "y:1", "z:1"}
+	for _, name := range names {
+		h := &host{t: t, network: network, name: name, dir: filepath.Join(t.TempDir(), "data")}
+		h.peers = slices.DeleteFunc(slices.Clone(names[:3]), func(peer replica.Name) bool { return peer == name })
 		t.Cleanup(h.stop)
 		c.hosts = append(c.hosts, h)
 	}
@@ -115,7 +112,8 @@ func (h *host) try(options ...func(*Config)) (err error) {
 	}
 	cfg.Store, err = store.Open(store.Config{Disk: disk, Volume: 1, Size: int64(cfg.Settings.Size), Log: 1 << 20, Watch: cfg.Watch})
 	require.NoError(h.t, err)
-	cfg.Node, err = actors.Start(cfg.System, actors.Config{Rails: []rail.Binding{rail.TCP(string(h.name))}, Secret: []byte(h.t.Name())})
+	cfg.Node, err = actors.Start(cfg.System, actors.Config{Transports: []rail.Kind{h.network.Kind()}, Secret: []byte(h.t.Name()),
+		Rails: []rail.Binding{{Kind: railtest.KindPipe, Address: string(h.name)}}})
 	require.NoError(h.t, err)
 	cfg.Council, err = council.Start(council.Config{Node: cfg.Node, Members: append(slices.Clone(h.peers), h.name), Managed: true,
 		Dir: filepath.Join(h.dir, "council"), Changed: func(replica.Roster) { notify(news) }})

@@ -11,7 +11,9 @@ import (
 	"railyard/examples/replicator/store"
 )
 
-func TestHandoverAndGrow(t *testing.T) {
+func TestHandoverAndGrow(t *testing.T) { virtually(t, testHandoverAndGrow) }
+
+func testHandoverAndGrow(t *testing.T) {
 	c, p, a, b := newVolume(t)
 	got, err := a.Handover(c.ctx, b.name)
 	require.NoError(t, err)
@@ -39,7 +41,9 @@ func TestHandoverAndGrow(t *testing.T) {
 	assert.Len(t, a.parts.Store.Dirty(0), 2, "holes are not copied")
 }
 
-func TestReplaceEveryMember(t *testing.T) {
+func TestReplaceEveryMember(t *testing.T) { virtually(t, testReplaceEveryMember) }
+
+func testReplaceEveryMember(t *testing.T) {
 	c, p, a, b := newVolume(t)
 	x, y, z := c.hosts[3], c.hosts[4], c.hosts[5]
 	require.ErrorIs(t, a.Add(c.ctx, "no port", nil), ErrRefused)
@@ -71,7 +75,9 @@ func TestReplaceEveryMember(t *testing.T) {
 	c.write(1, 2)
 }
 
-func TestDamageOnEveryMember(t *testing.T) {
+func TestDamageOnEveryMember(t *testing.T) { virtually(t, testDamageOnEveryMember) }
+
+func testDamageOnEveryMember(t *testing.T) {
 	c, p, a, b := newVolume(t)
 	for block := range int64(4) {
 		c.write(block, 1)

@@ -58,8 +58,10 @@ func (f faultyFile) Sync() error {
 
 func shortDeadline(c *Config) { c.Settings.DiskTimeout = 2 * time.Second }
 
-// faultyVolume is newVolume on disks that can fail.
+// faultyVolume is newVolume on disks that can fail. It runs in real time: the store waits for a disk under its locks, and virtual time
+// stands still while a goroutine waits for a lock.
 func faultyVolume(t *testing.T) (c *cluster, p *host) {
+	t.Parallel()
 	c = newCluster(t)
 	for _, h := range c.hosts[:3] {
 		h.faulty = &faultyDisk{dir: store.Dir(h.dir)}
@@ -137,6 +139,10 @@ func TestBadSectorIsRepaired(t *testing.T) {
 }
 
 func TestGrowChangesNothingIfOneMemberCannotAllocate(t *testing.T) {
+	virtually(t, testGrowChangesNothingIfOneMemberCannotAllocate)
+}
+
+func testGrowChangesNothingIfOneMemberCannotAllocate(t *testing.T) {
 	c, p, a, b := newVolume(t)
 	a.stop()
 	a.faulty = &faultyDisk{dir: store.Dir(a.dir)}
@@ -154,7 +160,9 @@ func TestGrowChangesNothingIfOneMemberCannotAllocate(t *testing.T) {
 	c.write(1, 2)
 }
 
-func TestReplaceKeepsTheNumberOfCopies(t *testing.T) {
+func TestReplaceKeepsTheNumberOfCopies(t *testing.T) { virtually(t, testReplaceKeepsTheNumberOfCopies) }
+
+func testReplaceKeepsTheNumberOfCopies(t *testing.T) {
 	c, p, a, b := newVolume(t)
 	require.ErrorIs(t, p.Replace(c.ctx, a.name, b.name, nil), ErrRefused)
 
@@ -178,6 +186,10 @@ func TestReplaceKeepsTheNumberOfCopies(t *testing.T) {
 
 // The damage reaches a by a resync. Its checksum has to come along, or a could not recognize the last good copy when it resyncs b.
 func TestResyncFromASecondDamagedCopyKeepsTheGoodBlock(t *testing.T) {
+	virtually(t, testResyncFromASecondDamagedCopyKeepsTheGoodBlock)
+}
+
+func testResyncFromASecondDamagedCopyKeepsTheGoodBlock(t *testing.T) {
 	c, p, a, b := newVolume(t)
 	b.stop()
 	c.write(100, 2)
@@ -201,6 +213,7 @@ func TestResyncFromASecondDamagedCopyKeepsTheGoodBlock(t *testing.T) {
 }
 
 func TestVerifyEndsWithItsContext(t *testing.T) {
+	t.Parallel() // in real time, like faultyVolume
 	c := newCluster(t)
 	for _, h := range c.hosts[:3] {
 		h.faulty = &faultyDisk{dir: store.Dir(h.dir)}

@@ -15,7 +15,9 @@ import (
 	"railyard/examples/replicator/store"
 )
 
-func TestForgottenNew(t *testing.T) {
+func TestForgottenNew(t *testing.T) { virtually(t, testForgottenNew) }
+
+func testForgottenNew(t *testing.T) {
 	c := newCluster(t)
 	a, b := c.hosts[0], c.hosts[1]
 	a.start()
@@ -39,6 +41,10 @@ func TestForgottenNew(t *testing.T) {
 }
 
 func TestMajorityWithAMemberThatWasOutOfSync(t *testing.T) {
+	virtually(t, testMajorityWithAMemberThatWasOutOfSync)
+}
+
+func testMajorityWithAMemberThatWasOutOfSync(t *testing.T) {
 	c, _, a, _ := newVolume(t)
 	a.stop()
 	c.write(0, 2)
@@ -48,7 +54,9 @@ func TestMajorityWithAMemberThatWasOutOfSync(t *testing.T) {
 }
 
 // The primary is lost while it resyncs both others: b, which is out of date, and p, which has a write that was never acknowledged.
-func TestMajorityServesInMidResync(t *testing.T) {
+func TestMajorityServesInMidResync(t *testing.T) { virtually(t, testMajorityServesInMidResync) }
+
+func testMajorityServesInMidResync(t *testing.T) {
 	const extents, stride = 4, store.Extent / store.Block
 	c, p, a, b := newVolume(t)
 	b.stop()
@@ -113,32 +121,36 @@ func TestCopyThatLostDataDoesNotVouch(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c, p, a, b := newVolume(t)
-			backup := t.TempDir()
-			t.Cleanup(a.stop)
-			a.stop()
-			require.NoError(t, os.CopyFS(backup, os.DirFS(a.dir)))
-			a.start()
-			b.stop()
-			c.write(0, 2)
-			p.stop()
-			a.stop()
-			b.start()
-			restart(a, backup)
-			c.waits(a, replica.WaitResync)
-			a.stop()
-			a.start() // the loss outlasts the flag
-			c.until("contact", func() bool { return b.admits(a.name) })
-			assert.Contains(t, c.waits(b, replica.WaitMajority).Reason, string(a.name))
-			p.start()
-			c.healthy(3)
-			c.reads(0, 2)
-			a.holds(0, 2)
+			virtually(t, func(t *testing.T) {
+				c, p, a, b := newVolume(t)
+				backup := t.TempDir()
+				t.Cleanup(a.stop)
+				a.stop()
+				require.NoError(t, os.CopyFS(backup, os.DirFS(a.dir)))
+				a.start()
+				b.stop()
+				c.write(0, 2)
+				p.stop()
+				a.stop()
+				b.start()
+				restart(a, backup)
+				c.waits(a, replica.WaitResync)
+				a.stop()
+				a.start() // the loss outlasts the flag
+				c.until("contact", func() bool { return b.admits(a.name) })
+				assert.Contains(t, c.waits(b, replica.WaitMajority).Reason, string(a.name))
+				p.start()
+				c.healthy(3)
+				c.reads(0, 2)
+				a.holds(0, 2)
+			})
 		})
 	}
 }
 
-func TestSurvivorIsKeptAndCanBeForced(t *testing.T) {
+func TestSurvivorIsKeptAndCanBeForced(t *testing.T) { virtually(t, testSurvivorIsKeptAndCanBeForced) }
+
+func testSurvivorIsKeptAndCanBeForced(t *testing.T) {
 	c, p, a, b := newVolume(t)
 	id := p.Status().VolumeID
 	p.stop()
@@ -171,7 +183,9 @@ func TestSurvivorIsKeptAndCanBeForced(t *testing.T) {
 	assert.Equal(t, 1, s.Generation)
 }
 
-func TestDivergedCopyIsKept(t *testing.T) {
+func TestDivergedCopyIsKept(t *testing.T) { virtually(t, testDivergedCopyIsKept) }
+
+func testDivergedCopyIsKept(t *testing.T) {
 	c, p, a, b := newVolume(t)
 	b.stop()
 	c.write(0, 2)
@@ -186,7 +200,9 @@ func TestDivergedCopyIsKept(t *testing.T) {
 }
 
 // Two members go back to a snapshot, and nobody says so. The third has a write that they have lost.
-func TestUnannouncedRollback(t *testing.T) {
+func TestUnannouncedRollback(t *testing.T) { virtually(t, testUnannouncedRollback) }
+
+func testUnannouncedRollback(t *testing.T) {
 	c, p, a, b := newVolume(t)
 	for _, h := range c.running() {
 		h.stop()
@@ -214,7 +230,9 @@ func TestUnannouncedRollback(t *testing.T) {
 	p.holds(0, 2)
 }
 
-func TestDirectoryTrouble(t *testing.T) {
+func TestDirectoryTrouble(t *testing.T) { virtually(t, testDirectoryTrouble) }
+
+func testDirectoryTrouble(t *testing.T) {
 	c, p, a, b := newVolume(t)
 	a.stop()
 	moved := c.hosts[3]
