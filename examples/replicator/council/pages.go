@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"io"
+	"slices"
 )
 
 // Bolt trusts its file. A wrong count or page number makes it panic, recurse forever or allocate gigabytes, and its own Tx.Check does
@@ -53,10 +54,11 @@ type pageWalk struct {
 	file     io.ReaderAt
 	pageSize uint64
 	seen     []bool
+	spare    [][]byte // buffers of pages that have been walked
 }
 
 // walkPages verifies that each page of a database is either free or well formed and part of one tree, and calls visit for each key in the
-// buckets. With a nil key it announces a bucket.
+// buckets. With a nil key it announces a bucket. The slices are valid only during the call.
 func walkPages(file io.ReaderAt, size int64, visit func(bucket string, key, value []byte)) error {
 	m, err := readMeta(file, 0, 0)
 	if err != nil {
@@ -75,16 +77,17 @@ func walkPages(file io.ReaderAt, size int64, visit func(bucket string, key, valu
 	if m.transaction <= 1 {
 		return nil // Bolt has only just created it
 	}
-	w := &pageWalk{file, m.pageSize, make([]bool, m.pages)}
+	w := &pageWalk{file: file, pageSize: m.pageSize, seen: make([]bool, m.pages)}
 	if err := errors.Join(w.claim(0), w.claim(1), w.freelist(m.freelist)); err != nil {
 		return err
 	}
-	top := tree{walk: w, visit: func(name, value []byte, isBucket bool) error {
+	top := tree{walk: w, visit: func(key, value []byte, isBucket bool) error {
 		if !isBucket {
 			return errors.New("a key is outside the buckets")
 		}
-		visit(string(name), nil, nil)
-		return w.bucket(value, func(key, value []byte) { visit(string(name), key, value) })
+		name := string(key)
+		visit(name, nil, nil)
+		return w.bucket(value, func(key, value []byte) { visit(name, key, value) })
 	}}
 	if err := top.descend(m.root); err != nil {
 		return err
@@ -110,22 +113,27 @@ func (w *pageWalk) read(page uint64) ([]byte, error) {
 	if err := w.claim(page); err != nil {
 		return nil, err
 	}
-	var header [pageHeader]byte
-	if _, err := w.file.ReadAt(header[:], int64(page*w.pageSize)); err != nil {
-		return nil, fmt.Errorf("page %d: %w", page, err)
+	var b []byte
+	if n := len(w.spare); n > 0 {
+		b, w.spare = w.spare[n-1][:w.pageSize], w.spare[:n-1]
+	} else {
+		b = make([]byte, w.pageSize)
 	}
-	if native.Uint64(header[:]) != page {
-		return nil, fmt.Errorf("page %d is garbled", page)
-	}
-	further := uint64(native.Uint32(header[12:]))
-	for i := range further {
-		if err := w.claim(page + 1 + i); err != nil {
-			return nil, err
-		}
-	}
-	b := make([]byte, (1+further)*w.pageSize)
 	if _, err := w.file.ReadAt(b, int64(page*w.pageSize)); err != nil {
 		return nil, fmt.Errorf("page %d: %w", page, err)
+	}
+	if native.Uint64(b) != page {
+		return nil, fmt.Errorf("page %d is garbled", page)
+	}
+	for i := range uint64(native.Uint32(b[12:])) {
+		further := page + 1 + i
+		if err := w.claim(further); err != nil {
+			return nil, err
+		}
+		b = slices.Grow(b, int(w.pageSize))[:(2+i)*w.pageSize]
+		if _, err := w.file.ReadAt(b[(1+i)*w.pageSize:], int64(further*w.pageSize)); err != nil {
+			return nil, fmt.Errorf("page %d: %w", further, err)
+		}
 	}
 	return b, nil
 }
@@ -191,6 +199,7 @@ func (t *tree) descend(page uint64) error {
 	if _, err := t.elements(b); err != nil {
 		return fmt.Errorf("page %d: %w", page, err)
 	}
+	t.walk.spare = append(t.walk.spare, b)
 	return nil
 }
 
@@ -218,10 +227,10 @@ func (t *tree) elements(b []byte) (rest int, err error) {
 		case bytes.Compare(key, t.last) <= 0 || bytes.Compare(key, t.floor) < 0:
 			err = errors.New("its keys are out of order")
 		case leaf:
-			t.last = key
+			t.last = append(t.last[:0], key...)
 			err = t.visit(key, value, flags == 1)
 		default:
-			t.floor = key
+			t.floor = append(t.floor[:0], key...)
 			err = t.descend(native.Uint64(b[at+8:]))
 		}
 		if err != nil {

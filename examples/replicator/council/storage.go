@@ -72,7 +72,7 @@ func (s *storage) Close() (err error) {
 	switch {
 	case s.BoltStore == nil:
 	case s.damage.Load() != nil:
-		go s.BoltStore.Close() //nolint:errcheck // the file is given up
+		go s.BoltStore.Close()
 	default:
 		err = s.BoltStore.Close()
 	}
@@ -142,7 +142,7 @@ func (s *storage) GetLog(index uint64, entry *raft.Log) error {
 		switch _, err := s.readEntry(index, entry); {
 		case err != nil && s.ctx.Err() != nil:
 			*entry = raft.Log{Index: index, Type: raft.LogNoop}
-			return nil
+			return nil //nolint:nilerr // Raft would panic
 		case !errors.Is(err, syscall.EIO):
 			return err
 		}
