@@ -18,7 +18,8 @@ import (
 
 const (
 	sector      = 512
-	ringSectors = 256 // also the number of its first sector
+	ringStart   = 256 // its first sector
+	ringSectors = 64
 
 	stepDone   = '.'
 	diskError  = 'E'
@@ -34,14 +35,14 @@ var guestCode = []byte{
 
 	0xb4, 0x42, 0xe8, 0x29, 0x00, // step: mov ah, READ; call disk
 	0x66, 0x89, 0xd8, 0x66, 0xf3, 0xaf, // mov eax, ebx; repe scasd
-	0xb0, staleData, 0x75, 0x47, // mov al, staleData; jne fail
-	0x67, 0x66, 0x8d, 0x83, 0x00, 0x01, 0x00, 0x00, // lea eax, [ebx+ringSectors]
+	0xb0, staleData, 0x75, 0x4a, // mov al, staleData; jne fail
+	0x67, 0x66, 0x8d, 0x83, ringSectors, 0x00, 0x00, 0x00, // lea eax, [ebx+ringSectors]
 	0xbf, 0x00, 0x80, 0xb9, 0x80, 0x00, 0x66, 0xf3, 0xab, // mov di, 0x8000; mov cx, 128; rep stosd
 	0xb8, 0x00, 0x43, 0xe8, 0x08, 0x00, // mov ax, WRITE; call disk
 	0xb0, stepDone, 0xe6, 0xe9, // mov al, stepDone; out 0xe9, al
 	0x66, 0x43, 0xeb, 0xd2, // inc ebx; jmp step
 
-	0x88, 0xd9, 0xb5, 0x01, // disk: mov cl, bl; mov ch, 1
+	0x88, 0xd9, 0x80, 0xe1, ringSectors - 1, 0xb5, ringStart >> 8, // disk: mov cl, bl; and cl, ringSectors-1; mov ch, ringStart>>8
 	0x6a, 0x00, 0x6a, 0x00, 0x6a, 0x00, 0x51, // push the request: sector CX,
 	0x6a, 0x00, 0x68, 0x00, 0x80, 0x6a, 0x01, 0x6a, 0x10, // the buffer, one sector, 16 bytes
 	0x89, 0xe6, 0xb2, 0x80, 0xcd, 0x13, // mov si, sp; mov dl, 0x80; int 0x13
@@ -53,11 +54,11 @@ var guestCode = []byte{
 
 // guestDisk returns the start of the guest's disk after a number of steps.
 func guestDisk(steps int) []byte {
-	disk := make([]byte, 2*ringSectors*sector)
+	disk := make([]byte, (ringStart+ringSectors)*sector)
 	copy(disk, guestCode)
 	copy(disk[sector-2:], "\x55\xaa")
 	for n := steps; n < steps+ringSectors; n++ {
-		copy(disk[(ringSectors+n%ringSectors)*sector:], bytes.Repeat(binary.LittleEndian.AppendUint32(nil, uint32(n)), sector/4))
+		copy(disk[(ringStart+n%ringSectors)*sector:], bytes.Repeat(binary.LittleEndian.AppendUint32(nil, uint32(n)), sector/4))
 	}
 	return disk
 }
