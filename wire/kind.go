@@ -47,7 +47,7 @@ const (
 	FlagRow uint8 = 4
 	// FlagNumbered (Batch): the header gives the channel and the number of the first message.
 	FlagNumbered uint8 = 1
-	// FlagAckNow (Batch): the sender's window on this rail is filling up, so the acknowledgement must not be delayed.
+	// FlagAckNow (Batch): the sender has much in flight, so the acknowledgement of the batch must not be delayed.
 	FlagAckNow uint8 = 2
 	// FlagBehind (Ack): numbered batches arrive faster than they are read, so more rails would not help.
 	FlagBehind uint8 = 1

@@ -17,6 +17,7 @@ type batchReader struct {
 	slots      []*Name     // the names that the peer has defined on this connection
 	record     wire.Record // the previous record, against which the next is decoded
 	envelope   [3]*Name    // its target, sender and type
+	ackNow     bool        // wire.Batch.AckNow
 	unresolved bool        // decodeRun has met an inline name, which it could not look up without the lock
 }
 
@@ -27,7 +28,7 @@ func (r *batchReader) start(f wire.Batch) error {
 		return protocolError("a numbered batch in a session without that feature")
 	}
 	r.bytesLeft, r.messagesLeft = int(f.Size), int(f.Count)
-	g.acks.hurryIf(f.AckNow)
+	r.ackNow = f.AckNow
 	s.lanes.follow(g.lane)
 	g.order.startBatch(f)
 	return nil
@@ -44,6 +45,7 @@ func (r *batchReader) consume(n int) {
 	r.bytesLeft -= n
 	r.g.buf.consume(n)
 	r.g.acks.addBytes(n)
+	r.g.acks.hurryIf(r.ackNow && r.bytesLeft == 0) // only the last message frees the batch's bytes at the sender
 }
 
 // parseRecord processes the record at the front of b. It returns false if it needs more bytes or has paused.

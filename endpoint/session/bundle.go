@@ -96,7 +96,7 @@ func (p *writePlan) smallOpsThatFit() (n int) {
 	if p.bundle != nil {
 		chunks, bytes = chunks+len(p.bundle.ops), bytes+len(p.scratch)-p.bundleAt
 	}
-	limit := min(g.s.cfg.LaneBulk, g.out.bulk+g.out.messages+g.lane.smallLimit())
+	limit := g.out.bulk + g.out.messages + min(g.s.cfg.LaneBulk, g.lane.smallLimit())
 	for _, o := range g.queue.small.peek(lookAhead) {
 		switch {
 		case space < wire.SummedHeader+smallOp || bytes >= limit || chunks >= maxChunksInFlight:

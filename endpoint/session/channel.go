@@ -168,11 +168,13 @@ func (t *channelSet) assign(c *channel, inline bool) bool {
 }
 
 // segmentLimit returns the size up to which a segment grows once it has this lane: 2 ms of its rate, so that a slow lane delays little.
+// Beside a much faster lane it is less.
 func (l *Lane) segmentLimit() int {
-	if l.Rate == 0 {
-		return segmentSize
+	limit := float64(segmentSize)
+	if l.Rate > 0 {
+		limit = min(limit, max(l.Rate*0.002, 8<<10))
 	}
-	return int(min(max(l.Rate*0.002, 8<<10), segmentSize))
+	return int(min(limit, max(l.path.Batch(), smallOp)))
 }
 
 // noteWritten records that the kernel has begun to take a segment.

@@ -28,8 +28,9 @@ type Config struct {
 	// MaxChunk and MinChunk bound the bytes of one chunk (default 2 MiB and 64 KiB). Chunks are shorter than MinChunk only on a lane
 	// that needs little in flight.
 	MaxChunk, MinChunk int
-	// LaneBulk bounds the bulk bytes in flight on one lane (default 4 MiB). A fast lane may have 4 ms of its rate in flight, up to eight
-	// times LaneBulk. For a second after a small message or operation, it has only what fills its path and a short queue.
+	// LaneBulk bounds the bulk bytes in flight on one lane, beyond two round trips of its rate (default 4 MiB). A fast lane may have 4 ms
+	// of its rate instead, up to eight times LaneBulk. For a second after a small message or operation, it has only what fills its path
+	// and a short queue.
 	LaneBulk int
 	// Deprecated: TurnRate has no effect.
 	TurnRate float64

@@ -21,7 +21,7 @@ const (
 	pageSize  = 4 << 10
 
 	// A fast lane would drain Config.LaneBulk before its writer runs again, so it may have bulkTime of its rate in flight, up to bulkFactor
-	// times LaneBulk.
+	// times LaneBulk. Twice what its path holds comes on top.
 	bulkTime   = 4 * time.Millisecond
 	bulkFactor = 8
 
@@ -46,6 +46,9 @@ type flightGauge struct {
 	// bunched is by how many bytes an Ack exceeds one chunk, on average. A receiver or a network that works in batches needs that much
 	// more in flight, or the path would be idle while each batch is acknowledged.
 	bunched float64
+	// inbound is the rate of the peer's data during the latest rounds, and took their length.
+	inbound float64
+	took    time.Duration
 
 	round round
 
@@ -62,6 +65,7 @@ type flightGauge struct {
 type round struct {
 	at       time.Duration // 0: none is in progress
 	bytes    uint64
+	bytesIn  uint64 // Lane.BytesIn at its start
 	endsWith uint64 // outstanding.ackedBytes at its end
 	chunk    uint64 // the size of its chunks
 	full     bool   // the lane had enough in flight, so a low rate is not for lack of data
@@ -99,7 +103,7 @@ func (m *flightGauge) startRound(g *Generation, full bool) {
 	// A sender with a window of its own, such as a stream, can build a queue without ever reaching the lane's limit.
 	queues := interactive && l.Rate > 0 && float64(g.gauged()) > shortQueue(max(l.Rate, m.rate), max(l.MinRoundTrip, m.delay))
 	m.round = round{
-		at: g.s.now, bytes: g.out.inFlight, endsWith: g.out.ackedBytes + g.out.inFlight, chunk: l.largeChunkSize(),
+		at: g.s.now, bytes: g.out.inFlight, bytesIn: l.BytesIn, endsWith: g.out.ackedBytes + g.out.inFlight, chunk: l.largeChunkSize(),
 		full: queues || full, gauged: interactive || m.needed() > l.path.Window(l.Rate),
 	}
 }
@@ -115,13 +119,20 @@ func (m *flightGauge) acked(g *Generation, n uint64) {
 	if out.ackedBytes < r.endsWith || took <= 0 { // the kernel took only a part of the plan, and the rest went elsewhere
 		return
 	}
+	m.inbound += (float64(g.lane.BytesIn-r.bytesIn)/took.Seconds() - m.inbound) / 4
+	m.took += (took - m.took) / 4
 	switch sample := float64(r.bytes) / took.Seconds(); {
 	case !r.full && (sample < m.rate || m.rate == 0):
 		return
 	case m.rate == 0:
 		m.rate = sample
+	case sample > m.rate && took <= m.delay*5/4: // no queue has formed, so the flight doubles, as in TCP's slow start
+		m.rate = min(sample*4/3, 2*m.rate)
 	default: // the bounds keep a shaper's burst, or one retransmission, from setting the rate
 		weight := min(max(float64(took)/float64(deliveryMemory), 1.0/8), 1)
+		if sample > m.rate { // a megabyte is more than such a burst, however short its time
+			weight = max(weight, float64(r.bytes)/float64(r.bytes+1<<20))
+		}
 		m.rate += (min(max(sample, m.rate/2), 2*m.rate) - m.rate) * weight
 	}
 	if !r.full {
@@ -165,8 +176,11 @@ func (m *flightGauge) pingAnswered(seq uint64, trip time.Duration) {
 func (l *Lane) flight(extra float64) float64 {
 	cfg, g := &l.s.cfg, l.current
 	n := g.gauge.needed()
+	if l.twoWay() {
+		n, extra = l.twoWayFlight(), 0
+	}
 	if !l.path.Leads() {
-		n = min(n, g.gauge.rate*(2*l.MinRoundTrip+maxSideQueue).Seconds())
+		n = min(n, max(g.gauge.rate, g.gauge.inbound)*(2*l.MinRoundTrip+maxSideQueue).Seconds())
 	}
 	switch {
 	case n > 0 && l.s.activity.interactive(l.s.now):
@@ -182,10 +196,26 @@ func (l *Lane) flight(extra float64) float64 {
 	return max(n, float64(min(minFlight, 2*cfg.MinChunk)))
 }
 
-// ceiling bounds the bytes in flight of operations that are sent in chunks, so that a failure strands little data.
+// twoWay reports whether both ends send bulk data on the lane beside small traffic, and short queues explain its delay. Longer ones are
+// the work of a busy CPU, of other flows, or of a peer that has no reason to keep them short.
+func (l *Lane) twoWay() bool {
+	m := &l.current.gauge
+	return m.samples > 0 && 2*m.inbound > m.rate && m.took < l.path.RoundTrip()*3/2+5*queueSlack &&
+		l.s.activity.interactive(l.s.now)
+}
+
+// twoWayFlight replaces the gauge's result if twoWay holds. Each end's Acks then wait behind its own data, so the end with more in flight
+// starves the other. Both therefore use the higher of the two rates, and neither outbids the queue that it measures at the other end.
+func (l *Lane) twoWayFlight() float64 {
+	m := &l.current.gauge
+	loop := max(l.path.RoundTrip()*3/2+2*queueSlack, m.delay+queueSlack/4)
+	return min(max(m.rate, m.inbound)*loop.Seconds(), max(m.needed(), l.path.Window(l.Rate))) // the link may be asymmetric
+}
+
+// ceiling bounds the bytes in flight of operations that are sent in chunks, so that a failure strands little more than the path holds.
 func (l *Lane) ceiling() float64 {
 	base := float64(l.s.cfg.LaneBulk)
-	return min(max(base, l.Rate*bulkTime.Seconds()), base*bulkFactor)
+	return min(max(base, l.Rate*bulkTime.Seconds()), base*bulkFactor) + 2*l.Rate*l.path.RoundTrip().Seconds()
 }
 
 // bulkLimit returns how many bytes of large operations may be in flight on the lane.
@@ -206,7 +236,7 @@ func (l *Lane) floodLimit() int { return min(l.smallLimit(), int(l.flight(l.curr
 // messageLimit returns the bytes of messages, queued or in flight, below which the lane takes the segment.
 func (l *Lane) messageLimit(seg *segment) int {
 	switch g := l.current; {
-	case !seg.floods() || !l.s.floodsYield():
+	case !seg.floods() || !l.s.floodsYield() || !l.Saturated(): // until data has queued, there is no queue to keep short
 		return l.smallLimit()
 	case g.gauge.emptying && g.out.flood > 0:
 		return 0
@@ -216,6 +246,14 @@ func (l *Lane) messageLimit(seg *segment) int {
 
 // takes reports whether the lane has capacity for the segment.
 func (l *Lane) takes(seg *segment) bool { return l.current.out.messages < l.messageLimit(seg) }
+
+// needsPromptAck reports whether a delayed Ack of the segment would let the lane fill up, or would look like a queue to the scheduler.
+// On a long path the delay is too short for the latter, and many small Acks would use up the peer's congestion window.
+func (l *Lane) needsPromptAck(seg *segment) bool {
+	n, s := l.current.out.messages, l.s
+	return 2*n >= l.messageLimit(seg) ||
+		max(n, seg.channel.assigned) >= s.cfg.MinChunk && s.channels.rails() > 1 && l.path.RoundTrip() < s.cfg.AckDelay
+}
 
 // chunkSize returns 4 ms of the lane's rate in whole pages, within the configured bounds. An unmeasured lane gets the minimum: on a slow
 // path a large chunk would delay pings for so long that the connection would be declared dead every time.
@@ -229,6 +267,9 @@ func (l *Lane) chunkSize() uint64 {
 // fill the path.
 func (l *Lane) largeChunkSize() uint64 {
 	m, flight := &l.current.gauge, l.flight(0)
-	spare := max(flight-m.rate*m.delay.Seconds(), 0)
-	return min(l.chunkSize(), uint64(min(flight/2, spare*3/4))&^(pageSize-1)+pageSize)
+	n := min(flight/2, max(flight-m.rate*m.delay.Seconds(), 0)*3/4)
+	if l.twoWay() { // the last chunk exceeds the limit, and must not tip the balance
+		n = flight / 8
+	}
+	return min(l.chunkSize(), uint64(n)&^(pageSize-1)+pageSize)
 }

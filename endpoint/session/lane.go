@@ -144,11 +144,11 @@ func (l *Lane) addRoundTrip(rtt time.Duration) {
 	l.MinRoundTrip = min(l.MinRoundTrip, rtt)
 }
 
-// addRateSample tells the scheduler of acked bytes. inFlight and bulk are the lane's load before that Ack. The peer acknowledges bulk at
-// once, and may have delayed any other Ack.
-func (l *Lane) addRateSample(acked, inFlight uint64, bulk int) {
+// addRateSample tells the scheduler of acked bytes. inFlight is the lane's load before that Ack. Unless prompt is set, the peer may
+// have delayed the Ack.
+func (l *Lane) addRateSample(acked, inFlight uint64, prompt bool) {
 	ackDelay := l.s.cfg.AckDelay
-	if bulk >= l.s.cfg.MinChunk {
+	if prompt {
 		ackDelay = 0
 	}
 	before := l.path.Rate()

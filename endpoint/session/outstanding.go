@@ -212,11 +212,12 @@ func (g *Generation) advance(count uint64) error {
 	if count <= g.out.acked {
 		return nil
 	}
-	inFlight, bulk := g.out.inFlight, g.out.bulk
+	inFlight, prompt := g.out.inFlight, g.out.bulk >= s.cfg.MinChunk
 	for g.out.acked < count {
 		it, last := g.out.ackOldest(count)
 		switch {
 		case it.seg != nil:
+			prompt = prompt || it.seg.ackNow
 			g.timer.ack(int(it.frames), s.now, &s.stats.MessageTimes)
 			s.channels.ack(it.seg, int(it.frames), last)
 		case it.puts != nil:
@@ -237,7 +238,7 @@ func (g *Generation) advance(count uint64) error {
 	g.health.noteMoved(s.now)
 	g.gauge.acked(g, inFlight-g.out.inFlight)
 	if !g.life.fenced() {
-		g.lane.addRateSample(inFlight-g.out.inFlight, inFlight, bulk)
+		g.lane.addRateSample(inFlight-g.out.inFlight, inFlight, prompt)
 	}
 	s.lanes.findWitnesses()
 	s.channels.assignAll()

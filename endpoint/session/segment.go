@@ -39,6 +39,7 @@ type segment struct {
 	first                  int
 
 	sealed  bool // the header and definitions are in buf
+	ackNow  bool // it asks the peer not to delay its Ack
 	begun   bool // it has been handed to a transport
 	summed  bool // its checksums are in buf, or will be before it is written
 	aliased bool // decoded messages point into buf, so it must not be reused
@@ -134,8 +135,8 @@ func (seg *segment) frame() []byte {
 		head := wire.AppendBatchHeader(seg.buf[start:start])
 		wire.PatchBatch(head, len(seg.buf)-wire.SummedHeader, seg.count)
 		if g.s.Has(feature.Sequence) {
-			ackNow := 2*g.out.messages >= g.lane.messageLimit(seg) // a delayed Ack would let the lane fill up
-			wire.NumberBatch(head, seg.channel.id, seg.number, ackNow)
+			seg.ackNow = g.lane.needsPromptAck(seg)
+			wire.NumberBatch(head, seg.channel.id, seg.number, seg.ackNow)
 		}
 	}
 	return slices.Clip(seg.buf[start:])

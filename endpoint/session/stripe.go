@@ -92,16 +92,28 @@ func (p *writePlan) addChunks(kind sizeClass) (added bool) {
 }
 
 // leaveToFaster looks for another lane that would finish all that remains of the operation before this one would finish one more chunk.
-// It promises the operation to that lane and returns it, or returns nil. The lane that would finish first always gets nil.
+// Lanes that are much faster than this one need only finish their share. It promises those bytes to that lane and returns it, or returns
+// nil. The lane that would finish a chunk first always gets nil.
 func (p *writePlan) leaveToFaster(o *Op) *Generation {
 	if len(o.queuedOn) < 2 {
 		return nil
 	}
 	g, left := p.g, o.unsentBytes()
 	ours := g.lane.path.Finish(min(left, g.lane.largeChunkSize()))
+	faster := func(other *Generation) bool { return other.lane.Rate > 2*g.lane.Rate && other.takesData() }
+	together := 0.0
 	for _, other := range o.queuedOn {
-		if other != g && other.takesData() && other.lane.path.Finish(other.queue.promised+left) < ours {
-			other.queue.promise(left)
+		if faster(other) {
+			together += other.lane.Rate
+		}
+	}
+	for _, other := range o.queuedOn {
+		share := left
+		if faster(other) { // with less than a chunk, two lanes could leave the operation to each other
+			share = max(uint64(float64(left)*other.lane.Rate/together), min(left, other.lane.largeChunkSize()))
+		}
+		if other != g && other.takesData() && other.lane.path.Finish(other.queue.promised+share) < ours {
+			other.queue.promise(share)
 			return other
 		}
 	}

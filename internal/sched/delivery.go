@@ -1,12 +1,9 @@
 package sched
 
-import (
-	"math"
-	"time"
-)
+import "math"
 
 // This file predicts when a path delivers. Times are in seconds, and rates in bytes per second. The effects of loss are those of Linux's
-// TCP, measured with 1 to 10 % of random loss (docs/decisions/0025-rails-are-compared-by-delivery-time.md).
+// CUBIC, which on a link of 50 Mbit/s delivers 47, 38, 27, 20 and 5 Mbit/s at 1, 2, 4, 6 and 10 % of random loss in each direction.
 
 const (
 	packetSize = 1448
@@ -53,17 +50,19 @@ func (p *Path) stall() float64 {
 // lossy reports whether stalls are long enough to matter on any path.
 func (p *Path) lossy() bool { return p.stall() > timeout/10 }
 
-// Latencies within rttNoise are equal.
-const rttNoise = 200 * time.Microsecond
-
-// priceBytes sets the carriers' cost per byte. A path whose capacity is unknown is taken to be as fast as the fastest, so it gets measured.
+// priceBytes sets the carriers' cost per byte. A path whose capacity is unknown is taken to be as fast as the fastest, as far as its
+// probes allow that, so it gets measured.
 func (s *Scheduler) priceBytes() {
 	fastest := probeLimit
 	for _, p := range s.carriers {
-		fastest = max(fastest, p.rate.value)
+		if fastest = max(fastest, p.rate.value); p.rate.transit > 0 && !p.rate.limit {
+			fastest = max(fastest, 1/(p.rate.transit+p.rtt.value.Seconds()/16/ProbeSize))
+		}
 	}
+	s.margin = spillBytes / probeLimit
 	for _, p := range s.carriers {
-		p.perByte = 1 / p.goodput(fastest)
+		p.perByte = 1 / p.goodput(min(fastest, 1/p.rate.transit))
+		s.margin = min(s.margin, spillBytes*p.perByte)
 	}
 }
 
@@ -73,11 +72,11 @@ func (s *Scheduler) priceDelays() {
 	nearest := math.Inf(1)
 	for _, p := range s.carriers {
 		if p.rtt.count > 0 {
-			nearest = min(nearest, p.latency())
+			nearest = min(nearest, p.latency()+p.rtt.noise)
 		}
 	}
 	for _, p := range s.carriers {
 		p.risk = max(p.stall()-2*s.lead.stall(), 0)
-		p.delay = max(p.latency()-nearest-rttNoise.Seconds(), 0) + p.risk
+		p.delay = max(p.latency()-nearest-p.rtt.noise, 0) + p.risk
 	}
 }

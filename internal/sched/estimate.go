@@ -14,6 +14,8 @@ const (
 	lightLoad = 16 << 10
 	// sampleBytes is the least data that measures a rate.
 	sampleBytes = 32 << 10
+	// rttNoise is how long the hosts themselves may take to react. A shorter delay is no sign of a queue.
+	rttNoise = 200 * time.Microsecond
 )
 
 // rateEstimate measures bytes acknowledged per second of time with bytes in flight.
@@ -23,8 +25,10 @@ type rateEstimate struct {
 	limit bool
 	// probed is set if value comes from probes, which show neither what loss costs nor a shaper that refills between two of them.
 	probed bool
-	// latest is the latest sample of data, or 0.
-	latest float64
+	// late is set if the data that was timed last took longer than it would without a queue.
+	late bool
+	// latest is the latest sample of a load that was not light. transit is the least time per byte in the latest train. Both may be 0.
+	latest, transit float64
 
 	// The sample being collected.
 	since, busy time.Duration
@@ -32,39 +36,44 @@ type rateEstimate struct {
 	area        float64 // bytes in flight × seconds
 }
 
-// add records n acknowledged bytes, and reports whether the sample is complete.
-func (r *rateEstimate) add(now time.Duration, n, inFlight uint64) bool {
-	elapsed := now - r.since
+// sampleRate records n acknowledged bytes, and applies the sample if it is complete. unqueued is the longest that a byte stays in flight
+// on a path without a queue. Acks come in bursts, so a sample outlasts the stay of its bytes.
+func (p *Path) sampleRate(now time.Duration, n, inFlight uint64, unqueued time.Duration) (complete bool) {
+	r, elapsed := &p.rate, now-p.rate.since
 	r.since, r.busy, r.bytes = now, r.busy+elapsed, r.bytes+n
 	r.area += float64(inFlight) * elapsed.Seconds()
-	return r.bytes >= sampleBytes && (r.busy >= 10*time.Millisecond || r.bytes >= 1<<20 && r.busy >= 200*time.Microsecond)
-}
-
-// sampleRate applies a complete sample. unqueued is the longest that a byte stays in flight on a path without a queue.
-func (p *Path) sampleRate(unqueued time.Duration) {
-	r := &p.rate
-	busy := r.busy.Seconds()
-	sample := float64(r.bytes) / busy
-	delayed := r.area/float64(r.bytes) > unqueued.Seconds() // Little's law
+	busy, stay := r.busy.Seconds(), r.area/float64(r.bytes) // Little's law
+	sample, delayed := float64(r.bytes)/busy, r.late && stay > unqueued.Seconds()
+	early := (r.bytes >= trainRounds*ProbeSize || delayed && !r.limit) && r.busy >= rttNoise && busy >= 2*stay
+	if r.bytes < sampleBytes || r.busy < 10*time.Millisecond && !early || r.busy < p.rtt.value || delayed && r.busy < 2*p.rtt.value {
+		return false
+	}
 	p.evidence.addData(r.busy, r.bytes, delayed)
 	// A light load builds no queue, and one slow sample may be the CPU's fault. Several far slower ones are the path's.
-	heavy := r.area/busy >= lightLoad
+	heavy := r.area/busy >= max(lightLoad, r.value*rttNoise.Seconds())
 	queued := delayed && (heavy || p.evidence.ceiling()*degradedFactor/2 < r.value)
 	switch {
 	// Each stall of a lossy path refills a shaper, so a burst proves nothing there.
 	case r.limit && (queued && !r.probed || p.lossy() && (queued || sample > r.value)):
 		weight := busy / (busy + rateMemory.Seconds() + stallsAveraged*p.stall())
+		if sample > r.value && !p.lossy() { // a megabyte is more than a shaper's burst, however short its time
+			weight = max(weight, float64(r.bytes)/float64(r.bytes+1<<20))
+		}
 		r.value, r.probed = p.goodput(0)*(1-weight)+sample*weight, false
 	case queued, sample*tolerance > r.value: // a light load upholds no limit, or a path that gets little would never get more
 		r.value, r.limit, r.probed = sample, queued || r.limit && (heavy || delayed) && sample < 2*r.value, false
 	}
-	r.latest, r.busy, r.bytes, r.area = sample, 0, 0, 0
+	if r.busy, r.bytes, r.area = 0, 0, 0; delayed || heavy {
+		r.latest = sample
+	}
+	return true
 }
 
 // rttEstimate is the round-trip time without queues: any ping can lower it, and only several under light load can raise it.
 type rttEstimate struct {
 	value   time.Duration // the least of recent; 0: unknown
 	typical time.Duration // their median
+	noise   float64       // seconds by which they may be wrong
 	recent  [4]time.Duration
 	count   int
 	load    uint64 // beside the latest of recent
@@ -73,15 +82,16 @@ type rttEstimate struct {
 // Pinged records the round-trip time of a ping that shared the path with load bytes, in either direction.
 func (p *Path) Pinged(rtt time.Duration, load uint64) {
 	r := &p.rtt
-	rtt = max(rtt, 1)
 	if load > lightLoad && r.count > 0 && rtt >= r.typical {
 		return
 	}
-	r.recent[r.count%len(r.recent)], r.load = rtt, min(load, lightLoad)
+	r.recent[r.count%len(r.recent)], r.load = max(rtt, 1), min(load, lightLoad)
 	r.count++
 	sorted, n := r.recent, min(r.count, len(r.recent))
 	slices.Sort(sorted[:n])
-	r.value, r.typical = sorted[0], sorted[n/2]
+	if r.value, r.typical, r.noise = sorted[0], sorted[n/2], rttNoise.Seconds()/2; n > plainRounds {
+		r.noise = min(r.noise, 4*(r.typical-r.value).Seconds())
+	}
 }
 
 // behindPeer reports whether the round-trip time may be mostly a queue of the peer's data. Pings cannot tell: the path may have been

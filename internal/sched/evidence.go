@@ -46,12 +46,3 @@ func (e *evidence) addData(busy time.Duration, bytes uint64, delayed bool) {
 		e.bytes, e.busy = 0, 0
 	}
 }
-
-// addTrain records a train of probes that has kept up the rate shown, and has measured sample.
-func (e *evidence) addTrain(shown, sample float64, limit bool) {
-	if !limit {
-		sample = 0
-	}
-	e.shown = max(e.shown, shown)
-	e.addLimit(sample)
-}

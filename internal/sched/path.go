@@ -72,6 +72,9 @@ func (p *Path) Rate() float64 { return p.rate.value }
 // Saturated reports whether Rate is the path's capacity, as opposed to a lower bound.
 func (p *Path) Saturated() bool { return p.rate.limit }
 
+// RoundTrip returns the recent round-trip time without queues.
+func (p *Path) RoundTrip() time.Duration { return p.rtt.value }
+
 // Reset forgets all measurements and failures.
 func (p *Path) Reset() {
 	p.rate, p.rtt, p.loss, p.probe = rateEstimate{}, rttEstimate{}, lossEstimate{}, prober{}
@@ -105,11 +108,11 @@ func (p *Path) Acked(now time.Duration, n, inFlight uint64, ackDelay time.Durati
 	p.acked, p.delivered = p.acked+n, p.delivered+n
 	p.s.traffic, p.s.sent = p.s.traffic+n, p.s.sent+n
 	p.outbound += float64(n) / memory.Seconds()
-	if p.acked >= p.mark {
+	unqueued := (p.rtt.value+ackDelay)*3/2 + rttNoise
+	if p.rate.late = now-p.markedAt > unqueued || p.rate.late && p.acked < p.mark; p.acked >= p.mark {
 		p.mark, p.markedAt = p.acked+inFlight-n, now
 	}
-	if p.rate.add(now, n, inFlight) {
-		p.sampleRate((p.rtt.value + ackDelay) * 3 / 2)
+	if p.sampleRate(now, n, inFlight, unqueued) {
 		p.measured(now)
 		p.s.priceBytes()
 	}

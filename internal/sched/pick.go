@@ -1,13 +1,13 @@
 package sched
 
 import (
+	"cmp"
 	"math"
 	"time"
 )
 
 const (
-	// spillDelay is the gain, in seconds, for which small traffic leaves its path. Operations also leave for a gain of spillBytes.
-	spillDelay = 0.001
+	// Small traffic leaves its path for a gain of as much time as the fastest carrier needs for spillBytes.
 	spillBytes = 32 << 10
 	// runBytes of small operations share one decision.
 	runBytes = 2 << 10
@@ -15,28 +15,30 @@ const (
 
 // Finish estimates the seconds until a carrier would have delivered n more bytes, apart from the delay that all have in common.
 //
-// A capacity that data has not confirmed is believed only for a bounded share of it. That share measures the path, and grows with each
-// sample.
+// A capacity that data has not confirmed is believed only for a share of it, which measures the path and grows with each sample.
 func (p *Path) Finish(n uint64) float64 {
 	if p.weight < 1 && p.allowance <= 0 { // it has used up its share
 		return math.Inf(1)
 	}
-	backlog, perByte := p.backlog(), p.perByte
-	if r := &p.rate; (r.probed || !r.limit) && r.latest > 0 && float64(backlog) >= max(sampleBytes, p.Window(r.latest)) {
-		perByte = max(perByte, 1/r.latest)
+	backlog, perByte, shown := p.backlog(), p.perByte, p.rate.latest
+	if !p.rate.probed {
+		shown = cmp.Or(p.rate.value, probeLimit)
+	}
+	if backlog >= sampleBytes && shown > 0 && float64(backlog) >= shown*max(20*p.s.margin, 3*p.rtt.value.Seconds()) {
+		perByte = max(perByte, 1/shown)
 	}
 	return float64(backlog+n)*perByte + p.delay
 }
 
-// soonest returns the carrier that would deliver n bytes first, giving preferred a head start of margin seconds.
-func (s *Scheduler) soonest(preferred *Path, n uint64, margin float64) *Path {
-	best, least := preferred, preferred.Finish(n)-margin
+// soonest returns the carrier that would deliver n bytes first, giving preferred a head start.
+func (s *Scheduler) soonest(preferred *Path, n uint64) *Path {
+	if len(s.carriers) < 2 {
+		return preferred
+	}
+	best, least := preferred, preferred.Finish(n)-s.margin
 	for _, p := range s.carriers {
-		if p == preferred || least <= 0 {
-			continue
-		}
-		if t := p.Finish(n); t < least {
-			best, least = p, t
+		if p != preferred && least > 0 && p.Finish(n) < least {
+			best, least = p, p.Finish(n)
 		}
 	}
 	return best
@@ -51,7 +53,7 @@ func (s *Scheduler) Pick(n int) *Path {
 		if s.last == nil || !s.last.carries || s.home.backlog() == 0 {
 			s.last = s.home
 		}
-		s.last, s.run = s.soonest(s.last, uint64(n), min(spillDelay, spillBytes*s.last.perByte)), runBytes
+		s.last, s.run = s.soonest(s.last, uint64(n)), runBytes
 	}
 	return s.last
 }
@@ -67,16 +69,14 @@ type Flow struct {
 // Stripe returns the path for the next batch of a flow whose receiver restores order, or nil if the batch should wait.
 func (s *Scheduler) Stripe(f Flow, hasRoom func(*Path) bool) *Path {
 	if f.On == nil || !f.On.carries {
-		if f.On = s.home; f.On == nil {
-			return nil
-		}
+		f.On = s.home
 	}
-	best := s.soonest(f.On, f.Next, spillDelay)
-	if hasRoom(best) {
+	best := s.soonest(f.On, f.Next)
+	if best == nil || hasRoom(best) {
 		return best
 	}
 	var other *Path
-	least := best.Finish(f.Waiting/2) - spillDelay // all that waits will be held up by this batch
+	least := best.Finish(f.Waiting / 2) // all that waits will be held up by this batch
 	for _, p := range s.carriers {
 		if t := p.Finish(f.Next); t < least && hasRoom(p) {
 			other, least = p, t
@@ -87,20 +87,19 @@ func (s *Scheduler) Stripe(f Flow, hasRoom func(*Path) bool) *Path {
 
 // Move returns the best path for a flow that keeps to one path at a time, or nil if there is no carrier.
 func (s *Scheduler) Move(f Flow) *Path {
-	switch {
-	case s.home == nil:
-		return nil
-	case f.On == nil || !f.On.carries:
-		return s.soonest(s.home, f.Waiting, spillDelay)
+	if f.On == nil || !f.On.carries {
+		return s.soonest(s.home, f.Waiting)
 	}
-	stay := f.On.Finish(f.Next)
 	for _, p := range s.carriers {
-		if p != f.On && p.weight == 1 && p.Finish(f.InFlight+f.Next)*3/2+spillDelay < stay {
+		if p != f.On && p.weight == 1 && p.Finish(f.InFlight+f.Next)*3/2+s.margin < f.On.Finish(f.Next) {
 			return p
 		}
 	}
 	return f.On
 }
+
+// Batch returns how many bytes of messages may follow one choice of this path.
+func (p *Path) Batch() float64 { return 4 * p.s.margin / p.perByte }
 
 // Window returns how many bytes keep a path of the given rate busy. It is also the most that a sudden slowdown can trap there.
 func (p *Path) Window(rate float64) float64 {

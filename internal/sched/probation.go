@@ -101,8 +101,7 @@ func (p *Path) Joined(now time.Duration) {
 	}
 	t.joinedAt, t.unproven, t.passed = now, t.flaps > 0, 0
 	p.probe = prober{traffic: p.s.traffic, sent: p.s.sent, acked: p.acked}
-	p.rate.busy, p.rate.bytes, p.rate.area = 0, 0, 0
-	p.allowance = 0
+	p.rate.busy, p.rate.bytes, p.rate.area, p.rate.transit, p.allowance = 0, 0, 0, 0, 0
 }
 
 // Failed records the end of the connection. It reports whether the path passes small packets but drops large ones.

@@ -1,6 +1,7 @@
 package sched
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -40,6 +41,7 @@ type prober struct {
 	sentAt  time.Duration
 	base    time.Duration    // the quickest plain round
 	recent  [3]time.Duration // the latest full-size rounds
+	ahead   uint64           // bytes that the latest probe has followed
 	crossed uint64           // bytes of the peer's data during the train
 
 	// At the start of the last train, or the end of the last sample of data.
@@ -61,13 +63,16 @@ func (p *Path) refresh(now time.Duration) {
 	}
 }
 
-// needsTrain reports whether the path must prove itself, or is idle and has not been measured for too long.
+// needsTrain reports whether the path must prove itself, or is idle and has not been measured for too long. A near path gets its first
+// train even if it is busy: there a low rate matters to requests that never build a queue.
 func (p *Path) needsTrain(now time.Duration) bool {
 	if p.trial.unproven {
 		return now >= p.trial.probeAt()
 	}
-	age, idle := now-p.probe.at, p.Use < Draining && p.backlog() < ProbeSize/8
-	return idle && (p.proving() || p.degraded.holds && age >= standbyEvery || p.s.traffic != p.probe.traffic && p.stale(age))
+	s, age, idle := p.s, now-p.probe.at, p.Use < Draining && p.backlog() < ProbeSize/8
+	first := p.rate.transit == 0 && !p.rate.limit && p.rtt.value < 3*resolution && s.sent >= refreshPart*proofs*ProbeSize
+	return first && p.rival && s.rivals > 1 && p.Use < Draining ||
+		idle && (p.proving() || p.degraded.holds && age >= standbyEvery || s.traffic != p.probe.traffic && p.stale(age))
 }
 
 // stale reports whether the session's traffic may gain from a train on this idle path, age after its last measurement.
@@ -107,8 +112,7 @@ func (p *Path) Probing() bool { return p.probe.waiting && p.probe.round >= plain
 
 // SendProbe records that the due probe goes out, and returns the bytes of padding that must precede its ping.
 func (p *Path) SendProbe(now time.Duration) int {
-	p.probe.waiting, p.probe.sentAt = true, now
-	if p.Probing() {
+	if p.probe.waiting, p.probe.sentAt, p.probe.ahead = true, now, p.backlog(); p.Probing() {
 		return ProbeSize
 	}
 	return 0
@@ -132,36 +136,39 @@ func (p *Path) ProbeAnswered(now, held time.Duration) {
 		return
 	}
 	r.recent[r.round%len(r.recent)] = took
+	base, noise := p.rtt.value, p.rtt.value/16
+	if r.crossed > lightLoad { // the answers queue behind the peer's data
+		base, noise = r.base, r.base
+	}
+	if perByte := max(took-base-noise, 1).Seconds() / float64(ProbeSize+r.ahead); r.round == plainRounds+1 || perByte < p.rate.transit {
+		p.rate.transit = perByte
+	}
 	t.passed, t.stuck, p.delivered = t.passed+1, 0, p.delivered+ProbeSize
 	if r.round < plainRounds+proofs {
 		return
 	}
-	r.running = !p.concludeTrain(now)
+	r.running = !p.concludeTrain(now, base, noise+resolution)
 	if t.unproven {
 		t.unproven, t.rampAt = false, max(now, t.joinedAt+t.wait, 1)
 	}
 }
 
-// concludeTrain reports whether the train is over, and if so updates the rate.
-func (p *Path) concludeTrain(now time.Duration) bool {
+// concludeTrain reports whether the train is over, and if so updates the rate. A probe without padding would take base, give or take noise.
+func (p *Path) concludeTrain(now, base, noise time.Duration) bool {
 	r, rate := &p.probe, &p.rate
 	if p.acked-r.acked+p.backlog() >= ProbeSize || rate.value == 0 && p.trial.unproven && p.s.traffic == r.traffic {
 		return true // data has taken over, or there is none to schedule
 	}
-	base, noise := p.rtt.value, resolution+p.rtt.value/16
-	if r.crossed > lightLoad { // the answers queue behind the peer's data
-		base, noise = r.base, resolution+r.base
-	}
 	took := r.recent
 	slices.Sort(took[:])
-	limit := took[0]-base > noise
-	sample := ProbeSize / noise.Seconds()
+	limit, capacity := took[0]-base > noise, 0.0
 	switch {
 	case limit && p.lossy(): // the others have probably waited for a retransmission, which goodput allows for
-		sample = ProbeSize / (took[0] - base).Seconds()
+		capacity = ProbeSize / (took[0] - base).Seconds()
 	case limit: // the median, as the first of them may have used the rest of a shaper's burst
-		sample = ProbeSize / (took[1] - base).Seconds()
+		capacity = ProbeSize / (took[1] - base).Seconds()
 	}
+	sample := cmp.Or(capacity, ProbeSize/noise.Seconds())
 	// An improvement must outlast a shaper's burst, and loss shows only in many packets.
 	improves := !limit || rate.limit && sample > rate.value*3/2
 	countsLoss := p.loss.lost > 0 && now-r.at < trainTime
@@ -169,7 +176,8 @@ func (p *Path) concludeTrain(now time.Duration) bool {
 		return false
 	}
 	pace := float64((r.round-plainRounds)*ProbeSize) / max(now-r.at, 1).Seconds()
-	p.evidence.addTrain(min(pace, sample), sample, limit)
+	p.evidence.shown = max(p.evidence.shown, min(pace, sample))
+	p.evidence.addLimit(capacity)
 	if rate.limit = limit; limit || sample >= rate.value {
 		rate.value, rate.probed = sample, true
 	}

@@ -170,10 +170,13 @@ func TestALossyPathBeatsAMuchSlowerOne(t *testing.T) {
 func TestLightTrafficMovesOnlyForAClearGain(t *testing.T) {
 	w := newNetwork(2)
 	first, second := w.links[0], w.links[1]
-	first.roundTrip = second.roundTrip * 2
-	w.run(3*time.Second, 4<<10)
-	assert.Zero(t, second.data)
-	first.roundTrip = 50 * ms
+	for i := range 60 { // the difference is within the noise of the pings
+		noise := time.Duration(i%2) * ms / 20
+		first.roundTrip, second.roundTrip = ms/5+noise, ms/10+noise
+		w.run(50*ms, 4<<10)
+		assert.Zero(t, second.data)
+	}
+	first.roundTrip, second.roundTrip = ms/5, ms/10
 	w.run(time.Second, 4<<10)
 	first.roundTrip = second.roundTrip
 	w.run(3*time.Second, 4<<10)

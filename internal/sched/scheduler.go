@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// rttSlack takes the place of rttNoise while the home path has had only a few pings.
+// rttSlack is the noise that is assumed while the home path has had only a few pings.
 const rttSlack = 5 * time.Millisecond
 
 // Scheduler holds the paths of one session. The zero value has none.
@@ -24,8 +24,9 @@ type Scheduler struct {
 
 	home     *Path
 	peerHome *Path
-	last     *Path // of the latest operation
-	run      int   // bytes that may follow it there without a comparison
+	margin   float64 // seconds that small traffic must gain to leave its path
+	last     *Path   // of the latest operation
+	run      int     // bytes that may follow it there without a comparison
 }
 
 // Add returns a new path. backlog returns the bytes that are queued or in flight on it.
@@ -153,10 +154,10 @@ func (s *Scheduler) chooseHome() {
 
 // quickerThan reports whether p would clearly answer q's requests sooner than q does.
 func (p *Path) quickerThan(q *Path) bool {
-	margin := rttNoise
+	noise := min(p.latency()/2+rttNoise.Seconds(), p.latency()*(tolerance-1)+p.rtt.noise+q.rtt.noise)
 	if q.rtt.count < len(q.rtt.recent) {
-		margin = rttSlack
+		noise = p.latency()/2 + rttSlack.Seconds()
 	}
-	here := p.latency()*3/2 + p.risk + margin.Seconds() + float64(2*q.rtt.load)*p.perByte
+	here := p.latency() + p.risk + noise + float64(2*q.rtt.load)*p.perByte
 	return p.rtt.count > 0 && here < q.latency()-(q.rtt.typical-q.rtt.value).Seconds()+q.risk
 }

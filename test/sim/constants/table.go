@@ -20,12 +20,12 @@ var table = []witness{
 	{"packetSize", "1e9", sched, "TestLossLimitsTheRateOfADistantPath"},
 	{"timeout", "0.0", sched, "TestADefectivePathIsAvoidedUntilItHeals"},
 	{"stallingLoss", "1e9", sched, "TestADefectivePathIsAvoidedUntilItHeals"},
-	{"rttNoise", "time.Duration(0)", sched, "TestLightTrafficMovesOnlyForAClearGain"},
 	// estimate.go
 	{"rateMemory", "time.Duration(0)", sched, "TestOneSlowSampleDoesNotReplaceTheRate"},
 	{"stallsAveraged", "0", sched, "TestABurstDoesNotLiftTheLimitOfALossyPath"},
 	{"lightLoad", "1 << 40", sched, "TestThePeersQueueDoesNotMakeAProbedPathSlow"},
 	{"sampleBytes", "0", sched, "TestADefectivePathIsAvoidedUntilItHeals"},
+	{"rttNoise", "time.Duration(0)", sched, "TestLightTrafficMovesOnlyForAClearGain"},
 	// lead.go
 	{"memory", "time.Microsecond", sched, "TestThePeersQueueDoesNotDriveRepliesOntoALossyPath"},
 	{"tolerance", "1", sched, "TestALossyPathDoesNotLeadForASmallGain"},
@@ -36,8 +36,7 @@ var table = []witness{
 	{"surprise", "1e12", sched, "TestTheOnsetOfLossShowsAfterALongCleanHistory"},
 	{"healedAfter", "1e12", sched, "TestTheEndOfLossShowsWithinAFewHundredPackets"},
 	// pick.go
-	{"spillDelay", "0", sched, "TestMessagesStayOnOnePathWhileItsQueueIsShort"},
-	{"spillBytes", "1e12", sched, "TestSmallOperationsUseBothOfTwoFastPaths"},
+	{"spillBytes", "0", sched, "TestMessagesStayOnOnePathWhileItsQueueIsShort"},
 	{"runBytes", "0", sched, "TestTinyOperationsShareOneComparison"},
 	// probation.go
 	{"proofs", "1", sched, "TestAReturningPathNeedsThreeProbes"},
