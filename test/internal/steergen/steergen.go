@@ -1,5 +1,6 @@
-// Package steergen generates the networks on which steering is judged, and holds the floors that it must reach there. A seed gives the
-// same scenario in the simulator (test/sim/steering) and in the lab (test/lab/steering).
+// Package steergen generates the networks on which steering is judged, and holds the floors that it must reach there. A [Site] has the
+// speeds of a data center. A [Scenario] has slow, lossy and congested rails, which the lab (test/lab/steering) can run as well as the
+// simulator (test/sim/steering).
 package steergen
 
 import (
@@ -25,6 +26,9 @@ type Rail struct {
 	// back off.
 	Flows int
 	Cross float64
+	// Packet, if set, makes the sender's NIC the bottleneck. It takes packets of that many bytes, and applies backpressure instead of
+	// dropping them. SocketBuffer, if set, bounds the unacknowledged bytes of a connection.
+	Packet, SocketBuffer int
 }
 
 func (r Rail) String() string {

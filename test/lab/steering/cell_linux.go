@@ -41,6 +41,10 @@ func (c cell) String() string {
 
 func cells() (all []cell) {
 	for _, l := range loads {
+		if l.name == floodBesideCalls {
+			all = append(all, cell{load: l.name, defect: equal}, cell{load: l.name, defect: "tenth"})
+			continue
+		}
 		for _, defect := range defects {
 			for i := range 4 {
 				all = append(all, cell{l.name, defect, i / 2, i%2 == 1})
@@ -64,6 +68,7 @@ func (c cell) baseline() cell {
 func (c cell) cut(rate int64) lab.Cut {
 	return map[string]lab.Cut{
 		"slow":   {Kind: lab.Slow, Rate: rate / 40},
+		"tenth":  {Kind: lab.Slow, Rate: rate / 10},
 		"long":   {Kind: lab.Delay, Delay: 25 * time.Millisecond},
 		"loss2":  {Kind: lab.Loss, Percent: 2},
 		"loss10": {Kind: lab.Loss, Percent: 10},
@@ -74,10 +79,11 @@ func (c cell) cut(rate int64) lab.Cut {
 
 // meets reports whether the cell's result reaches its floors.
 func (c cell) meets(got, base result) bool {
+	prompt := got.P99 <= 2*base.P99+5*time.Millisecond
 	if c.defect == equal {
-		return got.PerSecond >= 1.6*base.PerSecond
+		return got.PerSecond >= 1.6*base.PerSecond && (prompt || c.load != floodBesideCalls)
 	}
-	return got.PerSecond >= 0.9*base.PerSecond && got.P99 <= 2*base.P99+5*time.Millisecond
+	return got.PerSecond >= 0.9*base.PerSecond && prompt
 }
 
 type settings struct {

@@ -6,7 +6,8 @@
 //
 //	go run ./test/lab/steering                      all cells, in about four minutes
 //	go run ./test/lab/steering -run 'stream/loss' -v
-//	go run ./test/lab/steering -seeds 6 -time 10s   scenarios of the generator, as in test/sim/steering
+//	go run ./test/lab/steering -run flood -mbit 1000 -parallel 1
+//	go run ./test/lab/steering -seeds 6 -time 10s   slow networks of the generator, as in test/sim/steering
 //
 // It exits with 1 if a cell misses a floor. Latencies are only meaningful on an otherwise idle machine.
 package main

@@ -30,9 +30,13 @@ var loads = []load{
 	{"put4k", 32, 0, puts(4 << 10)},
 	{"serial", 1, 0, puts(1 << 20)},
 	{"bulk", 8, 0, puts(256 << 10)},
+	{floodBesideCalls, 16, 0, func(c *client) func(int) { return func(int) { c.ask(16, 16<<10) } }},
 }
 
 const streamBlock = 32 << 10
+
+// floodBesideCalls is the load whose latencies are not its own, but those of small calls to another actor.
+const floodBesideCalls = "flood"
 
 type client struct {
 	root *actor.RootContext
@@ -59,6 +63,18 @@ func (c *client) ask(n, size int) []byte {
 	reply := c.root.RequestFuture(c.sink, next(), patience)
 	c.mu.Unlock()
 	return must(reply.Result()).(*wrapperspb.BytesValue).GetValue()
+}
+
+// poll calls the actor "status" every 5 ms until end, and returns the latencies from start on.
+func (c *client) poll(start, end time.Time) (latencies []time.Duration) {
+	status := actor.NewPID(c.sink.GetAddress(), "status")
+	for ; time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
+		began := time.Now()
+		if must(c.root.RequestFuture(status, wrapperspb.Bytes(nil), patience).Result()); began.After(start) {
+			latencies = append(latencies, time.Since(began))
+		}
+	}
+	return latencies
 }
 
 func puts(size int) func(*client) func(int) {

@@ -105,6 +105,11 @@ func serve(system *actor.ActorSystem, node *actors.Node) {
 			c.Respond(wrapperspb.Bytes(key))
 		}
 	}), "sink"))
+	must(system.Root.SpawnNamed(actor.PropsFromFunc(func(c actor.Context) {
+		if m, ok := c.Message().(*wrapperspb.BytesValue); ok {
+			c.Respond(m)
+		}
+	}), "status"))
 	listener := must(node.Listen("sink"))
 	go func() {
 		for {
@@ -147,11 +152,17 @@ func (c *client) measure(l load, operation func(worker int), j job) result {
 			}
 		})
 	}
+	var polls []time.Duration
+	if l.name == floodBesideCalls {
+		workers.Go(func() { polls = c.poll(began.Add(j.Skip), began.Add(j.Skip+j.Window)) })
+	}
 	trace := c.trace(began, j)
 	if j.Until != "" {
 		return result{Trace: trace}
 	}
-	workers.Wait()
+	if workers.Wait(); polls != nil {
+		latencies = polls
+	}
 	slices.Sort(latencies)
 	r.P99, r.Trace, r.Latencies = latencies[len(latencies)*99/100], trace, latencies
 	return r

@@ -1,15 +1,18 @@
-// Command steering reports whether several imperfect rails are ever worse than the best of them alone, and whether bulk gets the sum of
-// what plain TCP gets on each.
+// Command steering reports whether a session gets from its rails what they offer, on generated networks (test/internal/steergen).
 //
-// A seed gives every rail a random rate, delay, loss, queue and competing load, and chooses a load and up to four senders
-// (test/internal/steergen). It then changes a rail twice, and each phase is judged from its fifth second on (oracle.go). The nodes are
-// real sessions with the real scheduler and failure detector, on a virtual clock. Below them is a packet-level model of Linux's TCP
-// (tcp.go) and of drop-tail queues (link.go). Handshakes and the CPU are not modeled.
+// Nine seeds in ten are sites: 1 to 8 clean rails of 1 to 400 Gbit/s under a mix of loads, sometimes with a cut and a repair (site.go).
+// Bulk must reach the sum of what plain TCP gets on each rail, and no load may be slower than without the slowest rail. The other seeds
+// are slow networks, whose rails have a random rate, delay, loss, queue and competing load, and change twice (world.go). They must do as
+// well as their best rail alone. Every seed is also compared with v0.3.0 and v0.4.0.
 //
-//	go run ./test/sim/steering                       seeds 1 to 100
-//	go run ./test/sim/steering -from 7 -seeds 1 -v   one seed, with the first sender's rails each second
-//	go run ./test/sim/steering -load bulk            bulk on every seed's network
-//	go run ./test/sim/steering -release 9d27733      the same seeds with an earlier release
+// The nodes are real sessions with the real scheduler and failure detector, on a virtual clock. Below them is a packet-level model of
+// Linux's TCP (tcp.go) and of queues (link.go). Handshakes, flow control above the session and the CPU are not modeled.
 //
-// It exits with 1 if a seed misses a floor. "go run ./test/lab/steering -seeds" runs the first phase of each on the kernel's TCP.
+//	go run ./test/sim/steering                                  seeds 1 to 100
+//	go run ./test/sim/steering -from 7 -seeds 1 -v              one seed, with the rails during the run
+//	go run ./test/sim/steering -cache bin/steering              keep the releases' results for the next run
+//	go run ./test/sim/steering -networks slow -load bulk        bulk on slow networks only
+//	go run ./test/sim/steering -release 6ff5089a -against ''    judge an earlier release
+//
+// It exits with 1 if a seed misses a floor. "go run ./test/lab/steering -seeds" runs the first phase of slow networks on the kernel's TCP.
 package main

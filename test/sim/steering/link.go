@@ -35,7 +35,7 @@ func (l *link) send(p packet) {
 	if l.rate != l.Rate { // the queue keeps its bytes, and not the time that they needed at the old rate
 		l.freeAt, l.rate = min(l.freeAt, now+seconds((l.freeAt-now).Seconds()*l.rate/l.Rate)), l.Rate
 	}
-	if (l.freeAt-now).Seconds()*l.Rate+float64(size) > float64(l.Queue) {
+	if l.Packet == 0 && (l.freeAt-now).Seconds()*l.Rate+float64(size) > float64(l.Queue) {
 		return
 	}
 	l.freeAt = max(l.freeAt, now-seconds(float64(l.Burst)/l.Rate)) + seconds(float64(size)/l.Rate)

@@ -2,60 +2,129 @@ package main
 
 import (
 	"cmp"
+	"encoding/json"
 	"flag"
 	"fmt"
 	"log"
+	"maps"
 	"os"
 	"runtime/debug"
 	"slices"
+	"strings"
 	"time"
 
 	"railyard/test/internal/earlier"
 	"railyard/test/internal/steergen"
 )
 
-func main() {
-	from := flag.Uint64("from", 1, "the first seed")
-	seeds := flag.Uint64("seeds", 100, "how many seeds to run")
-	load := flag.String("load", "", "run this load on every network, instead of the seed's own")
-	window := flag.Duration("time", seedWindow, "for how much virtual time each phase is measured")
-	verbose := flag.Bool("v", false, "print every scenario, and the first sender's rails each second")
-	earlier.ParseFlags("test/sim/steering")
-	if _, known := loads[*load]; *seeds == 0 || *window <= 0 || flag.NArg() > 0 || *load != "" && !known {
-		log.Fatal("-seeds and -time must be positive, -load must name a load such as bulk, and there are no other arguments")
-	}
-	debug.SetGCPercent(800) // the heap is tiny
-	missed := 0
-	var ofSum []float64
-	for seed := *from; seed < *from+*seeds; seed++ {
-		s := steergen.New(seed)
-		s.Load = cmp.Or(*load, s.Load)
-		phases := judge(s, *window, *verbose)
-		for n, p := range phases {
-			if report(n, p, *verbose); p.sum > 0 {
-				ofSum = append(ofSum, p.ofSum())
-			}
-		}
-		if slices.ContainsFunc(phases, func(p phase) bool { return !p.meets() }) {
-			missed++
-		}
-	}
-	if slices.Sort(ofSum); len(ofSum) > 0 {
-		fmt.Printf("bulk reaches a median of %.2f of the sum, and at least %.2f\n", ofSum[len(ofSum)/2], ofSum[0])
-	}
-	fmt.Printf("%d seeds, %d missed\n", *seeds, missed)
-	os.Exit(min(missed, 1))
+// releases has the commits of the earlier releases with which this program can run.
+var releases = map[string]string{"v0.3.0": "9d27733", "v0.4.0": "6ff5089a"}
+
+type options struct {
+	from, seeds           uint64
+	networks, load, cache string
+	window                time.Duration
+	verbose               bool
 }
 
-func report(n int, p phase, verbose bool) {
-	s, word := p.network, "ok"
-	if !p.meets() {
-		word = "MISS"
+func main() {
+	var o options
+	flag.Uint64Var(&o.from, "from", 1, "the first seed")
+	flag.Uint64Var(&o.seeds, "seeds", 100, "how many seeds to run")
+	flag.StringVar(&o.networks, "networks", "mixed", "fast, slow, or mixed, in which every tenth seed is slow")
+	flag.StringVar(&o.load, "load", "", "run this load on every slow network, instead of the seed's own")
+	flag.DurationVar(&o.window, "time", seedWindow, "for how much virtual time each phase of a slow network is measured")
+	flag.StringVar(&o.cache, "cache", "", "a directory that keeps the releases' results; empty it after changing this program")
+	flag.BoolVar(&o.verbose, "v", false, "print every network, and the rails during the run")
+	against := flag.String("against", "v0.3.0,v0.4.0", "the releases to compare with")
+	raw := flag.Bool("json", false, "print the measurements as JSON, and judge nothing")
+	earlier.ParseFlags("test/sim/steering")
+	if _, known := loads[o.load]; o.seeds == 0 || o.window <= 0 || flag.NArg() > 0 || o.load != "" && !known ||
+		!slices.Contains([]string{"fast", "slow", "mixed"}, o.networks) {
+		log.Fatal("-seeds and -time must be positive, -load must name a load such as bulk, -networks must be fast, slow or mixed, " +
+			"and there are no other arguments")
 	}
-	fmt.Printf("%-4s seed %-4d phase %d  %d x %-9s %v\n", word, s.Seed, n, s.Senders, s.Load, p)
-	if verbose || !p.meets() {
-		for i, r := range s.Rails {
-			fmt.Printf("\trail %d: %v; alone %.1f/s, p99 %v\n", i, r, p.alone[i].PerSecond, p.alone[i].P99.Round(time.Millisecond))
+	debug.SetGCPercent(300)
+	if *raw {
+		check(json.NewEncoder(os.Stdout).Encode(o.measure()))
+		return
+	}
+	earlierRuns := make(map[string]record)
+	for name := range strings.FieldsFuncSeq(*against, func(r rune) bool { return r == ',' }) {
+		var err error
+		if earlierRuns[name], err = releaseRecord(cmp.Or(releases[name], name), o); err != nil {
+			log.Fatalf("-against %s: %v", name, err)
 		}
 	}
+	if !o.report(earlierRuns) {
+		os.Exit(1)
+	}
+}
+
+// slow returns the seed's network, and reports whether it is a slow one. Otherwise the seed stands for a site.
+func (o options) slow(seed uint64) (steergen.Scenario, bool) {
+	if o.networks == "mixed" && seed%10 == 0 {
+		o.networks, seed = "slow", seed/10
+	}
+	s := steergen.New(seed)
+	s.Load = cmp.Or(o.load, s.Load)
+	return s, o.networks == "slow"
+}
+
+// measure runs the seeds without their references.
+func (o options) measure() record {
+	all := record{}
+	for seed := o.from; seed < o.from+o.seeds; seed++ {
+		if s, ok := o.slow(seed); ok {
+			for _, r := range play(s, o.window, false) {
+				all[seed] = append(all[seed], r.outcome())
+			}
+			continue
+		}
+		s := steergen.NewSite(seed)
+		all[seed] = playSite(s, siteWindow(s), false)
+	}
+	return all
+}
+
+func (o options) judge(seed uint64) (network fmt.Stringer, verdicts []verdict) {
+	if s, ok := o.slow(seed); ok {
+		return s, judgeSlow(s, o.window, o.verbose)
+	}
+	s := steergen.NewSite(seed)
+	return s, judgeSite(s, o.verbose)
+}
+
+// report judges the seeds, prints the results, and reports whether all floors were met.
+func (o options) report(earlierRuns map[string]record) bool {
+	var ofSum []float64
+	missedSeeds, misses := 0, make(map[string]int)
+	for seed := o.from; seed < o.from+o.seeds; seed++ {
+		network, verdicts := o.judge(seed)
+		var missed []string
+		for phase, v := range verdicts {
+			for _, name := range slices.Sorted(maps.Keys(earlierRuns)) {
+				v.compare(name, earlierRuns[name][seed][phase])
+			}
+			fmt.Printf("seed %d.%d %v\n", seed, phase, &v)
+			ofSum, missed = append(ofSum, v.ofSum...), append(missed, v.missed...)
+		}
+		if missedSeeds += min(len(missed), 1); o.verbose || len(missed) > 0 {
+			fmt.Printf("\t%v\n", network)
+		}
+		slices.Sort(missed)
+		for _, reference := range slices.Compact(missed) {
+			misses[reference]++
+		}
+	}
+	median := 1.0
+	if slices.Sort(ofSum); len(ofSum) > 0 {
+		median = ofSum[len(ofSum)/2]
+		fmt.Printf("bulk reaches a median of %.2f of the sum, and at least %.2f, in %d measurements\n", median, ofSum[0], len(ofSum))
+	}
+	for _, reference := range slices.Sorted(maps.Keys(misses)) {
+		fmt.Printf("%d seeds missed against %s\n", misses[reference], reference)
+	}
+	fmt.Printf("%d seeds, %d missed\n", o.seeds, missedSeeds)
+	return missedSeeds == 0 && median >= steergen.SumMedian
 }

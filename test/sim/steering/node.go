@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"errors"
 	"time"
 
@@ -35,8 +34,10 @@ type end struct {
 	conns []*conn // the latest of each rail
 	// effects is reused.
 	effects []session.Effect
-	// deliver receives the peer's messages.
+	// deliver receives the peer's messages, and room the effect Room. landed counts the payload bytes of operations that have arrived.
 	deliver func(payload []byte)
+	room    func()
+	landed  int
 }
 
 func newEnd(c *clock, opener bool, rails int, regions *rma.Table) *end {
@@ -44,7 +45,7 @@ func newEnd(c *clock, opener bool, rails int, regions *rma.Table) *end {
 	check(err)
 	s.ReportQuality()
 	s.SetProtocol(feature.Protocol{Version: wire.Version, Features: feature.Sequence | feature.QuietBeats})
-	e := &end{Session: s, clock: c, conns: make([]*conn, rails)}
+	e := &end{Session: s, clock: c, conns: make([]*conn, rails), room: func() {}}
 	e.tick = timer{clock: c, fire: func() {
 		e.Tick(c.now)
 		e.carryOut()
@@ -69,6 +70,8 @@ func (e *end) carryOut() {
 			case session.Completed:
 				check(f.Err)
 				e.clock.after(wakeup, f.Op.User.(func()))
+			case session.Room:
+				e.room()
 			case session.Killed:
 				f.Gen.User.(*conn).redial()
 			case session.LossWanted:
@@ -98,7 +101,7 @@ type conn struct {
 	redial    func()
 	wake      func() // write, allocated once
 
-	stream  bytes.Buffer // written, and not yet read by the peer
+	stream  stream // written, and not yet read by the peer
 	read    int64
 	gather  rma.Gather
 	scatter rma.Scatter
@@ -113,7 +116,7 @@ func dial(ends [2]*end, id wire.RailID, p *plane) {
 	redial := func() {
 		if !near.closed {
 			near.closed, far.closed = true, true
-			clock.after(redialAfter+6*p.Delay, func() { dial(ends, id, p) })
+			dialLater(ends, id, p)
 		}
 	}
 	for i, c := range conns {
@@ -128,19 +131,33 @@ func dial(ends [2]*end, id wire.RailID, p *plane) {
 	}
 }
 
+// dialLater dials a rail after a backoff and a handshake, or as soon after that as it is not cut.
+func dialLater(ends [2]*end, id wire.RailID, p *plane) {
+	ends[0].clock.after(redialAfter+6*p.Delay, func() {
+		if p.Loss == 1 {
+			dialLater(ends, id, p)
+		} else {
+			dial(ends, id, p)
+		}
+	})
+}
+
 func (c *conn) write() {
 	now := c.end.clock.now
 	c.gen.Dispatch()
 	c.end.carryOut()
 	for c.gen.Fill(now, &c.gather) {
-		for _, b := range c.gather.Bufs {
-			c.stream.Write(b)
-		}
+		n := min(c.gather.Size(), c.socket.space())
+		full := n < c.gather.Size()
 		if !c.socket.closed {
-			c.socket.write(int64(c.gather.Size()))
+			c.stream.write(c.gather.Bufs, n)
+			c.socket.write(int64(n))
 		}
-		check(c.gen.Wrote(now, &c.gather, c.gather.Size()))
-		c.end.carryOut()
+		check(c.gen.Wrote(now, &c.gather, n))
+		if c.end.carryOut(); full {
+			c.socket.writable = c.wake
+			return
+		}
 	}
 	c.end.carryOut()
 }
@@ -149,12 +166,12 @@ func (c *conn) receive() {
 	e, now := c.end, c.end.clock.now
 	for c.read < c.socket.received && !c.gen.Fenced() {
 		check(c.gen.Want(now, &c.scatter))
-		n := c.scatter.Spread(c.peer.stream.Bytes()[:c.socket.received-c.read])
-		c.peer.stream.Next(n)
-		c.read += int64(n)
+		n, payload := c.peer.stream.read(&c.scatter, int(c.socket.received-c.read))
+		c.read, e.landed = c.read+int64(n), e.landed+payload
 		list, err := c.gen.Got(now, &c.scatter, n)
 		for ; len(list) > 0; list, err = c.gen.Delivered(now) {
-			for _, d := range list {
+			for i, d := range list {
+				list[i].Spent = true
 				e.deliver(d.Payload)
 				e.Consumed(now, d.Cost)
 			}

@@ -32,7 +32,7 @@ func judge(s steergen.Scenario, window time.Duration, verbose bool) (phases []ph
 			if _, known := alone[r]; !known {
 				alone[r] = play(p.network.Alone(i), window, false)[0].Result
 				if s.Load == "bulk" {
-					plain[r] = plainTCP(p.network.Alone(i), window)
+					plain[r] = plainTCP(p.network.Alone(i), settle, window)
 				}
 			}
 			p.alone, p.sum = append(p.alone, alone[r]), p.sum+plain[r]
@@ -59,7 +59,7 @@ func play(s steergen.Scenario, window time.Duration, verbose bool) (results []re
 }
 
 // plainTCP returns the bytes per second that the first rail delivers if each sender has one connection that never runs out of data.
-func plainTCP(s steergen.Scenario, window time.Duration) float64 {
+func plainTCP(s steergen.Scenario, settle, window time.Duration) float64 {
 	w, _ := newNetwork(s)
 	var receivers []*socket
 	for range s.Senders {

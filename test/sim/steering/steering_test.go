@@ -19,16 +19,20 @@ const (
 	window = 5 * time.Second
 )
 
-var testSeeds = flag.Uint64("seeds", 6, "how many generated scenarios TestGeneratedScenarios runs")
+var testSeeds = flag.Uint64("seeds", 6, "how many slow networks and how many sites the tests generate")
 
 func lan(mbits, loss float64) steergen.Rail {
 	return steergen.Rail{Rate: mbits * mbit, Queue: 128 << 10, Delay: 50 * time.Microsecond, Loss: loss}
 }
 
-func scenario(t *testing.T, load string, senders int, rails ...steergen.Rail) steergen.Scenario {
+func skipIfRaced(t *testing.T) {
 	if raced.On {
 		t.Skip("a world has one goroutine, and the detector makes it twenty times slower")
 	}
+}
+
+func scenario(t *testing.T, load string, senders int, rails ...steergen.Rail) steergen.Scenario {
+	skipIfRaced(t)
 	return steergen.Scenario{Seed: 1, Load: load, Senders: senders, Rails: rails}
 }
 

@@ -17,6 +17,9 @@ const (
 	delayedAck    = 40 * time.Millisecond
 	cubicBeta     = 0.7
 	cubicC        = 0.4
+	// nicQueue is how much of its rate Linux lets a connection queue at the local NIC, and notSent is tcp.DefaultNotSent.
+	nicQueue = time.Millisecond
+	notSent  = 1 << 20
 )
 
 // segment is a range of the stream.
@@ -36,8 +39,8 @@ type socket struct {
 	clock  *clock
 	peer   *socket
 	closed bool
-	// readable is called when received has grown. It may be nil.
-	readable func()
+	// readable is called when received has grown, and writable once when a full socket has space again. Both may be nil.
+	readable, writable func()
 
 	written, next, acked int64
 	flight               fifo[transmission] // in the order of sending
@@ -49,7 +52,7 @@ type socket struct {
 	backoff              int
 	mayProbe             bool
 	sentAt               time.Duration
-	retransmit           timer
+	retransmit, resume   timer
 
 	received int64
 	early    map[int64]int64 // segments behind a gap
@@ -62,7 +65,25 @@ func newSocket(l *link) *socket {
 	s := &socket{link: l, clock: l.clock, early: make(map[int64]int64), mayProbe: true, srtt: 2 * l.Delay, rttvar: l.Delay}
 	s.window = cubic{size: initialWindow, threshold: math.Inf(1)}
 	s.retransmit, s.ackTimer = timer{clock: l.clock, fire: s.timeOut}, timer{clock: l.clock, fire: s.sendAck}
+	s.resume = timer{clock: l.clock, fire: s.transmit}
 	return s
+}
+
+// space returns how many bytes a write may add.
+func (s *socket) space() int {
+	if s.link.SocketBuffer == 0 {
+		return math.MaxInt
+	}
+	return min(s.link.SocketBuffer-int(s.written-s.acked), notSent-int(s.written-s.next))
+}
+
+// blocked reports whether the NIC's queue or the socket's buffer holds back the next packet.
+func (s *socket) blocked() bool {
+	if l := s.link; l.Packet > 0 && l.freeAt > s.clock.now+nicQueue {
+		s.resume.set(l.freeAt - nicQueue/2)
+		return true
+	}
+	return s.link.SocketBuffer > 0 && len(s.lost) == 0 && int(s.next-s.acked) >= s.link.SocketBuffer
 }
 
 func (s *socket) rto() time.Duration { return s.srtt + max(4*s.rttvar, minRTO) }
@@ -80,10 +101,14 @@ func (s *socket) write(n int64) {
 // transmit sends what the window allows.
 func (s *socket) transmit() {
 	idle, next := s.flight.len() == 0, s.next
-	for s.flight.len() < int(s.window.size) && s.sendNext() {
+	for s.flight.len() < int(s.window.size) && !s.blocked() && s.sendNext() {
 	}
 	if idle || s.next > next && !s.recovering() {
 		s.arm()
+	}
+	if wake := s.writable; wake != nil && s.space() >= notSent/2 {
+		s.writable = nil
+		s.clock.after(wakeup, wake)
 	}
 }
 
@@ -100,7 +125,7 @@ func (s *socket) sendNext() bool {
 	if s.next == s.written {
 		return false
 	}
-	seg := segment{s.next, min(s.next+mss, s.written)}
+	seg := segment{s.next, min(s.next+int64(max(mss, s.link.Packet)), s.written)}
 	s.next = seg.to
 	s.send(seg)
 	return true
@@ -143,7 +168,8 @@ func (s *socket) handleData(p segment, number uint32) {
 		delete(s.early, s.received)
 		s.received = to
 	}
-	if s.unacked += p.to - p.from; !inOrder || s.unacked > mss {
+	second := s.link.Packet > 0 && s.unacked > 0 // Linux acknowledges two small segments once they have been read
+	if s.unacked += p.to - p.from; !inOrder || s.unacked > mss || second {
 		s.sendAck()
 	} else if s.ackTimer.due == 0 {
 		s.ackTimer.set(s.clock.now + delayedAck)

@@ -1,0 +1,208 @@
+package steergen
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Gbit is a gigabit per second, in bytes per second.
+const Gbit = 1e9 / 8
+
+// The floors at a site, besides SumFloor.
+const (
+	// PeerFloor is the part that a load must reach of its rate on an earlier release, and of its rate without the slowest rail.
+	PeerFloor = 0.9
+	// SumMedian is the median part of the sum that bulk must reach.
+	SumMedian = 0.95
+)
+
+// Kind is what a load does.
+type Kind string
+
+// The kinds of loads.
+const (
+	Puts    Kind = "puts"    // Depth operations of Size bytes are always open
+	Gets    Kind = "gets"    // likewise
+	Calls   Kind = "calls"   // Depth callers each send Size bytes, and wait for a short reply
+	Flood   Kind = "flood"   // Depth senders each send to an actor of their own as fast as they may
+	Bursts  Kind = "bursts"  // Depth messages go to one actor, which answers the last; then the sender pauses
+	Streams Kind = "streams" // Depth streams each have StreamWindow in flight, in puts that are released in order
+)
+
+// StreamWindow is the default window of a stream, and MessageWindow the most that a session's messages have in flight.
+const (
+	StreamWindow  = 4 << 20
+	MessageWindow = 32 << 20
+)
+
+// Load is one part of a site's traffic. Its data flows from the opener of the session to the acceptor, unless Back is set.
+type Load struct {
+	Kind        Kind
+	Size, Depth int
+	Back        bool
+}
+
+func (l Load) String() string {
+	return fmt.Sprintf("%s %d x %d KiB%s", l.Kind, l.Depth, l.Size>>10, map[bool]string{true: " back"}[l.Back])
+}
+
+// Window returns the most bytes that the load has in flight.
+func (l Load) Window() float64 {
+	switch l.Kind {
+	case Flood:
+		return MessageWindow
+	case Streams:
+		return float64(l.Depth * StreamWindow)
+	default:
+		return float64(l.Depth * l.Size)
+	}
+}
+
+// Site is two hosts with fast, clean rails, and a mix of loads between them.
+type Site struct {
+	Seed  uint64
+	Name  string
+	Rails []Rail
+	Loads []Load
+	// Poll is the interval of small calls beside the loads, in both directions if PollsBack is set. 0 means none.
+	Poll      time.Duration
+	PollsBack bool
+	// Idle is how long the session exists before the loads begin.
+	Idle time.Duration
+	// Cut is the index of a rail that is cut under load and later repaired, or -1.
+	Cut int
+}
+
+func (s Site) String() string {
+	var rails []string
+	for _, r := range s.Rails {
+		rails = append(rails, fmt.Sprintf("%.3g@%v", r.Rate/Gbit, 2*r.Delay))
+	}
+	text := fmt.Sprintf("%s [%s] buffer %d MiB; %v", s.Name, strings.Join(rails, " "), s.Rails[0].SocketBuffer>>20, s.Loads)
+	if s.Poll > 0 {
+		text += fmt.Sprintf("; a call every %v%s", s.Poll, map[bool]string{true: " both ways"}[s.PollsBack])
+	}
+	if s.Cut >= 0 {
+		text += fmt.Sprintf("; rail %d is cut", s.Cut)
+	}
+	return text
+}
+
+// RoundTrip returns that of the farthest rail.
+func (s Site) RoundTrip() time.Duration {
+	return 2 * slices.MaxFunc(s.Rails, func(a, b Rail) int { return cmp.Compare(a.Delay, b.Delay) }).Delay
+}
+
+// Rate returns the sum of the rails' rates, as far as their socket buffers allow them.
+func (s Site) Rate() (sum float64) {
+	for _, r := range s.Rails {
+		sum += min(r.Rate, float64(r.SocketBuffer)/(2*r.Delay).Seconds())
+	}
+	return sum
+}
+
+// WithoutSlowest returns the site without its slowest rail, which among equals is the farthest. ok is false if that would leave none
+// while a rail is cut.
+func (s Site) WithoutSlowest() (less Site, ok bool) {
+	i := slices.Index(s.Rails, slices.MinFunc(s.Rails, func(a, b Rail) int {
+		return cmp.Or(cmp.Compare(a.Rate, b.Rate), cmp.Compare(b.Delay, a.Delay))
+	}))
+	s.Rails = slices.Delete(slices.Clone(s.Rails), i, i+1)
+	switch {
+	case s.Cut == i:
+		s.Cut = len(s.Rails) // the phases stay, but no rail is cut
+	case s.Cut > i:
+		s.Cut--
+	}
+	return s, len(s.Rails) > 1 || len(s.Rails) == 1 && s.Cut != 0
+}
+
+// NIC returns a clean rail between hosts whose socket buffers are tuned for it.
+func NIC(gbit float64, roundTrip time.Duration) Rail {
+	return Rail{Rate: gbit * Gbit, Delay: roundTrip / 2, Packet: min(int(gbit*(16<<10)), 64<<10), SocketBuffer: 256 << 20}
+}
+
+// NewSite returns the site of a seed.
+func NewSite(seed uint64) Site {
+	d := dice{rand.New(rand.NewPCG(seed, 0x517e))}
+	s := Site{Seed: seed, Cut: -1, Idle: time.Duration(d.between(2e8, 4e9))}
+	s.Name, s.Rails = d.rails()
+	if d.IntN(2) == 0 { // Linux's default
+		for i := range s.Rails {
+			s.Rails[i].SocketBuffer = 4 << 20
+		}
+	}
+	s.Loads = []Load{d.load(s)}
+	switch other := d.load(s); d.IntN(4) {
+	case 0:
+		other.Back = !s.Loads[0].Back
+		s.Loads = append(s.Loads, other)
+	case 1:
+		if other.Back = s.Loads[0].Back; other.Kind != Bursts && s.Loads[0].Kind != Bursts {
+			s.Loads = append(s.Loads, other)
+		}
+	}
+	s.Poll, s.PollsBack = oneOf(d, 0, 0, 500*time.Millisecond, 100*time.Millisecond, time.Millisecond, time.Microsecond), d.IntN(3) == 0
+	if len(s.Rails) > 1 && d.IntN(5) == 0 {
+		s.Cut = d.IntN(len(s.Rails))
+	}
+	return s
+}
+
+func oneOf[T any](d dice, list ...T) T { return list[d.IntN(len(list))] }
+
+func (d dice) rails() (name string, rails []Rail) {
+	near := func() time.Duration { return time.Duration(d.between(10, 200)) * time.Microsecond }
+	n, trip := oneOf(d, 1, 2, 2, 2, 2, 3, 4, 4, 8), near()
+	switch d.IntN(6) {
+	case 0:
+		speeds := oneOf(d, []float64{10, 25}, []float64{25, 100}, []float64{10, 100}, []float64{40, 100}, []float64{100, 400})
+		for i := range max(min(n, 4), 2) {
+			rails = append(rails, NIC(speeds[i%2], trip))
+		}
+		d.Shuffle(len(rails), func(i, j int) { rails[i], rails[j] = rails[j], rails[i] })
+		return "unequal", rails
+	case 1: // each connection has a limit and a route of its own
+		for range n {
+			rails = append(rails, NIC(5, 50*time.Microsecond+trip+near()/4))
+		}
+		return "cloud", rails
+	case 2:
+		gbit, far := oneOf[float64](d, 1, 1, 2.5, 5, 10), time.Duration(d.between(10, 150))*time.Millisecond
+		for range min(n, 3) {
+			rails = append(rails, NIC(gbit, far+time.Duration(d.IntN(2))*far/10))
+		}
+		return "region", rails
+	}
+	rails = slices.Repeat([]Rail{NIC(oneOf[float64](d, 10, 10, 25, 25, 40, 100, 100, 200, 400), trip)}, n)
+	if d.IntN(3) == 0 {
+		return "equal", rails
+	}
+	rails = rails[:min(n, 7)]
+	return "managed", slices.Insert(rails, d.IntN(2)*d.IntN(len(rails)+1), NIC(1, oneOf(d, trip, max(trip, near()), near())))
+}
+
+func (d dice) load(s Site) Load {
+	l := Load{Kind: oneOf(d, Puts, Puts, Gets, Calls, Calls, Flood, Flood, Flood, Bursts, Streams), Back: d.IntN(4) == 0}
+	if l.Kind == Flood && s.Rate() > 250*Gbit { // no host encodes messages at that rate
+		l.Kind = Puts
+	}
+	switch l.Kind {
+	case Puts, Gets:
+		l.Size, l.Depth = 4<<10<<d.IntN(15), 1<<d.IntN(7)
+	case Calls:
+		l.Size, l.Depth = 1<<10<<d.IntN(8), 1<<d.IntN(7)
+	case Flood:
+		l.Size, l.Depth = oneOf(d, 1<<10, 4<<10, 16<<10, 16<<10, 30<<10), oneOf(d, 1, 1, 4, 16)
+	case Bursts:
+		l.Size = oneOf(d, 1<<10, 16<<10)
+		l.Depth = 256 << 10 << d.IntN(5) / l.Size
+	case Streams:
+		l.Size, l.Depth = oneOf(d, 32<<10, 256<<10), oneOf(d, 1, 4, 16)
+	}
+	return l
+}

@@ -1,0 +1,280 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"railyard/endpoint/session"
+	"railyard/rma"
+	"railyard/test/internal/steergen"
+	"railyard/wire"
+)
+
+// maxPause is outbound.MaxPause.
+const maxPause = 10 * time.Millisecond
+
+// site is a world of two hosts that run a mix of loads.
+type site struct {
+	*world
+	hosts [2]*host
+	// pause is the time between two bursts.
+	pause time.Duration
+	// While resting is set, the loads start nothing. What they would have started is in rested.
+	resting bool
+	rested  []func()
+	// callers has the continuation of each caller, by the number in its request.
+	callers []func()
+	// latencies are those of the small calls beside the loads.
+	latencies []time.Duration
+}
+
+// host is one end of a site's session.
+type host struct {
+	*end
+	site *site
+	peer *host
+	key  rma.Key // of its region
+	// blocked holds the floods that wait for the effect Room.
+	blocked []*timer
+	// received counts the bytes of the loads' small messages. inBursts is the time that the peer's finished bursts have taken, and
+	// burstBytes their size.
+	received, burstBytes int
+	inBursts             time.Duration
+}
+
+// The first byte of a small message says what it is, and the next two which caller it belongs to.
+const (
+	plain = iota
+	request
+	reply
+)
+
+func newSite(spec steergen.Site, pause time.Duration) *site {
+	w, source := newNetwork(steergen.Scenario{Seed: spec.Seed, Rails: spec.Rails})
+	s := &site{world: w, pause: pause, resting: true}
+	for i := range s.hosts {
+		s.hosts[i] = s.newHost(i == 0, source)
+	}
+	s.hosts[0].peer, s.hosts[1].peer = s.hosts[1], s.hosts[0]
+	for i, p := range w.planes {
+		dial([2]*end{s.hosts[0].end, s.hosts[1].end}, wire.RailID(i), p)
+	}
+	for _, l := range spec.Loads {
+		s.hosts[direction(l)].run(l)
+	}
+	if spec.Poll > 0 {
+		s.hosts[0].poll(spec.Poll)
+		if spec.PollsBack {
+			s.hosts[1].poll(spec.Poll)
+		}
+	}
+	return s
+}
+
+// direction returns the index of the host from which a load's data flows.
+func direction(l steergen.Load) int {
+	if l.Back {
+		return 1
+	}
+	return 0
+}
+
+func (s *site) newHost(opener bool, source *rand.ChaCha8) *host {
+	regions := rma.NewTable(source, 0)
+	region, err := regions.Register(blank, rma.RemoteRead|rma.RemoteWrite)
+	check(err)
+	h := &host{end: newEnd(&s.clock, opener, len(s.planes), regions), site: s, key: region.Key()}
+	h.deliver = h.receive
+	h.room = func() {
+		for _, t := range h.blocked {
+			t.set(s.now + wakeup)
+		}
+		h.blocked = h.blocked[:0]
+	}
+	return h
+}
+
+// unlessResting returns a function that calls step, at once or when the loads resume.
+func (s *site) unlessResting(step func()) func() {
+	return func() {
+		if s.resting {
+			s.rested = append(s.rested, step)
+		} else {
+			step()
+		}
+	}
+}
+
+func (s *site) resume() {
+	for _, step := range s.rested {
+		s.after(0, step)
+	}
+	s.resting, s.rested = false, nil
+}
+
+// run starts a load whose data flows from h.
+func (h *host) run(l steergen.Load) {
+	if l.Kind == steergen.Bursts {
+		h.bursts(l)
+		return
+	}
+	for worker := range l.Depth {
+		switch l.Kind {
+		case steergen.Puts:
+			h.repeat(func(done func()) { h.start(session.Put, l.Size, done) })
+		case steergen.Gets:
+			h.repeat(func(done func()) { h.peer.start(session.Get, l.Size, done) })
+		case steergen.Calls:
+			h.repeat(h.caller("service", l.Size))
+		case steergen.Flood:
+			h.flood(fmt.Sprint("sink", worker), l.Size)
+		default:
+			h.stream(l.Size)
+		}
+	}
+}
+
+// repeat runs one operation after the other.
+func (h *host) repeat(operation func(done func())) {
+	var next func()
+	next = h.site.unlessResting(func() { operation(next) })
+	next()
+}
+
+func (h *host) start(kind session.OpKind, size int, done func()) {
+	key := h.peer.key
+	h.Start(h.clock.now, &session.Op{Kind: kind, Region: key.Region(), Token: key.Token(), Data: blank[:size], User: done})
+	h.carryOut()
+}
+
+func (h *host) message(target string, payload []byte) *session.Message {
+	return &session.Message{Target: h.Intern(target), Type: h.Intern("bytes"), Payload: payload}
+}
+
+// newRequest returns the payload of a request whose reply calls answered.
+func (s *site) newRequest(size int, answered func()) []byte {
+	payload, caller := make([]byte, size), len(s.callers)
+	payload[0], payload[1], payload[2] = request, byte(caller), byte(caller>>8)
+	s.callers = append(s.callers, answered)
+	return payload
+}
+
+// caller returns an operation that sends a request and waits for the reply. As in flow control, a full window delays it.
+func (h *host) caller(target string, size int) func(done func()) {
+	var answered func()
+	m := h.message(target, h.site.newRequest(size, func() { answered() }))
+	retry := &timer{clock: h.clock}
+	retry.fire = func() {
+		if !h.trySend(m) {
+			h.blocked = append(h.blocked, retry)
+		}
+		h.carryOut()
+	}
+	return func(done func()) {
+		answered = done
+		retry.fire()
+	}
+}
+
+// trySend reports whether there was credit for the message.
+func (h *host) trySend(m *session.Message) bool {
+	err := h.Send(h.clock.now, m)
+	if !errors.Is(err, rma.ErrWindowFull) {
+		check(err)
+	}
+	return err == nil
+}
+
+func (h *host) receive(payload []byte) {
+	caller := int(payload[1]) | int(payload[2])<<8
+	if len(payload) >= 1<<10 {
+		h.received += len(payload)
+	}
+	switch payload[0] {
+	case request:
+		h.clock.after(wakeup, func() {
+			m := h.message("caller", []byte{reply, byte(caller), byte(caller >> 8)})
+			m.System = !h.Room(len(m.Payload), 0) // replies have a reserve in a full window
+			check(h.Send(h.clock.now, m))
+			h.carryOut()
+		})
+	case reply:
+		h.clock.after(wakeup, h.site.callers[caller])
+	}
+}
+
+func (h *host) flood(target string, size int) {
+	m, next := h.message(target, make([]byte, size)), &timer{clock: h.clock}
+	next.fire = h.site.unlessResting(func() {
+		for h.trySend(m) && !h.Ahead(m.Target) {
+		}
+		next.set(h.clock.now + maxPause)
+		h.blocked = append(h.blocked, next)
+		h.carryOut()
+	})
+	next.fire()
+}
+
+func (h *host) bursts(l steergen.Load) {
+	m, last := h.message("batch", make([]byte, l.Size)), h.caller("batch", l.Size)
+	h.repeat(func(done func()) {
+		began := h.clock.now
+		for range l.Depth - 1 {
+			check(h.Send(began, m))
+			h.carryOut()
+		}
+		last(func() {
+			h.peer.inBursts += h.clock.now - began
+			h.peer.burstBytes += l.Depth * l.Size
+			h.clock.after(h.site.pause, done)
+		})
+	})
+}
+
+func (h *host) stream(size int) {
+	var open fifo[*bool] // whether each put in the window has ended
+	var fill func()
+	fill = h.site.unlessResting(func() {
+		for open.len() < steergen.StreamWindow/size {
+			ended := new(bool)
+			open.push(ended)
+			h.start(session.Put, size, func() {
+				for *ended = true; open.len() > 0 && *open.all()[0]; {
+					open.pop()
+				}
+				fill()
+			})
+		}
+	})
+	fill()
+}
+
+// poll makes small calls. While the loads rest, they are rare, to keep the run cheap.
+func (h *host) poll(every time.Duration) {
+	s, call, next := h.site, h.caller("status", 100), &timer{clock: h.clock}
+	next.fire = func() {
+		began := s.now
+		call(func() {
+			s.latencies = append(s.latencies, s.now-began)
+			if next.set(max(began+every, s.now)); s.resting && every < 100*time.Millisecond {
+				next.set(began + 100*time.Millisecond)
+				s.rested = append(s.rested, func() { next.set(min(next.due, s.now)) })
+			}
+		})
+	}
+	next.set(s.now + 10*time.Millisecond)
+}
+
+func (s *site) String() string {
+	line := fmt.Sprintf("%9.4f s", s.now.Seconds()-1)
+	for _, h := range s.hosts {
+		line += " ||"
+		for i := range s.planes {
+			l := h.Lane(wire.RailID(i))
+			line += fmt.Sprintf(" %.2f Gbit/s%s %d kB |", l.Rate/steergen.Gbit, map[bool]string{false: "+"}[l.Saturated()], l.BytesOut/1000)
+		}
+	}
+	return line
+}

@@ -1,0 +1,106 @@
+package main
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"railyard/endpoint/session"
+	"railyard/test/internal/steergen"
+)
+
+const us, ms = time.Microsecond, time.Millisecond
+
+var (
+	management = steergen.NIC(1, 100*us)
+	pair       = nics(2, 10, 30*us)
+	flood      = steergen.Load{Kind: steergen.Flood, Size: 16 << 10, Depth: 1}
+)
+
+func nics(n int, gbit float64, roundTrip time.Duration) []steergen.Rail {
+	return slices.Repeat([]steergen.Rail{steergen.NIC(gbit, roundTrip)}, n)
+}
+
+func behind(first steergen.Rail, rails []steergen.Rail) []steergen.Rail {
+	return append([]steergen.Rail{first}, rails...)
+}
+
+func siteOf(t *testing.T, rails []steergen.Rail, poll time.Duration, loads ...steergen.Load) steergen.Site {
+	skipIfRaced(t)
+	return steergen.Site{Seed: 1, Name: "test", Rails: rails, Loads: loads, Poll: poll, Idle: 2 * time.Second, Cut: -1}
+}
+
+// meetsFloors checks a site against the sum of plain TCP and against itself without its slowest rail.
+func meetsFloors(t *testing.T, s steergen.Site) verdict {
+	t.Helper()
+	verdicts := judgeSite(s, false)
+	for _, v := range verdicts {
+		assert.Empty(t, v.missed, "%v\n%v", &v, s)
+	}
+	return verdicts[0]
+}
+
+func TestGeneratedSites(t *testing.T) {
+	skipIfRaced(t)
+	for seed := range *testSeeds {
+		meetsFloors(t, steergen.NewSite(seed+1))
+	}
+}
+
+func TestAFloodBesideCallsUsesTheFastRailsAndKeepsItsQueuesShort(t *testing.T) {
+	for _, rails := range [][]steergen.Rail{pair, behind(management, pair), behind(steergen.NIC(25, 20*us), nics(1, 100, 20*us))} {
+		v := meetsFloors(t, siteOf(t, rails, ms, flood))
+		assert.Greater(t, v.ofSum[0], 0.9, "%v", rails)
+		assert.Less(t, v.P99, 1500*us, "%v", rails)
+	}
+}
+
+// With equal round trips, only the time that a probe takes tells the rails apart: these loads build no queue.
+func TestRequestsLeaveASlowRailThatIsListedFirst(t *testing.T) {
+	for _, slow := range []steergen.Rail{management, steergen.NIC(1, 30*us)} {
+		for _, l := range []steergen.Load{
+			{Kind: steergen.Calls, Size: 16 << 10, Depth: 4}, {Kind: steergen.Calls, Size: 16 << 10, Depth: 1, Back: true},
+			{Kind: steergen.Puts, Size: 8 << 10, Depth: 1},
+		} {
+			meetsFloors(t, siteOf(t, behind(slow, pair), 0, l))
+		}
+	}
+}
+
+func TestASlowRailDoesNotHoldUpALoneOperation(t *testing.T) {
+	meetsFloors(t, siteOf(t, behind(management, nics(7, 100, 20*us)), 0, steergen.Load{Kind: steergen.Puts, Size: 64 << 20, Depth: 1}))
+}
+
+func TestOperationsFillALongPath(t *testing.T) {
+	for _, kind := range []steergen.Kind{steergen.Puts, steergen.Gets} {
+		v := meetsFloors(t, siteOf(t, nics(1, 10, 30*ms), 500*ms, steergen.Load{Kind: kind, Size: 8 << 20, Depth: 16}))
+		assert.Greater(t, v.ofSum[0], steergen.SumMedian, kind)
+	}
+}
+
+func TestSmallPutsPassBulkOnALongPath(t *testing.T) {
+	s := newSite(siteOf(t, nics(1, 10, 30*ms), 0, steergen.Load{Kind: steergen.Puts, Size: 8 << 20, Depth: 16}), 0)
+	s.resume()
+	s.runFor(time.Second)
+	done := false
+	s.hosts[0].start(session.Put, 100, func() { done = true })
+	s.runFor(100 * ms)
+	assert.True(t, done)
+}
+
+func TestCallsDoNotDelayBurstsOnALongPath(t *testing.T) {
+	rate := func(poll time.Duration) float64 {
+		s := siteOf(t, nics(2, 1, 60*ms), poll, steergen.Load{Kind: steergen.Bursts, Size: 1 << 10, Depth: 2048})
+		return playSite(s, 2*time.Second, false)[0].Rates[0]
+	}
+	assert.Greater(t, rate(500*ms), steergen.PeerFloor*rate(0))
+}
+
+func TestNeitherOfTwoOpposingLoadsStarves(t *testing.T) {
+	for _, back := range []steergen.Load{flood, {Kind: steergen.Puts, Size: 4 << 20, Depth: 16}} {
+		back.Back = true
+		assert.Len(t, meetsFloors(t, siteOf(t, pair, ms, flood, back)).ofSum, 2)
+	}
+}
