@@ -236,7 +236,9 @@ func (l *Lane) floodLimit() int { return min(l.smallLimit(), int(l.flight(l.curr
 // messageLimit returns the bytes of messages, queued or in flight, below which the lane takes the segment.
 func (l *Lane) messageLimit(seg *segment) int {
 	switch g := l.current; {
-	case !seg.floods() || !l.s.floodsYield() || !l.Saturated(): // until data has queued, there is no queue to keep short
+	case !seg.floods() || !l.s.floodsYield():
+		return l.smallLimit()
+	case l.distant() && !l.Saturated(): // no queue has formed yet, and a burst would pay a round trip for each step of the gauge
 		return l.smallLimit()
 	case g.gauge.emptying && g.out.flood > 0:
 		return 0
@@ -247,12 +249,15 @@ func (l *Lane) messageLimit(seg *segment) int {
 // takes reports whether the lane has capacity for the segment.
 func (l *Lane) takes(seg *segment) bool { return l.current.out.messages < l.messageLimit(seg) }
 
+// distant reports whether the lane's round trip outweighs a delayed Ack.
+func (l *Lane) distant() bool { return l.path.RoundTrip() >= l.s.cfg.AckDelay }
+
 // needsPromptAck reports whether a delayed Ack of the segment would let the lane fill up, or would look like a queue to the scheduler.
 // On a long path the delay is too short for the latter, and many small Acks would use up the peer's congestion window.
 func (l *Lane) needsPromptAck(seg *segment) bool {
 	n, s := l.current.out.messages, l.s
 	return 2*n >= l.messageLimit(seg) ||
-		max(n, seg.channel.assigned) >= s.cfg.MinChunk && s.channels.rails() > 1 && l.path.RoundTrip() < s.cfg.AckDelay
+		max(n, seg.channel.assigned) >= s.cfg.MinChunk && s.channels.rails() > 1 && !l.distant()
 }
 
 // chunkSize returns 4 ms of the lane's rate in whole pages, within the configured bounds. An unmeasured lane gets the minimum: on a slow
