@@ -15,11 +15,15 @@ func (e *Endpoint) Rails() (list []rail.Status) {
 	here := e.m.nics.Snapshot()
 	for i := range list {
 		st := &list[i]
+		k := here.Index(st.Local)
+		if st.Kind == "" && k >= 0 { // the peer has dialed it
+			st.Kind = here.Bindings[k].Kind
+		}
 		if kind := e.m.cfg.Kinds[st.Kind]; kind != nil {
 			st.Kind = kind.Name()
 		}
 		// A missing NIC explains more than the dial error that follows from it.
-		if k := here.Index(st.Local); k >= 0 && here.Missing[k] != nil && st.State != rail.Up && st.State != rail.Probation {
+		if k >= 0 && here.Missing[k] != nil && st.State != rail.Up && st.State != rail.Probation {
 			st.Reason = here.Missing[k].Error()
 		}
 	}
