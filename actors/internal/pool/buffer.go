@@ -31,6 +31,14 @@ type Buffer struct {
 	shared   bool      // the application has seen the memory, and may have passed it to an operation
 }
 
+// Follow revokes a region of the application's own memory on the terms, or when release is called.
+func Follow(n *Node, region *rma.Region, terms Terms) (release func() error) {
+	// The application counts as a user for good, so the memory is never recycled.
+	b := &Buffer{pool: &Pool{node: n}, region: region, done: make(chan struct{}), users: 1}
+	_ = b.SetTerms(terms) // it fails only for a buffer that has ended
+	return b.Release
+}
+
 func (b *Buffer) memory() []byte {
 	memory, _ := b.pool.memory.Slice(uint64(b.extent.Start*pageSize), uint64(b.size))
 	return memory
