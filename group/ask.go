@@ -26,6 +26,15 @@ type Result[R any] struct {
 // AskAll calls every live member, and waits until each has answered or failed, or ctx ends. It returns the results by rank, also with
 // an error, which is the [Errors] of those that have failed. A vacant rank has [ErrNotLive] in its result, but is no failure.
 func AskAll[R any](ctx context.Context, g *Group, request any) ([]Result[R], error) {
+	return askMany[R](ctx, g, 0, func(int, int) any { return request })
+}
+
+// AskEach is like [AskAll], with a request for each live rank. size is the number of ranks, and so of results. The function is called in
+// the caller's goroutine.
+func AskEach[R any](ctx context.Context, g *Group, request func(rank, size int) any) ([]Result[R], error) {
+	if request == nil {
+		return nil, fmt.Errorf("%w: the function is nil", ErrInvalid)
+	}
 	return askMany[R](ctx, g, 0, request)
 }
 
@@ -35,10 +44,10 @@ func AskQuorum[R any](ctx context.Context, g *Group, quorum int, request any) ([
 	if quorum < 1 {
 		return nil, errQuorum
 	}
-	return askMany[R](ctx, g, quorum, request)
+	return askMany[R](ctx, g, quorum, func(int, int) any { return request })
 }
 
-func askMany[R any](ctx context.Context, g *Group, quorum int, request any) ([]Result[R], error) {
+func askMany[R any](ctx context.Context, g *Group, quorum int, requestOf func(rank, size int) any) ([]Result[R], error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	g.mu.Lock()
@@ -61,6 +70,7 @@ func askMany[R any](ctx context.Context, g *Group, quorum int, request any) ([]R
 		cancel()
 	}
 	for _, in := range called {
+		request := requestOf(in.rank.Rank, len(results))
 		go func() {
 			result := &results[in.rank.Rank]
 			result.Reply, result.Err = ask[R](ctx, g, in, request)
@@ -78,7 +88,7 @@ func askMany[R any](ctx context.Context, g *Group, quorum int, request any) ([]R
 
 // ask makes a call that has been counted in in.calls.
 func ask[R any](ctx context.Context, g *Group, in *incarnation, request any) (R, error) {
-	reply, err := actors.Ask[R](ctx, g.node, in.pid, request)
+	reply, err := actors.Ask[R](actors.FailFast(ctx), g.node, in.pid, request)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if in.calls--; err == nil {

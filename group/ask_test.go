@@ -106,3 +106,34 @@ func TestAnActorUsesItsGroupWithoutBlocking(t *testing.T) {
 		require.Equal(t, []group.Result[[]byte]{{Reply: []byte{0, 5}}, {Reply: []byte{1, 5}}}, must(gathered.Result()))
 	})
 }
+
+func TestAskEachSendsEveryRankItsOwnRequest(t *testing.T) {
+	inWorld(t, 3, func(t *testing.T, w *world) {
+		g := w.live(1, 2, 0)
+		g.Remove(w.Address(2, 0))
+		results, err := group.AskEach[[]byte](t.Context(), g, func(rank, size int) any {
+			require.Equal(t, 3, size)
+			return map[int]any{0: howMany, 2: which}[rank]
+		})
+		require.NoError(t, err)
+		require.Equal(t, []byte{3}, results[0].Reply)
+		require.ErrorIs(t, results[1].Err, group.ErrNotLive)
+		require.Equal(t, []byte{2, 0}, results[2].Reply)
+		_, err = group.AskEach[[]byte](t.Context(), g, nil)
+		require.ErrorIs(t, err, group.ErrInvalid)
+	})
+}
+
+func TestAskOneSkipsANodeThatIsShuttingDown(t *testing.T) {
+	inWorld(t, 3, func(t *testing.T, w *world) {
+		g := w.live(1, 2)
+		go group.AskOne[[]byte](t.Context(), g, doAwait) //nolint:errcheck // it keeps node 1 draining
+		time.Sleep(100 * time.Millisecond)
+		go group.AskOne[[]byte](t.Context(), g, doAwait) //nolint:errcheck // it makes the other member as busy
+		go w.Node(1).Shutdown(w.within(time.Minute))     //nolint:errcheck // only its drain matters
+		time.Sleep(100 * time.Millisecond)
+		for range 4 {
+			require.EqualValues(t, 1, must(group.AskOne[[]byte](w.within(100*time.Millisecond), g, which))[0])
+		}
+	})
+}

@@ -4,7 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
+	"sync"
 	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors"
 	"railyard/rma"
@@ -17,6 +22,8 @@ const (
 	pollEvery = 40 * time.Millisecond
 	// abandonAfter is how long a broadcast waits for a silent node.
 	abandonAfter = 1500 * time.Millisecond
+	// The pause before a version is offered again doubles from minPause to maxPause, which is also the time between probes.
+	minPause, maxPause = 250 * time.Millisecond, 10 * time.Second
 )
 
 // Broadcast makes a message, which may be nil, and the memory of the refs the group's current version. Each member gets it as a
@@ -31,13 +38,14 @@ const (
 //   - rma.ErrOutcomeUnknown: ctx or the member has ended, or only nodes that have been silent for 1.5 s were left ([ErrSilent]).
 //     The member may have the version, and otherwise still gets it, unless a later one replaces it first.
 //   - [ErrNotLive]: the rank has no actor. Its next one gets the current version.
-//   - Any other: that actor does not get it. A full pool is rma.ErrLimit, and a kind without a [Store] rma.ErrUnsupported.
+//   - rma.ErrUnsupported: the kind has no [Store].
+//   - Any other, such as rma.ErrLimit for a full pool: the member keeps its older version, and is offered the current one until it has it.
 func (g *Group) Broadcast(ctx context.Context, message any, refs ...rma.Ref) error {
 	return g.broadcast(ctx, 0, message, refs)
 }
 
 // BroadcastQuorum is like [Group.Broadcast], but returns as soon as quorum members have handled the version, or no longer can. In that
-// case the error wraps [ErrTooFew]. The others go on receiving it, until a later one replaces it.
+// case the error wraps [ErrTooFew]. The others go on receiving it, and in a series each gets some versions.
 func (g *Group) BroadcastQuorum(ctx context.Context, quorum int, message any, refs ...rma.Ref) error {
 	if quorum < 1 {
 		return errQuorum
@@ -47,14 +55,16 @@ func (g *Group) BroadcastQuorum(ctx context.Context, quorum int, message any, re
 
 // publication is the owner's side of a version.
 type publication struct {
-	ctx    context.Context // ends with the group, or with the next version
-	cancel context.CancelFunc
-	offer  request
-	tail   []byte // follows the offer's line
-	inline []byte // the encoded offer, if it contains the data
+	ctx        context.Context // ends with the group, or with the next version
+	cancel     context.CancelFunc
+	offer      request
+	tail       []byte         // follows the offer's line
+	inline     []byte         // the encoded offer, if it contains the data
+	deliveries sync.WaitGroup // the open offers, which keep the copy; none is added after ctx has ended
 
 	// Owner of the rest: Group.mu.
-	plan    plan
+	plan    *plan
+	readers []*actor.PID          // the hosts that may still be reading the copy by RDMA, although their offers have ended
 	pending map[*incarnation]bool // the members that the caller waits for
 	results tally
 	ready   chan struct{} // closed when the results are decided
@@ -80,7 +90,8 @@ func (g *Group) broadcast(ctx context.Context, quorum int, message any, refs []r
 	case <-ctx.Done():
 		return fmt.Errorf("group: nothing was broadcast: %w", ctx.Err())
 	}
-	p := &publication{pending: make(map[*incarnation]bool), results: tally{quorum: quorum, failed: Errors{}}, ready: make(chan struct{})}
+	p := &publication{pending: make(map[*incarnation]bool), results: tally{quorum: quorum, failed: Errors{}}, ready: make(chan struct{}),
+		plan: new(plan)}
 	p.ctx, p.cancel = context.WithCancel(g.ctx)
 	size, err := g.snapshot(ctx, p, message, refs)
 	if err == nil {
@@ -92,12 +103,13 @@ func (g *Group) broadcast(ctx context.Context, quorum int, message any, refs []r
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	heard := func(in *incarnation) bool { return !in.silentFor(abandonAfter) }
 	for members := len(p.pending); len(p.pending) > 0; {
 		cause := ctx.Err()
 		if p.results.decided(len(p.pending)) {
 			cause = context.Canceled
-		} else if len(p.pending) < members && p.allSilent() { // if none has finished, this node may be the one that is cut off
-			cause = ErrSilent
+		} else if len(p.pending) < members && !slices.ContainsFunc(slices.Collect(maps.Keys(p.pending)), heard) {
+			cause = ErrSilent // if none has finished, this node may be the one that is cut off
 		}
 		if cause != nil {
 			for in := range p.pending {
@@ -110,15 +122,6 @@ func (g *Group) broadcast(ctx context.Context, quorum int, message any, refs []r
 		g.mu.Lock()
 	}
 	return p.results.verdict()
-}
-
-func (p *publication) allSilent() bool {
-	for in := range p.pending {
-		if !in.silentFor(abandonAfter) {
-			return false
-		}
-	}
-	return true
 }
 
 // silentFor reports whether a poll is unanswered, and nothing at all has come from the node for that long. On a slow link, a poll can wait
@@ -174,7 +177,10 @@ func (g *Group) snapshot(ctx context.Context, p *publication, message any, refs 
 		return 0, err
 	}
 	p.offer.Origin = buffer.Ref()
-	context.AfterFunc(p.ctx, func() { _ = buffer.Release() }) // after a failure of an RDMA device, the memory stays mapped
+	context.AfterFunc(p.ctx, func() {
+		p.deliveries.Wait()
+		releaseAfterReads(g.node, buffer, p.readers, p.offer.Version)
+	})
 	return size, buffer.Use(fill)
 }
 
@@ -187,6 +193,7 @@ func (g *Group) publish(p *publication, size int) error {
 	}
 	var members []*incarnation
 	for i, r := range g.ranks {
+		g.revive(r)
 		switch in := r.running; {
 		case r.State == Removed:
 		case in == nil || in.ctx.Err() != nil:
@@ -200,38 +207,47 @@ func (g *Group) publish(p *publication, size int) error {
 	if p.offer.Version = g.current.offer.Version + 1; p.offer.Origin == nil {
 		p.inline = p.offer.encode(p.tail)
 	} else {
-		p.offer.MaxPiece = p.plan.start(size, members)
+		p.offer.MaxPiece = p.plan.start(p.offer.Version, size, members, g.chain)
+		g.chain = p.plan
 	}
 	g.current.cancel()
+	g.replaceOffers(members, p.offer.Version, size)
 	g.current = p
 	return nil
 }
 
-// feed gives a member each current version, until it ends. It returns an error if the member cannot get its first one.
+// feed keeps a member at the current version, until it ends. It returns an error if the member cannot get its first one.
 func (g *Group) feed(in *incarnation, up func()) error {
-	for in.ctx.Err() == nil {
-		g.mu.Lock()
-		p, live := g.current, in.rank.State == Live
-		in.rank.running = in
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	in.rank.running = in
+	go g.probe(in)
+	for pause := minPause; in.ctx.Err() == nil; {
+		p, retry := g.current, (<-chan time.Time)(nil)
 		var err error
 		if p.offer.Version > 0 && in.host != nil {
 			err = g.deliver(in, p)
 		}
 		switch {
 		case err == nil:
-			if p.settle(in, nil); !live {
+			if p.settle(in, nil); in.rank.State != Live {
 				up()
 				g.setState(in.rank, Live, nil)
 			}
-		case in.ctx.Err() != nil || p.ctx.Err() != nil || p.settle(in, err) && live:
-		case live:
+		case in.ctx.Err() != nil || p.ctx.Err() != nil:
+		case !p.settle(in, err) && pause == minPause && in.rank.State == Live:
 			g.node.ActorSystem().Logger().Warn("group member missed a broadcast", "kind", g.cfg.Kind, "rank", in.rank.Rank, "error", err)
+			fallthrough
+		case in.rank.State == Live:
+			retry, pause = time.After(pause), min(2*pause, maxPause)
 		default:
-			g.mu.Unlock()
 			return fmt.Errorf("getting version %d: %w", p.offer.Version, err)
 		}
 		g.mu.Unlock()
-		await(in.ctx, p.ctx.Done(), nil)
+		await(in.ctx, retry, p.ctx.Done())
+		if g.mu.Lock(); g.current != p {
+			pause = minPause
+		}
 	}
 	return nil
 }
@@ -240,11 +256,15 @@ func (g *Group) feed(in *incarnation, up func()) error {
 func (g *Group) deliver(in *incarnation, p *publication) error {
 	ctx, cancel := context.WithCancel(in.ctx)
 	defer cancel()
-	defer context.AfterFunc(p.ctx, cancel)()
+	p.deliveries.Add(1)
+	defer p.deliveries.Done()
 	defer time.AfterFunc(pollEvery, func() { g.poll(ctx, in, p) }).Stop()
+	if r := p.plan.find(in); r != nil && in.target+1 < p.offer.Version { // its last copy took longer than a whole version
+		p.plan.move(r, slow)
+	}
 	offer, encoded := p.offer, p.inline
-	if encoded == nil {
-		p.plan.add(in, 1) // one that is late must not hold up the others
+	if in.target, in.fetching, in.abandon = offer.Version, p.plan, cancel; encoded == nil {
+		p.plan.add(in, suspect) // one that is late must not hold up the others
 		offer.Source = p.plan.source(in)
 	}
 	g.mu.Unlock()
@@ -253,13 +273,40 @@ func (g *Group) deliver(in *incarnation, p *publication) error {
 	}
 	_, err := call(ctx, g.node, in.host, encoded)
 	g.mu.Lock()
-	if err != nil {
+	if in.fetching = nil; err == nil {
+		in.version, in.behind = offer.Version, in.behind && p.ctx.Err() != nil
+		p.plan.observe(in, p.plan.size)
+	} else if ctx.Err() == nil {
 		p.plan.remove(func(other *incarnation) bool { return other == in })
-		return err
+	} else if p.plan.remaining(in) > 0 && usesRDMA(in.session) {
+		p.readers = append(p.readers, in.host)
 	}
-	in.version = p.offer.Version
-	p.plan.observe(in, p.plan.size)
-	return nil
+	return err
+}
+
+// replaceOffers ends the open offers in favor of a new version. A member that is behind would never get any if that went on, so it first
+// finishes its copy, unless the new one is shorter. Only the previous version and the oldest are kept for that. Called with the lock held.
+func (g *Group) replaceOffers(members []*incarnation, version uint64, size int) {
+	oldest := version
+	for _, in := range members {
+		if in.fetching != nil && in.behind {
+			oldest = min(oldest, in.target)
+		}
+	}
+	for _, in := range members {
+		if in.fetching != nil && in.needs(size) && in.behind && (in.target == oldest || in.target == version-1) {
+			continue
+		} else if in.target = version; in.fetching != nil {
+			in.abandon()
+			in.fetching, in.behind = nil, true
+		}
+	}
+}
+
+// needs reports whether a member waits for its open offer, and lacks at most size bytes of it. A live one that has them all is only busy.
+func (in *incarnation) needs(size int) bool {
+	left := in.fetching.remaining(in)
+	return left <= size && (left > 0 || in.rank.State != Live)
 }
 
 // poll tells a host its source, and the plan its progress, until ctx ends. The last poll outlasts ctx, so that a dead node is known to be
@@ -274,9 +321,28 @@ func (g *Group) poll(ctx context.Context, in *incarnation, p *publication) {
 			answer, err := call(in.ctx, g.node, in.host, request{Op: opPoll, Version: p.offer.Version, Source: source}.encode(nil))
 			if g.mu.Lock(); err == nil && ctx.Err() == nil {
 				in.roundTrip = min(in.roundTrip, time.Since(in.polled))
-				p.plan.observe(in, answer.Have)
+				if p.plan.observe(in, answer.Have); p.ctx.Err() != nil && in.fetching != nil && !in.needs(p.plan.size) {
+					in.abandon()
+				}
 			}
 			in.polled = time.Time{}
+		}
+		g.mu.Unlock()
+	}
+}
+
+// probe finds out in the background when an isolated node can reach its peers again, so that no broadcast has to wait for that.
+func (g *Group) probe(in *incarnation) {
+	for sleep(in.ctx, maxPause) {
+		g.mu.Lock()
+		if r := g.chain.find(in); r != nil && r.stalls >= maxStalls {
+			encoded := request{Op: opExplain, Source: r.peer}.encode(nil)
+			ctx, cancel := context.WithTimeout(in.ctx, abandonAfter)
+			g.mu.Unlock()
+			_, err := call(ctx, g.node, in.host, encoded)
+			cancel()
+			g.mu.Lock()
+			cmp.Or(g.chain.find(in), r).reconnected = err == nil
 		}
 		g.mu.Unlock()
 	}

@@ -13,6 +13,6 @@
 //
 // Inside Receive, wrap whatever takes a context in actors.Await. Nothing else blocks.
 //
-// A kind without a [Store] can be supervised and called. Its actors get no broadcasts and no [Joined], and their own node restarts them
-// after a panic, unknown to the group.
+// A kind without a [Store] can be supervised and called. Its actors get no broadcasts and no [Joined], they are live as soon as they are
+// spawned, and their own node restarts them after a panic, unknown to the group.
 package group

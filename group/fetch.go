@@ -1,12 +1,18 @@
 package group
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/actors"
+	"railyard/endpoint"
+	"railyard/rail"
 	"railyard/rma"
 )
 
@@ -15,10 +21,14 @@ const (
 	// the data is, down to the largest get that takes one round trip.
 	usualPiece, minPiece = 68 << 10, 16 << 10
 	// A source goes on serving canceled gets, so each change of source loses the window of bytes in flight. That grows to usualWindow
-	// unless a get takes slowGet, and beyond while gets take no longer than thrice the fastest, plus queueTarget.
+	// unless a get takes slowGet, and beyond while gets take at most thrice the fastest. A longer queue delays the nodes that follow, so it
+	// is allowed only up to queueTarget, and up to four of the offer's largest pieces.
 	minWindow, usualWindow, maxWindow = 64 << 10, 512 << 10, 32 << 20
 	slowGet, queueTarget              = 200 * time.Millisecond, 25 * time.Millisecond
-	maxGets                           = 512
+	// Several questions for progress are open, so that the link does not idle while an answer waits behind the data.
+	maxGets, maxWants = 512, 8
+	// readsEndWithin bounds the wait for RDMA reads. It is below leaseWait, so that a dead reader cannot fail the next version.
+	readsEndWithin = 750 * time.Millisecond
 )
 
 // steer changes the source, and returns the progress.
@@ -28,7 +38,7 @@ func (r *replica) steer(source hostID) int {
 	if source != r.source && r.redirect != nil {
 		r.redirect()
 	}
-	r.source = source
+	r.source, r.active = source, time.Now()
 	return r.have
 }
 
@@ -36,7 +46,7 @@ func (r *replica) steer(source hostID) int {
 func (r *replica) advance(have int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.have = have
+	r.have, r.active = have, time.Now()
 	close(r.advanced)
 	r.advanced = make(chan struct{})
 }
@@ -49,14 +59,15 @@ func (r *replica) fetch() error {
 		source := r.source
 		r.redirect = redirect
 		r.mu.Unlock()
+		r.pulling <- struct{}{}
 		err := r.pull(ctx, source)
-		if err != nil && source == (hostID{}) && ctx.Err() == nil || errors.Is(err, rma.ErrShutdown) {
-			redirect()
-			return err
-		} else if err != nil {
+		final := err != nil && source == (hostID{}) && ctx.Err() == nil || errors.Is(err, rma.ErrShutdown)
+		if <-r.pulling; err != nil && !final {
 			sleep(ctx, pause) // the source's own offer may still be on the way
 		}
-		redirect()
+		if redirect(); final {
+			return err
+		}
 	}
 	return nil
 }
@@ -77,56 +88,105 @@ func startStep(size int, run func(*step) error) *step {
 
 // pull fetches from one source until the copy is complete, or that fails. No get outlasts it.
 func (r *replica) pull(ctx context.Context, source hostID) error {
-	ctx, cancel := context.WithCancel(ctx)
-	var gets []*step
+	origin, _ := r.offer.Origin.Fields() // if it is malformed, the first get fails
+	available, host, reader, grace := reply{}, actor.NewPID(source.Address, source.ID), "", time.Duration(0)
+	session, err := r.key.node.Connect(ctx, cmp.Or(source.Via, origin.Node))
+	if source == (hostID{}) {
+		available = reply{Have: r.size, Ref: r.offer.Origin}
+	} else if err != nil {
+		return err
+	}
+	if usesRDMA(session) { // an HCA goes on with the reads of a canceled get, so these get time to end
+		reader, grace = r.host, readsEndWithin
+	}
+	reading, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	var gets, wants []*step
 	defer func() {
-		cancel()
+		defer time.AfterFunc(grace, cancel).Stop()
 		for _, get := range gets {
 			<-get.done //nolint:errcheck // its range is fetched again
 		}
 	}()
-	have, requested, window, fastest := r.have, r.have, minWindow, time.Hour
-	available, want, host := reply{Have: r.size, Ref: r.offer.Origin}, new(step), actor.NewPID(source.Address, source.ID)
-	if source != (hostID{}) {
-		if _, err := r.key.node.Connect(ctx, source.Via); err != nil {
-			return err
-		}
-		available = reply{}
-	}
-	for have < r.size {
-		if known := max(available.Have, have); want.done == nil && available.Have < r.size {
-			want = startStep(0, func(s *step) (err error) {
-				s.reply, err = call(ctx, r.key.node, host, request{Op: opWant, Version: r.key.version, Have: known}.encode(nil))
-				return err
-			})
+	have, requested, asked, window, fastest, never := r.have, r.have, r.have, minWindow, time.Hour, new(step)
+	for have < r.size && ctx.Err() == nil {
+		piece := max(min(max(window/32, usualPiece), window/4, r.offer.MaxPiece), minPiece)
+		for asked = max(asked, available.Have); len(wants) < maxWants && asked < r.size; asked += max(min(window/maxWants, r.size-1-asked), 1) {
+			encoded := request{Op: opWant, Version: r.key.version, Have: asked, Reader: reader}.encode(nil)
+			wants = append(wants, startStep(0, func(s *step) (err error) { s.reply, err = call(ctx, r.key.node, host, encoded); return err }))
 		}
 		for limit := min(available.Have, r.size); requested < limit && requested-have < window && len(gets) < maxGets; {
-			piece := max(min(max(window/32, usualPiece), window/4, r.offer.MaxPiece), minPiece)
 			size, ref, offset := min(piece, limit-requested), available.Ref, requested
-			get := startStep(size, func(*step) error { return r.key.node.Get(ctx, ref, uint64(offset), r.memory[offset:][:size]) })
+			get := startStep(size, func(*step) error { return r.key.node.Get(reading, ref, uint64(offset), r.memory[offset:][:size]) })
 			gets, requested = append(gets, get), requested+size
 		}
-		oldest := new(step)
-		if len(gets) > 0 {
-			oldest = gets[0]
-		}
+		want, get := append(wants, never)[0], append(gets, never)[0]
 		select {
+		case <-ctx.Done():
 		case err := <-want.done:
-			if available, want = want.reply, new(step); err != nil {
+			if wants = wants[1:]; err != nil {
 				return err
+			} else if want.Have > available.Have {
+				available = want.reply
 			}
-		case err := <-oldest.done:
+		case err := <-get.done:
 			if gets = gets[1:]; err != nil {
 				return err
 			}
-			took := time.Since(oldest.began)
+			took, enough := time.Since(get.began), max(4*r.offer.MaxPiece, usualWindow)
 			fastest = min(fastest, took)
-			if window < usualWindow && took < slowGet || took <= 3*fastest+queueTarget && 2*(requested-have) >= window {
-				window = min(window+oldest.size, maxWindow)
+			switch queued := took - 3*fastest; {
+			case (queued <= 0 || queued <= queueTarget && window < enough) && 2*(requested-have) >= window:
+				window = min(window+3*get.size, maxWindow)
+			case window < usualWindow && took < slowGet:
+				window += get.size
+			case queued > 0 && window > enough:
+				window -= get.size
 			}
-			have += oldest.size
+			have += get.size
 			r.advance(have)
 		}
 	}
 	return nil
+}
+
+// usesRDMA reports whether a session, which may be nil, has a rail that breaks if memory is released while the peer reads it.
+func usesRDMA(session *endpoint.Endpoint) bool {
+	return session != nil && slices.ContainsFunc(session.Rails(), func(s rail.Status) bool { return s.Kind == rail.KindVerbs })
+}
+
+// releaseAfterReads sends opStop to the hosts that read a buffer, and releases it when their gets have ended.
+func releaseAfterReads(node *actors.Node, buffer *actors.Buffer, readers []*actor.PID, version uint64) {
+	ctx, cancel := context.WithTimeout(context.Background(), readsEndWithin)
+	defer cancel()
+	var all sync.WaitGroup
+	for _, host := range readers {
+		all.Go(func() {
+			if _, err := call(ctx, node, host, request{Op: opStop, Version: version}.encode(nil)); err != nil {
+				await(ctx, node.Done(), nil) // the host has stopped or runs v0.4.0, and its gets are ending unobserved
+			}
+		})
+	}
+	all.Wait()
+	_ = buffer.Release() // after a failure of an RDMA device, the pool keeps the memory
+}
+
+// addReader records a host, unless it has no id, and returns all of them.
+func (r *replica) addReader(host *actor.PID) []*actor.PID {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if host.GetId() != "" && !slices.ContainsFunc(r.readers, host.Equal) {
+		r.readers = append(r.readers, host)
+	}
+	return r.readers
+}
+
+// stop steers a copy, which may be nil, to a source that does not exist, and waits until the gets in flight have ended.
+func (r *replica) stop(context.Context) (reply, error) {
+	if r != nil {
+		r.steer(hostID{Address: "none"})
+		r.pulling <- struct{}{}
+		<-r.pulling
+	}
+	return reply{}, nil
 }

@@ -11,6 +11,9 @@ import (
 	"railyard/endpoint"
 )
 
+// resolveEvery is how soon the group notices that an entry has moved away from a node that is still running.
+const resolveEvery = 30 * time.Second
+
 // followFinder keeps one goroutine for each address that is listed.
 func (g *Group) followFinder() {
 	var changed <-chan struct{}
@@ -43,27 +46,40 @@ func (g *Group) followFinder() {
 
 // followAddress keeps a member on the node behind an address, until ctx ends. Only a session tells which node that is.
 func (g *Group) followAddress(ctx context.Context, address string) {
-	session := g.connect(ctx, address)
-	g.mu.Lock()
-	if session == nil || ctx.Err() != nil {
-		g.mu.Unlock()
-		return
-	}
 	var r *rank
-	if i := slices.IndexFunc(g.ranks, func(r *rank) bool { return r.State != Removed && r.Address == session.Address() }); i < 0 {
-		r = g.add(session.Address())
+	for ctx.Err() == nil {
+		node, ended := "", (<-chan struct{})(nil)
+		if session := g.connect(ctx, address); session != nil {
+			node, ended = session.Address(), session.Done()
+		}
+		r = g.relist(r, node)
+		await(ctx, time.After(resolveEvery), ended)
+	}
+	g.relist(r, "")
+}
+
+// relist moves an entry of the finder from a rank, which may be nil, to the rank on a node, or with "" to none.
+func (g *Group) relist(old *rank, node string) (r *rank) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if old != nil && old.Address == node {
+		return old
+	} else if old != nil {
+		if old.listings--; old.listings == 0 && old.State != Removed {
+			old.unlisted = true
+			g.setState(old, Removed, nil)
+		}
+	}
+	if node == "" || g.Err() != nil {
+		return nil
+	}
+	if i := slices.IndexFunc(g.ranks, func(r *rank) bool { return r.State != Removed && r.Address == node }); i < 0 {
+		r = g.add(node, old)
 	} else if r = g.ranks[i]; r.listings == 0 {
 		r.listings++ // the application has added it, and it stays
 	}
 	r.listings++
-	g.mu.Unlock()
-
-	<-ctx.Done()
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if r.listings--; r.listings == 0 {
-		g.setState(r, Removed, nil)
-	}
+	return r
 }
 
 // connect waits for a session. It returns nil if ctx ends, or the address is this node's.

@@ -23,8 +23,9 @@ type Config struct {
 	Kind string
 	// Addresses has the node of each member, by rank. An address may repeat, and may be this node's own.
 	Addresses []string
-	// Finder, if set, adds one member for each other node that it lists, once that can be reached, and removes it when it is no longer
-	// listed. It is asked every 5 s, and whenever a discovery.Changing signals. A failed lookup changes nothing.
+	// Finder, if set, adds one member for each other node that it lists, once that can be reached. If an entry comes to lead to another
+	// node, its rank moves there. A member that is no longer listed gets no new calls, and stops when the open ones have ended, or after
+	// two minutes. The finder is asked every 5 s, and whenever a discovery.Changing signals. A failed lookup changes nothing.
 	Finder discovery.Finder
 	// Owner, if set, is the actor in whose Receive Start is called. It gets each [Event] as a message, and the group ends when it stops or
 	// restarts. The group is one of its children, so it gets an actor.Terminated when the group has ended.
@@ -35,8 +36,10 @@ type Config struct {
 	// kind, Path if the node is unreachable or the session has ended, and otherwise Transient.
 	//
 	// Restart starts the member again after the delay. Reroute leaves it [Failed] until its node's next session, and Stop until it is
-	// removed. Escalate ends the group. The default is supervision.Default, with Reroute in place of Stop and Escalate: it tolerates ten
-	// bugs in a minute, and waits for a node forever.
+	// removed. Escalate ends the group.
+	//
+	// The default never gives up. A member is Failed after more than ten bugs in a minute, or if its node refuses the kind. It is then
+	// tried again with each new version or session, and otherwise after 15 s, doubling up to two minutes.
 	Policy supervision.Policy
 }
 
@@ -46,9 +49,9 @@ type State string
 // The states of a member.
 const (
 	Starting   State = "starting"   // for the first time
-	Live       State = "live"       // it takes calls; if there was a broadcast before its start, it has handled that or a later one
+	Live       State = "live"       // it has handled Joined, and takes calls; if there was a broadcast before its start, it has a version
 	Restarting State = "restarting" // after a failure
-	Failed     State = "failed"     // the policy has given up
+	Failed     State = "failed"     // it is not restarted at once, or not at all: see Config.Policy
 	Removed    State = "removed"    // the rank is vacant, or the group has ended
 )
 
@@ -77,6 +80,7 @@ type Group struct {
 	cfg   Config
 	id    string
 	began time.Time
+	heals bool // it has the default policy, and so tries Failed members again
 
 	ctx          context.Context
 	cancel       context.CancelCauseFunc
@@ -91,6 +95,7 @@ type Group struct {
 	events  []Event       // yet to be reported
 	owner   *actor.PID    // nil if there is none, or no longer
 	current *publication  // version 0 before the first broadcast
+	chain   *plan         // of the last version that had one
 	turn    int           // where AskOne begins its search
 }
 
@@ -103,11 +108,12 @@ func Start(node *actors.Node, cfg Config) (*Group, error) {
 		return nil, fmt.Errorf("%w: Kind or one of Addresses is empty", ErrInvalid)
 	case cfg.Owner != nil && cfg.Owner.ActorSystem() != node.ActorSystem():
 		return nil, fmt.Errorf("%w: Owner is an actor of another node", ErrInvalid)
-	case cfg.Policy == nil:
-		cfg.Policy = defaultPolicy()
 	}
-	g := &Group{node: node, cfg: cfg, id: rand.Text(), began: time.Now(), current: new(publication),
-		done: make(chan struct{}), broadcasting: make(chan struct{}, 1), changed: make(chan struct{})}
+	g := &Group{node: node, cfg: cfg, id: rand.Text(), began: time.Now(), heals: cfg.Policy == nil, current: new(publication),
+		chain: new(plan), done: make(chan struct{}), broadcasting: make(chan struct{}, 1), changed: make(chan struct{})}
+	if g.heals {
+		g.cfg.Policy = defaultPolicy()
+	}
 	g.ctx, g.cancel = context.WithCancelCause(context.Background())
 	g.current.ctx, g.current.cancel = context.WithCancel(g.ctx)
 	g.mu.Lock()
@@ -123,7 +129,7 @@ func Start(node *actors.Node, cfg Config) (*Group, error) {
 		close(g.done)
 	}()
 	for _, address := range cfg.Addresses {
-		g.add(address)
+		g.add(address, nil)
 	}
 	if cfg.Finder != nil {
 		g.work.Go(g.followFinder)
@@ -200,12 +206,14 @@ func (g *Group) Add(address string) (rank int, err error) {
 	if err := g.Err(); err != nil {
 		return 0, err
 	}
-	return g.add(address).Rank, nil
+	return g.add(address, nil).Rank, nil
 }
 
-// add is called with the lock held, while the group has not ended.
-func (g *Group) add(address string) *rank {
-	i := slices.IndexFunc(g.ranks, func(r *rank) bool { return r.State == Removed && r.Address == address })
+// add prefers the rank of the predecessor, which may be nil. Called with the lock held, while the group has not ended.
+func (g *Group) add(address string, predecessor *rank) *rank {
+	i := slices.IndexFunc(g.ranks, func(r *rank) bool {
+		return r.State == Removed && (r == predecessor || predecessor == nil && r.Address == address)
+	})
 	if i < 0 {
 		i = slices.IndexFunc(g.ranks, func(r *rank) bool { return r.State == Removed })
 	}

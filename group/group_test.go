@@ -79,7 +79,7 @@ func TestAMemberRestartsWithItsRankAndTheCurrentVersion(t *testing.T) {
 	})
 }
 
-func TestAMemberThatKeepsFailingWaitsForItsNodesRestart(t *testing.T) {
+func TestAMemberThatKeepsFailingIsFailedUntilItsNodesRestart(t *testing.T) {
 	inWorld(t, 2, func(t *testing.T, w *world) {
 		g := w.live(1)
 		for range 11 {

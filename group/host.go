@@ -13,8 +13,8 @@ import (
 	"railyard/actors"
 )
 
-// Joined is a member's first message after actor.Started.
-type Joined struct{ Rank int }
+// Joined is a member's first message after actor.Started. Size is the number of ranks at that moment, or 0 if the owner runs v0.4.0.
+type Joined struct{ Rank, Size int }
 
 // Version is the message in which a member gets a broadcast, complete and in order. The member has handled it when Receive returns.
 type Version struct {
@@ -57,7 +57,7 @@ func (s *Store) Kind(props *actor.Props) *actor.Props {
 		actor.WithSpawnFunc(spawn), actor.WithReceiverMiddleware(passPoison))
 }
 
-// handled tells a host that its member has handled a version. memberEnded follows the last one.
+// handled tells a host that its member has handled a version, or with nil Joined. memberEnded follows the last one.
 type (
 	handled     struct{ *Version }
 	memberEnded struct{}
@@ -66,9 +66,10 @@ type (
 func reportVersions(next actor.ReceiverFunc) actor.ReceiverFunc {
 	return func(c actor.ReceiverContext, envelope *actor.MessageEnvelope) {
 		switch m := envelope.Message.(type) {
-		case *Version:
+		case Joined, *Version:
 			next(c, envelope)
-			c.ActorSystem().Root.Send(c.Parent(), handled{m})
+			version, _ := m.(*Version)
+			c.ActorSystem().Root.Send(c.Parent(), handled{version})
 			return
 		case *actor.Stopping, *actor.Stopped:
 			defer func() { // protoactor never finishes a stop that has panicked
@@ -96,12 +97,13 @@ func passPoison(next actor.ReceiverFunc) actor.ReceiverFunc {
 
 // host is a member's parent. It receives and relays versions while the member is busy, and outlives it to tell the owner why it has ended.
 type host struct {
-	store    *Store
-	props    *actor.Props
-	group    string
-	member   *actor.PID // nil before it starts, and after it has ended
-	panicked string
-	poisoned bool
+	store            *Store
+	props            *actor.Props
+	group            string
+	member           *actor.PID // nil before it starts, and after it has ended
+	joining          *actor.PID // the caller of opJoin, until the member has handled Joined or ended
+	panicked         string
+	joined, poisoned bool
 	// The member has handled held, and has been sent handed. next is arriving, or waits for its turn. Each may be nil.
 	held, handed, next *offered
 }
@@ -138,6 +140,7 @@ func (h *host) recordPanic(reason any) {
 func (h *host) Receive(c actor.Context) {
 	switch m := c.Message().(type) {
 	case handled:
+		h.joined = true
 		if h.handed != nil && h.handed.Version == m.Version { // or else an actor has passed a version on
 			h.held.drop(c, nil)
 			h.held, h.handed = h.handed, nil
@@ -158,7 +161,10 @@ func (h *host) Receive(c actor.Context) {
 			h.serve(c)
 		}
 	}
-	h.handOver(c)
+	if h.handOver(c); h.joining != nil && (h.joined || h.member == nil) {
+		c.Send(h.joining, reply{Panic: h.panicked}.encode(nil))
+		h.joining = nil
+	}
 }
 
 func (h *host) serve(c actor.Context) {
@@ -168,26 +174,34 @@ func (h *host) serve(c actor.Context) {
 	if json.Unmarshal(line, &r) != nil {
 		r.Op = ""
 	}
+	later := func(work func(context.Context) (reply, error)) {
+		actors.Await(c, work, func(progress reply, err error) { c.Respond(progress.encode(err)) })
+	}
 	key := replicaKey{actors.NodeOf(c), h.group, r.Version}
 	switch replica := h.store.find(key); {
 	case r.Op == opJoin && h.group == "":
+		h.joining, h.joined = c.Sender(), r.Ranks == 0 // v0.4.0 would take the wait for a round trip
 		h.join(c, r)
-		c.Respond(reply{Panic: h.panicked}.encode(nil))
+	case r.Op == opExplain && r.Source != hostID{}:
+		peer, explain := actor.NewPID(r.Source.Address, r.Source.ID), request{Op: opExplain}.encode(nil)
+		later(func(ctx context.Context) (reply, error) { return call(ctx, key.node, peer, explain) })
 	case r.Op == opExplain:
 		c.Respond(reply{Panic: h.panicked}.encode(nil))
 	case r.Op == opOffer:
 		if err := h.accept(c, key, r, tail); err != nil {
 			c.Respond(reply{}.encode(err))
 		}
+	case r.Op == opStop:
+		later(replica.stop)
 	case r.Op != opPoll && r.Op != opWant:
 		c.Respond(errors.New("group: this kind is for group.Start, and takes no other requests"))
-	case replica == nil:
+	case replica == nil || replica.ctx.Err() != nil:
 		c.Respond(reply{}.encode(errors.New("no copy of the version")))
 	case r.Op == opPoll:
 		c.Respond(reply{Have: replica.steer(r.Source)}.encode(nil))
 	default:
-		actors.Await(c, func(ctx context.Context) (reply, error) { return replica.await(ctx, r.Have) },
-			func(progress reply, err error) { c.Respond(progress.encode(err)) })
+		replica.addReader(actor.NewPID(c.Sender().Address, r.Reader))
+		later(func(ctx context.Context) (reply, error) { return replica.await(ctx, r.Have) })
 	}
 }
 
@@ -202,7 +216,7 @@ func (h *host) join(c actor.Context, r request) {
 		panic(err)
 	}
 	h.group, h.member = r.Group, member
-	c.Send(member, Joined{r.Rank})
+	c.Send(member, Joined{r.Rank, r.Ranks})
 }
 
 // accept begins to receive a version, in place of any earlier one that the member has not been sent.
@@ -219,7 +233,7 @@ func (h *host) accept(c actor.Context, key replicaKey, r request, tail []byte) (
 			return err
 		}
 	}
-	if o.replica, err = h.store.open(key, r, tail[r.MessageSize:]); err != nil {
+	if o.replica, err = h.store.open(key, c.Self().Id, r, tail[r.MessageSize:]); err != nil {
 		return err
 	}
 	if h.next = o; r.Origin == nil {

@@ -13,16 +13,18 @@ import (
 )
 
 // A kind from Store.Kind starts a host, whose id ends in hostSuffix. The member is its child. The owner and other hosts call it with
-// a request as one line of JSON, and it answers with a reply as JSON. Nodes of different releases exchange these, so fields are only added.
+// a request as one line of JSON, and it answers with a reply as JSON. Nodes of different releases exchange these, so fields and
+// operations are only added. A host answers an unknown operation with an error, as v0.4.0 does opStop.
 const (
 	hostSuffix = "$group"
 	memberName = "member"
 
-	opJoin    = "join"    // start the member, with Group and Rank
-	opExplain = "explain" // report the member's panic, if any
+	opJoin    = "join"    // start the member, with Group and Rank; with Ranks, answered once it has handled Joined
+	opExplain = "explain" // report the member's panic, if any; with Source, pass the request on to that host (v0.4.0 does not)
 	opOffer   = "offer"   // give the member a Version; answered once it has handled that
 	opPoll    = "poll"    // fetch the Version from Source, and report the progress
 	opWant    = "want"    // report the progress of the Version once it is beyond Have
+	opStop    = "stop"    // fetch no more of the Version until the next poll; answered once the gets in flight have ended
 )
 
 type request struct {
@@ -38,6 +40,8 @@ type request struct {
 	Sizes       []int   `json:",omitempty"`
 	Origin      rma.Ref `json:",omitempty"`
 	MaxPiece    int     `json:",omitempty"`
+	Ranks       int     `json:",omitempty"`
+	Reader      string  `json:",omitempty"` // in opWant: the id of a host that needs opStop before the copy is released
 }
 
 // hostID is a host's PID. Via lists all addresses of its node, since the one in the PID may be down.
@@ -82,7 +86,7 @@ func (r reply) encode(err error) []byte {
 }
 
 func call(ctx context.Context, node *actors.Node, host *actor.PID, encoded []byte) (r reply, err error) {
-	text, err := actors.Ask[[]byte](ctx, node, host, encoded)
+	text, err := actors.Ask[[]byte](actors.FailFast(ctx), node, host, encoded)
 	if err == nil {
 		err = json.Unmarshal(text, &r)
 	}

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
+
 	"railyard/actors"
 	"railyard/rma"
 )
@@ -23,7 +25,7 @@ type Store struct {
 	mu sync.Mutex
 	// Owner of the rest, and of each replica's holders: mu.
 	pools    map[*actors.Node]*actors.Pool // until the node has shut down
-	replicas map[replicaKey]*replica       // while they have holders
+	replicas map[replicaKey]*replica       // while they have holders, or gets in flight
 }
 
 type replicaKey struct {
@@ -63,7 +65,7 @@ func (s *Store) find(key replicaKey) *replica {
 }
 
 // open adds a holder to a node's copy of a version, and begins to fill it if it is new.
-func (s *Store) open(key replicaKey, offer request, inline []byte) (*replica, error) {
+func (s *Store) open(key replicaKey, host string, offer request, inline []byte) (*replica, error) {
 	offsets, size, err := layout(offer.Sizes)
 	if err != nil || offer.Origin == nil && len(inline) != size {
 		return nil, actors.ErrBadPayload
@@ -72,12 +74,14 @@ func (s *Store) open(key replicaKey, offer request, inline []byte) (*replica, er
 	defer s.mu.Unlock()
 	r := s.replicas[key]
 	if r == nil || context.Cause(r.ctx) != nil {
-		r = &replica{store: s, key: key, offer: offer, offsets: offsets, size: size, source: offer.Source, advanced: make(chan struct{})}
+		r = &replica{store: s, key: key, host: host, offer: offer, offsets: offsets, size: size, source: offer.Source,
+			advanced: make(chan struct{}), pulling: make(chan struct{}, 1)}
 		r.ctx, r.cancel = context.WithCancelCause(context.Background())
 		if s.replicas[key] = r; offer.Origin == nil {
 			r.memory, r.have = slices.Clone(inline), size // the clone is aligned
+			context.AfterFunc(r.ctx, r.forget)
 		} else {
-			go r.fill()
+			go func() { r.fill(); context.AfterFunc(r.ctx, r.forget) }()
 		}
 	}
 	r.holders++
@@ -88,6 +92,7 @@ func (s *Store) open(key replicaKey, offer request, inline []byte) (*replica, er
 type replica struct {
 	store   *Store
 	key     replicaKey
+	host    string // the id of the one that has opened it
 	offer   request
 	offsets []int
 	size    int
@@ -96,13 +101,16 @@ type replica struct {
 	cancel  context.CancelCauseFunc
 	memory  []byte // set, like ref, before have grows
 	ref     rma.Ref
+	pulling chan struct{} // holds a token while gets may be in flight
 
 	mu sync.Mutex
 	// Owner of the rest: mu.
 	have     int           // this many of its first bytes have arrived
 	advanced chan struct{} // closed and replaced when have grows
 	source   hostID
+	active   time.Time          // when have last grew, or the owner polled
 	redirect context.CancelFunc // ends the use of the source
+	readers  []*actor.PID       // the hosts that read it by RDMA
 }
 
 // fill leases the memory, and fetches the data.
@@ -112,7 +120,9 @@ func (r *replica) fill() {
 	if err == nil {
 		brief, cancel := context.WithTimeout(r.ctx, leaseWait)
 		defer cancel()
+		evict := time.AfterFunc(leaseWait/2, func() { r.store.evictAbandoned(r.key.node) })
 		buffer, err = pool.Lease(brief, r.size, rma.RemoteRead)
+		evict.Stop()
 	}
 	if errors.Is(err, rma.ErrTooLarge) {
 		err = fmt.Errorf("%w: %w", err, rma.ErrLimit)
@@ -125,22 +135,33 @@ func (r *replica) fill() {
 	if err := r.fetch(); err != nil {
 		r.cancel(err)
 	}
-	context.AfterFunc(r.ctx, func() { _ = buffer.Release() }) // after a failure of an RDMA device, the pool keeps the memory
+	context.AfterFunc(r.ctx, func() { releaseAfterReads(r.key.node, buffer, r.addReader(nil), r.key.version) })
+}
+
+// evictAbandoned ends a node's incomplete copies whose owners have fallen silent. An owner that was only cut off offers its version again.
+func (s *Store) evictAbandoned(node *actors.Node) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for key, r := range s.replicas {
+		if r.mu.Lock(); key.node == node && r.redirect != nil && r.have < r.size && time.Since(r.active) > leaseWait/3 {
+			r.cancel(fmt.Errorf("the incomplete copy had to make room: %w", rma.ErrLimit))
+		}
+		r.mu.Unlock()
+	}
 }
 
 // await returns the progress once it is beyond have.
 func (r *replica) await(ctx context.Context, have int) (reply, error) {
-	for {
+	for r.ctx.Err() == nil && ctx.Err() == nil {
 		r.mu.Lock()
 		now, advanced := r.have, r.advanced
 		r.mu.Unlock()
-		if now > max(have, 0) || now == r.size {
+		if (now > max(have, 0) || now == r.size) && r.ctx.Err() == nil {
 			return reply{Have: now, Ref: r.ref}, nil
 		}
-		if !await(ctx, advanced, r.ctx.Done()) || r.ctx.Err() != nil {
-			return reply{}, errors.Join(context.Cause(r.ctx), ctx.Err())
-		}
+		await(ctx, advanced, r.ctx.Done())
 	}
+	return reply{}, errors.Join(context.Cause(r.ctx), ctx.Err())
 }
 
 // parts divides a complete copy. The result is not nil.
@@ -157,8 +178,14 @@ func (r *replica) release() {
 	r.store.mu.Lock()
 	defer r.store.mu.Unlock()
 	if r.holders--; r.holders == 0 {
-		if r.cancel(nil); r.store.replicas[r.key] == r {
-			delete(r.store.replicas, r.key)
-		}
+		r.cancel(nil)
+	}
+}
+
+func (r *replica) forget() {
+	r.store.mu.Lock()
+	defer r.store.mu.Unlock()
+	if r.store.replicas[r.key] == r {
+		delete(r.store.replicas, r.key)
 	}
 }

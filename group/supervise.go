@@ -17,8 +17,12 @@ import (
 	"railyard/supervision"
 )
 
-// firstAttempt is how soon a member that is starting can say why its node is not connected.
-const firstAttempt = 500 * time.Millisecond
+const (
+	// firstAttempt is how soon a member that is starting can say why its node is not connected.
+	firstAttempt          = 500 * time.Millisecond
+	firstRetry, lastRetry = 15 * time.Second, 2 * time.Minute // the pause before a Failed member is tried again doubles between these
+	maxDrain              = 2 * time.Minute                   // for an unlisted member's open calls
+)
 
 // rank is one member, across its restarts. Owner: Group.mu, except for Rank and Address, which never change.
 type rank struct {
@@ -27,6 +31,7 @@ type rank struct {
 	running  *incarnation // nil while there is no actor
 	obstacle string       // why it was last slow to connect
 	listings int          // its addresses in the finder's list
+	unlisted bool         // the finder has removed it
 }
 
 // callable returns the member's actor if it is live, and otherwise nil.
@@ -65,10 +70,14 @@ type incarnation struct {
 	session   *endpoint.Endpoint // nil on the owner's node
 
 	// Owner of the rest: Group.mu.
-	version   uint64
-	calls     int       // open ones
-	overdue   time.Time // until then, a call that its caller gave up counts as open
-	polled    time.Time // when the host was sent the poll that it has yet to answer, or zero
+	version   uint64             // the last that it has handled
+	target    uint64             // the version that its node is fetching, or is about to
+	fetching  *plan              // that of its open offer, or nil
+	abandon   context.CancelFunc // ends that offer
+	behind    bool               // the next version came before it had handled its last offer
+	calls     int                // open ones
+	overdue   time.Time          // until then, a call that its caller gave up counts as open
+	polled    time.Time          // when the host was sent the poll that it has yet to answer, or zero
 	roundTrip time.Duration
 	received  uint64 // the bytes that had come from its node when that was last heard
 	heard     time.Time
@@ -88,22 +97,59 @@ func defaultPolicy() supervision.Policy {
 // supervise keeps an actor running for a rank, until ctx ends or the policy gives up.
 func (g *Group) supervise(ctx context.Context, r *rank) {
 	var record supervision.Record
-	for ctx.Err() == nil {
+	for pause := firstRetry; ctx.Err() == nil; {
+		g.mu.Lock()
+		version, retry := g.current.ctx, g.heals && r.State == Failed
+		g.mu.Unlock()
 		in, stop, err := g.spawn(ctx, r)
 		if err == nil {
-			err = g.explain(in, g.feed(in, func() { record.Up(time.Since(g.began)) }))
+			err = g.explain(in, g.feed(in, func() { record.Up(time.Since(g.began)); pause = firstRetry }))
 		}
-		d := g.retire(ctx, r, &record, err)
+		d := g.retire(ctx, r, &record, err, retry)
+		for began := time.Now(); g.owesAnswers(in) && time.Since(began) < maxDrain && sleep(g.ctx, pollEvery); {
+		}
 		switch stop(); d.Action {
 		case supervision.Restart:
 			sleep(ctx, d.Delay)
-		case supervision.Reroute: // until a session begins that the failure was not part of
-			if in.session != nil && !await(ctx, in.session.Done(), nil) || g.connect(ctx, r.Address) == nil {
-				return
-			}
+		case supervision.Reroute:
+			g.awaitRetry(ctx, version, in, pause)
+			pause = min(2*pause, lastRetry)
 		default:
 			return
 		}
+	}
+}
+
+func (g *Group) owesAnswers(in *incarnation) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return in.rank.unlisted && in.calls > 0
+}
+
+// awaitRetry waits until a session begins that a member's failure was not part of. In a group that heals, it also returns after the pause,
+// or when the version ends that was current at the member's start.
+func (g *Group) awaitRetry(ctx, version context.Context, in *incarnation, pause time.Duration) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if g.heals {
+		defer context.AfterFunc(version, cancel)()
+		defer time.AfterFunc(pause, cancel).Stop()
+	}
+	returned := (in.session == nil || await(ctx, in.session.Done(), nil)) && g.connect(ctx, in.rank.Address) != nil
+	if !returned {
+		<-ctx.Done()
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if returned || version.Err() != nil {
+		g.revive(in.rank)
+	}
+}
+
+// revive gives a Failed member a fresh start, because the cause may have gone. Called with the lock held.
+func (g *Group) revive(r *rank) {
+	if g.heals && r.State == Failed {
+		g.setState(r, Restarting, r.Err)
 	}
 }
 
@@ -153,11 +199,16 @@ func (g *Group) spawn(ctx context.Context, r *rank) (in *incarnation, stop func(
 	}
 	in.host, in.pid = in.pid, actor.NewPID(in.pid.Address, in.pid.Id+"/"+memberName)
 	in.via = cmp.Or(strings.Join(g.node.PeerAddresses(in.host.Address), ","), in.host.Address)
-	began := time.Now()
-	if _, err := call(ctx, g.node, in.host, request{Op: opJoin, Group: g.id, Rank: r.Rank}.encode(nil)); err != nil {
+	g.mu.Lock()
+	began, join := time.Now(), request{Op: opJoin, Group: g.id, Rank: r.Rank, Ranks: len(g.ranks)}
+	g.mu.Unlock()
+	if _, err = call(ctx, g.node, in.host, request{Op: opExplain}.encode(nil)); err == nil {
+		in.roundTrip = min(time.Since(began), minPatience) // an outage must not pass for the path's delay
+		_, err = call(ctx, g.node, in.host, join.encode(nil))
+	}
+	if err != nil {
 		return in, stop, g.explain(in, err)
 	}
-	in.roundTrip = min(time.Since(began), minPatience) // an outage must not pass for the path's delay
 	root.Send(link, in.pid)
 	return in, stop, nil
 }
@@ -195,11 +246,13 @@ func classOf(err error) supervision.Class {
 }
 
 // retire applies the policy to a failure, unless ctx has ended, and fails the broadcast that waits for the member.
-func (g *Group) retire(ctx context.Context, r *rank, record *supervision.Record, err error) supervision.Directive {
+func (g *Group) retire(ctx context.Context, r *rank, record *supervision.Record, err error, retry bool) supervision.Directive {
 	d, state := supervision.Directive{Action: supervision.Stop}, Failed
 	f := supervision.Failure{Rail: fmt.Sprintf("%s[%d]", g.cfg.Kind, r.Rank), Local: g.node.Address(), Remote: r.Address,
 		Class: classOf(err), Err: err, At: time.Since(g.began)}
-	if ctx.Err() == nil {
+	if retry && (f.Class == supervision.Bug || f.Class == supervision.Peer) { // a Failed member gets one attempt at a time
+		d.Action = supervision.Reroute
+	} else if ctx.Err() == nil {
 		history := record.Failed(f, f.At)
 		history.Reachable = f.Class == supervision.Bug
 		if d = g.cfg.Policy.Decide(history, f, f.At); d.Action == supervision.Restart {

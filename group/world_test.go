@@ -21,6 +21,7 @@ import (
 const (
 	poolLimit   = 4 << 20
 	outageLimit = 20 * time.Second
+	badFill     = 0xff // a version of it makes the members panic
 )
 
 // Requests that a member does not simply answer with its rank and the byte that fills its version.
@@ -29,17 +30,24 @@ var (
 	doPanic   = []byte("panic")
 	doExit    = []byte("exit")
 	doSleep   = []byte("sleep")
+	doAwait   = []byte("await")
+	doHang    = []byte("hang")
+	howMany   = []byte("how many")
 	failIfOdd = []byte("fail if odd")
 )
 
 // world is a cluster in virtual time. Node 0 owns the groups.
 type world struct {
 	*actorstest.Cluster
-	t        *testing.T
-	store    *group.Store
-	running  atomic.Int32
-	versions chan handledVersion
-	events   chan group.Event
+	t       *testing.T
+	store   *group.Store
+	running atomic.Int32
+	starts  atomic.Int32
+	// Members sleep for startDelay when they start, and then panic if broken. They take versionDelay to handle a version.
+	startDelay, versionDelay atomic.Int64
+	broken                   atomic.Bool
+	versions                 chan handledVersion
+	events                   chan group.Event
 }
 
 type handledVersion struct {
@@ -63,21 +71,28 @@ func inWorld(t *testing.T, nodes int, test func(*testing.T, *world)) {
 
 type member struct {
 	*world
-	rank int
-	fill byte
+	rank, size int
+	fill       byte
 }
 
 func (m *member) Receive(c actor.Context) {
 	switch message := c.Message().(type) {
 	case *actor.Started:
 		m.running.Add(1)
+		m.starts.Add(1)
+		if time.Sleep(time.Duration(m.startDelay.Load())); m.broken.Load() {
+			panic("a dependency is away")
+		}
 	case *actor.Stopped:
 		m.running.Add(-1)
 	case group.Joined:
-		m.rank = message.Rank
+		m.rank, m.size = message.Rank, message.Size
 	case *group.Version:
 		if fill, ok := message.Message.([]byte); ok {
 			m.fill = fill[0]
+		}
+		if time.Sleep(time.Duration(m.versionDelay.Load())); m.fill == badFill {
+			panic("a bad version")
 		}
 		for _, part := range message.Data {
 			assert.Equal(m.t, len(part), bytes.Count(part, []byte{m.fill}), "a copy differs from its version")
@@ -91,6 +106,12 @@ func (m *member) Receive(c actor.Context) {
 			c.Stop(c.Self())
 		case bytes.Equal(message, doSleep):
 			time.Sleep(10 * time.Second)
+		case bytes.Equal(message, doAwait):
+			actors.Await(c, func(context.Context) (byte, error) { time.Sleep(3 * time.Second); return byte(m.rank), nil },
+				func(rank byte, _ error) { c.Respond([]byte{rank}) })
+		case bytes.Equal(message, doHang):
+		case bytes.Equal(message, howMany):
+			c.Respond([]byte{byte(m.size)})
 		case bytes.Equal(message, failIfOdd) && m.rank%2 == 1:
 			c.Respond(assert.AnError)
 		default:

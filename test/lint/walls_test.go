@@ -73,7 +73,7 @@ var library = map[string]wall{
 	"actors/grain":         {own: []string{"actors", "rma"}, modules: []string{protoactor}},
 	"actors/tracing":       {own: []string{"actors", "rma"}, modules: []string{protoactor, otel}},
 	"discovery":            {own: []string{"endpoint"}, modules: []string{zap}},
-	"group":                {own: []string{"actors", "discovery", "endpoint", "rma", "supervision"}, modules: []string{protoactor}},
+	"group":                {own: []string{"actors", "discovery", "endpoint", "rail", "rma", "supervision"}, modules: []string{protoactor}},
 	"discovery/memberlist": {modules: []string{memberlist, zap}},
 }
 
@@ -125,6 +125,7 @@ var programs = map[string]wall{
 	// An example shows what an application does: it has no business in the protocol. Its story finds ports for all who play in it.
 	"examples":         {own: []string{"rail/faultproxy", "actors", "endpoint", "rail", "rma", "supervision", "internal/ports"}, modules: []string{protoactor, protobuf, zap}},
 	"examples/cache":   {own: []string{"actors", "actors/grain", "rail", "rail/faultproxy", "rma"}, modules: []string{protoactor}},
+	"examples/sort":    {own: []string{"actors", "group", "rail", "rma"}, modules: []string{protoactor}},
 	"examples/weights": {own: []string{"actors", "group", "rail", "rail/faultproxy", "rma"}, modules: []string{protoactor}},
 	"examples/replicator": {own: []string{"rail/faultproxy", "actors", "admin", "endpoint", "rail", "rma", "supervision", "internal/ports", "internal/textfile", "snapshot"},
 		modules: []string{protoactor, protobuf, zap, cobra, pflag, yaml, prometheus, humanize, xsys}},
