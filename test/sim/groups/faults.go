@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -10,6 +9,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,14 +20,16 @@ import (
 	"railyard/actors/actorstest"
 	"railyard/group"
 	"railyard/internal/bubble"
+	"railyard/rail"
 	"railyard/rma"
 )
 
 const (
 	outageLimit = 3 * time.Second
-	poolLimit   = 2 << 20
-	// settling is the time in which a healed group must have all its members, with the current version.
-	settling = 15 * time.Second
+	// poolLimit fits three versions, as limits.md asks for when their sizes vary.
+	poolLimit = 3 * (400 << 10)
+	// ending is the time in which a group must end.
+	ending = 15 * time.Second
 )
 
 var sizes = []int{0, 1, 4096, 16<<10 + 1, 70_001, 250_000, 400_003, 400_003}
@@ -58,17 +60,23 @@ func (c *counters) String() (text string) {
 // world is one seed's run. Node 0 has the owner.
 type world struct {
 	*actorstest.Cluster
-	rand    *rand.Rand
-	fail    func(problem string)
-	nodes   int
-	rate    int
-	store   *group.Store
-	g       *group.Group
-	owner   *actor.PID
-	calls   sync.WaitGroup
-	lastID  uint32
-	dead    map[int]bool
-	members *ledger
+	*causes
+	log       *traceLog
+	rand      *rand.Rand
+	fail      func(problem string)
+	nodes     int
+	rate      int
+	store     *group.Store
+	finder    *finder // nil if the group has a fixed list
+	rails     [][]int // the rails that each node uses since its last start
+	g         *group.Group
+	owner     *actor.PID
+	calls     sync.WaitGroup
+	lastID    uint32
+	published atomic.Uint64 // the number of the current version
+	failed    atomic.Bool   // a member has been Failed
+	dead      map[int]bool
+	members   *ledger
 }
 
 func (w *world) check(ok bool, format string, args ...any) {
@@ -77,11 +85,17 @@ func (w *world) check(ok bool, format string, args ...any) {
 	}
 }
 
-func runSeed(t *testing.T, seed uint64, fail func(problem string)) {
+// runSeed calls fail with each problem and the trace that led to it.
+func runSeed(t *testing.T, seed uint64, fail func(problem, trace string)) {
 	bubble.Test(t, func(t *testing.T) {
-		w := &world{rand: rand.New(rand.NewPCG(seed, 0)), fail: fail, dead: make(map[int]bool), members: newLedger(),
-			store: group.NewStore(actors.PoolConfig{Limit: poolLimit})}
-		w.start(t)
+		w := &world{rand: rand.New(rand.NewPCG(seed, 0)), log: new(traceLog), causes: new(causes), dead: make(map[int]bool),
+			members: newLedger(), store: group.NewStore(actors.PoolConfig{Limit: poolLimit})}
+		w.fail = func(problem string) { fail(problem, w.log.String()) }
+		w.startNodes(t)
+		if w.rand.IntN(6) == 0 {
+			w.crashEarlierOwner()
+		}
+		w.startGroup()
 		for range 8 {
 			w.call()
 			time.Sleep(time.Duration(w.rand.IntN(500)) * time.Millisecond)
@@ -94,17 +108,40 @@ func runSeed(t *testing.T, seed uint64, fail func(problem string)) {
 	})
 }
 
-func (w *world) start(t *testing.T) {
+// startNodes gives each node two of four rails. The first names the node, and the group knows it by the second, as by a host name.
+func (w *world) startNodes(t *testing.T) {
 	w.nodes, w.rate = 4+w.rand.IntN(2), 100_000<<w.rand.IntN(4)
+	w.rails = slices.Repeat([][]int{{0, 1}}, w.nodes)
 	kinds := map[string]*actor.Props{"worker": w.store.Kind(actor.PropsFromProducer(func() actor.Actor { return &member{world: w} }))}
-	w.Cluster = actorstest.New(quiet{t}, w.nodes, actorstest.Links(time.Duration(1+w.rand.IntN(3000))*time.Microsecond, 0),
-		actorstest.Configure(func(_ int, c *actors.Config) { c.Kinds, c.OutageLimit = kinds, outageLimit }))
-	cfg := group.Config{Kind: "worker"}
+	w.Cluster = actorstest.New(logged{t, w.log}, w.nodes, actorstest.Rails(4),
+		actorstest.Links(time.Duration(1+w.rand.IntN(3000))*time.Microsecond, 0),
+		actorstest.Configure(func(i int, c *actors.Config) {
+			c.Kinds, c.OutageLimit, c.Rails = kinds, outageLimit, []rail.Binding{c.Rails[w.rails[i][0]], c.Rails[w.rails[i][1]]}
+		}))
 	for i := range w.nodes {
 		w.Limit(i, w.rate, w.rate)
-		cfg.Addresses = append(cfg.Addresses, w.Address(i, 0))
 	}
-	cfg.Addresses[0] = w.Address(w.rand.IntN(w.nodes), 0) // on the owner's node, or beside another member
+}
+
+// listed returns the address by which the group knows a node.
+func (w *world) listed(node int) string { return w.Address(node, w.rails[node][1]) }
+
+func (w *world) others() (addresses []string) {
+	for node := 1; node < w.nodes; node++ {
+		addresses = append(addresses, w.listed(node))
+	}
+	return addresses
+}
+
+func (w *world) startGroup() {
+	cfg := group.Config{Kind: "worker"}
+	if w.rand.IntN(3) == 0 {
+		w.finder = &finder{addresses: w.others(), changed: make(chan struct{}, 1)}
+		cfg.Addresses, cfg.Finder = []string{w.listed(0)}, w.finder
+	} else { // rank 0 is on the owner's node, or beside another member
+		cfg.Addresses = append([]string{w.listed(w.rand.IntN(w.nodes))}, w.others()...)
+	}
+	w.log.printf("starting at %v, with a finder: %t; NICs of %d bytes per second", cfg.Addresses, w.finder != nil, w.rate)
 	started, states := make(chan error), make(map[int]group.State)
 	w.owner = w.Node(0).System.Root.Spawn(actor.PropsFromFunc(func(c actor.Context) {
 		switch m := c.Message().(type) {
@@ -116,9 +153,7 @@ func (w *world) start(t *testing.T) {
 				started <- err
 			}
 		case group.Event:
-			trace("rank %d at %s: %s, version %d: %v", m.Rank, m.Address, m.State, m.Version, m.Err)
-			w.check(m.State != group.Live || states[m.Rank] != group.Live, "rank %d went live twice, and the owner saw no failure", m.Rank)
-			w.check(m.Err != nil || m.State != group.Restarting && m.State != group.Failed, "rank %d failed without a reason", m.Rank)
+			w.checkEvent(m, states[m.Rank])
 			states[m.Rank] = m.State
 		case string:
 			panic(m)
@@ -127,8 +162,21 @@ func (w *world) start(t *testing.T) {
 	err := <-started
 	w.check(err == nil, "starting: %v", err)
 	if w.rand.IntN(4) > 0 {
-		err = w.g.Wait(t.Context(), w.nodes)
+		ctx, cancel := context.WithTimeout(context.Background(), soon)
+		defer cancel()
+		err = w.g.Wait(ctx, w.nodes)
 		w.check(err == nil, "waiting for the members: %v", err)
+	}
+}
+
+func (w *world) checkEvent(e group.Event, before group.State) {
+	w.log.printf("rank %d at %s: %s, version %d: %v", e.Rank, e.Address, e.State, e.Version, e.Err)
+	w.check(e.State != group.Live || before != group.Live, "rank %d went live twice, and the owner saw no failure", e.Rank)
+	w.check(e.Err != nil || e.State != group.Restarting && e.State != group.Failed, "rank %d failed without a reason", e.Rank)
+	w.check(e.State != group.Live || !w.members.isStarting(e.PID), "rank %d is live before it has handled Started", e.Rank)
+	if e.State == group.Failed {
+		coverage.add("member: failed")
+		w.failed.Store(true)
 	}
 }
 
@@ -142,6 +190,11 @@ func (w *world) call() {
 		time.AfterFunc(limit, cancel)
 	}
 	kind, size, quorum := w.rand.IntN(8), sizes[w.rand.IntN(len(sizes))], max(w.rand.IntN(2*w.nodes)-w.nodes, 0)
+	bad := kind > 2 && w.rand.IntN(16) == 0
+	if bad {
+		coverage.add("fault: bad version")
+		w.badVersion = true
+	}
 	w.calls.Go(func() {
 		defer cancel()
 		began := time.Now()
@@ -151,7 +204,7 @@ func (w *world) call() {
 		case 1, 2:
 			w.askMany(ctx, id, quorum) //nolint:errcheck // any member may fail
 		default:
-			w.broadcast(ctx, id, size, quorum) //nolint:errcheck // any member may fail
+			w.broadcast(ctx, w.g, content{id, size, bad}, quorum) //nolint:errcheck // any member may fail
 		}
 		w.check(time.Since(began) <= limit, "call %d took %v, and its context %v", id, time.Since(began), limit)
 	})
@@ -160,37 +213,55 @@ func (w *world) call() {
 func (w *world) fault() {
 	node, other := 1+w.rand.IntN(w.nodes-1), 1+w.rand.IntN(w.nodes-1)
 	toMember := func(message string) {
-		if m := w.g.Members()[node]; m.PID != nil {
-			w.Node(0).System.Root.Send(m.PID, []byte(message))
+		if members := w.g.Members(); node < len(members) && members[node].PID != nil {
+			w.Node(0).System.Root.Send(members[node].PID, []byte(message))
 		}
 	}
 	faults := []struct {
 		name string
 		run  func()
 	}{
-		{"cut", func() { node = w.rand.IntN(w.nodes); w.Cut(node, w.rand.IntN(2)) }},
+		{"cut", func() { node = w.rand.IntN(w.nodes); w.Cut(node, w.rails[node][w.rand.IntN(2)]) }},
 		{"partition", func() { node = w.rand.IntN(w.nodes); w.Partition(node) }},
 		{"separation", func() { w.Separate(node, 1+node%(w.nodes-1)); w.Separate(node, other) }},
 		{"isolation", func() { isolate(w.Cluster, node, w.nodes-1, 0) }},
 		{"kill", func() { w.members.forget(w.Node(node).Node); w.Kill(node); w.dead[node] = true }},
-		{"restart", func() { w.members.forget(w.Node(node).Node); w.Restart(node); w.dead[node] = false }},
+		{"restart", func() { w.restart(node) }},
+		{"restart under another name", func() { w.rails[node] = []int{2 - w.rails[node][0], 1}; w.restart(node) }},
 		{"slow node", func() { w.Limit(node, w.rate/(1+9*w.rand.IntN(2)), w.rate/(1+9*w.rand.IntN(2))) }},
 		{"panic", func() { toMember("panic") }},
 		{"exit", func() { toMember("exit") }},
 		{"stuck member", func() { toMember("sleep") }},
+		{"slow start", func() { w.slowStart.Store(true); toMember("exit") }},
+		{"dependency away", func() { w.dependencyAway.Store(true); toMember("panic") }},
+		{"kept versions", func() { w.keeping.Store(true) }},
+		{"full store", func() { w.fillStore(node) }},
 		{"replacement", func() { w.replace(node) }},
+		{"heal", w.Heal},
 		{"heal", w.Heal},
 		{"heal", w.Heal},
 	}
 	f := faults[w.rand.IntN(len(faults))]
 	coverage.add("fault: " + f.name)
 	f.run()
-	trace("%s, node %d", f.name, node)
+	w.log.printf("%s, node %d", f.name, node)
+}
+
+func (w *world) restart(node int) {
+	w.members.forget(w.Node(node).Node)
+	w.Restart(node)
+	w.dead[node] = false
 }
 
 func (w *world) replace(node int) {
-	for range w.g.Remove(w.Address(node, 0)) {
-		_, err := w.g.Add(w.Address(node, 0))
+	if w.finder != nil {
+		w.finder.set(slices.Delete(w.others(), node-1, node))
+		time.Sleep(100 * time.Millisecond)
+		w.finder.set(w.others())
+		return
+	}
+	for range w.g.Remove(w.listed(node)) {
+		_, err := w.g.Add(w.listed(node))
 		w.check(err == nil, "adding a member: %v", err)
 	}
 }
@@ -225,7 +296,7 @@ func (w *world) askMany(ctx context.Context, id uint32, quorum int) (results []g
 	} else {
 		results, err = group.AskQuorum[[]byte](ctx, w.g, quorum, request(id))
 	}
-	w.check(len(results) == w.nodes, "call %d has %d results for %d ranks", id, len(results), w.nodes)
+	w.check(len(results) == w.nodes || w.finder != nil && len(results) < w.nodes, "call %d has %d results for %d ranks", id, len(results), w.nodes)
 	succeeded := 0
 	for rank, result := range results {
 		if w.outcome("AskAll", id, rank, result.Err); result.Err == nil {
@@ -238,30 +309,34 @@ func (w *world) askMany(ctx context.Context, id uint32, quorum int) (results []g
 }
 
 // broadcast overwrites its memory and its message as soon as the call returns.
-func (w *world) broadcast(ctx context.Context, id uint32, size, quorum int) (err error) {
-	message, memory := binary.BigEndian.AppendUint32(request(id), uint32(size)), append(content(id, size), 0)
+func (w *world) broadcast(ctx context.Context, g *group.Group, c content, quorum int) (err error) {
+	id, size, message, memory := c.id, c.size, c.message(), append(c.data(), 0)
 	region, err := w.Node(0).Register(memory, rma.RemoteRead)
 	if err != nil {
 		return err // the node has shut down
 	}
 	first, _ := w.Node(0).Ref(region).Slice(0, size/3)
 	second, _ := w.Node(0).Ref(region).Slice(size/3, size-size/3)
-	before := w.g.Members()
+	before := g.Members()
+	w.log.printf("broadcast %+v with a quorum of %d begins", c, quorum)
 	if quorum == 0 {
-		err = w.g.Broadcast(ctx, message, first, second)
+		err = g.Broadcast(ctx, message, first, second)
 	} else {
-		err = w.g.BroadcastQuorum(ctx, quorum, message, first, second)
+		err = g.BroadcastQuorum(ctx, quorum, message, first, second)
 	}
-	trace("broadcast %d of %d bytes: %v", id, size, err)
+	w.log.printf("broadcast %d ends: %v", id, err)
 	clear(message)
 	clear(memory)
 	var failed group.Errors
+	if err == nil || errors.As(err, &failed) || errors.Is(err, group.ErrTooFew) {
+		w.published.Add(1)
+	}
 	switch {
 	case quorum > 0 && err == nil:
 		w.check(w.members.runs(id, anyRank) >= quorum, "broadcast %d has not reached its quorum of %d", id, quorum)
-	case err == nil || errors.As(err, &failed):
-		for rank, m := range w.g.Members() {
-			if m.State != group.Removed && m.PID != nil && m.PID.Equal(before[rank].PID) || failed[rank] != nil { // it was not vacant
+	case err == nil || failed != nil:
+		for rank, m := range g.Members() {
+			if rank < len(before) && m.PID != nil && m.PID.Equal(before[rank].PID) || failed[rank] != nil { // it was not vacant
 				w.outcome("broadcast", id, rank, failed[rank])
 			}
 		}
@@ -272,52 +347,10 @@ func (w *world) broadcast(ctx context.Context, id uint32, size, quorum int) (err
 	return errors.Join(err, region.Revoke())
 }
 
-// converge heals the network, and checks that the group recovers. Dead nodes return only after the others have been checked.
-func (w *world) converge() {
-	w.calls.Wait()
-	trace("healing, with NICs of %d bytes per second", w.rate)
-	w.Heal()
-	for i := range w.nodes {
-		w.Limit(i, w.rate, w.rate)
-	}
-	if time.Sleep(outageLimit); w.rand.IntN(3) == 0 {
-		isolate(w.Cluster, 1+w.rand.IntN(w.nodes-1), w.nodes-1, 0)
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), 2*settling)
-	defer cancel()
-	live := 0
-	for _, m := range w.g.Members() {
-		if !w.dead[int(nodeNumberOf(m.Address))] {
-			live++
-		}
-	}
-	time.Sleep(outageLimit)
-	err := w.g.Wait(ctx, live)
-	w.check(err == nil, "the members on running nodes have not returned: %v", err)
-	w.lastID++
-	if err := w.broadcast(ctx, w.lastID, 300_001, live); live > 0 {
-		w.check(err == nil, "a broadcast to the members on running nodes failed: %v", err)
-	}
-	for i := range w.nodes {
-		if w.dead[i] {
-			w.Restart(i)
-			w.dead[i] = false
-		}
-	}
-	err = w.g.Wait(ctx, w.nodes)
-	w.check(err == nil, "the members on restarted nodes have not returned: %v", err)
-	results, err := w.askMany(ctx, w.lastID+1, 0)
-	w.check(err == nil, "a call to the recovered group failed: %v", err)
-	for rank, result := range results {
-		w.check(err != nil || bytes.Equal(result.Reply[1:], request(w.lastID)), "rank %d lacks the current version", rank)
-	}
-	w.lastID++
-	coverage.add("recovered")
-}
-
 // end ends the group in one of five ways, and checks that nothing is left.
 func (w *world) end() {
 	way := []string{"Stop", "owner stops", "owner panics", "owner's node stops", "owner's node is killed"}[w.rand.IntN(5)]
+	w.log.printf("end: %s", way)
 	switch coverage.add("end: " + way); way {
 	case "Stop":
 		go w.g.Stop(context.Background()) //nolint:errcheck // Done is checked below
@@ -335,10 +368,11 @@ func (w *world) end() {
 	}
 	select {
 	case <-w.g.Done():
-	case <-time.After(settling):
+	case <-time.After(ending):
 		w.fail("the group has not ended after: " + way)
 	}
 	w.calls.Wait()
+	w.removeCauses()
 	time.Sleep(outageLimit + 6*time.Second)
 	synctest.Wait()
 	w.members.checkEnd(w)

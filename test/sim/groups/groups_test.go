@@ -8,7 +8,7 @@ import (
 
 func TestSeeds(t *testing.T) {
 	for seed := range uint64(10) {
-		runSeed(t, seed+1, func(problem string) { t.Errorf("seed %d: %s", seed+1, problem) })
+		runSeed(t, seed+1, func(problem, trace string) { t.Errorf("seed %d: %s\n%s", seed+1, problem, trace) })
 	}
 }
 
@@ -18,7 +18,13 @@ func TestSpeed(t *testing.T) {
 	one := l.oneGet(t)
 	for _, c := range speedChecks {
 		if c.name == "8" || c.name == "8-slow" || c.name == "8-killed" {
-			assert.Less(t, float64(l.broadcast(t, c, one))/float64(one), c.floor, c.name)
+			assert.Less(t, float64(l.broadcast(t, c, one, 1, 0)[0])/float64(one), c.floor, c.name)
+		}
+	}
+	for _, s := range seriesChecks(labRoundTrip) {
+		if s.links.size <= 1<<20 && s.links.rate == gigabit {
+			ratios, _, ok := s.run(t)
+			assert.True(t, ok, "%s: %.2f", s.name, ratios)
 		}
 	}
 }

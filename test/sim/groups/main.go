@@ -3,7 +3,8 @@
 //	go run ./test/sim/groups --seeds 2000      random calls and broadcasts under cuts, kills, restarts, partitions and cancels
 //	go run ./test/sim/groups --speed .         the broadcasts whose names match, against one get; 100 members take 7 GB
 //
-// A seed fixes the faults and the calls, but not the order in which goroutines run. It exits with 1 if a check fails.
+// A seed fixes the faults and the calls, but not the order in which goroutines run. If a check fails, it therefore prints the
+// whole trace of that run, and exits with 1.
 package main
 
 import (
@@ -12,17 +13,10 @@ import (
 	"log"
 	"os"
 	"regexp"
+	"sync"
 	"testing"
 	"time"
 )
-
-var tracing = flag.Bool("trace", false, "print each fault, event and broadcast")
-
-func trace(format string, args ...any) {
-	if *tracing {
-		fmt.Printf("%s %.200s\n", time.Now().Format("04:05.000"), fmt.Sprintf(format, args...))
-	}
-}
 
 func main() {
 	from := flag.Uint64("from", 1, "the first seed")
@@ -38,8 +32,8 @@ func main() {
 	}
 	run := func(t *testing.T) {
 		for seed := *from; seed < *from+*seeds; seed++ {
-			runSeed(t, seed, func(problem string) {
-				fmt.Printf("seed %d: %s\n", seed, problem)
+			runSeed(t, seed, func(problem, trace string) {
+				fmt.Printf("%sseed %d: %s\n", trace, seed, problem)
 				os.Exit(1)
 			})
 		}
@@ -47,16 +41,23 @@ func main() {
 	}
 	if *speed != "" {
 		run = func(t *testing.T) {
+			report := func(name string, ok bool, text string) {
+				if fmt.Printf("%-4s %-36s %s\n", map[bool]string{true: "ok", false: "MISS"}[ok], name, text); !ok {
+					t.Fail()
+				}
+			}
 			l := links{*size, labRate, *roundTrip}
-			one := l.oneGet(t)
+			oneGet := sync.OnceValue(func() time.Duration { return l.oneGet(t) })
 			for _, c := range speedChecks {
 				if pattern.MatchString(c.name) {
-					ratio, word := float64(l.broadcast(t, c, one))/float64(one), "ok"
-					if ratio > c.floor {
-						word = "MISS"
-						t.Fail()
-					}
-					fmt.Printf("%-4s %-28s %.2f times %v (floor %.1f)\n", word, c.name, ratio, one, c.floor)
+					ratio := float64(l.broadcast(t, c, oneGet(), 1, 0)[0]) / float64(oneGet())
+					report(c.name, ratio <= c.floor, fmt.Sprintf("%.2f times %v (floor %.1f)", ratio, oneGet(), c.floor))
+				}
+			}
+			for _, s := range seriesChecks(*roundTrip) {
+				if pattern.MatchString(s.name) {
+					ratios, one, ok := s.run(t)
+					report(s.name, ok, fmt.Sprintf("%.2f times %v (floors %v)", ratios, one, s.floors))
 				}
 			}
 		}

@@ -4,10 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
-	"io"
-	"os"
 	"sync"
-	"testing"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -16,16 +13,6 @@ import (
 	"railyard/group"
 )
 
-// quiet discards the nodes' warnings, unless they are traced.
-type quiet struct{ testing.TB }
-
-func (quiet) Output() io.Writer {
-	if *tracing {
-		return os.Stdout
-	}
-	return io.Discard
-}
-
 func nodeNumber(n *actors.Node) byte { return nodeNumberOf(n.Address()) }
 
 func nodeNumberOf(address string) (number byte) {
@@ -33,16 +20,37 @@ func nodeNumberOf(address string) (number byte) {
 	return number
 }
 
-// content returns the data of a broadcast. No byte is zero, and the period is no multiple of a piece.
-func content(id uint32, size int) []byte {
-	period := make([]byte, 251)
-	for i := range period {
-		period[i] = byte((i+int(id))%251) + 1
-	}
-	return bytes.Repeat(period, size/len(period)+1)[:size]
+// content describes a broadcast. A bad one makes the members panic.
+type content struct {
+	id   uint32
+	size int
+	bad  bool
 }
 
-// member checks each version, also when the next one comes and when it stops. It answers a call with its rank and its version's id.
+func (c content) message() []byte {
+	message := binary.BigEndian.AppendUint32(request(c.id), uint32(c.size))
+	if c.bad {
+		return append(message, 1)
+	}
+	return message
+}
+
+func contentOf(v *group.Version) content {
+	message := v.Message.([]byte)
+	return content{binary.BigEndian.Uint32(message), int(binary.BigEndian.Uint32(message[4:])), len(message) > 8}
+}
+
+// data has no zero byte, and a period that is no multiple of a piece.
+func (c content) data() []byte {
+	period := make([]byte, 251)
+	for i := range period {
+		period[i] = byte((i+int(c.id))%251) + 1
+	}
+	return bytes.Repeat(period, c.size/len(period)+1)[:c.size]
+}
+
+// member checks each version, also when the next one comes and when it stops. It answers a call with its rank, and its version's number and
+// size.
 type member struct {
 	*world
 	rank    int
@@ -51,16 +59,25 @@ type member struct {
 
 func (m *member) verify() {
 	if v := m.version; v != nil {
-		id, size := binary.BigEndian.Uint32(v.Message.([]byte)), int(binary.BigEndian.Uint32(v.Message.([]byte)[4:]))
-		want := content(id, size)
-		m.check(id > 0 && len(v.Data) == 2 && bytes.Equal(v.Data[0], want[:size/3]) && bytes.Equal(v.Data[1], want[size/3:]),
-			"rank %d has a copy that differs from broadcast %d", m.rank, id)
+		c := contentOf(v)
+		want := c.data()
+		m.check(c.id > 0 && len(v.Data) == 2 && bytes.Equal(v.Data[0], want[:c.size/3]) && bytes.Equal(v.Data[1], want[c.size/3:]),
+			"rank %d has a copy that differs from broadcast %d", m.rank, c.id)
 	}
 }
 
 // Receive implements actor.Actor.
 func (m *member) Receive(c actor.Context) {
 	switch message := c.Message().(type) {
+	case *actor.Started:
+		if m.slowStart.Load() {
+			m.members.setStarting(c.Self(), actors.NodeOf(c))
+			time.Sleep(2 * time.Second)
+			m.members.setStarting(c.Self(), nil)
+		}
+		if m.dependencyAway.Load() {
+			panic("a dependency is away")
+		}
 	case group.Joined:
 		m.rank = message.Rank
 		m.members.enter(m, actors.NodeOf(c))
@@ -70,9 +87,13 @@ func (m *member) Receive(c actor.Context) {
 	case *group.Version:
 		m.check(m.version == nil || m.version.Number < message.Number, "rank %d got version %d out of order", m.rank, message.Number)
 		m.verify()
+		if contentOf(message).bad {
+			panic("a bad version")
+		}
 		m.version = message
 		m.verify()
-		m.members.ran(binary.BigEndian.Uint32(message.Message.([]byte)), m.rank)
+		m.keep(message)
+		m.members.ran(contentOf(message).id, m.rank)
 	case []byte:
 		m.serve(c, message)
 	}
@@ -89,11 +110,11 @@ func (m *member) serve(c actor.Context, request []byte) {
 	default:
 		id := binary.BigEndian.Uint32(request)
 		m.check(m.members.ran(id, m.rank) == 1, "call %d has run twice at rank %d", id, m.rank)
-		reply := []byte{byte(m.rank)}
+		var number, size uint32
 		if m.version != nil {
-			reply = append(reply, m.version.Message.([]byte)[:4]...)
+			number, size = uint32(m.version.Number), uint32(contentOf(m.version).size)
 		}
-		c.Respond(reply)
+		c.Respond(binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32([]byte{byte(m.rank)}, number), size))
 	}
 }
 
@@ -109,6 +130,7 @@ type run struct {
 type ledger struct {
 	mu        sync.Mutex
 	running   map[*member]*actors.Node
+	starting  map[string]*actors.Node // by PID, while it handles Started
 	killed    map[*actors.Node]bool
 	counts    map[run]int
 	forbidden map[run]error
@@ -116,7 +138,33 @@ type ledger struct {
 }
 
 func newLedger() *ledger {
-	return &ledger{running: map[*member]*actors.Node{}, killed: map[*actors.Node]bool{}, counts: map[run]int{}, forbidden: map[run]error{}}
+	return &ledger{running: map[*member]*actors.Node{}, starting: map[string]*actors.Node{}, killed: map[*actors.Node]bool{},
+		counts: map[run]int{}, forbidden: map[run]error{}}
+}
+
+func (l *ledger) setStarting(pid *actor.PID, node *actors.Node) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.starting[pid.Address+pid.Id] = node
+}
+
+func (l *ledger) isStarting(pid *actor.PID) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	node := l.starting[pid.Address+pid.Id]
+	return node != nil && !l.killed[node]
+}
+
+// live counts the members that are running on nodes that have not been killed.
+func (l *ledger) live() (n int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, node := range l.running {
+		if node != nil && !l.killed[node] {
+			n++
+		}
+	}
+	return n
 }
 
 // enter records that a member runs on a node, or with nil that it has stopped.

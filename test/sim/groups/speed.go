@@ -3,8 +3,8 @@ package main
 import (
 	"context"
 	"slices"
-	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -42,6 +42,7 @@ type speedCheck struct {
 }
 
 func slow(c *actorstest.Cluster, victim, _, rate int)         { c.Limit(victim, rate/10, rate/10) }
+func crawl(c *actorstest.Cluster, victim, _, rate int)        { c.Limit(victim, rate/100, rate/100) }
 func slowSender(c *actorstest.Cluster, victim, _, rate int)   { c.Limit(victim, rate/10, rate) }
 func slowReceiver(c *actorstest.Cluster, victim, _, rate int) { c.Limit(victim, rate, rate/10) }
 func oneRail(c *actorstest.Cluster, victim, _, _ int)         { c.Cut(victim, 1) }
@@ -109,13 +110,13 @@ func (l links) oneGet(t *testing.T) (took time.Duration) {
 	return took
 }
 
-func (l links) broadcast(t *testing.T, check speedCheck, one time.Duration) (took time.Duration) {
+// broadcast returns the time of each of several versions. The next begins when the pause has passed after the last.
+func (l links) broadcast(t *testing.T, check speedCheck, one time.Duration, versions int, pause time.Duration) (took []time.Duration) {
 	bubble.Test(t, func(t *testing.T) {
-		var healthy sync.WaitGroup
-		healthy.Add(check.members - len(check.victims))
-		worker := group.NewStore(actors.PoolConfig{Limit: l.size}).Kind(actor.PropsFromFunc(func(c actor.Context) {
+		healthy := make(chan uint64, versions*check.members)
+		worker := group.NewStore(actors.PoolConfig{Limit: 2 * (l.size + 4096)}).Kind(actor.PropsFromFunc(func(c actor.Context) {
 			if v, ok := c.Message().(*group.Version); ok && !slices.Contains(v.Message.([]byte), nodeNumber(actors.NodeOf(c))) {
-				healthy.Done()
+				healthy <- v.Number
 			}
 		}))
 		c, ref := l.cluster(t, check.members+1, map[string]*actor.Props{"worker": worker})
@@ -130,18 +131,28 @@ func (l links) broadcast(t *testing.T, check speedCheck, one time.Duration) (too
 		require.NoError(t, err)
 		require.NoError(t, g.Wait(t.Context(), check.members))
 		time.Sleep(time.Second)
-
-		ctx, cancel := context.WithTimeout(t.Context(), 20*one+5*time.Second)
-		defer cancel()
-		began := time.Now()
-		go g.Broadcast(ctx, victims, ref) //nolint:errcheck // the members tell when they have it
-		go func() { healthy.Wait(); cancel() }()
-		time.Sleep(time.Duration(check.after * float64(one)))
-		for _, victim := range check.victims {
-			check.fault(c, victim, check.members, l.rate)
+		time.AfterFunc(time.Duration(check.after*float64(one)), func() {
+			for _, victim := range check.victims {
+				check.fault(c, victim, check.members, l.rate)
+			}
+		})
+		synctest.Wait()
+		for version := range uint64(versions) {
+			ctx, cancel := context.WithTimeout(t.Context(), 20*one+10*time.Second)
+			began := time.Now()
+			go g.Broadcast(ctx, victims, ref) //nolint:errcheck // the members report when they have it
+			for missing := check.members - len(check.victims); missing > 0 && ctx.Err() == nil; {
+				select {
+				case number := <-healthy:
+					missing -= int(number / (version + 1))
+				case <-ctx.Done():
+				}
+			}
+			took = append(took, time.Since(began))
+			time.Sleep(l.roundTrip) // for the last answer
+			cancel()
+			time.Sleep(pause)
 		}
-		<-ctx.Done()
-		took = time.Since(began)
 		c.Heal()
 	})
 	return took
