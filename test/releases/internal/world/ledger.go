@@ -26,7 +26,7 @@ type Outcome struct {
 	// Lost counts the messages that were refused, failed or never processed. Cause is the error of the first.
 	Lost  int
 	Cause string `json:",omitempty"`
-	// Stranded counts those among them that never reached the target's node, although their send had returned without a failure.
+	// Stranded counts those among them that never reached the target, although their send had returned without a failure.
 	Stranded int `json:",omitempty"`
 	// Shutdown is how long that of the sender's node took, if it had one.
 	Shutdown time.Duration `json:",omitempty"`
@@ -49,6 +49,7 @@ type record struct {
 	failed               time.Duration
 	cause                error
 	accepted             bool // its send has returned, and it had not failed by then
+	received             bool // an actor has got it; arrived does not show that, because a dead letter is decoded too
 }
 
 // lastMeasured is the latest time that counts in a round. When targets speed up after it depends on how long shutdowns take.
@@ -142,6 +143,13 @@ func (l *ledger) finish(r *record, err error) {
 	}
 }
 
+func (l *ledger) reachActor(r *record) {
+	l.arrive(r)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	r.received = true
+}
+
 func (l *ledger) returned(r *record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -171,7 +179,7 @@ func (l *ledger) outcomes() []Outcome {
 			if r.done != 0 || errors.Is(r.cause, errHorizon) || dies && (r.cause == nil || r.failed > until) || l.crossedAnnouncement(r) {
 				continue
 			}
-			if r.accepted && r.arrived == 0 && !f.Op.Replied() && !f.Op.Puts() {
+			if r.accepted && !r.received && !f.Op.Replied() && !f.Op.Puts() && f.Op != program.Stream {
 				o.Stranded++
 			}
 			if o.Lost++; o.Cause == "" && r.cause != nil {

@@ -45,7 +45,7 @@ func (w *world) receive(c actor.Context, t *program.Target) {
 	if r == nil {
 		return
 	}
-	w.arrive(r)
+	w.reachActor(r)
 	f := &w.Flows[r.flow]
 	w.work(t, f.Size)
 	next := actor.NewPID(address(w.Targets[t.Next].Node, 0), name(t.Next, 0))
