@@ -146,3 +146,21 @@ func TestTheDrainIgnoresForwardedCallsThatHaveEnded(t *testing.T) {
 		require.Less(t, shutdownTime(t.Context(), t, backend), 20*linkDelay)
 	})
 }
+
+// Protoactor's cluster takes a request elsewhere after a dead letter, but not after its timeout.
+func TestRemovingALeavingMemberEndsTheWaitForItsNextProcess(t *testing.T) {
+	for _, drain := range []time.Duration{time.Second, 4 * time.Second} { // it is gone before the removal, or not
+		onCluster(t, 2, longOutage, func(t *testing.T, c *actorstest.Cluster) {
+			root, member := c.Node(0).System.Root, c.Node(1)
+			echo, remove := serving(member, respond), removal(c)
+			root.RequestFuture(serving(member, after(drain)), []byte{1}, time.Minute)
+			time.AfterFunc(100*time.Millisecond, func() { _ = member.Shutdown(context.Background()) })
+			time.Sleep(500 * time.Millisecond)
+			began := time.Now()
+			time.AfterFunc(2*time.Second, remove)
+			require.ErrorIs(t, root.RequestFuture(echo, []byte{1}, time.Minute).Wait(), actor.ErrDeadLetter)
+			require.Equal(t, 2*time.Second, time.Since(began))
+			<-member.Done()
+		})
+	}
+}

@@ -35,7 +35,9 @@ func (m *Manager) dismiss(address string, wait time.Duration) {
 	switch r := l.Find(address); {
 	case r == nil:
 	case r.Outbox() != nil:
-		e = endpointOf(r.Outbox())
+		if e = endpointOf(r.Outbox()); e != nil && e.outbox.PeerLeaving() { // the backlog waits for a next process, which is no member
+			unsent = l.GiveUp(r, math.MaxUint64)
+		}
 	case e == nil:
 		unsent = l.GiveUp(r, math.MaxUint64)
 	}
