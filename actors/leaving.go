@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"railyard/actors/internal/request"
+	"railyard/endpoint"
 	"railyard/internal/hostapi"
 	"railyard/internal/outbound"
 )
@@ -29,17 +31,61 @@ func (p *process) sendAcrossRestart(ctx context.Context, o *outgoing) error {
 		if err == nil || !errors.Is(err, outbound.ErrPeerLeaving) || ctx.Value(failFastKey{}) != nil || n.ending.begun.Load() {
 			return err
 		}
-		if e := p.peer.route.Endpoint(); e != nil && hostapi.Of(e).Leaving() {
-			select {
-			case <-e.Done():
-			case <-ctx.Done():
-				return fmt.Errorf("%w: %w", err, ctx.Err())
+		if e := p.peer.route.Endpoint(); e != nil {
+			if err := awaitEnd(ctx, e); err != nil {
+				return err
 			}
 		}
 		if _, err := n.Connect(ctx, p.peer.address); err != nil {
 			return err
 		}
 	}
+}
+
+// blockagePoll is how often a request that waits for a leaving node checks whether that is waiting for this one.
+const blockagePoll = 100 * time.Millisecond
+
+// awaitEnd waits for the end of a session whose peer is leaving.
+func awaitEnd(ctx context.Context, e *endpoint.Endpoint) error {
+	for {
+		if leaving, blocked := hostapi.Of(e).Leaving(); blocked {
+			return outbound.ErrPeerLeaving
+		} else if !leaving {
+			return nil
+		}
+		select {
+		case <-e.Done():
+			return nil
+		case <-time.After(blockagePoll):
+		case <-ctx.Done():
+			return fmt.Errorf("%w: %w", outbound.ErrPeerLeaving, ctx.Err())
+		}
+	}
+}
+
+// blockages finds the peers that may hold up a drain: one that serves a request of this node may be calling back, and so be waiting for
+// the next process.
+type blockages struct {
+	checkedAt time.Time
+	open      map[*request.Request]bool // this node's requests at that time
+}
+
+// check tells the peers that have had one request for all of a period in which the drain has made no progress.
+func (b *blockages) check(n *Node, moved time.Time, period time.Duration) {
+	if time.Since(b.checkedAt) < period {
+		return
+	}
+	stalled, open := !moved.After(b.checkedAt), make(map[*request.Request]bool)
+	for _, e := range n.manager().Endpoints() {
+		blocked := false
+		for _, r := range n.requests.table.At(e) {
+			open[r], blocked = true, blocked || stalled && b.open[r]
+		}
+		if blocked {
+			hostapi.Of(e).AnnounceBlockage()
+		}
+	}
+	b.checkedAt, b.open = time.Now(), open
 }
 
 // settled follows a message to p. If p stands for another node's request, that is no longer open here.

@@ -164,3 +164,51 @@ func TestRemovingALeavingMemberEndsTheWaitForItsNextProcess(t *testing.T) {
 		})
 	}
 }
+
+func TestMessagesDoNotWaitWithARequestForTheNextProcess(t *testing.T) {
+	onServices(t, func(t *testing.T, c *actorstest.Cluster) {
+		root, server := c.Node(0).System.Root, c.Node(1)
+		sink, got := received[[]byte](server)
+		root.RequestFuture(server.PID("poll"), []byte{1}, 3*time.Second)
+		time.AfterFunc(500*time.Millisecond, func() { _ = server.Shutdown(context.Background()) })
+		time.Sleep(time.Second)
+		root.RequestFuture(server.PID(sink.Id), []byte{0}, time.Second)
+		for i := range byte(5) {
+			root.Send(server.PID(sink.Id), []byte{1 + i})
+		}
+		e, err := c.Node(0).Connect(t.Context(), server.Address())
+		require.NoError(t, err)
+		require.NoError(t, e.Flush(within(t, time.Second)))
+		for i := range byte(5) {
+			require.Equal(t, []byte{1 + i}, <-got)
+		}
+		<-server.Done()
+	})
+}
+
+func TestACallBackDoesNotHoldUpTheDrain(t *testing.T) {
+	for name, call := range waysToCall {
+		t.Run(name, func(t *testing.T) {
+			onServices(t, func(t *testing.T, c *actorstest.Cluster) {
+				client, server := c.Node(0), c.Node(1)
+				callBack := serving(client, func(ctx actor.Context, b []byte) {
+					assert.NotErrorIs(t, call(t, client, server.PID("echo")), rma.ErrOutcomeUnknown)
+					ctx.Respond(b)
+				})
+				to := serving(server, func(ctx actor.Context, b []byte) {
+					assert.NoError(t, call(t, server, callBack))
+					ctx.Respond(b)
+				})
+				var futures []*actor.Future
+				for range 10 {
+					futures = append(futures, client.System.Root.RequestFuture(to, []byte{1}, time.Minute))
+				}
+				time.Sleep(15 * linkDelay)
+				require.Less(t, shutdownTime(t.Context(), t, server), 3*time.Second)
+				for _, f := range futures {
+					require.NoError(t, f.Wait())
+				}
+			})
+		})
+	}
+}

@@ -207,7 +207,11 @@ func (w *workWait) run(ctx context.Context, limit, stall time.Duration) {
 // know of those that are in flight, or that an actor will answer later, unless they were forwarded.
 func (n *Node) finishRequests(ctx context.Context, inNode bool) {
 	queued, stall := n.inlets.Requests(), n.cfg.ShutdownWait
-	w := n.newWait(ctx, func() (work, actors int) {
+	var blocked blockages
+	var w *workWait
+	period := part(ctx, 8, min(callerStall, stall/4))
+	w = n.newWait(ctx, func() (work, actors int) {
+		blocked.check(n, w.moved, period)
 		work, actors = queued()
 		for _, e := range n.manager().Endpoints() {
 			if hostapi.Of(e).AnnounceLeaving() {

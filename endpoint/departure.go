@@ -35,9 +35,7 @@ func (m *Manager) dismiss(address string, wait time.Duration) {
 	switch r := l.Find(address); {
 	case r == nil:
 	case r.Outbox() != nil:
-		if e = endpointOf(r.Outbox()); e != nil && e.outbox.PeerLeaving() { // the backlog waits for a next process, which is no member
-			unsent = l.GiveUp(r, math.MaxUint64)
-		}
+		e = endpointOf(r.Outbox())
 	case e == nil:
 		unsent = l.GiveUp(r, math.MaxUint64)
 	}
@@ -47,6 +45,7 @@ func (m *Manager) dismiss(address string, wait time.Duration) {
 			m.leftLobby(a, fmt.Errorf("the cluster has removed the member %s: %w", address, rma.ErrNoRoute))
 		}
 		if e != nil {
+			e.giveUpDeferred() // its next process is no member
 			e.dismiss(wait)
 		}
 	})

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"railyard/internal/outbound"
 	"railyard/rma"
 )
 
@@ -26,13 +27,30 @@ func (h hostView) AnnounceLeaving() (outstanding bool) {
 	return outstanding
 }
 
+// AnnounceBlockage implements hostapi.Endpoint.
+func (h hostView) AnnounceBlockage() { h.e.locked(h.e.outbox.AnnounceBlockage) }
+
 // Leaving implements hostapi.Endpoint.
-func (h hostView) Leaving() bool { return h.e.outbox.PeerLeaving() }
+func (h hostView) Leaving() (leaving, blocked bool) {
+	return h.e.outbox.PeerLeaving(), h.e.outbox.PeerBlocked()
+}
+
+// giveUpDeferred fails the requests that wait for the peer's next process.
+func (e *Endpoint) giveUpDeferred() {
+	unsent := e.m.lobby.lock().GiveUpDeferred(e.outbox)
+	e.m.lobby.unlock()
+	for _, a := range unsent {
+		e.m.leftLobby(a, outbound.ErrPeerLeaving)
+	}
+}
 
 // receiveLeaving handles a message to outbound.LeavingTarget. It confirms an announcement once the host expects no more replies.
 func (e *Endpoint) receiveLeaving(payload []byte) {
 	host, announced := e.m.cfg.governor(), false
 	e.withOutbox(func(now time.Duration) { announced = e.outbox.HandleLeaving(now, payload) })
+	if e.outbox.PeerBlocked() {
+		e.m.track(e.giveUpDeferred)
+	}
 	if !announced || host == nil {
 		return
 	}

@@ -19,8 +19,10 @@ type Endpoint interface {
 	Silent() bool
 	// AnnounceLeaving asks the peer to send no more requests, and reports whether it may still wait for a reply. It may be repeated.
 	AnnounceLeaving() (outstanding bool)
-	// Leaving reports whether the peer has announced the end of the session.
-	Leaving() bool
+	// AnnounceBlockage tells the peer that its requests must not wait for this node's next process.
+	AnnounceBlockage()
+	// Leaving reports which of these two the peer has announced.
+	Leaving() (leaving, blocked bool)
 	// Send sends in this session without waiting; it fails once the endpoint has ended. If a Patient message was sent while the rails are
 	// behind, caughtUp is closed when they no longer are. The sender should wait for that, for at most outbound.MaxPause.
 	Send(*outbound.Message) (caughtUp <-chan struct{}, err error)

@@ -108,8 +108,12 @@ func TestAnIdleTargetsAnswerDoesNotHideAWaitCycle(t *testing.T) {
 
 func TestAnExpeditedMessagePassesAPauseThatHasAnAllowance(t *testing.T) {
 	for name, expedite := range map[string]func(*testOutbox){
-		"flush":    func(o *testOutbox) { o.Expedite(o.now) },
-		"shutdown": func(o *testOutbox) { o.Drain(o.now); require.True(t, o.Waiting(), "it may be stuck"); o.processed("a", 0) },
+		"flush": func(o *testOutbox) { o.Expedite(o.now) },
+		"shutdown": func(o *testOutbox) {
+			o.Drain(o.now)
+			require.True(t, o.Waiting(), "it may be stuck")
+			o.processed("a", 0)
+		},
 	} {
 		o := newBudgetedOutbox(t, NewBudget(0, 8*window), window)
 		o.notice(Notice{Kind: Pause, Actor: "a"})

@@ -17,6 +17,8 @@ const (
 
 	announcement = "\x01"
 	confirmation = "\x02"
+	// blockage says that the drain is waiting for the peer, whose actors may in turn be waiting for the next process. v0.4.0 ignores it.
+	blockage = "\x03"
 )
 
 // ErrPeerLeaving is the error of a request that was not sent, because its peer has announced the end of the session. The lobby holds such a
@@ -28,6 +30,7 @@ type leaving struct {
 	announced, confirmed bool        // this node's announcement
 	idleAt               uint64      // Session.Sent after it, or 0 if other work was open then
 	peer                 atomic.Bool // the peer has made its own
+	blocked              atomic.Bool // and has reported a blockage
 }
 
 // isRequest reports whether a call or future waits for the message's reply.
@@ -35,6 +38,16 @@ func (m *Message) isRequest() bool { return m.Receipt != nil && !m.System }
 
 // PeerLeaving reports whether the peer has announced the end of the session. It needs no lock.
 func (o *Outbox) PeerLeaving() bool { return o.leaving.peer.Load() }
+
+// PeerBlocked reports whether requests must not wait for the peer's next process, because its drain may need them to end. It needs no lock.
+func (o *Outbox) PeerBlocked() bool { return o.leaving.blocked.Load() }
+
+// AnnounceBlockage follows AnnounceLeaving if the drain has stalled while the peer has a request of this node.
+func (o *Outbox) AnnounceBlockage(now time.Duration) {
+	if o.leaving.announced && !o.stopped.Load() {
+		o.sendSystem(now, LeavingTarget, []byte(blockage))
+	}
+}
 
 // defers reports whether a message is a request for the peer's next process. One whose receipt names this session is not: it was forwarded,
 // and its caller has been told that it ends with the session. It needs no lock.
@@ -69,6 +82,9 @@ func (o *Outbox) OnlyAnnounced() bool {
 func (o *Outbox) HandleLeaving(now time.Duration, payload []byte) (announced bool) {
 	l := &o.leaving
 	l.confirmed = l.confirmed || l.announced && string(payload) == confirmation
+	if string(payload) == blockage {
+		l.blocked.Store(true)
+	}
 	if string(payload) != announcement || o.PeerLeaving() || o.stopped.Load() {
 		return false
 	}

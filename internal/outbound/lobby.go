@@ -84,7 +84,7 @@ func (l *Lobby) Send(now time.Duration, r *Route, m *Message) (Placement, error)
 	switch {
 	case o == nil:
 	case o.defers(m):
-		if m.Blocking {
+		if m.Blocking || o.PeerBlocked() {
 			return Placement{}, ErrPeerLeaving
 		}
 	case !l.holds(now, o, m.Target.S):
@@ -100,6 +100,7 @@ func (l *Lobby) Send(now time.Duration, r *Route, m *Message) (Placement, error)
 		l.invalidate()
 	}
 	r.backlog.add(a)
+	l.changed = l.changed || o != nil && o.PeerLeaving() && !o.defers(m) // it does not wait with the requests for the next process
 	p := Placement{Outbox: o, Held: a}
 	if !r.resolving {
 		r.resolving, r.failed, r.usedAt = true, 0, now
@@ -248,6 +249,19 @@ func (l *Lobby) GiveUpUnlinked() (taken []*Accepted) {
 		if r.Outbox() == nil {
 			taken = append(taken, l.GiveUp(r, math.MaxUint64)...)
 		}
+	}
+	return taken
+}
+
+// GiveUpDeferred removes the requests that wait for the next process of an outbox's peer. It returns them for the caller to report.
+func (l *Lobby) GiveUpDeferred(o *Outbox) (taken []*Accepted) {
+	for _, r := range l.Backlogged() {
+		if r.Outbox() == o {
+			taken = append(taken, l.take(r, func(a *Accepted) bool { return o.defers(&a.Message) })...)
+		}
+	}
+	for _, a := range taken {
+		l.cfg.Budget.release(a)
 	}
 	return taken
 }

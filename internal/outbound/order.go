@@ -94,10 +94,7 @@ func (l *Lobby) TakeReady(now time.Duration, o *Outbox) (ready Ready) {
 	for _, r := range linked {
 		if limits, some := r.backlog.limits(possible, blocking); some {
 			ready.Messages = append(ready.Messages, l.take(r, func(a *Accepted) bool {
-				if o.defers(&a.Message) && !l.closed { // two leaving nodes would wait for each other
-					limits[a.Target.S] = 0
-				}
-				return a.serial < limits[a.Target.S]
+				return a.serial < limits[a.Target.S] && (!o.defers(&a.Message) || l.closed) // two leaving nodes would wait for each other
 			})...)
 		}
 	}

@@ -172,7 +172,7 @@ func (o *Outbox) transmit(now time.Duration, m *Message, ticket session.Ticket) 
 
 // TakeTicket makes later flushes wait for a message that the lobby holds although its route leads to this outbox.
 func (o *Outbox) TakeTicket(a *Accepted) {
-	if !o.stopped.Load() && !o.PeerLeaving() { // otherwise the message is for the peer's next process
+	if !o.stopped.Load() && !o.defers(&a.Message) {
 		a.issuer, a.ticket = o, o.s.TakeTicket()
 	}
 }
