@@ -31,7 +31,7 @@ var (
 // verifyFile checks all of a database but the contents of its log entries, without Bolt. The error wraps ErrFormat or errDamaged.
 func verifyFile(file *os.File) error {
 	info, err := file.Stat()
-	if err != nil || info.Size() == 0 {
+	if err != nil {
 		return err
 	}
 	var version uint64
@@ -173,7 +173,9 @@ func (c *Council) replaceDamaged() bool {
 	}
 	_ = old.close() // its file is given up
 	var err error
-	if !old.setAside {
+	if old.setAside {
+		_ = os.Remove(filepath.Join(c.cfg.Dir, dbFile)) // what the previous attempt has left
+	} else {
 		err = c.setAside(*damage)
 		old.setAside = err == nil
 	}

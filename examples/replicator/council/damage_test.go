@@ -9,7 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"runtime/metrics"
+	"runtime"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -40,6 +40,9 @@ func contentOf(t *testing.T, s *storage) content {
 		var e raft.Log
 		require.NoError(t, s.GetLog(i, &e))
 		e.AppendedAt = time.Time{} // only metrics use it
+		if len(e.Data) == 0 {
+			e.Data = nil
+		}
 		c.Entries = append(c.Entries, e)
 	}
 	for _, key := range stableKeys {
@@ -67,9 +70,9 @@ func soundLog(t *testing.T, cfg Config, epochs uint64) ([]byte, content) {
 }
 
 func allocated() uint64 {
-	sample := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
-	metrics.Read(sample)
-	return sample[0].Value.Uint64()
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return stats.TotalAlloc
 }
 
 // zeroPage and flipBit damage a copy of a file.
@@ -122,7 +125,35 @@ func TestStartWithDamagedPage(t *testing.T) {
 				}
 			}
 		}
-		assert.GreaterOrEqual(t, found, 12, "the meta pages, the free list, and the root, branch and leaves")
+		assert.GreaterOrEqual(t, found, 9, "a meta page, the free list, and the root, branch and leaves")
+	})
+}
+
+func newerMeta(file []byte) int {
+	if native.Uint64(file[page+64:]) > native.Uint64(file[64:]) {
+		return 1
+	}
+	return 0
+}
+
+// The older meta page is not in use, so its loss costs nothing, and the next start repairs it. Each start commits, so the pages take turns.
+func TestOneMetaPageLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := alone(t)
+		file, want := soundLog(t, cfg, 2)
+		path := filepath.Join(cfg.Dir, dbFile)
+		for range 3 {
+			require.NoError(t, os.WriteFile(path, zeroPage(file, newerMeta(file)), 0o600))
+			require.Nil(t, inspect(t, path))
+			require.NoError(t, os.WriteFile(path, zeroPage(file, 1-newerMeta(file)), 0o600))
+			c, err := Start(cfg)
+			require.NoError(t, err)
+			require.NoError(t, c.Health().Damage)
+			assert.Equal(t, want, contentOf(t, c.seat.Load().store))
+			require.NoError(t, c.Close())
+			file, err = os.ReadFile(path)
+			require.NoError(t, err)
+		}
 	})
 }
 
@@ -146,7 +177,7 @@ func inspect(t *testing.T, path string) *content {
 }
 
 // A flipped bit is found, or changes nothing that Raft reads. The sweep has each bit at the start of a page, where the tables are, and a
-// sample of the others. RAILYARD_FULL=1 has them all.
+// sample of the others. RAILYARD_FULL=1 has all but the padding.
 func TestFlippedBits(t *testing.T) {
 	for _, epochs := range []uint64{0, 20} { // with the log inside the root page, and as a tree
 		synctest.Test(t, func(t *testing.T) {
@@ -158,8 +189,9 @@ func TestFlippedBits(t *testing.T) {
 			defer file.Close()
 			rnd, full, found := rand.New(rand.NewPCG(1, epochs)), os.Getenv("RAILYARD_FULL") != "", 0
 			for at, b := range sound {
+				padding := len(bytes.TrimLeft(sound[at:at-at%page+page], "\x00")) == 0
 				for bit := range 8 {
-					if !full && at%page >= 24 && (b == 0 || rnd.IntN(64) > 0) {
+					if at%page >= 24 && (padding || !full && rnd.IntN(64) > 0) {
 						continue
 					}
 					_, err := file.WriteAt([]byte{b ^ 1<<bit}, int64(at))
@@ -315,12 +347,7 @@ func TestOpensLogWithChecksums(t *testing.T) {
 // Damage that appears while a member runs costs its log too, whether it leads or not. It fetches the log again, and votes again.
 func TestDamageWhileRunning(t *testing.T) {
 	harms := map[string]func(file []byte) []byte{
-		"newer meta page": func(file []byte) []byte {
-			if native.Uint64(file[page+64:]) > native.Uint64(file[64:]) {
-				return zeroPage(file, 1)
-			}
-			return zeroPage(file, 0)
-		},
+		"newer meta page": func(file []byte) []byte { return zeroPage(file, newerMeta(file)) },
 		"all other pages": func(file []byte) []byte { return append(file[:2*page], make([]byte, len(file)-2*page)...) },
 		"term": func(file []byte) []byte {
 			return bytes.ReplaceAll(file, []byte(keyTerm+"\x00"), []byte(keyTerm+"\x01"))

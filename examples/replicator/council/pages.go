@@ -2,11 +2,13 @@ package council
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/fnv"
 	"io"
+	"os"
 	"slices"
 )
 
@@ -30,23 +32,57 @@ const (
 
 var native = binary.NativeEndian
 
-// meta is the content of page 0 or 1. Commits write them in turn.
-type meta struct{ pageSize, root, freelist, pages, transaction uint64 }
+// Commits write the meta pages 0 and 1 in turn. If one is garbled, Bolt uses the other, which silently undoes the latest vote or entry
+// unless that is the newer one. To tell which it is, both get this mark before each commit, behind their content; Bolt then clears it in
+// the page that it writes. Earlier releases neither read nor write it.
+const superseded = "replaced"
 
-// readMeta reads and verifies one of them. Bolt would fall back to the other one, and so silently undo the latest vote or log entry.
+var errGarbled = errors.New("garbled")
+
+// meta is the content of a meta page.
+type meta struct {
+	pageSize, root, freelist, pages, transaction uint64
+	superseded                                   bool
+}
+
 func readMeta(file io.ReaderAt, page, pageSize uint64) (meta, error) {
-	b := make([]byte, metaSize)
+	b := make([]byte, metaSize+len(superseded))
 	if _, err := file.ReadAt(b, int64(page*pageSize+pageHeader)); err != nil {
 		return meta{}, fmt.Errorf("page %d: %w", page, err)
 	}
-	m := meta{uint64(native.Uint32(b[8:])), native.Uint64(b[16:]), native.Uint64(b[32:]), native.Uint64(b[40:]), native.Uint64(b[48:])}
+	m := meta{uint64(native.Uint32(b[8:])), native.Uint64(b[16:]), native.Uint64(b[32:]), native.Uint64(b[40:]), native.Uint64(b[48:]),
+		native.Uint64(b[metaSize:]) != 0}
 	sum := fnv.New64a()
 	_, _ = sum.Write(b[:56])
 	if native.Uint32(b) != boltMagic || native.Uint32(b[4:]) != boltVersion || native.Uint64(b[56:]) != sum.Sum64() ||
-		m.transaction%2 != page || m.pageSize < pageHeader+metaSize {
-		return meta{}, fmt.Errorf("page %d is garbled", page)
+		m.transaction%2 != page || m.pageSize < uint64(pageHeader+len(b)) {
+		return meta{}, fmt.Errorf("page %d is %w", page, errGarbled)
 	}
 	return m, nil
+}
+
+// latestMeta returns the meta page of the latest commit.
+func latestMeta(file io.ReaderAt) (meta, error) {
+	first, err0 := readMeta(file, 0, 0)
+	second, err1 := readMeta(file, 1, cmp.Or(first.pageSize, uint64(os.Getpagesize())))
+	switch {
+	case err0 == nil && err1 == nil && second.transaction > first.transaction,
+		errors.Is(err0, errGarbled) && err1 == nil && !second.superseded:
+		return second, nil
+	case err0 == nil && (err1 == nil || errors.Is(err1, errGarbled) && !first.superseded):
+		return first, nil
+	}
+	return meta{}, cmp.Or(err0, err1)
+}
+
+// announceCommit marks both meta pages as superseded. The commit syncs that before it writes its own.
+func announceCommit(file io.WriterAt, pageSize uint64) error {
+	for page := range uint64(2) {
+		if _, err := file.WriteAt([]byte(superseded), int64(page*pageSize+pageHeader+metaSize)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // pageWalk visits each page of a database once.
@@ -60,16 +96,9 @@ type pageWalk struct {
 // walkPages verifies that each page of a database is either free or well formed and part of one tree, and calls visit for each key in the
 // buckets. With a nil key it announces a bucket. The slices are valid only during the call.
 func walkPages(file io.ReaderAt, size int64, visit func(bucket string, key, value []byte)) error {
-	m, err := readMeta(file, 0, 0)
+	m, err := latestMeta(file)
 	if err != nil {
 		return err
-	}
-	other, err := readMeta(file, 1, m.pageSize)
-	if err != nil {
-		return err
-	}
-	if other.transaction > m.transaction {
-		m = other
 	}
 	if m.pages > uint64(size)/m.pageSize {
 		return fmt.Errorf("it is truncated to %d of %d bytes", size, m.pages*m.pageSize)

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime/debug"
@@ -40,12 +41,13 @@ var ErrFormat = errors.New("council.db has a newer format than this release read
 // storage is raft's log and stable store. It verifies what it reads, keeps a reserve of disk space, and remembers why a write failed.
 type storage struct {
 	*raftboltdb.BoltStore
-	file    *os.File // the same, to be read without Bolt
-	ctx     context.Context
-	dir     string
-	watch   *diskwatch.Watch
-	running atomic.Bool // Raft has started
-	trouble atomic.Pointer[error]
+	file     *os.File // the same, for access without Bolt
+	pageSize uint64
+	ctx      context.Context
+	dir      string
+	watch    *diskwatch.Watch
+	running  atomic.Bool // Raft has started
+	trouble  atomic.Pointer[error]
 
 	abandon func() // ends ctx, and has the log replaced; called if damage shows while Raft runs
 	damage  atomic.Pointer[error]
@@ -57,14 +59,30 @@ type storage struct {
 // open opens or creates the database, unless it is damaged.
 func (s *storage) open() (err error) {
 	path := filepath.Join(s.dir, dbFile)
-	if s.file, err = os.OpenFile(path, os.O_RDONLY|os.O_CREATE, 0o600); err != nil {
-		return err
+	switch s.file, err = os.OpenFile(path, os.O_RDWR, 0); {
+	case errors.Is(err, fs.ErrNotExist):
+		s.pageSize = uint64(os.Getpagesize())
+		s.file, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+	case err == nil:
+		err = s.adopt()
 	}
+	if err == nil {
+		s.BoltStore, err = raftboltdb.NewBoltStore(path) // commits
+	}
+	return err
+}
+
+// adopt verifies an existing file, and prepares it for a commit.
+func (s *storage) adopt() error {
 	if err := verifyFile(s.file); err != nil {
 		return err
 	}
-	s.BoltStore, err = raftboltdb.NewBoltStore(path)
-	return err
+	m, err := latestMeta(s.file)
+	if err != nil {
+		return err
+	}
+	s.pageSize = m.pageSize
+	return announceCommit(s.file, s.pageSize)
 }
 
 // Close closes what has been opened. After a panic Bolt may still hold its locks, so nothing waits for it to close a damaged file.
@@ -212,17 +230,21 @@ func (s *storage) write(transaction func() error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	defer s.watch.End(s.watch.Begin())
-	first := s.guard(func() error {
+	commit := func() error {
 		if err := s.reverify(); err != nil {
 			return err
 		}
+		if err := announceCommit(s.file, s.pageSize); err != nil {
+			return err
+		}
 		return transaction()
-	})
+	}
+	first := s.guard(commit)
 	err := first
 	if s.reserved && isDiskFull(err) {
 		s.reserved = false
 		_ = os.Remove(filepath.Join(s.dir, reserveFile))
-		err = s.guard(transaction)
+		err = s.guard(commit)
 	}
 	if first != nil || s.reserved {
 		s.trouble.Store(&first)

@@ -52,7 +52,7 @@ func TestTruncatedLog(t *testing.T) {
 			} else {
 				assert.True(t, h.Abstains, size)
 			}
-			if size > 0 && size < used {
+			if size < used {
 				assert.ErrorIs(t, h.Damage, errDamaged, size)
 				assert.FileExists(t, filepath.Join(cfg.Dir, dbFile+".damaged"))
 			}
@@ -86,6 +86,8 @@ func TestNewerFormatIsRefused(t *testing.T) {
 
 func TestFullDiskSpendsTheReserve(t *testing.T) {
 	s := &storage{dir: t.TempDir()}
+	require.NoError(t, s.open())
+	defer s.Close()
 	s.reserve()
 	require.NoError(t, s.write(func() error {
 		if _, err := os.Stat(filepath.Join(s.dir, reserveFile)); err == nil {

@@ -39,7 +39,7 @@ func TestReadErrorInTheLogIsNoCrash(t *testing.T) {
 	db, err := raftboltdb.NewBoltStore(path)
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
-	unreadable, err := os.Open(filepath.Dir(path))
+	unreadable, err := os.OpenFile(path+".other", os.O_WRONLY|os.O_CREATE, 0o600)
 	require.NoError(t, err)
 	s := &storage{BoltStore: db, file: unreadable, ctx: ctx, watch: new(diskwatch.Watch)}
 	s.running.Store(true)
