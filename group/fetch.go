@@ -21,8 +21,8 @@ const (
 	// the data is, down to the largest get that takes one round trip.
 	usualPiece, minPiece = 68 << 10, 16 << 10
 	// A source goes on serving canceled gets, so each change of source loses the window of bytes in flight. That grows to usualWindow
-	// unless a get takes slowGet, and beyond while gets take at most thrice the fastest. A longer queue delays the nodes that follow, so it
-	// is allowed only up to queueTarget, and up to four of the offer's largest pieces.
+	// unless a get takes slowGet, and beyond while gets do not queue. A queue delays the nodes that follow, so it is
+	// allowed only up to queueTarget, and up to four of the offer's largest pieces.
 	minWindow, usualWindow, maxWindow = 64 << 10, 512 << 10, 32 << 20
 	slowGet, queueTarget              = 200 * time.Millisecond, 25 * time.Millisecond
 	// Several questions for progress are open, so that the link does not idle while an answer waits behind the data.
@@ -135,7 +135,7 @@ func (r *replica) pull(ctx context.Context, source hostID) error {
 			}
 			took, enough := time.Since(get.began), max(4*r.offer.MaxPiece, usualWindow)
 			fastest = min(fastest, took)
-			switch queued := took - 3*fastest; {
+			switch queued := took - max(9*fastest/4, 3*fastest-time.Millisecond); { // a piece takes two round trips, and a long path varies more
 			case (queued <= 0 || queued <= queueTarget && window < enough) && 2*(requested-have) >= window:
 				window = min(window+3*get.size, maxWindow)
 			case window < usualWindow && took < slowGet:
