@@ -236,7 +236,11 @@ func (l *Lobby) Release(address string, o *Outbox) {
 // GiveUp removes the messages that were in the route's backlog when a failed attempt began, for the caller to report. Later ones deserve an
 // attempt of their own.
 func (l *Lobby) GiveUp(r *Route, attempt uint64) []*Accepted {
-	taken := l.take(r, func(a *Accepted) bool { return a.serial <= attempt })
+	return l.giveUp(r, func(a *Accepted) bool { return a.serial <= attempt })
+}
+
+func (l *Lobby) giveUp(r *Route, match func(*Accepted) bool) []*Accepted {
+	taken := l.take(r, match)
 	for _, a := range taken {
 		l.cfg.Budget.release(a)
 	}
@@ -257,11 +261,8 @@ func (l *Lobby) GiveUpUnlinked() (taken []*Accepted) {
 func (l *Lobby) GiveUpDeferred(o *Outbox) (taken []*Accepted) {
 	for _, r := range l.Backlogged() {
 		if r.Outbox() == o {
-			taken = append(taken, l.take(r, func(a *Accepted) bool { return o.defers(&a.Message) })...)
+			taken = append(taken, l.giveUp(r, func(a *Accepted) bool { return o.defers(&a.Message) })...)
 		}
-	}
-	for _, a := range taken {
-		l.cfg.Budget.release(a)
 	}
 	return taken
 }

@@ -106,7 +106,8 @@ func (o *Outbox) Recall(now time.Duration, w *Waiter) {
 // has only been too brief for the window to grow. A caller always is, since it no longer wants its request to run.
 func (o *Outbox) mayParkExpired(now time.Duration, w *Waiter) bool {
 	m := &w.message
-	return !m.Blocking || m.Receipt == nil && (o.s.Silent() || !o.pauses(&m.Target, m.Cost(), false) && now-o.queueOf(w).progressAt < growsWithin)
+	growing := !o.pauses(&m.Target, m.Cost(), false) && now-o.queueOf(w).progressAt < growsWithin
+	return !m.Blocking || m.Receipt == nil && (o.s.Silent() || growing)
 }
 
 // parkWaiter reports whether it could park a waiter's message.

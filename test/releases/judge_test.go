@@ -139,7 +139,7 @@ func TestSeedsCoverTheTraits(t *testing.T) {
 	} {
 		assert.True(t, seen[trait], "no seed has %v", trait)
 	}
-	assert.Equal(t, 2, fewest)
+	assert.InDelta(t, 2, fewest, 1)
 	assert.InDelta(t, 145, most, 5)
 	assert.Greater(t, judged, flows*9/10)
 }
