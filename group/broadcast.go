@@ -37,7 +37,7 @@ const (
 //
 //   - rma.ErrOutcomeUnknown: ctx or the member has ended, or only nodes that have been silent for 1.5 s were left ([ErrSilent]).
 //     The member may have the version, and otherwise still gets it, unless a later one replaces it first.
-//   - [ErrNotLive]: the rank has no actor. Its next one gets the current version.
+//   - [ErrNotLive]: the rank has no actor, or has yet to recover from [Failed]. It gets the current version before it is live.
 //   - rma.ErrUnsupported: the kind has no [Store].
 //   - Any other, such as rma.ErrLimit for a full pool: the member keeps its older version, and is offered the current one until it has it.
 func (g *Group) Broadcast(ctx context.Context, message any, refs ...rma.Ref) error {
@@ -200,6 +200,8 @@ func (g *Group) publish(p *publication, size int) error {
 			p.results.add(i, r.notLive())
 		case in.host == nil:
 			p.results.add(i, fmt.Errorf("kind %q at %s is not from group.Store.Kind: %w", g.cfg.Kind, r.Address, rma.ErrUnsupported))
+		case g.heals && r.hasFailed: // a retry must not hold up the caller
+			p.results.failed[i], members = r.notLive(), append(members, in)
 		default:
 			p.pending[in], members = true, append(members, in)
 		}
@@ -224,11 +226,7 @@ func (g *Group) feed(in *incarnation, up func()) error {
 	go g.probe(in)
 	for pause := minPause; in.ctx.Err() == nil; {
 		p, retry := g.current, (<-chan time.Time)(nil)
-		var err error
-		if p.offer.Version > 0 && in.host != nil {
-			err = g.deliver(in, p)
-		}
-		switch {
+		switch err := g.deliver(in, p); {
 		case err == nil:
 			if p.settle(in, nil); in.rank.State != Live {
 				up()
@@ -254,6 +252,9 @@ func (g *Group) feed(in *incarnation, up func()) error {
 
 // deliver offers a version to a member's host, and waits for the result. Called with the lock held, which it releases meanwhile.
 func (g *Group) deliver(in *incarnation, p *publication) error {
+	if in.host == nil {
+		return nil
+	}
 	ctx, cancel := context.WithCancel(in.ctx)
 	defer cancel()
 	p.deliveries.Add(1)

@@ -25,8 +25,7 @@ const (
 	// allowed only up to queueTarget, and up to four of the offer's largest pieces.
 	minWindow, usualWindow, maxWindow = 64 << 10, 512 << 10, 32 << 20
 	slowGet, queueTarget              = 200 * time.Millisecond, 25 * time.Millisecond
-	// Several questions for progress are open, so that the link does not idle while an answer waits behind the data.
-	maxGets, maxWants = 512, 8
+	maxGets, maxWants                 = 512, 8 // with one want, the link would idle while its answer waits behind the data
 	// readsEndWithin bounds the wait for RDMA reads. It is below leaseWait, so that a dead reader cannot fail the next version.
 	readsEndWithin = 750 * time.Millisecond
 )
@@ -111,9 +110,10 @@ func (r *replica) pull(ctx context.Context, source hostID) error {
 	have, requested, asked, window, fastest, never := r.have, r.have, r.have, minWindow, time.Hour, new(step)
 	for have < r.size && ctx.Err() == nil {
 		piece := max(min(max(window/32, usualPiece), window/4, r.offer.MaxPiece), minPiece)
-		for asked = max(asked, available.Have); len(wants) < maxWants && asked < r.size; asked += max(min(window/maxWants, r.size-1-asked), 1) {
+		for asked = max(asked, available.Have); len(wants) < maxWants && asked < r.size; {
 			encoded := request{Op: opWant, Version: r.key.version, Have: asked, Reader: reader}.encode(nil)
-			wants = append(wants, startStep(0, func(s *step) (err error) { s.reply, err = call(ctx, r.key.node, host, encoded); return err }))
+			want := startStep(0, func(s *step) (err error) { s.reply, err = call(ctx, r.key.node, host, encoded); return err })
+			wants, asked = append(wants, want), asked+max(min(window/maxWants, r.size-1-asked), 1) // the last is for the last byte
 		}
 		for limit := min(available.Have, r.size); requested < limit && requested-have < window && len(gets) < maxGets; {
 			size, ref, offset := min(piece, limit-requested), available.Ref, requested
@@ -135,7 +135,7 @@ func (r *replica) pull(ctx context.Context, source hostID) error {
 			}
 			took, enough := time.Since(get.began), max(4*r.offer.MaxPiece, usualWindow)
 			fastest = min(fastest, took)
-			switch queued := took - max(9*fastest/4, 3*fastest-time.Millisecond); { // a piece takes two round trips, and a long path varies more
+			switch queued := took - max(9*fastest/4, 3*fastest-time.Millisecond); { // a piece takes two round trips
 			case (queued <= 0 || queued <= queueTarget && window < enough) && 2*(requested-have) >= window:
 				window = min(window+3*get.size, maxWindow)
 			case window < usualWindow && took < slowGet:

@@ -37,7 +37,6 @@ type Config struct {
 	//
 	// Restart starts the member again after the delay. Reroute leaves it [Failed] until its node's next session, and Stop until it is
 	// removed. Escalate ends the group.
-	//
 	// The default never gives up. A member is Failed after more than ten bugs in a minute, or if its node refuses the kind. It is then
 	// tried again with each new version or session, and otherwise after 15 s, doubling up to two minutes.
 	Policy supervision.Policy
@@ -94,7 +93,7 @@ type Group struct {
 	changed chan struct{} // closed and replaced with each event
 	events  []Event       // yet to be reported
 	owner   *actor.PID    // nil if there is none, or no longer
-	current *publication  // version 0 before the first broadcast
+	current *publication  // before the first broadcast, version 0, whose offer waits for the member to start
 	chain   *plan         // of the last version that had one
 	turn    int           // where AskOne begins its search
 }
@@ -109,8 +108,9 @@ func Start(node *actors.Node, cfg Config) (*Group, error) {
 	case cfg.Owner != nil && cfg.Owner.ActorSystem() != node.ActorSystem():
 		return nil, fmt.Errorf("%w: Owner is an actor of another node", ErrInvalid)
 	}
-	g := &Group{node: node, cfg: cfg, id: rand.Text(), began: time.Now(), heals: cfg.Policy == nil, current: new(publication),
-		chain: new(plan), done: make(chan struct{}), broadcasting: make(chan struct{}, 1), changed: make(chan struct{})}
+	g := &Group{node: node, cfg: cfg, id: rand.Text(), began: time.Now(), heals: cfg.Policy == nil, chain: new(plan),
+		current: &publication{plan: new(plan), inline: request{Op: opExplain, Joined: true}.encode(nil)},
+		done:    make(chan struct{}), broadcasting: make(chan struct{}, 1), changed: make(chan struct{})}
 	if g.heals {
 		g.cfg.Policy = defaultPolicy()
 	}
@@ -188,6 +188,7 @@ func (g *Group) setState(r *rank, state State, cause error) {
 	if r.State == Removed {
 		return
 	}
+	r.hasFailed = state == Failed || r.hasFailed && state != Live
 	if r.State, r.Err = state, cause; state == Removed {
 		r.cancel()
 	}

@@ -60,6 +60,41 @@ func TestAMemberIsLiveOnceItHasStarted(t *testing.T) {
 		w.startDelay.Store(int64(5 * time.Second))
 		g := w.start(w.config("worker", 0, 1))
 		require.InDelta(t, 5, timed(func() { require.NoError(t, g.Wait(t.Context(), 1)) }).Seconds(), 0.1)
+		must(g.Add(w.Address(1, 0)))
+		time.Sleep(time.Second)
+		require.NoError(t, w.broadcast(g, 1, 100_000), "a broadcast waits for a member that is starting")
+	})
+}
+
+func TestABroadcastDoesNotWaitForTheRetryOfAFailedMember(t *testing.T) {
+	inWorld(t, 2, func(t *testing.T, w *world) {
+		g := w.live(1)
+		require.Error(t, w.broadcast(g, badFill, 10))
+		w.next(group.Failed)
+		w.versionDelay.Store(int64(time.Second))
+		for range 20 {
+			require.Less(t, timed(func() { require.ErrorIs(t, w.broadcast(g, badFill, 10), group.ErrNotLive) }), 50*time.Millisecond)
+			time.Sleep(100 * time.Millisecond)
+		}
+	})
+}
+
+func TestAnUnlistedMemberLeavesRoomForItsSuccessor(t *testing.T) {
+	inWorld(t, 2, func(t *testing.T, w *world) {
+		cfg, finder := w.config("worker"), new(list)
+		cfg.Finder = finder
+		finder.Store(&[]string{w.Address(1, 0)})
+		g := w.start(cfg)
+		w.next(group.Live)
+		require.NoError(t, w.broadcast(g, 1, poolLimit/2))
+		go group.AskOne[[]byte](t.Context(), g, doHang) //nolint:errcheck // it is never answered
+		finder.Store(new([]string))
+		w.next(group.Removed)
+		finder.Store(&[]string{w.Address(1, 0)})
+		w.next(group.Live)
+		for fill := range byte(3) {
+			require.NoError(t, w.broadcast(g, 2+fill, poolLimit/2))
+		}
 	})
 }
 

@@ -101,7 +101,7 @@ type host struct {
 	props            *actor.Props
 	group            string
 	member           *actor.PID // nil before it starts, and after it has ended
-	joining          *actor.PID // the caller of opJoin, until the member has handled Joined or ended
+	joining          *actor.PID // waits until the member has handled Joined
 	panicked         string
 	joined, poisoned bool
 	// The member has handled held, and has been sent handed. next is arriving, or waits for its turn. Each may be nil.
@@ -116,11 +116,10 @@ type offered struct {
 
 // drop releases the copy, and answers the offer if there is an error. It does nothing on nil.
 func (o *offered) drop(c actor.Context, err error) {
-	if o == nil {
-		return
-	}
-	if o.replica.release(); err != nil {
-		c.Send(o.caller, reply{}.encode(err))
+	if o != nil {
+		if o.replica.release(); err != nil {
+			c.Send(o.caller, reply{}.encode(err))
+		}
 	}
 }
 
@@ -161,8 +160,8 @@ func (h *host) Receive(c actor.Context) {
 			h.serve(c)
 		}
 	}
-	if h.handOver(c); h.joining != nil && (h.joined || h.member == nil) {
-		c.Send(h.joining, reply{Panic: h.panicked}.encode(nil))
+	if h.handOver(c); h.joining != nil && h.joined {
+		c.Send(h.joining, reply{}.encode(nil))
 		h.joining = nil
 	}
 }
@@ -180,8 +179,10 @@ func (h *host) serve(c actor.Context) {
 	key := replicaKey{actors.NodeOf(c), h.group, r.Version}
 	switch replica := h.store.find(key); {
 	case r.Op == opJoin && h.group == "":
-		h.joining, h.joined = c.Sender(), r.Ranks == 0 // v0.4.0 would take the wait for a round trip
 		h.join(c, r)
+		c.Respond(reply{Panic: h.panicked}.encode(nil))
+	case r.Op == opExplain && r.Joined:
+		h.joining = c.Sender()
 	case r.Op == opExplain && r.Source != hostID{}:
 		peer, explain := actor.NewPID(r.Source.Address, r.Source.ID), request{Op: opExplain}.encode(nil)
 		later(func(ctx context.Context) (reply, error) { return call(ctx, key.node, peer, explain) })

@@ -74,8 +74,7 @@ func (p *plan) start(version uint64, size int, members []*incarnation, last *pla
 	}
 	p.sort()
 	p.tryAnotherFirst()
-	slices.Sort(roundTrips)
-	p.roundTrip = append(roundTrips, 0)[len(members)/2]
+	p.roundTrip = append(slices.Sorted(slices.Values(roundTrips)), 0)[len(members)/2]
 	p.patience, p.slack, p.sampled = minPatience+8*p.roundTrip, max(last.slack-last.slack/32, minSlack), time.Now()
 	for fanOut, least := 1, 0; fanOut <= 16; fanOut *= 2 {
 		depth := 1
@@ -194,8 +193,8 @@ func (p *plan) observe(in *incarnation, have int) {
 	}
 	// Polls are too rare to judge a short transfer, but its end shows whether the link has delayed it.
 	lasted, due := now.Sub(r.since).Seconds(), float64(have-r.base)/share
-	delay, source := lasted-due, cmp.Or(r.source, &relay{have: p.size, prompt: true})
-	late := min(delay, now.Sub(source.seen).Seconds()) > (p.slack+8*p.roundTrip).Seconds()+due*(1-slowShare)
+	source := cmp.Or(r.source, &relay{have: p.size, prompt: true})
+	late := min(lasted-due, now.Sub(source.seen).Seconds()) > (p.slack+8*p.roundTrip).Seconds()+due*(1-slowShare)
 	switch complete := have == p.size; {
 	case r.debt > p.patience.Seconds()+min(2*usualPiece/share, 1): // progress shows a piece at a time
 		p.blame(r, now)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,20 +19,19 @@ import (
 )
 
 const (
-	// firstAttempt is how soon a member that is starting can say why its node is not connected.
-	firstAttempt          = 500 * time.Millisecond
-	firstRetry, lastRetry = 15 * time.Second, 2 * time.Minute // the pause before a Failed member is tried again doubles between these
+	firstAttempt          = 500 * time.Millisecond            // after this, a starting member reports why it is not connected
+	firstRetry, lastRetry = 15 * time.Second, 2 * time.Minute // a Failed member's pause doubles between these
 	maxDrain              = 2 * time.Minute                   // for an unlisted member's open calls
 )
 
 // rank is one member, across its restarts. Owner: Group.mu, except for Rank and Address, which never change.
 type rank struct {
 	Member
-	cancel   context.CancelFunc
-	running  *incarnation // nil while there is no actor
-	obstacle string       // why it was last slow to connect
-	listings int          // its addresses in the finder's list
-	unlisted bool         // the finder has removed it
+	cancel              context.CancelFunc
+	running             *incarnation // nil while there is no actor
+	obstacle            string       // why it was last slow to connect
+	listings            int          // its addresses in the finder's list
+	unlisted, hasFailed bool         // the finder has removed it; it has been Failed since it was last live
 }
 
 // callable returns the member's actor if it is live, and otherwise nil.
@@ -120,10 +120,12 @@ func (g *Group) supervise(ctx context.Context, r *rank) {
 	}
 }
 
+// owesAnswers reports whether an unlisted member must stay. Its old version must not take the room of a successor on its node.
 func (g *Group) owesAnswers(in *incarnation) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return in.rank.unlisted && in.calls > 0
+	successor := func(r *rank) bool { return r.State != Removed && r.Address == in.rank.Address }
+	return in.rank.unlisted && in.calls > 0 && (in.version == g.current.offer.Version || !slices.ContainsFunc(g.ranks, successor))
 }
 
 // awaitRetry waits until a session begins that a member's failure was not part of. In a group that heals, it also returns after the pause,
@@ -202,13 +204,10 @@ func (g *Group) spawn(ctx context.Context, r *rank) (in *incarnation, stop func(
 	g.mu.Lock()
 	began, join := time.Now(), request{Op: opJoin, Group: g.id, Rank: r.Rank, Ranks: len(g.ranks)}
 	g.mu.Unlock()
-	if _, err = call(ctx, g.node, in.host, request{Op: opExplain}.encode(nil)); err == nil {
-		in.roundTrip = min(time.Since(began), minPatience) // an outage must not pass for the path's delay
-		_, err = call(ctx, g.node, in.host, join.encode(nil))
-	}
-	if err != nil {
+	if _, err := call(ctx, g.node, in.host, join.encode(nil)); err != nil {
 		return in, stop, g.explain(in, err)
 	}
+	in.roundTrip = min(time.Since(began), minPatience) // an outage must not pass for the path's delay
 	root.Send(link, in.pid)
 	return in, stop, nil
 }

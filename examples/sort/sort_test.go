@@ -14,8 +14,10 @@ import (
 func TestTheSortSurvivesARestart(t *testing.T) {
 	for _, total := range []int{0, 2, 1000} {
 		bubble.Test(t, func(t *testing.T) {
-			c := actorstest.New(t, 4, actorstest.Configure(func(_ int, cfg *actors.Config) { cfg.JSONTypes, cfg.Kinds = messageTypes, kinds }))
-			sorted, err := sortLines(c.Node(0).Node, []string{c.Address(1, 0), c.Address(2, 0), c.Address(3, 0)}, total, func() { c.Restart(2) })
+			configure := func(_ int, cfg *actors.Config) { cfg.JSONTypes, cfg.Kinds = messageTypes, kinds }
+			c := actorstest.New(t, 4, actorstest.Configure(configure))
+			addresses := []string{c.Address(1, 0), c.Address(2, 0), c.Address(3, 0)}
+			sorted, err := sortLines(c.Node(0).Node, addresses, total, func() { c.Restart(2) })
 			require.NoError(t, err)
 			_, err = verify(sorted, total)
 			require.NoError(t, err)

@@ -296,7 +296,8 @@ func (w *world) askMany(ctx context.Context, id uint32, quorum int) (results []g
 	} else {
 		results, err = group.AskQuorum[[]byte](ctx, w.g, quorum, request(id))
 	}
-	w.check(len(results) == w.nodes || w.finder != nil && len(results) < w.nodes, "call %d has %d results for %d ranks", id, len(results), w.nodes)
+	w.check(len(results) == w.nodes || w.finder != nil && len(results) < w.nodes,
+		"call %d has %d results for %d ranks", id, len(results), w.nodes)
 	succeeded := 0
 	for rank, result := range results {
 		if w.outcome("AskAll", id, rank, result.Err); result.Err == nil {
@@ -336,7 +337,7 @@ func (w *world) broadcast(ctx context.Context, g *group.Group, c content, quorum
 		w.check(w.members.runs(id, anyRank) >= quorum, "broadcast %d has not reached its quorum of %d", id, quorum)
 	case err == nil || failed != nil:
 		for rank, m := range g.Members() {
-			if rank < len(before) && m.PID != nil && m.PID.Equal(before[rank].PID) || failed[rank] != nil { // it was not vacant
+			if rank < len(before) && m.PID != nil && m.PID.Equal(before[rank].PID) || failed[rank] != nil { // not vacant
 				w.outcome("broadcast", id, rank, failed[rank])
 			}
 		}

@@ -18,5 +18,5 @@ var groupMutants = []mutant{
 	groupMutant("group-entry-resolved-once", "a finder's entry stays with the first node that it led to", "finder.go",
 		"r = g.relist(r, node)", "if r == nil || !«on» { «old» }"),
 	groupMutant("group-live-before-started", "a member is live while it handles Started", "host.go",
-		"r.Ranks == 0", "«old» || «on»"),
+		"h.joining != nil && h.joined", "h.joining != nil && (h.joined || «on»)"),
 }
