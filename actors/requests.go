@@ -114,20 +114,23 @@ func (q *requests) sending(sender *actor.PID, to *process) *endpoint.Receipt {
 	case q.isForeign(sender):
 		return q.forwarding(sender, to.peer)
 	}
-	r, c := q.own(sender), new(carrier)
-	if !isCall(sender.Id) {
-		f := &future{node: q.node, id: sender.Id}
-		f.Init(request.Future, f)
-		f.timing.Begin(to.peer.route, &c.Receipt, to.id)
-		if r = q.table.Add(f.id, &f.Request); r != &f.Request {
-			r.Pass()
+	if isCall(sender.Id) {
+		c := new(carrier)
+		if r := q.own(sender); r != nil { // otherwise the call has ended
+			r.Sent(c)
 		}
-		q.node.records.calls.WatchFutures()
+		return &c.Receipt
 	}
-	if r != nil { // otherwise the call has ended
-		r.Sent(c)
+	f := &future{node: q.node, id: sender.Id}
+	f.Init(request.Future, f)
+	f.timing.Begin(to.peer.route, &f.carrier.Receipt, to.id)
+	r := q.table.Add(f.id, &f.Request)
+	if r != &f.Request {
+		r.Pass()
 	}
-	return &c.Receipt
+	q.node.records.calls.WatchFutures()
+	r.Sent(&f.carrier)
+	return &f.carrier.Receipt
 }
 
 // arrived prepares the sender of a message that a peer has sent, so that a request learns what happens to it here.
@@ -220,9 +223,10 @@ func (q *requests) close() {
 // future is the request of one of protoactor's futures, or of another process with a future's id.
 type future struct {
 	request.Request
-	node   *Node
-	id     string
-	timing latency.Call
+	node    *Node
+	id      string
+	timing  latency.Call
+	carrier carrier
 }
 
 // failer is a process with a future's id that takes errors as they are. None of its methods blocks.
