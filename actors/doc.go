@@ -41,8 +41,8 @@
 // # Goroutines
 //
 // Once an actor with an unbounded mailbox and protoactor's default dispatcher has received a remote message, it runs on goroutines that
-// the node keeps alive. There are as many as needed, so an actor that blocks holds up no other. A handler must not leave its goroutine
-// locked to a thread. Any other dispatcher is used as it is.
+// the node keeps alive. There are as many as needed, so an actor that blocks holds up no other. A goroutine that a handler leaves
+// locked to a thread ends, as protoactor's would. Any other dispatcher is used as it is.
 //
 // # Callbacks
 //

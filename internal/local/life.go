@@ -42,7 +42,7 @@ func (l *Life) identity() identity {
 	if l.unhooked != nil {
 		return l.unhooked
 	}
-	return l.Context()
+	return &l.Tap
 }
 
 // result describes a message in the mailbox that is meant for one incarnation.
@@ -62,7 +62,7 @@ func follow(process actor.Process) *Life {
 	l, _ := hooks.(*Life)
 	// The actor may have stopped, or be stopping, without its hooks. They notice that with the next system message.
 	if created && (!protoactor.MailboxOf(p).Idle() || protoactor.Stopping(p)) {
-		l.postSystem(&actor.Unwatch{Watcher: new(actor.PID)})
+		l.postSystem(protoactor.Continuation(nil, func() {}))
 	}
 	return l
 }

@@ -72,7 +72,7 @@ func (t *Turn) follow() {
 func (t *Turn) bind() {
 	to := Current(t.context.ActorSystem(), t.context.Self().Id, t.process)
 	// Protoactor can restart an actor that has stopped, and whose name is another's.
-	if to == nil || to.life.unhooked == nil && to.life.Context().Self() != t.context.Self() {
+	if to == nil || to.life.unhooked == nil && to.life.Self() != t.context.Self() {
 		t.abandon()
 		return
 	}
@@ -127,7 +127,7 @@ func (l *Life) run(t *Turn) {
 
 func (l *Life) hold(t *Turn) {
 	if l.turns.held == nil && l.unhooked == nil && !protoactor.MailboxOf(l.process).Backlogged() {
-		l.outbox.Post(l.Context().ActorSystem(), l.Context().Self(), l.process, wakeUp{})
+		l.outbox.Post(l.ActorSystem(), l.Self(), l.process, wakeUp{})
 	}
 	l.turns.held = append(l.turns.held, t)
 }

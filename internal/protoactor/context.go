@@ -15,6 +15,7 @@ type contextLayout struct {
 	methods unsafe.Pointer // of the context as an actor.MessageInvoker
 	state   field[int32]
 	message field[any]
+	self    field[*actor.PID]
 	props   field[*actor.Props]
 
 	extras     field[unsafe.Pointer]
@@ -35,6 +36,7 @@ type contextLayout struct {
 func findContext(is, continuation reflect.Type, f *finder) contextLayout {
 	l := contextLayout{is: is, continuation: continuation}
 	l.state.find(is, "state", f)
+	l.self.find(is, "self", f)
 	l.message.find(is, "messageOrEnvelope", f)
 	props := l.props.find(is, "props", f)
 	l.producer.find(props, "producer", f)

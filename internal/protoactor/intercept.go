@@ -52,6 +52,14 @@ func (t *Tap) Base() *Tap { return t }
 // Context returns the actor's context, without any decorator. It is nil unless the hooks are attached.
 func (t *Tap) Context() actor.Context { return t.context.wholeContext }
 
+// ActorSystem returns the actor's system.
+func (t *Tap) ActorSystem() *actor.ActorSystem { return t.context.ActorSystem() }
+
+// Self returns the actor's own PID. A spawn sets that after it has registered the name, by which any goroutine may have found the actor.
+func (t *Tap) Self() *actor.PID {
+	return (*actor.PID)(observe(wordOf(probed().context.self.of(wordsOf(&t.Invoker).data))))
+}
+
 // tapped marks the props of a Tap.
 type tapped struct{ actor.Dispatcher }
 

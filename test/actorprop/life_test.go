@@ -17,6 +17,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/bubble"
+	"railyard/internal/raced"
 )
 
 // TestLives follows each incarnation of actors and routers that fail, stop and are replaced under the same name while they are called.
@@ -106,10 +107,13 @@ func (s *callers) judge(within time.Duration) {
 type decorated struct{ actor.Context }
 
 // extras returns one of the options that change how protoactor runs an actor.
-func (x *trial) extras() actor.PropsOption {
+func (p *subjectPlan) extras() actor.PropsOption {
 	none := actor.WithOnInit()
-	return choose(x, none, none, none,
-		actor.WithSenderMiddleware(delaying(func(m *actor.MessageEnvelope) bool { return m.Sender != nil })),
+	sending := none
+	if p.sender == "" { // with sender middleware, a send from another goroutine is the program's own race
+		sending = actor.WithSenderMiddleware(delaying(func(m *actor.MessageEnvelope) bool { return m.Sender != nil }))
+	}
+	return choose(p.trial, none, none, sending, sending,
 		actor.WithReceiverMiddleware(func(next actor.ReceiverFunc) actor.ReceiverFunc { return next }),
 		actor.WithContextDecorator(func(next actor.ContextDecoratorFunc) actor.ContextDecoratorFunc {
 			return func(c actor.Context) actor.Context { return decorated{next(c)} }
@@ -166,7 +170,7 @@ func (x *trial) reuseName() {
 	spawn := func() {
 		b := new(body)
 		x.locked(func() { bodies = append(bodies, b) })
-		props := actor.PropsFromProducer(func() actor.Actor { return &incarnation{subjectPlan: p, body: b} }, x.mailbox(), x.extras())
+		props := actor.PropsFromProducer(func() actor.Actor { return &incarnation{subjectPlan: p, body: b} }, x.mailbox(), p.extras())
 		if !restarts && x.rng.IntN(2) == 0 {
 			props.Configure(actor.WithOnInit(func(actor.Context) { time.Sleep(12 * ms) }))
 		}
@@ -241,6 +245,9 @@ func (x *trial) replacePool() {
 		for range x.rng.IntN(4) {
 			calls.call(id)
 			x.pause()
+		}
+		if raced.On { // a pool that stops changes its routees while any sender reads them, which is a race within protoactor
+			calls.open.Wait()
 		}
 		root.Stop(pid)
 	}

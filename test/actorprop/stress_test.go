@@ -41,7 +41,7 @@ type stress struct {
 }
 
 // TestStress spawns, stops and restarts actors and shuts nodes down, against remote sends, calls and forwards. Unlike the seeds, it has
-// goroutines preempted at any point.
+// goroutines preempted at any point. Under -race it can therefore report a post against the mailbox's RegisterHandlers: see decision 0027.
 func TestStress(t *testing.T) {
 	if *stressFor == 0 {
 		t.Skip("needs -stress")
@@ -55,13 +55,13 @@ func TestStress(t *testing.T) {
 	var callers sync.WaitGroup
 	for i := range 12 {
 		callers.Go(func() {
-			for rng := rand.New(rand.NewPCG(*first, uint64(i))); ctx.Err() == nil && !t.Failed(); {
+			for rng := rand.New(rand.NewPCG(*first, uint64(i))); ctx.Err() == nil; {
 				s.call(rng)
 			}
 		})
 	}
 	rounds := 0
-	for ; ctx.Err() == nil && !t.Failed(); rounds++ {
+	for ; ctx.Err() == nil; rounds++ {
 		s.round(ctx, uint64(rounds))
 	}
 	callers.Wait()

@@ -51,6 +51,9 @@ func markSize(c *charge) uint64 {
 
 // Hold keeps the message that an actor has in hand charged, until release is called, once. Neither blocks.
 func (t *Table) Hold(id string, message any) (release func()) {
+	if _, system := message.(actor.SystemMessage); system { // it has no charge, and none must stand in for it
+		return func() {}
+	}
 	t.mu.Lock()
 	own, routers := t.byID[id], t.routers
 	t.mu.Unlock()
