@@ -32,8 +32,9 @@ func NodeOf(c actor.Context) *Node {
 // if the supervisor resumes the actor. A call that the actor was serving then fails with rma.ErrOutcomeUnknown. ctx ends with the
 // incarnation, and at the [Deadline] of the current message, if it has one. Several Awaits run in no particular order.
 //
-// A remote message counts as unprocessed until then has returned, so an actor with many open Awaits slows its senders. Messages of up to
-// 4 KiB, such as long polls, are exempt until they take an eighth of [Config.MaxMemory], and at least 16 MiB.
+// A remote message counts against [Config.MaxMemory] until then has returned. Large messages to the actor wait once its open Awaits hold
+// about half of that, and small ones at three quarters. Messages of up to 4 KiB, such as long polls, are not counted until they take an
+// eighth of MaxMemory, and at least 16 MiB.
 func Await[T any](c actor.Context, work func(ctx context.Context) (T, error), then func(T, error)) {
 	var value T
 	var err error

@@ -21,7 +21,7 @@ func (t *Table) Admit(from *endpoint.Endpoint, of []*session.Delivery, messages 
 			l.relay.add(relayed{message: messages[i], id: target.S, from: a.in, sender: d.Sender, typ: d.Type}, local.AsUser)
 		}
 	} else if due {
-		done = l.keepMarks(l.recent.settle(l.pending(), make(refunds, 0, 2)))
+		done = l.recent.settle(l.pending(), make(refunds, 0, 2))
 	}
 	l.mu.Unlock()
 	done.pay()

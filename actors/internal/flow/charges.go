@@ -4,8 +4,7 @@ package flow
 type charge struct {
 	account *account
 	count   int
-	held    int     // of those messages, the ones whose part has moved to a hold
-	key     uintptr // of the first message, if that is large
+	key     uintptr // of the first message, if that is large: see keyOf
 	// bytes is the credit to return to the session. size also counts notifications, whose credit only the sender tracks.
 	bytes, size uint64
 	memory      uint64 // of the heap

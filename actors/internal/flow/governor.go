@@ -23,6 +23,8 @@ type governor struct {
 	// departed is the memory of unprocessed messages from ended sessions. fixed is the same for peers without feature.Budget, with the
 	// unread bytes of their failed streams.
 	departed, fixed atomic.Int64
+	// awaited is the sum of Inlet.held. Like departed, it takes no place in a window.
+	awaited atomic.Int64
 
 	short atomic.Bool // see inbound.Budget.Short
 	due   atomic.Bool // a goroutine is about to plan
@@ -154,7 +156,7 @@ func (t *Table) plan() {
 	t.noteSilence()
 	t.WithBudget(func(b *inbound.Budget) {
 		g.sample()
-		usage.Departed = load(&g.departed)
+		usage.Departed = load(&g.departed) + load(&g.awaited)
 		before = b.Paused()
 		orders = b.Plan(time.Since(g.began), usage)
 		paused, short, waiting, reclaiming = b.Paused(), b.Short(), b.Waiting() > 0, b.Reclaiming()

@@ -27,13 +27,14 @@ type Inlet struct {
 	lagging *lagging  // nil unless the recipient is a router
 	crowd   *checkpoint
 	queries *queries
-	holds   *holds // nil if there are none
-	listed  bool   // in Table.busy
-	heavy   bool   // in governor.heavy
-	unused  int    // sweeps since the last message
+	listed  bool // in Table.busy
+	heavy   bool // in governor.heavy
+	unused  int  // sweeps since the last message
 
 	lastRequest int64 // taken, after the last message that had a sender
-	released    int64 // holds that were charged, in total
+
+	holds map[uintptr]*hold // by keyOf; nil if there are none
+	held  uint64            // the memory of those that are not exempt
 }
 
 // checkpoint shows progress in a mailbox that local senders keep long: once ahead more messages have left it, the first placed remote
@@ -102,7 +103,7 @@ func (l *Inlet) queues() []*charges {
 func (l *Inlet) weigh() (id string, memory uint64, heavy bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	memory, fixed := l.held()
+	memory, fixed := l.held, uint64(0)
 	for _, q := range l.queues() {
 		memory, fixed = memory+q.memory, fixed+q.fixed
 	}
@@ -153,19 +154,9 @@ func (l *Inlet) processed() int64 {
 func (l *Inlet) poll(done refunds) (_ refunds, busy bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.holds == nil {
-		return l.settle(done)
-	}
-	own, _ := l.settle(nil)
-	l.listed = l.listed || l.holds.memory > 0
-	return append(done, l.keepMarks(own)...), l.listed
-}
-
-// settle is poll without regard to holds. Called with the lock held.
-func (l *Inlet) settle(done refunds) (_ refunds, busy bool) {
 	if g := l.lagging; g != nil {
 		done = l.answerQueries(l.settleRouter(done))
-		l.listed = len(l.recent.all())+len(g.all()) > 0 || l.queries != nil
+		l.listed = len(l.recent.all())+len(g.all()) > 0 || l.queries != nil || l.held > 0
 		return done, l.listed
 	}
 	pending := l.pending()
@@ -179,7 +170,7 @@ func (l *Inlet) settle(done refunds) (_ refunds, busy bool) {
 		l.crowd = &checkpoint{placed: l.placed.Load(), ahead: int64(l.to.unprocessed()) + 1, at: l.to.position()}
 	}
 	done = l.answerQueries(l.recent.settle(pending, done))
-	if l.listed = len(l.recent.all()) > 0 || l.queries != nil; !l.listed {
+	if l.listed = len(l.recent.all()) > 0 || l.queries != nil || l.held > 0; !l.listed {
 		l.crowd = nil
 	}
 	return done, l.listed

@@ -16,13 +16,13 @@ const queryPause = 50 * time.Millisecond
 type queries struct {
 	marks     []charge
 	since     time.Time // when the first arrived
-	processed int64     // Inlet.processed plus Inlet.released at that time
+	processed int64     // Inlet.processed at that time
 }
 
 // takeQuery holds a query. Called with the lock held.
 func (l *Inlet) takeQuery(c charge) {
 	if l.queries == nil {
-		l.queries = &queries{since: time.Now(), processed: l.processed() + l.released}
+		l.queries = &queries{since: time.Now(), processed: l.processed()}
 	}
 	ended := func(c charge) bool { return c.account.in.link.Load() == nil }
 	l.queries.marks = append(slices.DeleteFunc(l.queries.marks, ended), c)
@@ -35,8 +35,7 @@ func (l *Inlet) answerQueries(done refunds) refunds {
 	if q == nil || time.Since(q.since) < queryPause {
 		return done
 	}
-	held, _ := l.held()
-	answered := l.processed()+l.released > q.processed || l.processed() == l.taken && held == 0
+	answered := l.processed() > q.processed || l.processed() == l.taken
 	if answered {
 		l.queries = nil
 	}

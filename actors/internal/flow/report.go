@@ -24,6 +24,8 @@ type Report struct {
 	// Actors has the memory of each actor's unprocessed messages, by id.
 	Actors map[string]uint64
 	Paused []string
+	// Awaited is the memory of processed messages for which an Await is open. It is part of Actors, and of no session.
+	Awaited uint64
 	// Promised is the unused credit for messages.
 	Promised uint64
 	Waiting  int
@@ -40,12 +42,8 @@ func (t *Table) Report() Report {
 	last := make(map[*inflow]*Inlet)
 	for _, l := range t.holding() {
 		l.mu.Lock()
-		if held, _ := l.held(); held > 0 {
-			r.Actors[l.to.id] += held
-			for in := range l.holds.byPeer {
-				last[in] = l
-				busy[in]++
-			}
+		if r.Awaited += l.held; l.held > 0 {
+			r.Actors[l.to.id] += l.held
 		}
 		for _, q := range l.queues() {
 			if q.memory > 0 {

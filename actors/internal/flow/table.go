@@ -46,6 +46,7 @@ func NewTable(node *Node, cfg inbound.Config) *Table {
 	budget := inbound.NewBudget(cfg)
 	t := &Table{node: node, wake: make(chan struct{}, 1), heavyFrom: budget.HeavyFrom(),
 		governor: governor{began: time.Now(), budget: budget, members: make(map[*inbound.Peer]*inflow)}}
+	t.planStep = int64(cfg.Limit/64 + 1)
 	t.exempt.Store(int64(max(cfg.Limit/8, minExempt)))
 	return t
 }
@@ -63,7 +64,8 @@ type Table struct {
 
 	governor  governor
 	heavyFrom uint64       // see inbound.Budget.HeavyFrom
-	exempt    atomic.Int64 // the memory that small messages may still hold without a charge
+	exempt    atomic.Int64 // the memory that small messages may still hold without being counted
+	planStep  int64        // the change of governor.awaited that calls for a plan
 
 	mu      sync.Mutex
 	byID    map[string]*Inlet
@@ -206,8 +208,7 @@ func (t *Table) Awaited() bool {
 	return slices.ContainsFunc(t.holding(), func(l *Inlet) bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		held, _ := l.held()
-		return held > 0 || slices.ContainsFunc(l.queues(), func(q *charges) bool { return q.count > 0 }) && l.pending() > 0
+		return l.held > 0 || slices.ContainsFunc(l.queues(), func(q *charges) bool { return q.count > 0 }) && l.pending() > 0
 	})
 }
 
