@@ -74,7 +74,7 @@ func main() {
 	}
 	for _, m := range g.Members() {
 		must(0, node.Send(ctx, m.PID, []byte("panic")))
-		for g.Members()[m.Rank].PID.Equal(m.PID) {
+		for m.PID.Equal(g.Members()[m.Rank].PID) {
 			time.Sleep(time.Millisecond)
 		}
 	}
