@@ -100,10 +100,11 @@ func (t *Turn) abandon() {
 // take runs in the actor's goroutine.
 func (t *Turn) take() {
 	l := t.to.life
+	chained := t.chainedAt != 0 && t.chainedAt == l.turns.messages
 	switch {
 	case t.to.Ended() || protoactor.Ending(t.context) || l.unhooked != nil && protoactor.Stopping(l.process):
 		t.abandon()
-	case l.turns.paused || t.chainedAt != 0 && t.chainedAt == l.turns.messages && protoactor.MailboxOf(l.process).Box.UserMessageCount() > 0:
+	case l.turns.paused || chained && protoactor.MailboxOf(l.process).Box.UserMessageCount() > 0:
 		l.hold(t)
 	case !t.over.Swap(true):
 		t.unfollow()
