@@ -187,6 +187,8 @@ func (l *Lane) flight(extra float64) float64 {
 		n += extra
 	case l.Rate == 0:
 		n = max(n, float64(4*cfg.MinChunk))
+	case l.s.activity.interactive(l.s.now) && !l.distant(): // the gauge has not measured the delay yet
+		n = max(shortQueue(l.Rate, l.path.RoundTrip()), float64(4*cfg.MinChunk))
 	default:
 		n = max(n, l.path.Window(l.Rate))
 	}
