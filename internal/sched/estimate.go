@@ -44,7 +44,8 @@ func (p *Path) sampleRate(now time.Duration, n, inFlight uint64, unqueued time.D
 	r.area += float64(inFlight) * elapsed.Seconds()
 	busy, stay := r.busy.Seconds(), r.area/float64(r.bytes) // Little's law
 	sample, delayed := float64(r.bytes)/busy, r.late && stay > unqueued.Seconds()
-	early := (r.bytes >= trainRounds*ProbeSize || delayed && !r.limit) && r.busy >= rttNoise && busy >= 2*stay
+	small := (r.bytes >= trainRounds*ProbeSize || delayed && !r.limit) && 16*p.s.demand.inbound < p.outbound // opposing bulk distorts it
+	early := (r.bytes >= 1<<20 || small) && r.busy >= rttNoise && busy >= 2*stay
 	if r.bytes < sampleBytes || r.busy < 10*time.Millisecond && !early || r.busy < p.rtt.value || delayed && r.busy < 2*p.rtt.value {
 		return false
 	}

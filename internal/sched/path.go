@@ -120,7 +120,6 @@ func (p *Path) Acked(now time.Duration, n, inFlight uint64, ackDelay time.Durati
 
 // Received records n bytes of the peer's application data.
 func (p *Path) Received(n uint64) {
-	p.s.traffic += n
-	p.probe.crossed += n
-	p.inbound += float64(n) / memory.Seconds()
+	p.s.traffic, p.probe.crossed = p.s.traffic+n, p.probe.crossed+n
+	p.inbound, p.s.demand.inbound = p.inbound+float64(n)/memory.Seconds(), p.s.demand.inbound+float64(n)/memory.Seconds()
 }
