@@ -42,7 +42,7 @@ func TestClusterRemoteRefusesEverything(t *testing.T) {
 	_, listening := b.beside(t)
 	require.Equal(t, address, b.sys.Address(), "the node's address stays the system's")
 
-	conn, err := grpc.Dial(listening, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := grpc.NewClient("passthrough:///"+listening, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	require.NoError(t, err)
 	defer func() { require.NoError(t, conn.Close()) }()
 	_, err = remote.NewRemotingClient(conn).ListProcesses(testContext(t), &remote.ListProcessesRequest{})

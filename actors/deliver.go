@@ -166,12 +166,17 @@ func (n *Node) receive(from *endpoint.Endpoint, d *session.Delivery, plain bool)
 	}
 	envelope := &actor.MessageEnvelope{Header: headers, Message: message, Sender: n.senderOfDelivery(d)}
 	n.requests.arrived(from, envelope)
-	// The dead letter tells the caller that it did not run. That of a forwarded request could not, so such a request is served.
-	if n.ending.begun.Load() && n.requests.isForeign(envelope.Sender) && (envelope.Sender.Address == from.Address() || n.ctx.Err() != nil) {
+	if n.rejects(from, envelope.Sender) {
 		n.system.DeadLetter.SendUserMessage(n.system.NewLocalPID(d.Target.S), envelope)
 		return nil, nil
 	}
 	return envelope, nil
+}
+
+// rejects reports whether a request comes too late for a node that is shutting down. Its dead letter tells the caller that it did not run.
+// That of a forwarded request could not, so such a request is served during the drain.
+func (n *Node) rejects(from *endpoint.Endpoint, sender *actor.PID) bool {
+	return n.ending.begun.Load() && n.requests.isForeign(sender) && (sender.Address == from.Address() || n.ctx.Err() != nil)
 }
 
 // deliverReserved takes what the framework's own ends say to each other.

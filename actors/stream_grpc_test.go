@@ -23,7 +23,7 @@ func testGRPCOverStreams(t *testing.T) {
 	grpc_health_v1.RegisterHealthServer(server, checks)
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(l) }()
-	conn, err := grpc.DialContext(testContext(t), "passthrough:///any", grpc.WithTransportCredentials(insecure.NewCredentials()),
+	conn, err := grpc.NewClient("passthrough:///any", grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return a.Dial(ctx, b.Address(), "grpc") }))
 	require.NoError(t, err)
 	client := grpc_health_v1.NewHealthClient(conn)

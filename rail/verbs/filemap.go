@@ -88,8 +88,9 @@ func (m sharedMapping) inMemory() bool {
 // for each page size, and mountinfo lists none of them.
 var anonymousDevices = sync.OnceValue(func() map[uint64]bool {
 	devices := make(map[uint64]bool)
-	const huge = unix.MFD_HUGETLB // arm64 has 32 and 512 MiB too, depending on its base page size
-	for _, flags := range []int{0, huge | unix.MFD_HUGE_2MB, huge | unix.MFD_HUGE_32MB, huge | unix.MFD_HUGE_512MB, huge | unix.MFD_HUGE_1GB} {
+	const huge = unix.MFD_HUGETLB
+	for _, flags := range []int{0, huge | unix.MFD_HUGE_2MB, huge | unix.MFD_HUGE_1GB,
+		huge | unix.MFD_HUGE_32MB, huge | unix.MFD_HUGE_512MB} { // these two on arm64
 		fd, err := unix.MemfdCreate("railyard-probe", flags|unix.MFD_CLOEXEC)
 		if err != nil {
 			continue

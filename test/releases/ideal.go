@@ -120,7 +120,8 @@ func (m model) acrossRestart(f *program.Flow, server *program.Node) ideal {
 	}
 	away := drain + server.Down + handshake*server.Delay
 	if id.slack = grace + away; t.Behavior == program.Slow { // the calls that have waited arrive together
-		id.slack += (grace + away) / f.Gap * t.Delay
+		waiting := int((grace + away) / f.Gap)
+		id.slack += time.Duration(waiting) * t.Delay
 	}
 	return id
 }
@@ -178,7 +179,8 @@ func (m model) ideal(f *program.Flow) ideal {
 		if f.Op.Awaits() {
 			rate = float64(f.Burst*f.Size) / id.round.Seconds()
 		}
-		id.bytes = min(f.Bytes(), int(rate*(min(program.Horizon, m.JudgedUntil(f))-f.Start-id.slack-handshake*peer.Delay-id.round).Seconds()))
+		sending := min(program.Horizon, m.JudgedUntil(f)) - f.Start - id.slack - handshake*peer.Delay - id.round
+		id.bytes = min(f.Bytes(), int(rate*sending.Seconds()))
 		if t.Behavior == program.Stuck { // its rate is 0, and so is any share of that
 			id.bytes = 0
 		}

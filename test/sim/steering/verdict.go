@@ -61,7 +61,8 @@ func judgeSite(s steergen.Site, verbose bool) (verdicts []verdict) {
 	}
 	for phase, got := range playSite(s, window, verbose) {
 		v := verdict{outcome: got}
-		v.note("", true, "%.2f + %.2f Gbit/s, p99 %v", got.Rates[0]/steergen.Gbit, got.Rates[1]/steergen.Gbit, got.P99.Round(time.Microsecond))
+		v.note("", true, "%.2f + %.2f Gbit/s, p99 %v",
+			got.Rates[0]/steergen.Gbit, got.Rates[1]/steergen.Gbit, got.P99.Round(time.Microsecond))
 		for way, sum := range sums[phase] {
 			if part := got.Rates[way] / sum; sum > 0 {
 				v.ofSum = append(v.ofSum, part)
