@@ -14,9 +14,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"railyard/actors"
-	"railyard/internal/testenv"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
+	"railyard/internal/testenv"
 	"railyard/rail"
 	"railyard/rail/verbs"
 	"railyard/rma"
