@@ -142,6 +142,12 @@ func (l *Life) InvokeSystemMessage(message any) {
 	if _, ok := message.(*actor.Failure); ok { // the actor's strategy may escalate it, which bypasses the hooks
 		l.turns.paused = true
 	}
+	// Protoactor would revive a stopped actor, which then resumes or unregisters the next holder of its name.
+	if _, ok := message.(*actor.Restart); ok {
+		if l.checkStopped(); l.stopped.Load() { // it may have stopped before it had hooks
+			return
+		}
+	}
 	if !l.frozen.Load() {
 		l.Invoker.InvokeSystemMessage(message)
 		l.checkStopped()

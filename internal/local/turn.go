@@ -71,7 +71,7 @@ func (t *Turn) follow() {
 
 func (t *Turn) bind() {
 	to := Current(t.context.ActorSystem(), t.context.Self().Id, t.process)
-	// Protoactor can restart an actor that has stopped, and whose name is another's.
+	// Protoactor can restart an actor that has stopped without hooks, and whose name is another's.
 	if to == nil || to.life.unhooked == nil && to.life.Self() != t.context.Self() {
 		t.abandon()
 		return

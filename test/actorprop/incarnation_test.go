@@ -74,7 +74,10 @@ func (i *incarnation) turn(what string, handler func()) {
 func (i *incarnation) Receive(c actor.Context) {
 	switch m := c.Message().(type) {
 	case *actor.Started:
-		i.locked(func() { i.body.current, i.ending = i, i.body.stopped }) // protoactor may restart an actor that has stopped
+		i.locked(func() {
+			i.body.current = i
+			i.check(!i.body.stopped, "an actor is started again after Stopped")
+		})
 		i.turn("Started", func() { i.start(c) })
 	case *actor.Restarting, *actor.Stopping:
 		i.locked(func() { i.ending = true })
