@@ -151,6 +151,8 @@ func (p *plan) source(in *incarnation) (host hostID) {
 	for _, earlier := range slices.Clone(p.order[:slices.Index(p.order, r)]) {
 		if i := slices.IndexFunc(earlier.members, answers); i < 0 { // if it returns, it is behind its followers
 			p.move(earlier, slow)
+		} else if earlier.standing != fast && earlier.have < r.have { // this node would be idle until a laggard had caught up
+			continue
 		} else if m := earlier.members[i]; earlier.stalls < maxStalls && (m.target == p.version || m.version == p.version) {
 			sources, hosts = append(sources, earlier), append(hosts, hostID{m.host.Address, m.host.Id, m.via})
 		}
