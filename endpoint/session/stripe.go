@@ -91,14 +91,28 @@ func (p *writePlan) addChunks(kind sizeClass) (added bool) {
 	return added
 }
 
-// leaveToFaster looks for another lane that would finish all that remains of the operation before this one would finish one more chunk.
-// Lanes that are much faster than this one need only finish their share. It promises those bytes to that lane and returns it, or returns
-// nil. The lane that would finish a chunk first always gets nil.
+// leaveToFaster returns the lane that takes the operation instead of this one, or nil. It follows the choice from lane to lane: one that
+// was woken only to pass the operation on could wake this one for another, without end. Each step leads to a lane that would finish a
+// chunk sooner.
 func (p *writePlan) leaveToFaster(o *Op) *Generation {
-	if len(o.queuedOn) < 2 {
-		return nil
+	first, share := p.g.fasterFor(o)
+	taker := first
+	for next := first; next != nil; next, _ = next.fasterFor(o) {
+		taker = next
 	}
-	g, left := p.g, o.unsentBytes()
+	if first != nil {
+		first.queue.promise(share)
+	}
+	return taker
+}
+
+// fasterFor returns another lane that would finish all that remains of the operation before this one would finish one more chunk, and
+// those bytes. Lanes that are much faster than this one need only finish their share. The lane that would finish a chunk first gets nil.
+func (g *Generation) fasterFor(o *Op) (*Generation, uint64) {
+	if len(o.queuedOn) < 2 {
+		return nil, 0
+	}
+	left := o.unsentBytes()
 	ours := g.lane.path.Finish(min(left, g.lane.largeChunkSize()))
 	faster := func(other *Generation) bool { return other.lane.Rate > 2*g.lane.Rate && other.takesData() }
 	together := 0.0
@@ -113,11 +127,10 @@ func (p *writePlan) leaveToFaster(o *Op) *Generation {
 			share = max(uint64(float64(left)*other.lane.Rate/together), min(left, other.lane.largeChunkSize()))
 		}
 		if other != g && other.takesData() && other.lane.path.Finish(other.queue.promised+share) < ours {
-			other.queue.promise(share)
-			return other
+			return other, share
 		}
 	}
-	return nil
+	return nil, 0
 }
 
 // wakeOtherLanes wakes the lanes that share the first unfinished operation. They may have left it to this lane, which is now full.
