@@ -2,7 +2,6 @@ package compat
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"testing"
 
@@ -11,10 +10,7 @@ import (
 
 // The members alternate, so that each release passes versions on to the other.
 func TestGroupsOfMixedReleases(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, release *tree) {
-		if _, err := os.Stat(filepath.Join(release.dir, "group")); err != nil {
-			t.Skip("this release has no groups")
-		}
+	forEachReleaseFrom(t, "v0.4.0", func(t *testing.T, release *tree) {
 		source := filepath.Join(current.dir, "test/compat/testdata/groups/groups.go")
 		binaries := []string{release.build(t, source), current.build(t, source)}
 		var addresses []string

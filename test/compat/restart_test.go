@@ -21,10 +21,7 @@ func TestRollingRestartLeavesNoOutcomeUnknown(t *testing.T) {
 
 // An older node loses calls in its own restart, so this only shows that the cluster goes on, and logs the figures.
 func TestRollingRestartBesideAnOldNode(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, release *tree) {
-		if release.name == "v0.1.0" || release.name == "v0.2.0" {
-			t.Skip("it has no calls")
-		}
+	forEachReleaseFrom(t, "v0.3.0", func(t *testing.T, release *tree) { // earlier ones have no calls
 		rollingRestart(t, release)
 	})
 }

@@ -88,8 +88,13 @@ func export(name, commit, edit string) (*tree, error) {
 
 // forEachRelease runs a test against each release, in parallel.
 func forEachRelease(t *testing.T, test func(t *testing.T, release *tree)) {
+	forEachReleaseFrom(t, releases[0].name, test)
+}
+
+// forEachReleaseFrom is forEachRelease for a release and the later ones.
+func forEachReleaseFrom(t *testing.T, first string, test func(t *testing.T, release *tree)) {
 	t.Parallel()
-	for _, release := range releases {
+	for _, release := range releases[slices.IndexFunc(releases, func(r *tree) bool { return r.name == first }):] {
 		t.Run(release.name, func(t *testing.T) {
 			t.Parallel()
 			test(t, release)

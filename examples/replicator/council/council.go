@@ -62,9 +62,9 @@ type Council struct {
 	gate       atomic.Pointer[func(replica.Name) bool]
 	seat       atomic.Pointer[seat]
 	suspended  atomic.Bool
-	changing   sync.Mutex    // serializes changes of seat
-	abandoned  chan struct{} // a seat has found its log damaged; holds one signal
-	stop       context.CancelFunc
+	changing   sync.Mutex          // serializes changes of seat
+	abandoned  chan struct{}       // a seat has found its log damaged; holds one signal
+	stop       *context.CancelFunc // a pointer, so that the type stays comparable
 	work       sync.WaitGroup
 }
 
@@ -97,7 +97,7 @@ func Start(cfg Config) (c *Council, err error) {
 	}
 	c.seat.Store(s)
 	ctx, stop := context.WithCancel(context.Background())
-	c.stop = stop
+	c.stop = &stop
 	c.work.Go(func() { c.replaceAbandoned(ctx) })
 	return c, nil
 }
@@ -237,7 +237,7 @@ func (c *Council) Propose(command replica.Command) error {
 
 // Close stops this Raft instance.
 func (c *Council) Close() error {
-	c.stop()
+	(*c.stop)()
 	c.work.Wait()
 	c.changing.Lock()
 	defer c.changing.Unlock()
