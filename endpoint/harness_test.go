@@ -97,7 +97,7 @@ func allKinds(t *testing.T, test func(t *testing.T, kind string)) {
 
 func pipesInVirtualTime(test func(t *testing.T, kind string)) func(t *testing.T, kind string) {
 	return func(t *testing.T, kind string) {
-		if kind == railtest.KindPipe {
+		if kind == railtest.KindPipe && !raced.On { // the detector makes a second of virtual load take minutes
 			virtually(t, func(t *testing.T) { test(t, kind) })
 			return
 		}
