@@ -53,13 +53,17 @@ func (w *peerWindow) spend(target string, cost uint64) {
 // all peers at once, and such a sender is rarely one of many.
 const FirstMessageFactor = 4
 
-// pauses reports whether a pause holds a message back. An expedited one passes unless the actor may hold no more at all.
+// pauses reports whether a pause holds a message back. An expedited one passes unless the actor may hold no more at all. For a flush,
+// its sender must also have a backlog there already, or every new session could add one.
 func (o *Outbox) pauses(target *Name, cost uint64, expedited bool) bool {
 	if len(o.window.paused) == 0 {
 		return false
 	}
 	p := o.window.paused[target.S]
-	if p == nil || cost <= p.earned || expedited && p.allowance > 0 {
+	if p == nil || cost <= p.earned {
+		return false
+	}
+	if expedited && p.allowance > 0 && (o.draining || o.credit.inFlight(o.s, target) > 0) {
 		return false
 	}
 	if q := o.queues.byTarget[target.S]; q != nil && q.resumed {
