@@ -98,19 +98,24 @@ func (l *Inlet) queues() []*charges {
 	return []*charges{&l.recent}
 }
 
+// charged returns the sums of all queues. Called with the lock held.
+func (l *Inlet) charged() (sum charges) {
+	for _, q := range l.queues() {
+		sum.count, sum.memory, sum.fixed = sum.count+q.count, sum.memory+q.memory, sum.fixed+q.fixed
+	}
+	return sum
+}
+
 // weigh returns the process's id and the memory that a pause could free, unless the inlet no longer counts as heavy. Older peers would
 // replace theirs, and so keep the others paused for good.
 func (l *Inlet) weigh() (id string, memory uint64, heavy bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	memory, fixed := l.held, uint64(0)
-	for _, q := range l.queues() {
-		memory, fixed = memory+q.memory, fixed+q.fixed
-	}
-	if l.heavy = memory >= l.table.heavyFrom; !l.heavy {
+	sum := l.charged()
+	if l.heavy = l.held+sum.memory >= l.table.heavyFrom; !l.heavy {
 		return "", 0, false
 	}
-	return l.to.id, memory - fixed, true
+	return l.to.id, l.held + sum.memory - sum.fixed, true
 }
 
 // takeMark puts a credit mark behind the messages so far. Called with the lock held.
@@ -142,13 +147,7 @@ func (l *Inlet) pending() int {
 }
 
 // processed returns a lower bound of the taken messages that are processed. Called with the lock held.
-func (l *Inlet) processed() int64 {
-	charged := 0
-	for _, q := range l.queues() {
-		charged += q.count
-	}
-	return l.taken - int64(min(charged, l.pending()))
-}
+func (l *Inlet) processed() int64 { return l.taken - int64(min(l.charged().count, l.pending())) }
 
 // poll settles what has been processed, and reports whether charges remain.
 func (l *Inlet) poll(done refunds) (_ refunds, busy bool) {

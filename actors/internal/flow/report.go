@@ -1,8 +1,13 @@
 package flow
 
 import (
+	"maps"
+	"slices"
+
 	"railyard/endpoint"
+	"railyard/internal/backlog"
 	"railyard/internal/inbound"
+	"railyard/snapshot"
 )
 
 // Held is what one session has brought and local actors have not processed.
@@ -39,22 +44,14 @@ func (t *Table) Report() Report {
 	for _, v := range t.inflows.Range {
 		busy[v.(*inflow)] = 0
 	}
-	last := make(map[*inflow]*Inlet)
 	for _, l := range t.holding() {
-		l.mu.Lock()
-		if r.Awaited += l.held; l.held > 0 {
-			r.Actors[l.to.id] += l.held
+		for in := range l.bySession() {
+			busy[in]++
 		}
-		for _, q := range l.queues() {
-			if q.memory > 0 {
-				r.Actors[l.to.id] += q.memory
-			}
-			for _, c := range q.all() {
-				if in := c.account.in; last[in] != l {
-					last[in] = l
-					busy[in]++
-				}
-			}
+		l.mu.Lock()
+		if memory := l.held + l.charged().memory; memory > 0 {
+			r.Actors[l.to.id] += memory
+			r.Awaited += l.held
 		}
 		l.mu.Unlock()
 	}
@@ -70,4 +67,45 @@ func (t *Table) Report() Report {
 		}
 	})
 	return r
+}
+
+// Backlogs yields each process that has unprocessed messages from other nodes.
+func (t *Table) Backlogs(yield func(backlog.Queue) bool) {
+	for _, l := range t.holding() {
+		if q := l.backlog(); q.Remote > 0 && !yield(q) {
+			return
+		}
+	}
+}
+
+func (l *Inlet) backlog() (b backlog.Queue) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.to == nil {
+		return b
+	}
+	sum, pending := l.charged(), l.pending() // small messages keep their charge until the last of it is processed
+	return backlog.Queue{Actor: l.to.id, Mailbox: l, Arrived: l.taken, Messages: pending, Remote: min(sum.count, pending), Bytes: sum.memory}
+}
+
+// Senders implements backlog.Mailbox.
+func (l *Inlet) Senders() []snapshot.Sender { return slices.Collect(maps.Values(l.bySession())) }
+
+func (l *Inlet) bySession() map[*inflow]snapshot.Sender {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	parts, processed := make(map[*inflow]snapshot.Sender), 0
+	if l.to != nil && l.lagging == nil { // small messages share a charge, which stays until the last is processed
+		processed = max(l.recent.count-l.pending(), 0)
+	}
+	for _, q := range l.queues() {
+		for _, c := range q.all() {
+			skip := min(processed, c.count)
+			processed, c.count = processed-skip, c.count-skip
+			if in := c.account.in; c.count > 0 {
+				parts[in] = snapshot.Sender{Peer: in.address, Messages: parts[in].Messages + c.count, Bytes: parts[in].Bytes + c.memory}
+			}
+		}
+	}
+	return parts
 }

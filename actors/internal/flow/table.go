@@ -208,7 +208,7 @@ func (t *Table) Awaited() bool {
 	return slices.ContainsFunc(t.holding(), func(l *Inlet) bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		return l.held > 0 || slices.ContainsFunc(l.queues(), func(q *charges) bool { return q.count > 0 }) && l.pending() > 0
+		return l.held > 0 || l.charged().count > 0 && l.pending() > 0
 	})
 }
 
