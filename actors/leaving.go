@@ -63,25 +63,24 @@ func awaitEnd(ctx context.Context, e *endpoint.Endpoint) error {
 	}
 }
 
-// blockages finds the peers that may hold up a drain: one that serves a request of this node may be calling back, and so be waiting for
-// the next process.
+// blockages notices a drain that waits for one of this node's own requests. That may have led to a call back to this node, through any
+// number of others, which is waiting for the next process.
 type blockages struct {
 	checkedAt time.Time
 	open      map[*request.Request]bool // this node's requests at that time
 }
 
-// check tells the peers that have had one request for all of a period in which the drain has made no progress.
+// check notifies all peers if one request has been open for all of a period in which the drain has made no progress.
 func (b *blockages) check(n *Node, moved time.Time, period time.Duration) {
 	if time.Since(b.checkedAt) < period {
 		return
 	}
-	stalled, open := !moved.After(b.checkedAt), make(map[*request.Request]bool)
-	for _, e := range n.manager().Endpoints() {
-		blocked := false
-		for _, r := range n.requests.table.At(e) {
-			open[r], blocked = true, blocked || stalled && b.open[r]
-		}
-		if blocked {
+	blocked, open := false, make(map[*request.Request]bool)
+	for _, r := range n.requests.table.Remote() {
+		open[r], blocked = true, blocked || b.open[r]
+	}
+	if blocked && !moved.After(b.checkedAt) {
+		for _, e := range n.manager().Endpoints() {
 			hostapi.Of(e).AnnounceBlockage()
 		}
 	}

@@ -38,6 +38,8 @@ type requests struct {
 	hops  request.Hops[*carrier]
 	// forwarded are those of other nodes.
 	forwarded forwardedRequests
+	// served is set once a message with a sender has arrived.
+	served atomic.Bool
 	// lastCall numbers the calls. It starts at a random value, so that a reply to an earlier incarnation of the node finds none.
 	lastCall atomic.Uint64
 }
@@ -136,6 +138,9 @@ func (q *requests) sending(sender *actor.PID, to *process) *endpoint.Receipt {
 // arrived prepares the sender of a message that a peer has sent, so that a request learns what happens to it here.
 func (q *requests) arrived(from *endpoint.Endpoint, m *actor.MessageEnvelope) {
 	sender := m.Sender
+	if sender != nil && !q.served.Load() {
+		q.served.Store(true)
+	}
 	if q.isForeign(sender) {
 		forwarded := from.Address() != sender.Address
 		// An older forwarder goes on sending to a leaving node, and would prolong its drain to the limit.

@@ -187,14 +187,30 @@ func TestMessagesDoNotWaitWithARequestForTheNextProcess(t *testing.T) {
 }
 
 func TestACallBackDoesNotHoldUpTheDrain(t *testing.T) {
+	for _, path := range []string{"direct", "called", "forwarded"} {
+		t.Run(path, func(t *testing.T) { testCallBack(t, path) })
+	}
+}
+
+// testCallBack has the server reach the actor that calls back directly, or through a third node.
+func testCallBack(t *testing.T, path string) {
 	for name, call := range waysToCall {
 		t.Run(name, func(t *testing.T) {
 			onServices(t, func(t *testing.T, c *actorstest.Cluster) {
-				client, server := c.Node(0), c.Node(1)
+				client, server, third := c.Node(0), c.Node(1), c.Node(2)
 				callBack := serving(client, func(ctx actor.Context, b []byte) {
 					assert.NotErrorIs(t, call(t, client, server.PID("echo")), rma.ErrOutcomeUnknown)
 					ctx.Respond(b)
 				})
+				switch next := callBack; path {
+				case "called":
+					callBack = serving(third, func(ctx actor.Context, b []byte) {
+						assert.NoError(t, call(t, third, next))
+						ctx.Respond(b)
+					})
+				case "forwarded":
+					callBack = serving(third, func(ctx actor.Context, _ []byte) { ctx.Forward(next) })
+				}
 				to := serving(server, func(ctx actor.Context, b []byte) {
 					assert.NoError(t, call(t, server, callBack))
 					ctx.Respond(b)
@@ -208,6 +224,24 @@ func TestACallBackDoesNotHoldUpTheDrain(t *testing.T) {
 				for _, f := range futures {
 					require.NoError(t, f.Wait())
 				}
+			})
+		})
+	}
+}
+
+func TestAClientWaitsForAServerWhoseOwnCallStallsItsDrain(t *testing.T) {
+	for name, call := range waysToCall {
+		t.Run(name, func(t *testing.T) {
+			onServices(t, func(t *testing.T, c *actorstest.Cluster) {
+				client, server := c.Node(0), c.Node(1)
+				client.System.Root.RequestFuture(server.PID("poll"), []byte{1}, time.Minute)
+				server.System.Root.RequestFuture(c.Node(2).PID("poll"), []byte{1}, time.Minute)
+				result := make(chan error)
+				time.AfterFunc(time.Second, func() { result <- call(t, client, server.PID("echo")) })
+				time.Sleep(500 * time.Millisecond)
+				require.NoError(t, c.Stop(1))
+				c.Restart(1)
+				require.NoError(t, <-result)
 			})
 		})
 	}

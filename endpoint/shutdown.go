@@ -47,7 +47,9 @@ func (e *Endpoint) giveUpDeferred() {
 // receiveLeaving handles a message to outbound.LeavingTarget. It confirms an announcement once the host expects no more replies.
 func (e *Endpoint) receiveLeaving(payload []byte) {
 	host, announced := e.m.cfg.governor(), false
-	e.withOutbox(func(now time.Duration) { announced = e.outbox.HandleLeaving(now, payload) })
+	e.withOutbox(func(now time.Duration) {
+		announced = e.outbox.HandleLeaving(now, payload, host != nil && host.Serves())
+	})
 	if e.outbox.PeerBlocked() {
 		e.m.track(e.giveUpDeferred)
 	}

@@ -21,6 +21,8 @@ type Governor interface {
 	WaitsOn(e outbound.Owner) bool
 	// ForwardsTo reports whether the host has forwarded requests of other nodes to the peer.
 	ForwardsTo(e outbound.Owner) bool
+	// Serves reports whether the host has had requests from other nodes.
+	Serves() bool
 	// ShutdownWait returns how long a shutdown waits for stuck actors.
 	ShutdownWait() time.Duration
 	// ControlActors lists the ids for which senders reserve credit; a trailing * matches any suffix.

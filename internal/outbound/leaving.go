@@ -17,7 +17,7 @@ const (
 
 	announcement = "\x01"
 	confirmation = "\x02"
-	// blockage says that the drain is waiting for the peer, whose actors may in turn be waiting for the next process. v0.4.0 ignores it.
+	// blockage says that the drain is waiting for another node, which may in turn be waiting for the next process. v0.4.0 ignores it.
 	blockage = "\x03"
 )
 
@@ -42,7 +42,7 @@ func (o *Outbox) PeerLeaving() bool { return o.leaving.peer.Load() }
 // PeerBlocked reports whether requests must not wait for the peer's next process, because its drain may need them to end. It needs no lock.
 func (o *Outbox) PeerBlocked() bool { return o.leaving.blocked.Load() }
 
-// AnnounceBlockage follows AnnounceLeaving if the drain has stalled while the peer has a request of this node.
+// AnnounceBlockage follows AnnounceLeaving if the drain has stalled while some peer has a request of this node.
 func (o *Outbox) AnnounceBlockage(now time.Duration) {
 	if o.leaving.announced && !o.stopped.Load() {
 		o.sendSystem(now, LeavingTarget, []byte(blockage))
@@ -78,11 +78,12 @@ func (o *Outbox) OnlyAnnounced() bool {
 }
 
 // HandleLeaving takes the payload of a message to LeavingTarget. If it returns true, the caller owes a call of ConfirmLeaving. From then on
-// no request is accepted, so every open one has its receipt signed.
-func (o *Outbox) HandleLeaving(now time.Duration, payload []byte) (announced bool) {
+// no request is accepted, so every open one has its receipt signed. A node that serves no requests is not calling back, and ignores
+// a blockage.
+func (o *Outbox) HandleLeaving(now time.Duration, payload []byte, serves bool) (announced bool) {
 	l := &o.leaving
 	l.confirmed = l.confirmed || l.announced && string(payload) == confirmation
-	if string(payload) == blockage {
+	if serves && string(payload) == blockage {
 		l.blocked.Store(true)
 	}
 	if string(payload) != announcement || o.PeerLeaving() || o.stopped.Load() {

@@ -97,10 +97,12 @@ func (t *Table) matching(match func(*leg) bool) []*Request {
 }
 
 // WaitsOn reports whether the node of a session has a copy of some request.
-func (t *Table) WaitsOn(s Session) bool { return len(t.At(s)) > 0 }
+func (t *Table) WaitsOn(s Session) bool {
+	return len(t.matching(func(l *leg) bool { return l.on(s) })) > 0
+}
 
-// At returns the open requests of which the node of a session has a copy.
-func (t *Table) At(s Session) []*Request { return t.matching(func(l *leg) bool { return l.on(s) }) }
+// Remote returns the open requests that have a copy at another node, or on its way there.
+func (t *Table) Remote() []*Request { return t.matching(func(*leg) bool { return true }) }
 
 // SessionEnded handles the end of a session. The requests that never left in it must have been dropped before.
 func (t *Table) SessionEnded(s Session, cause error, adopt Adopt) {
