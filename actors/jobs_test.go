@@ -147,6 +147,20 @@ func TestAStuckActorDelaysNoFlushOrFence(t *testing.T) {
 	}
 }
 
+// The message exceeds the pause's allowance, so its node keeps it.
+func TestAFlushDeliversAFirstMessageToAnActorThatOthersHaveFlooded(t *testing.T) {
+	besideStuckActor(t, func(t *testing.T, client, server *actorstest.Node, stuck *actor.PID) {
+		e, err := client.Connect(t.Context(), server.Address())
+		require.NoError(t, err)
+		before := server.Memory().Messages
+		require.NoError(t, sendWithin(0, client, stuck, 400<<10))
+		time.Sleep(time.Second)
+		require.Equal(t, before, server.Memory().Messages)
+		require.NoError(t, e.Flush(within(t, 100*time.Millisecond)))
+		require.Greater(t, server.Memory().Messages, before+400<<10)
+	})
+}
+
 func TestAStuckActorDelaysShutdownByShutdownWait(t *testing.T) {
 	besideStuckActor(t, func(t *testing.T, client, _ *actorstest.Node, stuck *actor.PID) {
 		lost, began := causes(client), time.Now()

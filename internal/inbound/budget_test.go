@@ -319,3 +319,14 @@ func TestWindowOfABlockedPeerGrowsWhenAShortageEnds(t *testing.T) {
 	n.wait(time.Hour)
 	require.Greater(t, n.peers[0].Size(), uint64(32*mib))
 }
+
+// A flush passes a pause with any allowance, so even the last byte of one must be withdrawn.
+func TestAnAllowanceEndsAtThreeQuarters(t *testing.T) {
+	const limit = 1 << 20
+	b := NewBudget(Config{Limit: limit, Window: limit})
+	for _, margin := range []uint64{64, 0} {
+		held := limit/4*3 - margin
+		b.Plan(0, Usage{Departed: held, Actors: []Holder{{"stuck", held}}})
+		require.Equal(t, margin > 0, b.Passing() > 0)
+	}
+}

@@ -48,7 +48,7 @@ func (b *Budget) pause(orders []Order, actors []Holder) []Order {
 		if is[a.Name] || a.Bytes <= threshold && (!paused || a.Bytes <= threshold/8*7) {
 			continue
 		}
-		if allowance := b.allowance(a); !paused || allowance < pause.Size/2 || allowance/2 > pause.Size {
+		if allowance := b.allowance(a); !paused || 2*allowance < pause.Size || allowance/2 > pause.Size {
 			pause = outbound.Notice{Kind: outbound.Pause, Actor: a.Name, Size: allowance}
 			orders = b.broadcast(orders, pause)
 		}

@@ -116,7 +116,6 @@ func TestAnExpeditedMessagePassesAPauseThatHasAnAllowance(t *testing.T) {
 		},
 	} {
 		o := newBudgetedOutbox(t, NewBudget(0, 8*window), window)
-		require.NoError(t, o.send(message("a", part)))
 		o.notice(Notice{Kind: Pause, Actor: "a"})
 		require.NoError(t, o.send(message("a", part)))
 		expedite(o)
@@ -124,14 +123,6 @@ func TestAnExpeditedMessagePassesAPauseThatHasAnAllowance(t *testing.T) {
 		o.notice(Notice{Kind: Pause, Actor: "a", Size: 1})
 		require.False(t, o.Waiting(), name)
 	}
-}
-
-func TestAFlushDoesNotPassAPauseThatOthersHaveCaused(t *testing.T) {
-	o := newBudgetedOutbox(t, NewBudget(0, 8*window), window)
-	o.notice(Notice{Kind: Pause, Actor: "a", Size: 1})
-	require.NoError(t, o.send(message("a", part)))
-	o.Expedite(o.now)
-	require.True(t, o.Waiting())
 }
 
 func TestAPauseSparesASenderWithinItsAllowance(t *testing.T) {

@@ -53,17 +53,13 @@ func (w *peerWindow) spend(target string, cost uint64) {
 // all peers at once, and such a sender is rarely one of many.
 const FirstMessageFactor = 4
 
-// pauses reports whether a pause holds a message back. An expedited one passes unless the actor may hold no more at all. For a flush,
-// its sender must also have a backlog there already, or every new session could add one.
+// pauses reports whether a pause holds a message back. An expedited one passes unless the actor may hold no more at all.
 func (o *Outbox) pauses(target *Name, cost uint64, expedited bool) bool {
 	if len(o.window.paused) == 0 {
 		return false
 	}
 	p := o.window.paused[target.S]
-	if p == nil || cost <= p.earned {
-		return false
-	}
-	if expedited && p.allowance > 0 && (o.draining || o.credit.inFlight(o.s, target) > 0) {
+	if p == nil || cost <= p.earned || expedited && p.allowance > 0 {
 		return false
 	}
 	if q := o.queues.byTarget[target.S]; q != nil && q.resumed {
@@ -72,7 +68,7 @@ func (o *Outbox) pauses(target *Name, cost uint64, expedited bool) bool {
 	if inFlight := o.credit.inFlight(o.s, target); inFlight > 0 {
 		return inFlight+cost > p.allowance
 	}
-	return cost/FirstMessageFactor > p.allowance
+	return (cost+FirstMessageFactor-1)/FirstMessageFactor > p.allowance
 }
 
 func (o *Outbox) resizable() bool { return o.s.Has(feature.Budget) }

@@ -124,6 +124,8 @@ var trafficMutants = []mutant{
 		edit{outboundWindow, `	case errors.Is(why, errMemory)`, `«old» && !«on»`}),
 	trafficMutant("pause-ignored", "jobs", "memory", "one stuck actor takes the whole budget",
 		edit{outboundWindow, `	if p == nil || cost <= p.earned`, `«old» || «on»`}),
+	trafficMutant("flush-passes-any-pause", "flushes", "memory", "jobs that flush fill the budget through one stuck actor",
+		edit{outboundWindow, `expedited && p.allowance > 0`, `«old» || expedited && «on»`}),
 	trafficMutant("newcomer-has-credit", "jobs", "memory", "each new peer adds to a paused actor's backlog before it hears of the pause",
 		edit{inboundBudget, `	if len(b.pauses) == 0`, `«old» || «on»`}),
 	trafficMutant("newcomer-not-told", "jobs", "memory", "a new peer does not hear which actors are paused",

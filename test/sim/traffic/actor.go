@@ -42,6 +42,7 @@ type mail struct {
 // inflow is what one session has sent to one actor.
 type inflow struct {
 	unprocessed, largest uint64
+	expedited            uint64 // bytes that were entitled to pass a pause
 	total                uint64 // processed bytes, for a peer without marks
 }
 
@@ -82,7 +83,7 @@ func (e *endpoint) deliver(d *session.Delivery) {
 	in.unprocessed, in.largest = in.unprocessed+m.size, max(in.largest, m.size)
 	e.checkShare(to, in)
 	e.n.governor.count(e, to, m.size)
-	e.n.governor.check(e, to)
+	e.n.governor.check(e, to, w.recordOf(d.Payload))
 	to.post(m)
 }
 

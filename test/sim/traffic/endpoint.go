@@ -29,6 +29,8 @@ type endpoint struct {
 
 	// accepted lists the messages that a flush begun now must wait for.
 	accepted []*record
+	// flushedUpTo is the id of the last message whose send had begun before the latest flush.
+	flushedUpTo int
 	// leftBehind is the last message that was parked although its sender could have waited.
 	leftBehind *record
 	// pending holds the callback of each operation in flight.

@@ -3,6 +3,7 @@ package main
 import (
 	"slices"
 
+	"railyard/endpoint/session"
 	"railyard/internal/feature"
 	"railyard/internal/inbound"
 	"railyard/internal/outbound"
@@ -136,10 +137,15 @@ func (g *governor) plan() {
 	}
 }
 
-// check runs when a message has arrived. Only control messages, replies and the credit of frozen peers may exceed the budget.
-func (g *governor) check(e *endpoint, a *actor) {
+// check runs when a message has arrived. Only control messages, replies and the credit of frozen peers may exceed the budget. Only a
+// message that a flush waits for, or a shutdown if its actor works, may exceed a pause's allowance, and only one above 0.
+func (g *governor) check(e *endpoint, a *actor, r *record) {
 	n, held := g.n, g.held.live+g.held.departed
-	if in := e.inflows[a.id]; in.unprocessed > e.allowance && slices.Contains(e.alwaysPaused, a.id) {
+	in := e.inflows[a.id]
+	if r != nil && r.kind != notify && e.allowance > 0 && (r.id <= e.peer.flushedUpTo || e.to.leaving && a.processed > 0) {
+		in.expedited += uint64(r.size + session.MessageOverhead)
+	}
+	if in.unprocessed > e.allowance+in.expedited && slices.Contains(e.alwaysPaused, a.id) {
 		n.w.failf("memory", "%s has %d bytes at %s/%s, which has been paused since their session began",
 			e.to.name, in.unprocessed, n.name, a.id)
 	}

@@ -30,6 +30,7 @@ var profiles = []profile{
 		memory: func(w *world) uint64 { return 2 * w.window }},
 	{name: "floating", duration: 4 * time.Second, start: startFloating, populate: populateFloating,
 		budget: ampleMemory, memory: ampleMemory},
+	{name: "flushes", duration: 8 * time.Second, start: startCurrent, populate: populateJobs, budget: ampleMemory, memory: tightMemory},
 }
 
 func profileNamed(name string) *profile {

@@ -32,6 +32,9 @@ func populateJobs(n *node) {
 	default:
 		flood := n.toSink(stuck, 1<<10, 8<<10, ms)
 		flood.owed, flood.limit = false, 50*ms
+		if w.profile.name == "flushes" {
+			flood.kinds, flood.gap = []sendKind{try, try, try, flush}, 10*ms
+		}
 		flood.start()
 		n.after(w.between(300*ms, 600*ms), func() {
 			if !w.calm {

@@ -187,6 +187,7 @@ func (c *call) finish(e *endpoint, err error) {
 func (s *sender) flush() {
 	if e := s.n.endpointTo(s.to); e != nil {
 		covered := e.accepted
+		e.flushedUpTo = len(s.n.w.records)
 		e.start(&session.Op{Kind: session.Flush}, func(err error) { s.n.w.flushed(covered, err) })
 	}
 }
