@@ -153,6 +153,29 @@ func NewSite(seed uint64) Site {
 	return s
 }
 
+// NewOpposingSite returns a site with bulk in both directions, which few seeds of NewSite have. At half of them the queues build up in a
+// switch with deep buffers, where the sender's kernel does not limit them.
+func NewOpposingSite(seed uint64) Site {
+	s, d := NewSite(seed), dice{rand.New(rand.NewPCG(seed, 0x0990))}
+	if s.Rate() > 60*Gbit { // a run would end before the two loads have found their balance
+		s.Name, s.Rails = "equal", slices.Repeat([]Rail{NIC(oneOf[float64](d, 1, 10), s.RoundTrip())}, 2)
+	}
+	if d.IntN(2) == 0 {
+		s.Name += ", deep buffers"
+		for i := range s.Rails {
+			s.Rails[i].Queue = 64 << 20
+		}
+	}
+	s.Cut, s.Loads = -1, nil
+	for _, back := range []bool{false, true} {
+		l := Load{Kind: oneOf(d, Puts, Gets), Size: 1 << 20 << d.IntN(4), Depth: 16}
+		l = oneOf(d, l, l, Load{Kind: Flood, Size: 16 << 10, Depth: oneOf(d, 1, 4)}, Load{Kind: Streams, Size: 256 << 10, Depth: 4})
+		l.Back = back
+		s.Loads = append(s.Loads, l)
+	}
+	return s
+}
+
 func oneOf[T any](d dice, list ...T) T { return list[d.IntN(len(list))] }
 
 func (d dice) rails() (name string, rails []Rail) {

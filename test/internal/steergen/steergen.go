@@ -14,7 +14,7 @@ import (
 
 // Rail is one plane of the network. All senders share its bottleneck.
 type Rail struct {
-	// Rate is in bytes per second, and Queue is the bytes that can wait at the bottleneck.
+	// Rate is in bytes per second, and Queue is the bytes that can wait at the bottleneck, besides those in a NIC (see Packet).
 	Rate  float64
 	Queue int
 	// Burst is how many bytes a shaper lets pass at once after a pause.

@@ -11,6 +11,7 @@
 //	go run ./test/sim/steering                                  seeds 1 to 100
 //	go run ./test/sim/steering -from 7 -seeds 1 -v              one seed, with the rails during the run
 //	go run ./test/sim/steering -cache bin/steering              keep the releases' results for the next run
+//	go run ./test/sim/steering -networks opposing               sites with bulk in both directions
 //	go run ./test/sim/steering -networks slow -load bulk        bulk on slow networks only
 //	go run ./test/sim/steering -release 6ff5089a -against ''    judge an earlier release
 //

@@ -31,7 +31,7 @@ func main() {
 	var o options
 	flag.Uint64Var(&o.from, "from", 1, "the first seed")
 	flag.Uint64Var(&o.seeds, "seeds", 100, "how many seeds to run")
-	flag.StringVar(&o.networks, "networks", "mixed", "fast, slow, or mixed, in which every tenth seed is slow")
+	flag.StringVar(&o.networks, "networks", "mixed", "fast, opposing, slow, or mixed, in which every tenth seed is slow")
 	flag.StringVar(&o.load, "load", "", "run this load on every slow network, instead of the seed's own")
 	flag.DurationVar(&o.window, "time", seedWindow, "for how much virtual time each phase of a slow network is measured")
 	flag.StringVar(&o.cache, "cache", "", "a directory that keeps the releases' results; empty it after changing this program")
@@ -40,8 +40,8 @@ func main() {
 	raw := flag.Bool("json", false, "print the measurements as JSON, and judge nothing")
 	earlier.ParseFlags("test/sim/steering")
 	if _, known := loads[o.load]; o.seeds == 0 || o.window <= 0 || flag.NArg() > 0 || o.load != "" && !known ||
-		!slices.Contains([]string{"fast", "slow", "mixed"}, o.networks) {
-		log.Fatal("-seeds and -time must be positive, -load must name a load such as bulk, -networks must be fast, slow or mixed, " +
+		!slices.Contains([]string{"fast", "opposing", "slow", "mixed"}, o.networks) {
+		log.Fatal("-seeds and -time must be positive, -load must name a load such as bulk, -networks must be fast, opposing, slow or mixed, " +
 			"and there are no other arguments")
 	}
 	debug.SetGCPercent(300)
@@ -71,6 +71,13 @@ func (o options) slow(seed uint64) (steergen.Scenario, bool) {
 	return s, o.networks == "slow"
 }
 
+func (o options) site(seed uint64) steergen.Site {
+	if o.networks == "opposing" {
+		return steergen.NewOpposingSite(seed)
+	}
+	return steergen.NewSite(seed)
+}
+
 // measure runs the seeds without their references.
 func (o options) measure() record {
 	all := record{}
@@ -81,7 +88,7 @@ func (o options) measure() record {
 			}
 			continue
 		}
-		s := steergen.NewSite(seed)
+		s := o.site(seed)
 		all[seed] = playSite(s, siteWindow(s), false)
 	}
 	return all
@@ -91,7 +98,7 @@ func (o options) judge(seed uint64) (network fmt.Stringer, verdicts []verdict) {
 	if s, ok := o.slow(seed); ok {
 		return s, judgeSlow(s, o.window, o.verbose)
 	}
-	s := steergen.NewSite(seed)
+	s := o.site(seed)
 	return s, judgeSite(s, o.verbose)
 }
 

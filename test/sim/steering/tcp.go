@@ -79,8 +79,9 @@ func (s *socket) space() int {
 
 // blocked reports whether the NIC's queue or the socket's buffer holds back the next packet.
 func (s *socket) blocked() bool {
-	if l := s.link; l.Packet > 0 && l.freeAt > s.clock.now+nicQueue {
-		s.resume.set(l.freeAt - nicQueue/2)
+	l := s.link
+	if queue := nicQueue + seconds(float64(l.Queue)/l.Rate); l.Packet > 0 && l.freeAt > s.clock.now+queue {
+		s.resume.set(l.freeAt - queue/2)
 		return true
 	}
 	return s.link.SocketBuffer > 0 && len(s.lost) == 0 && int(s.next-s.acked) >= s.link.SocketBuffer
