@@ -14,6 +14,7 @@ const (
 type activity struct {
 	lastWork  time.Duration // of any message or operation, in either direction
 	lastSmall time.Duration // of a small one of ours
+	lastData  time.Duration // of an Ack for more than a few small frames of the peer
 
 	// The latest small one that was not part of a flood, and its bucket if it was a message. A flood begins like a request, so once that
 	// bucket floods, the earlier request counts instead.
@@ -33,6 +34,18 @@ func (a *activity) noteSmall(now time.Duration, b *bucket) {
 		a.earlierRequest = a.latestRequest()
 	}
 	a.lastRequest, a.requester = now, b
+}
+
+// noteReceived records that an Ack covers so many of the peer's bytes.
+func (a *activity) noteReceived(now time.Duration, bytes int) {
+	if bytes > inlineOp {
+		a.lastData = now
+	}
+}
+
+// receiving reports whether the peer sends data, whose Acks wait behind ours.
+func (a *activity) receiving(now time.Duration) bool {
+	return a.lastData != 0 && now-a.lastData <= interactiveFor
 }
 
 func (a *activity) latestRequest() time.Duration {

@@ -13,8 +13,8 @@ import (
 const (
 	// maxFlight bounds the weight of all channels' messages in flight, and so what the peer may have to reorder.
 	maxFlight = 32 << 20
-	// maxEarly bounds how far a channel's acknowledged messages run ahead of one on a lane that lags.
-	maxEarly = 4 << 20
+	// maxHorizon bounds the bytes of a channel that are meant to overtake a segment on a slow lane. The peer must copy them.
+	maxHorizon = 2 << 20
 )
 
 // voidTarget is the target of a system message that stands in for one which was given up, so that the channel's numbers have no gap.
@@ -51,10 +51,9 @@ type channel struct {
 	gen      *Generation    // of the latest assignment
 	moveTo   *sched.Path    // where the channel goes once it has drained
 
-	unassigned int    // bytes without a lane
-	assigned   int    // unacknowledged bytes with one
-	unwritten  int    // bytes that the kernel has not begun to take
-	early      uint64 // weight of the acknowledged segments behind an unacknowledged one
+	unassigned int // bytes without a lane
+	assigned   int // unacknowledged bytes with one
+	unwritten  int // bytes that the kernel has not begun to take
 }
 
 func (m *outgoing) isVoid() bool { return m.system && m.target.S == voidTarget }
@@ -144,7 +143,7 @@ func (t *channelSet) assign(c *channel, inline bool) bool {
 	from := &c.rerouted
 	if from.len() == 0 {
 		from = &c.waiting
-		if from.len() == 0 || t.flight >= maxFlight || c.early >= maxEarly {
+		if from.len() == 0 || t.flight >= maxFlight {
 			return false
 		}
 	}
@@ -192,7 +191,6 @@ func (t *channelSet) ack(seg *segment, n int, last bool) {
 	seg.acked += n
 	if last {
 		c.assigned -= seg.size
-		c.early += seg.weight
 	}
 	t.release(c)
 }
@@ -207,7 +205,6 @@ func (t *channelSet) release(c *channel) {
 			return
 		}
 		c.flight.drop()
-		c.early -= seg.weight
 		t.flight -= seg.weight
 		t.s.pool.putSegment(seg)
 	}
@@ -283,7 +280,6 @@ func (t *channelSet) truncate(seg *segment) {
 		seg.weight += m.weight()
 	}
 	t.flight += seg.weight
-	c.early += seg.weight
 }
 
 // repack puts rerouted messages, numbered from number on, into new segments.

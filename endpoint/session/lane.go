@@ -24,6 +24,8 @@ type Lane struct {
 	gens    []*Generation   // those whose retirement has not finished, oldest first
 	highest wire.Generation // the highest number that was reserved, attached or retired
 	barred  wire.Generation // the highest number that the peer has retired without it being attached here
+
+	degraded bool // as of the latest DegradedChanged effect
 }
 
 // maxLeap bounds how far a join may raise a rail's generation number, so that a peer cannot exhaust the numbers.

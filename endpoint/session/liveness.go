@@ -78,6 +78,13 @@ func (l *liveness) nextBeat(now time.Duration, inFlight, bytesIn uint64) (f wire
 	return f
 }
 
+// noteFlight records the bytes in flight after a write. A ping in that write arrives only with the data that shares its packet.
+func (l *liveness) noteFlight(now time.Duration, inFlight uint64) {
+	if p := l.slot(l.lastSeq); p.at == now {
+		p.inFlight = inFlight
+	}
+}
+
 // handleReply processes the reply to ping seq, which also covers all earlier pings. It returns what is in that ping's slot, which is a
 // later ping if the reply took very long.
 func (l *liveness) handleReply(seq uint64) (ping, error) {

@@ -228,6 +228,7 @@ func (g *Generation) advance(count uint64) error {
 		case it.kind == wire.KindForget:
 			s.forgets.ack(len(*it.forget))
 		case it.op != nil:
+			prompt = prompt || it.bulk && it.op.Kind != Serve && !it.op.Unhurried
 			if it.kind == wire.KindPlaced {
 				g.writes.ack()
 			}

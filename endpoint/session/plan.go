@@ -98,6 +98,7 @@ func (p *writePlan) build(out *rma.Gather) bool {
 		}
 	}
 	g.queue.correctBacklog()
+	g.health.noteFlight(g.s.now, g.out.inFlight)
 	if len(p.entries) == 0 && len(g.ctl.frames) > 0 { // addBulk has queued a key request, and no further write would follow to carry it
 		p.addControl()
 	}
@@ -215,6 +216,7 @@ func (p *writePlan) addControl() {
 		f, received := g.acks.next()
 		f.Seen, f.Behind = g.out.peerAck, s.reorder.behind()
 		g.lane.path.Received(uint64(received))
+		s.activity.noteReceived(s.now, received)
 		p.setScratch(f.Append(p.scratch))
 	}
 	if total, due := g.ctl.nextGrant(&s.window, shared); due {

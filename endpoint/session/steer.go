@@ -129,8 +129,8 @@ func (t *laneSet) pickForSegment(c *channel, seg *segment, peerLags bool) *Gener
 	return t.generationOf(p)
 }
 
-// horizon returns the waiting bytes that other lanes can deliver while one segment is late. Beyond maxEarly the channel would stall.
-func (c *channel) horizon() uint64 { return min(uint64(c.unassigned), maxEarly/2) }
+// horizon returns the waiting bytes that other lanes can deliver while one segment is late.
+func (c *channel) horizon() uint64 { return min(uint64(c.unassigned), maxHorizon) }
 
 // deadline returns when the scheduler needs its next review, or 0.
 func (t *laneSet) deadline() time.Duration { return t.sched.Deadline() }
@@ -183,7 +183,7 @@ func (t *laneSet) review() bool {
 		if l.path.ProbationEnded(s.now) && l.current.reportProbation {
 			s.fx.add(Effect{Kind: ProbationEnded, Gen: l.current})
 		}
-		if l.path.DegradedChanged() && t.reportQuality {
+		if t.reportQuality && l.Quality().Degraded != l.degraded {
 			l.reportDegraded()
 		}
 	}
@@ -191,6 +191,7 @@ func (t *laneSet) review() bool {
 }
 
 func (l *Lane) reportDegraded() {
+	l.degraded = !l.degraded
 	f := Effect{Kind: DegradedChanged, Gen: l.current}
 	if q := l.Quality(); q.Degraded {
 		f.Err = errors.New(q.Shortfall.String())

@@ -156,7 +156,8 @@ func (g *Generation) wakeIfNotFull(kind sizeClass) {
 	}
 }
 
-// minShare is the smallest part into which an operation is divided just to use several lanes. Less is not worth a system call.
+// minShare is the smallest part into which an operation is divided just to use several lanes. Less is not worth a system call,
+// unless the lane would take long for it.
 const minShare = 1 << 20
 
 // chunkSizeFor returns the size of the operation's next chunk on this generation. A lone operation is divided evenly among its lanes.
@@ -166,7 +167,8 @@ func (g *Generation) chunkSizeFor(o *Op) uint64 {
 	}
 	n := g.lane.largeChunkSize()
 	if g.queue.bulk.len() == 1 && len(o.queuedOn) > 1 {
-		n = min(n, max(uint64(o.size()/len(o.queuedOn)), minShare))
+		least := min(max(uint64(g.lane.Rate*queueSlack.Seconds()), minShare/4), minShare)
+		n = min(n, max(uint64((o.size()-1)/len(o.queuedOn)+1), least))
 	}
 	if g.oneSided {
 		return rdmaChunkSize(o, n)

@@ -41,14 +41,14 @@ func TestTheFailureOfTheBetterPathIsNoRecovery(t *testing.T) {
 	lossy := w.links[1]
 	lossy.lossEvery = 20
 	w.run(4*time.Second, 256<<10)
-	assert.True(t, lossy.DegradedChanged())
+	assert.True(t, lossy.Quality().Degraded)
 	w.fail(w.links[0])
 	w.run(3*time.Second, 256<<10)
 	assert.Positive(t, lossy.data)
-	assert.False(t, lossy.DegradedChanged())
+	assert.True(t, lossy.Quality().Degraded)
 	lossy.lossEvery = 0
 	w.run(3*time.Second, 256<<10)
-	assert.True(t, lossy.DegradedChanged())
+	assert.False(t, lossy.Quality().Degraded)
 }
 
 func TestTheOnsetOfLossShowsAfterALongCleanHistory(t *testing.T) {

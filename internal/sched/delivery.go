@@ -55,13 +55,13 @@ func (p *Path) lossy() bool { return p.stall() > timeout/10 }
 func (s *Scheduler) priceBytes() {
 	fastest := probeLimit
 	for _, p := range s.carriers {
-		if fastest = max(fastest, p.rate.value); p.rate.transit > 0 && !p.rate.limit {
-			fastest = max(fastest, 1/(p.rate.transit+p.rtt.value.Seconds()/16/ProbeSize))
+		if fastest = max(fastest, p.rate.value); p.transit.most > 0 && !p.rate.limit {
+			fastest = max(fastest, 1/p.transit.most)
 		}
 	}
 	s.margin = spillBytes / probeLimit
 	for _, p := range s.carriers {
-		p.perByte = 1 / p.goodput(min(fastest, 1/p.rate.transit))
+		p.perByte = 1 / p.goodput(min(fastest, 1/p.transit.least))
 		s.margin = min(s.margin, spillBytes*p.perByte)
 	}
 }

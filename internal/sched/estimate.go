@@ -6,8 +6,7 @@ import (
 )
 
 const (
-	// A rate is averaged over rateMemory. That of a lossy path is also averaged over stallsAveraged times the length of a stall, or each
-	// stall would seem to be its end.
+	// A rate is averaged over rateMemory and stallsAveraged stalls, or each stall of a lossy path would seem to be its end.
 	rateMemory     = 25 * time.Millisecond
 	stallsAveraged = 4
 	// lightLoad is the most traffic, in bytes, beside which a ping measures the path rather than a queue.
@@ -27,8 +26,8 @@ type rateEstimate struct {
 	probed bool
 	// late is set if the data that was timed last took longer than it would without a queue.
 	late bool
-	// latest is the latest sample of a load that was not light. transit is the least time per byte in the latest train. Both may be 0.
-	latest, transit float64
+	// latest is the rate of the latest timed write, with its round trip, or 0.
+	latest float64
 
 	// The sample being collected.
 	since, busy time.Duration
@@ -38,16 +37,16 @@ type rateEstimate struct {
 
 // sampleRate records n acknowledged bytes, and applies the sample if it is complete. unqueued is the longest that a byte stays in flight
 // on a path without a queue. Acks come in bursts, so a sample outlasts the stay of its bytes.
-func (p *Path) sampleRate(now time.Duration, n, inFlight uint64, unqueued time.Duration) (complete bool) {
+func (p *Path) sampleRate(now time.Duration, n, inFlight uint64, unqueued time.Duration) {
 	r, elapsed := &p.rate, now-p.rate.since
 	r.since, r.busy, r.bytes = now, r.busy+elapsed, r.bytes+n
 	r.area += float64(inFlight) * elapsed.Seconds()
 	busy, stay := r.busy.Seconds(), r.area/float64(r.bytes) // Little's law
 	sample, delayed := float64(r.bytes)/busy, r.late && stay > unqueued.Seconds()
-	small := (r.bytes >= trainRounds*ProbeSize || delayed && !r.limit) && 16*p.s.demand.inbound < p.outbound // opposing bulk distorts it
+	small := (r.bytes >= trainRounds*ProbeSize || delayed && !r.limit) && 16*p.inbound < p.outbound // opposing bulk distorts it
 	early := (r.bytes >= 1<<20 || small) && r.busy >= rttNoise && busy >= 2*stay
 	if r.bytes < sampleBytes || r.busy < 10*time.Millisecond && !early || r.busy < p.rtt.value || delayed && r.busy < 2*p.rtt.value {
-		return false
+		return
 	}
 	p.evidence.addData(r.busy, r.bytes, delayed)
 	// A light load builds no queue, and one slow sample may be the CPU's fault. Several far slower ones are the path's.
@@ -57,17 +56,43 @@ func (p *Path) sampleRate(now time.Duration, n, inFlight uint64, unqueued time.D
 	// Each stall of a lossy path refills a shaper, so a burst proves nothing there.
 	case r.limit && (queued && !r.probed || p.lossy() && (queued || sample > r.value)):
 		weight := busy / (busy + rateMemory.Seconds() + stallsAveraged*p.stall())
-		if sample > r.value && !p.lossy() { // a megabyte is more than a shaper's burst, however short its time
-			weight = max(weight, float64(r.bytes)/float64(r.bytes+1<<20))
-		}
 		r.value, r.probed = p.goodput(0)*(1-weight)+sample*weight, false
 	case queued, sample*tolerance > r.value: // a light load upholds no limit, or a path that gets little would never get more
 		r.value, r.limit, r.probed = sample, queued || r.limit && (heavy || delayed) && sample < 2*r.value, false
 	}
-	if r.busy, r.bytes, r.area = 0, 0, 0; delayed || heavy {
-		r.latest = sample
+	r.limit = r.limit && (delayed || p.lossy() || 4*p.transit.least*r.value > 1) // nor does a long path that adds no delay to a load
+	r.busy, r.bytes, r.area = 0, 0, 0
+	if t := &p.probe; !t.running && !p.degraded.holds { // this replaces a train, but a degraded path gets too little data to show a repair
+		t.at, t.traffic, t.sent = now, p.s.traffic, p.s.sent
 	}
-	return true
+	p.s.priceBytes()
+}
+
+// transitEstimate bounds the seconds that each byte in flight adds to a round trip. That shows a capacity which the load never reaches.
+// most is 0 before the first sample. previous is a lower bound that awaits a second sample.
+type transitEstimate struct{ least, most, previous float64 }
+
+// sampleTransit records that n bytes of data or padding took excess longer than a ping, of which up to doubt may have other causes.
+// It takes two samples to raise the estimate, since one may be the CPU's fault.
+func (p *Path) sampleTransit(n uint64, excess, doubt time.Duration) {
+	t, least, most := &p.transit, max(excess-doubt, 0).Seconds()/float64(n), max(excess, 1).Seconds()/float64(n)
+	if t.most == 0 {
+		t.previous, t.most = least, most
+	}
+	t.least = min(max(t.least, min(least, t.previous)), most)
+	t.most, t.previous = max(min(t.most, most), t.least), min(max(t.previous, least), most)
+	p.s.priceBytes()
+}
+
+// sampleWrite records how long the timed write took. The peer may have delayed its Ack by held, or until a later write arrived.
+func (p *Path) sampleWrite(took, held time.Duration) {
+	n, rtt := p.ahead+p.timed+p.acked-p.mark, p.rtt.value
+	if p.rate.latest = float64(n) / max(took-held, rtt).Seconds(); p.acked-p.mark >= lightLoad/4 {
+		held = took
+	}
+	if p.sampleTransit(n, max(took-rtt, rtt/16), held+rtt/16); p.ahead > max(p.timed, sampleBytes) {
+		p.transit.most = max(p.transit.most, rtt.Seconds()/float64(n)) // bytes that were on their way do not show that the path takes more
+	}
 }
 
 // rttEstimate is the round-trip time without queues: any ping can lower it, and only several under light load can raise it.

@@ -15,10 +15,9 @@ const (
 
 // demand describes the session's recent load.
 type demand struct {
-	peak    float64 // bytes that were waiting or in flight at one time
-	sends   float64 // batches and chunks per second
-	inbound float64 // bytes per second of the peer's data
-	at      time.Duration
+	peak  float64 // bytes that were waiting or in flight at one time
+	sends float64 // batches and chunks per second
+	at    time.Duration
 }
 
 // fading returns the factor by which the past fades within elapsed.
@@ -34,7 +33,7 @@ func (s *Scheduler) observe(now time.Duration, waiting uint64) {
 		p.inbound, p.outbound = p.inbound*keep, p.outbound*keep
 		p.evidence.shown = max(p.evidence.shown, p.outbound)
 	}
-	*d = demand{peak: max(d.peak*keep, float64(waiting)), sends: d.sends * keep, inbound: d.inbound * keep, at: now}
+	*d = demand{peak: max(d.peak*keep, float64(waiting)), sends: d.sends * keep, at: now}
 }
 
 // chooseLead picks, among the carriers that keep up with the load about as well as any, the one whose slowest transfers end first.

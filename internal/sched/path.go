@@ -23,6 +23,7 @@ type Path struct {
 	s        *Scheduler
 	backlog  func() uint64
 	rate     rateEstimate
+	transit  transitEstimate
 	evidence evidence
 	rtt      rttEstimate
 	loss     lossEstimate
@@ -31,16 +32,16 @@ type Path struct {
 	acked    uint64 // bytes of application data, in total
 	// inbound and outbound are the recent rates of application data, in bytes per second.
 	inbound, outbound float64
-	// Since markedAt, the path has been delivering the data that ends when acked reaches mark.
-	mark     uint64
-	markedAt time.Duration
+	// Since markedAt, the path has been delivering the data that ends when acked reaches mark. If that ends with a write at markedAt
+	// that is worth timing, timed is the size of the write, and ahead that of the rest.
+	mark, timed, ahead uint64
+	markedAt           time.Duration
 	// delivered counts acked and the padding of answered probes. A drain relies on the path once it has reached provenAt.
 	delivered, provenAt uint64
 
 	// Results of the last Review.
 	degraded  judgment
 	shortfall Shortfall
-	announced bool  // the latest Quality.Degraded that DegradedChanged has reported
 	standard  *Path // the path of shortfall
 	overtaken bool
 	draining  bool
@@ -78,7 +79,7 @@ func (p *Path) RoundTrip() time.Duration { return p.rtt.value }
 // Reset forgets all measurements and failures.
 func (p *Path) Reset() {
 	p.rate, p.rtt, p.loss, p.probe = rateEstimate{}, rttEstimate{}, lossEstimate{}, prober{}
-	p.evidence, p.degraded, p.outbound = evidence{}, judgment{}, 0
+	p.transit, p.evidence, p.degraded, p.outbound = transitEstimate{}, evidence{}, judgment{}, 0
 	p.delivered, p.provenAt = 0, p.provenAt-min(p.provenAt, p.delivered)
 	p.trial = probation{open: p.trial.open} // this ends a probation, which still has to be announced
 }
@@ -87,7 +88,10 @@ func (p *Path) Reset() {
 func (p *Path) Sent(now time.Duration, n, inFlight uint64) {
 	p.s.demand.sends += 1 / memory.Seconds()
 	if inFlight == 0 {
-		p.rate.since, p.mark, p.markedAt = now, p.acked+n, now
+		p.rate.since, p.mark, p.markedAt, p.timed = now, p.acked+n, now, 0
+	}
+	if n >= lightLoad/4 && (p.timed == 0 || now == p.markedAt) && p.rtt.count > 0 {
+		p.mark, p.markedAt, p.timed, p.ahead = p.acked+inFlight+n, now, p.timed+n, inFlight-min(inFlight, p.timed)
 	}
 	if !p.s.ramping {
 		return
@@ -108,18 +112,18 @@ func (p *Path) Acked(now time.Duration, n, inFlight uint64, ackDelay time.Durati
 	p.acked, p.delivered = p.acked+n, p.delivered+n
 	p.s.traffic, p.s.sent = p.s.traffic+n, p.s.sent+n
 	p.outbound += float64(n) / memory.Seconds()
-	unqueued := (p.rtt.value+ackDelay)*3/2 + rttNoise
-	if p.rate.late = now-p.markedAt > unqueued || p.rate.late && p.acked < p.mark; p.acked >= p.mark {
-		p.mark, p.markedAt = p.acked+inFlight-n, now
+	took, unqueued := max(now-p.markedAt, 1), (p.rtt.value+ackDelay)*3/2+rttNoise
+	if p.rate.late = took > unqueued || p.rate.late && p.acked < p.mark; p.acked >= p.mark {
+		if p.timed > 0 {
+			p.sampleWrite(took, 2*ackDelay) // the peer's timer may be late
+		}
+		p.mark, p.markedAt, p.timed = p.acked+inFlight-n, now, 0
 	}
-	if p.sampleRate(now, n, inFlight, unqueued) {
-		p.measured(now)
-		p.s.priceBytes()
-	}
+	p.sampleRate(now, n, inFlight, unqueued)
 }
 
 // Received records n bytes of the peer's application data.
 func (p *Path) Received(n uint64) {
 	p.s.traffic, p.probe.crossed = p.s.traffic+n, p.probe.crossed+n
-	p.inbound, p.s.demand.inbound = p.inbound+float64(n)/memory.Seconds(), p.s.demand.inbound+float64(n)/memory.Seconds()
+	p.inbound += float64(n) / memory.Seconds()
 }

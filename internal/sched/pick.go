@@ -3,7 +3,6 @@ package sched
 import (
 	"cmp"
 	"math"
-	"time"
 )
 
 const (
@@ -22,7 +21,7 @@ func (p *Path) Finish(n uint64) float64 {
 	}
 	backlog, perByte, shown := p.backlog(), p.perByte, p.rate.latest
 	if !p.rate.probed {
-		shown = cmp.Or(p.rate.value, probeLimit)
+		shown = cmp.Or(max(shown, p.rate.value), probeLimit)
 	}
 	if backlog >= sampleBytes && shown > 0 && float64(backlog) >= shown*max(20*p.s.margin, 3*p.rtt.value.Seconds()) {
 		perByte = max(perByte, 1/shown)
@@ -68,7 +67,7 @@ type Flow struct {
 
 // Stripe returns the path for the next batch of a flow whose receiver restores order, or nil if the batch should wait.
 func (s *Scheduler) Stripe(f Flow, hasRoom func(*Path) bool) *Path {
-	if f.On == nil || !f.On.carries {
+	if f.On == nil || !f.On.carries || f.InFlight < runBytes { // a trickle always has something in flight, and would never move
 		f.On = s.home
 	}
 	best := s.soonest(f.On, f.Next)
@@ -100,8 +99,3 @@ func (s *Scheduler) Move(f Flow) *Path {
 
 // Batch returns how many bytes of messages may follow one choice of this path.
 func (p *Path) Batch() float64 { return 4 * p.s.margin / p.perByte }
-
-// Window returns how many bytes keep a path of the given rate busy. It is also the most that a sudden slowdown can trap there.
-func (p *Path) Window(rate float64) float64 {
-	return rate * max(20*time.Millisecond, 3*p.rtt.value).Seconds()
-}

@@ -87,9 +87,7 @@ func (p *Path) OnProbation(now time.Duration) bool { return p.trial.weight(now) 
 // ProbationEnded reports, once for each probation, that it is over. Deadline asks for a Review at that moment.
 func (p *Path) ProbationEnded(now time.Duration) bool {
 	ended := p.trial.open && !p.OnProbation(now)
-	if ended {
-		p.trial.open = false
-	}
+	p.trial.open = p.trial.open && !ended
 	return ended
 }
 
@@ -101,7 +99,7 @@ func (p *Path) Joined(now time.Duration) {
 	}
 	t.joinedAt, t.unproven, t.passed = now, t.flaps > 0, 0
 	p.probe = prober{traffic: p.s.traffic, sent: p.s.sent, acked: p.acked}
-	p.rate.busy, p.rate.bytes, p.rate.area, p.rate.transit, p.allowance = 0, 0, 0, 0, 0
+	p.rate.busy, p.rate.bytes, p.rate.area, p.allowance, p.transit = 0, 0, 0, 0, transitEstimate{}
 }
 
 // Failed records the end of the connection. It reports whether the path passes small packets but drops large ones.

@@ -16,8 +16,7 @@ const (
 	// resolution is the shortest transmission time that a probe can tell from noise; probeLimit is the rate that corresponds to it.
 	resolution = 300 * time.Microsecond
 	probeLimit = ProbeSize * float64(time.Second) / float64(resolution)
-	// trainTime ends a train that goes on only to count losses. On a slow path it would hold up the traffic of other sessions. Data that
-	// has queued for as long counts as one train.
+	// trainTime ends a train early, or it would occupy a slow path. Data that has queued for as long counts as one train.
 	trainTime = 250 * time.Millisecond
 
 	// An idle path is probed at most every refreshEvery, with at most 1/refreshPart of what this end sends and of its own rate. The pause
@@ -49,13 +48,6 @@ type prober struct {
 	traffic, sent, acked uint64
 }
 
-// measured puts off the next train, because data has measured the path. A degraded one gets too little data to show a repair.
-func (p *Path) measured(now time.Duration) {
-	if r := &p.probe; !r.running && !p.degraded.holds {
-		r.at, r.traffic, r.sent = now, p.s.traffic, p.s.sent
-	}
-}
-
 // refresh starts a train if one is due.
 func (p *Path) refresh(now time.Duration) {
 	if !p.probe.running && p.needsTrain(now) {
@@ -70,7 +62,7 @@ func (p *Path) needsTrain(now time.Duration) bool {
 		return now >= p.trial.probeAt()
 	}
 	s, age, idle := p.s, now-p.probe.at, p.Use < Draining && p.backlog() < ProbeSize/8
-	first := p.rate.transit == 0 && !p.rate.limit && p.rtt.value < 3*resolution && s.sent >= refreshPart*proofs*ProbeSize
+	first := p.probe.round == 0 && !p.rate.limit && p.rtt.value < 3*resolution && s.sent >= refreshPart*proofs*ProbeSize
 	return first && p.rival && s.rivals > 1 && p.Use < Draining ||
 		idle && (p.proving() || p.degraded.holds && age >= standbyEvery || s.traffic != p.probe.traffic && p.stale(age))
 }
@@ -87,7 +79,7 @@ func (p *Path) stale(age time.Duration) bool {
 	}
 	budget, pause := refreshPart*max(r.round-plainRounds, proofs)*ProbeSize, refreshEvery<<r.calm
 	if p.rate.limit {
-		pause = max(pause, time.Duration(min(float64(budget)/p.rate.value, retryEvery.Seconds())*float64(time.Second)))
+		pause = max(pause, time.Duration(min(float64(budget)/p.rate.value, retryEvery.Seconds()/2)*float64(time.Second)))
 	}
 	return s.rivals > 1 && (age >= pause && s.sent-r.sent >= uint64(budget*(s.rivals-1)) || !p.carries && age >= retryEvery)
 }
@@ -130,9 +122,7 @@ func (p *Path) ProbeAnswered(now, held time.Duration) {
 		return
 	}
 	if r.round++; r.round <= plainRounds {
-		if r.base == 0 || took < r.base {
-			r.base = took
-		}
+		r.base = min(cmp.Or(r.base, took), took)
 		return
 	}
 	r.recent[r.round%len(r.recent)] = took
@@ -140,9 +130,7 @@ func (p *Path) ProbeAnswered(now, held time.Duration) {
 	if r.crossed > lightLoad { // the answers queue behind the peer's data
 		base, noise = r.base, r.base
 	}
-	if perByte := max(took-base-noise, 1).Seconds() / float64(ProbeSize+r.ahead); r.round == plainRounds+1 || perByte < p.rate.transit {
-		p.rate.transit = perByte
-	}
+	p.sampleTransit(ProbeSize, max(took-base, noise), noise+(took-base)*time.Duration(r.ahead)/time.Duration(ProbeSize+r.ahead))
 	t.passed, t.stuck, p.delivered = t.passed+1, 0, p.delivered+ProbeSize
 	if r.round < plainRounds+proofs {
 		return
@@ -169,10 +157,9 @@ func (p *Path) concludeTrain(now, base, noise time.Duration) bool {
 		capacity = ProbeSize / (took[1] - base).Seconds()
 	}
 	sample := cmp.Or(capacity, ProbeSize/noise.Seconds())
-	// An improvement must outlast a shaper's burst, and loss shows only in many packets.
+	// An improvement must outlast a shaper's burst, which a slow train cannot use up. Loss shows only in many packets.
 	improves := !limit || rate.limit && sample > rate.value*3/2
-	countsLoss := p.loss.lost > 0 && now-r.at < trainTime
-	if r.round < plainRounds+trainRounds && (improves || countsLoss) {
+	if r.round < plainRounds+trainRounds && now-r.at < trainTime && (improves || p.loss.lost > 0) {
 		return false
 	}
 	pace := float64((r.round-plainRounds)*ProbeSize) / max(now-r.at, 1).Seconds()

@@ -20,25 +20,16 @@ type Quality struct {
 // Quality returns the result of the latest Review.
 func (p *Path) Quality() Quality {
 	return Quality{
-		Loss: p.loss.ratio(), Degraded: p.impaired(), Doubtful: p.degraded.suspected() && p.atFault() || p.replaced(),
-		Shortfall: p.shortfall, Proving: p.proving(),
+		Degraded: p.degraded.holds && p.atFault() || p.replaced(), Doubtful: p.degraded.suspected() && p.atFault() || p.replaced(),
+		Loss: p.loss.ratio(), Shortfall: p.shortfall, Proving: p.proving(),
 	}
 }
-
-func (p *Path) impaired() bool { return p.degraded.holds && p.atFault() || p.replaced() }
 
 // atFault reports whether the path's shortfall is a fault. That of a standby is none if it is merely slow, as many are meant to be.
 func (p *Path) atFault() bool { return p.Use == Active || p.Use == Standby && p.shortfall.Lossy }
 
 func (p *Path) replaced() bool {
 	return p.Use == Active && p.s.takeover.holds && slices.ContainsFunc(p.s.paths, (*Path).standsIn)
-}
-
-// DegradedChanged reports, once for each change, that Quality.Degraded has changed.
-func (p *Path) DegradedChanged() bool {
-	was := p.announced
-	p.announced = p.impaired()
-	return p.announced != was
 }
 
 // Shortfall compares a path with a better one. Rates are in bytes per second.

@@ -159,5 +159,7 @@ func (p *Path) quickerThan(q *Path) bool {
 		noise = p.latency()/2 + rttSlack.Seconds()
 	}
 	here := p.latency() + p.risk + noise + float64(2*q.rtt.load)*p.perByte
-	return p.rtt.count > 0 && here < q.latency()-(q.rtt.typical-q.rtt.value).Seconds()+q.risk
+	gain := min(p.s.demand.peak, lightLoad) * (q.transit.least - 4*p.transit.most) // from a far higher capacity
+	wider := p.transit.most > 0 && gain > max(p.latency()*tolerance+p.risk-q.rtt.value.Seconds(), 0)
+	return p.rtt.count > 0 && (wider || here < q.latency()-(q.rtt.typical-q.rtt.value).Seconds()+q.risk)
 }

@@ -104,3 +104,24 @@ func TestNeitherOfTwoOpposingLoadsStarves(t *testing.T) {
 		assert.Len(t, meetsFloors(t, siteOf(t, pair, ms, flood, back)).ofSum, 2)
 	}
 }
+
+// Behind deep buffers only the sessions limit the queues, and the end with more in flight would starve the other.
+func TestOpposingLoadsFillBothDirectionsBehindDeepBuffers(t *testing.T) {
+	rail, puts := management, steergen.Load{Kind: steergen.Puts, Size: 4 << 20, Depth: 16}
+	rail.Queue = 64 << 20
+	for _, back := range []steergen.Load{flood, puts} {
+		for _, poll := range []time.Duration{0, 10 * ms} {
+			back.Back = true
+			v := meetsFloors(t, siteOf(t, []steergen.Rail{rail, rail}, poll, puts, back))
+			assert.Greater(t, slices.Min(v.ofSum), 0.9, "%v, a call every %v", back, poll)
+			assert.Less(t, v.P99, 3*ms)
+		}
+	}
+}
+
+// These bursts end before a queue shows the capacity of either rail.
+func TestASlowerRailDoesNotDelayBursts(t *testing.T) {
+	for _, rails := range [][]steergen.Rail{behind(steergen.NIC(25, 60*us), nics(1, 10, 60*us)), behind(steergen.NIC(1, 30*us), pair)} {
+		meetsFloors(t, siteOf(t, rails, us, steergen.Load{Kind: steergen.Bursts, Size: 16 << 10, Depth: 32}))
+	}
+}
