@@ -51,7 +51,7 @@ func (r *replica) advance(have int) {
 }
 
 // fetch fills the memory from whichever source the owner names. Only a failure of the origin, or of this node, is final.
-func (r *replica) fetch() error {
+func (r *replica) fetch() {
 	for pause := time.Millisecond; r.have < r.size && r.ctx.Err() == nil; pause = min(2*pause, pollEvery) {
 		ctx, redirect := context.WithCancel(r.ctx)
 		r.mu.Lock()
@@ -60,15 +60,13 @@ func (r *replica) fetch() error {
 		r.mu.Unlock()
 		r.pulling <- struct{}{}
 		err := r.pull(ctx, source)
-		final := err != nil && source == (hostID{}) && ctx.Err() == nil || errors.Is(err, rma.ErrShutdown)
-		if <-r.pulling; err != nil && !final {
+		if <-r.pulling; err != nil && source == (hostID{}) && ctx.Err() == nil || errors.Is(err, rma.ErrShutdown) {
+			r.cancel(err)
+		} else if err != nil {
 			sleep(ctx, pause) // the source's own offer may still be on the way
 		}
-		if redirect(); final {
-			return err
-		}
+		redirect()
 	}
-	return nil
 }
 
 // step is a get, or a question for the source's progress.
@@ -99,10 +97,9 @@ func (r *replica) pull(ctx context.Context, source hostID) error {
 		reader, grace = r.host, readsEndWithin
 	}
 	reading, cancel := context.WithCancel(context.Background())
-	defer cancel()
 	var gets, wants []*step
 	defer func() {
-		defer time.AfterFunc(grace, cancel).Stop()
+		time.AfterFunc(grace, cancel)
 		for _, get := range gets {
 			<-get.done //nolint:errcheck // its range is fetched again
 		}
@@ -135,11 +132,12 @@ func (r *replica) pull(ctx context.Context, source hostID) error {
 			}
 			took, enough := time.Since(get.began), max(4*r.offer.MaxPiece, usualWindow)
 			fastest = min(fastest, took)
-			switch queued := took - max(9*fastest/4, 3*fastest-time.Millisecond); { // a piece takes two round trips
-			case (queued <= 0 || queued <= queueTarget && window < enough) && 2*(requested-have) >= window:
+			queued := took - max(9*fastest/4, 3*fastest-time.Millisecond) // a piece takes two round trips
+			switch grows := (queued <= 0 || queued <= queueTarget && window < enough) && 2*(requested-have) >= window; {
+			case grows && took <= queueTarget: // on a slow link even the fastest get has queued, and this would overshoot
 				window = min(window+3*get.size, maxWindow)
-			case window < usualWindow && took < slowGet:
-				window += get.size
+			case grows || window < usualWindow && took < slowGet:
+				window = min(window+get.size, maxWindow)
 			case queued > 0 && window > enough:
 				window -= get.size
 			}

@@ -2,6 +2,7 @@ package group
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -125,14 +126,12 @@ func (o *offered) drop(c actor.Context, err error) {
 
 // HandleFailure implements actor.SupervisorStrategy.
 func (h *host) HandleFailure(_ *actor.ActorSystem, s actor.Supervisor, child *actor.PID, _ *actor.RestartStatistics, reason, _ any) {
-	h.recordPanic(reason)
+	h.panicked = describePanic(reason)
 	s.StopChildren(child)
 }
 
-func (h *host) recordPanic(reason any) {
-	if h.panicked = fmt.Sprintf("%.4096s", fmt.Sprint(reason)); h.panicked == "" {
-		h.panicked = `""`
-	}
+func describePanic(reason any) string {
+	return cmp.Or(fmt.Sprintf("%.4096s", fmt.Sprint(reason)), `""`)
 }
 
 // Receive implements actor.Actor.
@@ -209,7 +208,7 @@ func (h *host) serve(c actor.Context) {
 func (h *host) join(c actor.Context, r request) {
 	defer func() {
 		if reason := recover(); reason != nil { // in the member's producer
-			h.recordPanic(reason)
+			h.panicked = describePanic(reason)
 		}
 	}()
 	member, err := c.SpawnNamed(h.props, memberName)

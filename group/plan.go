@@ -149,11 +149,11 @@ func (p *plan) source(in *incarnation) (host hostID) {
 	var hosts []hostID
 	answers := func(in *incarnation) bool { return in.ctx.Err() == nil && !in.silentFor(p.patience) }
 	for _, earlier := range slices.Clone(p.order[:slices.Index(p.order, r)]) {
+		// Only a slow node waits for a laggard to catch up. A node's own source is never behind it, although its last report may be.
+		usable := earlier.standing == fast || earlier.have >= r.have || earlier == r.source || r.standing == slow
 		if i := slices.IndexFunc(earlier.members, answers); i < 0 { // if it returns, it is behind its followers
 			p.move(earlier, slow)
-		} else if earlier.standing != fast && earlier.have < r.have { // this node would be idle until a laggard had caught up
-			continue
-		} else if m := earlier.members[i]; earlier.stalls < maxStalls && (m.target == p.version || m.version == p.version) {
+		} else if m := earlier.members[i]; usable && earlier.stalls < maxStalls && (m.target == p.version || m.version == p.version) {
 			sources, hosts = append(sources, earlier), append(hosts, hostID{m.host.Address, m.host.Id, m.via})
 		}
 	}
@@ -218,14 +218,17 @@ func (p *plan) measure(gained int, r *relay, now time.Time) {
 	sample := float64(p.sent) / max(elapsed, time.Microsecond).Seconds()
 	rise := sample - cmp.Or(p.rate, sample)
 	p.rate, p.sampled, p.sent = sample-rise+max(rise/2, rise/32), now, 0 // it rises fast, and falls slowly
-	if p.samples++; float64(p.size-r.have) > 8*p.patience.Seconds()*p.rate {
+	expected := max(p.rate, sample*float64(max(4-3*p.samples, 1))) // the first sample may be a quarter, since the window still grows
+	if p.samples++; float64(p.size-r.have) > 8*p.patience.Seconds()*expected {
 		p.tryAnotherFirst()
 	}
 }
 
 // tryAnotherFirst swaps the first node with the middle one, ever more rarely. Only that shows whether the rate is the first node's limit.
+// A middle node that has not kept up with the first is no candidate.
 func (p *plan) tryAnotherFirst() {
-	if middle := len(p.order) / 2; p.samples > 16*p.explored && middle > 0 && p.order[middle].standing == p.order[0].standing {
+	if middle := len(p.order) / 2; p.samples > 16*p.explored && middle > 0 && p.order[middle].standing == p.order[0].standing &&
+		2*p.order[middle].have+minWindow >= p.order[0].have {
 		p.order[0].moved, p.order[middle].moved, p.explored = p.order[middle].moved, p.order[0].moved, p.samples
 		p.sort()
 	}

@@ -132,9 +132,7 @@ func (r *replica) fill() {
 		return
 	}
 	r.memory, r.ref = buffer.Bytes(), buffer.Ref()
-	if err := r.fetch(); err != nil {
-		r.cancel(err)
-	}
+	r.fetch()
 	context.AfterFunc(r.ctx, func() { releaseAfterReads(r.key.node, buffer, r.addReader(nil), r.key.version) })
 }
 

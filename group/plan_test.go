@@ -1,0 +1,47 @@
+package group
+
+import (
+	"strconv"
+	"testing"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/stretchr/testify/require"
+
+	"railyard/endpoint"
+)
+
+// chainOf returns a plan of three nodes, whose hosts have the ids "0" to "2".
+func chainOf(t *testing.T) (p *plan, first, second *relay) {
+	var members []*incarnation
+	for i := range 3 {
+		members = append(members, &incarnation{ctx: t.Context(), session: new(endpoint.Endpoint), host: actor.NewPID("", strconv.Itoa(i))})
+	}
+	p = new(plan)
+	p.start(0, 64<<20, members, new(plan))
+	return p, p.order[0], p.order[1]
+}
+
+func TestANodeKeepsASourceWhoseReportIsOlderThanItsOwn(t *testing.T) {
+	p, first, second := chainOf(t)
+	require.Equal(t, "0", p.source(second.members[0]).ID)
+	first.standing, second.standing, first.have, second.have = suspect, suspect, 1<<20, 2<<20
+	require.Equal(t, "0", p.source(second.members[0]).ID)
+}
+
+func TestOnlyASlowNodeWaitsForALaggard(t *testing.T) {
+	p, first, second := chainOf(t)
+	first.standing, second.standing, second.have = suspect, suspect, 1<<20
+	require.Zero(t, p.source(second.members[0]))
+	second.standing = slow
+	require.Equal(t, "0", p.source(second.members[0]).ID, "it would take the origin's bandwidth from the others")
+}
+
+func TestANodeThatGetsNothingIsNotTriedAsTheFirst(t *testing.T) {
+	p, first, second := chainOf(t)
+	p.samples, first.have = 1, 1<<20
+	p.tryAnotherFirst()
+	require.Same(t, first, p.order[0])
+	second.have = first.have
+	p.tryAnotherFirst()
+	require.Same(t, second, p.order[0])
+}
