@@ -13,6 +13,7 @@ import (
 	"log"
 	"os"
 	"regexp"
+	"runtime/debug"
 	"sync"
 	"testing"
 	"time"
@@ -31,6 +32,7 @@ func main() {
 		log.Fatal("groups: invalid arguments; see --help")
 	}
 	run := func(t *testing.T) {
+		debug.SetGCPercent(600) // a seed keeps little, but allocates 60 MB
 		for seed := *from; seed < *from+*seeds; seed++ {
 			runSeed(t, seed, func(problem, trace string) {
 				fmt.Printf("%sseed %d: %s\n", trace, seed, problem)
