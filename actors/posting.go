@@ -90,7 +90,7 @@ func (p *posting) answer(id string, messages []any) bool {
 		}
 	}
 	for _, m := range messages {
-		future.SendUserMessage(system.NewLocalPID(id), m)
+		future.SendUserMessage(protoactor.PIDOf(system, id, future), m)
 	}
 	return true
 }

@@ -56,6 +56,14 @@ func IsPlainFuture(p actor.Process) bool {
 	})
 }
 
+// PIDOf returns a PID of the local process with that id. It allocates none for a future.
+func PIDOf(system *actor.ActorSystem, id string, p actor.Process) *actor.PID {
+	if l, f := asFuture(p); l != nil && *l.pid.of(f) != nil {
+		return *l.pid.of(f)
+	}
+	return system.NewLocalPID(id)
+}
+
 // FailFuture completes a future with err, unless it is complete. Protoactor's API offers only its own two errors, and its cluster
 // retries after both. It does nothing to any other process. It may block unless IsPlainFuture.
 func FailFuture(p actor.Process, err error) {

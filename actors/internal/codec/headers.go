@@ -39,20 +39,20 @@ func ParseHeaders(b []byte, waited func(sent peerclock.Time) time.Duration) (map
 	headers := make(map[string]string)
 	var delay time.Duration
 	for len(b) > 0 {
-		k, n := protowire.ConsumeString(b)
+		k, n := protowire.ConsumeBytes(b)
 		if n < 0 {
 			return nil, fmt.Errorf("%w: truncated key", ErrBadHeaders)
 		}
-		v, m := protowire.ConsumeString(b[n:])
+		v, m := protowire.ConsumeBytes(b[n:])
 		if m < 0 {
 			return nil, fmt.Errorf("%w: truncated value of %q", ErrBadHeaders, k)
 		}
 		b = b[n+m:]
-		if k != timeoutHeader {
-			headers[k] = v
+		if string(k) != timeoutHeader {
+			headers[string(k)] = string(v)
 			continue
 		}
-		timeout, err := strconv.ParseInt(v, 10, 64)
+		timeout, err := strconv.ParseInt(string(v), 10, 64)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %s is not a number", ErrBadHeaders, k)
 		}
