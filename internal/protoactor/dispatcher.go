@@ -41,6 +41,9 @@ func dispatcherMethods(box unsafe.Pointer) unsafe.Pointer {
 	if methods == defaultMethods && observe(&w.data) == nil { // only one of the two words is written
 		return nil
 	}
+	if methods != runnerMethods { // orders the caller after the spawn, if that has posted Started (decision 0027)
+		atomic.LoadPointer(stock.systemHead.of(*stock.system.of(box)))
+	}
 	return methods
 }
 
