@@ -23,26 +23,13 @@ type Life struct {
 	posting         atomic.Bool  // see PostWithin
 	expected        atomic.Int32 // the length of results
 
-	unhooked *unhooked // nil if the hooks are attached
+	unhooked bool // see unhooked.go
 	outbox   Outbox
 
 	mu sync.Mutex
 	// Owner of the rest: mu.
 	current *Incarnation // nil until someone asks for it
 	results map[any]result
-}
-
-// identity is the part of an actor's context that any goroutine may use.
-type identity interface {
-	ActorSystem() *actor.ActorSystem
-	Self() *actor.PID
-}
-
-func (l *Life) identity() identity {
-	if l.unhooked != nil {
-		return l.unhooked
-	}
-	return &l.Tap
 }
 
 // result describes a message in the mailbox that is meant for one incarnation.
@@ -79,7 +66,7 @@ func (l *Life) postSystem(message any) {
 		return
 	}
 	go func() {
-		defer contain(l.identity().ActorSystem(), l.identity().Self())
+		defer contain(l.System, l.Self)
 		l.process.SendSystemMessage(nil, message)
 	}()
 }
@@ -170,7 +157,7 @@ func (l *Life) EscalateFailure(reason, message any) {
 
 // checkStopped ends the life once the actor has left the registry, which it does just before its Stopped handler.
 func (l *Life) checkStopped() {
-	if !Gone(l.identity().ActorSystem(), l.identity().Self().Id, l.process) || l.stopped.Swap(true) {
+	if !Gone(l.System, l.Self.Id, l.process) || l.stopped.Swap(true) {
 		return
 	}
 	l.endIncarnation()
@@ -191,7 +178,7 @@ func Gone(system *actor.ActorSystem, id string, p *actor.ActorProcess) bool {
 func (l *Life) Restarted() { l.endIncarnation() }
 
 func (l *Life) deadLetter(message any) {
-	l.identity().ActorSystem().DeadLetter.SendUserMessage(l.identity().Self(), message)
+	l.System.DeadLetter.SendUserMessage(l.Self, message)
 }
 
 // Incarnation is the time between an actor's start or restart and its next restart or stop. It includes the handlers of Restarting,
@@ -269,12 +256,12 @@ func (i *Incarnation) Post(message any, replace func(message any) any) {
 	l.results[message] = result{i, replace}
 	l.expected.Add(1)
 	l.mu.Unlock()
-	if l.unhooked != nil { // without hooks, this is the last moment to tell
+	if l.unhooked { // without hooks, this is the last moment to tell
 		if message = l.claim(message); message == nil {
 			return
 		}
 	}
-	l.outbox.Post(l.identity().ActorSystem(), l.identity().Self(), l.process, message)
+	l.outbox.Post(l.System, l.Self, l.process, message)
 }
 
 // claim returns what the actor gets for a message from its mailbox, or nil.

@@ -52,13 +52,10 @@ func Hand(system *actor.ActorSystem, id string, p actor.Process, message any) Ha
 	if _, remote := p.(Remote); request == nil || remote || p == actor.Process(system.DeadLetter) {
 		return Handover{To: p}
 	}
-	if follow(p) != nil {
-		return Handover{To: p, Followed: true}
-	}
 	if protoactor.MailboxOf(p).Spawning() { // the sender could not wait for it
 		return Handover{To: system.DeadLetter}
 	}
-	if follow(p) != nil { // its spawn has just ended
+	if follow(p) != nil {
 		return Handover{To: p, Followed: true}
 	}
 	if inner := actor.UnwrapEnvelopeMessage(message); protoactor.IsRouter(p) {

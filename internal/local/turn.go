@@ -53,7 +53,7 @@ func NewTurn(c actor.Context, run, abandoned func()) *Turn {
 	if protoactor.MailboxOf(t.process).Spawning() { // this is actor.WithOnInit
 		go t.follow()
 	} else if t.following.Do(t.bind); t.to != nil {
-		if l := t.to.life; l.unhooked != nil { // no other sign may come that the actor has survived a failure
+		if l := t.to.life; l.unhooked { // no other sign may come that the actor has survived a failure
 			l.resumeTurns()
 		} else if t.context = l.Context(); l.turns.taking {
 			t.chainedAt = l.turns.messages
@@ -72,7 +72,7 @@ func (t *Turn) follow() {
 func (t *Turn) bind() {
 	to := Current(t.context.ActorSystem(), t.context.Self().Id, t.process)
 	// Protoactor can restart an actor that has stopped without hooks, and whose name is another's.
-	if to == nil || to.life.unhooked == nil && to.life.Self() != t.context.Self() {
+	if to == nil || !to.life.unhooked && to.life.Self != t.context.Self() {
 		t.abandon()
 		return
 	}
@@ -102,7 +102,7 @@ func (t *Turn) take() {
 	l := t.to.life
 	chained := t.chainedAt != 0 && t.chainedAt == l.turns.messages
 	switch {
-	case t.to.Ended() || protoactor.Ending(t.context) || l.unhooked != nil && protoactor.Stopping(l.process):
+	case t.to.Ended() || protoactor.Ending(t.context) || l.unhooked && protoactor.Stopping(l.process):
 		t.abandon()
 	case l.turns.paused || chained && protoactor.MailboxOf(l.process).Box.UserMessageCount() > 0:
 		l.hold(t)
@@ -117,7 +117,7 @@ func (l *Life) run(t *Turn) {
 	returned := false
 	l.turns.taking = true
 	defer func() { l.turns.taking, l.turns.paused = false, !returned }()
-	if request, ok := protoactor.Bound(t.sender).(Request); ok && l.unhooked == nil {
+	if request, ok := protoactor.Bound(t.sender).(Request); ok && !l.unhooked {
 		request.Pass()
 		l.serve(request, t.run)
 	} else {
@@ -127,8 +127,8 @@ func (l *Life) run(t *Turn) {
 }
 
 func (l *Life) hold(t *Turn) {
-	if l.turns.held == nil && l.unhooked == nil && !protoactor.MailboxOf(l.process).Backlogged() {
-		l.outbox.Post(l.ActorSystem(), l.Self(), l.process, wakeUp{})
+	if l.turns.held == nil && !l.unhooked && !protoactor.MailboxOf(l.process).Backlogged() {
+		l.outbox.Post(l.System, l.Self, l.process, wakeUp{})
 	}
 	l.turns.held = append(l.turns.held, t)
 }

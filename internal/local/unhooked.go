@@ -20,11 +20,7 @@ const unhookedPrefix = "railyard-$life/"
 const stoppingPoll = 50 * time.Millisecond
 
 // unhooked is the Life and the watcher of such an actor. It is in the registry until the actor stops.
-type unhooked struct {
-	Life
-	system *actor.ActorSystem
-	self   *actor.PID
-}
+type unhooked struct{ Life }
 
 // registering is held while an unhooked enters or leaves a registry.
 var registering sync.Mutex
@@ -56,8 +52,7 @@ func Current(system *actor.ActorSystem, id string, process actor.Process) *Incar
 			}
 		})
 	}
-	u := &unhooked{Life: Life{process: p}, system: system, self: system.NewLocalPID(id)}
-	u.unhooked = u
+	u := &unhooked{Life{Tap: protoactor.Tap{System: system, Self: system.NewLocalPID(id)}, process: p, unhooked: true}}
 	registry.Remove(system.NewLocalPID(unhookedPrefix + id)) // that of an earlier actor with this id
 	registry.Add(u, unhookedPrefix+id)
 	u.watch()
@@ -81,16 +76,16 @@ func (u *unhooked) supervised(directive actor.Directive) {
 }
 
 func (u *unhooked) watch() {
-	watcher := protoactor.BoundPID(u.system, unhookedPrefix+u.self.Id, u)
+	watcher := protoactor.BoundPID(u.System, unhookedPrefix+u.Self.Id, u)
 	go func() { // a custom mailbox may block, or run the actor
-		defer contain(u.system, u.self)
+		defer contain(u.System, u.Self)
 		u.process.SendSystemMessage(nil, &actor.Watch{Watcher: watcher})
 	}()
 }
 
 // SendSystemMessage implements actor.Process. The only message is the actor's Terminated.
 func (u *unhooked) SendSystemMessage(pid *actor.PID, _ any) {
-	if !Gone(u.system, u.self.Id, u.process) {
+	if !Gone(u.System, u.Self.Id, u.process) {
 		time.AfterFunc(stoppingPoll, u.watch)
 		return
 	}
@@ -98,8 +93,8 @@ func (u *unhooked) SendSystemMessage(pid *actor.PID, _ any) {
 	u.endIncarnation()
 	registering.Lock()
 	defer registering.Unlock()
-	if unhookedOf(u.system, u.self.Id) == u {
-		u.system.ProcessRegistry.Remove(pid)
+	if unhookedOf(u.System, u.Self.Id) == u {
+		u.System.ProcessRegistry.Remove(pid)
 	}
 }
 
@@ -108,9 +103,3 @@ func (*unhooked) SendUserMessage(*actor.PID, any) {}
 
 // Stop implements actor.Process.
 func (*unhooked) Stop(*actor.PID) {}
-
-// ActorSystem implements identity.
-func (u *unhooked) ActorSystem() *actor.ActorSystem { return u.system }
-
-// Self implements identity.
-func (u *unhooked) Self() *actor.PID { return u.self }

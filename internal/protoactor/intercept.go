@@ -36,6 +36,8 @@ type Tap struct {
 	entry actor.MessageInvoker
 	// Invoker is the actor's context. It is nil unless the hooks are attached.
 	Invoker actor.MessageInvoker
+	System  *actor.ActorSystem
+	Self    *actor.PID
 
 	context decorator
 	// One of these is set, depending on whether the actor has middleware or a decorator of its own.
@@ -51,14 +53,6 @@ func (t *Tap) Base() *Tap { return t }
 
 // Context returns the actor's context, without any decorator. It is nil unless the hooks are attached.
 func (t *Tap) Context() actor.Context { return t.context.wholeContext }
-
-// ActorSystem returns the actor's system.
-func (t *Tap) ActorSystem() *actor.ActorSystem { return t.context.ActorSystem() }
-
-// Self returns the actor's own PID. A spawn sets that after it has registered the name, by which any goroutine may have found the actor.
-func (t *Tap) Self() *actor.PID {
-	return (*actor.PID)(observe(wordOf(probed().context.self.of(wordsOf(&t.Invoker).data))))
-}
 
 // tapped marks the props of a Tap.
 type tapped struct{ actor.Dispatcher }
@@ -83,7 +77,8 @@ func Intercept(p *actor.ActorProcess, create func(*actor.ActorProcess) Hooks) (h
 	if c, ok := c.(*hooked); ok {
 		return c.tap().context.hooks, false
 	}
-	if wordsOf(&c).methods != probed().context.methods || c == nil || MailboxOf(p).Spawning() {
+	l := &probed().context
+	if c == nil || wordsOf(&c).methods != l.methods || observe(wordOf(l.self.of(wordsOf(&c).data))) == nil || MailboxOf(p).Spawning() {
 		return nil, false
 	}
 	h = create(p)
@@ -101,6 +96,7 @@ var attaching sync.Mutex
 func attach(h Hooks, invoker actor.MessageInvoker) {
 	t, l, c := h.Base(), &probed().context, wordsOf(&invoker).data
 	t.props, t.entry, t.Invoker, t.context = **l.props.of(c), h, invoker, decorator{invoker.(wholeContext), h}
+	t.System, t.Self = t.context.ActorSystem(), *l.self.of(c)
 	props := unsafe.Pointer(&t.props)
 	produce := *l.producer.of(props)
 	*l.producer.of(props) = func(system *actor.ActorSystem) actor.Actor {

@@ -5,7 +5,7 @@ var lifeMutants = []mutant{
 	{"turn-after-panic", "internal/local/turn.go", "case l.turns.paused || ", "case "},
 	{"turn-after-stopping", "internal/local/turn.go", "protoactor.Ending(t.context) ||", ""},
 	{"turn-starves-mailbox", "internal/local/turn.go", "t.chainedAt = l.turns.messages", ""},
-	{"held-turn-forgotten", "internal/local/turn.go", "l.turns.held == nil && l.unhooked == nil", "false"},
+	{"held-turn-forgotten", "internal/local/turn.go", "l.turns.held == nil && !l.unhooked", "false"},
 	{"escalation-unseen", "internal/local/life.go", "message.(*actor.Failure); ok {", "message.(*actor.Failure); ok && false {"},
 	{"kept-request-unseen", "internal/local/life.go", "l.InterceptSends(l.keeps)", "l.InterceptSends(false)"},
 	{"name-resolved-again", "internal/protoactor/process.go", "middleware(c, Bind(&to.pid, to),", "middleware(c, &to.pid,"},

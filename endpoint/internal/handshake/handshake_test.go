@@ -109,7 +109,7 @@ func TestDialerNoticesARestartedAcceptor(t *testing.T) {
 		require.True(t, Recognize(ab, b.Address, b.Incarnation, a.Now()))
 		require.NoError(t, b.listener.Close())
 		b = start("b:1", "")
-		require.False(t, Recognize(ab, b.Address, b.Incarnation, ab.state.AgreedAt()-1))
+		require.False(t, Recognize(ab, b.Address, b.Incarnation, ab.state.agreedAt-1))
 		require.Empty(t, ab.events, "a greeting from before the session proves nothing")
 		require.ErrorIs(t, a.dial(ab, 2), rma.ErrPeerRestarted)
 		require.Equal(t, []EventKind{PeerRestarted}, ab.events)

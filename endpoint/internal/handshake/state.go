@@ -60,9 +60,6 @@ func (s *State) Key() []byte { return s.key }
 // Agreed reports whether a first Hello has been accepted, by either end.
 func (s *State) Agreed() bool { return s.agreed }
 
-// AgreedAt returns the time at which the session was agreed.
-func (s *State) AgreedAt() time.Duration { return s.agreedAt }
-
 // Encrypted reports whether the session was agreed inside TLS.
 func (s *State) Encrypted() bool { return s.encrypted }
 
