@@ -195,8 +195,8 @@ func (p *plan) observe(in *incarnation, have int) {
 	}
 	// Polls are too rare to judge a short transfer, but its end shows whether the link has delayed it.
 	lasted, due := now.Sub(r.since).Seconds(), float64(have-r.base)/share
-	source := cmp.Or(r.source, &relay{have: p.size, prompt: true})
-	late := min(lasted-due, now.Sub(source.seen).Seconds()) > (p.slack+8*p.roundTrip).Seconds()+due*(1-slowShare)
+	source, allowed := cmp.Or(r.source, &relay{have: p.size, prompt: true}), (p.slack+8*p.roundTrip).Seconds()+due*(1-slowShare)
+	late := due < 4*p.patience.Seconds() && min(lasted-due, now.Sub(source.seen).Seconds()) > allowed
 	switch complete := have == p.size; {
 	case r.debt > p.patience.Seconds()+min(2*usualPiece/share, 1): // progress shows a piece at a time
 		p.blame(r, now)
@@ -209,26 +209,26 @@ func (p *plan) observe(in *incarnation, have int) {
 	}
 }
 
-// measure follows the origin's rate.
+// measure follows the origin's rate. A short sample counts only if it covers much data, since progress shows in bursts.
 func (p *plan) measure(gained int, r *relay, now time.Time) {
 	elapsed := now.Sub(p.sampled)
-	if p.sent += gained; elapsed < p.patience && (r.have < p.size || r != p.order[0]) {
+	if p.sent += gained; elapsed < p.patience && (r.have < p.size || r != p.order[0] || p.sent < min(p.size/2, 2*usualWindow)) {
 		return
 	}
 	sample := float64(p.sent) / max(elapsed, time.Microsecond).Seconds()
 	rise := sample - cmp.Or(p.rate, sample)
 	p.rate, p.sampled, p.sent = sample-rise+max(rise/2, rise/32), now, 0 // it rises fast, and falls slowly
-	expected := max(p.rate, sample*float64(max(4-3*p.samples, 1))) // the first sample may be a quarter, since the window still grows
-	if p.samples++; float64(p.size-r.have) > 8*p.patience.Seconds()*expected {
+	if p.samples == 0 {                                                  // it lacks the growing window's bytes that have arrived out of order
+		sample += min(3*sample, usualWindow/p.patience.Seconds())
+	}
+	if p.samples++; float64(p.size-r.have) > 8*p.patience.Seconds()*max(p.rate, sample) {
 		p.tryAnotherFirst()
 	}
 }
 
 // tryAnotherFirst swaps the first node with the middle one, ever more rarely. Only that shows whether the rate is the first node's limit.
-// A middle node that has not kept up with the first is no candidate.
 func (p *plan) tryAnotherFirst() {
-	if middle := len(p.order) / 2; p.samples > 16*p.explored && middle > 0 && p.order[middle].standing == p.order[0].standing &&
-		2*p.order[middle].have+minWindow >= p.order[0].have {
+	if middle := len(p.order) / 2; p.samples > 16*p.explored && middle > 0 && p.order[middle].standing == p.order[0].standing {
 		p.order[0].moved, p.order[middle].moved, p.explored = p.order[middle].moved, p.order[0].moved, p.samples
 		p.sort()
 	}

@@ -3,6 +3,7 @@ package group
 import (
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/stretchr/testify/require"
@@ -36,12 +37,18 @@ func TestOnlyASlowNodeWaitsForALaggard(t *testing.T) {
 	require.Equal(t, "0", p.source(second.members[0]).ID, "it would take the origin's bandwidth from the others")
 }
 
-func TestANodeThatGetsNothingIsNotTriedAsTheFirst(t *testing.T) {
-	p, first, second := chainOf(t)
-	p.samples, first.have = 1, 1<<20
-	p.tryAnotherFirst()
-	require.Same(t, first, p.order[0])
-	second.have = first.have
-	p.tryAnotherFirst()
-	require.Same(t, second, p.order[0])
+func TestTheFirstSampleSwapsOnlyANodeThatIsFarFromItsEnd(t *testing.T) {
+	for size, swapped := range map[int]bool{4 << 20: false, 8 << 20: true} {
+		p, first, _ := chainOf(t)
+		p.size, first.have = size, 300<<10
+		p.measure(first.have, first, p.sampled.Add(p.patience))
+		require.Equal(t, swapped, p.order[0] != first, size)
+	}
+}
+
+func TestTheLastPieceOfALongCopyIsNoSample(t *testing.T) {
+	p, first, _ := chainOf(t)
+	p.rate, first.have = 1e6, p.size
+	p.measure(usualPiece, first, p.sampled.Add(time.Millisecond))
+	require.InDelta(t, 1e6, p.rate, 1)
 }

@@ -22,7 +22,7 @@ func TestSpeed(t *testing.T) {
 		}
 	}
 	for _, s := range seriesChecks(labRoundTrip) {
-		if s.name == "1M-1G-slow-2" || s.name == "1M-1G-slow-sender-2" || s.name == "1M-1G-slow-1" {
+		if s.name == "1M-1G-slow-2" || s.name == "1M-1G-slow-sender-2" || s.name == "1M-1G-slow-1" || s.name == "8M-1G-crawling-1" {
 			ratios, _, ok := s.run(t)
 			assert.True(t, ok, "%s: %.2f", s.name, ratios)
 		}
