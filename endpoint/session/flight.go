@@ -34,10 +34,7 @@ func (l *Lane) flight(short bool, extra float64) float64 {
 	if n > 0 && g.gauge.opposed() {
 		n, extra = min(g.gauge.matching(), max(n, l.window())), 0 // the link may be asymmetric
 	}
-	if !l.path.Leads() {
-		n = min(n, g.gauge.busier()*(2*l.MinRoundTrip+maxSideQueue).Seconds())
-	}
-	switch {
+	switch n = min(n, l.sideLimit()); {
 	case n > 0 && short:
 		n += extra
 	case l.Rate == 0:
@@ -53,6 +50,14 @@ func (l *Lane) flight(short bool, extra float64) float64 {
 	return max(n, float64(min(minFlight, 2*cfg.MinChunk)))
 }
 
+// sideLimit returns the most that the gauge may ask for. See maxSideQueue.
+func (l *Lane) sideLimit() float64 {
+	if l.path.Leads() {
+		return math.Inf(1)
+	}
+	return l.current.gauge.busier() * (2*l.MinRoundTrip + maxSideQueue).Seconds()
+}
+
 // window returns how many bytes keep the lane busy in any case. It is also the most that a sudden slowdown can trap there.
 func (l *Lane) window() float64 {
 	return l.Rate * max(20*time.Millisecond, 3*l.path.RoundTrip()).Seconds()
@@ -65,7 +70,8 @@ func (l *Lane) fairWindow() float64 {
 	if m.rate == 0 || !l.s.activity.receiving(l.s.now) {
 		return l.window()
 	}
-	queue := queueSlack.Seconds() * (1 + 3*math.Pow(m.inbound/m.busier(), 4))
+	share := m.inbound / m.busier()
+	queue := queueSlack.Seconds() * (1 + 3*share*share*share*share)
 	return min(l.window(), m.busier()*(3*l.path.RoundTrip().Seconds()+queue))
 }
 
@@ -89,19 +95,23 @@ func (s *Session) floodsYield() bool {
 	return (s.activity.besideFlood(s.now) || s.activity.receiving(s.now)) && !s.channels.peerLags && s.Has(feature.Sequence)
 }
 
-// floodLimit replaces smallLimit for a flood that yields.
+// floodLimit replaces smallLimit for a flood of messages.
 func (l *Lane) floodLimit() int {
-	return min(l.smallLimit(), int(l.flight(l.s.activity.besideFlood(l.s.now), l.current.gauge.bunched)))
+	most := max(l.smallLimit(), int(min(l.current.gauge.needed(), l.sideLimit()))) // only the gauge sees a delay that grows under load
+	if !l.s.floodsYield() {
+		return most
+	}
+	return min(most, int(l.flight(l.s.activity.besideFlood(l.s.now), l.current.gauge.bunched)))
 }
 
 // messageLimit returns the bytes of messages, queued or in flight, below which the lane takes the segment.
 func (l *Lane) messageLimit(seg *segment) int {
 	switch g := l.current; {
-	case !seg.floods() || !l.s.floodsYield():
+	case !seg.floods():
 		return l.smallLimit()
 	case l.distant() && !l.Saturated(): // no queue has formed yet, and a burst would pay a round trip for each step of the gauge
 		return l.smallLimit()
-	case g.gauge.emptying && g.out.flood > 0:
+	case g.gauge.emptying && g.gauged() > g.out.large:
 		return 0
 	}
 	return l.floodLimit()

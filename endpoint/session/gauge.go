@@ -20,7 +20,7 @@ const (
 // them would lower the rate, then itself, and end at nothing. So now and then the lane is emptied of large chunks, and a ping goes ahead of
 // the next one.
 //
-// Invariant: while emptying is set, no large chunk is planned, and a flood that yields waits for its bytes in flight. It is cleared by
+// Invariant: while emptying is set, no large chunk is planned, and a gauged flood waits for its bytes in flight. It is cleared by
 // the first plan that finds none of either in flight.
 type flightGauge struct {
 	rate float64 // bytes per second; 0: unknown
@@ -80,32 +80,33 @@ func (m *flightGauge) matching() float64 {
 	return max(shortQueue(m.busier(), m.delay+queueSlack/3), m.inbound*m.took.Seconds()*15/16)
 }
 
-// gauged returns the bytes in flight that the gauge limits: large chunks, and floods while they yield.
+// gauged returns the bytes in flight that the gauge limits: large chunks, and floods that yield or whose rounds outlast their window.
 func (g *Generation) gauged() int {
-	if g.out.flood > 0 && g.s.floodsYield() {
+	if g.out.flood > 0 && (g.s.floodsYield() || g.gauge.took > deliveryMemory) {
 		return g.out.large + g.out.flood
 	}
 	return g.out.large
 }
 
-// startRound begins to time what is in flight on g, unless a round is in progress. full says that the lane has reached its limit.
-func (m *flightGauge) startRound(g *Generation, full bool) {
+// startRound begins to time what is in flight on g, unless a round is in progress. full says that the lane has reached its limit,
+// and yields that the gauge has set that.
+func (m *flightGauge) startRound(g *Generation, full, yields bool) {
 	if m.round.at != 0 {
 		return
 	}
-	l, interactive := g.lane, g.s.activity.interactive(g.s.now)
+	l := g.lane
 	// A sender with a window of its own, such as a stream, can build a queue without ever reaching the lane's limit.
-	queues := interactive && l.Rate > 0 && float64(g.gauged()) > shortQueue(max(l.Rate, m.rate), max(l.MinRoundTrip, m.delay))
+	queues := yields && l.Rate > 0 && float64(g.gauged()) > shortQueue(max(l.Rate, m.rate), max(l.MinRoundTrip, m.delay))
 	m.round = round{
 		at: g.s.now, bytes: g.out.inFlight, bytesIn: l.BytesIn, endsWith: g.out.ackedBytes + g.out.inFlight, chunk: l.largeChunkSize(),
-		full: queues || full, gauged: interactive || g.s.activity.receiving(g.s.now) || m.needed() > l.window(),
+		full: queues || full, gauged: yields || m.needed() > l.window(),
 	}
 }
 
 // acked ends the round if the latest Ack, of n bytes, has completed it.
 func (m *flightGauge) acked(g *Generation, n uint64) {
 	r, now, out := m.round, g.s.now, &g.out
-	if r.at == 0 || out.ackedBytes < r.endsWith && g.gauged() > 0 {
+	if r.at == 0 || out.ackedBytes < r.endsWith && out.large+out.flood > 0 {
 		return
 	}
 	m.round.at = 0

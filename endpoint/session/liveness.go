@@ -78,10 +78,10 @@ func (l *liveness) nextBeat(now time.Duration, inFlight, bytesIn uint64) (f wire
 	return f
 }
 
-// noteFlight records the bytes in flight after a write. A ping in that write arrives only with the data that shares its packet.
-func (l *liveness) noteFlight(now time.Duration, inFlight uint64) {
-	if p := l.slot(l.lastSeq); p.at == now {
-		p.inFlight = inFlight
+// noteFlight records the bytes in flight after a write, if that has a ping above seq: it arrives only with the data in its packet.
+func (l *liveness) noteFlight(seq, inFlight uint64) {
+	if l.lastSeq > seq {
+		l.slot(l.lastSeq).inFlight = inFlight
 	}
 }
 

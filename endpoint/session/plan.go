@@ -84,6 +84,7 @@ func (p *writePlan) build(out *rma.Gather) bool {
 	if measures {
 		g.gauge.emptied(g.health.requestPing())
 	}
+	pings := g.health.lastSeq
 	p.addControl()
 	if g.Usable() && !measures { // in one packet with data, the ping would arrive only with the last of that
 		p.addCounted()
@@ -98,7 +99,7 @@ func (p *writePlan) build(out *rma.Gather) bool {
 		}
 	}
 	g.queue.correctBacklog()
-	g.health.noteFlight(g.s.now, g.out.inFlight)
+	g.health.noteFlight(pings, g.out.inFlight)
 	if len(p.entries) == 0 && len(g.ctl.frames) > 0 { // addBulk has queued a key request, and no further write would follow to carry it
 		p.addControl()
 	}
@@ -291,8 +292,8 @@ func (p *writePlan) addSegments() {
 			kind: wire.KindBatch, frames: uint32(seg.count), bytes: uint32(len(frame)), seg: seg, flood: seg.floods(),
 		}})
 	}
-	if g.out.flood > flood && g.s.floodsYield() {
-		g.gauge.startRound(g, g.out.messages >= g.lane.floodLimit())
+	if g.out.flood > flood {
+		g.gauge.startRound(g, g.out.messages >= g.lane.floodLimit(), g.s.floodsYield())
 	}
 }
 

@@ -125,3 +125,27 @@ func TestASlowerRailDoesNotDelayBursts(t *testing.T) {
 		meetsFloors(t, siteOf(t, rails, us, steergen.Load{Kind: steergen.Bursts, Size: 16 << 10, Depth: 32}))
 	}
 }
+
+// ratesAfter runs a site's loads and returns their rates during the period that follows the wait.
+func ratesAfter(s *site, wait, period time.Duration) [2]float64 {
+	s.resume()
+	s.runFor(wait)
+	s.resetCounters()
+	s.runFor(period)
+	return s.outcome(period).Rates
+}
+
+// A route changes under load, so no ping finds the rail idle. TCP regains a quarter to a half of the rate in this time, while a
+// window that is sized for the old round trip shrinks to a thirtieth.
+func TestBulkFollowsARoundTripThatRises(t *testing.T) {
+	for _, l := range []steergen.Load{flood, {Kind: steergen.Puts, Size: 4 << 20, Depth: 16}} {
+		for _, poll := range []time.Duration{0, 10 * ms} {
+			s := newSite(siteOf(t, nics(2, 1, ms), poll, l), 0)
+			before := ratesAfter(s, 200*ms, 100*ms)[0]
+			for _, p := range s.planes {
+				p.Delay = 20 * ms
+			}
+			assert.Greater(t, ratesAfter(s, 3*time.Second, 500*ms)[0]/before, 0.2, "%v, a call every %v", l, poll)
+		}
+	}
+}
