@@ -154,7 +154,11 @@ func (g *Generation) accept(o *Op) {
 }
 
 func (g *Generation) enqueue(o *Op) {
-	g.queue.addOp(o)
+	if o.large() && o.begun { // it has had its turn, and a failed lane has returned a part of it
+		g.queue.returnOp(o)
+	} else {
+		g.queue.addOp(o)
+	}
 	if !o.large() && (o.Notify == nil || !o.Notify.Stream) {
 		g.s.activity.noteSmall(g.s.now, nil)
 	}

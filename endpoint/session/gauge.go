@@ -94,9 +94,12 @@ func (m *flightGauge) startRound(g *Generation, full, yields bool) {
 	if m.round.at != 0 {
 		return
 	}
-	l := g.lane
+	l, rate := g.lane, g.lane.Rate
+	if !l.Saturated() { // otherwise a rate that bunched Acks have inflated would never be corrected
+		rate = max(rate, m.rate)
+	}
 	// A sender with a window of its own, such as a stream, can build a queue without ever reaching the lane's limit.
-	queues := yields && l.Rate > 0 && float64(g.gauged()) > shortQueue(max(l.Rate, m.rate), max(l.MinRoundTrip, m.delay))
+	queues := yields && l.Rate > 0 && float64(g.gauged()) > shortQueue(rate, max(l.MinRoundTrip, m.delay))
 	m.round = round{
 		at: g.s.now, bytes: g.out.inFlight, bytesIn: l.BytesIn, endsWith: g.out.ackedBytes + g.out.inFlight, chunk: l.largeChunkSize(),
 		full: queues || full, gauged: yields || m.needed() > l.window(),
