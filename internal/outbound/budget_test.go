@@ -106,6 +106,27 @@ func TestAnIdleTargetsAnswerDoesNotHideAWaitCycle(t *testing.T) {
 	require.Equal(t, succeeded, w.results)
 }
 
+func TestShutdownLearnsOfAStallBehindAFullWindow(t *testing.T) {
+	const wait, limit = 5 * time.Second, time.Minute
+	o := newBudgetedOutbox(t, NewBudget(window, 8*window), window)
+	o.credit.chargeNotification("b", window) // a message would stay unacknowledged
+	m := message("a", part)
+	require.ErrorIs(t, o.send(m), errWindow)
+	m.Overflow = true
+	require.NoError(t, o.send(m))
+	o.Drain(o.now)
+	began := o.now
+	o.now += 2 * wait
+	o.processed("a", 0)
+	require.Equal(t, began+limit, o.GivesUpAt(wait, limit), "an idle target must not prolong the wait")
+
+	movedAt := o.now
+	o.now += StallReport
+	o.notice(Notice{Kind: Stall, Actor: "a"})
+	o.s = newBudgetedOutbox(t, o.budget, window).s // as if the peer had acknowledged the queries
+	require.Equal(t, movedAt+wait, o.GivesUpAt(wait, limit))
+}
+
 func TestAnExpeditedMessagePassesAPauseThatHasAnAllowance(t *testing.T) {
 	for name, expedite := range map[string]func(*testOutbox){
 		"flush": func(o *testOutbox) { o.Expedite(o.now) },

@@ -265,7 +265,7 @@ func (o *Outbox) HandleReport(now time.Duration, payload []byte) {
 		q.reported = true
 	}
 	// An idle target answers a query too. That is no progress for a sender whose memory is held by others, perhaps in a wait cycle.
-	if processed > 0 || q != nil && !errors.Is(o.shortage(&q.head().target, q.head().cost), errMemory) {
+	if processed > 0 || q != nil && !heldByOthers(o.shortage(&q.head().target, q.head().cost)) {
 		o.queues.progressed(now, target)
 	}
 	// A report frees only its target's share. With thousands of queues, a scan of all for each report would take quadratic time.
@@ -275,6 +275,9 @@ func (o *Outbox) HandleReport(now time.Duration, payload []byte) {
 		o.serveTarget(now, target)
 	}
 }
+
+// heldByOthers reports whether a shortage can last although its target is idle.
+func heldByOthers(why error) bool { return errors.Is(why, errMemory) || errors.Is(why, errWindow) }
 
 // InFlight returns how many bytes count against a target's share.
 func (o *Outbox) InFlight(target Name) uint64 {

@@ -354,17 +354,18 @@ func (o *Outbox) Waiting() bool { return len(o.queues.all) > 0 }
 // GivesUpAt returns when a shutdown should stop waiting for the queued messages: when no target has made progress for limit, or for wait
 // if they have all stalled and nothing else is in flight. It is meaningful only while Waiting.
 func (o *Outbox) GivesUpAt(wait, limit time.Duration) time.Duration {
-	late, gated := o.queues.progressAt+limit, 0
+	late, since, gated := o.queues.progressAt+limit, max(o.queues.progressAt, o.drainAt), 0
 	for _, q := range o.queues.all {
-		if o.credit.queries[q.head().target.S] == 0 {
+		stalledAt := o.credit.queries[q.head().target.S]
+		if stalledAt == 0 {
 			return late
 		}
-		gated += q.notifications
+		since, gated = max(since, stalledAt-StallReport), gated+q.notifications
 	}
 	if o.s.Silent() || o.s.Unacknowledged() > 0 || o.s.Operations() > gated {
 		return late
 	}
-	return min(late, max(o.queues.progressAt, o.drainAt)+wait)
+	return min(late, since+wait)
 }
 
 // Free returns how many bytes of the peer's maximum window are unused.

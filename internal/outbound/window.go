@@ -104,7 +104,7 @@ func (o *Outbox) controlLimit() uint64 {
 	return min(max(size, o.window.told.InUse)+ControlCredit+o.credit.borrowed, o.s.PeerWindow())
 }
 
-// noteBlocked records why a message has to wait, for the next Demand.
+// noteBlocked records why a message has to wait, for the next Demand, and asks whether its target makes progress.
 func (o *Outbox) noteBlocked(now time.Duration, target *Name, cost uint64, why error) {
 	if !o.resizable() || errors.Is(why, errQueued) || errors.Is(why, errUnacked) {
 		return
@@ -114,11 +114,10 @@ func (o *Outbox) noteBlocked(now time.Duration, target *Name, cost uint64, why e
 	switch {
 	case errors.Is(why, errMemory):
 		d.Oldest, d.Least = cmp.Or(d.Oldest, cost), min(cmp.Or(d.Least, cost), cost)
-		o.credit.query(now, o.s, target.S)
 	case errors.Is(why, errShare), errors.Is(why, errPaused):
 		o.credit.markAll(now, o.s, target) // the actor may have processed what is not marked yet
-		o.credit.query(now, o.s, target.S)
 	}
+	o.credit.query(now, o.s, target.S)
 }
 
 // tellDemand sends the peer a Demand if it differs from the last one.
