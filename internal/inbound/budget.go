@@ -42,12 +42,10 @@ func NewBudget(cfg Config) *Budget { return &Budget{cfg: cfg} }
 
 // Join adds a session. Its handshake offers the peer's Size.
 func (b *Budget) Join() *Peer {
-	p := new(Peer)
+	p := &Peer{provisional: len(b.pauses) > 0}
 	b.peers = append(b.peers, p)
-	if len(b.pauses) == 0 { // otherwise each new peer could add to a paused actor's backlog before it learns of the pause
-		b.resize(p, b.firstWindow())
-		p.resized = false
-	}
+	b.resize(p, min(b.firstWindow(), b.smallestAllowance())) // it may send before it learns of the pauses
+	p.resized = false
 	return p
 }
 
@@ -136,7 +134,7 @@ func (b *Budget) greet() (orders []Order) {
 		for _, name := range b.cfg.Control {
 			orders = append(orders, Order{p, outbound.Notice{Kind: outbound.Control, Actor: name}})
 		}
-		if p.size == 0 { // it sends nothing, not even control messages, before its first Resize
+		if p.provisional || p.size == 0 { // without a window it sends nothing, not even control messages, before its first Resize
 			b.resize(p, b.firstWindow())
 		}
 	}

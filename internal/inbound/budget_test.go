@@ -275,6 +275,20 @@ func TestAPeerHearsOfAPauseOnlyOnceItsWindowMatters(t *testing.T) {
 	require.Equal(t, []outbound.NoticeKind{outbound.Pause, outbound.Resize}, []outbound.NoticeKind{orders[0].Kind, orders[1].Kind})
 }
 
+// A sender of v0.3.0 that cannot wait loses its first message if the handshake offers nothing.
+func TestAPeerThatJoinsDuringAPauseStartsWithTheAllowance(t *testing.T) {
+	n := newNode(512*mib, 1)
+	for held, want := range map[uint64]uint64{300 * mib: leastAllowance, 384 * mib: 0} {
+		n.usage = Usage{Departed: held, Actors: []Holder{{"a", held}}}
+		n.settle()
+		p := n.Join()
+		require.Equal(t, want, p.Size())
+		p.Open(true)
+		n.settle()
+		require.EqualValues(t, maxIdleWindow, p.Size())
+	}
+}
+
 func TestFirstWindowsShrinkLast(t *testing.T) {
 	n := newNode(32*mib, 12)
 	first, large := n.peers[3].Size(), n.stream(n.peers[4])

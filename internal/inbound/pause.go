@@ -1,10 +1,6 @@
 package inbound
 
-import (
-	"math"
-
-	"railyard/internal/outbound"
-)
+import "railyard/internal/outbound"
 
 // Holder is an actor, and the memory that it holds.
 type Holder struct {
@@ -74,13 +70,19 @@ func (b *Budget) allowance(a Holder) uint64 {
 	return max(less(b.spare(), a.Bytes)/4/peers, min(leastAllowance, min(margin, b.spare())/4/peers))
 }
 
+// smallestAllowance returns how much of a window a peer may send to any actor, paused or not.
+func (b *Budget) smallestAllowance() uint64 {
+	least := min(b.cfg.Window, b.cfg.Limit)
+	for _, pause := range b.pauses {
+		least = min(least, pause.Size)
+	}
+	return least
+}
+
 // inform sends the pauses to the peers whose window could now exceed what an allowance lets through. The others are left alone: v0.3.0
 // would stop sending altogether.
 func (b *Budget) inform(orders []Order) []Order {
-	passes := uint64(math.MaxUint64)
-	for _, pause := range b.pauses {
-		passes = min(passes, outbound.FirstMessageFactor*pause.Size)
-	}
+	passes := outbound.FirstMessageFactor * b.smallestAllowance()
 	for _, p := range b.peers {
 		if len(b.pauses) == 0 {
 			p.informed = false

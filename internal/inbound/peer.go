@@ -31,6 +31,8 @@ type Peer struct {
 
 	state peerState
 	size  uint64
+	// provisional means that a pause has limited the window in its handshake.
+	provisional bool
 	// bound is the most that the peer can have in use: size, or more until it has confirmed a smaller size and caught up with it.
 	bound    uint64
 	resizes  uint64

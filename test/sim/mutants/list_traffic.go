@@ -127,7 +127,10 @@ var trafficMutants = []mutant{
 	trafficMutant("flush-passes-any-pause", "flushes", "memory", "jobs that flush fill the budget through one stuck actor",
 		edit{outboundWindow, `expedited && p.allowance > 0`, `«old» || expedited && «on»`}),
 	trafficMutant("newcomer-has-credit", "jobs", "memory", "each new peer adds to a paused actor's backlog before it hears of the pause",
-		edit{inboundBudget, `	if len(b.pauses) == 0`, `«old» || «on»`}),
+		edit{inboundBudget, `	b.resize(p, min(b.firstWindow(), b.smallestAllowance()))`, `«old»
+	if «on» {
+		b.resize(p, b.firstWindow())
+	}`}),
 	trafficMutant("newcomer-not-told", "jobs", "memory", "a new peer does not hear which actors are paused",
 		edit{inboundPause, `p.state == open && !p.informed`, `«old» && !«on»`}),
 	trafficMutant("pause-never-ends", "jobs", "progress", "an actor stays paused after it has caught up",
