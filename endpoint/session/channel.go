@@ -84,7 +84,7 @@ func (t *channelSet) enqueue(m *outgoing) {
 	s, b := t.s, t.bucketOf(m.target)
 	c := b.place(t, m.target.bucket)
 	seg := c.open
-	isNew := seg == nil || !seg.accepts(s.names.identity) || seg.gen != nil && !seg.gen.takesData()
+	isNew := seg == nil || !seg.accepts(s.names.identity) || seg.gen != nil && (!seg.gen.takesData() || len(m.payload) > seg.limit)
 	if isNew {
 		seg = t.newSegment(c, c.next)
 		c.open = seg

@@ -107,9 +107,7 @@ func (l *Lane) floodLimit() int {
 // messageLimit returns the bytes of messages, queued or in flight, below which the lane takes the segment.
 func (l *Lane) messageLimit(seg *segment) int {
 	switch g := l.current; {
-	case !seg.floods():
-		return l.smallLimit()
-	case l.distant() && !l.Saturated(): // no queue has formed yet, and a burst would pay a round trip for each step of the gauge
+	case !seg.floods() || l.longAndUnfilled():
 		return l.smallLimit()
 	case g.gauge.emptying && g.gauged() > g.out.large:
 		return 0
@@ -122,6 +120,9 @@ func (l *Lane) takes(seg *segment) bool { return l.current.out.messages < l.mess
 
 // distant reports whether the lane's round trip outweighs a delayed Ack.
 func (l *Lane) distant() bool { return l.path.RoundTrip() >= l.s.cfg.AckDelay }
+
+// longAndUnfilled reports whether floods ignore the gauge: no queue has formed, and a burst would pay a round trip for each of its steps.
+func (l *Lane) longAndUnfilled() bool { return l.distant() && !l.Saturated() }
 
 // needsPromptAck reports whether a delayed Ack of the segment would let the lane fill up, or would look like a queue to the scheduler.
 // On a long path the delay is too short for the latter, and many small Acks would use up the peer's congestion window.

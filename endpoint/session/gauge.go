@@ -82,7 +82,7 @@ func (m *flightGauge) matching() float64 {
 
 // gauged returns the bytes in flight that the gauge limits: large chunks, and floods that yield or whose rounds outlast their window.
 func (g *Generation) gauged() int {
-	if g.out.flood > 0 && (g.s.floodsYield() || g.gauge.took > deliveryMemory) {
+	if g.out.flood > 0 && !g.lane.longAndUnfilled() && (g.s.floodsYield() || g.gauge.took > deliveryMemory) {
 		return g.out.large + g.out.flood
 	}
 	return g.out.large
@@ -102,7 +102,7 @@ func (m *flightGauge) startRound(g *Generation, full, yields bool) {
 	queues := yields && l.Rate > 0 && float64(g.gauged()) > shortQueue(rate, max(l.MinRoundTrip, m.delay))
 	m.round = round{
 		at: g.s.now, bytes: g.out.inFlight, bytesIn: l.BytesIn, endsWith: g.out.ackedBytes + g.out.inFlight, chunk: l.largeChunkSize(),
-		full: queues || full, gauged: yields || m.needed() > l.window(),
+		full: queues || full, gauged: yields && g.gauged() > 0 || m.needed() > l.window(),
 	}
 }
 

@@ -90,10 +90,14 @@ func TestSmallPutsPassBulkOnALongPath(t *testing.T) {
 	assert.True(t, done)
 }
 
+// A burst takes one round trip or two, depending on what TCP keeps of its window in the pause, so one path is too small a sample.
 func TestCallsDoNotDelayBurstsOnALongPath(t *testing.T) {
-	rate := func(poll time.Duration) float64 {
-		s := siteOf(t, nics(2, 1, 60*ms), poll, steergen.Load{Kind: steergen.Bursts, Size: 1 << 10, Depth: 2048})
-		return playSite(s, 2*time.Second, false)[0].Rates[0]
+	rate := func(poll time.Duration) (sum float64) {
+		for trip := 20 * ms; trip <= 100*ms; trip += 10 * ms {
+			s := siteOf(t, nics(2, 1, trip), poll, steergen.Load{Kind: steergen.Bursts, Size: 1 << 10, Depth: 2048})
+			sum += playSite(s, 2*time.Second, false)[0].Rates[0]
+		}
+		return sum
 	}
 	assert.Greater(t, rate(500*ms), steergen.PeerFloor*rate(0))
 }
@@ -148,4 +152,11 @@ func TestBulkFollowsARoundTripThatRises(t *testing.T) {
 			assert.Greater(t, ratesAfter(s, 3*time.Second, 500*ms)[0]/before, 0.2, "%v, a call every %v", l, poll)
 		}
 	}
+}
+
+// The flood never fills this path, so it does not pause while the gauge measures the delay. The puts must not wait for that.
+func TestPutsProceedBesideAFloodOnALongPath(t *testing.T) {
+	s := newSite(siteOf(t, nics(1, 5, 100*ms), ms, flood, steergen.Load{Kind: steergen.Puts, Size: 8 << 20, Depth: 1}), 0)
+	ratesAfter(s, 2*time.Second, time.Second)
+	assert.Greater(t, s.hosts[1].landed, 16<<20)
 }
