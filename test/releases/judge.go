@@ -57,6 +57,7 @@ func judge(p *program.Program, got world.Result, baselines []baseline) (found []
 		t.progresses = !blocked(&p.Targets[f.To])
 		list := t.againstIdeal()
 		t.timesOut = !t.lossless && slices.ContainsFunc(baselines, func(b baseline) bool { return b.Flows[i].Lost > 0 })
+		t.timesOut = t.timesOut || t.excuse != "" && groupLoses(p, f, baselines)
 		for _, b := range baselines {
 			if len(list) == 0 && (t.excuse == "" || b.name != oldest) {
 				list = t.against(b.name, b.Flows[i])
@@ -172,7 +173,7 @@ func judgeMixed(p *program.Program, got world.Result, baselines []baseline) []fi
 		if old.name == oldest && (model{p}).hasOlderRivals(flow) {
 			return true
 		}
-		if f.fault == loses && flow.Op == program.Post && flow.Flood && blocked(&p.Targets[flow.To]) && groupLoses(p, flow, baselines) {
+		if f.fault == loses && (model{p}).exception(flow) != "" && groupLoses(p, flow, baselines) {
 			return true
 		}
 		return (p.Nodes[0].Old || p.Peer(flow).Old) &&
