@@ -18,17 +18,22 @@ func (p *pair) exchange() {
 }
 
 func TestOperationsKeepTheirOrderWhenTheSocketIsFull(t *testing.T) {
+	t.Run("puts", func(t *testing.T) { checkOrderOnFullSocket(t, Put) })
+	t.Run("gets", func(t *testing.T) { checkOrderOnFullSocket(t, Get) })
+}
+
+func checkOrderOnFullSocket(t *testing.T, kind OpKind) {
 	for _, size := range []int{inlineOp, 40 << 10, 200 << 10} {
 		p, region := newPairWithRegion(t, size, Terms{})
 		fullSocket(p)
 		var ops []*Op
 		for range 20 {
-			ops = append(ops, p.startOn(region, Put, size))
+			ops = append(ops, p.startOn(region, kind, size))
 		}
 		for p.done < len(ops) {
 			p.exchange()
 			for i, o := range ops {
-				require.Equal(t, i < p.done, o.done(), "put %d of %d bytes, when %d have ended", i, size, p.done)
+				require.Equal(t, i < p.done, o.done(), "operation %d of %d bytes, when %d have ended", i, size, p.done)
 			}
 		}
 	}
