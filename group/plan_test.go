@@ -52,3 +52,10 @@ func TestTheLastPieceOfALongCopyIsNoSample(t *testing.T) {
 	p.measure(usualPiece, first, p.sampled.Add(time.Millisecond))
 	require.InDelta(t, 1e6, p.rate, 1)
 }
+
+func TestAFirstSampleOfAWholeWindowIsNotRaised(t *testing.T) {
+	p, first, _ := chainOf(t)
+	p.size, first.have = 8<<20, 620<<10
+	p.measure(first.have, first, p.sampled.Add(p.patience))
+	require.NotSame(t, first, p.order[0])
+}
