@@ -304,10 +304,10 @@ func (g *Group) replaceOffers(members []*incarnation, version uint64, size int) 
 	}
 }
 
-// needs reports whether a member waits for its open offer, and lacks at most size bytes of it. A live one that has them all is only busy.
+// needs reports whether a member lacks at most size bytes of its open offer, or less if it is silent. A live one that has all is only busy.
 func (in *incarnation) needs(size int) bool {
 	left := in.fetching.remaining(in)
-	return left <= size && (left > 0 || in.rank.State != Live)
+	return (left < size || left == size && !in.silentFor(minPatience)) && (left > 0 || in.rank.State != Live)
 }
 
 // poll tells a host its source, and the plan its progress, until ctx ends. The last poll outlasts ctx, so that a dead node is known to be

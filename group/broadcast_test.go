@@ -168,3 +168,20 @@ func TestTheSenderSendsTheDataAboutOnce(t *testing.T) {
 		require.InDelta(t, 1.15*bulk, sent, 0.15*bulk)
 	})
 }
+
+func TestAMemberThatWasCutOffSkipsTheVersionsThatItMissed(t *testing.T) {
+	inWorld(t, 3, func(t *testing.T, w *world) {
+		w.limit(3, 10*rate)
+		g := w.live(1, 2)
+		w.Partition(2)
+		for fill := range byte(4) {
+			require.NoError(t, g.BroadcastQuorum(w.within(time.Minute), 1, []byte{fill}, w.data(fill, 1<<20)))
+			require.Zero(t, (<-w.versions).rank)
+			time.Sleep(500 * time.Millisecond)
+		}
+		w.Heal()
+		time.Sleep(outageLimit)
+		require.Len(t, w.versions, 1)
+		require.EqualValues(t, 4, (<-w.versions).Number)
+	})
+}
