@@ -151,7 +151,8 @@ func (m *flightGauge) reviewDelay(gauged bool, took, shortest time.Duration) {
 	}
 	due := gauged && (m.samples == 0 && m.ping == 0 || m.rounds >= emptyEvery)
 	early := (gauged || took > deliveryMemory) && m.rounds >= emptySoon && m.doubtful() // Lane.window can shrink too
-	if due && !early && m.opposed() {                                                   // a ping would measure the peer's queue, so try a shorter delay until the rate falls
+	// A ping would measure the peer's queue, so try a shorter delay until the rate falls.
+	if due && !early && m.opposed() {
 		m.addDelay(max(m.delay*3/4, shortest))
 		m.emptied(0)
 		return

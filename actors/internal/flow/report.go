@@ -85,7 +85,8 @@ func (l *Inlet) backlog() (b backlog.Queue) {
 		return b
 	}
 	sum, pending := l.charged(), l.pending() // small messages keep their charge until the last of it is processed
-	return backlog.Queue{Actor: l.to.id, Mailbox: l, Arrived: l.taken, Messages: pending, Remote: min(sum.count, pending), Bytes: sum.memory}
+	return backlog.Queue{Actor: l.to.id, Mailbox: l, Arrived: l.taken,
+		Messages: pending, Remote: min(sum.count, pending), Bytes: sum.memory}
 }
 
 // Senders implements backlog.Mailbox.

@@ -41,8 +41,8 @@ func main() {
 	earlier.ParseFlags("test/sim/steering")
 	if _, known := loads[o.load]; o.seeds == 0 || o.window <= 0 || flag.NArg() > 0 || o.load != "" && !known ||
 		!slices.Contains([]string{"fast", "opposing", "slow", "mixed"}, o.networks) {
-		log.Fatal("-seeds and -time must be positive, -load must name a load such as bulk, -networks must be fast, opposing, slow or mixed, " +
-			"and there are no other arguments")
+		log.Fatal("-seeds and -time must be positive, -load must name a load such as bulk, -networks must be fast, opposing, " +
+			"slow or mixed, and there are no other arguments")
 	}
 	debug.SetGCPercent(300)
 	if *raw {

@@ -26,7 +26,8 @@ import (
 func main() {
 	from := flag.Uint64("from", 1, "first seed")
 	seeds := flag.Uint64("seeds", 300, "number of seeds")
-	name := flag.String("profile", "", "churn, fairness, cycles, jobs, claims, control, frozen, light, floating or flushes (default: by seed)")
+	name := flag.String("profile", "",
+		"churn, fairness, cycles, jobs, claims, control, frozen, light, floating or flushes (default: by seed)")
 	trace := flag.Bool("trace", false, "print every event")
 	flag.Parse()
 	if *name != "" && profileNamed(*name) == nil || flag.NArg() > 0 {
