@@ -26,6 +26,7 @@ func TestAllocationsOfARequest(t *testing.T) {
 		}
 		assert.LessOrEqual(t, count(func() (any, error) { return a.Ask(t.Context(), to, request) }), 18.0, "Ask")
 		assert.LessOrEqual(t, count(func() (any, error) { return a.Ask(limited, to, request) }), 21.0, "Ask with a deadline")
-		assert.LessOrEqual(t, count(func() (any, error) { return a.sys.Root.RequestFuture(to, request, patience).Result() }), 26.0, "future")
+		assert.LessOrEqual(t, count(func() (any, error) { return a.sys.Root.RequestFuture(to, request, patience).Result() }),
+			26.0, "future")
 	})
 }

@@ -218,7 +218,7 @@ func (p *plan) measure(gained int, r *relay, now time.Time) {
 	sample := float64(p.sent) / max(elapsed, time.Microsecond).Seconds()
 	rise := sample - cmp.Or(p.rate, sample)
 	p.rate, p.sampled, p.sent = sample-rise+max(rise/2, rise/32), now, 0 // it rises fast, and falls slowly
-	if p.samples == 0 {                                                  // below one window, it may lack most bytes: they have arrived out of order
+	if p.samples == 0 {                                                  // most of its first window may have arrived out of order
 		sample = min(4*sample, usualWindow/p.patience.Seconds())
 	}
 	if p.samples++; float64(p.size-r.have) > 8*p.patience.Seconds()*max(p.rate, sample) {
