@@ -32,7 +32,8 @@ func (l *Lane) flight(short bool, extra float64) float64 {
 	cfg, g := &l.s.cfg, l.current
 	n := g.gauge.needed()
 	if n > 0 && g.gauge.opposed() {
-		n, extra = min(g.gauge.matching(), max(n, l.window())), 0 // the link may be asymmetric
+		matching := min(g.gauge.matching(), max(n, l.window())) // the link may be asymmetric
+		n, extra = matching, max(n+extra-matching, 0)
 	}
 	switch n = min(n, l.sideLimit()); {
 	case n > 0 && short:

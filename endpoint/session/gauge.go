@@ -151,6 +151,8 @@ func (m *flightGauge) reviewDelay(gauged bool, took, shortest time.Duration) {
 	}
 	due := gauged && (m.samples == 0 && m.ping == 0 || m.rounds >= emptyEvery)
 	early := (gauged || took > deliveryMemory) && m.rounds >= emptySoon && m.doubtful() // Lane.window can shrink too
+	// Such rounds are not due to the queue that we aim at. Left at this delay, our direction would starve.
+	early = early || m.opposed() && m.ping == 0 && min(took, m.took) > 2*max(m.delay, shortest)+deliveryMemory
 	// A ping would measure the peer's queue, so try a shorter delay until the rate falls.
 	if due && !early && m.opposed() {
 		m.addDelay(max(m.delay*3/4, shortest))

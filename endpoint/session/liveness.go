@@ -148,7 +148,7 @@ func (g *Generation) handleBeat(f wire.Beat) error {
 	}
 	if p.seq == f.Echo {
 		trip := s.now - p.at - time.Duration(min(f.Held, uint64(s.now-p.at)))
-		g.gauge.pingAnswered(p.seq, trip)
+		g.gauge.pingAnswered(p.seq, max(trip, s.now-p.at-2*s.cfg.AckDelay)) // a busy peer holds up its Acks too
 		s.watch.pingAnswered(g, p, trip)
 	}
 	if !g.life.fenced() {

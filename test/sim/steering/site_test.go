@@ -154,6 +154,22 @@ func TestBulkFollowsARoundTripThatRises(t *testing.T) {
 	}
 }
 
+// On a host that becomes busy, round trips rise like this. With a delay that is never measured again, each direction gets 1 %.
+func TestOpposingLoadsFollowARoundTripThatRises(t *testing.T) {
+	for _, l := range []steergen.Load{flood, {Kind: steergen.Puts, Size: 1 << 20, Depth: 16}} {
+		back := l
+		back.Back = true
+		s := newSite(siteOf(t, nics(3, 0.3, ms), 10*ms, l, back), 0)
+		before := ratesAfter(s, 200*ms, 100*ms)
+		for _, p := range s.planes {
+			p.Delay = 100 * ms
+		}
+		for i, rate := range ratesAfter(s, 0, 3*time.Second) {
+			assert.Greater(t, rate/before[i], 0.02, "%v", l)
+		}
+	}
+}
+
 // The flood never fills this path, so it does not pause while the gauge measures the delay. The puts must not wait for that.
 func TestPutsProceedBesideAFloodOnALongPath(t *testing.T) {
 	s := newSite(siteOf(t, nics(1, 5, 100*ms), ms, flood, steergen.Load{Kind: steergen.Puts, Size: 8 << 20, Depth: 1}), 0)
