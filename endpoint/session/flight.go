@@ -33,7 +33,9 @@ func (l *Lane) flight(short bool, extra float64) float64 {
 	n := g.gauge.needed()
 	if n > 0 && g.gauge.opposed() {
 		matching := min(g.gauge.matching(), max(n, l.window())) // the link may be asymmetric
-		n, extra = matching, max(n+extra-matching, 0)
+		if n, extra = matching, max(n+extra-matching, 0); g.gauge.took <= deliveryMemory {
+			extra = 0 // in such short rounds it is the peer's data that bunches Acks, and not a busy host
+		}
 	}
 	switch n = min(n, l.sideLimit()); {
 	case n > 0 && short:
