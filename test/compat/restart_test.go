@@ -3,6 +3,7 @@ package compat
 import (
 	"fmt"
 	"path/filepath"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -26,11 +27,16 @@ func TestRollingRestartBesideAnOldNode(t *testing.T) {
 	})
 }
 
+var hosts atomic.Uint32
+
+// ownAddress returns any port of a new loopback address. On a shared one, another socket could take the port while its node restarts.
+func ownAddress() string { return fmt.Sprintf("127.0.79.%d:0", 1+hosts.Add(1)%254) }
+
 // rollingRestart restarts three processes in turn while they call each other. The first is of that version.
 func rollingRestart(t *testing.T, first *tree) (sum outcomes) {
 	source := filepath.Join(current.dir, "test/compat/testdata/service/service.go")
 	binaries := []string{first.build(t, source), current.build(t, source), current.build(t, source)}
-	nodes, addresses := make([]*process, 3), []string{"127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"}
+	nodes, addresses := make([]*process, 3), []string{ownAddress(), ownAddress(), ownAddress()}
 	listen := func(i int) {
 		nodes[i] = start(t, "", binaries[i], addresses[i])
 		addresses[i] = nodes[i].ask("address")

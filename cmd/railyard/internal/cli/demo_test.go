@@ -82,14 +82,16 @@ rejoin all
 }
 
 // The checker can fail: each sabotage is really done to the traffic, and breaks the promise that it should.
+// A late write needs a put that ended one or two seconds before, so other tests must not take the CPU.
 func TestSabotageIsFound(t *testing.T) {
-	t.Parallel()
 	path := writeScript(t, "wait 3s")
 	for kind, field := range map[string]string{
 		"drop": "lost", "double": "doubled", "reorder": "reordered", "late-write": "late_writes",
 	} {
 		t.Run(kind, func(t *testing.T) {
-			t.Parallel()
+			if kind != "late-write" {
+				t.Parallel()
+			}
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 			defer cancel()
 			code, out, errOut := tool(ctx, "demo", "failover", "--json", "--script", path, "--sabotage", kind, "--rails", "2")
