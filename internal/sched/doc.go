@@ -5,6 +5,5 @@
 // docs/decisions/0025-rails-are-compared-by-delivery-time.md. Start reading at scheduler.go, then delivery.go and pick.go.
 //
 // Owner: the session, under its lock.
-//
 // Invariant: if any path is up and not Unused, there is a carrier, and the lead and the home path are carriers.
 package sched

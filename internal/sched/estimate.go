@@ -48,6 +48,7 @@ func (p *Path) sampleRate(now time.Duration, n, inFlight uint64, unqueued time.D
 	if r.bytes < sampleBytes || r.busy < 10*time.Millisecond && !early || r.busy < p.rtt.value || delayed && r.busy < 2*p.rtt.value {
 		return
 	}
+	delayed = delayed || sample < r.value*tolerance && p.backlog() > inFlight+uint64(2*sample*unqueued.Seconds()) // a queue at this host
 	p.evidence.addData(r.busy, r.bytes, delayed)
 	// A light load builds no queue, and one slow sample may be the CPU's fault. Several far slower ones are the path's.
 	heavy := r.area/busy >= max(lightLoad, r.value*rttNoise.Seconds())

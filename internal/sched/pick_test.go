@@ -54,3 +54,20 @@ func TestOneSlowSampleDoesNotReplaceTheRate(t *testing.T) {
 	l.Acked(w.now+20*ms, 32<<10, 32<<10, 0)
 	assert.Greater(t, l.Rate(), fast/2)
 }
+
+// A small socket buffer takes little at a time, so no Ack is late however long the queue before it is.
+func TestAQueueBeforeTheSocketShowsTheCapacity(t *testing.T) {
+	const inSocket = 20_000
+	for queued, saturated := range map[uint64]bool{0: false, 400 << 10: true} {
+		w := newNetwork(2)
+		l := w.links[0]
+		l.queue = inSocket + queued
+		for range 20 {
+			l.Sent(w.now, inSocket, 0)
+			w.now += 2 * ms
+			l.Acked(w.now, inSocket, inSocket, 2*ms)
+		}
+		assert.Equal(t, saturated, l.Saturated())
+		assert.InEpsilon(t, fast, l.Rate(), 0.01)
+	}
+}
