@@ -192,7 +192,7 @@ func TestAMemberBecomesLiveAmongVersionsThatItCannotKeepUpWith(t *testing.T) {
 
 func TestTheChainRemembersIsolationUntilItEnds(t *testing.T) {
 	inWorld(t, 5, func(t *testing.T, w *world) {
-		const size = 2 << 20
+		size := 2 << 20
 		w.limit(5, 10*rate)
 		for a := 1; a < 5; a++ {
 			for b := 1; b < a; b++ {
@@ -209,6 +209,8 @@ func TestTheChainRemembersIsolationUntilItEnds(t *testing.T) {
 		}
 		w.Heal()
 		time.Sleep(30 * time.Second)
-		require.Less(t, broadcast(), 200*time.Millisecond, "a chain takes little more than one get")
+		require.NoError(t, w.broadcast(g, 1, 1)) // frees the stores
+		size *= 2                                // each hop may lag by a window, whatever the size
+		require.Less(t, broadcast(), 400*time.Millisecond, "a chain takes less than two gets")
 	})
 }

@@ -177,15 +177,16 @@ func (p *plan) observe(in *incarnation, have int) {
 		return
 	}
 	gained, elapsed, backlog, followers := max(have-r.have, 0), now.Sub(r.seen), p.size-have, 0
-	if r.have, r.seen = have, now; r.source == nil {
-		p.measure(gained, r, now)
-	} else {
-		backlog = r.source.have - have
-	}
+	r.have, r.seen = have, now
 	for _, other := range p.order {
 		if other == r || other.source == r.source && (other.have < p.size || have == p.size) {
 			followers++
 		}
+	}
+	if r.source == nil {
+		p.measure(gained, followers, r, now)
+	} else {
+		backlog = r.source.have - have
 	}
 	share := max(p.rate, 1) / float64(followers)
 	if backlog <= 0 || backlog < 4*gained && float64(backlog) < share*p.patience.Seconds()/3 { // it takes all that there is
@@ -209,10 +210,10 @@ func (p *plan) observe(in *incarnation, have int) {
 	}
 }
 
-// measure follows the origin's rate. A short sample counts only if it covers much data, since progress shows in bursts.
-func (p *plan) measure(gained int, r *relay, now time.Time) {
+// measure follows the origin's rate. A short sample counts only if it covers much data of each reader, since progress shows in bursts.
+func (p *plan) measure(gained, readers int, r *relay, now time.Time) {
 	elapsed := now.Sub(p.sampled)
-	if p.sent += gained; elapsed < p.patience && (r.have < p.size || r != p.order[0] || p.sent < min(p.size/2, 2*usualWindow)) {
+	if p.sent += gained; elapsed < p.patience && (r.have < p.size || r != p.order[0] || p.sent/readers < min(p.size/2, 2*usualWindow)) {
 		return
 	}
 	sample := float64(p.sent) / max(elapsed, time.Microsecond).Seconds()

@@ -41,7 +41,7 @@ func TestTheFirstSampleSwapsOnlyANodeThatIsFarFromItsEnd(t *testing.T) {
 	for size, swapped := range map[int]bool{4 << 20: false, 8 << 20: true} {
 		p, first, _ := chainOf(t)
 		p.size, first.have = size, 300<<10
-		p.measure(first.have, first, p.sampled.Add(p.patience))
+		p.measure(first.have, 1, first, p.sampled.Add(p.patience))
 		require.Equal(t, swapped, p.order[0] != first, size)
 	}
 }
@@ -49,13 +49,21 @@ func TestTheFirstSampleSwapsOnlyANodeThatIsFarFromItsEnd(t *testing.T) {
 func TestTheLastPieceOfALongCopyIsNoSample(t *testing.T) {
 	p, first, _ := chainOf(t)
 	p.rate, first.have = 1e6, p.size
-	p.measure(usualPiece, first, p.sampled.Add(time.Millisecond))
+	p.measure(usualPiece, 1, first, p.sampled.Add(time.Millisecond))
 	require.InDelta(t, 1e6, p.rate, 1)
 }
 
 func TestAFirstSampleOfAWholeWindowIsNotRaised(t *testing.T) {
 	p, first, _ := chainOf(t)
 	p.size, first.have = 8<<20, 620<<10
-	p.measure(first.have, first, p.sampled.Add(p.patience))
+	p.measure(first.have, 1, first, p.sampled.Add(p.patience))
 	require.NotSame(t, first, p.order[0])
+}
+
+// Each reader's first report after a sample includes bytes from before it.
+func TestTheLastPiecesOfSeveralReadersAreNoSample(t *testing.T) {
+	p, first, _ := chainOf(t)
+	p.size, p.rate, first.have = 2<<20, 1e6, 2<<20
+	p.measure(3<<20, 4, first, p.sampled.Add(p.patience/2))
+	require.InDelta(t, 1e6, p.rate, 1)
 }
