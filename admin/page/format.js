@@ -2,6 +2,9 @@
 
 const steps = [[1e9, 'G'], [1e6, 'M'], [1e3, 'k']];
 
+// Making a formatter costs far more than using it.
+const numbers = new Intl.NumberFormat('en'), times = new Intl.DateTimeFormat('en-GB', {timeStyle: 'medium'});
+
 function scaled(n, unit) {
   for (const [size, prefix] of steps) {
     if (n >= size) {
@@ -14,7 +17,7 @@ function scaled(n, unit) {
 
 export const bytes = n => scaled(n, 'B');
 export const rate = n => scaled(n, 'B/s');
-export const count = n => Number(n).toLocaleString('en');
+export const count = n => numbers.format(Number(n));
 export const perSecond = n => (n > 0 && n < 9.95 ? n.toFixed(1) : count(Math.round(n))) + ' /s';
 export const nanos = ns => micros(ns / 1000);
 
@@ -43,11 +46,11 @@ export function span(ms) {
 // why is the cause of a failure without what columns say beside it: which rail and generation it was.
 export const why = cause => cause.replace(/^rail \d+ \([^)]*\) (lost generation \d+, )?/, '');
 
-export const clock = at => new Date(at).toLocaleTimeString('en-GB');
+export const clock = at => times.format(new Date(at));
 
-// visible is a reviver for JSON.parse. It spells out control and bidirectional formatting characters, which would otherwise hide or
-// reorder the text around a peer's name.
-export function visible(_key, value) {
-  if (typeof value !== 'string') return value;
-  return value.replace(/(?![\n\t])[\p{Cc}\p{Bidi_Control}]/gu, c => '\\u' + c.charCodeAt(0).toString(16).padStart(4, '0'));
-}
+// visible rewrites JSON so that its strings spell out control and bidirectional formatting characters, which would otherwise hide or
+// reorder the text around a peer's name. A reviver would be called for each value of a large snapshot.
+export const visible = json => json.replace(/\\u[\dA-Fa-f]{4}|\\.|[\x7f-\x9f\p{Bidi_Control}]/gu, found => {
+  const c = JSON.parse(`"${found}"`);
+  return /(?![\n\t])[\p{Cc}\p{Bidi_Control}]/u.test(c) ? '\\\\u' + c.charCodeAt(0).toString(16).padStart(4, '0') : found;
+});

@@ -208,7 +208,7 @@ function open() {
   if (stream || document.hidden) return;
   stream = new EventSource('/api/stream');
   stream.onmessage = event => {
-    const node = JSON.parse(event.data, event.data.includes('\\') ? visible : undefined), before = model.node;
+    const node = JSON.parse(visible(event.data)), before = model.node;
     model.interval = before ? Date.parse(node.at) - Date.parse(before.at) : 500;
     model.take(node);
     link('good', 'live');

@@ -70,7 +70,7 @@ func (t *tab) crowded() error {
 
 // smooth looks at frames and answers once; late says what took too long.
 func (t *tab) smooth(busy bool) (late, err error) {
-	before, err := t.worked()
+	work, err := t.workPerDrawing()
 	if err != nil {
 		return nil, err
 	}
@@ -78,11 +78,6 @@ func (t *tab) smooth(busy bool) (late, err error) {
 	if err != nil {
 		return nil, err
 	}
-	after, err := t.worked()
-	if err != nil {
-		return nil, err
-	}
-	work := 1000 * (after - before) / float64(len(f.Draws))
 	gap := quantile(f.Gaps, within)
 	fmt.Printf("    %d frames: half within %.0f ms, 99 %% within %.0f, all within %.0f; long ones (over 50 ms): %d, the longest %.0f\n",
 		len(f.Gaps), quantile(f.Gaps, 0.5), gap, quantile(f.Gaps, 1), len(f.Long), quantile(f.Long, 1))
@@ -106,6 +101,23 @@ func (t *tab) smooth(busy bool) (late, err error) {
 		late = fmt.Errorf("an answer takes %.0f ms", answer)
 	}
 	return late, nil
+}
+
+// workPerDrawing returns the milliseconds that the page's thread works from one drawing to the next. It is measured apart from
+// probe.frames, which makes that thread produce sixty frames a second that a viewer's would not.
+func (t *tab) workPerDrawing() (float64, error) {
+	if _, err := ask[bool](t, "probe.drawings(1)"); err != nil {
+		return 0, err
+	}
+	before, err := t.worked()
+	if err != nil {
+		return 0, err
+	}
+	if _, err := ask[bool](t, "probe.drawings(%d)", leastDrawn); err != nil {
+		return 0, err
+	}
+	after, err := t.worked()
+	return 1000 * (after - before) / leastDrawn, err
 }
 
 // answers measures how soon the page does what is asked for, and gives the longest of three, in milliseconds.

@@ -61,6 +61,16 @@ globalThis.probe = (() => {
     return {gaps: sorted(gaps), draws: sorted(draws), long: sorted(long)};
   };
 
+  // drawings waits until the page has been drawn n more times, without requesting a frame.
+  const drawings = n => new Promise(done => {
+    const last = drawn() + n;
+    new MutationObserver((_, observer) => {
+      if (drawn() < last) return;
+      observer.disconnect();
+      done(true);
+    }).observe(document.documentElement, {attributes: true});
+  });
+
   // answer is how long the page takes to show what an action asks for, in milliseconds: until the frame after the one that has it.
   const answer = async (act, changed) => {
     const began = performance.now(), before = changed();
@@ -90,5 +100,5 @@ globalThis.probe = (() => {
   const faults = async () => (await axe.run(document, {resultTypes: ['violations']})).violations.map(v =>
     ({id: v.id, impact: v.impact, help: v.help, where: v.nodes.map(n => `${n.target}: ${n.failureSummary}`).slice(0, 3)}));
 
-  return {rails, promise, center, pictures, pace, carried, frames, answers, wide, faults, drawn, where};
+  return {rails, promise, center, pictures, pace, carried, frames, drawings, answers, wide, faults, drawn, where};
 })();

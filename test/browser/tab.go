@@ -216,6 +216,10 @@ func (t *tab) accessible() error {
 
 // looks sees a page in all three ways, and keeps pictures of it.
 func (t *tab) looks(name string) error {
+	// The browser skips tables that are out of view, and the checks and pictures must include them.
+	if err := t.run("document.querySelectorAll('.scroll').forEach(e => { e.style.contentVisibility = 'visible' })"); err != nil {
+		return err
+	}
 	for _, way := range []struct {
 		name, scheme  string
 		width, height int64
