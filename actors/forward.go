@@ -75,7 +75,7 @@ type foreignRequest struct {
 	announced atomic.Bool // the caller has been sent a forwardedType
 }
 
-func newForeignRequest(p *peer, id string, forwarded bool) *foreignRequest {
+func newForeignRequest(p *peer, id string, forwarded bool, now peerclock.Time) *foreignRequest {
 	f := &foreignRequest{process: process{peer: p, id: id, target: *endpoint.NewRefOnce(id)}}
 	role := request.ForeignFuture
 	if isCall(id) {
@@ -84,7 +84,7 @@ func newForeignRequest(p *peer, id string, forwarded bool) *foreignRequest {
 	if f.Init(role, f); forwarded {
 		f.Arrived()
 	} else {
-		f.arrived = peerclock.Now()
+		f.arrived = now
 	}
 	return f
 }
@@ -95,7 +95,9 @@ func (f *foreignRequest) SendUserMessage(pid *actor.PID, message any) {
 		f.Drop(actor.ErrDeadLetter)
 		return
 	}
-	f.Close()
+	if f.Close() {
+		f.peer.node.requests.unanswered.Add(-1)
+	}
 	f.process.SendUserMessage(pid, message)
 }
 

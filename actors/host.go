@@ -59,7 +59,7 @@ func (h host) WaitsOn(e outbound.Owner) bool { return h.node.requests.table.Wait
 func (h host) ForwardsTo(e outbound.Owner) bool { return h.node.requests.hops.Lead(e) }
 
 // Serves implements hostapi.Governor.
-func (h host) Serves() bool { return h.node.requests.served.Load() }
+func (h host) Serves() bool { return h.node.requests.serving() }
 
 // ShutdownWait implements hostapi.Governor.
 func (h host) ShutdownWait() time.Duration { return h.node.cfg.ShutdownWait }

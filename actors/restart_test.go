@@ -230,9 +230,28 @@ func testCallBack(t *testing.T, path string) {
 }
 
 func TestAClientWaitsForAServerWhoseOwnCallStallsItsDrain(t *testing.T) {
+	for name, before := range map[string]func(*testing.T, *actorstest.Cluster){
+		"never called": func(*testing.T, *actorstest.Cluster) {},
+		"has answered": func(t *testing.T, c *actorstest.Cluster) {
+			for _, call := range waysToCall {
+				require.NoError(t, call(t, c.Node(2), c.Node(0).PID("echo")))
+				require.NoError(t, call(t, c.Node(2), c.Node(0).PID("later")))
+			}
+		},
+		"ignored a call long ago": func(_ *testing.T, c *actorstest.Cluster) {
+			c.Node(2).System.Root.RequestFuture(c.Node(0).PID("poll"), []byte{1}, time.Second)
+			time.Sleep(time.Minute)
+		},
+	} {
+		t.Run(name, func(t *testing.T) { testStalledDrain(t, before) })
+	}
+}
+
+func testStalledDrain(t *testing.T, before func(*testing.T, *actorstest.Cluster)) {
 	for name, call := range waysToCall {
 		t.Run(name, func(t *testing.T) {
 			onServices(t, func(t *testing.T, c *actorstest.Cluster) {
+				before(t, c)
 				client, server := c.Node(0), c.Node(1)
 				client.System.Root.RequestFuture(server.PID("poll"), []byte{1}, time.Minute)
 				server.System.Root.RequestFuture(c.Node(2).PID("poll"), []byte{1}, time.Minute)

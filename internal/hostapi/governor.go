@@ -21,7 +21,7 @@ type Governor interface {
 	WaitsOn(e outbound.Owner) bool
 	// ForwardsTo reports whether the host has forwarded requests of other nodes to the peer.
 	ForwardsTo(e outbound.Owner) bool
-	// Serves reports whether the host has had requests from other nodes.
+	// Serves reports whether the host may owe another node an answer.
 	Serves() bool
 	// ShutdownWait returns how long a shutdown waits for stuck actors.
 	ShutdownWait() time.Duration
