@@ -174,8 +174,9 @@ func (t *laneSet) review() bool {
 		if !l.path.Up {
 			continue
 		}
-		if !l.Carries() {
+		if misplaced := l.misplaced(); misplaced || !l.Carries() {
 			l.current.queue.dropOps(l.current)
+			changed = changed || misplaced
 		}
 		if l.path.ProbeDue() {
 			l.current.wake()
@@ -188,6 +189,12 @@ func (t *laneSet) review() bool {
 		}
 	}
 	return changed && s.closed == nil
+}
+
+// misplaced reports whether operations are queued here, from before the lane's rate was known, that the home lane would send much sooner.
+func (l *Lane) misplaced() bool {
+	queued, home := l.current.queue.opBytes, l.s.lanes.home()
+	return queued > l.smallLimit() && l.Carries() && l.Weight() == 1 && l.path.Finish(0) > 4*home.lane.path.Finish(uint64(queued))
 }
 
 func (l *Lane) reportDegraded() {

@@ -73,6 +73,11 @@ func TestASlowRailDoesNotHoldUpALoneOperation(t *testing.T) {
 	meetsFloors(t, siteOf(t, behind(management, nics(7, 100, 20*us)), 0, steergen.Load{Kind: steergen.Puts, Size: 64 << 20, Depth: 1}))
 }
 
+// The streams fill their windows before any rail is measured, so each rail is given a third.
+func TestQueuedOperationsLeaveARailThatTurnsOutSlow(t *testing.T) {
+	meetsFloors(t, siteOf(t, behind(management, nics(2, 100, 100*us)), ms, steergen.Load{Kind: steergen.Streams, Size: 32 << 10, Depth: 4}))
+}
+
 func TestOperationsFillALongPath(t *testing.T) {
 	for _, kind := range []steergen.Kind{steergen.Puts, steergen.Gets} {
 		v := meetsFloors(t, siteOf(t, nics(1, 10, 30*ms), 500*ms, steergen.Load{Kind: kind, Size: 8 << 20, Depth: 16}))
