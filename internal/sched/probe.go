@@ -62,7 +62,7 @@ func (p *Path) needsTrain(now time.Duration) bool {
 		return now >= p.trial.probeAt()
 	}
 	s, age, idle := p.s, now-p.probe.at, p.Use < Draining && p.backlog() < ProbeSize/8
-	first := p.probe.round == 0 && !p.rate.limit && p.rtt.value < 3*resolution && s.sent >= refreshPart*proofs*ProbeSize
+	first := p.probe.round == 0 && (idle || !p.rate.limit) && p.rtt.value < 3*resolution && s.sent >= refreshPart*proofs*ProbeSize
 	return first && p.rival && s.rivals > 1 && p.Use < Draining ||
 		idle && (p.proving() || p.degraded.holds && age >= standbyEvery || s.traffic != p.probe.traffic && p.stale(age))
 }

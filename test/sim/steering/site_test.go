@@ -78,6 +78,12 @@ func TestQueuedOperationsLeaveARailThatTurnsOutSlow(t *testing.T) {
 	meetsFloors(t, siteOf(t, behind(management, nics(2, 100, 100*us)), ms, steergen.Load{Kind: steergen.Streams, Size: 32 << 10, Depth: 4}))
 }
 
+// One of two equal rails shows a tenth of its rate in its first sample, and then gets no calls that would correct it.
+func TestALowFirstSampleIsCheckedByProbes(t *testing.T) {
+	skipIfRaced(t)
+	meetsFloors(t, steergen.NewSite(7274))
+}
+
 func TestOperationsFillALongPath(t *testing.T) {
 	for _, kind := range []steergen.Kind{steergen.Puts, steergen.Gets} {
 		v := meetsFloors(t, siteOf(t, nics(1, 10, 30*ms), 500*ms, steergen.Load{Kind: kind, Size: 8 << 20, Depth: 16}))
