@@ -45,7 +45,7 @@ func (n *Node) deliver(from *endpoint.Endpoint, batch []session.Delivery) {
 	defer p.start()
 	woken, yields := 0, true
 	for group := range slices.Chunk(batch, flow.Group) {
-		if woken >= yieldAfter && yields {
+		if woken >= yieldAfter(len(batch)) && yields {
 			woken = 0
 			p.start()
 			yields = yieldBriefly()
@@ -60,9 +60,9 @@ func (n *Node) deliver(from *endpoint.Endpoint, batch []session.Delivery) {
 	p.post()
 }
 
-// yieldAfter is how many actors and callers a reader wakes before it lets them run. Their state is then still in its cache, and their
-// answers are on the way while it delivers the rest.
-const yieldAfter = flow.Group * 3 / 4
+// yieldAfter returns how many actors and callers a reader wakes before it lets them run. Their state is then still in its cache, and their
+// answers are on the way while it delivers the rest. Each yield costs a write, so a long batch is divided into larger parts.
+func yieldAfter(batch int) int { return min(max(batch/5, flow.Group*3/4), 4*flow.Group) }
 
 // yieldBriefly yields, and reports whether that was brief. Behind goroutines that compute, each yield costs all their time slices.
 func yieldBriefly() bool {
