@@ -177,13 +177,12 @@ func (p *plan) observe(in *incarnation, have int) {
 		return
 	}
 	gained, elapsed, backlog, followers := max(have-r.have, 0), now.Sub(r.seen), p.size-have, 0
-	r.have, r.seen = have, now
 	for _, other := range p.order {
 		if other == r || other.source == r.source && (other.have < p.size || have == p.size) {
 			followers++
 		}
 	}
-	if r.source == nil {
+	if r.have, r.seen = have, now; r.source == nil {
 		p.measure(gained, followers, r, now)
 	} else {
 		backlog = r.source.have - have

@@ -33,8 +33,9 @@ type Budget struct {
 	now, periodEnd time.Duration
 	// held, promised and overdue are the parts in the package's diagram. overdue leaves out silent peers.
 	held, promised, overdue uint64
-	waiting                 int  // peers whose claim is open
-	reclaiming              bool // a peer waits for credit that others have
+	senders                 uint64 // peers that hold more than a short request, or ask for credit
+	waiting                 int    // peers whose claim is open
+	reclaiming              bool   // a peer waits for credit that others have
 }
 
 // NewBudget returns a budget of which nothing is used.
@@ -107,7 +108,7 @@ func (b *Budget) count(now time.Duration, u Usage) {
 	if b.now = now; newPeriod {
 		b.periodEnd = now + period
 	}
-	b.held, b.promised, b.overdue = u.Departed, 0, 0
+	b.held, b.promised, b.overdue, b.senders = u.Departed, 0, 0, 0
 	for _, p := range b.peers {
 		if newPeriod {
 			p.arrivedBefore = [2]uint64{p.arrivedBefore[1], p.Arrived}
@@ -115,7 +116,9 @@ func (b *Budget) count(now time.Duration, u Usage) {
 		if p.state == fixed {
 			continue
 		}
-		b.held += p.Memory
+		if b.held += p.Memory; p.Held > leastSmall || p.demand.More {
+			b.senders++
+		}
 		if !b.isOverdue(p) {
 			b.promised += p.credit()
 		} else if !p.Silent {

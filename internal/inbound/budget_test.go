@@ -262,6 +262,19 @@ func TestClaimsOfHeavyPeersLeaveAReserve(t *testing.T) {
 	require.True(t, n.send(n.peers[39], mib))
 }
 
+func TestOnlySendersDivideTheAllowance(t *testing.T) {
+	allowance := func(peers, senders int) uint64 {
+		n := newNode(512*mib, peers)
+		for _, p := range n.peers[:senders] {
+			hold(p, 160*mib/uint64(senders))
+		}
+		n.settle()
+		return n.allowance(Holder{"a", 160 * mib})
+	}
+	require.Equal(t, allowance(8, 8), allowance(200, 8))
+	require.Equal(t, allowance(8, 8)/10, allowance(200, 80))
+}
+
 // A sender of v0.3.0 reads every allowance as 0, and cannot keep a message that it may not send.
 func TestAPeerHearsOfAPauseOnlyOnceItsWindowMatters(t *testing.T) {
 	n := newNode(512*mib, 1)

@@ -63,11 +63,11 @@ func (b *Budget) pause(orders []Order, actors []Holder) []Order {
 const leastAllowance = 16 << 10
 
 // allowance returns the backlog at a paused actor up to which a peer is not affected. It falls as the actor comes to hold as much as is
-// spare, and is 0 at three quarters of the budget, so that peers which come and go cannot fill that. It is sized for at least 16 peers,
-// since more may follow.
+// spare, and is 0 at three quarters of the budget, so that peers which come and go cannot fill that. It is divided among the senders, and
+// at least 8 since more may follow. If idle peers had a part, a late sender to a slow actor would starve behind the earlier ones.
 func (b *Budget) allowance(a Holder) uint64 {
 	margin, peers := less(b.cfg.Limit/4*3, a.Bytes), uint64(max(len(b.peers), 16))
-	return max(less(b.spare(), a.Bytes)/4/peers, min(leastAllowance, min(margin, b.spare())/4/peers))
+	return max(less(b.spare(), a.Bytes)/4/max(b.senders, 8), min(leastAllowance, min(margin, b.spare())/4/peers))
 }
 
 // smallestAllowance returns how much of a window a peer may send to any actor, paused or not.

@@ -50,7 +50,7 @@ func (w *peerWindow) spend(target string, cost uint64) {
 }
 
 // FirstMessageFactor is how many times a pause's allowance a sender without a backlog may send in one message. The allowance is sized for
-// all peers at once, and such a sender is rarely one of many.
+// all senders at once, and such a sender is rarely one of many.
 const FirstMessageFactor = 4
 
 // pauses reports whether a pause holds a message back. An expedited one passes unless the actor may hold no more at all.
