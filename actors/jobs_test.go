@@ -78,6 +78,37 @@ func TestJobsThatShutDownLoseNothing(t *testing.T) {
 	}
 }
 
+// The collector waits for its database. Jobs are still sending then, or have begun to shut down.
+func TestJobsLoseNothingToAnActorThatStallsForAWhile(t *testing.T) {
+	const jobs, size = 8, 32 << 10
+	for _, stall := range []time.Duration{7 * time.Second, 12 * time.Second, 28 * time.Second} {
+		onBudget(t, jobs, nil, func(t *testing.T, c *actorstest.Cluster, server *actorstest.Node) {
+			var sent, written atomic.Int64
+			collector := serving(server, func(actor.Context, []byte) {
+				if written.Add(1) == 1 {
+					time.Sleep(stall)
+				}
+			})
+			var running sync.WaitGroup
+			for j := 1; j <= jobs; j++ {
+				running.Go(func() {
+					time.Sleep(time.Duration(j) * 100 * time.Millisecond)
+					for i := range 16 - j { // within half a window
+						c.Node(j).System.Root.Send(copyOf(collector), distinct(size, j, i))
+						sent.Add(1)
+					}
+					if err := c.Node(j).Shutdown(within(t, time.Second)); err != nil {
+						t.Error(err)
+					}
+				})
+			}
+			running.Wait()
+			time.Sleep(stall)
+			require.Equal(t, sent.Load(), written.Load(), stall)
+		})
+	}
+}
+
 func TestASenderWaitsOnlyForAConnectionThatLooksPromising(t *testing.T) {
 	for name, k := range map[string]struct {
 		prepare     func(*actorstest.Cluster)
@@ -161,16 +192,28 @@ func TestAFlushDeliversAFirstMessageToAnActorThatOthersHaveFlooded(t *testing.T)
 	})
 }
 
+// Jobs hand over what they have kept, until the actor may hold no more.
 func TestAStuckActorDelaysShutdownByShutdownWait(t *testing.T) {
-	besideStuckActor(t, func(t *testing.T, client, _ *actorstest.Node, stuck *actor.PID) {
-		lost, began := causes(client), time.Now()
-		require.NoError(t, sendWithin(0, client, stuck, 400<<10))
-		require.ErrorIs(t, client.Shutdown(context.Background()), rma.ErrWindowFull)
-		require.InDelta(t, actors.DefaultShutdownWait, time.Since(began), float64(100*time.Millisecond))
-		require.NotErrorIs(t, <-lost, rma.ErrOutcomeUnknown)
+	const jobs = 24
+	onBudget(t, jobs, nil, func(t *testing.T, c *actorstest.Cluster, server *actorstest.Node) {
+		target := serving(server, stuck(t))
+		for j := 1; j <= jobs; j++ {
+			lost, began := causes(c.Node(j)), time.Now()
+			require.NoError(t, sendWithin(0, c.Node(j), copyOf(target), 400<<10))
+			if err := c.Node(j).Shutdown(context.Background()); err != nil {
+				require.ErrorIs(t, err, rma.ErrWindowFull)
+				require.InDelta(t, actors.DefaultShutdownWait, time.Since(began), float64(100*time.Millisecond))
+				require.NotErrorIs(t, <-lost, rma.ErrOutcomeUnknown)
+				require.InDelta(t, server.Memory().Limit/4*3, server.Memory().Messages, 500<<10)
+				return
+			}
+			require.Less(t, time.Since(began), time.Second)
+		}
+		t.Fatal("the stuck actor took every message")
 	})
 }
 
+// The actor counts as stuck after 30 s, so the first five messages that wait are kept.
 func TestAPlainSendToAStuckActorIsADeadLetterAfterSendWait(t *testing.T) {
 	besideStuckActor(t, func(t *testing.T, client, _ *actorstest.Node, stuck *actor.PID) {
 		lost, began := causes(client), time.Now()
@@ -178,7 +221,7 @@ func TestAPlainSendToAStuckActorIsADeadLetterAfterSendWait(t *testing.T) {
 			client.System.Root.Send(stuck, make([]byte, 32<<10))
 		}
 		require.ErrorIs(t, <-lost, rma.ErrWindowFull)
-		require.InDelta(t, actors.DefaultSendWait*7/4, time.Since(began), float64(100*time.Millisecond))
+		require.InDelta(t, 25*time.Second+actors.DefaultSendWait*7/4, time.Since(began), float64(100*time.Millisecond))
 		require.ErrorIs(t, sendWithin(0, client, stuck, 32<<10), rma.ErrWindowFull)
 	})
 }

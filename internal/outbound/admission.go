@@ -85,14 +85,14 @@ func (o *Outbox) creditShortage(target *Name, cost uint64) error {
 	return nil
 }
 
-// expedites reports whether the target's first queued message was accepted, and more than its sender waits for it: a flush or a fence,
-// or a shutdown while the target makes progress. Backpressure is too late for such a message, so it goes while the peer has memory.
+// expedites reports whether the target's first queued message was accepted, and more than its sender waits for it: a flush, a fence
+// or a shutdown. Backpressure is too late for such a message, so it goes while the peer has memory.
 func (o *Outbox) expedites(target *Name) bool {
 	if !o.Waiting() {
 		return false
 	}
 	q := o.queues.byTarget[target.S]
-	return q != nil && q.head().accepted != nil && (q.head().serial <= o.flushed || o.draining && q.reported)
+	return q != nil && q.head().accepted != nil && (q.head().serial <= o.flushed || o.draining)
 }
 
 // Expedite follows the start of a flush or a fenced operation, which waits for the messages that have been accepted.
@@ -146,16 +146,20 @@ func (o *Outbox) park(m *Message) *Accepted {
 	return a
 }
 
-// A target is stuck once it has processed nothing for stuckAfter, if its node says so, and otherwise after stuckUnreported.
+// A target is stuck once it has processed nothing for stuckAfter. If its node has no room to expedite a message, which would then block
+// flushes, a reported stall of stuckWithoutRoom is enough.
 const (
-	stuckAfter      = 3 * time.Second
-	stuckUnreported = 30 * time.Second
+	stuckAfter       = 30 * time.Second
+	stuckWithoutRoom = 3 * time.Second
 )
 
 // stuck reports whether a target is stuck, so that its messages are not worth parking. During an outage that cannot be known.
 func (o *Outbox) stuck(now time.Duration, target string) bool {
-	q, stalledAt := o.queues.byTarget[target], o.credit.queries[target]
-	return !o.s.Silent() && (stalledAt != 0 && now-stalledAt >= stuckAfter-StallReport || q != nil && now-q.progressAt >= stuckUnreported)
+	q, stalledAt, limit := o.queues.byTarget[target], o.credit.queries[target], stuckWithoutRoom
+	if p := o.window.paused[target]; p != nil && p.allowance > 0 {
+		limit = stuckAfter
+	}
+	return !o.s.Silent() && (stalledAt != 0 && now-stalledAt >= limit-StallReport || q != nil && now-q.progressAt >= stuckAfter)
 }
 
 // admitted records that a message or notification was sent while others may be waiting.

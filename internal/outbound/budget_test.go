@@ -78,10 +78,10 @@ func TestNothingIsParkedForAStuckActor(t *testing.T) {
 	o.notice(Notice{Kind: Pause, Actor: "a"})
 	require.NoError(t, o.send(message("a", part)))
 	o.notice(Notice{Kind: Stall, Actor: "a"})
-	o.now += stuckAfter
+	o.now += stuckWithoutRoom
 	require.ErrorIs(t, o.send(message("a", part)), rma.ErrWindowFull)
 	o.processed("a", 0)
-	o.now += stuckUnreported - 1
+	o.now += stuckAfter - 1
 	require.NoError(t, o.send(message("a", part)), "an older peer reports no stall")
 	o.now++
 	require.ErrorIs(t, o.send(message("a", part)), rma.ErrWindowFull)
@@ -92,7 +92,7 @@ func TestAWaitCycleMayParkForAStuckActor(t *testing.T) {
 	o.notice(Notice{Kind: Pause, Actor: "a"})
 	w := o.wait(message("a", part), true)
 	o.notice(Notice{Kind: Stall, Actor: "a"})
-	o.now += stuckAfter
+	o.now += stuckWithoutRoom
 	o.Release(o.now, &w.Waiter)
 	require.Equal(t, succeeded, w.results)
 }
@@ -129,12 +129,8 @@ func TestShutdownLearnsOfAStallBehindAFullWindow(t *testing.T) {
 
 func TestAnExpeditedMessagePassesAPauseThatHasAnAllowance(t *testing.T) {
 	for name, expedite := range map[string]func(*testOutbox){
-		"flush": func(o *testOutbox) { o.Expedite(o.now) },
-		"shutdown": func(o *testOutbox) {
-			o.Drain(o.now)
-			require.True(t, o.Waiting(), "it may be stuck")
-			o.processed("a", 0)
-		},
+		"flush":    func(o *testOutbox) { o.Expedite(o.now) },
+		"shutdown": func(o *testOutbox) { o.Drain(o.now) },
 	} {
 		o := newBudgetedOutbox(t, NewBudget(0, 8*window), window)
 		o.notice(Notice{Kind: Pause, Actor: "a"})

@@ -261,9 +261,6 @@ func (o *Outbox) HandleReport(now time.Duration, payload []byte) {
 	processed, _ := binary.Uvarint(payload)
 	o.window.earn(target, processed)
 	q := o.queues.byTarget[target]
-	if q != nil {
-		q.reported = true
-	}
 	// An idle target answers a query too. That is no progress for a sender whose memory is held by others, perhaps in a wait cycle.
 	if processed > 0 || q != nil && !heldByOthers(o.shortage(&q.head().target, q.head().cost)) {
 		o.queues.progressed(now, target)

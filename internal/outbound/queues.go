@@ -35,8 +35,6 @@ type queue struct {
 	// resumed is set while the first entry has waited through a pause. The next pause spares it: nearer peers could otherwise always refill
 	// the actor before this one has its window.
 	resumed bool
-	// reported is set once the target has reported progress.
-	reported bool
 	// overflowing is set once a waiting sender was released into the budget. Later ones follow without asking the caller again.
 	overflowing bool
 }
