@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
+	"railyard/internal/testenv"
 	"railyard/rma"
 )
 
@@ -29,6 +30,7 @@ var damages = []damage{
 }
 
 func (d damage) memory(t *testing.T) []byte {
+	testenv.SkipIfEmulated(t, "the context of a SIGBUS lacks its address, so Go reports a nil dereference")
 	path := filepath.Join(t.TempDir(), "mapped")
 	require.NoError(t, os.WriteFile(path, bytes.Repeat([]byte{7}, d.size), 0o600))
 	f, err := os.OpenFile(path, os.O_RDWR, 0)

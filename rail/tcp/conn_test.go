@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
+	"railyard/internal/testenv"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -138,6 +139,7 @@ func TestResetAfterGoodbye(t *testing.T) {
 
 // TestKeepAlive: the kernels ask each other while no process sends anything, as often as they are told.
 func TestKeepAlive(t *testing.T) {
+	testenv.SkipIfEmulated(t, "TCP_INFO returns only four bytes")
 	t.Parallel()
 	_, c := rawPair(t, New(Config{}))
 	for _, every := range []time.Duration{0, 500 * time.Millisecond, 1500 * time.Millisecond} {
@@ -197,6 +199,7 @@ func TestKillDropsQueue(t *testing.T) {
 }
 
 func TestBytesAcked(t *testing.T) {
+	testenv.SkipIfEmulated(t, "TCP_INFO returns only four bytes")
 	peer, c := rawPair(t, New(Config{}))
 	before, ok := c.BytesAcked()
 	require.True(t, ok)

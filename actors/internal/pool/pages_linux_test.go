@@ -11,11 +11,13 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/testenv"
 	"railyard/rma"
 )
 
 // TestMemoryInLargePages: the system knows that it may use large pages for bulk data, and not for what is small.
 func TestMemoryInLargePages(t *testing.T) {
+	testenv.SkipIfEmulated(t, "madvise does not reach the kernel")
 	_, none := os.Stat("/sys/kernel/mm/transparent_hugepage") // a kernel without them is not to be asked twice
 	t.Setenv("GODEBUG", "disablethp=1,disablethp=0")
 	var a Arena
