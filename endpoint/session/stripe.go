@@ -167,7 +167,7 @@ func (g *Generation) chunkSizeFor(o *Op) uint64 {
 	}
 	n := g.lane.largeChunkSize()
 	if g.queue.bulk.len() == 1 && len(o.queuedOn) > 1 {
-		least := min(max(uint64(g.lane.Rate*queueSlack.Seconds()), minShare/4), minShare)
+		least := min(max(uint64(g.lane.Rate*queueSlack.Seconds())&^(pageSize-1), minShare/4), minShare)
 		n = min(n, max(uint64((o.size()-1)/len(o.queuedOn)+1), least))
 	}
 	if g.oneSided {
