@@ -89,7 +89,7 @@ var trafficMutants = []mutant{
 	trafficMutant("window-size-ignored", "claims", "memory", "senders use the maximum window, whatever the budget allows",
 		edit{outboundAdmission, `	case used+cost > limit`, `«old» && !«on»`}),
 	trafficMutant("departed-forgotten", "churn", "memory", "messages leave the budget when their session ends",
-		edit{inboundBudget, `	b.held, b.promised, b.overdue = u.Departed, 0, 0`, `«old»
+		edit{inboundBudget, `	b.held, b.promised, b.overdue, b.senders = u.Departed, 0, 0, 0`, `«old»
 	if «on» {
 		b.held = 0
 	}`}),
