@@ -58,7 +58,7 @@ func (e *ending) wait(ctx context.Context) error {
 //     answered, and actors process the messages with a sender that have arrived.
 //  2. The actors that were spawned for peers process their mailboxes and stop.
 //  3. Accepted messages and operations are sent. A peer that is not connected yet gets one more attempt. A message that does not
-//     arrive, as when its actor processes nothing for [Config.ShutdownWait], is a MessageUndelivered.
+//     arrive, as when its actor has no room and processes nothing for [Config.ShutdownWait], is a MessageUndelivered.
 //  4. Sessions, watches and futures end, regions are revoked, and sockets, goroutines and mappings are released.
 //
 // Steps 1 and 2 each take at most half of the time that ctx leaves, and at most [Config.OutageLimit]. They end sooner if nothing finishes
