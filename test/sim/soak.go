@@ -32,7 +32,9 @@ func soak(s *settings, out, errOut io.Writer) int {
 	heap := &heapWatch{begun: begun, half: s.soak / 2}
 	plain := b.play
 	b.play = func(opt Options) (*World, *Failure) {
-		defer heap.look()
+		heap.look()
+		heap.playing.RLock()
+		defer heap.playing.RUnlock()
 		return plain(opt)
 	}
 	line := showProgress(errOut, func() string {
@@ -57,6 +59,8 @@ func soak(s *settings, out, errOut io.Writer) int {
 type heapWatch struct {
 	begun time.Time
 	half  time.Duration
+	// playing is read-locked by each running world. One can hold 200 MiB, which would hide a leak or be taken for one.
+	playing sync.RWMutex
 
 	mu     sync.Mutex
 	looked time.Time
@@ -64,13 +68,15 @@ type heapWatch struct {
 	halves [2]uint64 // the most in each half of the time
 }
 
-// look measures, at most once a second.
+// look measures while no world runs, at most once a second.
 func (h *heapWatch) look() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if time.Since(h.looked) < time.Second {
 		return
 	}
+	h.playing.Lock()
+	defer h.playing.Unlock()
 	h.looked = time.Now()
 	var m runtime.MemStats
 	runtime.GC()
