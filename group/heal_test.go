@@ -144,15 +144,15 @@ func TestAnUnlistedMemberAnswersItsCallsWithinALimit(t *testing.T) {
 	})
 }
 
-// Versions follow each other as soon as a quorum has them.
+// Versions follow each other as soon as a quorum has them. The series is long, since finding the chain's order costs a member up to five.
 func TestNoMemberStarves(t *testing.T) {
-	const members, versions, size = 6, 16, 1 << 20
+	const members, versions, size = 6, 48, 1 << 20
 	for name, c := range map[string]struct {
 		prepare func(w *world)
 		last    int // the least number of versions that the last member handles
 	}{
-		"equally fast": {func(*world) {}, versions - 3},
-		"one is slow":  {func(w *world) { w.Limit(members, 2*rate, 2*rate) }, 2},
+		"equally fast": {func(*world) {}, versions * 13 / 16},
+		"one is slow":  {func(w *world) { w.Limit(members, 2*rate, 2*rate) }, versions / 8},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, members+1, func(t *testing.T, w *world) {
