@@ -17,8 +17,8 @@ const (
 	maxFrame = 100
 	// maxCost is the part of a core that a page may cost its node.
 	maxCost = 0.03
-	// costTime is how long it is measured, with and without somebody who looks.
-	costTime = 6 * time.Second
+	// costTime is how long it is measured, with and without a viewer. All idle rails send their heartbeats together, once in that time.
+	costTime = 15 * time.Second
 	// rest is how long rails go on with quick heartbeats after they have connected, and some more.
 	rest = 4 * time.Second
 	// within is the part of the frames that must be in time.

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -23,7 +25,7 @@ func main() {
 	flag.StringVar(&o.shots, "shots", "", "`DIR` for pictures of the pages; empty: none are kept")
 	flag.StringVar(&o.chromium, "chromium", "chromium", "`PROGRAM` that is the browser")
 	flag.StringVar(&o.programs, "programs", "", "`DIR` with railyard and page, as go build makes them; empty: they are built")
-	flag.StringVar(&o.only, "only", "", "one `LOOK` alone: tour, crowd, cost, actors or door")
+	flag.StringVar(&o.only, "only", "", "comma-separated `CHECKS` to run, of tour, crowd, cost, actors and door; empty: all")
 	flag.StringVar(&o.page, "page", "", "`URL` of a node's page to look at instead, such as one with a panel of yours")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
@@ -48,12 +50,12 @@ func run(ctx context.Context, o options) error {
 		return b.visitor()
 	}
 	var errs []error
-	passed := 0
+	passed, only := 0, strings.Split(o.only, ",")
 	for _, look := range []struct {
 		name string
 		do   func(context.Context, *bench) error
 	}{{"tour", tour}, {"crowd", crowd}, {"cost", cost}, {"actors", slowActor}, {"door", door}} {
-		if o.only != "" && o.only != look.name {
+		if o.only != "" && !slices.Contains(only, look.name) {
 			continue
 		}
 		fmt.Printf("%s:\n", look.name)
@@ -65,8 +67,8 @@ func run(ctx context.Context, o options) error {
 		passed++
 	}
 	fmt.Printf("%d passed, %d failed\n", passed, len(errs))
-	if passed+len(errs) == 0 {
-		return fmt.Errorf("--only %s: there is no such look", o.only)
+	if passed+len(errs) < len(only) {
+		return fmt.Errorf("--only %s names an unknown check", o.only)
 	}
 	return errors.Join(errs...)
 }
