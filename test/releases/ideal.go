@@ -150,6 +150,9 @@ func (m model) ideal(f *program.Flow) ideal {
 	if peer.Fate == program.Pauses {
 		id.slack += program.Pause
 	}
+	if next := &m.Targets[t.Next]; t.Behavior == program.Forwards && next.Behavior == program.Stalls {
+		return ideal{healthy: true, lossless: true, slack: grace + next.Delay, round: m.inFlight(peer)}
+	}
 
 	// Windows bound the bytes in flight. One actor may have half of a peer's, and all peers a quarter of the memory budget.
 	trip := 2*peer.Delay + program.Transfer(f.Size, float64(peer.Rate))

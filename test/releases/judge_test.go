@@ -126,6 +126,7 @@ func TestSeedsCoverTheTraits(t *testing.T) {
 		for i := range p.Flows {
 			f := &p.Flows[i]
 			seen[f.Op], seen[p.Targets[f.To].Behavior], seen[p.Peer(f).Fate] = true, true, true
+			seen[p.Targets[p.Targets[f.To].Next].Behavior] = true
 			if flows++; (model{p}).exception(f) != peerFails {
 				judged++
 			}
@@ -133,7 +134,7 @@ func TestSeedsCoverTheTraits(t *testing.T) {
 	}
 	for _, trait := range []any{1, 32,
 		program.Post, program.Send, program.Try, program.Async, program.Request, program.Stream, program.Put,
-		program.Flush, program.Fence, program.Spawned, program.Call, program.Future, program.Defers, program.Restarts,
+		program.Flush, program.Fence, program.Spawned, program.Call, program.Future, program.Defers, program.Stalls, program.Restarts,
 		program.Fast, program.Slow, program.Stuck, program.Routed, program.Pooled, program.Forwards, program.Calls, program.Waits,
 		program.Stays, program.Exits, program.ShutsDown, program.Crashes, program.Freezes, program.Pauses,
 	} {

@@ -34,6 +34,21 @@ func (g *generator) addLives() {
 	if g.chance(20) && len(g.Nodes) < 100 {
 		g.jobs()
 	}
+	if g.chance(10) && g.Scale > 1 {
+		g.relay()
+	}
+}
+
+// relay adds a gateway that shuts down while the collector behind it stalls.
+func (g *generator) relay() {
+	collector := Node{Delay: pick(g, ms/10, ms, 10*ms), Rate: fastLink, Fate: Stays}
+	gateway := Node{Delay: collector.Delay, Rate: fastLink, Fate: ShutsDown, At: 8 * time.Second, Limit: 30 * time.Second}
+	next := g.addTarget(Target{Node: g.addNode(collector), Behavior: Stalls, Actors: 1, Delay: g.moment(9*time.Second, 25*time.Second)})
+	f := Flow{Group: g.groups, Op: Send, Rounds: 1, Size: g.magnitude(g.Window()/256, g.Window()/32), Start: 500 * ms, Connected: true}
+	f.To = g.addTarget(Target{Node: g.addNode(gateway), Behavior: Forwards, Actors: 1, Next: next})
+	f.Burst = g.between(g.Window()/4, g.Window()*3/2) / f.Size
+	g.Flows = append(g.Flows, f)
+	g.groups++
 }
 
 // jobs adds peers that send their records to a slow collector, and shut down.

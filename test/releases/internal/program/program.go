@@ -54,7 +54,7 @@ func (p *Program) Peer(f *Flow) *Node { return &p.Nodes[max(f.From, p.Targets[f.
 // Fate is how a node ends.
 type Fate string
 
-// The first three wait until the node's own flows have ended. The others strike at Node.At.
+// Each strikes at Node.At. The first three also wait until the node's own flows have ended.
 const (
 	Stays     Fate = "stays"
 	Exits     Fate = "exits" // without Shutdown
@@ -122,6 +122,7 @@ const (
 	Calls    Behavior = "calling"    // asks Target.Next, and waits for its reply
 	Waits    Behavior = "waiting"    // until the flow Target.Until has ended
 	Defers   Behavior = "deferring"  // answers after Target.Delay, and takes the next message meanwhile
+	Stalls   Behavior = "stalling"   // until the program has run for Target.Delay
 )
 
 // Target is a group of like actors on a node. Streams to it have a reader each, with the same behavior.
@@ -250,7 +251,7 @@ func (p *Program) describe(target int) string {
 	t := &p.Targets[target]
 	text := fmt.Sprintf("target %d (%d %s on node %d", target, t.Actors, t.Behavior, t.Node)
 	switch t.Behavior {
-	case Slow, Defers:
+	case Slow, Defers, Stalls:
 		text += fmt.Sprintf(", %v each, %s/s", t.Delay, Size(t.Rate))
 	case Forwards, Calls:
 		text += ", next " + p.describe(t.Next)

@@ -76,15 +76,21 @@ func (w *world) receive(c actor.Context, t *program.Target) {
 func (w *world) work(t *program.Target, size int) {
 	switch t.Behavior {
 	case program.Slow:
-		select {
-		case <-time.After(t.Service(size)):
-		case <-w.released:
-		}
+		w.pause(t.Service(size))
+	case program.Stalls:
+		w.pause(t.Delay - w.now())
 	case program.Stuck:
 		<-w.released
 	case program.Waits:
 		<-w.ended[t.Until]
 	default:
+	}
+}
+
+func (w *world) pause(d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-w.released:
 	}
 }
 

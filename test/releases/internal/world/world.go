@@ -161,9 +161,7 @@ func (w *world) meetFate(node int) {
 		must(s.root.SpawnNamed(actor.PropsFromFunc(func(actor.Context) {}), "poll"))
 		w.sites[0].root.RequestFuture(actor.NewPID(address(node, 0), "poll"), []byte("anything new?"), time.Minute)
 	}
-	if n.Fails() || n.Fate == program.Restarts {
-		time.Sleep(n.At)
-	} else {
+	if time.Sleep(n.At); !n.Fails() && n.Fate != program.Restarts {
 		s.sending.Wait()
 	}
 	w.tracef("node %d %s", node, n.Fate)
@@ -224,8 +222,8 @@ func (w *world) haveArrived(flow int) bool {
 }
 
 func (w *world) haveShutDown(flow int) bool {
-	from := w.Flows[flow].From
-	return w.Nodes[from].Fate != program.ShutsDown || isClosed(w.sites[from].stopped)
+	peer := max(w.Flows[flow].From, w.Targets[w.Flows[flow].To].Node)
+	return w.Nodes[peer].Fate != program.ShutsDown || isClosed(w.sites[peer].stopped)
 }
 
 func (w *world) haveSettled(flow int) bool {
