@@ -109,6 +109,29 @@ func TestJobsLoseNothingToAnActorThatStallsForAWhile(t *testing.T) {
 	}
 }
 
+// The gateway's sends are released into MaxOverflow, so no backpressure has told it that they may not arrive.
+func TestAGatewayThatShutsDownWaitsForAnActorThatStalls(t *testing.T) {
+	const records, size = 48, 32 << 10
+	onBudget(t, 2, nil, func(t *testing.T, c *actorstest.Cluster, server *actorstest.Node) {
+		var relayed, written atomic.Int64
+		collector := copyOf(serving(server, func(actor.Context, []byte) {
+			if written.Add(1) == 1 {
+				time.Sleep(20 * time.Second)
+			}
+		}))
+		gateway := copyOf(serving(c.Node(1), func(ctx actor.Context, record []byte) {
+			ctx.Send(collector, record)
+			relayed.Add(1)
+		}))
+		for i := range records {
+			require.NoError(t, c.Node(2).Send(t.Context(), gateway, distinct(size, 2, i)))
+		}
+		require.Eventually(t, func() bool { return relayed.Load() == records }, 5*time.Second, linkDelay)
+		require.NoError(t, c.Node(1).Shutdown(context.Background()))
+		require.Eventually(t, func() bool { return written.Load() == records }, time.Second, linkDelay)
+	})
+}
+
 func TestASenderWaitsOnlyForAConnectionThatLooksPromising(t *testing.T) {
 	for name, k := range map[string]struct {
 		prepare     func(*actorstest.Cluster)

@@ -357,7 +357,7 @@ func (o *Outbox) GivesUpAt(wait, limit time.Duration) time.Duration {
 	late, since, gated := o.queues.progressAt+limit, max(o.queues.progressAt, o.drainAt), 0
 	for _, q := range o.queues.all {
 		stalledAt := o.credit.queries[q.head().target.S]
-		if stalledAt == 0 {
+		if stalledAt == 0 || q.overflowing { // a released sender has felt no backpressure, and may have more than the peer takes
 			return late
 		}
 		since, gated = max(since, stalledAt-StallReport), gated+q.notifications
