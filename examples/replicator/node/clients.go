@@ -8,6 +8,7 @@ import (
 
 	"railyard/examples/replicator/internal/clients"
 	"railyard/examples/replicator/member"
+	"railyard/examples/replicator/replica"
 )
 
 // Client is an NBD connection to any node of the volume.
@@ -26,6 +27,22 @@ func (n *Node) listClients(revoked []uint64) (list []Client) {
 		list = append(list, Client{clients.ID(c.Token), c.Node, c.Address, c.Since, c.Wrote, barred})
 	}
 	return list
+}
+
+// newcomers returns a wait for each client whose first write is held up by the exclusive writer.
+func (n *Node) newcomers(s *Status) (waits []replica.Wait) {
+	list, holder := n.clients.List(), clients.ID(s.Writer)
+	if !s.Exclusive || !slices.ContainsFunc(list, func(c clients.Client) bool { return c.Token == s.Writer }) {
+		return nil
+	}
+	for _, c := range list {
+		if c.Waited > 0 && !c.Barred && c.Token != s.Writer && !slices.Contains(s.Revoked, c.Token) {
+			waits = append(waits, replica.Wait{Code: "writer",
+				Reason: fmt.Sprintf("client %s cannot write while client %s is connected", clients.ID(c.Token), holder),
+				Remedy: fmt.Sprintf("disconnect client %s or evict it; otherwise the newcomer is refused after %v", holder, clients.Patience)})
+		}
+	}
+	return waits
 }
 
 func (n *Node) evict(ctx context.Context, id string) error {

@@ -80,11 +80,17 @@ func TestNewcomerWaitsForAnIdleHolder(t *testing.T) {
 		list := x.nodes[p].clients.List()
 		return len(result) > 0 || len(list) == 2 && list[1].Waited > time.Second
 	}, limit, beat)
+	for _, i := range []int{p, a} {
+		status := x.nodes[i].Status()
+		require.NotEmpty(t, status.Waiting)
+		assert.Contains(t, status.Waiting[0].Remedy, "disconnect client "+status.Clients[0].ID)
+	}
 	require.Equal(t, control.OK, x.nodes[p].operate(t.Context(), control.Request{Kind: control.Handover}, nil).Outcome)
 	x.has(p, 0, random(1, 4096))
 	source.Close()
 	require.NoError(t, <-result)
 	x.has(p, 0, random(2, 4096))
+	assert.Empty(t, x.nodes[a].newcomers(new(x.nodes[a].Status())))
 }
 
 // TestEvictedClientStaysConnected: were it disconnected, it would reconnect and overwrite the repair.

@@ -95,7 +95,7 @@ func (n *Node) Status() Status {
 	roster := n.council.Roster()
 	s := Status{Node: n.node.Address(), Volume: n.cfg.Volume, Size: n.store.Size(), Level: n.cfg.Level, Status: n.member.Status(),
 		Leader: n.council.Leader(), Roster: roster, Exclusive: n.clients.Exclusive()}
-	s.Clients = n.listClients(s.Revoked)
+	s.Clients, s.Waiting = n.listClients(s.Revoked), append(n.newcomers(&s), s.Waiting...)
 	for _, name := range roster.All() {
 		if string(name) == s.Node {
 			continue
