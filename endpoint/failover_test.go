@@ -76,9 +76,14 @@ func (bd *bed) requireFailureEvents(least int) {
 		return len(downs) >= least && len(back) == len(downs), []int{len(back), len(downs), least}
 	})
 	near, far := bd.a.Listening(), bd.b.nics.Snapshot().Devices
+	var listening, local []string // in different orders if the first dial was slow, and one from another NIC has overtaken it
+	for i, r := range bd.ab.Rails() {
+		listening, local = append(listening, near[i].Address), append(local, r.Local)
+	}
+	require.ElementsMatch(t, listening, local)
 	seen := make(map[string]bool)
 	for _, ev := range downs {
-		require.Equal(t, near[ev.Rail].Address, ev.Local)
+		require.Equal(t, local[ev.Rail], ev.Local)
 		require.Equal(t, far[ev.Rail].GetAddress(), ev.Remote)
 		require.Equal(t, bd.b.Address(), ev.Peer)
 		require.Error(t, ev.Cause)
@@ -87,7 +92,7 @@ func (bd *bed) requireFailureEvents(least int) {
 		seen[name] = true
 	}
 	for _, ev := range bd.a.events.of(rail.RailRejoined) {
-		require.Equal(t, near[ev.Rail].Address, ev.Local)
+		require.Equal(t, local[ev.Rail], ev.Local)
 		require.Positive(t, ev.Outage)
 	}
 }
