@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -236,28 +237,42 @@ func hash(s string) uint64 {
 	return h
 }
 
-// fill writes a pattern in which each group of eight bytes depends on word and on its offset.
-func fill(b []byte, word uint64) {
-	i := 0
-	for ; i+8 <= len(b); i += 8 {
+// block is a part of fill's pattern. The race detector checks the copy of a block many times faster than each of its words.
+type block [2048]byte
+
+// pattern returns the block for an offset, of at most n bytes.
+//
+//go:norace
+func (p *block) pattern(word uint64, offset, n int) []byte {
+	b, i := p[:min(n, len(p))], 0
+	for word += uint64(offset); i+8 <= len(b); i += 8 {
 		binary.LittleEndian.PutUint64(b[i:], word+uint64(i))
 	}
 	for ; i < len(b); i++ {
 		b[i] = byte(word) + byte(i)
 	}
+	return b
 }
 
-// firstMismatch returns the offset of the first byte that differs from fill's pattern, or -1.
-func firstMismatch(b []byte, word uint64) int {
-	i := 0
-	for ; i+8 <= len(b); i += 8 {
-		if binary.LittleEndian.Uint64(b[i:]) != word+uint64(i) {
-			return i
-		}
+// fill writes a pattern in which each group of eight bytes depends on word and on its offset.
+func fill(b []byte, word uint64) {
+	var p block
+	for at := 0; at < len(b); at += len(p) {
+		copy(b[at:], p.pattern(word, at, len(b)-at))
 	}
-	for ; i < len(b); i++ {
-		if b[i] != byte(word)+byte(i) {
-			return i
+}
+
+// firstMismatch returns the offset of the first group that differs from fill's pattern, or -1.
+func firstMismatch(b []byte, word uint64) int {
+	var p, got block
+	for at := 0; at < len(b); at += len(p) {
+		n := copy(got[:], b[at:])
+		if want := p.pattern(word, at, n); !bytes.Equal(want, got[:n]) {
+			i := 0
+			for want[i] == got[i] {
+				i++
+			}
+			return at + i&^7
 		}
 	}
 	return -1
