@@ -151,7 +151,11 @@ func TestTCPStandsByUntilSharedMemoryFails(t *testing.T) {
 		return e.Stats().BytesOut - sharedRail(e).BytesOut - before
 	}
 	require.Less(t, overTCP(), region.Len()/20)
-	require.True(t, kind.damage(func(r *ring) { r.written.Store(1 << 60) }))
+	// The next frame overwrites the counter, which undoes the damage unless the peer has already seen it.
+	require.Eventually(t, func() bool {
+		kind.damage(func(r *ring) { r.written.Store(1 << 60) })
+		return sharedRail(e).State != rail.Up
+	}, patience, time.Millisecond)
 	require.GreaterOrEqual(t, overTCP(), region.Len())
 }
 
