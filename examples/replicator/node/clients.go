@@ -39,7 +39,8 @@ func (n *Node) newcomers(s *Status) (waits []replica.Wait) {
 		if c.Waited > 0 && !c.Barred && c.Token != s.Writer && !slices.Contains(s.Revoked, c.Token) {
 			waits = append(waits, replica.Wait{Code: "writer",
 				Reason: fmt.Sprintf("client %s cannot write while client %s is connected", clients.ID(c.Token), holder),
-				Remedy: fmt.Sprintf("disconnect client %s or evict it; otherwise the newcomer is refused after %v", holder, clients.Patience)})
+				Remedy: fmt.Sprintf("disconnect client %s or evict it; otherwise the newcomer is refused after %v",
+					holder, clients.Patience)})
 		}
 	}
 	return waits
