@@ -23,9 +23,9 @@ type Config struct {
 	Kind string
 	// Addresses has the node of each member, by rank. An address may repeat, and may be this node's own.
 	Addresses []string
-	// Finder, if set, adds one member for each other node that it lists, once that can be reached. If an entry comes to lead to another
-	// node, its rank moves there. A member that is no longer listed gets no new calls, and stops when the open ones have ended, or after
-	// two minutes. The finder is asked every 5 s, and whenever a discovery.Changing signals. A failed lookup changes nothing.
+	// Finder, if set, adds one member for each other reachable node that it lists. A rank follows its entry to another node. An unlisted
+	// member gets no new calls. It stops when the open ones have ended, after two minutes, or to make room for a newer version if its
+	// node is listed again. The finder is asked every 5 s, and whenever a discovery.Changing signals. A failed lookup changes nothing.
 	Finder discovery.Finder
 	// Owner, if set, is the actor in whose Receive Start is called. It gets each [Event] as a message, and the group ends when it stops or
 	// restarts. The group is one of its children, so it gets an actor.Terminated when the group has ended.
