@@ -71,7 +71,7 @@ func (im *importer) run(ctx context.Context, o *operation, args []string) (r con
 		return r, fmt.Errorf("%w: %w", member.ErrRefused, err)
 	}
 	if err := im.copyAll(ctx, o.progress); err != nil {
-		return r, fmt.Errorf("the volume holds part of the image; repeat the import with --overwrite: %w", err)
+		return r, fmt.Errorf("the volume may hold part of the image; repeat the import with --overwrite: %w", err)
 	}
 	return control.Result{Outcome: control.OK, Message: fmt.Sprintf("imported %d bytes", im.size), Size: im.volume.Size()}, nil
 }
