@@ -91,9 +91,10 @@ type refusal struct {
 // machine may be busy, or a reset may overtake the TLS alert.
 func (r refusal) requireReported(t testing.TB, from *peer, address string) {
 	t.Helper()
-	heard := false
+	heard, limit := false, time.Duration(0)
 	eventually(t, fmt.Sprintf("Connect says %q, and the peer's log %q", r.fails, r.refusing), func() (bool, any) {
-		ctx, done := context.WithTimeout(context.Background(), 200*time.Millisecond)
+		limit += 200 * time.Millisecond // under emulation, every handshake can take longer than the first attempt
+		ctx, done := context.WithTimeout(context.Background(), limit)
 		defer done()
 		_, err := from.Connect(ctx, address)
 		require.ErrorIs(t, err, rma.ErrNoRoute)
