@@ -38,7 +38,8 @@ type Outcome struct {
 type Progress struct {
 	// Bytes counts those before program.Horizon.
 	Bytes int
-	// Worst and Median are over the rounds, from the start of one to its last message.
+	// Worst and Median are over the rounds, from the start of one to its last message. Median counts only those that begin under load,
+	// before program.Horizon. A flow whose first round outlasts the floods would otherwise have the median of an idle network.
 	Worst, Median time.Duration
 }
 
@@ -207,8 +208,11 @@ func progress(f *program.Flow, records []*record, until time.Duration, reached f
 	if len(records) == 0 {
 		return p
 	}
-	rounds := make([]time.Duration, records[len(records)-1].round+1)
+	rounds, loaded := make([]time.Duration, records[len(records)-1].round+1), 1
 	for _, r := range records {
+		if r.began < program.Horizon {
+			loaded = r.round + 1
+		}
 		at := reached(r)
 		if at != 0 && at <= min(until, program.Horizon) {
 			p.Bytes += f.Size
@@ -218,8 +222,8 @@ func progress(f *program.Flow, records []*record, until time.Duration, reached f
 		}
 		rounds[r.round] = max(rounds[r.round], min(at, until, lastMeasured)-r.began)
 	}
-	slices.Sort(rounds)
-	p.Worst, p.Median = rounds[len(rounds)-1], rounds[len(rounds)/2]
+	slices.Sort(rounds[:loaded])
+	p.Worst, p.Median = slices.Max(rounds), rounds[loaded/2]
 	return p
 }
 
