@@ -44,6 +44,9 @@ func TestNewSystemIsSmall(t *testing.T) {
 	}
 	before := objects()
 	system := NewSystem()
-	assert.Less(t, objects()-before, int64(10_000), "a plain one has 66 000")
+	between := objects()
+	plain := actor.NewActorSystem()
+	assert.Less(t, between-before, (objects()-between)/7)
 	runtime.KeepAlive(system)
+	runtime.KeepAlive(plain)
 }

@@ -205,14 +205,27 @@ func (v *stormPut) reuse() {
 	}
 }
 
+// matching returns how many bytes have fill's pattern. The race detector checks the fill that follows instead, which is much faster.
+//
+//go:norace
+func matching(b []byte, word uint64) (n int) {
+	for i := 0; i < len(b); i += 8 {
+		if binary.LittleEndian.Uint64(b[i:]) == word+uint64(i) {
+			n += 8
+		}
+	}
+	return n
+}
+
 // count records how much of the put had landed.
 func (s *storm) count(v *stormPut) {
-	landed := 0
-	for i := 0; i < len(v.target); i += 8 {
-		reused := v.reused[i/(len(v.target)/peeks)] && i%(len(v.target)/peeks) != 0
-		if reused || binary.LittleEndian.Uint64(v.target[i:]) == v.word+uint64(i) {
-			landed += 8
+	landed, piece := 0, len(v.target)/peeks
+	for k, reused := range v.reused {
+		b := v.target[k*piece : (k+1)*piece]
+		if reused {
+			landed, b = landed+piece-8, b[:8]
 		}
+		landed += matching(b, v.word+uint64(k*piece))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -22,6 +22,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/actors/grain"
+	_ "railyard/internal/bubble" // for smaller actor systems
 	"railyard/rma"
 )
 

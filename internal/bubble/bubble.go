@@ -8,8 +8,13 @@ import (
 	"testing"
 	"testing/synctest"
 
+	cmap "github.com/orcaman/concurrent-map"
+
 	"railyard/internal/raced"
 )
+
+// An actor system makes 1,024 of these maps. With 32 shards each, that is a third of the time of tests that start many nodes.
+func init() { cmap.SHARD_COUNT = 1 }
 
 // Test is synctest.Test, on one processor if the race detector is on. All timers of a bubble share one context of the detector
 // (unlockAndRun in runtime/time.go), which crashes if two processors run due timers at once: https://go.dev/issue/78156. It finds races by

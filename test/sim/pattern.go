@@ -1,6 +1,10 @@
 package main
 
-import "math/rand/v2"
+import (
+	"bytes"
+	"math/rand/v2"
+	"slices"
+)
 
 // patternSize bounds one pattern; patternPool is where all of them are windows of.
 const (
@@ -35,22 +39,18 @@ func pattern(id uint64, n int) []byte {
 const poison = 0xDB
 
 func fill(b []byte, v byte) {
-	for i := range b {
-		b[i] = v
+	for n := copy(b, []byte{v}); n < len(b); {
+		n += copy(b[n:], b[:n])
 	}
 }
 
-func isAll(b []byte, v byte) bool {
-	for _, x := range b {
-		if x != v {
-			return false
-		}
-	}
-	return true
-}
+func isAll(b []byte, v byte) bool { return bytes.Count(b, []byte{v}) == len(b) }
 
 // mixOf tells whether every byte of b is the one at its place in one of the others.
 func mixOf(b []byte, others ...[]byte) bool {
+	if slices.ContainsFunc(others, func(o []byte) bool { return bytes.HasPrefix(o, b) }) {
+		return true
+	}
 	for i, x := range b {
 		ok := false
 		for _, o := range others {

@@ -18,7 +18,7 @@ func plant(kind FaultKind, n uint64) func(*World) {
 			if kind.Of(&w.Count) >= n {
 				w.violate("planted: there were %d faults of the kind %s", n, kind)
 			}
-			w.After(20*time.Microsecond, "planted", look)
+			w.After(200*time.Microsecond, "planted", look)
 		}
 		look()
 	}

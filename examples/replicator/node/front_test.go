@@ -39,6 +39,7 @@ func (x *trio) connect(i int) *client.Client {
 }
 
 func TestConnectionAndFenceOutliveThePrimary(t *testing.T) {
+	t.Parallel()
 	x := newTrio(t)
 	p := x.primary(3)
 	older, newer := x.connect((p+1)%3), x.connect((p+2)%3)
@@ -62,6 +63,7 @@ func TestConnectionAndFenceOutliveThePrimary(t *testing.T) {
 }
 
 func TestWritesBeforeADisconnectAreAnswered(t *testing.T) {
+	t.Parallel()
 	x := newTrio(t)
 	p := x.primary(3)
 	conn, data := x.dial((p+1)%3), random(1, 200*512)
@@ -86,6 +88,7 @@ func TestWritesBeforeADisconnectAreAnswered(t *testing.T) {
 }
 
 func TestStoppingNodeAnswersWithTheShutdownError(t *testing.T) {
+	t.Parallel()
 	x := newTrio(t)
 	p := x.primary(3)
 	a := (p + 1) % 3
@@ -160,6 +163,7 @@ func TestDataDirectory(t *testing.T) {
 }
 
 func TestRemovedNodeDisconnectsItsClients(t *testing.T) {
+	t.Parallel()
 	x := newTrio(t)
 	p := x.primary(3)
 	leaving := (p + 1) % 3

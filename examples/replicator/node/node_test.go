@@ -139,6 +139,7 @@ func random(seed uint64, n int) []byte {
 // TestVolume: clients at every node; the primary ends, and is filled anew when it is back with an empty disk. In the end the copies are
 // equal.
 func TestVolume(t *testing.T) {
+	t.Parallel()
 	x := newTrio(t)
 	x.primary(3)
 	large, small := random(1, 3<<20), random(2, 512)
