@@ -27,7 +27,7 @@ func plant(kind FaultKind, n uint64) func(*World) {
 // planted gives a world that meets the bug.
 func planted(t *testing.T, prepare func(*World)) *found {
 	t.Helper()
-	for seed := uint64(1); seed <= 50; seed++ {
+	for seed := uint64(20); seed <= 70; seed++ { // the first that does is a small world
 		r := recipe{seed: seed, faults: allFaults}
 		opt, err := r.options()
 		require.NoError(t, err)
