@@ -77,6 +77,8 @@ type shmCable struct {
 	rate  int
 	cut   bool
 	held  uint64
+	// unread is the bytes from a to b in the ring of the latest connection.
+	unread int
 }
 
 func (c *shmCable) locked(f func()) {
@@ -87,7 +89,7 @@ func (c *shmCable) locked(f func()) {
 
 func (c *shmCable) attach(conn rail.Conn, reads way) *shmEnd {
 	end, cut := &shmEnd{Conn: conn, cable: c, reads: reads, killed: make(chan struct{})}, false
-	c.locked(func() { c.conns[end], cut = struct{}{}, c.cut })
+	c.locked(func() { c.conns[end], c.unread, cut = struct{}{}, 0, c.cut })
 	if cut {
 		end.Kill()
 	}
@@ -107,7 +109,12 @@ func (c *shmCable) Reset() {
 }
 
 func (c *shmCable) BlackHole(d way) {
-	c.locked(func() { c.holes = map[way]bool{forth: c.holes[forth] || d != back, back: c.holes[back] || d != forth} })
+	c.locked(func() {
+		if d != back && !c.holes[forth] && c.rate > 0 { // the ring is held too, except for a read that has begun
+			c.held += uint64(max(c.unread-slowRead, 0))
+		}
+		c.holes = map[way]bool{forth: c.holes[forth] || d != back, back: c.holes[back] || d != forth}
+	})
 }
 
 func (c *shmCable) Slow(_ way, bytesPerSecond int) { c.locked(func() { c.rate = bytesPerSecond }) }
@@ -228,13 +235,19 @@ func (l *shmLink) Got(s *rma.Scatter, n int) error {
 	if l.last = min(n, slowRead); len(s.First) != len(l.plan.First) || len(s.Then) != len(l.plan.Then) {
 		s.First, s.Parts, s.Then = l.plan.First, l.plan.Parts, l.plan.Then
 	}
+	if c := l.end.cable; l.end.reads == forth {
+		c.locked(func() { c.unread -= n })
+	}
 	return l.Link.Got(s, n)
 }
 
 func (l *shmLink) Wrote(g *rma.Gather, n int) error {
 	c := l.end.cable
 	c.locked(func() {
-		if c.holes[forth] && l.end.reads == back {
+		if l.end.reads != back {
+			return
+		}
+		if c.unread += n; c.holes[forth] {
 			c.held += uint64(n)
 		}
 	})
