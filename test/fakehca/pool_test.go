@@ -158,7 +158,7 @@ func TestReleaseWithdrawsAWaitingBind(t *testing.T) {
 	fast()
 	require.NoError(t, slow.Wait(deadline(t)))
 	p.awaitPooledReads(pool, 0)
-	require.Zero(t, p.restarts())
+	require.Zero(t, p.restarts(), "a rail was lost without a device fault")
 }
 
 func TestOnePeersHistoryLeavesZeroCopyOn(t *testing.T) {
