@@ -2,6 +2,7 @@ package actors
 
 import (
 	"fmt"
+	"log/slog"
 	"runtime"
 	"testing"
 	"time"
@@ -38,15 +39,21 @@ func TestNewSystemFindsWhatWasThereAndWhatComes(t *testing.T) {
 func TestNewSystemIsSmall(t *testing.T) {
 	objects := func() int64 {
 		runtime.GC()
+		runtime.GC() // empties the pools
 		var m runtime.MemStats
 		runtime.ReadMemStats(&m)
 		return int64(m.HeapObjects)
 	}
-	before := objects()
-	system := NewSystem()
-	between := objects()
-	plain := actor.NewActorSystem()
-	assert.Less(t, between-before, (objects()-between)/7)
-	runtime.KeepAlive(system)
-	runtime.KeepAlive(plain)
+	size := func(create func(...actor.ConfigOption) *actor.ActorSystem) int64 {
+		var systems [32]*actor.ActorSystem // enough to outweigh what earlier tests free meanwhile
+		before := objects()
+		for i := range systems {
+			systems[i] = create(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }))
+		}
+		defer runtime.KeepAlive(&systems)
+		return objects() - before
+	}
+	small, plain := size(NewSystem), size(actor.NewActorSystem)
+	t.Log(small, plain)
+	assert.Less(t, small, plain/7)
 }
