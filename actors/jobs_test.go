@@ -236,6 +236,25 @@ func TestAStuckActorDelaysShutdownByShutdownWait(t *testing.T) {
 	})
 }
 
+// Each actor is idle until it gets its message, so none reports a stall.
+func TestSendsThatFillAWindowWithStuckActorsDelayNoFlushOrShutdown(t *testing.T) {
+	for _, size := range []int{5 << 10, 19 << 10, 31 << 10} {
+		onBudget(t, 1, nil, func(t *testing.T, c *actorstest.Cluster, server *actorstest.Node) {
+			client := c.Node(1)
+			lost := causes(client)
+			for len(lost) == 0 {
+				client.System.Root.Send(copyOf(serving(server, stuck(t))), make([]byte, size))
+				time.Sleep(time.Millisecond)
+			}
+			require.ErrorIs(t, <-lost, rma.ErrWindowFull)
+			peer, err := client.Connect(t.Context(), server.Address())
+			require.NoError(t, err)
+			require.NoError(t, peer.Flush(within(t, time.Second)), size)
+			require.NoError(t, client.Shutdown(within(t, time.Second)), size)
+		})
+	}
+}
+
 // The actor counts as stuck after 30 s, so the first five messages that wait are kept.
 func TestAPlainSendToAStuckActorIsADeadLetterAfterSendWait(t *testing.T) {
 	besideStuckActor(t, func(t *testing.T, client, _ *actorstest.Node, stuck *actor.PID) {

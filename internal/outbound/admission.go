@@ -136,7 +136,11 @@ func (o *Outbox) park(m *Message) *Accepted {
 	if q := o.queues.byTarget[m.Target.S]; q != nil {
 		inFlight += q.parked
 	}
-	if used+cost > window || overShare(inFlight, cost, used, window, window) {
+	most := window
+	if m.Patient { // it cannot be sent into the reserve, so behind stuck actors it would block every flush and the shutdown
+		most -= o.reserve()
+	}
+	if used+cost > most || overShare(inFlight, cost, used, window, window) {
 		return nil
 	}
 	a := o.budget.park(m, o.address, o.queues.memory, o.parking.permits(o.queues.memory, cost+entryOverhead))
