@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -154,4 +155,18 @@ func TestWhatStaysInMemoryIsSeen(t *testing.T) {
 	assert.True(t, (&heapWatch{halves: [2]uint64{1 << 20, 4 * soakSlack}}).grew())
 	assert.False(t, (&heapWatch{halves: [2]uint64{4 * soakSlack, 4 * soakSlack}}).grew())
 	assert.False(t, (&heapWatch{halves: [2]uint64{0, 4 * soakSlack}}).grew(), "nobody looked in the first half")
+}
+
+func TestAFinishedWorldIsNotMeasuredAsALeak(t *testing.T) {
+	var finished weak.Pointer[World]
+	play := new(heapWatch).around(func(Options) (*World, *Failure) {
+		w := &World{Count: Counts{Puts: 7}}
+		finished = weak.Make(w)
+		return w, nil
+	})
+	result, failure := play(Options{})
+	require.Nil(t, failure)
+	runtime.GC()
+	assert.True(t, finished.Value() == nil, "the result keeps the world alive")
+	assert.Equal(t, uint64(7), result.Count.Puts)
 }

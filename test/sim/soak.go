@@ -30,13 +30,7 @@ func soak(s *settings, out, errOut io.Writer) int {
 		return r
 	}}
 	heap := &heapWatch{begun: begun, half: s.soak / 2}
-	plain := b.play
-	b.play = func(opt Options) (*World, *Failure) {
-		heap.look()
-		heap.playing.RLock()
-		defer heap.playing.RUnlock()
-		return plain(opt)
-	}
+	b.play = heap.around(b.play)
 	line := showProgress(errOut, func() string {
 		return fmt.Sprintf("%d worlds, %s of %s, heap %d MiB", b.soFar(), time.Since(begun).Round(time.Second), s.soak, heap.now()>>20)
 	})
@@ -66,6 +60,18 @@ type heapWatch struct {
 	looked time.Time
 	last   uint64
 	halves [2]uint64 // the most in each half of the time
+}
+
+// around returns a player that measures between the worlds of play. It returns only a world's counters, because its caller still holds
+// the result when another worker starts to measure.
+func (h *heapWatch) around(play player) player {
+	return func(opt Options) (*World, *Failure) {
+		h.look()
+		h.playing.RLock()
+		defer h.playing.RUnlock()
+		w, failure := play(opt)
+		return &World{Count: w.Count}, failure
+	}
 }
 
 // look measures while no world runs, at most once a second.
