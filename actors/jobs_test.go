@@ -238,19 +238,39 @@ func TestAStuckActorDelaysShutdownByShutdownWait(t *testing.T) {
 
 // Each actor is idle until it gets its message, so none reports a stall.
 func TestSendsThatFillAWindowWithStuckActorsDelayNoFlushOrShutdown(t *testing.T) {
-	for _, size := range []int{5 << 10, 19 << 10, 31 << 10} {
-		onBudget(t, 1, nil, func(t *testing.T, c *actorstest.Cluster, server *actorstest.Node) {
-			client := c.Node(1)
-			lost := causes(client)
-			for len(lost) == 0 {
-				client.System.Root.Send(copyOf(serving(server, stuck(t))), make([]byte, size))
-				time.Sleep(time.Millisecond)
+	for name, send := range map[string]func(from *actorstest.Node, to *actor.PID, size int) error{
+		"plain": func(from *actorstest.Node, to *actor.PID, size int) error {
+			from.System.Root.Send(to, make([]byte, size))
+			return nil
+		},
+		"future": func(from *actorstest.Node, to *actor.PID, size int) error {
+			from.System.Root.RequestFuture(to, make([]byte, size), 8*time.Second)
+			return nil
+		},
+		"long wait":  func(from *actorstest.Node, to *actor.PID, size int) error { return sendWithin(2*time.Second, from, to, size) },
+		"short wait": func(from *actorstest.Node, to *actor.PID, size int) error { return sendWithin(time.Microsecond, from, to, size) },
+		"no wait":    func(from *actorstest.Node, to *actor.PID, size int) error { return sendWithin(0, from, to, size) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			for _, size := range []int{5 << 10, 19 << 10, 31 << 10} {
+				onBudget(t, 1, nil, func(t *testing.T, c *actorstest.Cluster, server *actorstest.Node) {
+					client := c.Node(1)
+					lost := causes(client)
+					var refusal error
+					for refusal == nil {
+						refusal = send(client, copyOf(serving(server, stuck(t))), size)
+						select {
+						case refusal = <-lost:
+						case <-time.After(time.Millisecond):
+						}
+					}
+					require.ErrorIs(t, refusal, rma.ErrWindowFull)
+					peer, err := client.Connect(t.Context(), server.Address())
+					require.NoError(t, err)
+					require.NoError(t, peer.Flush(within(t, time.Second)), size)
+					require.NoError(t, client.Shutdown(within(t, time.Second)), size)
+				})
 			}
-			require.ErrorIs(t, <-lost, rma.ErrWindowFull)
-			peer, err := client.Connect(t.Context(), server.Address())
-			require.NoError(t, err)
-			require.NoError(t, peer.Flush(within(t, time.Second)), size)
-			require.NoError(t, client.Shutdown(within(t, time.Second)), size)
 		})
 	}
 }

@@ -144,8 +144,8 @@ func (r *Route) Post(ctx context.Context, m *Outgoing, limit time.Duration, awai
 func (r *Route) send(ctx context.Context, m *Outgoing, p cyclePolicy) error {
 	var msg outbound.Message
 	m.convert(&msg)
-	canWait := ctx.Err() == nil
-	msg.Blocking, msg.Patient = canWait && p.awaited == nil, canWait && m.Patient
+	msg.NoWait = ctx.Err() != nil
+	msg.Blocking = !msg.NoWait && p.awaited == nil
 	for {
 		moved := *r.m.lobby.aliasEnded.Load()
 		e, changed, err := r.try(ctx, &msg)
@@ -169,7 +169,7 @@ func (r *Route) send(ctx context.Context, m *Outgoing, p cyclePolicy) error {
 		case <-changed:
 		case <-again:
 		case <-ctx.Done():
-			if msg.Overdue || !canWait || msg.Blocking && msg.Receipt != nil { // a caller no longer wants its request to run
+			if msg.Overdue || msg.NoWait || msg.Blocking && msg.Receipt != nil { // a caller no longer wants its request to run
 				return fmt.Errorf("%w: %w", err, ctx.Err())
 			}
 			msg.Overdue = true

@@ -117,7 +117,7 @@ func (o *Outbox) mayParkAtOnce(now time.Duration, m *Message, why error) bool {
 	switch q := o.queues.byTarget[m.Target.S]; {
 	case o.s.Silent():
 		return true
-	case m.Blocking || m.Patient:
+	case m.Blocking || m.canWait():
 		return !m.Blocking && errors.Is(why, errMemory) && o.queues.parked == 0 && len(o.credit.marked) == 0
 	case errors.Is(why, errPaused) || q != nil && now-q.progressAt >= growsWithin:
 		return !o.stuck(now, m.Target.S)

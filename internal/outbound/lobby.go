@@ -128,7 +128,7 @@ func (l *Lobby) accept(now time.Duration, r *Route, m *Message) (*Accepted, erro
 		return nil, fmt.Errorf("a name of %d bytes in a message; the limit is %d: %w", name, wire.MaxName, rma.ErrTooLarge)
 	case l.closed:
 		return nil, fmt.Errorf("message to %s: %w", r.address, rma.ErrShutdown)
-	case l.cfg.Pace && m.Patient && !m.Overdue && waiting > 0 && waiting+m.Cost() > l.cfg.Window/aheadDivisor && r.promising(now):
+	case l.cfg.Pace && m.canWait() && !m.Overdue && waiting > 0 && waiting+m.Cost() > l.cfg.Window/aheadDivisor && r.promising(now):
 		return nil, ErrConnecting
 	case waiting == 0 || waiting+m.Cost() <= l.cfg.Window/2:
 		if a := l.cfg.Budget.park(m, r.address, r.backlog.parked, waiting == 0); a != nil {

@@ -27,6 +27,8 @@ type Message struct {
 	Blocking bool
 	// Patient means that the sender can wait: for credit, and briefly while the rails are behind.
 	Patient bool
+	// NoWait means that the sender's context had ended before the call, so that it cannot wait even if it is Patient.
+	NoWait bool
 	// Overdue means that the sender has waited for as long as it can.
 	Overdue bool
 	// Receipt may be nil.
@@ -40,6 +42,8 @@ const StreamType = "railyard.Stream"
 func (m *Message) Cost() uint64 {
 	return uint64(len(m.Payload) + len(m.Headers) + session.MessageOverhead)
 }
+
+func (m *Message) canWait() bool { return m.Patient && !m.NoWait }
 
 // encode fills in the session's form of the message.
 func (m *Message) encode(now time.Duration, o *Outbox, msg *session.Message) {

@@ -93,7 +93,7 @@ func (o *Outbox) Send(now time.Duration, m *Message) (pause bool, err error) {
 	}
 	err = o.admit(now, m, session.Ticket{})
 	if err == nil {
-		return m.Patient && m.Receipt == nil && o.s.Ahead(m.Target.Cache.name), nil // a pause would not end with a future
+		return m.canWait() && m.Receipt == nil && o.s.Ahead(m.Target.Cache.name), nil // a pause would not end with a future
 	}
 	if !errors.Is(err, rma.ErrWindowFull) {
 		return false, err

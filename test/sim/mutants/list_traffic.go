@@ -113,7 +113,7 @@ var trafficMutants = []mutant{
 	trafficMutant("small-window-refuses", "light", "progress", "a send that cannot wait fails because its window has yet to grow",
 		edit{outboundAdmission, `	if o.control == nil || o.draining`, `«old» || «on»`}),
 	trafficMutant("patient-sender-parks", "cycles", "pressure", "a plain Send is parked instead of waiting for a backlogged actor",
-		edit{outboundAdmission, `	case m.Blocking || m.Patient`, `«old» && !«on»`}),
+		edit{outboundAdmission, `	case m.Blocking || m.canWait()`, `«old» && !«on»`}),
 	trafficMutant("reply-needs-credit", "control", "progress", "stuck actors keep out a reply",
 		edit{outboundCredit, `c.borrowed < maxBorrowed`, `«old» && !«on»`}),
 	trafficMutant("reply-loan-kept", "control", "progress", "a reply without credit is never written off, so the next has to wait",
