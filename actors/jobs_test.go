@@ -247,9 +247,13 @@ func TestSendsThatFillAWindowWithStuckActorsDelayNoFlushOrShutdown(t *testing.T)
 			from.System.Root.RequestFuture(to, make([]byte, size), 8*time.Second)
 			return nil
 		},
-		"long wait":  func(from *actorstest.Node, to *actor.PID, size int) error { return sendWithin(2*time.Second, from, to, size) },
-		"short wait": func(from *actorstest.Node, to *actor.PID, size int) error { return sendWithin(time.Microsecond, from, to, size) },
-		"no wait":    func(from *actorstest.Node, to *actor.PID, size int) error { return sendWithin(0, from, to, size) },
+		"long wait": func(from *actorstest.Node, to *actor.PID, size int) error {
+			return sendWithin(2*time.Second, from, to, size)
+		},
+		"short wait": func(from *actorstest.Node, to *actor.PID, size int) error {
+			return sendWithin(time.Microsecond, from, to, size)
+		},
+		"no wait": func(from *actorstest.Node, to *actor.PID, size int) error { return sendWithin(0, from, to, size) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, size := range []int{5 << 10, 19 << 10, 31 << 10} {
