@@ -86,6 +86,7 @@ func (h *heapWatch) look() {
 	h.looked = time.Now()
 	var m runtime.MemStats
 	runtime.GC()
+	runtime.GC() // the first may preempt a worker, whose frame it then scans conservatively, stale pointers included
 	runtime.ReadMemStats(&m)
 	h.last = m.HeapAlloc
 	which := 0
