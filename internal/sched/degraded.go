@@ -18,6 +18,14 @@ const (
 	patience = time.Second
 	// proofBytes is what a path must deliver before a drain relies on it: enough packets to reveal a few percent of loss.
 	proofBytes = 16 * ProbeSize
+	// While a judgment holds, recoveryMargin scales the factors by which a path must lose, so that one near them does not flap.
+	recoveryMargin = 0.5
+	// From blamedStall on, which is 1 % of loss, operators are told that loss causes a shortfall. Less comes with any full link.
+	blamedStall = timeout / 4
+	// Data is stuck if another carrier would have delivered it overtakeFactor times: sending it again costs the connection.
+	overtakeFactor = 4
+	// That carrier's oldest data must be progressFactor times younger, because a paused host holds up all paths alike.
+	progressFactor = 2
 )
 
 // judgment is a condition with hysteresis.
@@ -40,10 +48,10 @@ func (j *judgment) update(now time.Duration, evidence bool) {
 // suspected reports whether the condition holds, or is about to.
 func (j *judgment) suspected() bool { return j.holds || j.since != 0 }
 
-// margin halves the factors by which a path must lose while the judgment holds.
+// margin returns the scale of the factors by which a path must lose.
 func (j *judgment) margin() float64 {
 	if j.holds {
-		return 0.5
+		return recoveryMargin
 	}
 	return 1
 }
@@ -54,20 +62,21 @@ func outclasses(q, p *Path, j *judgment) (Shortfall, bool) {
 	capacity := min(p.evidence.ceiling(), probeLimit)
 	theirs := min(q.goodput(capacity), max(q.evidence.shown, capacity))
 	lossless := theirs
-	if capacity < probeLimit/2 && p.rate.limit {
+	if capacity < probeLimit/rateError && p.rate.limit {
 		lossless = capacity
 	}
 	ours := max(p.goodput(capacity), p.lossyRate(lossless))
 	chunk, farther := max(theirs*chunkTime, sampleBytes), max(q.rtt.value-p.rtt.value, 0).Seconds()
 	one, many := chunk/ours+p.stall(), j.margin()*degradedFactor*chunk/theirs+q.stall()+farther
-	why := Shortfall{Better: q.ID, Rate: ours, BetterRate: theirs, Loss: p.loss.ratio(), Lossy: p.stall() > timeout/4}
+	why := Shortfall{Better: q.ID, Rate: ours, BetterRate: theirs, Loss: p.loss.ratio(), Lossy: p.stall() > blamedStall}
 	return why, many < one && theirs*tolerance >= ours*j.margin()
 }
 
 // credible reports whether the path is a standard for others: it works, and has shown what it delivers. A drained one is trusted without
 // that, as it gets no chance.
 func (p *Path) credible() bool {
-	return p.Up && !p.trial.unproven && (p.Use == Draining || p.Use < Draining && p.delivered >= proofs*ProbeSize)
+	measured := p.Use < Draining && p.delivered >= proofs*ProbeSize
+	return p.Up && !p.trial.unproven && (measured || p.Use == Draining)
 }
 
 // judge decides which paths are degraded, by comparing each with the best. One that is down keeps its judgment.
@@ -89,7 +98,8 @@ func (s *Scheduler) judge(now time.Duration) {
 		}
 		if q != nil && q != p {
 			var why Shortfall
-			if why, outclassed = outclasses(q, p, &p.degraded); outclassed {
+			why, outclassed = outclasses(q, p, &p.degraded)
+			if outclassed {
 				p.shortfall, p.standard = why, q
 			}
 		}
@@ -101,8 +111,8 @@ func (s *Scheduler) judge(now time.Duration) {
 func (p *Path) stuck(now time.Duration) bool {
 	age := now - p.markedAt
 	return p.acked < p.mark && age >= patience && slices.ContainsFunc(p.s.carriers, func(q *Path) bool {
-		works := q.acked >= q.mark || now-q.markedAt < age/2 // a paused host holds up all paths alike
-		return works && float64(p.backlog())*q.perByte*degradedFactor/4+q.stall() < age.Seconds()
+		works := q.acked >= q.mark || now-q.markedAt < age/progressFactor
+		return works && float64(p.backlog())*q.perByte*overtakeFactor+q.stall() < age.Seconds()
 	})
 }
 
@@ -116,7 +126,7 @@ func (s *Scheduler) setAside() {
 	s.carriers = slices.DeleteFunc(s.carriers, func(p *Path) bool {
 		sample := p.delay + sampleBytes*p.perByte
 		if !p.carries {
-			sample *= 1.5 // a load near the limit must not move it in and out
+			sample *= clearGain // a load near the limit must not move it in and out
 		}
 		return p != s.lead && p.degraded.holds && sample > load
 	})

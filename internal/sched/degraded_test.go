@@ -108,3 +108,65 @@ func TestTheEndOfLossShowsWithinAFewHundredPackets(t *testing.T) {
 	l.add(time.Second, 200, 0)
 	assert.Zero(t, l.ratio())
 }
+
+func TestOneBurstOfLossIsIgnored(t *testing.T) {
+	var l lossEstimate
+	l.add(0, 100, 20)
+	assert.Zero(t, l.ratio())
+	l.add(50*ms, 100, 20)
+	assert.Positive(t, l.ratio())
+}
+
+func TestAFewLossesOnAFastPathDoNotReplaceItsHistory(t *testing.T) {
+	var l lossEstimate
+	for i := range 102 {
+		l.add(time.Duration(10*i)*ms, 10_000, float64(i/100*10))
+	}
+	assert.Positive(t, l.ratio())
+	assert.Less(t, l.ratio(), 1e-4)
+}
+
+func TestAPathNearTheLimitKeepsItsJudgment(t *testing.T) {
+	for before, degraded := range map[float64]bool{fast: false, fast / 40: true} {
+		w := newNetwork(2)
+		l := w.links[1]
+		for _, rate := range []float64{before, fast / 12} {
+			l.speed = rate
+			w.run(5*time.Second, 1<<20)
+			assert.Equal(t, degraded, l.Quality().Degraded, "%v bytes per second, after %v", rate, before)
+		}
+	}
+}
+
+func TestSlightLossIsNotBlamedForAShortfall(t *testing.T) {
+	for lost, want := range map[uint64]string{5: "it delivers", 20: "it loses 2.0 %"} {
+		w, slow := newSlowPair(t)
+		slow.loss = lossEstimate{}
+		slow.Transmitted(w.now, 1000, lost)
+		slow.Transmitted(w.now, 1000, lost)
+		w.Review(w.now, 0)
+		assert.Contains(t, slow.Quality().Shortfall.String(), want)
+	}
+}
+
+func TestDataIsNotSentAgainForASmallGain(t *testing.T) {
+	for queue, overtaken := range map[uint64]bool{fast / 10: true, fast / 2: false} {
+		w, l := newPinged(2, ms/10)
+		w.saturate(w.links[1], fast)
+		l.Sent(w.now, queue, 0)
+		l.queue = queue
+		w.Review(w.now+time.Second, 0)
+		assert.Equal(t, overtaken, l.Overtaken(), "%d bytes", queue)
+	}
+}
+
+func TestAPausedHostMakesNoPathOvertakeAnother(t *testing.T) {
+	w, first := newPinged(2, ms/10)
+	for _, l := range w.links {
+		l.Sent(w.now, 64<<10, 0)
+		l.queue = 64 << 10
+		w.now += 100 * ms
+	}
+	w.Review(w.now+time.Second, 0)
+	assert.False(t, first.Overtaken())
+}

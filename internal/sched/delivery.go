@@ -6,11 +6,24 @@ import "math"
 // CUBIC, which on a link of 50 Mbit/s delivers 47, 38, 27, 20 and 5 Mbit/s at 1, 2, 4, 6 and 10 % of random loss in each direction.
 
 const (
+	// packetSize is what TCP carries in an Ethernet frame, and so what one loss affects.
 	packetSize = 1448
 	// timeout is TCP's shortest retransmission timeout.
 	timeout = 0.2
 	// stallingLoss is the loss ratio at which one transfer in a hundred meets that timeout.
 	stallingLoss = 0.02
+	// stallOneIn is that hundred: stalls are those of the 99th percentile, so they add a hundredth of their length to the mean.
+	stallOneIn = 100
+	// Beyond stallingLoss, timeouts repeat: each lossPerTimeout times that ratio adds one to a stall.
+	lossPerTimeout = 2
+	// Each loss shrinks TCP's window, which therefore averages the square root of windowFit/loss packets.
+	windowFit = 2
+	// A packet and its retransmission are both lost with the square of the loss ratio. timeoutFit fits their cost to the rates above.
+	timeoutFit = 0.7
+	// A path is lossy from lossyStall on, which is 0.6 % of loss. Shorter stalls do not distort its samples and probes.
+	lossyStall = timeout / 10
+	// Loss ratios are noisy, so stalls up to stallError times as long as the lead's count as equal.
+	stallError = 2
 )
 
 // lossyRate returns what TCP delivers on this path if it could deliver rate without loss. Loss keeps its window small, and a lost
@@ -20,8 +33,8 @@ func (p *Path) lossyRate(rate float64) float64 {
 	if loss == 0 {
 		return rate
 	}
-	window := math.Sqrt(2 / loss)
-	return packetSize / (max(packetSize/rate, p.rtt.value.Seconds()/window) + 0.7*loss*loss*timeout)
+	window := math.Sqrt(windowFit / loss)
+	return packetSize / (max(packetSize/rate, p.rtt.value.Seconds()/window) + timeoutFit*loss*loss*timeout)
 }
 
 // goodput returns the rate at which the path delivers a long transfer. If its capacity is unknown, it is taken to be assumed.
@@ -39,23 +52,24 @@ func (p *Path) goodput(assumed float64) float64 {
 }
 
 // latency returns the mean time for a small request.
-func (p *Path) latency() float64 { return p.rtt.typical.Seconds() + p.stall()/100 }
+func (p *Path) latency() float64 { return p.rtt.typical.Seconds() + p.stall()/stallOneIn }
 
 // stall returns how much longer than usual the slowest transfer in a hundred takes.
 func (p *Path) stall() float64 {
 	x := p.loss.ratio() / stallingLoss
-	return timeout * min(x*x, (x+1)/2)
+	return timeout * min(x*x, (x+(lossPerTimeout-1))/lossPerTimeout)
 }
 
 // lossy reports whether stalls are long enough to matter on any path.
-func (p *Path) lossy() bool { return p.stall() > timeout/10 }
+func (p *Path) lossy() bool { return p.stall() > lossyStall }
 
 // priceBytes sets the carriers' cost per byte. A path whose capacity is unknown is taken to be as fast as the fastest, as far as its
 // probes allow that, so it gets measured.
 func (s *Scheduler) priceBytes() {
 	fastest := probeLimit
 	for _, p := range s.carriers {
-		if fastest = max(fastest, p.rate.value); p.transit.most > 0 && !p.rate.limit {
+		fastest = max(fastest, p.rate.value)
+		if p.transit.most > 0 && !p.rate.limit {
 			fastest = max(fastest, 1/p.transit.most)
 		}
 	}
@@ -67,7 +81,7 @@ func (s *Scheduler) priceBytes() {
 }
 
 // priceDelays sets what each carrier costs before its first byte. The load accepts the lead's stalls in any case, so only what another
-// path adds to them counts. Loss ratios are noisy, and stalls up to twice as long therefore count as equal.
+// path adds to them counts.
 func (s *Scheduler) priceDelays() {
 	nearest := math.Inf(1)
 	for _, p := range s.carriers {
@@ -76,7 +90,7 @@ func (s *Scheduler) priceDelays() {
 		}
 	}
 	for _, p := range s.carriers {
-		p.risk = max(p.stall()-2*s.lead.stall(), 0)
+		p.risk = max(p.stall()-stallError*s.lead.stall(), 0)
 		p.delay = max(p.latency()-nearest-p.rtt.noise, 0) + p.risk
 	}
 }

@@ -1,20 +1,37 @@
 package sched
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 const (
 	// A rate is averaged over rateMemory and stallsAveraged stalls, or each stall of a lossy path would seem to be its end.
 	rateMemory     = 25 * time.Millisecond
 	stallsAveraged = 4
-	// lightLoad is the most traffic, in bytes, beside which a ping measures the path rather than a queue.
-	lightLoad = 16 << 10
 	// sampleBytes is the least data that measures a rate.
 	sampleBytes = 32 << 10
-	// rttNoise is how long the hosts themselves may take to react. A shorter delay is no sign of a queue.
-	rttNoise = 200 * time.Microsecond
+	// sampleTime is how long a sample normally lasts, because a shorter one measures a burst.
+	sampleTime = 10 * time.Millisecond
+	// burstBytes is more than a shaper's burst, so a fast path that has delivered as much need not wait for sampleTime.
+	burstBytes = 1 << 20
+	// A sample that is short or delayed lasts sampleFlights times as long as its bytes are in flight, because Acks come in bursts.
+	sampleFlights = 2
+	// A small sample counts only if we send oneWayFactor times as much as the peer: behind its queue, one shows a false, low limit.
+	oneWayFactor = 16
+
+	// Data has queued if it takes queueFactor times as long as a ping and the peer's Ack delay. Less may be jitter.
+	queueFactor = 1.5
+	// Unsent data for hostQueueFlights flights is a queue too, because behind a small socket buffer no Ack is ever late.
+	hostQueueFlights = 2
+	// A light load lowers a rate only if it repeatedly finds the path collapseFactor times slower, which the CPU does not explain.
+	collapseFactor = degradedFactor / 2
+	// Measured rates are noisy, so one contradicts another only if they differ by rateError.
+	rateError = 2
+
+	// timedBytes is the least write that is timed, because the transmission of a smaller one is lost in the noise of its round trip.
+	timedBytes = lightLoad / 4
+	// The peer may hold the Ack of a timed write for lateAckFactor times its Ack delay, because its timer may be late.
+	lateAckFactor = 2
+	// The timing of single writes and probes is rougher than a rate, so it contradicts another figure only by transitError.
+	transitError = 4
 )
 
 // rateEstimate measures bytes acknowledged per second of time with bytes in flight.
@@ -35,38 +52,72 @@ type rateEstimate struct {
 	area        float64 // bytes in flight × seconds
 }
 
+// stay returns the mean seconds that the bytes of the sample were in flight, by Little's law.
+func (r *rateEstimate) stay() float64 { return r.area / float64(r.bytes) }
+
 // sampleRate records n acknowledged bytes, and applies the sample if it is complete. unqueued is the longest that a byte stays in flight
-// on a path without a queue. Acks come in bursts, so a sample outlasts the stay of its bytes.
+// on a path without a queue.
 func (p *Path) sampleRate(now time.Duration, n, inFlight uint64, unqueued time.Duration) {
 	r, elapsed := &p.rate, now-p.rate.since
 	r.since, r.busy, r.bytes = now, r.busy+elapsed, r.bytes+n
 	r.area += float64(inFlight) * elapsed.Seconds()
-	busy, stay := r.busy.Seconds(), r.area/float64(r.bytes) // Little's law
-	sample, delayed := float64(r.bytes)/busy, r.late && stay > unqueued.Seconds()
-	small := (r.bytes >= trainRounds*ProbeSize || delayed && !r.limit) && 16*p.inbound < p.outbound // opposing bulk distorts it
-	early := (r.bytes >= 1<<20 || small) && r.busy >= rttNoise && busy >= 2*stay
-	if r.bytes < sampleBytes || r.busy < 10*time.Millisecond && !early || r.busy < p.rtt.value || delayed && r.busy < 2*p.rtt.value {
+	delayed := r.late && r.stay() > unqueued.Seconds()
+	if !p.sampleComplete(delayed) {
 		return
 	}
-	delayed = delayed || sample < r.value*tolerance && p.backlog() > inFlight+uint64(2*sample*unqueued.Seconds()) // a queue at this host
+	sample := float64(r.bytes) / r.busy.Seconds()
+	queuedAtHost := sample < r.value*tolerance && p.backlog() > inFlight+uint64(hostQueueFlights*sample*unqueued.Seconds())
+	delayed = delayed || queuedAtHost
 	p.evidence.addData(r.busy, r.bytes, delayed)
-	// A light load builds no queue, and one slow sample may be the CPU's fault. Several far slower ones are the path's.
-	heavy := r.area/busy >= max(lightLoad, r.value*rttNoise.Seconds())
-	queued := delayed && (heavy || p.evidence.ceiling()*degradedFactor/2 < r.value)
-	switch {
-	// Each stall of a lossy path refills a shaper, so a burst proves nothing there.
-	case r.limit && (queued && !r.probed || p.lossy() && (queued || sample > r.value)):
-		weight := busy / (busy + rateMemory.Seconds() + stallsAveraged*p.stall())
-		r.value, r.probed = p.goodput(0)*(1-weight)+sample*weight, false
-	case queued, sample*tolerance > r.value: // a light load upholds no limit, or a path that gets little would never get more
-		r.value, r.limit, r.probed = sample, queued || r.limit && (heavy || delayed) && sample < 2*r.value, false
-	}
-	r.limit = r.limit && (delayed || p.lossy() || 4*p.transit.least*r.value > 1) // nor does a long path that adds no delay to a load
+	p.applySample(sample, delayed)
 	r.busy, r.bytes, r.area = 0, 0, 0
-	if t := &p.probe; !t.running && !p.degraded.holds { // this replaces a train, but a degraded path gets too little data to show a repair
+	// The sample replaces a train, but a degraded path gets too little data to show a repair.
+	if t := &p.probe; !t.running && !p.degraded.holds {
 		t.at, t.traffic, t.sent = now, p.s.traffic, p.s.sent
 	}
 	p.s.priceBytes()
+}
+
+// sampleComplete reports whether the sample is large and long enough to measure the rate. delayed says that its bytes have queued.
+func (p *Path) sampleComplete(delayed bool) bool {
+	r := &p.rate
+	shortest := p.rtt.value
+	if delayed {
+		shortest *= sampleFlights
+	}
+	if r.bytes < sampleBytes || r.busy < shortest {
+		return false
+	}
+	if r.busy >= sampleTime {
+		return true
+	}
+	oneWay := oneWayFactor*p.inbound < p.outbound
+	telling := r.bytes >= trainRounds*ProbeSize || delayed && !r.limit // as large as a train, or the first sign of a limit
+	largeEnough := r.bytes >= burstBytes || telling && oneWay
+	return largeEnough && r.busy >= rttNoise && r.busy.Seconds() >= sampleFlights*r.stay()
+}
+
+// applySample updates the rate, and whether it is a limit, from a complete sample in bytes per second.
+func (p *Path) applySample(sample float64, delayed bool) {
+	r, busy := &p.rate, p.rate.busy.Seconds()
+	// A light load builds no queue, and one slow sample may be the CPU's fault. Several far slower ones are the path's.
+	heavy := r.area/busy >= max(lightLoad, r.value*rttNoise.Seconds())
+	collapsed := p.evidence.ceiling()*collapseFactor < r.value
+	queued := delayed && (heavy || collapsed)
+	measuredAgain := queued && !r.probed
+	unsteady := p.lossy() && (queued || sample > r.value) // each stall refills a shaper, so a burst proves nothing
+	switch {
+	case r.limit && (measuredAgain || unsteady):
+		weight := busy / (busy + rateMemory.Seconds() + stallsAveraged*p.stall())
+		r.value, r.probed = p.goodput(0)*(1-weight)+sample*weight, false
+	case queued, sample*tolerance > r.value:
+		// A light load upholds no limit, or a path that gets little would never get more.
+		upheld := r.limit && (heavy || delayed) && sample < rateError*r.value
+		r.value, r.limit, r.probed = sample, queued || upheld, false
+	}
+	// Nor does a long path that adds no delay to a load.
+	addsDelay := transitError*p.transit.least*r.value > 1
+	r.limit = r.limit && (delayed || p.lossy() || addsDelay)
 }
 
 // transitEstimate bounds the seconds that each byte in flight adds to a round trip. That shows a capacity which the load never reaches.
@@ -88,41 +139,13 @@ func (p *Path) sampleTransit(n uint64, excess, doubt time.Duration) {
 // sampleWrite records how long the timed write took. The peer may have delayed its Ack by held, or until a later write arrived.
 func (p *Path) sampleWrite(took, held time.Duration) {
 	n, rtt := p.ahead+p.timed+p.acked-p.mark, p.rtt.value
-	if p.rate.latest = float64(n) / max(took-held, rtt).Seconds(); p.acked-p.mark >= lightLoad/4 {
+	p.rate.latest = float64(n) / max(took-held, rtt).Seconds()
+	if p.acked-p.mark >= timedBytes {
 		held = took
 	}
-	if p.sampleTransit(n, max(took-rtt, rtt/16), held+rtt/16); p.ahead > max(p.timed, sampleBytes) {
+	jitter := rtt / jitterPart
+	p.sampleTransit(n, max(took-rtt, jitter), held+jitter)
+	if p.ahead > max(p.timed, sampleBytes) {
 		p.transit.most = max(p.transit.most, rtt.Seconds()/float64(n)) // bytes that were on their way do not show that the path takes more
 	}
-}
-
-// rttEstimate is the round-trip time without queues: any ping can lower it, and only several under light load can raise it.
-type rttEstimate struct {
-	value   time.Duration // the least of recent; 0: unknown
-	typical time.Duration // their median
-	noise   float64       // seconds by which they may be wrong
-	recent  [4]time.Duration
-	count   int
-	load    uint64 // beside the latest of recent
-}
-
-// Pinged records the round-trip time of a ping that shared the path with load bytes, in either direction.
-func (p *Path) Pinged(rtt time.Duration, load uint64) {
-	r := &p.rtt
-	if load > lightLoad && r.count > 0 && rtt >= r.typical {
-		return
-	}
-	r.recent[r.count%len(r.recent)], r.load = max(rtt, 1), min(load, lightLoad)
-	r.count++
-	sorted, n := r.recent, min(r.count, len(r.recent))
-	slices.Sort(sorted[:n])
-	if r.value, r.typical, r.noise = sorted[0], sorted[n/2], rttNoise.Seconds()/2; n > plainRounds {
-		r.noise = min(r.noise, 4*(r.typical-r.value).Seconds())
-	}
-}
-
-// behindPeer reports whether the round-trip time may be mostly a queue of the peer's data. Pings cannot tell: the path may have been
-// busy since it came up, and a shaper that has passed a burst holds an answer back with no data ahead of it.
-func (p *Path) behindPeer() bool {
-	return p.inbound*p.rtt.value.Seconds() > lightLoad/4
 }

@@ -6,13 +6,16 @@ import (
 	"time"
 )
 
+// limitsNeeded measurements in a row must find a limit before it counts against a path, since one may be a stalled CPU's.
+const limitsNeeded = 3
+
 // evidence bounds a path's rate from both sides, for judgments that operators see. The estimate that steers data reacts quickly, and so
 // it errs: a stalled CPU makes it too low, and a shaper's burst too high.
 type evidence struct {
 	// shown is the highest rate, in bytes per second, that the path has kept up for more than a burst.
 	shown float64
 	// limits are the latest independent measurements of its capacity. 0 stands for one that found no limit.
-	limits [3]float64
+	limits [limitsNeeded]float64
 	count  int
 
 	// The delayed data since the last of them.
@@ -41,7 +44,8 @@ func (e *evidence) addData(busy time.Duration, bytes uint64, delayed bool) {
 		}
 		return
 	}
-	if e.bytes, e.busy = e.bytes+bytes, e.busy+busy; e.busy >= trainTime {
+	e.bytes, e.busy = e.bytes+bytes, e.busy+busy
+	if e.busy >= trainTime {
 		e.addLimit(float64(e.bytes) / e.busy.Seconds())
 		e.bytes, e.busy = 0, 0
 	}

@@ -11,6 +11,8 @@ const (
 	memory = time.Second
 	// tolerance is how much slower than the quickest path the lead may be, in return for shorter stalls.
 	tolerance = 1.15
+	// clearGain is how much better an estimate must be before traffic moves for it, because estimates are noisy and a move has a cost.
+	clearGain = 1.5
 )
 
 // demand describes the session's recent load.

@@ -14,6 +14,10 @@ const (
 	surprise      = 4
 	// healedAfter is how many expected losses must fail to occur for the past to be forgotten. Chance does that once in 400 times.
 	healedAfter = 6
+	// Loss counts once lossSamples have shown it, because a single burst, such as the one that ends TCP's slow start, is no fault.
+	lossSamples = 2
+	// A few losses are no sign of a fault among maxLatest packets or more, which a fast path sends within one sample.
+	maxLatest = lossPackets / 2
 )
 
 // packets counts packets with a fading memory.
@@ -36,9 +40,9 @@ type lossEstimate struct {
 	at   time.Duration
 }
 
-// ratio ignores a single burst, such as the one that ends TCP's slow start.
+// ratio returns the fraction of packets that are lost.
 func (l *lossEstimate) ratio() float64 {
-	if l.samples < 2 {
+	if l.samples < lossSamples {
 		return 0
 	}
 	return min(l.lost/max(l.sent, 1), 1)
@@ -52,13 +56,14 @@ func (l *lossEstimate) add(now time.Duration, sent, lost float64) {
 	l.latest.add(sent/latestPackets, sent, lost)
 	if lost > 0 {
 		l.samples, l.clean = l.samples+1, 0
-		if before := (l.lost - l.latest.lost) / max(l.sent-l.latest.sent, 1); l.latest.sent < lossPackets/2 &&
-			l.latest.lost > surprise*(1+before*l.latest.sent) {
+		before := (l.lost - l.latest.lost) / max(l.sent-l.latest.sent, 1)
+		if l.latest.sent < maxLatest && l.latest.lost > surprise*(1+before*l.latest.sent) {
 			l.packets = l.latest
 		}
 		return
 	}
-	if l.clean += sent; l.clean*l.lost > healedAfter*l.sent || l.clean > healedAfter*lossPackets {
+	l.clean += sent
+	if l.clean*l.lost > healedAfter*l.sent || l.clean > healedAfter*lossPackets {
 		l.packets, l.latest, l.samples = packets{sent: min(l.sent, l.clean)}, packets{sent: l.latest.sent}, 0
 	}
 }

@@ -90,7 +90,7 @@ func (p *Path) Sent(now time.Duration, n, inFlight uint64) {
 	if inFlight == 0 {
 		p.rate.since, p.mark, p.markedAt, p.timed = now, p.acked+n, now, 0
 	}
-	if n >= lightLoad/4 && (p.timed == 0 || now == p.markedAt) && p.rtt.count > 0 {
+	if n >= timedBytes && (p.timed == 0 || now == p.markedAt) && p.rtt.count > 0 {
 		p.mark, p.markedAt, p.timed, p.ahead = p.acked+inFlight+n, now, p.timed+n, inFlight-min(inFlight, p.timed)
 	}
 	if !p.s.ramping {
@@ -112,10 +112,11 @@ func (p *Path) Acked(now time.Duration, n, inFlight uint64, ackDelay time.Durati
 	p.acked, p.delivered = p.acked+n, p.delivered+n
 	p.s.traffic, p.s.sent = p.s.traffic+n, p.s.sent+n
 	p.outbound += float64(n) / memory.Seconds()
-	took, unqueued := max(now-p.markedAt, 1), (p.rtt.value+ackDelay)*3/2+rttNoise
-	if p.rate.late = took > unqueued || p.rate.late && p.acked < p.mark; p.acked >= p.mark {
+	took, unqueued := max(now-p.markedAt, 1), scale(p.rtt.value+ackDelay, queueFactor)+rttNoise
+	p.rate.late = took > unqueued || p.rate.late && p.acked < p.mark
+	if p.acked >= p.mark {
 		if p.timed > 0 {
-			p.sampleWrite(took, 2*ackDelay) // the peer's timer may be late
+			p.sampleWrite(took, lateAckFactor*ackDelay)
 		}
 		p.mark, p.markedAt, p.timed = p.acked+inFlight-n, now, 0
 	}

@@ -10,6 +10,13 @@ const (
 	spillBytes = 32 << 10
 	// runBytes of small operations share one decision.
 	runBytes = 2 << 10
+	// A batch occupies its path for at most batchMargins times that gain, so that a slow path does not hold up a far faster one.
+	batchMargins = 4
+	// An unconfirmed capacity is believed for as much data as the path has shown to deliver in trialMargins times that gain: enough to
+	// measure more, and little to trap if the guess is wrong.
+	trialMargins = 20
+	// On a long path it is believed for trialRoundTrips, because less would not keep the path busy, and so could not show more.
+	trialRoundTrips = 3
 )
 
 // Finish estimates the seconds until a carrier would have delivered n more bytes, apart from the delay that all have in common.
@@ -23,7 +30,7 @@ func (p *Path) Finish(n uint64) float64 {
 	if !p.rate.probed {
 		shown = cmp.Or(max(shown, p.rate.value), probeLimit)
 	}
-	if backlog >= sampleBytes && shown > 0 && float64(backlog) >= shown*max(20*p.s.margin, 3*p.rtt.value.Seconds()) {
+	if backlog >= sampleBytes && shown > 0 && float64(backlog) >= shown*max(trialMargins*p.s.margin, trialRoundTrips*p.rtt.value.Seconds()) {
 		perByte = max(perByte, 1/shown)
 	}
 	return float64(backlog+n)*perByte + p.delay
@@ -31,7 +38,7 @@ func (p *Path) Finish(n uint64) float64 {
 
 // soonest returns the carrier that would deliver n bytes first, giving preferred a head start.
 func (s *Scheduler) soonest(preferred *Path, n uint64) *Path {
-	if len(s.carriers) < 2 {
+	if len(s.carriers) <= 1 {
 		return preferred
 	}
 	best, least := preferred, preferred.Finish(n)-s.margin
@@ -45,10 +52,11 @@ func (s *Scheduler) soonest(preferred *Path, n uint64) *Path {
 
 // Pick returns the path for an operation or a control frame of n bytes, or nil if there is no carrier.
 func (s *Scheduler) Pick(n int) *Path {
-	if len(s.carriers) < 2 {
+	if len(s.carriers) <= 1 {
 		return s.home
 	}
-	if s.run -= n; s.run < 0 {
+	s.run -= n
+	if s.run < 0 {
 		if s.last == nil || !s.last.carries || s.home.backlog() == 0 {
 			s.last = s.home
 		}
@@ -75,7 +83,7 @@ func (s *Scheduler) Stripe(f Flow, hasRoom func(*Path) bool) *Path {
 		return best
 	}
 	var other *Path
-	least := best.Finish(f.Waiting / 2) // all that waits will be held up by this batch
+	least := best.Finish(meanAhead(f.Waiting)) // all that waits will be held up by this batch
 	for _, p := range s.carriers {
 		if t := p.Finish(f.Next); t < least && hasRoom(p) {
 			other, least = p, t
@@ -90,7 +98,7 @@ func (s *Scheduler) Move(f Flow) *Path {
 		return s.soonest(s.home, f.Waiting)
 	}
 	for _, p := range s.carriers {
-		if p != f.On && p.weight == 1 && p.Finish(f.InFlight+f.Next)*3/2+s.margin < f.On.Finish(f.Next) {
+		if p != f.On && p.weight == 1 && p.Finish(f.InFlight+f.Next)*clearGain+s.margin < f.On.Finish(f.Next) {
 			return p
 		}
 	}
@@ -98,4 +106,4 @@ func (s *Scheduler) Move(f Flow) *Path {
 }
 
 // Batch returns how many bytes of messages may follow one choice of this path.
-func (p *Path) Batch() float64 { return 4 * p.s.margin / p.perByte }
+func (p *Path) Batch() float64 { return batchMargins * p.s.margin / p.perByte }

@@ -71,3 +71,28 @@ func TestAQueueBeforeTheSocketShowsTheCapacity(t *testing.T) {
 		assert.InEpsilon(t, fast, l.Rate(), 0.01)
 	}
 }
+
+func TestABatchOccupiesASlowPathOnlyBriefly(t *testing.T) {
+	w, slow := newPinged(2, ms/10)
+	w.saturate(slow, fast/10)
+	w.saturate(w.links[1], fast)
+	assert.InDelta(t, 0.004, slow.Batch()/slow.Rate(), 0.001, "seconds")
+}
+
+func TestAGuessedCapacityIsBelievedForALimitedBacklog(t *testing.T) {
+	for name, c := range map[string]struct {
+		roundTrip, took time.Duration
+		size            uint64
+	}{
+		"near": {roundTrip: ms / 10, took: ms / 10, size: 2500},
+		"far":  {roundTrip: 20 * ms, took: 20 * ms, size: 64 << 10},
+	} {
+		w, guessed := newPinged(2, c.roundTrip)
+		w.saturate(w.links[1], 10*fast)
+		w.transfer(guessed, 100, c.size, c.took)
+		guessed.queue = 128 << 10
+		assert.InEpsilon(t, 10*fast, float64(guessed.queue)/guessed.Finish(0), 0.1, name)
+		guessed.queue = 256 << 10
+		assert.InEpsilon(t, guessed.Rate(), float64(guessed.queue)/guessed.Finish(0), 0.1, name)
+	}
+}

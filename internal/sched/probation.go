@@ -8,11 +8,22 @@ const (
 	// A path's weight grows from rampStart to 1 within rampTime.
 	rampStart = 0.1
 	rampTime  = 250 * time.Millisecond
-	maxWait   = 5*time.Second - rampTime
+	// A weight changes only at a Review, so a ramp asks for rampSteps of them.
+	rampSteps = 5
+	// maxWait keeps a whole probation within five seconds.
+	maxWait = 5*time.Second - rampTime
+	// The wait doubles with each failure. maxDoublings take it past maxWait, and many more would overflow it.
+	maxDoublings = 5
+	// A flapping path waits outlastFactor times as long as its last connection lived, so that it fails again before it gets data.
+	outlastFactor = 1.5
+	// A path that fails with data waiting may only have slowed down, so its rate is divided by failureCut to resume with smaller chunks.
+	failureCut = 2
 	// flapMemory is how long a connection or an outage must last for earlier failures to be forgotten.
 	flapMemory = time.Minute
 	// stuckAfter is how long a connection must have lasted for its lost probe to suggest an MTU problem.
 	stuckAfter = 100 * time.Millisecond
+	// blackHoleAfter such connections in a row mean an MTU problem, since one may have met an ordinary outage.
+	blackHoleAfter = 2
 )
 
 // probation keeps data off a returning path until it has delivered probes, and has stayed up for longer the more often it failed.
@@ -39,7 +50,7 @@ func (t *probation) weight(now time.Duration) float64 {
 	}
 }
 
-func (t *probation) blackHole() bool { return t.stuck >= 2 }
+func (t *probation) blackHole() bool { return t.stuck >= blackHoleAfter }
 
 // probeAt returns when the proof may start. In a black hole each attempt costs the connection, so attempts are spaced out.
 func (t *probation) probeAt() time.Duration {
@@ -57,7 +68,7 @@ func (t *probation) next(now time.Duration) time.Duration {
 	case t.unproven || t.weight(now) == 1:
 		return 0
 	default:
-		return max(t.rampAt, min(now+rampTime/5, t.rampAt+rampTime))
+		return max(t.rampAt, min(now+rampTime/rampSteps, t.rampAt+rampTime))
 	}
 }
 
@@ -74,8 +85,10 @@ func (s *Scheduler) shortenProbation(now time.Duration) {
 				others += q.known()
 			}
 		}
-		load, rate := s.demand.peak, min(p.evidence.shown, 2*p.known()) // a failure halves the estimate
-		if p.stall() >= timeout || others > 0 && (s.lead.degraded.holds || (timeout+load/rate)*3/2 < load/others) {
+		load, rate := s.demand.peak, min(p.evidence.shown, failureCut*p.known()) // as it was before the failure
+		failsAnyway := p.stall() >= timeout
+		needed := others > 0 && (s.lead.degraded.holds || (timeout+load/rate)*clearGain < load/others)
+		if failsAnyway || needed {
 			p.trial.rampAt = max(now-rampTime, 1)
 		}
 	}
@@ -106,18 +119,20 @@ func (p *Path) Joined(now time.Duration) {
 func (p *Path) Failed(now time.Duration) (blackHole bool) {
 	t := &p.trial
 	lived, large := now-t.joinedAt, p.backlog() >= ProbeSize
-	if t.unproven && t.passed == 0 && lived >= stuckAfter && (p.Probing() || large) {
+	passedNothing := t.unproven && t.passed == 0
+	triedLarge := p.Probing() || large
+	if passedNothing && triedLarge && lived >= stuckAfter {
 		t.stuck++
 	}
-	if large && now-p.rate.since >= stuckAfter { // it may only have slowed down: resume with smaller chunks
-		p.rate.value /= 2
+	if large && now-p.rate.since >= stuckAfter {
+		p.rate.value /= failureCut
 	}
 	if lived > flapMemory {
 		t.flaps = 0
 	}
-	t.wait = rampTime<<min(t.flaps, 5) - rampTime
-	if t.flaps > 0 && lived < maxWait { // outlast the period of a flapping link
-		t.wait = max(t.wait, lived*3/2)
+	t.wait = rampTime<<min(t.flaps, maxDoublings) - rampTime
+	if t.flaps > 0 && lived < maxWait {
+		t.wait = max(t.wait, scale(lived, outlastFactor))
 	}
 	t.wait = min(t.wait, maxWait)
 	t.flaps, t.failedAt = t.flaps+1, now

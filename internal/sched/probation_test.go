@@ -80,3 +80,40 @@ func TestADrainedPathWaitsForItsProbationBesideAnother(t *testing.T) {
 	w.join(back)
 	assert.Equal(t, []*Path{other.Path}, w.carriers)
 }
+
+func TestARampAsksForReviewsOnItsWay(t *testing.T) {
+	w := newNetwork(2)
+	l := w.links[0]
+	w.fail(l)
+	w.join(l)
+	w.run(20*ms, 0)
+	for range 10 {
+		before := l.Weight()
+		w.now = max(w.now, w.Deadline())
+		w.Review(w.now, 0)
+		assert.InDelta(t, before, l.Weight(), 0.25)
+	}
+	assert.False(t, l.OnProbation(w.now))
+}
+
+func TestEndlessFlappingKeepsTheLongestProbation(t *testing.T) {
+	w := newNetwork(2)
+	l := w.links[0]
+	for range 7 {
+		w.flap(l)
+	}
+	w.run(4*time.Second, 0)
+	assert.True(t, l.OnProbation(w.now))
+}
+
+func TestAPathThatFailsWithDataWaitingResumesAtALowerRate(t *testing.T) {
+	for queue, want := range map[uint64]float64{0: fast, 64 << 10: fast / 2} {
+		w, l := newPinged(2, ms/10)
+		w.saturate(l, fast)
+		l.queue = queue
+		w.now += 200 * ms
+		w.fail(l)
+		w.join(l)
+		assert.InEpsilon(t, want, l.Rate(), 0.01, "%d bytes waiting", queue)
+	}
+}

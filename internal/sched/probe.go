@@ -18,6 +18,10 @@ const (
 	probeLimit = ProbeSize * float64(time.Second) / float64(resolution)
 	// trainTime ends a train early, or it would occupy a slow path. Data that has queued for as long counts as one train.
 	trainTime = 250 * time.Millisecond
+	// A path with less backlog than idleBacklog counts as idle, because that little hardly delays a probe.
+	idleBacklog = ProbeSize / 8
+	// Below nearRoundTrip, a low rate matters to requests that never build a queue, so even a busy path gets one train.
+	nearRoundTrip = 3 * resolution
 
 	// An idle path is probed at most every refreshEvery, with at most 1/refreshPart of what this end sends and of its own rate. The pause
 	// doubles, up to maxCalm times, with each train that finds it as good as the lead. One that is set aside is probed every retryEvery,
@@ -26,6 +30,8 @@ const (
 	refreshPart  = 8
 	maxCalm      = 5
 	retryEvery   = 4 * time.Second
+	// maxRatePause bounds the pause that a path's own rate imposes, or the slowest paths would be the last to be measured again.
+	maxRatePause = retryEvery / 2
 	// standbyEvery is how often a standby is probed while the active paths are slow or lossy, and a degraded path while there is no
 	// traffic.
 	standbyEvery = time.Minute
@@ -38,10 +44,10 @@ type prober struct {
 	calm    int  // trains in a row that have found nothing wrong
 	round   int
 	sentAt  time.Duration
-	base    time.Duration    // the quickest plain round
-	recent  [3]time.Duration // the latest full-size rounds
-	ahead   uint64           // bytes that the latest probe has followed
-	crossed uint64           // bytes of the peer's data during the train
+	base    time.Duration         // the quickest plain round
+	recent  [proofs]time.Duration // the latest full-size rounds, of which a train has at least as many
+	ahead   uint64                // bytes that the latest probe has followed
+	crossed uint64                // bytes of the peer's data during the train
 
 	// At the start of the last train, or the end of the last sample of data.
 	at                   time.Duration
@@ -55,16 +61,33 @@ func (p *Path) refresh(now time.Duration) {
 	}
 }
 
-// needsTrain reports whether the path must prove itself, or is idle and has not been measured for too long. A near path gets its first
-// train even if it is busy: there a low rate matters to requests that never build a queue.
+// needsTrain reports whether the path must prove itself, needs its first train, or is idle and has not been measured for too long.
 func (p *Path) needsTrain(now time.Duration) bool {
 	if p.trial.unproven {
 		return now >= p.trial.probeAt()
 	}
-	s, age, idle := p.s, now-p.probe.at, p.Use < Draining && p.backlog() < ProbeSize/8
-	first := p.probe.round == 0 && (idle || !p.rate.limit) && p.rtt.value < 3*resolution && s.sent >= refreshPart*proofs*ProbeSize
-	return first && p.rival && s.rivals > 1 && p.Use < Draining ||
-		idle && (p.proving() || p.degraded.holds && age >= standbyEvery || s.traffic != p.probe.traffic && p.stale(age))
+	if p.Use >= Draining {
+		return false
+	}
+	idle := p.backlog() < idleBacklog
+	if p.needsFirstTrain(idle) {
+		return true
+	}
+	if !idle {
+		return false
+	}
+	age := now - p.probe.at
+	mayBeRepaired := p.degraded.holds && age >= standbyEvery
+	hadTraffic := p.s.traffic != p.probe.traffic
+	return p.proving() || mayBeRepaired || hadTraffic && p.stale(age)
+}
+
+// needsFirstTrain reports whether the path is near, competes with another, and has had no train on this connection.
+func (p *Path) needsFirstTrain(idle bool) bool {
+	unmeasured := p.probe.round == 0 && (idle || !p.rate.limit)
+	competes := p.rival && p.s.rivals > 1
+	affordable := p.s.sent >= refreshPart*proofs*ProbeSize
+	return unmeasured && competes && affordable && p.rtt.value < nearRoundTrip
 }
 
 // stale reports whether the session's traffic may gain from a train on this idle path, age after its last measurement.
@@ -79,9 +102,11 @@ func (p *Path) stale(age time.Duration) bool {
 	}
 	budget, pause := refreshPart*max(r.round-plainRounds, proofs)*ProbeSize, refreshEvery<<r.calm
 	if p.rate.limit {
-		pause = max(pause, time.Duration(min(float64(budget)/p.rate.value, retryEvery.Seconds()/2)*float64(time.Second)))
+		pause = max(pause, fromSeconds(min(float64(budget)/p.rate.value, maxRatePause.Seconds())))
 	}
-	return s.rivals > 1 && (age >= pause && s.sent-r.sent >= uint64(budget*(s.rivals-1)) || !p.carries && age >= retryEvery)
+	refresh := age >= pause && s.sent-r.sent >= uint64(budget*(s.rivals-1))
+	retry := !p.carries && age >= retryEvery
+	return s.rivals > 1 && (refresh || retry)
 }
 
 // wantsStandby reports whether an idle standby must be measured, because it might take over from all carriers together. It may be
@@ -93,7 +118,8 @@ func (s *Scheduler) wantsStandby(p *Path, age time.Duration) bool {
 	}
 	slow := lead.rate.limit && all*standbyFactor < probeLimit
 	promising := all*standbyFactor < p.known()
-	return (slow || lead.lossy()) && (p.probe.at == 0 || age >= standbyEvery || promising && age >= refreshEvery)
+	due := p.probe.at == 0 || age >= standbyEvery || promising && age >= refreshEvery
+	return due && (slow || lead.lossy())
 }
 
 // ProbeDue reports whether the path has a probe to send.
@@ -104,7 +130,8 @@ func (p *Path) Probing() bool { return p.probe.waiting && p.probe.round >= plain
 
 // SendProbe records that the due probe goes out, and returns the bytes of padding that must precede its ping.
 func (p *Path) SendProbe(now time.Duration) int {
-	if p.probe.waiting, p.probe.sentAt, p.probe.ahead = true, now, p.backlog(); p.Probing() {
+	p.probe.waiting, p.probe.sentAt, p.probe.ahead = true, now, p.backlog()
+	if p.Probing() {
 		return ProbeSize
 	}
 	return 0
@@ -117,16 +144,18 @@ func (p *Path) ProbeAnswered(now, held time.Duration) {
 		return
 	}
 	took := max(now-r.sentAt-held, 1)
-	if r.waiting = false; p.Use >= Draining && !t.unproven { // its NIC may be about to be unplugged
+	r.waiting = false
+	if p.Use >= Draining && !t.unproven { // its NIC may be about to be unplugged
 		r.running = false
 		return
 	}
-	if r.round++; r.round <= plainRounds {
+	r.round++
+	if r.round <= plainRounds {
 		r.base = min(cmp.Or(r.base, took), took)
 		return
 	}
 	r.recent[r.round%len(r.recent)] = took
-	base, noise := p.rtt.value, p.rtt.value/16
+	base, noise := p.rtt.value, p.rtt.value/jitterPart
 	if r.crossed > lightLoad { // the answers queue behind the peer's data
 		base, noise = r.base, r.base
 	}
@@ -144,8 +173,10 @@ func (p *Path) ProbeAnswered(now, held time.Duration) {
 // concludeTrain reports whether the train is over, and if so updates the rate. A probe without padding would take base, give or take noise.
 func (p *Path) concludeTrain(now, base, noise time.Duration) bool {
 	r, rate := &p.probe, &p.rate
-	if p.acked-r.acked+p.backlog() >= ProbeSize || rate.value == 0 && p.trial.unproven && p.s.traffic == r.traffic {
-		return true // data has taken over, or there is none to schedule
+	dataTookOver := p.acked-r.acked+p.backlog() >= ProbeSize
+	nothingToSchedule := rate.value == 0 && p.trial.unproven && p.s.traffic == r.traffic
+	if dataTookOver || nothingToSchedule {
+		return true
 	}
 	took := r.recent
 	slices.Sort(took[:])
@@ -154,21 +185,24 @@ func (p *Path) concludeTrain(now, base, noise time.Duration) bool {
 	case limit && p.lossy(): // the others have probably waited for a retransmission, which goodput allows for
 		capacity = ProbeSize / (took[0] - base).Seconds()
 	case limit: // the median, as the first of them may have used the rest of a shaper's burst
-		capacity = ProbeSize / (took[1] - base).Seconds()
+		capacity = ProbeSize / (median(took[:]) - base).Seconds()
 	}
 	sample := cmp.Or(capacity, ProbeSize/noise.Seconds())
 	// An improvement must outlast a shaper's burst, which a slow train cannot use up. Loss shows only in many packets.
-	improves := !limit || rate.limit && sample > rate.value*3/2
+	improves := !limit || rate.limit && sample > rate.value*clearGain
 	if r.round < plainRounds+trainRounds && now-r.at < trainTime && (improves || p.loss.lost > 0) {
 		return false
 	}
 	pace := float64((r.round-plainRounds)*ProbeSize) / max(now-r.at, 1).Seconds()
 	p.evidence.shown = max(p.evidence.shown, min(pace, sample))
 	p.evidence.addLimit(capacity)
-	if rate.limit = limit; limit || sample >= rate.value {
+	rate.limit = limit
+	if limit || sample >= rate.value {
 		rate.value, rate.probed = sample, true
 	}
-	if r.calm = min(r.calm+1, maxCalm); p.lossy() || limit && p.s.lead != nil && 2*sample < p.s.lead.rate.value {
+	r.calm = min(r.calm+1, maxCalm)
+	slowerThanLead := limit && p.s.lead != nil && rateError*sample < p.s.lead.rate.value
+	if p.lossy() || slowerThanLead {
 		r.calm = 0
 	}
 	return true

@@ -112,3 +112,33 @@ func TestATrainDoesNotOccupyASlowPathToCountLosses(t *testing.T) {
 	l.Transmitted(w.now, 100, 1)
 	assert.Less(t, w.train(l, func(padding int) time.Duration { return time.Duration(padding) * 10 * time.Microsecond }), 5)
 }
+
+func TestATrainWaitsUntilThePathIsNearlyIdle(t *testing.T) {
+	for queue, due := range map[uint64]bool{100: true, 8000: false} {
+		w, l := newPinged(2, ms/10)
+		l.queue, w.links[1].Use = queue, Draining
+		w.Review(w.now, 0)
+		assert.Equal(t, due, l.ProbeDue(), "behind %d bytes", queue)
+	}
+}
+
+func TestOnlyANearPathGetsItsFirstTrainWhileItIsBusy(t *testing.T) {
+	for roundTrip, due := range map[time.Duration]bool{ms / 2: true, 5 * ms: false} {
+		w, l := newPinged(2, roundTrip)
+		w.saturate(w.links[1], fast)
+		l.queue = 8000
+		w.Review(w.now, 0)
+		assert.Equal(t, due, l.ProbeDue(), "a round trip of %v", roundTrip)
+	}
+}
+
+func TestAVerySlowPathIsMeasuredAgainWithinSeconds(t *testing.T) {
+	w, slow := newPinged(2, ms/10)
+	w.train(slow, func(padding int) time.Duration { return time.Duration(padding) * 50 * time.Microsecond })
+	require.InEpsilon(t, 20e3, slow.Rate(), 0.1)
+	w.saturate(w.links[1], fast)
+	w.Review(w.now, 0)
+	assert.False(t, slow.ProbeDue())
+	w.Review(w.now+time.Second, 0)
+	assert.True(t, slow.ProbeDue())
+}

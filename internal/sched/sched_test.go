@@ -288,6 +288,7 @@ func TestAFlowThatMustDrainMovesOnlyForAClearGain(t *testing.T) {
 	on, other := w.links[0], w.links[1]
 	on.queue, other.queue = 200<<10, 0
 	assert.Same(t, on.Path, w.Move(Flow{On: on.Path, InFlight: 200 << 10}), "alone on its path")
+	assert.Same(t, on.Path, w.Move(Flow{On: on.Path, InFlight: 160 << 10}), "nearly alone")
 	assert.Same(t, other.Path, w.Move(Flow{On: on.Path, InFlight: 100 << 10}), "sharing it")
 }
 

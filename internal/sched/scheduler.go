@@ -5,8 +5,12 @@ import (
 	"time"
 )
 
-// rttSlack is the noise that is assumed while the home path has had only a few pings.
-const rttSlack = 5 * time.Millisecond
+const (
+	// rttSlack is the noise that is assumed while the home path has had only a few pings.
+	rttSlack = 5 * time.Millisecond
+	// A ping may wait behind a light load on each of its pingLegs, out and back, and would do so on any path that took that load.
+	pingLegs = 2
+)
 
 // Scheduler holds the paths of one session. The zero value has none.
 type Scheduler struct {
@@ -56,7 +60,8 @@ func (s *Scheduler) Review(now time.Duration, waiting uint64) (changed bool) {
 	s.shortenProbation(now)
 	s.selectRole(now)
 	s.priceBytes()
-	if s.chooseLead(elapsed); s.lead != nil {
+	s.chooseLead(elapsed)
+	if s.lead != nil {
 		s.priceDelays()
 		s.setAside()
 	}
@@ -64,7 +69,8 @@ func (s *Scheduler) Review(now time.Duration, waiting uint64) (changed bool) {
 	s.chooseHome()
 	s.next, s.run = 0, 0
 	for _, p := range s.paths {
-		if p.overtaken = p.Up && p.stuck(now); !p.Up {
+		p.overtaken = p.Up && p.stuck(now)
+		if !p.Up {
 			continue
 		}
 		p.refresh(now)
@@ -83,19 +89,30 @@ func (s *Scheduler) reviewBy(at time.Duration) {
 	}
 }
 
+// The levels of reliance on a path, best first. A draining path has the first three again, below those of all others.
+const (
+	levelSound = iota
+	levelWaiting
+	levelUnproven
+	levelDraining
+	_ // draining and waiting
+	_ // draining and unproven
+	levelBlackHole
+)
+
 // rank orders paths by how much they can be relied on, then by role. Lower is better.
 func (p *Path) rank(now time.Duration) int {
-	level := 0
+	level := levelSound
 	switch {
 	case p.trial.blackHole():
-		level = 6
+		level = levelBlackHole
 	case p.trial.unproven:
-		level = 2
+		level = levelUnproven
 	case p.trial.weight(now) == 0:
-		level = 1
+		level = levelWaiting
 	}
 	if p.Use == Draining {
-		level += 3
+		level += levelDraining
 	}
 	return level*int(Unused) + int(p.Use)
 }
@@ -110,10 +127,13 @@ func (s *Scheduler) selectRole(now time.Duration) {
 	}
 	s.carriers, s.rivals = s.carriers[:0], 0
 	for _, p := range s.paths {
-		if p.rival = false; best == nil || !p.Up || p.Use != best.Use && !p.standsIn() {
+		p.rival = false
+		if best == nil || !p.Up || p.Use != best.Use && !p.standsIn() {
 			continue
 		}
-		if p.rival, s.rivals = true, s.rivals+1; p.trial.weight(now) > 0 || p.rank(now) == best.rank(now) {
+		p.rival = true
+		s.rivals++
+		if p.trial.weight(now) > 0 || p.rank(now) == best.rank(now) {
 			s.carriers = append(s.carriers, p)
 		}
 	}
@@ -129,7 +149,8 @@ func (s *Scheduler) weigh(now time.Duration) (changed bool) {
 	for _, p := range s.paths {
 		carries := slices.Contains(s.carriers, p)
 		changed = changed || carries != p.carries
-		if p.carries, p.weight = carries, 0; carries {
+		p.carries, p.weight = carries, 0
+		if carries {
 			p.weight = max(p.trial.weight(now), rampStart) / most
 			s.ramping = s.ramping || p.weight < 1
 		}
@@ -154,12 +175,13 @@ func (s *Scheduler) chooseHome() {
 
 // quickerThan reports whether p would clearly answer q's requests sooner than q does.
 func (p *Path) quickerThan(q *Path) bool {
-	noise := min(p.latency()/2+rttNoise.Seconds(), p.latency()*(tolerance-1)+p.rtt.noise+q.rtt.noise)
+	clearly := p.latency() * (clearGain - 1)
+	noise := min(clearly+rttNoise.Seconds(), p.latency()*(tolerance-1)+p.rtt.noise+q.rtt.noise)
 	if q.rtt.count < len(q.rtt.recent) {
-		noise = p.latency()/2 + rttSlack.Seconds()
+		noise = clearly + rttSlack.Seconds()
 	}
-	here := p.latency() + p.risk + noise + float64(2*q.rtt.load)*p.perByte
-	gain := min(p.s.demand.peak, lightLoad) * (q.transit.least - 4*p.transit.most) // from a far higher capacity
+	here := p.latency() + p.risk + noise + float64(pingLegs*q.rtt.load)*p.perByte
+	gain := min(p.s.demand.peak, lightLoad) * (q.transit.least - transitError*p.transit.most) // from a far higher capacity
 	wider := p.transit.most > 0 && gain > max(p.latency()*tolerance+p.risk-q.rtt.value.Seconds(), 0)
 	return p.rtt.count > 0 && (wider || here < q.latency()-(q.rtt.typical-q.rtt.value).Seconds()+q.risk)
 }

@@ -19,11 +19,11 @@ import (
 )
 
 func main() {
-	only := flag.String("only", "", "try only this constant")
+	only := flag.String("only", "", "try only this constant, or those whose tests are in this directory")
 	flag.Parse()
-	rows := slices.DeleteFunc(slices.Clone(table), func(w witness) bool { return *only != "" && w.constant != *only })
+	rows := slices.DeleteFunc(slices.Clone(table), func(w witness) bool { return *only != "" && w.constant != *only && w.dir != *only })
 	if len(rows) == 0 || flag.NArg() > 0 {
-		log.Fatal("-only must name a constant of the table, and there are no other arguments")
+		log.Fatal("-only must name a constant or a directory of the table, and there are no other arguments")
 	}
 	root, err := mutation.ModuleRoot()
 	if err != nil {
@@ -47,18 +47,32 @@ type definition struct {
 	from, to int
 }
 
-// definitions returns the scheduler's constants, except for enumerations.
-func definitions(root string) (map[string]definition, error) {
-	files, err := filepath.Glob(filepath.Join(root, sched, "*.go"))
+// parseScheduler returns the scheduler's source files, without its tests.
+func parseScheduler(root string, set *token.FileSet) ([]*ast.File, error) {
+	names, err := filepath.Glob(filepath.Join(root, sched, "*.go"))
 	if err != nil {
 		return nil, err
 	}
-	found, set := make(map[string]definition), token.NewFileSet()
-	for _, name := range slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
+	var files []*ast.File
+	for _, name := range slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
 		file, err := parser.ParseFile(set, name, nil, 0)
 		if err != nil {
 			return nil, err
 		}
+		files = append(files, file)
+	}
+	return files, nil
+}
+
+// definitions returns the scheduler's constants, except for enumerations.
+func definitions(root string) (map[string]definition, error) {
+	found, set := make(map[string]definition), token.NewFileSet()
+	files, err := parseScheduler(root, set)
+	if err != nil {
+		return nil, err
+	}
+	for _, file := range files {
+		name := set.Position(file.Pos()).Filename
 		for node := range ast.Preorder(file) {
 			decl, ok := node.(*ast.GenDecl)
 			if !ok || decl.Tok != token.CONST {
