@@ -54,8 +54,15 @@ func plausible(e *raft.Log) bool {
 	case raft.LogNoop, raft.LogBarrier:
 		return len(e.Data) == 0
 	default:
-		return e.Type == raft.LogConfiguration && len(e.Data) > 0 // Raft decodes it as it starts
+		return e.Type == raft.LogConfiguration && len(e.Data) > 0 && isConfiguration(e.Data)
 	}
+}
+
+// isConfiguration reports whether Raft can decode a configuration. It panics if not.
+func isConfiguration(data []byte) (ok bool) {
+	defer func() { ok = recover() == nil }()
+	raft.DecodeConfiguration(data)
+	return true
 }
 
 // sealValue returns a stable value followed by its checksum.

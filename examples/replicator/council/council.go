@@ -69,7 +69,7 @@ type Council struct {
 }
 
 // Start takes the seat. Unless it is Managed, a member without a log begins with the roster of replica.Found. A damaged log is set
-// aside and fetched from the leader, now or whenever the damage shows. The error wraps ErrStart.
+// aside and fetched from the leader, now or whenever the damage shows. Any other failure leaves it in place. The error wraps ErrStart.
 func Start(cfg Config) (c *Council, err error) {
 	configured, err := replica.Found(cfg.Members)
 	if err != nil {

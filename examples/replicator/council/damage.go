@@ -28,7 +28,8 @@ var (
 	stableKeys = []string{keyTerm, keyVoteTerm, keyCandidate, keyFormat, keyAbstain}
 )
 
-// verifyFile checks all of a database but the contents of its log entries, without Bolt. The error wraps ErrFormat or errDamaged.
+// verifyFile checks all of a database but the contents of its log entries, without Bolt. The error wraps ErrFormat or errDamaged,
+// or is that of a read, which may pass and says nothing about the contents.
 func verifyFile(file *os.File) error {
 	info, err := file.Stat()
 	if err != nil {
@@ -50,9 +51,12 @@ func verifyFile(file *os.File) error {
 			}
 		}
 	})
+	_, unreadable := errors.AsType[*fs.PathError](err)
 	switch {
 	case version > format:
 		return fmt.Errorf("%w (version %d, at most %d)", ErrFormat, version, format)
+	case unreadable:
+		return err
 	case err != nil:
 		return fmt.Errorf("%w: %w", errDamaged, err)
 	case garbled != nil:
@@ -92,12 +96,14 @@ func (s *storage) reverify() error {
 	return err
 }
 
-// verifyLog reads the whole log, and returns the entries that have no checksum.
-func (s *storage) verifyLog() (unsealed []uint64, err error) {
+// verifyLog reads the whole log, and returns the entries that have no checksum. Those up to a snapshot's index may be missing: a member
+// that is sent a snapshot keeps its older entries, and goes on behind it.
+func (s *storage) verifyLog(snapshot uint64) (unsealed []uint64, err error) {
 	first, err1 := s.FirstIndex()
 	last, err2 := s.LastIndex()
 	for i := max(first, 1); i <= last; i++ {
 		switch sealed, err := s.readEntry(i, new(raft.Log)); {
+		case errors.Is(err, raft.ErrLogNotFound) && i <= snapshot:
 		case errors.Is(err, raft.ErrLogNotFound):
 			return nil, fmt.Errorf("%w: entry %d is missing", errDamaged, i)
 		case err != nil:

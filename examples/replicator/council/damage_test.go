@@ -166,7 +166,7 @@ func inspect(t *testing.T, path string) *content {
 	if err = verifyFile(file); err == nil {
 		s.BoltStore, err = raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{ReadOnly: true, PreLoadFreelist: true}})
 		require.NoError(t, err)
-		_, err = s.verifyLog()
+		_, err = s.verifyLog(0)
 	}
 	if err != nil {
 		require.ErrorIs(t, err, errDamaged)
@@ -304,7 +304,9 @@ func TestRollBackAndUpgrade(t *testing.T) {
 func TestWrongTypeWithoutAChecksum(t *testing.T) {
 	for kind := range 256 {
 		_, err := unsealEntry(1, &raft.Log{Index: 1, Type: raft.LogType(kind), Data: []byte("{}")})
-		assert.Equal(t, kind == int(raft.LogCommand) || kind == int(raft.LogConfiguration), err == nil, kind)
+		assert.Equal(t, kind == int(raft.LogCommand), err == nil, kind)
+		_, err = unsealEntry(1, &raft.Log{Index: 1, Type: raft.LogType(kind), Data: raft.EncodeConfiguration(raft.Configuration{})})
+		assert.Equal(t, kind == int(raft.LogConfiguration), err == nil, kind)
 	}
 }
 

@@ -71,6 +71,8 @@ func latestMeta(file io.ReaderAt) (meta, error) {
 		return second, nil
 	case err0 == nil && (err1 == nil || errors.Is(err1, errGarbled) && !first.superseded):
 		return first, nil
+	case errors.Is(err0, errGarbled) && err1 != nil: // the second may only have failed to be read
+		return meta{}, err1
 	}
 	return meta{}, cmp.Or(err0, err1)
 }

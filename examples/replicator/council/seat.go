@@ -10,7 +10,6 @@ import (
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -57,10 +56,6 @@ func (c *Council) takeSeat(first *replica.Roster) (*seat, error) {
 	s.transport = &transport{seat: s, incoming: make(chan raft.RPC),
 		NetworkTransport: raft.NewNetworkTransport(&layer{listener, c.cfg.Node, s.ctx}, pool, dialTime, c.cfg.Log)}
 	if err := s.load(first); err != nil {
-		errno := syscall.Errno(0)
-		if !errors.As(err, &errno) && !errors.Is(err, ErrFormat) && !errors.Is(err, errDamaged) && !isDiskFull(err) {
-			err = fmt.Errorf("%w: %w", errDamaged, err)
-		}
 		return nil, errors.Join(err, s.close())
 	}
 	s.store.running.Store(true)
@@ -79,26 +74,37 @@ func (s *seat) abandon() {
 	}
 }
 
-// load opens the files and starts raft, which panics if the log does not fit the snapshots. Bolt's read errors are memory faults.
-func (s *seat) load(first *replica.Roster) (err error) {
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() {
-		if cause := recover(); cause != nil {
-			err = fmt.Errorf("%w: %v", errDamaged, cause)
-			s.store.damage.Store(&err)
-		}
-	}()
-	cfg := s.council.cfg
-	_ = os.Remove(filepath.Join(cfg.Dir, reserveFile)) // opening needs space too
+// load opens the files and starts raft. The error wraps errDamaged only if the log's contents are known to be unusable.
+func (s *seat) load(first *replica.Roster) error {
+	snapshots, err := openSnapshots(s.council.cfg) // first, because opening the log writes to it
+	if err != nil {
+		return err
+	}
+	err = s.store.catchPanic(func() error { return s.loadLog(first, snapshots) })
+	if err != nil {
+		return err
+	}
+	return s.startRaft(snapshots)
+}
+
+func (s *seat) loadLog(first *replica.Roster, snapshots *snapshots) error {
+	_ = os.Remove(filepath.Join(s.store.dir, reserveFile)) // opening needs space too
 	if err := s.store.open(); err != nil {
 		return err
 	}
-	if last, _ := s.store.LastIndex(); last == 0 && s.store.number(keyTerm) == 0 {
-		if err := s.beginLog(first); err != nil {
-			return err
-		}
+	oldest, err := s.store.FirstIndex()
+	if err != nil {
+		return err
 	}
-	unsealed, err := s.store.verifyLog()
+	if oldest == 0 && s.store.number(keyTerm) == 0 {
+		err = s.beginLog(first)
+	} else {
+		err = snapshots.fit(oldest)
+	}
+	if err != nil {
+		return err
+	}
+	unsealed, err := s.store.verifyLog(snapshots.index)
 	if err != nil {
 		return err
 	}
@@ -110,11 +116,18 @@ func (s *seat) load(first *replica.Roster) (err error) {
 	}
 	s.store.reserve()
 	s.abstains.Store(s.store.number(keyAbstain) != 0)
-	snapshots, err := raft.NewFileSnapshotStore(cfg.Dir, keep, cfg.Log)
-	if err != nil {
-		return err
-	}
-	s.raft, err = raft.NewRaft(s.settings(), s.machine, s.store, s.store, snapshots, s.transport)
+	return nil
+}
+
+// startRaft turns Raft's panics into errors. The log has been verified, so they say nothing about it.
+func (s *seat) startRaft(snapshots *snapshots) (err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("loading the log and its snapshots: %v", cause)
+		}
+	}()
+	s.raft, err = raft.NewRaft(s.settings(), s.machine, s.store, s.store, snapshots.FileSnapshotStore, s.transport)
 	return err
 }
 
@@ -128,7 +141,8 @@ func (s *seat) settings() *raft.Config {
 
 // beginLog prepares an empty store. After a crash halfway, the seat abstains.
 func (s *seat) beginLog(first *replica.Roster) error {
-	err := errors.Join(os.RemoveAll(filepath.Join(s.store.dir, "snapshots")), s.store.setNumber(keyAbstain, 1), syncDir(s.store.dir))
+	snapshots := filepath.Join(s.store.dir, snapshotDir)
+	err := errors.Join(os.RemoveAll(snapshots), os.MkdirAll(snapshots, 0o700), s.store.setNumber(keyAbstain, 1), syncDir(s.store.dir))
 	if err != nil || first == nil {
 		return err
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+	bolterrors "go.etcd.io/bbolt/errors"
 
 	"railyard/examples/replicator/internal/diskwatch"
 )
@@ -47,6 +48,7 @@ type storage struct {
 	dir      string
 	watch    *diskwatch.Watch
 	running  atomic.Bool // Raft has started
+	panicked atomic.Bool // Bolt has
 	trouble  atomic.Pointer[error]
 
 	abandon func() // ends ctx, and has the log replaced; called if damage shows while Raft runs
@@ -58,16 +60,23 @@ type storage struct {
 
 // open opens or creates the database, unless it is damaged.
 func (s *storage) open() (err error) {
-	path := filepath.Join(s.dir, dbFile)
+	path, created := filepath.Join(s.dir, dbFile), false
 	switch s.file, err = os.OpenFile(path, os.O_RDWR, 0); {
 	case errors.Is(err, fs.ErrNotExist):
 		s.pageSize = uint64(os.Getpagesize())
 		s.file, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+		created = err == nil
 	case err == nil:
 		err = s.adopt()
 	}
 	if err == nil {
 		s.BoltStore, err = raftboltdb.NewBoltStore(path) // commits
+	}
+	switch {
+	case err != nil && created:
+		_ = os.Remove(path) // the next start would take it for a truncated log
+	case errors.Is(err, bolterrors.ErrInvalid), errors.Is(err, bolterrors.ErrVersionMismatch), errors.Is(err, bolterrors.ErrChecksum):
+		return fmt.Errorf("%w: %w", errDamaged, err)
 	}
 	return err
 }
@@ -85,11 +94,11 @@ func (s *storage) adopt() error {
 	return announceCommit(s.file, s.pageSize)
 }
 
-// Close closes what has been opened. After a panic Bolt may still hold its locks, so nothing waits for it to close a damaged file.
+// Close closes what has been opened. It does not wait for Bolt after damage or a panic, when that may still hold its locks.
 func (s *storage) Close() (err error) {
 	switch {
 	case s.BoltStore == nil:
-	case s.damage.Load() != nil:
+	case s.panicked.Load(), s.damage.Load() != nil:
 		go s.BoltStore.Close()
 	default:
 		err = s.BoltStore.Close()
@@ -112,7 +121,7 @@ func (s *storage) guard(access func() error) error {
 		return *damage
 	}
 	if !s.running.Load() {
-		return access() // seat.load takes any panic for damage
+		return access() // seat.load catches panics
 	}
 	err := s.catchPanic(access)
 	if errors.Is(err, errDamaged) {
@@ -129,9 +138,11 @@ func (s *storage) catchPanic(access func() error) (err error) {
 		switch cause := recover().(type) {
 		case nil:
 		case interface{ Addr() uintptr }:
+			s.panicked.Store(true)
 			err = fmt.Errorf("reading %s: %w", dbFile, syscall.EIO)
 			s.watch.Failed(err)
 		default:
+			s.panicked.Store(true)
 			err = fmt.Errorf("%w: %v", errDamaged, cause)
 		}
 	}()
