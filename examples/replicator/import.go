@@ -8,6 +8,8 @@ import (
 	"io"
 	"os"
 	"sync"
+	"sync/atomic"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -34,6 +36,8 @@ type importer struct {
 	image  *os.File
 	size   int64
 	volume *client.Client
+
+	touched atomic.Bool // a write has succeeded, or its outcome is unknown
 }
 
 func importCommand() *cobra.Command {
@@ -70,8 +74,14 @@ func (im *importer) run(ctx context.Context, o *operation, args []string) (r con
 	if err := im.check(ctx); err != nil {
 		return r, fmt.Errorf("%w: %w", member.ErrRefused, err)
 	}
-	if err := im.copyAll(ctx, o.progress); err != nil {
+	switch err := im.copyAll(ctx, o.progress); {
+	case err == nil:
+	case im.touched.Load():
 		return r, fmt.Errorf("the volume may hold part of the image; repeat the import with --overwrite: %w", err)
+	case errors.Is(err, syscall.EPERM) && errors.Is(err, client.ErrRefused):
+		return r, fmt.Errorf("%w: another client has the right to write, see `replicator status`; nothing was written", member.ErrRefused)
+	default:
+		return r, fmt.Errorf("nothing was written: %w", err)
 	}
 	return control.Result{Outcome: control.OK, Message: fmt.Sprintf("imported %d bytes", im.size), Size: im.volume.Size()}, nil
 }
@@ -105,8 +115,9 @@ func (im *importer) check(ctx context.Context) error {
 	return nil
 }
 
+// copyAll stops at the first failure, but awaits the writes in flight, to learn their outcome.
 func (im *importer) copyAll(ctx context.Context, progress func(member.Progress)) error {
-	ctx, fail := context.WithCancelCause(ctx)
+	copying, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	offsets := make(chan int64)
 	var workers sync.WaitGroup
@@ -120,14 +131,14 @@ func (im *importer) copyAll(ctx context.Context, progress func(member.Progress))
 			}
 		})
 	}
-	for at := int64(0); at < im.size && ctx.Err() == nil; at += importChunk {
+	for at := int64(0); at < im.size && copying.Err() == nil; at += importChunk {
 		progress(member.Progress{Step: "importing", Done: int(at / importChunk), Total: int(im.size / importChunk)})
 		offsets <- at
 	}
 	close(offsets)
 	workers.Wait()
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
+	if copying.Err() != nil {
+		return context.Cause(copying)
 	}
 	return im.volume.Do(ctx, client.Request{Command: client.Flush})
 }
@@ -138,9 +149,17 @@ func (im *importer) copyChunk(ctx context.Context, b []byte, at int64) error {
 	}
 	switch {
 	case bytes.Count(b, []byte{0}) < len(b):
-		return im.volume.Do(ctx, client.Request{Command: client.Write, Offset: at, Data: b})
+		return im.write(ctx, client.Request{Command: client.Write, Offset: at, Data: b})
 	case im.overwrite:
-		return im.volume.Do(ctx, client.Request{Command: client.WriteZeroes, Offset: at, Length: int64(len(b))})
+		return im.write(ctx, client.Request{Command: client.WriteZeroes, Offset: at, Length: int64(len(b))})
 	}
 	return nil // check found a hole here
+}
+
+func (im *importer) write(ctx context.Context, q client.Request) error {
+	err := im.volume.Do(ctx, q)
+	if !errors.Is(err, client.ErrRefused) || !errors.Is(err, syscall.EPERM) {
+		im.touched.Store(true)
+	}
+	return err
 }
