@@ -25,7 +25,8 @@ late       no write of an abandoned connection overwrites newer data (--count 10
 beside     throughput against QEMU's quorum driver; needs nbdkit, and --data on a tmpfs (--count 5)
 upgrade    a rolling upgrade from the program given as --old
 rollback   the same, and back to that program
-migrate    a virtual machine migrates to another node and back while it writes, without and with --exclusive; needs qemu-system-x86
+migrate    a virtual machine migrates to another node and back while it writes, without and with --exclusive; then a client
+           with 128 writes in flight does; needs qemu-system-x86
 replace    each member is replaced by a new node
 grow       the volume grows to twice its size
 handovers  the pause that a handover adds (--count 10)

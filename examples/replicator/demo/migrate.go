@@ -3,14 +3,20 @@ package demo
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"fmt"
 	"time"
 
 	"railyard/examples/replicator/client"
 )
 
-// sourceCleanup is how long the source of a migration keeps its idle connection under --exclusive.
-const sourceCleanup = 2 * time.Second
+const (
+	// sourceCleanup is how long the source of a migration keeps its idle connection under --exclusive.
+	sourceCleanup = 2 * time.Second
+
+	deepQueue = 128 // writes in flight
+	deepBlock = 64 << 10
+)
 
 // migrations moves a running virtual machine between two nodes and back, first without --exclusive and then with it.
 func (t *trial) migrations(ctx context.Context) error {
@@ -80,6 +86,58 @@ func (t *trial) travel(ctx context.Context, exclusive bool) error {
 		return fmt.Errorf("%w: the volume does not hold the guest's %d writes", ErrTrial, total)
 	}
 	t.say("exclusive=%-5v %d writes verified", exclusive, total)
+	source.close()
+	for _, target := range []*machine{away, home} {
+		if err := t.resumeDeep(ctx, home, target, exclusive); err != nil {
+			return err
+		}
+		t.say("exclusive=%-5v %s to %s: %d writes in flight, none failed", exclusive, home.name, target.name, deepQueue)
+	}
+	return nil
+}
+
+// resumeDeep plays a migration whose target resumes with more writes than a node reads ahead. QEMU's client keeps at most 16 in flight.
+func (t *trial) resumeDeep(ctx context.Context, from, to *machine, exclusive bool) error {
+	source, err := client.Dial(ctx, "unix:"+from.socket(), volume)
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	want := make([]byte, min(deepQueue*deepBlock, t.cfg.Size))
+	if err := source.Do(ctx, client.Request{Command: client.Write, Data: want}); err != nil {
+		return err
+	}
+	target, err := client.Dial(ctx, "unix:"+to.socket(), volume)
+	if err != nil {
+		return err
+	}
+	defer target.Close()
+	_, _ = rand.Read(want) // it never fails
+	results, block := make(chan error, deepQueue), len(want)/deepQueue
+	for at := 0; at < len(want); at += block {
+		go func() {
+			results <- target.Do(ctx, client.Request{Command: client.Write, Offset: int64(at), Data: want[at:][:block]})
+		}()
+	}
+	if exclusive {
+		time.Sleep(sourceCleanup)
+		if len(results) > 0 {
+			return fmt.Errorf("%w: a write of the target has not waited for the source", ErrTrial)
+		}
+		source.Close()
+	}
+	for range deepQueue {
+		if err := <-results; err != nil {
+			return fmt.Errorf("%w: a write of the target at %s: %w", ErrTrial, to.name, err)
+		}
+	}
+	got := make([]byte, len(want))
+	if err := request(ctx, from, client.Request{Command: client.Read, Data: got}); err != nil {
+		return err
+	}
+	if !bytes.Equal(got, want) {
+		return fmt.Errorf("%w: the volume does not hold the target's %d writes", ErrTrial, deepQueue)
+	}
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"time"
 
+	"railyard/examples/replicator/internal/clients"
 	"railyard/examples/replicator/nbd"
 	"railyard/examples/replicator/replica"
 	"railyard/examples/replicator/spare"
@@ -126,7 +127,7 @@ func (d device) wait(ctx context.Context, op uint64, o *operation) error {
 		err = <-o.done
 	}
 	switch {
-	case errors.Is(err, replica.ErrNotPrimary), errors.Is(err, replica.ErrDeposed):
+	case errors.Is(err, replica.ErrNotPrimary), errors.Is(err, replica.ErrDeposed), errors.Is(err, replica.ErrExpired):
 		return errors.Join(nbd.ErrGone, err)
 	case errors.Is(err, replica.ErrRange):
 		return errors.Join(syscall.EINVAL, err)
@@ -187,11 +188,12 @@ func (m *Member) View(ctx context.Context, offset, length int64, look func() err
 	return err
 }
 
-// Write replicates w, setting its Op, Sums, Exclusive and Patience.
+// Write replicates w, setting its Op, Sums, Exclusive, Patience and MaxAge.
 // The member takes over w.Data, unless a write of at most 1 MiB without Durable fails.
 func (m *Member) Write(ctx context.Context, w replica.Write) error {
-	if w.Exclusive = m.cfg.Clients != nil && m.cfg.Clients.Exclusive(); w.Exclusive {
-		w.Patience = m.cfg.Clients.Patience(w.Writer)
+	w.Exclusive = m.cfg.Clients != nil && m.cfg.Clients.Exclusive()
+	if w.Exclusive {
+		w.Patience, w.MaxAge = m.cfg.Clients.Patience(w.Writer), clients.MaxAge
 	}
 	return device{m}.write(ctx, w, w.Data)
 }

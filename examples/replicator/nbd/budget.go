@@ -10,6 +10,7 @@ type budget struct {
 	freed sync.Cond // of mu
 	count int       // Owner: mu
 	bytes int       // Owner: mu
+	full  bool      // Owner: mu; take is waiting
 }
 
 func newBudget(count, bytes int) *budget {
@@ -23,8 +24,10 @@ func (b *budget) take(bytes int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for b.count == b.maxCount || b.bytes+bytes > b.maxBytes {
+		b.full = true
 		b.freed.Wait()
 	}
+	b.full = false
 	b.count++
 	b.bytes += bytes
 }
@@ -41,4 +44,10 @@ func (b *budget) inFlight() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.count
+}
+
+func (b *budget) exhausted() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.full
 }

@@ -219,6 +219,8 @@ func (c *client) reply(length int) answer {
 	a := answer{cookie: binary.BigEndian.Uint64(head[4:])}
 	body := c.bytes(int(binary.BigEndian.Uint32(head[12:])))
 	switch kind := binary.BigEndian.Uint16(head[2:]); kind {
+	case chunkNone:
+		require.Empty(c.t, body)
 	case chunkOffsetData:
 		a.data = body[8:]
 	case chunkError:

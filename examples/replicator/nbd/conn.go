@@ -126,6 +126,10 @@ func (c *conn) close() {
 
 // transmit serves requests, and returns when none is in flight any more: nil where the client took its leave.
 func (c *conn) transmit() error {
+	c.out.structured = c.structured
+	if d, ok := c.session.Device.(pinger); ok {
+		d.UsePing(c.ping)
+	}
 	err := c.read()
 	close(c.jobs)
 	switch {

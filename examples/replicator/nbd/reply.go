@@ -26,6 +26,9 @@ type replies struct {
 	to      io.Writer
 	buffer  *bufio.Writer // Owner: mu
 	head    [64]byte      // Owner: mu
+	early   int           // Owner: mu; bytes of the next answer that have been sent; see conn.ping
+
+	structured bool // the client has asked for structured replies
 }
 
 func (r *replies) reset(to io.Writer) {
@@ -35,6 +38,9 @@ func (r *replies) reset(to io.Writer) {
 // simple sends an answer without data, or with the data of a read that was asked for without structured replies.
 func (r *replies) simple(cookie uint64, result code, data []byte) error {
 	return r.send(data, func(head []byte) []byte {
+		if r.early > 0 && r.structured { // it is a success without data, and has begun as a chunk
+			return chunk(head, chunkNone, cookie, 0)
+		}
 		head = order.AppendUint32(head, magicSimple)
 		head = order.AppendUint32(head, uint32(result))
 		return order.AppendUint64(head, cookie)
@@ -74,7 +80,8 @@ func (r *replies) send(data []byte, header func(head []byte) []byte) error {
 	r.waiting.Add(1)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	_, err := r.buffer.Write(header(r.head[:0]))
+	_, err := r.buffer.Write(header(r.head[:0])[r.early:])
+	r.early = 0
 	last := r.waiting.Add(-1) == 0
 	if len(data) < direct {
 		if _, e := r.buffer.Write(data); e != nil {

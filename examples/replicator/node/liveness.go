@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -17,12 +18,18 @@ import (
 // keepAliveProbes go unanswered, one a second, before the kernel closes a connection. Linux allows 127.
 const keepAliveProbes = 120
 
+// ackPoll is how often the kernel is asked whether the client has acknowledged a ping.
+const ackPoll = 5 * time.Millisecond
+
 // socketState is what the kernel knows of the other end of a connection.
 type socketState struct {
 	open       bool          // it has not closed its end
 	quiet      time.Duration // since it last sent anything
 	unanswered int           // probes or retransmissions in a row
 }
+
+// sendState counts the bytes that have been written to a connection. Both are 0 if delivery is immediate.
+type sendState struct{ written, acknowledged uint64 }
 
 // host watches the other end of a client's connection. It leaves the connection of a silent host open, because a client whose connection
 // is closed comes back as a new one, which no eviction binds. TCP_USER_TIMEOUT would even close that of a live client that does not read.
@@ -41,7 +48,31 @@ func (h *host) describe() clients.Conn {
 	if a := h.conn.LocalAddr(); a != nil && a.Network() == "unix" {
 		address = "unix:" + a.String() // the client's end has no name
 	}
-	return clients.Conn{Address: address, Quiet: h.quiet, Silent: h.silent.Load}
+	return clients.Conn{Address: address, Quiet: h.quiet, Silent: h.silent.Load, Delivered: h.delivered}
+}
+
+// delivered implements clients.Conn.Delivered. Where the kernel does not tell, the client counts as present.
+func (h *host) delivered(ctx context.Context) error {
+	start, err := inspectSends(h.conn)
+	for now := start; err == nil; now, err = inspectSends(h.conn) {
+		switch {
+		case h.quiet() == math.MaxInt64:
+			return errors.New("it has closed the connection")
+		case now.acknowledged >= start.written:
+			return nil
+		case h.silent.Load():
+			return errors.New("its host does not answer")
+		}
+		select {
+		case <-time.After(ackPoll):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	if errors.Is(err, errors.ErrUnsupported) {
+		return nil
+	}
+	return err
 }
 
 func (h *host) quiet() time.Duration {

@@ -25,10 +25,35 @@ func inspect(c net.Conn) (s socketState, err error) {
 		})
 	case *net.UnixConn:
 		err = onSocket(c, func(fd int) error {
-			closed, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}, 0)
-			s.open = closed == 0
+			for {
+				closed, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}, 0)
+				if !errors.Is(err, unix.EINTR) {
+					s.open = closed == 0
+					return err
+				}
+			}
+		})
+	default:
+		err = errors.ErrUnsupported
+	}
+	return s, err
+}
+
+// inspectSends returns errors.ErrUnsupported for a connection that is no socket.
+func inspectSends(c net.Conn) (s sendState, err error) {
+	switch c := c.(type) {
+	case *net.TCPConn:
+		err = onSocket(c, func(fd int) error {
+			// In this order, an acknowledgment in between makes written too small, never so large that it cannot be reached.
+			info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
+			if err != nil {
+				return err
+			}
+			queued, err := unix.IoctlGetInt(fd, unix.SIOCOUTQ)
+			s = sendState{info.Bytes_acked + uint64(queued), info.Bytes_acked}
 			return err
 		})
+	case *net.UnixConn:
 	default:
 		err = errors.ErrUnsupported
 	}

@@ -1,8 +1,11 @@
 package node
 
 import (
+	"context"
+	"io"
 	"math"
 	"net"
+	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -47,4 +50,50 @@ func TestKernelShowsWhetherAClientIsAlive(t *testing.T) {
 		require.NoError(t, far.Close())
 		require.Eventually(t, func() bool { return h.quiet() == math.MaxInt64 }, limit, beat, "a closed %s client", network)
 	}
+}
+
+// clog fills a connection until its sender would block.
+func clog(t *testing.T, c net.Conn) {
+	require.NoError(t, c.SetWriteDeadline(time.Now().Add(300*time.Millisecond)))
+	_, err := c.Write(make([]byte, 64<<20))
+	require.ErrorIs(t, err, os.ErrDeadlineExceeded)
+}
+
+func TestDelivered(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer l.Close()
+	pair := func() (*host, net.Conn) {
+		far, err := net.Dial("tcp", l.Addr().String())
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = far.Close() })
+		near, err := l.Accept()
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = near.Close() })
+		return &host{conn: near}, far
+	}
+	h, far := pair()
+	ping := func() error {
+		_, err := h.conn.Write([]byte{0})
+		require.NoError(t, err)
+		return h.delivered(t.Context())
+	}
+	clog(t, far)
+	require.NoError(t, ping(), "a client with a backlog")
+	_, err = far.Read(make([]byte, 1))
+	require.NoError(t, err)
+	require.NoError(t, far.Close())
+	require.Less(t, h.quiet(), time.Hour, "the FIN is behind the backlog")
+	require.ErrorContains(t, ping(), "closed")
+
+	h, far = pair()
+	clog(t, h.conn)
+	brief, cancel := context.WithTimeout(t.Context(), beat)
+	defer cancel()
+	require.ErrorIs(t, h.delivered(brief), context.DeadlineExceeded, "nothing is acknowledged")
+	h.silent.Store(true)
+	require.ErrorContains(t, h.delivered(t.Context()), "does not answer")
+	h.silent.Store(false)
+	go func() { _, _ = io.Copy(io.Discard, far) }()
+	require.NoError(t, h.delivered(t.Context()))
 }

@@ -39,6 +39,16 @@ type trio struct {
 
 func newTrio(t testing.TB, options ...func(*Config)) *trio {
 	t.Helper()
+	x := configureTrio(t, options...)
+	for i := range 3 {
+		x.start(i, true)
+	}
+	return x
+}
+
+// configureTrio starts no node.
+func configureTrio(t testing.TB, options ...func(*Config)) *trio {
+	t.Helper()
 	x := &trio{t: t, nodes: make([]*Node, 3)}
 	dir := t.TempDir()
 	free, err := ports.Free(6)
@@ -64,9 +74,6 @@ func newTrio(t testing.TB, options ...func(*Config)) *trio {
 			x.close(i)
 		}
 	})
-	for i := range 3 {
-		x.start(i, true)
-	}
 	return x
 }
 

@@ -126,7 +126,7 @@ type ReadExtent struct {
 type ReadImage struct{ Op, Offset, Length uint64 }
 
 // Answer ends a client's operation. Err is nil, ErrNotPrimary, ErrDeposed, ErrCanceled, ErrDamaged, ErrRange, or for a write
-// ErrFenced, ErrOccupied or ErrRevoked.
+// ErrFenced, ErrOccupied, ErrRevoked or ErrExpired.
 type Answer struct {
 	Op  uint64
 	Err error

@@ -90,6 +90,11 @@ type Write struct {
 	Exclusive bool
 	// Patience is how long an exclusive write first waits for that connection to close, as long as that one does not write.
 	Patience time.Duration
+	// MaxAge, if not 0, is how long an exclusive write may have waited here and still make its connection the holder. After that it fails
+	// with ErrExpired, because its client may have left.
+	MaxAge time.Duration
+
+	arrived time.Duration // at the primary
 }
 
 // Evict revokes a connection's right to write. It is complete when the primary's Status lists the token, with RevokedStored.

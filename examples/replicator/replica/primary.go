@@ -172,6 +172,7 @@ func (p *primary) write(w Write) {
 		p.m.emit(Answer{w.Op, ErrRange})
 		return
 	}
+	w.arrived = p.m.now
 	p.queue = append(p.queue, w)
 	p.drain()
 }

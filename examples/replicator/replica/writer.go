@@ -24,11 +24,16 @@ var (
 	ErrOccupied = errors.New("another client is writing to the volume")
 	// ErrRevoked: the connection was evicted, or was replaced while it was out of reach.
 	ErrRevoked = errors.New("the connection has lost the right to write")
+	// ErrExpired: the write has waited longer than its MaxAge. Send it again if its client is still connected.
+	ErrExpired = errors.New("the write has waited too long, and must be sent again")
 )
 
 // arbiter is a primary's part in the right to write. An exclusive write of another connection than the holder waits here, while the primary
 // asks about the holder in one round after another. It proceeds once the holder can write no more. It is refused if the holder is alive,
 // and has either written meanwhile or outlasted the write's patience.
+//
+// Only a connection's own node can tell whether its client is still there. A write that has expired therefore neither lands nor has a
+// silent holder revoked: it goes back to that node first.
 type arbiter struct {
 	waiting []contender
 	holder  uint64   // that they wait for
@@ -36,6 +41,9 @@ type arbiter struct {
 	asking  bool     // that question has been sent
 	closed  uint64   // a holder that is known to have disconnected
 	refused []uint64 // the latest maxRevoked connections, for their writes that were in flight
+
+	// recalled has the connections whose writes went back since the holder was last alive. If one contends again, its client was there.
+	recalled []uint64
 
 	steady    time.Duration // since when this primary has held its lease
 	revokedAt uint64        // the record that follows the latest revocation
@@ -86,11 +94,17 @@ func (p *primary) permit(w Write) bool {
 		p.contend(w)
 	case !w.Shared && w.Writer < s.Writer:
 		p.m.emit(Answer{w.Op, ErrFenced})
+	case w.Writer != s.Writer && p.expired(w):
+		p.m.emit(Answer{w.Op, ErrExpired})
 	default:
 		p.overtake(w.Writer)
 		return true
 	}
 	return false
+}
+
+func (p *primary) expired(w Write) bool {
+	return w.Exclusive && w.MaxAge > 0 && p.m.now-w.arrived > w.MaxAge
 }
 
 // occupied reports whether State.Writer names a connection that may still write.
@@ -167,6 +181,7 @@ func (p *primary) probed(in Probed) {
 	switch {
 	case a.holder != p.m.state.Writer: // a write that was not exclusive has replaced it
 	case in.Verdict == HolderAlive:
+		a.recalled = nil
 		for i := range a.waiting {
 			a.waiting[i].alive = a.waiting[i].asked
 		}
@@ -175,10 +190,29 @@ func (p *primary) probed(in Probed) {
 		return
 	case in.Verdict == HolderClosed:
 		a.closed = a.holder
+	case !slices.ContainsFunc(a.waiting, p.confirmed):
+		p.recall()
+		return
 	default:
 		p.revoke(a.holder)
 	}
+	a.recalled = nil
 	p.reconsider()
+}
+
+// confirmed reports whether a contender's client is known to have been there lately.
+func (p *primary) confirmed(c contender) bool {
+	return !p.expired(c.Write) || slices.Contains(p.arbiter.recalled, c.Writer)
+}
+
+// recall returns the waiting writes to their nodes.
+func (p *primary) recall() {
+	a := &p.arbiter
+	for _, w := range a.release(p.m.now) {
+		a.recalled = append(a.recalled, w.Writer)
+		p.m.emit(Answer{w.Op, ErrExpired})
+	}
+	a.recalled = a.recalled[max(0, len(a.recalled)-maxRevoked):]
 }
 
 // release ends the wait of all contenders, and returns their writes with the patience that they have left.

@@ -10,7 +10,7 @@
 //	consensus.go  the roster: commands that come late, twice or not at all
 //	clients.go    reads, writes and flushes; what nobody answered is unknown
 //	guests.go     clients that compete for the right to write, reconnect and are evicted; rights.go checks who may write
-//	succession.go a second client arrives beside the holder, as in a live migration
+//	succession.go a second client arrives beside the holder, as in a live migration, or leaves while it waits
 //	faults.go     crashes, stalls, cuts, elections, members that hear nothing; ending.go then all heals, and
 //	              everything is compared
 //	disks.go      wipes, salvage, backups, lost files, nodes gone for good, wrong flags, bit rot; extents.go damage and holes
@@ -28,7 +28,8 @@
 // The volume serves while a majority's disks work, leaves a slow primary, and keeps its primary if all disks stall together.
 // No write of a former holder follows its successor's first, and none follows an eviction. A holder that is alive and within reach is not
 // replaced, a dead one has nobody refused, and a lone client can write again. A newcomer outwaits an idle holder that leaves, is refused
-// soon beside one that writes, and has its answer before a guest's disk times out.
+// soon beside one that writes, and has its answer before a guest's disk times out. One that has left writes nothing, and costs
+// the holder nothing.
 //
 // What would do harm only once in many worlds is checked where it begins: a write is answered when it is where its level
 // says; a quorum of every in-sync set knows of all that was acknowledged; who promised an epoch takes no part in an older one,

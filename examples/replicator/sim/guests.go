@@ -19,6 +19,7 @@ const (
 	keepAlive   = time.Second / speedup
 	hostTimeout = clients.Timeout / speedup
 	patience    = clients.Patience / speedup
+	maxAge      = clients.MaxAge / speedup
 	reissue     = 500 * time.Millisecond // after which a node sends an unanswered write again
 )
 
@@ -45,11 +46,19 @@ type connection struct {
 	target         *node         // of that attempt
 
 	contended time.Duration    // when it first wrote
+	taken     time.Duration    // when its node first saw a write
+	acked     bool             // its node has seen a write succeed
 	newest    replica.Position // its newest record in any log
 	arrived   time.Duration    // when a write of it last reached a primary
 	lostIn    uint64           // the latest epoch in which it was refused
 	excluded  bool             // it was refused, or somebody has tried to evict it
 	evictedIn uint64           // epoch in which an eviction has succeeded
+}
+
+// guestWrite is one attempt, at the primary.
+type guestWrite struct {
+	conn          *connection
+	sent, arrived time.Duration
 }
 
 func (n *node) newTable() *clients.Table {
@@ -141,7 +150,8 @@ func (g *guest) connect() {
 		return
 	}
 	w.ops++
-	c := &connection{g: g, token: 1<<63 | epoch<<32 | w.ops, at: n, life: n.life, opened: w.now, closed: forever, contended: forever}
+	c := &connection{g: g, token: 1<<63 | epoch<<32 | w.ops, at: n, life: n.life, opened: w.now, closed: forever, contended: forever,
+		taken: forever}
 	c.local = n.table.Add(c.token, clients.Conn{Quiet: c.quiet, Silent: func() bool { return w.now-hostTimeout > c.closed }})
 	g.conn, w.connections[c.token] = c, c
 	w.note("client %s connects to %s", c, n.name)
@@ -196,14 +206,33 @@ func (c *connection) attempt() {
 			c.refused()
 			return
 		}
+		c.taken = min(c.taken, w.now)
 		c.local.Writing()
-		c.send(op)
+		if c.local.Unconfirmed() {
+			c.ping(op)
+		} else {
+			c.send(op)
+		}
 		n.soon(reissue, func(*node) {
 			if c.op == op && !c.released {
 				c.attempt()
 			}
 		})
 	})
+}
+
+// ping has the node send a write if the guest's end of the connection is still open. That of a dead host only fails to answer.
+func (c *connection) ping(op uint64) {
+	w := c.g.w
+	if c.closed != forever {
+		w.tally.Departed++
+		if w.chance(0.5) {
+			c.local.Bar("it has left")
+		}
+		return
+	}
+	c.local.Confirm()
+	c.send(op)
 }
 
 // send puts a write on its way from the connection's node to the primary.
@@ -213,33 +242,34 @@ func (c *connection) send(op uint64) {
 	if c.target = p; p == nil {
 		return
 	}
+	sent := w.now
 	p.soon(w.landAt(), func(p *node) {
-		p.writing[op], c.arrived = c, w.now
+		p.writing[op], c.arrived = guestWrite{c, sent, w.now}, w.now
 		p.step(replica.Write{Op: op, Length: block, Data: make([]byte, block), Sums: []uint32{uint32(op)},
-			Epoch: epoch, Writer: c.token, Exclusive: true, Patience: p.table.Patience(c.token) / speedup})
+			Epoch: epoch, Writer: c.token, Exclusive: true, Patience: p.table.Patience(c.token) / speedup, MaxAge: maxAge})
 	})
 }
 
 // answerGuest passes the primary's answer to the node of the connection, if that can be reached.
 func (n *node) answerGuest(e replica.Answer) {
-	c := n.writing[e.Op]
+	c := n.writing[e.Op].conn
 	if c == nil {
 		return
 	}
 	delete(n.writing, e.Op)
 	n.answersFairly(c, e.Err)
 	if n == c.at {
-		n.soon(0, func(*node) { c.answered(e.Err) })
+		n.soon(0, func(*node) { c.answered(e.Op, e.Err) })
 		return
 	}
-	n.w.carry(n.index, c.at.index, func(*node) { c.answered(e.Err) })
+	n.w.carry(n.index, c.at.index, func(*node) { c.answered(e.Op, e.Err) })
 }
 
-func (c *connection) answered(err error) {
+func (c *connection) answered(op uint64, err error) {
 	switch {
 	case c.released || c.at.life != c.life:
 	case err == nil:
-		c.op = 0
+		c.op, c.acked = 0, true
 		c.local.Wrote()
 		if c.g.conn == c {
 			c.g.acked++
@@ -249,6 +279,8 @@ func (c *connection) answered(err error) {
 		c.refused()
 	case errors.Is(err, replica.ErrFenced):
 		c.release()
+	case errors.Is(err, replica.ErrExpired) && c.op == op:
+		c.attempt()
 	}
 }
 
@@ -354,6 +386,9 @@ func (w *world) endGuests() {
 	}
 	if down != nil {
 		down.start()
+	}
+	if w.chance(0.3) {
+		w.departure(lone)
 	}
 	w.succession(lone)
 	for _, g := range w.guests {

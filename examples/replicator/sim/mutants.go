@@ -103,6 +103,12 @@ var mutants = []mutant{
 	{"writer: a new primary restarts a newcomer's wait", "../internal/clients/clients.go", "began != nil &&", "!«on» && «old»"},
 	{"writer: a refused connection's write in flight may land", "writer.go", "case slices.Contains(p.arbiter.refused,",
 		"case !«on» && slices.Contains(p.arbiter.refused,"},
+	{"writer: the waiting write of a newcomer that has left lands", "writer.go", "w.Writer != s.Writer && p.expired(w):", "!«on» && «old»"},
+	{"writer: a node reissues the write of a newcomer that has left", "../internal/clients/clients.go", "l.Newcomer() && l.table",
+		"!«on» && «old»"},
+	{"writer: a newcomer that has left has a silent holder evicted", "writer.go", "!slices.ContainsFunc(a.waiting, p.confirmed):",
+		"!«on» && «old»"},
+	{"writer: a newcomer is recalled again and again", "writer.go", "slices.Contains(p.arbiter.recalled, c.Writer)", "!«on» && «old»"},
 }
 
 // core is the package that is mutated, from the module's root.

@@ -33,7 +33,7 @@ type node struct {
 	leasedIn uint64                              // in this epoch
 
 	table     *clients.Table
-	writing   map[uint64]*connection // the guests' writes at this primary, by op
+	writing   map[uint64]guestWrite // the guests' writes at this primary, by op
 	admits    map[replica.Name]bool
 	base, tip replica.Position // of its log, once all effects are carried out
 
@@ -131,7 +131,7 @@ func (n *node) start() {
 	n.life++
 	n.regions, n.asked = make(map[replica.Stream]*region), make(map[uint64]*operation)
 	n.copies = make(map[replica.Stream]replica.Position)
-	n.table, n.writing, n.admits = n.newTable(), make(map[uint64]*connection), make(map[replica.Name]bool)
+	n.table, n.writing, n.admits = n.newTable(), make(map[uint64]guestWrite), make(map[replica.Name]bool)
 	n.base, n.tip = s.state.Base, s.last
 	m, err := replica.New(set, n.store.state, n.store.last, n.clock())
 	if err != nil {

@@ -33,15 +33,16 @@ func (n *node) tracks(effect replica.Effect) {
 		if n.tip = at; e.From != (replica.Stream{}) {
 			return
 		}
-		if op := e.Record.Sums; len(op) > 0 && n.writing[uint64(op[0])] != nil {
+		if op := e.Record.Sums; len(op) > 0 && n.writing[uint64(op[0])].conn != nil {
 			h = w.ordered(n.writing[uint64(op[0])], at, h)
 		}
 		w.holdings[at] = h
 	}
 }
 
-// ordered checks a write of c that follows h in a log, and returns the holding that it belongs to.
-func (w *world) ordered(c *connection, at replica.Position, h *holding) *holding {
+// ordered checks a write that follows h in a log, and returns the holding that it belongs to.
+func (w *world) ordered(write guestWrite, at replica.Position, h *holding) *holding {
+	c := write.conn
 	if c.evictedIn != 0 && at.Epoch >= c.evictedIn {
 		w.violate("client %s writes %v after it was evicted", c, at)
 	}
@@ -63,6 +64,10 @@ func (w *world) ordered(c *connection, at replica.Position, h *holding) *holding
 		if w.tally.Displaced++; h.conn.opened > w.troubled {
 			w.violate("client %s writes %v, although %s is alive and its node within reach", c, at, h.conn)
 		}
+	}
+	// The time in transit does not count: no protocol can call back a write that is on the wire.
+	if left := max(c.closed, c.taken); !c.acked && left != forever && w.now-left-(write.arrived-write.sent) > departure {
+		w.violate("client %s writes %v, although it left %v ago", c, at, w.now-c.closed)
 	}
 	w.tally.Holders++
 	w.note("client %s holds the right to write from %v", c, at)

@@ -22,7 +22,7 @@ func TestSeeds(t *testing.T) {
 		"merged": sum.Merged, "holes": sum.Holes, "added": sum.Added, "removed": sum.Removed, "grown": sum.Grown, "upgraded": sum.Upgraded,
 		"forced": sum.Forced, "served": sum.Served, "disk faults": sum.DiskFaults, "read errors": sum.ReadErrors, "no room": sum.NoRoom,
 		"holders": sum.Holders, "refused": sum.Refused, "displaced": sum.Displaced, "evicted": sum.Evicted, "reconnects": sum.Reconnects,
-		"successions": sum.Successions} {
+		"successions": sum.Successions, "departed": sum.Departed, "departures": sum.Departures} {
 		assert.Positive(t, n, name)
 	}
 }

@@ -11,18 +11,13 @@ const (
 	cleanup      = 12 * time.Second / speedup // the source of a migration may keep its connection for this long
 	conflictTime = 3 * time.Second / speedup  // until a newcomer is refused beside a holder that writes
 	guestTimeout = 30 * time.Second / speedup
+	departure    = time.Second / speedup * 103 / 100 // after it has left, a newcomer writes nothing; a clock may run 2 % slow
 )
 
 // succession has a newcomer write beside the only guest, on a healthy volume. The holder leaves, dies, stays idle or writes again, and the
 // primary may change meanwhile. The newcomer must get the right answer in time.
 func (w *world) succession(holder *guest) {
-	w.settleGuest(holder)
-	newcomer := &guest{w: w}
-	w.guests = append(w.guests, newcomer)
-	newcomer.run()
-	if !w.run(w.now+time.Second, func() bool { return newcomer.conn != nil && newcomer.conn.op != 0 }) {
-		w.violate("a second client cannot connect\n%s", w.standing())
-	}
+	newcomer := w.arrive(holder)
 	w.tally.Successions++
 	c, gap := newcomer.conn, time.Duration(w.rnd.Int64N(int64(cleanup)))
 	limit, writes := guestTimeout, true
@@ -59,6 +54,49 @@ func (w *world) succession(holder *guest) {
 		holder.resting = forever
 		holder.disconnect(true)
 		w.pause(200 * time.Millisecond)
+	}
+}
+
+// arrive returns a second guest whose first write has just begun beside the idle holder.
+func (w *world) arrive(holder *guest) *guest {
+	w.settleGuest(holder)
+	newcomer := &guest{w: w}
+	w.guests = append(w.guests, newcomer)
+	newcomer.run()
+	if !w.run(w.now+time.Second, func() bool { return newcomer.conn != nil && newcomer.conn.op != 0 }) {
+		w.violate("a second client cannot connect\n%s", w.standing())
+	}
+	return newcomer
+}
+
+// departure has a newcomer die while it waits, unnoticed by its node. Then the holder reconnects, or its node pauses. The newcomer must
+// write nothing, and the holder must be able to go on.
+func (w *world) departure(holder *guest) {
+	newcomer := w.arrive(holder)
+	w.tally.Departures++
+	gone, held := newcomer.conn, holder.conn
+	w.pause(time.Duration(w.rnd.Int64N(int64(cleanup / 2))))
+	newcomer.resting = forever
+	newcomer.disconnect(false)
+	w.guests = w.guests[:1]
+	w.pause(2*departure + time.Duration(w.rnd.Int64N(int64(cleanup/4))))
+	if w.chance(0.3) {
+		w.command(replica.Handover{})
+	}
+	if w.chance(0.5) {
+		w.note("the holder's node restarts its connection")
+		holder.disconnect(true)
+	} else {
+		w.note("the holder's node pauses")
+		held.at.thaw = w.now + time.Second
+	}
+	w.pause(time.Second)
+	holder.resting, holder.acked = 0, 0
+	if !w.run(w.now+conflictTime+time.Second, func() bool { return holder.acked > 0 }) || held.local.Barred() {
+		w.violate("client %s cannot go on after %s has left\n%s", held, gone, w.standing())
+	}
+	if gone.newest != (replica.Position{}) {
+		w.violate("client %s has left, and has written %v", gone, gone.newest)
 	}
 }
 

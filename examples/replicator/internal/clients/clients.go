@@ -96,6 +96,8 @@ type Conn struct {
 	Quiet func() time.Duration
 	// Silent reports whether the client's host has left this node without an answer for Timeout. It must not block.
 	Silent func() bool
+	// Delivered waits until the client's end has acknowledged all that was sent to it. It fails if that end is closed, or its host silent.
+	Delivered func(context.Context) error
 }
 
 // Local is a client of this node.
@@ -105,6 +107,7 @@ type Local struct {
 	conn          Conn
 	wrote, barred atomic.Bool
 	began         atomic.Pointer[time.Time] // of its first write
+	confirmed     atomic.Pointer[time.Time] // when the client was last known to wait for that write
 }
 
 // Add enters a client of this node. The caller must Remove it.
@@ -131,8 +134,24 @@ func (l *Local) Remove() {
 func (l *Local) Writing() {
 	if l.began.Load() == nil {
 		now := l.table.now()
+		l.confirmed.CompareAndSwap(nil, &now)
 		l.began.CompareAndSwap(nil, &now)
 	}
+}
+
+// Newcomer reports whether the client has yet to win the exclusive right to write.
+func (l *Local) Newcomer() bool { return !l.wrote.Load() && l.table.Exclusive() }
+
+// Unconfirmed reports whether a newcomer has waited for so long that its write, which Writing has recorded, must not be sent before
+// Confirm.
+func (l *Local) Unconfirmed() bool {
+	return l.Newcomer() && l.table.now().Sub(*l.confirmed.Load()) > MaxAge
+}
+
+// Confirm records that the client is still connected.
+func (l *Local) Confirm() {
+	now := l.table.now()
+	l.confirmed.Store(&now)
 }
 
 // Wrote records a successful write.

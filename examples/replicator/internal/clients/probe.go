@@ -19,6 +19,9 @@ const (
 	// Patience is how long a newcomer waits for a holder that is alive but does not write, such as the source of a live migration. If that
 	// holder's host dies at the last moment, Timeout is added, and the sum must stay below the 30 s after which guests give up on a disk.
 	Patience = 15 * time.Second
+	// MaxAge is how long a newcomer's write may wait at its node, and again at the primary, before the client must show that it is still
+	// there. An ordinary change of writers takes less.
+	MaxAge = 500 * time.Millisecond
 
 	settleTime = 250 * time.Millisecond // the last segments of a broken connection may arrive after those of its replacement
 )

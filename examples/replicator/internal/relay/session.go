@@ -30,11 +30,15 @@ type Session struct {
 	cancel context.CancelCauseFunc
 	done   chan struct{}
 	link   atomic.Pointer[link]
+
+	first     chan struct{} // a lock: a newcomer has one write at the primary, so that one check of its client covers all of them
+	ping      func() error  // sends something to the client
+	delivered func(context.Context) error
 }
 
 // Open starts a session, which lasts until Close is called. Unless it is shared, it is fenced once a newer session writes.
 func (r *Relay) Open(ctx context.Context, conn clients.Conn, shared bool) (*Session, error) {
-	s := &Session{relay: r, shared: shared, done: make(chan struct{})}
+	s := &Session{relay: r, shared: shared, done: make(chan struct{}), first: make(chan struct{}, 1), delivered: conn.Delivered}
 	brief, cancel := context.WithTimeout(ctx, openTime)
 	defer cancel()
 	l, err := s.findPrimary(brief, hello{Shared: shared})
@@ -50,8 +54,16 @@ func (r *Relay) Open(ctx context.Context, conn clients.Conn, shared bool) (*Sess
 
 // NBD returns the session in the form that nbd.Server.ServeConn takes.
 func (s *Session) NBD() nbd.Session {
-	return nbd.Session{Device: device{s}, Generation: s.token, Fenced: !s.shared}
+	return nbd.Session{Device: sessionDevice{device{s}, s}, Generation: s.token, Fenced: !s.shared}
 }
+
+type sessionDevice struct {
+	device
+	session *Session
+}
+
+// UsePing is called by the NBD server before the first request.
+func (d sessionDevice) UsePing(ping func() error) { d.session.ping = ping }
 
 // Close ends the session.
 func (s *Session) Close() {
@@ -153,6 +165,18 @@ func (s *Session) Do(ctx context.Context, q client.Request) error {
 		return s.retry(ctx, func(t target) error { return t.Do(ctx, q) })
 	}
 	s.client.Writing()
+	if s.client.Newcomer() {
+		select {
+		case s.first <- struct{}{}:
+		case <-ctx.Done():
+			return gone(context.Cause(ctx))
+		}
+		if s.client.Newcomer() {
+			defer func() { <-s.first }()
+		} else {
+			<-s.first
+		}
+	}
 	err := s.write(ctx, q)
 	switch {
 	case err == nil:
@@ -166,8 +190,8 @@ func (s *Session) Do(ctx context.Context, q client.Request) error {
 
 func (s *Session) write(ctx context.Context, q client.Request) error {
 	return s.retry(ctx, func(t target) error {
-		if s.client.Barred() {
-			return errRefused
+		if err := s.mayWrite(ctx); err != nil {
+			return err
 		}
 		err := t.Do(ctx, q)
 		if err != nil && q.Command == client.Write {
@@ -175,6 +199,30 @@ func (s *Session) write(ctx context.Context, q client.Request) error {
 		}
 		return err
 	})
+}
+
+// mayWrite fails if the client is barred, or has left while its first write waited. The end of its connection may be stuck behind
+// requests that the server has no room for, so it takes a ping to find that out.
+func (s *Session) mayWrite(ctx context.Context) error {
+	if s.client.Barred() {
+		return errRefused
+	}
+	if !s.client.Unconfirmed() {
+		return nil
+	}
+	err := s.ping()
+	if err == nil {
+		err = s.delivered(ctx)
+	}
+	switch {
+	case ctx.Err() != nil:
+		return gone(context.Cause(ctx))
+	case err != nil:
+		s.client.Bar("it has not shown that it still waits for its first write: " + err.Error())
+		return errRefused
+	}
+	s.client.Confirm()
+	return nil
 }
 
 // Map implements nbd.Mapper.
