@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/examples/replicator/client"
 	"railyard/examples/replicator/internal/control"
 	"railyard/examples/replicator/node"
 	"railyard/examples/replicator/replica"
@@ -155,6 +157,58 @@ func TestCommands(t *testing.T) {
 	}
 	require.Equal(t, 1, s.result(1, 4, "verify").Verify.Unrecoverable)
 	require.Equal(t, "0\n", s.run(1, 0, "scrub"))
+}
+
+func TestImportBesideAnExclusiveHolder(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	socket := "unix:" + filepath.Join(s.dir, "nbd")
+	for i, nbd := range [][]string{{socket}, nil, nil} {
+		s.start(i, node.Config{Size: 8 << 20, New: true, Exclusive: true, NBD: nbd})
+	}
+	s.awaitSync()
+	holder, err := client.Dial(t.Context(), socket, "v")
+	require.NoError(t, err)
+	defer holder.Close()
+	write := func() error {
+		return holder.Do(t.Context(), client.Request{Command: client.Write, Data: []byte("held")})
+	}
+	require.NoError(t, write())
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	written := make(chan error, 1)
+	go func() {
+		var err error
+		for err == nil && ctx.Err() == nil {
+			time.Sleep(20 * time.Millisecond)
+			err = write()
+		}
+		written <- err
+	}()
+	image := s.file(bytes.Repeat([]byte{1}, 8<<20))
+	for i := range 3 {
+		message := s.result(i, 2, "import", "--overwrite", image).Message
+		require.Contains(t, message, "nothing was written")
+		require.NotContains(t, message, "part of the image")
+	}
+	stop()
+	require.NoError(t, <-written)
+	s.awaitImage(1, slices.Concat([]byte("held"), make([]byte, 8<<20-4)))
+
+	// Beside an idle holder it waits, and cannot know what becomes of the writes that it abandons.
+	require.Contains(t, s.result(1, 3, "import", "--overwrite", "--timeout", "2s", image).Message, "part of the image")
+}
+
+func TestCommandsExpandTheHomeDirectory(t *testing.T) {
+	s := newSite(t)
+	s.start(0, node.Config{Size: 1 << 20, New: true})
+	t.Setenv("HOME", s.dir)
+	root := rootCommand()
+	root.SetArgs([]string{"status", "--data=~/0"})
+	var out bytes.Buffer
+	root.SetOut(&out)
+	require.NoError(t, root.ExecuteContext(t.Context()))
+	require.Contains(t, out.String(), s.names[0])
 }
 
 func TestRestoreFromBackup(t *testing.T) {

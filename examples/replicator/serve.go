@@ -37,7 +37,7 @@ func serveCommand() *cobra.Command {
 	f.Var(&cfg.Size, "size", "size of the volume, such as 100G (units are powers of 1024)")
 	f.StringArrayVar(&cfg.Rails, "rail", nil, "HOST:PORT on a local NIC, or LISTEN=DIALED behind a proxy; the first one names the node;"+
 		" settings follow commas, as in ,role=standby,connections=4")
-	f.StringArrayVar(&cfg.Peers, "peer", nil, "HOST:PORT of another member's first rail")
+	f.StringArrayVar(&cfg.Peers, "peer", nil, "HOST:PORT of another member's first rail; repeat the flag for each member")
 	f.StringArrayVar(&cfg.NBD, "nbd", nil, "address for NBD clients: HOST:PORT or unix:PATH")
 	f.StringVar(&cfg.SecretFile, "secret-file", "", "file with the pre-shared key that authenticates nodes")
 	f.StringVar(&cfg.AcceptSecretFile, "accept-secret-file", "", "file with a second key to accept while the secret is rotated")

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"railyard/examples/replicator/internal/clients"
+	"railyard/examples/replicator/internal/home"
 	"railyard/examples/replicator/node"
 	"railyard/examples/replicator/replica"
 )
@@ -59,6 +60,10 @@ func statusCommand() *cobra.Command {
 func dataFlag(c *cobra.Command, data *string) {
 	c.Flags().StringVar(data, "data", "", "data directory of a running node")
 	_ = c.MarkFlagRequired("data")
+	c.PreRunE = func(*cobra.Command, []string) (err error) {
+		*data, err = home.Data(*data)
+		return err
+	}
 }
 
 func ask(ctx context.Context, data string) (node.Status, error) {

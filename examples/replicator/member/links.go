@@ -63,6 +63,9 @@ const retryConnect = 100 * time.Millisecond
 
 // keepUp holds an endpoint to a member, for as long as this one lives.
 func (m *Member) keepUp(l *link) {
+	if !m.cfg.PeerCheck.Admits(l.ctx, l.name) {
+		return
+	}
 	for {
 		e, err := m.cfg.Node.Connect(l.ctx, string(l.name))
 		if err == nil {

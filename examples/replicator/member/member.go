@@ -19,6 +19,7 @@ import (
 	"railyard/examples/replicator/council"
 	"railyard/examples/replicator/internal/clients"
 	"railyard/examples/replicator/internal/diskwatch"
+	"railyard/examples/replicator/internal/peercheck"
 	"railyard/examples/replicator/replica"
 	"railyard/examples/replicator/store"
 	"railyard/rma"
@@ -49,6 +50,8 @@ type Config struct {
 	Watch *diskwatch.Watch
 	// Clients, if set, is kept in step with those of the other members. Without it no write is exclusive.
 	Clients *clients.Table
+	// PeerCheck, if set, delays the contact with each peer until that has passed it.
+	PeerCheck *peercheck.Check
 }
 
 // ErrState is wrapped by Start where the store's state cannot be read.

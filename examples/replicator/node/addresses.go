@@ -29,18 +29,32 @@ type addressCache struct {
 	Peers   map[replica.Name][]string
 }
 
-// loadAddresses declares the configured and the cached addresses of each peer. A damaged cache is only logged: it is learned again.
-func (n *Node) loadAddresses(configured map[replica.Name][]string) (cache addressCache, err error) {
+// readAddresses returns the cache, and whether it may be replaced. A garbled one may, because it is learned again. One that cannot be read
+// may be sound, so the node runs without it.
+func (n *Node) readAddresses() (cache addressCache, replace bool, err error) {
 	b, err := os.ReadFile(filepath.Join(n.cfg.Data, addressFile))
-	if err == nil {
-		err = json.Unmarshal(b, &cache)
+	switch {
+	case errors.Is(err, os.ErrNotExist):
+		return cache, true, nil
+	case err != nil:
+		n.log.Warn("the peers' other addresses are neither loaded nor saved until the next start", zap.Error(err))
+		return cache, false, nil
 	}
+	err = json.Unmarshal(b, &cache)
 	if cache.Version > addressVersion {
-		return cache, fmt.Errorf("%w: %s has version %d; upgrade this node", store.ErrVersion, addressFile, cache.Version)
+		return cache, false, fmt.Errorf("%w: %s has version %d; upgrade this node", store.ErrVersion, addressFile, cache.Version)
 	}
+	if err != nil {
+		n.log.Warn("ignoring damage in "+addressFile, zap.Error(err))
+	}
+	return cache, true, nil
+}
+
+// declarePeers passes the configured and the cached addresses of each peer to the node.
+func (n *Node) declarePeers(configured map[replica.Name][]string, cache addressCache) error {
 	for _, list := range configured {
 		if err := n.node.AddPeer(list...); err != nil {
-			return cache, fmt.Errorf("%w: %w", ErrConfig, err)
+			return fmt.Errorf("%w: %w", ErrConfig, err)
 		}
 	}
 	for name, cached := range cache.Peers {
@@ -50,12 +64,11 @@ func (n *Node) loadAddresses(configured map[replica.Name][]string) (cache addres
 				list = append(list, address)
 			}
 		}
-		err = errors.Join(err, n.node.AddPeer(list...))
+		if err := n.node.AddPeer(list...); err != nil {
+			n.log.Warn("ignoring damage in "+addressFile, zap.Error(err))
+		}
 	}
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		n.log.Warn("ignoring damage in "+addressFile, zap.Error(err))
-	}
-	return cache, nil
+	return nil
 }
 
 // saveAddresses keeps the cache current until the node ends.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -15,6 +16,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"railyard/examples/replicator/internal/home"
 	"railyard/examples/replicator/replica"
 	"railyard/rail"
 )
@@ -119,6 +121,32 @@ func (p *parsed) addPeer(text string) error {
 	}
 	p.members = append(p.members, name)
 	p.addresses[name] = list
+	return nil
+}
+
+// expandPaths resolves the home directory in all paths.
+func (cfg *Config) expandPaths() (err error) {
+	cfg.Data, err = home.Data(cfg.Data)
+	if err != nil {
+		return fmt.Errorf("%w: data: %w", ErrConfig, err)
+	}
+	file := func(path string) string {
+		expanded, failure := home.File(path)
+		err = cmp.Or(err, failure)
+		return expanded
+	}
+	for _, path := range []*string{&cfg.SecretFile, &cfg.AcceptSecretFile, &cfg.TLSCert, &cfg.TLSKey, &cfg.TLSClients} {
+		*path = file(*path)
+	}
+	cfg.NBD = slices.Clone(cfg.NBD)
+	for i, address := range cfg.NBD {
+		if path, ok := strings.CutPrefix(address, "unix:"); ok {
+			cfg.NBD[i] = "unix:" + file(path)
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrConfig, err)
+	}
 	return nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -52,7 +53,8 @@ type Node struct {
 	member  *member.Member
 	front   *front
 	page    *admin.Server // nil: none
-	failed  chan error
+	failed  chan error    // holds the first failure
+	created atomic.Bool   // the members have agreed on the volume's ID
 	verify  chan struct{} // holds one request for a verification in the background
 	ctx     context.Context
 	end     context.CancelFunc
@@ -61,6 +63,9 @@ type Node struct {
 
 // Start runs a node. Nothing is left open where it fails; the error wraps ErrConfig, or is of the part that did not start.
 func Start(cfg Config) (n *Node, err error) {
+	if err := cfg.expandPaths(); err != nil {
+		return nil, err
+	}
 	p, err := cfg.parse()
 	if err != nil {
 		return nil, err
@@ -95,13 +100,18 @@ func (n *Node) start(p parsed) (err error) {
 	if got := replica.Name(n.node.Address()); got != p.members[0] {
 		return fmt.Errorf("%w: the node's address is %s, not %s: give the port that peers dial", ErrConfig, got, p.members[0])
 	}
-	addresses, err := n.loadAddresses(p.addresses)
+	addresses, replace, err := n.readAddresses()
+	if err != nil {
+		return err
+	}
+	check, err := n.meetPeers(p.addresses, addresses)
 	if err != nil {
 		return err
 	}
 	news := make(chan struct{}, 1)
 	n.council, err = council.Start(council.Config{Node: n.node, Members: p.members, Dir: filepath.Join(n.cfg.Data, "council"),
-		Managed: true, Watch: n.watch, Changed: func(replica.Roster) {
+		Managed: true, Watch: n.watch, Changed: func(r replica.Roster) {
+			n.created.Store(r.Identity.ID != 0)
 			select {
 			case news <- struct{}{}:
 			default:
@@ -112,14 +122,16 @@ func (n *Node) start(p parsed) (err error) {
 	}
 	n.member, err = member.Start(member.Config{System: system, Node: n.node, Store: n.store, Council: n.council, News: news,
 		Fresh: n.cfg.New, Restored: n.cfg.Restored, ForceSurvivor: n.cfg.ForceSurvivor,
-		Failed: func(err error) { n.failed <- err }, Log: n.log, Watch: n.watch, Clients: n.clients,
+		Failed: n.fail, Log: n.log, Watch: n.watch, Clients: n.clients, PeerCheck: check,
 		Settings: replica.Settings{Volume: number(n.cfg.Volume), Size: uint64(n.store.Size()), Level: p.level, Staging: staging,
 			Window: window, Pending: pending, Lease: lease, Beat: beat, Retry: retry, Stall: stall, FillRate: uint64(n.cfg.FillRate),
 			DiskTimeout: n.cfg.DiskTimeout}})
 	if err != nil {
 		return err
 	}
-	n.work.Go(func() { n.saveAddresses(addresses) })
+	if replace {
+		n.work.Go(func() { n.saveAddresses(addresses) })
+	}
 	n.work.Go(n.probeDisk)
 	for _, e := range n.store.Unreadable() {
 		n.member.Damaged(store.CorruptError{Offset: e * store.Extent})
@@ -143,7 +155,15 @@ func number(name string) uint64 {
 // quiet is protoactor's own log: what matters of it is in the node's.
 func quiet(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-// Failed delivers the internal error that has stopped the member. Close the node then. A failed disk shows in Status instead.
+func (n *Node) fail(err error) {
+	select {
+	case n.failed <- err:
+	default:
+	}
+}
+
+// Failed delivers the internal error that has stopped the member, or an ErrConfig that shows only when a peer is first met. Close the node
+// then. A failed disk shows in Status instead.
 func (n *Node) Failed() <-chan error { return n.failed }
 
 // Close ends the node: its clients, its member, and all the rest.
