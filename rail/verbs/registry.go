@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"sync"
 	"time"
 
+	"railyard/internal/mem"
 	"railyard/rma"
 )
 
@@ -132,7 +134,8 @@ func (d *domain) pin(key registryKey, forPeer bool) (m *Memory, err error) {
 	if limit := d.kind.cfg.MaxPinnedTotal; limit != 0 && total > limit {
 		return nil, fmt.Errorf("%s: %d bytes would be registered, the limit is %d: %w", d.name.port, total, limit, ErrPinned)
 	}
-	if !forPeer && counters.pinned.Load()+size > memlockLimit()/2 { // saving a copy must not starve new connections
+	padding := pagePadding(key.region.Bytes(), os.Getpagesize())
+	if !forPeer && counters.pinned.Load()+size+padding > memlockLimit()/2 { // saving a copy must not starve new connections
 		return nil, ErrMemlock
 	}
 	var access Access
@@ -149,14 +152,24 @@ func (d *domain) pin(key registryKey, forPeer bool) (m *Memory, err error) {
 	m, err = d.card.registerFresh(key.region.Bytes(), access, remoteAccess(key.region)&RemoteWrite != 0)
 	if err == nil {
 		counters.registrations.Add(1)
+		counters.pinned.Add(padding) // the card has added the size
 	}
 	return m, err
+}
+
+// pagePadding returns by how many bytes the pages that b touches exceed it. Linux counts all those pages against RLIMIT_MEMLOCK, once
+// for each registration (ib_umem_get).
+func pagePadding(b []byte, pageSize int) uint64 {
+	start, mask := uint64(mem.Of(b).Start), uint64(pageSize-1)
+	end := start + uint64(len(b))
+	return (end+mask)&^mask - start&^mask - uint64(len(b))
 }
 
 // unpin deregisters a region. If the device refuses, stopping the domain's queue pairs is the only barrier left.
 func (d *domain) unpin(region *rma.Region, m *Memory) {
 	d.kind.counters.application.Add(-region.Len())
 	d.kind.counters.registrations.Add(-1)
+	d.kind.counters.pinned.Add(-pagePadding(m.buf, os.Getpagesize()))
 	if err := m.Release(); err != nil && !d.stopAll(err) {
 		region.ReleaseFailed(err)
 		return
