@@ -55,6 +55,14 @@ func TestReplicatorOpensDataOfV040(t *testing.T) {
 		rights: map[string][]string{"clean": {"1.6", "1.3", "1.4"}, "killed": {"5.2", "1.3", "1.4", "5.1"}}}.check(t)
 }
 
+// This is the first data whose council.db has checksums.
+func TestReplicatorOpensDataOfV050(t *testing.T) {
+	t.Parallel()
+	releasedData{release: "v0.5.0", net: "127.77.34.", volumeID: "3a0b23b24928d3e9", size: 24 * mib,
+		more:   []fill{{0x5b, 2 * mib, 8 * kib}, {0x6c, 3 * mib, 4 * kib}, {0x7d, 4 * mib, 4 * kib}},
+		rights: map[string][]string{"clean": {"1.6", "1.3", "1.4"}, "killed": {"3.2", "1.3", "1.4", "3.1"}}}.check(t)
+}
+
 func (d releasedData) check(t *testing.T) {
 	want := make([]byte, d.size)
 	for _, set := range []struct {

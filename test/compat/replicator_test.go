@@ -53,7 +53,7 @@ func TestReplicatorRollingUpgrade(t *testing.T) {
 	const pkg = "./examples/replicator"
 	forEachRelease(t, func(t *testing.T, release *tree) {
 		trial := "upgrade"
-		if release == releases[len(releases)-1] {
+		if slices.Contains(releasesFrom("v0.4.0"), release) {
 			trial = "rollback" // which upgrades first
 		}
 		t.Log(run(t, ".", current.build(t, pkg), "trial", trial, "--size", "16M", "--old", release.build(t, pkg)))

@@ -3,6 +3,7 @@ package compat
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -20,10 +21,13 @@ func TestRollingRestartLeavesNoOutcomeUnknown(t *testing.T) {
 	require.Zero(t, got.failed)
 }
 
-// An older node loses calls in its own restart, so this only shows that the cluster goes on, and logs the figures.
+// A node before v0.5.0 loses calls in its own restart, so beside one this only shows that the cluster goes on, and logs the figures.
 func TestRollingRestartBesideAnOldNode(t *testing.T) {
 	forEachReleaseFrom(t, "v0.3.0", func(t *testing.T, release *tree) { // earlier ones have no calls
-		rollingRestart(t, release)
+		got := rollingRestart(t, release)
+		if slices.Contains(releasesFrom("v0.5.0"), release) {
+			require.Zero(t, got.unknown)
+		}
 	})
 }
 

@@ -94,12 +94,17 @@ func forEachRelease(t *testing.T, test func(t *testing.T, release *tree)) {
 // forEachReleaseFrom is forEachRelease for a release and the later ones.
 func forEachReleaseFrom(t *testing.T, first string, test func(t *testing.T, release *tree)) {
 	t.Parallel()
-	for _, release := range releases[slices.IndexFunc(releases, func(r *tree) bool { return r.name == first }):] {
+	for _, release := range releasesFrom(first) {
 		t.Run(release.name, func(t *testing.T) {
 			t.Parallel()
 			test(t, release)
 		})
 	}
+}
+
+// releasesFrom returns a release and the later ones.
+func releasesFrom(first string) []*tree {
+	return releases[slices.IndexFunc(releases, func(r *tree) bool { return r.name == first }):]
 }
 
 // build returns the binary of a package of the tree. For "peer" it builds testdata/peer against the tree.
