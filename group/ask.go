@@ -26,16 +26,23 @@ type Result[R any] struct {
 // AskAll calls every live member, and waits until each has answered or failed, or ctx ends. It returns the results by rank, also with
 // an error, which is the [Errors] of those that have failed. A vacant rank has [ErrNotLive] in its result, but is no failure.
 func AskAll[R any](ctx context.Context, g *Group, request any) ([]Result[R], error) {
-	return askMany[R](ctx, g, 0, func(int, int) any { return request })
+	return askMany[R](ctx, g, tally{}, func(int, int) any { return request })
 }
 
-// AskEach is like [AskAll], with a request for each live rank. size is the number of ranks, and so of results. The function is called in
-// the caller's goroutine.
+// AskEach is like [AskAll], with a request for each rank, such as its share of a job. size is the number of ranks, and so of results. It is
+// the same throughout one call, and may grow between two. The function is called in the caller's goroutine, for the live ranks.
+//
+// The error is nil only if every rank has answered. Unlike in AskAll, a vacant one is among the [Errors], with [ErrNotLive]: give its share
+// to another member with [AskOne]. A group without ranks fails with [ErrTooFew].
 func AskEach[R any](ctx context.Context, g *Group, request func(rank, size int) any) ([]Result[R], error) {
 	if request == nil {
 		return nil, fmt.Errorf("%w: the function is nil", ErrInvalid)
 	}
-	return askMany[R](ctx, g, 0, request)
+	results, err := askMany[R](ctx, g, tally{vacancyFails: true}, request)
+	if err == nil && len(results) == 0 {
+		err = fmt.Errorf("%w: the group has no ranks", ErrTooFew)
+	}
+	return results, err
 }
 
 // AskQuorum is like [AskAll], but returns as soon as quorum members have answered without an error, or no longer can. In that case the
@@ -44,21 +51,25 @@ func AskQuorum[R any](ctx context.Context, g *Group, quorum int, request any) ([
 	if quorum < 1 {
 		return nil, errQuorum
 	}
-	return askMany[R](ctx, g, quorum, func(int, int) any { return request })
+	return askMany[R](ctx, g, tally{quorum: quorum}, func(int, int) any { return request })
 }
 
-func askMany[R any](ctx context.Context, g *Group, quorum int, requestOf func(rank, size int) any) ([]Result[R], error) {
+func askMany[R any](ctx context.Context, g *Group, t tally, requestOf func(rank, size int) any) ([]Result[R], error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	t.failed = Errors{}
 	g.mu.Lock()
 	results, finished := make([]Result[R], len(g.ranks)), make(chan int, len(g.ranks))
-	t, ended := tally{quorum: quorum, failed: Errors{}}, g.Err()
+	ended := g.Err()
 	var called []*incarnation
 	for i, r := range g.ranks {
 		if in := r.callable(); in != nil {
 			in.calls++
 			called = append(called, in)
-		} else if results[i].Err = r.notLive(); r.State != Removed {
+			continue
+		}
+		results[i].Err = r.notLive()
+		if r.State != Removed || t.vacancyFails {
 			t.add(i, results[i].Err)
 		}
 	}
@@ -79,7 +90,8 @@ func askMany[R any](ctx context.Context, g *Group, quorum int, requestOf func(ra
 	}
 	for pending := len(called) - 1; pending >= 0; pending-- {
 		i := <-finished
-		if t.add(i, results[i].Err); t.decided(pending) {
+		t.add(i, results[i].Err)
+		if t.decided(pending) {
 			cancel()
 		}
 	}
@@ -91,7 +103,8 @@ func ask[R any](ctx context.Context, g *Group, in *incarnation, request any) (R,
 	reply, err := actors.Ask[R](actors.FailFast(ctx), g.node, in.pid, request)
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if in.calls--; err == nil {
+	in.calls--
+	if err == nil {
 		in.overdue = time.Time{}
 	} else if ctx.Err() != nil && errors.Is(err, rma.ErrOutcomeUnknown) {
 		in.overdue = time.Now().Add(overdueFor)
@@ -134,7 +147,8 @@ func (g *Group) choose(tried map[*incarnation]bool) (best *incarnation, changed 
 	least, now, hope := math.MaxInt, time.Now(), g.cfg.Finder != nil
 	for i := range g.ranks {
 		r := g.ranks[(g.turn+i)%len(g.ranks)]
-		if hope = hope || r.State != Failed && r.State != Removed; hope {
+		hope = hope || r.State != Failed && r.State != Removed
+		if hope {
 			hopeless = nil
 		} else if r.State == Failed {
 			hopeless = r.notLive()

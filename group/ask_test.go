@@ -115,12 +115,49 @@ func TestAskEachSendsEveryRankItsOwnRequest(t *testing.T) {
 			require.Equal(t, 3, size)
 			return map[int]any{0: howMany, 2: which}[rank]
 		})
-		require.NoError(t, err)
+		var failed group.Errors
+		require.ErrorAs(t, err, &failed)
+		require.Len(t, failed, 1)
+		require.ErrorIs(t, failed[1], group.ErrNotLive, "the share of the vacant rank was not done")
 		require.Equal(t, []byte{3}, results[0].Reply)
 		require.ErrorIs(t, results[1].Err, group.ErrNotLive)
 		require.Equal(t, []byte{2, 0}, results[2].Reply)
 		_, err = group.AskEach[[]byte](t.Context(), g, nil)
 		require.ErrorIs(t, err, group.ErrInvalid)
+		ask := func(int, int) any { return which }
+		_, err = group.AskEach[[]byte](t.Context(), w.live(), ask)
+		require.ErrorIs(t, err, group.ErrTooFew)
+		require.Len(t, must(group.AskEach[[]byte](t.Context(), w.live(1, 2), ask)), 2)
+	})
+}
+
+func TestARemovedMemberAnswersItsCallsWithinALimit(t *testing.T) {
+	inWorld(t, 3, func(t *testing.T, w *world) {
+		g := w.live(1, 2)
+		go group.AskOne[[]byte](t.Context(), g, doHang) //nolint:errcheck // it is never answered
+		time.Sleep(time.Millisecond)
+		time.AfterFunc(time.Second, func() {
+			g.Remove(w.Address(1, 0))
+			g.Remove(w.Address(2, 0))
+		})
+		require.Equal(t, []byte{1}, must(group.AskOne[[]byte](t.Context(), g, doAwait)))
+		time.Sleep(time.Second)
+		require.EqualValues(t, 1, w.running.Load())
+		time.Sleep(2 * time.Minute)
+		require.Zero(t, w.running.Load())
+	})
+}
+
+// Its host passes the PoisonPill on, behind the member's backlog.
+func TestAMemberFinishesItsAwaitsWhenItsNodeShutsDown(t *testing.T) {
+	inWorld(t, 2, func(t *testing.T, w *world) {
+		g := w.live(1)
+		for range 5 {
+			w.tell(g, 0, doWrite)
+		}
+		time.Sleep(10 * time.Millisecond)
+		require.NoError(t, w.Node(1).Shutdown(t.Context()))
+		require.EqualValues(t, 5, w.written.Load())
 	})
 }
 

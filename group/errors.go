@@ -51,6 +51,7 @@ func (e Errors) Unwrap() (list []error) {
 type tally struct {
 	quorum, succeeded int
 	failed            Errors
+	vacancyFails      bool
 }
 
 var errQuorum = fmt.Errorf("%w: the quorum must be at least 1", ErrInvalid)

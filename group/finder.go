@@ -26,12 +26,14 @@ func (g *Group) followFinder() {
 		if err != nil && !failing && g.ctx.Err() == nil {
 			g.node.ActorSystem().Logger().Warn("group discovery failed", "kind", g.cfg.Kind, "error", err)
 		}
-		if failing = err != nil; failing {
+		failing = err != nil
+		if failing {
 			continue
 		}
 		unlisted := maps.Clone(listed)
 		for _, address := range addresses {
-			if delete(unlisted, address); listed[address] == nil {
+			delete(unlisted, address)
+			if listed[address] == nil {
 				ctx, cancel := context.WithCancel(g.ctx)
 				listed[address] = cancel
 				g.work.Go(func() { g.followAddress(ctx, address) })
@@ -64,9 +66,10 @@ func (g *Group) relist(old *rank, node string) (r *rank) {
 	defer g.mu.Unlock()
 	if old != nil && old.Address == node {
 		return old
-	} else if old != nil {
-		if old.listings--; old.listings == 0 && old.State != Removed {
-			old.unlisted = true
+	}
+	if old != nil {
+		old.listings--
+		if old.listings == 0 {
 			g.setState(old, Removed, nil)
 		}
 	}
@@ -75,8 +78,11 @@ func (g *Group) relist(old *rank, node string) (r *rank) {
 	}
 	if i := slices.IndexFunc(g.ranks, func(r *rank) bool { return r.State != Removed && r.Address == node }); i < 0 {
 		r = g.add(node, old)
-	} else if r = g.ranks[i]; r.listings == 0 {
-		r.listings++ // the application has added it, and it stays
+	} else {
+		r = g.ranks[i]
+		if r.listings == 0 {
+			r.listings++ // the application has added it, and it stays
+		}
 	}
 	r.listings++
 	return r

@@ -24,8 +24,8 @@ type Config struct {
 	// Addresses has the node of each member, by rank. An address may repeat, and may be this node's own.
 	Addresses []string
 	// Finder, if set, adds one member for each other reachable node that it lists. A rank follows its entry to another node. An unlisted
-	// member gets no new calls. It stops when the open ones have ended, after two minutes, or to make room for a newer version if its
-	// node is listed again. The finder is asked every 5 s, and whenever a discovery.Changing signals. A failed lookup changes nothing.
+	// member leaves as after [Group.Remove]. The finder is asked every 5 s, and whenever a discovery.Changing signals. A failed lookup
+	// changes nothing.
 	Finder discovery.Finder
 	// Owner, if set, is the actor in whose Receive Start is called. It gets each [Event] as a message, and the group ends when it stops or
 	// restarts. The group is one of its children, so it gets an actor.Terminated when the group has ended.
@@ -178,7 +178,8 @@ func (g *Group) reportEvents(anchor *actor.PID) {
 		}
 		await(g.ctx, changed, nil)
 	}
-	if <-g.done; anchor != nil {
+	<-g.done
+	if anchor != nil {
 		root.Stop(anchor)
 	}
 }
@@ -189,7 +190,8 @@ func (g *Group) setState(r *rank, state State, cause error) {
 		return
 	}
 	r.hasFailed = state == Failed || r.hasFailed && state != Live
-	if r.State, r.Err = state, cause; state == Removed {
+	r.State, r.Err = state, cause
+	if state == Removed {
 		r.cancel()
 	}
 	g.events = append(g.events, Event{g, r.status()})
@@ -229,7 +231,10 @@ func (g *Group) add(address string, predecessor *rank) *rank {
 	return r
 }
 
-// Remove stops the members at an address, as [Member] shows it, and returns how many there were. The others keep their ranks.
+// Remove vacates the ranks of the members at an address, as [Member] shows it, and returns how many there were. The others keep their ranks.
+//
+// A removed member gets no new calls. It stops when the group's open calls to it have ended, after two minutes, or to make room for a
+// newer version if its node has a member again.
 func (g *Group) Remove(address string) (removed int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -252,8 +257,10 @@ func (g *Group) Members() (members []Member) {
 	return members
 }
 
-// Wait waits until at least n members are live. If ctx ends first, or so many have failed that the others are too few, the error wraps
-// [ErrTooFew] and the [Errors] of those that are not live.
+// Wait waits until at least n members are live. If ctx ends first, the error wraps [ErrTooFew] and the [Errors] of those that are not live.
+//
+// It returns that error at once if the group has no Finder, and too many of its members have failed for good: their nodes refuse the kind,
+// or an explicit Policy does not try them again while their nodes stay connected.
 func (g *Group) Wait(ctx context.Context, n int) error {
 	for {
 		g.mu.Lock()
@@ -264,7 +271,7 @@ func (g *Group) Wait(ctx context.Context, n int) error {
 			} else if r.State != Removed {
 				t.failed[r.Rank] = cmp.Or(r.Err, r.notLive())
 			}
-			if r.State == Failed {
+			if r.failedForGood() {
 				failed++
 			}
 		}
@@ -283,7 +290,8 @@ func (g *Group) Wait(ctx context.Context, n int) error {
 
 // Stop ends the group, and waits for [Group.Done] until ctx ends. The members stop in either case.
 func (g *Group) Stop(ctx context.Context) error {
-	if g.end(ErrStopped); !await(ctx, g.done, nil) {
+	g.end(ErrStopped)
+	if !await(ctx, g.done, nil) {
 		return fmt.Errorf("group: members are still stopping: %w", ctx.Err())
 	}
 	return nil

@@ -87,7 +87,7 @@ func TestAMemberThatKeepsFailingIsFailedUntilItsNodesRestart(t *testing.T) {
 			require.ErrorIs(t, err, rma.ErrOutcomeUnknown)
 		}
 		require.ErrorContains(t, w.next(group.Failed).Err, "as asked")
-		require.ErrorIs(t, g.Wait(t.Context(), 1), group.ErrTooFew)
+		require.ErrorIs(t, g.Wait(w.within(time.Second), 1), group.ErrTooFew)
 		_, err := group.AskOne[[]byte](t.Context(), g, which)
 		require.ErrorIs(t, err, group.ErrNotLive)
 		w.Restart(1)
@@ -100,7 +100,7 @@ func TestWaitSaysWhyAKindCannotStart(t *testing.T) {
 		require.ErrorIs(t, w.start(w.config("unknown", 1)).Wait(t.Context(), 1), actors.ErrUnknownKind)
 		typo := w.start(group.Config{Kind: "worker", Addresses: []string{"nowhere:7400"}})
 		require.ErrorContains(t, typo.Wait(w.within(time.Second), 1), "no response from nowhere:7400")
-		require.ErrorContains(t, w.start(w.config("broken", 1)).Wait(t.Context(), 1), "in the producer")
+		require.ErrorContains(t, w.start(w.config("broken", 1)).Wait(w.within(time.Minute), 1), "in the producer")
 	})
 }
 

@@ -16,7 +16,7 @@ func TestANewVersionRevivesFailedMembersAtOnce(t *testing.T) {
 		g := w.live(0, 1)
 		require.Error(t, w.broadcast(g, badFill, 100_000))
 		time.Sleep(10 * time.Second)
-		require.ErrorIs(t, g.Wait(t.Context(), 1), group.ErrTooFew)
+		require.ErrorIs(t, g.Wait(w.within(time.Second), 1), group.ErrTooFew)
 		require.ErrorIs(t, w.broadcast(g, 1, 100_000), group.ErrNotLive)
 		require.NoError(t, g.Wait(w.within(time.Second), 2))
 		require.Equal(t, []byte{1, 1}, w.fills(g))
@@ -36,6 +36,33 @@ func TestAFailedMemberIsTriedAgainEverMoreRarely(t *testing.T) {
 	})
 }
 
+func TestWaitOutlastsMembersThatAreTriedAgain(t *testing.T) {
+	t.Run("a dependency is late", func(t *testing.T) {
+		inWorld(t, 2, func(t *testing.T, w *world) {
+			w.broken.Store(true)
+			time.AfterFunc(time.Minute, func() { w.broken.Store(false) })
+			require.NoError(t, w.start(w.config("worker", 0, 1)).Wait(t.Context(), 2))
+			w.next(group.Failed)
+		})
+	})
+	t.Run("an explicit policy waits for the node", func(t *testing.T) {
+		inWorld(t, 2, func(t *testing.T, w *world) {
+			cfg := w.config("worker", 1)
+			cfg.Policy = supervision.PolicyFunc(func(supervision.History, supervision.Failure, time.Duration) supervision.Directive {
+				return supervision.Directive{Action: supervision.Reroute}
+			})
+			g := w.start(cfg)
+			w.next(group.Live)
+			w.tell(g, 0, doPanic)
+			w.next(group.Failed)
+			w.Partition(1)
+			time.Sleep(2 * outageLimit)
+			time.AfterFunc(time.Minute, w.Heal)
+			require.NoError(t, g.Wait(t.Context(), 1))
+		})
+	})
+}
+
 func TestAnExplicitPolicyLeavesAMemberFailed(t *testing.T) {
 	for _, action := range []supervision.Action{supervision.Reroute, supervision.Stop} {
 		inWorld(t, 1, func(t *testing.T, w *world) {
@@ -47,6 +74,7 @@ func TestAnExplicitPolicyLeavesAMemberFailed(t *testing.T) {
 			w.next(group.Live)
 			w.tell(g, 0, doPanic)
 			w.next(group.Failed)
+			require.ErrorIs(t, g.Wait(t.Context(), 1), group.ErrTooFew)
 			require.ErrorIs(t, w.broadcast(g, 1, 10), group.ErrNotLive)
 			time.Sleep(10 * time.Minute)
 			require.Equal(t, group.Failed, g.Members()[0].State)

@@ -14,8 +14,15 @@ import (
 	"railyard/actors"
 )
 
-// Joined is a member's first message after actor.Started. Size is the number of ranks at that moment, or 0 if the owner runs v0.4.0.
-type Joined struct{ Rank, Size int }
+// Joined is a member's first message after actor.Started.
+type Joined struct {
+	Rank int
+	// Size is the number of ranks at that moment, or 0 if the owner runs v0.4.0.
+	//
+	// Deprecated: Members that join at different times get different sizes, so their shares would overlap. Divide work by the size that
+	// [AskEach] passes.
+	Size int
+}
 
 // Version is the message in which a member gets a broadcast, complete and in order. The member has handled it when Receive returns.
 type Version struct {
@@ -118,7 +125,8 @@ type offered struct {
 // drop releases the copy, and answers the offer if there is an error. It does nothing on nil.
 func (o *offered) drop(c actor.Context, err error) {
 	if o != nil {
-		if o.replica.release(); err != nil {
+		o.replica.release()
+		if err != nil {
 			c.Send(o.caller, reply{}.encode(err))
 		}
 	}
@@ -151,7 +159,8 @@ func (h *host) Receive(c actor.Context) {
 		for _, o := range []*offered{h.held, h.handed, h.next} {
 			o.drop(c, nil)
 		}
-		if h.held, h.handed, h.next = nil, nil, nil; h.poisoned {
+		h.held, h.handed, h.next = nil, nil, nil
+		if h.poisoned {
 			c.Stop(c.Self())
 		}
 	default:
@@ -159,7 +168,8 @@ func (h *host) Receive(c actor.Context) {
 			h.serve(c)
 		}
 	}
-	if h.handOver(c); h.joining != nil && h.joined {
+	h.handOver(c)
+	if h.joining != nil && h.joined {
 		c.Send(h.joining, reply{}.encode(nil))
 		h.joining = nil
 	}
@@ -222,9 +232,11 @@ func (h *host) join(c actor.Context, r request) {
 // accept begins to receive a version, in place of any earlier one that the member has not been sent.
 func (h *host) accept(c actor.Context, key replicaKey, r request, tail []byte) (err error) {
 	h.next.drop(c, errors.New("a later version has replaced it"))
-	if h.next = nil; h.member == nil {
+	h.next = nil
+	if h.member == nil {
 		return nil // the owner's watch ends the offer
-	} else if r.MessageSize < 0 || r.MessageSize > len(tail) {
+	}
+	if r.MessageSize < 0 || r.MessageSize > len(tail) {
 		return actors.ErrBadPayload
 	}
 	o := &offered{&Version{Number: r.Version}, c.Sender()}
@@ -236,7 +248,8 @@ func (h *host) accept(c actor.Context, key replicaKey, r request, tail []byte) (
 	if o.replica, err = h.store.open(key, c.Self().Id, r, tail[r.MessageSize:]); err != nil {
 		return err
 	}
-	if h.next = o; r.Origin == nil {
+	h.next = o
+	if r.Origin == nil {
 		o.Data = o.replica.parts()
 		return nil
 	}

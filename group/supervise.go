@@ -21,17 +21,25 @@ import (
 const (
 	firstAttempt          = 500 * time.Millisecond            // after this, a starting member reports why it is not connected
 	firstRetry, lastRetry = 15 * time.Second, 2 * time.Minute // a Failed member's pause doubles between these
-	maxDrain              = 2 * time.Minute                   // for an unlisted member's open calls
+	maxDrain              = 2 * time.Minute                   // for a removed member's open calls
 )
 
 // rank is one member, across its restarts. Owner: Group.mu, except for Rank and Address, which never change.
 type rank struct {
 	Member
-	cancel              context.CancelFunc
-	running             *incarnation // nil while there is no actor
-	obstacle            string       // why it was last slow to connect
-	listings            int          // its addresses in the finder's list
-	unlisted, hasFailed bool         // the finder has removed it; it has been Failed since it was last live
+	cancel    context.CancelFunc
+	running   *incarnation // nil while there is no actor
+	obstacle  string       // why it was last slow to connect
+	listings  int          // its addresses in the finder's list
+	hasFailed bool         // it has been Failed since it was last live
+	// While it is Failed, final means that no attempt can succeed, or none is made, until the session finalIn ends, if that is not nil.
+	final   bool
+	finalIn *endpoint.Endpoint
+}
+
+// failedForGood reports whether waiting for the member is pointless.
+func (r *rank) failedForGood() bool {
+	return r.State == Failed && r.final && (r.finalIn == nil || r.finalIn.Err() == nil)
 }
 
 // callable returns the member's actor if it is live, and otherwise nil.
@@ -103,12 +111,15 @@ func (g *Group) supervise(ctx context.Context, r *rank) {
 		g.mu.Unlock()
 		in, stop, err := g.spawn(ctx, r)
 		if err == nil {
-			err = g.explain(in, g.feed(in, func() { record.Up(time.Since(g.began)); pause = firstRetry }))
+			err = g.explain(in, g.feed(in, func() {
+				record.Up(time.Since(g.began))
+				pause = firstRetry
+			}))
 		}
-		d := g.retire(ctx, r, &record, err, retry)
-		for began := time.Now(); g.owesAnswers(in) && time.Since(began) < maxDrain && sleep(g.ctx, pollEvery); {
-		}
-		switch stop(); d.Action {
+		d := g.retire(ctx, in, &record, err, retry)
+		g.drain(in)
+		stop()
+		switch d.Action {
 		case supervision.Restart:
 			sleep(ctx, d.Delay)
 		case supervision.Reroute:
@@ -120,12 +131,24 @@ func (g *Group) supervise(ctx context.Context, r *rank) {
 	}
 }
 
-// owesAnswers reports whether an unlisted member must stay. Its old version must not take the room of a successor on its node.
+// drain waits until a removed member has answered its calls.
+func (g *Group) drain(in *incarnation) {
+	ctx, cancel := context.WithTimeout(g.ctx, maxDrain)
+	defer cancel()
+	for ctx.Err() == nil && g.owesAnswers(in) {
+		sleep(ctx, pollEvery)
+	}
+}
+
+// owesAnswers reports whether a removed member must stay. Its old version must not take the room of a successor on its node.
 func (g *Group) owesAnswers(in *incarnation) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	successor := func(r *rank) bool { return r.State != Removed && r.Address == in.rank.Address }
-	return in.rank.unlisted && in.calls > 0 && (in.version == g.current.offer.Version || !slices.ContainsFunc(g.ranks, successor))
+	if in.rank.State != Removed || in.calls == 0 {
+		return false
+	}
+	return in.version == g.current.offer.Version || !slices.ContainsFunc(g.ranks, successor)
 }
 
 // awaitRetry waits until a session begins that a member's failure was not part of. In a group that heals, it also returns after the pause,
@@ -162,7 +185,8 @@ func (g *Group) spawn(ctx context.Context, r *rank) (in *incarnation, stop func(
 	root, address, spawned, gone := g.node.ActorSystem().Root, r.Address, make(chan error, 1), make(chan struct{})
 	brief, cancelBrief := context.WithTimeout(ctx, firstAttempt)
 	defer cancelBrief()
-	if in.session, err = g.node.Connect(brief, address); errors.Is(err, context.DeadlineExceeded) {
+	in.session, err = g.node.Connect(brief, address)
+	if errors.Is(err, context.DeadlineExceeded) {
 		g.mu.Lock()
 		r.obstacle = err.Error()
 		g.mu.Unlock()
@@ -178,7 +202,10 @@ func (g *Group) spawn(ctx context.Context, r *rank) (in *incarnation, stop func(
 		switch m := c.Message().(type) {
 		case *actor.Started:
 			actors.Await(c, func(ctx context.Context) (*actor.PID, error) { return g.node.SpawnLinked(ctx, c, address, g.cfg.Kind) },
-				func(child *actor.PID, err error) { in.pid = child; spawned <- err })
+				func(child *actor.PID, err error) {
+					in.pid = child
+					spawned <- err
+				})
 		case *actor.PID:
 			c.Watch(m)
 		case *actor.Terminated:
@@ -187,7 +214,12 @@ func (g *Group) spawn(ctx context.Context, r *rank) (in *incarnation, stop func(
 			close(gone)
 		}
 	}), "group-link")
-	in.ctx, stop = ctx, func() { cancel(); root.Stop(link); await(context.Background(), gone, g.node.Done()) }
+	in.ctx = ctx
+	stop = func() {
+		cancel()
+		root.Stop(link)
+		await(context.Background(), gone, g.node.Done())
+	}
 	select {
 	case err = <-spawned:
 	case <-ctx.Done():
@@ -245,8 +277,8 @@ func classOf(err error) supervision.Class {
 }
 
 // retire applies the policy to a failure, unless ctx has ended, and fails the broadcast that waits for the member.
-func (g *Group) retire(ctx context.Context, r *rank, record *supervision.Record, err error, retry bool) supervision.Directive {
-	d, state := supervision.Directive{Action: supervision.Stop}, Failed
+func (g *Group) retire(ctx context.Context, in *incarnation, record *supervision.Record, err error, retry bool) supervision.Directive {
+	r, d, state := in.rank, supervision.Directive{Action: supervision.Stop}, Failed
 	f := supervision.Failure{Rail: fmt.Sprintf("%s[%d]", g.cfg.Kind, r.Rank), Local: g.node.Address(), Remote: r.Address,
 		Class: classOf(err), Err: err, At: time.Since(g.began)}
 	if retry && (f.Class == supervision.Bug || f.Class == supervision.Peer) { // a Failed member gets one attempt at a time
@@ -254,7 +286,8 @@ func (g *Group) retire(ctx context.Context, r *rank, record *supervision.Record,
 	} else if ctx.Err() == nil {
 		history := record.Failed(f, f.At)
 		history.Reachable = f.Class == supervision.Bug
-		if d = g.cfg.Policy.Decide(history, f, f.At); d.Action == supervision.Restart {
+		d = g.cfg.Policy.Decide(history, f, f.At)
+		if d.Action == supervision.Restart {
 			state = Restarting
 		}
 		if state == Failed || f.Class == supervision.Bug {
@@ -262,6 +295,10 @@ func (g *Group) retire(ctx context.Context, r *rank, record *supervision.Record,
 		}
 	}
 	g.mu.Lock()
+	r.final, r.finalIn = true, nil
+	if d.Action == supervision.Reroute { // it is tried again in the node's next session, and in a group that heals also before
+		r.final, r.finalIn = f.Class == supervision.Peer || !g.heals && f.Class != supervision.Path, in.session
+	}
 	g.setState(r, state, err)
 	g.current.settle(r.running, rma.Unknown(err))
 	r.running = nil

@@ -31,6 +31,7 @@ var (
 	doExit    = []byte("exit")
 	doSleep   = []byte("sleep")
 	doAwait   = []byte("await")
+	doWrite   = []byte("write")
 	doHang    = []byte("hang")
 	howMany   = []byte("how many")
 	failIfOdd = []byte("fail if odd")
@@ -43,6 +44,7 @@ type world struct {
 	store   *group.Store
 	running atomic.Int32
 	starts  atomic.Int32
+	written atomic.Int32
 	// Members sleep for startDelay when they start, and then panic if broken. They take versionDelay to handle a version.
 	startDelay, versionDelay atomic.Int64
 	broken                   atomic.Bool
@@ -86,7 +88,7 @@ func (m *member) Receive(c actor.Context) {
 	case *actor.Stopped:
 		m.running.Add(-1)
 	case group.Joined:
-		m.rank, m.size = message.Rank, message.Size
+		m.rank, m.size = message.Rank, message.Size //nolint:staticcheck // the deprecated field must go on working
 	case *group.Version:
 		if fill, ok := message.Message.([]byte); ok {
 			m.fill = fill[0]
@@ -109,6 +111,10 @@ func (m *member) Receive(c actor.Context) {
 		case bytes.Equal(message, doAwait):
 			actors.Await(c, func(context.Context) (byte, error) { time.Sleep(3 * time.Second); return byte(m.rank), nil },
 				func(rank byte, _ error) { c.Respond([]byte{rank}) })
+		case bytes.Equal(message, doWrite):
+			time.Sleep(100 * time.Millisecond)
+			actors.Await(c, func(context.Context) (any, error) { time.Sleep(150 * time.Millisecond); return nil, nil },
+				func(any, error) { m.written.Add(1) })
 		case bytes.Equal(message, doHang):
 		case bytes.Equal(message, howMany):
 			c.Respond([]byte{byte(m.size)})

@@ -166,7 +166,27 @@ func (w *world) startGroup() {
 		defer cancel()
 		err = w.g.Wait(ctx, w.nodes)
 		w.check(err == nil, "waiting for the members: %v", err)
+		if err == nil && w.finder == nil {
+			w.removeDuringCall()
+		}
 	}
+}
+
+// removeDuringCall checks, before any fault, that a member answers the call that it has when it is removed.
+func (w *world) removeDuringCall() {
+	address := w.listed(1 + w.rand.IntN(w.nodes-1))
+	removed := make(chan int, 1)
+	time.AfterFunc(time.Duration(1+w.rand.IntN(50))*time.Millisecond, func() { removed <- w.g.Remove(address) })
+	ctx, cancel := context.WithTimeout(context.Background(), soon)
+	defer cancel()
+	_, err := group.AskAll[any](ctx, w.g, []byte("later"))
+	w.check(err == nil, "a call during the removal of %s: %v", address, err)
+	for range <-removed {
+		_, err = w.g.Add(address)
+		w.check(err == nil, "adding a member: %v", err)
+	}
+	err = w.g.Wait(ctx, w.nodes)
+	w.check(err == nil, "waiting for the replacement: %v", err)
 }
 
 func (w *world) checkEvent(e group.Event, before group.State) {
@@ -201,7 +221,9 @@ func (w *world) call() {
 		switch kind {
 		case 0:
 			w.askOne(ctx, id)
-		case 1, 2:
+		case 1:
+			w.askEach(ctx, id)
+		case 2:
 			w.askMany(ctx, id, quorum) //nolint:errcheck // any member may fail
 		default:
 			w.broadcast(ctx, w.g, content{id, size, bad}, quorum) //nolint:errcheck // any member may fail
@@ -257,10 +279,14 @@ func (w *world) replace(node int) {
 	if w.finder != nil {
 		w.finder.set(slices.Delete(w.others(), node-1, node))
 		time.Sleep(100 * time.Millisecond)
+		w.call()
 		w.finder.set(w.others())
 		return
 	}
-	for range w.g.Remove(w.listed(node)) {
+	removed := w.g.Remove(w.listed(node))
+	w.call()
+	time.Sleep(time.Duration(w.rand.IntN(2)) * 100 * time.Millisecond)
+	for range removed {
 		_, err := w.g.Add(w.listed(node))
 		w.check(err == nil, "adding a member: %v", err)
 	}
@@ -288,6 +314,24 @@ func (w *world) askOne(ctx context.Context, id uint32) {
 	_, err := group.AskOne[[]byte](ctx, w.g, request(id))
 	w.members.limitToOne(id)
 	w.outcome("AskOne", id, anyRank, err)
+}
+
+// askEach checks that the shares add up: all requests have one size, and the error names each rank that has not answered.
+func (w *world) askEach(ctx context.Context, id uint32) {
+	var sizes []int
+	results, err := group.AskEach[[]byte](ctx, w.g, func(_, size int) any {
+		sizes = append(sizes, size)
+		return request(id)
+	})
+	w.check(!slices.ContainsFunc(sizes, func(size int) bool { return size != len(results) }),
+		"call %d has %d results for the sizes %v", id, len(results), sizes)
+	var failed group.Errors
+	named := errors.As(err, &failed)
+	for rank, result := range results {
+		w.outcome("AskEach", id, rank, result.Err)
+		w.check((result.Err == nil) == (failed[rank] == nil) || !named && errors.Is(err, group.ErrStopped),
+			"call %d has ended at rank %d with %v, and as a whole with %v", id, rank, result.Err, err)
+	}
 }
 
 func (w *world) askMany(ctx context.Context, id uint32, quorum int) (results []group.Result[[]byte], err error) {

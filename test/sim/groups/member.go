@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"fmt"
 	"sync"
@@ -107,6 +108,11 @@ func (m *member) serve(c actor.Context, request []byte) {
 		c.Stop(c.Self())
 	case "sleep":
 		time.Sleep(2 * time.Second)
+	case "later":
+		actors.Await(c, func(context.Context) (any, error) {
+			time.Sleep(100 * time.Millisecond)
+			return nil, nil
+		}, func(any, error) { c.Respond(nil) })
 	default:
 		id := binary.BigEndian.Uint32(request)
 		m.check(m.members.ran(id, m.rank) == 1, "call %d has run twice at rank %d", id, m.rank)
