@@ -27,5 +27,5 @@ func TestInstallAndRunTheSort(t *testing.T) {
 	u := &user{t: t, dir: t.TempDir()}
 	out := u.sh(fmt.Sprintf(`cp %[1]q/examples/sort/*.go .; rm *_test.go
 		go mod init shuffle; go mod edit -require railyard@v0.0.0 -replace railyard=%[1]q; go mod tidy; go run .`, current.dir))
-	require.Regexp(t, `(?s)killing rank 1.*an attempt has failed.*passed: `, out)
+	require.Regexp(t, `(?s)a late worker: 400000.*a killed worker: 400000.*a removed worker: 400000.*passed`, out)
 }
