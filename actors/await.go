@@ -2,9 +2,11 @@ package actors
 
 import (
 	"context"
+	"reflect"
 	"sync"
 
 	"github.com/asynkron/protoactor-go/actor"
+	"go.uber.org/zap"
 
 	"railyard/actors/internal/spawn"
 	"railyard/internal/local"
@@ -32,9 +34,14 @@ func NodeOf(c actor.Context) *Node {
 // if the supervisor resumes the actor. A call that the actor was serving then fails with rma.ErrOutcomeUnknown. ctx ends with the
 // incarnation, and at the [Deadline] of the current message, if it has one. Several Awaits run in no particular order.
 //
-// A remote message counts against [Config.MaxMemory] until then has returned. Large messages to the actor wait once its open Awaits hold
-// about half of that, and small ones at three quarters. Messages of up to 4 KiB, such as long polls, are not counted until they take an
-// eighth of MaxMemory, and at least 16 MiB.
+// That deadline also applies to an Await that then begins, and after the call has been answered. For work that outlasts a call, the actor
+// sends itself a message.
+//
+// [Node.Shutdown] waits for open Awaits as it does for calls, unless they began with a lifecycle message such as actor.Started. Otherwise
+// a PoisonPill does not wait for them.
+//
+// The message counts as processed when Receive returns, so open Awaits neither count against [Config.MaxMemory] nor slow a sender.
+// To bound them, wait for a semaphore before calling Await, and release it in work.
 func Await[T any](c actor.Context, work func(ctx context.Context) (T, error), then func(T, error)) {
 	var value T
 	var err error
@@ -57,19 +64,18 @@ func startTask(c actor.Context, work func(context.Context), then func()) {
 	t := &task{actor: c}
 	ctx, cancel := Context(c)
 	var panicked any
-	release := func() {}
+	var jobs *local.Jobs
 	if n := NodeOf(c); n != nil {
-		release = n.inlets.Hold(c.Self().Id, c.Message())
+		jobs = &n.ending.jobs
 	}
-	turn := local.NewTurn(c, func() {
-		defer release()
-		if t.adoptChildren(); panicked != nil {
+	turn := local.NewTurn(c, jobs, func() {
+		t.adoptChildren()
+		if panicked != nil {
 			panic(panicked)
 		}
 		then()
 	}, func() {
 		cancel()
-		release()
 		t.orphan()
 	})
 	go func() {
@@ -78,8 +84,38 @@ func startTask(c actor.Context, work func(context.Context), then func()) {
 			cancel()
 			turn.Request()
 		}()
-		work(context.WithValue(ctx, taskKey{}, t))
+		t.work(ctx, work)
 	}()
+}
+
+// work is a function of its own so that Shutdown can find it among its callers, by the name in taskWork.
+func (t *task) work(ctx context.Context, work func(context.Context)) {
+	work(context.WithValue(ctx, taskKey{}, t))
+}
+
+var taskWork = reflect.TypeFor[task]().PkgPath() + ".(*task).work"
+
+// withAwaits adds the open Awaits to what Shutdown waits for in its first step: those at its beginning, and those at the time when the
+// last request has been answered. Later ones, as of a timer's messages, do not prolong that step.
+func (e *ending) withAwaits(requests func() (work, actors int)) func() (work, actors int) {
+	e.jobs.Include()
+	answered := false
+	return func() (work, actors int) {
+		work, actors = requests()
+		if work == 0 && !answered {
+			answered = true
+			e.jobs.Include()
+		}
+		jobs, busy := e.jobs.Remaining()
+		return work + jobs, max(actors, busy) // they may be the same actors
+	}
+}
+
+// giveUpAwaits lets the poisoned actors stop. late is the number of Awaits that were open after the first step.
+func (n *Node) giveUpAwaits(late int) {
+	if open := late + n.ending.jobs.ReleasePills(); open > 0 {
+		n.log.Warn("shutdown no longer waits for open Awaits", zap.Int("count", open))
+	}
 }
 
 // taskOf returns the actor's task that ctx belongs to, or nil.

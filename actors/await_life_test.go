@@ -8,9 +8,7 @@ import (
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"github.com/asynkron/protoactor-go/router"
 	"github.com/stretchr/testify/require"
-	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
@@ -31,70 +29,11 @@ func hiddenMailbox() actor.Mailbox {
 	return closureMailbox{func() actor.Mailbox { return box }}
 }
 
-func TestOpenAwaitsKeepTheirMessagesInTheBudget(t *testing.T) {
-	const budget, large, small = 16 << 20, 128 << 10, 3 << 10
-	plain := func(mailbox actor.MailboxProducer) func(actor.ReceiveFunc) *actor.Props {
-		return func(f actor.ReceiveFunc) *actor.Props { return actor.PropsFromFunc(f, actor.WithMailbox(mailbox)) }
-	}
-	pool := func(f actor.ReceiveFunc) *actor.Props { return router.NewRoundRobinPool(3, actor.WithFunc(f)) }
-	limits := func(c *actors.Config) { c.Window, c.MaxMessage, c.MaxMemory = 2<<20, 2*large, budget }
-	for name, tc := range map[string]struct {
-		props              func(actor.ReceiveFunc) *actor.Props
-		actors, size, most int
-		stop               bool
-	}{
-		"default":        {plain(actor.Unbounded()), 1, large, budget, false},
-		"own mailbox":    {plain(actors.Mailbox()), 1, large, budget, false},
-		"bounded":        {plain(actor.Bounded(4)), 1, large, budget, false},
-		"pool":           {pool, 1, large, budget, false},
-		"actor stops":    {plain(actor.Unbounded()), 1, large, budget, true},
-		"many actors":    {plain(actor.Unbounded()), 400, large, budget + budget/2, false},
-		"small messages": {plain(actor.Unbounded()), 1, small, 2 * budget, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			onCluster(t, 2, limits, func(t *testing.T, c *actorstest.Cluster) {
-				gate, from, at := make(chan struct{}), c.Node(0), c.Node(1)
-				props := tc.props(func(c actor.Context) {
-					if _, ok := c.Message().(*wrapperspb.BytesValue); ok { // the memory passes from one Await to the next, and counts once
-						actors.Await(c, func(context.Context) (int, error) { return 0, nil }, func(int, error) {
-							actors.Await(c, until(gate), func(int, error) {})
-							actors.Await(c, until(gate), func(int, error) {})
-						})
-					}
-				})
-				var pids []*actor.PID
-				for range tc.actors {
-					pids = append(pids, at.System.Root.Spawn(props))
-				}
-				sent, block := 0, wrapperspb.Bytes(make([]byte, tc.size))
-				send := func() error { return from.Send(within(t, time.Second), at.PID(pids[sent/tc.size%len(pids)].Id), block) }
-				for sent <= 2*tc.most && send() == nil {
-					sent += tc.size
-				}
-				require.Less(t, sent, tc.most)
-				require.Greater(t, sent, tc.most/3)
-				require.Greater(t, at.Memory().Messages, uint64(budget/4))
-				if tc.actors == 1 {
-					require.NoError(t, errorOf(from.Ask(within(t, time.Second), serving(at, respond), make([]byte, large))), "another actor")
-				}
-				if tc.stop {
-					at.System.Root.Stop(pids[0])
-				} else {
-					close(gate)
-				}
-				time.Sleep(time.Second)
-				require.Zero(t, at.Memory().Messages)
-				require.NoError(t, send())
-			})
-		})
-	}
-}
-
-// Open Awaits take no credit, and a small message passes an actor that they have paused.
+// Open Awaits take neither credit nor any of the budget.
 func TestLargeLongPollsGetTheMessageThatEndsThem(t *testing.T) {
-	limits := func(c *actors.Config) { c.Window, c.MaxMessage, c.MaxMemory = 1<<20, 256<<10, 32<<20 }
+	limits := func(c *actors.Config) { c.Window, c.MaxMessage, c.MaxMemory = 1<<20, 256<<10, 8<<20 }
 	onCluster(t, 2, limits, func(t *testing.T, c *actorstest.Cluster) {
-		const polls = 80 // ten windows, and a third of the budget
+		const polls = 80 // ten windows, and more than the budget
 		var ended atomic.Int32
 		news := make(chan struct{})
 		to := serving(c.Node(1), func(c actor.Context, b []byte) {

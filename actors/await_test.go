@@ -236,3 +236,53 @@ func TestFirstCallToABusyActorLosesNoMessage(t *testing.T) {
 		}
 	})
 }
+
+// This is the guide's pattern for work that outlasts its call.
+func TestAMessageToItselfFreesAnAwaitFromTheDeadline(t *testing.T) {
+	onCluster(t, 2, nil, func(t *testing.T, c *actorstest.Cluster) {
+		chained, own := make(chan error, 1), make(chan error, 1)
+		work := func(c actor.Context, result chan<- error) {
+			actors.Await(c, workFor(time.Millisecond), func(any, error) {
+				actors.Await(c, workFor(time.Minute), func(_ any, err error) { result <- err })
+			})
+		}
+		queue := c.Node(1).System.Root.Spawn(actor.PropsFromFunc(func(c actor.Context) {
+			switch c.Message().(type) {
+			case []byte:
+				c.Send(c.Self(), "job")
+				c.Respond(nil)
+				work(c, chained)
+			case string:
+				work(c, own)
+			}
+		}))
+		require.NoError(t, errorOf(c.Node(0).Ask(within(t, time.Second), c.Node(1).PID(queue.Id), marked)))
+		require.ErrorIs(t, <-chained, context.DeadlineExceeded)
+		require.NoError(t, <-own)
+	})
+}
+
+// This is the guide's pattern for an actor that may be flooded.
+func TestWaitingForASlotSlowsTheSendersOfAnActorThatAwaits(t *testing.T) {
+	const budget, size = 16 << 20, 128 << 10
+	limits := func(c *actors.Config) { c.Window, c.MaxMessage, c.MaxMemory = 2<<20, 2*size, budget }
+	onCluster(t, 2, limits, func(t *testing.T, c *actorstest.Cluster) {
+		var written atomic.Int32
+		slots, disk := make(chan struct{}, 8), make(chan struct{})
+		store := serving(c.Node(1), func(c actor.Context, _ []byte) {
+			slots <- struct{}{}
+			actors.Await(c, func(ctx context.Context) (int, error) {
+				defer func() { <-slots }()
+				return until(disk)(ctx)
+			}, func(int, error) { written.Add(1) })
+		})
+		sent := 0
+		for sent*size < budget && c.Node(0).Send(within(t, time.Second), store, make([]byte, size)) == nil {
+			sent++
+		}
+		close(disk)
+		require.Less(t, sent*size, budget/2)
+		time.Sleep(time.Second)
+		require.EqualValues(t, sent, written.Load())
+	})
+}

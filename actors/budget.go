@@ -90,7 +90,7 @@ func (h host) ControlActors() []string {
 // Memory returns the use of [Config.MaxMemory], and its largest holders.
 func (n *Node) Memory() snapshot.Memory {
 	r := n.inlets.Report()
-	m := snapshot.Memory{Limit: n.cfg.MaxMemory, Messages: r.Awaited, Promised: r.Promised, WaitingPeers: r.Waiting}
+	m := snapshot.Memory{Limit: n.cfg.MaxMemory, Promised: r.Promised, WaitingPeers: r.Waiting}
 	for _, id := range r.Paused {
 		if n.names.local(id) == id { // the others are second names
 			m.PausedActors++

@@ -20,6 +20,7 @@ import (
 	"railyard/endpoint"
 	"railyard/internal/cleanup"
 	"railyard/internal/hostapi"
+	"railyard/internal/local"
 	"railyard/internal/protoactor"
 	"railyard/rail"
 	"railyard/rma"
@@ -31,6 +32,7 @@ type ending struct {
 	actors atomic.Int64 // that wait in Shutdown, and so cannot stop
 	// answered counts the requests of other nodes that have been answered or passed on since Shutdown began.
 	answered atomic.Int64
+	jobs     local.Jobs // the open Awaits
 	done     chan struct{}
 	err      error
 }
@@ -55,15 +57,15 @@ func (e *ending) wait(ctx context.Context) error {
 // Shutdown ends the node, in this order:
 //
 //  1. Peers learn that the node is leaving. Their new calls, futures and spawns wait for its next process. Those that were accepted are
-//     answered, and actors process the messages with a sender that have arrived.
-//  2. The actors that were spawned for peers process their mailboxes and stop.
+//     answered, actors process the messages with a sender that have arrived, and each open [Await] finishes.
+//  2. The actors that were spawned for peers process their mailboxes, finish the Awaits that this begins, and stop.
 //  3. Accepted messages and operations are sent. A peer that is not connected yet gets one more attempt. A message that does not
 //     arrive, as when its actor has no room and processes nothing for [Config.ShutdownWait], is a MessageUndelivered.
 //  4. Sessions, watches and futures end, regions are revoked, and sockets, goroutines and mappings are released.
 //
 // Steps 1 and 2 each take at most half of the time that ctx leaves, and at most [Config.OutageLimit]. They end sooner if nothing finishes
 // for [Config.ShutdownWait], or for a second if the only busy actors may be the callers of Shutdown. A request that is still open after
-// that has an unknown outcome, which is no error here.
+// that has an unknown outcome, and an open Await is logged. Neither is an error here.
 //
 // The actor system keeps running, without a network. After an error, memory from Alloc stays mapped. If an RDMA device hangs
 // beyond ctx, the error says what stays registered with it, and wraps rma.ErrStillMapped if that is application memory.
@@ -102,14 +104,14 @@ func (n *Node) Shutdown(ctx context.Context) error {
 
 var endpointPackage = reflect.TypeFor[endpoint.Manager]().PkgPath() + "."
 
-// caller reports whether this goroutine is running an actor, and whether it is in a callback from the network side.
+// caller reports whether this goroutine is running an actor or its Await, and whether it is in a callback from the network side.
 func caller() (inActor, inNode bool) {
 	stack := make([]uintptr, 1024)
 	frames := runtime.CallersFrames(stack[:runtime.Callers(1, stack)])
 	for more := true; more; {
 		var frame runtime.Frame
 		frame, more = frames.Next()
-		inActor = inActor || protoactor.RunsActor(frame.Function)
+		inActor = inActor || protoactor.RunsActor(frame.Function) || frame.Function == taskWork
 		inNode = inNode || strings.HasPrefix(frame.Function, endpointPackage)
 	}
 	return inActor, inNode
@@ -119,11 +121,14 @@ func (n *Node) shutdown(ctx context.Context, inNode bool) error {
 	spawned := &spawnedActors{node: n}
 	spawned.ids = n.activator.End(ctx, &spawned.stopped) // if ctx has ended, a later step reports that
 	n.finishRequests(ctx, inNode)
+	late, _ := n.ending.jobs.Remaining()
+	n.ending.jobs.DelayPills()
 	for _, id := range spawned.ids {
 		n.inlets.PostUser(id, &actor.PoisonPill{})
 	}
 	stopping := n.newWait(ctx, spawned.remaining)
 	stopping.run(ctx, part(ctx, 2, n.cfg.OutageLimit), n.cfg.ShutdownWait) // they may be waiting for a peer: the next step releases them
+	n.giveUpAwaits(late)
 	n.spawns.Close()
 	n.cancel()
 	n.streams.Shutdown()
@@ -191,7 +196,7 @@ func (n *Node) newWait(ctx context.Context, remaining func() (work, actors int))
 func (w *workWait) run(ctx context.Context, limit, stall time.Duration) {
 	for began := time.Now(); ctx.Err() == nil && time.Since(began) < limit; {
 		work, actors := w.remaining()
-		answered := w.ending.answered.Load()
+		answered := w.ending.answered.Load() + int64(w.ending.jobs.Ended())
 		if work < w.work || answered > w.answered {
 			w.moved = time.Now()
 		}
@@ -210,7 +215,7 @@ func (n *Node) finishRequests(ctx context.Context, inNode bool) {
 	var blocked blockages
 	var w *workWait
 	period := part(ctx, 8, min(callerStall, stall/4))
-	w = n.newWait(ctx, func() (work, actors int) {
+	w = n.newWait(ctx, n.ending.withAwaits(func() (work, actors int) {
 		blocked.check(n, w.moved, period)
 		work, actors = queued()
 		for _, e := range n.manager().Endpoints() {
@@ -219,7 +224,7 @@ func (n *Node) finishRequests(ctx context.Context, inNode bool) {
 			}
 		}
 		return work + n.requests.forwarded.count(), actors // last, because a forwarder confirms after its requests have arrived
-	})
+	}))
 	if inNode { // the caller may be the reader that would receive a confirmation
 		stall = min(stall, w.callerStall)
 	}

@@ -25,6 +25,7 @@ type Life struct {
 
 	unhooked bool // see unhooked.go
 	outbox   Outbox
+	pill     delayedPill
 
 	mu sync.Mutex
 	// Owner of the rest: mu.
@@ -87,16 +88,24 @@ func (l *Life) InvokeUserMessage(message any) {
 	if l.frozen.Load() {
 		return
 	}
-	if l.turns.messages++; l.turns.paused || l.turns.held != nil {
+	l.turns.messages++
+	if l.turns.paused || l.turns.held != nil {
 		l.resumeTurns()
+	}
+	if l.expected.Load() > 0 {
+		message = l.claim(message)
+		if message == nil {
+			return
+		}
+	}
+	if l.pill.message != nil || l.pill.jobs.Load() > 0 {
+		message = l.passPill(message)
+		if message == nil {
+			return
+		}
 	}
 	if _, ok := message.(wakeUp); ok {
 		return
-	}
-	if l.expected.Load() > 0 {
-		if message = l.claim(message); message == nil {
-			return
-		}
 	}
 	request := requestOf(message)
 	if request != nil && protoactor.Stopping(l.process) {

@@ -25,6 +25,9 @@ type Turn struct {
 	over           atomic.Bool // one of the two has been called
 	chainedAt      uint64      // if another Turn has made this one, turns.messages at that time
 
+	jobs *Jobs // may be nil
+	job  *job  // nil if the Turn is part of none. Owner: jobs.mu.
+
 	following sync.Once
 	to        *Incarnation
 	unfollow  func()
@@ -34,7 +37,7 @@ type Turn struct {
 type turns struct {
 	messages uint64 // the user messages that the mailbox has taken
 	paused   bool   // the actor may have failed since the last of them
-	taking   bool   // a Turn is running
+	running  *Turn  // nil in any other handler
 	held     []*Turn
 }
 
@@ -44,23 +47,37 @@ type wakeUp struct{}
 var errActorEnded = rma.Unknown(errors.New("the actor stopped or restarted while it was serving the request"))
 
 // NewTurn is called in an actor's goroutine. Either run is called there, after Request, or abandoned, once the incarnation is ending.
-// abandoned must not block.
-func NewTurn(c actor.Context, run, abandoned func()) *Turn {
-	t := &Turn{context: c, sender: c.Sender(), run: run, abandoned: abandoned}
+// abandoned must not block. jobs may be nil.
+func NewTurn(c actor.Context, jobs *Jobs, run, abandoned func()) *Turn {
+	t := &Turn{context: c, sender: c.Sender(), jobs: jobs, run: run, abandoned: abandoned}
 	if _, stopped := c.Message().(*actor.Stopped); !stopped { // otherwise the name may be a successor's
 		t.process, _ = c.ActorSystem().ProcessRegistry.GetLocal(c.Self().Id)
 	}
 	if protoactor.MailboxOf(t.process).Spawning() { // this is actor.WithOnInit
 		go t.follow()
-	} else if t.following.Do(t.bind); t.to != nil {
-		if l := t.to.life; l.unhooked { // no other sign may come that the actor has survived a failure
-			l.resumeTurns()
-		} else if t.context = l.Context(); l.turns.taking {
-			t.chainedAt = l.turns.messages
-		}
+	} else {
+		t.begin()
 	}
 	t.message = protoactor.Continuation(protoactor.Current(t.context), t.take)
 	return t
+}
+
+// begin binds the Turn to the incarnation in whose handler it is called.
+func (t *Turn) begin() {
+	t.following.Do(t.bind)
+	if t.to == nil {
+		return
+	}
+	t.jobs.begin(t)
+	l := t.to.life
+	if l.unhooked { // no other sign may come that the actor has survived a failure
+		l.resumeTurns()
+		return
+	}
+	t.context = l.Context()
+	if l.turns.running != nil {
+		t.chainedAt = l.turns.messages
+	}
 }
 
 // follow binds the Turn to its incarnation, once the actor has one.
@@ -90,6 +107,7 @@ func (t *Turn) abandon() {
 	if t.over.Swap(true) {
 		return
 	}
+	defer t.jobs.end(t)
 	t.abandoned()
 	if request, ok := protoactor.Bound(t.sender).(Request); ok {
 		request.Pass()
@@ -115,8 +133,11 @@ func (t *Turn) take() {
 // run runs a Turn, as a handler of the request that it continues.
 func (l *Life) run(t *Turn) {
 	returned := false
-	l.turns.taking = true
-	defer func() { l.turns.taking, l.turns.paused = false, !returned }()
+	l.turns.running = t
+	defer func() {
+		l.turns.running, l.turns.paused = nil, !returned
+		t.jobs.end(t)
+	}()
 	if request, ok := protoactor.Bound(t.sender).(Request); ok && !l.unhooked {
 		request.Pass()
 		l.serve(request, t.run)

@@ -56,3 +56,62 @@ func (x *trial) shutDownUnderLoad() {
 		x.check(ended.Sub(settled) <= 10*x.delay+10*time.Millisecond, "Shutdown returned %v after its last request", ended.Sub(settled))
 	})
 }
+
+// writers is the kind of actor that shutDownAmongAwaits spawns. Its props depend on the seed.
+const writers = "writer"
+
+// writer returns an actor that serves each message in a chain of Awaits, and answers a call before the last of them.
+func (x *trial) writer() *actor.Props {
+	busy, work, steps := choose(x, 0, 3*time.Millisecond), choose(x, time.Millisecond, 300*time.Millisecond), 1+x.rng.IntN(3)
+	var write func(c actor.Context, left int)
+	write = func(c actor.Context, left int) {
+		if left == 1 && c.Sender() != nil {
+			c.Respond([]byte("accepted"))
+		}
+		if left == 0 {
+			x.locked(func() { x.written, x.lastWrite = x.written+1, time.Now() })
+			return
+		}
+		actors.Await(c, func(context.Context) (any, error) { time.Sleep(work); return nil, nil }, func(any, error) { write(c, left-1) })
+	}
+	return actor.PropsFromFunc(func(c actor.Context) {
+		switch c.Message().(type) {
+		case *actor.Started: // Shutdown must not wait for this one
+			actors.Await(c, func(ctx context.Context) (any, error) { return nil, awaitClose(ctx, x.t.Context().Done()) }, func(any, error) {})
+		case []byte:
+			x.locked(func() { x.begun++ })
+			time.Sleep(busy)
+			write(c, steps)
+		}
+	}, x.mailbox())
+}
+
+// shutDownAmongAwaits shuts down the node of a spawned writer, to which messages keep coming. That must finish each job that it has begun.
+func (x *trial) shutDownAmongAwaits() {
+	at := x.node()
+	from := x.cluster.Node((at.Index + 1) % nodes)
+	pid, err := from.Spawn(x.within(time.Second), at.Address(), writers)
+	require.NoError(x.t, err)
+	send := func() { from.System.Root.Send(pid, []byte("record")) }
+	if x.rng.IntN(3) == 0 {
+		send = func() { from.System.Root.RequestFuture(pid, []byte("record"), time.Minute) }
+	}
+	early, late, pause := 1+x.rng.IntN(20), choose(x, 0, 20), choose(x, x.delay, 50*time.Millisecond)
+	for range early {
+		send()
+	}
+	time.Sleep(2 * x.delay)
+	var sending sync.WaitGroup
+	defer sending.Wait()
+	sending.Go(func() {
+		for range late {
+			time.Sleep(pause)
+			send()
+		}
+	})
+	require.NoError(x.t, at.Shutdown(context.Background()))
+	x.locked(func() {
+		x.check(x.begun >= early && x.written == x.begun, "%d jobs arrived before Shutdown, %d began, and %d ended", early, x.begun, x.written)
+		x.check(time.Since(x.lastWrite) <= 10*x.delay+10*time.Millisecond, "Shutdown returned %v after the last job", time.Since(x.lastWrite))
+	})
+}

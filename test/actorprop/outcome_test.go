@@ -44,6 +44,9 @@ type trial struct {
 	probes   []*probe
 	lastStop time.Time // of any worker or gateway
 	failed   bool
+	// The jobs of the writer.
+	begun, written int
+	lastWrite      time.Time
 }
 
 // probe is the history of one call. Its request is its number.
@@ -58,8 +61,9 @@ func choose[T any](x *trial, from ...T) T { return from[x.rng.IntN(len(from))] }
 func runOutcomes(t *testing.T, seed uint64) {
 	x := &trial{t: t, rng: rand.New(rand.NewPCG(seed, 49))}
 	x.delay = choose(x, 200*time.Microsecond, 2*time.Millisecond)
+	kinds := map[string]*actor.Props{writers: x.writer()}
 	x.cluster = actorstest.New(t, nodes, actorstest.Links(x.delay, 0), actorstest.Configure(func(_ int, c *actors.Config) {
-		c.MaxMessage, c.Window, c.OutageLimit = maxMessage, window, outageLimit
+		c.MaxMessage, c.Window, c.OutageLimit, c.Kinds = maxMessage, window, outageLimit, kinds
 	}))
 	for i := range nodes {
 		_, err := x.cluster.Node(i).Connect(t.Context(), x.cluster.Node((i+1)%nodes).Address())
@@ -69,7 +73,8 @@ func runOutcomes(t *testing.T, seed uint64) {
 	for range 8 {
 		choose(x, x.callPipeline, x.callPipeline, x.callPipeline, x.restartAsker, x.delayRequest, x.overloadRoutee)()
 	}
-	choose(x, x.loseWorker, x.loseWorker, x.joinMember, x.shutDownUnderLoad, x.shutDownUnderLoad)() // these leave the cluster changed
+	// These leave the cluster changed.
+	choose(x, x.loseWorker, x.loseWorker, x.joinMember, x.shutDownUnderLoad, x.shutDownUnderLoad, x.shutDownAmongAwaits, x.shutDownAmongAwaits)()
 }
 
 func (x *trial) check(ok bool, format string, args ...any) {

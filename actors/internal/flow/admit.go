@@ -14,7 +14,7 @@ func (t *Table) Admit(from *endpoint.Endpoint, of []*session.Delivery, messages 
 	target := of[0].Target
 	a := t.account(from, target)
 	l := t.lockInlet(a, target.S)
-	to, due := l.to, l.take(a, of, messages)
+	to, due := l.to, l.take(a, of)
 	var done refunds
 	if !to.prompt {
 		for i, d := range of {

@@ -4,7 +4,6 @@ package flow
 type charge struct {
 	account *account
 	count   int
-	key     uintptr // of the first message, if that is large: see keyOf
 	// bytes is the credit to return to the session. size also counts notifications, whose credit only the sender tracks.
 	bytes, size uint64
 	memory      uint64 // of the heap

@@ -23,8 +23,6 @@ type governor struct {
 	// departed is the memory of unprocessed messages from ended sessions. fixed is the same for peers without feature.Budget, with the
 	// unread bytes of their failed streams.
 	departed, fixed atomic.Int64
-	// awaited is the sum of Inlet.held. Like departed, it takes no place in a window.
-	awaited atomic.Int64
 
 	short atomic.Bool // see inbound.Budget.Short
 	due   atomic.Bool // a goroutine is about to plan
@@ -156,7 +154,7 @@ func (t *Table) plan() {
 	t.noteSilence()
 	t.WithBudget(func(b *inbound.Budget) {
 		g.sample()
-		usage.Departed = load(&g.departed) + load(&g.awaited)
+		usage.Departed = load(&g.departed)
 		before = b.Paused()
 		orders = b.Plan(time.Since(g.began), usage)
 		paused, short, waiting, reclaiming = b.Paused(), b.Short(), b.Waiting() > 0, b.Reclaiming()

@@ -32,9 +32,6 @@ type Inlet struct {
 	unused  int  // sweeps since the last message
 
 	lastRequest int64 // taken, after the last message that had a sender
-
-	holds map[uintptr]*hold // by keyOf; nil if there are none
-	held  uint64            // the memory of those that are not exempt
 }
 
 // checkpoint shows progress in a mailbox that local senders keep long: once ahead more messages have left it, the first placed remote
@@ -56,18 +53,15 @@ func (l *Inlet) lock() bool {
 }
 
 // take charges messages to the inlet, and reports whether it is time to settle. posted must follow. Called with the lock held.
-func (l *Inlet) take(a *account, run []*session.Delivery, messages []any) (due bool) {
+func (l *Inlet) take(a *account, run []*session.Delivery) (due bool) {
 	// An actor's hooks and queues appear with use, so the footprint is renewed whenever the count of messages doubles.
 	if n := uint64(l.taken); n > 1 && bits.Len64(n) != bits.Len64(n+uint64(len(run))) {
 		l.footprint = footprintOf(l.to)
 	}
 	var total charge
-	for i, d := range run {
+	for _, d := range run {
 		size := uint64(len(d.Payload) + len(d.Headers) + session.MessageOverhead)
 		c := charge{account: a, count: 1, bytes: d.Cost, size: size, memory: heapSize(d)}
-		if size > chargeSize {
-			c.key = keyOf(messages[i])
-		}
 		due = l.recent.push(&c) || due
 		total.size, total.memory = total.size+c.size, total.memory+c.memory
 		d.Cost = 0
@@ -78,16 +72,11 @@ func (l *Inlet) take(a *account, run []*session.Delivery, messages []any) (due b
 	a.in.arrived.Add(total.size)
 	a.in.add(int64(total.size), int64(total.memory))
 	l.list()
-	l.checkHeavy(l.recent.memory)
-	return due
-}
-
-// checkHeavy shows the inlet to the governor once it has this much memory. Called with the lock held.
-func (l *Inlet) checkHeavy(memory uint64) {
-	if !l.heavy && memory >= l.table.heavyFrom {
+	if !l.heavy && l.recent.memory >= l.table.heavyFrom {
 		l.heavy = true
 		l.table.addHeavy(l)
 	}
+	return due
 }
 
 // queues returns the inlet's charges. Called with the lock held.
@@ -112,10 +101,11 @@ func (l *Inlet) weigh() (id string, memory uint64, heavy bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	sum := l.charged()
-	if l.heavy = l.held+sum.memory >= l.table.heavyFrom; !l.heavy {
+	l.heavy = sum.memory >= l.table.heavyFrom
+	if !l.heavy {
 		return "", 0, false
 	}
-	return l.to.id, l.held + sum.memory - sum.fixed, true
+	return l.to.id, sum.memory - sum.fixed, true
 }
 
 // takeMark puts a credit mark behind the messages so far. Called with the lock held.
@@ -155,7 +145,7 @@ func (l *Inlet) poll(done refunds) (_ refunds, busy bool) {
 	defer l.mu.Unlock()
 	if g := l.lagging; g != nil {
 		done = l.answerQueries(l.settleRouter(done))
-		l.listed = len(l.recent.all())+len(g.all()) > 0 || l.queries != nil || l.held > 0
+		l.listed = len(l.recent.all())+len(g.all()) > 0 || l.queries != nil
 		return done, l.listed
 	}
 	pending := l.pending()
@@ -169,7 +159,8 @@ func (l *Inlet) poll(done refunds) (_ refunds, busy bool) {
 		l.crowd = &checkpoint{placed: l.placed.Load(), ahead: int64(l.to.unprocessed()) + 1, at: l.to.position()}
 	}
 	done = l.answerQueries(l.recent.settle(pending, done))
-	if l.listed = len(l.recent.all()) > 0 || l.queries != nil || l.held > 0; !l.listed {
+	l.listed = len(l.recent.all()) > 0 || l.queries != nil
+	if !l.listed {
 		l.crowd = nil
 	}
 	return done, l.listed
@@ -183,7 +174,7 @@ func (l *Inlet) retire(age int) bool {
 	if l.unused += age; l.to == nil {
 		return true
 	}
-	if l.listed || l.holds != nil || l.relay != nil && l.relay.queue.Busy() || l.unused < unusedSweeps && !l.to.gone() {
+	if l.listed || l.relay != nil && l.relay.queue.Busy() || l.unused < unusedSweeps && !l.to.gone() {
 		return false
 	}
 	l.to, l.relay, l.lagging, l.recent, l.inline[0] = nil, nil, nil, charges{}, charge{}

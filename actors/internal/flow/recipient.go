@@ -72,12 +72,6 @@ func (r *Recipient) is(p actor.Process) bool {
 	return p == r.process
 }
 
-// serves reports whether the actor with that id gets the recipient's messages.
-func (r *Recipient) serves(id string) bool {
-	behind := r.routees.Load()
-	return r.id == id || behind != nil && behind.ids[id]
-}
-
 // unprocessed returns an upper bound of the posted messages that are not processed.
 func (r *Recipient) unprocessed() (n int) {
 	if r.gone() { // a mailbox may keep its messages when its actor stops

@@ -29,8 +29,6 @@ type Report struct {
 	// Actors has the memory of each actor's unprocessed messages, by id.
 	Actors map[string]uint64
 	Paused []string
-	// Awaited is the memory of processed messages for which an Await is open. It is part of Actors, and of no session.
-	Awaited uint64
 	// Promised is the unused credit for messages.
 	Promised uint64
 	Waiting  int
@@ -49,9 +47,8 @@ func (t *Table) Report() Report {
 			busy[in]++
 		}
 		l.mu.Lock()
-		if memory := l.held + l.charged().memory; memory > 0 {
+		if memory := l.charged().memory; memory > 0 {
 			r.Actors[l.to.id] += memory
-			r.Awaited += l.held
 		}
 		l.mu.Unlock()
 	}

@@ -44,11 +44,8 @@ type Node struct {
 // NewTable returns an empty table.
 func NewTable(node *Node, cfg inbound.Config) *Table {
 	budget := inbound.NewBudget(cfg)
-	t := &Table{node: node, wake: make(chan struct{}, 1), heavyFrom: budget.HeavyFrom(),
+	return &Table{node: node, wake: make(chan struct{}, 1), heavyFrom: budget.HeavyFrom(),
 		governor: governor{began: time.Now(), budget: budget, members: make(map[*inbound.Peer]*inflow)}}
-	t.planStep = int64(cfg.Limit/64 + 1)
-	t.exempt.Store(int64(max(cfg.Limit/8, minExempt)))
-	return t
 }
 
 // Table is the node's table of inlets. While it has any, a goroutine returns the credit of processed messages and retires inlets.
@@ -63,15 +60,12 @@ type Table struct {
 	polling sync.Mutex
 
 	governor  governor
-	heavyFrom uint64       // see inbound.Budget.HeavyFrom
-	exempt    atomic.Int64 // the memory that small messages may still hold without being counted
-	planStep  int64        // the change of governor.awaited that calls for a plan
+	heavyFrom uint64 // see inbound.Budget.HeavyFrom
 
 	mu      sync.Mutex
 	byID    map[string]*Inlet
 	all     []namedInlet // also those whose id has a new inlet
 	busy    []*Inlet     // those that may hold credit
-	routers []*Inlet     // those of all whose process is a router
 	sweepAt int
 	tended  bool
 }
@@ -143,10 +137,9 @@ func (t *Table) replace(id string, old, l *Inlet) bool {
 	if t.byID == nil {
 		t.byID, t.sweepAt = make(map[string]*Inlet), fewInlets
 	}
-	if t.byID[id] = l; l.to.router {
-		t.routers = append(t.routers, l)
-	}
-	if t.all = append(t.all, namedInlet{id, l}); len(t.all) >= t.sweepAt {
+	t.byID[id] = l
+	t.all = append(t.all, namedInlet{id, l})
+	if len(t.all) >= t.sweepAt {
 		t.rouse()
 	}
 	if !t.tended {
@@ -208,7 +201,7 @@ func (t *Table) Awaited() bool {
 	return slices.ContainsFunc(t.holding(), func(l *Inlet) bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		return l.held > 0 || l.charged().count > 0 && l.pending() > 0
+		return l.charged().count > 0 && l.pending() > 0
 	})
 }
 
@@ -229,9 +222,6 @@ func (t *Table) sweep(age int) bool {
 		t.mu.Lock()
 		if t.byID[l.id] == l.Inlet {
 			delete(t.byID, l.id)
-		}
-		if i := slices.Index(t.routers, l.Inlet); i >= 0 {
-			t.routers = slices.Concat(t.routers[:i], t.routers[i+1:]) // a copy, since Hold reads it without the lock
 		}
 		t.mu.Unlock()
 	}

@@ -1,0 +1,193 @@
+package local
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"github.com/asynkron/protoactor-go/actor"
+)
+
+// Jobs lets a node's shutdown wait for the work that actors have begun. A job is a Turn for a user message, together with the Turns that
+// follow from it. The zero value is ready for use.
+//
+// A shutdown has two steps. It first waits for the jobs that it has chosen with Include, so that a stream of new ones cannot prolong that.
+// Then it poisons actors, which may begin further jobs on their way to the pill: DelayPills lets those finish too.
+type Jobs struct {
+	mu sync.Mutex
+	// Owner of the rest, and of the jobs: mu.
+	open     map[*job]struct{}
+	included int           // open jobs in that state
+	actors   map[*Life]int // the same by actor, without zeros
+	delaying bool
+	ended    int // jobs that a pill was waiting for
+}
+
+type job struct {
+	life  *Life
+	turns int // those that are not over
+	// At most one is set: Include has counted the job, or it delays its actor's pill.
+	included, delays bool
+}
+
+// begin adds a Turn to the job of the Turn that is running, or else to a new one. It is called in the actor's goroutine. js may be nil.
+func (js *Jobs) begin(t *Turn) {
+	if js == nil {
+		return
+	}
+	switch t.context.Message().(type) {
+	case nil, actor.SystemMessage, actor.AutoReceiveMessage: // such work, as a loop begun by Started, may last as long as its actor
+		return
+	}
+	js.mu.Lock()
+	defer js.mu.Unlock()
+	if t.over.Load() {
+		return
+	}
+	l := t.to.life
+	if running := l.turns.running; running != nil && running.job != nil {
+		t.job = running.job
+		t.job.turns++
+		return
+	}
+	if js.open == nil {
+		js.open = make(map[*job]struct{})
+	}
+	t.job = &job{life: l, turns: 1}
+	js.open[t.job] = struct{}{}
+	if js.delaying {
+		t.job.delayPill()
+	}
+}
+
+// end records that a Turn is over. js may be nil.
+func (js *Jobs) end(t *Turn) {
+	if js == nil {
+		return
+	}
+	js.mu.Lock()
+	defer js.mu.Unlock()
+	j := t.job
+	if j == nil {
+		return
+	}
+	j.turns--
+	if j.turns > 0 {
+		return
+	}
+	delete(js.open, j)
+	if j.included {
+		js.included--
+		js.actors[j.life]--
+		if js.actors[j.life] == 0 {
+			delete(js.actors, j.life)
+		}
+	}
+	if j.releasePill() {
+		js.ended++
+	}
+}
+
+// Include adds the jobs that are open now to those that Remaining counts.
+func (js *Jobs) Include() {
+	js.mu.Lock()
+	defer js.mu.Unlock()
+	if js.actors == nil {
+		js.actors = make(map[*Life]int)
+	}
+	for j := range js.open {
+		if !j.included {
+			j.included = true
+			js.included++
+			js.actors[j.life]++
+		}
+	}
+}
+
+// Remaining returns how many included jobs are open, and how many actors have them.
+func (js *Jobs) Remaining() (jobs, actors int) {
+	js.mu.Lock()
+	defer js.mu.Unlock()
+	return js.included, len(js.actors)
+}
+
+// DelayPills makes a PoisonPill wait for its actor's jobs, until ReleasePills. Included jobs have had their time, and delay nothing.
+func (js *Jobs) DelayPills() {
+	js.mu.Lock()
+	defer js.mu.Unlock()
+	js.delaying = true
+	for j := range js.open {
+		if !j.included {
+			j.delayPill()
+		}
+	}
+}
+
+// Ended returns how many jobs have ended while a pill was waiting for them.
+func (js *Jobs) Ended() int {
+	js.mu.Lock()
+	defer js.mu.Unlock()
+	return js.ended
+}
+
+// ReleasePills ends DelayPills, and returns how many jobs a pill was still waiting for.
+func (js *Jobs) ReleasePills() (unfinished int) {
+	js.mu.Lock()
+	defer js.mu.Unlock()
+	js.delaying = false
+	for j := range js.open {
+		if j.releasePill() {
+			unfinished++
+		}
+	}
+	return unfinished
+}
+
+func (j *job) delayPill() {
+	if !j.life.unhooked { // only hooks see the pill
+		j.delays = true
+		j.life.pill.jobs.Add(1)
+	}
+}
+
+// releasePill reports whether a pill was waiting for the job.
+func (j *job) releasePill() bool {
+	if !j.delays {
+		return false
+	}
+	j.delays = false
+	l := j.life
+	last := l.pill.jobs.Add(-1) == 0
+	waiting := l.pill.waiting.Load()
+	if last && waiting {
+		l.outbox.Post(l.System, l.Self, l.process, wakeUp{})
+	}
+	return waiting
+}
+
+// delayedPill is an actor's PoisonPill while it waits for jobs.
+type delayedPill struct {
+	jobs    atomic.Int32 // that delay it
+	waiting atomic.Bool  // the actor has reached it
+	message any          // Owner: the actor's goroutine.
+}
+
+// passPill returns the user message that the actor gets now, or nil. Messages behind a waiting pill are dead letters, as they would be
+// if the actor had stopped.
+func (l *Life) passPill(message any) any {
+	p := &l.pill
+	if p.message == nil {
+		if _, poison := actor.UnwrapEnvelopeMessage(message).(*actor.PoisonPill); !poison {
+			return message
+		}
+		p.message = message
+		p.waiting.Store(true) // before jobs is read: the last job then either sees this, or has ended
+	} else if _, own := message.(wakeUp); !own {
+		l.deadLetter(message)
+	}
+	if p.jobs.Load() > 0 {
+		return nil
+	}
+	message, p.message = p.message, nil
+	p.waiting.Store(false)
+	return message
+}
