@@ -170,3 +170,14 @@ func TestAPausedHostMakesNoPathOvertakeAnother(t *testing.T) {
 	w.Review(w.now+time.Second, 0)
 	assert.False(t, first.Overtaken())
 }
+
+func TestItTakesThreeMeasurementsToFindAPathSlow(t *testing.T) {
+	w, good := newPinged(2, ms/10)
+	l := w.links[1]
+	for _, doubtful := range []bool{false, false, true} {
+		w.transfer(l, 1, 64<<10, time.Second)
+		w.transfer(good, 1, fast, time.Second)
+		w.Review(w.now, 0)
+		assert.Equal(t, doubtful, l.Quality().Doubtful)
+	}
+}

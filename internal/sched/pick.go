@@ -30,10 +30,15 @@ func (p *Path) Finish(n uint64) float64 {
 	if !p.rate.probed {
 		shown = cmp.Or(max(shown, p.rate.value), probeLimit)
 	}
-	if backlog >= sampleBytes && shown > 0 && float64(backlog) >= shown*max(trialMargins*p.s.margin, trialRoundTrips*p.rtt.value.Seconds()) {
+	if backlog >= sampleBytes && shown > 0 && float64(backlog) >= shown*p.trialTime() {
 		perByte = max(perByte, 1/shown)
 	}
 	return float64(backlog+n)*perByte + p.delay
+}
+
+// trialTime returns the seconds of backlog for which an unconfirmed capacity is believed.
+func (p *Path) trialTime() float64 {
+	return max(trialMargins*p.s.margin, trialRoundTrips*p.rtt.value.Seconds())
 }
 
 // soonest returns the carrier that would deliver n bytes first, giving preferred a head start.

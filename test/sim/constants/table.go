@@ -46,7 +46,7 @@ var table = []witness{
 	{"lateAckFactor", "1", sched, "TestAWriteShowsTheCapacityUnlessItsDelayHasAnotherCause"},
 	{"transitError", "1", sched, "TestRequestsMoveOnlyToAFarWiderPath"},
 	// evidence.go
-	{"limitsNeeded", "1", sched, "TestOneStallDoesNotMakeAPathSlow"},
+	{"limitsNeeded", "1", sched, "TestItTakesThreeMeasurementsToFindAPathSlow"},
 	// lead.go
 	{"memory", "time.Microsecond", sched, "TestThePeersQueueDoesNotDriveRepliesOntoALossyPath"},
 	{"tolerance", "1", sched, "TestALossyPathDoesNotLeadForASmallGain"},
