@@ -125,7 +125,7 @@ var programs = map[string]wall{
 	// An example shows what an application does: it has no business in the protocol. Its story finds ports for all who play in it.
 	"examples":         {own: []string{"rail/faultproxy", "actors", "endpoint", "rail", "rma", "supervision", "internal/ports"}, modules: []string{protoactor, protobuf, zap}},
 	"examples/cache":   {own: []string{"actors", "actors/grain", "rail", "rail/faultproxy", "rma"}, modules: []string{protoactor}},
-	"examples/sort":    {own: []string{"actors", "group", "rail", "rma"}, modules: []string{protoactor}},
+	"examples/sort":    {own: []string{"actors", "discovery", "group", "rail", "rma"}, modules: []string{protoactor}},
 	"examples/weights": {own: []string{"actors", "group", "rail", "rail/faultproxy", "rma"}, modules: []string{protoactor}},
 	"examples/replicator": {own: []string{"rail/faultproxy", "actors", "admin", "endpoint", "rail", "rma", "supervision", "internal/ports", "internal/textfile", "snapshot"},
 		modules: []string{protoactor, protobuf, zap, cobra, pflag, yaml, prometheus, humanize, xsys}},
