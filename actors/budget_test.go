@@ -204,7 +204,7 @@ func TestRequestsBetweenTwoFullNodesDoNotDeadlock(t *testing.T) {
 		require.Greater(t, min(a.Memory().Used(), b.Memory().Used()), uint64(smallWindow*3/4))
 		a.System.Root.Send(a.PID("player"), []byte{})
 		b.System.Root.Send(b.PID("player"), []byte{})
-		time.Sleep(actors.DefaultSendWait)
+		time.Sleep(5 * time.Second)
 		require.EqualValues(t, 2*requests, replies.Load())
 	})
 }

@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -27,8 +28,10 @@ import (
 const (
 	DefaultOutageLimit = 30 * time.Second
 	DefaultCancelWait  = 5 * time.Second
-	DefaultSendWait    = 5 * time.Second
 	DefaultMaxMessage  = 64 << 20
+
+	// DefaultSendWait bounds the retries of [Node.Dial] if Config.SendWait is 0. A Send has no deadline then.
+	DefaultSendWait = 5 * time.Second
 
 	DefaultShutdownWait = 5 * time.Second
 
@@ -83,16 +86,17 @@ type Config struct {
 	OutageLimit time.Duration
 	// CancelWait is how long Put waits for the peer to confirm a cancel after its context has ended. The default is 5 s.
 	CancelWait time.Duration
-	// SendWait is how long a plain Send waits for credit, in turn with other senders. If the target is stuck, or half a Window waits for
-	// it, the message is then a dead letter with rma.ErrWindowFull. Each further Send to that target that fails waits half as long, and at
-	// least 10 ms. 0: 5 s.
+	// SendWait is a deadline for each plain Send that waits for credit. After it the node keeps the message, unless the target is stuck or
+	// half a Window waits for it; then the message is a dead letter with rma.ErrWindowFull. 0: a Send waits, as at a full channel, until
+	// its target has processed nothing for 30 s.
 	SendWait time.Duration
-	// ShutdownWait is how long Shutdown waits for accepted requests, spawned actors and the targets of its messages while none makes
-	// progress. It is also how long a member that the cluster has removed gets for its open requests. The default is 5 s.
+	// ShutdownWait is how long Shutdown waits for accepted requests and spawned actors while none makes progress. It is also how long a
+	// member that the cluster has removed gets for its open requests. The default is 5 s. If it is set, it also replaces the 30 s for
+	// which Shutdown waits for a remote actor that has no room and processes nothing.
 	ShutdownWait time.Duration
 	// MaxOverflow is the memory, in bytes for the whole node, that breaks wait cycles between actors. If a target makes no progress for
-	// 250 ms while actors here have remote messages to process, plain Sends to it are queued in order and return. When the budget is used
-	// up and the target has stalled for SendWait, they fail at once with ErrOverflow. 0: 256 MiB.
+	// 250 ms while the nodes wait for each other, plain Sends to it are queued in order and return. When the budget is used up, they wait
+	// as usual, and then fail with ErrOverflow. 0: 256 MiB.
 	MaxOverflow uint64
 	// EndOnRefusal gives up on a peer as soon as no rail is up and all its addresses refuse connections, as they do after its process has
 	// exited. Watchers then get Terminated within a second instead of after OutageLimit. The trade-off: a firewall that rejects or a
@@ -240,11 +244,12 @@ func (c *Config) checkDurations() error {
 	}{
 		{"OutageLimit", &c.OutageLimit, DefaultOutageLimit},
 		{"CancelWait", &c.CancelWait, DefaultCancelWait},
-		{"SendWait", &c.SendWait, DefaultSendWait},
-		{"ShutdownWait", &c.ShutdownWait, DefaultShutdownWait},
+		// A value that is set for one of these is a deadline, which its default is not. So 0 stays.
+		{"SendWait", &c.SendWait, 0},
+		{"ShutdownWait", &c.ShutdownWait, 0},
 	} {
 		if *d.value < 0 {
-			return refused(d.field, *d.value, fmt.Sprintf("must be positive, or 0 for %s", d.def))
+			return refused(d.field, *d.value, "must be positive, or 0 for the default")
 		}
 		if *d.value == 0 {
 			*d.value = d.def
@@ -255,6 +260,9 @@ func (c *Config) checkDurations() error {
 	}
 	return nil
 }
+
+// shutdownWait returns ShutdownWait or its default.
+func (c *Config) shutdownWait() time.Duration { return cmp.Or(c.ShutdownWait, DefaultShutdownWait) }
 
 func (c *Config) checkLimits() error {
 	for _, n := range []struct {

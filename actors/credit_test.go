@@ -37,6 +37,9 @@ func twoNodes(t *testing.T, change func(*actors.Config), test func(t *testing.T,
 	})
 }
 
+// withoutChains makes a node take every stall for a wait cycle, as it does with an older peer.
+func withoutChains(c *actors.Config) { c.DisableFeatures = []string{"wait-chains"} }
+
 func onBytes(f func(actor.Context, []byte)) actor.ReceiveFunc {
 	return func(ctx actor.Context) {
 		if b, ok := ctx.Message().([]byte); ok {
@@ -83,9 +86,10 @@ func causes(n *actorstest.Node) <-chan error {
 func TestWaitCycles(t *testing.T) {
 	const requests = 500
 	for name, change := range map[string]func(*actors.Config){
-		"default":      nil,
-		"old peer":     func(c *actors.Config) { c.DisableFeatures = []string{"target-credit"} },
-		"small budget": func(c *actors.Config) { c.MaxOverflow = smallWindow },
+		"default":        nil,
+		"old peer":       func(c *actors.Config) { c.DisableFeatures = []string{"target-credit"} },
+		"small budget":   func(c *actors.Config) { c.MaxOverflow, c.SendWait = smallWindow, 5*time.Second },
+		"no wait chains": withoutChains,
 	} {
 		t.Run(name, func(t *testing.T) {
 			twoNodes(t, change, func(t *testing.T, a, b *actorstest.Node) {
@@ -111,7 +115,7 @@ func TestWaitCycles(t *testing.T) {
 					require.Less(t, took, time.Second)
 					return
 				}
-				require.Less(t, took, actors.DefaultSendWait+time.Second, "only the first failure waits")
+				require.Less(t, took, 6*time.Second, "only the first failure waits")
 				require.Positive(t, len(lostA)+len(lostB))
 				for _, lost := range []<-chan error{lostA, lostB} {
 					for range len(lost) {
@@ -125,7 +129,7 @@ func TestWaitCycles(t *testing.T) {
 
 func TestFlushAndShutdownCoverOverflow(t *testing.T) {
 	for _, flush := range []bool{true, false} {
-		twoNodes(t, nil, func(t *testing.T, a, b *actorstest.Node) {
+		twoNodes(t, withoutChains, func(t *testing.T, a, b *actorstest.Node) {
 			var got atomic.Int64
 			wake := time.Now().Add(3 * time.Second)
 			late := serving(b, func(actor.Context, []byte) { time.Sleep(time.Until(wake)); got.Add(1) })

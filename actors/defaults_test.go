@@ -24,7 +24,7 @@ func TestDocumentedDefaults(t *testing.T) {
 
 	// Each default is filled in by the layer that uses it.
 	endpoints := reflect.ValueOf(node.manager()).Elem().FieldByName("cfg")
-	effective := map[string]int64{"MaxRegions": int64(node.Snapshot().Regions.Limit)}
+	effective := map[string]int64{"MaxRegions": int64(node.Snapshot().Regions.Limit), "ShutdownWait": int64(node.cfg.shutdownWait())}
 	for _, layer := range []reflect.Value{
 		reflect.ValueOf(node.cfg), endpoints, endpoints.FieldByName("Session"), reflect.ValueOf(node.cfg.Health.WithDefaults()),
 	} {

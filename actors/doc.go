@@ -25,7 +25,7 @@
 // # Backpressure
 //
 // A message occupies the receiving node's flow-control window until its actor has processed it, and one actor cannot take the
-// whole window. When there is no credit, Send blocks for up to [Config.SendWait], even inside Receive. [Config.MaxOverflow] breaks
+// whole window. When there is no credit, Send blocks (see [Config.SendWait]), even inside Receive. [Config.MaxOverflow] breaks
 // deadlocks between actors that send to each other.
 //
 // # Undelivered messages

@@ -56,6 +56,7 @@ type differsAtB struct{ N string }
 
 func (s *scene) configure(c *actors.Config) {
 	c.MaxOverflow, c.MaxRegions, c.MaxSpawned, c.MaxStreams, c.MaxPeers = 1, 3, 1, 1, 1
+	c.SendWait = 5 * time.Second
 	c.Kinds = map[string]*actor.Props{
 		"idle":   actor.PropsFromFunc(func(actor.Context) {}),
 		"broken": actor.PropsFromProducer(func() actor.Actor { panic("no actor") }),

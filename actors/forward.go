@@ -73,10 +73,11 @@ type foreignRequest struct {
 	process
 	request.Request
 	announced atomic.Bool // the caller has been sent a forwardedType
+	period    uint32      // see owedAnswers
 }
 
 func newForeignRequest(p *peer, id string, forwarded bool, now peerclock.Time) *foreignRequest {
-	f := &foreignRequest{process: process{peer: p, id: id, target: *endpoint.NewRefOnce(id)}}
+	f := &foreignRequest{process: process{peer: p, id: id, target: *endpoint.NewRefOnce(id)}, period: p.node.requests.owed.add(now)}
 	role := request.ForeignFuture
 	if isCall(id) {
 		role = request.ForeignCall
@@ -96,7 +97,7 @@ func (f *foreignRequest) SendUserMessage(pid *actor.PID, message any) {
 		return
 	}
 	if f.Close() {
-		f.peer.node.requests.unanswered.Add(-1)
+		f.peer.node.requests.owed.remove(f.period)
 	}
 	f.process.SendUserMessage(pid, message)
 }

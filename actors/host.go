@@ -11,6 +11,7 @@ import (
 	"railyard/endpoint"
 	"railyard/endpoint/session"
 	"railyard/internal/outbound"
+	"railyard/internal/peerclock"
 	"railyard/rma"
 )
 
@@ -55,11 +56,20 @@ func (h host) Undelivered(to *endpoint.Endpoint, m *endpoint.Outgoing, err error
 // WaitsOn implements hostapi.Governor.
 func (h host) WaitsOn(e outbound.Owner) bool { return h.node.requests.table.WaitsOn(e) }
 
+// CalledPeers implements hostapi.Governor.
+func (h host) CalledPeers() map[outbound.Owner]bool {
+	called := make(map[outbound.Owner]bool)
+	for _, s := range h.node.requests.table.Sessions() {
+		called[s] = true
+	}
+	return called
+}
+
 // ForwardsTo implements hostapi.Governor.
 func (h host) ForwardsTo(e outbound.Owner) bool { return h.node.requests.hops.Lead(e) }
 
 // Serves implements hostapi.Governor.
-func (h host) Serves() bool { return h.node.requests.serving() }
+func (h host) Serves() bool { return h.node.requests.owed.any(peerclock.Now()) }
 
 // ShutdownWait implements hostapi.Governor.
 func (h host) ShutdownWait() time.Duration { return h.node.cfg.ShutdownWait }

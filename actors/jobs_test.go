@@ -35,7 +35,7 @@ func TestJobsThatShutDownLoseNothing(t *testing.T) {
 		"few large jobs":              {4, 40, 100 * time.Millisecond, "goroutine"},
 		"many small jobs in actors":   {16, 12, 100 * time.Millisecond, "actor"},
 		"jobs that a peer has begun":  {8, 24, 100 * time.Millisecond, "peer"},
-		"turns longer than SendWait":  {12, 12, 700 * time.Millisecond, "actor"},
+		"turns of several seconds":    {12, 12, 700 * time.Millisecond, "actor"},
 		"senders that could not wait": {5, 15, 400 * time.Millisecond, "impatient"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -109,10 +109,10 @@ func TestJobsLoseNothingToAnActorThatStallsForAWhile(t *testing.T) {
 	}
 }
 
-// The gateway's sends are released into MaxOverflow, so no backpressure has told it that they may not arrive.
+// Without the feature, the gateway's sends are released into MaxOverflow. No backpressure has told it that they may not arrive.
 func TestAGatewayThatShutsDownWaitsForAnActorThatStalls(t *testing.T) {
 	const records, size = 48, 32 << 10
-	onBudget(t, 2, nil, func(t *testing.T, c *actorstest.Cluster, server *actorstest.Node) {
+	onBudget(t, 2, func(c *actors.Config) { withoutChains(c); c.ShutdownWait = time.Second }, func(t *testing.T, c *actorstest.Cluster, server *actorstest.Node) {
 		var relayed, written atomic.Int64
 		collector := copyOf(serving(server, func(actor.Context, []byte) {
 			if written.Add(1) == 1 {
@@ -216,16 +216,21 @@ func TestAFlushDeliversAFirstMessageToAnActorThatOthersHaveFlooded(t *testing.T)
 }
 
 // Jobs hand over what they have kept, until the actor may hold no more.
-func TestAStuckActorDelaysShutdownByShutdownWait(t *testing.T) {
+func TestAStuckActorDelaysShutdownUntilItCountsAsStuck(t *testing.T) {
+	testShutdownBesideStuckActor(t, 0, 30*time.Second)
+	testShutdownBesideStuckActor(t, 5*time.Second, 5*time.Second)
+}
+
+func testShutdownBesideStuckActor(t *testing.T, shutdownWait, want time.Duration) {
 	const jobs = 24
-	onBudget(t, jobs, nil, func(t *testing.T, c *actorstest.Cluster, server *actorstest.Node) {
+	onBudget(t, jobs, func(c *actors.Config) { c.ShutdownWait = shutdownWait }, func(t *testing.T, c *actorstest.Cluster, server *actorstest.Node) {
 		target := serving(server, stuck(t))
 		for j := 1; j <= jobs; j++ {
 			lost, began := causes(c.Node(j)), time.Now()
 			require.NoError(t, sendWithin(0, c.Node(j), copyOf(target), 400<<10))
 			if err := c.Node(j).Shutdown(context.Background()); err != nil {
 				require.ErrorIs(t, err, rma.ErrWindowFull)
-				require.InDelta(t, actors.DefaultShutdownWait, time.Since(began), float64(100*time.Millisecond))
+				require.InDelta(t, want, time.Since(began), float64(200*time.Millisecond))
 				require.NotErrorIs(t, <-lost, rma.ErrOutcomeUnknown)
 				require.InDelta(t, server.Memory().Limit/4*3, server.Memory().Messages, 500<<10)
 				return
@@ -279,20 +284,19 @@ func TestSendsThatFillAWindowWithStuckActorsDelayNoFlushOrShutdown(t *testing.T)
 	}
 }
 
-// The actor counts as stuck after 30 s, so the first five messages that wait are kept.
-func TestAPlainSendToAStuckActorIsADeadLetterAfterSendWait(t *testing.T) {
+func TestAPlainSendToAStuckActorIsADeadLetterAfterThirtySeconds(t *testing.T) {
 	besideStuckActor(t, func(t *testing.T, client, _ *actorstest.Node, stuck *actor.PID) {
 		lost, began := causes(client), time.Now()
 		for len(lost) < 3 {
 			client.System.Root.Send(stuck, make([]byte, 32<<10))
 		}
 		require.ErrorIs(t, <-lost, rma.ErrWindowFull)
-		require.InDelta(t, 25*time.Second+actors.DefaultSendWait*7/4, time.Since(began), float64(100*time.Millisecond))
+		require.InDelta(t, 30*time.Second, time.Since(began), float64(time.Second), "only the first failure waits")
 		require.ErrorIs(t, sendWithin(0, client, stuck, 32<<10), rma.ErrWindowFull)
 	})
 }
 
-// The feeds exceed each peer's share of the publisher's memory for more than SendWait.
+// The feeds exceed each peer's share of the publisher's memory.
 func TestFeedsToPeersThatAreAwayLoseNothing(t *testing.T) {
 	const peers, frames = 12, 56
 	for _, restart := range []bool{false, true} {

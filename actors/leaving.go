@@ -13,22 +13,28 @@ import (
 	"railyard/endpoint"
 	"railyard/internal/hostapi"
 	"railyard/internal/outbound"
+	"railyard/internal/peerclock"
 )
 
-type failFastKey struct{}
-
 // FailFast returns a context for a caller that has another node to try. Its [Node.Ask], [Node.Send] and spawns do not wait for the next
-// process of a node that is shutting down, but fail at once as not run.
+// process of a node that is shutting down, but fail at once as not run. Calls and spawns also do if all the node's addresses refuse
+// connections, as they do once its process has exited.
 func FailFast(ctx context.Context) context.Context {
-	return context.WithValue(ctx, failFastKey{}, true)
+	return hostapi.WithRetry(ctx, hostapi.UntilRefused)
 }
 
 // sendAcrossRestart waits for credit and sends. A request to a leaving node waits for its next process here, where it can be taken back.
 // If this node is leaving too, it does not wait: each drain could be waiting for the other.
 func (p *process) sendAcrossRestart(ctx context.Context, o *outgoing) error {
+	failFast := hostapi.RetryOf(ctx) == hostapi.UntilRefused
+	if failFast {
+		if err := p.peer.checkExit(ctx); err != nil {
+			return err
+		}
+	}
 	for n := p.peer.node; ; {
 		err := p.peer.route.Send(ctx, &o.Outgoing)
-		if err == nil || !errors.Is(err, outbound.ErrPeerLeaving) || ctx.Value(failFastKey{}) != nil || n.ending.begun.Load() {
+		if err == nil || !errors.Is(err, outbound.ErrPeerLeaving) || failFast || n.ending.begun.Load() {
 			return err
 		}
 		if e := p.peer.route.Endpoint(); e != nil {
@@ -40,6 +46,14 @@ func (p *process) sendAcrossRestart(ctx context.Context, o *outgoing) error {
 			return err
 		}
 	}
+}
+
+// checkExit returns an error if the peer's process has exited without ending its session.
+func (p *peer) checkExit(ctx context.Context) error {
+	if e := p.route.Endpoint(); e != nil && ctx.Err() == nil {
+		return hostapi.Of(e).CheckExit(ctx)
+	}
+	return nil
 }
 
 // blockagePoll is how often a request that waits for a leaving node checks whether that is waiting for this one.
@@ -85,6 +99,49 @@ func (b *blockages) check(n *Node, moved time.Time, period time.Duration) {
 		}
 	}
 	b.checkedAt, b.open = time.Now(), open
+}
+
+// owedAnswers counts the calls and futures of other nodes that have arrived here and have no answer. Some never get one, so each counts
+// only in the period of its arrival and in the next.
+type owedAnswers struct {
+	// Each slot holds a period's number in its upper half, and that period's count in the lower.
+	slots [2]atomic.Uint64
+}
+
+const owedPeriod = 30 * time.Second
+
+func periodOf(now peerclock.Time) uint32 { return uint32(time.Duration(now) / owedPeriod) }
+
+// add counts a request, and returns the period to pass to remove.
+func (a *owedAnswers) add(now peerclock.Time) (period uint32) {
+	period = periodOf(now)
+	slot := &a.slots[period%2]
+	if old := slot.Load(); uint32(old>>32) != period {
+		slot.CompareAndSwap(old, uint64(period)<<32)
+	}
+	slot.Add(1)
+	return period
+}
+
+func (a *owedAnswers) remove(period uint32) {
+	slot := &a.slots[period%2]
+	for {
+		old := slot.Load()
+		if uint32(old>>32) != period || uint32(old) == 0 || slot.CompareAndSwap(old, old-1) {
+			return
+		}
+	}
+}
+
+// any reports whether the node owes an answer, so that its own calls may be calls back to a node whose drain is blocked.
+func (a *owedAnswers) any(now peerclock.Time) bool {
+	for i := range a.slots {
+		slot := a.slots[i].Load()
+		if uint32(slot) > 0 && periodOf(now)-uint32(slot>>32) <= 1 {
+			return true
+		}
+	}
+	return false
 }
 
 // settled follows a message to p. If p stands for another node's request, that is no longer open here.

@@ -136,7 +136,7 @@ func (n *Node) returned(to *endpoint.Endpoint, m *endpoint.Outgoing, err error) 
 	}
 	switch message := message.(type) {
 	case *actor.Watch:
-		n.watches.Failed(message.Watcher.GetId(), target.Id, to, m.Receipt)
+		n.watches.Failed(n.names.local(message.Watcher.GetId()), target.Id, to, m.Receipt)
 	case *actor.Unwatch:
 		// There is nothing left to unwatch.
 	default:
@@ -154,7 +154,7 @@ func (n *Node) loopBack(m *endpoint.Outgoing, message any) {
 		return
 	}
 	if w, ok := message.(*actor.Watch); ok {
-		n.watches.Forget(w.Watcher.GetId(), m.Target.S, m.Receipt)
+		n.watches.Forget(n.names.local(w.Watcher.GetId()), m.Target.S, m.Receipt)
 	}
 	n.inlets.PostSystem(m.Target.S, message)
 }

@@ -351,7 +351,7 @@ func testAFullWindow(t *testing.T) {
 	ctx, done := context.WithTimeout(context.Background(), 20*time.Millisecond)
 	defer done()
 	require.ErrorIs(t, a.Send(ctx, nowhere, wrapperspb.Bytes(make([]byte, size))), rma.ErrWindowFull)
-	require.NoError(t, a.Shutdown(testContext(t)))
+	require.ErrorIs(t, a.Shutdown(testContext(t)), rma.ErrShutdown)
 	u := next(t, undelivered, "what waited, at the shutdown")
 	require.ErrorIs(t, u.Cause, rma.ErrShutdown)
 	require.Equal(t, nowhere.String(), u.Target.String())

@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"context"
 	"log/slog"
 	"strings"
 	"testing"
@@ -107,11 +108,14 @@ func TestTheSystemsLoggerSaysWhyAPeerIsNotReached(t *testing.T) {
 	sys := actor.NewActorSystem(actor.WithDeadLetterThrottleInterval(1), actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
 		return slog.New(slog.NewTextHandler(lines, nil))
 	}))
-	nodeIn(t, sys, func(c *Config) { c.Logger = nil })
+	n := nodeIn(t, sys, func(c *Config) { c.Logger = nil })
 	for cause, to := range map[string]testNode{"secret": other, "connection refused": gone} {
 		sys.Root.Send(to.at("x"), text("?"))
 		line := next(t, lines, "a warning")
 		require.Contains(t, line, cause)
 		require.Contains(t, line, to.Address())
 	}
+	ended, end := context.WithCancel(t.Context())
+	end()
+	require.Error(t, n.Shutdown(ended))
 }

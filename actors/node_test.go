@@ -244,7 +244,7 @@ func TestShutdownLeaksNothing(t *testing.T) {
 		require.NoError(t, err)
 		a.sys.Root.Send(actor.NewPID("127.0.0.1:1", "nobody"), text("x"))
 		events := a.Events().Subscribe(context.Background())
-		require.NoError(t, a.Shutdown(ctx))
+		require.ErrorContains(t, a.Shutdown(ctx), "1 undelivered")
 		require.NoError(t, b.Shutdown(ctx))
 		for range events { // ends
 		}

@@ -1,12 +1,12 @@
 package actors
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/remote"
@@ -33,8 +33,6 @@ type process struct {
 
 	// small counts the small messages since the last large one, up to manySmall.
 	small atomic.Uint32
-	// givenUp counts the plain Sends in a row that have found no room within their time.
-	givenUp atomic.Uint32
 
 	lastType   atomic.Pointer[sentType]
 	lastSender atomic.Pointer[senderRef]
@@ -55,8 +53,8 @@ func newProcess(p *peer, id string) *process {
 	return &process{peer: p, id: id, target: *endpoint.NewRef(id)}
 }
 
-// SendUserMessage implements actor.Process. While the peer's window is full it waits, for Config.SendWait at most, and no longer
-// than a request's timeout.
+// SendUserMessage implements actor.Process. Without credit it waits as Config.SendWait describes, and no longer than a request's
+// timeout.
 func (p *process) SendUserMessage(pid *actor.PID, message any) {
 	o := takeOutgoing()
 	defer o.free()
@@ -142,9 +140,6 @@ func (p *process) send(o *outgoing, sender *actor.PID) error {
 	if err != nil && !o.Overflow && errors.Is(err, rma.ErrWindowFull) {
 		err = p.sendWithCredit(o, sender)
 	}
-	if err == nil && p.givenUp.Load() != 0 {
-		p.givenUp.Store(0)
-	}
 	return err
 }
 
@@ -157,19 +152,7 @@ func (p *process) sendWithCredit(o *outgoing, sender *actor.PID) error {
 		o.Patient = false
 		return p.peer.route.TrySend(&o.Outgoing)
 	}
-	err := p.peer.route.Post(ctx, &o.Outgoing, p.patience(n.cfg.SendWait), n.inlets.Awaited)
-	if errors.Is(err, rma.ErrWindowFull) && ctx.Err() == nil {
-		p.givenUp.Add(1)
-	}
-	return err
-}
-
-// leastPatience is how long a plain Send waits at least, unless SendWait is less.
-const leastPatience = 10 * time.Millisecond
-
-// patience halves with each Send in a row that has found no credit, so that a stuck target does not hold its sender for long.
-func (p *process) patience(sendWait time.Duration) time.Duration {
-	return max(sendWait>>min(p.givenUp.Load(), 30), min(sendWait, leastPatience))
+	return p.peer.route.Post(ctx, &o.Outgoing, cmp.Or(n.cfg.SendWait, forever), n.inlets.Awaited)
 }
 
 // sendWithin is a Send that waits for room until ctx ends.

@@ -21,7 +21,7 @@ func (n *Node) Ref(region *rma.Region) rma.Ref {
 // Put writes data at offset in the range of ref, and waits until every byte is visible there. The memory may be on any node, this one
 // included; Put connects if it has to. Options, cancellation and errors are those of [endpoint.Endpoint.Put], and also:
 //
-//   - rma.ErrPeerRestarted, once another process has the address of the Ref's node;
+//   - rma.ErrPeerRestarted, once the Ref's process has shut down, or another has its address;
 //   - rma.ErrBounds, if the data exceeds the Ref's range, and rma.ErrMalformed, if ref is not a Ref;
 //   - the errors of [Node.Connect].
 //
@@ -124,9 +124,15 @@ func (n *Node) connectToIncarnation(ctx context.Context, ref *rma.RefFields) (*e
 	if n.isLocal(ref.Node) {
 		return nil, restarted
 	}
+	left := hostapi.SaidGoodbye(n.manager(), ref.Node, ref.Incarnation)
+	if left {
+		ctx = hostapi.WithRetry(ctx, hostapi.Once)
+	}
 	for {
 		e, err := n.Connect(ctx, ref.Node)
 		switch {
+		case left && ctx.Err() == nil && errors.Is(err, rma.ErrNoRoute) && !errors.Is(err, rma.ErrLimit):
+			return nil, fmt.Errorf("%w: %w", restarted, err)
 		case errors.Is(err, endpoint.ErrOwnAddress):
 			return nil, restarted
 		case err != nil:

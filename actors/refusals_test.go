@@ -88,13 +88,13 @@ func TestMessagesWaitForRoomAtAFullPeer(t *testing.T) {
 	})
 }
 
-func TestShutdownWaitsBrieflyForAFullPeer(t *testing.T) {
+func TestShutdownWaitsForAFullPeer(t *testing.T) {
 	onNodes(t, 4, func(c *actors.Config) { c.MaxPeers, c.OutageLimit = 1, time.Minute }, func(t *testing.T, c *actorstest.Cluster) {
 		require.NoError(t, errorOf(c.Node(1).Connect(t.Context(), c.Node(0).Address())))
 		sink, got := received[[]byte](c.Node(0))
 		undelivered := causes(c.Node(2))
 		c.Node(2).System.Root.Send(c.Node(0).PID(sink.Id), []byte{2})
-		require.NoError(t, c.Node(2).Shutdown(within(t, 10*time.Second)))
+		require.ErrorIs(t, c.Node(2).Shutdown(within(t, 10*time.Second)), rma.ErrShutdown)
 		require.ErrorIs(t, <-undelivered, rma.ErrShutdown)
 
 		time.AfterFunc(time.Second, func() { _ = c.Node(1).Shutdown(t.Context()) })

@@ -39,9 +39,7 @@ type requests struct {
 	hops  request.Hops[*carrier]
 	// forwarded are those of other nodes.
 	forwarded forwardedRequests
-	// unanswered counts the peers' messages with a sender, less the calls and futures that were answered here. askedAt is the
-	// peerclock.Time of the latest.
-	unanswered, askedAt atomic.Int64
+	owed      owedAnswers
 	// lastCall numbers the calls. It starts at a random value, so that a reply to an earlier incarnation of the node finds none.
 	lastCall atomic.Uint64
 }
@@ -143,9 +141,6 @@ func (q *requests) arrived(from *endpoint.Endpoint, m *actor.MessageEnvelope) {
 	if sender == nil {
 		return
 	}
-	now := peerclock.Now()
-	q.unanswered.Add(1)
-	q.askedAt.Store(int64(now))
 	if q.isForeign(sender) {
 		forwarded := from.Address() != sender.Address
 		// An older forwarder goes on sending to a leaving node, and would prolong its drain to the limit.
@@ -156,7 +151,7 @@ func (q *requests) arrived(from *endpoint.Endpoint, m *actor.MessageEnvelope) {
 			}
 			q.forwarded.add(requestID{sender.Address, sender.Id}, deadline)
 		}
-		m.Sender = protoactor.Bind(sender, newForeignRequest(q.node.peer(sender.Address), sender.Id, forwarded, now))
+		m.Sender = protoactor.Bind(sender, newForeignRequest(q.node.peer(sender.Address), sender.Id, forwarded, peerclock.Now()))
 		return
 	}
 	if r := q.own(sender); r != nil {
@@ -164,11 +159,6 @@ func (q *requests) arrived(from *endpoint.Endpoint, m *actor.MessageEnvelope) {
 			r.Returned()
 		}
 	}
-}
-
-// serving reports whether another node may be waiting for this one. Not every answer is seen, so that is assumed for OutageLimit at most.
-func (q *requests) serving() bool {
-	return q.unanswered.Load() > 0 && time.Duration(int64(peerclock.Now())-q.askedAt.Load()) < q.node.cfg.OutageLimit
 }
 
 // undelivered tells the sender of a request that it did not, or may not have, reached its target. to is nil if no session took it.

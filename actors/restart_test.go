@@ -238,6 +238,9 @@ func TestAClientWaitsForAServerWhoseOwnCallStallsItsDrain(t *testing.T) {
 				require.NoError(t, call(t, c.Node(2), c.Node(0).PID("later")))
 			}
 		},
+		"got a plain request": func(_ *testing.T, c *actorstest.Cluster) {
+			c.Node(2).System.Root.RequestWithCustomSender(c.Node(0).PID("poll"), []byte{1}, c.Node(2).PID("poll"))
+		},
 		"ignored a call long ago": func(_ *testing.T, c *actorstest.Cluster) {
 			c.Node(2).System.Root.RequestFuture(c.Node(0).PID("poll"), []byte{1}, time.Second)
 			time.Sleep(time.Minute)

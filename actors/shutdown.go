@@ -59,8 +59,9 @@ func (e *ending) wait(ctx context.Context) error {
 //  1. Peers learn that the node is leaving. Their new calls, futures and spawns wait for its next process. Those that were accepted are
 //     answered, actors process the messages with a sender that have arrived, and each open [Await] finishes.
 //  2. The actors that were spawned for peers process their mailboxes, finish the Awaits that this begins, and stop.
-//  3. Accepted messages and operations are sent. A peer that is not connected yet gets one more attempt. A message that does not
-//     arrive, as when its actor has no room and processes nothing for [Config.ShutdownWait], is a MessageUndelivered.
+//  3. Accepted messages and operations are sent, also across an outage. That ends early only with ctx, with their session, if their peer
+//     refuses connections, or if their actor has no room and is stuck. Each message that may not have arrived is then a
+//     MessageUndelivered, and Shutdown returns an error.
 //  4. Sessions, watches and futures end, regions are revoked, and sockets, goroutines and mappings are released.
 //
 // Steps 1 and 2 each take at most half of the time that ctx leaves, and at most [Config.OutageLimit]. They end sooner if nothing finishes
@@ -127,7 +128,7 @@ func (n *Node) shutdown(ctx context.Context, inNode bool) error {
 		n.inlets.PostUser(id, &actor.PoisonPill{})
 	}
 	stopping := n.newWait(ctx, spawned.remaining)
-	stopping.run(ctx, part(ctx, 2, n.cfg.OutageLimit), n.cfg.ShutdownWait) // they may be waiting for a peer: the next step releases them
+	stopping.run(ctx, part(ctx, 2, n.cfg.OutageLimit), n.cfg.shutdownWait()) // they may be waiting for a peer: the next step releases them
 	n.giveUpAwaits(late)
 	n.spawns.Close()
 	n.cancel()
@@ -211,7 +212,7 @@ func (w *workWait) run(ctx context.Context, limit, stall time.Duration) {
 // finishRequests waits for the requests that the node has accepted. Mailboxes show those that are queued or running. Only their callers
 // know of those that are in flight, or that an actor will answer later, unless they were forwarded.
 func (n *Node) finishRequests(ctx context.Context, inNode bool) {
-	queued, stall := n.inlets.Requests(), n.cfg.ShutdownWait
+	queued, stall := n.inlets.Requests(), n.cfg.shutdownWait()
 	var blocked blockages
 	var w *workWait
 	period := part(ctx, 8, min(callerStall, stall/4))

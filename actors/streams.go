@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -44,7 +45,7 @@ var (
 func (n *Node) Listen(service string) (net.Listener, error) { return n.streams.Listen(service) }
 
 // Dial opens a stream to a service of the node at address, and connects to that node if need be. While 1024 streams wait for
-// Accept there it retries, as TCP does, for up to Config.SendWait.
+// Accept there it retries, as TCP does, for up to Config.SendWait, or 5 s.
 //
 // Errors are *net.OpError around ErrNoService, ErrServiceBusy, rma.ErrNoRoute, rma.ErrShutdown, rma.ErrEndpointDown,
 // rma.ErrPeerRestarted, or ctx's.
@@ -54,7 +55,7 @@ func (n *Node) Dial(ctx context.Context, address, service string) (net.Conn, err
 
 func (n *Node) newStreams() *stream.Table {
 	return stream.NewTable(n, stream.Config{
-		Window: n.cfg.StreamWindow, MaxStreams: n.cfg.MaxStreams, DialWait: n.cfg.SendWait, Go: n.track,
+		Window: n.cfg.StreamWindow, MaxStreams: n.cfg.MaxStreams, DialWait: cmp.Or(n.cfg.SendWait, DefaultSendWait), Go: n.track,
 		WithBudget: n.inlets.WithBudget, CountFixed: n.inlets.CountFixed,
 		Refused: func(peer, service, limit string) {
 			n.log.Warn("stream refused at a limit", zap.String("limit", limit), zap.String("peer", peer), zap.String("service", service))

@@ -15,12 +15,20 @@ import (
 
 func (n *Node) forWatch() *watch.Node {
 	return &watch.Node{
-		System: n.system, IsLocal: n.isLocal, Outward: n.outward, Post: n.inlets.PostSystem, PostTo: n.inlets.PostSystemTo,
+		System: n.system, IsLocal: n.isLocal, Outward: n.asWatcher, Post: n.inlets.PostSystem, PostTo: n.inlets.PostSystemTo,
 		Endpoint: func(address string) *endpoint.Endpoint { return n.peer(address).route.Endpoint() },
 		Send: func(to *actor.PID, message any, receipt *endpoint.Receipt) error {
 			return n.peer(to.Address).process(to.Id).trySystem(letter{system: true, message: message}, receipt)
 		},
 	}
+}
+
+// asWatcher returns a watcher's PID with the id that it has as a sender. Order holds for each id, and Terminated must follow the replies.
+func (n *Node) asWatcher(pid *actor.PID) *actor.PID {
+	if !n.isLocal(pid.Address) {
+		return pid
+	}
+	return actor.NewPID(n.address, n.names.public(pid.Id))
 }
 
 func (n *Node) forSpawn() *spawn.Node {

@@ -60,7 +60,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} waits for {{ $labels.peer }} to process its messages"
-          what_to_do: "The receiver is too slow for what it is sent; messages become dead letters after SendWait."
+          what_to_do: "The receiver is too slow for what it is sent; its senders wait, and lose messages once it is stuck or after SendWait."
       - alert: RailyardMessagesLost
         expr: increase(railyard_messages_lost_total[5m]) > 0
         labels: {severity: warning}

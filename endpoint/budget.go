@@ -62,10 +62,14 @@ func (e *Endpoint) leaveBudget() {
 
 // receiveNotice handles a message to outbound.NoticeTarget.
 func (e *Endpoint) receiveNotice(payload []byte) {
+	inquiry := false
 	e.withOutbox(func(now time.Duration) {
 		e.outboxSignals.resume()
-		e.outbox.HandleNotice(now, payload)
+		inquiry = e.outbox.HandleNotice(now, payload)
 	})
+	if inquiry && e.m.inquiries.add(e) {
+		e.m.track(e.m.answerInquiries)
+	}
 }
 
 // receiveDemand handles a message to outbound.DemandTarget.

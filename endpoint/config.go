@@ -227,7 +227,7 @@ func (c *Config) checkHandshake() error {
 		features &^= feature.TargetCredit
 	}
 	if !c.Marks || c.governor() == nil {
-		features &^= feature.Budget | feature.Leaving
+		features &^= feature.Budget | feature.WaitChains | feature.Leaving
 	}
 	c.offer = feature.Protocol{Version: wire.Version, Features: features}
 	return nil

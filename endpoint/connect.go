@@ -13,6 +13,7 @@ import (
 	"railyard/endpoint/internal/dialgate"
 	"railyard/endpoint/internal/handshake"
 	"railyard/endpoint/internal/locate"
+	"railyard/internal/hostapi"
 	"railyard/internal/railset"
 	"railyard/rma"
 )
@@ -178,20 +179,22 @@ func (c *connector) find(ctx context.Context) (e *Endpoint, err error) {
 	if c.resolver {
 		hurry = c.retry
 	}
-	class := dialgate.Urgent
+	class, retry := dialgate.Urgent, hostapi.RetryOf(ctx)
 	finished := c.backoff.Retry(ctx, hurry, func() (final bool, _ error) {
 		if err = c.awaitTurn(ctx, class); err != nil {
 			return false, err
 		}
 		defer c.endTurn()
-		lastAttempt := m.lobby.closed.Load() // Shutdown allows one attempt that starts after it has begun
+		inShutdown := m.lobby.closed.Load() // it allows at least one attempt that starts after it has begun
 		began := time.Now()
 		e, final, err = c.try(ctx)
 		class = dialgate.AfterFailure(time.Since(began))
 		switch {
 		case final:
-		case lastAttempt || m.closing.Load():
+		case m.closing.Load(), inShutdown && (!c.resolver || !c.worthWaiting(err)):
 			final, err = true, fmt.Errorf("connecting to %s: %w", c.address, join(rma.ErrShutdown, err))
+		case retry == hostapi.Once, retry == hostapi.UntilRefused && errors.Is(err, locate.ErrAllRefused):
+			final, err = true, fmt.Errorf("connecting to %s: %w", c.address, join(rma.ErrNoRoute, err))
 		default:
 			m.log.Debug("no node found yet", zap.String("address", c.address), zap.Error(err))
 		}

@@ -37,8 +37,7 @@ type Endpoint struct {
 	consumed atomic.Uint64
 	// submitted counts the messages with a ticket in the actor's mailbox. The actor stops only when there are none.
 	submitted atomic.Int64
-	// probing is set while the peer's addresses are tried for Config.EndOnRefusal.
-	probing atomic.Bool
+	exit      exitWatch
 
 	mu sync.Mutex
 	// Owner of the rest: mu.

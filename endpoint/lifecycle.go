@@ -26,6 +26,8 @@ type lifecycle struct {
 	phase phase
 	cause error
 	bug   error // the session's first panic; Endpoint.s is then a closed stand-in
+	// abandoned is set once a shutdown has given up on the open work.
+	abandoned bool
 }
 
 func (l *lifecycle) draining() bool { return l.phase == phaseDraining }
@@ -46,6 +48,8 @@ func (l *lifecycle) refusal() error {
 
 // drain stops new operations from starting.
 func (l *lifecycle) drain() { l.phase = max(l.phase, phaseDraining) }
+
+func (l *lifecycle) abandon() { l.abandoned = true }
 
 // part records that the endpoint is about to end, and reports whether cause is the first reason for that.
 func (l *lifecycle) part(cause error) bool {

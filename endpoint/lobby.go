@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/endpoint/internal/locate"
 	"railyard/internal/outbound"
 	"railyard/rma"
 )
@@ -226,23 +228,41 @@ func hurry(routes []*outbound.Route) {
 	}
 }
 
-// lastAttempt bounds how long Shutdown waits for connections.
+// lastAttempt bounds how long Shutdown waits for connections if no message of the application needs them.
 const lastAttempt = 4 * time.Second
 
-// drainLobby gives each backlog one more connection attempt, and reports the messages that remain. It leaves a quarter of ctx's time for
-// the endpoints.
+// owesBacklog reports whether a message of the application waits on the route. Called with the lobby's lock held.
+func (m *Manager) owesBacklog(l *outbound.Lobby, r *outbound.Route) bool {
+	return slices.ContainsFunc(l.Backlog(r), m.owes)
+}
+
+// worthWaiting reports whether a shutdown goes on looking for the route's node after an attempt that has failed with err.
+func (r *Route) worthWaiting(err error) bool {
+	_, left := r.m.goodbyes.from(r.address)
+	l := r.m.lobby.lock()
+	defer r.m.lobby.unlock()
+	return !left && !errors.Is(err, locate.ErrAllRefused) && r.m.owesBacklog(l, r.state)
+}
+
+// drainLobby waits until the backlogs have sessions or their resolvers give up, and reports the messages that remain when ctx ends.
 func (m *Manager) drainLobby(ctx context.Context) {
 	limit := lastAttempt
 	if deadline, ok := ctx.Deadline(); ok {
 		limit = min(limit, time.Until(deadline)/4*3)
 	}
-	ctx, done := context.WithTimeout(ctx, limit)
+	briefly, done := context.WithTimeout(ctx, limit)
 	defer done()
 	l := m.lobby.lock()
 	l.Close()
 	hurry(l.Backlogged())
 	m.lobby.unlock()
-	m.lobby.wait(ctx, (*outbound.Lobby).Empty)
+	for _, e := range m.all() { // they need not wait for the lobby
+		e.withOutbox(e.outbox.Expedite)
+	}
+	m.lobby.wait(briefly, (*outbound.Lobby).Empty)
+	m.lobby.wait(ctx, func(l *outbound.Lobby) bool {
+		return !slices.ContainsFunc(l.Backlogged(), func(r *outbound.Route) bool { return m.owesBacklog(l, r) })
+	})
 	unsent := m.lobby.lock().GiveUpUnlinked()
 	m.lobby.unlock()
 	for _, a := range unsent {

@@ -59,6 +59,9 @@ type Manager struct {
 	peers     *peerTable
 	lobby     lobby
 	overflow  *outbound.Budget
+	inquiries inquiries
+	goodbyes  goodbyes
+	losses    losses
 	ports     func() *rmaport.Table
 
 	node       *actor.PID // the parent of the endpoint actors
@@ -205,7 +208,8 @@ func (m *Manager) create(ctx context.Context, address string, opener bool, init 
 // within a second after ctx ends. Work that is still open by then completes with rma.ErrShutdown, and the error says so. It also says
 // what stays registered with an RDMA device that has not responded, and then wraps rma.ErrStillMapped if that is application memory.
 //
-// It waits for an unresponsive peer for a quarter of ctx's time, but for at least Config.Health.Ceiling and at most Config.OutageLimit.
+// It waits for the application's messages and operations until ctx or their session ends, their actors are stuck, or their peer refuses
+// connections. The result is nil only if the messages have arrived.
 //
 // Only the first call shuts the node down. Later ones wait for its result, within their own ctx.
 func (m *Manager) Shutdown(ctx context.Context) error {
@@ -228,23 +232,32 @@ func (m *Manager) Drained() <-chan struct{} { return m.ctx.Done() }
 
 func (m *Manager) shutdown(ctx context.Context) error {
 	m.drainLobby(ctx)
+	early := m.all() // after an outage, their rails need the listeners
+	unfinished := inParallel(early, func(e *Endpoint) error { return e.finishWork(ctx) })
 	m.stopAccepting(ctx)
-	endpoints := m.all()
-	failures := make([]error, len(endpoints))
-	var group sync.WaitGroup
-	for i, e := range endpoints {
-		group.Go(func() { failures[i] = e.leave(ctx) })
-	}
-	group.Wait()
+	late := slices.DeleteFunc(m.all(), func(e *Endpoint) bool { return slices.Contains(early, e) })
+	unfinishedLate := inParallel(late, func(e *Endpoint) error { return e.finishWork(ctx) })
+	panics := inParallel(slices.Concat(early, late), func(e *Endpoint) error { return e.leave(ctx) })
 	m.cancel()
 	// These waits time out after ten seconds, but the actors never block and stop at once.
 	_ = m.cfg.System.Root.StopFuture(m.node).Wait()
 	_ = m.cfg.System.Root.StopFuture(m.watcher).Wait()
-	return join(join(failures...), cleanup.Run(ctx, m.Kind(rail.KindVerbs), func() (err error) {
+	return join(unfinished, unfinishedLate, panics, m.losses.err(), cleanup.Run(ctx, m.Kind(rail.KindVerbs), func() (err error) {
 		m.track(func() { err = m.regions.Close() }) // concurrently, so that a hung device leaves no key valid
 		m.goroutines.wait()
 		return err
 	}))
+}
+
+// inParallel calls f for all endpoints at once, and joins the errors.
+func inParallel(endpoints []*Endpoint, f func(*Endpoint) error) error {
+	failures := make([]error, len(endpoints))
+	var group sync.WaitGroup
+	for i, e := range endpoints {
+		group.Go(func() { failures[i] = f(e) })
+	}
+	group.Wait()
+	return join(failures...)
 }
 
 // stopAccepting closes the listeners, and gives the handshakes that have begun a moment to finish. No endpoint is added afterwards.

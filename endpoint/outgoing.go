@@ -1,6 +1,8 @@
 package endpoint
 
 import (
+	"errors"
+
 	"go.uber.org/zap"
 
 	"railyard/internal/outbound"
@@ -33,7 +35,13 @@ type Outgoing struct {
 func (m *Outgoing) convert(to *outbound.Message) {
 	to.Target, to.Sender, to.Type = m.Target.name(), m.Sender.name(), m.Type.name()
 	to.Headers, to.Payload, to.Receipt = m.Headers, m.Payload, (*outbound.Receipt)(m.Receipt)
-	to.System, to.Lent, to.Overflow, to.Patient = m.System, m.Lent, m.Overflow, m.Patient
+	to.System, to.Lent = m.System, m.Lent
+	switch {
+	case m.Overflow:
+		to.Wait = outbound.Overflow
+	case m.Patient:
+		to.Wait = outbound.Plain
+	}
 }
 
 // Ref is a name in messages to one route. It caches the name's number in the current session, so a sender should keep and reuse it.
@@ -64,8 +72,8 @@ func (r *Receipt) Endpoint() *Endpoint { return endpointOf((*outbound.Receipt)(r
 
 // reportUnsent reports a message that was accepted and never reached a session. from is nil if it did not get beyond the lobby.
 func (m *Manager) reportUnsent(from *Endpoint, a *outbound.Accepted, cause error) {
-	o := &Outgoing{Target: NewRef(a.Target.S), Type: NewRef(a.Type.S), System: a.System, Patient: a.Patient, Headers: a.Headers,
-		Payload: a.Payload, Lent: a.Lent, Address: a.Address, Overflow: a.Overflow, Receipt: (*Receipt)(a.Receipt)}
+	o := &Outgoing{Target: NewRef(a.Target.S), Type: NewRef(a.Type.S), System: a.System, Patient: a.Wait.Waits(), Headers: a.Headers,
+		Payload: a.Payload, Lent: a.Lent, Address: a.Address, Overflow: a.Wait == outbound.Overflow, Receipt: (*Receipt)(a.Receipt)}
 	if a.Sender.Cache != nil {
 		o.Sender = NewRef(a.Sender.S)
 	}
@@ -76,6 +84,9 @@ func (m *Manager) reportUnsent(from *Endpoint, a *outbound.Accepted, cause error
 func (m *Manager) giveBack(from *Endpoint, o *Outgoing, cause error) {
 	if o.System && o.Type.S == MarkType { // the host did not send it
 		return
+	}
+	if !errors.Is(cause, ErrOwnAddress) { // the host delivers such a message locally
+		m.noteLoss(o, cause)
 	}
 	err := safely(func() error {
 		m.cfg.Host.Undelivered(from, o, cause)

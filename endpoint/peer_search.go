@@ -1,8 +1,6 @@
 package endpoint
 
 import (
-	"errors"
-	"fmt"
 	"time"
 
 	"railyard/endpoint/internal/handshake"
@@ -15,12 +13,8 @@ import (
 // This file searches for the peer of an existing endpoint when none of its rails is responsive. The opener's path manager normally does
 // that by redialing; these are the cases that it does not cover.
 
-const (
-	// searchInterval is the least time between the starts of two searches.
-	searchInterval = 400 * time.Millisecond
-	// exitInterval is the pause between two checks of whether the peer's process has exited.
-	exitInterval = 200 * time.Millisecond
-)
+// searchInterval is the least time between the starts of two searches.
+const searchInterval = 400 * time.Millisecond
 
 // silent reports whether the endpoint is live but none of its rails is responsive.
 func (e *Endpoint) silent() (silent bool) {
@@ -64,26 +58,6 @@ func (e *Endpoint) findPeer(alias string) (c locate.Contact, err error) {
 	err = rma.ErrEndpointDown
 	e.inTurn(func() { c, err = e.m.locator.FindNode(e.m.ctx, e.address, alias) })
 	return c, err
-}
-
-// watchForExit implements Config.EndOnRefusal: while the peer is silent, it ends the endpoint if all its addresses refuse connections.
-func (e *Endpoint) watchForExit() {
-	if !e.m.cfg.EndOnRefusal || !e.silent() || !e.probing.CompareAndSwap(false, true) {
-		return
-	}
-	e.m.track(func() {
-		for e.sleepUntil(e.m.now() + exitInterval) {
-			if !e.silent() {
-				e.probing.Store(false)
-				e.watchForExit() // it may have fallen silent again while the flag was still set
-				return
-			}
-			if _, err := e.findPeer(e.address); errors.Is(err, locate.ErrAllRefused) && e.silent() {
-				e.end(fmt.Errorf("every address of %s refuses connections (Config.EndOnRefusal): %w",
-					e.address, join(rma.ErrEndpointDown, err)))
-			}
-		}
-	})
 }
 
 // sleepUntil sleeps until the node's clock reads t. It returns false, and early, if the endpoint or the node ends.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net/netip"
 	"sync/atomic"
 	"time"
@@ -94,13 +95,13 @@ func (r *Route) Buffer(n int) []byte {
 func (r *Route) TrySend(m *Outgoing) error {
 	var msg outbound.Message
 	m.convert(&msg)
-	_, _, err := r.try(context.Background(), &msg)
+	_, _, err := r.try(context.Background(), &msg, m.Patient)
 	return err
 }
 
 // try sends without waiting for credit. After rma.ErrWindowFull, either e is the endpoint that lacks credit, or the route's backlog is
 // full, and changed is closed when it may no longer be.
-func (r *Route) try(ctx context.Context, m *outbound.Message) (e *Endpoint, changed <-chan struct{}, err error) {
+func (r *Route) try(ctx context.Context, m *outbound.Message, pause bool) (e *Endpoint, changed <-chan struct{}, err error) {
 	for direct := r.state.Direct(); ; direct = nil {
 		if e = endpointOf(direct); e == nil {
 			if e, changed, err = r.enqueue(m); e == nil {
@@ -108,7 +109,7 @@ func (r *Route) try(ctx context.Context, m *outbound.Message) (e *Endpoint, chan
 			}
 		}
 		caughtUp, err := e.trySend(m)
-		if caughtUp != nil {
+		if caughtUp != nil && pause {
 			pauseUntil(ctx, caughtUp)
 		}
 		if err == nil || !mayRepeat(err) {
@@ -133,9 +134,13 @@ func (r *Route) Send(ctx context.Context, m *Outgoing) error {
 	return r.send(ctx, m, cyclePolicy{})
 }
 
-// Post is Send for a caller that may be inside an actor. It waits for at most limit. If the target stalls while awaited reports that a
-// peer may be waiting for this node, it accepts the message into the overflow budget, or returns ErrOverflow.
+// Post is Send for a caller that may be inside an actor. It waits for at most limit, or, if that is math.MaxInt64, until the target has
+// processed nothing for 30 s. If the target stalls in what may be a wait cycle, while awaited reports that a peer may be waiting for this
+// node, it accepts the message into the overflow budget, or returns ErrOverflow.
 func (r *Route) Post(ctx context.Context, m *Outgoing, limit time.Duration, awaited func() bool) error {
+	if limit == math.MaxInt64 {
+		return r.send(ctx, m, cyclePolicy{awaited: awaited})
+	}
 	ctx, done := context.WithTimeout(ctx, limit)
 	defer done()
 	return r.send(ctx, m, cyclePolicy{limit, awaited})
@@ -144,11 +149,18 @@ func (r *Route) Post(ctx context.Context, m *Outgoing, limit time.Duration, awai
 func (r *Route) send(ctx context.Context, m *Outgoing, p cyclePolicy) error {
 	var msg outbound.Message
 	m.convert(&msg)
-	msg.NoWait = ctx.Err() != nil
-	msg.Blocking = !msg.NoWait && p.awaited == nil
+	switch {
+	case m.Overflow:
+	case ctx.Err() != nil:
+		msg.Wait = outbound.NoWait
+	case p.awaited == nil:
+		msg.Wait = outbound.Blocking
+	default:
+		msg.Wait = outbound.Plain
+	}
 	for {
 		moved := *r.m.lobby.aliasEnded.Load()
-		e, changed, err := r.try(ctx, &msg)
+		e, changed, err := r.try(ctx, &msg, m.Patient)
 		if err == nil || !errors.Is(err, rma.ErrWindowFull) {
 			return err
 		}
@@ -169,10 +181,10 @@ func (r *Route) send(ctx context.Context, m *Outgoing, p cyclePolicy) error {
 		case <-changed:
 		case <-again:
 		case <-ctx.Done():
-			if msg.Overdue || msg.NoWait || msg.Blocking && msg.Receipt != nil { // a caller no longer wants its request to run
+			if !msg.Wait.Waits() || msg.Wait == outbound.Blocking && msg.Receipt != nil { // a caller no longer wants its request to run
 				return fmt.Errorf("%w: %w", err, ctx.Err())
 			}
-			msg.Overdue = true
+			msg.Wait = outbound.Expired
 		}
 	}
 }

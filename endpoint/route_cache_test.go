@@ -56,7 +56,7 @@ func TestRoutesThatAreResolvingStay(t *testing.T) {
 		}
 		require.Equal(t, 20, cachedRoutes(a.Manager))
 		_, err := a.timeShutdown(t, time.Second)
-		require.NoError(t, err)
+		require.ErrorContains(t, err, "20 undelivered")
 		require.Len(t, a.undelivered(), 20)
 	})
 }

@@ -144,8 +144,8 @@ func pauseUntil(ctx context.Context, caughtUp <-chan struct{}) {
 
 // cyclePolicy describes a sender that may be part of a wait cycle; see Route.Post. With the zero value it never is.
 type cyclePolicy struct {
-	limit   time.Duration
-	awaited func() bool // takes the host's locks, so it is not called under the endpoint's
+	limit   time.Duration // see outbound.Waiter.Limit
+	awaited func() bool   // takes the host's locks, so it is not called under the endpoint's
 }
 
 // awaitCredit sends a message, and blocks until it has credit or ctx ends. It returns outbound.ErrStopped if moved is closed first.

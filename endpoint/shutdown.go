@@ -1,8 +1,8 @@
 package endpoint
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -15,11 +15,10 @@ import (
 // goodbyeTimeout bounds the wait for the peer to close its connections after a goodbye. A peer that receives one does so at once.
 const goodbyeTimeout = 500 * time.Millisecond
 
-// The reasons why Shutdown gives up on a peer before its context ends.
-var (
-	errUnresponsive = errors.New("the peer is not responding")
-	errStalled      = fmt.Errorf("the peer's actors have stopped processing messages: %w", rma.ErrWindowFull)
-)
+// shutdownPoll is how often a shutdown checks whether to give up on a peer.
+const shutdownPoll = 50 * time.Millisecond
+
+var errStuck = fmt.Errorf("the peer's actors have stopped processing messages: %w", rma.ErrWindowFull)
 
 // AnnounceLeaving implements hostapi.Endpoint.
 func (h hostView) AnnounceLeaving() (outstanding bool) {
@@ -69,80 +68,75 @@ func (e *Endpoint) receiveLeaving(payload []byte) {
 	})
 }
 
-// leave is the endpoint's part in the node's shutdown. It finishes the accepted work, says goodbye, and ends the endpoint.
-func (e *Endpoint) leave(ctx context.Context) error {
-	err := e.finishWork(ctx)
-	if err != nil {
-		err = fmt.Errorf("shutdown with traffic still in flight to %s: %w", e.address, err)
-	}
-	e.sayGoodbye()
-	e.end(rma.ErrShutdown)
-	<-e.Done() // after a panic, end does nothing, and the cleanup ends the endpoint
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return join(err, e.life.bug)
-}
-
-// finishWork refuses new work, and waits for the accepted work in the order of the stages that it passes through: the actor's mailbox,
-// the outbox, and the session.
+// finishWork is the first step of the endpoint's shutdown. It refuses new work, and waits for what the application is owed.
 func (e *Endpoint) finishWork(ctx context.Context) error {
 	e.withOutbox(func(now time.Duration) {
 		e.life.drain()
 		e.outbox.Drain(now)
 	})
-	err := e.waitUntil(ctx, whenever(func() bool { return e.ops.noneQueued() }))
-	if err == nil {
-		err = e.waitWhileResponsive(ctx, e.outboxEmptyOrStalled)
-	}
-	e.locked(func(time.Duration) {
-		e.s.Leave()
-		if err == nil && e.outbox.Waiting() && !e.life.ended() {
-			err = errStalled
+	e.wantExitWatch()
+	var reason error
+	owed := false
+	err := e.waitUntil(ctx, func(now time.Duration) (bool, time.Duration) {
+		if !e.outbox.Waiting() {
+			e.outbox.Close()
+		}
+		owed, reason = !e.ops.noneQueued() || e.owes(), nil
+		if owed {
+			reason = e.givesUp(now)
+		}
+		return !owed || reason != nil, now + shutdownPoll
+	})
+	e.inspect(func() {
+		e.outbox.Close()
+		err = cmp.Or(err, reason)
+		if err == nil && owed && !e.signals.sawGoodbye() {
+			err = e.endCause()
+		}
+		if err != nil {
+			e.life.abandon()
 		}
 	})
 	if err != nil {
-		return err
+		return fmt.Errorf("shutdown with traffic still in flight to %s: %w", e.address, err)
 	}
-	return e.waitWhileResponsive(ctx, whenever(func() bool { return !e.s.Open() || e.outbox.OnlyAnnounced() }))
+	return nil
 }
 
-// outboxEmptyOrStalled is the condition that no message waits for credit, or that the peer's actors have stalled.
-func (e *Endpoint) outboxEmptyOrStalled(now time.Duration) (bool, time.Duration) {
-	wait := e.m.cfg.OutageLimit
+// givesUp returns why a shutdown should stop waiting for a session that lives, or nil. Called with the lock held.
+func (e *Endpoint) givesUp(now time.Duration) error {
+	if e.s.Silent() {
+		// A proxy that restarts refuses connections too, for a moment.
+		if e.exit.refusing.Load() && now >= e.s.SilentSince()+e.m.cfg.Health.WithDefaults().Ceiling {
+			return errExited
+		}
+		return nil
+	}
+	wait := time.Duration(0)
 	if host := e.m.cfg.governor(); host != nil {
 		wait = host.ShutdownWait()
 	}
-	stalledAt := e.outbox.GivesUpAt(wait, e.m.cfg.OutageLimit)
-	return !e.outbox.Waiting() || now >= stalledAt, stalledAt
+	if e.outbox.Waiting() && now >= e.outbox.GivesUpAt(now, wait) && !e.owesUnconfirmed() {
+		return errStuck
+	}
+	return nil
 }
 
-// waitWhileResponsive is waitUntil, but gives up once the peer has been silent for the time that Manager.Shutdown documents.
-func (e *Endpoint) waitWhileResponsive(ctx context.Context, test condition) error {
-	patience := e.m.cfg.Health.WithDefaults().Ceiling
-	if deadline, limited := ctx.Deadline(); limited {
-		patience = max(patience, time.Until(deadline)/4)
+// leave is the second step. It lets a peer that responds confirm the rest, says goodbye, and ends the endpoint. It returns the session's
+// panic, if there was one.
+func (e *Endpoint) leave(ctx context.Context) error {
+	e.locked(func(time.Duration) { e.s.Leave() })
+	_ = e.waitUntil(ctx, whenever(func() bool { // the application is owed none of this
+		return e.life.abandoned || !e.s.Open() || e.s.Silent() || e.outbox.OnlyAnnounced()
+	}))
+	if !e.hasEnded() {
+		e.sayGoodbye()
 	}
-	var giveUpAt time.Duration // 0 while the peer responds
-	gaveUp := false
-	err := e.waitUntil(ctx, func(now time.Duration) (bool, time.Duration) {
-		met, recheckAt := test(now)
-		if met || !e.s.Silent() {
-			giveUpAt = 0
-			return met, recheckAt
-		}
-		if giveUpAt == 0 {
-			giveUpAt = now + patience
-		}
-		if recheckAt == 0 || giveUpAt < recheckAt {
-			recheckAt = giveUpAt
-		}
-		gaveUp = now >= giveUpAt
-		return gaveUp, recheckAt
-	})
-	if gaveUp {
-		return fmt.Errorf("%w (waited for %s)", errUnresponsive, patience)
-	}
-	return err
+	e.end(rma.ErrShutdown)
+	<-e.Done() // after a panic, end does nothing, and the cleanup ends the endpoint
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.life.bug
 }
 
 // depart ends the endpoint for a local reason other than shutdown, without finishing its work. New work is refused at once, and the peer

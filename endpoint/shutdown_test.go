@@ -59,11 +59,14 @@ func TestShutdownBeforeTheFirstDialSucceeds(t *testing.T) {
 				}
 				pass(700 * time.Millisecond)
 				took, err := a.timeShutdown(t, time.Minute)
-				require.NoError(t, err)
-				require.Less(t, took, 5*time.Second)
+				require.ErrorContains(t, err, "5 undelivered messages")
 				require.Len(t, a.undelivered(), 5)
-				for _, l := range a.undelivered() {
-					require.ErrorIs(t, l.err, rma.ErrShutdown)
+				if name == "nobody listens" {
+					require.Less(t, took, time.Second)
+					require.ErrorIs(t, err, rma.ErrShutdown)
+				} else {
+					require.InDelta(t, a.Manager.cfg.OutageLimit, took, float64(time.Second))
+					require.ErrorIs(t, err, rma.ErrNoRoute)
 				}
 			})
 		})
@@ -212,16 +215,14 @@ func TestShutdownFinishesOpenWork(t *testing.T) {
 	}
 }
 
-// Shutdown waits for a silent peer for a quarter of its context's time, but at least as long as it can take to detect the silence.
+// Shutdown waits for a silent peer that is owed something until its context or the session ends.
 func TestShutdownGivesUpOnASilentPeer(t *testing.T) {
-	for _, c := range []struct{ limit, most time.Duration }{
-		{time.Second, time.Second}, {4 * time.Second, 2 * time.Second}, {time.Minute, 15 * time.Second},
-	} {
+	for _, limit := range []time.Duration{time.Second, 4 * time.Second, time.Hour} {
 		for name, fault := range map[string]func(cable){
 			"cut": cable.Cut, "silent": func(c cable) { c.BlackHole(bothWays) },
 			"deaf": func(c cable) { c.BlackHole(forth) }, "dumb": func(c cable) { c.BlackHole(back) },
 		} {
-			t.Run(fmt.Sprint(name, " ", c.limit), func(t *testing.T) {
+			t.Run(fmt.Sprint(name, " ", limit), func(t *testing.T) {
 				virtually(t, func(t *testing.T) {
 					bd := virtualBed(t, bedSpec{})
 					bd.b.drain = time.Second
@@ -231,10 +232,14 @@ func TestShutdownGivesUpOnASilentPeer(t *testing.T) {
 						fault(cable)
 					}
 					open.add(bd.ab, bd.b, 5)
-					took, err := bd.a.timeShutdown(t, c.limit)
+					took, err := bd.a.timeShutdown(t, limit)
 					require.Error(t, err, "ended: %v", bd.a.downCauses())
-					// The wait starts only when both ends have detected the silence, which can take each the ceiling plus one heartbeat.
-					require.LessOrEqual(t, took, c.most+4*time.Second)
+					if outage := bd.a.Manager.cfg.OutageLimit; limit > outage {
+						require.InDelta(t, outage, took, float64(4*time.Second)) // both ends must first detect the silence
+						open.requireFailure(rma.ErrEndpointDown)
+						return
+					}
+					require.InDelta(t, limit, took, float64(goodbyeTimeout))
 					open.requireFailure(rma.ErrShutdown)
 				})
 			})

@@ -26,6 +26,8 @@ const (
 	TargetCredit Set = 1 << 16
 	// Budget means that the windows of messages and streams follow the receiver's memory budget. It depends on TargetCredit.
 	Budget Set = 1 << 17
+	// WaitChains means that the peer reports how many nodes it waits for in a row, and whether its backlogs move. It depends on Budget.
+	WaitChains Set = 1 << 18
 	// RingReturn lets the writer of an idle stream return the reader's ring.
 	RingReturn Set = 1 << 32
 	// Links means that the peer stops a linked actor when the session that spawned it ends.
@@ -56,6 +58,7 @@ var known = []struct {
 	{Ports, "ports"},
 	{TargetCredit, "target-credit"},
 	{Budget, "memory-budget"},
+	{WaitChains, "wait-chains"},
 	{RingReturn, "ring-return"},
 	{Faults, "faults"},
 	{Links, "links"},
@@ -106,6 +109,9 @@ func Without(names []string) (Set, error) {
 	}
 	if !set.Has(TargetCredit) {
 		set &^= Budget
+	}
+	if !set.Has(Budget) {
+		set &^= WaitChains
 	}
 	if !set.Has(Paths) {
 		set &^= Roles | Ports

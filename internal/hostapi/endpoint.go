@@ -1,6 +1,8 @@
 package hostapi
 
 import (
+	"context"
+
 	"railyard/internal/feature"
 	"railyard/internal/outbound"
 	"railyard/internal/peerclock"
@@ -17,14 +19,16 @@ type Endpoint interface {
 	PeerClock() *peerclock.Offset
 	// Silent reports whether no rail hears the peer.
 	Silent() bool
+	// CheckExit returns an error if the peer is silent and all its addresses refuse connections, or ctx ends during that brief check.
+	CheckExit(ctx context.Context) error
 	// AnnounceLeaving asks the peer to send no more requests, and reports whether it may still wait for a reply. It may be repeated.
 	AnnounceLeaving() (outstanding bool)
 	// AnnounceBlockage tells the peer that its requests must not wait for this node's next process.
 	AnnounceBlockage()
 	// Leaving reports which of these two the peer has announced.
 	Leaving() (leaving, blocked bool)
-	// Send sends in this session without waiting; it fails once the endpoint has ended. If a Patient message was sent while the rails are
-	// behind, caughtUp is closed when they no longer are. The sender should wait for that, for at most outbound.MaxPause.
+	// Send sends in this session without waiting; it fails once the endpoint has ended. If a sender that can wait is ahead of the
+	// rails, caughtUp is closed when they have caught up. It should wait for that, for at most outbound.MaxPause.
 	Send(*outbound.Message) (caughtUp <-chan struct{}, err error)
 
 	// Consumed returns n bytes of the window to the peer.

@@ -19,12 +19,36 @@ type Governor interface {
 	Demand(e outbound.Owner, d outbound.Demand, roundTrip time.Duration)
 	// WaitsOn reports whether a call or future of the host waits for the peer.
 	WaitsOn(e outbound.Owner) bool
+	// CalledPeers returns all peers for which WaitsOn is true.
+	CalledPeers() map[outbound.Owner]bool
 	// ForwardsTo reports whether the host has forwarded requests of other nodes to the peer.
 	ForwardsTo(e outbound.Owner) bool
 	// Serves reports whether the host may owe another node an answer.
 	Serves() bool
-	// ShutdownWait returns how long a shutdown waits for stuck actors.
+	// ShuttingDown reports whether the host has begun its shutdown, of which the manager's is a later step.
+	ShuttingDown() bool
+	// Debt says what a shutdown owes a message. It may be called with an endpoint's lock held.
+	Debt(Letter) Debt
+	// ShutdownWait returns how long a shutdown waits for an actor that has stalled. 0 means until that is stuck.
 	ShutdownWait() time.Duration
 	// ControlActors lists the ids for which senders reserve credit; a trailing * matches any suffix.
 	ControlActors() []string
 }
+
+// Letter is an encoded message. Sender is "address/id", or empty.
+type Letter struct {
+	Target, Sender, Type string
+	Payload              []byte
+}
+
+// Debt is what a shutdown owes a message.
+type Debt uint8
+
+const (
+	// NotOwed is a message that is not worth waiting for, such as gossip.
+	NotOwed Debt = iota
+	// OwedToSession is waited for. If the peer ends the session first, that is no error, since a caller or the peer itself learns of it.
+	OwedToSession
+	// Owed is waited for, and its loss is an error.
+	Owed
+)

@@ -29,6 +29,9 @@ type Budget struct {
 	streams streams
 	pauses  []outbound.Notice // the Pause that was last sent for each paused actor
 
+	backlogs uint64        // what the heavy actors held at the last Plan
+	movingAt time.Duration // when Moving may be sent again
+
 	// The rest is as of the last Plan, except that promised includes the windows of peers that have joined since.
 	now, periodEnd time.Duration
 	// held, promised and overdue are the parts in the package's diagram. overdue leaves out silent peers.
@@ -91,12 +94,31 @@ func (b *Budget) Plan(now time.Duration, u Usage) []Order {
 	b.count(now, u)
 	orders := b.pause(b.greet(), u.Actors)
 	b.share(b.serveClaims())
-	orders = b.inform(orders)
+	orders = b.reportMoving(b.inform(orders), u.Actors)
 	for _, p := range b.peers {
 		if p.resized {
 			p.resized, p.claim, p.demand = false, 0, outbound.Demand{Resizes: p.demand.Resizes}
 			p.resizes++
 			orders = append(orders, Order{p, outbound.Notice{Kind: outbound.Resize, Size: p.size}})
+		}
+	}
+	return orders
+}
+
+// reportMoving tells the peers that wait for memory, once a period, that backlogs shrink. They would otherwise give up as on a stuck actor.
+func (b *Budget) reportMoving(orders []Order, actors []Holder) []Order {
+	before := b.backlogs
+	b.backlogs = 0
+	for _, a := range actors {
+		b.backlogs += a.Bytes
+	}
+	if b.backlogs >= before || b.now < b.movingAt {
+		return orders
+	}
+	b.movingAt = b.now + period
+	for _, p := range b.peers {
+		if p.state == open && p.claim != 0 && !p.resized {
+			orders = append(orders, Order{p, outbound.Notice{Kind: outbound.Moving}})
 		}
 	}
 	return orders

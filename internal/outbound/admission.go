@@ -50,6 +50,15 @@ func (o *Outbox) shortage(target *Name, cost uint64) error {
 	return why
 }
 
+// entryShortage is shortage for the first entry of a queue.
+func (o *Outbox) entryShortage(e *entry) error {
+	if e.isTerminated() {
+		return nil
+	}
+	e.target.Cache.bind(o.s)
+	return o.shortage(&e.target, e.cost)
+}
+
 // creditShortage returns which of the peer's limits a message would exceed, or nil.
 //
 // A target may have as many bytes in flight as remain free: half of the window if it is alone, a third each for two, and so on. Slow actors
@@ -85,14 +94,14 @@ func (o *Outbox) creditShortage(target *Name, cost uint64) error {
 	return nil
 }
 
-// expedites reports whether the target's first queued message was accepted, and more than its sender waits for it: a flush, a fence
-// or a shutdown. Backpressure is too late for such a message, so it goes while the peer has memory.
+// expedites reports whether the target's first queued message was accepted, and more than its sender waits for it: a flush, a fence,
+// a Terminated or a shutdown. Backpressure is too late for such a message, so it goes while the peer has memory.
 func (o *Outbox) expedites(target *Name) bool {
 	if !o.Waiting() {
 		return false
 	}
 	q := o.queues.byTarget[target.S]
-	return q != nil && q.head().accepted != nil && (q.head().serial <= o.flushed || o.draining)
+	return q != nil && q.head().accepted != nil && (q.head().serial <= o.flushed || o.draining || q.terminated > 0)
 }
 
 // Expedite follows the start of a flush or a fenced operation, which waits for the messages that have been accepted.
@@ -107,63 +116,6 @@ func (o *Outbox) Expedite(now time.Duration) {
 // has a minimum share, because the bytes since its last mark count as in flight.
 func overShare(inFlight, cost, used, size, window uint64) bool {
 	return inFlight+cost+used > size && (inFlight > window/minShareDivisor || inFlight > 0 && size < window)
-}
-
-// mayParkAtOnce reports whether a message that has met an obstacle may be parked without a wait.
-//
-// A sender that can wait must feel a backlog while it sends, or it would take its work for done. It is spared only an outage, and the
-// round trip in which the window grows for a single message. Any other is refused once its target is stuck, unless the window may grow.
-func (o *Outbox) mayParkAtOnce(now time.Duration, m *Message, why error) bool {
-	switch q := o.queues.byTarget[m.Target.S]; {
-	case o.s.Silent():
-		return true
-	case m.Blocking || m.canWait():
-		return !m.Blocking && errors.Is(why, errMemory) && o.queues.parked == 0 && len(o.credit.marked) == 0
-	case errors.Is(why, errPaused) || q != nil && now-q.progressAt >= growsWithin:
-		return !o.stuck(now, m.Target.S)
-	}
-	return true
-}
-
-// park accepts a message that would have credit if neither node had a memory budget, and otherwise returns nil. It also does if this
-// node's own budget is used up. The caller queues the result.
-func (o *Outbox) park(m *Message) *Accepted {
-	if o.control == nil || o.draining || o.stopped.Load() {
-		return nil
-	}
-	window, cost := o.s.PeerWindow(), m.Cost()
-	used, inFlight := o.inUse()+o.queues.parked, o.credit.inFlight(o.s, &m.Target)
-	if q := o.queues.byTarget[m.Target.S]; q != nil {
-		inFlight += q.parked
-	}
-	most := window
-	if m.Patient { // it cannot be sent into the reserve, so behind stuck actors it would block every flush and the shutdown
-		most -= o.reserve()
-	}
-	if used+cost > most || overShare(inFlight, cost, used, window, window) {
-		return nil
-	}
-	a := o.budget.park(m, o.address, o.queues.memory, o.parking.permits(o.queues.memory, cost+entryOverhead))
-	if a != nil {
-		o.parking.spend(a.parked)
-	}
-	return a
-}
-
-// A target is stuck once it has processed nothing for stuckAfter. If its node has no room to expedite a message, which would then block
-// flushes, a reported stall of stuckWithoutRoom is enough.
-const (
-	stuckAfter       = 30 * time.Second
-	stuckWithoutRoom = 3 * time.Second
-)
-
-// stuck reports whether a target is stuck, so that its messages are not worth parking. During an outage that cannot be known.
-func (o *Outbox) stuck(now time.Duration, target string) bool {
-	q, stalledAt, limit := o.queues.byTarget[target], o.credit.queries[target], stuckWithoutRoom
-	if p := o.window.paused[target]; p != nil && p.allowance > 0 {
-		limit = stuckAfter
-	}
-	return !o.s.Silent() && (stalledAt != 0 && now-stalledAt >= limit-StallReport || q != nil && now-q.progressAt >= stuckAfter)
 }
 
 // admitted records that a message or notification was sent while others may be waiting.

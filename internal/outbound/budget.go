@@ -103,7 +103,7 @@ func (b *Budget) overflow(m *Message, address string) (*Accepted, error) {
 }
 
 // park accepts a message for a peer whose other parked messages have added own bytes. It returns nil if that peer has its share, unless
-// force is set or the message is Overdue.
+// force is set or its sender has Expired.
 func (b *Budget) park(m *Message, address string, own uint64, force bool) *Accepted {
 	key := fingerprint{size: len(m.Payload)}
 	if key.size >= minShared {
@@ -117,7 +117,7 @@ func (b *Budget) park(m *Message, address string, own uint64, force bool) *Accep
 	} else {
 		p = nil
 	}
-	force = force || m.Overdue && b.parked.used.Load()+size <= b.parked.limit/32*31 // the rest is for senders that cannot wait
+	force = force || m.Wait == Expired && b.parked.used.Load()+size <= b.parked.limit/32*31 // the rest is for senders that cannot wait
 	if !force && !b.parked.allows(own+size, size) {
 		return nil
 	}

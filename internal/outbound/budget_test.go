@@ -25,7 +25,7 @@ func newBudgetedOutbox(t *testing.T, budget *Budget, size uint64) *testOutbox {
 func (o *testOutbox) notice(n Notice) { o.HandleNotice(o.now, n.encode()) }
 
 func blocking(m *Message) *Message {
-	m.Blocking = true
+	m.Wait = Blocking
 	return m
 }
 
@@ -64,7 +64,7 @@ func TestABlockingSenderIsRefusedOnlyOnceThePeerHasHadItsTime(t *testing.T) {
 func TestASenderThatCanWaitLeavesOneMessageForTheWindowToGrow(t *testing.T) {
 	o := newBudgetedOutbox(t, NewBudget(0, 8*window), 0)
 	m := message("a", part)
-	m.Patient = true
+	m.Wait = Plain
 	require.NoError(t, o.send(m))
 	require.ErrorIs(t, o.send(m), rma.ErrWindowFull)
 	o.notice(Notice{Kind: Pause, Actor: "b"})
@@ -78,7 +78,7 @@ func TestNothingIsParkedForAStuckActor(t *testing.T) {
 	o.notice(Notice{Kind: Pause, Actor: "a"})
 	require.NoError(t, o.send(message("a", part)))
 	o.notice(Notice{Kind: Stall, Actor: "a"})
-	o.now += stuckWithoutRoom
+	o.now += stuckAfter
 	require.ErrorIs(t, o.send(message("a", part)), rma.ErrWindowFull)
 	o.processed("a", 0)
 	o.now += stuckAfter - 1
@@ -92,7 +92,7 @@ func TestAWaitCycleMayParkForAStuckActor(t *testing.T) {
 	o.notice(Notice{Kind: Pause, Actor: "a"})
 	w := o.wait(message("a", part), true)
 	o.notice(Notice{Kind: Stall, Actor: "a"})
-	o.now += stuckWithoutRoom
+	o.now += stuckAfter
 	o.Release(o.now, &w.Waiter)
 	require.Equal(t, succeeded, w.results)
 }
@@ -104,27 +104,6 @@ func TestAnIdleTargetsAnswerDoesNotHideAWaitCycle(t *testing.T) {
 	o.processed("a", 0)
 	o.Release(o.now, &w.Waiter)
 	require.Equal(t, succeeded, w.results)
-}
-
-func TestShutdownLearnsOfAStallBehindAFullWindow(t *testing.T) {
-	const wait, limit = 5 * time.Second, time.Minute
-	o := newBudgetedOutbox(t, NewBudget(window, 8*window), window)
-	o.credit.chargeNotification("b", window) // a message would stay unacknowledged
-	m := message("a", part)
-	require.ErrorIs(t, o.send(m), errWindow)
-	m.Overflow = true
-	require.NoError(t, o.send(m))
-	o.Drain(o.now)
-	began := o.now
-	o.now += 2 * wait
-	o.processed("a", 0)
-	require.Equal(t, began+limit, o.GivesUpAt(wait, limit), "an idle target must not prolong the wait")
-
-	movedAt := o.now
-	o.now += StallReport
-	o.notice(Notice{Kind: Stall, Actor: "a"})
-	o.s = newBudgetedOutbox(t, o.budget, window).s // as if the peer had acknowledged the queries
-	require.Equal(t, movedAt+wait, o.GivesUpAt(wait, limit))
 }
 
 func TestAnExpeditedMessagePassesAPauseThatHasAnAllowance(t *testing.T) {

@@ -3,7 +3,6 @@ package outbound
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"time"
 
 	"railyard/endpoint/session"
@@ -47,8 +46,9 @@ type credit struct {
 	// loans holds the cost of each reply that was sent without credit, until its mark returns. borrowed is their sum, and part of notified.
 	loans    map[string]uint64
 	borrowed uint64
-	// queries has the targets whose query has not returned. The value is when the peer reported a stall, or 0.
-	queries map[string]time.Duration
+	// queries has the targets whose query has not returned. A peer without feature.Budget gets none: its entries are the targets that
+	// were found stuck, until they make progress.
+	queries map[string]query
 
 	useTotals bool
 	totals    map[string]*total
@@ -134,11 +134,24 @@ func (c *credit) query(now time.Duration, s *session.Session, target string) {
 	if _, open := c.queries[target]; open {
 		return
 	}
-	if len(c.queries) == 0 { // a new map, because an emptied one keeps its memory
-		c.queries = make(map[string]time.Duration)
-	}
-	c.queries[target] = 0
+	c.setQuery(target, query{since: now})
 	sendMark(now, s, session.Inline(target), 0, 0)
+}
+
+func (c *credit) setQuery(target string, q query) {
+	if len(c.queries) == 0 { // a new map, because an emptied one keeps its memory
+		c.queries = make(map[string]query)
+	}
+	c.queries[target] = q
+}
+
+// noteProgress records that a target has processed something. asked says that the peer gets queries.
+func (c *credit) noteProgress(now time.Duration, target string, asked bool) {
+	if _, open := c.queries[target]; open && asked {
+		c.queries[target] = query{since: now}
+	} else {
+		delete(c.queries, target)
+	}
 }
 
 // ParseQuery reports whether the payload of a credit mark is a query, and returns its target.
@@ -260,11 +273,7 @@ func (o *Outbox) HandleReport(now time.Duration, payload []byte) {
 	}
 	processed, _ := binary.Uvarint(payload)
 	o.window.earn(target, processed)
-	q := o.queues.byTarget[target]
-	// An idle target answers a query too. That is no progress for a sender whose memory is held by others, perhaps in a wait cycle.
-	if processed > 0 || q != nil && !heldByOthers(o.shortage(&q.head().target, q.head().cost)) {
-		o.queues.progressed(now, target)
-	}
+	o.noteReport(now, target, processed)
 	// A report frees only its target's share. With thousands of queues, a scan of all for each report would take quadratic time.
 	if o.credit.notified != notified || o.priority.entry != nil {
 		o.Serve(now)
@@ -272,9 +281,6 @@ func (o *Outbox) HandleReport(now time.Duration, payload []byte) {
 		o.serveTarget(now, target)
 	}
 }
-
-// heldByOthers reports whether a shortage can last although its target is idle.
-func heldByOthers(why error) bool { return errors.Is(why, errMemory) || errors.Is(why, errWindow) }
 
 // InFlight returns how many bytes count against a target's share.
 func (o *Outbox) InFlight(target Name) uint64 {

@@ -26,8 +26,8 @@
 // The notification of a put needs credit like a message, and delays its put ([Notification]).
 //
 // Two memory budgets can hold a message back within those limits. With feature.Budget, the receiver resizes the window (2) and may pause a
-// target (window.go). The sender's own [Budget] bounds what its sessions keep (unacked.go). A sender that can wait does. The message of
-// any other is parked in the outbox, unless its target is stuck or the Budget is used up. Decision 0022 lists all rules.
+// target (window.go). The sender's own [Budget] bounds what its sessions keep (unacked.go). A sender that can wait does, until its
+// deadline or until its target is stuck (stuck.go). The message of any other is parked in the outbox (keep.go). Decision 0022 lists all rules.
 //
 // Part of the window is reserved for control messages, and a reply to a future may borrow credit (credit.go).
 //
@@ -38,7 +38,7 @@
 //
 //   - An [Accepted] message enters one session, or is handed back once to be reported as undelivered. Either frees its part of the budget.
 //   - Messages to one actor enter its node's session in the order of acceptance, whichever of the node's addresses they were sent to,
-//     provided that the address is identified within its grace period. System messages pass those that wait for credit.
+//     provided that the address is identified within its grace period. System messages, except Terminated, pass those that wait for credit.
 //   - An actor that processes nothing cannot block messages to other actors, and small messages cannot starve a large one.
 //
 // Owner: one lock guards the lobby with all its routes, and another each outbox with its session. The lobby's is taken first.

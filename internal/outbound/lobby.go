@@ -20,7 +20,7 @@ type LobbyConfig struct {
 	MaxRoutes int
 	// NodeAt returns the node that the address book has for an address, or "".
 	NodeAt func(address string) string
-	// Pace is set if Patient senders follow rma.ErrWindowFull with a wait.
+	// Pace is set if senders that can wait follow rma.ErrWindowFull with a wait.
 	Pace bool
 }
 
@@ -84,7 +84,7 @@ func (l *Lobby) Send(now time.Duration, r *Route, m *Message) (Placement, error)
 	switch {
 	case o == nil:
 	case o.defers(m):
-		if m.Blocking || o.PeerBlocked() {
+		if m.Wait == Blocking || o.PeerBlocked() {
 			return Placement{}, ErrPeerLeaving
 		}
 	case !l.holds(now, o, m.Target.S):
@@ -128,14 +128,14 @@ func (l *Lobby) accept(now time.Duration, r *Route, m *Message) (*Accepted, erro
 		return nil, fmt.Errorf("a name of %d bytes in a message; the limit is %d: %w", name, wire.MaxName, rma.ErrTooLarge)
 	case l.closed:
 		return nil, fmt.Errorf("message to %s: %w", r.address, rma.ErrShutdown)
-	case l.cfg.Pace && m.canWait() && !m.Overdue && waiting > 0 && waiting+m.Cost() > l.cfg.Window/aheadDivisor && r.promising(now):
+	case l.cfg.Pace && m.Wait.Waits() && waiting > 0 && waiting+m.Cost() > l.cfg.Window/aheadDivisor && r.promising(now):
 		return nil, ErrConnecting
 	case waiting == 0 || waiting+m.Cost() <= l.cfg.Window/2:
 		if a := l.cfg.Budget.park(m, r.address, r.backlog.parked, waiting == 0); a != nil {
 			return a, nil
 		}
 	}
-	if m.System || m.Overflow {
+	if m.System || m.Wait == Overflow {
 		return l.cfg.Budget.overflow(m, r.address)
 	}
 	return nil, fmt.Errorf("%d bytes of messages are already waiting for a connection to %s: %w",
@@ -287,6 +287,9 @@ func (l *Lobby) Close() { l.closed, l.changed = true, true }
 
 // Empty reports whether no route has a backlog.
 func (l *Lobby) Empty() bool { return len(l.backlogged) == 0 }
+
+// Backlog returns the messages that wait on a route. The caller must not change them.
+func (l *Lobby) Backlog(r *Route) []*Accepted { return r.backlog.messages }
 
 // Backlogged returns the routes that have a backlog.
 func (l *Lobby) Backlogged() []*Route { return slices.Clone(l.backlogged) }

@@ -120,7 +120,7 @@ func TestABacklogIsBounded(t *testing.T) {
 	m := message("a", part)
 	_, err := l.Send(l.now, r, m)
 	require.ErrorIs(t, err, rma.ErrWindowFull)
-	m.Overflow = true
+	m.Wait = Overflow
 	_, err = l.Send(l.now, r, m)
 	require.NoError(t, err)
 	_, err = l.Send(l.now, r, m)

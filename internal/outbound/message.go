@@ -21,16 +21,7 @@ type Message struct {
 	SmallWrite bool
 	// Lent means that Payload is one of the session's large buffers, which the sender gives up.
 	Lent bool
-	// Overflow means that the sender cannot wait: without credit, the message is charged to the overflow budget.
-	Overflow bool
-	// Blocking means that the sender would rather wait than have the message parked, because it can still take it back then.
-	Blocking bool
-	// Patient means that the sender can wait: for credit, and briefly while the rails are behind.
-	Patient bool
-	// NoWait means that the sender's context had ended before the call, so that it cannot wait even if it is Patient.
-	NoWait bool
-	// Overdue means that the sender has waited for as long as it can.
-	Overdue bool
+	Wait WaitMode
 	// Receipt may be nil.
 	Receipt *Receipt
 }
@@ -42,8 +33,6 @@ const StreamType = "railyard.Stream"
 func (m *Message) Cost() uint64 {
 	return uint64(len(m.Payload) + len(m.Headers) + session.MessageOverhead)
 }
-
-func (m *Message) canWait() bool { return m.Patient && !m.NoWait }
 
 // encode fills in the session's form of the message.
 func (m *Message) encode(now time.Duration, o *Outbox, msg *session.Message) {

@@ -28,6 +28,11 @@ const (
 	Control
 	// Stall means that Actor has processed nothing for StallReport. It holds until the sender's query returns.
 	Stall
+	// Inquiry asks for a ChainLength, whose Size is the answer (chain.go).
+	Inquiry
+	ChainLength
+	// Moving tells a sender that waits for memory that the actors which hold it make progress.
+	Moving
 )
 
 // StallReport is how long a receiver holds a query before it sends a Stall.

@@ -4,6 +4,7 @@ import (
 	"container/list"
 	"errors"
 	"fmt"
+	"iter"
 	"sync/atomic"
 	"time"
 
@@ -33,10 +34,10 @@ type Config struct {
 
 // Outbox passes messages to one session as the peer's credit allows, and queues those that have to wait.
 //
-//	running ──Drain──▶ draining ──Stop──▶ stopped ──Abandon──▶ empty
+//	running ──Drain──▶ draining ──Close──▶ closed ──Stop──▶ stopped ──Abandon──▶ empty
 //
-// Draining may be skipped. Only Stopped and Owner may be called without the session's lock. After any other call, the caller carries out
-// the session's effects and checks Deadline.
+// Drain and Close may be skipped. Only Stopped and Owner may be called without the session's lock. After any other call, the caller
+// carries out the session's effects and checks Deadline.
 type Outbox struct {
 	s       *session.Session
 	budget  *Budget
@@ -46,6 +47,7 @@ type Outbox struct {
 	link    link // Owner: the lobby's lock
 
 	draining bool
+	closed   bool
 	drainAt  time.Duration
 	leaving  leaving
 	stopped  atomic.Bool
@@ -57,6 +59,8 @@ type Outbox struct {
 	priority priority
 	unacked  unacked
 	parking  turnover
+	excuses  excuses
+	chain    chain
 	full     uint64 // sends that found no credit
 	flushed  uint64 // the serial of the last entry that a flush has waited for
 	interned int    // how many names it has interned
@@ -81,28 +85,32 @@ func NewOutbox(cfg Config) *Outbox {
 // Owner returns Config.Owner.
 func (o *Outbox) Owner() Owner { return o.owner }
 
-// MaxPause bounds how long a Patient sender pauses after its message was taken.
+// MaxPause bounds how long a sender that can wait pauses after its message was taken.
 const MaxPause = 10 * time.Millisecond
 
 // Send passes a message to the session if it has credit. Without credit it returns an error that wraps rma.ErrWindowFull, unless the
-// message can be parked, or is marked Overflow and fits that budget. pause asks the sender to wait for the session's next Room effect, or
+// message can be parked, or has the mode Overflow and fits that budget. pause asks the sender to wait for the session's next Room effect, or
 // MaxPause.
 func (o *Outbox) Send(now time.Duration, m *Message) (pause bool, err error) {
 	if o.stopped.Load() {
 		return false, ErrStopped
 	}
+	if o.trails(m) {
+		o.trail(now, m.accept(o.address, m.keepPayload()), o.s.TakeTicket())
+		return false, nil
+	}
 	err = o.admit(now, m, session.Ticket{})
 	if err == nil {
-		return m.canWait() && m.Receipt == nil && o.s.Ahead(m.Target.Cache.name), nil // a pause would not end with a future
+		return m.Wait.Waits() && m.Receipt == nil && o.s.Ahead(m.Target.Cache.name), nil // a pause would not end with a future
 	}
 	if !errors.Is(err, rma.ErrWindowFull) {
 		return false, err
 	}
 	var a *Accepted
-	if o.mayParkAtOnce(now, m, err) {
+	if o.keepsAtOnce(now, m, err) {
 		a = o.park(m)
 	}
-	if a == nil && m.Overflow {
+	if a == nil && m.Wait == Overflow {
 		a, err = o.budget.overflow(m, o.address)
 	}
 	if a == nil {
@@ -118,6 +126,9 @@ func (o *Outbox) admit(now time.Duration, m *Message, ticket session.Ticket) err
 		return ErrPeerLeaving
 	}
 	if !m.System {
+		if o.closed && m.Wait != Overflow {
+			return fmt.Errorf("message to %s: %w", m.Target.S, rma.ErrShutdown)
+		}
 		m.Target.Cache.bind(o.s)
 		if why := o.obstacle(&m.Target, m.Cost()); why != nil {
 			return o.refusal(now, m, why)
@@ -202,12 +213,15 @@ func (o *Outbox) Adopt(now time.Duration, a *Accepted) error {
 	if a.isRequest() { // the lobby has chosen this session, even if the peer has announced its end since
 		a.Receipt.Sign(o)
 	}
-	err := o.admit(now, &a.Message, ticket)
+	err, push := rma.ErrWindowFull, o.trail
+	if !o.trails(&a.Message) {
+		err, push = o.admit(now, &a.Message, ticket), o.pushAccepted
+	}
 	if errors.Is(err, rma.ErrWindowFull) {
 		if a.issuer != o {
 			ticket = o.s.TakeTicket()
 		}
-		o.pushAccepted(now, a, ticket)
+		push(now, a, ticket)
 		queued, err = true, nil
 	}
 	if err == nil && a.issuer == o {
@@ -267,8 +281,7 @@ func (o *Outbox) serveQueues(now time.Duration) {
 	before := o.priority
 	o.priority = priority{}
 	for e := range o.queues.heads() {
-		e.target.Cache.bind(o.s)
-		why := o.shortage(&e.target, e.cost)
+		why := o.entryShortage(e)
 		if why == nil {
 			o.dispatch(now, e)
 			continue
@@ -289,8 +302,7 @@ func (o *Outbox) serveQueues(now time.Duration) {
 func (o *Outbox) serveTarget(now time.Duration, target string) {
 	for q := o.queues.byTarget[target]; q != nil; q = o.queues.byTarget[target] {
 		e := q.head()
-		e.target.Cache.bind(o.s)
-		if why := o.shortage(&e.target, e.cost); why != nil {
+		if why := o.entryShortage(e); why != nil {
 			o.noteBlocked(now, &e.target, e.cost, why)
 			break
 		}
@@ -320,11 +332,14 @@ func (o *Outbox) dispatch(now time.Duration, e *entry) {
 // Deadline returns when to call Tick, or 0 if there is no need.
 func (o *Outbox) Deadline() time.Duration {
 	at := earlier(o.priority.holdUntil, o.unacked.measureAt)
-	if o.watched.Len() > 0 {
+	if o.reviewing() {
 		return earlier(at, o.reviewAt)
 	}
 	return at
 }
+
+// reviewing reports whether something waits that a stall or a stuck target may release.
+func (o *Outbox) reviewing() bool { return o.watched.Len() > 0 || o.queues.terminated > 0 }
 
 // earlier returns the earlier of two deadlines, where 0 means none.
 func earlier(a, b time.Duration) time.Duration {
@@ -343,29 +358,26 @@ func (o *Outbox) Tick(now time.Duration) {
 	if until := o.priority.holdUntil; until != 0 && now >= until {
 		o.reviewHold(now)
 	}
-	if o.watched.Len() > 0 && now >= o.reviewAt {
+	if o.reviewing() && now >= o.reviewAt {
 		o.reviewWaiters(now)
+		o.passStuck(now)
 	}
 }
 
 // Waiting reports whether anything is queued.
 func (o *Outbox) Waiting() bool { return len(o.queues.all) > 0 }
 
-// GivesUpAt returns when a shutdown should stop waiting for the queued messages: when no target has made progress for limit, or for wait
-// if they have all stalled and nothing else is in flight. It is meaningful only while Waiting.
-func (o *Outbox) GivesUpAt(wait, limit time.Duration) time.Duration {
-	late, since, gated := o.queues.progressAt+limit, max(o.queues.progressAt, o.drainAt), 0
-	for _, q := range o.queues.all {
-		stalledAt := o.credit.queries[q.head().target.S]
-		if stalledAt == 0 || q.overflowing { // a released sender has felt no backpressure, and may have more than the peer takes
-			return late
+// Kept yields the accepted messages that wait for credit.
+func (o *Outbox) Kept() iter.Seq[*Accepted] {
+	return func(yield func(*Accepted) bool) {
+		for _, q := range o.queues.all {
+			for at := q.entries.Front(); at != nil; at = at.Next() {
+				if a := at.Value.(*entry).accepted; a != nil && !yield(a) {
+					return
+				}
+			}
 		}
-		since, gated = max(since, stalledAt-StallReport), gated+q.notifications
 	}
-	if o.s.Silent() || o.s.Unacknowledged() > 0 || o.s.Operations() > gated {
-		return late
-	}
-	return min(late, since+wait)
 }
 
 // Free returns how many bytes of the peer's maximum window are unused.
@@ -385,6 +397,9 @@ func (o *Outbox) Drain(now time.Duration) {
 	}
 	o.Serve(now)
 }
+
+// Close follows Drain, and refuses all further messages of the application. The peer still gets its credit back.
+func (o *Outbox) Close() { o.closed = true }
 
 // Stop ends the outbox's use of the session, and the lobby's use of the outbox. Only the first cause counts.
 func (o *Outbox) Stop(cause error) {

@@ -223,7 +223,7 @@ func TestShutdownKeepsWhatWasAccepted(t *testing.T) {
 	o.fill("b")
 	for i, target := range []string{"b", "a", "b"} {
 		m := message(target, part)
-		m.Overflow, m.Payload[0] = true, byte(i)
+		m.Wait, m.Payload[0] = Overflow, byte(i)
 		require.NoError(t, o.send(m))
 		m.Payload[0] = 99
 	}

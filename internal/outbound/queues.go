@@ -29,9 +29,10 @@ type queue struct {
 	entries    list.List
 	index      int           // in queues.all
 	progressAt time.Duration // when the target last processed something or was sent something
-	parked     uint64        // the cost of its parked entries
-	// notifications counts the entries that delay a put.
-	notifications int
+	createdAt  time.Duration
+	parked     uint64 // the cost of its parked entries
+	// These count the entries that delay a put, that have been accepted, and that are a Terminated.
+	notifications, accepted, terminated int
 	// resumed is set while the first entry has waited through a pause. The next pause spares it: nearer peers could otherwise always refill
 	// the actor before this one has its window.
 	resumed bool
@@ -51,15 +52,25 @@ type queues struct {
 	progressAt time.Duration // the latest progress of any target
 	// parked is the cost of all parked entries, and memory what they have added to the Budget.
 	parked, memory uint64
+	terminated     int // the sum over all queues
 }
 
 // count adds a queued entry to the sums. A sign of -1 takes it out.
 func (qs *queues) count(e *entry, sign int) {
+	q, a := qs.byTarget[e.target.S], e.accepted
 	if e.notification != nil {
-		qs.byTarget[e.target.S].notifications += sign
+		q.notifications += sign
 	}
-	if a := e.accepted; a != nil && a.parked > 0 {
-		qs.byTarget[e.target.S].parked += uint64(sign) * e.cost
+	if a == nil {
+		return
+	}
+	q.accepted += sign
+	if e.isTerminated() {
+		q.terminated += sign
+		qs.terminated += sign
+	}
+	if a.parked > 0 {
+		q.parked += uint64(sign) * e.cost
 		qs.parked += uint64(sign) * e.cost
 		qs.memory += uint64(sign) * a.parked
 	}
@@ -73,7 +84,7 @@ func (qs *queues) push(now time.Duration, e *entry) (first bool) {
 	q := qs.byTarget[e.target.S]
 	if q == nil {
 		// The target may have stalled before it had a queue, so it starts with the time at which anything last moved.
-		q = &queue{index: len(qs.all), progressAt: qs.progressAt}
+		q = &queue{index: len(qs.all), progressAt: qs.progressAt, createdAt: now}
 		qs.byTarget[e.target.S], qs.all = q, append(qs.all, q)
 	}
 	qs.serial++

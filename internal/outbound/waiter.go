@@ -13,16 +13,17 @@ import (
 // Waiter is a sender that blocks until its message has credit. The outbox calls its functions from inside its own methods, so they must not
 // block or call back.
 //
-// Actors that wait for each other's credit would deadlock, since a blocked actor processes nothing. No node can see such a cycle, so the
-// outbox goes by its symptoms: the target has stalled, and some peer waits for an actor of this node. The sender is then released, and its
-// message keeps its place in the queue at the expense of the overflow budget.
+// Actors that wait for each other's credit would deadlock, since a blocked actor processes nothing. So a sender is released if its target
+// has stalled, some peer waits for an actor of this node, and the nodes wait for each other (chain.go). Its message then keeps its place in
+// the queue at the expense of the overflow budget.
 type Waiter struct {
 	// Done is called once, with the result of the send.
 	Done func(error)
 	// Stalled is called at intervals while the target makes no progress. The sender then calls Release if a peer may be waiting for
-	// this node. It is nil for a sender that cannot be part of a cycle.
+	// this node. It is nil for a sender that waits until Expire, whatever its target does.
 	Stalled func()
-	// Limit is how long the target must have stalled before a Release that finds the budget used up fails the send.
+	// Limit is the length of the sender's deadline, or 0 if it has none. Once the target has stalled for that long, the send fails at once
+	// if the target is stuck, or if a Release finds the budget used up.
 	Limit time.Duration
 
 	entry   entry
@@ -36,8 +37,6 @@ const (
 	stallAfter = 250 * time.Millisecond
 	// reviewEvery is how often they are asked again, because a peer may start waiting for this node at any time.
 	reviewEvery = stallAfter / 4
-	// growsWithin is how long a peer that has memory may take to enlarge its window.
-	growsWithin = time.Second
 )
 
 // Wait sends a message now if it has credit, and otherwise queues it. Its memory must stay unchanged until w.Done is called.
@@ -56,10 +55,10 @@ func (o *Outbox) Wait(now time.Duration, m *Message, w *Waiter) {
 	if w.Stalled == nil {
 		return
 	}
-	w.watch = o.watched.PushBack(w)
-	if at := o.nextReview(now, w); o.watched.Len() == 1 || at < o.reviewAt {
+	if at := o.nextReview(now, w); !o.reviewing() || at < o.reviewAt {
 		o.reviewAt = at
 	}
+	w.watch = o.watched.PushBack(w)
 	o.review(now, w)
 }
 
@@ -68,11 +67,13 @@ func (o *Outbox) Release(now time.Duration, w *Waiter) {
 	if !w.waiting() || o.stopped.Load() {
 		return
 	}
-	stalled := now - o.queueOf(w).progressAt
-	if stalled < stallAfter {
+	q := o.queueOf(w)
+	stalled := now - q.progressAt
+	if stalled < stallAfter || !o.mayCycle(now, q) {
 		return
 	}
-	if err := o.moveToBudget(w); err != nil && stalled >= w.Limit {
+	err := o.moveToBudget(w)
+	if err != nil && (w.Limit != 0 && stalled >= w.Limit || o.hopeless(now, w)) {
 		o.withdraw(now, w, err)
 	}
 }
@@ -83,7 +84,9 @@ func (o *Outbox) Expire(now time.Duration, w *Waiter, inCycle bool, cause error)
 	if !w.waiting() {
 		return
 	}
-	if w.message.Overdue = true; o.mayParkExpired(now, w) && !o.stuck(now, w.entry.target.S) && o.parkWaiter(w) {
+	keep := o.keepsAtDeadline(now, w)
+	w.message.Wait = Expired
+	if keep && o.parkWaiter(w) {
 		return
 	}
 	if w.Stalled != nil && (inCycle || o.queueOf(w).overflowing) && !o.stopped.Load() {
@@ -100,14 +103,6 @@ func (o *Outbox) Recall(now time.Duration, w *Waiter) {
 	if w.waiting() {
 		o.withdraw(now, w, ErrStopped)
 	}
-}
-
-// mayParkExpired reports whether the message of a sender whose time is up may be parked. A Blocking sender is refused instead, unless it
-// has only been too brief for the window to grow. A caller always is, since it no longer wants its request to run.
-func (o *Outbox) mayParkExpired(now time.Duration, w *Waiter) bool {
-	m := &w.message
-	growing := !o.pauses(&m.Target, m.Cost(), false) && now-o.queueOf(w).progressAt < growsWithin
-	return !m.Blocking || m.Receipt == nil && (o.s.Silent() || growing)
 }
 
 // parkWaiter reports whether it could park a waiter's message.
@@ -171,10 +166,21 @@ func (o *Outbox) nextReview(now time.Duration, w *Waiter) time.Duration {
 	return max(o.queueOf(w).progressAt+stallAfter, now+reviewEvery)
 }
 
+// hopeless reports whether a waiter's target is stuck, and has been idle for at least the waiter's Limit.
+func (o *Outbox) hopeless(now time.Duration, w *Waiter) bool {
+	return now-o.idleSince(now, w.entry.target.S) >= max(stuckAfter, w.Limit)
+}
+
 // review acts on a waiter whose target has stalled.
 func (o *Outbox) review(now time.Duration, w *Waiter) {
-	switch q := o.queueOf(w); {
+	q, hopeless := o.queueOf(w), o.hopeless(now, w)
+	switch {
 	case o.s.Silent() && o.parkWaiter(w): // the outage began while it waited
+	case hopeless && !q.overflowing:
+		if target := w.entry.target.S; !o.resizable() { // later sends need not wait as long
+			o.credit.setQuery(target, query{since: o.idleSince(now, target), stalled: true})
+		}
+		o.withdraw(now, w, fmt.Errorf("%w: %w", w.refusal, errStuck))
 	case now-q.progressAt < stallAfter:
 	case q.overflowing:
 		o.Release(now, w)

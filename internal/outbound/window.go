@@ -144,11 +144,12 @@ func (o *Outbox) tellDemand(now time.Duration) {
 	}
 }
 
-// HandleNotice takes the payload of a message to NoticeTarget, and sends what it allows.
-func (o *Outbox) HandleNotice(now time.Duration, payload []byte) {
+// HandleNotice takes the payload of a message to NoticeTarget, and sends what it allows. If it returns true, the caller owes a
+// call of AnswerInquiry.
+func (o *Outbox) HandleNotice(now time.Duration, payload []byte) (inquiry bool) {
 	n, ok := parseNotice(payload)
 	if !ok || o.stopped.Load() || !o.resizable() {
-		return
+		return false
 	}
 	switch w := &o.window; n.Kind {
 	case Resize:
@@ -170,14 +171,22 @@ func (o *Outbox) HandleNotice(now time.Duration, payload []byte) {
 		}
 	case Stall:
 		if _, open := o.credit.queries[n.Actor]; open {
-			o.credit.queries[n.Actor] = now
+			o.credit.queries[n.Actor] = query{since: now - StallReport, stalled: true}
 		}
+	case Inquiry:
+		return true
+	case ChainLength:
+		o.chainAnswered(now, n.Size)
+		return false
+	case Moving:
+		o.excuses.movedAt = now
 	case Control:
 		if len(w.control) < MaxControl {
 			w.control = append(w.control, n.Actor)
 		}
 	}
 	o.Serve(now)
+	return false
 }
 
 // Notify sends a notice about this node's own window to the peer.

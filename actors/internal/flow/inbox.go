@@ -24,6 +24,7 @@ type Inbox struct {
 
 	concurrent atomic.Bool  // the dispatcher runs the actor in a goroutine of its own
 	urgent     atomic.Bool  // there are system messages
+	queried    atomic.Bool  // a sender waits to hear of any progress
 	processed  atomic.Int64 // user messages, in total
 
 	mu sync.Mutex
@@ -160,7 +161,7 @@ func (b *Inbox) work() (idle bool) {
 			b.taken[b.next] = nil
 			b.next++
 			b.invoker.InvokeUserMessage(message)
-			if b.next >= b.tellAt {
+			if b.next >= b.tellAt || b.queried.Load() {
 				b.tell()
 			}
 		}

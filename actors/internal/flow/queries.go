@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"railyard/internal/outbound"
+	"railyard/internal/protoactor"
 )
 
 // queryPause is how long queries are held at least. Each waiting sender asks again at once, so this bounds their rate.
@@ -15,17 +16,26 @@ const queryPause = 50 * time.Millisecond
 // Owner: Inlet.mu.
 type queries struct {
 	marks     []charge
-	since     time.Time // when the first arrived
-	processed int64     // Inlet.processed at that time
+	since     time.Time           // when the first arrived
+	processed int64               // Inlet.processed at that time
+	position  protoactor.Position // shows the progress with local messages
 }
 
 // takeQuery holds a query. Called with the lock held.
 func (l *Inlet) takeQuery(c charge) {
 	if l.queries == nil {
-		l.queries = &queries{since: time.Now(), processed: l.processed()}
+		l.queries = &queries{since: time.Now(), processed: l.processed(), position: l.to.position()}
+		l.setQueried(true)
 	}
 	ended := func(c charge) bool { return c.account.in.link.Load() == nil }
 	l.queries.marks = append(slices.DeleteFunc(l.queries.marks, ended), c)
+}
+
+// setQueried makes an Inbox count each message at once, so that a slow actor does not look stuck.
+func (l *Inlet) setQueried(queried bool) {
+	if box := l.to.Inbox(); box != nil {
+		box.queried.Store(queried)
+	}
 }
 
 // answerQueries returns the queries if the process has made progress or is idle, and otherwise reports a stall to each sender once.
@@ -35,9 +45,10 @@ func (l *Inlet) answerQueries(done refunds) refunds {
 	if q == nil || time.Since(q.since) < queryPause {
 		return done
 	}
-	answered := l.processed() > q.processed || l.processed() == l.taken
+	answered := l.processed() > q.processed || l.processed() == l.taken || l.to.position().Since(q.position) > 0
 	if answered {
 		l.queries = nil
+		l.setQueried(false)
 	}
 	for i, c := range q.marks {
 		if answered || !c.stall && time.Since(q.since) >= outbound.StallReport {

@@ -101,6 +101,19 @@ func (t *Table) WaitsOn(s Session) bool {
 	return len(t.matching(func(l *leg) bool { return l.on(s) })) > 0
 }
 
+// Sessions returns the sessions for which WaitsOn is true, each at least once.
+func (t *Table) Sessions() (list []Session) {
+	for _, r := range t.Remote() {
+		r.has(func(l *leg) bool {
+			if l.carrier != nil && l.carrier.Session() != nil {
+				list = append(list, l.carrier.Session())
+			}
+			return false
+		})
+	}
+	return list
+}
+
 // Remote returns the open requests that have a copy at another node, or on its way there.
 func (t *Table) Remote() []*Request { return t.matching(func(*leg) bool { return true }) }
 

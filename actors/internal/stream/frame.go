@@ -110,6 +110,9 @@ func parseFrame(b []byte) (frame, error) {
 	return f, nil
 }
 
+// CarriesData reports whether an encoded frame has bytes that the application has written.
+func CarriesData(frame []byte) bool { return len(frame) > 0 && frameKind(frame[0]) == frameData }
+
 // maxData is the longest body of a data frame.
 const maxData = wire.MaxInline - maxFrameHead
 

@@ -18,7 +18,10 @@ func (s *stream) send(f *frame) error {
 	m := messages.Get().(*outbound.Message)
 	payload := f.append(m.Payload[:0])
 	*m = outbound.Message{Payload: payload, Target: s.to, Type: s.typ, System: true,
-		SmallWrite: f.smallWrite, Patient: len(f.body) >= bulkFrom}
+		SmallWrite: f.smallWrite}
+	if len(f.body) >= bulkFrom {
+		m.Wait = outbound.Blocking
+	}
 	caughtUp, err := s.peer.Send(m)
 	*m = outbound.Message{Payload: payload}
 	messages.Put(m)

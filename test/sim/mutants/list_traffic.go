@@ -5,6 +5,8 @@ const (
 
 	outboundAdmission    = "internal/outbound/admission.go"
 	outboundCredit       = "internal/outbound/credit.go"
+	outboundChain        = "internal/outbound/chain.go"
+	outboundKeep         = "internal/outbound/keep.go"
 	outboundLobby        = "internal/outbound/lobby.go"
 	outboundMessage      = "internal/outbound/message.go"
 	outboundNotification = "internal/outbound/notification.go"
@@ -86,6 +88,11 @@ var trafficMutants = []mutant{
 «old»`}),
 	trafficMutant("cycle-not-suspected", "cycles", "progress", "actors that wait for each other's credit stay blocked",
 		edit{outboundWaiter, `	case now-q.progressAt < stallAfter:`, `	case now-q.progressAt < stallAfter || «on»:`}),
+	trafficMutant("chain-not-counted", "cycles", "progress", "a node that waits for others reports that it does not",
+		edit{outboundChain, `	c.length, c.answeredAt, c.asking = min(length, MaxChain), now, false`, `	if «on» {
+		length = 0
+	}
+«old»`}),
 	trafficMutant("window-size-ignored", "claims", "memory", "senders use the maximum window, whatever the budget allows",
 		edit{outboundAdmission, `	case used+cost > limit`, `«old» && !«on»`}),
 	trafficMutant("departed-forgotten", "churn", "memory", "messages leave the budget when their session ends",
@@ -111,9 +118,9 @@ var trafficMutants = []mutant{
 		return 0
 	}`}),
 	trafficMutant("small-window-refuses", "light", "progress", "a send that cannot wait fails because its window has yet to grow",
-		edit{outboundAdmission, `	if o.control == nil || o.draining`, `«old» || «on»`}),
+		edit{outboundKeep, `	if o.control == nil || o.draining`, `«old» || «on»`}),
 	trafficMutant("patient-sender-parks", "cycles", "pressure", "a plain Send is parked instead of waiting for a backlogged actor",
-		edit{outboundAdmission, `	case m.Blocking || m.canWait()`, `«old» && !«on»`}),
+		edit{outboundKeep, `	case m.Wait == Plain`, `«old» && !«on»`}),
 	trafficMutant("reply-needs-credit", "control", "progress", "stuck actors keep out a reply",
 		edit{outboundCredit, `c.borrowed < maxBorrowed`, `«old» && !«on»`}),
 	trafficMutant("reply-loan-kept", "control", "progress", "a reply without credit is never written off, so the next has to wait",

@@ -88,7 +88,11 @@ func (e *endpoint) receive(target string, payload []byte) bool {
 	switch target {
 	case outbound.NoticeTarget:
 		payload = slices.Clone(payload)
-		e.n.after(0, func() { e.touch().outbox.HandleNotice(e.n.w.now, payload) })
+		e.n.after(0, func() {
+			if e.touch().outbox.HandleNotice(e.n.w.now, payload) {
+				e.n.answerInquiry(e)
+			}
+		})
 	case outbound.DemandTarget:
 		d, _ := outbound.ParseDemand(payload)
 		e.n.governor.budget.Demand(e.member, d)

@@ -46,7 +46,7 @@ func (h *host) features() feature.Set {
 	case h.fixed:
 		return feature.TargetCredit
 	}
-	return feature.TargetCredit | feature.Budget
+	return feature.TargetCredit | feature.Budget | feature.WaitChains
 }
 
 // hostAt returns the host that has an address, or nil.
@@ -167,6 +167,15 @@ func (n *node) endpointTo(h *host) *endpoint {
 		}
 	}
 	return nil
+}
+
+// answerInquiry tells a peer how many nodes this one waits for in a row.
+func (n *node) answerInquiry(from *endpoint) {
+	longest := uint64(0)
+	for _, e := range n.endpoints {
+		longest = max(longest, e.touch().outbox.Chain(n.w.now, false))
+	}
+	from.outbox.AnswerInquiry(n.w.now, longest)
 }
 
 // awaited reports whether an actor has yet to process a remote message, so that a peer may be waiting for this node.

@@ -25,6 +25,8 @@ const (
 
 var allKinds = []sendKind{try, try, overflow, system, block, post, notify, flush}
 
+var waitModes = map[sendKind]outbound.WaitMode{overflow: outbound.Overflow, block: outbound.Blocking, post: outbound.Plain}
+
 // sender stands for one goroutine: it begins a send only when the last one has returned.
 type sender struct {
 	n                  *node
@@ -88,8 +90,8 @@ func (s *sender) send(then func()) {
 	default:
 		r, payload := w.newRecord(s, p, kind, size)
 		c := &call{sender: s, record: r, route: p.route, then: then, deadline: w.now + s.limit, message: outbound.Message{
-			Target: p.target, Type: p.typ, Payload: payload, System: kind == system, Overflow: kind == overflow,
-			Blocking: kind == block, Patient: kind == post, Receipt: &r.receipt}}
+			Target: p.target, Type: p.typ, Payload: payload, System: kind == system,
+			Wait: waitModes[kind], Receipt: &r.receipt}}
 		c.try()
 		return
 	}
@@ -119,7 +121,7 @@ func (c *call) place() (e *endpoint, direct bool, err error) {
 		e = p.Outbox.Owner().(*endpoint).touch()
 	}
 	if p.Held == nil {
-		if _, err = e.outbox.Send(now, &c.message); err == nil && c.message.Patient && !e.s.Silent() {
+		if _, err = e.outbox.Send(now, &c.message); err == nil && c.message.Wait == outbound.Plain && !e.s.Silent() {
 			e.checkPatient(c.record)
 		}
 		return e, true, err

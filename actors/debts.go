@@ -1,0 +1,47 @@
+package actors
+
+import (
+	"strings"
+
+	"railyard/actors/internal/stream"
+	"railyard/internal/hostapi"
+	"railyard/internal/outbound"
+)
+
+// This file tells Shutdown which messages are the application's.
+
+// Debt implements hostapi.Governor.
+func (h host) Debt(l hostapi.Letter) hostapi.Debt {
+	address, sender, _ := strings.Cut(l.Sender, "/")
+	switch {
+	case isHousekeeping(l.Type), l.Type == outbound.StreamType && !stream.CarriesData(l.Payload):
+		return hostapi.NotOwed
+	case isFuture(sender) && address == h.node.address && !h.node.requests.isOpen(sender):
+		return hostapi.NotOwed
+	case isFuture(sender), isFuture(l.Target), l.Type == outbound.StreamType, l.Type == "actor.Stop":
+		return hostapi.OwedToSession
+	}
+	return hostapi.Owed
+}
+
+// isHousekeeping reports whether messages of a type lose their purpose when this node's sessions end.
+func isHousekeeping(typeName string) bool {
+	switch typeName {
+	case watchType, "actor.Unwatch", outbound.TerminatedType, "actor.DeadLetterResponse", "remote.ActorPidRequest",
+		"remote.ActorPidResponse", "cluster.GossipRequest", "cluster.GossipResponse", "cluster.ActivationTerminating",
+		"cluster.ActivationTerminated":
+		return true
+	}
+	return false
+}
+
+// isOpen reports whether a call or future of this node still waits for its reply.
+func (q *requests) isOpen(id string) bool {
+	if isCall(id) {
+		return q.table.Get(id) != nil
+	}
+	return q.table.Waits(id)
+}
+
+// ShuttingDown implements hostapi.Governor.
+func (h host) ShuttingDown() bool { return h.node.ending.begun.Load() }

@@ -1,0 +1,96 @@
+package endpoint
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+
+	"railyard/endpoint/session"
+	"railyard/internal/hostapi"
+	"railyard/internal/outbound"
+)
+
+// This file decides which messages a shutdown waits for, and which losses its result reports.
+
+// internalPrefix begins the targets of the framework's own messages.
+const internalPrefix = "railyard-$"
+
+// debt classifies a message. Without a host to ask, every message of the application is owed.
+func (m *Manager) debt(l hostapi.Letter) hostapi.Debt {
+	switch host := m.cfg.governor(); {
+	case l.Type == MarkType, strings.HasPrefix(l.Target, internalPrefix) && l.Type != outbound.StreamType:
+		return hostapi.NotOwed
+	case host != nil:
+		return host.Debt(l)
+	}
+	return hostapi.Owed
+}
+
+func (m *Manager) owes(a *outbound.Accepted) bool {
+	return m.debt(hostapi.Letter{Target: a.Target.S, Sender: a.Sender.S, Type: a.Type.S, Payload: a.Payload}) != hostapi.NotOwed
+}
+
+func nameOf(n *session.Name) string {
+	if n == nil {
+		return ""
+	}
+	return n.S
+}
+
+// owesUnconfirmed reports whether the session has a message of the application that the peer has not confirmed. Called with the lock held.
+func (e *Endpoint) owesUnconfirmed() bool {
+	for m := range e.s.Unconfirmed() {
+		l := hostapi.Letter{Target: m.Target.S, Sender: nameOf(m.Sender), Type: nameOf(m.Type), Payload: m.Payload}
+		if e.m.debt(l) != hostapi.NotOwed {
+			return true
+		}
+	}
+	return false
+}
+
+// owes reports whether the application has an open operation, or a message that has not arrived. Called with the lock held.
+func (e *Endpoint) owes() bool {
+	if e.s.Operations() > 0 {
+		return true
+	}
+	for a := range e.outbox.Kept() {
+		if e.m.owes(a) {
+			return true
+		}
+	}
+	return e.owesUnconfirmed()
+}
+
+// losses counts the application's messages that are lost during a shutdown.
+type losses struct {
+	mu    sync.Mutex
+	count int
+	first error
+}
+
+// noteLoss follows each message that is reported as undelivered.
+func (m *Manager) noteLoss(o *Outgoing, cause error) {
+	host := m.cfg.governor()
+	if !m.lobby.closed.Load() && (host == nil || !host.ShuttingDown()) {
+		return
+	}
+	if m.debt(hostapi.Letter{Target: o.Target.S, Sender: o.Sender.name().S, Type: o.Type.S, Payload: o.Payload}) != hostapi.Owed {
+		return
+	}
+	l := &m.losses
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.count++
+	if l.first == nil {
+		l.first = fmt.Errorf("the first to %s/%s: %w", o.Address, o.Target.S, cause)
+	}
+}
+
+func (l *losses) err() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.count == 0 {
+		return nil
+	}
+	return fmt.Errorf("shutdown with %d undelivered messages, %w", l.count, l.first)
+}
