@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 )
 
@@ -88,7 +86,7 @@ func link(root, cache, scratch string, releases []release) (binary string, _ err
 			return "", err
 		}
 		adapter := filepath.Join(scratch, r.module())
-		if err = os.Mkdir(adapter, 0o755); err != nil {
+		if err = os.MkdirAll(adapter, 0o755); err != nil {
 			return "", err
 		}
 		err = eachGoFile(filepath.Join(root, self, "internal/adapter"), func(path string, source []byte) error {
@@ -113,18 +111,6 @@ func link(root, cache, scratch string, releases []release) (binary string, _ err
 		}
 	}
 	return filepath.Join(scratch, "linked"), nil
-}
-
-// harnessHash identifies the code that a result depends on, besides its program and its release.
-func harnessHash(root string) ([]byte, error) {
-	h := sha256.New()
-	err := eachGoFile(filepath.Join(root, self, "internal"), func(path string, source []byte) error {
-		if !slices.Contains([]string{"generate.go", "lives.go"}, filepath.Base(path)) && !strings.HasSuffix(path, "_test.go") {
-			h.Write(source)
-		}
-		return nil
-	})
-	return h.Sum(nil), err
 }
 
 func eachGoFile(dir string, f func(path string, source []byte) error) error {

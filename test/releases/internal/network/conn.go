@@ -12,7 +12,7 @@ const (
 	// A segment holds what its link sends in segmentTime, and a sender can queue two.
 	segmentTime            = 20 * time.Millisecond
 	minSegment, maxSegment = 4 << 10, 512 << 10
-	// receiveBuffer is what a frozen host takes.
+	// receiveBuffer is what a connection takes while its peer is frozen or cut off.
 	receiveBuffer = 256 << 10
 	forever       = time.Duration(1<<63 - 1)
 )
@@ -28,6 +28,7 @@ type segment struct {
 type Conn struct {
 	host               *Host
 	link               Link
+	path               path
 	local, remote      string
 	peer               *Conn
 	readable, writable chan struct{}
@@ -40,10 +41,10 @@ type Conn struct {
 	deadline time.Time
 }
 
-func (h *Host) newConn(to *Host, local, remote string) *Conn {
-	c := &Conn{host: h, link: h.net.link(h.index, to.index), local: local, remote: remote, busy: time.Now(),
+func (h *Host) newConn(p path, local, remote string) *Conn {
+	c := &Conn{host: h, link: h.net.link(p[0].Host, p[1].Host), path: p, local: local, remote: remote, busy: time.Now(),
 		readable: make(chan struct{}, 1), writable: make(chan struct{}, 1), killed: make(chan struct{})}
-	h.conns = append(h.conns, c)
+	h.net.conns = append(h.net.conns, c)
 	return c
 }
 
@@ -75,12 +76,27 @@ func (c *Conn) reset() {
 	c.closed, c.in, c.unread = true, nil, 0
 	close(c.killed)
 	if p, at := c.peer, time.Now().Add(c.link.Delay); !c.host.frozen && !p.closed {
-		for len(p.in) > 0 && p.in[len(p.in)-1].at.After(at) {
-			p.in = p.in[:len(p.in)-1]
+		sent := at
+		if c.isCut() {
+			sent = c.host.net.outage.since
 		}
-		p.in = append(p.in, segment{at: at})
-		signal(p.readable)
+		p.interrupt(sent, at)
 	}
+}
+
+// interrupt drops what would arrive later than kept, and has a reset arrive instead.
+func (c *Conn) interrupt(kept, at time.Time) {
+	for len(c.in) > 0 && c.in[len(c.in)-1].at.After(kept) {
+		c.in = c.in[:len(c.in)-1]
+	}
+	c.in = append(c.in, segment{at: at})
+	signal(c.readable)
+}
+
+// isCut reports whether the connection's packets vanish.
+func (c *Conn) isCut() bool {
+	o := &c.host.net.outage
+	return !o.rejects && o.cuts(c.path)
 }
 
 // Unacked returns the bytes that have not arrived at the peer's host.
@@ -88,6 +104,9 @@ func (c *Conn) Unacked() (n int, ok bool) {
 	c.host.net.mu.Lock()
 	defer c.host.net.mu.Unlock()
 	in, now := c.peer.in, time.Now()
+	if c.isCut() {
+		now = c.host.net.outage.since
+	}
 	for i := len(in) - 1; i >= 0 && in[i].at.After(now); i-- {
 		n += in[i].size
 	}
@@ -101,7 +120,7 @@ func (c *Conn) Peek() ([]byte, error) {
 	defer mu.Unlock()
 	for {
 		wait := forever
-		if len(c.in) > 0 && !c.host.frozen {
+		if len(c.in) > 0 && !c.host.frozen && !c.isCut() {
 			wait = time.Until(c.in[0].at)
 		}
 		if wait <= 0 && c.in[0].size == 0 {
@@ -168,8 +187,8 @@ func (c *Conn) full() time.Duration {
 	switch {
 	case c.host.frozen:
 		return forever
-	case c.peer.host.frozen && c.peer.unread >= receiveBuffer:
-		return 5 * segmentTime
+	case (c.peer.host.frozen || c.isCut()) && c.peer.unread >= receiveBuffer:
+		return forever
 	}
 	return time.Until(c.busy) - segmentTime
 }
@@ -218,7 +237,8 @@ func (c *Conn) Offer(bufs ...[]byte) int {
 	s.at = c.busy.Add(c.link.Delay)
 	c.peer.unread += s.size
 	if p := c.peer; s.size > 0 && !p.closed {
-		if p.in = append(p.in, s); len(p.in) == 1 {
+		p.in = append(p.in, s)
+		if len(p.in) == 1 {
 			signal(p.readable)
 		}
 	}

@@ -25,6 +25,8 @@ type Network struct {
 	// mu guards the rest, and all hosts and connections.
 	mu        sync.Mutex
 	listeners map[string]*Listener
+	conns     []*Conn // both ends of each, unless they were closed before the last outage
+	outage    outage
 	fast      bool
 }
 
@@ -48,7 +50,6 @@ func (n *Network) isConstant(b []byte) bool {
 type Host struct {
 	net          *Network
 	index        int
-	conns        []*Conn
 	frozen, dead bool
 }
 
@@ -60,24 +61,23 @@ func (h *Host) Crash() {
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()
 	h.dead = true
-	for _, c := range h.conns {
-		c.reset()
+	for _, c := range h.net.conns {
+		if c.host == h {
+			c.reset()
+		}
 	}
 }
 
-// Freeze stops or resumes all I/O of the host. Meanwhile bytes for it arrive until its buffers are full, and dials to it hang.
-func (h *Host) Freeze(on bool) {
+// Freeze stops all I/O of the host for good. Bytes for it arrive until its buffers are full, and dials to it hang.
+func (h *Host) Freeze() {
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()
-	h.frozen = on
-	for _, c := range h.conns {
-		signal(c.readable)
-		signal(c.writable)
-	}
+	h.frozen = true
 }
 
 // Dial connects to a listener, which takes a round trip.
 func (h *Host) Dial(ctx context.Context, local, remote string) (*Conn, error) {
+	ends := path{nicAt(local), nicAt(remote)}
 	for wait := time.Duration(0); ; {
 		select {
 		case <-time.After(wait):
@@ -86,16 +86,17 @@ func (h *Host) Dial(ctx context.Context, local, remote string) (*Conn, error) {
 		}
 		h.net.mu.Lock()
 		l := h.net.listeners[remote]
+		cut := h.net.outage.cuts(ends)
 		switch {
-		case h.dead || l == nil || l.host.dead || l.closed && !l.host.frozen:
-			h.net.mu.Unlock()
-			return nil, syscall.ECONNREFUSED
-		case h.frozen || l.host.frozen:
+		case cut && !h.net.outage.rejects || h.frozen || l.host.frozen:
 			wait = time.Second
 		case wait == 0:
 			wait = 2 * h.net.link(h.index, l.host.index).Delay
+		case cut || h.dead || l.host.dead || l.closed:
+			h.net.mu.Unlock()
+			return nil, syscall.ECONNREFUSED
 		default:
-			near, far := h.newConn(l.host, local, remote), l.host.newConn(h, remote, local)
+			near, far := h.newConn(ends, local, remote), l.host.newConn(ends, remote, local)
 			near.peer, far.peer = far, near
 			l.queue = append(l.queue, far)
 			signal(l.ready)

@@ -8,77 +8,89 @@ import (
 
 const (
 	ms       = time.Millisecond
+	sec      = time.Second
+	hub      = 0
 	fastLink = 125e6
-	// messageBudget bounds the messages of a group, and with them the CPU time of a run.
-	messageBudget = 3000
+	// Scenarios are added until a program sends about that many bytes or messages, which bounds the CPU time of a run.
+	byteBudget    = 128 * MiB
+	messageBudget = 4000
+	// longestWait is the longest outage or pause that everything has to survive. The limit of 30 s also covers noticing their ends.
+	longestWait = 27 * sec
 )
 
-// generator draws a program as groups of like peers. The traits of a group are independent, except where the API or the cost of a run
-// ties them.
+// generator draws a program from scenarios that share the hub, and sometimes peers and targets.
 type generator struct {
 	*Program
 	rng    *rand.Rand
 	groups int
-	// shared lists the targets at the hub, which later groups may send to as well.
-	shared []int
-	// later holds the flows that targets wait for, by target.
-	later map[int]Flow
+	// steady lists the peers that never end, and busy the slow targets at the hub. Later scenarios may use both.
+	steady, busy []int
 }
 
-// Generate returns the program of a seed.
+// Generate returns the program of a seed. Three in ten have nodes of an earlier release, and one in ten is timed.
 func Generate(seed uint64) *Program {
-	g := &generator{Program: &Program{Seed: seed, Rails: 1}, rng: rand.New(rand.NewPCG(seed, 48)), later: make(map[int]Flow)}
-	groups, peers := g.plan()
-	for g.Scale = pick(g, 32, 32, 32, 16); g.MaxMemory() < peers*384*KiB; {
-		g.Scale /= 2
+	g := &generator{Program: &Program{Seed: seed, Nodes: []Node{{Rate: fastLink}}}, rng: rand.New(rand.NewPCG(seed, 3))}
+	g.Scale = pick(g, 1, 1, 1, 1, 1, 1, 16, 32)
+	g.Rails = pick(g, 1, 2, 2, 3)
+	g.Horizon = g.moment(90*sec, 180*sec).Round(sec)
+	if g.chance(10) {
+		g.Timed = true
+		g.race()
+		return g.Program
 	}
-	if g.chance(4) {
-		g.Scale = 1
+	if g.chance(10) {
+		g.SendWait = pick(g, 100*ms, sec, 5*sec, 20*sec)
 	}
-	if peers < 20 && g.chance(25) {
-		g.Rails = 2
-	}
-	g.Nodes = []Node{{Fate: Stays, Old: g.chance(30)}}
-	for _, s := range groups {
-		g.group(s)
-	}
-	for i := range g.Targets {
-		if f, ok := g.later[i]; ok {
-			f.Group, g.Targets[i].Until = g.groups, len(g.Flows)
-			g.Flows = append(g.Flows, f)
-			g.groups++
+	g.addOutages()
+	for range g.between(1, 4) {
+		if g.affordable() {
+			pick(g, g.load, g.load, g.load, g.burst, g.burst, g.job, g.job, g.job, g.jam, g.jam, g.relay, g.relay, g.ring,
+				g.watchers, g.service, g.publisher, g.callers)()
 		}
 	}
-	g.Nodes[len(g.Nodes)-1].Old = !g.Nodes[0].Old
-	g.addLives()
+	for range g.between(0, 2) {
+		g.clients()
+	}
+	if g.chance(33) {
+		g.mix()
+	}
 	return g.Program
 }
 
-// shape is what a group costs.
-type shape struct {
-	peers           int
-	flood, outbound bool
+func (g *generator) affordable() bool {
+	bytes, messages := 0, 0
+	for _, f := range g.Flows {
+		count := f.Rounds * f.Burst * (1 + f.Hops)
+		bytes += count * (f.Size + f.Reply)
+		messages += count
+	}
+	return bytes < byteBudget && messages < messageBudget
 }
 
-// plan draws up to three groups that flood, and then up to three light ones. Targets may add a peer for each group.
-func (g *generator) plan() (groups []shape, peers int) {
-	floods := pick(g, 0, 1, 1, 1, 2, 2, 3)
-	for i := range floods + pick(g, 1, 2, 2, 3) {
-		s := shape{peers: g.between(1, 6), flood: i < floods, outbound: g.chance(25)}
-		switch {
-		case s.flood && s.outbound:
-			s.peers = pick(g, s.peers, g.between(7, 32))
-		case s.flood:
-			s.peers = pick(g, 1, s.peers, g.between(7, 12))
-		case i == floods && g.chance(60):
-			s.peers = min(pick(g, g.between(12, 24), g.between(16, 36), g.magnitude(24, 160)), 132-peers)
-		}
-		if i == 0 && !s.flood {
-			s.peers = max(s.peers, 2)
-		}
-		groups, peers = append(groups, s), peers+s.peers
+// mix gives some nodes the earlier release, but not all.
+func (g *generator) mix() {
+	for i := range g.Nodes {
+		g.Nodes[i].Old = g.chance(40)
 	}
-	return groups, peers
+	g.Nodes[len(g.Nodes)-1].Old = !g.Nodes[hub].Old
+}
+
+// addOutages draws outages that are far enough apart for the rails to return in between. Peers join them when they are added.
+func (g *generator) addOutages() {
+	from := g.moment(500*ms, 20*sec)
+	for range pick(g, 0, 1, 1, 2, 3) {
+		o := Outage{Rail: AllRails, From: from, For: g.moment(500*ms, longestWait), Rejects: g.chance(20)}
+		if g.Rails > 1 && g.chance(30) {
+			o.Rail = g.rng.IntN(g.Rails)
+		}
+		if g.chance(40) {
+			o.Nodes = []int{hub}
+		}
+		if o.From+o.For < g.Horizon {
+			g.Outages = append(g.Outages, o)
+		}
+		from += o.For + g.moment(8*sec, 40*sec)
+	}
 }
 
 func (g *generator) chance(percent int) bool   { return g.rng.IntN(100) < percent }
@@ -94,202 +106,131 @@ func (g *generator) moment(from, to time.Duration) time.Duration {
 	return time.Duration(g.between(int(from/ms), int(to/ms))) * ms
 }
 
-// byteBudget bounds what a group sends to targets that keep up.
-func (g *generator) byteBudget() int { return max(64*MiB, g.MaxMemory()/2) }
+// eventful returns a moment around the start of an outage, if there is one.
+func (g *generator) eventful() time.Duration {
+	if len(g.Outages) == 0 || g.chance(20) {
+		return g.moment(200*ms, 20*sec)
+	}
+	o := pick(g, g.Outages...)
+	return max(o.From+pick(g, g.moment(-sec, 0), g.moment(-50*ms, 50*ms), g.moment(0, o.For)), ms)
+}
+
+// link returns a node that stays.
+func (g *generator) link() Node {
+	n := Node{Delay: pick(g, ms/10, ms/10, ms, 10*ms, 50*ms), Rate: fastLink}
+	if g.chance(12) {
+		n.Rate = max(g.magnitude(g.Window()/40, g.Window()/2), 256*KiB)
+	}
+	return n
+}
+
+// leaver returns a node that shuts down. Half of them give that no deadline.
+func (g *generator) leaver(fate Fate, at time.Duration) Node {
+	n := g.link()
+	n.Fate, n.At = fate, at
+	if g.chance(50) {
+		n.Limit = g.moment(2*sec, 90*sec).Round(sec)
+	}
+	return n
+}
+
+// mortal returns a node that ends at about that time, and may come back.
+func (g *generator) mortal(at time.Duration) Node {
+	n := g.leaver(pick(g, ShutsDown, Crashes, Crashes, Freezes), max(at+g.moment(-2*sec, 2*sec), ms))
+	if n.Fate != ShutsDown {
+		n.Limit = 0
+	}
+	if n.Fate != Freezes && g.chance(60) {
+		n.Down = g.moment(100*ms, 15*sec)
+	}
+	return n
+}
 
 func (g *generator) addNode(n Node) int {
-	n.Old = g.chance(50)
+	index := len(g.Nodes)
 	g.Nodes = append(g.Nodes, n)
-	return len(g.Nodes) - 1
+	for i := range g.Outages {
+		o := &g.Outages[i]
+		if (len(o.Nodes) == 0 || o.Nodes[0] != hub) && g.chance(60) {
+			o.Nodes = append(o.Nodes, index)
+		}
+	}
+	if n.Fate == Stays {
+		g.steady = append(g.steady, index)
+	}
+	return index
 }
+
+// peers returns n nodes like that one. A single one that stays may be a peer of an earlier scenario, whose session is then shared.
+func (g *generator) peers(n int, like Node) (nodes []int) {
+	if n == 1 && like.Fate == Stays && len(g.steady) > 0 && g.chance(50) {
+		return []int{pick(g, g.steady...)}
+	}
+	for range n {
+		nodes = append(nodes, g.addNode(like))
+	}
+	return nodes
+}
+
+func (g *generator) peer() int { return g.peers(1, g.link())[0] }
 
 func (g *generator) addTarget(t Target) int {
 	g.Targets = append(g.Targets, t)
 	return len(g.Targets) - 1
 }
 
-// group adds peers, with a flow for each and sometimes a second, light one.
-func (g *generator) group(s shape) {
-	n, flood, outbound := s.peers, s.flood, s.outbound
-	peer := Node{Delay: pick(g, ms/10, ms, 10*ms, 50*ms, 100*ms), Rate: fastLink, Fate: Stays}
-	f := g.light(n)
-	if flood {
-		f = g.flood()
+func fast(node int) Target { return Target{Node: node, Behavior: Consumes, Actors: 1} }
+
+// slow returns an actor that takes up to 8 s for a message of that size, or pauses for less than 30 s, or both.
+func (g *generator) slow(node, size int) Target {
+	t := fast(node)
+	if g.chance(75) {
+		t.Rate = max(g.magnitude(g.Window()/20000, g.Window()/20), size/8, 1)
 	}
-	t, joined := g.target(&f, n, outbound)
-	if flood {
-		g.fit(&f, &t, &peer, n)
+	if t.Rate != 0 && g.chance(70) {
+		return t
 	}
-	if f.To = joined; joined < 0 && !outbound {
-		f.To = g.addTarget(t)
-		if flood && t.Behavior != Fast { // a busy actor attracts others
-			g.shared = append(g.shared, f.To, f.To, f.To)
-		} else if t.Delay == 0 { // a client's session does not
-			g.shared = append(g.shared, f.To)
-		}
+	from := g.moment(0, 10*sec)
+	for range g.between(1, 3) {
+		pause := Pause{From: from, For: g.moment(2*sec, longestWait-t.Service(size))}
+		t.Pauses = append(t.Pauses, pause)
+		from += pause.For + t.Service(size) + g.moment(100*ms, 20*sec)
 	}
-	first, begin, span := len(g.Nodes), g.moment(1000*ms, 3000*ms), pick(g, 0, 500*ms, 2000*ms)
-	if !flood {
-		begin, span = g.moment(1000*ms, 6000*ms), pick(g, 0, 500*ms, 3000*ms)
-		if f.Rounds >= 5 && g.chance(50) { // steady clients
-			begin, span, f.Rounds = g.moment(200*ms, 1500*ms), 500*ms, int(8500*ms/f.Gap)
-			if f.Op == Request || f.Op == Put {
-				f.Rounds = int(8500 * ms / (f.Gap + t.Delay + 2*peer.Delay))
-			}
-		}
-	}
-	g.fate(&peer, &f, begin, outbound)
-	f.Group, f.Connected = g.groups, g.chance(50) || outbound && peer.Fails()
-	for i := range n {
-		f.From, f.Start = g.addNode(peer), begin+(span*time.Duration(i)/time.Duration(n)).Round(ms)
-		if outbound {
-			t.Node = f.From
-			f.From, f.To = 0, g.addTarget(t)
-		} else if f.Actor != Spread {
-			f.Actor = i % t.Actors
-		}
-		g.Flows = append(g.Flows, f)
-	}
-	g.groups++
-	if n <= 12 && peer.Fate == Stays && g.chance(20) {
-		g.second(first, n)
-	}
+	return t
 }
 
-// second gives some peers another flow, to a fast target.
-func (g *generator) second(first, n int) {
-	f := g.light(n)
-	f.Group, f.To, f.Start = g.groups, g.addTarget(Target{Behavior: Fast, Actors: 1}), g.moment(2000*ms, 6000*ms)
-	for f.From = first; f.From < first+n; f.From++ {
-		g.Flows = append(g.Flows, f)
-	}
-	g.groups++
+// stuck returns actors that process nothing for well over 30 s.
+func (g *generator) stuck(node, actors int) Target {
+	t := fast(node)
+	t.Actors = actors
+	t.Pauses = []Pause{{For: pick(g, g.Horizon, g.moment(45*sec, g.Horizon))}}
+	return t
 }
 
-// light returns a flow with a fixed amount of work: small messages at a pace, a large one, or a batch.
-func (g *generator) light(n int) Flow {
-	f := Flow{Op: pick(g, Post, Post, Post, Send, Try, Async, Request, Request, Request, Request, Stream, Put),
-		Reply: 16, Burst: 1, Rounds: g.between(1, 2), Gap: g.moment(200*ms, 500*ms)}
-	large := min(g.MaxMessage()/4, g.byteBudget()/n/f.Rounds)
-	switch g.between(1, 6) {
-	case 1, 2:
-		f.Size = g.magnitude(large/8, large)
-		if f.Op == Try || f.Op == Async { // v0.2.0 lets one actor have half of the window
-			f.Size /= f.Rounds
-		}
-	case 3:
-		f.Burst = g.between(2, min(100, messageBudget/n/2))
-		f.Size = max(16, g.magnitude(large/8, large)/f.Burst/f.Rounds)
-	default:
-		f.Size, f.Rounds = g.magnitude(16, 2*KiB), g.between(5, 20)
-	}
-	if f.Op == Request && g.chance(30) {
-		f.Size, f.Reply = f.Reply, f.Size
+// bulk returns a flow that sends so many bytes without a pause, in at most so many messages.
+func (g *generator) bulk(bytes, messages int) Flow {
+	size := g.magnitude(max(bytes/messages, 64), min(bytes/8, g.Window()/32))
+	f := Flow{Op: pick(g, Post, Post, Post, Send), Size: size, Reply: 16, Rounds: 1, Burst: bytes/size + 1, Connected: g.chance(60)}
+	if f.Op == Send && g.chance(25) {
+		f.Timeout = g.moment(sec, 20*sec)
 	}
 	return f
 }
 
-func (g *generator) flood() Flow {
-	f := Flow{Op: pick(g, Post, Post, Post, Post, Send, Send, Send, Send, Send, Request, Stream, Put), Flood: true, Reply: 16, Burst: 1,
-		Size: g.magnitude(g.Window()/256, g.Window()/16)}
-	if f.Op == Request || f.Op == Put {
-		f.Burst = g.between(1, 8)
-	}
-	return f
-}
+// windows returns between low and high percent of a window.
+func (g *generator) windows(low, high int) int { return g.Window() / 100 * g.between(low, high) }
 
-// target draws what a group sends to. It returns the index of a target that exists already, or -1.
-func (g *generator) target(f *Flow, n int, outbound bool) (t Target, joined int) {
-	message := f.Op != Stream && f.Op != Put
-	if message && f.Op != Request && !outbound && len(g.shared) > 0 && g.chance(50) {
-		joined = pick(g, g.shared...)
-		return g.Targets[joined], joined
-	}
-	t = Target{Behavior: Fast, Actors: 1}
-	switch {
-	case f.Op == Put:
-	case !f.Flood && f.Op != Stream && f.Burst == 1 && g.chance(60): // a session for each client
-		t.Behavior, t.Actors, t.Delay = Slow, n, g.moment(20*ms, 200*ms)
-	case !f.Flood && message && !outbound:
-		t.Behavior = pick(g, Fast, Fast, Fast, Pooled, Forwards, Calls)
-	case !f.Flood:
-	case f.Op == Request:
-		t.Behavior = pick(g, Fast, Pooled)
-	case outbound || !message:
-		t.Behavior = pick(g, Fast, Fast, Slow, Stuck)
-	default:
-		t.Behavior = pick(g, Slow, Slow, Slow, Stuck, Stuck, Routed, Routed, Pooled, Forwards, Calls, Waits, Waits, Waits)
-		if n == 1 && g.chance(70) || g.chance(15) {
-			t.Behavior = Fast
+// addGroup adds the flow once for each sender, with starts that are spread over span.
+func (g *generator) addGroup(f Flow, span time.Duration, senders ...int) {
+	f.Group = g.groups
+	g.groups++
+	begin := f.Start
+	for i, from := range senders {
+		f.From = from
+		f.Start = begin + (span * time.Duration(i) / time.Duration(len(senders))).Round(ms)
+		if f.Actor != Spread {
+			f.Actor = i % g.Targets[f.To].Actors
 		}
-	}
-	g.detail(&t, f, n)
-	if outbound {
-		t.Actors = 1
-	}
-	f.Raw = t.Behavior == Fast && (outbound || g.chance(50))
-	return t, -1
-}
-
-// detail fills in what a behavior needs.
-func (g *generator) detail(t *Target, f *Flow, n int) {
-	switch t.Behavior {
-	case Slow:
-		if f.Flood {
-			t.Rate = max(g.magnitude(g.MaxMemory()/400, g.MaxMemory()/8), f.Size)
-		}
-	case Stuck, Waits:
-		if f.Op != Stream && g.chance(75) {
-			t.Actors, f.Actor = g.magnitude(16, 300), Spread
-		}
-	case Forwards, Calls:
-		next := Target{Node: g.addNode(Node{Delay: pick(g, ms/10, ms), Rate: fastLink, Fate: Stays}), Behavior: Fast, Actors: 1}
-		if f.Flood && g.chance(50) {
-			next.Behavior, next.Rate = Slow, max(g.magnitude(g.MaxMemory()/100, g.MaxMemory()/8), f.Size*4)
-		}
-		if t.Next = g.addTarget(next); t.Behavior == Calls {
-			t.Actors = n
-		}
-	default:
-	}
-	if t.Behavior == Waits {
-		store := g.addTarget(Target{Node: g.addNode(Node{Delay: ms, Rate: fastLink, Fate: Stays}), Behavior: Fast, Actors: 1})
-		g.later[len(g.Targets)] = Flow{To: store, Op: Request, Size: 16, Reply: g.magnitude(g.MaxMessage()/32, g.MaxMessage()/2),
-			Start: g.moment(5000*ms, 8000*ms), Rounds: 1, Burst: 1}
-	}
-}
-
-// fit bounds a flood. Where its target keeps up, the link is the bottleneck, and is as fast as the budgets allow.
-func (g *generator) fit(f *Flow, t *Target, peer *Node, n int) {
-	bytes := min(g.byteBudget(), messageBudget*f.Size) / n
-	switch t.Behavior {
-	case Stuck, Routed, Waits:
-		bytes = g.Window() * 5 / 4
-	case Slow:
-		bytes = g.Window() + int(float64(t.Rate)*Horizon.Seconds())/n
-	default:
-		peer.Rate = max(int(float64(bytes)/Horizon.Seconds()), 64*KiB)
-		f.Size = min(f.Size, peer.Rate/8)
-		bytes = int(float64(peer.Rate) * Horizon.Seconds())
-	}
-	f.Rounds = bytes/f.Size/f.Burst + 1
-}
-
-// fate decides what becomes of a group's peers, and whether their links are slow.
-func (g *generator) fate(peer *Node, f *Flow, begin time.Duration, outbound bool) {
-	switch roll := g.rng.IntN(100); {
-	case roll < 12 || outbound && roll < 45:
-		peer.Fate, peer.At = pick(g, Crashes, Crashes, Crashes, Freezes, Freezes, Pauses), begin+g.moment(0, 2000*ms)
-		if outbound && g.chance(50) {
-			peer.At = begin - 100*ms
-		}
-	case outbound || f.Flood:
-	case roll < 60 && (f.Op == Request || f.Op == Put):
-		peer.Fate = Exits
-	case roll < 35 && (f.Op == Post || f.Op == Send):
-		peer.Fate = ShutsDown
-	}
-	if g.chance(12) {
-		peer.Rate = min(peer.Rate, g.magnitude(32*KiB, 512*KiB))
+		g.Flows = append(g.Flows, f)
 	}
 }

@@ -1,6 +1,7 @@
 package world
 
 import (
+	"encoding/gob"
 	"encoding/json"
 	"log"
 	"os"
@@ -13,22 +14,22 @@ import (
 // Order is the input of Main.
 type Order struct {
 	Program *program.Program
-	// Releases names that of the nodes, and that of the nodes which are marked Old.
-	Releases [2]string
+	// Subject names the release of the nodes, and Partner that of those which are marked Old.
+	Subject, Partner string
 	// Trace prints every event on standard error.
 	Trace bool
 }
 
-// Main reads an Order from standard input, prints its Result and exits. A process runs only one, so that nodes need no teardown and
-// the heap is theirs alone.
+// Main reads an Order as JSON from standard input, writes its history.History as a gob to standard output, and exits. A process runs only
+// one, so that nodes need no teardown and the heap is theirs alone.
 func Main(releases map[string]Starter) {
 	var o Order
 	if err := json.NewDecoder(os.Stdin).Decode(&o); err != nil {
 		log.Fatal(err)
 	}
 	bubble := func(*testing.T) {
-		result := run(o.Program, [2]Starter{releases[o.Releases[0]], releases[o.Releases[1]]}, o.Trace)
-		if err := json.NewEncoder(os.Stdout).Encode(result); err != nil {
+		h := run(o.Program, releases[o.Subject], releases[o.Partner], o.Trace)
+		if err := gob.NewEncoder(os.Stdout).Encode(h); err != nil {
 			log.Fatal(err)
 		}
 		os.Exit(0)

@@ -2,147 +2,207 @@ package world
 
 import (
 	"context"
+	"fmt"
 	"net"
+	"reflect"
 	"sync"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/test/releases/internal/history"
+	"railyard/test/releases/internal/network"
 	"railyard/test/releases/internal/program"
 )
+
+// forever is the timeout of a future that has none in the program. It outlasts every run.
+const forever = time.Hour
 
 // sender runs one flow.
 type sender struct {
 	*program.Flow
-	w       *world
-	site    *site
-	address string // of the target's node
+	*process
+	flow    int
+	name    string
+	op      program.Op // Flow.Op, or what the release has instead
+	address string     // of the target's node
 	sent    int
-	pending sync.WaitGroup // the requests and puts of a round
+	pending sync.WaitGroup // the operations that have yet to end
 
 	self   *actor.PID // gets the answers to AskAsync
 	key    []byte
 	stream net.Conn
 }
 
-func (w *world) send(flow int) {
-	defer close(w.ended[flow])
-	f := &w.Flows[flow]
-	s := &sender{Flow: f, w: w, site: w.sites[f.From], address: address(w.Targets[f.To].Node, 0)}
+func (p *process) send(flow int) {
+	f := &p.w.Flows[flow]
+	s := &sender{Flow: f, process: p, flow: flow, name: fmt.Sprint("flow", flow), op: f.Op,
+		address: network.Address(p.w.Targets[f.To].Node, 0)}
+	if f.Op.Calls() && p.Caller() == nil {
+		s.op = program.Future
+	}
 	if f.Connected {
-		go s.site.Connect(context.Background(), s.address) //nolint:errcheck // the flow fails too
+		go p.Connect(context.Background(), s.address) //nolint:errcheck // the flow fails too
 	}
 	time.Sleep(f.Start)
-	began := w.now()
-	if err := s.open(); err != nil {
-		w.finish(w.add(flow, 0, began), err)
-		return
-	}
-	for round := 0; round < f.Rounds && (!f.Flood || w.now() < program.Horizon); round++ {
+	for round := range f.Rounds {
 		if round > 0 {
-			time.Sleep(f.Gap)
-			began = w.now()
+			p.pause(f.Gap)
 		}
 		for range f.Burst {
-			s.offer(w.add(flow, round, began))
+			if p.gone.Load() {
+				return
+			}
+			s.offer()
 		}
-		if f.Op.Awaits() {
+		if !f.Overlaps {
 			s.pending.Wait()
 		}
 	}
 	s.pending.Wait()
 }
 
-func (s *sender) open() (err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), program.Patience)
-	defer cancel()
-	switch s.Op {
-	case program.Try, program.Async:
-		s.self = s.site.root.Spawn(actor.PropsFromFunc(func(actor.Context) {}))
-		err = s.site.Connect(ctx, s.address)
-	case program.Put, program.Flush, program.Fence:
-		s.key, err = s.w.sites[s.w.Targets[s.To].Node].Expose(make([]byte, s.Size))
-	case program.Stream:
-		s.stream, err = s.site.Dial(ctx, s.address, name(s.To, 0))
-	default:
-	}
-	return err
-}
-
 // offer sends one message. It waits for as long as the call does, but not for the result of a request or put.
-func (s *sender) offer(r *record) {
-	w, payload, index := s.w, s.w.payload(r, s.Size), s.Actor
-	if s.sent++; index == program.Spread {
+func (s *sender) offer() {
+	w, index := s.w, s.Actor
+	s.sent++
+	if index == program.Spread {
 		index = s.sent % w.Targets[s.To].Actors
 	}
-	to, message := actor.NewPID(s.address, name(s.To, index)), any(&note{payload})
+	draft := history.Message{Flow: s.flow, Op: s.op, Size: s.Size, From: s.From, To: w.Targets[s.To].Node, Sender: s.name,
+		Actor: w.actorName(s.To, index), Target: s.To, Parent: history.None, Call: history.None}
+	if s.Timeout != 0 {
+		draft.Deadline = w.now() + s.Timeout
+	}
+	switch s.op {
+	case program.Watch:
+		s.watch(draft)
+	case program.Put, program.Fence, program.Flush:
+		draft.Actor, draft.Target = "", history.None
+		s.put(w.offer(draft))
+	case program.Stream:
+		draft.Actor = fmt.Sprint("stream", s.flow)
+		s.write(w.offer(draft))
+	default:
+		s.post(w.offer(draft))
+	}
+}
+
+func (s *sender) post(m *history.Message) {
+	to, message := actor.NewPID(s.address, m.Actor), any(&note{s.w.payload(m)})
 	if s.Raw {
-		message = payload
+		message = s.w.payload(m)
 	}
 	var err error
-	switch s.Op {
-	case program.Post:
-		s.site.root.Send(to, message)
+	switch s.op {
 	case program.Send:
-		err = s.sendWithin(to, message)
+		ctx, cancel := within(s.Timeout)
+		err = s.Send(ctx, to, message)
+		cancel()
 	case program.Try:
-		err = s.site.Send(Expired(), to, message)
-	case program.Async:
-		err = s.site.AskAsync(to, message, s.self)
-	case program.Request:
-		future := s.site.root.RequestFuture(to, message, program.Patience)
-		s.pending.Go(func() { w.finish(r, future.Wait()) })
+		err = s.Send(expired(), to, message)
 	case program.Future:
-		future := s.site.root.RequestFuture(to, message, program.CallPatience)
-		s.pending.Go(func() { w.finish(r, future.Wait()) })
-	case program.Call:
-		s.pending.Go(func() { w.finish(r, s.site.Call(to, message)) })
-	case program.Spawned:
-		s.pending.Go(func() { w.finish(r, s.requestFromNewActor(to, message)) })
-	case program.Stream:
-		_, err = s.stream.Write(payload)
-	case program.Put, program.Flush, program.Fence:
+		future := s.root.RequestFuture(to, message, futureTimeout(s.Timeout))
+		s.pending.Go(func() { s.await(m, future) })
+	case program.Ask:
 		s.pending.Go(func() {
-			ctx, cancel := context.WithTimeout(context.Background(), program.Patience)
+			ctx, cancel := within(s.Timeout)
 			defer cancel()
-			w.finish(r, s.site.Put(ctx, s.address, s.key, payload, s.Op))
+			reply, err := s.Caller().Ask(ctx, to, message)
+			s.answered(m, reply, err)
 		})
+	case program.Async:
+		err = s.askAsync(m, to, message)
+	default:
+		s.root.Send(to, message)
 	}
 	if err != nil {
-		w.finish(r, err)
+		s.fail(m, err)
 	}
-	w.returned(r)
+	s.w.returned(m)
 }
 
-func (s *sender) requestFromNewActor(to *actor.PID, message any) error {
-	replied := make(chan struct{})
-	s.site.root.Spawn(actor.PropsFromFunc(func(c actor.Context) {
-		switch c.Message().(type) {
-		case *actor.Started:
-			c.Request(to, message)
-		case []byte:
-			c.Stop(c.Self())
-			close(replied)
-		}
-	}))
-	select {
-	case <-replied:
-		return nil
-	case <-time.After(program.Patience):
-		return actor.ErrTimeout
+func futureTimeout(timeout time.Duration) time.Duration {
+	if timeout == 0 {
+		return forever
 	}
+	return timeout
 }
 
-func (s *sender) sendWithin(to *actor.PID, message any) error {
-	wait := program.Patience
-	if s.Flood {
-		wait = program.Horizon - s.w.now()
+func (p *process) await(call *history.Message, future *actor.Future) {
+	reply, err := future.Result()
+	p.answered(call, reply, err)
+}
+
+func (p *process) answered(call *history.Message, reply any, err error) {
+	if err != nil {
+		p.fail(call, err)
+		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), wait)
-	defer cancel()
-	err := s.site.Send(ctx, to, message)
-	if err != nil && s.Flood && ctx.Err() != nil {
-		return errHorizon
+	m := p.w.recordOf(reply)
+	p.w.received(m, payloadOf(reply))
+	p.w.done(m)
+	p.w.mark(call, &call.Completed, "answered")
+}
+
+// asyncCall is the tag of an AskAsync.
+type asyncCall struct {
+	record *history.Message
+	cancel context.CancelFunc
+}
+
+func (s *sender) askAsync(m *history.Message, to *actor.PID, message any) error {
+	if s.self == nil {
+		s.self = s.root.Spawn(actor.PropsFromFunc(s.takeAnswer))
+	}
+	ctx, cancel := within(s.Timeout)
+	s.pending.Add(1)
+	err := s.Caller().AskAsync(ctx, to, message, s.self, asyncCall{m, cancel})
+	if err != nil {
+		cancel()
+		s.pending.Done()
 	}
 	return err
+}
+
+// takeAnswer uses reflection because each release has its own actors.Answer.
+func (s *sender) takeAnswer(c actor.Context) {
+	answer := reflect.Indirect(reflect.ValueOf(c.Message()))
+	if answer.Type().Name() != "Answer" {
+		return
+	}
+	call := answer.FieldByName("Tag").Interface().(asyncCall)
+	err, _ := answer.FieldByName("Err").Interface().(error)
+	s.answered(call.record, answer.FieldByName("Reply").Interface(), err)
+	call.cancel()
+	s.pending.Done()
+}
+
+func (s *sender) put(m *history.Message) {
+	if s.key == nil {
+		s.key = must(s.w.first[m.To].Expose(make([]byte, s.Size)))
+	}
+	s.pending.Go(func() {
+		if err := s.Put(context.Background(), s.address, s.key, s.w.payload(m), s.op); err != nil {
+			s.fail(m, err)
+			return
+		}
+		s.w.received(m, nil)
+		s.w.done(m)
+		s.w.stamp(&m.Completed)
+	})
+}
+
+func (s *sender) write(m *history.Message) {
+	var err error
+	if s.stream == nil {
+		s.stream, err = s.Dial(context.Background(), s.address, s.w.actorName(s.To, 0))
+	}
+	if err == nil {
+		_, err = s.stream.Write(s.w.payload(m))
+	}
+	if err != nil {
+		s.w.failed(m, err, true)
+	}
+	s.w.returned(m)
 }

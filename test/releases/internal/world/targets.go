@@ -10,110 +10,137 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/router"
 
+	"railyard/test/releases/internal/history"
+	"railyard/test/releases/internal/network"
 	"railyard/test/releases/internal/program"
 )
 
-func name(target, index int) string { return fmt.Sprintf("target%d-%d", target, index) }
+func (w *world) actorName(target, index int) string {
+	if w.Targets[target].Control {
+		return fmt.Sprintf("control%d-%d", target, index)
+	}
+	return fmt.Sprintf("target%d-%d", target, index)
+}
 
 // serve starts a target's actors and its listener.
-func (w *world) serve(s *site, target int) {
-	t := &w.Targets[target]
-	props := actor.PropsFromFunc(func(c actor.Context) { w.receive(c, t) })
-	if t.Behavior == program.Routed || t.Behavior == program.Pooled {
+func (p *process) serve(target int) {
+	t := &p.w.Targets[target]
+	props := actor.PropsFromFunc(func(c actor.Context) { p.receive(c, t) })
+	if t.Behavior == program.Pooled {
 		var first atomic.Pointer[actor.PID]
+		healthy := *t
+		healthy.Pauses = nil
 		props = router.NewRoundRobinPool(4, actor.WithFunc(func(c actor.Context) {
 			first.CompareAndSwap(nil, c.Self())
-			if t.Behavior == program.Routed && first.Load() == c.Self() && w.recordOf(c.Message()) != nil {
-				<-w.released
+			if first.Load() == c.Self() {
+				p.receive(c, t)
+			} else {
+				p.receive(c, &healthy)
 			}
-			w.receive(c, t)
 		}))
 	}
 	for i := range t.Actors {
-		must(s.root.SpawnNamed(props, name(target, i)))
+		must(p.root.SpawnNamed(props, p.w.actorName(target, i)))
 	}
-	listener := must(s.Listen(name(target, 0)))
+	listener := must(p.Listen(p.w.actorName(target, 0)))
 	go func() {
 		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
-			go w.read(conn, t)
+			go p.read(conn, t)
 		}
 	}()
 }
 
-func (w *world) receive(c actor.Context, t *program.Target) {
-	r := w.recordOf(c.Message())
-	if r == nil {
+func (p *process) receive(c actor.Context, t *program.Target) {
+	w := p.w
+	m := w.recordOf(c.Message())
+	if m == nil {
 		return
 	}
-	w.reachActor(r)
-	f := &w.Flows[r.flow]
-	w.work(t, f.Size)
-	next := actor.NewPID(address(w.Targets[t.Next].Node, 0), name(t.Next, 0))
-	switch t.Behavior {
-	case program.Forwards:
-		c.Forward(next)
+	if t.Behavior == program.Forwards && w.Targets[t.Next].Node == p.index { // the next actor records it
+		c.Forward(c.ActorSystem().NewLocalPID(w.actorName(t.Next, 0)))
 		return
-	case program.Defers:
-		caller, root := c.Sender(), c.ActorSystem().Root
-		time.AfterFunc(t.Delay, func() { root.Send(caller, w.payload(r, f.Reply)) })
-		return
-	case program.Calls:
-		if err := c.RequestFuture(next, c.Message(), program.Patience).Wait(); err != nil {
-			w.finish(r, err)
-			return
-		}
+	}
+	w.received(m, payloadOf(c.Message()))
+	defer w.done(m)
+	p.work(t, m.Size)
+	switch caller := c.Sender(); {
+	case p.gone.Load():
+	case t.Behavior == program.Forwards && m.Hops < w.Flows[m.Flow].Hops:
+		next, to := p.passOn(c, m, t, program.Post, m.Size)
+		c.Message().(*note).payload = w.payload(next)
+		c.Forward(to)
+		w.returned(next)
+	case t.Behavior == program.Calls:
+		call, to := p.passOn(c, m, t, program.Future, 64)
+		future := c.RequestFuture(to, &note{w.payload(call)}, forever)
+		w.returned(call)
+		p.await(call, future)
+	case caller == nil:
+	case t.Behavior == program.Defers:
+		time.AfterFunc(t.Delay, func() { p.reply(m, caller) })
 	default:
+		p.reply(m, caller)
 	}
-	if c.Sender() != nil {
-		c.Respond(w.payload(r, f.Reply))
+}
+
+// passOn records a message to a target's next one.
+func (p *process) passOn(c actor.Context, m *history.Message, t *program.Target, op program.Op, size int) (*history.Message, *actor.PID) {
+	w := p.w
+	next := w.offer(history.Message{Flow: m.Flow, Op: op, Size: size, From: p.index, To: w.Targets[t.Next].Node, Sender: c.Self().Id,
+		Actor: w.actorName(t.Next, 0), Target: t.Next, Parent: m.ID, Call: m.Call, Hops: m.Hops + 1})
+	return next, actor.NewPID(network.Address(next.To, 0), next.Actor)
+}
+
+func (p *process) reply(m *history.Message, caller *actor.PID) {
+	if p.gone.Load() {
+		return
 	}
-	if first := &w.Targets[f.To]; !f.Op.Replied() && (t == first || first.Behavior == program.Forwards) {
-		w.finish(r, nil)
-	}
+	w := p.w
+	reply := w.offer(history.Message{Flow: m.Flow, Op: program.Reply, Size: w.Flows[m.Flow].Reply, From: p.index, To: w.record(m.Call).From,
+		Target: history.None, Parent: m.ID, Call: m.Call})
+	p.root.Send(caller, &note{w.payload(reply)})
+	w.returned(reply)
 }
 
 // work takes as long as a target does for a message.
-func (w *world) work(t *program.Target, size int) {
-	switch t.Behavior {
-	case program.Slow:
-		w.pause(t.Service(size))
-	case program.Stalls:
-		w.pause(t.Delay - w.now())
-	case program.Stuck:
-		<-w.released
-	case program.Waits:
-		<-w.ended[t.Until]
-	default:
+func (p *process) work(t *program.Target, size int) {
+	p.pause(t.Service(size))
+	for _, pause := range t.Pauses {
+		if now := p.w.now(); now >= pause.From {
+			p.pause(pause.From + pause.For - now)
+		}
 	}
 }
 
-func (w *world) pause(d time.Duration) {
+// pause sleeps, but not beyond the horizon or the end of the process.
+func (p *process) pause(d time.Duration) {
+	if d <= 0 {
+		return
+	}
 	select {
 	case <-time.After(d):
-	case <-w.released:
+	case <-p.w.released:
+	case <-p.exited:
 	}
 }
 
 // read takes the messages of a stream, each of which begins with its id.
-func (w *world) read(conn net.Conn, t *program.Target) {
-	buf := make([]byte, 4)
+func (p *process) read(conn net.Conn, t *program.Target) {
+	buf := make([]byte, 32*program.KiB)
 	for {
 		if _, err := io.ReadFull(conn, buf[:4]); err != nil {
 			return
 		}
-		r := w.recordOf(buf)
-		size := w.Flows[r.flow].Size
-		if len(buf) == 4 {
-			buf = make([]byte, min(size, 32*program.KiB))
-		}
-		for left := size - 4; left > 0; {
+		m := p.w.recordOf(buf)
+		for left := m.Size - 4; left > 0; {
 			n, err := conn.Read(buf[:min(left, len(buf))])
-			if left -= n; err != nil {
-				w.finish(r, err)
+			if err != nil {
 				return
 			}
+			left -= n
 		}
-		w.work(t, size)
-		w.finish(r, nil)
+		p.w.received(m, nil)
+		p.work(t, m.Size)
+		p.w.done(m)
 	}
 }

@@ -1,0 +1,202 @@
+package judge
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"railyard/test/releases/internal/history"
+	"railyard/test/releases/internal/program"
+)
+
+// cause is a reason for which the contract lets a message fail.
+type cause int
+
+const (
+	noCause cause = iota
+	deadline
+	sessionEnd
+	stuckActor
+	causes
+)
+
+// checkFailures checks that every failure has a cause.
+func (r *run) checkFailures() {
+	for _, m := range r.all {
+		if m.Failed == 0 || !r.ours(m.From) || r.afterExit(m) || r.failedFurtherOn(m) {
+			continue
+		}
+		c := r.causeOf(m)
+		r.tally.Failed[c]++
+		switch {
+		case c != noCause:
+		case r.owed(m):
+			r.report(Abandons, "%v failed %v after Shutdown began: %s", m, m.Failed-r.h.Nodes[m.From].Leaving, m.Cause)
+		default:
+			r.report(GivesUp, "%v failed after %v: %s", m, m.Failed-m.Offered, m.Cause)
+		}
+	}
+}
+
+// failedFurtherOn reports whether a call's next hop or its reply has failed, which is judged by itself.
+func (r *run) failedFurtherOn(call *history.Message) bool {
+	return slices.ContainsFunc(r.byCall[call.ID], func(m *history.Message) bool { return m.Failed != 0 })
+}
+
+func (r *run) causeOf(m *history.Message) cause {
+	switch {
+	case r.timeWasUp(m):
+		return deadline
+	case r.senderLeft(m) || r.receiverLeft(m) || slices.ContainsFunc(r.byCall[m.ID], r.nextHopLeft):
+		return sessionEnd
+	case m.Op.Flushes() && r.flushedStuckActor(m), r.wasStuck(m, m.Failed):
+		return stuckActor
+	}
+	return noCause
+}
+
+// timeWasUp reports whether a message failed at the deadline of its send, its call or its node's Shutdown. The deadline of a send covers
+// no message that has been accepted.
+func (r *run) timeWasUp(m *history.Message) bool {
+	at := m.Failed + instant
+	if limit := r.Nodes[m.From].Limit; limit != 0 && r.owed(m) && at >= r.h.Nodes[m.From].Leaving+limit {
+		return true
+	}
+	switch {
+	case m.Deadline != 0 && at >= m.Deadline && (m.Op.Calls() || !m.Accepted()):
+		return true
+	case m.Accepted():
+		return false
+	case m.Op == program.Try || m.Op == program.Async:
+		return !r.hadRoom(m)
+	}
+	return r.boundBySendWait(m) && at >= m.Offered+r.SendWait
+}
+
+func (r *run) boundBySendWait(m *history.Message) bool {
+	return r.SendWait != 0 && (m.Op == program.Post || m.Op == program.Future || m.Op == program.Reply)
+}
+
+// hadRoom reports whether a message that could not wait was refused although its actor had little to do, and nothing was in its way.
+func (r *run) hadRoom(m *history.Message) bool {
+	ahead := m.Size
+	for _, other := range r.byPair[pairOf(m)] {
+		if other.ID < m.ID && r.settled(other) > m.Offered-prompt && other.Accepted() {
+			ahead += other.Size + overhead
+		}
+	}
+	lately := span{m.Offered - prompt, m.Offered}
+	return ahead <= r.Window()/4 && !overlaps(r.crowded(m), lately) && !overlaps(r.inMailbox[mailboxOf(m)].above(r.Window()/4), lately)
+}
+
+// owed reports whether a message was accepted before its node's Shutdown began, and had not been reported by then.
+func (r *run) owed(m *history.Message) bool {
+	leaving := r.h.Nodes[m.From].Leaving
+	return r.shutsDown(m.From) && m.Accepted() && m.Returned < leaving && cmp.Or(m.Failed, never) > leaving
+}
+
+func (r *run) shutsDown(node int) bool {
+	fate := r.Nodes[node].Fate
+	return (fate == program.Finishes || fate == program.ShutsDown) && r.h.Nodes[node].Leaving != 0
+}
+
+// senderLeft reports whether a message failed because its own node had begun to shut down before accepting it. A call that has arrived is
+// owed nothing more. Nor is a peer that refuses connections: Shutdown cannot tell a rejecting firewall from a process that has gone.
+func (r *run) senderLeft(m *history.Message) bool {
+	leaving := r.h.Nodes[m.From].Leaving
+	if leaving == 0 || !r.firstProcess(m) || m.Failed < leaving {
+		return false
+	}
+	return !r.owed(m) || m.Op.Calls() && m.Arrived != 0 || r.refuses(pairOf(m), m.Failed)
+}
+
+// receiverLeft reports whether a message failed because its receiver's process ended.
+func (r *run) receiverLeft(m *history.Message) bool {
+	absent, ok := r.absence(m.To, m.From)
+	if !ok || m.Failed < absent.from || m.Offered > absent.to {
+		return false
+	}
+	if !r.orderlyRestart(pairOf(m)) || r.h.Nodes[m.From].Leaving != 0 {
+		return true
+	}
+	// Both nodes know of the restart. A call fails only if it crosses the announcement, and then as not run. A message fails only with the
+	// old session.
+	n := r.h.Nodes[m.To]
+	if m.Call != history.None && m.Op != program.Reply {
+		return !m.Unknown && m.Offered <= n.Leaving+r.roundTrips(pairOf(m))+instant
+	}
+	return m.Offered <= n.Gone+prompt
+}
+
+// orderlyRestart reports whether the receiver shut down and came back soon, with the sender in reach.
+func (r *run) orderlyRestart(p pair) bool {
+	n := r.h.Nodes[p.to]
+	return r.shutsDown(p.to) && n.Back != 0 && n.Back-n.Leaving < stuckAfter-redial && r.ours(p.to) &&
+		!overlaps(r.outages(p), span{n.Leaving, n.Back + redial})
+}
+
+// nextHopLeft reports whether a call's next hop or its reply was with a node that ended without answering it.
+func (r *run) nextHopLeft(m *history.Message) bool {
+	caller := r.all[m.Call].From
+	for _, node := range []int{m.From, m.To} {
+		absent, ok := r.absence(node, caller)
+		inTime := ok && r.all[m.Call].Failed >= absent.from && m.Offered <= absent.to
+		orderly := r.orderlyRestart(pair{caller, node}) && r.orderlyRestart(pair{m.From, node}) && r.ours(m.From)
+		if inTime && !orderly {
+			return true
+		}
+	}
+	return false
+}
+
+// wasStuck reports whether a message's actor had processed nothing for 30 s, as far as its sender could know at that time. Either it was
+// busy with one message, or others' backlogs left no room to send it any.
+func (r *run) wasStuck(m *history.Message, at time.Duration) bool {
+	if m.Actor == "" {
+		return false
+	}
+	p := pairOf(m)
+	known := at - prompt - r.roundTrips(p)
+	for _, outage := range r.outages(p) {
+		if outage.contains(known) {
+			known = outage.from
+		}
+	}
+	for _, work := range r.longWork[mailboxOf(m)] {
+		if min(work.to, at)-work.from >= stuckAfter-prompt && work.to >= known {
+			return true
+		}
+	}
+	idle := span{at - stuckAfter + prompt, known}
+	if r.seemedStuck(m, idle) {
+		return true
+	}
+	progress := func(other *history.Message) bool { return idle.contains(other.Done) }
+	return overlaps(r.crowded(m), span{known, at}) && !r.alwaysPasses(m) && !slices.ContainsFunc(r.byMailbox[mailboxOf(m)], progress)
+}
+
+// seemedStuck reports whether a receiver of v0.4.0 or earlier had no progress to show. It reports only on the sender's own messages, in
+// steps of 1/256 of a window.
+func (r *run) seemedStuck(m *history.Message, s span) bool {
+	if r.ours(m.To) || !slices.Contains([]string{"v0.2.0", "v0.3.0", "v0.4.0"}, r.partner) {
+		return false
+	}
+	pending, done := false, 0
+	for _, other := range r.byMailbox[mailboxOf(m)] {
+		if other.From != m.From || other.Arrived == 0 {
+			continue
+		}
+		pending = pending || other.Offered < s.from+2*prompt && processed(r.h, other) > s.from
+		if s.contains(other.Done) {
+			done += other.Size
+		}
+	}
+	return pending && done < r.Window()/256+m.Size
+}
+
+// flushedStuckActor reports whether a flush failed while it waited for a message to a stuck actor.
+func (r *run) flushedStuckActor(flush *history.Message) bool {
+	return slices.ContainsFunc(r.covered(flush), func(m *history.Message) bool {
+		return r.settled(m) >= flush.Failed-instant && r.wasStuck(m, flush.Failed)
+	})
+}

@@ -1,0 +1,245 @@
+package judge
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"railyard/test/releases/internal/history"
+	"railyard/test/releases/internal/program"
+)
+
+const ms, sec = time.Millisecond, time.Second
+
+// sample is a program and a history that a test changes.
+type sample struct {
+	*program.Program
+	*history.History
+}
+
+// newSample has node 1 send two messages to an actor on node 0, a second apart, and all goes well.
+func newSample() sample {
+	link := program.Node{Delay: ms, Rate: 1e9}
+	s := sample{
+		&program.Program{Scale: 1, Rails: 2, Nodes: []program.Node{link, link, link}, Targets: []program.Target{{}, {Control: true}},
+			Flows: []program.Flow{{}}},
+		&history.History{Nodes: make([]history.Node, 3), End: 200 * sec},
+	}
+	s.add(sec)
+	s.add(2 * sec)
+	return s
+}
+
+// add appends a message that is processed at once.
+func (s sample) add(at time.Duration) *history.Message {
+	s.Messages = append(s.Messages, history.Message{ID: len(s.Messages), Op: program.Post, Size: 100, From: 1, Sender: "flow", Actor: "a",
+		Parent: history.None, Call: history.None, Offered: at, Returned: at + 1})
+	m := &s.Messages[len(s.Messages)-1]
+	deliver(m, at+2*ms)
+	return m
+}
+
+func deliver(m *history.Message, at time.Duration) {
+	m.Arrived, m.Started, m.Done, m.Receptions = at, at+1, at+2, 1
+}
+
+func (s sample) first() *history.Message  { return &s.Messages[0] }
+func (s sample) second() *history.Message { return &s.Messages[1] }
+
+// lose has the second message fail after its send has returned, and refuse has the send itself fail.
+func (s sample) lose(at time.Duration) {
+	m := s.second()
+	m.Arrived, m.Started, m.Done, m.Receptions, m.Failed = 0, 0, 0, 0, at
+}
+
+func (s sample) refuse(at time.Duration) {
+	s.lose(at)
+	s.second().Returned = at + 1
+}
+
+func (s sample) shutDown(from, to time.Duration, result string) {
+	s.Program.Nodes[1].Fate = program.Finishes
+	s.History.Nodes[1] = history.Node{Leaving: from, Gone: to, Error: result}
+}
+
+func (s sample) cut(rail int, length time.Duration) {
+	s.Outages = []program.Outage{{Nodes: []int{0}, Rail: rail, From: 1500 * ms, For: length}}
+}
+
+// backlog has a node's message take memory at another actor until the end.
+func (s sample) backlog(from, size int) {
+	m := s.add(2500 * ms)
+	m.From, m.Actor, m.Size, m.Done = from, "stuck", size, 190*sec
+}
+
+// terminated adds the Terminated that follows the second message.
+func (s sample) terminated(at time.Duration) *history.Message {
+	m := s.add(2*sec + 2)
+	m.Op, m.Parent, m.Returned = program.Notice, 1, 0
+	deliver(m, at)
+	return m
+}
+
+func (s sample) flush(completed time.Duration) {
+	m := s.add(2*sec + 2)
+	m.Op, m.Actor, m.Returned, m.Completed = program.Flush, "", 0, completed
+	deliver(m, completed)
+}
+
+func TestEachBreachIsFoundAndEachCauseIsAllowed(t *testing.T) {
+	for name, k := range map[string]struct {
+		change func(sample)
+		want   Fault
+	}{
+		"all goes well": {func(sample) {}, ""},
+		"twice":         {func(s sample) { s.first().Receptions = 2 }, Corrupts},
+		"damaged":       {func(s sample) { s.first().Damaged = true }, Corrupts},
+		"out of order":  {func(s sample) { deliver(s.first(), 3*sec) }, Corrupts},
+		"silent loss": {func(s sample) {
+			s.lose(0)
+			s.cut(program.AllRails, 200*sec)
+		}, Vanishes},
+		"false not sent": {func(s sample) {
+			s.second().Failed = 4 * sec
+			s.History.Nodes[0].Leaving = 3 * sec
+		}, Corrupts},
+
+		"refused at a slow actor": {func(s sample) {
+			s.first().Done = 20 * sec
+			s.refuse(7 * sec)
+		}, GivesUp},
+		"refused at a stuck actor": {func(s sample) {
+			s.first().Done = 90 * sec
+			s.refuse(32 * sec)
+		}, ""},
+		"refused too early": {func(s sample) {
+			s.first().Done = 90 * sec
+			s.refuse(7 * sec)
+		}, GivesUp},
+		"refused too late": {func(s sample) {
+			s.first().Done = 90 * sec
+			s.refuse(80 * sec)
+		}, Hangs},
+		"refused in an outage": {func(s sample) {
+			s.cut(program.AllRails, 20*sec)
+			s.refuse(7 * sec)
+		}, GivesUp},
+		"refused after SendWait": {func(s sample) {
+			s.SendWait = 5 * sec
+			s.first().Done = 20 * sec
+			s.refuse(7 * sec)
+		}, ""},
+		"SendWait is ignored": {func(s sample) {
+			s.SendWait = sec
+			s.second().Returned = 7 * sec
+		}, Hangs},
+		"refused with room": {func(s sample) {
+			s.second().Op = program.Async
+			s.refuse(2*sec + 1)
+		}, GivesUp},
+		"refused by an old node": {func(s sample) {
+			s.Program.Nodes[1].Old = true
+			s.refuse(3 * sec)
+		}, ""},
+		"the receiver dies": {func(s sample) {
+			s.History.Nodes[0].Leaving = 2 * sec
+			s.lose(32 * sec)
+		}, ""},
+
+		"Shutdown waits": {func(s sample) {
+			s.cut(program.AllRails, 9*sec)
+			deliver(s.second(), 11*sec)
+			s.shutDown(3*sec, 12*sec, "")
+		}, ""},
+		"Shutdown gives up": {func(s sample) {
+			s.cut(program.AllRails, 9*sec)
+			s.lose(5 * sec)
+			s.shutDown(3*sec, 6*sec, "lost")
+		}, Abandons},
+		"Shutdown's context ends": {func(s sample) {
+			s.Program.Nodes[1].Limit = sec
+			s.lose(4 * sec)
+			s.shutDown(3*sec, 4*sec+1, "lost")
+		}, ""},
+		"Shutdown hides a loss": {func(s sample) {
+			s.History.Nodes[0].Leaving = 2 * sec
+			s.lose(4 * sec)
+			s.shutDown(3*sec, 5*sec, "")
+		}, Conceals},
+		"Shutdown invents a loss": {func(s sample) { s.shutDown(3*sec, 4*sec, "lost") }, Complains},
+		"Shutdown lingers":        {func(s sample) { s.shutDown(3*sec, 33*sec, "") }, Hangs},
+
+		"Terminated follows":     {func(s sample) { s.terminated(3 * sec) }, ""},
+		"Terminated comes first": {func(s sample) { s.terminated(2*sec + ms) }, Overtakes},
+		"Terminated is posted first": {func(s sample) {
+			s.terminated(3 * sec).Posted = 3 * sec
+			s.second().Posted = 3*sec + 1
+		}, Overtakes},
+		"Flush waits": {func(s sample) { s.flush(3 * sec) }, ""},
+		"Flush passes": {func(s sample) {
+			deliver(s.second(), 4*sec)
+			s.flush(3 * sec)
+		}, Overtakes},
+		"Flush sleeps": {func(s sample) { s.flush(9 * sec) }, Stalls},
+
+		"late": {func(s sample) { deliver(s.second(), 12*sec) }, Stalls},
+		"late in an outage": {func(s sample) {
+			deliver(s.second(), 12*sec)
+			s.cut(program.AllRails, 9*sec)
+		}, ""},
+		"late without one rail": {func(s sample) {
+			deliver(s.second(), 12*sec)
+			s.cut(0, 9*sec)
+		}, Stalls},
+		"late beside a stuck actor": {func(s sample) {
+			deliver(s.second(), 12*sec)
+			s.backlog(1, s.Window()/2)
+		}, Stalls},
+		"late in a full window": {func(s sample) {
+			deliver(s.second(), 12*sec)
+			s.backlog(1, s.Window()*3/4)
+		}, ""},
+		"late for its control actor": {func(s sample) {
+			deliver(s.second(), 12*sec)
+			s.second().Target = 1
+			s.backlog(1, s.Window()*3/4)
+		}, Stalls},
+		"no turn": {func(s sample) {
+			s.second().Size = program.MiB
+			deliver(s.second(), 100*sec)
+			for at := 2 * sec; at < 100*sec; at += sec {
+				m := s.add(at)
+				m.From, m.Size, m.Done = 2, 8*program.MiB, at+sec+3*ms
+			}
+		}, Starves},
+
+		"senders do not wait": {func(s sample) {
+			for range 12 {
+				s.backlog(2, s.Window()/16)
+			}
+		}, Hoards},
+		"the heap leaks": {func(s sample) { s.Heap = []history.HeapSample{{At: 60 * sec, Bytes: 20 * program.MiB}} }, Hoards},
+	} {
+		s := newSample()
+		k.change(s)
+		found, _ := Contract(s.Program, s.History, "v0.5.0")
+		if k.want == "" {
+			require.Empty(t, found, name)
+			continue
+		}
+		require.NotEmpty(t, found, name)
+		for _, f := range found {
+			require.Equal(t, k.want, f.Fault, "%s: %s", name, f.Text)
+		}
+	}
+}
+
+func TestThroughputIsComparedForAWholeGroup(t *testing.T) {
+	got, yardstick := newSample(), newSample()
+	yardstick.first().Done, yardstick.second().Done = 2*sec, 11*sec
+	got.first().Done, got.second().Done = 11*sec, 12*sec
+	require.Empty(t, Throughput(got.Program, got.History, yardstick.History))
+	got.second().Done = 20 * sec
+	require.Len(t, Throughput(got.Program, got.History, yardstick.History), 1)
+}
