@@ -20,11 +20,13 @@ type actor struct {
 	n     *node
 	id    string
 	pace  time.Duration // for each message
+	slow  time.Duration // for each message instead, until the world is calm
 	stuck bool          // it processes nothing until the world is calm
 	relay *sender       // if set, the actor sends a message for each one that it processes, and blocks meanwhile
 
 	mailbox   []mail
 	processed int
+	movedAt   time.Duration       // when it last finished a message, or got one while it was idle
 	held      uint64              // the size of its messages
 	fixed     uint64              // the part of held that is from peers without a budget
 	latest    map[*sender]*record // the last arrival from each sender
@@ -111,6 +113,7 @@ func (a *actor) query(e *endpoint, mark []byte) {
 func (a *actor) post(m mail) {
 	a.mailbox = append(a.mailbox, m)
 	if len(a.mailbox) == 1 {
+		a.movedAt = a.n.w.now
 		a.next()
 	}
 }
@@ -123,6 +126,8 @@ func (a *actor) next() {
 		a.n.after(0, a.finish)
 	case a.stuck && !w.calm:
 		a.n.after(100*ms, a.next)
+	case a.slow != 0 && !w.calm:
+		a.n.after(a.slow, a.finish)
 	case a.relay != nil && !w.calm:
 		a.n.after(a.pace, func() { a.relay.send(a.finish) })
 	default:
@@ -134,8 +139,10 @@ func (a *actor) next() {
 func (a *actor) finish() {
 	m, now := a.mailbox[0], a.n.w.now
 	a.mailbox = a.mailbox[1:]
-	if a.next(); m.mark == nil {
+	a.next()
+	if m.mark == nil {
 		a.processed++
+		a.movedAt = now
 	}
 	e := m.from
 	a.n.governor.count(e, a, -m.size)

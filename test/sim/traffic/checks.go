@@ -26,6 +26,7 @@ import (
 //	memory    Actors hold no more than the memory budget, also from ended sessions; no actor takes all; no pause lasts.
 //	credit    The window and every actor's share come back.
 //	progress  No send outlives its deadline, none to a healthy actor reaches it, and all queues empty.
+//	patience  A send without a deadline fails only when its actor has processed nothing for 30 s, and soon after that.
 
 type violation struct {
 	at            time.Duration
@@ -82,6 +83,9 @@ func (w *world) recordOf(payload []byte) *record {
 func (w *world) returned(c *call, e *endpoint, err error) {
 	r := c.record
 	w.tracef("%v returns %v", r, err)
+	if c.limit == never {
+		w.checkPatience(c, err)
+	}
 	switch {
 	case r.state != calling:
 		w.failf("delivery", "the send of %v returned twice", r)

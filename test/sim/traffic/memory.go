@@ -142,11 +142,11 @@ func (g *governor) plan() {
 }
 
 // check runs when a message has arrived. Only control messages, replies and the credit of frozen peers may exceed the budget. Only a
-// message that a flush waits for, or a shutdown if its actor works, may exceed a pause's allowance, and only one above 0.
+// message that a flush or a shutdown waits for may exceed a pause's allowance, and only one above 0. The budget bounds those too.
 func (g *governor) check(e *endpoint, a *actor, r *record) {
 	n, held := g.n, g.held.live+g.held.departed
 	in := e.inflows[a.id]
-	if r != nil && r.kind != notify && e.allowance > 0 && (r.id <= e.peer.flushedUpTo || e.to.leaving && a.processed > 0) {
+	if r != nil && r.kind != notify && e.allowance > 0 && (r.id <= e.peer.flushedUpTo || e.to.leaving) {
 		in.expedited += uint64(r.size + session.MessageOverhead)
 	}
 	if in.unprocessed > e.allowance+in.expedited && slices.Contains(e.alwaysPaused, a.id) {

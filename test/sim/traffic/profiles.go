@@ -31,6 +31,7 @@ var profiles = []profile{
 	{name: "floating", duration: 4 * time.Second, start: startFloating, populate: populateFloating,
 		budget: ampleMemory, memory: ampleMemory},
 	{name: "flushes", duration: 8 * time.Second, start: startCurrent, populate: populateJobs, budget: ampleMemory, memory: tightMemory},
+	{name: "patience", duration: time.Minute, start: startCurrent, populate: populatePatience, budget: ampleMemory, memory: ampleMemory},
 }
 
 func profileNamed(name string) *profile {

@@ -89,7 +89,7 @@ func (s *sender) send(then func()) {
 		s.notify(p, size)
 	default:
 		r, payload := w.newRecord(s, p, kind, size)
-		c := &call{sender: s, record: r, route: p.route, then: then, deadline: w.now + s.limit, message: outbound.Message{
+		c := &call{sender: s, record: r, route: p.route, then: then, began: w.now, deadline: w.now + s.limit, message: outbound.Message{
 			Target: p.target, Type: p.typ, Payload: payload, System: kind == system,
 			Wait: waitModes[kind], Receipt: &r.receipt}}
 		c.try()
@@ -104,6 +104,7 @@ type call struct {
 	record   *record
 	route    *route
 	message  outbound.Message
+	began    time.Duration
 	deadline time.Duration
 	then     func()
 }
@@ -163,6 +164,9 @@ func (c *call) await(e *endpoint) {
 			c.finish(e, err)
 		}
 	}}
+	if c.limit == never {
+		waiter.Limit = 0
+	}
 	if c.record.kind == post {
 		waiter.Stalled = func() {
 			n.after(0, func() {

@@ -13,6 +13,9 @@ const ms = time.Millisecond
 // settleWithin is how long a world may take to deliver or report everything, once senders and faults have stopped.
 const settleWithin = 60 * time.Second
 
+// never is the limit of a send without a deadline. It outlasts every world.
+const never = time.Hour
+
 // world is one run.
 type world struct {
 	rng     *rand.Rand
@@ -41,6 +44,7 @@ type totals struct {
 	Held, Waited, Released, Notified, Flushed int
 	Shutdowns, Crashes, Breaks                int
 	Paused, Stalls, Shrunk, Moves, Freezes    int
+	Outwaited, GaveUp                         int // sends without a deadline that succeeded after 5 s or more, and that failed
 }
 
 func (t *totals) add(o totals) {
@@ -49,6 +53,7 @@ func (t *totals) add(o totals) {
 		t.Held + o.Held, t.Waited + o.Waited, t.Released + o.Released, t.Notified + o.Notified, t.Flushed + o.Flushed,
 		t.Shutdowns + o.Shutdowns, t.Crashes + o.Crashes, t.Breaks + o.Breaks,
 		t.Paused + o.Paused, t.Stalls + o.Stalls, t.Shrunk + o.Shrunk, t.Moves + o.Moves, t.Freezes + o.Freezes,
+		t.Outwaited + o.Outwaited, t.GaveUp + o.GaveUp,
 	}
 }
 
