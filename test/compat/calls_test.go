@@ -7,7 +7,8 @@ import (
 // Each new call to an older peer works, or returns rma.ErrUnsupported. The caller exits with the reason if one does not.
 func TestCallsToOldPeers(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, release *tree) {
+		caller := current.build(t, "./test/compat/testdata/caller/main.go") // first, because a started process has a time limit
 		old := start(t, ".", release.build(t, "peer"), "127.0.0.1:0")
-		t.Log(run(t, current.dir, current.build(t, "./test/compat/testdata/caller/main.go"), old.ask("address")))
+		t.Log(run(t, current.dir, caller, old.ask("address")))
 	})
 }
