@@ -30,7 +30,8 @@ type queue struct {
 	index      int           // in queues.all
 	progressAt time.Duration // when the target last processed something or was sent something
 	createdAt  time.Duration
-	parked     uint64 // the cost of its parked entries
+	caughtUpAt time.Duration // when the rails first had no backlog after that progress
+	parked     uint64        // the cost of its parked entries
 	// These count the entries that delay a put, that have been accepted, and that are a Terminated.
 	notifications, accepted, terminated int
 	// resumed is set while the first entry has waited through a pause. The next pause spares it: nearer peers could otherwise always refill

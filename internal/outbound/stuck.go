@@ -42,8 +42,15 @@ func (o *Outbox) idleSince(now time.Duration, target string) time.Duration {
 		return max(asked.since, x.silentAt)
 	}
 	since := now
+	backloggedAt := x.backloggedAt
 	if q := o.queues.byTarget[target]; q != nil {
 		since = max(q.progressAt, q.createdAt)
+		if q.caughtUpAt <= since && o.unacked.counted == 0 {
+			q.caughtUpAt = now
+		}
+		if q.caughtUpAt > since { // the target has its messages, so later traffic to others is no excuse
+			backloggedAt = min(backloggedAt, q.caughtUpAt)
+		}
 		if x.movedAt > since && heldByOthers(o.shortage(&q.head().target, q.head().cost)) {
 			since = x.movedAt
 		}
@@ -51,7 +58,7 @@ func (o *Outbox) idleSince(now time.Duration, target string) time.Duration {
 	if open {
 		since = min(since, asked.since)
 	}
-	return max(since, x.silentAt, x.backloggedAt)
+	return max(since, x.silentAt, backloggedAt)
 }
 
 func (o *Outbox) stuck(now time.Duration, target string) bool {

@@ -35,6 +35,9 @@ func TestAPlainSenderWaitsUntilItsTargetIsStuck(t *testing.T) {
 		"idle beside slow actors":     {0, func(o *testOutbox) { o.processed("a", 0); o.notice(Notice{Kind: Moving}) }, never},
 		"stuck beside slow actors":    {0, func(o *testOutbox) { o.notice(Notice{Kind: Moving}) }, stuckAfter},
 		"behind a transfer that lags": {window, func(o *testOutbox) { o.unacked.counted = unackedStep }, never},
+		"stuck beside later transfers": {window, func(o *testOutbox) {
+			o.unacked.counted = uint64(o.now/(10*time.Second)%2) * unackedStep
+		}, stuckAfter},
 	} {
 		o := newBudgetedOutbox(t, NewBudget(0, 8*window), k.size)
 		o.s.SetProtocol(feature.Protocol{Features: newestFeatures})
@@ -42,6 +45,7 @@ func TestAPlainSenderWaitsUntilItsTargetIsStuck(t *testing.T) {
 			o.notice(Notice{Kind: Pause, Actor: "a"})
 		}
 		w := o.wait(message("a", part), true)
+		k.peer(o)
 		require.InDelta(t, k.want, o.pass(w, never, func() { k.peer(o) }), float64(stallAfter), name)
 		if k.want != never {
 			w.requireFailed(t, errStuck, rma.ErrWindowFull)
