@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -16,8 +17,10 @@ const (
 	perRail = 512 * program.KiB
 	perNode = 512 * program.KiB
 	// A session keeps up to spareBytes of buffers for reuse, for spareTime after its last message. Earlier releases may keep them for good.
-	spareBytes = 16 * program.MiB
-	spareTime  = 10 * time.Second
+	// A buffer takes at least leastBuffer, however small its message is.
+	spareBytes  = 20 * program.MiB
+	leastBuffer = 40 * program.KiB
+	spareTime   = 10 * time.Second
 )
 
 func (r *run) checkMemory() {
@@ -50,7 +53,7 @@ func (r *run) checkReceiver(node int) {
 }
 
 // checkSender checks that senders wait. For each actor a node accepts half of a window, and one message. More would be lost if its
-// Shutdown ran out of time.
+// Shutdown ran out of time. What it accepts once that has begun would otherwise be refused, and does not count.
 func (r *run) checkSender(node int) {
 	for peer := range r.Nodes {
 		p := pair{node, peer}
@@ -59,7 +62,7 @@ func (r *run) checkSender(node int) {
 		}
 		largest, holdings := 0, make(map[string][]holding)
 		for _, m := range r.byPair[p] {
-			if m.Accepted() && m.Actor != "" && m.Op != program.Stream {
+			if m.Accepted() && m.Returned < cmp.Or(r.h.Nodes[node].Leaving, never) && m.Actor != "" && m.Op != program.Stream {
 				largest = max(largest, m.Size)
 				holdings[m.Actor] = append(holdings[m.Actor], holding{span{m.Returned, r.released(m)}, m.Size})
 			}
@@ -128,12 +131,18 @@ func (r *run) heapLimit(at time.Duration) int {
 
 // spare returns how much a sender may keep in buffers of messages that have arrived.
 func (r *run) spare(p pair, at time.Duration) (bytes int) {
-	for _, m := range r.byPair[p] {
-		if m.Arrived != 0 && m.Arrived <= at && (m.Arrived > at-spareTime || !r.ours(p.from, p.to)) {
-			bytes += m.Size
+	busySince := at - spareTime
+	for _, s := range r.interruptions(p) { // a session that is looking for its peer is not idle
+		if overlaps([]span{s}, span{at - spareTime, at}) {
+			busySince = min(busySince, s.from-spareTime)
 		}
 	}
-	return min(bytes, spareBytes, r.Window())
+	for _, m := range r.byPair[p] {
+		if m.Arrived != 0 && m.Arrived <= at && (m.Arrived > busySince || !r.ours(p.from, p.to)) {
+			bytes += max(m.Size, leastBuffer)
+		}
+	}
+	return min(bytes, spareBytes)
 }
 
 // heldUp reports whether a message had just arrived when its confirmation was cut off, and the interruption lasts at that time.
