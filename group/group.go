@@ -231,7 +231,7 @@ func (g *Group) add(address string, predecessor *rank) *rank {
 	return r
 }
 
-// Remove vacates the ranks of the members at an address, as [Member] shows it, and returns how many there were. The others keep their ranks.
+// Remove vacates the ranks of the members at an address, as [Member] shows it, and returns how many there were. The others keep theirs.
 //
 // A removed member gets no new calls. It stops when the group's open calls to it have ended, after two minutes, or to make room for a
 // newer version if its node has a member again.

@@ -88,7 +88,7 @@ func (m *member) Receive(c actor.Context) {
 	case *actor.Stopped:
 		m.running.Add(-1)
 	case group.Joined:
-		m.rank, m.size = message.Rank, message.Size //nolint:staticcheck // the deprecated field must go on working
+		m.rank, m.size = message.Rank, message.Size
 	case *group.Version:
 		if fill, ok := message.Message.([]byte); ok {
 			m.fill = fill[0]

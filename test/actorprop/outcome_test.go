@@ -74,7 +74,8 @@ func runOutcomes(t *testing.T, seed uint64) {
 		choose(x, x.callPipeline, x.callPipeline, x.callPipeline, x.restartAsker, x.delayRequest, x.overloadRoutee)()
 	}
 	// These leave the cluster changed.
-	choose(x, x.loseWorker, x.loseWorker, x.joinMember, x.shutDownUnderLoad, x.shutDownUnderLoad, x.shutDownAmongAwaits, x.shutDownAmongAwaits)()
+	choose(x, x.loseWorker, x.loseWorker, x.joinMember, x.shutDownUnderLoad, x.shutDownUnderLoad,
+		x.shutDownAmongAwaits, x.shutDownAmongAwaits)()
 }
 
 func (x *trial) check(ok bool, format string, args ...any) {
