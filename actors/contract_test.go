@@ -150,6 +150,23 @@ func TestShutdownBesideADeadPeer(t *testing.T) {
 	}
 }
 
+// The resolver reports its messages while Shutdown goes on.
+func TestShutdownCountsAllLossesOfAPeerThatIsNotConnected(t *testing.T) {
+	onNodes(t, 2, nil, func(t *testing.T, c *actorstest.Cluster) {
+		to := serving(c.Node(1), respond)
+		c.Kill(1)
+		c.Node(0).System.EventStream.Subscribe(func(e any) {
+			if _, ok := e.(*actors.MessageUndelivered); ok {
+				time.Sleep(time.Millisecond)
+			}
+		})
+		for range 100 {
+			c.Node(0).System.Root.Send(to, []byte{1})
+		}
+		require.ErrorContains(t, c.Node(0).Shutdown(context.Background()), "100 undelivered")
+	})
+}
+
 // Each stage stops once it has passed everything on. That must leave no more than a brief Shutdown can send.
 func TestRelaysFeelTheBackpressureOfASlowActor(t *testing.T) {
 	const records = 60

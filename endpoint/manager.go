@@ -242,11 +242,12 @@ func (m *Manager) shutdown(ctx context.Context) error {
 	// These waits time out after ten seconds, but the actors never block and stop at once.
 	_ = m.cfg.System.Root.StopFuture(m.node).Wait()
 	_ = m.cfg.System.Root.StopFuture(m.watcher).Wait()
-	return join(unfinished, unfinishedLate, panics, m.losses.err(), cleanup.Run(ctx, m.Kind(rail.KindVerbs), func() (err error) {
+	released := cleanup.Run(ctx, m.Kind(rail.KindVerbs), func() (err error) {
 		m.track(func() { err = m.regions.Close() }) // concurrently, so that a hung device leaves no key valid
 		m.goroutines.wait()
 		return err
-	}))
+	})
+	return join(unfinished, unfinishedLate, panics, m.losses.err(), released) // only now have the resolvers reported all their losses
 }
 
 // inParallel calls f for all endpoints at once, and joins the errors.
