@@ -20,7 +20,8 @@ import (
 // exitInterval is the pause between two checks of whether a silent peer refuses connections.
 const exitInterval = 200 * time.Millisecond
 
-var errExited = fmt.Errorf("the peer's process seems to have exited (%w): %w", locate.ErrAllRefused, rma.ErrEndpointDown)
+var errExited = fmt.Errorf("the peer's process seems to have exited (%w): %w", locate.ErrAllRefused,
+	join(rma.ErrNoRoute, rma.ErrEndpointDown))
 
 // exitWatch is what an endpoint knows of that.
 type exitWatch struct {

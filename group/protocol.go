@@ -88,6 +88,10 @@ func (r reply) encode(err error) []byte {
 
 func call(ctx context.Context, node *actors.Node, host *actor.PID, encoded []byte) (r reply, err error) {
 	text, err := actors.Ask[[]byte](actors.FailFast(ctx), node, host, encoded)
+	if errors.Is(err, rma.ErrNoRoute) && errors.Is(err, rma.ErrEndpointDown) && !errors.Is(err, rma.ErrOutcomeUnknown) {
+		// The node refuses connections while its session lasts. A broadcast learns that it is silent from a call that stays open.
+		text, err = actors.Ask[[]byte](ctx, node, host, encoded)
+	}
 	if err == nil {
 		err = json.Unmarshal(text, &r)
 	}
