@@ -95,7 +95,7 @@ func (a *endpointActor) receiveLifecycle(ctx actor.Context) {
 	case *finish:
 		a.stopping = false
 	case *peerLeft:
-		e.exit.left.Store(true)
+		e.exit.noteGoodbye()
 		e.end(fmt.Errorf("node %s has shut down: %w", e.address, join(supervision.ErrGoodbye, rma.ErrEndpointDown)))
 	case *peerLeaves:
 		if !e.signals.wasUp() { // otherwise the peer says goodbye on a rail when its work is done

@@ -31,16 +31,28 @@ type exitWatch struct {
 	refusing atomic.Bool // the latest check of this silence was refused
 }
 
+func (w *exitWatch) want()                 { w.wanted.Store(true) }
+func (w *exitWatch) noteGoodbye()          { w.left.Store(true) }
+func (w *exitWatch) checked(refusing bool) { w.refusing.Store(refusing) }
+
+// begin reports whether the caller may run the checks. It then calls end when the silence is over.
+func (w *exitWatch) begin() bool { return w.running.CompareAndSwap(false, true) }
+
+func (w *exitWatch) end() {
+	w.refusing.Store(false)
+	w.running.Store(false)
+}
+
 // wantExitWatch has the peer checked whenever it is silent.
 func (e *Endpoint) wantExitWatch() {
-	e.exit.wanted.Store(true)
+	e.exit.want()
 	e.watchForExit()
 }
 
 // watchForExit checks a silent peer, if that is wanted. With Config.EndOnRefusal, a refusal ends the endpoint.
 func (e *Endpoint) watchForExit() {
 	ends := e.m.cfg.EndOnRefusal
-	if !ends && !e.exit.wanted.Load() || !e.silent() || !e.exit.running.CompareAndSwap(false, true) {
+	if !ends && !e.exit.wanted.Load() || !e.silent() || !e.exit.begin() {
 		return
 	}
 	e.m.track(func() {
@@ -54,13 +66,12 @@ func (e *Endpoint) watchForExit() {
 				e.end(fmt.Errorf("every address of %s refuses connections (Config.EndOnRefusal): %w",
 					e.address, join(rma.ErrEndpointDown, err)))
 			}
-			e.inspect(func() { e.exit.refusing.Store(refusing) }) // the unlock evaluates the conditions
+			e.inspect(func() { e.exit.checked(refusing) }) // the unlock evaluates the conditions
 			if !e.sleepUntil(e.m.now() + exitInterval) {
 				return
 			}
 		}
-		e.exit.refusing.Store(false)
-		e.exit.running.Store(false)
+		e.exit.end()
 		e.watchForExit() // it may have fallen silent again while the flag was still set
 	})
 }

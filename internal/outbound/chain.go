@@ -9,8 +9,8 @@ import (
 // This file tells a wait cycle from a slow actor, with feature.WaitChains.
 //
 // A node whose sender has stalled asks the peer for the length of its chain: 0 if the peer waits for no node, and otherwise one more than
-// the longest chain of those that it waits for, which it asks in turn. Along a pipeline the length stays small. Around a cycle it grows with
-// each round, up to MaxChain.
+// the longest chain of those that it waits for, which it asks in turn. Along a pipeline the length stays small. Around a cycle it grows
+// with each round, up to MaxChain.
 
 // MaxChain is the length of a chain that counts as a cycle. An older peer cannot be asked, so its chain has that length.
 const MaxChain = 8

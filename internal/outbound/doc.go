@@ -27,7 +27,8 @@
 //
 // Two memory budgets can hold a message back within those limits. With feature.Budget, the receiver resizes the window (2) and may pause a
 // target (window.go). The sender's own [Budget] bounds what its sessions keep (unacked.go). A sender that can wait does, until its
-// deadline or until its target is stuck (stuck.go). The message of any other is parked in the outbox (keep.go). Decision 0022 lists all rules.
+// deadline or until its target is stuck (stuck.go). The message of any other is parked in the outbox (keep.go).
+// Decision 0022 lists all rules.
 //
 // Part of the window is reserved for control messages, and a reply to a future may borrow credit (credit.go).
 //

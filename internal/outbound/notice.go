@@ -28,8 +28,9 @@ const (
 	Control
 	// Stall means that Actor has processed nothing for StallReport. It holds until the sender's query returns.
 	Stall
-	// Inquiry asks for a ChainLength, whose Size is the answer (chain.go).
+	// Inquiry asks for a ChainLength (chain.go).
 	Inquiry
+	// ChainLength says in Size how many nodes the peer waits for in a row.
 	ChainLength
 	// Moving tells a sender that waits for memory that the actors which hold it make progress.
 	Moving

@@ -89,8 +89,8 @@ func (o *Outbox) Owner() Owner { return o.owner }
 const MaxPause = 10 * time.Millisecond
 
 // Send passes a message to the session if it has credit. Without credit it returns an error that wraps rma.ErrWindowFull, unless the
-// message can be parked, or has the mode Overflow and fits that budget. pause asks the sender to wait for the session's next Room effect, or
-// MaxPause.
+// message can be parked, or has the mode Overflow and fits that budget. pause asks the sender to wait for the session's next Room effect,
+// or MaxPause.
 func (o *Outbox) Send(now time.Duration, m *Message) (pause bool, err error) {
 	if o.stopped.Load() {
 		return false, ErrStopped
