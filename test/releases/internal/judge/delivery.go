@@ -70,13 +70,14 @@ func (r *run) afterExit(m *history.Message) bool {
 
 // checkNotice checks that a Terminated does not overtake its actor's last reply. As for a local actor, that is the order in which they
 // enter the mailbox, where system messages go first. If the mailbox does not report that, the reply must at least have reached the node.
+// Like any wait, this one ends when the watcher is stuck.
 func (r *run) checkNotice(notice *history.Message) {
 	reply := r.all[notice.Parent]
 	first, second := reply.Arrived, notice.Arrived
 	if notice.Posted != 0 {
 		first, second = reply.Posted, notice.Posted
 	}
-	if r.ours(notice.From, notice.To) && second != 0 && reply.Failed == 0 && cmp.Or(first, never) > second {
+	if r.ours(notice.From, notice.To) && second != 0 && reply.Failed == 0 && cmp.Or(first, never) > second && !r.wasStuck(reply, second) {
 		r.report(Overtakes, "Terminated came at %v, %v before %v", second, cmp.Or(first, r.h.End)-second, reply)
 	}
 }

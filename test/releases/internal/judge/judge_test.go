@@ -172,6 +172,11 @@ func TestEachBreachIsFoundAndEachCauseIsAllowed(t *testing.T) {
 
 		"Terminated follows":     {func(s sample) { s.terminated(3 * sec) }, ""},
 		"Terminated comes first": {func(s sample) { s.terminated(2*sec + ms) }, Overtakes},
+		"Terminated passes at a stuck watcher": {func(s sample) {
+			s.first().Done = 90 * sec
+			deliver(s.second(), 91*sec)
+			s.terminated(33 * sec)
+		}, ""},
 		"Terminated is posted first": {func(s sample) {
 			s.terminated(3 * sec).Posted = 3 * sec
 			s.second().Posted = 3*sec + 1

@@ -69,6 +69,9 @@ func (r *run) checkSender(node int) {
 		}
 		for _, actor := range slices.Sorted(maps.Keys(holdings)) {
 			limit := r.Window()/16*9 + largest
+			if r.pooled(r.byMailbox[mailbox{peer, actor}][0]) { // a node can only estimate whose messages a router's routees hold
+				limit = r.Window()
+			}
 			if r.mayOverflow(p, actor) {
 				limit += r.Window()/2 + r.MaxOverflow()
 			}
