@@ -14,8 +14,11 @@ const Gbit = 1e9 / 8
 
 // The floors at a site, besides SumFloor.
 const (
-	// PeerFloor is the part that a load must reach of its rate on an earlier release, and of its rate without the slowest rail.
+	// PeerFloor is the part that a site must reach of its total on an earlier release, and each direction of its rate without the
+	// slowest rail.
 	PeerFloor = 0.9
+	// ShareFloor is the part of an equal share of its direction below which a peer's bulk starves.
+	ShareFloor = 0.25
 	// SumMedian is the median part of the sum that bulk must reach.
 	SumMedian = 0.95
 )
@@ -39,15 +42,16 @@ const (
 	MessageWindow = 32 << 20
 )
 
-// Load is one part of a site's traffic. Its data flows from the opener of the session to the acceptor, unless Back is set.
+// Load is one part of a site's traffic. Its data flows from the hub to a peer, unless Back is set.
 type Load struct {
 	Kind        Kind
 	Size, Depth int
+	Peer        int
 	Back        bool
 }
 
 func (l Load) String() string {
-	return fmt.Sprintf("%s %d x %d KiB%s", l.Kind, l.Depth, l.Size>>10, map[bool]string{true: " back"}[l.Back])
+	return fmt.Sprintf("%s %d x %d KiB %s %d", l.Kind, l.Depth, l.Size>>10, map[bool]string{false: "to", true: "from"}[l.Back], l.Peer)
 }
 
 // Window returns the most bytes that the load has in flight.
@@ -62,13 +66,15 @@ func (l Load) Window() float64 {
 	}
 }
 
-// Site is two hosts with fast, clean rails, and a mix of loads between them.
+// Site is a hub and its peers, with a mix of loads between them. The hub opens the sessions, which all share its links.
 type Site struct {
 	Seed  uint64
 	Name  string
 	Rails []Rail
+	// Back, if set, has the direction towards the hub of each rail. Otherwise the rails are symmetric.
+	Back  []Rail
 	Loads []Load
-	// Poll is the interval of small calls beside the loads, in both directions if PollsBack is set. 0 means none.
+	// Poll is the interval of small calls to the first peer beside the loads, in both directions if PollsBack is set. 0 means none.
 	Poll      time.Duration
 	PollsBack bool
 	// Idle is how long the session exists before the loads begin.
@@ -79,8 +85,12 @@ type Site struct {
 
 func (s Site) String() string {
 	var rails []string
-	for _, r := range s.Rails {
-		rails = append(rails, fmt.Sprintf("%.3g@%v", r.Rate/Gbit, 2*r.Delay))
+	for i, r := range s.Rails {
+		rail := fmt.Sprintf("%.3g@%v", r.Rate/Gbit, 2*r.Delay)
+		if s.Back != nil {
+			rail += fmt.Sprintf(" (queue %v; back %.3g, queue %v)", r.QueueTime(), s.Back[i].Rate/Gbit, s.Back[i].QueueTime())
+		}
+		rails = append(rails, rail)
 	}
 	text := fmt.Sprintf("%s [%s] buffer %d MiB; %v", s.Name, strings.Join(rails, " "), s.Rails[0].SocketBuffer>>20, s.Loads)
 	if s.Poll > 0 {
@@ -90,6 +100,23 @@ func (s Site) String() string {
 		text += fmt.Sprintf("; rail %d is cut", s.Cut)
 	}
 	return text
+}
+
+// Peers returns the number of hosts besides the hub.
+func (s Site) Peers() int {
+	n := 1
+	for _, l := range s.Loads {
+		n = max(n, l.Peer+1)
+	}
+	return n
+}
+
+// Directions returns rail i from the hub, and towards it.
+func (s Site) Directions(i int) [2]Rail {
+	if s.Back == nil {
+		return [2]Rail{s.Rails[i], s.Rails[i]}
+	}
+	return [2]Rail{s.Rails[i], s.Back[i]}
 }
 
 // RoundTrip returns that of the farthest rail.
@@ -112,6 +139,9 @@ func (s Site) WithoutSlowest() (less Site, ok bool) {
 		return cmp.Or(cmp.Compare(a.Rate, b.Rate), cmp.Compare(b.Delay, a.Delay))
 	}))
 	s.Rails = slices.Delete(slices.Clone(s.Rails), i, i+1)
+	if s.Back != nil {
+		s.Back = slices.Delete(slices.Clone(s.Back), i, i+1)
+	}
 	switch {
 	case s.Cut == i:
 		s.Cut = len(s.Rails) // the phases stay, but no rail is cut
@@ -166,13 +196,7 @@ func NewOpposingSite(seed uint64) Site {
 			s.Rails[i].Queue = 64 << 20
 		}
 	}
-	s.Cut, s.Loads = -1, nil
-	for _, back := range []bool{false, true} {
-		l := Load{Kind: oneOf(d, Puts, Gets), Size: 1 << 20 << d.IntN(4), Depth: 16}
-		l = oneOf(d, l, l, Load{Kind: Flood, Size: 16 << 10, Depth: oneOf(d, 1, 4)}, Load{Kind: Streams, Size: 256 << 10, Depth: 4})
-		l.Back = back
-		s.Loads = append(s.Loads, l)
-	}
+	s.Cut, s.Loads = -1, []Load{d.bulk(0, false), d.bulk(0, true)}
 	return s
 }
 

@@ -29,6 +29,8 @@ type Rail struct {
 	// Packet, if set, makes the sender's NIC the bottleneck. It takes packets of that many bytes, and applies backpressure instead of
 	// dropping them. SocketBuffer, if set, bounds the unacknowledged bytes of a connection.
 	Packet, SocketBuffer int
+	// Switched puts the bottleneck of such packets into a switch, which drops what exceeds Queue.
+	Switched bool
 }
 
 func (r Rail) String() string {

@@ -1,9 +1,10 @@
 // Command steering reports whether a session gets from its rails what they offer, on generated networks (test/internal/steergen).
 //
-// Nine seeds in ten are sites: 1 to 8 clean rails of 1 to 400 Gbit/s under a mix of loads, sometimes with a cut and a repair (site.go).
-// Bulk must reach the sum of what plain TCP gets on each rail, and no load may be slower than without the slowest rail. The other seeds
-// are slow networks, whose rails have a random rate, delay, loss, queue and competing load, and change twice (world.go). They must do as
-// well as their best rail alone. Every seed is also compared with v0.3.0 and v0.4.0.
+// Six seeds in ten are two hosts with 1 to 8 clean rails of 1 to 400 Gbit/s under a mix of loads, sometimes with a cut and a repair
+// (site.go). Three are up to eight hosts that share a hub's NICs or asymmetric lines, with bulk both ways. In each direction, bulk must
+// reach what plain TCP gets with a connection for each load and rail (site_tcp.go), and no less than without the slowest rail. No host may
+// starve. The other seeds are slow networks, whose rails have a random rate, delay, loss, queue and competing load, and change twice
+// (world.go). They must do as well as their best rail alone. Every seed's total is also compared with v0.4.0 and v0.5.0.
 //
 // The nodes are real sessions with the real scheduler and failure detector, on a virtual clock. Below them is a packet-level model of
 // Linux's TCP (tcp.go) and of queues (link.go). Handshakes, flow control above the session and the CPU are not modeled.
@@ -12,6 +13,7 @@
 //	go run ./test/sim/steering -from 7 -seeds 1 -v              one seed, with the rails during the run
 //	go run ./test/sim/steering -cache bin/steering              keep the releases' results for the next run
 //	go run ./test/sim/steering -networks opposing               sites with bulk in both directions
+//	go run ./test/sim/steering -networks shared                 racks and asymmetric lines
 //	go run ./test/sim/steering -networks slow -load bulk        bulk on slow networks only
 //	go run ./test/sim/steering -release 6ff5089a -against ''    judge an earlier release
 //

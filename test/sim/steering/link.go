@@ -30,12 +30,15 @@ type packet struct {
 	number   uint32 // of the transmission of data; 0: none
 }
 
+// drops reports whether a full queue drops packets. Otherwise it is a NIC's, and holds its senders back.
+func (l *link) drops() bool { return l.Packet == 0 || l.Switched }
+
 func (l *link) send(p packet) {
 	now, size := l.clock.now, p.data.to-p.data.from+headers
 	if l.rate != l.Rate { // the queue keeps its bytes, and not the time that they needed at the old rate
 		l.freeAt, l.rate = min(l.freeAt, now+seconds((l.freeAt-now).Seconds()*l.rate/l.Rate)), l.Rate
 	}
-	if l.Packet == 0 && (l.freeAt-now).Seconds()*l.Rate+float64(size) > float64(l.Queue) {
+	if l.drops() && (l.freeAt-now).Seconds()*l.Rate+float64(size) > float64(l.Queue) {
 		return
 	}
 	l.freeAt = max(l.freeAt, now-seconds(float64(l.Burst)/l.Rate)) + seconds(float64(size)/l.Rate)

@@ -18,7 +18,7 @@ import (
 )
 
 // releases has the commits of the earlier releases with which this program can run.
-var releases = map[string]string{"v0.3.0": "9d27733", "v0.4.0": "6ff5089a"}
+var releases = map[string]string{"v0.3.0": "9d27733", "v0.4.0": "6ff5089a", "v0.5.0": "311e1ba4"}
 
 type options struct {
 	from, seeds           uint64
@@ -31,18 +31,18 @@ func main() {
 	var o options
 	flag.Uint64Var(&o.from, "from", 1, "the first seed")
 	flag.Uint64Var(&o.seeds, "seeds", 100, "how many seeds to run")
-	flag.StringVar(&o.networks, "networks", "mixed", "fast, opposing, slow, or mixed, in which every tenth seed is slow")
+	flag.StringVar(&o.networks, "networks", "mixed", "fast, opposing, shared, slow, or mixed: of ten seeds, three are shared and one is slow")
 	flag.StringVar(&o.load, "load", "", "run this load on every slow network, instead of the seed's own")
 	flag.DurationVar(&o.window, "time", seedWindow, "for how much virtual time each phase of a slow network is measured")
 	flag.StringVar(&o.cache, "cache", "", "a directory that keeps the releases' results; empty it after changing this program")
 	flag.BoolVar(&o.verbose, "v", false, "print every network, and the rails during the run")
-	against := flag.String("against", "v0.3.0,v0.4.0", "the releases to compare with")
+	against := flag.String("against", "v0.4.0,v0.5.0", "the releases to compare with")
 	raw := flag.Bool("json", false, "print the measurements as JSON, and judge nothing")
 	earlier.ParseFlags("test/sim/steering")
 	if _, known := loads[o.load]; o.seeds == 0 || o.window <= 0 || flag.NArg() > 0 || o.load != "" && !known ||
-		!slices.Contains([]string{"fast", "opposing", "slow", "mixed"}, o.networks) {
+		!slices.Contains([]string{"fast", "opposing", "shared", "slow", "mixed"}, o.networks) {
 		log.Fatal("-seeds and -time must be positive, -load must name a load such as bulk, -networks must be fast, opposing, " +
-			"slow or mixed, and there are no other arguments")
+			"shared, slow or mixed, and there are no other arguments")
 	}
 	debug.SetGCPercent(300)
 	if *raw {
@@ -72,8 +72,11 @@ func (o options) slow(seed uint64) (steergen.Scenario, bool) {
 }
 
 func (o options) site(seed uint64) steergen.Site {
-	if o.networks == "opposing" {
+	switch {
+	case o.networks == "opposing":
 		return steergen.NewOpposingSite(seed)
+	case o.networks == "shared", o.networks == "mixed" && seed%10%3 == 0:
+		return steergen.NewSharedSite(seed)
 	}
 	return steergen.NewSite(seed)
 }
@@ -127,7 +130,9 @@ func (o options) report(earlierRuns map[string]record) bool {
 	median := 1.0
 	if slices.Sort(ofSum); len(ofSum) > 0 {
 		median = ofSum[len(ofSum)/2]
-		fmt.Printf("bulk reaches a median of %.2f of the sum, and at least %.2f, in %d measurements\n", median, ofSum[0], len(ofSum))
+		below, _ := slices.BinarySearch(ofSum, steergen.SumFloor)
+		fmt.Printf("bulk reaches a median of %.2f of plain TCP, and at least %.2f; %d of %d measurements are below %.1f\n",
+			median, ofSum[0], below, len(ofSum), steergen.SumFloor)
 	}
 	for _, reference := range slices.Sorted(maps.Keys(misses)) {
 		fmt.Printf("%d seeds missed against %s\n", misses[reference], reference)

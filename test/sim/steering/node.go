@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -19,6 +20,18 @@ const (
 )
 
 var errRedialed = errors.New("the rail has a new connection")
+
+// clocks is feature.Clocks, or 0 if this program is built with a release that lacks it.
+var clocks = func() feature.Set {
+	others, err := feature.Without([]string{"clocks"})
+	if err != nil {
+		return 0
+	}
+	return feature.All() &^ others
+}()
+
+// unsentLimiter is a generation, unless this program is built with a release that lacks the method.
+type unsentLimiter interface{ UnsentLimit() int }
 
 func check(err error) {
 	if err != nil {
@@ -44,7 +57,7 @@ func newEnd(c *clock, opener bool, rails int, regions *rma.Table) *end {
 	s, err := session.New(session.Config{Opener: opener}, regions)
 	check(err)
 	s.ReportQuality()
-	s.SetProtocol(feature.Protocol{Version: wire.Version, Features: feature.Sequence | feature.QuietBeats})
+	s.SetProtocol(feature.Protocol{Version: wire.Version, Features: feature.Sequence | feature.QuietBeats | clocks})
 	e := &end{Session: s, clock: c, conns: make([]*conn, rails), room: func() {}}
 	e.tick = timer{clock: c, fire: func() {
 		e.Tick(c.now)
@@ -77,6 +90,9 @@ func (e *end) carryOut() {
 			case session.LossWanted:
 				s := f.Gen.User.(*conn).socket
 				f.Gen.Transmitted(e.clock.now, s.sent, s.retransmitted)
+				if g, ok := any(f.Gen).(unsentLimiter); ok {
+					s.notSent = min(cmp.Or(g.UnsentLimit(), notSent), notSent)
+				}
 			case session.Overdue:
 				for _, c := range e.conns {
 					c.health.Urge()
@@ -156,6 +172,7 @@ func (c *conn) write() {
 		check(c.gen.Wrote(now, &c.gather, n))
 		if c.end.carryOut(); full {
 			c.socket.writable = c.wake
+			c.socket.wakeWriter()
 			return
 		}
 	}

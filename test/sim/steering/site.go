@@ -15,10 +15,11 @@ import (
 // maxPause is outbound.MaxPause.
 const maxPause = 10 * time.Millisecond
 
-// site is a world of two hosts that run a mix of loads.
+// site is a world in which a hub and its peers run a mix of loads.
 type site struct {
 	*world
-	hosts [2]*host
+	// hosts has two for each peer: the hub's end of the session, and then the peer's.
+	hosts []*host
 	// pause is the time between two bursts.
 	pause time.Duration
 	// While resting is set, the loads start nothing. What they would have started is in rested.
@@ -52,17 +53,18 @@ const (
 )
 
 func newSite(spec steergen.Site, pause time.Duration) *site {
-	w, source := newNetwork(steergen.Scenario{Seed: spec.Seed, Rails: spec.Rails})
+	w, source := siteNetwork(spec)
 	s := &site{world: w, pause: pause, resting: true}
-	for i := range s.hosts {
-		s.hosts[i] = s.newHost(i == 0, source)
-	}
-	s.hosts[0].peer, s.hosts[1].peer = s.hosts[1], s.hosts[0]
-	for i, p := range w.planes {
-		dial([2]*end{s.hosts[0].end, s.hosts[1].end}, wire.RailID(i), p)
+	for range spec.Peers() {
+		hub, peer := s.newHost(true, source), s.newHost(false, source)
+		hub.peer, peer.peer = peer, hub
+		s.hosts = append(s.hosts, hub, peer)
+		for i, p := range w.planes {
+			dial([2]*end{hub.end, peer.end}, wire.RailID(i), p)
+		}
 	}
 	for _, l := range spec.Loads {
-		s.hosts[direction(l)].run(l)
+		s.hosts[origin(l)].run(l)
 	}
 	if spec.Poll > 0 {
 		s.hosts[0].poll(spec.Poll)
@@ -73,7 +75,19 @@ func newSite(spec steergen.Site, pause time.Duration) *site {
 	return s
 }
 
-// direction returns the index of the host from which a load's data flows.
+// siteNetwork returns a site's planes without hosts, and its source of randomness.
+func siteNetwork(spec steergen.Site) (*world, *rand.ChaCha8) {
+	w, source := newNetwork(steergen.Scenario{Seed: spec.Seed, Rails: spec.Rails})
+	for i, back := range spec.Back {
+		w.planes[i].back.Rail = &back
+	}
+	return w, source
+}
+
+// origin returns the index of the host from which a load's data flows.
+func origin(l steergen.Load) int { return 2*l.Peer + direction(l) }
+
+// direction returns 0 for data from the hub, and 1 for data towards it.
 func direction(l steergen.Load) int {
 	if l.Back {
 		return 1

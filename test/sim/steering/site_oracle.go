@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -17,8 +18,11 @@ const (
 
 // outcome is what was measured in one phase of a run.
 type outcome struct {
-	// Rates are in bytes per second at a site, for the data from each host. On a slow network the first is in operations per second.
+	// Rates are in bytes per second at a site, for the data from the hub and towards it. On a slow network the first is in operations
+	// per second.
 	Rates [2]float64
+	// From has the parts of Rates, by the index of the host from which the data flows.
+	From []float64
 	// P99 is the latency of the small calls at a site, or of the load on a slow network. It is 0 if there were too few.
 	P99 time.Duration
 }
@@ -27,8 +31,12 @@ type outcome struct {
 func siteWindow(s steergen.Site) time.Duration {
 	trip := s.RoundTrip() + 4*wakeup
 	cost, least := 1e-2, max(10*time.Millisecond, 20*trip) // cost is in seconds per virtual second
+
+	for i := range s.Back {
+		least = max(least, convergence(s.Directions(i)))
+	}
 	for _, l := range s.Loads {
-		rate := min(s.Rate(), l.Window()/trip.Seconds())
+		rate := min(s.Rate()/float64(s.Peers()), l.Window()/trip.Seconds())
 		switch size := float64(l.Size); l.Kind {
 		case steergen.Bursts: // siteBursts sets their number
 		case steergen.Flood, steergen.Calls:
@@ -45,6 +53,14 @@ func siteWindow(s steergen.Site) time.Duration {
 		cost *= 3
 	}
 	return max(least, seconds(runCost/2/cost))
+}
+
+// convergence returns how long CUBIC needs to fill a rail beside a full queue in the other direction. That queue can end its slow start
+// at any point, or with a timeout, so a shorter run would measure luck.
+func convergence(ways [2]steergen.Rail) time.Duration {
+	trip := 2*ways[0].Delay + max(ways[0].QueueTime(), ways[1].QueueTime())
+	packets := ways[0].Rate * trip.Seconds() / float64(ways[0].Packet)
+	return minRTO + min(seconds(math.Cbrt(packets/cubicC)), time.Duration(packets)*trip)
 }
 
 // siteBursts is about how many bursts are measured in a phase.
@@ -83,49 +99,31 @@ func (s *site) resetCounters() {
 }
 
 func (s *site) outcome(window time.Duration) (o outcome) {
-	capacity := 0.0
+	var capacity [2]float64
 	for _, p := range s.planes {
-		capacity += p.Rate * (1 - p.Loss)
+		capacity[0] += p.forward.Rate * (1 - p.Loss)
+		capacity[1] += p.back.Rate * (1 - p.Loss)
 	}
 	for i, h := range s.hosts {
-		to := h.peer
+		to, way := h.peer, i%2
+		rate := float64(to.received+to.landed) / window.Seconds()
 		// Messages that arrived before the measurement, but out of order, could lift the rate above the capacity.
-		if o.Rates[i] = min(float64(to.received+to.landed)/window.Seconds(), capacity); to.inBursts > 0 {
-			o.Rates[i] = float64(to.burstBytes) / to.inBursts.Seconds()
+		o.Rates[way] = min(o.Rates[way]+rate, capacity[way])
+		if to.inBursts > 0 {
+			rate = float64(to.burstBytes) / to.inBursts.Seconds()
+			o.Rates[way] = rate
 		}
+		o.From = append(o.From, rate)
 	}
-	if slices.Sort(s.latencies); len(s.latencies) >= 5 {
-		o.P99 = s.latencies[len(s.latencies)*99/100]
-	}
+	o.P99 = p99(s.latencies)
 	return o
 }
 
-// siteSums returns, for each phase and direction, what plain TCP delivers on all working rails. It is 0 unless the loads in that direction
-// are bulk: they keep twice as much in flight as the rails hold, and several operations.
-func siteSums(spec steergen.Site, window time.Duration) [3][2]float64 {
-	var sums [3][2]float64
-	var deep [2]bool
-	holds := spec.Rate() * (spec.RoundTrip() + 4*wakeup).Seconds()
-	for _, l := range spec.Loads {
-		several := l.Kind == steergen.Flood || l.Window() >= 4*float64(l.Size) && l.Window() >= float64(len(spec.Rails)<<18)
-		deep[direction(l)] = deep[direction(l)] || l.Kind != steergen.Bursts && several && l.Window() >= 2*holds
+// p99 sorts the latencies, and returns their 99th percentile, or 0 if they are too few.
+func p99(latencies []time.Duration) time.Duration {
+	if len(latencies) < 5 {
+		return 0
 	}
-	known := make(map[steergen.Rail]float64)
-	for i, r := range spec.Rails {
-		for way := range deep {
-			if !deep[way] {
-				continue
-			}
-			if _, ok := known[r]; !ok {
-				short := min(window, max(10*time.Millisecond, 50*r.Delay))
-				known[r] = plainTCP(steergen.Scenario{Senders: 1, Rails: []steergen.Rail{r}}, short, short)
-			}
-			for phase := range sums {
-				if phase != 1 || i != spec.Cut {
-					sums[phase][way] += known[r]
-				}
-			}
-		}
-	}
-	return sums
+	slices.Sort(latencies)
+	return latencies[len(latencies)*99/100]
 }

@@ -42,9 +42,13 @@ type socket struct {
 	// readable is called when received has grown, and writable once when a full socket has space again. Both may be nil.
 	readable, writable func()
 
+	// notSent is TCP_NOTSENT_LOWAT.
+	notSent int
+
 	written, next, acked int64
 	flight               fifo[transmission] // in the order of sending
 	lost                 []segment
+	atNIC                fifo[time.Duration] // when its packets leave the NIC's queue
 	sent, retransmitted  uint32
 	window               cubic
 	srtt, rttvar         time.Duration
@@ -62,7 +66,7 @@ type socket struct {
 }
 
 func newSocket(l *link) *socket {
-	s := &socket{link: l, clock: l.clock, early: make(map[int64]int64), mayProbe: true, srtt: 2 * l.Delay, rttvar: l.Delay}
+	s := &socket{link: l, clock: l.clock, early: make(map[int64]int64), notSent: notSent, mayProbe: true, srtt: 2 * l.Delay, rttvar: l.Delay}
 	s.window = cubic{size: initialWindow, threshold: math.Inf(1)}
 	s.retransmit, s.ackTimer = timer{clock: l.clock, fire: s.timeOut}, timer{clock: l.clock, fire: s.sendAck}
 	s.resume = timer{clock: l.clock, fire: s.transmit}
@@ -74,15 +78,22 @@ func (s *socket) space() int {
 	if s.link.SocketBuffer == 0 {
 		return math.MaxInt
 	}
-	return min(s.link.SocketBuffer-int(s.written-s.acked), notSent-int(s.written-s.next))
+	return max(min(s.link.SocketBuffer-int(s.written-s.acked), s.notSent-int(s.written-s.next)), 0)
 }
 
 // blocked reports whether the NIC's queue or the socket's buffer holds back the next packet.
 func (s *socket) blocked() bool {
 	l := s.link
-	if queue := nicQueue + seconds(float64(l.Queue)/l.Rate); l.Packet > 0 && l.freeAt > s.clock.now+queue {
-		s.resume.set(l.freeAt - queue/2)
-		return true
+	for s.atNIC.len() > 0 && s.atNIC.all()[0] <= s.clock.now {
+		s.atNIC.pop()
+	}
+	if queue := nicQueue + seconds(float64(l.Queue)/l.Rate); !l.drops() && l.freeAt > s.clock.now+queue {
+		// The limit is per connection, so each has a part of a shared NIC's queue.
+		own := s.atNIC.all()
+		if len(own) >= 2 && float64(len(own)*l.Packet) >= l.Rate*queue.Seconds()/2 {
+			s.resume.set(own[(len(own)-1)/2])
+			return true
+		}
 	}
 	return s.link.SocketBuffer > 0 && len(s.lost) == 0 && int(s.next-s.acked) >= s.link.SocketBuffer
 }
@@ -107,7 +118,12 @@ func (s *socket) transmit() {
 	if idle || s.next > next && !s.recovering() {
 		s.arm()
 	}
-	if wake := s.writable; wake != nil && s.space() >= notSent/2 {
+	s.wakeWriter()
+}
+
+// wakeWriter calls writable if half of the space is free.
+func (s *socket) wakeWriter() {
+	if wake := s.writable; wake != nil && s.space() >= s.notSent/2 {
 		s.writable = nil
 		s.clock.after(wakeup, wake)
 	}
@@ -137,6 +153,9 @@ func (s *socket) send(seg segment) {
 	s.sentAt = s.clock.now
 	s.flight.push(transmission{segment: seg, number: s.sent, sentAt: s.sentAt})
 	s.emit(packet{data: seg, number: s.sent})
+	if !s.link.drops() {
+		s.atNIC.push(s.link.freeAt)
+	}
 }
 
 func (s *socket) sendAck() { s.emit(packet{}) }

@@ -14,7 +14,9 @@ type verdict struct {
 	outcome
 	// ofSum has the parts of the sum of plain TCP that its bulk loads have reached.
 	ofSum []float64
-	notes []string
+	// callsMayTake is the p99 that plain TCP's excuses, or 0.
+	callsMayTake time.Duration
+	notes        []string
 	// missed names the references against which it is below a floor.
 	missed []string
 }
@@ -25,21 +27,59 @@ func (v *verdict) note(reference string, ok bool, format string, args ...any) {
 	}
 }
 
-// compare judges the rates, and the latency of the calls, against another run of the same loads.
+// compare judges the total rate against an earlier release's, so that one load may gain what another loses.
 func (v *verdict) compare(name string, other outcome) {
-	ratio, gain := math.Inf(1), 0.0
+	ratio := (v.Rates[0] + v.Rates[1]) / (other.Rates[0] + other.Rates[1])
+	v.note(name, ratio >= steergen.PeerFloor, "%.2f of %s", ratio, name)
+	v.compareCalls(name, other)
+}
+
+// compareFewerRails judges each direction against the same loads without the slowest rail.
+func (v *verdict) compareFewerRails(other outcome) {
+	const name = "fewer rails"
+	ratio := math.Inf(1)
 	for way, rate := range other.Rates {
 		if rate > 0 {
-			ratio, gain = min(ratio, v.Rates[way]/rate), max(gain, v.Rates[way]/rate)
+			ratio = min(ratio, v.Rates[way]/rate)
 		}
 	}
-	if ratio < steergen.PeerFloor && gain > 1/steergen.PeerFloor { // its replies now wait behind more data
-		v.note(name+", with a gain in the other direction", false, "%.2f of %s (%.2f the other way)", ratio, name, gain)
-	} else {
-		v.note(name, ratio >= steergen.PeerFloor, "%.2f of %s", ratio, name)
-	}
-	if other.P99 > 0 && v.P99 > 2*other.P99+time.Millisecond {
+	v.note(name, ratio >= steergen.PeerFloor, "%.2f of %s", ratio, name)
+	v.compareCalls(name, other)
+}
+
+// compareCalls judges the latency of the calls against another run. They may always take as long as v.callsMayTake.
+func (v *verdict) compareCalls(name string, other outcome) {
+	if other.P99 > 0 && v.P99 > max(2*other.P99+time.Millisecond, v.callsMayTake) {
 		v.note("the p99 of "+name, v.P99 <= 2*other.P99+5*time.Millisecond, "(p99 %v there)", other.P99.Round(time.Microsecond))
+	}
+}
+
+// compareTCP judges each direction that has bulk, and the share of each host that sends some, against plain TCP.
+func (v *verdict) compareTCP(tcp outcome, bulk []steergen.Load) {
+	var senders [2]map[int]bool
+	for way := range senders {
+		senders[way] = make(map[int]bool)
+	}
+	for _, l := range bulk {
+		senders[direction(l)][origin(l)] = true
+	}
+	for way, sum := range tcp.Rates {
+		if sum == 0 {
+			continue
+		}
+		part, least := v.Rates[way]/sum, math.Inf(1)
+		v.ofSum = append(v.ofSum, part)
+		v.note("the sum", part >= steergen.SumFloor, "%.2f of the sum", part)
+		for host := range senders[way] {
+			least = min(least, v.From[host]/sum*float64(len(senders[way])))
+		}
+		if len(senders[way]) > 1 {
+			v.note("an equal share", least >= steergen.ShareFloor, "least share %.2f", least)
+		}
+	}
+	if tcp.Rates[0] > 0 && tcp.Rates[1] > 0 && tcp.P99 > 0 { // beside bulk both ways, throughput comes first
+		v.callsMayTake = 2*tcp.P99 + 5*time.Millisecond
+		v.note("the p99 of TCP", v.P99 <= v.callsMayTake, "(p99 %v on TCP)", tcp.P99.Round(time.Microsecond))
 	}
 }
 
@@ -54,7 +94,7 @@ func (v *verdict) String() string {
 // judgeSite runs a site, and compares it with plain TCP and with itself without its slowest rail.
 func judgeSite(s steergen.Site, verbose bool) (verdicts []verdict) {
 	window := siteWindow(s)
-	sums := siteSums(s, window)
+	tcp := tcpOutcomes(s, window)
 	var without []outcome
 	if less, ok := s.WithoutSlowest(); ok {
 		without = playSite(less, window, false)
@@ -63,14 +103,9 @@ func judgeSite(s steergen.Site, verbose bool) (verdicts []verdict) {
 		v := verdict{outcome: got}
 		v.note("", true, "%.2f + %.2f Gbit/s, p99 %v",
 			got.Rates[0]/steergen.Gbit, got.Rates[1]/steergen.Gbit, got.P99.Round(time.Microsecond))
-		for way, sum := range sums[phase] {
-			if part := got.Rates[way] / sum; sum > 0 {
-				v.ofSum = append(v.ofSum, part)
-				v.note("the sum", part >= steergen.SumFloor, "%.2f of the sum", part)
-			}
-		}
+		v.compareTCP(tcp[phase], bulkLoads(s))
 		if without != nil {
-			v.compare("fewer rails", without[phase])
+			v.compareFewerRails(without[phase])
 		}
 		verdicts = append(verdicts, v)
 	}
