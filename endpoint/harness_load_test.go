@@ -33,6 +33,8 @@ type witness struct {
 	// While withhold is set, no credit is returned to the peer, and withheld adds it up.
 	withhold bool
 	withheld uint64
+	// delay is how long the next delivery takes, in nanoseconds.
+	delay atomic.Int64
 }
 
 // stream counts what has arrived for one target.
@@ -59,6 +61,9 @@ func newWitness() *witness { return &witness{streams: make(map[string]*stream)} 
 
 // Deliver implements Host.
 func (w *witness) Deliver(e *Endpoint, batch []session.Delivery) {
+	if len(batch) > 0 && w.delay.Load() > 0 {
+		time.Sleep(time.Duration(w.delay.Swap(0)))
+	}
 	for i := range batch {
 		w.take(e, &batch[i])
 	}

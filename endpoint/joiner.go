@@ -46,7 +46,8 @@ func (j joiner) Vitals(id wire.RailID, g wire.Generation) (rail.Vitals, bool) {
 	v := gen.Vitals()
 	return rail.Vitals{
 		Heard: v.Heard, Answered: v.Answered, OldestPing: v.OldestPing, Asked: v.Asked, Acked: v.AckedBytes, InFlight: v.InFlight,
-		RTT: v.RoundTrip, Jitter: v.Jitter, Busy: v.Busy, OnDemand: v.OnDemand, Overdue: v.Overdue,
+		Delivering: v.Delivering,
+		RTT:        v.RoundTrip, Jitter: v.Jitter, Busy: v.Busy, OnDemand: v.OnDemand, Overdue: v.Overdue,
 		Probing: v.Probing, Probation: gen.Lane().OnProbation(j.e.m.now()), Withheld: 1 - gen.Lane().Weight(),
 		Siblings: j.e.siblingsOf(id, v),
 	}, !gen.Fenced()

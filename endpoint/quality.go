@@ -11,20 +11,31 @@ import (
 	"railyard/rail"
 )
 
-// sampleLoss passes the transport's packet counters to the scheduler. Reading them is a system call, so it is not done under the lock.
+// sampleLoss passes the transport's packet counters to the scheduler, and the session's limit of unsent bytes to the transport. Those are
+// system calls, so they are not made under the lock.
 func (e *Endpoint) sampleLoss(gen *session.Generation) {
 	counter, ok := linkOf(gen).conn.(rail.LossCounter)
 	if !ok {
 		return
 	}
-	if sent, lost, ok := counter.Packets(); ok {
-		e.locked(func(now time.Duration) {
-			if !e.life.panicked() {
-				gen.Transmitted(now, sent, lost)
-			}
-		})
+	sent, lost, ok := counter.Packets()
+	if !ok {
+		return
+	}
+	unsent := 0
+	e.locked(func(now time.Duration) {
+		if !e.life.panicked() {
+			gen.Transmitted(now, sent, lost)
+			unsent = gen.UnsentLimit()
+		}
+	})
+	if socket, ok := counter.(unsentLimiter); ok {
+		socket.LimitNotSent(unsent)
 	}
 }
+
+// unsentLimiter is a connection whose kernel buffers what it cannot send yet, such as tcp.Conn.
+type unsentLimiter interface{ LimitNotSent(bytes int) }
 
 // publishDegraded reports that a rail has become degraded, or has recovered.
 func (e *Endpoint) publishDegraded(f *session.Effect) {

@@ -98,6 +98,8 @@ type Vitals struct {
 	OldestPing time.Duration
 	// Asked is when the peer's latest ping arrived, or 0.
 	Asked time.Duration
+	// Delivering is when a reader of this connection, at either end, was last found busy with messages, and so not reading; or 0.
+	Delivering time.Duration
 	// Acked is the total of acknowledged bytes. InFlight are bytes sent and not yet acknowledged.
 	Acked, InFlight uint64
 	// RTT and Jitter are smoothed. RTT is 0 before the first sample.
@@ -213,7 +215,7 @@ const maxLateChecks = 5
 //   - the NIC lost its carrier (Accuse), until something sent afterwards is acknowledged.
 //
 // A false alarm raises the timeout for a while (Caution). An idle lane's timeout counts from its idle heartbeat. A late check
-// means that this process was paused, and restarts all timeouts.
+// means that this process was paused, and restarts all timeouts. So does a reader, at either end, that is busy with messages.
 //
 // Invariant: each check returns Unhealthy, or a Next by which a check would, if no reply arrives.
 //
@@ -357,6 +359,8 @@ func (h *Health) observe(now time.Duration, v Vitals) {
 		h.answeredAt = max(h.answeredAt, min(v.Heard, now))
 		h.lateChecks, h.rechecked = 0, false
 	}
+	// A busy reader sees neither pings nor replies, and acknowledges only when it is done.
+	h.answeredAt, h.movedAt = max(h.answeredAt, v.Delivering), max(h.movedAt, v.Delivering)
 	h.answered, h.acked = max(h.answered, v.Answered), v.Acked
 	if h.unansweredAt != 0 && h.answered >= h.unansweredAt {
 		h.unansweredAt = 0

@@ -9,7 +9,8 @@ type Ack struct {
 	Count    uint64 // counted frames of this generation applied in order
 	Seen     uint64 // the highest count of the peer's Acks that was processed on this generation
 	Refusals Refusals
-	Behind   bool // FlagBehind
+	Behind   bool   // FlagBehind
+	Clock    uint64 // the sender's, in nanoseconds; 0 without feature.Clocks
 }
 
 // Append appends the frame. It does not allocate where b has room.
@@ -20,15 +21,16 @@ func (f *Ack) Append(b []byte) []byte {
 	}
 	le.PutUint64(head[8:], f.Count)
 	le.PutUint64(head[16:], f.Seen)
+	le.PutUint64(head[24:], f.Clock)
 	return append(b, f.Refusals...)
 }
 
 // ParseAck reads the frame. Its Refusals alias body. It does not allocate.
 func ParseAck(h Header, head, body []byte) (Ack, error) {
-	if err := (frame{h, head, body}).check(KindAck, 24); err != nil {
+	if err := (frame{h, head, body}).check(KindAck, 32); err != nil {
 		return Ack{}, err
 	}
-	f := Ack{Count: le.Uint64(head[8:]), Seen: le.Uint64(head[16:]), Behind: h.Flags&FlagBehind != 0}
+	f := Ack{Count: le.Uint64(head[8:]), Seen: le.Uint64(head[16:]), Clock: le.Uint64(head[24:]), Behind: h.Flags&FlagBehind != 0}
 	var err error
 	f.Refusals, err = parseRefusals(KindAck, body, f.Count)
 	return f, err

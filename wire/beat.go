@@ -1,11 +1,14 @@
 package wire
 
-// Beat is a heartbeat and the answer to the peer's. It is uncounted and never resent.
+// Beat is a heartbeat and the answer to the peer's. It is uncounted and never resent. One without Seq and Echo says that
+// its sender is still delivering what it has read from this connection.
 type Beat struct {
 	Seq  uint64
 	Echo uint64 // the newest seq of the peer that this answers; 0: none
 	Held uint64 // nanoseconds between hearing that seq and this answer
 	Seen uint64 // the highest count of the peer's Acks that was processed on this generation
+	// Clock is as in Ack.
+	Clock uint64
 }
 
 // Append appends the frame. It does not allocate where b has room.
@@ -15,19 +18,21 @@ func (f *Beat) Append(b []byte) []byte {
 	le.PutUint64(head[16:], f.Echo)
 	le.PutUint64(head[24:], f.Held)
 	le.PutUint64(head[32:], f.Seen)
+	le.PutUint64(head[40:], f.Clock)
 	return b
 }
 
 // ParseBeat reads the frame. It does not allocate.
 func ParseBeat(h Header, head []byte) (Beat, error) {
-	if err := (frame{h, head, nil}).check(KindBeat, 40); err != nil {
+	if err := (frame{h, head, nil}).check(KindBeat, 48); err != nil {
 		return Beat{}, err
 	}
 	return Beat{
-		Seq:  le.Uint64(head[8:]),
-		Echo: le.Uint64(head[16:]),
-		Held: le.Uint64(head[24:]),
-		Seen: le.Uint64(head[32:]),
+		Seq:   le.Uint64(head[8:]),
+		Echo:  le.Uint64(head[16:]),
+		Held:  le.Uint64(head[24:]),
+		Seen:  le.Uint64(head[32:]),
+		Clock: le.Uint64(head[40:]),
 	}, nil
 }
 

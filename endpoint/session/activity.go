@@ -43,6 +43,9 @@ func (a *activity) noteReceived(now time.Duration, bytes int) {
 	}
 }
 
+// noteAwaited records a chunk, however small, whose sender waits for our Ack.
+func (a *activity) noteAwaited(now time.Duration) { a.lastData = now }
+
 // receiving reports whether the peer sends data, whose Acks wait behind ours.
 func (a *activity) receiving(now time.Duration) bool {
 	return a.lastData != 0 && now-a.lastData <= interactiveFor

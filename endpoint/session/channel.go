@@ -15,6 +15,9 @@ const (
 	maxFlight = 32 << 20
 	// maxHorizon bounds the bytes of a channel that are meant to overtake a segment on a slow lane. The peer must copy them.
 	maxHorizon = 2 << 20
+	// maxOvertaken bounds the messages of a channel that have overtaken an unacknowledged one. The peer's reader that fills the gap
+	// delivers them all before it reads again, and for so long its rail is silent. These take it about 10 ms.
+	maxOvertaken = 16 * maxSegmentMessages
 )
 
 // voidTarget is the target of a system message that stands in for one which was given up, so that the channel's numbers have no gap.
@@ -51,6 +54,7 @@ type channel struct {
 	gen      *Generation    // of the latest assignment
 	moveTo   *sched.Path    // where the channel goes once it has drained
 
+	overtaken  int // messages that are acknowledged, but not released
 	unassigned int // bytes without a lane
 	assigned   int // unacknowledged bytes with one
 	unwritten  int // bytes that the kernel has not begun to take
@@ -143,7 +147,7 @@ func (t *channelSet) assign(c *channel, inline bool) bool {
 	from := &c.rerouted
 	if from.len() == 0 {
 		from = &c.waiting
-		if from.len() == 0 || t.flight >= maxFlight {
+		if from.len() == 0 || t.flight >= maxFlight || c.overtaken >= maxOvertaken {
 			return false
 		}
 	}
@@ -189,6 +193,7 @@ func (t *channelSet) noteWritten(seg *segment) {
 func (t *channelSet) ack(seg *segment, n int, last bool) {
 	c := seg.channel
 	seg.acked += n
+	c.overtaken += n
 	if last {
 		c.assigned -= seg.size
 	}
@@ -226,6 +231,7 @@ func (t *channelSet) releaseMessages(seg *segment) {
 			decoded = decoded[n:]
 		}
 		seg.released += n
+		seg.channel.overtaken -= n
 		r.n -= n
 		if r.n == 0 {
 			seg.first++

@@ -41,7 +41,8 @@ const (
 	ProbationEnded
 	// Overdue reports that an answer from the peer has become overdue, and asks to check the health of every rail now. It needs Terms.Beat.
 	Overdue
-	// LossWanted asks for a call of Gen.Transmitted, if the transport counts packets. It needs Session.ReportQuality.
+	// LossWanted asks for a call of Gen.Transmitted, if the transport counts packets, and for Gen.UnsentLimit to be
+	// applied. It needs Session.ReportQuality.
 	LossWanted
 	// DegradedChanged reports that the lane of Gen is degraded because of Err, or, if Err is nil, that it no longer is. It needs
 	// Session.ReportQuality.

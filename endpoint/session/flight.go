@@ -16,6 +16,10 @@ const (
 	// maxSideQueue is the longest queue that a lane other than the lead competes in. Behind a longer one, every open operation would wait
 	// for a chunk there while the lead is idle.
 	maxSideQueue = 50 * time.Millisecond
+	// windowTime is how much of its rate a lane has in flight if nothing waits behind that. It outlasts a time slice of either host.
+	windowTime = 20 * time.Millisecond
+	// minUnsent is the least that a socket may hold unsent, so that the writer is not woken for every packet.
+	minUnsent = 16 << 10
 	// minFlight is the least that a lane may have in flight: enough packets for TCP to repair a loss without a timeout.
 	minFlight = 16 << 10
 	pageSize  = 4 << 10
@@ -30,22 +34,16 @@ const (
 // extra. Otherwise it is a longer window, which costs less CPU and outlasts a pause of either host.
 func (l *Lane) flight(short bool, extra float64) float64 {
 	cfg, g := &l.s.cfg, l.current
-	n := g.gauge.needed()
-	if n > 0 && g.gauge.opposed() {
-		matching := min(g.gauge.matching(), max(n, l.window())) // the link may be asymmetric
-		if n, extra = matching, max(n+extra-matching, 0); g.gauge.took <= deliveryMemory {
-			extra = 0 // in such short rounds it is the peer's data that bunches Acks, and not a busy host
-		}
-	}
+	n := g.gauge.needed(max(l.Rate, l.path.BurstRate()))
 	switch n = min(n, l.sideLimit()); {
 	case n > 0 && short:
 		n += extra
 	case l.Rate == 0:
 		n = max(n, float64(4*cfg.MinChunk))
 	case short && !l.distant(): // the gauge has not measured the delay yet
-		n = max(shortQueue(l.Rate, l.path.RoundTrip()), float64(4*cfg.MinChunk))
+		n = max(shortQueue(l.Rate, l.path.RoundTrip())+l.returning(), float64(4*cfg.MinChunk))
 	default:
-		n = max(n, l.fairWindow())
+		n = max(n, l.window())
 	}
 	if g.oneSided { // an HCA needs large writes
 		return max(n, float64(2*cfg.MinChunk))
@@ -58,35 +56,32 @@ func (l *Lane) sideLimit() float64 {
 	if l.path.Leads() {
 		return math.Inf(1)
 	}
-	return l.current.gauge.busier() * (2*l.MinRoundTrip + maxSideQueue).Seconds()
+	return l.Rate*(2*l.MinRoundTrip+maxSideQueue).Seconds() + l.returning()
 }
 
 // window returns how many bytes keep the lane busy in any case. It is also the most that a sudden slowdown can trap there.
 func (l *Lane) window() float64 {
-	return l.Rate * max(20*time.Millisecond, 3*l.path.RoundTrip()).Seconds()
+	return l.Rate*max(windowTime, 3*l.path.RoundTrip()).Seconds() + l.returning()
 }
 
-// fairWindow is window, unless the peer sends data too. Then it stays within what the peer's ceiling lets it match, and shrinks to a short
-// queue as soon as the peer gets less than we do: its Acks wait behind our data.
-func (l *Lane) fairWindow() float64 {
-	m := &l.current.gauge
-	if m.rate == 0 || !l.s.activity.receiving(l.s.now) {
-		return l.window()
-	}
-	share := m.inbound / m.busier()
-	queue := queueSlack.Seconds() * (1 + 3*share*share*share*share)
-	return min(l.window(), m.busier()*(3*l.path.RoundTrip().Seconds()+queue))
-}
+// returning returns the bytes that have arrived, but whose Acks still queue on their way here. They are in no queue of ours, so every
+// limit comes on top of them.
+func (l *Lane) returning() float64 { return l.Rate * l.current.gauge.back.delay().Seconds() * headroom }
 
 // ceiling bounds the bytes in flight of operations that are sent in chunks, so that a failure strands little more than the path holds.
 func (l *Lane) ceiling() float64 {
 	base := float64(l.s.cfg.LaneBulk)
-	return min(max(base, l.Rate*bulkTime.Seconds()), base*bulkFactor) + 2*l.Rate*l.path.RoundTrip().Seconds()
+	return min(max(base, l.Rate*bulkTime.Seconds()), base*bulkFactor) + 2*l.Rate*l.path.RoundTrip().Seconds() + l.returning()
+}
+
+// keepsShort reports whether anything waits behind our bulk data: small traffic, or the Acks for the peer's data.
+func (s *Session) keepsShort() bool {
+	return s.activity.interactive(s.now) || s.activity.receiving(s.now)
 }
 
 // bulkLimit returns how many bytes of large operations may be in flight on the lane.
 func (l *Lane) bulkLimit() int {
-	return int(min(l.flight(l.s.activity.interactive(l.s.now), l.current.gauge.bunched), l.ceiling()))
+	return int(min(l.flight(l.s.keepsShort(), l.current.gauge.bunched), l.ceiling()))
 }
 
 // smallLimit returns how many bytes of messages, of small operations, or of medium ones may be in flight on the lane.
@@ -100,11 +95,11 @@ func (s *Session) floodsYield() bool {
 
 // floodLimit replaces smallLimit for a flood of messages.
 func (l *Lane) floodLimit() int {
-	most := max(l.smallLimit(), int(min(l.current.gauge.needed(), l.sideLimit()))) // only the gauge sees a delay that grows under load
+	most := max(l.smallLimit(), int(min(l.current.gauge.needed(l.Rate), l.sideLimit()))) // only the gauge sees a delay that grows under load
 	if !l.s.floodsYield() {
 		return most
 	}
-	return min(most, int(l.flight(l.s.activity.besideFlood(l.s.now), l.current.gauge.bunched)))
+	return min(most, int(l.flight(true, l.current.gauge.bunched)))
 }
 
 // messageLimit returns the bytes of messages, queued or in flight, below which the lane takes the segment.
@@ -146,10 +141,24 @@ func (l *Lane) chunkSize() uint64 {
 // largeChunkSize is chunkSize for large operations. Acks come a chunk at a time, so what remains in flight without one chunk must still
 // fill the path.
 func (l *Lane) largeChunkSize() uint64 {
-	m, flight := &l.current.gauge, l.flight(l.s.activity.interactive(l.s.now), 0)
-	n := min(flight/2, max(flight-m.rate*m.delay.Seconds(), 0)*3/4)
-	if m.samples > 0 && m.opposed() { // the last chunk exceeds the limit, and must not tip the balance
-		n = flight / 8
+	flight := max(l.flight(l.s.keepsShort(), 0)-l.returning(), 0)
+	n := min(flight/2, max(flight-l.Rate*l.current.gauge.delay.Seconds(), 0)*3/4)
+	if most := l.unsentLimit(); most > 0 { // an Ack cannot interrupt a chunk
+		n = min(n, float64(most))
 	}
 	return min(l.chunkSize(), uint64(n)&^(pageSize-1)+pageSize)
 }
+
+// unsentLimit implements Generation.UnsentLimit.
+func (l *Lane) unsentLimit() int {
+	if l.Rate == 0 || !l.s.activity.receiving(l.s.now) {
+		return 0
+	}
+	return max(int(l.Rate*queueSlack.Seconds()), minUnsent)
+}
+
+// UnsentLimit returns how many bytes the transport should take beyond those that it can send at once, or 0 if that does not matter.
+//
+// While the peer sends data too, the limits of a lane allow for long queues, and leave the rate to the transport's congestion control.
+// What that holds back must wait in the session, where the peer's Acks can pass it.
+func (g *Generation) UnsentLimit() int { return g.lane.unsentLimit() }

@@ -18,7 +18,7 @@ func TestOnlyTheLeadCompetesInALongQueue(t *testing.T) {
 	require.NoError(t, err)
 	lead, side := s.Lane(0), s.Lane(1)
 	for _, l := range []*Lane{lead, side} {
-		l.Attach(time.Second, l.NextGeneration(), nil).gauge = flightGauge{rate: rate, delay: 300 * time.Millisecond, samples: 1}
+		l.Attach(time.Second, l.NextGeneration(), nil).gauge = flightGauge{delay: 300 * time.Millisecond, samples: 1}
 	}
 	s.lanes.steer()
 	require.True(t, lead.path.Leads())

@@ -153,6 +153,7 @@ func (l *Lane) addRateSample(acked, inFlight uint64, prompt bool) {
 	if prompt {
 		ackDelay = 0
 	}
+	ackDelay += l.current.gauge.back.mean // that is no queue of this direction
 	before := l.path.Rate()
 	l.path.Acked(l.s.now, acked, inFlight, ackDelay)
 	if rate := l.path.Rate(); rate != before {

@@ -7,19 +7,21 @@ import (
 )
 
 // liveness runs the ping exchange of one connection, and records when the peer was last heard. A Beat frame carries a
-// ping, a reply, or both.
+// ping, a reply, or both. One with neither says that the reader is busy delivering what has arrived on this connection (rule 30).
 //
 // Invariant: answered never decreases. pings[n%len(pings)] describes ping n until a later one overwrites it.
 type liveness struct {
-	heard    time.Duration // when bytes last arrived
-	answered time.Duration // when the newest ping or frame was sent that the peer has answered
-	movedAt  time.Duration // when counted frames were last acknowledged, or were sent with none in flight
+	heard        time.Duration // when bytes last arrived
+	answered     time.Duration // when the newest ping or frame was sent that the peer has answered
+	movedAt      time.Duration // when counted frames were last acknowledged, or were sent with none in flight
+	deliveringAt time.Duration // see Vitals.Delivering
 
 	pingDue bool
 	lastSeq uint64 // number of our latest ping
 	pings   [16]ping
 	oldest  time.Duration // when the oldest unanswered ping was sent; 0: none
 
+	busyDue  bool
 	replyDue bool
 	peerSeq  uint64        // number of the peer's latest ping
 	peerAt   time.Duration // when that arrived
@@ -57,6 +59,19 @@ func (l *liveness) requestPing() uint64 {
 func (l *liveness) requestReply(now time.Duration, seq uint64) {
 	l.replyDue, l.peerSeq, l.peerAt = true, seq, now
 }
+
+// requestBusy adds a Beat without a ping or a reply to the next write.
+func (l *liveness) requestBusy() { l.busyDue = true }
+
+// takeBusy reports whether that Beat is due, once.
+func (l *liveness) takeBusy() bool {
+	due := l.busyDue
+	l.busyDue = false
+	return due
+}
+
+// noteDelivering records that a reader of this connection is busy, which explains the silence so far.
+func (l *liveness) noteDelivering(now time.Duration) { l.deliveringAt = now }
 
 func (l *liveness) beatDue() bool { return l.pingDue || l.replyDue }
 
@@ -139,6 +154,9 @@ func (g *Generation) handleBeat(f wire.Beat) error {
 			g.wakeInline(g.out.light())
 		}
 	}
+	if f.Seq == 0 && f.Echo == 0 {
+		g.health.noteDelivering(s.now)
+	}
 	if f.Echo == 0 {
 		return nil
 	}
@@ -148,7 +166,8 @@ func (g *Generation) handleBeat(f wire.Beat) error {
 	}
 	if p.seq == f.Echo {
 		trip := s.now - p.at - time.Duration(min(f.Held, uint64(s.now-p.at)))
-		g.gauge.pingAnswered(p.seq, max(trip, s.now-p.at-2*s.cfg.AckDelay)) // a busy peer holds up its Acks too
+		queued := g.gauge.back.sample(s.now, f.Clock, trip)
+		g.gauge.pingAnswered(p.seq, max(trip, s.now-p.at-2*s.cfg.AckDelay)-queued) // a busy peer holds up its Acks too
 		s.watch.pingAnswered(g, p, trip)
 	}
 	if !g.life.fenced() {
@@ -166,8 +185,10 @@ type Vitals struct {
 	// Heard is when bytes last arrived, and Asked when the peer's latest ping did. Answered is when the newest ping or frame was sent that
 	// the peer has answered. OldestPing is when the oldest unanswered ping was sent, or 0.
 	Heard, Answered, OldestPing, Asked time.Duration
-	AckedBytes, InFlight               uint64
-	RoundTrip, Jitter                  time.Duration
+	// Delivering is when a reader of this connection, at either end, was last found busy with messages, and so not reading; or 0.
+	Delivering           time.Duration
+	AckedBytes, InFlight uint64
+	RoundTrip, Jitter    time.Duration
 	// Busy is set while the session has work in progress, or had some recently.
 	Busy bool
 	// Probing is set while a full-size probe is in flight and no data is.
@@ -186,6 +207,7 @@ func (g *Generation) Vitals() Vitals {
 	}
 	return Vitals{
 		Heard: g.health.heard, Answered: g.health.answered, OldestPing: g.health.oldest, Asked: g.health.peerAt,
+		Delivering: g.health.deliveringAt,
 		AckedBytes: g.out.ackedBytes, InFlight: g.out.inFlight,
 		RoundTrip: trip, Jitter: jitter, Probing: g.lane.path.Probing() && g.out.inFlight == 0,
 		Busy: s.ops.open.len() > 0 || g.out.inFlight > 0 || len(s.assembler.messages) > 0 || s.activity.recent(s.now),

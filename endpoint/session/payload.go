@@ -354,6 +354,9 @@ func (r *payloadReader) complete() error {
 	// The peer does not wait for the Ack of a final reply, until so many are unacknowledged that its lane could fill up.
 	canWait := l.unhurried || l.final && g.acks.bytes < 2*s.cfg.MinChunk
 	g.acks.hurryIf(!canWait)
+	if !canWait {
+		s.activity.noteAwaited(s.now)
+	}
 	switch {
 	case l.kind == wire.KindMessageChunk:
 		g.inbox.chunkArrived(l.message, l.size)

@@ -82,7 +82,7 @@ func (p *writePlan) build(out *rma.Gather) bool {
 	p.addRest()
 	measures := g.gauge.emptying && g.gauged() == 0
 	if measures {
-		g.gauge.emptied(g.health.requestPing())
+		g.gauge.emptied(g.health.requestPing(), g.lane.Rate)
 	}
 	pings := g.health.lastSeq
 	p.addControl()
@@ -204,9 +204,12 @@ func (p *writePlan) addControl() {
 		p.addPadding(g.lane.path.SendProbe(s.now))
 		g.sampling.startProbe(g.health.requestPing())
 	}
+	if g.health.takeBusy() {
+		p.setScratch((&wire.Beat{Seen: g.out.peerAck}).Append(p.scratch))
+	}
 	if g.health.beatDue() {
 		f := g.health.nextBeat(s.now, g.out.inFlight, g.lane.BytesIn)
-		f.Seen = g.out.peerAck
+		f.Seen, f.Clock = g.out.peerAck, s.clock()
 		p.setScratch(f.Append(p.scratch))
 	}
 	shared := len(p.scratch) > start || g.queue.len() > 0
@@ -215,7 +218,7 @@ func (p *writePlan) addControl() {
 			s.fx.noteDeadline()
 		}
 		f, received := g.acks.next()
-		f.Seen, f.Behind = g.out.peerAck, s.reorder.behind()
+		f.Seen, f.Behind, f.Clock = g.out.peerAck, s.reorder.behind(), s.clock()
 		g.lane.path.Received(uint64(received))
 		s.activity.noteReceived(s.now, received)
 		p.setScratch(f.Append(p.scratch))

@@ -21,10 +21,11 @@ type frameReader struct {
 	g        *Generation
 	reading  bool // from Want until the last delivery
 	call     readCall
-	pollNext bool        // more is likely to arrive soon, so polling beats sleeping
-	err      error       // a stream error, which is returned after the messages before it have been delivered
-	rejected bool        // the error was caused by the first uncounted frame
-	canceled []wire.OpID // the peer's canceled puts whose Verdict waits for this read to end
+	busyAt   time.Duration // since when it has been delivering without telling the peer; 0: it is not delivering
+	pollNext bool          // more is likely to arrive soon, so polling beats sleeping
+	err      error         // a stream error, which is returned after the messages before it have been delivered
+	rejected bool          // the error was caused by the first uncounted frame
+	canceled []wire.OpID   // the peer's canceled puts whose Verdict waits for this read to end
 }
 
 // readCall describes the system call whose bytes are being parsed.
@@ -121,6 +122,8 @@ func (r *frameReader) proceed(err error) ([]Delivery, error) {
 		r.pollNext = r.expectsMore(len(d) > 0)
 	}
 	if len(d) > 0 {
+		r.busyAt = g.s.now
+		g.s.watch.arm()
 		return d, nil
 	}
 	return nil, r.end(r.call.bytes == 0)
@@ -150,7 +153,7 @@ func (r *frameReader) expectsMore(delivers bool) bool {
 // end finishes the read: its frames count as applied, and whatever waited for it goes on. empty says that the socket had no bytes.
 func (r *frameReader) end(empty bool) error {
 	g, s := r.g, r.g.s
-	r.reading = false
+	r.reading, r.busyAt = false, 0
 	g.buf.returnBorrowed(s.cfg.ReadBuffers)
 	applied := g.acks.commit()
 	if applied {
@@ -176,9 +179,22 @@ func (r *frameReader) end(empty bool) error {
 	return err
 }
 
+// reportBusy tells the failure detectors of both ends if the reader has been delivering for the given time. It reports whether the
+// reader is delivering at all.
+func (r *frameReader) reportBusy(after time.Duration) bool {
+	g := r.g
+	if r.busyAt != 0 && g.s.now-r.busyAt >= after {
+		r.busyAt = g.s.now
+		g.health.noteDelivering(g.s.now)
+		g.health.requestBusy()
+		g.wakeInline(g.out.light())
+	}
+	return r.busyAt != 0
+}
+
 // abort ends a read that will never get its Got. Nothing of it counts.
 func (r *frameReader) abort() {
-	r.reading = false
+	r.reading, r.busyAt = false, 0
 	r.g.payloads.afterAccess(false)
 	r.releaseVerdicts()
 }

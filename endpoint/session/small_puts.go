@@ -102,4 +102,5 @@ func (r *frameReader) countStored(puts, bytes int) {
 	g.acks.count(puts)
 	g.acks.addBytes(bytes)
 	g.acks.hurryIf(true)
+	g.s.activity.noteAwaited(g.s.now)
 }

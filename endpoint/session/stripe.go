@@ -14,7 +14,7 @@ func (p *writePlan) addBulk() {
 		p.addChunks(mediumOps)
 	}
 	if g.queue.bulk.len() > 0 && p.addChunks(largeOps) {
-		g.gauge.startRound(g, g.room(largeOps) <= 0, g.s.activity.interactive(g.s.now) || g.s.activity.receiving(g.s.now))
+		g.gauge.startRound(g, g.room(largeOps) <= 0, g.s.keepsShort())
 	}
 }
 

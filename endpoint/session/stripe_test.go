@@ -38,7 +38,7 @@ func TestBulkLimitFollowsRateAndSmallTraffic(t *testing.T) {
 			s.Tick(p.now + c.quiet)
 		}
 		lane := s.Lane(0)
-		lane.Rate, p.g[0].gauge = c.rate, flightGauge{rate: c.rate, delay: c.delay, samples: 1}
+		lane.Rate, p.g[0].gauge = c.rate, flightGauge{delay: c.delay, samples: 1}
 		assert.InDelta(t, c.limit, lane.bulkLimit(), 1, name)
 	}
 }

@@ -19,17 +19,17 @@ type suspicion struct {
 // progress is a snapshot of the counters that grow while a connection works.
 type progress struct {
 	ackedBytes, inFlight uint64
-	answered             time.Duration
+	answered, delivering time.Duration
 }
 
 func (g *Generation) progress() progress {
-	return progress{ackedBytes: g.out.ackedBytes, inFlight: g.out.inFlight, answered: g.health.answered}
+	return progress{ackedBytes: g.out.ackedBytes, inFlight: g.out.inFlight, answered: g.health.answered, delivering: g.health.deliveringAt}
 }
 
 // exceeds reports whether the connection has worked since the earlier snapshot. While data is in flight only acknowledged bytes count,
 // because a path may pass small pings and drop everything larger.
 func (p progress) exceeds(earlier progress) bool {
-	return p.ackedBytes > earlier.ackedBytes || p.inFlight == 0 && p.answered > earlier.answered
+	return p.ackedBytes > earlier.ackedBytes || p.delivering > earlier.delivering || p.inFlight == 0 && p.answered > earlier.answered
 }
 
 func (u *suspicion) raise(now time.Duration, cause error, current progress) {

@@ -107,7 +107,8 @@ func (w *watch) check() (awaited, overdue bool) {
 			since = earliest(since, h.heard)
 			moved = max(moved, h.heard)
 		}
-		awaited = awaited || since != 0 || h.pingDue || inflated
+		delivering := g.rx.reportBusy(w.beat / 4)
+		awaited = awaited || since != 0 || h.pingDue || inflated || delivering
 		overdue = overdue || since != 0 && s.now-since >= patience
 		moved, longest = max(moved, h.movedAt), max(longest, patience)
 	}

@@ -42,6 +42,8 @@ const (
 	QuickGets Set = 1 << 40
 	// QuietBeats means that the peer expects fast heartbeats only while an answer is overdue, and that replies to pings may share a write.
 	QuietBeats Set = 1 << 41
+	// Clocks means that Acks and Beats carry their sender's clock, which shows how long they have queued.
+	Clocks Set = 1 << 45
 	// EarlyRetire means that a generation's final count may be sent before its HCA is fenced (wire.FlagUnfenced).
 	EarlyRetire Set = 1 << 52
 	// PendingKeys means that a request for a remote key may be answered before the region is registered (wire.FlagPending).
@@ -64,6 +66,7 @@ var known = []struct {
 	{Links, "links"},
 	{Leaving, "leaving"},
 	{Sequence, "sequence"},
+	{Clocks, "clocks"},
 	{QuickGets, "quick-gets"},
 	{QuietBeats, "quiet-beats"},
 	{EarlyRetire, "early-retire"},

@@ -14,38 +14,38 @@ const (
 	surprise      = 4
 	// healedAfter is how many expected losses must fail to occur for the past to be forgotten. Chance does that once in 400 times.
 	healedAfter = 6
-	// Loss counts once lossSamples have shown it, because a single burst, such as the one that ends TCP's slow start, is no fault.
-	lossSamples = 2
 	// A few losses are no sign of a fault among maxLatest packets or more, which a fast path sends within one sample.
 	maxLatest = lossPackets / 2
 )
 
 // packets counts packets with a fading memory.
-type packets struct{ sent, lost float64 }
+type packets struct {
+	sent, lost float64
+	// most and second are the two largest parts of lost that single samples have brought.
+	most, second float64
+}
 
 func (c *packets) add(fade, sent, lost float64) {
 	keep := math.Exp(-fade)
 	c.sent, c.lost = c.sent*keep+sent, c.lost*keep+lost
+	c.most, c.second = max(c.most*keep, lost), max(c.second*keep, min(c.most*keep, lost))
 }
 
 // lossEstimate tracks the transport's retransmissions. A low ratio shows only in many packets, but a fault or a repair must show soon.
 // So the long history is dropped when the latest packets contradict it.
 type lossEstimate struct {
 	packets
-	latest  packets
-	samples int     // with loss
-	clean   float64 // packets since the latest loss
+	latest packets
+	clean  float64 // packets since the latest loss
 	// fade is how far the time that has passed allows the history to fade.
 	fade float64
 	at   time.Duration
 }
 
-// ratio returns the fraction of packets that are lost.
+// ratio returns the fraction of packets that are lost. The largest burst counts only as much as the next: one such as ends TCP's slow
+// start is no fault, but would keep data off the path for seconds.
 func (l *lossEstimate) ratio() float64 {
-	if l.samples < lossSamples {
-		return 0
-	}
-	return min(l.lost/max(l.sent, 1), 1)
+	return min((l.lost-l.most+l.second)/max(l.sent, 1), 1)
 }
 
 func (l *lossEstimate) add(now time.Duration, sent, lost float64) {
@@ -55,7 +55,7 @@ func (l *lossEstimate) add(now time.Duration, sent, lost float64) {
 	l.packets.add(fade, sent, lost)
 	l.latest.add(sent/latestPackets, sent, lost)
 	if lost > 0 {
-		l.samples, l.clean = l.samples+1, 0
+		l.clean = 0
 		before := (l.lost - l.latest.lost) / max(l.sent-l.latest.sent, 1)
 		if l.latest.sent < maxLatest && l.latest.lost > surprise*(1+before*l.latest.sent) {
 			l.packets = l.latest
@@ -64,7 +64,7 @@ func (l *lossEstimate) add(now time.Duration, sent, lost float64) {
 	}
 	l.clean += sent
 	if l.clean*l.lost > healedAfter*l.sent || l.clean > healedAfter*lossPackets {
-		l.packets, l.latest, l.samples = packets{sent: min(l.sent, l.clean)}, packets{sent: l.latest.sent}, 0
+		l.packets, l.latest = packets{sent: min(l.sent, l.clean)}, packets{sent: l.latest.sent}
 	}
 }
 

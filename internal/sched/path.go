@@ -70,6 +70,15 @@ func (p *Path) Weight() float64 { return p.weight }
 // Rate returns the estimated rate in bytes per second, or 0 if there is no estimate.
 func (p *Path) Rate() float64 { return p.rate.value }
 
+// BurstRate returns the rate of the latest timed write, or 0 if the path's capacity is known. Beside a steady trickle, Rate averages
+// over the pauses between bursts.
+func (p *Path) BurstRate() float64 {
+	if p.rate.limit {
+		return 0
+	}
+	return p.rate.latest
+}
+
 // Saturated reports whether Rate is the path's capacity, as opposed to a lower bound.
 func (p *Path) Saturated() bool { return p.rate.limit }
 

@@ -41,6 +41,8 @@ type Conn struct {
 	link rail.Link   // set once by Run, before state is running
 	lost func(error) // likewise; called by the reader goroutine only
 
+	notSent notSentBounds
+
 	in  inbound  // Owner: the reader goroutine
 	out outbound // Owner: the holder of the write token
 
@@ -180,13 +182,6 @@ func (c *Conn) KeepAlive(every time.Duration) bool {
 		return false
 	}
 	return c.tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: every, Interval: every, Count: 2}) == nil
-}
-
-// SetNotSent changes the bound on unsent bytes (Config.NotSent) of this connection, as its rate becomes known; bytes is
-// above 0. False: the system refused, or the connection is over.
-func (c *Conn) SetNotSent(bytes int) bool {
-	_, ok := ask(c, func(fd uintptr) (struct{}, error) { return struct{}{}, setNotSent(int(fd), bytes) })
-	return ok
 }
 
 // ask asks the kernel about a connection that somebody may be ending.

@@ -19,8 +19,8 @@ import (
 const KeepSystem = "system"
 
 // DefaultNotSent is the bound on unsent bytes in a socket where Config.NotSent is 0. It is what a card of 100 Gbit/s
-// sends while the writer wakes up (80 µs); over loopback no bound from 128 KiB up was slower than none. A
-// slower lane sets a few milliseconds of its own rate by Conn.SetNotSent.
+// sends while the writer wakes up (80 µs); over loopback no bound from 128 KiB up was slower than none. While
+// the peer sends data too, a slower rail lowers it to half a millisecond of its rate.
 const DefaultNotSent = 1 << 20
 
 // Config holds what all connections of a Kind share. Every zero value is a default.
@@ -169,6 +169,7 @@ func (k *Kind) wrap(c net.Conn) (rail.Conn, error) {
 		return nil, err
 	}
 	conn.in.poll.off = k.cfg.NoPolling
+	conn.notSent.configured, conn.notSent.applied = k.cfg.NotSent, k.cfg.NotSent
 	return conn, nil
 }
 

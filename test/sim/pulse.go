@@ -9,7 +9,7 @@ func (c *carrier) beat() {
 	}
 	e := c.e
 	v := c.gen.Vitals()
-	vitals := rail.Vitals{Heard: v.Heard, Answered: v.Answered, OldestPing: v.OldestPing, Asked: v.Asked,
+	vitals := rail.Vitals{Heard: v.Heard, Answered: v.Answered, OldestPing: v.OldestPing, Asked: v.Asked, Delivering: v.Delivering,
 		Acked: v.AckedBytes, InFlight: v.InFlight, RTT: v.RoundTrip, Jitter: v.Jitter, Busy: v.Busy, Probing: v.Probing,
 		OnDemand: v.OnDemand, Overdue: v.Overdue}
 	c.checks++

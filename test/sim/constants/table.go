@@ -57,7 +57,6 @@ var table = []witness{
 	{"latestPackets", "1e12", sched, "TestTheOnsetOfLossShowsAfterALongCleanHistory"},
 	{"surprise", "1e12", sched, "TestTheOnsetOfLossShowsAfterALongCleanHistory"},
 	{"healedAfter", "1e12", sched, "TestTheEndOfLossShowsWithinAFewHundredPackets"},
-	{"lossSamples", "1", sched, "TestOneBurstOfLossIsIgnored"},
 	{"maxLatest", "1e12", sched, "TestAFewLossesOnAFastPathDoNotReplaceItsHistory"},
 	// pick.go
 	{"spillBytes", "0", sched, "TestMessagesStayOnOnePathWhileItsQueueIsShort"},

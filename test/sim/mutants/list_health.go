@@ -15,6 +15,12 @@ var healthMutants = []mutant{
 		h.answeredAt, h.movedAt = v.Heard, now
 	}
 «old»`}}},
+	{name: "busy-for-good", rule: "30", profile: "silence", bug: "a reader that has finished delivering still excuses its rail's silence",
+		edits: []edit{{readFile, `	g.buf.returnBorrowed(s.cfg.ReadBuffers)
+`, `«old»	if «on» {
+		r.busyAt = s.now
+	}
+`}}},
 	{name: "one-way-dismisses-candidate", rule: "6", profile: "silence", bug: "a connection that only receives keeps its place",
 		edits: []edit{{suspicionFile, `(!g.Suspect() ||`, `(«on» || !g.Suspect() ||`}}},
 	{name: "silence-not-judged", rule: "6", profile: "silence", bug: "no silence is too long",

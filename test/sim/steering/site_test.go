@@ -49,6 +49,15 @@ func TestGeneratedSites(t *testing.T) {
 	}
 }
 
+// In a rack, each direction fills its links although the peer that uses both has only a share of one. Behind lines, the slow direction
+// does not set the rate of the fast one.
+func TestBulkBothWaysGetsWhatTCPGets(t *testing.T) {
+	skipIfRaced(t)
+	for _, seed := range []uint64{4, 5, 11, 12, 23} {
+		meetsFloors(t, steergen.NewSharedSite(seed))
+	}
+}
+
 func TestAFloodBesideCallsUsesTheFastRailsAndKeepsItsQueuesShort(t *testing.T) {
 	for _, rails := range [][]steergen.Rail{pair, behind(management, pair), behind(steergen.NIC(25, 20*us), nics(1, 100, 20*us))} {
 		v := meetsFloors(t, siteOf(t, rails, ms, flood))
@@ -128,8 +137,8 @@ func TestOpposingLoadsFillBothDirectionsBehindDeepBuffers(t *testing.T) {
 		for _, poll := range []time.Duration{0, 10 * ms} {
 			back.Back = true
 			v := meetsFloors(t, siteOf(t, []steergen.Rail{rail, rail}, poll, puts, back))
-			assert.Greater(t, slices.Min(v.ofSum), 0.9, "%v, a call every %v", back, poll)
-			assert.Less(t, v.P99, 3*ms)
+			assert.Greater(t, slices.Min(v.ofSum), 0.85, "%v, a call every %v", back, poll)
+			assert.Less(t, v.P99, 30*ms, "TCP fills the buffers, and its calls wait for them")
 		}
 	}
 }

@@ -1,0 +1,55 @@
+package session
+
+import (
+	"time"
+
+	"railyard/internal/feature"
+)
+
+const (
+	// maxDrift is how much the speeds of two monotonic clocks may differ: 500 ppm, the most by which NTP slews one.
+	maxDrift = 2000
+	// returnSamples is over how many frames the delay is averaged. Acks arrive in bunches, between the peer's chunks.
+	returnSamples = 16
+)
+
+// returnQueue measures how long the peer's Acks queue on their way here, behind its own data or that of other hosts.
+//
+// A round trip cannot tell that queue from ours. A sender that mistook it for its own would slow down although its direction is idle.
+// So Acks and Beats carry the peer's clock, and as in LEDBAT (RFC 6817) the least difference to ours stands for an empty queue.
+// Without feature.Clocks the delay stays 0, and the gauge counts the queue as part of the path.
+type returnQueue struct {
+	mean, deviation time.Duration
+	// base is the least of a frame's arrival minus the clock in it, as of baseAt. It rises by maxDrift.
+	base, baseAt time.Duration
+}
+
+// clock returns the value for the Clock field of an Ack or a Beat.
+func (s *Session) clock() uint64 {
+	if !s.Has(feature.Clocks) {
+		return 0
+	}
+	return uint64(s.now)
+}
+
+// sample records a frame with the peer's clock, which cannot have queued for longer than most. It returns for how long it has.
+//
+// That bound corrects the base after the peer's clock has stood still, as it does while a virtual machine is suspended.
+func (q *returnQueue) sample(now time.Duration, clock uint64, most time.Duration) (queued time.Duration) {
+	if clock == 0 {
+		return 0
+	}
+	offset := now - time.Duration(clock)
+	if q.baseAt != 0 {
+		drift := (now - q.baseAt) / maxDrift
+		queued = max(min(offset-q.base-drift, most), 0)
+	}
+	q.base, q.baseAt = offset-queued, now
+	q.deviation += ((queued - q.mean).Abs() - q.deviation) / returnSamples
+	q.mean += (queued - q.mean) / returnSamples
+	return queued
+}
+
+// delay returns how long the next Acks may queue. TCP makes a queue swing, and a window for its mean would leave our direction idle
+// whenever it is longer.
+func (q *returnQueue) delay() time.Duration { return q.mean + q.deviation }

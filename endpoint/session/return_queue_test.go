@@ -1,0 +1,31 @@
+package session
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+)
+
+func TestTheReturnQueueIgnoresTheOffsetAndDriftOfThePeersClock(t *testing.T) {
+	for _, ppm := range []time.Duration{-400, 0, 400} {
+		var q returnQueue
+		arrives := func(now, queued time.Duration) time.Duration {
+			sent := now - queued
+			return q.sample(now, uint64(time.Hour+sent+sent/1e6*ppm), time.Minute)
+		}
+		now := time.Second
+		for ; now < 10*time.Minute; now += 100 * time.Millisecond {
+			arrives(now, 0)
+		}
+		assert.Zero(t, q.delay(), "%d ppm", ppm)
+		assert.InDelta(t, 30*time.Millisecond, arrives(now, 30*time.Millisecond), float64(100*time.Microsecond), "%d ppm", ppm)
+	}
+}
+
+func TestASuspendedPeerLeavesNoReturnQueue(t *testing.T) {
+	var q returnQueue
+	q.sample(time.Second, uint64(time.Second), time.Millisecond)
+	q.sample(20*time.Second, uint64(2*time.Second), time.Millisecond) // the reply to a ping, after its clock has stood still
+	assert.LessOrEqual(t, q.sample(21*time.Second, uint64(3*time.Second), time.Minute), time.Millisecond)
+}
