@@ -6,6 +6,7 @@ package main
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"time"
 
@@ -54,7 +55,20 @@ func start(s cell.Setup, system *actor.ActorSystem, rails int) (host, error) {
 		config.RequireTLS = true
 	}
 	node, err := actors.Start(system, config)
+	if err == nil {
+		go failOnLostConnection(node.Events().Subscribe(context.Background()), s.Tally)
+	}
 	return host{system: system, node: node}, err
+}
+
+// failOnLostConnection fails the measurement if a healthy rail is taken for dead. Its figures would hide that.
+func failOnLostConnection(events <-chan rail.Event, tally *cell.Tally) {
+	for e := range events {
+		var silence *rail.SilenceError
+		if e.Kind == rail.RailRetired && errors.As(e.Cause, &silence) {
+			tally.Fail(fmt.Errorf("rail %d lost its connection: %w", e.Rail, e.Cause))
+		}
+	}
 }
 
 func serve(s cell.Setup) (cell.Reach, error) {

@@ -34,6 +34,8 @@ type Options struct {
 	Rails int
 	// Rates are the rails' in bits a second, the last one that of all further ones; none, or 0: not shaped.
 	Rates []int64
+	// BackRate, if set, replaces Rates for what host B sends. A cut of the kind Slow does not restore it.
+	BackRate int64
 	// Delay of a packet on its way, in one direction; above 0 the rails are wires in user space (0).
 	Delay time.Duration
 	// MTU of the cards (1500).
@@ -137,7 +139,11 @@ func (l *Lab) lay(i int) error {
 		if err := h.card(i, l.Address(Side(s), i).String()+"/24"); err != nil {
 			return err
 		}
-		if rate := l.options.rate(i); rate > 0 {
+		rate := l.options.rate(i)
+		if Side(s) == B && l.options.BackRate > 0 {
+			rate = l.options.BackRate
+		}
+		if rate > 0 {
 			if err := h.shape(i, rate); err != nil {
 				return err
 			}

@@ -34,17 +34,13 @@ func ParseFlags(dir string) {
 }
 
 func run(commit, dir string, args []string) (status int, err error) {
-	top, err := exec.Command("git", "rev-parse", "--show-toplevel").Output()
-	if err != nil {
-		return 0, fmt.Errorf("finding the repository: %w", err)
-	}
 	scratch, err := os.MkdirTemp("", "railyard-release")
 	if err != nil {
 		return 0, err
 	}
 	defer os.RemoveAll(scratch)
-	program := filepath.Join(scratch, "program")
-	if err := build(strings.TrimSpace(string(top)), commit, dir, program); err != nil {
+	program, err := Build(commit, dir, scratch)
+	if err != nil {
 		return 0, err
 	}
 	cmd := exec.Command(program, args...)
@@ -54,6 +50,16 @@ func run(commit, dir string, args []string) (status int, err error) {
 		return exit.ExitCode(), nil
 	}
 	return 0, err
+}
+
+// Build builds the program in the directory dir of this tree with a commit's library, in the empty directory scratch. It returns its file.
+func Build(commit, dir, scratch string) (program string, err error) {
+	top, err := exec.Command("git", "rev-parse", "--show-toplevel").Output()
+	if err != nil {
+		return "", fmt.Errorf("finding the repository: %w", err)
+	}
+	program = filepath.Join(scratch, "program")
+	return program, build(strings.TrimSpace(string(top)), commit, dir, program)
 }
 
 // build unpacks the commit beside the program, and replaces its directory test with the present one.

@@ -20,6 +20,8 @@ var ErrExited = errors.New("the node process has exited")
 type Options struct {
 	// Within runs the function that creates the process, for example on a thread in another network namespace.
 	Within func(create func() error) error
+	// Program is the file of another build of this program, which the child runs instead.
+	Program string
 	// Unprivileged makes the child of a root process run as an ordinary user, as nodes do in production.
 	Unprivileged bool
 	// Stderr receives the child's log and panics. The default is the parent's standard error.
@@ -57,7 +59,7 @@ func Start[Config any](ctx context.Context, config Config, o Options) (*Process,
 		args = append(args, unprivilegedArgument)
 	}
 	err := o.Within(func() (err error) {
-		p.child, err = child.Start(args, o.Stderr)
+		p.child, err = child.Program{Path: o.Program, Args: args, Stderr: o.Stderr}.Start()
 		return err
 	})
 	if err != nil {

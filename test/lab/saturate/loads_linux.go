@@ -1,0 +1,116 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log"
+	"net"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"golang.org/x/sys/unix"
+
+	"railyard/actors"
+	"railyard/rma"
+)
+
+const (
+	blockSize = 256 << 10
+	// plainTCP is the load that has a connection of its own on each NIC.
+	plainTCP = "tcp"
+)
+
+// loads start goroutines that run until the process ends.
+var loads = map[string]func(*node, job){
+	"tiny":    flood(8),
+	"small":   flood(64),
+	"flood":   flood(16 << 10),
+	"large":   flood(1 << 20),
+	"calls":   (*node).calls,
+	"puts":    (*node).puts,
+	"gets":    (*node).gets,
+	"streams": (*node).streams,
+	plainTCP:  (*node).plainTCP,
+}
+
+// repeat runs a step in a loop. An error ends the process, after the time in which the end of the measurement would have killed it.
+func repeat(workers int, step func() error) {
+	for range workers {
+		go func() {
+			var err error
+			for err == nil {
+				err = step()
+			}
+			time.Sleep(time.Second)
+			log.Fatal(err)
+		}()
+	}
+}
+
+func flood(size int) func(*node, job) {
+	return func(n *node, j job) {
+		must(n.Connect(context.Background(), j.Node))
+		to, message := actor.NewPID(j.Node, "sink"), make([]byte, size)
+		repeat(1, func() error { return n.Send(context.Background(), to, message) })
+	}
+}
+
+func (n *node) calls(j job) {
+	to, request := actor.NewPID(j.Node, "sink"), make([]byte, 200)
+	repeat(256, func() error {
+		_, err := n.Ask(context.Background(), to, request)
+		return err
+	})
+}
+
+func (n *node) memory(j job) rma.Ref {
+	return must(actors.Ask[rma.Ref](context.Background(), n.Node, actor.NewPID(j.Node, "memory"), []byte{}))
+}
+
+func (n *node) puts(j job) {
+	ref, block := n.memory(j), make([]byte, blockSize)
+	repeat(32, func() error {
+		defer n.sent.Add(blockSize)
+		return n.Put(context.Background(), ref, 0, block)
+	})
+}
+
+func (n *node) gets(j job) {
+	ref := n.memory(j)
+	for range 32 {
+		block := make([]byte, blockSize)
+		repeat(1, func() error {
+			defer n.received.Add(blockSize)
+			return n.Get(context.Background(), ref, 0, block)
+		})
+	}
+}
+
+func (n *node) streams(j job) {
+	for range 8 {
+		write(must(n.Dial(context.Background(), j.Node, "sink")))
+	}
+}
+
+// plainTCP uses the congestion control that rails choose.
+func (n *node) plainTCP(j job) {
+	port := must(actors.Ask[[]byte](context.Background(), n.Node, actor.NewPID(j.Node, "port"), []byte{}))
+	for _, host := range j.Hosts {
+		conn := must(new(net.Dialer).DialContext(context.Background(), "tcp", net.JoinHostPort(host, string(port))))
+		var refused error
+		err := must(conn.(*net.TCPConn).SyscallConn()).Control(func(fd uintptr) {
+			refused = unix.SetsockoptString(int(fd), unix.IPPROTO_TCP, unix.TCP_CONGESTION, "cubic")
+		})
+		check(errors.Join(err, refused))
+		write(conn)
+	}
+}
+
+func write(conn io.Writer) {
+	block := make([]byte, blockSize)
+	repeat(1, func() error {
+		_, err := conn.Write(block)
+		return err
+	})
+}

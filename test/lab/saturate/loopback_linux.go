@@ -1,0 +1,48 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"railyard/test/internal/nodeproc"
+)
+
+func loopbackCells() (all []cell) {
+	for _, load := range []string{"tiny", "small", "large", "calls", "puts", "gets", "streams"} {
+		for _, rails := range []int{2, 4} {
+			for i, ways := range []string{"one-way", "both"} {
+				flows := []flow{{0, 1}, {1, 0}}[:i+1]
+				all = append(all, cell{
+					name: fmt.Sprintf("%s/%s/%d", load, ways, rails),
+					run:  func(o options) (string, bool, error) { return overLoopback(o, load, rails, flows) },
+				})
+			}
+		}
+	}
+	return all
+}
+
+func overLoopback(o options, load string, rails int, flows []flow) (figures string, ok bool, err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), o.window+patience)
+	defer cancel()
+	var config nodeConfig
+	for i := range rails {
+		config.Hosts = append(config.Hosts, fmt.Sprint("127.0.0.", i+1))
+	}
+	var s site
+	defer s.close()
+	for _, program := range []string{"", o.peer} {
+		if err := s.add(ctx, config, nodeproc.Options{Program: program}); err != nil {
+			return "", false, err
+		}
+	}
+	if err := s.start(ctx, load, flows); err != nil {
+		return "", false, err
+	}
+	t, err := s.measure(ctx, 200*time.Millisecond, o.window)
+	moved := t.rates[0] + t.rates[1]
+	figures = fmt.Sprintf("%7.1f MB/s, %d connections lost", moved/1e6, (len(t.lost)+1)/2)
+	return strings.Join(append([]string{figures}, t.lost...), "\n\t"), len(t.lost) == 0, err
+}

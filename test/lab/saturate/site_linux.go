@@ -1,0 +1,85 @@
+package main
+
+import (
+	"context"
+	"time"
+
+	"railyard/test/internal/nodeproc"
+)
+
+// patience bounds a cell's set-up.
+const patience = time.Minute
+
+// site is the processes of one measurement. The first is the hub.
+type site struct {
+	nodes   []*nodeproc.Process
+	configs []nodeConfig
+}
+
+func (s *site) add(ctx context.Context, config nodeConfig, o nodeproc.Options) error {
+	p, err := nodeproc.Start(ctx, config, o)
+	if err == nil {
+		s.nodes = append(s.nodes, p)
+		s.configs = append(s.configs, config)
+	}
+	return err
+}
+
+func (s *site) close() {
+	for _, p := range s.nodes {
+		p.Kill()
+	}
+}
+
+// flow is a load from one node to another.
+type flow struct{ from, to int }
+
+// start makes each flow run a load, until the site is closed.
+func (s *site) start(ctx context.Context, load string, flows []flow) error {
+	for _, f := range flows {
+		j := job{Load: load, Node: s.nodes[f.to].Address, Hosts: s.configs[f.to].Hosts}
+		if _, err := startCommand.Call(ctx, s.nodes[f.from], j); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// totals is what a site has done.
+type totals struct {
+	// rates are in bytes per second, from the hub and towards it.
+	rates [2]float64
+	// lost has the cause of each lost connection, once for each end.
+	lost []string
+}
+
+// measure returns the rates during the window that follows a wait, and all connections that were lost.
+func (s *site) measure(ctx context.Context, wait, window time.Duration) (totals, error) {
+	time.Sleep(wait)
+	before, err := s.count(ctx)
+	if err != nil {
+		return totals{}, err
+	}
+	began := time.Now()
+	time.Sleep(window)
+	t, err := s.count(ctx)
+	for way := range t.rates {
+		t.rates[way] = (t.rates[way] - before.rates[way]) / time.Since(began).Seconds()
+	}
+	return t, err
+}
+
+// count returns totals whose rates are the bytes moved so far.
+func (s *site) count(ctx context.Context) (t totals, err error) {
+	for i, p := range s.nodes {
+		c, err := countCommand.Call(ctx, p, struct{}{})
+		if err != nil {
+			return t, err
+		}
+		outward := min(i, 1)
+		t.rates[outward] += float64(c.Sent)
+		t.rates[1-outward] += float64(c.Received)
+		t.lost = append(t.lost, c.Lost...)
+	}
+	return t, nil
+}
