@@ -136,6 +136,11 @@ func (m *flightGauge) emptied(ping uint64, rate float64) {
 	m.emptying, m.ping, m.rounds, m.rateThen = false, ping, 0, rate
 }
 
+// noteClock records a frame with the peer's clock, as returnQueue.sample does.
+func (m *flightGauge) noteClock(now time.Duration, clock uint64, most time.Duration) (queued time.Duration) {
+	return m.back.sample(now, clock, most)
+}
+
 // pingAnswered records the round trip of a ping, if it is the one that went ahead of the chunks.
 func (m *flightGauge) pingAnswered(seq uint64, trip time.Duration) {
 	if seq < m.ping || m.ping == 0 {

@@ -42,10 +42,11 @@ type lossEstimate struct {
 	at   time.Duration
 }
 
-// ratio returns the fraction of packets that are lost. The largest burst counts only as much as the next: one such as ends TCP's slow
-// start is no fault, but would keep data off the path for seconds.
+// ratio returns the fraction of packets that are lost. One sample counts at most surprise times as much as any other: a burst such as
+// ends TCP's slow start is no fault, but would keep data off the path for seconds.
 func (l *lossEstimate) ratio() float64 {
-	return min((l.lost-l.most+l.second)/max(l.sent, 1), 1)
+	burst := max(l.most-surprise*l.second, 0)
+	return min((l.lost-burst)/max(l.sent, 1), 1)
 }
 
 func (l *lossEstimate) add(now time.Duration, sent, lost float64) {
