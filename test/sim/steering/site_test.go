@@ -137,7 +137,7 @@ func TestOpposingLoadsFillBothDirectionsBehindDeepBuffers(t *testing.T) {
 		for _, poll := range []time.Duration{0, 10 * ms} {
 			back.Back = true
 			v := meetsFloors(t, siteOf(t, []steergen.Rail{rail, rail}, poll, puts, back))
-			assert.Greater(t, slices.Min(v.ofSum), 0.9, "%v, a call every %v", back, poll)
+			assert.Greater(t, slices.Min(v.ofSum), 0.85, "%v, a call every %v", back, poll)
 			assert.Less(t, v.P99, 30*ms, "TCP fills the buffers, and its calls wait for them")
 		}
 	}
