@@ -95,7 +95,8 @@ func (s *Session) floodsYield() bool {
 
 // floodLimit replaces smallLimit for a flood of messages.
 func (l *Lane) floodLimit() int {
-	most := max(l.smallLimit(), int(min(l.current.gauge.needed(l.Rate), l.sideLimit()))) // only the gauge sees a delay that grows under load
+	// Only the gauge sees a delay that grows under load.
+	most := max(l.smallLimit(), int(min(l.current.gauge.needed(l.Rate), l.sideLimit())))
 	if !l.s.floodsYield() {
 		return most
 	}

@@ -8,11 +8,11 @@ import (
 )
 
 func TestTheReturnQueueIgnoresTheOffsetAndDriftOfThePeersClock(t *testing.T) {
-	for _, ppm := range []time.Duration{-400, 0, 400} {
+	for _, ppm := range []int64{-400, 0, 400} {
 		var q returnQueue
 		arrives := func(now, queued time.Duration) time.Duration {
 			sent := now - queued
-			return q.sample(now, uint64(time.Hour+sent+sent/1e6*ppm), time.Minute)
+			return q.sample(now, uint64(time.Hour+sent+time.Duration(sent.Milliseconds()*ppm)), time.Minute)
 		}
 		now := time.Second
 		for ; now < 10*time.Minute; now += 100 * time.Millisecond {

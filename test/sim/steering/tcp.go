@@ -66,7 +66,8 @@ type socket struct {
 }
 
 func newSocket(l *link) *socket {
-	s := &socket{link: l, clock: l.clock, early: make(map[int64]int64), notSent: notSent, mayProbe: true, srtt: 2 * l.Delay, rttvar: l.Delay}
+	s := &socket{link: l, clock: l.clock, early: make(map[int64]int64), mayProbe: true, srtt: 2 * l.Delay, rttvar: l.Delay}
+	s.notSent = notSent
 	s.window = cubic{size: initialWindow, threshold: math.Inf(1)}
 	s.retransmit, s.ackTimer = timer{clock: l.clock, fire: s.timeOut}, timer{clock: l.clock, fire: s.sendAck}
 	s.resume = timer{clock: l.clock, fire: s.transmit}
