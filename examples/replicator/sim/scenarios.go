@@ -16,7 +16,8 @@ func (w *world) scenario() {
 		return
 	}
 	w.setScratch(1)
-	list := []func(p, a, b *node){w.forgottenPromise, w.missedTrim, w.discardedTrim, w.lastGoodCopy, w.salvageAfterPowerLoss}
+	list := []func(p, a, b *node){w.forgottenPromise, w.missedTrim, w.discardedTrim, w.lastGoodCopy, w.salvageAfterPowerLoss,
+		w.replacedAsNew, w.emptyCopyLeads}
 	list[w.rnd.IntN(len(list))](p, others[0], others[1])
 	w.settle("after a scenario")
 	w.readBack()
@@ -112,6 +113,32 @@ func (w *world) salvageAfterPowerLoss(p, a, b *node) {
 	a.forget()
 	a.store.disk, a.store.content, a.flags.lost = before, before.clone(), "salvaged"
 	a.start()
+	b.start()
+	w.pause(time.Second)
+	p.start()
+}
+
+// replacedAsNew: p and a acknowledge a write. The disk of a is replaced and started with --new, and b and a meet without p.
+func (w *world) replacedAsNew(p, a, b *node) {
+	b.crash(false)
+	w.serves(time.Second)
+	p.crash(false)
+	a.empty()
+	a.flags.fresh = true
+	a.start()
+	b.start()
+	w.pause(time.Second)
+	p.start()
+}
+
+// emptyCopyLeads: p dies while it resyncs the empty disk of a, which is elected before b returns.
+func (w *world) emptyCopyLeads(p, a, b *node) {
+	b.crash(false)
+	a.empty()
+	a.start()
+	w.run(w.now+time.Second, func() bool { return a.store.state.Filled })
+	p.crash(false)
+	w.pause(time.Second)
 	b.start()
 	w.pause(time.Second)
 	p.start()
