@@ -104,6 +104,8 @@ func TestShutdownBesideADeadPeer(t *testing.T) {
 	const limit = actors.DefaultOutageLimit
 	kill, silence := func(c *actorstest.Cluster) { c.Kill(1) }, func(c *actorstest.Cluster) { c.Partition(1) }
 	send := func(_ *testing.T, n *actorstest.Node, to *actor.PID) { n.System.Root.Send(to, []byte{1}) }
+	stop := func(c *actorstest.Cluster) { _ = c.Stop(1) }
+	poison := func(_ *testing.T, n *actorstest.Node, to *actor.PID) { n.System.Root.Poison(to) }
 	watch := func(_ *testing.T, n *actorstest.Node, to *actor.PID) {
 		n.System.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
 			if _, ok := ctx.Message().(*actor.Started); ok {
@@ -125,6 +127,8 @@ func TestShutdownBesideADeadPeer(t *testing.T) {
 		"killed, message":                {kill, 0, send, true, 0, 2500 * time.Millisecond},
 		"killed, message, no session":    {kill, 2, send, true, 0, 100 * time.Millisecond},
 		"killed, watch":                  {kill, 0, watch, false, 0, 100 * time.Millisecond},
+		"shut down, poison":              {stop, 0, poison, false, 0, 2500 * time.Millisecond},
+		"shut down, poison, no session":  {stop, 2, poison, false, 0, 100 * time.Millisecond},
 		"silent, message":                {silence, 0, send, true, limit - 2*time.Second, limit + 2*time.Second},
 		"silent, message, no session":    {silence, 2, send, true, limit - time.Second, limit + time.Second},
 		"silent, watch":                  {silence, 0, watch, false, 0, time.Second},

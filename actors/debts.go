@@ -18,11 +18,14 @@ func (h host) Debt(l hostapi.Letter) hostapi.Debt {
 		return hostapi.NotOwed
 	case isFuture(sender) && address == h.node.address && !h.node.requests.isOpen(sender):
 		return hostapi.NotOwed
-	case isFuture(sender), isFuture(l.Target), l.Type == outbound.StreamType, l.Type == "actor.Stop":
+	case isFuture(sender), isFuture(l.Target), l.Type == outbound.StreamType, isStop(l.Type):
 		return hostapi.OwedToSession
 	}
 	return hostapi.Owed
 }
+
+// isStop reports whether messages of a type only stop an actor, which has happened anyway if its process has gone.
+func isStop(typeName string) bool { return typeName == "actor.Stop" || typeName == "actor.PoisonPill" }
 
 // isHousekeeping reports whether messages of a type lose their purpose when this node's sessions end.
 func isHousekeeping(typeName string) bool {
