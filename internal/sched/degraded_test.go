@@ -114,12 +114,14 @@ func TestOneBurstOfLossIsIgnored(t *testing.T) {
 	l.add(0, 100, 20)
 	assert.Zero(t, l.ratio())
 	l.add(50*ms, 100, 20)
+	assert.InDelta(t, 0, l.ratio(), 1e-9, "its retransmissions may fall into the next sample")
+	l.add(100*ms, 100, 20)
 	assert.Positive(t, l.ratio())
 }
 
 func TestAFewLossesOnAFastPathDoNotReplaceItsHistory(t *testing.T) {
 	var l lossEstimate
-	for i := range 102 {
+	for i := range 103 {
 		l.add(time.Duration(10*i)*ms, 10_000, float64(i/100*10))
 	}
 	assert.Positive(t, l.ratio())
@@ -142,8 +144,9 @@ func TestSlightLossIsNotBlamedForAShortfall(t *testing.T) {
 	for lost, want := range map[uint64]string{5: "it delivers", 20: "it loses 2.0 %"} {
 		w, slow := newSlowPair(t)
 		slow.loss = lossEstimate{}
-		slow.Transmitted(w.now, 1000, lost)
-		slow.Transmitted(w.now, 1000, lost)
+		for range 3 {
+			slow.Transmitted(w.now, 1000, lost)
+		}
 		w.Review(w.now, 0)
 		assert.Contains(t, slow.Quality().Shortfall.String(), want)
 	}

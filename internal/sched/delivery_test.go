@@ -8,8 +8,9 @@ import (
 
 // lose reports that the link loses percent of its packets.
 func (w *network) lose(l *link, percent uint64) {
-	l.Transmitted(w.now, 100, percent)
-	l.Transmitted(w.now, 100, percent)
+	for range 3 { // fewer samples would count as a burst
+		l.Transmitted(w.now, 100, percent)
+	}
 }
 
 func TestTheRateUnderLossIsThatOfCUBIC(t *testing.T) {

@@ -78,7 +78,6 @@ func TestLossLimitsTheRateOfADistantPath(t *testing.T) {
 	w := newNetwork(1)
 	l := w.links[0]
 	l.Pinged(50*ms, 0)
-	l.Transmitted(w.now, 100, 1)
-	l.Transmitted(w.now, 100, 1)
+	w.lose(l, 1)
 	assert.InEpsilon(t, 400e3, l.known(), 0.1, "14 packets per round trip")
 }

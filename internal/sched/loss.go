@@ -2,6 +2,7 @@ package sched
 
 import (
 	"math"
+	"slices"
 	"time"
 )
 
@@ -16,19 +17,25 @@ const (
 	healedAfter = 6
 	// A few losses are no sign of a fault among maxLatest packets or more, which a fast path sends within one sample.
 	maxLatest = lossPackets / 2
+	// The retransmissions of one burst of loss can fall into burstSamples samples.
+	burstSamples = 2
 )
 
 // packets counts packets with a fading memory.
 type packets struct {
 	sent, lost float64
-	// most and second are the two largest parts of lost that single samples have brought.
-	most, second float64
+	// largest are the largest parts of lost that single samples have brought, in ascending order.
+	largest [burstSamples + 1]float64
 }
 
 func (c *packets) add(fade, sent, lost float64) {
 	keep := math.Exp(-fade)
 	c.sent, c.lost = c.sent*keep+sent, c.lost*keep+lost
-	c.most, c.second = max(c.most*keep, lost), max(c.second*keep, min(c.most*keep, lost))
+	for i := range c.largest {
+		c.largest[i] *= keep
+	}
+	c.largest[0] = max(c.largest[0], lost)
+	slices.Sort(c.largest[:])
 }
 
 // lossEstimate tracks the transport's retransmissions. A low ratio shows only in many packets, but a fault or a repair must show soon.
@@ -42,11 +49,14 @@ type lossEstimate struct {
 	at   time.Duration
 }
 
-// ratio returns the fraction of packets that are lost. One sample counts at most surprise times as much as any other: a burst such as
-// ends TCP's slow start is no fault, but would keep data off the path for seconds.
+// ratio returns the fraction of packets that are lost. The burstSamples with the most losses count at most surprise times as much as
+// the next: a burst such as ends TCP's slow start is no fault, but would keep data off the path for seconds.
 func (l *lossEstimate) ratio() float64 {
-	burst := max(l.most-surprise*l.second, 0)
-	return min((l.lost-burst)/max(l.sent, 1), 1)
+	burst := 0.0
+	for _, lost := range l.largest[1:] {
+		burst += max(lost-surprise*l.largest[0], 0)
+	}
+	return min(max(l.lost-burst, 0)/max(l.sent, 1), 1)
 }
 
 func (l *lossEstimate) add(now time.Duration, sent, lost float64) {

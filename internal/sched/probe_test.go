@@ -109,7 +109,7 @@ func TestATrainDoesNotOccupyASlowPathToCountLosses(t *testing.T) {
 	w := newNetwork(1)
 	l := w.links[0]
 	l.Pinged(ms/10, 0)
-	l.Transmitted(w.now, 100, 1)
+	w.lose(l, 1)
 	assert.Less(t, w.train(l, func(padding int) time.Duration { return time.Duration(padding) * 10 * time.Microsecond }), 5)
 }
 

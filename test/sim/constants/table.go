@@ -57,6 +57,7 @@ var table = []witness{
 	{"latestPackets", "1e12", sched, "TestTheOnsetOfLossShowsAfterALongCleanHistory"},
 	{"surprise", "1e12", sched, "TestTheOnsetOfLossShowsAfterALongCleanHistory"},
 	{"healedAfter", "1e12", sched, "TestTheEndOfLossShowsWithinAFewHundredPackets"},
+	{"burstSamples", "1", sched, "TestOneBurstOfLossIsIgnored"},
 	{"maxLatest", "1e12", sched, "TestAFewLossesOnAFastPathDoNotReplaceItsHistory"},
 	// pick.go
 	{"spillBytes", "0", sched, "TestMessagesStayOnOnePathWhileItsQueueIsShort"},
