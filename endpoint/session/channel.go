@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -120,6 +121,9 @@ func (t *channelSet) newSegment(c *channel, number uint64) *segment {
 	seg := t.s.pool.getSegment(c.unwritten >= segmentSize)
 	seg.buf = seg.buf[:wire.SummedHeader]
 	seg.channel, seg.number, seg.table, seg.queuedAt, seg.limit = c, number, t.s.names.identity, t.s.now, segmentSize
+	if c.gen != nil { // like a chunk, it holds up the Acks and requests behind it
+		seg.limit = min(cmp.Or(c.gen.lane.unsentLimit(), segmentSize), segmentSize)
+	}
 	return seg
 }
 

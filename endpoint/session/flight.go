@@ -114,8 +114,14 @@ func (l *Lane) messageLimit(seg *segment) int {
 	return l.floodLimit()
 }
 
-// takes reports whether the lane has capacity for the segment.
-func (l *Lane) takes(seg *segment) bool { return l.current.out.messages < l.messageLimit(seg) }
+// takes reports whether the lane has capacity for the segment. What the transport holds back of a flood waits in its channel, because
+// requests cannot pass it in the lane's queue.
+func (l *Lane) takes(seg *segment) bool {
+	if most := l.unsentLimit(); most > 0 && seg.floods() && l.current.queue.unwritten >= most {
+		return false
+	}
+	return l.current.out.messages < l.messageLimit(seg)
+}
 
 // distant reports whether the lane's round trip outweighs a delayed Ack.
 func (l *Lane) distant() bool { return l.path.RoundTrip() >= l.s.cfg.AckDelay }
@@ -152,7 +158,7 @@ func (l *Lane) largeChunkSize() uint64 {
 
 // unsentLimit implements Generation.UnsentLimit.
 func (l *Lane) unsentLimit() int {
-	if l.Rate == 0 || !l.s.activity.receiving(l.s.now) {
+	if l.Rate == 0 || !l.s.activity.receiving(l.s.now) && !l.current.gauge.back.long() {
 		return 0
 	}
 	return max(int(l.Rate*queueSlack.Seconds()), minUnsent)
@@ -160,6 +166,6 @@ func (l *Lane) unsentLimit() int {
 
 // UnsentLimit returns how many bytes the transport should take beyond those that it can send at once, or 0 if that does not matter.
 //
-// While the peer sends data too, the limits of a lane allow for long queues, and leave the rate to the transport's congestion control.
+// While data flows the other way too, the limits of a lane allow for long queues, and leave the rate to the transport's congestion control.
 // What that holds back must wait in the session, where the peer's Acks can pass it.
 func (g *Generation) UnsentLimit() int { return g.lane.unsentLimit() }

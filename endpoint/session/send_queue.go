@@ -17,6 +17,7 @@ type sendQueue struct {
 	bulk     fifo[*Op] // larger ones, which may be queued on other lanes too
 
 	messageBytes int
+	unwritten    int    // bytes of all segments, sealed or not
 	opBytes      int    // an estimate of the bytes of operations that only this lane will send
 	messageLead  int    // how many more bytes of messages than of operations were written since operations began to wait
 	promised     uint64 // bytes that another lane has left to this one while it builds a plan
@@ -51,7 +52,10 @@ func (q *sendQueue) addCounted(it item) { q.counted.push(it) }
 func (q *sendQueue) addSegment(seg *segment) { q.segments.push(seg) }
 
 // addMessages accounts for bytes of messages in a queued segment, which can grow until it is sealed.
-func (q *sendQueue) addMessages(bytes int) { q.messageBytes += bytes }
+func (q *sendQueue) addMessages(bytes int) {
+	q.messageBytes += bytes
+	q.unwritten += bytes
+}
 
 // noteSealed takes a segment out of the backlog. From now on its bytes count as in flight.
 func (q *sendQueue) noteSealed(seg *segment) { q.messageBytes -= seg.size }
@@ -107,6 +111,7 @@ func (q *sendQueue) popOp(kind sizeClass) *Op {
 func (q *sendQueue) removeBegun(it *item) {
 	if it.seg != nil {
 		q.segments.drop()
+		q.unwritten -= it.seg.size
 	} else {
 		q.counted.drop()
 	}
@@ -157,5 +162,6 @@ func (q *sendQueue) takeUnwritten() []item {
 	counted := q.counted.all()
 	q.counted.reset()
 	q.segments.reset()
+	q.unwritten = 0
 	return counted
 }

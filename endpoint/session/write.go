@@ -131,12 +131,16 @@ func (g *Generation) Wrote(now time.Duration, out *rma.Gather, n int) error {
 	}
 	g.lane.countOut(uint64(n))
 	g.plan.collectResults(out)
+	unwritten := g.queue.unwritten
 	begun := g.plan.commit(out, n)
 	g.tx.end()
 	g.plan.failUnreadable(out)
 	out.Reset() // before anything is unpinned: after a panic, the owner writes whatever out still holds
 	g.plan.endCaptures()
 	g.plan.finish(begun)
+	if g.queue.unwritten < unwritten && g.lane.unsentLimit() > 0 { // see Lane.takes
+		s.channels.assignAll()
+	}
 	if g.out.earlyAck > g.out.acked {
 		if err := g.advance(g.out.earlyAck); err != nil {
 			return err

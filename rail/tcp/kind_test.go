@@ -84,6 +84,14 @@ func TestNotSentInherited(t *testing.T) {
 	assert.False(t, near.SetNotSent(1))
 }
 
+func TestLimitNotSentOnlyLowersTheBound(t *testing.T) {
+	near, _ := dialed(t, New(Config{NotSent: 100_000}))
+	for _, step := range [][2]int{{20_000, 32 << 10}, {1 << 20, 100_000}, {16 << 10, 16 << 10}, {0, 100_000}} {
+		near.LimitNotSent(step[0])
+		assert.Equal(t, step[1], notSentOf(t, near), "a limit of %d", step[0])
+	}
+}
+
 // Rails are plain TCP: a multipath connection would hide which card carries it.
 func TestPlainTCP(t *testing.T) {
 	near, far := dialed(t, New(Config{}))

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"time"
 
 	"railyard/test/internal/steergen"
@@ -55,7 +56,7 @@ func tcpOnRail(spec steergen.Site, rail int, window time.Duration) (o outcome) {
 		if l.Back {
 			from, to = to, from
 		}
-		from.write(1 << 50)
+		loadOnTCP(from, to, l, tcpWindow(spec, rail, l))
 		receivers[i] = to
 	}
 	var latencies []time.Duration
@@ -76,6 +77,32 @@ func tcpOnRail(spec steergen.Site, rail int, window time.Duration) (o outcome) {
 	}
 	o.P99 = p99(latencies)
 	return o
+}
+
+// tcpWindow returns a rail's part of the load's window, or 0 if that outlasts any queue.
+func tcpWindow(spec steergen.Site, rail int, l steergen.Load) int {
+	opposed := slices.ContainsFunc(spec.Loads, func(other steergen.Load) bool { return other.Back != l.Back })
+	if !opposed || l.Window() >= 2*spec.Rate()*(spec.RoundTrip()+2*nicQueue).Seconds() || spec.Back != nil {
+		return 0
+	}
+	return int(l.Window() * min(spec.Rails[rail].Rate/spec.Rate(), 1))
+}
+
+// loadOnTCP sends without end. Like the load itself, it keeps at most window bytes unanswered, unless that is 0.
+func loadOnTCP(from, to *socket, l steergen.Load, window int) {
+	if window == 0 {
+		from.write(1 << 50)
+		return
+	}
+	const answer = 64
+	piece := int64(min(l.Size, window/4))
+	to.readable = func() {
+		if due := to.received/piece*answer - to.written; due > 0 {
+			to.write(due)
+		}
+	}
+	from.readable = func() { from.write(from.received/answer*piece + int64(window) - from.written) }
+	from.readable()
 }
 
 // pollOnTCP makes small calls on a new connection, one at a time.

@@ -58,6 +58,19 @@ func TestBulkBothWaysGetsWhatTCPGets(t *testing.T) {
 	}
 }
 
+// The Acks of an upload wait behind a fan-out. If that made it pause, its bursts would overflow the switch's queue.
+func TestAnUploadThroughAShallowQueueKeepsItsRateBesideAFanOut(t *testing.T) {
+	skipIfRaced(t)
+	meetsFloors(t, steergen.NewSharedSite(50046))
+}
+
+// Three peers share 14 Mbit/s, so each 16 KiB ahead of a request cost it 30 ms.
+func TestRequestsPassAFloodThatTheKernelHoldsBack(t *testing.T) {
+	skipIfRaced(t)
+	s := steergen.NewSharedSite(50136)
+	assert.Less(t, playSite(s, siteWindow(s), false)[0].P99, 250*ms)
+}
+
 func TestAFloodBesideCallsUsesTheFastRailsAndKeepsItsQueuesShort(t *testing.T) {
 	for _, rails := range [][]steergen.Rail{pair, behind(management, pair), behind(steergen.NIC(25, 20*us), nics(1, 100, 20*us))} {
 		v := meetsFloors(t, siteOf(t, rails, ms, flood))

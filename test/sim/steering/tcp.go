@@ -114,12 +114,27 @@ func (s *socket) write(n int64) {
 // transmit sends what the window allows.
 func (s *socket) transmit() {
 	idle, next := s.flight.len() == 0, s.next
-	for s.flight.len() < int(s.window.size) && !s.blocked() && s.sendNext() {
+	if !s.defers() {
+		for s.flight.len() < int(s.window.size) && !s.blocked() && s.sendNext() {
+		}
 	}
 	if idle || s.next > next && !s.recovering() {
 		s.arm()
 	}
 	s.wakeWriter()
+}
+
+// defers reports whether the sender waits for more ACKs, to send a burst with segmentation offload: a millisecond of its rate, at most
+// 64 KiB or a third of its window, and at least two frames. A large flow that sent single frames, clocked by the ACKs on its peer's data,
+// would hardly ever be the one that finds a switch's queue full.
+func (s *socket) defers() bool {
+	if !s.link.Switched || s.recovering() || s.flight.len() == 0 {
+		return false
+	}
+	window, frame := int(s.window.size), s.link.Packet
+	perMillisecond := int(s.window.size * float64(time.Millisecond) / float64(s.srtt))
+	burst := min(max(min(perMillisecond, 64<<10/frame), 2), window/3, int(s.written-s.next)/frame)
+	return window-s.flight.len() < burst
 }
 
 // wakeWriter calls writable if half of the space is free.
@@ -203,6 +218,9 @@ func (s *socket) handleData(p segment, number uint32) {
 // handleAck takes every packet up to latest out of flight. Those that have not arrived are lost, since a later one has.
 func (s *socket) handleAck(received int64, latest uint32) {
 	advanced, inFlight, delivered, lost := received > s.acked, s.flight.len(), 0, false
+	if s.defers() { // the window is in use, although it is not full
+		inFlight = int(s.window.size)
+	}
 	s.acked = max(s.acked, received)
 	var rtt time.Duration
 	for s.flight.len() > 0 && s.flight.all()[0].number <= latest {
