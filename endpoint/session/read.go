@@ -95,7 +95,7 @@ func (r *frameReader) receive(sc *rma.Scatter, n int) error {
 	}
 	g.health.hear(g.s.now)
 	if g.order.channel != nil && !g.payloads.arriving() {
-		g.s.reorder.noteRead(n)
+		g.s.reorder.noteRead(g.order.channel, n)
 	}
 	err := g.payloads.advance(sc, n)
 	g.buf.noteFill()

@@ -63,12 +63,15 @@ func (st *stash) keep(b []byte) []byte {
 
 func (b *reorderBuffer) channel(id uint8) *sequence { return &b.channels[id] }
 
-// noteRead records the size of a read that has brought numbered batches.
-func (b *reorderBuffer) noteRead(n int) {
-	if n < longRead {
-		n = -n
+// noteRead records the size of a read that has brought batches of q. A reader that only stashes them, because another is still
+// delivering, always keeps up, so its short reads do not count.
+func (b *reorderBuffer) noteRead(q *sequence, n int) {
+	switch {
+	case n >= longRead:
+		b.lag = min(b.lag+n, maxLag)
+	case q.owner == nil:
+		b.lag = max(b.lag-n, 0)
 	}
-	b.lag = min(max(b.lag+n, 0), maxLag)
 }
 
 // behind reports whether most messages arrive in long reads. Then the reader is the bottleneck and not the rail, and spreading a channel
