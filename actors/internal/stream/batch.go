@@ -6,9 +6,6 @@ import (
 	"railyard/rma"
 )
 
-// batchSize bounds a put that several writes share.
-const batchSize = 256 << 10
-
 // batch gathers consecutive writes into one put. It waits for neither a timer nor the peer: it is sent when it is full, or as soon as the
 // goroutine that its first write started gets to run.
 //
@@ -21,7 +18,7 @@ type batch struct {
 	scheduled bool
 }
 
-func (q *batch) limit() int { return int(min(batchSize, q.ring.Len()/4)) }
+func (q *batch) limit() int { return int(min(maxPut, q.ring.Len()/4)) }
 
 func (q *batch) accepts(pos, at uint64, n int) bool {
 	if q.buffer == nil {
