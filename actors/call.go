@@ -127,7 +127,7 @@ type call struct {
 
 	reply any
 	err   error
-	// Once the result is set, done is closed or then is called. The other one is nil.
+	// Once the result is set, done gets one signal or then is called. The other one is nil.
 	done    chan struct{}
 	then    func()
 	unwatch atomic.Pointer[func() bool] // stops watching ctx
@@ -135,7 +135,7 @@ type call struct {
 
 // ask makes a call, and waits for its result.
 func (q *requests) ask(ctx context.Context, to *actor.PID, message any) (any, error) {
-	c := &call{done: make(chan struct{})}
+	c := &call{done: q.signals.Get().(chan struct{})}
 	if err := q.start(ctx, c, to, message); err != nil {
 		return nil, err
 	}
@@ -145,6 +145,7 @@ func (q *requests) ask(ctx context.Context, to *actor.PID, message any) (any, er
 		c.Abandon(ctx.Err())
 		<-c.done
 	}
+	q.signals.Put(c.done)
 	return c.reply, c.err
 }
 
@@ -259,7 +260,7 @@ func (c *call) Finish(reply any, err error) {
 	c.node.records.calls.Unanswered(&c.timing)
 	c.reply, c.err = reply, err
 	if c.then == nil {
-		close(c.done)
+		c.done <- struct{}{}
 		return
 	}
 	if unwatch := c.unwatch.Load(); unwatch != nil {

@@ -88,7 +88,7 @@ func (p *posting) unpack(batch []session.Delivery) (done int) {
 		if p.n > 0 && (d.System || d.Target != p.of[0].Target) {
 			p.post()
 		}
-		message, err := n.receive(from, d, p.n > 0)
+		message, err := p.receive(d)
 		if err != nil {
 			n.refuse(from, d, err)
 		}
@@ -128,9 +128,10 @@ func (n *Node) refuseSafely(from *endpoint.Endpoint, d *session.Delivery, cause 
 	n.refuse(from, d, cause)
 }
 
-// receive decodes a message, and hands over at once what is for the framework, or about the life of actors. What it gives is to be posted
-// to the actor. plain: there is something for the same target already, so that it is no end of the framework's.
-func (n *Node) receive(from *endpoint.Endpoint, d *session.Delivery, plain bool) (any, error) {
+// receive decodes a message, and returns it if it is to be posted to an actor. It handles system messages and the framework's own at once.
+func (p *posting) receive(d *session.Delivery) (any, error) {
+	n, from := p.node, p.from
+	plain := p.n > 0 // the previous message had the same target, so that is none of the framework's
 	if d.Target == nil || d.Type == nil {
 		return nil, ErrBadMessage
 	}
@@ -165,7 +166,7 @@ func (n *Node) receive(from *endpoint.Endpoint, d *session.Delivery, plain bool)
 		return message, nil
 	}
 	envelope := &actor.MessageEnvelope{Header: headers, Message: message, Sender: n.senderOfDelivery(d)}
-	n.requests.arrived(from, envelope)
+	n.requests.arrived(p, envelope)
 	if n.rejects(from, envelope.Sender) {
 		n.system.DeadLetter.SendUserMessage(n.system.NewLocalPID(d.Target.S), envelope)
 		return nil, nil
@@ -281,10 +282,13 @@ func (n *Node) refuseWatch(d *session.Delivery) {
 
 // senderPID makes the PID of "address/id".
 func (n *Node) senderPID(name string) *actor.PID {
-	if pid, ok := n.senders.Get(name); ok {
-		return pid
-	}
 	address, id, _ := strings.Cut(name, "/")
+	cached := !isFuture(id)
+	if cached {
+		if pid, ok := n.senders.Get(name); ok {
+			return pid
+		}
+	}
 	if n.isLocal(address) { // not cached: the PID would keep its actor in memory
 		if isCall(id) {
 			return n.requests.callPID(id)
@@ -292,7 +296,7 @@ func (n *Node) senderPID(name string) *actor.PID {
 		return actor.NewPID(address, n.names.local(id))
 	}
 	pid := actor.NewPID(address, id)
-	if isFuture(id) {
+	if !cached {
 		return pid
 	}
 	return n.senders.Put(name, pid)

@@ -9,6 +9,7 @@ import (
 	"railyard/actors/internal/flow"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
+	"railyard/internal/peerclock"
 	"railyard/internal/protoactor"
 	"railyard/wire"
 )
@@ -29,6 +30,26 @@ type posting struct {
 	n        int
 	idle     [mostIdle]*flow.Inbox // to be started
 	idles    int
+
+	// The requests of one read share these.
+	arrivedAt  peerclock.Time
+	lastCaller *peer
+}
+
+// arrival returns when the messages have arrived.
+func (p *posting) arrival() peerclock.Time {
+	if p.arrivedAt == 0 {
+		p.arrivedAt = peerclock.Now()
+	}
+	return p.arrivedAt
+}
+
+// caller returns the peer with that address.
+func (p *posting) caller(address string) *peer {
+	if p.lastCaller == nil || p.lastCaller.address != address {
+		p.lastCaller = p.node.peer(address)
+	}
+	return p.lastCaller
 }
 
 func (p *posting) add(d *session.Delivery, message any) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,7 +17,6 @@ import (
 	"railyard/endpoint"
 	"railyard/internal/latency"
 	"railyard/internal/outbound"
-	"railyard/internal/peerclock"
 	"railyard/internal/protoactor"
 	"railyard/rma"
 )
@@ -42,10 +42,13 @@ type requests struct {
 	owed      owedAnswers
 	// lastCall numbers the calls. It starts at a random value, so that a reply to an earlier incarnation of the node finds none.
 	lastCall atomic.Uint64
+	// signals has the channels on which callers wait. Each node has its own, because a channel must not leave its synctest bubble.
+	signals sync.Pool
 }
 
 func newRequests(n *Node) *requests {
 	q := &requests{node: n}
+	q.signals.New = func() any { return make(chan struct{}, 1) }
 	q.lastCall.Store(rand.Uint64())
 	q.table.Waits = func(id string) bool {
 		_, waits := n.system.ProcessRegistry.GetLocal(id)
@@ -136,8 +139,8 @@ func (q *requests) sending(sender *actor.PID, to *process) *endpoint.Receipt {
 }
 
 // arrived prepares the sender of a message that a peer has sent, so that a request learns what happens to it here.
-func (q *requests) arrived(from *endpoint.Endpoint, m *actor.MessageEnvelope) {
-	sender := m.Sender
+func (q *requests) arrived(p *posting, m *actor.MessageEnvelope) {
+	from, sender := p.from, m.Sender
 	if sender == nil {
 		return
 	}
@@ -151,7 +154,7 @@ func (q *requests) arrived(from *endpoint.Endpoint, m *actor.MessageEnvelope) {
 			}
 			q.forwarded.add(requestID{sender.Address, sender.Id}, deadline)
 		}
-		m.Sender = protoactor.Bind(sender, newForeignRequest(q.node.peer(sender.Address), sender.Id, forwarded, peerclock.Now()))
+		m.Sender = protoactor.Bind(sender, newForeignRequest(p.caller(sender.Address), sender.Id, forwarded, p.arrival()))
 		return
 	}
 	if r := q.own(sender); r != nil {

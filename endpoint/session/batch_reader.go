@@ -116,13 +116,22 @@ func (r *batchReader) resolve(ref wire.RefView) (*Name, error) {
 	}
 }
 
+// resolveSender is resolve without a search for a name that has arrived in full. Most of those are futures, and nothing is cached for a
+// sender.
+func (r *batchReader) resolveSender(ref wire.RefView) (*Name, error) {
+	if ref.Slot == 0 && ref.Inline != nil {
+		return Inline(string(ref.Inline)), nil
+	}
+	return r.resolve(ref)
+}
+
 // decodeEnvelope fills in everything of d but its payload and cost.
 func (r *batchReader) decodeEnvelope(d *Delivery, rec *wire.Record) (err error) {
 	d.System, d.Headers = rec.System(), rec.Headers
 	if d.Target, err = r.resolve(rec.Target); err != nil {
 		return err
 	}
-	if d.Sender, err = r.resolve(rec.Sender); err != nil {
+	if d.Sender, err = r.resolveSender(rec.Sender); err != nil {
 		return err
 	}
 	d.Type, err = r.resolve(rec.Type)
@@ -223,7 +232,7 @@ func (r *batchReader) admitRun(messages, bytes int) (err error) {
 	for i := 0; i < len(run) && s.closed == nil; i++ {
 		d := &run[i]
 		if r.unresolved {
-			d.Target, d.Sender, d.Type = s.peerNames.canonical(d.Target), s.peerNames.canonical(d.Sender), s.peerNames.canonical(d.Type)
+			d.Target, d.Type = s.peerNames.canonical(d.Target), s.peerNames.canonical(d.Type)
 		}
 		var ready bool
 		if ready, err = r.admit(d); err != nil {

@@ -34,11 +34,12 @@ type NameCache struct {
 	unmarked uint64
 }
 
-// A name is interned (sent as a number) only after internAfter uses, because the session's table is bounded and a node may send a few
-// messages each to any number of actors. Every bytesPerUse bytes of payload count as one more use. Both nodes keep an interned
-// name, so after the first fewNames it must also have been in use for internAge, which an actor that serves one request is not.
+// A name is interned (sent as a number) only after internAfter uses, which cost about as much as interning it: the session's table is
+// bounded, and a node may send a message each to any number of actors. Every bytesPerUse bytes of payload count as one more use. Both
+// nodes keep an interned name, so after the first fewNames it must also have been in use for internAge, which an actor that serves one
+// request is not.
 const (
-	internAfter = 16
+	internAfter = 4
 	bytesPerUse = 1 << 10
 	fewNames    = 256
 	internAge   = time.Second

@@ -58,6 +58,8 @@ type Table struct {
 	// alert is set while the goroutine polls often, because a sender may be waiting.
 	alert   atomic.Bool
 	polling sync.Mutex
+	// spare is memory for the next poll's refunds, of which thousands of actors have one each.
+	spare sync.Pool
 
 	governor  governor
 	heavyFrom uint64 // see inbound.Budget.HeavyFrom
@@ -170,12 +172,16 @@ func (t *Table) poll() (polled int, progress bool) {
 	t.mu.Lock()
 	list := t.busy // it stays visible to holding
 	t.mu.Unlock()
-	var done refunds
+	done, ok := t.spare.Get().(*refunds)
+	if !ok {
+		done = new(refunds)
+	}
 	var kept []*Inlet
 	for i, l := range list {
 		prefetchNext(list[i:])
 		var busy bool
-		if done, busy = l.poll(done); busy {
+		*done, busy = l.poll(*done)
+		if busy {
 			kept = append(kept, l)
 		}
 	}
@@ -185,7 +191,11 @@ func (t *Table) poll() (polled int, progress bool) {
 	t.polling.Unlock()
 	done.pay()
 	done.collect()
-	return len(list), len(done) > 0
+	progress = len(*done) > 0
+	clear(*done)
+	*done = (*done)[:0]
+	t.spare.Put(done)
+	return len(list), progress
 }
 
 // holding returns the inlets that may hold credit. The caller must not change the result.
