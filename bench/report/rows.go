@@ -52,6 +52,9 @@ const (
 
 func floor(limit, aim float64) bars.Bar { return bars.Bar{Limit: limit, Aim: aim} }
 
+// byProcessor is floor for a ratio that is lower on Intel's processors than on AMD's.
+func byProcessor(limit, aim float64) bars.Bar { return floor(limit, aim).DependingOnProcessor() }
+
 var figure bars.Bar
 
 var applicationLoads = []applicationLoad{
@@ -71,14 +74,14 @@ var applicationLoads = []applicationLoad{
 		8: floor(1, 1.3).Published("`Put`, 4 KiB, 8 callers", multiplexer),
 	}},
 	{"get4k", cell.Get, 4 << 10, raw, map[int]bars.Bar{
-		1: figure, 2: floor(0.9, 1.3), 4: floor(0.9, 1.3), 16: floor(0.9, 1.3), 64: floor(0.9, 2), 512: figure,
-		8: floor(0.9, 1.3).Published("`Get`, 4 KiB, 8 callers", multiplexer),
+		1: figure, 2: byProcessor(0.9, 1.3), 4: byProcessor(0.9, 1.3), 16: byProcessor(0.9, 1.3), 64: floor(0.9, 2), 512: figure,
+		8: byProcessor(0.9, 1.3).Published("`Get`, 4 KiB, 8 callers", multiplexer),
 	}},
 	{"put8", cell.Put, 8, raw, map[int]bars.Bar{64: floor(1.4, 3)}},
 	{"copy", cell.Copy, 32 << 10, raw, map[int]bars.Bar{
-		1:   floor(0.85, 1.2),
-		8:   figure,
-		512: figure.Published("512 streams of 32 KiB writes", ownSocket),
+		1:   byProcessor(0.85, 1.2),
+		8:   byProcessor(0.7, 1),
+		512: byProcessor(0.5, 0.8).Published("512 streams of 32 KiB writes", ownSocket),
 	}},
 }
 
@@ -139,14 +142,21 @@ func referenceRows() []bars.Row {
 	}
 }
 
-// regressionRows allow for the 10 % by which two runs of one program differ.
+// regressionRows compare Railyard's side of each row with the baseline. They allow for the 10 % by which two runs of one program differ.
 func regressionRows() (list []bars.Row) {
-	for _, l := range applicationLoads {
-		list = append(list, l.row("few", bars.AtLeast(0.9, bars.Baseline, l.spec(8)).Aiming(1)),
-			l.row("many", bars.AtLeast(0.9, bars.Baseline, l.spec(512)).Aiming(1)))
+	for _, r := range rows() {
+		same := func(earlier bars.Row) bool { return earlier.Load == r.Load }
+		if r.Ours.Contender != ours || r.Part == "reference" || slices.ContainsFunc(list, same) {
+			continue
+		}
+		bar := bars.AtLeast(0.9, bars.Baseline, r.Ours.Spec)
+		if r.Metric.Cost {
+			bar = bars.AtMost(1.1, bars.Baseline, r.Ours.Spec)
+		}
+		r.Bars, r.Others = []bars.Bar{bar.Aiming(1)}, nil
+		list = append(list, r)
 	}
-	calls := row("call x64", call, bars.Rate, bars.AtLeast(0.9, bars.Baseline, call).Aiming(1))
-	return append(list, part("many", []bars.Row{calls})...)
+	return list
 }
 
 func transportRows() []bars.Row {
@@ -161,7 +171,8 @@ func transportRows() []bars.Row {
 			bars.Figure(raw, checksums).Published("the same with checksums", "a raw socket with the same checksums")),
 		row("put 4 MiB, checksums", checksums, bars.Bandwidth, bars.Figure(raw, checksums)),
 		needsUCX(row("put 4 MiB, UCX", inPlace, bars.Bandwidth,
-			bars.AtLeast(4, bars.UCXErrors, inPlace).Published("`Put`, 4 MiB, to the same bytes", "UCX over TCP with error handling"),
+			bars.AtLeast(4, bars.UCXErrors, inPlace).DependingOnProcessor().
+				Published("`Put`, 4 MiB, to the same bytes", "UCX over TCP with error handling"),
 			bars.Figure(bars.UCX, inPlace).Published("the same", "UCX without it"))),
 		row("ping 64 B", ping64, bars.Median, bars.Figure(proto, ping64)),
 		row("messages 1 MiB", mega, bars.Bandwidth, bars.AtLeast(3, proto, mega).Published("`Send`, 1 MiB, 8 senders, one rail", remote)),

@@ -182,7 +182,7 @@ func TestPageIsFilled(t *testing.T) {
 	const figures = " | 200 MB/s | TCP: 100 MB/s | 2.00 (1.90-2.10) |\n"
 	const forUsers, onTop = "| for users" + figures, "| on top" + figures
 	for name, ending := range map[string]string{
-		"x":           "| put | 200 MB/s | raw 100 MB/s | 2.00 (1.90-2.10); >= 2 **undecided** | 5 |\n",
+		"x":           "| put | 200 MB/s | raw 100 MB/s | 2.00 (1.90-2.10); >= 2 | 5 |\n",
 		"x summary":   "---|\n" + forUsers + onTop,
 		"x headlines": "---|\n" + onTop,
 	} {

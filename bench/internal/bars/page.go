@@ -21,6 +21,7 @@ func sections(program string, lines []Line, s settings) []section {
 	}
 }
 
+// fullTable has the figures and their bars. The verdicts are only printed, since they change with the machine.
 func fullTable(lines []Line, s settings) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n\n| load | Railyard | against | ratio; bar | rounds |\n|---|---|---|---|---|\n", s)
@@ -32,8 +33,8 @@ func fullTable(lines []Line, s settings) string {
 		if l.Bar != (Bar{}).String() {
 			result += "; " + l.Bar
 		}
-		if !l.OK || l.Skipped != "" || l.Verdict == Undecided {
-			result += " **" + l.verdict() + "**"
+		if l.Skipped != "" {
+			result = l.verdict()
 		}
 		fmt.Fprintf(&b, "| %s | %s | %s | %s | %d |\n", l.Load, l.Ours, against, result, len(l.Rounds))
 	}

@@ -226,6 +226,9 @@ func (c outcome) deliver(program string, o Options, out io.Writer) error {
 		printTable(out, c.Lines)
 	}
 	for _, file := range o.pages {
+		if i := slices.IndexFunc(c.Lines, func(l Line) bool { return l.Why != "" }); i >= 0 {
+			return fmt.Errorf("%s is not filled, because %s was not measured: %s", file, c.Lines[i].Load, c.Lines[i].Why)
+		}
 		if err := fill(file, sections(program, c.Lines, c.Settings)); err != nil {
 			return err
 		}

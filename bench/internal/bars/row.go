@@ -16,18 +16,21 @@ type Side struct {
 type Metric struct {
 	Of     func(cell.Result) float64
 	Format func(float64) string
+	// Cost is set if less is better.
+	Cost bool
 }
 
 // The metrics that rows have in common.
 var (
-	Bandwidth = Metric{func(r cell.Result) float64 { return r.MBps }, Megabytes}
-	Rate      = Metric{func(r cell.Result) float64 { return r.OpsPerS }, perSecond}
-	Median    = Metric{func(r cell.Result) float64 { return r.P50 }, micros}
-	Each      = Metric{func(r cell.Result) float64 { return 1e6 / r.OpsPerS }, micros} // the mean time of a lone caller's operation
-	P99       = Metric{func(r cell.Result) float64 { return r.P99 }, micros}
-	CPU       = Metric{func(r cell.Result) float64 { return r.CPUPerGB }, seconds}
-	Beside    = Metric{func(r cell.Result) float64 { return r.Beside }, Megabytes}
-	PerCPU    = Metric{func(r cell.Result) float64 { return r.PerCPU }, func(v float64) string { return fmt.Sprintf("%.0f per CPU s", v) }}
+	Bandwidth = Metric{Of: func(r cell.Result) float64 { return r.MBps }, Format: Megabytes}
+	Rate      = Metric{Of: func(r cell.Result) float64 { return r.OpsPerS }, Format: perSecond}
+	Beside    = Metric{Of: func(r cell.Result) float64 { return r.Beside }, Format: Megabytes}
+	PerCPU    = Metric{Of: func(r cell.Result) float64 { return r.PerCPU }, Format: perCPUSecond}
+	Median    = Metric{Of: func(r cell.Result) float64 { return r.P50 }, Format: micros, Cost: true}
+	P99       = Metric{Of: func(r cell.Result) float64 { return r.P99 }, Format: micros, Cost: true}
+	CPU       = Metric{Of: func(r cell.Result) float64 { return r.CPUPerGB }, Format: seconds, Cost: true}
+	// Each is the mean time of a lone caller's operation.
+	Each = Metric{Of: func(r cell.Result) float64 { return 1e6 / r.OpsPerS }, Format: micros, Cost: true}
 )
 
 // Bar is what a ratio must reach.
@@ -38,6 +41,8 @@ type Bar struct {
 	Aim     float64
 	Theirs  *Metric // of Against, where that is not the row's
 	Label   Label
+	// ByProcessor is set if the ratio holds on some processors, and not on others.
+	ByProcessor bool
 }
 
 // Label describes a comparison to users. One without a Load appears only in the full table.
@@ -65,6 +70,12 @@ func (b Bar) Aiming(at float64) Bar {
 	return b
 }
 
+// DependingOnProcessor sets ByProcessor.
+func (b Bar) DependingOnProcessor() Bar {
+	b.ByProcessor = true
+	return b
+}
+
 // Published has the bar shown in the table for users, with these descriptions of the load and of the other side.
 func (b Bar) Published(load, against string) Bar {
 	b.Label = Label{Load: load, Against: against}
@@ -88,6 +99,9 @@ func (b Bar) String() string {
 	}
 	if b.Aim > 0 {
 		text += fmt.Sprintf(" (aim %g)", b.Aim)
+	}
+	if b.ByProcessor {
+		text += ", depends on the processor"
 	}
 	return text
 }
@@ -131,6 +145,8 @@ func micros(v float64) string {
 }
 
 func seconds(v float64) string { return fmt.Sprintf("%.2f s", v) }
+
+func perCPUSecond(v float64) string { return fmt.Sprintf("%.0f per CPU s", v) }
 
 func perSecond(v float64) string {
 	if v >= 1e6 {
