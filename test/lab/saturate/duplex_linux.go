@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"railyard/test/internal/nodeproc"
+	"railyard/test/internal/steergen"
 	"railyard/test/lab"
 )
 
@@ -52,6 +54,11 @@ func (s shape) compare(o options, load string) (figures string, ok bool, err err
 		part := got.rates[way] / tcp.rates[way]
 		ok = ok && part >= tcpFloor
 		figures += fmt.Sprintf("%s %3.0f Mbit/s, %.2f of TCP; ", name, got.rates[way]*8/1e6, part)
+	}
+	if load == "puts" && len(s.flows) > 2 && s.flows[0].to == 0 { // an incast
+		share := slices.Min(got.sent) * float64(s.peers) / got.rates[1]
+		ok = ok && share >= steergen.ShareFloor
+		figures += fmt.Sprintf("least share %.2f; ", share)
 	}
 	figures += fmt.Sprintf("%d connections lost", (len(got.lost)+1)/2)
 	return strings.Join(append([]string{figures}, got.lost...), "\n\t"), ok, err

@@ -44,5 +44,5 @@ func overLoopback(o options, load string, rails int, flows []flow) (figures stri
 	t, err := s.measure(ctx, 200*time.Millisecond, o.window)
 	moved := t.rates[0] + t.rates[1]
 	figures = fmt.Sprintf("%7.1f MB/s, %d connections lost", moved/1e6, (len(t.lost)+1)/2)
-	return strings.Join(append([]string{figures}, t.lost...), "\n\t"), len(t.lost) == 0, err
+	return strings.Join(append([]string{figures}, t.lost...), "\n\t"), len(t.lost) == 0 && moved > 0, err
 }

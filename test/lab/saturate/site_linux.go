@@ -49,6 +49,8 @@ func (s *site) start(ctx context.Context, load string, flows []flow) error {
 type totals struct {
 	// rates are in bytes per second, from the hub and towards it.
 	rates [2]float64
+	// sent has the part of the second rate that each peer has counted itself, which is that of its puts.
+	sent []float64
 	// lost has the cause of each lost connection, once for each end.
 	lost []string
 }
@@ -63,10 +65,17 @@ func (s *site) measure(ctx context.Context, wait, window time.Duration) (totals,
 	began := time.Now()
 	time.Sleep(window)
 	t, err := s.count(ctx)
-	for way := range t.rates {
-		t.rates[way] = (t.rates[way] - before.rates[way]) / time.Since(began).Seconds()
+	if err != nil {
+		return totals{}, err
 	}
-	return t, err
+	seconds := time.Since(began).Seconds()
+	for way := range t.rates {
+		t.rates[way] = (t.rates[way] - before.rates[way]) / seconds
+	}
+	for peer := range t.sent {
+		t.sent[peer] = (t.sent[peer] - before.sent[peer]) / seconds
+	}
+	return t, nil
 }
 
 // count returns totals whose rates are the bytes moved so far.
@@ -80,6 +89,9 @@ func (s *site) count(ctx context.Context) (t totals, err error) {
 		t.rates[outward] += float64(c.Sent)
 		t.rates[1-outward] += float64(c.Received)
 		t.lost = append(t.lost, c.Lost...)
+		if i > 0 {
+			t.sent = append(t.sent, float64(c.Sent))
+		}
 	}
 	return t, nil
 }

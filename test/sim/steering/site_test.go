@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"railyard/endpoint/session"
+	"railyard/internal/feature"
 	"railyard/test/internal/steergen"
 )
 
@@ -62,6 +63,14 @@ func TestBulkBothWaysGetsWhatTCPGets(t *testing.T) {
 func TestAnUploadThroughAShallowQueueKeepsItsRateBesideAFanOut(t *testing.T) {
 	skipIfRaced(t)
 	meetsFloors(t, steergen.NewSharedSite(50046))
+}
+
+// Without the feature, a round trip includes the queue on the way back, and the upload slows down for it.
+func TestTheCheckerNoticesMissingClocks(t *testing.T) {
+	skipIfRaced(t)
+	defer func(all feature.Set) { clocks = all }(clocks)
+	clocks = 0
+	assert.Contains(t, judgeSite(steergen.NewSharedSite(50046), false)[0].missed, "the sum")
 }
 
 // Three peers share 14 Mbit/s, so each 16 KiB ahead of a request cost it 30 ms.
