@@ -197,7 +197,7 @@ func TestForwardedCallOutlivesAnOutageOfTheGateway(t *testing.T) {
 }
 
 func TestStartChecksEveryPrivateFieldOfProtoactor(t *testing.T) {
-	require.Contains(t, protoactor.Fields(), "actor.actorContext.state")
+	require.Subset(t, protoactor.Fields(), []string{"actor.actorContext.state", "router.process.stopping", "router.poolRouterActor.wg"})
 	system := actors.NewSystem()
 	for _, field := range protoactor.Fields() {
 		undo := protoactor.SimulateRename(field)

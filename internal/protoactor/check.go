@@ -46,6 +46,7 @@ func (f *finder) findAll() {
 	findInside(f)
 	findFuture(probed().future.is, f)
 	findContext(probed().context.is, probed().context.continuation, f)
+	findRouter(probed().router, f)
 }
 
 // field returns a field of the struct that t points to, or the zero value if it has none of that name whose type fits.
@@ -81,9 +82,10 @@ func (f *field[T]) find(t reflect.Type, name string, by *finder) reflect.Type {
 type probes struct {
 	future  futureLayout
 	context contextLayout
+	router  routerTypes
 }
 
-// probed learns the types from a temporary actor system, in which nothing runs.
+// probed learns the types from a temporary actor system, in which nothing is left running.
 var probed = sync.OnceValue(func() *probes {
 	system := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }))
 	signal := actor.NewFuture(system, -1)
@@ -96,9 +98,13 @@ var probed = sync.OnceValue(func() *probes {
 	}
 
 	var f finder
-	p := &probes{findFuture(reflect.TypeOf(future), &f), findContext(reflect.TypeOf(box.invoker), reflect.TypeOf(box.last), &f)}
+	p := &probes{router: probeRouters(system)}
+	p.future = findFuture(reflect.TypeOf(future), &f)
+	p.context = findContext(reflect.TypeOf(box.invoker), reflect.TypeOf(box.last), &f)
 	if f.err != nil { // Check reports it; nothing is recognized as a future or a context
-		return &probes{futureLayout{is: p.future.is, broken: true}, contextLayout{is: p.context.is, continuation: p.context.continuation}}
+		p.future = futureLayout{is: p.future.is, broken: true}
+		p.context = contextLayout{is: p.context.is, continuation: p.context.continuation}
+		return p
 	}
 	p.context.methods = wordsOf(&box.invoker).methods
 	return p

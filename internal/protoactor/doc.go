@@ -1,7 +1,7 @@
 // Package protoactor holds everything that depends on the version of protoactor-go or on its private fields. The rest of the library
 // uses only names that all supported versions share; docs/compatibility.md lists those versions.
 //
-// Call [Check] before anything else. It covers every private field, except those of package router.
+// Call [Check] before anything else. It covers every private field.
 //
 // These functions write private fields, each because protoactor has no public way to do its job (decision 0027):
 //

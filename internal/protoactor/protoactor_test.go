@@ -37,7 +37,6 @@ func TestJSONIsProtoactorsOwnType(t *testing.T) {
 	require.False(t, ok)
 }
 
-// Check cannot cover the fields of package router.
 func TestEveryKindOfRouterIsIntercepted(t *testing.T) {
 	system := actor.NewActorSystem()
 	idle := actor.WithFunc(func(actor.Context) {})

@@ -3,36 +3,22 @@ package protoactor
 import (
 	"reflect"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"unsafe"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"google.golang.org/protobuf/reflect/protoregistry"
+	"github.com/asynkron/protoactor-go/router"
 )
 
-// Package router is not imported, because it would add a dependency for every user. So Check does not cover its fields: a router that
-// lacks one is treated as any other unknown process.
-var routerPackage = strings.TrimSuffix(actorPackage, "actor") + "router"
-
 // IsRouter reports whether the process is a pool or a group of package router.
-func IsRouter(p actor.Process) bool {
-	t := reflect.TypeOf(p)
-	return t.Kind() == reflect.Pointer && t.Elem().Name() == "process" && t.Elem().PkgPath() == routerPackage
-}
+func IsRouter(p actor.Process) bool { return reflect.TypeOf(p) == probed().router.process }
 
 // Routees asks a router for its routees, and reports whether it answered.
 func Routees(ask func(request any) (any, error)) ([]*actor.PID, bool) {
-	request, err := protoregistry.GlobalTypes.FindMessageByName("router.GetRoutees")
-	if err != nil {
-		return nil, false
-	}
-	answer, _ := ask(request.New().Interface())
-	if list, ok := answer.(interface{ GetPIDs() []*actor.PID }); ok {
-		return list.GetPIDs(), true
-	}
-	return nil, false
+	answer, _ := ask(&router.GetRoutees{})
+	list, ok := answer.(*router.Routees)
+	return list.GetPIDs(), ok
 }
 
 // RouterActor returns the actor that manages the routees of the router with that id.
@@ -43,7 +29,7 @@ func RouterActor(system *actor.ActorSystem, id string) actor.Process {
 
 // ManagesRouter reports whether a router passes the message to its own actor, and not to routees.
 func ManagesRouter(message any) bool {
-	_, manages := message.(interface{ ManagementMessage() })
+	_, manages := message.(router.ManagementMessage)
 	return manages
 }
 
@@ -78,15 +64,15 @@ func (f *routerField) in(v any) unsafe.Pointer {
 }
 
 // RouterStopping reports whether a router has been told to stop. A pool then loses its routees, and panics when it has none.
-func RouterStopping(router actor.Process) bool {
-	flag := (*int32)(routerStopping.in(router))
+func RouterStopping(p actor.Process) bool {
+	flag := (*int32)(routerStopping.in(p))
 	return flag != nil && atomic.LoadInt32(flag) != 0
 }
 
 // senderOf returns the field that holds the context through which a router sends. A router is registered before it has that and its
 // routees, and panics if it gets a message while it is starting.
-func senderOf(router actor.Process) (sender *actor.SenderContext, starting bool) {
-	own, state := routerActor.in(router), routerState.in(router)
+func senderOf(p actor.Process) (sender *actor.SenderContext, starting bool) {
+	own, state := routerActor.in(p), routerState.in(p)
 	if own == nil || state == nil {
 		return nil, false
 	}
@@ -116,8 +102,8 @@ type routerContext struct {
 //
 // A router sends in its callers' goroutines, so middleware in its actor's context would race with that actor. It gets a context of its own
 // instead, which has nothing but the middleware and never changes.
-func (r Routing) Intercept(system *actor.ActorSystem, id string, router actor.Process) bool {
-	sender, _ := senderOf(router)
+func (r Routing) Intercept(system *actor.ActorSystem, id string, p actor.Process) bool {
+	sender, _ := senderOf(p)
 	l := &probed().context
 	if sender == nil {
 		return false
