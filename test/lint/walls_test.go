@@ -40,6 +40,7 @@ const (
 
 // library is everything that users can import, bottom up. Each may import only packages named for it.
 var library = map[string]wall{
+	".":                {},
 	"wire":             {modules: []string{protobuf, xxh3}},
 	"rma":              {own: []string{"wire"}},
 	"endpoint/session": {own: []string{"wire", "rma"}},

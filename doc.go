@@ -1,0 +1,20 @@
+// Package railyard is the root of an actor framework, built on protoactor-go, that uses all NICs between two hosts at once, over TCP or
+// RDMA. When one fails, its messages and zero-copy transfers move to the others. This package has no API.
+//
+// # Where to start
+//
+// Start with package [railyard/actors]: it attaches a node to an actor system, and has calls, puts, gets, remote spawns and streams.
+// README.md has a complete program and the guarantees. Then follow docs/tutorial.md and docs/guide.md.
+//
+// # Packages for applications
+//
+//   - [railyard/rail] names the NICs that a node uses, and defines the events of their rails.
+//   - [railyard/rma] has references to remote memory, access rights, and most errors.
+//   - [railyard/group] keeps one actor alive on each node, calls them together, and broadcasts memory to them.
+//   - [railyard/discovery] keeps a node connected to a list of peers.
+//   - [railyard/actors/actorstest] runs several nodes in one test, on rails that the test can break.
+//   - [railyard/actors/grain] calls the grains of a protoactor cluster.
+//   - [railyard/metrics] and [railyard/actors/tracing] connect a node to Prometheus and OpenTelemetry.
+//
+// The command in cmd/railyard inspects hosts, monitors nodes and measures networks. docs/architecture.md describes the lower layers.
+package railyard
