@@ -213,7 +213,8 @@ func TestOlderPeersAreBoundedByTheirWindows(t *testing.T) {
 	const older = 12
 	started := 0
 	allButFirst := func(c *actors.Config) {
-		if started++; started > 1 {
+		started++
+		if started > 1 {
 			withoutBudget(c)
 		}
 	}

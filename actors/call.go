@@ -275,7 +275,8 @@ func (c *call) endWith(ctx context.Context) {
 		return
 	}
 	unwatch := context.AfterFunc(ctx, func() { c.Abandon(ctx.Err()) })
-	if c.unwatch.Store(&unwatch); c.Ended() {
+	c.unwatch.Store(&unwatch)
+	if c.Ended() {
 		unwatch()
 	}
 }

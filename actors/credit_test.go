@@ -27,7 +27,8 @@ func twoNodes(t *testing.T, change func(*actors.Config), test func(t *testing.T,
 	t.Helper()
 	bubble.Test(t, func(t *testing.T) {
 		c := actorstest.New(t, 2, actorstest.Configure(func(_ int, c *actors.Config) {
-			if c.Window, c.MaxMessage = smallWindow, 700<<10; change != nil {
+			c.Window, c.MaxMessage = smallWindow, 700<<10
+			if change != nil {
 				change(c)
 			}
 		}))
@@ -188,7 +189,8 @@ func TestLocalSendersDoNotStarveRemoteOnes(t *testing.T) {
 	for _, box := range []actor.MailboxProducer{actor.Unbounded(), actor.Bounded(256), actors.Mailbox()} {
 		twoNodes(t, nil, func(t *testing.T, a, b *actorstest.Node) {
 			busy := serving(b, func(ctx actor.Context, m []byte) {
-				if time.Sleep(time.Millisecond); len(m) == 0 {
+				time.Sleep(time.Millisecond)
+				if len(m) == 0 {
 					ctx.Send(ctx.Self(), m)
 				}
 			}, actor.WithMailbox(box))

@@ -82,7 +82,8 @@ func newForeignRequest(p *peer, id string, forwarded bool, now peerclock.Time) *
 	if isCall(id) {
 		role = request.ForeignCall
 	}
-	if f.Init(role, f); forwarded {
+	f.Init(role, f)
+	if forwarded {
 		f.Arrived()
 	} else {
 		f.arrived = now
@@ -202,7 +203,8 @@ func (q *requests) receiveNotice(from *endpoint.Endpoint, d *session.Delivery) b
 	case kind == forwardedType && about.text != "" && q.node.isLocal(about.text):
 		r.Returning()
 	case kind == forwardedType:
-		if r.Forwarded(from, request.Hop{ID: about.number, Address: about.text}); len(d.Payload) == 0 {
+		r.Forwarded(from, request.Hop{ID: about.number, Address: about.text})
+		if len(d.Payload) == 0 {
 			r.DropAt(from, nil)
 		}
 	case kind == releasedType:

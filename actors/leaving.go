@@ -175,7 +175,8 @@ func (t *forwardedRequests) add(id requestID, deadline time.Time) {
 	if !t.used.Swap(true) {
 		t.open = make(map[requestID]time.Time)
 	}
-	if t.open[id] = deadline; len(t.open) > max(t.sweepAt, minForwarded) {
+	t.open[id] = deadline
+	if len(t.open) > max(t.sweepAt, minForwarded) {
 		t.sweep()
 	}
 }

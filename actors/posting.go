@@ -54,7 +54,8 @@ func (p *posting) caller(address string) *peer {
 
 func (p *posting) add(d *session.Delivery, message any) {
 	p.messages[p.n], p.of[p.n] = message, d
-	if p.n++; p.n == mostPosted {
+	p.n++
+	if p.n == mostPosted {
 		p.post()
 	}
 }
@@ -126,7 +127,8 @@ func (p *posting) giveBack(of []*session.Delivery) {
 func (p *posting) postTo(box *flow.Inbox, messages []any) {
 	if box.Post(messages) {
 		p.idle[p.idles] = box
-		if p.idles++; p.idles == mostIdle {
+		p.idles++
+		if p.idles == mostIdle {
 			p.start()
 		}
 	}

@@ -158,7 +158,8 @@ func (q *requests) arrived(p *posting, m *actor.MessageEnvelope) {
 		return
 	}
 	if r := q.own(sender); r != nil {
-		if r.Arrived(); reportsCopies(from) {
+		r.Arrived()
+		if reportsCopies(from) {
 			r.Returned()
 		}
 	}

@@ -73,7 +73,8 @@ func TestCallsWaitForTheNextProcess(t *testing.T) {
 									failures <- err
 								}
 							})
-							if time.Sleep(2 * linkDelay); i < 50 || i > 100 { // densely only around the announcement
+							time.Sleep(2 * linkDelay)
+							if i < 50 || i > 100 { // densely only around the announcement
 								time.Sleep(30 * time.Millisecond)
 							}
 						}

@@ -135,7 +135,8 @@ func (n *Node) shutdown(ctx context.Context, inNode bool) error {
 	n.streams.Shutdown()
 	err := n.manager().Shutdown(ctx)
 	n.requests.close()
-	if stopping.run(ctx, forever, forever); !n.ending.mayBeCallers(len(spawned.ids)) {
+	stopping.run(ctx, forever, forever)
+	if !n.ending.mayBeCallers(len(spawned.ids)) {
 		err = errors.Join(err, fmt.Errorf("remotely spawned actors are still running: %w", ctx.Err()))
 		n.system.Root.Stop(n.activator.PID)
 	} else if len(spawned.ids) == 0 {

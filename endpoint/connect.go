@@ -215,7 +215,8 @@ func (c *connector) try(ctx context.Context) (e *Endpoint, final bool, err error
 	if c.address == m.address || known == m.address {
 		return nil, true, fmt.Errorf("%s: %w", c.address, ErrOwnAddress)
 	}
-	if e = cmp.Or(c.live(), m.peer(c.address)); e != nil {
+	e = cmp.Or(c.live(), m.peer(c.address))
+	if e != nil {
 		return e, true, nil
 	}
 	found, err := m.identify(ctx, c.address)
@@ -234,7 +235,8 @@ func (c *connector) try(ctx context.Context) (e *Endpoint, final bool, err error
 		return e, true, err
 	}
 	// The address is dead, but the node that last had it may be connected at another one.
-	if e = m.peer(known); e != nil && !e.hasLost(c.address) {
+	e = m.peer(known)
+	if e != nil && !e.hasLost(c.address) {
 		return e, true, nil
 	}
 	if m.cfg.EndOnRefusal && errors.Is(err, locate.ErrAllRefused) {

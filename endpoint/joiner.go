@@ -29,7 +29,8 @@ func (j joiner) NextGeneration(id wire.RailID) wire.Generation {
 // Join implements rail.Joiner.
 func (j joiner) Join(ctx context.Context, id wire.RailID, g wire.Generation, conn rail.Conn) (rail.Link, error) {
 	link, err := j.e.m.local.Dial(ctx, handshakeEndpoint{j.e}, conn, id, g)
-	if j.e.m.warnIfIncompatible(j.e.address, err); err == nil {
+	j.e.m.warnIfIncompatible(j.e.address, err)
+	if err == nil {
 		j.e.m.incompatible.Succeeded(j.e.address)
 	}
 	return link, err
@@ -109,7 +110,8 @@ func (j joiner) Lost(id wire.RailID, g wire.Generation, cause error) {
 	open := false
 	e.locked(func(now time.Duration) {
 		e.links.markLost(linkID{id, g})
-		if gen = e.findGeneration(id, g); gen != nil {
+		gen = e.findGeneration(id, g)
+		if gen != nil {
 			e.s.Lost(now, gen, cause)
 			open = !gen.IsQuiet()
 		}

@@ -68,7 +68,8 @@ func (l *lifecycle) end(cause error) { l.phase, l.cause = phaseEnded, cause }
 // unwind records a panic in the session.
 func (l *lifecycle) unwind(bug error) {
 	l.part(bug)
-	if l.bug = bug; l.ended() {
+	l.bug = bug
+	if l.ended() {
 		l.phase = phaseEndedUnwinding
 	} else {
 		l.phase = phaseUnwinding

@@ -27,7 +27,8 @@ func (e *Endpoint) silent() (silent bool) {
 func (e *Endpoint) searchOpener() {
 	for asked := e.m.now() - searchInterval/2; e.sleepUntil(asked+searchInterval) && e.silent(); {
 		e.inTurn(func() {
-			if asked = e.m.now(); !e.silent() { // the turn may have been long in coming
+			asked = e.m.now()
+			if !e.silent() { // the turn may have been long in coming
 				return
 			}
 			c, err := e.m.locator.FindNode(e.m.ctx, e.address, e.address)

@@ -103,7 +103,8 @@ func (r *Route) TrySend(m *Outgoing) error {
 // full, and changed is closed when it may no longer be.
 func (r *Route) try(ctx context.Context, m *outbound.Message, pause bool) (e *Endpoint, changed <-chan struct{}, err error) {
 	for direct := r.state.Direct(); ; direct = nil {
-		if e = endpointOf(direct); e == nil {
+		e = endpointOf(direct)
+		if e == nil {
 			if e, changed, err = r.enqueue(m); e == nil {
 				return nil, changed, err
 			}

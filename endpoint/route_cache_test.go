@@ -154,7 +154,8 @@ type resender struct {
 }
 
 func (r *resender) Undelivered(to *Endpoint, m *Outgoing, err error) {
-	if r.came++; r.again(numberedMessage(0)) != nil { // the node is shutting down
+	r.came++
+	if r.again(numberedMessage(0)) != nil { // the node is shutting down
 		r.Host.Undelivered(to, m, err)
 	}
 }

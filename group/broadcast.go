@@ -77,7 +77,8 @@ func (p *publication) settle(in *incarnation, err error) bool {
 	}
 	before := p.results.decided(len(p.pending))
 	delete(p.pending, in)
-	if p.results.add(in.rank.Rank, err); !before && p.results.decided(len(p.pending)) {
+	p.results.add(in.rank.Rank, err)
+	if !before && p.results.decided(len(p.pending)) {
 		close(p.ready)
 	}
 	return true
@@ -206,7 +207,8 @@ func (g *Group) publish(p *publication, size int) error {
 			p.pending[in], members = true, append(members, in)
 		}
 	}
-	if p.offer.Version = g.current.offer.Version + 1; p.offer.Origin == nil {
+	p.offer.Version = g.current.offer.Version + 1
+	if p.offer.Origin == nil {
 		p.inline = p.offer.encode(p.tail)
 	} else {
 		p.offer.MaxPiece = p.plan.start(p.offer.Version, size, members, g.chain)
@@ -228,7 +230,8 @@ func (g *Group) feed(in *incarnation, up func()) error {
 		p, retry := g.current, (<-chan time.Time)(nil)
 		switch err := g.deliver(in, p); {
 		case err == nil:
-			if p.settle(in, nil); in.rank.State != Live {
+			p.settle(in, nil)
+			if in.rank.State != Live {
 				up()
 				g.setState(in.rank, Live, nil)
 			}
@@ -243,7 +246,8 @@ func (g *Group) feed(in *incarnation, up func()) error {
 		}
 		g.mu.Unlock()
 		await(in.ctx, retry, p.ctx.Done())
-		if g.mu.Lock(); g.current != p {
+		g.mu.Lock()
+		if g.current != p {
 			pause = minPause
 		}
 	}
@@ -264,7 +268,8 @@ func (g *Group) deliver(in *incarnation, p *publication) error {
 		p.plan.move(r, slow)
 	}
 	offer, encoded := p.offer, p.inline
-	if in.target, in.fetching, in.abandon = offer.Version, p.plan, cancel; encoded == nil {
+	in.target, in.fetching, in.abandon = offer.Version, p.plan, cancel
+	if encoded == nil {
 		p.plan.add(in, suspect) // one that is late must not hold up the others
 		offer.Source = p.plan.source(in)
 	}
@@ -274,7 +279,8 @@ func (g *Group) deliver(in *incarnation, p *publication) error {
 	}
 	_, err := call(ctx, g.node, in.host, encoded)
 	g.mu.Lock()
-	if in.fetching = nil; err == nil {
+	in.fetching = nil
+	if err == nil {
 		in.version, in.behind = offer.Version, in.behind && p.ctx.Err() != nil
 		p.plan.observe(in, p.plan.size)
 	} else if ctx.Err() == nil {
@@ -297,7 +303,9 @@ func (g *Group) replaceOffers(members []*incarnation, version uint64, size int) 
 	for _, in := range members {
 		if in.fetching != nil && in.needs(size) && in.behind && (in.target == oldest || in.target == version-1) {
 			continue
-		} else if in.target = version; in.fetching != nil {
+		}
+		in.target = version
+		if in.fetching != nil {
 			in.abandon()
 			in.fetching, in.behind = nil, true
 		}
@@ -315,14 +323,17 @@ func (in *incarnation) needs(size int) bool {
 func (g *Group) poll(ctx context.Context, in *incarnation, p *publication) {
 	for interval := time.Duration(0); sleep(ctx, interval); {
 		g.mu.Lock()
-		if interval = pollEvery + time.Duration(len(g.ranks))*time.Millisecond; in.polled.IsZero() {
+		interval = pollEvery + time.Duration(len(g.ranks))*time.Millisecond
+		if in.polled.IsZero() {
 			source := p.plan.source(in)
 			in.polled = time.Now()
 			g.mu.Unlock()
 			answer, err := call(in.ctx, g.node, in.host, request{Op: opPoll, Version: p.offer.Version, Source: source}.encode(nil))
-			if g.mu.Lock(); err == nil && ctx.Err() == nil {
+			g.mu.Lock()
+			if err == nil && ctx.Err() == nil {
 				in.roundTrip = min(in.roundTrip, time.Since(in.polled))
-				if p.plan.observe(in, answer.Have); p.ctx.Err() != nil && in.fetching != nil && !in.needs(p.plan.size) {
+				p.plan.observe(in, answer.Have)
+				if p.ctx.Err() != nil && in.fetching != nil && !in.needs(p.plan.size) {
 					in.abandon()
 				}
 			}

@@ -60,7 +60,8 @@ func (r *replica) fetch() {
 		r.mu.Unlock()
 		r.pulling <- struct{}{}
 		err := r.pull(ctx, source)
-		if <-r.pulling; err != nil && source == (hostID{}) && ctx.Err() == nil || errors.Is(err, rma.ErrShutdown) {
+		<-r.pulling
+		if err != nil && source == (hostID{}) && ctx.Err() == nil || errors.Is(err, rma.ErrShutdown) {
 			r.cancel(err)
 		} else if err != nil {
 			sleep(ctx, pause) // the source's own offer may still be on the way
@@ -121,13 +122,15 @@ func (r *replica) pull(ctx context.Context, source hostID) error {
 		select {
 		case <-ctx.Done():
 		case err := <-want.done:
-			if wants = wants[1:]; err != nil {
+			wants = wants[1:]
+			if err != nil {
 				return err
 			} else if want.Have > available.Have {
 				available = want.reply
 			}
 		case err := <-get.done:
-			if gets = gets[1:]; err != nil {
+			gets = gets[1:]
+			if err != nil {
 				return err
 			}
 			took, enough := time.Since(get.began), max(4*r.offer.MaxPiece, usualWindow)

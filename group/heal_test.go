@@ -209,7 +209,8 @@ func TestAMemberBecomesLiveAmongVersionsThatItCannotKeepUpWith(t *testing.T) {
 		g := w.live()
 		w.versionDelay.Store(int64(100 * time.Millisecond))
 		for i := range 60 {
-			if _ = g.Broadcast(w.within(10*time.Millisecond), []byte{1}); i == 0 { // the member is too slow for that deadline
+			_ = g.Broadcast(w.within(10*time.Millisecond), []byte{1})
+			if i == 0 { // the member is too slow for that deadline
 				must(g.Add(w.Address(1, 0)))
 			}
 			time.Sleep(10 * time.Millisecond)

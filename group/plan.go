@@ -68,7 +68,8 @@ func (p *plan) start(version uint64, size int, members []*incarnation, last *pla
 	}
 	for _, old := range last.order {
 		r := cmp.Or(p.at(old.session), new(relay))
-		if r.reputation = old.reputation; old.reconnected {
+		r.reputation = old.reputation
+		if old.reconnected {
 			r.stalls = 0
 		}
 	}
@@ -160,7 +161,8 @@ func (p *plan) source(in *incarnation) (host hostID) {
 	var source *relay
 	if n := len(sources); n > 0 {
 		// A node that is cut off from its peers waits, so that it does not take the origin's bandwidth from a whole chain.
-		if r.peer = hosts[(n-1)/p.fanOut]; r.stalls < maxStalls || n > 1 && sources[0].have < p.size {
+		r.peer = hosts[(n-1)/p.fanOut]
+		if r.stalls < maxStalls || n > 1 && sources[0].have < p.size {
 			source, host = sources[(n-1)/p.fanOut], r.peer
 		}
 	}
@@ -182,7 +184,8 @@ func (p *plan) observe(in *incarnation, have int) {
 			followers++
 		}
 	}
-	if r.have, r.seen = have, now; r.source == nil {
+	r.have, r.seen = have, now
+	if r.source == nil {
 		p.measure(gained, followers, r, now)
 	} else {
 		backlog = r.source.have - have
@@ -212,7 +215,8 @@ func (p *plan) observe(in *incarnation, have int) {
 // measure follows the origin's rate. A short sample counts only if it covers much data of each reader, since progress shows in bursts.
 func (p *plan) measure(gained, readers int, r *relay, now time.Time) {
 	elapsed := now.Sub(p.sampled)
-	if p.sent += gained; elapsed < p.patience && (r.have < p.size || r != p.order[0] || p.sent/readers < min(p.size/2, 2*usualWindow)) {
+	p.sent += gained
+	if elapsed < p.patience && (r.have < p.size || r != p.order[0] || p.sent/readers < min(p.size/2, 2*usualWindow)) {
 		return
 	}
 	sample := float64(p.sent) / max(elapsed, time.Microsecond).Seconds()
@@ -221,7 +225,8 @@ func (p *plan) measure(gained, readers int, r *relay, now time.Time) {
 	if p.samples == 0 {                                                  // most of its first window may have arrived out of order
 		sample = min(4*sample, usualWindow/p.patience.Seconds())
 	}
-	if p.samples++; float64(p.size-r.have) > 8*p.patience.Seconds()*max(p.rate, sample) {
+	p.samples++
+	if float64(p.size-r.have) > 8*p.patience.Seconds()*max(p.rate, sample) {
 		p.tryAnotherFirst()
 	}
 }
@@ -238,12 +243,15 @@ func (p *plan) tryAnotherFirst() {
 // keeps lagging. Until then it tries another source, and a source is at fault once two receivers have complained.
 func (p *plan) blame(r *relay, now time.Time) {
 	source, last, accused, stalled := r.source, r == p.order[len(p.order)-1], p.at(r.accused), r.have == r.base
-	if r.base, r.since, r.debt, r.lags = r.have, now, 0, r.lags+1; !last {
+	r.base, r.since, r.debt, r.lags = r.have, now, 0, r.lags+1
+	if !last {
 		p.patience += p.patience / 16
 	}
 	if source == nil {
 		p.rate /= 2 // the origin may have become slower
-	} else if r.stalls++; !stalled {
+	} else if stalled {
+		r.stalls++
+	} else {
 		r.stalls = 0
 	}
 	if source == nil || r.stalls > 1 || r.lags > maxStalls || accused != nil && accused.complaints == 0 {
@@ -251,7 +259,8 @@ func (p *plan) blame(r *relay, now time.Time) {
 		return
 	}
 	p.move(r, suspect)
-	if r.accused, source.complaints = source.session, source.complaints+1; source.complaints%2 == 0 {
+	r.accused, source.complaints = source.session, source.complaints+1
+	if source.complaints%2 == 0 {
 		p.move(source, slow)
 	} else if last { // no other receiver would show whether it is fast
 		p.move(source, max(source.standing, suspect))

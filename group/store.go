@@ -47,7 +47,8 @@ func (s *Store) Pool(node *actors.Node) (pool *actors.Pool, err error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if pool = s.pools[node]; pool != nil {
+	pool = s.pools[node]
+	if pool != nil {
 		return pool, nil
 	}
 	if pool, err = node.NewPool(s.cfg); err == nil {
@@ -77,7 +78,8 @@ func (s *Store) open(key replicaKey, host string, offer request, inline []byte) 
 		r = &replica{store: s, key: key, host: host, offer: offer, offsets: offsets, size: size, source: offer.Source,
 			advanced: make(chan struct{}), pulling: make(chan struct{}, 1)}
 		r.ctx, r.cancel = context.WithCancelCause(context.Background())
-		if s.replicas[key] = r; offer.Origin == nil {
+		s.replicas[key] = r
+		if offer.Origin == nil {
 			r.memory, r.have = slices.Clone(inline), size // the clone is aligned
 			context.AfterFunc(r.ctx, r.forget)
 		} else {
@@ -141,7 +143,8 @@ func (s *Store) evictAbandoned(node *actors.Node) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for key, r := range s.replicas {
-		if r.mu.Lock(); key.node == node && r.redirect != nil && r.have < r.size && time.Since(r.active) > leaseWait/3 {
+		r.mu.Lock()
+		if key.node == node && r.redirect != nil && r.have < r.size && time.Since(r.active) > leaseWait/3 {
 			r.cancel(fmt.Errorf("the incomplete copy had to make room: %w", rma.ErrLimit))
 		}
 		r.mu.Unlock()
@@ -175,7 +178,8 @@ func (r *replica) parts() [][]byte {
 func (r *replica) release() {
 	r.store.mu.Lock()
 	defer r.store.mu.Unlock()
-	if r.holders--; r.holders == 0 {
+	r.holders--
+	if r.holders == 0 {
 		r.cancel(nil)
 	}
 }

@@ -82,7 +82,8 @@ func (m *member) Receive(c actor.Context) {
 	case *actor.Started:
 		m.running.Add(1)
 		m.starts.Add(1)
-		if time.Sleep(time.Duration(m.startDelay.Load())); m.broken.Load() {
+		time.Sleep(time.Duration(m.startDelay.Load()))
+		if m.broken.Load() {
 			panic("a dependency is away")
 		}
 	case *actor.Stopped:
@@ -93,7 +94,8 @@ func (m *member) Receive(c actor.Context) {
 		if fill, ok := message.Message.([]byte); ok {
 			m.fill = fill[0]
 		}
-		if time.Sleep(time.Duration(m.versionDelay.Load())); m.fill == badFill {
+		time.Sleep(time.Duration(m.versionDelay.Load()))
+		if m.fill == badFill {
 			panic("a bad version")
 		}
 		for _, part := range message.Data {

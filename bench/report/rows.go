@@ -92,7 +92,8 @@ func (l applicationLoad) spec(callers int) cell.Spec {
 func (l applicationLoad) row(part string, bar bars.Bar) bars.Row {
 	s := bar.Against.Spec
 	r := row(fmt.Sprintf("%s x%d", l.name, s.Callers), s, bars.Rate, bar)
-	if r.Part = part; l.load == cell.Copy {
+	r.Part = part
+	if l.load == cell.Copy {
 		r.Metric = bars.Bandwidth
 	}
 	return r
@@ -107,7 +108,8 @@ func applicationRows() (list []bars.Row) {
 	for _, l := range applicationLoads {
 		for _, n := range slices.Sorted(maps.Keys(l.bars)) {
 			bar, part := l.bars[n], "application"
-			if bar.Against = side(l.against, l.spec(n)); bar.Limit == 0 {
+			bar.Against = side(l.against, l.spec(n))
+			if bar.Limit == 0 {
 				part = "callers"
 			}
 			list = append(list, l.row(part, bar))

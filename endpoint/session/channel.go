@@ -97,8 +97,10 @@ func (t *channelSet) enqueue(m *outgoing) {
 	}
 	c.next++
 	size, weight := seg.add(m)
-	if b.addLoad(size); b.floods() {
-		if seg.addFlood(size); seg.floods() {
+	b.addLoad(size)
+	if b.floods() {
+		seg.addFlood(size)
+		if seg.floods() {
 			c.floodEnd = c.next
 		}
 	}

@@ -35,7 +35,8 @@ const (
 func (l *Lane) flight(short bool, extra float64) float64 {
 	cfg, g := &l.s.cfg, l.current
 	n := g.gauge.needed(max(l.Rate, l.path.BurstRate()))
-	switch n = min(n, l.sideLimit()); {
+	n = min(n, l.sideLimit())
+	switch {
 	case n > 0 && short:
 		n += extra
 	case l.Rate == 0:

@@ -127,7 +127,8 @@ func (b *Budget) reportMoving(orders []Order, actors []Holder) []Order {
 // count sums up what is held, promised and overdue.
 func (b *Budget) count(now time.Duration, u Usage) {
 	newPeriod := now >= b.periodEnd
-	if b.now = now; newPeriod {
+	b.now = now
+	if newPeriod {
 		b.periodEnd = now + period
 	}
 	b.held, b.promised, b.overdue, b.senders = u.Departed, 0, 0, 0
@@ -138,7 +139,8 @@ func (b *Budget) count(now time.Duration, u Usage) {
 		if p.state == fixed {
 			continue
 		}
-		if b.held += p.Memory; p.Held > leastSmall || p.demand.More {
+		b.held += p.Memory
+		if p.Held > leastSmall || p.demand.More {
 			b.senders++
 		}
 		if !b.isOverdue(p) {

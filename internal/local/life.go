@@ -140,7 +140,8 @@ func (l *Life) InvokeSystemMessage(message any) {
 	}
 	// Protoactor would revive a stopped actor, which then resumes or unregisters the next holder of its name.
 	if _, ok := message.(*actor.Restart); ok {
-		if l.checkStopped(); l.stopped.Load() { // it may have stopped before it had hooks
+		l.checkStopped()
+		if l.stopped.Load() { // it may have stopped before it had hooks
 			return
 		}
 	}
@@ -266,7 +267,8 @@ func (i *Incarnation) Post(message any, replace func(message any) any) {
 	l.expected.Add(1)
 	l.mu.Unlock()
 	if l.unhooked { // without hooks, this is the last moment to tell
-		if message = l.claim(message); message == nil {
+		message = l.claim(message)
+		if message == nil {
 			return
 		}
 	}

@@ -98,7 +98,8 @@ func (t *Turn) bind() {
 
 // Request asks for the turn. It may block as a send to the actor does.
 func (t *Turn) Request() {
-	if t.follow(); !t.over.Load() {
+	t.follow()
+	if !t.over.Load() {
 		t.process.SendSystemMessage(nil, t.message)
 	}
 }

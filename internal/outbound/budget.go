@@ -150,7 +150,8 @@ func (b *Budget) release(a *Accepted) {
 	b.overflowed.used.Add(-a.overflow)
 	if p := a.shared; p != nil {
 		b.parked.used.Add(-(a.Cost() + entryOverhead - uint64(p.key.size)))
-		if p.users--; p.users == 0 {
+		p.users--
+		if p.users == 0 {
 			b.parked.used.Add(-uint64(p.key.size))
 			if b.payloads[p.key] == p {
 				delete(b.payloads, p.key)

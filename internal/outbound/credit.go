@@ -243,7 +243,8 @@ func (c *credit) apply(s *session.Session, report []byte) (target string, ok boo
 	if n <= 0 {
 		return "", false
 	}
-	if target = string(report[n:]); size == 0 {
+	target = string(report[n:])
+	if size == 0 {
 		delete(c.queries, target)
 	}
 	c.notified -= min(c.notified, notified)

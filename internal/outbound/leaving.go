@@ -64,7 +64,8 @@ func (o *Outbox) AnnounceLeaving(now time.Duration) (outstanding bool) {
 	if l := &o.leaving; !l.announced {
 		idle := !o.s.Open()
 		l.announced = true
-		if o.sendSystem(now, LeavingTarget, []byte(announcement)); idle {
+		o.sendSystem(now, LeavingTarget, []byte(announcement))
+		if idle {
 			l.idleAt = o.s.Sent()
 		}
 	}

@@ -130,7 +130,8 @@ func (o *Outbox) tellDemand(now time.Duration) {
 	if size == o.s.PeerWindow() {
 		d = Demand{Resizes: d.Resizes}
 	}
-	if d.InUse = o.inUse() - min(o.inUse(), o.credit.borrowed); d.Resizes == w.told.Resizes {
+	d.InUse = o.inUse() - min(o.inUse(), o.credit.borrowed)
+	if d.Resizes == w.told.Resizes {
 		d.InUse = min(d.InUse, w.told.InUse) // it may not rise by what control messages take
 	}
 	if d.InUse <= size {

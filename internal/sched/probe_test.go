@@ -97,7 +97,8 @@ func TestATrainOutlastsAShapersBurst(t *testing.T) {
 	l, bucket := w.links[0], 128<<10
 	l.Pinged(ms/10, 0)
 	w.train(l, func(padding int) time.Duration {
-		if bucket -= padding; bucket >= 0 {
+		bucket -= padding
+		if bucket >= 0 {
 			return ms / 10
 		}
 		return time.Duration(padding) * time.Microsecond

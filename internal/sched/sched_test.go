@@ -100,7 +100,8 @@ func (w *network) run(d time.Duration, window uint64) {
 
 func (l *link) transmit(now time.Duration, bytes uint64) {
 	before, lost := l.packets, uint64(0)
-	if l.packets += bytes / 1400; l.lossEvery > 0 {
+	l.packets += bytes / 1400
+	if l.lossEvery > 0 {
 		lost = l.packets/l.lossEvery - before/l.lossEvery
 	}
 	l.Transmitted(now, l.packets-before, lost)
@@ -122,7 +123,8 @@ func (l *link) advance(now, step time.Duration) {
 	if l.ProbeDue() {
 		n := uint64(l.SendProbe(now))
 		l.answerAt, l.probes = now+behind(n), l.probes+n
-		if l.transmit(now, n); l.dropsFrom > 0 && n >= l.dropsFrom {
+		l.transmit(now, n)
+		if l.dropsFrom > 0 && n >= l.dropsFrom {
 			l.answerAt = 0
 		}
 	}

@@ -105,7 +105,8 @@ func (d *domain) register(key registryKey, r *registration, forPeer bool) {
 	defer d.calls.release()
 	var err error
 	r.mapping, err = key.region.Map(func([]byte) (func(), error) {
-		if r.memory, r.err = d.pin(key, forPeer); r.err != nil {
+		r.memory, r.err = d.pin(key, forPeer)
+		if r.err != nil {
 			d.kind.counters.failures.Add(1)
 		}
 		return func() {
@@ -115,7 +116,8 @@ func (d *domain) register(key registryKey, r *registration, forPeer bool) {
 			d.registry.remove(key)
 		}, nil
 	})
-	if r.at, r.forPeer = time.Now(), forPeer; err != nil {
+	r.at, r.forPeer = time.Now(), forPeer
+	if err != nil {
 		r.err = err
 		d.registry.remove(key)
 	}

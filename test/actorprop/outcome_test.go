@@ -154,7 +154,8 @@ func (x *trial) handling(handle func(c actor.Context, request []byte) (replied b
 			x.locked(func() { p = x.probes[id]; p.runs++ })
 			replied := false
 			defer x.locked(func() {
-				if p.handled = time.Now(); replied && p.replied.IsZero() {
+				p.handled = time.Now()
+				if replied && p.replied.IsZero() {
 					p.replied = p.handled
 				}
 			})
@@ -166,7 +167,8 @@ func (x *trial) handling(handle func(c actor.Context, request []byte) (replied b
 func (x *trial) workerActor() actor.ReceiveFunc {
 	work, behavior := choose(x, 0, 10*time.Millisecond), choose(x, "reply", "nil", "error", "panic", "stop", "poison", "reply and panic")
 	return x.handling(func(c actor.Context, request []byte) bool {
-		switch time.Sleep(work); behavior {
+		time.Sleep(work)
+		switch behavior {
 		case "nil":
 			c.Respond(nil)
 		case "error":

@@ -35,7 +35,8 @@ func (q *charges) all() []charge { return q.list[q.first:] }
 // push appends a charge, and reports whether it has begun a new one behind others.
 func (q *charges) push(c *charge) (behind bool) {
 	q.count += c.count
-	if q.memory += c.memory; c.account.in.fixed {
+	q.memory += c.memory
+	if c.account.in.fixed {
 		q.fixed += c.memory
 	}
 	behind = len(q.list) > q.first
@@ -56,10 +57,12 @@ func (q *charges) pop(keep int) (c charge, ok bool) {
 	}
 	c, q.list[q.first] = q.list[q.first], charge{}
 	q.count -= c.count
-	if q.memory -= c.memory; c.account.in.fixed {
+	q.memory -= c.memory
+	if c.account.in.fixed {
 		q.fixed -= c.memory
 	}
-	if q.first++; q.first == len(q.list) || q.first >= 1024 && 2*q.first >= len(q.list) {
+	q.first++
+	if q.first == len(q.list) || q.first >= 1024 && 2*q.first >= len(q.list) {
 		n := copy(q.list, q.all())
 		clear(q.list[max(n, q.first):])
 		q.list, q.first = q.list[:n], 0

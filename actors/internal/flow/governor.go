@@ -170,7 +170,8 @@ func (t *Table) plan() {
 			t.node.Paused(id)
 		}
 	}
-	if g.short.Store(short); short {
+	g.short.Store(short)
+	if short {
 		t.rouse()
 	}
 	if waiting {

@@ -174,7 +174,8 @@ func (b *Inbox) nextSystem() any {
 	defer b.mu.Unlock()
 	message := b.system[0]
 	b.system[0] = nil
-	if b.system = b.system[1:]; len(b.system) == 0 {
+	b.system = b.system[1:]
+	if len(b.system) == 0 {
 		b.system = nil
 		b.urgent.Store(false)
 	}

@@ -65,7 +65,8 @@ func (l *Inlet) take(a *account, run []*session.Delivery) (due bool) {
 		due = l.recent.push(&c) || due
 		total.size, total.memory = total.size+c.size, total.memory+c.memory
 		d.Cost = 0
-		if l.taken++; d.Sender != nil {
+		l.taken++
+		if d.Sender != nil {
 			l.lastRequest = l.taken
 		}
 	}
@@ -152,7 +153,8 @@ func (l *Inlet) poll(done refunds) (_ refunds, busy bool) {
 	switch c := l.crowd; {
 	case c != nil:
 		at := l.to.position()
-		if c.ahead, c.at = c.ahead-at.Since(c.at), at; c.ahead <= 0 {
+		c.ahead, c.at = c.ahead-at.Since(c.at), at
+		if c.ahead <= 0 {
 			pending, l.crowd = min(pending, int(l.taken-c.placed)), nil
 		}
 	case pending > 1 && pending >= l.recent.count:
@@ -171,7 +173,8 @@ func (l *Inlet) poll(done refunds) (_ refunds, busy bool) {
 func (l *Inlet) retire(age int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.unused += age; l.to == nil {
+	l.unused += age
+	if l.to == nil {
 		return true
 	}
 	if l.listed || l.relay != nil && l.relay.queue.Busy() || l.unused < unusedSweeps && !l.to.gone() {

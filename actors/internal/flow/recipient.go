@@ -43,7 +43,8 @@ const (
 
 func newRecipient(n *Node, id string, p actor.Process) *Recipient {
 	r := &Recipient{node: n, id: id, process: p, box: protoactor.MailboxOf(p)}
-	if r.actor, _ = p.(*actor.ActorProcess); r.actor == nil {
+	r.actor, _ = p.(*actor.ActorProcess)
+	if r.actor == nil {
 		r.router = protoactor.IsRouter(p)
 		return r
 	}
@@ -139,7 +140,10 @@ func (t *routees) collect(r *Recipient) bool {
 		routee := newRecipient(n, pid.Id, p)
 		if routee.router {
 			t.collect(routee)
-		} else if t.all = append(t.all, routee); routee.box.Capacity() > 0 {
+			continue
+		}
+		t.all = append(t.all, routee)
+		if routee.box.Capacity() > 0 {
 			t.bounded = append(t.bounded, routee)
 		}
 	}

@@ -239,7 +239,8 @@ func (t *Table) sweep(age int) bool {
 	defer t.mu.Unlock()
 	t.all = append(kept, t.all[len(list):]...)
 	t.sweepAt = max(fewInlets, 2*len(kept))
-	if t.tended = len(t.all) > 0; !t.tended {
+	t.tended = len(t.all) > 0
+	if !t.tended {
 		t.byID, t.all = nil, nil
 	}
 	return t.tended
@@ -270,11 +271,13 @@ func (t *Table) tend() {
 		if !t.sweep(age) {
 			return
 		}
-		if pause = min(pause+pause/4, pollLeast); progress {
+		pause = min(pause+pause/4, pollLeast)
+		if progress {
 			pause = pollEvery
 		}
 		if !t.anyPressing() {
-			if t.alert.Store(false); !t.anyPressing() { // checked again, for a reader that still saw alert set
+			t.alert.Store(false)
+			if !t.anyPressing() { // checked again, for a reader that still saw alert set
 				timer.Reset(sweepEvery)
 				continue
 			}

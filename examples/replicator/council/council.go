@@ -184,7 +184,8 @@ func (c *Council) Resign(ctx context.Context) error {
 // keeps sending heartbeats. If this member leads, the first of successors that can be reached starts an election at once.
 func (c *Council) Suspend(successors []replica.Name) {
 	leads := c.Leads()
-	if c.suspended.Store(true); leads {
+	c.suspended.Store(true)
+	if leads {
 		go c.seat.Load().transport.callElection(successors) // ends within the transport's timeouts
 	}
 }

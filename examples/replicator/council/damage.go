@@ -46,7 +46,8 @@ func verifyFile(file *os.File) error {
 			garbled = fmt.Errorf("%x is no index of an entry", key)
 		case bucket == valueBucket:
 			v, err := verifyValue(key, stored)
-			if version = max(version, v); err != nil {
+			version = max(version, v)
+			if err != nil {
 				garbled = err
 			}
 		}

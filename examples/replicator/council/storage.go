@@ -230,7 +230,8 @@ func (s *storage) reserve() {
 	}
 	path := filepath.Join(s.dir, reserveFile)
 	err := os.WriteFile(path, make([]byte, reserveBytes), 0o600)
-	if s.reserved = err == nil; !s.reserved {
+	s.reserved = err == nil
+	if !s.reserved {
 		_ = os.Remove(path)
 	}
 	s.trouble.Store(&err)

@@ -64,7 +64,8 @@ func (t *trial) travel(ctx context.Context, exclusive bool) error {
 		steps, err := source.migrate(ctx, target, exclusive)
 		source.close()
 		from := source.node
-		if source = target; err != nil {
+		source = target
+		if err != nil {
 			return err
 		}
 		total += steps

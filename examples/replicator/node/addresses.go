@@ -80,7 +80,8 @@ func (n *Node) saveAddresses(saved addressCache) {
 		}
 		next := addressCache{addressVersion, make(map[replica.Name][]string)}
 		for _, name := range n.member.Peers() {
-			if next.Peers[name] = n.node.PeerAddresses(string(name)); next.Peers[name] == nil {
+			next.Peers[name] = n.node.PeerAddresses(string(name))
+			if next.Peers[name] == nil {
 				next.Peers[name] = saved.Peers[name]
 			}
 		}

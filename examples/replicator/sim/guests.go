@@ -139,7 +139,8 @@ func (w *world) primaryOf(n *node) (p *node, epoch uint64) {
 
 func (g *guest) connect() {
 	w, n := g.w, g.home
-	if g.home = nil; n == nil {
+	g.home = nil
+	if n == nil {
 		n = w.any()
 	}
 	if n.member == nil || n.thaw > w.now || n.flags.wrong != nil || !slices.Contains(w.listed(), n) {
@@ -239,7 +240,8 @@ func (c *connection) ping(op uint64) {
 func (c *connection) send(op uint64) {
 	w := c.g.w
 	p, epoch := w.primaryOf(c.at)
-	if c.target = p; p == nil {
+	c.target = p
+	if p == nil {
 		return
 	}
 	sent := w.now

@@ -54,7 +54,8 @@ func (n *node) awake(do func(*node)) {
 	switch {
 	case n.member == nil:
 	case n.thaw > n.w.now || len(n.waiting) > 0:
-		if n.waiting = append(n.waiting, do); len(n.waiting) == 1 {
+		n.waiting = append(n.waiting, do)
+		if len(n.waiting) == 1 {
 			n.goOn()
 		}
 	default:

@@ -24,13 +24,15 @@ func (n *node) tracks(effect replica.Effect) {
 		n.admits[e.Peer] = e.Admitted
 	case replica.Save:
 		if s := &e.State; s.Base != n.base {
-			if n.base, n.tip = s.Base, s.Base; s.Whole { // it takes over in mid-resync
+			n.base, n.tip = s.Base, s.Base
+			if s.Whole { // it takes over in mid-resync
 				w.holdings[s.Base] = w.holdings[s.Floor]
 			}
 		}
 	case replica.Append:
 		at, h := replica.Position{Epoch: e.Record.Header.Epoch, Sequence: e.Record.Header.Sequence}, w.holdings[n.tip]
-		if n.tip = at; e.From != (replica.Stream{}) {
+		n.tip = at
+		if e.From != (replica.Stream{}) {
 			return
 		}
 		if op := e.Record.Sums; len(op) > 0 && n.writing[uint64(op[0])].conn != nil {
@@ -61,7 +63,8 @@ func (w *world) ordered(write guestWrite, at replica.Position, h *holding) *hold
 		}
 	}
 	if h != nil && h.conn.closed == forever && !h.conn.released && !h.conn.excluded && h.conn.at.life == h.conn.life {
-		if w.tally.Displaced++; h.conn.opened > w.troubled {
+		w.tally.Displaced++
+		if h.conn.opened > w.troubled {
 			w.violate("client %s writes %v, although %s is alive and its node within reach", c, at, h.conn)
 		}
 	}

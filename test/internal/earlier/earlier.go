@@ -17,7 +17,8 @@ import (
 // tree with that commit's library, runs it with the other flags, and exits with its status.
 func ParseFlags(dir string) {
 	commit := flag.String("release", "", "run against the library at this commit, such as 9d27733")
-	if flag.Parse(); *commit == "" {
+	flag.Parse()
+	if *commit == "" {
 		return
 	}
 	var args []string

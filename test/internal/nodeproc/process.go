@@ -79,7 +79,8 @@ func (p *Process) read() {
 	replies := json.NewDecoder(p.child.Out)
 	for p.readErr == nil {
 		var r reply
-		if p.readErr = replies.Decode(&r); p.readErr != nil {
+		p.readErr = replies.Decode(&r)
+		if p.readErr != nil {
 			return
 		}
 		if r.ID == 0 {

@@ -172,7 +172,8 @@ func NewSite(seed uint64) Site {
 		other.Back = !s.Loads[0].Back
 		s.Loads = append(s.Loads, other)
 	case 1:
-		if other.Back = s.Loads[0].Back; other.Kind != Bursts && s.Loads[0].Kind != Bursts {
+		other.Back = s.Loads[0].Back
+		if other.Kind != Bursts && s.Loads[0].Kind != Bursts {
 			s.Loads = append(s.Loads, other)
 		}
 	}

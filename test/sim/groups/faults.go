@@ -344,7 +344,8 @@ func (w *world) askMany(ctx context.Context, id uint32, quorum int) (results []g
 		"call %d has %d results for %d ranks", id, len(results), w.nodes)
 	succeeded := 0
 	for rank, result := range results {
-		if w.outcome("AskAll", id, rank, result.Err); result.Err == nil {
+		w.outcome("AskAll", id, rank, result.Err)
+		if result.Err == nil {
 			succeeded++
 			w.check(int(result.Reply[0]) == rank, "rank %d has the reply of rank %d", rank, result.Reply[0])
 		}
@@ -396,7 +397,8 @@ func (w *world) broadcast(ctx context.Context, g *group.Group, c content, quorum
 func (w *world) end() {
 	way := []string{"Stop", "owner stops", "owner panics", "owner's node stops", "owner's node is killed"}[w.rand.IntN(5)]
 	w.log.printf("end: %s", way)
-	switch coverage.add("end: " + way); way {
+	coverage.add("end: " + way)
+	switch way {
 	case "Stop":
 		go w.g.Stop(context.Background()) //nolint:errcheck // Done is checked below
 	case "owner stops":

@@ -54,7 +54,8 @@ func (l *link) send(p packet) {
 // deliver hands the first packet on the wire to its socket.
 func (l *link) deliver() {
 	p := l.wire.pop()
-	if l.nextAt = math.MaxInt64; l.wire.len() > 0 {
+	l.nextAt = math.MaxInt64
+	if l.wire.len() > 0 {
 		l.nextAt = l.wire.all()[0].at
 	}
 	p.to.handle(&p)

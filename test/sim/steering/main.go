@@ -119,7 +119,8 @@ func (o options) report(earlierRuns map[string]record) bool {
 			fmt.Printf("seed %d.%d %v\n", seed, phase, &v)
 			ofSum, missed = append(ofSum, v.ofSum...), append(missed, v.missed...)
 		}
-		if missedSeeds += min(len(missed), 1); o.verbose || len(missed) > 0 {
+		missedSeeds += min(len(missed), 1)
+		if o.verbose || len(missed) > 0 {
 			fmt.Printf("\t%v\n", network)
 		}
 		slices.Sort(missed)
@@ -128,7 +129,8 @@ func (o options) report(earlierRuns map[string]record) bool {
 		}
 	}
 	median := 1.0
-	if slices.Sort(ofSum); len(ofSum) > 0 {
+	slices.Sort(ofSum)
+	if len(ofSum) > 0 {
 		median = ofSum[len(ofSum)/2]
 		below, _ := slices.BinarySearch(ofSum, steergen.SumFloor)
 		fmt.Printf("bulk reaches a median of %.2f of plain TCP, and at least %.2f; %d of %d measurements are below %.1f\n",

@@ -170,7 +170,8 @@ func (c *conn) write() {
 			c.socket.write(int64(n))
 		}
 		check(c.gen.Wrote(now, &c.gather, n))
-		if c.end.carryOut(); full {
+		c.end.carryOut()
+		if full {
 			c.socket.writable = c.wake
 			c.socket.wakeWriter()
 			return
@@ -213,7 +214,8 @@ func (c *conn) checkHealth() {
 		e.Beat(now, c.gen)
 	}
 	if suspect := a.Verdict == rail.Unhealthy; suspect != c.suspect {
-		if c.suspect = suspect; suspect {
+		c.suspect = suspect
+		if suspect {
 			e.Suspect(now, c.gen, a.Cause)
 		} else {
 			e.Trust(now, c.gen)

@@ -272,7 +272,8 @@ func (h *host) poll(every time.Duration) {
 		began := s.now
 		call(func() {
 			s.latencies = append(s.latencies, s.now-began)
-			if next.set(max(began+every, s.now)); s.resting && every < 100*time.Millisecond {
+			next.set(max(began+every, s.now))
+			if s.resting && every < 100*time.Millisecond {
 				next.set(began + 100*time.Millisecond)
 				s.rested = append(s.rested, func() { next.set(min(next.due, s.now)) })
 			}

@@ -71,7 +71,8 @@ func playSite(spec steergen.Site, window time.Duration, verbose bool) (phases []
 	s := newSite(spec, window/siteBursts)
 	run := func() {
 		for range 8 {
-			if s.runFor(window / 8); verbose {
+			s.runFor(window / 8)
+			if verbose {
 				fmt.Println(s)
 			}
 		}
@@ -82,10 +83,12 @@ func playSite(spec steergen.Site, window time.Duration, verbose bool) (phases []
 		run()
 		s.resetCounters()
 		run()
-		if phases = append(phases, s.outcome(window)); spec.Cut < 0 || len(phases) == 3 {
+		phases = append(phases, s.outcome(window))
+		if spec.Cut < 0 || len(phases) == 3 {
 			return phases
 		}
-		if s.resting = true; spec.Cut < len(s.planes) {
+		s.resting = true
+		if spec.Cut < len(s.planes) {
 			s.planes[spec.Cut].Loss = 1 - s.planes[spec.Cut].Loss
 		}
 	}

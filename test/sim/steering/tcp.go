@@ -149,7 +149,8 @@ func (s *socket) wakeWriter() {
 func (s *socket) sendNext() bool {
 	for len(s.lost) > 0 {
 		seg := s.lost[0]
-		if s.lost = s.lost[1:]; seg.to > s.acked {
+		s.lost = s.lost[1:]
+		if seg.to > s.acked {
 			s.retransmitted++
 			s.send(seg)
 			return true
@@ -186,7 +187,8 @@ func (s *socket) handle(p *packet) {
 	if s.closed {
 		return
 	}
-	if s.handleAck(p.received, p.latest); p.number != 0 {
+	s.handleAck(p.received, p.latest)
+	if p.number != 0 {
 		s.handleData(p.data, p.number)
 	}
 }
@@ -205,7 +207,8 @@ func (s *socket) handleData(p segment, number uint32) {
 		s.received = to
 	}
 	second := s.link.Packet > 0 && s.unacked > 0 // Linux acknowledges two small segments once they have been read
-	if s.unacked += p.to - p.from; !inOrder || s.unacked > mss || second {
+	s.unacked += p.to - p.from
+	if !inOrder || s.unacked > mss || second {
 		s.sendAck()
 	} else if s.ackTimer.due == 0 {
 		s.ackTimer.set(s.clock.now + delayedAck)
@@ -245,7 +248,8 @@ func (s *socket) handleAck(received int64, latest uint32) {
 	if advanced {
 		s.backoff, s.mayProbe = 0, true
 	}
-	if s.transmit(); advanced || lost {
+	s.transmit()
+	if advanced || lost {
 		s.arm()
 	}
 }

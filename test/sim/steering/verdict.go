@@ -22,7 +22,8 @@ type verdict struct {
 }
 
 func (v *verdict) note(reference string, ok bool, format string, args ...any) {
-	if v.notes = append(v.notes, fmt.Sprintf(format, args...)); !ok {
+	v.notes = append(v.notes, fmt.Sprintf(format, args...))
+	if !ok {
 		v.missed = append(v.missed, reference)
 	}
 }
@@ -116,7 +117,8 @@ func judgeSite(s steergen.Site, verbose bool) (verdicts []verdict) {
 func judgeSlow(s steergen.Scenario, window time.Duration, verbose bool) (verdicts []verdict) {
 	for _, p := range judge(s, window, verbose) {
 		v := verdict{outcome: p.got.outcome()}
-		if v.note("the best rail", p.meets(), "%v", p); p.sum > 0 {
+		v.note("the best rail", p.meets(), "%v", p)
+		if p.sum > 0 {
 			v.ofSum = []float64{p.ofSum()}
 		}
 		verdicts = append(verdicts, v)

@@ -64,7 +64,8 @@ func (g *governor) count(e *endpoint, a *actor, difference uint64) {
 	*g.pool(e) += difference
 	e.member.Held += difference
 	e.member.Memory += difference
-	if a.held += difference; !e.s.Has(feature.Budget) {
+	a.held += difference
+	if !e.s.Has(feature.Budget) {
 		a.fixed += difference
 	}
 	if int64(difference) > 0 {

@@ -218,7 +218,8 @@ func (s *sender) notify(p *pid, size int) {
 	put := &session.Op{Kind: session.Put, Region: e.to.key.Region(), Token: e.to.key.Token(), Data: make([]byte, 8), Notify: message}
 	r.state = accepted
 	e.start(put, func(err error) {
-		if w.totals.Notified++; err != nil {
+		w.totals.Notified++
+		if err != nil {
 			w.reported(payload, err)
 		}
 	})

@@ -221,7 +221,8 @@ func (t *Table) Heard(node string, message []byte) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	before := t.latest(node)
-	if a.asked = before.asked; a.Question != before.Question {
+	a.asked = before.asked
+	if a.Question != before.Question {
 		a.asked, t.sent = a.heard, time.Time{}
 	}
 	t.peers[node] = &a

@@ -49,7 +49,8 @@ func (t *Table) Attach(token uint64) (release func()) {
 	return func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		if t.streams[token]--; t.streams[token] == 0 {
+		t.streams[token]--
+		if t.streams[token] == 0 {
 			delete(t.streams, token)
 		}
 	}

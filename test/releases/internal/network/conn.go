@@ -143,7 +143,8 @@ func (c *Conn) Discard(n int) {
 	}
 	s := &c.in[0]
 	s.size, c.unread = s.size-n, c.unread-n
-	if s.pieces[0] = s.pieces[0][n:]; len(s.pieces[0]) == 0 {
+	s.pieces[0] = s.pieces[0][n:]
+	if len(s.pieces[0]) == 0 {
 		s.pieces = s.pieces[1:]
 	}
 	if s.size == 0 {
@@ -161,7 +162,8 @@ func (c *Conn) Read(p []byte) (int, error) {
 // await is called with the lock held, and releases it while it waits.
 func (c *Conn) await(ready chan struct{}, wait time.Duration) error {
 	if !c.deadline.IsZero() {
-		if wait = min(wait, time.Until(c.deadline)); wait <= 0 {
+		wait = min(wait, time.Until(c.deadline))
+		if wait <= 0 {
 			return os.ErrDeadlineExceeded
 		}
 	}
@@ -222,7 +224,8 @@ func (c *Conn) Offer(bufs ...[]byte) int {
 	}
 	s, room := segment{}, min(max(rate/int(time.Second/segmentTime), minSegment), maxSegment)
 	for _, b := range bufs {
-		if b = b[:min(len(b), room-s.size)]; len(b) == 0 {
+		b = b[:min(len(b), room-s.size)]
+		if len(b) == 0 {
 			continue
 		}
 		if !n.isConstant(b) {
