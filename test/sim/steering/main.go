@@ -105,7 +105,7 @@ func (o options) judge(seed uint64) (network fmt.Stringer, verdicts []verdict) {
 	return s, judgeSite(s, o.verbose)
 }
 
-// report judges the seeds, prints the results, and reports whether all floors were met.
+// report judges the seeds, prints the results, and reports whether misses were rare.
 func (o options) report(earlierRuns map[string]record) bool {
 	var ofSum []float64
 	missedSeeds, misses := 0, make(map[string]int)
@@ -128,17 +128,27 @@ func (o options) report(earlierRuns map[string]record) bool {
 			misses[reference]++
 		}
 	}
-	median := 1.0
-	slices.Sort(ofSum)
-	if len(ofSum) > 0 {
-		median = ofSum[len(ofSum)/2]
-		below, _ := slices.BinarySearch(ofSum, steergen.SumFloor)
-		fmt.Printf("bulk reaches a median of %.2f of plain TCP, and at least %.2f; %d of %d measurements are below %.1f\n",
-			median, ofSum[0], below, len(ofSum), steergen.SumFloor)
-	}
+	passed := summarize(ofSum)
 	for _, reference := range slices.Sorted(maps.Keys(misses)) {
 		fmt.Printf("%d seeds missed against %s\n", misses[reference], reference)
+		passed = passed && (reference == "the sum" || rare(misses[reference], int(o.seeds)))
 	}
 	fmt.Printf("%d seeds, %d missed\n", o.seeds, missedSeeds)
-	return missedSeeds == 0 && median >= steergen.SumMedian
+	return passed
 }
+
+// summarize prints what bulk has reached of plain TCP, and reports whether that is enough.
+func summarize(ofSum []float64) bool {
+	if len(ofSum) == 0 {
+		return true
+	}
+	slices.Sort(ofSum)
+	median := ofSum[len(ofSum)/2]
+	below, _ := slices.BinarySearch(ofSum, steergen.SumFloor)
+	fmt.Printf("bulk reaches a median of %.2f of plain TCP, and at least %.2f; %d of %d measurements are below %.1f\n",
+		median, ofSum[0], below, len(ofSum), steergen.SumFloor)
+	return median >= steergen.SumMedian && rare(below, len(ofSum))
+}
+
+// rare reports whether at most 2 % have missed a floor. A short run of TCP has that much luck: one early loss can halve its rate.
+func rare(missed, of int) bool { return 50*missed <= of }

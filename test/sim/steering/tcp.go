@@ -53,6 +53,7 @@ type socket struct {
 	window               cubic
 	srtt, rttvar         time.Duration
 	recoverUntil         int64 // the sender is in recovery until this is acknowledged
+	fullUntil            int64 // the window counts as full until this is acknowledged, as in Linux's tcp_cwnd_validate
 	backoff              int
 	mayProbe             bool
 	sentAt               time.Duration
@@ -117,6 +118,9 @@ func (s *socket) transmit() {
 	if !s.defers() {
 		for s.flight.len() < int(s.window.size) && !s.blocked() && s.sendNext() {
 		}
+	}
+	if s.flight.len() >= int(s.window.size) || s.defers() {
+		s.fullUntil = s.next
 	}
 	if idle || s.next > next && !s.recovering() {
 		s.arm()
@@ -221,8 +225,8 @@ func (s *socket) handleData(p segment, number uint32) {
 // handleAck takes every packet up to latest out of flight. Those that have not arrived are lost, since a later one has.
 func (s *socket) handleAck(received int64, latest uint32) {
 	advanced, inFlight, delivered, lost := received > s.acked, s.flight.len(), 0, false
-	if s.defers() { // the window is in use, although it is not full
-		inFlight = int(s.window.size)
+	if s.acked < s.fullUntil {
+		inFlight = max(inFlight, int(s.window.size))
 	}
 	s.acked = max(s.acked, received)
 	var rtt time.Duration
