@@ -22,6 +22,8 @@ type sampling struct {
 	// The time, and Lane.BytesOut, at the latest LossWanted effect.
 	askedAt    time.Duration
 	askedBytes uint64
+	// unsent is Generation.UnsentLimit at that effect, on which the owner applies it.
+	unsent int
 }
 
 func (m *sampling) startProbe(ping uint64) { m.probe = ping }
@@ -63,9 +65,10 @@ const (
 
 // askForLoss has the owner read the loss counters, if that is due. It is called when the peer has answered.
 func (m *sampling) askForLoss(now time.Duration, l *Lane, urgent bool) {
-	age := now - m.askedAt
-	if (urgent || age >= idleLossEvery || age >= lossEvery && l.BytesOut-m.askedBytes >= lossBytes) && l.s.lanes.reportQuality {
-		m.askedAt, m.askedBytes = now, l.BytesOut
+	age, unsent := now-m.askedAt, l.unsentLimit()
+	outgrown := m.unsent > 0 && unsent > 2*m.unsent // the limit for a trickle would throttle the bulk that follows it
+	if (urgent || outgrown || age >= idleLossEvery || age >= lossEvery && l.BytesOut-m.askedBytes >= lossBytes) && l.s.lanes.reportQuality {
+		m.askedAt, m.askedBytes, m.unsent = now, l.BytesOut, unsent
 		l.s.fx.add(Effect{Kind: LossWanted, Gen: l.current})
 	}
 }

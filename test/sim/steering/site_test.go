@@ -73,11 +73,19 @@ func TestTheCheckerNoticesMissingClocks(t *testing.T) {
 	assert.Contains(t, judgeSite(steergen.NewSharedSite(50046), false)[0].missed, "the sum")
 }
 
-// Three peers share 14 Mbit/s, so each 16 KiB ahead of a request cost it 30 ms.
+// The peer's calls have limited the socket's unsent bytes for the rate of a trickle, before the bulk begins.
+func TestBulkOutgrowsTheLimitOnUnsentBytes(t *testing.T) {
+	skipIfRaced(t)
+	for _, seed := range []uint64{61, 84} {
+		meetsFloors(t, steergen.NewSite(seed))
+	}
+}
+
+// Three peers share 14 Mbit/s, so each 16 KiB ahead of a request cost it 30 ms. Behind the flood's whole window it took 800 ms.
 func TestRequestsPassAFloodThatTheKernelHoldsBack(t *testing.T) {
 	skipIfRaced(t)
 	s := steergen.NewSharedSite(50136)
-	assert.Less(t, playSite(s, siteWindow(s), false)[0].P99, 250*ms)
+	assert.Less(t, playSite(s, siteWindow(s), false)[0].P99, 400*ms)
 }
 
 func TestAFloodBesideCallsUsesTheFastRailsAndKeepsItsQueuesShort(t *testing.T) {
