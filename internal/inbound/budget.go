@@ -217,14 +217,14 @@ func (b *Budget) Waiting() int { return b.waiting }
 // since that credit may become overdue.
 func (b *Budget) Reclaiming() bool { return b.reclaiming }
 
-// Debtors returns the peers that have been asked to return credit, and have not.
-func (b *Budget) Debtors() (debtors []*Peer) {
+// Watched returns the peers whose silence matters: those that have been asked to return credit, claim some, or were silent before.
+func (b *Budget) Watched() (watched []*Peer) {
 	for _, p := range b.peers {
-		if p.dueAt != 0 {
-			debtors = append(debtors, p)
+		if p.dueAt != 0 || p.claim != 0 || p.Silent {
+			watched = append(watched, p)
 		}
 	}
-	return debtors
+	return watched
 }
 
 // Promised returns the credit for messages that peers have and have not used, whether it is overdue or not.

@@ -208,7 +208,7 @@ func TestCreditThatIsNotReturnedCountsForASecond(t *testing.T) {
 	n.send(absent, 70*mib)
 	require.False(t, n.send(other, 64*mib))
 	require.True(t, n.Reclaiming())
-	require.Equal(t, []*Peer{absent}, n.Debtors())
+	require.Equal(t, []*Peer{absent}, n.Watched())
 	n.wait(period - time.Millisecond)
 	require.Zero(t, other.Held)
 	n.wait(time.Millisecond)

@@ -54,8 +54,9 @@ func (b *Budget) small(p *Peer, room uint64) uint64 {
 	return max(cost, min(leastSmall, b.free()/32))
 }
 
-// mayClaim reports whether a peer may be granted more than small messages.
-func (b *Budget) mayClaim(p *Peer) bool { return !b.isOverdue(p) && !b.hasItsPart(p, claimReserve) }
+// mayClaim reports whether a peer may be granted more than small messages. A silent one would only keep others waiting until its credit
+// is overdue, one after the other.
+func (b *Budget) mayClaim(p *Peer) bool { return !p.Silent && !b.isOverdue(p) && !b.hasItsPart(p, claimReserve) }
 
 // possible reports whether a claim can be served once other peers have returned credit. A peer leaves the others an eighth of what is not
 // theirs yet.

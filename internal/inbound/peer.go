@@ -24,7 +24,7 @@ type Peer struct {
 	// Held is the cost of the peer's messages that have arrived and are not processed, and Memory what they take of the heap. Arrived is
 	// the cost of all its messages so far. The owner sets them before each Plan.
 	Held, Memory, Arrived uint64
-	// Silent means that no rail hears the peer. The owner need only set it for those that Budget.Debtors lists.
+	// Silent means that no rail hears the peer. The owner need only set it for those that Budget.Watched lists.
 	Silent bool
 	// RoundTrip is that of the unloaded path, or 0 if it is not known.
 	RoundTrip time.Duration

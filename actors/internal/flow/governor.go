@@ -182,11 +182,12 @@ func (t *Table) plan() {
 	}
 }
 
-// noteSilence tells the budget which of its debtors cannot be heard. That takes their endpoints' locks, so mu is released meanwhile.
+// noteSilence tells the budget which of the peers that it watches cannot be heard. That takes their endpoints' locks, so mu is released
+// meanwhile.
 func (t *Table) noteSilence() {
 	links := make(map[*inbound.Peer]*link)
 	t.WithBudget(func(b *inbound.Budget) {
-		for _, p := range b.Debtors() {
+		for _, p := range b.Watched() {
 			links[p] = t.governor.members[p].link.Load()
 		}
 	})

@@ -31,3 +31,8 @@ func TestASeedReproducesItsRun(t *testing.T) {
 		require.True(t, bytes.Equal(first.Bytes(), second.Bytes()), "seed %d", seed)
 	}
 }
+
+// Three peers freeze while each waits for the memory that a large message needs.
+func TestSilentClaimantsDoNotTakeTurnsAheadOfAHealthyOne(t *testing.T) {
+	require.Nil(t, newWorld(90305, nil, nil).run())
+}
