@@ -213,8 +213,8 @@ func (b *Budget) Short() bool { return b.waiting > 0 || len(b.pauses) > 0 }
 // Waiting returns how many peers have a message that waits for memory.
 func (b *Budget) Waiting() int { return b.waiting }
 
-// Reclaiming reports whether a peer waits for credit that others have. The owner must then call Plan again soon even if nothing happens,
-// since that credit may become overdue.
+// Reclaiming reports whether a peer waits for credit that others have, or has fallen silent with a claim. The owner must then call Plan
+// again soon even if nothing happens, since that credit may become overdue, and that peer may return.
 func (b *Budget) Reclaiming() bool { return b.reclaiming }
 
 // Watched returns the peers whose silence matters: those that have been asked to return credit, claim some, or were silent before.

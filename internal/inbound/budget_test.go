@@ -208,11 +208,25 @@ func TestCreditThatIsNotReturnedCountsForASecond(t *testing.T) {
 	n.send(absent, 70*mib)
 	require.False(t, n.send(other, 64*mib))
 	require.True(t, n.Reclaiming())
-	require.Equal(t, []*Peer{absent}, n.Watched())
+	require.Equal(t, []*Peer{absent, other}, n.Watched())
 	n.wait(period - time.Millisecond)
 	require.Zero(t, other.Held)
 	n.wait(time.Millisecond)
 	require.EqualValues(t, 64*mib, other.Held)
+}
+
+func TestASilentClaimantWaitsUntilItIsHeard(t *testing.T) {
+	n := newNode(512*mib, 1)
+	p := n.peers[0]
+	p.Silent = true
+	n.ask(p, outbound.Demand{Oldest: 64 * mib, Least: 64 * mib})
+	n.settle()
+	require.Zero(t, p.Held)
+	require.True(t, n.Reclaiming())
+	require.Contains(t, n.Watched(), p)
+	p.Silent = false
+	n.wait(time.Millisecond)
+	require.EqualValues(t, 64*mib, p.Held)
 }
 
 // Peers that take long to deliver are granted twice the budget at most, and leave room for smaller messages. Silent ones have no limit,

@@ -12,8 +12,13 @@ import (
 // return memory. Small messages pass that queue, so that a healthy actor stays within every peer's reach.
 func (b *Budget) serveClaims() (room uint64) {
 	var claimants []*Peer
+	postponed := false
 	for _, p := range b.peers {
-		if p.settled() && p.claim != 0 {
+		switch {
+		case !p.settled() || p.claim == 0:
+		case p.Silent: // each in turn would keep the others waiting until its credit is overdue
+			postponed = true
+		default:
 			claimants = append(claimants, p)
 		}
 	}
@@ -38,7 +43,7 @@ func (b *Budget) serveClaims() (room uint64) {
 			room, queued = min(room, b.beside(oldest)), b.possible(p, oldest)
 		}
 	}
-	b.reclaiming = b.waiting > 0
+	b.reclaiming = b.waiting > 0 || postponed
 	return room
 }
 
@@ -54,9 +59,8 @@ func (b *Budget) small(p *Peer, room uint64) uint64 {
 	return max(cost, min(leastSmall, b.free()/32))
 }
 
-// mayClaim reports whether a peer may be granted more than small messages. A silent one would only keep others waiting until its credit
-// is overdue, one after the other.
-func (b *Budget) mayClaim(p *Peer) bool { return !p.Silent && !b.isOverdue(p) && !b.hasItsPart(p, claimReserve) }
+// mayClaim reports whether a peer may be granted more than small messages.
+func (b *Budget) mayClaim(p *Peer) bool { return !b.isOverdue(p) && !b.hasItsPart(p, claimReserve) }
 
 // possible reports whether a claim can be served once other peers have returned credit. A peer leaves the others an eighth of what is not
 // theirs yet.
