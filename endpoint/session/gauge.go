@@ -141,9 +141,6 @@ func (m *flightGauge) noteClock(now time.Duration, clock uint64, most time.Durat
 	return m.back.sample(now, clock, most)
 }
 
-// noteLoss records that the transport has lost a packet.
-func (m *flightGauge) noteLoss() { m.back.noteLoss() }
-
 // pingAnswered records the round trip of a ping, if it is the one that went ahead of the chunks.
 func (m *flightGauge) pingAnswered(seq uint64, trip time.Duration) {
 	if seq < m.ping || m.ping == 0 {

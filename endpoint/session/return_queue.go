@@ -11,9 +11,11 @@ const (
 	maxDrift = 2000
 	// returnSamples is over how many frames the delay is averaged. Acks arrive in bunches, between the peer's chunks.
 	returnSamples = 16
-	// longReturnFactor is how many times a long delay a window allows for on a path with short buffers. A window that binds makes the
-	// transport idle and then burst, which overflows them long before the path is full.
+	// A window that binds makes the transport idle and then burst, which overflows a switch's short queue long before the path is full.
+	// So it allows for longReturnFactor times a long delay, up to ampleReturn. Without that bound, each end's window would raise the
+	// other's without end.
 	longReturnFactor = 3
+	ampleReturn      = 6 * time.Millisecond
 )
 
 // returnQueue measures how long the peer's Acks queue on their way here, behind its own data or that of other hosts.
@@ -25,9 +27,6 @@ type returnQueue struct {
 	mean, deviation time.Duration
 	// base is the least of a frame's arrival minus the clock in it, as of baseAt. It rises by maxDrift.
 	base, baseAt time.Duration
-	// overflowed is set once the connection has lost a packet. Behind buffers that never overflow, only the two ends' windows bound the
-	// queues, and with longReturnFactor each would raise the other's without end.
-	overflowed bool
 }
 
 // clock returns the value for the Clock field of an Ack or a Beat.
@@ -56,16 +55,15 @@ func (q *returnQueue) sample(now time.Duration, clock uint64, most time.Duration
 	return queued
 }
 
-func (q *returnQueue) noteLoss() { q.overflowed = true }
-
 // long reports whether Acks wait behind bulk data. They then say little about our own direction, whose rate is left to the transport.
 func (q *returnQueue) long() bool { return q.mean > queueSlack }
 
 // delay returns for how long the next Acks may queue. TCP makes a queue swing, and a window for its mean would leave our direction idle
 // whenever it is longer.
 func (q *returnQueue) delay() time.Duration {
-	if q.long() && q.overflowed {
-		return longReturnFactor * (q.mean + q.deviation)
+	usual := q.mean + q.deviation
+	if q.long() {
+		return max(usual, min(longReturnFactor*usual, ampleReturn))
 	}
-	return q.mean + q.deviation
+	return usual
 }

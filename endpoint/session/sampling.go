@@ -88,9 +88,6 @@ func (m *sampling) sampleLoss(now time.Duration, path *sched.Path, sent, lost ui
 func (g *Generation) Transmitted(now time.Duration, sent, lost uint32) {
 	if g.Usable() {
 		g.sampling.sampleLoss(now, g.lane.path, sent, lost, g.health.answered)
-		if lost > 0 {
-			g.gauge.noteLoss()
-		}
 		g.s.now = now
 		g.s.lanes.steer()
 	}

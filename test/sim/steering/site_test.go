@@ -168,7 +168,7 @@ func TestOpposingLoadsFillBothDirectionsBehindDeepBuffers(t *testing.T) {
 			back.Back = true
 			v := meetsFloors(t, siteOf(t, []steergen.Rail{rail, rail}, poll, puts, back))
 			assert.Greater(t, slices.Min(v.ofSum), 0.85, "%v, a call every %v", back, poll)
-			assert.Less(t, v.P99, 30*ms, "TCP fills the buffers, and its calls wait for them")
+			assert.Less(t, v.P99, 50*ms, "the two windows must not drive each other to fill the buffers")
 		}
 	}
 }
