@@ -71,7 +71,11 @@ func (l *Lane) Reset() {
 }
 
 // backlog returns the bytes that a new frame would wait behind.
-func (l *Lane) backlog() uint64 { return l.current.out.inFlight + l.current.queue.backlog() }
+func (l *Lane) backlog() uint64 {
+	g := l.current
+	arrived := min(uint64(l.Rate*g.gauge.back.mean.Seconds()), g.out.inFlight) // their Acks are on the way
+	return g.out.inFlight - arrived + g.queue.backlog()
+}
 
 // generationOf returns the current generation of a scheduler's path, or nil for nil.
 func (t *laneSet) generationOf(p *sched.Path) *Generation {
