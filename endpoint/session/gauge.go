@@ -136,9 +136,14 @@ func (m *flightGauge) emptied(ping uint64, rate float64) {
 	m.emptying, m.ping, m.rounds, m.rateThen = false, ping, 0, rate
 }
 
-// noteClock records a frame with the peer's clock, as returnQueue.sample does.
-func (m *flightGauge) noteClock(now time.Duration, clock uint64, most time.Duration) (queued time.Duration) {
-	return m.back.sample(now, clock, most)
+// noteClock records a frame with the peer's clock, and returns what returnQueue.sample does.
+func (m *flightGauge) noteClock(s *Session, clock uint64, most time.Duration) (queued time.Duration) {
+	if clock == 0 {
+		return 0
+	}
+	queued = m.back.sample(s.now, clock, most)
+	m.back.average(queued, s.activity.receiving(s.now))
+	return queued
 }
 
 // pingAnswered records the round trip of a ping, if it is the one that went ahead of the chunks.

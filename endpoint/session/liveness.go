@@ -166,7 +166,7 @@ func (g *Generation) handleBeat(f wire.Beat) error {
 	}
 	if p.seq == f.Echo {
 		trip := s.now - p.at - time.Duration(min(f.Held, uint64(s.now-p.at)))
-		queued := g.gauge.noteClock(s.now, f.Clock, trip)
+		queued := g.gauge.noteClock(s, f.Clock, trip)
 		g.gauge.pingAnswered(p.seq, max(trip, s.now-p.at-2*s.cfg.AckDelay)-queued) // a busy peer holds up its Acks too
 		s.watch.pingAnswered(g, p, trip)
 	}

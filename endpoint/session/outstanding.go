@@ -174,7 +174,7 @@ func (o *outstanding) lastFrameOf(op *Op) (last uint64) {
 func (g *Generation) handleAck(f wire.Ack) error {
 	s := g.s
 	g.acks.markSeen(f.Seen)
-	g.gauge.noteClock(s.now, f.Clock, s.now)
+	g.gauge.noteClock(s, f.Clock, s.now)
 	if f.Count > g.out.sent && !g.tx.writing {
 		return protocolError("ack of %d frames, but only %d were sent", f.Count, g.out.sent)
 	}

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"slices"
 	"time"
 
 	"railyard/internal/feature"
@@ -11,6 +12,8 @@ const (
 	maxDrift = 2000
 	// returnSamples is over how many frames the delay is averaged. Acks arrive in bunches, between the peer's chunks.
 	returnSamples = 16
+	// standingQueue is the delay that all of those exceed if there is a queue.
+	standingQueue = queueSlack / 4
 	// A window that binds makes the transport idle and then burst, which overflows a switch's short queue long before the path is full.
 	// So it allows for longReturnFactor times a long delay, up to ampleReturn. Without that bound, each end's window would raise the
 	// other's without end.
@@ -25,6 +28,9 @@ const (
 // Without feature.Clocks the delay stays 0, and the gauge counts the queue as part of the path.
 type returnQueue struct {
 	mean, deviation time.Duration
+	// recent has the latest delays, of which next is the oldest.
+	recent [returnSamples]time.Duration
+	next   int
 	// base is the least of a frame's arrival minus the clock in it, as of baseAt. It rises by maxDrift.
 	base, baseAt time.Duration
 }
@@ -37,22 +43,29 @@ func (s *Session) clock() uint64 {
 	return uint64(s.now)
 }
 
-// sample records a frame with the peer's clock, which cannot have queued for longer than most. It returns for how long it has.
+// sample returns for how long a frame with the peer's clock has queued, which cannot be longer than most.
 //
 // That bound corrects the base after the peer's clock has stood still, as it does while a virtual machine is suspended.
 func (q *returnQueue) sample(now time.Duration, clock uint64, most time.Duration) (queued time.Duration) {
-	if clock == 0 {
-		return 0
-	}
 	offset := now - time.Duration(clock)
 	if q.baseAt != 0 {
 		drift := (now - q.baseAt) / maxDrift
 		queued = max(min(offset-q.base-drift, most), 0)
 	}
 	q.base, q.baseAt = offset-queued, now
+	return queued
+}
+
+// average counts a frame's delay, unless the queue has recently been empty and the peer sends no data. Then it is more likely that our
+// reader has run late, and a window that allowed for that would only make requests wait behind our own data.
+func (q *returnQueue) average(queued time.Duration, receiving bool) {
+	q.recent[q.next] = queued
+	q.next = (q.next + 1) % len(q.recent)
+	if least := slices.Min(q.recent[:]); least < standingQueue && !receiving {
+		queued = least
+	}
 	q.deviation += ((queued - q.mean).Abs() - q.deviation) / returnSamples
 	q.mean += (queued - q.mean) / returnSamples
-	return queued
 }
 
 // long reports whether Acks wait behind bulk data. They then say little about our own direction, whose rate is left to the transport.

@@ -12,7 +12,9 @@ func TestTheReturnQueueIgnoresTheOffsetAndDriftOfThePeersClock(t *testing.T) {
 		var q returnQueue
 		arrives := func(now, queued time.Duration) time.Duration {
 			sent := now - queued
-			return q.sample(now, uint64(time.Hour+sent+time.Duration(sent.Milliseconds()*ppm)), time.Minute)
+			queued = q.sample(now, uint64(time.Hour+sent+time.Duration(sent.Milliseconds()*ppm)), time.Minute)
+			q.average(queued, true)
+			return queued
 		}
 		now := time.Second
 		for ; now < 10*time.Minute; now += 100 * time.Millisecond {
@@ -28,4 +30,17 @@ func TestASuspendedPeerLeavesNoReturnQueue(t *testing.T) {
 	q.sample(time.Second, uint64(time.Second), time.Millisecond)
 	q.sample(20*time.Second, uint64(2*time.Second), time.Millisecond) // the reply to a ping, after its clock has stood still
 	assert.LessOrEqual(t, q.sample(21*time.Second, uint64(3*time.Second), time.Minute), time.Millisecond)
+}
+
+func TestALateReaderIsNoQueue(t *testing.T) {
+	var late, queueing, opposed returnQueue
+	for i := range 200 {
+		delay := time.Duration(i%8) * time.Millisecond
+		late.average(delay, false)
+		queueing.average(delay+time.Millisecond, false)
+		opposed.average(delay, true)
+	}
+	assert.Zero(t, late.delay())
+	assert.Greater(t, queueing.delay(), 4*time.Millisecond)
+	assert.Greater(t, opposed.delay(), 3*time.Millisecond)
 }
