@@ -46,6 +46,12 @@ export function span(ms) {
 // why is the cause of a failure without what columns say beside it: which rail and generation it was.
 export const why = cause => cause.replace(/^rail \d+ \([^)]*\) (lost generation \d+, )?/, '');
 
+// whyDown is why for a rail that is not up. If it has worked before, its latest failure is only that of an attempt to reconnect.
+export function whyDown(rail) {
+  const text = why(rail.reason);
+  return rail.generation > 0 ? text.replace(/^did not come up, .*: /, 'cannot reconnect yet: ') : text;
+}
+
 export const clock = at => times.format(new Date(at));
 
 // visible rewrites JSON so that its strings spell out control and bidirectional formatting characters, which would otherwise hide or

@@ -13,7 +13,7 @@ import {Actors, drawState} from '/actors.js';
 import {Peers} from '/peers.js';
 import {Chart} from '/chart.js';
 import {Table, say, stateCell, detailCell} from '/table.js';
-import {bytes, rate, perSecond, count, micros, millis, span, clock, why, visible} from '/format.js';
+import {bytes, rate, perSecond, count, micros, millis, span, clock, why, whyDown, visible} from '/format.js';
 import names from '/panels.js';
 
 const $ = id => document.getElementById(id);
@@ -50,7 +50,7 @@ const tables = {
     {name: 'Loss', number: true, cell: r => (100 * (r.loss ?? 0)).toFixed(1) + ' %'},
     {name: 'Capacity', number: true, cell: r => r.rate_bytes_per_s ? rate(r.rate_bytes_per_s) : '–'}, {name: 'Weight', number: true, cell: r => Math.round(100 * r.weight) + ' %'},
     {name: 'Gen.', number: true, cell: r => count(r.generation)}, {name: 'Failures', number: true, cell: r => count(r.restarts)},
-    {name: 'In state', number: true, cell: r => span(r.since_ms)}, {name: 'NICs', draw: (td, r) => detailCell(td, `${r.local} → ${r.remote}`, r.reason ? why(r.reason) : r.degraded_reason ?? '')},
+    {name: 'In state', number: true, cell: r => span(r.since_ms)}, {name: 'NICs', draw: (td, r) => detailCell(td, `${r.local} → ${r.remote}`, r.reason ? whyDown(r) : r.degraded_reason ?? '')},
   ]),
   failovers: new Table($('failovers'), 'Rail failures, newest first', [
     {name: 'Time', cell: f => clock(f.at)}, {name: 'Rail', number: true, cell: f => String(f.rail)}, {name: 'Peer', cell: f => named(f.peer)},

@@ -1,7 +1,7 @@
 // The picture: this node on the left, peers on the right, each rail a cable between them. Elements are kept from one snapshot to the
 // next, so that focus and animations stay.
 
-import {bytes, rate, micros, span, why} from '/format.js';
+import {bytes, rate, micros, span, whyDown} from '/format.js';
 import {works} from '/model.js';
 
 const space = 'http://www.w3.org/2000/svg';
@@ -135,7 +135,7 @@ export class Picture {
     const total = now.out + now.in, able = works(r), flows = mayMove && total > 1000 && able;
     const figure = r.drained ? 'drained' : able ? rate(total) : r.state, beside = able ? r.degraded ?? micros(r.round_trip_us) : 'for ' + span(r.since_ms);
     const text = at.narrow ? `${r.rail} · ${figure}` : `rail ${r.rail} · ${figure} · ${beside}`;
-    const more = !able && r.reason ? why(r.reason)
+    const more = !able && r.reason ? whyDown(r)
       : r.degraded_reason ?? `generation ${r.generation} · weight ${Math.round(100 * r.weight)} % · ${bytes(r.in_flight_bytes)} in flight`;
     set(b.g, {class: `rail ${r.state}${flows ? ' moving' : ''}`, 'data-rail': r.rail, 'data-state': r.state,
       'aria-label': `${text}, ${able ? r.state + ', ' : ''}to ${e.name}, ${more}. ${this.describe(e, r)}`});

@@ -92,24 +92,25 @@ func (f *finder) losses() {
 }
 
 func (f *finder) peers() {
-	var cutOff, failed, degraded []string
+	var cutOff, degraded []string
+	var failed []railStates
 	for i := range f.Endpoints {
-		e := &f.Endpoints[i]
-		has := func(match func(*snapshot.Rail) bool) bool {
-			return slices.ContainsFunc(e.Rails, func(r snapshot.Rail) bool { return !r.OutOfService && match(&r) })
-		}
-		switch down := has(func(r *snapshot.Rail) bool { return !r.Working() && (r.Restarts > 0 || r.Since >= slow.Milliseconds()) }); {
-		case down && !has((*snapshot.Rail).Working):
-			cutOff = append(cutOff, e.Name)
-		case down:
-			failed = append(failed, e.Name)
-		case has(func(r *snapshot.Rail) bool { return r.Degraded != "" }):
-			degraded = append(degraded, e.Name)
+		switch s := railStatesOf(&f.Endpoints[i]); {
+		case len(s.down) > 0 && s.working == 0:
+			cutOff = append(cutOff, s.peer)
+		case len(s.down) > 0:
+			failed = append(failed, s)
+		case s.degraded:
+			degraded = append(degraded, s.peer)
 		}
 	}
 	f.addPeers("peer", true, "No rail works to", cutOff)
 	f.addPeers("peer", false, "Lost without a goodbye in the last hour:", f.LostPeers)
-	f.addPeers("rail", false, "Rails are down to", failed)
+	if len(failed) == 1 {
+		f.add("rail", false, "%s.", failed[0].failure())
+	} else if len(failed) > 1 {
+		f.add("rail", false, "%s. Rails to %s are down too.", failed[0].failure(), plural(len(failed)-1, "other peer"))
+	}
 	f.addPeers("rail", false, "Rails are lossy or slow to", degraded)
 }
 

@@ -251,7 +251,7 @@ func TestRestartsOfActorsAreCountedButNotThoseOfRails(t *testing.T) {
 		time.Sleep(time.Second)
 		p.Cut(0, 1)
 		time.Sleep(settle)
-		assert.Contains(t, state(p.Node(0)), "Rails are down to")
+		assert.Regexp(t, `Rail \d to \S+ has been down for [\d.]+ s; one other carries the load\.`, state(p.Node(0)))
 		p.Heal()
 		time.Sleep(settle)
 		p.crash("parser", 3)

@@ -131,6 +131,19 @@ func (b *book) look(now time.Duration, rails []seen) []*cut {
 	return complete
 }
 
+// endAll ends the cuts that are still open, and returns them.
+func (b *book) endAll(now time.Duration) (ended []*cut) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for i, c := range b.open {
+		if c != nil {
+			c.end, b.open[i] = now, nil
+			ended = append(ended, c)
+		}
+	}
+	return ended
+}
+
 func (c *cut) look(now time.Duration, rail seen) {
 	switch {
 	case c.rejoined != 0 || c.end != 0:

@@ -265,6 +265,9 @@ func (r *run) perform(ctx context.Context) error {
 	}
 	// Interrupted or not, what was sent must arrive: the nodes come to rest in order.
 	r.summary.Stopped = err != nil
+	for _, c := range r.book.endAll(clock.Now()) {
+		r.finish(c)
+	}
 	for _, c := range r.cables {
 		c.Heal()
 	}

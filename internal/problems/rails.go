@@ -1,0 +1,46 @@
+package problems
+
+import (
+	"fmt"
+	"time"
+
+	"railyard/snapshot"
+)
+
+// railStates sums up the rails to one peer that are in service.
+type railStates struct {
+	peer     string
+	down     []*snapshot.Rail
+	working  int
+	degraded bool
+}
+
+func railStatesOf(e *snapshot.Endpoint) railStates {
+	s := railStates{peer: e.Name}
+	for i := range e.Rails {
+		r := &e.Rails[i]
+		switch {
+		case r.OutOfService:
+			continue
+		case r.Working():
+			s.working++
+		case r.Restarts > 0 || r.Since >= slow.Milliseconds(): // otherwise it is connecting for the first time
+			s.down = append(s.down, r)
+		}
+		s.degraded = s.degraded || r.Degraded != ""
+	}
+	return s
+}
+
+// failure says which rail is down, since when, and that others work.
+func (s railStates) failure() string {
+	first := s.down[0]
+	text := fmt.Sprintf("Rail %d to %s has been down for %s", first.ID, s.peer, span(time.Duration(first.Since)*time.Millisecond))
+	if len(s.down) > 1 {
+		text += fmt.Sprintf(", as well as %d more", len(s.down)-1)
+	}
+	if s.working == 1 {
+		return text + "; one other carries the load"
+	}
+	return text + fmt.Sprintf("; %d others carry the load", s.working)
+}
