@@ -9,5 +9,7 @@
 //	done
 //	benchstat old.txt new.txt
 //
+// Allocations and system calls repeat to within a percent or two. On a shared host, CPU time needs many more turns for that.
+//
 // The package uses only the public API, so it can be copied into an earlier release.
 package paths

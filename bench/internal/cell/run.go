@@ -209,7 +209,8 @@ func (p *pair) ask(ctx context.Context, what string) (marks [2]Mark, err error) 
 	both := [2]*talk{p.driver, p.server}
 	for _, t := range both {
 		if err := t.say.Encode(order{Do: what}); err != nil {
-			return marks, fmt.Errorf("a program cannot be asked for its counts: %w", err)
+			_, last := t.hear(ctx) // it may have said why it has ended
+			return marks, fmt.Errorf("a program cannot be asked for its counts: %w", errors.Join(err, last))
 		}
 	}
 	for i, t := range both {
