@@ -186,7 +186,8 @@ func (g *Generation) handleAck(f wire.Ack) error {
 		g.wake()
 	}
 	if f.Count > g.out.acked { // this is not in advance, because a Goodbye on another lane also advances and proves nothing about this one
-		g.health.confirm(s.now - min(s.now, g.lane.RoundTrip))
+		arrived := g.health.heard // the Ack may have waited since then, behind deliveries
+		g.health.confirm(arrived - min(arrived, g.lane.RoundTrip))
 	}
 	return g.advance(f.Count)
 }
