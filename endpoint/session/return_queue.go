@@ -14,6 +14,8 @@ const (
 	returnSamples = 16
 	// standingQueue is the delay that all of those exceed if there is a queue.
 	standingQueue = queueSlack / 4
+	// A queue's delay varies by more than one part in steadyDelay. That of a route that has become longer does not.
+	steadyDelay = 32
 	// A window that binds makes the transport idle and then burst, which overflows a switch's short queue long before the path is full.
 	// So it allows for longReturnFactor times a long delay, up to ampleReturn. Without that bound, each end's window would raise the
 	// other's without end.
@@ -75,7 +77,7 @@ func (q *returnQueue) long() bool { return q.mean > queueSlack }
 // whenever it is longer.
 func (q *returnQueue) delay() time.Duration {
 	usual := q.mean + q.deviation
-	if q.long() {
+	if q.long() && q.deviation > q.mean/steadyDelay {
 		return max(usual, min(longReturnFactor*usual, ampleReturn))
 	}
 	return usual

@@ -44,3 +44,13 @@ func TestALateReaderIsNoQueue(t *testing.T) {
 	assert.Greater(t, queueing.delay(), 4*time.Millisecond)
 	assert.Greater(t, opposed.delay(), 3*time.Millisecond)
 }
+
+func TestALongerRouteIsAllowedForOnce(t *testing.T) {
+	var longer, queueing returnQueue
+	for i := range 200 {
+		longer.average(2*time.Millisecond, false)
+		queueing.average(time.Duration(1+i%3)*time.Millisecond, false)
+	}
+	assert.InDelta(t, 2*time.Millisecond, longer.delay(), float64(100*time.Microsecond))
+	assert.Equal(t, ampleReturn, queueing.delay())
+}
