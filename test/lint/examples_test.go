@@ -9,6 +9,7 @@ import (
 // within are packages of the library that applications have no use for by themselves.
 var within = map[string]bool{"endpoint/session": true, "rail/tcp": true, "rail/verbs": true, "rail/railtest": true,
 	"actors/actorstest": true, // its example needs a *testing.T, and runs as a test
+	".":                 true, // it has only documentation
 }
 
 // shown: every package that applications import has an example that runs.
