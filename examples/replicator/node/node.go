@@ -24,6 +24,7 @@ import (
 	"railyard/examples/replicator/member"
 	"railyard/examples/replicator/replica"
 	"railyard/examples/replicator/store"
+	"railyard/rma"
 )
 
 // Times and sizes that fit each other: a primary that is gone is replaced within about two seconds.
@@ -184,9 +185,7 @@ func (n *Node) Close() error {
 		list = append(list, n.council.Close())
 	}
 	if n.node != nil {
-		ctx, done := context.WithTimeout(context.Background(), closing)
-		defer done()
-		list = append(list, n.node.Shutdown(ctx))
+		list = append(list, n.leaveNetwork())
 	}
 	if n.store != nil {
 		list = append(list, n.store.Close())
@@ -195,4 +194,16 @@ func (n *Node) Close() error {
 		list = append(list, n.lock.Close())
 	}
 	return errors.Join(list...)
+}
+
+// leaveNetwork shuts the Railyard node down. A message that a peer misses is no failure: peers catch up from the log, as after a crash.
+func (n *Node) leaveNetwork() error {
+	ctx, done := context.WithTimeout(context.Background(), closing)
+	defer done()
+	err := n.node.Shutdown(ctx)
+	if err == nil || errors.Is(err, rma.ErrStillMapped) {
+		return err
+	}
+	n.log.Warn("stopped before all peers had confirmed their messages", zap.Error(err))
+	return nil
 }
