@@ -105,7 +105,7 @@ func (o options) judge(seed uint64) (network fmt.Stringer, verdicts []verdict) {
 	return s, judgeSite(s, o.verbose)
 }
 
-// report judges the seeds, prints the results, and reports whether misses were rare.
+// report judges the seeds, prints the results, and reports whether the floors were met.
 func (o options) report(earlierRuns map[string]record) bool {
 	var ofSum []float64
 	missedSeeds, misses := 0, make(map[string]int)
@@ -131,7 +131,7 @@ func (o options) report(earlierRuns map[string]record) bool {
 	passed := summarize(ofSum)
 	for _, reference := range slices.Sorted(maps.Keys(misses)) {
 		fmt.Printf("%d seeds missed against %s\n", misses[reference], reference)
-		passed = passed && (reference == "the sum" || rare(misses[reference], int(o.seeds)))
+		passed = passed && reference == "the sum" // which summarize has judged
 	}
 	fmt.Printf("%d seeds, %d missed\n", o.seeds, missedSeeds)
 	return passed
