@@ -18,5 +18,5 @@
 //	go run ./test/sim/steering -release 6ff5089a -against ''    judge an earlier release
 //
 // It exits with 1 if a seed misses a floor, except that 2 % of the measurements may miss the one against the sum.
-// "go run ./test/lab/steering -seeds" runs the first phase of slow networks on the kernel's TCP.
+// "go run ./test/lab/measure steering -seeds" runs the first phase of slow networks on the kernel's TCP.
 package main

@@ -13,7 +13,7 @@ import (
 	"railyard/wire"
 )
 
-// load is a closed loop, as in test/lab/steering: each worker repeats one operation, at most once per pace. The operation is a put, or
+// load is a closed loop, as in test/lab/measure: each worker repeats one operation, at most once per pace. The operation is a put, or
 // a series of messages of which the last is answered.
 type load struct {
 	workers, messages, size int

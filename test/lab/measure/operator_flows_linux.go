@@ -22,7 +22,7 @@ func flowClass(port string, megabits int) string {
 }
 
 // startCapped starts a load from the sender over so many connections.
-func (s *site) startCapped(sender lab.Side, connections int) {
+func (s *pair) startCapped(sender lab.Side, connections int) {
 	try(s.Do(lab.A, func() error {
 		return os.WriteFile("/proc/sys/net/ipv4/ip_local_port_range", fmt.Appendln(nil, firstPort, lastPort), 0)
 	}))
@@ -40,13 +40,13 @@ func (s *site) startCapped(sender lab.Side, connections int) {
 	s.startLoad(sender)
 }
 
-func (s *site) goodput() float64 {
+func (s *pair) goodput() float64 {
 	time.Sleep(time.Second)
 	return megabits(3*time.Second, func() int { return s.state().Bytes })
 }
 
 func oneFlow(sender lab.Side) float64 {
-	s := newSite(1)
+	s := newPair(1)
 	defer s.close()
 	s.startCapped(sender, 1)
 	return s.goodput()
@@ -54,9 +54,9 @@ func oneFlow(sender lab.Side) float64 {
 
 // flows compares four connections with one under a per-flow cap, and then slows one of the four, as a congested ECMP route would.
 func flows(r *report, sender lab.Side) {
-	r.print("host %s sends under a cap of %d Mbit/s per flow", sender, flowCap)
+	r.note("host %s sends under a cap of %d Mbit/s per flow", sender, flowCap)
 	one := oneFlow(sender)
-	s := newSite(1)
+	s := newPair(1)
 	defer s.close()
 	s.startCapped(sender, 4)
 	four := s.goodput()

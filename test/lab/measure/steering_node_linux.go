@@ -14,24 +14,16 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"railyard/actors"
 	"railyard/rail"
-	"railyard/rma"
 	"railyard/test/internal/nodeproc"
-	"railyard/test/lab"
 )
 
-const (
-	port     = 7400
-	patience = time.Minute
-	// The number of a message has its sender above this bit.
-	senderShift = 56
-)
+// The number of a message has its sender above this bit.
+const senderShift = 56
 
-// nodeConfig is what a node's process starts with. Without a load, the node is the server.
-type nodeConfig struct {
-	Rails int
-	Load  string
+// steeringRole makes a node a client that runs a load, or without a load the server.
+type steeringRole struct {
+	Load string
 	// Sender tells the clients on one host apart.
 	Sender int
 }
@@ -53,45 +45,29 @@ type result struct {
 	Latencies []time.Duration
 }
 
-func check(err error) {
-	if err != nil {
-		log.Fatal(err)
+// serve returns once a client is connected and ready to measure.
+func (role steeringRole) serve(n node, rails int) {
+	if role.Load == "" {
+		serveSink(n)
+		return
 	}
-}
-
-func must[T any](v T, err error) T {
-	check(err)
-	return v
-}
-
-// startNode runs in the node's process. A client returns once it is connected and ready to measure.
-func startNode(s *nodeproc.Server, config nodeConfig) (string, error) {
-	system := actor.NewActorSystem(nodeproc.Quiet())
-	cfg := actors.Config{Secret: []byte("the same on both nodes of the lab"), NoPolling: true} // polling would starve other cells
 	var server []string
-	for i := range config.Rails {
-		cfg.Rails = append(cfg.Rails, rail.Card(fmt.Sprint("rail", i), port+uint16(config.Sender)))
-		server = append(server, fmt.Sprintf("%s:%d", lab.CardAddress(lab.B, i), port))
+	for nic := range rails {
+		server = append(server, serverAddress(nic, port))
 	}
-	node := must(actors.Start(system, cfg))
-	if config.Load == "" {
-		serve(system, node)
-		return node.Address(), nil
-	}
-	check(node.AddPeer(server...))
-	c := &client{root: system.Root, node: node, sink: actor.NewPID(server[0], "sink"), sent: uint64(config.Sender) << senderShift}
-	c.peer = must(node.Connect(context.Background(), server[0]))
-	l := loads[slices.IndexFunc(loads, func(l load) bool { return l.name == config.Load })]
+	try(n.AddPeer(server...))
+	c := &client{node: n, sink: actor.NewPID(server[0], "sink"), sent: uint64(role.Sender) << senderShift}
+	c.peer = must(n.Connect(context.Background(), server[0]))
+	l := loads[slices.IndexFunc(loads, func(l load) bool { return l.name == role.Load })]
 	operation := l.prepare(c)
-	measureCommand.Handle(s, func(j job) (result, error) { return c.measure(l, operation, j), nil })
-	return node.Address(), nil
+	measureCommand.Handle(n.commands, func(j job) (result, error) { return c.measure(l, operation, j), nil })
 }
 
-// serve answers requests with its region's key, checks the order of messages, and confirms each block of a stream.
-func serve(system *actor.ActorSystem, node *actors.Node) {
-	key := must(must(node.Register(make([]byte, 4<<20), rma.RemoteWrite)).Key().MarshalBinary())
+// serveSink answers requests with its region's key, checks the order of messages, and confirms each block of a stream.
+func serveSink(n node) {
+	key := n.expose(4 << 20)
 	var received [256]uint64
-	must(system.Root.SpawnNamed(actor.PropsFromFunc(func(c actor.Context) {
+	n.spawn("sink", func(c actor.Context) {
 		m, ok := c.Message().(*wrapperspb.BytesValue)
 		if !ok {
 			return
@@ -101,16 +77,17 @@ func serve(system *actor.ActorSystem, node *actors.Node) {
 		if next := sender<<senderShift + received[sender]; number != next {
 			log.Fatalf("message %d arrived in place of %d", number, next)
 		}
-		if received[sender]++; c.Sender() != nil {
+		received[sender]++
+		if c.Sender() != nil {
 			c.Respond(wrapperspb.Bytes(key))
 		}
-	}), "sink"))
-	must(system.Root.SpawnNamed(actor.PropsFromFunc(func(c actor.Context) {
+	})
+	n.spawn("status", func(c actor.Context) {
 		if m, ok := c.Message().(*wrapperspb.BytesValue); ok {
 			c.Respond(m)
 		}
-	}), "status"))
-	listener := must(node.Listen("sink"))
+	})
+	listener := must(n.Listen("sink"))
 	go func() {
 		for {
 			go confirmBlocks(must(listener.Accept()))
@@ -160,7 +137,8 @@ func (c *client) measure(l load, operation func(worker int), j job) result {
 	if j.Until != "" {
 		return result{Trace: trace}
 	}
-	if workers.Wait(); polls != nil {
+	workers.Wait()
+	if polls != nil {
 		latencies = polls
 	}
 	slices.Sort(latencies)
@@ -170,7 +148,7 @@ func (c *client) measure(l load, operation func(worker int), j job) result {
 
 // trace describes the rails twice a second, and each failure.
 func (c *client) trace(began time.Time, j job) (lines []string) {
-	events, tick := c.node.Events().Subscribe(context.Background()), time.Tick(500*time.Millisecond)
+	events, tick := c.Events().Subscribe(context.Background()), time.Tick(500*time.Millisecond)
 	for time.Since(began) < j.Skip+j.Window {
 		line := ""
 		select {

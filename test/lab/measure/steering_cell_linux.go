@@ -1,14 +1,11 @@
 package main
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/vishvananda/netlink"
 
-	"railyard/test/internal/nodeproc"
 	"railyard/test/lab"
 )
 
@@ -92,7 +89,7 @@ type settings struct {
 	until  string
 }
 
-func (c cell) run(s settings) (r result, err error) {
+func (c cell) run(s settings) result {
 	options := lab.Options{Rails: 2, Rates: []int64{s.rate}}
 	if c.defect == alone || c.defect == aloneOnWire {
 		options.Rails = 1
@@ -100,56 +97,36 @@ func (c cell) run(s settings) (r result, err error) {
 	if c.defect == "long" || c.defect == aloneOnWire {
 		options.Delay = time.Nanosecond
 	}
-	l, err := lab.New(options)
-	if err != nil {
-		return r, err
+	site := newSite(options)
+	defer site.close()
+	startSteering(site, lab.B, steeringRole{})
+	if !c.later {
+		c.impair(site, s.rate)
 	}
-	defer func() { err = errors.Join(err, l.Close()) }()
+	client := startSteering(site, lab.A, steeringRole{Load: c.load})
 	j := job{Skip: settle, Window: s.window, Until: s.until}
-	ctx, cancel := context.WithTimeout(context.Background(), lead+j.Skip+j.Window+patience)
-	defer cancel()
-	server, err := nodeproc.Start(ctx, nodeConfig{Rails: l.Rails()}, nodeproc.Options{Within: l.Within(lab.B)})
-	if err != nil {
-		return r, err
-	}
-	defer server.Kill()
 	if !c.later {
-		if err := c.impair(l, s.rate); err != nil {
-			return r, err
-		}
-	}
-	client, err := nodeproc.Start(ctx, nodeConfig{Rails: l.Rails(), Load: c.load}, nodeproc.Options{Within: l.Within(lab.A)})
-	if err != nil {
-		return r, err
-	}
-	defer client.Kill()
-	if !c.later {
-		return measureCommand.Call(ctx, client, j)
+		return j.run(client)
 	}
 	j.Skip += lead
 	impaired := make(chan error, 1)
-	time.AfterFunc(lead, func() { impaired <- c.impair(l, s.rate) })
-	r, err = measureCommand.Call(ctx, client, j)
-	return r, errors.Join(err, <-impaired)
+	time.AfterFunc(lead, func() {
+		impaired <- attempt(func() { c.impair(site, s.rate) })
+	})
+	defer func() { try(<-impaired) }()
+	return j.run(client)
 }
 
-func (c cell) impair(l *lab.Lab, rate int64) error {
+func (c cell) impair(s *site, rate int64) {
 	cut := c.cut(rate)
 	if cut.Kind == 0 {
-		return nil
+		return
 	}
-	if cut.Kind == lab.Loss { // lose packets, not whole GSO batches
-		single := func() error {
-			nic, err := netlink.LinkByName(fmt.Sprint("rail", c.rail))
-			if err != nil {
-				return err
-			}
-			return netlink.LinkSetGSOMaxSegs(nic, 1)
-		}
-		if err := errors.Join(l.Do(lab.A, single), l.Do(lab.B, single)); err != nil {
-			return err
-		}
+	if cut.Kind == lab.Loss {
+		s.onNIC(c.rail, withoutGSO)
 	}
-	_, err := l.Cut(c.rail, cut)
-	return err
+	must(s.Cut(c.rail, cut))
 }
+
+// withoutGSO makes a NIC lose and queue single packets, not whole batches.
+func withoutGSO(nic netlink.Link) error { return netlink.LinkSetGSOMaxSegs(nic, 1) }

@@ -10,7 +10,6 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"railyard/actors"
 	"railyard/endpoint"
 	"railyard/rma"
 )
@@ -39,8 +38,7 @@ const streamBlock = 32 << 10
 const floodBesideCalls = "flood"
 
 type client struct {
-	root *actor.RootContext
-	node *actors.Node
+	node
 	peer *endpoint.Endpoint
 	sink *actor.PID
 
@@ -70,7 +68,8 @@ func (c *client) poll(start, end time.Time) (latencies []time.Duration) {
 	status := actor.NewPID(c.sink.GetAddress(), "status")
 	for ; time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
 		began := time.Now()
-		if must(c.root.RequestFuture(status, wrapperspb.Bytes(nil), patience).Result()); began.After(start) {
+		try(c.root.RequestFuture(status, wrapperspb.Bytes(nil), patience).Wait())
+		if began.After(start) {
 			latencies = append(latencies, time.Since(began))
 		}
 	}
@@ -80,15 +79,15 @@ func (c *client) poll(start, end time.Time) (latencies []time.Duration) {
 func puts(size int) func(*client) func(int) {
 	return func(c *client) func(int) {
 		var key rma.Key
-		check(key.UnmarshalBinary(c.ask(1, 8)))
+		try(key.UnmarshalBinary(c.ask(1, 8)))
 		data := make([]byte, size)
-		return func(worker int) { check(c.peer.Put(context.Background(), key, uint64(worker*size), data)) }
+		return func(worker int) { try(c.peer.Put(context.Background(), key, uint64(worker*size), data)) }
 	}
 }
 
 // stream writes a block and waits for its confirmation.
 func (c *client) stream() func(int) {
-	conn, block := must(c.node.Dial(context.Background(), c.sink.GetAddress(), "sink")), make([]byte, streamBlock)
+	conn, block := must(c.Dial(context.Background(), c.sink.GetAddress(), "sink")), make([]byte, streamBlock)
 	last := make(chan struct{})
 	close(last)
 	return func(int) {

@@ -1,0 +1,16 @@
+// Command broadcast is an alias of "go run ./test/lab/measure broadcast", for the command line in docs/performance.md.
+package main
+
+import (
+	"log"
+	"os"
+	"os/exec"
+)
+
+func main() {
+	measure := exec.Command("go", append([]string{"run", "railyard/test/lab/measure", "broadcast"}, os.Args[1:]...)...)
+	measure.Stdout, measure.Stderr = os.Stdout, os.Stderr
+	if err := measure.Run(); err != nil {
+		log.Fatal(err)
+	}
+}

@@ -1,0 +1,45 @@
+// Command measure runs nodes in network namespaces, and compares what they achieve with a limit. It needs root or user namespaces.
+//
+//	go run ./test/lab/measure stalls                every check of a suite, in two to four minutes
+//	go run ./test/lab/measure stalls -run incast    those whose names match
+//	go run ./test/lab/measure steering -help        a suite's flags
+//
+// It exits with 1 if a check fails, and with 2 for wrong usage. Times are only meaningful on an otherwise idle machine, so the tests of
+// this package ignore them.
+//
+// To add a check, call report.run in a suite. To add a suite, list it in main_linux.go. A check starts its nodes in a site, and ends at
+// the first error by calling must or try.
+//
+// # broadcast
+//
+// Compares a group's broadcast with one get of the same data, between hosts that each have two NICs of 50 Mbit/s. With a slow or killed
+// member, the time counts until the other members have the data. The check "small" compares a broadcast of 4 KiB with an AskAll of as
+// many bytes.
+//
+// # operator
+//
+// Measures roles, drains and several connections per NIC pair. The checks are drain, standby, unnamed and flows, each once for either
+// host. The last needs ss and tc.
+//
+// # stalls
+//
+// Reports how long small requests wait beside bulk data, and how long a failover stalls them. The checks are:
+//
+//   - incast-requests: four senders share two switch ports with short queues. A request takes at most 50 ms longer than on a TCP
+//     connection of its own.
+//   - incast-failover: one of the ports dies. The stall stays below 500 ms, or within 1.5 times that of a lone sender.
+//   - connections: with eight connections on each NIC, the stall is at most 1.5 times as long as with one.
+//   - pause: the rail in use is cut just before a request, 0.1, 1 and 10 s after the previous one. The stall is no longer than with
+//     constant heartbeats, which is what a peer without the feature quiet-beats gets.
+//   - long: two rails with a round trip of 40 ms carry 1.9 times as much as one, with requests beside the bulk.
+//
+// # steering
+//
+// Reports whether a second, defective rail ever makes traffic worse than the healthy rail alone, and whether a second equal rail makes
+// it faster. A check is a cell named load/defect/rail/when. It runs two nodes in a site of its own, and is measured from 3 s after the
+// defect appears. Rails are shaped to a low rate, so that cells can run side by side.
+//
+//	go run ./test/lab/measure steering -run 'stream/loss' -v
+//	go run ./test/lab/measure steering -run flood -mbit 1000 -parallel 1
+//	go run ./test/lab/measure steering -seeds 6 -time 10s    slow networks of the generator, as in test/sim/steering
+package main
