@@ -15,7 +15,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 )
 
-// This file: numbers larger than a few. As large as in the field they are in test/actorload, which measures besides.
+// This file: numbers larger than a few. As large as in the field they are in test/chaos, which measures besides.
 
 // 10 000 watches of one peer: its death is told 10 000 times, each once, and all within 2 s.
 func TestThousandsOfWatches(t *testing.T) {

@@ -13,18 +13,8 @@ import (
 	"railyard/test/internal/nodeproc"
 )
 
-// patience bounds each wait, so that a hang fails the trial.
-const patience = time.Minute
-
-// host is an actor system with its node.
-type host struct {
-	system *actor.ActorSystem
-	node   *actors.Node
-}
-
 // start starts a node with two rails, the first at address. It uses the TLS files in folder, or a secret if folder is empty.
 func start(address, folder string) (host, error) {
-	system := actor.NewActorSystem(nodeproc.Quiet())
 	cfg := actors.Config{Rails: []rail.Binding{rail.TCP(address), rail.TCP("127.0.0.1:0")}}
 	cfg.Kinds = map[string]*actor.Props{"echo": actor.PropsFromFunc(echo)}
 	if folder == "" {
@@ -37,19 +27,7 @@ func start(address, folder string) (host, error) {
 		}
 		cfg.RequireTLS = true
 	}
-	node, err := actors.Start(system, cfg)
-	if err != nil {
-		return host{}, fmt.Errorf("a node at %s: %w", address, err)
-	}
-	return host{system, node}, nil
-}
-
-func (h host) end() error {
-	ctx, done := context.WithTimeout(context.Background(), patience)
-	defer done()
-	err := h.node.Shutdown(ctx)
-	h.system.Shutdown()
-	return err
+	return startHost(actor.NewActorSystem(nodeproc.Quiet()), cfg)
 }
 
 // ask returns an actor's reply. Only the deadline of ctx applies.
@@ -66,17 +44,9 @@ func (h host) ask(ctx context.Context, to *actor.PID, question any) (any, error)
 	return answer, nil
 }
 
-// process is a node in a child process.
-type process struct{ *nodeproc.Process }
-
-func spawn(address, folder string) (*process, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	p, err := nodeproc.Start(ctx, nodeConfig{Address: address, Folder: folder}, nodeproc.Options{})
-	return &process{p}, err
+func spawnWorker(address, folder string) (*process, error) {
+	return spawn(context.Background(), childConfig{Worker: &workerConfig{Address: address, Folder: folder}}, nodeproc.Options{})
 }
-
-func (p *process) at(id string) *actor.PID { return actor.NewPID(p.Address, id) }
 
 // cluster is this process's node and its child processes.
 type cluster struct {
@@ -92,7 +62,7 @@ func newCluster(n int, folder string) (*cluster, error) {
 	}
 	s := &cluster{host: own}
 	for range n {
-		p, err := spawn("127.0.0.1:0", folder)
+		p, err := spawnWorker("127.0.0.1:0", folder)
 		if err != nil {
 			return nil, errors.Join(err, s.stop())
 		}
@@ -102,11 +72,9 @@ func newCluster(n int, folder string) (*cluster, error) {
 }
 
 func (s *cluster) stop() error {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
-	defer cancel()
 	var errs []error
 	for _, p := range s.others {
-		errs = append(errs, p.Stop(ctx))
+		errs = append(errs, p.stop(context.Background()))
 	}
-	return errors.Join(append(errs, s.end())...)
+	return errors.Join(append(errs, s.shutdown(patience))...)
 }

@@ -1,5 +1,3 @@
-//go:build linux
-
 package main
 
 import (
@@ -27,7 +25,7 @@ const (
 	measureCommand nodeproc.Command[nodeproc.None, measurement] = "measure"
 )
 
-type nodeConfig struct {
+type faultsConfig struct {
 	Name    string
 	Rails   []string
 	Secret  []byte
@@ -64,14 +62,6 @@ type measurement struct {
 	Strays       uint64 // messages for a workload that has ended, or that a killed predecessor ran
 }
 
-// usage is what an idle process holds.
-type usage struct {
-	Heap        uint64 `json:"heap"`     // live bytes after a garbage collection
-	Resident    uint64 `json:"resident"` // bytes
-	Descriptors int    `json:"descriptors"`
-	Goroutines  int    `json:"goroutines"`
-}
-
 // The parameters of a workload, which are the same at both ends.
 const (
 	actorPairs  = 3
@@ -81,6 +71,4 @@ const (
 	slotSize    = 4<<20 + load.Scratch
 	maxPut      = 2 << 20
 	watch       = 600 * time.Millisecond
-	// patience bounds the waits that the framework does not bound. It is longer than any outage in a script.
-	patience = 60 * time.Second
 )

@@ -1,5 +1,3 @@
-//go:build linux
-
 package main
 
 import (
@@ -12,12 +10,12 @@ import (
 	"railyard/test/lab"
 )
 
-var small = layout{nodes: 3, rails: 2, rate: 1e9, cuts: linkCuts}
+var smallLayout = layout{nodes: 3, rails: 2, rate: 1e9, cuts: linkCuts}
 
 func TestASeedMakesTheSameScript(t *testing.T) {
-	assert.Equal(t, scriptOf(7, 3, small, 20*time.Second), scriptOf(7, 3, small, 20*time.Second))
-	assert.NotEqual(t, scriptOf(7, 3, small, 20*time.Second), scriptOf(7, 4, small, 20*time.Second))
-	assert.NotEqual(t, scriptOf(8, 3, small, 20*time.Second), scriptOf(7, 3, small, 20*time.Second))
+	assert.Equal(t, scriptOf(7, 3, smallLayout, 20*time.Second), scriptOf(7, 3, smallLayout, 20*time.Second))
+	assert.NotEqual(t, scriptOf(7, 3, smallLayout, 20*time.Second), scriptOf(7, 4, smallLayout, 20*time.Second))
+	assert.NotEqual(t, scriptOf(8, 3, smallLayout, 20*time.Second), scriptOf(7, 3, smallLayout, 20*time.Second))
 }
 
 func TestScriptsRepairEveryFault(t *testing.T) {
@@ -26,7 +24,7 @@ func TestScriptsRepairEveryFault(t *testing.T) {
 	for round := range 1000 {
 		cut, stopped, dead := map[int]bool{}, map[int]bool{}, map[int]bool{}
 		last := time.Duration(0)
-		for _, a := range scriptOf(1, round, small, length) {
+		for _, a := range scriptOf(1, round, smallLayout, length) {
 			require.GreaterOrEqual(t, a.at, last, "in order")
 			require.LessOrEqual(t, a.at, length)
 			last = a.at

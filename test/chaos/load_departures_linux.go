@@ -7,8 +7,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
-	"runtime"
 	"strings"
 	"time"
 
@@ -28,7 +26,8 @@ type departuresResult struct {
 
 // footprint is what a node holds while no peer is connected. series leaves out lost, the series of lost peers.
 type footprint struct {
-	heap, goroutines, descriptors, series, lost uint64
+	usage
+	series, lost uint64
 }
 
 const (
@@ -48,9 +47,9 @@ func (d *departuresResult) rows() []row {
 	}
 	return []row{
 		figure("peers that came and left, and those of them that were killed", fmt.Sprint(d.peers, ", ", d.killed)),
-		flat("heap", d.early.heap, d.late.heap, kib),
-		flat("goroutines", d.early.goroutines, d.late.goroutines, number),
-		flat("descriptors", d.early.descriptors, d.late.descriptors, number),
+		flat("heap", d.early.Heap, d.late.Heap, kib),
+		flat("goroutines", d.early.Goroutines, d.late.Goroutines, number),
+		flat("descriptors", d.early.Descriptors, d.late.Descriptors, number),
 		flat("metric series", d.early.series, d.late.series, number),
 		below("series of lost peers besides", d.late.lost, maxLostSeries+1, number),
 	}
@@ -62,12 +61,12 @@ func departures(ctx context.Context, c counts) (d *departuresResult, err error) 
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, server.end()) }()
+	defer func() { err = errors.Join(err, server.shutdown(patience)) }()
 	v := visits{Server: server.node.Address(), Seed: c.seed}
 	if v.Key, err = server.serveVisitors(); err != nil {
 		return nil, err
 	}
-	(&cluster{host: server}).warmUp()
+	server.warmUp()
 	d = &departuresResult{peers: c.visitors, first: c.firstVisitors}
 	for _, stage := range []struct {
 		until  int
@@ -89,12 +88,12 @@ func departures(ctx context.Context, c counts) (d *departuresResult, err error) 
 }
 
 func visitAndKill(ctx context.Context, v visits) (killed int, err error) {
-	p, err := nodeproc.Start(ctx, nodeConfig{Bare: true}, nodeproc.Options{})
+	p, err := spawn(ctx, childConfig{}, nodeproc.Options{})
 	if err != nil {
 		return 0, err
 	}
 	defer p.Kill()
-	return visitCommand.Call(ctx, p, v)
+	return visitCommand.Call(ctx, p.Process, v)
 }
 
 // serveVisitors starts the greeter and the stream service, and returns the key of a region.
@@ -146,17 +145,16 @@ func (h host) settledFootprint(ctx context.Context) (f footprint, err error) {
 		if len(h.node.Flow()) > 0 {
 			continue
 		}
-		before := f
-		f.heap, f.goroutines = liveHeap(), uint64(runtime.NumGoroutine())
-		if steady++; f.goroutines != before.goroutines || f.heap < before.heap-before.heap/100 {
+		before := f.usage
+		f.usage, err = measureUsage()
+		if err != nil {
+			return f, err
+		}
+		steady++
+		if f.Goroutines != before.Goroutines || f.Heap < before.Heap-before.Heap/100 {
 			steady = 0
 		}
 	}
-	open, err := os.ReadDir("/proc/self/fd")
-	if err != nil {
-		return f, err
-	}
-	f.descriptors = uint64(len(open))
 	f.series, f.lost, err = countSeries(ctx, strings.TrimSuffix(h.node.AdminURL(), "/")+"/metrics")
 	return f, err
 }

@@ -6,20 +6,12 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"os"
-	"os/signal"
 	"strings"
-	"syscall"
 	"text/tabwriter"
 	"time"
-
-	"railyard/test/internal/nodeproc"
 )
 
-var (
-	errUsage  = errors.New("wrong usage")
-	errMissed = errors.New("a bar was missed")
-)
+var errMissed = errors.New("a bar was missed")
 
 // counts are the sizes of the trials.
 type counts struct {
@@ -60,30 +52,14 @@ var trials = []trial{
 // trialTime bounds each trial.
 const trialTime = 30 * time.Minute
 
-func main() {
-	nodeproc.Serve(startNode)
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // a second signal kills this process, and its children with it
-	err := run(ctx, os.Args[1:], os.Stdout)
-	stop()
-	switch {
-	case errors.Is(err, errUsage):
-		fmt.Fprintln(os.Stderr, "actorload:", err)
-		os.Exit(2)
-	case err != nil:
-		fmt.Fprintln(os.Stderr, "actorload:", err)
-		os.Exit(1)
-	}
-}
-
-func run(ctx context.Context, args []string, out io.Writer) error {
-	flags := flag.NewFlagSet("actorload", flag.ContinueOnError)
-	flags.SetOutput(io.Discard)
-	wanted := flags.String("run", "", "")
-	little := flags.Bool("small", false, "")
-	seed := flags.Uint64("seed", 1, "")
-	if err := flags.Parse(args); err != nil || flags.NArg() > 0 {
-		return fmt.Errorf("%w: %q; the flags are -run NAME,…, -small and -seed N", errUsage, args)
+func runLoad(ctx context.Context, args []string, out io.Writer) error {
+	flags := flag.NewFlagSet("chaos load", flag.ContinueOnError)
+	flags.SetOutput(out)
+	wanted := flags.String("run", "", "the trials to run, as NAME,...")
+	little := flags.Bool("small", false, "use small counts")
+	seed := flags.Uint64("seed", 1, "seed of the trial departures")
+	if err := parseFlags(flags, args); err != nil {
+		return err
 	}
 	chosen, err := choose(*wanted)
 	if err != nil {

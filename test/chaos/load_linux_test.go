@@ -14,7 +14,7 @@ import (
 
 // TestMain makes this binary a node as well.
 func TestMain(m *testing.M) {
-	nodeproc.Serve(startNode)
+	nodeproc.Serve(startChild)
 	leaks.Main(m)
 }
 
@@ -67,7 +67,7 @@ func TestDeparturesLeaveNothingBehind(t *testing.T) {
 	require.Positive(t, d.late.series)
 	require.Zero(t, show(t.Output(), d.rows()[2:]))
 	// So few peers do not fill the bounded records of docs/limits.md, which take about 2 KiB for each until then.
-	require.Less(t, d.late.heap, d.early.heap+uint64(d.peers-d.first)*(6<<10))
+	require.Less(t, d.late.Heap, d.early.Heap+uint64(d.peers-d.first)*(6<<10))
 }
 
 // The limit on goroutines says nothing about so small a mesh.
@@ -92,7 +92,7 @@ func TestTable(t *testing.T) {
 }
 
 func TestUsage(t *testing.T) {
-	for _, args := range [][]string{{"x"}, {"-bad"}, {"-run", "flood,nothing"}} {
+	for _, args := range [][]string{nil, {"x"}, {"load", "x"}, {"load", "-bad"}, {"load", "-run", "flood,nothing"}} {
 		require.ErrorIs(t, run(t.Context(), args, &bytes.Buffer{}), errUsage, "%q", args)
 	}
 	chosen, err := choose("watches,flood")

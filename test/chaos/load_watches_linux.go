@@ -32,7 +32,7 @@ func (w *watchesResult) rows() []row {
 	}
 }
 
-type pair struct {
+type watchKey struct {
 	watcher int
 	watched string
 }
@@ -40,12 +40,12 @@ type pair struct {
 // records counts the Terminated messages of each watch.
 type records struct {
 	mu          sync.Mutex
-	of          map[pair]int
+	of          map[watchKey]int
 	otherwise   int
 	first, last time.Time
 }
 
-func (r *records) add(p pair, why actor.TerminatedReason) {
+func (r *records) add(p watchKey, why actor.TerminatedReason) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.of[p]++
@@ -72,12 +72,12 @@ func watches(ctx context.Context, c counts) (w *watchesResult, err error) {
 	}
 	defer func() { err = errors.Join(err, s.stop()) }()
 	peer := s.others[0]
-	r := &records{of: make(map[pair]int)}
+	r := &records{of: make(map[watchKey]int)}
 	if err := s.watchAll(ctx, c, peer, r); err != nil {
 		return nil, err
 	}
 	peer.Kill()
-	successor, err := spawn(peer.Address, "")
+	successor, err := spawnWorker(peer.Address, "")
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +112,7 @@ func (s *cluster) watchAll(ctx context.Context, c counts, peer *process, r *reco
 				}
 				ready.Done()
 			case *actor.Terminated:
-				r.add(pair{i, m.Who.GetId()}, m.Why)
+				r.add(watchKey{i, m.Who.GetId()}, m.Why)
 			}
 		}), fmt.Sprint("watcher", i))
 		if err != nil {

@@ -53,7 +53,7 @@ func (c *strangersResult) rows() []row {
 
 // strangers streams messages between two children, and in every third interval opens unauthenticated connections to the receiver.
 func strangers(ctx context.Context, c counts) (r *strangersResult, err error) {
-	folder, err := os.MkdirTemp("", "actorload")
+	folder, err := os.MkdirTemp("", "chaos")
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +145,7 @@ func (c *strangersResult) awaitRelease(pid int) (err error) {
 
 // writeTLS writes the certificate files that all nodes share.
 func writeTLS(folder string) error {
-	authority, err := certs.New("actorload")
+	authority, err := certs.New("chaos")
 	if err != nil {
 		return err
 	}

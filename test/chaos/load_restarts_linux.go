@@ -4,15 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"runtime"
-	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"google.golang.org/protobuf/types/known/wrapperspb"
-
-	"railyard/test/internal/nodeproc"
 )
 
 // restartsResult holds the figures of the restarts trial.
@@ -20,8 +15,7 @@ type restartsResult struct {
 	restarts, noticed, more, answered int
 	took                              time.Duration
 	// The minima of the first and the second half of the trial.
-	heap, resident [2]uint64
-	goroutines     [2]uint64
+	first, second usage
 }
 
 const (
@@ -37,14 +31,14 @@ func (r *restartsResult) rows() []row {
 		exactly("told more than once", r.more, 0),
 		exactly("successors that answered at the same PID", r.answered, r.restarts),
 		figure("time", brief(r.took)),
-		below("heap, second half", r.heap[1], r.heap[0]+flatHeap, mib),
-		below("resident, second half", r.resident[1], r.resident[0]+flatResident, mib),
-		below("goroutines, second half", r.goroutines[1], r.goroutines[0]+5, func(n uint64) string { return fmt.Sprint(n) }),
+		below("heap, second half", r.second.Heap, r.first.Heap+flatHeap, mib),
+		below("resident, second half", r.second.Resident, r.first.Resident+flatResident, mib),
+		below("goroutines, second half", r.second.Goroutines, r.first.Goroutines+5, func(n uint64) string { return fmt.Sprint(n) }),
 	}
 }
 
-// watch asks the watcher to watch the peer again.
-type watch struct{ done chan struct{} }
+// rewatch asks the watcher to watch the peer again.
+type rewatch struct{ done chan struct{} }
 
 // restarts repeatedly kills a child and starts another at the same address.
 func restarts(ctx context.Context, c counts) (r *restartsResult, err error) {
@@ -57,7 +51,7 @@ func restarts(ctx context.Context, c counts) (r *restartsResult, err error) {
 	told := make(chan struct{}, 16)
 	watcher := s.system.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
 		switch m := ctx.Message().(type) {
-		case watch:
+		case rewatch:
 			ctx.Watch(peer.at(silent(0)))
 			close(m.done)
 		case *actor.Terminated:
@@ -66,17 +60,17 @@ func restarts(ctx context.Context, c counts) (r *restartsResult, err error) {
 	}))
 	s.warmUp()
 	r = &restartsResult{restarts: c.restarts}
-	var all samples
+	var all []usage
 	began := time.Now()
 	for range c.restarts {
-		w := watch{make(chan struct{})}
+		w := rewatch{make(chan struct{})}
 		s.system.Root.Send(watcher, w)
 		<-w.done
 		if err := s.answers(ctx, peer.at("echo")); err != nil { // gives the Watch time to arrive
 			return nil, err
 		}
 		s.others[0].Kill()
-		p, err := spawn(peer.Address, "")
+		p, err := spawnWorker(peer.Address, "")
 		if err != nil {
 			return nil, err
 		}
@@ -94,24 +88,15 @@ func restarts(ctx context.Context, c counts) (r *restartsResult, err error) {
 		}
 		r.answered++
 		r.more += len(told)
-		if err := all.take(); err != nil {
+		u, err := measureUsage()
+		if err != nil {
 			return nil, err
 		}
+		all = append(all, u)
 	}
 	r.took = time.Since(began)
-	r.heap, r.resident, r.goroutines = halves(all.heap), halves(all.resident), halves(all.goroutines)
+	r.first, r.second = least(all[:len(all)/2]), least(all[len(all)/2:])
 	return r, nil
-}
-
-// warmUp fills protoactor's registry once. Each of its 32,768 maps allocates when the first name falls into it, which would
-// otherwise look like a slow leak.
-func (s *cluster) warmUp() {
-	registry := s.system.ProcessRegistry
-	for i := range 400_000 {
-		if pid, fresh := registry.Add(s.system.DeadLetter, fmt.Sprint("warm", i)); fresh {
-			registry.Remove(pid)
-		}
-	}
 }
 
 // answers retries until an echo actor replies. A request that is sent before the restart is noticed fails with the old session.
@@ -127,24 +112,4 @@ func (s *cluster) answers(ctx context.Context, echo *actor.PID) error {
 		case <-time.After(time.Millisecond):
 		}
 	}
-}
-
-// samples of this process.
-type samples struct{ heap, resident, goroutines []uint64 }
-
-func (s *samples) take() error {
-	runtime.GC()
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	now, _, err := nodeproc.Resident(os.Getpid())
-	s.heap = append(s.heap, m.HeapAlloc)
-	s.resident = append(s.resident, now)
-	s.goroutines = append(s.goroutines, uint64(runtime.NumGoroutine()))
-	return err
-}
-
-// halves returns the minimum of each half.
-func halves(list []uint64) [2]uint64 {
-	half := len(list) / 2
-	return [2]uint64{slices.Min(list[:half]), slices.Min(list[half:])}
 }

@@ -1,5 +1,3 @@
-//go:build linux
-
 package main
 
 import (
@@ -75,21 +73,6 @@ func TestASurvivorsBout(t *testing.T) {
 	r.addSurvivor("x", namedReport{"a", bad})
 	r.checkUnreported()
 	assert.Zero(t, r.Wrong, "what a successor got is not lost")
-}
-
-func TestGrowthIsDetected(t *testing.T) {
-	points := func(of func(i int) usage) (all []usage) {
-		for i := range 10 {
-			all = append(all, of(i))
-		}
-		return all
-	}
-	require.NoError(t, checkGrowth(nil))
-	require.NoError(t, checkGrowth(points(func(i int) usage { return usage{Heap: uint64(i%3) * moreHeap, Descriptors: 10 + i%5} })))
-	require.NoError(t, checkGrowth(points(func(i int) usage { return usage{Heap: 1000 * uint64(min(i, 1))} })), "the first point is cold")
-	require.ErrorIs(t, checkGrowth(points(func(i int) usage { return usage{Heap: uint64(i) * moreHeap} })), errGrows)
-	require.ErrorIs(t, checkGrowth(points(func(i int) usage { return usage{Descriptors: 3 * i} })), errGrows)
-	require.ErrorIs(t, checkGrowth(points(func(i int) usage { return usage{Goroutines: 10 * i} })), errGrows)
 }
 
 func TestFlags(t *testing.T) {

@@ -57,7 +57,7 @@ func (m *meshResult) rows() []row {
 
 // mesh lets a full mesh form in a child that has a quarter of a core.
 func mesh(ctx context.Context, c counts) (*meshResult, error) {
-	p, err := nodeproc.Start(ctx, nodeConfig{Bare: true}, nodeproc.Options{})
+	p, err := spawn(ctx, childConfig{}, nodeproc.Options{})
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +65,7 @@ func mesh(ctx context.Context, c counts) (*meshResult, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	began, throttled := time.Now(), make(chan error, 1)
 	go func() { throttled <- throttle(ctx, p) }()
-	m, err := meshCommand.Call(ctx, p, c.meshNodes)
+	m, err := meshCommand.Call(ctx, p.Process, c.meshNodes)
 	cancel()
 	used, errCPU := nodeproc.CPUTime(p.PID())
 	m.share = float64(used) / float64(time.Since(began))
@@ -73,7 +73,7 @@ func mesh(ctx context.Context, c counts) (*meshResult, error) {
 }
 
 // throttle pauses the child for three times the CPU time that it uses, until ctx ends.
-func throttle(ctx context.Context, p *nodeproc.Process) error {
+func throttle(ctx context.Context, p *process) error {
 	for used := time.Duration(0); ctx.Err() == nil; {
 		began, before := time.Now(), used
 		time.Sleep(meshPeriod / 4)

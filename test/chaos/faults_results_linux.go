@@ -1,10 +1,7 @@
-//go:build linux
-
 package main
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -147,43 +144,3 @@ func (r *results) addNotes(name string, notes []string) {
 
 // bytes returns the size of all completed puts.
 func (r *results) bytes() uint64 { return r.Counted.PutBytes + r.Survivors.PutBytes }
-
-// The growth that is allowed for caches.
-const (
-	moreHeap        = 16 << 20
-	moreDescriptors = 8
-	moreGoroutines  = 24
-	minPoints       = 6 // measurements that a trend needs
-)
-
-// checkGrowth fails if the minimum of the last third of the measurements exceeds the maximum of the first third by more than is allowed.
-// It ignores the first measurement, which was taken with cold caches.
-func checkGrowth(points []usage) error {
-	if len(points) < minPoints {
-		return nil
-	}
-	points = points[1:]
-	third := len(points) / 3
-	first, last := points[:third], points[len(points)-third:]
-	for _, of := range []struct {
-		what string
-		get  func(usage) uint64
-		more uint64
-	}{
-		{"bytes of heap", func(h usage) uint64 { return h.Heap }, moreHeap},
-		{"descriptors", func(h usage) uint64 { return uint64(h.Descriptors) }, moreDescriptors},
-		{"goroutines", func(h usage) uint64 { return uint64(h.Goroutines) }, moreGoroutines},
-	} {
-		var before, after []uint64
-		for _, h := range first {
-			before = append(before, of.get(h))
-		}
-		for _, h := range last {
-			after = append(after, of.get(h))
-		}
-		if most, least := slices.Max(before), slices.Min(after); least > most+of.more {
-			return fmt.Errorf("%w: from at most %d %s to at least %d", errGrows, most, of.what, least)
-		}
-	}
-	return nil
-}

@@ -25,13 +25,11 @@ const (
 	streamCommand nodeproc.Command[traffic, nodeproc.None] = "stream"
 	// receivedCommand returns the number of messages that the sink has received.
 	receivedCommand nodeproc.Command[nodeproc.None, uint64] = "received"
-	heapCommand     nodeproc.Command[nodeproc.None, uint64] = "heap"
 )
 
-// nodeConfig holds the arguments of start. A Bare child starts no node until a command asks for some.
-type nodeConfig struct {
+// workerConfig holds the arguments of start.
+type workerConfig struct {
 	Address, Folder string
-	Bare            bool
 }
 
 type traffic struct {
@@ -53,13 +51,8 @@ type worker struct {
 	inOrder, received, lost atomic.Uint64
 }
 
-// startNode runs in the child.
-func startNode(s *nodeproc.Server, c nodeConfig) (string, error) {
-	if c.Bare {
-		visitCommand.Handle(s, visit)
-		meshCommand.Handle(s, formMesh)
-		return "", nil
-	}
+// startWorker runs in the child.
+func startWorker(s *nodeproc.Server, c workerConfig) (string, error) {
 	h, err := start(c.Address, c.Folder)
 	if err != nil {
 		return "", err
@@ -71,11 +64,10 @@ func startNode(s *nodeproc.Server, c nodeConfig) (string, error) {
 		return nodeproc.None{}, nil
 	})
 	receivedCommand.Handle(s, func(nodeproc.None) (uint64, error) { return w.received.Load(), nil })
-	heapCommand.Handle(s, func(nodeproc.None) (uint64, error) { return liveHeap(), nil })
 	s.OnStop = func() error {
 		close(w.stop)
 		w.streams.Wait()
-		return h.end()
+		return h.shutdown(patience)
 	}
 	return h.node.Address(), w.spawn()
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"runtime"
 	"runtime/debug"
 	"strings"
 	"sync"
@@ -19,11 +17,10 @@ import (
 	"railyard/test/internal/nodeproc"
 )
 
-// node is the state of a node's process.
+// node is the state of a node's process under faults.
 type node struct {
-	nodeConfig
-	system       *actor.ActorSystem
-	node         *actors.Node
+	faultsConfig
+	host
 	eventCounter sync.WaitGroup
 	unsubscribe  context.CancelFunc
 
@@ -33,8 +30,8 @@ type node struct {
 	counters  measurement
 }
 
-// startNode runs in the node's process.
-func startNode(s *nodeproc.Server, config nodeConfig) (string, error) {
+// startFaultsNode runs in the node's process.
+func startFaultsNode(s *nodeproc.Server, config faultsConfig) (string, error) {
 	n, err := newNode(config)
 	if err != nil {
 		return "", err
@@ -55,9 +52,8 @@ func startNode(s *nodeproc.Server, config nodeConfig) (string, error) {
 	return n.node.Address(), nil
 }
 
-func newNode(s nodeConfig) (*node, error) {
-	n := &node{nodeConfig: s, workloads: map[string]*workload{}, arenas: map[string][]byte{}}
-	n.system = actor.NewActorSystem(nodeproc.Quiet())
+func newNode(s faultsConfig) (*node, error) {
+	n := &node{faultsConfig: s, workloads: map[string]*workload{}, arenas: map[string][]byte{}}
 	config := actors.Config{Name: s.Name, Secret: s.Secret, CancelWait: patience, SendWait: patience}
 	for _, r := range s.Rails {
 		b, err := binding(r)
@@ -67,8 +63,9 @@ func newNode(s nodeConfig) (*node, error) {
 		config.Rails = append(config.Rails, b)
 	}
 	var err error
-	if n.node, err = actors.Start(n.system, config); err != nil {
-		return nil, fmt.Errorf("node %s: %w", s.Name, err)
+	n.host, err = startHost(actor.NewActorSystem(nodeproc.Quiet()), config)
+	if err != nil {
+		return nil, err
 	}
 	var ctx context.Context
 	ctx, n.unsubscribe = context.WithCancel(context.Background())
@@ -188,14 +185,11 @@ func (n *node) connect(address string) (nodeproc.None, error) {
 
 func (n *node) measure(nodeproc.None) (measurement, error) {
 	debug.FreeOSMemory()
-	var memory runtime.MemStats
-	runtime.ReadMemStats(&memory)
-	descriptors, errDescriptors := os.ReadDir("/proc/self/fd")
-	resident, _, errResident := nodeproc.Resident(os.Getpid())
+	u, err := measureUsage()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.counters.Usage = usage{Heap: memory.HeapAlloc, Resident: resident, Descriptors: len(descriptors), Goroutines: runtime.NumGoroutine()}
-	return n.counters, errors.Join(errDescriptors, errResident)
+	n.counters.Usage = u
+	return n.counters, err
 }
 
 func (n *node) close() error {
@@ -207,11 +201,8 @@ func (n *node) close() error {
 		w.halt()
 		_ = w.close()
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-	defer cancel()
-	err := n.node.Shutdown(ctx)
+	err := n.shutdown(10 * time.Second)
 	n.unsubscribe()
 	n.eventCounter.Wait()
-	n.system.Shutdown()
 	return err
 }

@@ -33,8 +33,8 @@ type runner struct {
 type nodeSlot struct {
 	number  int
 	name    string
-	process *nodeproc.Process // nil while it is dead
-	strays  uint64            // of the current process that the results include
+	process *process // nil while it is dead
+	strays  uint64   // of the current process that the results include
 }
 
 // pair is two nodes that run a workload.
@@ -56,22 +56,6 @@ const silentRestart = 4
 
 // settleWait bounds the time that a workload takes to finish once all faults are healed.
 const settleWait = patience
-
-// replyWait bounds each command. It is longer than the waits inside a node.
-const replyWait = 3 * patience
-
-// call runs a command in a node's process.
-func call[In, Out any](ctx context.Context, n *nodeSlot, c nodeproc.Command[In, Out], argument In) (Out, error) {
-	ctx, cancel := context.WithTimeout(ctx, replyWait)
-	defer cancel()
-	return c.Call(ctx, n.process, argument)
-}
-
-func (n *nodeSlot) stop(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, replyWait)
-	defer cancel()
-	return n.process.Stop(ctx)
-}
 
 func (r *runner) run(ctx context.Context) (err error) {
 	if r.network, err = r.newNetwork(); err != nil {
@@ -107,7 +91,7 @@ func (r *runner) run(ctx context.Context) (err error) {
 	r.results.Time = time.Since(began)
 	r.results.checkUnreported()
 	for _, n := range r.nodes {
-		if err := n.stop(ctx); err != nil {
+		if err := n.process.stop(ctx); err != nil {
 			r.results.fail("%s did not shut down cleanly: %v", n.name, err)
 		}
 		if err := checkGrowth(r.results.Health[n.name]); err != nil {
@@ -120,12 +104,10 @@ func (r *runner) run(ctx context.Context) (err error) {
 // launch starts a node's process. It retries, because a fault may have removed the NICs' addresses.
 func (r *runner) launch(ctx context.Context, n *nodeSlot) error {
 	side := lab.Side(n.number % 2)
-	config := nodeConfig{Name: n.name, Secret: r.secret, Seed: r.seed*1000 + uint64(n.number),
+	config := faultsConfig{Name: n.name, Secret: r.secret, Seed: r.seed*1000 + uint64(n.number),
 		Rails: r.network.listen(side, firstPort+n.number), PutRate: r.rate / float64(2*len(pairsOf(r.options.nodes)))}
 	for limit := time.Now().Add(patience); ; {
-		attempt, cancel := context.WithTimeout(ctx, replyWait)
-		p, err := nodeproc.Start(attempt, config, r.network.place(side))
-		cancel()
+		p, err := spawn(ctx, childConfig{Faults: &config}, r.network.place(side))
 		if err == nil {
 			n.process, n.strays = p, 0
 			r.mu.Lock()
@@ -223,7 +205,7 @@ func (r *runner) checkSurvivor(ctx context.Context, p *pair, survivor, dead *nod
 	arrived, err := readLedger(r.ledger(dead, survivor, p.number))
 	var a report
 	if err == nil {
-		a, err = call(ctx, survivor, peerKilledCommand, request{Peer: dead.name, Arrived: arrived, KilledAt: at})
+		a, err = call(ctx, survivor.process, peerKilledCommand, request{Peer: dead.name, Arrived: arrived, KilledAt: at})
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -246,7 +228,7 @@ func (r *runner) restart(ctx context.Context, n *nodeSlot) error {
 		}
 		// A restarted program usually contacts its peers. If it does not, they may have to wait for OutageLimit.
 		if r.results.Kills%silentRestart != 0 {
-			if _, err := call(ctx, n, connectCommand, p.other(n).process.Address); err != nil {
+			if _, err := call(ctx, n.process, connectCommand, p.other(n).process.Address); err != nil {
 				return err
 			}
 		}
@@ -272,7 +254,7 @@ func (r *runner) both(ctx context.Context, p *pair, c nodeproc.Command[request, 
 			peer := p.other(n)
 			q := request{Peer: peer.name, Address: peer.process.Address, Number: p.number, Ledger: r.ledger(n, peer, p.number)}
 			ends[k].who = n.name
-			if ends[k].report, errs[k] = call(ctx, n, c, q); errs[k] != nil {
+			if ends[k].report, errs[k] = call(ctx, n.process, c, q); errs[k] != nil {
 				errs[k] = fmt.Errorf("%s, %s: %w", p, n.name, errs[k])
 			}
 		})
@@ -305,7 +287,7 @@ func (r *runner) settle(ctx context.Context) error {
 	}
 	r.results.RailFailures = 0
 	for _, n := range r.nodes {
-		a, err := call(ctx, n, measureCommand, nodeproc.None{})
+		a, err := call(ctx, n.process, measureCommand, nodeproc.None{})
 		if err != nil {
 			return err
 		}

@@ -38,14 +38,12 @@ const (
 
 // startLight starts a node with two rails on a loopback address, in a system whose registry is small.
 func startLight(ip string, cfg actors.Config) (host, error) {
-	system := actors.NewSystem(nodeproc.Quiet())
 	cfg.Rails, cfg.Secret = []rail.Binding{rail.TCP(ip + ":0"), rail.TCP(ip + ":0")}, []byte("for this load only")
-	node, err := actors.Start(system, cfg)
-	if err != nil {
-		return host{}, fmt.Errorf("a node at %s: %w", ip, err)
+	h, err := startHost(actors.NewSystem(nodeproc.Quiet()), cfg)
+	if err == nil {
+		_, err = h.system.Root.SpawnNamed(actor.PropsFromFunc(echo), "echo")
 	}
-	_, err = system.Root.SpawnNamed(actor.PropsFromFunc(echo), "echo")
-	return host{system, node}, err
+	return h, err
 }
 
 func visit(v visits) (staying int, err error) {
@@ -90,7 +88,7 @@ func (p *visitor) run(ctx context.Context, ip string, stays bool) (err error) {
 		}
 	}
 	if !stays {
-		return p.end()
+		return p.shutdown(patience)
 	}
 	go func() { // so that the kill finds work in flight
 		for p.request(context.Background()) == nil {

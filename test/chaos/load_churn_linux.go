@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"sync"
 	"sync/atomic"
 
@@ -63,15 +62,7 @@ func (s *cluster) churn(ctx context.Context, n int) (heaps [2]uint64, err error)
 		})
 	}
 	callers.Wait()
-	heaps[1], err = heapCommand.Call(ctx, server.Process, nodeproc.None{})
-	heaps[0] = liveHeap()
-	return heaps, errors.Join(errors.Join(errs...), err)
-}
-
-func liveHeap() uint64 {
-	runtime.GC()
-	runtime.GC() // empties sync.Pools
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return m.HeapAlloc
+	theirs, errTheirs := call(ctx, server, usageCommand, nodeproc.None{})
+	ours, errOurs := measureUsage()
+	return [2]uint64{ours.Heap, theirs.Heap}, errors.Join(append(errs, errTheirs, errOurs)...)
 }
