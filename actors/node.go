@@ -26,6 +26,7 @@ import (
 	"railyard/internal/local"
 	"railyard/internal/loglimit"
 	"railyard/internal/protoactor"
+	"railyard/internal/protoactor/remoting"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -113,7 +114,7 @@ func Start(system *actor.ActorSystem, cfg Config) (*Node, error) {
 	if system == nil {
 		return nil, refused("system", nil, "pass an actor system from actor.NewActorSystem()")
 	}
-	if err := protoactor.Check(); err != nil {
+	if err := errors.Join(protoactor.Check(), remoting.Check()); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrProtoactor, err)
 	}
 	if cfg.Logger == nil {

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"railyard/internal/protoactor"
+	"railyard/internal/protoactor/remoting"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/wire"
@@ -103,12 +103,12 @@ func testMessagesGoByTheirSerializer(t *testing.T) {
 	require.Equal(t, "point", next(t, here.encoded, "gob's work"))
 	require.Equal(t, "point", next(t, there.decoded, "gob's work"))
 	require.Equal(t, []byte{}, append([]byte{}, sent([]byte{}).([]byte)...))
-	require.Equal(t, protoactor.NewJSON("unknown.there", `{"a":1}`),
-		sent(protoactor.NewJSON("unknown.there", `{"a":1}`)))
+	require.Equal(t, remoting.NewJSON("unknown.there", `{"a":1}`),
+		sent(remoting.NewJSON("unknown.there", `{"a":1}`)))
 	// By header, which protobuf messages otherwise do not need.
 	require.Equal(t, "as JSON", textOf(t, sent(headed(SerializerJSON, text("as JSON")))))
 	require.Equal(t, "a wrapper's JSON", textOf(t,
-		sent(protoactor.NewJSON("google.protobuf.StringValue", `"a wrapper's JSON"`))))
+		sent(remoting.NewJSON("google.protobuf.StringValue", `"a wrapper's JSON"`))))
 	require.Equal(t, "plain", textOf(t, sent(headed(SerializerProtobuf, text("plain")))))
 	require.Empty(t, there.decoded)
 	require.Equal(t, &point{X: 5}, sent(headed("gob", text("12345"))))
@@ -192,8 +192,8 @@ func TestWhatSerializersCannotRead(t *testing.T) {
 		"it makes nothing":    {b, &point{X: 2}, ErrBadPayload, "returned nil"},
 		"it fails":            {b, &point{X: 3}, ErrBadPayload, "torn"},
 		"other JSON":          {b, order{ID: 1}, ErrBadPayload, "order"},
-		"no JSON":             {b, protoactor.NewJSON("x", "{"), ErrBadPayload, "JSON"},
-		"no JSON of its type": {b, protoactor.NewJSON("google.protobuf.BoolValue", "7"), ErrBadPayload, "BoolValue"},
+		"no JSON":             {b, remoting.NewJSON("x", "{"), ErrBadPayload, "JSON"},
+		"no JSON of its type": {b, remoting.NewJSON("google.protobuf.BoolValue", "7"), ErrBadPayload, "BoolValue"},
 		"a batch of unknown types": {b, &cluster.PubSubBatchTransport{TypeNames: []string{"no.such"},
 			Envelopes: []*cluster.PubSubEnvelope{{}}}, ErrBadPayload, "PubSubBatchTransport"},
 		"a batch that points nowhere": {b, &cluster.PubSubBatchTransport{Envelopes: []*cluster.PubSubEnvelope{{TypeId: 7}}},

@@ -7,7 +7,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"railyard/internal/protoactor"
+	"railyard/internal/protoactor/remoting"
 )
 
 // noSocket is a log handler that keeps protoactor's cluster from accepting on a real socket, which would stop synctest's clock. The cluster
@@ -23,10 +23,10 @@ func (noSocket) Enabled(_ context.Context, level slog.Level) bool { return level
 
 // Handle implements slog.Handler.
 func (h noSocket) Handle(ctx context.Context, record slog.Record) error {
-	if record.Message == protoactor.RemoteStarting && !protoactor.StopRemoteServer(h.system) {
+	if record.Message == remoting.Starting && !remoting.StopServer(h.system) {
 		h.report(errors.New("actorstest: this version of protoactor's remote has no known gRPC server"))
 	}
-	if record.Message == protoactor.RemoteStopped || !h.Handler.Enabled(ctx, record.Level) {
+	if record.Message == remoting.Stopped || !h.Handler.Enabled(ctx, record.Level) {
 		return nil
 	}
 	return h.Handler.Handle(ctx, record)

@@ -16,7 +16,7 @@ import (
 func Check() error {
 	f := finder{renamed: renamed.Load()}
 	f.findAll()
-	return errors.Join(f.err, errNextID, errJSON)
+	return errors.Join(f.err, errNextID)
 }
 
 // Fields lists the private fields that this package uses, as "package.Type.field".

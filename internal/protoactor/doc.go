@@ -1,5 +1,6 @@
 // Package protoactor holds everything that depends on the version of protoactor-go or on its private fields. The rest of the library
-// uses only names that all supported versions share; docs/compatibility.md lists those versions.
+// uses only names that all supported versions share; docs/compatibility.md lists those versions. What concerns protoactor's
+// package remote is in the subpackage remoting.
 //
 // Call [Check] before anything else. It covers every private field.
 //

@@ -2,13 +2,10 @@ package protoactor
 
 import (
 	"maps"
-	"reflect"
 	"sync/atomic"
 	"time"
-	"unsafe"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"github.com/asynkron/protoactor-go/remote"
 )
 
 // This file ends the parts of an actor system, for the test kit.
@@ -70,24 +67,3 @@ func (w *lastTerminated) SendSystemMessage(*actor.PID, any) {
 
 func (*lastTerminated) SendUserMessage(*actor.PID, any) {}
 func (*lastTerminated) Stop(*actor.PID)                 {}
-
-// Protoactor's remote logs RemoteStarting when its gRPC server exists and does not serve yet. Later versions log RemoteStopped if it has
-// been stopped by then.
-const (
-	RemoteStarting = "Starting Proto.Actor server"
-	RemoteStopped  = "gRPC server stopped"
-)
-
-// StopRemoteServer stops the gRPC server of the system's remote, and reports whether it found it. Called while RemoteStarting is being
-// logged, it makes the server close its socket instead of accepting on it.
-func StopRemoteServer(system *actor.ActorSystem) bool {
-	address := *inside.server.of(unsafe.Pointer(remote.GetRemote(system)))
-	if address == nil {
-		return false
-	}
-	server, ok := reflect.TypeAssert[interface{ Stop() }](reflect.NewAt(inside.serverType.Elem(), address))
-	if ok {
-		server.Stop()
-	}
-	return ok
-}

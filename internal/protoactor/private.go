@@ -6,17 +6,14 @@ import (
 	"unsafe"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"github.com/asynkron/protoactor-go/remote"
 )
 
 // insideLayout describes the private fields of protoactor's exported types.
 type insideLayout struct {
-	mailbox    field[actor.Mailbox]
-	dead       field[int32]
-	sender     field[actor.SenderFunc]
-	process    field[*actor.Process]
-	server     field[unsafe.Pointer]
-	serverType reflect.Type
+	mailbox field[actor.Mailbox]
+	dead    field[int32]
+	sender  field[actor.SenderFunc]
+	process field[*actor.Process]
 }
 
 var inside = findInside(new(finder))
@@ -26,7 +23,6 @@ func findInside(f *finder) (l insideLayout) {
 	l.dead.find(reflect.TypeFor[*actor.ActorProcess](), "dead", f)
 	l.sender.find(reflect.TypeFor[*actor.RootContext](), "senderMiddleware", f)
 	l.process.find(reflect.TypeFor[*actor.PID](), "p", f)
-	l.serverType = l.server.find(reflect.TypeFor[*remote.Remote](), "s", f)
 	return l
 }
 

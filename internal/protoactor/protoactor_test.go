@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"github.com/asynkron/protoactor-go/remote"
 	"github.com/asynkron/protoactor-go/router"
 	"github.com/stretchr/testify/require"
 )
@@ -24,17 +23,6 @@ func TestNextIDUsesTheSystemsSequence(t *testing.T) {
 	before := system.ProcessRegistry.SequenceID
 	require.NotEqual(t, NextID(system), NextID(system))
 	require.Equal(t, before+2, system.ProcessRegistry.SequenceID)
-}
-
-func TestJSONIsProtoactorsOwnType(t *testing.T) {
-	m := NewJSON("shop.Order", `{"n":1}`)
-	encoded, encodedName, err := remote.Serialize(m, 1)
-	require.NoError(t, err)
-	name, text, ok := AsJSON(m)
-	require.True(t, ok)
-	require.Equal(t, []string{"shop.Order", `{"n":1}`, "shop.Order", `{"n":1}`}, []string{name, text, encodedName, string(encoded)})
-	_, _, ok = AsJSON(&actor.PID{})
-	require.False(t, ok)
 }
 
 func TestEveryKindOfRouterIsIntercepted(t *testing.T) {

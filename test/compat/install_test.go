@@ -98,7 +98,7 @@ func TestInstallFromADirectoryWithEachProtoactor(t *testing.T) {
 	u.runsApp(pinnedProtoactor)
 	u.sh("go get " + protoactor + "@" + laterProtoactor + "; go mod tidy")
 	u.runsApp(laterProtoactor)
-	u.sh("go test -mod=mod -vet=off railyard/internal/protoactor")
+	u.sh("go test -mod=mod -vet=off railyard/internal/protoactor railyard/internal/protoactor/remoting")
 }
 
 func TestInstallFromGit(t *testing.T) {

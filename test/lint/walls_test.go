@@ -68,9 +68,9 @@ var library = map[string]wall{
 	"admin":    {own: []string{"internal/problems", "metrics", "rail", "snapshot"}, modules: []string{prometheus}},
 	"actors": {own: []string{"internal/inbound", "internal/backlog", "internal/incidents", "internal/latency",
 		"internal/hostapi", "admin", "snapshot", "endpoint", "endpoint/session", "rail", "rma", "wire", "supervision", "rail/tcp", "rail/verbs",
-		"internal/hostapi", "internal/outbound"},
+		"internal/hostapi", "internal/outbound", "internal/protoactor/remoting"},
 		modules: []string{protoactor, protobuf, zap, xsys}},
-	"actors/actorstest":    {own: []string{"actors", "rail", "rail/railtest"}, modules: []string{protoactor}},
+	"actors/actorstest":    {own: []string{"actors", "internal/protoactor/remoting", "rail", "rail/railtest"}, modules: []string{protoactor}},
 	"actors/grain":         {own: []string{"actors", "rma"}, modules: []string{protoactor}},
 	"actors/tracing":       {own: []string{"actors", "rma"}, modules: []string{protoactor, otel}},
 	"discovery":            {own: []string{"endpoint"}, modules: []string{zap}},
@@ -93,7 +93,7 @@ var programs = map[string]wall{
 	// The parts of package actors.
 	"actors/internal": {own: []string{"internal/hostapi", "internal/inbound", "internal/outbound",
 		"endpoint", "endpoint/session", "rma", "wire", "supervision", "internal/backlog", "snapshot",
-		"internal/feature", "internal/local", "internal/mem", "internal/peerclock", "internal/protoactor"},
+		"internal/feature", "internal/local", "internal/mem", "internal/peerclock", "internal/protoactor", "internal/protoactor/remoting"},
 		modules: []string{protoactor, protobuf, xsys, zap}},
 	// The adapter to local actors.
 	"internal/local": {own: []string{"internal/protoactor", "rma"}, modules: []string{protoactor}},

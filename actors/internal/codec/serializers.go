@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
-	"railyard/internal/protoactor"
+	"railyard/internal/protoactor/remoting"
 	"railyard/rma"
 )
 
@@ -112,7 +112,7 @@ func (j *jsonText) TypeName(message any) string {
 	if name := j.names[reflect.TypeOf(message)]; name != "" {
 		return name
 	}
-	if name, _, ok := protoactor.AsJSON(message); ok {
+	if name, _, ok := remoting.AsJSON(message); ok {
 		return name
 	}
 	if m, ok := message.(proto.Message); ok {
@@ -123,7 +123,7 @@ func (j *jsonText) TypeName(message any) string {
 
 func (j *jsonText) Encode(message any) ([]byte, error) {
 	if j.names[reflect.TypeOf(message)] == "" {
-		if _, text, ok := protoactor.AsJSON(message); ok {
+		if _, text, ok := remoting.AsJSON(message); ok {
 			return []byte(text), nil
 		}
 		if m, ok := message.(proto.Message); ok {
@@ -144,7 +144,7 @@ func (j *jsonText) Decode(typeName string, payload []byte) (any, error) {
 	if !json.Valid(payload) {
 		return nil, errors.New("invalid JSON")
 	}
-	return protoactor.NewJSON(typeName, string(payload)), nil
+	return remoting.NewJSON(typeName, string(payload)), nil
 }
 
 func decodeJSON(t reflect.Type, payload []byte) (any, error) {

@@ -1,4 +1,4 @@
-package protoactor
+package remoting
 
 import (
 	"fmt"
