@@ -270,8 +270,7 @@ func (g *Group) deliver(in *incarnation, p *publication) error {
 	offer, encoded := p.offer, p.inline
 	in.target, in.fetching, in.abandon = offer.Version, p.plan, cancel
 	if encoded == nil {
-		p.plan.add(in, suspect) // one that is late must not hold up the others
-		offer.Source = p.plan.source(in)
+		offer.Source = p.plan.place(in)
 	}
 	g.mu.Unlock()
 	if encoded == nil {
@@ -347,7 +346,7 @@ func (g *Group) poll(ctx context.Context, in *incarnation, p *publication) {
 func (g *Group) probe(in *incarnation) {
 	for sleep(in.ctx, maxPause) {
 		g.mu.Lock()
-		if r := g.chain.find(in); r != nil && r.stalls >= maxStalls {
+		if r := g.chain.find(in); r != nil && r.isolated() {
 			encoded := request{Op: opExplain, Source: r.peer}.encode(nil)
 			ctx, cancel := context.WithTimeout(in.ctx, abandonAfter)
 			g.mu.Unlock()

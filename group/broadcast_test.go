@@ -138,6 +138,17 @@ func TestTheOthersBypassAMember(t *testing.T) {
 	}
 }
 
+func TestAQuorumDoesNotWaitForASilentSource(t *testing.T) {
+	inWorld(t, 4, func(t *testing.T, w *world) {
+		w.limit(4, 10*rate)
+		g := w.live(1, 2, 3)
+		w.Partition(1)
+		for fill := range byte(3) {
+			require.NoError(t, g.BroadcastQuorum(w.within(2*time.Second), 2, []byte{fill}, w.data(fill, 256<<10)))
+		}
+	})
+}
+
 func TestMembersThatCannotReachEachOtherFetchFromTheSender(t *testing.T) {
 	inWorld(t, 5, func(t *testing.T, w *world) {
 		for a := 1; a < 5; a++ {
