@@ -84,6 +84,17 @@ func (e *Endpoint) offer(f *session.Effect) {
 	}
 }
 
+// retainForMiddleware stops the session from reusing the records of replies, if middleware may keep the message that refers to them.
+// Called with the lock held.
+func (e *Endpoint) retainForMiddleware(op *session.Op) {
+	if e.m.cfg.TransportProps == nil || op.Kind != session.Serve {
+		return
+	}
+	for reply := range op.Members() {
+		reply.User = e
+	}
+}
+
 // manifest describes operations for middleware. It returns nil if there is none.
 func (e *Endpoint) manifest(op *session.Op) *rail.Manifest {
 	if e.m.cfg.TransportProps == nil {

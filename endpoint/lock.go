@@ -116,6 +116,8 @@ func (e *Endpoint) collect() (fx []session.Effect, lanesChanged bool, over error
 			if e.completeUnderLock(f) {
 				f.Kind = session.Nothing
 			}
+		case session.Offered:
+			e.retainForMiddleware(f.Op)
 		case session.Quiet:
 			e.links.removeAttached(linkOf(f.Gen))
 		default: // no bookkeeping

@@ -53,7 +53,8 @@ func (v *getServer) handleRequest(f wire.GetRequest, mayBeQuick bool) error {
 		return nil
 	}
 	data, _ := region.Slice(f.Offset, f.Length)
-	o := &Op{Kind: Serve, ID: f.Op, Offset: f.Offset, Data: data, source: region, begun: true}
+	o := s.pool.getReply()
+	*o = Op{Kind: Serve, ID: f.Op, Offset: f.Offset, Data: data, source: region, begun: true}
 	v.serving[f.Op] = o
 	if mayBeQuick && f.Length <= inlineOp && s.Has(feature.QuickGets) && v.quick < min(maxQuick, s.cfg.PeerMaxOpen) {
 		o.reply = replyQuick
@@ -83,6 +84,7 @@ func (v *getServer) replies() []*Op {
 
 // complete sends the result of a reply that has ended. Its data is acknowledged by then, so no zeros can follow a successful result.
 func (v *getServer) complete(o *Op) {
+	defer v.s.pool.putReply(o)
 	delete(v.serving, o.ID)
 	if o.reply != replySeparate {
 		v.quick--

@@ -78,7 +78,8 @@ type Op struct {
 	requestDue bool      // its GetRequest or Notify is queued when a transport first accepts it
 	emptyTaken bool      // the one chunk of an empty put has been planned
 	hasResult  bool      // of a get: the peer has stopped serving it, or will never start
-	announced  bool      // a transport may refer to it at any later time, so the record cannot be reused
+	announced  bool      // a transport or a lane may refer to it at any later time, so the record cannot be reused
+	landing    bool      // of a get: a chunk of its reply has begun to arrive, and is not complete
 
 	pins   int32 // references from the reads and writes in progress
 	frames int32 // counted frames that are queued, planned or unacknowledged
@@ -95,7 +96,7 @@ type Op struct {
 	Data []byte
 	// Notify, if not nil, is delivered at the target once all bytes of the put are visible there.
 	Notify *Message
-	// User is for the owner's use. It is nil in the operations that the session creates.
+	// User is for the owner's use. The session leaves it nil in the operations that it creates, and reuses such a record unless it is set.
 	User any
 
 	ID        wire.OpID
@@ -221,11 +222,28 @@ func (o *Op) unreferenced() bool {
 	return o.done() && o.err() == nil && !o.lingers() && o.pins == 0 && o.posted == 0 && o.strays == 0
 }
 
-// Unused reports whether nothing refers to a completed put any more, so that its record may be reused. It is never true for a get, because
-// another lane may be in the middle of a frame for it.
+// Unused reports whether nothing refers to a completed put or get any more, so that its record may be reused.
 func (o *Op) Unused() bool {
-	return o.Kind == Put && o.unreferenced() && o.Notify == nil && !o.announced && o.cancel == cancelNone && len(o.queuedOn) == 0
+	switch {
+	case !o.unreferenced(), o.announced, len(o.queuedOn) > 0:
+		return false
+	case o.Kind == Put:
+		return o.Notify == nil && o.cancel == cancelNone
+	case o.Kind == Get:
+		return o.vector == nil && !o.landing
+	default:
+		return o.Kind == Serve && o.User == nil
+	}
 }
+
+// beginLanding records that a lane refers to a get until endLanding. A chunk that is abandoned never ends, and one that overlaps another
+// in time may end after the get, so the record is then left to the garbage collector.
+func (o *Op) beginLanding() {
+	o.announced = o.announced || o.landing
+	o.landing = true
+}
+
+func (o *Op) endLanding() { o.landing = false }
 
 // outboundSize returns the bytes of payload that this side sends.
 func (o *Op) outboundSize() int {

@@ -6,11 +6,13 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/feature"
 	"railyard/rma"
+	"railyard/wire"
 )
 
 // The owner reuses an Op for which Unused is true, so a wrong answer would send another operation's memory.
-func TestOnlySuccessfulUnreferencedPutsAreUnused(t *testing.T) {
+func TestOnlySuccessfulUnreferencedOperationsAreUnused(t *testing.T) {
 	regions := newTable()
 	region, err := regions.Register(make([]byte, 1<<20), rma.RemoteWrite|rma.RemoteRead)
 	require.NoError(t, err)
@@ -36,7 +38,45 @@ func TestOnlySuccessfulUnreferencedPutsAreUnused(t *testing.T) {
 	assert.True(t, small.Unused())
 	assert.True(t, whole.Unused())
 	assert.False(t, shared.Unused(), "a transport was told of it")
-	assert.False(t, read.Unused(), "another lane may be in the middle of a frame for it")
+	assert.True(t, read.Unused())
 	assert.False(t, refused.Unused())
 	assert.False(t, taken.Unused())
+}
+
+// A lane that is in the middle of a chunk writes to the get's destination unless the record says that it has ended.
+func TestGetIsNotReusedWhileALaneRefersToIt(t *testing.T) {
+	const size = 4 << 10
+	p, region := newUnlockedPair(t, size, false, feature.QuickGets)
+	get := p.startOn(region, Get, size)
+	p.oneWay(0)
+	head := (&wire.GetData{Op: get.ID, Total: size, Size: size, Final: true}).Append(nil)
+	h, err := wire.ParseHeader(head)
+	require.NoError(t, err)
+	var duplicate landing
+	require.NoError(t, duplicate.resolve(p.s[0], h, head))
+	p.settle()
+	require.True(t, get.done())
+	require.NoError(t, get.err())
+	assert.False(t, get.Unused())
+	assert.Nil(t, duplicate.pinDestination(p.s[0]))
+}
+
+func TestReplyRecordsAreReusedUnlessTheOwnerKeepsThem(t *testing.T) {
+	p, region := newUnlockedPair(t, 4<<10, false, feature.QuickGets)
+	serve := func(user any) *Op {
+		get := p.startOn(region, Get, 4<<10)
+		p.oneWay(0)
+		reply := p.s[1].gets.serving[get.ID]
+		reply.User = user
+		p.settle()
+		p.startOn(region, Put, 8) // carries the delayed Ack
+		p.settle()
+		require.Equal(t, region.Bytes()[8:], get.Data[8:])
+		require.True(t, reply.done())
+		return reply
+	}
+	first := serve(nil)
+	assert.Nil(t, first.Data, "a free record keeps the region's memory reachable")
+	assert.Same(t, first, serve(t))
+	assert.NotSame(t, first, serve(nil))
 }

@@ -76,6 +76,7 @@ func (l *landing) resolve(s *Session, h wire.Header, head []byte) error {
 			if f.Total != uint64(len(o.Data)) {
 				return protocolError("get %d of %d bytes has a response of %d", f.Op, len(o.Data), f.Total)
 			}
+			o.beginLanding()
 			l.op, l.dst = o, o.Data[f.Position:f.Position+uint64(f.Size)]
 		}
 	}
@@ -362,6 +363,7 @@ func (r *payloadReader) complete() error {
 		g.inbox.chunkArrived(l.message, l.size)
 	case l.kind == wire.KindGetData:
 		if l.op != nil && !l.op.ended() {
+			l.op.endLanding()
 			if l.final {
 				g.rx.noteGetCompleted()
 			}

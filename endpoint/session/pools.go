@@ -7,6 +7,7 @@ const (
 	maxFreeSegments = 512
 	maxFreeStashes  = 64
 	maxFreeBundles  = 64
+	maxFreeReplies  = 256
 	maxSpareBytes   = 16 << 20
 )
 
@@ -17,6 +18,7 @@ type pools struct {
 	segments    []*segment
 	stashes     []*stash
 	bundles     []*bundle
+	replies     []*Op
 	buffers     [][]byte
 	bufferBytes int
 }
@@ -83,6 +85,22 @@ func (p *pools) putBundle(b *bundle) {
 		clear(b.ops)
 		*b = bundle{ops: b.ops[:0]}
 		p.bundles = append(p.bundles, b)
+	}
+}
+
+// getReply returns a record for the reply to a get. The caller sets all its fields.
+func (p *pools) getReply() *Op {
+	if o := takeLast(&p.replies); o != nil {
+		return o
+	}
+	return new(Op)
+}
+
+// putReply keeps the record of a completed reply, if nothing refers to it. It stays done, since its completer may still read its state.
+func (p *pools) putReply(o *Op) {
+	if o.Unused() && len(p.replies) < maxFreeReplies {
+		o.Data, o.source = nil, nil
+		p.replies = append(p.replies, o)
 	}
 }
 
