@@ -234,5 +234,7 @@ func (p *plan) mayFollow(r, earlier *relay) bool {
 	if earlier.standing == fast || earlier.have >= r.have || earlier == r.source {
 		return true
 	}
-	return r.standing == slow
+	// Otherwise the two would share a source, at half the rate. That takes longer if the other keeps up, and the gap is less than the rest.
+	catchesUp := earlier.prompt && earlier.lags == 0 && r.have-earlier.have < p.size-r.have
+	return r.standing == slow || catchesUp
 }

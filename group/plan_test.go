@@ -84,6 +84,17 @@ func TestOnlyASlowNodeWaitsForALaggard(t *testing.T) {
 	require.Equal(t, "0", p.source(second.members[0]).ID, "it would take the origin's bandwidth from the others")
 }
 
+func TestANodeWaitsForOneThatCatchesUpOnlyIfThatIsFaster(t *testing.T) {
+	for have, waits := range map[int]bool{8 << 20: true, 48 << 20: false} {
+		p, first, second := chainOf(t)
+		first.standing = suspect
+		first.prompt = true
+		second.standing = suspect
+		second.have = have
+		require.Equal(t, waits, p.source(second.members[0]).ID == "0", have)
+	}
+}
+
 func TestTheFirstSampleSwapsOnlyANodeThatIsFarFromItsEnd(t *testing.T) {
 	for size, swapped := range map[int]bool{4 << 20: false, 8 << 20: true} {
 		p, first, _ := chainOf(t)
