@@ -110,7 +110,10 @@ func (r *replica) pull(ctx context.Context, source hostID) error {
 		piece := max(min(max(window/32, usualPiece), window/4, r.offer.MaxPiece), minPiece)
 		for asked = max(asked, available.Have); len(wants) < maxWants && asked < r.size; {
 			encoded := request{Op: opWant, Version: r.key.version, Have: asked, Reader: reader}.encode(nil)
-			want := startStep(0, func(s *step) (err error) { s.reply, err = call(ctx, r.key.node, host, encoded); return err })
+			want := startStep(0, func(s *step) (err error) {
+				s.reply, err = call(ctx, r.key.node, host, encoded)
+				return err
+			})
 			wants, asked = append(wants, want), asked+max(min(window/maxWants, r.size-1-asked), 1) // the last is for the last byte
 		}
 		for limit := min(available.Have, r.size); requested < limit && requested-have < window && len(gets) < maxGets; {

@@ -51,11 +51,18 @@ func (s *Store) Pool(node *actors.Node) (pool *actors.Pool, err error) {
 	if pool != nil {
 		return pool, nil
 	}
-	if pool, err = node.NewPool(s.cfg); err == nil {
-		s.pools[node] = pool
-		go func() { <-node.Done(); s.mu.Lock(); defer s.mu.Unlock(); delete(s.pools, node) }()
+	pool, err = node.NewPool(s.cfg)
+	if err != nil {
+		return nil, err
 	}
-	return pool, err
+	s.pools[node] = pool
+	go func() {
+		<-node.Done()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.pools, node)
+	}()
+	return pool, nil
 }
 
 // find returns a node's copy of a version, or nil.
@@ -83,7 +90,10 @@ func (s *Store) open(key replicaKey, host string, offer request, inline []byte) 
 			r.memory, r.have = slices.Clone(inline), size // the clone is aligned
 			context.AfterFunc(r.ctx, r.forget)
 		} else {
-			go func() { r.fill(); context.AfterFunc(r.ctx, r.forget) }()
+			go func() {
+				r.fill()
+				context.AfterFunc(r.ctx, r.forget)
+			}()
 		}
 	}
 	r.holders++
