@@ -64,5 +64,5 @@ func (s *cluster) churn(ctx context.Context, n int) (heaps [2]uint64, err error)
 	callers.Wait()
 	theirs, errTheirs := call(ctx, server, usageCommand, nodeproc.None{})
 	ours, errOurs := measureUsage()
-	return [2]uint64{ours.Heap, theirs.Heap}, errors.Join(append(errs, errTheirs, errOurs)...)
+	return [2]uint64{ours.Heap, theirs.Heap}, errors.Join(errors.Join(errs...), errTheirs, errOurs)
 }
