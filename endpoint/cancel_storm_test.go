@@ -68,9 +68,9 @@ func TestStormOfCancelsAndRevokesSparesReusedMemory(t *testing.T) {
 			c.Slow(forth, stormRate)
 		}
 		s := &storm{t: t, bd: bd, rnd: rnd, size: 4 << 20}
-		all := sized(100, 1000)
+		all := sized(stormRound, 1000)
 		if raced.On && !full { // allocating is very slow under the race detector
-			s.size, all = 1<<20, 2*stormRound
+			s.size = 1 << 20
 		}
 		for i := range stormRound {
 			s.source[i], s.target[i] = make([]byte, s.size), make([]byte, s.size)
@@ -84,7 +84,7 @@ func TestStormOfCancelsAndRevokesSparesReusedMemory(t *testing.T) {
 
 		// On a busy machine more puts finish before they are aborted, so more rounds are needed.
 		inPart := all * 30 / 100
-		for done := 0; done < 5*all && (done < all || s.partial < inPart); {
+		for done := 0; done < max(5*all, 500) && (done < all || s.partial < inPart); {
 			n := min(max(all-done, inPart-s.partial), stormRound)
 			s.round(n)
 			done += n

@@ -72,7 +72,7 @@ func TestRegisterPutRevokeStaysOneSided(t *testing.T) {
 	t.Parallel()
 	bd := newBed(t, kindCards, bedSpec{both: func(c *Config) { c.Health = patientHealth }})
 	memory, data, generations := make([]byte, 1<<20), make([]byte, 16<<10), bd.generations()
-	rounds := fewer(fewer(10_000))
+	rounds := sized(1200, 10_000)
 	for range rounds {
 		region, err := bd.b.Regions().Register(memory, rma.RemoteWrite)
 		require.NoError(t, err)
