@@ -5,14 +5,20 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/testenv"
 )
+
+func TestMain(m *testing.M) {
+	testenv.ServeMain(main)
+	m.Run()
+}
 
 // patience bounds every wait of these tests. It is no expectation of speed.
 const patience = 60 * time.Second
@@ -92,9 +98,7 @@ func (p *person) ends(t *testing.T) {
 
 // Three terminals; rails are cut one after the other, and mended; whatever is said arrives.
 func TestTalk(t *testing.T) {
-	program := filepath.Join(t.TempDir(), "chat")
-	out, err := exec.Command("go", "build", "-o", program, ".").CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	program := testenv.Program(t)
 
 	host := sit(t, program, "open", "127.0.0.1:0")
 	room := host.hear(t, `the room is open: chat join (\S+) NAME`)[1]

@@ -5,12 +5,18 @@ import (
 	"context"
 	"io"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/testenv"
 )
+
+func TestMain(m *testing.M) {
+	testenv.ServeMain(main)
+	m.Run()
+}
 
 // told are the lines that the story cannot do without, in this order.
 var told = []string{
@@ -22,13 +28,13 @@ var told = []string{
 	`all is well: \d\d calls answered`,
 }
 
-// TestStory builds the program as a user would, and runs it. A member that a busy machine keeps from answering protoactor's
+// TestStory runs the program as a user would. A member that a busy machine keeps from answering protoactor's
 // provider within 2 s is never taken back by protoactor: then the story cannot go on, and is told again.
 func TestStory(t *testing.T) {
 	const tries = 3
-	program := filepath.Join(t.TempDir(), "cluster")
-	out, err := exec.Command("go", "build", "-o", program, ".").CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	program := testenv.Program(t)
+	var out []byte
+	var err error
 	for i := range tries {
 		out, err = exec.CommandContext(t.Context(), program).CombinedOutput()
 		if err == nil {

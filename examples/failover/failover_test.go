@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"testing"
 	"time"
@@ -16,10 +15,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/internal/leaks"
+	"railyard/internal/testenv"
 	"railyard/supervision"
 )
 
-func TestMain(m *testing.M) { leaks.Main(m) }
+func TestMain(m *testing.M) {
+	testenv.ServeMain(main)
+	leaks.Main(m)
+}
 
 // told are the lines that the story cannot do without, in this order.
 var told = []string{
@@ -70,9 +73,7 @@ func TestInterrupted(t *testing.T) {
 
 func TestCommand(t *testing.T) {
 	t.Parallel()
-	program := filepath.Join(t.TempDir(), "failover")
-	built, err := exec.CommandContext(t.Context(), "go", "build", "-o", program, ".").CombinedOutput()
-	require.NoError(t, err, "%s", built)
+	program := testenv.Program(t)
 	ctx, done := context.WithTimeout(t.Context(), storyLimit+time.Minute)
 	defer done()
 	out, err := exec.CommandContext(ctx, program).Output()

@@ -6,7 +6,6 @@ import (
 	"context"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -14,27 +13,17 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/testenv"
 )
 
 // patience bounds every wait of these tests. It is no expectation of speed.
 const patience = 60 * time.Second
 
-var program string
-
-// TestMain builds the program as a user would: the tests run both ends as processes.
-func TestMain(m *testing.M) { os.Exit(built(m)) }
-
-func built(m *testing.M) int {
-	folder, err := os.MkdirTemp("", "hello")
-	if err != nil {
-		panic(err)
-	}
-	defer os.RemoveAll(folder)
-	program = filepath.Join(folder, "hello")
-	if out, err := exec.Command("go", "build", "-o", program, ".").CombinedOutput(); err != nil {
-		panic(string(out))
-	}
-	return m.Run()
+// TestMain makes this binary the program as well: the tests run both ends as processes.
+func TestMain(m *testing.M) {
+	testenv.ServeMain(main)
+	m.Run()
 }
 
 // outcome is what became of a process.
@@ -48,7 +37,7 @@ func call(t *testing.T, args ...string) outcome {
 	t.Helper()
 	ctx, done := context.WithTimeout(t.Context(), patience)
 	defer done()
-	cmd := exec.CommandContext(ctx, program, args...)
+	cmd := exec.CommandContext(ctx, testenv.Program(t), args...)
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	_ = cmd.Run() // told by the code
@@ -67,7 +56,7 @@ func startServer(t *testing.T, addresses string) *server {
 	t.Helper()
 	ctx, done := context.WithTimeout(context.Background(), patience)
 	t.Cleanup(done)
-	s := &server{cmd: exec.CommandContext(ctx, program, "serve", addresses), lines: make(chan string, 100)}
+	s := &server{cmd: exec.CommandContext(ctx, testenv.Program(t), "serve", addresses), lines: make(chan string, 100)}
 	s.cmd.Stderr = os.Stderr
 	out, err := s.cmd.StdoutPipe()
 	require.NoError(t, err)

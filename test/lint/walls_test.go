@@ -147,6 +147,7 @@ var beyond = map[[2]string]string{
 	{"internal/leaks", "go.uber.org/goleak"}:                    "only tests import it",
 	{"internal/bubble", "railyard/internal/raced"}:              "only tests import it",
 	{"internal/bubble", "github.com/orcaman/concurrent-map"}:    "only tests import it",
+	{"internal/testenv", "railyard/internal/raced"}:             "only tests import it",
 	{"internal/textfile", "golang.org/x/text"}:                  "it decodes UTF-16",
 	{"bench/internal/bars", "github.com/aclements/go-moremath"}: "the confidence interval of a median",
 
