@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"railyard/actors"
+	"railyard/internal/raced"
 	"railyard/rma"
 	"railyard/test/internal/nodeproc"
 )
@@ -113,7 +114,14 @@ func (h host) serveVisitors() (key []byte, err error) {
 		return nil, err
 	}
 	go echoStreams(l)
-	region, err := h.node.Register(make([]byte, regionSize), rma.RemoteRead|rma.RemoteWrite)
+	memory := make([]byte, regionSize)
+	if raced.On { // the visitors' puts and gets overlap on purpose, and the detector watches only Go's heap
+		memory, err = h.node.Alloc(regionSize)
+		if err != nil {
+			return nil, err
+		}
+	}
+	region, err := h.node.Register(memory, rma.RemoteRead|rma.RemoteWrite)
 	if err != nil {
 		return nil, err
 	}
