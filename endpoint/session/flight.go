@@ -23,6 +23,8 @@ const (
 	// minFlight is the least that a lane may have in flight: enough packets for TCP to repair a loss without a timeout.
 	minFlight = 16 << 10
 	pageSize  = 4 << 10
+	// batchesInFlight keeps both hosts busy if the receiver takes chunks in batches: the next one is written while it copies the first.
+	batchesInFlight = 2
 
 	// A fast lane would drain Config.LaneBulk before its writer runs again, so it may have bulkTime of its rate in flight, up to bulkFactor
 	// times LaneBulk. Twice what its path holds comes on top.
@@ -82,7 +84,11 @@ func (s *Session) keepsShort() bool {
 
 // bulkLimit returns how many bytes of large operations may be in flight on the lane.
 func (l *Lane) bulkLimit() int {
-	return int(min(l.flight(l.s.keepsShort(), l.current.gauge.bunched), l.ceiling()))
+	extra := l.current.gauge.bunched
+	if !l.s.activity.receiving(l.s.now) { // otherwise it is the peer's data that bunches Acks, and Lane.returning covers that
+		extra *= batchesInFlight
+	}
+	return int(min(l.flight(l.s.keepsShort(), extra), l.ceiling()))
 }
 
 // smallLimit returns how many bytes of messages, of small operations, or of medium ones may be in flight on the lane.
