@@ -166,6 +166,14 @@ func (t *operations) handleLateResult(id wire.OpID) {
 	}
 }
 
+// dropCanceledGets stops waiting for the results of gets that have ended here. They only count against Config.MaxOpen, which no longer
+// matters once the session starts nothing.
+func (t *operations) dropCanceledGets() {
+	for id := range t.lingering {
+		t.handleLateResult(id)
+	}
+}
+
 func (t *operations) finishGetIfComplete(o *Op) {
 	switch {
 	case o.cursor > uint64(len(o.Data)):

@@ -65,6 +65,21 @@ func TestCanceledGetWaitsForUnlockedCopy(t *testing.T) {
 	require.False(t, p.s[0].Open())
 }
 
+func TestLeavingSessionDoesNotAwaitTheReplyToACanceledGet(t *testing.T) {
+	p, region := newUnlockedPair(t, 4<<10, false, feature.QuickGets)
+	get := p.startOn(region, Get, 4<<10)
+	p.oneWay(0)
+	p.s[0].Cancel(p.now, get)
+	require.NoError(t, p.s[0].Lane(0).current.handleAck(wire.Ack{Count: 1}))
+	require.ErrorIs(t, get.err(), rma.ErrCanceled)
+	require.True(t, p.s[0].Open())
+	p.s[0].Leave()
+	require.False(t, p.s[0].Open())
+	p.settle()
+	require.NoError(t, p.s[0].Closed())
+	require.Equal(t, make([]byte, 4<<10), get.Data, "the late reply has landed")
+}
+
 // Streams with one flipped bit, cut into reads of various sizes, must have the same effect with and without Terms.Unlocked.
 func TestPausesDoNotChangeParsing(t *testing.T) {
 	for _, sums := range []bool{false, true} {

@@ -27,7 +27,10 @@ func (d *shutdown) notePeerLeft() (first bool) {
 }
 
 // Leave makes the session refuse new messages and operations. Those in flight continue.
-func (s *Session) Leave() { s.shutdown.leave() }
+func (s *Session) Leave() {
+	s.shutdown.leave()
+	s.ops.dropCanceledGets()
+}
 
 // SayGoodbye tells the peer on every lane that we will send nothing more, and how many of its frames we have applied.
 func (s *Session) SayGoodbye(now time.Duration) {
