@@ -52,6 +52,8 @@ type Config struct {
 	Clients *clients.Table
 	// PeerCheck, if set, delays the contact with each peer until that has passed it.
 	PeerCheck *peercheck.Check
+	// StandIn, if set, is an actor named Mailbox that the member replaces.
+	StandIn *actor.PID
 }
 
 // ErrState is wrapped by Start where the store's state cannot be read.
@@ -157,6 +159,9 @@ func launch(cfg Config, state stored, scout bool) (*Member, error) {
 	m.disk, m.reservations = newDisk(m, state), make(chan uint64, 1)
 	props := actor.PropsFromFunc(m.receive, actor.WithMailbox(func() actor.Mailbox { return new(turns) }))
 	m.pid = cfg.System.NewLocalPID(Mailbox) // the first turn is taken before SpawnNamed returns
+	if cfg.StandIn != nil {
+		_ = cfg.System.Root.StopFuture(cfg.StandIn).Wait() // if that fails, so does the spawn
+	}
 	if _, err := cfg.System.Root.SpawnNamed(props, Mailbox); err != nil {
 		return nil, fmt.Errorf("spawning the member actor: %w", err)
 	}

@@ -57,6 +57,7 @@ type Node struct {
 	failed  chan error    // holds the first failure
 	created atomic.Bool   // the members have agreed on the volume's ID
 	verify  chan struct{} // holds one request for a verification in the background
+	system  *actor.ActorSystem
 	ctx     context.Context
 	end     context.CancelFunc
 	work    sync.WaitGroup
@@ -92,8 +93,12 @@ func (n *Node) start(p parsed) (err error) {
 		return err
 	}
 	n.warnOpen(p)
-	system := actor.NewActorSystem(actor.WithLoggerFactory(quiet))
-	n.node, err = actors.Start(system, actors.Config{Rails: p.bindings, Secret: p.secret, Name: n.cfg.Volume + "@" + string(p.members[0]),
+	n.system = actor.NewActorSystem(actor.WithLoggerFactory(quiet))
+	standIn, err := n.spawnStandIn()
+	if err != nil {
+		return err
+	}
+	n.node, err = actors.Start(n.system, actors.Config{Rails: p.bindings, Secret: p.secret, Name: n.cfg.Volume + "@" + string(p.members[0]),
 		AcceptSecret: p.accepted, Allow: []string{member.Mailbox}, OutageLimit: outage, Logger: n.log})
 	if err != nil {
 		return err
@@ -121,8 +126,8 @@ func (n *Node) start(p parsed) (err error) {
 	if err != nil {
 		return err
 	}
-	n.member, err = member.Start(member.Config{System: system, Node: n.node, Store: n.store, Council: n.council, News: news,
-		Fresh: n.cfg.New, Restored: n.cfg.Restored, ForceSurvivor: n.cfg.ForceSurvivor,
+	n.member, err = member.Start(member.Config{System: n.system, Node: n.node, Store: n.store, Council: n.council, News: news,
+		StandIn: standIn, Fresh: n.cfg.New, Restored: n.cfg.Restored, ForceSurvivor: n.cfg.ForceSurvivor,
 		Failed: n.fail, Log: n.log, Watch: n.watch, Clients: n.clients, PeerCheck: check,
 		Settings: replica.Settings{Volume: number(n.cfg.Volume), Size: uint64(n.store.Size()), Level: p.level, Staging: staging,
 			Window: window, Pending: pending, Lease: lease, Beat: beat, Retry: retry, Stall: stall, FillRate: uint64(n.cfg.FillRate),
@@ -144,6 +149,15 @@ func (n *Node) start(p parsed) (err error) {
 		return err
 	}
 	return n.show()
+}
+
+// spawnStandIn discards what peers send while the node starts or stops. They repeat it, so it is no loss to warn of.
+func (n *Node) spawnStandIn() (*actor.PID, error) {
+	pid, err := n.system.Root.SpawnNamed(actor.PropsFromFunc(func(actor.Context) {}), member.Mailbox)
+	if err != nil {
+		return nil, fmt.Errorf("spawning the member's stand-in: %w", err)
+	}
+	return pid, nil
 }
 
 // number makes a volume's number of its name.
@@ -178,7 +192,8 @@ func (n *Node) Close() error {
 		list = append(list, n.page.Close())
 	}
 	if n.member != nil {
-		n.member.Close() // what clients wait for ends with it
+		n.member.Close()        // what clients wait for ends with it
+		_, _ = n.spawnStandIn() // it fails only if the name is in use, which serves as well
 	}
 	n.work.Wait()
 	if n.council != nil {
