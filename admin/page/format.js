@@ -49,7 +49,9 @@ export const why = cause => cause.replace(/^rail \d+ \([^)]*\) (lost generation 
 // whyDown is why for a rail that is not up. If it has worked before, its latest failure is only that of an attempt to reconnect.
 export function whyDown(rail) {
   const text = why(rail.reason);
-  return rail.generation > 0 ? text.replace(/^did not come up, .*: /, 'cannot reconnect yet: ') : text;
+  if (!(rail.generation > 0 && text.startsWith('did not come up, '))) return text;
+  if (/deadline exceeded|i\/o timeout/.test(text)) return 'cannot reconnect yet: no answer';
+  return text.replace(/^did not come up, .*: /, 'cannot reconnect yet: ');
 }
 
 export const clock = at => times.format(new Date(at));
