@@ -51,7 +51,22 @@ func (w *World) settleDown() {
 			return
 		}
 	}
+	w.releaseCheck()
 	w.violate("not all rails are back %s after the last path has healed:\n%s", calmLimit, w.left())
+}
+
+// releaseCheck follows a long calm. A completed operation counts against Config.MaxOpen until it is released, so that must have happened
+// if both ends have nothing else to do.
+func (w *World) releaseCheck() {
+	for _, e := range w.all {
+		if e.over || e.node.dead || e.peer == nil || e.app.busy() || e.s.Silent() {
+			continue
+		}
+		ours, theirs := e.s.Sizes(), e.peer.s.Sizes()
+		if ours.Parting > 0 && ours.Ops+ours.Cancels+ours.Unsettled+theirs.Serving+theirs.Verdicts == 0 {
+			w.violate("%s keeps %d completed operations that its peer has finished with:\n%s", e, ours.Parting, w.left())
+		}
+	}
 }
 
 // done tells whether every promise about progress is kept: each two nodes that live and can talk have one session, with nothing

@@ -22,6 +22,8 @@ var retireMutants = []mutant{
 		edits: []edit{{retireFile, `l.bar(f.Generation)`, `if !«on» { «old» }`}}},
 	{name: "retired-generation-not-compared", rule: "3", profile: "resets", bug: "a Retired for another generation ends the one that is there",
 		edits: []edit{{retireFile, `g := l.Find(f.Generation)`, `«old»; if «on» && g == nil { g = l.current }`}}},
+	{name: "late-ack-is-a-witness", rule: "6", profile: "large", bug: "an Ack that waited behind deliveries counts as a fresh answer",
+		edits: []edit{{outstandingFile, `arrived := g.health.heard`, `«old»; if «on» { arrived = s.now }`}}},
 	{name: "suspect-retired-without-witness", rule: "6", profile: "silence", bug: "a suspicion alone retires, though no other lane has answered since",
 		edits: []edit{{suspicionFile, `g.suspicion.raise(now, cause, g.progress())`, `«old»; if «on» { g.fence(cause); return }`}}},
 	{name: "older-join-accepted", rule: "7", profile: "resets", bug: "a join need not be above what was joined or retired on its rail",
