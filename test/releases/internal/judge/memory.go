@@ -145,7 +145,7 @@ func (r *run) spare(p pair, at time.Duration) (bytes int) {
 			bytes += max(m.Size, leastBuffer)
 		}
 	}
-	if !r.ours(p.to) { // the heap is that of all nodes, and an earlier release's receive buffers are not ours to bound
+	if !r.ours(p.to) && r.partner == unbudgeted { // the heap is that of all nodes, and that release's receive buffers are not ours to bound
 		return 2 * min(bytes, spareBytes)
 	}
 	return min(bytes, spareBytes)
