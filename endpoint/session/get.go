@@ -169,7 +169,7 @@ func (t *operations) handleLateResult(id wire.OpID) {
 // dropCanceledGets stops waiting for the results of gets that have ended here. They only count against Config.MaxOpen, which no longer
 // matters once the session starts nothing.
 func (t *operations) dropCanceledGets() {
-	for id := range t.lingering {
+	for _, id := range slices.Sorted(maps.Keys(t.lingering)) {
 		t.handleLateResult(id)
 	}
 }
