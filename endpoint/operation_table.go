@@ -46,6 +46,7 @@ func (t *operationTable) newRecord() *session.Op {
 		return new(session.Op)
 	}
 	r := t.free[last]
+	t.free[last] = nil // the record of a failed operation never returns, and refers to its caller's buffer
 	t.free = t.free[:last]
 	return r
 }

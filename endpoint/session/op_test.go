@@ -78,5 +78,6 @@ func TestReplyRecordsAreReusedUnlessTheOwnerKeepsThem(t *testing.T) {
 	first := serve(nil)
 	assert.Nil(t, first.Data, "a free record keeps the region's memory reachable")
 	assert.Same(t, first, serve(t))
+	assert.NotContains(t, p.s[1].pool.replies[:1], first, "the free list keeps a record reachable that has left it")
 	assert.NotSame(t, first, serve(nil))
 }

@@ -32,6 +32,7 @@ func takeLast[T any](free *[]*T) *T {
 		return nil
 	}
 	v := (*free)[n-1]
+	(*free)[n-1] = nil // v may never return, and would stay reachable with all that it refers to
 	*free = (*free)[:n-1]
 	return v
 }
