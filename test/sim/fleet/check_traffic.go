@@ -36,9 +36,13 @@ func (e *endpoint) keepSending() {
 	if e.w.quiet || e.closing {
 		return
 	}
+	e.sendNumbered()
+	e.after(e.w.between(0, 60*time.Millisecond), e.keepSending)
+}
+
+func (e *endpoint) sendNumbered() {
 	e.send(appTarget, append(binary.BigEndian.AppendUint64(nil, e.app.sent), marker...))
 	e.app.sent++
-	e.after(e.w.between(0, 60*time.Millisecond), e.keepSending)
 }
 
 // checkMessageOrder: a session delivers each message once, and in order.

@@ -68,6 +68,8 @@ type socket struct {
 	// conn is set once the handshake is complete at this end. early is what has arrived before that.
 	conn  *conn
 	early []chunk
+	// stalledUntil is when the next packets may arrive at the earliest.
+	stalledUntil time.Duration
 }
 
 // packet is what happens at the receiver, and when at the earliest.
@@ -91,7 +93,7 @@ func (s *socket) send(arrive func()) {
 
 func (s *socket) transmit(arrive func()) {
 	w := s.w
-	delay := w.between(w.latency/2, 2*w.latency)
+	delay := max(w.between(w.latency/2, 2*w.latency), s.stalledUntil-w.now)
 	for w.chance(w.loss) {
 		delay += retransmission
 	}

@@ -48,6 +48,11 @@ func (n *node) live() []*endpoint {
 	return slices.DeleteFunc(slices.Clone(n.endpoints), func(e *endpoint) bool { return e == nil })
 }
 
+// hasOlderPeer reports whether one of the node's sessions lacks the feature "roles".
+func (n *node) hasOlderPeer() bool {
+	return slices.ContainsFunc(n.live(), func(e *endpoint) bool { return !e.session.Has(feature.Roles) })
+}
+
 func (n *node) addresses() (list []paths.Address) {
 	for _, c := range n.nics {
 		if c.state != removed {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"slices"
 	"time"
 
 	"railyard/internal/feature"
@@ -31,6 +30,7 @@ func (w *world) play() *violation {
 	}
 	w.await("layout", healingLimit, w.layoutIsIdeal)
 
+	w.drainBehindStalledData()
 	w.forceDrainInCalm()
 	w.drainInCalm()
 	w.quiet = true
@@ -142,7 +142,7 @@ func (w *world) heal() {
 // drainInCalm drains a NIC under traffic while nothing else is wrong. That must be quick, and no end may see a failure.
 func (w *world) drainInCalm() {
 	n := pick(w, w.nodes)
-	if slices.ContainsFunc(n.live(), func(e *endpoint) bool { return !e.session.Has(feature.Roles) }) {
+	if n.hasOlderPeer() {
 		return // that peer's rails are disconnected instead, which it sees as a failure
 	}
 	c := pick(w, n.nics)
@@ -162,10 +162,38 @@ func (w *world) drainInCalm() {
 	}
 }
 
+// drainBehindStalledData drains a NIC on which a message to or from each peer is held up. The drain is forced, so it measures no other
+// rail, and only those messages can keep it from returning.
+func (w *world) drainBehindStalledData() {
+	const stall = 50 * time.Millisecond // too short for a failover
+	n := pick(w, w.nodes)
+	if n.hasOlderPeer() {
+		return
+	}
+	c := pick(w, n.nics)
+	for _, sender := range n.live() {
+		if w.chance(0.5) {
+			sender = sender.other()
+		}
+		for _, conn := range sender.conns {
+			if s := conn.socket; s.nic == c || s.peer.nic == c {
+				s.stalledUntil = w.now + stall
+			}
+		}
+		sender.sendNumbered()
+	}
+	w.pass(w.latency) // the messages are written
+	c.startDrain(true)
+	w.await("forced drain", calmLimit, func() error { return drainIsComplete(c) })
+	w.pass(stall)
+	c.undrain()
+	w.await("layout", healingLimit, w.layoutIsIdeal)
+}
+
 // forceDrainInCalm drains one NIC of a node, and then the others by force. That cuts the node off, and must not move data to the first.
 func (w *world) forceDrainInCalm() {
 	n := pick(w, w.nodes)
-	if !w.chance(0.3) || slices.ContainsFunc(n.live(), func(e *endpoint) bool { return !e.session.Has(feature.Roles) }) {
+	if !w.chance(0.3) || n.hasOlderPeer() {
 		return
 	}
 	first := pick(w, n.nics)
