@@ -46,3 +46,20 @@ func TestAFloodYieldsOnlyWhereThatHelps(t *testing.T) {
 	s.channels.notePeerLag(true)
 	require.False(t, s.floodsYield(), "the receiver's CPU is the bottleneck")
 }
+
+// A transport copies a chunk that is too short for an RDMA read, so a short queue must not shrink the reply to a get below that.
+func TestASlowRDMALaneKeepsItsChunksReadable(t *testing.T) {
+	s, err := New(Config{Opener: true}, rma.NewTable(rand.NewChaCha8([32]byte{}), 1))
+	require.NoError(t, err)
+	l := s.Lane(0)
+	g := l.Attach(time.Second, l.NextGeneration(), nil)
+	l.Rate = 1 << 20
+	s.activity.noteAwaited(time.Second)
+	reply := &Op{Kind: Serve, Data: make([]byte, 1<<20+pageSize)}
+	require.Less(t, g.chunkSizeFor(reply), uint64(minRDMARead), "a stream's chunks are short here")
+
+	g.oneSided = true
+	for reply.hasUnsent() {
+		require.GreaterOrEqual(t, reply.take(g.chunkSizeFor(reply)).n, uint64(minRDMARead))
+	}
+}

@@ -170,8 +170,8 @@ func (g *Generation) chunkSizeFor(o *Op) uint64 {
 		least := min(max(uint64(g.lane.Rate*queueSlack.Seconds())&^(pageSize-1), minShare/4), minShare)
 		n = min(n, max(uint64((o.size()-1)/len(o.queuedOn)+1), least))
 	}
-	if g.oneSided {
-		return rdmaChunkSize(o, n)
+	if g.oneSided { // even a short queue must leave a chunk, and the one after it, long enough for RDMA
+		return rdmaChunkSize(o, max(n, min(2*minRDMARead, g.lane.chunkSize())))
 	}
 	return n
 }
