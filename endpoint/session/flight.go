@@ -18,8 +18,8 @@ const (
 	maxSideQueue = 50 * time.Millisecond
 	// windowTime is how much of its rate a lane has in flight if nothing waits behind that. It outlasts a time slice of either host.
 	windowTime = 20 * time.Millisecond
-	// minUnsent is the least that a socket may hold unsent, so that the writer is not woken for every packet.
-	minUnsent = 16 << 10
+	// minUnsent is the least that a socket may hold unsent, so that the writer is not woken for every packet. It takes 5 ms at 6 Mbit/s.
+	minUnsent = pageSize
 	// minFlight is the least that a lane may have in flight: enough packets for TCP to repair a loss without a timeout.
 	minFlight = 16 << 10
 	pageSize  = 4 << 10
@@ -161,6 +161,14 @@ func (l *Lane) largeChunkSize() uint64 {
 		n = min(n, float64(most))
 	}
 	return min(l.chunkSize(), uint64(n)&^(pageSize-1)+pageSize)
+}
+
+// groupSize returns how many bytes of chunks may form a group. Like a chunk, it holds up the Acks and requests behind it.
+func (l *Lane) groupSize() uint64 {
+	if most := l.unsentLimit(); most > 0 {
+		return min(l.chunkSize(), uint64(most))
+	}
+	return l.chunkSize()
 }
 
 // unsentLimit implements Generation.UnsentLimit.

@@ -23,13 +23,13 @@ type openGroup struct {
 
 // groupable reports whether a chunk is too large to copy, and small enough to share a group with another of its size.
 func (p *writePlan) groupable(chunk span) bool {
-	return !p.g.sums && chunk.n > smallOp && chunk.n <= p.g.lane.chunkSize()/2
+	return !p.g.sums && chunk.n > smallOp && chunk.n <= p.g.lane.groupSize()/2
 }
 
 // joinGroup adds an entry to the open group, or opens a new one. The caller then appends the entry's header to scratch.
 func (p *writePlan) joinGroup(e *planned) {
 	n := uint64(e.n)
-	if len(p.grouped) == wire.MaxChunks || p.group.payload+n > p.g.lane.chunkSize() {
+	if len(p.grouped) == wire.MaxChunks || p.group.payload+n > p.g.lane.groupSize() {
 		p.closeGroup()
 	}
 	if len(p.grouped) == 0 {

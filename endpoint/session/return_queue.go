@@ -71,13 +71,13 @@ func (q *returnQueue) average(queued time.Duration, receiving bool) {
 }
 
 // long reports whether Acks wait behind bulk data. They then say little about our own direction, whose rate is left to the transport.
-func (q *returnQueue) long() bool { return q.mean > queueSlack }
+func (q *returnQueue) long() bool { return q.mean > queueSlack && q.deviation > q.mean/steadyDelay }
 
 // delay returns for how long the next Acks may queue. TCP makes a queue swing, and a window for its mean would leave our direction idle
 // whenever it is longer.
 func (q *returnQueue) delay() time.Duration {
 	usual := q.mean + q.deviation
-	if q.long() && q.deviation > q.mean/steadyDelay {
+	if q.long() {
 		return max(usual, min(longReturnFactor*usual, ampleReturn))
 	}
 	return usual

@@ -88,6 +88,13 @@ func TestRequestsPassAFloodThatTheKernelHoldsBack(t *testing.T) {
 	assert.Less(t, playSite(s, siteWindow(s), false)[0].P99, 400*ms)
 }
 
+// Neither a request nor an Ack can interrupt a group of chunks. Behind 4 ms of those in each direction, the calls had a p99 of 16 ms.
+func TestRequestsDoNotWaitForALongGroupOfChunks(t *testing.T) {
+	skipIfRaced(t)
+	s := steergen.NewSharedSite(160286)
+	assert.Less(t, playSite(s, siteWindow(s), false)[0].P99, 6*ms)
+}
+
 func TestAFloodBesideCallsUsesTheFastRailsAndKeepsItsQueuesShort(t *testing.T) {
 	for _, rails := range [][]steergen.Rail{pair, behind(management, pair), behind(steergen.NIC(25, 20*us), nics(1, 100, 20*us))} {
 		v := meetsFloors(t, siteOf(t, rails, ms, flood))
