@@ -21,6 +21,21 @@ func bulkLoads(spec steergen.Site) (bulk []steergen.Load) {
 	return bulk
 }
 
+// opposingLoads returns the steady loads in a direction without bulk. Their queues delay the Acks of the bulk, on TCP too.
+func opposingLoads(spec steergen.Site, bulk []steergen.Load) (opposing []steergen.Load) {
+	for _, l := range spec.Loads {
+		if l.Kind != steergen.Bursts && len(bulk) > 0 && !flowsLike(bulk, l) {
+			opposing = append(opposing, l)
+		}
+	}
+	return opposing
+}
+
+// flowsLike reports whether one of the loads has the direction of l.
+func flowsLike(loads []steergen.Load, l steergen.Load) bool {
+	return slices.ContainsFunc(loads, func(other steergen.Load) bool { return other.Back == l.Back })
+}
+
 // tcpOutcomes returns, for each phase, what plain TCP delivers if each bulk load has a connection on every working rail, and the latency
 // of calls on a connection of their own. The rate of a direction without bulk is 0.
 func tcpOutcomes(spec steergen.Site, window time.Duration) (phases [3]outcome) {
@@ -50,12 +65,14 @@ func tcpOutcomes(spec steergen.Site, window time.Duration) (phases [3]outcome) {
 func tcpOnRail(spec steergen.Site, rail int, window time.Duration) (o outcome) {
 	w, _ := siteNetwork(spec)
 	p, bulk := w.planes[rail], bulkLoads(spec)
-	receivers := make([]*socket, len(bulk))
-	for i, l := range bulk {
+	loads := slices.Concat(bulk, opposingLoads(spec, bulk))
+	receivers := make([]*socket, len(loads))
+	for i, l := range loads {
 		from, to := p.connect()
 		if l.Back {
 			from, to = to, from
 		}
+		from.sharers = fromSameHost(loads, l)
 		loadOnTCP(from, to, l, tcpWindow(spec, rail, l))
 		receivers[i] = to
 	}
@@ -79,13 +96,24 @@ func tcpOnRail(spec steergen.Site, rail int, window time.Duration) (o outcome) {
 	return o
 }
 
+// fromSameHost counts the loads that flow between the same hosts as l, in its direction. They get one socket buffer together, which is
+// the limit of a rail (docs/limits.md, "Long paths").
+func fromSameHost(loads []steergen.Load, l steergen.Load) (n int) {
+	for _, other := range loads {
+		if origin(other) == origin(l) {
+			n++
+		}
+	}
+	return n
+}
+
 // tcpWindow returns a rail's part of the load's window, or 0 if that outlasts any queue.
 func tcpWindow(spec steergen.Site, rail int, l steergen.Load) int {
 	opposed := slices.ContainsFunc(spec.Loads, func(other steergen.Load) bool { return other.Back != l.Back })
 	if !opposed || l.Window() >= 2*spec.Rate()*(spec.RoundTrip()+2*nicQueue).Seconds() || spec.Back != nil {
 		return 0
 	}
-	return int(l.Window() * min(spec.Rails[rail].Rate/spec.Rate(), 1))
+	return max(int(l.Window()*min(spec.Rails[rail].Rate/spec.Rate(), 1)), mss)
 }
 
 // loadOnTCP sends without end. Like the load itself, it keeps at most window bytes unanswered, unless that is 0.

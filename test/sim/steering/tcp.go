@@ -44,6 +44,8 @@ type socket struct {
 
 	// notSent is TCP_NOTSENT_LOWAT.
 	notSent int
+	// sharers is among how many sockets the link's socket buffer is divided.
+	sharers int
 
 	written, next, acked int64
 	flight               fifo[transmission] // in the order of sending
@@ -68,19 +70,21 @@ type socket struct {
 
 func newSocket(l *link) *socket {
 	s := &socket{link: l, clock: l.clock, early: make(map[int64]int64), mayProbe: true, srtt: 2 * l.Delay, rttvar: l.Delay}
-	s.notSent = notSent
+	s.notSent, s.sharers = notSent, 1
 	s.window = cubic{size: initialWindow, threshold: math.Inf(1)}
 	s.retransmit, s.ackTimer = timer{clock: l.clock, fire: s.timeOut}, timer{clock: l.clock, fire: s.sendAck}
 	s.resume = timer{clock: l.clock, fire: s.transmit}
 	return s
 }
 
+func (s *socket) buffer() int { return s.link.SocketBuffer / s.sharers }
+
 // space returns how many bytes a write may add.
 func (s *socket) space() int {
 	if s.link.SocketBuffer == 0 {
 		return math.MaxInt
 	}
-	return max(min(s.link.SocketBuffer-int(s.written-s.acked), s.notSent-int(s.written-s.next)), 0)
+	return max(min(s.buffer()-int(s.written-s.acked), s.notSent-int(s.written-s.next)), 0)
 }
 
 // blocked reports whether the NIC's queue or the socket's buffer holds back the next packet.
@@ -97,7 +101,7 @@ func (s *socket) blocked() bool {
 			return true
 		}
 	}
-	return s.link.SocketBuffer > 0 && len(s.lost) == 0 && int(s.next-s.acked) >= s.link.SocketBuffer
+	return s.link.SocketBuffer > 0 && len(s.lost) == 0 && int(s.next-s.acked) >= s.buffer()
 }
 
 func (s *socket) rto() time.Duration { return s.srtt + max(4*s.rttvar, minRTO) }

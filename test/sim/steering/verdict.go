@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -78,10 +79,18 @@ func (v *verdict) compareTCP(tcp outcome, bulk []steergen.Load) {
 			v.note("an equal share", least >= steergen.ShareFloor, "least share %.2f", least)
 		}
 	}
-	if tcp.Rates[0] > 0 && tcp.Rates[1] > 0 && tcp.P99 > 0 { // beside bulk both ways, throughput comes first
-		v.callsMayTake = 2*tcp.P99 + 5*time.Millisecond
-		v.note("the p99 of TCP", v.P99 <= v.callsMayTake, "(p99 %v on TCP)", tcp.P99.Round(time.Microsecond))
+}
+
+// compareCallsOnTCP judges the calls beside bulk both ways, by docs/limits.md: they may take three times as long as on a connection of
+// their own, since they wait for the retransmissions of the bulk. On a single rail they also wait behind a flood's whole backlog.
+func (v *verdict) compareCallsOnTCP(tcp outcome, s steergen.Site) {
+	if tcp.Rates[0] == 0 || tcp.Rates[1] == 0 || tcp.P99 == 0 {
+		return
 	}
+	floods := slices.ContainsFunc(s.Loads, func(l steergen.Load) bool { return l.Kind == steergen.Flood && l.Peer == 0 })
+	v.callsMayTake = 3*tcp.P99 + 5*time.Millisecond
+	ok := v.P99 <= v.callsMayTake || floods && len(s.Rails) == 1
+	v.note("the p99 of TCP", ok, "(p99 %v on TCP)", tcp.P99.Round(time.Microsecond))
 }
 
 func (v *verdict) String() string {
@@ -105,6 +114,7 @@ func judgeSite(s steergen.Site, verbose bool) (verdicts []verdict) {
 		v.note("", true, "%.2f + %.2f Gbit/s, p99 %v",
 			got.Rates[0]/steergen.Gbit, got.Rates[1]/steergen.Gbit, got.P99.Round(time.Microsecond))
 		v.compareTCP(tcp[phase], bulkLoads(s))
+		v.compareCallsOnTCP(tcp[phase], s)
 		if without != nil {
 			v.compareFewerRails(without[phase])
 		}
