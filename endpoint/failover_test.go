@@ -91,10 +91,13 @@ func (bd *bed) requireFailureEvents(least int) {
 		require.False(t, seen[name], "generation %s died twice", name)
 		seen[name] = true
 	}
+	var outages time.Duration // a rail that was stable redials at once, which takes no virtual time
 	for _, ev := range bd.a.events.of(rail.RailRejoined) {
 		require.Equal(t, local[ev.Rail], ev.Local)
-		require.Positive(t, ev.Outage)
+		require.GreaterOrEqual(t, ev.Outage, time.Duration(0))
+		outages += ev.Outage
 	}
+	require.Positive(t, outages)
 }
 
 // Parameters of the late-write test: the number of concurrent puts, their size, their chunk size, and a rail's bytes per second. The rate
