@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"railyard/endpoint/session"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/wire"
@@ -192,4 +193,28 @@ func putAndGet(t *testing.T, bd *bed, callers, each int) {
 		})
 	}
 	all.Wait()
+}
+
+// Middleware may keep a message and pass it on later, so the record that it refers to must never stand for another get.
+func TestMiddlewareSeesANewRecordForEachReply(t *testing.T) {
+	const gets = 50
+	var mu sync.Mutex
+	records := make(map[*session.Op]bool)
+	bd := newBed(t, "tcp", bedSpec{both: func(cfg *Config) {
+		cfg.Health = patientHealth
+		cfg.TransportProps = spy(func(m any) {
+			if serve, ok := m.(*rail.Serve); ok {
+				mu.Lock()
+				defer mu.Unlock()
+				records[serve.Op.(*session.Op)] = true
+			}
+		})
+	}})
+	key := bd.b.register(t, 8, rma.RemoteRead).Key()
+	for range gets {
+		require.NoError(t, bd.ab.Get(t.Context(), key, 0, make([]byte, 8)))
+	}
+	mu.Lock()
+	defer mu.Unlock()
+	require.Len(t, records, gets)
 }
