@@ -209,17 +209,21 @@ func (m *meter) during(ctx context.Context, f func(), to *total) error {
 	return err
 }
 
-// warmUp waits until the receiver's heap has reached the size that the stream alone gives it.
+// warmUp waits until the receiver's heap has reached the size that the stream alone gives it. That takes minutes under the race detector
+// on a busy machine, so only a stream that has stopped is an error.
 func (m *meter) warmUp(ctx context.Context) error {
 	got := uint64(0)
 	for since := time.Now(); time.Since(since) < patience; time.Sleep(m.span) {
-		var err error
-		if got, err = m.received(ctx); err != nil {
+		latest, err := m.received(ctx)
+		if err != nil {
 			return err
 		}
-		if got >= warm {
+		if latest >= warm {
 			return nil
 		}
+		if latest > got {
+			got, since = latest, time.Now()
+		}
 	}
-	return fmt.Errorf("%d messages have come to %s in %v, and not %d", got, m.to.Address, patience, warm)
+	return fmt.Errorf("no message has come to %s for %v, after %d of %d", m.to.Address, patience, got, warm)
 }
