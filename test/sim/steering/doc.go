@@ -17,6 +17,6 @@
 //	go run ./test/sim/steering -networks slow -load bulk        bulk on slow networks only
 //	go run ./test/sim/steering -release 6ff5089a -against ''    judge an earlier release
 //
-// It prints every miss, and exits with 1 if more than 2 % of the seeds miss the same floor, or if the median of bulk is too low.
+// It exits with 1 if a seed misses a floor, except that 2 % of the measurements may miss the one against the sum.
 // "go run ./test/lab/measure steering -seeds" runs the first phase of slow networks on the kernel's TCP.
 package main

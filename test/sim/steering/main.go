@@ -131,13 +131,13 @@ func (o options) report(earlierRuns map[string]record) bool {
 	passed := summarize(ofSum)
 	for _, reference := range slices.Sorted(maps.Keys(misses)) {
 		fmt.Printf("%d seeds missed against %s\n", misses[reference], reference)
-		passed = passed && rare(misses[reference], o.seeds)
+		passed = passed && reference == "the sum" // which summarize has judged
 	}
 	fmt.Printf("%d seeds, %d missed\n", o.seeds, missedSeeds)
 	return passed
 }
 
-// summarize prints what bulk has reached of plain TCP, and reports whether its median is enough.
+// summarize prints what bulk has reached of plain TCP, and reports whether that is enough.
 func summarize(ofSum []float64) bool {
 	if len(ofSum) == 0 {
 		return true
@@ -147,9 +147,8 @@ func summarize(ofSum []float64) bool {
 	below, _ := slices.BinarySearch(ofSum, steergen.SumFloor)
 	fmt.Printf("bulk reaches a median of %.2f of plain TCP, and at least %.2f; %d of %d measurements are below %.1f\n",
 		median, ofSum[0], below, len(ofSum), steergen.SumFloor)
-	return median >= steergen.SumMedian
+	return median >= steergen.SumMedian && rare(below, len(ofSum))
 }
 
-// rare reports whether at most 2 % of the seeds have missed a floor. A short run of TCP has that much luck: one early loss can halve its
-// rate, and a lost retransmission stops it for half of the measurement.
-func rare(missed int, seeds uint64) bool { return 50*uint64(missed) <= seeds }
+// rare reports whether at most 2 % have missed a floor. A short run of TCP has that much luck: one early loss can halve its rate.
+func rare(missed, of int) bool { return 50*missed <= of }
