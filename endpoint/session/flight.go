@@ -18,7 +18,8 @@ const (
 	maxSideQueue = 50 * time.Millisecond
 	// windowTime is how much of its rate a lane has in flight if nothing waits behind that. It outlasts a time slice of either host.
 	windowTime = 20 * time.Millisecond
-	// minUnsent is the least that a socket may hold unsent, so that the writer is not woken for every packet. It takes 5 ms at 6 Mbit/s.
+	// minUnsent is the least that a socket may hold unsent, so that the writer is not woken for every packet.
+	// More would delay requests on a slow link: a page takes 5 ms at 6 Mbit/s.
 	minUnsent = pageSize
 	// minFlight is the least that a lane may have in flight: enough packets for TCP to repair a loss without a timeout.
 	minFlight = 16 << 10

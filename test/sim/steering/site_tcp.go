@@ -36,8 +36,8 @@ func flowsLike(loads []steergen.Load, l steergen.Load) bool {
 	return slices.ContainsFunc(loads, func(other steergen.Load) bool { return other.Back == l.Back })
 }
 
-// tcpOutcomes returns, for each phase, what plain TCP delivers if each bulk load has a connection on every working rail, and the latency
-// of calls on a connection of their own. The rate of a direction without bulk is 0.
+// tcpOutcomes returns, for each phase, what plain TCP delivers if each bulk or opposing load has a connection on every working rail,
+// and the latency of calls on a connection of their own. The rate of a direction without bulk is 0.
 func tcpOutcomes(spec steergen.Site, window time.Duration) (phases [3]outcome) {
 	if spec.Back == nil { // no queue drops packets, so the rates settle at once
 		window = min(window, max(10*time.Millisecond, 25*spec.RoundTrip()))

@@ -88,7 +88,7 @@ func TestRequestsPassAFloodThatTheKernelHoldsBack(t *testing.T) {
 	assert.Less(t, playSite(s, siteWindow(s), false)[0].P99, 400*ms)
 }
 
-// Neither a request nor an Ack can interrupt a group of chunks. Behind 4 ms of those in each direction, the calls had a p99 of 16 ms.
+// Neither a request nor an Ack can interrupt a group of chunks. Groups of 4 ms would give these calls a p99 of 16 ms.
 func TestRequestsDoNotWaitForALongGroupOfChunks(t *testing.T) {
 	skipIfRaced(t)
 	s := steergen.NewSharedSite(160286)

@@ -44,7 +44,7 @@ type socket struct {
 
 	// notSent is TCP_NOTSENT_LOWAT.
 	notSent int
-	// sharers is among how many sockets the link's socket buffer is divided.
+	// sharers is the number of sockets that divide one socket buffer between them.
 	sharers int
 
 	written, next, acked int64
