@@ -58,7 +58,7 @@ func (p *writePlan) capture() bool {
 	for i := range p.captures {
 		c := &p.captures[i]
 		body := c.scratch[c.at:][:len(c.source)]
-		if !c.copyTo(body) {
+		if !copyLeased(body, c.source, c.region) {
 			c.failed, ok = true, false
 		} else if p.g.sums {
 			wire.PutSums(c.scratch[c.at-wire.SummedHeader:], wire.Sum(0, body))
@@ -67,15 +67,15 @@ func (p *writePlan) capture() bool {
 	return ok
 }
 
-// copyTo copies the payload, holding its region's lease if it has one, and reports whether it could.
-func (c *capture) copyTo(body []byte) bool {
-	if c.region != nil {
-		if !c.region.Enter() {
+// copyLeased copies a payload, holding the lease of its region unless that is nil, and reports whether it could.
+func copyLeased(dst, payload []byte, region *rma.Region) bool {
+	if region != nil {
+		if !region.Enter() {
 			return false
 		}
-		defer c.region.Leave()
+		defer region.Leave()
 	}
-	return mem.Copy(body, c.source)
+	return mem.Copy(dst, payload)
 }
 
 // endCaptures fails the operations that Capture could not read, and forgets the captures.

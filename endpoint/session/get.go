@@ -11,9 +11,10 @@ import (
 	"railyard/wire"
 )
 
-// A get is a GetRequest from the initiator, GetData chunks from the target, and a GetDone with the result (rule 17). The result comes last,
-// because a region that is revoked midway leaves the rest of the data as zeros. A small reply can be copied before it is written, so its
-// result is known in advance, and with feature.QuickGets its only chunk is marked final instead.
+// A get is a GetRequest from the initiator, GetData chunks from the target, and a GetDone with the result (rule 17). A region that is revoked
+// midway leaves the rest of the data as zeros, so the result is known only when the transport has taken all of it. With feature.EarlyResults
+// it is sent then, and otherwise once the data is acknowledged. A small reply can be copied before it is written, so its result is known in
+// advance, and with feature.QuickGets its only chunk is marked final instead.
 
 // replyMode says how the result of a Serve operation reaches the peer.
 type replyMode uint8
@@ -22,9 +23,10 @@ const (
 	replySeparate replyMode = iota // in a GetDone
 	replyQuick                     // in its chunk if possible; it counts in getServer.quick
 	replyFinal                     // replyQuick, and its chunk was planned as final
+	replyEarly                     // in a GetDone that has not waited for the Ack; it counts in getServer.quick
 )
 
-// maxQuick bounds getServer.quick. Further gets are answered with a GetDone.
+// maxQuick bounds getServer.quick. The results of further gets wait for their Acks.
 const maxQuick = 16 << 10
 
 // getServer answers the peer's gets. Each reply is an Op of kind Serve, which is sent like a put.
@@ -36,7 +38,10 @@ type getServer struct {
 	serving map[wire.OpID]*Op
 	quick   int
 	results []item // GetDone frames that wait for a lane
+	written []*Op  // replies that the write which is ending has unpinned
 }
+
+func (v *getServer) hasRoomForQuick() bool { return v.quick < min(maxQuick, v.s.cfg.PeerMaxOpen) }
 
 // handleRequest starts the reply to a GetRequest. mayBeQuick says that its connection copies payloads outside the lock.
 func (v *getServer) handleRequest(f wire.GetRequest, mayBeQuick bool) error {
@@ -56,7 +61,7 @@ func (v *getServer) handleRequest(f wire.GetRequest, mayBeQuick bool) error {
 	o := s.pool.getReply()
 	*o = Op{Kind: Serve, ID: f.Op, Offset: f.Offset, Data: data, source: region, begun: true}
 	v.serving[f.Op] = o
-	if mayBeQuick && f.Length <= inlineOp && s.Has(feature.QuickGets) && v.quick < min(maxQuick, s.cfg.PeerMaxOpen) {
+	if mayBeQuick && f.Length <= inlineOp && s.Has(feature.QuickGets) && v.hasRoomForQuick() {
 		o.reply = replyQuick
 		v.quick++
 	}
@@ -67,7 +72,7 @@ func (v *getServer) handleRequest(f wire.GetRequest, mayBeQuick bool) error {
 // chooseFinal decides whether a chunk that g is about to send carries the result of its get. It must be the whole reply, and be copied
 // before its header is written, so that a revocation cannot turn a part of it into zeros.
 func (o *Op) chooseFinal(g *Generation, chunk span) bool {
-	if o.reply == replySeparate {
+	if o.reply == replySeparate || o.reply == replyEarly {
 		return false
 	}
 	o.reply = replyQuick
@@ -77,26 +82,66 @@ func (o *Op) chooseFinal(g *Generation, chunk span) bool {
 	return o.reply == replyFinal
 }
 
+// noteUnpinned records that no write refers to an active reply any more.
+func (v *getServer) noteUnpinned(o *Op) {
+	if (o.reply == replySeparate || o.reply == replyQuick) && v.s.Has(feature.EarlyResults) {
+		v.written = append(v.written, o)
+	}
+}
+
+// sendEarlyResults reports success for the replies that a write has just finished.
+func (v *getServer) sendEarlyResults() {
+	for _, o := range v.written {
+		if !v.writtenIntact(o) || !v.hasRoomForQuick() {
+			continue
+		}
+		if o.reply == replySeparate {
+			v.quick++
+		}
+		o.reply = replyEarly
+		v.sendResult(o.ID, wire.CodeOK)
+	}
+	clear(v.written)
+	v.written = v.written[:0]
+}
+
+// writtenIntact reports whether transports have taken every byte of an unpinned reply, and no zeros in their place. A one-sided
+// transport may have taken only the address, for the peer's HCA to read later.
+func (v *getServer) writtenIntact(o *Op) bool {
+	if o.state != opActive || o.hasUnsent() || o.padded() {
+		return false
+	}
+	for g := range v.s.lanes.generations() {
+		if g.tx.holds(o) || g.oneSided {
+			return false
+		}
+	}
+	return true
+}
+
 // replies returns the gets that are being served, oldest first.
 func (v *getServer) replies() []*Op {
 	return slices.SortedFunc(maps.Values(v.serving), func(a, b *Op) int { return cmp.Compare(a.ID, b.ID) })
 }
 
-// complete sends the result of a reply that has ended. Its data is acknowledged by then, so no zeros can follow a successful result.
+// complete sends the result of a reply that has ended, unless the peer has been told already.
 func (v *getServer) complete(o *Op) {
 	defer v.s.pool.putReply(o)
 	delete(v.serving, o.ID)
 	if o.reply != replySeparate {
 		v.quick--
 	}
-	if o.reply == replyFinal && o.err() == nil || v.s.closed != nil {
+	if (o.reply == replyFinal || o.reply == replyEarly) && o.err() == nil || v.s.closed != nil {
 		return
 	}
 	code := wire.CodeOK
-	if o.source.Revoked() {
+	switch {
+	case o.source.Revoked():
 		code = wire.CodeRevoked
-	} else if o.padded() {
+	case o.padded():
 		code = v.s.faultCode()
+	case o.err() != nil:
+		code = wire.CodeInternal
 	}
 	v.sendResult(o.ID, code)
 }
@@ -150,7 +195,7 @@ func (t *operations) handleGetDone(f wire.GetDone) error {
 	case f.Code != wire.CodeOK:
 		t.s.stats.Refused++
 		t.finish(o, &rma.OpError{Op: "get", ID: o.ID, Err: rma.CodeError(f.Code)})
-	case o.cursor != uint64(len(o.Data)):
+	case o.cursor != uint64(len(o.Data)) && !t.s.Has(feature.EarlyResults):
 		return protocolError("get %d finished with %d of %d bytes", f.Op, o.cursor, len(o.Data))
 	default:
 		t.finishGetIfComplete(o)

@@ -299,6 +299,10 @@ func (t *operations) unpin(o *Op) {
 		t.completeIfUnused(o)
 	case opCanceling:
 		t.s.cancels.send(o)
+	case opActive:
+		if o.Kind == Serve {
+			t.s.gets.noteUnpinned(o)
+		}
 	default:
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"railyard/internal/mem"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -102,6 +101,9 @@ func (p *writePlan) build(out *rma.Gather) bool {
 	g.health.noteFlight(pings, g.out.inFlight)
 	if len(p.entries) == 0 && len(g.ctl.frames) > 0 { // addBulk has queued a key request, and no further write would follow to carry it
 		p.addControl()
+	}
+	if len(p.entries) == 0 && g.Usable() { // likewise for the result of a reply that could not be copied
+		p.addCounted()
 	}
 	p.flushScratch()
 	p.out = nil
@@ -342,15 +344,10 @@ func (p *writePlan) addChunk(o *Op, bulk bool) {
 	switch small := chunk.n <= smallOp; {
 	case final && !inGroup, small && p.defersCopy(len(payload)):
 		p.reserve(o, payload)
-	case small && o.Kind == Serve:
-		n := len(p.scratch)
-		p.scratch = append(p.scratch, make([]byte, chunk.n)...)
-		if !o.source.Read(o.Offset+chunk.at, p.scratch[n:]) {
-			o.markPadded()
-		}
-		p.sumFrame(start)
 	case small:
-		if !mem.Try(func() { p.scratch = append(p.scratch, payload...) }) {
+		n := len(p.scratch)
+		p.scratch = slices.Grow(p.scratch, len(payload))[:n+len(payload)]
+		if !copyLeased(p.scratch[n:], payload, o.source) {
 			p.scratch = p.scratch[:start]
 			g.s.ops.fault(o)
 			return

@@ -145,6 +145,7 @@ func (p *writePlan) finish(begun int) {
 	for i := len(p.entries) - 1; i >= begun; i-- { // backwards, because an operation resends the chunk that was returned last first
 		p.undo(&p.entries[i])
 	}
+	p.g.s.gets.sendEarlyResults()
 	p.g.queue.noteWrite(payloadBytes(p.entries[:begun]))
 	clear(p.entries)
 	p.entries = p.entries[:0]

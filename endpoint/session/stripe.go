@@ -162,6 +162,9 @@ const minShare = 1 << 20
 
 // chunkSizeFor returns the size of the operation's next chunk on this generation. A lone operation is divided evenly among its lanes.
 func (g *Generation) chunkSizeFor(o *Op) uint64 {
+	if o.reply == replyEarly { // the peer would take zeros for data now, and only a small chunk is copied before its header is written
+		return smallOp
+	}
 	if !o.large() {
 		return g.lane.chunkSize()
 	}

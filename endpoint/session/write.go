@@ -2,6 +2,7 @@ package session
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"railyard/internal/mem"
@@ -55,6 +56,11 @@ func (tx *writeState) end() { tx.writing = false }
 
 // flushed reports whether the kernel has taken every frame that was begun.
 func (tx *writeState) flushed() bool { return len(tx.rest) == 0 && !tx.writing }
+
+// holds reports whether rest refers to the operation's memory.
+func (tx *writeState) holds(o *Op) bool {
+	return slices.ContainsFunc(tx.rest, func(r fragment) bool { return r.op == o })
+}
 
 // keep appends a buffer that the kernel did not take to rest. Scratch memory is copied, because the next plan overwrites it.
 func (tx *writeState) keep(b []byte, owner bufferOwner) {

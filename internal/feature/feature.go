@@ -40,6 +40,8 @@ const (
 	Sequence Set = 1 << 44
 	// QuickGets means that the data of a small get may carry its verdict (wire.FlagFinal), even if the get has been canceled.
 	QuickGets Set = 1 << 40
+	// EarlyResults means that the result of a get may arrive before its data, and may be followed by an error.
+	EarlyResults Set = 1 << 42
 	// QuietBeats means that the peer expects fast heartbeats only while an answer is overdue, and that replies to pings may share a write.
 	QuietBeats Set = 1 << 41
 	// Clocks means that Acks and Beats carry their sender's clock, which shows how long they have queued.
@@ -68,6 +70,7 @@ var known = []struct {
 	{Sequence, "sequence"},
 	{Clocks, "clocks"},
 	{QuickGets, "quick-gets"},
+	{EarlyResults, "early-results"},
 	{QuietBeats, "quiet-beats"},
 	{EarlyRetire, "early-retire"},
 	{PendingKeys, "pending-keys"},

@@ -21,14 +21,17 @@ const (
 
 var errRedialed = errors.New("the rail has a new connection")
 
-// clocks is feature.Clocks, or 0 if this program is built with a release that lacks it.
-var clocks = func() feature.Set {
-	others, err := feature.Without([]string{"clocks"})
+// features are those of the sessions that the model needs.
+var features = feature.Sequence | feature.QuietBeats | ifKnown("clocks") | ifKnown("early-results")
+
+// ifKnown returns the named feature, or 0 if this program is built with a release that lacks it.
+func ifKnown(name string) feature.Set {
+	others, err := feature.Without([]string{name})
 	if err != nil {
 		return 0
 	}
 	return feature.All() &^ others
-}()
+}
 
 // unsentLimiter is a generation, unless this program is built with a release that lacks the method.
 type unsentLimiter interface{ UnsentLimit() int }
@@ -57,7 +60,7 @@ func newEnd(c *clock, opener bool, rails int, regions *rma.Table) *end {
 	s, err := session.New(session.Config{Opener: opener}, regions)
 	check(err)
 	s.ReportQuality()
-	s.SetProtocol(feature.Protocol{Version: wire.Version, Features: feature.Sequence | feature.QuietBeats | clocks})
+	s.SetProtocol(feature.Protocol{Version: wire.Version, Features: features})
 	e := &end{Session: s, clock: c, conns: make([]*conn, rails), room: func() {}}
 	e.tick = timer{clock: c, fire: func() {
 		e.Tick(c.now)

@@ -68,9 +68,15 @@ func TestAnUploadThroughAShallowQueueKeepsItsRateBesideAFanOut(t *testing.T) {
 // Without the feature, a round trip includes the queue on the way back, and the upload slows down for it.
 func TestTheCheckerNoticesMissingClocks(t *testing.T) {
 	skipIfRaced(t)
-	defer func(all feature.Set) { clocks = all }(clocks)
-	clocks = 0
+	defer func(all feature.Set) { features = all }(features)
+	features &^= feature.Clocks
 	assert.Contains(t, judgeSite(steergen.NewSharedSite(50046), false)[0].missed, "the sum")
+}
+
+// These gets have little in flight, so a result that waited for the Ack of their data would halve their rate.
+func TestGetsBesideOpposingLoadGetWhatTCPGets(t *testing.T) {
+	meetsFloors(t, siteOf(t, pair, 0, steergen.Load{Kind: steergen.Calls, Size: 128 << 10, Depth: 8},
+		steergen.Load{Kind: steergen.Gets, Size: 64 << 10, Depth: 8, Back: true}))
 }
 
 // The peer's calls have limited the socket's unsent bytes for the rate of a trickle, before the bulk begins.
