@@ -52,11 +52,19 @@ func TestKernelShowsWhetherAClientIsAlive(t *testing.T) {
 	}
 }
 
-// clog fills a connection until its sender would block.
+// clog fills a connection until its sender would block. On a busy machine, a write can time out before it has begun.
 func clog(t *testing.T, c net.Conn) {
-	require.NoError(t, c.SetWriteDeadline(time.Now().Add(300*time.Millisecond)))
-	_, err := c.Write(make([]byte, 64<<20))
-	require.ErrorIs(t, err, os.ErrDeadlineExceeded)
+	data := make([]byte, 64<<20)
+	for {
+		require.NoError(t, c.SetWriteDeadline(time.Now().Add(150*time.Millisecond)))
+		n, err := c.Write(data)
+		require.ErrorIs(t, err, os.ErrDeadlineExceeded)
+		sends, err := inspectSends(c)
+		require.NoError(t, err)
+		if n == 0 && sends.written > sends.acknowledged {
+			return
+		}
+	}
 }
 
 func TestDelivered(t *testing.T) {
