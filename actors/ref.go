@@ -124,12 +124,10 @@ func (n *Node) connectToIncarnation(ctx context.Context, ref *rma.RefFields) (*e
 	if n.isLocal(ref.Node) {
 		return nil, restarted
 	}
-	left := hostapi.SaidGoodbye(n.manager(), ref.Node, ref.Incarnation)
-	if left {
-		ctx = hostapi.WithRetry(ctx, hostapi.Once)
-	}
+	ctx = hostapi.ForProcess(ctx, ref.Incarnation)
 	for {
 		e, err := n.Connect(ctx, ref.Node)
+		left := hostapi.SaidGoodbye(n.manager(), ref.Node, ref.Incarnation)
 		switch {
 		case left && ctx.Err() == nil && errors.Is(err, rma.ErrNoRoute) && !errors.Is(err, rma.ErrLimit):
 			return nil, fmt.Errorf("%w: %w", restarted, err)

@@ -189,11 +189,12 @@ func (c *connector) find(ctx context.Context) (e *Endpoint, err error) {
 		began := time.Now()
 		e, final, err = c.try(ctx)
 		class = dialgate.AfterFailure(time.Since(began))
+		process, left := m.goodbyes.from(c.address)
 		switch {
 		case final:
 		case m.closing.Load(), inShutdown && (!c.resolver || !c.worthWaiting(err)):
 			final, err = true, fmt.Errorf("connecting to %s: %w", c.address, join(rma.ErrShutdown, err))
-		case retry == hostapi.Once, retry == hostapi.UntilRefused && errors.Is(err, locate.ErrAllRefused):
+		case left && hostapi.IsFor(ctx, process), retry == hostapi.UntilRefused && errors.Is(err, locate.ErrAllRefused):
 			final, err = true, fmt.Errorf("connecting to %s: %w", c.address, join(rma.ErrNoRoute, err))
 		default:
 			m.log.Debug("no node found yet", zap.String("address", c.address), zap.Error(err))

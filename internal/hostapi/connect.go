@@ -15,8 +15,6 @@ const (
 	UntilOutageLimit Retry = iota
 	// UntilRefused also ends when all the node's addresses refuse connections.
 	UntilRefused
-	// Once ends with the first attempt that fails.
-	Once
 )
 
 type retryKey struct{}
@@ -30,6 +28,19 @@ func WithRetry(ctx context.Context, r Retry) context.Context {
 func RetryOf(ctx context.Context) Retry {
 	r, _ := ctx.Value(retryKey{}).(Retry)
 	return r
+}
+
+type processKey struct{}
+
+// ForProcess returns a context whose connections are meant for one process. Once that has said goodbye, an attempt that fails is the last.
+func ForProcess(ctx context.Context, process wire.NodeID) context.Context {
+	return context.WithValue(ctx, processKey{}, process)
+}
+
+// IsFor reports whether ForProcess has named the process.
+func IsFor(ctx context.Context, process wire.NodeID) bool {
+	wanted, ok := ctx.Value(processKey{}).(wire.NodeID)
+	return ok && wanted == process
 }
 
 // SaidGoodbye reports whether the last session with the node at address has ended with a goodbye from that process.
