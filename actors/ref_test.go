@@ -205,3 +205,29 @@ func TestFreeRefusesMemoryOfAPutThatWaitsToConnect(t *testing.T) {
 		require.NoError(t, c.Node(0).Free(source))
 	})
 }
+
+// The gets overlap, so some reply is always in flight. One of them begins at every stage of the session's end.
+func TestShutdownBesideAStreamOfGets(t *testing.T) {
+	for offset := range 20 {
+		synctest.Test(t, func(t *testing.T) {
+			c := actorstest.New(t, 2, actorstest.Links(20*time.Millisecond, 0))
+			_, ref := referred(t, c.Node(1), 32<<10, readWrite)
+			client := c.Node(0)
+			require.NoError(t, client.Get(t.Context(), ref, 0, make([]byte, 1)))
+			const gets = 100
+			results := make(chan error, gets)
+			for i := range gets {
+				time.AfterFunc(time.Duration(i)*10*time.Millisecond+time.Duration(offset)*500*time.Microsecond, func() {
+					results <- client.Get(within(t, 5*time.Second), ref, 0, make([]byte, 32<<10))
+				})
+			}
+			time.Sleep(200 * time.Millisecond)
+			began := time.Now()
+			require.NoError(t, c.Node(1).Shutdown(t.Context()))
+			require.Less(t, time.Since(began), 400*time.Millisecond)
+			for range gets {
+				require.NotErrorIs(t, <-results, context.DeadlineExceeded)
+			}
+		})
+	}
+}

@@ -46,6 +46,9 @@ func (v *getServer) hasRoomForQuick() bool { return v.quick < min(maxQuick, v.s.
 // handleRequest starts the reply to a GetRequest. mayBeQuick says that its connection copies payloads outside the lock.
 func (v *getServer) handleRequest(f wire.GetRequest, mayBeQuick bool) error {
 	s := v.s
+	if s.shutdown.leaving { // a busy reader would keep the session open for ever; its get ends with the Goodbye (rule 9)
+		return nil
+	}
 	if v.serving[f.Op] != nil {
 		return protocolError("duplicate request for get %d", f.Op)
 	}

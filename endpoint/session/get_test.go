@@ -112,3 +112,18 @@ func TestSmallGetFailsIfRegionIsRevokedBeforeItsCopy(t *testing.T) {
 	require.True(t, p.move(1))
 	require.ErrorIs(t, get.err(), rma.ErrRevoked)
 }
+
+func TestLeavingSessionFinishesItsRepliesAndBeginsNone(t *testing.T) {
+	underAllTerms(t, func(t *testing.T, p *pair, region *rma.Region, get *Op) {
+		p.s[1].Leave()
+		late := p.startOn(region, Get, largeGet)
+		p.settle()
+		p.now += p.s[0].cfg.AckDelay
+		p.s[0].Tick(p.now)
+		p.settle()
+		require.NoError(t, get.err())
+		require.Equal(t, pattern(1, largeGet), get.Data)
+		require.False(t, p.s[1].Open())
+		require.False(t, late.done(), "it ends with the session")
+	})
+}

@@ -26,7 +26,7 @@ func (d *shutdown) notePeerLeft() (first bool) {
 	return first
 }
 
-// Leave makes the session refuse new messages and operations. Those in flight continue.
+// Leave makes the session refuse new messages and operations, and leave the peer's new gets unanswered. Those in flight continue.
 func (s *Session) Leave() {
 	s.shutdown.leave()
 	s.ops.dropCanceledGets()

@@ -50,6 +50,7 @@ func (w *World) sayGoodbye() {
 	stayer.app.next()
 	leaver.note("leaves")
 	leaver.s.Leave()
+	stayer.app.lateFrom = stayer.app.orders + 1
 	leaver.app.backlog = nil
 	leaver.app.refusedNow()
 	if !w.Run(w.now+calmLimit, func() bool { return len(leaver.app.open) == 0 && !leaver.s.Open() }) {

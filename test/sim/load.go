@@ -38,7 +38,9 @@ type App struct {
 	// dangling are puts that ended with their session. Their slots are watched until the peer's session is over as well.
 	dangling []*work
 	started  bool
-	goesOn   bool    // works on though the world is calm
+	goesOn   bool // works on though the world is calm
+	// lateFrom is the order of the first operation that began after the peer had begun to leave, or 0.
+	lateFrom uint64
 	owed     []*work // completed, and the notification may still be on its last step
 }
 

@@ -148,6 +148,14 @@ var profiles = map[string]func(*Options){
 		o.puts(10 << 10)
 		o.often(2*time.Millisecond, 10)
 	},
+	// Nodes that leave while their peers keep reading.
+	"readers": func(o *Options) {
+		o.Ending, o.Nodes = Goodbye, 2
+		o.MinDelay, o.MaxDelay = time.Millisecond, 5*time.Millisecond
+		o.Load.Puts, o.Load.Gets, o.Load.Messages, o.Load.Large, o.Load.Flushes = 0, 10, 1, 0, 0
+		o.puts(40 << 10)
+		o.often(2*time.Millisecond, 3)
+	},
 	// Streams that share large puts, and get stuck in them.
 	"one-host": func(o *Options) {
 		o.lanes(3)

@@ -36,6 +36,8 @@ var retireMutants = []mutant{
 			{sessionFile, `g.unfinished()`, `(«old» && !«on»)`},
 			{sessionFile, `!s.channels.empty()`, `(«old» && !«on»)`},
 		}},
+	{name: "leaver-serves-new-gets", rule: "9", profile: "readers", bug: "a node that leaves begins further replies, and waits for them",
+		edits: []edit{{getFile, `if s.shutdown.leaving {`, `if s.shutdown.leaving && !«on» {`}}},
 	{name: "goodbye-counts-the-refused", rule: "9", profile: "goodbyes", bug: "the final counts of a goodbye cover frames whose refusals the peer has not heard",
 		edits: []edit{{ackFile, `len(a.refusals) > 0`, `(«old» && !«on»)`}}},
 }
