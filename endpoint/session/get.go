@@ -11,10 +11,10 @@ import (
 	"railyard/wire"
 )
 
-// A get is a GetRequest from the initiator, GetData chunks from the target, and a GetDone with the result (rule 17). A region that is revoked
-// midway leaves the rest of the data as zeros, so the result is known only when the transport has taken all of it. With feature.EarlyResults
-// it is sent then, and otherwise once the data is acknowledged. A small reply can be copied before it is written, so its result is known in
-// advance, and with feature.QuickGets its only chunk is marked final instead.
+// A get is a GetRequest from the initiator, GetData chunks from the target, and a GetDone with the result (rule 17). A region that is
+// revoked midway leaves the rest of the data as zeros, so the result is known only when the transport has taken all of it. With
+// feature.EarlyResults it is sent then, and otherwise once the data is acknowledged. A small reply can be copied before it is written, so
+// its result is known in advance, and with feature.QuickGets its only chunk is marked final instead.
 
 // replyMode says how the result of a Serve operation reaches the peer.
 type replyMode uint8
