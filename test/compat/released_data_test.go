@@ -23,6 +23,8 @@ const kib, mib = 1 << 10, 1 << 20
 type releasedData struct {
 	release, net, volumeID string
 	size                   int // after it was grown
+	// shift is added, by set, to the nonzero bytes of the writes that all releases have.
+	shift map[string]byte
 
 	// Of a volume with --exclusive:
 	more   []fill              // by further clients, in both sets
@@ -63,6 +65,14 @@ func TestReplicatorOpensDataOfV050(t *testing.T) {
 		rights: map[string][]string{"clean": {"1.6", "1.3", "1.4"}, "killed": {"3.2", "1.3", "1.4", "3.1"}}}.check(t)
 }
 
+func TestReplicatorOpensDataOfV060(t *testing.T) {
+	t.Parallel()
+	releasedData{release: "v0.6.0", net: "127.77.35.", volumeID: "15983bc7a611521f", size: 24 * mib,
+		shift:  map[string]byte{"clean": 5, "killed": 1},
+		more:   []fill{{0x51, 2 * mib, 8 * kib}, {0x62, 3 * mib, 4 * kib}, {0x73, 4 * mib, 4 * kib}},
+		rights: map[string][]string{"clean": {"1.6", "1.3", "1.4"}, "killed": {"5.2", "1.3", "1.4", "5.1"}}}.check(t)
+}
+
 func (d releasedData) check(t *testing.T) {
 	want := make([]byte, d.size)
 	for _, set := range []struct {
@@ -73,6 +83,11 @@ func (d releasedData) check(t *testing.T) {
 			{0xd4, d.size - 4*mib, 256 * kib}, {0xe5, d.size - 512, 512}, {0xf6, 512 * kib, 4 * kib}}},
 		{"killed", []fill{{0x17, 64 * kib, 8 * kib}, {0x28, 14 * mib, 128 * kib}, {0x39, 1573376, 1024}, {0, d.size - 4*mib, 64 * kib}}},
 	} {
+		for i, w := range set.writes {
+			if w.value != 0 {
+				set.writes[i].value += d.shift[set.name]
+			}
+		}
 		for _, w := range slices.Concat(set.writes, d.more) {
 			copy(want[w.offset:], bytes.Repeat([]byte{w.value}, w.length))
 		}

@@ -4,7 +4,7 @@
 // (site.go). Three are up to eight hosts that share a hub's NICs or asymmetric lines, with bulk both ways. In each direction, bulk must
 // reach what plain TCP gets with a connection for each load and rail (site_tcp.go), and no less than without the slowest rail. No host may
 // starve. The other seeds are slow networks, whose rails have a random rate, delay, loss, queue and competing load, and change twice
-// (world.go). They must do as well as their best rail alone. Every seed's total is also compared with v0.4.0 and v0.5.0.
+// (world.go). They must do as well as their best rail alone. Every seed's total is also compared with v0.4.0 to v0.6.0.
 //
 // The nodes are real sessions with the real scheduler and failure detector, on a virtual clock. Below them is a packet-level model of
 // Linux's TCP (tcp.go) and of queues (link.go). Handshakes, flow control above the session and the CPU are not modeled.
