@@ -8,6 +8,12 @@
 // Earlier releases take part in two ways. In some programs they are peers, whose own sends are not judged. In others, a group's total
 // throughput is compared with that of the same program on the release alone. The seed picks the release.
 //
+// With --table it runs the table of programs instead: each common shape of application, beside one node in each kind of trouble, with a
+// bystander and newcomers (program.Table). It prints the figures of each cell.
+//
+//	go run ./test/releases --table . --against v0.5.0,v0.6.0
+//	go run ./test/releases --table server/killed/runs-on --trace
+//
 // A seed fixes the program, but not the scheduling of goroutines. Every finding counts; use --repeat to see a rare one again.
 package main
 
@@ -28,6 +34,7 @@ import (
 type options struct {
 	from, seeds    uint64
 	subject, dir   string
+	table, against string
 	repeat         int
 	verbose, trace bool
 }
@@ -38,11 +45,13 @@ func main() {
 	flag.Uint64Var(&o.seeds, "seeds", 40, "number of seeds")
 	flag.StringVar(&o.subject, "subject", tree, "the release to judge, beside those before it")
 	flag.StringVar(&o.dir, "dir", "", "keep the linked releases here, so that the next call starts sooner; calls must not overlap")
-	flag.IntVar(&o.repeat, "repeat", 1, "run each seed up to this often, until it fails")
+	flag.StringVar(&o.table, "table", "", "instead of seeds, run the cells whose shape/trouble/end matches this regular expression")
+	flag.StringVar(&o.against, "against", "", "with --table, list the figures that are worse than on these releases, separated by commas")
+	flag.IntVar(&o.repeat, "repeat", 1, "run each program up to this often, until it fails")
 	flag.BoolVar(&o.verbose, "v", false, "print every program, and what came of it")
 	flag.BoolVar(&o.trace, "trace", false, "print every event of the subject's runs on standard error")
 	flag.Parse()
-	if flag.NArg() > 0 || o.repeat < 1 || o.seeds < 1 {
+	if flag.NArg() > 0 || o.repeat < 1 || o.seeds < 1 || o.against != "" && o.table == "" {
 		flag.Usage()
 		os.Exit(2)
 	}
@@ -52,18 +61,34 @@ func main() {
 	}
 }
 
-// batch judges one release on a range of seeds.
+// batch judges one release on a list of programs.
 type batch struct {
 	options
 	*runner
 	earlier []string
 
 	tally  judge.Tally
-	failed []uint64
-	faults map[judge.Fault][]uint64 // the seeds that show each
+	failed []string
+	faults map[judge.Fault][]string // the programs that show each
+}
+
+// programs returns the selected programs, and what they are called.
+func (o options) programs() (list []*program.Program, noun string, err error) {
+	if o.table != "" {
+		list, err = cells(o.table)
+		return list, "cells", err
+	}
+	for i := range o.seeds {
+		list = append(list, program.Generate(o.from+i))
+	}
+	return list, "seeds", nil
 }
 
 func check(o options) error {
+	programs, noun, err := o.programs()
+	if err != nil {
+		return err
+	}
 	if o.dir == "" {
 		scratch, err := os.MkdirTemp("", "releases")
 		if err != nil {
@@ -76,18 +101,21 @@ func check(o options) error {
 	if err != nil {
 		return err
 	}
-	for seed := o.from; seed < o.from+o.seeds; seed++ {
-		if err := b.seed(program.Generate(seed)); err != nil {
+	if o.table != "" {
+		printRow("", judge.Heading)
+	}
+	for _, p := range programs {
+		if err := b.try(p); err != nil {
 			return err
 		}
 	}
-	fmt.Printf("%s beside %v: %d of %d seeds clean, in %v of CPU\n%v\n",
-		o.subject, b.earlier, int(o.seeds)-len(b.failed), o.seeds, b.cpu.Round(time.Second), b.tally)
+	fmt.Printf("%s beside %v: %d of %d %s clean, in %v of CPU\n%v\n",
+		o.subject, b.earlier, len(programs)-len(b.failed), len(programs), noun, b.cpu.Round(time.Second), b.tally)
 	for _, fault := range slices.Sorted(maps.Keys(b.faults)) {
-		fmt.Printf("%s: seeds %v\n", fault, b.faults[fault])
+		fmt.Printf("%s: %s %v\n", fault, noun, b.faults[fault])
 	}
 	if len(b.failed) > 0 {
-		return fmt.Errorf("failed seeds: %v", b.failed)
+		return fmt.Errorf("failed %s: %v", noun, b.failed)
 	}
 	return nil
 }
@@ -101,7 +129,7 @@ func newBatch(o options) (*batch, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &batch{options: o, runner: r, faults: make(map[judge.Fault][]uint64)}
+	b := &batch{options: o, runner: r, faults: make(map[judge.Fault][]string)}
 	for _, release := range r.releases {
 		if release.name == o.subject {
 			return b, nil
@@ -114,8 +142,8 @@ func newBatch(o options) (*batch, error) {
 	return b, nil
 }
 
-// seed runs a program, and prints the first finding of each kind.
-func (b *batch) seed(p *program.Program) error {
+// try runs a program, and prints the first finding of each kind.
+func (b *batch) try(p *program.Program) error {
 	partner := b.subject
 	if len(b.earlier) > 0 {
 		partner = b.earlier[p.Seed%uint64(len(b.earlier))]
@@ -131,10 +159,10 @@ func (b *batch) seed(p *program.Program) error {
 	if len(found) == 0 {
 		return nil
 	}
-	if !b.verbose {
+	if !b.verbose && p.Cell == nil {
 		fmt.Println(p)
 	}
-	b.failed = append(b.failed, p.Seed)
+	b.failed = append(b.failed, p.Name())
 	mix := b.subject
 	if p.Mixed() || p.Timed {
 		mix += " beside " + partner
@@ -142,8 +170,8 @@ func (b *batch) seed(p *program.Program) error {
 	for len(found) > 0 {
 		first, before := found[0], len(found)
 		found = slices.DeleteFunc(found, func(f judge.Finding) bool { return f.Fault == first.Fault })
-		b.faults[first.Fault] = append(b.faults[first.Fault], p.Seed)
-		fmt.Printf("    FAIL seed %d, %s, %s (%d×): %s\n", p.Seed, mix, first.Fault, before-len(found), first.Text)
+		b.faults[first.Fault] = append(b.faults[first.Fault], p.Name())
+		fmt.Printf("    FAIL %s, %s, %s (%d×): %s\n", p.Name(), mix, first.Fault, before-len(found), first.Text)
 	}
 	return nil
 }
@@ -166,5 +194,8 @@ func (b *batch) judge(p *program.Program, partner string) ([]judge.Finding, erro
 	if b.verbose {
 		fmt.Printf("%v\n  ended at %v, after %v of CPU: %v\n", p, h.End.Round(time.Second), (b.cpu - before).Round(time.Millisecond), tally)
 	}
-	return found, nil
+	if p.Cell != nil {
+		err = b.printFigures(p, h)
+	}
+	return found, err
 }

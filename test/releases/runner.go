@@ -65,7 +65,7 @@ func (r *runner) run(o world.Order) (*history.History, error) {
 		err = gob.NewDecoder(bytes.NewReader(output)).Decode(h)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("seed %d on %s: %w\n%.2000s", o.Program.Seed, o.Subject, err, output)
+		return nil, fmt.Errorf("program %s on %s: %w\n%.2000s", o.Program.Name(), o.Subject, err, output)
 	}
 	r.cpu += cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 	return h, nil

@@ -19,7 +19,7 @@ type node struct{ *actors.Node }
 func Start(s world.Setup) (world.Node, error) {
 	transport, p := kind{s.Host}, s.Program
 	cfg := actors.Config{Transports: []rail.Kind{transport}, Secret: []byte("the same in every release"),
-		Serializers: []actors.Serializer{s.Serializer}, SendWait: p.SendWait}
+		Serializers: []actors.Serializer{s.Serializer}, SendWait: p.SendWait, Logger: s.Logger}
 	for _, address := range s.Addresses {
 		cfg.Rails = append(cfg.Rails, rail.Binding{Kind: transport.Name(), Address: address})
 	}
@@ -51,14 +51,14 @@ func (n node) Connect(ctx context.Context, address string) error {
 }
 
 func (n node) Expose(buf []byte) ([]byte, error) {
-	region, err := n.Register(buf, rma.RemoteWrite)
+	region, err := n.Register(buf, rma.RemoteRead|rma.RemoteWrite)
 	if err != nil {
 		return nil, err
 	}
 	return region.Key().MarshalBinary()
 }
 
-func (n node) Put(ctx context.Context, address string, key, data []byte, op program.Op) error {
+func (n node) Operate(ctx context.Context, address string, key, data []byte, op program.Op) error {
 	var k rma.Key
 	if err := k.UnmarshalBinary(key); err != nil {
 		return err
@@ -70,6 +70,8 @@ func (n node) Put(ctx context.Context, address string, key, data []byte, op prog
 	switch op {
 	case program.Flush:
 		return e.Flush(ctx)
+	case program.Get:
+		return e.Get(ctx, k, 0, data)
 	case program.Fence:
 		return e.Put(ctx, k, 0, data, rma.Fence())
 	default:

@@ -20,7 +20,7 @@ type History struct {
 // None stands for no message and no target.
 const None = -1
 
-// Message is one message between two nodes, or one put, flush or write to a stream. Each hop and each reply is a message of its own.
+// Message is one message between two nodes, or one put, get, flush or write to a stream. Each hop and each reply is a message of its own.
 type Message struct {
 	ID, Flow int
 	Op       program.Op
@@ -57,7 +57,7 @@ type Message struct {
 // Accepted reports whether the message's send has returned before any failure. The other operations return only with their results.
 func (m *Message) Accepted() bool {
 	switch m.Op {
-	case program.Ask, program.Put, program.Fence, program.Flush, program.Notice:
+	case program.Ask, program.Put, program.Get, program.Fence, program.Flush, program.Notice:
 		return false
 	default:
 		return m.Returned != 0 && (m.Failed == 0 || m.Failed > m.Returned)
@@ -69,12 +69,16 @@ func (m *Message) String() string {
 		m.ID, m.Flow, m.Op, program.Size(m.Size), m.From, m.To, m.Actor, m.Offered.Round(time.Millisecond))
 }
 
-// Node is the end of a node's first process.
+// Node is the end of a node's first process, and what the node was told.
 type Node struct {
 	// Leaving is when it called Shutdown or died, and Gone when Shutdown returned or it died. Back is when the second process started.
 	Leaving, Gone, Back time.Duration
 	// Error is Shutdown's, or "".
 	Error string
+	// Terminated is when the watch of program.Node.Watches ended.
+	Terminated time.Duration
+	// Warnings are the messages that its processes have logged as warnings or errors.
+	Warnings []string
 }
 
 // HeapSample is the live heap of all nodes together.

@@ -33,8 +33,7 @@ func (r *run) separates(o program.Outage, p pair) bool {
 	if o.Rail != 0 {
 		return o.Rail == program.AllRails
 	}
-	met := min(cmp.Or(r.firstArrival[p], never), cmp.Or(r.firstArrival[pair{p.to, p.from}], never))
-	return met+r.roundTrips(p)+instant > o.From || r.h.Nodes[p.from].Back != 0 || r.h.Nodes[p.to].Back != 0
+	return r.met(p)+r.roundTrips(p)+instant > o.From || r.h.Nodes[p.from].Back != 0 || r.h.Nodes[p.to].Back != 0
 }
 
 // refuses reports whether all of a peer's addresses refuse connections at that time, because of an outage.

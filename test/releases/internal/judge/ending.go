@@ -63,6 +63,7 @@ func (r *run) checkResult(node int) {
 		}
 		switch arrived := m.Arrived != 0 && m.Arrived <= n.Gone+instant; {
 		case arrived:
+		case m.Op == program.Stream && (m.Arrived != 0 || n.Error != ""): // only its reader shows that it has arrived, and it has no report
 		case n.Error == "":
 			r.report(Conceals, "the Shutdown of node %d returned nil at %v, and %v had not arrived: %s", node, n.Gone, m, m.Cause)
 		case m.Failed == 0 && m.Arrived == 0:
@@ -87,19 +88,14 @@ func (r *run) checkDuration(node int) {
 		r.report(Hangs, "the Shutdown of node %d took %v, with a timeout of %v", node, n.Gone-n.Leaving, limit)
 		return
 	}
-	finished, events, outages := r.shutdownWork(node)
+	finished, events, excused := r.shutdownWork(node)
 	if idle := n.Gone - finished; idle > shutdownWait+max(silentPeer, limit/4)+patience {
-		r.report(Hangs, "the Shutdown of node %d returned at %v, %v after it had nothing left to do", node, n.Gone, idle)
+		r.report(Lingers, "the Shutdown of node %d returned at %v, %v after it had nothing left to do", node, n.Gone, idle)
 		return
 	}
 	slices.Sort(events)
 	for i := 1; i < len(events); i++ {
-		quiet := span{events[i-1], events[i]}
-		for _, outage := range outages {
-			if overlaps([]span{outage}, quiet) {
-				quiet.from = max(quiet.from, outage.to)
-			}
-		}
+		quiet := span{events[i-1], events[i]}.afterAll(excused)
 		if quiet.length() > 2*stuckAfter+redial { // for the requests that it serves, and then for its messages
 			r.report(Hangs, "the Shutdown of node %d waited from %v to %v without any progress", node, quiet.from, quiet.to)
 		}
@@ -107,8 +103,8 @@ func (r *run) checkDuration(node int) {
 }
 
 // shutdownWork returns when a node that shuts down had finished its messages and the calls to it, the times at which it saw progress,
-// and the outages that it met.
-func (r *run) shutdownWork(node int) (finished time.Duration, events []time.Duration, outages []span) {
+// and those in which its receivers were cut off or waited for credit.
+func (r *run) shutdownWork(node int) (finished time.Duration, events []time.Duration, excused []span) {
 	n := r.h.Nodes[node]
 	during := span{n.Leaving, n.Gone}
 	finished, events = n.Leaving, []time.Duration{n.Leaving, n.Gone}
@@ -126,9 +122,12 @@ func (r *run) shutdownWork(node int) (finished time.Duration, events []time.Dura
 				at = outage.to
 			}
 		}
+		if gone := r.knownGone(pairOf(m)); gone.contains(at) {
+			at = gone.from
+		}
 		if at > n.Leaving && !awaited[m.To] {
 			awaited[m.To] = true
-			outages = append(outages, r.outages(pairOf(m))...)
+			excused = slices.Concat(excused, r.outages(pairOf(m)), r.creditWaits(m.To))
 		}
 		finished, events = max(finished, at), append(events, at)
 	}
@@ -140,5 +139,5 @@ func (r *run) shutdownWork(node int) (finished time.Duration, events []time.Dura
 			events = append(events, m.Done)
 		}
 	}
-	return finished, slices.DeleteFunc(events, func(at time.Duration) bool { return !during.contains(at) }), outages
+	return finished, slices.DeleteFunc(events, func(at time.Duration) bool { return !during.contains(at) }), excused
 }

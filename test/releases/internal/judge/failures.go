@@ -47,7 +47,7 @@ func (r *run) causeOf(m *history.Message) cause {
 	switch {
 	case r.timeWasUp(m):
 		return deadline
-	case r.senderLeft(m) || r.receiverLeft(m) || slices.ContainsFunc(r.byCall[m.ID], r.nextHopLeft):
+	case r.senderLeft(m) || r.receiverLeft(m) || r.replyRefused(m) || slices.ContainsFunc(r.byCall[m.ID], r.nextHopLeft):
 		return sessionEnd
 	case m.Op.Flushes() && r.flushedStuckActor(m), r.wasStuck(m, m.Failed):
 		return stuckActor
@@ -74,7 +74,7 @@ func (r *run) timeWasUp(m *history.Message) bool {
 }
 
 func (r *run) boundBySendWait(m *history.Message) bool {
-	return r.SendWait != 0 && (m.Op == program.Post || m.Op == program.Future || m.Op == program.Reply)
+	return r.SendWait != 0 && plain(m)
 }
 
 // hadRoom reports whether a message that could not wait was refused although its actor had little to do, and nothing was in its way.
@@ -116,16 +116,22 @@ func (r *run) receiverLeft(m *history.Message) bool {
 	if !ok || m.Failed < absent.from || m.Offered > absent.to {
 		return false
 	}
-	if !r.orderlyRestart(pairOf(m)) || r.h.Nodes[m.From].Leaving != 0 {
+	if sender := r.h.Nodes[m.From]; sender.Leaving != 0 && m.Failed >= sender.Leaving {
 		return true
 	}
+	if m.Op == program.Get && r.shutsDown(m.To) && !overlaps(r.outages(pairOf(m)), absent) { // Shutdown finishes one that has begun
+		return m.Offered+r.roundTrips(pairOf(m)) >= absent.from
+	}
+	if !r.orderlyRestart(pairOf(m)) {
+		return !r.tooEarly(m)
+	}
 	// Both nodes know of the restart. A call fails only if it crosses the announcement, and then as not run. A message fails only with the
-	// old session.
+	// old session, and so does a reply to the old process.
 	n := r.h.Nodes[m.To]
 	if m.Call != history.None && m.Op != program.Reply {
 		return !m.Unknown && m.Offered <= n.Leaving+r.roundTrips(pairOf(m))+instant
 	}
-	return m.Offered <= n.Gone+prompt
+	return m.Offered <= n.Gone+prompt || m.Op == program.Reply && r.all[m.Call].Offered < n.Gone
 }
 
 // orderlyRestart reports whether the receiver shut down and came back soon, with the sender in reach.
@@ -150,7 +156,7 @@ func (r *run) nextHopLeft(m *history.Message) bool {
 }
 
 // wasStuck reports whether a message's actor had processed nothing for 30 s, as far as its sender could know at that time. Either it was
-// busy with one message, or others' backlogs left no room to send it any.
+// busy with one message, or others' backlogs left no room to send it any. No actor is stuck while its node waits for credit.
 func (r *run) wasStuck(m *history.Message, at time.Duration) bool {
 	if m.Actor == "" {
 		return false
@@ -162,7 +168,10 @@ func (r *run) wasStuck(m *history.Message, at time.Duration) bool {
 			known = outage.from
 		}
 	}
-	for _, work := range r.longWork[mailboxOf(m)] {
+	if r.waitedThroughout(m.To, span{known - prompt, at}) {
+		return false
+	}
+	for _, work := range r.ownWork(mailboxOf(m)) {
 		if min(work.to, at)-work.from >= stuckAfter-prompt && work.to >= known {
 			return true
 		}

@@ -30,6 +30,7 @@ type index struct {
 	byMailbox map[mailbox][]*history.Message
 	bySender  map[int][]*history.Message // by node
 	byCall    map[int][]*history.Message // the hops and the reply that follow each call
+	byParent  map[int][]*history.Message
 
 	firstArrival map[pair]time.Duration
 
@@ -37,19 +38,20 @@ type index struct {
 	atNode    map[int]level
 	ofPair    map[pair]level
 	inMailbox map[mailbox]level
-	// longWork holds the times for which each actor has worked on one message, if that was more than a second.
-	longWork map[mailbox][]span
+	// longWork holds the messages on which each actor has worked for more than a second.
+	longWork map[mailbox][]*history.Message
 }
 
 func newIndex(h *history.History) index {
 	x := index{byPair: make(map[pair][]*history.Message), byMailbox: make(map[mailbox][]*history.Message),
-		bySender: make(map[int][]*history.Message), byCall: make(map[int][]*history.Message), longWork: make(map[mailbox][]span),
-		firstArrival: make(map[pair]time.Duration)}
+		bySender: make(map[int][]*history.Message), byCall: make(map[int][]*history.Message), byParent: make(map[int][]*history.Message),
+		longWork: make(map[mailbox][]*history.Message), firstArrival: make(map[pair]time.Duration)}
 	for i := range h.Messages {
 		m := &h.Messages[i]
 		x.all = append(x.all, m)
 		x.byPair[pairOf(m)] = append(x.byPair[pairOf(m)], m)
 		x.bySender[m.From] = append(x.bySender[m.From], m)
+		x.byParent[m.Parent] = append(x.byParent[m.Parent], m)
 		if m.Arrived != 0 && x.firstArrival[pairOf(m)] == 0 {
 			x.firstArrival[pairOf(m)] = m.Arrived
 		}
@@ -60,7 +62,7 @@ func newIndex(h *history.History) index {
 			x.byCall[m.Call] = append(x.byCall[m.Call], m)
 		}
 		if work := (span{m.Started, cmp.Or(m.Done, h.End)}); m.Started != 0 && work.length() > time.Second {
-			x.longWork[mailboxOf(m)] = append(x.longWork[mailboxOf(m)], work)
+			x.longWork[mailboxOf(m)] = append(x.longWork[mailboxOf(m)], m)
 		}
 	}
 	x.atNode = backlogs(h, func(m *history.Message) int { return m.To })
@@ -104,6 +106,14 @@ func (r *run) settled(m *history.Message) time.Duration {
 		at = min(at, cmp.Or(r.all[m.Call].Failed, never))
 	}
 	return max(at, m.Offered)
+}
+
+// exit returns when the process that sent a message ended, or else the run.
+func (r *run) exit(m *history.Message) time.Duration {
+	if gone := r.h.Nodes[m.From].Gone; gone != 0 && r.firstProcess(m) {
+		return gone
+	}
+	return r.h.End
 }
 
 // firstProcess reports whether a message is from the process that meets its node's fate.

@@ -9,6 +9,9 @@
 //  6. Flush and Shutdown wait for earlier messages, under sentence 3 (failures.go, ending.go).
 //  7. Shutdown returns nil only if those have arrived (ending.go).
 //  8. No sender starves (progress.go).
+//  9. An actor that waits for credit is not stuck (credit.go).
+//  10. A peer that has gone holds up a sender once, and not again until it has connected (absence.go).
+//  11. In Shutdown, no peer waits for another (cell.go, which also checks the gaps and warnings in the table of programs).
 //
 // It uses only what an application can observe, and the faults that the program injects. Of a message from a node of an earlier release,
 // it judges only what the receiver does.
@@ -38,6 +41,11 @@ const (
 	Starves   Fault = "starves"   // a sender gets no turn at a busy actor
 	Hangs     Fault = "hangs"     // a wait outlasts what should have ended it
 	Hoards    Fault = "hoards"    // a node holds too much
+	Clings    Fault = "clings"    // a send waits for a peer that is known to have gone
+	Lingers   Fault = "lingers"   // Shutdown does so, or waits for nothing
+	Withholds Fault = "withholds" // a healthy peer's goodbye waits for another peer
+	Harms     Fault = "harms"     // a healthy peer is held up, or its call fails
+	Alarms    Fault = "alarms"    // a node warns although nothing went wrong
 	Lags      Fault = "lags"      // a group's throughput is well below an earlier release's
 )
 
@@ -50,6 +58,8 @@ type Finding struct {
 const (
 	// stuckAfter is the contract's limit for an actor without progress, and also the default OutageLimit.
 	stuckAfter = 30 * time.Second
+	// ceiling is the default Health.Ceiling.
+	ceiling = 2 * time.Second
 	// instant covers events that happen at the same virtual time, in any order.
 	instant = time.Millisecond
 	// prompt is the time that a node may take to act on a timer, or on what its peer has seen.
@@ -69,20 +79,25 @@ type run struct {
 	// partner is the release of the old nodes.
 	partner string
 	index
-	found []Finding
-	tally Tally
+	waitsAt map[int][]span // the results of creditWaits
+	found   []Finding
+	tally   Tally
 }
 
 // Contract returns the findings about a run whose old nodes had the release partner, and counts what became of its messages.
 func Contract(p *program.Program, h *history.History, partner string) ([]Finding, Tally) {
-	r := &run{Program: p, h: h, partner: partner, index: newIndex(h)}
+	r := &run{Program: p, h: h, partner: partner, index: newIndex(h), waitsAt: make(map[int][]span)}
 	r.checkDelivery()
 	r.checkFailures()
 	r.checkProgress()
 	r.checkWaits()
+	r.checkDeparted()
 	r.checkFlushes()
 	r.checkShutdowns()
 	r.checkMemory()
+	if p.Cell != nil {
+		r.checkCell()
+	}
 	return r.found, r.tally
 }
 

@@ -87,6 +87,23 @@ func (s sample) flush(completed time.Duration) {
 	deliver(m, completed)
 }
 
+// waitingSend adds a send from node 0 that waits for a slow actor on node 2 from about the start.
+func (s sample) waitingSend(parent int, until time.Duration) {
+	for _, done := range []time.Duration{25 * sec, 50 * sec, until} {
+		m := s.add(sec + 3*ms)
+		m.From, m.To, m.Started, m.Done = 0, 2, done-ms, done
+	}
+	m := s.add(sec + 4*ms)
+	m.From, m.To, m.Parent, m.Returned = 0, 2, parent, until
+	deliver(m, until+ms)
+}
+
+// end ends node 0 between the two messages.
+func (s sample) end(fate program.Fate) {
+	s.Program.Nodes[0].Fate = fate
+	s.History.Nodes[0] = history.Node{Leaving: 1500 * ms, Gone: 1500*ms + 1}
+}
+
 func TestEachBreachIsFoundAndEachCauseIsAllowed(t *testing.T) {
 	for name, k := range map[string]struct {
 		change func(sample)
@@ -102,7 +119,7 @@ func TestEachBreachIsFoundAndEachCauseIsAllowed(t *testing.T) {
 		}, Vanishes},
 		"false not sent": {func(s sample) {
 			s.second().Failed = 4 * sec
-			s.History.Nodes[0].Leaving = 3 * sec
+			s.end(program.ShutsDown)
 		}, Corrupts},
 
 		"refused at a slow actor": {func(s sample) {
@@ -147,6 +164,56 @@ func TestEachBreachIsFoundAndEachCauseIsAllowed(t *testing.T) {
 			s.lose(32 * sec)
 		}, ""},
 
+		"refused at an actor that waits in a send": {func(s sample) {
+			s.first().Done = 61 * sec
+			s.waitingSend(0, 60*sec)
+			s.refuse(32 * sec)
+		}, GivesUp},
+		"refused soon after that send": {func(s sample) {
+			s.first().Done = 80 * sec
+			s.waitingSend(0, 60*sec)
+			s.refuse(70 * sec)
+		}, GivesUp},
+		"refused at a hung actor whose node waits": {func(s sample) {
+			s.first().Done = 150 * sec
+			s.waitingSend(history.None, 60*sec)
+			s.refuse(32 * sec)
+		}, GivesUp},
+		"refused when that wait is over": {func(s sample) {
+			s.first().Done = 150 * sec
+			s.waitingSend(history.None, 60*sec)
+			s.refuse(62 * sec)
+		}, ""},
+
+		"no wait for the next process": {func(s sample) {
+			s.end(program.Crashes)
+			s.refuse(5 * sec)
+		}, GivesUp},
+		"one wait for a dead peer": {func(s sample) {
+			s.end(program.Crashes)
+			s.refuse(32 * sec)
+		}, ""},
+		"two waits for a dead peer": {func(s sample) {
+			s.end(program.Crashes)
+			s.refuse(62 * sec)
+		}, Clings},
+		"a reply waits for a silent peer": {func(s sample) {
+			s.end(program.Freezes)
+			s.second().Op, s.second().Call = program.Reply, 0
+			s.refuse(32 * sec)
+		}, ""},
+		"a reply waits for a peer that refuses": {func(s sample) {
+			s.end(program.Crashes)
+			s.second().Op, s.second().Call = program.Reply, 0
+			s.refuse(32 * sec)
+		}, Clings},
+		"Shutdown waits for a peer that is long dead": {func(s sample) {
+			s.end(program.Freezes)
+			s.second().Offered, s.second().Returned = 60*sec, 60*sec+1
+			s.lose(90 * sec)
+			s.shutDown(61*sec, 90*sec+1, "lost")
+		}, Lingers},
+
 		"Shutdown waits": {func(s sample) {
 			s.cut(program.AllRails, 9*sec)
 			deliver(s.second(), 11*sec)
@@ -168,7 +235,7 @@ func TestEachBreachIsFoundAndEachCauseIsAllowed(t *testing.T) {
 			s.shutDown(3*sec, 5*sec, "")
 		}, Conceals},
 		"Shutdown invents a loss": {func(s sample) { s.shutDown(3*sec, 4*sec, "lost") }, Complains},
-		"Shutdown lingers":        {func(s sample) { s.shutDown(3*sec, 33*sec, "") }, Hangs},
+		"Shutdown lingers":        {func(s sample) { s.shutDown(3*sec, 33*sec, "") }, Lingers},
 
 		"Terminated follows":     {func(s sample) { s.terminated(3 * sec) }, ""},
 		"Terminated comes first": {func(s sample) { s.terminated(2*sec + ms) }, Overtakes},
@@ -247,4 +314,6 @@ func TestThroughputIsComparedForAWholeGroup(t *testing.T) {
 	require.Empty(t, Throughput(got.Program, got.History, yardstick.History))
 	got.second().Done = 20 * sec
 	require.Len(t, Throughput(got.Program, got.History, yardstick.History), 1)
+	got.first().Done, got.second().Done = 0, 0
+	require.Len(t, Throughput(got.Program, got.History, yardstick.History), 1, "nothing was processed")
 }

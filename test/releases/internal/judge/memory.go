@@ -64,7 +64,11 @@ func (r *run) checkSender(node int) {
 		for _, m := range r.byPair[p] {
 			if m.Accepted() && m.Returned < cmp.Or(r.h.Nodes[node].Leaving, never) && m.Actor != "" && m.Op != program.Stream {
 				largest = max(largest, m.Size)
-				holdings[m.Actor] = append(holdings[m.Actor], holding{span{m.Returned, r.released(m)}, m.Size})
+				held := span{m.Returned, r.released(m)}
+				if m.Failed != 0 { // its room is free just before its report
+					held.to -= instant
+				}
+				holdings[m.Actor] = append(holdings[m.Actor], holding{held, m.Size})
 			}
 		}
 		for _, actor := range slices.Sorted(maps.Keys(holdings)) {
@@ -87,7 +91,7 @@ func (r *run) checkSender(node int) {
 // sends messages too, is too old to say whether it does, or has an actor that is nearly stuck. A SendWait ends any such wait.
 func (r *run) mayOverflow(p pair, actor string) bool {
 	sends := func(m *history.Message) bool { return m.Op != program.Reply }
-	nearlyStuck := func(work span) bool { return work.length() >= stuckAfter-2*prompt }
+	nearlyStuck := func(m *history.Message) bool { return cmp.Or(m.Done, r.h.End)-m.Started >= stuckAfter-2*prompt }
 	return r.atNode[p.from].peak().bytes > 0 && (r.SendWait != 0 || !r.ours(p.to) || slices.ContainsFunc(r.bySender[p.to], sends) ||
 		slices.ContainsFunc(r.longWork[mailbox{p.to, actor}], nearlyStuck))
 }
@@ -124,7 +128,7 @@ func (r *run) heapLimit(at time.Duration) int {
 		switch f.Op {
 		case program.Stream:
 			limit += 2 * r.StreamWindow()
-		case program.Put:
+		case program.Put, program.Get:
 			limit += f.Size
 		default:
 		}

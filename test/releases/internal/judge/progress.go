@@ -53,7 +53,7 @@ func (r *run) checkProgress() {
 // alwaysPasses reports whether a message must arrive whatever the backlogs are.
 func (r *run) alwaysPasses(m *history.Message) bool {
 	control := m.Target != history.None && r.Targets[m.Target].Control
-	return m.Op == program.Put || r.ours(m.From, m.To) && (control || m.Op == program.Reply || m.Op == program.Notice)
+	return m.Op == program.Put || m.Op == program.Get || r.ours(m.From, m.To) && (control || m.Op == program.Reply || m.Op == program.Notice)
 }
 
 func (r *run) checkWait(m *history.Message, wait span) {
@@ -102,14 +102,10 @@ func (r *run) checkWaits() {
 		if !r.ours(m.From) || m.Op == program.Notice {
 			continue
 		}
-		exit := r.h.End
-		if gone := r.h.Nodes[m.From].Gone; gone != 0 && r.firstProcess(m) {
-			exit = gone
-		}
-		sending := span{m.Offered, min(cmp.Or(m.Returned, m.Completed, m.Failed, never), exit)}
+		sending := r.sending(m)
 		ended := sending.to
 		if m.Op.Calls() {
-			ended = min(cmp.Or(m.Completed, m.Failed, never), exit)
+			ended = min(cmp.Or(m.Completed, m.Failed, never), r.exit(m))
 		}
 		switch {
 		case m.Deadline != 0 && ended > m.Deadline+prompt:
@@ -124,18 +120,13 @@ func (r *run) checkWaits() {
 	}
 }
 
-// inVain returns the longest part of a wait in which the message's actor was stuck, and its node was in reach.
+// inVain returns the longest part of a wait in which the message's actor was stuck, and its node was in reach and waited for no credit.
 func (r *run) inVain(m *history.Message, wait span) (longest time.Duration) {
 	if wait.length() < stuckAfter || r.pooled(m) {
 		return 0
 	}
-	for _, work := range r.longWork[mailboxOf(m)] {
-		s := wait.clip(work)
-		for _, outage := range r.outages(pairOf(m)) { // the 30 s may start again
-			if overlaps([]span{outage}, s) {
-				s.from = outage.to
-			}
-		}
+	for _, work := range r.ownWork(mailboxOf(m)) {
+		s := wait.clip(work).afterAll(r.outages(pairOf(m)), r.creditWaits(m.To)) // the 30 s may start again
 		longest = max(longest, s.length())
 	}
 	return longest

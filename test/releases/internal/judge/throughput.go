@@ -14,6 +14,9 @@ func Throughput(p *program.Program, got, yardstick *history.History) (found []Fi
 	for group := range p.Flows[len(p.Flows)-1].Group + 1 {
 		bytes, took := work(p, got, group)
 		theirBytes, theyTook := work(p, yardstick, group)
+		if bytes == 0 {
+			found = append(found, Finding{Lags, fmt.Sprintf("group %d has processed nothing", group)})
+		}
 		if theirBytes == 0 {
 			continue
 		}

@@ -27,6 +27,16 @@ func (s span) without(others []span) (rest time.Duration) {
 	return rest + s.length()
 }
 
+// afterAll returns the part of a span that follows every other one that it overlaps.
+func (s span) afterAll(others ...[]span) span {
+	for _, other := range slices.Concat(others...) {
+		if other.from <= s.to {
+			s.from = max(s.from, other.to)
+		}
+	}
+	return s
+}
+
 func overlaps(spans []span, s span) bool {
 	return slices.ContainsFunc(spans, func(other span) bool { return other.from <= s.to && s.from <= other.to })
 }

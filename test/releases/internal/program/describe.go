@@ -18,8 +18,8 @@ func Size(bytes int) string {
 
 // String describes the program, with a line for each group of flows, each run of like nodes, and each outage.
 func (p *Program) String() string {
-	lines := []string{fmt.Sprintf("seed %d: %d rails, MaxMemory %s, Window %s, SendWait %v, horizon %v",
-		p.Seed, p.Rails, Size(p.MaxMemory()), Size(p.Window()), p.SendWait, p.Horizon)}
+	lines := []string{fmt.Sprintf("program %s: %d rails, MaxMemory %s, Window %s, SendWait %v, horizon %v",
+		p.Name(), p.Rails, Size(p.MaxMemory()), Size(p.Window()), p.SendWait, p.Horizon)}
 	first := 0
 	for last, f := range p.Flows {
 		if last+1 == len(p.Flows) || p.Flows[last+1].Group != f.Group {
@@ -65,7 +65,7 @@ func (p *Program) describeTarget(target, hops int) string {
 	for _, pause := range t.Pauses {
 		text += fmt.Sprintf(", pausing at %v for %v", pause.From, pause.For)
 	}
-	if hops > 0 && (t.Behavior == Forwards || t.Behavior == Calls) {
+	if hops > 0 && (t.Behavior == Forwards || t.Behavior == Calls || t.Behavior == Splits) {
 		text += ", next " + p.describeTarget(t.Next, hops-1)
 	}
 	return text + ")"

@@ -3,6 +3,7 @@ package program
 
 import (
 	"slices"
+	"strconv"
 	"time"
 )
 
@@ -15,6 +16,8 @@ const (
 // Program is an application, and the faults that it meets.
 type Program struct {
 	Seed uint64
+	// Cell is set in a program from the table, which has no seed.
+	Cell *Cell
 	// Scale divides the default limits. At 1 the nodes set none.
 	Scale int
 	Rails int
@@ -25,10 +28,18 @@ type Program struct {
 	// Timed marks a program without faults, whose groups are compared with an earlier release for throughput.
 	Timed bool
 
-	Nodes   []Node // Nodes[0] is the hub, which takes part in every group and never ends
+	Nodes   []Node // Nodes[0] is the hub, which takes part in every group and ends only in a cell
 	Targets []Target
 	Flows   []Flow
 	Outages []Outage
+}
+
+// Name returns the program's cell or seed.
+func (p *Program) Name() string {
+	if p.Cell != nil {
+		return p.Cell.String()
+	}
+	return strconv.FormatUint(p.Seed, 10)
 }
 
 // MaxMessage returns the setting of every node.
@@ -78,6 +89,8 @@ type Node struct {
 	Down time.Duration
 	// Old marks a node that runs an earlier release.
 	Old bool
+	// Watches has the node watch the first actor of Targets[0].
+	Watches bool
 }
 
 // AllRails as Outage.Rail cuts every NIC of the nodes.
@@ -100,6 +113,7 @@ const (
 	Consumes Behavior = "consuming"
 	Pooled   Behavior = "pooled"     // a round-robin pool of four, of which only the first routee pauses
 	Forwards Behavior = "forwarding" // to Target.Next, which may be on the same node, until the message has made Flow.Hops
+	Splits   Behavior = "splitting"  // sends Target.Parts messages to Target.Next for each of a flow, and consumes those that return
 	Calls    Behavior = "calling"    // asks Target.Next, and waits for the reply
 	Defers   Behavior = "deferring"  // answers after Target.Delay, and takes the next message meanwhile
 )
@@ -114,6 +128,8 @@ type Target struct {
 	Rate     int           // bytes per second, or 0 for no limit
 	Pauses   []Pause
 	Next     int
+
+	Parts, PartSize int
 }
 
 // Pause is a time in which an actor finishes no message.
@@ -148,6 +164,7 @@ const (
 	Async  Op = "AskAsync" // likewise
 	Stream Op = "stream"
 	Put    Op = "put"
+	Get    Op = "get"
 	Fence  Op = "fenced put"
 	Flush  Op = "Flush"
 	// Watch has a new actor watch another new one and send it a request. That responds, and stops. Both messages are recorded as Post.
@@ -173,8 +190,9 @@ const Spread = -1
 type Flow struct {
 	// Group numbers the flows that differ only in their peer and their start.
 	Group         int
-	From          int // a node
-	To, Actor     int // a target, and one of its actors
+	From          int   // a node
+	To, Actor     int   // a target, and one of its actors
+	Also          []int // further targets, each of which gets a message in turn
 	Op            Op
 	Size, Reply   int
 	Raw           bool // the message is a []byte, and not a type with a serializer

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -28,8 +29,9 @@ func newLedger(p *program.Program, trace bool) *ledger {
 	const followers = 2 // a reply, and a nested call or a Terminated
 	messages, largest := 0, 0
 	for _, f := range p.Flows {
-		messages += f.Rounds * f.Burst * (1 + f.Hops + followers)
-		largest = max(largest, f.Size, f.Reply)
+		t := p.Targets[f.To]
+		messages += f.Rounds * f.Burst * (1 + len(f.Also) + f.Hops*max(t.Parts, 1) + followers)
+		largest = max(largest, f.Size, f.Reply, t.PartSize)
 	}
 	l := &ledger{start: time.Now(), trace: trace, payloads: make([]byte, 4*messages+largest)}
 	l.messages = make([]history.Message, 0, messages)
@@ -136,6 +138,13 @@ func (l *ledger) record(id int) *history.Message {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return &l.messages[id]
+}
+
+// unread returns those of the messages that have not arrived.
+func (l *ledger) unread(list []*history.Message) []*history.Message {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(list), func(m *history.Message) bool { return m.Arrived != 0 })
 }
 
 // quiet reports whether each message has been processed or has failed, unless it is moot.

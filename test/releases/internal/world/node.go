@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,6 +14,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/eventstream"
 	"github.com/asynkron/protoactor-go/extensions"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
 
 	"railyard/test/releases/internal/history"
 	"railyard/test/releases/internal/network"
@@ -23,8 +27,8 @@ type Node interface {
 	Send(ctx context.Context, to *actor.PID, message any) error
 	Connect(ctx context.Context, address string) error
 	Expose(buf []byte) (key []byte, err error)
-	// Put does a put, a fenced put or a flush.
-	Put(ctx context.Context, address string, key, data []byte, op program.Op) error
+	// Operate does a put, a fenced put, a get or a flush.
+	Operate(ctx context.Context, address string, key, data []byte, op program.Op) error
 	Listen(service string) (net.Listener, error)
 	Dial(ctx context.Context, address, service string) (net.Conn, error)
 	Shutdown(ctx context.Context) error
@@ -46,6 +50,7 @@ type Setup struct {
 	System      *actor.ActorSystem
 	Host        *network.Host
 	Addresses   []string
+	Logger      *zap.Logger
 	Serializer  Serializer
 	Undelivered func(message any, cause error)
 }
@@ -74,6 +79,7 @@ func (w *world) launch(node int) *process {
 	system := cloneSystem(w.template, int(w.launched.Add(1)))
 	p := &process{w: w, index: node, root: system.Root, host: w.net.Host(node), exited: make(chan struct{})}
 	setup := Setup{Program: w.Program, System: system, Host: p.host, Serializer: Serializer{w.ledger, node}, Undelivered: p.undelivered}
+	setup.Logger = p.newLogger()
 	for rail := range w.Rails {
 		setup.Addresses = append(setup.Addresses, network.Address(node, rail))
 	}
@@ -87,7 +93,27 @@ func (w *world) launch(node int) *process {
 			p.serve(i)
 		}
 	}
+	if w.Nodes[node].Watches {
+		p.root.Spawn(actor.PropsFromFunc(p.watchFirstTarget))
+	}
+	w.latest[node].Store(p)
 	return p
+}
+
+// newLogger returns a logger that records the process's warnings.
+func (p *process) newLogger() *zap.Logger {
+	w, out := p.w, io.Discard
+	if w.trace {
+		out = os.Stderr
+	}
+	enabled := zap.LevelEnablerFunc(func(level zapcore.Level) bool { return level >= zap.WarnLevel && !p.gone.Load() })
+	core := zapcore.NewCore(zapcore.NewConsoleEncoder(zap.NewDevelopmentEncoderConfig()), zapcore.AddSync(out), enabled)
+	return zap.New(core, zap.Fields(zap.Int("node", p.index)), zap.Hooks(func(entry zapcore.Entry) error {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.fates[p.index].Warnings = append(w.fates[p.index].Warnings, entry.Message)
+		return nil
+	}))
 }
 
 // cloneSystem returns a new system with one table of processes. The 1,024 tables of actor.NewActorSystem would take most of a run's time.

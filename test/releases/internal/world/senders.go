@@ -1,7 +1,9 @@
 package world
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"reflect"
@@ -29,9 +31,12 @@ type sender struct {
 	sent    int
 	pending sync.WaitGroup // the operations that have yet to end
 
-	self   *actor.PID // gets the answers to AskAsync
-	key    []byte
-	stream net.Conn
+	self    *actor.PID // gets the answers to AskAsync
+	key     []byte
+	owner   *process // of the key of a get
+	fetched []byte
+	stream  net.Conn
+	written []*history.Message // to the stream
 }
 
 func (p *process) send(flow int) {
@@ -50,10 +55,13 @@ func (p *process) send(flow int) {
 			p.pause(f.Gap)
 		}
 		for range f.Burst {
-			if p.gone.Load() {
+			if p.gone.Load() || p.w.Cell != nil && p.w.now() > p.w.Horizon && round > 0 { // a cell's steady flows end at the horizon
 				return
 			}
-			s.offer()
+			s.offer(f.To)
+			for _, target := range f.Also {
+				s.offer(target)
+			}
 		}
 		if !f.Overlaps {
 			s.pending.Wait()
@@ -63,14 +71,14 @@ func (p *process) send(flow int) {
 }
 
 // offer sends one message. It waits for as long as the call does, but not for the result of a request or put.
-func (s *sender) offer() {
+func (s *sender) offer(target int) {
 	w, index := s.w, s.Actor
 	s.sent++
 	if index == program.Spread {
-		index = s.sent % w.Targets[s.To].Actors
+		index = s.sent % w.Targets[target].Actors
 	}
-	draft := history.Message{Flow: s.flow, Op: s.op, Size: s.Size, From: s.From, To: w.Targets[s.To].Node, Sender: s.name,
-		Actor: w.actorName(s.To, index), Target: s.To, Parent: history.None, Call: history.None}
+	draft := history.Message{Flow: s.flow, Op: s.op, Size: s.Size, From: s.From, To: w.Targets[target].Node, Sender: s.name,
+		Actor: w.actorName(target, index), Target: target, Parent: history.None, Call: history.None}
 	if s.Timeout != 0 {
 		draft.Deadline = w.now() + s.Timeout
 	}
@@ -80,6 +88,9 @@ func (s *sender) offer() {
 	case program.Put, program.Fence, program.Flush:
 		draft.Actor, draft.Target = "", history.None
 		s.put(w.offer(draft))
+	case program.Get:
+		draft.Actor, draft.Target = "", history.None
+		s.get(draft)
 	case program.Stream:
 		draft.Actor = fmt.Sprint("stream", s.flow)
 		s.write(w.offer(draft))
@@ -89,7 +100,7 @@ func (s *sender) offer() {
 }
 
 func (s *sender) post(m *history.Message) {
-	to, message := actor.NewPID(s.address, m.Actor), any(&note{s.w.payload(m)})
+	to, message := actor.NewPID(network.Address(m.To, 0), m.Actor), any(&note{s.w.payload(m)})
 	if s.Raw {
 		message = s.w.payload(m)
 	}
@@ -183,16 +194,41 @@ func (s *sender) put(m *history.Message) {
 		s.key = must(s.w.first[m.To].Expose(make([]byte, s.Size)))
 	}
 	s.pending.Go(func() {
-		if err := s.Put(context.Background(), s.address, s.key, s.w.payload(m), s.op); err != nil {
+		if err := s.Operate(context.Background(), s.address, s.key, s.w.payload(m), s.op); err != nil {
 			s.fail(m, err)
 			return
 		}
-		s.w.received(m, nil)
-		s.w.done(m)
-		s.w.stamp(&m.Completed)
+		s.complete(m)
 	})
 }
 
+// get reads a region of the target's latest process. It skips its turn while no process hands out a key.
+func (s *sender) get(draft history.Message) {
+	w := s.w
+	owner, region := w.latest[draft.To].Load(), w.payloads[:s.Size]
+	if owner.gone.Load() {
+		return
+	}
+	if owner != s.owner {
+		s.owner, s.key = owner, must(owner.Expose(region))
+	}
+	s.fetched = append(s.fetched[:0], make([]byte, s.Size)...)
+	m := w.offer(draft)
+	if err := s.Operate(context.Background(), s.address, s.key, s.fetched, s.op); err != nil {
+		s.fail(m, err)
+		return
+	}
+	m.Damaged = !bytes.Equal(s.fetched, region)
+	s.complete(m)
+}
+
+func (s *sender) complete(m *history.Message) {
+	s.w.received(m, nil)
+	s.w.done(m)
+	s.w.stamp(&m.Completed)
+}
+
+// write opens a stream if there is none. As with TCP, an error leaves the outcome of all unread writes open.
 func (s *sender) write(m *history.Message) {
 	var err error
 	if s.stream == nil {
@@ -201,8 +237,15 @@ func (s *sender) write(m *history.Message) {
 	if err == nil {
 		_, err = s.stream.Write(s.w.payload(m))
 	}
+	if errors.Is(err, net.ErrClosed) { // by its own node's Shutdown, which owes the earlier writes
+		s.written = nil
+	}
+	s.written = append(s.written, m)
 	if err != nil {
-		s.w.failed(m, err, true)
+		for _, unread := range s.w.unread(s.written) {
+			s.w.failed(unread, err, true)
+		}
+		s.stream, s.written = nil, nil
 	}
 	s.w.returned(m)
 }

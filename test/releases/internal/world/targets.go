@@ -70,6 +70,12 @@ func (p *process) receive(c actor.Context, t *program.Target) {
 		c.Message().(*note).payload = w.payload(next)
 		c.Forward(to)
 		w.returned(next)
+	case t.Behavior == program.Splits && m.Hops == 0:
+		for i := 0; i < t.Parts && !p.gone.Load(); i++ {
+			part, to := p.passOn(c, m, t, program.Post, t.PartSize)
+			c.Send(to, &note{w.payload(part)})
+			w.returned(part)
+		}
 	case t.Behavior == program.Calls:
 		call, to := p.passOn(c, m, t, program.Future, 64)
 		future := c.RequestFuture(to, &note{w.payload(call)}, forever)

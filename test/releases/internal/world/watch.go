@@ -7,8 +7,21 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/test/releases/internal/history"
+	"railyard/test/releases/internal/network"
 	"railyard/test/releases/internal/program"
 )
+
+// watchFirstTarget is the actor of program.Node.Watches.
+func (p *process) watchFirstTarget(c actor.Context) {
+	w := p.w
+	switch c.Message().(type) {
+	case *actor.Started:
+		c.Watch(actor.NewPID(network.Address(w.Targets[0].Node, 0), w.actorName(0, 0)))
+	case *actor.Terminated:
+		w.tracef("node %d gets Terminated", p.index)
+		w.stamp(&w.fates[p.index].Terminated)
+	}
+}
 
 // watch is a watcher and its worker, which responds to one request and stops.
 type watch struct {

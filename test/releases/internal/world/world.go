@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// settleWithin is how long a run may go on after the horizon. Each half of a window for a dead peer takes OutageLimit to fail.
+	// settleWithin is how long a run may go on after the horizon. In v0.6.0, each half window for a dead peer takes OutageLimit to fail.
 	settleWithin = 5 * time.Minute
 	// sampleEvery is the interval between two measurements of the heap.
 	sampleEvery = 25 * time.Second
@@ -31,6 +31,7 @@ type world struct {
 	template         *actor.ActorSystem
 
 	first    []*process // of each node
+	latest   []atomic.Pointer[process]
 	launched atomic.Int32
 	fates    []history.Node
 	// running counts the flows, fates and outages that have not ended.
@@ -42,7 +43,7 @@ type world struct {
 // run must be called in a synctest bubble, whose goroutines it leaves running.
 func run(p *program.Program, subject, partner Starter, trace bool) *history.History {
 	w := &world{Program: p, ledger: newLedger(p, trace), subject: subject, partner: partner,
-		fates: make([]history.Node, len(p.Nodes)), released: make(chan struct{})}
+		fates: make([]history.Node, len(p.Nodes)), latest: make([]atomic.Pointer[process], len(p.Nodes)), released: make(chan struct{})}
 	w.net = network.New(func(a, b int) network.Link {
 		return network.Link{Delay: p.Link(a, b).Delay, Rate: p.Link(a, b).Rate}
 	}, w.payloads)
@@ -129,7 +130,7 @@ func (w *world) cut(o program.Outage) {
 // moot reports whether a message can have no further event, because the process that has it has ended. Called with the ledger's lock held.
 func (w *world) moot(m *history.Message) bool {
 	holder := w.fates[m.From]
-	if m.Arrived != 0 {
+	if m.Arrived != 0 || m.Op == program.Stream && w.now() <= w.Horizon+time.Second { // it may wait for its reader
 		holder = w.fates[m.To]
 	}
 	return holder.Gone != 0 && (holder.Back == 0 || m.Offered < holder.Back)

@@ -1,0 +1,87 @@
+package judge
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"railyard/test/releases/internal/history"
+	"railyard/test/releases/internal/program"
+)
+
+// Figures sums up the run of a cell.
+type Figures struct {
+	// Processed and Failed count the application's messages, and Unanswered the calls of the bystander and the newcomers.
+	Processed, Failed, Unanswered int
+	BystanderGap, NeighborGap     time.Duration
+	// Terminated and Shutdown count from the start of the hub's Shutdown.
+	Terminated, Shutdown time.Duration
+	ShutdownErrors       int
+	Warnings             int
+}
+
+// Measure returns the figures of a cell's run.
+func Measure(h *history.History) Figures {
+	f := Figures{BystanderGap: longest(gaps(h, program.Bystander)), NeighborGap: longest(gaps(h, program.Neighbor))}
+	for _, m := range h.Messages {
+		switch {
+		case m.From >= program.Bystander && m.Completed == 0:
+			f.Unanswered++
+		case max(m.From, m.To) >= program.Bystander:
+		case m.Failed != 0:
+			f.Failed++
+		case m.Done != 0:
+			f.Processed++
+		}
+	}
+	if hub := h.Nodes[program.Hub]; hub.Leaving != 0 {
+		f.Terminated = cmp.Or(h.Nodes[program.Bystander].Terminated, h.End) - hub.Leaving
+		f.Shutdown = cmp.Or(hub.Gone, h.End) - hub.Leaving
+		if hub.Error != "" {
+			f.ShutdownErrors = 1
+		}
+	}
+	for _, n := range h.Nodes {
+		f.Warnings += len(n.Warnings)
+	}
+	return f
+}
+
+func longest(spans []span) (d time.Duration) {
+	for _, s := range spans {
+		d = max(d, s.length())
+	}
+	return d
+}
+
+// Heading names the columns of Figures.String. Times are in seconds.
+const Heading = "processed failed unanswered bystander-gap neighbor-gap Terminated Shutdown errors warnings"
+
+func (f Figures) String() string {
+	return fmt.Sprintf("%9d %6d %10d %13.1f %12.1f %10.1f %8.1f %6d %8d", f.Processed, f.Failed, f.Unanswered, f.BystanderGap.Seconds(),
+		f.NeighborGap.Seconds(), f.Terminated.Seconds(), f.Shutdown.Seconds(), f.ShutdownErrors, f.Warnings)
+}
+
+// WorseThan lists the figures that are worse than another release's, by more than runs of one release vary.
+func (f Figures) WorseThan(other Figures) (list []string) {
+	count := func(name string, ours, theirs int, worse bool) {
+		if worse {
+			list = append(list, fmt.Sprintf("%s %d (was %d)", name, ours, theirs))
+		}
+	}
+	duration := func(name string, ours, theirs time.Duration) {
+		if ours > theirs*11/10+prompt {
+			list = append(list, fmt.Sprintf("%s %.1f (was %.1f)", name, ours.Seconds(), theirs.Seconds()))
+		}
+	}
+	count("processed", f.Processed, other.Processed, f.Processed < other.Processed*9/10)
+	count("failed", f.Failed, other.Failed, f.Failed > other.Failed*11/10)
+	count("unanswered", f.Unanswered, other.Unanswered, f.Unanswered > other.Unanswered)
+	duration("bystander-gap", f.BystanderGap, other.BystanderGap)
+	duration("neighbor-gap", f.NeighborGap, other.NeighborGap)
+	duration("Terminated", f.Terminated, other.Terminated)
+	duration("Shutdown", f.Shutdown, other.Shutdown)
+	count("errors", f.ShutdownErrors, other.ShutdownErrors, f.ShutdownErrors > other.ShutdownErrors)
+	count("warnings", f.Warnings, other.Warnings, f.Warnings > 2*other.Warnings)
+	return list
+}
