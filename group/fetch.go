@@ -20,7 +20,7 @@ const (
 	// A session divides a get among its rails only above 64 KiB, and balances smaller ones less well. Pieces are smaller if the window or
 	// the data is, down to the largest get that takes one round trip.
 	usualPiece, minPiece = 68 << 10, 16 << 10
-	// A source goes on serving canceled gets, so each change of source loses the window of bytes in flight. That grows to usualWindow
+	// Each change of source loses the window of bytes in flight. That grows to usualWindow
 	// unless a get takes slowGet, and beyond while gets do not queue. A queue delays the nodes that follow, so it is
 	// allowed only up to queueTarget, and up to four of the offer's largest pieces.
 	minWindow, usualWindow, maxWindow = 64 << 10, 512 << 10, 32 << 20

@@ -10,7 +10,8 @@ import (
 )
 
 // This file is the initiator's side of cancellation (rule 14); tombstone.go is the target's. Once a frame of a put has been written, only
-// the target can tell whether the put was canceled in time, so we send a Cancel and wait for its Verdict.
+// the target can tell whether the put was canceled in time, so we send a Cancel and wait for its Verdict. A get ends at once, and
+// its Cancel follows only to stop the reply.
 
 // Cancel stops an operation. It ends with rma.ErrCanceled, or with the outcome that it had reached before the target learned of the cancel.
 // Each generation that has work of it gets one Withdrawn effect.
@@ -44,7 +45,7 @@ func (t *operations) cancel(o *Op) {
 	if o.stopped() {
 		return
 	}
-	if o.Kind == Get || !o.begun && o.pins == 0 { // it cannot change the target's memory, so there is nothing to ask
+	if o.Kind == Get || !o.begun && o.pins == 0 { // it cannot change the target's memory, so no answer is awaited
 		t.withdraw(o)
 		t.finishCanceled(o, fmt.Errorf("operation %d: %w", o.ID, rma.ErrCanceled))
 		return
@@ -105,12 +106,17 @@ func (t *operations) abandon(o *Op) {
 // maxCancelInterval bounds the backoff between repetitions of a Cancel.
 const maxCancelInterval = time.Second
 
+// maxGetCancels is the number of unanswered Cancels at which those of gets wait. Only the puts in flight need a Cancel, but any
+// number of gets may.
+const maxGetCancels = maxOpenPieces
+
 // cancelRequests repeats our Cancel frames until the target answers them.
 //
 // Invariant: open has one entry for each operation in cancelSent, until the session is closed.
 type cancelRequests struct {
 	s    *Session
 	open []*cancelRequest
+	gets fifo[*Op] // completed gets in cancelDeferred
 }
 
 type cancelRequest struct {
@@ -121,7 +127,8 @@ type cancelRequest struct {
 	interval time.Duration
 }
 
-// send starts the Cancel of a put in opCanceling. No write may have it pinned, so that the frames begun on each generation are final.
+// send starts the Cancel of a put in opCanceling, or of a completed get. No write may have it pinned, so that the frames begun on each
+// generation are final.
 func (q *cancelRequests) send(o *Op) {
 	s := q.s
 	if o.cancel == cancelSent {
@@ -144,6 +151,24 @@ func (q *cancelRequests) send(o *Op) {
 	s.lanes.broadcast(control{cancel: c})
 }
 
+// stopReply cancels a get that has completed without its result, because the rest of its reply would delay later ones. A small
+// reply is not worth that, unless it is one of the many of a vectored get.
+func (q *cancelRequests) stopReply(o *Op) {
+	if q.s.closed == nil && (o.large() || o.isPiece() && o.internal.parent.large()) {
+		o.cancel = cancelDeferred
+		q.gets.push(o)
+		q.sendForGets()
+	}
+}
+
+func (q *cancelRequests) sendForGets() {
+	for q.gets.len() > 0 && len(q.open) < maxGetCancels {
+		if o := q.gets.pop(); o.beingServed() {
+			q.send(o)
+		}
+	}
+}
+
 // resend repeats the Cancels that are due, with exponential backoff.
 func (q *cancelRequests) resend(now time.Duration) {
 	for _, c := range q.open {
@@ -164,8 +189,9 @@ func (q *cancelRequests) handleVerdict(v wire.Verdict) {
 	ops, o := &q.s.ops, q.open[i].op
 	q.open = slices.Delete(q.open, i, i+1)
 	o.cancel = cancelAnswered
+	q.sendForGets()
 	switch {
-	case o.ended(): // abandoned or refused meanwhile
+	case o.ended(): // a get, or a put that was abandoned or refused meanwhile
 		ops.releaseIfIdle(o)
 	case v.Code == wire.CodeOK:
 		ops.finish(o, nil)
@@ -178,4 +204,4 @@ func (q *cancelRequests) handleVerdict(v wire.Verdict) {
 }
 
 // discard stops repeating Cancels, because the session is closed.
-func (q *cancelRequests) discard() { q.open = nil }
+func (q *cancelRequests) discard() { *q = cancelRequests{s: q.s} }

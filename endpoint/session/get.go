@@ -2,6 +2,7 @@ package session
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -56,6 +57,9 @@ func (v *getServer) handleRequest(f wire.GetRequest, mayBeQuick bool) error {
 		return protocolError("more than %d gets at once", s.cfg.PeerMaxOpen)
 	}
 	region, code := s.regions.Check(rma.Claim{Region: f.Region, Token: f.Token, Want: rma.RemoteRead, Offset: f.Offset, Length: f.Length})
+	if s.tombs.has(f.Op) {
+		code = wire.CodeCanceled
+	}
 	if code != wire.CodeOK || f.Length == 0 {
 		v.sendResult(f.Op, code)
 		return nil
@@ -71,6 +75,16 @@ func (v *getServer) handleRequest(f wire.GetRequest, mayBeQuick bool) error {
 	s.ops.offer(o)
 	return nil
 }
+
+// cancel drops the rest of a reply, if there is one with that number.
+func (v *getServer) cancel(id wire.OpID) {
+	if o := v.serving[id]; o != nil {
+		v.s.ops.finish(o, rma.ErrCanceled)
+	}
+}
+
+// busy reports whether a reply is unfinished, or its result waits for a lane.
+func (v *getServer) busy() bool { return len(v.serving)+len(v.results) > 0 }
 
 // chooseFinal decides whether a chunk that g is about to send carries the result of its get. It must be the whole reply, and be copied
 // before its header is written, so that a revocation cannot turn a part of it into zeros.
@@ -139,6 +153,8 @@ func (v *getServer) complete(o *Op) {
 	}
 	code := wire.CodeOK
 	switch {
+	case errors.Is(o.err(), rma.ErrCanceled):
+		code = wire.CodeCanceled
 	case o.source.Revoked():
 		code = wire.CodeRevoked
 	case o.padded():

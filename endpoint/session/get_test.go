@@ -127,3 +127,23 @@ func TestLeavingSessionFinishesItsRepliesAndBeginsNone(t *testing.T) {
 		require.False(t, late.done(), "it ends with the session")
 	})
 }
+
+func TestSessionIsOpenWhileAReplyHasNothingInFlight(t *testing.T) {
+	underAllTerms(t, func(t *testing.T, p *pair, _ *rma.Region, _ *Op) {
+		require.Zero(t, p.g[1].BytesInFlight())
+		require.True(t, p.s[1].Open())
+	})
+}
+
+func TestOnlyALargeGetSendsACancel(t *testing.T) {
+	for size, cancels := range map[int]int{inlineOp: 0, inlineOp + 1: 1} {
+		p, region := newPairWithRegion(t, size, Terms{})
+		get := p.startOn(region, Get, size)
+		p.oneWay(0)
+		p.s[0].Cancel(p.now, get)
+		require.True(t, get.done())
+		require.Equal(t, cancels, p.s[0].Sizes().Cancels)
+		p.settle()
+		require.Zero(t, p.s[0].ops.load())
+	}
+}

@@ -42,8 +42,8 @@ const (
 	opDone                     // the Completed effect has been emitted
 )
 
-// cancelState follows the Cancel of a put that had begun. It is separate from opState, because Abandon ends the put while the exchange
-// with the target goes on.
+// cancelState follows the Cancel of an operation that had begun. It is separate from opState, because a get or an abandoned put
+// ends while the exchange with the target goes on.
 //
 //	none ──► deferred ──► sent ──► answered
 //	                        │         ▲ reopen
@@ -52,7 +52,7 @@ type cancelState uint8
 
 const (
 	cancelNone      cancelState = iota
-	cancelDeferred              // a write in progress may begin more frames, so the Cancel cannot list them yet
+	cancelDeferred              // a write in progress may begin more frames that the Cancel must list, or maxGetCancels is reached
 	cancelSent                  // it is repeated until the Verdict arrives
 	cancelAnswered              // the Verdict has arrived, and the outcome is not "canceled"
 	cancelConfirmed             // the put ends as canceled, which promises that nothing of it is stored later
@@ -214,8 +214,11 @@ func (o *Op) inUse() bool {
 
 // lingers reports whether the peer may still receive a frame of a completed operation, or is still serving it.
 func (o *Op) lingers() bool {
-	return o.frames > 0 || o.cancel == cancelSent || o.Kind == Get && o.begun && !o.hasResult
+	return o.frames > 0 || o.cancel == cancelSent || o.beingServed()
 }
+
+// beingServed reports whether the operation is a get that the peer may still be answering.
+func (o *Op) beingServed() bool { return o.Kind == Get && o.begun && !o.hasResult }
 
 // unreferenced reports whether the operation has succeeded, and neither the peer nor any I/O is still concerned with it.
 func (o *Op) unreferenced() bool {

@@ -327,6 +327,9 @@ func (t *operations) complete(o *Op) {
 		t.leaveWave(o.wave, 1)
 		return
 	}
+	if o.beingServed() {
+		s.cancels.stopReply(o)
+	}
 	if o.lingers() {
 		t.lingering[o.ID] = o
 	} else {

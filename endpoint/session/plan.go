@@ -251,7 +251,7 @@ func (p *writePlan) addCounted() {
 	for i := 0; i < g.queue.counted.len() && !p.full(); i++ {
 		if o := g.queue.replaceIfEnded(i); o != nil {
 			g.s.forgets.noteExtra()
-			g.s.ops.dropFrame(o)
+			g.s.ops.dropUnsentRequest(o)
 		}
 		it := g.queue.counted.get(i)
 		start := len(p.scratch)

@@ -122,7 +122,7 @@ func (q *sendQueue) removeBegun(it *item) {
 func (q *sendQueue) replaceIfEnded(i int) *Op {
 	it := q.counted.at(i)
 	o := it.op
-	if o == nil || !o.ended() || o.begun {
+	if o == nil || !o.ended() || o.begun && o.Kind != Get { // the peer knows nothing of a get whose request was rerouted
 		return nil
 	}
 	it.op, it.kind, it.forget = nil, wire.KindForget, &[]wire.OpID{o.ID}

@@ -125,9 +125,10 @@ func (s *Session) Operations() int { return s.ops.open.len() }
 // OpenOps is the same as Operations.
 func (s *Session) OpenOps() int { return s.Operations() }
 
-// Open reports whether any of our messages or operations is unfinished, or a generation is unsettled. An orderly shutdown waits for that.
+// Open reports whether any of our messages, operations or replies to gets is unfinished, or a generation is unsettled.
+// An orderly shutdown waits for that.
 func (s *Session) Open() bool {
-	if s.ops.open.len() > 0 || len(s.ops.lingering) > 0 || len(s.forgets.ids) > 0 || !s.channels.empty() {
+	if s.ops.open.len() > 0 || len(s.ops.lingering) > 0 || len(s.forgets.ids) > 0 || s.gets.busy() || !s.channels.empty() {
 		return true
 	}
 	for g := range s.lanes.generations() {

@@ -4,6 +4,7 @@ import "railyard/wire"
 
 // tombstones is the target's side of cancellation (rule 14). A tombstone makes readers discard the chunks of a canceled put, which may
 // still be on their way on any lane. The Verdict promises the peer that nothing more is stored, so it waits for the reads in progress.
+// The tombstone of a get refuses a request that its Cancel has overtaken.
 //
 // Invariant: there are at most Config.PeerMaxOpen. Each stays until every generation that carried its put is past the put's last frame.
 type tombstones struct {
@@ -24,6 +25,7 @@ func (t *tombstones) has(id wire.OpID) bool { return t.puts[id] != nil }
 // handleCancel processes a Cancel that has arrived on from. The peer repeats it on every lane until it has the Verdict.
 func (t *tombstones) handleCancel(from *Generation, f wire.Cancel) error {
 	s := t.s
+	s.gets.cancel(f.Op)
 	if !s.notices.cancel(f.Op) {
 		from.sendControl(control{verdict: &wire.Verdict{Op: f.Op, Code: wire.CodeOK}})
 		return nil

@@ -24,10 +24,11 @@ type carrier struct {
 	gone   bool // its queue pair is destroyed, and the session knows
 	mailAt time.Duration
 
-	out     rma.Gather
-	tap     wiretap
-	writing bool // the writer's loop has the token
-	sc      rma.Scatter
+	out       rma.Gather
+	tap       wiretap
+	plannedAt time.Duration // of out, on the world's clock
+	writing   bool          // the writer's loop has the token
+	sc        rma.Scatter
 
 	pulse   *rail.Health
 	checks  int // health checks so far; a timer that was set before the latest one is stale
@@ -82,6 +83,7 @@ func (c *carrier) fill() {
 		c.e.pump()
 		return
 	}
+	c.plannedAt = c.e.w.now
 	c.e.writers = append(c.e.writers, c)
 	c.e.pump()
 	c.e.plannedPlaces(c.out.Places)
@@ -131,6 +133,7 @@ func (c *carrier) write() {
 func (c *carrier) wrote(n int, err error) {
 	c.e.w.Count.Bytes += uint64(n)
 	c.tap.wrote(&c.e.sent, &c.out, n)
+	c.repliesCheck()
 	c.e.writers = slices.DeleteFunc(c.e.writers, func(o *carrier) bool { return o == c })
 	refused := c.gen.Wrote(c.e.now(), &c.out, n)
 	c.e.pump()

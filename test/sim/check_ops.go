@@ -140,6 +140,7 @@ const unread = 0xEE
 
 func (k *work) finishGet() {
 	w := k.app.e.w
+	k.noteFailedGet()
 	if late := k.app.lateFrom; late > 0 && k.order >= late && k.err == nil && len(k.data) > 0 {
 		w.violate("%s was served by a peer that is leaving, so further gets could delay that for ever", k.name())
 	}

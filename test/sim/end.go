@@ -51,6 +51,8 @@ type End struct {
 	sent, planned traffic
 	writers       []*carrier // those between Fill and Wrote
 
+	gets getLog
+
 	stillWaiters []func()
 }
 
@@ -64,7 +66,7 @@ type quietWaiter struct {
 func newEnd(n *Node, us *peer, opener bool) *End {
 	p, side := us.pair, us.side
 	e := &End{w: n.w, node: n, pair: p, side: side, opener: opener, waiting: n.clock(),
-		cards: newCards(n.w), denials: make(denials), sent: newTraffic(), planned: newTraffic()}
+		cards: newCards(n.w), denials: make(denials), sent: newTraffic(), planned: newTraffic(), gets: newGetLog()}
 	cfg := n.w.opt.sessionFor(side)
 	cfg.Opener = opener
 	s, err := session.New(cfg, n.regions)

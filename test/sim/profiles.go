@@ -23,6 +23,14 @@ var profiles = map[string]func(*Options){
 		o.Load.Cancel, o.Load.Evil, o.Load.RevokeEvery = 0.3, 0.05, 20*time.Millisecond
 		o.puts(100 << 10)
 	},
+	// Gets that are canceled long before slow, healthy paths could carry their replies.
+	"slow-gets": func(o *Options) {
+		o.Load.Puts, o.Load.Gets, o.Load.Messages, o.Load.Large, o.Load.Cancel = 0, 10, 1, 0, 0.7
+		o.MinRate, o.MaxRate, o.MinBuffer, o.MaxBuffer = 3e6, 5e6, 32<<10, 64<<10
+		o.MinDelay, o.MaxDelay, o.Jitter, o.Turn = 5*time.Microsecond, time.Millisecond, 0, 50*time.Microsecond
+		o.Session.MaxChunk, o.MaxFaults = o.Session.MinChunk, -1
+		o.puts(1 << 20)
+	},
 	// Keys that are revoked under puts, and claims that must be refused.
 	"revokes": func(o *Options) {
 		o.lanes(2)

@@ -11,7 +11,11 @@ type traffic struct {
 	ops      map[wire.OpID]bool
 	messages map[uint64]bool // small ones, by their identity
 	large    map[uint64]bool // large ones, by their size, since a chunk names nothing else that the application knows
-	requests map[getRequest]bool
+	requests map[getRequest]wire.OpID
+
+	// Of the latest write.
+	replies  []wire.GetData
+	verdicts []wire.OpID
 }
 
 // getRequest identifies a piece of a vectored get, whose number only the session knows.
@@ -19,7 +23,7 @@ type getRequest struct{ region, offset uint64 }
 
 func newTraffic() traffic {
 	return traffic{ops: make(map[wire.OpID]bool), messages: make(map[uint64]bool), large: make(map[uint64]bool),
-		requests: make(map[getRequest]bool)}
+		requests: make(map[getRequest]wire.OpID)}
 }
 
 // wiretap follows the frames in the write plans of one connection.
@@ -30,6 +34,7 @@ type wiretap struct {
 
 // record adds the frames that begin in the plan's first n bytes to t. It returns where the last of them ends.
 func (tap *wiretap) record(t *traffic, plan *rma.Gather, n int) (end int) {
+	t.replies, t.verdicts = t.replies[:0], t.verdicts[:0]
 	r := planReader{bufs: plan.Bufs}
 	r.discard(tap.skip)
 	bundled := false
@@ -93,11 +98,17 @@ func (t *traffic) addFrame(h wire.Header, head, body []byte) {
 		t.ops[id] = true
 	case wire.KindGetRequest:
 		f, _ := wire.ParseGetRequest(h, head)
-		t.ops[f.Op], t.requests[getRequest{f.Region, f.Offset}] = true, true
+		t.ops[f.Op], t.requests[getRequest{f.Region, f.Offset}] = true, f.Op
+	case wire.KindGetData:
+		f, _ := wire.ParseGetData(h, head)
+		t.replies = append(t.replies, f)
+	case wire.KindVerdict:
+		f, _ := wire.ParseVerdict(h, head)
+		t.verdicts = append(t.verdicts, f.Op)
 	case wire.KindMessageChunk:
 		f, _ := wire.ParseMessageChunk(h, head)
 		t.large[f.Total] = true
-	default: // control frames, and answers to the peer's work
+	default: // other control frames and answers
 	}
 }
 
@@ -116,7 +127,7 @@ func (t *traffic) addBatch(body []byte) {
 
 func (t *traffic) hasOp(k *work) bool {
 	for _, p := range k.pieces {
-		if k.kind == session.Get && t.requests[getRequest{k.region, p.Offset}] {
+		if k.kind == session.Get && t.requests[getRequest{k.region, p.Offset}] != 0 {
 			return true
 		}
 	}
