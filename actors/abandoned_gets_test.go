@@ -41,7 +41,7 @@ func TestAbandonedGetsDoNotDelayLaterOnes(t *testing.T) {
 		},
 		"by message": func(_ *testing.T, ctx context.Context, root *actor.RootContext, peer *endpoint.Endpoint, key rma.Key) {
 			requester := root.Spawn(actor.PropsFromFunc(func(actor.Context) {}))
-			root.RequestWithCustomSender(peer.PID(), &rma.Get{ID: 1, Key: key, Data: into}, requester)
+			root.RequestWithCustomSender(peer.PID(), &rma.Get{ID: 1, Key: key, Dst: into}, requester)
 			<-ctx.Done()
 			root.RequestWithCustomSender(peer.PID(), &rma.Cancel{ID: 1}, requester)
 		},

@@ -62,6 +62,9 @@ func (c *carrier) repliesCheck() {
 
 // begunGetsCheck verifies that an end which is ready to say goodbye has left no reply half sent (rule 9).
 func (e *End) begunGetsCheck() {
+	if e.ended || e.peer == nil || e.peer.app.lateFrom == 0 || e.s.Open() {
+		return
+	}
 	for _, k := range e.peer.app.open {
 		sent := e.gets.answered[k.op.ID]
 		if sent == 0 || k.canceled || k.abandoned || k.slot.revoked || e.w.Count.BadMemory > 0 {

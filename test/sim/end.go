@@ -122,6 +122,7 @@ func (e *End) pump() {
 		e.close(errUnreadable)
 	}
 	e.steeringCheck()
+	e.begunGetsCheck()
 	e.arm()
 	e.watchOutage()
 	if e.running || e.late {

@@ -59,7 +59,6 @@ func (w *World) sayGoodbye() {
 	if n := leaver.app.outbox.open; n > 0 && len(stayer.s.Fenced()) == 0 {
 		w.violate("%s has nothing open, and %d of its messages have not arrived", leaver, n)
 	}
-	leaver.begunGetsCheck()
 	leaver.s.SayGoodbye(leaver.now())
 	leaver.pump()
 	if !w.Run(w.now+byeLimit, func() bool { return stayer.left }) {

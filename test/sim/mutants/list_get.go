@@ -10,7 +10,7 @@ var getMutants = []mutant{
 		edits: []edit{{tombstoneFile, `s.gets.cancel(f.Op)`, `if !«on» { «old» }`}}},
 	{name: "canceled-get-starts-late", rule: "17", profile: "gets", bug: "a request that its Cancel has overtaken is answered",
 		edits: []edit{{getFile, `if s.tombs.has(f.Op) {`, `if s.tombs.has(f.Op) && !«on» {`}}},
-	{name: "goodbye-cuts-off-get", rule: "9", profile: "slow-gets", bug: "a reply with nothing in flight counts as finished",
+	{name: "goodbye-cuts-off-get", rule: "9", profile: "readers", bug: "a reply with nothing in flight counts as finished",
 		edits: []edit{{sessionFile, `s.gets.busy() ||`, `s.gets.busy() && !«on» ||`}}},
 	{name: "quick-get-sent-uncaptured", rule: "17", profile: "gets", bug: "an answer that could not be copied is sent with the result OK",
 		edits: []edit{{captureFile, `c.failed, ok = true, false`, `c.failed, ok = true, «on»`}}},
