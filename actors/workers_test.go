@@ -30,13 +30,14 @@ func TestRemoteMessagesRunOnGoroutinesThatStayAlive(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			onCluster(t, 2, nil, func(t *testing.T, c *actorstest.Cluster) {
 				seen := map[string]bool{}
-				for range 20 {
+				queues := (runtime.GOMAXPROCS(0) + 3) / 4 // four CPUs share one
+				for range 20 * queues {
 					to := serving(c.Node(1), func(ctx actor.Context, _ []byte) { ctx.Respond(goroutineID()) }, actor.WithMailbox(mailbox))
 					id, err := actors.Ask[[]byte](t.Context(), c.Node(0).Node, to, marked)
 					require.NoError(t, err)
 					seen[string(id)] = true
 				}
-				require.Len(t, seen, 1)
+				require.Len(t, seen, queues)
 			})
 		})
 	}
