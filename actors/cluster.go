@@ -39,7 +39,7 @@ func ClusterRemote(n *Node) *remote.Config {
 // dismissRemovedMembers spares watches and requests the wait for Config.OutageLimit. It runs under the cluster's lock, and does not block.
 func (n *Node) dismissRemovedMembers(event any) {
 	for _, address := range protoactor.RemovedMembers(event) {
-		hostapi.Dismiss(n.manager(), address, n.cfg.shutdownWait())
+		hostapi.ManagerOf(n.manager()).Dismiss(address, n.cfg.shutdownWait())
 	}
 }
 

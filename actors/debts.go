@@ -6,6 +6,7 @@ import (
 	"railyard/actors/internal/stream"
 	"railyard/internal/hostapi"
 	"railyard/internal/outbound"
+	"railyard/internal/shutdown"
 )
 
 // This file tells Shutdown which messages are the application's.
@@ -14,7 +15,7 @@ import (
 func (h host) Debt(l hostapi.Letter) hostapi.Debt {
 	address, sender, _ := strings.Cut(l.Sender, "/")
 	switch {
-	case isHousekeeping(l.Type), l.Type == outbound.StreamType && !stream.CarriesData(l.Payload):
+	case isHousekeeping(l.Type), l.Type == outbound.StreamType && !stream.IsPending(l.Payload):
 		return hostapi.NotOwed
 	case isFuture(sender) && address == h.node.address && !h.node.requests.isOpen(sender):
 		return hostapi.NotOwed
@@ -46,5 +47,5 @@ func (q *requests) isOpen(id string) bool {
 	return q.table.Waits(id)
 }
 
-// ShuttingDown implements hostapi.Governor.
-func (h host) ShuttingDown() bool { return h.node.ending.begun.Load() }
+// Phase implements hostapi.Governor.
+func (h host) Phase() *shutdown.State { return &h.node.phase }

@@ -177,7 +177,7 @@ func (p *posting) receive(d *session.Delivery) (any, error) {
 // rejects reports whether a request comes too late for a node that is shutting down. Its dead letter tells the caller that it did not run.
 // That of a forwarded request could not, so such a request is served during the drain.
 func (n *Node) rejects(from *endpoint.Endpoint, sender *actor.PID) bool {
-	return n.ending.begun.Load() && n.requests.isForeign(sender) && (sender.Address == from.Address() || n.ctx.Err() != nil)
+	return n.phase.Begun() && n.requests.isForeign(sender) && (sender.Address == from.Address() || n.ctx.Err() != nil)
 }
 
 // deliverReserved takes what the framework's own ends say to each other.

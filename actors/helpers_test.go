@@ -125,7 +125,7 @@ func nodeIn(t testing.TB, sys *actor.ActorSystem, change ...func(*Config)) testN
 	t.Cleanup(func() {
 		ctx, done := context.WithTimeout(context.Background(), patience)
 		defer done()
-		if !n.ending.begun.Load() { // otherwise the test has judged the result
+		if !n.phase.Begun() { // otherwise the test has judged the result
 			assert.NoError(t, n.Shutdown(ctx), "shutting down %s", n.Address())
 		}
 		_ = n.ending.wait(ctx)

@@ -34,7 +34,7 @@ func (p *process) sendAcrossRestart(ctx context.Context, o *outgoing) error {
 	}
 	for n := p.peer.node; ; {
 		err := p.peer.route.Send(ctx, &o.Outgoing)
-		if err == nil || !errors.Is(err, outbound.ErrPeerLeaving) || failFast || n.ending.begun.Load() {
+		if err == nil || !errors.Is(err, outbound.ErrPeerLeaving) || failFast || n.phase.Begun() {
 			return err
 		}
 		if e := p.peer.route.Endpoint(); e != nil {
@@ -147,7 +147,7 @@ func (a *owedAnswers) any(now peerclock.Time) bool {
 // settled follows a message to p. If p stands for another node's request, that is no longer open here.
 func (p *process) settled(answered bool) {
 	if n := p.peer.node; isFuture(p.id) {
-		if answered && n.ending.begun.Load() {
+		if answered && n.phase.Begun() {
 			n.ending.answered.Add(1)
 		}
 		n.requests.forwarded.remove(requestID{p.peer.address, p.id})

@@ -23,10 +23,12 @@ import (
 	"railyard/actors/internal/workers"
 	"railyard/admin"
 	"railyard/endpoint"
+	"railyard/internal/hostapi"
 	"railyard/internal/local"
 	"railyard/internal/loglimit"
 	"railyard/internal/protoactor"
 	"railyard/internal/protoactor/remoting"
+	"railyard/internal/shutdown"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -93,13 +95,13 @@ type Node struct {
 
 	transfers transfers
 
-	ctx      context.Context // ends when Shutdown turns to the network
-	cancel   context.CancelFunc
-	work     sync.WaitGroup
-	workMu   sync.Mutex // orders track against the end of Shutdown
-	stopping bool
-	ending   ending
-	stopLog  func() // writes the last summaries of suppressed lines
+	ctx     context.Context // ends when Shutdown turns to the network
+	cancel  context.CancelFunc
+	work    sync.WaitGroup
+	workMu  sync.Mutex // orders track against the end of Shutdown
+	phase   shutdown.State
+	ending  ending
+	stopLog func() // writes the last summaries of suppressed lines
 }
 
 // starting lets one Start at a time look whether a system is free.
@@ -164,6 +166,7 @@ func newNode(system *actor.ActorSystem, cfg Config) *Node {
 		System: system, LocalID: n.names.local, IsLocal: n.isLocal, Ask: n.requests.ask, Blame: n.blame, Go: n.track, Ended: n.ended,
 		Workers: n.workers, PublicID: n.names.public, Paused: n.warnOfPause, Reclaim: func() { n.streams.Reclaim() },
 		Sample: n.records.backlogs.Sample, Dropped: n.records.dropped,
+		WaitsForCredit: func() bool { return hostapi.ManagerOf(n.manager()).WaitsForCredit() },
 	}, cfg.budget())
 	n.records.init(n)
 	n.streams = n.newStreams()
@@ -348,7 +351,7 @@ func (n *Node) Alloc(size int) ([]byte, error) { return n.memory.Alloc(size, n.m
 func (n *Node) track(f func()) bool {
 	n.workMu.Lock()
 	defer n.workMu.Unlock()
-	if n.stopping {
+	if n.phase.Reached(shutdown.Releasing) {
 		return false
 	}
 	n.work.Go(f)

@@ -127,7 +127,7 @@ func (n *Node) connectToIncarnation(ctx context.Context, ref *rma.RefFields) (*e
 	ctx = hostapi.ForProcess(ctx, ref.Incarnation)
 	for {
 		e, err := n.Connect(ctx, ref.Node)
-		left := hostapi.SaidGoodbye(n.manager(), ref.Node, ref.Incarnation)
+		left := hostapi.ManagerOf(n.manager()).SaidGoodbye(ref.Node, ref.Incarnation)
 		switch {
 		case left && ctx.Err() == nil && errors.Is(err, rma.ErrNoRoute) && !errors.Is(err, rma.ErrLimit):
 			return nil, fmt.Errorf("%w: %w", restarted, err)

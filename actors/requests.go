@@ -147,7 +147,7 @@ func (q *requests) arrived(p *posting, m *actor.MessageEnvelope) {
 	if q.isForeign(sender) {
 		forwarded := from.Address() != sender.Address
 		// An older forwarder goes on sending to a leaving node, and would prolong its drain to the limit.
-		if forwarded && (!q.node.ending.begun.Load() || reportsCopies(from)) {
+		if forwarded && (!q.node.phase.Begun() || reportsCopies(from)) {
 			deadline, limited := codec.Deadline(m.Header)
 			if !limited {
 				deadline = time.Now().Add(q.node.cfg.OutageLimit)

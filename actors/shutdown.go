@@ -22,13 +22,13 @@ import (
 	"railyard/internal/hostapi"
 	"railyard/internal/local"
 	"railyard/internal/protoactor"
+	"railyard/internal/shutdown"
 	"railyard/rail"
 	"railyard/rma"
 )
 
-// ending is the state of Shutdown.
+// ending holds the work that Shutdown waits for, and its result.
 type ending struct {
-	begun  atomic.Bool
 	actors atomic.Int64 // that wait in Shutdown, and so cannot stop
 	// answered counts the requests of other nodes that have been answered or passed on since Shutdown began.
 	answered atomic.Int64
@@ -61,8 +61,8 @@ func (e *ending) wait(ctx context.Context) error {
 //  2. The actors that were spawned for peers process their mailboxes, finish the Awaits that this begins, and stop.
 //  3. Accepted messages and operations are sent, also across an outage. That ends early only with ctx, with their session, if their peer
 //     refuses connections, or if their actor has no room and is stuck. Each message that may not have arrived is then a
-//     MessageUndelivered, and Shutdown returns an error.
-//  4. Sessions, watches and futures end, regions are revoked, and sockets, goroutines and mappings are released.
+//     MessageUndelivered, and Shutdown returns an error. Each session ends, with its watches and futures, as soon as its own work is done.
+//  4. Regions are revoked, and sockets, goroutines and mappings are released.
 //
 // Steps 1 and 2 each take at most half of the time that ctx leaves, and at most [Config.OutageLimit]. They end sooner if nothing finishes
 // for [Config.ShutdownWait], or for a second if the only busy actors may be the callers of Shutdown. A request that is still open after
@@ -80,7 +80,7 @@ func (n *Node) Shutdown(ctx context.Context) error {
 		n.ending.actors.Add(1)
 		defer n.ending.actors.Add(-1)
 	}
-	first := n.ending.begun.CompareAndSwap(false, true)
+	first := n.phase.Enter(shutdown.Draining)
 	if first {
 		go func() {
 			n.ending.err = n.shutdown(ctx, inNode)
@@ -130,6 +130,7 @@ func (n *Node) shutdown(ctx context.Context, inNode bool) error {
 	stopping := n.newWait(ctx, spawned.remaining)
 	stopping.run(ctx, part(ctx, 2, n.cfg.OutageLimit), n.cfg.shutdownWait()) // they may be waiting for a peer: the next step releases them
 	n.giveUpAwaits(late)
+	n.phase.Enter(shutdown.ClosingStreams)
 	n.spawns.Close()
 	n.cancel()
 	n.streams.Shutdown()
@@ -143,7 +144,7 @@ func (n *Node) shutdown(ctx context.Context, inNode bool) error {
 		err = errors.Join(err, n.activator.Wait(ctx))
 	}
 	n.workMu.Lock()
-	n.stopping = true
+	n.phase.Enter(shutdown.Releasing)
 	n.workMu.Unlock()
 	close(n.ended)
 	n.work.Wait()

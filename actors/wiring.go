@@ -34,7 +34,7 @@ func (n *Node) asWatcher(pid *actor.PID) *actor.PID {
 func (n *Node) forSpawn() *spawn.Node {
 	return &spawn.Node{
 		System: n.system, Log: n.log, Kinds: n.cfg.Kinds, MaxSpawned: n.cfg.MaxSpawned, Outward: n.outward,
-		ShuttingDown: n.ending.begun.Load, Send: n.Send, Post: n.inlets.PostSystem, PostTo: n.inlets.PostSystemTo,
+		ShuttingDown: n.phase.Begun, Send: n.Send, Post: n.inlets.PostSystem, PostTo: n.inlets.PostSystemTo,
 		Authorize: func(peer, target, message, kind string) error {
 			return n.authorize(Access{peer, target, message, kind})
 		},
@@ -52,7 +52,7 @@ func (n *Node) forPool() *pool.Node {
 	return &pool.Node{
 		System: n.system, Log: n.log, Arena: &n.memory, Regions: n.manager().Regions(), Running: n.ctx,
 		IsLocal: n.isLocal, LocalID: n.names.local, PostTo: n.inlets.PostSystemTo, Watching: n.watches.Has, InUse: n.inUse,
-		CancelOrphanedGets: func(memory []byte) { hostapi.CancelOrphanedGets(n.manager(), memory) },
+		CancelOrphanedGets: hostapi.ManagerOf(n.manager()).CancelOrphanedGets,
 	}
 }
 

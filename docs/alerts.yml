@@ -66,7 +66,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} loses messages: {{ $labels.cause }}"
-          what_to_do: "The node's log and its page name the actor and the peer."
+          what_to_do: "The node's log and its page name the actor and the peer. A few with the cause session_ended or unreachable are normal when a subscriber leaves: on a publisher, exclude those causes. If they go on, it still sends to a peer that has gone, and should watch its subscribers."
       - alert: RailyardActorBacklog
         expr: railyard_actor_backlog_age_seconds > 10
         for: 1m

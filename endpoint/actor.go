@@ -99,6 +99,7 @@ func (a *endpointActor) receiveLifecycle(ctx actor.Context) {
 		e.end(fmt.Errorf("node %s has shut down: %w", e.address, join(supervision.ErrGoodbye, rma.ErrEndpointDown)))
 	case *peerLeaves:
 		if !e.signals.wasUp() { // otherwise the peer says goodbye on a rail when its work is done
+			e.exit.noteGoodbye()
 			e.end(fmt.Errorf("node %s is shutting down: %w", e.address, join(supervision.ErrGoodbye, rma.ErrEndpointDown)))
 		}
 	case *peerRestarted:

@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -60,4 +61,12 @@ func (m *Manager) longestChain() (longest uint64) {
 		e.locked(func(now time.Duration) { longest = max(longest, e.outbox.Chain(now, called[e])) })
 	}
 	return longest
+}
+
+// WaitsForCredit implements hostapi.Manager.
+func (v managerView) WaitsForCredit() bool {
+	return v.m.lobby.blocked.Load() > 0 || slices.ContainsFunc(v.m.all(), func(e *Endpoint) (blocks bool) {
+		e.inspect(func() { blocks = e.outbox.Blocks() })
+		return blocks
+	})
 }

@@ -14,8 +14,11 @@ import (
 	"railyard/endpoint/internal/handshake"
 	"railyard/endpoint/internal/locate"
 	"railyard/internal/hostapi"
+	"railyard/internal/outbound"
 	"railyard/internal/railset"
+	"railyard/internal/shutdown"
 	"railyard/rma"
+	"railyard/supervision"
 )
 
 // ErrOwnAddress means that an address is one of the node's own names. It wraps rma.ErrNoRoute.
@@ -53,13 +56,14 @@ func (m *Manager) ConnectAny(ctx context.Context, addresses ...string) (*Endpoin
 // the caller can give up on only those messages that were sent before it.
 func (r *Route) connectBacklog() (e *Endpoint, attempt uint64, err error) {
 	c := &connector{Route: r, resolver: true}
-	if e, err = c.run(r.m.ctx); err != nil {
+	if e, err = c.run(r.m.ctx); err != nil && (c.found.Load() != nil || !c.awaitsRestart()) {
 		c.warn(err)
 	}
 	return e, c.attempt, err
 }
 
 // connector connects a route, retrying until it succeeds, its context ends, or Config.OutageLimit has passed since its first attempt.
+// The time in which a process that has said goodbye is still running does not count, since the next one cannot start before it exits.
 type connector struct {
 	*Route
 	resolver    bool     // it runs for the route's backlog, not for a caller of Connect
@@ -77,7 +81,24 @@ const (
 	warnSilent = 1500 * time.Millisecond
 )
 
-var errNoAnswer = errors.New("no answer so far")
+var (
+	errNoAnswer = errors.New("no answer so far")
+	// errStillLeaving counts as a refusal: the process keeps its listeners only for the sessions that it has yet to end.
+	errStillLeaving = fmt.Errorf("the node is shutting down: %w", join(supervision.ErrGoodbye, rma.ErrEndpointDown))
+)
+
+// missOf classifies the error of an attempt.
+func missOf(err error) outbound.Miss {
+	switch {
+	case errors.Is(err, errStillLeaving):
+		return outbound.StillLeaving
+	case errors.Is(err, locate.ErrAllRefused):
+		return outbound.Refused
+	}
+	return outbound.Unanswered
+}
+
+func isRefusal(err error) bool { return missOf(err) != outbound.Unanswered }
 
 // run returns the route's endpoint once a rail is up. It starts over if the peer restarts, or loses the address, before that.
 func (c *connector) run(ctx context.Context) (*Endpoint, error) {
@@ -89,10 +110,40 @@ func (c *connector) run(ctx context.Context) (*Endpoint, error) {
 		return nil, fmt.Errorf("connecting to %s: %w", c.address, join(rma.ErrNoRoute, err))
 	}
 	defer c.endTurn()
-	ctx, done := context.WithTimeout(ctx, c.m.cfg.OutageLimit)
-	defer done()
 	defer time.AfterFunc(warnAfter, func() { c.warn(c.cause(nil)) }).Stop()
 	defer time.AfterFunc(warnSilent, func() { c.warn(c.cause(errNoAnswer)) }).Stop()
+	began := c.m.now()
+	for deadline := began + c.m.cfg.OutageLimit; ; {
+		e, err := c.connectBy(ctx, deadline)
+		if err == nil || ctx.Err() != nil || c.m.now() < deadline {
+			return e, err
+		}
+		if !c.awaitsRestart() {
+			c.missed(began, outbound.Unanswered)
+			c.warn(err)
+			return nil, err
+		}
+		deadline = c.m.absence(c.address).GoodbyeAt + c.m.cfg.OutageLimit
+	}
+}
+
+// awaitsRestart reports whether the peer has shut down so recently that its absence is no fault.
+func (r *Route) awaitsRestart() bool {
+	a := r.m.absence(r.address)
+	return a.SaidGoodbye() && r.m.now() < a.GoodbyeAt+r.m.cfg.OutageLimit
+}
+
+// missed records a failure to connect, and returns what is now known of the address.
+func (r *Route) missed(began time.Duration, how outbound.Miss) outbound.Absence {
+	l := r.m.lobby.lock()
+	defer r.m.lobby.unlock()
+	l.Missed(r.m.now(), began, r.address, how)
+	return l.Absence(r.address)
+}
+
+func (c *connector) connectBy(ctx context.Context, deadline time.Duration) (*Endpoint, error) {
+	ctx, done := context.WithTimeout(ctx, deadline-c.m.now())
+	defer done()
 	if c.resolver {
 		return c.connectWhenAdmitted(ctx)
 	}
@@ -133,13 +184,22 @@ func (c *connector) connect(ctx context.Context) (*Endpoint, error) {
 			return nil, err
 		}
 		c.found.Store(e)
-		if err = e.waitUp(ctx); err == nil {
+		err = e.waitUp(ctx)
+		switch {
+		case err == nil && c.resolver && e.isFlushing():
+			if err := c.awaitNextSession(ctx, e); err != nil {
+				return nil, err
+			}
+		case err == nil:
 			if c.confirm(ctx, e) && c.link(e, c.seen) {
 				return e, nil
 			}
-			continue
-		}
-		if ctx.Err() != nil || !errors.Is(err, rma.ErrPeerRestarted) {
+		case ctx.Err() != nil:
+			return nil, err
+		case e.exit.left.Load(): // it is shutting down, so the search goes on for its next process
+			c.found.Store(nil)
+			time.Sleep(retryPause)
+		case !errors.Is(err, rma.ErrPeerRestarted):
 			return nil, err
 		}
 	}
@@ -185,16 +245,19 @@ func (c *connector) find(ctx context.Context) (e *Endpoint, err error) {
 			return false, err
 		}
 		defer c.endTurn()
-		inShutdown := m.lobby.closed.Load() // it allows at least one attempt that starts after it has begun
-		began := time.Now()
+		inShutdown := m.phase.Reached(shutdown.Flushing) // it allows at least one attempt that starts after it has begun
+		began := m.now()
 		e, final, err = c.try(ctx)
-		class = dialgate.AfterFailure(time.Since(began))
-		process, left := m.goodbyes.from(c.address)
+		class = dialgate.AfterFailure(m.now() - began)
+		var seen outbound.Absence
+		if !final && ctx.Err() == nil { // an attempt that was cut short shows nothing
+			seen = c.missed(began, missOf(err))
+		}
 		switch {
 		case final:
-		case m.closing.Load(), inShutdown && (!c.resolver || !c.worthWaiting(err)):
+		case m.phase.Reached(shutdown.Closing), inShutdown && (!c.resolver || !c.worthWaiting()):
 			final, err = true, fmt.Errorf("connecting to %s: %w", c.address, join(rma.ErrShutdown, err))
-		case left && hostapi.IsFor(ctx, process), retry == hostapi.UntilRefused && errors.Is(err, locate.ErrAllRefused):
+		case seen.SaidGoodbye() && hostapi.IsFor(ctx, seen.Process), retry == hostapi.UntilRefused && isRefusal(err):
 			final, err = true, fmt.Errorf("connecting to %s: %w", c.address, join(rma.ErrNoRoute, err))
 		default:
 			m.log.Debug("no node found yet", zap.String("address", c.address), zap.Error(err))
@@ -221,6 +284,9 @@ func (c *connector) try(ctx context.Context) (e *Endpoint, final bool, err error
 		return e, true, nil
 	}
 	found, err := m.identify(ctx, c.address)
+	if err == nil && found.Leaving && (managerView{m}).SaidGoodbye(found.Node, found.Incarnation) {
+		err = errStillLeaving
+	}
 	c.seen.contact = found
 	c.endTurn()
 	if err == nil && (found.Node != m.address || found.Incarnation == m.incarnation) {
@@ -240,18 +306,23 @@ func (c *connector) try(ctx context.Context) (e *Endpoint, final bool, err error
 	if e != nil && !e.hasLost(c.address) {
 		return e, true, nil
 	}
-	if m.cfg.EndOnRefusal && errors.Is(err, locate.ErrAllRefused) {
+	if m.cfg.EndOnRefusal && isRefusal(err) {
 		return nil, true, fmt.Errorf("connecting to %s (Config.EndOnRefusal): %w", c.address, join(rma.ErrNoRoute, err))
 	}
 	return nil, false, err
 }
 
-// cause returns the latest reason why there is no connection yet, or otherwise if nothing has failed.
+// cause returns the latest reason why there is no connection yet, or otherwise if nothing has failed. After a goodbye, only a failure of
+// the next process is such a reason.
 func (c *connector) cause(otherwise error) error {
-	if e := c.found.Load(); e != nil {
-		return cmp.Or(e.railFailure(), otherwise)
+	failure := c.backoff.Cause()
+	if c.awaitsRestart() {
+		failure, otherwise = nil, nil
 	}
-	return cmp.Or(c.backoff.Cause(), otherwise)
+	if e := c.found.Load(); e != nil && !e.exit.left.Load() {
+		failure = e.railFailure()
+	}
+	return cmp.Or(failure, otherwise)
 }
 
 // warn logs why the route does not connect, unless warnIfIncompatible has. It then stays quiet until the route has connected.

@@ -70,8 +70,7 @@ type losses struct {
 
 // noteLoss follows each message that is reported as undelivered.
 func (m *Manager) noteLoss(o *Outgoing, cause error) {
-	host := m.cfg.governor()
-	if !m.lobby.closed.Load() && (host == nil || !host.ShuttingDown()) {
+	if !m.phase.Begun() {
 		return
 	}
 	if m.debt(hostapi.Letter{Target: o.Target.S, Sender: o.Sender.name().S, Type: o.Type.S, Payload: o.Payload}) != hostapi.Owed {

@@ -1,15 +1,16 @@
 package endpoint
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"time"
 
-	"railyard/internal/hostapi"
 	"railyard/internal/outbound"
 	"railyard/rma"
 	"railyard/supervision"
+	"railyard/wire"
 )
 
 // This file handles peers that leave: it drops what the node knows of them, and ends the session of a removed cluster member.
@@ -23,15 +24,54 @@ func (m *Manager) forget(e *Endpoint) {
 	}
 }
 
-func init() {
-	hostapi.Dismiss = func(m outbound.Owner, address string, wait time.Duration) { m.(*Manager).dismiss(address, wait) }
+// absence returns how the peer was last seen. It is zero if the end of the session does not show that the peer is away.
+func (e *Endpoint) absence(cause error) outbound.Absence {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	switch now := e.m.now(); {
+	case e.exit.left.Load():
+		return outbound.Absence{Since: now, GoodbyeAt: now, Process: e.hs.PeerIncarnation()}
+	case e.signals.wasUp() && errors.As(cause, new(outageError)):
+		return outbound.Absence{Since: max(now-e.m.cfg.OutageLimit, 1)}
+	}
+	return outbound.Absence{}
 }
 
-// dismiss implements hostapi.Dismiss.
-func (m *Manager) dismiss(address string, wait time.Duration) {
+// outageError is the end of a session whose peer has been silent for Config.OutageLimit.
+type outageError struct{ error }
+
+func (o outageError) Unwrap() error { return o.error }
+
+// noteDeparture records the absence of a peer whose endpoint has ended, unless the next session is up already.
+func (m *Manager) noteDeparture(e *Endpoint, cause error) {
+	how := e.absence(cause)
+	l := m.lobby.lock()
+	defer m.lobby.unlock()
+	if next := m.peer(e.address); how.Since != 0 && (next == nil || !next.signals.wasUp()) {
+		l.Departed(m.now(), e.outbox, how)
+	}
+}
+
+// absence returns how an address was last seen.
+func (m *Manager) absence(address string) outbound.Absence {
+	l := m.lobby.lock()
+	defer m.lobby.unlock()
+	return l.Absence(address)
+}
+
+// SaidGoodbye implements hostapi.Manager.
+func (v managerView) SaidGoodbye(address string, process wire.NodeID) bool {
+	a := v.m.absence(address)
+	return a.SaidGoodbye() && a.Process == process
+}
+
+// Dismiss implements hostapi.Manager.
+func (v managerView) Dismiss(address string, wait time.Duration) {
+	m := v.m
 	e := m.peer(address)
 	var unsent []*outbound.Accepted
 	l := m.lobby.lock()
+	l.Dismissed(address)
 	switch r := l.Find(address); {
 	case r == nil:
 	case r.Outbox() != nil:

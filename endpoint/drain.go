@@ -14,6 +14,7 @@ import (
 	"railyard/endpoint/internal/handshake"
 	"railyard/internal/paths"
 	"railyard/internal/railset"
+	"railyard/internal/shutdown"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -78,7 +79,7 @@ func (m *Manager) NICs() (list []NIC) {
 
 // findNICs returns the names of the NICs that a user's text stands for.
 func (m *Manager) findNICs(text string) (names []string, err error) {
-	if m.closing.Load() {
+	if m.phase.Reached(shutdown.Closing) {
 		return nil, rma.ErrShutdown
 	}
 	here := m.nics.Snapshot()

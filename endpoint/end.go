@@ -38,7 +38,7 @@ func (e *Endpoint) close(cause error) (held map[string]int, ok bool) {
 // announceEnd notifies waiting callers, event subscribers, the host and the actor. The messages that never left are reported first:
 // the host treats the requests that remain as possibly run.
 func (e *Endpoint) announceEnd(held map[string]int, cause error) {
-	e.m.goodbyes.note(e.address, hostView{e}.PeerIncarnation(), e.exit.left.Load())
+	e.m.noteDeparture(e, cause)
 	e.abandonOutbox(fmt.Errorf("peer %s: %w", e.address, cause))
 	e.m.forget(e)
 	e.signals.markDown()

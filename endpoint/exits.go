@@ -4,15 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"railyard/endpoint/internal/locate"
-	"railyard/internal/hostapi"
 	"railyard/internal/outbound"
 	"railyard/rma"
-	"railyard/wire"
 )
 
 // This file finds out whether a peer's process has exited: it has said goodbye, or all its addresses refuse connections.
@@ -93,46 +90,24 @@ func (h hostView) CheckExit(ctx context.Context) error {
 	return err
 }
 
-// maxGoodbyes bounds the table of goodbyes. Beyond it, an arbitrary entry makes room.
-const maxGoodbyes = 1024
-
-// goodbyes holds the peers whose last session has ended with their goodbye. Such a process has usually exited, but a node also says
-// goodbye to a member that its cluster has removed.
-type goodbyes struct {
-	mu        sync.Mutex
-	byAddress map[string]wire.NodeID
+// hasExited reports whether the peer's process is taken to be gone. A proxy that restarts refuses connections too, for a moment. Called
+// with the lock held.
+func (e *Endpoint) hasExited(now time.Duration) bool {
+	return e.s.Silent() && e.exit.refusing.Load() && now >= e.s.SilentSince()+e.m.refusalLimit()
 }
 
-// note records how a session has ended.
-func (g *goodbyes) note(address string, process wire.NodeID, goodbye bool) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	delete(g.byAddress, address)
-	if !goodbye {
+// refusalLimit returns how long a peer that refuses connections must have been silent to count as exited.
+func (m *Manager) refusalLimit() time.Duration { return m.cfg.Health.WithDefaults().Ceiling }
+
+// failIfExited ends the wait of a reply whose caller's process is gone.
+func (e *Endpoint) failIfExited(w *outbound.Waiter) {
+	if !e.silent() {
 		return
 	}
-	if g.byAddress == nil {
-		g.byAddress = make(map[string]wire.NodeID)
-	}
-	for other := range g.byAddress {
-		if len(g.byAddress) < maxGoodbyes {
-			break
+	e.wantExitWatch()
+	e.withOutbox(func(now time.Duration) {
+		if e.hasExited(now) {
+			e.outbox.Fail(now, w, join(errExited, rma.ErrWindowFull))
 		}
-		delete(g.byAddress, other)
-	}
-	g.byAddress[address] = process
-}
-
-func (g *goodbyes) from(address string) (process wire.NodeID, ok bool) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	process, ok = g.byAddress[address]
-	return process, ok
-}
-
-func init() {
-	hostapi.SaidGoodbye = func(m outbound.Owner, address string, process wire.NodeID) bool {
-		last, ok := m.(*Manager).goodbyes.from(address)
-		return ok && last == process
-	}
+	})
 }

@@ -59,6 +59,7 @@ func (m *Manager) openHandshakes() {
 			local := m.nics.Snapshot()
 			return local.Devices, local.Serial
 		},
+		Phase:       m.phase,
 		RefuseFixed: m.refuseFixed,
 		RefusedError: func(peer string, code wire.RefusalCode, reason string) error {
 			return &RefusedError{Peer: peer, Code: code, Reason: reason}
@@ -106,7 +107,14 @@ func (d directory) ByAddress(address string) handshake.Endpoint {
 func (d directory) ClosedKey(id handshake.SessionID) ([]byte, bool) { return d.m.peers.closedKey(id) }
 
 func (d directory) Create(ctx context.Context, address string, init func(*handshake.State, *session.Session)) (handshake.Endpoint, error) {
+	if !d.m.admits(address) {
+		return nil, rma.ErrShutdown
+	}
 	e, err := d.m.create(ctx, address, false, func(e *Endpoint) { init(&e.hs, e.s) })
+	if err == nil {
+		hurry(d.m.lobby.lock().Returned(address))
+		d.m.lobby.unlock()
+	}
 	return forHandshake(e), err
 }
 
@@ -138,6 +146,8 @@ func (e handshakeEndpoint) Notify(event handshake.Event) {
 		e.root.Send(e.pid, &peerRestarted{})
 	case handshake.PeerShuttingDown:
 		e.root.Send(e.pid, &peerLeaves{})
+	case handshake.PeerDraining:
+		e.outbox.ExpectLeaving()
 	case handshake.SessionLost:
 		cause := fmt.Errorf("node %s has ended the session: %w", e.address, rma.ErrEndpointDown)
 		e.root.Send(e.pid, &sessionLost{id: event.Session, cause: cause})

@@ -16,7 +16,11 @@ import (
 // hostView implements hostapi.Endpoint.
 type hostView struct{ e *Endpoint }
 
+// managerView implements hostapi.Manager.
+type managerView struct{ m *Manager }
+
 func init() {
+	hostapi.ManagerOf = func(m outbound.Owner) hostapi.Manager { return managerView{m.(*Manager)} }
 	hostapi.Of = func(e outbound.Owner) hostapi.Endpoint { return hostView{e.(*Endpoint)} }
 }
 

@@ -3,23 +3,20 @@ package endpoint
 import (
 	"context"
 	"errors"
-	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"railyard/endpoint/internal/locate"
 	"railyard/internal/outbound"
 	"railyard/rma"
 )
 
 // lobby gives an outbound.Lobby its lock, and wakes those who wait for it. The lock is taken before an endpoint's.
 type lobby struct {
-	// closed is set when Shutdown begins.
-	closed atomic.Bool
+	// blocked counts the senders that wait for space in a backlog.
+	blocked atomic.Int64
 	// aliasEnded is closed and replaced when an address no longer leads to its peer.
 	aliasEnded atomic.Pointer[chan struct{}]
 
@@ -32,6 +29,7 @@ func (l *lobby) open(m *Manager, maxRoutes int) {
 	l.aliasEnded.Store(new(make(chan struct{})))
 	l.state = outbound.NewLobby(outbound.LobbyConfig{
 		Budget: m.overflow, Window: m.cfg.Session.Window, MaxRoutes: maxRoutes, NodeAt: m.book.NodeAt, Pace: m.cfg.governor() != nil,
+		OutageLimit: m.cfg.OutageLimit, RefusalLimit: m.refusalLimit(),
 	})
 }
 
@@ -225,50 +223,5 @@ func (r *Route) attemptFailed(attempt uint64) {
 func hurry(routes []*outbound.Route) {
 	for _, state := range routes {
 		notify(routeOf(state).retry)
-	}
-}
-
-// lastAttempt bounds how long Shutdown waits for connections if no message of the application needs them.
-const lastAttempt = 4 * time.Second
-
-// owesBacklog reports whether a message of the application waits on the route. Called with the lobby's lock held.
-func (m *Manager) owesBacklog(l *outbound.Lobby, r *outbound.Route) bool {
-	return slices.ContainsFunc(l.Backlog(r), m.owes)
-}
-
-// worthWaiting reports whether a shutdown goes on looking for the route's node after an attempt that has failed with err.
-func (r *Route) worthWaiting(err error) bool {
-	_, left := r.m.goodbyes.from(r.address)
-	l := r.m.lobby.lock()
-	defer r.m.lobby.unlock()
-	return !left && !errors.Is(err, locate.ErrAllRefused) && r.m.owesBacklog(l, r.state)
-}
-
-// drainLobby waits until the backlogs have sessions or their resolvers give up, and reports the messages that remain when ctx ends.
-func (m *Manager) drainLobby(ctx context.Context) {
-	limit := lastAttempt
-	if deadline, ok := ctx.Deadline(); ok {
-		limit = min(limit, time.Until(deadline)/4*3)
-	}
-	briefly, done := context.WithTimeout(ctx, limit)
-	defer done()
-	l := m.lobby.lock()
-	l.Close()
-	hurry(l.Backlogged())
-	m.lobby.unlock()
-	for _, e := range m.all() { // they need not wait for the lobby
-		e.withOutbox(e.outbox.Expedite)
-	}
-	m.lobby.wait(briefly, (*outbound.Lobby).Empty)
-	m.lobby.wait(ctx, func(l *outbound.Lobby) bool {
-		return !slices.ContainsFunc(l.Backlogged(), func(r *outbound.Route) bool { return m.owesBacklog(l, r) })
-	})
-	unsent := m.lobby.lock().GiveUpUnlinked()
-	m.lobby.unlock()
-	for _, a := range unsent {
-		m.leftLobby(a, fmt.Errorf("not connected to %s: %w", a.Address, rma.ErrShutdown))
-	}
-	for _, e := range m.all() {
-		m.handOver(e)
 	}
 }

@@ -10,8 +10,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -22,11 +20,10 @@ import (
 	"railyard/endpoint/internal/locate"
 	"railyard/endpoint/internal/nics"
 	"railyard/endpoint/internal/rmaport"
-	"railyard/internal/cleanup"
 	"railyard/internal/loglimit"
 	"railyard/internal/outbound"
 	"railyard/internal/paths"
-	"railyard/rail"
+	"railyard/internal/shutdown"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -60,7 +57,6 @@ type Manager struct {
 	lobby     lobby
 	overflow  *outbound.Budget
 	inquiries inquiries
-	goodbyes  goodbyes
 	losses    losses
 	ports     func() *rmaport.Table
 
@@ -68,9 +64,8 @@ type Manager struct {
 	watcher    *actor.PID // the actor that reports link changes
 	goroutines goroutineGroup
 
-	// Shutdown sets closing when it stops accepting connections, cancels ctx when every endpoint has ended, and finally closes
-	// stopped, after it has set stopErr.
-	closing atomic.Bool
+	// Shutdown advances phase, cancels ctx when every endpoint has ended, and finally closes stopped, after it has set stopErr.
+	phase   *shutdown.State
 	ctx     context.Context
 	cancel  context.CancelFunc
 	stopped chan struct{}
@@ -86,11 +81,15 @@ func Start(cfg Config) (*Manager, error) {
 	}
 	var stopLog func()
 	cfg.Logger, stopLog = loglimit.Wrap(cfg.Logger)
+	phase := new(shutdown.State)
+	if host := cfg.governor(); host != nil {
+		phase = host.Phase()
+	}
 	m := &Manager{
 		cfg: cfg, start: wholeSecond(time.Now()), log: cfg.Logger, regions: rma.NewTable(crand.Reader, cfg.MaxRegions),
-		peers:    newPeerTable(cfg.MaxPeers, max(2*cfg.HandshakeTimeout, cfg.OutageLimit)),
+		peers:    newPeerTable(cfg.MaxPeers, max(2*cfg.HandshakeTimeout, cfg.OutageLimit), phase),
 		overflow: outbound.NewBudget(cfg.MaxOverflow, cfg.maxUnacknowledged()), goroutines: goroutineGroup{log: cfg.Logger},
-		stopped: make(chan struct{}), stopLog: stopLog,
+		stopped: make(chan struct{}), stopLog: stopLog, phase: phase,
 	}
 	m.gate = dialgate.New(m.track)
 	_, _ = crand.Read(m.incarnation[:]) // it never returns an error
@@ -188,7 +187,7 @@ func (m *Manager) create(ctx context.Context, address string, opener bool, init 
 	if _, err := m.cfg.System.Root.RequestFuture(m.node, &spawnEndpoint{e: e}, spawnTimeout).Result(); err != nil {
 		e.leaveBudget()
 		cause := rma.ErrEndpointDown
-		if m.closing.Load() { // the node actor has stopped
+		if m.phase.Reached(shutdown.Closing) { // the node actor has stopped
 			cause = rma.ErrShutdown
 		}
 		return nil, fmt.Errorf("spawning the endpoint actor for %s: %w", address, join(cause, err))
@@ -202,72 +201,4 @@ func (m *Manager) create(ctx context.Context, address string, opener bool, init 
 	}
 	m.gate.Review(address)
 	return e, nil
-}
-
-// Shutdown finishes the work that was accepted, says goodbye to every peer, and leaves no goroutine, socket or region behind. It returns
-// within a second after ctx ends. Work that is still open by then completes with rma.ErrShutdown, and the error says so. It also says
-// what stays registered with an RDMA device that has not responded, and then wraps rma.ErrStillMapped if that is application memory.
-//
-// It waits for the application's messages and operations until ctx or their session ends, their actors are stuck, or their peer refuses
-// connections. The result is nil only if the messages have arrived.
-//
-// Only the first call shuts the node down. Later ones wait for its result, within their own ctx.
-func (m *Manager) Shutdown(ctx context.Context) error {
-	if m.lobby.closed.CompareAndSwap(false, true) {
-		m.stopErr = m.shutdown(ctx)
-		m.stopLog()
-		close(m.stopped)
-		return m.stopErr
-	}
-	select {
-	case <-m.stopped:
-		return m.stopErr
-	case <-ctx.Done():
-		return fmt.Errorf("waiting for a concurrent Shutdown of node %s: %w", m.address, ctx.Err())
-	}
-}
-
-// Drained returns a channel that is closed once Shutdown has ended every endpoint, before it waits for the node's goroutines.
-func (m *Manager) Drained() <-chan struct{} { return m.ctx.Done() }
-
-func (m *Manager) shutdown(ctx context.Context) error {
-	m.drainLobby(ctx)
-	early := m.all() // after an outage, their rails need the listeners
-	unfinished := inParallel(early, func(e *Endpoint) error { return e.finishWork(ctx) })
-	m.stopAccepting(ctx)
-	late := slices.DeleteFunc(m.all(), func(e *Endpoint) bool { return slices.Contains(early, e) })
-	unfinishedLate := inParallel(late, func(e *Endpoint) error { return e.finishWork(ctx) })
-	panics := inParallel(slices.Concat(early, late), func(e *Endpoint) error { return e.leave(ctx) })
-	m.cancel()
-	// These waits time out after ten seconds, but the actors never block and stop at once.
-	_ = m.cfg.System.Root.StopFuture(m.node).Wait()
-	_ = m.cfg.System.Root.StopFuture(m.watcher).Wait()
-	released := cleanup.Run(ctx, m.Kind(rail.KindVerbs), func() (err error) {
-		m.track(func() { err = m.regions.Close() }) // concurrently, so that a hung device leaves no key valid
-		m.goroutines.wait()
-		return err
-	})
-	return join(unfinished, unfinishedLate, panics, m.losses.err(), released) // only now have the resolvers reported all their losses
-}
-
-// inParallel calls f for all endpoints at once, and joins the errors.
-func inParallel(endpoints []*Endpoint, f func(*Endpoint) error) error {
-	failures := make([]error, len(endpoints))
-	var group sync.WaitGroup
-	for i, e := range endpoints {
-		group.Go(func() { failures[i] = f(e) })
-	}
-	group.Wait()
-	return join(failures...)
-}
-
-// stopAccepting closes the listeners, and gives the handshakes that have begun a moment to finish. No endpoint is added afterwards.
-func (m *Manager) stopAccepting(ctx context.Context) {
-	m.closing.Store(true)
-	m.peers.seal()
-	m.server.Stop()
-	m.nics.Close()
-	ctx, cancel := context.WithTimeout(ctx, goodbyeTimeout)
-	defer cancel()
-	m.server.Drain(ctx)
 }

@@ -8,8 +8,6 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/endpoint/session"
-	"railyard/internal/hostapi"
-	"railyard/internal/outbound"
 	"railyard/rma"
 )
 
@@ -20,9 +18,8 @@ import (
 // after the endpoint has ended. Its watchers get Terminated then.
 func (e *Endpoint) PID() *actor.PID { return e.port.PID() }
 
-func init() {
-	hostapi.CancelOrphanedGets = func(m outbound.Owner, buf []byte) { m.(*Manager).ports().CancelOrphanedGets(buf) }
-}
+// CancelOrphanedGets implements hostapi.Manager.
+func (v managerView) CancelOrphanedGets(buf []byte) { v.m.ports().CancelOrphanedGets(buf) }
 
 // startRequested starts an operation that was requested by message. It is an rmaport.StartFunc.
 func (e *Endpoint) startRequested(c *rma.OpConfig, done func(error)) (cancel func()) {

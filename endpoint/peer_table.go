@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"railyard/endpoint/internal/handshake"
+	"railyard/internal/shutdown"
 	"railyard/rma"
 )
 
@@ -22,6 +23,8 @@ import (
 // It is safe for concurrent use. Its lock may be taken while an endpoint's is held, but never the other way round.
 type peerTable struct {
 	limit int // on live and creating together
+	phase *shutdown.State
+	added chan struct{} // wakes Shutdown when an endpoint has become live
 
 	mu        sync.Mutex
 	creating  map[string]chan struct{} // by address; closed when the attempt is over
@@ -29,12 +32,12 @@ type peerTable struct {
 	retiring  map[string]*Endpoint     // by address
 	bySession map[handshake.SessionID]*Endpoint
 	closed    handshake.ClosedSessions
-	sealed    bool // the node is shutting down
 }
 
 // newPeerTable returns a table for up to limit peers, which remembers an ended session for the retention time.
-func newPeerTable(limit int, retention time.Duration) *peerTable {
+func newPeerTable(limit int, retention time.Duration, phase *shutdown.State) *peerTable {
 	return &peerTable{
+		phase: phase, added: make(chan struct{}, 1),
 		limit: limit, creating: make(map[string]chan struct{}), live: make(map[string]*Endpoint), retiring: make(map[string]*Endpoint),
 		bySession: make(map[handshake.SessionID]*Endpoint), closed: handshake.ClosedSessions{Limit: limit, Retention: retention},
 	}
@@ -55,7 +58,7 @@ func (t *peerTable) reserve(ctx context.Context, address string) (release func()
 	}
 	defer t.mu.Unlock()
 	switch {
-	case t.sealed:
+	case t.phase.Reached(shutdown.Closing):
 		return nil, rma.ErrShutdown
 	case t.live[address] != nil:
 		return nil, handshake.ErrPeerExists
@@ -72,14 +75,16 @@ func (t *peerTable) reserve(ctx context.Context, address string) (release func()
 	}, nil
 }
 
-// add makes an endpoint live, unless the table is sealed. The caller holds the endpoint's lock.
+// add makes an endpoint live, unless the node has closed its listeners. The caller holds the endpoint's lock.
 func (t *peerTable) add(e *Endpoint) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !t.sealed {
-		t.live[e.address], t.bySession[e.hs.ID()] = e, e
+	if t.phase.Reached(shutdown.Closing) {
+		return false
 	}
-	return !t.sealed
+	t.live[e.address], t.bySession[e.hs.ID()] = e, e
+	notify(t.added)
+	return true
 }
 
 // rekey moves an endpoint to the ID of the session that it has adopted from its peer.
@@ -111,13 +116,6 @@ func (t *peerTable) remove(e *Endpoint) {
 	if t.retiring[e.address] == e {
 		delete(t.retiring, e.address)
 	}
-}
-
-// seal prevents any further endpoint from becoming live.
-func (t *peerTable) seal() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.sealed = true
 }
 
 func (t *peerTable) withAddress(address string) *Endpoint {

@@ -8,12 +8,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/endpoint/internal/handshake"
+	"railyard/internal/shutdown"
 	"railyard/rma"
 	"railyard/wire"
 )
 
 func TestWaitForAConcurrentCreationEndsWithItsContext(t *testing.T) {
-	table := newPeerTable(2, time.Minute)
+	table := newPeerTable(2, time.Minute, new(shutdown.State))
 	release, err := table.reserve(t.Context(), "a:1")
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -26,7 +27,7 @@ func TestWaitForAConcurrentCreationEndsWithItsContext(t *testing.T) {
 }
 
 func TestRetiringEndpointFreesItsSlotButIsStillKnown(t *testing.T) {
-	table, e := newPeerTable(1, time.Minute), &Endpoint{address: "a:1"}
+	table, e := newPeerTable(1, time.Minute, new(shutdown.State)), &Endpoint{address: "a:1"}
 	e.hs.Open(nil, wire.NodeID{})
 	require.True(t, table.add(e))
 	_, err := table.reserve(t.Context(), "a:1")
@@ -46,6 +47,6 @@ func TestRetiringEndpointFreesItsSlotButIsStillKnown(t *testing.T) {
 
 	table.remove(e)
 	require.Empty(t, table.listAll())
-	table.seal()
+	table.phase.Enter(shutdown.Closing)
 	require.False(t, table.add(e))
 }

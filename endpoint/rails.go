@@ -9,6 +9,7 @@ import (
 
 	"railyard/internal/paths"
 	"railyard/internal/railset"
+	"railyard/internal/shutdown"
 	"railyard/rail"
 	"railyard/wire"
 )
@@ -146,8 +147,8 @@ func (d *railDriver) carryOut(ctx actor.Context, action railset.Action) {
 		e.watchForExit()
 		e.watchAliases()
 	case railset.OutageExpired:
-		e.end(fmt.Errorf("%s was unreachable on all rails for %s (Config.OutageLimit): %w",
-			e.address, e.m.cfg.OutageLimit, join(e.unreachable(), a.LastFailure)))
+		e.end(outageError{fmt.Errorf("%s was unreachable on all rails for %s (Config.OutageLimit): %w",
+			e.address, e.m.cfg.OutageLimit, join(e.unreachable(), a.LastFailure))})
 	case railset.AllGivenUp:
 		e.depart(fmt.Errorf("the supervision policy stopped every rail to %s: %w", e.address, join(e.unreachable(), a.LastFailure)), nil)
 	case railset.Warn:
@@ -186,7 +187,7 @@ func (d *railDriver) search(ctx actor.Context, find func() railset.Searched) {
 	m := d.e.m
 	d.inBackground(ctx, railset.Searched{Final: true}, func() railset.Event {
 		result := find()
-		result.Final = m.closing.Load()
+		result.Final = m.phase.Reached(shutdown.Closing)
 		return result
 	})
 }

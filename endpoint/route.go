@@ -136,8 +136,8 @@ func (r *Route) Send(ctx context.Context, m *Outgoing) error {
 }
 
 // Post is Send for a caller that may be inside an actor. It waits for at most limit, or, if that is math.MaxInt64, until the target has
-// processed nothing for 30 s. If the target stalls in what may be a wait cycle, while awaited reports that a peer may be waiting for this
-// node, it accepts the message into the overflow budget, or returns ErrOverflow.
+// processed nothing for 30 s or its node has been away for Config.OutageLimit. If the target stalls in what may be a wait cycle, while
+// awaited reports that a peer may be waiting for this node, it accepts the message into the overflow budget, or returns ErrOverflow.
 func (r *Route) Post(ctx context.Context, m *Outgoing, limit time.Duration, awaited func() bool) error {
 	if limit == math.MaxInt64 {
 		return r.send(ctx, m, cyclePolicy{awaited: awaited})
@@ -174,18 +174,36 @@ func (r *Route) send(ctx context.Context, m *Outgoing, p cyclePolicy) error {
 			}
 			continue
 		}
-		var again <-chan time.Time
-		if errors.Is(err, outbound.ErrConnecting) {
-			again = time.After(retryPause)
-		}
-		select {
-		case <-changed:
-		case <-again:
-		case <-ctx.Done():
-			if !msg.Wait.Waits() || msg.Wait == outbound.Blocking && msg.Receipt != nil { // a caller no longer wants its request to run
-				return fmt.Errorf("%w: %w", err, ctx.Err())
-			}
-			msg.Wait = outbound.Expired
+		if err := r.awaitBacklog(ctx, &msg, p, changed, err); err != nil {
+			return err
 		}
 	}
+}
+
+// awaitBacklog blocks a sender whose message the lobby has refused. It returns nil when the sender should try again.
+func (r *Route) awaitBacklog(ctx context.Context, m *outbound.Message, p cyclePolicy, changed <-chan struct{}, refusal error) error {
+	var again <-chan time.Time
+	if errors.Is(refusal, outbound.ErrConnecting) {
+		again = time.After(retryPause)
+	} else if p.unbounded() {
+		ends := r.m.lobby.lock().WaitEnds(r.state, m)
+		r.m.lobby.unlock()
+		if left := ends - r.m.now(); left > 0 {
+			again = time.After(left)
+		} else if ends != 0 {
+			return fmt.Errorf("%w; the peer has gone: %w", refusal, rma.ErrNoRoute)
+		}
+	}
+	r.m.lobby.blocked.Add(1)
+	defer r.m.lobby.blocked.Add(-1)
+	select {
+	case <-changed:
+	case <-again:
+	case <-ctx.Done():
+		if !m.Wait.Waits() || m.Wait == outbound.Blocking && m.Receipt != nil { // a caller no longer wants its request to run
+			return fmt.Errorf("%w: %w", refusal, ctx.Err())
+		}
+		m.Wait = outbound.Expired
+	}
+	return nil
 }

@@ -148,6 +148,9 @@ type cyclePolicy struct {
 	awaited func() bool   // takes the host's locks, so it is not called under the endpoint's
 }
 
+// unbounded reports whether the sender has chosen no deadline, so that the node decides when its peer is no longer worth waiting for.
+func (p cyclePolicy) unbounded() bool { return p.awaited != nil && p.limit == 0 }
+
 // awaitCredit sends a message, and blocks until it has credit or ctx ends. It returns outbound.ErrStopped if moved is closed first.
 func (e *Endpoint) awaitCredit(ctx context.Context, m *outbound.Message, p cyclePolicy, moved <-chan struct{}) error {
 	result := make(chan error, 1)
@@ -166,6 +169,9 @@ func (e *Endpoint) awaitCredit(ctx context.Context, m *outbound.Message, p cycle
 		return errBroken
 	}
 	for {
+		if p.unbounded() && m.IsReply() {
+			e.failIfExited(w)
+		}
 		select {
 		case err := <-result:
 			return err

@@ -68,12 +68,22 @@ func (e *Endpoint) receiveLeaving(payload []byte) {
 	})
 }
 
+// isFlushing reports whether a shutdown has stopped passing the lobby's messages to the endpoint.
+func (e *Endpoint) isFlushing() (flushing bool) {
+	e.inspect(func() { flushing = e.life.draining() })
+	return flushing
+}
+
+// awaitFirstRail lets a peer finish the handshake that has opened the session. Without a rail it would get no goodbye.
+func (e *Endpoint) awaitFirstRail(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, goodbyeTimeout)
+	defer cancel()
+	_ = e.waitUntil(ctx, whenever(func() bool { return !e.hs.Agreed() || e.signals.wasUp() || !e.s.Silent() }))
+}
+
 // finishWork is the first step of the endpoint's shutdown. It refuses new work, and waits for what the application is owed.
 func (e *Endpoint) finishWork(ctx context.Context) error {
-	e.withOutbox(func(now time.Duration) {
-		e.life.drain()
-		e.outbox.Drain(now)
-	})
+	e.withOutbox(e.outbox.Drain)
 	e.wantExitWatch()
 	var reason error
 	owed := false
@@ -105,11 +115,10 @@ func (e *Endpoint) finishWork(ctx context.Context) error {
 
 // givesUp returns why a shutdown should stop waiting for a session that lives, or nil. Called with the lock held.
 func (e *Endpoint) givesUp(now time.Duration) error {
+	if e.hasExited(now) {
+		return errExited
+	}
 	if e.s.Silent() {
-		// A proxy that restarts refuses connections too, for a moment.
-		if e.exit.refusing.Load() && now >= e.s.SilentSince()+e.m.cfg.Health.WithDefaults().Ceiling {
-			return errExited
-		}
 		return nil
 	}
 	wait := time.Duration(0)

@@ -9,6 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/hostapi"
 	"railyard/rail/railtest"
 	"railyard/rma"
 )
@@ -141,7 +142,7 @@ func TestDialerLearnsOfAShutdownDuringItsHandshake(t *testing.T) {
 			defer done()
 			connected := make(chan error, 1)
 			go func() {
-				e, err := a.Connect(ctx, b.Address())
+				e, err := a.Connect(hostapi.WithRetry(ctx, hostapi.UntilRefused), b.Address()) // or it would wait for the next process
 				if err == nil {
 					<-e.Done()
 					err = e.Err()
@@ -159,7 +160,8 @@ func TestDialerLearnsOfAShutdownDuringItsHandshake(t *testing.T) {
 				return
 			}
 			told++
-			require.ErrorIs(t, <-connected, rma.ErrEndpointDown, "at %s", at)
+			require.Error(t, <-connected, "at %s", at)
+			require.True(t, a.absence(b.Address()).SaidGoodbye(), "at %s", at)
 			require.Less(t, time.Since(start), 2*time.Second, "at %s", at)
 		})
 	}

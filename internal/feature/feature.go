@@ -34,6 +34,11 @@ const (
 	Links Set = 1 << 33
 	// Leaving means that the peer stops sending requests when told that the session is about to end, and reports when none is open.
 	Leaving Set = 1 << 34
+	// EarlyGoodbye means that the peer reads the mark of a node that is shutting down (MarkLeaving), and waits for its next process. It can
+	// therefore get its goodbye while the node still listens.
+	EarlyGoodbye Set = 1 << 35
+	// leavingMark is that mark. It is a bit of a challenge's features, and never part of an agreement.
+	leavingMark Set = 1 << 36
 	// Faults means that the peer understands wire.CodeFault.
 	Faults Set = 1 << 24
 	// Sequence means that batches are numbered and the receiver restores their order, so one actor's messages can use several rails.
@@ -67,6 +72,7 @@ var known = []struct {
 	{Faults, "faults"},
 	{Links, "links"},
 	{Leaving, "leaving"},
+	{EarlyGoodbye, "early-goodbye"},
 	{Sequence, "sequence"},
 	{Clocks, "clocks"},
 	{QuickGets, "quick-gets"},

@@ -26,6 +26,16 @@ func (p Protocol) Challenge(c *wire.Challenge) {
 	}
 }
 
+// MarkLeaving adds to a challenge that the acceptor is shutting down.
+func (p Protocol) MarkLeaving(c *wire.Challenge) {
+	if p.Features.Has(EarlyGoodbye) {
+		c.Features |= uint64(leavingMark)
+	}
+}
+
+// IsLeaving reports whether a challenge has that mark.
+func IsLeaving(c *wire.Challenge) bool { return Set(c.GetFeatures()).Has(leavingMark) }
+
 // Hello writes the dialer's offer into a hello whose nonce has been drawn. It steps down to the acceptor's version. An acceptor that
 // does not negotiate gets the hello of the first release.
 func (p Protocol) Hello(c *wire.Challenge, h *wire.Hello) {

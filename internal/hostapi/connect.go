@@ -3,7 +3,6 @@ package hostapi
 import (
 	"context"
 
-	"railyard/internal/outbound"
 	"railyard/wire"
 )
 
@@ -42,8 +41,3 @@ func IsFor(ctx context.Context, process wire.NodeID) bool {
 	wanted, ok := ctx.Value(processKey{}).(wire.NodeID)
 	return ok && wanted == process
 }
-
-// SaidGoodbye reports whether the last session with the node at address has ended with a goodbye from that process.
-//
-// manager must be an *endpoint.Manager. Package endpoint sets SaidGoodbye, as it does [Of].
-var SaidGoodbye func(manager outbound.Owner, address string, process wire.NodeID) bool

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"railyard/internal/outbound"
+	"railyard/internal/shutdown"
 )
 
 // Governor is a Host with a memory budget. Only such a host's endpoints offer feature.Budget and feature.Leaving. No method blocks.
@@ -25,8 +26,8 @@ type Governor interface {
 	ForwardsTo(e outbound.Owner) bool
 	// Serves reports whether the host may owe another node an answer.
 	Serves() bool
-	// ShuttingDown reports whether the host has begun its shutdown, of which the manager's is a later step.
-	ShuttingDown() bool
+	// Phase returns the state of the host's shutdown, of which the manager's is a part.
+	Phase() *shutdown.State
 	// Debt says what a shutdown owes a message. It may be called with an endpoint's lock held.
 	Debt(Letter) Debt
 	// ShutdownWait returns how long a shutdown waits for an actor that has stalled. 0 means until that is stuck.

@@ -36,7 +36,7 @@ func CauseOf(err error) snapshot.LossCause {
 	switch {
 	case is(rma.ErrOutcomeUnknown):
 		return snapshot.LostSessionEnded
-	case is(rma.ErrWindowFull):
+	case is(rma.ErrWindowFull) && !is(rma.ErrNoRoute):
 		return snapshot.LostNoCredit
 	case is(rma.ErrNoRoute), is(rma.ErrLimit):
 		return snapshot.LostUnreachable

@@ -25,17 +25,28 @@ type chain struct {
 	asking              bool
 }
 
-// mayCycle reports whether a stalled queue may be part of a wait cycle. If that is not known yet, it asks the peer.
+// mayCycle reports whether a stalled sender may be part of a wait cycle. If that is not known yet, it asks the peer.
 //
 // Actors can also wait for each other in ways that no node sees, as through a stream. So a cycle is assumed just before the target would
 // count as stuck.
-func (o *Outbox) mayCycle(now time.Duration, q *queue) bool {
-	c := &o.chain
+func (o *Outbox) mayCycle(now time.Duration, w *Waiter) bool {
+	c, q := &o.chain, o.queueOf(w)
 	if !o.s.Has(feature.WaitChains) || c.length >= MaxChain && c.answeredAt > q.progressAt {
 		return true
 	}
 	o.inquire(now)
-	return now-o.idleSince(now, q.head().target.S) >= stuckAfter-growsWithin
+	return now-o.idleSince(now, q.head().target.S) >= stuckAfter-growsWithin && (q.overflowing || !o.hopeless(now, w))
+}
+
+// checksForCycle reports whether the first send to fail at a stuck target must wait for the search for a cycle. The target may have stalled
+// long before its window was full, so that no search has run.
+func (o *Outbox) checksForCycle(now time.Duration, w *Waiter) bool {
+	c, q := &o.chain, o.queueOf(w)
+	if !o.s.Has(feature.WaitChains) || w.Limit != 0 || o.credit.queries[w.entry.target.S].gaveUp {
+		return false
+	}
+	waitsForNone := c.length == 0 && c.answeredAt >= q.createdAt
+	return !waitsForNone && now-q.createdAt < growsWithin
 }
 
 func (o *Outbox) inquire(now time.Duration) {
@@ -50,7 +61,7 @@ func (o *Outbox) Chain(now time.Duration, requests bool) uint64 {
 	switch {
 	case o.stopped.Load() || !requests && !o.Waiting():
 		return 0
-	case !o.s.Has(feature.WaitChains):
+	case !o.s.Has(feature.WaitChains), o.blocksAtStuckActor(now):
 		return MaxChain
 	}
 	o.inquire(now)

@@ -29,7 +29,8 @@ var ErrPeerLeaving = fmt.Errorf("the peer is leaving: %w", rma.ErrEndpointDown)
 type leaving struct {
 	announced, confirmed bool        // this node's announcement
 	idleAt               uint64      // Session.Sent after it, or 0 if other work was open then
-	peer                 atomic.Bool // the peer has made its own
+	received             bool        // the peer has made its own
+	peer                 atomic.Bool // the peer is leaving, as its announcement or its handshake says
 	blocked              atomic.Bool // and has reported a blockage
 }
 
@@ -38,6 +39,9 @@ func (m *Message) isRequest() bool { return m.Receipt != nil && !m.System }
 
 // PeerLeaving reports whether the peer has announced the end of the session. It needs no lock.
 func (o *Outbox) PeerLeaving() bool { return o.leaving.peer.Load() }
+
+// ExpectLeaving defers requests from the start of a session, since the first ones would cross the peer's announcement. It needs no lock.
+func (o *Outbox) ExpectLeaving() { o.leaving.peer.Store(true) }
 
 // PeerBlocked reports whether requests must not wait for the peer's next process, because its drain may need them to end. It needs no lock.
 func (o *Outbox) PeerBlocked() bool { return o.leaving.blocked.Load() }
@@ -87,9 +91,10 @@ func (o *Outbox) HandleLeaving(now time.Duration, payload []byte, serves bool) (
 	if serves && string(payload) == blockage {
 		l.blocked.Store(true)
 	}
-	if string(payload) != announcement || o.PeerLeaving() || o.stopped.Load() {
+	if string(payload) != announcement || l.received || o.stopped.Load() {
 		return false
 	}
+	l.received = true
 	l.peer.Store(true)
 	for _, e := range o.queues.entries() {
 		if e.waiter != nil && o.defers(&e.waiter.message) {

@@ -1,6 +1,7 @@
 package outbound
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -22,6 +23,8 @@ type LobbyConfig struct {
 	NodeAt func(address string) string
 	// Pace is set if senders that can wait follow rma.ErrWindowFull with a wait.
 	Pace bool
+	// OutageLimit is how long an absent peer is waited for. RefusalLimit is the same for a reply to a peer that refuses connections.
+	OutageLimit, RefusalLimit time.Duration
 }
 
 // Lobby holds the messages that wait for a session, in one backlog for each address.
@@ -38,11 +41,16 @@ type Lobby struct {
 
 	backlogged []*Route // the routes that have messages, by Route.index
 	table      routeTable
+	absences   absenceTable
 }
 
 // NewLobby returns an empty lobby.
 func NewLobby(cfg LobbyConfig) *Lobby {
-	return &Lobby{cfg: cfg, table: routeTable{byAddress: make(map[string]*Route)}}
+	return &Lobby{
+		cfg:      cfg,
+		table:    routeTable{byAddress: make(map[string]*Route)},
+		absences: absenceTable{byAddress: make(map[string]*Absence)},
+	}
 }
 
 // backlog is one route's messages, oldest first.
@@ -121,6 +129,11 @@ func (r *Route) promising(now time.Duration) bool {
 	return r.failed == 0 && (now < r.usedAt+r.grace || r.node != "" && now < r.usedAt+r.grace+growsWithin)
 }
 
+// paces reports whether a sender that is ahead of the connection must wait for it.
+func (l *Lobby) paces(now time.Duration, r *Route, m *Message) bool {
+	return l.cfg.Pace && m.Wait.Waits() && r.promising(now) && !l.gone(now, r, m)
+}
+
 // accept copies a message for the route's backlog. An empty backlog takes a message of any size.
 func (l *Lobby) accept(now time.Duration, r *Route, m *Message) (*Accepted, error) {
 	switch waiting, name := r.backlog.bytes, max(len(m.Target.S), len(m.Sender.S), len(m.Type.S)); {
@@ -128,7 +141,7 @@ func (l *Lobby) accept(now time.Duration, r *Route, m *Message) (*Accepted, erro
 		return nil, fmt.Errorf("a name of %d bytes in a message; the limit is %d: %w", name, wire.MaxName, rma.ErrTooLarge)
 	case l.closed:
 		return nil, fmt.Errorf("message to %s: %w", r.address, rma.ErrShutdown)
-	case l.cfg.Pace && m.Wait.Waits() && waiting > 0 && waiting+m.Cost() > l.cfg.Window/aheadDivisor && r.promising(now):
+	case waiting > 0 && waiting+m.Cost() > l.cfg.Window/aheadDivisor && l.paces(now, r, m):
 		return nil, ErrConnecting
 	case waiting == 0 || waiting+m.Cost() <= l.cfg.Window/2:
 		if a := l.cfg.Budget.park(m, r.address, r.backlog.parked, waiting == 0); a != nil {
@@ -207,6 +220,7 @@ func (l *Lobby) Link(now time.Duration, r *Route, o *Outbox) (hurry []*Route) {
 	l.invalidate()
 	r.node, r.self = o.address, false
 	r.to.Store(o)
+	l.absences.remove(func(a *Absence) bool { return a.address == r.address || a.address == o.address || a.node == o.address })
 	hurry = append(hurry, r)
 	if o.link.serial != 0 {
 		return hurry
@@ -293,6 +307,13 @@ func (l *Lobby) Backlog(r *Route) []*Accepted { return r.backlog.messages }
 
 // Backlogged returns the routes that have a backlog.
 func (l *Lobby) Backlogged() []*Route { return slices.Clone(l.backlogged) }
+
+// BackloggedFor returns those whose address is known to belong to a node.
+func (l *Lobby) BackloggedFor(node string) []*Route {
+	return slices.DeleteFunc(l.Backlogged(), func(r *Route) bool {
+		return r.address != node && cmp.Or(r.node, l.cfg.NodeAt(r.address)) != node
+	})
+}
 
 // Serial returns the present point in the lobby's order, for Pending.
 func (l *Lobby) Serial() uint64 { return l.serial }

@@ -34,6 +34,9 @@ func (m *Message) Cost() uint64 {
 	return uint64(len(m.Payload) + len(m.Headers) + session.MessageOverhead)
 }
 
+// IsReply reports whether the message is for a call or future.
+func (m *Message) IsReply() bool { return m.Target.Cache.Once }
+
 // encode fills in the session's form of the message.
 func (m *Message) encode(now time.Duration, o *Outbox, msg *session.Message) {
 	size := len(m.Payload)

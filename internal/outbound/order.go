@@ -45,6 +45,12 @@ func (l *Lobby) mayLead(now time.Duration, r *Route, o *Outbox) (may bool, until
 	return now < until, until
 }
 
+// MayLead reports whether the route's backlog may be for o. That can end with the route's grace period, while nothing has Changed.
+func (l *Lobby) MayLead(now time.Duration, r *Route, o *Outbox) bool {
+	may, _ := l.mayLead(now, r, o)
+	return may
+}
+
 // holds reports whether some backlog has a message that may be for the target at o. If no backlog concerns o at all, it lets senders skip
 // the lobby.
 func (l *Lobby) holds(now time.Duration, o *Outbox, target string) bool {

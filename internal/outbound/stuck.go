@@ -12,13 +12,15 @@ import (
 // stuckAfter is how long an actor must process nothing to be stuck.
 const stuckAfter = 30 * time.Second
 
-var errStuck = errors.New("the actor has processed nothing for " + stuckAfter.String())
+var errStuck = errors.New("the actor has processed nothing for " + stuckAfter.String() + " (set Config.SendWait to wait longer)")
 
 // query is an empty credit mark that has not returned; see credit.query.
 type query struct {
 	since time.Duration // the actor has shown no progress after this
 	// stalled is set once the peer has confirmed that. Until then the query may be in flight behind other messages.
 	stalled bool
+	// gaveUp is set once a send has failed because of the stall.
+	gaveUp bool
 }
 
 // excuses holds when something other than a stuck actor last explained a lack of progress.
@@ -26,10 +28,16 @@ type excuses struct {
 	silentAt     time.Duration // the peer could not be heard
 	backloggedAt time.Duration // the rails were behind
 	movedAt      time.Duration // other actors at the peer processed messages
+	blocked      blockedSpans
 }
 
-// idleSince returns since when a target is known to have processed nothing. That is now if nothing has waited for it.
+// idleSince is stalledSince, less the time for which the target's node has waited for credit.
 func (o *Outbox) idleSince(now time.Duration, target string) time.Duration {
+	return o.excuses.blocked.discount(now, o.stalledSince(now, target))
+}
+
+// stalledSince returns since when a target is known to have processed nothing. That is now if nothing has waited for it.
+func (o *Outbox) stalledSince(now time.Duration, target string) time.Duration {
 	x := &o.excuses
 	if o.s.Silent() {
 		x.silentAt = now
@@ -63,6 +71,18 @@ func (o *Outbox) idleSince(now time.Duration, target string) time.Duration {
 
 func (o *Outbox) stuck(now time.Duration, target string) bool {
 	return now-o.idleSince(now, target) >= stuckAfter
+}
+
+// noteStuck records that a send has failed at a stuck target, so that later ones need not wait as long.
+func (o *Outbox) noteStuck(now time.Duration, target string) {
+	asked, open := o.credit.queries[target]
+	if !o.resizable() {
+		asked, open = query{since: o.stalledSince(now, target), stalled: true}, true
+	}
+	if open {
+		asked.gaveUp = true
+		o.credit.setQuery(target, asked)
+	}
 }
 
 // heldByOthers reports whether a shortage can last although its target is idle.

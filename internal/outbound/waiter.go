@@ -69,11 +69,13 @@ func (o *Outbox) Release(now time.Duration, w *Waiter) {
 	}
 	q := o.queueOf(w)
 	stalled := now - q.progressAt
-	if stalled < stallAfter || !o.mayCycle(now, q) {
+	if stalled < stallAfter || !o.mayCycle(now, w) {
 		return
 	}
 	err := o.moveToBudget(w)
-	if err != nil && (w.Limit != 0 && stalled >= w.Limit || o.hopeless(now, w)) {
+	// Every node of a cycle waits for credit, so that is no reason to go on waiting once the budget is used up.
+	deadlocked := now-o.stalledSince(now, w.entry.target.S) >= max(stuckAfter, w.Limit)
+	if err != nil && (w.Limit != 0 && stalled >= w.Limit || deadlocked) {
 		o.withdraw(now, w, err)
 	}
 }
@@ -99,9 +101,12 @@ func (o *Outbox) Expire(now time.Duration, w *Waiter, inCycle bool, cause error)
 }
 
 // Recall ends a wait with ErrStopped, unless it has ended, because the sender's address may now lead to another peer.
-func (o *Outbox) Recall(now time.Duration, w *Waiter) {
+func (o *Outbox) Recall(now time.Duration, w *Waiter) { o.Fail(now, w, ErrStopped) }
+
+// Fail ends a wait with an error, unless it has ended.
+func (o *Outbox) Fail(now time.Duration, w *Waiter, err error) {
 	if w.waiting() {
-		o.withdraw(now, w, ErrStopped)
+		o.withdraw(now, w, err)
 	}
 }
 
@@ -176,10 +181,11 @@ func (o *Outbox) review(now time.Duration, w *Waiter) {
 	q, hopeless := o.queueOf(w), o.hopeless(now, w)
 	switch {
 	case o.s.Silent() && o.parkWaiter(w): // the outage began while it waited
+	case hopeless && !q.overflowing && o.checksForCycle(now, w):
+		o.inquire(now)
+		w.Stalled()
 	case hopeless && !q.overflowing:
-		if target := w.entry.target.S; !o.resizable() { // later sends need not wait as long
-			o.credit.setQuery(target, query{since: o.idleSince(now, target), stalled: true})
-		}
+		o.noteStuck(now, w.entry.target.S)
 		o.withdraw(now, w, fmt.Errorf("%w: %w", w.refusal, errStuck))
 	case now-q.progressAt < stallAfter:
 	case q.overflowing:

@@ -179,6 +179,9 @@ func (o *Outbox) HandleNotice(now time.Duration, payload []byte) (inquiry bool) 
 	case ChainLength:
 		o.chainAnswered(now, n.Size)
 		return false
+	case Blocked:
+		o.excuses.blocked.note(now)
+		return false
 	case Moving:
 		o.excuses.movedAt = now
 	case Control:
@@ -193,6 +196,9 @@ func (o *Outbox) HandleNotice(now time.Duration, payload []byte) (inquiry bool) 
 // Notify sends a notice about this node's own window to the peer.
 func (o *Outbox) Notify(now time.Duration, n Notice) {
 	if o.stopped.Load() {
+		return
+	}
+	if n.Kind == Blocked && o.blocksAtStuckActor(now) { // that actor may be waiting for this node, as in Shutdown
 		return
 	}
 	if n.Kind == Resize {

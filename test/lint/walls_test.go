@@ -79,7 +79,7 @@ var library = map[string]wall{
 }
 
 // foundations are internal packages that every part of the library may import.
-var foundations = []string{"internal/loglimit", "internal/cleanup", "internal/local", "internal/peerclock",
+var foundations = []string{"internal/loglimit", "internal/cleanup", "internal/local", "internal/peerclock", "internal/shutdown",
 	"internal/escape", "internal/iova", "internal/mem", "internal/feature", "internal/protoactor", "internal/paths", "internal/sched", "internal/nic"}
 
 // testModules is what tests, and the suite that tests transports, use besides.
@@ -92,7 +92,7 @@ var programs = map[string]wall{
 	"internal": {own: []string{"rma"}, modules: []string{protoactor, protobuf, xsys}},
 	// The parts of package actors.
 	"actors/internal": {own: []string{"internal/hostapi", "internal/inbound", "internal/outbound",
-		"endpoint", "endpoint/session", "rma", "wire", "supervision", "internal/backlog", "snapshot",
+		"endpoint", "endpoint/session", "rma", "wire", "supervision", "internal/backlog", "internal/shutdown", "snapshot",
 		"internal/feature", "internal/local", "internal/mem", "internal/peerclock", "internal/protoactor", "internal/protoactor/remoting"},
 		modules: []string{protoactor, protobuf, xsys, zap}},
 	// The adapter to local actors.
@@ -100,7 +100,7 @@ var programs = map[string]wall{
 	// Queues and credit of outgoing messages, and the part of an endpoint that only package actors uses.
 	"internal/outbound":            {own: []string{"endpoint/session", "internal/feature", "rma", "wire"}},
 	"internal/inbound":             {own: []string{"internal/outbound"}},
-	"internal/hostapi":             {own: []string{"internal/peerclock", "internal/feature", "internal/outbound", "wire"}},
+	"internal/hostapi":             {own: []string{"internal/peerclock", "internal/feature", "internal/outbound", "internal/shutdown", "wire"}},
 	"actors/internal/localcopy":    {own: []string{"internal/mem", "rma"}},
 	"actors/internal/certificates": {own: []string{"internal/textfile", "snapshot"}, modules: []string{zap}},
 	// What a node records for its operator.

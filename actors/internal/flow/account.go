@@ -25,6 +25,9 @@ type inflow struct {
 	memory  atomic.Int64  // bytes of the heap, plus endedFlag once the endpoint has ended
 	pool    *atomic.Int64 // also counts memory from then on
 	marks   atomic.Int64  // credit marks
+	// queries counts the marks that are queries. queried is set if one has arrived since the last reportBlocked.
+	queries atomic.Int64
+	queried atomic.Bool
 	// fixed says that the peer lacks feature.Budget. features sets it before the first message is counted.
 	fixed    bool
 	features sync.Once

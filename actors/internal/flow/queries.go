@@ -27,6 +27,8 @@ func (l *Inlet) takeQuery(c charge) {
 		l.queries = &queries{since: time.Now(), processed: l.processed(), position: l.to.position()}
 		l.setQueried(true)
 	}
+	c.account.in.queries.Add(1)
+	c.account.in.queried.Store(true)
 	ended := func(c charge) bool { return c.account.in.link.Load() == nil }
 	l.queries.marks = append(slices.DeleteFunc(l.queries.marks, ended), c)
 }
@@ -51,10 +53,31 @@ func (l *Inlet) answerQueries(done refunds) refunds {
 		l.setQueried(false)
 	}
 	for i, c := range q.marks {
+		if answered {
+			c.account.in.queries.Add(-1)
+		}
 		if answered || !c.stall && time.Since(q.since) >= outbound.StallReport {
 			c.stall, q.marks[i].stall = !answered, true
 			done = append(done, c)
 		}
 	}
 	return done
+}
+
+// reportBlocked notifies the peers that ask about an actor's progress if this node waits for credit itself.
+func (t *Table) reportBlocked() {
+	var asking []*link
+	for _, v := range t.inflows.Range {
+		in := v.(*inflow)
+		queried := in.queried.Swap(false)
+		if l := in.link.Load(); l != nil && (queried || in.queries.Load() > 0) {
+			asking = append(asking, l)
+		}
+	}
+	if len(asking) == 0 || !t.node.WaitsForCredit() {
+		return
+	}
+	for _, l := range asking {
+		l.peer.Notify(outbound.Notice{Kind: outbound.Blocked})
+	}
 }

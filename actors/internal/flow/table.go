@@ -14,6 +14,7 @@ import (
 	"railyard/endpoint/session"
 	"railyard/internal/inbound"
 	"railyard/internal/local"
+	"railyard/internal/outbound"
 	"railyard/internal/protoactor"
 	"railyard/snapshot"
 )
@@ -34,6 +35,8 @@ type Node struct {
 	// Sample is called a few times a second, to look at the Backlogs. Dropped reports a peer's message that no actor gets.
 	Sample  func()
 	Dropped func(peer, target string, sender *actor.PID, cause snapshot.LossCause, err error)
+	// WaitsForCredit reports whether a sender of this node is blocked. No lock may be held.
+	WaitsForCredit func() bool
 	// Go starts a goroutine, which must return once Ended is closed.
 	Go    func(func()) bool
 	Ended <-chan struct{}
@@ -248,7 +251,7 @@ func (t *Table) sweep(age int) bool {
 
 // tend is the goroutine.
 func (t *Table) tend() {
-	pause, swept := pollEvery, time.Now()
+	pause, swept, reported := pollEvery, time.Now(), time.Now()
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
 	for {
@@ -263,6 +266,10 @@ func (t *Table) tend() {
 		}
 		polled, progress := t.poll()
 		t.plan()
+		if time.Since(reported) >= outbound.StallReport {
+			reported = time.Now()
+			t.reportBlocked()
+		}
 		age := 0
 		if time.Since(swept) >= sweepEvery {
 			age, swept = 1, time.Now()

@@ -128,9 +128,11 @@ type activator struct {
 	owed    map[spawnOrigin]*spawnedChild // those that a cancel would stop
 	linked  linkedChildren
 	later   []*spawnRequest // wait for a Terminated
-	ended   bool            // nothing more is spawned
-	stopped *sync.Map       // see endSpawned
+	stopped *sync.Map       // nil until endSpawned
 }
+
+// ended reports whether Shutdown has taken the list of children, so that no more may be spawned.
+func (a *activator) ended() bool { return a.stopped != nil }
 
 type spawnedChild struct {
 	pid      *actor.PID
@@ -147,7 +149,7 @@ func (a *activator) Receive(ctx actor.Context) {
 	case *remote.ActorPidRequest:
 		a.serve(ctx, &spawnRequest{ActorPidRequest: m, sender: ctx.Sender()})
 	case *endSpawned:
-		a.stopped, a.ended = m.stopped, true
+		a.stopped = m.stopped
 		m.living <- slices.Collect(maps.Keys(a.living))
 		a.waiting.Add(2 * maxSpawning) // peers are refused before they come here
 		a.serveLater(ctx)
@@ -161,7 +163,8 @@ func (a *activator) Receive(ctx actor.Context) {
 			a.release(child)
 			a.linked.remove(child)
 		}
-		if delete(a.living, m.Who.Id); a.ended {
+		delete(a.living, m.Who.Id)
+		if a.ended() {
 			a.stopped.Store(m.Who.Id, nil)
 		}
 		a.serveLater(ctx)
@@ -170,7 +173,7 @@ func (a *activator) Receive(ctx actor.Context) {
 }
 
 func (a *activator) endIfAlone(ctx actor.Context) {
-	if a.ended && len(a.living) == 0 {
+	if a.ended() && len(a.living) == 0 {
 		ctx.Stop(ctx.Self())
 	}
 }
@@ -184,7 +187,7 @@ func (a *activator) serve(ctx actor.Context, r *spawnRequest) {
 	}
 	id := ctx.Self().Id + "/" + spawnedPrefix + r.GetName()
 	child := a.living[id]
-	if child == nil || a.ended {
+	if child == nil || a.ended() {
 		a.respond(ctx, r, a.spawn(ctx, r))
 	} else if _, lives := ctx.ActorSystem().ProcessRegistry.GetLocal(id); lives && !child.canceled {
 		a.release(child) // a second caller now relies on it
@@ -253,7 +256,7 @@ func (a *activator) spawn(ctx actor.Context, request *spawnRequest) *remote.Acto
 	switch {
 	case !known:
 		return noActor(remote.ResponseStatusCodeERROR.ToInt32())
-	case a.ended, len(a.living) >= a.node.MaxSpawned:
+	case a.ended(), len(a.living) >= a.node.MaxSpawned:
 		return noActor(statusTooMany)
 	case len(name) > MaxName:
 		return noActor(statusFailed)

@@ -111,7 +111,7 @@ func (s *stream) CloseWrite() error {
 	if s.closed {
 		err = net.ErrClosed
 	}
-	first, pos := !s.out.fin, s.out.pos
+	first, fin := !s.out.fin, s.finFrame(true)
 	s.out.fin = true
 	s.wake()
 	s.mu.Unlock()
@@ -120,13 +120,24 @@ func (s *stream) CloseWrite() error {
 	}
 	s.flush()
 	if first {
-		s.tell(&frame{kind: frameFin, pos: pos})
+		s.tell(fin)
 	}
 	return nil
 }
 
 // Close implements net.Conn. What was written before still arrives. A blocked Read or Write returns net.ErrClosed.
-func (s *stream) Close() error {
+func (s *stream) Close() error { return s.close(true) }
+
+// finFrame returns the frame that ends the write side. Called with mu held.
+func (s *stream) finFrame(byApplication bool) *frame {
+	f := &frame{kind: frameFin, pos: s.out.pos}
+	if byApplication && s.out.pos > 0 && s.out.over == nil {
+		f.n = finPending
+	}
+	return f
+}
+
+func (s *stream) close(byApplication bool) error {
 	s.mu.Lock()
 	if s.closed {
 		s.mu.Unlock()
@@ -135,7 +146,7 @@ func (s *stream) Close() error {
 	s.closed = true
 	s.settle()
 	s.wake()
-	region, live, finSent, pos := s.in.region, s.opened && s.failed == nil, s.out.fin, s.out.pos
+	region, live, finSent, fin := s.in.region, s.opened && s.failed == nil, s.out.fin, s.finFrame(byApplication)
 	s.mu.Unlock()
 	if region != nil {
 		_ = region.Revoke() // no put lands afterwards, whatever it returns
@@ -143,7 +154,7 @@ func (s *stream) Close() error {
 	s.flush()
 	s.table.remove(s)
 	if live && !finSent {
-		s.tell(&frame{kind: frameFin, pos: pos})
+		s.tell(fin)
 	}
 	if live {
 		s.tell(&frame{kind: frameClosed})

@@ -37,7 +37,7 @@ const (
 	frameRing
 	// frameCredit: n bytes of the window have been returned in total.
 	frameCredit
-	// frameFin: the stream ends at pos.
+	// frameFin: the stream ends at pos. n may be finPending.
 	frameFin
 	// frameClosed: nothing more is read at this end.
 	frameClosed
@@ -67,6 +67,10 @@ const (
 
 // refusedForNow marks a refusedBusy that comes from a full accept queue. A v0.1.0 peer ignores it.
 const refusedForNow = 1
+
+// finPending marks the end of a stream that the application has written to and closed while the other end was reading. Only the sender
+// looks at it; see IsPending.
+const finPending = 1
 
 // streamVersion is the version of the frame format.
 const streamVersion = 1
@@ -110,8 +114,11 @@ func parseFrame(b []byte) (frame, error) {
 	return f, nil
 }
 
-// CarriesData reports whether an encoded frame has bytes that the application has written.
-func CarriesData(frame []byte) bool { return len(frame) > 0 && frameKind(frame[0]) == frameData }
+// IsPending reports whether Shutdown waits for an encoded frame: it has bytes that the application has written, or their end.
+func IsPending(encoded []byte) bool {
+	f, err := parseFrame(encoded)
+	return err == nil && (f.kind == frameData || f.kind == frameFin && f.n == finPending)
+}
 
 // maxData is the longest body of a data frame.
 const maxData = wire.MaxInline - maxFrameHead

@@ -5,6 +5,7 @@ import (
 	"net"
 	"sync"
 
+	"railyard/internal/shutdown"
 	"railyard/rma"
 )
 
@@ -29,7 +30,7 @@ func (t *Table) Listen(service string) (net.Listener, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
-	case t.over:
+	case t.cfg.Phase.Reached(shutdown.ClosingStreams):
 		return nil, fmt.Errorf("listening for %q: %w", service, rma.ErrShutdown)
 	case t.listeners[service] != nil:
 		return nil, fmt.Errorf("listening for %q: %w", service, ErrServiceInUse)

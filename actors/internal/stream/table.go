@@ -14,6 +14,7 @@ import (
 	"railyard/endpoint"
 	"railyard/endpoint/session"
 	"railyard/internal/inbound"
+	"railyard/internal/shutdown"
 	"railyard/rma"
 )
 
@@ -68,6 +69,7 @@ type Config struct {
 	Window     uint64
 	MaxStreams int
 	DialWait   time.Duration
+	Phase      *shutdown.State
 	// Go runs a function in a goroutine that the node's shutdown waits for.
 	Go func(func()) bool
 	// WithBudget calls a function with the node's memory budget locked.
@@ -110,7 +112,6 @@ type Table struct {
 	last      uint64
 	accepted  map[uint64]bool
 	turns     map[*endpoint.Endpoint]turn // until the endpoint ends
-	over      bool
 }
 
 // Dial opens a stream, and retries while the accept queue is full.
@@ -172,7 +173,7 @@ func (t *Table) dial(ctx context.Context, address, service string) (*stream, err
 func (t *Table) add(e *endpoint.Endpoint, service string, accepted bool) (*stream, error) {
 	s := newStream(t, e, service)
 	t.mu.Lock()
-	if t.over {
+	if t.cfg.Phase.Reached(shutdown.ClosingStreams) {
 		t.mu.Unlock()
 		return nil, rma.ErrShutdown
 	}
@@ -219,10 +220,9 @@ func (t *Table) Down(e *endpoint.Endpoint, cause error) {
 	}
 }
 
-// Shutdown closes all listeners and streams, and refuses new ones.
+// Shutdown closes all listeners and streams. The node has entered shutdown.ClosingStreams.
 func (t *Table) Shutdown() {
 	t.mu.Lock()
-	t.over = true
 	var open []*listener
 	for _, l := range t.listeners {
 		open = append(open, l)
@@ -232,7 +232,7 @@ func (t *Table) Shutdown() {
 		_ = l.Close() // fails only if its user has closed it meanwhile
 	}
 	for _, s := range t.matching(func(*stream) bool { return true }) {
-		_ = s.Close() // fails only if its user has closed it meanwhile
+		_ = s.close(false) // fails only if its user has closed it meanwhile
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"railyard/internal/feature"
 	"railyard/internal/paths"
 	"railyard/internal/peerclock"
+	"railyard/internal/shutdown"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/wire"
@@ -143,7 +144,7 @@ func (in *incoming) validate() (wire.RefusalCode, string) {
 		return wire.RefusalCode_WRONG_NODE, "this node has restarted"
 	case h.GetNode() == "" || h.GetNode() == n.Address:
 		return wire.RefusalCode_WRONG_NODE, "the hello comes from this node's own address; " + SharedAddressAdvice
-	case in.server.stopped.Load():
+	case in.server.stopped():
 		return wire.RefusalCode_SHUTTING_DOWN, "shutting down"
 	case h.GetRail() >= paths.MaxRails:
 		return wire.RefusalCode_LIMIT, fmt.Sprintf("at most %d rails between two nodes", paths.MaxRails)
@@ -208,6 +209,9 @@ func (in *incoming) findOrOpenSession(ctx context.Context) (Endpoint, wire.Refus
 			existing.Notify(Event{Kind: ReplacementRefused})
 			return nil, wire.RefusalCode_OLD_SESSION_ALIVE, "the earlier session with this address is still alive; " + SharedAddressAdvice
 		case session.Unknown:
+			if in.node.Phase.Reached(shutdown.Flushing) { // its goodbye may be in flight on another rail
+				return nil, wire.RefusalCode_SHUTTING_DOWN, "shutting down"
+			}
 			return nil, wire.RefusalCode_UNKNOWN_SESSION, "unknown or closed session"
 		}
 	}

@@ -245,6 +245,9 @@ func (o *outgoing) handleAnswer(a *wire.Answer) (*wire.Confirm, error) {
 	if err != nil {
 		return nil, err
 	}
+	if h.GetFirst() && feature.IsLeaving(c) && feature.Agree(c, h).Features.Has(feature.Leaving|feature.EarlyGoodbye) {
+		o.e.Notify(Event{Kind: PeerDraining})
+	}
 	confirm := &wire.Confirm{Fenced: wire.FencedOf(fenced), Paths: o.e.AnswerReceived(h, a)}
 	confirm.Mac = session.ConfirmProof(key, c, h, confirm)
 	return confirm, nil

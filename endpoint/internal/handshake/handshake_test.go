@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/internal/feature"
+	"railyard/internal/shutdown"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -146,7 +147,7 @@ func TestStoppedServerRefusesAHandshakeThatHasBegun(t *testing.T) {
 		a, b := start("a:1", ""), start("b:1", "")
 		ab, conn := a.open(b), a.connect(b.Address)
 		synctest.Wait()
-		b.server.Stop()
+		b.Phase.Enter(shutdown.Closing)
 		_, err := a.Dial(t.Context(), ab, conn, 0, 1)
 		requireRefused(t, wire.RefusalCode_SHUTTING_DOWN, err)
 		require.Equal(t, []EventKind{PeerShuttingDown}, ab.events)
@@ -169,7 +170,7 @@ func TestSilentClientsAreBoundedAndKilledByDrain(t *testing.T) {
 		require.Equal(t, Stats{Pending: testMaxPending / 2, Started: testMaxPending, Evicted: testMaxPending / 2}, b.server.Stats())
 		ctx, cancel := context.WithTimeout(t.Context(), testTimeout/10)
 		defer cancel()
-		b.server.Stop()
+		b.Phase.Enter(shutdown.Closing)
 		b.server.Drain(ctx)
 		synctest.Wait()
 		require.Zero(t, b.server.Stats().Pending)

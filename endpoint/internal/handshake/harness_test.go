@@ -13,6 +13,7 @@ import (
 
 	"railyard/endpoint/session"
 	"railyard/internal/feature"
+	"railyard/internal/shutdown"
 	"railyard/rail"
 	"railyard/rail/railtest"
 	"railyard/rma"
@@ -125,6 +126,7 @@ func startNode(t *testing.T, kind rail.Kind, address, secret string) *testNode {
 	n.Node = &Node{
 		Address: address, Incarnation: wire.NodeID(randomBytes(wire.NodeIDSize)), Name: "node " + address, Secret: []byte(secret),
 		Offer:        feature.Protocol{Version: wire.Version, Features: feature.All()},
+		Phase:        new(shutdown.State),
 		Now:          func() time.Duration { return time.Since(began) },
 		Devices:      func() ([]*wire.Device, uint64) { return nil, 1 },
 		RefusedError: func(_ string, code wire.RefusalCode, reason string) error { return &refusedError{code, reason} },

@@ -11,6 +11,7 @@ import (
 
 	"railyard/endpoint/session"
 	"railyard/internal/feature"
+	"railyard/internal/shutdown"
 	"railyard/rail"
 	"railyard/wire"
 )
@@ -33,6 +34,8 @@ type Node struct {
 
 	// Heartbeat is the interval between the heartbeats of a busy rail.
 	Heartbeat time.Duration
+	// Phase is the state of the node's shutdown.
+	Phase *shutdown.State
 	// Now is the node's monotonic clock.
 	Now func() time.Duration
 	// Devices returns the node's current listeners, and a serial that increases when they change.
@@ -118,6 +121,8 @@ const (
 	Yielded
 	// PeerFull means that the peer has refused the session because it has reached its MaxPeers.
 	PeerFull
+	// PeerDraining means that the peer has accepted the session while it shuts down, and serves no new requests. No rail is up yet.
+	PeerDraining
 )
 
 // Directory finds and creates a node's endpoints.

@@ -7,7 +7,6 @@ import (
 	"net"
 	"os"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -15,6 +14,7 @@ import (
 	"railyard/endpoint/internal/admission"
 	"railyard/endpoint/internal/errs"
 	"railyard/internal/loglimit"
+	"railyard/internal/shutdown"
 	"railyard/rail"
 )
 
@@ -33,9 +33,8 @@ type ServerConfig struct {
 
 // Server accepts connections for a node, and limits what unauthenticated clients can cost it. It is safe for concurrent use.
 type Server struct {
-	node    *Node
-	cfg     ServerConfig
-	stopped atomic.Bool // written under mu
+	node *Node
+	cfg  ServerConfig
 
 	incompatible loglimit.Once // the hosts whose settings or certificates have been logged
 
@@ -83,7 +82,7 @@ func (s *Server) Serve(ctx context.Context, l rail.Listener, device string) {
 			s.cfg.Go(func() { s.handle(ctx, conn, device) })
 		case err == nil:
 			s.cfg.Go(conn.Close)
-		case errors.Is(err, net.ErrClosed) || s.stopped.Load():
+		case errors.Is(err, net.ErrClosed) || s.stopped():
 			return
 		default:
 			s.cfg.Log.Warn("accept failed; retrying", zap.String("address", l.Addr()), zap.Error(err))
@@ -106,14 +105,10 @@ func (s *Server) handle(ctx context.Context, conn rail.Conn, device string) {
 	}
 }
 
-// Stop makes the Server drop new connections, and refuse every Hello because the node is shutting down.
-func (s *Server) Stop() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.stopped.Store(true)
-}
+// stopped reports whether the Server drops new connections, and refuses every Hello.
+func (s *Server) stopped() bool { return s.node.Phase.Reached(shutdown.Closing) }
 
-// Drain waits until the pending handshakes have finished or ctx ends, and kills those that remain. Call it once, after Stop.
+// Drain waits until the pending handshakes have finished or ctx ends, and kills those that remain. Call it once, in shutdown.Closing.
 //
 // The wait is for the dialers' sake. Each either gets a refusal that says that the node is shutting down, or a rail on which it will get
 // a goodbye. A killed connection would leave it redialing until its outage limit.
@@ -142,7 +137,7 @@ func (s *Server) admit(conn rail.Conn) bool {
 	host := HostOf(conn.RemoteAddr())
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.stopped.Load() {
+	if s.stopped() {
 		return false
 	}
 	if s.failures.Barred(host, s.node.Now()) {
@@ -223,7 +218,7 @@ func (s *Server) logFailure(conn rail.Conn, err error) {
 	from := zap.String("from", conn.RemoteAddr())
 	var refused *refusal
 	switch {
-	case s.stopped.Load():
+	case s.stopped():
 	case errors.Is(err, errNoHello):
 		s.cfg.Log.Debug("client disconnected before its hello", from)
 	case wasInterrupted(err):

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"railyard/endpoint/internal/errs"
+	"railyard/internal/feature"
 	"railyard/internal/nic"
 	"railyard/internal/paths"
 	"railyard/rail"
@@ -34,6 +35,7 @@ func (l *Locator) Ask(ctx context.Context, d paths.Dial, peer string) (Contact, 
 			return fmt.Errorf("no Railyard handshake from %s: %w", d.To, err)
 		}
 		c.Node = challenge.GetNode()
+		c.Leaving = feature.IsLeaving(challenge)
 		c.Incarnation, err = wire.ParseNodeID(challenge.GetIncarnation())
 		return err
 	})

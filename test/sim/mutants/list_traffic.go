@@ -93,6 +93,8 @@ var trafficMutants = []mutant{
 		length = 0
 	}
 «old»`}),
+	trafficMutant("blocked-relay-is-stuck", "patience", "patience", "messages to an actor that only waits for credit are dropped",
+		edit{"internal/outbound/blocked.go", `return q.entries.Len() > q.accepted`, `«old» && !«on»`}),
 	trafficMutant("window-size-ignored", "claims", "memory", "senders use the maximum window, whatever the budget allows",
 		edit{outboundAdmission, `	case used+cost > limit`, `«old» && !«on»`}),
 	trafficMutant("departed-forgotten", "churn", "memory", "messages leave the budget when their session ends",

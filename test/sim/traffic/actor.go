@@ -23,6 +23,7 @@ type actor struct {
 	slow  time.Duration // for each message instead, until the world is calm
 	stuck bool          // it processes nothing until the world is calm
 	relay *sender       // if set, the actor sends a message for each one that it processes, and blocks meanwhile
+	extra int           // how many more it sends for each
 
 	mailbox   []mail
 	processed int
@@ -129,10 +130,19 @@ func (a *actor) next() {
 	case a.slow != 0 && !w.calm:
 		a.n.after(a.slow, a.finish)
 	case a.relay != nil && !w.calm:
-		a.n.after(a.pace, func() { a.relay.send(a.finish) })
+		a.n.after(a.pace, func() { a.forward(a.extra) })
 	default:
 		a.n.after(a.pace, a.finish)
 	}
+}
+
+// forward relays the first mail, as one message and some more.
+func (a *actor) forward(more int) {
+	if more == 0 || a.n.w.calm {
+		a.relay.send(a.finish)
+		return
+	}
+	a.relay.send(func() { a.forward(more - 1) })
 }
 
 // finish returns the first mail's credit.

@@ -3,6 +3,8 @@ package main
 import (
 	"slices"
 	"time"
+
+	"railyard/internal/outbound"
 )
 
 // stuckAfter is how long an actor may process nothing before a send without a deadline fails.
@@ -10,8 +12,11 @@ const stuckAfter = 30 * time.Second
 
 // populatePatience has each node flood an actor of its own with plain sends that have no deadline. The actor is stuck, or takes up to 25 s
 // for a message. These sessions have no heartbeats, so test/releases covers outages.
+//
+// If there are enough nodes, the first floods a relay at the second instead, which sends many messages for each that it gets.
 func populatePatience(n *node) {
 	w := n.w
+	n.reportBlocked()
 	if n.host == w.sink() {
 		for _, a := range n.actors {
 			a.stuck, a.slow = w.oneIn(3), w.between(100*ms, pick(w, time.Second, 25*time.Second))
@@ -20,7 +25,27 @@ func populatePatience(n *node) {
 	}
 	flood := n.toSink(n.host.index, 2<<10, 16<<10, pick(w, 20*ms, 200*ms))
 	flood.kinds, flood.limit, flood.owed = []sendKind{post}, never, false
+	switch relay := w.hosts[1]; {
+	case relay == w.sink():
+	case n.host == relay:
+		n.actors[0].relay, n.actors[0].extra = flood, pick(w, 0, 100)
+		return
+	case n.host.index == 0:
+		flood.to, flood.addresses, flood.gap = relay, relay.addresses[:1], 20*ms
+	}
 	flood.start()
+}
+
+// reportBlocked notifies the node's peers whenever one of its senders waits for credit; compare actors/internal/flow.
+func (n *node) reportBlocked() {
+	if slices.ContainsFunc(n.endpoints, func(e *endpoint) bool { return e.outbox.Blocks() }) {
+		for _, e := range n.endpoints {
+			e.touch().outbox.Notify(n.w.now, outbound.Notice{Kind: outbound.Blocked})
+		}
+	} else if n.w.calm {
+		return
+	}
+	n.after(outbound.StallReport, n.reportBlocked)
 }
 
 // checkPatience checks the result of a send without a deadline.
@@ -35,6 +60,8 @@ func (w *world) checkPatience(c *call, err error) {
 	case err == nil && waited >= 5*time.Second:
 		w.totals.Outwaited++
 	case err == nil:
+	case a.relay != nil:
+		w.failf("patience", "%v failed at a relay that only waits for credit: %v", c.record, err)
 	case idle >= stuckAfter-tolerance || a.stuck && w.calm: // the news that it works again may be in flight
 		w.totals.GaveUp++
 	default:

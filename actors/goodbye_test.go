@@ -1,0 +1,130 @@
+package actors_test
+
+import (
+	"errors"
+	"io"
+	"net"
+	"testing"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/stretchr/testify/require"
+
+	"railyard/actors"
+	"railyard/actors/actorstest"
+	"railyard/internal/bubble"
+	"railyard/rma"
+	"railyard/supervision"
+)
+
+// stopBesideSilentPeer begins the shutdown of node 0, which has a message for node 1. The channel is closed at its end.
+func stopBesideSilentPeer(c *actorstest.Cluster) <-chan struct{} {
+	c.Partition(1)
+	c.Node(0).System.Root.Send(c.Node(1).PID("screen"), []byte{1})
+	time.Sleep(time.Second)
+	stopped := make(chan struct{})
+	go func() {
+		_ = c.Stop(0) // it reports that message
+		close(stopped)
+	}()
+	return stopped
+}
+
+// askTwice makes a call and a request with a future, and returns a function that waits for their errors.
+func askTwice(t *testing.T, from *actorstest.Node, to *actor.PID) func() error {
+	future, result := from.System.Root.RequestFuture(copyOf(to), []byte{1}, time.Minute), make(chan error, 1)
+	go func() { result <- errorOf(from.Ask(t.Context(), to, []byte{1})) }()
+	return func() error { return errors.Join(future.Wait(), <-result) }
+}
+
+func TestSilentPeerDelaysNoOtherGoodbye(t *testing.T) {
+	for _, connected := range []bool{true, false} {
+		logs, logging := logged(defaultOutage)
+		bubble.Test(t, func(t *testing.T) {
+			c := actorstest.New(t, 5, actorstest.Links(linkDelay, 0), actorstest.Configure(func(node int, cfg *actors.Config) {
+				if node > 1 {
+					logging(cfg)
+				}
+			}), actorstest.Setup(func(n *actorstest.Node) { serveAs(t, n, "hub", respond) }))
+			hub := c.Node(0).PID("hub")
+			if connected {
+				dial(t, c.Node(1), c.Node(0))
+			}
+			terminated := watching(c.Node(2), copyOf(hub))
+			stopped := stopBesideSilentPeer(c)
+			time.Sleep(10 * linkDelay)
+			requireClosed(t, terminated)
+			told, newcomer := askTwice(t, c.Node(2), hub), askTwice(t, c.Node(3), hub)
+			for _, hasty := range []int{2, 4} {
+				ctx := within(t, time.Second)
+				requireNotRun(t, errorOf(c.Node(hasty).Ask(actors.FailFast(ctx), hub, []byte{1})), rma.ErrEndpointDown)
+				require.NoError(t, ctx.Err())
+			}
+			<-stopped
+			time.Sleep(10 * time.Second) // more than OutageLimit after the goodbye
+			c.Restart(0)
+			require.NoError(t, told())
+			require.NoError(t, newcomer())
+			require.Empty(t, logs.All())
+		})
+	}
+}
+
+func TestOlderPeerGetsItsGoodbyeAfterTheListenersHaveClosed(t *testing.T) {
+	older := func(c *actors.Config) { c.OutageLimit, c.DisableFeatures = time.Minute, []string{"early-goodbye"} }
+	onCluster(t, 3, older, func(t *testing.T, c *actorstest.Cluster) {
+		e, err := c.Node(2).Connect(t.Context(), c.Address(0, 0))
+		require.NoError(t, err)
+		stopped := stopBesideSilentPeer(c)
+		time.Sleep(20 * time.Second)
+		require.NoError(t, e.Err())
+		<-stopped
+		require.ErrorIs(t, e.Err(), supervision.ErrGoodbye)
+	})
+}
+
+func TestNewcomerDuringTheDrainWaitsForTheNextProcess(t *testing.T) {
+	onNodes(t, 3, defaultOutage, func(t *testing.T, c *actorstest.Cluster) {
+		serveAs(t, c.Node(0), "hub", after(2*time.Second))
+		hub := c.Node(0).PID("hub")
+		accepted, newcomer := askTwice(t, c.Node(1), hub), make(chan error, 1)
+		time.Sleep(time.Second)
+		time.AfterFunc(time.Second, func() { newcomer <- askTwice(t, c.Node(2), hub)() })
+		require.Less(t, shutdownTime(t.Context(), t, c.Node(0)), 4*time.Second)
+		require.NoError(t, c.Stop(0))
+		serveAs(t, c.Restart(0), "hub", respond)
+		require.NoError(t, accepted())
+		require.NoError(t, <-newcomer)
+	})
+}
+
+func TestShutdownWaitsOnlyForTheEndOfAStreamThatWasWrittenAndClosed(t *testing.T) {
+	closeWrite := func(c net.Conn) error { return c.(interface{ CloseWrite() error }).CloseWrite() }
+	for name, k := range map[string]struct {
+		size    int
+		end     func(net.Conn) error
+		pending bool
+	}{
+		"Close":      {100, net.Conn.Close, true},
+		"CloseWrite": {1 << 20, closeWrite, true},
+		"left open":  {100, func(net.Conn) error { return nil }, false},
+		"unused":     {0, net.Conn.Close, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onCluster(t, 2, defaultOutage, func(t *testing.T, c *actorstest.Cluster) {
+				const outage = 10 * time.Second
+				read := make(chan error, 1)
+				conn := dialServed(t, c, "upload", func(in net.Conn) { read <- errorOf(io.Copy(io.Discard, in)) })
+				require.NoError(t, errorOf(conn.Write(make([]byte, k.size))))
+				time.Sleep(time.Second)
+				c.Partition(1)
+				time.AfterFunc(outage, c.Heal)
+				require.NoError(t, k.end(conn))
+				require.Equal(t, k.pending, shutdownTime(t.Context(), t, c.Node(0)) >= outage)
+				if err := <-read; k.pending {
+					require.NoError(t, err)
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,231 @@
+package endpoint
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"railyard/internal/cleanup"
+	"railyard/internal/feature"
+	"railyard/internal/outbound"
+	"railyard/internal/shutdown"
+	"railyard/rail"
+	"railyard/rma"
+)
+
+// This file has the phases Flushing and Closing of a shutdown. shutdown.go has the steps of a single endpoint.
+
+// Shutdown finishes the work that was accepted, says goodbye to every peer, and leaves no goroutine, socket or region behind. It returns
+// within a second after ctx ends. Work that is still open by then completes with rma.ErrShutdown, and the error says so. It also says
+// what stays registered with an RDMA device that has not responded, and then wraps rma.ErrStillMapped if that is application memory.
+//
+// It waits for the application's messages and operations until ctx or their session ends, their actors are stuck, or their peer refuses
+// connections. The result is nil only if the messages have arrived. Each peer gets its goodbye as soon as its own work is done.
+//
+// Only the first call shuts the node down. Later ones wait for its result, within their own ctx.
+func (m *Manager) Shutdown(ctx context.Context) error {
+	if m.phase.Enter(shutdown.Flushing) {
+		m.stopErr = m.shutdown(ctx)
+		m.stopLog()
+		close(m.stopped)
+		return m.stopErr
+	}
+	select {
+	case <-m.stopped:
+		return m.stopErr
+	case <-ctx.Done():
+		return fmt.Errorf("waiting for a concurrent Shutdown of node %s: %w", m.address, ctx.Err())
+	}
+}
+
+// Drained returns a channel that is closed once Shutdown has ended every endpoint, before it waits for the node's goroutines.
+func (m *Manager) Drained() <-chan struct{} { return m.ctx.Done() }
+
+func (m *Manager) shutdown(ctx context.Context) error {
+	unfinished := m.endSessions(ctx)
+	m.cancel()
+	// These waits time out after ten seconds, but the actors never block and stop at once.
+	_ = m.cfg.System.Root.StopFuture(m.node).Wait()
+	_ = m.cfg.System.Root.StopFuture(m.watcher).Wait()
+	released := cleanup.Run(ctx, m.Kind(rail.KindVerbs), func() (err error) {
+		m.track(func() { err = m.regions.Close() }) // concurrently, so that a hung device leaves no key valid
+		m.goroutines.wait()
+		return err
+	})
+	return join(unfinished, m.losses.err(), released) // only now have the resolvers reported all their losses
+}
+
+// lastAttempt bounds how long Shutdown waits for connections if no message of the application needs them.
+const lastAttempt = 4 * time.Second
+
+// endSessions lets each endpoint finish its work and leave by itself. The listeners stay open until no work is pending, since a session in
+// an outage needs them for its rails.
+func (m *Manager) endSessions(ctx context.Context) error {
+	limit := lastAttempt
+	if deadline, ok := ctx.Deadline(); ok {
+		limit = min(limit, time.Until(deadline)/4*3)
+	}
+	d := &departures{
+		m: m, lastAttemptEnds: m.now() + limit,
+		results: make(map[*Endpoint]*error), flushed: make(chan struct{}), closed: make(chan struct{}),
+	}
+	l := m.lobby.lock()
+	l.Close()
+	hurry(l.Backlogged())
+	m.lobby.unlock()
+	d.flushing++
+	d.group.Go(func() { d.flushLobby(ctx) })
+	d.awaitFlushed(ctx)
+	m.stopAccepting(ctx)
+	close(d.closed)
+	d.awaitFlushed(ctx) // for endpoints that were added at the last moment
+	d.group.Wait()
+	var failures []error
+	for _, err := range d.results {
+		failures = append(failures, *err)
+	}
+	return join(failures...)
+}
+
+// departures runs one goroutine for each endpoint of a node that shuts down, and one for its lobby.
+//
+// Owner: the goroutine of Shutdown. The others write only their own result.
+type departures struct {
+	m               *Manager
+	lastAttemptEnds time.Duration
+	group           sync.WaitGroup
+	results         map[*Endpoint]*error
+	flushing        int           // the goroutines that have yet to send on flushed
+	flushed         chan struct{} // receives from each when it has no pending work left
+	closed          chan struct{} // closed after the listeners
+}
+
+// awaitFlushed starts the departure of every endpoint, also of those that appear meanwhile, and waits until no work is pending.
+func (d *departures) awaitFlushed(ctx context.Context) {
+	d.startNew(ctx)
+	for d.flushing > 0 {
+		select {
+		case <-d.m.peers.added:
+			d.startNew(ctx)
+		case <-d.flushed:
+			d.flushing--
+			if d.flushing == 0 {
+				d.startNew(ctx)
+			}
+		}
+	}
+}
+
+func (d *departures) startNew(ctx context.Context) {
+	for _, e := range d.m.all() {
+		if d.results[e] == nil {
+			result := new(error)
+			d.results[e] = result
+			d.flushing++
+			d.group.Go(func() { *result = d.endSession(ctx, e) })
+		}
+	}
+}
+
+// endSession takes one endpoint through its shutdown.
+func (d *departures) endSession(ctx context.Context, e *Endpoint) error {
+	e.withOutbox(e.outbox.Expedite) // what it has need not wait for the lobby
+	d.awaitLobby(ctx, e)
+	d.m.handOver(e)
+	unfinished := e.finishWork(ctx)
+	e.awaitFirstRail(ctx)
+	d.flushed <- struct{}{}
+	if e.leavesLast() {
+		<-d.closed
+	}
+	return join(unfinished, e.leave(ctx))
+}
+
+// leavesLast reports whether the peer's goodbye must wait until the listeners are closed. An older peer would connect again, and on being
+// refused fail the calls that wait for the next process.
+func (e *Endpoint) leavesLast() bool { return e.signals.wasUp() && !e.Has(feature.EarlyGoodbye) }
+
+// flushLobby waits until the backlogs have sessions or their resolvers give up, and reports the messages that remain when ctx ends.
+func (d *departures) flushLobby(ctx context.Context) {
+	m := d.m
+	d.awaitLobby(ctx, nil)
+	unsent := m.lobby.lock().GiveUpUnlinked()
+	m.lobby.unlock()
+	for _, a := range unsent {
+		m.leftLobby(a, fmt.Errorf("not connected to %s: %w", a.Address, rma.ErrShutdown))
+	}
+	d.flushed <- struct{}{}
+}
+
+// awaitLobby waits for the backlogs that may be for e, or for all if e is nil. It then marks e as flushing. That happens under the lobby's
+// lock, so a resolver that finds the peer later also finds the mark.
+func (d *departures) awaitLobby(ctx context.Context, e *Endpoint) {
+	m := d.m
+	l := m.lobby.lock()
+	defer m.lobby.unlock()
+	pending := func(r *outbound.Route) bool {
+		concerned := e == nil || l.MayLead(m.now(), r, e.outbox) || e.leavesLast()
+		return concerned && (m.now() < d.lastAttemptEnds || m.owesBacklog(l, r))
+	}
+	for ctx.Err() == nil && slices.ContainsFunc(l.Backlogged(), pending) {
+		changed := m.lobby.nextChange()
+		m.lobby.unlock()
+		select {
+		case <-changed:
+		case <-time.After(shutdownPoll):
+		case <-ctx.Done():
+		}
+		m.lobby.lock()
+	}
+	if e != nil {
+		e.inspect(e.life.drain)
+	}
+}
+
+// owesBacklog reports whether a message of the application waits on the route. Called with the lobby's lock held.
+func (m *Manager) owesBacklog(l *outbound.Lobby, r *outbound.Route) bool {
+	return slices.ContainsFunc(l.Backlog(r), m.owes)
+}
+
+// worthWaiting reports whether a shutdown goes on looking for the route's node after an attempt that has failed.
+func (r *Route) worthWaiting() bool {
+	l := r.m.lobby.lock()
+	defer r.m.lobby.unlock()
+	return l.Expected(r.m.now(), r.address) && r.m.owesBacklog(l, r.state)
+}
+
+// awaitNextSession is for a resolver that has found its peer too late for the endpoint's flush. It returns nil once that has ended, if the
+// backlog is worth a session of its own.
+func (r *Route) awaitNextSession(ctx context.Context, e *Endpoint) error {
+	pending := r.m.owesBacklog(r.m.lobby.lock(), r.state)
+	r.m.lobby.unlock()
+	if pending {
+		select {
+		case <-e.Done():
+			return nil
+		case <-ctx.Done():
+		}
+	}
+	return fmt.Errorf("connecting to %s: %w", r.address, rma.ErrShutdown)
+}
+
+// admits reports whether a peer may open a session. During the flush, only one may for which messages wait: it may be behind NAT.
+func (m *Manager) admits(peer string) bool {
+	if !m.phase.Reached(shutdown.Flushing) {
+		return true
+	}
+	l := m.lobby.lock()
+	defer m.lobby.unlock()
+	return len(l.BackloggedFor(peer)) > 0
+}
+
+// stopAccepting closes the listeners, and gives the handshakes that have begun a moment to finish. No endpoint is added afterwards.
+func (m *Manager) stopAccepting(ctx context.Context) {
+	m.phase.Enter(shutdown.Closing)
+	m.nics.Close()
+	ctx, cancel := context.WithTimeout(ctx, goodbyeTimeout)
+	defer cancel()
+	m.server.Drain(ctx)
+}

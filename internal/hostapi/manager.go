@@ -1,0 +1,24 @@
+package hostapi
+
+import (
+	"time"
+
+	"railyard/internal/outbound"
+	"railyard/wire"
+)
+
+// Manager is the *endpoint.Manager of a [Governor], as its node sees it. It is safe for concurrent use, and no method blocks.
+type Manager interface {
+	// Dismiss ends the session with the node at address, and gives up the messages that wait for one. A peer that still responds first gets
+	// up to wait for the open requests in both directions.
+	Dismiss(address string, wait time.Duration)
+	// SaidGoodbye reports whether that process at address has said goodbye, and has not connected since.
+	SaidGoodbye(address string, process wire.NodeID) bool
+	// CancelOrphanedGets cancels the gets into buf that were requested by message, and whose requester has stopped or was restarted.
+	CancelOrphanedGets(buf []byte)
+	// WaitsForCredit reports whether any sender of the node is blocked for lack of credit. It takes the lock of every endpoint.
+	WaitsForCredit() bool
+}
+
+// ManagerOf returns the node's view of m, which must be an *endpoint.Manager. Package endpoint sets it, as it does [Of].
+var ManagerOf func(m outbound.Owner) Manager

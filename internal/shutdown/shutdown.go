@@ -1,0 +1,50 @@
+// Package shutdown defines the phases of a node's shutdown. docs/architecture.md has a table of what each one refuses and waits for.
+//
+// Owner: a node has one State, which all its parts read. Only its Shutdown advances it.
+package shutdown
+
+import "sync/atomic"
+
+// Phase is how far a shutdown has come. An endpoint.Manager without an actors.Node has only Flushing and Closing.
+type Phase uint32
+
+// The phases, in order.
+const (
+	// Running means that Shutdown has not been called.
+	Running Phase = iota
+	// Draining finishes the requests that were accepted, and then stops the actors that were spawned for peers.
+	Draining
+	// ClosingStreams closes the application's listeners and streams.
+	ClosingStreams
+	// Flushing delivers pending messages and operations. Each session ends as soon as it has none.
+	Flushing
+	// Closing closes the node's listeners, and ends the sessions that remain.
+	Closing
+	// Releasing joins the node's goroutines, and unmaps its memory.
+	Releasing
+)
+
+// State holds the current phase. The zero value is Running. It is safe for concurrent use.
+//
+// A table that refuses new entries from some phase on checks it under its own lock. Shutdown enters the phase before it reads that table,
+// so it misses no entry.
+type State struct{ phase atomic.Uint32 }
+
+// Enter advances to a phase. It returns false if that has been reached before.
+func (s *State) Enter(p Phase) bool {
+	for {
+		current := s.phase.Load()
+		if current >= uint32(p) {
+			return false
+		}
+		if s.phase.CompareAndSwap(current, uint32(p)) {
+			return true
+		}
+	}
+}
+
+// Reached reports whether the current phase is p or a later one.
+func (s *State) Reached(p Phase) bool { return s.phase.Load() >= uint32(p) }
+
+// Begun reports whether Shutdown has been called.
+func (s *State) Begun() bool { return s.Reached(Draining) }
