@@ -66,7 +66,7 @@ func TestBurstReachesAPeerThatHasReturnedUnnoticed(t *testing.T) {
 }
 
 func TestRepliesWaitOnlyForACallerThatMayLive(t *testing.T) {
-	for name, want := range map[string]time.Duration{"stopped": 0, "killed": time.Second, "silent": 29 * time.Second} {
+	for name, want := range map[string]time.Duration{"stopped": 0, "killed": time.Second, "silent": actors.DefaultOutageLimit} {
 		t.Run(name, func(t *testing.T) {
 			onCluster(t, 3, defaultOutage, func(t *testing.T, c *actorstest.Cluster) {
 				gate, served := make(chan struct{}), 0

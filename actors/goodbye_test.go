@@ -1,9 +1,11 @@
 package actors_test
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net"
+	"slices"
 	"testing"
 	"time"
 
@@ -124,6 +126,35 @@ func TestShutdownWaitsOnlyForTheEndOfAStreamThatWasWrittenAndClosed(t *testing.T
 				if err := <-read; k.pending {
 					require.NoError(t, err)
 				}
+			})
+		})
+	}
+}
+
+func TestShutdownFinishesABegunGetWhileItsReaderResponds(t *testing.T) {
+	for name, k := range map[string]struct {
+		trouble        func(*actorstest.Cluster)
+		limit, longest time.Duration
+		result         error
+		complete       bool
+	}{
+		"healthy":       {func(*actorstest.Cluster) {}, time.Minute, 5 * time.Second, nil, true},
+		"slow":          {func(c *actorstest.Cluster) { c.Limit(1, 1<<20, 1<<20) }, 2 * time.Minute, time.Minute, nil, true},
+		"one rail cut":  {func(c *actorstest.Cluster) { c.Cut(0, 1) }, time.Minute, 10 * time.Second, nil, true},
+		"silent reader": {func(c *actorstest.Cluster) { c.Partition(0) }, time.Minute, time.Second, nil, false},
+		"short context": {func(*actorstest.Cluster) {}, time.Second / 2, time.Second, context.DeadlineExceeded, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onCluster(t, 2, nil, func(t *testing.T, c *actorstest.Cluster) {
+				into := make([]byte, 48<<20)
+				e, region := exposed(t, c, len(into))
+				get := e.StartGet(region.Key(), 0, into)
+				time.Sleep(10 * linkDelay)
+				time.AfterFunc(10*linkDelay, func() { k.trouble(c) })
+				began := time.Now()
+				require.ErrorIs(t, c.Node(1).Shutdown(within(t, k.limit)), k.result)
+				require.LessOrEqual(t, time.Since(began), k.longest)
+				require.Equal(t, k.complete, get.Wait(t.Context()) == nil && !slices.Contains(into, 0))
 			})
 		})
 	}

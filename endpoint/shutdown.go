@@ -3,6 +3,7 @@ package endpoint
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -131,10 +132,14 @@ func (e *Endpoint) givesUp(now time.Duration) error {
 	return nil
 }
 
-// leave is the second step. It lets a peer that responds confirm the rest, says goodbye, and ends the endpoint. It returns the session's
-// panic, if there was one.
+// leave is the second step. It lets a peer that responds finish its gets and confirm the rest, says goodbye, and ends the endpoint. Its
+// error includes the session's panic, if there was one.
 func (e *Endpoint) leave(ctx context.Context) error {
 	e.locked(func(time.Duration) { e.s.Leave() })
+	cutOff := e.finishGets(ctx)
+	if cutOff != nil {
+		e.inspect(e.life.abandon)
+	}
 	_ = e.waitUntil(ctx, whenever(func() bool { // the application is owed none of this
 		return e.life.abandoned || !e.s.Open() || e.s.Silent() || e.outbox.OnlyAnnounced()
 	}))
@@ -145,7 +150,42 @@ func (e *Endpoint) leave(ctx context.Context) error {
 	<-e.Done() // after a panic, end does nothing, and the cleanup ends the endpoint
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.life.bug
+	return join(cutOff, e.life.bug)
+}
+
+var errReaderStalled = errors.New("the reader has made no progress for Config.OutageLimit")
+
+// finishGets waits for the peer's gets that the session has begun to answer. A reader that is silent is not waited for, and causes no
+// error: the get is its work, and it learns of the failure itself.
+func (e *Endpoint) finishGets(ctx context.Context) error {
+	var acked uint64
+	var stalled error
+	movedAt := e.m.now()
+	err := e.waitUntil(ctx, func(now time.Duration) (bool, time.Duration) {
+		if e.s.Silent() || e.s.Sizes().Serving == 0 {
+			return true, 0
+		}
+		if total := e.ackedBytes(); total != acked {
+			acked, movedAt = total, now
+		}
+		deadline := movedAt + e.m.cfg.OutageLimit
+		if now >= deadline {
+			stalled = errReaderStalled
+		}
+		return stalled != nil, deadline
+	})
+	if err := cmp.Or(err, stalled); err != nil {
+		return fmt.Errorf("shutdown with an unfinished get of %s: %w", e.address, err)
+	}
+	return nil
+}
+
+// ackedBytes returns how much the peer has acknowledged on the present connections. Called with the lock held.
+func (e *Endpoint) ackedBytes() (total uint64) {
+	for _, l := range e.links.allAttached() {
+		total += l.g.Vitals().AckedBytes
+	}
+	return total
 }
 
 // depart ends the endpoint for a local reason other than shutdown, without finishing its work. New work is refused at once, and the peer
