@@ -42,15 +42,36 @@ func (r *run) checkCaller(node int) {
 	}
 }
 
-// checkGoodbye checks that the bystander gets Terminated as soon as the hub shuts down, and only then.
+// checkGoodbye checks that the bystander gets Terminated as soon as the hub has drained its requests, and only in Shutdown.
 func (r *run) checkGoodbye() {
 	leaving, told := cmp.Or(r.h.Nodes[program.Hub].Leaving, never), cmp.Or(r.h.Nodes[program.Bystander].Terminated, never)
 	switch {
 	case told < leaving:
 		r.report(Harms, "the bystander got Terminated at %v, while the hub ran", told)
-	case told > leaving+2*prompt:
+	case told > r.drained(leaving)+2*prompt:
 		r.report(Withholds, "the bystander had no Terminated for %v after Shutdown began", min(told, r.h.End)-leaving)
 	}
+}
+
+// drained returns when the hub's drain has to end. All peers share that, because a handler may need any of them. It lasts until the
+// accepted calls have ended, until none has made progress for ShutdownWait, or for OutageLimit.
+func (r *run) drained(leaving time.Duration) time.Duration {
+	var progress []time.Duration
+	for _, m := range r.all {
+		if m.To == program.Hub && m.Op.Calls() && m.Arrived != 0 && m.Arrived < leaving {
+			progress = append(progress, cmp.Or(m.Done, never), m.Completed)
+		}
+	}
+	slices.Sort(progress)
+	end := leaving
+	for _, at := range progress {
+		if at > end+shutdownWait {
+			end += shutdownWait
+			break
+		}
+		end = max(end, at)
+	}
+	return min(end, leaving+stuckAfter)
 }
 
 // gaps returns the times between the messages, replies and gets that a node got from the hub.
@@ -102,6 +123,12 @@ func (r *run) allowedStall() time.Duration {
 	return ceiling
 }
 
+// foundNoHub reports whether a node first dialed between the hub's two processes, so that it could not know of the goodbye.
+func (r *run) foundNoHub(node int) bool {
+	hub := r.h.Nodes[program.Hub]
+	return hub.Gone != 0 && span{hub.Gone - r.roundTrips(pair{node, program.Hub}), hub.Back}.contains(r.bySender[node][0].Offered)
+}
+
 // checkWarnings checks that a node warns only if it meets trouble or a failure, and that one which keeps running warns of lost messages.
 func (r *run) checkWarnings() {
 	clean := slices.Contains([]program.Trouble{program.Healthy, program.Stopped, program.Restarted}, r.Cell.Trouble)
@@ -111,9 +138,13 @@ func (r *run) checkWarnings() {
 			failed = failed || m.Failed != 0 && (m.From == node || m.To == node && n.Leaving != 0)
 			lost = lost || m.Failed != 0 && m.From == node && m.Op == program.Post
 		}
+		warnings := n.Warnings
+		if node >= program.Newcomer && r.foundNoHub(node) {
+			warnings = slices.DeleteFunc(slices.Clone(warnings), func(w string) bool { return w == "cannot connect to peer" })
+		}
 		switch {
-		case len(n.Warnings) > 0 && !failed && (clean || node > program.Troubled):
-			r.report(Alarms, "node %d has lost nothing, and warns: %q", node, n.Warnings)
+		case len(warnings) > 0 && !failed && (clean || node > program.Troubled):
+			r.report(Alarms, "node %d has lost nothing, and warns: %q", node, warnings)
 		case len(n.Warnings) == 0 && lost && n.Leaving == 0:
 			r.report(Conceals, "node %d has lost messages, and logs no warning", node)
 		}

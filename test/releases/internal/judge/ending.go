@@ -82,7 +82,7 @@ func (r *run) checkResult(node int) {
 
 // checkDuration checks that Shutdown ends with its context, once it owes nothing, and when all that it waits for is stuck or dead.
 func (r *run) checkDuration(node int) {
-	const shutdownWait, silentPeer = 5 * time.Second, 2 * time.Second
+	const silentPeer = 2 * time.Second
 	n, limit := r.h.Nodes[node], r.Nodes[node].Limit
 	if limit != 0 && n.Gone > n.Leaving+limit+prompt {
 		r.report(Hangs, "the Shutdown of node %d took %v, with a timeout of %v", node, n.Gone-n.Leaving, limit)

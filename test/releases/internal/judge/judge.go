@@ -58,8 +58,9 @@ type Finding struct {
 const (
 	// stuckAfter is the contract's limit for an actor without progress, and also the default OutageLimit.
 	stuckAfter = 30 * time.Second
-	// ceiling is the default Health.Ceiling.
-	ceiling = 2 * time.Second
+	// ceiling is the default Health.Ceiling, and shutdownWait the default ShutdownWait.
+	ceiling      = 2 * time.Second
+	shutdownWait = 5 * time.Second
 	// instant covers events that happen at the same virtual time, in any order.
 	instant = time.Millisecond
 	// prompt is the time that a node may take to act on a timer, or on what its peer has seen.
