@@ -70,14 +70,14 @@ func (p *pair) start() node {
 }
 
 // echoes spawns actors on the server that return each string, and ignore other messages.
-func (p *pair) echoes(options ...actor.PropsOption) []*actor.PID {
+func (p *pair) echoes(count int, options ...actor.PropsOption) []*actor.PID {
 	props := actor.PropsFromFunc(func(c actor.Context) {
 		if m, ok := c.Message().(*wrapperspb.StringValue); ok {
 			c.Respond(m)
 		}
 	}, options...)
-	p.actors = population
-	pids := make([]*actor.PID, population)
+	p.actors = count
+	pids := make([]*actor.PID, count)
 	for i := range pids {
 		pid, err := p.server.root.SpawnNamed(props, fmt.Sprint("a", i))
 		p.check(err)
@@ -102,6 +102,11 @@ func (p *pair) measureEach(workers, batch int, newStep func() step) {
 	end := time.Now().Add(warmUp)
 	p.run(steps, func() bool { return left.Add(-int64(batch)) > 0 || time.Now().Before(end) })
 	runtime.GC()
+	defer runtime.KeepAlive(heap)
+	if *turn > 0 {
+		p.takeTurns(steps, batch)
+		return
+	}
 	left.Store(int64(b.N))
 	b.ReportAllocs()
 	b.ResetTimer()
@@ -111,7 +116,6 @@ func (p *pair) measureEach(workers, batch int, newStep func() step) {
 	b.StopTimer()
 	b.ReportMetric(float64(after.cpu-before.cpu)/float64(b.N), "cpu-ns/op")
 	b.ReportMetric(float64(after.calls-before.calls)/float64(b.N), "syscalls/op")
-	runtime.KeepAlive(heap)
 }
 
 func (p *pair) run(steps []step, more func() bool) {

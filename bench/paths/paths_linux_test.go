@@ -1,6 +1,7 @@
 package paths
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -21,7 +22,7 @@ const payload = 200
 func BenchmarkSend(b *testing.B) {
 	const batch = 4000
 	p := newPair(b)
-	pids := p.echoes()
+	pids := p.echoes(population)
 	message, last := wrapperspb.Bytes(make([]byte, payload)), wrapperspb.String("")
 	p.measure(8, batch, func(ctx context.Context) error {
 		var to *actor.PID
@@ -34,10 +35,55 @@ func BenchmarkSend(b *testing.B) {
 	})
 }
 
+// BenchmarkFlood has 8 senders send 64 bytes to one actor each.
+func BenchmarkFlood(b *testing.B) {
+	b.Run("default", func(b *testing.B) { flood(b, actor.Unbounded()) })
+	b.Run("batching", func(b *testing.B) { flood(b, actors.Mailbox()) })
+}
+
+func flood(b *testing.B, mailbox actor.MailboxProducer) {
+	const senders, batch = 8, 2000
+	p := newPair(b)
+	pids := p.echoes(senders, actor.WithMailbox(mailbox))
+	message, last := wrapperspb.Bytes(make([]byte, 64)), wrapperspb.String("")
+	p.measureEach(senders, batch, func() step {
+		to := pids[0]
+		pids = pids[1:]
+		return func(ctx context.Context) error {
+			for range batch {
+				p.client.root.Send(to, message)
+			}
+			_, err := p.client.Ask(ctx, to, last)
+			return err
+		}
+	})
+}
+
+// BenchmarkPut has callers write to random places of 64 MiB.
+func BenchmarkPut(b *testing.B) {
+	b.Run("4K-x1", func(b *testing.B) { put(b, 4<<10, 1) })
+	b.Run("4K-x8", func(b *testing.B) { put(b, 4<<10, 8) })
+	b.Run("4K-x64", func(b *testing.B) { put(b, 4<<10, 64) })
+	b.Run("4M-x8", func(b *testing.B) { put(b, 4<<20, 8) })
+}
+
+func put(b *testing.B, size uint64, callers int) {
+	const total = 64 << 20
+	p := newPair(b)
+	region, err := p.server.Register(bytes.Repeat([]byte{1}, total), rma.RemoteWrite)
+	p.check(err)
+	peer, err := p.client.Connect(b.Context(), p.server.Address())
+	p.check(err)
+	data := bytes.Repeat([]byte{2}, int(size))
+	p.measure(callers, 1, func(ctx context.Context) error {
+		return peer.Put(ctx, region.Key(), rand.Uint64N(total/size)*size, data)
+	})
+}
+
 // BenchmarkCall has 64 callers ask 10,000 actors.
 func BenchmarkCall(b *testing.B) {
 	p := newPair(b)
-	pids := p.echoes(actor.WithMailbox(actors.Mailbox()))
+	pids := p.echoes(population, actor.WithMailbox(actors.Mailbox()))
 	request := wrapperspb.String(strings.Repeat("x", payload))
 	p.measure(64, 1, func(ctx context.Context) error {
 		_, err := p.client.Ask(ctx, pids[rand.IntN(len(pids))], request)

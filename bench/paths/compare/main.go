@@ -1,0 +1,86 @@
+// Compare prints the CPU time for each operation of two builds of bench/paths, and their ratio. The builds take short turns on one CPU, so
+// that changes of the machine's speed affect both alike. Each round starts new processes, since their memory layout matters too.
+//
+//	compare [-rounds 9] [-turns 40] OLD NEW BENCHMARK...
+//
+// OLD and NEW are test binaries. It needs taskset.
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"log"
+	"time"
+
+	"github.com/aclements/go-moremath/stats"
+)
+
+type options struct {
+	builds             [2]string
+	rounds, turns, cpu int
+	turn               time.Duration
+}
+
+func main() {
+	log.SetFlags(0)
+	var o options
+	flag.IntVar(&o.rounds, "rounds", 9, "pairs of processes for each benchmark; an interval needs 5")
+	flag.IntVar(&o.turns, "turns", 40, "turns of each process")
+	flag.DurationVar(&o.turn, "turn", 20*time.Millisecond, "the length of a turn")
+	flag.IntVar(&o.cpu, "cpu", 0, "the CPU to run on")
+	flag.Parse()
+	if flag.NArg() < 3 || o.rounds < 1 || o.turns < 1 || o.turn <= 0 {
+		log.Fatal("usage: compare [-rounds N] [-turns N] [-turn TIME] [-cpu N] OLD NEW BENCHMARK...; rounds and turns must be positive")
+	}
+	o.builds = [2]string(flag.Args())
+	for _, name := range flag.Args()[2:] {
+		if err := o.compare(name); err != nil {
+			log.Fatalf("compare: %s: %v", name, err)
+		}
+	}
+}
+
+// compare prints the medians over the rounds, and the 90 % confidence interval of the ratio.
+func (o *options) compare(name string) error {
+	var before, after, ratios stats.Sample
+	for range o.rounds {
+		costs, err := o.round(name)
+		if err != nil {
+			return err
+		}
+		before.Xs = append(before.Xs, costs[0])
+		after.Xs = append(after.Xs, costs[1])
+		ratios.Xs = append(ratios.Xs, costs[1]/costs[0])
+	}
+	median, low, high := stats.QuantileCI(o.rounds, 0.5, 0.9).SampleCI(ratios)
+	fmt.Printf("%-16s old %.0f ns, new %.0f ns, new/old %.3f (%.3f-%.3f)\n",
+		name, before.Quantile(0.5), after.Quantile(0.5), median, low, high)
+	return nil
+}
+
+// round returns each build's CPU time for an operation, in nanoseconds.
+func (o *options) round(name string) (costs [2]float64, err error) {
+	var pair []*process
+	defer func() {
+		for _, p := range pair {
+			err = errors.Join(err, p.stop())
+		}
+	}()
+	for _, build := range o.builds {
+		p, err := start(build, name, o)
+		if err != nil {
+			return costs, err
+		}
+		pair = append(pair, p)
+	}
+	if err := errors.Join(pair[0].readTotals(), pair[1].readTotals()); err != nil { // both have warmed up
+		return costs, err
+	}
+	for i := range 2 * o.turns {
+		if err := pair[i%2].takeTurn(); err != nil {
+			return costs, err
+		}
+	}
+	return [2]float64{pair[0].cost(), pair[1].cost()}, nil
+}

@@ -1,0 +1,68 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"strconv"
+	"strings"
+)
+
+// process is one build that runs one benchmark.
+type process struct {
+	build           string
+	cmd             *exec.Cmd
+	input           io.WriteCloser
+	output          *bufio.Scanner
+	operations, cpu int64
+}
+
+func start(build, benchmark string, o *options) (*process, error) {
+	pattern := "^Benchmark" + strings.ReplaceAll(benchmark, "/", "$/^") + "$"
+	cmd := exec.CommandContext(context.Background(), "taskset", "-c", strconv.Itoa(o.cpu), build,
+		"-test.run=-", "-test.bench="+pattern, "-test.benchtime=1x", "-turn="+o.turn.String())
+	cmd.Stderr = os.Stderr
+	input, err := cmd.StdinPipe()
+	if err != nil {
+		return nil, err
+	}
+	output, err := cmd.StdoutPipe()
+	if err != nil {
+		return nil, err
+	}
+	return &process{build: build, cmd: cmd, input: input, output: bufio.NewScanner(output)}, cmd.Start()
+}
+
+// readTotals waits for the end of the warm-up, or of a turn.
+func (p *process) readTotals() error {
+	var other []string
+	for p.output.Scan() {
+		if _, err := fmt.Sscanf(p.output.Text(), "turn %d %d", &p.operations, &p.cpu); err == nil {
+			return nil
+		}
+		other = append(other, p.output.Text())
+	}
+	return fmt.Errorf("%s has failed, or has no such benchmark: %q", p.build, other)
+}
+
+func (p *process) takeTurn() error {
+	if _, err := fmt.Fprintln(p.input); err != nil {
+		return err
+	}
+	return p.readTotals()
+}
+
+func (p *process) cost() float64 { return float64(p.cpu) / float64(p.operations) }
+
+// stop ends the process, and returns an error if its benchmark has failed.
+func (p *process) stop() error {
+	err := p.input.Close()
+	if p.readTotals() == nil {
+		err = errors.New("the name matches several benchmarks, or the run was cut short")
+	}
+	return errors.Join(err, p.cmd.Wait())
+}
