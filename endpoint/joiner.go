@@ -45,6 +45,9 @@ func (j joiner) Vitals(id wire.RailID, g wire.Generation) (rail.Vitals, bool) {
 		return rail.Vitals{}, false
 	}
 	v := gen.Vitals()
+	if l := linkOf(gen); v.OldestPing != 0 || v.Overdue != 0 {
+		l.path.sample(j.e.m.now(), l.conn)
+	}
 	return rail.Vitals{
 		Heard: v.Heard, Answered: v.Answered, OldestPing: v.OldestPing, Asked: v.Asked, Acked: v.AckedBytes, InFlight: v.InFlight,
 		Delivering: v.Delivering,
@@ -85,6 +88,8 @@ func (j joiner) Suspect(id wire.RailID, g wire.Generation, cause error) {
 	e := j.e
 	found := false
 	j.withGeneration(id, g, func(now time.Duration, gen *session.Generation) {
+		var silence *rail.SilenceError
+		linkOf(gen).path.noteSuspicion(errors.As(cause, &silence) && silence.Symptom == rail.NoCarrier)
 		e.s.Suspect(now, gen, cause)
 		found = true
 	})

@@ -35,6 +35,7 @@ type link struct {
 	// midFrame is set if the last write was partial, so that the stream may be in the middle of a frame.
 	midFrame bool
 	goodbye  panicGoodbye
+	path     pathWatch
 	// landing is set if a large payload follows the messages of the latest read.
 	landing bool
 	// answered is how many small gets the latest read has completed.

@@ -20,6 +20,7 @@ type liveness struct {
 	lastSeq uint64 // number of our latest ping
 	pings   [16]ping
 	oldest  time.Duration // when the oldest unanswered ping was sent; 0: none
+	late    lateness
 
 	busyDue  bool
 	replyDue bool
@@ -40,6 +41,11 @@ func (l *liveness) slot(seq uint64) *ping { return &l.pings[seq%uint64(len(l.pin
 func (l *liveness) hear(now time.Duration) { l.heard = now }
 
 func (l *liveness) noteMoved(now time.Duration) { l.movedAt = now }
+
+// silentSince returns since when a ping has been pending and no data has moved, or now if none is pending.
+func (l *liveness) silentSince(now time.Duration) time.Duration {
+	return max(earliest(now, l.oldest), l.movedAt)
+}
 
 // pingedWithin reports whether our latest ping is younger than d.
 func (l *liveness) pingedWithin(now, d time.Duration) bool {
@@ -70,9 +76,6 @@ func (l *liveness) takeBusy() bool {
 	return due
 }
 
-// noteDelivering records that a reader of this connection is busy, which explains the silence so far.
-func (l *liveness) noteDelivering(now time.Duration) { l.deliveringAt = now }
-
 func (l *liveness) beatDue() bool { return l.pingDue || l.replyDue }
 
 // nextBeat returns the frame with the ping and the reply that are due. A reply says how long it was delayed here, so that the peer can
@@ -102,7 +105,7 @@ func (l *liveness) noteFlight(seq, inFlight uint64) {
 
 // handleReply processes the reply to ping seq, which also covers all earlier pings. It returns what is in that ping's slot, which is a
 // later ping if the reply took very long.
-func (l *liveness) handleReply(seq uint64) (ping, error) {
+func (l *liveness) handleReply(now time.Duration, seq uint64) (ping, error) {
 	if seq > l.lastSeq {
 		return ping{}, protocolError("reply to ping %d, but only %d were sent", seq, l.lastSeq)
 	}
@@ -110,6 +113,7 @@ func (l *liveness) handleReply(seq uint64) (ping, error) {
 	if answered.seq == seq {
 		l.confirm(answered.at)
 	}
+	l.late.add(now, earliest(now, l.oldest), answered.at)
 	l.oldest = 0
 	for next := seq + 1; next <= l.lastSeq; next++ {
 		if p := l.slot(next); p.seq == next {
@@ -155,12 +159,12 @@ func (g *Generation) handleBeat(f wire.Beat) error {
 		}
 	}
 	if f.Seq == 0 && f.Echo == 0 {
-		g.health.noteDelivering(s.now)
+		g.health.noteDelivering(s.now, g.health.silentSince(s.now))
 	}
 	if f.Echo == 0 {
 		return nil
 	}
-	p, err := g.health.handleReply(f.Echo)
+	p, err := g.health.handleReply(s.now, f.Echo)
 	if err != nil {
 		return err
 	}

@@ -179,13 +179,12 @@ func (r *frameReader) end(empty bool) error {
 	return err
 }
 
-// reportBusy tells the failure detectors of both ends if the reader has been delivering for the given time. It reports whether the
-// reader is delivering at all.
+// reportBusy tells the failure detectors of both ends if the reader has been delivering for the given time, unless it counts as
+// hung. It reports whether the reader is delivering at all.
 func (r *frameReader) reportBusy(after time.Duration) bool {
 	g := r.g
-	if r.busyAt != 0 && g.s.now-r.busyAt >= after {
+	if r.busyAt != 0 && g.s.now-r.busyAt >= after && g.health.noteDelivering(g.s.now, g.health.heard) {
 		r.busyAt = g.s.now
-		g.health.noteDelivering(g.s.now)
 		g.health.requestBusy()
 		g.wakeInline(g.out.light())
 	}

@@ -168,9 +168,7 @@ func (s *Session) Tick(now time.Duration) {
 		if g.acks.expire(now) {
 			g.wake()
 		}
-		if g.suspicion.expire(now, g.progress()) {
-			g.fence(g.suspicion.cause)
-		}
+		g.judge()
 	}
 	s.forgets.expire(now)
 	for g := range s.lanes.generations() {

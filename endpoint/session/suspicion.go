@@ -4,16 +4,17 @@ import "time"
 
 // suspicion decides when a silent connection is given up (rule 6). Silence alone is not enough, because the peer may merely be paused.
 // Another lane must first answer something sent since the suspicion began, which makes that lane a witness that the peer is running.
-// The suspect then has a grace period to make progress.
+// The suspect then has a grace period to make progress, which is extended while a late process explains its silence (lateness.go).
 //
 // Invariant: graceEnd is 0 unless active.
 type suspicion struct {
-	active    bool
-	since     time.Duration
-	cause     error
-	allSilent bool          // at some point since then, no lane at all was heard
-	graceEnd  time.Duration // 0 until there is a witness
-	baseline  progress      // what the suspect must exceed to survive the grace period
+	active      bool
+	since       time.Duration
+	cause       error
+	silentSince time.Duration // since when an answer has been awaited without any progress
+	allSilent   bool          // at some point since then, no lane at all was heard
+	graceEnd    time.Duration // 0 until there is a witness
+	baseline    progress      // what the suspect must exceed to survive the grace period
 }
 
 // progress is a snapshot of the counters that grow while a connection works.
@@ -32,8 +33,8 @@ func (p progress) exceeds(earlier progress) bool {
 	return p.ackedBytes > earlier.ackedBytes || p.delivering > earlier.delivering || p.inFlight == 0 && p.answered > earlier.answered
 }
 
-func (u *suspicion) raise(now time.Duration, cause error, current progress) {
-	*u = suspicion{active: true, since: now, cause: cause, baseline: current}
+func (u *suspicion) raise(now, silentSince time.Duration, cause error, current progress) {
+	*u = suspicion{active: true, since: now, silentSince: silentSince, cause: cause, baseline: current}
 }
 
 func (u *suspicion) lift() { *u = suspicion{} }
@@ -57,18 +58,33 @@ func (u *suspicion) witness(now, sentAt time.Duration, cfg *Config) bool {
 	return true
 }
 
-// expire reports whether the grace period has ended without progress, so that the generation must be fenced. A suspect that did make
-// progress stays suspect until the owner calls Trust or the next witness starts another period.
+// expire reports whether the grace period has ended without progress. A suspect that did make progress stays suspect until the
+// owner calls Trust or the next witness starts another period.
 func (u *suspicion) expire(now time.Duration, current progress) bool {
 	if u.graceEnd == 0 || u.graceEnd > now {
 		return false
 	}
 	u.graceEnd = 0
 	if current.exceeds(u.baseline) {
-		u.baseline = current
+		u.baseline, u.silentSince = current, now
 		return false
 	}
 	return true
+}
+
+func (u *suspicion) extend(until time.Duration) { u.graceEnd = until }
+
+// judge fences a suspect whose grace period has ended without progress, unless it is excused.
+func (g *Generation) judge() {
+	s := g.s
+	if !g.suspicion.expire(s.now, g.progress()) {
+		return
+	}
+	if g.excusedBy(g.witnessLateness()) {
+		g.suspicion.extend(s.now + s.cfg.WitnessWait)
+		return
+	}
+	g.fence(g.suspicion.cause)
 }
 
 // Suspect stops giving the generation new work, and pings the other lanes. If one of them answers and the suspect makes no progress within
@@ -78,7 +94,7 @@ func (s *Session) Suspect(now time.Duration, g *Generation, cause error) {
 	if g.life.fenced() || g.suspicion.active {
 		return
 	}
-	g.suspicion.raise(now, cause, g.progress())
+	g.suspicion.raise(now, g.health.silentSince(now), cause, g.progress())
 	s.lanes.updateSilence()
 	for other := range s.lanes.live() {
 		if other != g {

@@ -52,6 +52,9 @@ func newConn(socket *net.UnixConn) (rail.Conn, error) {
 	return c, nil
 }
 
+// Acknowledged tells the failure detector that no network holds up the connection: what is written has arrived.
+func (c *conn) Acknowledged() (total uint64, awaited, ok bool) { return 0, false, true }
+
 // Read implements rail.Conn.
 func (c *conn) Read(p []byte) (int, error) {
 	if c.running.Load() {

@@ -35,7 +35,7 @@ func abort(fd uintptr) {
 func unacked(fd uintptr) (int, error) { return unix.IoctlGetInt(int(fd), unix.SIOCOUTQ) }
 
 func bytesAcked(fd uintptr) (uint64, error) {
-	info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
+	info, err := tcpInfo(fd)
 	if err != nil {
 		return 0, err
 	}

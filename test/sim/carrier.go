@@ -203,7 +203,7 @@ func (c *carrier) got(n int, cause error, again bool) {
 		case cause != nil:
 			c.lost(cause)
 		case n == 0 && !again:
-			c.sock.readable = func() { c.e.node.soon("poll", c.want) }
+			c.sock.readable = func() { c.e.node.after(c.e.node.pollWait(), "poll", c.want) }
 			if c.sock.hasData() {
 				c.sock.wake(&c.sock.readable)
 			}
@@ -276,6 +276,7 @@ func (c *carrier) lost(err error) {
 func (c *carrier) kill(cause error) {
 	c.e.w.Count.Kills++
 	c.witnessed(cause)
+	c.checkLateness(cause)
 	if c.dead {
 		return
 	}

@@ -36,7 +36,7 @@ func (k *work) noteFailedGet() {
 // in as many rounds as the socket's size requires.
 func (o *Options) cancelTime() time.Duration {
 	ahead := o.MaxBuffer + max(o.Session.MaxChunk, 64<<10)
-	round := 2*(o.MaxDelay+o.Jitter) + 40*o.Turn
+	round := 2*(o.MaxDelay+o.Jitter) + 40*o.Turn + o.RunQueue
 	return time.Duration(float64(ahead)/o.MinRate*float64(time.Second)) + time.Duration(2+ahead/o.MinBuffer)*round
 }
 

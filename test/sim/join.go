@@ -186,6 +186,10 @@ func (r *railEnd) challenged(s *sock, ch challenge) {
 			r.failed(s)
 			return
 		}
+		if !old.dead && old.gen.Excused(e.now(), 0) {
+			r.challenged(s, ch)
+			return
+		}
 		r.hello(s, ch)
 	})
 }

@@ -32,8 +32,9 @@ type Options struct {
 
 	// The nodes' own time: how long a goroutine waits for its turn.
 	Turn     time.Duration
-	LateTurn float64 // chance of ten times that
-	LateFx   float64 // chance that effects are carried out late
+	LateTurn float64       // chance of ten times that
+	RunQueue time.Duration // the longest wait of a reader, in a process whose actors compute; 0: they do not
+	LateFx   float64       // chance that effects are carried out late
 
 	Session     session.Config
 	Secret      bool          // all nodes share one

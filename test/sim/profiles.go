@@ -10,6 +10,8 @@ import (
 // is met within a few seeds. They change what happens, never what must hold.
 var profiles = map[string]func(*Options){
 	"": func(*Options) {},
+	// Processes that are late on healthy paths.
+	"computing": (*Options).computing,
 	// Puts that are taken back while their bytes are under way, on several lanes, some of which die.
 	"cancels": (*Options).cancels,
 	// The same, and the initiator does not wait for the verdict.

@@ -35,6 +35,7 @@ func (n *Node) Dial(ctx context.Context, e Endpoint, conn rail.Conn, id wire.Rai
 			return nil, fmt.Errorf("handshake with %s: %w", peer, err)
 		}
 	}
+	connectedAt := n.Now()
 	greeting, err := n.ReadGreeting(conn, peer, snapshot(e).encrypted)
 	if err != nil {
 		return nil, fmt.Errorf("waiting for the handshake of %s at %s: %w", peer, conn.RemoteAddr(), err)
@@ -43,7 +44,7 @@ func (n *Node) Dial(ctx context.Context, e Endpoint, conn rail.Conn, id wire.Rai
 	if err := o.checkChallenge(); err != nil {
 		return nil, err
 	}
-	if err := o.replaceOlder(ctx); err != nil {
+	if err := o.replaceOlder(ctx, connectedAt); err != nil {
 		return nil, err
 	}
 	if err := e.Locked(o.buildHello); err != nil {
@@ -108,7 +109,7 @@ func (o *outgoing) checkChallenge() error {
 const graceHeartbeats = 4
 
 // replaceOlder reserves the new generation and fences the rail's older ones, unless the current one responds again (rule 6).
-func (o *outgoing) replaceOlder(ctx context.Context) error {
+func (o *outgoing) replaceOlder(ctx context.Context, connectedAt time.Duration) error {
 	answeredAt := o.node.Now()
 	var old *session.Generation
 	var before session.Vitals
@@ -121,11 +122,18 @@ func (o *outgoing) replaceOlder(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if old != nil {
+	for waiting := old != nil; waiting; {
 		select {
 		case <-time.After(graceHeartbeats * o.node.Heartbeat):
 		case <-ctx.Done():
 			return fmt.Errorf("rail to %s: %w", o.e.Address(), ctx.Err())
+		}
+		err = o.e.Locked(func(View) error {
+			waiting = !old.Revived(answeredAt, before) && old.Excused(o.node.Now(), answeredAt-connectedAt)
+			return nil
+		})
+		if err != nil {
+			return err
 		}
 	}
 	err = o.e.Locked(func(v View) error {

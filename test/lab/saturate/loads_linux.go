@@ -3,9 +3,11 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log"
 	"net"
+	"runtime"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -19,6 +21,9 @@ const (
 	blockSize = 256 << 10
 	// plainTCP is the load that has a connection of its own on each NIC.
 	plainTCP = "tcp"
+	// computing is the load that keeps every worker of the peer busy, so that the goroutines of its rails wait long for a CPU.
+	computing     = "computing"
+	workersPerCPU = 48
 )
 
 // loads start goroutines that run until the process ends.
@@ -28,6 +33,7 @@ var loads = map[string]func(*node, job){
 	"flood":   flood(16 << 10),
 	"large":   flood(1 << 20),
 	"calls":   (*node).calls,
+	computing: (*node).computing,
 	"puts":    (*node).puts,
 	"gets":    (*node).gets,
 	"streams": (*node).streams,
@@ -62,6 +68,34 @@ func (n *node) calls(j job) {
 		_, err := n.Ask(context.Background(), to, request)
 		return err
 	})
+}
+
+// workers returns the names of the actors that compute.
+func workers() []string {
+	names := make([]string, workersPerCPU*runtime.GOMAXPROCS(0))
+	for i := range names {
+		names[i] = fmt.Sprint("worker", i)
+	}
+	return names
+}
+
+// compute takes 10 to 20 ms of CPU time.
+func compute(sum uint64) uint64 {
+	for k := range uint64(10e6) {
+		sum = sum*sum + k
+	}
+	return sum
+}
+
+func (n *node) computing(j job) {
+	must(n.Connect(context.Background(), j.Node))
+	for _, name := range workers() {
+		to, request := actor.NewPID(j.Node, name), make([]byte, 200)
+		repeat(1, func() error {
+			_, err := n.Ask(context.Background(), to, request)
+			return err
+		})
+	}
 }
 
 func (n *node) memory(j job) rma.Ref {

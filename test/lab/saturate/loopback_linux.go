@@ -10,7 +10,7 @@ import (
 )
 
 func loopbackCells() (all []cell) {
-	for _, load := range []string{"tiny", "small", "large", "calls", "puts", "gets", "streams"} {
+	for _, load := range []string{"tiny", "small", "large", "calls", "puts", "gets", "streams", computing} {
 		for _, rails := range []int{2, 4} {
 			for i, ways := range []string{"one-way", "both"} {
 				flows := []flow{{0, 1}, {1, 0}}[:i+1]
@@ -25,6 +25,9 @@ func loopbackCells() (all []cell) {
 }
 
 func overLoopback(o options, load string, rails int, flows []flow) (figures string, ok bool, err error) {
+	if load == computing { // one turn of all workers takes about a second
+		o.window = max(o.window, 4*time.Second)
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), o.window+patience)
 	defer cancel()
 	var config nodeConfig
@@ -42,7 +45,12 @@ func overLoopback(o options, load string, rails int, flows []flow) (figures stri
 		return "", false, err
 	}
 	t, err := s.measure(ctx, 200*time.Millisecond, o.window)
-	moved := t.rates[0] + t.rates[1]
-	figures = fmt.Sprintf("%7.1f MB/s, %d connections lost", moved/1e6, (len(t.lost)+1)/2)
-	return strings.Join(append([]string{figures}, t.lost...), "\n\t"), len(t.lost) == 0 && moved > 0, err
+	directions := 0
+	for _, rate := range t.rates {
+		if rate > 0 {
+			directions++
+		}
+	}
+	figures = fmt.Sprintf("%8.3f MB/s out, %8.3f back, %d connections lost", t.rates[0]/1e6, t.rates[1]/1e6, (len(t.lost)+1)/2)
+	return strings.Join(append([]string{figures}, t.lost...), "\n\t"), len(t.lost) == 0 && directions == len(flows), err
 }

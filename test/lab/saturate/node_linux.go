@@ -95,6 +95,12 @@ func (n *node) serve(root *actor.RootContext) {
 			c.Respond(m)
 		}
 	})
+	for _, name := range workers() {
+		spawn(name, func(c actor.Context, m []byte) {
+			n.received.Add(int64(len(m)))
+			c.Respond([]byte{byte(compute(uint64(len(m))))})
+		})
+	}
 	go n.drain(must(n.Listen("sink")))
 }
 

@@ -25,7 +25,7 @@ var retireMutants = []mutant{
 	{name: "late-ack-is-a-witness", rule: "6", profile: "large", bug: "an Ack that waited behind deliveries counts as a fresh answer",
 		edits: []edit{{outstandingFile, `arrived := g.health.heard`, `«old»; if «on» { arrived = s.now }`}}},
 	{name: "suspect-retired-without-witness", rule: "6", profile: "silence", bug: "a suspicion alone retires, though no other lane has answered since",
-		edits: []edit{{suspicionFile, `g.suspicion.raise(now, cause, g.progress())`, `«old»; if «on» { g.fence(cause); return }`}}},
+		edits: []edit{{suspicionFile, `g.suspicion.raise(now, g.health.silentSince(now), cause, g.progress())`, `«old»; if «on» { g.fence(cause); return }`}}},
 	{name: "older-join-accepted", rule: "7", profile: "resets", bug: "a join need not be above what was joined or retired on its rail",
 		edits: []edit{
 			{laneFile, `id <= l.highest || id-l.highest > maxLeap`, `id <= l.highest && !«on» || id > l.highest && id-l.highest > maxLeap`},

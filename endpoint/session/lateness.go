@@ -1,0 +1,93 @@
+package session
+
+import "time"
+
+// This file gives a late process a longer, but bounded, time on a path that works (rule 6). A process shows that it is late by reporting
+// a busy reader, or by answering late on its other connections. Their goroutines wait for a CPU separately, so one that happens to run
+// first is a poor witness against the rest.
+
+const (
+	// maxLateness is the longest silence that a late process explains. After that it counts as hung.
+	maxLateness = 10 * time.Second
+	// latenessSpread is how many times longer than the others one connection may have to wait for the same process.
+	latenessSpread = 8
+	// latenessMemory is the time between two pings over which the lateness of the first is halved.
+	latenessMemory = 400 * time.Millisecond
+)
+
+// pathReporter is a Generation.User that can tell whether the peer's host accepts the connection's bytes, whatever its process does.
+// A stalled proxy accepts them too, so that alone excuses no silence. unread says that bytes wait for our own reader.
+type pathReporter interface {
+	PathWorks(now time.Duration) (works, unread bool)
+}
+
+// lateness is a fading maximum of how long pings have waited for a reply. The round trip does not show that: a late reader finds several
+// pings, and answers only the newest.
+type lateness struct {
+	peak               time.Duration
+	sentAt, answeredAt time.Duration // of the newest answered ping
+}
+
+// add records a reply that covers the pings sent from first to last.
+func (l *lateness) add(now, first, last time.Duration) {
+	passed := min(first-l.sentAt, now-l.answeredAt) // a late reader at this end finds several replies at once
+	fade := float64(latenessMemory) / float64(latenessMemory+max(passed, 0))
+	l.peak = max(now-first, time.Duration(fade*float64(l.peak)))
+	l.sentAt = last
+	l.answeredAt = now
+}
+
+// lateness returns how much longer than its path needs the connection's answers have taken lately, including the one that is awaited.
+// Only half of the shortest round trip is taken off, since the process may have been late in every sample. The other half, times
+// latenessSpread, is within the ordinary timeout.
+func (g *Generation) lateness() time.Duration {
+	now := g.s.now
+	return max(g.health.late.peak, now-earliest(now, g.health.oldest)) - g.lane.MinRoundTrip/2
+}
+
+// witnessLateness returns the lateness of the promptest witness against a suspect, or maxLateness if none is left.
+func (g *Generation) witnessLateness() time.Duration {
+	least := maxLateness
+	for other := range g.s.lanes.live() {
+		if other != g && other.health.answered >= g.suspicion.since {
+			least = min(least, other.lateness())
+		}
+	}
+	return least
+}
+
+// excusedBy reports whether a process with the given lateness explains a suspect's silence, or this end has yet to ask or to read.
+func (g *Generation) excusedBy(lateness time.Duration) bool {
+	path, known := g.User.(pathReporter)
+	now := g.s.now
+	if !known || now-g.suspicion.silentSince >= maxLateness {
+		return false
+	}
+	works, unread := path.PathWorks(now)
+	notRead := unread && now-g.health.heard >= g.s.cfg.WitnessWait
+	notAsked := g.health.oldest == 0 && g.out.inFlight == 0
+	silence := now - max(g.suspicion.silentSince, g.health.oldest)
+	return works && (notRead || notAsked || silence < latenessSpread*lateness)
+}
+
+// Excused reports whether a late process explains a suspect connection's silence, so that a candidate must not replace it yet (rule 6).
+// greeting is how long the candidate has waited for the peer's first answer. One answer may be prompt by luck, so it counts as at
+// least Config.StallWait. Only a connection whose User has the method PathWorks, as an endpoint's has, can be excused.
+func (g *Generation) Excused(now, greeting time.Duration) bool {
+	g.s.now = now
+	worst := max(greeting, g.s.cfg.StallWait)
+	for each := range g.s.lanes.live() {
+		worst = max(worst, each.health.late.peak)
+	}
+	return g.Suspect() && g.excusedBy(worst)
+}
+
+// noteDelivering records that a reader of this connection is busy, and has made no progress since the given time. It reports whether that
+// still explains the silence.
+func (l *liveness) noteDelivering(now, since time.Duration) bool {
+	if now-since >= maxLateness {
+		return false
+	}
+	l.deliveringAt = now
+	return true
+}

@@ -1,0 +1,42 @@
+package main
+
+import (
+	"errors"
+	"time"
+
+	"railyard/rail"
+)
+
+// computing makes each reader wait long for a CPU, on paths that never fail.
+func (o *Options) computing() {
+	o.lanes(2)
+	o.Length = max(o.Length, 2*time.Second)
+	o.MaxFaults = -1
+	o.LanesLost = false
+	o.Ending = Peace
+	o.Verbs = 0
+	o.OutageLimit = max(o.OutageLimit, 30*time.Second)
+	o.RunQueue = 400 * time.Millisecond
+}
+
+// pollWait returns how long a reader waits for a CPU once its socket has bytes.
+func (n *Node) pollWait() time.Duration {
+	if w := n.w; w.opt.RunQueue > 0 && w.now < w.opt.Length {
+		return w.between(w.opt.RunQueue/3, w.opt.RunQueue)
+	}
+	return n.turn()
+}
+
+// PathWorks tells the session what the kernel's acknowledgements would. A stuck connection on an open path stands for a stalled proxy.
+func (c *carrier) PathWorks(time.Duration) (works, unread bool) {
+	_, silent := c.r.path.silentSince()
+	return !silent && c.sock.qp == nil, c.sock.hasData()
+}
+
+// checkLateness verifies that no connection is retired for its silence while all readers are merely late.
+func (c *carrier) checkLateness(cause error) {
+	var silence *rail.SilenceError
+	if w := c.e.w; w.opt.RunQueue > 0 && w.now < w.opt.Length && errors.As(cause, &silence) {
+		w.violate("%s retires rail %d, whose path works and whose readers are only late: %v", c.e, c.r.id, cause)
+	}
+}

@@ -1,0 +1,15 @@
+package main
+
+const latenessFile = "endpoint/session/lateness.go"
+
+// latenessMutants take a late process for a failed path.
+var latenessMutants = []mutant{
+	{name: "late-witness-counts", rule: "6", profile: "computing", bug: "the first of several late connections to answer retires the others",
+		edits: []edit{{latenessFile, `return works &&`, `return !«on» && works &&`}}},
+	{name: "lateness-of-newest-ping", rule: "6", profile: "computing", bug: "a reader that answers several pings at once seems prompt",
+		edits: []edit{{latenessFile, `	l.sentAt = last
+`, `«old»	if «on» {
+		l.peak = now - last
+	}
+`}}},
+}
