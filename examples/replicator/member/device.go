@@ -3,6 +3,8 @@ package member
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -31,19 +33,23 @@ type operation struct {
 	reading chan struct{} // Owner: turn, until done has something; closed when the store has been read. nil: that never began
 
 	// Owner: the goroutine that calls look.
-	damage *store.CorruptError // found by the previous call
-	since  time.Time           // when that block was first found damaged
+	repaired []store.CorruptError // the blocks whose repair the read has waited for
+	relapsed time.Time            // when one of them was first found damaged again
 }
 
-// retryRead reports whether a read that has found a damaged block should wait for its repair. It should not if the block is unreadable
-// again after each repair, and the member has had the time to step aside.
-func (o *operation) retryRead(damage *store.CorruptError, set *replica.Settings) bool {
-	if o.damage == nil || *o.damage != *damage {
-		o.damage, o.since = damage, time.Now()
+// retryRead reports whether a read that has found a damaged block should wait for its repair. A repair that does not hold is a failure of
+// the disk. The read then goes on only until the member has had the time to step aside, which passes it to the next primary.
+func (o *operation) retryRead(block store.CorruptError, cause error, cfg *Config) bool {
+	if !slices.Contains(o.repaired, block) {
+		o.repaired = append(o.repaired, block)
 		return true
 	}
-	time.Sleep(set.Beat)
-	return time.Since(o.since) < max(set.DiskTimeout, 2*set.Stall)
+	cfg.Watch.Failed(fmt.Errorf("a repair did not hold: %w", cause))
+	if o.relapsed.IsZero() {
+		o.relapsed = time.Now()
+	}
+	time.Sleep(cfg.Settings.Beat)
+	return time.Since(o.relapsed) < max(cfg.Settings.DiskTimeout, 2*cfg.Settings.Stall)
 }
 
 // device is the volume as an nbd.Device.
@@ -94,7 +100,7 @@ func (c *operations) read(m *Member, r replica.ReadImage) {
 		err := o.look()
 		close(left)
 		var damaged *store.CorruptError
-		if errors.As(err, &damaged) && o.retryRead(damaged, &m.cfg.Settings) {
+		if errors.As(err, &damaged) && o.retryRead(*damaged, err, &m.cfg) {
 			m.damaged(*damaged, r.Op, err)
 			return
 		}

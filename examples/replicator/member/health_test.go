@@ -49,6 +49,13 @@ func (f faultyFile) ReadAt(p []byte, offset int64) (int, error) {
 	return f.File.ReadAt(p, offset)
 }
 
+func (f faultyFile) WriteAt(p []byte, offset int64) (int, error) {
+	if err := f.disk.check("write"); err != nil {
+		return 0, err
+	}
+	return f.File.WriteAt(p, offset)
+}
+
 func (f faultyFile) Sync() error {
 	if err := f.disk.check("sync"); err != nil {
 		return err
@@ -60,12 +67,12 @@ func shortDeadline(c *Config) { c.Settings.DiskTimeout = 2 * time.Second }
 
 // faultyVolume is newVolume on disks that can fail. It runs in real time: the store waits for a disk under its locks, and virtual time
 // stands still while a goroutine waits for a lock.
-func faultyVolume(t *testing.T) (c *cluster, p *host) {
+func faultyVolume(t *testing.T, options ...func(*Config)) (c *cluster, p *host) {
 	t.Parallel()
 	c = newCluster(t)
 	for _, h := range c.hosts[:3] {
 		h.faulty = &faultyDisk{dir: store.Dir(h.dir)}
-		h.start(fresh, shortDeadline)
+		h.start(append([]func(*Config){fresh, shortDeadline}, options...)...)
 	}
 	c.write(0, 1)
 	return c, c.healthy(3)
@@ -120,11 +127,7 @@ func TestPrimaryWithAFailedDiskStepsAsideAndRejoins(t *testing.T) {
 func TestBadSectorIsRepaired(t *testing.T) {
 	c, p := faultyVolume(t)
 	repaired := func() bool { return p.logs.FilterMessageSnippet("were repaired").Len() > 0 }
-	c.until("the write to the image", func() bool { // until then memory covers for the sector, and nothing needs a repair
-		image, err := os.ReadFile(filepath.Join(p.dir, "image"))
-		require.NoError(t, err)
-		return image[0] == 1
-	})
+	c.awaitImage(p, []byte{1})
 	p.faulty.fault.Store(new(func(what string) error {
 		if what == "read" && !repaired() {
 			return syscall.EIO

@@ -15,7 +15,8 @@ const (
 	RetryPause = 200 * time.Millisecond
 
 	// A bad sector fails a few reads until it is rewritten, which is no reason to give up on the disk. Each failed read adds readCost to a
-	// debt that time pays off, and the disk counts as failing above readLimit.
+	// debt that time pays off, and the disk counts as failing above readLimit. The time that a run of failing reads takes pays nothing,
+	// so the count does not depend on how slowly they fail.
 	readCost  = 250 * time.Millisecond
 	readLimit = 16 * readCost
 
@@ -36,6 +37,7 @@ type Watch struct {
 	began    starts
 	err      error // since the last Poll
 	readDebt time.Duration
+	failing  bool // the latest read has failed
 
 	reads    int // in flight
 	requests starts
@@ -106,6 +108,7 @@ func (w *Watch) EndRead(op Op) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.reads--
+	w.failing = false
 	w.began[op], w.overtime = free, max(0, w.overtime-w.Timeout/readShare)
 }
 
@@ -149,13 +152,14 @@ func (w *Watch) Failed(err error) {
 	w.err = err
 }
 
-// ReadFailed records a read error. Only a run of them counts against the disk.
+// ReadFailed records a read error, after its EndRead. Only a run of them counts against the disk.
 func (w *Watch) ReadFailed(err error) {
 	if w == nil {
 		return
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.failing = true
 	w.readDebt = min(w.readDebt+readCost, readLimit+readCost)
 	if w.readDebt > readLimit {
 		w.err = fmt.Errorf("reads keep failing: %w", err)
@@ -195,7 +199,9 @@ func (w *Watch) Poll(elapsed time.Duration) (delay time.Duration, err error) {
 		w.overtime = 0
 	}
 	w.now += elapsed
-	w.readDebt = max(0, w.readDebt-elapsed)
+	if !w.failing || w.reads == 0 {
+		w.readDebt = max(0, w.readDebt-elapsed)
+	}
 	err, w.err = w.err, nil
 	return delay, err
 }

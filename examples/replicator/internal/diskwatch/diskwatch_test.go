@@ -45,6 +45,27 @@ func TestOnlyARunOfReadErrorsCounts(t *testing.T) {
 	require.NoError(t, err)
 }
 
+func TestReadErrorsCountHoweverLongTheyTake(t *testing.T) {
+	fails := func(latency time.Duration, every int) bool {
+		var w Watch
+		for i := range 20 * every {
+			op := w.BeginRead()
+			if _, err := w.Poll(latency); err != nil {
+				return true
+			}
+			w.EndRead(op)
+			if i%every == 0 {
+				w.ReadFailed(syscall.EIO)
+			}
+		}
+		return false
+	}
+	for _, latency := range []time.Duration{0, 10 * time.Millisecond, 300 * time.Millisecond, 4 * time.Second} {
+		assert.True(t, fails(latency, 1), "each read fails after %v", latency)
+	}
+	assert.False(t, fails(10*time.Millisecond, 50), "a busy disk with scattered bad sectors")
+}
+
 func TestSlowReads(t *testing.T) {
 	const poll = 50 * time.Millisecond
 	for name, c := range map[string]struct {
