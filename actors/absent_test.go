@@ -115,3 +115,21 @@ func TestStoppedPeerCausesAWarningOnlyIfItStaysAway(t *testing.T) {
 		require.Equal(t, 1, logs.FilterMessage("cannot connect to peer").Len())
 	})
 }
+
+// The first search that connects ends the absence, while the others still pause after a refusal.
+func TestConcurrentSearchesStayQuietAcrossARestart(t *testing.T) {
+	logs, change := logged(defaultOutage)
+	onCluster(t, 2, change, func(t *testing.T, c *actorstest.Cluster) {
+		require.NoError(t, c.Stop(1))
+		results := make(chan error, 40)
+		for range cap(results) {
+			go func() { results <- errorOf(c.Node(0).Connect(t.Context(), c.Address(1, 0))) }()
+			time.Sleep(50 * time.Millisecond)
+		}
+		c.Restart(1)
+		for range cap(results) {
+			require.NoError(t, <-results)
+		}
+		require.Empty(t, logs.All())
+	})
+}

@@ -319,7 +319,10 @@ func (c *connector) cause(otherwise error) error {
 	if c.awaitsRestart() {
 		failure, otherwise = nil, nil
 	}
-	if e := c.found.Load(); e != nil && !e.exit.left.Load() {
+	if e := cmp.Or(c.found.Load(), c.live(), c.m.peer(c.address)); e != nil && !e.exit.left.Load() {
+		if e.signals.wasUp() { // another search has connected, while this one pauses
+			return nil
+		}
 		failure = e.railFailure()
 	}
 	return cmp.Or(failure, otherwise)
