@@ -71,6 +71,7 @@ func add(to *session.Stats, s session.Stats) {
 	to.Refused += s.Refused
 	to.Retired += s.Retired
 	to.ReroutedBytes += s.ReroutedBytes
+	to.CopiedBytes += s.CopiedBytes
 	to.FallbackBytes += s.FallbackBytes
 	to.BytesIn += s.BytesIn
 	to.BytesOut += s.BytesOut
@@ -95,7 +96,7 @@ func (n *Node) Snapshot() snapshot.Node {
 		Totals: snapshot.Totals{
 			MessagesSent: t.MessagesSent, MessagesReceived: t.MessagesReceived, Completed: t.PutsCompleted, Canceled: t.Canceled,
 			Refused: t.Refused, BytesOut: t.BytesOut, BytesIn: t.BytesIn, Retired: t.Retired, ReroutedBytes: t.ReroutedBytes,
-			Puts: timesOf(t.PutTimes), Gets: timesOf(t.GetTimes), Messages: timesOf(t.MessageTimes),
+			Puts: timesOf(t.PutTimes), Gets: timesOf(t.GetTimes), Messages: timesOf(t.MessageTimes), MessageCopyBytes: t.CopiedBytes,
 		},
 		Memory:    n.Memory(),
 		RDMA:      n.rdmaSnapshot(t.FallbackBytes),

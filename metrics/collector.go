@@ -23,6 +23,7 @@ var (
 
 	buildInfo = describe("railyard_build_info", "Always 1, labeled with build information.", "version", "go_version")
 	startTime = describe("railyard_start_time_seconds", "Start time of the node since the Unix epoch, in seconds.")
+	copies    = describe("railyard_message_copy_bytes_total", "Bytes of messages sent again on another rail because one was late.")
 	messages  = describe("railyard_messages_total", "Messages to and from other nodes.", "direction")
 	total     = describe("railyard_bytes_total", "Bytes transferred on all rails, including headers and retransmissions.", "direction")
 	ended     = describe("railyard_operations_total", "Finished puts, gets and flushes, by result.", "result")
@@ -55,7 +56,7 @@ var (
 	railLost     = describe("railyard_rail_restarts_total", "Connections lost on the rail.", ofRail...)
 )
 
-var described = []*prometheus.Desc{buildInfo, startTime, messages, total, ended, putTime, getTime, sendTime, regions, regionsLimit,
+var described = []*prometheus.Desc{buildInfo, startTime, messages, copies, total, ended, putTime, getTime, sendTime, regions, regionsLimit,
 	memoryLimit, memoryUsed, memoryPromised, memoryWaiting, memoryPaused, memoryHolder,
 	backlogged, backlogAge, backlogMessages, backlogRate, backlogSender, restarts, lost,
 	callTime, peerCalls, peerUnanswered, peerCallsOpen, peerCallTime, peerCallSlowest, peerInfo,
@@ -119,6 +120,7 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	t := n.Totals
 	s.counter(messages, t.MessagesSent, "out")
 	s.counter(messages, t.MessagesReceived, "in")
+	s.counter(copies, t.MessageCopyBytes)
 	s.counter(total, t.BytesOut, "out")
 	s.counter(total, t.BytesIn, "in")
 	s.counter(ended, t.Completed, "completed")

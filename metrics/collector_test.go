@@ -21,6 +21,7 @@ func sample() snapshot.Node {
 	times.Buckets[10], times.Buckets[23] = 3, 1
 	n := snapshot.Node{Totals: snapshot.Totals{MessagesSent: 7, BytesIn: 9, Completed: 4, Puts: times, Gets: times, Messages: times},
 		Regions: snapshot.Regions{Live: 2, Limit: 10}}
+	n.Totals.MessageCopyBytes = 5
 	for _, peer := range []string{"a:1", "b:1"} {
 		e := snapshot.Endpoint{Peer: peer, Window: 100, UnderWay: 30, Full: 1, Open: 2, IndependentPaths: 1}
 		for i, state := range []rail.State{rail.Up, rail.Down} {
@@ -49,6 +50,7 @@ func TestANodeAsMetrics(t *testing.T) {
 		require.NotEmpty(t, list, name)
 		return list[0].GetGauge().GetValue() + list[0].GetCounter().GetValue()
 	}
+	assert.InDelta(t, 5, get("railyard_message_copy_bytes_total"), 0)
 	assert.InDelta(t, 7, get("railyard_messages_total", "out"), 0)
 	assert.InDelta(t, 9, get("railyard_bytes_total", "in"), 0)
 	assert.InDelta(t, 2, get("railyard_rails", "up"), 0)

@@ -67,6 +67,9 @@ type Totals struct {
 	Puts     Times `json:"put_times"`
 	Gets     Times `json:"get_times"`
 	Messages Times `json:"message_times"`
+
+	// MessageCopyBytes counts the bytes of messages that were sent again on another rail because their acknowledgement was late.
+	MessageCopyBytes uint64 `json:"message_copy_bytes"`
 }
 
 // Times is a latency histogram. Buckets[i] counts durations from 2^(i-1) to below 2^i microseconds, and the last has no upper

@@ -12,8 +12,8 @@
 // The fields of the kinds, as name type @offset; (n) after a kind's name is its number.
 //
 //	counted: numbered in their generation by their order in the stream, from 1
-//	Batch        (1)  count u16 @8  channel u8 @10  first u64 @16
-//	                  flags 1 Numbered (channel, first), 2 AckNow   body: records, see below
+//	Batch        (1)  count u16 @8  channel u8 @10  rail u16 @12  first u64 @16
+//	                  flags 1 Numbered (channel, first), 2 AckNow, 4 Copy (rail)   body: records, see below
 //	Chunk        (2)  op u64 @8  token 16 @16  region u64 @32  base u64 @40  total u64 @48  position u64 @56
 //	                  flags 1 Notify, 2 Unhurried, 4 Row            body: payload, 0 only if total is 0
 //	MessageChunk (3)  id u64 @8  position u64 @16  total u64 @24    body: payload, 1 byte at least
@@ -29,7 +29,7 @@
 //
 //	uncounted: absolute values that may be lost, repeated and coalesced
 //	Beat         (16) seq u64 @8  echo u64 @16  held u64 @24  seen u64 @32
-//	Ack          (17) count u64 @8  seen u64 @16  flag 1 Behind     body: refusals
+//	Ack          (17) count u64 @8  seen u64 @16  flags 1 Behind, 2 Contested   body: refusals
 //	Credit       (18) granted u64 @8
 //	Retired      (19) rail u16 @8  generation u64 @16  count u64 @24
 //	                  flags 1 HaveYours, 2 Rejected, 4 Done,        body: refusals

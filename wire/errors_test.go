@@ -63,7 +63,7 @@ func TestHeaderErrors(t *testing.T) {
 		{"kind in a gap", with(beat, 0, 10), "unknown kind 10"},
 		{"last kind", with(beat, 0, 255), "unknown kind 255"},
 		{"flag of no kind", with(beat, 1, 0x80), "unknown flags 0x80"},
-		{"flag of another kind", with(sized(KindBatch, 1), 1, 4), "unknown flags 0x4"},
+		{"flag of another kind", with(sized(KindBatch, 1), 1, 8), "unknown flags 0x8"},
 		{"reserved byte 2", with(beat, 2, 1), "reserved bytes"},
 		{"reserved byte 3", with(sized(KindCredit, 0), 3, 1), "reserved bytes"},
 	}, parse)

@@ -83,7 +83,7 @@ func FuzzBatchRecord(f *testing.F) {
 // but for unused bytes of the kinds with payload; so its lists are no longer than its body.
 func FuzzControl(f *testing.F) {
 	for _, b := range samples() {
-		for flags := range byte(4) {
+		for flags := range byte(8) {
 			flagged := bytes.Clone(b)
 			flagged[1] ^= flags
 			f.Add(flagged)
@@ -103,7 +103,10 @@ func FuzzControl(f *testing.F) {
 		}
 		b = append([]byte(nil), b...)
 		if h.Kind == KindBatch && h.Flags&FlagNumbered != 0 {
-			clear(b[11:16])
+			b[11], b[14], b[15] = 0, 0, 0
+			if h.Flags&FlagCopy == 0 {
+				clear(b[12:14])
+			}
 			clear(b[24:HeaderSize])
 		} else if h.Kind == KindBatch {
 			copy(b[10:HeaderSize], make([]byte, HeaderSize)) // unused, and not looked at

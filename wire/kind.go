@@ -49,6 +49,10 @@ const (
 	FlagNumbered uint8 = 1
 	// FlagAckNow (Batch): the sender has much in flight, so the acknowledgement of the batch must not be delayed.
 	FlagAckNow uint8 = 2
+	// FlagCopy (Batch): the same numbered messages were given to another rail before, which the header names.
+	FlagCopy uint8 = 4
+	// FlagContested (Ack): a message counted since the previous Ack was a duplicate, whose first arrival may not be delivered yet.
+	FlagContested uint8 = 2
 	// FlagBehind (Ack): numbered batches arrive faster than they are read, so more rails would not help.
 	FlagBehind uint8 = 1
 	// FlagFinal (GetData): this frame itself is the verdict OK; its bytes were captured whole.
@@ -99,7 +103,7 @@ type layout struct {
 
 // The indices are given, so a gap is an unknown kind: it has no name.
 var layouts = [kindEnd]layout{
-	KindBatch:        {name: "Batch", counted: true, flags: FlagNumbered | FlagAckNow, min: 1, max: MaxBatchBody},
+	KindBatch:        {name: "Batch", counted: true, flags: FlagNumbered | FlagAckNow | FlagCopy, min: 1, max: MaxBatchBody},
 	KindChunk:        {name: "Chunk", counted: true, flags: FlagNotify | FlagUnhurried | FlagRow, max: MaxChunk},
 	KindMessageChunk: {name: "MessageChunk", counted: true, min: 1, max: MaxChunk},
 	KindGetRequest:   {name: "GetRequest", counted: true},
@@ -109,7 +113,7 @@ var layouts = [kindEnd]layout{
 	KindForget:       {name: "Forget", counted: true, min: 8, max: 8 * MaxForget},
 	KindPlaced:       {name: "Placed", counted: true, flags: FlagNotify},
 	KindBeat:         {name: "Beat"},
-	KindAck:          {name: "Ack", flags: FlagBehind, max: RefusalSize * MaxRefusals},
+	KindAck:          {name: "Ack", flags: FlagBehind | FlagContested, max: RefusalSize * MaxRefusals},
 	KindCredit:       {name: "Credit"},
 	KindRetired:      {name: "Retired", flags: retiredFlags, max: RefusalSize * MaxRefusals},
 	KindCancel:       {name: "Cancel", max: markSize * MaxMarks},

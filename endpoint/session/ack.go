@@ -19,6 +19,8 @@ type ackState struct {
 	sent     uint64 // the count in our latest Ack
 	seen     uint64 // the highest of our counts that the peer has confirmed
 	refusals []wire.Refusal
+	// contested is the latest frame that was dropped as a duplicate while another reader may have been delivering it.
+	contested uint64
 
 	bytes    int           // received since our latest Ack
 	urgent   bool          // the peer is waiting for the Ack, so it is worth a write of its own
@@ -37,6 +39,9 @@ const (
 
 // count records that the read in progress has parsed n more counted frames.
 func (a *ackState) count(n int) { a.pending += uint64(n) }
+
+// contest flags the Ack of the message being parsed.
+func (a *ackState) contest() { a.contested = a.applied + a.pending + 1 }
 
 // addBytes records n received bytes that the next Ack releases at the sender.
 func (a *ackState) addBytes(n int) { a.bytes += n }
@@ -115,6 +120,7 @@ func (a *ackState) next() (f wire.Ack, bytes int) {
 		}
 		f.Refusals = f.Refusals.Add(r)
 	}
+	f.Contested = a.contested > a.sent
 	a.sent = f.Count
 	a.urgent = a.applied != a.sent || a.urgent && a.pending > 0 // the urgency may be that of a frame which this Ack does not cover
 	bytes = a.bytes

@@ -27,10 +27,19 @@ func (r *batchReader) start(f wire.Batch) error {
 	if f.Numbered && !s.Has(feature.Sequence) {
 		return protocolError("a numbered batch in a session without that feature")
 	}
+	if f.Copy && !s.Has(feature.Copies) {
+		return protocolError("a copy in a session without that feature")
+	}
 	r.bytesLeft, r.messagesLeft = int(f.Size), int(f.Count)
 	r.ackNow = f.AckNow
-	s.lanes.follow(g.lane)
 	g.order.startBatch(f)
+	switch {
+	case g.order.duplicate(): // it says nothing about where the peer's messages go now
+	case f.Copy:
+		s.copier.noteOvertaken(g, f.OriginalRail)
+	default:
+		s.lanes.follow(g.lane)
+	}
 	return nil
 }
 
@@ -158,9 +167,14 @@ func (r *batchReader) handleMessage(rec *wire.Record) (err error) {
 	return err
 }
 
-// admit charges a message to the window, and reports whether it can be delivered now. If not, it has been copied to wait for earlier ones.
+// admit charges a message to the window, and reports whether it can be delivered now. If not, it is a duplicate, or has been
+// stashed to wait for earlier ones.
 func (r *batchReader) admit(d *Delivery) (ready bool, err error) {
 	g, s := r.g, r.g.s
+	if g.order.duplicate() {
+		g.order.skip()
+		return false, nil
+	}
 	if err := s.window.check(d, uint64(len(d.Payload))); err != nil {
 		return false, err
 	}
@@ -178,6 +192,10 @@ func (r *batchReader) admit(d *Delivery) (ready bool, err error) {
 // handlePlaceholder reserves a large message's position among the messages to its target. Its chunks may come before or after.
 func (r *batchReader) handlePlaceholder(rec *wire.Record) error {
 	g, s := r.g, r.g.s
+	if g.order.duplicate() {
+		g.order.skip()
+		return nil
+	}
 	var d Delivery
 	if err := r.decodeEnvelope(&d, rec); err != nil {
 		return err

@@ -132,6 +132,10 @@ func (t *channelSet) newSegment(c *channel, number uint64) *segment {
 // addLoad accounts for n of the channel's messages that have joined the send queue of g.
 func (c *channel) addLoad(g *Generation, n, size int) {
 	c.assigned += size
+	g.addMessages(n, size)
+}
+
+func (g *Generation) addMessages(n, size int) {
 	g.queue.addMessages(size)
 	g.out.addMessages(size)
 	g.timer.add(n)
@@ -162,6 +166,10 @@ func (t *channelSet) assign(c *channel, inline bool) bool {
 	if g == nil {
 		return false
 	}
+	if g.late() && c.small() {
+		g = t.s.copier.divert(g)
+	}
+	g.wait.expect(g)
 	from.drop()
 	if from == &c.waiting {
 		c.flight.push(seg)
@@ -188,6 +196,9 @@ func (l *Lane) segmentLimit() int {
 
 // noteWritten records that the kernel has begun to take a segment.
 func (t *channelSet) noteWritten(seg *segment) {
+	if seg.original != nil || seg.superseded {
+		return
+	}
 	c := seg.channel
 	c.unwritten -= seg.size
 	if t.s.pacer.resume(c.unwritten) {
@@ -196,11 +207,20 @@ func (t *channelSet) noteWritten(seg *segment) {
 }
 
 // ack records that the peer has applied n more messages of a segment. last says that they complete it.
-func (t *channelSet) ack(seg *segment, n int, last bool) {
+func (t *channelSet) ack(seg *segment, n int, last, contested bool) {
+	seg.contested = seg.contested || contested
+	if seg.original != nil && last {
+		t.ackCopy(seg)
+		return
+	}
+	if seg.original != nil || seg.superseded {
+		return
+	}
 	c := seg.channel
 	seg.acked += n
 	c.overtaken += n
 	if last {
+		seg.confirmed = !seg.contested
 		c.assigned -= seg.size
 	}
 	t.release(c)
@@ -210,6 +230,9 @@ func (t *channelSet) ack(seg *segment, n int, last bool) {
 func (t *channelSet) release(c *channel) {
 	for c.flight.len() > 0 {
 		seg := *c.flight.front()
+		if seg.awaitsCopies() {
+			return
+		}
 		t.releaseMessages(seg)
 		c.released = seg.number + uint64(seg.released)
 		if seg.released < seg.count {
@@ -260,6 +283,7 @@ func (t *channelSet) requeue(g *Generation, blamed *segment) {
 		c.rerouted.reset()
 		for _, seg := range old {
 			c.flight.push(seg)
+			seg.dropCopiesOn(g)
 			if seg.gen == nil {
 				c.rerouted.push(seg)
 			}
@@ -268,10 +292,10 @@ func (t *channelSet) requeue(g *Generation, blamed *segment) {
 			}
 			unacked := seg.unreleased()[seg.acked-seg.released:]
 			if seg == blamed {
-				unacked = t.strike(unacked)
+				unacked = t.strike(unacked, seg.copyBegun || len(seg.copies) > 0)
 			}
 			t.truncate(seg)
-			t.repack(c, seg.number+uint64(seg.acked), unacked)
+			t.repack(c, seg.number+uint64(seg.acked), unacked, seg.copyBegun)
 		}
 		t.release(c)
 	}
@@ -295,11 +319,12 @@ func (t *channelSet) truncate(seg *segment) {
 }
 
 // repack puts rerouted messages, numbered from number on, into new segments.
-func (t *channelSet) repack(c *channel, number uint64, messages []outgoing) {
+func (t *channelSet) repack(c *channel, number uint64, messages []outgoing, copyBegun bool) {
 	var seg *segment
 	for i := range messages {
 		if seg == nil || !seg.accepts(t.s.names.identity) {
 			seg = t.newSegment(c, number+uint64(i))
+			seg.copyBegun = copyBegun
 			c.flight.push(seg)
 			c.rerouted.push(seg)
 		}
@@ -312,7 +337,7 @@ func (t *channelSet) repack(c *channel, number uint64, messages []outgoing) {
 
 // strike blames the first of the messages for the end of a connection, and gives it up the second time (rule 4). It returns the messages
 // to send again. In a numbered channel, a void message takes the place of the one given up.
-func (t *channelSet) strike(messages []outgoing) []outgoing {
+func (t *channelSet) strike(messages []outgoing, copied bool) []outgoing {
 	s, m := t.s, &messages[0]
 	m.strikes++
 	if m.strikes < 2 || m.isVoid() {
@@ -322,7 +347,11 @@ func (t *channelSet) strike(messages []outgoing) []outgoing {
 	if numbered {
 		s.waves.rejoin(m.wave) // for the void message, while the wave is certain to be open
 	}
-	t.giveUp(m, fmt.Errorf("the message to %s was rejected on two connections: %w", m.target, rma.ErrMalformed))
+	err := fmt.Errorf("the message to %s was rejected on two connections: %w", m.target, rma.ErrMalformed)
+	if copied {
+		err = rma.Unknown(err)
+	}
+	t.giveUp(m, err)
 	if !numbered {
 		return messages[1:]
 	}

@@ -39,6 +39,7 @@ type Generation struct {
 	out   outstanding
 	gauge flightGauge
 	timer messageTimer
+	wait  ackWait
 
 	// Receiving, likewise.
 	buf      readBuffer

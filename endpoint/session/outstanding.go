@@ -42,12 +42,13 @@ const maxChunksInFlight = wire.MaxRefusals / 2
 //
 // Invariant: acked <= sent and written <= sent. items holds exactly the frames acked+1 to sent, until the generation is settled.
 type outstanding struct {
-	sent     uint64 // frames whose first byte has been written, which gives them their number (rule 1)
-	written  uint64 // frames written to their last byte
-	acked    uint64
-	earlyAck uint64 // a count that arrived before the write of its frames had returned
-	peerAck  uint64 // the highest count received; we echo it, so that the peer can drop its refusals
-	items    fifo[item]
+	sent      uint64 // frames whose first byte has been written, which gives them their number (rule 1)
+	written   uint64 // frames written to their last byte
+	acked     uint64
+	earlyAck  uint64 // a count that arrived before the write of its frames had returned
+	peerAck   uint64 // the highest count received; we echo it, so that the peer can drop its refusals
+	contested uint64 // the count of the latest Ack with wire.FlagContested
+	items     fifo[item]
 
 	// These five include the frames in the current write plan.
 	inFlight uint64 // bytes of all counted frames
@@ -119,7 +120,17 @@ func (o *outstanding) finishWriting(n uint32) { o.written += uint64(n) }
 func (o *outstanding) assumeWritten(count uint64) { o.written = max(o.written, count) }
 
 // notePeerAck records the count of an Ack, for the Seen field of our own frames.
-func (o *outstanding) notePeerAck(count uint64) { o.peerAck = max(o.peerAck, count) }
+func (o *outstanding) notePeerAck(count uint64, contested bool) {
+	o.peerAck = max(o.peerAck, count)
+	if contested {
+		o.contested = o.peerAck
+	}
+}
+
+// mayBeContested reports whether the n frames acknowledged last lack an uncontested Ack. Retired and Goodbye have no such flag.
+func (o *outstanding) mayBeContested(n uint32) bool {
+	return o.acked-uint64(n) < o.contested || o.acked > o.peerAck
+}
 
 // deferAck keeps a count until the write in progress has returned. The peer can answer faster than that.
 func (o *outstanding) deferAck(count uint64) { o.earlyAck = max(o.earlyAck, count) }
@@ -180,7 +191,7 @@ func (g *Generation) handleAck(f wire.Ack) error {
 	}
 	s.ops.handleRefusals(f.Refusals, g.out.acked)
 	s.channels.notePeerLag(f.Behind)
-	g.out.notePeerAck(f.Count)
+	g.out.notePeerAck(f.Count, f.Contested)
 	if f.Refusals.Len() > 0 { // the confirmation must precede further chunks, to keep the peer's list of refusals bounded
 		g.acks.confirmRefusals()
 		g.wake()
@@ -221,7 +232,7 @@ func (g *Generation) advance(count uint64) error {
 		case it.seg != nil:
 			prompt = prompt || it.seg.ackNow
 			g.timer.ack(int(it.frames), s.now, &s.stats.MessageTimes)
-			s.channels.ack(it.seg, int(it.frames), last)
+			s.channels.ack(it.seg, int(it.frames), last, g.out.mayBeContested(it.frames))
 		case it.puts != nil:
 			s.ops.ackPuts(it.puts.ack(int(it.frames)))
 			if last {
@@ -239,6 +250,7 @@ func (g *Generation) advance(count uint64) error {
 	}
 	s.callers.answered()
 	g.health.noteMoved(s.now)
+	g.wait.acked(g)
 	g.gauge.acked(g, inFlight-g.out.inFlight)
 	if !g.life.fenced() {
 		g.lane.addRateSample(inFlight-g.out.inFlight, inFlight, prompt)

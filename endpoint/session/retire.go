@@ -186,6 +186,7 @@ func (g *Generation) reroute(blame bool) {
 		s.ops.reroute(&it, false)
 	}
 	g.out.clearLoad()
+	s.copier.noteFailed(g)
 	s.channels.requeue(g, blamed)
 }
 

@@ -21,6 +21,8 @@ type Stats struct {
 	// PutTimes and GetTimes are the latencies of successful operations. MessageTimes samples one message at a time on each rail, from
 	// Send until its acknowledgement.
 	PutTimes, GetTimes, MessageTimes Times
+	// CopiedBytes counts the batches of messages that were sent again on another rail because their Ack was late.
+	CopiedBytes uint64
 }
 
 // Stats returns the counters so far.

@@ -51,6 +51,8 @@ const (
 	QuietBeats Set = 1 << 41
 	// Clocks means that Acks and Beats carry their sender's clock, which shows how long they have queued.
 	Clocks Set = 1 << 45
+	// Copies means that a numbered message may arrive more than once (wire.FlagCopy, wire.FlagContested). It depends on Sequence.
+	Copies Set = 1 << 46
 	// EarlyRetire means that a generation's final count may be sent before its HCA is fenced (wire.FlagUnfenced).
 	EarlyRetire Set = 1 << 52
 	// PendingKeys means that a request for a remote key may be answered before the region is registered (wire.FlagPending).
@@ -75,6 +77,7 @@ var known = []struct {
 	{EarlyGoodbye, "early-goodbye"},
 	{Sequence, "sequence"},
 	{Clocks, "clocks"},
+	{Copies, "copies"},
 	{QuickGets, "quick-gets"},
 	{EarlyResults, "early-results"},
 	{QuietBeats, "quiet-beats"},
@@ -124,6 +127,9 @@ func Without(names []string) (Set, error) {
 	}
 	if !set.Has(Budget) {
 		set &^= WaitChains
+	}
+	if !set.Has(Sequence) {
+		set &^= Copies
 	}
 	if !set.Has(Paths) {
 		set &^= Roles | Ports

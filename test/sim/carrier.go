@@ -51,6 +51,14 @@ func (c *carrier) mail(tag string, fn func()) {
 	})
 }
 
+// longTurn returns how long a goroutine of the transport waits that may be preempted.
+func (c *carrier) longTurn() time.Duration {
+	if w := c.e.w; w.opt.Preempted > 0 && !w.calm && w.chance(w.opt.Preempted) {
+		return w.between(5*time.Millisecond, 40*time.Millisecond)
+	}
+	return c.e.node.turn()
+}
+
 // wake hands the write token to the writer.
 func (c *carrier) wake(inline bool) {
 	if c.dead {
@@ -64,7 +72,7 @@ func (c *carrier) wake(inline bool) {
 		c.fill()
 		return
 	}
-	c.e.node.soon("writer", c.fill)
+	c.e.node.after(c.longTurn(), "writer", c.fill)
 }
 
 // fill opens the write bracket.
@@ -241,7 +249,7 @@ func (c *carrier) deliver(ds []session.Delivery, err error, then func()) {
 		then()
 		return
 	}
-	c.e.node.soon("deliver", func() {
+	c.e.node.after(c.longTurn(), "deliver", func() {
 		if c.gen.IsQuiet() {
 			c.e.w.violate("%s: a delivery of rail %d generation %d, which is quiet", c.e, c.r.id, c.gen.ID)
 		}

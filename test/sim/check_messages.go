@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math"
+	"time"
 
 	"railyard/endpoint/session"
 )
@@ -33,7 +34,8 @@ type sentMessage struct {
 	system       bool
 	sender, kind string
 	headers      int
-	after        uint64 // the order of the last operation that was started before it
+	after        uint64        // the order of the last operation that was started before it
+	at           time.Duration // on the world's clock
 }
 
 func newMessageCheck(e *End) *messageCheck {
@@ -53,6 +55,7 @@ func (m *messageCheck) target(name string) *targetCheck {
 
 func (m *messageCheck) sent(name string, s sentMessage) {
 	t := m.target(name)
+	s.at = m.e.w.now
 	t.sent++
 	t.expect = append(t.expect, s)
 	m.all[s.id] = s
@@ -125,6 +128,7 @@ func (m *messageCheck) delivered(d *session.Delivery) {
 		w.violate("%s: message %d to %s has another envelope than was sent", m.e, x.seq, d.Target)
 	}
 	m.lateDeliveryCheck(&x, d.Target.S)
+	m.delayCheck(&x, d.Target.S)
 	t.expect = t.expect[1:]
 	t.delivered++
 	m.open--

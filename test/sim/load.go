@@ -126,6 +126,9 @@ func (a *App) piece() {
 }
 
 func (a *App) messageSize() int {
+	if a.w.opt.Load.Tiny {
+		return a.w.number(0, 300)
+	}
 	switch a.w.number(0, 9) {
 	case 0:
 		return 0

@@ -23,6 +23,9 @@ type Options struct {
 	Ending       Ending
 	Return       bool // after a goodbye the two nodes begin another epoch
 
+	// MaxStall, if not 0, is how long a message may take while a healthy rail remains. Only a quiet world can promise that.
+	MaxStall time.Duration
+
 	// The paths.
 	MinDelay, MaxDelay, Jitter time.Duration
 	MinRate, MaxRate           float64
@@ -35,6 +38,8 @@ type Options struct {
 	LateTurn float64       // chance of ten times that
 	RunQueue time.Duration // the longest wait of a reader, in a process whose actors compute; 0: they do not
 	LateFx   float64       // chance that effects are carried out late
+	// Preempted is the chance that a writer or a delivering reader waits for several time slices.
+	Preempted float64
 
 	Session     session.Config
 	Secret      bool          // all nodes share one
@@ -67,7 +72,8 @@ type Load struct {
 	Gets                int
 	Flushes             int
 	Targets             int
-	BigPut              int // bytes of the largest put or get
+	Tiny                bool // no message has more than a few hundred bytes of payload
+	BigPut              int  // bytes of the largest put or get
 	Regions             int
 	RegionSize          int
 	Cancel, Abandon     float64 // chance for each operation

@@ -93,6 +93,9 @@ var profiles = map[string]func(*Options){
 		o.cancels()
 		o.BadMemory, o.Load.Gets, o.Load.Cancel, o.Load.Notify = 0.05, 3, 0.1, 0.5
 	},
+	// Small messages that pass late rails.
+	"one-cut": (*Options).oneCut,
+	"copies":  (*Options).copies,
 	// Messages that move between live lanes.
 	"moves": (*Options).moves,
 	// Large operations in short writes, on lanes that change roles.

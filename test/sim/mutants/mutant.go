@@ -32,5 +32,5 @@ const (
 func mutants() []mutant {
 	return slices.Concat(countMutants, retireMutants, orderMutants, cancelMutants, memoryMutants, getMutants, healthMutants,
 		latenessMutants, oneSidedMutants, epochMutants, sumMutants, vectorMutants, faultMutants, steeringMutants, railsetMutants, outcomeMutants,
-		probationMutants, trafficMutants, groupMutants)
+		probationMutants, trafficMutants, groupMutants, copyMutants)
 }

@@ -3,12 +3,15 @@ package main
 // The mutated files of package session.
 const (
 	ackFile         = "endpoint/session/ack.go"
+	ackWaitFile     = "endpoint/session/ack_wait.go"
+	batchReaderFile = "endpoint/session/batch_reader.go"
 	assemblyFile    = "endpoint/session/assembly.go"
 	bucketFile      = "endpoint/session/bucket.go"
 	cancelFile      = "endpoint/session/cancel.go"
 	captureFile     = "endpoint/session/capture.go"
 	channelFile     = "endpoint/session/channel.go"
 	checksumFile    = "endpoint/session/checksum.go"
+	copiesFile      = "endpoint/session/copies.go"
 	creditFile      = "endpoint/session/credit.go"
 	epochFile       = "endpoint/session/epoch.go"
 	faultFile       = "endpoint/session/fault.go"

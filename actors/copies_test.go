@@ -1,0 +1,208 @@
+package actors
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"railyard/rail"
+	"railyard/rail/railtest"
+	"railyard/rma"
+)
+
+// cabled is a client and an echo server in virtual time, with one cable for each rail.
+type cabled struct {
+	client, server testNode
+	cables         []railtest.Wire
+	trip           time.Duration
+}
+
+func newCabled(t *testing.T, rails int, trip time.Duration, change ...func(*Config)) *cabled {
+	change = append([]func(*Config){func(c *Config) { c.Rails = loopback(rails).Rails }}, change...)
+	c := &cabled{client: node(t, change...), server: node(t, change...), trip: trip}
+	network, _ := networks.Load(t)
+	for i := range rails {
+		c.cables = append(c.cables, network.(*memoryNetwork).Wire(fmt.Sprint("host1-", i), fmt.Sprint("host2-", i)))
+	}
+	c.heal()
+	t.Cleanup(c.heal)
+	c.server.echo(t, "echo")
+	return c
+}
+
+func (c *cabled) heal() {
+	for _, cable := range c.cables {
+		cable.Heal()
+		cable.Delay(railtest.Both, c.trip/2)
+		cable.Slow(railtest.Both, 25e6)
+	}
+}
+
+// calls returns a function that makes so many calls at once.
+func (c *cabled) calls(t *testing.T, n, size int) func() {
+	request := text(strings.Repeat("x", size))
+	return func() {
+		var callers sync.WaitGroup
+		for range n {
+			callers.Go(func() {
+				_, err := c.client.Ask(t.Context(), c.server.at("echo"), request)
+				assert.NoError(t, err)
+			})
+		}
+		callers.Wait()
+	}
+}
+
+// slowestOf repeats an exchange for some time, and returns the longest that it took.
+func slowestOf(exchange func(), period time.Duration) (worst time.Duration) {
+	for start := time.Now(); time.Since(start) < period; time.Sleep(5 * time.Millisecond) {
+		began := time.Now()
+		exchange()
+		worst = max(worst, time.Since(began))
+	}
+	return worst
+}
+
+// cutEach silences each cable in turn until its rail has failed, and returns the slowest exchange.
+func (c *cabled) cutEach(d railtest.Direction, exchange func()) (worst time.Duration) {
+	exchange()
+	for _, cable := range c.cables {
+		time.Sleep(10 * time.Second) // for any probation
+		slowestOf(exchange, 50*time.Millisecond+20*c.trip)
+		cable.BlackHole(d)
+		worst = max(worst, slowestOf(exchange, 300*time.Millisecond+20*c.trip))
+		c.heal()
+	}
+	return worst
+}
+
+var smallExchanges = map[string]func(*testing.T, *cabled) func(){
+	"a call":       func(t *testing.T, c *cabled) func() { return c.calls(t, 1, 200) },
+	"a large call": func(t *testing.T, c *cabled) func() { return c.calls(t, 1, 30<<10) },
+	"64 calls":     func(t *testing.T, c *cabled) func() { return c.calls(t, 64, 200) },
+	"a flush": func(t *testing.T, c *cabled) func() {
+		peer, err := c.client.Connect(t.Context(), c.server.Address())
+		require.NoError(t, err)
+		return func() {
+			require.NoError(t, c.client.Send(t.Context(), c.server.at("echo"), text("x")))
+			require.NoError(t, peer.Flush(t.Context()))
+		}
+	},
+	"a stream": func(t *testing.T, c *cabled) func() {
+		near, far := openStream(t, c.client, c.server)
+		go func() { _, _ = io.Copy(far, far) }() // it ends with the nodes
+		return func() {
+			b := make([]byte, 200)
+			_, err := near.Write(b)
+			require.NoError(t, err)
+			_, err = io.ReadFull(near, b)
+			require.NoError(t, err)
+		}
+	},
+}
+
+func TestMessagesPassASilentRail(t *testing.T) {
+	for name, exchange := range smallExchanges {
+		for rails := 2; rails <= 4; rails++ {
+			for _, d := range []railtest.Direction{railtest.Both, railtest.Forth, railtest.Back} {
+				runVirtually(t, fmt.Sprintf("%s, %d rails, direction %v", name, rails, d), func(t *testing.T) {
+					c := newCabled(t, rails, 200*time.Microsecond)
+					assert.Less(t, c.cutEach(d, exchange(t, c)), 15*time.Millisecond)
+					totals := c.client.Snapshot().Totals
+					assert.Positive(t, totals.MessageCopyBytes)
+					assert.Positive(t, totals.Retired, "copies do not hide the failure")
+				})
+			}
+		}
+	}
+}
+
+func TestCopiesFollowTheRoundTrip(t *testing.T) {
+	virtually(t, func(t *testing.T) {
+		c := newCabled(t, 2, 40*time.Millisecond)
+		call := c.calls(t, 1, 200)
+		slowestOf(call, 3*time.Second)
+		assert.Zero(t, c.client.Snapshot().Totals.MessageCopyBytes)
+		assert.Less(t, c.cutEach(railtest.Both, call), 2*c.trip+15*time.Millisecond)
+	})
+}
+
+func TestCopiesPassTwoSilentRails(t *testing.T) {
+	for working := range 3 {
+		runVirtually(t, fmt.Sprint(working), func(t *testing.T) {
+			c := newCabled(t, 3, 200*time.Microsecond)
+			call := c.calls(t, 1, 200)
+			slowestOf(call, time.Second)
+			c.cables[(working+1)%3].BlackHole(railtest.Both)
+			c.cables[(working+2)%3].BlackHole(railtest.Both)
+			assert.Less(t, slowestOf(call, time.Second), 30*time.Millisecond)
+		})
+	}
+}
+
+func TestCopiesPassAPutThatWaits(t *testing.T) {
+	virtually(t, func(t *testing.T) {
+		c := newCabled(t, 2, 200*time.Microsecond)
+		data, call := make([]byte, 16<<20), c.calls(t, 1, 200)
+		region, err := c.server.Register(make([]byte, len(data)), rma.RemoteWrite)
+		require.NoError(t, err)
+		peer, err := c.client.Connect(t.Context(), c.server.Address())
+		require.NoError(t, err)
+		for _, cable := range c.cables {
+			slowestOf(call, 5*time.Second)
+			put := peer.StartPut(region.Key(), 0, data)
+			slowestOf(call, 200*time.Millisecond)
+			cable.BlackHole(railtest.Both)
+			assert.Less(t, slowestOf(call, 400*time.Millisecond), 25*time.Millisecond)
+			require.NoError(t, put.Wait(t.Context()))
+			c.heal()
+		}
+		assert.Less(t, peer.Stats().CopiedBytes, uint64(4<<10))
+	})
+}
+
+// Every other call meets a pause of one rail, or of both.
+func TestCopiesAreASmallShareAndFailNoRail(t *testing.T) {
+	for paused := 1; paused <= 2; paused++ {
+		runVirtually(t, fmt.Sprint(paused), func(t *testing.T) {
+			c := newCabled(t, 2, 200*time.Microsecond)
+			call := c.calls(t, 1, 1000)
+			for range 200 {
+				call()
+				for _, cable := range c.cables[:paused] {
+					cable.Stall(railtest.Both)
+				}
+				time.AfterFunc(40*time.Millisecond, c.heal)
+				call()
+				time.Sleep(50 * time.Millisecond)
+			}
+			totals := c.client.Snapshot().Totals
+			assert.Positive(t, totals.MessageCopyBytes)
+			assert.Less(t, totals.MessageCopyBytes, totals.BytesOut/25)
+			assert.Zero(t, totals.Retired)
+		})
+	}
+}
+
+func TestCopiesNeedTheFeatureAndAnActiveRail(t *testing.T) {
+	for name, change := range map[string]func(*Config){
+		"standby":    func(c *Config) { c.Rails[1].Role = rail.Standby },
+		"no feature": func(c *Config) { c.DisableFeatures = []string{"copies"} },
+	} {
+		runVirtually(t, name, func(t *testing.T) {
+			c := newCabled(t, 2, 200*time.Microsecond, change)
+			call := c.calls(t, 1, 200)
+			slowestOf(call, time.Second)
+			c.cables[0].Stall(railtest.Both)
+			time.AfterFunc(80*time.Millisecond, c.heal) // before the rail is suspected
+			assert.Greater(t, slowestOf(call, time.Second), 70*time.Millisecond)
+			assert.Zero(t, c.client.Snapshot().Totals.MessageCopyBytes)
+		})
+	}
+}
