@@ -50,7 +50,7 @@ func TestANodeAsMetrics(t *testing.T) {
 		require.NotEmpty(t, list, name)
 		return list[0].GetGauge().GetValue() + list[0].GetCounter().GetValue()
 	}
-	assert.InDelta(t, 5, get("railyard_message_copy_bytes_total"), 0)
+	assert.InDelta(t, 5, get("railyard_message_copy_bytes_total", ""), 0)
 	assert.InDelta(t, 7, get("railyard_messages_total", "out"), 0)
 	assert.InDelta(t, 9, get("railyard_bytes_total", "in"), 0)
 	assert.InDelta(t, 2, get("railyard_rails", "up"), 0)

@@ -29,6 +29,7 @@
 // # Invariants across parts
 //
 //   - A counted frame is on at most one generation. It leaves that only by being acknowledged, or when the generation is settled.
+//     The copy of a batch is a frame of its own.
 //   - A count is never sent without the refusals among the frames that it covers, until the peer has confirmed them.
 //   - The unacknowledged messages to one target are in one channel. With feature.Sequence that may use several generations at once, and the
 //     receiver restores the order. Without it, a channel uses one generation at a time.
@@ -39,6 +40,7 @@
 //
 //	session.go, generation.go      the parts
 //	message.go, channel.go         sending messages
+//	copies.go, ack_wait.go         getting them past a late lane
 //	op.go, operations.go           the states of an operation
 //	write.go, plan.go, stripe.go   what goes into a write
 //	read.go, frames.go             what happens to a read
