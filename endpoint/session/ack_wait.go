@@ -33,6 +33,9 @@ func (g *Generation) late() bool { return g.wait.late || g.lane.BytesIn < g.wait
 // ackPatience returns how long the lane's Acks may pause.
 func (l *Lane) ackPatience() time.Duration {
 	trip := l.path.RoundTrip()
+	if g := l.current; g.gauged() > 0 { // beside bulk, only the gauge sees a round trip that has grown
+		trip = max(trip, g.gauge.delay)
+	}
 	slack := min(max(l.RoundTrip+4*l.Jitter-trip, minAckSlack), trip+maxAckSlack)
 	return trip + slack + l.s.cfg.AckDelay + l.current.gauge.back.delay()
 }
