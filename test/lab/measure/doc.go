@@ -16,6 +16,13 @@
 // member, the time counts until the other members have the data. The check "small" compares a broadcast of 4 KiB with an AskAll of as
 // many bytes.
 //
+// # calls
+//
+// Reports the slowest call when the rail in use falls silent, as the median of 20 cuts, each between two new nodes. With two and four
+// rails, cut both ways or only for requests or replies, it must stay within 40 ms. The other checks give that figure for 64 callers,
+// beside bulk, with TLS and at a round trip of 40 ms, and the p99 while both rails lose 2 % of their packets. With -against COMMIT another
+// release takes turns with this one, and the slowest put must be within 10 % of that one's.
+//
 // # operator
 //
 // Measures roles, drains and several connections per NIC pair. The checks are drain, standby, unnamed and flows, each once for either

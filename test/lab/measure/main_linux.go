@@ -17,6 +17,7 @@ import (
 // suites are the subcommands. Each defines its flags, and returns the function that runs its checks once they are parsed.
 var suites = map[string]func() func(*report){
 	"broadcast": broadcastSuite,
+	"calls":     callsSuite,
 	"operator":  operatorSuite,
 	"stalls":    stallsSuite,
 	"steering":  steeringSuite,

@@ -53,6 +53,15 @@ func TestTheOthersGetTheirCopiesBehindAFrozenMember(t *testing.T) {
 	require.Positive(t, s.broadcast(broadcastCheck{victim: 2, after: 0.2, fault: freeze}, 600*time.Millisecond))
 }
 
+func TestCallsAndPutsAreMeasuredAcrossACut(t *testing.T) {
+	needLab(t)
+	setting := callSetting{network: lab.Options{Rates: []int64{100e6}}, callers: 2, putters: 1, tls: true}
+	f := setting.acrossCut("", lab.Cut{Kind: lab.BlackHole})
+	require.NotEmpty(t, f.Requests)
+	require.NotEmpty(t, f.Failovers)
+	require.Positive(t, f.SlowestPut)
+}
+
 func TestOperatorScenarios(t *testing.T) {
 	needLab(t)
 	for name, scenario := range map[string]func(*report){

@@ -17,6 +17,7 @@ const port = 7400
 type nodeConfig struct {
 	Rails       []string // in the syntax of rail.ParseBinding
 	Without     []string // features
+	TLS         *identity
 	NoPolling   bool
 	OutageLimit time.Duration
 	// Suspicion, if set, is the fixed silence after which a rail is suspected.
@@ -60,6 +61,9 @@ func newNode(s *nodeproc.Server, config nodeConfig) node {
 	cfg.Health.Floor, cfg.Health.Ceiling = config.Suspicion, config.Suspicion
 	for _, text := range config.Rails {
 		cfg.Rails = append(cfg.Rails, must(rail.ParseBinding(text)))
+	}
+	if config.TLS != nil {
+		cfg.TLS, cfg.RequireTLS = config.TLS.config(), true
 	}
 	if config.Broadcast != nil {
 		cfg.Kinds = config.Broadcast.kinds(s)

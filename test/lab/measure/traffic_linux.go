@@ -14,6 +14,8 @@ import (
 // trafficRole makes a node accept puts and requests, and on command send them to its peer.
 type trafficRole struct {
 	Putters, PutSize, RequestSize int
+	// Callers is how many make requests, at least one.
+	Callers int
 	// A request begins at least Pause after the previous reply, and at least Period after the previous request.
 	Pause, Period time.Duration
 	// Echo also serves one plain TCP connection, on the first NIC of host B.
@@ -44,8 +46,9 @@ type state struct {
 // figures are what a node has measured in an interval.
 type figures struct {
 	Bytes           int
-	Requests, Plain []time.Duration       // latencies on the rails, and on the TCP connection
-	Stall           time.Duration         // the longest time without a completed put, or without an answered request
+	Requests, Plain []time.Duration // latencies on the rails, and on the TCP connection
+	Stall           time.Duration   // the longest time without a completed put, or without an answered request
+	SlowestPut      time.Duration
 	Failovers       map[int]time.Duration // the longest, by NIC
 }
 

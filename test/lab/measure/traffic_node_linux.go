@@ -35,7 +35,7 @@ func (role trafficRole) serve(base node) {
 	n.keeper = sync.OnceValue(func() *actor.PID { return actor.NewPID(n.Snapshot().Endpoints[0].Peer, "keeper") })
 	n.takeFigures()
 	go n.count(n.Events().Subscribe(context.Background()))
-	key := n.expose(role.Putters * role.PutSize)
+	key := n.expose(max(role.Putters, 1) * role.PutSize)
 	n.spawn("keeper", func(c actor.Context) {
 		if _, ok := c.Message().([]byte); ok {
 			c.Respond(key)
@@ -115,19 +115,23 @@ func (n *trafficNode) load(ctx context.Context, plain bool) {
 		go func() {
 			data := make([]byte, n.PutSize)
 			for {
+				began := time.Now()
 				try(peer.Put(context.Background(), key, uint64(i*n.PutSize), data))
 				n.mu.Lock()
 				n.total.Bytes += n.PutSize
 				n.recent.Bytes += n.PutSize
+				n.recent.SlowestPut = max(n.recent.SlowestPut, time.Since(began))
 				n.progressed(&n.lastPut)
 				n.mu.Unlock()
 			}
 		}()
 	}
-	go n.repeat(func() { n.ask() }, func(took time.Duration) {
-		n.recent.Requests = append(n.recent.Requests, took)
-		n.progressed(&n.lastAnswer)
-	})
+	for range max(n.Callers, 1) {
+		go n.repeat(func() { n.ask() }, func(took time.Duration) {
+			n.recent.Requests = append(n.recent.Requests, took)
+			n.progressed(&n.lastAnswer)
+		})
+	}
 	if plain {
 		conn, data := must(net.Dial("tcp", serverAddress(0, echoPort))), make([]byte, n.RequestSize)
 		go n.repeat(func() {
