@@ -94,6 +94,9 @@ const (
 	loseKey
 )
 
+// putStreams begins the name of each putter's stream.
+const putStreams = "put "
+
 // putter is one driver of puts.
 type putter struct {
 	side   *Side
@@ -106,7 +109,7 @@ type putter struct {
 // put is the driver of one putter.
 func (s *Side) put(ctx context.Context, number int) {
 	p := &putter{
-		side: s, stream: fmt.Sprintf("put %d from %s", number, s.config.Name),
+		side: s, stream: putStreams + fmt.Sprintf("%d from %s", number, s.config.Name),
 		rng: rand.New(rand.NewPCG(s.config.Seed, uint64(1000+number))),
 		buf: s.sources[number*s.config.MaxPut:][:s.config.MaxPut], next: s.config.Now(),
 	}

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"strings"
 	"sync"
 	"time"
 )
@@ -85,13 +86,16 @@ func (g *Gaps) Rest() {
 // Worst gives the longest standstill that began before to and ended after from, spans that are still
 // open at now included. What lies before from does not count: it was not the cut's doing. Of two equally long ones
 // it is the one of the lesser name.
-func (g *Gaps) Worst(from, to, now time.Duration) Span {
+func (g *Gaps) Worst(from, to, now time.Duration) Span { return g.worstOf("", from, to, now) }
+
+// worstOf is Worst among the streams whose names have a prefix.
+func (g *Gaps) worstOf(prefix string, from, to, now time.Duration) Span {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	var worst Span
 	consider := func(s Span) {
 		s.From = max(s.From, from)
-		if s.To <= s.From || s.From > to {
+		if s.To <= s.From || s.From > to || !strings.HasPrefix(s.Stream, prefix) {
 			return
 		}
 		longer := s.Length() - worst.Length()

@@ -217,10 +217,11 @@ func (s *Side) Close() {
 // Report is what a side knows at a moment.
 type Report struct {
 	Counters Counters `json:"counters"`
-	Pending  int      `json:"pending"` // puts whose end is not yet known to both
-	Holes    uint64   `json:"holes"`   // messages that have not come though later ones of their pair have
-	Worst    Span     `json:"worst"`   // standstill in the time asked for
-	Notes    []string `json:"notes"`   // what went wrong, the first few
+	Pending  int      `json:"pending"`   // puts whose end is not yet known to both
+	Holes    uint64   `json:"holes"`     // messages that have not come though later ones of their pair have
+	Worst    Span     `json:"worst"`     // standstill in the time asked for
+	WorstPut Span     `json:"worst_put"` // the same, of puts alone
+	Notes    []string `json:"notes"`     // what went wrong, the first few
 }
 
 // Report counts; the standstill is the worst one between from and to.
@@ -229,7 +230,7 @@ func (s *Side) Report(from, to time.Duration) Report {
 	defer s.mu.Unlock()
 	return Report{
 		Counters: s.counters, Pending: len(s.pending), Holes: s.holes, Notes: append([]string(nil), s.notes...),
-		Worst: s.gaps.Worst(from, to, s.config.Now()),
+		Worst: s.gaps.Worst(from, to, s.config.Now()), WorstPut: s.gaps.worstOf(putStreams, from, to, s.config.Now()),
 	}
 }
 

@@ -83,6 +83,7 @@ type half struct {
 	node     *actors.Node
 	system   *actor.ActorSystem
 	side     *load.Side
+	caller   caller
 	endpoint *endpoint.Endpoint
 	stop     context.CancelFunc // ends the event log
 	log      sync.WaitGroup
@@ -128,6 +129,10 @@ func newHalf(s setup) (*half, error) {
 	if h.side, err = load.NewSide(h.system, h.node, s.load()); err != nil {
 		_ = h.close(context.Background())
 		return nil, fmt.Errorf("load of node %s: %w", s.Name, err)
+	}
+	if _, err = h.system.Root.SpawnNamed(actor.PropsFromFunc(echo), echoName); err != nil {
+		_ = h.close(context.Background())
+		return nil, fmt.Errorf("echo of node %s: %w", s.Name, err)
 	}
 	var ctx context.Context
 	ctx, h.stop = context.WithCancel(context.Background())
@@ -175,6 +180,7 @@ func (h *half) start(ctx context.Context, address string) error {
 	if err := h.side.Start(h.endpoint, h.endpoint.Address()); err != nil {
 		return fmt.Errorf("starting the load: %w", err)
 	}
+	h.caller.start(h.node, h.endpoint.Address(), func(err error) { h.side.Fault("a call failed: %v", err) })
 	h.mu.Lock()
 	h.running = true
 	h.mu.Unlock()
@@ -184,13 +190,14 @@ func (h *half) start(ctx context.Context, address string) error {
 // report is what a half knows at a moment.
 type report struct {
 	load.Report
-	Signs []sign        `json:"signs"`
-	Rails []rail.Status `json:"-"`
+	WorstCall load.Span     `json:"worst_call"`
+	Signs     []sign        `json:"signs"`
+	Rails     []rail.Status `json:"-"`
 }
 
 // report counts, with the worst standstill and the signs between from and to.
 func (h *half) report(from, to time.Duration) report {
-	r := report{Report: h.side.Report(from, to)}
+	r := report{Report: h.side.Report(from, to), WorstCall: h.caller.gaps.Worst(from, to, clock.Now())}
 	h.mu.Lock()
 	for _, s := range h.signs {
 		if s.At >= from && s.At <= to {
@@ -211,6 +218,7 @@ func (h *half) halt() {
 	h.running = false
 	h.mu.Unlock()
 	if running {
+		h.caller.stop()
 		h.side.Stop()
 	}
 }

@@ -99,8 +99,8 @@ func (p *printer) record(r Record) {
 
 func describe(r Record) string {
 	// What matters most comes first: a table clips the rest.
-	text := fmt.Sprintf("rail %d %s: detected %s, stall %.0f ms, rejoined %s; %.1f kB in flight", r.Rail, r.Cut,
-		since(r.DetectedMs), r.GapMs, since(r.RejoinMs), float64(r.InFlight)/1e3)
+	text := fmt.Sprintf("rail %d %s: detected %s, stall %.0f ms (call %s, put %s), rejoined %s; %.1f kB in flight", r.Rail, r.Cut,
+		since(r.DetectedMs), r.GapMs, stall(r.CallGapMs), stall(r.PutGapMs), since(r.RejoinMs), float64(r.InFlight)/1e3)
 	if r.GapOf != "" {
 		text += ", worst: " + r.GapOf
 	}
@@ -108,6 +108,14 @@ func describe(r Record) string {
 		text += "; " + r.Cause
 	}
 	return text
+}
+
+// stall formats a standstill. The shortest are not recorded.
+func stall(ms float64) string {
+	if ms == 0 {
+		return "<10 ms"
+	}
+	return fmt.Sprintf("%.0f ms", ms)
 }
 
 func since(ms *float64) string {
@@ -140,6 +148,7 @@ func (p *printer) summary(s Summary) {
 		s.Puts, s.Completed, s.Canceled, s.Revoked, s.Corrupted, s.LateWrites, s.PutMBps)
 	fmt.Fprintf(out, "%d cuts: longest stall %.0f ms (%.0f ms with all rails down); slowest rejoin %.0f ms\n",
 		s.Cuts, s.MaxGapMs, s.MaxGapAllMs, s.MaxRejoinMs)
+	fmt.Fprintf(out, "with a rail left: slowest call %s, slowest put %s\n", stall(s.MaxCallGapMs), stall(s.MaxPutGapMs))
 	for _, note := range s.Notes {
 		fmt.Fprintln(out, " ", note)
 	}

@@ -19,7 +19,7 @@ func screen(width int) (*bytes.Buffer, Screen) {
 }
 
 var sample = Record{Cut: "reset", Rail: 1, RailsLeft: 2, InFlight: 2048, DetectedMs: millis(1500 * time.Microsecond),
-	GapMs: 12.5, GapOf: "pair 3 to b", RejoinMs: millis(100 * ms), Cause: "a -> b"}
+	GapMs: 12.5, PutGapMs: 11, GapOf: "pair 3 to b", RejoinMs: millis(100 * ms), Cause: "a -> b"}
 
 func TestJSONPrintsObjectsOnly(t *testing.T) {
 	out, s := screen(200)
@@ -66,11 +66,12 @@ func TestPlainLinesWithoutATerminal(t *testing.T) {
 		assert.Contains(t, text, "cut [1]: reset")
 		assert.Contains(t, text, "4000 messages/s, puts 0.0 MB/s, rails: 0 up, 1 down")
 		assert.Contains(t, text,
-			"rail 1 reset: detected after 2 ms, stall 12 ms, rejoined after 100 ms; 2.0 kB in flight, worst: pair 3 to b; a -> b")
+			"rail 1 reset: detected after 2 ms, stall 12 ms (call <10 ms, put 11 ms), rejoined after 100 ms; "+
+				"2.0 kB in flight, worst: pair 3 to b; a -> b")
 		assert.Contains(t, text, "BROKEN lost: 1 of 5")
 		assert.Contains(t, text, "a note")
 	}
-	assert.Contains(t, describe(Record{}), "detected never, stall 0 ms, rejoined never")
+	assert.Contains(t, describe(Record{}), "detected never, stall 0 ms (call <10 ms, put <10 ms), rejoined never")
 }
 
 func TestTableFitsTheTerminalAndIsDrawnOver(t *testing.T) {

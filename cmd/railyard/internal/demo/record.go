@@ -30,6 +30,9 @@ type Record struct {
 	// GapMs is the worst standstill of a single actor pair or put behind the cut; GapOf says whose.
 	GapMs float64 `json:"gap_ms"`
 	GapOf string  `json:"gap_of"`
+	// CallGapMs and PutGapMs are the longest that a call and a put have waited since the cut, or 0 if that is under 10 ms.
+	CallGapMs float64 `json:"call_gap_ms"`
+	PutGapMs  float64 `json:"put_gap_ms"`
 	// RejoinMs is from the heal until the rail carried bytes again.
 	RejoinMs *float64 `json:"rejoin_ms"`
 	// Local and Remote are the devices that the framework named when it detected the cut, Cause is what it said.
@@ -169,6 +172,8 @@ func (c *cut) complete(halves []report, ofRail func(sign) bool) Record {
 	var first *sign
 	for _, h := range halves {
 		r.worst(h.Worst)
+		r.CallGapMs = max(r.CallGapMs, units.Millis(h.WorstCall.Length()))
+		r.PutGapMs = max(r.PutGapMs, units.Millis(h.WorstPut.Length()))
 		for _, s := range h.Signs {
 			if (s.Kind != "RailSuspect" && s.Kind != "RailDown") || s.At < c.at || !ofRail(s) {
 				continue

@@ -98,7 +98,11 @@ func TestRecordTakesTheFirstSignAndTheWorstGap(t *testing.T) {
 			},
 		},
 	}
+	halves[0].WorstCall = load.Span{From: 100 * ms, To: 120 * ms}
+	halves[1].WorstPut = halves[1].Worst
 	r := c.complete(halves, func(s sign) bool { return s.Local == "mine" })
+	assert.InDelta(t, 20, r.CallGapMs, 0)
+	assert.InDelta(t, 200, r.PutGapMs, 0)
 	assert.InDelta(t, 50, *r.DetectedMs, 0)
 	assert.Equal(t, "RailSuspect", r.DetectedBy)
 	assert.Equal(t, "silence", r.Cause)

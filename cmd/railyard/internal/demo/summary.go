@@ -29,6 +29,9 @@ type Summary struct {
 	MaxGapMs    float64 `json:"max_gap_ms"`
 	MaxGapAllMs float64 `json:"max_gap_all_rails_ms"`
 	MaxRejoinMs float64 `json:"max_rejoin_ms"`
+	// MaxCallGapMs and MaxPutGapMs are like MaxGapMs, for calls and for puts.
+	MaxCallGapMs float64 `json:"max_call_gap_ms"`
+	MaxPutGapMs  float64 `json:"max_put_gap_ms"`
 
 	MsgsPerS float64  `json:"msgs_per_s"`
 	PutMBps  float64  `json:"put_MBps"`
@@ -61,6 +64,8 @@ func (s *Summary) add(r Record, late bool) {
 	s.Cuts++
 	if r.RailsLeft > 0 {
 		s.MaxGapMs = max(s.MaxGapMs, r.GapMs)
+		s.MaxCallGapMs = max(s.MaxCallGapMs, r.CallGapMs)
+		s.MaxPutGapMs = max(s.MaxPutGapMs, r.PutGapMs)
 	} else {
 		s.MaxGapAllMs = max(s.MaxGapAllMs, r.GapMs)
 	}
