@@ -108,6 +108,7 @@ func TestLatenessExcusesOnlyAWorkingPathAndNotForLong(t *testing.T) {
 		witness, least, most time.Duration
 	}{
 		"stalled proxy, prompt witness":    {true, 0, 120 * ms, 175 * ms},
+		"stalled proxy, loaded witness":    {true, 35 * ms, 120 * ms, 225 * ms},
 		"stalled proxy, late witness":      {true, 100 * ms, 500 * ms, 900 * ms},
 		"stalled proxy, very late witness": {true, 1800 * ms, 10000 * ms, 10100 * ms},
 		"dead path, late witness":          {false, 100 * ms, 120 * ms, 250 * ms},

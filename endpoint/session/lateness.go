@@ -46,11 +46,12 @@ func (g *Generation) lateness() time.Duration {
 }
 
 // witnessLateness returns the lateness of the promptest witness against a suspect, or maxLateness if none is left.
+// What the grace period allows for anyway does not count.
 func (g *Generation) witnessLateness() time.Duration {
 	least := maxLateness
 	for other := range g.s.lanes.live() {
 		if other != g && other.health.answered >= g.suspicion.since {
-			least = min(least, other.lateness())
+			least = min(least, other.lateness()-g.s.cfg.WitnessWait)
 		}
 	}
 	return least
