@@ -57,12 +57,15 @@ const (
 )
 
 // release is like unlock, but then carries out the session's effects, without the lock. It must be deferred directly.
-func (e *Endpoint) release() {
-	if bug := recover(); bug != nil {
+func (e *Endpoint) release() { e.releaseAfter(recover()) }
+
+// releaseAfter is release for a caller that has called recover itself, or knows that there is no panic.
+func (e *Endpoint) releaseAfter(bug any) {
+	if bug != nil {
 		e.handlePanic(bug)
 		return
 	}
-	// Most calls leave nothing to do. This check must not panic, because the recover above is already past.
+	// Most calls leave nothing to do. This check must not panic, because nothing would recover that.
 	if s := e.s; s != nil && s.Content() && e.consumed.Load() == 0 && !e.laneWatch.active() && e.conditions.empty() {
 		e.mu.Unlock()
 		return

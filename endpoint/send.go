@@ -111,10 +111,15 @@ func (e *Endpoint) trySend(m *outbound.Message) (caughtUp <-chan struct{}, err e
 	return caughtUp, err
 }
 
-// sendLocked is the part of trySend that holds the lock. It is on every message's path, so it avoids withOutbox's closures and clock.
+// sendLocked is the part of trySend that holds the lock. It is on every message's path, so it avoids withOutbox's clock and recover.
 func (e *Endpoint) sendLocked(m *outbound.Message) (idle []*actor.PID, caughtUp <-chan struct{}, err error) {
 	e.mu.Lock()
-	defer e.release()
+	held := true
+	defer func() {
+		if held {
+			e.releaseAfter(recover())
+		}
+	}()
 	if e.endCause() != nil {
 		return nil, nil, outbound.ErrStopped
 	}
@@ -128,6 +133,8 @@ func (e *Endpoint) sendLocked(m *outbound.Message) (idle []*actor.PID, caughtUp 
 		caughtUp = e.outboxSignals.pause()
 	}
 	e.outboxSignals.schedule(e)
+	held = false
+	e.releaseAfter(nil)
 	return idle, caughtUp, err
 }
 

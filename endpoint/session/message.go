@@ -55,10 +55,8 @@ func (s *Session) Check(m *Message) error {
 		return fmt.Errorf("message of %d bytes to %s is over the peer's limit of %d (Config.MaxMessage): %w",
 			size, m.Target, s.cfg.PeerMaxMessage, rma.ErrTooLarge)
 	}
-	for _, n := range [...]*Name{m.Target, m.Sender, m.Type} {
-		if n != nil && len(n.S) > wire.MaxName {
-			return fmt.Errorf("a name of %d bytes in a message; the limit is %d: %w", len(n.S), wire.MaxName, rma.ErrTooLarge)
-		}
+	if n := max(len(m.Target.String()), len(m.Sender.String()), len(m.Type.String())); n > wire.MaxName {
+		return fmt.Errorf("a name of %d bytes in a message; the limit is %d: %w", n, wire.MaxName, rma.ErrTooLarge)
 	}
 	if len(m.Headers) > maxHeaders {
 		return fmt.Errorf("headers of %d bytes in a message to %s; the limit is %d: %w",
@@ -84,7 +82,9 @@ func (s *Session) Send(now time.Duration, m *Message) error {
 	}
 	var out outgoing // set field by field: a composite literal would be built and then copied, which stalls the CPU
 	out.target, out.sender, out.typ, out.system = m.Target, m.Sender, m.Type, m.System
-	out.headers, out.payload, out.wave = m.Headers, m.Payload, m.Ticket.wave
+	out.headers = m.Headers
+	out.payload = m.Payload
+	out.wave = m.Ticket.wave
 	if !m.Ticket.valid {
 		out.wave = s.waves.join()
 	} else {

@@ -45,9 +45,9 @@ func (s *Session) Unacknowledged() uint64 {
 
 // Ahead reports whether a caller that has just sent to target should pause. If so, a Room effect follows when the backlog has shrunk.
 func (s *Session) Ahead(target *Name) bool {
-	unwritten := 0
-	if s.lanes.home() != nil { // without a working lane, waiting would not help
-		unwritten = s.channels.unwrittenFor(target)
+	unwritten := s.channels.unwrittenFor(target)
+	if unwritten > maxUnwritten && s.lanes.home() == nil { // without a working lane, waiting would not help
+		unwritten = 0
 	}
 	return s.pacer.pause(unwritten)
 }

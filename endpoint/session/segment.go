@@ -1,6 +1,7 @@
 package session
 
 import (
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"time"
@@ -37,6 +38,7 @@ type segment struct {
 	count, acked, released int
 	series                 []series
 	first                  int
+	envelope               envelope // of the last series
 
 	sealed  bool // the header and definitions are in buf
 	ackNow  bool // it asks the peer not to delay its Ack
@@ -56,6 +58,14 @@ type series struct {
 	slots               [3]uint16 // of the three names, when they were encoded
 	system              bool
 	strikes             uint8
+}
+
+// envelope is what the messages of a series have in common, so that it is encoded and weighed once.
+type envelope struct {
+	// head holds the size bytes that precede the payload's length in a message without headers. size is 0 until one repeats, and
+	// if they do not fit, as with names that are sent in full.
+	head, weight uint64
+	size         int
 }
 
 func (r *series) matches(m *outgoing) bool {
@@ -84,17 +94,22 @@ func (seg *segment) close() {
 // add appends a message, and returns its encoded size and its weight.
 func (seg *segment) add(m *outgoing) (size int, weight uint64) {
 	before := len(seg.buf)
-	if m.large != nil {
-		seg.appendPlaceholder(m)
-	} else {
-		seg.appendMessage(m)
-	}
 	if last := len(seg.series) - 1; last >= 0 && seg.series[last].matches(m) {
 		seg.series[last].n++
 	} else {
 		seg.startSeries(m)
 	}
-	size, weight = len(seg.buf)-before, m.weight()
+	switch {
+	case m.large != nil:
+		seg.appendPlaceholder(m)
+	case seg.envelope.size != 0 && len(m.headers) == 0:
+		b := binary.LittleEndian.AppendUint64(seg.buf, seg.envelope.head)[:before+seg.envelope.size]
+		seg.buf = append(binary.AppendUvarint(b, uint64(len(m.payload))), m.payload...)
+	default:
+		seg.appendMessage(m)
+	}
+	size = len(seg.buf) - before
+	weight = seg.envelope.weight + uint64(len(m.payload)+len(m.headers))
 	seg.count++
 	seg.size += size
 	seg.weight += weight
@@ -106,8 +121,16 @@ func (seg *segment) appendMessage(m *outgoing) {
 	rec.Target = m.target.ref()
 	rec.Sender = m.sender.ref()
 	rec.Type = m.typ.ref()
-	rec.System, rec.Headers, rec.Payload = m.system, m.headers, m.payload
-	seg.buf = wire.AppendMessage(seg.buf, &rec)
+	rec.System, rec.Headers = m.system, m.headers
+	at := len(seg.buf)
+	b := wire.AppendMessageHead(seg.buf, &rec, 0)
+	b = b[:len(b)-1] // without the length of 0
+	var head [8]byte
+	if seg.series[len(seg.series)-1].n > 1 && len(m.headers) == 0 && len(b)-at <= len(head) {
+		seg.envelope.size = copy(head[:], b[at:])
+		seg.envelope.head = binary.LittleEndian.Uint64(head[:])
+	}
+	seg.buf = append(binary.AppendUvarint(b, uint64(len(m.payload))), m.payload...)
 }
 
 func (seg *segment) appendPlaceholder(m *outgoing) {
@@ -121,6 +144,7 @@ func (seg *segment) startSeries(m *outgoing) {
 	target, sender, typ := m.target.ref(), m.sender.ref(), m.typ.ref()
 	seg.series = append(seg.series, series{n: 1, target: m.target, sender: m.sender, typ: m.typ, large: m.large, wave: m.wave,
 		slots: [3]uint16{target.Slot, sender.Slot, typ.Slot}, system: m.system, strikes: m.strikes})
+	seg.envelope = envelope{weight: m.weight() - uint64(len(m.payload)+len(m.headers))}
 	seg.names += len(target.Name) + len(sender.Name) + len(typ.Name)
 }
 

@@ -32,6 +32,9 @@ const holdFor = 250 * time.Millisecond
 
 // obstacle returns why a new message has to wait, or nil.
 func (o *Outbox) obstacle(target *Name, cost uint64) error {
+	if !o.Waiting() && o.unacked.ceiling == 0 && len(o.window.paused) == 0 && o.withinAnyShare(cost) { // the usual case
+		return nil
+	}
 	if o.Waiting() && o.queues.byTarget[target.S] != nil {
 		return errQueued
 	}
@@ -71,7 +74,7 @@ func (o *Outbox) creditShortage(target *Name, cost uint64) error {
 	}
 	window, used, yielding := o.s.PeerWindow(), o.inUse(), o.priority.entry != nil
 	most, limit := window-o.reserve(), o.s.PeerWindowSize()+o.credit.borrowed
-	if !yielding && 2*used+cost <= min(most, limit) { // the usual case: no target can have reached its share, so none is looked up
+	if !yielding && o.withinAnyShare(cost) {
 		return nil
 	}
 	if o.isControl(target, cost) {
@@ -92,6 +95,11 @@ func (o *Outbox) creditShortage(target *Name, cost uint64) error {
 		return errMemory
 	}
 	return nil
+}
+
+// withinAnyShare reports whether so little of the window is in use that no target can have reached its share, so that none is looked up.
+func (o *Outbox) withinAnyShare(cost uint64) bool {
+	return 2*o.inUse()+cost <= min(o.s.PeerWindow()-o.reserve(), o.s.PeerWindowSize()+o.credit.borrowed)
 }
 
 // expedites reports whether the target's first queued message was accepted, and more than its sender waits for it: a flush, a fence,

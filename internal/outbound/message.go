@@ -39,9 +39,17 @@ func (m *Message) IsReply() bool { return m.Target.Cache.Once }
 
 // encode fills in the session's form of the message.
 func (m *Message) encode(now time.Duration, o *Outbox, msg *session.Message) {
-	size := len(m.Payload)
-	msg.Target, msg.Sender, msg.Type = m.Target.resolve(now, o, size), m.Sender.resolve(now, o, size), m.Type.resolve(now, o, size)
-	msg.System, msg.Stream, msg.Headers, msg.Payload, msg.Lent = m.System, m.SmallWrite, m.Headers, m.Payload, m.Lent
+	if table := o.s.Identity(); m.Target.Cache.settled(table) && m.Type.Cache.settled(table) {
+		msg.Target, msg.Type = m.Target.Cache.name, m.Type.Cache.name
+	} else {
+		msg.Target, msg.Type = m.Target.resolve(now, o, len(m.Payload)), m.Type.resolve(now, o, len(m.Payload))
+	}
+	if m.Sender.Cache != nil {
+		msg.Sender = m.Sender.resolve(now, o, len(m.Payload))
+	}
+	msg.System, msg.Stream, msg.Lent = m.System, m.SmallWrite, m.Lent
+	msg.Headers = m.Headers
+	msg.Payload = m.Payload
 }
 
 // Accepted is a copy of a message whose sender has been told that it will be sent, and that no session has taken yet.
@@ -98,11 +106,8 @@ func (r *Receipt) queued(now time.Duration) {
 	}
 }
 
-// transmitted records that the outbox's session has taken the message. The receipt may be nil.
+// transmitted records that the outbox's session has taken the message.
 func (r *Receipt) transmitted(o *Outbox, now time.Duration, size int) {
-	if r == nil {
-		return
-	}
 	r.Sign(o)
 	if w := r.waited.Load(); w < 0 {
 		r.waited.Store(max(int64(now)-^w, 0))

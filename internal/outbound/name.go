@@ -52,6 +52,11 @@ func (c *NameCache) bind(s *session.Session) {
 	}
 }
 
+// settled reports whether the cache has the name's final record for that table.
+func (c *NameCache) settled(table *session.Identity) bool {
+	return c != nil && c.table == table && c.uses == internAfter
+}
+
 // resolve returns the session's record of the name, for a message of size bytes. It returns nil for the zero Name.
 func (n *Name) resolve(now time.Duration, o *Outbox, size int) *session.Name {
 	c := n.Cache

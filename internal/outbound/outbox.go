@@ -163,7 +163,9 @@ func (o *Outbox) transmit(now time.Duration, m *Message, ticket session.Ticket) 
 	if err := o.s.Send(now, &msg); err != nil {
 		return err
 	}
-	m.Receipt.transmitted(o, now, len(m.Payload))
+	if m.Receipt != nil {
+		m.Receipt.transmitted(o, now, len(m.Payload))
+	}
 	if m.System {
 		return nil
 	}

@@ -59,9 +59,11 @@ func (l *Inlet) take(a *account, run []*session.Delivery) (due bool) {
 		l.footprint = footprintOf(l.to)
 	}
 	var total charge
+	c := charge{account: a, count: 1}
 	for _, d := range run {
-		size := uint64(len(d.Payload) + len(d.Headers) + session.MessageOverhead)
-		c := charge{account: a, count: 1, bytes: d.Cost, size: size, memory: heapSize(d)}
+		c.bytes = d.Cost
+		c.size = uint64(len(d.Payload) + len(d.Headers) + session.MessageOverhead)
+		c.memory = heapSize(d)
 		due = l.recent.push(&c) || due
 		total.size, total.memory = total.size+c.size, total.memory+c.memory
 		d.Cost = 0
