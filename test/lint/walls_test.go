@@ -150,6 +150,7 @@ var beyond = map[[2]string]string{
 	{"internal/testenv", "railyard/internal/raced"}:             "only tests import it",
 	{"internal/textfile", "golang.org/x/text"}:                  "it decodes UTF-16",
 	{"bench/internal/bars", "github.com/aclements/go-moremath"}: "the confidence interval of a median",
+	{"bench/paths/compare", "github.com/aclements/go-moremath"}: "the confidence interval of a median",
 
 	{"bench/raw", xxh3}: "the plain program sums with the hash that our checksums use",
 }
