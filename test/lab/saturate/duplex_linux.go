@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"railyard/test/internal/nodeproc"
@@ -49,7 +48,7 @@ func (s shape) compare(o options, load string) (figures string, ok bool, err err
 		return "", false, err
 	}
 	got, err := s.measure(o, load)
-	ok = len(got.lost) == 0
+	health, ok := got.health(load)
 	for way, name := range []string{"out", "back"} {
 		part := got.rates[way] / tcp.rates[way]
 		ok = ok && part >= tcpFloor
@@ -60,8 +59,7 @@ func (s shape) compare(o options, load string) (figures string, ok bool, err err
 		ok = ok && share >= steergen.ShareFloor
 		figures += fmt.Sprintf("least share %.2f; ", share)
 	}
-	figures += fmt.Sprintf("%d connections lost", (len(got.lost)+1)/2)
-	return strings.Join(append([]string{figures}, got.lost...), "\n\t"), ok, err
+	return figures + health, ok, err
 }
 
 func (s shape) measure(o options, load string) (t totals, err error) {

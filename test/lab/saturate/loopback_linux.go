@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"railyard/test/internal/nodeproc"
@@ -51,6 +50,7 @@ func overLoopback(o options, load string, rails int, flows []flow) (figures stri
 			directions++
 		}
 	}
-	figures = fmt.Sprintf("%8.3f MB/s out, %8.3f back, %d connections lost", t.rates[0]/1e6, t.rates[1]/1e6, (len(t.lost)+1)/2)
-	return strings.Join(append([]string{figures}, t.lost...), "\n\t"), len(t.lost) == 0 && directions == len(flows), err
+	health, ok := t.health(load)
+	figures = fmt.Sprintf("%8.3f MB/s out, %8.3f back, %s", t.rates[0]/1e6, t.rates[1]/1e6, health)
+	return figures, ok && directions == len(flows), err
 }

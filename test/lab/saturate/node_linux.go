@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -29,6 +30,13 @@ type job struct {
 type counts struct {
 	Sent, Received int64
 	Lost           []string
+	Wire           wireBytes
+}
+
+// wireBytes is what a node has written to its rails, and the part of it that was copies of late messages.
+type wireBytes struct {
+	All    float64 `json:"bytes_out"`
+	Copies float64 `json:"message_copy_bytes"`
 }
 
 const (
@@ -62,9 +70,15 @@ func startNode(s *nodeproc.Server, config nodeConfig) (string, error) {
 	countCommand.Handle(s, func(struct{}) (counts, error) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		return counts{Sent: n.sent.Load(), Received: n.received.Load(), Lost: n.lost}, nil
+		return counts{Sent: n.sent.Load(), Received: n.received.Load(), Lost: n.lost, Wire: n.wireBytes()}, nil
 	})
 	return n.Address(), nil
+}
+
+// wireBytes goes through JSON, so that the program also builds with releases that send no copies.
+func (n *node) wireBytes() (w wireBytes) {
+	check(json.Unmarshal(must(json.Marshal(n.Snapshot().Totals)), &w))
+	return w
 }
 
 func (n *node) recordLosses(events <-chan rail.Event) {

@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"fmt"
+	"strings"
 	"time"
 
 	"railyard/test/internal/nodeproc"
@@ -53,6 +55,18 @@ type totals struct {
 	sent []float64
 	// lost has the cause of each lost connection, once for each end.
 	lost []string
+	// wire counts from the start of the nodes.
+	wire wireBytes
+}
+
+// health describes the lost connections and the share of copies, and reports whether they are what healthy rails should have.
+func (t totals) health(load string) (figures string, ok bool) {
+	percent, limit := 100*t.wire.Copies/t.wire.All, 1.0
+	if load == computing {
+		limit = 5
+	}
+	figures = fmt.Sprintf("%.2f %% copies, %d connections lost", percent, (len(t.lost)+1)/2)
+	return strings.Join(append([]string{figures}, t.lost...), "\n\t"), len(t.lost) == 0 && percent < limit
 }
 
 // measure returns the rates during the window that follows a wait, and all connections that were lost.
@@ -89,6 +103,8 @@ func (s *site) count(ctx context.Context) (t totals, err error) {
 		t.rates[outward] += float64(c.Sent)
 		t.rates[1-outward] += float64(c.Received)
 		t.lost = append(t.lost, c.Lost...)
+		t.wire.All += c.Wire.All
+		t.wire.Copies += c.Wire.Copies
 		if i > 0 {
 			t.sent = append(t.sent, float64(c.Sent))
 		}
