@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// maxDrift is how much the speeds of two monotonic clocks may differ: 500 ppm, the most by which NTP slews one.
+	// maxDrift is the difference in the speeds of two clocks that the base follows: one part in 2,000, or 500 ppm. A clock can be slewed
+	// faster, by chrony up to 83,333 ppm. The excess then looks like a queue, up to the bound in sample.
 	maxDrift = 2000
 	// returnSamples is over how many frames the delay is averaged. Acks arrive in bunches, between the peer's chunks.
 	returnSamples = 16

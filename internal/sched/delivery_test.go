@@ -17,7 +17,7 @@ func TestTheRateUnderLossIsThatOfCUBIC(t *testing.T) {
 	for loss, measured := range map[uint64]float64{1: 47, 2: 38, 4: 27, 6: 20, 10: 5} {
 		w, l := newPinged(1, ms/10)
 		w.lose(l, loss)
-		assert.InDelta(t, measured, megabits(l.lossyRate(50e6/8)), 5, "%d %% of loss on 50 Mbit/s", loss)
+		assert.InDelta(t, measured, l.lossyRate(50e6/8)*8/1e6, 5, "%d %% of loss on 50 Mbit/s", loss)
 	}
 }
 

@@ -88,7 +88,7 @@ func (s *Scheduler) Stripe(f Flow, hasRoom func(*Path) bool) *Path {
 		return best
 	}
 	var other *Path
-	least := best.Finish(meanAhead(f.Waiting)) // all that waits will be held up by this batch
+	least := best.Finish(f.Waiting / 2) // this batch holds up all that waits, whose average byte has half of it ahead
 	for _, p := range s.carriers {
 		if t := p.Finish(f.Next); t < least && hasRoom(p) {
 			other, least = p, t

@@ -102,7 +102,7 @@ func (p *Path) stale(age time.Duration) bool {
 	}
 	budget, pause := refreshPart*max(r.round-plainRounds, proofs)*ProbeSize, refreshEvery<<r.calm
 	if p.rate.limit {
-		pause = max(pause, fromSeconds(min(float64(budget)/p.rate.value, maxRatePause.Seconds())))
+		pause = max(pause, scale(time.Second, min(float64(budget)/p.rate.value, maxRatePause.Seconds())))
 	}
 	refresh := age >= pause && s.sent-r.sent >= uint64(budget*(s.rivals-1))
 	retry := !p.carries && age >= retryEvery

@@ -46,7 +46,7 @@ type Shortfall struct {
 // String is the reason that operators read.
 func (s Shortfall) String() string {
 	if s.Lossy {
-		return fmt.Sprintf("it loses %.1f %% of its packets, so rail %d delivers far sooner", percent(s.Loss), s.Better)
+		return fmt.Sprintf("it loses %.1f %% of its packets, so rail %d delivers far sooner", 100*s.Loss, s.Better)
 	}
-	return fmt.Sprintf("it delivers %.1f Mbit/s, and rail %d delivers %.1f", megabits(s.Rate), s.Better, megabits(s.BetterRate))
+	return fmt.Sprintf("it delivers %.1f Mbit/s, and rail %d delivers %.1f", s.Rate*8/1e6, s.Better, s.BetterRate*8/1e6)
 }

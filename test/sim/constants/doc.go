@@ -5,6 +5,6 @@
 //	go run ./test/sim/constants -only patience        one row
 //	go run ./test/sim/constants -only internal/sched  the rows with a unit test
 //
-// It exits with 1 if a test passes without its constant. "go test" only checks that the table and the source list the same constants, that
-// the tests exist, and that the scheduler has no bare factor: no number but 0 and 1, and no duration, outside its constants and arithmetic.
+// It exits with 1 if a test passes without its constant. "go test" only checks that the table and the source list the same constants, and
+// that the tests exist.
 package main
