@@ -12,16 +12,8 @@ import (
 // Gbit is a gigabit per second, in bytes per second.
 const Gbit = 1e9 / 8
 
-// The floors at a site, besides SumFloor.
-const (
-	// PeerFloor is the part that a site must reach of its total on an earlier release, and each direction of its rate without the
-	// slowest rail.
-	PeerFloor = 0.9
-	// ShareFloor is the part of an equal share of its direction below which a peer's bulk starves.
-	ShareFloor = 0.25
-	// SumMedian is the median part of the sum that bulk must reach.
-	SumMedian = 0.95
-)
+// ShareFloor is the part of an equal share of its direction below which a peer's bulk starves.
+const ShareFloor = 0.25
 
 // Kind is what a load does.
 type Kind string

@@ -153,9 +153,6 @@ func (d dice) change(rails []Rail) Change {
 	return Change{i, r}
 }
 
-// SumFloor is the part that the load "bulk" must reach of the sum of what plain TCP delivers on each rail.
-const SumFloor = 0.8
-
 // Result is what all senders together achieved.
 type Result struct {
 	PerSecond float64

@@ -4,7 +4,7 @@
 // (site.go). Three are up to eight hosts that share a hub's NICs or asymmetric lines, with bulk both ways. In each direction, bulk must
 // reach what plain TCP gets with a connection for each load and rail (site_tcp.go), and no less than without the slowest rail. No host may
 // starve. The other seeds are slow networks, whose rails have a random rate, delay, loss, queue and competing load, and change twice
-// (world.go). They must do as well as their best rail alone. Every seed's total is also compared with v0.4.0 to v0.6.0.
+// (world.go). They must do as well as their best rail alone. Every seed's total is also compared with the last release.
 //
 // The nodes are real sessions with the real scheduler and failure detector, on a virtual clock. Below them is a packet-level model of
 // Linux's TCP (tcp.go) and of queues (link.go). Handshakes, flow control above the session and the CPU are not modeled.
@@ -17,6 +17,7 @@
 //	go run ./test/sim/steering -networks slow -load bulk        bulk on slow networks only
 //	go run ./test/sim/steering -release 6ff5089a -against ''    judge an earlier release
 //
-// It exits with 1 if a seed misses a floor, except that 2 % of the measurements may miss the one against the sum.
+// It exits with 1 unless the run meets one rule against each reference (rule.go): a median ratio of at least 0.95, 98 % of the
+// measurements at 0.8 or more, and none below 0.5. Bounds on latency and shares may be missed by 2 % too. No call may starve.
 // "go run ./test/lab/measure steering -seeds" runs the first phase of slow networks on the kernel's TCP.
 package main

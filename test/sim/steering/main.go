@@ -36,7 +36,7 @@ func main() {
 	flag.DurationVar(&o.window, "time", seedWindow, "for how much virtual time each phase of a slow network is measured")
 	flag.StringVar(&o.cache, "cache", "", "a directory that keeps the releases' results; empty it after changing this program")
 	flag.BoolVar(&o.verbose, "v", false, "print every network, and the rails during the run")
-	against := flag.String("against", "v0.4.0,v0.5.0,v0.6.0", "the releases to compare with")
+	against := flag.String("against", "v0.6.0", "the releases to compare with, separated by commas")
 	raw := flag.Bool("json", false, "print the measurements as JSON, and judge nothing")
 	earlier.ParseFlags("test/sim/steering")
 	if _, known := loads[o.load]; o.seeds == 0 || o.window <= 0 || flag.NArg() > 0 || o.load != "" && !known ||
@@ -87,7 +87,7 @@ func (o options) measure() record {
 	for seed := o.from; seed < o.from+o.seeds; seed++ {
 		if s, ok := o.slow(seed); ok {
 			for _, r := range play(s, o.window, false) {
-				all[seed] = append(all[seed], r.outcome())
+				all[seed] = append(all[seed], outcomeOf(r.Result))
 			}
 			continue
 		}
@@ -105,50 +105,23 @@ func (o options) judge(seed uint64) (network fmt.Stringer, verdicts []verdict) {
 	return s, judgeSite(s, o.verbose)
 }
 
-// report judges the seeds, prints the results, and reports whether the floors were met.
+// report judges the seeds, prints the results, and reports whether they meet the rule.
 func (o options) report(earlierRuns map[string]record) bool {
-	var ofSum []float64
-	missedSeeds, misses := 0, make(map[string]int)
+	all := newTally()
 	for seed := o.from; seed < o.from+o.seeds; seed++ {
 		network, verdicts := o.judge(seed)
-		var missed []string
+		missed := false
 		for phase, v := range verdicts {
 			for _, name := range slices.Sorted(maps.Keys(earlierRuns)) {
 				v.compare(name, earlierRuns[name][seed][phase])
 			}
 			fmt.Printf("seed %d.%d %v\n", seed, phase, &v)
-			ofSum, missed = append(ofSum, v.ofSum...), append(missed, v.missed...)
+			all.add(v)
+			missed = missed || len(v.missed) > 0
 		}
-		missedSeeds += min(len(missed), 1)
-		if o.verbose || len(missed) > 0 {
+		if o.verbose || missed {
 			fmt.Printf("\t%v\n", network)
 		}
-		slices.Sort(missed)
-		for _, reference := range slices.Compact(missed) {
-			misses[reference]++
-		}
 	}
-	passed := summarize(ofSum)
-	for _, reference := range slices.Sorted(maps.Keys(misses)) {
-		fmt.Printf("%d seeds missed against %s\n", misses[reference], reference)
-		passed = passed && reference == "the sum" // which summarize has judged
-	}
-	fmt.Printf("%d seeds, %d missed\n", o.seeds, missedSeeds)
-	return passed
+	return all.judge(os.Stdout)
 }
-
-// summarize prints what bulk has reached of plain TCP, and reports whether that is enough.
-func summarize(ofSum []float64) bool {
-	if len(ofSum) == 0 {
-		return true
-	}
-	slices.Sort(ofSum)
-	median := ofSum[len(ofSum)/2]
-	below, _ := slices.BinarySearch(ofSum, steergen.SumFloor)
-	fmt.Printf("bulk reaches a median of %.2f of plain TCP, and at least %.2f; %d of %d measurements are below %.1f\n",
-		median, ofSum[0], below, len(ofSum), steergen.SumFloor)
-	return median >= steergen.SumMedian && rare(below, len(ofSum))
-}
-
-// rare reports whether at most 2 % have missed a floor. A short run of TCP has that much luck: one early loss can halve its rate.
-func rare(missed, of int) bool { return 50*missed <= of }

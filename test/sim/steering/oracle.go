@@ -83,14 +83,3 @@ func (p phase) best() steergen.Result { return p.alone[steergen.Best(p.alone)] }
 
 // ofSum compares only the first half of the measurement, so that a rail which comes back late cannot hide in the average.
 func (p phase) ofSum() float64 { return p.got.early / p.sum }
-
-func (p phase) meets() bool {
-	return p.got.Meets(p.best()) && (p.sum == 0 || p.ofSum() >= steergen.SumFloor)
-}
-
-func (p phase) String() string {
-	if p.sum == 0 {
-		return p.got.Compare(p.best())
-	}
-	return fmt.Sprintf("%s  %.2f of the sum", p.got.Compare(p.best()), p.ofSum())
-}

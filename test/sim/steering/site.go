@@ -43,6 +43,8 @@ type host struct {
 	// burstBytes their size.
 	received, burstBytes int
 	inBursts             time.Duration
+	// calledAt is when its open small call began, or 0.
+	calledAt time.Duration
 }
 
 // The first byte of a small message says what it is, and the next two which caller it belongs to.
@@ -270,7 +272,9 @@ func (h *host) poll(every time.Duration) {
 	s, call, next := h.site, h.caller("status", 100), &timer{clock: h.clock}
 	next.fire = func() {
 		began := s.now
+		h.calledAt = began
 		call(func() {
+			h.calledAt = 0
 			s.latencies = append(s.latencies, s.now-began)
 			next.set(max(began+every, s.now))
 			if s.resting && every < 100*time.Millisecond {

@@ -12,6 +12,8 @@ import (
 const (
 	// runCost is the CPU time, in seconds, at which the length of a site's run aims.
 	runCost = 0.1
+	// startUp is the least time for which the loads run before their first measurement, so that the scheduler has sampled each rail.
+	startUp = 100 * time.Millisecond
 	// recovery is the time that a session gets after a cut or a repair, besides ten round trips. The loads rest meanwhile.
 	recovery = 1500 * time.Millisecond
 )
@@ -23,11 +25,14 @@ type outcome struct {
 	Rates [2]float64
 	// From has the parts of Rates, by the index of the host from which the data flows.
 	From []float64
-	// P99 is the latency of the small calls at a site, or of the load on a slow network. It is 0 if there were too few.
+	// P99 is the latency of the small calls at a site, or of the load on a slow network. A call that is still open counts with its
+	// age. It is 0 if no call was due.
 	P99 time.Duration
+	// Starved is set if one small call was open during the whole measurement.
+	Starved bool
 }
 
-// siteWindow returns for how long each phase at a site is measured. Its loads run for as long again before that.
+// siteWindow returns for how long each phase at a site is measured. Its loads run at least as long before that.
 func siteWindow(s steergen.Site) time.Duration {
 	trip := s.RoundTrip() + 4*wakeup
 	cost, least := 1e-2, max(10*time.Millisecond, 20*trip) // cost is in seconds per virtual second
@@ -80,6 +85,9 @@ func playSite(spec steergen.Site, window time.Duration, verbose bool) (phases []
 	for rest := spec.Idle; ; rest = recovery + 10*spec.RoundTrip() {
 		s.runFor(rest)
 		s.resume()
+		if len(phases) == 0 && window < startUp {
+			s.runFor(startUp - window)
+		}
 		run()
 		s.resetCounters()
 		run()
@@ -118,13 +126,21 @@ func (s *site) outcome(window time.Duration) (o outcome) {
 		}
 		o.From = append(o.From, rate)
 	}
-	o.P99 = p99(s.latencies)
+	latencies := slices.Clone(s.latencies)
+	for _, h := range s.hosts {
+		if h.calledAt > 0 {
+			age := s.now - h.calledAt
+			latencies = append(latencies, age)
+			o.Starved = o.Starved || age >= window
+		}
+	}
+	o.P99 = p99(latencies)
 	return o
 }
 
-// p99 sorts the latencies, and returns their 99th percentile, or 0 if they are too few.
+// p99 sorts the latencies, and returns their 99th percentile, or 0 if there are none.
 func p99(latencies []time.Duration) time.Duration {
-	if len(latencies) < 5 {
+	if len(latencies) == 0 {
 		return 0
 	}
 	slices.Sort(latencies)

@@ -14,6 +14,9 @@ import (
 
 const us, ms = time.Microsecond, time.Millisecond
 
+// closeFloor is the part that these chosen sites must reach of their own rate with fewer rails, or without calls.
+const closeFloor = 0.9
+
 var (
 	management = steergen.NIC(1, 100*us)
 	pair       = nics(2, 10, 30*us)
@@ -39,6 +42,9 @@ func meetsFloors(t *testing.T, s steergen.Site) verdict {
 	verdicts := judgeSite(s, false)
 	for _, v := range verdicts {
 		assert.Empty(t, v.missed, "%v\n%v", &v, s)
+		for _, ratio := range v.ratios[fewerRails] {
+			assert.GreaterOrEqual(t, ratio, closeFloor, "%v\n%v", &v, s)
+		}
 	}
 	return verdicts[0]
 }
@@ -70,7 +76,7 @@ func TestTheCheckerNoticesMissingClocks(t *testing.T) {
 	skipIfRaced(t)
 	defer func(all feature.Set) { features = all }(features)
 	features &^= feature.Clocks
-	assert.Contains(t, judgeSite(steergen.NewSharedSite(50046), false)[0].missed, "the sum")
+	assert.Contains(t, judgeSite(steergen.NewSharedSite(50046), false)[0].missed, onTCP)
 }
 
 // These gets have little in flight, so a result that waited for the Ack of their data would halve their rate.
@@ -104,7 +110,7 @@ func TestRequestsDoNotWaitForALongGroupOfChunks(t *testing.T) {
 func TestAFloodBesideCallsUsesTheFastRailsAndKeepsItsQueuesShort(t *testing.T) {
 	for _, rails := range [][]steergen.Rail{pair, behind(management, pair), behind(steergen.NIC(25, 20*us), nics(1, 100, 20*us))} {
 		v := meetsFloors(t, siteOf(t, rails, ms, flood))
-		assert.Greater(t, v.ofSum[0], 0.9, "%v", rails)
+		assert.Greater(t, v.ratios[onTCP][0], 0.9, "%v", rails)
 		assert.Less(t, v.P99, 1500*us, "%v", rails)
 	}
 }
@@ -139,7 +145,7 @@ func TestALowFirstSampleIsCheckedByProbes(t *testing.T) {
 func TestOperationsFillALongPath(t *testing.T) {
 	for _, kind := range []steergen.Kind{steergen.Puts, steergen.Gets} {
 		v := meetsFloors(t, siteOf(t, nics(1, 10, 30*ms), 500*ms, steergen.Load{Kind: kind, Size: 8 << 20, Depth: 16}))
-		assert.Greater(t, v.ofSum[0], steergen.SumMedian, kind)
+		assert.Greater(t, v.ratios[onTCP][0], medianFloor, kind)
 	}
 }
 
@@ -162,13 +168,13 @@ func TestCallsDoNotDelayBurstsOnALongPath(t *testing.T) {
 		}
 		return sum
 	}
-	assert.Greater(t, rate(500*ms), steergen.PeerFloor*rate(0))
+	assert.Greater(t, rate(500*ms), closeFloor*rate(0))
 }
 
 func TestNeitherOfTwoOpposingLoadsStarves(t *testing.T) {
 	for _, back := range []steergen.Load{flood, {Kind: steergen.Puts, Size: 4 << 20, Depth: 16}} {
 		back.Back = true
-		assert.Len(t, meetsFloors(t, siteOf(t, pair, ms, flood, back)).ofSum, 2)
+		assert.Len(t, meetsFloors(t, siteOf(t, pair, ms, flood, back)).ratios[onTCP], 2)
 	}
 }
 
@@ -180,7 +186,7 @@ func TestOpposingLoadsFillBothDirectionsBehindDeepBuffers(t *testing.T) {
 		for _, poll := range []time.Duration{0, 10 * ms} {
 			back.Back = true
 			v := meetsFloors(t, siteOf(t, []steergen.Rail{rail, rail}, poll, puts, back))
-			assert.Greater(t, slices.Min(v.ofSum), 0.85, "%v, a call every %v", back, poll)
+			assert.Greater(t, slices.Min(v.ratios[onTCP]), 0.85, "%v, a call every %v", back, poll)
 			assert.Less(t, v.P99, 50*ms, "the two windows must not drive each other to fill the buffers")
 		}
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"flag"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -34,6 +35,17 @@ func skipIfRaced(t *testing.T) {
 func scenario(t *testing.T, load string, senders int, rails ...steergen.Rail) steergen.Scenario {
 	skipIfRaced(t)
 	return steergen.Scenario{Seed: 1, Load: load, Senders: senders, Rails: rails}
+}
+
+func (p phase) meets() bool {
+	return p.got.Meets(p.best()) && (p.sum == 0 || p.ofSum() >= usualFloor)
+}
+
+func (p phase) String() string {
+	if p.sum == 0 {
+		return p.got.Compare(p.best())
+	}
+	return fmt.Sprintf("%s  %.2f of the sum", p.got.Compare(p.best()), p.ofSum())
 }
 
 // mbits measures the rate of a world with the load "bulk".

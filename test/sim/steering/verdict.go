@@ -10,50 +10,79 @@ import (
 	"railyard/test/internal/steergen"
 )
 
+// The references, besides a release.
+const (
+	onTCP      = "plain TCP"
+	fewerRails = "fewer rails"
+)
+
 // verdict is the judgment of one phase of a seed.
 type verdict struct {
 	outcome
-	// ofSum has the parts of the sum of plain TCP that its bulk loads have reached.
-	ofSum []float64
-	// callsMayTake is the p99 that plain TCP's excuses, or 0.
+	// ratios has its rates as parts of those of each reference.
+	ratios map[string][]float64
+	// bounds has an entry for each kind of bound that applies, which is true if all bounds of that kind are met.
+	bounds map[string]bool
+	// callsMayTake is the p99 that plain TCP's justifies, or 0.
 	callsMayTake time.Duration
 	notes        []string
-	// missed names the references against which it is below a floor.
+	// missed names the references against which it is below usualFloor, and the bounds that it exceeds.
 	missed []string
 }
 
-func (v *verdict) note(reference string, ok bool, format string, args ...any) {
+func newVerdict(o outcome) verdict {
+	v := verdict{outcome: o, ratios: make(map[string][]float64), bounds: make(map[string]bool)}
+	if o.Starved {
+		v.missed = append(v.missed, "starved calls")
+	}
+	return v
+}
+
+func (v *verdict) note(format string, args ...any) {
 	v.notes = append(v.notes, fmt.Sprintf(format, args...))
-	if !ok {
+}
+
+func (v *verdict) rate(reference string, ratio float64) {
+	v.ratios[reference] = append(v.ratios[reference], ratio)
+	v.note("%.2f of %s", ratio, reference)
+	if ratio < usualFloor || math.IsNaN(ratio) {
 		v.missed = append(v.missed, reference)
 	}
 }
 
-// compare judges the total rate against an earlier release's, so that one load may gain what another loses.
+func (v *verdict) bound(name string, met bool) {
+	others, checked := v.bounds[name]
+	v.bounds[name] = met && (others || !checked)
+	if !met {
+		v.missed = append(v.missed, name)
+	}
+}
+
+// compare judges the total rate against another run's, so that one load may gain what another loses.
 func (v *verdict) compare(name string, other outcome) {
-	ratio := (v.Rates[0] + v.Rates[1]) / (other.Rates[0] + other.Rates[1])
-	v.note(name, ratio >= steergen.PeerFloor, "%.2f of %s", ratio, name)
+	v.rate(name, (v.Rates[0]+v.Rates[1])/(other.Rates[0]+other.Rates[1]))
 	v.compareCalls(name, other)
 }
 
 // compareFewerRails judges each direction against the same loads without the slowest rail.
 func (v *verdict) compareFewerRails(other outcome) {
-	const name = "fewer rails"
 	ratio := math.Inf(1)
 	for way, rate := range other.Rates {
 		if rate > 0 {
 			ratio = min(ratio, v.Rates[way]/rate)
 		}
 	}
-	v.note(name, ratio >= steergen.PeerFloor, "%.2f of %s", ratio, name)
-	v.compareCalls(name, other)
+	v.rate(fewerRails, ratio)
+	v.compareCalls(fewerRails, other)
 }
 
 // compareCalls judges the latency of the calls against another run. They may always take as long as v.callsMayTake.
 func (v *verdict) compareCalls(name string, other outcome) {
-	if other.P99 > 0 && v.P99 > max(2*other.P99+time.Millisecond, v.callsMayTake) {
-		v.note("the p99 of "+name, v.P99 <= 2*other.P99+5*time.Millisecond, "(p99 %v there)", other.P99.Round(time.Microsecond))
+	if v.P99 == 0 || other.P99 == 0 { // no call was due
+		return
 	}
+	v.note("(p99 %v there)", other.P99.Round(time.Microsecond))
+	v.bound("latency", v.P99 <= max(2*other.P99+5*time.Millisecond, v.callsMayTake))
 }
 
 // compareTCP judges each direction that has bulk, and the share of each host that sends some, against plain TCP.
@@ -69,14 +98,14 @@ func (v *verdict) compareTCP(tcp outcome, bulk []steergen.Load) {
 		if sum == 0 {
 			continue
 		}
-		part, least := v.Rates[way]/sum, math.Inf(1)
-		v.ofSum = append(v.ofSum, part)
-		v.note("the sum", part >= steergen.SumFloor, "%.2f of the sum", part)
+		v.rate(onTCP, v.Rates[way]/sum)
+		least := math.Inf(1)
 		for host := range senders[way] {
 			least = min(least, v.From[host]/sum*float64(len(senders[way])))
 		}
 		if len(senders[way]) > 1 {
-			v.note("an equal share", least >= steergen.ShareFloor, "least share %.2f", least)
+			v.note("least share %.2f", least)
+			v.bound("shares", least >= steergen.ShareFloor)
 		}
 	}
 }
@@ -89,16 +118,16 @@ func (v *verdict) compareCallsOnTCP(tcp outcome, s steergen.Site) {
 	}
 	floods := slices.ContainsFunc(s.Loads, func(l steergen.Load) bool { return l.Kind == steergen.Flood && l.Peer == 0 })
 	v.callsMayTake = 3*tcp.P99 + 5*time.Millisecond
-	ok := v.P99 <= v.callsMayTake || floods && len(s.Rails) == 1
-	v.note("the p99 of TCP", ok, "(p99 %v on TCP)", tcp.P99.Round(time.Microsecond))
+	v.note("(p99 %v on TCP)", tcp.P99.Round(time.Microsecond))
+	v.bound("latency", v.P99 <= v.callsMayTake || floods && len(s.Rails) == 1)
 }
 
 func (v *verdict) String() string {
-	word := "ok  "
+	notes := strings.Join(v.notes, ", ")
 	if len(v.missed) > 0 {
-		word = "MISS"
+		return fmt.Sprintf("MISS %s; missed: %s", notes, strings.Join(v.missed, ", "))
 	}
-	return word + " " + strings.Join(v.notes, ", ")
+	return "ok   " + notes
 }
 
 // judgeSite runs a site, and compares it with plain TCP and with itself without its slowest rail.
@@ -110,8 +139,8 @@ func judgeSite(s steergen.Site, verbose bool) (verdicts []verdict) {
 		without = playSite(less, window, false)
 	}
 	for phase, got := range playSite(s, window, verbose) {
-		v := verdict{outcome: got}
-		v.note("", true, "%.2f + %.2f Gbit/s, p99 %v",
+		v := newVerdict(got)
+		v.note("%.2f + %.2f Gbit/s, p99 %v",
 			got.Rates[0]/steergen.Gbit, got.Rates[1]/steergen.Gbit, got.P99.Round(time.Microsecond))
 		v.compareTCP(tcp[phase], bulkLoads(s))
 		v.compareCallsOnTCP(tcp[phase], s)
@@ -126,14 +155,15 @@ func judgeSite(s steergen.Site, verbose bool) (verdicts []verdict) {
 // judgeSlow runs a slow network, and compares it with plain TCP and with its best rail alone.
 func judgeSlow(s steergen.Scenario, window time.Duration, verbose bool) (verdicts []verdict) {
 	for _, p := range judge(s, window, verbose) {
-		v := verdict{outcome: p.got.outcome()}
-		v.note("the best rail", p.meets(), "%v", p)
+		v := newVerdict(outcomeOf(p.got.Result))
+		v.note("%.0f a second, p99 %v", p.got.PerSecond, p.got.P99.Round(time.Microsecond))
+		v.compare(fewerRails, outcomeOf(p.best()))
 		if p.sum > 0 {
-			v.ofSum = []float64{p.ofSum()}
+			v.rate(onTCP, p.ofSum())
 		}
 		verdicts = append(verdicts, v)
 	}
 	return verdicts
 }
 
-func (r result) outcome() outcome { return outcome{Rates: [2]float64{r.PerSecond}, P99: r.P99} }
+func outcomeOf(r steergen.Result) outcome { return outcome{Rates: [2]float64{r.PerSecond}, P99: r.P99} }
