@@ -166,6 +166,7 @@ func (p *posting) receive(d *session.Delivery) (any, error) {
 		return message, nil
 	}
 	envelope := &actor.MessageEnvelope{Header: headers, Message: message, Sender: n.senderOfDelivery(d)}
+	n.warnOfUnknownJSON(from, envelope)
 	n.requests.arrived(p, envelope)
 	if n.rejects(from, envelope.Sender) {
 		n.system.DeadLetter.SendUserMessage(n.system.NewLocalPID(d.Target.S), envelope)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/actors/internal/cache"
 	"railyard/internal/backlog"
 	"railyard/internal/incidents"
 	"railyard/internal/latency"
@@ -17,11 +18,14 @@ type records struct {
 	backlogs  backlog.Tracker
 	incidents *incidents.Log
 	calls     latency.Recorder
+	// unknownJSON has the names of the types that warnOfUnknownJSON has logged.
+	unknownJSON *cache.Cache[string, struct{}]
 }
 
 func (r *records) init(n *Node) {
 	r.backlogs.Queues, r.backlogs.Log = n.inlets.Backlogs, n.log
 	r.incidents = incidents.New(n.log)
+	r.unknownJSON = cache.New[string, struct{}](maxUnknownJSON)
 	r.calls.Ended = n.ended
 	r.calls.Requests = func(yield func(*latency.Call, bool) bool) {
 		for _, open := range n.requests.table.All() {

@@ -10,6 +10,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/cluster"
 	"github.com/stretchr/testify/require"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
@@ -120,6 +122,25 @@ func testMessagesGoByTheirSerializer(t *testing.T) {
 	require.Equal(t, &point{X: 6}, next(t, got, "the message").message)
 	root.Send(to, headed(SerializerJSON, text("its own header wins")))
 	require.Equal(t, "its own header wins", textOf(t, next(t, got, "the message").message))
+}
+
+func TestACallOfAnUnregisteredJSONTypeIsDeliveredAndLogged(t *testing.T) {
+	virtually(t, func(t *testing.T) {
+		core, logs := observer.New(zap.WarnLevel)
+		a := node(t, func(c *Config) { c.JSONTypes = map[string]any{"order": order{}} })
+		b := node(t, func(c *Config) { c.Logger = zap.New(core) })
+		gateway := b.sys.Root.Spawn(actor.PropsFromFunc(func(c actor.Context) {
+			if _, _, ok := remoting.AsJSON(c.Message()); ok {
+				c.Respond(c.Message())
+			}
+		}))
+		for id := range 3 {
+			reply, err := a.Ask(testContext(t), b.at(gateway.Id), order{ID: id})
+			require.NoError(t, err)
+			require.Equal(t, order{ID: id}, reply)
+		}
+		require.Equal(t, 1, logs.FilterMessageSnippet("JSONTypes").FilterField(zap.String("type", "order")).Len())
+	})
 }
 
 // Raw bytes that are too large for a batch are neither copied when they are sent nor when they come.
