@@ -20,47 +20,24 @@ import (
 func Example() {
 	ctx, done := context.WithTimeout(context.Background(), 20*time.Second)
 	defer done()
-	owner, err := start()
+	system, landed := quietSystem(), make(chan string, 1)
+	props := actor.PropsFromProducer(func() actor.Actor { return &keeper{landed: landed} })
+	if _, err := system.Root.SpawnNamed(props, "keeper"); err != nil { // before Start, since messages can arrive at once
+		fmt.Println(err)
+		return
+	}
+	owner, err := start(system)
 	if err != nil {
 		fmt.Println(err)
 		return
 	}
 	defer stop(ctx, owner)
-	writer, err := start()
+	writer, err := start(quietSystem())
 	if err != nil {
 		fmt.Println(err)
 		return
 	}
 	defer stop(ctx, writer)
-
-	buffer, err := owner.node.Alloc(4096)
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	region, err := owner.node.Register(buffer, rma.RemoteWrite)
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	landed := make(chan string, 1)
-	_, err = owner.system.Root.SpawnNamed(actor.PropsFromFunc(func(c actor.Context) {
-		switch m := c.Message().(type) {
-		case *wrapperspb.StringValue: // "key, please"
-			key, err := region.Key().MarshalBinary()
-			if err != nil {
-				c.Logger().Error(err.Error())
-				return
-			}
-			c.Respond(wrapperspb.Bytes(key))
-		case *wrapperspb.UInt32Value: // so many bytes are there
-			landed <- string(region.Bytes()[:m.GetValue()])
-		}
-	}), "keeper")
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
 
 	if err := write(ctx, writer, actor.NewPID(owner.node.Address(), "keeper"), "hello, memory"); err != nil {
 		fmt.Println(err)
@@ -68,6 +45,31 @@ func Example() {
 	}
 	fmt.Println(<-landed)
 	// Output: hello, memory
+}
+
+// keeper owns the region.
+type keeper struct {
+	region *rma.Region
+	landed chan<- string
+}
+
+func (k *keeper) Receive(c actor.Context) {
+	switch m := c.Message().(type) {
+	case *wrapperspb.StringValue: // "key, please"
+		var err error
+		if k.region, err = actors.NodeOf(c).Register(make([]byte, 4096), rma.RemoteWrite); err != nil {
+			c.Logger().Error(err.Error())
+			return
+		}
+		key, err := k.region.Key().MarshalBinary()
+		if err != nil {
+			c.Logger().Error(err.Error())
+			return
+		}
+		c.Respond(wrapperspb.Bytes(key))
+	case *wrapperspb.UInt32Value: // so many bytes are there
+		k.landed <- string(k.region.Bytes()[:m.GetValue()])
+	}
 }
 
 // write asks the keeper for its key, and puts text into the keeper's region.
@@ -93,10 +95,13 @@ type host struct {
 	node   *actors.Node
 }
 
-func start() (host, error) {
-	system := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
+func quietSystem() *actor.ActorSystem {
+	return actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
 		return slog.New(slog.NewTextHandler(io.Discard, nil))
 	}))
+}
+
+func start(system *actor.ActorSystem) (host, error) {
 	node, err := actors.Start(system, actors.Config{
 		Rails:  []rail.Binding{rail.TCP("127.0.0.1:0"), rail.TCP("127.0.0.1:0")},
 		Secret: []byte("the same on every node of the example"),

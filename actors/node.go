@@ -108,7 +108,8 @@ type Node struct {
 var starting sync.Mutex
 
 // Start listens on the configured rails, sets the actor system's address, and makes remote PIDs resolvable. Call it before any
-// actor sends to another node.
+// actor sends to another node, but after spawning the actors that peers know by name: messages can arrive at once. The PIDs of those
+// actors keep the address "nonhost", so use [Node.Address] for one that goes inside a message.
 //
 // An invalid configuration yields an error that wraps [ErrConfig]; see also [ErrSystemInUse] and [ErrProtoactor]. Nothing is left
 // open after an error.

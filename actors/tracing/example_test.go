@@ -25,16 +25,16 @@ func Example() {
 	system := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
 		return slog.New(slog.NewTextHandler(io.Discard, nil))
 	}))
-	far, err := actors.Start(system, actors.Config{Rails: []rail.Binding{rail.TCP("127.0.0.1:0")}, Secret: []byte("of both nodes")})
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	_, err = system.Root.SpawnNamed(actor.PropsFromFunc(func(c actor.Context) {
+	_, err := system.Root.SpawnNamed(actor.PropsFromFunc(func(c actor.Context) {
 		if _, ok := c.Message().(*wrapperspb.StringValue); ok {
 			c.Respond(wrapperspb.String(trace.SpanContextFromContext(t.Context(c)).TraceID().String()))
 		}
 	}, actor.WithReceiverMiddleware(t.Receiver(tracer))), "till")
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	far, err := actors.Start(system, actors.Config{Rails: []rail.Binding{rail.TCP("127.0.0.1:0")}, Secret: []byte("of both nodes")})
 	if err != nil {
 		fmt.Println(err)
 		return

@@ -87,10 +87,13 @@ type host struct {
 	node   *actors.Node
 }
 
-func start(name string, rails []rail.Binding) (host, error) {
-	system := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
+func newSystem() *actor.ActorSystem {
+	return actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
 		return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError}))
 	}))
+}
+
+func start(system *actor.ActorSystem, name string, rails []rail.Binding) (host, error) {
 	node, err := actors.Start(system, actors.Config{
 		Name: name, Rails: rails, JSONTypes: messages,
 		Secret: []byte(os.Getenv("CHAT_SECRET")),

@@ -33,7 +33,8 @@ const (
 type load struct {
 	left    host
 	peer    *endpoint.Endpoint
-	key     rma.Key // of memory on the right
+	memory  []byte  // on the right
+	key     rma.Key // of memory
 	ledgers [streams]*ledger
 	sent    uint64 // to each stream
 	puts    uint64
@@ -41,33 +42,38 @@ type load struct {
 	longest atomic.Int64 // of the rounds since longestRound was called, in ns
 }
 
-// newLoad makes memory and actors on the right, and connects the left to them.
-func newLoad(ctx context.Context, left, right host) (*load, error) {
-	l := &load{left: left, random: rand.NewChaCha8([32]byte{})}
-	memory := make([]byte, putSize)
-	region, err := right.node.Register(memory, rma.RemoteWrite)
-	if err != nil {
-		return nil, fmt.Errorf("allocating the target buffer: %w", err)
-	}
-	l.key = region.Key() // both nodes are in one process; else it travels in a message
+// newLoad spawns the actors on the right, before that node starts.
+func newLoad(right *actor.ActorSystem) (*load, error) {
+	l := &load{memory: make([]byte, putSize), random: rand.NewChaCha8([32]byte{})}
 	witness := func(c actor.Context) {
 		if _, ok := c.Message().(*emptypb.Empty); ok {
-			c.Respond(wrapperspb.UInt64(uint64(crc32.ChecksumIEEE(memory))))
+			c.Respond(wrapperspb.UInt64(uint64(crc32.ChecksumIEEE(l.memory))))
 		}
 	}
-	if _, err := right.system.Root.SpawnNamed(actor.PropsFromFunc(witness), "witness"); err != nil {
+	if _, err := right.Root.SpawnNamed(actor.PropsFromFunc(witness), "witness"); err != nil {
 		return nil, fmt.Errorf("spawning the put checker: %w", err)
 	}
 	for i := range l.ledgers {
 		l.ledgers[i] = &ledger{missing: make(map[uint64]bool)}
-		if _, err := right.system.Root.SpawnNamed(actor.PropsFromFunc(l.ledgers[i].receive), ledgerName(i)); err != nil {
+		if _, err := right.Root.SpawnNamed(actor.PropsFromFunc(l.ledgers[i].receive), ledgerName(i)); err != nil {
 			return nil, fmt.Errorf("no actor for stream %d: %w", i, err)
 		}
 	}
-	if l.peer, err = left.node.Connect(ctx, right.node.Address()); err != nil {
-		return nil, fmt.Errorf("no connection: %w", err)
-	}
 	return l, nil
+}
+
+// connect registers the memory on the right, and connects the left to it.
+func (l *load) connect(ctx context.Context, left, right host) error {
+	region, err := right.node.Register(l.memory, rma.RemoteWrite)
+	if err != nil {
+		return fmt.Errorf("registering the target buffer: %w", err)
+	}
+	l.left = left
+	l.key = region.Key() // both nodes are in one process; else it travels in a message
+	if l.peer, err = left.node.Connect(ctx, right.node.Address()); err != nil {
+		return fmt.Errorf("no connection: %w", err)
+	}
+	return nil
 }
 
 func ledgerName(i int) string { return fmt.Sprint("ledger-", i) }

@@ -68,7 +68,12 @@ func run(ctx context.Context, out io.Writer) (err error) {
 		// The far node listens behind the cable, and tells peers to dial the cable.
 		far.Rails = append(far.Rails, rail.TCP(target, rail.Advertised(c.Addr())))
 	}
-	right, err := start(far)
+	system := newSystem()
+	application, err := newLoad(system)
+	if err != nil {
+		return err
+	}
+	right, err := start(system, far)
 	if err != nil {
 		return err
 	}
@@ -78,7 +83,7 @@ func run(ctx context.Context, out io.Writer) (err error) {
 	if err != nil {
 		return err
 	}
-	left, err := start(actors.Config{
+	left, err := start(newSystem(), actors.Config{
 		Rails:  []rail.Binding{rail.TCP("127.0.0.1"), rail.TCP("127.0.0.1"), rail.TCP("127.0.0.1")},
 		Policy: policy, // that of the node that dials: the other one waits to be dialed
 	})
@@ -90,8 +95,9 @@ func run(ctx context.Context, out io.Writer) (err error) {
 	s := &story{
 		watcher: watcher{out: out, began: time.Now(), names: names, policy: policy, events: left.node.Events().Subscribe(ctx)},
 		cables:  cables,
+		load:    application,
 	}
-	if s.load, err = newLoad(ctx, left, right); err != nil {
+	if err := s.load.connect(ctx, left, right); err != nil {
 		return err
 	}
 	working, rest := context.WithCancel(ctx)
@@ -163,10 +169,13 @@ type host struct {
 	node   *actors.Node
 }
 
-func start(cfg actors.Config) (host, error) {
-	system := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
+func newSystem() *actor.ActorSystem {
+	return actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
 		return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	}))
+}
+
+func start(system *actor.ActorSystem, cfg actors.Config) (host, error) {
 	cfg.Secret = []byte("known to both nodes and nobody else")
 	node, err := actors.Start(system, cfg)
 	if err != nil {

@@ -25,7 +25,7 @@ func greet(ctx context.Context, addresses []string, name string) (err error) {
 	if err != nil {
 		return err
 	}
-	h, err := start(rails)
+	h, err := start(newSystem(), rails)
 	if err != nil {
 		return err
 	}

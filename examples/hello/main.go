@@ -74,9 +74,10 @@ type host struct {
 	node   *actors.Node
 }
 
-// start makes an actor system, as any program on protoactor does, and puts it on the network: that is Start.
-func start(rails []rail.Binding) (host, error) {
-	system := actor.NewActorSystem(actor.WithLoggerFactory(warnings))
+func newSystem() *actor.ActorSystem { return actor.NewActorSystem(actor.WithLoggerFactory(warnings)) }
+
+// start puts an actor system on the network.
+func start(system *actor.ActorSystem, rails []rail.Binding) (host, error) {
 	node, err := actors.Start(system, actors.Config{
 		// One binding for each local card. Work is striped over all of them.
 		Rails: rails,

@@ -19,17 +19,18 @@ func serve(ctx context.Context, addresses []string) (err error) {
 	for _, a := range addresses {
 		rails = append(rails, rail.TCP(a))
 	}
-	h, err := start(rails)
+	system := newSystem()
+	// The name and the node's address are all that a peer needs: actor.NewPID(address, "greeter").
+	props := actor.PropsFromProducer(func() actor.Actor { return &greeter{} })
+	if _, err := system.Root.SpawnNamed(props, "greeter"); err != nil {
+		return fmt.Errorf("no greeter: %w", err)
+	}
+	h, err := start(system, rails) // last, since a client may be waiting already
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, h.end()) }()
 
-	// The name and the node's address are all that a peer needs: actor.NewPID(address, "greeter").
-	props := actor.PropsFromProducer(func() actor.Actor { return &greeter{node: h.node} })
-	if _, err := h.system.Root.SpawnNamed(props, "greeter"); err != nil {
-		return fmt.Errorf("no greeter: %w", err)
-	}
 	fmt.Printf("node %s is up; Ctrl-C ends it\n", h.node.Address())
 	<-ctx.Done()
 	fmt.Println("goodbye")
@@ -37,7 +38,7 @@ func serve(ctx context.Context, addresses []string) (err error) {
 }
 
 // greeter welcomes guests. An actor takes one message at a time, so it needs no lock.
-type greeter struct{ node *actors.Node }
+type greeter struct{}
 
 // Receive implements actor.Actor. Nothing here knows or cares that the sender is on another machine.
 func (g *greeter) Receive(c actor.Context) {
@@ -59,7 +60,7 @@ const pageSize = 4096
 func (g *greeter) lend(c actor.Context, guest string, answer *Welcome) error {
 	// Registered memory can be written by whoever has its key, at any time, without running an actor here.
 	// Nobody can guess a key, so we decide who gets it: it goes out in the answer.
-	region, err := g.node.Register(make([]byte, pageSize), rma.RemoteWrite)
+	region, err := actors.NodeOf(c).Register(make([]byte, pageSize), rma.RemoteWrite)
 	if err != nil {
 		return err
 	}

@@ -29,11 +29,10 @@ func main() {
 	}
 }
 
-func start(rails ...rail.Binding) (*actor.RootContext, *actors.Node) {
-	system := actor.NewActorSystem()
+func start(system *actor.ActorSystem, rails ...rail.Binding) *actors.Node {
 	node, err := actors.Start(system, actors.Config{Rails: rails, Secret: []byte("change me")})
 	check(err)
-	return system.Root, node
+	return node
 }
 
 // stop says goodbye to the node's peers. An error means only that one of them did not confirm everything, for example after a crash.
