@@ -217,10 +217,20 @@ func figureRows() []bars.Row {
 		row("ping 64 B behind puts, p99", busy, bars.P99, bars.Figure(ours, ping64)),
 		row("puts beside pings", busy, bars.Beside, bars.Bar{Against: side(ours, put4M), Theirs: &bars.Bandwidth}),
 		all("ping 64 B, all", ping64, bars.Median),
-		all("messages 64 B, all", small, bars.Rate),
+		smallMessagesRow(),
 		all("messages 1 KiB, all", kilo, bars.Rate),
 		all("messages 1 MiB, all", mega, bars.Bandwidth),
 	}
+}
+
+// smallMessagesRow has a bar against each of the two fastest frameworks.
+func smallMessagesRow() bars.Row {
+	r := row("messages 64 B, all", small, bars.Rate,
+		bars.AtLeast(1, nats, small).Aiming(1.5).
+			Published("`Node.Send`, 64 B, 8 senders, one rail", "NATS, with its broker in the receiver"),
+		bars.AtLeast(1, hollywood, small).Aiming(1.5).Published("the same", "Hollywood"))
+	r.Others = []bars.Side{side(proto, small), side(raw, small), side(grpc, small)}
+	return r
 }
 
 func row(load string, s cell.Spec, m bars.Metric, against ...bars.Bar) bars.Row {
