@@ -35,10 +35,12 @@ func TestPeerThatHasGoneHoldsASenderOnce(t *testing.T) {
 					sender, to := c.Node(0), actor.NewPID(c.Address(1, rail), "viewer")
 					depart(c)
 					require.InDelta(t, actors.DefaultOutageLimit, sendBlocks(sender, to), float64(3*time.Second))
+					var blocked time.Duration
 					for range 140 {
-						require.Zero(t, sendBlocks(sender, to))
+						blocked += sendBlocks(sender, to)
 						time.Sleep(500 * time.Millisecond)
 					}
+					require.LessOrEqual(t, blocked, 24*linkDelay, "one refused attempt for each of three searches")
 					lost := causes(sender)
 					sendBlocks(sender, to)
 					requireNotRun(t, <-lost, rma.ErrNoRoute)
@@ -62,6 +64,20 @@ func TestBurstReachesAPeerThatHasReturnedUnnoticed(t *testing.T) {
 		require.EqualValues(t, manyBlocks, got.Load())
 		require.NoError(t, c.Stop(1))
 		require.InDelta(t, actors.DefaultOutageLimit, sendBlocks(c.Node(0), to), float64(time.Second), "it is waited for again")
+	})
+}
+
+func TestBurstReachesAPeerThatHasReturnedBetweenTwoAttempts(t *testing.T) {
+	onCluster(t, 2, defaultOutage, func(t *testing.T, c *actorstest.Cluster) {
+		require.NoError(t, c.Stop(1))
+		for range 100 {
+			c.Node(0).System.Root.Send(c.Node(1).PID("monitor"), []byte{1})
+			time.Sleep(time.Second)
+		}
+		to, got := counting(t, c.Restart(1), 0)
+		sendBlocks(c.Node(0), to)
+		time.Sleep(time.Second)
+		require.EqualValues(t, manyBlocks, got.Load())
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -70,6 +71,29 @@ func TestSilentPeerDelaysNoOtherGoodbye(t *testing.T) {
 			require.Empty(t, logs.All())
 		})
 	}
+}
+
+func TestClientsOutwaitARestartThatASilentPeerHasDelayed(t *testing.T) {
+	onCluster(t, 3, defaultOutage, func(t *testing.T, c *actorstest.Cluster) {
+		client, hub := c.Node(2), c.Node(0).PID("hub")
+		lost, stopped, results := causes(client), stopBesideSilentPeer(c), make(chan error, 100)
+		time.Sleep(time.Second)
+		go sendBlocks(client, c.Node(0).PID("sink"))
+		for range cap(results) {
+			go func() { results <- errorOf(client.Connect(t.Context(), hub.Address)) }()
+			time.Sleep(130 * time.Millisecond)
+		}
+		<-stopped
+		time.Sleep(10 * time.Second)
+		var got atomic.Int64
+		serveAs(t, c.Restart(0), "sink", func(actor.Context, []byte) { got.Add(1) })
+		for range cap(results) {
+			require.NoError(t, <-results)
+		}
+		time.Sleep(2 * time.Second)
+		require.Empty(t, lost)
+		require.EqualValues(t, manyBlocks, got.Load())
+	})
 }
 
 func TestOlderPeerGetsItsGoodbyeAfterTheListenersHaveClosed(t *testing.T) {

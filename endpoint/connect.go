@@ -11,14 +11,12 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/internal/dialgate"
-	"railyard/endpoint/internal/handshake"
 	"railyard/endpoint/internal/locate"
 	"railyard/internal/hostapi"
 	"railyard/internal/outbound"
 	"railyard/internal/railset"
 	"railyard/internal/shutdown"
 	"railyard/rma"
-	"railyard/supervision"
 )
 
 // ErrOwnAddress means that an address is one of the node's own names. It wraps rma.ErrNoRoute.
@@ -66,39 +64,15 @@ func (r *Route) connectBacklog() (e *Endpoint, attempt uint64, err error) {
 // The time in which a process that has said goodbye is still running does not count, since the next one cannot start before it exits.
 type connector struct {
 	*Route
-	resolver    bool     // it runs for the route's backlog, not for a caller of Connect
-	attempt     uint64   // identifies the latest attempt; see Route.beginAttempt
-	seen        sighting // of the latest attempt
-	leave       func()   // ends the turn at the gate that the next attempt already has, or nil
-	lookedAgain bool     // see confirm
+	resolver    bool          // it runs for the route's backlog, not for a caller of Connect
+	attempt     uint64        // identifies the latest attempt; see Route.beginAttempt
+	seen        sighting      // of the latest attempt
+	leave       func()        // ends the turn at the gate that the next attempt already has, or nil
+	lookedAgain bool          // see confirm
+	goodbyeAt   time.Duration // see outbound.Absence; a copy, because another search may end the absence
 	backoff     locate.Backoff
 	found       atomic.Pointer[Endpoint] // the endpoint whose first rail is awaited, for the warning
 }
-
-// A connector logs a warning after warnAfter if an attempt has failed by then, and otherwise after warnSilent.
-const (
-	warnAfter  = 500 * time.Millisecond
-	warnSilent = 1500 * time.Millisecond
-)
-
-var (
-	errNoAnswer = errors.New("no answer so far")
-	// errStillLeaving counts as a refusal: the process keeps its listeners only for the sessions that it has yet to end.
-	errStillLeaving = fmt.Errorf("the node is shutting down: %w", join(supervision.ErrGoodbye, rma.ErrEndpointDown))
-)
-
-// missOf classifies the error of an attempt.
-func missOf(err error) outbound.Miss {
-	switch {
-	case errors.Is(err, errStillLeaving):
-		return outbound.StillLeaving
-	case errors.Is(err, locate.ErrAllRefused):
-		return outbound.Refused
-	}
-	return outbound.Unanswered
-}
-
-func isRefusal(err error) bool { return missOf(err) != outbound.Unanswered }
 
 // run returns the route's endpoint once a rail is up. It starts over if the peer restarts, or loses the address, before that.
 func (c *connector) run(ctx context.Context) (*Endpoint, error) {
@@ -118,27 +92,13 @@ func (c *connector) run(ctx context.Context) (*Endpoint, error) {
 		if err == nil || ctx.Err() != nil || c.m.now() < deadline {
 			return e, err
 		}
-		if !c.awaitsRestart() {
+		deadline = c.goodbyeAt + c.m.cfg.OutageLimit
+		if c.m.now() >= deadline {
 			c.missed(began, outbound.Unanswered)
 			c.warn(err)
 			return nil, err
 		}
-		deadline = c.m.absence(c.address).GoodbyeAt + c.m.cfg.OutageLimit
 	}
-}
-
-// awaitsRestart reports whether the peer has shut down so recently that its absence is no fault.
-func (r *Route) awaitsRestart() bool {
-	a := r.m.absence(r.address)
-	return a.SaidGoodbye() && r.m.now() < a.GoodbyeAt+r.m.cfg.OutageLimit
-}
-
-// missed records a failure to connect, and returns what is now known of the address.
-func (r *Route) missed(began time.Duration, how outbound.Miss) outbound.Absence {
-	l := r.m.lobby.lock()
-	defer r.m.lobby.unlock()
-	l.Missed(r.m.now(), began, r.address, how)
-	return l.Absence(r.address)
 }
 
 func (c *connector) connectBy(ctx context.Context, deadline time.Duration) (*Endpoint, error) {
@@ -241,10 +201,14 @@ func (c *connector) find(ctx context.Context) (e *Endpoint, err error) {
 	}
 	class, retry := dialgate.Urgent, hostapi.RetryOf(ctx)
 	finished := c.backoff.Retry(ctx, hurry, func() (final bool, _ error) {
+		defer c.endTurn()
+		if seen := m.absence(c.address); seen.StillLeaving(m.now()) && c.outwaits(ctx, seen) { // many calls must not each dial it
+			c.goodbyeAt = seen.GoodbyeAt
+			return false, errStillLeaving
+		}
 		if err = c.awaitTurn(ctx, class); err != nil {
 			return false, err
 		}
-		defer c.endTurn()
 		inShutdown := m.phase.Reached(shutdown.Flushing) // it allows at least one attempt that starts after it has begun
 		began := m.now()
 		e, final, err = c.try(ctx)
@@ -252,6 +216,7 @@ func (c *connector) find(ctx context.Context) (e *Endpoint, err error) {
 		var seen outbound.Absence
 		if !final && ctx.Err() == nil { // an attempt that was cut short shows nothing
 			seen = c.missed(began, missOf(err))
+			c.goodbyeAt = max(c.goodbyeAt, seen.GoodbyeAt)
 		}
 		switch {
 		case final:
@@ -268,6 +233,12 @@ func (c *connector) find(ctx context.Context) (e *Endpoint, err error) {
 		return nil, fmt.Errorf("no response from %s: %w", c.address, join(rma.ErrNoRoute, ctx.Err(), c.backoff.Cause()))
 	}
 	return e, err
+}
+
+// outwaits reports whether a caller waits for the successor of a process that has said goodbye.
+func (c *connector) outwaits(ctx context.Context, seen outbound.Absence) bool {
+	patient := hostapi.RetryOf(ctx) == hostapi.UntilOutageLimit && !c.m.cfg.EndOnRefusal
+	return patient && !c.resolver && !hostapi.IsFor(ctx, seen.Process)
 }
 
 // try makes one attempt to find the node. If final is false, the failure may be temporary.
@@ -310,27 +281,4 @@ func (c *connector) try(ctx context.Context) (e *Endpoint, final bool, err error
 		return nil, true, fmt.Errorf("connecting to %s (Config.EndOnRefusal): %w", c.address, join(rma.ErrNoRoute, err))
 	}
 	return nil, false, err
-}
-
-// cause returns the latest reason why there is no connection yet, or otherwise if nothing has failed. After a goodbye, only a failure of
-// the next process is such a reason.
-func (c *connector) cause(otherwise error) error {
-	failure := c.backoff.Cause()
-	if c.awaitsRestart() {
-		failure, otherwise = nil, nil
-	}
-	if e := cmp.Or(c.found.Load(), c.live(), c.m.peer(c.address)); e != nil && !e.exit.left.Load() {
-		if e.signals.wasUp() { // another search has connected, while this one pauses
-			return nil
-		}
-		failure = e.railFailure()
-	}
-	return cmp.Or(failure, otherwise)
-}
-
-// warn logs why the route does not connect, unless warnIfIncompatible has. It then stays quiet until the route has connected.
-func (r *Route) warn(cause error) {
-	if cause != nil && !errors.Is(cause, ErrOwnAddress) && r.warned.CompareAndSwap(false, true) && !handshake.Incompatible(cause) {
-		r.m.log.Warn("cannot connect to peer", zap.String("address", r.address), zap.Error(cause))
-	}
 }

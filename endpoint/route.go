@@ -186,7 +186,9 @@ func (r *Route) awaitBacklog(ctx context.Context, m *outbound.Message, p cyclePo
 	if errors.Is(refusal, outbound.ErrConnecting) {
 		again = time.After(retryPause)
 	} else if p.unbounded() {
-		ends := r.m.lobby.lock().WaitEnds(r.state, m)
+		l := r.m.lobby.lock()
+		ends := l.WaitEnds(r.state, m)
+		hurry(l.Recheck(r.state))
 		r.m.lobby.unlock()
 		if left := ends - r.m.now(); left > 0 {
 			again = time.After(left)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/internal/hostapi"
+	"railyard/internal/shutdown"
 	"railyard/rail/railtest"
 	"railyard/rma"
 )
@@ -166,6 +167,34 @@ func TestDialerLearnsOfAShutdownDuringItsHandshake(t *testing.T) {
 		})
 	}
 	require.Greater(t, told, 10)
+}
+
+func TestWaitingCallersShareTheirChecksOfALeavingNode(t *testing.T) {
+	t.Parallel()
+	virtually(t, func(t *testing.T) {
+		a, b, _ := virtualNodes(t, time.Millisecond)
+		e, err := a.Connect(t.Context(), b.Address())
+		require.NoError(t, err)
+		pass(time.Second)
+		b.phase.Enter(shutdown.Draining)
+		b.peer(a.Address()).depart(rma.ErrShutdown, nil)
+		<-e.Done()
+		const callers = 1000
+		ctx, done := context.WithTimeout(t.Context(), 5*time.Second)
+		defer done()
+		before, results := b.server.Stats().Started, make(chan error, callers)
+		for range callers {
+			go func() {
+				_, err := a.Connect(ctx, b.Address())
+				results <- err
+			}()
+			pass(3 * time.Millisecond)
+		}
+		for range callers {
+			require.ErrorIs(t, <-results, errStillLeaving)
+		}
+		require.Less(t, b.server.Stats().Started-before, uint64(callers), "each would dial eight times")
+	})
 }
 
 // Shutdown finishes the open work first, even if a rail fails meanwhile.

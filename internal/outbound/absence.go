@@ -30,13 +30,21 @@ type Absence struct {
 
 	address   string
 	node      string        // the peer of the last session, or "" if there was none
-	refusing  bool          // the latest attempt was refused
+	last      Miss          // of the latest attempt
 	checkedAt time.Duration // when the absence was last confirmed
 }
 
 // SaidGoodbye reports whether the peer has left in an orderly way. Its process has usually exited, but a node also says goodbye to a member
 // that its cluster has removed.
 func (a Absence) SaidGoodbye() bool { return a.GoodbyeAt != 0 }
+
+// leavingRecheck is how long the answer of a process that is shutting down holds for all callers.
+const leavingRecheck = 100 * time.Millisecond
+
+// StillLeaving reports whether the process has just answered, after its goodbye, that it has yet to exit.
+func (a Absence) StillLeaving(now time.Duration) bool {
+	return a.last == StillLeaving && now < a.checkedAt+leavingRecheck
+}
 
 // absenceTable holds the same records in byAddress and, oldest first, in all.
 type absenceTable struct {
@@ -131,7 +139,7 @@ func (l *Lobby) Missed(now, began time.Duration, address string, how Miss) {
 	if how == StillLeaving {
 		a.GoodbyeAt = now
 	}
-	a.refusing, a.checkedAt = how == Refused, now
+	a.last, a.checkedAt = how, now
 	l.changed = true
 }
 
@@ -145,23 +153,38 @@ func (l *Lobby) Returned(node string) (hurry []*Route) {
 func (l *Lobby) Expected(now time.Duration, address string) bool {
 	a := l.Absence(address)
 	expired := a.Since != 0 && now-a.Since >= l.cfg.OutageLimit
-	return !a.SaidGoodbye() && !a.Removed && !a.refusing && !expired
+	return !a.SaidGoodbye() && !a.Removed && a.last != Refused && !expired
 }
 
 // WaitEnds returns from when a sender without a deadline fails instead of waiting for a route's backlog, or 0 if there is no such time yet.
 // A message can outwait a restart. A reply cannot, since its caller ends with the process.
 func (l *Lobby) WaitEnds(r *Route, m *Message) time.Duration {
 	r = cmp.Or(l.Find(r.address), r)
-	switch a := l.Absence(r.address); {
+	a, limit := l.Absence(r.address), l.cfg.OutageLimit
+	switch {
 	case a.Since == 0 || r.Outbox() != nil || a.checkedAt < r.usedAt-recentCheck:
 		return 0
 	case m.IsReply() && a.SaidGoodbye():
 		return a.Since
-	case m.IsReply() && a.refusing:
-		return a.Since + min(l.cfg.RefusalLimit, l.cfg.OutageLimit)
-	default:
-		return a.Since + l.cfg.OutageLimit
+	case len(l.Recheck(r)) > 0:
+		return 0
+	case m.IsReply() && a.last == Refused:
+		return a.Since + min(l.cfg.RefusalLimit, limit)
+	case a.SaidGoodbye():
+		// The next process cannot start while this one waits for a silent peer. A longer shutdown may be waiting for the sender itself.
+		return min(a.GoodbyeAt, a.Since+limit) + limit
 	}
+	return a.Since + limit
+}
+
+// Recheck returns the route if its resolver should make its next attempt now. The peer may have returned during the pause, so no send fails
+// before one more refusal after the backlog has filled. That takes a round trip, whereas asking a silent host would stall the sender.
+func (l *Lobby) Recheck(r *Route) (hurry []*Route) {
+	r = cmp.Or(l.Find(r.address), r)
+	if a := l.Absence(r.address); a.last == Refused && a.checkedAt < r.backlog.fullAt {
+		return []*Route{r}
+	}
+	return nil
 }
 
 // gone reports whether that time has come.

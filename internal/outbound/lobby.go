@@ -60,6 +60,7 @@ type backlog struct {
 	oldest   map[string]uint64 // by target, the serial of its first message
 	bytes    uint64            // their cost
 	parked   uint64            // the sum of Accepted.parked
+	fullAt   time.Duration     // when it first refused a message, or 0
 }
 
 func (b *backlog) add(a *Accepted) {
@@ -151,6 +152,7 @@ func (l *Lobby) accept(now time.Duration, r *Route, m *Message) (*Accepted, erro
 	if m.System || m.Wait == Overflow {
 		return l.cfg.Budget.overflow(m, r.address)
 	}
+	r.backlog.fullAt = cmp.Or(r.backlog.fullAt, now)
 	return nil, fmt.Errorf("%d bytes of messages are already waiting for a connection to %s: %w",
 		r.backlog.bytes, r.address, rma.ErrWindowFull)
 }
