@@ -87,7 +87,7 @@ func (w *ackWait) expire(g *Generation) bool {
 		patience = max(patience, other.lane.detour())
 	}
 	w.late = now-w.since >= patience
-	w.checkAt = w.since + patience
+	w.checkAt = min(w.since+patience, now+g.lane.ackPatience()) // the reasons for a longer wait may pass
 	if w.late {
 		w.checkAt = now + max((now-w.since)/4, minAckSlack)
 	}
