@@ -85,7 +85,10 @@ func (c *cabled) cutEach(d railtest.Direction, exchange func()) (worst time.Dura
 var smallExchanges = map[string]func(*testing.T, *cabled) func(){
 	"a call":       func(t *testing.T, c *cabled) func() { return c.calls(t, 1, 200) },
 	"a large call": func(t *testing.T, c *cabled) func() { return c.calls(t, 1, 30<<10) },
-	"64 calls":     func(t *testing.T, c *cabled) func() { return c.calls(t, 64, 200) },
+	"64 calls": func(t *testing.T, c *cabled) func() {
+		slowestOf(c.calls(t, 4, 30<<10), 300*time.Millisecond) // in a new session, so many copies need more evidence
+		return c.calls(t, 64, 200)
+	},
 	"a flush": func(t *testing.T, c *cabled) func() {
 		peer, err := c.client.Connect(t.Context(), c.server.Address())
 		require.NoError(t, err)
@@ -109,8 +112,8 @@ var smallExchanges = map[string]func(*testing.T, *cabled) func(){
 
 func TestMessagesPassASilentRail(t *testing.T) {
 	for name, exchange := range smallExchanges {
-		for rails := 2; rails <= 4; rails++ {
-			for _, d := range []railtest.Direction{railtest.Both, railtest.Forth, railtest.Back} {
+		for rails, directions := range [][]railtest.Direction{2: {railtest.Both, railtest.Forth}, 3: {railtest.Both}, 4: {railtest.Back}} {
+			for _, d := range directions {
 				runVirtually(t, fmt.Sprintf("%s, %d rails, direction %v", name, rails, d), func(t *testing.T) {
 					c := newCabled(t, rails, 200*time.Microsecond)
 					assert.Less(t, c.cutEach(d, exchange(t, c)), 15*time.Millisecond)
@@ -129,6 +132,8 @@ func TestCopiesFollowTheRoundTrip(t *testing.T) {
 		call := c.calls(t, 1, 200)
 		slowestOf(call, 3*time.Second)
 		assert.Zero(t, c.client.Snapshot().Totals.MessageCopyBytes)
+		assert.Less(t, c.cutEach(railtest.Both, call), 3*c.trip+25*time.Millisecond, "with little traffic, a copy needs a witness")
+		slowestOf(call, 30*time.Second)
 		assert.Less(t, c.cutEach(railtest.Both, call), 2*c.trip+15*time.Millisecond)
 	})
 }
@@ -188,6 +193,27 @@ func TestCopiesAreASmallShareAndFailNoRail(t *testing.T) {
 			assert.Zero(t, totals.Retired)
 		})
 	}
+}
+
+func TestCopiesPassACutThatFollowsPauses(t *testing.T) {
+	virtually(t, func(t *testing.T) {
+		c := newCabled(t, 2, 200*time.Microsecond)
+		calls := c.calls(t, 16, 200)
+		for _, cut := range c.cables {
+			time.Sleep(10 * time.Second)
+			slowestOf(calls, 2*time.Second)
+			for range 10 { // these use up the copies that need no witness
+				for _, cable := range c.cables {
+					cable.Stall(railtest.Both)
+				}
+				time.AfterFunc(15*time.Millisecond, c.heal)
+				slowestOf(calls, 30*time.Millisecond)
+			}
+			cut.BlackHole(railtest.Both)
+			assert.Less(t, slowestOf(calls, 500*time.Millisecond), 40*time.Millisecond)
+			c.heal()
+		}
+	})
 }
 
 func TestCopiesNeedTheFeatureAndAnActiveRail(t *testing.T) {

@@ -12,6 +12,8 @@ const (
 	// maxAckSlack bounds the allowed variation, beyond one more round trip. A single retransmission timeout would otherwise excuse
 	// the next one.
 	maxAckSlack = 16 * time.Millisecond
+	// A pause is unusual once it is unusualPause times as long as any recent delay of a ping.
+	unusualPause = 2
 )
 
 // ackWait notices that a generation is late: it has messages, and its Acks have stopped (rule 31). A slow path whose Acks keep coming
@@ -21,6 +23,8 @@ const (
 type ackWait struct {
 	since   time.Duration // the latest Ack, or the assignment that ended a time without messages
 	checkAt time.Duration // 0: no timer runs
+	askedAt time.Duration // when the other lanes were last pinged for a witness
+	asked   int           // how often, during this silence
 	sparse  bool          // that assignment followed a pause
 	late    bool
 	// missingBytes is the value of Lane.BytesIn from which the peer's batches arrive again, after a copy has overtaken one.
@@ -83,15 +87,42 @@ func (w *ackWait) expire(g *Generation) bool {
 	if g.lane.path.RoundTrip() == 0 { // nothing is known of the path yet
 		patience = g.s.cfg.StallWait
 	}
-	if other := g.s.lanes.bestBypass(g); other != nil { // a short pause is no reason for a long detour
+	if other := g.s.lanes.bestBypass(g, 0); other != nil { // a short pause is no reason for a long detour
 		patience = max(patience, other.lane.detour())
 	}
 	w.late = now-w.since >= patience
 	w.checkAt = min(w.since+patience, now+g.lane.ackPatience()) // the reasons for a longer wait may pass
 	if w.late {
-		w.checkAt = now + max((now-w.since)/4, minAckSlack)
+		w.checkAt = now + max((now-w.since)/8, minAckSlack/3)
 	}
 	return w.late
+}
+
+// seekWitness returns a prompt generation which shows that both processes run while g is late, or nil. It pings the other lanes, so
+// many times in a row. A busy process may answer one by luck, so the silence must also be unusually long.
+func (w *ackWait) seekWitness(g *Generation, answers int) *Generation {
+	s := g.s
+	if w.askedAt <= w.since {
+		w.asked = 0
+	}
+	witness := s.lanes.bestBypass(g, w.askedAt)
+	if w.asked == 0 || witness != nil && w.asked < answers {
+		w.askedAt = s.now
+		w.asked++
+		for other := range s.lanes.live() {
+			if other.prompt() {
+				other.health.requestPing()
+				other.wake()
+			}
+		}
+		return nil
+	}
+	for each := range s.lanes.live() {
+		if s.now-w.since < unusualPause*(each.health.late.peak-each.lane.MinRoundTrip) {
+			return nil
+		}
+	}
+	return witness
 }
 
 // detour estimates the round trip of a small batch that is added to the lane now.
@@ -105,10 +136,14 @@ func (l *Lane) detour() time.Duration {
 // prompt reports whether the generation takes data and is not late.
 func (g *Generation) prompt() bool { return g.takesData() && !g.late() }
 
-// bestBypass returns the prompt generation, other than g, that would deliver a small batch first, or nil.
-func (t *laneSet) bestBypass(g *Generation) (best *Generation) {
+// bestBypass returns the prompt generation, other than g, that would deliver a small batch first, or nil. It must have answered
+// something that was sent at askedAt or later.
+func (t *laneSet) bestBypass(g *Generation, askedAt time.Duration) (best *Generation) {
 	for other := range t.live() {
-		if other != g && other.prompt() && (best == nil || other.lane.path.Finish(smallOp) < best.lane.path.Finish(smallOp)) {
+		if other == g || !other.prompt() || other.health.answered < askedAt {
+			continue
+		}
+		if best == nil || other.lane.path.Finish(smallOp) < best.lane.path.Finish(smallOp) {
 			best = other
 		}
 	}

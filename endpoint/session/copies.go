@@ -16,11 +16,16 @@ import (
 const (
 	// maxSmallFlow is the most bytes that a channel may have outstanding for its batches to be copied or diverted. More is bulk.
 	maxSmallFlow = 2 * segmentSize
-	// Each copied byte must be earned by copyCost bytes of traffic. A copy that its original beats costs needlessCopyCost.
-	copyCost         = 32
-	needlessCopyCost = 256
+	// A copy needs no witness if recent traffic has paid for it, with copyCost bytes for each of its own.
+	copyCost = 256
 	// maxCopySavings bounds the traffic that counts towards later copies.
-	maxCopySavings = 2 * maxSmallFlow * copyCost
+	maxCopySavings = maxSmallFlow * copyCost
+	// With a witness, copies may be 1/copyPart of all that the session has sent. A session with little traffic would then get none,
+	// so it goes on while the earlier copies are within 1/sparseCopyPart. More than fewMessages then need manyAnswers in a row.
+	copyPart       = 128
+	sparseCopyPart = 32
+	fewMessages    = 8
+	manyAnswers    = 4
 )
 
 // copyState links a segment and its copies.
@@ -58,51 +63,93 @@ func (seg *segment) markBegun() {
 	}
 }
 
-// needsCopy reports whether the segment is unacknowledged on a late generation, and has no copy on a prompt one.
+// needsCopy reports whether the segment is unacknowledged, and has no copy on a prompt generation.
 func (seg *segment) needsCopy() bool {
-	return seg.gen != nil && seg.gen.wait.late && seg.acked < seg.count &&
-		!slices.ContainsFunc(seg.copies, func(twin *segment) bool { return twin.gen.prompt() })
+	return seg.acked < seg.count && !slices.ContainsFunc(seg.copies, func(twin *segment) bool { return twin.gen.prompt() })
+}
+
+// strandedOn returns the small channels' segments on g that need a copy, and their size.
+func (t *channelSet) strandedOn(g *Generation) (list []*segment, size uint64) {
+	for _, c := range t.list {
+		if !c.small() {
+			continue
+		}
+		for _, seg := range c.flight.all() {
+			if seg.gen == g && seg.needsCopy() {
+				list = append(list, seg)
+				size += seg.frameSize()
+			}
+		}
+	}
+	return list, size
 }
 
 func (c *channel) small() bool { return c.assigned+c.unassigned <= maxSmallFlow }
 
 // copier gets small batches past late generations, and limits what that adds to the traffic.
-//
-// Invariant: a round of copies begins only if the traffic has paid for all earlier ones.
 type copier struct {
 	s      *Session
 	via    *Lane  // the latest way around a late lane, found by either end; may be nil
 	paidAt uint64 // the value of Stats.BytesOut at which all copies are paid for
+	copied uint64 // bytes, since a late generation last failed
 }
 
 // tick copies what waits on late generations.
 func (k *copier) tick() {
-	s, late := k.s, false
-	for g := range s.lanes.live() {
-		late = g.wait.expire(g) || late
+	for g := range k.s.lanes.live() {
+		if g.wait.expire(g) {
+			k.pass(g)
+		}
 	}
-	if !late {
-		return
-	}
-	g := s.lanes.bestBypass(nil)
+}
+
+// pass sends one round of copies for a late generation. A busy process makes its lanes late too, and soon uses up the savings. Further
+// copies need evidence that only the lane is at fault.
+func (k *copier) pass(late *Generation) {
+	s := k.s
+	g := s.lanes.bestBypass(late, 0)
 	if g == nil {
 		return
 	}
 	k.via = g.lane
-	sent := s.stats.BytesOut
-	if sent < k.paidAt {
+	segments, size := s.channels.strandedOn(late)
+	if size == 0 {
 		return
 	}
-	k.paidAt = max(k.paidAt, sent-min(sent, maxCopySavings))
-	for _, c := range s.channels.list {
-		if !c.small() {
-			continue
+	sent := s.stats.BytesOut
+	paidAt := max(k.paidAt, sent-min(sent, maxCopySavings)) + size*copyCost
+	if paidAt > sent {
+		answers, allowed := k.answersNeeded(segments, size)
+		if !allowed {
+			return
 		}
-		for _, seg := range c.flight.all() {
-			if seg.needsCopy() {
-				k.send(seg, g)
-			}
+		g = late.wait.seekWitness(late, answers)
+		if g == nil {
+			return
 		}
+	}
+	k.via, k.paidAt = g.lane, paidAt
+	k.copied += size
+	for _, seg := range segments {
+		k.send(seg, g)
+	}
+}
+
+// answersNeeded returns how many pings a witness must answer for a round of copies that is not paid for, and whether that suffices.
+func (k *copier) answersNeeded(segments []*segment, size uint64) (answers int, allowed bool) {
+	sent, messages := k.s.stats.BytesOut, 0
+	for _, seg := range segments {
+		messages += seg.count
+	}
+	switch {
+	case k.copied+size <= sent/copyPart:
+		return 1, true
+	case k.copied > sent/sparseCopyPart:
+		return 0, false
+	case messages <= fewMessages:
+		return 1, true
+	default:
+		return manyAnswers, !slices.ContainsFunc(segments, (*segment).floods)
 	}
 }
 
@@ -124,20 +171,15 @@ func (k *copier) send(seg *segment, g *Generation) {
 	g.addMessages(twin.count, twin.size)
 	g.wake()
 	s.stats.CopiedBytes += twin.frameSize()
-	k.paidAt += twin.frameSize() * copyCost
 }
 
 func (seg *segment) frameSize() uint64 { return uint64(wire.HeaderSize + seg.size) }
-
-// noteNeedless charges for a copy whose original was acknowledged first.
-func (k *copier) noteNeedless(twin *segment) {
-	k.paidAt += twin.frameSize() * (needlessCopyCost - copyCost)
-}
 
 // noteFailed cancels the debt once a late generation has failed, because its messages had to be sent again in any case.
 func (k *copier) noteFailed(g *Generation) {
 	if g.wait.late {
 		k.paidAt = min(k.paidAt, k.s.stats.BytesOut)
+		k.copied = 0
 	}
 }
 
@@ -155,7 +197,7 @@ func (k *copier) divert(g *Generation) *Generation {
 	if k.via != nil && k.via.current.prompt() {
 		return k.via.current
 	}
-	return cmp.Or(k.s.lanes.bestBypass(g), g)
+	return cmp.Or(k.s.lanes.bestBypass(g, 0), g)
 }
 
 // ackCopy records that the peer has applied all of a copy. Unless that is contested, it stands for the Ack of the original.
@@ -163,9 +205,7 @@ func (t *channelSet) ackCopy(twin *segment) {
 	seg, c := twin.original, twin.channel
 	seg.copies = slices.DeleteFunc(seg.copies, func(other *segment) bool { return other == twin })
 	seg.confirmed = seg.confirmed || !twin.contested
-	if seg.acked == seg.count {
-		t.s.copier.noteNeedless(twin)
-	} else if seg.confirmed {
+	if seg.confirmed && seg.acked < seg.count {
 		c.overtaken += seg.count - seg.acked
 		c.assigned -= seg.size
 		if !seg.begun {

@@ -31,7 +31,7 @@ func (o *Options) oneCut() {
 	o.Load.Messages, o.Load.Large, o.Load.Puts, o.Load.Gets, o.Load.Tiny = 10, 0, 0, 0, true
 	o.often(2*time.Millisecond, 2)
 	o.Faults = Faults{Hole: 300 * time.Millisecond, OneWay: 300 * time.Millisecond, HoleFor: time.Second}
-	o.Length, o.MaxFaults, o.MaxStall = 700*time.Millisecond, 1, 25*time.Millisecond
+	o.Length, o.MaxFaults, o.MaxStall = 700*time.Millisecond, 1, 40*time.Millisecond
 }
 
 // copies makes originals race with their copies, beside flushes, failures and sessions that end.

@@ -3,7 +3,7 @@ package main
 // copyMutants break the copies of late batches.
 var copyMutants = []mutant{
 	{name: "copies-never-sent", rule: "31", profile: "one-cut", bug: "messages wait for the failure detector",
-		edits: []edit{{copiesFile, `if seg.needsCopy() {`, `if seg.needsCopy() && !«on» {`}}},
+		edits: []edit{{copiesFile, `k.send(seg, g)`, `if !«on» { «old» }`}}},
 	{name: "copies-without-detour", rule: "31", profile: "one-cut", bug: "new batches keep going to the late rail",
 		edits: []edit{{channelFile, `if g.late() &&`, `if !«on» && g.late() &&`}}},
 	{name: "copies-delivered-twice", rule: "31", profile: "copies", bug: "a duplicate is delivered",
