@@ -31,6 +31,6 @@ const (
 // mutants is the whole list.
 func mutants() []mutant {
 	return slices.Concat(countMutants, retireMutants, orderMutants, cancelMutants, memoryMutants, getMutants, healthMutants,
-		latenessMutants, oneSidedMutants, epochMutants, sumMutants, vectorMutants, faultMutants, steeringMutants, railsetMutants, outcomeMutants,
-		probationMutants, trafficMutants, groupMutants, copyMutants)
+		latenessMutants, oneSidedMutants, epochMutants, sumMutants, vectorMutants, faultMutants, steeringMutants, railsetMutants,
+		outcomeMutants, probationMutants, trafficMutants, groupMutants, copyMutants)
 }
