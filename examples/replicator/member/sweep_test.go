@@ -2,7 +2,6 @@ package member
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -95,10 +94,11 @@ func (c *cluster) awaitImage(h *host, want []byte) {
 
 // failAfter has one kind of operation return EIO after a delay, until repair is called.
 func (h *host) failAfter(operation string, delay time.Duration) (failures *atomic.Int64, repair func()) {
-	ctx, repair := context.WithCancel(h.t.Context())
+	repair = func() { h.faulty.fault.Store(nil) }
+	h.t.Cleanup(repair)
 	failures = new(atomic.Int64)
 	h.faulty.fault.Store(new(func(what string) error {
-		if what != operation || ctx.Err() != nil {
+		if what != operation {
 			return nil
 		}
 		time.Sleep(delay)

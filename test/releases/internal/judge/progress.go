@@ -53,7 +53,8 @@ func (r *run) checkProgress() {
 // alwaysPasses reports whether a message must arrive whatever the backlogs are.
 func (r *run) alwaysPasses(m *history.Message) bool {
 	control := m.Target != history.None && r.Targets[m.Target].Control
-	return m.Op == program.Put || m.Op == program.Get || r.ours(m.From, m.To) && (control || m.Op == program.Reply || m.Op == program.Notice)
+	oneSided := m.Op == program.Put || m.Op == program.Get
+	return oneSided || r.ours(m.From, m.To) && (control || m.Op == program.Reply || m.Op == program.Notice)
 }
 
 func (r *run) checkWait(m *history.Message, wait span) {
