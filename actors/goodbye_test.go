@@ -183,3 +183,19 @@ func TestShutdownFinishesABegunGetWhileItsReaderResponds(t *testing.T) {
 		})
 	}
 }
+
+func TestCallsOutwaitAShutdownThatFinishesALongGet(t *testing.T) {
+	onCluster(t, 3, nil, func(t *testing.T, c *actorstest.Cluster) {
+		dial(t, c.Node(2), c.Node(1))
+		c.Limit(1, 200<<10, 200<<10)
+		e, region := exposed(t, c, 8<<20)
+		e.StartGet(region.Key(), 0, make([]byte, 8<<20))
+		time.Sleep(time.Second)
+		hub, result := c.Node(1).PID("hub"), make(chan error, 1)
+		time.AfterFunc(3*time.Second, func() { result <- errorOf(c.Node(2).Ask(t.Context(), hub, []byte{1})) })
+		require.Greater(t, shutdownTime(t.Context(), t, c.Node(1)), 3*shortOutage)
+		require.NoError(t, c.Stop(1))
+		serveAs(t, c.Restart(1), "hub", respond)
+		require.NoError(t, <-result)
+	})
+}

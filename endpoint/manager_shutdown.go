@@ -136,11 +136,14 @@ func (d *departures) endSession(ctx context.Context, e *Endpoint) error {
 	d.m.handOver(e)
 	unfinished := e.finishWork(ctx)
 	e.awaitFirstRail(ctx)
-	d.flushed <- struct{}{}
 	if e.leavesLast() {
+		d.flushed <- struct{}{}
 		<-d.closed
+		return join(unfinished, e.leave(ctx))
 	}
-	return join(unfinished, e.leave(ctx))
+	err := e.leave(ctx) // it may take long to finish a get, and waiting callers must see meanwhile that this process still runs
+	d.flushed <- struct{}{}
+	return join(unfinished, err)
 }
 
 // leavesLast reports whether the peer's goodbye must wait until the listeners are closed. An older peer would connect again, and on being
