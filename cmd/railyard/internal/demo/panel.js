@@ -141,7 +141,7 @@ export default {
     parts.slow.setAttribute('aria-pressed', String(s.slow));
     say(parts.service, s.started ? `Calls to node c: ${count(s.answered)} answered, ${count(s.failed)} failed, ${count(s.ran_twice)} ran twice, ` +
       `${count(s.retried)} retried. Restarts: ${count(s.restarts)}.` : 'Either button adds a node c, and calls it.');
-    const stall = ms => ms ? millis(ms) : '<10 ms';
+    const stall = ms => ms >= 10 ? millis(ms) : '<10 ms';
     const records = state.records.slice(-5).reverse().map(r => `Cable ${r.rail}, ${r.cut}: detected ${after(r.detected_ms)}, ` +
       `longest stall ${millis(r.gap_ms)} (call ${stall(r.call_gap_ms)}, put ${stall(r.put_gap_ms)}), rejoined ${after(r.rejoin_ms)}`);
     if (parts.records.dataset.shown !== records.join('\n')) {

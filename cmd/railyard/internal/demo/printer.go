@@ -112,7 +112,7 @@ func describe(r Record) string {
 
 // stall formats a standstill. The shortest are not recorded.
 func stall(ms float64) string {
-	if ms == 0 {
+	if ms < 10 {
 		return "<10 ms"
 	}
 	return fmt.Sprintf("%.0f ms", ms)

@@ -30,7 +30,7 @@ type Record struct {
 	// GapMs is the worst standstill of a single actor pair or put behind the cut; GapOf says whose.
 	GapMs float64 `json:"gap_ms"`
 	GapOf string  `json:"gap_of"`
-	// CallGapMs and PutGapMs are the longest that a call and a put have waited since the cut, or 0 if that is under 10 ms.
+	// CallGapMs and PutGapMs are the longest that a call and a put have waited since the cut. Under 10 ms they may be 0.
 	CallGapMs float64 `json:"call_gap_ms"`
 	PutGapMs  float64 `json:"put_gap_ms"`
 	// RejoinMs is from the heal until the rail carried bytes again.
