@@ -99,6 +99,7 @@ func (k *copier) tick() {
 	for g := range k.s.lanes.live() {
 		if g.wait.expire(g) {
 			k.pass(g)
+			k.s.channels.assignAll() // batches may have waited for room on g
 		}
 	}
 }

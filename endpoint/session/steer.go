@@ -115,7 +115,10 @@ func (t *laneSet) pickForSegment(c *channel, seg *segment, peerLags bool) *Gener
 		f.On = c.gen.lane.path
 	}
 	numbered := t.s.Has(feature.Sequence)
-	hasRoom := func(p *sched.Path) bool { return t.byID[p.ID].takes(seg) }
+	hasRoom := func(p *sched.Path) bool {
+		l := t.byID[p.ID]
+		return l.takes(seg) || l.current.late() && c.small() && t.bestBypass(l.current, 0) != nil // assign diverts it
+	}
 	if numbered && !peerLags {
 		return t.generationOf(t.sched.Stripe(f, hasRoom))
 	}
