@@ -81,7 +81,7 @@ func BenchmarkUnderLock(b *testing.B) {
 		for i := range times {
 			began := time.Now()
 			for range burst {
-				err := peer.TrySend(m)                                //nolint:staticcheck // no other exported call is this close to the lock
+				err := peer.TrySend(m)                                // deprecated, but no other exported call is this close to the lock
 				if err != nil && !errors.Is(err, rma.ErrWindowFull) { // the window grows during the warm-up
 					return err
 				}
