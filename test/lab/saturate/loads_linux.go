@@ -8,6 +8,7 @@ import (
 	"log"
 	"net"
 	"runtime"
+	"strings"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -129,9 +130,9 @@ func (n *node) streams(j job) {
 
 // plainTCP uses the congestion control that rails choose.
 func (n *node) plainTCP(j job) {
-	port := must(actors.Ask[[]byte](context.Background(), n.Node, actor.NewPID(j.Node, "port"), []byte{}))
-	for _, host := range j.Hosts {
-		conn := must(new(net.Dialer).DialContext(context.Background(), "tcp", net.JoinHostPort(host, string(port))))
+	addresses := must(actors.Ask[[]byte](context.Background(), n.Node, actor.NewPID(j.Node, "addresses"), []byte{}))
+	for address := range strings.FieldsSeq(string(addresses)) {
+		conn := must(new(net.Dialer).DialContext(context.Background(), "tcp", address))
 		var refused error
 		err := must(conn.(*net.TCPConn).SyscallConn()).Control(func(fd uintptr) {
 			refused = unix.SetsockoptString(int(fd), unix.IPPROTO_TCP, unix.TCP_CONGESTION, "cubic")

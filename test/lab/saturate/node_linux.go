@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -23,7 +24,6 @@ type nodeConfig struct{ Hosts []string }
 // job is a load on another node.
 type job struct {
 	Load, Node string
-	Hosts      []string
 }
 
 // counts are a node's totals. Each byte is counted at one end: in Sent when its operation completes, or else in Received.
@@ -101,8 +101,8 @@ func (n *node) serve(root *actor.RootContext) {
 		}), name))
 	}
 	spawn("memory", func(c actor.Context, _ []byte) { c.Respond(ref) })
-	port := n.serveTCP()
-	spawn("port", func(c actor.Context, _ []byte) { c.Respond([]byte(port)) })
+	addresses := n.serveTCP()
+	spawn("addresses", func(c actor.Context, _ []byte) { c.Respond([]byte(strings.Join(addresses, " "))) })
 	spawn("sink", func(c actor.Context, m []byte) {
 		n.received.Add(int64(len(m)))
 		if c.Sender() != nil {
@@ -118,17 +118,16 @@ func (n *node) serve(root *actor.RootContext) {
 	go n.drain(must(n.Listen("sink")))
 }
 
-// serveTCP accepts plain connections on each NIC, and returns their port.
-func (n *node) serveTCP() (port string) {
-	port = "0"
+// serveTCP accepts plain connections on each NIC, and returns their addresses.
+func (n *node) serveTCP() (addresses []string) {
 	for _, host := range n.hosts {
 		var config net.ListenConfig
 		config.SetMultipathTCP(false)
-		l := must(config.Listen(context.Background(), "tcp", net.JoinHostPort(host, port)))
-		port = fmt.Sprint(l.Addr().(*net.TCPAddr).Port)
+		l := must(config.Listen(context.Background(), "tcp", net.JoinHostPort(host, "0")))
+		addresses = append(addresses, l.Addr().String())
 		go n.drain(l)
 	}
-	return port
+	return addresses
 }
 
 // drain counts what arrives on a listener's connections.

@@ -39,7 +39,7 @@ type flow struct{ from, to int }
 // start makes each flow run a load, until the site is closed.
 func (s *site) start(ctx context.Context, load string, flows []flow) error {
 	for _, f := range flows {
-		j := job{Load: load, Node: s.nodes[f.to].Address, Hosts: s.configs[f.to].Hosts}
+		j := job{Load: load, Node: s.nodes[f.to].Address}
 		if _, err := startCommand.Call(ctx, s.nodes[f.from], j); err != nil {
 			return err
 		}
