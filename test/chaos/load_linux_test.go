@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"runtime"
 	"testing"
 	"time"
 
@@ -58,6 +59,7 @@ func TestSmall(t *testing.T) {
 }
 
 func TestDeparturesLeaveNothingBehind(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2)) // the runtime's caches grow with each CPU, and count as heap
 	ctx, done := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer done()
 	d, err := departures(ctx, small)
@@ -66,6 +68,7 @@ func TestDeparturesLeaveNothingBehind(t *testing.T) {
 	require.Less(t, d.killed, d.peers)
 	require.Positive(t, d.late.series)
 	require.Zero(t, show(t.Output(), d.rows()[2:]))
+	t.Logf("the heap grew by %d bytes for each peer", int(d.late.Heap-d.early.Heap)/(d.peers-d.first))
 	// So few peers do not fill the bounded records of docs/limits.md, which take about 2 KiB for each until then.
 	require.Less(t, d.late.Heap, d.early.Heap+uint64(d.peers-d.first)*(6<<10))
 }
