@@ -18,6 +18,7 @@ import (
 	"railyard/actors/internal/stream"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
+	"railyard/internal/hostapi"
 	"railyard/internal/latency"
 	"railyard/internal/peerclock"
 	"railyard/rail"
@@ -169,6 +170,7 @@ func (p *posting) receive(d *session.Delivery) (any, error) {
 	n.warnOfUnknownJSON(from, envelope)
 	n.requests.arrived(p, envelope)
 	if n.rejects(from, envelope.Sender) {
+		hostapi.Of(from).AnnounceLeaving() // first, or the caller's retry would be rejected too
 		n.system.DeadLetter.SendUserMessage(n.system.NewLocalPID(d.Target.S), envelope)
 		return nil, nil
 	}

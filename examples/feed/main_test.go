@@ -204,7 +204,10 @@ func TestRestartsHarmNoHealthyClient(t *testing.T) {
 		t.Logf("%d restarts: %d quotes, %d calls answered, %d failed",
 			restarts, len(p.printed("quote")), len(p.printed("latest")), len(failed))
 		assert.NotContains(t, strings.Join(failed, "\n"), rma.ErrOutcomeUnknown.Error())
-		assert.LessOrEqual(t, len(failed), restarts, "only a call that crosses the start of a shutdown fails: %.999s", fmt.Sprint(failed))
+		for _, failure := range failed {
+			assert.Contains(t, failure, "dead letter", "only a call that crosses the announcement of a shutdown fails")
+		}
+		assert.LessOrEqual(t, len(failed), 10*restarts, "a few rejections may overtake the announcement on the other rail")
 		for line := range strings.Lines(p.read(p.log)) {
 			assert.Contains(t, line, "INF", "a healthy client does not warn")
 		}
