@@ -14,15 +14,13 @@ const patience = time.Minute
 
 // site is the processes of one measurement. The first is the hub.
 type site struct {
-	nodes   []*nodeproc.Process
-	configs []nodeConfig
+	nodes []*nodeproc.Process
 }
 
 func (s *site) add(ctx context.Context, config nodeConfig, o nodeproc.Options) error {
 	p, err := nodeproc.Start(ctx, config, o)
 	if err == nil {
 		s.nodes = append(s.nodes, p)
-		s.configs = append(s.configs, config)
 	}
 	return err
 }
