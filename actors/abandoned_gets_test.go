@@ -10,7 +10,7 @@ import (
 
 	"railyard/actors/actorstest"
 	"railyard/endpoint"
-	"railyard/internal/bubble"
+	"railyard/internal/support/bubble"
 	"railyard/rma"
 )
 

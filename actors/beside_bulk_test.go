@@ -18,7 +18,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"railyard/actors/actorstest"
-	"railyard/internal/bubble"
+	"railyard/internal/support/bubble"
 )
 
 // floodCase is a flood of messages from node 0 to node 1. It runs on the fake clock, so its figures follow from the protocol alone.

@@ -17,7 +17,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
-	"railyard/internal/bubble"
+	"railyard/internal/support/bubble"
 	"railyard/rma"
 )
 

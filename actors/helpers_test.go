@@ -17,7 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"railyard/internal/bubble"
+	"railyard/internal/support/bubble"
 	"railyard/rail"
 	"railyard/rail/railtest"
 )

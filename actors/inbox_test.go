@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"railyard/internal/bubble"
+	"railyard/internal/support/bubble"
 )
 
 // mailboxes are those that actors may have here: what an application sees of them is the same.

@@ -14,8 +14,8 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
-	"railyard/internal/bubble"
 	"railyard/internal/protoactor"
+	"railyard/internal/support/bubble"
 	"railyard/rma"
 )
 

@@ -17,7 +17,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
-	"railyard/internal/raced"
+	"railyard/internal/support/raced"
 	"railyard/rma"
 )
 

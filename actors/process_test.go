@@ -19,8 +19,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"railyard/internal/leaks"
-	"railyard/internal/ports"
+	"railyard/internal/support/leaks"
+	"railyard/internal/support/ports"
 	"railyard/rail"
 	"railyard/rma"
 )

@@ -16,8 +16,8 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
-	"railyard/internal/bubble"
-	"railyard/internal/raced"
+	"railyard/internal/support/bubble"
+	"railyard/internal/support/raced"
 	"railyard/rail"
 	"railyard/rma"
 )

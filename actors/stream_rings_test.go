@@ -10,7 +10,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/actors/internal/stream"
-	"railyard/internal/bubble"
+	"railyard/internal/support/bubble"
 )
 
 // The time is virtual: on a busy machine, the first streams would fall idle before the last had their turn.

@@ -18,7 +18,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"railyard/actors/internal/stream"
-	"railyard/internal/testenv"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rail/railtest"
 	"railyard/rma"

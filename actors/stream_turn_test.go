@@ -15,7 +15,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
-	"railyard/internal/bubble"
+	"railyard/internal/support/bubble"
 )
 
 // busyStreams keeps streams between two nodes full, over rails of 10 MB/s.

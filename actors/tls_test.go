@@ -13,7 +13,7 @@ import (
 	"go.uber.org/zap/zapcore"
 	"go.uber.org/zap/zaptest/observer"
 
-	"railyard/internal/certs"
+	"railyard/internal/support/certs"
 	"railyard/rma"
 )
 

@@ -20,7 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/zap"
 
-	"railyard/internal/leaks"
+	"railyard/internal/support/leaks"
 	"railyard/rail"
 	"railyard/snapshot"
 )

@@ -16,7 +16,7 @@ import (
 
 	"railyard/actors"
 	"railyard/discovery"
-	"railyard/internal/leaks"
+	"railyard/internal/support/leaks"
 	"railyard/rail"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/raced"
+	"railyard/internal/support/raced"
 	"railyard/rail"
 	"railyard/rma"
 )

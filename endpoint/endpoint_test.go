@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/endpoint/session"
-	"railyard/internal/leaks"
+	"railyard/internal/support/leaks"
 	"railyard/rail"
 	"railyard/rail/tcp"
 	"railyard/rma"

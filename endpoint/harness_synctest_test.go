@@ -12,7 +12,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/stretchr/testify/require"
 
-	_ "railyard/internal/bubble" // for smaller actor systems
+	_ "railyard/internal/support/bubble" // for smaller actor systems
 	"railyard/rail"
 	"railyard/rail/railtest"
 	"railyard/rma"

@@ -20,8 +20,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/zap"
 
-	"railyard/internal/raced"
-	"railyard/internal/testenv"
+	"railyard/internal/support/raced"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rail/railtest"
 	"railyard/rail/tcp"

@@ -18,7 +18,7 @@ import (
 
 	"railyard/endpoint/internal/handshake"
 	"railyard/endpoint/session"
-	"railyard/internal/certs"
+	"railyard/internal/support/certs"
 	"railyard/rail"
 	"railyard/rail/railtest"
 	"railyard/rail/tcp"

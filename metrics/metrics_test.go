@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/leaks"
+	"railyard/internal/support/leaks"
 	"railyard/rail"
 )
 

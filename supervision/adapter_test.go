@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/leaks"
+	"railyard/internal/support/leaks"
 	. "railyard/supervision"
 )
 

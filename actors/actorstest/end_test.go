@@ -14,7 +14,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
-	"railyard/internal/bubble"
+	"railyard/internal/support/bubble"
 )
 
 // wrapped is an application's mailbox around another.

@@ -22,7 +22,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/actors/grain"
-	_ "railyard/internal/bubble" // for smaller actor systems
+	_ "railyard/internal/support/bubble" // for smaller actor systems
 	"railyard/rma"
 )
 

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"railyard/bench/internal/cell"
-	"railyard/internal/ports"
+	"railyard/internal/support/ports"
 )
 
 // largest is the size of a batch of messages.

@@ -17,7 +17,7 @@ import (
 	"railyard/bench/internal/app"
 	"railyard/bench/internal/cell"
 	"railyard/bench/internal/pinger"
-	"railyard/internal/ports"
+	"railyard/internal/support/ports"
 )
 
 // largest is the size of a gRPC message, which is a batch of messages.

@@ -14,7 +14,7 @@ import (
 	"railyard/actors"
 	"railyard/discovery"
 	"railyard/discovery/memberlist"
-	"railyard/internal/leaks"
+	"railyard/internal/support/leaks"
 	"railyard/rail"
 )
 

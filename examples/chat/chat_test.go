@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/testenv"
+	"railyard/internal/support/testenv"
 )
 
 func TestMain(m *testing.M) {

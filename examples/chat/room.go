@@ -9,7 +9,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"railyard/internal/ports"
+	"railyard/internal/support/ports"
 	"railyard/rail"
 	"railyard/rail/faultproxy"
 )

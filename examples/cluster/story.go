@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"railyard/internal/ports"
+	"railyard/internal/support/ports"
 )
 
 // storyTime bounds the whole story.

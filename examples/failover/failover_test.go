@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/leaks"
-	"railyard/internal/testenv"
+	"railyard/internal/support/leaks"
+	"railyard/internal/support/testenv"
 	"railyard/supervision"
 )
 

@@ -16,8 +16,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/ports"
-	"railyard/internal/testenv"
+	"railyard/internal/support/ports"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/testenv"
+	"railyard/internal/support/testenv"
 )
 
 // patience bounds every wait of these tests. It is no expectation of speed.

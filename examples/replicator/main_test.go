@@ -19,7 +19,7 @@ import (
 	"railyard/examples/replicator/internal/control"
 	"railyard/examples/replicator/node"
 	"railyard/examples/replicator/replica"
-	"railyard/internal/ports"
+	"railyard/internal/support/ports"
 )
 
 // site runs up to four nodes in this process. The first three are the founders.

@@ -13,7 +13,7 @@ import (
 	"railyard/actors/actorstest"
 	"railyard/discovery"
 	"railyard/group"
-	"railyard/internal/bubble"
+	"railyard/internal/support/bubble"
 )
 
 const lateNode = 4

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"railyard/internal/testenv"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rma"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"railyard/internal/testenv"
+	"railyard/internal/support/testenv"
 )
 
 func TestAHostWhoseProcessDoesNotReadOwesNoAcknowledgement(t *testing.T) {

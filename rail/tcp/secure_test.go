@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/certs"
+	"railyard/internal/support/certs"
 	"railyard/rail"
 	"railyard/rail/railtest"
 )

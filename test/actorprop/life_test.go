@@ -16,8 +16,8 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
-	"railyard/internal/bubble"
-	"railyard/internal/raced"
+	"railyard/internal/support/bubble"
+	"railyard/internal/support/raced"
 )
 
 // TestLives follows each incarnation of actors and routers that fail, stop and are replaced under the same name while they are called.

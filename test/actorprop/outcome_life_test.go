@@ -18,7 +18,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/actors/grain"
-	"railyard/internal/raced"
+	"railyard/internal/support/raced"
 	"railyard/rma"
 )
 

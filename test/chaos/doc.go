@@ -12,7 +12,7 @@
 //	go run ./test/chaos faults --soak 1h --json
 //
 // The nodes are processes that alternate between the two hosts of a lab (test/lab). Each pair of nodes on different hosts runs a
-// workload, which is the self-verifying load of internal/load. A run consists of rounds. A round plays a script of faults, heals
+// workload, which is the self-verifying load of internal/support/load. A run consists of rounds. A round plays a script of faults, heals
 // everything, lets the workloads finish, verifies every byte, and measures each idle process. The seed fixes the scripts, but not
 // the timing.
 //

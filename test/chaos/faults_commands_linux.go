@@ -3,7 +3,7 @@ package main
 import (
 	"time"
 
-	"railyard/internal/load"
+	"railyard/internal/support/load"
 	"railyard/test/internal/nodeproc"
 )
 

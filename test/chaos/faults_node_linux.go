@@ -12,7 +12,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors"
-	"railyard/internal/load"
+	"railyard/internal/support/load"
 	"railyard/rail"
 	"railyard/test/internal/nodeproc"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"railyard/internal/load"
+	"railyard/internal/support/load"
 )
 
 // maxFailures bounds the failure texts that are kept. All failures are counted.

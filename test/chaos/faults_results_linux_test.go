@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/load"
+	"railyard/internal/support/load"
 )
 
 func end(c load.Counters) report { return report{Report: load.Report{Counters: c}} }

@@ -12,8 +12,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/endpoint"
-	"railyard/internal/clock"
-	"railyard/internal/load"
+	"railyard/internal/support/clock"
+	"railyard/internal/support/load"
 	"railyard/rail"
 	"railyard/rma"
 )

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"railyard/actors"
-	"railyard/internal/raced"
+	"railyard/internal/support/raced"
 	"railyard/rma"
 	"railyard/test/internal/nodeproc"
 )

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"railyard/internal/certs"
+	"railyard/internal/support/certs"
 	"railyard/wire"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/leaks"
+	"railyard/internal/support/leaks"
 	"railyard/test/internal/nodeproc"
 )
 

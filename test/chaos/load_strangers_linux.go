@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"railyard/actors"
-	"railyard/internal/certs"
-	"railyard/internal/raced"
+	"railyard/internal/support/certs"
+	"railyard/internal/support/raced"
 	"railyard/test/internal/nodeproc"
 )
 

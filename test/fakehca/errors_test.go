@@ -16,7 +16,7 @@ import (
 	"railyard/actors"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
-	"railyard/internal/testenv"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rail/verbs"
 	"railyard/rma"

@@ -18,7 +18,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"railyard/actors"
-	"railyard/internal/testenv"
+	"railyard/internal/support/testenv"
 	"railyard/rail/railtest"
 	"railyard/rail/verbs"
 	"railyard/rma"

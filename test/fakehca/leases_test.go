@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/actors"
-	"railyard/internal/testenv"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 

@@ -120,15 +120,15 @@ var programs = map[string]wall{
 	// The release command, in the module of development tools.
 	"tools": {modules: []string{"golang.org/x/mod"}},
 	// What Railyard is compared with. It is a module of its own, so nobody else gets these modules.
-	"bench": {own: []string{"actors", "endpoint", "rail", "rail/shm", "rma", "internal/certs", "internal/child", "internal/hist", "internal/ports",
-		"test/lab"},
+	"bench": {own: []string{"actors", "endpoint", "rail", "rail/shm", "rma", "test/lab",
+		"internal/support/certs", "internal/support/child", "internal/support/hist", "internal/support/ports"},
 		modules: []string{protoactor, protobuf, xsys, "github.com/anthdm/hollywood", "google.golang.org/grpc", "github.com/nats-io"}},
 	// An example shows what an application does: it has no business in the protocol. Its story finds ports for all who play in it.
-	"examples":         {own: []string{"rail/faultproxy", "actors", "endpoint", "rail", "rma", "supervision", "internal/ports"}, modules: []string{protoactor, protobuf, zap}},
+	"examples":         {own: []string{"rail/faultproxy", "actors", "endpoint", "rail", "rma", "supervision", "internal/support/ports"}, modules: []string{protoactor, protobuf, zap}},
 	"examples/cache":   {own: []string{"actors", "actors/grain", "rail", "rail/faultproxy", "rma"}, modules: []string{protoactor}},
 	"examples/sort":    {own: []string{"actors", "discovery", "group", "rail", "rma"}, modules: []string{protoactor}},
 	"examples/weights": {own: []string{"actors", "group", "rail", "rail/faultproxy", "rma"}, modules: []string{protoactor}},
-	"examples/replicator": {own: []string{"rail/faultproxy", "actors", "admin", "endpoint", "rail", "rma", "supervision", "internal/ports", "internal/textfile", "snapshot"},
+	"examples/replicator": {own: []string{"rail/faultproxy", "actors", "admin", "endpoint", "rail", "rma", "supervision", "internal/support/ports", "internal/textfile", "snapshot"},
 		modules: []string{protoactor, protobuf, zap, cobra, pflag, yaml, prometheus, humanize, xsys}},
 	"examples/replicator/council": {own: []string{"actors"}, modules: []string{raft, raftBolt, bolt}},
 }
@@ -138,19 +138,19 @@ const purest = "examples/replicator/replica"
 
 // beyond are imports over a wall that the house plan does not name, each with its reason.
 var beyond = map[[2]string]string{
-	{"examples/replicator/sim", module + "/internal/mutation"}: "the simulators share one mutant runner",
+	{"examples/replicator/sim", module + "/internal/support/mutation"}: "the simulators share one mutant runner",
 
-	{"rail/tcp", zap}:                                           "it logs once what a socket option refused",
-	{"actors", "google.golang.org/grpc"}:                        "ClusterRemote refuses the connections of protoactor's own remote",
-	{"supervision", protoactor}:                                 "the adapter alone; see adapterOnly",
-	{"cmd/railyard/internal/sabotage", module + "/wire"}:        "it forges frames, so that the demo's checks are seen to fail",
-	{"internal/leaks", "go.uber.org/goleak"}:                    "only tests import it",
-	{"internal/bubble", "railyard/internal/raced"}:              "only tests import it",
-	{"internal/bubble", "github.com/orcaman/concurrent-map"}:    "only tests import it",
-	{"internal/testenv", "railyard/internal/raced"}:             "only tests import it",
-	{"internal/textfile", "golang.org/x/text"}:                  "it decodes UTF-16",
-	{"bench/internal/bars", "github.com/aclements/go-moremath"}: "the confidence interval of a median",
-	{"bench/paths/compare", "github.com/aclements/go-moremath"}: "the confidence interval of a median",
+	{"rail/tcp", zap}:                                                "it logs once what a socket option refused",
+	{"actors", "google.golang.org/grpc"}:                             "ClusterRemote refuses the connections of protoactor's own remote",
+	{"supervision", protoactor}:                                      "the adapter alone; see adapterOnly",
+	{"cmd/railyard/internal/sabotage", module + "/wire"}:             "it forges frames, so that the demo's checks are seen to fail",
+	{"internal/support/leaks", "go.uber.org/goleak"}:                 "only tests import it",
+	{"internal/support/bubble", "railyard/internal/support/raced"}:   "only tests import it",
+	{"internal/support/bubble", "github.com/orcaman/concurrent-map"}: "only tests import it",
+	{"internal/support/testenv", "railyard/internal/support/raced"}:  "only tests import it",
+	{"internal/textfile", "golang.org/x/text"}:                       "it decodes UTF-16",
+	{"bench/internal/bars", "github.com/aclements/go-moremath"}:      "the confidence interval of a median",
+	{"bench/paths/compare", "github.com/aclements/go-moremath"}:      "the confidence interval of a median",
 
 	{"bench/raw", xxh3}: "the plain program sums with the hash that our checksums use",
 }
@@ -194,7 +194,7 @@ func wallFor(s *source) (wall, bool) {
 
 func allowed(s *source, w wall, name string) bool {
 	if name == "testing" || strings.HasPrefix(name, "testing/") {
-		return slices.Contains([]string{"rail/railtest", "actors/actorstest", "internal/bubble", "internal/testenv"}, s.dir())
+		return slices.Contains([]string{"rail/railtest", "actors/actorstest", "internal/support/bubble", "internal/support/testenv"}, s.dir())
 	}
 	if isStandard(name) {
 		return true

@@ -19,7 +19,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
-	"railyard/internal/certs"
+	"railyard/internal/support/certs"
 	"railyard/rail"
 )
 

@@ -18,7 +18,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/endpoint"
-	"railyard/internal/bubble"
+	"railyard/internal/support/bubble"
 	"railyard/rail"
 	"railyard/rma"
 )

@@ -12,7 +12,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
-	"railyard/internal/raced"
+	"railyard/internal/support/raced"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/supervision"

@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"railyard/internal/certs"
+	"railyard/internal/support/certs"
 	"railyard/snapshot"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/testenv"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 

@@ -47,8 +47,9 @@ commit=$(git rev-parse --verify --end-of-options "${release:-$2}^{commit}")
 tree="$1-$commit"
 mkdir -p "$tree"
 git archive "$commit" | tar -xC "$tree"
-rm -rf "$tree/bench/rails" "$tree/bench/internal"
+rm -rf "$tree/bench/rails" "$tree/bench/internal" "$tree/internal/support"
 cp -R bench/rails bench/internal "$tree/bench"
+cp -R internal/support "$tree/internal"
 [ -d "$tree/rail/shm" ] || rm "$tree/bench/rails/local.go"
 go build -C "$tree/bench" -buildvcs=false -ldflags=-w -o "$1" ./rails`
 )

@@ -9,7 +9,7 @@ import (
 	"runtime"
 	"sync"
 
-	"railyard/internal/child"
+	"railyard/internal/support/child"
 )
 
 // Contender is one way to move bytes between two processes.

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"railyard/internal/child"
+	"railyard/internal/support/child"
 )
 
 // Patience with a contender's program.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"railyard/internal/certs"
+	"railyard/internal/support/certs"
 )
 
 // Load is what is measured.

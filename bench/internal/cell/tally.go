@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"railyard/internal/hist"
+	"railyard/internal/support/hist"
 )
 
 // exactFrom is the size from which on operations are so few that a mark in the middle of one would show: time is then counted from the

@@ -13,7 +13,7 @@ import (
 
 	"railyard/actors"
 	"railyard/examples/replicator/replica"
-	_ "railyard/internal/bubble" // for smaller actor systems
+	_ "railyard/internal/support/bubble" // for smaller actor systems
 	"railyard/rail"
 	"railyard/rail/railtest"
 )

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"railyard/examples/replicator/fio"
-	"railyard/internal/ports"
+	"railyard/internal/support/ports"
 )
 
 // pattern is a load, and how many times the other's figure ours has to be.

@@ -14,7 +14,7 @@ import (
 
 	"railyard/examples/replicator/node"
 	"railyard/examples/replicator/replica"
-	"railyard/internal/ports"
+	"railyard/internal/support/ports"
 )
 
 const (

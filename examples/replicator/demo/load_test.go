@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/examples/replicator/nbd"
-	"railyard/internal/leaks"
+	"railyard/internal/support/leaks"
 )
 
 func TestMain(m *testing.M) { leaks.Main(m) }

@@ -24,7 +24,7 @@ import (
 	"railyard/examples/replicator/nbd"
 	"railyard/examples/replicator/replica"
 	"railyard/examples/replicator/store"
-	_ "railyard/internal/bubble" // for smaller actor systems
+	_ "railyard/internal/support/bubble" // for smaller actor systems
 	"railyard/rail"
 	"railyard/rail/railtest"
 )

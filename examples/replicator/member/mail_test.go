@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"railyard/examples/replicator/replica"
-	"railyard/internal/leaks"
+	"railyard/internal/support/leaks"
 	"railyard/rma"
 )
 

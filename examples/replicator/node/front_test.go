@@ -20,7 +20,7 @@ import (
 	"railyard/examples/replicator/nbd"
 	"railyard/examples/replicator/replica"
 	"railyard/examples/replicator/store"
-	"railyard/internal/ports"
+	"railyard/internal/support/ports"
 )
 
 func (x *trio) dial(i int) net.Conn {

@@ -13,7 +13,7 @@ import (
 	"railyard/examples/replicator/client"
 	"railyard/examples/replicator/internal/clients"
 	"railyard/examples/replicator/internal/control"
-	"railyard/internal/ports"
+	"railyard/internal/support/ports"
 )
 
 // newExclusiveTrio returns nodes whose second NBD address is one of TCP.

@@ -21,8 +21,8 @@ import (
 
 	"railyard/examples/replicator/client"
 	"railyard/examples/replicator/replica"
-	"railyard/internal/leaks"
-	"railyard/internal/ports"
+	"railyard/internal/support/leaks"
+	"railyard/internal/support/ports"
 )
 
 // limit is how long anything may take on a machine that has other things to do.

@@ -5,7 +5,7 @@ import (
 	"path"
 	"time"
 
-	"railyard/internal/mutation"
+	"railyard/internal/support/mutation"
 )
 
 // mutant is a deliberate bug: a text that occurs exactly once in a file, given relative to package replica, and its replacement.

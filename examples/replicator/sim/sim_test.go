@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/mutation"
+	"railyard/internal/support/mutation"
 )
 
 func TestSeeds(t *testing.T) {

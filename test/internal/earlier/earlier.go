@@ -63,18 +63,21 @@ func Build(commit, dir, scratch string) (program string, err error) {
 	return program, build(strings.TrimSpace(string(top)), commit, dir, program)
 }
 
-// build unpacks the commit beside the program, and replaces its directory test with the present one.
+// build unpacks the commit beside the program, and replaces its directories test and internal/support with the present ones.
 func build(top, commit, dir, program string) error {
 	tree := filepath.Dir(program)
 	archive := filepath.Join(tree, "commit.tar")
-	if err := command(top, "git", "archive", "--output", archive, "--end-of-options", commit, ":(exclude)test"); err != nil {
+	err := command(top, "git", "archive", "--output", archive, "--end-of-options", commit, ":(exclude)test", ":(exclude)internal/support")
+	if err != nil {
 		return err
 	}
-	if err := command(tree, "tar", "-xf", archive); err != nil {
+	if err = command(tree, "tar", "-xf", archive); err != nil {
 		return err
 	}
-	if err := os.CopyFS(filepath.Join(tree, "test"), os.DirFS(filepath.Join(top, "test"))); err != nil {
-		return err
+	for _, present := range []string{"test", "internal/support"} {
+		if err = os.CopyFS(filepath.Join(tree, present), os.DirFS(filepath.Join(top, present))); err != nil {
+			return err
+		}
 	}
 	return command(tree, "go", "build", "-trimpath", "-o", program, "./"+dir)
 }

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"syscall"
 
-	"railyard/internal/child"
+	"railyard/internal/support/child"
 )
 
 // ErrExited is returned by a call that the child's exit left without a reply.

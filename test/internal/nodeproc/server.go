@@ -12,7 +12,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"railyard/internal/child"
+	"railyard/internal/support/child"
 )
 
 // Server is the child's end of the protocol.

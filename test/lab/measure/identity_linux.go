@@ -4,7 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 
-	"railyard/internal/certs"
+	"railyard/internal/support/certs"
 )
 
 const identityName = "lab.test"

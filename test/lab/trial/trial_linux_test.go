@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"railyard/internal/leaks"
+	"railyard/internal/support/leaks"
 	"railyard/test/lab"
 )
 

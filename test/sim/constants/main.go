@@ -15,7 +15,7 @@ import (
 	"slices"
 	"strings"
 
-	"railyard/internal/mutation"
+	"railyard/internal/support/mutation"
 )
 
 func main() {

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/mutation"
+	"railyard/internal/support/mutation"
 )
 
 func TestEachConstantHasAWitness(t *testing.T) {

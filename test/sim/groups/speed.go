@@ -14,7 +14,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/group"
-	"railyard/internal/bubble"
+	"railyard/internal/support/bubble"
 	"railyard/rma"
 )
 

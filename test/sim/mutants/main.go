@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"railyard/internal/mutation"
+	"railyard/internal/support/mutation"
 )
 
 // inconclusive are the simulator's checks that end a run only because it takes too long.

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/mutation"
+	"railyard/internal/support/mutation"
 )
 
 // everything has the tests hunt the whole list, which takes minutes; without it they try one mutant.

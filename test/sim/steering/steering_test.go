@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/endpoint/session"
-	"railyard/internal/raced"
+	"railyard/internal/support/raced"
 	"railyard/test/internal/steergen"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/leaks"
+	"railyard/internal/support/leaks"
 )
 
 // beTool makes this test binary the tool itself: the second process of the commands under test is started as

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/cmd/railyard/internal/perf"
-	"railyard/internal/certs"
+	"railyard/internal/support/certs"
 )
 
 func TestPerfWithSecretAndTLS(t *testing.T) {

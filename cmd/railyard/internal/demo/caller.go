@@ -8,8 +8,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors"
-	"railyard/internal/clock"
-	"railyard/internal/load"
+	"railyard/internal/support/clock"
+	"railyard/internal/support/load"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 
 	"railyard/actors"
 	"railyard/endpoint"
-	"railyard/internal/clock"
-	"railyard/internal/load"
+	"railyard/internal/support/clock"
+	"railyard/internal/support/load"
 	"railyard/rail"
 )
 

@@ -12,8 +12,8 @@ import (
 	"railyard/admin"
 	"railyard/cmd/railyard/internal/script"
 	"railyard/cmd/railyard/internal/units"
-	"railyard/internal/clock"
-	"railyard/internal/load"
+	"railyard/internal/support/clock"
+	"railyard/internal/support/load"
 )
 
 //go:embed panel.js

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"railyard/internal/child"
-	"railyard/internal/load"
+	"railyard/internal/support/child"
+	"railyard/internal/support/load"
 )
 
 // What the parent may ask the second process for. One request a line, one answer a line, in order.

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"railyard/internal/clock"
-	"railyard/internal/load"
+	"railyard/internal/support/clock"
+	"railyard/internal/support/load"
 	"railyard/rail"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"railyard/cmd/railyard/internal/units"
-	"railyard/internal/load"
+	"railyard/internal/support/load"
 	"railyard/rail/faultproxy"
 )
 

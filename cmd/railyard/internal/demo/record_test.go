@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/load"
+	"railyard/internal/support/load"
 	"railyard/rail/faultproxy"
 )
 

@@ -15,9 +15,9 @@ import (
 
 	"railyard/cmd/railyard/internal/sabotage"
 	"railyard/cmd/railyard/internal/script"
-	"railyard/internal/clock"
-	"railyard/internal/load"
-	"railyard/internal/ports"
+	"railyard/internal/support/clock"
+	"railyard/internal/support/load"
+	"railyard/internal/support/ports"
 	"railyard/rail"
 	"railyard/rail/faultproxy"
 )

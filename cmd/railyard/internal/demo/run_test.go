@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/leaks"
-	"railyard/internal/ports"
+	"railyard/internal/support/leaks"
+	"railyard/internal/support/ports"
 )
 
 // asSecond makes this binary node b.

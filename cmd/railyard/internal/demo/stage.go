@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"railyard/cmd/railyard/internal/script"
-	"railyard/internal/clock"
+	"railyard/internal/support/clock"
 	"railyard/rail/faultproxy"
 )
 

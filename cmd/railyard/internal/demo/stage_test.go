@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/cmd/railyard/internal/script"
-	"railyard/internal/clock"
+	"railyard/internal/support/clock"
 	"railyard/rail/faultproxy"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"railyard/cmd/railyard/internal/units"
-	"railyard/internal/load"
+	"railyard/internal/support/load"
 )
 
 // Summary is the last line of a run.

@@ -19,8 +19,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/actors"
-	"railyard/internal/hist"
-	"railyard/internal/leaks"
+	"railyard/internal/support/hist"
+	"railyard/internal/support/leaks"
 	"railyard/rail"
 )
 

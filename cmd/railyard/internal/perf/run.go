@@ -13,7 +13,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors"
-	"railyard/internal/hist"
+	"railyard/internal/support/hist"
 	"railyard/rail"
 )
 

@@ -14,7 +14,7 @@ import (
 	"railyard/actors"
 	"railyard/cmd/railyard/internal/logs"
 	"railyard/cmd/railyard/internal/rdmacheck"
-	"railyard/internal/child"
+	"railyard/internal/support/child"
 	"railyard/rail"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"railyard/actors"
 	"railyard/endpoint"
-	"railyard/internal/hist"
+	"railyard/internal/support/hist"
 	"railyard/rma"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"railyard/internal/load"
+	"railyard/internal/support/load"
 	"railyard/rail/faultproxy"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/clock"
+	"railyard/internal/support/clock"
 	"railyard/rma"
 )
 

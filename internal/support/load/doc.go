@@ -23,5 +23,5 @@
 // Start reading at Counters (what is promised), then Side.
 package load
 
-//go:generate go build -o ../../bin/protoc-gen-go google.golang.org/protobuf/cmd/protoc-gen-go
-//go:generate protoc -I../.. --plugin=protoc-gen-go=../../bin/protoc-gen-go --go_out=../.. --go_opt=module=railyard internal/load/load.proto
+//go:generate go build -o ../../../bin/protoc-gen-go google.golang.org/protobuf/cmd/protoc-gen-go
+//go:generate protoc -I../../.. --plugin=protoc-gen-go=../../../bin/protoc-gen-go --go_out=../../.. --go_opt=module=railyard internal/support/load/load.proto

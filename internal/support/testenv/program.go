@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"railyard/internal/raced"
+	"railyard/internal/support/raced"
 )
 
 // asProgram is set in the environment of the processes that a test binary starts.

@@ -10,7 +10,7 @@ import (
 
 	cmap "github.com/orcaman/concurrent-map"
 
-	"railyard/internal/raced"
+	"railyard/internal/support/raced"
 )
 
 // An actor system makes 1,024 of these maps. With 32 shards each, that is a third of the time of tests that start many nodes.

@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/clock"
-	"railyard/internal/leaks"
+	"railyard/internal/support/clock"
+	"railyard/internal/support/leaks"
 	"railyard/rma"
 )
 

@@ -18,7 +18,7 @@ import (
 
 // Mutated code asks switchPackage, which exists only in the overlay, for the active mutant. It reads switchVariable.
 const (
-	switchPackage  = "internal/mutation/on"
+	switchPackage  = "internal/support/mutation/on"
 	switchVariable = "RAILYARD_MUTANT"
 	switchSource   = `package on
 

@@ -43,7 +43,7 @@ func TestCheckRejectsMutantsThatDoNotFit(t *testing.T) {
 func TestWeavingKeepsLineNumbers(t *testing.T) {
 	woven, err := weaveFile(trivial, []site{{Edit: Edit{"x.go", "return true", "return !«on»"}, on: "mutantson.Is(3)"}})
 	require.NoError(t, err)
-	assert.Equal(t, "package x; import mutantson \"railyard/internal/mutation/on\"\n\nfunc f() bool { return !mutantson.Is(3) }\n", woven)
+	assert.Equal(t, "package x; import mutantson \"railyard/internal/support/mutation/on\"\n\nfunc f() bool { return !mutantson.Is(3) }\n", woven)
 }
 
 func TestRunnerTellsBugsFromHarmlessEdits(t *testing.T) {
