@@ -245,10 +245,12 @@ func (c *carrier) deliver(ds []session.Delivery, err error, then func()) {
 		c.e.w.violate("%s: what came on rail %d is refused: %v", c.e, c.r.id, err)
 	}
 	if len(ds) == 0 {
+		c.sock.conn.deliveries[c.sock.side].end(c.e.w.now)
 		c.reading = false
 		then()
 		return
 	}
+	c.sock.conn.deliveries[c.sock.side].begin(c.e.w.now)
 	c.e.node.after(c.longTurn(), "deliver", func() {
 		if c.gen.IsQuiet() {
 			c.e.w.violate("%s: a delivery of rail %d generation %d, which is quiet", c.e, c.r.id, c.gen.ID)

@@ -8,8 +8,8 @@ import (
 )
 
 // healthCheck knows what really lies between the two ends of a connection, and holds the health machine to it: a lane that
-// brings no answer while it has work is suspected in time, a suspicion ends by an answer alone, and a node that was stopped
-// accuses nobody for the time that it missed.
+// brings no answer while it has work is suspected in time, a suspicion ends only by an answer or a busy reader's report,
+// and a node that was stopped accuses nobody for the time that it missed.
 type healthCheck struct {
 	c   *carrier
 	due time.Duration // when the next look is to come
@@ -24,6 +24,7 @@ type healthCheck struct {
 	limit      time.Duration // the longest silence limit since both
 	suspectAt  time.Duration
 	overdue    time.Duration // the latest Vitals.Overdue
+	delivering time.Duration // the latest Vitals.Delivering
 	auditing   bool
 }
 
@@ -57,6 +58,11 @@ func (h *healthCheck) look(now time.Duration, v rail.Vitals, a rail.Assessment) 
 		h.answered, h.acked, h.moved, h.lates = max(h.answered, v.Answered), v.Acked, now, 0
 		h.limit = 0
 	}
+	// The report of a busy reader restarts the timeouts (rule 30), but counts only if it is true.
+	if v.Delivering > h.delivering && h.c.readerBusySince(v.Answered) {
+		h.moved = now
+	}
+	h.delivering = v.Delivering
 	if lateness > healthGlance {
 		h.calm = now
 	}

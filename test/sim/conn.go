@@ -16,6 +16,8 @@ var (
 type conn struct {
 	path  *Path
 	socks [2]*sock
+	// deliveries tracks the reader of each side.
+	deliveries [2]deliveryTimes
 }
 
 // sock is one end of a connection.

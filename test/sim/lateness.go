@@ -40,3 +40,37 @@ func (c *carrier) checkLateness(cause error) {
 		w.violate("%s retires rail %d, whose path works and whose readers are only late: %v", c.e, c.r.id, cause)
 	}
 }
+
+// deliveryTimes records when a reader really was busy with messages for long enough to report it. Times are on the world's clock.
+type deliveryTimes struct {
+	began     time.Duration // of the delivery in progress, or 0
+	slowEnded time.Duration // when the latest slow delivery ended, or 0
+}
+
+func (d *deliveryTimes) begin(now time.Duration) {
+	if d.began == 0 {
+		d.began = now
+	}
+}
+
+func (d *deliveryTimes) end(now time.Duration) {
+	*d = deliveryTimes{slowEnded: d.lastBusy(now)}
+}
+
+// lastBusy returns the latest time at which the reader was in a slow delivery, or 0.
+func (d *deliveryTimes) lastBusy(now time.Duration) time.Duration {
+	if d.began != 0 && now-d.began >= healthBeat/4 {
+		return now
+	}
+	return d.slowEnded
+}
+
+// readerBusySince reports whether a reader at either end has been in a slow delivery since a time on this node's clock.
+func (c *carrier) readerBusySince(since time.Duration) bool {
+	for _, d := range c.sock.conn.deliveries {
+		if at := d.lastBusy(c.e.w.now); at != 0 && c.e.node.at(at) >= since {
+			return true
+		}
+	}
+	return false
+}
