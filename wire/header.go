@@ -96,6 +96,9 @@ func hot(h Header, head []byte, k Kind) error {
 
 // zeros checks that b[from:to] is unused.
 func zeros(k Kind, b []byte, from, to int) error {
+	for to-from >= 8 && le.Uint64(b[from:]) == 0 {
+		from += 8
+	}
 	for i := from; i < to; i++ {
 		if b[i] != 0 {
 			return malformed(k, "unused byte %d of the header is not zero", i)

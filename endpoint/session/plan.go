@@ -85,29 +85,37 @@ func (p *writePlan) build(out *rma.Gather) bool {
 	}
 	pings := g.health.lastSeq
 	p.addControl()
-	if g.Usable() && !measures { // in one packet with data, the ping would arrive only with the last of that
-		p.addCounted()
-		opsFirst := g.queue.opsFirst()
-		if !opsFirst {
-			p.addSegments()
-		}
-		p.addSmallOps()
-		p.addBulk()
-		if opsFirst {
-			p.addSegments()
-		}
+	if g.queue.len() > 0 && g.Usable() && !measures { // in one packet with data, the ping would arrive only with the last of that
+		p.addQueued()
 	}
 	g.queue.correctBacklog()
 	g.health.noteFlight(pings, g.out.inFlight)
 	if len(p.entries) == 0 && len(g.ctl.frames) > 0 { // addBulk has queued a key request, and no further write would follow to carry it
 		p.addControl()
 	}
-	if len(p.entries) == 0 && g.Usable() { // likewise for the result of a reply that could not be copied
+	if len(p.entries) == 0 && g.queue.counted.len() > 0 && g.Usable() { // likewise for the result of a reply that could not be copied
 		p.addCounted()
 	}
 	p.flushScratch()
 	p.out = nil
 	return len(p.entries) > 0
+}
+
+// addQueued plans the send queue, in the order of its priorities.
+func (p *writePlan) addQueued() {
+	q := &p.g.queue
+	p.addCounted()
+	opsFirst := q.opsFirst()
+	if !opsFirst {
+		p.addSegments()
+	}
+	if q.small.len() > 0 {
+		p.addSmallOps()
+	}
+	p.addBulk()
+	if opsFirst {
+		p.addSegments()
+	}
 }
 
 func (p *writePlan) full() bool {
