@@ -1,5 +1,6 @@
 // Compare prints the CPU time for each operation of two builds of bench/paths, and their ratio. The builds take short turns on one CPU, so
-// that changes of the machine's speed affect both alike. Each round starts new processes, since their memory layout matters too.
+// that changes of the machine's speed affect both alike. Each round starts new processes from new copies of the files, since the
+// layout of their memory, and of their code in the page cache, is worth several percent.
 //
 //	compare [-rounds 9] [-turns 40] OLD NEW BENCHMARK...
 //
@@ -11,6 +12,9 @@ import (
 	"flag"
 	"fmt"
 	"log"
+	"os"
+	"path/filepath"
+	"strconv"
 	"time"
 
 	"github.com/aclements/go-moremath/stats"
@@ -61,14 +65,19 @@ func (o *options) compare(name string) error {
 
 // round returns each build's CPU time for an operation, in nanoseconds.
 func (o *options) round(name string) (costs [2]float64, err error) {
+	dir, err := os.MkdirTemp("", "railyard-compare")
+	if err != nil {
+		return costs, err
+	}
+	defer os.RemoveAll(dir)
 	var pair []*process
 	defer func() {
 		for _, p := range pair {
 			err = errors.Join(err, p.stop())
 		}
 	}()
-	for _, build := range o.builds {
-		p, err := start(build, name, o)
+	for i, build := range o.builds {
+		p, err := start(build, filepath.Join(dir, strconv.Itoa(i)), name, o)
 		if err != nil {
 			return costs, err
 		}

@@ -21,9 +21,17 @@ type process struct {
 	operations, cpu int64
 }
 
-func start(build, benchmark string, o *options) (*process, error) {
+// start copies a build to the file program, and runs that.
+func start(build, program, benchmark string, o *options) (*process, error) {
+	code, err := os.ReadFile(build)
+	if err != nil {
+		return nil, err
+	}
+	if err = os.WriteFile(program, code, 0o700); err != nil {
+		return nil, err
+	}
 	pattern := "^Benchmark" + strings.ReplaceAll(benchmark, "/", "$/^") + "$"
-	cmd := exec.CommandContext(context.Background(), "taskset", "-c", strconv.Itoa(o.cpu), build,
+	cmd := exec.CommandContext(context.Background(), "taskset", "-c", strconv.Itoa(o.cpu), program,
 		"-test.run=-", "-test.bench="+pattern, "-test.benchtime=1x", "-turn="+o.turn.String())
 	cmd.Stderr = os.Stderr
 	input, err := cmd.StdinPipe()
