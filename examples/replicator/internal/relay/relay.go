@@ -26,7 +26,9 @@ import (
 )
 
 const (
-	attachTime = 2 * time.Second
+	// attachTime limits one attempt to reach the primary, which takes five round trips and a wait for the lease. Starting over does not
+	// help with a slow primary, and the attempt ends at once when the primary changes or the stream breaks.
+	attachTime = openTime
 	maxStreams = 1024 // from all other nodes together
 )
 
