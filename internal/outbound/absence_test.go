@@ -42,3 +42,19 @@ func TestOneFailedAttemptLongAgoDoesNotShortenTheWait(t *testing.T) {
 	l.Missed(l.now, l.now, "node", Refused)
 	require.Equal(t, l.now+time.Minute, l.WaitEnds(l.route("node"), message("a", part)))
 }
+
+func TestAProcessThatOutlivesItsGoodbyeAtMostDoublesTheWait(t *testing.T) {
+	l := newTestLobby(t, 0)
+	l.cfg.OutageLimit = time.Minute
+	goodbye := l.now
+	for _, step := range []struct{ after, wait time.Duration }{
+		{0, time.Minute},
+		{20 * time.Second, 80 * time.Second},
+		{time.Minute, 2 * time.Minute},
+		{time.Hour, 2 * time.Minute},
+	} {
+		l.now = goodbye + step.after
+		l.Missed(l.now, l.now, "node", StillLeaving)
+		require.Equal(t, goodbye+step.wait, l.WaitEnds(l.route("node"), message("a", part)), "after %s", step.after)
+	}
+}
