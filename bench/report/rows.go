@@ -174,8 +174,8 @@ func transportRows() []bars.Row {
 		row("put 4 MiB, checksums", checksums, bars.Bandwidth, bars.Figure(raw, checksums)),
 		needsUCX(row("put 4 MiB, UCX", inPlace, bars.Bandwidth,
 			bars.AtLeast(4, bars.UCXErrors, inPlace).DependingOnProcessor().
-				Published("`Put`, 4 MiB, to the same bytes", "UCX over TCP with error handling"),
-			bars.Figure(bars.UCX, inPlace).Published("the same", "UCX without it"))),
+				Lead("`Put`, 4 MiB, to the same bytes, one rail", "UCX over TCP with error handling"),
+			bars.Figure(bars.UCX, inPlace).Lead("the same", "UCX without it"))),
 		row("ping 64 B", ping64, bars.Median, bars.Figure(proto, ping64)),
 		row("messages 1 MiB", mega, bars.Bandwidth, bars.AtLeast(3, proto, mega).Published("`Send`, 1 MiB, 8 senders, one rail", remote)),
 	}
@@ -227,8 +227,8 @@ func figureRows() []bars.Row {
 func smallMessagesRow() bars.Row {
 	r := row("messages 64 B, all", small, bars.Rate,
 		bars.AtLeast(1, nats, small).Aiming(1.5).
-			Published("`Node.Send`, 64 B, 8 senders, one rail", "NATS, with its broker in the receiver"),
-		bars.AtLeast(1, hollywood, small).Aiming(1.5).Published("the same", "Hollywood"))
+			Headline("`Node.Send`, 64 B, 8 senders, one rail", "NATS, with its broker in the receiver"),
+		bars.AtLeast(1, hollywood, small).Aiming(1.5).Headline("the same", "Hollywood"))
 	r.Others = []bars.Side{side(proto, small), side(raw, small), side(grpc, small)}
 	return r
 }

@@ -253,3 +253,8 @@ func TestMissedBarsFail(t *testing.T) {
 	require.NoError(t, outcome{Lines: []Line{{OK: true}}}.verdict())
 	require.EqualError(t, outcome{Lines: []Line{{OK: true}, {}}}.verdict(), "1 of 2 bars are missed")
 }
+
+func TestLeadingRowsComeFirst(t *testing.T) {
+	lines := []Line{{label: Bar{}.Headline("second", "TCP").Label}, {label: Bar{}.Lead("first", "UCX").Label}}
+	require.Regexp(t, `\| first .*\n\| second `, labelTable(lines, true))
+}

@@ -42,14 +42,18 @@ func fullTable(lines []Line, s settings) string {
 }
 
 func labelTable(lines []Line, onlyHeadlines bool) string {
-	var b strings.Builder
-	b.WriteString("| load | Railyard | compared with | ratio |\n|---|---|---|---|\n")
+	var first, rest strings.Builder
 	for _, l := range lines {
-		if l.label.Load != "" && l.Skipped == "" && (l.label.Headline || !onlyHeadlines) {
-			fmt.Fprintf(&b, "| %s | %s | %s: %s | %s |\n", l.label.Load, l.Ours, l.label.Against, l.Theirs, l.ratio())
+		if l.label.Load == "" || l.Skipped != "" || onlyHeadlines && !l.label.Headline {
+			continue
 		}
+		rows := &rest
+		if l.label.Leads {
+			rows = &first
+		}
+		fmt.Fprintf(rows, "| %s | %s | %s: %s | %s |\n", l.label.Load, l.Ours, l.label.Against, l.Theirs, l.ratio())
 	}
-	return b.String()
+	return "| load | Railyard | compared with | ratio |\n|---|---|---|---|\n" + first.String() + rest.String()
 }
 
 // filled returns a page in which each of the sections that it has is replaced. It must have at least one.

@@ -49,6 +49,7 @@ type Bar struct {
 type Label struct {
 	Load, Against string
 	Headline      bool
+	Leads         bool
 }
 
 // Figure is a ratio that is reported without a limit.
@@ -85,6 +86,12 @@ func (b Bar) Published(load, against string) Bar {
 // Headline is like Published, and has the bar shown in the short table too.
 func (b Bar) Headline(load, against string) Bar {
 	b.Label = Label{Load: load, Against: against, Headline: true}
+	return b
+}
+
+// Lead is like Headline, and has the bar shown before the others.
+func (b Bar) Lead(load, against string) Bar {
+	b.Label = Label{Load: load, Against: against, Headline: true, Leads: true}
 	return b
 }
 
