@@ -143,6 +143,8 @@ type bedSpec struct {
 	rails int
 	// both, a and b change the nodes' settings.
 	both, a, b func(*Config)
+	// prepare changes the cables before the nodes start.
+	prepare func(*bed)
 }
 
 // bed is a test bed of two nodes and the cables between them. Rail i runs over cable i, and node a dials.
@@ -168,6 +170,9 @@ func newBed(t testing.TB, kind string, spec bedSpec) *bed {
 	bd := &bed{t: t, kind: kind}
 	ground := newGround(t, kind, spec.rails)
 	bd.cables, bd.network = ground.cables, ground.network
+	if spec.prepare != nil {
+		spec.prepare(bd)
+	}
 	bd.startB = func() *peer {
 		return launch(t, ground, ground.far, spec.both, spec.b)
 	}

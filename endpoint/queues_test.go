@@ -85,8 +85,8 @@ func TestQueuesAreShortAndRailsFull(t *testing.T) {
 	} {
 		t.Run(fmt.Sprintf("%d MB/s, %v, %d options", c.rate/1e6, c.trip, len(c.opts)), func(t *testing.T) {
 			virtually(t, func(t *testing.T) {
-				bd := virtualBed(t, bedSpec{})
-				bd.shape(c.rate, c.trip)
+				// A connection would take a delay that is added later for a queue of Acks, for longer than this test runs.
+				bd := virtualBed(t, bedSpec{prepare: func(bd *bed) { bd.shape(c.rate, c.trip) }})
 				load, period := startMixedLoad(t, bd, 64<<10, c.opts...), time.Duration(12e6/float64(c.rate)*float64(time.Second))
 				load.measure(period)
 				latency, rate := load.measure(period)
