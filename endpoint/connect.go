@@ -158,7 +158,11 @@ func (c *connector) connect(ctx context.Context) (*Endpoint, error) {
 			return nil, err
 		case e.exit.left.Load(): // it is shutting down, so the search goes on for its next process
 			c.found.Store(nil)
-			time.Sleep(retryPause)
+			select {
+			case <-time.After(retryPause):
+			case <-ctx.Done():
+				return nil, fmt.Errorf("connecting to %s: %w", c.address, join(rma.ErrNoRoute, ctx.Err(), errStillLeaving))
+			}
 		case !errors.Is(err, rma.ErrPeerRestarted):
 			return nil, err
 		}

@@ -169,6 +169,24 @@ func TestDialerLearnsOfAShutdownDuringItsHandshake(t *testing.T) {
 	require.Greater(t, told, 10)
 }
 
+func TestConnectKeepsItsDeadlineBesideANodeThatLeaves(t *testing.T) {
+	t.Parallel()
+	const limit = 12 * time.Millisecond
+	for at := time.Duration(0); at < limit; at += 500 * time.Microsecond {
+		virtually(t, func(t *testing.T) {
+			a, b, _ := virtualNodes(t, time.Millisecond)
+			left := make(chan error, 1)
+			time.AfterFunc(at, func() { left <- b.Shutdown(t.Context()) })
+			ctx, done := context.WithTimeout(t.Context(), limit)
+			defer done()
+			began := time.Now()
+			_, err := a.Connect(ctx, b.Address())
+			require.LessOrEqual(t, time.Since(began), limit, "at %s: %v", at, err)
+			require.NoError(t, <-left)
+		})
+	}
+}
+
 func TestWaitingCallersShareTheirChecksOfALeavingNode(t *testing.T) {
 	t.Parallel()
 	virtually(t, func(t *testing.T) {
