@@ -225,7 +225,9 @@ func (c *carrier) got(n int, cause error, again bool) {
 func (c *carrier) work(then func()) {
 	c.gen.Work()
 	c.e.node.soon("resume", func() {
+		answered := c.gen.Vitals().Answered
 		ds, err := c.gen.Resume(c.e.now())
+		c.checkLateAnswer(answered)
 		c.e.pump()
 		c.deliver(ds, err, then)
 	})

@@ -160,3 +160,11 @@ func (c *carrier) witnessed(cause error) {
 	}
 	c.e.w.violate("%s retires rail %d for its silence; no other lane has been heard since the suspicion", c.e, c.r.id)
 }
+
+// checkLateAnswer verifies that frames which have waited in the read buffer answer nothing that was sent after they arrived. They could
+// otherwise make the lane a witness, although the peer has stopped meanwhile.
+func (c *carrier) checkLateAnswer(before time.Duration) {
+	if answered := c.gen.Vitals().Answered; answered > before && answered > c.r.heard {
+		c.e.w.violate("%s has an answer on rail %d to something sent %s after its last byte arrived", c.e, c.r.id, answered-c.r.heard)
+	}
+}
