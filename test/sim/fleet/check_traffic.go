@@ -95,13 +95,19 @@ func (c *conn) role() paths.Role {
 	return c.socket.nic.role
 }
 
+// farEndCanPrefer reports whether the far end can keep this one off c, as it has to without the feature "roles". It must trust the other
+// connection, and have had the chance to refuse c's handshake or to disconnect it.
+func (c *conn) farEndCanPrefer(other *conn) bool {
+	far := other.socket.peer.conn
+	return far.steady() && (far.steadySince < c.attachedAt || c.socket.peer.conn != nil)
+}
+
 // checkRoles: data never leaves on a contact-only rail, and on a standby rail only if no active one works or is about to. It returns
 // whether the writer had another path.
 func checkRoles(c *conn) (avoidable bool) {
 	e, activeWorks := c.e, false
 	for _, other := range e.conns {
-		// Without the feature, it is the far end that keeps this one off a rail, once it trusts another.
-		trusted := other.steady() && (e.session.Has(feature.Roles) || other.socket.peer.conn.steady())
+		trusted := other.steady() && (e.session.Has(feature.Roles) || c.farEndCanPrefer(other))
 		if trusted && (other.socket.nic != c.socket.nic || other.socket.peer.nic != c.socket.peer.nic) {
 			// A standby may take over from a rail that losses have degraded. test/sim/steering checks that judgment.
 			avoidable, activeWorks = true, activeWorks || other.role() == paths.Active && !other.gen.Lane().Quality().Doubtful
