@@ -201,7 +201,10 @@ func TestLayoutAbandons(t *testing.T) {
 	require.Nil(t, l.Settle(a.Slot, a.Life), "an abandoned slot is not handed back")
 	key, ok := l.Known(int(a.Slot))
 	require.True(t, ok)
-	assert.Equal(t, a.Key, key)
+	assert.Equal(t, b.Key, key)
+	require.True(t, l.Abandon(b.Slot, b.Life))
+	_, ok = l.Known(0)
+	require.False(t, ok, "a put with a revoked key would be refused")
 	_, ok = NewLayout(2, 1000).Known(1)
 	require.False(t, ok)
 }
@@ -266,6 +269,18 @@ func TestTargetRevokesAndRegistersAnew(t *testing.T) {
 	assert.NotEqual(t, before.Plots[0].Key, plots[0].Key)
 	assert.EqualValues(t, 1, target.LateWrites)
 	assert.False(t, target.slots[0].region.Revoked())
+}
+
+func TestARevokeHidesNoEarlierLateWrite(t *testing.T) {
+	target, memory := newTestTarget(t, 1, 4096)
+	target.Landed(&Landed{Put: 1, Life: 1, Length: 100, Sum: Sum(memory[0][:100])})
+	target.TookBack(&TookBack{Put: 2, Life: 1, Offset: 128, Length: 100})
+	memory[0][9] = 1
+	memory[0][130] = 1
+	memory[0][300] = 1 // by a put that is still in flight
+	require.NoError(t, target.Revoke(&Revoke{Life: 1}, 0))
+	target.Finish()
+	assert.EqualValues(t, 2, target.LateWrites)
 }
 
 func TestTargetNotesWhatIsWrong(t *testing.T) {

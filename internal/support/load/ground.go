@@ -35,6 +35,8 @@ type Ground struct {
 	memory []byte
 	landed map[uint64]struct{}
 	taken  map[uint64]struct{} // puts that their initiator took back
+	// released holds the ranges of those puts. None is used again in this life.
+	released [][]byte
 }
 
 // NewGround paints memory and watches over it.
@@ -47,6 +49,7 @@ func NewGround(memory []byte) *Ground {
 // Begin starts a life.
 func (g *Ground) Begin() {
 	g.landed, g.taken = map[uint64]struct{}{}, map[uint64]struct{}{}
+	g.released = g.released[:0]
 	paint(g.memory)
 }
 
@@ -63,7 +66,7 @@ func (g *Ground) Landed(put, offset, length uint64, sum uint32) Finding {
 	if !ok || Sum(b) != sum {
 		return Corrupt
 	}
-	paint(b)
+	g.release(b)
 	return Good
 }
 
@@ -77,14 +80,29 @@ func (g *Ground) TookBack(put, offset, length uint64) Finding {
 	if !ok {
 		return Corrupt
 	}
-	paint(b)
+	g.release(b)
 	return Good
 }
 
+func (g *Ground) release(b []byte) {
+	paint(b)
+	g.released = append(g.released, b)
+}
+
+// SweepReleased is Sweep for only the ranges of the puts that have ended, so others may still be in flight.
+func (g *Ground) SweepReleased() (places int) {
+	for _, b := range g.released {
+		places += sweep(b)
+	}
+	return places
+}
+
 // Sweep looks for bytes that are not the guard's, gives the number of places, and paints over them.
-func (g *Ground) Sweep() int {
+func (g *Ground) Sweep() int { return sweep(g.memory) }
+
+func sweep(memory []byte) int {
 	places := 0
-	for rest := g.memory; len(rest) > 0; {
+	for rest := memory; len(rest) > 0; {
 		page := rest[:min(len(rest), len(guardPage))]
 		rest = rest[len(page):]
 		if bytes.Equal(page, guardPage[:len(page)]) {

@@ -26,6 +26,8 @@ type lot struct {
 	used uint64
 	open int
 	use  use
+	// revoked is set once the key of this life has been given up.
+	revoked bool
 }
 
 // use is what a slot is good for.
@@ -104,16 +106,17 @@ func (l *Layout) Abandon(slot uint32, life uint64) bool {
 		return false
 	}
 	s.use = absent
+	s.revoked = true
 	if l.fill == int(slot) {
 		l.fill = -1
 	}
 	return true
 }
 
-// Known gives the key of the n-th slot that has one, counted round: a place that may be written beside the puts.
+// Known returns the first valid key from the n-th slot on, wrapping around: a place that may be written beside the puts.
 func (l *Layout) Known(n int) (rma.Key, bool) {
 	for i := range l.slots {
-		if s := &l.slots[(n+i)%len(l.slots)]; s.life > 0 {
+		if s := &l.slots[(n+i)%len(l.slots)]; s.life > 0 && !s.revoked {
 			return s.key, true
 		}
 	}

@@ -108,6 +108,7 @@ func (t *Target) Revoke(m *Revoke, now time.Duration) error {
 	if err := s.region.Revoke(); err != nil && !errors.Is(err, rma.ErrRevoked) {
 		return fmt.Errorf("slot %d could not be revoked: %w", m.Slot, err)
 	}
+	t.countLateWrites(int(m.Slot), s.ground.SweepReleased())
 	s.ground.Begin()
 	s.watched, s.revoked, s.until = true, true, now+t.watch
 	return nil
@@ -166,12 +167,14 @@ func (t *Target) Finish() {
 
 func (t *Target) sweep(i int) {
 	s := &t.slots[i]
-	s.look(func() {
-		if n := s.ground.Sweep(); n > 0 {
-			t.LateWrites += uint64(n)
-			t.note("late write: %d ranges of slot %d, generation %d, were written after their release", n, i, s.life)
-		}
-	})
+	s.look(func() { t.countLateWrites(i, s.ground.Sweep()) })
+}
+
+func (t *Target) countLateWrites(i, ranges int) {
+	if ranges > 0 {
+		t.LateWrites += uint64(ranges)
+		t.note("late write: %d ranges of slot %d, generation %d, were written after their release", ranges, i, t.slots[i].life)
+	}
 }
 
 func (t *Target) current(slot uint32, life uint64) *slot {
