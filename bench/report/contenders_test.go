@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"testing"
 	"time"
@@ -69,6 +70,26 @@ func TestContenders(t *testing.T) {
 	}
 	_, err = run(proto, get4M)
 	require.ErrorContains(t, err, cell.ErrNoLoad.Error(), "what a contender cannot do is told")
+}
+
+// Each network namespace of a lab takes a thread, and ends it.
+func TestContendersOutliveOtherThreads(t *testing.T) {
+	folder := t.TempDir()
+	require.NoError(t, bars.Build(t.Context(), folder, []string{raw}))
+	result := make(chan error, 1)
+	go func() {
+		_, err := cell.Run(t.Context(), cell.Cell{Program: filepath.Join(folder, raw), Spec: ping64, Time: time.Second})
+		result <- err
+	}()
+	for {
+		select {
+		case err := <-result:
+			require.NoError(t, err)
+			return
+		case <-time.After(time.Millisecond):
+			go runtime.LockOSThread()
+		}
+	}
 }
 
 // TestProfiles: both sides write theirs.

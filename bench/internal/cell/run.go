@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 	"strconv"
 	"time"
 
@@ -133,8 +134,9 @@ func (c Cell) start(side string, on Host) (*talk, error) {
 	if c.Spec.Procs > 0 {
 		env = append(env, "GOMAXPROCS="+strconv.Itoa(c.Spec.Procs))
 	}
+	ended := make(chan struct{})
 	if on.Within == nil {
-		on.Within = func(create func() error) error { return create() }
+		on.Within = func(create func() error) error { return onReservedThread(create, ended) }
 	}
 	program := child.Program{Path: c.Program, Env: env, Stderr: c.Stderr}
 	var p *child.Process
@@ -152,6 +154,7 @@ func (c Cell) start(side string, on Host) (*talk, error) {
 	}
 	t := &talk{process: p, say: json.NewEncoder(p.In), heard: make(chan answer)}
 	go func() {
+		defer close(ended)
 		defer close(t.heard)
 		for in := json.NewDecoder(p.Out); ; {
 			var a answer
@@ -162,6 +165,22 @@ func (c Cell) start(side string, on Host) (*talk, error) {
 		}
 	}()
 	return t, nil
+}
+
+// onReservedThread calls create on a thread that runs nothing else until the process has ended. The kernel kills a child when the thread
+// that started it exits, and any other thread may become a network namespace's, and exit with that.
+func onReservedThread(create func() error, ended <-chan struct{}) error {
+	created := make(chan error)
+	go func() {
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		err := create()
+		created <- err
+		if err == nil {
+			<-ended
+		}
+	}()
+	return <-created
 }
 
 // end has the program end, in whatever state it is: what it had to say has been heard.
