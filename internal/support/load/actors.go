@@ -72,6 +72,12 @@ func (k *sink) Receive(ctx actor.Context) {
 	}
 }
 
+// Renumber gives the message another number, and the checksum for it.
+func (x *Numbered) Renumber(sequence uint64) {
+	x.Sequence = sequence
+	x.Sum = sumOf(x)
+}
+
 // sumOf is the checksum that a numbered message must carry.
 func sumOf(m *Numbered) uint32 {
 	var head [12]byte

@@ -7,7 +7,7 @@
 // How each promise is broken:
 //   - drop: a numbered message is addressed to an actor that does not exist;
 //   - double: a filler message becomes a copy of the last numbered one;
-//   - reorder: two numbered messages to one actor change places;
+//   - reorder: two consecutive messages to one actor exchange their numbers;
 //   - late-write: a filler put carries old bytes to where an earlier put, long verified, had written.
 //
 // Fillers are messages and puts that the load sends for nobody, under sabotage only, so that one promise can be

@@ -6,9 +6,6 @@ import (
 	"railyard/wire"
 )
 
-// maxHeld bounds what an editor holds back while it waits for the second of two messages.
-const maxHeld = 64 << 10
-
 // editor reads the frames of one connection. It keeps back a frame until all of it is there, except a chunk's
 // payload, which passes as it comes.
 //
@@ -24,19 +21,8 @@ type editor struct {
 	headed  bool   // one is, and its frame is not yet whole
 	blind   bool   // the stream was not understood; from here on everything passes
 
-	batches uint64 // parsed so far
-
 	last   []byte     // double: the last numbered message, names spelled out
 	lastIn wire.Batch // the header of its batch
-	held   held       // reorder: frames that wait for a second message
-}
-
-// held are whole frames that wait, the first of which has the message to be swapped.
-type held struct {
-	first  *batch
-	index  int // of the message in first
-	target string
-	behind []byte // the frames that came after it
 }
 
 // Edit implements cable.Editor.
@@ -63,7 +49,7 @@ func (e *editor) Edit(dst, src []byte) []byte {
 		in, e.headed = in[n:], false
 	}
 	if e.blind {
-		dst, in = append(e.flush(dst), in...), nil
+		dst, in = append(dst, in...), nil
 	}
 	e.buf = append(e.buf[:0], in...)
 	return dst
@@ -86,12 +72,12 @@ func (e *editor) frame(dst, in []byte) ([]byte, int) {
 			if len(in) < size {
 				return dst, 0
 			}
-			return e.emit(dst, in[:size]), size
+			return append(dst, in[:size]...), size
 		}
 		return e.chunk(dst, in, h)
 	case wire.KindMessageChunk, wire.KindGetData:
 		e.passing = int(h.Body)
-		return append(e.flush(dst), in[:wire.HeaderSize]...), wire.HeaderSize
+		return append(dst, in[:wire.HeaderSize]...), wire.HeaderSize
 	case wire.KindBatch:
 		if len(in) < size {
 			return dst, 0
@@ -107,30 +93,8 @@ func (e *editor) frame(dst, in []byte) ([]byte, int) {
 		if len(in) < size {
 			return dst, 0
 		}
-		return e.emit(dst, in[:size]), size
+		return append(dst, in[:size]...), size
 	}
-}
-
-// emit appends a whole frame, or holds it back behind others that are held.
-func (e *editor) emit(dst, frame []byte) []byte {
-	if e.held.first == nil {
-		return append(dst, frame...)
-	}
-	e.held.behind = append(e.held.behind, frame...)
-	if len(e.held.behind) > maxHeld {
-		return e.flush(dst)
-	}
-	return dst
-}
-
-// flush lets go what is held, unchanged.
-func (e *editor) flush(dst []byte) []byte {
-	if e.held.first == nil {
-		return dst
-	}
-	dst = append(append(dst, e.held.first.frame...), e.held.behind...)
-	e.held = held{behind: e.held.behind[:0]}
-	return dst
 }
 
 // chunk handles a piece of a put.
@@ -144,7 +108,6 @@ func (e *editor) chunk(dst, in []byte, h wire.Header) ([]byte, int) {
 	if e.kind == LateWrite && len(in) < start {
 		return dst, 0
 	}
-	dst = e.flush(dst)
 	if e.kind != LateWrite || f.Position != 0 || f.Size < FillerPut {
 		e.passing = int(h.Body)
 		return append(dst, in[:wire.HeaderSize]...), wire.HeaderSize
@@ -170,7 +133,7 @@ func (e *editor) batch(dst, frame []byte) []byte {
 	b, ok := e.parse(frame)
 	if !ok {
 		e.blind = true
-		return e.emit(dst, frame)
+		return append(dst, frame...)
 	}
 	switch e.kind {
 	case Drop:
@@ -178,7 +141,7 @@ func (e *editor) batch(dst, frame []byte) []byte {
 	case Double:
 		return append(dst, e.double(b)...)
 	case Reorder:
-		return e.reorder(dst, b)
+		return append(dst, e.reorder(b)...)
 	case None, LateWrite:
 	}
 	return append(dst, frame...)
@@ -217,46 +180,6 @@ func follows(b, a wire.Batch) bool {
 	return b.Numbered == a.Numbered && b.Channel == a.Channel && b.First >= a.First
 }
 
-// reorder swaps two messages to one actor, in one frame or in two.
-func (e *editor) reorder(dst []byte, b *batch) []byte {
-	for i := range b.records {
-		r := &b.records[i]
-		if r.typ != e.saboteur.config.Numbered {
-			continue
-		}
-		if e.held.first == nil {
-			if e.saboteur.due() {
-				e.held.first, e.held.index, e.held.target = b.clone(), i, r.message.Target.Name
-			}
-			continue
-		}
-		if r.message.Target.Name == e.held.target {
-			return e.swap(dst, b, i)
-		}
-	}
-	if e.held.first != nil && e.held.first.serial == b.serial {
-		return dst // this very frame is the one held
-	}
-	return e.emit(dst, b.frame)
-}
-
-// swap exchanges the held message with the one at index of b, and lets everything go.
-func (e *editor) swap(dst []byte, b *batch, index int) []byte {
-	first := e.held.first
-	later := wire.AppendMessage(nil, &b.records[index].message)
-	earlier := wire.AppendMessage(nil, &first.records[e.held.index].message)
-	e.saboteur.done()
-	if first.serial == b.serial {
-		dst = append(dst, b.replaceTwo(e.held.index, later, index, earlier)...)
-		e.held = held{behind: e.held.behind[:0]}
-		return dst
-	}
-	dst = append(dst, first.replace(e.held.index, later)...)
-	dst = append(dst, e.held.behind...)
-	e.held = held{behind: e.held.behind[:0]}
-	return append(dst, b.replace(index, earlier)...)
-}
-
 // record is one record of a batch, its names spelled out.
 type record struct {
 	from, to int // in the frame
@@ -266,7 +189,6 @@ type record struct {
 
 // batch is a parsed frame of messages.
 type batch struct {
-	serial  uint64 // in the stream
 	frame   []byte
 	head    wire.Batch
 	records []record
@@ -281,8 +203,7 @@ func (e *editor) parse(frame []byte) (*batch, bool) {
 	if err != nil {
 		return nil, false
 	}
-	e.batches++
-	b := &batch{serial: e.batches, frame: frame, head: head}
+	b := &batch{frame: frame, head: head}
 	for at := wire.HeaderSize; at < len(frame); {
 		rec, n, err := wire.NextRecord(frame[at:])
 		if err != nil || n == 0 {
@@ -314,27 +235,10 @@ func (e *editor) spell(r wire.RefView) wire.Ref {
 	return wire.Ref{Name: string(r.Inline)}
 }
 
-// clone gives a copy that outlives the buffer that the frame was read into.
-func (b *batch) clone() *batch {
-	c := &batch{serial: b.serial, frame: slices.Clone(b.frame), head: b.head, records: slices.Clone(b.records)}
-	for i := range c.records {
-		m := &c.records[i].message
-		m.Headers, m.Payload = slices.Clone(m.Headers), slices.Clone(m.Payload)
-	}
-	return c
-}
-
 // replace gives the frame with another record in the place of one.
 func (b *batch) replace(index int, with []byte) []byte {
 	r := b.records[index]
 	return b.patch(slices.Concat(b.frame[:r.from], with, b.frame[r.to:]))
-}
-
-// replaceTwo replaces two records, i before j.
-func (b *batch) replaceTwo(i int, withI []byte, j int, withJ []byte) []byte {
-	first, second := b.records[i], b.records[j]
-	return b.patch(slices.Concat(b.frame[:first.from], withI, b.frame[first.to:second.from],
-		withJ, b.frame[second.to:]))
 }
 
 func (b *batch) patch(frame []byte) []byte {

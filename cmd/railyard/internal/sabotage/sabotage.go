@@ -80,6 +80,9 @@ type Saboteur struct {
 	// olds are the starts of earlier puts of all connections; the newest overwrites the oldest.
 	olds [256]old
 	put  int
+	// swaps is indexed by actor. swapping is the one whose swap awaits its second message, if any.
+	swaps    map[string]swaps
+	swapping string
 }
 
 // old is the beginning of an earlier put.
@@ -92,7 +95,7 @@ type old struct {
 
 // New makes a Saboteur.
 func New(config Config) *Saboteur {
-	return &Saboteur{config: config, next: config.Start}
+	return &Saboteur{config: config, next: config.Start, swaps: map[string]swaps{}}
 }
 
 // Deeds gives how often something was broken.
@@ -111,6 +114,10 @@ func (s *Saboteur) Editor() faultproxy.Editor {
 func (s *Saboteur) due() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return s.dueLocked()
+}
+
+func (s *Saboteur) dueLocked() bool {
 	return s.deeds < s.config.Limit && s.config.Now() >= s.next
 }
 
@@ -118,6 +125,10 @@ func (s *Saboteur) due() bool {
 func (s *Saboteur) done() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.doneLocked()
+}
+
+func (s *Saboteur) doneLocked() {
 	s.deeds++
 	s.next = s.config.Now() + s.config.Every
 }

@@ -9,7 +9,9 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"google.golang.org/protobuf/proto"
 
+	"railyard/internal/support/load"
 	"railyard/rail/faultproxy"
 	"railyard/wire"
 )
@@ -209,53 +211,41 @@ func TestDoubleTurnsAFillerIntoACopy(t *testing.T) {
 	}, got.messages)
 }
 
-func TestReorderSwapsAcrossFrames(t *testing.T) {
-	r := newRig(Reorder, 1)
-	got := receive(t, pass(r.saboteur.Editor(), talk().bytes, 3))
-	assert.Equal(t, []string{
-		"sink-1 load.Numbered a2", "sink-2 load.Numbered b1", "sink-1 load.Filler f",
-		"sink-2 load.Numbered b2", "sink-1 load.Numbered a1", "sink-1 load.Numbered a3",
-	}, got.messages)
-	assert.Equal(t, 2, got.beats)
-	assert.Equal(t, []int{1, 2, 3}, got.counts)
-}
-
-func TestReorderSwapsInsideAFrame(t *testing.T) {
+// counted returns a connection's bytes: a batch of numbered messages to one actor for each list of numbers.
+func counted(t *testing.T, batches ...[]uint64) []byte {
 	s := &stream{}
-	s.batch(alice, numbered, message(alice, numbered, "first"), message(alice, numbered, "the second is longer"))
-	r := newRig(Reorder, 1)
-	got := receive(t, pass(r.saboteur.Editor(), s.bytes, 4))
-	assert.Equal(t, []string{"sink-1 load.Numbered the second is longer", "sink-1 load.Numbered first"}, got.messages)
-}
-
-// A payload is not held back: the messages go on as they are, and the next pair is tried.
-func TestReorderGivesUpBeforeAPayload(t *testing.T) {
-	s := &stream{}
-	s.batch(alice, numbered, message(alice, numbered, "a1"))
-	s.put(1, 0, []byte("payload"), true)
-	s.batch(message(alice, numbered, "a2"))
-	r := newRig(Reorder, 1)
-	e := r.saboteur.Editor()
-	out := pass(e, s.bytes, 5)
-	got := receive(t, out)
-	assert.Equal(t, []string{"sink-1 load.Numbered a1"}, got.messages, "the second waits for a third")
-	assert.Zero(t, r.saboteur.Deeds())
-	more := &stream{}
-	more.batch(message(alice, numbered, "a3"))
-	got = receive(t, append(out, pass(e, more.bytes, 6)...))
-	assert.Equal(t, []string{"sink-1 load.Numbered a1", "sink-1 load.Numbered a3", "sink-1 load.Numbered a2"}, got.messages)
-	assert.Equal(t, 1, r.saboteur.Deeds())
-}
-
-func TestReorderHoldsNoMoreThanItsBound(t *testing.T) {
-	s := &stream{}
-	s.batch(alice, bob, numbered, message(alice, numbered, "a1"))
-	for range 2000 {
-		s.batch(message(bob, numbered, "b"))
+	for _, numbers := range batches {
+		records := []any{alice, numbered}
+		for _, sequence := range numbers {
+			var m load.Numbered
+			m.Renumber(sequence)
+			payload, err := proto.Marshal(&m)
+			require.NoError(t, err)
+			records = append(records, message(alice, numbered, string(payload)))
+		}
+		s.batch(records...)
 	}
+	return s.bytes
+}
+
+func TestReorderSwapsAcrossAndInsideFrames(t *testing.T) {
+	r := newRig(Reorder, 2)
+	got := pass(r.saboteur.Editor(), counted(t, []uint64{1}, []uint64{2, 3, 4, 5}), 3)
+	assert.Equal(t, receive(t, counted(t, []uint64{2}, []uint64{1, 4, 3, 5})), receive(t, got))
+	assert.Equal(t, 2, r.saboteur.Deeds())
+}
+
+// Otherwise a copy that arrives first would turn the swap into a lost message and a duplicate.
+func TestReorderTreatsACopyLikeItsOriginal(t *testing.T) {
 	r := newRig(Reorder, 1)
-	out := pass(r.saboteur.Editor(), s.bytes, 7)
-	assert.Greater(t, len(out), len(s.bytes)-2*maxHeld)
+	for _, step := range []struct {
+		sent, arrives uint64
+		deeds         int
+	}{{1, 2, 0}, {1, 2, 0}, {2, 1, 1}, {3, 3, 1}, {2, 1, 1}} {
+		got := pass(r.saboteur.Editor(), counted(t, []uint64{step.sent}), 4)
+		assert.Equal(t, receive(t, counted(t, []uint64{step.arrives})), receive(t, got))
+		assert.Equal(t, step.deeds, r.saboteur.Deeds())
+	}
 }
 
 func TestLateWriteCarriesOldBytesToTheOldPlace(t *testing.T) {
