@@ -178,7 +178,9 @@ func (c *call) await(e *endpoint) {
 		}
 	}
 	e.outbox.Wait(w.now, &c.message, waiter)
-	n.after(c.deadline-w.now, func() { e.touch().outbox.Expire(w.now, waiter, n.awaited(), errTimeIsUp) })
+	if c.limit != never { // an event that is never due would keep the payload until the world ends
+		n.after(c.deadline-w.now, func() { e.touch().outbox.Expire(w.now, waiter, n.awaited(), errTimeIsUp) })
+	}
 }
 
 // finish returns from the call. The sender then overwrites its buffer, unless the session has come to own it.
