@@ -195,6 +195,25 @@ func TestCopiesAreASmallShareAndFailNoRail(t *testing.T) {
 	}
 }
 
+// One round of copies would be most of a new session's traffic. A rail is late, and the other answers promptly, or as a busy peer does.
+func TestCopiesOfABurstNeedAPromptPeer(t *testing.T) {
+	for delay, copied := range map[time.Duration]bool{100 * time.Microsecond: true, 22 * time.Millisecond: false} {
+		runVirtually(t, delay.String(), func(t *testing.T) {
+			c := newCabled(t, 2, 200*time.Microsecond)
+			c.calls(t, 1, 200)()
+			for late, cable := range c.cables {
+				time.Sleep(5 * time.Second)
+				cable.Stall(railtest.Both)
+				c.cables[1-late].Delay(railtest.Back, delay)
+				time.AfterFunc(140*time.Millisecond, c.heal)
+				c.calls(t, 96, 200)()
+			}
+			totals := c.client.Snapshot().Totals
+			assert.Equal(t, copied, totals.MessageCopyBytes > totals.BytesOut/20, "%d of %d", totals.MessageCopyBytes, totals.BytesOut)
+		})
+	}
+}
+
 func TestCopiesPassACutThatFollowsPauses(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		c := newCabled(t, 2, 200*time.Microsecond)

@@ -117,12 +117,18 @@ func (w *ackWait) seekWitness(g *Generation, answers int) *Generation {
 		}
 		return nil
 	}
-	for each := range s.lanes.live() {
-		if s.now-w.since < unusualPause*(each.health.late.peak-each.lane.MinRoundTrip) {
-			return nil
-		}
+	if s.now-w.since < unusualPause*s.lanes.pingDelay() {
+		return nil
 	}
 	return witness
+}
+
+// pingDelay returns the longest that a recent ping has taken beyond its lane's shortest round trip.
+func (t *laneSet) pingDelay() (longest time.Duration) {
+	for g := range t.live() {
+		longest = max(longest, g.health.late.peak-g.lane.MinRoundTrip)
+	}
+	return longest
 }
 
 // detour estimates the round trip of a small batch that is added to the lane now.

@@ -22,6 +22,7 @@ const (
 	maxCopySavings = maxSmallFlow * copyCost
 	// With a witness, copies may be 1/copyPart of all that the session has sent. A session with little traffic would then get none,
 	// so it goes on while the earlier copies are within 1/sparseCopyPart. More than fewMessages then need manyAnswers in a row.
+	// Such a round may end above that share only while pings are prompt: a busy peer answers any number of them in the end.
 	copyPart       = 128
 	sparseCopyPart = 32
 	fewMessages    = 8
@@ -149,6 +150,8 @@ func (k *copier) answersNeeded(segments []*segment, size uint64) (answers int, a
 		return 0, false
 	case messages <= fewMessages:
 		return 1, true
+	case k.copied+size > sent/sparseCopyPart && k.s.lanes.pingDelay() > maxAckSlack:
+		return 0, false
 	default:
 		return manyAnswers, !slices.ContainsFunc(segments, (*segment).floods)
 	}
