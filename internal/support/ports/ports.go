@@ -3,6 +3,8 @@
 // A free port that the system chooses is one that it may give to anybody's next connection. These lie below its choice, so that
 // between the search and its use only somebody who asks for that very number can take one. Where the system chooses from nearly all
 // ports, there are none such, and its own choice has to do.
+//
+// Callers of this package never get the same port of that range, even in different processes. Each process claims blocks of ports.
 package ports
 
 import (
@@ -12,6 +14,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"sync"
 	"syscall"
 )
 
@@ -20,7 +23,47 @@ const (
 	usual  = 32768 // the first that the system chooses from, where it does not say
 	fewest = 1024  // of fewer ports the search would find the same ones again and again
 	tries  = 1000  // so many taken ones in a row mean that something else is wrong
+	block  = 32    // ports in one claim
 )
+
+// supply hands out each port of its blocks once. A UDP socket on the first port of a block keeps other processes from claiming it.
+type supply struct {
+	mu     sync.Mutex
+	claims []*net.UDPConn // open until the process ends
+	next   int            // a multiple of block if none is left
+}
+
+var own supply
+
+// take returns a new port below end. It fails with EADDRINUSE if the block that it tries is taken.
+func (s *supply) take(end int) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.next%block == 0 {
+		start := first + block*rand.IntN((end-first)/block)
+		claim, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: start})
+		if err != nil {
+			return 0, err
+		}
+		s.claims = append(s.claims, claim)
+		s.next = start + 1
+	}
+	port := s.next
+	s.next++
+	return port, nil
+}
+
+// listen listens on a new port below end, or on the system's choice if there are too few of those.
+func (s *supply) listen(end int) (l *net.TCPListener, err error) {
+	port := 0
+	if end >= first+fewest {
+		port, err = s.take(end)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: port})
+}
 
 // Free gives n addresses on loopback whose ports differ, and at which nobody listens.
 func Free(n int) (found []netip.AddrPort, err error) {
@@ -29,11 +72,7 @@ func Free(n int) (found []netip.AddrPort, err error) {
 		if len(found) == n {
 			return found, nil
 		}
-		port := 0
-		if begin >= first+fewest {
-			port = first + rand.IntN(begin-first)
-		}
-		l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: port})
+		l, err := own.listen(begin)
 		switch {
 		case errors.Is(err, syscall.EADDRINUSE):
 			continue
