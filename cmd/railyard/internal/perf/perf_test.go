@@ -21,6 +21,7 @@ import (
 	"railyard/actors"
 	"railyard/internal/support/hist"
 	"railyard/internal/support/leaks"
+	"railyard/internal/support/ports"
 	"railyard/rail"
 )
 
@@ -169,9 +170,10 @@ func TestNobodyThereIsSaid(t *testing.T) {
 }
 
 func TestTimelineHasRunningTotals(t *testing.T) {
-	ports := freePorts(t, 2)
+	free, err := ports.Free(2)
+	require.NoError(t, err)
 	path := filepath.Join(t.TempDir(), "timeline")
-	rails := []rail.Binding{rail.TCP(ports[0]), rail.TCP(ports[1])}
+	rails := []rail.Binding{rail.TCP(free[0].String()), rail.TCP(free[1].String())}
 	address, stop := target(t, ServeOptions{Rails: rails, Timeline: path})
 	o := good()
 	o.To, o.Local, o.Time, o.Size = address, []string{"127.0.0.1", "127.0.0.1"}, time.Second, 64<<10
@@ -202,21 +204,6 @@ func TestTimelineHasRunningTotals(t *testing.T) {
 	assert.Positive(t, before[2])
 	assert.Positive(t, before[3])
 	assert.InDelta(t, before[1], before[2]+before[3], float64(before[1])/2)
-}
-
-func freePorts(t *testing.T, n int) (addresses []string) {
-	t.Helper()
-	for range n {
-		system := quietSystem()
-		node, err := actors.Start(system, actors.Config{Rails: loopback(1)})
-		require.NoError(t, err)
-		addresses = append(addresses, node.Address())
-		defer func() {
-			require.NoError(t, node.Shutdown(context.Background()))
-			system.Shutdown()
-		}()
-	}
-	return addresses
 }
 
 func TestTimelineThatCannotBeWritten(t *testing.T) {

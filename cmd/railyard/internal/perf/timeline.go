@@ -37,7 +37,8 @@ func writeTimeline(ctx context.Context, node *actors.Node, rails []rail.Binding,
 					peers = append(peers, p)
 				}
 			}
-		case now := <-ticker.C:
+		case <-ticker.C:
+			now := time.Now() // a tick carries the time at which it was due, and the counters are read now
 			total := gone
 			alive := peers[:0]
 			for _, p := range peers {
