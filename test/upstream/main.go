@@ -24,6 +24,9 @@ const protoactor = "github.com/asynkron/protoactor-go"
 // timeLimit bounds the run.
 const timeLimit = 15 * time.Minute
 
+// packageLimit bounds the tests of a package. It is well below timeLimit, so that a test which hangs prints its goroutines.
+const packageLimit = 5 * time.Minute
+
 // repeats is how often tests are tried again that fail by protoactor's own fault.
 const repeats = 2
 
@@ -112,7 +115,7 @@ type tester struct {
 
 // run gives the names of the tests that failed; none with an error: it was something else.
 func (t tester) run(ctx context.Context, flags []string, packages ...string) (failed []string, err error) {
-	args := append([]string{"test", "-modfile=" + t.modfile, "-count=1", "-timeout", timeLimit.String()}, flags...)
+	args := append([]string{"test", "-modfile=" + t.modfile, "-count=1", "-timeout", packageLimit.String()}, flags...)
 	if t.verbose {
 		args = append(args, "-v")
 	}

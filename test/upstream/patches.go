@@ -29,6 +29,11 @@ var patches = []patch{
 		"time.Sleep(500 * time.Millisecond)", "time.Sleep(3 * time.Second)"},
 	{"cluster/cluster_test.go", "\t" + importRemote, "\t" + importRemote + "\n\t" + `rails "railyard/test/upstream/rails"`},
 	{"cluster/cluster_test.go", `remote.Configure("127.0.0.1", 0)`, "rails.Configure(system)"},
+	// The test needs a dead letter. A local request that enters the mailbox before the actor has stopped times out instead.
+	{"cluster/cluster_test_tool/pubsub_test.go",
+		"member.ActorSystem.Root.Stop(pid2)", "suite.Require().NoError(member.ActorSystem.Root.StopFuture(pid2).Wait())"},
+	// It would go on waiting after its timeout.
+	{"cluster/cluster_test_tool/wait_helper.go", "debug.PrintStack()", "debug.PrintStack()\n\t\t\treturn"},
 }
 
 // switchedOff are suites that this version of protoactor has as comments from their first line on. Over rails they run.
