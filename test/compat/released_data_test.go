@@ -73,6 +73,14 @@ func TestReplicatorOpensDataOfV060(t *testing.T) {
 		rights: map[string][]string{"clean": {"1.6", "1.3", "1.4"}, "killed": {"5.2", "1.3", "1.4", "5.1"}}}.check(t)
 }
 
+func TestReplicatorOpensDataOfV070(t *testing.T) {
+	t.Parallel()
+	releasedData{release: "v0.7.0", net: "127.77.36.", volumeID: "d2fcbfc534b5e417", size: 24 * mib,
+		shift:  map[string]byte{"clean": 6, "killed": 2},
+		more:   []fill{{0x52, 2 * mib, 8 * kib}, {0x63, 3 * mib, 4 * kib}, {0x74, 4 * mib, 4 * kib}},
+		rights: map[string][]string{"clean": {"2.5", "2.3", "2.4"}, "killed": {"4.2", "2.3", "2.4", "4.1"}}}.check(t)
+}
+
 func (d releasedData) check(t *testing.T) {
 	want := make([]byte, d.size)
 	for _, set := range []struct {

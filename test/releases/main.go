@@ -11,7 +11,7 @@
 // With --table it runs the table of programs instead: each common shape of application, beside one node in each kind of trouble, with a
 // bystander and newcomers (program.Table). It prints the figures of each cell.
 //
-//	go run ./test/releases --table . --against v0.5.0,v0.6.0
+//	go run ./test/releases --table . --against v0.6.0,v0.7.0
 //	go run ./test/releases --table server/killed/runs-on --trace
 //
 // A seed fixes the program, but not the scheduling of goroutines. Every finding counts; use --repeat to see a rare one again.
