@@ -224,6 +224,7 @@ func (n *Node) open() error {
 		registry.Address = n.address
 	}
 	registry.RegisterAddressResolver(n.resolve)
+	omitPayloadsFromLog(n.system)
 	n.network.Store(m)
 	close(n.started)
 	return nil

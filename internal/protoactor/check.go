@@ -44,6 +44,7 @@ type finder struct {
 func (f *finder) findAll() {
 	findMailbox(f)
 	findInside(f)
+	findStream(f)
 	findFuture(probed().future.is, f)
 	findContext(probed().context.is, probed().context.continuation, f)
 	findRouter(probed().router, f)

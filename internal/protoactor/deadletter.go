@@ -1,0 +1,63 @@
+package protoactor
+
+import (
+	"reflect"
+	"runtime"
+	"strings"
+	"unsafe"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/asynkron/protoactor-go/eventstream"
+)
+
+// streamLayout describes the subscriptions of an event stream.
+type streamLayout struct {
+	subscriptions field[[]*eventstream.Subscription]
+	handler       field[eventstream.Handler]
+}
+
+var stream = findStream(new(finder))
+
+func findStream(f *finder) (l streamLayout) {
+	l.subscriptions.find(reflect.TypeFor[*eventstream.EventStream](), "subscriptions", f)
+	l.handler.find(reflect.TypeFor[*eventstream.Subscription](), "handler", f)
+	return l
+}
+
+// FilterDeadLetterLog passes each dead letter through filter before protoactor logs it and answers its sender. Other subscribers get the
+// original event, which filter must not change.
+//
+// Protoactor does both in the system's first subscription. That one keeps its place, because nobody has the handle to remove it.
+func FilterDeadLetterLog(system *actor.ActorSystem, filter func(*actor.DeadLetterEvent) *actor.DeadLetterEvent) {
+	events := system.EventStream
+	events.Lock()
+	defer events.Unlock()
+	subscriptions := *stream.subscriptions.of(unsafe.Pointer(events))
+	logAndAnswer := *stream.handler.of(unsafe.Pointer(subscriptions[0]))
+	// A Publish in progress reads the handler without the lock, so the whole subscription is replaced. A new stream's first has the same id.
+	subscriptions[0] = eventstream.NewEventStream().Subscribe(func(event any) {
+		if dead, ok := event.(*actor.DeadLetterEvent); ok {
+			event = filter(dead)
+		}
+		logAndAnswer(event)
+	})
+}
+
+// Publisher is called by a subscriber of an event stream. It returns the name of the function whose call into protoactor has led to the
+// event, as in a stack trace, or "" if protoactor acted on its own.
+func Publisher() string {
+	module := strings.TrimSuffix(actorPackage, "actor")
+	stack := make([]uintptr, 32)
+	frames := runtime.CallersFrames(stack[:runtime.Callers(2, stack)])
+	entered := false
+	for more := true; more; {
+		var frame runtime.Frame
+		frame, more = frames.Next()
+		inProtoactor := strings.HasPrefix(frame.Function, module)
+		if entered && !inProtoactor {
+			return frame.Function
+		}
+		entered = entered || inProtoactor
+	}
+	return ""
+}
