@@ -76,12 +76,22 @@ func (n *Node) NewPool(cfg PoolConfig) (*Pool, error) {
 //
 // While the pool has no free run of that size, Lease waits, in turn with other callers, until ctx ends. The error then wraps rma.ErrLimit
 // and the context's error. Others are rma.ErrTooLarge for a size above the limit, [ErrPoolClosed], [ErrNoTarget] for a bad owner, and
-// those of [Node.Register].
+// those of [Node.Register]. If ctx has already ended, Lease fails even if there is room; see [Pool.TryLease].
 func (p *Pool) Lease(ctx context.Context, size int, rights rma.Rights, opts ...LeaseOption) (*Buffer, error) {
+	return p.lease(size, opts, func(terms pool.Terms) (*pool.Buffer, error) { return p.pool.Lease(ctx, size, rights, terms) })
+}
+
+// TryLease is like [Pool.Lease], but never waits, so it suits Receive. If the pool has no room, the error wraps rma.ErrLimit. There is none
+// while a call of Lease waits, because the free memory is reserved for that.
+func (p *Pool) TryLease(size int, rights rma.Rights, opts ...LeaseOption) (*Buffer, error) {
+	return p.lease(size, opts, func(terms pool.Terms) (*pool.Buffer, error) { return p.pool.TryLease(size, rights, terms) })
+}
+
+func (p *Pool) lease(size int, opts []LeaseOption, take func(pool.Terms) (*pool.Buffer, error)) (*Buffer, error) {
 	b := &Buffer{node: p.node}
 	terms, err := termsOf(opts)
 	if err == nil {
-		b.lease, err = p.pool.Lease(ctx, size, rights, terms)
+		b.lease, err = take(terms)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("lease of %d bytes: %w", size, err)

@@ -224,3 +224,34 @@ func TestPoolIsUnmappedAfterItsLastBuffer(t *testing.T) {
 		})
 	}
 }
+
+func TestTryLeaseFailsOnlyWithoutRoom(t *testing.T) {
+	onNodes(t, 1, nil, func(t *testing.T, c *actorstest.Cluster) {
+		page := os.Getpagesize()
+		pool, began := newPool(t, c.Node(0), 3*page), time.Now()
+		first, err := pool.TryLease(2*page, readWrite, actors.ExpiresAfter(time.Second))
+		require.NoError(t, err)
+		first.Bytes()[0] = 1
+		_, err = pool.TryLease(2*page, readWrite)
+		require.ErrorIs(t, err, rma.ErrLimit)
+		require.NotErrorIs(t, err, context.Canceled)
+		_, err = pool.TryLease(4*page, readWrite)
+		require.ErrorIs(t, err, rma.ErrTooLarge)
+		require.Zero(t, time.Since(began))
+
+		whole := make(chan *actors.Buffer)
+		go func() { whole <- lease(t, pool, 3*page) }()
+		synctest.Wait()
+		_, err = pool.TryLease(page, readWrite)
+		require.ErrorIs(t, err, rma.ErrLimit, "the free page is reserved for the lease that waits")
+		require.NoError(t, (<-whole).Release())
+
+		again, err := pool.TryLease(3*page, readWrite)
+		require.NoError(t, err)
+		require.True(t, allZero(again.Bytes()))
+		require.NoError(t, again.Release())
+		pool.Close()
+		_, err = pool.TryLease(page, readWrite)
+		require.ErrorIs(t, err, actors.ErrPoolClosed)
+	})
+}

@@ -88,6 +88,15 @@ func New(n *Node, limit int, clears bool) (*Pool, error) {
 
 // Lease returns a buffer, and waits for memory until ctx ends.
 func (p *Pool) Lease(ctx context.Context, size int, rights rma.Rights, terms Terms) (*Buffer, error) {
+	return p.lease(size, rights, terms, func(pages int) (allotment, error) { return p.take(ctx, pages) })
+}
+
+// TryLease returns a buffer if it need not wait for one.
+func (p *Pool) TryLease(size int, rights rma.Rights, terms Terms) (*Buffer, error) {
+	return p.lease(size, rights, terms, p.tryTake)
+}
+
+func (p *Pool) lease(size int, rights rma.Rights, terms Terms, take func(pages int) (allotment, error)) (*Buffer, error) {
 	switch {
 	case size <= 0:
 		return nil, rma.ErrEmptyRegion
@@ -96,7 +105,7 @@ func (p *Pool) Lease(ctx context.Context, size int, rights rma.Rights, terms Ter
 	case rights == 0 || !(rma.RemoteRead | rma.RemoteWrite).Allows(rights):
 		return nil, rma.ErrNoRights
 	}
-	a, err := p.take(ctx, pagesOf(size))
+	a, err := take(pagesOf(size))
 	if err != nil {
 		return nil, err
 	}
@@ -144,6 +153,41 @@ func (p *Pool) take(ctx context.Context, pages int) (allotment, error) {
 	return a, nil
 }
 
+// tryTake takes memory at once. It does not pass a waiter, which could otherwise starve.
+func (p *Pool) tryTake(pages int) (allotment, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.closed || p.node.Running.Err() != nil {
+		return allotment{}, p.closedError()
+	}
+	if p.waiters.Len() > 0 {
+		return allotment{}, fmt.Errorf("earlier leases are waiting: %w", p.fullError())
+	}
+	a, ok := p.allot(pages)
+	if !ok {
+		return a, p.fullError()
+	}
+	return a, nil
+}
+
+// allot takes memory if enough of it is free in one run. Called with the lock held.
+func (p *Pool) allot(pages int) (allotment, bool) {
+	e, ok := p.free.Take(pages)
+	if !ok {
+		return allotment{}, false
+	}
+	a := allotment{e, max(p.touched-e.Start, 0)}
+	p.used += e.Len
+	p.buffers++
+	p.touched = max(p.touched, e.End())
+	return a, true
+}
+
+// fullError is called with the lock held.
+func (p *Pool) fullError() error {
+	return fmt.Errorf("%d buffers hold %d bytes, and PoolConfig.Limit is %d: %w", p.buffers, p.used*pageSize, p.memory.Len(), rma.ErrLimit)
+}
+
 func (p *Pool) closedError() error {
 	if p.node.Running.Err() != nil {
 		return fmt.Errorf("%w: %w", ErrClosed, rma.ErrShutdown)
@@ -158,7 +202,7 @@ func (p *Pool) giveUp(turn *list.Element) error {
 	if p.closed || len(turn.Value.(*leaseWaiter).result) > 0 {
 		return nil
 	}
-	err := fmt.Errorf("%d buffers hold %d bytes, and PoolConfig.Limit is %d: %w", p.buffers, p.used*pageSize, p.memory.Len(), rma.ErrLimit)
+	err := p.fullError()
 	p.waiters.Remove(turn)
 	p.serve()
 	return err
@@ -168,13 +212,12 @@ func (p *Pool) giveUp(turn *list.Element) error {
 func (p *Pool) serve() {
 	for turn := p.waiters.Front(); turn != nil; turn = p.waiters.Front() {
 		w := turn.Value.(*leaseWaiter)
-		e, ok := p.free.Take(w.pages)
+		a, ok := p.allot(w.pages)
 		if !ok {
 			return
 		}
 		p.waiters.Remove(turn)
-		w.result <- allotment{e, max(p.touched-e.Start, 0)}
-		p.used, p.buffers, p.touched = p.used+e.Len, p.buffers+1, max(p.touched, e.End())
+		w.result <- a
 	}
 }
 
