@@ -17,7 +17,8 @@ var (
 	ErrAlloc = pool.ErrAlloc
 	// ErrInUse means that a region or an open operation still uses the memory.
 	ErrInUse = pool.ErrInUse
-	// ErrNotAllocated means that the slice is not one that this node's Alloc returned, or that it was freed already.
+	// ErrNotAllocated means that the slice is not one that this node's Alloc returned, or that it was freed already. For
+	// Pool.Join, it means that a buffer is not from that pool.
 	ErrNotAllocated = pool.ErrNotAllocated
 	// ErrPoolClosed means that the pool was closed, or its node shut down.
 	ErrPoolClosed = pool.ErrClosed
@@ -97,6 +98,37 @@ func (p *Pool) lease(size int, opts []LeaseOption, take func(pool.Terms) (*pool.
 		return nil, fmt.Errorf("lease of %d bytes: %w", size, err)
 	}
 	return b, nil
+}
+
+// Join returns one reference to several of the pool's buffers, which must have the same size. To peers they look like one buffer, in which
+// buffers[i] begins at offset i × size. So a single [Node.PutV] or [Node.Put] fills them all, with one cancel and one rma.Notify, wherever
+// they lie in the pool. The Ref reaches no other memory, and needs no other key to be handed out.
+//
+// The Ref ends as a whole: when release is called, an option applies, or any of the buffers ends. If it allows writing, [Buffer.Seal] on any
+// of them ends it too. Operations then fail as for a [Buffer]. The buffers themselves live on, and may be joined again or several times.
+// release may be called repeatedly, and has the guarantees and the error of [Buffer.Release].
+//
+// On RDMA rails, the data of a Ref to more than one buffer is copied instead of being placed by the NIC.
+//
+// Errors wrap [ErrReleased] for a buffer that has ended, [ErrNotAllocated] for one of another pool, rma.ErrBounds for one of another size,
+// rma.ErrOverlap for one that is listed twice, rma.ErrRights for one that lacks the rights, and rma.ErrTooLarge for more than
+// rma.MaxPieces. Others are [ErrNoTarget] for a bad owner, and those of [Node.Register].
+func (p *Pool) Join(buffers []*Buffer, rights rma.Rights, opts ...LeaseOption) (ref rma.Ref, release func() error, err error) {
+	leases := make([]*pool.Buffer, len(buffers))
+	for i, b := range buffers {
+		if b != nil {
+			leases[i] = b.lease
+		}
+	}
+	var join *pool.Buffer
+	terms, err := termsOf(opts)
+	if err == nil {
+		join, err = p.pool.Join(leases, rights, terms)
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("joining %d buffers: %w", len(buffers), err)
+	}
+	return p.node.Ref(join.Region()), join.Release, nil
 }
 
 // Stats returns the pool's current use.

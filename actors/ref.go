@@ -37,7 +37,7 @@ func (n *Node) Get(ctx context.Context, ref rma.Ref, offset uint64, dst []byte, 
 }
 
 // PutV writes several pieces as one operation, like [Node.Put]. Their offsets count from the start of the Ref's range, and the rules of
-// [endpoint.Endpoint.StartPutV] apply.
+// [endpoint.Endpoint.StartPutV] apply. To fill several buffers of a pool, use a Ref from [Pool.Join].
 func (n *Node) PutV(ctx context.Context, ref rma.Ref, pieces []rma.Piece, opts ...rma.Option) error {
 	return n.tracedTransfer(ctx, ref, &refOp{kind: rma.PutOp, pieces: pieces, opts: opts})
 }
@@ -67,14 +67,19 @@ func (t *refOp) aim(ref rma.Ref) (err error) {
 	if t.target, err = ref.Fields(); err != nil {
 		return err
 	}
-	if t.pieces, err = rma.SortPieces(t.kind, rma.NewKey(rma.KeyConfig{Len: t.target.Len}), t.pieces); err != nil {
+	if t.target.Len < t.target.Key.Len() { // the Ref is a slice
+		if t.pieces, err = rma.SortPieces(t.kind, rma.NewKey(rma.KeyConfig{Len: t.target.Len}), t.pieces); err != nil {
+			return err
+		}
+		for i := range t.pieces {
+			t.pieces[i].Offset += t.target.Offset
+		}
+	}
+	if t.pieces, err = rma.SortPieces(t.kind, t.target.Key, t.pieces); err != nil {
 		return err
 	}
 	if len(t.pieces) == 0 { // an empty operation still checks the key, and notifies
-		t.pieces = []rma.Piece{{}}
-	}
-	for i := range t.pieces {
-		t.pieces[i].Offset += t.target.Offset
+		t.pieces = []rma.Piece{{Offset: t.target.Offset}}
 	}
 	return nil
 }

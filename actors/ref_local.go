@@ -32,6 +32,11 @@ func (n *Node) transferLocally(ctx context.Context, t *refOp) error {
 	if region == nil {
 		return t.failure(rma.CodeError(code))
 	}
+	for _, p := range t.pieces {
+		if _, ok := region.Slice(p.Offset, uint64(len(p.Data))); !ok { // an earlier release has sliced a joined Ref, and dropped its layout
+			return t.failure(rma.ErrFault)
+		}
+	}
 	switch err := localcopy.Run(ctx, t.kind, region, t.pieces); {
 	case errors.Is(err, rma.ErrCanceled):
 		return t.canceled(ctx)

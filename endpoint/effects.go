@@ -129,7 +129,7 @@ func (e *Endpoint) registerRegion(f *session.Effect) {
 // registration is then released and its key retired, and the caller must register again.
 func (e *Endpoint) finishRegistration(gen *session.Generation, r session.Registration) (again bool) {
 	l := linkOf(gen)
-	if r.Err != nil && !errors.Is(r.Err, rma.ErrRevoked) {
+	if r.Err != nil && !errors.Is(r.Err, rma.ErrRevoked) && !errors.Is(r.Err, errJoined) {
 		e.log.Warn("cannot register a region with the HCA; falling back to copying",
 			zap.Uint16("rail", uint16(l.rail)), zap.Uint64("generation", uint64(l.generation)), zap.Error(r.Err))
 	}

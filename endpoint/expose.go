@@ -14,6 +14,9 @@ import (
 
 var errAddressReused = errors.New("the transport reuses addresses, and this connection has exposed the same memory before")
 
+// errJoined is why puts to a joined region are copied: a remote key covers only contiguous memory.
+var errJoined = errors.New("the region is not contiguous")
+
 // slowHCA is a connection that keeps waits for its device apart from everything else, as verbs.Conn does. With any other one-sided
 // connection, a failover waits for Close and a put for Expose.
 type slowHCA interface {
@@ -27,6 +30,9 @@ type slowHCA interface {
 
 // expose registers a region for the peer's HCA. It may wait for the device, but only briefly if the peer can be told to ask again.
 func (l *link) expose(nic rail.OneSided, region *rma.Region) session.Registration {
+	if region.Bytes() == nil {
+		return session.Registration{Region: region, Err: errJoined}
+	}
 	hca, brief := nic.(slowHCA)
 	l.e.inspect(func() { brief = brief && l.e.s.Has(feature.PendingKeys) })
 	if !brief {

@@ -10,8 +10,8 @@
 //   - the messages [Put], [Get], [PutV], [GetV], [Cancel], [Flush] and [Done], inside actors;
 //   - the error values, which package actors also returns.
 //
-// [Table], [Scatter], [Gather], [Mapping], a region's Enter and Leave, and the constructors of Op and Key are for sessions and
-// transports.
+// [Table], [Scatter], [Gather], [Mapping], a region's Enter, Leave, Sub and Join, and the constructors of Op and Key are for sessions,
+// pools and transports.
 //
 // # Guarantees
 //

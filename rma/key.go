@@ -19,9 +19,11 @@ type Key struct {
 	region uint64
 	length uint64
 	token  wire.Token
+	// blocks counts those of a joined region, and is otherwise 0. It travels in a Ref, but not in a marshaled key.
+	blocks uint32
 	rights Rights
 	// Go copies 16 bytes at a time, and the rest by a store over the last ones: a processor then waits before it reads the copy.
-	_ [15]byte
+	_ [11]byte
 }
 
 const (

@@ -23,10 +23,13 @@ type Ref []byte
 
 // A Ref, big endian:
 //
-//	0 version u8 | 1 zero, 3 bytes | 4 checksum u32 (CRC-32C of all the rest) | 8 offset u64 | 16 length u64
+//	0 version u8 | 1 blocks u24 | 4 checksum u32 (CRC-32C of all the rest) | 8 offset u64 | 16 length u64
 //	24 incarnation, 16 bytes | 40 key, KeySize bytes | 80 the node's address
+//
+// blocks is 0 unless the region is joined. Releases up to v0.7.0 ignore it.
 const (
 	refVersion       = 0x81 // differs from every version of a key, so that one is not taken for the other
+	refMaxBlocks     = 1<<24 - 1
 	refAtSum         = 4
 	refAtOffset      = 8
 	refAtLength      = 16
@@ -48,7 +51,7 @@ type RefFields struct {
 // Ref encodes the fields. It returns nil if the key is not valid.
 func (f RefFields) Ref() Ref {
 	r := make([]byte, refAtKey, refAtNode+len(f.Node))
-	r[0] = refVersion
+	binary.BigEndian.PutUint32(r, refVersion<<24|f.Key.blocks)
 	binary.BigEndian.PutUint64(r[refAtOffset:], f.Offset)
 	binary.BigEndian.PutUint64(r[refAtLength:], f.Len)
 	copy(r[refAtIncarnation:], f.Incarnation[:])
@@ -79,6 +82,10 @@ func (r Ref) Fields() (RefFields, error) {
 	}
 	if err := f.Key.UnmarshalBinary(r[refAtKey:refAtNode]); err != nil {
 		return RefFields{}, err
+	}
+	f.Key.blocks = binary.BigEndian.Uint32(r) & refMaxBlocks
+	if f.Key.blocks > MaxPieces || f.Key.blocks > 0 && f.Key.length%uint64(f.Key.blocks) != 0 {
+		return RefFields{}, fmt.Errorf("the Ref's blocks do not add up to its region: %w", ErrMalformed)
 	}
 	if f.Offset > f.Key.length || f.Len > f.Key.length-f.Offset {
 		return RefFields{}, fmt.Errorf("the Ref's range exceeds its region: %w", ErrMalformed)

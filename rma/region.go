@@ -16,7 +16,9 @@ type Region struct {
 	key   Key
 	table *Table
 	lease lease
-	// parent is set by Sub. Such a region is not in the index, so that Covering finds the parent.
+	// blocks is set by Join, instead of buf.
+	blocks [][]byte
+	// parent is set by Sub and Join. Such a region is not in the index, so that Covering finds the parent.
 	parent *Region
 
 	// mapsMu guards maps: the registrations with cards that are in force. Nothing is called while it is held.
@@ -34,7 +36,12 @@ func (r *Region) Key() Key { return r.key }
 func (r *Region) Bytes() []byte { return r.buf }
 
 // Len returns the region's length in bytes.
-func (r *Region) Len() uint64 { return uint64(len(r.buf)) }
+func (r *Region) Len() uint64 {
+	if r.blocks != nil {
+		return uint64(len(r.blocks)) * uint64(len(r.blocks[0]))
+	}
+	return uint64(len(r.buf))
+}
 
 // String shows the region without its token.
 func (r *Region) String() string {
@@ -76,27 +83,32 @@ func (r *Region) Slice(offset, length uint64) ([]byte, bool) {
 	if !r.contains(offset, length) {
 		return nil, false
 	}
+	if r.blocks != nil {
+		return r.sliceOfBlock(offset, length)
+	}
 	return r.buf[offset : offset+length : offset+length], true
 }
 
 // Write copies p to offset under the lease. False: revoked or out of bounds, and nothing was
 // copied; or the memory faulted.
 func (r *Region) Write(offset uint64, p []byte) bool {
-	if !r.contains(offset, uint64(len(p))) || !r.Enter() {
+	dst, ok := r.Slice(offset, uint64(len(p)))
+	if !ok || !r.Enter() {
 		return false
 	}
 	defer r.Leave()
-	return mem.Copy(r.buf[offset:], p)
+	return mem.Copy(dst, p)
 }
 
 // Read fills dst from offset under the lease. False: revoked or out of bounds, and dst is as it
 // was; or the memory faulted.
 func (r *Region) Read(offset uint64, dst []byte) bool {
-	if !r.contains(offset, uint64(len(dst))) || !r.Enter() {
+	src, ok := r.Slice(offset, uint64(len(dst)))
+	if !ok || !r.Enter() {
 		return false
 	}
 	defer r.Leave()
-	return mem.Copy(dst, r.buf[offset:])
+	return mem.Copy(dst, src)
 }
 
 // Check is Table.Check for a caller that keeps the region from an earlier look-up.

@@ -12,7 +12,8 @@ func (r *Region) Sub(offset, length uint64, rights Rights) (*Region, error) {
 	return r.table.register(&Region{buf: buf, table: r.table, parent: r.Parent()}, rights)
 }
 
-// Parent returns the region whose registration with a device covers this one: the region itself, unless it is from [Region.Sub].
+// Parent returns the region whose registration with a device covers this one: the region itself, unless it is from [Region.Sub] or
+// [Region.Join].
 func (r *Region) Parent() *Region {
 	if r.parent != nil {
 		return r.parent

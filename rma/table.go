@@ -86,7 +86,7 @@ func (t *Table) Register(buf []byte, rights Rights) (*Region, error) {
 }
 
 func (t *Table) register(r *Region, rights Rights) (*Region, error) {
-	if len(r.buf) == 0 {
+	if r.Len() == 0 {
 		return nil, ErrEmptyRegion
 	}
 	if !rights.valid() {
@@ -122,7 +122,7 @@ func (t *Table) admit(r *Region, rights Rights) error {
 	}
 	t.live++
 	t.last++
-	r.key = Key{region: t.last, token: token, length: uint64(len(r.buf)), rights: rights}
+	r.key = Key{region: t.last, token: token, length: r.Len(), rights: rights, blocks: uint32(len(r.blocks))}
 	return nil
 }
 

@@ -47,7 +47,7 @@ type (
 )
 
 // SortPieces checks the pieces of an operation against the key, and returns a copy of the list in order of offset, without the empty
-// ones. The error wraps ErrTooLarge, ErrBounds or ErrOverlap.
+// ones. For a key of [Region.Join], it cuts them so that each lies in one block. The error wraps ErrTooLarge, ErrBounds or ErrOverlap.
 func SortPieces(kind OpKind, key Key, pieces []Piece) ([]Piece, error) {
 	if len(pieces) > MaxPieces {
 		return nil, fmt.Errorf("%d pieces, the limit is %d: %w", len(pieces), MaxPieces, ErrTooLarge)
@@ -72,6 +72,9 @@ func SortPieces(kind OpKind, key Key, pieces []Piece) ([]Piece, error) {
 	sorted := make([]Piece, len(order))
 	for i, k := range order {
 		sorted[i] = pieces[k]
+	}
+	if key.blocks > 0 {
+		return cutAtBlocks(key, sorted)
 	}
 	return sorted, nil
 }

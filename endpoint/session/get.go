@@ -64,7 +64,11 @@ func (v *getServer) handleRequest(f wire.GetRequest, mayBeQuick bool) error {
 		v.sendResult(f.Op, code)
 		return nil
 	}
-	data, _ := region.Slice(f.Offset, f.Length)
+	data, contiguous := region.Slice(f.Offset, f.Length)
+	if !contiguous { // it crosses two blocks of a joined region
+		v.sendResult(f.Op, s.faultCode())
+		return nil
+	}
 	o := s.pool.getReply()
 	*o = Op{Kind: Serve, ID: f.Op, Offset: f.Offset, Data: data, source: region, begun: true}
 	v.serving[f.Op] = o

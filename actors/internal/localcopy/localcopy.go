@@ -5,6 +5,7 @@
 package localcopy
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sort"
@@ -16,7 +17,7 @@ import (
 // chunk is how much is copied under one lease of the region. Between chunks a cancel is noticed, and Revoke can return.
 const chunk = 256 << 10
 
-// transfer is one put or get. Its pieces are in order of offset, and their ranges in the region are disjoint.
+// transfer is one put or get. Its pieces are in order of their addresses in the region, and their ranges in the region are disjoint.
 type transfer struct {
 	put    bool
 	region *rma.Region
@@ -29,6 +30,10 @@ type transfer struct {
 // It allocates only for pieces that conflict whether they are copied in ascending or descending order, and at most their size.
 func Run(ctx context.Context, kind rma.OpKind, region *rma.Region, pieces []rma.Piece) error {
 	t := transfer{kind == rma.PutOp, region, pieces}
+	if region.Bytes() == nil { // it is joined, and its blocks may lie in any order
+		pieces = slices.SortedFunc(slices.Values(pieces), func(a, b rma.Piece) int { return cmp.Compare(t.inRegion(a).Start, t.inRegion(b).Start) })
+		t.pieces = pieces
+	}
 	order, conflicts := t.plan()
 	if len(conflicts) > 0 {
 		t.pieces = slices.Clone(pieces)
@@ -66,7 +71,8 @@ const ascending, descending direction = false, true
 
 // inRegion returns the addresses of a piece's range in the region.
 func (t *transfer) inRegion(p rma.Piece) mem.Span {
-	return mem.Of(t.region.Bytes()[p.Offset:][:len(p.Data)])
+	memory, _ := t.region.Slice(p.Offset, uint64(len(p.Data)))
+	return mem.Of(memory)
 }
 
 // plan chooses the order of the pieces, and lists those that conflict in it: a put's source that an earlier piece overwrites, or a
@@ -76,7 +82,7 @@ func (t *transfer) plan() (direction, []int) {
 	var belowBytes, aboveBytes int
 	for i, p := range t.pieces {
 		data := mem.Of(p.Data)
-		if !data.Overlaps(mem.Of(t.region.Bytes())) {
+		if !data.Overlaps(mem.Of(t.region.Parent().Bytes())) {
 			continue
 		}
 		overlapsAny := func(others []rma.Piece) bool {

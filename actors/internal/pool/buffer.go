@@ -1,6 +1,7 @@
 package pool
 
 import (
+	"errors"
 	"fmt"
 	"sync"
 
@@ -16,8 +17,10 @@ type Buffer struct {
 	extent extent.Extent
 	size   int
 	done   chan struct{}
+	// members are the buffers whose memory a join covers; see Pool.Join.
+	members []*Buffer
 
-	// revoking is held while a key is revoked or replaced, which may wait for an RDMA device. It is taken before mu.
+	// revoking is held while a key is revoked or replaced, which may wait for an RDMA device. It is taken before mu, and before that of a join.
 	revoking sync.Mutex
 	failed   error // from a Revoke: a device may still access the memory, so it is never recycled. Owner: revoking
 
@@ -29,14 +32,21 @@ type Buffer struct {
 	users    int       // calls of Use in progress
 	revoked  bool      // it has ended, and no peer can access it; the last user recycles it
 	shared   bool      // the application has seen the memory, and may have passed it to an operation
+	// joins cover the buffer's memory, with at most these rights.
+	joins  map[*Buffer]struct{}
+	rights rma.Rights
 }
 
 // Follow revokes a region of the application's own memory on the terms, or when release is called.
 func Follow(n *Node, region *rma.Region, terms Terms) (release func() error) {
-	// The application counts as a user for good, so the memory is never recycled.
-	b := &Buffer{pool: &Pool{node: n}, region: region, done: make(chan struct{}), users: 1}
+	b := newGrant(n, region)
 	_ = b.SetTerms(terms) // it fails only for a buffer that has ended
 	return b.Release
+}
+
+// newGrant returns a Buffer that has a key, but no memory of its own. The owner of that counts as a user for good, so nothing is recycled.
+func newGrant(n *Node, region *rma.Region) *Buffer {
+	return &Buffer{pool: &Pool{node: n}, region: region, done: make(chan struct{}), users: 1}
 }
 
 func (b *Buffer) memory() []byte {
@@ -97,7 +107,8 @@ func (b *Buffer) replaceKey() error {
 	if err := b.Err(); err != nil || b.region.Key().Rights() == rma.RemoteRead {
 		return err
 	}
-	if b.failed = b.region.Revoke(); b.failed != nil {
+	b.failed = errors.Join(b.restrict(rma.RemoteRead), b.region.Revoke())
+	if b.failed != nil {
 		return b.failed
 	}
 	sealed, err := b.register(rma.RemoteRead)
@@ -147,7 +158,9 @@ func (b *Buffer) revoke() error {
 	default:
 	}
 	defer close(b.done)
-	if b.failed = b.region.Revoke(); b.failed == nil {
+	b.failed = errors.Join(b.restrict(0), b.region.Revoke())
+	if b.failed == nil {
+		b.leaveMembers()
 		b.recycleAfter(func() { b.revoked = true })
 	}
 	return b.failed

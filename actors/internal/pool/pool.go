@@ -109,7 +109,7 @@ func (p *Pool) lease(size int, rights rma.Rights, terms Terms, take func(pages i
 	if err != nil {
 		return nil, err
 	}
-	b := &Buffer{pool: p, extent: a.Extent, size: size, done: make(chan struct{})}
+	b := &Buffer{pool: p, extent: a.Extent, size: size, rights: rights, done: make(chan struct{})}
 	if p.clears {
 		clear(b.memory()[:min(size, a.stale*pageSize)])
 	}
