@@ -9,10 +9,12 @@
 // throughput is compared with that of the same program on the release alone. The seed picks the release.
 //
 // With --table it runs the table of programs instead: each common shape of application, beside one node in each kind of trouble, with a
-// bystander and newcomers (program.Table). It prints the figures of each cell.
+// bystander and newcomers (program.Table). It prints the figures of each cell. A cell's name is shape/trouble/end, which
+// /blip and /after-restart or /after-outage may follow.
 //
+//	go run ./test/releases --table . --short
 //	go run ./test/releases --table . --against v0.6.0,v0.7.0
-//	go run ./test/releases --table server/killed/runs-on --trace
+//	go run ./test/releases --table 'server/killed/runs-on$' --trace
 //
 // A seed fixes the program, but not the scheduling of goroutines. Every finding counts; use --repeat to see a rare one again.
 package main
@@ -36,6 +38,7 @@ type options struct {
 	subject, dir   string
 	table, against string
 	repeat         int
+	short          bool
 	verbose, trace bool
 }
 
@@ -45,13 +48,14 @@ func main() {
 	flag.Uint64Var(&o.seeds, "seeds", 40, "number of seeds")
 	flag.StringVar(&o.subject, "subject", tree, "the release to judge, beside those before it")
 	flag.StringVar(&o.dir, "dir", "", "keep the linked releases here, so that the next call starts sooner; calls must not overlap")
-	flag.StringVar(&o.table, "table", "", "instead of seeds, run the cells whose shape/trouble/end matches this regular expression")
+	flag.StringVar(&o.table, "table", "", "instead of seeds, run the cells whose names match this regular expression")
+	flag.BoolVar(&o.short, "short", false, "with --table, leave out most cells that have a blip or a past")
 	flag.StringVar(&o.against, "against", "", "with --table, list the figures that are worse than on these releases, separated by commas")
 	flag.IntVar(&o.repeat, "repeat", 1, "run each program up to this often, until it fails")
 	flag.BoolVar(&o.verbose, "v", false, "print every program, and what came of it")
 	flag.BoolVar(&o.trace, "trace", false, "print every event of the subject's runs on standard error")
 	flag.Parse()
-	if flag.NArg() > 0 || o.repeat < 1 || o.seeds < 1 || o.against != "" && o.table == "" {
+	if flag.NArg() > 0 || o.repeat < 1 || o.seeds < 1 || (o.against != "" || o.short) && o.table == "" {
 		flag.Usage()
 		os.Exit(2)
 	}
@@ -70,12 +74,14 @@ type batch struct {
 	tally  judge.Tally
 	failed []string
 	faults map[judge.Fault][]string // the programs that show each
+
+	withoutPast map[program.Cell]judge.Figures
 }
 
 // programs returns the selected programs, and what they are called.
 func (o options) programs() (list []*program.Program, noun string, err error) {
 	if o.table != "" {
-		list, err = cells(o.table)
+		list, err = cells(o.table, o.short)
 		return list, "cells", err
 	}
 	for i := range o.seeds {
@@ -129,7 +135,7 @@ func newBatch(o options) (*batch, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &batch{options: o, runner: r, faults: make(map[judge.Fault][]string)}
+	b := &batch{options: o, runner: r, faults: make(map[judge.Fault][]string), withoutPast: make(map[program.Cell]judge.Figures)}
 	for _, release := range r.releases {
 		if release.name == o.subject {
 			return b, nil
@@ -194,8 +200,12 @@ func (b *batch) judge(p *program.Program, partner string) ([]judge.Finding, erro
 	if b.verbose {
 		fmt.Printf("%v\n  ended at %v, after %v of CPU: %v\n", p, h.End.Round(time.Second), (b.cpu - before).Round(time.Millisecond), tally)
 	}
-	if p.Cell != nil {
-		err = b.printFigures(p, h)
+	if p.Cell == nil {
+		return found, nil
 	}
-	return found, err
+	differences, err := b.judgePast(p, h)
+	if err != nil {
+		return nil, err
+	}
+	return append(found, differences...), b.printFigures(p, h)
 }

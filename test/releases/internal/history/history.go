@@ -48,10 +48,11 @@ type Message struct {
 	Receptions int
 	Damaged    bool
 
-	// Failed is when its sender got an error or a report. Unknown is set if that leaves open whether it arrives.
-	Failed  time.Duration
-	Cause   string
-	Unknown bool
+	// Failed is when its sender got an error or a report. Unknown is set if that leaves open whether it arrives, and Expired if it
+	// matches context.DeadlineExceeded.
+	Failed           time.Duration
+	Cause            string
+	Unknown, Expired bool
 }
 
 // Accepted reports whether the message's send has returned before any failure. The other operations return only with their results.
@@ -73,8 +74,9 @@ func (m *Message) String() string {
 type Node struct {
 	// Leaving is when it called Shutdown or died, and Gone when Shutdown returned or it died. Back is when the second process started.
 	Leaving, Gone, Back time.Duration
-	// Error is Shutdown's, or "".
-	Error string
+	// Error is Shutdown's, or "". Expired is set if it matches context.DeadlineExceeded.
+	Error   string
+	Expired bool
 	// Terminated is when the watch of program.Node.Watches ended.
 	Terminated time.Duration
 	// Warnings are the messages that its processes have logged as warnings or errors.

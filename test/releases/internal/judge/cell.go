@@ -1,7 +1,6 @@
 package judge
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -12,7 +11,7 @@ import (
 // checkCell checks what the healthy nodes of a cell may expect beside the troubled one.
 func (r *run) checkCell() {
 	for node := program.Bystander; node < len(r.Nodes); node++ {
-		r.checkCaller(node)
+		r.checkVisitor(node)
 	}
 	r.checkGoodbye()
 	r.checkNeighbor()
@@ -20,65 +19,18 @@ func (r *run) checkCell() {
 }
 
 // hubAbsence returns the time from the start of the hub's Shutdown until its next process is in reach, if there is any.
-func (r *run) hubAbsence() []span {
-	if s, ok := r.absence(program.Hub, program.Bystander); ok {
+func (r *run) hubAbsence(node int) []span {
+	if s, ok := r.absence(program.Hub, node); ok {
 		return []span{s}
 	}
 	return nil
 }
 
-// checkCaller checks that the hub's idle actor answers at once, or else its next process. A call fails only if that takes OutageLimit.
-func (r *run) checkCaller(node int) {
-	hub := r.h.Nodes[program.Hub]
-	for _, m := range r.bySender[node] {
-		wait := span{m.Offered, cmp.Or(m.Completed, m.Failed, r.h.End)}
-		overdue := hub.Leaving != 0 && m.Failed >= hub.Leaving+stuckAfter-prompt && m.Offered < cmp.Or(hub.Back, never)
-		switch {
-		case m.Failed != 0 && (m.Unknown || !overdue):
-			r.report(Harms, "%v failed at %v: %s", m, m.Failed, m.Cause)
-		case wait.without(r.hubAbsence()) > prompt:
-			r.report(Harms, "%v took until %v", m, wait.to)
-		}
-	}
-}
-
-// checkGoodbye checks that the bystander gets Terminated as soon as the hub has drained its requests, and only in Shutdown.
-func (r *run) checkGoodbye() {
-	leaving, told := cmp.Or(r.h.Nodes[program.Hub].Leaving, never), cmp.Or(r.h.Nodes[program.Bystander].Terminated, never)
-	switch {
-	case told < leaving:
-		r.report(Harms, "the bystander got Terminated at %v, while the hub ran", told)
-	case told > r.drained(leaving)+2*prompt:
-		r.report(Withholds, "the bystander had no Terminated for %v after Shutdown began", min(told, r.h.End)-leaving)
-	}
-}
-
-// drained returns when the hub's drain has to end. All peers share that, because a handler may need any of them. It lasts until the
-// accepted calls have ended, until none has made progress for ShutdownWait, or for OutageLimit.
-func (r *run) drained(leaving time.Duration) time.Duration {
-	var progress []time.Duration
-	for _, m := range r.all {
-		if m.To == program.Hub && m.Op.Calls() && m.Arrived != 0 && m.Arrived < leaving {
-			progress = append(progress, cmp.Or(m.Done, never), m.Completed)
-		}
-	}
-	slices.Sort(progress)
-	end := leaving
-	for _, at := range progress {
-		if at > end+shutdownWait {
-			end += shutdownWait
-			break
-		}
-		end = max(end, at)
-	}
-	return min(end, leaving+stuckAfter)
-}
-
-// gaps returns the times between the messages, replies and gets that a node got from the hub.
+// gaps returns the times between the messages, replies, puts and gets with which the hub has served a node.
 func gaps(h *history.History, node int) (spans []span) {
 	var times []time.Duration
 	for _, m := range h.Messages {
-		if m.Done != 0 && (m.To == node || m.From == node && m.Op == program.Get) {
+		if m.Done != 0 && (m.To == node || m.From == node && node == program.Neighbor && oneSided(&m)) {
 			times = append(times, m.Done)
 		}
 	}
@@ -93,11 +45,11 @@ func gaps(h *history.History, node int) (spans []span) {
 func (r *run) checkNeighbor() {
 	allowed := r.allowedStall()
 	for _, gap := range gaps(r.h, program.Neighbor) {
-		stall := gap.without(r.hubAbsence()) - patience
+		stall := gap.without(r.hubAbsence(program.Neighbor)) - patience
 		if stall > allowed {
 			r.report(Harms, "the neighbor got nothing from %v to %v", gap.from, gap.to)
 		}
-		if stall > 0 {
+		if stall > 0 && allowed != never {
 			allowed = 0
 		}
 	}
@@ -106,21 +58,22 @@ func (r *run) checkNeighbor() {
 // allowedStall returns how long the actor that serves the neighbor may wait for the troubled node.
 func (r *run) allowedStall() time.Duration {
 	c := r.Cell
+	slow := c.Trouble == program.Slow || c.Trouble == program.SlowLink
 	switch {
 	case c.Shape != program.Server && c.Shape != program.Publisher, c.Trouble == program.Healthy:
 		return 0
-	case c.Trouble == program.CutOff:
-		return r.Outages[0].For + redial
-	case c.Trouble == program.Slow && c.Shape == program.Server: // it answers the slow client's requests first
+	case c.Trouble == program.CutOff: // sentence 2
+		return r.outages(pair{program.Hub, program.Troubled})[0].length()
+	case slow && c.Shape == program.Server: // sentence 2: the requests share a mailbox, so each waits its turn
 		return never
-	case c.Trouble == program.Slow:
+	case slow:
 		return 0
-	case c.Shape == program.Publisher, c.Trouble == program.Silent:
+	case c.Shape == program.Publisher, c.Trouble == program.Silent: // sentence 10, and the accepted cost of a publisher
 		return stuckAfter
 	case r.shutsDown(program.Troubled):
 		return 0
 	}
-	return ceiling
+	return ceiling // a reply to a peer that refuses connections "fails within Health.Ceiling"
 }
 
 // foundNoHub reports whether a node first dialed between the hub's two processes, so that it could not know of the goodbye.
@@ -135,15 +88,17 @@ func (r *run) checkWarnings() {
 	for node, n := range r.h.Nodes {
 		failed, lost := false, false
 		for _, m := range r.all {
-			failed = failed || m.Failed != 0 && (m.From == node || m.To == node && n.Leaving != 0)
+			returned := m.From >= program.Bystander && (oneSided(m) || m.Op == program.Stream) // the caller has the error
+			failed = failed || m.Failed != 0 && !returned && (m.From == node || m.To == node && n.Leaving != 0)
 			lost = lost || m.Failed != 0 && m.From == node && m.Op == program.Post
 		}
 		warnings := n.Warnings
 		if node >= program.Newcomer && r.foundNoHub(node) {
 			warnings = slices.DeleteFunc(slices.Clone(warnings), func(w string) bool { return w == "cannot connect to peer" })
 		}
+		cutOff := r.Cell.Blip && (node == program.Hub || node == program.Bystander)
 		switch {
-		case len(warnings) > 0 && !failed && (clean || node > program.Troubled):
+		case len(warnings) > 0 && !failed && !cutOff && (clean || node > program.Troubled):
 			r.report(Alarms, "node %d has lost nothing, and warns: %q", node, warnings)
 		case len(n.Warnings) == 0 && lost && n.Leaving == 0:
 			r.report(Conceals, "node %d has lost messages, and logs no warning", node)

@@ -79,7 +79,11 @@ func (r *run) linkTime(p pair, s span) time.Duration {
 	for _, direction := range []pair{p, {p.to, p.from}} {
 		sum := 0
 		for _, m := range r.byPair[direction] {
-			if m.Arrived >= s.from && m.Offered <= s.to && m.Arrived <= s.to+r.transfer(p, m.Size) {
+			arrived := m.Arrived
+			if m.Op == program.Put { // one with a stale key crosses the link too
+				arrived = cmp.Or(arrived, m.Failed)
+			}
+			if arrived >= s.from && m.Offered <= s.to && arrived <= s.to+r.transfer(p, m.Size) {
 				sum += m.Size + overhead
 			}
 		}

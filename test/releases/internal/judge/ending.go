@@ -48,6 +48,21 @@ func (r *run) checkShutdowns() {
 		default:
 			r.checkResult(node)
 			r.checkDuration(node)
+			r.checkOpenCalls(node)
+		}
+	}
+}
+
+// checkOpenCalls checks that no call of the API outlives its node's Shutdown (principle 4).
+func (r *run) checkOpenCalls(node int) {
+	gone := r.h.Nodes[node].Gone
+	for _, m := range r.bySender[node] {
+		returned := m.Returned
+		if m.Op == program.Ask || oneSided(m) || m.Op.Flushes() {
+			returned = cmp.Or(m.Completed, m.Failed)
+		}
+		if m.Op != program.Notice && m.Offered < gone && cmp.Or(returned, r.h.End) > gone+prompt {
+			r.report(Outlives, "%v had not returned by %v, although Shutdown had at %v", m, cmp.Or(returned, r.h.End), gone)
 		}
 	}
 }
@@ -122,7 +137,7 @@ func (r *run) shutdownWork(node int) (finished time.Duration, events []time.Dura
 				at = outage.to
 			}
 		}
-		if gone := r.knownGone(pairOf(m)); gone.contains(at) {
+		if gone := r.knownGone(m); gone.contains(at) {
 			at = gone.from
 		}
 		if at > n.Leaving && !awaited[m.To] {
@@ -134,6 +149,9 @@ func (r *run) shutdownWork(node int) (finished time.Duration, events []time.Dura
 	for _, m := range r.all {
 		if m.To == node && m.Call != history.None && m.Arrived != 0 && m.Arrived < n.Gone {
 			finished = max(finished, cmp.Or(m.Done, m.Arrived))
+		}
+		if m.To == node && oneSided(m) && m.Offered < n.Leaving && m.Completed < n.Gone+prompt { // principle 3
+			finished = max(finished, m.Completed)
 		}
 		if awaited[m.To] || m.To == node {
 			events = append(events, m.Done)

@@ -32,10 +32,38 @@ func (r *run) checkFailures() {
 		case c != noCause:
 		case r.owed(m):
 			r.report(Abandons, "%v failed %v after Shutdown began: %s", m, m.Failed-r.h.Nodes[m.From].Leaving, m.Cause)
+		case oneSided(m) && (r.shutsDown(m.To) && m.Failed >= r.h.Nodes[m.To].Leaving || r.begun(m)):
+			r.report(CutsOff, "%v failed at %v: %s", m, m.Failed, m.Cause)
 		default:
 			r.report(GivesUp, "%v failed after %v: %s", m, m.Failed-m.Offered, m.Cause)
 		}
 	}
+}
+
+// checkErrors checks that an error matches DeadlineExceeded only at a deadline (principle 4).
+func (r *run) checkErrors() {
+	for _, m := range r.all {
+		if m.Expired && r.ours(m.From) && !r.afterExit(m) && !r.pastDeadline(m) {
+			r.report(Misleads, "%v has not reached a deadline at %v: %s", m, m.Failed, m.Cause)
+		}
+	}
+	for node, n := range r.h.Nodes {
+		if n.Expired && r.ours(node) && r.Nodes[node].Limit == 0 {
+			r.report(Misleads, "the Shutdown of node %d has no deadline, and returned: %s", node, n.Error)
+		}
+	}
+}
+
+// pastDeadline reports whether a message failed after its own deadline, its SendWait, or the deadline of its node's Shutdown.
+func (r *run) pastDeadline(m *history.Message) bool {
+	at := m.Failed + instant
+	return m.Deadline != 0 && at >= m.Deadline || r.boundBySendWait(m) && at >= m.Offered+r.SendWait || r.outOfTime(m.From, m.Failed)
+}
+
+// outOfTime reports whether the context of a node's Shutdown had ended.
+func (r *run) outOfTime(node int, at time.Duration) bool {
+	limit := r.Nodes[node].Limit
+	return limit != 0 && r.shutsDown(node) && at+instant >= r.h.Nodes[node].Leaving+limit
 }
 
 // failedFurtherOn reports whether a call's next hop or its reply has failed, which is judged by itself.
@@ -43,6 +71,7 @@ func (r *run) failedFurtherOn(call *history.Message) bool {
 	return slices.ContainsFunc(r.byCall[call.ID], func(m *history.Message) bool { return m.Failed != 0 })
 }
 
+// causeOf returns which of the causes of sentence 3 applies.
 func (r *run) causeOf(m *history.Message) cause {
 	switch {
 	case r.timeWasUp(m):
@@ -59,7 +88,7 @@ func (r *run) causeOf(m *history.Message) cause {
 // no message that has been accepted.
 func (r *run) timeWasUp(m *history.Message) bool {
 	at := m.Failed + instant
-	if limit := r.Nodes[m.From].Limit; limit != 0 && r.owed(m) && at >= r.h.Nodes[m.From].Leaving+limit {
+	if (r.owed(m) || r.begun(m)) && r.outOfTime(m.From, m.Failed) {
 		return true
 	}
 	switch {
@@ -100,38 +129,71 @@ func (r *run) shutsDown(node int) bool {
 	return (fate == program.Finishes || fate == program.ShutsDown) && r.h.Nodes[node].Leaving != 0
 }
 
-// senderLeft reports whether a message failed because its own node had begun to shut down before accepting it. A call that has arrived is
-// owed nothing more. Nor is a peer that refuses connections: Shutdown cannot tell a rejecting firewall from a process that has gone.
-func (r *run) senderLeft(m *history.Message) bool {
+// begun reports whether a put or get was under way in a session when its own node's Shutdown began.
+func (r *run) begun(m *history.Message) bool {
 	leaving := r.h.Nodes[m.From].Leaving
-	if leaving == 0 || !r.firstProcess(m) || m.Failed < leaving {
-		return false
-	}
-	return !r.owed(m) || m.Op.Calls() && m.Arrived != 0 || r.refuses(pairOf(m), m.Failed)
+	return oneSided(m) && r.shutsDown(m.From) && r.met(pairOf(m)) < m.Offered && m.Offered+instant/10 < leaving && result(m) > leaving
 }
 
-// receiverLeft reports whether a message failed because its receiver's process ended.
+// senderLeft reports whether a message may fail because its own node has begun to shut down, or has died.
+func (r *run) senderLeft(m *history.Message) bool {
+	leaving := r.h.Nodes[m.From].Leaving
+	switch {
+	case leaving == 0 || !r.firstProcess(m) || m.Failed < leaving:
+		return false
+	case !r.owed(m) && !r.begun(m): // sentence 6 covers only earlier messages, and principle 4 ends every other wait
+		return true
+	case m.Op.Calls() && m.Arrived != 0: // "Calls that are still open then have an unknown outcome, as do the node's own"
+		return true
+	}
+	return r.refuses(pairOf(m), m.Failed) // sentence 6, and the accepted cost of a rejecting firewall
+}
+
+// receiverLeft reports whether a message may fail because its receiver's process has ended.
 func (r *run) receiverLeft(m *history.Message) bool {
 	absent, ok := r.absence(m.To, m.From)
 	if !ok || m.Failed < absent.from || m.Offered > absent.to {
 		return false
 	}
-	if sender := r.h.Nodes[m.From]; sender.Leaving != 0 && m.Failed >= sender.Leaving {
+	// Shutdown makes one attempt at a peer that refuses connections (sentence 6), or has said goodbye (the accepted cost of a job whose
+	// collector restarts). It has to wait for a silent one.
+	if sender := r.h.Nodes[m.From]; sender.Leaving != 0 && m.Failed >= sender.Leaving && r.Nodes[m.To].Fate != program.Freezes {
 		return true
 	}
-	if m.Op == program.Get && r.shutsDown(m.To) && !overlaps(r.outages(pairOf(m)), absent) { // Shutdown finishes one that has begun
-		return m.Offered+r.roundTrips(pairOf(m)) >= absent.from
+	if oneSided(m) && r.shutsDown(m.To) && r.ours(m.To) && !overlaps(r.outages(pairOf(m)), absent) {
+		return r.refusedInTime(m) || r.outOfTime(m.To, m.Failed)
 	}
 	if !r.orderlyRestart(pairOf(m)) {
 		return !r.tooEarly(m)
 	}
-	// Both nodes know of the restart. A call fails only if it crosses the announcement, and then as not run. A message fails only with the
-	// old session, and so does a reply to the old process.
+	// Both nodes know of the restart. "A call that is sent just before its node learns of the shutdown fails as not run", and the drain
+	// ends calls that make no progress. A message fails only with the old session (sentence 3), and so does a reply to the old process.
 	n := r.h.Nodes[m.To]
 	if m.Call != history.None && m.Op != program.Reply {
-		return !m.Unknown && m.Offered <= n.Leaving+r.roundTrips(pairOf(m))+instant
+		return !m.Unknown && m.Offered <= n.Leaving+r.roundTrips(pairOf(m))+instant || r.outlastedDrain(m)
 	}
 	return m.Offered <= n.Gone+prompt || m.Op == program.Reply && r.all[m.Call].Offered < n.Gone
+}
+
+// refusedInTime reports whether a put or get came too late for a process that shuts down, and was refused as principle 3 demands.
+// A get changes nothing there, so its outcome does not matter.
+func (r *run) refusedInTime(m *history.Message) bool {
+	n, p := r.h.Nodes[m.To], pairOf(m)
+	ahead := func(other *history.Message) bool { // sentence 5: one rail is one queue
+		return other != m && other.Offered < m.Offered+instant && r.settled(other) > n.Leaving
+	}
+	late := m.Offered+r.roundTrips(p) >= n.Leaving || slices.ContainsFunc(r.byPair[p], ahead)
+	return late && m.Offered < cmp.Or(n.Back, never) && (m.Op == program.Get || !m.Unknown)
+}
+
+// outlastedDrain reports whether the program has a call's actor answer so late that the drain need not wait: "The wait ends sooner if
+// nothing finishes for ShutdownWait. Calls that are still open then have an unknown outcome".
+func (r *run) outlastedDrain(m *history.Message) bool {
+	if m.Target == history.None || m.Started == 0 {
+		return false
+	}
+	t, idle := r.Targets[m.Target], r.h.Nodes[m.To].Leaving+shutdownWait
+	return t.Behavior == program.Defers && m.Started+t.Delay > idle && m.Failed+instant >= idle
 }
 
 // orderlyRestart reports whether the receiver shut down and came back soon, with the sender in reach.
@@ -141,7 +203,7 @@ func (r *run) orderlyRestart(p pair) bool {
 		!overlaps(r.outages(p), span{n.Leaving, n.Back + redial})
 }
 
-// nextHopLeft reports whether a call's next hop or its reply was with a node that ended without answering it.
+// nextHopLeft reports whether a call's next hop or its reply was with a node that ended without answering it (sentence 3).
 func (r *run) nextHopLeft(m *history.Message) bool {
 	caller := r.all[m.Call].From
 	for _, node := range []int{m.From, m.To} {
@@ -156,9 +218,10 @@ func (r *run) nextHopLeft(m *history.Message) bool {
 }
 
 // wasStuck reports whether a message's actor had processed nothing for 30 s, as far as its sender could know at that time. Either it was
-// busy with one message, or others' backlogs left no room to send it any. No actor is stuck while its node waits for credit.
+// busy with one message, or others' backlogs left no room to send it any ("An idle actor counts as stuck too"). No actor is stuck
+// while its node waits (sentence 9, principle 2).
 func (r *run) wasStuck(m *history.Message, at time.Duration) bool {
-	if m.Actor == "" {
+	if m.Actor == "" || r.Cell != nil && r.Cell.Trouble != program.Hung { // no other cell has an actor that stops working
 		return false
 	}
 	p := pairOf(m)

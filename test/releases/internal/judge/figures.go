@@ -3,6 +3,7 @@ package judge
 import (
 	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"railyard/test/releases/internal/history"
@@ -11,7 +12,8 @@ import (
 
 // Figures sums up the run of a cell.
 type Figures struct {
-	// Processed and Failed count the application's messages, and Unanswered the calls of the bystander and the newcomers.
+	// Processed and Failed count the application's messages, and Unanswered the visitors' calls, messages and streams that
+	// have failed before their own Shutdown.
 	Processed, Failed, Unanswered int
 	BystanderGap, NeighborGap     time.Duration
 	// Terminated and Shutdown count from the start of the hub's Shutdown.
@@ -21,11 +23,21 @@ type Figures struct {
 }
 
 // Measure returns the figures of a cell's run.
-func Measure(h *history.History) Figures {
-	f := Figures{BystanderGap: longest(gaps(h, program.Bystander)), NeighborGap: longest(gaps(h, program.Neighbor))}
+func Measure(h *history.History) Figures { return measure(h, nil) }
+
+// MeasureBetweenOutages is Measure without the times in which a node is cut off or dials again. Its pauses between attempts are random,
+// so those differ by seconds from run to run. The other checks bound them.
+func MeasureBetweenOutages(p *program.Program, h *history.History) Figures {
+	r := &run{Program: p, h: h}
+	return measure(h, append(r.unaware(program.Bystander), r.unaware(program.Troubled)...))
+}
+
+func measure(h *history.History, ignored []span) Figures {
+	f := Figures{BystanderGap: longest(gaps(h, program.Bystander), ignored), NeighborGap: longest(gaps(h, program.Neighbor), ignored)}
 	for _, m := range h.Messages {
 		switch {
-		case m.From >= program.Bystander && m.Completed == 0:
+		case m.From == program.Bystander && overlaps(ignored, span{m.Offered, m.Offered}):
+		case m.From >= program.Bystander && m.Op != program.Put && m.Failed != 0 && m.Failed < cmp.Or(h.Nodes[m.From].Leaving, never):
 			f.Unanswered++
 		case max(m.From, m.To) >= program.Bystander:
 		case m.Failed != 0:
@@ -35,8 +47,8 @@ func Measure(h *history.History) Figures {
 		}
 	}
 	if hub := h.Nodes[program.Hub]; hub.Leaving != 0 {
-		f.Terminated = cmp.Or(h.Nodes[program.Bystander].Terminated, h.End) - hub.Leaving
-		f.Shutdown = cmp.Or(hub.Gone, h.End) - hub.Leaving
+		f.Terminated = span{hub.Leaving, cmp.Or(h.Nodes[program.Bystander].Terminated, h.End)}.without(ignored)
+		f.Shutdown = span{hub.Leaving, cmp.Or(hub.Gone, h.End)}.without(ignored)
 		if hub.Error != "" {
 			f.ShutdownErrors = 1
 		}
@@ -47,9 +59,9 @@ func Measure(h *history.History) Figures {
 	return f
 }
 
-func longest(spans []span) (d time.Duration) {
+func longest(spans, ignored []span) (d time.Duration) {
 	for _, s := range spans {
-		d = max(d, s.length())
+		d = max(d, s.without(ignored))
 	}
 	return d
 }
@@ -84,4 +96,15 @@ func (f Figures) WorseThan(other Figures) (list []string) {
 	count("errors", f.ShutdownErrors, other.ShutdownErrors, f.ShutdownErrors > other.ShutdownErrors)
 	count("warnings", f.Warnings, other.Warnings, f.Warnings > 2*other.Warnings)
 	return list
+}
+
+// Sameness compares the figures of a cell that has a past with those of the same cell without one (principle 1).
+func Sameness(with, without Figures) (found []Finding) {
+	if worse := with.WorseThan(without); worse != nil {
+		found = append(found, Finding{Remembers, "its past makes it worse: " + strings.Join(worse, ", ")})
+	}
+	if worse := without.WorseThan(with); worse != nil {
+		found = append(found, Finding{Remembers, "it is worse without its past: " + strings.Join(worse, ", ")})
+	}
+	return found
 }

@@ -11,7 +11,16 @@
 //  8. No sender starves (progress.go).
 //  9. An actor that waits for credit is not stuck (credit.go).
 //  10. A peer that has gone holds up a sender once, and not again until it has connected (absence.go).
-//  11. In Shutdown, no peer waits for another (cell.go, which also checks the gaps and warnings in the table of programs).
+//  11. In Shutdown, no peer waits for another (visitors.go; cell.go checks the gaps and warnings in the table of programs).
+//
+// Four principles settle what those sentences leave open:
+//
+//  1. A node gives up on a peer only on fresh evidence. After a pause of more than OutageLimit, a peer counts as new (absence.go).
+//  2. Whoever waits is not stuck, and a leaving process whose flush makes progress is not away (credit.go, visitors.go).
+//  3. Shutdown finishes the puts and gets that have reached it, and refuses later ones with a known outcome (failures.go).
+//  4. No call outlives Shutdown, and an error matches DeadlineExceeded only if the caller's context has ended (ending.go, failures.go).
+//
+// Each exemption names the sentence, the principle or the accepted cost that allows it, or quotes docs/limits.md or docs/errors.md.
 //
 // It uses only what an application can observe, and the faults that the program injects. Of a message from a node of an earlier release,
 // it judges only what the receiver does.
@@ -46,6 +55,10 @@ const (
 	Withholds Fault = "withholds" // a healthy peer's goodbye waits for another peer
 	Harms     Fault = "harms"     // a healthy peer is held up, or its call fails
 	Alarms    Fault = "alarms"    // a node warns although nothing went wrong
+	CutsOff   Fault = "cuts-off"  // Shutdown does not finish a put or get that has begun, or leaves its outcome unknown
+	Outlives  Fault = "outlives"  // a call has not returned although its node has shut down
+	Misleads  Fault = "misleads"  // an error matches DeadlineExceeded although no deadline has passed
+	Remembers Fault = "remembers" // a cell with a past has another result than without
 	Lags      Fault = "lags"      // a group's throughput is well below an earlier release's
 )
 
@@ -90,6 +103,7 @@ func Contract(p *program.Program, h *history.History, partner string) ([]Finding
 	r := &run{Program: p, h: h, partner: partner, index: newIndex(h), waitsAt: make(map[int][]span)}
 	r.checkDelivery()
 	r.checkFailures()
+	r.checkErrors()
 	r.checkProgress()
 	r.checkWaits()
 	r.checkDeparted()

@@ -104,6 +104,19 @@ func (s sample) end(fate program.Fate) {
 	s.History.Nodes[0] = history.Node{Leaving: 1500 * ms, Gone: 1500*ms + 1}
 }
 
+// put makes the second message a put that fails.
+func (s sample) put(offered, failed time.Duration, unknown bool) {
+	s.lose(failed)
+	m := s.second()
+	m.Op, m.Actor, m.Offered, m.Returned, m.Unknown = program.Put, "", offered, 0, unknown
+}
+
+// sendAgain adds a send that fails.
+func (s sample) sendAgain(offered, failed time.Duration) {
+	m := s.add(offered)
+	m.Arrived, m.Started, m.Done, m.Receptions, m.Failed, m.Returned = 0, 0, 0, 0, failed, failed+1
+}
+
 func TestEachBreachIsFoundAndEachCauseIsAllowed(t *testing.T) {
 	for name, k := range map[string]struct {
 		change func(sample)
@@ -214,6 +227,69 @@ func TestEachBreachIsFoundAndEachCauseIsAllowed(t *testing.T) {
 			s.shutDown(61*sec, 90*sec+1, "lost")
 		}, Lingers},
 
+		"a dead peer is given up during the search": {func(s sample) {
+			s.end(program.Crashes)
+			s.refuse(32 * sec)
+			s.sendAgain(40*sec, 40*sec+1)
+		}, ""},
+		"a dead peer is waited for twice in one search": {func(s sample) {
+			s.end(program.Crashes)
+			s.refuse(32 * sec)
+			s.sendAgain(40*sec, 70*sec)
+		}, Clings},
+		"a dead peer is waited for after a long pause": {func(s sample) {
+			s.end(program.Crashes)
+			s.refuse(32 * sec)
+			s.sendAgain(100*sec, 130*sec)
+		}, ""},
+		"a dead peer is given up on old evidence": {func(s sample) {
+			s.end(program.Crashes)
+			s.refuse(32 * sec)
+			s.sendAgain(100*sec, 100*sec+1)
+		}, GivesUp},
+		"a peer that has returned is given up": {func(s sample) {
+			s.end(program.Freezes)
+			s.History.Nodes[0].Back = 50 * sec
+			s.refuse(32 * sec)
+			s.sendAgain(51*sec, 51*sec+1)
+		}, GivesUp},
+		"Shutdown does not wait for a silent peer": {func(s sample) {
+			s.end(program.Freezes)
+			s.lose(5 * sec)
+			s.shutDown(3*sec, 6*sec, "lost")
+		}, Abandons},
+
+		"an arriving put is cut off": {func(s sample) {
+			s.end(program.ShutsDown)
+			s.put(1400*ms, 1501*ms, false)
+		}, CutsOff},
+		"a later put is refused": {func(s sample) {
+			s.end(program.ShutsDown)
+			s.put(1499*ms, 1501*ms, false)
+		}, ""},
+		"a later put has an unknown outcome": {func(s sample) {
+			s.end(program.ShutsDown)
+			s.put(1499*ms, 1501*ms, true)
+		}, CutsOff},
+		"Shutdown cuts off its own put": {func(s sample) {
+			s.put(2*sec, 3*sec+1, true)
+			s.shutDown(3*sec, 4*sec, "")
+		}, CutsOff},
+		"a call outlives Shutdown": {func(s sample) {
+			s.second().Returned = 0
+			s.shutDown(3*sec, 4*sec, "")
+		}, Outlives},
+		"DeadlineExceeded with time left": {func(s sample) {
+			s.end(program.Crashes)
+			s.refuse(32 * sec)
+			s.second().Deadline, s.second().Expired = 100*sec, true
+		}, Misleads},
+		"DeadlineExceeded at the deadline": {func(s sample) {
+			s.end(program.Crashes)
+			s.refuse(32 * sec)
+			s.second().Deadline, s.second().Expired = 32*sec, true
+		}, ""},
+
 		"Shutdown waits": {func(s sample) {
 			s.cut(program.AllRails, 9*sec)
 			deliver(s.second(), 11*sec)
@@ -316,4 +392,11 @@ func TestThroughputIsComparedForAWholeGroup(t *testing.T) {
 	require.Len(t, Throughput(got.Program, got.History, yardstick.History), 1)
 	got.first().Done, got.second().Done = 0, 0
 	require.Len(t, Throughput(got.Program, got.History, yardstick.History), 1, "nothing was processed")
+}
+
+func TestAPastMayChangeNoFigure(t *testing.T) {
+	without := Figures{Processed: 360, Shutdown: 23 * sec}
+	require.Empty(t, Sameness(Figures{Processed: 359, Shutdown: 24 * sec}, without))
+	require.Len(t, Sameness(Figures{Processed: 360, Failed: 1, Shutdown: 23 * sec}, without), 1)
+	require.Len(t, Sameness(Figures{Processed: 360}, without), 1, "a Shutdown that gives up sooner")
 }

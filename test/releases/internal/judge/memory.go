@@ -125,12 +125,11 @@ func (r *run) heapLimit(at time.Duration) int {
 		}
 	}
 	for _, f := range r.Flows {
-		switch f.Op {
-		case program.Stream:
+		switch {
+		case f.Op == program.Stream && !f.Redials:
 			limit += 2 * r.StreamWindow()
-		case program.Put, program.Get:
+		case f.Op == program.Get:
 			limit += f.Size
-		default:
 		}
 	}
 	return limit + open/4*5

@@ -50,11 +50,12 @@ func (r *run) checkProgress() {
 	}
 }
 
+func oneSided(m *history.Message) bool { return m.Op == program.Put || m.Op == program.Get }
+
 // alwaysPasses reports whether a message must arrive whatever the backlogs are.
 func (r *run) alwaysPasses(m *history.Message) bool {
 	control := m.Target != history.None && r.Targets[m.Target].Control
-	oneSided := m.Op == program.Put || m.Op == program.Get
-	return oneSided || r.ours(m.From, m.To) && (control || m.Op == program.Reply || m.Op == program.Notice)
+	return oneSided(m) || r.ours(m.From, m.To) && (control || m.Op == program.Reply || m.Op == program.Notice)
 }
 
 func (r *run) checkWait(m *history.Message, wait span) {

@@ -78,7 +78,7 @@ func (c *Conn) reset() {
 	if p, at := c.peer, time.Now().Add(c.link.Delay); !c.host.frozen && !p.closed {
 		sent := at
 		if c.isCut() {
-			sent = c.host.net.outage.since
+			sent = c.host.net.outageOn(c.path).since
 		}
 		p.interrupt(sent, at)
 	}
@@ -95,8 +95,8 @@ func (c *Conn) interrupt(kept, at time.Time) {
 
 // isCut reports whether the connection's packets vanish.
 func (c *Conn) isCut() bool {
-	o := &c.host.net.outage
-	return !o.rejects && o.cuts(c.path)
+	o := c.host.net.outageOn(c.path)
+	return o != nil && !o.rejects
 }
 
 // Unacked returns the bytes that have not arrived at the peer's host.
@@ -105,7 +105,7 @@ func (c *Conn) Unacked() (n int, ok bool) {
 	defer c.host.net.mu.Unlock()
 	in, now := c.peer.in, time.Now()
 	if c.isCut() {
-		now = c.host.net.outage.since
+		now = c.host.net.outageOn(c.path).since
 	}
 	for i := len(in) - 1; i >= 0 && in[i].at.After(now); i-- {
 		n += in[i].size

@@ -26,7 +26,7 @@ type Network struct {
 	mu        sync.Mutex
 	listeners map[string]*Listener
 	conns     []*Conn // both ends of each, unless they were closed before the last outage
-	outage    outage
+	outages   []*outage
 	fast      bool
 }
 
@@ -86,13 +86,13 @@ func (h *Host) Dial(ctx context.Context, local, remote string) (*Conn, error) {
 		}
 		h.net.mu.Lock()
 		l := h.net.listeners[remote]
-		cut := h.net.outage.cuts(ends)
+		cut := h.net.outageOn(ends)
 		switch {
-		case cut && !h.net.outage.rejects || h.frozen || l.host.frozen:
+		case cut != nil && !cut.rejects || h.frozen || l.host.frozen:
 			wait = time.Second
 		case wait == 0:
 			wait = 2 * h.net.link(h.index, l.host.index).Delay
-		case cut || h.dead || l.host.dead || l.closed:
+		case cut != nil || h.dead || l.host.dead || l.closed:
 			h.net.mu.Unlock()
 			return nil, syscall.ECONNREFUSED
 		default:

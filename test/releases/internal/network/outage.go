@@ -22,7 +22,7 @@ func nicAt(address string) (nic NIC) {
 	return nic
 }
 
-// outage is the set of NICs that are cut off.
+// outage is a set of NICs that are cut off.
 type outage struct {
 	nics    []NIC
 	since   time.Time
@@ -33,26 +33,36 @@ func (o *outage) cuts(p path) bool {
 	return slices.Contains(o.nics, p[0]) || slices.Contains(o.nics, p[1])
 }
 
-// Cut takes NICs off the network until Heal. If rejects is set, their connections are reset and dials are refused. Otherwise bytes are
-// held back, as TCP would retransmit them, and dials hang.
-func (n *Network) Cut(nics []NIC, rejects bool) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	now := time.Now()
-	n.outage = outage{nics: nics, since: now, rejects: rejects}
-	n.conns = slices.DeleteFunc(n.conns, func(c *Conn) bool { return c.closed })
-	for _, c := range n.conns {
-		if rejects && n.outage.cuts(c.path) {
-			c.interrupt(now, now)
+// outageOn returns the oldest outage that cuts a path, or nil. Called with the lock held.
+func (n *Network) outageOn(p path) *outage {
+	for _, o := range n.outages {
+		if o.cuts(p) {
+			return o
 		}
 	}
+	return nil
 }
 
-// Heal ends the outage.
-func (n *Network) Heal() {
+// Cut takes NICs off the network until heal is called. If rejects is set, their connections are reset and dials are refused. Otherwise
+// bytes are held back, as TCP would retransmit them, and dials hang.
+func (n *Network) Cut(nics []NIC, rejects bool) (heal func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.outage = outage{}
+	o := &outage{nics: nics, since: time.Now(), rejects: rejects}
+	n.outages = append(n.outages, o)
+	n.conns = slices.DeleteFunc(n.conns, func(c *Conn) bool { return c.closed })
+	for _, c := range n.conns {
+		if rejects && o.cuts(c.path) {
+			c.interrupt(o.since, o.since)
+		}
+	}
+	return func() { n.heal(o) }
+}
+
+func (n *Network) heal(ended *outage) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.outages = slices.DeleteFunc(n.outages, func(o *outage) bool { return o == ended })
 	for _, c := range n.conns {
 		signal(c.readable)
 		signal(c.writable)

@@ -113,7 +113,7 @@ const (
 	Consumes Behavior = "consuming"
 	Pooled   Behavior = "pooled"     // a round-robin pool of four, of which only the first routee pauses
 	Forwards Behavior = "forwarding" // to Target.Next, which may be on the same node, until the message has made Flow.Hops
-	Splits   Behavior = "splitting"  // sends Target.Parts messages to Target.Next for each of a flow, and consumes those that return
+	Splits   Behavior = "splitting"  // sends Target.Parts messages to Target.Next for each that has Flow.Hops, and consumes the others
 	Calls    Behavior = "calling"    // asks Target.Next, and waits for the reply
 	Defers   Behavior = "deferring"  // answers after Target.Delay, and takes the next message meanwhile
 )
@@ -206,6 +206,8 @@ type Flow struct {
 	Overlaps bool
 	// Connected has the sender connect when the program starts.
 	Connected bool
+	// Redials gives each message a stream of its own, which is then closed.
+	Redials bool
 }
 
 // Bytes returns how much the flow sends.

@@ -3,15 +3,15 @@ package program
 import (
 	"fmt"
 	"slices"
-	"time"
 )
 
 // Shape is the kind of application that a cell runs on the hub.
 type Shape string
 
-// The troubled node is a client, a subscriber, the collector, the last stage, the worker, or a reader.
+// The troubled node is a client, a subscriber, the collector, the last stage, the worker, a reader, or a writer.
 const (
 	Server    Shape = "server"
+	LongPoll  Shape = "long-poll"
 	Publisher Shape = "publisher"
 	Job       Shape = "job"
 	Pipeline  Shape = "pipeline"
@@ -19,22 +19,26 @@ const (
 	Master    Shape = "master"
 	Streamer  Shape = "stream"
 	Region    Shape = "region"
+	Upload    Shape = "upload"
 )
 
 // Trouble is what happens to one node of a cell.
 type Trouble string
 
-// Each begins at troubleAt, except that Slow and Absent hold from the start.
+// Each begins at troubleAt, except that Slow, SlowLink, Late and Absent hold from the start.
 const (
 	Healthy   Trouble = "none"
-	Slow      Trouble = "slow" // its actor, or its link if it has no actor
+	Slow      Trouble = "slow"      // its actor, or its link if it has no actor
+	SlowLink  Trouble = "slow-link" // over which the application sends small messages
 	Hung      Trouble = "hung"
-	CutOff    Trouble = "cut-off" // silent for 10 s
-	Silent    Trouble = "silent"  // for good
+	CutOff    Trouble = "cut-off"  // silent for 10 s
+	Silent    Trouble = "silent"   // for good
+	Replaced  Trouble = "replaced" // silent, until a new process starts after 45 s
 	Killed    Trouble = "killed"
 	Stopped   Trouble = "stopped"
 	Restarted Trouble = "restarted" // stopped, and back after 20 s
 	Revived   Trouble = "revived"   // killed, and back after 20 s
+	Late      Trouble = "late"      // started after 20 s
 	Absent    Trouble = "absent"    // never started
 )
 
@@ -48,25 +52,30 @@ const (
 	RestartsLate  End = "restarts-late"  // when it is over a minute old
 )
 
-// The nodes of a cell.
+// Past is what the nodes of a cell have been through before its program starts. It must make no difference.
+type Past string
+
+// In each, all nodes first connect to the hub, and ten quiet minutes follow.
+const (
+	NoPast       Past = ""
+	AfterRestart Past = "after-restart" // of the hub, and then of the troubled node
+	AfterOutage  Past = "after-outage"  // of the hub for 45 s, which ends all sessions
+)
+
+// The nodes of a cell. Those from Bystander on are the visitors, which call, post, put and dial at an otherwise idle actor on the hub.
 const (
 	Hub = iota
 	Troubled
 	// Neighbor is a healthy part of the application: another client, subscriber or reader, or the source of the work.
 	Neighbor
-	// Bystander watches an otherwise idle actor on the hub, and keeps asking it.
+	// Bystander also watches that actor. It stays until shortly before the horizon, and then shuts down in the middle of its work.
 	Bystander
-	// Newcomer first asks that actor just after the hub's Shutdown has begun, and Latecomer when ShutdownWait has passed too.
+	// Newcomer comes just after the hub's Shutdown has begun, Follower before ShutdownWait has passed, and Latecomer after that.
+	// Each shuts down after its work.
 	Newcomer
+	Follower
 	Latecomer
 	cellNodes
-)
-
-const (
-	troubleAt   = 10 * time.Second
-	cellHorizon = 150 * time.Second
-	// burstAt is when bulk work starts, so that most of it is still to do at troubleAt.
-	burstAt = troubleAt - 100*time.Millisecond
 )
 
 // Cell is one entry in the table of programs.
@@ -74,139 +83,75 @@ type Cell struct {
 	Shape   Shape
 	Trouble Trouble
 	End     End
+	// Blip cuts the bystander off for three seconds, in which the hub's Shutdown begins.
+	Blip bool
+	Past Past
 }
 
-func (c Cell) String() string { return fmt.Sprintf("%s/%s/%s", c.Shape, c.Trouble, c.End) }
+// String returns shape/trouble/end, followed by /blip and the past if the cell has them.
+func (c Cell) String() string {
+	name := fmt.Sprintf("%s/%s/%s", c.Shape, c.Trouble, c.End)
+	if c.Blip {
+		name += "/blip"
+	}
+	if c.Past != NoPast {
+		name += "/" + string(c.Past)
+	}
+	return name
+}
 
-// Table returns every meaningful combination.
+var (
+	shapes   = []Shape{Server, LongPoll, Publisher, Job, Pipeline, Splitter, Master, Streamer, Region, Upload}
+	troubles = []Trouble{Healthy, Slow, SlowLink, Hung, CutOff, Silent, Replaced, Killed, Stopped, Restarted, Revived, Late, Absent}
+	ends     = []End{RunsOn, RestartsEarly, RestartsLate}
+)
+
+// Table returns every meaningful combination. A cell with a past follows the same cell without one.
 func Table() (cells []Cell) {
-	for _, shape := range []Shape{Server, Publisher, Job, Pipeline, Splitter, Master, Streamer, Region} {
-		for _, trouble := range []Trouble{Healthy, Slow, Hung, CutOff, Silent, Killed, Stopped, Restarted, Revived, Absent} {
-			for _, end := range []End{RunsOn, RestartsEarly, RestartsLate} {
-				if c := (Cell{shape, trouble, end}); c.meaningful() {
-					cells = append(cells, c)
-				}
+	for _, shape := range shapes {
+		for _, trouble := range troubles {
+			for _, end := range ends {
+				cells = append(cells, Cell{Shape: shape, Trouble: trouble, End: end}.variants()...)
 			}
+		}
+	}
+	return slices.DeleteFunc(cells, func(c Cell) bool { return !c.meaningful() })
+}
+
+func (c Cell) variants() (cells []Cell) {
+	for _, c.Blip = range []bool{false, true} {
+		for _, c.Past = range []Past{NoPast, AfterRestart, AfterOutage} {
+			cells = append(cells, c)
 		}
 	}
 	return cells
 }
 
+// Short reports whether a cell is in the short form of the table. That has a blip or a past only where it is most likely to matter:
+// a blip beside a quick and a long flush, and a past before a first contact with a node that is away.
+func (c Cell) Short() bool {
+	switch {
+	case c.Blip:
+		return c.Past == NoPast && (c.Trouble == Healthy || c.Trouble == Silent)
+	case c.Past != NoPast:
+		return c.Trouble == Late && c.End == RunsOn || c.Shape == Job && c.End == RestartsEarly && c.Trouble == Silent
+	}
+	return true
+}
+
 // troubledIsClient reports whether the troubled node only makes requests, and has no actor.
-func (c Cell) troubledIsClient() bool { return c.Shape == Server || c.Shape == Region }
+func (c Cell) troubledIsClient() bool {
+	return slices.Contains([]Shape{Server, LongPoll, Region, Upload}, c.Shape)
+}
 
 func (c Cell) meaningful() bool {
-	if c.troubledIsClient() && (c.Trouble == Hung || c.Trouble == Absent) {
-		return false
+	switch {
+	case c.troubledIsClient() && slices.Contains([]Trouble{Hung, Replaced, Late, Absent}, c.Trouble):
+		return false // only a node's first process makes requests
+	case c.Shape == LongPoll && (c.Trouble == Slow || c.Trouble == SlowLink):
+		return false // it sends too little
+	case c.Blip:
+		return c.End == RestartsEarly
 	}
-	return c.End != RestartsLate || !slices.Contains([]Trouble{Healthy, CutOff}, c.Trouble) // the early restart covers those
-}
-
-// Program returns the cell's program, which has the default settings.
-func (c Cell) Program() *Program {
-	p := &Program{Cell: &c, Scale: 1, Rails: 2, Horizon: cellHorizon}
-	p.Nodes = slices.Repeat([]Node{{Delay: 500 * time.Microsecond, Rate: 125e6}}, cellNodes)
-	c.addEnd(p)
-	c.addShape(p)
-	c.addTrouble(p)
-	return p
-}
-
-func (p *Program) addTarget(t Target) (index int) {
-	t.Actors = 1
-	p.Targets = append(p.Targets, t)
-	return len(p.Targets) - 1
-}
-
-func (p *Program) addFlow(f Flow) {
-	f.Group, f.Rounds, f.Burst = len(p.Flows), max(f.Rounds, 1), max(f.Burst, 1)
-	p.Flows = append(p.Flows, f)
-}
-
-// addEnd adds the hub's fate, and the nodes that observe it.
-func (c Cell) addEnd(p *Program) {
-	hub := &p.Nodes[Hub]
-	at := troubleAt + 7*time.Second
-	if c.End == RestartsLate {
-		at = troubleAt + 66*time.Second
-	}
-	if c.End != RunsOn {
-		hub.Fate, hub.At, hub.Down = ShutsDown, at, 2*time.Second
-	}
-	desk := p.addTarget(Target{Node: Hub, Behavior: Consumes})
-	ask := func(from, rounds int, start time.Duration) {
-		p.addFlow(Flow{From: from, To: desk, Op: Ask, Size: 64, Reply: 64, Start: start, Gap: time.Second, Rounds: rounds})
-	}
-	p.Nodes[Bystander].Watches = true
-	ask(Bystander, 130, 300*time.Millisecond)
-	ask(Newcomer, 2, at+500*time.Millisecond)
-	ask(Latecomer, 2, at+8*time.Second)
-}
-
-func (c Cell) addShape(p *Program) {
-	const second = time.Second
-	consumer := func(node int) int {
-		return p.addTarget(Target{Node: node, Behavior: Consumes, Delay: 5 * time.Millisecond})
-	}
-	switch c.Shape {
-	case Server:
-		server := consumer(Hub)
-		p.addFlow(Flow{From: Troubled, To: server, Op: Future, Size: 64, Reply: MiB, Start: burstAt, Burst: 240})
-		p.addFlow(Flow{From: Neighbor, To: server, Op: Ask, Size: 64, Reply: KiB, Start: second / 2, Gap: second, Rounds: 120})
-	case Publisher:
-		p.addFlow(Flow{To: consumer(Troubled), Also: []int{consumer(Neighbor)}, Op: Post, Size: MiB, Start: 5 * second,
-			Gap: 400 * time.Millisecond, Rounds: 240})
-	case Job:
-		p.addFlow(Flow{To: consumer(Troubled), Op: Post, Size: MiB, Start: burstAt, Burst: 240})
-		p.addFlow(Flow{To: consumer(Troubled), Op: Post, Size: 100, Start: second / 2, Gap: second, Rounds: 120}) // reports
-	case Pipeline:
-		relay := p.addTarget(Target{Node: Hub, Behavior: Forwards, Next: consumer(Troubled)})
-		p.addFlow(Flow{From: Neighbor, To: relay, Op: Post, Size: MiB, Start: burstAt, Burst: 200, Hops: 1})
-	case Splitter:
-		parser := p.addTarget(Target{Node: Hub, Behavior: Splits, Next: consumer(Troubled), Parts: 32, PartSize: 256 * KiB})
-		p.addFlow(Flow{From: Neighbor, To: parser, Op: Post, Size: 8 * MiB, Start: burstAt, Burst: 24, Hops: 1})
-	case Master:
-		worker := consumer(Troubled)
-		master := p.addTarget(Target{Node: Hub, Behavior: Splits, Next: worker, Parts: 180, PartSize: MiB})
-		p.Targets[worker].Behavior, p.Targets[worker].Next = Forwards, master
-		p.addFlow(Flow{From: Neighbor, To: master, Op: Post, Size: 64, Start: burstAt, Hops: 2})
-	case Streamer:
-		for _, node := range []int{Troubled, Neighbor} {
-			p.addFlow(Flow{To: consumer(node), Op: Stream, Size: 512 * KiB, Start: second / 4, Gap: second / 2, Rounds: 200})
-		}
-	case Region:
-		owner := consumer(Hub)
-		p.addFlow(Flow{From: Troubled, To: owner, Op: Get, Size: 48 * MiB, Start: burstAt, Gap: 10 * second, Rounds: 5})
-		p.addFlow(Flow{From: Neighbor, To: owner, Op: Get, Size: 256 * KiB, Start: second / 2, Gap: second, Rounds: 120})
-	}
-}
-
-func (c Cell) addTrouble(p *Program) {
-	n := &p.Nodes[Troubled]
-	target := slices.IndexFunc(p.Targets, func(t Target) bool { return t.Node == Troubled })
-	switch c.Trouble {
-	case Healthy:
-	case Slow:
-		if c.troubledIsClient() {
-			n.Rate = 2 * MiB
-		} else {
-			p.Targets[target].Delay = 1200 * time.Millisecond
-		}
-	case Hung:
-		p.Targets[target].Pauses = []Pause{{troubleAt, cellHorizon}}
-	case CutOff:
-		p.Outages = []Outage{{Nodes: []int{Troubled}, Rail: AllRails, From: troubleAt, For: 10 * time.Second}}
-	case Silent:
-		n.Fate, n.At = Freezes, troubleAt
-	case Killed:
-		n.Fate, n.At = Crashes, troubleAt
-	case Stopped:
-		n.Fate, n.At = ShutsDown, troubleAt
-	case Restarted:
-		n.Fate, n.At, n.Down = ShutsDown, troubleAt, 20*time.Second
-	case Revived:
-		n.Fate, n.At, n.Down = Crashes, troubleAt, 20*time.Second
-	case Absent:
-		n.Fate = Crashes
-	}
+	return c.End != RestartsLate || !slices.Contains([]Trouble{Healthy, CutOff, Late}, c.Trouble) // the early restart covers those
 }

@@ -2,7 +2,9 @@ package world
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -111,6 +113,7 @@ func (l *ledger) failed(m *history.Message, cause error, unknown bool) {
 	defer l.mu.Unlock()
 	if m.Failed == 0 {
 		m.Failed, m.Cause, m.Unknown = l.tick(), cause.Error(), unknown
+		m.Expired = errors.Is(cause, context.DeadlineExceeded)
 		l.tracef("message %d of flow %d failed: %v", m.ID, m.Flow, cause)
 	}
 }

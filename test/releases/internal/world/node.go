@@ -68,6 +68,7 @@ type process struct {
 	index int // of its node
 	root  *actor.RootContext
 	host  *network.Host
+	keys  map[int][]byte // of the region of each flow
 	// sending counts the node's flows that have not ended.
 	sending sync.WaitGroup
 	// exited is closed when the process has ended. Its flows then stop, and its actors discard what they have.
@@ -93,11 +94,24 @@ func (w *world) launch(node int) *process {
 			p.serve(i)
 		}
 	}
-	if w.Nodes[node].Watches {
-		p.root.Spawn(actor.PropsFromFunc(p.watchFirstTarget))
-	}
+	p.exposeRegions()
 	w.latest[node].Store(p)
 	return p
+}
+
+// exposeRegions registers the memory that flows put into, or get from.
+func (p *process) exposeRegions() {
+	w := p.w
+	p.keys = make(map[int][]byte)
+	for i, f := range w.Flows {
+		region := w.regions[i]
+		if f.Op == program.Get {
+			region = w.payloads[:f.Size]
+		}
+		if region != nil && w.Targets[f.To].Node == p.index {
+			p.keys[i] = must(p.Expose(region))
+		}
+	}
 }
 
 // newLogger returns a logger that records the process's warnings.
@@ -158,6 +172,7 @@ func (p *process) meetFate() {
 		w.tracef("node %d has shut down: %v", p.index, err)
 		if err != nil {
 			record.Error = err.Error()
+			record.Expired = errors.Is(err, context.DeadlineExceeded)
 		}
 	}
 	w.stamp(&record.Gone)

@@ -32,8 +32,6 @@ type sender struct {
 	pending sync.WaitGroup // the operations that have yet to end
 
 	self    *actor.PID // gets the answers to AskAsync
-	key     []byte
-	owner   *process // of the key of a get
 	fetched []byte
 	stream  net.Conn
 	written []*history.Message // to the stream
@@ -93,7 +91,13 @@ func (s *sender) offer(target int) {
 		s.get(draft)
 	case program.Stream:
 		draft.Actor = fmt.Sprint("stream", s.flow)
-		s.write(w.offer(draft))
+		if s.Redials {
+			draft.Sender = fmt.Sprint(s.name, "-", s.sent) // streams have no order among them
+			m := w.offer(draft)
+			s.pending.Go(func() { s.writeOnce(m) })
+		} else {
+			s.write(w.offer(draft))
+		}
 	default:
 		s.post(w.offer(draft))
 	}
@@ -189,12 +193,11 @@ func (s *sender) takeAnswer(c actor.Context) {
 	s.pending.Done()
 }
 
+// put writes to a region of the target's latest process.
 func (s *sender) put(m *history.Message) {
-	if s.key == nil {
-		s.key = must(s.w.first[m.To].Expose(make([]byte, s.Size)))
-	}
+	key := s.w.latest[m.To].Load().keys[s.flow]
 	s.pending.Go(func() {
-		if err := s.Operate(context.Background(), s.address, s.key, s.w.payload(m), s.op); err != nil {
+		if err := s.Operate(context.Background(), s.address, key, s.w.payload(m), s.op); err != nil {
 			s.fail(m, err)
 			return
 		}
@@ -209,12 +212,9 @@ func (s *sender) get(draft history.Message) {
 	if owner.gone.Load() {
 		return
 	}
-	if owner != s.owner {
-		s.owner, s.key = owner, must(owner.Expose(region))
-	}
 	s.fetched = append(s.fetched[:0], make([]byte, s.Size)...)
 	m := w.offer(draft)
-	if err := s.Operate(context.Background(), s.address, s.key, s.fetched, s.op); err != nil {
+	if err := s.Operate(context.Background(), s.address, owner.keys[s.flow], s.fetched, s.op); err != nil {
 		s.fail(m, err)
 		return
 	}
@@ -246,6 +246,19 @@ func (s *sender) write(m *history.Message) {
 			s.w.failed(unread, err, true)
 		}
 		s.stream, s.written = nil, nil
+	}
+	s.w.returned(m)
+}
+
+// writeOnce opens a stream for one message.
+func (s *sender) writeOnce(m *history.Message) {
+	stream, err := s.Dial(context.Background(), s.address, s.w.actorName(s.To, 0))
+	if err == nil {
+		_, err = stream.Write(s.w.payload(m))
+		err = errors.Join(err, stream.Close())
+	}
+	if err != nil {
+		s.w.failed(m, err, true)
 	}
 	s.w.returned(m)
 }

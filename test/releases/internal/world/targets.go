@@ -70,7 +70,7 @@ func (p *process) receive(c actor.Context, t *program.Target) {
 		c.Message().(*note).payload = w.payload(next)
 		c.Forward(to)
 		w.returned(next)
-	case t.Behavior == program.Splits && m.Hops == 0:
+	case t.Behavior == program.Splits && m.Hops == 0 && w.Flows[m.Flow].Hops > 0:
 		for i := 0; i < t.Parts && !p.gone.Load(); i++ {
 			part, to := p.passOn(c, m, t, program.Post, t.PartSize)
 			c.Send(to, &note{w.payload(part)})

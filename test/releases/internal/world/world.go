@@ -34,6 +34,8 @@ type world struct {
 	latest   []atomic.Pointer[process]
 	launched atomic.Int32
 	fates    []history.Node
+	// regions has the memory that the puts of each flow write.
+	regions map[int][]byte
 	// running counts the flows, fates and outages that have not ended.
 	running atomic.Int32
 	// released is closed at the horizon.
@@ -52,6 +54,7 @@ func run(p *program.Program, subject, partner Starter, trace bool) *history.Hist
 		logs = slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})
 	}
 	w.template = actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(logs) }))
+	w.allocateRegions()
 	before := liveHeap()
 	w.begin()
 	h := new(history.History)
@@ -75,9 +78,28 @@ func run(p *program.Program, subject, partner Starter, trace bool) *history.Hist
 	return h
 }
 
+func (w *world) allocateRegions() {
+	w.regions = make(map[int][]byte)
+	for i, f := range w.Flows {
+		if f.Op == program.Put || f.Op.Flushes() {
+			w.regions[i] = make([]byte, f.Size)
+		}
+	}
+}
+
 func (w *world) begin() {
 	for node := range w.Nodes {
-		w.first = append(w.first, w.launch(node))
+		w.launch(node)
+	}
+	if w.Cell != nil {
+		w.relive(w.Cell.Past)
+	}
+	for node, n := range w.Nodes {
+		p := w.latest[node].Load()
+		w.first = append(w.first, p)
+		if n.Watches {
+			p.root.Spawn(actor.PropsFromFunc(p.watchFirstTarget))
+		}
 	}
 	for i, f := range w.Flows {
 		p := w.first[f.From]
@@ -121,10 +143,10 @@ func (w *world) cut(o program.Outage) {
 	}
 	time.Sleep(o.From)
 	w.tracef("outage begins: %+v", o)
-	w.net.Cut(nics, o.Rejects)
+	heal := w.net.Cut(nics, o.Rejects)
 	time.Sleep(o.For)
 	w.tracef("outage ends")
-	w.net.Heal()
+	heal()
 }
 
 // moot reports whether a message can have no further event, because the process that has it has ended. Called with the ledger's lock held.

@@ -1,0 +1,221 @@
+package program
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	troubleAt   = 10 * sec
+	cellHorizon = 150 * sec
+	// burstAt is when bulk work starts, so that most of it is still to do at troubleAt.
+	burstAt = troubleAt - 100*ms
+	// replacedAfter is longer than OutageLimit, and out of step with the attempts to connect.
+	replacedAfter = 45*sec + 370*ms
+
+	// Over a slow link, bulk work is smallCount messages of smallSize. That is more than half a window, and takes over a minute.
+	smallSize, smallCount = 8 * KiB, 6000
+	slowLinkRate          = 256 * KiB
+)
+
+// Program returns the cell's program, which has the default settings.
+func (c Cell) Program() *Program {
+	p := &Program{Cell: &c, Scale: 1, Rails: 2, Horizon: cellHorizon}
+	p.Nodes = slices.Repeat([]Node{{Delay: 500 * time.Microsecond, Rate: 125e6}}, cellNodes)
+	if c.End != RunsOn {
+		hub := &p.Nodes[Hub]
+		hub.Fate, hub.At, hub.Down = ShutsDown, c.endAt(), 2*sec
+	}
+	c.addVisitors(p)
+	c.addShape(p)
+	c.addTrouble(p)
+	return p
+}
+
+// endAt returns when the hub shuts down, if it does.
+func (c Cell) endAt() time.Duration {
+	if c.End == RestartsLate {
+		return troubleAt + 66*sec
+	}
+	return troubleAt + 7*sec
+}
+
+func (p *Program) addTarget(t Target) (index int) {
+	t.Actors = 1
+	p.Targets = append(p.Targets, t)
+	return len(p.Targets) - 1
+}
+
+func (p *Program) addConsumer(node int) (index int) {
+	return p.addTarget(Target{Node: node, Behavior: Consumes, Delay: 5 * ms})
+}
+
+func (p *Program) addFlow(f Flow) {
+	f.Group, f.Rounds, f.Burst = len(p.Flows), max(f.Rounds, 1), max(f.Burst, 1)
+	p.Flows = append(p.Flows, f)
+}
+
+// addVisitors adds the nodes that observe the hub.
+func (c Cell) addVisitors(p *Program) {
+	at := c.endAt()
+	desk := p.addTarget(Target{Node: Hub, Behavior: Consumes})
+	visit := func(from int, start time.Duration, seconds int) {
+		rare := (seconds + 4) / 5
+		p.addFlow(Flow{From: from, To: desk, Op: Ask, Size: 64, Reply: 64, Start: start, Gap: sec, Rounds: seconds})
+		p.addFlow(Flow{From: from, To: desk, Op: Post, Size: 100, Start: start + 20*ms, Gap: sec, Rounds: seconds})
+		p.addFlow(Flow{From: from, To: desk, Op: Put, Size: 4 * KiB, Start: start + 40*ms, Gap: 5 * sec, Rounds: rare})
+		p.addFlow(Flow{From: from, To: desk, Op: Stream, Redials: true, Size: 100, Start: start + 60*ms, Gap: 5 * sec, Rounds: rare})
+	}
+
+	const leavesAt = cellHorizon - 15*sec
+	bystander := &p.Nodes[Bystander]
+	bystander.Watches, bystander.Rate, bystander.Fate, bystander.At = true, 10e6, ShutsDown, leavesAt
+	visit(Bystander, 300*ms, 135)
+	for _, start := range []time.Duration{at - 25*ms, at + 10*ms} { // one is arriving when Shutdown begins, and one comes too late
+		p.addFlow(Flow{From: Bystander, To: desk, Op: Put, Size: MiB, Start: start})
+	}
+	for _, op := range []Op{Ask, Post, Put, Stream} { // some are in flight at each step of its own Shutdown
+		p.addFlow(Flow{From: Bystander, To: desk, Op: op, Redials: op == Stream, Size: 64, Reply: 64, Start: leavesAt - ms,
+			Gap: 700 * time.Microsecond, Rounds: 20, Overlaps: true})
+	}
+	if c.Blip {
+		p.Outages = append(p.Outages, Outage{Nodes: []int{Bystander}, Rail: AllRails, From: at - 2*sec + 500*ms, For: 3 * sec})
+	}
+
+	for i, after := range []time.Duration{500 * ms, 4500 * ms, 8500 * ms} {
+		node := Newcomer + i
+		p.Nodes[node].Fate = Finishes
+		visit(node, at+after, 2)
+		p.addFlow(Flow{From: node, To: desk, Op: Flush, Size: 64, Start: at + after + 1100*ms}) // as the manual advises before Shutdown
+	}
+}
+
+// bulk returns the size and the number of the messages of the bulk work, given those for a fast link.
+func (c Cell) bulk(size, count int) (int, int) {
+	if c.Trouble == SlowLink {
+		return smallSize, smallCount
+	}
+	return size, count
+}
+
+// steady returns a flow with the same gap, whose rounds are small messages if the link is slow. They are then somewhat more than it takes.
+func (c Cell) steady(f Flow) Flow {
+	if c.Trouble == SlowLink {
+		f.Size, f.Burst = smallSize, int(f.Gap.Seconds()*3*slowLinkRate/smallSize)
+		f.Rounds = smallCount / f.Burst
+	}
+	return f
+}
+
+func (c Cell) addShape(p *Program) {
+	switch c.Shape {
+	case Server:
+		server := p.addConsumer(Hub)
+		size, count := c.bulk(MiB, 240)
+		p.addFlow(Flow{From: Troubled, To: server, Op: Future, Size: 64, Reply: size, Start: burstAt, Burst: count})
+		p.addFlow(Flow{From: Neighbor, To: server, Op: Ask, Size: 64, Reply: KiB, Start: sec / 2, Gap: sec, Rounds: 120})
+	case LongPoll:
+		changes := p.addTarget(Target{Node: Hub, Behavior: Defers, Delay: 45 * sec})
+		p.addFlow(Flow{From: Troubled, To: changes, Op: Ask, Size: 64, Reply: KiB, Start: sec / 2, Rounds: 2})
+		p.addFlow(Flow{From: Neighbor, To: p.addConsumer(Hub), Op: Ask, Size: 64, Reply: KiB, Start: sec / 2, Gap: sec, Rounds: 120})
+	case Publisher:
+		p.addFlow(c.steady(Flow{To: p.addConsumer(Troubled), Also: []int{p.addConsumer(Neighbor)}, Op: Post, Size: MiB, Start: 5 * sec,
+			Gap: 400 * ms, Rounds: 240}))
+	case Job:
+		c.addJob(p)
+	case Pipeline:
+		relay := p.addTarget(Target{Node: Hub, Behavior: Forwards, Next: p.addConsumer(Troubled)})
+		size, count := c.bulk(MiB, 200)
+		p.addFlow(Flow{From: Neighbor, To: relay, Op: Post, Size: size, Start: burstAt, Burst: count, Hops: 1})
+	case Splitter:
+		c.addSplitter(p)
+	case Master:
+		worker := p.addConsumer(Troubled)
+		size, count := c.bulk(MiB, 180)
+		master := p.addTarget(Target{Node: Hub, Behavior: Splits, Next: worker, Parts: count, PartSize: size})
+		p.Targets[worker].Behavior, p.Targets[worker].Next = Forwards, master
+		p.addFlow(Flow{From: Neighbor, To: master, Op: Post, Size: 64, Start: burstAt, Hops: 2})
+	case Streamer:
+		f := Flow{Op: Stream, Size: 512 * KiB, Start: sec / 4, Gap: sec / 2, Rounds: 200}
+		f.To = p.addConsumer(Troubled)
+		p.addFlow(c.steady(f))
+		f.To = p.addConsumer(Neighbor)
+		p.addFlow(f)
+	case Region:
+		c.addOneSided(p, Get)
+	case Upload:
+		c.addOneSided(p, Put)
+	}
+}
+
+func (c Cell) addJob(p *Program) {
+	collector := p.addConsumer(Troubled)
+	size, count := c.bulk(MiB, 240)
+	p.addFlow(Flow{To: collector, Op: Post, Size: size, Start: burstAt, Burst: count})
+	p.addFlow(Flow{To: p.addConsumer(Troubled), Op: Post, Size: 100, Start: sec / 2, Gap: sec, Rounds: 120}) // reports
+	switch c.Trouble {
+	case SlowLink: // the flush then makes progress for longer than twice OutageLimit, while a visitor has more to send than its node keeps
+		p.addFlow(Flow{From: Follower, To: p.addConsumer(Hub), Op: Post, Size: MiB, Start: c.endAt() + 5*sec, Gap: sec, Rounds: 60})
+		p.addFlow(Flow{To: p.addConsumer(Troubled), Op: Post, Size: 36 * MiB, Start: c.endAt() - sec})
+	case Replaced: // the new process gets a copy at once
+		p.addFlow(Flow{To: collector, Op: Post, Size: MiB, Start: troubleAt + replacedAfter + 10*ms, Burst: 120})
+	default:
+	}
+}
+
+func (c Cell) addSplitter(p *Program) {
+	size, count := c.bulk(256*KiB, 32)
+	parser := p.addTarget(Target{Node: Hub, Behavior: Splits, Next: p.addConsumer(Troubled), Parts: count, PartSize: size})
+	archives := Flow{From: Neighbor, To: parser, Op: Post, Size: 8 * MiB, Start: burstAt, Burst: 24, Hops: 1}
+	if c.Trouble == SlowLink { // one archive has all the rows, and the others wait behind it
+		p.addFlow(Flow{From: Neighbor, To: parser, Op: Post, Size: 8 * MiB, Start: burstAt - 100*ms, Hops: 1})
+		archives.Burst, archives.Hops = 11, 0
+	}
+	p.addFlow(archives)
+}
+
+func (c Cell) addOneSided(p *Program, op Op) {
+	owner := p.addConsumer(Hub)
+	f := Flow{From: Troubled, To: owner, Op: op, Size: 48 * MiB, Start: burstAt, Gap: 10 * sec, Rounds: 5}
+	if c.Trouble == SlowLink {
+		f.Size, f.Gap, f.Rounds, f.Burst = smallSize, sec, 5, smallCount/10
+	}
+	p.addFlow(f)
+	p.addFlow(Flow{From: Neighbor, To: owner, Op: op, Size: 256 * KiB, Start: sec / 2, Gap: sec, Rounds: 120})
+}
+
+func (c Cell) addTrouble(p *Program) {
+	n := &p.Nodes[Troubled]
+	target := slices.IndexFunc(p.Targets, func(t Target) bool { return t.Node == Troubled })
+	switch c.Trouble {
+	case Healthy:
+	case Slow:
+		if c.troubledIsClient() {
+			n.Rate = 2 * MiB
+		} else {
+			p.Targets[target].Delay = 1200 * ms
+		}
+	case SlowLink:
+		n.Rate = slowLinkRate
+	case Hung:
+		p.Targets[target].Pauses = []Pause{{troubleAt, cellHorizon}}
+	case CutOff:
+		p.Outages = append(p.Outages, Outage{Nodes: []int{Troubled}, Rail: AllRails, From: troubleAt, For: 10 * sec})
+	case Silent:
+		n.Fate, n.At = Freezes, troubleAt
+	case Replaced:
+		n.Fate, n.At, n.Down = Freezes, troubleAt, replacedAfter
+	case Killed:
+		n.Fate, n.At = Crashes, troubleAt
+	case Stopped:
+		n.Fate, n.At = ShutsDown, troubleAt
+	case Restarted:
+		n.Fate, n.At, n.Down = ShutsDown, troubleAt, 20*sec
+	case Revived:
+		n.Fate, n.At, n.Down = Crashes, troubleAt, 20*sec
+	case Late:
+		n.Fate, n.Down = Crashes, 20*sec
+	case Absent:
+		n.Fate = Crashes
+	}
+}
