@@ -32,7 +32,8 @@ func NodeOf(c actor.Context) *Node {
 //
 // then is a turn of the incarnation that called Await. It is not called once that has got Restarting or Stopping, and after a panic only
 // if the supervisor resumes the actor. A call that the actor was serving then fails with rma.ErrOutcomeUnknown. ctx ends with the
-// incarnation, and at the [Deadline] of the current message, if it has one. Several Awaits run in no particular order.
+// incarnation, and at the [Deadline] of the current message, if it has one. If c is from [Cancelable], it also ends when the caller
+// cancels. Several Awaits run in no particular order.
 //
 // That deadline also applies to an Await that then begins, and after the call has been answered. For work that outlasts a call, the actor
 // sends itself a message.
@@ -61,8 +62,9 @@ type task struct {
 type taskKey struct{}
 
 func startTask(c actor.Context, work func(context.Context), then func()) {
-	t := &task{actor: c}
 	ctx, cancel := Context(c)
+	c = withoutCancelable(c)
+	t := &task{actor: c}
 	var panicked any
 	var jobs *local.Jobs
 	if n := NodeOf(c); n != nil {

@@ -33,8 +33,8 @@ import (
 //     stopped, [rma.ErrNoRoute], [rma.ErrWindowFull] and the errors of [Node.Send].
 //
 // A request that a router sends to several actors ends with the first reply, or when all have failed. If a handler returns without an
-// answer, the call waits until ctx ends. Give ctx a deadline; the actor sees it in [Deadline]. A call to a node that is shutting down
-// waits for its next process, unless ctx is from [FailFast].
+// answer, the call waits until ctx ends. Give ctx a deadline; the actor sees it in [Deadline]. A cancel of ctx reaches a handler
+// that is [Cancelable]. A call to a node that is shutting down waits for its next process, unless ctx is from [FailFast].
 //
 // A local actor with a custom mailbox or dispatcher that blocks holds up the call, as it would a Send.
 func (n *Node) Ask(ctx context.Context, to *actor.PID, message any) (reply any, err error) {
@@ -142,7 +142,7 @@ func (q *requests) ask(ctx context.Context, to *actor.PID, message any) (any, er
 	select {
 	case <-c.done:
 	case <-ctx.Done():
-		c.Abandon(ctx.Err())
+		c.giveUp(ctx.Err())
 		<-c.done
 	}
 	q.signals.Put(c.done)
@@ -205,6 +205,7 @@ func (c *call) sendRemote(p *process, l letter) error {
 		}
 	}
 	o.Sender, o.Receipt = &c.sender, &c.carrier.Receipt
+	c.carrier.to = p.peer
 	c.Sent(&c.carrier)
 	if waits {
 		return p.sendAcrossRestart(c.ctx, o)
@@ -274,7 +275,7 @@ func (c *call) endWith(ctx context.Context) {
 	if ctx.Done() == nil {
 		return
 	}
-	unwatch := context.AfterFunc(ctx, func() { c.Abandon(ctx.Err()) })
+	unwatch := context.AfterFunc(ctx, func() { c.giveUp(ctx.Err()) })
 	c.unwatch.Store(&unwatch)
 	if c.Ended() {
 		unwatch()

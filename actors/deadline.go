@@ -22,8 +22,20 @@ import (
 func Deadline(c actor.Context) (time.Time, bool) { return codec.Deadline(c.MessageHeader()) }
 
 // Context returns a context that ends at the [Deadline] of the current message, if it has one. Use it for the calls, puts and gets that
-// serve the request.
+// serve the request. If c is from [Cancelable], it also ends when the caller cancels or is lost.
 func Context(c actor.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := deadlineContext(c)
+	if _, optedIn := c.(cancelable); !optedIn || !isFuture(c.Sender().GetId()) || NodeOf(c) == nil {
+		return ctx, cancel
+	}
+	ctx, release := NodeOf(c).requests.followCaller(ctx, c.Sender())
+	return ctx, func() {
+		release()
+		cancel()
+	}
+}
+
+func deadlineContext(c actor.Context) (context.Context, context.CancelFunc) {
 	if deadline, ok := Deadline(c); ok {
 		return context.WithDeadline(context.Background(), deadline)
 	}

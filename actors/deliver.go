@@ -192,7 +192,7 @@ func (n *Node) deliverReserved(from *endpoint.Endpoint, d *session.Delivery) err
 		}
 		return nil
 	case d.Target.S == noticeTarget:
-		if n.requests.receiveNotice(from, d) || n.requests.receiveClock(from, d) {
+		if n.requests.receiveCancel(from, d) || n.requests.receiveNotice(from, d) || n.requests.receiveClock(from, d) {
 			return nil
 		}
 		if err := n.refusedThere(from, d.Payload); err != nil {

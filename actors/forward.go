@@ -74,6 +74,8 @@ type foreignRequest struct {
 	request.Request
 	announced atomic.Bool // the caller has been sent a forwardedType
 	period    uint32      // see owedAnswers
+	// sessionDone is closed when the session that has brought the request ends. It is nil if that is not the caller's.
+	sessionDone <-chan struct{}
 }
 
 func newForeignRequest(p *peer, id string, forwarded bool, now peerclock.Time) *foreignRequest {
@@ -111,6 +113,7 @@ func (f *foreignRequest) Finish(_ any, err error) {
 	defer f.settled(err == nil)
 	switch {
 	case err == nil:
+		f.peer.node.requests.cancels.Answered(request.ID{Caller: f.peer.address, Name: f.id})
 		f.peer.notify(f.id, releasedType, detail{})
 	case f.announced.Load() && errors.Is(err, rma.ErrOutcomeUnknown): // a message could overtake the announcement, and end the call
 		f.peer.notify(f.id, unknownType, detail{text: strings.TrimPrefix(err.Error(), rma.ErrOutcomeUnknown.Error()+": ")})
@@ -187,7 +190,11 @@ func (s liveSession) Reports() bool            { return reportsCopies(s.Endpoint
 
 // receiveNotice applies a notice about a request, and reports whether the message was one.
 func (q *requests) receiveNotice(from *endpoint.Endpoint, d *session.Delivery) bool {
-	r, about := q.own(q.node.senderOfDelivery(d)), parseDetail(d.Payload)
+	sender := q.node.senderOfDelivery(d)
+	r, about := q.own(sender), parseDetail(d.Payload)
+	if d.Type.S == forwardedType {
+		defer q.cancelCopy(sender, about.text)
+	}
 	switch kind := d.Type.S; {
 	case kind == hopLostType:
 		q.table.HopLost(from, request.Hop{ID: about.number, Address: about.text}, func(string, string) request.Carrier {

@@ -37,6 +37,8 @@ type requests struct {
 	node  *Node
 	table request.Table
 	hops  request.Hops[*carrier]
+	// cancels has the calls of any node that were canceled, and the handlers that want to know.
+	cancels request.Cancels
 	// forwarded are those of other nodes.
 	forwarded forwardedRequests
 	owed      owedAnswers
@@ -58,7 +60,10 @@ func newRequests(n *Node) *requests {
 }
 
 // carrier is a receipt as a request.Carrier.
-type carrier struct{ endpoint.Receipt }
+type carrier struct {
+	endpoint.Receipt
+	to *peer // set if it carries a call of this node
+}
 
 func (c *carrier) Session() request.Session {
 	if e := c.Endpoint(); e != nil {
@@ -113,6 +118,9 @@ func (q *requests) callPID(id string) *actor.PID {
 // sending records that a message with this sender is about to go to another node, and returns its receipt. That is nil unless the message
 // is a request.
 func (q *requests) sending(sender *actor.PID, to *process) *endpoint.Receipt {
+	if isFuture(to.id) { // before the reply leaves, since its caller may then end the session at once
+		q.cancels.Answered(request.ID{Caller: to.peer.address, Name: to.id})
+	}
 	switch {
 	case !isFuture(sender.GetId()):
 		return nil
@@ -120,10 +128,11 @@ func (q *requests) sending(sender *actor.PID, to *process) *endpoint.Receipt {
 		return q.forwarding(sender, to.peer)
 	}
 	if isCall(sender.Id) {
-		c := new(carrier)
+		c := &carrier{to: to.peer}
 		if r := q.own(sender); r != nil { // otherwise the call has ended
 			r.Sent(c)
 		}
+		q.cancelCopy(sender, to.peer.address)
 		return &c.Receipt
 	}
 	f := &future{node: q.node, id: sender.Id}
@@ -154,7 +163,11 @@ func (q *requests) arrived(p *posting, m *actor.MessageEnvelope) {
 			}
 			q.forwarded.add(requestID{sender.Address, sender.Id}, deadline)
 		}
-		m.Sender = protoactor.Bind(sender, newForeignRequest(p.caller(sender.Address), sender.Id, forwarded, p.arrival()))
+		f := newForeignRequest(p.caller(sender.Address), sender.Id, forwarded, p.arrival())
+		if !forwarded {
+			f.sessionDone = from.Done()
+		}
+		m.Sender = protoactor.Bind(sender, f)
 		return
 	}
 	if r := q.own(sender); r != nil {
@@ -212,6 +225,7 @@ func (q *requests) rescueReply(event any) {
 		return
 	}
 	if _, system := dead.Message.(actor.SystemMessage); !system {
+		q.cancels.Answered(q.idOf(dead.PID))
 		if c := q.call(dead.PID.Id); c != nil {
 			c.receive(nil, dead.Message)
 		}
@@ -222,6 +236,7 @@ func (q *requests) rescueReply(event any) {
 func (q *requests) sessionEnded(e *endpoint.Endpoint, cause error) {
 	q.table.SessionEnded(e, cause, q.follow)
 	q.reportLostHops(e)
+	q.cancels.SessionEnded(e.Address())
 }
 
 // close ends the requests that outlive every session of the node: those that were forwarded.

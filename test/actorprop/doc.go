@@ -11,7 +11,8 @@
 // call_test.go and link_test.go add those for Ask and SpawnLinked. outcome_test.go is a second test, of how and when calls end at actors
 // that stop, panic, restart, forward and route. life_test.go is a third, of what runs on each incarnation while names are reused;
 // incarnation_test.go has its actor and oracle. Run it with -race too. cycles_test.go is a fourth, that Awaits end
-// although they wait for each other across nodes with little memory. stress_test.go mixes the same events in real time:
+// although they wait for each other across nodes with little memory. cancel_test.go is a fifth, of which handlers learn of a cancel or a
+// lost caller, and how soon. stress_test.go mixes the same events in real time:
 //
 //	GOMAXPROCS=16 go test -race ./test/actorprop -run Stress -stress 10m -timeout 15m
 package main

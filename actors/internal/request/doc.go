@@ -15,5 +15,6 @@
 // A node that receives a request has a Request of its own for it, whose result it reports to the caller's node. If it forwards the request
 // to a third node, it announces the new copy, and later reports the loss of that node (see Hops).
 //
-// Owner: a node owns one Table and one Hops. request.go has the events on one node, and remote.go those that involve other nodes.
+// Owner: a node owns one Table, one Hops and one Cancels. request.go has the events on one node, and remote.go
+// those that involve other nodes.
 package request

@@ -1,0 +1,151 @@
+package actors
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"railyard/actors/internal/request"
+	"railyard/endpoint"
+	"railyard/endpoint/session"
+	"railyard/internal/protoactor"
+	"railyard/rma"
+)
+
+// ErrCallerCanceled is the context.Cause of a handler's context if its caller has canceled the call; see [Cancelable]. It wraps
+// context.Canceled.
+var ErrCallerCanceled = fmt.Errorf("actors: the caller has canceled the call: %w", context.Canceled)
+
+// Cancelable lets a handler stop working for a caller that no longer waits. Pass its result to [Context] or [Await] in place of c:
+//
+//	actors.Await(actors.Cancelable(c), work, then)
+//
+// Their context then also ends in these cases, which context.Cause tells apart:
+//
+//   - [ErrCallerCanceled]: the context of the caller's [Node.Ask] or [Node.AskAsync] was canceled, even while the request was still queued.
+//   - [rma.ErrEndpointDown]: the session with the caller's node has ended, for example because that has crashed. This applies to
+//     RequestFuture too.
+//
+// Neither ends a context once the request has been answered or has moved on to another node, and neither applies to other messages.
+// The caller's outcome stays rma.ErrOutcomeUnknown, because the handler may finish all the same. Callers of v0.7.0 or earlier send no
+// cancels.
+func Cancelable(c actor.Context) actor.Context { return cancelable{withoutCancelable(c)} }
+
+// cancelable marks the context of a handler that has opted in.
+type cancelable struct{ actor.Context }
+
+func withoutCancelable(c actor.Context) actor.Context {
+	if marked, ok := c.(cancelable); ok {
+		return marked.Context
+	}
+	return c
+}
+
+// canceledType is the notice that a caller has canceled the call that it names as its sender. Like all notices it needs no credit, and it
+// may overtake the request.
+const canceledType = "railyard.Canceled"
+
+// maxCallID is the length of the longest id of a call: its prefix, and 64 bits in base 32.
+const maxCallID = len(callPrefix) + 13
+
+// giveUp ends a call whose context has ended with err. The handlers know of a deadline by themselves, so only a cancel is sent to them.
+func (c *call) giveUp(err error) {
+	if errors.Is(err, context.DeadlineExceeded) {
+		c.Abandon(err)
+		return
+	}
+	n := c.node
+	id := request.ID{Caller: n.address, Name: c.sender.S[len(n.address)+1:]}
+	for by, address := range c.Cancel(err, func() { n.requests.cancels.Cancel(id, ErrCallerCanceled) }) {
+		if sent, ok := by.(*carrier); ok && sent.to != nil {
+			sent.to.sendCancel(id)
+		} else {
+			n.peer(address).sendCancel(id)
+		}
+	}
+}
+
+func (p *peer) sendCancel(id request.ID) {
+	p.sendNotice(canceledType, p.sender(id.Caller, id.Name), detail{}.encode(), nil)
+}
+
+// idOf returns the ID of the call or future that a PID stands for.
+func (q *requests) idOf(pid *actor.PID) request.ID {
+	return request.ID{Caller: q.node.outward(pid).Address, Name: pid.Id}
+}
+
+// cancelCopy sends a cancel to a node that gets a copy of this node's call, if that call was canceled before the copy was known.
+func (q *requests) cancelCopy(call *actor.PID, address string) {
+	n := q.node
+	if call == nil || !n.isLocal(call.Address) || n.isLocal(address) {
+		return
+	}
+	if id := q.idOf(call); q.cancels.Has(id) {
+		n.peer(address).sendCancel(id)
+	}
+}
+
+// receiveCancel handles a cancel, and reports whether the message was one. A node may cancel only its own calls.
+func (q *requests) receiveCancel(from *endpoint.Endpoint, d *session.Delivery) bool {
+	if d.Type.S != canceledType {
+		return false
+	}
+	if call := q.node.senderOfDelivery(d); isCall(call.GetId()) && len(call.Id) <= maxCallID && call.Address == from.Address() {
+		q.cancels.Cancel(q.idOf(call), ErrCallerCanceled)
+	}
+	return true
+}
+
+// followCaller returns a context that also ends when the request of sender is canceled or loses its session.
+func (q *requests) followCaller(parent context.Context, sender *actor.PID) (ctx context.Context, release func()) {
+	ctx, cancel := context.WithCancelCause(parent)
+	f := &request.Follower{ID: q.idOf(sender), Canceled: cancel, Removed: make(chan struct{})}
+	canceled := q.cancels.Follow(f)
+	foreign, _ := protoactor.Bound(sender).(*foreignRequest)
+	switch {
+	case foreign != nil && foreign.Ended(): // checked after Follow, so that an answer from another goroutine cannot fall in between
+		q.cancels.End(f, nil)
+	case canceled:
+		q.cancels.End(f, ErrCallerCanceled)
+	case foreign != nil:
+		q.followSession(ctx, f, foreign.sessionDone)
+	}
+	unwatch := context.AfterFunc(parent, func() { q.cancels.End(f, nil) })
+	return ctx, func() {
+		unwatch()
+		q.cancels.End(f, nil)
+		cancel(nil)
+	}
+}
+
+// followSession ends a follower when done is closed. That is nil for a request that another node has forwarded: its session is the one
+// that the reply would take, which may have to be opened.
+func (q *requests) followSession(ctx context.Context, f *request.Follower, done <-chan struct{}) {
+	lost := func() {
+		q.cancels.End(f, fmt.Errorf("the session with the caller at %s has ended: %w", f.ID.Caller, rma.ErrEndpointDown))
+	}
+	select {
+	case <-done: // the handler finds its context ended, and need not begin
+		lost()
+		return
+	default:
+	}
+	go func() {
+		if done == nil {
+			e, err := q.node.Connect(ctx, f.ID.Caller)
+			switch {
+			case err == nil:
+				done = e.Done()
+			case ctx.Err() == nil && !errors.Is(err, rma.ErrLimit): // a node that has reached its MaxPeers is alive
+				lost()
+			}
+		}
+		select {
+		case <-done:
+			lost()
+		case <-f.Removed:
+		}
+	}()
+}
