@@ -17,25 +17,44 @@ func (s *Store) applyLog() {
 		batch, drained, failed := s.toImage, s.drained, s.failed
 		s.toImage = nil
 		s.mu.Unlock()
-		var err error
-		switch {
-		case failed != nil:
+		if failed != nil {
 			return // what is durable is replayed
-		case len(batch) > 0:
-			err = s.applyBatch(batch)
-		case drained:
+		}
+		busy, err := s.applySome(batch)
+		if err == nil && !busy && drained {
 			err = s.checkpoint()
+		}
+		switch {
+		case err != nil:
+			s.fail(fmt.Errorf("%w: %w", ErrFailed, err))
+			return
+		case busy:
+		case drained:
+			return
 		default:
 			s.rest()
-			continue
-		}
-		if err != nil {
-			s.fail(fmt.Errorf("%w: %w", ErrFailed, err))
-		}
-		if err != nil || len(batch) == 0 {
-			return
 		}
 	}
+}
+
+// applySome applies a batch, and then zeroes one run of stale blocks, so that neither waits long for the other. It reports whether
+// there was anything to do.
+func (s *Store) applySome(batch []*frame) (busy bool, err error) {
+	if s.prompt { // the applier's fields belong to whoever has the turn
+		s.turn <- struct{}{}
+		defer func() { <-s.turn }()
+	}
+	if len(batch) > 0 {
+		err = s.applyBatch(batch)
+	}
+	if err != nil || s.image.backlog.empty() {
+		return len(batch) > 0, err
+	}
+	err = s.persist(func() error { return s.image.zeroStale(s.touch) })
+	if err == nil && len(s.image.backlog.zeroed) >= mostZeroed {
+		err = s.checkpoint()
+	}
+	return true, err
 }
 
 // linger is how long the applier lets changes gather. Waking it for each one would slow the writes down.
@@ -55,10 +74,8 @@ func (s *Store) applyBatch(batch []*frame) error {
 		return err
 	}
 	for _, f := range batch {
-		if f.kind != kindState && f.kind != kindSkip {
-			if err := s.persist(func() error { return s.applyFrame(f) }); err != nil {
-				return err
-			}
+		if err := s.applyFrame(f); err != nil {
+			return err
 		}
 		s.place.note(f)
 		s.mu.Lock()
@@ -78,12 +95,21 @@ func (s *Store) applyBatch(batch []*frame) error {
 	return nil
 }
 
+// applyFrame brings the oldest inserted frame into the image. Each operation has a deadline of its own.
 func (s *Store) applyFrame(f *frame) error {
-	err := s.image.apply(f, !s.prompt, s.touch)
-	if early, ok := s.image.file.(Early); ok && !s.prompt { // a large writeback at the checkpoint would delay the log's syncs
-		early.Begin(f.offset, f.length)
+	if f.length == 0 {
+		return nil
 	}
-	return err
+	if err := s.persist(func() error { return s.image.writeFrame(f) }); err != nil {
+		return err
+	}
+	for f.kind == kindZero && f.applied < f.length {
+		if err := s.persist(func() error { return s.image.sweepNext(f) }); err != nil {
+			return err
+		}
+	}
+	s.image.retire(f, s.touch)
+	return nil
 }
 
 // touch notes that an extent's entry has to be written.
@@ -160,14 +186,14 @@ func (s *Store) indexOf(first int64, n int) []byte {
 			break
 		}
 		stripe := s.image.stripe(e)
-		stripe.Lock()
+		stripe.mu.Lock()
 		x := s.image.extents.get(e)
 		if x.dirt > 0 && !x.stored {
 			s.image.extents.edit(e).stored = true
 			s.entries++
 		}
 		x.encode(b[i*indexEntry:])
-		stripe.Unlock()
+		stripe.mu.Unlock()
 	}
 	if first == 0 {
 		s.stamp.encode(b)

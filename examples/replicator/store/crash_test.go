@@ -75,6 +75,24 @@ func (d *testDisk) operation(name, what string) error {
 	return nil
 }
 
+// withPower calls do, and does not count the operations meanwhile. It reports false, without the call, if the power has failed.
+func (d *testDisk) withPower(do func()) bool {
+	d.mu.Lock()
+	left, dark := d.left, d.dark
+	if !dark {
+		d.left = -2 // -1 marks the operation during which it fails
+	}
+	d.mu.Unlock()
+	if dark {
+		return false
+	}
+	do()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.left = left
+	return true
+}
+
 // crash is what is left after the power has failed.
 func (d *testDisk) crash(random *rand.Rand) {
 	d.mu.Lock()

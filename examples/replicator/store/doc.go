@@ -10,17 +10,20 @@
 //	frame.go   what an entry of the log looks like; super.go where the log begins, twice
 //	index.go   for each extent of 64 KiB the newest record in it, and the checksum of each block of 4 KiB
 //	table.go   the index in memory, for written extents only
+//	zero.go    how trims reach the image
+//	read.go    reads of the image; badblocks.go unreadable and repaired blocks
 //	retry.go   what happens after an I/O error
 //	edges.go   checksums of partly written blocks
 //	loss.go    detects and remembers lost data; migrate.go converts older formats; grow.go extends the volume
 //	file.go    the few things that are done with files, so that tests can be a disk that loses power
 //
-// Owner: whoever called Open closes; the store's two goroutines end in Close. Changes (Append, Fill, Save) are taken one at a time, in the
+// Owner: whoever called Open closes; the store's goroutines end in Close. Changes (Append, Fill, Save) are taken one at a time, in the
 // order in which they were called; reads go beside them.
 //
 // Invariant: nothing is in the image that is not durable in the log.
 //
-// Invariant: what is behind the log's tail is durable in the image and in the index before the tail passes it.
+// Invariant: what is behind the log's tail is durable in the image and in the index before the tail passes it. For a trim, the
+// index suffices: it names the blocks that the image has yet to zero.
 //
 // Invariant: what is recovered is all that was durable, in the order of the log, and perhaps some of what came next; never a later change
 // without an earlier one.

@@ -61,7 +61,7 @@ func (m *image) sealEdges(f *frame) {
 	b := make([]byte, Block)
 	f.flags |= flagEdges
 	for i, at := range f.partialBlocks() {
-		err := m.read(b, at)
+		_, err := m.read(b, at, thorough)
 		part := f.overlay(b, at)
 		if err != nil || !f.zeroes() && crc32.Checksum(part, castagnoli) != f.blocks[at/Block-f.offset/Block] {
 			f.flags |= flagBadEdge << i

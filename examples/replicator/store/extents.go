@@ -9,13 +9,7 @@ import (
 
 // Hole reports whether an extent is known to be all zero, as of the newest changes. It does not read the image.
 func (s *Store) Hole(extent int64) bool {
-	if extent < 0 || extent >= extentsIn(s.Size()) {
-		return false
-	}
-	stripe := s.image.stripe(extent)
-	stripe.RLock()
-	defer stripe.RUnlock()
-	return s.image.current(extent).zero == allBlocks
+	return extent >= 0 && extent < extentsIn(s.Size()) && s.image.hole(extent)
 }
 
 // Allocated returns the extents that are not holes, in order.
@@ -52,24 +46,29 @@ func (s *Store) ReadExtent(extent int64, p []byte) (bad uint16, want [Extent / B
 // ReadUnverified is ReadExtent, but leaves in p whatever the disk holds for the bad blocks. Another copy's checksum may yet confirm it.
 // For a block whose own checksum was lost, want is that of its bytes, so that an equal block in another copy can confirm it.
 func (s *Store) ReadUnverified(extent int64, p []byte) (bad uint16, want [Extent / Block]uint32, err error) {
+	return s.readUnverified(extent, p, thorough)
+}
+
+// TryReadUnverified is ReadUnverified that treats bad sectors as TryRead does.
+func (s *Store) TryReadUnverified(extent int64, p []byte) (bad uint16, want [Extent / Block]uint32, err error) {
+	return s.readUnverified(extent, p, hasty)
+}
+
+func (s *Store) readUnverified(extent int64, p []byte, how effort) (bad uint16, want [Extent / Block]uint32, err error) {
 	from, to := s.image.bounds(extent)
 	if extent < 0 || extent >= extentsIn(s.Size()) || int64(len(p)) != to-from {
 		return 0, want, fmt.Errorf("store: reading %d bytes of extent %d: %w", len(p), extent, ErrRange)
 	}
-	stripe := s.image.stripe(extent)
-	stripe.RLock()
-	defer stripe.RUnlock()
-	bad, unreadable, _ := s.image.readBlocks(extent, p, from)
-	x := s.image.current(extent)
+	r := s.image.readBlocks(extent, p, from, how)
 	for i := range len(p) / Block {
 		switch bit := uint16(1) << i; {
-		case x.unchecked&bit == 0:
-			want[i] = x.sums[i]
-		case unreadable&bit == 0:
+		case r.want.unchecked&bit == 0:
+			want[i] = r.want.sums[i]
+		case r.unreadable&bit == 0:
 			want[i] = crc32.Checksum(p[i*Block:][:Block], castagnoli)
 		}
 	}
-	return bad, want, nil
+	return r.bad, want, nil
 }
 
 // FillExtent is Fill from a copy that may be damaged: the blocks in the bitmap bad stay unreadable until they are overwritten.

@@ -161,6 +161,9 @@ type file struct{ *os.File }
 
 var _ Early = file{}
 
+// resizeStep is how much one call allocates or frees. The file is locked meanwhile, so writes get their turn between two calls.
+const resizeStep = 256 << 20
+
 func (f file) resize(size int64) error {
 	info, err := f.Stat()
 	if err != nil {
@@ -168,8 +171,9 @@ func (f file) resize(size int64) error {
 	}
 	if size > info.Size() {
 		err = f.allocate(info.Size(), size-info.Size())
-	} else {
-		err = f.Truncate(size)
+	}
+	for at := info.Size(); at > size && err == nil; at -= resizeStep {
+		err = f.Truncate(max(size, at-resizeStep))
 	}
 	if err != nil {
 		return fmt.Errorf("resizing %s: %w", f.Name(), err)
@@ -185,6 +189,7 @@ func (f file) fill(offset, length int64) error {
 		if err != nil {
 			return err
 		}
+		f.Begin(offset, int64(n))
 		offset, length = offset+int64(n), length-int64(n)
 	}
 	return nil

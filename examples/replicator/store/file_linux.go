@@ -6,6 +6,7 @@ import (
 	"math"
 	"os"
 	"syscall"
+	"unsafe"
 )
 
 // Linux's numbers for fallocate.
@@ -42,11 +43,16 @@ func (f file) allocate(offset, length int64) error {
 	if length > f.free() {
 		return syscall.ENOSPC
 	}
-	err := syscall.Fallocate(int(f.Fd()), 0, offset, length)
-	if errors.Is(err, syscall.EOPNOTSUPP) {
-		return f.fill(offset, length)
+	for end := offset + length; offset < end; offset += resizeStep {
+		err := syscall.Fallocate(int(f.Fd()), 0, offset, min(resizeStep, end-offset))
+		if errors.Is(err, syscall.EOPNOTSUPP) {
+			return f.fill(offset, end-offset)
+		}
+		if err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 func (f file) nextData(offset int64) (from, to int64) {
@@ -71,6 +77,31 @@ func (f file) Zero(offset, length int64) error {
 	}
 	return err
 }
+
+// sweep implements sweeper. The file system has nothing to do where it has no data.
+func (f file) sweep(offset, length int64) error {
+	if err := syscall.Fallocate(int(f.Fd()), keepSize|zeroRange, offset, length); !errors.Is(err, syscall.EOPNOTSUPP) {
+		return err
+	}
+	return nil
+}
+
+// readUncached implements uncached. Direct I/O first writes the cached block back, and leaves an error of that for Sync to report too.
+func (f file) readUncached(at int64) ([]byte, error) {
+	direct, err := os.OpenFile(fmt.Sprint("/proc/self/fd/", f.Fd()), os.O_RDONLY|syscall.O_DIRECT, 0)
+	if err != nil {
+		return nil, errors.Join(errors.ErrUnsupported, err)
+	}
+	defer direct.Close()
+	b := aligned(make([]byte, 2*Block))[:Block]
+	if _, err = direct.ReadAt(b, at); errors.Is(err, syscall.EINVAL) {
+		return nil, errors.Join(errors.ErrUnsupported, err)
+	}
+	return b, err
+}
+
+// aligned returns b from its first address on that suits direct I/O.
+func aligned(b []byte) []byte { return b[-uintptr(unsafe.Pointer(unsafe.SliceData(b)))%Block:] }
 
 // Begin implements Early.
 func (f file) Begin(offset, length int64) {

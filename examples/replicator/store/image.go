@@ -2,7 +2,7 @@ package store
 
 import (
 	"fmt"
-	"math/bits"
+	"iter"
 	"sync"
 	"sync/atomic"
 
@@ -13,19 +13,25 @@ const stripes = 64
 
 // image is the plain file, and the changes that wait to be written into it.
 //
-// Invariant: a read of an extent returns the file overlaid by the extent's pieces, in order. Both change only under the stripe's lock.
+// Invariant: a read of an extent returns the file overlaid by the extent's pieces, in order. What the file holds under a piece does not
+// matter, so it is written without a lock.
 type image struct {
 	file    File
 	watch   *diskwatch.Watch
 	size    atomic.Int64
 	extents table
 	stripes [stripes]stripe
+	bad     *badBlocks
+	backlog backlog
 }
 
-// stripe guards every sixty-fourth extent. Its lock is held during I/O, so a hung disk blocks whatever waits for it.
+// stripe guards every sixty-fourth extent.
 type stripe struct {
+	// A reader holds this lock while it waits for the disk. It keeps pieces from being retired, but not from being added.
 	sync.RWMutex
-	pieces map[int64][]piece // by extent, in the order of the log
+
+	mu     sync.Mutex        // never held during I/O; it also guards the stripe's entries of image.extents
+	pieces map[int64][]piece // Owner: mu; by extent, in the order of the log
 }
 
 // piece is the part of a frame that lies within one extent.
@@ -57,101 +63,89 @@ func split(offset, length int64, do func(e, from, to int64) error) error {
 	return nil
 }
 
-// noEffect reports whether f trims an extent that was never written. Recording that would give every extent an index entry as soon as
-// mkfs discards the volume. The stripe's lock is held.
-func (m *image) noEffect(f *frame, e int64) bool { return f.kind == kindZero && m.extents.unwritten(e) }
-
-// insert makes a frame visible to reads.
-func (m *image) insert(f *frame) {
-	_ = split(f.offset, f.length, func(e, from, to int64) error {
-		s := m.stripe(e)
-		s.Lock()
-		defer s.Unlock()
-		m.addPiece(e, piece{f, from, to})
-		return nil
-	})
-}
-
-// tryInsert is insert for a caller that must not wait for the disk. It changes nothing and returns false if a stripe is in use.
-func (m *image) tryInsert(f *frame) bool {
+// eachStripe calls do for each stripe that a frame touches, with its first extent there. It visits a stripe once, and goes
+// downward, so that it does not trail a sequential reader and wait for each of its reads.
+func (m *image) eachStripe(f *frame, do func(s *stripe, first int64)) {
 	if f.length == 0 {
-		return true
-	}
-	first := f.offset / Extent
-	need, held := min((f.offset+f.length-1)/Extent-first+1, stripes), int64(0)
-	for held < need && m.stripe(first+held).TryLock() {
-		held++
-	}
-	if held == need {
-		_ = split(f.offset, f.length, func(e, from, to int64) error {
-			m.addPiece(e, piece{f, from, to})
-			return nil
-		})
-	}
-	for i := range held {
-		m.stripe(first + i).Unlock()
-	}
-	return held == need
-}
-
-func (m *image) addPiece(e int64, p piece) {
-	if m.noEffect(p.frame, e) {
 		return
 	}
-	s := m.stripe(e)
-	if s.pieces == nil {
-		s.pieces = make(map[int64][]piece)
+	first, last := f.offset/Extent, (f.offset+f.length-1)/Extent
+	for e := min(last, first+stripes-1); e >= first; e-- {
+		do(m.stripe(e), e)
 	}
-	s.pieces[e] = append(s.pieces[e], p)
-	m.extents.edit(e).changed(p.frame.sequence)
 }
 
-// apply writes a frame into the file: the oldest that was inserted, or one that was not, which is newer than all others. After an error
-// it can be called again, and continues where it failed.
-func (m *image) apply(f *frame, inserted bool, touched func(e int64)) error {
-	end := f.offset + f.length
-	// Trimmed extents that have no entry are zeroed in runs, in case the file holds something there.
-	zeroUpTo := func(at int64) error {
-		if from := f.offset + f.applied; from < at {
-			if err := m.file.Zero(from, at-from); err != nil {
-				return fmt.Errorf("store: zeroing the image at %d: %w", from, err)
+// piecesFrom yields the frame's pieces in one stripe, from an extent on.
+func (f *frame) piecesFrom(first int64) iter.Seq2[int64, piece] {
+	return func(yield func(int64, piece) bool) {
+		for e, end := first, f.offset+f.length; e*Extent < end; e += stripes {
+			if !yield(e, piece{f, max(f.offset, e*Extent), min(end, (e+1)*Extent)}) {
+				return
 			}
-			f.applied = at - f.offset
 		}
-		return nil
 	}
-	err := split(f.offset+f.applied, f.length-f.applied, func(e, from, to int64) error {
-		s := m.stripe(e)
-		s.Lock()
-		defer s.Unlock()
-		pending := s.pieces[e]
-		if inserted && (len(pending) == 0 || pending[0].frame != f) || !inserted && m.noEffect(f, e) {
-			return nil
+}
+
+// insert makes a frame visible to reads. It never waits for the disk.
+func (m *image) insert(f *frame) {
+	m.eachStripe(f, func(s *stripe, first int64) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if s.pieces == nil {
+			s.pieces = make(map[int64][]piece)
 		}
-		if err := zeroUpTo(from); err != nil {
-			return err
+		for e, p := range f.piecesFrom(first) {
+			if f.kind == kindZero && m.extents.unwritten(e) {
+				continue // or every extent would get an index entry as soon as mkfs discards the volume
+			}
+			s.pieces[e] = append(s.pieces[e], p)
+			m.extents.edit(e).changed(f.sequence)
 		}
-		p, x := piece{f, from, to}, m.extents.edit(e)
-		x.record(p)
-		if err := m.write(p); err != nil {
-			return err
-		}
-		touched(e)
-		f.applied = to - f.offset
-		switch {
-		case !inserted:
-			x.changed(f.sequence)
-		case len(pending) > 1:
-			s.pieces[e] = pending[1:]
-		default:
-			delete(s.pieces, e)
-		}
-		return nil
 	})
-	if err != nil {
+}
+
+// writeFrame writes the oldest frame into the file, except for whole blocks of zeroes (see zero.go). After an error it can be called
+// again.
+func (m *image) writeFrame(f *frame) error {
+	if err := m.zeroStaleEdges(f); err != nil {
 		return err
 	}
-	return zeroUpTo(end)
+	if f.zeroes() {
+		return m.trimEdges(f)
+	}
+	err := m.write(piece{f, f.offset, f.offset + f.length})
+	if early, ok := m.file.(Early); ok { // a large writeback at the checkpoint would delay the log's syncs
+		early.Begin(f.offset, f.length)
+	}
+	return err
+}
+
+// retire moves the pieces of a frame that is in the file to the index.
+func (m *image) retire(f *frame, touched func(e int64)) {
+	m.eachStripe(f, func(s *stripe, first int64) {
+		s.Lock()
+		defer s.Unlock()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		for e, p := range f.piecesFrom(first) {
+			m.bad.written(e, p)
+			pending := s.pieces[e]
+			if len(pending) == 0 || pending[0].frame != f {
+				continue
+			}
+			x := m.extents.edit(e)
+			x.record(p)
+			if x.stale != 0 && f.zeroes() {
+				m.backlog.add(e)
+			}
+			touched(e)
+			if len(pending) > 1 {
+				s.pieces[e] = pending[1:]
+			} else {
+				delete(s.pieces, e)
+			}
+		}
+	})
 }
 
 // write writes a piece into the file.
@@ -189,104 +183,43 @@ func put(f File, data []byte, from, to int64) error {
 	return err
 }
 
-// read fills p from offset on. The error for a block that cannot be read, or fails its checksum, wraps a *CorruptError.
-func (m *image) read(p []byte, offset int64) error {
-	defer m.watch.EndRequest(m.watch.BeginRequest())
-	return split(offset, int64(len(p)), func(e, from, to int64) error {
-		s := m.stripe(e)
-		s.RLock()
-		defer s.RUnlock()
-		part := p[from-offset : to-offset]
-		low, high := from&^(Block-1), (to+Block-1)&^(Block-1)
-		if low == from && high == to {
-			return m.readVerified(e, part, from)
-		}
-		b := make([]byte, high-low)
-		if err := m.readVerified(e, b, low); err != nil {
-			return err
-		}
-		copy(part, b[from-low:])
-		return nil
-	})
-}
-
-func (m *image) readVerified(e int64, b []byte, from int64) error {
-	bad, unreadable, cause := m.readBlocks(e, b, from)
-	if bad == 0 {
-		return nil
-	}
-	corrupt := &CorruptError{Offset: e*Extent + int64(bits.TrailingZeros16(bad))*Block}
-	if unreadable&blockBit(corrupt.Offset) != 0 {
-		return &readError{corrupt, cause}
-	}
-	return corrupt
-}
-
-// readBlocks reads whole blocks of one extent, pending pieces included. It returns the bitmap of the blocks that are not what was written,
-// and of those among them that the disk failed to read, with its error. The stripe's lock is held.
-func (m *image) readBlocks(e int64, b []byte, from int64) (bad, unreadable uint16, cause error) {
-	op := m.watch.BeginRead()
-	unreadable, cause = readEachBlock(m.file, b, from)
-	m.watch.EndRead(op)
-	if cause != nil {
-		m.watch.ReadFailed(cause)
-	}
-	for _, p := range m.stripe(e).pieces[e] {
-		p.frame.overlay(b, from)
-		for at := p.from &^ (Block - 1); unreadable != 0 && at < p.to; at += Block {
-			if p.frame.covers(at) {
-				unreadable &^= blockBit(at)
-			}
-		}
-	}
-	x := m.current(e)
-	unreadable &^= x.zero
-	for at := from; len(b) > 0; at, b = at+Block, b[Block:] {
-		if !x.block(at).matches(b[:Block]) {
-			bad |= blockBit(at)
-		}
-	}
-	return bad | unreadable, unreadable, cause
-}
-
-// readEachBlock reads blocks of one extent. If that fails it tries them one by one, so that a bad sector costs only its own block. It
-// returns the bitmap of those that failed, which are zero in b.
-func readEachBlock(f File, b []byte, from int64) (unreadable uint16, cause error) {
-	if _, err := f.ReadAt(b, from); err == nil {
-		return 0, nil
-	}
-	for at := from; len(b) > 0; at, b = at+Block, b[Block:] {
-		if _, err := f.ReadAt(b[:Block], at); err != nil {
-			clear(b[:Block])
-			unreadable, cause = unreadable|blockBit(at), err
-		}
-	}
-	return unreadable, cause
-}
-
-// current describes an extent with its pending pieces applied. The stripe's lock is held.
-func (m *image) current(e int64) extent {
-	x := m.extents.get(e)
-	for _, p := range m.stripe(e).pieces[e] {
+// current describes an extent with its pending pieces applied, and returns those. Their data last while the stripe is locked for reading.
+func (m *image) current(e int64) (x extent, pending []piece) {
+	s := m.stripe(e)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	x, pending = m.extents.get(e), s.pieces[e]
+	for _, p := range pending {
 		x.record(p)
 	}
-	return x
+	return x, pending
 }
 
+// record applies a piece to the entry. A fill of zeroes may repair a hole that has rotted, so it makes even zero blocks stale.
 func (x *extent) record(p piece) {
+	clean := x.zero &^ x.stale
+	if p.frame.kind == kindHole {
+		clean = 0
+	}
 	for at := p.from &^ (Block - 1); at < p.to; at += Block {
 		x.setBlock(at, p.frame.block(at))
+		if p.frame.zeroes() {
+			x.stale |= x.zero & blockBit(at) &^ clean
+		}
 	}
+}
+
+// hole reports whether an extent is all zero, as of the newest changes.
+func (m *image) hole(e int64) bool {
+	x, _ := m.current(e)
+	return x.zero == allBlocks
 }
 
 // find returns the extents that satisfy a condition, in order. The condition must be false for a blank extent.
 func (m *image) find(wanted func(*extent) bool) (list []int64) {
 	var x extent
 	for e := range m.extents.paged() {
-		s := m.stripe(e)
-		s.RLock()
-		x = m.current(e)
-		s.RUnlock()
+		x, _ = m.current(e)
 		if wanted(&x) {
 			list = append(list, e)
 		}

@@ -10,9 +10,10 @@ import (
 // The index file has one entry per extent, and no entry crosses a sector boundary:
 //
 //	 0 magic  4 crc32c of the rest  8 newest record  16 block checksums, 4 bytes each
-//	80 zero blocks  82 damaged blocks  84 unchecked blocks (bitmaps; always 0 in version 1)
+//	80 zero blocks  82 damaged blocks  84 unchecked blocks  86 stale blocks (bitmaps; always 0 in version 1)
 //	88 the stamp (first entry only)
 //
+// Releases up to v0.7.0 ignore the stale blocks, and take them for corrupt. A store that was closed has none.
 // An all-zero entry describes an extent that was never written.
 
 const (
@@ -25,13 +26,14 @@ const (
 var zeroBlock [Block]byte
 var zeroSum = crc32.Checksum(zeroBlock[:], castagnoli)
 
-// extent describes the contents of one extent of the image file. Owner: the lock of its stripe.
+// extent describes the contents of one extent of the image file. Owner: stripe.mu.
 type extent struct {
 	dirt      uint64 // the newest record in it, durable or not; 0 only if it was never written
 	sums      [perExtent]uint32
 	zero      uint16 // blocks known to be zero, which a checksum alone cannot prove
 	damaged   uint16 // blocks that were partly overwritten while corrupt
 	unchecked uint16 // blocks whose checksum was lost
+	stale     uint16 // zero blocks for which the file still has old data
 	stored    bool   // counted in Store.entries
 }
 
@@ -65,7 +67,7 @@ func (x *extent) block(at int64) blockState {
 func (x *extent) setBlock(at int64, b blockState) {
 	bit := blockBit(at)
 	x.sums[at%Extent/Block] = b.sum
-	x.zero, x.damaged, x.unchecked = x.zero&^bit, x.damaged&^bit, x.unchecked&^bit
+	x.zero, x.damaged, x.unchecked, x.stale = x.zero&^bit, x.damaged&^bit, x.unchecked&^bit, x.stale&^bit
 	if b.bad {
 		x.damaged |= bit
 	} else if b.zero {
@@ -86,6 +88,7 @@ func (x *extent) encode(b []byte) {
 	le.PutUint16(b[80:], x.zero)
 	le.PutUint16(b[82:], x.damaged)
 	le.PutUint16(b[84:], x.unchecked)
+	le.PutUint16(b[86:], x.stale)
 	le.PutUint32(b[4:], entrySum(b))
 }
 
@@ -103,7 +106,7 @@ func decodeExtent(b []byte) (x extent, ok bool) {
 	for i := range x.sums {
 		x.sums[i] = le.Uint32(b[16+4*i:])
 	}
-	x.stored = x.dirt > 0
+	x.stale, x.stored = le.Uint16(b[86:])&x.zero, x.dirt > 0
 	return x, true
 }
 
@@ -177,6 +180,9 @@ func (s *Store) loadEntry(e int64, b []byte) bool {
 	}
 	if x.stored {
 		s.entries++
+	}
+	if x.stale != 0 {
+		s.image.backlog.add(e)
 	}
 	if x != blank {
 		*s.image.extents.edit(e) = x

@@ -92,7 +92,8 @@ func (s *Store) auditExtent(e int64, buffer []byte) error {
 			suspect |= blockBit(at)
 		}
 	}
-	if suspect &= s.image.extents.get(e).zero; suspect != 0 {
+	entry := s.image.extents.get(e)
+	if suspect &= entry.zero &^ entry.stale; suspect != 0 {
 		x := s.image.extents.edit(e)
 		x.zero, x.unchecked = x.zero&^suspect, x.unchecked|suspect
 		x.changed(s.last.Sequence)

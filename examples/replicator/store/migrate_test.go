@@ -11,8 +11,11 @@ import (
 )
 
 // version1 loads a store that v0.1.0 wrote: an adopted image, checkpointed records, and 4 more in the log when it was killed.
-func version1(t *testing.T) (d *testDisk, image []byte) {
-	archive, err := zip.OpenReader("testdata/version1.zip")
+func version1(t *testing.T) (d *testDisk, image []byte) { return fixture(t, "testdata/version1.zip") }
+
+// fixture loads the files of a store from an archive.
+func fixture(t *testing.T, path string) (d *testDisk, image []byte) {
+	archive, err := zip.OpenReader(path)
 	require.NoError(t, err)
 	defer archive.Close()
 	d = newDisk()

@@ -15,7 +15,7 @@ func Open(cfg Config) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{
-		cfg: cfg, touched: make(map[int64]bool), image: &image{watch: cfg.Watch},
+		cfg: cfg, touched: make(map[int64]bool), image: &image{watch: cfg.Watch, bad: newBadBlocks()}, stop: make(chan struct{}),
 		turn: make(chan struct{}, 1), syncer: make(chan struct{}, 1), hurry: make(chan struct{}, 1), lull: time.NewTimer(linger),
 	}
 	if err := s.load(); err != nil {
@@ -31,6 +31,7 @@ func Open(cfg Config) (*Store, error) {
 	s.retries, s.allocated = cfg.Watch != nil && !s.prompt, s.Size()
 	s.work.Go(s.syncLog)
 	s.work.Go(s.applyLog)
+	s.work.Go(func() { s.image.checkRepairs(s.stop) })
 	return s, nil
 }
 

@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"context"
+	"flag"
 	"math/rand/v2"
 	"os"
 	"testing"
@@ -15,6 +16,8 @@ const (
 	crashSize = 4 * Extent
 	crashLog  = 512 << 10
 )
+
+var firstSeed = flag.Uint64("from", 0, "the first seed of TestPowerLoss")
 
 // world is a store on a disk that loses power, and what it should have.
 type world struct {
@@ -56,7 +59,10 @@ func (w *world) live(changes int) (failed bool) {
 		require.ErrorIs(w.t, err, errPower, "seed %d", w.seed)
 		return true
 	}
-	w.compare(s)
+	if !w.disk.withPower(func() { w.compare(s) }) { // the store may be zeroing stale blocks already
+		_ = s.Close() // it fails, unless nothing was left to write
+		return true
+	}
 	marks := []Mark{}
 	for range changes {
 		mark, err := w.change(s)
@@ -89,6 +95,9 @@ func (w *world) change(s *Store) (mark Mark, err error) {
 	case 0:
 		e := w.random.Int64N(crashSize / Extent)
 		c.offset, c.data = e*Extent, w.bytes(Extent)
+		if w.random.IntN(4) == 0 {
+			clear(c.data)
+		}
 		mark, err = s.Fill(ctx, e, w.last.Sequence, c.data)
 	case 1:
 		c.state = w.bytes(w.random.IntN(2000))
@@ -105,6 +114,10 @@ func (w *world) change(s *Store) (mark Mark, err error) {
 		if what > 16 { // not whole blocks
 			r.Length = w.random.Int64N(30_000)
 			r.Offset = w.random.Int64N(crashSize - r.Length)
+		}
+		if what == 2 { // a long trim, mostly with edges
+			r.Offset = w.random.Int64N(crashSize/2) &^ (sector - 1)
+			r.Length = w.random.Int64N(crashSize-r.Offset) &^ (sector - 1)
 		}
 		c.offset, c.data = r.Offset, make([]byte, r.Length)
 		if !r.Zero {
@@ -168,7 +181,7 @@ func TestPowerLoss(t *testing.T) {
 		seeds = 1000
 	}
 	crashes := 0
-	for seed := range seeds {
+	for seed := *firstSeed; seed < *firstSeed+seeds; seed++ {
 		w := newWorld(t, seed)
 		for range 3 {
 			w.disk.left = w.random.IntN(300)
@@ -182,6 +195,7 @@ func TestPowerLoss(t *testing.T) {
 		require.NoError(t, err)
 		w.compare(s)
 		require.NoError(t, s.Close())
+		require.True(t, bytes.Equal(w.image, w.disk.files["image"].durable), "seed %d: the image of a closed store is not plain", seed)
 	}
 	require.Greater(t, crashes, int(seeds), "the power has hardly ever failed")
 }

@@ -122,7 +122,13 @@ func (r *replay) apply(e *entry, data []byte) error {
 			return err
 		}
 	}
-	return s.image.apply(f, false, s.touch)
+	if f.kind == kindZero && f.length > 0 && (s.super.lost != 0 || s.super.version == 1) { // the index may not know of all data
+		if err := s.image.zero(byteRange{f.offset, f.offset + f.length}); err != nil {
+			return err
+		}
+	}
+	s.image.insert(f)
+	return s.applyFrame(f)
 }
 
 // checkEnd looks for evidence that the log was once durable beyond its end: the index's stamp, or a later entry.

@@ -50,6 +50,7 @@ func (s *Store) syncImage() error {
 	if s.imageSyncFailed = err != nil; err != nil {
 		return fmt.Errorf("store: syncing the image: %w", err)
 	}
+	s.image.backlog.zeroed = nil
 	return nil
 }
 
@@ -58,6 +59,11 @@ func (s *Store) rewriteImage() error {
 	for i := range s.image.stripes {
 		s.image.stripes[i].Lock()
 		defer s.image.stripes[i].Unlock()
+	}
+	for _, r := range s.image.backlog.zeroed { // what was written there later is in the log
+		if err := s.image.zero(r); err != nil {
+			return err
+		}
 	}
 	for at := s.tail; at < s.place.position; {
 		e, data, err := s.readFrame(at)

@@ -227,6 +227,8 @@ func TestReserveChangesNothingButTheSpace(t *testing.T) {
 	}
 	require.NoError(t, s.Reserve(40*Extent))
 	assert.Equal(t, []int64{cfg.Size, 40 * Extent}, []int64{s.Size(), length()})
+	require.NoError(t, s.Reserve(resizeStep+50*Extent))
+	assert.EqualValues(t, resizeStep+50*Extent, length())
 	require.NoError(t, s.Reserve(0))
 	assert.Equal(t, cfg.Size, length())
 	require.NoError(t, s.Reserve(40*Extent))
@@ -270,8 +272,8 @@ func TestWriteThatMustNotWaitIgnoresAHungStripe(t *testing.T) {
 	defer cancel()
 	s.image.stripe(1).RLock()
 	_, err := s.AppendMemory(ended, record(1, Extent-Block, content(2*Block, 1)))
-	require.ErrorIs(t, err, context.DeadlineExceeded)
+	require.NoError(t, err)
 	s.image.stripe(1).RUnlock()
-	assert.True(t, isZero(read(t, s, Extent-Block, 2*Block)))
+	assert.Equal(t, content(2*Block, 1), read(t, s, Extent-Block, 2*Block))
 	require.NoError(t, s.Close())
 }

@@ -47,6 +47,7 @@ type Store struct {
 	lull        *time.Timer   // ends when the applier has let changes gather for long enough
 	gathering   atomic.Bool   // it runs
 	hurry       chan struct{} // for the applier, where there is no time for that; room for one notice
+	stop        chan struct{} // closed by Close
 	work        sync.WaitGroup
 	run         []byte // Owner: who writes the log; small entries go from there, together
 	incarnation uint64
@@ -210,10 +211,19 @@ func (s *Store) Durable() Mark {
 // Read fills p with the bytes from offset on, as of the newest changes. The error for a damaged or unreadable block wraps a
 // *CorruptError.
 func (s *Store) Read(p []byte, offset int64) error {
+	_, err := s.read(p, offset, thorough)
+	return err
+}
+
+// TryRead is Read for a caller that can get a bad block from another copy, and returns how many bytes are good. It asks the disk for a
+// bad sector once: the blocks that were read together with it count as unreadable until they are rewritten, or Read finds them good.
+func (s *Store) TryRead(p []byte, offset int64) (n int, err error) { return s.read(p, offset, hasty) }
+
+func (s *Store) read(p []byte, offset int64, how effort) (n int, err error) {
 	if !s.within(offset, int64(len(p))) {
-		return fmt.Errorf("store: a read of %d bytes at %d: %w", len(p), offset, ErrRange)
+		return 0, fmt.Errorf("store: a read of %d bytes at %d: %w", len(p), offset, ErrRange)
 	}
-	return s.image.read(p, offset)
+	return s.image.read(p, offset, how)
 }
 
 // Dirty returns the extents in which something has changed behind the record with the number, in their order; some perhaps for no reason.
@@ -228,7 +238,7 @@ func (s *Store) Sum(extent int64) (uint32, error) {
 	}
 	from, to := s.image.bounds(extent)
 	b := make([]byte, to-from)
-	if err := s.image.read(b, from); err != nil {
+	if err := s.Read(b, from); err != nil {
 		return 0, err
 	}
 	return crc32.Checksum(b, castagnoli), nil
@@ -236,6 +246,7 @@ func (s *Store) Sum(extent int64) (uint32, error) {
 
 // Scrub reads every extent of Occupied, and reports each block that is damaged or unreadable, once. It ends with ctx.
 func (s *Store) Scrub(ctx context.Context, report func(CorruptError)) error {
+	s.image.bad.dropCopies()
 	b := make([]byte, Extent)
 	for _, e := range s.Occupied() {
 		from, to := s.image.bounds(e)
@@ -299,6 +310,7 @@ func (s *Store) Close() error {
 	if closed {
 		return ErrClosed
 	}
+	close(s.stop)
 	notify(s.syncer)
 	s.work.Wait()
 	err := s.failed

@@ -90,13 +90,8 @@ func (s *Store) change(ctx context.Context, e entry, payload []byte, sums []uint
 	}
 	if !s.prompt {
 		f.keep()
-		if ctx.Err() == nil {
-			s.image.insert(f)
-		} else if !s.image.tryInsert(f) {
-			f.free()
-			return 0, fmt.Errorf("store: write overlaps an image write in progress: %w", context.Cause(ctx))
-		}
 	}
+	s.image.insert(f)
 	if skip > 0 {
 		s.enqueue(newFrame(gap, nil, nil), skip)
 	}
@@ -131,6 +126,9 @@ func (s *Store) doNow() {
 	if err != nil {
 		s.fail(fmt.Errorf("%w: %w", ErrFailed, err))
 		return
+	}
+	if !s.image.backlog.empty() {
+		s.press()
 	}
 	durable = batch[len(batch)-1].end
 	s.mu.Lock()

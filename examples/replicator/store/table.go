@@ -17,7 +17,7 @@ type (
 )
 
 // table is the index in memory. It is a radix tree whose pages are allocated at the first write, so its size follows the data and not
-// the volume. Pages are never freed. Each entry is guarded by the lock of its stripe.
+// the volume. Pages are never freed. Each entry is guarded by stripe.mu.
 type table [maxSize / Extent / groupSpan]atomic.Pointer[group]
 
 // lookup returns the entry of an extent, or nil if it is blank and has no page.

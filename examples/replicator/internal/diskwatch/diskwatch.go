@@ -14,7 +14,7 @@ const (
 	// RetryPause is the time between two attempts at a write that has failed.
 	RetryPause = 200 * time.Millisecond
 
-	// A bad sector fails a few reads until it is rewritten, which is no reason to give up on the disk. Each failed read adds readCost to a
+	// A bad sector may fail a few reads until it is rewritten, which is no reason to give up on the disk. Each failure adds readCost to a
 	// debt that time pays off, and the disk counts as failing above readLimit. The time that a run of failing reads takes pays nothing,
 	// so the count does not depend on how slowly they fail.
 	readCost  = 250 * time.Millisecond
@@ -169,10 +169,16 @@ func (w *Watch) ReadFailed(err error) {
 // Retry times write, and repeats it until it succeeds or giveUp returns true. To its caller a disk that returns errors thus looks like
 // one that hangs. Write must be safe to repeat, and has to rewrite whatever a failed sync may have discarded.
 func (w *Watch) Retry(giveUp func() bool, write func() error) error {
+	return w.Repeat(giveUp, func() error {
+		defer w.End(w.Begin())
+		return write()
+	})
+}
+
+// Repeat is Retry without a deadline, for work of many operations.
+func (w *Watch) Repeat(giveUp func() bool, write func() error) error {
 	for {
-		op := w.Begin()
 		err := write()
-		w.End(op)
 		if err == nil || w == nil {
 			return err
 		}

@@ -107,3 +107,18 @@ func TestSlowReads(t *testing.T) {
 		assert.False(t, w.SlowReads(), "%s: the verdict outlasts the reads", name)
 	}
 }
+
+func TestRepeatHasNoDeadline(t *testing.T) {
+	var w Watch
+	var delay time.Duration
+	work := func() (err error) {
+		for range 3 {
+			delay, err = w.Poll(time.Second)
+		}
+		return err
+	}
+	require.NoError(t, w.Retry(nil, work))
+	assert.Equal(t, 2*time.Second, delay)
+	require.NoError(t, w.Repeat(nil, work))
+	assert.Zero(t, delay)
+}

@@ -1,0 +1,164 @@
+package store
+
+import (
+	"bytes"
+	"sync"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"railyard/examples/replicator/internal/diskwatch"
+)
+
+// slowZero is a Disk that takes a second to zero a range, and lists those calls.
+type slowZero struct {
+	*testDisk
+	mu    sync.Mutex
+	calls []byteRange
+}
+
+type slowZeroFile struct {
+	File
+	disk *slowZero
+}
+
+func (d *slowZero) Open(name string, size int64) (File, bool, error) {
+	f, made, err := d.testDisk.Open(name, size)
+	return slowZeroFile{f, d}, made, err
+}
+
+func (f slowZeroFile) Zero(offset, length int64) error {
+	time.Sleep(time.Second)
+	f.disk.mu.Lock()
+	defer f.disk.mu.Unlock()
+	f.disk.calls = append(f.disk.calls, byteRange{offset, offset + length})
+	return f.File.Zero(offset, length)
+}
+
+// scattered returns a store that has data in every other block, in so many pieces.
+func scattered(t *testing.T, pieces int64) (*Store, *slowZero) {
+	d := &slowZero{testDisk: newDisk()}
+	s := open(t, Config{Disk: d, Volume: 3, Size: 2 * pieces * Block, Log: minLog, Watch: new(diskwatch.Watch)})
+	for i := range pieces {
+		write(t, s, 2*i*Block, content(Block, 1))
+	}
+	return s, d
+}
+
+func write(t *testing.T, s *Store, offset int64, data []byte) {
+	t.Helper()
+	add(t, s, record(s.Sequence()+1, offset, data))
+}
+
+func trim(t *testing.T, s *Store, offset, length int64) {
+	t.Helper()
+	add(t, s, Record{Epoch: 1, Sequence: s.Sequence() + 1, Offset: offset, Length: length, Zero: true})
+}
+
+func TestWritesPassALongTrim(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const runs = 20
+		s, d := scattered(t, runs*mostPieces)
+		want := make([]byte, s.Size())
+		trim(t, s, 0, s.Size())
+		began := time.Now()
+		for i := range int64(2 * minLog / Extent) { // more than the log holds, in part into stale blocks
+			at := s.Size() - (i+1)*(Extent+2*Block) + sector
+			copy(want[at:], content(Extent, 2))
+			write(t, s, at, content(Extent, 2))
+			assert.LessOrEqual(t, time.Since(began), 2*time.Second, "a write waits for one call, and perhaps for the one in progress")
+			began = time.Now()
+		}
+		assert.True(t, bytes.Equal(want, read(t, s, 0, len(want))))
+		require.NoError(t, s.Scrub(t.Context(), func(e CorruptError) { t.Error(&e) }))
+		require.NoError(t, s.Close())
+		assert.True(t, bytes.Equal(want, d.files["image"].durable), "after a clean stop the image is plain")
+	})
+}
+
+func TestLongTrimIsNoFailureOfTheDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const runs = 10
+		s, d := scattered(t, runs*mostPieces)
+		trim(t, s, 0, s.Size())
+		for range 10 * (runs + 1) {
+			time.Sleep(100 * time.Millisecond)
+			delay, err := s.cfg.Watch.Poll(100 * time.Millisecond)
+			require.NoError(t, err)
+			require.LessOrEqual(t, delay, time.Second)
+		}
+		synctest.Wait()
+		assert.Len(t, d.calls, runs)
+		assert.True(t, isZero(d.files["image"].now), "an idle store finishes it")
+
+		trim(t, s, 0, s.Size())
+		require.NoError(t, s.Close())
+		assert.Len(t, d.calls, runs, "what is empty is not zeroed again")
+	})
+}
+
+func TestSmallTrimsAndHolesAreZeroedTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const extents = 64
+		d := &slowZero{testDisk: newDisk()}
+		s := open(t, Config{Disk: d, Volume: 3, Size: extents * Extent, Log: minLog})
+		for e := range int64(extents) {
+			write(t, s, e*Extent, content(Extent, 1))
+		}
+		for e := int64(0); e < extents; e += 2 {
+			trim(t, s, e*Extent, Extent)
+			_, err := s.Fill(t.Context(), e+1, s.Sequence(), nil)
+			require.NoError(t, err)
+		}
+		require.NoError(t, s.Close())
+		assert.True(t, isZero(d.files["image"].durable))
+		assert.LessOrEqual(t, len(d.calls), 2)
+	})
+}
+
+// A failed sync discards what was zeroed before it, although the log has long dropped that trim.
+func TestZeroingIsRepeatedAfterAFailedSync(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, d := scattered(t, 20*mostPieces)
+		trim(t, s, 0, s.Size())
+		for range 2 * minLog / Extent {
+			write(t, s, 0, content(Extent, 2))
+		}
+		time.Sleep(time.Minute)
+		failed := false
+		d.setFault(func(name, what string) error {
+			if name != "image" || what != "sync" || failed {
+				return nil
+			}
+			failed = true
+			clear(d.files[name].between)
+			return syscall.EIO
+		})
+		for range 2 * minLog / Extent {
+			write(t, s, 0, content(Extent, 3))
+		}
+		require.NoError(t, s.Close())
+		require.True(t, failed)
+		assert.True(t, isZero(d.files["image"].durable[Extent:]))
+	})
+}
+
+// The fixture lost power after a checkpoint, with a trim of all but the first block still to be carried out.
+func TestOpensAStoreWithStaleBlocks(t *testing.T) {
+	for _, restored := range []bool{false, true} {
+		d, before := fixture(t, "testdata/stale.zip")
+		require.False(t, isZero(before[Block:]))
+		want := make([]byte, len(before))
+		copy(want, content(Block, 1))
+		cfg := small(d)
+		cfg.Restored = restored
+		s := open(t, cfg)
+		assert.True(t, bytes.Equal(want, read(t, s, 0, len(want))))
+		require.NoError(t, s.Close())
+		assert.True(t, bytes.Equal(want, d.files["image"].durable))
+	}
+}
