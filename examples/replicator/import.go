@@ -16,11 +16,12 @@ import (
 	"railyard/examples/replicator/client"
 	"railyard/examples/replicator/internal/control"
 	"railyard/examples/replicator/member"
+	"railyard/examples/replicator/replica"
 )
 
 const (
 	importChunk   = 1 << 20
-	importWorkers = 4
+	importWorkers = replica.MaxUpkeep
 )
 
 // containers maps the first bytes of files that are often mistaken for raw images to their formats.

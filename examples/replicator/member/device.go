@@ -149,7 +149,12 @@ func (d device) Size() int64 { return d.m.cfg.Store.Size() }
 // ReadAt implements nbd.Device. It reads into a buffer of its own, which it can abandon to a hung disk when the member steps aside.
 func (d device) ReadAt(ctx context.Context, p []byte, offset int64) error {
 	buffer := spare.Take(len(p))
-	_, err := d.view(ctx, offset, int64(len(p)), func() error { return d.m.cfg.Store.Read(*buffer, offset) })
+	good := 0 // after a repair it goes on where it has stopped
+	_, err := d.view(ctx, offset, int64(len(p)), func() error {
+		n, err := d.m.cfg.Store.TryRead((*buffer)[good:], offset+int64(good))
+		good += n
+		return err
+	})
 	if err == nil {
 		copy(p, *buffer)
 		spare.Give(buffer)

@@ -153,7 +153,8 @@ func (d *disk) carryOut(ctx context.Context, t task) error {
 		return d.merge(ctx, e)
 	case replica.Grow:
 		// Only a member that has missed the reservation can lack the space. It counts as having a failed disk until there is some.
-		err := d.m.cfg.Watch.Retry(func() bool { return ctx.Err() != nil }, func() error { return st.Grow(ctx, int64(e.Size)) })
+		// Allocating takes as long as the size demands, so it has no deadline.
+		err := d.m.cfg.Watch.Repeat(func() bool { return ctx.Err() != nil }, func() error { return st.Grow(ctx, int64(e.Size)) })
 		return d.wrote(e.Ticket, d.last, err)
 	case replica.ListData:
 		d.list(e.Stream, replica.FillMark{}, func(uint64) []int64 { return st.Occupied() })
@@ -163,16 +164,7 @@ func (d *disk) carryOut(ctx context.Context, t task) error {
 	case replica.Save:
 		return d.save(e)
 	case replica.Check:
-		sum, err := st.Sum(int64(e.Extent))
-		if err != nil && !errors.Is(err, store.ErrCorrupt) {
-			return err
-		}
-		if err != nil || sum != e.Sum { // what is damaged differs
-			d.mu.Lock()
-			d.differing = append(d.differing, replica.Checked{Stream: e.Stream, Extent: e.Extent})
-			d.mu.Unlock()
-		}
-		return d.wrote(e.Ticket, d.last, nil)
+		return d.check(e)
 	default:
 		d.query(t.effect)
 		return nil

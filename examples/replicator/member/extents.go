@@ -2,11 +2,13 @@ package member
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"go.uber.org/zap"
 
 	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/spare"
 	"railyard/examples/replicator/store"
 )
 
@@ -47,26 +49,55 @@ func dataSince(st *store.Store, last uint64) func(record uint64) []int64 {
 	}
 }
 
-func (d *disk) readExtent(extent uint64) (c replica.Copy, err error) {
+func (d *disk) readExtent(extent uint64, hasty bool) (c replica.Copy, err error) {
+	read := d.m.cfg.Store.ReadUnverified
+	if hasty {
+		read = d.m.cfg.Store.TryReadUnverified
+	}
 	c.Data = make([]byte, d.m.cfg.Settings.Extent)
-	c.Bad, c.Want, err = d.m.cfg.Store.ReadUnverified(int64(extent), c.Data)
+	c.Bad, c.Want, err = read(int64(extent), c.Data)
 	return c, err
 }
 
+// inspect carries out an Inspect. Without a ticket it is the primary's, which holds back writes to that extent. Other writes need not
+// wait for the read, so it gets a goroutine; a stream has one at a time.
 func (d *disk) inspect(e replica.Inspect) error {
-	c, err := d.readExtent(e.Extent)
-	if err != nil {
+	read := func() error {
+		c, err := d.readExtent(e.Extent, e.Hasty)
+		if err == nil {
+			d.m.tell(replica.Inspected{Inspect: e, Copy: c})
+		}
 		return err
 	}
-	d.m.tell(replica.Inspected{Inspect: e, Copy: c})
-	if e.Ticket == 0 {
-		return nil
+	if e.Ticket != 0 {
+		return d.wrote(e.Ticket, d.last, read())
+	}
+	d.m.work.Go(func() {
+		if err := read(); err != nil {
+			d.m.storeFailed(err)
+		}
+	})
+	return nil
+}
+
+// check compares an extent with the primary's. A damaged one differs.
+func (d *disk) check(e replica.Check) error {
+	b := spare.Take(store.Extent)
+	defer spare.Give(b)
+	_, err := d.m.cfg.Store.TryRead(*b, int64(e.Extent)*store.Extent)
+	if err != nil && !errors.Is(err, store.ErrCorrupt) {
+		return err
+	}
+	if err != nil || replica.Checksum(*b) != e.Sum {
+		d.mu.Lock()
+		d.differing = append(d.differing, replica.Checked{Stream: e.Stream, Extent: e.Extent})
+		d.mu.Unlock()
 	}
 	return d.wrote(e.Ticket, d.last, nil)
 }
 
 func (d *disk) merge(ctx context.Context, e replica.Merge) error {
-	own, err := d.readExtent(e.Extent)
+	own, err := d.readExtent(e.Extent, e.Hasty)
 	if err != nil {
 		return err
 	}

@@ -21,18 +21,20 @@ import (
 
 // faultyDisk passes each operation to a fault first. Its files cannot be resized.
 type faultyDisk struct {
-	dir   store.Dir
-	fault atomic.Pointer[func(what string) error]
+	dir    store.Dir
+	fault  atomic.Pointer[func(what string) error]
+	medium atomic.Pointer[medium] // under the image; nil: it has no bad sectors
 }
 
 type faultyFile struct {
 	store.File
-	disk *faultyDisk
+	disk  *faultyDisk
+	image bool
 }
 
 func (d *faultyDisk) Open(name string, size int64) (store.File, bool, error) {
 	f, made, err := d.dir.Open(name, size)
-	return faultyFile{f, d}, made, err
+	return faultyFile{f, d, name == "image"}, made, err
 }
 
 func (d *faultyDisk) check(what string) error {
@@ -46,12 +48,20 @@ func (f faultyFile) ReadAt(p []byte, offset int64) (int, error) {
 	if err := f.disk.check("read"); err != nil {
 		return 0, err
 	}
+	if m := f.disk.medium.Load(); m != nil && f.image {
+		if err := m.read(offset, len(p)); err != nil {
+			return 0, err
+		}
+	}
 	return f.File.ReadAt(p, offset)
 }
 
 func (f faultyFile) WriteAt(p []byte, offset int64) (int, error) {
 	if err := f.disk.check("write"); err != nil {
 		return 0, err
+	}
+	if m := f.disk.medium.Load(); m != nil && f.image {
+		m.written(offset, len(p))
 	}
 	return f.File.WriteAt(p, offset)
 }

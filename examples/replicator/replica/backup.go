@@ -202,9 +202,9 @@ func (m *Member) takeExtent(item Item) bool {
 		m.mended(item.Extent)
 		m.emit(Clear{m.ticket(), item.Extent, item.At.Sequence})
 	case item.Kind == FetchItem:
-		m.emit(Inspect{m.ticket(), m.in.id, item.Extent, item.Round})
+		m.emit(Inspect{Ticket: m.ticket(), Stream: m.in.id, Extent: item.Extent, Round: item.Round})
 	case item.Kind == PartialItem && item.Copy != nil && uint64(len(item.Copy.Data)) == m.set.Extent:
-		m.emit(Merge{m.ticket(), item.Extent, item.At.Sequence, *item.Copy, m.state.Whole})
+		m.emit(Merge{Ticket: m.ticket(), Extent: item.Extent, At: item.At.Sequence, Copy: *item.Copy, Current: m.state.Whole})
 	default:
 		return false
 	}

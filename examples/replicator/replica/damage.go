@@ -119,7 +119,9 @@ func (m *Member) mend() {
 // inspected passes an extent to the stream that wanted it.
 func (m *Member) inspected(in Inspected) {
 	if in.Copy.Bad != 0 {
-		m.noteFlaw(in.Extent)
+		if f := m.noteFlaw(in.Extent); in.Hasty { // this copy is not passed on, whatever was tried meanwhile
+			f.retry, f.tried = 0, false
+		}
 	}
 	switch {
 	case m.out != nil:

@@ -27,6 +27,12 @@
 // and gives way to whoever is ahead of it, so it has everything that was acknowledged. Each epoch begins with a record of its
 // own, so that logs compare by (epoch, sequence) of their last records.
 //
+// # Upkeep
+//
+// Verification, repair and resync share one rule: no more than MaxUpkeep of their operations are ahead of a client's write at a member
+// that the write needs. A stream reads one extent at a time, and that holds back only writes to this extent. Upkeep in turn gets an
+// operation after every few records, so it ends on a busy volume too.
+//
 // # Invariants
 //
 //   - A member that promised an epoch takes nothing of an older one, and its staging memory is revoked first.

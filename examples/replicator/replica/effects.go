@@ -156,6 +156,7 @@ type Inspect struct {
 	Ticket        uint64 // 0: none
 	Stream        Stream
 	Extent, Round uint64
+	Hasty         bool // as in Merge
 }
 
 // Merge is a Fill with the result of Apply, whose damaged blocks must stay unreadable. Merged answers.
@@ -163,6 +164,7 @@ type Merge struct {
 	Ticket, Extent, At uint64
 	Copy               Copy
 	Current            bool // the store's good blocks are up to date
+	Hasty              bool // the store may count the neighbors of a bad sector as damaged, instead of reading it again
 }
 
 // ReportData is ReportDirt, except that where the mark names record 0 the stale extents are all those that may not be zero.

@@ -10,6 +10,10 @@ import (
 // fillEvery: where records never end, one extent is copied after so many of them.
 const fillEvery = 16
 
+// MaxUpkeep is how many operations of background work may be ahead of a client's request. A member takes its stream in order, so a
+// record waits for every copy and comparison before it, and each of those may have to read the disk.
+const MaxUpkeep = 4
+
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Checksum is the one of Item.Sum.
@@ -30,12 +34,12 @@ type filler struct {
 	plan         FillMark
 	filling      bool // from BeginItem to the acknowledgement of EndItem
 	work         worklist
-	total        int    // of a filling
-	reading      bool   // the job's extent is being read: no write touches it
-	job          job    // in hand
-	repairs      []job  // they go before jobs
-	lastCopy     uint64 // number of the latest item that a job has sent
-	content      *Copy  // read, and not sent yet
+	total        int               // of a filling
+	reading      bool              // the job's extent is being read: no write touches it
+	job          job               // in hand
+	repairs      []job             // they go before jobs
+	sent         [MaxUpkeep]uint64 // numbers of the latest items that jobs have sent, newest first
+	content      *Copy             // read, and not sent yet
 	upTo         uint64
 	ended        uint64 // number of EndItem
 	filledMarks  int
@@ -69,10 +73,21 @@ func (x *peer) repair(extent uint64) {
 	}
 }
 
+// yields reports whether the next job has to wait, so that no write waits for more than MaxUpkeep of them.
+func (x *peer) yields() bool {
+	if q := x.p.queue; len(q) > 0 && x.p.copying(q[0]) { // the streams would hold a long write back in turn
+		return true
+	}
+	return !x.filling && x.taken < x.sent[MaxUpkeep-1] // no write waits for a member that is being filled
+}
+
 // nextJob begins with the next extent, or ends the filling; false: nothing to do now.
 func (x *peer) nextJob() bool {
 	m := x.p.m
 	if x.reading || x.content != nil || x.filling && x.work.pending() || m.now < x.nextFill {
+		return false
+	}
+	if x.yields() {
 		return false
 	}
 	if x.work.left() == 0 && x.filling && x.ended == 0 {
@@ -88,14 +103,15 @@ func (x *peer) nextJob() bool {
 	default:
 		return false
 	}
-	if at, damaged := m.findFlaw(x.job.extent); damaged && !m.damage[at].tried {
+	at, damaged := m.findFlaw(x.job.extent)
+	if damaged && !m.damage[at].tried {
 		return false // its repair comes first
 	}
 	x.reading, x.upTo = true, m.last.Sequence
 	if m.legacy() {
 		m.emit(ReadExtent{x.id(), x.job.extent})
 	} else {
-		m.emit(Inspect{Stream: x.id(), Extent: x.job.extent})
+		m.emit(Inspect{Stream: x.id(), Extent: x.job.extent, Hasty: !damaged})
 	}
 	return false
 }
@@ -151,7 +167,9 @@ func (x *peer) sendCopy() bool {
 	if !x.put(item, data) {
 		return false
 	}
-	x.content, x.lastCopy = nil, x.items
+	x.content = nil
+	copy(x.sent[1:], x.sent[:])
+	x.sent[0] = x.items
 	if rate := m.set.FillRate; rate > 0 && data != nil {
 		// What was not used since the last beat can be made up for: nothing may come meanwhile at which to look again.
 		x.nextFill = max(m.now-m.set.Beat, x.nextFill) + time.Duration(float64(m.set.Extent)/float64(rate)*float64(time.Second))

@@ -13,6 +13,7 @@ type round struct {
 	upTo    uint64
 	bad     uint16 // blocks that are still damaged
 	merging uint64 // ticket of the Merge that it waits for; 0: none
+	reread  bool   // the peers have left blocks damaged, so the own disk is asked for each of them
 }
 
 // fetching is a stream's part in a round.
@@ -46,6 +47,11 @@ func (p *primary) damaged(d Damaged) {
 func (p *primary) repair() {
 	if r := p.round; r != nil {
 		if r.merging != 0 || r.bad != 0 && slices.ContainsFunc(p.peers, (*peer).owesCopy) {
+			return
+		}
+		if r.bad != 0 && !r.reread {
+			r.reread = true
+			p.merge(Copy{Bad: allBlocks})
 			return
 		}
 		p.endRound()
@@ -107,7 +113,7 @@ func (x *peer) fetched(f Fetched) {
 func (p *primary) merge(c Copy) {
 	r := p.round
 	r.merging = p.m.ticket()
-	p.m.emit(Merge{Ticket: r.merging, Extent: r.extent, At: r.upTo, Copy: c, Current: true})
+	p.m.emit(Merge{Ticket: r.merging, Extent: r.extent, At: r.upTo, Copy: c, Current: true, Hasty: !r.reread})
 }
 
 func (p *primary) merged(in Merged) {

@@ -22,6 +22,7 @@ type operation struct {
 	c      *client
 	op     uint64
 	write  bool
+	trim   bool // a write of zeroes
 	flush  bool
 	off    uint64
 	values []uint64
@@ -64,18 +65,28 @@ func (c *client) work() {
 		c.read(from, n)
 	case what == 4:
 		c.ask(&operation{c: c, flush: true})
+	case what == 5:
+		c.trim(from, 1+w.rnd.Uint64N(blocks-from))
 	default:
 		c.write(from, n)
 	}
 }
 
-func (c *client) write(from, n uint64) *operation {
+func (c *client) write(from, n uint64) *operation { return c.change(from, n, false) }
+
+func (c *client) trim(from, n uint64) *operation {
+	c.w.tally.Trims++
+	return c.change(from, n, true)
+}
+
+func (c *client) change(from, n uint64, trim bool) *operation {
 	w := c.w
-	o := &operation{c: c, write: true, off: from * block}
+	o := &operation{c: c, write: true, trim: trim, off: from * block}
 	for i := range n {
 		w.ops++
 		o.values = append(o.values, w.ops)
 		o.parts = append(o.parts, w.history(from+i).wrote(w.ops, w.now))
+		o.parts[i].trim = trim
 	}
 	c.ask(o)
 	return o
@@ -91,6 +102,9 @@ func (c *client) read(from, n uint64) *operation {
 }
 
 func (o *operation) data() []byte {
+	if o.trim {
+		return nil
+	}
 	var data []byte
 	for _, v := range o.values {
 		data = binary.LittleEndian.AppendUint64(data, v)
@@ -121,7 +135,8 @@ func (c *client) ask(o *operation) {
 			n.step(replica.Flush{Op: o.op})
 		case o.write:
 			o.hard = w.chance(0.1)
-			n.step(replica.Write{Op: o.op, Offset: o.off, Length: length, Durable: o.hard, Data: o.data(), Sums: []uint32{uint32(o.op)}})
+			n.step(replica.Write{Op: o.op, Offset: o.off, Length: length, Durable: o.hard, Zero: o.trim, Data: o.data(),
+				Sums: []uint32{uint32(o.op)}})
 		default:
 			n.step(replica.Read{Op: o.op, Offset: o.off, Length: length})
 		}

@@ -110,10 +110,10 @@ func (n *node) readFails() bool {
 	return true
 }
 
-// readCopy reads an extent. If the disk fails, only the checksums are left.
-func (n *node) readCopy(e uint64) replica.Copy {
+// readCopy reads an extent. If the disk fails, only the checksums are left. So it is after a hasty read, if the damage is a bad sector.
+func (n *node) readCopy(e uint64, hasty bool) replica.Copy {
 	c := n.store.copyOf(e)
-	if !n.readFails() {
+	if !n.readFails() && (!hasty || c.Bad == 0 || n.w.chance(0.5)) {
 		return c
 	}
 	for i := range replica.ExtentBlocks {

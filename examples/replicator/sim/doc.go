@@ -8,13 +8,14 @@
 //	store.go      its log and image, and what a crash leaves of them
 //	net.go        messages, puts, staging memory
 //	consensus.go  the roster: commands that come late, twice or not at all
-//	clients.go    reads, writes and flushes; what nobody answered is unknown
+//	clients.go    reads, writes, trims and flushes; what nobody answered is unknown
 //	guests.go     clients that compete for the right to write, reconnect and are evicted; rights.go checks who may write
 //	succession.go a second client arrives beside the holder, as in a live migration, or leaves while it waits
 //	faults.go     crashes, stalls, cuts, elections, members that hear nothing; ending.go then all heals, and
 //	              everything is compared
 //	disks.go      wipes, salvage, backups, lost files, nodes gone for good, wrong flags, bit rot; extents.go damage and holes
 //	diskfaults.go disks that hang, are slow, full or return errors, and what the volume must do meanwhile
+//	upkeep.go     writes and trims beside a verification
 //	admin.go      handovers, changes of membership, growth
 //	progress.go   service by a bare majority; forced recovery; scenarios.go long sequences of faults
 //	promises.go   what is looked at as it happens
@@ -26,6 +27,7 @@
 // another write by then; replicas are identical at the end, in bounded time, and a damaged extent is found and repaired.
 // A bare majority serves, unless it is stranded (see world.stranded). A read fails only if no member has a good copy.
 // The volume serves while a majority's disks work, leaves a slow primary, and keeps its primary if all disks stall together.
+// A write waits for a few operations of a verification at most, and that ends on a busy volume.
 // No write of a former holder follows its successor's first, and none follows an eviction. A holder that is alive and within reach is not
 // replaced, a dead one has nobody refused, and a lone client can write again. A newcomer outwaits an idle holder that leaves, is refused
 // soon beside one that writes, and has its answer before a guest's disk times out. One that has left writes nothing, and costs

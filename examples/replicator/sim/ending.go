@@ -46,6 +46,7 @@ func (w *world) end() {
 		w.overwrite()
 		w.scenario()
 		w.diskScenario()
+		w.upkeepScenario()
 		w.damage()
 		w.rot()
 	}

@@ -67,7 +67,7 @@ func (n *node) listData(s replica.Stream, mark replica.FillMark) {
 
 // merge carries out a Merge. A repair rewrites only the sectors that it has found a good copy of.
 func (n *node) merge(e replica.Merge) {
-	own := n.readCopy(e.Extent)
+	own := n.readCopy(e.Extent, e.Hasty)
 	merged, write := e.Apply(own)
 	g := change{ticket: e.Ticket}
 	if write {
@@ -122,7 +122,7 @@ func (n *node) carryOutVersion2(effect replica.Effect) {
 			}
 			n.soon(w.upTo(w.slowDisk), func(n *node) { // it may see what came after
 				n.copies[e.Stream] = n.store.newest(e.Extent)
-				n.step(replica.Inspected{Inspect: e, Copy: n.readCopy(e.Extent)})
+				n.step(replica.Inspected{Inspect: e, Copy: n.readCopy(e.Extent, e.Hasty)})
 			})
 		})
 	case replica.Merge:

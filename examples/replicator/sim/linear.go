@@ -6,10 +6,11 @@ import (
 	"time"
 )
 
-// entry is a read or a write of one block. Written values are all different; 0 is there from the beginning.
+// entry is a read or a write of one block. Written values are all different; 0 is there from the beginning, and after a trim.
 type entry struct {
 	value      uint64
 	write      bool
+	trim       bool // a write that leaves 0, so that no read shows its value
 	begun, end time.Duration
 	ended      bool // it was answered
 	never      bool // it did not happen
@@ -64,8 +65,14 @@ func (h *blockHistory) order() string {
 		}
 	}
 	zones[0].seen = true
+	var zeroReads []*entry // each may have seen any of the trims
+	trimmed := slices.ContainsFunc(h.entries, func(e *entry) bool { return e.trim })
 	for _, e := range h.entries {
 		if e.write || !e.ended {
+			continue
+		}
+		if e.value == 0 && trimmed {
+			zeroReads = append(zeroReads, e)
 			continue
 		}
 		z := zones[e.value]
@@ -83,7 +90,28 @@ func (h *blockHistory) order() string {
 			all = append(all, zones[v])
 		}
 	}
+	for _, e := range zeroReads {
+		if !h.mayBeZero(e, all) {
+			return fmt.Sprintf("a read from %v to %v saw 0, although every trim before it was overwritten", e.begun, e.end)
+		}
+	}
+	for _, e := range zeroReads { // no other value lasts through one
+		all = append(all, &zone{from: e.end, to: e.begun})
+	}
 	return clash(all)
+}
+
+// mayBeZero reports whether a read can have seen the beginning or a trim: no other value certainly lies between the two.
+func (h *blockHistory) mayBeZero(read *entry, zones []*zone) bool {
+	newest := time.Duration(-1) // the latest time at which a value began, or was still there, that came before the read
+	for _, z := range zones {
+		if z.from < read.begun && !z.write.trim {
+			newest = max(newest, z.to)
+		}
+	}
+	return newest < 0 || slices.ContainsFunc(h.entries, func(e *entry) bool {
+		return e.trim && !e.never && e.begun <= read.end && (!e.ended || e.end >= newest)
+	})
 }
 
 // clash finds two zones that cannot both be: two forward ones that overlap, or one backward that lies within a forward one.

@@ -78,6 +78,12 @@ var mutants = []mutant{
 	{"disk: a grow does not wait for the replicas' space", "grow.go", "(g.reserved[x.name] ||", "(«on» || g.reserved[x.name] ||"},
 	{"disk: a primary that reads slowly stays", "health.go", "if r.SlowReads &&", "if !«on» && r.SlowReads &&"},
 
+	{"upkeep: comparisons queue ahead of writes without a limit", "jobs.go", "x.taken < x.sent[MaxUpkeep-1]", "!«on» && «old»"},
+	{"upkeep: the streams' reads hold a trim back in turn", "jobs.go", "x.p.copying(q[0])", "!«on» && «old»"},
+	{"upkeep: the neighbors of a bad sector are given up unread", "repair.go", "r.bad != 0 && !r.reread", "!«on» && «old»"},
+	{"upkeep: a trim is acknowledged, and not carried out", "primary.go", "Zero: w.Zero, Offset: w.Offset, Length: w.Length}",
+		"«old»\nif «on» && w.Zero {\nh.Length = 0\n}"},
+
 	{"writer: a node drops the holder for a newer connection of its own", "../internal/clients/clients.go", "t.local[token], t.sent = l,",
 		"if «on» {\nclear(t.local)\n}\n«old»"},
 	{"writer: only the client's own node enforces an eviction", "writer.go", "case slices.Contains(s.Revoked, w.Writer):",

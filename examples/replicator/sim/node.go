@@ -32,6 +32,8 @@ type node struct {
 	leased   time.Duration                       // by the node's clock, until when somebody may read
 	leasedIn uint64                              // in this epoch
 
+	inspections int // extents that it has been asked to read for upkeep
+
 	table     *clients.Table
 	writing   map[uint64]guestWrite // the guests' writes at this primary, by op
 	admits    map[replica.Name]bool
@@ -241,6 +243,7 @@ func (n *node) carryOut(effect replica.Effect) {
 	w := n.w
 	n.keeps(effect)
 	n.tracks(effect)
+	n.queues(effect)
 	switch e := effect.(type) {
 	case replica.Send:
 		if w.verbose {
@@ -298,6 +301,7 @@ func (n *node) look(effect replica.Effect) {
 	switch e := effect.(type) {
 	case replica.Check:
 		n.later(func(n *node) {
+			n.store.checks--
 			if n.readFails() || n.store.bad[e.Extent] != 0 || replica.Checksum(n.store.bytesOf(e.Extent)) != e.Sum {
 				w.tally.Repaired++
 				n.step(replica.Checked{Stream: e.Stream, Extent: e.Extent})

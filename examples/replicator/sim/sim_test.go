@@ -22,7 +22,7 @@ func TestSeeds(t *testing.T) {
 		"merged": sum.Merged, "holes": sum.Holes, "added": sum.Added, "removed": sum.Removed, "grown": sum.Grown, "upgraded": sum.Upgraded,
 		"forced": sum.Forced, "served": sum.Served, "disk faults": sum.DiskFaults, "read errors": sum.ReadErrors, "no room": sum.NoRoom,
 		"holders": sum.Holders, "refused": sum.Refused, "displaced": sum.Displaced, "evicted": sum.Evicted, "reconnects": sum.Reconnects,
-		"successions": sum.Successions, "departed": sum.Departed, "departures": sum.Departures} {
+		"successions": sum.Successions, "departed": sum.Departed, "departures": sum.Departures, "trims": sum.Trims} {
 		assert.Positive(t, n, name)
 	}
 }
@@ -64,6 +64,11 @@ func TestOrder(t *testing.T) {
 	r := func(v uint64, from, to time.Duration) *entry {
 		return &entry{value: v, begun: from, end: to, ended: true}
 	}
+	trim := func(v uint64, from, to time.Duration) *entry {
+		e := w(v, from, to)
+		e.trim = true
+		return e
+	}
 	for name, c := range map[string]struct {
 		entries []*entry
 		held    bool
@@ -79,6 +84,11 @@ func TestOrder(t *testing.T) {
 		"unknown, and it was not":           {[]*entry{w(1, 1, 0), r(0, 3, 4)}, true},
 		"unknown, and it came late":         {[]*entry{w(1, 1, 0), r(0, 3, 4), r(1, 5, 6)}, true},
 		"unknown, and over a newer one":     {[]*entry{w(1, 1, 0), w(2, 3, 4), r(2, 5, 6), r(1, 7, 8), r(2, 9, 10)}, false},
+		"trimmed":                           {[]*entry{w(1, 1, 2), trim(2, 3, 4), r(0, 5, 6)}, true},
+		"a lost trim":                       {[]*entry{w(1, 1, 2), trim(2, 3, 4), r(1, 5, 6)}, false},
+		"a trim over a newer write":         {[]*entry{trim(1, 1, 2), w(2, 3, 4), r(0, 5, 6)}, false},
+		"zero before the trim":              {[]*entry{w(1, 1, 2), r(0, 3, 4), trim(2, 5, 6)}, false},
+		"a trim seen, then not":             {[]*entry{w(1, 1, 2), trim(2, 3, 0), r(0, 4, 5), r(1, 6, 7)}, false},
 		"from nowhere":                      {[]*entry{r(5, 1, 2)}, false},
 		"before it was written":             {[]*entry{r(1, 1, 2), w(1, 3, 4)}, false},
 		"overwritten within another's life": {[]*entry{w(1, 1, 2), w(2, 3, 4), r(1, 5, 6)}, false},

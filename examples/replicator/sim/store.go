@@ -102,6 +102,7 @@ type store struct {
 	disk    content  // what a loss of power leaves
 	pending []change // carried out, not on the disk
 	queue   []func() // store effects, in their order
+	checks  int      // comparisons among them
 	busy    bool
 	syncing bool
 	carried uint64
@@ -133,6 +134,7 @@ func (s *store) sync(kept int) {
 // nothing reaches the image before it is durable in the log.
 func (s *store) crash(w *world, power bool) {
 	s.queue, s.busy, s.syncing, s.carried, s.synced = nil, false, false, 0, 0
+	s.checks = 0
 	if !power {
 		s.sync(w.kept)
 		s.synced = 0

@@ -48,7 +48,7 @@ type tally struct {
 	Seeds, Acked, Reads, Unknown, Crashes, Freezes, Cuts, Isolated, Epochs, Fills, Revoked, Late, Dropped, Wiped, Withdrawn,
 	Repaired, Loaded, Salvaged, Files, Gone, Mistakes, Rotted, Merged, Holes, Added, Removed, Grown, Upgraded, Forced, Served,
 	Sealed, Stranded, DiskFaults, ReadErrors, NoRoom, Holders, Refused, Displaced, Evicted, Reconnects, Successions,
-	Departed, Departures uint64
+	Departed, Departures, Trims uint64
 }
 
 func (t *tally) add(o tally) {

@@ -1,0 +1,198 @@
+package member
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"railyard/examples/replicator/nbd"
+	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/store"
+)
+
+// medium is the surface under an image.
+type medium struct {
+	mu     sync.Mutex
+	bad    map[int64]bool // offsets of the sectors that cannot be read; true: a write heals it
+	failed int            // reads
+}
+
+// spoil gives the host's image bad sectors.
+func (h *host) spoil(heal bool, offsets ...int64) *medium {
+	m := &medium{bad: make(map[int64]bool)}
+	for _, at := range offsets {
+		m.bad[at] = heal
+	}
+	h.faulty.medium.Store(m)
+	return m
+}
+
+func (m *medium) read(offset int64, length int) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for at := range m.bad {
+		if offset <= at && at < offset+int64(length) {
+			m.failed++
+			return syscall.EIO
+		}
+	}
+	return nil
+}
+
+func (m *medium) written(offset int64, length int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for at, heals := range m.bad {
+		if heals && offset <= at && at < offset+int64(length) {
+			delete(m.bad, at)
+		}
+	}
+}
+
+func (m *medium) counts() (bad, failed int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.bad), m.failed
+}
+
+// filledVolume is faultyVolume with data all over its images. Its disks have the usual deadline, so only an error fails them.
+func filledVolume(t *testing.T) (g *guest, p, a, b *host) {
+	c, _ := faultyVolume(t, func(c *Config) { c.Settings.DiskTimeout = limit })
+	g = &guest{cluster: c, want: make([]byte, volumeSize)}
+	for at := 0; at < volumeSize; at += 2 * store.Extent {
+		g.write(at, 2*store.Extent, byte(at/store.Extent+1))
+	}
+	for _, h := range c.running() {
+		c.awaitImage(h, g.want)
+	}
+	p = c.healthy(3)
+	at := slices.Index(c.hosts, p)
+	return g, p, c.hosts[(at+1)%3], c.hosts[(at+2)%3]
+}
+
+func (h *host) diskFailures() int { return h.logs.FilterMessage("the disk has failed").Len() }
+
+// everyExtent returns an offset in each extent.
+func everyExtent() (offsets []int64) {
+	for e := range int64(volumeSize / store.Extent) {
+		offsets = append(offsets, e*store.Extent+e%16*store.Block)
+	}
+	return offsets
+}
+
+func TestSectorsThatHealAreReadOnceAndAreNoFailure(t *testing.T) {
+	g, p, _, _ := filledVolume(t)
+	m := p.spoil(true, everyExtent()...)
+	g.read(0, volumeSize)
+	g.until("the rewrites", func() bool {
+		bad, _ := m.counts()
+		return bad == 0
+	})
+	g.read(0, volumeSize)
+	_, failed := m.counts()
+	assert.Equal(t, len(everyExtent()), failed)
+	assert.Zero(t, p.diskFailures())
+}
+
+func TestSectorsThatHealAreNoFailureInUpkeep(t *testing.T) {
+	g, p, a, b := filledVolume(t)
+	media := []*medium{p.spoil(true, everyExtent()[:32]...), a.spoil(true, everyExtent()[32:]...)}
+	result, err := p.Compare(g.ctx, nil)
+	require.NoError(t, err)
+	assert.Zero(t, result.Unrecoverable)
+	media = append(media, b.spoil(true, everyExtent()...))
+	require.NoError(t, b.parts.Store.Scrub(g.ctx, b.Damaged))
+	g.until("the rewrites", func() bool {
+		return !slices.ContainsFunc(media, func(m *medium) bool {
+			bad, _ := m.counts()
+			return bad > 0
+		})
+	})
+	assert.Zero(t, p.diskFailures()+a.diskFailures()+b.diskFailures())
+}
+
+func TestDeadSectorsAreServedFromTheOnlyOtherCopy(t *testing.T) {
+	g, p, _, b := filledVolume(t)
+	b.wipe()
+	p.spoil(false, everyExtent()...)
+	g.read(0, volumeSize)
+	g.until("the verdict", func() bool { return p.diskFailures() > 0 })
+	g.read(0, volumeSize)
+	g.write(100, 200, 0xaa)
+	g.read(0, store.Extent)
+
+	b.start()
+	g.awaitImage(b, g.want)
+}
+
+// A failed read says nothing about the other blocks in it. They are read again if no other member has them.
+func TestNeighborOfABadSectorIsTheLastCopy(t *testing.T) {
+	g, p, a, b := filledVolume(t)
+	p.spoil(true, 0)
+	a.spoil(false, store.Block)
+	b.spoil(false, store.Block)
+	g.read(0, store.Extent)
+}
+
+func TestWriteWaitsForFewReadsOfAVerification(t *testing.T) {
+	t.Parallel()
+	for _, atPrimary := range []bool{false, true} {
+		t.Run(fmt.Sprint("at the primary: ", atPrimary), func(t *testing.T) {
+			g, p, a, b := filledVolume(t)
+			slow := []*host{a, b}
+			if atPrimary {
+				slow = []*host{p}
+			}
+			var reads atomic.Int32
+			held, release := context.WithCancel(g.ctx)
+			defer release()
+			logged := p.parts.Store.Sequence() + 1
+			for _, h := range slow { // a read waits until the write is in the primary's log, and all but the first few until it has ended
+				var own atomic.Int32
+				h.faulty.fault.Store(new(func(what string) error {
+					if what != "read" {
+						return nil
+					}
+					reads.Add(1)
+					few := own.Add(1) <= replica.MaxUpkeep
+					for held.Err() == nil && (!few || p.parts.Store.Sequence() < logged) {
+						time.Sleep(time.Millisecond)
+					}
+					return nil
+				}))
+			}
+			p.Verify()
+			g.until("the first reads", func() bool { return reads.Load() >= 2 })
+			time.Sleep(2 * p.parts.Settings.Beat) // lets comparisons pile up, if they do
+			g.write(volumeSize-store.Block, store.Block, 0xaa)
+			release()
+			g.until("the end of the verification", func() bool { return !p.Status().Verifying })
+		})
+	}
+}
+
+func TestTrimReachesEveryImage(t *testing.T) {
+	g, _, a, _ := filledVolume(t)
+	a.stop()
+	from, to := store.Block+100, volumeSize-store.Extent-100
+	g.do(func(d nbd.Device) error {
+		return d.Trim(g.ctx, nbd.Range{Offset: int64(from), Length: int64(to - from)})
+	})
+	clear(g.want[from:to])
+	for range 20 { // the log drops the trim, so it takes a resync
+		g.write(store.Extent+512, store.Extent, 0xaa)
+	}
+	a.start()
+	g.read(0, volumeSize)
+	for _, h := range g.running() {
+		g.awaitImage(h, g.want)
+	}
+}
