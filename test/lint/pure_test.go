@@ -11,7 +11,7 @@ import (
 func pure(s *source) bool {
 	switch s.dir() {
 	case "wire", "rma", "endpoint/session", "internal/feature", "internal/inbound", "internal/outbound",
-		"internal/paths", "internal/railset", "internal/sched", purest:
+		"internal/paths", "internal/presence", "internal/railset", "internal/sched", purest:
 		return true
 	case "supervision":
 		return !strings.HasPrefix(s.path, "supervision/adapter")

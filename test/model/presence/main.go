@@ -1,0 +1,51 @@
+package main
+
+import (
+	"flag"
+	"fmt"
+	"os"
+)
+
+// longest is the length of the longest sequences. Each further event takes 17 times as long.
+const longest = 6
+
+func main() {
+	from := flag.Int("from", 1, "the length of the shortest sequences")
+	lengths := flag.Int("seeds", longest, "how many lengths to check")
+	flag.Parse()
+	for length := *from; length < *from+*lengths && length <= longest; length++ {
+		sequences, err := check(length)
+		if err != nil {
+			fmt.Printf("seed %d: %v\n", length, err)
+			os.Exit(1)
+		}
+		fmt.Printf("all %d sequences of %d events hold\n", sequences, length)
+	}
+}
+
+// check runs the fixed examples, and then every sequence of a length.
+func check(length int) (sequences int, err error) {
+	for _, examples := range []func() error{checkSessions, checkRemovals, checkAddresses, checkEviction} {
+		if err := examples(); err != nil {
+			return 0, err
+		}
+	}
+	return explore(start(), length)
+}
+
+// explore checks every continuation of a run by that many events.
+func explore(r run, more int) (sequences int, err error) {
+	if more == 0 {
+		return 1, r.judge()
+	}
+	for _, e := range events {
+		next := r
+		e.apply(&next)
+		n, err := explore(next, more-1)
+		if err != nil {
+			return 0, fmt.Errorf("%s; %w", e.name, err)
+		}
+		sequences += n
+	}
+	return sequences, nil
+}
