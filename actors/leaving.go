@@ -3,42 +3,41 @@ package actors
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"railyard/actors/internal/request"
-	"railyard/endpoint"
 	"railyard/internal/hostapi"
 	"railyard/internal/outbound"
 	"railyard/internal/peerclock"
+	"railyard/internal/presence"
 )
 
 // FailFast returns a context for a caller that has another node to try. Its [Node.Ask], [Node.Send] and spawns do not wait for the next
 // process of a node that is shutting down, but fail at once as not run. Calls and spawns also do if all the node's addresses refuse
 // connections, as they do once its process has exited.
 func FailFast(ctx context.Context) context.Context {
-	return hostapi.WithRetry(ctx, hostapi.UntilRefused)
+	return hostapi.FailFast(ctx)
 }
 
 // sendAcrossRestart waits for credit and sends. A request to a leaving node waits for its next process here, where it can be taken back.
 // If this node is leaving too, it does not wait: each drain could be waiting for the other.
 func (p *process) sendAcrossRestart(ctx context.Context, o *outgoing) error {
-	failFast := hostapi.RetryOf(ctx) == hostapi.UntilRefused
-	if failFast {
+	kind := hostapi.WaiterOf(ctx)
+	if kind == presence.FailFast {
 		if err := p.peer.checkExit(ctx); err != nil {
 			return err
 		}
 	}
 	for n := p.peer.node; ; {
 		err := p.peer.route.Send(ctx, &o.Outgoing)
-		if err == nil || !errors.Is(err, outbound.ErrPeerLeaving) || failFast || n.phase.Begun() {
+		if err == nil || !errors.Is(err, outbound.ErrPeerLeaving) || n.phase.Begun() {
 			return err
 		}
 		if e := p.peer.route.Endpoint(); e != nil {
-			if err := awaitEnd(ctx, e); err != nil {
+			if err := hostapi.Of(e).AwaitExit(ctx, kind); err != nil {
 				return err
 			}
 		}
@@ -54,27 +53,6 @@ func (p *peer) checkExit(ctx context.Context) error {
 		return hostapi.Of(e).CheckExit(ctx)
 	}
 	return nil
-}
-
-// blockagePoll is how often a request that waits for a leaving node checks whether that is waiting for this one.
-const blockagePoll = 100 * time.Millisecond
-
-// awaitEnd waits for the end of a session whose peer is leaving.
-func awaitEnd(ctx context.Context, e *endpoint.Endpoint) error {
-	for {
-		if leaving, blocked := hostapi.Of(e).Leaving(); blocked {
-			return outbound.ErrPeerLeaving
-		} else if !leaving {
-			return nil
-		}
-		select {
-		case <-e.Done():
-			return nil
-		case <-time.After(blockagePoll):
-		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", outbound.ErrPeerLeaving, ctx.Err())
-		}
-	}
 }
 
 // blockages notices a drain that waits for one of this node's own requests. That may have led to a call back to this node, through any

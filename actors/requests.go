@@ -79,7 +79,7 @@ func (c *carrier) Reports() bool {
 
 func (c *carrier) Ending() bool {
 	o := (*outbound.Receipt)(&c.Receipt).Outbox()
-	return o != nil && (o.PeerLeaving() || o.Stopped())
+	return o != nil && (o.Peer().Leaving() || o.Stopped())
 }
 
 // own returns the request of a call or future of this node, or nil. The PID may be nil.

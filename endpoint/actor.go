@@ -9,7 +9,6 @@ import (
 	"railyard/internal/railset"
 	"railyard/rail"
 	"railyard/rma"
-	"railyard/supervision"
 )
 
 // throughput is how many messages an endpoint or rail actor handles in a sender's goroutine before it yields.
@@ -95,13 +94,7 @@ func (a *endpointActor) receiveLifecycle(ctx actor.Context) {
 	case *finish:
 		a.stopping = false
 	case *peerLeft:
-		e.exit.noteGoodbye()
-		e.end(fmt.Errorf("node %s has shut down: %w", e.address, join(supervision.ErrGoodbye, rma.ErrEndpointDown)))
-	case *peerLeaves:
-		if !e.signals.wasUp() { // otherwise the peer says goodbye on a rail when its work is done
-			e.exit.noteGoodbye()
-			e.end(fmt.Errorf("node %s is shutting down: %w", e.address, join(supervision.ErrGoodbye, rma.ErrEndpointDown)))
-		}
+		e.endIfGone(nil)
 	case *peerRestarted:
 		e.end(fmt.Errorf("node %s: %w", e.address, rma.ErrPeerRestarted))
 	case *sessionLost:

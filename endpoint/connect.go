@@ -14,6 +14,7 @@ import (
 	"railyard/endpoint/internal/locate"
 	"railyard/internal/hostapi"
 	"railyard/internal/outbound"
+	"railyard/internal/presence"
 	"railyard/internal/railset"
 	"railyard/internal/shutdown"
 	"railyard/rma"
@@ -156,7 +157,7 @@ func (c *connector) connect(ctx context.Context) (*Endpoint, error) {
 			}
 		case ctx.Err() != nil:
 			return nil, err
-		case e.exit.left.Load(): // it is shutting down, so the search goes on for its next process
+		case e.peerHasLeft(): // it is shutting down, so the search goes on for its next process
 			c.found.Store(nil)
 			select {
 			case <-time.After(retryPause):
@@ -203,7 +204,7 @@ func (c *connector) find(ctx context.Context) (e *Endpoint, err error) {
 	if c.resolver {
 		hurry = c.retry
 	}
-	class, retry := dialgate.Urgent, hostapi.RetryOf(ctx)
+	class, kind := dialgate.Urgent, hostapi.WaiterOf(ctx)
 	finished := c.backoff.Retry(ctx, hurry, func() (final bool, _ error) {
 		defer c.endTurn()
 		if seen := m.absence(c.address); seen.StillLeaving(m.now()) && c.outwaits(ctx, seen) { // many calls must not each dial it
@@ -226,7 +227,7 @@ func (c *connector) find(ctx context.Context) (e *Endpoint, err error) {
 		case final:
 		case m.phase.Reached(shutdown.Closing), inShutdown && (!c.resolver || !c.worthWaiting()):
 			final, err = true, fmt.Errorf("connecting to %s: %w", c.address, join(rma.ErrShutdown, err))
-		case seen.SaidGoodbye() && hostapi.IsFor(ctx, seen.Process), retry == hostapi.UntilRefused && isRefusal(err):
+		case seen.SaidGoodbye() && hostapi.IsFor(ctx, seen.Process), kind == presence.FailFast && isRefusal(err):
 			final, err = true, fmt.Errorf("connecting to %s: %w", c.address, join(rma.ErrNoRoute, err))
 		default:
 			m.log.Debug("no node found yet", zap.String("address", c.address), zap.Error(err))
@@ -241,7 +242,7 @@ func (c *connector) find(ctx context.Context) (e *Endpoint, err error) {
 
 // outwaits reports whether a caller waits for the successor of a process that has said goodbye.
 func (c *connector) outwaits(ctx context.Context, seen outbound.Absence) bool {
-	patient := hostapi.RetryOf(ctx) == hostapi.UntilOutageLimit && !c.m.cfg.EndOnRefusal
+	patient := hostapi.WaiterOf(ctx) == presence.Call && !c.m.cfg.EndOnRefusal
 	return patient && !c.resolver && !hostapi.IsFor(ctx, seen.Process)
 }
 

@@ -63,7 +63,7 @@ func (c *connector) cause(otherwise error) error {
 	if c.awaitsRestart() {
 		failure, otherwise = nil, nil
 	}
-	if e := cmp.Or(c.found.Load(), c.live(), c.m.peer(c.address)); e != nil && !e.exit.left.Load() {
+	if e := cmp.Or(c.found.Load(), c.live(), c.m.peer(c.address)); e != nil && !e.peerHasLeft() {
 		if e.signals.wasUp() { // another search has connected, while this one pauses
 			return nil
 		}

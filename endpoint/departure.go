@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"railyard/internal/outbound"
+	"railyard/internal/presence"
 	"railyard/rma"
 	"railyard/supervision"
 	"railyard/wire"
@@ -29,7 +30,7 @@ func (e *Endpoint) absence(cause error) outbound.Absence {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	switch now := e.m.now(); {
-	case e.exit.left.Load():
+	case e.peerState().State == presence.Left:
 		return outbound.Absence{Since: now, GoodbyeAt: now, Process: e.hs.PeerIncarnation()}
 	case e.signals.wasUp() && errors.As(cause, new(outageError)):
 		return outbound.Absence{Since: max(now-e.m.cfg.OutageLimit, 1)}

@@ -7,6 +7,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/session"
+	"railyard/internal/presence"
 	"railyard/internal/railset"
 	"railyard/rail"
 	"railyard/rma"
@@ -59,7 +60,7 @@ func (e *Endpoint) carryOutEffect(f *session.Effect) {
 	case session.Room:
 		e.creditCame()
 	case session.PeerLeft:
-		e.signals.markGoodbye()
+		e.outbox.Peer().Note(presence.Goodbye)
 		e.root.Send(e.pid, &peerLeft{})
 	case session.Undelivered:
 		e.reportUndelivered(f)

@@ -53,7 +53,7 @@ func (e *Endpoint) announceEnd(held map[string]int, cause error) {
 
 // logEnd warns of a working session that neither end has closed on purpose. If the session never worked, its route has warned.
 func (e *Endpoint) logEnd(cause error) {
-	orderly := e.signals.sawGoodbye() || errors.Is(cause, supervision.ErrGoodbye) || errors.Is(cause, rma.ErrShutdown)
+	orderly := e.closesOnPurpose() || errors.Is(cause, supervision.ErrGoodbye) || errors.Is(cause, rma.ErrShutdown)
 	if orderly || !e.signals.wasUp() {
 		e.log.Info("endpoint down", zap.Error(cause))
 		return

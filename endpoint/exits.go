@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,10 +10,11 @@ import (
 
 	"railyard/endpoint/internal/locate"
 	"railyard/internal/outbound"
+	"railyard/internal/presence"
 	"railyard/rma"
 )
 
-// This file finds out whether a peer's process has exited: it has said goodbye, or all its addresses refuse connections.
+// This file checks whether all addresses of a silent peer refuse connections, as they do once its process has exited.
 
 // exitInterval is the pause between two checks of whether a silent peer refuses connections.
 const exitInterval = 200 * time.Millisecond
@@ -20,56 +22,45 @@ const exitInterval = 200 * time.Millisecond
 var errExited = fmt.Errorf("the peer's process seems to have exited (%w): %w", locate.ErrAllRefused,
 	join(rma.ErrNoRoute, rma.ErrEndpointDown))
 
-// exitWatch is what an endpoint knows of that.
-type exitWatch struct {
-	wanted   atomic.Bool // a shutdown or a caller has asked for checks; Config.EndOnRefusal always does
-	left     atomic.Bool // the peer has said goodbye
-	running  atomic.Bool
-	refusing atomic.Bool // the latest check of this silence was refused
+// refusalChecks is the state of the goroutine that checks. Its results go to package presence.
+type refusalChecks struct {
+	wanted  atomic.Bool // a shutdown or a caller has asked for checks; Config.EndOnRefusal always does
+	running atomic.Bool
 }
 
-func (w *exitWatch) want()                 { w.wanted.Store(true) }
-func (w *exitWatch) noteGoodbye()          { w.left.Store(true) }
-func (w *exitWatch) checked(refusing bool) { w.refusing.Store(refusing) }
+func (c *refusalChecks) want() { c.wanted.Store(true) }
 
 // begin reports whether the caller may run the checks. It then calls end when the silence is over.
-func (w *exitWatch) begin() bool { return w.running.CompareAndSwap(false, true) }
+func (c *refusalChecks) begin() bool { return c.running.CompareAndSwap(false, true) }
 
-func (w *exitWatch) end() {
-	w.refusing.Store(false)
-	w.running.Store(false)
+func (c *refusalChecks) end() { c.running.Store(false) }
+
+// wantRefusalChecks has the peer checked whenever it is silent.
+func (e *Endpoint) wantRefusalChecks() {
+	e.refusalChecks.want()
+	e.checkForRefusals()
 }
 
-// wantExitWatch has the peer checked whenever it is silent.
-func (e *Endpoint) wantExitWatch() {
-	e.exit.want()
-	e.watchForExit()
-}
-
-// watchForExit checks a silent peer, if that is wanted. With Config.EndOnRefusal, a refusal ends the endpoint.
-func (e *Endpoint) watchForExit() {
-	ends := e.m.cfg.EndOnRefusal
-	if !ends && !e.exit.wanted.Load() || !e.silent() || !e.exit.begin() {
+// checkForRefusals checks a silent peer, if that is wanted.
+func (e *Endpoint) checkForRefusals() {
+	always := e.m.cfg.EndOnRefusal
+	if !always && !e.refusalChecks.wanted.Load() || !e.silent() || !e.refusalChecks.begin() {
 		return
 	}
 	e.m.track(func() {
-		if ends {
+		if always {
 			e.sleepUntil(e.m.now() + exitInterval)
 		}
 		for e.silent() {
 			_, err := e.findPeer(e.address)
-			refusing := errors.Is(err, locate.ErrAllRefused) && e.silent()
-			if refusing && ends {
-				e.end(fmt.Errorf("every address of %s refuses connections (Config.EndOnRefusal): %w",
-					e.address, join(rma.ErrEndpointDown, err)))
-			}
-			e.inspect(func() { e.exit.checked(refusing) }) // the unlock evaluates the conditions
+			e.inspect(func() { e.outbox.Peer().Checked(e.m.now(), errors.Is(err, locate.ErrAllRefused)) })
+			e.endIfGone(err)
 			if !e.sleepUntil(e.m.now() + exitInterval) {
 				return
 			}
 		}
-		e.exit.end()
-		e.watchForExit() // it may have fallen silent again while the flag was still set
+		e.refusalChecks.end()
+		e.checkForRefusals() // it may have fallen silent again while the flag was still set
 	})
 }
 
@@ -79,34 +70,27 @@ func (h hostView) CheckExit(ctx context.Context) error {
 	if !e.silent() {
 		return nil
 	}
-	e.wantExitWatch()
+	e.wantRefusalChecks()
 	until := e.m.now() + exitInterval
+	var exited error
 	err := e.waitUntil(ctx, func(now time.Duration) (bool, time.Duration) {
-		return !e.s.Silent() || e.exit.refusing.Load() || now >= until, until
+		state := e.peerState().State
+		if state == presence.Refusing && now >= e.deadline(presence.FailFast) {
+			exited = errExited
+		}
+		return state != presence.Silent || now >= until, until
 	})
-	if err == nil && e.exit.refusing.Load() && e.silent() {
-		return errExited
-	}
-	return err
+	return cmp.Or(err, exited)
 }
-
-// hasExited reports whether the peer's process is taken to be gone. A proxy that restarts refuses connections too, for a moment. Called
-// with the lock held.
-func (e *Endpoint) hasExited(now time.Duration) bool {
-	return e.s.Silent() && e.exit.refusing.Load() && now >= e.s.SilentSince()+e.m.refusalLimit()
-}
-
-// refusalLimit returns how long a peer that refuses connections must have been silent to count as exited.
-func (m *Manager) refusalLimit() time.Duration { return m.cfg.Health.WithDefaults().Ceiling }
 
 // failIfExited ends the wait of a reply whose caller's process is gone.
 func (e *Endpoint) failIfExited(w *outbound.Waiter) {
 	if !e.silent() {
 		return
 	}
-	e.wantExitWatch()
+	e.wantRefusalChecks()
 	e.withOutbox(func(now time.Duration) {
-		if e.hasExited(now) {
+		if now >= e.deadline(presence.Reply) {
 			e.outbox.Fail(now, w, join(errExited, rma.ErrWindowFull))
 		}
 	})

@@ -10,6 +10,7 @@ import (
 	"railyard/endpoint/internal/handshake"
 	"railyard/endpoint/session"
 	"railyard/internal/paths"
+	"railyard/internal/presence"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/supervision"
@@ -145,9 +146,10 @@ func (e handshakeEndpoint) Notify(event handshake.Event) {
 	case handshake.PeerRestarted:
 		e.root.Send(e.pid, &peerRestarted{})
 	case handshake.PeerShuttingDown:
-		e.root.Send(e.pid, &peerLeaves{})
+		e.outbox.Peer().Note(presence.TurnedAway)
+		e.root.Send(e.pid, &peerLeft{})
 	case handshake.PeerDraining:
-		e.outbox.ExpectLeaving()
+		e.outbox.Peer().Note(presence.Marked)
 	case handshake.SessionLost:
 		cause := fmt.Errorf("node %s has ended the session: %w", e.address, rma.ErrEndpointDown)
 		e.root.Send(e.pid, &sessionLost{id: event.Session, cause: cause})

@@ -29,7 +29,7 @@ func (l *lobby) open(m *Manager, maxRoutes int) {
 	l.aliasEnded.Store(new(make(chan struct{})))
 	l.state = outbound.NewLobby(outbound.LobbyConfig{
 		Budget: m.overflow, Window: m.cfg.Session.Window, MaxRoutes: maxRoutes, NodeAt: m.book.NodeAt, Pace: m.cfg.governor() != nil,
-		OutageLimit: m.cfg.OutageLimit, RefusalLimit: m.refusalLimit(),
+		OutageLimit: m.cfg.OutageLimit, RefusalLimit: m.limits.Refusal,
 	})
 }
 

@@ -23,6 +23,7 @@ import (
 	"railyard/internal/loglimit"
 	"railyard/internal/outbound"
 	"railyard/internal/paths"
+	"railyard/internal/presence"
 	"railyard/internal/shutdown"
 	"railyard/rma"
 	"railyard/wire"
@@ -42,6 +43,7 @@ type Manager struct {
 	log         *zap.Logger
 	stopLog     func() // writes the last summaries of suppressed lines
 	regions     *rma.Table
+	limits      presence.Limits
 
 	incompatible loglimit.Once // see warnIfIncompatible
 
@@ -89,7 +91,7 @@ func Start(cfg Config) (*Manager, error) {
 		cfg: cfg, start: wholeSecond(time.Now()), log: cfg.Logger, regions: rma.NewTable(crand.Reader, cfg.MaxRegions),
 		peers:    newPeerTable(cfg.MaxPeers, max(2*cfg.HandshakeTimeout, cfg.OutageLimit), phase),
 		overflow: outbound.NewBudget(cfg.MaxOverflow, cfg.maxUnacknowledged()), goroutines: goroutineGroup{log: cfg.Logger},
-		stopped: make(chan struct{}), stopLog: stopLog, phase: phase,
+		stopped: make(chan struct{}), stopLog: stopLog, phase: phase, limits: cfg.presenceLimits(),
 	}
 	m.gate = dialgate.New(m.track)
 	_, _ = crand.Read(m.incarnation[:]) // it never returns an error

@@ -58,10 +58,8 @@ type (
 	railTimer struct{ disposable }
 	// railsChanged means that a lane has come up, gone down or fallen silent.
 	railsChanged struct{ disposable }
-	// peerLeft means that the peer has said goodbye.
+	// peerLeft means that the peer has said goodbye, or has refused a connection because it is shutting down.
 	peerLeft struct{ disposable }
-	// peerLeaves means that the peer has refused a rail because it is shutting down.
-	peerLeaves struct{ disposable }
 	// peerRestarted means that another process answers at the peer's address, and that the former one is silent.
 	peerRestarted struct{ disposable }
 	// sessionLost means that the peer no longer knows the session with this id, or has refused to open it.

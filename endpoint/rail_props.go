@@ -89,10 +89,10 @@ func (p *railPublisher) publish(event rail.Event) {
 	hide := false
 	switch rails := p.e.rails.snapshot(); event.Kind {
 	case rail.RailSuspect, rail.RailTrusted, rail.RailNeverUp:
-		hide = rails.Planned(event.Rail, event.Generation) || p.e.signals.sawGoodbye()
+		hide = rails.Planned(event.Rail, event.Generation) || p.e.closesOnPurpose()
 	case rail.RailDown:
 		stoppedWithSession := errors.Is(event.Cause, rail.ErrStopped) && p.e.Err() != nil
-		hide = rails.Planned(event.Rail, event.Generation) || p.e.signals.sawGoodbye() || stoppedWithSession
+		hide = rails.Planned(event.Rail, event.Generation) || p.e.closesOnPurpose() || stoppedWithSession
 		p.lossHidden.Store(hide)
 	case rail.RailRejoined:
 		if p.lossHidden.Load() {

@@ -144,7 +144,8 @@ func (d *railDriver) carryOut(ctx actor.Context, action railset.Action) {
 	case railset.Relocate:
 		d.search(ctx, func() railset.Searched { return e.relocate(a.Remote, a.Tried) })
 	case railset.WatchForExit:
-		e.watchForExit()
+		e.endIfGone(nil)
+		e.checkForRefusals()
 		e.watchAliases()
 	case railset.OutageExpired:
 		e.end(outageError{fmt.Errorf("%s was unreachable on all rails for %s (Config.OutageLimit): %w",

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"railyard/internal/outbound"
+	"railyard/internal/presence"
 	"railyard/rma"
 )
 
@@ -30,11 +31,6 @@ func (h hostView) AnnounceLeaving() (outstanding bool) {
 // AnnounceBlockage implements hostapi.Endpoint.
 func (h hostView) AnnounceBlockage() { h.e.locked(h.e.outbox.AnnounceBlockage) }
 
-// Leaving implements hostapi.Endpoint.
-func (h hostView) Leaving() (leaving, blocked bool) {
-	return h.e.outbox.PeerLeaving(), h.e.outbox.PeerBlocked()
-}
-
 // giveUpDeferred fails the requests that wait for the peer's next process.
 func (e *Endpoint) giveUpDeferred() {
 	unsent := e.m.lobby.lock().GiveUpDeferred(e.outbox)
@@ -49,8 +45,11 @@ func (e *Endpoint) receiveLeaving(payload []byte) {
 	host, announced := e.m.cfg.governor(), false
 	e.withOutbox(func(now time.Duration) {
 		announced = e.outbox.HandleLeaving(now, payload, host != nil && host.Serves())
+		if e.outbox.Peer().Has(presence.Blocked) {
+			e.signals.markPeerBlocked()
+		}
 	})
-	if e.outbox.PeerBlocked() {
+	if e.outbox.Peer().Has(presence.Blocked) {
 		e.m.track(e.giveUpDeferred)
 	}
 	if !announced || host == nil {
@@ -85,7 +84,7 @@ func (e *Endpoint) awaitFirstRail(ctx context.Context) {
 // finishWork is the first step of the endpoint's shutdown. It refuses new work, and waits for what the application is owed.
 func (e *Endpoint) finishWork(ctx context.Context) error {
 	e.withOutbox(e.outbox.Drain)
-	e.wantExitWatch()
+	e.wantRefusalChecks()
 	var reason error
 	owed := false
 	err := e.waitUntil(ctx, func(now time.Duration) (bool, time.Duration) {
@@ -101,7 +100,7 @@ func (e *Endpoint) finishWork(ctx context.Context) error {
 	e.inspect(func() {
 		e.outbox.Close()
 		err = cmp.Or(err, reason)
-		if err == nil && owed && !e.signals.sawGoodbye() {
+		if err == nil && owed && !e.signals.saidGoodbye() && e.peerState().State != presence.Left {
 			err = e.endCause()
 		}
 		if err != nil {
@@ -116,7 +115,7 @@ func (e *Endpoint) finishWork(ctx context.Context) error {
 
 // givesUp returns why a shutdown should stop waiting for a session that lives, or nil. Called with the lock held.
 func (e *Endpoint) givesUp(now time.Duration) error {
-	if e.hasExited(now) {
+	if now >= e.deadline(presence.Shutdown) {
 		return errExited
 	}
 	if e.s.Silent() {

@@ -143,7 +143,7 @@ func TestDialerLearnsOfAShutdownDuringItsHandshake(t *testing.T) {
 			defer done()
 			connected := make(chan error, 1)
 			go func() {
-				e, err := a.Connect(hostapi.WithRetry(ctx, hostapi.UntilRefused), b.Address()) // or it would wait for the next process
+				e, err := a.Connect(hostapi.FailFast(ctx), b.Address()) // or it would wait for the next process
 				if err == nil {
 					<-e.Done()
 					err = e.Err()

@@ -10,16 +10,18 @@ import (
 
 // signals are the channels on which callers wait for a change in the endpoint's life.
 //
-// Owner: Endpoint.mu guards quieted, and the closing of up.
+// Owner: Endpoint.mu guards quieted, and the closing of up and peerBlocked.
 type signals struct {
 	up      chan struct{} // closed when the first rail is up
 	down    chan struct{} // closed when the endpoint has ended
 	quieted chan struct{} // closed and replaced whenever a connection's last I/O has ended
-	goodbye atomic.Bool   // set before either end closes its rails on purpose
+	// peerBlocked is closed when the peer has reported that its drain is blocked.
+	peerBlocked chan struct{}
+	goodbye     atomic.Bool // set before this node says goodbye
 }
 
 func newSignals() signals {
-	return signals{up: make(chan struct{}), down: make(chan struct{}), quieted: make(chan struct{})}
+	return signals{up: make(chan struct{}), down: make(chan struct{}), quieted: make(chan struct{}), peerBlocked: make(chan struct{})}
 }
 
 // wasUp reports whether a rail has ever been up for data.
@@ -43,8 +45,15 @@ func (s *signals) markUp() bool {
 
 func (s *signals) markGoodbye() { s.goodbye.Store(true) }
 
-// sawGoodbye reports whether this node or the peer has said goodbye. A connection that closes afterwards has not failed.
-func (s *signals) sawGoodbye() bool { return s.goodbye.Load() }
+func (s *signals) saidGoodbye() bool { return s.goodbye.Load() }
+
+func (s *signals) markPeerBlocked() {
+	select {
+	case <-s.peerBlocked:
+	default:
+		close(s.peerBlocked)
+	}
+}
 
 func (s *signals) markDown() { close(s.down) }
 

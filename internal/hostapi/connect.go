@@ -3,30 +3,23 @@ package hostapi
 import (
 	"context"
 
+	"railyard/internal/presence"
 	"railyard/wire"
 )
 
-// Retry says for how long a caller of Connect tries to find a node.
-type Retry uint8
+type failFastKey struct{}
 
-const (
-	// UntilOutageLimit is the default.
-	UntilOutageLimit Retry = iota
-	// UntilRefused also ends when all the node's addresses refuse connections.
-	UntilRefused
-)
-
-type retryKey struct{}
-
-// WithRetry returns a context whose connections are tried as r says.
-func WithRetry(ctx context.Context, r Retry) context.Context {
-	return context.WithValue(ctx, retryKey{}, r)
+// FailFast returns a context whose caller waits as presence.FailFast.
+func FailFast(ctx context.Context) context.Context {
+	return context.WithValue(ctx, failFastKey{}, true)
 }
 
-// RetryOf returns what WithRetry has set.
-func RetryOf(ctx context.Context) Retry {
-	r, _ := ctx.Value(retryKey{}).(Retry)
-	return r
+// WaiterOf returns the kind of waiter that a caller with this context is.
+func WaiterOf(ctx context.Context) presence.Kind {
+	if ctx.Value(failFastKey{}) != nil {
+		return presence.FailFast
+	}
+	return presence.Call
 }
 
 type processKey struct{}

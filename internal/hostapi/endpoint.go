@@ -6,6 +6,7 @@ import (
 	"railyard/internal/feature"
 	"railyard/internal/outbound"
 	"railyard/internal/peerclock"
+	"railyard/internal/presence"
 	"railyard/wire"
 )
 
@@ -25,8 +26,9 @@ type Endpoint interface {
 	AnnounceLeaving() (outstanding bool)
 	// AnnounceBlockage tells the peer that its requests must not wait for this node's next process.
 	AnnounceBlockage()
-	// Leaving reports which of these two the peer has announced.
-	Leaving() (leaving, blocked bool)
+	// AwaitExit waits until the session has ended, if the peer is leaving. The error wraps outbound.ErrPeerLeaving if that kind of waiter
+	// does not wait for the next process, or ctx ends.
+	AwaitExit(ctx context.Context, kind presence.Kind) error
 	// Send sends in this session without waiting; it fails once the endpoint has ended. If a sender that can wait is ahead of the
 	// rails, caughtUp is closed when they have caught up. It should wait for that, for at most outbound.MaxPause.
 	Send(*outbound.Message) (caughtUp <-chan struct{}, err error)

@@ -2,10 +2,10 @@ package outbound
 
 import (
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"railyard/internal/feature"
+	"railyard/internal/presence"
 	"railyard/rma"
 )
 
@@ -25,26 +25,17 @@ const (
 // request for the peer's next process, unless its sender is Blocking, and so can wait for that itself.
 var ErrPeerLeaving = fmt.Errorf("the peer is leaving: %w", rma.ErrEndpointDown)
 
-// leaving is the state of that exchange, in both directions. No flag is ever cleared.
+// leaving is the state of this node's announcement. No flag is ever cleared. What the peer has announced is in Outbox.peer.
 type leaving struct {
-	announced, confirmed bool        // this node's announcement
-	idleAt               uint64      // Session.Sent after it, or 0 if other work was open then
-	received             bool        // the peer has made its own
-	peer                 atomic.Bool // the peer is leaving, as its announcement or its handshake says
-	blocked              atomic.Bool // and has reported a blockage
+	announced, confirmed bool
+	idleAt               uint64 // Session.Sent after the announcement, or 0 if other work was open then
 }
 
 // isRequest reports whether a call or future waits for the message's reply.
 func (m *Message) isRequest() bool { return m.Receipt != nil && !m.System }
 
-// PeerLeaving reports whether the peer has announced the end of the session. It needs no lock.
-func (o *Outbox) PeerLeaving() bool { return o.leaving.peer.Load() }
-
-// ExpectLeaving defers requests from the start of a session, since the first ones would cross the peer's announcement. It needs no lock.
-func (o *Outbox) ExpectLeaving() { o.leaving.peer.Store(true) }
-
-// PeerBlocked reports whether requests must not wait for the peer's next process, because its drain may need them to end. It needs no lock.
-func (o *Outbox) PeerBlocked() bool { return o.leaving.blocked.Load() }
+// Peer returns what the session has seen of its peer. It needs no lock.
+func (o *Outbox) Peer() *presence.Session { return &o.peer }
 
 // AnnounceBlockage follows AnnounceLeaving if the drain has stalled while some peer has a request of this node.
 func (o *Outbox) AnnounceBlockage(now time.Duration) {
@@ -56,7 +47,7 @@ func (o *Outbox) AnnounceBlockage(now time.Duration) {
 // defers reports whether a message is a request for the peer's next process. One whose receipt names this session is not: it was forwarded,
 // and its caller has been told that it ends with the session. It needs no lock.
 func (o *Outbox) defers(m *Message) bool {
-	return m.isRequest() && o.PeerLeaving() && m.Receipt.Outbox() != o
+	return m.isRequest() && o.peer.Leaving() && m.Receipt.Outbox() != o
 }
 
 // AnnounceLeaving tells the peer, unless it has been told, and reports whether its confirmation is outstanding. Nothing is expected of a
@@ -89,13 +80,11 @@ func (o *Outbox) HandleLeaving(now time.Duration, payload []byte, serves bool) (
 	l := &o.leaving
 	l.confirmed = l.confirmed || l.announced && string(payload) == confirmation
 	if serves && string(payload) == blockage {
-		l.blocked.Store(true)
+		o.peer.Note(presence.Blocked)
 	}
-	if string(payload) != announcement || l.received || o.stopped.Load() {
+	if string(payload) != announcement || o.stopped.Load() || !o.peer.Note(presence.Announced) {
 		return false
 	}
-	l.received = true
-	l.peer.Store(true)
 	for _, e := range o.queues.entries() {
 		if e.waiter != nil && o.defers(&e.waiter.message) {
 			o.finish(e.waiter, ErrPeerLeaving)

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"railyard/internal/presence"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -93,7 +94,7 @@ func (l *Lobby) Send(now time.Duration, r *Route, m *Message) (Placement, error)
 	switch {
 	case o == nil:
 	case o.defers(m):
-		if m.Wait == Blocking || o.PeerBlocked() {
+		if m.Wait == Blocking || o.peer.Has(presence.Blocked) {
 			return Placement{}, ErrPeerLeaving
 		}
 	case !l.holds(now, o, m.Target.S):
@@ -109,7 +110,7 @@ func (l *Lobby) Send(now time.Duration, r *Route, m *Message) (Placement, error)
 		l.invalidate()
 	}
 	r.backlog.add(a)
-	l.changed = l.changed || o != nil && o.PeerLeaving() && !o.defers(m) // it does not wait with the requests for the next process
+	l.changed = l.changed || o != nil && o.peer.Leaving() && !o.defers(m) // it does not wait with the requests for the next process
 	p := Placement{Outbox: o, Held: a}
 	if !r.resolving {
 		r.resolving, r.failed, r.usedAt = true, 0, now
@@ -323,7 +324,7 @@ func (l *Lobby) Serial() uint64 { return l.serial }
 // Pending reports whether the route's backlog still has a message that it had when Serial returned serial. Those for the next process of
 // a leaving peer do not count.
 func (l *Lobby) Pending(r *Route, serial uint64) bool {
-	if o := r.Outbox(); o != nil && o.PeerLeaving() {
+	if o := r.Outbox(); o != nil && o.peer.Leaving() {
 		return false
 	}
 	return len(r.backlog.messages) > 0 && r.backlog.messages[0].serial <= serial

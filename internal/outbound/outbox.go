@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
+	"railyard/internal/presence"
 	"railyard/rma"
 )
 
@@ -50,6 +51,7 @@ type Outbox struct {
 	closed   bool
 	drainAt  time.Duration
 	leaving  leaving
+	peer     presence.Session
 	stopped  atomic.Bool
 	cause    error // set with stopped
 

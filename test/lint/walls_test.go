@@ -103,7 +103,7 @@ var programs = map[string]wall{
 	"internal/presence":            {own: []string{"wire"}},
 	"internal/sessionapi":          {},
 	"internal/inbound":             {own: []string{"internal/outbound"}},
-	"internal/hostapi":             {own: []string{"internal/peerclock", "internal/feature", "internal/outbound", "internal/shutdown", "wire"}},
+	"internal/hostapi":             {own: []string{"internal/peerclock", "internal/feature", "internal/outbound", "internal/presence", "internal/shutdown", "wire"}},
 	"actors/internal/localcopy":    {own: []string{"internal/mem", "rma"}},
 	"actors/internal/certificates": {own: []string{"internal/textfile", "snapshot"}, modules: []string{zap}},
 	// What a node records for its operator.

@@ -1,0 +1,78 @@
+package endpoint
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"railyard/internal/outbound"
+	"railyard/internal/presence"
+	"railyard/rma"
+	"railyard/supervision"
+)
+
+// This file connects a session to package presence. It reports what the session sees of its peer, and acts on the answers.
+
+// presenceLimits returns the settings that package presence needs. The defaults must have been applied.
+func (c *Config) presenceLimits() presence.Limits {
+	return presence.Limits{
+		Outage: c.OutageLimit, Refusal: c.Health.WithDefaults().Ceiling, Handshake: c.HandshakeTimeout, EndOnRefusal: c.EndOnRefusal,
+	}
+}
+
+// peerState returns the state of the peer. Called with the lock held.
+func (e *Endpoint) peerState() presence.Peer {
+	return e.outbox.Peer().Peer(presence.Rails{Silent: e.s.Silent(), SilentSince: e.s.SilentSince()})
+}
+
+// deadline returns when a kind of waiter gives up on the peer. Called with the lock held.
+func (e *Endpoint) deadline(kind presence.Kind) time.Duration {
+	return e.m.limits.Deadline(e.peerState(), presence.Wait{Kind: kind})
+}
+
+// givenUp reports whether that time has come.
+func (e *Endpoint) givenUp(kind presence.Kind) (over bool) {
+	e.inspect(func() { over = e.m.now() >= e.deadline(kind) })
+	return over
+}
+
+// peerHasLeft reports whether the peer has said goodbye, or has refused the session because it is shutting down.
+func (e *Endpoint) peerHasLeft() (left bool) {
+	e.inspect(func() { left = e.peerState().State == presence.Left })
+	return left
+}
+
+// closesOnPurpose reports whether this node or the peer has said goodbye. A connection that closes afterwards has not failed.
+func (e *Endpoint) closesOnPurpose() bool {
+	return e.signals.saidGoodbye() || e.outbox.Peer().Has(presence.Goodbye)
+}
+
+// endIfGone ends the session if its peer has left, or counts as exited. refusal is the result of the latest check, if there is one.
+func (e *Endpoint) endIfGone(refusal error) {
+	switch {
+	case !e.givenUp(presence.Watch):
+	case e.peerHasLeft():
+		e.end(fmt.Errorf("node %s has shut down: %w", e.address, join(supervision.ErrGoodbye, rma.ErrEndpointDown)))
+	default:
+		e.end(fmt.Errorf("every address of %s refuses connections (Config.EndOnRefusal): %w",
+			e.address, join(rma.ErrEndpointDown, refusal)))
+	}
+}
+
+// AwaitExit implements hostapi.Endpoint.
+func (h hostView) AwaitExit(ctx context.Context, kind presence.Kind) error {
+	e := h.e
+	for blocked := e.signals.peerBlocked; e.outbox.Peer().Leaving(); blocked = nil {
+		if e.givenUp(kind) {
+			return outbound.ErrPeerLeaving
+		}
+		select {
+		case <-e.Done():
+			return nil
+		case <-blocked:
+		case <-ctx.Done():
+			return fmt.Errorf("%w: %w", outbound.ErrPeerLeaving, ctx.Err())
+		}
+	}
+	return nil
+}
