@@ -61,7 +61,8 @@ func (e *ending) wait(ctx context.Context) error {
 //  2. The actors that were spawned for peers process their mailboxes, finish the Awaits that this begins, and stop.
 //  3. Accepted messages and operations are sent, also across an outage. That ends early only with ctx, with their session, if their peer
 //     refuses connections, or if their actor has no room and is stuck. Each message that may not have arrived is then a
-//     MessageUndelivered, and Shutdown returns an error. Each session ends, with its watches and futures, as soon as its own work is done.
+//     MessageUndelivered, and Shutdown returns an error. Each session ends, with its watches and futures, as soon as its own work is done,
+//     and its peer has finished the puts, gets and large messages that it had begun.
 //  4. Regions are revoked, and sockets, goroutines and mappings are released.
 //
 // Steps 1 and 2 each take at most half of the time that ctx leaves, and at most [Config.OutageLimit]. They end sooner if nothing finishes
@@ -184,8 +185,10 @@ const (
 type workWait struct {
 	ending *ending
 	// remaining returns the amount of work, and how many actors have it.
-	remaining   func() (work, actors int)
-	work        int
+	remaining func() (work, actors int)
+	// unaccepted is the part of that work which began after Shutdown. It is waited for, but its end is no progress.
+	unaccepted  int
+	work        int // the rest
 	answered    int64
 	moved       time.Time // when work last fell, or a request was answered
 	callerStall time.Duration
@@ -200,10 +203,10 @@ func (w *workWait) run(ctx context.Context, limit, stall time.Duration) {
 	for began := time.Now(); ctx.Err() == nil && time.Since(began) < limit; {
 		work, actors := w.remaining()
 		answered := w.ending.answered.Load() + int64(w.ending.jobs.Ended())
-		if work < w.work || answered > w.answered {
+		if work-w.unaccepted < w.work || answered > w.answered {
 			w.moved = time.Now()
 		}
-		w.work, w.answered = work, answered
+		w.work, w.answered = work-w.unaccepted, answered
 		if idle := time.Since(w.moved); work == 0 || idle >= stall || idle >= w.callerStall && w.ending.mayBeCallers(max(actors, 1)) {
 			return
 		}
@@ -215,15 +218,25 @@ func (w *workWait) run(ctx context.Context, limit, stall time.Duration) {
 // know of those that are in flight, or that an actor will answer later, unless they were forwarded.
 func (n *Node) finishRequests(ctx context.Context, inNode bool) {
 	queued, stall := n.inlets.Requests(), n.cfg.shutdownWait()
+	callers := make(map[*endpoint.Endpoint]bool) // the peers that may have accepted requests open
+	for _, e := range n.manager().Endpoints() {
+		callers[e] = true
+	}
 	var blocked blockages
 	var w *workWait
 	period := part(ctx, 8, min(callerStall, stall/4))
 	w = n.newWait(ctx, n.ending.withAwaits(func() (work, actors int) {
 		blocked.check(n, w.moved, period)
 		work, actors = queued()
+		w.unaccepted = 0
 		for _, e := range n.manager().Endpoints() {
-			if hostapi.Of(e).AnnounceLeaving() {
-				work++
+			if !hostapi.Of(e).AnnounceLeaving() {
+				delete(callers, e)
+				continue
+			}
+			work++
+			if !callers[e] {
+				w.unaccepted++
 			}
 		}
 		return work + n.requests.forwarded.count(), actors // last, because a forwarder confirms after its requests have arrived
