@@ -79,6 +79,10 @@ const (
 // at the node that connected first, since only that one dials rails. The error wraps rma.ErrUnsupported if the peer lacks the feature
 // "paths".
 func (e *Endpoint) CheckPaths(ctx context.Context) (PathReport, error) {
+	caller := ctx
+	ctx, cancel := context.WithCancel(caller)
+	defer cancel()
+	defer context.AfterFunc(untilEnd{context.Background(), e}, cancel)()
 	if !e.Has(feature.Paths) {
 		return PathReport{}, fmt.Errorf("node %s does not report its routes: %w", e.address, rma.ErrUnsupported)
 	}
@@ -108,7 +112,7 @@ func (e *Endpoint) CheckPaths(ctx context.Context) (PathReport, error) {
 	case <-time.After(arpSettle):
 	case <-ctx.Done():
 	}
-	if err := join(ctx.Err(), e.Err()); err != nil {
+	if err := join(caller.Err(), e.Err()); err != nil {
 		return PathReport{}, fmt.Errorf("checking the paths to %s: %w", e.address, err)
 	}
 	e.awaitRails(railset.Resurvey{})

@@ -16,6 +16,7 @@ import (
 	"railyard/internal/hostapi"
 	"railyard/internal/inbound"
 	"railyard/internal/outbound"
+	"railyard/rma"
 )
 
 // streamOverhead is charged to a stream's window for each piece, so that tiny writes cannot exhaust the reader's memory.
@@ -211,11 +212,13 @@ func (s *stream) setDeadline(d *deadline, t time.Time) error {
 func (s *stream) await(ctx context.Context) error {
 	for {
 		s.mu.Lock()
-		opened, failed, changed := s.opened, s.failed, s.changed.wait()
+		opened, closed, failed, changed := s.opened, s.closed, s.failed, s.changed.wait()
 		s.mu.Unlock()
 		switch {
 		case failed != nil:
 			return failed
+		case closed: // the dialer does not have the stream yet, so only the node can have closed it
+			return rma.ErrShutdown
 		case opened:
 			return nil
 		}
