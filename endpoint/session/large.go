@@ -45,7 +45,9 @@ func (l *largeMessages) send(m *outgoing, lent bool) {
 	s.pacer.addLarge(len(o.Data))
 	s.ops.addInternal(o)
 	l.sending = append(l.sending, o)
-	s.ops.offer(o)
+	if !s.lastCall.gate(o) {
+		s.ops.offer(o)
+	}
 }
 
 // advance moves a target's incomplete large messages into an older wave, which a message with a ticket is about to join. The peer holds

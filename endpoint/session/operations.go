@@ -84,6 +84,9 @@ func (t *operations) checkLimits(o *Op, ordered bool) error {
 
 // activate starts sending an operation that has no earlier work to wait for, unless its Gate delays it.
 func (t *operations) activate(o *Op) {
+	if t.s.lastCall.gate(o) {
+		return
+	}
 	if !o.passGate() {
 		o.state = opGated
 		return

@@ -36,6 +36,16 @@ func (p Protocol) MarkLeaving(c *wire.Challenge) {
 // IsLeaving reports whether a challenge has that mark.
 func IsLeaving(c *wire.Challenge) bool { return Set(c.GetFeatures()).Has(leavingMark) }
 
+// MarkFlushing adds to a challenge of a node that is shutting down that its flush makes progress.
+func MarkFlushing(c *wire.Challenge) {
+	if IsLeaving(c) {
+		c.Features |= uint64(flushingMark)
+	}
+}
+
+// IsFlushing reports whether a challenge has that mark.
+func IsFlushing(c *wire.Challenge) bool { return Set(c.GetFeatures()).Has(flushingMark) }
+
 // Hello writes the dialer's offer into a hello whose nonce has been drawn. It steps down to the acceptor's version. An acceptor that
 // does not negotiate gets the hello of the first release.
 func (p Protocol) Hello(c *wire.Challenge, h *wire.Hello) {

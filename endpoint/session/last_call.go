@@ -1,0 +1,101 @@
+package session
+
+import (
+	"slices"
+
+	"railyard/internal/sessionapi"
+	"railyard/wire"
+)
+
+// This file is the side of an orderly end at which the peer leaves (rule 9). Work that crossed the peer's Goodbye would have an unknown
+// outcome. So the peer makes a last call first, and this end finishes what has begun and starts nothing else.
+
+// lastCall is the state after the peer's last call.
+//
+// Invariant: while made is set, no put, get or large message becomes active.
+type lastCall struct {
+	made bool
+	// begun lists the operations that go on. It has their numbers, because the owner reuses the records of completed ones.
+	begun []wire.OpID
+}
+
+// hold gates the operations that have not begun, and remembers the others.
+func (c *lastCall) hold(open []*Op) {
+	c.made = true
+	// The peer delivers messages in order, so one that has begun needs the large ones before it.
+	var newestMessage wire.OpID
+	for _, o := range open {
+		if o.Kind == LargeMessage && o.inTransit() {
+			newestMessage = max(newestMessage, o.ID)
+		}
+	}
+	for _, o := range open {
+		switch {
+		case o.inTransit(), o.Kind == LargeMessage && o.ID < newestMessage:
+			c.begun = append(c.begun, o.ID)
+		case o.state == opActive:
+			c.gate(o)
+		}
+	}
+}
+
+// gate keeps an operation from starting if the last call has been made, and reports whether it did. A flush sends nothing, and may go on.
+func (c *lastCall) gate(o *Op) bool {
+	if !c.made || o.Kind == Flush {
+		return false
+	}
+	o.state = opGated
+	o.requestDue = false
+	return true
+}
+
+// finishing reports whether one of the operations that had begun is still open.
+func (c *lastCall) finishing(ops *operations) bool {
+	for len(c.begun) > 0 && ops.open.get(c.begun[0]) == nil {
+		c.begun = c.begun[1:]
+	}
+	return len(c.begun) > 0
+}
+
+// inTransit reports whether a part of the operation has left, or can no longer be kept from leaving.
+func (o *Op) inTransit() bool {
+	switch {
+	case o.begun, o.pins > 0, o.posted > 0, o.isPiece():
+		return true
+	case o.Kind == LargeMessage: // its placeholder is a frame too, but has no effect without the payload
+		return false
+	}
+	return o.frames > 0
+}
+
+// libraryView implements sessionapi.Session.
+type libraryView struct{ s *Session }
+
+func init() {
+	sessionapi.Of = func(s sessionapi.Core) sessionapi.Session { return libraryView{s.(*Session)} }
+}
+
+// HoldNewWork implements sessionapi.Session.
+func (v libraryView) HoldNewWork() {
+	v.s.lastCall.hold(slices.Concat(v.s.ops.open.sorted(), v.s.large.sending))
+}
+
+// Finishing implements sessionapi.Session.
+func (v libraryView) Finishing() bool { return v.s.lastCall.finishing(&v.s.ops) }
+
+// Serving implements sessionapi.Session.
+func (v libraryView) Serving() bool { return len(v.s.gets.serving) > 0 }
+
+// Transferring implements sessionapi.Session.
+func (v libraryView) Transferring() bool {
+	return slices.ContainsFunc(v.s.ops.open.sorted(), func(o *Op) bool { return o.state == opActive })
+}
+
+// Progress implements sessionapi.Session.
+func (v libraryView) Progress() (total uint64) {
+	for g := range v.s.lanes.live() {
+		landed := g.payloads.current.size - g.payloads.current.left
+		total += g.acks.applied + g.out.acked + uint64(landed)
+	}
+	return total
+}
