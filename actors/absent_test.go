@@ -40,7 +40,11 @@ func TestPeerThatHasGoneHoldsASenderOnce(t *testing.T) {
 						blocked += sendBlocks(sender, to)
 						time.Sleep(500 * time.Millisecond)
 					}
-					require.LessOrEqual(t, blocked, 24*linkDelay, "one refused attempt for each of three searches")
+					attempt := 8 * linkDelay
+					if name == "silent" {
+						attempt = 250 * time.Millisecond
+					}
+					require.LessOrEqual(t, blocked, 3*attempt, "one new attempt for each of three backlogs")
 					lost := causes(sender)
 					sendBlocks(sender, to)
 					requireNotRun(t, <-lost, rma.ErrNoRoute)

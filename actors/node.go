@@ -167,7 +167,7 @@ func newNode(system *actor.ActorSystem, cfg Config) *Node {
 		System: system, LocalID: n.names.local, IsLocal: n.isLocal, Ask: n.requests.ask, Blame: n.blame, Go: n.track, Ended: n.ended,
 		Workers: n.workers, PublicID: n.names.public, Paused: n.warnOfPause, Reclaim: func() { n.streams.Reclaim() },
 		Sample: n.records.backlogs.Sample, Dropped: n.records.dropped,
-		WaitsForCredit: func() bool { return hostapi.ManagerOf(n.manager()).WaitsForCredit() },
+		WaitsForCredit: func() bool { return hostapi.ManagerOf(n.manager()).WaitsForPeer() },
 	}, cfg.budget())
 	n.records.init(n)
 	n.streams = n.newStreams()
@@ -311,13 +311,7 @@ func (n *Node) Connect(ctx context.Context, address string) (*endpoint.Endpoint,
 	if n.ctx.Err() != nil {
 		return nil, fmt.Errorf("connecting to %q: %w", address, rma.ErrShutdown)
 	}
-	ctx, done := context.WithCancel(ctx)
-	defer done()
-	defer context.AfterFunc(n.ctx, done)()
-	if list := splitAddresses(address); len(list) > 1 {
-		return n.manager().ConnectAny(ctx, list...)
-	}
-	return n.manager().Connect(ctx, address)
+	return n.connect(ctx, address)
 }
 
 // Send sends a message to any PID, and waits until ctx ends for flow-control credit, or for space in a local bounded mailbox. Use an

@@ -14,6 +14,7 @@ import (
 
 	"railyard/actors/internal/codec"
 	"railyard/endpoint"
+	"railyard/internal/cause"
 	"railyard/internal/latency"
 	"railyard/internal/peerclock"
 	"railyard/rma"
@@ -152,7 +153,14 @@ func (p *process) sendWithCredit(o *outgoing, sender *actor.PID) error {
 		o.Patient = false
 		return p.peer.route.TrySend(&o.Outgoing)
 	}
-	return p.peer.route.Post(ctx, &o.Outgoing, cmp.Or(n.cfg.SendWait, forever), n.inlets.Awaited)
+	err := p.peer.route.Post(ctx, &o.Outgoing, cmp.Or(n.cfg.SendWait, forever), n.inlets.Awaited)
+	switch {
+	case ctx.Err() != nil && n.ctx.Err() != nil:
+		return cause.Of(err, rma.ErrShutdown)
+	case isCall(sender.GetId()): // SendWait is not its caller's deadline
+		return cause.Of(err, ctx.Err())
+	}
+	return err
 }
 
 // sendWithin is a Send that waits for room until ctx ends.

@@ -1,7 +1,6 @@
 package endpoint
 
 import (
-	"slices"
 	"sync"
 	"time"
 
@@ -61,12 +60,4 @@ func (m *Manager) longestChain() (longest uint64) {
 		e.locked(func(now time.Duration) { longest = max(longest, e.outbox.Chain(now, called[e])) })
 	}
 	return longest
-}
-
-// WaitsForCredit implements hostapi.Manager.
-func (v managerView) WaitsForCredit() bool {
-	return v.m.lobby.blocked.Load() > 0 || slices.ContainsFunc(v.m.all(), func(e *Endpoint) (blocks bool) {
-		e.inspect(func() { blocks = e.outbox.Blocks() })
-		return blocks
-	})
 }

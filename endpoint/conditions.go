@@ -4,11 +4,13 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"railyard/internal/presence"
 )
 
 // condition is something about an endpoint's state that a goroutine waits for. It is evaluated under the endpoint's lock, by whichever
 // goroutine releases it, so it must be quick and must not block. If the mere passing of time can make it true, recheckAt says when;
-// otherwise recheckAt is 0.
+// otherwise recheckAt is 0 or presence.Never.
 type condition func(now time.Duration) (met bool, recheckAt time.Duration)
 
 // conditionSet holds the conditions that goroutines are waiting for. Evaluating them at every unlock spares each piece of code that changes
@@ -43,6 +45,7 @@ func (s *conditionSet) evaluate(now time.Duration) {
 		case met:
 			s.remove(c)
 			close(c.met)
+		case at == presence.Never:
 		case at > now && (c.timerAt <= now || at < c.timerAt): // a timer that is set too early only costs another evaluation
 			c.timerAt = at
 			c.timer.Reset(at - now)

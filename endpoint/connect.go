@@ -8,15 +8,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"go.uber.org/zap"
-
 	"railyard/endpoint/internal/dialgate"
 	"railyard/endpoint/internal/locate"
+	"railyard/internal/cause"
 	"railyard/internal/hostapi"
-	"railyard/internal/outbound"
 	"railyard/internal/presence"
 	"railyard/internal/railset"
-	"railyard/internal/shutdown"
 	"railyard/rma"
 )
 
@@ -27,7 +24,7 @@ var ErrOwnAddress = fmt.Errorf("the address leads back to this node: %w", rma.Er
 // taken over the messages that were sent to that address earlier, so that a Flush covers them.
 func (m *Manager) Connect(ctx context.Context, address string) (*Endpoint, error) {
 	r := m.Route(address)
-	e, err := (&connector{Route: r}).run(ctx)
+	e, err := r.connectCaller(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -51,6 +48,35 @@ func (m *Manager) ConnectAny(ctx context.Context, addresses ...string) (*Endpoin
 	return e, nil
 }
 
+// connectCaller connects on behalf of a caller, until its context or the node ends.
+func (r *Route) connectCaller(caller context.Context) (*Endpoint, error) {
+	if e := r.Endpoint(); e != nil && !e.isClosing() {
+		return e, nil
+	}
+	defer r.m.actorWaits()()
+	ctx, cancel := context.WithCancel(caller)
+	defer cancel()
+	defer context.AfterFunc(r.m.ctx, cancel)()
+	e, err := (&connector{Route: r}).run(ctx)
+	for err == nil && e.isClosing() && !e.givenUp(hostapi.WaiterOf(ctx)) { // the session would take no work
+		select {
+		case <-e.Done():
+			e, err = (&connector{Route: r}).run(ctx)
+		case <-ctx.Done():
+			err = fmt.Errorf("connecting to %s: %w", r.address, join(rma.ErrNoRoute, errStillLeaving))
+		}
+	}
+	switch {
+	case err == nil:
+		return e, nil
+	case caller.Err() != nil:
+		return nil, cause.Of(err, caller.Err())
+	case r.m.ctx.Err() != nil:
+		return nil, cause.Of(err, rma.ErrShutdown)
+	}
+	return nil, cause.Hide(err)
+}
+
 // connectBacklog connects on behalf of the messages that wait on the route. If it fails, attempt identifies its last attempt, so that
 // the caller can give up on only those messages that were sent before it.
 func (r *Route) connectBacklog() (e *Endpoint, attempt uint64, err error) {
@@ -58,19 +84,19 @@ func (r *Route) connectBacklog() (e *Endpoint, attempt uint64, err error) {
 	if e, err = c.run(r.m.ctx); err != nil && (c.found.Load() != nil || !c.awaitsRestart()) {
 		c.warn(err)
 	}
-	return e, c.attempt, err
+	return e, c.attempt, cause.Hide(err)
 }
 
-// connector connects a route, retrying until it succeeds, its context ends, or Config.OutageLimit has passed since its first attempt.
-// The time in which a process that has said goodbye is still running does not count, since the next one cannot start before it exits.
+// connector is one search for the node at a route's address. It reports each attempt to package presence, and retries until it succeeds,
+// its context ends, or that package says to give up.
 type connector struct {
 	*Route
 	resolver    bool          // it runs for the route's backlog, not for a caller of Connect
-	attempt     uint64        // identifies the latest attempt; see Route.beginAttempt
+	attempt     uint64        // identifies the latest attempt that has had a result; see Route.beginAttempt
 	seen        sighting      // of the latest attempt
 	leave       func()        // ends the turn at the gate that the next attempt already has, or nil
 	lookedAgain bool          // see confirm
-	goodbyeAt   time.Duration // see outbound.Absence; a copy, because another search may end the absence
+	searchAt    time.Duration // when the first attempt began
 	backoff     locate.Backoff
 	found       atomic.Pointer[Endpoint] // the endpoint whose first rail is awaited, for the warning
 }
@@ -87,15 +113,15 @@ func (c *connector) run(ctx context.Context) (*Endpoint, error) {
 	defer c.endTurn()
 	defer time.AfterFunc(warnAfter, func() { c.warn(c.cause(nil)) }).Stop()
 	defer time.AfterFunc(warnSilent, func() { c.warn(c.cause(errNoAnswer)) }).Stop()
-	began := c.m.now()
-	for deadline := began + c.m.cfg.OutageLimit; ; {
+	c.searchAt = c.m.now()
+	for deadline := c.searchEnds(); ; {
 		e, err := c.connectBy(ctx, deadline)
 		if err == nil || ctx.Err() != nil || c.m.now() < deadline {
 			return e, err
 		}
-		deadline = c.goodbyeAt + c.m.cfg.OutageLimit
+		deadline = c.searchEnds()
 		if c.m.now() >= deadline {
-			c.missed(began, outbound.Unanswered)
+			c.report(c.m.now(), presence.SearchExpired)
 			c.warn(err)
 			return nil, err
 		}
@@ -103,7 +129,7 @@ func (c *connector) run(ctx context.Context) (*Endpoint, error) {
 }
 
 func (c *connector) connectBy(ctx context.Context, deadline time.Duration) (*Endpoint, error) {
-	ctx, done := context.WithTimeout(ctx, deadline-c.m.now())
+	ctx, done := context.WithTimeoutCause(ctx, deadline-c.m.now(), errSearchExpired)
 	defer done()
 	if c.resolver {
 		return c.connectWhenAdmitted(ctx)
@@ -162,7 +188,7 @@ func (c *connector) connect(ctx context.Context) (*Endpoint, error) {
 			select {
 			case <-time.After(retryPause):
 			case <-ctx.Done():
-				return nil, fmt.Errorf("connecting to %s: %w", c.address, join(rma.ErrNoRoute, ctx.Err(), errStillLeaving))
+				return nil, fmt.Errorf("connecting to %s: %w", c.address, join(rma.ErrNoRoute, endOf(ctx), errStillLeaving))
 			}
 		case !errors.Is(err, rma.ErrPeerRestarted):
 			return nil, err
@@ -195,95 +221,4 @@ func (c *connector) confirm(ctx context.Context, e *Endpoint) bool {
 	}
 	c.lookedAgain = true
 	return false
-}
-
-// find returns an endpoint to the node at the address, whose first rail may not be up yet.
-func (c *connector) find(ctx context.Context) (e *Endpoint, err error) {
-	m := c.m
-	var hurry <-chan struct{}
-	if c.resolver {
-		hurry = c.retry
-	}
-	class, kind := dialgate.Urgent, hostapi.WaiterOf(ctx)
-	finished := c.backoff.Retry(ctx, hurry, func() (final bool, _ error) {
-		defer c.endTurn()
-		if seen := m.absence(c.address); seen.StillLeaving(m.now()) && c.outwaits(ctx, seen) { // many calls must not each dial it
-			c.goodbyeAt = seen.GoodbyeAt
-			return false, errStillLeaving
-		}
-		if err = c.awaitTurn(ctx, class); err != nil {
-			return false, err
-		}
-		inShutdown := m.phase.Reached(shutdown.Flushing) // it allows at least one attempt that starts after it has begun
-		began := m.now()
-		e, final, err = c.try(ctx)
-		class = dialgate.AfterFailure(m.now() - began)
-		var seen outbound.Absence
-		if !final && ctx.Err() == nil { // an attempt that was cut short shows nothing
-			seen = c.missed(began, missOf(err))
-			c.goodbyeAt = max(c.goodbyeAt, seen.GoodbyeAt)
-		}
-		switch {
-		case final:
-		case m.phase.Reached(shutdown.Closing), inShutdown && (!c.resolver || !c.worthWaiting()):
-			final, err = true, fmt.Errorf("connecting to %s: %w", c.address, join(rma.ErrShutdown, err))
-		case seen.SaidGoodbye() && hostapi.IsFor(ctx, seen.Process), kind == presence.FailFast && isRefusal(err):
-			final, err = true, fmt.Errorf("connecting to %s: %w", c.address, join(rma.ErrNoRoute, err))
-		default:
-			m.log.Debug("no node found yet", zap.String("address", c.address), zap.Error(err))
-		}
-		return final, err
-	})
-	if !finished {
-		return nil, fmt.Errorf("no response from %s: %w", c.address, join(rma.ErrNoRoute, ctx.Err(), c.backoff.Cause()))
-	}
-	return e, err
-}
-
-// outwaits reports whether a caller waits for the successor of a process that has said goodbye.
-func (c *connector) outwaits(ctx context.Context, seen outbound.Absence) bool {
-	patient := hostapi.WaiterOf(ctx) == presence.Call && !c.m.cfg.EndOnRefusal
-	return patient && !c.resolver && !hostapi.IsFor(ctx, seen.Process)
-}
-
-// try makes one attempt to find the node. If final is false, the failure may be temporary.
-func (c *connector) try(ctx context.Context) (e *Endpoint, final bool, err error) {
-	m := c.m
-	var known string
-	c.attempt, known = c.beginAttempt()
-	c.seen = sighting{asked: m.now()}
-	if c.address == m.address || known == m.address {
-		return nil, true, fmt.Errorf("%s: %w", c.address, ErrOwnAddress)
-	}
-	e = cmp.Or(c.live(), m.peer(c.address))
-	if e != nil {
-		return e, true, nil
-	}
-	found, err := m.identify(ctx, c.address)
-	if err == nil && found.Leaving && (managerView{m}).SaidGoodbye(found.Node, found.Incarnation) {
-		err = errStillLeaving
-	}
-	c.seen.contact = found
-	c.endTurn()
-	if err == nil && (found.Node != m.address || found.Incarnation == m.incarnation) {
-		c.identified(found.Node)
-	} else if c.resolver {
-		c.attemptFailed(c.attempt)
-	}
-	if err == nil && found.Incarnation == m.incarnation {
-		return nil, true, fmt.Errorf("%s: %w", c.address, ErrOwnAddress)
-	}
-	if err == nil {
-		e, err = m.ensurePeer(ctx, found)
-		return e, true, err
-	}
-	// The address is dead, but the node that last had it may be connected at another one.
-	e = m.peer(known)
-	if e != nil && !e.hasLost(c.address) {
-		return e, true, nil
-	}
-	if m.cfg.EndOnRefusal && isRefusal(err) {
-		return nil, true, fmt.Errorf("connecting to %s (Config.EndOnRefusal): %w", c.address, join(rma.ErrNoRoute, err))
-	}
-	return nil, false, err
 }

@@ -6,15 +6,26 @@ import (
 
 	"go.uber.org/zap"
 
+	"railyard/internal/cause"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/supervision"
 )
 
 // end ends the endpoint; every way of ending leads here. After a panic in the session it does nothing, until the cleanup calls it.
-func (e *Endpoint) end(cause error) {
-	if held, ok := e.close(cause); ok {
-		e.announceEnd(held, cause)
+func (e *Endpoint) end(why error) {
+	why = cause.Hide(why)
+	if held, ok := e.close(why); ok {
+		e.announceEnd(held, why)
+	}
+}
+
+// forget removes an endpoint that has ended from the routes, and lets its peer's addresses age out of the book.
+func (m *Manager) forget(e *Endpoint) {
+	m.lobby.lock().Unlink(e.outbox)
+	m.lobby.unlock()
+	if m.peer(e.address) == nil { // otherwise the next session has begun
+		m.book.Retire(e.address)
 	}
 }
 
@@ -38,7 +49,7 @@ func (e *Endpoint) close(cause error) (held map[string]int, ok bool) {
 // announceEnd notifies waiting callers, event subscribers, the host and the actor. The messages that never left are reported first:
 // the host treats the requests that remain as possibly run.
 func (e *Endpoint) announceEnd(held map[string]int, cause error) {
-	e.m.noteDeparture(e, cause)
+	e.reportEnd(cause)
 	e.abandonOutbox(fmt.Errorf("peer %s: %w", e.address, cause))
 	e.m.forget(e)
 	e.signals.markDown()

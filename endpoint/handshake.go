@@ -113,7 +113,9 @@ func (d directory) Create(ctx context.Context, address string, init func(*handsh
 	}
 	e, err := d.m.create(ctx, address, false, func(e *Endpoint) { init(&e.hs, e.s) })
 	if err == nil {
-		hurry(d.m.lobby.lock().Returned(address))
+		l := d.m.lobby.lock()
+		l.Report().Connected(d.m.now(), address, address)
+		hurry(l.BackloggedFor(address))
 		d.m.lobby.unlock()
 	}
 	return forHandshake(e), err

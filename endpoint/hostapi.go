@@ -84,7 +84,7 @@ func (e *Endpoint) TrySend(m *Outgoing) error {
 	m.convert(&msg)
 	caughtUp, err := hostView{e}.Send(&msg)
 	if caughtUp != nil {
-		pauseUntil(context.Background(), caughtUp)
+		e.m.pauseUntil(context.Background(), caughtUp)
 	}
 	return err
 }

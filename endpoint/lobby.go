@@ -15,8 +15,6 @@ import (
 
 // lobby gives an outbound.Lobby its lock, and wakes those who wait for it. The lock is taken before an endpoint's.
 type lobby struct {
-	// blocked counts the senders that wait for space in a backlog.
-	blocked atomic.Int64
 	// aliasEnded is closed and replaced when an address no longer leads to its peer.
 	aliasEnded atomic.Pointer[chan struct{}]
 
@@ -29,7 +27,7 @@ func (l *lobby) open(m *Manager, maxRoutes int) {
 	l.aliasEnded.Store(new(make(chan struct{})))
 	l.state = outbound.NewLobby(outbound.LobbyConfig{
 		Budget: m.overflow, Window: m.cfg.Session.Window, MaxRoutes: maxRoutes, NodeAt: m.book.NodeAt, Pace: m.cfg.governor() != nil,
-		OutageLimit: m.cfg.OutageLimit, RefusalLimit: m.limits.Refusal,
+		Limits: m.limits,
 	})
 }
 
@@ -81,6 +79,9 @@ func (r *Route) enqueue(m *outbound.Message) (direct *Endpoint, changed <-chan s
 	defer r.m.lobby.unlock()
 	p, err := l.Send(r.m.now(), r.state, m)
 	if err != nil {
+		for _, full := range l.TakeRechecks() {
+			routeOf(full).recheck()
+		}
 		return nil, r.m.lobby.nextChange(), err
 	}
 	e := endpointOf(p.Outbox)
@@ -217,6 +218,14 @@ func (r *Route) attemptFailed(attempt uint64) {
 	l := r.m.lobby.lock()
 	defer r.m.lobby.unlock()
 	l.AttemptFailed(r.state, attempt)
+}
+
+// recheck makes the resolver abandon its pause, or the attempt in progress, and begin a new attempt. Called with the lobby's lock held.
+func (r *Route) recheck() {
+	if r.abortAttempt != nil {
+		r.abortAttempt(errRecheck)
+	}
+	notify(r.retry)
 }
 
 // hurry ends the pause of the routes' resolvers between two attempts.

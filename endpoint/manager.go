@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -60,6 +61,7 @@ type Manager struct {
 	overflow  *outbound.Budget
 	inquiries inquiries
 	losses    losses
+	waiting   atomic.Int64 // see WaitsForPeer; it leaves out the senders that wait in an outbox
 	ports     func() *rmaport.Table
 
 	node       *actor.PID // the parent of the endpoint actors
@@ -151,6 +153,14 @@ func (m *Manager) peer(address string) *Endpoint { return m.peers.withAddress(ad
 
 // now returns the node's monotonic time. Zero means "never" to its users, so it is positive even on the fake clock of testing/synctest.
 func (m *Manager) now() time.Duration { return max(time.Since(m.start), 1) }
+
+// at returns a channel that receives when the node's clock reads t. It is nil for presence.Never.
+func (m *Manager) at(t time.Duration) <-chan time.Time {
+	if t == presence.Never {
+		return nil
+	}
+	return time.After(t - m.now())
+}
 
 // beat returns the heartbeat interval of a busy rail.
 func (m *Manager) beat() time.Duration { return m.cfg.Health.WithDefaults().Beat }

@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"railyard/internal/cleanup"
 	"railyard/internal/feature"
 	"railyard/internal/outbound"
+	"railyard/internal/presence"
 	"railyard/internal/shutdown"
 	"railyard/rail"
 	"railyard/rma"
@@ -22,7 +24,8 @@ import (
 // what stays registered with an RDMA device that has not responded, and then wraps rma.ErrStillMapped if that is application memory.
 //
 // It waits for the application's messages and operations until ctx or their session ends, their actors are stuck, or their peer refuses
-// connections. The result is nil only if the messages have arrived. Each peer gets its goodbye as soon as its own work is done.
+// connections. The result is nil only if the messages have arrived. It also lets each peer finish the puts, gets and large messages that
+// it has begun. Each peer gets its goodbye as soon as its own work is done.
 //
 // Only the first call shuts the node down. Later ones wait for its result, within their own ctx.
 func (m *Manager) Shutdown(ctx context.Context) error {
@@ -60,16 +63,24 @@ func (m *Manager) shutdown(ctx context.Context) error {
 // lastAttempt bounds how long Shutdown waits for connections if no message of the application needs them.
 const lastAttempt = 4 * time.Second
 
+// portGrace is how long the peers whose work is done wait for that of others, so that the port is free when they get their goodbye. It
+// covers the delayed acknowledgement of a last reply.
+const portGrace = 20 * time.Millisecond
+
 // endSessions lets each endpoint finish its work and leave by itself. The listeners stay open until no work is pending, since a session in
-// an outage needs them for its rails.
+// an outage needs them for its rails. If none is, they close before the goodbyes: a watcher may take the port at once.
 func (m *Manager) endSessions(ctx context.Context) error {
 	limit := lastAttempt
 	if deadline, ok := ctx.Deadline(); ok {
 		limit = min(limit, time.Until(deadline)/4*3)
 	}
 	d := &departures{
-		m: m, lastAttemptEnds: m.now() + limit,
-		results: make(map[*Endpoint]*error), flushed: make(chan struct{}), closed: make(chan struct{}),
+		m: m, lastAttemptEnds: m.now() + limit, results: make(map[*Endpoint]*error),
+		flushed: make(chan chan struct{}), closed: make(chan struct{}),
+		delayed: make(chan struct{}, 1), requestEnded: make(chan struct{}, 1),
+	}
+	if host := m.cfg.governor(); host != nil {
+		host.WatchRequests(func() { notify(d.requestEnded) })
 	}
 	l := m.lobby.lock()
 	l.Close()
@@ -78,9 +89,13 @@ func (m *Manager) endSessions(ctx context.Context) error {
 	d.flushing++
 	d.group.Go(func() { d.flushLobby(ctx) })
 	d.awaitFlushed(ctx)
-	m.stopAccepting(ctx)
+	m.phase.Enter(shutdown.Closing) // no endpoint is added from now on
+	m.nics.Close()
+	d.releaseGoodbyes()
+	m.finishHandshakes(ctx)
 	close(d.closed)
 	d.awaitFlushed(ctx) // for endpoints that were added at the last moment
+	d.releaseGoodbyes()
 	d.group.Wait()
 	var failures []error
 	for _, err := range d.results {
@@ -91,30 +106,67 @@ func (m *Manager) endSessions(ctx context.Context) error {
 
 // departures runs one goroutine for each endpoint of a node that shuts down, and one for its lobby.
 //
-// Owner: the goroutine of Shutdown. The others write only their own result.
+// Owner: the goroutine of Shutdown. The others write only their own result, and use the channels.
 type departures struct {
 	m               *Manager
 	lastAttemptEnds time.Duration
 	group           sync.WaitGroup
 	results         map[*Endpoint]*error
-	flushing        int           // the goroutines that have yet to send on flushed
-	flushed         chan struct{} // receives from each when it has no pending work left
-	closed          chan struct{} // closed after the listeners
+
+	flushing int                // the goroutines that have yet to send on flushed
+	flushed  chan chan struct{} // receives from each when it has no pending work left; its goodbye waits until that channel is closed
+	goodbyes []chan struct{}    // the channels that have yet to be
+
+	delayed      chan struct{} // receives when a goroutine has to wait for pending work
+	requestEnded chan struct{} // receives when a caller may have given up, so that its request is no longer pending
+	closed       chan struct{} // closed after the listeners and their handshakes
 }
 
-// awaitFlushed starts the departure of every endpoint, also of those that appear meanwhile, and waits until no work is pending.
+// awaitFlushed starts the departure of every endpoint, also of those that appear meanwhile, and waits until no work is pending. Once some
+// has been for portGrace, each peer gets its goodbye as soon as its own work is done.
 func (d *departures) awaitFlushed(ctx context.Context) {
+	delayed, early := d.delayed, false
+	var graceOver <-chan time.Time
 	d.startNew(ctx)
 	for d.flushing > 0 {
+		if early {
+			d.releaseGoodbyes()
+		}
 		select {
 		case <-d.m.peers.added:
 			d.startNew(ctx)
-		case <-d.flushed:
+		case <-delayed:
+			delayed = nil
+			graceOver = time.After(portGrace)
+		case <-graceOver:
+			early = true
+		case <-d.requestEnded:
+			d.recheckPendingWork()
+		case goodbye := <-d.flushed:
+			d.goodbyes = append(d.goodbyes, goodbye)
 			d.flushing--
 			if d.flushing == 0 {
 				d.startNew(ctx)
 			}
 		}
+	}
+}
+
+func (d *departures) releaseGoodbyes() {
+	for _, goodbye := range d.goodbyes {
+		close(goodbye)
+	}
+	d.goodbyes = nil
+}
+
+func (d *departures) noteDelay() { notify(d.delayed) }
+
+// recheckPendingWork has every wait look again at what is pending.
+func (d *departures) recheckPendingWork() {
+	d.m.lobby.lock().Touch()
+	d.m.lobby.unlock()
+	for _, e := range d.m.all() {
+		e.inspect(func() {}) // the unlock evaluates the conditions
 	}
 }
 
@@ -131,19 +183,20 @@ func (d *departures) startNew(ctx context.Context) {
 
 // endSession takes one endpoint through its shutdown.
 func (d *departures) endSession(ctx context.Context, e *Endpoint) error {
+	steps := &departure{Endpoint: e, delayed: d.noteDelay}
 	e.withOutbox(e.outbox.Expedite) // what it has need not wait for the lobby
 	d.awaitLobby(ctx, e)
 	d.m.handOver(e)
-	unfinished := e.finishWork(ctx)
-	e.awaitFirstRail(ctx)
+	unfinished := steps.finishWork(ctx)
+	steps.awaitFirstRail(ctx)
+	cutOff := steps.finishTransfers(ctx)
+	goodbye := make(chan struct{})
+	d.flushed <- goodbye
+	<-goodbye
 	if e.leavesLast() {
-		d.flushed <- struct{}{}
 		<-d.closed
-		return join(unfinished, e.leave(ctx))
 	}
-	err := e.leave(ctx) // it may take long to finish a get, and waiting callers must see meanwhile that this process still runs
-	d.flushed <- struct{}{}
-	return join(unfinished, err)
+	return join(unfinished, cutOff, steps.leave(ctx))
 }
 
 // leavesLast reports whether the peer's goodbye must wait until the listeners are closed. An older peer would connect again, and on being
@@ -159,7 +212,7 @@ func (d *departures) flushLobby(ctx context.Context) {
 	for _, a := range unsent {
 		m.leftLobby(a, fmt.Errorf("not connected to %s: %w", a.Address, rma.ErrShutdown))
 	}
-	d.flushed <- struct{}{}
+	d.flushed <- make(chan struct{})
 }
 
 // awaitLobby waits for the backlogs that may be for e, or for all if e is nil. It then marks e as flushing. That happens under the lobby's
@@ -168,16 +221,17 @@ func (d *departures) awaitLobby(ctx context.Context, e *Endpoint) {
 	m := d.m
 	l := m.lobby.lock()
 	defer m.lobby.unlock()
-	pending := func(r *outbound.Route) bool {
-		concerned := e == nil || l.MayLead(m.now(), r, e.outbox) || e.leavesLast()
-		return concerned && (m.now() < d.lastAttemptEnds || m.owesBacklog(l, r))
-	}
-	for ctx.Err() == nil && slices.ContainsFunc(l.Backlogged(), pending) {
+	for ctx.Err() == nil {
+		until := d.backlogsPendingUntil(l, e)
+		if m.now() >= until {
+			break
+		}
+		d.noteDelay()
 		changed := m.lobby.nextChange()
 		m.lobby.unlock()
 		select {
 		case <-changed:
-		case <-time.After(shutdownPoll):
+		case <-m.at(until):
 		case <-ctx.Done():
 		}
 		m.lobby.lock()
@@ -187,24 +241,41 @@ func (d *departures) awaitLobby(ctx context.Context, e *Endpoint) {
 	}
 }
 
+// backlogsPendingUntil returns until when awaitLobby has to wait, unless the lobby changes. Called with the lobby's lock held.
+func (d *departures) backlogsPendingUntil(l *outbound.Lobby, e *Endpoint) (latest time.Duration) {
+	for _, r := range l.Backlogged() {
+		until := presence.Never
+		if e != nil && !e.leavesLast() {
+			concerned, graceEnds := l.MayLead(d.m.now(), r, e.outbox)
+			if !concerned {
+				continue
+			}
+			until = cmp.Or(graceEnds, until)
+		}
+		if !d.m.owesBacklog(l, r) {
+			until = min(until, d.lastAttemptEnds)
+		}
+		latest = max(latest, until)
+	}
+	return latest
+}
+
 // owesBacklog reports whether a message of the application waits on the route. Called with the lobby's lock held.
 func (m *Manager) owesBacklog(l *outbound.Lobby, r *outbound.Route) bool {
 	return slices.ContainsFunc(l.Backlog(r), m.owes)
 }
 
-// worthWaiting reports whether a shutdown goes on looking for the route's node after an attempt that has failed.
-func (r *Route) worthWaiting() bool {
+// owesBacklog is Manager.owesBacklog for a caller without the lock.
+func (r *Route) owesBacklog() bool {
 	l := r.m.lobby.lock()
 	defer r.m.lobby.unlock()
-	return l.Expected(r.m.now(), r.address) && r.m.owesBacklog(l, r.state)
+	return r.m.owesBacklog(l, r.state)
 }
 
 // awaitNextSession is for a resolver that has found its peer too late for the endpoint's flush. It returns nil once that has ended, if the
 // backlog is worth a session of its own.
 func (r *Route) awaitNextSession(ctx context.Context, e *Endpoint) error {
-	pending := r.m.owesBacklog(r.m.lobby.lock(), r.state)
-	r.m.lobby.unlock()
-	if pending {
+	if r.owesBacklog() {
 		select {
 		case <-e.Done():
 			return nil
@@ -224,10 +295,8 @@ func (m *Manager) admits(peer string) bool {
 	return len(l.BackloggedFor(peer)) > 0
 }
 
-// stopAccepting closes the listeners, and gives the handshakes that have begun a moment to finish. No endpoint is added afterwards.
-func (m *Manager) stopAccepting(ctx context.Context) {
-	m.phase.Enter(shutdown.Closing)
-	m.nics.Close()
+// finishHandshakes gives the handshakes that began before the listeners closed a moment to finish.
+func (m *Manager) finishHandshakes(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, goodbyeTimeout)
 	defer cancel()
 	m.server.Drain(ctx)

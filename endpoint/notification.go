@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
+	"railyard/internal/cause"
 	"railyard/internal/outbound"
 )
 
@@ -59,7 +60,7 @@ func (e *Endpoint) checkAddress(address string) {
 		e.announceAlias(ctx, c) // the put is for this node whatever becomes of the address
 	}
 	if err != nil || c.Node != e.address || !e.m.Route(address).link(e, sighting{c, asked}) {
-		err = fmt.Errorf("notify at %s, put to %s: %w", address, e.address, join(ErrWrongNode, err))
+		err = fmt.Errorf("notify at %s, put to %s: %w", address, e.address, join(ErrWrongNode, cause.Hide(err)))
 	}
 	e.withOutbox(func(now time.Duration) { e.outbox.AddressChecked(now, address, err) })
 }

@@ -35,7 +35,8 @@ func (e *Endpoint) searchOpener() {
 			if err != nil || !e.recognize(c, asked) {
 				return
 			}
-			if report := e.probeReport(); report != nil && e.silent() {
+			// An opener that is shutting down may have said goodbye during the silence. It then refuses the probe.
+			if report := e.probeReport(); (report != nil || c.Leaving) && e.silent() {
 				_, _ = e.sendProbe(e.m.ctx, c.Dial, report, 0) // the next round tries again
 			}
 		})

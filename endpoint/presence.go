@@ -2,6 +2,7 @@ package endpoint
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -9,9 +10,12 @@ import (
 	"railyard/internal/presence"
 	"railyard/rma"
 	"railyard/supervision"
+	"railyard/wire"
 )
 
-// This file connects a session to package presence. It reports what the session sees of its peer, and acts on the answers.
+// This file connects sessions to package presence. It reports what each sees of its peer, and acts on the answers.
+
+var errPeerLeft = join(supervision.ErrGoodbye, rma.ErrEndpointDown)
 
 // presenceLimits returns the settings that package presence needs. The defaults must have been applied.
 func (c *Config) presenceLimits() presence.Limits {
@@ -42,6 +46,9 @@ func (e *Endpoint) peerHasLeft() (left bool) {
 	return left
 }
 
+// isClosing reports whether the peer has made its last call. It needs no lock.
+func (e *Endpoint) isClosing() bool { return e.outbox.Peer().Has(presence.Closing) }
+
 // closesOnPurpose reports whether this node or the peer has said goodbye. A connection that closes afterwards has not failed.
 func (e *Endpoint) closesOnPurpose() bool {
 	return e.signals.saidGoodbye() || e.outbox.Peer().Has(presence.Goodbye)
@@ -52,16 +59,51 @@ func (e *Endpoint) endIfGone(refusal error) {
 	switch {
 	case !e.givenUp(presence.Watch):
 	case e.peerHasLeft():
-		e.end(fmt.Errorf("node %s has shut down: %w", e.address, join(supervision.ErrGoodbye, rma.ErrEndpointDown)))
+		e.end(fmt.Errorf("node %s has shut down: %w", e.address, errPeerLeft))
 	default:
 		e.end(fmt.Errorf("every address of %s refuses connections (Config.EndOnRefusal): %w",
 			e.address, join(rma.ErrEndpointDown, refusal)))
 	}
 }
 
+// outageError is the end of a session whose peer has been silent for Config.OutageLimit.
+type outageError struct{ error }
+
+func (o outageError) Unwrap() error { return o.error }
+
+// reportEnd passes what a session has seen of its peer on to the peer's addresses, unless the next session is up already.
+func (e *Endpoint) reportEnd(cause error) {
+	ending := presence.Ending{Expired: errors.As(cause, new(outageError))}
+	e.mu.Lock()
+	ending.Last = e.peerState()
+	ending.Process = e.hs.PeerIncarnation()
+	e.mu.Unlock()
+	if !e.signals.wasUp() && ending.Last.State != presence.Left { // it was only a failed attempt of a search
+		return
+	}
+	l := e.m.lobby.lock()
+	defer e.m.lobby.unlock()
+	if next := e.m.peer(e.address); next == nil || !next.signals.wasUp() {
+		l.Report().Ended(e.m.now(), e.address, l.Aliases(e.outbox), ending)
+	}
+}
+
+// absentPeer returns what is known of an address without a session.
+func (m *Manager) absentPeer(address string) presence.Peer {
+	l := m.lobby.lock()
+	defer m.lobby.unlock()
+	return l.Peer(address)
+}
+
+// SaidGoodbye implements hostapi.Manager.
+func (v managerView) SaidGoodbye(address string, process wire.NodeID) bool {
+	return v.m.absentPeer(address).SaidGoodbye(process)
+}
+
 // AwaitExit implements hostapi.Endpoint.
 func (h hostView) AwaitExit(ctx context.Context, kind presence.Kind) error {
 	e := h.e
+	defer e.m.actorWaits()()
 	for blocked := e.signals.peerBlocked; e.outbox.Peer().Leaving(); blocked = nil {
 		if e.givenUp(kind) {
 			return outbound.ErrPeerLeaving

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"railyard/internal/outbound"
+	"railyard/internal/presence"
 	"railyard/rma"
 )
 
@@ -25,6 +26,8 @@ type Route struct {
 	state   *outbound.Route
 	retry   chan struct{} // ends the resolver's pause between attempts
 	warned  atomic.Bool   // a failure to connect has been logged since the last success
+	// abortAttempt ends the resolver's latest attempt, or is nil. Owner: the lobby's lock.
+	abortAttempt context.CancelCauseFunc
 }
 
 func routeOf(state *outbound.Route) *Route { return state.Owner().(*Route) }
@@ -111,7 +114,7 @@ func (r *Route) try(ctx context.Context, m *outbound.Message, pause bool) (e *En
 		}
 		caughtUp, err := e.trySend(m)
 		if caughtUp != nil && pause {
-			pauseUntil(ctx, caughtUp)
+			r.m.pauseUntil(ctx, caughtUp)
 		}
 		if err == nil || !mayRepeat(err) {
 			return e, nil, err
@@ -182,22 +185,21 @@ func (r *Route) send(ctx context.Context, m *Outgoing, p cyclePolicy) error {
 
 // awaitBacklog blocks a sender whose message the lobby has refused. It returns nil when the sender should try again.
 func (r *Route) awaitBacklog(ctx context.Context, m *outbound.Message, p cyclePolicy, changed <-chan struct{}, refusal error) error {
-	var again <-chan time.Time
-	if errors.Is(refusal, outbound.ErrConnecting) {
-		again = time.After(retryPause)
-	} else if p.unbounded() {
-		l := r.m.lobby.lock()
-		ends := l.WaitEnds(r.state, m)
-		hurry(l.Recheck(r.state))
-		r.m.lobby.unlock()
-		if left := ends - r.m.now(); left > 0 {
-			again = time.After(left)
-		} else if ends != 0 {
-			return fmt.Errorf("%w; the peer has gone: %w", refusal, rma.ErrNoRoute)
-		}
+	askAgain := presence.Never
+	l := r.m.lobby.lock()
+	switch {
+	case errors.Is(refusal, outbound.ErrConnecting):
+		askAgain = l.PacingEnds(r.state, m)
+	case p.unbounded():
+		askAgain = l.WaitEnds(r.state, m)
 	}
-	r.m.lobby.blocked.Add(1)
-	defer r.m.lobby.blocked.Add(-1)
+	r.m.lobby.unlock()
+	if r.m.now() >= askAgain && !errors.Is(refusal, outbound.ErrConnecting) {
+		return fmt.Errorf("%w; the peer has gone: %w", refusal, rma.ErrNoRoute)
+	}
+	again := r.m.at(askAgain)
+	r.m.waiting.Add(1)
+	defer r.m.waiting.Add(-1)
 	select {
 	case <-changed:
 	case <-again:

@@ -138,17 +138,6 @@ func (e *Endpoint) sendLocked(m *outbound.Message) (idle []*actor.PID, caughtUp 
 	return idle, caughtUp, err
 }
 
-// pauseUntil delays a sender that is ahead of the rails. Its message has been taken, so the end of ctx is no error.
-func pauseUntil(ctx context.Context, caughtUp <-chan struct{}) {
-	limit := time.NewTimer(outbound.MaxPause)
-	defer limit.Stop()
-	select {
-	case <-caughtUp:
-	case <-limit.C:
-	case <-ctx.Done():
-	}
-}
-
 // cyclePolicy describes a sender that may be part of a wait cycle; see Route.Post. With the zero value it never is.
 type cyclePolicy struct {
 	limit   time.Duration // see outbound.Waiter.Limit

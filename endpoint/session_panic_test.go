@@ -169,7 +169,7 @@ var calls = map[string]func(bd *bed, e *Endpoint, c *chores){
 	"Leave": func(bd *bed, e *Endpoint, _ *chores) {
 		ctx, done := context.WithTimeout(context.Background(), time.Minute)
 		defer done()
-		require.ErrorIs(bd.t, e.leave(ctx), rma.ErrEndpointDown)
+		require.ErrorIs(bd.t, (&departure{Endpoint: e}).leave(ctx), rma.ErrEndpointDown)
 	},
 }
 

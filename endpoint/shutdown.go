@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"time"
 
+	"railyard/internal/cause"
 	"railyard/internal/outbound"
 	"railyard/internal/presence"
+	"railyard/internal/sessionapi"
 	"railyard/rma"
 )
 
@@ -17,56 +19,7 @@ import (
 // goodbyeTimeout bounds the wait for the peer to close its connections after a goodbye. A peer that receives one does so at once.
 const goodbyeTimeout = 500 * time.Millisecond
 
-// shutdownPoll is how often a shutdown checks whether to give up on a peer.
-const shutdownPoll = 50 * time.Millisecond
-
 var errStuck = fmt.Errorf("the peer's actors have stopped processing messages: %w", rma.ErrWindowFull)
-
-// AnnounceLeaving implements hostapi.Endpoint.
-func (h hostView) AnnounceLeaving() (outstanding bool) {
-	h.e.locked(func(now time.Duration) { outstanding = h.e.outbox.AnnounceLeaving(now) })
-	return outstanding
-}
-
-// AnnounceBlockage implements hostapi.Endpoint.
-func (h hostView) AnnounceBlockage() { h.e.locked(h.e.outbox.AnnounceBlockage) }
-
-// giveUpDeferred fails the requests that wait for the peer's next process.
-func (e *Endpoint) giveUpDeferred() {
-	unsent := e.m.lobby.lock().GiveUpDeferred(e.outbox)
-	e.m.lobby.unlock()
-	for _, a := range unsent {
-		e.m.leftLobby(a, outbound.ErrPeerLeaving)
-	}
-}
-
-// receiveLeaving handles a message to outbound.LeavingTarget. It confirms an announcement once the host expects no more replies.
-func (e *Endpoint) receiveLeaving(payload []byte) {
-	host, announced := e.m.cfg.governor(), false
-	e.withOutbox(func(now time.Duration) {
-		announced = e.outbox.HandleLeaving(now, payload, host != nil && host.Serves())
-		if e.outbox.Peer().Has(presence.Blocked) {
-			e.signals.markPeerBlocked()
-		}
-	})
-	if e.outbox.Peer().Has(presence.Blocked) {
-		e.m.track(e.giveUpDeferred)
-	}
-	if !announced || host == nil {
-		return
-	}
-	e.m.track(func() {
-		if host.ForwardsTo(e) { // only the peer knows when those requests end, so it must have them all
-			_ = e.Flush(e.m.ctx) // it fails only with the session
-		}
-		for host.WaitsOn(e) {
-			if !e.sleepUntil(e.m.now() + departurePoll) {
-				return
-			}
-		}
-		e.locked(e.outbox.ConfirmLeaving)
-	})
-}
 
 // isFlushing reports whether a shutdown has stopped passing the lobby's messages to the endpoint.
 func (e *Endpoint) isFlushing() (flushing bool) {
@@ -74,133 +27,198 @@ func (e *Endpoint) isFlushing() (flushing bool) {
 	return flushing
 }
 
-// awaitFirstRail lets a peer finish the handshake that has opened the session. Without a rail it would get no goodbye.
-func (e *Endpoint) awaitFirstRail(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, goodbyeTimeout)
-	defer cancel()
-	_ = e.waitUntil(ctx, whenever(func() bool { return !e.hs.Agreed() || e.signals.wasUp() || !e.s.Silent() }))
+// departure takes one endpoint through its node's shutdown.
+//
+// Owner: one goroutine, except that its conditions run under Endpoint.mu in others.
+type departure struct {
+	*Endpoint
+	// delayed is called, and must not block, when a step has to wait.
+	delayed  func()
+	progress uint64 // the session's, when it was last looked at
 }
 
-// finishWork is the first step of the endpoint's shutdown. It refuses new work, and waits for what the application is owed.
-func (e *Endpoint) finishWork(ctx context.Context) error {
-	e.withOutbox(e.outbox.Drain)
-	e.wantRefusalChecks()
+// wait is waitUntil for work that is pending.
+func (d *departure) wait(ctx context.Context, test condition) error {
+	return d.waitUntil(ctx, func(now time.Duration) (bool, time.Duration) {
+		met, recheckAt := test(now)
+		if !met {
+			d.delayed()
+		}
+		return met, recheckAt
+	})
+}
+
+// moved reports whether the session has made progress since the previous call. Called with the lock held.
+func (d *departure) moved() bool {
+	before := d.progress
+	d.progress = sessionapi.Of(d.s).Progress()
+	return d.progress != before
+}
+
+// awaitFirstRail lets a peer finish the handshake that has opened the session. Without a rail it would get no goodbye.
+func (d *departure) awaitFirstRail(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, goodbyeTimeout)
+	defer cancel()
+	_ = d.wait(ctx, whenever(func() bool { return !d.hs.Agreed() || d.signals.wasUp() || !d.s.Silent() }))
+}
+
+// finishWork is the first step. It refuses new work, and waits until the application's messages and operations have arrived.
+func (d *departure) finishWork(ctx context.Context) error {
+	d.withOutbox(d.outbox.Drain)
+	d.wantRefusalChecks()
 	var reason error
 	owed := false
-	err := e.waitUntil(ctx, func(now time.Duration) (bool, time.Duration) {
-		if !e.outbox.Waiting() {
-			e.outbox.Close()
+	err := d.wait(ctx, func(now time.Duration) (bool, time.Duration) {
+		if !d.outbox.Waiting() {
+			d.outbox.Close()
 		}
-		owed, reason = !e.ops.noneQueued() || e.owes(), nil
-		if owed {
-			reason = e.givesUp(now)
+		owed = !d.ops.noneQueued() || d.owes()
+		reason = nil
+		if !owed {
+			return true, 0
 		}
-		return !owed || reason != nil, now + shutdownPoll
+		d.noteProgress(now)
+		at, why := d.givesUpAt(now)
+		if now >= at {
+			reason = why
+		}
+		return reason != nil, at
 	})
-	e.inspect(func() {
-		e.outbox.Close()
+	d.inspect(func() {
+		d.outbox.Close()
 		err = cmp.Or(err, reason)
-		if err == nil && owed && !e.signals.saidGoodbye() && e.peerState().State != presence.Left {
-			err = e.endCause()
+		if err == nil && owed && !d.signals.saidGoodbye() && d.peerState().State != presence.Left {
+			err = d.endCause()
 		}
 		if err != nil {
-			e.life.abandon()
+			d.life.abandon()
 		}
 	})
 	if err != nil {
-		return fmt.Errorf("shutdown with traffic still in flight to %s: %w", e.address, err)
+		return fmt.Errorf("shutdown with traffic still in flight to %s: %w", d.address, err)
 	}
 	return nil
 }
 
-// givesUp returns why a shutdown should stop waiting for a session that lives, or nil. Called with the lock held.
-func (e *Endpoint) givesUp(now time.Duration) error {
-	if now >= e.deadline(presence.Shutdown) {
-		return errExited
+// progressStep spares most calls of noteProgress a look at every open operation.
+const progressStep = time.Second
+
+// noteProgress tells the peers that wait for the next process that this flush moves. Frames alone do not show that: nodes in a deadlock
+// keep exchanging notices. Called with the lock held.
+func (d *departure) noteProgress(now time.Duration) {
+	phase := d.m.phase
+	phase.NoteProgress(d.outbox.MovedAt())
+	if now < phase.ProgressAt()+progressStep || !d.moved() {
+		return
 	}
-	if e.s.Silent() {
-		return nil
+	if sessionapi.Of(d.s).Transferring() || d.owesUnconfirmed() {
+		phase.NoteProgress(now)
+	}
+}
+
+// givesUpAt returns when to stop waiting for the application's work, and why. Called with the lock held.
+func (d *departure) givesUpAt(now time.Duration) (time.Duration, error) {
+	if d.s.Silent() || !d.outbox.Waiting() {
+		return d.deadline(presence.Shutdown), errExited
 	}
 	wait := time.Duration(0)
-	if host := e.m.cfg.governor(); host != nil {
+	if host := d.m.cfg.governor(); host != nil {
 		wait = host.ShutdownWait()
 	}
-	if e.outbox.Waiting() && now >= e.outbox.GivesUpAt(now, wait) && !e.owesUnconfirmed() {
-		return errStuck
+	at := d.outbox.GivesUpAt(now, wait)
+	if now >= at && d.owesUnconfirmed() { // the messages to other actors are still on their way
+		return presence.Never, nil
 	}
-	return nil
+	return at, errStuck
 }
 
-// leave is the second step. It lets a peer that responds finish its gets and confirm the rest, says goodbye, and ends the endpoint. Its
-// error includes the session's panic, if there was one.
-func (e *Endpoint) leave(ctx context.Context) error {
-	e.locked(func(time.Duration) { e.s.Leave() })
-	cutOff := e.finishGets(ctx)
-	if cutOff != nil {
-		e.inspect(e.life.abandon)
-	}
-	_ = e.waitUntil(ctx, whenever(func() bool { // the application is owed none of this
-		return e.life.abandoned || !e.s.Open() || e.s.Silent() || e.outbox.OnlyAnnounced()
-	}))
-	if !e.hasEnded() {
-		e.sayGoodbye()
-	}
-	e.end(rma.ErrShutdown)
-	<-e.Done() // after a panic, end does nothing, and the cleanup ends the endpoint
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return join(cutOff, e.life.bug)
-}
+var errTransferStalled = errors.New("it has made no progress for Config.OutageLimit")
 
-var errReaderStalled = errors.New("the reader has made no progress for Config.OutageLimit")
-
-// finishGets waits for the peer's gets that the session has begun to answer. A reader that is silent is not waited for, and causes no
-// error: the get is its work, and it learns of the failure itself.
-func (e *Endpoint) finishGets(ctx context.Context) error {
-	var acked uint64
-	var stalled error
-	movedAt := e.m.now()
-	err := e.waitUntil(ctx, func(now time.Duration) (bool, time.Duration) {
-		if e.s.Silent() || e.s.Sizes().Serving == 0 {
-			return true, 0
+// finishTransfers is the second step. It stops the peer from starting puts, gets and large messages, and waits for those that have begun.
+// Of a peer without feature.LastCall it knows only the gets. A peer that is silent is not waited for, and causes no error.
+func (d *departure) finishTransfers(ctx context.Context) error {
+	defer d.locked(func(time.Duration) { d.s.Leave() })
+	roundTrip := d.baseRoundTrip()
+	var askedAt time.Duration
+	d.locked(func(now time.Duration) {
+		askedAt = now
+		d.moved()
+		d.outbox.MakeLastCall(now)
+		if d.outbox.LastCallAnswer() == outbound.NotAsked {
+			d.s.Leave()
 		}
-		if total := e.ackedBytes(); total != acked {
-			acked, movedAt = total, now
-		}
-		deadline := movedAt + e.m.cfg.OutageLimit
-		if now >= deadline {
-			stalled = errReaderStalled
-		}
-		return stalled != nil, deadline
 	})
-	if err := cmp.Or(err, stalled); err != nil {
-		return fmt.Errorf("shutdown with an unfinished get of %s: %w", e.address, err)
+	movedAt, inFlight := askedAt, false
+	var stalled error
+	err := d.waitUntil(ctx, func(now time.Duration) (bool, time.Duration) {
+		if d.moved() {
+			movedAt = now
+		}
+		answer := d.outbox.LastCallAnswer()
+		inFlight = answer == outbound.Finishing || sessionapi.Of(d.s).Serving()
+		w := presence.Wait{Kind: presence.LastCall, Since: movedAt + roundTrip}
+		switch {
+		case inFlight:
+			w = presence.Wait{Kind: presence.Transfers, Since: movedAt}
+			d.m.phase.NoteProgress(movedAt)
+			d.delayed()
+		case answer != outbound.Asked:
+			return true, 0
+		case now >= askedAt+roundTrip+presence.LastCallWait: // the answer is queued behind data
+			d.delayed()
+		}
+		deadline := d.m.limits.Deadline(d.peerState(), w)
+		if now >= deadline && inFlight && !d.s.Silent() {
+			stalled = errTransferStalled
+		}
+		return now >= deadline, deadline
+	})
+	d.inspect(func() {
+		if !inFlight {
+			err = nil
+		}
+		err = cmp.Or(err, stalled)
+		if err != nil || d.outbox.LastCallAnswer() == outbound.Asked {
+			d.life.abandon()
+		}
+	})
+	if err != nil {
+		return fmt.Errorf("shutdown with an unfinished put, get or large message of %s: %w", d.address, err)
 	}
 	return nil
 }
 
-// ackedBytes returns how much the peer has acknowledged on the present connections. Called with the lock held.
-func (e *Endpoint) ackedBytes() (total uint64) {
-	for _, l := range e.links.allAttached() {
-		total += l.g.Vitals().AckedBytes
+// leave is the last step. It lets a peer that responds confirm the rest, says goodbye, and ends the endpoint. It returns the session's
+// panic, if there was one.
+func (d *departure) leave(ctx context.Context) error {
+	_ = d.waitUntil(ctx, whenever(func() bool { // the application is owed none of this
+		return d.life.abandoned || !d.s.Open() || d.s.Silent() || d.outbox.OnlyAnnounced()
+	}))
+	if !d.hasEnded() {
+		d.sayGoodbye()
 	}
-	return total
+	d.end(rma.ErrShutdown)
+	<-d.Done() // after a panic, end does nothing, and the cleanup ends the endpoint
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.life.bug
 }
 
 // depart ends the endpoint for a local reason other than shutdown, without finishing its work. New work is refused at once, and the peer
 // gets a goodbye before the rails close. It does not block. If afterwards is not nil, it is called when the endpoint has ended.
-func (e *Endpoint) depart(cause error, afterwards func()) {
+func (e *Endpoint) depart(why error, afterwards func()) {
+	why = cause.Hide(why)
 	e.mu.Lock()
-	first := e.life.part(cause)
+	first := e.life.part(why)
 	if first {
-		e.outbox.Stop(cause)
+		e.outbox.Stop(why)
 		e.m.peers.retire(e.m.now(), e)
 	}
 	e.mu.Unlock()
 	e.m.track(func() {
 		if first {
 			e.sayGoodbye()
-			e.end(cause)
+			e.end(why)
 		}
 		<-e.Done()
 		if afterwards != nil {

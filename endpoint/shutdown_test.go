@@ -1,8 +1,10 @@
 package endpoint
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"sync"
 	"testing"
 	"time"
 
@@ -162,7 +164,7 @@ func TestDialerLearnsOfAShutdownDuringItsHandshake(t *testing.T) {
 			}
 			told++
 			require.Error(t, <-connected, "at %s", at)
-			require.True(t, a.absence(b.Address()).SaidGoodbye(), "at %s", at)
+			require.True(t, a.absentPeer(b.Address()).SaidGoodbye(b.Incarnation()), "at %s", at)
 			require.Less(t, time.Since(start), 2*time.Second, "at %s", at)
 		})
 	}
@@ -410,5 +412,39 @@ func TestShutdownWaitsForOperationsInTheActorsMailbox(t *testing.T) {
 		require.NoError(t, second.Wait(context.Background()))
 		require.NoError(t, <-left)
 		require.Equal(t, []byte{1, 2, 0}, region.Bytes())
+	})
+}
+
+func TestShutdownLeavesNoPutOfABusyWriterUnknown(t *testing.T) {
+	allKinds(t, func(t *testing.T, kind string) {
+		bd := newBed(t, kind, bedSpec{rails: 2, both: func(c *Config) { c.Health = patientHealth }})
+		const writers = 8
+		size := 256 << 10 / scale
+		region := bd.b.register(t, writers*size, rma.RemoteWrite)
+		landed, results := make([]byte, writers), make(chan error, writers)
+		var started sync.WaitGroup
+		for i := range writers {
+			started.Add(1)
+			go func() {
+				begun := sync.OnceFunc(started.Done)
+				defer begun()
+				for round := byte(1); ; round++ {
+					if err := bd.ab.Put(t.Context(), region.Key(), uint64(i*size), bytes.Repeat([]byte{round}, size)); err != nil {
+						results <- err
+						return
+					}
+					landed[i] = round
+					begun()
+				}
+			}()
+		}
+		started.Wait()
+		require.NoError(t, bd.b.Shutdown(t.Context()))
+		for range writers {
+			require.NotErrorIs(t, <-results, rma.ErrOutcomeUnknown)
+		}
+		for i, round := range landed {
+			require.Equal(t, size, bytes.Count(region.Bytes()[i*size:][:size], []byte{round}), "only completed puts have landed")
+		}
 	})
 }

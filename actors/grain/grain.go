@@ -15,6 +15,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/internal/connect"
+	"railyard/internal/cause"
 	"railyard/rma"
 )
 
@@ -54,11 +55,11 @@ func Ask[R any](ctx context.Context, n *actors.Node, c *cluster.Cluster, identit
 		}
 		select {
 		case <-ctx.Done():
-			return reply, fmt.Errorf("grain %q of kind %q: %w: %w", identity, kind, ctx.Err(), err)
+			return reply, fmt.Errorf("grain %q of kind %q: %w", identity, kind, cause.Of(err, ctx.Err()))
 		case <-time.After(pause):
 		}
 		if !limited && time.Since(began) >= c.Config.RequestTimeoutTime {
-			return reply, fmt.Errorf("grain %q of kind %q: %w", identity, kind, err)
+			return reply, fmt.Errorf("grain %q of kind %q: %w", identity, kind, cause.Hide(err))
 		}
 	}
 }

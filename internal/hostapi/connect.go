@@ -29,8 +29,8 @@ func ForProcess(ctx context.Context, process wire.NodeID) context.Context {
 	return context.WithValue(ctx, processKey{}, process)
 }
 
-// IsFor reports whether ForProcess has named the process.
-func IsFor(ctx context.Context, process wire.NodeID) bool {
-	wanted, ok := ctx.Value(processKey{}).(wire.NodeID)
-	return ok && wanted == process
+// ProcessOf returns the process that ForProcess has named, or the zero ID.
+func ProcessOf(ctx context.Context) wire.NodeID {
+	process, _ := ctx.Value(processKey{}).(wire.NodeID)
+	return process
 }

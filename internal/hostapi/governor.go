@@ -1,13 +1,15 @@
 package hostapi
 
 import (
+	"context"
 	"time"
 
 	"railyard/internal/outbound"
 	"railyard/internal/shutdown"
 )
 
-// Governor is a Host with a memory budget. Only such a host's endpoints offer feature.Budget and feature.Leaving. No method blocks.
+// Governor is a Host with a memory budget. Only such a host's endpoints offer feature.Budget and feature.Leaving. No method but
+// AwaitReplies blocks.
 type Governor interface {
 	// MaxMemory returns the size of the budget.
 	MaxMemory() uint64
@@ -20,6 +22,10 @@ type Governor interface {
 	Demand(e outbound.Owner, d outbound.Demand, roundTrip time.Duration)
 	// WaitsOn reports whether a call or future of the host waits for the peer.
 	WaitsOn(e outbound.Owner) bool
+	// AwaitReplies waits until WaitsOn is false, or ctx ends.
+	AwaitReplies(ctx context.Context, e outbound.Owner)
+	// WatchRequests has changed called whenever one of the calls and futures that are open now changes or ends. It must not block.
+	WatchRequests(changed func())
 	// CalledPeers returns all peers for which WaitsOn is true.
 	CalledPeers() map[outbound.Owner]bool
 	// ForwardsTo reports whether the host has forwarded requests of other nodes to the peer.

@@ -16,8 +16,9 @@ type Manager interface {
 	SaidGoodbye(address string, process wire.NodeID) bool
 	// CancelOrphanedGets cancels the gets into buf that were requested by message, and whose requester has stopped or was restarted.
 	CancelOrphanedGets(buf []byte)
-	// WaitsForCredit reports whether any sender of the node is blocked for lack of credit. It takes the lock of every endpoint.
-	WaitsForCredit() bool
+	// WaitsForPeer reports whether any sender of the node waits for credit or a slow link, or an actor for a connection or a next process.
+	// It takes the lock of every endpoint.
+	WaitsForPeer() bool
 }
 
 // ManagerOf returns the node's view of m, which must be an *endpoint.Manager. Package endpoint sets it, as it does [Of].

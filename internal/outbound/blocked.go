@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// This file keeps an actor that waits for credit from counting as stuck. Go cannot tell which actor a blocked goroutine runs, so the rule
+// This file keeps an actor that waits for a peer from counting as stuck. Go cannot tell which actor a blocked goroutine runs, so the rule
 // covers its whole node. The wait pauses the count and does not restart it: brief waits of other goroutines must not hide a hung actor.
 
 const (

@@ -32,6 +32,8 @@
 //
 // Part of the window is reserved for control messages, and a reply to a future may borrow credit (credit.go).
 //
+// How long a sender waits for a peer without a session is decided by package presence (peers.go).
+//
 // System messages need no credit. Streams send their data that way, within a window of their own (actors/internal/stream).
 // The receiving side of flow control is in actors/internal/flow and internal/inbound.
 //

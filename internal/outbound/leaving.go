@@ -21,14 +21,15 @@ const (
 	blockage = "\x03"
 )
 
-// ErrPeerLeaving is the error of a request that was not sent, because its peer has announced the end of the session. The lobby holds such a
-// request for the peer's next process, unless its sender is Blocking, and so can wait for that itself.
+// ErrPeerLeaving is the error of a message that was not sent, because its peer has announced the end of the session. The lobby holds such a
+// message for the peer's next process, unless it is a request whose sender is Blocking, and so can wait for that itself.
 var ErrPeerLeaving = fmt.Errorf("the peer is leaving: %w", rma.ErrEndpointDown)
 
 // leaving is the state of this node's announcement. No flag is ever cleared. What the peer has announced is in Outbox.peer.
 type leaving struct {
 	announced, confirmed bool
 	idleAt               uint64 // Session.Sent after the announcement, or 0 if other work was open then
+	answer               Answer // to this node's last call
 }
 
 // isRequest reports whether a call or future waits for the message's reply.
@@ -44,11 +45,21 @@ func (o *Outbox) AnnounceBlockage(now time.Duration) {
 	}
 }
 
-// defers reports whether a message is a request for the peer's next process. One whose receipt names this session is not: it was forwarded,
-// and its caller has been told that it ends with the session. It needs no lock.
+// defers reports whether a message is for the peer's next process: a request once the peer is leaving, and after its last call any message
+// of the application but a reply. A request whose receipt names this session is not. It was forwarded, and its caller has been told that it
+// ends with the session. It needs no lock.
 func (o *Outbox) defers(m *Message) bool {
-	return m.isRequest() && o.peer.Leaving() && m.Receipt.Outbox() != o
+	switch {
+	case !o.peer.Leaving():
+		return false
+	case m.isRequest():
+		return m.Receipt.Outbox() != o
+	}
+	return o.peer.Has(presence.Closing) && !m.System && !m.IsReply()
 }
+
+// defersRequest reports whether such a message is a request.
+func (o *Outbox) defersRequest(m *Message) bool { return m.isRequest() && o.defers(m) }
 
 // AnnounceLeaving tells the peer, unless it has been told, and reports whether its confirmation is outstanding. Nothing is expected of a
 // peer that lacks the feature or is silent.
@@ -66,6 +77,9 @@ func (o *Outbox) AnnounceLeaving(now time.Duration) (outstanding bool) {
 	}
 	return !o.leaving.confirmed
 }
+
+// AwaitsConfirmation reports whether the peer has yet to confirm the announcement.
+func (o *Outbox) AwaitsConfirmation() bool { return o.leaving.announced && !o.leaving.confirmed }
 
 // OnlyAnnounced reports whether the announcement is the session's only open work. It is not worth waiting for a dead peer.
 func (o *Outbox) OnlyAnnounced() bool {
@@ -85,13 +99,18 @@ func (o *Outbox) HandleLeaving(now time.Duration, payload []byte, serves bool) (
 	if string(payload) != announcement || o.stopped.Load() || !o.peer.Note(presence.Announced) {
 		return false
 	}
+	o.releaseDeferred()
+	o.Serve(now)
+	return true
+}
+
+// releaseDeferred sends the waiting senders back to the lobby whose messages are now for the next process.
+func (o *Outbox) releaseDeferred() {
 	for _, e := range o.queues.entries() {
 		if e.waiter != nil && o.defers(&e.waiter.message) {
 			o.finish(e.waiter, ErrPeerLeaving)
 		}
 	}
-	o.Serve(now)
-	return true
 }
 
 // ConfirmLeaving tells the peer that it has no open request of this node.

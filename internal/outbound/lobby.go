@@ -24,8 +24,8 @@ type LobbyConfig struct {
 	NodeAt func(address string) string
 	// Pace is set if senders that can wait follow rma.ErrWindowFull with a wait.
 	Pace bool
-	// OutageLimit is how long an absent peer is waited for. RefusalLimit is the same for a reply to a peer that refuses connections.
-	OutageLimit, RefusalLimit time.Duration
+	// Limits say how long an absent peer is waited for.
+	Limits presence.Limits
 }
 
 // Lobby holds the messages that wait for a session, in one backlog for each address.
@@ -42,16 +42,15 @@ type Lobby struct {
 
 	backlogged []*Route // the routes that have messages, by Route.index
 	table      routeTable
-	absences   absenceTable
+	peers      *presence.Table
+	rechecks   []*Route // see TakeRechecks
 }
 
 // NewLobby returns an empty lobby.
 func NewLobby(cfg LobbyConfig) *Lobby {
-	return &Lobby{
-		cfg:      cfg,
-		table:    routeTable{byAddress: make(map[string]*Route)},
-		absences: absenceTable{byAddress: make(map[string]*Absence)},
-	}
+	l := &Lobby{cfg: cfg, table: routeTable{byAddress: make(map[string]*Route)}}
+	l.peers = presence.NewTable(cfg.Limits, addresses{l})
+	return l
 }
 
 // backlog is one route's messages, oldest first.
@@ -61,7 +60,7 @@ type backlog struct {
 	oldest   map[string]uint64 // by target, the serial of its first message
 	bytes    uint64            // their cost
 	parked   uint64            // the sum of Accepted.parked
-	fullAt   time.Duration     // when it first refused a message, or 0
+	fullAt   time.Duration     // when it first lacked the space for a message, or 0
 }
 
 func (b *backlog) add(a *Accepted) {
@@ -94,7 +93,7 @@ func (l *Lobby) Send(now time.Duration, r *Route, m *Message) (Placement, error)
 	switch {
 	case o == nil:
 	case o.defers(m):
-		if m.Wait == Blocking || o.peer.Has(presence.Blocked) {
+		if m.isRequest() && (m.Wait == Blocking || o.peer.Has(presence.Blocked)) {
 			return Placement{}, ErrPeerLeaving
 		}
 	case !l.holds(now, o, m.Target.S):
@@ -119,21 +118,30 @@ func (l *Lobby) Send(now time.Duration, r *Route, m *Message) (Placement, error)
 	return p, nil
 }
 
-// ErrConnecting asks a sender that can wait to try again soon, even if nothing has Changed.
+// ErrConnecting asks a sender that can wait to try again at [Lobby.PacingEnds], even if nothing has Changed.
 var ErrConnecting = fmt.Errorf("the connection is about to come up: %w", rma.ErrWindowFull)
 
 // aheadDivisor sets how far such a sender may run ahead of a connection attempt that looks promising: by 1/64 of the window. Without a
 // bound, a short job would finish before it could learn that its target is backlogged.
 const aheadDivisor = 64
 
-// promising reports whether the route's first attempt is within its grace period, or a little longer if a node has answered.
-func (r *Route) promising(now time.Duration) bool {
-	return r.failed == 0 && (now < r.usedAt+r.grace || r.node != "" && now < r.usedAt+r.grace+growsWithin)
+// PacingEnds returns until when the route's first attempt looks promising: for its grace period, or a little longer if a node has answered.
+// It does not once the message's sender would give up.
+func (l *Lobby) PacingEnds(r *Route, m *Message) time.Duration {
+	r = cmp.Or(l.Find(r.address), r)
+	if r.failed != 0 {
+		return 0
+	}
+	ends := r.usedAt + r.grace
+	if r.node != "" {
+		ends += growsWithin
+	}
+	return min(ends, l.deadline(r, m))
 }
 
 // paces reports whether a sender that is ahead of the connection must wait for it.
 func (l *Lobby) paces(now time.Duration, r *Route, m *Message) bool {
-	return l.cfg.Pace && m.Wait.Waits() && r.promising(now) && !l.gone(now, r, m)
+	return l.cfg.Pace && m.Wait.Waits() && now < l.PacingEnds(r, m)
 }
 
 // accept copies a message for the route's backlog. An empty backlog takes a message of any size.
@@ -153,14 +161,14 @@ func (l *Lobby) accept(now time.Duration, r *Route, m *Message) (*Accepted, erro
 	if m.System || m.Wait == Overflow {
 		return l.cfg.Budget.overflow(m, r.address)
 	}
-	r.backlog.fullAt = cmp.Or(r.backlog.fullAt, now)
+	l.noteFull(now, r, m)
 	return nil, fmt.Errorf("%d bytes of messages are already waiting for a connection to %s: %w",
 		r.backlog.bytes, r.address, rma.ErrWindowFull)
 }
 
 // take removes the matching messages from a route's backlog and returns them.
 func (l *Lobby) take(r *Route, match func(*Accepted) bool) (taken []*Accepted) {
-	all := r.backlog.messages
+	all, fullAt := r.backlog.messages, r.backlog.fullAt
 	r.backlog = backlog{}
 	for _, a := range all {
 		if match(a) {
@@ -170,6 +178,7 @@ func (l *Lobby) take(r *Route, match func(*Accepted) bool) (taken []*Accepted) {
 		}
 	}
 	if len(taken) == 0 {
+		r.backlog.fullAt = fullAt
 		return nil
 	}
 	l.changed = true
@@ -200,6 +209,9 @@ func (l *Lobby) Changed() bool {
 	return changed
 }
 
+// Touch makes the next call of Changed report true.
+func (l *Lobby) Touch() { l.changed = true }
+
 // BeginAttempt numbers an attempt to connect a route. It also returns the node that last answered at the address, or "".
 func (l *Lobby) BeginAttempt(r *Route) (attempt uint64, node string) { return l.nextSerial(), r.node }
 
@@ -223,7 +235,7 @@ func (l *Lobby) Link(now time.Duration, r *Route, o *Outbox) (hurry []*Route) {
 	l.invalidate()
 	r.node, r.self = o.address, false
 	r.to.Store(o)
-	l.absences.remove(func(a *Absence) bool { return a.address == r.address || a.address == o.address || a.node == o.address })
+	l.peers.Connected(now, o.address, r.address)
 	hurry = append(hurry, r)
 	if o.link.serial != 0 {
 		return hurry
@@ -231,7 +243,7 @@ func (l *Lobby) Link(now time.Duration, r *Route, o *Outbox) (hurry []*Route) {
 	o.link.serial, o.link.at = l.nextSerial(), now
 	// The grace period of unidentified addresses starts now. One that is backing off would sleep through it, and then be overtaken.
 	for _, other := range l.backlogged {
-		if _, until := l.mayLead(now, other, o); until != 0 {
+		if _, until := l.MayLead(now, other, o); until != 0 {
 			hurry = append(hurry, other)
 		}
 	}
@@ -278,7 +290,7 @@ func (l *Lobby) GiveUpUnlinked() (taken []*Accepted) {
 func (l *Lobby) GiveUpDeferred(o *Outbox) (taken []*Accepted) {
 	for _, r := range l.Backlogged() {
 		if r.Outbox() == o {
-			taken = append(taken, l.giveUp(r, func(a *Accepted) bool { return o.defers(&a.Message) })...)
+			taken = append(taken, l.giveUp(r, func(a *Accepted) bool { return o.defersRequest(&a.Message) })...)
 		}
 	}
 	return taken

@@ -34,7 +34,7 @@ const (
 	ChainLength
 	// Moving tells a sender that waits for memory that the actors which hold it make progress.
 	Moving
-	// Blocked means that a sender of the node waits for credit, so its actors may only seem stuck. It repeats every StallReport while
+	// Blocked means that a sender of the node waits for a peer, so its actors may only seem stuck. It repeats every StallReport while
 	// that lasts (blocked.go).
 	Blocked
 )

@@ -27,8 +27,8 @@ type link struct {
 	at     time.Duration
 }
 
-// mayLead reports whether the route's backlog may be for o. If only the grace period says so, until is its end.
-func (l *Lobby) mayLead(now time.Duration, r *Route, o *Outbox) (may bool, until time.Duration) {
+// MayLead reports whether the route's backlog may be for o. If only the grace period says so, until is its end.
+func (l *Lobby) MayLead(now time.Duration, r *Route, o *Outbox) (may bool, until time.Duration) {
 	if to := r.Outbox(); to != nil {
 		return to == o, 0
 	}
@@ -45,12 +45,6 @@ func (l *Lobby) mayLead(now time.Duration, r *Route, o *Outbox) (may bool, until
 	return now < until, until
 }
 
-// MayLead reports whether the route's backlog may be for o. That can end with the route's grace period, while nothing has Changed.
-func (l *Lobby) MayLead(now time.Duration, r *Route, o *Outbox) bool {
-	may, _ := l.mayLead(now, r, o)
-	return may
-}
-
 // holds reports whether some backlog has a message that may be for the target at o. If no backlog concerns o at all, it lets senders skip
 // the lobby.
 func (l *Lobby) holds(now time.Duration, o *Outbox, target string) bool {
@@ -60,7 +54,7 @@ func (l *Lobby) holds(now time.Duration, o *Outbox, target string) bool {
 		if concerned && !sameTarget {
 			continue
 		}
-		if may, _ := l.mayLead(now, r, o); may {
+		if may, _ := l.MayLead(now, r, o); may {
 			if sameTarget {
 				return true
 			}
@@ -89,7 +83,7 @@ func (l *Lobby) TakeReady(now time.Duration, o *Outbox) (ready Ready) {
 	for _, r := range l.backlogged {
 		if r.Outbox() == o {
 			linked = append(linked, r)
-		} else if may, until := l.mayLead(now, r, o); may {
+		} else if may, until := l.MayLead(now, r, o); may {
 			possible = append(possible, r)
 			if until != 0 && (ready.Deadline == 0 || until < ready.Deadline) {
 				ready.Deadline = until

@@ -127,6 +127,11 @@ func (o *Outbox) admit(now time.Duration, m *Message, ticket session.Ticket) err
 	if o.defers(m) {
 		return ErrPeerLeaving
 	}
+	return o.admitHere(now, m, ticket)
+}
+
+// admitHere is admit for a message for which the lobby has chosen this session, even if the peer has announced its end since.
+func (o *Outbox) admitHere(now time.Duration, m *Message, ticket session.Ticket) error {
 	if !m.System {
 		if o.closed && m.Wait != Overflow {
 			return fmt.Errorf("message to %s: %w", m.Target.S, rma.ErrShutdown)
@@ -187,7 +192,7 @@ func (o *Outbox) transmit(now time.Duration, m *Message, ticket session.Ticket) 
 
 // TakeTicket makes later flushes wait for a message that the lobby holds although its route leads to this outbox.
 func (o *Outbox) TakeTicket(a *Accepted) {
-	if !o.stopped.Load() && !o.defers(&a.Message) {
+	if !o.stopped.Load() && !o.defersRequest(&a.Message) {
 		a.issuer, a.ticket = o, o.s.TakeTicket()
 	}
 }
@@ -214,12 +219,12 @@ func (o *Outbox) Adopt(now time.Duration, a *Accepted) error {
 	if a.issuer == o {
 		ticket = a.ticket
 	}
-	if a.isRequest() { // the lobby has chosen this session, even if the peer has announced its end since
+	if a.isRequest() {
 		a.Receipt.Sign(o)
 	}
 	err, push := rma.ErrWindowFull, o.trail
 	if !o.trails(&a.Message) {
-		err, push = o.admit(now, &a.Message, ticket), o.pushAccepted
+		err, push = o.admitHere(now, &a.Message, ticket), o.pushAccepted
 	}
 	if errors.Is(err, rma.ErrWindowFull) {
 		if a.issuer != o {
@@ -274,7 +279,7 @@ func (o *Outbox) Serve(now time.Duration) {
 	}
 	o.window.demand.Oldest, o.window.demand.Least = 0, 0
 	o.unacked.measure(now, o.unacknowledged())
-	if o.Waiting() {
+	if o.Waiting() && !o.peer.Has(presence.Closing) { // otherwise they could cross the goodbye, and their outcome would be unknown
 		o.serveQueues(now)
 	}
 	o.tellDemand(now)

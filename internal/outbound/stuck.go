@@ -109,6 +109,14 @@ func (o *Outbox) noteReport(now time.Duration, target string, processed uint64) 
 	}
 }
 
+// MovedAt returns when an actor for which messages are queued has last returned credit, or 0.
+func (o *Outbox) MovedAt() (at time.Duration) {
+	for _, q := range o.queues.all {
+		at = max(at, q.progressAt)
+	}
+	return at
+}
+
 // GivesUpAt returns when a shutdown should stop waiting for the queued messages: when all their targets are stuck. If wait is not 0, a
 // reported stall of that length is enough. It is meaningful only while Waiting.
 func (o *Outbox) GivesUpAt(now, wait time.Duration) (at time.Duration) {

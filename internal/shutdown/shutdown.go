@@ -3,7 +3,10 @@
 // Owner: a node has one State, which all its parts read. Only its Shutdown advances it.
 package shutdown
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+	"time"
+)
 
 // Phase is how far a shutdown has come. An endpoint.Manager without an actors.Node has only Flushing and Closing.
 type Phase uint32
@@ -28,7 +31,10 @@ const (
 //
 // A table that refuses new entries from some phase on checks it under its own lock. Shutdown enters the phase before it reads that table,
 // so it misses no entry.
-type State struct{ phase atomic.Uint32 }
+type State struct {
+	phase      atomic.Uint32
+	progressAt atomic.Int64 // see NoteProgress
+}
 
 // Enter advances to a phase. It returns false if that has been reached before.
 func (s *State) Enter(p Phase) bool {
@@ -45,6 +51,21 @@ func (s *State) Enter(p Phase) bool {
 
 // Reached reports whether the current phase is p or a later one.
 func (s *State) Reached(p Phase) bool { return s.phase.Load() >= uint32(p) }
+
+// progressValidity is for how long progress is reported. A peer that waits for the next process asks about once a second.
+const progressValidity = 5 * time.Second
+
+// NoteProgress records that the flush has moved some of the application's data at that time, which is positive.
+func (s *State) NoteProgress(at time.Duration) { s.progressAt.Store(int64(max(at, s.ProgressAt()))) }
+
+// ProgressAt returns the time of the latest progress, or 0.
+func (s *State) ProgressAt() time.Duration { return time.Duration(s.progressAt.Load()) }
+
+// Progressing reports whether the flush has made progress lately.
+func (s *State) Progressing(now time.Duration) bool {
+	at := s.ProgressAt()
+	return at != 0 && now < at+progressValidity
+}
 
 // Begun reports whether Shutdown has been called.
 func (s *State) Begun() bool { return s.Reached(Draining) }

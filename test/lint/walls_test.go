@@ -80,7 +80,7 @@ var library = map[string]wall{
 
 // foundations are internal packages that every part of the library may import.
 var foundations = []string{"internal/loglimit", "internal/cleanup", "internal/local", "internal/peerclock", "internal/shutdown",
-	"internal/presence", "internal/sessionapi",
+	"internal/cause", "internal/presence", "internal/sessionapi",
 	"internal/escape", "internal/iova", "internal/mem", "internal/feature", "internal/protoactor", "internal/paths", "internal/sched", "internal/nic"}
 
 // testModules is what tests, and the suite that tests transports, use besides.
@@ -99,7 +99,7 @@ var programs = map[string]wall{
 	// The adapter to local actors.
 	"internal/local": {own: []string{"internal/protoactor", "rma"}, modules: []string{protoactor}},
 	// Queues and credit of outgoing messages, and the part of an endpoint that only package actors uses.
-	"internal/outbound":            {own: []string{"endpoint/session", "internal/feature", "internal/presence", "rma", "wire"}},
+	"internal/outbound":            {own: []string{"endpoint/session", "internal/feature", "internal/presence", "internal/sessionapi", "rma", "wire"}},
 	"internal/presence":            {own: []string{"wire"}},
 	"internal/sessionapi":          {},
 	"internal/inbound":             {own: []string{"internal/outbound"}},

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -38,6 +39,8 @@ type Request struct {
 	id     string
 	role   Role
 
+	watchers atomic.Pointer[watcher]
+
 	mu sync.Mutex
 	// Owner of the rest: mu.
 	ended  bool
@@ -69,6 +72,8 @@ func (r *Request) update(change func()) {
 	r.mu.Unlock()
 	if ended {
 		r.finish(nil, r.failure())
+	} else {
+		r.announce()
 	}
 }
 
@@ -84,6 +89,7 @@ func (r *Request) failure() error {
 func (r *Request) finish(reply any, err error) {
 	r.waiter.Finish(reply, err)
 	r.table.finished(r)
+	r.announce()
 }
 
 // end marks the request as ended, and reports whether it was open.
@@ -119,6 +125,7 @@ func (r *Request) Close() bool {
 	open := r.end()
 	if open {
 		r.table.remove(r)
+		r.announce()
 	}
 	return open
 }

@@ -97,9 +97,7 @@ func (t *Table) matching(match func(*leg) bool) []*Request {
 }
 
 // WaitsOn reports whether the node of a session has a copy of some request.
-func (t *Table) WaitsOn(s Session) bool {
-	return len(t.matching(func(l *leg) bool { return l.on(s) })) > 0
-}
+func (t *Table) WaitsOn(s Session) bool { return len(t.At(s)) > 0 }
 
 // Sessions returns the sessions for which WaitsOn is true, each at least once.
 func (t *Table) Sessions() (list []Session) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"railyard/endpoint/session"
+	"railyard/internal/feature"
 	"railyard/rail"
 	"railyard/wire"
 )
@@ -57,6 +58,9 @@ func (n *Node) sendChallenge(conn rail.Conn) (*wire.Challenge, error) {
 	n.Offer.Challenge(c)
 	if n.Phase.Begun() {
 		n.Offer.MarkLeaving(c)
+	}
+	if n.Phase.Progressing(n.Now()) {
+		feature.MarkFlushing(c)
 	}
 	return c, writeFrame(conn, wire.KindChallenge, c)
 }

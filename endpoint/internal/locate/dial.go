@@ -36,6 +36,7 @@ func (l *Locator) Ask(ctx context.Context, d paths.Dial, peer string) (Contact, 
 		}
 		c.Node = challenge.GetNode()
 		c.Leaving = feature.IsLeaving(challenge)
+		c.Flushing = feature.IsFlushing(challenge)
 		c.Incarnation, err = wire.ParseNodeID(challenge.GetIncarnation())
 		return err
 	})

@@ -42,8 +42,8 @@ type Contact struct {
 	// Node is the address in the node's PIDs, and Incarnation identifies its process.
 	Node        string
 	Incarnation wire.NodeID
-	// Leaving is set if that process is shutting down.
-	Leaving bool
+	// Leaving is set if that process is shutting down, and Flushing if that makes progress.
+	Leaving, Flushing bool
 	// Address is what was dialed, before name resolution.
 	Address string
 	Dial    paths.Dial

@@ -1,0 +1,203 @@
+package endpoint
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"go.uber.org/zap"
+
+	"railyard/endpoint/internal/dialgate"
+	"railyard/endpoint/internal/locate"
+	"railyard/internal/hostapi"
+	"railyard/internal/presence"
+	"railyard/internal/shutdown"
+	"railyard/rma"
+)
+
+// This file has the attempts of a search for a peer.
+
+var (
+	errSearchExpired = errors.New("gave up after Config.OutageLimit")
+	errRecheck       = errors.New("the attempt was abandoned for a new one")
+	// errStillLeaving counts as a refusal: the process keeps its listeners only for the sessions that it has yet to end.
+	errStillLeaving = fmt.Errorf("the node is shutting down: %w", errPeerLeft)
+)
+
+// endOf returns why a search's context has ended.
+func endOf(ctx context.Context) error {
+	if errors.Is(context.Cause(ctx), errSearchExpired) {
+		return errSearchExpired
+	}
+	return ctx.Err()
+}
+
+// find returns an endpoint to the node at the address, whose first rail may not be up yet.
+func (c *connector) find(ctx context.Context) (e *Endpoint, err error) {
+	var hurry <-chan struct{}
+	if c.resolver {
+		hurry = c.retry
+	}
+	class := dialgate.Urgent
+	finished := c.backoff.Retry(ctx, hurry, func() (final bool, _ error) {
+		if c.sharesAnswer(ctx) {
+			c.endTurn()
+			return false, errStillLeaving
+		}
+		for {
+			began := c.m.now()
+			e, final, err = c.attemptInTurn(ctx, class)
+			if !errors.Is(err, errRecheck) {
+				class = dialgate.AfterFailure(c.m.now() - max(began, c.seen.asked))
+				return final, err
+			}
+			class = dialgate.Urgent
+		}
+	})
+	if !finished {
+		return nil, fmt.Errorf("no response from %s: %w", c.address, join(rma.ErrNoRoute, endOf(ctx), c.backoff.Cause()))
+	}
+	return e, err
+}
+
+// sharesAnswer reports whether a caller can skip its attempt, because another has just found the old process still running, and this one
+// waits for the next. Many calls must not each dial it.
+func (c *connector) sharesAnswer(ctx context.Context) bool {
+	p, now := c.m.absentPeer(c.address), c.m.now()
+	return !c.resolver && p.JustAnswered(now) && now < c.m.limits.Deadline(p, c.wait(ctx, 0))
+}
+
+// wait describes the search as a waiter that only attempts from the time since on can end early.
+func (c *connector) wait(ctx context.Context, since time.Duration) presence.Wait {
+	return presence.Wait{Kind: hostapi.WaiterOf(ctx), SearchAt: c.searchAt, Since: since, Process: hostapi.ProcessOf(ctx)}
+}
+
+// searchEnds returns the deadline of the whole search.
+func (c *connector) searchEnds() time.Duration {
+	return c.m.limits.Deadline(c.m.absentPeer(c.address), presence.Wait{Kind: presence.Call, SearchAt: c.searchAt, Since: presence.Never})
+}
+
+// report records the outcome of an attempt, and returns what is now known of the address.
+func (c *connector) report(began time.Duration, outcome presence.Outcome) presence.Peer {
+	l := c.m.lobby.lock()
+	defer c.m.lobby.unlock()
+	l.Report().Attempted(c.m.now(), c.address, presence.Attempt{SearchAt: c.searchAt, BeganAt: began, Outcome: outcome})
+	return l.Peer(c.address)
+}
+
+// attemptInTurn waits for the gate, and makes one attempt. final says that the search is over. The error is errRecheck if the backlog has
+// filled meanwhile.
+func (c *connector) attemptInTurn(search context.Context, class dialgate.Class) (e *Endpoint, final bool, err error) {
+	defer c.endTurn()
+	m := c.m
+	ctx, abort := context.WithCancelCause(search)
+	defer abort(nil)
+	if c.resolver {
+		m.lobby.lock()
+		c.abortAttempt = abort
+		m.lobby.unlock()
+	}
+	if err := c.awaitTurn(ctx, class); err != nil {
+		return nil, false, cmp.Or(recheckOf(ctx), err)
+	}
+	inShutdown := m.phase.Reached(shutdown.Flushing) // it allows at least one attempt that starts after it has begun
+	e, outcome, err := c.try(search, ctx)
+	if outcome == presence.Answered || errors.Is(err, errRecheck) {
+		return e, outcome == presence.Answered, err
+	}
+	w := c.wait(search, c.seen.asked)
+	if inShutdown {
+		w.Kind = presence.Shutdown
+	}
+	givesUp := false
+	if search.Err() == nil { // an attempt that was cut short shows nothing
+		givesUp = m.limits.Deadline(c.report(c.seen.asked, outcome), w) <= m.now()
+	}
+	switch {
+	case m.phase.Reached(shutdown.Closing), inShutdown && (givesUp || !c.resolver || !c.owesBacklog()):
+		return nil, true, fmt.Errorf("connecting to %s: %w", c.address, join(rma.ErrShutdown, err))
+	case givesUp && m.cfg.EndOnRefusal:
+		return nil, true, fmt.Errorf("connecting to %s (Config.EndOnRefusal): %w", c.address, join(rma.ErrNoRoute, err))
+	case givesUp:
+		return nil, true, fmt.Errorf("connecting to %s: %w", c.address, join(rma.ErrNoRoute, err))
+	}
+	m.log.Debug("no node found yet", zap.String("address", c.address), zap.Error(err))
+	return nil, false, err
+}
+
+// recheckOf returns errRecheck if that has ended an attempt's context, and otherwise nil.
+func recheckOf(attempt context.Context) error {
+	if errors.Is(context.Cause(attempt), errRecheck) {
+		return errRecheck
+	}
+	return nil
+}
+
+// try looks for the node within the context of one attempt. After presence.Answered, it returns the endpoint or why there will be none.
+func (c *connector) try(search, attempt context.Context) (*Endpoint, presence.Outcome, error) {
+	m := c.m
+	number, known := c.beginAttempt()
+	earlier := c.attempt
+	c.attempt = number
+	c.seen = sighting{asked: m.now()}
+	if c.address == m.address || known == m.address {
+		return nil, presence.Answered, fmt.Errorf("%s: %w", c.address, ErrOwnAddress)
+	}
+	if e := cmp.Or(c.live(), m.peer(c.address)); e != nil {
+		return e, presence.Answered, nil
+	}
+	found, err := m.identify(attempt, c.address)
+	c.seen.contact = found
+	c.endTurn()
+	outcome := c.outcomeOf(found, err)
+	if outcome == presence.Answered {
+		e, err := c.accept(search, found)
+		return e, outcome, err
+	}
+	if attempt.Err() != nil { // the messages that were sent since the previous attempt have yet to get one
+		c.attempt = cmp.Or(earlier, number)
+	}
+	if err := recheckOf(attempt); err != nil {
+		return nil, outcome, err
+	}
+	if c.resolver {
+		c.attemptFailed(number)
+	}
+	// The address is dead, but the node that last had it may be connected at another one.
+	if e := m.peer(known); e != nil && !e.hasLost(c.address) {
+		return e, presence.Answered, nil
+	}
+	return nil, outcome, cmp.Or(err, errStillLeaving)
+}
+
+// outcomeOf classifies the result of Manager.identify.
+func (c *connector) outcomeOf(found locate.Contact, err error) presence.Outcome {
+	switch {
+	case errors.Is(err, locate.ErrAllRefused):
+		return presence.Refused
+	case err != nil:
+		return presence.Unanswered
+	case !found.Leaving || !c.m.absentPeer(found.Node).SaidGoodbye(found.Incarnation):
+		return presence.Answered
+	case found.Flushing:
+		return presence.StillFlushing
+	}
+	return presence.StillLeaving
+}
+
+// accept returns the endpoint to a node that has answered.
+func (c *connector) accept(ctx context.Context, found locate.Contact) (*Endpoint, error) {
+	m := c.m
+	if found.Node != m.address || found.Incarnation == m.incarnation {
+		c.identified(found.Node)
+	} else if c.resolver {
+		c.attemptFailed(c.attempt)
+	}
+	if found.Incarnation == m.incarnation {
+		return nil, fmt.Errorf("%s: %w", c.address, ErrOwnAddress)
+	}
+	c.report(c.seen.asked, presence.Answered)
+	return m.ensurePeer(ctx, found)
+}

@@ -1,0 +1,75 @@
+package endpoint
+
+import (
+	"context"
+	"time"
+
+	"railyard/internal/outbound"
+	"railyard/internal/presence"
+	"railyard/internal/sessionapi"
+)
+
+// This file exchanges the announcements of a node that shuts down (internal/outbound/leaving.go and last_call.go).
+
+// AnnounceLeaving implements hostapi.Endpoint.
+func (h hostView) AnnounceLeaving() (outstanding bool) {
+	h.e.locked(func(now time.Duration) { outstanding = h.e.outbox.AnnounceLeaving(now) })
+	return outstanding
+}
+
+// AnnounceBlockage implements hostapi.Endpoint.
+func (h hostView) AnnounceBlockage() { h.e.locked(h.e.outbox.AnnounceBlockage) }
+
+// giveUpDeferred fails the requests that wait for the peer's next process.
+func (e *Endpoint) giveUpDeferred() {
+	unsent := e.m.lobby.lock().GiveUpDeferred(e.outbox)
+	e.m.lobby.unlock()
+	for _, a := range unsent {
+		e.m.leftLobby(a, outbound.ErrPeerLeaving)
+	}
+}
+
+// receiveLeaving handles a message to outbound.LeavingTarget. It confirms an announcement once the host expects no more replies.
+func (e *Endpoint) receiveLeaving(payload []byte) {
+	host, announced, finishing := e.m.cfg.governor(), false, false
+	e.withOutbox(func(now time.Duration) {
+		finishing = e.outbox.HandleLastCall(now, payload)
+		announced = e.outbox.HandleLeaving(now, payload, host != nil && host.Serves())
+		if e.outbox.Peer().Has(presence.Blocked) {
+			e.signals.markPeerBlocked()
+		}
+	})
+	if e.outbox.Peer().Has(presence.Blocked) {
+		e.m.track(e.giveUpDeferred)
+	}
+	if finishing {
+		e.m.track(e.reportFinished)
+	}
+	if !announced || host == nil {
+		return
+	}
+	e.m.track(func() {
+		if host.ForwardsTo(e) { // only the peer knows when those requests end, so it must have them all
+			_ = e.Flush(e.m.ctx) // it fails only with the session
+		}
+		e.awaitReplies(whenever(func() bool { return false }))
+		e.locked(e.outbox.ConfirmLeaving) // it does nothing if the session has ended
+	})
+}
+
+// reportFinished answers the peer's last call once this node's transfers have ended.
+func (e *Endpoint) reportFinished() {
+	_ = e.waitUntil(e.m.ctx, whenever(func() bool { return !sessionapi.Of(e.s).Finishing() })) // the node ends after its sessions
+	e.locked(e.outbox.ReportFinished)
+}
+
+// awaitReplies waits until the host expects no reply from the peer, the session ends, or another condition is met.
+func (e *Endpoint) awaitReplies(other condition) {
+	ctx, cancel := context.WithCancel(e.m.ctx)
+	defer cancel()
+	e.m.track(func() {
+		e.m.cfg.governor().AwaitReplies(ctx, e)
+		cancel()
+	})
+	_ = e.waitUntil(ctx, other) // the error only says that the replies came first
+}

@@ -1,0 +1,49 @@
+// Package cause keeps the library's own contexts out of the errors that callers see.
+//
+// The library uses contexts for its own time limits and cancellations, such as that of a dial. A caller would take their errors for the
+// end of its own context, and a retry loop would stop.
+package cause
+
+import (
+	"context"
+	"errors"
+	"fmt"
+)
+
+// Of returns err with its true cause, which may be nil. The result matches all that the two do, except that it matches
+// context.DeadlineExceeded and context.Canceled only if cause does. It is nil if err is.
+func Of(err, cause error) error {
+	if err == nil {
+		return nil
+	}
+	if cause != nil && !errors.Is(err, cause) {
+		err = fmt.Errorf("%w; %w", err, cause)
+	}
+	if !fromContext(err) {
+		return err
+	}
+	return corrected{err, cause}
+}
+
+// Hide is Of for an error that no context of a caller has caused.
+func Hide(err error) error { return Of(err, nil) }
+
+func fromContext(err error) bool {
+	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
+}
+
+// corrected has no Unwrap, through which errors.Is would find what it hides.
+type corrected struct{ err, cause error }
+
+func (c corrected) Error() string { return c.err.Error() }
+
+// Is serves errors.Is.
+func (c corrected) Is(target error) bool {
+	if fromContext(target) {
+		return errors.Is(c.cause, target)
+	}
+	return errors.Is(c.err, target)
+}
+
+// As serves errors.As.
+func (c corrected) As(target any) bool { return errors.As(c.err, target) }
