@@ -75,7 +75,7 @@ type batch struct {
 	failed []string
 	faults map[judge.Fault][]string // the programs that show each
 
-	withoutPast map[program.Cell]judge.Figures
+	withoutPast map[program.Cell][]judge.Figures
 }
 
 // programs returns the selected programs, and what they are called.
@@ -135,7 +135,7 @@ func newBatch(o options) (*batch, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &batch{options: o, runner: r, faults: make(map[judge.Fault][]string), withoutPast: make(map[program.Cell]judge.Figures)}
+	b := &batch{options: o, runner: r, faults: make(map[judge.Fault][]string), withoutPast: make(map[program.Cell][]judge.Figures)}
 	for _, release := range r.releases {
 		if release.name == o.subject {
 			return b, nil

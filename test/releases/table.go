@@ -31,22 +31,44 @@ func cells(pattern string, short bool) (programs []*program.Program, _ error) {
 
 func printRow(name, columns string) { fmt.Printf("%-55s %s\n", name, columns) }
 
-// judgePast compares a cell that has a past with the same cell without one, which it runs unless it has done so.
+// samples is how often a cell may run with and without its past. Some cells have two results, by whether a waiting send or Shutdown is
+// scheduled first. What a node remembers shows in every run.
+const samples = 8
+
+// judgePast checks that a cell with a past has a result that it also has without one.
 func (b *batch) judgePast(p *program.Program, h *history.History) ([]judge.Finding, error) {
-	c, figures := *p.Cell, judge.MeasureBetweenOutages(p, h)
-	if c.Past == program.NoPast {
-		b.withoutPast[c] = figures
+	with, plain := []judge.Figures{judge.MeasureBetweenOutages(p, h)}, *p.Cell
+	if plain.Past == program.NoPast {
+		b.withoutPast[plain] = with
 		return nil, nil
 	}
-	c.Past = program.NoPast
-	if _, known := b.withoutPast[c]; !known {
-		plain, err := b.run(world.Order{Program: c.Program(), Subject: b.subject})
+	plain.Past = program.NoPast
+	for n := 1; ; n++ {
+		without, err := b.sample(plain, b.withoutPast[plain], n)
 		if err != nil {
 			return nil, err
 		}
-		b.withoutPast[c] = judge.MeasureBetweenOutages(p, plain)
+		b.withoutPast[plain] = without
+		with, err = b.sample(*p.Cell, with, n)
+		if err != nil {
+			return nil, err
+		}
+		if found := judge.Sameness(with, without); found == nil || n == samples {
+			return found, nil
+		}
 	}
-	return judge.Sameness(figures, b.withoutPast[c]), nil
+}
+
+// sample runs a cell until there are the figures of n runs.
+func (b *batch) sample(c program.Cell, figures []judge.Figures, n int) ([]judge.Figures, error) {
+	for p := c.Program(); len(figures) < n; {
+		h, err := b.run(world.Order{Program: p, Subject: b.subject})
+		if err != nil {
+			return nil, err
+		}
+		figures = append(figures, judge.MeasureBetweenOutages(p, h))
+	}
+	return figures, nil
 }
 
 // printFigures prints a cell's figures, and those that are worse than on each release of --against.

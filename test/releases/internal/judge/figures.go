@@ -3,7 +3,6 @@ package judge
 import (
 	"cmp"
 	"fmt"
-	"strings"
 	"time"
 
 	"railyard/test/releases/internal/history"
@@ -29,7 +28,13 @@ func Measure(h *history.History) Figures { return measure(h, nil) }
 // so those differ by seconds from run to run. The other checks bound them.
 func MeasureBetweenOutages(p *program.Program, h *history.History) Figures {
 	r := &run{Program: p, h: h}
-	return measure(h, append(r.unaware(program.Bystander), r.unaware(program.Troubled)...))
+	ignored := append(r.unaware(program.Bystander), r.unaware(program.Troubled)...)
+	for _, n := range h.Nodes {
+		if n.Back != 0 {
+			ignored = append(ignored, span{n.Back, n.Back + redial})
+		}
+	}
+	return measure(h, ignored)
 }
 
 func measure(h *history.History, ignored []span) Figures {
@@ -98,13 +103,15 @@ func (f Figures) WorseThan(other Figures) (list []string) {
 	return list
 }
 
-// Sameness compares the figures of a cell that has a past with those of the same cell without one (principle 1).
-func Sameness(with, without Figures) (found []Finding) {
-	if worse := with.WorseThan(without); worse != nil {
-		found = append(found, Finding{Remembers, "its past makes it worse: " + strings.Join(worse, ", ")})
+// Sameness checks that some run of a cell with a past has the figures of some run without one (principle 1).
+func Sameness(with, without []Figures) []Finding {
+	for _, a := range with {
+		for _, b := range without {
+			if a.WorseThan(b) == nil && b.WorseThan(a) == nil {
+				return nil
+			}
+		}
 	}
-	if worse := without.WorseThan(with); worse != nil {
-		found = append(found, Finding{Remembers, "it is worse without its past: " + strings.Join(worse, ", ")})
-	}
-	return found
+	a, b := with[0], without[0]
+	return []Finding{{Remembers, fmt.Sprintf("worse with its past: %q; worse without: %q", a.WorseThan(b), b.WorseThan(a))}}
 }

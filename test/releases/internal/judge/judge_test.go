@@ -395,8 +395,10 @@ func TestThroughputIsComparedForAWholeGroup(t *testing.T) {
 }
 
 func TestAPastMayChangeNoFigure(t *testing.T) {
-	without := Figures{Processed: 360, Shutdown: 23 * sec}
-	require.Empty(t, Sameness(Figures{Processed: 359, Shutdown: 24 * sec}, without))
-	require.Len(t, Sameness(Figures{Processed: 360, Failed: 1, Shutdown: 23 * sec}, without), 1)
-	require.Len(t, Sameness(Figures{Processed: 360}, without), 1, "a Shutdown that gives up sooner")
+	usual := Figures{Processed: 360, Shutdown: 23 * sec}
+	lossy := Figures{Processed: 360, Failed: 1, Shutdown: 23 * sec}
+	require.Empty(t, Sameness([]Figures{{Processed: 359, Shutdown: 24 * sec}}, []Figures{usual}))
+	require.Len(t, Sameness([]Figures{lossy, lossy}, []Figures{usual, usual}), 1)
+	require.Len(t, Sameness([]Figures{{Processed: 360}}, []Figures{usual}), 1, "a Shutdown that gives up sooner")
+	require.Empty(t, Sameness([]Figures{lossy}, []Figures{usual, lossy}), "a cell that has two results")
 }
