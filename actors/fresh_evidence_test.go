@@ -61,6 +61,26 @@ func TestBurstReachesASilentHostThatHasJustReturned(t *testing.T) {
 	}
 }
 
+func TestAnotherPeersFullBacklogDoesNotUseUpTheNewAttempt(t *testing.T) {
+	onCluster(t, 3, defaultOutage, func(t *testing.T, c *actorstest.Cluster) {
+		root := c.Node(0).System.Root
+		c.Partition(0)
+		c.Kill(1)
+		for range 150 {
+			root.Send(c.Node(1).PID("monitor"), []byte{1})
+			root.Send(c.Node(2).PID("monitor"), []byte{1})
+			time.Sleep(500 * time.Millisecond)
+		}
+		root.Send(c.Node(2).PID("monitor"), make([]byte, 600<<10)) // it would fit neither backlog
+		time.Sleep(3 * time.Second)
+		c.Heal()
+		got := restartWithSink(t, c, 1)
+		sendBlocks(c.Node(0), c.Node(1).PID("sink"))
+		time.Sleep(3 * time.Second)
+		require.EqualValues(t, manyBlocks, got.Load())
+	})
+}
+
 func TestBroadcastWaitsForItsSilentSubscribersAllAtOnce(t *testing.T) {
 	const subscribers = 8
 	onCluster(t, 1+subscribers, defaultOutage, func(t *testing.T, c *actorstest.Cluster) {

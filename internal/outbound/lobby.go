@@ -60,7 +60,9 @@ type backlog struct {
 	oldest   map[string]uint64 // by target, the serial of its first message
 	bytes    uint64            // their cost
 	parked   uint64            // the sum of Accepted.parked
-	fullAt   time.Duration     // when it first lacked the space for a message, or 0
+	fullAt   time.Duration     // when it filled, or 0 if it has refused no message
+	// recheckedAt is when a new attempt was last asked for, because the backlog was full or about to be.
+	recheckedAt time.Duration
 }
 
 func (b *backlog) add(a *Accepted) {

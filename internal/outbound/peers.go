@@ -59,21 +59,34 @@ func (l *Lobby) deadline(r *Route, m *Message) time.Duration {
 	return l.cfg.Limits.Deadline(l.Peer(r.address), w)
 }
 
-// noteFull records that a route's backlog has refused a message, and so have all others that lack the space for it. A broadcast then
-// waits for the new attempts at all its absent peers at once, and not for one after the other.
+// broadcastSpan is how soon after one backlog another must fill for both to count as filled by the same message.
+const broadcastSpan = 500 * time.Millisecond
+
+// noteFull records that a route's backlog has refused a message. If that is a broadcast, the other backlogs that lack the space for it are
+// next. Their new attempts begin now too, so that the sender does not wait for one after the other.
 func (l *Lobby) noteFull(now time.Duration, r *Route, m *Message) {
 	if r.backlog.fullAt != 0 {
 		return
 	}
-	for _, other := range l.backlogged {
-		b := &other.backlog
-		if b.fullAt != 0 || other != r && b.bytes+m.Cost() <= l.cfg.Window/2 && b.bytes < r.backlog.bytes {
-			continue
+	if !r.backlog.recheckedLately(now) {
+		for _, other := range l.backlogged {
+			b := &other.backlog
+			if b.fullAt == 0 && !b.recheckedLately(now) && (b.bytes >= r.backlog.bytes || b.bytes+m.Cost() > l.cfg.Window/2) {
+				l.recheck(now, other)
+			}
 		}
-		b.fullAt = now
-		if other.Outbox() == nil && l.Peer(other.address).State != presence.Unknown {
-			l.rechecks = append(l.rechecks, other)
-		}
+	}
+	r.backlog.fullAt = r.backlog.recheckedAt
+}
+
+func (b *backlog) recheckedLately(now time.Duration) bool {
+	return b.recheckedAt != 0 && now-b.recheckedAt <= broadcastSpan
+}
+
+func (l *Lobby) recheck(now time.Duration, r *Route) {
+	r.backlog.recheckedAt = now
+	if r.Outbox() == nil && l.Peer(r.address).State != presence.Unknown { // otherwise its sender waits for the attempt in progress
+		l.rechecks = append(l.rechecks, r)
 	}
 }
 
