@@ -67,6 +67,7 @@ func newConn(s *Server, nc net.Conn) *conn {
 		budget: newBudget(s.cfg.Requests, s.cfg.Bytes), jobs: make(chan job), closed: make(chan struct{}),
 	}
 	c.life, c.end = context.WithCancelCause(context.Background())
+	c.out.requests = c.budget
 	c.out.reset(quick(nc))
 	return c
 }

@@ -21,12 +21,13 @@ const (
 //
 // Owner: the connection; any goroutine may send.
 type replies struct {
-	waiting atomic.Int32
-	mu      sync.Mutex
-	to      io.Writer
-	buffer  *bufio.Writer // Owner: mu
-	head    [64]byte      // Owner: mu
-	early   int           // Owner: mu; bytes of the next answer that have been sent; see conn.ping
+	requests *budget
+	waiting  atomic.Int32
+	mu       sync.Mutex
+	to       io.Writer
+	buffer   *bufio.Writer // Owner: mu
+	head     [64]byte      // Owner: mu
+	early    int           // Owner: mu; bytes of the next answer that have been sent; see conn.ping
 
 	structured bool // the client has asked for structured replies
 }
@@ -87,13 +88,15 @@ func (r *replies) send(data []byte, header func(head []byte) []byte) error {
 		if _, e := r.buffer.Write(data); e != nil {
 			err = e
 		}
-		if last && err == nil { // several writes are often done at the same moment: their answers go together
+		if !last || err != nil {
+			return err
+		}
+		if r.requests.inFlight() > 1 { // several writes are often done at the same moment: their answers go together
 			r.mu.Unlock()
 			runtime.Gosched()
 			r.mu.Lock()
-			err = r.buffer.Flush()
 		}
-		return err
+		return r.buffer.Flush()
 	}
 	if err := r.buffer.Flush(); err != nil {
 		return err

@@ -58,7 +58,7 @@ func (s *Store) applySome(batch []*frame) (busy bool, err error) {
 }
 
 // linger is how long the applier lets changes gather. Waking it for each one would slow the writes down.
-const linger = 5 * time.Millisecond
+const linger = 25 * time.Millisecond
 
 // rest waits until changes have gathered, or a writer needs log space.
 func (s *Store) rest() {
@@ -73,9 +73,13 @@ func (s *Store) applyBatch(batch []*frame) error {
 	if err := s.persist(func() error { return s.stampDurable(batch[len(batch)-1].end) }); err != nil {
 		return err
 	}
-	for _, f := range batch {
+	var dirty writeback
+	for i, f := range batch {
 		if err := s.applyFrame(f); err != nil {
 			return err
+		}
+		if dirty.add(f); dirty.bytes >= longestRun || i == len(batch)-1 {
+			dirty.begin(s.image)
 		}
 		s.place.note(f)
 		s.mu.Lock()
@@ -93,6 +97,33 @@ func (s *Store) applyBatch(batch []*frame) error {
 		}
 	}
 	return nil
+}
+
+// writeback is the data that are only in the image's page cache. Leaving them all to the checkpoint would delay the log's syncs, and
+// starting each write by itself costs a request to the device each.
+type writeback struct {
+	span  byteRange
+	bytes int64
+}
+
+func (w *writeback) add(f *frame) {
+	if f.length == 0 || f.zeroes() {
+		return
+	}
+	if w.bytes == 0 {
+		w.span.from = f.offset
+	}
+	w.span = byteRange{min(w.span.from, f.offset), max(w.span.to, f.offset+f.length)}
+	w.bytes += f.length
+}
+
+// begin starts writing them to the disk.
+func (w *writeback) begin(m *image) {
+	if early, ok := m.file.(Early); ok && w.bytes > 0 {
+		defer m.watch.End(m.watch.Begin())
+		early.Begin(w.span.from, w.span.to-w.span.from)
+	}
+	*w = writeback{}
 }
 
 // applyFrame brings the oldest inserted frame into the image. Each operation has a deadline of its own.

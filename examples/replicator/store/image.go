@@ -113,11 +113,7 @@ func (m *image) writeFrame(f *frame) error {
 	if f.zeroes() {
 		return m.trimEdges(f)
 	}
-	err := m.write(piece{f, f.offset, f.offset + f.length})
-	if early, ok := m.file.(Early); ok { // a large writeback at the checkpoint would delay the log's syncs
-		early.Begin(f.offset, f.length)
-	}
-	return err
+	return m.write(piece{f, f.offset, f.offset + f.length})
 }
 
 // retire moves the pieces of a frame that is in the file to the index.
