@@ -23,6 +23,8 @@ pauses     the longest write while a replica is stopped or killed, or a network 
 kills      each node is killed in turn, under a client that reconnects (--count 20)
 late       no write of an abandoned connection overwrites newer data (--count 1000)
 beside     throughput against QEMU's quorum driver; needs nbdkit, and --data on a tmpfs (--count 5)
+speed      each kind of load against QEMU's quorum driver over three servers that sync each write (--count 5)
+stalls     the longest write of a client at each kind of failure (--count 3)
 upgrade    a rolling upgrade from the program given as --old
 rollback   the same, and back to that program
 migrate    a virtual machine migrates to another node and back while it writes, without and with --exclusive; then a client

@@ -42,6 +42,7 @@ type cluster struct {
 	size     int64
 	networks []*network
 	single   bool // each node has one processor (GOMAXPROCS), where they share a few with others and no disk holds one up
+	plain    bool // the nodes have the default log, instead of one that wraps around soon
 	machines []*machine
 	added    int        // machines ever added
 	disks    *loopDisks // nil: the nodes share the file system of dir
@@ -101,8 +102,11 @@ func (m *machine) socket() string { return m.dir + ".sock" }
 
 // start starts a node's process, and returns when it says that it is ready.
 func (c *cluster) start(m *machine, more ...string) error {
-	args := append([]string{"serve", "--data", m.dir, "--volume", volume, "--size", fmt.Sprint(c.size), "--nbd", "unix:" + m.socket(),
-		"--log-size", "16M"}, more...)
+	args := append([]string{"serve", "--data", m.dir, "--volume", volume, "--size", fmt.Sprint(c.size), "--nbd", "unix:" + m.socket()},
+		more...)
+	if !c.plain {
+		args = append(args, "--log-size", "16M")
+	}
 	for _, l := range m.listen {
 		args = append(args, "--rail", l)
 	}

@@ -33,10 +33,13 @@ const (
 
 	Freeze Trial = "freeze" // each node's file system hangs in turn
 	Large  Trial = "large"  // time and memory of an almost empty volume
+
+	Speed  Trial = "speed"  // each kind of load, beside a quorum of qemu-nbd's that syncs each write
+	Stalls Trial = "stalls" // the longest write at each kind of failure
 )
 
 // Trials are all of them.
-var Trials = []Trial{Pauses, Kills, Late, Beside, Upgrade, Replace, Grow, Handovers, Failover, Freeze, Large, Rollback, Migrate}
+var Trials = []Trial{Pauses, Kills, Late, Beside, Upgrade, Replace, Grow, Handovers, Failover, Freeze, Large, Rollback, Migrate, Speed, Stalls}
 
 // ErrTrial is wrapped where a trial has another outcome than it must.
 var ErrTrial = errors.New("trial failed")
@@ -59,18 +62,18 @@ func Try(ctx context.Context, what Trial, count int, cfg Config) (err error) {
 		Pauses: t.pauses, Kills: t.kills, Late: t.late, Beside: t.beside, Upgrade: t.preserving(t.upgrade),
 		Replace: t.preserving(t.replace), Grow: t.preserving(t.grow), Handovers: t.preserving(t.handovers),
 		Failover: t.preserving(t.failover), Freeze: t.preserving(t.freeze), Large: t.large,
-		Rollback: t.preserving(t.rollback), Migrate: t.migrations,
+		Rollback: t.preserving(t.rollback), Migrate: t.migrations, Speed: t.speed, Stalls: t.stalls,
 	}[what]
 	if do == nil {
 		return fmt.Errorf("%w: unknown trial %q; available: %v", ErrTrial, what, Trials)
 	}
-	t.cluster = &cluster{program: cfg.Program, dir: cfg.Dir, size: cfg.Size, single: what == Beside}
+	t.cluster = &cluster{program: cfg.Program, dir: cfg.Dir, size: cfg.Size, single: what == Beside, plain: what == Speed || what == Stalls}
 	if what == Upgrade || what == Rollback {
 		if t.cluster.program = cfg.Old; cfg.Old == "" {
 			return fmt.Errorf("%w: %s needs the program of the earlier release (--old)", ErrTrial, what)
 		}
 	}
-	if what == Pauses || what == Kills || what == Late {
+	if what == Pauses || what == Kills || what == Late || what == Stalls {
 		t.cluster.networks = []*network{newNetwork(), newNetwork()}
 	}
 	if what == Freeze || what == Large {

@@ -25,12 +25,17 @@ type Report struct {
 	Bytes   float64 // written a second
 	Median  time.Duration
 	Longest time.Duration // completion of one write
+
+	ReadIOPS float64
 }
 
 // output is what is read of fio's report.
 type output struct {
 	Jobs []struct {
 		Error int `json:"error"`
+		Read  struct {
+			IOPS float64 `json:"iops"`
+		} `json:"read"`
 		Write struct {
 			IOPS      float64 `json:"iops"`
 			Bandwidth float64 `json:"bw_bytes"`
@@ -66,7 +71,7 @@ func Run(ctx context.Context, uri, dir string, options ...string) (Report, error
 	}
 	w := o.Jobs[0].Write
 	return Report{IOPS: w.IOPS, Bytes: w.Bandwidth, Median: time.Duration(w.Clat.Percentile["50.000000"]),
-		Longest: time.Duration(w.Clat.Max)}, nil
+		Longest: time.Duration(w.Clat.Max), ReadIOPS: o.Jobs[0].Read.IOPS}, nil
 }
 
 // tail is the end of a text: enough to see why.
