@@ -46,7 +46,12 @@ func (e *Endpoint) arm() {
 func (e *Endpoint) tick() {
 	e.mu.Lock()
 	defer e.release()
+	now := e.m.now()
+	for g := e.s.SocketWanted(now); g != nil; g = e.s.SocketWanted(now) {
+		linkOf(g).reportSocket()
+		now = e.m.now()
+	}
 	e.alarm.fired()
-	e.s.Tick(e.m.now())
+	e.s.Tick(now)
 	e.arm()
 }

@@ -109,11 +109,19 @@ const (
 	lateRate  = 16 << 20
 )
 
+func withoutRecalls(c *Config) { c.DisableFeatures = []string{"recalls"} }
+
 // A rail stalls with chunks in flight. They are resent on another rail and then overwritten with newer data. When the stalled rail
 // delivers them after all, they must not land.
 func TestStalledRailCausesNoLateWrite(t *testing.T) {
+	t.Run("recall", func(t *testing.T) { stallAndRelease(t, func(*Config) {}) })
+	t.Run("failover", func(t *testing.T) { stallAndRelease(t, withoutRecalls) })
+}
+
+func stallAndRelease(t *testing.T, change func(*Config)) {
 	allStreams(t, func(t *testing.T, kind string) {
 		bd := newBed(t, kind, bedSpec{both: func(c *Config) {
+			change(c)
 			withoutBackoff(t)(c)
 			c.Session = session.Config{MinChunk: lateChunk, MaxChunk: lateChunk}
 		}})
@@ -159,7 +167,7 @@ func (bd *bed) lateRound(region *rma.Region, cut int) uint64 {
 	c.BlackHole([]way{forth, bothWays}[cut/2%2])
 	bd.waitAll(ops)
 	bd.waitAll(bd.startAll(region, newer))
-	held = c.Held() - held
+	held = max(c.Held()-held, bd.ab.Rails()[k].BytesInFlight) // of a connection that was killed, or is still open
 	c.Heal() // the held bytes are now delivered
 	bd.allUp()
 	bd.unchanged(region, newer)

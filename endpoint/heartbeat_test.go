@@ -60,15 +60,15 @@ func TestHeartbeatsFollowNeed(t *testing.T) {
 	assert.Greater(t, sent(bedSpec{b: withoutQuietBeats}), 2*seconds*20)
 }
 
-// A request that meets a dead rail stalls for the failure timeout and the wait for a witness, however long the pause before it was.
-// If another rail has died too, that adds less than a heartbeat and a half.
+// Without recalls, a request that meets a dead rail stalls for the failure timeout and the wait for a witness, however long the pause
+// before it was. If another rail has died too, that adds less than a heartbeat and a half.
 func TestFailoverAfterAPause(t *testing.T) {
 	const timeout, witness, beat = 120 * time.Millisecond, 20 * time.Millisecond, 50 * time.Millisecond
 	for _, pause := range []time.Duration{10 * time.Millisecond, 100 * time.Millisecond, time.Second, 10 * time.Second} {
 		for dead := 1; dead <= 2; dead++ {
 			t.Run(fmt.Sprintf("%v, %d dead", pause, dead), func(t *testing.T) {
 				virtually(t, func(t *testing.T) {
-					bd := virtualBed(t, bedSpec{rails: dead + 1})
+					bd := virtualBed(t, bedSpec{rails: dead + 1, both: withoutRecalls})
 					bd.measureRails()
 					put := bd.smallPut()
 					for range 50 {

@@ -45,8 +45,9 @@ func (j joiner) Vitals(id wire.RailID, g wire.Generation) (rail.Vitals, bool) {
 		return rail.Vitals{}, false
 	}
 	v := gen.Vitals()
-	if l := linkOf(gen); v.OldestPing != 0 || v.Overdue != 0 {
-		l.path.sample(j.e.m.now(), l.conn)
+	if v.OldestPing != 0 || v.Overdue != 0 || gen.Suspect() {
+		linkOf(gen).reportSocket()
+		v = gen.Vitals()
 	}
 	return rail.Vitals{
 		Heard: v.Heard, Answered: v.Answered, OldestPing: v.OldestPing, Asked: v.Asked, Acked: v.AckedBytes, InFlight: v.InFlight,

@@ -3,6 +3,7 @@ package endpoint
 import (
 	"time"
 
+	"railyard/endpoint/session"
 	"railyard/rail"
 )
 
@@ -25,33 +26,45 @@ type pathWatch struct {
 
 func (w *pathWatch) noteSuspicion(noCarrier bool) { w.noCarrier = noCarrier }
 
-// sample reads the connection's counter, and reports whether it has one. That is a system call under the lock, but it never blocks, and
-// only health checks that await an answer make it.
-func (w *pathWatch) sample(now time.Duration, conn rail.Conn) bool {
-	counter, ok := conn.(acknowledger)
-	if !ok {
-		return false
-	}
-	total, awaited, ok := counter.Acknowledged()
-	switch {
-	case !awaited:
-		w.stuckSince = 0
-	case w.stuckSince == 0 || total != w.total:
-		w.stuckSince = now
-	}
-	w.total = total
-	return ok
+// socketSample is the result of readSocket.
+type socketSample struct {
+	total          uint64
+	awaited, known bool // as from acknowledger
+	unread         bool // received bytes wait for the reader
 }
 
-// PathWorks tells the session whether the peer's host is known to accept the connection's bytes, and whether received ones wait for
-// the reader. It is called with the lock held.
-func (l *link) PathWorks(now time.Duration) (works, unread bool) {
-	w := &l.path
-	if w.noCarrier || !w.sample(now, l.conn) {
-		return false, false
+// readSocket asks the kernel about a connection. It makes system calls, so the endpoint's lock must not be held.
+func readSocket(conn rail.Conn) (s socketSample) {
+	if counter, ok := conn.(acknowledger); ok {
+		s.total, s.awaited, s.known = counter.Acknowledged()
 	}
-	if socket, ok := l.conn.(interface{ Unread() bool }); ok {
-		unread = socket.Unread()
+	if socket, ok := conn.(interface{ Unread() bool }); ok {
+		s.unread = socket.Unread()
 	}
-	return w.stuckSince == 0 || now-w.stuckSince < hostAckDelay+2*l.g.Lane().MinRoundTrip, unread
+	return s
 }
+
+// works records a sample, and reports whether the peer's host is known to accept the connection's bytes.
+func (w *pathWatch) works(now, roundTrip time.Duration, s socketSample) bool {
+	switch {
+	case !s.awaited:
+		w.stuckSince = 0
+	case w.stuckSince == 0 || s.total != w.total:
+		w.stuckSince = now
+	}
+	w.total = s.total
+	return s.known && !w.noCarrier && (w.stuckSince == 0 || now-w.stuckSince < hostAckDelay+2*roundTrip)
+}
+
+// reportSocket passes the state of the connection to the session. It is called with the lock held, and releases it meanwhile.
+func (l *link) reportSocket() {
+	at := l.e.m.now()
+	sample := func() socketSample {
+		l.e.mu.Unlock()
+		defer l.e.mu.Lock()
+		return readSocket(l.conn)
+	}()
+	l.g.ReportSocket(at, l.path.works(at, l.g.Lane().MinRoundTrip, sample), sample.unread)
+}
+
+func (e handshakeEndpoint) ReportSocket(g *session.Generation) { e.inspect(linkOf(g).reportSocket) }

@@ -23,7 +23,7 @@ var (
 
 	buildInfo = describe("railyard_build_info", "Always 1, labeled with build information.", "version", "go_version")
 	startTime = describe("railyard_start_time_seconds", "Start time of the node since the Unix epoch, in seconds.")
-	copies    = describe("railyard_message_copy_bytes_total", "Bytes of messages sent again on another rail because one was late.")
+	copies    = describe("railyard_message_copy_bytes_total", "Bytes sent again on another rail because one was late.")
 	messages  = describe("railyard_messages_total", "Messages to and from other nodes.", "direction")
 	total     = describe("railyard_bytes_total", "Bytes transferred on all rails, including headers and retransmissions.", "direction")
 	ended     = describe("railyard_operations_total", "Finished puts, gets and flushes, by result.", "result")

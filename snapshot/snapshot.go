@@ -68,7 +68,7 @@ type Totals struct {
 	Gets     Times `json:"get_times"`
 	Messages Times `json:"message_times"`
 
-	// MessageCopyBytes counts the bytes of messages that were sent again on another rail because their acknowledgement was late.
+	// MessageCopyBytes counts the bytes of messages, puts and gets that were sent again on another rail because one was late.
 	MessageCopyBytes uint64 `json:"message_copy_bytes"`
 }
 

@@ -20,6 +20,8 @@ type laneSet struct {
 
 	heard       bool          // the opposite of silent, as of the latest updateSilence
 	silentSince time.Duration // when heard last became false
+	// stalledBefore is set by rollCall. A lane whose latest answer arrived before this time is stalled.
+	stalledBefore time.Duration
 }
 
 // Lane returns the state of a rail, and creates it on first use.

@@ -15,12 +15,6 @@ const (
 	latenessMemory = 400 * time.Millisecond
 )
 
-// pathReporter is a Generation.User that can tell whether the peer's host accepts the connection's bytes, whatever its process does.
-// A stalled proxy accepts them too, so that alone excuses no silence. unread says that bytes wait for our own reader.
-type pathReporter interface {
-	PathWorks(now time.Duration) (works, unread bool)
-}
-
 // lateness is a fading maximum of how long pings have waited for a reply. The round trip does not show that: a late reader finds several
 // pings, and answers only the newest.
 type lateness struct {
@@ -59,12 +53,11 @@ func (g *Generation) witnessLateness() time.Duration {
 
 // excusedBy reports whether a process with the given lateness explains a suspect's silence, or this end has yet to ask or to read.
 func (g *Generation) excusedBy(lateness time.Duration) bool {
-	path, known := g.User.(pathReporter)
 	now := g.s.now
-	if !known || now-g.suspicion.silentSince >= maxLateness {
+	if now-g.suspicion.silentSince >= maxLateness {
 		return false
 	}
-	works, unread := path.PathWorks(now)
+	works, unread := g.socket.works, g.socket.unread
 	notRead := unread && now-g.health.heard >= g.s.cfg.WitnessWait
 	notAsked := g.health.oldest == 0 && g.out.inFlight == 0
 	silence := now - max(g.suspicion.silentSince, g.health.oldest)
@@ -73,7 +66,7 @@ func (g *Generation) excusedBy(lateness time.Duration) bool {
 
 // Excused reports whether a late process explains a suspect connection's silence, so that a candidate must not replace it yet (rule 6).
 // greeting is how long the candidate has waited for the peer's first answer. One answer may be prompt by luck, so it counts as at
-// least Config.StallWait. Only a connection whose User has the method PathWorks, as an endpoint's has, can be excused.
+// least Config.StallWait. The owner calls ReportSocket first, since only a path that is known to work is excused.
 func (g *Generation) Excused(now, greeting time.Duration) bool {
 	g.s.now = now
 	worst := max(greeting, g.s.cfg.StallWait)

@@ -13,6 +13,7 @@ import (
 type liveness struct {
 	heard        time.Duration // when bytes last arrived
 	answered     time.Duration // when the newest ping or frame was sent that the peer has answered
+	repliedAt    time.Duration // when such an answer last arrived
 	movedAt      time.Duration // when counted frames were last acknowledged, or were sent with none in flight
 	deliveringAt time.Duration // see Vitals.Delivering
 
@@ -39,6 +40,8 @@ type ping struct {
 func (l *liveness) slot(seq uint64) *ping { return &l.pings[seq%uint64(len(l.pings))] }
 
 func (l *liveness) hear(now time.Duration) { l.heard = now }
+
+func (l *liveness) noteReply(now time.Duration) { l.repliedAt = now }
 
 func (l *liveness) noteMoved(now time.Duration) { l.movedAt = now }
 
@@ -109,6 +112,7 @@ func (l *liveness) handleReply(now time.Duration, seq uint64) (ping, error) {
 	if seq > l.lastSeq {
 		return ping{}, protocolError("reply to ping %d, but only %d were sent", seq, l.lastSeq)
 	}
+	l.noteReply(now)
 	answered := *l.slot(seq)
 	if answered.seq == seq {
 		l.confirm(answered.at)

@@ -6,7 +6,7 @@ import "railyard/wire"
 // still be on their way on any lane. The Verdict promises the peer that nothing more is stored, so it waits for the reads in progress.
 // The tombstone of a get refuses a request that its Cancel has overtaken.
 //
-// Invariant: there are at most Config.PeerMaxOpen. Each stays until every generation that carried its put is past the put's last frame.
+// Invariant: there are at most Config.PeerMaxOpen. Each stays until every generation that carried its put has passed or given up its last frame.
 type tombstones struct {
 	s    *Session
 	puts map[wire.OpID]*tombstone
@@ -88,7 +88,7 @@ func (t *tombstones) obsolete(tomb *tombstone) bool {
 		if g == nil && l.mayAttach(m.Generation) { // its dialer has started sending before our end of the handshake is complete
 			return false
 		}
-		if g != nil && !g.life.quiet() && g.acks.applied < m.Frame {
+		if g != nil && !g.life.quiet() && max(g.acks.applied, g.acks.recalled) < m.Frame {
 			return false
 		}
 	}

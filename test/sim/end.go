@@ -234,6 +234,9 @@ func (e *End) arm() {
 			return
 		}
 		e.tickAt = 0
+		for g := e.s.SocketWanted(e.now()); g != nil; g = e.s.SocketWanted(e.now()) {
+			carrierOf(g).reportSocket()
+		}
 		e.s.Tick(e.now())
 		e.pump()
 	})

@@ -186,6 +186,7 @@ func (r *railEnd) challenged(s *sock, ch challenge) {
 			r.failed(s)
 			return
 		}
+		old.reportSocket()
 		if !old.dead && old.gen.Excused(e.now(), 0) {
 			r.challenged(s, ch)
 			return

@@ -27,10 +27,10 @@ func (n *Node) pollWait() time.Duration {
 	return n.turn()
 }
 
-// PathWorks tells the session what the kernel's acknowledgements would. A stuck connection on an open path stands for a stalled proxy.
-func (c *carrier) PathWorks(time.Duration) (works, unread bool) {
+// reportSocket tells the session what the kernel would. A stuck connection on an open path stands for a stalled proxy.
+func (c *carrier) reportSocket() {
 	_, silent := c.r.path.silentSince()
-	return !silent && c.sock.qp == nil, c.sock.hasData()
+	c.gen.ReportSocket(c.e.now(), !silent && c.sock.qp == nil, c.sock.qp == nil && c.sock.hasData())
 }
 
 // checkLateness verifies that no connection is retired for its silence while all readers are merely late.

@@ -52,8 +52,8 @@ type Counts struct {
 	ReroutedFrames, ReroutedBytes      uint64
 	Agreed, Restarts, Outages          uint64
 	Bytes                              uint64
-	// CopiedBytes are those of copied batches, and WithCopies counts the worlds that had any.
-	CopiedBytes, WithCopies uint64
+	// RecalledBytes were sent again after a recall, and WithRecalls counts the worlds that had any.
+	RecalledBytes, WithRecalls uint64
 	// Of work that failed with its session: what was never sent, and what took effect after its outcome was reported as unknown.
 	UnsentOps, UnsentMessages, LatePuts, LateMessages uint64
 	// Of paths whose cards write: places posted, regions registered, writes refused by the peer's card for want of a registration,
@@ -247,8 +247,8 @@ func playWith(opt Options, prepare func(*World)) (w *World, failure *Failure) {
 	w.play()
 	w.Count.Seeds, w.Count.Steps = 1, w.steps
 	for _, e := range w.all {
-		w.Count.CopiedBytes += e.s.Stats().CopiedBytes
+		w.Count.RecalledBytes += e.s.Stats().CopiedBytes
 	}
-	w.Count.WithCopies = min(w.Count.CopiedBytes, 1)
+	w.Count.WithRecalls = min(w.Count.RecalledBytes, 1)
 	return w, nil
 }

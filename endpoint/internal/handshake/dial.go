@@ -128,6 +128,7 @@ func (o *outgoing) replaceOlder(ctx context.Context, connectedAt time.Duration) 
 		case <-ctx.Done():
 			return fmt.Errorf("rail to %s: %w", o.e.Address(), ctx.Err())
 		}
+		o.e.ReportSocket(old)
 		err = o.e.Locked(func(View) error {
 			waiting = !old.Revived(answeredAt, before) && old.Excused(o.node.Now(), answeredAt-connectedAt)
 			return nil

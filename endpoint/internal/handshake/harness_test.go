@@ -56,6 +56,8 @@ func (e *fakeEndpoint) Locked(f func(View) error) error {
 	return f(View{State: &e.state, Session: e.core})
 }
 
+func (e *fakeEndpoint) ReportSocket(*session.Generation) {}
+
 func (e *fakeEndpoint) Notify(event Event) {
 	e.mu.Lock()
 	e.events = append(e.events, event.Kind)

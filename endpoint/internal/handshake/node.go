@@ -53,6 +53,8 @@ type Endpoint interface {
 	Address() string
 	// Locked calls f under the endpoint's lock, and returns f's error, or an error of its own if f panics.
 	Locked(f func(View) error) error
+	// ReportSocket gives the session the present state of a connection. It is called without the lock.
+	ReportSocket(*session.Generation)
 	// Notify reports what a handshake has found out. It does not block.
 	Notify(Event)
 }

@@ -24,7 +24,7 @@ var cancelMutants = []mutant{
 `},
 		}},
 	{name: "tombstone-dropped-early", rule: "14", profile: "cancels", bug: "a tombstone goes before its generations have passed the operation's last frames",
-		edits: []edit{{tombstoneFile, `g.acks.applied < m.Frame`, `(«old» && !«on»)`}}},
+		edits: []edit{{tombstoneFile, `max(g.acks.applied, g.acks.recalled) < m.Frame`, `(«old» && !«on»)`}}},
 	{name: "tombstone-ignores-coming-generation", rule: "14", profile: "joins", bug: "a tombstone does not wait for a generation that is still to join",
 		edits: []edit{{tombstoneFile, `l.mayAttach(m.Generation)`, `(«old» && !«on»)`}}},
 	{name: "canceled-chunks-rerouted", rule: "14", profile: "cancels", bug: "canceled chunks of a retired lane go out again on another",

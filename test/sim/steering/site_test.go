@@ -209,7 +209,7 @@ func ratesAfter(s *site, wait, period time.Duration) [2]float64 {
 }
 
 // A route changes under load, so no ping finds the rail idle. TCP regains a quarter to a half of the rate in this time, while a
-// window that is sized for the old round trip shrinks to a thirtieth. A session regains 0.11 to 0.24, depending on when it happens.
+// window that is sized for the old round trip shrinks to a thirtieth.
 func TestBulkFollowsARoundTripThatRises(t *testing.T) {
 	for _, l := range []steergen.Load{flood, {Kind: steergen.Puts, Size: 4 << 20, Depth: 16}} {
 		for _, poll := range []time.Duration{0, 10 * ms} {
@@ -218,7 +218,7 @@ func TestBulkFollowsARoundTripThatRises(t *testing.T) {
 			for _, p := range s.planes {
 				p.Delay = 20 * ms
 			}
-			assert.Greater(t, ratesAfter(s, 3*time.Second, 500*ms)[0]/before, 0.1, "%v, a call every %v", l, poll)
+			assert.Greater(t, ratesAfter(s, 3*time.Second, 500*ms)[0]/before, 0.2, "%v, a call every %v", l, poll)
 		}
 	}
 }

@@ -163,22 +163,27 @@ func TestADegradedRailIsSetAsideUntilItHeals(t *testing.T) {
 	}
 }
 
+// On a long path the share depends on TCP's window, and so on when the slow rail last lost a packet. Several delays even that out.
 func TestARepairedRailIsBackWithinSeconds(t *testing.T) {
 	for _, c := range []struct {
-		load  string
-		delay time.Duration
+		load   string
+		delays []time.Duration
 	}{
-		{"bulk", 5 * time.Millisecond}, {"bulk", 25 * time.Millisecond},
-		{"put4k", 2 * time.Millisecond}, {"messages", 5 * time.Millisecond},
+		{"bulk", []time.Duration{5 * ms}}, {"bulk", []time.Duration{20 * ms, 25 * ms, 30 * ms}},
+		{"put4k", []time.Duration{2 * ms}}, {"messages", []time.Duration{5 * ms}},
 	} {
-		sound := steergen.Rail{Rate: 30 * mbit, Queue: 128 << 10, Burst: 32 << 10, Delay: c.delay}
-		w := newWorld(scenario(t, c.load, 1, sound, sound))
-		w.run(2*time.Second, nil)
-		w.planes[1].Rate = 0.6 * mbit
-		w.run(6*time.Second, nil)
-		w.planes[1].Rail = sound
-		w.run(settle, nil)
-		assert.Greater(t, w.share(1), 0.3, "%v", c)
+		sum := 0.0
+		for _, delay := range c.delays {
+			sound := steergen.Rail{Rate: 30 * mbit, Queue: 128 << 10, Burst: 32 << 10, Delay: delay}
+			w := newWorld(scenario(t, c.load, 1, sound, sound))
+			w.run(2*time.Second, nil)
+			w.planes[1].Rate = 0.6 * mbit
+			w.run(6*time.Second, nil)
+			w.planes[1].Rail = sound
+			w.run(settle, nil)
+			sum += w.share(1)
+		}
+		assert.Greater(t, sum/float64(len(c.delays)), 0.35, "%v", c)
 	}
 }
 
