@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -12,14 +13,18 @@ import (
 	"railyard/test/lab"
 )
 
-// maxCallStall is the limit for a lone caller's slowest call at a silent cut of a short path.
-const maxCallStall = 40 * ms
+// maxCallStall is the limit for a lone caller's slowest request at a silent cut of a short path.
+const maxCallStall = 25 * ms
 
 // callSetting is a network, and the calls that a client on host A makes over it.
 type callSetting struct {
-	network          lab.Options
-	callers, putters int
-	tls              bool
+	network               lab.Options
+	callers, putters      int
+	tls                   bool
+	connections, spinners int
+	// kind and size replace the small calls, if they are set.
+	kind requestKind
+	size int
 }
 
 // callCheck measures this build and, if there is one, another in turns.
@@ -32,25 +37,34 @@ type callCheck struct {
 
 func callsSuite() func(*report) {
 	cuts := flag.Int("cuts", 20, "cuts in each check; the median counts")
-	against := flag.String("against", "", "also measure the library at this commit, or this build of the program")
+	against := flag.String("against", "", againstUsage)
 	return func(r *report) {
 		requireUsage(*cuts > 0, "-cuts must be positive")
-		c := callCheck{report: r, cuts: *cuts, programs: []string{""}}
-		if _, err := os.Stat(*against); err == nil {
-			c.programs = append(c.programs, *against)
-		} else if *against != "" {
-			scratch := must(os.MkdirTemp("", "railyard-release"))
-			defer os.RemoveAll(scratch)
-			program, err := earlier.Build(*against, "test/lab/measure", scratch)
-			if err != nil {
-				r.checks++
-				r.expect(false, "building %s: %v", *against, err)
-				return
-			}
-			c.programs = append(c.programs, program)
-		}
-		c.runAll()
+		withPrograms(r, *against, func(programs []string) { callCheck{report: r, cuts: *cuts, programs: programs}.runAll() })
 	}
+}
+
+const againstUsage = "also measure the library at this commit, or this build of the program"
+
+// withPrograms calls run with the programs of the nodes: "" for this one, and then the one that against names, if any.
+func withPrograms(r *report, against string, run func(programs []string)) {
+	if against == "" {
+		run([]string{""})
+		return
+	}
+	if _, err := os.Stat(against); err == nil {
+		run([]string{"", against})
+		return
+	}
+	scratch := must(os.MkdirTemp("", "railyard-release"))
+	defer os.RemoveAll(scratch)
+	program, err := earlier.Build(against, "test/lab/measure", scratch)
+	if err != nil {
+		r.checks++
+		r.expect(false, "building %s: %v", against, err)
+		return
+	}
+	run([]string{"", program})
 }
 
 func (c callCheck) runAll() {
@@ -63,8 +77,23 @@ func (c callCheck) runAll() {
 	}
 	c.atCuts("64-callers", callSetting{callers: 64}, hole, patience)
 	c.atCuts("bulk", callSetting{network: lab.Options{Rates: []int64{200e6}}, callers: 1, putters: 4}, hole, patience)
-	c.atCuts("tls", callSetting{callers: 1, tls: true}, hole, patience)
-	c.atCuts("long", callSetting{network: lab.Options{Delay: 20 * ms}, callers: 1}, hole, patience)
+	c.atCuts("put-4KiB", callSetting{kind: putRequest, size: 4 << 10}, hole, maxCallStall)
+	put := callSetting{kind: putRequest, size: 256 << 10}
+	c.atCuts("put-256KiB", put, hole, maxCallStall)
+	c.atCuts("put-4MiB", callSetting{kind: putRequest, size: 4 << 20}, hole, maxCallStall)
+	c.atCuts("get-256KiB", callSetting{kind: getRequest, size: 256 << 10}, hole, maxCallStall)
+	c.atCuts("message-1MiB", callSetting{size: 1 << 20}, hole, maxCallStall)
+	c.atCuts("stream", callSetting{kind: streamRequest, size: streamBlock}, hole, maxCallStall)
+	c.atCuts("requests/put", put, lab.Cut{Kind: lab.OneWay, Where: lab.A}, maxCallStall)
+	c.atCuts("replies/put", put, lab.Cut{Kind: lab.OneWay, Where: lab.B}, maxCallStall)
+	for _, load := range []callSetting{{}, put} {
+		secure, siblings, long := load, load, load
+		secure.tls, siblings.connections, long.network.Delay = true, 8, 20*ms
+		name := string(cmp.Or(load.kind, "call"))
+		c.atCuts("tls/"+name, secure, hole, maxCallStall)
+		c.atCuts("connections/"+name, siblings, hole, maxCallStall)
+		c.atCuts("long/"+name, long, hole, patience)
+	}
 	c.run("loss", c.atLoss)
 }
 
@@ -79,7 +108,7 @@ func (c callCheck) atCuts(name string, setting callSetting, cut lab.Cut, limit t
 				puts[i] = append(puts[i], f.SlowestPut)
 			}
 		}
-		c.timed(lab.Median(calls[0]) <= limit, "slowest call %s", quantiles(calls, 0.5))
+		c.timed(lab.Median(calls[0]) <= limit, "slowest request %s", quantiles(calls, 0.5))
 		if setting.putters > 0 {
 			c.timed(lab.Median(puts[0]) <= lab.Median(puts[len(puts)-1])*11/10, "slowest put %s", quantiles(puts, 0.5))
 		}
@@ -119,13 +148,14 @@ func (c callSetting) start(s *site, program string) (client *nodeproc.Process) {
 		identity = newIdentity()
 	}
 	for _, side := range []lab.Side{lab.B, lab.A} {
-		config := fanIn{connections: 1}.config(s, side, port)
+		config := fanIn{connections: max(c.connections, 1)}.config(s, side, port)
 		config.TLS = identity
-		config.Traffic = &trafficRole{Callers: c.callers, RequestSize: 200, Pause: 2 * ms, Putters: c.putters, PutSize: 256 << 10}
+		config.Traffic = &trafficRole{Callers: c.callers, Kind: c.kind, RequestSize: cmp.Or(c.size, 200), Pause: 2 * ms,
+			Putters: c.putters, PutSize: 256 << 10, Spinners: c.spinners}
 		client = s.nodes.start(config, nodeproc.Options{Within: s.Within(side), Program: program})
 	}
 	call(client, connectCommand, serverAddress(0, port))
-	s.await("the rails", func() bool { return stateOf(client).railsUp() >= s.Rails() })
+	s.await("the rails", func() bool { return stateOf(client).railsUp() >= s.Rails()*max(c.connections, 1) })
 	loadAll(processes{client}, false, 400*ms+50*c.network.Delay)
 	return client
 }
@@ -136,7 +166,7 @@ func (c callSetting) acrossCut(program string, cut lab.Cut) figures {
 	defer s.close()
 	client := c.start(s, program)
 	receiver := lab.B
-	if cut.Kind == lab.OneWay && cut.Where == lab.B {
+	if cut.Kind == lab.OneWay && cut.Where == lab.B && c.kind != putRequest || c.kind == getRequest {
 		receiver = lab.A
 	}
 	aWhile := 50*ms + 10*c.network.Delay

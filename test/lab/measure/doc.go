@@ -10,6 +10,12 @@
 // To add a check, call report.run in a suite. To add a suite, list it in main_linux.go. A check starts its nodes in a site, and ends at
 // the first error by calling must or try.
 //
+// # alarms
+//
+// Runs bulk and calls where Acks are often late although no rail fails: on congested, lossy and paused rails, beside a paused peer and
+// beside computing actors. With -against COMMIT, this build must reach 0.9 of that one's throughput, and lose no more connections beyond
+// noise. On healthy rails, under 1 % of the bytes may be sent twice.
+//
 // # broadcast
 //
 // Compares a group's broadcast with one get of the same data, between hosts that each have two NICs of 50 Mbit/s. With a slow or killed
@@ -18,10 +24,10 @@
 //
 // # calls
 //
-// Reports the slowest call when the rail in use falls silent, as the median of 20 cuts, each between two new nodes. With two and four
-// rails, cut both ways or only for requests or replies, it must stay within 40 ms. The other checks give that figure for 64 callers,
-// beside bulk, with TLS and at a round trip of 40 ms, and the p99 while both rails lose 2 % of their packets. With -against COMMIT another
-// release takes turns with this one, and the slowest put must be within 10 % of that one's.
+// Reports the slowest request when the rail in use falls silent, as the median of 20 cuts, each between two new nodes. A lone call, put,
+// get, large message or block of a stream must stay within 25 ms, also with a one-way cut, TLS or eight connections. The other checks give
+// that figure for 64 callers, beside bulk and at a round trip of 40 ms, and the p99 while both rails lose 2 % of their packets. With
+// -against COMMIT another release takes turns with this one, and the slowest put of the bulk must be within 10 % of that one's.
 //
 // # operator
 //

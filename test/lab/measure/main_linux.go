@@ -16,6 +16,7 @@ import (
 
 // suites are the subcommands. Each defines its flags, and returns the function that runs its checks once they are parsed.
 var suites = map[string]func() func(*report){
+	"alarms":    alarmsSuite,
 	"broadcast": broadcastSuite,
 	"calls":     callsSuite,
 	"operator":  operatorSuite,

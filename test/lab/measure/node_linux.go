@@ -80,8 +80,8 @@ func (n node) spawn(name string, receive actor.ReceiveFunc) {
 	must(n.root.SpawnNamed(actor.PropsFromFunc(receive), name))
 }
 
-// expose registers a region for puts, and returns its encoded key.
+// expose registers a region for puts and gets, and returns its encoded key.
 func (n node) expose(size int) []byte {
-	region := must(n.Register(make([]byte, size), rma.RemoteWrite))
+	region := must(n.Register(make([]byte, size), rma.RemoteWrite|rma.RemoteRead))
 	return must(region.Key().MarshalBinary())
 }

@@ -14,12 +14,31 @@ import (
 // trafficRole makes a node accept puts and requests, and on command send them to its peer.
 type trafficRole struct {
 	Putters, PutSize, RequestSize int
+	// Kind says what a request is. Each moves RequestSize bytes.
+	Kind requestKind
+	// Spinners is how many actors compute all the time.
+	Spinners int
 	// Callers is how many make requests, at least one.
 	Callers int
 	// A request begins at least Pause after the previous reply, and at least Period after the previous request.
 	Pause, Period time.Duration
 	// Echo also serves one plain TCP connection, on the first NIC of host B.
 	Echo bool
+}
+
+type requestKind string
+
+// The kinds of requests. The zero value is a call.
+const (
+	putRequest    requestKind = "put"
+	getRequest    requestKind = "get"
+	streamRequest requestKind = "stream" // a block of streamBlock bytes, and its confirmation
+)
+
+// wireBytes is what a node has written to its rails, and the part of it that it sent again to pass a late rail.
+type wireBytes struct {
+	All    float64 `json:"bytes_out"`
+	Resent float64 `json:"message_copy_bytes"`
 }
 
 // The commands of a traffic node.
@@ -41,6 +60,7 @@ type state struct {
 	Bytes  int            // of completed puts
 	Events map[string]int // by kind
 	Rails  []snapshot.Rail
+	Wire   wireBytes
 }
 
 // figures are what a node has measured in an interval.
@@ -58,6 +78,8 @@ func stateOf(nodes ...*nodeproc.Process) state {
 	for _, p := range nodes {
 		s := call(p, stateCommand, nodeproc.None{})
 		sum.Bytes += s.Bytes
+		sum.Wire.All += s.Wire.All
+		sum.Wire.Resent += s.Wire.Resent
 		sum.Rails = append(sum.Rails, s.Rails...)
 		for kind, n := range s.Events {
 			sum.Events[kind] += n

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"io"
 	"maps"
 	"net"
@@ -35,12 +36,19 @@ func (role trafficRole) serve(base node) {
 	n.keeper = sync.OnceValue(func() *actor.PID { return actor.NewPID(n.Snapshot().Endpoints[0].Peer, "keeper") })
 	n.takeFigures()
 	go n.count(n.Events().Subscribe(context.Background()))
-	key := n.expose(max(role.Putters, 1) * role.PutSize)
+	key := n.expose(max(max(role.Putters, 1)*role.PutSize, role.RequestSize))
 	n.spawn("keeper", func(c actor.Context) {
 		if _, ok := c.Message().([]byte); ok {
 			c.Respond(key)
 		}
 	})
+	if role.Kind == streamRequest {
+		listener := must(n.Listen("keeper"))
+		go func() { confirmBlocks(must(listener.Accept())) }()
+	}
+	for range role.Spinners {
+		n.root.Send(n.root.Spawn(actor.PropsFromFunc(spin)), struct{}{})
+	}
 	if role.Echo {
 		go echo(must(net.Listen("tcp", serverAddress(0, echoPort))))
 	}
@@ -66,6 +74,16 @@ func handle[In any](s *nodeproc.Server, c nodeproc.Command[In, nodeproc.None], r
 	})
 }
 
+// spin computes for 20 ms on each message, and sends itself the next.
+func spin(c actor.Context) {
+	if _, ok := c.Message().(struct{}); ok {
+		for began := time.Now(); time.Since(began) < 20*ms; {
+			continue
+		}
+		c.Send(c.Self(), struct{}{})
+	}
+}
+
 func echo(listener net.Listener) {
 	conn := must(listener.Accept())
 	_, _ = io.Copy(conn, conn) // until the client is killed
@@ -84,13 +102,16 @@ func (n *trafficNode) count(events <-chan rail.Event) {
 }
 
 func (n *trafficNode) state() state {
-	peers := n.Snapshot().Endpoints
+	now := n.Snapshot()
+	peers := now.Endpoints
+	var wire wireBytes
+	try(json.Unmarshal(must(json.Marshal(now.Totals)), &wire)) // earlier releases lack a field
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if len(peers) > 0 {
 		n.total.Rails = peers[0].Rails
 	}
-	return state{n.total.Bytes, maps.Clone(n.total.Events), n.total.Rails}
+	return state{n.total.Bytes, maps.Clone(n.total.Events), n.total.Rails, wire}
 }
 
 func (n *trafficNode) takeFigures() figures {
@@ -127,7 +148,7 @@ func (n *trafficNode) load(ctx context.Context, plain bool) {
 		}()
 	}
 	for range max(n.Callers, 1) {
-		go n.repeat(func() { n.ask() }, func(took time.Duration) {
+		go n.repeat(n.request(ctx, key), func(took time.Duration) {
 			n.recent.Requests = append(n.recent.Requests, took)
 			n.progressed(&n.lastAnswer)
 		})
@@ -138,6 +159,25 @@ func (n *trafficNode) load(ctx context.Context, plain bool) {
 			must(conn.Write(data))
 			must(io.ReadFull(conn, data))
 		}, func(took time.Duration) { n.recent.Plain = append(n.recent.Plain, took) })
+	}
+}
+
+// request returns a function that makes one request of the role's kind.
+func (n *trafficNode) request(ctx context.Context, key rma.Key) func() {
+	peer, data := must(n.Connect(ctx, n.keeper().GetAddress())), make([]byte, n.RequestSize)
+	switch n.Kind {
+	case putRequest:
+		return func() { try(peer.Put(context.Background(), key, 0, data)) }
+	case getRequest:
+		return func() { try(peer.Get(context.Background(), key, 0, data)) }
+	case streamRequest:
+		conn := must(n.Dial(ctx, n.keeper().GetAddress(), "keeper"))
+		return func() {
+			must(conn.Write(data))
+			must(io.ReadFull(conn, data[:1]))
+		}
+	default:
+		return func() { n.ask() }
 	}
 }
 
