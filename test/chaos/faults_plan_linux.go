@@ -68,6 +68,8 @@ const (
 	minRest                 = 1500 * time.Millisecond
 	maxRest                 = 4 * time.Second
 	pauseChance, killChance = 0.5, 0.6
+	// A stall is long enough for a recall, and mostly too short for a failover. The connection then delivers what it has held.
+	shortestStall, longestStall = 15 * time.Millisecond, 80 * time.Millisecond
 )
 
 // script returns a round's actions in order. It repairs every fault before the round ends.
@@ -102,6 +104,18 @@ func cuts(rng *rand.Rand, w layout, rail int, length time.Duration) []action {
 		heal := min(at+between(rng, shortestCut, longestCut), length)
 		actions = append(actions, action{at: at, do: cutRail, rail: rail, cut: anyCut(rng, w)}, action{at: heal, do: healRail, rail: rail})
 		at = heal + between(rng, minRest, maxRest)
+		actions = append(actions, stalls(rng, rail, heal+minRest, min(at, length))...)
+	}
+	return actions
+}
+
+// stalls returns brief silences of one rail between two times.
+func stalls(rng *rand.Rand, rail int, from, to time.Duration) []action {
+	var actions []action
+	for at := from; at+longestStall < to; at += between(rng, 2*longestStall, time.Second) {
+		cut := lab.Cut{Kind: []lab.Kind{lab.BlackHole, lab.OneWay}[rng.IntN(2)], Where: lab.Side(rng.IntN(2))}
+		actions = append(actions, action{at: at, do: cutRail, rail: rail, cut: cut},
+			action{at: at + between(rng, shortestStall, longestStall), do: healRail, rail: rail})
 	}
 	return actions
 }
