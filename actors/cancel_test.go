@@ -87,3 +87,27 @@ func TestEndOfSessionCancelsAFutureButNoPlainMessage(t *testing.T) {
 		require.NoError(t, <-messageCauses)
 	})
 }
+
+func TestCallIsNotAnsweredByANotificationThatHasNotArrived(t *testing.T) {
+	virtually(t, func(t *testing.T) {
+		client, server := node(t), node(t)
+		region, err := client.Register(make([]byte, 1), rma.RemoteWrite)
+		require.NoError(t, err)
+		causes := make(chan error, 1)
+		pid := server.sys.Root.Spawn(actor.PropsFromFunc(func(c actor.Context) {
+			if _, ok := c.Message().([]byte); ok {
+				ctx, cancel := Context(Cancelable(c))
+				defer cancel()
+				require.NoError(t, region.Revoke()) // the put fails, so its notification is not delivered
+				require.ErrorIs(t, server.Put(ctx, client.Ref(region), 0, []byte{1}, rma.Notify(c.Sender(), []byte{})), rma.ErrRevoked)
+				<-ctx.Done()
+				causes <- context.Cause(ctx)
+			}
+		}))
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, cancel)
+		_, err = client.Ask(ctx, server.at(pid.Id), []byte{})
+		require.ErrorIs(t, err, context.Canceled)
+		require.ErrorIs(t, next(t, causes, "the handler's cause"), ErrCallerCanceled)
+	})
+}

@@ -121,6 +121,11 @@ func (q *requests) sending(sender *actor.PID, to *process) *endpoint.Receipt {
 	if isFuture(to.id) { // before the reply leaves, since its caller may then end the session at once
 		q.cancels.Answered(request.ID{Caller: to.peer.address, Name: to.id})
 	}
+	return q.receiptFor(sender, to)
+}
+
+// receiptFor is sending for a put's notification. If that answers a call, it does so only at the put's end, so a cancel still applies.
+func (q *requests) receiptFor(sender *actor.PID, to *process) *endpoint.Receipt {
 	switch {
 	case !isFuture(sender.GetId()):
 		return nil
