@@ -104,8 +104,8 @@ func (p *Pool) lease(size int, opts []LeaseOption, take func(pool.Terms) (*pool.
 // buffers[i] begins at offset i × size. So a single [Node.PutV] or [Node.Put] fills them all, with one cancel and one rma.Notify, wherever
 // they lie in the pool. The Ref reaches no other memory, and needs no other key to be handed out.
 //
-// The Ref ends as a whole: when release is called, an option applies, or any of the buffers ends. If it allows writing, [Buffer.Seal] on any
-// of them ends it too. Operations then fail as for a [Buffer]. The buffers themselves live on, and may be joined again or several times.
+// The Ref ends as a whole: when release is called, an option applies, or any of the buffers ends. If it allows writing, [Buffer.Seal] on
+// any of them ends it too. Operations then fail as for a [Buffer]. The buffers live on, and may be joined again or several times.
 // release may be called repeatedly, and has the guarantees and the error of [Buffer.Release].
 //
 // On RDMA rails, the data of a Ref to more than one buffer is copied instead of being placed by the NIC.

@@ -65,7 +65,7 @@ func cutAtBlocks(key Key, pieces []Piece) ([]Piece, error) {
 		}
 	}
 	if len(cut) > MaxPieces {
-		return nil, fmt.Errorf("%d pieces once they are cut at the ends of joined buffers, the limit is %d: %w", len(cut), MaxPieces, ErrTooLarge)
+		return nil, fmt.Errorf("%d pieces after cutting at the ends of blocks, the limit is %d: %w", len(cut), MaxPieces, ErrTooLarge)
 	}
 	return cut, nil
 }

@@ -34,7 +34,8 @@ func FilterDeadLetterLog(system *actor.ActorSystem, filter func(*actor.DeadLette
 	defer events.Unlock()
 	subscriptions := *stream.subscriptions.of(unsafe.Pointer(events))
 	logAndAnswer := *stream.handler.of(unsafe.Pointer(subscriptions[0]))
-	// A Publish in progress reads the handler without the lock, so the whole subscription is replaced. A new stream's first has the same id.
+	// A Publish in progress reads the handler without the lock, so the whole subscription is replaced.
+	// The first subscription of a new stream has the same id.
 	subscriptions[0] = eventstream.NewEventStream().Subscribe(func(event any) {
 		if dead, ok := event.(*actor.DeadLetterEvent); ok {
 			event = filter(dead)

@@ -31,7 +31,8 @@ type transfer struct {
 func Run(ctx context.Context, kind rma.OpKind, region *rma.Region, pieces []rma.Piece) error {
 	t := transfer{kind == rma.PutOp, region, pieces}
 	if region.Bytes() == nil { // it is joined, and its blocks may lie in any order
-		pieces = slices.SortedFunc(slices.Values(pieces), func(a, b rma.Piece) int { return cmp.Compare(t.inRegion(a).Start, t.inRegion(b).Start) })
+		byAddress := func(a, b rma.Piece) int { return cmp.Compare(t.inRegion(a).Start, t.inRegion(b).Start) }
+		pieces = slices.SortedFunc(slices.Values(pieces), byAddress)
 		t.pieces = pieces
 	}
 	order, conflicts := t.plan()

@@ -20,7 +20,8 @@ type Buffer struct {
 	// members are the buffers whose memory a join covers; see Pool.Join.
 	members []*Buffer
 
-	// revoking is held while a key is revoked or replaced, which may wait for an RDMA device. It is taken before mu, and before that of a join.
+	// revoking is held while a key is revoked or replaced, which may wait for an RDMA device. It is taken before mu, and before
+	// the locks of the buffer's joins.
 	revoking sync.Mutex
 	failed   error // from a Revoke: a device may still access the memory, so it is never recycled. Owner: revoking
 
