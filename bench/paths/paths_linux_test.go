@@ -127,6 +127,17 @@ func BenchmarkCall(b *testing.B) {
 	})
 }
 
+// BenchmarkAsk is BenchmarkCall with protoactor's RequestFuture.
+func BenchmarkAsk(b *testing.B) {
+	p := newPair(b)
+	pids := p.echoes(population, actor.WithMailbox(actors.Mailbox()))
+	request := wrapperspb.String(strings.Repeat("x", payload))
+	root := p.client.ActorSystem().Root
+	p.measure(64, 1, func(context.Context) error {
+		return root.RequestFuture(pids[rand.IntN(len(pids))], request, time.Minute).Wait()
+	})
+}
+
 // BenchmarkGet has 8 callers read pages of 4 KiB.
 func BenchmarkGet(b *testing.B) {
 	const size, pages = 4 << 10, 1 << 10
