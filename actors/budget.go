@@ -67,7 +67,6 @@ func (h host) MaxMemory() uint64 { return h.node.cfg.MaxMemory }
 
 // JoinBudget implements hostapi.Governor.
 func (h host) JoinBudget(e outbound.Owner) uint64 {
-	h.node.awaitStart() // a peer can connect while Start still sets the address with which the endpoint is spawned
 	return h.node.inlets.Join(e.(*endpoint.Endpoint))
 }
 

@@ -133,6 +133,13 @@ type Config struct {
 	// MaxPeers limits the connected peers. The default is 4096.
 	MaxPeers int
 
+	// Setup, if set, prepares the application. Start calls it once the node has its address, and delivers no message of a peer until it
+	// has returned. Spawn the actors that peers know by name here. It may use the node freely: make pools, listen, send, and wait for the
+	// results of its calls, spawns, puts and gets. It must not wait for a peer's message to an actor, or for a stream that a peer dials.
+	//
+	// Peers wait for it as for a node that restarts, which is up to their OutageLimit. If it returns an error, Start stops the actors
+	// that were spawned meanwhile, shuts the node down, and returns that error.
+	Setup func(*Node) error
 	// Kinds lists the actors that peers may create here with [Node.Spawn]. Shutdown stops them after their mailboxes are drained.
 	Kinds map[string]*actor.Props
 	// MaxSpawned limits the live actors that peers have spawned. The default is 65,536.

@@ -41,7 +41,6 @@ const watchType = "actor.Watch"
 // deliver posts a peer's messages to their actors. It runs in a connection's reader and never blocks. An invalid message does not
 // affect the others.
 func (n *Node) deliver(from *endpoint.Endpoint, batch []session.Delivery) {
-	n.awaitStart()
 	p := posting{node: n, from: from}
 	defer p.start()
 	woken, yields := 0, true

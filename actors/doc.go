@@ -1,9 +1,12 @@
 // Package actors connects protoactor-go actor systems over all NICs between their hosts. Each pair of NICs has one or more rails.
 //
-//	system := actor.NewActorSystem()
-//	node, err := actors.Start(system, actors.Config{
+//	node, err := actors.Start(actors.NewSystem(), actors.Config{
 //		Rails:  []rail.Binding{rail.TCP("10.0.0.1:7400"), rail.TCP("10.0.1.1:7400")},
 //		Secret: secret,
+//		Setup: func(node *actors.Node) error { // it runs before any peer's message is delivered
+//			_, err := node.ActorSystem().Root.SpawnNamed(props, "store")
+//			return err
+//		},
 //	})
 //
 // After [Start], protoactor's Send, Request, futures, Watch, Stop and Poison work with remote PIDs. Within a session, messages between two
@@ -12,7 +15,9 @@
 // # Tasks
 //
 //   - Call an actor: [Ask]. It answers with Respond, with a message or an error, and finds its caller's deadline in [Context].
+//   - Stop working for a caller that has canceled: [Cancelable].
 //   - Move bulk data: lease a [Buffer] from a [Pool], and send its Ref. The peer calls [Node.Put] or [Node.Get].
+//   - Fill several buffers with one put: [Pool.Join].
 //   - Let peers read an actor's bytes, without a pool: [Offer].
 //   - Start a remote actor: [Node.Spawn], or [Node.SpawnLinked] for a child.
 //   - Do any of these inside an actor, without blocking it: [Await]. [NodeOf] returns the actor's node.

@@ -42,7 +42,13 @@ var extensionID = extensions.NextExtensionID()
 func (host) ExtensionID() extensions.ExtensionID { return extensionID }
 
 // Deliver implements endpoint.Host.
-func (h host) Deliver(from *endpoint.Endpoint, batch []session.Delivery) { h.node.deliver(from, batch) }
+func (h host) Deliver(from *endpoint.Endpoint, batch []session.Delivery) {
+	if h.node.gate.open.Load() {
+		h.node.deliver(from, batch)
+	} else {
+		h.node.deliverDuringSetup(from, batch)
+	}
+}
 
 // Undelivered implements endpoint.Host.
 func (h host) Undelivered(to *endpoint.Endpoint, m *endpoint.Outgoing, err error) {
@@ -86,9 +92,8 @@ func (h host) EndpointUp(e *endpoint.Endpoint) {
 // EndpointDown implements endpoint.Host.
 func (h host) EndpointDown(e *endpoint.Endpoint, cause error) {
 	n := h.node
-	n.awaitStart()
 	n.inlets.Down(e)
-	n.watches.Down(e)
+	n.gate.pass(func(bool) { n.watches.Down(e) }) // Terminated is posted after the peer's messages
 	n.spawns.Down(e.Address(), cause)
 	n.requests.sessionEnded(e, cause)
 	n.watched.Down(e)

@@ -115,7 +115,6 @@ func (n *Node) deadLetter(target *actor.PID, message any, sender *actor.PID) {
 
 // returned handles a message that an endpoint, or the wait for one, has given up.
 func (n *Node) returned(to *endpoint.Endpoint, m *endpoint.Outgoing, err error) {
-	n.awaitStart()
 	if m.Type.S == awaitedType && to == nil {
 		n.requests.undelivered(n.senderOf(m), nil, rma.Unknown(err))
 	}

@@ -74,6 +74,7 @@ type Node struct {
 	local   map[string]bool // the addresses that mean this node; true for those that do so only while the host has them
 	network atomic.Pointer[endpoint.Manager]
 	started chan struct{}
+	gate    startGate
 
 	peers     sync.Map      // *peer by address
 	swept     atomic.Uint64 // of endpoint.Manager.RoutesDropped: up to where they are not in peers any more
@@ -107,12 +108,12 @@ type Node struct {
 // starting lets one Start at a time look whether a system is free.
 var starting sync.Mutex
 
-// Start listens on the configured rails, sets the actor system's address, and makes remote PIDs resolvable. Call it before any
-// actor sends to another node, but after spawning the actors that peers know by name: messages can arrive at once. The PIDs of those
-// actors keep the address "nonhost", so use [Node.Address] for one that goes inside a message.
+// Start listens on the configured rails, sets the actor system's address, makes remote PIDs resolvable, and runs [Config.Setup]. Spawn the
+// actors that peers know by name there: their messages can arrive as soon as it returns. An actor that is spawned before Start keeps the
+// address "nonhost" in its PID, and has no node until Start has returned.
 //
-// An invalid configuration yields an error that wraps [ErrConfig]; see also [ErrSystemInUse] and [ErrProtoactor]. Nothing is left
-// open after an error.
+// An invalid configuration yields an error that wraps [ErrConfig]; see also [ErrSystemInUse] and [ErrProtoactor]. An error of Setup
+// is wrapped too. Nothing is left open after an error.
 func Start(system *actor.ActorSystem, cfg Config) (*Node, error) {
 	if system == nil {
 		return nil, refused("system", nil, "pass an actor system from actor.NewActorSystem()")
@@ -129,29 +130,34 @@ func Start(system *actor.ActorSystem, cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	n, formerAddress, err := openNode(system, cfg, stopLog)
+	if err != nil {
+		return nil, err
+	}
+	if err := n.finishStart(formerAddress); err != nil {
+		return nil, err
+	}
+	n.log.Info("node started", zap.String("address", n.address), zap.String("name", cfg.Name))
+	return n, nil
+}
+
+// openNode gives a system a node that listens, but accepts no connection yet. It also returns the address that the system had.
+func openNode(system *actor.ActorSystem, cfg Config, stopLog func()) (n *Node, formerAddress string, err error) {
 	starting.Lock()
 	defer starting.Unlock()
 	if _, used := system.Extensions.Get(extensionID).(*Node); used {
-		return nil, ErrSystemInUse
+		return nil, "", ErrSystemInUse
 	}
-	n := newNode(system, cfg)
+	formerAddress = system.Address()
+	n = newNode(system, cfg)
 	n.stopLog = stopLog
-	system.Extensions.Register(n) // first: a peer may spawn an actor that calls NodeOf before Start returns
+	system.Extensions.Register(n)
 	if err := n.open(); err != nil {
 		system.Extensions.Register(host{})
 		n.cancel()
-		return nil, err
+		return nil, "", err
 	}
-	n.monitorCertificates()
-	if err := n.show(); err != nil {
-		err = errors.Join(err, n.abandon())
-		system.Extensions.Register(host{})
-		return nil, err
-	}
-	system.EventStream.Subscribe(n.requests.rescueReply)
-	system.EventStream.Subscribe(n.records.countRestart)
-	n.log.Info("node started", zap.String("address", n.address), zap.String("name", cfg.Name))
-	return n, nil
+	return n, formerAddress, nil
 }
 
 func newNode(system *actor.ActorSystem, cfg Config) *Node {
@@ -181,8 +187,7 @@ func newNode(system *actor.ActorSystem, cfg Config) *Node {
 	return n
 }
 
-// open starts the network side. Peers may call before it returns: the system has its address by
-// then, if anybody could know it.
+// open starts the network side. The system gets its address first if that is known, so that the node's own actors have it.
 func (n *Node) open() error {
 	registry := n.system.ProcessRegistry
 	before := registry.Address
@@ -251,19 +256,15 @@ func (n *Node) manager() *endpoint.Manager {
 	if m := n.network.Load(); m != nil {
 		return m
 	}
-	n.awaitStart()
+	<-n.started
 	return n.network.Load()
-}
-
-// awaitStart lets what peers send wait until Start knows who this node is.
-func (n *Node) awaitStart() {
-	if n.network.Load() == nil {
-		<-n.started
-	}
 }
 
 // resolve is protoactor's way from a PID of another address to a Process.
 func (n *Node) resolve(pid *actor.PID) (actor.Process, bool) {
+	if n.gate.discarded.Load() { // a resolver cannot be removed
+		return nil, false
+	}
 	if n.isLocal(pid.Address) {
 		return n.system.ProcessRegistry.GetLocal(pid.Id)
 	}

@@ -1,7 +1,6 @@
 package actors
 
 import (
-	"context"
 	"encoding/hex"
 	"fmt"
 	"sync"
@@ -159,15 +158,4 @@ func (n *Node) AdminURL() string {
 		return ""
 	}
 	return n.page.URL()
-}
-
-// abandonLimit bounds the end of a node that has just begun.
-const abandonLimit = 5 * time.Second
-
-// abandon ends a node that Start does not give out.
-func (n *Node) abandon() error {
-	ctx, cancel := context.WithTimeout(context.Background(), abandonLimit)
-	defer cancel()
-	n.system.Extensions.Register(n) // its address is the system's: it carries no other node any more
-	return n.Shutdown(ctx)
 }

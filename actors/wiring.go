@@ -60,4 +60,7 @@ func init() {
 	kit.KeepMemory = func(system *actor.ActorSystem) func() error {
 		return system.Extensions.Get(extensionID).(*Node).memory.Keep()
 	}
+	kit.DeliverEarly = func(system *actor.ActorSystem) {
+		system.Extensions.Get(extensionID).(*Node).gate.release(false)
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"railyard/endpoint/internal/nics"
+	"railyard/internal/hostapi"
 	"railyard/internal/paths"
 	"railyard/rail"
 )
@@ -20,13 +21,40 @@ func (m *Manager) Listening() []rail.Binding {
 func (m *Manager) openNICs() (err error) {
 	m.nics, err = nics.Open(m.ctx, nics.Config{
 		Bindings: m.cfg.Bindings, Kinds: m.cfg.Kinds, Look: m.cfg.Look, RemoveAfter: m.cfg.DeviceAway,
-		Serve: func(l rail.Listener, device string) { m.server.Serve(m.ctx, l, device) }, Changed: m.notifyNICChange,
+		Serve: m.serve, Changed: m.notifyNICChange,
 		Go: m.track, Now: m.now, Events: m.cfg.Events, Log: m.log,
 	})
 	if err != nil {
 		return fmt.Errorf("%w: Rails: %w", ErrConfig, err)
 	}
 	return nil
+}
+
+// serve accepts a listener's connections.
+func (m *Manager) serve(l rail.Listener, device string) {
+	if host, ok := m.cfg.Host.(hostapi.Starter); ok {
+		l = gatedListener{Listener: l, host: host, track: m.track}
+	}
+	m.server.Serve(m.ctx, l, device)
+}
+
+// gatedListener closes each connection until its host is ready. The dialer then tries again soon, as it does during a restart. A connection
+// that was left waiting would keep the dialer from using a session that this node opens meanwhile.
+type gatedListener struct {
+	rail.Listener
+	host  hostapi.Starter
+	track func(func())
+}
+
+// Accept implements rail.Listener.
+func (l gatedListener) Accept() (rail.Conn, error) {
+	for {
+		conn, err := l.Listener.Accept()
+		if err != nil || l.host.Ready() {
+			return conn, err
+		}
+		l.track(conn.Close)
+	}
 }
 
 // serveNICs starts to accept connections, and subscribes the node actor to the kernel's link notifications.

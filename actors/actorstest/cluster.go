@@ -47,7 +47,10 @@ func Configure(change func(node int, cfg *actors.Config)) Option {
 	return func(o *options) { o.configure = append(o.configure, change) }
 }
 
-// Setup runs at each start of a node, before peers can connect to it. Spawn the actors here that must be back after a restart.
+// Setup runs at each start of a node, at the end of its actors.Config.Setup, and so before peers can connect to it. Spawn the actors here
+// that must be back after a restart. To test the application's own Config.Setup, set that with [Configure].
+//
+// Unlike in Config.Setup, a peer to which this function has itself sent something can already reach the node's actors.
 func Setup(setup func(*Node)) Option { return func(o *options) { o.setup = append(o.setup, setup) } }
 
 // New starts n nodes. Their warnings go to the test's output.

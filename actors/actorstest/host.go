@@ -11,7 +11,6 @@ import (
 // host is one incarnation's access to the network. Like a kernel, it closes whatever a dead process had open.
 type host struct {
 	rail.Kind
-	ready chan struct{} // closed when connections may be accepted
 
 	mu      sync.Mutex
 	closers []func()
@@ -70,10 +69,4 @@ type listener struct {
 }
 
 // Accept implements rail.Listener.
-func (l listener) Accept() (rail.Conn, error) {
-	conn, err := l.host.ownConn(l.Listener.Accept())
-	if err == nil {
-		<-l.host.ready
-	}
-	return conn, err
-}
+func (l listener) Accept() (rail.Conn, error) { return l.host.ownConn(l.Listener.Accept()) }

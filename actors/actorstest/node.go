@@ -10,6 +10,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors"
+	"railyard/actors/internal/kit"
 	"railyard/rail"
 )
 
@@ -30,8 +31,7 @@ func (n *Node) PID(id string) *actor.PID { return actor.NewPID(n.Address(), id) 
 func (c *Cluster) start(i int) *Node {
 	c.t.Helper()
 	warnings := slog.NewTextHandler(c.log, &slog.HandlerOptions{Level: slog.LevelWarn}).WithAttrs([]slog.Attr{slog.Int("node", i)})
-	n := &Node{Index: i, host: &host{Kind: c.network.Kind(), ready: make(chan struct{})}}
-	defer close(n.host.ready)
+	n := &Node{Index: i, host: &host{Kind: c.network.Kind()}}
 	n.System = actors.NewSystem(actor.WithDeadLetterThrottleInterval(time.Millisecond),
 		actor.WithLoggerFactory(func(system *actor.ActorSystem) *slog.Logger { return slog.New(noSocket{warnings, system, c.t.Error}) }))
 	cfg := actors.Config{Transports: []rail.Kind{n.host}, Secret: []byte("the secret of a test cluster")}
@@ -41,17 +41,38 @@ func (c *Cluster) start(i int) *Node {
 	for _, change := range c.configure {
 		change(i, &cfg)
 	}
-	var err error
-	if n.Node, err = actors.Start(n.System, cfg); err != nil {
+	cfg.Setup = c.setUp(n, cfg.Setup)
+	started := false
+	defer func() {
+		if !started { // also if a setup function has failed the test: Start has then ended the node
+			n.ended.Store(true)
+		}
+	}()
+	if _, err := actors.Start(n.System, cfg); err != nil {
 		c.t.Fatalf("actorstest: starting node %d: %v", i, err)
 	}
-	c.mu.Lock()
-	c.nodes[i] = n
-	c.mu.Unlock()
-	for _, setup := range c.setup {
-		setup(n)
-	}
+	started = true
 	return n
+}
+
+// setUp returns a node's Config.Setup. It calls the application's own, which may be nil, and then those of the option Setup.
+func (c *Cluster) setUp(n *Node, own func(*actors.Node) error) func(*actors.Node) error {
+	return func(node *actors.Node) error {
+		n.Node = node
+		c.mu.Lock()
+		c.nodes[n.Index] = n
+		c.mu.Unlock()
+		if own != nil {
+			if err := own(node); err != nil {
+				return err
+			}
+		}
+		kit.DeliverEarly(n.System)
+		for _, setup := range c.setup {
+			setup(n)
+		}
+		return nil
+	}
 }
 
 // testLog writes to the test's output until the test ends.

@@ -40,17 +40,18 @@ func join(index int, ports []int) (*member, error) {
 	}
 	// protoactor logs ordinary membership changes as errors.
 	system := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }))
+	var pool *actors.Pool
 	node, err := actors.Start(system, actors.Config{
 		Rails:       []rail.Binding{rail.TCP("127.0.0.1:0"), rail.TCP(loopback(second[0]), rail.Advertised(cable.Addr()))},
 		Secret:      []byte("known to members only"),
 		JSONTypes:   messageTypes,
 		Errors:      replyErrors,
 		OutageLimit: 5 * time.Second,
+		Setup: func(node *actors.Node) (err error) {
+			pool, err = node.NewPool(actors.PoolConfig{Limit: poolSize})
+			return err
+		},
 	})
-	if err != nil {
-		return nil, err
-	}
-	pool, err := node.NewPool(actors.PoolConfig{Limit: poolSize})
 	if err != nil {
 		return nil, err
 	}

@@ -23,7 +23,7 @@ func join(ctx context.Context, t *terminal, address netip.AddrPort) (err error) 
 	for range rails {
 		bindings = append(bindings, rail.TCP(netip.AddrPortFrom(address.Addr(), 0).String()))
 	}
-	h, err := start(newSystem(), t.name, bindings)
+	h, err := start(t.name, bindings, nil)
 	if err != nil {
 		return err
 	}

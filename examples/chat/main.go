@@ -93,9 +93,10 @@ func newSystem() *actor.ActorSystem {
 	}))
 }
 
-func start(system *actor.ActorSystem, name string, rails []rail.Binding) (host, error) {
+func start(name string, rails []rail.Binding, setup func(*actors.Node) error) (host, error) {
+	system := newSystem()
 	node, err := actors.Start(system, actors.Config{
-		Name: name, Rails: rails, JSONTypes: messages,
+		Name: name, Rails: rails, JSONTypes: messages, Setup: setup,
 		Secret: []byte(os.Getenv("CHAT_SECRET")),
 		// What is said while all rails are cut waits for so long.
 		OutageLimit: time.Minute,

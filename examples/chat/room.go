@@ -9,6 +9,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/actors"
 	"railyard/internal/support/ports"
 	"railyard/rail"
 	"railyard/rail/faultproxy"
@@ -40,20 +41,19 @@ func open(ctx context.Context, t *terminal, address netip.AddrPort) (err error) 
 		// The node listens behind the cable, and tells peers to dial the cable.
 		bindings = append(bindings, rail.TCP(target, rail.Advertised(c.Addr())))
 	}
-	system := newSystem()
-	pid, err := system.Root.SpawnNamed(actor.PropsFromProducer(func() actor.Actor {
-		return &room{cables: cables, guests: make(map[string]guest)}
-	}), "room")
-	if err != nil {
+	var pid *actor.PID
+	h, err := start(t.name, bindings, func(node *actors.Node) (err error) {
+		pid, err = node.ActorSystem().Root.SpawnNamed(actor.PropsFromProducer(func() actor.Actor {
+			return &room{cables: cables, guests: make(map[string]guest)}
+		}), "room")
 		return err
-	}
-	h, err := start(system, t.name, bindings) // last, since a guest may be waiting already
+	})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, h.end()) }()
 	t.print("the room is open: chat join %s NAME", cables[0].Addr())
-	return talk(ctx, t, h, actor.NewPID(h.node.Address(), pid.Id))
+	return talk(ctx, t, h, pid)
 }
 
 // room says to all what one says. It watches its guests, and so learns of those that are gone.

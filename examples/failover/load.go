@@ -42,7 +42,7 @@ type load struct {
 	longest atomic.Int64 // of the rounds since longestRound was called, in ns
 }
 
-// newLoad spawns the actors on the right, before that node starts.
+// newLoad spawns the actors on the right.
 func newLoad(right *actor.ActorSystem) (*load, error) {
 	l := &load{memory: make([]byte, putSize), random: rand.NewChaCha8([32]byte{})}
 	witness := func(c actor.Context) {

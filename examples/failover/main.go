@@ -68,12 +68,12 @@ func run(ctx context.Context, out io.Writer) (err error) {
 		// The far node listens behind the cable, and tells peers to dial the cable.
 		far.Rails = append(far.Rails, rail.TCP(target, rail.Advertised(c.Addr())))
 	}
-	system := newSystem()
-	application, err := newLoad(system)
-	if err != nil {
+	var application *load
+	far.Setup = func(node *actors.Node) (err error) {
+		application, err = newLoad(node.ActorSystem())
 		return err
 	}
-	right, err := start(system, far)
+	right, err := start(far)
 	if err != nil {
 		return err
 	}
@@ -83,7 +83,7 @@ func run(ctx context.Context, out io.Writer) (err error) {
 	if err != nil {
 		return err
 	}
-	left, err := start(newSystem(), actors.Config{
+	left, err := start(actors.Config{
 		Rails:  []rail.Binding{rail.TCP("127.0.0.1"), rail.TCP("127.0.0.1"), rail.TCP("127.0.0.1")},
 		Policy: policy, // that of the node that dials: the other one waits to be dialed
 	})
@@ -175,7 +175,8 @@ func newSystem() *actor.ActorSystem {
 	}))
 }
 
-func start(system *actor.ActorSystem, cfg actors.Config) (host, error) {
+func start(cfg actors.Config) (host, error) {
+	system := newSystem()
 	cfg.Secret = []byte("known to both nodes and nobody else")
 	node, err := actors.Start(system, cfg)
 	if err != nil {

@@ -25,6 +25,7 @@ var (
 	rails  = flag.String("rails", "127.0.0.1:0", "this node's addresses, one for each NIC, separated by commas")
 	server = flag.String("server", "", "be a client of the server at this address")
 	work   = flag.Duration("work", 0, "how long a client takes for each quote")
+	load   = flag.Duration("load", 0, "how long a server takes to load its state")
 	every  = flag.Duration("every", 100*time.Millisecond, "the time between a server's quotes, or a client's calls")
 )
 
@@ -45,8 +46,9 @@ func main() {
 	}
 }
 
-func start(system *actor.ActorSystem) *actors.Node {
+func start(setup func(*actors.Node) error) *actors.Node {
 	cfg := actors.Config{
+		Setup:        setup,
 		Secret:       []byte(os.Getenv("FEED_SECRET")),
 		JSONTypes:    map[string]any{"quote": quote{}, "subscribe": subscribe{}, "get-latest": getLatest{}},
 		EndOnRefusal: *server == "", // a server gives up on a crashed client at once, but a client waits for its server
@@ -54,7 +56,7 @@ func start(system *actor.ActorSystem) *actors.Node {
 	for address := range strings.SplitSeq(*rails, ",") {
 		cfg.Rails = append(cfg.Rails, rail.TCP(address))
 	}
-	node, err := actors.Start(system, cfg)
+	node, err := actors.Start(actors.NewSystem(), cfg)
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -70,16 +72,16 @@ func stop(node *actors.Node) {
 }
 
 func runServer(running context.Context) {
-	system := actors.NewSystem()
-	props := actor.PropsFromProducer(func() actor.Actor { return &feed{subscribers: make(map[string]*subscriber)} })
-	pid, err := system.Root.SpawnNamed(props, "feed") // before Start, since clients may be waiting
-	if err != nil {
-		log.Fatal(err)
-	}
-	node := start(system)
+	var pid *actor.PID
+	node := start(func(node *actors.Node) (err error) { // clients wait until this has returned
+		time.Sleep(*load)
+		props := actor.PropsFromProducer(func() actor.Actor { return &feed{subscribers: make(map[string]*subscriber)} })
+		pid, err = node.ActorSystem().Root.SpawnNamed(props, "feed")
+		return err
+	})
 	defer stop(node)
 	for number := 1; running.Err() == nil; number++ {
-		system.Root.Send(pid, quote{number})
+		node.ActorSystem().Root.Send(pid, quote{number})
 		time.Sleep(*every)
 	}
 }
@@ -138,11 +140,10 @@ func (f *feed) update(c actor.Context, s *subscriber) {
 }
 
 func runClient(running context.Context) {
-	system := actors.NewSystem()
-	node := start(system)
+	node := start(nil)
 	defer stop(node)
 	source := actor.NewPID(*server, "feed")
-	system.Root.Spawn(actor.PropsFromFunc(func(c actor.Context) { // after Start, since it sends first
+	node.ActorSystem().Root.Spawn(actor.PropsFromFunc(func(c actor.Context) {
 		switch m := c.Message().(type) {
 		case *actor.Started, *actor.ReceiveTimeout:
 			c.CancelReceiveTimeout()

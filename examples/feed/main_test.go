@@ -1,6 +1,7 @@
 package main
 
 import (
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -23,6 +24,8 @@ import (
 
 // patience is less than OutageLimit, so that a process which waits for that fails.
 const patience = 25 * time.Second
+
+var slowEvery = flag.Int("slow-every", 5, "one in so many restarts has a slow Config.Setup")
 
 func TestMain(m *testing.M) {
 	testenv.ServeMain(main)
@@ -128,7 +131,11 @@ func newSite(t *testing.T) site {
 	return site{t, free[0].String(), free[1].String()}
 }
 
-func (s site) server() *process { return launch(s.t, "-rails", s.first+","+s.second, "-every", "2ms") }
+func (s site) server() *process { return s.slowServer(0) }
+
+func (s site) slowServer(load time.Duration) *process {
+	return launch(s.t, "-rails", s.first+","+s.second, "-every", "2ms", "-load", load.String())
+}
 
 func (s site) client(work, every string) *process {
 	return launch(s.t, "-rails", "127.0.0.1:0,127.0.0.1:0", "-server", s.first, "-work", work, "-every", every)
@@ -168,11 +175,11 @@ func TestAClientSubscribesAgainAfterTheServerCrashes(t *testing.T) {
 	client.printsMore("quote", 2*maxLag)
 }
 
-// One client always lags. Just before each restart, another one leaves, crashes or freezes.
+// One client always lags. Just before each restart, another one leaves, crashes or freezes. Some servers take long in Config.Setup.
 func TestRestartsHarmNoHealthyClient(t *testing.T) {
-	restarts := 3
+	restarts, load := 3, time.Second
 	if os.Getenv("RAILYARD_FULL") == "1" {
-		restarts = 20
+		restarts, load = 20, 5*time.Second
 	}
 	s, random := newSite(t), rand.New(rand.NewPCG(testenv.Seed(t), 0))
 	hub, laggard := s.server(), s.client("100ms", "100ms")
@@ -195,7 +202,11 @@ func TestRestartsHarmNoHealthyClient(t *testing.T) {
 		t.Logf("server %d stopped in %v", i, time.Since(began).Round(time.Millisecond))
 		victim.signal(syscall.SIGKILL)
 		time.Sleep(time.Duration(i%4) * time.Second) // the server's downtime
-		hub = s.server()
+		if i%*slowEvery == 0 {
+			hub = s.slowServer(load)
+		} else {
+			hub = s.server()
+		}
 	}
 	allAreServed(laggard)
 	for _, p := range healthy {

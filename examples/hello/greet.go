@@ -25,7 +25,7 @@ func greet(ctx context.Context, addresses []string, name string) (err error) {
 	if err != nil {
 		return err
 	}
-	h, err := start(newSystem(), rails)
+	h, err := start(rails, nil)
 	if err != nil {
 		return err
 	}

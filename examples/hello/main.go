@@ -74,16 +74,17 @@ type host struct {
 	node   *actors.Node
 }
 
-func newSystem() *actor.ActorSystem { return actor.NewActorSystem(actor.WithLoggerFactory(warnings)) }
-
-// start puts an actor system on the network.
-func start(system *actor.ActorSystem, rails []rail.Binding) (host, error) {
+// start puts an actor system on the network. setup may be nil.
+func start(rails []rail.Binding, setup func(*actors.Node) error) (host, error) {
+	system := actors.NewSystem(actor.WithLoggerFactory(warnings))
 	node, err := actors.Start(system, actors.Config{
 		// One binding for each local card. Work is striped over all of them.
 		Rails: rails,
 		// Who does not know the secret gets in nowhere. With none at all, as here unless the variable is set, a session is
 		// still safe from strangers who cannot read its traffic.
 		Secret: []byte(os.Getenv("HELLO_SECRET")),
+		// It runs before any peer's message is delivered, so a client that is already waiting finds the actors.
+		Setup: setup,
 	})
 	if err != nil {
 		// Settings that make no sense are refused, with the field and its value.

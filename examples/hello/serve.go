@@ -19,13 +19,12 @@ func serve(ctx context.Context, addresses []string) (err error) {
 	for _, a := range addresses {
 		rails = append(rails, rail.TCP(a))
 	}
-	system := newSystem()
-	// The name and the node's address are all that a peer needs: actor.NewPID(address, "greeter").
-	props := actor.PropsFromProducer(func() actor.Actor { return &greeter{} })
-	if _, err := system.Root.SpawnNamed(props, "greeter"); err != nil {
-		return fmt.Errorf("no greeter: %w", err)
-	}
-	h, err := start(system, rails) // last, since a client may be waiting already
+	h, err := start(rails, func(node *actors.Node) error {
+		// The name and the node's address are all that a peer needs: actor.NewPID(address, "greeter").
+		props := actor.PropsFromProducer(func() actor.Actor { return &greeter{} })
+		_, err := node.ActorSystem().Root.SpawnNamed(props, "greeter")
+		return err
+	})
 	if err != nil {
 		return err
 	}

@@ -14,14 +14,13 @@ import (
 	"railyard/rma"
 )
 
-func newSystem() *actor.ActorSystem {
-	return actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.Default() }))
-}
-
-func start(system *actor.ActorSystem) *actors.Node {
+// start starts a node. setup runs once that has its address, and before any peer's message arrives.
+func start(setup func(*actors.Node) error) *actors.Node {
+	system := actors.NewSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.Default() }))
 	node, err := actors.Start(system, actors.Config{
 		Rails:  []rail.Binding{rail.TCP("127.0.0.1:0"), rail.TCP("127.0.0.1:0")}, // one per NIC
 		Secret: []byte("the same on every node"),
+		Setup:  setup,
 	})
 	check(err)
 	return node
@@ -29,24 +28,26 @@ func start(system *actor.ActorSystem) *actors.Node {
 
 func main() {
 	slog.SetLogLoggerLevel(slog.LevelWarn)
-	system, regions := newSystem(), make(chan *rma.Region, 1)
-	_, err := system.Root.SpawnNamed(actor.PropsFromFunc(func(c actor.Context) {
-		if _, ok := c.Message().([]byte); ok {
-			region, err := actors.NodeOf(c).Register(make([]byte, 13), rma.RemoteWrite)
-			check(err)
-			regions <- region
-			c.Respond(actors.NodeOf(c).Ref(region)) // a reference to memory travels like any other value
+	var region *rma.Region
+	server := start(func(node *actors.Node) (err error) {
+		region, err = node.Register(make([]byte, 13), rma.RemoteWrite)
+		if err != nil {
+			return err
 		}
-	}), "board")
-	check(err)
-	server, client := start(system), start(newSystem()) // the actor exists before any message can arrive
+		_, err = node.ActorSystem().Root.SpawnNamed(actor.PropsFromFunc(func(c actor.Context) {
+			if _, ok := c.Message().([]byte); ok {
+				c.Respond(node.Ref(region)) // a reference to memory travels like any other value
+			}
+		}), "board")
+		return err
+	})
+	client := start(nil)
 
 	ctx := context.Background()
 	ref, err := actors.Ask[rma.Ref](ctx, client, actor.NewPID(server.Address(), "board"), []byte("where?"))
 	check(err)
 	check(client.Put(ctx, ref, 0, []byte("Hello, world!"))) // straight into the server's memory, over any rail that works
-	region := <-regions
-	check(region.Revoke()) // from here on, no put can land
+	check(region.Revoke())                                  // from here on, no put can land
 	fmt.Printf("%s\n", region.Bytes())
 	check(client.Shutdown(ctx))
 	check(server.Shutdown(ctx))

@@ -20,7 +20,7 @@ func client() {
 	ctx := context.Background()
 	interrupted, release := signal.NotifyContext(ctx, os.Interrupt)
 	defer release()
-	node := start(actor.NewActorSystem(), rail.TCP("127.0.0.1:0"), rail.TCP("127.0.0.1:0"))
+	node := start(nil, rail.TCP("127.0.0.1:0"), rail.TCP("127.0.0.1:0"))
 	defer stop(node)
 	events := node.Events().Subscribe(ctx)
 	go func() {

@@ -10,8 +10,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/asynkron/protoactor-go/actor"
-
 	"railyard/actors"
 	"railyard/rail"
 )
@@ -29,8 +27,8 @@ func main() {
 	}
 }
 
-func start(system *actor.ActorSystem, rails ...rail.Binding) *actors.Node {
-	node, err := actors.Start(system, actors.Config{Rails: rails, Secret: []byte("change me")})
+func start(setup func(*actors.Node) error, rails ...rail.Binding) *actors.Node {
+	node, err := actors.Start(actors.NewSystem(), actors.Config{Rails: rails, Secret: []byte("change me"), Setup: setup})
 	check(err)
 	return node
 }

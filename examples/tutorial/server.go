@@ -12,36 +12,31 @@ import (
 	"railyard/rma"
 )
 
-type store struct {
-	memory []byte
-	region *rma.Region
-}
+type store struct{ region *rma.Region }
 
-func (s *store) Receive(ctx actor.Context) {
+func (s store) Receive(ctx actor.Context) {
 	switch request, _ := ctx.Message().([]byte); string(request) {
 	case "ref":
-		node := actors.NodeOf(ctx)
-		if s.region == nil {
-			var err error
-			s.region, err = node.Register(s.memory, rma.RemoteWrite)
-			check(err)
-		}
-		ctx.Respond(node.Ref(s.region))
+		ctx.Respond(actors.NodeOf(ctx).Ref(s.region))
 	case "hash":
-		hash := sha256.Sum256(s.memory)
+		hash := sha256.Sum256(s.region.Bytes())
 		ctx.Respond(hash[:])
 	}
 }
 
-func server() {
-	system := actor.NewActorSystem()
-	props := actor.PropsFromProducer(func() actor.Actor { return &store{memory: make([]byte, 4<<20)} })
-	_, err := system.Root.SpawnNamed(props, "store")
-	check(err)
+func setUpStore(node *actors.Node) error {
+	region, err := node.Register(make([]byte, 4<<20), rma.RemoteWrite)
+	if err != nil {
+		return err
+	}
+	_, err = node.ActorSystem().Root.SpawnNamed(actor.PropsFromFunc(store{region}.Receive), "store")
+	return err
+}
 
+func server() {
 	cable, err := faultproxy.Listen(faultproxy.Config{Address: "127.0.0.1:0", Target: "127.0.0.1:7401"})
 	check(err)
-	node := start(system, rail.TCP(serverAddress), rail.TCP("127.0.0.1:7401", rail.Advertised(cable.Addr())))
+	node := start(setUpStore, rail.TCP(serverAddress), rail.TCP("127.0.0.1:7401", rail.Advertised(cable.Addr())))
 
 	prompt("cut rail 1")
 	cable.Cut(faultproxy.BlackHole)

@@ -253,6 +253,9 @@ func IsTarget(target string) bool {
 	return strings.HasPrefix(target, streamPrefix) || strings.HasPrefix(target, listenPrefix)
 }
 
+// IsEnd reports whether a target is one end of a stream, as opposed to a listener or an actor.
+func IsEnd(target string) bool { return strings.HasPrefix(target, streamPrefix) }
+
 // Deliver handles a frame. It runs in a rail's reader, so it never blocks.
 func (t *Table) Deliver(from *endpoint.Endpoint, d *session.Delivery) error {
 	f, err := parseFrame(d.Payload)
