@@ -20,10 +20,10 @@ var outcomeMutants = []mutant{
 	{"hop-loss-unreported", "actors/requests.go", "q.reportLostHops(e)", ""},
 	{"wait-extends-deadline", "actors/internal/codec/headers.go", "-maxTimeout)-delay)", "-maxTimeout)-0*delay)"},
 	{"router-ignores-caller", "actors/call.go", "c.sending.Store(true)", ""},
-	{"leaving-unannounced", "actors/shutdown.go", "if hostapi.Of(e).AnnounceLeaving() {", "if hostapi.Of(e) == nil {"},
+	{"leaving-unannounced", "actors/shutdown.go", "if !hostapi.Of(e).AnnounceLeaving() {", "if hostapi.Of(e) != nil {"},
 	{"leaving-ignored", "internal/outbound/outbox.go", "if o.defers(m) {", "if false {"},
-	{"leaving-confirmed-early", "endpoint/shutdown.go", "for host.WaitsOn(e) {", "for false {"},
-	{"leaving-unconfirmed", "endpoint/shutdown.go", "e.locked(e.outbox.ConfirmLeaving)", ""},
+	{"leaving-confirmed-early", "endpoint/leaving.go", "e.awaitReplies(whenever(func() bool { return false }))", ""},
+	{"leaving-unconfirmed", "endpoint/leaving.go", "e.locked(e.outbox.ConfirmLeaving)", ""},
 }
 
 func init() { mutants = append(mutants, outcomeMutants...) }
