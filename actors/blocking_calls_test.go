@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"os"
 	"testing"
 	"time"
 
@@ -177,6 +178,7 @@ func TestCallWithTimeLeftMatchesNoContextError(t *testing.T) {
 				for name, result := range results {
 					requireNoContextError(t, name, <-result)
 				}
+				require.True(t, os.IsTimeout(callsToAPeer["Dial"](t.Context(), s)), "as a TCP dial to a dead host is")
 				require.ErrorIs(t, callsToAPeer["Ask"](within(t, time.Second), s), context.DeadlineExceeded)
 			})
 		})

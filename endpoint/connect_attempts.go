@@ -20,11 +20,17 @@ import (
 // This file has the attempts of a search for a peer.
 
 var (
-	errSearchExpired = errors.New("gave up after Config.OutageLimit")
+	errSearchExpired = searchExpiredError{}
 	errRecheck       = errors.New("the attempt was abandoned for a new one")
 	// errStillLeaving counts as a refusal: the process keeps its listeners only for the sessions that it has yet to end.
 	errStillLeaving = fmt.Errorf("the node is shutting down: %w", errPeerLeft)
 )
+
+// searchExpiredError is a timeout in the sense of net.Error, but not that of the caller's context.
+type searchExpiredError struct{}
+
+func (searchExpiredError) Error() string { return "gave up after Config.OutageLimit" }
+func (searchExpiredError) Timeout() bool { return true }
 
 // endOf returns why a search's context has ended.
 func endOf(ctx context.Context) error {

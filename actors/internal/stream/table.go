@@ -128,7 +128,8 @@ func (t *Table) Dial(ctx context.Context, address, service string) (net.Conn, er
 		pause = min(2*pause, 200*time.Millisecond)
 	}
 	if err != nil {
-		if errors.Is(err, context.DeadlineExceeded) {
+		var limit interface{ Timeout() bool }
+		if errors.Is(err, context.DeadlineExceeded) || errors.As(err, &limit) && limit.Timeout() {
 			err = tooSlow{err}
 		}
 		return nil, &net.OpError{Op: "dial", Net: streamNetwork, Addr: streamAddr{address, service}, Err: err}
