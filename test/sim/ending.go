@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
+	"railyard/internal/sessionapi"
 	"railyard/rma"
+	"railyard/wire"
 )
 
 // Ending is how a world ends.
@@ -48,6 +50,9 @@ func (w *World) sayGoodbye() {
 	stayer := leaver.peer
 	stayer.app.goesOn = true
 	stayer.app.next()
+	if w.chance(0.5) {
+		w.lastCall(stayer)
+	}
 	leaver.note("leaves")
 	leaver.s.Leave()
 	stayer.app.lateFrom = stayer.app.orders + 1
@@ -69,6 +74,18 @@ func (w *World) sayGoodbye() {
 	w.over(leaver, stayer)
 	if w.opt.Return {
 		w.meetAgain(p, leaver.epoch)
+	}
+}
+
+// lastCall has an end get its peer's last call amid its work, and waits until it has finished the transfers that had begun.
+func (w *World) lastCall(stayer *End) {
+	w.Run(w.now+w.between(0, 20*time.Millisecond), nil)
+	stayer.note("gets the last call")
+	s := sessionapi.Of(stayer.s)
+	s.HoldNewWork()
+	stayer.app.lastCall = true
+	if !w.Run(w.now+calmLimit, func() bool { return !s.Finishing() }) {
+		w.violate("%s has had the last call, and its transfers are not done after %s:\n%s", stayer, calmLimit, w.left())
 	}
 }
 
@@ -141,6 +158,9 @@ func (w *World) over(ends ...*End) {
 func (a *App) undelivered(m *session.Message, err error) {
 	if unreadable := a.e.unreadable && errors.Is(err, rma.ErrFault); !unreadable && !a.e.endedBySession(err) {
 		a.w.violate("%s gave up a message to %s: %v", a.e, m.Target, err)
+	}
+	if a.lastCall && len(m.Payload) > wire.MaxInline && errors.Is(err, rma.ErrOutcomeUnknown) && !a.e.unreadable {
+		a.w.violate("a large message of %s to %s has an unknown outcome, although the peer waited after its last call", a.e, m.Target)
 	}
 	a.outbox.givenUp(m, err)
 }

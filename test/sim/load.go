@@ -41,6 +41,7 @@ type App struct {
 	goesOn   bool // works on though the world is calm
 	// lateFrom is the order of the first operation that began after the peer had begun to leave, or 0.
 	lateFrom uint64
+	lastCall bool    // the peer has made its last call
 	owed     []*work // completed, and the notification may still be on its last step
 }
 
