@@ -142,10 +142,21 @@ func (r *run) tooEarly(m *history.Message) bool {
 		}
 	}
 	session := span{since, n.Gone + stuckAfter + patience}
-	if n.Back > session.to && m.Offered > n.Back && !overlaps(outages, span{m.Offered, m.Failed}) { // principle 1: no attempt has failed
-		return true
+	if n.Back > session.to && m.Offered > n.Back && !overlaps(outages, span{m.Offered, m.Failed}) {
+		return !r.backlogWasFull(m, n.Back) // principle 1: "an attempt must have failed that began after the backlog filled"
 	}
 	return m.Failed < min(r.searchBefore(m, session, stuckAfter+patience).from+stuckAfter-patience, cmp.Or(n.Back, never))
+}
+
+// backlogWasFull reports whether a message would not have fitted into what its node kept for the receiver at that time.
+func (r *run) backlogWasFull(m *history.Message, at time.Duration) bool {
+	bytes := m.Size + overhead
+	for _, other := range r.byPair[pairOf(m)] {
+		if other.Accepted() && other.Returned < at && r.settled(other) > at {
+			bytes += other.Size + overhead
+		}
+	}
+	return bytes > r.Window()/2
 }
 
 // replyRefused reports whether a reply without room failed because its caller's node refused connections, as limits.md

@@ -82,6 +82,19 @@ func (r *run) foundNoHub(node int) bool {
 	return hub.Gone != 0 && span{hub.Gone - r.roundTrips(pair{node, program.Hub}), hub.Back}.contains(r.bySender[node][0].Offered)
 }
 
+// warranted reports whether a node has met the condition that docs/operations.md gives for a warning, although it has lost nothing.
+func (r *run) warranted(node int, warning string) bool {
+	switch warning {
+	case "cannot connect to peer":
+		return node >= program.Newcomer && r.foundNoHub(node)
+	case "an actor is stuck or too slow for its messages": // "A message has waited for 10 s."
+		return slices.ContainsFunc(r.all, func(m *history.Message) bool {
+			return m.To == node && m.Arrived != 0 && m.Started-m.Arrived >= 10*time.Second
+		})
+	}
+	return false
+}
+
 // checkWarnings checks that a node warns only if it meets trouble or a failure, and that one which keeps running warns of lost messages.
 func (r *run) checkWarnings() {
 	clean := slices.Contains([]program.Trouble{program.Healthy, program.Stopped, program.Restarted}, r.Cell.Trouble)
@@ -92,10 +105,7 @@ func (r *run) checkWarnings() {
 			failed = failed || m.Failed != 0 && !returned && (m.From == node || m.To == node && n.Leaving != 0)
 			lost = lost || m.Failed != 0 && m.From == node && m.Op == program.Post
 		}
-		warnings := n.Warnings
-		if node >= program.Newcomer && r.foundNoHub(node) {
-			warnings = slices.DeleteFunc(slices.Clone(warnings), func(w string) bool { return w == "cannot connect to peer" })
-		}
+		warnings := slices.DeleteFunc(slices.Clone(n.Warnings), func(w string) bool { return r.warranted(node, w) })
 		cutOff := r.Cell.Blip && (node == program.Hub || node == program.Bystander)
 		switch {
 		case len(warnings) > 0 && !failed && !cutOff && (clean || node > program.Troubled):

@@ -151,6 +151,9 @@ func (c Cell) addShape(p *Program) {
 func (c Cell) addJob(p *Program) {
 	collector := p.addConsumer(Troubled)
 	size, count := c.bulk(MiB, 240)
+	if c.Trouble == Replaced { // all of it ends with the old session, so that the backlog fills only once the new process is up
+		count = 36
+	}
 	p.addFlow(Flow{To: collector, Op: Post, Size: size, Start: burstAt, Burst: count})
 	p.addFlow(Flow{To: p.addConsumer(Troubled), Op: Post, Size: 100, Start: sec / 2, Gap: sec, Rounds: 120}) // reports
 	switch c.Trouble {
