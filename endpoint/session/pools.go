@@ -37,13 +37,14 @@ func takeLast[T any](free *[]*T) *T {
 	return v
 }
 
-// getSegment returns an empty segment. If its channel has a backlog, it is likely to fill up, so a new one gets its full size at once.
-func (p *pools) getSegment(backlog bool) *segment {
+// getSegment returns an empty segment. If its channel has a backlog, it is likely to fill up, so a new one gets the memory for its limit
+// at once, and for a last message that exceeds that.
+func (p *pools) getSegment(limit int, backlog bool) *segment {
 	if seg := takeLast(&p.segments); seg != nil {
 		return seg
 	}
 	if backlog {
-		return &segment{buf: make([]byte, 0, segmentSize+8<<10)}
+		return &segment{buf: make([]byte, 0, limit+limit/6)}
 	}
 	return &segment{buf: make([]byte, 0, 4<<10)}
 }

@@ -25,7 +25,7 @@ func TestLargeBuffersAreReusedUpToLimit(t *testing.T) {
 func TestSpareSegmentsAreFreedWhenThePeersWindowShrinks(t *testing.T) {
 	s := newRig(t, 0, 1).s[0]
 	s.SetPeerWindowSize(1 << 20)
-	s.pool.putSegment(s.pool.getSegment(true))
+	s.pool.putSegment(s.pool.getSegment(segmentSize, true))
 	s.SetPeerWindowSize(2 << 20)
 	assert.NotEmpty(t, s.pool.segments)
 	s.SetPeerWindowSize(1 << 20)
