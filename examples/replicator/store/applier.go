@@ -28,6 +28,9 @@ func (s *Store) applyLog() {
 		case err != nil:
 			s.fail(fmt.Errorf("%w: %w", ErrFailed, err))
 			return
+		case len(batch) > 0 && !drained && !s.image.backlog.empty(): // zeroing keeps the disk from the log, so writers get a turn
+			s.lull.Reset(linger)
+			s.rest()
 		case busy:
 		case drained:
 			return
