@@ -103,7 +103,7 @@ func (s *Store) applyBatch(batch []*frame) error {
 }
 
 // writeback is the data that are only in the image's page cache. Leaving them all to the checkpoint would delay the log's syncs, and
-// starting each write by itself costs a request to the device each.
+// starting them one by one would wake the device for each.
 type writeback struct {
 	span  byteRange
 	bytes int64

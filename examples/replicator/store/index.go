@@ -14,6 +14,7 @@ import (
 //	88 the stamp (first entry only)
 //
 // Releases up to v0.7.0 ignore the stale blocks, and take them for corrupt. A store that was closed has none.
+//
 // An all-zero entry describes an extent that was never written.
 
 const (
