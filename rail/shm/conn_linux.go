@@ -55,6 +55,16 @@ func newConn(socket *net.UnixConn) (rail.Conn, error) {
 // Acknowledged tells the failure detector that no network holds up the connection: what is written has arrived.
 func (c *conn) Acknowledged() (total uint64, awaited, ok bool) { return 0, false, true }
 
+// Unread reports whether the peer's ring holds bytes that have not been read. Those are late only because this process is.
+func (c *conn) Unread() bool {
+	if !c.enter() {
+		return false
+	}
+	defer c.inside.RUnlock()
+	peer := c.peer.Load()
+	return peer != nil && peer.written.Load() != c.own.read.Load()
+}
+
 // Read implements rail.Conn.
 func (c *conn) Read(p []byte) (int, error) {
 	if c.running.Load() {

@@ -271,3 +271,14 @@ func TestKilledPeer(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, connectShared(t, startNode(t, New(), nil), node.Address()).Put(t.Context(), next.Key(), 0, []byte{1}))
 }
+
+func TestUnreadLastsUntilTheRingIsRead(t *testing.T) {
+	c := new(conn)
+	require.False(t, c.Unread(), "before the peer's ring has arrived")
+	c.own = &ring{header: new(header)}
+	c.peer.Store(&ring{header: new(header)})
+	c.peer.Load().written.Store(64)
+	require.True(t, c.Unread())
+	c.own.read.Store(64)
+	require.False(t, c.Unread())
+}

@@ -20,6 +20,13 @@ func (c *Conn) Acknowledged() (total uint64, awaited, ok bool) {
 	if !ok {
 		return 0, false, false
 	}
+	return acknowledged(info)
+}
+
+func acknowledged(info *unix.TCPInfo) (total uint64, awaited, ok bool) {
+	if info.Bytes_acked == 0 && info.Snd_mss == 0 { // gVisor and emulators leave these fields empty, which says nothing about the path
+		return 0, false, false
+	}
 	windowFull := info.Snd_wnd < info.Snd_mss && info.Probes <= 1
 	return info.Bytes_acked, info.Unacked > 0 || info.Notsent_bytes > 0 && !windowFull, true
 }

@@ -49,3 +49,10 @@ func TestAHostThatReceivesNothingOwesAnAcknowledgement(t *testing.T) {
 		return ok && !awaited
 	}, 100*time.Millisecond, 10*time.Millisecond)
 }
+
+func TestAnEmptyTCPInfoSaysNothingAboutThePath(t *testing.T) {
+	for _, info := range []unix.TCPInfo{{}, {State: unix.BPF_TCP_ESTABLISHED, Rtt: 100, Snd_cwnd: 10}} {
+		_, _, ok := acknowledged(&info)
+		require.False(t, ok, "%+v", info)
+	}
+}
