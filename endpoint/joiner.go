@@ -9,6 +9,7 @@ import (
 
 	"railyard/endpoint/session"
 	"railyard/internal/railset"
+	"railyard/internal/vitals"
 	"railyard/rail"
 	"railyard/supervision"
 	"railyard/wire"
@@ -44,18 +45,10 @@ func (j joiner) Vitals(id wire.RailID, g wire.Generation) (rail.Vitals, bool) {
 	if gen == nil || (gen.Fenced() && gen.IsQuiet() && j.e.life.ended()) {
 		return rail.Vitals{}, false
 	}
-	v := gen.Vitals()
-	if v.OldestPing != 0 || v.Overdue != 0 || gen.Suspect() {
-		linkOf(gen).reportSocket()
-		v = gen.Vitals()
+	if v := gen.Vitals(); v.OldestPing != 0 || v.Overdue != 0 {
+		linkOf(gen).reportSocket() // a path counts as failed only after several samples without progress
 	}
-	return rail.Vitals{
-		Heard: v.Heard, Answered: v.Answered, OldestPing: v.OldestPing, Asked: v.Asked, Acked: v.AckedBytes, InFlight: v.InFlight,
-		Delivering: v.Delivering,
-		RTT:        v.RoundTrip, Jitter: v.Jitter, Busy: v.Busy, OnDemand: v.OnDemand, Overdue: v.Overdue,
-		Probing: v.Probing, Probation: gen.Lane().OnProbation(j.e.m.now()), Withheld: 1 - gen.Lane().Weight(),
-		Siblings: j.e.siblingsOf(id, v),
-	}, !gen.Fenced()
+	return vitals.Of(j.e.s, gen, j.e.rails.snapshot(), j.e.m.now()), !gen.Fenced()
 }
 
 // Beat implements rail.Joiner.

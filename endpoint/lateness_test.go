@@ -174,3 +174,25 @@ func TestAHungReaderLosesItsRail(t *testing.T) {
 		})
 	}
 }
+
+// Distance is no lateness: the stalled rail fails once the distant one has answered, however far that is.
+func TestAStalledProxyGainsNothingBesideADistantRail(t *testing.T) {
+	for _, trip := range []time.Duration{400 * time.Millisecond, 800 * time.Millisecond} {
+		virtually(t, func(t *testing.T) {
+			k := lateReaderKind{proxied: true}
+			bd := k.bed(t, 2)
+			bd.cables[1].(*pipeWire).Delay(bothWays, trip/2)
+			bd.cables[1].Reset() // its next connection has never seen a shorter round trip
+			pass(20 * time.Second)
+			before := len(bd.a.events.of(rail.RailDown))
+			bd.cables[0].BlackHole(bothWays)
+			bd.ab.probeRails()
+			bd.ab.StartPut(bd.b.register(t, 100, rma.RemoteWrite).Key(), 0, make([]byte, 100))
+			began := time.Now()
+			for len(bd.a.events.of(rail.RailDown)) == before && time.Since(began) < time.Minute {
+				pass(10 * time.Millisecond)
+			}
+			require.Less(t, time.Since(began), trip+300*time.Millisecond, "a round trip of %v", trip)
+		})
+	}
+}

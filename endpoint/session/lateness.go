@@ -20,6 +20,8 @@ const (
 type lateness struct {
 	peak               time.Duration
 	sentAt, answeredAt time.Duration // of the newest answered ping
+	least              time.Duration // the shortest wait of any
+	replies            int
 }
 
 // add records a reply that covers the pings sent from first to last.
@@ -31,12 +33,20 @@ func (l *lateness) add(now, first, last time.Duration) {
 	l.answeredAt = now
 }
 
+// addRoundTrip records how long one ping has waited for its own reply.
+func (l *lateness) addRoundTrip(d time.Duration) {
+	l.least = earliest(l.least, d)
+	l.replies++
+}
+
+// distance returns the part of each wait that the path explains. The process may have been late in every reply so far, so the shortest
+// wait is trusted by half after one reply, and each further reply halves the doubt.
+func (l *lateness) distance() time.Duration { return l.least - l.least>>l.replies }
+
 // lateness returns how much longer than its path needs the connection's answers have taken lately, including the one that is awaited.
-// Only half of the shortest round trip is taken off, since the process may have been late in every sample. The other half, times
-// latenessSpread, is within the ordinary timeout.
 func (g *Generation) lateness() time.Duration {
 	now := g.s.now
-	return max(g.health.late.peak, now-earliest(now, g.health.oldest)) - g.lane.MinRoundTrip/2
+	return max(g.health.late.peak, now-earliest(now, g.health.oldest)) - g.health.late.distance()
 }
 
 // witnessLateness returns the lateness of the promptest witness against a suspect, or maxLateness if none is left.
@@ -69,9 +79,9 @@ func (g *Generation) excusedBy(lateness time.Duration) bool {
 // least Config.StallWait. The owner calls ReportSocket first, since only a path that is known to work is excused.
 func (g *Generation) Excused(now, greeting time.Duration) bool {
 	g.s.now = now
-	worst := max(greeting, g.s.cfg.StallWait)
+	worst := max(greeting-g.health.late.distance(), g.s.cfg.StallWait)
 	for each := range g.s.lanes.live() {
-		worst = max(worst, each.health.late.peak)
+		worst = max(worst, each.health.late.peak-each.health.late.distance())
 	}
 	return g.Suspect() && g.excusedBy(worst)
 }

@@ -18,8 +18,8 @@ type liveness struct {
 	deliveringAt time.Duration // see Vitals.Delivering
 
 	pingDue bool
-	lastSeq uint64 // number of our latest ping
-	pings   [16]ping
+	lastSeq uint64        // number of our latest ping
+	pings   [48]ping      // at the default Beat, enough for the longest failure timeout
 	oldest  time.Duration // when the oldest unanswered ping was sent; 0: none
 	late    lateness
 
@@ -116,6 +116,7 @@ func (l *liveness) handleReply(now time.Duration, seq uint64) (ping, error) {
 	answered := *l.slot(seq)
 	if answered.seq == seq {
 		l.confirm(answered.at)
+		l.late.addRoundTrip(now - answered.at)
 	}
 	l.late.add(now, earliest(now, l.oldest), answered.at)
 	l.oldest = 0

@@ -60,7 +60,7 @@ var library = map[string]wall{
 		modules: []string{protobuf, zap}},
 	"endpoint/internal/admission": {own: []string{"rail"}, modules: []string{"golang.org/x/time"}},
 	"endpoint/internal/dialgate":  {},
-	"endpoint": {own: []string{"internal/hostapi", "internal/outbound", "internal/railset",
+	"endpoint": {own: []string{"internal/hostapi", "internal/outbound", "internal/railset", "internal/vitals",
 		"endpoint/session", "rail", "rma", "wire", "supervision"},
 		modules: []string{protoactor, zap}},
 	"snapshot": {own: []string{"rail", "wire"}},
@@ -118,6 +118,7 @@ var programs = map[string]wall{
 	// The path manager, and what it needs from the kernel.
 	"internal/sched":   {},
 	"internal/paths":   {modules: []string{protobuf}},
+	"internal/vitals":  {own: []string{"endpoint/session", "internal/railset", "rail", "wire"}},
 	"internal/railset": {own: []string{"endpoint/session", "internal/feature", "internal/paths", "internal/sched", "rail", "supervision", "wire"}},
 	"internal/nic":     {own: []string{"internal/paths"}, modules: []string{netlink, xsys}},
 	// The release command, in the module of development tools.

@@ -10,6 +10,7 @@ import (
 
 	"railyard/endpoint/session"
 	"railyard/internal/feature"
+	"railyard/internal/vitals"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/wire"
@@ -229,14 +230,13 @@ func (e *end) look() {
 		if l == nil || l.dead {
 			continue
 		}
-		v := l.gen.Vitals()
+		v := vitals.Of(e.s, l.gen, nil, now)
 		woken := v.Busy && !l.busy // work begins: a look that was far away comes at once
 		l.busy = v.Busy
 		if now < l.lookAt && !woken {
 			continue
 		}
-		a := l.pulse.Assess(now, rail.Vitals{Heard: v.Heard, Answered: v.Answered, OldestPing: v.OldestPing, Asked: v.Asked,
-			Acked: v.AckedBytes, InFlight: v.InFlight, RTT: v.RoundTrip, Jitter: v.Jitter, Busy: v.Busy, Probing: v.Probing})
+		a := l.pulse.Assess(now, v)
 		l.lookAt = a.Next
 		if a.SendBeat {
 			e.s.Beat(now, l.gen)

@@ -90,14 +90,17 @@ func TestTooLittleIsSaid(t *testing.T) {
 		}
 		sum.add(&c)
 	}
+	sum.WithRecalls = sum.Seeds / 5
 	assert.Empty(t, sum.missing(), "just enough of everything")
 
 	sum.Messages--
 	sum.Faults--
+	sum.WithRecalls--
 	sum.had[FaultSlow]--
 	assert.Equal(t, []string{
 		"200.0 operations a seed; there should be 200 (loadOf in test/sim/options.go)",
 		"4.0 faults a seed; there should be 4 (faultsOf in test/sim/options.go)",
+		"recalls move data in 19.0 % of the seeds; they should in 20 % (faultsOf in test/sim/options.go)",
 		"slow path in 4.0 % of the seeds; it should be in 5 % (faultsOf in test/sim/options.go)",
 	}, sum.missing())
 }

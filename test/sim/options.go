@@ -313,7 +313,7 @@ func faultsOf(d draw) Faults {
 	return Faults{
 		Reset: every(0.4), HalfReset: every(0.3), Hole: every(0.4), OneWay: every(0.3), Slow: every(0.2),
 		Freeze: every(0.15), Broken: every(0.2), Alarm: every(0.2), Crash: every(0.2), Bug: every(0.15), Jump: every(0.16),
-		Stuck: every(0.15), HalfFrame: every(0.2), Sleep: 2 * every(0.13), Replay: every(0.15),
+		Stuck: every(0.6), HalfFrame: every(0.2), Sleep: 2 * every(0.13), Replay: every(0.15),
 		HoleFor: pick(d, 50*time.Millisecond, 500*time.Millisecond, 2*time.Second), FreezeFor: 600 * time.Millisecond,
 	}
 }

@@ -1,6 +1,9 @@
 package main
 
-import "railyard/rail"
+import (
+	"railyard/internal/vitals"
+	"railyard/rail"
+)
 
 // beat looks at the generation's health, and goes on doing so.
 func (c *carrier) beat() {
@@ -8,13 +11,10 @@ func (c *carrier) beat() {
 		return
 	}
 	e := c.e
-	v := c.gen.Vitals()
-	vitals := rail.Vitals{Heard: v.Heard, Answered: v.Answered, OldestPing: v.OldestPing, Asked: v.Asked, Delivering: v.Delivering,
-		Acked: v.AckedBytes, InFlight: v.InFlight, RTT: v.RoundTrip, Jitter: v.Jitter, Busy: v.Busy, Probing: v.Probing,
-		OnDemand: v.OnDemand, Overdue: v.Overdue}
+	v := vitals.Of(e.s, c.gen, nil, e.now())
 	c.checks++
-	a := c.pulse.Assess(e.now(), vitals)
-	c.health.look(e.now(), vitals, a)
+	a := c.pulse.Assess(e.now(), v)
+	c.health.look(e.now(), v, a)
 	if a.SendBeat {
 		e.s.Beat(e.now(), c.gen)
 	}

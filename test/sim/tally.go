@@ -19,6 +19,7 @@ const (
 	leastOperations = 200  // a seed, on average
 	leastFaults     = 4    // a seed, on average
 	leastShare      = 0.05 // of the seeds, for each kind of fault
+	leastRecalls    = 0.2  // of the seeds send data again after a recall
 	mixSeeds        = 1000 // so many have to have it
 )
 
@@ -88,6 +89,10 @@ func (t *tally) missing() (lines []string) {
 	}
 	if n := t.average(t.Faults); n < leastFaults {
 		lines = append(lines, fmt.Sprintf("%.1f faults a seed; there should be %d (faultsOf in test/sim/options.go)", n, leastFaults))
+	}
+	if n := t.average(t.WithRecalls); n < leastRecalls {
+		lines = append(lines, fmt.Sprintf("recalls move data in %.1f %% of the seeds; they should in %g %% (faultsOf in test/sim/options.go)",
+			100*n, 100*leastRecalls))
 	}
 	for k := range faultKinds {
 		if n := t.share(k); n < leastShare {

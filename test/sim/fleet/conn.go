@@ -8,6 +8,7 @@ import (
 
 	"railyard/endpoint/session"
 	"railyard/internal/railset"
+	"railyard/internal/vitals"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/wire"
@@ -154,11 +155,7 @@ func (c *conn) beat() {
 	if c.gen.Fenced() {
 		return
 	}
-	v := c.gen.Vitals()
-	a := c.health.Assess(now, rail.Vitals{
-		Heard: v.Heard, Answered: v.Answered, OldestPing: v.OldestPing, Asked: v.Asked, Acked: v.AckedBytes, InFlight: v.InFlight,
-		RTT: v.RoundTrip, Jitter: v.Jitter, Busy: v.Busy, Probing: v.Probing, OnDemand: v.OnDemand, Overdue: v.Overdue,
-	})
+	a := c.health.Assess(now, vitals.Of(e.session, c.gen, e.published, now))
 	e.call(func() {
 		if a.SendBeat {
 			e.session.Beat(now, c.gen)

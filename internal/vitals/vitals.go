@@ -1,17 +1,34 @@
-package endpoint
+// Package vitals gathers the failure detector's input from a session. The endpoint and all simulators use it, so that they judge a
+// connection alike. It is pure.
+package vitals
 
 import (
 	"time"
 
 	"railyard/endpoint/session"
+	"railyard/internal/railset"
 	"railyard/rail"
 	"railyard/wire"
 )
 
-// siblingsOf pools the measurements of all connections between the same two NICs as the given one, if each of them awaits the reply to a
-// ping. Otherwise it returns the zero value. Called with the lock held.
-func (e *Endpoint) siblingsOf(id wire.RailID, own session.Vitals) (pool rail.Siblings) {
-	rails := e.rails.snapshot()
+// Of returns the measurements of a connection of s. rails says which connections share their NICs, and may be nil if none do.
+func Of(s *session.Session, g *session.Generation, rails *railset.Snapshot, now time.Duration) rail.Vitals {
+	v, lane := g.Vitals(), g.Lane()
+	result := rail.Vitals{
+		Heard: v.Heard, Answered: v.Answered, OldestPing: v.OldestPing, Asked: v.Asked, Delivering: v.Delivering,
+		Acked: v.AckedBytes, InFlight: v.InFlight, RTT: v.RoundTrip, Jitter: v.Jitter,
+		Busy: v.Busy, OnDemand: v.OnDemand, Overdue: v.Overdue,
+		Probing: v.Probing, Probation: lane.OnProbation(now), Withheld: 1 - lane.Weight(),
+	}
+	if rails != nil {
+		result.Siblings = siblings(s, lane.ID, v, rails)
+	}
+	return result
+}
+
+// siblings pools the measurements of all connections between the same two NICs as the given one, if each of them awaits the reply to a
+// ping. Otherwise it returns the zero value.
+func siblings(s *session.Session, id wire.RailID, own session.Vitals, rails *railset.Snapshot) (pool rail.Siblings) {
 	self, known := rails.Rail(id)
 	if !known || own.OldestPing == 0 {
 		return rail.Siblings{}
@@ -21,7 +38,7 @@ func (e *Endpoint) siblingsOf(id wire.RailID, own session.Vitals) (pool rail.Sib
 		if r.Path != self.Path {
 			continue
 		}
-		lane := e.s.Lane(other)
+		lane := s.Lane(other)
 		g := lane.Current()
 		if g == nil {
 			continue
