@@ -1,7 +1,7 @@
 // Command saturate checks on real sockets what virtual time cannot show, because there a node needs no CPU and TCP is a model.
 //
 // By default it saturates the CPU with each ordinary load, one way and both, over two and four loopback rails. One load is actors that
-// compute. Healthy rails must lose no connection, and each direction must move data. Copies of late messages must stay under 1 % of
+// compute. Healthy rails must lose no connection, and each direction must move data. What recalls send twice must stay under 1 % of
 // the bytes, or 5 % beside computing actors.
 //
 // With -duplex it shapes links between two network namespaces, and compares each direction of a fan-out with an upload, an
@@ -13,5 +13,5 @@
 //	go run ./test/lab/saturate -duplex
 //	go run ./test/lab/saturate -duplex -peer 311e1ba4   the hub's peers run an earlier release
 //
-// It exits with 1 if a connection is lost, there are too many copies, or a direction moves nothing or gets less than 0.85 of plain TCP.
+// It exits with 1 if a connection is lost, too much is sent twice, or a direction moves nothing or gets less than 0.85 of plain TCP.
 package main

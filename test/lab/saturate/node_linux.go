@@ -33,7 +33,7 @@ type counts struct {
 	Wire           wireBytes
 }
 
-// wireBytes is what a node has written to its rails, and the part of it that was copies of late messages.
+// wireBytes is what a node has written to its rails, and the part of it that it sent again to pass a late rail.
 type wireBytes struct {
 	All    float64 `json:"bytes_out"`
 	Copies float64 `json:"message_copy_bytes"`
@@ -75,7 +75,7 @@ func startNode(s *nodeproc.Server, config nodeConfig) (string, error) {
 	return n.Address(), nil
 }
 
-// wireBytes goes through JSON, so that the program also builds with releases that send no copies.
+// wireBytes goes through JSON, so that the program also builds with releases that lack the second field.
 func (n *node) wireBytes() (w wireBytes) {
 	check(json.Unmarshal(must(json.Marshal(n.Snapshot().Totals)), &w))
 	return w

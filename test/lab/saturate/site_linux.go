@@ -57,13 +57,13 @@ type totals struct {
 	wire wireBytes
 }
 
-// health describes the lost connections and the share of copies, and reports whether they are what healthy rails should have.
+// health describes the lost connections and the share of bytes sent twice, and reports whether they are what healthy rails should have.
 func (t totals) health(load string) (figures string, ok bool) {
 	percent, limit := 100*t.wire.Copies/t.wire.All, 1.0
 	if load == computing {
 		limit = 5
 	}
-	figures = fmt.Sprintf("%.2f %% copies, %d connections lost", percent, (len(t.lost)+1)/2)
+	figures = fmt.Sprintf("%.2f %% sent twice, %d connections lost", percent, (len(t.lost)+1)/2)
 	return strings.Join(append([]string{figures}, t.lost...), "\n\t"), len(t.lost) == 0 && percent < limit
 }
 
