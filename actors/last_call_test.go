@@ -77,7 +77,11 @@ func TestShutdownFinishesATransferThatHasBegunToArrive(t *testing.T) {
 			"healthy":       {func(*actorstest.Cluster) {}, time.Minute, 2 * time.Second, nil, true},
 			"slow":          {func(c *actorstest.Cluster) { c.Limit(1, 256<<10, 256<<10) }, time.Minute, 30 * time.Second, nil, true},
 			"one rail cut":  {func(c *actorstest.Cluster) { c.Cut(0, 1) }, time.Minute, 5 * time.Second, nil, true},
-			"silent writer": {func(c *actorstest.Cluster) { c.Partition(0) }, time.Minute, time.Second, nil, false},
+			"silent writer": {func(c *actorstest.Cluster) { c.Partition(0) }, time.Minute, 3 * time.Second, nil, false},
+			"blip": {func(c *actorstest.Cluster) {
+				c.Partition(0)
+				time.AfterFunc(400*time.Millisecond, c.Heal)
+			}, time.Minute, 5 * time.Second, nil, true},
 			"short context": {func(c *actorstest.Cluster) { c.Limit(1, 1<<20, 1<<20) }, time.Second, 2 * time.Second, context.DeadlineExceeded, false},
 		} {
 			t.Run(kind+"/"+name, func(t *testing.T) {

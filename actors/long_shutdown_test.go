@@ -124,9 +124,8 @@ func TestActorThatWaitsForAPeerIsNotStuck(t *testing.T) {
 		"connection": func(t *testing.T, c *actorstest.Cluster) func(actor.Context) {
 			c.Partition(2)
 			return func(actor.Context) {
-				for range 2 {
-					_, _ = c.Node(1).Ask(t.Context(), c.Node(2).PID("hub"), []byte{1})
-				}
+				_, _ = c.Node(1).Ask(t.Context(), c.Node(2).PID("hub"), []byte{1})
+				time.Sleep(20 * time.Second)
 			}
 		},
 	} {
@@ -155,6 +154,37 @@ func TestGoroutineThatCallsADeadPeerHidesNoHungActor(t *testing.T) {
 			}
 		}()
 		require.Less(t, sendBlocks(c.Node(0), serving(c.Node(1), stuck(t))), 35*time.Second)
+	})
+}
+
+func TestActorThatKeepsCallingADeadPeerHidesAHungActorOnlyBriefly(t *testing.T) {
+	for name, depart := range departures {
+		for _, limit := range []time.Duration{300 * time.Millisecond, 5 * time.Second} {
+			t.Run(fmt.Sprint(name, " ", limit), func(t *testing.T) {
+				onNodes(t, 3, defaultOutage, func(t *testing.T, c *actorstest.Cluster) {
+					depart(c)
+					caller := serving(c.Node(2), func(actor.Context, []byte) {
+						for t.Context().Err() == nil {
+							_, _ = c.Node(2).Ask(within(t, limit), c.Node(1).PID("hub"), []byte{1})
+						}
+					})
+					c.Node(2).System.Root.Send(caller, []byte{1})
+					require.Less(t, sendBlocks(c.Node(0), serving(c.Node(2), stuck(t))), 70*time.Second)
+				})
+			})
+		}
+	}
+}
+
+func TestShutdownGivesUpOnAnActorThatWaitsForItsNextProcess(t *testing.T) {
+	onCluster(t, 3, defaultOutage, func(t *testing.T, c *actorstest.Cluster) {
+		caller := serving(c.Node(2), func(actor.Context, []byte) {
+			time.Sleep(time.Second)
+			_, _ = c.Node(2).Ask(t.Context(), c.Node(0).PID("hub"), []byte{1})
+		})
+		began := time.Now()
+		require.ErrorIs(t, <-flushNotifications(t, c, caller), rma.ErrWindowFull)
+		require.Less(t, time.Since(began), 40*time.Second)
 	})
 }
 

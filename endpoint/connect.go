@@ -53,7 +53,7 @@ func (r *Route) connectCaller(caller context.Context) (*Endpoint, error) {
 	if e := r.Endpoint(); e != nil && !e.isClosing() {
 		return e, nil
 	}
-	defer r.m.actorWaits()()
+	defer r.actorWaits()()
 	ctx, cancel := context.WithCancel(caller)
 	defer cancel()
 	defer context.AfterFunc(r.m.ctx, cancel)()

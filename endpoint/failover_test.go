@@ -168,7 +168,7 @@ func (bd *bed) lateRound(region *rma.Region, cut int) uint64 {
 	bd.waitAll(ops)
 	bd.waitAll(bd.startAll(region, newer))
 	held = max(c.Held()-held, bd.ab.Rails()[k].BytesInFlight) // of a connection that was killed, or is still open
-	c.Heal() // the held bytes are now delivered
+	c.Heal()                                                  // the held bytes are now delivered
 	bd.allUp()
 	bd.unchanged(region, newer)
 	return held

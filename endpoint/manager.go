@@ -61,7 +61,8 @@ type Manager struct {
 	overflow  *outbound.Budget
 	inquiries inquiries
 	losses    losses
-	waiting   atomic.Int64 // see WaitsForPeer; it leaves out the senders that wait in an outbox
+	waiting   atomic.Int64 // the senders that wait for a backlog or a slow link; see WaitsForPeer
+	awaited   awaitedRoutes
 	ports     func() *rmaport.Table
 
 	node       *actor.PID // the parent of the endpoint actors

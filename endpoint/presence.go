@@ -103,7 +103,7 @@ func (v managerView) SaidGoodbye(address string, process wire.NodeID) bool {
 // AwaitExit implements hostapi.Endpoint.
 func (h hostView) AwaitExit(ctx context.Context, kind presence.Kind) error {
 	e := h.e
-	defer e.m.actorWaits()()
+	defer e.m.Route(e.address).actorWaits()()
 	for blocked := e.signals.peerBlocked; e.outbox.Peer().Leaving(); blocked = nil {
 		if e.givenUp(kind) {
 			return outbound.ErrPeerLeaving

@@ -3,18 +3,17 @@ package endpoint
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"railyard/internal/cause"
-	"railyard/internal/outbound"
 	"railyard/internal/presence"
 	"railyard/internal/sessionapi"
 	"railyard/rma"
 )
 
 // This file ends an endpoint in an orderly way, so that the peer learns of it at once and not after its outage limit.
+// shutdown_transfers.go has the step between finishWork and leave.
 
 // goodbyeTimeout bounds the wait for the peer to close its connections after a goodbye. A peer that receives one does so at once.
 const goodbyeTimeout = 500 * time.Millisecond
@@ -130,62 +129,6 @@ func (d *departure) givesUpAt(now time.Duration) (time.Duration, error) {
 		return presence.Never, nil
 	}
 	return at, errStuck
-}
-
-var errTransferStalled = errors.New("it has made no progress for Config.OutageLimit")
-
-// finishTransfers is the second step. It stops the peer from starting puts, gets and large messages, and waits for those that have begun.
-// Of a peer without feature.LastCall it knows only the gets. A peer that is silent is not waited for, and causes no error.
-func (d *departure) finishTransfers(ctx context.Context) error {
-	defer d.locked(func(time.Duration) { d.s.Leave() })
-	roundTrip := d.baseRoundTrip()
-	var askedAt time.Duration
-	d.locked(func(now time.Duration) {
-		askedAt = now
-		d.moved()
-		d.outbox.MakeLastCall(now)
-		if d.outbox.LastCallAnswer() == outbound.NotAsked {
-			d.s.Leave()
-		}
-	})
-	movedAt, inFlight := askedAt, false
-	var stalled error
-	err := d.waitUntil(ctx, func(now time.Duration) (bool, time.Duration) {
-		if d.moved() {
-			movedAt = now
-		}
-		answer := d.outbox.LastCallAnswer()
-		inFlight = answer == outbound.Finishing || sessionapi.Of(d.s).Serving()
-		w := presence.Wait{Kind: presence.LastCall, Since: movedAt + roundTrip}
-		switch {
-		case inFlight:
-			w = presence.Wait{Kind: presence.Transfers, Since: movedAt}
-			d.m.phase.NoteProgress(movedAt)
-			d.delayed()
-		case answer != outbound.Asked:
-			return true, 0
-		case now >= askedAt+roundTrip+presence.LastCallWait: // the answer is queued behind data
-			d.delayed()
-		}
-		deadline := d.m.limits.Deadline(d.peerState(), w)
-		if now >= deadline && inFlight && !d.s.Silent() {
-			stalled = errTransferStalled
-		}
-		return now >= deadline, deadline
-	})
-	d.inspect(func() {
-		if !inFlight {
-			err = nil
-		}
-		err = cmp.Or(err, stalled)
-		if err != nil || d.outbox.LastCallAnswer() == outbound.Asked {
-			d.life.abandon()
-		}
-	})
-	if err != nil {
-		return fmt.Errorf("shutdown with an unfinished put, get or large message of %s: %w", d.address, err)
-	}
-	return nil
 }
 
 // leave is the last step. It lets a peer that responds confirm the rest, says goodbye, and ends the endpoint. It returns the session's

@@ -86,6 +86,16 @@ func (v libraryView) Finishing() bool { return v.s.lastCall.finishing(&v.s.ops) 
 // Serving implements sessionapi.Session.
 func (v libraryView) Serving() bool { return len(v.s.gets.serving) > 0 }
 
+// Arriving implements sessionapi.Session.
+func (v libraryView) Arriving() bool {
+	for g := range v.s.lanes.generations() {
+		if g.payloads.arriving() {
+			return true
+		}
+	}
+	return false
+}
+
 // Transferring implements sessionapi.Session.
 func (v libraryView) Transferring() bool {
 	return slices.ContainsFunc(v.s.ops.open.sorted(), func(o *Op) bool { return o.state == opActive })

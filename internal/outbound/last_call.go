@@ -31,9 +31,9 @@ const (
 	Finished
 )
 
-// MakeLastCall makes the last call, unless the peer lacks the feature or is silent.
+// MakeLastCall makes the last call, unless the peer lacks the feature.
 func (o *Outbox) MakeLastCall(now time.Duration) {
-	if !o.stopped.Load() && o.s.Has(feature.LastCall) && !o.s.Silent() {
+	if !o.stopped.Load() && o.s.Has(feature.LastCall) {
 		o.leaving.answer = Asked
 		o.sendSystem(now, LeavingTarget, []byte(lastCall))
 	}

@@ -169,6 +169,17 @@ func (p Peer) Restarting(l Limits, now time.Duration) bool {
 	return p.saidGoodbye && now < p.failsFor(l.Outage)
 }
 
+// Expected reports whether this node has failed to reach the peer, and that is not away yet. An actor that waits for it is not stuck.
+func (p Peer) Expected(l Limits, now time.Duration) bool {
+	return p.State != Unknown && now < p.awayAt(l)
+}
+
+// awayAt returns from when the peer is away. A process that is still shutting down keeps its successor from starting, so it gets more
+// time. If it makes no progress, it may be waiting for this node.
+func (p Peer) awayAt(l Limits) time.Duration {
+	return min(p.failsFor(l.Outage), p.checkedAt+2*l.Outage-p.stalled)
+}
+
 // failsFor returns when this node will have failed to reach the peer for that long, if it goes on looking.
 func (p Peer) failsFor(limit time.Duration) time.Duration { return p.checkedAt + limit - p.failing }
 

@@ -13,6 +13,8 @@ type Session interface {
 	Transferring() bool
 	// Serving reports whether a get of the peer is being answered.
 	Serving() bool
+	// Arriving reports whether a payload of the peer has begun to arrive, and is not complete.
+	Arriving() bool
 	// Progress returns a number that changes whenever counted frames or their payloads arrive, or are acknowledged.
 	Progress() uint64
 }

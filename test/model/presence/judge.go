@@ -11,8 +11,8 @@ import (
 
 var kindNames = map[presence.Kind]string{
 	presence.Send: "a sender", presence.Reply: "a reply", presence.Call: "a call", presence.FailFast: "a FailFast call",
-	presence.Shutdown: "Shutdown", presence.LastCall: "the last call", presence.Transfers: "the wait for transfers",
-	presence.Watch: "a watch",
+	presence.Shutdown: "Shutdown", presence.LastCall: "the last call", presence.Reads: "the wait for gets",
+	presence.Writes: "the wait for puts", presence.Watch: "a watch",
 }
 
 // judge checks the deadlines of all waiters at the end of a run. They start a search, and fill the backlog, if the run has not.
@@ -116,11 +116,19 @@ func (r *run) judgeEarlyEnds() error {
 	return nil
 }
 
-// judgeLog checks, once the search has evidence, whether an absence deserves a warning, and whether callers share an answer.
+// judgeLog checks, once the search has evidence, whether the peer is expected back, whether its absence deserves a warning, and
+// whether callers share an answer.
 func (r *run) judgeLog() error {
 	h := &r.history
+	if (presence.Peer{}).Expected(limits, roundTrip) {
+		return errors.New("a peer that no attempt has missed is expected back")
+	}
 	if !h.current {
 		return nil
+	}
+	awayAt := min(h.after(h.lifeAt, outage), h.after(h.progressAt, 2*outage))
+	if !r.peer.Expected(limits, awayAt-1) || r.peer.Expected(limits, awayAt) {
+		return errors.New("a peer is expected back until it is away, and no longer")
 	}
 	quietUntil := h.after(h.lifeAt, outage)
 	switch {

@@ -1,0 +1,91 @@
+package endpoint
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"railyard/internal/outbound"
+	"railyard/internal/presence"
+	"railyard/internal/sessionapi"
+)
+
+var errTransferStalled = errors.New("it has made no progress for Config.OutageLimit")
+
+// finishTransfers is the second step of an endpoint's shutdown. It stops the peer from starting puts, gets and large messages, and waits
+// for those that have begun. Of a peer without feature.LastCall it knows only the gets. A peer that stays silent causes no error.
+func (d *departure) finishTransfers(ctx context.Context) error {
+	defer d.locked(func(time.Duration) { d.s.Leave() })
+	w := &transferWait{departure: d, roundTrip: d.baseRoundTrip(), kind: presence.LastCall}
+	d.locked(w.begin)
+	err := d.waitUntil(ctx, w.over)
+	d.inspect(func() {
+		if w.kind == presence.LastCall { // nothing is known to be in flight
+			err = nil
+		}
+		err = cmp.Or(err, w.stalled)
+		if err != nil || d.outbox.LastCallAnswer() == outbound.Asked {
+			d.life.abandon()
+		}
+	})
+	if err != nil {
+		return fmt.Errorf("shutdown with an unfinished put, get or large message of %s: %w", d.address, err)
+	}
+	return nil
+}
+
+// transferWait is the state of that wait.
+//
+// Owner: Endpoint.mu.
+type transferWait struct {
+	*departure
+	roundTrip        time.Duration
+	askedAt, movedAt time.Duration
+	// kind says what is known to be in flight. It only advances: LastCall, Reads, Writes.
+	kind    presence.Kind
+	stalled error
+}
+
+func (w *transferWait) begin(now time.Duration) {
+	w.askedAt = now
+	w.movedAt = now
+	w.moved()
+	w.outbox.MakeLastCall(now)
+	if w.outbox.LastCallAnswer() == outbound.NotAsked {
+		w.s.Leave()
+	}
+}
+
+// over is the wait's condition.
+func (w *transferWait) over(now time.Duration) (bool, time.Duration) {
+	s, answer := sessionapi.Of(w.s), w.outbox.LastCallAnswer()
+	open := answer == outbound.Asked || answer == outbound.Finishing
+	switch {
+	case open && s.Arriving(), answer == outbound.Finishing && !s.Serving():
+		w.kind = presence.Writes
+	case s.Serving():
+		w.kind = max(w.kind, presence.Reads)
+	case !open:
+		return true, 0
+	}
+	if w.moved() {
+		w.movedAt = now
+	}
+	wait := presence.Wait{Kind: w.kind, Since: w.movedAt}
+	if w.kind == presence.LastCall {
+		wait.Since += w.roundTrip
+	} else {
+		w.m.phase.NoteProgress(w.movedAt)
+	}
+	deadline := w.m.limits.Deadline(w.peerState(), wait)
+	switch {
+	case now >= deadline && w.kind != presence.LastCall && !w.s.Silent():
+		w.stalled = errTransferStalled
+	case now >= deadline:
+	case w.kind != presence.LastCall, now >= w.askedAt+w.roundTrip+presence.LastCallWait: // the answer may be queued behind messages
+		w.delayed()
+	}
+	return now >= deadline, deadline
+}
