@@ -87,8 +87,8 @@ func (t *trial) stall(ctx context.Context, f failure) (time.Duration, error) {
 	go func() {
 		defer done()
 		var err error
-		report, err = fio.Run(ctx, uri(volume, others[0].socket()), t.cfg.Dir, "--rw=randwrite", "--bs=4k", fmt.Sprint("--size=", t.cfg.Size),
-			fmt.Sprint("--rate_iops=", stallRate), "--time_based", fmt.Sprint("--runtime=", stallRun.Seconds()))
+		report, err = fio.Run(ctx, uri(volume, others[0].socket()), t.cfg.Dir, "--rw=randwrite", "--bs=4k", "--time_based",
+			fmt.Sprint("--size=", t.cfg.Size), fmt.Sprint("--rate_iops=", stallRate), fmt.Sprint("--runtime=", stallRun.Seconds()))
 		ended <- err
 	}()
 	var undo func() error

@@ -39,7 +39,9 @@ const (
 )
 
 // Trials are all of them.
-var Trials = []Trial{Pauses, Kills, Late, Beside, Upgrade, Replace, Grow, Handovers, Failover, Freeze, Large, Rollback, Migrate, Speed, Stalls}
+var Trials = []Trial{
+	Pauses, Kills, Late, Beside, Upgrade, Replace, Grow, Handovers, Failover, Freeze, Large, Rollback, Migrate, Speed, Stalls,
+}
 
 // ErrTrial is wrapped where a trial has another outcome than it must.
 var ErrTrial = errors.New("trial failed")
