@@ -150,7 +150,8 @@ func (r *run) shutdownWork(node int) (finished time.Duration, events []time.Dura
 		if m.To == node && m.Call != history.None && m.Arrived != 0 && m.Arrived < n.Gone {
 			finished = max(finished, cmp.Or(m.Done, m.Arrived))
 		}
-		if m.To == node && oneSided(m) && m.Offered < n.Leaving && m.Completed < n.Gone+prompt { // principle 3
+		// Principle 3. A put can still reach the node during the round trips that tell its sender of the shutdown.
+		if m.To == node && oneSided(m) && m.Offered < n.Leaving+prompt && m.Completed < n.Gone+prompt {
 			finished = max(finished, m.Completed)
 		}
 		if awaited[m.To] || m.To == node {
