@@ -208,12 +208,18 @@ type Vitals struct {
 	Overdue  time.Duration
 }
 
+// allowedTrip returns the round trip and jitter from which the lane's timeouts follow.
+func (l *Lane) allowedTrip() (trip, jitter time.Duration) {
+	if l.path.Overtaken() { // its own queue must not excuse it any longer, since only a failure takes the data off it
+		return l.MinRoundTrip, 0
+	}
+	return l.RoundTrip, l.Jitter
+}
+
 // Vitals returns the generation's measurements as of the latest call into the session.
 func (g *Generation) Vitals() Vitals {
-	s, trip, jitter := g.s, g.lane.RoundTrip, g.lane.Jitter
-	if g.lane.path.Overtaken() { // its own queue must not excuse it any longer, since only a failure takes the data off it
-		trip, jitter = g.lane.MinRoundTrip, 0
-	}
+	s := g.s
+	trip, jitter := g.lane.allowedTrip()
 	return Vitals{
 		Heard: g.health.heard, Answered: g.health.answered, OldestPing: g.health.oldest, Asked: g.health.peerAt,
 		Delivering: g.health.deliveringAt,

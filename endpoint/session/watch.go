@@ -140,4 +140,7 @@ func (w *watch) pingAnswered(g *Generation, p ping, trip time.Duration) {
 
 // patience returns how long an answer on the lane may take before it is overdue. With the wait for the next check, that is still shorter
 // than the failure timeout.
-func (w *watch) patience(l *Lane) time.Duration { return w.beat/2 + l.RoundTrip + 4*l.Jitter }
+func (w *watch) patience(l *Lane) time.Duration {
+	trip, jitter := l.allowedTrip()
+	return w.beat/2 + trip + 4*jitter
+}
