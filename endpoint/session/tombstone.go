@@ -6,7 +6,8 @@ import "railyard/wire"
 // still be on their way on any lane. The Verdict promises the peer that nothing more is stored, so it waits for the reads in progress.
 // The tombstone of a get refuses a request that its Cancel has overtaken.
 //
-// Invariant: there are at most Config.PeerMaxOpen. Each stays until every generation that carried its put has passed or given up its last frame.
+// Invariant: there are at most Config.PeerMaxOpen. Each stays until every generation that carried its put has passed or given up its last
+// frame.
 type tombstones struct {
 	s    *Session
 	puts map[wire.OpID]*tombstone

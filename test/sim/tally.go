@@ -91,7 +91,8 @@ func (t *tally) missing() (lines []string) {
 		lines = append(lines, fmt.Sprintf("%.1f faults a seed; there should be %d (faultsOf in test/sim/options.go)", n, leastFaults))
 	}
 	if n := t.average(t.WithRecalls); n < leastRecalls {
-		lines = append(lines, fmt.Sprintf("recalls move data in %.1f %% of the seeds; they should in %g %% (faultsOf in test/sim/options.go)",
+		lines = append(lines, fmt.Sprintf(
+			"recalls move data in %.1f %% of the seeds; they should in %g %% (faultsOf in test/sim/options.go)",
 			100*n, 100*leastRecalls))
 	}
 	for k := range faultKinds {

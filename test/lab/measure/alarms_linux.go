@@ -117,7 +117,8 @@ func (c alarmCase) run(program string, length time.Duration, sum *alarmTotals) {
 	sum.wire.Resent += end.Wire.Resent
 }
 
-// judge compares the first build with the last. Lost connections are rare events, so the noise of their difference is the root of their sum.
+// judge compares the first build with the last. Lost connections are rare events, so the noise of their difference is the root of their
+// sum.
 func (c alarmCase) judge(r *report, totals []alarmTotals, length time.Duration) {
 	describe := func(t alarmTotals) string {
 		return fmt.Sprintf("%.0f Mbit/s, %.0f calls/s, %.2f %% sent twice, %d connections lost", float64(t.bytes)*8/1e6/length.Seconds(),

@@ -140,8 +140,10 @@ var settings = []setting{
 var design = explore.Design{
 	Settings: settingNames(),
 	Mutations: []explore.Mutation{
-		{Name: "recalled-frames-apply"}, {Name: "half-landed-goes-on"}, {Name: "answer-during-read"}, {Name: "repeated-recall-decided-again"},
-		{Name: "older-recall-decided-again"}, {Name: "ack-overtakes-answer"}, {Name: "answer-without-refusals"}, {Name: "any-answer-counts"},
+		{Name: "recalled-frames-apply"}, {Name: "half-landed-goes-on"}, {Name: "answer-during-read"},
+		{Name: "repeated-recall-decided-again"},
+		{Name: "older-recall-decided-again"}, {Name: "ack-overtakes-answer"}, {Name: "answer-without-refusals"},
+		{Name: "any-answer-counts"},
 		{Name: "fenced-ignores-answer"}, {Name: "sends-while-open"}, {Name: "retired-counts-discarded"}, {Name: "retired-always-kept"},
 		{Name: "recalled-frames-keep-work"},
 		{Name: "goodbye-counts-discarded", In: withGoodbye},

@@ -18,7 +18,9 @@ import (
 )
 
 // releases has the commits of the earlier releases with which this program can run.
-var releases = map[string]string{"v0.3.0": "9d27733", "v0.4.0": "6ff5089a", "v0.5.0": "311e1ba4", "v0.6.0": "56656eda", "v0.7.0": "f7b5a754"}
+var releases = map[string]string{
+	"v0.3.0": "9d27733", "v0.4.0": "6ff5089a", "v0.5.0": "311e1ba4", "v0.6.0": "56656eda", "v0.7.0": "f7b5a754",
+}
 
 type options struct {
 	from, seeds           uint64
