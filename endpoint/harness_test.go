@@ -123,6 +123,12 @@ func overKinds(t *testing.T, test func(t *testing.T, kind string), kinds ...[]st
 // patientHealth is for tests in which no rail may be suspected: a busy machine must not look like a dead rail.
 var patientHealth = rail.HealthConfig{Floor: 5 * time.Second, Unmeasured: 5 * time.Second, Ceiling: 20 * time.Second}
 
+// writesOnce is for tests that count the bytes of RDMA writes. On a busy machine a lane can seem late, and a recalled write is repeated.
+func writesOnce(c *Config) {
+	c.Health = patientHealth
+	c.DisableFeatures = []string{"recalls"}
+}
+
 // peer is one node of a bed.
 type peer struct {
 	*Manager

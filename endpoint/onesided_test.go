@@ -16,7 +16,7 @@ import (
 
 // NICs write a put's bytes even if its region has a recycled key.
 func TestHCAsWritePutsDirectly(t *testing.T) {
-	bd := newBed(t, kindCards, bedSpec{rails: 2, both: func(c *Config) { c.Health = patientHealth }})
+	bd := newBed(t, kindCards, bedSpec{rails: 2, both: writesOnce})
 	const size, rounds = 1 << 20, 4
 	for round := range rounds {
 		region := bd.b.register(t, size, rma.RemoteWrite)

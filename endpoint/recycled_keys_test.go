@@ -70,7 +70,7 @@ func TestRevokeWithRecycledKeys(t *testing.T) {
 
 func TestRegisterPutRevokeStaysOneSided(t *testing.T) {
 	t.Parallel()
-	bd := newBed(t, kindCards, bedSpec{both: func(c *Config) { c.Health = patientHealth }})
+	bd := newBed(t, kindCards, bedSpec{both: writesOnce})
 	memory, data, generations := make([]byte, 1<<20), make([]byte, 16<<10), bd.generations()
 	rounds := sized(1200, 10_000)
 	for range rounds {
