@@ -102,7 +102,7 @@ func (c *connector) attemptInTurn(search context.Context, class dialgate.Class) 
 	defer abort(nil)
 	if c.resolver {
 		m.lobby.lock()
-		c.abortAttempt = abort
+		c.abortAttempt = &abort
 		m.lobby.unlock()
 	}
 	if err := c.awaitTurn(ctx, class); err != nil {

@@ -223,7 +223,7 @@ func (r *Route) attemptFailed(attempt uint64) {
 // recheck makes the resolver abandon its pause, or the attempt in progress, and begin a new attempt. Called with the lobby's lock held.
 func (r *Route) recheck() {
 	if r.abortAttempt != nil {
-		r.abortAttempt(errRecheck)
+		(*r.abortAttempt)(errRecheck)
 	}
 	notify(r.retry)
 }
