@@ -4,7 +4,7 @@
 // # Where to start
 //
 // Start with package [railyard/actors]: it attaches a node to an actor system, and has calls, puts, gets, remote spawns and streams.
-// README.md has a complete program and the guarantees. Then follow docs/tutorial.md and docs/guide.md.
+// README.md has a complete program and the guarantees. Then follow docs/start/tutorial.md and docs/guides/README.md.
 //
 // # Packages for applications
 //
@@ -16,5 +16,6 @@
 //   - [railyard/actors/grain] calls the grains of a protoactor cluster.
 //   - [railyard/metrics] and [railyard/actors/tracing] connect a node to Prometheus and OpenTelemetry.
 //
-// The command in cmd/railyard inspects hosts, monitors nodes and measures networks. docs/architecture.md describes the lower layers.
+// The command in cmd/railyard inspects hosts, monitors nodes and measures networks. docs/internals/architecture.md describes
+// the lower layers.
 package railyard

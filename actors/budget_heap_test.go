@@ -23,7 +23,7 @@ import (
 
 var manyPeers = flag.Bool("many-peers", false, "run TestTheHeapStaysWithinTheBudget with 300 peers and default settings")
 
-// costPerPeer is what docs/limits.md allows a connected peer beyond Config.MaxMemory.
+// costPerPeer is what docs/reference/limits.md allows a connected peer beyond Config.MaxMemory.
 const costPerPeer = 512 << 10
 
 // sendersHeap estimates the live bytes that the floods have allocated: what the peers hold to send, or keep for reuse. It is as of the

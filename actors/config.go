@@ -64,10 +64,10 @@ type Config struct {
 	// node can become its peer.
 	Secret []byte
 	// AcceptSecret is a second key that this node accepts from peers that dial it; the node itself always dials with Secret. It lets a
-	// cluster change its secret one node at a time (docs/compatibility.md). Empty: none.
+	// cluster change its secret one node at a time (docs/operations/security.md). Empty: none.
 	AcceptSecret []byte
-	// DisableFeatures names wire features that this node does not offer (docs/compatibility.md). Without "negotiation" it speaks the
-	// wire of the first release. Empty: it offers all.
+	// DisableFeatures names wire features that this node does not offer (docs/internals/wire-features.md). Without "negotiation"
+	// it speaks the wire of the first release. Empty: it offers all.
 	DisableFeatures []string
 	// TLS enables mutual TLS 1.3 on TCP rails to peers that also have it. It needs a certificate and RootCAs; set ClientCAs if
 	// dialing peers use other CAs. A peer's certificate must be valid for the host in its node address, or for TLS.ServerName if
@@ -112,7 +112,7 @@ type Config struct {
 	MaxMessage uint64
 	// MaxMemory limits the bytes that all peers together can make this node hold in unprocessed messages and unread streams, also after
 	// their sessions end. Windows start small and grow from it; senders wait when it is short. It also scales what the node keeps of
-	// the messages that it sends. See docs/limits.md for what it leaves out.
+	// the messages that it sends. See docs/reference/limits.md for what it leaves out.
 	// The minimum is MaxMessage*5/4 + 128 KiB. The default is the largest of 512 MiB, 4 × Window and 16 × StreamWindow.
 	MaxMemory uint64
 	// ControlActors lists the ids of actors that must stay reachable while others are stuck; a trailing * matches any suffix. Their

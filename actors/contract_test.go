@@ -15,7 +15,7 @@ import (
 	"railyard/rma"
 )
 
-// These tests cover the contract of sending (docs/limits.md).
+// These tests cover the contract of sending (docs/internals/flow-control.md).
 
 func defaultOutage(c *actors.Config) { c.OutageLimit = actors.DefaultOutageLimit }
 

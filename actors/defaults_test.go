@@ -14,7 +14,7 @@ import (
 	"railyard/rail"
 )
 
-// Every numeric default in docs/configuration.md is the value that a node started without that setting uses.
+// Every numeric default in docs/reference/configuration.md is the value that a node started without that setting uses.
 func TestDocumentedDefaults(t *testing.T) {
 	system := NewSystem()
 	defer system.Shutdown()
@@ -35,7 +35,7 @@ func TestDocumentedDefaults(t *testing.T) {
 		}
 	}
 
-	page, err := os.ReadFile("../docs/configuration.md")
+	page, err := os.ReadFile("../docs/reference/configuration.md")
 	require.NoError(t, err)
 	rows := regexp.MustCompile("(?m)^\\| `(\\w+)` \\| (\\d[^|]*) \\|").FindAllStringSubmatch(string(page), -1)
 	require.GreaterOrEqual(t, len(rows), 20)

@@ -159,7 +159,7 @@ func errorOf[T any](_ T, err error) error { return err }
 
 var marked = bytes.Repeat([]byte{1}, 16<<10)
 
-// documented is one error of docs/errors.md. An error of class "cause" is provoked twice: before anything is sent, and in flight.
+// documented is one error of docs/reference/errors.md. An error of class "cause" is provoked twice: before anything is sent, and in flight.
 type documented struct {
 	err            error
 	provoke, after func(*scene) error
@@ -328,9 +328,9 @@ var documentedErrors = map[string]documented{
 	"rail.ErrLastPath":         {err: rail.ErrLastPath},
 }
 
-// documentedClasses returns the class of each error in docs/errors.md.
+// documentedClasses returns the class of each error in docs/reference/errors.md.
 func documentedClasses(t *testing.T) map[string]string {
-	page, err := os.ReadFile("../docs/errors.md")
+	page, err := os.ReadFile("../docs/reference/errors.md")
 	require.NoError(t, err)
 	classes := map[string]string{}
 	for _, row := range regexp.MustCompile("(?m)^\\| `(.*?)` \\| (\\w+) \\|").FindAllStringSubmatch(string(page), -1) {

@@ -22,7 +22,8 @@ import (
 	"railyard/rma"
 )
 
-// This file checks the limits of docs/limits.md and docs/configuration.md: each admits its value, and names itself when it refuses.
+// This file checks the limits of docs/reference/limits.md and docs/reference/configuration.md: each admits its value, and
+// names itself when it refuses.
 
 // logged returns the warnings of all nodes, and a change of their settings that also applies change.
 func logged(change func(*actors.Config)) (*observer.ObservedLogs, func(*actors.Config)) {

@@ -28,5 +28,5 @@
 //   - A panic under the lock releases it and ends the session, but not the node.
 //   - An Endpoint ends once. Then every operation has completed, Host.EndpointDown has been called, and its actors stop.
 //
-// docs/architecture.md follows a put and a message through the package.
+// docs/internals/architecture.md follows a put and a message through the package.
 package endpoint

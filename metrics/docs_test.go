@@ -40,9 +40,9 @@ func names(t *testing.T) []string {
 	return sorted
 }
 
-// The table of docs/operations.md names every metric, and no other.
+// The table of docs/reference/metrics.md names every metric, and no other.
 func TestTheManualNamesEveryMetric(t *testing.T) {
-	page, err := os.ReadFile("../docs/operations.md")
+	page, err := os.ReadFile("../docs/reference/metrics.md")
 	require.NoError(t, err)
 	_, table, ok := strings.Cut(string(page), "| metric | labels |")
 	require.True(t, ok)

@@ -1,4 +1,4 @@
-// Tutorial is the program of docs/tutorial.md: a client puts data into a server's memory over two rails, while you cut one of them.
+// Tutorial is the program of docs/start/tutorial.md: a client puts data into a server's memory over two rails, while you cut one of them.
 //
 //	go run ./examples/tutorial server
 //	go run ./examples/tutorial client   # in a second terminal

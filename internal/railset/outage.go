@@ -19,7 +19,7 @@ type outage struct {
 }
 
 // check reports whether the silence has lasted for limit, and otherwise sets the alarm. A check that comes long after the alarm shows that
-// this process was paused and could hear nothing, so the peer gets some more time (docs/protocol.md, rule 6).
+// this process was paused and could hear nothing, so the peer gets some more time (docs/internals/protocol.md, rule 6).
 func (o *outage) check(now time.Duration, view *View, limit time.Duration) (expired bool) {
 	late := o.due != 0 && now-time.Duration(o.due) > session.LateLook
 	o.due = 0

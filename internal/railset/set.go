@@ -91,7 +91,7 @@ func (s *Set) reconcile() {
 }
 
 // informRails tells each rail whether the peer is known to be reachable, which shortens its backoff. If no rail is usable, the opener
-// dials beside the silent ones (docs/protocol.md, rule 6).
+// dials beside the silent ones (docs/internals/protocol.md, rule 6).
 func (s *Set) informRails() {
 	usable := s.rails.count(s.isUp)
 	for _, r := range s.rails.list {

@@ -2,7 +2,8 @@
 // the compatibility promise of session.Session.
 package sessionapi
 
-// Session is what an orderly end needs of a *session.Session (docs/protocol.md, rule 9). The session's owner calls it under its lock.
+// Session is what an orderly end needs of a *session.Session (docs/internals/protocol.md, rule 9). The session's owner calls
+// it under its lock.
 type Session interface {
 	// HoldNewWork follows the peer's last call. Puts, gets and large messages that have begun go on. All others, and all later ones, are
 	// never sent, and so fail with a known outcome when the session ends.

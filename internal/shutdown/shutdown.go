@@ -1,4 +1,5 @@
-// Package shutdown defines the phases of a node's shutdown. docs/architecture.md has a table of what each one refuses and waits for.
+// Package shutdown defines the phases of a node's shutdown. docs/internals/architecture.md has a table of what each one
+// refuses and waits for.
 //
 // Owner: a node has one State, which all its parts read. Only its Shutdown advances it.
 package shutdown

@@ -32,7 +32,7 @@ type footprint struct {
 }
 
 const (
-	// maxLostSeries is the limit in docs/limits.md.
+	// maxLostSeries is the limit in docs/internals/connections.md.
 	maxLostSeries = 512
 	// visitorsAtOnce is how many peers share a child process.
 	visitorsAtOnce = 50

@@ -69,7 +69,7 @@ func TestDeparturesLeaveNothingBehind(t *testing.T) {
 	require.Positive(t, d.late.series)
 	require.Zero(t, show(t.Output(), d.rows()[2:]))
 	t.Logf("the heap grew by %d bytes for each peer", int(d.late.Heap-d.early.Heap)/(d.peers-d.first))
-	// So few peers do not fill the bounded records of docs/limits.md, which take about 2 KiB for each until then.
+	// So few peers do not fill the bounded records of docs/internals/connections.md, which take about 2 KiB for each until then.
 	require.Less(t, d.late.Heap, d.early.Heap+uint64(d.peers-d.first)*(6<<10))
 }
 

@@ -22,9 +22,10 @@ const (
 	appPassed        = "spawn ok; messages ok; JSON ok; watch ok; dead letter ok; put over two rails ok; flow control ok; grain ok;"
 )
 
-// documented returns the first shell block below a heading of docs/install.md.
+// documented returns the first shell block below a heading of the pages on installing and releasing.
 func documented(t *testing.T, heading string) string {
-	_, section, _ := strings.Cut(readFile(t, current.dir, "docs/install.md"), "## "+heading+"\n")
+	pages := readFile(t, current.dir, "docs/start/install.md") + readFile(t, current.dir, "docs/internals/releasing.md")
+	_, section, _ := strings.Cut(pages, "# "+heading+"\n")
 	_, block, found := strings.Cut(section, "```sh\n")
 	require.True(t, found, heading)
 	block, _, _ = strings.Cut(block, "```")

@@ -68,7 +68,7 @@ func (p *process) expect(text string) {
 }
 
 func TestInstallAndFollowTheTutorial(t *testing.T) {
-	r := newReader(t, "docs/tutorial.md")
+	r := newReader(t, "docs/start/tutorial.md")
 	sh := r.blocks("sh")
 	require.Len(t, sh, 3)
 	r.sh(sh[0])
@@ -115,7 +115,7 @@ func patch(t *testing.T, source, diff string) string {
 func TestInstallAndFollowTheMigrationGuide(t *testing.T) {
 	for _, stage := range []string{"before", "after"} {
 		t.Run(stage, func(t *testing.T) {
-			r := newReader(t, "docs/migration.md")
+			r := newReader(t, "docs/start/migration.md")
 			source := r.blocks("go")[0]
 			if stage == "after" {
 				source = patch(t, source, r.blocks("diff")[0])
@@ -135,22 +135,43 @@ func TestInstallAndRunTheOtherPrograms(t *testing.T) {
 	r.save(r.blocks("go")...)
 	require.Contains(t, r.sh(install+"go run ."), "Hello, world!")
 
-	r = newReader(t, "docs/testing-apps.md")
+	r = newReader(t, "docs/guides/testing.md")
 	r.save(r.blocks("go")...)
 	require.Contains(t, r.sh(install+"go test -vet=off -v"), "--- PASS: Test")
 }
 
-// Each program of the guide is followed by its output.
-func TestInstallAndRunTheGuide(t *testing.T) {
-	r := newReader(t, "docs/guide.md")
-	sources, outputs := r.blocks("go"), r.blocks("text")
-	require.Len(t, outputs, len(sources)-1, "the first source is setup.go")
-	r.save(sources...)
-	require.Equal(t, strings.TrimSpace(outputs[0]), r.sh("exec 2>log\n"+r.blocks("sh")[0]))
-	for i, source := range sources[2:] {
-		name := strings.Fields(source)[1]
-		out := r.sh("go run setup.go " + name + " 2>log || cat log")
-		require.Equal(t, strings.TrimSpace(outputs[i+1]), out, name)
+// programWithOutput matches a Go block that begins with its file's name, and the text block that follows it.
+var programWithOutput = regexp.MustCompile("(?m)^```go\n(// (\\w+\\.go)\n(?:(?:[^`\n].*)?\n)*)```\n\n```text\n((?s:.*?))^```")
+
+// testedElsewhere is the number of Go files on each page that are not followed by their output, and that other tests run.
+var testedElsewhere = map[string]int{
+	"docs/start/tutorial.md":  3,
+	"docs/start/migration.md": 1,
+	"docs/guides/README.md":   1, // setup.go
+	"docs/guides/server.md":   1, // examples/feed
+	"docs/guides/testing.md":  1,
+}
+
+// Every other Go file in the manual is run together with setup.go, and must print what its page shows.
+func TestInstallAndRunTheGuides(t *testing.T) {
+	module := newReader(t, "docs/guides/README.md")
+	first := programWithOutput.FindStringSubmatch(readFile(t, current.dir, "docs/guides/calls.md"))
+	module.save(module.blocks("go")[0], first[1])
+	require.Equal(t, strings.TrimSpace(first[3]), module.sh("exec 2>log\n"+module.blocks("sh")[0]))
+
+	for page := range strings.FieldsSeq(run(t, current.dir, "find", "docs", "-name", "*.md")) {
+		text := newReader(t, page).page
+		programs := programWithOutput.FindAllStringSubmatch(text, -1)
+		files := regexp.MustCompile(`(?m)^package \w+$`).FindAllString(text, -1)
+		require.Len(t, files, len(programs)+testedElsewhere[page], "%s has a program that no test runs", page)
+		for _, program := range programs {
+			source, name, output := program[1], program[2], program[3]
+			t.Run(name, func(t *testing.T) {
+				r := &reader{user: &user{t: t, dir: module.dir}}
+				r.save(source)
+				require.Equal(t, strings.TrimSpace(output), r.sh("(go mod tidy && go run setup.go "+name+") 2>log || cat log"))
+			})
+		}
 	}
 }
 

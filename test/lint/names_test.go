@@ -58,11 +58,11 @@ func TestPagesUseRealNames(t *testing.T) {
 }
 
 func TestErrorReferenceIsComplete(t *testing.T) {
-	page := only(tree(t), func(s *source) bool { return s.path == "docs/errors.md" })[0]
+	page := only(tree(t), func(s *source) bool { return s.path == "docs/reference/errors.md" })[0]
 	sentinel := regexp.MustCompile(`^(actors|rma)\.Err[A-Z]`)
 	for name := range api(tree(t)) {
 		if sentinel.MatchString(name) && name != "rma.ErrAccess" { // only transports see that one
-			assert.True(t, strings.Contains(prose(page), "`"+name+"`"), "docs/errors.md lacks %s", name)
+			assert.True(t, strings.Contains(prose(page), "`"+name+"`"), "docs/reference/errors.md lacks %s", name)
 		}
 	}
 }

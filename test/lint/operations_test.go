@@ -17,9 +17,11 @@ var explained = []struct {
 	heading string
 	names   func(files []*source) []string
 }{
-	{"docs/configuration.md", "setting of actors.Config", func(files []*source) []string { return fields(files, "actors/config.go", "Config") }},
-	{"docs/configuration.md", "setting of rail.HealthConfig", func(files []*source) []string { return fields(files, "rail/health.go", "HealthConfig") }},
-	{"docs/operations.md", "event", eventKinds},
+	{"docs/reference/configuration.md", "setting of actors.Config",
+		func(files []*source) []string { return fields(files, "actors/config.go", "Config") }},
+	{"docs/reference/configuration.md", "setting of rail.HealthConfig",
+		func(files []*source) []string { return fields(files, "rail/health.go", "HealthConfig") }},
+	{"docs/reference/events.md", "event", eventKinds},
 }
 
 // fields gives the exported fields of a struct.

@@ -20,6 +20,7 @@ var (
 	testFunc    = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz|Benchmark|Example)\w+)\(`)
 	goCommand   = regexp.MustCompile(`\bgo (?:run|test|build) (?:-C (\S+) )?\./([\w/]+)`)
 	link        = regexp.MustCompile(`\]\(([^)#\s]*)(#[^)]*)?\)`)
+	pagePath    = regexp.MustCompile(`\bdocs/[\w/-]+\.md(#[\w-]+)?`)
 	heading     = regexp.MustCompile(`(?m)^#+ (.*)$`)
 	punctuation = regexp.MustCompile(`[^\w -]`)
 )
@@ -86,6 +87,27 @@ func deadReferences(files []*source) (found []finding) {
 		}
 	}
 	return found
+}
+
+// deadPagePaths finds the pages and anchors that a comment, a message, an alert or a script names, and that do not exist.
+func deadPagePaths(files []*source) (found []finding) {
+	have := targets(files)
+	for _, s := range only(files, func(s *source) bool { return !s.in("test/lint") }) {
+		for _, target := range pagePath.FindAllString(string(s.text), -1) {
+			if !have[target] {
+				found = append(found, finding{s.path, target + " does not exist"})
+			}
+		}
+	}
+	return found
+}
+
+func TestCodeRefersToPagesThatExist(t *testing.T) {
+	holds(t, deadPagePaths)
+	catches(t, deadPagePaths, []snippet{
+		{"comment", "rail/x.go", "// See docs/a/y.md.\npackage rail", "docs/a/y.md does not exist"},
+		{"alert", "docs/alerts.yml", "runbook: docs/y.md#a-b", "docs/y.md#a-b does not exist"},
+	})
 }
 
 func TestPagesReferToWhatExists(t *testing.T) { holds(t, deadReferences) }

@@ -12,7 +12,7 @@ import (
 
 // The page's code blocks are built and run by test/compat, so the example's files only have to equal them.
 func TestTheTutorialShowsItsExample(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(root(t), "docs/tutorial.md"))
+	page, err := os.ReadFile(filepath.Join(root(t), "docs/start/tutorial.md"))
 	require.NoError(t, err)
 	for _, name := range []string{"main.go", "server.go", "client.go"} {
 		source, err := os.ReadFile(filepath.Join(root(t), "examples/tutorial", name))

@@ -3,7 +3,7 @@
 //	go run -C tools ./release --module example.com/railyard --version v1.0.0 --out DIR
 //
 // DIR, which must not exist, receives a tagged git repository (src), a module proxy directory (proxy), and binaries with their checksums
-// (bin). docs/install.md says how to use each.
+// (bin). docs/internals/releasing.md says how to use each.
 package main
 
 import (

@@ -20,7 +20,7 @@
 //   - No session changes before the dialer has echoed the nonce and proved the key. A dialer that fails at that gets no reply.
 //   - Only this package changes a [State], and only under its endpoint's lock.
 //
-// The numbered rules in the comments are those of docs/protocol.md.
+// The numbered rules in the comments are those of docs/internals/protocol.md.
 //
 // # Adding a field
 //

@@ -13,7 +13,8 @@ import (
 	"railyard/test/lab/trial"
 )
 
-// recipe is the cabling that a section of docs/networks.md describes in words, and the NICs of host 1 that its test traffic must use.
+// recipe is the cabling that a section of docs/operations/networks.md describes in words, and the NICs of host 1 that its test
+// traffic must use.
 type recipe struct {
 	hosts    int
 	wire     func(h []*host)
@@ -51,7 +52,7 @@ var recipes = map[string]recipe{
 
 // scriptsUnder returns the shell scripts of a section.
 func scriptsUnder(t *testing.T, heading string) (list []string) {
-	page, err := os.ReadFile("../../../docs/networks.md")
+	page, err := os.ReadFile("../../../docs/operations/networks.md")
 	require.NoError(t, err)
 	_, section, found := strings.Cut(strings.ReplaceAll(string(page), "`lo`\n", "lo\n"), "\n### "+heading+"\n")
 	require.True(t, found, heading)

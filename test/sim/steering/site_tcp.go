@@ -97,7 +97,7 @@ func tcpOnRail(spec steergen.Site, rail int, window time.Duration) (o outcome) {
 }
 
 // fromSameHost counts the loads that flow between the same hosts as l, in its direction. They get one socket buffer together, which is
-// the limit of a rail (docs/limits.md, "Long paths").
+// the limit of a rail (docs/reference/limits.md, "Long paths").
 func fromSameHost(loads []steergen.Load, l steergen.Load) (n int) {
 	for _, other := range loads {
 		if origin(other) == origin(l) {

@@ -110,8 +110,9 @@ func (v *verdict) compareTCP(tcp outcome, bulk []steergen.Load) {
 	}
 }
 
-// compareCallsOnTCP judges the calls beside bulk both ways, by docs/limits.md: they may take three times as long as on a connection of
-// their own, since they wait for the retransmissions of the bulk. On a single rail they also wait behind a flood's whole backlog.
+// compareCallsOnTCP judges the calls beside bulk both ways, by docs/reference/limits.md: they may take three times as long as
+// on a connection of their own, since they wait for the retransmissions of the bulk. On a single rail they also wait behind a
+// flood's whole backlog.
 func (v *verdict) compareCallsOnTCP(tcp outcome, s steergen.Site) {
 	if tcp.Rates[0] == 0 || tcp.Rates[1] == 0 || tcp.P99 == 0 {
 		return

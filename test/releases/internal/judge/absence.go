@@ -159,7 +159,7 @@ func (r *run) backlogWasFull(m *history.Message, at time.Duration) bool {
 	return bytes > r.Window()/2
 }
 
-// replyRefused reports whether a reply without room failed because its caller's node refused connections, as limits.md
+// replyRefused reports whether a reply without room failed because its caller's node refused connections, as flow-control.md
 // says under "Who waits without room".
 func (r *run) replyRefused(m *history.Message) bool {
 	return m.Op == program.Reply && !m.Accepted() && r.refuses(pairOf(m), m.Failed)

@@ -20,7 +20,8 @@
 //  3. Shutdown finishes the puts and gets that have reached it, and refuses later ones with a known outcome (failures.go).
 //  4. No call outlives Shutdown, and an error matches DeadlineExceeded only if the caller's context has ended (ending.go, failures.go).
 //
-// Each exemption names the sentence, the principle or the accepted cost that allows it, or quotes docs/limits.md or docs/errors.md.
+// Each exemption names the sentence, the principle or the accepted cost that allows it, or quotes
+// docs/internals/flow-control.md or docs/internals/shutdown.md.
 //
 // It uses only what an application can observe, and the faults that the program injects. Of a message from a node of an earlier release,
 // it judges only what the receiver does.
