@@ -39,7 +39,7 @@ func join(index int, ports []int) (*member, error) {
 		return nil, err
 	}
 	// protoactor logs ordinary membership changes as errors.
-	system := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }))
+	system := actors.NewSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }))
 	var pool *actors.Pool
 	node, err := actors.Start(system, actors.Config{
 		Rails:       []rail.Binding{rail.TCP("127.0.0.1:0"), rail.TCP(loopback(second[0]), rail.Advertised(cable.Addr()))},

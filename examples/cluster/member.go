@@ -49,7 +49,7 @@ type member struct {
 // join starts a member. The rails come first: they answer for every address from then on, so that all that the cluster sends
 // goes over them.
 func join(s settings) (*member, error) {
-	system := actor.NewActorSystem(actor.WithLoggerFactory(quiet))
+	system := actors.NewSystem(actor.WithLoggerFactory(quiet))
 	node, err := actors.Start(system, actors.Config{
 		Name:   s.name,
 		Rails:  []rail.Binding{rail.TCP("127.0.0.1:0"), rail.TCP("127.0.0.1:0")},

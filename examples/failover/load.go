@@ -34,7 +34,7 @@ type load struct {
 	left    host
 	peer    *endpoint.Endpoint
 	memory  []byte  // on the right
-	key     rma.Key // of memory
+	ref     rma.Ref // to memory
 	ledgers [streams]*ledger
 	sent    uint64 // to each stream
 	puts    uint64
@@ -69,7 +69,7 @@ func (l *load) connect(ctx context.Context, left, right host) error {
 		return fmt.Errorf("registering the target buffer: %w", err)
 	}
 	l.left = left
-	l.key = region.Key() // both nodes are in one process; else it travels in a message
+	l.ref = right.node.Ref(region) // both nodes are in one process; else it travels in a message
 	if l.peer, err = left.node.Connect(ctx, right.node.Address()); err != nil {
 		return fmt.Errorf("no connection: %w", err)
 	}
@@ -105,7 +105,7 @@ func (l *load) round(ctx context.Context) error {
 	l.puts++
 	data := make([]byte, putSize)
 	_, _ = l.random.Read(data) // never fails
-	if err := l.peer.Put(ctx, l.key, 0, data); err != nil {
+	if err := l.left.node.Put(ctx, l.ref, 0, data); err != nil {
 		return fmt.Errorf("put %d failed: %w", l.puts, err)
 	}
 	if err := l.ask("witness", uint64(crc32.ChecksumIEEE(data))); err != nil {
@@ -121,7 +121,9 @@ func (l *load) round(ctx context.Context) error {
 
 // ask compares an actor's answer.
 func (l *load) ask(name string, want uint64) error {
-	answer, err := l.left.system.Root.RequestFuture(l.at(name), &emptypb.Empty{}, askLimit).Result()
+	ctx, cancel := context.WithTimeout(context.Background(), askLimit)
+	defer cancel()
+	answer, err := l.left.node.Ask(ctx, l.at(name), &emptypb.Empty{})
 	if err != nil {
 		return fmt.Errorf("%s does not answer: %w", name, err)
 	}
