@@ -159,7 +159,7 @@ func errorOf[T any](_ T, err error) error { return err }
 
 var marked = bytes.Repeat([]byte{1}, 16<<10)
 
-// documented is one error of docs/reference/errors.md. An error of class "cause" is provoked twice: before anything is sent, and in flight.
+// documented is one error of docs/reference/errors.md. An error of class "depends" is provoked twice: before anything is sent, and in flight.
 type documented struct {
 	err            error
 	provoke, after func(*scene) error
@@ -364,9 +364,9 @@ func TestEachErrorBehavesAsItsDocumentedClass(t *testing.T) {
 	for name, d := range documentedErrors {
 		t.Run(name, func(t *testing.T) {
 			class := classes[name]
-			require.Contains(t, []string{"none", "partial", "unknown", "cause"}, class)
+			require.Contains(t, []string{"none", "partial", "unknown", "depends"}, class)
 			require.Equal(t, name == "rma.ErrOutcomeUnknown", errors.Is(d.err, rma.ErrOutcomeUnknown))
-			require.Equal(t, class == "cause", d.after != nil)
+			require.Equal(t, class == "depends", d.after != nil)
 			if d.provoke == nil {
 				return
 			}

@@ -1,4 +1,4 @@
-// Feed is the server of the programming guide, with its client. It publishes quotes, and can be restarted under load:
+// Feed is the server of docs/guides/publishing.md, with its client. It publishes quotes, and can be restarted under load:
 //
 //	go run ./examples/feed -rails 127.0.0.1:7400
 //	go run ./examples/feed -server 127.0.0.1:7400 -work 500ms

@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 func TestTheGuideShowsThisProgram(t *testing.T) {
 	source, err := os.ReadFile("main.go")
 	require.NoError(t, err)
-	guide, err := os.ReadFile("../../docs/guides/server.md")
+	guide, err := os.ReadFile("../../docs/guides/publishing.md")
 	require.NoError(t, err)
 	_, program, _ := strings.Cut(string(source), "package main\n")
 	require.True(t, strings.Contains(string(guide), "package main\n"+program+"```"))

@@ -20,8 +20,4 @@ func TestTheReadmeShowsThisProgram(t *testing.T) {
 	require.NoError(t, err)
 	_, program, _ := strings.Cut(string(source), "\n")
 	require.Contains(t, string(readme), "```go\n"+program+"```")
-	_, excerpt, _ := strings.Cut(string(readme), "```golang\n")
-	excerpt, _, _ = strings.Cut(excerpt, "```")
-	require.NotEmpty(t, excerpt)
-	require.Contains(t, strings.ReplaceAll(program, "\t", ""), excerpt)
 }

@@ -138,6 +138,14 @@ func TestInstallAndRunTheOtherPrograms(t *testing.T) {
 	r = newReader(t, "docs/guides/testing.md")
 	r.save(r.blocks("go")...)
 	require.Contains(t, r.sh(install+"go test -vet=off -v"), "--- PASS: Test")
+	r.save(strings.Replace(r.blocks("go")[0], "!seen[m.ID]", "true", 1))
+	require.Contains(t, r.sh("! go test -vet=off"), "--- FAIL: TestDepositCountsOnce/short_partition", "as the page promises")
+
+	r = newReader(t, "docs/guides/server.md")
+	r.save(r.blocks("go")...)
+	server := r.terminal(r.blocks("sh")[0])
+	server.expect("serving at 127.0.0.1:")
+	server.interrupt()
 }
 
 // programWithOutput matches a Go block that begins with its file's name, and the text block that follows it.
@@ -145,11 +153,12 @@ var programWithOutput = regexp.MustCompile("(?m)^```go\n(// (\\w+\\.go)\n(?:(?:[
 
 // testedElsewhere is the number of Go files on each page that are not followed by their output, and that other tests run.
 var testedElsewhere = map[string]int{
-	"docs/start/tutorial.md":  3,
-	"docs/start/migration.md": 1,
-	"docs/guides/README.md":   1, // setup.go
-	"docs/guides/server.md":   1, // examples/feed
-	"docs/guides/testing.md":  1,
+	"docs/start/tutorial.md":    3,
+	"docs/start/migration.md":   1,
+	"docs/guides/README.md":     1, // setup.go
+	"docs/guides/server.md":     1,
+	"docs/guides/publishing.md": 1, // examples/feed
+	"docs/guides/testing.md":    2,
 }
 
 // Every other Go file in the manual is run together with setup.go, and must print what its page shows.

@@ -22,6 +22,10 @@ type recipe struct {
 }
 
 var recipes = map[string]recipe{
+	"Two hosts with two NICs": {2, func(h []*host) {
+		plug("eth0", h...)
+		plug("eth1", h...)
+	}, []string{"eth0", "eth1"}},
 	"A hypervisor with bridges": {2, func(h []*host) {
 		plug("eth0", h...)
 		plug("eth1", h...)
