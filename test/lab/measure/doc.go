@@ -12,9 +12,9 @@
 //
 // # alarms
 //
-// Runs bulk and calls where Acks are often late although no rail fails: on congested, lossy and paused rails, beside a paused peer and
-// beside computing actors. With -against COMMIT, this build must reach 0.9 of that one's throughput, and lose no more connections beyond
-// noise. On healthy rails, under 1 % of the bytes may be sent twice.
+// Runs bulk and calls where Acks are often late although no rail fails: on congested, lossy and paused rails, on rails whose rates
+// change, beside a paused peer and beside computing actors. With -against COMMIT, this build must reach 0.9 of that one's bytes and calls,
+// and lose no more connections beyond noise. On healthy rails, under 1 % of the bytes may be sent twice.
 //
 // # broadcast
 //
