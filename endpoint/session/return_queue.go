@@ -83,3 +83,10 @@ func (q *returnQueue) delay() time.Duration {
 	}
 	return usual
 }
+
+// usualDelay is delay without the effect of a stall, which holds up a few frames for very long.
+func (q *returnQueue) usualDelay() time.Duration {
+	sorted := q.recent
+	slices.Sort(sorted[:])
+	return min(q.delay(), longReturnFactor*sorted[len(sorted)/2])
+}

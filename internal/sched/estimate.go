@@ -37,6 +37,8 @@ const (
 // rateEstimate measures bytes acknowledged per second of time with bytes in flight.
 type rateEstimate struct {
 	value float64
+	// previous is what value was before the latest measurement.
+	previous float64
 	// limit is set if value is the path's capacity. Otherwise no queue was seen, and value is a lower bound.
 	limit bool
 	// probed is set if value comes from probes, which show neither what loss costs nor a shaper that refills between two of them.
@@ -106,6 +108,7 @@ func (p *Path) applySample(sample float64, delayed bool) {
 	queued := delayed && (heavy || collapsed)
 	measuredAgain := queued && !r.probed
 	unsteady := p.lossy() && (queued || sample > r.value) // each stall refills a shaper, so a burst proves nothing
+	r.previous = r.value
 	switch {
 	case r.limit && (measuredAgain || unsteady):
 		weight := busy / (busy + rateMemory.Seconds() + stallsAveraged*p.stall())

@@ -198,12 +198,17 @@ func TestDataDoesNotWaitOnARailWhoseRateHasCollapsed(t *testing.T) {
 	}
 }
 
-// Its retransmission timeouts make the lossy rail fail again and again.
+// Its retransmission timeouts make the lossy rail fail again and again. One seed's ratio lies anywhere between 0.7 and 1.
 func TestRequestsDoNotWaitForTheProbationOfALossyRail(t *testing.T) {
 	far := lan(20, 0)
 	far.Delay = 15 * time.Millisecond
 	s := scenario(t, "requests", 2, lan(40, 0.08), far)
-	assert.Greater(t, play(s, seedWindow, false)[0].PerSecond, 0.8*play(s.Alone(0), seedWindow, false)[0].PerSecond)
+	var both, alone float64
+	for s.Seed = 1; s.Seed <= 12; s.Seed++ {
+		both += play(s, seedWindow, false)[0].PerSecond
+		alone += play(s.Alone(0), seedWindow, false)[0].PerSecond
+	}
+	assert.Greater(t, both, 0.8*alone)
 }
 
 func TestLightTrafficLeavesARailThatHasBecomeSlow(t *testing.T) {
