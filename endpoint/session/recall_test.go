@@ -101,3 +101,14 @@ func TestAReplyThatAnHCAMayReadIsNotRecalled(t *testing.T) {
 		})
 	}
 }
+
+// The recalled request may arrive before any answer to the receiver's pings. Its reply must not take the silent lane.
+func TestTheReceiverOfARecallLeavesTheSilentLaneAtOnce(t *testing.T) {
+	h := newRecallRig(t, 0)
+	h.pass(10 * time.Millisecond)
+	receiver := h.s[1]
+	h.arrive(h.gens[1][1], (&wire.Recall{Rail: 0, Generation: h.gens[0][0].ID, Serial: 1, Last: 1}).Append(nil))
+	receiver.Tick(h.now + answerDelay)
+	assert.False(t, receiver.Lane(0).Carries())
+	assert.True(t, receiver.Lane(1).Carries())
+}

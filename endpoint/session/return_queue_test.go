@@ -54,3 +54,30 @@ func TestALongerRouteIsAllowedForOnce(t *testing.T) {
 	assert.InDelta(t, 2*time.Millisecond, longer.delay(), float64(100*time.Microsecond))
 	assert.Equal(t, ampleReturn, queueing.delay())
 }
+
+func TestOnlyAStandingReturnQueueDelaysARecall(t *testing.T) {
+	h := newRecallRig(t, 0)
+	lane, queue := h.s[0].Lane(0), &h.gens[0][0].gauge.back
+	usual := lane.ackPatience()
+	for range 4 {
+		queue.average(90*time.Millisecond, true)
+	}
+	assert.Equal(t, usual, lane.ackPatience(), "a stall has held up four frames")
+	for range 2 * returnSamples {
+		queue.average(90*time.Millisecond, true)
+	}
+	assert.Greater(t, lane.ackPatience(), 90*time.Millisecond)
+}
+
+// docs/reference/limits.md states this figure.
+func TestKnownWeaknessALongerRouteLooksLikeAQueueFor40Seconds(t *testing.T) {
+	const added = 20 * time.Millisecond
+	var q returnQueue
+	now := time.Second
+	q.sample(now, uint64(now), time.Second)
+	changed := now
+	for q.sample(now+added, uint64(now), time.Second) > 0 && now < time.Minute {
+		now += 100 * time.Millisecond
+	}
+	assert.InDelta(t, 40, (now - changed).Seconds(), 1)
+}

@@ -5,7 +5,7 @@ var recallMutants = []mutant{
 	{name: "recall-never-sent", rule: "31", profile: "one-cut", bug: "work waits for the failure detector",
 		edits: []edit{{sessionFile, `g.recall.ask(g)`, `if !«on» { «old» }`}}},
 	{name: "recall-without-detour", rule: "31", profile: "one-cut", bug: "new work keeps going to the stalled rail",
-		edits: []edit{{steerFile, `< t.stalledBefore`, `«old» && !«on»`}}},
+		edits: []edit{{recallFile, `repliedAt >= t.stalledBefore`, `«old» || «on»`}}},
 	{name: "recall-to-older-peers", rule: "31", profile: "recalls", bug: "a peer without the feature gets a Recall",
 		edits: []edit{{ackWaitFile, `s.Has(feature.Recalls)`, `(«old» || «on»)`}}},
 	{name: "recall-lands-late", rule: "31", profile: "recalls", bug: "a chunk that had begun to arrive goes on landing",
