@@ -12,6 +12,7 @@ import (
 	"railyard/internal/feature"
 	"railyard/internal/paths"
 	"railyard/internal/railset"
+	"railyard/internal/verbsapi"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -55,6 +56,8 @@ type PairReport struct {
 	// transport is a rail.LossCounter.
 	PacketsSent int `json:"packets_sent"`
 	PacketsLost int `json:"packets_lost"`
+	// RDMA is set for a pair of RDMA ports whose connection setup reaches the peer. RTT is that of the setup, which uses TCP.
+	RDMA RDMAResult `json:"rdma,omitempty"`
 }
 
 // PairEnd is one end of a pair.
@@ -130,20 +133,29 @@ func (e *Endpoint) checkPair(ctx context.Context, t *paths.Topology, variants []
 			r.Error = err.Error()
 			continue
 		}
-		r = PairReport{Reachable: true, RTT: echo.RTT, FullSize: true}
-		if _, err := e.sendProbe(ctx, t.Dial(p), nil, padding(t)); err != nil {
-			r.FullSize = false
-			r.Error = "small packets pass and full-size ones do not: give all NICs and switch ports on the path the same MTU"
+		r = PairReport{Reachable: true, RTT: echo.RTT}
+		if verbsapi.PortsOf(e.m.cfg.Kinds[t.Dial(p).Kind]) != nil {
+			e.checkRDMA(ctx, t, p, &r)
+		} else {
+			e.checkPadding(ctx, t, p, &r)
 		}
 		return p, r
 	}
 	return variants[0], r
 }
 
+// checkPadding finds out whether full-size packets pass on a pair's byte stream.
+func (e *Endpoint) checkPadding(ctx context.Context, t *paths.Topology, p paths.Path, r *PairReport) {
+	_, err := e.sendProbe(ctx, t.Dial(p), nil, padding(t))
+	if r.FullSize = err == nil; !r.FullSize {
+		r.Error = "small packets pass and full-size ones do not: give all NICs and switch ports on the path the same MTU"
+	}
+}
+
 func padding(t *paths.Topology) int {
 	size := minPadding
 	for _, a := range t.Local.Addresses {
-		if nic, err := net.InterfaceByName(a.NIC); err == nil && a.Kind == rail.KindTCP {
+		if nic, err := net.InterfaceByName(a.NIC); err == nil && (a.Kind == rail.KindTCP || a.IsRDMA()) {
 			size = max(size, 2*nic.MTU)
 		}
 	}

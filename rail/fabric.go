@@ -19,6 +19,7 @@ type Fabric struct {
 	// PKey is the InfiniBand partition key; its membership bit is ignored. 0 selects the first entry of the port's table.
 	PKey uint16
 	// GID selects the source GID by table index ("3") or by address ("10.1.0.5"). Empty selects the first routable RoCE v2 GID.
+	// An index stands for the address that it holds when the node starts, since the kernel may move that to another.
 	GID string
 	// StrictOrdering turns off PCIe relaxed ordering for the application's registered memory.
 	StrictOrdering bool

@@ -75,10 +75,10 @@ func (h Host) device(name string) *Device {
 // Lacks returns why the host cannot serve a binding. It returns nil if the host can, or if only a dial could tell.
 func (h Host) Lacks(b Binding) error {
 	ap, err := netip.ParseAddrPort(b.Address)
-	if b.Kind != KindTCP || err != nil || ap.Addr().IsLoopback() {
+	if b.Kind != KindTCP && b.Kind != KindVerbs || err != nil || ap.Addr().IsLoopback() {
 		return nil //nolint:nilerr // the kind's own notation: only a dial can tell
 	}
-	if b.Name == "" {
+	if b.Name == "" || b.Kind == KindVerbs {
 		for _, a := range h.Addresses {
 			if a.Prefix.Addr().Unmap() == ap.Addr().Unmap().WithZone("") {
 				return nil

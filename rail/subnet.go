@@ -53,7 +53,7 @@ func SharedSubnets(host []LocalAddress, bindings []Binding) []*SharedSubnetError
 	nics, ips := make(map[netip.Prefix][]string), make(map[netip.Prefix][]netip.Addr)
 	for _, b := range bindings {
 		ap, err := netip.ParseAddrPort(b.Address)
-		if b.Kind != KindTCP || err != nil {
+		if b.Kind != KindTCP && b.Kind != KindVerbs || err != nil {
 			continue
 		}
 		for _, a := range host {

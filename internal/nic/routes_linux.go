@@ -14,7 +14,7 @@ import (
 	"railyard/internal/paths"
 )
 
-// Routes asks the kernel for the route of each pair of TCP addresses, up to paths.MaxRoutes. Pairs within this host are left out.
+// Routes asks the kernel for the route of each pair of TCP or verbs addresses, up to paths.MaxRoutes. Pairs within this host are left out.
 func Routes(local, remote []paths.Address) (map[paths.Pair]paths.Route, error) {
 	h, err := netlink.NewHandle(unix.NETLINK_ROUTE)
 	if err != nil {
@@ -25,7 +25,7 @@ func Routes(local, remote []paths.Address) (map[paths.Pair]paths.Route, error) {
 	routes := make(map[paths.Pair]paths.Route)
 	for _, l := range local {
 		from := paths.IP(l.Bound)
-		if l.Kind != "tcp" || l.Away || l.NIC == "" || !from.IsGlobalUnicast() {
+		if l.Kind != "tcp" && !l.IsRDMA() || l.Away || l.NIC == "" || !from.IsGlobalUnicast() {
 			continue
 		}
 		link, err := h.LinkByName(l.NIC)

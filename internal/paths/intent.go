@@ -14,7 +14,7 @@ func (c *candidate) intended(alone bool, all []*candidate) bool {
 		return c.cost() == 0 || alone && c.down()
 	case c.cost() > 0:
 		return false
-	case c.ends[0].Kind != "tcp": // no routes are known, but a shared subnet elsewhere suggests separate fabrics
+	case c.ends[0].Kind != "tcp": // routes do not show what a fabric connects, but a shared subnet elsewhere suggests separate ones
 		return !slices.ContainsFunc(all, func(other *candidate) bool { return other.near && other.ends[0].Kind == c.ends[0].Kind })
 	}
 	// A default route leads everywhere, so it does not show that a surplus NIC is connected to this peer.

@@ -59,7 +59,7 @@ func (h *Host) roleOf(nic string) (role Role, named bool) {
 // them may carry its own.
 func (t *Topology) UnnamedEgress(p Path) []string {
 	route := t.Local.Routes[p.Pair]
-	if route.Allowed || p.PinLocal {
+	if l, _ := t.ends(p.Pair); route.Allowed || p.PinLocal || l.IsRDMA() {
 		return nil
 	}
 	return slices.DeleteFunc(route.Exits(), func(nic string) bool {
@@ -79,7 +79,7 @@ func (t *Topology) Confinable() bool {
 		allDown = allDown && (l.Down || l.Away)
 		for _, r := range t.Remote.Addresses {
 			role, named := t.Local.roleOf(t.Local.Routes[Pair{l.Bound, r.Address}].Egress)
-			if named && role != ContactOnly && r.Role != ContactOnly && !r.Secondary {
+			if named && !l.IsRDMA() && role != ContactOnly && r.Role != ContactOnly && !r.Secondary {
 				return true
 			}
 		}
@@ -91,6 +91,9 @@ func (t *Topology) Confinable() bool {
 // node's addresses.
 func (t *Topology) Forbid(confined bool) {
 	for _, l := range t.Local.Addresses {
+		if l.IsRDMA() {
+			continue
+		}
 		found := false
 		for _, r := range t.Remote.Addresses {
 			pair := Pair{l.Bound, r.Address}

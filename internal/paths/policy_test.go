@@ -89,3 +89,15 @@ func TestStraggler(t *testing.T) {
 	require.Empty(t, redials(5, 0, 10, true), "light load")
 	require.Empty(t, redials(100, 10, 10, false), "in probation")
 }
+
+func TestTheRouteOfRDMASetupRestrictsNoData(t *testing.T) {
+	top := between("10.0.0.1/24", "10.0.0.2/24")
+	top.Local.Addresses[0].Kind, top.Remote.Addresses[0].Kind = "verbs", "verbs"
+	p := Path{Pair: top.pair(0, 0)}
+	top.Local.Routes[p.Pair] = Route{Egress: "e0"}
+	require.False(t, top.Confinable(), "TCP rails may still need a tunnel")
+	top.Local.Routes[p.Pair] = Route{Egress: "mgmt"}
+	top.Forbid(true)
+	require.Empty(t, top.UnnamedEgress(p))
+	require.Equal(t, []Pair{p.Pair}, newWorld(top).running())
+}

@@ -142,7 +142,7 @@ func (r *round) improvement() func(*candidate) bool {
 			return false
 		case twin:
 			return c.cost() < have
-		case c.ends[0].Kind != "tcp" && !c.near && near.load(c) > 0: // no routes are known, and subnets suggest separate fabrics
+		case c.ends[0].Kind != "tcp" && !c.near && near.load(c) > 0: // subnets suggest separate fabrics, whatever IP can route
 			return false
 		case displaced && c.cost() == 0 && ideal.load(c) == 0:
 			return true

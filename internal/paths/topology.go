@@ -49,6 +49,9 @@ type Address struct {
 	Source     netip.Addr
 }
 
+// IsRDMA reports whether the address is that of an RDMA port. Only its connection setup follows the kernel's routes, and no data does.
+func (a *Address) IsRDMA() bool { return a.Kind == "verbs" }
+
 // Route is a kernel's route from one of its addresses to one of the peer's. The zero value is unknown, and assumed to use the
 // address's own NIC.
 type Route struct {

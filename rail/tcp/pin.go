@@ -14,8 +14,6 @@ func (k *Kind) PinsToNIC() bool { return true }
 // withPin adds to a socket's setup the binding to the NIC that ctx names.
 func withPin(ctx context.Context, next func(string, string, syscall.RawConn) error) func(string, string, syscall.RawConn) error {
 	return func(network, address string, raw syscall.RawConn) error {
-		var refused error
-		err := raw.Control(func(fd uintptr) { refused = nic.Pin(ctx, int(fd)) })
-		return errors.Join(err, refused, next(network, address, raw))
+		return errors.Join(nic.Pin(ctx, raw), next(network, address, raw))
 	}
 }

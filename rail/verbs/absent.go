@@ -16,6 +16,8 @@ func (k *Kind) carry(*net.TCPConn, path, bool) rail.Conn { panic(ErrNotBuilt) }
 
 func probe(rail.Binding) error { return ErrNotBuilt }
 
+func checkAccess(string) error { return ErrNotBuilt }
+
 type domains struct{}
 
 func (*domains) unreleased() error { return nil }

@@ -84,21 +84,33 @@ func OpenBinding(b rail.Binding) (*Card, error) {
 func atOnce(n int32) uint8 { return uint8(min(max(n, 0), fetches)) }
 
 // openByName opens a device, if the library has a provider for it.
-func (l *library) openByName(name string) (uintptr, error) {
+func (l *library) openByName(name string) (context uintptr, err error) {
+	err = l.withDevice(name, func(device uintptr) (err error) {
+		context, err = pointer("ibv_open_device "+name, l.openDevice, device)
+		return err
+	})
+	return context, err
+}
+
+// withDevice calls use with a device's entry in the library's list.
+func (l *library) withDevice(name string, use func(device uintptr) error) error {
 	n := new(int32)
 	list, err := pointer("ibv_get_device_list", l.deviceList, uintptr(unsafe.Pointer(n)))
 	if err != nil {
-		return 0, fmt.Errorf("%s: %w: %w", name, ErrNoDevice, err)
+		if errors.Is(err, errors.ErrUnsupported) { // ENOSYS: the kernel has no device files at all
+			err = whyUnlisted("/", name)
+		}
+		return fmt.Errorf("%s: %w: %w", name, ErrNoDevice, err)
 	}
 	defer func() { _, _, _ = purego.SyscallN(l.freeDeviceList, list) }()
 	for i := range uintptr(max(*n, 0)) {
 		device := word(list, i*unsafe.Sizeof(list))
 		p, _, _ := purego.SyscallN(l.deviceName, device)
 		if text(p) == name {
-			return pointer("ibv_open_device "+name, l.openDevice, device)
+			return use(device)
 		}
 	}
-	return 0, fmt.Errorf("%s: %w", name, ErrNoProvider)
+	return whyUnlisted("/", name)
 }
 
 // Close closes the device. The caller has destroyed its queues and released its memory.
@@ -148,6 +160,9 @@ func (c *Card) orphan(m *Memory) {
 
 // probe reports why a binding cannot carry a rail, by creating a queue pair on it.
 func probe(b rail.Binding) error {
+	if err := checkAccess(b.Device); err != nil {
+		return err
+	}
 	card, err := OpenBinding(b)
 	if err != nil {
 		return err

@@ -12,6 +12,8 @@ var (
 	ErrNoDevice = errors.New("verbs: no such RDMA device (load the driver; for Soft-RoCE: rdma link add rxe0 type rxe netdev eth0)")
 	// ErrNoProvider means that libibverbs has no driver for the device.
 	ErrNoProvider = errors.New("verbs: no libibverbs provider for the device (on Debian, install ibverbs-providers)")
+	// ErrNoDeviceFile means that the device's file in /dev/infiniband is missing, or that the process may not open it.
+	ErrNoDeviceFile = errors.New("verbs: no access to the RDMA device file (in a container, pass it in with --device /dev/infiniband)")
 	// ErrPortDown means that the port is not active.
 	ErrPortDown = errors.New("verbs: RDMA port is not active (check the cable and ip link)")
 	// ErrNoGID means that the port has no RoCE v2 address.

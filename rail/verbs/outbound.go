@@ -22,6 +22,12 @@ const (
 // slots is the number of bounce buffers for sends and writes. The largest place takes half of them.
 const slots = 64
 
+// The memory that each connection pins.
+const (
+	sendBufferSize    = (slots+fetches)*slotSize + reserve*headerSize
+	receiveBufferSize = receives * slotSize
+)
+
 const (
 	// noSlot is the slot of a direct read or a bind. A direct write holds a slot without using it, which bounds those in flight.
 	noSlot = -1
@@ -69,7 +75,7 @@ type outbound struct {
 }
 
 func (o *outbound) init() {
-	o.buf = make([]byte, (slots+fetches)*slotSize+reserve*headerSize)
+	o.buf = make([]byte, sendBufferSize)
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for i := range slots {

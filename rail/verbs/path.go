@@ -1,9 +1,9 @@
 package verbs
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
-	"path/filepath"
 	"strconv"
 
 	"railyard/rail"
@@ -14,53 +14,98 @@ type path struct {
 	port      Port
 	fabric    rail.Fabric
 	pkeyIndex uint16
+	// source is the IP address for connection setup. On RoCE it and gidType identify the GID, whose index changes when addresses come and
+	// go. The first lookup sets both.
+	source  netip.Addr
+	gidType string
 }
 
-// findPath looks the settings up in the port's tables. Indices change when addresses come and go, so each connection does it anew.
-func findPath(root, device string, port int, fabric rail.Fabric) (p path, err error) {
-	p.fabric = fabric
-	if p.port, err = find(root, device, port); err != nil {
+// roceV2 is the type of GID that is used, unless a binding gives the index of another.
+const roceV2 = "RoCE v2"
+
+// findPath looks a binding's settings up in the port's tables.
+func findPath(root, device string, port int, fabric rail.Fabric) (path, error) {
+	return path{port: Port{Device: device, Port: port}, fabric: fabric}.refresh(root)
+}
+
+// refresh returns the path with the port's current state and indices. Each connection calls it.
+func (p path) refresh(root string) (_ path, err error) {
+	if p.port, err = find(root, p.port.Device, p.port.Port); err != nil {
 		return p, err
 	}
-	if err := p.port.Usable(); err != nil && (fabric.GID == "" || !p.port.Active) {
+	if err := p.port.Usable(); err != nil && (p.fabric.GID == "" || !p.port.Active) {
 		return p, err
 	}
-	dir := filepath.Join(root, device, "ports", strconv.Itoa(port))
-	if fabric.GID != "" && !p.port.selectGID(dir, fabric.GID) {
-		return p, fmt.Errorf("%s has no GID %s (see %s/gids): %w", p.port, fabric.GID, dir, ErrNoGID)
+	dir := p.port.dir(root)
+	if err := p.findGID(dir); err != nil {
+		return p, err
 	}
-	if fabric.PKey != 0 {
+	if p.fabric.PKey != 0 {
 		var ok bool
-		if p.pkeyIndex, ok = findPKey(dir, fabric.PKey); !ok {
-			return p, fmt.Errorf("%s, pkey %#04x (see %s/pkeys): %w", p.port, fabric.PKey, dir, ErrNoPKey)
+		if p.pkeyIndex, ok = findPKey(dir, p.fabric.PKey); !ok {
+			return p, fmt.Errorf("%s, pkey %#04x (see %s/pkeys): %w", p.port, p.fabric.PKey, dir, ErrNoPKey)
 		}
 	}
-	return p, p.port.Usable()
+	if err := p.port.Usable(); err != nil || p.source.IsValid() {
+		return p, err
+	}
+	p.source, err = p.port.address(root)
+	return p, err
+}
+
+// findGID switches from the port's default GID to the path's.
+func (p *path) findGID(dir string) error {
+	want := p.fabric.GID
+	found := want == "" || p.port.selectGID(dir, want)
+	if p.port.Ethernet && p.source.IsValid() {
+		want = p.source.String()
+		ip, _ := p.port.Address() // invalid without a GID
+		if found = ip == p.source && (p.gidType == "" || p.gidType == gidType(dir, p.port.GIDIndex)); !found {
+			found = p.port.selectAddress(dir, p.source, cmp.Or(p.gidType, roceV2))
+		}
+	}
+	if !found {
+		return fmt.Errorf("%s has no GID %s (see %s/gids): %w", p.port, want, dir, ErrNoGID)
+	}
+	p.gidType = gidType(dir, p.port.GIDIndex)
+	return nil
+}
+
+func gidType(dir string, index int) string {
+	return read(dir, "gid_attrs", "types", strconv.Itoa(index))
 }
 
 // selectGID switches to the GID with the given index or address, and reports whether there is one.
 func (p *Port) selectGID(dir, want string) bool {
-	first, last := 0, maxGIDs-1
-	address, err := netip.ParseAddr(want)
-	if err != nil {
-		if first, err = strconv.Atoi(want); err != nil {
-			return false
-		}
-		last = first
+	if address, err := netip.ParseAddr(want); err == nil {
+		return p.selectAddress(dir, address, roceV2)
 	}
-	for i := first; i <= last; i++ {
-		index := strconv.Itoa(i)
-		gid, ok := parseGID(read(dir, "gids", index))
-		if ok && address.IsValid() {
-			ok = gid == address.As16() && (!p.Ethernet || read(dir, "gid_attrs", "types", index) == "RoCE v2") &&
-				(address.Zone() == "" || address.Zone() == read(dir, "gid_attrs", "ndevs", index))
+	index, err := strconv.Atoi(want)
+	return err == nil && p.selectIndex(dir, index)
+}
+
+// selectAddress is selectGID for an address. The type counts only on RoCE.
+func (p *Port) selectAddress(dir string, address netip.Addr, wantType string) bool {
+	for i := range maxGIDs {
+		c := *p
+		if !c.selectIndex(dir, i) || c.GID != address.As16() {
+			continue
 		}
-		if ok {
-			p.GID, p.GIDIndex, p.HasGID, p.Netdev = gid, i, true, read(dir, "gid_attrs", "ndevs", index)
+		if (!p.Ethernet || gidType(dir, i) == wantType) && (address.Zone() == "" || address.Zone() == c.Netdev) {
+			*p = c
 			return true
 		}
 	}
 	return false
+}
+
+func (p *Port) selectIndex(dir string, i int) bool {
+	index := strconv.Itoa(i)
+	gid, ok := parseGID(read(dir, "gids", index))
+	if ok {
+		p.GID, p.GIDIndex, p.HasGID, p.Netdev = gid, i, true, read(dir, "gid_attrs", "ndevs", index)
+	}
+	return ok
 }
 
 // findPKey returns the index of a partition key, preferring full membership.
@@ -93,17 +138,16 @@ func pathAt(root, address string, fabric rail.Fabric) (path, error) {
 	if err != nil {
 		return path{}, fmt.Errorf("verbs: %s is not an RDMA port address: %w", ip, err)
 	}
-	dir := func(p *Port) string { return filepath.Join(root, p.Device, "ports", strconv.Itoa(p.Port)) }
 	for i := range ports {
 		p := &ports[i]
-		p.readAddress(dir(p))
+		p.readAddress(p.dir(root))
 		if have, err := p.Address(); err == nil && have.WithZone("") == ip.Unmap().WithZone("") {
 			return findPath(root, p.Device, p.Port, fabric)
 		}
 	}
 	fabric.GID = ip.String()
 	for _, p := range ports {
-		if !p.selectGID(dir(&p), fabric.GID) {
+		if !p.selectGID(p.dir(root), fabric.GID) {
 			continue
 		}
 		if found, err := findPath(root, p.Device, p.Port, fabric); err == nil {
@@ -112,6 +156,3 @@ func pathAt(root, address string, fabric rail.Fabric) (path, error) {
 	}
 	return path{}, fmt.Errorf("no RDMA port has the address %s: %w", ip, ErrNoDevice)
 }
-
-// refresh looks the path up again.
-func (p path) refresh() (path, error) { return findPath(sysfs, p.port.Device, p.port.Port, p.fabric) }

@@ -35,3 +35,23 @@ func TestFindingAPortDoesNotQueryOtherDevices(t *testing.T) {
 		}
 	}
 }
+
+// Loopback stands for the IPoIB interface of the first port. The second has none.
+func TestInfiniBandPortsHaveTheAddressesOfIPoIB(t *testing.T) {
+	root := tree(t, map[string]string{
+		"a/ports/1/link_layer": "InfiniBand", "a/ports/1/state": "4: ACTIVE", "a/device/net/lo/dev_port": "0",
+		"a/ports/2/link_layer": "InfiniBand", "a/ports/2/state": "4: ACTIVE",
+	})
+	p, err := findPath(root, "a", 1, rail.Fabric{})
+	require.NoError(t, err)
+	p, err = p.refresh(root)
+	require.NoError(t, err)
+	require.True(t, p.source.IsLoopback())
+	tables := portTables{root}
+	require.Equal(t, p.source, tables.Default(rail.Verbs("a", 1)))
+	require.True(t, tables.Has(rail.Verbs("a", 1), p.source))
+
+	require.False(t, tables.Default(rail.Verbs("a", 2)).IsValid())
+	_, err = findPath(root, "a", 2, rail.Fabric{})
+	require.ErrorIs(t, err, ErrNoIPoIB)
+}

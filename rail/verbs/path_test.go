@@ -1,6 +1,7 @@
 package verbs
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -32,4 +33,25 @@ func TestPathsSelectGIDsAndPartitions(t *testing.T) {
 	require.Equal(t, 5, vlan.port.GIDIndex)
 	_, err = findPath(root, "efa_0", 1, rail.Fabric{})
 	require.ErrorIs(t, err, ErrNoRC)
+}
+
+func TestAPathKeepsItsAddressWhenIndicesChange(t *testing.T) {
+	table := func(addresses ...string) string {
+		const port = "a/ports/1/"
+		files := map[string]string{port + "state": "4: ACTIVE", port + "link_layer": "Ethernet"}
+		for i := range 2 * len(addresses) {
+			files[fmt.Sprint(port, "gids/", i)] = "0000:0000:0000:0000:0000:ffff:" + addresses[i/2]
+			files[fmt.Sprint(port, "gid_attrs/types/", i)] = []string{"IB/RoCE v1", roceV2}[i%2]
+		}
+		return tree(t, files)
+	}
+	for gid, want := range map[string]int{"": 3, "0": 2, "1": 3, "192.0.2.1": 3} {
+		p, err := findPath(table("c000:0201"), "a", 1, rail.Fabric{GID: gid})
+		require.NoError(t, err)
+		moved, err := p.refresh(table("c000:0207", "c000:0201"))
+		require.NoError(t, err)
+		require.Equal(t, want, moved.port.GIDIndex, gid)
+		_, err = p.refresh(table("c000:0207"))
+		require.ErrorIs(t, err, ErrNoGID)
+	}
 }

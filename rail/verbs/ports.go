@@ -64,6 +64,9 @@ func (p Port) Usable() error {
 	return nil
 }
 
+// Accessible returns why this process cannot open the port's device, such as ErrNoDeviceFile or ErrNoProvider, or nil.
+func (p Port) Accessible() error { return checkAccess(p.Device) }
+
 // Look lists the RDMA ports of this host by name. A host without any gives ErrNoDevice.
 func Look() ([]Port, error) { return look(sysfs) }
 
@@ -154,14 +157,11 @@ func (p *Port) readAddress(dir string) {
 	p.Ethernet = read(dir, "link_layer") == "Ethernet"
 	var candidates []Port
 	for i := range maxGIDs {
-		index := strconv.Itoa(i)
-		gid, ok := parseGID(read(dir, "gids", index))
-		if !ok || p.Ethernet && read(dir, "gid_attrs", "types", index) != "RoCE v2" {
+		c := *p
+		if !c.selectIndex(dir, i) || p.Ethernet && gidType(dir, i) != roceV2 {
 			continue
 		}
-		c := *p
-		c.GID, c.GIDIndex, c.HasGID, c.Netdev = gid, i, true, read(dir, "gid_attrs", "ndevs", index)
-		if gid.rank() == mappedIPv4 && c.hasLocalGID() { // none is better, and each connection searches a table of hundreds
+		if c.GID.rank() == mappedIPv4 && c.hasLocalGID() { // none is better, and each connection searches a table of hundreds
 			*p = c
 			return
 		}

@@ -73,14 +73,7 @@ func (c *Conn) wireUp() (peerReads bool, err error) {
 		return false, err
 	}
 	queue := c.out.queue
-	if _, err := c.ctl.Write(record(queue.Local())); err != nil {
-		return false, c.unwired(err)
-	}
-	told := make([]byte, recordSize)
-	if _, err := io.ReadFull(c.ctl, told); err != nil {
-		return false, c.unwired(err)
-	}
-	peer, err := parseRecord(told)
+	peer, err := c.exchangeRecords(queue)
 	if err != nil {
 		return false, err
 	}
@@ -102,6 +95,25 @@ func (c *Conn) wireUp() (peerReads bool, err error) {
 	return theirs > 0, c.ctl.SetDeadline(time.Time{})
 }
 
+// exchangeRecords sends a queue pair's parameters, and returns the peer's.
+func (c *Conn) exchangeRecords(queue *Queue) (Remote, error) {
+	if _, err := c.ctl.Write(record(queue.Local())); err != nil {
+		return Remote{}, c.unwired(err)
+	}
+	told := make([]byte, recordSize)
+	if _, err := io.ReadFull(c.ctl, told); err != nil {
+		return Remote{}, c.unwired(err)
+	}
+	return parseRecord(told)
+}
+
+// firstPacket returns a random packet sequence number.
+func firstPacket() uint32 {
+	var seed [4]byte
+	_, _ = rand.Read(seed[:]) // it never returns an error
+	return binary.LittleEndian.Uint32(seed[:])
+}
+
 func (c *Conn) unwired(err error) error {
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		err = io.EOF
@@ -117,7 +129,7 @@ func (c *Conn) openCard() error {
 		return os.ErrClosed
 	}
 	defer setups.release()
-	p, err := c.path.refresh()
+	p, err := c.path.refresh(sysfs)
 	if err != nil {
 		return err
 	}
@@ -129,9 +141,7 @@ func (c *Conn) openCard() error {
 	card := c.domain.card
 	c.bindsFrom = history.bindsFrom
 	c.postsMayWait.Store(card.quirks.pollBlocksPosts)
-	var seed [4]byte
-	_, _ = rand.Read(seed[:]) // it never returns an error
-	queue, err := card.newQueue(p, queueDepth, binary.LittleEndian.Uint32(seed[:]))
+	queue, err := card.newQueue(p, queueDepth, firstPacket())
 	if err != nil {
 		c.domain.withdraw() // the next attempt opens the device again
 		return err
@@ -140,7 +150,7 @@ func (c *Conn) openCard() error {
 	if c.out.memory, err = card.registerBuffer(c.out.buf); err != nil { // no other goroutine reads it before ready
 		return err
 	}
-	c.in.buf = make([]byte, receives*slotSize)
+	c.in.buf = make([]byte, receiveBufferSize)
 	if c.in.memory, err = card.registerBuffer(c.in.buf); err != nil {
 		return err
 	}

@@ -80,7 +80,7 @@ var library = map[string]wall{
 
 // foundations are internal packages that every part of the library may import.
 var foundations = []string{"internal/loglimit", "internal/cleanup", "internal/local", "internal/peerclock", "internal/shutdown",
-	"internal/cause", "internal/presence", "internal/sessionapi",
+	"internal/cause", "internal/presence", "internal/sessionapi", "internal/verbsapi",
 	"internal/escape", "internal/iova", "internal/mem", "internal/feature", "internal/protoactor", "internal/paths", "internal/sched", "internal/nic"}
 
 // testModules is what tests, and the suite that tests transports, use besides.
@@ -102,6 +102,7 @@ var programs = map[string]wall{
 	"internal/outbound":            {own: []string{"endpoint/session", "internal/feature", "internal/presence", "internal/sessionapi", "rma", "wire"}},
 	"internal/presence":            {own: []string{"wire"}},
 	"internal/sessionapi":          {},
+	"internal/verbsapi":            {own: []string{"rail"}},
 	"internal/inbound":             {own: []string{"internal/outbound"}},
 	"internal/hostapi":             {own: []string{"internal/peerclock", "internal/feature", "internal/outbound", "internal/presence", "internal/shutdown", "wire"}},
 	"actors/internal/localcopy":    {own: []string{"internal/mem", "rma"}},

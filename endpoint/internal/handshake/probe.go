@@ -7,6 +7,7 @@ import (
 
 	"railyard/endpoint/session"
 	"railyard/internal/feature"
+	"railyard/internal/verbsapi"
 	"railyard/rail"
 	"railyard/wire"
 )
@@ -98,6 +99,9 @@ func (in *incoming) answerProbe() error {
 	e.ProbeReceived(h.GetPaths())
 	if err := in.sendAnswer(&wire.Answer{Session: h.GetSession(), Padding: h.GetPadding(), Device: in.device}); err != nil {
 		return err
+	}
+	if prober := verbsapi.ProberOf(in.conn); prober != nil && in.features().Has(feature.RDMAProbes) {
+		prober.Answer()
 	}
 	linger(in.conn)
 	in.conn.Close()

@@ -14,5 +14,5 @@
 //
 // Start reading at tracker.go. selection.go decides which addresses are wanted, and presence.go what to open and close. view.go finds the
 // NIC of an address that several may carry, pinned.go has the listeners that are bound to one NIC, and wildcard.go the one for all
-// other addresses.
+// other addresses. ports.go and bypass.go deal with RDMA ports.
 package nics

@@ -21,6 +21,7 @@ type pinnedListener struct {
 
 // unpin closes the listeners that are bound to a NIC. The caller holds Tracker.mu.
 func (d *device) unpin() {
+	d.closeBypass()
 	for name := range d.tied {
 		d.untie(name)
 	}
@@ -55,7 +56,7 @@ func (t *Tracker) carrierListener(a paths.Address) string {
 	if index == 0 {
 		return ""
 	}
-	l := t.listenOn(d, a)
+	l := t.listenOn(d, a, 0)
 	if l == nil {
 		return ""
 	}
@@ -68,9 +69,9 @@ func (t *Tracker) carrierListener(a paths.Address) string {
 }
 
 // listenOn opens a listener at the device's IP address that is bound to a.NIC, or returns nil.
-func (t *Tracker) listenOn(d *device, a paths.Address) *pinnedListener {
+func (t *Tracker) listenOn(d *device, a paths.Address, port uint16) *pinnedListener {
 	b := d.bound
-	b.Address = withPort(a.Bound, 0)
+	b.Address = withPort(a.Bound, port)
 	l, err := t.cfg.Kinds[b.Kind].Listen(nic.WithPin(t.ctx, a.NIC), b)
 	if err != nil {
 		t.cfg.Log.Warn("replies cannot be bound to their NIC", zap.String("nic", a.NIC), zap.Error(err))
@@ -96,7 +97,7 @@ func (t *Tracker) PinnedPort(a paths.Address, needed bool) uint16 {
 		if !needed || a.Address != a.Bound { // a proxy in front of the device forwards only the advertised port
 			return 0
 		}
-		if d.pinned = t.listenOn(d, a); d.pinned == nil {
+		if d.pinned = t.listenOn(d, a, 0); d.pinned == nil {
 			return 0
 		}
 		t.serve(d.pinned, a.Address)

@@ -74,7 +74,9 @@ func compare(now, removeAfter time.Duration, devices []*presence, host hostView)
 	return c
 }
 
-func sameBinding(a, b rail.Binding) bool { return a.Kind == b.Kind && a.String() == b.String() }
+func sameBinding(a, b rail.Binding) bool {
+	return a.Kind == b.Kind && a.String() == b.String() && a.Address == b.Address && a.Fabric.GID == b.Fabric.GID
+}
 
 // whyMissing returns why the device counts as absent from the host, or nil.
 func (p *presence) whyMissing(host hostView) error {

@@ -32,8 +32,9 @@ func (t *Tracker) usesKernelRoutes(kind string) bool {
 func (t *Tracker) HasRoutes() bool { return t.routesMatter(t.Addresses()) }
 
 func (t *Tracker) routesMatter(local []paths.Address) bool {
-	return t.usesKernelRoutes(rail.KindTCP) &&
-		slices.ContainsFunc(local, func(a paths.Address) bool { return a.Kind == rail.KindTCP && a.NIC != "" })
+	return slices.ContainsFunc(local, func(a paths.Address) bool {
+		return a.NIC != "" && (a.IsRDMA() || a.Kind == rail.KindTCP && t.usesKernelRoutes(a.Kind))
+	})
 }
 
 // Links is nic.Links. Config.Changed is called when a route changes that the result depends on.

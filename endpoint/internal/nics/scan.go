@@ -24,6 +24,7 @@ const (
 // Notify is Rescan for a report of the devices actor.
 func (t *Tracker) Notify(notice *rail.CardsChanged) {
 	t.notice.Store(notice)
+	t.awaitGIDs()
 	t.Rescan()
 }
 
@@ -81,6 +82,7 @@ func (t *Tracker) scan() {
 	}
 	s := selectAddresses(t.cfg.Bindings, host, t.name, t.Snapshot().selection.numbered)
 	t.addAdopted(s)
+	pollPorts := t.followPorts(s)
 	states := make([]*presence, len(t.devices))
 	for i, d := range t.devices {
 		states[i], d.want = &d.presence, cmp.Or(s.find(d.requested), d.want)
@@ -88,6 +90,9 @@ func (t *Tracker) scan() {
 	diff := compare(t.cfg.Now(), t.cfg.RemoveAfter, states, hostView{wanted: s.bindings(), lacks: host.Lacks})
 	events, returned := t.apply(diff)
 	devicesChanged, next := len(diff.expired) > 0, diff.nextExpiry
+	if pollPorts && (next == 0 || next > retryDelay) {
+		next = retryDelay
+	}
 	var unbound []rail.Event
 	for _, b := range diff.open {
 		d, err := t.add(host, s.find(b))
@@ -103,6 +108,7 @@ func (t *Tracker) scan() {
 		serial++
 	}
 	t.publish(s, serial, unbound)
+	t.bypassDeadRoutes()
 	t.watchRoutes()
 	t.announceChanges(before, events)
 	if t.routesChanged.Swap(false) || !t.Snapshot().equivalent(before) {

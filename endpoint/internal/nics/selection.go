@@ -28,6 +28,8 @@ type want struct {
 	spare, tentative bool
 	// incidental means that only a wildcard, subnet or pattern covers the address, and that it is no NIC's main one.
 	incidental bool
+	// port is set for the address of an RDMA port.
+	port *port
 	sharing
 }
 
@@ -74,7 +76,7 @@ func selectAddresses(named []rail.Binding, host rail.Host, kept []rail.Binding, 
 	s.addFirstAddresses()
 	s.lendAddresses()
 	for _, b := range kept {
-		if s.find(b) == nil && len(s.holders[paths.IP(b.Address)]) > 0 {
+		if b.Kind == rail.KindTCP && s.find(b) == nil && len(s.holders[paths.IP(b.Address)]) > 0 {
 			s.add(b).spare = true
 		}
 	}
@@ -255,7 +257,7 @@ func (s *selection) settingsFor(wildcard rail.Binding, a rail.LocalAddress) rail
 func (s *selection) mainOf(nic string) *want {
 	if d := s.cards[nic]; d != nil {
 		for _, p := range d.Addresses {
-			if i := slices.IndexFunc(s.wants, func(w *want) bool { return !w.spare && w.ip() == p.Addr() }); i >= 0 {
+			if i := slices.IndexFunc(s.wants, func(w *want) bool { return !w.spare && w.port == nil && w.ip() == p.Addr() }); i >= 0 {
 				return s.wants[i]
 			}
 		}
@@ -333,7 +335,7 @@ func (s *selection) barred(nic string) bool {
 	}
 	return slices.ContainsFunc(s.named, func(b rail.Binding) bool {
 		return b.Exclude != "" && !slices.ContainsFunc(ips, func(ip netip.Addr) bool { return !b.Excludes(nic, ip) })
-	}) && !slices.ContainsFunc(s.wants, func(w *want) bool { return s.has(nic, w.ip()) })
+	}) && !slices.ContainsFunc(s.wants, func(w *want) bool { return w.port == nil && s.has(nic, w.ip()) })
 }
 
 // absent returns the bindings that select NICs by name, pattern or subnet, and that have no effect on this host yet. A NIC that

@@ -179,7 +179,7 @@ func (t *Tracker) pathAddresses(s *selection) (list []paths.Address) {
 		list = append(list, a)
 	}
 	for i, d := range t.devices {
-		if !d.explicit && d.missing == nil && !d.want.optional() {
+		if !d.explicit && d.want.port == nil && d.missing == nil && !d.want.optional() {
 			list = appendIPv6Source(list, list[i], s)
 		}
 	}

@@ -58,12 +58,15 @@ type Tracker struct {
 	destinations  destinations
 	// notice is the latest report of a change, which knows the host's NICs without asking the kernel.
 	notice atomic.Pointer[rail.CardsChanged]
+	// gidsSettleAt is when the GID tables will reflect that change, by Config.Now.
+	gidsSettleAt atomic.Int64
 
 	// Open sets these fields. name is the binding whose address names the node, unless that is explicit, and namePort its port.
 	catchAll        *catchAll
 	catchAllFailure []rail.Event
 	name            []rail.Binding
 	namePort        uint16
+	ports           []*port
 
 	mu sync.Mutex // guards the fields below
 	// devices is modified only by the one running scan, which may therefore read it without the lock.
@@ -87,6 +90,7 @@ type device struct {
 	lastSeenOn rail.LocalAddress
 	// These are guarded by Tracker.mu. tied has a listener for each NIC that carries a shared address by itself.
 	pinned *pinnedListener
+	bypass *pinnedListener // see bypassDeadRoutes
 	tied   map[string]*pinnedListener
 }
 
@@ -96,7 +100,7 @@ const fallbackAddress = "127.0.0.1:0"
 // Open listens on every wanted binding that can be bound now, and fails if there is none. The others are retried after Start.
 // ctx must stay live until after Close.
 func Open(ctx context.Context, cfg Config) (*Tracker, error) {
-	t := &Tracker{cfg: cfg, ctx: ctx}
+	t := &Tracker{cfg: cfg, ctx: ctx, ports: portsOf(cfg)}
 	host, err := t.listHost()
 	if err != nil {
 		return nil, err
@@ -105,6 +109,7 @@ func Open(ctx context.Context, cfg Config) (*Tracker, error) {
 	if t.usesAllNICs() && len(s.wants) == 0 {
 		s.wants = []*want{{Binding: rail.TCP(fallbackAddress), explicit: true}}
 	}
+	t.followPorts(s)
 	t.catchAllFailure = t.openCatchAll()
 	unbound, err := t.listenAtFirst(s)
 	if err != nil {
@@ -159,7 +164,8 @@ func (t *Tracker) Start() {
 
 // CatchUp scans for changes since Open, if any could matter. Call it once change notifications reach Rescan.
 func (t *Tracker) CatchUp() {
-	if t.followsNICs() || len(t.Snapshot().unbound) > 0 {
+	t.awaitGIDs()
+	if t.followsNICs() || len(t.ports) > 0 || len(t.Snapshot().unbound) > 0 {
 		t.Rescan()
 	}
 }
@@ -233,8 +239,11 @@ func (t *Tracker) listen(host rail.Host, w *want) (*device, error) {
 		return nil, err
 	}
 	d := &device{presence: presence{requested: w.Binding, explicit: w.explicit}, want: w, bound: b, listener: l}
-	d.everListed = d.whyUnlisted(host.Lacks) == nil
 	d.bound.Address = l.Addr()
+	if w.port != nil && !w.ip().IsValid() { // the port has got its address since it was looked up
+		d.requested = w.At(w.Name, d.ip())
+	}
+	d.everListed = d.whyUnlisted(host.Lacks) == nil
 	d.advertised = &wire.Device{Kind: b.Kind, Address: b.Advertise, Name: b.Device}
 	if b.Advertise == "" {
 		d.advertised.Address = d.bound.Address

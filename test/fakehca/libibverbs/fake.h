@@ -44,6 +44,7 @@ enum {
 	X(keeps_windows)   /* another such defect: a window stays open after it is freed */ \
 	X(nic_hung)        /* no packet is processed, and the data that was on its way to memory lands afterwards */ \
 	X(unplugged)       /* packets are lost */ \
+	X(longest_send)    /* if set, longer sends to the device are lost, as behind a switch with a small MTU */ \
 	X(removed)         /* a fatal event is raised, requests never complete, and calls that destroy nothing fail with EIO */ \
 	X(jitter_us)       /* the most that a control call takes in addition, at random */ \
 	X(packet_us)       /* the time that a packet of an RDMA write or read takes */ \

@@ -145,6 +145,8 @@ static int step(struct qp *qp)
 	if (r->wr.opcode == IBV_WR_BIND_MW)
 		return bind_window(qp, r);
 	struct qp *peer = peer_of(qp);
+	if (peer && peer->device->longest_send && r->wr.opcode == IBV_WR_SEND && r->sge.length > peer->device->longest_send)
+		peer = NULL;
 	if (peer && !peer->device->nic_hung) {
 		r->unanswered_since = 0;
 		return r->wr.opcode == IBV_WR_SEND ? step_send(qp, peer, r) : step_rdma(qp, peer, r);

@@ -18,12 +18,9 @@ func Text(r endpoint.PathReport) string {
 	fmt.Fprintln(table, "LOCAL\tEGRESS\tPEER\tEGRESS\tRTT\tFULL SIZE\tLOSS")
 	var notes []string
 	for _, p := range r.Pairs {
-		rtt, full := "unreachable", "-"
-		if p.Reachable {
-			rtt, full = p.RTT.Round(time.Microsecond).String(), "yes"
-		}
-		if p.Reachable && !p.FullSize {
-			full, notes = "NO", append(notes, fmt.Sprintf("%s to %s: %s.", p.Local.Address, p.Remote.Address, p.Error))
+		rtt, full := reach(p)
+		if p.Reachable && !p.FullSize || p.RDMA == endpoint.RDMAFailed {
+			notes = append(notes, fmt.Sprintf("%s to %s: %s.", p.Local.Address, p.Remote.Address, p.Error))
 		}
 		loss := "-"
 		if p.PacketsSent > 0 {
@@ -36,6 +33,9 @@ func Text(r endpoint.PathReport) string {
 		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", end(p.Local), end(p.Remote), rtt, full, loss)
 	}
 	table.Flush()
+	if slices.ContainsFunc(r.Pairs, func(p endpoint.PairReport) bool { return p.RDMA == endpoint.RDMAUntested }) {
+		notes = append(notes, "The peer cannot test RDMA packets, so only the RDMA pairs with a working rail count: upgrade it to test all.")
+	}
 	notes = append(notes, fmt.Sprintf("Independent paths to %s: %d.", r.Peer, r.IndependentPaths))
 	if r.Redundant {
 		notes = append(notes, "The loss of any one NIC is survived.")
@@ -51,6 +51,23 @@ func Text(r endpoint.PathReport) string {
 		b.WriteString("\n" + plain(line))
 	}
 	return b.String() + "\n"
+}
+
+// reach returns a pair's columns RTT and FULL SIZE.
+func reach(p endpoint.PairReport) (rtt, full string) {
+	rtt = p.RTT.Round(time.Microsecond).String()
+	untested := p.RDMA == endpoint.RDMAUntested
+	switch {
+	case !p.Reachable && untested:
+		return "untested", "-"
+	case !p.Reachable:
+		return "unreachable", "-"
+	case !p.FullSize:
+		return rtt, "NO"
+	case untested:
+		return rtt, "untested"
+	}
+	return rtt, "yes"
 }
 
 func end(e endpoint.PairEnd) string {

@@ -48,3 +48,11 @@ func TestCheckPrintsPeerTextAsText(t *testing.T) {
 	require.NotContains(t, text, "\x1b")
 	require.NotContains(t, text, "\u202e")
 }
+
+func TestCheckExplainsRDMAPairs(t *testing.T) {
+	text := check.Text(endpoint.PathReport{Pairs: []endpoint.PairReport{
+		{RDMA: endpoint.RDMAFailed, Error: "the cause"}, {RDMA: endpoint.RDMAUntested, Reachable: true, FullSize: true},
+	}})
+	require.Regexp(t, `(?s)unreachable.*untested.*the cause.*upgrade it`, text)
+	require.NotContains(t, text, "yes")
+}

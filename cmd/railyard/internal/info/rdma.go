@@ -15,6 +15,8 @@ type RDMA struct {
 	// Library is nil where libibverbs can be opened, and else says what is missing, Devices likewise where no port was found.
 	Library, Devices error
 	Ports            []verbs.Port
+	// Lacks says, by the name of a port, what it needs besides what sysfs shows: its device file, a provider, or an IPoIB address.
+	Lacks map[string]error
 }
 
 // Port is one port of an RDMA device. The binding of its rail is rail.Verbs(Device, Port).
@@ -35,7 +37,18 @@ type Port struct {
 // lookRDMA asks the host.
 func lookRDMA() RDMA {
 	ports, err := verbs.Look()
-	return RDMA{Library: verbs.Available(), Devices: err, Ports: ports}
+	r := RDMA{Library: verbs.Available(), Devices: err, Ports: ports, Lacks: make(map[string]error)}
+	for _, p := range ports {
+		var access, address error
+		if r.Library == nil {
+			access = p.Accessible()
+		}
+		if p.Usable() == nil {
+			_, address = p.Address()
+		}
+		r.Lacks[p.String()] = errors.Join(access, address)
+	}
+	return r
 }
 
 // ports makes the report's rows.
@@ -50,7 +63,7 @@ func (r RDMA) ports() []Port {
 		if p.HasGID {
 			row.Address = netip.AddrFrom16(p.GID).Unmap().String()
 		}
-		if err := errors.Join(p.Usable(), r.Library); err != nil {
+		if err := errors.Join(p.Usable(), r.Library, r.Lacks[p.String()]); err != nil {
 			row.Usable, row.Why = false, strings.ReplaceAll(err.Error(), "\n", "; ")
 		}
 		rows = append(rows, row)

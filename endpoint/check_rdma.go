@@ -1,0 +1,73 @@
+package endpoint
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"railyard/internal/feature"
+	"railyard/internal/paths"
+	"railyard/internal/verbsapi"
+	"railyard/rail"
+)
+
+// RDMAResult is the outcome of the test of a queue pair between two RDMA ports.
+type RDMAResult string
+
+// The values of [PairReport.RDMA].
+const (
+	// RDMAPassed means that packets of the path's MTU have passed in both directions.
+	RDMAPassed RDMAResult = "passed"
+	// RDMAFailed means that connection setup reaches the peer, but a rail would not work. PairReport.Error says why.
+	RDMAFailed RDMAResult = "failed"
+	// RDMAUntested means that the peer lacks the feature "rdma-probes". The pair then counts as reachable only if a rail works on it, and
+	// FullSize is the result for TCP.
+	RDMAUntested RDMAResult = "untested"
+)
+
+// checkRDMA completes the report of a pair of RDMA ports whose connection setup has reached the peer.
+func (e *Endpoint) checkRDMA(ctx context.Context, t *paths.Topology, p paths.Path, r *PairReport) {
+	working := e.workingRails(ctx)
+	if !e.Has(feature.RDMAProbes) {
+		r.RDMA = RDMAUntested
+		if slices.ContainsFunc(working, func(s rail.Status) bool { return s.Local == p.Local && s.Remote == p.Remote }) {
+			e.checkPadding(ctx, t, p, r)
+		} else {
+			r.Reachable = false
+			r.Error = "no rail works on this pair, and the peer is too old to test it"
+		}
+		return
+	}
+	// Ports with a working rail have their buffers. A second set might exceed a limit on locked memory that is sufficient.
+	haveBuffers := slices.ContainsFunc(working, func(s rail.Status) bool { return s.Local == p.Local }) &&
+		slices.ContainsFunc(working, func(s rail.Status) bool { return s.Remote == p.Remote })
+	err := e.m.locator.WithConn(ctx, t.Dial(p), func(conn rail.Conn) error {
+		if _, err := e.m.local.Probe(handshakeEndpoint{e}, conn, nil, 0); err != nil {
+			return err
+		}
+		return verbsapi.ProberOf(conn).Probe(!haveBuffers)
+	})
+	if err != nil {
+		r.RDMA = RDMAFailed
+		r.Reachable = errors.Is(err, verbsapi.ErrMTU)
+		r.Error = err.Error()
+		return
+	}
+	r.RDMA = RDMAPassed
+	r.FullSize = true
+}
+
+// firstRoundTrip is how long a check waits for a new rail's first heartbeat to be answered.
+const firstRoundTrip = time.Second
+
+// workingRails returns the rails that are up and have measured a round trip. A verbs rail is up as soon as its handshake over TCP is done.
+func (e *Endpoint) workingRails(ctx context.Context) []rail.Status {
+	unproven := func(s rail.Status) bool { return s.RoundTrip == 0 }
+	for end := time.Now().Add(firstRoundTrip); ; time.Sleep(firstRoundTrip / 50) {
+		up := slices.DeleteFunc(e.Rails(), func(s rail.Status) bool { return s.State != rail.Up && s.State != rail.Probation })
+		if !slices.ContainsFunc(up, unproven) || ctx.Err() != nil || time.Now().After(end) {
+			return slices.DeleteFunc(up, unproven)
+		}
+	}
+}

@@ -1,0 +1,37 @@
+// Package verbsapi declares the part of the verbs transport that only the library uses. Keeping it here leaves it out of the
+// compatibility promise of package verbs, which sets the variables when it is initialized.
+package verbsapi
+
+import (
+	"errors"
+	"net/netip"
+
+	"railyard/rail"
+)
+
+// Ports looks up the IP addresses of RDMA ports. Its methods do not wait for a device's firmware.
+type Ports interface {
+	// Default returns the address that a binding selects now. It is invalid if there is none in this network namespace.
+	Default(b rail.Binding) netip.Addr
+	// Has reports whether the binding's port has an address.
+	Has(b rail.Binding, ip netip.Addr) bool
+}
+
+// Prober tests the RDMA path of a connection that will not become a rail. It needs the feature "rdma-probes".
+type Prober interface {
+	// Probe connects a queue pair, and moves a small packet and one of the path's MTU in each direction. With pinBuffers, both ends then
+	// pin as much memory as a rail needs.
+	Probe(pinBuffers bool) error
+	// Answer is the other end of Probe. It returns early if the peer closes the connection instead.
+	Answer()
+}
+
+// ErrMTU is wrapped by the error of a probe in which only the small packets have passed.
+var ErrMTU = errors.New("small RDMA packets pass and full-size ones do not")
+
+var (
+	// PortsOf returns nil unless the transport is a *verbs.Kind.
+	PortsOf = func(rail.Kind) Ports { return nil }
+	// ProberOf returns nil unless the connection is a *verbs.Conn.
+	ProberOf = func(rail.Conn) Prober { return nil }
+)

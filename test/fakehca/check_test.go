@@ -1,0 +1,72 @@
+//go:build fakehca
+
+package fakehca
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"railyard/actors"
+	"railyard/endpoint"
+)
+
+// check returns the reports of the pairs that end at device 3, and of the others.
+func (p *pair) check() (third, others []endpoint.PairReport) {
+	report, err := p.CheckPaths(deadline(p.t))
+	require.NoError(p.t, err)
+	for _, r := range report.Pairs {
+		if strings.HasPrefix(r.Remote.Address, "127.77.3.1:") {
+			third = append(third, r)
+		} else {
+			others = append(others, r)
+		}
+	}
+	require.Len(p.t, third, 2)
+	require.Len(p.t, others, 2)
+	return third, others
+}
+
+func TestCheckNamesWhatStopsRDMA(t *testing.T) {
+	for setting, c := range map[string]struct {
+		value     int64
+		cause     string
+		reachable bool
+	}{
+		"unplugged":     {1, "UDP port 4791", false},
+		"longest_send":  {4095, "4096 bytes.*MTU", true},
+		"reg_mr.errno":  {int64(syscall.ENOMEM), "on the peer: fake3/1.*RLIMIT_MEMLOCK", false},
+		"firmware_hung": {1, "the peer did not finish", false},
+	} {
+		t.Run(setting, func(t *testing.T) {
+			p := connect(t, steady, 2)
+			device(3).set(t, setting, c.value)
+			third, others := p.check()
+			for i := range third {
+				require.Equal(t, endpoint.RDMAPassed, others[i].RDMA, others[i].Error)
+				require.Equal(t, endpoint.RDMAFailed, third[i].RDMA)
+				require.Regexp(t, c.cause, third[i].Error)
+				require.Equal(t, c.reachable, third[i].Reachable)
+				require.False(t, third[i].FullSize)
+			}
+		})
+	}
+}
+
+func TestCheckOfAnOlderPeerCountsOnlyWorkingRails(t *testing.T) {
+	device(3).set(t, "unplugged", 1)
+	p := &pair{t: t, a: start(t, steady, device(0).rail(), device(2).rail()),
+		b: start(t, actors.Config{DisableFeatures: []string{"rdma-probes"}}, device(1).rail(), device(3).rail())}
+	var err error
+	p.Endpoint, err = p.a.Connect(deadline(t), p.b.Address())
+	require.NoError(t, err)
+	p.awaitRails(1)
+	third, others := p.check()
+	require.True(t, others[0].Reachable)
+	for _, r := range third {
+		require.Equal(t, endpoint.RDMAUntested, r.RDMA)
+		require.False(t, r.Reachable)
+	}
+}
