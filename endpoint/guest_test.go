@@ -155,6 +155,13 @@ func (c *guestCable) Held() uint64 {
 	return 0
 }
 
+// Sent returns how many bytes have been sent in one direction.
+func (c *guestCable) Sent(d way) uint64 {
+	link, err := netlink.LinkByIndex(c.toward(d)[0].link.Attrs().Index)
+	require.NoError(c.t, err)
+	return link.Attrs().Statistics.TxBytes
+}
+
 // The late-write test for RDMA. The link delays an HCA's writes until they have been repeated on another rail and overwritten with newer
 // data. Their queue pair is gone by then, so none of them lands.
 func TestGuestNoLateWrite(t *testing.T) {
