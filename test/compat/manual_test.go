@@ -178,7 +178,7 @@ func TestInstallAndRunTheGuides(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				r := &reader{user: &user{t: t, dir: module.dir}}
 				r.save(source)
-				require.Equal(t, strings.TrimSpace(output), r.sh("(go mod tidy && go run setup.go "+name+") 2>log || cat log"))
+				require.Equal(t, strings.TrimSpace(output), r.sh("go run setup.go "+name+" 2>log || cat log"))
 			})
 		}
 	}
