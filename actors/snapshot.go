@@ -98,6 +98,7 @@ func (n *Node) Snapshot() snapshot.Node {
 			Puts: timesOf(t.PutTimes), Gets: timesOf(t.GetTimes), Messages: timesOf(t.MessageTimes), MessageCopyBytes: t.CopiedBytes,
 		},
 		Memory:    n.Memory(),
+		Streams:   n.streams.Status(),
 		RDMA:      n.rdmaSnapshot(t.FallbackBytes),
 		Regions:   snapshot.Regions{Live: m.Regions().Live(), Limit: m.Regions().Limit()},
 		Endpoints: []snapshot.Endpoint{}, Events: []snapshot.Event{}, Failovers: []snapshot.Failover{},

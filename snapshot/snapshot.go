@@ -26,6 +26,7 @@ type Node struct {
 	Totals    Totals     `json:"totals"`
 	Regions   Regions    `json:"regions"`
 	Memory    Memory     `json:"memory,omitzero"`
+	Streams   Streams    `json:"streams,omitzero"`
 	RDMA      RDMA       `json:"rdma,omitzero"`
 	TLS       TLS        `json:"tls,omitzero"`
 	Actors    Actors     `json:"actors,omitzero"`

@@ -80,7 +80,7 @@ var library = map[string]wall{
 
 // foundations are internal packages that every part of the library may import.
 var foundations = []string{"internal/loglimit", "internal/cleanup", "internal/local", "internal/peerclock", "internal/shutdown",
-	"internal/cause", "internal/presence", "internal/sessionapi", "internal/verbsapi",
+	"internal/cause", "internal/presence", "internal/splice", "internal/sessionapi", "internal/verbsapi",
 	"internal/escape", "internal/iova", "internal/mem", "internal/feature", "internal/protoactor", "internal/paths", "internal/sched", "internal/nic"}
 
 // testModules is what tests, and the suite that tests transports, use besides.
@@ -93,9 +93,11 @@ var programs = map[string]wall{
 	"internal": {own: []string{"rma"}, modules: []string{protoactor, protobuf, xsys}},
 	// The parts of package actors.
 	"actors/internal": {own: []string{"internal/hostapi", "internal/inbound", "internal/outbound",
-		"endpoint", "endpoint/session", "rma", "wire", "supervision", "internal/backlog", "internal/shutdown", "snapshot",
+		"endpoint", "endpoint/session", "rma", "wire", "supervision", "internal/backlog", "internal/shutdown", "snapshot", "rail", "internal/splice",
 		"internal/feature", "internal/local", "internal/mem", "internal/peerclock", "internal/protoactor", "internal/protoactor/remoting"},
 		modules: []string{protoactor, protobuf, xsys, zap}},
+	// Buffers that a socket sends without a copy.
+	"internal/splice": {own: []string{"internal/mem"}, modules: []string{xsys}},
 	// The adapter to local actors.
 	"internal/local": {own: []string{"internal/protoactor", "rma"}, modules: []string{protoactor}},
 	// Queues and credit of outgoing messages, and the part of an endpoint that only package actors uses.
@@ -127,7 +129,8 @@ var programs = map[string]wall{
 	// What Railyard is compared with. It is a module of its own, so nobody else gets these modules.
 	"bench": {own: []string{"actors", "endpoint", "rail", "rail/shm", "rma", "test/lab",
 		"internal/support/certs", "internal/support/child", "internal/support/hist", "internal/support/ports"},
-		modules: []string{protoactor, protobuf, xsys, "github.com/anthdm/hollywood", "google.golang.org/grpc", "github.com/nats-io"}},
+		modules: []string{protoactor, protobuf, xsys, "github.com/anthdm/hollywood", "google.golang.org/grpc", "github.com/nats-io",
+			"github.com/hashicorp/yamux"}},
 	// An example shows what an application does: it has no business in the protocol. Its story finds ports for all who play in it.
 	"examples":         {own: []string{"rail/faultproxy", "actors", "endpoint", "rail", "rma", "supervision", "internal/support/ports"}, modules: []string{protoactor, protobuf, zap}},
 	"examples/cache":   {own: []string{"actors", "actors/grain", "rail", "rail/faultproxy", "rma"}, modules: []string{protoactor}},

@@ -42,7 +42,8 @@ type stream struct {
 	reading, writing sync.Mutex
 	bulk             bulkWriter
 	batch            batch
-	turn             turn // shared by the streams of e
+	place            place
+	*shared
 
 	mu sync.Mutex
 	// Owner of the rest: mu.

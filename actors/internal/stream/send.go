@@ -13,7 +13,7 @@ import (
 
 var messages = sync.Pool{New: func() any { return new(outbound.Message) }}
 
-// send sends a frame to the other end. After a large one it may pause for the rails, so mu must not be held.
+// send sends a frame to the other end. After a large one it may pause for the rails, so mu must not be held, and writing must.
 func (s *stream) send(f *frame) error {
 	m := messages.Get().(*outbound.Message)
 	payload := f.append(m.Payload[:0])
@@ -26,6 +26,7 @@ func (s *stream) send(f *frame) error {
 	*m = outbound.Message{Payload: payload}
 	messages.Put(m)
 	if caughtUp != nil {
+		s.place.burst = 0
 		s.awaitRails(caughtUp)
 	}
 	return err

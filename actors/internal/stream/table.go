@@ -15,6 +15,7 @@ import (
 	"railyard/endpoint/session"
 	"railyard/internal/inbound"
 	"railyard/internal/shutdown"
+	"railyard/internal/splice"
 	"railyard/rma"
 )
 
@@ -70,6 +71,8 @@ type Config struct {
 	MaxStreams int
 	DialWait   time.Duration
 	Phase      *shutdown.State
+	// TLS means that rails may be encrypted.
+	TLS bool
 	// Go runs a function in a goroutine that the node's shutdown waits for.
 	Go func(func()) bool
 	// WithBudget calls a function with the node's memory budget locked.
@@ -84,7 +87,7 @@ type Config struct {
 func NewTable(node Node, cfg Config) *Table {
 	return &Table{node: node, cfg: cfg, began: time.Now().Add(-reclaimEvery),
 		listeners: make(map[string]*listener), byID: make(map[uint64]*stream), accepted: make(map[uint64]bool),
-		turns: make(map[*endpoint.Endpoint]turn)}
+		shared: make(map[*endpoint.Endpoint]*shared)}
 }
 
 // Len returns the number of open streams.
@@ -98,9 +101,10 @@ func (t *Table) Len() int {
 //
 // Invariant: byID has at most Config.MaxStreams streams that peers have opened, and those that were dialed here.
 type Table struct {
-	rings atomic.Int32 // see maxRings
-	node  Node
-	cfg   Config
+	rings   atomic.Int32 // see maxRings
+	spliced splice.Usage
+	node    Node
+	cfg     Config
 	// reclaimedAt is the time of the last Reclaim, in nanoseconds since began.
 	began       time.Time
 	reclaimedAt atomic.Int64
@@ -111,7 +115,13 @@ type Table struct {
 	byID      map[uint64]*stream
 	last      uint64
 	accepted  map[uint64]bool
-	turns     map[*endpoint.Endpoint]turn // until the endpoint ends
+	shared    map[*endpoint.Endpoint]*shared // until the endpoint ends
+}
+
+// shared is what the streams of one endpoint have in common.
+type shared struct {
+	turn  turn
+	pages *splice.Pool
 }
 
 // Dial opens a stream, and retries while the accept queue is full.
@@ -184,10 +194,10 @@ func (t *Table) add(e *endpoint.Endpoint, service string, accepted bool) (*strea
 	}
 	t.last++
 	s.id = t.last
-	if t.turns[e] == nil {
-		t.turns[e] = newTurn()
+	if t.shared[e] == nil {
+		t.shared[e] = &shared{pages: splice.NewPool(&t.spliced)}
 	}
-	s.turn = t.turns[e]
+	s.shared = t.shared[e]
 	t.byID[s.id] = s
 	if accepted {
 		t.accepted[s.id] = true
@@ -210,7 +220,7 @@ func (t *Table) remove(s *stream) {
 func (t *Table) forget(e *endpoint.Endpoint) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	delete(t.turns, e)
+	delete(t.shared, e)
 }
 
 // Down ends the streams of an endpoint that has ended.

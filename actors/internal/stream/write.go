@@ -66,11 +66,12 @@ func (s *stream) writePiece(b []byte, small bool) (int, error) {
 	if bulk {
 		space = s.ringSpace()
 	}
-	if bulk && space == 0 {
+	if bulk && space == 0 && s.place.burst < maxData {
 		if err := s.takeTurn(); err != nil {
 			return 0, err
 		}
 		defer s.turn.release()
+		s.startBurst()
 	}
 	pos, n, err := s.reserve(min(len(b), cmp.Or(space, maxData)))
 	if err != nil {
@@ -81,7 +82,12 @@ func (s *stream) writePiece(b []byte, small bool) (int, error) {
 	}
 	if space > 0 {
 		s.put(pos, b[:n])
-	} else if err := s.send(&frame{kind: frameData, pos: pos, body: b[:n], smallWrite: small}); err != nil {
+		return n, nil
+	}
+	if bulk {
+		s.turn.charge(&s.place, n)
+	}
+	if err := s.send(&frame{kind: frameData, pos: pos, body: b[:n], smallWrite: small}); err != nil {
 		s.abort(err)
 		return 0, err
 	}

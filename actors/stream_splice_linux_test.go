@@ -1,0 +1,140 @@
+package actors
+
+import (
+	"bytes"
+	"crypto/rand"
+	"crypto/tls"
+	"io"
+	"os"
+	"os/exec"
+	"runtime"
+	"strings"
+	"testing"
+	"unsafe"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
+
+	"railyard/internal/splice"
+	"railyard/internal/support/certs"
+	"railyard/internal/support/testenv"
+)
+
+// inOwnProcess reports whether this process runs only the given test. If not, it runs the test in such a process.
+func inOwnProcess(t *testing.T) bool {
+	const variable = "RAILYARD_OWN_PROCESS"
+	if os.Getenv(variable) != "" {
+		return true
+	}
+	testenv.SkipIfEmulated(t, "it needs the kernel's huge pages and system call filters")
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^"+strings.ReplaceAll(t.Name(), "/", "$/^")+"$")
+	cmd.Env = append(os.Environ(), variable+"=1")
+	out, err := cmd.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	if bytes.Contains(out, []byte("--- SKIP")) {
+		t.Skipf("%s", out)
+	}
+	require.Contains(t, string(out), "--- PASS: "+t.Name())
+	return false
+}
+
+// forbid makes a system call fail in this process, as a container's filter would.
+func forbid(t *testing.T, call uint32, errno unix.Errno) {
+	filter := []unix.SockFilter{
+		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS},
+		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: call, Jf: 1},
+		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ERRNO | uint32(errno)},
+		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ALLOW},
+	}
+	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	require.NoError(t, unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0))
+	_, _, errno = unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_TSYNC, uintptr(unsafe.Pointer(&program)))
+	if errno != 0 {
+		t.Skip("seccomp: ", errno)
+	}
+}
+
+func loopbackTLS(t *testing.T) *tls.Config {
+	authority, err := certs.New("streams")
+	require.NoError(t, err)
+	config, err := authority.Node("127.0.0.1")
+	require.NoError(t, err)
+	return config
+}
+
+func skipWithoutSplicing(t *testing.T) {
+	var usage splice.Usage
+	pool := splice.NewPool(&usage)
+	b := pool.Get()
+	if b == nil {
+		t.Skip(usage.Obstacle())
+	}
+	defer pool.Discard(b)
+	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
+	require.NoError(t, err)
+	defer null.Close()
+	if n, _ := splice.Send(null.Fd(), b[:1]); n == 0 {
+		t.Skip(usage.Obstacle())
+	}
+}
+
+func TestStreamsSpliceOrSayWhyNot(t *testing.T) {
+	for name, c := range map[string]struct {
+		prepare func(*testing.T, *Config)
+		reason  string
+	}{
+		"plain":        {func(*testing.T, *Config) {}, ""},
+		"checksums":    {func(_ *testing.T, c *Config) { c.Checksums = true }, ""},
+		"TLS":          {func(t *testing.T, c *Config) { c.TLS = loopbackTLS(t) }, "TLS"},
+		"small window": {func(_ *testing.T, c *Config) { c.StreamWindow = 2 << 20 }, "StreamWindow"},
+		"no vmsplice":  {func(t *testing.T, _ *Config) { forbid(t, unix.SYS_VMSPLICE, unix.EPERM) }, "vmsplice: operation not permitted"},
+		"no splice":    {func(t *testing.T, _ *Config) { forbid(t, unix.SYS_SPLICE, unix.ENOSYS) }, "splice: function not implemented"},
+		"no pipe":      {func(t *testing.T, _ *Config) { forbid(t, unix.SYS_PIPE2, unix.EMFILE) }, "too many open files"},
+		"GODEBUG":      {func(t *testing.T, _ *Config) { t.Setenv("GODEBUG", "disablethp=1") }, "disablethp"},
+		"no huge pages": {func(t *testing.T, _ *Config) { require.NoError(t, unix.Prctl(unix.PR_SET_THP_DISABLE, 1, 0, 0, 0)) },
+			"no transparent huge page"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if !inOwnProcess(t) {
+				return
+			}
+			skipWithoutSplicing(t)
+			config := loopback(2)
+			c.prepare(t, &config)
+			checkSplicing(t, func(c *Config) { *c = config }, c.reason)
+		})
+	}
+}
+
+func checkSplicing(t *testing.T, configure func(*Config), reason string) {
+	a := node(t, configure)
+	from, to := openStream(t, a, node(t, configure))
+	require.Zero(t, a.Snapshot().Streams)
+	want, got := make([]byte, 6*DefaultStreamWindow), make([]byte, 6*DefaultStreamWindow)
+	_, _ = rand.Read(want)
+	mode := "copy"
+	if reason == "" {
+		mode = "splice"
+	}
+	// On a busy machine the rails can look so slow at first that their chunks are too small to splice.
+	for round := 0; ; round++ {
+		written := make(chan error, 1)
+		go func() {
+			_, err := from.Write(want)
+			written <- err
+		}()
+		_, err := io.ReadFull(to, got)
+		require.NoError(t, err)
+		require.NoError(t, <-written)
+		require.True(t, bytes.Equal(want, got))
+		status := a.Snapshot().Streams
+		if status.Mode == mode && strings.Contains(status.CopyReason, reason) {
+			require.Equal(t, reason == "", status.SplicedBytes > 0)
+			break
+		}
+		require.Less(t, round, 10, "%+v", status)
+	}
+	settled(t, "an idle stream holds no huge pages", func() bool { return a.Snapshot().Streams.HugePageBytes == 0 })
+}

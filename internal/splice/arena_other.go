@@ -1,0 +1,16 @@
+//go:build !linux
+
+package splice
+
+import "errors"
+
+// arena has no pages on this system.
+type arena struct{}
+
+var process arena
+
+func (*arena) find([]byte) *page { return nil }
+
+func (*arena) mapPage(*Usage) (*page, error) { return nil, errors.New("vmsplice needs Linux") }
+
+func (*arena) unmapPage(*page) {}
