@@ -9,13 +9,11 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"strings"
-	"syscall"
 	"time"
 
 	"github.com/zeebo/xxh3"
-	"golang.org/x/sys/unix"
 
+	"railyard/bench/internal/app"
 	"railyard/bench/internal/cell"
 )
 
@@ -64,7 +62,7 @@ func listen(s cell.Setup) (net.Listener, error) {
 	if s.Spec.Local {
 		return net.Listen("unix", "@railyard-bench-"+rand.Text())
 	}
-	config := net.ListenConfig{Control: better}
+	config := net.ListenConfig{Control: app.PreferCubic}
 	config.SetMultipathTCP(false)
 	return config.Listen(context.Background(), "tcp", "127.0.0.1:0")
 }
@@ -104,7 +102,7 @@ func dial(s cell.Setup) (net.Conn, error) {
 	if s.Spec.Local {
 		return net.Dial("unix", s.Peer.Address)
 	}
-	dialer := net.Dialer{Control: better, Timeout: 10 * time.Second}
+	dialer := net.Dialer{Control: app.PreferCubic, Timeout: 10 * time.Second}
 	conn, err := dialer.Dial("tcp", s.Peer.Address)
 	if err != nil {
 		return nil, fmt.Errorf("the server cannot be reached: %w", err)
@@ -127,21 +125,6 @@ func connections(s cell.Setup) int {
 func share(s cell.Setup, b []byte, i int) []byte {
 	n := connections(s)
 	return b[i*len(b)/n : (i+1)*len(b)/n]
-}
-
-// better sets the congestion control that is faster between processes of one host, as rails do.
-func better(_, _ string, c syscall.RawConn) error {
-	var err error
-	outer := c.Control(func(fd uintptr) {
-		var name string
-		if name, err = unix.GetsockoptString(int(fd), unix.IPPROTO_TCP, unix.TCP_CONGESTION); err == nil && strings.HasPrefix(name, "bbr") {
-			err = unix.SetsockoptString(int(fd), unix.IPPROTO_TCP, unix.TCP_CONGESTION, "cubic")
-		}
-	})
-	if outer != nil {
-		return outer
-	}
-	return err
 }
 
 func secured(conn net.Conn, p *cell.Papers, side func(net.Conn, *tls.Config) *tls.Conn) (net.Conn, error) {

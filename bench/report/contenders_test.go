@@ -16,7 +16,7 @@ import (
 	"railyard/bench/internal/cell"
 )
 
-var contenders = []string{raw, ours, proto, hollywood, grpc, nats, rpc}
+var contenders = []string{raw, ours, proto, hollywood, grpc, nats, rpc, yamux}
 
 // TestContenders runs each contender's program with each of its loads for a moment.
 func TestContenders(t *testing.T) {
@@ -43,8 +43,8 @@ func TestContenders(t *testing.T) {
 	for _, l := range applicationLoads {
 		loads[ours], loads[l.against] = append(loads[ours], l.spec(8)), append(loads[l.against], l.spec(8))
 	}
-	loads[rpc] = nil
-	for _, r := range append(serverRows(), loneCallerRows()[0]) {
+	loads[rpc], loads[yamux] = nil, nil
+	for _, r := range append(serverRows(), loneCallerRows()[0], streamRows()[1]) {
 		for _, s := range []bars.Side{r.Ours, r.Bars[0].Against, r.Bars[len(r.Bars)-1].Against} {
 			s.Spec.Clients = min(s.Spec.Clients, 3)
 			if r.Skipped == "" && !slices.Contains(loads[s.Contender], s.Spec) {

@@ -18,6 +18,7 @@ const (
 	grpc      = "grpc"
 	nats      = "nats"
 	rpc       = "rpc"
+	yamux     = "yamux"
 )
 
 // Loads that several rows use.
@@ -60,14 +61,14 @@ var figure bars.Bar
 var applicationLoads = []applicationLoad{
 	{"ask", cell.Ask, 200, proto, map[int]bars.Bar{
 		1: figure, 8: figure,
-		64:  figure.Headline("`RequestFuture`, 200 B, 64 callers, 10,000 actors", remote),
-		512: floor(1.2, 1.5).Published("the same with 512 callers", remote),
+		64:  figure.Published("`RequestFuture`, 200 B, 64 callers, 10,000 actors", remote),
+		512: floor(1.2, 1.5).Published("`RequestFuture`, 200 B, 512 callers, 10,000 actors", remote),
 	}},
 	{"spray", cell.Spray, 200, proto, map[int]bars.Bar{
 		8: floor(1.3, 2.5), 512: figure,
 	}},
 	{"one", cell.One, 200, proto, map[int]bars.Bar{
-		8: figure.Headline("`Send`, 200 B, 8 senders, one actor each", remote), 512: figure,
+		8: figure.Published("`Send`, 200 B, 8 senders, one actor each", remote), 512: figure,
 	}},
 	{"put4k", cell.Put, 4 << 10, raw, map[int]bars.Bar{
 		1: figure, 2: floor(1, 1.3), 4: floor(1, 1.3), 16: floor(1, 1.3), 64: floor(1.15, 2), 512: figure,
@@ -78,11 +79,6 @@ var applicationLoads = []applicationLoad{
 		8: byProcessor(0.9, 1.3).Published("`Get`, 4 KiB, 8 callers", multiplexer),
 	}},
 	{"put8", cell.Put, 8, raw, map[int]bars.Bar{64: floor(1.4, 3)}},
-	{"copy", cell.Copy, 32 << 10, raw, map[int]bars.Bar{
-		1:   byProcessor(0.85, 1.2),
-		8:   byProcessor(0.7, 1),
-		512: byProcessor(0.5, 0.8).Published("512 streams of 32 KiB writes", ownSocket),
-	}},
 }
 
 func (l applicationLoad) spec(callers int) cell.Spec {
@@ -93,15 +89,13 @@ func (l applicationLoad) row(part string, bar bars.Bar) bars.Row {
 	s := bar.Against.Spec
 	r := row(fmt.Sprintf("%s x%d", l.name, s.Callers), s, bars.Rate, bar)
 	r.Part = part
-	if l.load == cell.Copy {
-		r.Metric = bars.Bandwidth
-	}
 	return r
 }
 
 func rows() []bars.Row {
-	return slices.Concat(applicationRows(), part("application", loneCallerRows()), part("reference", referenceRows()),
-		part("server", serverRows()), part("transport", transportRows()), part("perf", perfRows()), part("figures", figureRows()))
+	return slices.Concat(applicationRows(), part("application", loneCallerRows()), part("streams", streamRows()),
+		part("reference", referenceRows()), part("server", serverRows()), part("transport", transportRows()),
+		part("perf", perfRows()), part("figures", figureRows()))
 }
 
 func applicationRows() (list []bars.Row) {
@@ -119,6 +113,7 @@ func applicationRows() (list []bars.Row) {
 }
 
 func loneCallerRows() []bars.Row {
+	const label = "mean round trip of a lone `Ask`, 200 B, with `actors.Mailbox`"
 	oneCPU := func(s *cell.Spec) { s.OneCPU = true }
 	get, lone := cell.Spec{Load: cell.Get, Size: 4 << 10, Callers: 1, Rails: 2}, cell.Spec{Load: cell.Call, Size: 200, Callers: 1, Rails: 2}
 	get, confined := bars.With(get, oneCPU), bars.With(lone, oneCPU)
@@ -127,8 +122,8 @@ func loneCallerRows() []bars.Row {
 			Published("`Get`, 4 KiB, one caller, both processes on one CPU", multiplexer)),
 		row("call x1, one CPU", confined, bars.Rate, bars.AtLeast(0.6, rpc, confined)),
 		row("call x1", lone, bars.Each,
-			bars.Figure(proto, lone).Published("mean round trip of a lone `Ask`, 200 B, with `actors.Mailbox`", remote),
-			bars.Figure(rpc, lone).Published("the same", "net/rpc")),
+			bars.Figure(proto, lone).Published(label, remote),
+			bars.Figure(rpc, lone).Published(label, "net/rpc")),
 	}
 }
 
@@ -162,20 +157,23 @@ func regressionRows() (list []bars.Row) {
 }
 
 func transportRows() []bars.Row {
+	const inPlaceLabel = "`Put`, 4 MiB, to the same bytes, one rail"
 	checksums := bars.With(put4M, func(s *cell.Spec) { s.Checksums = true })
 	inPlace := bars.With(put4M, func(s *cell.Spec) { s.InPlace = true })
 	return []bars.Row{
 		row("put 4 MiB", put4M, bars.Bandwidth,
-			bars.Figure(raw, put4M).Headline("`Put`, 4 MiB, 8 in flight, one rail", rawSocket)),
+			bars.Figure(raw, put4M).Published("`Put`, 4 MiB, 8 in flight, one rail", rawSocket)),
 		row("put 4 MiB, CPU per GB", put4M, bars.CPU, bars.Figure(raw, put4M)),
-		row("get 4 MiB", get4M, bars.Bandwidth, bars.AtLeast(0.9, raw, put4M).Aiming(1).Published("`Get`, likewise", rawSocket)),
+		row("get 4 MiB", get4M, bars.Bandwidth, bars.AtLeast(0.9, raw, put4M).Aiming(1).
+			Published("`Get`, 4 MiB, 8 in flight, one rail", rawSocket)),
 		row("get 4 MiB, checksums", bars.With(get4M, func(s *cell.Spec) { s.Checksums = true }), bars.Bandwidth,
-			bars.Figure(raw, checksums).Published("the same with checksums", "a raw socket with the same checksums")),
+			bars.Figure(raw, checksums).
+				Published("`Get`, 4 MiB, 8 in flight, one rail, with checksums", "a raw socket with the same checksums")),
 		row("put 4 MiB, checksums", checksums, bars.Bandwidth, bars.Figure(raw, checksums)),
 		needsUCX(row("put 4 MiB, UCX", inPlace, bars.Bandwidth,
 			bars.AtLeast(4, bars.UCXErrors, inPlace).DependingOnProcessor().
-				Lead("`Put`, 4 MiB, to the same bytes, one rail", "UCX over TCP with error handling"),
-			bars.Figure(bars.UCX, inPlace).Lead("the same", "UCX without it"))),
+				Lead(inPlaceLabel, "UCX over TCP with error handling"),
+			bars.Figure(bars.UCX, inPlace).Lead(inPlaceLabel, "UCX over TCP without error handling"))),
 		row("ping 64 B", ping64, bars.Median, bars.Figure(proto, ping64)),
 		row("messages 1 MiB", mega, bars.Bandwidth, bars.AtLeast(3, proto, mega).Published("`Send`, 1 MiB, 8 senders, one rail", remote)),
 	}
@@ -225,10 +223,11 @@ func figureRows() []bars.Row {
 
 // smallMessagesRow has a bar against each of the two fastest frameworks.
 func smallMessagesRow() bars.Row {
+	const label = "`Node.Send`, 64 B, 8 senders, one rail"
 	r := row("messages 64 B, all", small, bars.Rate,
 		bars.AtLeast(1, nats, small).Aiming(1.5).
-			Headline("`Node.Send`, 64 B, 8 senders, one rail", "NATS, with its broker in the receiver"),
-		bars.AtLeast(1, hollywood, small).Aiming(1.5).Headline("the same", "Hollywood"))
+			Published(label, "NATS, with its broker in the receiver"),
+		bars.AtLeast(1, hollywood, small).Aiming(1.5).Published(label, "Hollywood"))
 	r.Others = []bars.Side{side(proto, small), side(raw, small), side(grpc, small)}
 	return r
 }

@@ -27,7 +27,7 @@ func serverRows() []bars.Row {
 		behindRows(", 32 KiB messages", "a flood of 32 kB messages", cell.Messages, 32_000),
 		[]bars.Row{
 			row("chatter", chatter, bars.PerCPU, bars.AtLeast(0.3, raw, chatter).Aiming(0.7).
-				Headline("CPU efficiency of 64 peers at 5 requests a second", ownSocket)),
+				Published("CPU efficiency of 64 peers at 5 requests a second", ownSocket)),
 			row("fanin4k x64", fanIn4K, bars.Rate, bars.AtLeast(0.6, raw, fanIn4K).Aiming(1).
 				Published("`Get`, 4 KiB, 64 peers with 4 callers", "a multiplexer for each")),
 			row("fanin1m x32", fanIn1M, bars.Bandwidth, bars.Figure(raw, fanIn1M)),
@@ -47,7 +47,6 @@ func behindRows(suffix, description string, bulk cell.Load, size int64) []bars.R
 	p99 := bars.AtMost(1.25, ours, ownTCP).Aiming(0.67)
 	if description != "" {
 		p99 = p99.Published("p99 of requests beside "+description+", two links of 1 Gbit/s", ownSocket)
-		p99.Label.Headline = bulk == ""
 	}
 	return []bars.Row{
 		needsLinks(row("behind1g"+suffix+", p99", shared, bars.P99, p99)),

@@ -177,14 +177,14 @@ func TestBarAgainstNobody(t *testing.T) {
 func TestPageIsFilled(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "page.md")
 	bar := AtLeast(2, "raw", put4M)
-	lines := testBooks().Lines([]Row{testRow(bar), testRow(bar.Published("for users", "TCP")), testRow(bar.Headline("on top", "TCP"))})
+	lines := testBooks().Lines([]Row{testRow(bar), testRow(bar.Published("for users", "TCP")),
+		testRow(bar.InStreamsGuide("a stream", "TCP")), testRow(bar.InStreamsGuide("a stream", "yamux"))})
 	list := sections("x", lines, currentSettings(Options{Rounds: 3, MaxRounds: 9, Time: time.Second}))
 	const figures = " | 200 MB/s | TCP: 100 MB/s | 2.00 (1.90-2.10) |\n"
-	const forUsers, onTop = "| for users" + figures, "| on top" + figures
 	for name, ending := range map[string]string{
-		"x":           "| put | 200 MB/s | raw 100 MB/s | 2.00 (1.90-2.10); >= 2 | 5 |\n",
-		"x summary":   "---|\n" + forUsers + onTop,
-		"x headlines": "---|\n" + onTop,
+		"x":         "---|\n| put | 200 MB/s | raw 100 MB/s | 2.00 (1.90-2.10); >= 2 | 5 |\n",
+		"x summary": "---|\n| for users" + figures,
+		"x streams": "---|\n| a stream" + figures + "| a stream | | yamux | 2.00 (1.90-2.10) |\n",
 	} {
 		begin, end := "before\n<!-- "+name+" -->\n", "<!-- /"+name+" -->\nafter\n"
 		require.NoError(t, os.WriteFile(file, []byte(begin+"old\n"+end), 0o600))
@@ -255,6 +255,6 @@ func TestMissedBarsFail(t *testing.T) {
 }
 
 func TestLeadingRowsComeFirst(t *testing.T) {
-	lines := []Line{{label: Bar{}.Headline("second", "TCP").Label}, {label: Bar{}.Lead("first", "UCX").Label}}
-	require.Regexp(t, `\| first .*\n\| second `, labelTable(lines, true))
+	lines := []Line{{label: Bar{}.Published("second", "TCP").Label}, {label: Bar{}.Lead("first", "UCX").Label}}
+	require.Regexp(t, `\| first .*\n\| second `, labelTable(lines, false))
 }

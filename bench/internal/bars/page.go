@@ -12,20 +12,24 @@ const leastPublished = 3
 // section is a part of a page, between <!-- name --> and <!-- /name -->.
 type section struct{ name, text string }
 
-// sections returns the program's three tables: all lines, those for users, and the headlines.
+// sections returns the program's three tables: that for contributors, that for users, and that about streams.
 func sections(program string, lines []Line, s settings) []section {
 	return []section{
 		{program, fullTable(lines, s)},
-		{program + " summary", s.String() + "\n\n" + labelTable(lines, false)},
-		{program + " headlines", labelTable(lines, true)},
+		{program + " summary", s.caption() + "\n\n" + labelTable(lines, false)},
+		{program + " streams", s.caption() + "\n\n" + labelTable(lines, true)},
 	}
 }
 
-// fullTable has the figures and their bars. The verdicts are only printed, since they change with the machine.
+// fullTable has the figures that are in no table for users, with their bars. Verdicts change with the machine, and comparisons with an
+// earlier release only guard against regressions, so both are only printed.
 func fullTable(lines []Line, s settings) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s\n\n| load | Railyard | against | ratio; bar | rounds |\n|---|---|---|---|---|\n", s)
+	fmt.Fprintf(&b, "%s\n\n| load | Railyard | against | ratio; bar | rounds |\n|---|---|---|---|---|\n", s.caption())
 	for _, l := range lines {
+		if l.label.Load != "" || l.Against == Reference {
+			continue
+		}
 		against, result := strings.Join(append([]string{l.Against + " " + l.Theirs}, l.Others...), ", "), l.ratio()
 		if l.absolute {
 			against = strings.Join(l.Others, ", ")
@@ -41,15 +45,20 @@ func fullTable(lines []Line, s settings) string {
 	return b.String()
 }
 
-func labelTable(lines []Line, onlyHeadlines bool) string {
+// labelTable gives each load one value. Its further comparisons have other median rounds, so they show only their ratios.
+func labelTable(lines []Line, streams bool) string {
 	var first, rest strings.Builder
-	for _, l := range lines {
-		if l.label.Load == "" || l.Skipped != "" || onlyHeadlines && !l.label.Headline {
+	for i, l := range lines {
+		if l.label.Load == "" || l.Skipped != "" || l.label.Streams != streams {
 			continue
 		}
 		rows := &rest
 		if l.label.Leads {
 			rows = &first
+		}
+		if i > 0 && lines[i-1].label.Load == l.label.Load {
+			fmt.Fprintf(rows, "| %s | | %s | %s |\n", l.label.Load, l.label.Against, l.ratio())
+			continue
 		}
 		fmt.Fprintf(rows, "| %s | %s | %s: %s | %s |\n", l.label.Load, l.Ours, l.label.Against, l.Theirs, l.ratio())
 	}

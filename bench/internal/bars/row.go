@@ -48,7 +48,7 @@ type Bar struct {
 // Label describes a comparison to users. One without a Load appears only in the full table.
 type Label struct {
 	Load, Against string
-	Headline      bool
+	Streams       bool
 	Leads         bool
 }
 
@@ -83,15 +83,15 @@ func (b Bar) Published(load, against string) Bar {
 	return b
 }
 
-// Headline is like Published, and has the bar shown in the short table too.
-func (b Bar) Headline(load, against string) Bar {
-	b.Label = Label{Load: load, Against: against, Headline: true}
+// InStreamsGuide is like Published, but has the bar shown only in the table about streams.
+func (b Bar) InStreamsGuide(load, against string) Bar {
+	b.Label = Label{Load: load, Against: against, Streams: true}
 	return b
 }
 
-// Lead is like Headline, and has the bar shown before the others.
+// Lead is like Published, and has the bar shown before the others.
 func (b Bar) Lead(load, against string) Bar {
-	b.Label = Label{Load: load, Against: against, Headline: true, Leads: true}
+	b.Label = Label{Load: load, Against: against, Leads: true}
 	return b
 }
 

@@ -55,7 +55,14 @@ func read(file string) string {
 	return words[0]
 }
 
-// String is one sentence for a page.
+// caption introduces a table on a page.
+func (s settings) caption() string {
+	model, _, _ := strings.Cut(s.Processor, ",")
+	model, _, _ = strings.Cut(strings.ReplaceAll(model, "(R)", ""), " Processor")
+	return fmt.Sprintf("Measured on %d cores (%s) with Go %s.", s.Processors, model, strings.TrimPrefix(s.Go, "go"))
+}
+
+// String has all settings, for the printed report.
 func (s settings) String() string {
 	return fmt.Sprintf("%d to %d rounds of %g s each, at least %d for rows without a bar; %d CPUs (%s), %s, %s, GOGC=%d for all, "+
 		"default congestion control %s, load average at the beginning %s.",
