@@ -196,3 +196,27 @@ func TestTrimReachesEveryImage(t *testing.T) {
 		g.awaitImage(h, g.want)
 	}
 }
+
+// v0.7.0 leaves such blocks behind if it opens the copies after a crash in a trim.
+func TestTrimmedBlockThatIsBadInEveryCopyIsRepaired(t *testing.T) {
+	g, p, _, _ := filledVolume(t)
+	trimmed := nbd.Range{Offset: store.Block, Length: 3 * store.Extent}
+	g.do(func(d nbd.Device) error { return d.Trim(g.ctx, trimmed) })
+	clear(g.want[trimmed.Offset:][:trimmed.Length])
+	for _, h := range g.running() {
+		g.awaitImage(h, g.want)
+	}
+	g.write(0, store.Block, 9) // once this is in an image, the zeroing there is over
+	for _, h := range g.running() {
+		g.awaitImage(h, g.want)
+		h.rot(1)
+		h.rot(replica.ExtentBlocks)
+	}
+	g.read(0, store.Extent)
+	result, err := p.Compare(g.ctx, nil)
+	require.NoError(t, err)
+	assert.Zero(t, result.Unrecoverable)
+	for _, h := range g.running() {
+		g.awaitImage(h, g.want)
+	}
+}

@@ -45,6 +45,7 @@ func (s *Store) ReadExtent(extent int64, p []byte) (bad uint16, want [Extent / B
 
 // ReadUnverified is ReadExtent, but leaves in p whatever the disk holds for the bad blocks. Another copy's checksum may yet confirm it.
 // For a block whose own checksum was lost, want is that of its bytes, so that an equal block in another copy can confirm it.
+// A bad block that the index records as zero is zero in p, so it can be repaired even if it is bad in every copy.
 func (s *Store) ReadUnverified(extent int64, p []byte) (bad uint16, want [Extent / Block]uint32, err error) {
 	return s.readUnverified(extent, p, thorough)
 }
@@ -61,7 +62,11 @@ func (s *Store) readUnverified(extent int64, p []byte, how effort) (bad uint16, 
 	}
 	r := s.image.readBlocks(extent, p, from, how)
 	for i := range len(p) / Block {
-		switch bit := uint16(1) << i; {
+		bit := uint16(1) << i
+		if r.bad&r.want.zero&bit != 0 && r.want.dirt > 0 { // a blank entry proves nothing: it may have been wiped
+			clear(p[i*Block:][:Block])
+		}
+		switch {
 		case r.want.unchecked&bit == 0:
 			want[i] = r.want.sums[i]
 		case r.unreadable&bit == 0:
