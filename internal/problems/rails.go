@@ -35,9 +35,10 @@ func railStatesOf(e *snapshot.Endpoint) railStates {
 // failure says which rail is down, since when, and that others work.
 func (s railStates) failure() string {
 	first := s.down[0]
-	text := fmt.Sprintf("Rail %d to %s has been down for %s", first.ID, s.peer, span(time.Duration(first.Since)*time.Millisecond))
+	since := span(time.Duration(first.Since) * time.Millisecond)
+	text := fmt.Sprintf("Rail %d to %s has been down for %s", first.ID, s.peer, since)
 	if len(s.down) > 1 {
-		text += fmt.Sprintf(", as well as %d more", len(s.down)-1)
+		text = fmt.Sprintf("%d rails to %s are down, rail %d for %s", len(s.down), s.peer, first.ID, since)
 	}
 	if s.working == 1 {
 		return text + "; one other carries the load"

@@ -71,9 +71,10 @@ func TestGapsFindTheWorst(t *testing.T) {
 	g.Wait("put 2", 460*ms)
 
 	assert.Equal(t, Span{"pair 0", 200 * ms, 450 * ms}, g.Worst(200*ms, 500*ms, 500*ms))
-	assert.Equal(t, 200*ms, g.Worst(300*ms, 460*ms, 650*ms).Length(), "one that is still open counts until now")
+	assert.Equal(t, 200*ms, g.Worst(300*ms, 700*ms, 650*ms).Length(), "one that is still open counts until now")
 	g.Progress("pair 0", 451*ms)
-	assert.Equal(t, Span{"put 2", 460 * ms, 650 * ms}, g.Worst(300*ms, 460*ms, 650*ms))
+	assert.Equal(t, Span{"put 2", 460 * ms, 650 * ms}, g.Worst(300*ms, 700*ms, 650*ms))
+	assert.Equal(t, 40*ms, g.Worst(460*ms, 500*ms, 650*ms).Length(), "only the part within the period counts")
 	assert.Zero(t, g.Worst(50*ms, 90*ms, 500*ms), "before anything stood still")
 	g.Progress("nobody", 700*ms)
 	g.Rest()

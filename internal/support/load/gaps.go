@@ -84,7 +84,7 @@ func (g *Gaps) Rest() {
 }
 
 // Worst gives the longest standstill that began before to and ended after from, spans that are still
-// open at now included. What lies before from does not count: it was not the cut's doing. Of two equally long ones
+// open at now included. Only its part between from and to counts. Of two equally long ones
 // it is the one of the lesser name.
 func (g *Gaps) Worst(from, to, now time.Duration) Span { return g.worstOf("", from, to, now) }
 
@@ -94,8 +94,8 @@ func (g *Gaps) worstOf(prefix string, from, to, now time.Duration) Span {
 	defer g.mu.Unlock()
 	var worst Span
 	consider := func(s Span) {
-		s.From = max(s.From, from)
-		if s.To <= s.From || s.From > to || !strings.HasPrefix(s.Stream, prefix) {
+		s.From, s.To = max(s.From, from), min(s.To, to)
+		if s.To <= s.From || !strings.HasPrefix(s.Stream, prefix) {
 			return
 		}
 		longer := s.Length() - worst.Length()

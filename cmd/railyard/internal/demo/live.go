@@ -117,7 +117,8 @@ func (l *live) begin(r *run) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.began = r.began
-	l.pace = livePace{float64(2*r.options.Pairs) * messageRate, 2 * putRate, maxMessages, maxPuts}
+	each := setup{Load: r.options.Load}.load()
+	l.pace = livePace{float64(2*r.options.Pairs) * each.MessageRate, 2 * each.PutRate, maxMessages, maxPuts}
 	for i, c := range r.cables {
 		l.cables = append(l.cables, liveCable{Rail: i, Address: c.Addr(), Target: r.targets[i]})
 	}

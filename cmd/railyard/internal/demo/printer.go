@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"railyard/endpoint/session"
 	"railyard/internal/support/clock"
 	"railyard/internal/support/load"
 	"railyard/rail"
@@ -146,8 +148,11 @@ func (p *printer) summary(s Summary) {
 		s.Sent, s.Delivered, s.Lost, s.Doubled, s.Reordered, s.MsgsPerS)
 	fmt.Fprintf(out, "%d puts: %d completed, %d canceled, %d revoked; %d corrupted, %d late writes (%.1f MB/s)\n",
 		s.Puts, s.Completed, s.Canceled, s.Revoked, s.Corrupted, s.LateWrites, s.PutMBps)
-	fmt.Fprintf(out, "%d cuts: longest stall %.0f ms (%.0f ms with all rails down); slowest rejoin %.0f ms\n",
-		s.Cuts, s.MaxGapMs, s.MaxGapAllMs, s.MaxRejoinMs)
+	rejoin := "no rail rejoined"
+	if s.rejoins > 0 {
+		rejoin = fmt.Sprintf("slowest rejoin %.0f ms", s.MaxRejoinMs)
+	}
+	fmt.Fprintf(out, "%d cuts: longest stall %.0f ms (%.0f ms with all rails down); %s\n", s.Cuts, s.MaxGapMs, s.MaxGapAllMs, rejoin)
 	fmt.Fprintf(out, "with a rail left: slowest call %s, slowest put %s\n", stall(s.MaxCallGapMs), stall(s.MaxPutGapMs))
 	for _, note := range s.Notes {
 		fmt.Fprintln(out, " ", note)
@@ -267,6 +272,9 @@ func (r *run) show(ctx context.Context) {
 				out: float64(toTarget-carried[i][0]) / seconds / 1e6, in: float64(toSource-carried[i][1]) / seconds / 1e6}
 			carried[i] = [2]uint64{toTarget, toSource}
 			row.take(a.Rails, func(s rail.Status) bool { return r.railOf(s.Local, s.Remote) == i })
+			if open := r.book.cutOf(i); open != nil {
+				row.explain(func() string { return r.recordOf(open).Cause })
+			}
 			v.rails = append(v.rails, row)
 		}
 		r.printer.draw(v)
@@ -281,5 +289,12 @@ func (v *railView) take(rails []rail.Status, is func(rail.Status) bool) {
 		if is(s) {
 			v.state, v.rtt, v.flight, v.reason = s.State.String(), s.RoundTrip, s.BytesInFlight, s.Reason
 		}
+	}
+}
+
+// explain replaces a reason that only says that node b was quicker to notice a cut with what was noticed.
+func (v *railView) explain(firstCause func() string) {
+	if strings.Contains(v.reason, session.ErrRetiredByPeer.Error()) {
+		v.reason = cmp.Or(firstCause(), v.reason)
 	}
 }

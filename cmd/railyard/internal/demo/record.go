@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"cmp"
 	"sync"
 	"time"
 
@@ -27,7 +28,8 @@ type Record struct {
 	// DetectedMs is from the cut until either node took the rail for suspect or down; DetectedBy says how.
 	DetectedMs *float64 `json:"detected_ms"`
 	DetectedBy string   `json:"detected_by"`
-	// GapMs is the worst standstill of a single actor pair or put behind the cut; GapOf says whose.
+	// GapMs is the worst standstill of a single actor pair or put behind the cut; GapOf says whose. While cuts overlap, stalls
+	// count toward the newest.
 	GapMs float64 `json:"gap_ms"`
 	GapOf string  `json:"gap_of"`
 	// CallGapMs and PutGapMs are the longest that a call and a put have waited since the cut. Under 10 ms they may be 0.
@@ -52,6 +54,8 @@ type cut struct {
 	rejoined time.Duration // 0: not yet
 	end      time.Duration // of the time that the cut answers for
 	late     bool          // it was healed and did not come back
+	ordered  time.Duration // when the script asked for it; at is when it struck
+	later    []*cut        // those ordered while this one was open, in order
 }
 
 // seen is one rail at a moment.
@@ -79,7 +83,41 @@ func (b *book) begin(c *cut) (superseded *cut) {
 		superseded = old
 	}
 	b.open[c.record.Rail] = c
+	c.ordered = c.at
+	for _, other := range b.open {
+		if other != nil && other.ordered < c.ordered {
+			other.later = append(other.later, c)
+		}
+	}
 	return superseded
+}
+
+// evidence returns all signs since a cut, and the stalls that count toward it.
+func (b *book) evidence(c *cut, now time.Duration, between func(from, to time.Duration) []report) (list []report) {
+	for _, half := range between(c.at, now) {
+		list = append(list, report{Signs: half.Signs})
+	}
+	for _, p := range b.periods(c, now) {
+		list = append(list, between(p.From, p.To)...)
+	}
+	return list
+}
+
+// periods returns the times up to now in which stalls count toward a cut: those in which it is the newest open one.
+func (b *book) periods(c *cut, now time.Duration) (list []load.Span) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	from := c.at
+	for _, later := range c.later {
+		if from < later.ordered {
+			list = append(list, load.Span{From: from, To: later.ordered})
+		}
+		from = max(from, cmp.Or(later.end, now))
+	}
+	if from < now {
+		list = append(list, load.Span{From: from, To: now})
+	}
+	return list
 }
 
 // struck notes what the cut hit.

@@ -329,11 +329,10 @@ func (r *run) railOf(local, remote string) int {
 	return -1
 }
 
-// since gives what both halves have to say of the time since a cut.
-func (r *run) since(c *cut) []report {
-	now := clock.Now()
-	halves := []report{r.a.report(c.at, now)}
-	if b, err := r.b.ask(context.Background(), request{Do: doReport, From: c.at, To: now}); err == nil {
+// between returns both halves' reports of a period.
+func (r *run) between(from, to time.Duration) []report {
+	halves := []report{r.a.report(from, to)}
+	if b, err := r.b.ask(context.Background(), request{Do: doReport, From: from, To: to}); err == nil {
 		halves = append(halves, b.Report)
 	} else {
 		r.printer.say("no report from node b: %v", err)
@@ -345,7 +344,7 @@ func (r *run) since(c *cut) []report {
 func (r *run) detected(c *cut) bool { return r.recordOf(c).DetectedMs != nil }
 
 func (r *run) recordOf(c *cut) Record {
-	return c.complete(r.since(c), func(s sign) bool { return r.railOf(s.Local, s.Remote) == c.record.Rail })
+	return c.complete(r.book.evidence(c, clock.Now(), r.between), func(s sign) bool { return r.railOf(s.Local, s.Remote) == c.record.Rail })
 }
 
 // finish completes a cut's record and prints it.

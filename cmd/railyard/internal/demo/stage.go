@@ -109,8 +109,9 @@ func (s *stage) strike(ctx context.Context, rails []int, fault script.Fault, nam
 	within, cancel := context.WithTimeout(ctx, busyWait)
 	defer cancel()
 	var blows sync.WaitGroup
+	now := clock.Now()
 	for _, i := range rails {
-		c := &cut{at: clock.Now()}
+		c := &cut{at: now}
 		c.record.Cut, c.record.Rail, c.record.RailsLeft = name, i, left
 		if old := s.book.begin(c); old != nil {
 			s.superseded(old)

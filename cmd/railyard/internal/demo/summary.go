@@ -44,6 +44,8 @@ type Summary struct {
 	Stopped  bool     `json:"stopped,omitempty"` // the run was interrupted
 	Broken   []string `json:"broken"`            // the promises that were broken
 	Notes    []string `json:"notes,omitempty"`   // details, the first few
+
+	rejoins int
 }
 
 // take fills in what the load counted, both sides together.
@@ -70,6 +72,7 @@ func (s *Summary) add(r Record, late bool) {
 		s.MaxGapAllMs = max(s.MaxGapAllMs, r.GapMs)
 	}
 	if r.RejoinMs != nil {
+		s.rejoins++
 		s.MaxRejoinMs = max(s.MaxRejoinMs, *r.RejoinMs)
 	}
 	if late {
