@@ -110,7 +110,10 @@ func callError(to *actor.PID, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("calling %s/%s: %w", to.GetAddress(), to.GetId(), err)
+	if err == actor.ErrDeadLetter { //nolint:errorlint // one that is wrapped has a reason
+		return fmt.Errorf("no such actor, or it has stopped or cannot be reached (calling %s/%s: %w)", to.GetAddress(), to.GetId(), err)
+	}
+	return fmt.Errorf("%w (calling %s/%s)", err, to.GetAddress(), to.GetId())
 }
 
 // call is one request of Ask or AskAsync. It is in the node's table of requests, and not in the process registry. Its id is never used

@@ -83,7 +83,7 @@ func (f *callFailure) result() error {
 		if i := slices.IndexFunc(refusals, func(kind error) bool { return errors.Is(f.err, kind) }); i >= 0 {
 			refusal.kind = refusals[i]
 		}
-		return fmt.Errorf("%w: %w", actor.ErrDeadLetter, refusal)
+		return fmt.Errorf("%w (%w)", refusal, actor.ErrDeadLetter)
 	default:
 		return badReply(f.err.Error())
 	}

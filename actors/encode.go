@@ -5,8 +5,6 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
-
-	"railyard/actors/internal/codec"
 )
 
 // Encode returns a message and the name of its type as bytes, using the serializer that Send would choose. It is for packages that carry
@@ -24,7 +22,7 @@ func (n *Node) Encode(message any) ([]byte, error) {
 		}
 		return append(protowire.AppendString(nil, name), payload...), nil
 	}
-	m, err := codec.AsProtobuf(message)
+	m, err := n.codec.AsProtobuf(message)
 	if err != nil {
 		return nil, err
 	}

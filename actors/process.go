@@ -256,7 +256,7 @@ const manySmall = 16
 
 // write sets payload and type of a protobuf message.
 func (p *process) write(o *outgoing, message any) error {
-	m, err := codec.AsProtobuf(message)
+	m, err := p.peer.node.codec.AsProtobuf(message)
 	if err != nil {
 		return err
 	}

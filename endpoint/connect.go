@@ -63,7 +63,7 @@ func (r *Route) connectCaller(caller context.Context) (*Endpoint, error) {
 		case <-e.Done():
 			e, err = (&connector{Route: r}).run(ctx)
 		case <-ctx.Done():
-			err = fmt.Errorf("connecting to %s: %w", r.address, join(rma.ErrNoRoute, errStillLeaving))
+			err = connectError(r.address, errStillLeaving, rma.ErrNoRoute)
 		}
 	}
 	switch {
@@ -108,7 +108,7 @@ func (c *connector) run(ctx context.Context) (*Endpoint, error) {
 	}
 	if err := c.awaitTurn(ctx, dialgate.Urgent); err != nil {
 		c.attempt, _ = c.beginAttempt()
-		return nil, fmt.Errorf("connecting to %s: %w", c.address, join(rma.ErrNoRoute, err))
+		return nil, connectError(c.address, err, rma.ErrNoRoute)
 	}
 	defer c.endTurn()
 	defer time.AfterFunc(warnAfter, func() { c.warn(c.cause(nil)) }).Stop()
@@ -188,7 +188,7 @@ func (c *connector) connect(ctx context.Context) (*Endpoint, error) {
 			select {
 			case <-time.After(retryPause):
 			case <-ctx.Done():
-				return nil, fmt.Errorf("connecting to %s: %w", c.address, join(rma.ErrNoRoute, endOf(ctx), errStillLeaving))
+				return nil, connectError(c.address, errStillLeaving, rma.ErrNoRoute, endOf(ctx))
 			}
 		case !errors.Is(err, rma.ErrPeerRestarted):
 			return nil, err

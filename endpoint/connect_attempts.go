@@ -63,7 +63,7 @@ func (c *connector) find(ctx context.Context) (e *Endpoint, err error) {
 		}
 	})
 	if !finished {
-		return nil, fmt.Errorf("no response from %s: %w", c.address, join(rma.ErrNoRoute, endOf(ctx), c.backoff.Cause()))
+		return nil, connectError(c.address, c.backoff.Cause(), rma.ErrNoRoute, endOf(ctx))
 	}
 	return e, err
 }
@@ -123,11 +123,11 @@ func (c *connector) attemptInTurn(search context.Context, class dialgate.Class) 
 	}
 	switch {
 	case m.phase.Reached(shutdown.Closing), inShutdown && (givesUp || !c.resolver || !c.owesBacklog()):
-		return nil, true, fmt.Errorf("connecting to %s: %w", c.address, join(rma.ErrShutdown, err))
+		return nil, true, connectError(c.address, err, rma.ErrShutdown)
 	case givesUp && m.cfg.EndOnRefusal:
-		return nil, true, fmt.Errorf("connecting to %s (Config.EndOnRefusal): %w", c.address, join(rma.ErrNoRoute, err))
-	case givesUp:
-		return nil, true, fmt.Errorf("connecting to %s: %w", c.address, join(rma.ErrNoRoute, err))
+		return nil, true, connectError(c.address+" with Config.EndOnRefusal", err, rma.ErrNoRoute)
+	case givesUp, errors.Is(err, locate.ErrBadAddress):
+		return nil, true, connectError(c.address, err, rma.ErrNoRoute)
 	}
 	m.log.Debug("no node found yet", zap.String("address", c.address), zap.Error(err))
 	return nil, false, err

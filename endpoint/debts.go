@@ -81,7 +81,7 @@ func (m *Manager) noteLoss(o *Outgoing, cause error) {
 	defer l.mu.Unlock()
 	l.count++
 	if l.first == nil {
-		l.first = fmt.Errorf("the first to %s/%s: %w", o.Address, o.Target.S, cause)
+		l.first = fmt.Errorf("%w; the first message lost was to %s/%s", cause, o.Address, o.Target.S)
 	}
 }
 
@@ -91,5 +91,5 @@ func (l *losses) err() error {
 	if l.count == 0 {
 		return nil
 	}
-	return fmt.Errorf("shutdown with %d undelivered messages, %w", l.count, l.first)
+	return fmt.Errorf("%w (shutdown with %d undelivered messages)", l.first, l.count)
 }

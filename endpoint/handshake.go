@@ -28,9 +28,9 @@ type RefusedError struct {
 	Reason string
 }
 
-// Error names the node and the reason.
+// Error gives the reason, and names the other node.
 func (r *RefusedError) Error() string {
-	return fmt.Sprintf("node %s refused the rail: %s (%s)", r.Peer, r.Code, r.Reason)
+	return fmt.Sprintf("%s (%s in the handshake with node %s)", r.Reason, r.Code, r.Peer)
 }
 
 // FailureClass implements rail.Classed. Only a version mismatch is permanent; any other refusal is worth another attempt.

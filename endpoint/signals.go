@@ -80,7 +80,7 @@ func (e *Endpoint) waitUp(ctx context.Context) error {
 	case <-e.signals.down:
 		return e.Err()
 	case <-ctx.Done():
-		return fmt.Errorf("connecting to %s: %w", e.address, join(rma.ErrNoRoute, endOf(ctx), e.railFailure()))
+		return connectError(e.address, e.railFailure(), rma.ErrNoRoute, endOf(ctx))
 	}
 }
 

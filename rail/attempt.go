@@ -107,7 +107,7 @@ func (a *attempt) join(conn Conn) (Link, error) {
 		if killed && a.ctx.Err() == nil && !errors.Is(err, context.DeadlineExceeded) {
 			err = fmt.Errorf("%w (%w)", err, context.DeadlineExceeded)
 		}
-		return nil, fmt.Errorf("rail: handshake with %s failed: %w", a.cfg.Remote, err)
+		return nil, fmt.Errorf("%w (in the handshake of a rail to %s)", err, a.cfg.Remote)
 	}
 	if !a.markJoined() {
 		return nil, ErrStopped

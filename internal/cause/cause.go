@@ -1,4 +1,4 @@
-// Package cause keeps the library's own contexts out of the errors that callers see.
+// Package cause makes errors state their true cause. Above all, it keeps the library's own contexts out of those that callers see.
 //
 // The library uses contexts for its own time limits and cancellations, such as that of a dial. A caller would take their errors for the
 // end of its own context, and a retry loop would stop.
@@ -47,3 +47,16 @@ func (c corrected) Is(target error) bool {
 
 // As serves errors.As.
 func (c corrected) As(target any) bool { return errors.As(c.err, target) }
+
+// Reword returns an error that has another text, and matches all that err does.
+func Reword(err error, format string, args ...any) error {
+	return &reworded{err, fmt.Sprintf(format, args...)}
+}
+
+type reworded struct {
+	err  error
+	text string
+}
+
+func (r *reworded) Error() string { return r.text }
+func (r *reworded) Unwrap() error { return r.err }

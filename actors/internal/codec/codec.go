@@ -32,6 +32,7 @@ type Codec struct {
 	types *cache.Cache[string, *protobufType]
 	// others are the serializers beside protobuf: those of the node's settings first. Never changed.
 	others []Serializer
+	json   *jsonText
 }
 
 // protobufType is a message type; transport: what it carries is another message (protoactor's RootSerialized).
@@ -68,8 +69,9 @@ var mergeInto = proto.UnmarshalOptions{Merge: true}
 
 // New returns a codec with custom serializers besides the built-in ones.
 func New(custom []Serializer, jsonTypes map[string]any) *Codec {
-	return &Codec{types: cache.New[string, *protobufType](maxTypes),
-		others: append(slices.Clone(custom), rawBytes{}, newJSON(jsonTypes))}
+	json := newJSON(jsonTypes)
+	return &Codec{types: cache.New[string, *protobufType](maxTypes), json: json,
+		others: append(slices.Clone(custom), rawBytes{}, json)}
 }
 
 func (c *Codec) named(name string) Serializer {
@@ -119,6 +121,9 @@ func (c *Codec) Encode(s Serializer, message any) (name string, payload []byte, 
 	}()
 	typeName := s.TypeName(message)
 	if typeName == "" {
+		if hint := c.pointerHint(message); hint != "" && s.Name() == SerializerJSON {
+			return "", nil, fmt.Errorf("message type %T%s: %w", message, hint, ErrNotProtobuf)
+		}
 		return "", nil, fmt.Errorf("serializer %q does not support message type %T: %w", s.Name(), message, ErrNotProtobuf)
 	}
 	payload, err = s.Encode(message)
@@ -129,7 +134,7 @@ func (c *Codec) Encode(s Serializer, message any) (name string, payload []byte, 
 }
 
 // AsProtobuf gives the message as protobuf's, or an error that names its type.
-func AsProtobuf(message any) (proto.Message, error) {
+func (c *Codec) AsProtobuf(message any) (proto.Message, error) {
 	switch m := message.(type) {
 	case remote.RootSerializable:
 		return transportOf(m)
@@ -138,8 +143,21 @@ func AsProtobuf(message any) (proto.Message, error) {
 	case nil:
 		return nil, ErrNilMessage
 	default:
-		return nil, fmt.Errorf("message type %T: %w", message, ErrNotProtobuf)
+		return nil, fmt.Errorf("message type %T%s: %w", message, c.pointerHint(message), ErrNotProtobuf)
 	}
+}
+
+// pointerHint returns advice if a message would be supported with a pointer more or less.
+func (c *Codec) pointerHint(message any) string {
+	t := reflect.TypeOf(message)
+	switch {
+	case t == nil:
+	case t.Kind() == reflect.Pointer && c.json.names[t.Elem()] != "":
+		return fmt.Sprintf(" is a pointer, but %v is registered (send the value)", t.Elem())
+	case c.json.names[reflect.PointerTo(t)] != "", reflect.PointerTo(t).Implements(reflect.TypeFor[proto.Message]()):
+		return fmt.Sprintf(" is a value, but *%v is registered (send a pointer)", t)
+	}
+	return ""
 }
 
 // panicked is the error of a serializer, or of protoactor's own, that panicked.

@@ -234,7 +234,7 @@ func (o *outgoing) handleAnswer(a *wire.Answer) (*wire.Confirm, error) {
 		if authentic {
 			o.node.notifyRefusal(o.e, h, a)
 		}
-		return nil, o.refused(a.GetCode(), a.GetReason())
+		return nil, o.node.refusedByPeer(o.e.Address(), a)
 	}
 	if !authentic || !bytes.Equal(a.GetNonce(), h.GetNonce()) {
 		return nil, o.refused(wire.RefusalCode_UNAUTHENTIC, "response failed authentication (check that the secrets match)")
@@ -267,7 +267,7 @@ func (n *Node) notifyRefusal(e Endpoint, h *wire.Hello, a *wire.Answer) {
 	switch a.GetCode() {
 	case wire.RefusalCode_LIMIT:
 		if h.GetFirst() { // to a later Hello it concerns only the rail
-			e.Notify(Event{Kind: PeerFull, Session: h.GetSession(), Cause: n.RefusedError(e.Address(), a.GetCode(), a.GetReason())})
+			e.Notify(Event{Kind: PeerFull, Session: h.GetSession(), Cause: n.refusedByPeer(e.Address(), a)})
 		}
 	case wire.RefusalCode_UNKNOWN_SESSION:
 		e.Notify(Event{Kind: SessionLost, Session: h.GetSession()})

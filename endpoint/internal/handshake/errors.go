@@ -2,6 +2,7 @@ package handshake
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"syscall"
@@ -34,6 +35,11 @@ func (r *refusal) Unwrap() error { return r.error }
 
 func (n *Node) refused(peer string, code wire.RefusalCode, reason string) error {
 	return &refusal{n.RefusedError(peer, code, reason), code}
+}
+
+// refusedByPeer returns the error for a negative Answer, in whose reason "this node" is the peer.
+func (n *Node) refusedByPeer(peer string, a *wire.Answer) error {
+	return fmt.Errorf("refused by the peer: %w", n.refused(peer, a.GetCode(), a.GetReason()))
 }
 
 // tlsError is a TLS handshake that either end has rejected.

@@ -64,10 +64,10 @@ func (n *Node) Probe(e Endpoint, conn rail.Conn, report []byte, padding int) (ec
 		err = n.refused(peer, wire.RefusalCode_UNAUTHENTIC, "its answer to a probe has no valid proof")
 	case answer.GetCode() == wire.RefusalCode_UNKNOWN_SESSION && feature.IsLeaving(c): // a rail would be refused as shutting down
 		e.Notify(Event{Kind: PeerShuttingDown})
-		err = n.refused(peer, answer.GetCode(), answer.GetReason())
+		err = n.refusedByPeer(peer, answer)
 	case answer.GetCode() != wire.RefusalCode_OK:
 		n.notifyRefusal(e, h, answer)
-		err = n.refused(peer, answer.GetCode(), answer.GetReason())
+		err = n.refusedByPeer(peer, answer)
 	}
 	return echo, err
 }

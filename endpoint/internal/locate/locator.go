@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
+	"net"
 	"net/netip"
 	"slices"
+	"strconv"
 	"syscall"
 
-	"railyard/endpoint/internal/errs"
 	"railyard/internal/paths"
 	"railyard/rail"
 	"railyard/wire"
@@ -54,7 +56,26 @@ type target struct{ address, node string }
 
 // Find returns the node that answers at address, or at another address that the Book has for the same node.
 func (l *Locator) Find(ctx context.Context, address string) (Contact, error) {
+	if err := l.checkForm(address); err != nil {
+		return Contact{}, err
+	}
 	return l.raceTargets(ctx, address, l.targets(address))
+}
+
+// checkForm rejects an address without a valid port, unless a transport may have addresses of another form.
+func (l *Locator) checkForm(address string) error {
+	local := l.localFor(address)
+	if len(local) == 0 || slices.ContainsFunc(local, func(a paths.Address) bool { return !l.Local.OverIP(a.Kind) }) {
+		return nil
+	}
+	_, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return fmt.Errorf("%w; %w", err, ErrBadAddress)
+	}
+	if n, err := strconv.Atoi(cmp.Or(port, "0")); err == nil && (n < 1 || n > math.MaxUint16) { // anything else may name a service
+		return fmt.Errorf("invalid port %q; %w", port, ErrBadAddress)
+	}
+	return nil
 }
 
 // At returns the node that answers at address itself. peer is passed to Greet.
@@ -161,7 +182,7 @@ func (l *Locator) raceSources(ctx context.Context, peer string, t target) (Conta
 			err = fmt.Errorf("%s belongs to node %s, not %s", t.address, c.Node, t.node)
 		}
 		if err != nil {
-			return Contact{}, fmt.Errorf("from %s: %w", sources[i].From, err)
+			return Contact{}, err
 		}
 		c.Address = t.address
 		return c, nil
@@ -169,7 +190,7 @@ func (l *Locator) raceSources(ctx context.Context, peer string, t target) (Conta
 	if len(won) > 0 {
 		return won[0], nil
 	}
-	return Contact{}, errs.Join(failures...)
+	return Contact{}, &addressError{t.address, failures}
 }
 
 // isExpected reports whether the node that answered is the one that the target names, perhaps by a host name.
@@ -224,41 +245,4 @@ func (l *Locator) askWithFallback(ctx context.Context, d paths.Dial, peer string
 		return won[0], nil
 	}
 	return Contact{}, failures[len(failures)-1]
-}
-
-// ErrAllRefused matches an error of Find or FindNode if every address actively refused the connection. That indicates that the node's
-// process has exited, where a timeout could be the network's fault.
-var ErrAllRefused = errors.New("nothing listens at any of the node's addresses")
-
-// searchError holds the failure of each attempt of a race in which none succeeded.
-type searchError struct {
-	failures []error
-	triedAll bool // false if the race was canceled before every attempt had started
-}
-
-func (s *searchError) Error() string {
-	const shown = 4
-	if len(s.failures) <= shown {
-		return fmt.Sprint(errs.Join(s.failures...))
-	}
-	return fmt.Sprintf("%v; and %d more", errs.Join(s.failures[:shown]...), len(s.failures)-shown)
-}
-
-// Is matches ErrAllRefused if all attempts were refused, and any other error if one attempt had it.
-func (s *searchError) Is(target error) bool {
-	if errors.Is(target, ErrAllRefused) {
-		return s.triedAll && !slices.ContainsFunc(s.failures, func(err error) bool { return !refusedEverywhere(err) })
-	}
-	return errors.Is(errors.Join(s.failures...), target)
-}
-
-// As searches each attempt's error.
-func (s *searchError) As(target any) bool { return errors.As(errors.Join(s.failures...), target) }
-
-func refusedEverywhere(err error) bool {
-	var nested *searchError
-	if errors.As(err, &nested) {
-		return nested.Is(ErrAllRefused)
-	}
-	return errors.Is(err, syscall.ECONNREFUSED)
 }

@@ -48,7 +48,7 @@ func Run(ctx context.Context, o Options) (endpoint.PathReport, error) {
 	defer done()
 	e, err := node.Connect(connecting, o.Address)
 	if err != nil {
-		return endpoint.PathReport{}, fmt.Errorf("no session with %s (any node will do, such as `railyard perf serve`): %w", o.Address, err)
+		return endpoint.PathReport{}, fmt.Errorf("%w; the check needs a session with any node, such as `railyard perf serve`", err)
 	}
 	// Let the rails come up first, so that the ARP caches are as an application would have them.
 	for end := time.Now().Add(railsWait); time.Now().Before(end) && ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {

@@ -85,6 +85,7 @@ func (f *topFlags) run(cmd *cobra.Command, address string, s streams) error {
 	if f.once {
 		if columns == 0 {
 			columns = pageWidth
+			o.Unclipped = true
 		}
 		err = top.Once(cmd.Context(), o, columns)
 	} else {

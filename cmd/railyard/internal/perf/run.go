@@ -105,7 +105,7 @@ func (b *bench) connect(ctx context.Context, to string, rails int) error {
 	defer cancel()
 	var err error
 	if b.endpoint, err = b.node.Connect(within, to); err != nil {
-		return fmt.Errorf("no target at %s (is `railyard perf serve` running there?): %w", to, err)
+		return fmt.Errorf("%w; the test needs a session with `railyard perf serve`", err)
 	}
 	for limit := time.Now().Add(railsWait); b.railsUp() < rails && time.Now().Before(limit); {
 		if err := sleep(ctx, 5*time.Millisecond); err != nil {
@@ -135,6 +135,10 @@ func (b *bench) railsUp() int {
 func (b *bench) ask(m any) (any, error) {
 	control := actor.NewPID(b.endpoint.Address(), controlName)
 	answer, err := b.system.Root.RequestFuture(control, m, controlWait).Result()
+	if _, first := m.(*Prepare); first && errors.Is(err, actor.ErrDeadLetter) {
+		return nil, fmt.Errorf("the node at %s is not a perf target: run `railyard perf serve` on that host, and pass its address to --to",
+			control.Address)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("no reply from the target to %T: %w", m, err)
 	}

@@ -98,7 +98,7 @@ func calls(f *Frame) section {
 		return cmp.Compare(b.Calls.Slowest.Parts.Total(), a.Calls.Slowest.Parts.Total())
 	})
 	peers = peers[:min(len(peers), 5)]
-	const row = "%-16s %7s %7s %7s %7s %7s  %-7s %s"
+	const row = "%s %7s %7s %7s %7s %7s  %-7s %s"
 	var rows []string
 	for i := range peers {
 		c, median := &peers[i].Calls, "-"
@@ -106,8 +106,8 @@ func calls(f *Frame) section {
 		if p50, ok := c.Recent.Quantile(0.5); ok {
 			median = span(min(p50, p.Total())) // a quantile is the end of its bucket
 		}
-		rows = append(rows, fmt.Sprintf(row, clip(peers[i].Name, 16), median, span(p.Total()),
+		rows = append(rows, fmt.Sprintf(row, pad(clip(peers[i].Name, f.peerWidth), f.peerWidth, true), median, span(p.Total()),
 			span(p.Credit), span(p.Network), span(p.Target), c.Slowest.Cause, c.Slowest.Actor))
 	}
-	return section{fmt.Sprintf(row, "CALLS TO", "P50", "SLOWEST", "CREDIT", "NETWORK", "TARGET", "CAUSE", "ACTOR"), rows}
+	return section{fmt.Sprintf(row, pad("CALLS TO", f.peerWidth, true), "P50", "SLOWEST", "CREDIT", "NETWORK", "TARGET", "CAUSE", "ACTOR"), rows}
 }

@@ -43,9 +43,9 @@ func (n *Node) post(ctx context.Context, route string, form url.Values) error {
 	}
 	client := *n.client
 	client.Timeout = drainLimit
-	answer, err := client.Do(r)
+	answer, err := send(&client, r)
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrAnswer, err)
+		return err
 	}
 	defer answer.Body.Close()
 	body, _ := io.ReadAll(io.LimitReader(answer.Body, maxRefusal)) // the status is enough

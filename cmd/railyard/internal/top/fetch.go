@@ -6,9 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
+	"os"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"railyard/snapshot"
@@ -47,7 +52,7 @@ func At(address, token string) (*Node, error) {
 	}
 	// The transport is its own: nothing of it is left when the program ends.
 	return &Node{url: u.Scheme + "://" + u.Host + "/api/state", token: token, client: &http.Client{
-		Timeout: answerLimit, Transport: &http.Transport{DisableKeepAlives: true},
+		Timeout: answerLimit, Transport: &http.Transport{DisableKeepAlives: true, DialContext: dial},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}, nil
 }
@@ -61,9 +66,9 @@ func (n *Node) Raw(ctx context.Context) ([]byte, error) {
 	if n.token != "" {
 		r.Header.Set("Authorization", "Bearer "+n.token)
 	}
-	answer, err := n.client.Do(r)
+	answer, err := send(n.client, r)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrAnswer, err)
+		return nil, err
 	}
 	defer answer.Body.Close()
 	switch {
@@ -77,6 +82,52 @@ func (n *Node) Raw(ctx context.Context) ([]byte, error) {
 		return nil, fmt.Errorf("reading the response: %w", err)
 	}
 	return text, nil
+}
+
+// send makes a request. Its error does not quote an answer in another protocol, as that of net/http does.
+func send(client *http.Client, r *http.Request) (*http.Response, error) {
+	var connected atomic.Bool
+	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
+	answer, err := client.Do(r.WithContext(httptrace.WithClientTrace(r.Context(), trace)))
+	switch {
+	case err == nil:
+		return answer, nil
+	case connected.Load() && !os.IsTimeout(err) && r.Context().Err() == nil:
+		return nil, fmt.Errorf("%w: the port gave no HTTP response; use the address in Config.Admin or --admin, not a rail's", ErrAnswer)
+	}
+	return nil, fmt.Errorf("%w: %w", ErrAnswer, err)
+}
+
+// requestFirst is a connection that is read only once it has been written to. A rail's listener speaks first, and net/http would log
+// those bytes as an unsolicited response.
+type requestFirst struct {
+	net.Conn
+	readable <-chan struct{}
+	release  func()
+}
+
+func dial(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	readable := make(chan struct{})
+	return &requestFirst{conn, readable, sync.OnceFunc(func() { close(readable) })}, nil
+}
+
+func (c *requestFirst) Read(b []byte) (int, error) {
+	<-c.readable
+	return c.Conn.Read(b)
+}
+
+func (c *requestFirst) Write(b []byte) (int, error) {
+	c.release()
+	return c.Conn.Write(b)
+}
+
+func (c *requestFirst) Close() error {
+	defer c.release()
+	return c.Conn.Close()
 }
 
 // Look asks for the state.

@@ -19,8 +19,9 @@ type railKey struct {
 
 // Frame is what is shown: a snapshot, and what the ones before it add.
 type Frame struct {
-	Node  *snapshot.Node
-	rails []railLine // trouble first
+	Node      *snapshot.Node
+	rails     []railLine // trouble first
+	peerWidth int        // of a column of peers
 	// Per second, over all rails.
 	out, in, sent, received, operations float64
 	puts, gets, messages                snapshot.Times
@@ -43,7 +44,8 @@ type Memory struct {
 
 // Frame adds a snapshot.
 func (m *Memory) Frame(n *snapshot.Node) *Frame {
-	f := &Frame{Node: n}
+	n, peerWidth := withDistinctNames(n)
+	f := &Frame{Node: n, peerWidth: peerWidth}
 	old := map[railKey]snapshot.Rail{}
 	if b := m.before; b != nil && b.Incarnation == n.Incarnation {
 		f.seconds = n.At.Sub(b.At).Seconds()
@@ -79,6 +81,32 @@ func (m *Memory) Frame(n *snapshot.Node) *Frame {
 	}
 	m.before = n
 	return f
+}
+
+// nameWidth is how much of a peer's name a table shows.
+const nameWidth = 16
+
+// withDistinctNames returns a copy of a snapshot in which peers that would look alike also have their addresses in their names, and the
+// width of a column that shows those.
+func withDistinctNames(n *snapshot.Node) (renamed *snapshot.Node, width int) {
+	uses := make(map[string]int)
+	for i := range n.Endpoints {
+		uses[clip(n.Endpoints[i].Name, nameWidth)]++
+	}
+	renamed, width = new(*n), nameWidth
+	renamed.Endpoints = slices.Clone(n.Endpoints)
+	for i := range renamed.Endpoints {
+		e := &renamed.Endpoints[i]
+		short := clip(e.Name, nameWidth)
+		if uses[short] == 1 {
+			continue
+		}
+		if e.Name != e.Peer {
+			e.Name = short + "@" + e.Peer
+		}
+		width = max(width, len([]rune(e.Name)))
+	}
+	return renamed, width
 }
 
 // trouble is 1 for a rail that does not work.

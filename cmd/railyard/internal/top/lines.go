@@ -15,6 +15,7 @@ import (
 type Screen struct {
 	Width, Height int // columns and lines; a height of 0 has no end
 	Color         bool
+	Unclipped     bool   // lines may exceed Width, as in a file
 	Scroll        int    // rails that are above the screen
 	Status        string // in place of "live": what is wrong
 }
@@ -40,7 +41,7 @@ type column struct {
 }
 
 var columns = []column{
-	{"PEER", 16, true, 0, func(l *railLine) string { return l.name }},
+	{"PEER", nameWidth, true, 0, func(l *railLine) string { return l.name }},
 	{"RAIL", 4, false, 0, func(l *railLine) string { return fmt.Sprint(l.ID) }},
 	{"STATE", 10, true, 0, (*railLine).condition},
 	{"OUT", 9, false, 0, func(l *railLine) string { return rate(l.out) }},
@@ -59,9 +60,9 @@ var columns = []column{
 	{"CAUSE", 0, true, 200, func(l *railLine) string { return cmp.Or(l.Reason, l.DegradedReason) }},
 }
 
-// Lines draws a frame: exactly Height lines, none of them wider than the screen.
+// Lines draws a frame: exactly Height lines, none of them wider than the screen unless that is Unclipped.
 func Lines(f *Frame, s Screen) []string {
-	d := &drawing{Screen: s}
+	d := &drawing{Screen: s, peerWidth: f.peerWidth}
 	d.top(f)
 	d.sections(append(d.actors(f), calls(f)))
 	below := d.below(f)
@@ -82,14 +83,18 @@ func Lines(f *Frame, s Screen) []string {
 // drawing is lines in the making.
 type drawing struct {
 	Screen
-	lines []string
+	lines     []string
+	peerWidth int
 }
 
 type styledLine struct{ style, text string }
 
 // styled adds a line in one style.
 func (d *drawing) styled(style, text string) {
-	text = clip(clean(text), d.Width)
+	text = clean(text)
+	if !d.Unclipped {
+		text = clip(text, d.Width)
+	}
 	if d.Color && style != plain && text != "" {
 		text = "\x1b[" + style + "m" + text + "\x1b[0m"
 	}
@@ -162,10 +167,11 @@ func (d *drawing) table(f *Frame, reserved int) {
 // columns are those that fit.
 func (d *drawing) columns() (list []column) {
 	for _, c := range columns {
-		if d.Width >= c.from {
+		if d.Width >= c.from || d.Unclipped && c.width == 0 {
 			list = append(list, c)
 		}
 	}
+	list[0].width = d.peerWidth
 	return list
 }
 

@@ -22,6 +22,8 @@ type Options struct {
 	Out  io.Writer
 	// Color: the terminal shows colors. Bubbletea itself leaves them out where NO_COLOR says so.
 	Color bool
+	// Unclipped makes Once print whole lines, however long.
+	Unclipped bool
 }
 
 // Run shows the node until q is pressed or ctx ends. The first look must succeed; later ones are tried again.
@@ -60,7 +62,7 @@ func Once(ctx context.Context, o Options, width int) error {
 		}
 		frame = memory.Frame(n)
 	}
-	for _, line := range Lines(frame, Screen{Width: width, Color: o.Color}) {
+	for _, line := range Lines(frame, Screen{Width: width, Color: o.Color, Unclipped: o.Unclipped}) {
 		if _, err := fmt.Fprintln(o.Out, line); err != nil {
 			return fmt.Errorf("writing the snapshot: %w", err)
 		}

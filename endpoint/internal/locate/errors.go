@@ -1,0 +1,111 @@
+package locate
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"syscall"
+
+	"railyard/endpoint/internal/errs"
+)
+
+// ErrBadAddress matches an error of Find if the address is malformed, so that no later attempt can succeed.
+var ErrBadAddress = errors.New(`a node's address has the form "host:port"`)
+
+var errNoHandshake = errors.New("no Railyard handshake")
+
+// ErrAllRefused matches an error of Find or FindNode if every address actively refused the connection. That indicates that the node's
+// process has exited, where a timeout could be the network's fault.
+var ErrAllRefused = errors.New("nothing listens at any of the node's addresses")
+
+// searchError holds the failure of each attempt of a race in which none succeeded.
+type searchError struct {
+	failures []error
+	triedAll bool // false if the race was canceled before every attempt had started
+}
+
+// Error gives each cause once, with the addresses at which it has occurred.
+func (s *searchError) Error() string {
+	var causes []string
+	addresses := make(map[string][]string)
+	s.eachCause(func(cause, address string) {
+		if !slices.Contains(causes, cause) {
+			causes = append(causes, cause)
+		}
+		if address != "" && !slices.Contains(addresses[cause], address) {
+			addresses[cause] = append(addresses[cause], address)
+		}
+	})
+	for i, cause := range causes {
+		if at := addresses[cause]; len(at) > 0 {
+			causes[i] += " at " + abridge(at, ", ")
+		}
+	}
+	return abridge(causes, "; ")
+}
+
+// eachCause visits the failures of all attempts. The address is empty if the cause has its own details.
+func (s *searchError) eachCause(visit func(cause, address string)) {
+	for _, err := range s.failures {
+		switch err := err.(type) { //nolint:errorlint // these are not wrapped, and errors.As would skip a level
+		case *searchError:
+			err.eachCause(visit)
+		case *addressError:
+			for _, failure := range err.failures {
+				visit(briefCause(failure, err.address))
+			}
+		default:
+			visit(err.Error(), "")
+		}
+	}
+}
+
+// briefCause reduces the usual failures of a dial to a few words.
+func briefCause(err error, address string) (cause, at string) {
+	for _, errno := range []syscall.Errno{syscall.ECONNREFUSED, syscall.EHOSTUNREACH, syscall.ENETUNREACH} {
+		if errors.Is(err, errno) {
+			return errno.Error(), address
+		}
+	}
+	if isTimeout(err) && !errors.Is(err, errNoHandshake) {
+		return "no response", address
+	}
+	return err.Error(), ""
+}
+
+func abridge(list []string, separator string) string {
+	const shown = 4
+	if len(list) <= shown {
+		return strings.Join(list, separator)
+	}
+	return fmt.Sprintf("%s%sand %d more", strings.Join(list[:shown], separator), separator, len(list)-shown)
+}
+
+// Is matches ErrAllRefused if all attempts were refused, and any other error if one attempt had it.
+func (s *searchError) Is(target error) bool {
+	if errors.Is(target, ErrAllRefused) {
+		return s.triedAll && !slices.ContainsFunc(s.failures, func(err error) bool { return !refusedEverywhere(err) })
+	}
+	return errors.Is(errors.Join(s.failures...), target)
+}
+
+// As searches each attempt's error.
+func (s *searchError) As(target any) bool { return errors.As(errors.Join(s.failures...), target) }
+
+func refusedEverywhere(err error) bool {
+	var nested *searchError
+	if errors.As(err, &nested) {
+		return nested.Is(ErrAllRefused)
+	}
+	return errors.Is(err, syscall.ECONNREFUSED)
+}
+
+// addressError holds the failure of each local address to reach one remote address.
+type addressError struct {
+	address  string
+	failures []error
+}
+
+func (a *addressError) Error() string   { return errs.Join(a.failures...).Error() }
+func (a *addressError) Unwrap() []error { return a.failures }
