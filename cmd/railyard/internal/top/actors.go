@@ -109,5 +109,6 @@ func calls(f *Frame) section {
 		rows = append(rows, fmt.Sprintf(row, pad(clip(peers[i].Name, f.peerWidth), f.peerWidth, true), median, span(p.Total()),
 			span(p.Credit), span(p.Network), span(p.Target), c.Slowest.Cause, c.Slowest.Actor))
 	}
-	return section{fmt.Sprintf(row, pad("CALLS TO", f.peerWidth, true), "P50", "SLOWEST", "CREDIT", "NETWORK", "TARGET", "CAUSE", "ACTOR"), rows}
+	heading := pad("CALLS TO", f.peerWidth, true)
+	return section{fmt.Sprintf(row, heading, "P50", "SLOWEST", "CREDIT", "NETWORK", "TARGET", "CAUSE", "ACTOR"), rows}
 }
