@@ -70,7 +70,7 @@ func (v *getServer) handleRequest(f wire.GetRequest, mayBeQuick bool) error {
 		return nil
 	}
 	o := s.pool.getReply()
-	*o = Op{Kind: Serve, ID: f.Op, Offset: f.Offset, Data: data, source: region, begun: true}
+	*o = Op{Kind: Serve, ID: f.Op, Offset: f.Offset, Data: data, source: region, begun: true, startedAt: s.now}
 	v.serving[f.Op] = o
 	if mayBeQuick && f.Length <= inlineOp && s.Has(feature.QuickGets) && v.hasRoomForQuick() {
 		o.reply = replyQuick

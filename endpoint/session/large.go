@@ -3,6 +3,7 @@ package session
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"railyard/wire"
 )
@@ -31,8 +32,8 @@ type largeMessage struct {
 func (o *Op) message() *largeMessage { return o.internal.message }
 
 // newLargeOp moves the payload of m into a new operation, which leaves m as its placeholder. That counts as the operation's first frame.
-func newLargeOp(id wire.OpID, m *outgoing, lent bool) *Op {
-	m.large = &Op{ID: id, Kind: LargeMessage, Data: m.payload, frames: 1, wave: m.wave}
+func newLargeOp(now time.Duration, id wire.OpID, m *outgoing, lent bool) *Op {
+	m.large = &Op{ID: id, Kind: LargeMessage, Data: m.payload, frames: 1, wave: m.wave, startedAt: now}
 	m.payload, m.headers = nil, clone(m.headers)
 	m.large.internal = &internalOp{message: &largeMessage{placeholder: *m, lent: lent}}
 	return m.large
@@ -40,7 +41,7 @@ func newLargeOp(id wire.OpID, m *outgoing, lent bool) *Op {
 
 func (l *largeMessages) send(m *outgoing, lent bool) {
 	s := l.s
-	o := newLargeOp(s.ops.nextID(), m, lent)
+	o := newLargeOp(s.now, s.ops.nextID(), m, lent)
 	s.channels.enqueue(m)
 	s.pacer.addLarge(len(o.Data))
 	s.ops.addInternal(o)

@@ -13,6 +13,9 @@ func (p *writePlan) addBulk() {
 	if g.queue.medium.len() > 0 {
 		p.addChunks(mediumOps)
 	}
+	if g.queue.unsorted > 0 {
+		g.queue.sortBulk()
+	}
 	if g.queue.bulk.len() > 0 && p.addChunks(largeOps) {
 		g.gauge.startRound(g, g.room(largeOps) <= 0, g.s.keepsShort())
 	}

@@ -113,7 +113,7 @@ func TestDroppedMessageDoesNotBlockFlush(t *testing.T) {
 			q := outgoing{target: s.Intern("t"), typ: s.Intern("k"), wave: s.waves.join()}
 			if large {
 				q.payload = make([]byte, 1<<20)
-				s.ops.addInternal(newLargeOp(7, &q, false))
+				s.ops.addInternal(newLargeOp(0, 7, &q, false))
 			}
 			flush := &Op{Kind: Flush}
 			s.Start(0, flush)
