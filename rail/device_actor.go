@@ -70,7 +70,7 @@ type CardsChanged struct {
 // call.
 func (c *CardsChanged) Look() (Host, error) {
 	if c.inventory == nil {
-		return Look()
+		return look(func(*interfaceInfo) {})
 	}
 	list, err := c.inventory.List()
 	return hostOf(list, func(*interfaceInfo) {}), err

@@ -19,11 +19,16 @@ type Host struct {
 
 // Look lists this host's NICs and addresses.
 func Look() (Host, error) {
+	return look(func(c *interfaceInfo) { c.readHardware(sysfsNet) })
+}
+
+// look asks the kernel for the NICs, and has complete add attributes to each.
+func look(complete func(*interfaceInfo)) (Host, error) {
 	list, err := nic.List()
 	if err != nil {
 		return Host{}, fmt.Errorf("rail: cannot list NICs (name their addresses in Config.Rails): %w", err)
 	}
-	return hostOf(list, func(c *interfaceInfo) { c.readHardware(sysfsNet) }), nil
+	return hostOf(list, complete), nil
 }
 
 // The reasons that Host.Lacks gives.

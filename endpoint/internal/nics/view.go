@@ -68,7 +68,7 @@ func (v *View) Survey(topology *paths.Topology) {
 	for i, w := range wants {
 		for _, to := range topology.Remote.Addresses {
 			pair := paths.Pair{Local: local.Addresses[i].Bound, Remote: to.Address}
-			if r, known := local.Routes[pair]; known && !to.IsRDMA() {
+			if r, known := local.Routes[pair]; known && !local.Addresses[i].IsRDMA() {
 				r.Forbidden = slices.ContainsFunc(r.Exits(), s.barred)
 				foreign := func(exit string) bool { return !w.allows(exit, local.Addresses[i].Role) }
 				r.Allowed = w != nil && !slices.ContainsFunc(r.Exits(), foreign)
