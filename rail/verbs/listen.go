@@ -95,15 +95,16 @@ func (l *listener) listenPinned(ctx context.Context, address string) (rail.Liste
 
 // Accept returns the next connection. The error is net.ErrClosed after Close. Any other may be temporary, so the caller retries.
 func (l *listener) Accept() (rail.Conn, error) {
-	c, err := l.l.AcceptTCP()
-	if err != nil {
-		return nil, fmt.Errorf("verbs: accept at %s: %w", l.Addr(), err)
+	for {
+		c, err := l.l.AcceptTCP()
+		if err != nil {
+			return nil, fmt.Errorf("verbs: accept at %s: %w", l.Addr(), err)
+		}
+		if _, err := c.Write([]byte(greeting)); err == nil { // it fits into a new socket's buffer
+			return l.kind.carry(c, l.path, false), nil
+		}
+		_ = c.Close() // the client has gone, which is no fault of the listener
 	}
-	if _, err := c.Write([]byte(greeting)); err != nil { // it fits into a new socket's buffer
-		_ = c.Close()
-		return nil, fmt.Errorf("verbs: client disconnected from %s: %w", l.Addr(), err)
-	}
-	return l.kind.carry(c, l.path, false), nil
 }
 
 func (l *listener) Addr() string { return l.l.Addr().String() }

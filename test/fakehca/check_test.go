@@ -3,6 +3,7 @@
 package fakehca
 
 import (
+	"net"
 	"strings"
 	"syscall"
 	"testing"
@@ -11,6 +12,7 @@ import (
 
 	"railyard/actors"
 	"railyard/endpoint"
+	"railyard/rail/verbs"
 )
 
 // check returns the reports of the pairs that end at device 3, and of the others.
@@ -69,4 +71,21 @@ func TestCheckOfAnOlderPeerCountsOnlyWorkingRails(t *testing.T) {
 		require.Equal(t, endpoint.RDMAUntested, r.RDMA)
 		require.False(t, r.Reachable)
 	}
+}
+
+// A check resets some of its connections at once. An error of Accept would be logged, and would pause the listener.
+func TestAcceptSkipsAClientThatHasGone(t *testing.T) {
+	l, err := verbs.New(verbs.Config{}).Listen(t.Context(), device(0).rail())
+	require.NoError(t, err)
+	defer l.Close()
+	gone, err := net.Dial("tcp", l.Addr())
+	require.NoError(t, err)
+	require.NoError(t, gone.(*net.TCPConn).SetLinger(0))
+	require.NoError(t, gone.Close())
+	next, err := net.Dial("tcp", l.Addr())
+	require.NoError(t, err)
+	defer next.Close()
+	conn, err := l.Accept()
+	require.NoError(t, err)
+	conn.Close()
 }

@@ -6,6 +6,7 @@ package info
 import (
 	"fmt"
 	"net"
+	"os"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -50,6 +51,7 @@ func Look() (Report, error) {
 		return Report{}, fmt.Errorf("listing NICs: %w", err)
 	}
 	r := New(devices, lookRDMA())
+	r.dropHeededARPAdvice(devices, os.DirFS("/proc/sys/net/ipv4/conf"))
 	for i := range r.Devices {
 		d := &r.Devices[i]
 		d.NUMA = numaOf(d.Name)
