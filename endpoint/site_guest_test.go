@@ -200,10 +200,11 @@ func testAddressesComeLate(t *testing.T, s site) {
 	e := connectTo(t, a, b.Address())
 	load := s.load(e, b)
 	load.awaitMore()
-	for _, nic := range []string{"b1", "a1"} {
-		s.assign(nic, siteAddresses[nic])
-		s.awaitRail(e, siteAddresses[nic])
-	}
+	s.assign("b1", siteAddresses["b1"])
+	load.awaitMore() // the link-local rail remains the only independent one
+	s.assign("a1", siteAddresses["a1"])
+	s.awaitRail(e, siteAddresses["b1"])
+	s.awaitRail(e, siteAddresses["a1"])
 	s.awaitPaths(e, 2)
 	load.finish()
 }
