@@ -34,7 +34,7 @@ func Text(r endpoint.PathReport) string {
 	}
 	table.Flush()
 	if slices.ContainsFunc(r.Pairs, func(p endpoint.PairReport) bool { return p.RDMA == endpoint.RDMAUntested }) {
-		notes = append(notes, "The peer cannot test RDMA packets, so only the RDMA pairs with a working rail count: upgrade it to test all.")
+		notes = append(notes, "The peer cannot test RDMA packets, so only RDMA pairs with a working rail count: upgrade it to test all.")
 	}
 	notes = append(notes, fmt.Sprintf("Independent paths to %s: %d.", r.Peer, r.IndependentPaths))
 	if r.Redundant {
