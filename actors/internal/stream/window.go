@@ -173,11 +173,15 @@ func (s *stream) applyWindow(f *frame) (*frame, error) {
 		}
 	default:
 		returned := f.n - min(f.n, a.returned)
-		if returned >= r.window {
+		if returned > r.window {
 			return nil, fmt.Errorf("%w: %d bytes of a window of %d returned", ErrStreamProtocol, returned, r.window)
 		}
 		r.window -= returned
 		a.returned += returned
+		if r.window < inbound.MinStreamWindow { // the credit that the writer kept was used and withheld before this frame arrived
+			r.window = inbound.MinStreamWindow
+			return s.limitFrame(), nil
+		}
 		return s.credit(), nil
 	}
 	return nil, nil
