@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"railyard/endpoint/session"
 	"railyard/internal/support/clock"
 	"railyard/internal/support/load"
 	"railyard/rail"
@@ -294,7 +293,7 @@ func (v *railView) take(rails []rail.Status, is func(rail.Status) bool) {
 
 // explain replaces a reason that only says that node b was quicker to notice a cut with what was noticed.
 func (v *railView) explain(firstCause func() string) {
-	if strings.Contains(v.reason, session.ErrRetiredByPeer.Error()) {
+	if strings.Contains(v.reason, "the peer gave up on the connection") {
 		v.reason = cmp.Or(firstCause(), v.reason)
 	}
 }
