@@ -112,3 +112,17 @@ func TestTheReceiverOfARecallLeavesTheSilentLaneAtOnce(t *testing.T) {
 	assert.False(t, receiver.Lane(0).Carries())
 	assert.True(t, receiver.Lane(1).Carries())
 }
+
+// With bulk in both directions, an Ack can wait long behind the peer's data.
+func TestALaneIsNotLateWhileThePeersBytesArrive(t *testing.T) {
+	h := newRecallRig(t, 0)
+	var put *Op
+	g := h.strand(0, func() { put = h.put(100, nil) })
+	for range 10 {
+		h.arrive(g, (&wire.Credit{}).Append(nil))
+		h.pass(4 * time.Millisecond)
+	}
+	assert.Zero(t, h.s[0].Stats().CopiedBytes)
+	h.pass(5 * time.Millisecond)
+	assert.NoError(t, h.outcome(put))
+}
