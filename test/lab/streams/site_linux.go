@@ -46,7 +46,8 @@ func (s *site) open(ctx context.Context, c config) (err error) {
 		if err := host.Netlink().LinkSetUp(device("lo")); err != nil {
 			return err
 		}
-		// With the usual 200 ms, most stalls end in a failover before TCP has delivered the recalled frames. Older kernels lack the setting.
+		// With the usual 200 ms, most stalls end in a failover before TCP has delivered the recalled frames.
+		// Older kernels lack the setting.
 		if err := host.Sysctl("ipv4/tcp_rto_min_us", "10000"); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
