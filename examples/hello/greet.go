@@ -33,7 +33,7 @@ func greet(ctx context.Context, addresses []string, name string) (err error) {
 	defer func() { err = errors.Join(err, h.end()) }()
 
 	// Any one address of the server will do: it tells its others, and each pair of cards becomes a rail. Connect is here to
-	// learn early that nobody answers, and to list the rails below. A mere Send connects by itself.
+	// learn early that nobody answers, and for the put below. A mere Send connects by itself.
 	brief, done := context.WithTimeout(ctx, connectTime)
 	defer done()
 	server, err := h.node.Connect(brief, addresses[0])
@@ -43,21 +43,28 @@ func greet(ctx context.Context, addresses []string, name string) (err error) {
 
 	// The server's actor is a PID like any other: Send, Request, Watch and futures work as they do within one system.
 	greeter := actor.NewPID(server.Address(), "greeter")
-	ctx, done = context.WithTimeout(ctx, answerTime)
-	defer done()
-	welcome, err := actors.Ask[*Welcome](ctx, h.node, greeter, &Hello{Name: name})
+	asking, asked := context.WithTimeout(ctx, answerTime)
+	defer asked()
+	welcome, err := actors.Ask[*Welcome](asking, h.node, greeter, &Hello{Name: name})
 	if err != nil {
 		return fmt.Errorf("no answer from %s: %w", greeter, err)
 	}
 	fmt.Println(welcome.GetText())
 
-	// The reference names a page of the server's memory. Put writes there without running an actor.
-	ref := rma.Ref(welcome.GetRef())
+	// The key opens a page of the server's memory. Put writes there, striped over the rails; no actor runs for it.
+	// This protocol carries a key so that earlier releases understand it. In a new one, send an rma.Ref, as examples/minimal does.
+	var key rma.Key
+	if err := key.UnmarshalBinary(welcome.GetKey()); err != nil {
+		return fmt.Errorf("no page for a letter: %w", err)
+	}
 	letter := fmt.Appendf(nil, "dear greeter, this went past your mailbox. Yours, %s", name)
-	letter = letter[:min(len(letter), ref.Len())]
+	letter = letter[:min(uint64(len(letter)), key.Len())]
 	keeper := actor.NewPID(server.Address(), welcome.GetPage())
 	// Notify: the keeper gets this message when all bytes are there. When Put returns nil they are, and the buffer is ours again.
-	if err := h.node.Put(ctx, ref, 0, letter, rma.Notify(keeper, &Written{Size: uint64(len(letter))})); err != nil {
+	// If ctx ends first the put is taken back: no byte of it will be written any more.
+	ctx, done = context.WithTimeout(ctx, answerTime)
+	defer done()
+	if err := server.Put(ctx, key, 0, letter, rma.Notify(keeper, &Written{Size: uint64(len(letter))})); err != nil {
 		return fmt.Errorf("the letter did not arrive: %w", err)
 	}
 	fmt.Printf("%d bytes written into the memory of %s\n", len(letter), server.Address())

@@ -70,8 +70,8 @@ func (x *Hello) GetName() string {
 type Welcome struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Text          string                 `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`
+	Key           []byte                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`   // an rma.Key: lets its holder write the page
 	Page          string                 `protobuf:"bytes,3,opt,name=page,proto3" json:"page,omitempty"` // id of the actor that keeps the page
-	Ref           []byte                 `protobuf:"bytes,4,opt,name=ref,proto3" json:"ref,omitempty"`   // an rma.Ref: lets its holder write the page
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -113,18 +113,18 @@ func (x *Welcome) GetText() string {
 	return ""
 }
 
+func (x *Welcome) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
 func (x *Welcome) GetPage() string {
 	if x != nil {
 		return x.Page
 	}
 	return ""
-}
-
-func (x *Welcome) GetRef() []byte {
-	if x != nil {
-		return x.Ref
-	}
-	return nil
 }
 
 // Written says that a letter of so many bytes is in the page.
@@ -178,11 +178,11 @@ const file_examples_hello_hello_proto_rawDesc = "" +
 	"\n" +
 	"\x1aexamples/hello/hello.proto\x12\x17railyard.examples.hello\"\x1b\n" +
 	"\x05Hello\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"I\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"C\n" +
 	"\aWelcome\x12\x12\n" +
-	"\x04text\x18\x01 \x01(\tR\x04text\x12\x12\n" +
-	"\x04page\x18\x03 \x01(\tR\x04page\x12\x10\n" +
-	"\x03ref\x18\x04 \x01(\fR\x03refJ\x04\b\x02\x10\x03\"\x1d\n" +
+	"\x04text\x18\x01 \x01(\tR\x04text\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\fR\x03key\x12\x12\n" +
+	"\x04page\x18\x03 \x01(\tR\x04page\"\x1d\n" +
 	"\aWritten\x12\x12\n" +
 	"\x04size\x18\x01 \x01(\x04R\x04sizeB\x1eZ\x1crailyard/examples/hello;mainb\x06proto3"
 

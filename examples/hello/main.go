@@ -3,7 +3,7 @@
 //	go run ./examples/hello serve 127.0.0.1:7400
 //	go run ./examples/hello greet 127.0.0.1:7400 Ada
 //
-// The client sends a request, receives a reference to memory, and writes into it with a put. For several rails, pass one address per
+// The client sends a request, receives the key to a region, and writes into it with a put. For several rails, pass one address per
 // server NIC, separated by commas.
 package main
 

@@ -57,13 +57,15 @@ const pageSize = 4096
 
 // lend registers a page of memory for the guest, with an actor of its own to keep it.
 func (g *greeter) lend(c actor.Context, guest string, answer *Welcome) error {
-	// Registered memory can be written by whoever has a reference to it, at any time, without running an actor here.
-	// Nobody can guess a reference, so we decide who gets it: it goes out in the answer.
+	// Registered memory can be written by whoever has its key, at any time, without running an actor here.
+	// Nobody can guess a key, so we decide who gets it: it goes out in the answer.
 	region, err := actors.NodeOf(c).Register(make([]byte, pageSize), rma.RemoteWrite)
 	if err != nil {
 		return err
 	}
-	answer.Ref = actors.NodeOf(c).Ref(region)
+	if answer.Key, err = region.Key().MarshalBinary(); err != nil {
+		return errors.Join(err, region.Revoke())
+	}
 	keeper := c.Spawn(actor.PropsFromProducer(func() actor.Actor { return &page{guest: guest, region: region} }))
 	answer.Page = keeper.GetId()
 	return nil
