@@ -16,6 +16,7 @@ import (
 	"railyard/examples/replicator/nbd"
 	"railyard/examples/replicator/replica"
 	"railyard/examples/replicator/store"
+	"railyard/rail/railtest"
 )
 
 // medium is the surface under an image.
@@ -177,6 +178,49 @@ func TestWriteWaitsForFewReadsOfAVerification(t *testing.T) {
 			g.until("the end of the verification", func() bool { return !p.Status().Verifying })
 		})
 	}
+}
+
+func TestVerificationFillsALongPath(t *testing.T) {
+	virtually(t, func(t *testing.T) {
+		const roundTrip = 50 * time.Millisecond
+		c, p, a, b := newVolume(t)
+		for block := int64(0); block < volumeSize/store.Block; block += replica.ExtentBlocks {
+			c.write(block, 1)
+		}
+		for _, h := range []*host{a, b} {
+			p.network.Wire(string(p.name), string(h.name)).Delay(railtest.Both, roundTrip/2)
+		}
+		time.Sleep(time.Second)
+		began := time.Now()
+		_, err := p.Compare(c.ctx, nil)
+		require.NoError(t, err)
+		assert.Less(t, time.Since(began), 8*roundTrip, "four of the 64 extents at a time would take 16 round trips")
+	})
+}
+
+func TestVerificationRepairsAnExtentThatAWriteHasOvertaken(t *testing.T) {
+	g, p, a, b := filledVolume(t)
+	a.rot((volumeSize - store.Extent) / store.Block)
+	releases := []func(){a.fail("read", nil), b.fail("read", nil)}
+	p.Verify()
+	g.until("the last comparison to be sent", func() bool {
+		s := p.Status()
+		return s.Verifying && !slices.ContainsFunc(s.Peers, func(x replica.PeerStatus) bool { return x.Total == 0 || x.Left > 0 })
+	})
+	logged := p.parts.Store.Sequence() + 1
+	go func() {
+		for p.parts.Store.Sequence() < logged && g.ctx.Err() == nil {
+			time.Sleep(time.Millisecond)
+		}
+		time.Sleep(p.parts.Settings.Beat) // lets the record arrive; if it is late, the test only covers less
+		for _, release := range releases {
+			release()
+		}
+	}()
+	g.write(volumeSize-store.Block, store.Block, 0xaa)
+	g.until("the end of the verification", func() bool { return !p.Status().Verifying })
+	assert.EqualValues(t, 1, p.Status().Differs)
+	g.awaitImage(a, g.want)
 }
 
 func TestTrimReachesEveryImage(t *testing.T) {

@@ -18,7 +18,12 @@ type inflow struct {
 	taken   uint64
 	acked   Ack  // as last sent
 	unasked bool // it has to be acknowledged whether or not anything has changed
+
+	comparisons comparisons
 }
+
+// busy reports whether the disk has work of this stream.
+func (in *inflow) busy() bool { return len(in.taking)+len(in.comparisons.running) > 0 }
 
 // promise takes the member over into a later epoch: from here on nothing of an older one lands.
 func (m *Member) promise(epoch uint64) uint64 {
@@ -87,7 +92,7 @@ func (m *Member) opened(from Name, open Open) {
 		}
 		return
 	}
-	if m.in != nil && len(m.in.taking) > 0 {
+	if m.in != nil && m.in.busy() {
 		return // it is asked again; otherwise each new stream would queue more data behind a hung disk
 	}
 	m.closeIn()
@@ -198,6 +203,8 @@ func (m *Member) takeExtent(item Item) bool {
 		return false
 	case item.Kind == CheckItem:
 		m.emit(Check{m.ticket(), item.Extent, item.Sum, m.in.id})
+	case item.Kind == deferredItem:
+		return m.deferComparison(item)
 	case item.Kind == ZeroItem:
 		m.mended(item.Extent)
 		m.emit(Clear{m.ticket(), item.Extent, item.At.Sequence})
@@ -218,6 +225,7 @@ func (m *Member) takeRecord(item Item) bool {
 		item.Staged < 0 || h.Data() > uint64(m.set.Staging) || item.Staged > m.set.Staging-int64(h.Data()) {
 		return false
 	}
+	m.in.comparisons.overtake(h, m.set.Extent)
 	m.append(Append{Record: Record{Header: h, Sums: item.Sums}, From: m.in.id, Staged: item.Staged})
 	m.in.taking = append(m.in.taking, mark{m.tickets, item.Number})
 	return true
@@ -287,6 +295,7 @@ func (m *Member) acknowledge() {
 	if in == nil || in.key == nil {
 		return
 	}
+	m.reportComparisons()
 	ack := Ack{in.id.Epoch, in.id.Number, in.taken, m.appended, m.durable, m.whole()}
 	if ack == in.acked && !in.unasked {
 		return

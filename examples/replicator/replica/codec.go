@@ -208,7 +208,7 @@ func (m *Item) fields(c *coder) {
 		c.position(&m.At)
 	case MarkItem:
 		c.mark(&m.Plan)
-	case CheckItem:
+	case CheckItem, deferredItem:
 		c.u64(&m.Extent)
 		number(c, &m.Sum)
 	case RevokedItem:
@@ -296,11 +296,11 @@ func visit(c *coder, kind byte, m Message) (byte, Message) {
 		c.content(&m.Copy)
 		return 15, made(c, m)
 	}
-	return visitRevision1(c, kind, m)
+	return visitRevised(c, kind, m)
 }
 
-// visitRevision1 continues visit.
-func visitRevision1(c *coder, kind byte, m Message) (byte, Message) {
+// visitRevised continues visit with the messages that revisions have added.
+func visitRevised(c *coder, kind byte, m Message) (byte, Message) {
 	switch m := m.(type) {
 	case DirtPart:
 		(*Dirt)(&m).fields(c)
@@ -314,6 +314,11 @@ func visitRevision1(c *coder, kind byte, m Message) (byte, Message) {
 		c.blob(&text)
 		m.Err = string(text)
 		return 18, made(c, m)
+	case compared:
+		c.stream(&m.epoch, &m.stream)
+		c.u64(&m.count)
+		list(c, &m.overtaken, c.u64)
+		return 19, made(c, m)
 	}
 	if int(kind) >= len(kinds) || kinds[kind] == nil {
 		c.failed = true
@@ -332,7 +337,7 @@ func made[M Message](c *coder, m M) Message {
 
 // kinds are the messages by the numbers of their types.
 var kinds = [...]Message{nil, Ask{}, Stand{}, Refused{}, Open{}, Welcome{}, Item{}, Dirt{}, Ack{}, Differs{}, Broken{}, Ping{}, Pong{},
-	Hello{}, Release{}, Fetched{}, DirtPart{}, Hold{}, Held{}}
+	Hello{}, Release{}, Fetched{}, DirtPart{}, Hold{}, Held{}, compared{}}
 
 // Encode returns the bytes of a message.
 func Encode(m Message) []byte {

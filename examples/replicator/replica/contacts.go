@@ -58,7 +58,7 @@ func (m *Member) revision() int {
 	if m.legacy() || m.set.DiskTimeout == 0 {
 		return 0
 	}
-	return revocations
+	return deferrals
 }
 
 // speaks reports whether both this member and n speak a revision.

@@ -10,6 +10,7 @@
 //	primary.go   clients' reads, writes and flushes; when they are answered
 //	peer.go      a primary's stream to one member; jobs.go its copies of extents and their checks; worklist.go which extents
 //	damage.go    damaged blocks; repair.go how a primary fetches them; verify.go comparing all copies
+//	deferred.go  comparisons that wait at a member, where records may overtake them
 //	identity.go  which volume a copy belongs to, and whether it can be trusted; lineage.go whether it has diverged
 //	contacts.go  the exchange of Hellos; admission.go which peers are compatible
 //	handover.go  planned changes of primary; membership.go changes of members; grow.go of the size

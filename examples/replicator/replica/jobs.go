@@ -11,7 +11,7 @@ import (
 const fillEvery = 16
 
 // MaxUpkeep is how many operations of background work may be ahead of a client's request. A member takes its stream in order, so a
-// record waits for every copy and comparison before it, and each of those may have to read the disk.
+// record waits for every copy and CheckItem before it, and each of those may have to read the disk. See also deferred.go.
 const MaxUpkeep = 4
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -21,9 +21,10 @@ func Checksum(extent []byte) uint32 { return crc32.Checksum(extent, castagnoli) 
 
 // job is an extent to be copied to a member, or to be compared.
 type job struct {
-	extent uint64
-	check  bool
-	repair bool // out of turn: it says nothing about the progress of a resync
+	extent   uint64
+	check    bool
+	deferred bool // the member may let records overtake the comparison
+	repair   bool // out of turn: it says nothing about the progress of a resync
 }
 
 // filler copies extents to a member, in between the records of its stream.
@@ -38,7 +39,9 @@ type filler struct {
 	reading      bool              // the job's extent is being read: no write touches it
 	job          job               // in hand
 	repairs      []job             // they go before jobs
-	sent         [MaxUpkeep]uint64 // numbers of the latest items that jobs have sent, newest first
+	sent         [MaxUpkeep]uint64 // numbers of the latest items that jobs have sent and that keep their place, newest first
+	deferred     uint64            // comparisons that were sent as such
+	compared     uint64            // how many of those have ended
 	content      *Copy             // read, and not sent yet
 	upTo         uint64
 	ended        uint64 // number of EndItem
@@ -66,19 +69,31 @@ func (x *peer) begin() {
 
 // repair copies an extent that was found to differ.
 func (x *peer) repair(extent uint64) {
-	j := job{extent: extent, repair: true}
-	if x.stage == running && extent < x.p.m.set.Size/x.p.m.set.Extent && !slices.Contains(x.repairs, j) {
+	x.putFirst(job{extent: extent, repair: true})
+	x.pump()
+}
+
+// putFirst adds a job that goes before the worklist.
+func (x *peer) putFirst(j job) {
+	if x.stage == running && j.extent < x.p.m.set.Size/x.p.m.set.Extent && !slices.Contains(x.repairs, j) {
 		x.repairs = append(x.repairs, j)
-		x.pump()
 	}
 }
 
-// yields reports whether the next job has to wait, so that no write waits for more than MaxUpkeep of them.
+// yields reports whether the next job has to wait, so that no write waits for more than MaxUpkeep of them. Deferred comparisons and
+// other jobs take turns, since either kind may use up that limit.
 func (x *peer) yields() bool {
 	if q := x.p.queue; len(q) > 0 && x.p.copying(q[0]) { // the streams would hold a long write back in turn
 		return true
 	}
-	return !x.filling && x.taken < x.sent[MaxUpkeep-1] // no write waits for a member that is being filled
+	switch {
+	case x.filling: // no write waits for a member that is being filled
+		return false
+	case x.defersNext():
+		return x.taken < x.sent[0] || x.deferred-x.compared >= maxDeferred
+	default:
+		return x.comparing() || x.taken < x.sent[MaxUpkeep-1]
+	}
 }
 
 // nextJob begins with the next extent, or ends the filling; false: nothing to do now.
@@ -99,7 +114,7 @@ func (x *peer) nextJob() bool {
 	case len(x.repairs) > 0:
 		x.job = x.repairs[0]
 	case x.work.left() > 0:
-		x.job = job{extent: x.work.first(), check: !x.filling}
+		x.job = job{extent: x.work.first(), check: !x.filling, deferred: x.defersNext()}
 	default:
 		return false
 	}
@@ -157,6 +172,8 @@ func (x *peer) sendCopy() bool {
 	switch {
 	case c.Bad != 0:
 		item.Kind, item.Copy = PartialItem, c
+	case x.job.deferred:
+		item = Item{Kind: deferredItem, Extent: x.job.extent, Sum: Checksum(c.Data)}
 	case x.job.check:
 		item = Item{Kind: CheckItem, Extent: x.job.extent, Sum: Checksum(c.Data)}
 	case m.modern(x.name) && c.Data[0] == 0 && bytes.Equal(c.Data[1:], c.Data[:len(c.Data)-1]):
@@ -168,6 +185,10 @@ func (x *peer) sendCopy() bool {
 		return false
 	}
 	x.content = nil
+	if item.Kind == deferredItem {
+		x.deferred++
+		return true
+	}
 	copy(x.sent[1:], x.sent[:])
 	x.sent[0] = x.items
 	if rate := m.set.FillRate; rate > 0 && data != nil {
@@ -175,7 +196,7 @@ func (x *peer) sendCopy() bool {
 		x.nextFill = max(m.now-m.set.Beat, x.nextFill) + time.Duration(float64(m.set.Extent)/float64(rate)*float64(time.Second))
 	}
 	if x.job.repair {
-		if x.audit.running && c.Bad == 0 {
+		if x.audit.running && c.Bad == 0 && !x.job.check {
 			x.audit.repaired++
 		}
 		return true

@@ -260,6 +260,8 @@ func (m *Member) carriedOut(ticket uint64) {
 	m.appended = passed(&m.appending, ticket, m.appended)
 	if m.in != nil {
 		m.in.taken = passed(&m.in.taking, ticket, m.in.taken)
+		m.in.comparisons.carriedOut(ticket)
+		m.startComparisons()
 	}
 }
 
@@ -288,7 +290,7 @@ func (m *Member) tick() {
 	m.stand()
 	m.askAgain()
 	m.mend()
-	if m.in != nil && len(m.in.taking) > 0 { // tells the primary that the disk is busy, and nothing was lost
+	if m.in != nil && m.in.busy() { // tells the primary that the disk is busy, and nothing was lost
 		m.in.unasked = true
 		m.acknowledge()
 	}
@@ -338,7 +340,7 @@ func (m *Member) deliver(from Name, message Message) {
 		m.released(msg)
 	case Hold:
 		m.reserveFor(from, msg)
-	case Stand, Welcome, Dirt, DirtPart, Ack, Differs, Broken, Pong, Fetched, Held:
+	case Stand, Welcome, Dirt, DirtPart, Ack, Differs, Broken, Pong, Fetched, Held, compared:
 		if m.out != nil {
 			m.out.told(from, message)
 		}

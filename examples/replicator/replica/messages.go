@@ -60,6 +60,10 @@ const (
 	// Revision 2.
 
 	RevokedItem // replaces State.Revoked
+
+	// Revision 3.
+
+	deferredItem // a CheckItem that later records may overtake
 )
 
 // Item is one step of a stream. Those with data arrive as the notification of their put. They are taken in the order of their numbers.
@@ -156,6 +160,7 @@ type Held struct {
 	Err         string
 }
 
+func (compared) message() {}
 func (DirtPart) message() {}
 func (Hold) message()     {}
 func (Held) message()     {}

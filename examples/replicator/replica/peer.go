@@ -181,8 +181,11 @@ func (x *peer) ack(a Ack) {
 
 // idle: it has everything there is.
 func (x *peer) idle() bool {
-	return x.stage == running && x.taken == x.items && x.cursor > x.p.m.last.Sequence && x.durable >= x.p.m.last.Sequence && !x.filling
+	return x.stage == running && !x.hasWork() && x.cursor > x.p.m.last.Sequence && x.durable >= x.p.m.last.Sequence && !x.filling
 }
+
+// hasWork reports whether the member has yet to carry out something that was sent to it.
+func (x *peer) hasWork() bool { return x.taken < x.items || x.comparing() }
 
 func (x *peer) putDone(d PutDone) {
 	if x.stage < planning {
@@ -213,7 +216,7 @@ func (x *peer) tick() {
 	if x.stalled() && x.stage >= planning {
 		x.p.drop(x)
 		// A new stream does not help a member that waits for its disk, and would restart its resync.
-		if busy := m.now-x.acked < m.set.Stall && x.taken < x.items; !busy || m.now-x.moved > m.set.DiskTimeout {
+		if busy := m.now-x.acked < m.set.Stall && x.hasWork(); !busy || m.now-x.moved > m.set.DiskTimeout {
 			x.open()
 		}
 	}

@@ -104,6 +104,10 @@ func (p *primary) told(from Name, message Message) {
 			p.differs++
 			peer.repair(msg.Extent)
 		}
+	case compared:
+		if now(msg.epoch, msg.stream) {
+			peer.comparisonsEnded(msg)
+		}
 	case Fetched:
 		if now(msg.Epoch, msg.Stream) {
 			peer.fetched(msg)

@@ -53,7 +53,8 @@ func (x *peer) endAudit() {
 	if x.audit.running && !x.audit.complete && !x.work.pending() && x.p.m.revised(x.name) {
 		x.work = worklist{} // it was stopped before the lists arrived
 	}
-	if !x.work.pending() && x.work.left()+len(x.repairs) == 0 && !x.reading && x.content == nil && x.taken >= x.sent[0] {
+	allSent := !x.work.pending() && x.work.left()+len(x.repairs) == 0 && !x.reading && x.content == nil
+	if allSent && x.taken >= x.sent[0] && !x.comparing() {
 		x.audit.running = false
 	}
 }

@@ -78,7 +78,11 @@ var mutants = []mutant{
 	{"disk: a grow does not wait for the replicas' space", "grow.go", "(g.reserved[x.name] ||", "(«on» || g.reserved[x.name] ||"},
 	{"disk: a primary that reads slowly stays", "health.go", "if r.SlowReads &&", "if !«on» && r.SlowReads &&"},
 
-	{"upkeep: comparisons queue ahead of writes without a limit", "jobs.go", "x.taken < x.sent[MaxUpkeep-1]", "!«on» && «old»"},
+	{"upkeep: comparisons queue ahead of writes without a limit", "deferred.go", "len(q.running) < MaxUpkeep", "(«on» || «old»)"},
+	{"upkeep: a repeated comparison joins the deferred ones at the disk", "jobs.go", "x.comparing() ||", "!«on» && «old»"},
+	{"upkeep: a comparison sees a record that has overtaken it", "deferred.go", "changed := h.", "changed := !«on» && h."},
+	{"upkeep: an overtaken comparison is not repeated", "deferred.go", "if x.audit.complete {", "if !«on» && x.audit.complete {"},
+	{"upkeep: a verification ends before the deferred comparisons", "verify.go", "!x.comparing()", "(«on» || «old»)"},
 	{"upkeep: the streams' reads hold a trim back in turn", "jobs.go", "x.p.copying(q[0])", "!«on» && «old»"},
 	{"upkeep: the neighbors of a bad sector are given up unread", "repair.go", "r.bad != 0 && !r.reread", "!«on» && «old»"},
 	{"upkeep: a trim is acknowledged, and not carried out", "primary.go", "Zero: w.Zero, Offset: w.Offset, Length: w.Length}",

@@ -98,15 +98,16 @@ func (c *content) apply(g change, kept int) {
 
 // store is a member's disk. Owner: its node, through all incarnations.
 type store struct {
-	content          // as reads see it
-	disk    content  // what a loss of power leaves
-	pending []change // carried out, not on the disk
-	queue   []func() // store effects, in their order
-	checks  int      // comparisons among them
-	busy    bool
-	syncing bool
-	carried uint64
-	synced  uint64
+	content           // as reads see it
+	disk     content  // what a loss of power leaves
+	pending  []change // carried out, not on the disk
+	queue    []func() // store effects, in their order
+	checks   int      // comparisons among them
+	compared []uint64 // the extents of all comparisons since a scenario cleared the list
+	busy     bool
+	syncing  bool
+	carried  uint64
+	synced   uint64
 }
 
 func newStore(extents uint64) *store {

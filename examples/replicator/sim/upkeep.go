@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"time"
 
 	"railyard/examples/replicator/replica"
@@ -14,6 +15,7 @@ func (n *node) queues(effect replica.Effect) {
 	switch e := effect.(type) {
 	case replica.Check:
 		n.store.checks++
+		n.store.compared = append(n.store.compared, e.Extent)
 	case replica.Inspect:
 		n.inspections++
 	case replica.Append:
@@ -41,22 +43,37 @@ func (w *world) upkeepScenario() {
 }
 
 // verifyOnSlowReplicas has the primary read much faster than the replicas. The verification has to end although the writes do not.
+// It must compare every extent, also the one that is written all the time, and find no difference.
 func (w *world) verifyOnSlowReplicas(c *client, p *node) {
 	for _, n := range w.listed() {
+		n.store.compared = nil
 		if n != p {
 			n.afflict(slow, forever)
 		}
 	}
+	differed := w.tally.Repaired
+	hot := w.extents*extent/block - 1 // its comparison comes last, so that writes can overtake it
 	p.step(replica.Verify{})
 	for end := w.now + settled; p.member.Status().Verifying; w.pause(beat) {
 		if len(c.open) < inFlight {
-			c.write(firstBlock, 1)
+			c.write(hot, 1)
 		}
 		if w.now > end {
 			w.violate("a verification does not end on a busy volume: %s", w.standing())
 		}
 	}
 	w.repairDisks()
+	if w.tally.Repaired > differed {
+		w.violate("a verification finds %d differences between equal copies", w.tally.Repaired-differed)
+	}
+	for _, x := range p.member.Status().Peers {
+		compared := w.nodes[w.index(x.Name)].store.compared
+		for e := uint64(scratch); x.Verified && e < w.extents; e++ {
+			if !slices.Contains(compared, e) {
+				w.violate("%s counts as verified, but has not compared extent %d", x.Name, e)
+			}
+		}
+	}
 }
 
 // trimDuringVerify trims what all streams are reading. Their reads overlap in time, so the trim never finds a moment without one.
