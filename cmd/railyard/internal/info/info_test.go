@@ -156,6 +156,27 @@ func TestLimitsThatAreTooLowComeWithAHint(t *testing.T) {
 	}
 }
 
+func TestCubicIsPromisedOnlyWhereItIsAllowed(t *testing.T) {
+	hint := func(congestion, allowed string) string {
+		list := limits(facts{congestion: congestion, allowed: allowed})
+		return list[len(list)-1].Hint
+	}
+	const promise = "rails select cubic"
+	assert.Contains(t, hint("bbr", "reno bbr cubic"), promise)
+	assert.Contains(t, hint("bbr2", "reno cubic bbr2"), promise, "package tcp replaces every version of BBR")
+
+	forbidden := hint("bbr", "reno bbr")
+	assert.NotContains(t, forbidden, promise)
+	assert.Contains(t, forbidden, "rails keep bbr")
+	assert.Contains(t, forbidden, `sysctl -w net.ipv4.tcp_allowed_congestion_control="reno bbr cubic"`)
+
+	unknown := hint("bbr", "")
+	assert.NotContains(t, unknown, promise)
+	assert.NotContains(t, unknown, "sysctl -w", "the command would replace a list that could not be read")
+
+	assert.Empty(t, hint("reno", "reno"))
+}
+
 func TestNICNamesAreEscaped(t *testing.T) {
 	const name = "e\x1b[2J\u202e\x9b"
 	r := New([]rail.Device{{Name: name, Up: true, Why: "a port of " + name + " x" + strings.Repeat("\u011b", 100)}},

@@ -3,6 +3,7 @@ package info
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -20,6 +21,7 @@ type facts struct {
 	memlock, files string // bytes and a count, or "unlimited"
 	receive, send  string // tcp_rmem and tcp_wmem: least, usual, most
 	congestion     string // the algorithm in use
+	allowed        string // the algorithms that an ordinary user may select
 	cpus, nodes    int
 }
 
@@ -29,6 +31,8 @@ const (
 	fewFiles    = 4096     // descriptors: a rail takes one, a handshake another
 	smallBuffer = 4 << 20  // bytes of a socket: less slows a path of 1 GB/s and 4 ms
 )
+
+const allowedSetting = "net.ipv4.tcp_allowed_congestion_control"
 
 // limits judges what was read.
 func limits(f facts) []Limit {
@@ -44,11 +48,23 @@ func limits(f facts) []Limit {
 		{"send buffer of TCP, most", inBytes(last(f.send)), below(last(f.send), smallBuffer,
 			`limits throughput at high RTT: sysctl -w net.ipv4.tcp_wmem="4096 131072 33554432"`)},
 	}
-	congestion := Limit{Name: "congestion control of TCP", Value: orUnknown(f.congestion)}
-	if f.congestion == "bbr" {
-		congestion.Hint = "rails select cubic instead, which is faster at low RTT"
+	return append(list, Limit{"congestion control of TCP", orUnknown(f.congestion), congestionHint(f)})
+}
+
+// congestionHint says whether rails can replace BBR with CUBIC, as package tcp tries to. It judges for an ordinary user whoever runs the
+// command, since the node may run as another user.
+func congestionHint(f facts) string {
+	allowed := strings.Fields(f.allowed)
+	switch {
+	case !strings.HasPrefix(f.congestion, "bbr"):
+		return ""
+	case len(allowed) == 0:
+		return "rails prefer cubic, which is faster at low RTT; without CAP_NET_ADMIN, it must be in " + allowedSetting
+	case slices.Contains(allowed, "cubic"):
+		return "rails select cubic instead, which is faster at low RTT"
 	}
-	return append(list, congestion)
+	return fmt.Sprintf(`without CAP_NET_ADMIN, rails keep %s; allow cubic, which is faster at low RTT: sysctl -w %s="%s cubic"`,
+		f.congestion, allowedSetting, strings.Join(allowed, " "))
 }
 
 func orUnknown(value string) string {

@@ -16,8 +16,8 @@ func look() facts {
 	return facts{
 		memlock: resource(unix.RLIMIT_MEMLOCK), files: resource(unix.RLIMIT_NOFILE),
 		receive: setting("tcp_rmem"), send: setting("tcp_wmem"),
-		congestion: setting("tcp_congestion_control"),
-		cpus:       runtime.NumCPU(), nodes: max(1, len(nodes)),
+		congestion: setting("tcp_congestion_control"), allowed: setting("tcp_allowed_congestion_control"),
+		cpus: runtime.NumCPU(), nodes: max(1, len(nodes)),
 	}
 }
 
