@@ -5,8 +5,10 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"io"
+	"net"
 	"os"
 	"os/exec"
+	"regexp"
 	"runtime"
 	"strings"
 	"testing"
@@ -18,6 +20,7 @@ import (
 	"railyard/internal/splice"
 	"railyard/internal/support/certs"
 	"railyard/internal/support/testenv"
+	"railyard/snapshot"
 )
 
 // inOwnProcess reports whether this process runs only the given test. If not, it runs the test in such a process.
@@ -38,19 +41,19 @@ func inOwnProcess(t *testing.T) bool {
 	return false
 }
 
-// forbid makes a system call fail in this process, as a container's filter would.
-func forbid(t *testing.T, call uint32, errno unix.Errno) {
+// forbid gives this process a filter that answers a system call with a seccomp action.
+func forbid(t *testing.T, call, action uint32) {
 	filter := []unix.SockFilter{
 		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS},
 		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: call, Jf: 1},
-		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ERRNO | uint32(errno)},
+		{Code: unix.BPF_RET | unix.BPF_K, K: action},
 		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ALLOW},
 	}
 	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	require.NoError(t, unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0))
-	_, _, errno = unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_TSYNC, uintptr(unsafe.Pointer(&program)))
+	_, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_TSYNC, uintptr(unsafe.Pointer(&program)))
 	if errno != 0 {
 		t.Skip("seccomp: ", errno)
 	}
@@ -89,9 +92,7 @@ func TestStreamsSpliceOrSayWhyNot(t *testing.T) {
 		"checksums":    {func(_ *testing.T, c *Config) { c.Checksums = true }, ""},
 		"TLS":          {func(t *testing.T, c *Config) { c.TLS = loopbackTLS(t) }, "TLS"},
 		"small window": {func(_ *testing.T, c *Config) { c.StreamWindow = 2 << 20 }, "StreamWindow"},
-		"no vmsplice":  {func(t *testing.T, _ *Config) { forbid(t, unix.SYS_VMSPLICE, unix.EPERM) }, "vmsplice: operation not permitted"},
-		"no splice":    {func(t *testing.T, _ *Config) { forbid(t, unix.SYS_SPLICE, unix.ENOSYS) }, "splice: function not implemented"},
-		"no pipe":      {func(t *testing.T, _ *Config) { forbid(t, unix.SYS_PIPE2, unix.EMFILE) }, "too many open files"},
+		"fatal filter": {func(t *testing.T, _ *Config) { forbid(t, unix.SYS_VMSPLICE, unix.SECCOMP_RET_KILL_PROCESS) }, "seccomp"},
 		"GODEBUG":      {func(t *testing.T, _ *Config) { t.Setenv("GODEBUG", "disablethp=1") }, "disablethp"},
 		"no huge pages": {func(t *testing.T, _ *Config) { require.NoError(t, unix.Prctl(unix.PR_SET_THP_DISABLE, 1, 0, 0, 0)) },
 			"no transparent huge page"},
@@ -103,15 +104,59 @@ func TestStreamsSpliceOrSayWhyNot(t *testing.T) {
 			skipWithoutSplicing(t)
 			config := loopback(2)
 			c.prepare(t, &config)
-			checkSplicing(t, func(c *Config) { *c = config }, c.reason)
+			s := newBulkStream(t, func(c *Config) { *c = config })
+			status := s.sendUntil(c.reason)
+			require.Equal(t, c.reason == "", status.SplicedBytes > 0)
+			s.awaitIdle()
 		})
 	}
 }
 
-func checkSplicing(t *testing.T, configure func(*Config), reason string) {
-	a := node(t, configure)
-	from, to := openStream(t, a, node(t, configure))
-	require.Zero(t, a.Snapshot().Streams)
+// A call can begin to fail while the stream holds pages. If those have just been given back, the stream notices the filter instead.
+func TestStreamsCopyOnceSplicingFails(t *testing.T) {
+	for name, c := range map[string]struct {
+		call  uint32
+		errno unix.Errno
+	}{
+		"vmsplice": {unix.SYS_VMSPLICE, unix.EPERM},
+		"splice":   {unix.SYS_SPLICE, unix.ENOSYS},
+		"memory":   {unix.SYS_VMSPLICE, unix.ENOMEM},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if !inOwnProcess(t) {
+				return
+			}
+			skipWithoutSplicing(t)
+			s := newBulkStream(t, func(c *Config) { *c = loopback(2) })
+			s.sendUntil("")
+			forbid(t, c.call, unix.SECCOMP_RET_ERRNO|uint32(c.errno))
+			s.sendUntil(c.errno.Error() + "|seccomp")
+			s.awaitIdle()
+		})
+	}
+}
+
+// bulkStream is a stream between two nodes, and the node that writes.
+type bulkStream struct {
+	t        *testing.T
+	writer   testNode
+	from, to net.Conn
+}
+
+func newBulkStream(t *testing.T, configure func(*Config)) *bulkStream {
+	s := &bulkStream{t: t, writer: node(t, configure)}
+	s.from, s.to = openStream(t, s.writer, node(t, configure))
+	require.Zero(t, s.writer.Snapshot().Streams)
+	return s
+}
+
+func (s *bulkStream) awaitIdle() {
+	settled(s.t, "an idle stream holds no huge pages", func() bool { return s.writer.Snapshot().Streams.HugePageBytes == 0 })
+}
+
+// sendUntil sends and checks data until the status gives a reason for copying that matches the pattern, or for "" until it splices.
+func (s *bulkStream) sendUntil(reason string) snapshot.Streams {
+	t := s.t
 	want, got := make([]byte, 6*DefaultStreamWindow), make([]byte, 6*DefaultStreamWindow)
 	_, _ = rand.Read(want)
 	mode := "copy"
@@ -122,19 +167,17 @@ func checkSplicing(t *testing.T, configure func(*Config), reason string) {
 	for round := 0; ; round++ {
 		written := make(chan error, 1)
 		go func() {
-			_, err := from.Write(want)
+			_, err := s.from.Write(want)
 			written <- err
 		}()
-		_, err := io.ReadFull(to, got)
+		_, err := io.ReadFull(s.to, got)
 		require.NoError(t, err)
 		require.NoError(t, <-written)
 		require.True(t, bytes.Equal(want, got))
-		status := a.Snapshot().Streams
-		if status.Mode == mode && strings.Contains(status.CopyReason, reason) {
-			require.Equal(t, reason == "", status.SplicedBytes > 0)
-			break
+		status := s.writer.Snapshot().Streams
+		if status.Mode == mode && regexp.MustCompile(reason).MatchString(status.CopyReason) {
+			return status
 		}
 		require.Less(t, round, 10, "%+v", status)
 	}
-	settled(t, "an idle stream holds no huge pages", func() bool { return a.Snapshot().Streams.HugePageBytes == 0 })
 }

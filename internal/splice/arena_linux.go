@@ -61,6 +61,9 @@ func (a *arena) mapPage(usage *Usage) (*page, error) {
 	if err := a.pipes.refusal(); err != nil {
 		return nil, err
 	}
+	if err := checkUnfiltered(); err != nil {
+		return nil, err
+	}
 	memory, err := a.takeVacant()
 	if err != nil {
 		return nil, err
@@ -140,7 +143,7 @@ func prepare(memory []byte) error {
 }
 
 // faultIn writes to several places in a vacant page, and fails if they need page faults of their own. Unlike the kernel's settings,
-// that also reveals memory that is too fragmented. mincore would tell the same, but common system call filters forbid it.
+// that also reveals memory that is too fragmented.
 func faultIn(memory []byte) error {
 	const probes = 16 // enough that a stray fault of the thread does not matter
 	runtime.LockOSThread()
