@@ -59,7 +59,7 @@ func AppendHandshake(b []byte, k Kind, m proto.Message) ([]byte, error) {
 func ReadHandshake(r io.Reader, want Kind, m proto.Message) error {
 	var head [HeaderSize]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
-		return fmt.Errorf("wire: waiting for the header of a %v: %w", want, err)
+		return fmt.Errorf("wire: waiting for the header of the %v: %w", want, err)
 	}
 	h, err := ParseHeader(head[:])
 	if err != nil {

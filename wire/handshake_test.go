@@ -60,11 +60,11 @@ func TestHandshakeStreamErrors(t *testing.T) {
 		is   error
 		want string
 	}{
-		{"at once", strings.NewReader(""), io.EOF, "waiting for the header of a Hello"},
-		{"in the header", bytes.NewReader(b[:63]), io.ErrUnexpectedEOF, "waiting for the header of a Hello: unexpected EOF"},
+		{"at once", strings.NewReader(""), io.EOF, "waiting for the header of the Hello"},
+		{"in the header", bytes.NewReader(b[:63]), io.ErrUnexpectedEOF, "waiting for the header of the Hello: unexpected EOF"},
 		{"after the header", bytes.NewReader(b[:64]), io.ErrUnexpectedEOF, "bytes of a Hello"},
 		{"in the body", bytes.NewReader(b[:len(b)-1]), io.ErrUnexpectedEOF, "bytes of a Hello"},
-		{"header broken", iotest.ErrReader(broken), broken, "header of a Hello: cable"},
+		{"header broken", iotest.ErrReader(broken), broken, "header of the Hello: cable"},
 		{"body broken", io.MultiReader(bytes.NewReader(b[:70]), iotest.ErrReader(broken)), broken, "bytes of a Hello: cable"},
 	}
 	for _, tt := range tests {
