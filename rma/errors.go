@@ -24,7 +24,7 @@ var (
 	// session begins. It comes with its cause.
 	ErrOutcomeUnknown = errors.New("rma: outcome unknown, it may still take effect")
 	// ErrPeerRestarted means that the peer is a new process, and its old keys are invalid.
-	ErrPeerRestarted = errors.New("rma: peer restarted (exchange keys again)")
+	ErrPeerRestarted = errors.New("rma: peer restarted (references to its memory are no longer valid)")
 	// ErrEndpointDown means that the session has ended. Connect again for a new endpoint.
 	ErrEndpointDown = errors.New("rma: endpoint is down")
 	// ErrNoRoute means that no rail to the peer could be established.
