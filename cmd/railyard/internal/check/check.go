@@ -13,6 +13,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors"
+	"railyard/cmd/railyard/internal/perf"
 	"railyard/endpoint"
 	"railyard/rail"
 )
@@ -48,6 +49,9 @@ func Run(ctx context.Context, o Options) (endpoint.PathReport, error) {
 	defer done()
 	e, err := node.Connect(connecting, o.Address)
 	if err != nil {
+		if advice := perf.SecretError(err, o.Secret); advice != nil {
+			return endpoint.PathReport{}, advice
+		}
 		return endpoint.PathReport{}, fmt.Errorf("%w; the check needs a session with any node, such as `railyard perf serve`", err)
 	}
 	// Let the rails come up first, so that the ARP caches are as an application would have them.

@@ -43,6 +43,14 @@ func TestCheckExitsByRedundancy(t *testing.T) {
 	require.Contains(t, try(codeUsage, "127.0.0.1"), "missing port")
 }
 
+func TestCheckPointsToANICThatIsDown(t *testing.T) {
+	one := endpoint.HostReport{NICs: []string{"eth1"}, Critical: []string{"eth1"}}
+	two := endpoint.HostReport{NICs: []string{"eth0", "eth1"}}
+	require.Regexp(t, "Give this host .* may be down: see `ip link`", check.Text(endpoint.PathReport{Local: one, Remote: two}))
+	require.Regexp(t, "Give the peer .* may be down: see `ip link`", check.Text(endpoint.PathReport{Local: two, Remote: one}))
+	require.NotContains(t, check.Text(endpoint.PathReport{Local: two, Remote: two, Redundant: true}), "may be down")
+}
+
 func TestCheckPrintsPeerTextAsText(t *testing.T) {
 	text := check.Text(endpoint.PathReport{Peer: "\x1b[2J", Pairs: []endpoint.PairReport{{Remote: endpoint.PairEnd{Address: "\u202e"}}}})
 	require.NotContains(t, text, "\x1b")

@@ -5,7 +5,11 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -26,10 +30,31 @@ func applicationNode(t *testing.T, secret []byte) string {
 	return node.Address()
 }
 
-func TestCheckMentionsTheSecretFirst(t *testing.T) {
-	code, _, errOut := tool(t.Context(), "check", "--rail", "127.0.0.1", applicationNode(t, []byte("a key")))
-	assert.Equal(t, codeFailed, code)
-	assert.Regexp(t, `^.{0,70}secret`, errOut)
+func TestAMismatchOfSecretsNamesTheFlagFirst(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "secret")
+	require.NoError(t, os.WriteFile(file, []byte("another key"), 0o600))
+	guarded, open := applicationNode(t, []byte("a key")), applicationNode(t, nil)
+	var all sync.WaitGroup // each command waits for its whole time limit
+	for _, command := range [][]string{{"check"}, {"perf", "put-bw", "--to"}} {
+		for _, c := range []struct {
+			args []string
+			want string
+		}{
+			{[]string{guarded}, "requires a secret"},
+			{[]string{guarded, "--secret-file", file}, "not the node's"},
+			{[]string{open, "--secret-file", file}, "omit the flag"},
+		} {
+			all.Go(func() {
+				args := slices.Concat(command, c.args, []string{"--rail", "127.0.0.1"})
+				code, _, errOut := tool(t.Context(), args...)
+				assert.Equal(t, codeFailed, code, args)
+				assert.Regexp(t, `^.{0,70}--secret-file`, errOut, args)
+				assert.Contains(t, errOut, c.want, args)
+				assert.NotContains(t, errOut, "perf serve", args)
+			})
+		}
+	}
+	all.Wait()
 }
 
 func TestPerfAtAnApplicationSaysWhatToRun(t *testing.T) {
