@@ -92,7 +92,8 @@ func advice(host string, h endpoint.HostReport) (lines []string) {
 		lines = append(lines, fmt.Sprintf("It is unknown whether the interfaces of %s are physical NICs: upgrade it to find out.", host))
 	}
 	if len(h.NICs) < 2 {
-		lines = append(lines, fmt.Sprintf("Give %s a rail on a second NIC. If it has one, that NIC may be down: see `ip link` there.", host))
+		lines = append(lines,
+			fmt.Sprintf("Give %s a rail on a second NIC. If it has one, that NIC may be down: see `ip link` there.", host))
 	}
 	if len(h.Fixes) > 0 {
 		lines = append(lines, fmt.Sprintf("On %s, run as root:", host))
