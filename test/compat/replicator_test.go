@@ -78,7 +78,7 @@ func serveFixture(t *testing.T, tr *tree, f fixture) map[string]bool {
 	}
 	for _, n := range nodes {
 		qemuIO(t, f.net+n, slices.Concat(fixtureContents, f.more)...)
-		require.Empty(t, run(t, dir, "sh", "-c", `"$0" scrub --data "$1" 2>/dev/null`, binary, "d"+n), "damaged blocks")
+		requireNoDamage(t, binary, filepath.Join(dir, "d"+n))
 	}
 	qemuIO(t, f.net+"1", "write -P 0xe5 0 4k", "flush")
 	metrics := make(map[string]bool)
@@ -103,6 +103,22 @@ func qemuIO(t *testing.T, node string, commands ...string) {
 			assert.NoError(c, err, "%s", out)
 		}
 	}, patience, 200*time.Millisecond)
+}
+
+// requireNoDamage scrubs a node's copy. A node that is starting serves NBD before it opens its control socket.
+func requireNoDamage(t *testing.T, binary, data string) {
+	t.Helper()
+	for end := time.Now().Add(patience); ; time.Sleep(200 * time.Millisecond) {
+		var log strings.Builder
+		scrub := command(t.Context(), ".", binary, "scrub", "--data", data)
+		scrub.Stderr = &log
+		out, err := scrub.Output()
+		if err == nil || !strings.Contains(log.String(), "is it running") || time.Now().After(end) {
+			require.NoError(t, err, "%s", &log)
+			require.Empty(t, string(out), "damaged blocks")
+			return
+		}
+	}
 }
 
 var (
