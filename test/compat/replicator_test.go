@@ -105,20 +105,15 @@ func qemuIO(t *testing.T, node string, commands ...string) {
 	}, patience, 200*time.Millisecond)
 }
 
-// requireNoDamage scrubs a node's copy. A node that is starting serves NBD before it opens its control socket.
+// requireNoDamage scrubs a node's copy.
 func requireNoDamage(t *testing.T, binary, data string) {
 	t.Helper()
-	for end := time.Now().Add(patience); ; time.Sleep(200 * time.Millisecond) {
-		var log strings.Builder
-		scrub := command(t.Context(), ".", binary, "scrub", "--data", data)
-		scrub.Stderr = &log
-		out, err := scrub.Output()
-		if err == nil || !strings.Contains(log.String(), "is it running") || time.Now().After(end) {
-			require.NoError(t, err, "%s", &log)
-			require.Empty(t, string(out), "damaged blocks")
-			return
-		}
-	}
+	var log strings.Builder
+	scrub := command(t.Context(), ".", binary, "scrub", "--data", data)
+	scrub.Stderr = &log
+	out, err := scrub.Output()
+	require.NoError(t, err, "%s", &log)
+	require.Empty(t, string(out), "damaged blocks")
 }
 
 var (
