@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -35,6 +36,7 @@ func (w *World) settleDown() {
 	w.reviveAll()
 	w.note("all is healed, where it will be; no new work")
 	if !w.Run(w.now+calmLimit, w.done) {
+		w.standstillCheck()
 		w.violate("not done %s after the last fault has healed:\n%s", calmLimit, w.left())
 	}
 	for _, p := range w.pairs {
@@ -53,6 +55,24 @@ func (w *World) settleDown() {
 	}
 	w.releaseCheck()
 	w.violate("not all rails are back %s after the last path has healed:\n%s", calmLimit, w.left())
+}
+
+// standstillCheck follows a long calm, and tells a stranded operation from a slow world: it is open, none has ended for half of that
+// time, and yet every rail of its session works and is empty at both ends.
+func (w *World) standstillCheck() {
+	for _, e := range w.all {
+		if e.over || e.node.dead || e.peer == nil || len(e.app.open) == 0 {
+			continue
+		}
+		if w.now-e.app.lastOutcome > calmLimit/2 && e.railsIdle() && e.peer.railsIdle() {
+			w.violate("%s has %s open, and sends nothing on its working rails:\n%s", e, e.app.open[0].name(), w.left())
+		}
+	}
+}
+
+// railsIdle reports whether every rail works and has nothing in flight.
+func (e *End) railsIdle() bool {
+	return !slices.ContainsFunc(e.rails, func(r *railEnd) bool { return !r.usable() || r.carrier.gen.BytesInFlight() > 0 })
 }
 
 // releaseCheck follows a long calm. A completed operation counts against Config.MaxOpen until it is released, so that must have happened

@@ -32,6 +32,8 @@ type App struct {
 	byID    map[uint64]*work
 	orders  uint64
 	graves  []graveBuffer
+	// lastOutcome is when an operation last ended.
+	lastOutcome time.Duration
 	// failedFlushes were open when the session ended, and oldestUnknown is the order of the first operation that became unknown then.
 	failedFlushes []*work
 	oldestUnknown uint64
