@@ -20,7 +20,7 @@ var mutants = []mutant{
 	{"epoch-fails-next", "actors/internal/request/remote.go", "l.carrier.Session() == s }",
 		"(l.carrier.Session() == s || l.carrier.Session() == nil) }"},
 	{"aliases-unordered", "internal/outbound/lobby.go", "!l.holds(now, o, m.Target.S)", "len(r.backlog.messages) == 0"},
-	{"shutdown-drops", "endpoint/manager_shutdown.go", "limit := lastAttempt", "limit := 0 * lastAttempt"},
+	{"shutdown-drops", "endpoint/manager_shutdown.go", "until := d.backlogsPendingUntil(", "until := 0 * d.backlogsPendingUntil("},
 	{"held-unreported", "endpoint/session/outcome.go", "report(&m, true)", "_ = m"},
 	{"router-survives-stop", "actors/internal/flow/recipient.go", "case stop:", "case stop && false:"},
 	{"cycle-unbroken", "endpoint/route.go", "cyclePolicy{limit, awaited}", "cyclePolicy{}"},
