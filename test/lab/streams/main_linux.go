@@ -25,7 +25,7 @@ func main() {
 	mutate := flag.Bool("mutants", false, "check that deliberate bugs are caught")
 	flag.Parse()
 	if *mutate {
-		runner := mutation.Runner{Seeds: 12, Timeout: 10 * time.Minute, Inconclusive: []string{"liveness"}}
+		runner := mutation.Runner{Seeds: 40, Timeout: 10 * time.Minute, Inconclusive: []string{"liveness"}}
 		os.Exit(runner.Main(os.Stdout, mutants(), true))
 	}
 	var counts []int
