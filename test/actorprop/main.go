@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -76,9 +77,20 @@ func (m mutant) run() (string, error) {
 	if err := errors.Join(errSource, errJSON, os.WriteFile(mutated, source, 0o600), os.WriteFile(overlay, replace, 0o600)); err != nil {
 		return "", err
 	}
-	out, _ := exec.Command("go", "test", "-vet=off", "-failfast", "-overlay", overlay, "./test/actorprop", "-seeds", "300").CombinedOutput()
-	if found := violation.Find(out); found != nil {
-		return string(found), nil
+	return findViolation(overlay)
+}
+
+// findViolation tries 300 seeds in growing batches. Otherwise each test would run them all before the next, which may need only one.
+func findViolation(overlay string) (string, error) {
+	var out []byte
+	first := 1
+	for _, last := range []int{5, 20, 80, 300} {
+		out, _ = exec.Command("go", "test", "-vet=off", "-failfast", "-overlay", overlay, "./test/actorprop",
+			"-first", strconv.Itoa(first), "-seeds", strconv.Itoa(last-first+1)).CombinedOutput()
+		if found := violation.Find(out); found != nil {
+			return string(found), nil
+		}
+		first = last + 1
 	}
-	return "", fmt.Errorf("no violation in 300 seeds: %s", out)
+	return "", fmt.Errorf("no violation in %d seeds: %s", first-1, out)
 }
