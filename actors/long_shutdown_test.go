@@ -217,6 +217,33 @@ func TestShutdownEndsWhenTheCallerOfItsLastRequestGivesUp(t *testing.T) {
 	}
 }
 
+// A DeadLetterResponse stands for the messages that are not pending work, such as gossip.
+func TestShutdownWaitsBrieflyForAConnectionThatOnlyHousekeepingNeeds(t *testing.T) {
+	for name, tc := range map[string]struct {
+		peers                      int
+		silence, deadline, longest time.Duration
+		arrives                    bool
+	}{
+		"peer answers soon": {1, time.Second, time.Hour, 4 * time.Second, true},
+		"attempts queue up": {400, time.Hour, time.Hour, 4 * time.Second, false},
+		"short deadline":    {1, time.Hour, 2 * time.Second, 1500 * time.Millisecond, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onNodes(t, 1+tc.peers, defaultOutage, func(t *testing.T, c *actorstest.Cluster) {
+				to, got := received[*actor.DeadLetterResponse](c.Node(1))
+				c.Partition(0)
+				defer time.AfterFunc(tc.silence, c.Heal).Stop()
+				for i := range tc.peers {
+					c.Node(0).System.Root.Send(c.Node(1+i).PID(to.Id), &actor.DeadLetterResponse{})
+				}
+				require.LessOrEqual(t, shutdownTime(within(t, tc.deadline), t, c.Node(0)), tc.longest+linkDelay)
+				time.Sleep(time.Second)
+				require.Equal(t, tc.arrives, len(got) == 1)
+			})
+		})
+	}
+}
+
 func TestListenersCloseBeforeTheGoodbyesIfNothingIsPending(t *testing.T) {
 	const peers = 3
 	bubble.Test(t, func(t *testing.T) {
