@@ -67,6 +67,16 @@ func scriptsUnder(t *testing.T, heading string) (list []string) {
 	return list
 }
 
+// probing returns how many bytes a NIC without data may send under a recipe. The check measures every NIC, a standby too. Connections that
+// share a saturated link may each be reopened, and each time the standby is tested with 160 KiB.
+func probing(script string) uint64 {
+	const aboveCheck = 3 * bulk
+	if strings.Contains(script, "connections=16") {
+		return aboveCheck + 16*160<<10
+	}
+	return aboveCheck
+}
+
 // Each recipe has a script for every host, which ends by serving, and one for host 1, which checks the paths and sends data.
 func TestRecipesWorkAsWritten(t *testing.T) {
 	if rootless != nil {
@@ -96,8 +106,7 @@ func TestRecipesWorkAsWritten(t *testing.T) {
 					return strings.Contains(log.String(), "serving at")
 				})
 			}
-			const aboveCheck = 3 * bulk // check measures every NIC, a standby too
-			require.ElementsMatch(t, r.carriers, hosts[0].carriers(aboveCheck, func() { hosts[0].sh("%s", prelude(1)+scripts[1]) }))
+			require.ElementsMatch(t, r.carriers, hosts[0].carriers(probing(scripts[0]), func() { hosts[0].sh("%s", prelude(1)+scripts[1]) }))
 			for _, log := range logs {
 				require.NotRegexp(t, "local NIC changed|independent paths|not named|in no rail", log.String())
 			}
