@@ -58,6 +58,7 @@ func (p *partition) join(t *testing.T, n int, seeds ...string) *memberlist.Finde
 			c.Transport = partitioned{transport, p, n % 2}
 			c.ProbeInterval, c.ProbeTimeout, c.GossipInterval = 50*time.Millisecond, 25*time.Millisecond, 10*time.Millisecond
 			c.GossipToTheDeadTime, c.AwarenessMaxMultiplier, c.SuspicionMaxTimeoutMult = 0, 1, 2
+			c.PushPullInterval = 30 * c.ProbeInterval // as by default; it repairs gossip that has missed a member
 		}})
 	require.NoError(t, err)
 	p.sides.Store(f.Bound(), n%2)
