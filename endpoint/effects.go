@@ -220,23 +220,28 @@ func (e *Endpoint) probationEnded(f *session.Effect) {
 	}
 }
 
-// laneUp announces the endpoint when its first rail for data is up.
+// laneUp passes on that a rail's connection takes work.
 func (e *Endpoint) laneUp(f *session.Effect) {
 	l := linkOf(f.Gen)
-	r, _ := e.rails.snapshot().Rail(l.rail)
-	e.mu.Lock()
-	ended := e.life.ended()
-	first := !ended && r.MayCarry() && e.signals.markUp()
-	e.mu.Unlock()
-	if ended {
+	if ended := e.announceUp(l); ended {
 		return
 	}
+	e.tellRails(railset.LaneUp{Rail: l.rail})
+	e.root.Send(e.pid, &railsChanged{})
+}
+
+// announceUp announces the endpoint if l, which is up, is its first rail for data. It reports whether the endpoint has ended.
+func (e *Endpoint) announceUp(l *link) (ended bool) {
+	r, _ := e.rails.snapshot().Rail(l.rail)
+	e.mu.Lock()
+	ended = e.life.ended()
+	first := !ended && r.MayCarry() && e.signals.markUp()
+	e.mu.Unlock()
 	if first {
 		e.log.Info("endpoint up", zap.String("local", r.Local), zap.String("remote", r.Remote))
 		e.m.cfg.Events.Publish(rail.Event{Kind: rail.EndpointUp, Peer: e.address, Rail: l.rail, Local: r.Local, Remote: r.Remote,
 			Generation: l.generation})
 		e.attempt("reporting EndpointUp", func() { e.m.cfg.Host.EndpointUp(e) })
 	}
-	e.tellRails(railset.LaneUp{Rail: l.rail})
-	e.root.Send(e.pid, &railsChanged{})
+	return ended
 }

@@ -63,14 +63,34 @@ func (d *railDriver) step(ctx actor.Context, event railset.Event) {
 		view = d.set.Observe(e.m.now(), e.s, e.endCause() != nil)
 	})
 	actions := d.set.Step(e.m.now(), view, event)
-	snapshot := d.set.Snapshot()
+	before, snapshot := e.rails.snapshot(), d.set.Snapshot()
 	e.rails.publish(snapshot)
+	if !e.signals.wasUp() {
+		d.announceAdmitted(snapshot.AdmittedSince(before))
+	}
 	for _, action := range actions {
 		d.carryOut(ctx, action)
 	}
 	e.rails.commit(snapshot)
 	if snapshot.Watching() { // releasing the lock also checks for a change since the view was taken
 		e.locked(func(time.Duration) { e.laneWatch.start(snapshot) })
+	}
+}
+
+// announceAdmitted announces the endpoint if one of these rails came up while it was not allowed to carry data. It must follow the
+// snapshot's publication, so that laneUp covers a rail that comes up later.
+func (d *railDriver) announceAdmitted(rails []wire.RailID) {
+	e := d.e
+	for _, id := range rails {
+		var up *link
+		e.inspect(func() {
+			if lane := e.s.Lane(id); lane.Up() {
+				up = linkOf(lane.Current())
+			}
+		})
+		if up != nil {
+			e.announceUp(up)
+		}
 	}
 }
 

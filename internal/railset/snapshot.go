@@ -63,6 +63,16 @@ func (s *state) IDs() iter.Seq[wire.RailID] {
 	}
 }
 
+// AdmittedSince returns the rails that may carry data now, and were not allowed to in an earlier snapshot.
+func (s *Snapshot) AdmittedSince(earlier *Snapshot) (list []wire.RailID) {
+	for _, r := range s.rails.list {
+		if was := earlier.rails.find(r.ID); was != nil && !was.MayCarry() && r.MayCarry() {
+			list = append(list, r.ID)
+		}
+	}
+	return list
+}
+
 // LastFailure returns the latest failure of any rail, or nil.
 func (s *state) LastFailure() error { return s.lastFailure }
 

@@ -138,7 +138,7 @@ func (e *endpoint) serve() {
 		e.mailbox, e.watched = e.mailbox[1:], nil
 		actions := e.set.Step(e.w.now, e.set.Observe(e.w.now, e.session, e.closing), next.event)
 		checkReportsAdvance(e)
-		e.published = e.set.Snapshot()
+		e.publish(e.set.Snapshot())
 		if _, tick := next.event.(railset.Tick); tick {
 			checkDeadlineMoved(e)
 		}
@@ -150,6 +150,16 @@ func (e *endpoint) serve() {
 		}
 		e.after(e.turn(), func() { e.finishStep(actions) })
 	})
+}
+
+// publish also starts the application if a rail that is up may now carry data, as railDriver.announceAdmitted does.
+func (e *endpoint) publish(s *railset.Snapshot) {
+	for _, id := range s.AdmittedSince(e.published) {
+		if e.session.Lane(id).Up() {
+			e.startApp()
+		}
+	}
+	e.published = s
 }
 
 func (e *endpoint) finishStep(actions []railset.Action) {
