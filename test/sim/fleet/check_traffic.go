@@ -134,10 +134,18 @@ func checkDrainedNICsAreIdle(receiver *conn, data chunk) {
 		if s.nic == s.w.unplugging && hasAppData(data.bytes) {
 			s.w.fail("forced drain", "%s receives data, because the other NICs of %s were drained by force", receiver, s.nic.node)
 		}
-		if s.nic.confirmed() && data.avoidable {
+		if s.nic.confirmed() && data.avoidable && !receiver.bringsFirstMessages(s.nic) {
 			s.w.fail("drains", "%s receives data, although the drain of %s has returned", receiver, s.nic)
 		}
 	}
+}
+
+// bringsFirstMessages reports whether c has only just joined, after the drain of its NIC had returned, with a peer that lacks the feature
+// "roles". That peer sends until this end disconnects it, as docs/internals/wire-features.md says.
+func (c *conn) bringsFirstMessages(drained *nic) bool {
+	const disconnectWithin = 50 * time.Millisecond // a few turns of the endpoint
+	late := c.socket.nic == drained && c.attachedAt > drained.drain.returnedAt
+	return late && !c.e.session.Has(feature.Roles) && c.e.w.now-c.attachedAt < disconnectWithin
 }
 
 // checkOtherPathRemains: an unforced drain begins only if every peer with which the NIC carries data has a working rail on another NIC.
