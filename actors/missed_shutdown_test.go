@@ -34,7 +34,7 @@ func TestClientThatMissesAShutdownRecovers(t *testing.T) {
 
 				c.Partition(1)
 				time.AfterFunc(12*time.Second, c.Heal)
-				time.Sleep(2 * time.Second)
+				time.Sleep(2 * time.Second) // until both nodes have noticed the outage
 				failures := make(chan error, 2)
 				go func() { failures <- client.Put(t.Context(), stale, 0, []byte{1}) }()
 				go func() { failures <- errorOf(client.Ask(t.Context(), echo, []byte{1})) }()
