@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,6 +15,8 @@ import (
 
 const (
 	self = "test/releases"
+	// linked is the package that link generates.
+	linked = self + "/linked"
 	// tree is the name of the working tree among the releases.
 	tree = "tree"
 	// oldest is the release whose API the programs use.
@@ -75,42 +78,67 @@ func (r release) export(root, cache string) (string, error) {
 	return dir, err
 }
 
-// link builds one program that holds the tree and every release, from a module that it writes into scratch.
-func link(root, cache, scratch string, releases []release) (binary string, _ error) {
-	edit := []string{"go", "mod", "edit", "-module=railyard/" + self + "/linked", "-require=railyard@v0.0.0", "-replace=railyard=" + root}
-	imports := fmt.Sprintf("%q\n%q\n", "railyard/"+self+"/internal/world", "railyard/"+self+"/internal/adapter")
-	starters := fmt.Sprintf("%q: adapter.Start,\n", tree)
+// link builds one program in scratch that holds these releases, and the tree if withTree is set. Its sources are an overlay on the tree's
+// module, and its compiler flags are the caller's. So Go's cache serves it the packages of the tree's other builds.
+func link(root, cache, scratch string, releases []release, withTree bool) (binary string, _ error) {
+	modfile := filepath.Join(scratch, "go.mod")
+	steps := [][]string{{"cp", "go.mod", "go.sum", scratch}}
+	sources := make(map[string][]byte)
+	imports, starters := fmt.Sprintf("%q\n", "railyard/"+self+"/internal/world"), ""
+	if withTree {
+		imports += fmt.Sprintf("%q\n", "railyard/"+self+"/internal/adapter")
+		starters += fmt.Sprintf("%q: adapter.Start,\n", tree)
+	}
 	for _, r := range releases {
 		dir, err := r.export(root, cache)
 		if err != nil {
 			return "", err
 		}
-		adapter := filepath.Join(scratch, r.module())
-		if err = os.MkdirAll(adapter, 0o755); err != nil {
-			return "", err
-		}
 		err = eachGoFile(filepath.Join(root, self, "internal/adapter"), func(path string, source []byte) error {
-			return os.WriteFile(filepath.Join(adapter, filepath.Base(path)), r.renameImports(source), 0o644)
+			sources[filepath.Join(r.module(), filepath.Base(path))] = r.renameImports(source)
+			return nil
 		})
 		if err != nil {
 			return "", err
 		}
-		edit = append(edit, "-require="+r.module()+"@v0.0.0", "-replace="+r.module()+"="+dir)
-		imports += fmt.Sprintf("%s %q\n", r.module(), "railyard/"+self+"/linked/"+r.module())
+		steps = append(steps, []string{"go", "mod", "edit", "-require=" + r.module() + "@v0.0.0", "-replace=" + r.module() + "=" + dir, modfile})
+		imports += fmt.Sprintf("%s %q\n", r.module(), "railyard/"+linked+"/"+r.module())
 		starters += fmt.Sprintf("%q: %s.Start,\n", r.name, r.module())
 	}
-	source := fmt.Sprintf("package main\nimport (\n%s)\nfunc main() { world.Main(map[string]world.Starter{\n%s}) }\n", imports, starters)
-	if err := os.WriteFile(filepath.Join(scratch, "main.go"), []byte(source), 0o644); err != nil {
+	const program = "package main\nimport (\n%s)\nfunc main() { world.Main(map[string]world.Starter{\n%s}) }\n"
+	sources["main.go"] = fmt.Appendf(nil, program, imports, starters)
+	overlay, err := writeOverlay(scratch, filepath.Join(root, linked), sources)
+	if err != nil {
 		return "", err
 	}
 	// Each release registers the same protobuf names. None looks its own types up by name.
 	const flags = "-ldflags=-w -X google.golang.org/protobuf/reflect/protoregistry.conflictPolicy=ignore"
-	for _, args := range [][]string{{"cp", root + "/go.mod", root + "/go.sum", "."}, edit, {"go", "build", "-buildvcs=false", flags, "."}} {
-		if _, err := command(scratch, args...); err != nil {
+	binary = filepath.Join(scratch, "linked")
+	build := []string{"go", "build", "-buildvcs=false", flags, "-modfile", modfile, "-overlay", overlay, "-o", binary, "./" + linked}
+	for _, args := range append(steps, build) {
+		if _, err := command(root, args...); err != nil {
 			return "", err
 		}
 	}
-	return filepath.Join(scratch, "linked"), nil
+	return binary, nil
+}
+
+// writeOverlay writes sources into scratch, and returns the file that makes the go command see them in dir.
+func writeOverlay(scratch, dir string, sources map[string][]byte) (string, error) {
+	replace := make(map[string]string)
+	for name, source := range sources {
+		file := filepath.Join(scratch, strings.ReplaceAll(name, "/", "-"))
+		replace[filepath.Join(dir, name)] = file
+		if err := os.WriteFile(file, source, 0o644); err != nil {
+			return "", err
+		}
+	}
+	encoded, err := json.Marshal(struct{ Replace map[string]string }{replace})
+	if err != nil {
+		return "", err
+	}
+	overlay := filepath.Join(scratch, "overlay.json")
+	return overlay, os.WriteFile(overlay, encoded, 0o644)
 }
 
 func eachGoFile(dir string, f func(path string, source []byte) error) error {

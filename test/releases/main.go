@@ -4,11 +4,13 @@
 //	go run ./test/releases --seeds 500
 //	go run ./test/releases --from 17 --seeds 1 -v --trace
 //	go run ./test/releases --subject v0.5.0
+//	go run ./test/releases --releases v0.2.0,v0.8.0
 //
 // Earlier releases take part in two ways. In some programs they are peers, whose own sends are not judged. In others, a group's total
-// throughput is compared with that of the same program on the release alone. The seed picks the release.
+// throughput is compared with that of the same program on the release alone. The seed picks the release, among those of
+// --releases. Only the releases that the selected programs need are compiled.
 //
-// With --table it runs the table of programs instead: each common shape of application, beside one node in each kind of trouble, with a
+// With --table it runs the table of programs instead: each common shape of application, beside nodes in each kind of trouble, with a
 // bystander and newcomers (program.Table). It prints the figures of each cell. A cell's name is shape/trouble/end, which
 // /blip and /after-restart or /after-outage may follow.
 //
@@ -37,6 +39,7 @@ type options struct {
 	from, seeds    uint64
 	subject, dir   string
 	table, against string
+	releases       string
 	repeat         int
 	short          bool
 	verbose, trace bool
@@ -47,6 +50,7 @@ func main() {
 	flag.Uint64Var(&o.from, "from", 1, "first seed")
 	flag.Uint64Var(&o.seeds, "seeds", 40, "number of seeds")
 	flag.StringVar(&o.subject, "subject", tree, "the release to judge, beside those before it")
+	flag.StringVar(&o.releases, "releases", "", "the earlier releases that are peers and yardsticks, separated by commas (default all)")
 	flag.StringVar(&o.dir, "dir", "", "keep the linked releases here, so that the next call starts sooner; calls must not overlap")
 	flag.StringVar(&o.table, "table", "", "instead of seeds, run the cells whose names match this regular expression")
 	flag.BoolVar(&o.short, "short", false, "with --table, leave out most cells that have a blip or a past")
@@ -103,7 +107,7 @@ func check(o options) error {
 		defer os.RemoveAll(scratch)
 		o.dir = scratch
 	}
-	b, err := newBatch(o)
+	b, err := newBatch(o, programs)
 	if err != nil {
 		return err
 	}
@@ -126,34 +130,31 @@ func check(o options) error {
 	return nil
 }
 
-func newBatch(o options) (*batch, error) {
+func newBatch(o options, programs []*program.Program) (*batch, error) {
 	dir, err := filepath.Abs(o.dir)
 	if err != nil {
 		return nil, err
 	}
-	r, err := newRunner(dir)
+	root, err := command(".", "git", "rev-parse", "--show-toplevel")
 	if err != nil {
 		return nil, err
 	}
-	b := &batch{options: o, runner: r, faults: make(map[judge.Fault][]string), withoutPast: make(map[program.Cell][]judge.Figures)}
-	for _, release := range r.releases {
-		if release.name == o.subject {
-			return b, nil
-		}
-		b.earlier = append(b.earlier, release.name)
+	releases, err := listReleases(root)
+	if err != nil {
+		return nil, err
 	}
-	if o.subject != tree {
-		return nil, fmt.Errorf("--subject %q is neither %q nor a release since %s", o.subject, tree, oldest)
+	b := &batch{options: o, faults: make(map[judge.Fault][]string), withoutPast: make(map[program.Cell][]judge.Figures)}
+	b.earlier, err = o.partners(releases)
+	if err != nil {
+		return nil, err
 	}
-	return b, nil
+	b.runner, err = newRunner(root, dir, releases, b.needed(programs))
+	return b, err
 }
 
 // try runs a program, and prints the first finding of each kind.
 func (b *batch) try(p *program.Program) error {
-	partner := b.subject
-	if len(b.earlier) > 0 {
-		partner = b.earlier[p.Seed%uint64(len(b.earlier))]
-	}
+	partner := b.partner(p)
 	var found []judge.Finding
 	for run := 0; run < b.repeat && len(found) == 0; run++ {
 		var err error

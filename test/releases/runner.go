@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"railyard/test/releases/internal/history"
@@ -20,21 +21,12 @@ const runLimit = 20 * time.Minute
 
 // runner runs programs, each in a process of its own.
 type runner struct {
-	releases []release
-	binary   string
-	cpu      time.Duration // of all runs
+	binary string
+	cpu    time.Duration // of all runs
 }
 
-func newRunner(dir string) (*runner, error) {
-	root, err := command(".", "git", "rev-parse", "--show-toplevel")
-	if err != nil {
-		return nil, err
-	}
-	r := new(runner)
-	r.releases, err = listReleases(root)
-	if err != nil {
-		return nil, err
-	}
+// newRunner links those of the releases, and of the tree, that are needed.
+func newRunner(root, dir string, releases []release, needed map[string]bool) (*runner, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return nil, err
@@ -45,8 +37,9 @@ func newRunner(dir string) (*runner, error) {
 			return nil, err
 		}
 	}
-	r.binary, err = link(root, cache, dir, r.releases)
-	return r, err
+	releases = slices.DeleteFunc(slices.Clone(releases), func(r release) bool { return !needed[r.name] })
+	binary, err := link(root, cache, dir, releases, needed[tree])
+	return &runner{binary: binary}, err
 }
 
 func (r *runner) run(o world.Order) (*history.History, error) {

@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 
 	"railyard/test/releases/internal/history"
@@ -75,10 +74,7 @@ func (b *batch) sample(c program.Cell, figures []judge.Figures, n int) ([]judge.
 func (b *batch) printFigures(p *program.Program, h *history.History) error {
 	figures := judge.Measure(h)
 	printRow(p.Name(), figures.String())
-	for release := range strings.FieldsFuncSeq(b.against, func(r rune) bool { return r == ',' }) {
-		if !slices.Contains(b.earlier, release) {
-			return fmt.Errorf("--against %q is not among %v", release, b.earlier)
-		}
+	for _, release := range commaList(b.against) {
 		theirs, err := b.run(world.Order{Program: p, Subject: release})
 		if err != nil {
 			return err
